@@ -1,5 +1,5 @@
 # The configuration of golangci-lint. Run it with `make lint`; .ci/lint pins the version.
-# The rules that only a deterministic simulator needs are tests, in test/laws.
+# The rules that only a deterministic simulator needs are tests, in test/rules.
 version: "2"
 
 linters:

@@ -36,18 +36,18 @@ type Client struct {
 
 // Get reads the object with the given key into obj.
 func (c *Client) Get(key types.NamespacedName, obj Object) error {
-	response, err := c.do(obj, &api.Request{Verb: api.Get, Namespace: key.Namespace, Name: key.Name})
+	response, err := c.sendRequest(obj, &api.Request{Verb: api.Get, Namespace: key.Namespace, Name: key.Name})
 	if err != nil {
 		return err
 	}
-	copyInto(obj, response.Object)
+	deepCopyInto(obj, response.Object)
 	return nil
 }
 
 // List returns the objects that have the same type and kind as example and match the selector. An empty namespace means
 // all namespaces, and a nil selector matches everything.
 func (c *Client) List(example Object, namespace string, selector labels.Selector) ([]Object, error) {
-	response, err := c.do(example, &api.Request{Verb: api.List, Namespace: namespace, LabelSelector: selector})
+	response, err := c.sendRequest(example, &api.Request{Verb: api.List, Namespace: namespace, LabelSelector: selector})
 	if err != nil {
 		return nil, err
 	}
@@ -59,21 +59,21 @@ func (c *Client) List(example Object, namespace string, selector labels.Selector
 }
 
 // Create creates obj, and overwrites it with what the API server has stored.
-func (c *Client) Create(obj Object) error { return c.write(api.Create, "", obj) }
+func (c *Client) Create(obj Object) error { return c.sendWriteRequest(api.Create, "", obj) }
 
 // Update replaces the stored object with obj, and overwrites obj with the result. It fails with a conflict if obj's
 // resourceVersion is out of date.
-func (c *Client) Update(obj Object) error { return c.write(api.Update, "", obj) }
+func (c *Client) Update(obj Object) error { return c.sendWriteRequest(api.Update, "", obj) }
 
 // UpdateStatus is like Update for the status subresource.
-func (c *Client) UpdateStatus(obj Object) error { return c.write(api.Update, "status", obj) }
+func (c *Client) UpdateStatus(obj Object) error { return c.sendWriteRequest(api.Update, "status", obj) }
 
 // Delete deletes the object that has obj's kind, namespace and name, with the default grace period.
 func (c *Client) Delete(obj Object) error {
 	if isNil(obj) {
 		return errNilObject
 	}
-	_, err := c.do(obj, &api.Request{Verb: api.Delete, Namespace: obj.GetNamespace(), Name: obj.GetName()})
+	_, err := c.sendRequest(obj, &api.Request{Verb: api.Delete, Namespace: obj.GetNamespace(), Name: obj.GetName()})
 	return err
 }
 
@@ -85,11 +85,11 @@ func (c *Client) Now() time.Time {
 	return c.controller.process.Machine().Clock().Now()
 }
 
-func (c *Client) write(verb api.Verb, subresource string, obj Object) error {
+func (c *Client) sendWriteRequest(verb api.Verb, subresource string, obj Object) error {
 	if isNil(obj) {
 		return errNilObject
 	}
-	response, err := c.do(obj, &api.Request{
+	response, err := c.sendRequest(obj, &api.Request{
 		Verb:        verb,
 		Subresource: subresource,
 		Namespace:   obj.GetNamespace(),
@@ -99,12 +99,12 @@ func (c *Client) write(verb api.Verb, subresource string, obj Object) error {
 	if err != nil {
 		return err
 	}
-	copyInto(obj, response.Object)
+	deepCopyInto(obj, response.Object)
 	return nil
 }
 
-// do sends a request for the resource of obj.
-func (c *Client) do(obj Object, request *api.Request) (*api.Response, error) {
+// sendRequest sends a request for the resource of obj.
+func (c *Client) sendRequest(obj Object, request *api.Request) (*api.Response, error) {
 	if c == nil || c.proc == nil {
 		return nil, errors.New("a Client works only during the call of Reconcile that received it")
 	}
@@ -154,7 +154,7 @@ func isNil(obj Object) bool {
 	return !value.IsValid() || value.Kind() == reflect.Pointer && value.IsNil()
 }
 
-// copyInto overwrites dst with a deep copy of src, which has the same type and is shared with the API server's cache.
-func copyInto(dst Object, src api.Object) {
+// deepCopyInto overwrites dst with a deep copy of src, which has the same type and is shared with the API server's cache.
+func deepCopyInto(dst Object, src api.Object) {
 	reflect.ValueOf(dst).Elem().Set(reflect.ValueOf(src.DeepCopyObject()).Elem())
 }

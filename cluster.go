@@ -17,7 +17,7 @@ var (
 	// ErrTimeout is wrapped by the error of [Cluster.Exec] for a command that outlasts [Options.ExecTimeout].
 	ErrTimeout = errors.New("the command did not end")
 
-	errBusy = errors.New("the cluster is busy with another call: use it from one goroutine, and not from a controller")
+	errConcurrentCall = errors.New("the cluster is busy with another call: use it from one goroutine, and not from a controller")
 )
 
 // Cluster is a simulated cluster that the caller drives. Its time is virtual and passes only during [Cluster.Exec] and
@@ -25,13 +25,13 @@ var (
 //
 // A Cluster serves one call at a time. A call that overlaps another returns an error, except for Now and Close.
 type Cluster struct {
-	run         *runner.ScenarioRun
+	scenarioRun *runner.ScenarioRun
 	execTimeout time.Duration
 
-	mu     sync.Mutex // guards the fields below
-	now    time.Duration
-	busy   bool // a method call is in progress and owns the run field
-	closed bool
+	mu             sync.Mutex // guards the fields below
+	now            time.Duration
+	callInProgress bool // a method call is in progress and owns the run field
+	closed         bool
 }
 
 // Start builds the cluster of a scenario, and returns it at time zero: the cluster is ready, the manifests are applied
@@ -51,11 +51,11 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 		return nil, err
 	}
 	c := &Cluster{execTimeout: cmp.Or(o.ExecTimeout, scenario.StepTimeLimit)}
-	c.run, err = newRun(parsed.Sandbox(0), o, c.isClosed)
+	c.scenarioRun, err = newScenarioRun(parsed.InteractiveCopy(0), o, c.isClosed)
 	if err != nil {
 		return nil, err
 	}
-	if err := prepare(c.run, o); err != nil {
+	if err := startRunAndControllers(c.scenarioRun, o); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -72,41 +72,41 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 func (c *Cluster) Exec(command string) (Output, error) {
 	output := Output{ExitCode: -1}
 	err := c.withExclusiveAccess(func() error {
-		typed := c.run.TypeCommand(command)
-		limit := min(c.execTimeout, scenario.MaxDuration-c.run.Now())
-		err := c.await(typed, limit)
+		typed := c.scenarioRun.TypeCommand(command)
+		limit := min(c.execTimeout, scenario.MaxDuration-c.scenarioRun.Now())
+		err := c.awaitCommand(typed, limit)
 		if err == nil && !typed.Done() {
-			err = c.interrupt(typed)
+			err = c.interruptCommand(typed)
 			if err == nil {
 				err = fmt.Errorf("%s: %w within %v", scenario.FirstLine(command), ErrTimeout, limit)
 			}
 		}
-		output = newOutput(typed.Result())
+		output = outputFromStepResult(typed.Result())
 		return err
 	})
 	return output, err
 }
 
-// await runs the simulation until a command has ended or the limit has passed.
-func (c *Cluster) await(command *runner.TypedCommand, limit time.Duration) error {
-	deadline := c.run.Now() + limit
+// awaitCommand runs the simulation until a command has ended or the limit has passed.
+func (c *Cluster) awaitCommand(command *runner.TypedCommand, limit time.Duration) error {
+	deadline := c.scenarioRun.Now() + limit
 	for !command.Done() {
-		if next, ok := c.run.NextAt(); !ok || next > deadline {
-			return c.run.RunUntil(deadline)
+		if next, ok := c.scenarioRun.NextEventTime(); !ok || next > deadline {
+			return c.scenarioRun.RunUntil(deadline)
 		}
-		if err := c.run.Step(); err != nil {
+		if err := c.scenarioRun.Step(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// interrupt presses Ctrl-C, and lets the shell collect the command's output and exit status.
-func (c *Cluster) interrupt(command *runner.TypedCommand) error {
+// interruptCommand presses Ctrl-C, and lets the shell collect the command's output and exit status.
+func (c *Cluster) interruptCommand(command *runner.TypedCommand) error {
 	if err := command.Interrupt(); err != nil {
 		return err
 	}
-	return c.await(command, 0)
+	return c.awaitCommand(command, 0)
 }
 
 // Advance advances virtual time by d.
@@ -118,10 +118,10 @@ func (c *Cluster) Advance(d time.Duration) error {
 		if d < 0 {
 			return fmt.Errorf("cannot advance by %v: the duration is negative", d)
 		}
-		if d > scenario.MaxDuration-c.run.Now() {
+		if d > scenario.MaxDuration-c.scenarioRun.Now() {
 			return fmt.Errorf("cannot advance by %v: a simulation lasts at most %v", d, scenario.MaxDuration)
 		}
-		return c.run.RunUntil(c.run.Now() + d)
+		return c.scenarioRun.RunUntil(c.scenarioRun.Now() + d)
 	})
 }
 
@@ -134,7 +134,7 @@ func (c *Cluster) Advance(d time.Duration) error {
 func (c *Cluster) Eval(condition string) (bool, error) {
 	var holds bool
 	err := c.withExclusiveAccess(func() (err error) {
-		holds, err = c.run.Evaluate(condition)
+		holds, err = c.scenarioRun.EvaluateCondition(condition)
 		if err != nil {
 			return fmt.Errorf("condition %q: %w", condition, err)
 		}
@@ -147,7 +147,7 @@ func (c *Cluster) Eval(condition string) (bool, error) {
 func (c *Cluster) Events() ([]Event, error) {
 	var events []Event
 	err := c.withExclusiveAccess(func() error {
-		events = newEvents(runner.EventResults(c.run.Kernel.Trace(), c.run.Start, false))
+		events = newEvents(runner.TraceEventsToJSON(c.scenarioRun.Kernel.Trace(), c.scenarioRun.Start, false))
 		return nil
 	})
 	return events, err
@@ -170,11 +170,11 @@ func (c *Cluster) Close() {
 		return
 	}
 	c.mu.Lock()
-	idle := !c.closed && !c.busy && c.run != nil
+	idle := !c.closed && !c.callInProgress && c.scenarioRun != nil
 	c.closed = true
 	c.mu.Unlock()
 	if idle { // If a call is in progress, release closes the kernel when that call returns.
-		c.run.Kernel.Close()
+		c.scenarioRun.Kernel.Close()
 	}
 }
 
@@ -187,10 +187,10 @@ func (c *Cluster) isClosed() bool {
 // withExclusiveAccess calls fn with exclusive access to the run. It does not wait for access, because a controller that calls its own
 // cluster would deadlock.
 func (c *Cluster) withExclusiveAccess(fn func() error) (err error) {
-	if err := c.acquire(); err != nil {
+	if err := c.beginExclusiveCall(); err != nil {
 		return err
 	}
-	defer c.release()
+	defer c.endExclusiveCall()
 	defer catchPanic(&err)
 	err = fn()
 	if errors.Is(err, runner.ErrInterrupted) {
@@ -199,8 +199,8 @@ func (c *Cluster) withExclusiveAccess(fn func() error) (err error) {
 	return err
 }
 
-func (c *Cluster) acquire() error {
-	if c == nil || c.run == nil {
+func (c *Cluster) beginExclusiveCall() error {
+	if c == nil || c.scenarioRun == nil {
 		return errors.New("no cluster: get one from Start")
 	}
 	c.mu.Lock()
@@ -208,20 +208,20 @@ func (c *Cluster) acquire() error {
 	if c.closed {
 		return ErrClosed
 	}
-	if c.busy {
-		return errBusy
+	if c.callInProgress {
+		return errConcurrentCall
 	}
-	c.busy = true
+	c.callInProgress = true
 	return nil
 }
 
-func (c *Cluster) release() {
+func (c *Cluster) endExclusiveCall() {
 	c.mu.Lock()
-	c.busy = false
-	c.now = c.run.Now()
+	c.callInProgress = false
+	c.now = c.scenarioRun.Now()
 	closed := c.closed
 	c.mu.Unlock()
 	if closed {
-		c.run.Kernel.Close()
+		c.scenarioRun.Kernel.Close()
 	}
 }

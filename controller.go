@@ -53,9 +53,9 @@ type Controller struct {
 }
 
 const (
-	restartDelay      = 10 * time.Second // matches RestartSec in the kubelet's systemd unit
-	discoveryInterval = 10 * time.Second // how often controller-runtime retries a watch on an unknown kind
-	minRequeueAfter   = time.Millisecond // prevents a requeue loop from stalling virtual time
+	controllerRestartDelay = 10 * time.Second // matches RestartSec in the kubelet's systemd unit
+	discoveryInterval      = 10 * time.Second // how often controller-runtime retries a watch on an unknown kind
+	minRequeueAfter        = time.Millisecond // prevents a requeue loop from stalling virtual time
 )
 
 func validateControllers(controllers []Controller, cluster *spec.ClusterSpec) error {
@@ -78,10 +78,10 @@ func (c Controller) validate(cluster *spec.ClusterSpec) error {
 	if len(validation.IsDNS1123Label(c.Name)) > 0 {
 		return errors.New("the name must be a DNS label, such as pod-labeler")
 	}
-	if slices.Contains(packages.Components(), c.Name) || c.Name == "etcd" || c.Name == "containerd" {
+	if slices.Contains(packages.DownloadablePrograms(), c.Name) || c.Name == "etcd" || c.Name == "containerd" {
 		return errors.New("a component of the cluster has that name")
 	}
-	if _, ok := c.machineIn(cluster); !ok {
+	if _, ok := c.findMachineInCluster(cluster); !ok {
 		return fmt.Errorf("the cluster has no machine %q", c.machineName())
 	}
 	if c.Reconcile == nil {
@@ -98,9 +98,9 @@ func (c Controller) validate(cluster *spec.ClusterSpec) error {
 	return nil
 }
 
-func (c Controller) machineName() string { return cmp.Or(c.Machine, spec.Admin) }
+func (c Controller) machineName() string { return cmp.Or(c.Machine, spec.AdminMachineName) }
 
-func (c Controller) machineIn(cluster *spec.ClusterSpec) (spec.Machine, bool) {
+func (c Controller) findMachineInCluster(cluster *spec.ClusterSpec) (spec.Machine, bool) {
 	for _, machine := range cluster.Machines() {
 		if machine.Name == c.machineName() {
 			return machine, true
@@ -111,10 +111,10 @@ func (c Controller) machineIn(cluster *spec.ClusterSpec) (spec.Machine, bool) {
 
 // installController starts a validated controller, and restarts it whenever its machine boots or its process exits.
 func installController(cluster shell.Cluster, c Controller) {
-	machineSpec, _ := c.machineIn(cluster.Spec())
+	machineSpec, _ := c.findMachineInCluster(cluster.Spec())
 	machine := cluster.Machine(machineSpec.Name)
 	config := controlplane.ClientConfig{
-		Server:    "https://" + cluster.Spec().EndpointOf(machineSpec),
+		Server:    "https://" + cluster.Spec().APIEndpointFor(machineSpec),
 		User:      c.Name,
 		Groups:    []string{"system:masters"},
 		UserAgent: c.Name,
@@ -124,12 +124,12 @@ func installController(cluster shell.Cluster, c Controller) {
 		if machine.Stopping() {
 			return
 		}
-		process := machine.Start(c.Name, func(process *hardware.Process) {
+		process := machine.StartProcess(c.Name, func(process *hardware.Process) {
 			running := &controllerProcess{Controller: c, process: process, api: cluster.Client(process, config)}
 			process.Go("main", running.main)
 		})
 		boot := machine.Scope()
-		process.Wait(boot, func(hardware.ExitStatus) { boot.After(restartDelay, "restart", start) })
+		process.Wait(boot, func(hardware.ExitStatus) { boot.After(controllerRestartDelay, "restart", start) })
 	}
 	machine.OnBoot(start)
 	if machine.Booted() {
@@ -149,7 +149,7 @@ type controllerProcess struct {
 func (c *controllerProcess) main(p *sim.Proc) {
 	c.queue = controlplane.NewWorkQueue[api.Key](c.process.Scope(), controlplane.DefaultRateLimits())
 	primary := c.awaitResource(p, c.For)
-	informers := []controlplane.Syncer{
+	informers := []controlplane.CacheSyncer{
 		c.watch(primary, func(obj api.Object) { c.queue.Add(api.KeyOf(obj)) }),
 	}
 	for _, owned := range c.Owns {
@@ -167,7 +167,7 @@ func (c *controllerProcess) awaitResource(p *sim.Proc, obj Object) *api.Resource
 		if err == nil {
 			return resource
 		}
-		c.process.Scope().Emit(sim.Event{Level: sim.Story, Reason: "WatchError", Message: err.Error()})
+		c.process.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "WatchError", Message: err.Error()})
 		p.Sleep(discoveryInterval)
 	}
 }
@@ -195,9 +195,9 @@ func (c *controllerProcess) resourceOf(p *sim.Proc, obj Object) (*api.Resource, 
 }
 
 // watch starts an informer that calls changed with the old and the new state of every object that changes.
-func (c *controllerProcess) watch(resource *api.Resource, changed func(api.Object)) controlplane.Syncer {
+func (c *controllerProcess) watch(resource *api.Resource, changed func(api.Object)) controlplane.CacheSyncer {
 	informer := controlplane.NewInformer[api.Object](c.api, controlplane.InformerConfig{Resource: resource})
-	informer.Handle(controlplane.Handler[api.Object]{
+	informer.AddHandler(controlplane.InformerHandler[api.Object]{
 		OnAdd: changed,
 		OnUpdate: func(old, current api.Object) {
 			changed(old)
@@ -227,7 +227,7 @@ func (c *controllerProcess) reconcile(p *sim.Proc, key api.Key) error {
 	defer func() { client.proc = nil }()
 	requeueAfter, err := c.Reconcile(client, types.NamespacedName{Namespace: key.Namespace, Name: key.Name})
 	if err != nil {
-		c.process.Scope().Emit(sim.Event{Level: sim.Story, Reason: "ReconcileError", Message: key.String() + ": " + err.Error()})
+		c.process.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "ReconcileError", Message: key.String() + ": " + err.Error()})
 		return err
 	}
 	if requeueAfter > 0 {

@@ -45,7 +45,7 @@ func secretController() ksim.Controller {
 // startWithReconciler starts a cluster with a controller that calls reconcile for the Namespace default.
 func startWithReconciler(t *testing.T, reconcile func(*ksim.Client) (time.Duration, error)) *ksim.Cluster {
 	t.Helper()
-	return start(t, ksim.Options{Controllers: []ksim.Controller{{
+	return startTestCluster(t, ksim.Options{Controllers: []ksim.Controller{{
 		Name: "test",
 		For:  &corev1.Namespace{},
 		Reconcile: func(c *ksim.Client, key types.NamespacedName) (time.Duration, error) {
@@ -66,7 +66,7 @@ func TestControllerIsAffectedByFaults(t *testing.T) {
 		{"ssh worker-1 kill $(ssh worker-1 ps aux | awk '/copier/ {print $2}')", "true"},
 	} {
 		t.Run(tt.fault, func(t *testing.T) {
-			cluster := start(t, ksim.Options{Controllers: []ksim.Controller{secretController()}})
+			cluster := startTestCluster(t, ksim.Options{Controllers: []ksim.Controller{secretController()}})
 			const find = "kubectl get secret one --ignore-not-found -o name"
 			mustExec(t, cluster, "sleep 5; "+tt.fault)
 			mustExec(t, cluster, "sleep 2; kubectl create configmap one; sleep 2")
@@ -78,7 +78,7 @@ func TestControllerIsAffectedByFaults(t *testing.T) {
 }
 
 func TestOwnedObjectChangeReconcilesOwner(t *testing.T) {
-	cluster := start(t, ksim.Options{Controllers: []ksim.Controller{secretController()}})
+	cluster := startTestCluster(t, ksim.Options{Controllers: []ksim.Controller{secretController()}})
 	mustExec(t, cluster, "kubectl create configmap one && sleep 1 && kubectl delete secret one --wait=false")
 	mustExec(t, cluster, "sleep 1; kubectl get secret one")
 }
@@ -87,7 +87,7 @@ func TestAControllerReconcilesCustomResources(t *testing.T) {
 	newWidget := func() *unstructured.Unstructured {
 		return &unstructured.Unstructured{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "Widget"}}
 	}
-	cluster := start(t, ksim.Options{Controllers: []ksim.Controller{{
+	cluster := startTestCluster(t, ksim.Options{Controllers: []ksim.Controller{{
 		Name: "widgets",
 		For:  newWidget(),
 		Reconcile: func(c *ksim.Client, key types.NamespacedName) (time.Duration, error) {

@@ -20,7 +20,7 @@ import (
 	"ksim"
 )
 
-func readMetric(name string) uint64 {
+func readRuntimeMetric(name string) uint64 {
 	sample := []metrics.Sample{{Name: name}}
 	metrics.Read(sample)
 	return sample[0].Value.Uint64()
@@ -28,16 +28,16 @@ func readMetric(name string) uint64 {
 
 func TestImportHasNoGlobalSideEffects(t *testing.T) {
 	goroutines := runtime.NumGoroutine()
-	cluster := start(t, ksim.Options{Controllers: []ksim.Controller{secretController()}})
+	cluster := startTestCluster(t, ksim.Options{Controllers: []ksim.Controller{secretController()}})
 	mustExec(t, cluster, "kubectl get nodes; ssh cp-1 etcdctl --help; sleep 100 &")
 	cluster.Close()
 	assert.LessOrEqual(t, runtime.NumGoroutine(), goroutines)
 
 	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
-		assert.EqualValues(t, 100, readMetric("/gc/gogc:percent"))
-		assert.EqualValues(t, uint64(1<<63-1), readMetric("/gc/gomemlimit:bytes"))
+		assert.EqualValues(t, 100, readRuntimeMetric("/gc/gogc:percent"))
+		assert.EqualValues(t, uint64(1<<63-1), readRuntimeMetric("/gc/gomemlimit:bytes"))
 	}
-	assert.Zero(t, readMetric("/gc/cycles/forced:gc-cycles"))
+	assert.Zero(t, readRuntimeMetric("/gc/cycles/forced:gc-cycles"))
 	flag.VisitAll(func(f *flag.Flag) {
 		assert.True(t, strings.HasPrefix(f.Name, "test."), "the flag %s was registered", f.Name)
 	})

@@ -45,13 +45,13 @@ type handle = load.Handle
 // file it wraps [io/fs.ErrNotExist]. Exams and sealed drills are refused.
 func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
 	defer catchPanic(&err)
-	file, err := load.Find(nameOrPath)
+	file, err := load.FindScenario(nameOrPath)
 	if err != nil {
 		return nil, err
 	}
 	if file.Builtin {
 		file.Prevalidated = true
-		file.Mode = scenario.CheckedVariant
+		file.OverrideMode = scenario.OverrideKeepExpectations
 	}
 	return parse(file, settings)
 }
@@ -62,12 +62,12 @@ func Parse(data []byte, settings ...string) (s *Scenario, err error) {
 	defer catchPanic(&err)
 	// The scenario reads its text again for each seed, and the caller may reuse the slice.
 	file := scenario.Source{Name: "scenario.yaml", Data: append([]byte(nil), data...)}
-	_, file.Sealed, _ = drill.Unseal(file.Name, file.Data)
+	_, file.HiddenFromLearner, _ = drill.DecodeSealedDrill(file.Name, file.Data)
 	return parse(file, settings)
 }
 
 func parse(file scenario.Source, settings []string) (*Scenario, error) {
-	if file.Sealed {
+	if file.HiddenFromLearner {
 		return nil, fmt.Errorf("%s is sealed for learners: only ksim drill and ksim play open it", file.Name)
 	}
 	if drill.IsExam(file.Data) {
@@ -86,7 +86,7 @@ func parse(file scenario.Source, settings []string) (*Scenario, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Scenario{load.Wrap(parsed)}, nil
+	return &Scenario{load.WrapScenario(parsed)}, nil
 }
 
 // Options configure a simulation. The zero value is ready to use.
@@ -101,19 +101,19 @@ type Options struct {
 
 // validateArgs validates the arguments of Run and Start, and returns the parsed scenario.
 func validateArgs(s *Scenario, o Options) (*scenario.Scenario, error) {
-	if s == nil || load.Unwrap(s) == nil {
+	if s == nil || load.UnwrapScenario(s) == nil {
 		return nil, errors.New("no scenario: get one from Load or Parse")
 	}
 	if o.ExecTimeout < 0 || o.ExecTimeout > scenario.MaxDuration {
 		return nil, fmt.Errorf("invalid ExecTimeout %v: want 0 to %v", o.ExecTimeout, scenario.MaxDuration)
 	}
-	parsed := load.Unwrap(s)
+	parsed := load.UnwrapScenario(s)
 	return parsed, validateControllers(o.Controllers, parsed.Spec)
 }
 
-// newRun builds the cluster of a scenario. The run calls stopped about every thousand events, and fails with
+// newScenarioRun builds the cluster of a scenario. The run calls stopped about every thousand events, and fails with
 // runner.ErrInterrupted once that returns true.
-func newRun(s *scenario.Scenario, o Options, stopped func() bool) (*runner.ScenarioRun, error) {
+func newScenarioRun(s *scenario.Scenario, o Options, stopped func() bool) (*runner.ScenarioRun, error) {
 	options := runner.Options{Progress: func(time.Duration) bool { return !stopped() }}
 	if o.Seed != 0 {
 		options.Seed = &o.Seed
@@ -121,8 +121,8 @@ func newRun(s *scenario.Scenario, o Options, stopped func() bool) (*runner.Scena
 	return runner.NewRun(s, options)
 }
 
-// prepare brings a run to time zero, and starts the caller's controllers.
-func prepare(run *runner.ScenarioRun, o Options) error {
+// startRunAndControllers brings a run to time zero, and starts the caller's controllers.
+func startRunAndControllers(run *runner.ScenarioRun, o Options) error {
 	if err := run.Prepare(); err != nil {
 		return err
 	}

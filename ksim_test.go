@@ -35,7 +35,7 @@ func parse(t *testing.T, settings ...string) *ksim.Scenario {
 	return scenario
 }
 
-func start(t *testing.T, o ksim.Options) *ksim.Cluster {
+func startTestCluster(t *testing.T, o ksim.Options) *ksim.Cluster {
 	t.Helper()
 	cluster, err := ksim.Start(parse(t), o)
 	require.NoError(t, err)
@@ -157,7 +157,7 @@ func TestParallelRunsWithOneSeedAreEqual(t *testing.T) {
 }
 
 func TestStartDoesNotRunSteps(t *testing.T) {
-	cluster := start(t, ksim.Options{})
+	cluster := startTestCluster(t, ksim.Options{})
 	require.NoError(t, cluster.Advance(time.Minute))
 	assert.Equal(t, time.Minute, cluster.Now())
 	events, err := cluster.Events()
@@ -169,7 +169,7 @@ func TestStartDoesNotRunSteps(t *testing.T) {
 
 func TestEvalDoesNotAffectTheSimulation(t *testing.T) {
 	drive := func(condition string) []ksim.Event {
-		cluster := start(t, ksim.Options{})
+		cluster := startTestCluster(t, ksim.Options{})
 		mustExec(t, cluster, "fault crash worker-1")
 		for range 10 {
 			require.NoError(t, cluster.Advance(10*time.Second))
@@ -184,7 +184,7 @@ func TestEvalDoesNotAffectTheSimulation(t *testing.T) {
 }
 
 func TestExecPreservesShellState(t *testing.T) {
-	cluster := start(t, ksim.Options{})
+	cluster := startTestCluster(t, ksim.Options{})
 	mustExec(t, cluster, "name=value")
 	output, err := cluster.Exec("echo $name; echo oops >&2; false")
 	require.NoError(t, err)
@@ -192,7 +192,7 @@ func TestExecPreservesShellState(t *testing.T) {
 }
 
 func TestClusterSurvivesUnusualCommands(t *testing.T) {
-	cluster := start(t, ksim.Options{ExecTimeout: 5 * time.Second})
+	cluster := startTestCluster(t, ksim.Options{ExecTimeout: 5 * time.Second})
 	for _, command := range []string{
 		"", "# nothing", "if", "no-such-program", "cat", "exit 3", "yes", "while true; do :; done",
 		"trap '' INT; sleep 100", "ssh worker-1 sleep 100", "wait until false",
@@ -207,7 +207,7 @@ func TestClusterSurvivesUnusualCommands(t *testing.T) {
 }
 
 func TestAnEndlessCommandIsInterrupted(t *testing.T) {
-	cluster := start(t, ksim.Options{ExecTimeout: time.Minute})
+	cluster := startTestCluster(t, ksim.Options{ExecTimeout: time.Minute})
 	output, err := cluster.Exec("kubectl get nodes --watch")
 	assert.ErrorIs(t, err, ksim.ErrTimeout)
 	assert.Contains(t, output.Stdout, "worker-1")
@@ -216,7 +216,7 @@ func TestAnEndlessCommandIsInterrupted(t *testing.T) {
 }
 
 func TestMisuseOfAClusterIsAnError(t *testing.T) {
-	cluster := start(t, ksim.Options{})
+	cluster := startTestCluster(t, ksim.Options{})
 	assert.ErrorContains(t, cluster.Advance(-time.Second), "negative")
 	assert.ErrorContains(t, cluster.Advance(math.MaxInt64), "at most")
 	for _, condition := range []string{"", "1 +", "42", "nodez", `nodes["worker-9"].ready == "True"`} {

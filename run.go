@@ -84,13 +84,13 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if err != nil {
 		return nil, err
 	}
-	run, err := newRun(parsed, o, func() bool { return ctx.Err() != nil })
+	run, err := newScenarioRun(parsed, o, func() bool { return ctx.Err() != nil })
 	if err != nil {
 		return nil, err
 	}
 	defer func() { run.Kernel.Close() }() // prepare may replace run.Kernel, so read the field only on return
 
-	err = prepare(run, o)
+	err = startRunAndControllers(run, o)
 	for err == nil && !run.Ended() {
 		err = run.Step()
 	}
@@ -108,18 +108,18 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 
 func newResult(from *runner.Result) *Result {
 	result := &Result{
-		Passed:   from.Verdict == runner.Pass,
+		Passed:   from.Verdict == runner.VerdictPass,
 		Seed:     from.Seed,
 		Duration: time.Duration(from.Duration),
 		Digest:   from.Digest,
 		Events:   newEvents(from.Events),
 	}
 	for _, step := range from.Steps {
-		result.Steps = append(result.Steps, Step{Name: step.Name, Command: step.Command, At: step.T, Output: newOutput(step)})
+		result.Steps = append(result.Steps, Step{Name: step.Name, Command: step.Command, At: step.T, Output: outputFromStepResult(step)})
 	}
 	for _, e := range from.Expectations {
 		result.Expectations = append(result.Expectations,
-			Expectation{Name: e.Name, Passed: e.Verdict == runner.Pass, At: e.T, Detail: e.Detail})
+			Expectation{Name: e.Name, Passed: e.Verdict == runner.VerdictPass, At: e.T, Detail: e.Detail})
 	}
 	for _, t := range from.Traffic {
 		result.Traffic = append(result.Traffic, Traffic{
@@ -136,11 +136,11 @@ func newResult(from *runner.Result) *Result {
 	return result
 }
 
-func newOutput(step runner.StepResult) Output {
-	return Output{Stdout: step.Stdout, Stderr: step.Stderr, ExitCode: step.Exit}
+func outputFromStepResult(step runner.StepResult) Output {
+	return Output{Stdout: step.Stdout, Stderr: step.Stderr, ExitCode: step.ExitCode}
 }
 
-func newEvents(from []runner.EventResult) []Event {
+func newEvents(from []runner.TraceEventJSON) []Event {
 	events := make([]Event, len(from))
 	for i, e := range from {
 		events[i] = Event{

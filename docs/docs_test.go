@@ -21,7 +21,7 @@ import (
 	"ksim/internal/scenario"
 )
 
-var update = flag.Bool("update", false, "write the generated parts of the documents anew")
+var updateGeneratedDocsFlag = flag.Bool("update", false, "write the generated parts of the documents anew")
 
 // documentPaths returns the paths of all documents, relative to this directory.
 func documentPaths(t *testing.T) []string {
@@ -38,7 +38,7 @@ func TestDocumentedPathsExist(t *testing.T) {
 	for _, document := range documentPaths(t) {
 		text, err := os.ReadFile(document)
 		require.NoError(t, err)
-		for _, path := range pathsIn(string(text)) {
+		for _, path := range repoPathsInText(string(text)) {
 			_, fromRoot := os.Stat(filepath.Join("..", path))
 			_, beside := os.Stat(filepath.Join(filepath.Dir(document), path))
 			assert.True(t, fromRoot == nil || beside == nil, "%s names %s, which does not exist", document, path)
@@ -46,13 +46,13 @@ func TestDocumentedPathsExist(t *testing.T) {
 	}
 }
 
-var exampleBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
+var yamlBlockPattern = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 
 // TestGuideExamplesParse checks that the YAML examples in the scenario guide are valid in a scenario file.
 func TestGuideExamplesParse(t *testing.T) {
 	guide, err := os.ReadFile("scenarios.md")
 	require.NoError(t, err)
-	for _, block := range exampleBlock.FindAllStringSubmatch(string(guide), -1) {
+	for _, block := range yamlBlockPattern.FindAllStringSubmatch(string(guide), -1) {
 		text := block[1]
 		if strings.HasPrefix(text, "metadata:") { // part of a Kubernetes manifest, not of a scenario
 			continue
@@ -68,7 +68,7 @@ func TestGuideExamplesParse(t *testing.T) {
 	}
 }
 
-var goBlock = regexp.MustCompile("(?s)```go\n.*?```")
+var goBlockPattern = regexp.MustCompile("(?s)```go\n.*?```")
 
 var (
 	backtickPattern = regexp.MustCompile("`([^` \n]+)`")
@@ -76,10 +76,10 @@ var (
 	repoPathPattern = regexp.MustCompile(`^(\./)?(cmd|sim|internal|test|tools|scenarios|docs|\.ci)(/[\w.*-]+)*/?$|^[\w-]+\.(md|mod)$`)
 )
 
-// pathsIn returns the repository paths mentioned in text: all local link targets, and backticked words that start like
+// repoPathsInText returns the repository paths mentioned in text: all local link targets, and backticked words that start like
 // a repository path.
-func pathsIn(text string) []string {
-	text = goBlock.ReplaceAllString(text, "") // A call such as f[T](x) looks like a link.
+func repoPathsInText(text string) []string {
+	text = goBlockPattern.ReplaceAllString(text, "") // A call such as f[T](x) looks like a link.
 	var paths []string
 	for _, match := range backtickPattern.FindAllStringSubmatch(text, -1) {
 		if repoPathPattern.MatchString(match[1]) && strings.ContainsAny(match[1], "/.") && !strings.Contains(match[1], "*") {
@@ -96,7 +96,7 @@ func pathsIn(text string) []string {
 
 func TestPathsAreFoundInDocuments(t *testing.T) {
 	assert.Equal(t, []string{"sim/kernel.go", "docs/", "fidelity.md"},
-		pathsIn("see `sim/kernel.go`, `docs/`, `kubectl get`, `nodes`, `web/x`, [facts](fidelity.md#top), [k](https://k8s.io)"))
+		repoPathsInText("see `sim/kernel.go`, `docs/`, `kubectl get`, `nodes`, `web/x`, [facts](fidelity.md#top), [k](https://k8s.io)"))
 }
 
 // TestDocumentsHaveNoLocalPathsOrPlaceholders checks that documents contain no machine-specific paths and no unfinished
@@ -111,14 +111,14 @@ func TestDocumentsHaveNoLocalPathsOrPlaceholders(t *testing.T) {
 	}
 }
 
-// component holds the parsed fields of one provenance comment.
-type component struct {
-	file, name, source, modelled, leftOut string
+// modeledComponent holds the parsed fields of one provenance comment.
+type modeledComponent struct {
+	file, name, upstreamSource, modeledBehavior, omittedBehavior string
 }
 
 const (
-	beginMarker = "<!-- begin: from the provenance comments; go test ./docs -update -->\n"
-	endMarker   = "<!-- end -->"
+	generatedBeginMarker = "<!-- begin: from the provenance comments; go test ./docs -update -->\n"
+	generatedEndMarker   = "<!-- end -->"
 )
 
 // TestFidelityListsEveryComponent checks that the table in docs/fidelity.md matches the "Models ..." comments in the
@@ -127,12 +127,12 @@ func TestFidelityListsEveryComponent(t *testing.T) {
 	table := fidelityTable(collectComponents(t))
 	text, err := os.ReadFile("fidelity.md")
 	require.NoError(t, err)
-	before, rest, found := strings.Cut(string(text), beginMarker)
+	before, rest, found := strings.Cut(string(text), generatedBeginMarker)
 	require.True(t, found, "fidelity.md has no place for the table")
-	_, after, found := strings.Cut(rest, endMarker)
+	_, after, found := strings.Cut(rest, generatedEndMarker)
 	require.True(t, found)
-	want := before + beginMarker + table + endMarker + after
-	if *update {
+	want := before + generatedBeginMarker + table + generatedEndMarker + after
+	if *updateGeneratedDocsFlag {
 		require.NoError(t, os.WriteFile("fidelity.md", []byte(want), 0o644))
 		return
 	}
@@ -140,9 +140,9 @@ func TestFidelityListsEveryComponent(t *testing.T) {
 }
 
 // collectComponents returns the simulator's provenance comments, sorted by file.
-func collectComponents(t *testing.T) []component {
+func collectComponents(t *testing.T) []modeledComponent {
 	t.Helper()
-	var all []component
+	var all []modeledComponent
 	require.NoError(t, filepath.WalkDir("../sim", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
@@ -152,29 +152,29 @@ func collectComponents(t *testing.T) []component {
 			return err
 		}
 		for _, group := range file.Comments {
-			for _, c := range parseProvenance(group) {
+			for _, c := range parseProvenanceComments(group) {
 				c.file = filepath.ToSlash(strings.TrimPrefix(path, "../"))
 				all = append(all, c)
 			}
 		}
 		return nil
 	}))
-	slices.SortStableFunc(all, func(a, b component) int {
+	slices.SortStableFunc(all, func(a, b modeledComponent) int {
 		return cmp.Or(strings.Compare(filepath.Dir(a.file), filepath.Dir(b.file)), strings.Compare(a.file, b.file))
 	})
 	return all
 }
 
-// parseProvenance parses the comment paragraphs that begin with "Models" into a name, the upstream source in
+// parseProvenanceComments parses the comment paragraphs that begin with "Models" into a name, the upstream source in
 // parentheses, what is modeled, and what is left out.
-func parseProvenance(group *ast.CommentGroup) []component {
-	var all []component
+func parseProvenanceComments(group *ast.CommentGroup) []modeledComponent {
+	var all []modeledComponent
 	for _, paragraph := range strings.Split(group.Text(), "\n\n") {
 		text, ok := strings.CutPrefix(strings.Join(strings.Fields(paragraph), " "), "Models ")
 		if !ok {
 			continue
 		}
-		var c component
+		var c modeledComponent
 		c.name, text, ok = strings.Cut(text, " (")
 		if ok {
 			depth, i := 1, 0
@@ -186,20 +186,20 @@ func parseProvenance(group *ast.CommentGroup) []component {
 					depth--
 				}
 			}
-			c.source, text = strings.TrimSuffix(text[:i], ")"), text[i:]
+			c.upstreamSource, text = strings.TrimSuffix(text[:i], ")"), text[i:]
 		} else {
 			c.name, text, _ = strings.Cut(c.name, ": ")
 		}
-		c.modelled, c.leftOut, _ = strings.Cut(text, "Leaves out: ")
-		c.modelled = strings.Trim(c.modelled, " :.,")
-		c.leftOut = strings.Trim(c.leftOut, " .")
+		c.modeledBehavior, c.omittedBehavior, _ = strings.Cut(text, "Leaves out: ")
+		c.modeledBehavior = strings.Trim(c.modeledBehavior, " :.,")
+		c.omittedBehavior = strings.Trim(c.omittedBehavior, " .")
 		c.name = strings.Trim(c.name, " .:")
 		all = append(all, c)
 	}
 	return all
 }
 
-func fidelityTable(all []component) string {
+func fidelityTable(all []modeledComponent) string {
 	var b strings.Builder
 	dir := ""
 	cell := func(s string) string { return strings.ReplaceAll(s, "|", `\|`) }
@@ -208,7 +208,7 @@ func fidelityTable(all []component) string {
 			dir = d
 			fmt.Fprintf(&b, "\n### %s\n\n| component | modelled | left out | source | file |\n|---|---|---|---|---|\n", dir)
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | `%s` |\n", cell(c.name), cell(c.modelled), cell(c.leftOut), cell(c.source),
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | `%s` |\n", cell(c.name), cell(c.modeledBehavior), cell(c.omittedBehavior), cell(c.upstreamSource),
 			c.file)
 	}
 	return b.String() + "\n"
@@ -223,7 +223,7 @@ func TestClaimsNameTheirScenarios(t *testing.T) {
 		require.NoError(t, err)
 		scenario, err := scenario.Parse(from)
 		require.NoError(t, err)
-		for _, claim := range scenario.Claims {
+		for _, claim := range scenario.ClaimIDs {
 			shown[claim] = append(shown[claim], name)
 		}
 	}
@@ -241,7 +241,7 @@ func TestClaimsNameTheirScenarios(t *testing.T) {
 	}
 	assert.Empty(t, shown, "claims that do not exist")
 	want := strings.Join(lines, "\n")
-	if *update {
+	if *updateGeneratedDocsFlag {
 		require.NoError(t, os.WriteFile("claims.md", []byte(want), 0o644))
 		return
 	}
@@ -258,10 +258,10 @@ func TestLibraryListsEveryScenario(t *testing.T) {
 	require.NoError(t, err)
 	before, rest, found := strings.Cut(string(text), marker)
 	require.True(t, found, "scenarios/README.md lacks the line %q", marker)
-	_, after, found := strings.Cut(rest, endMarker)
-	require.True(t, found, "scenarios/README.md lacks the line %q", endMarker)
-	want := before + marker + libraryTables(t) + endMarker + after
-	if *update {
+	_, after, found := strings.Cut(rest, generatedEndMarker)
+	require.True(t, found, "scenarios/README.md lacks the line %q", generatedEndMarker)
+	want := before + marker + scenarioLibraryTables(t) + generatedEndMarker + after
+	if *updateGeneratedDocsFlag {
 		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
 		return
 	}
@@ -279,8 +279,8 @@ var topicHeadings = map[string]string{
 	"surprises":   "Surprises",
 }
 
-// libraryTables returns a Markdown table of scenarios for each topic, in the order of ksim list.
-func libraryTables(t *testing.T) string {
+// scenarioLibraryTables returns a Markdown table of scenarios for each topic, in the order of ksim list.
+func scenarioLibraryTables(t *testing.T) string {
 	t.Helper()
 	summaries, err := scenario.Summaries()
 	require.NoError(t, err)
@@ -306,7 +306,7 @@ func libraryTables(t *testing.T) string {
 func TestIndexListsEveryDocument(t *testing.T) {
 	index, err := os.ReadFile("README.md")
 	require.NoError(t, err)
-	listed := pathsIn(string(index))
+	listed := repoPathsInText(string(index))
 	for _, document := range documentPaths(t) {
 		document = filepath.ToSlash(document)
 		isChapter := strings.HasPrefix(document, "guide/") && document != "guide/README.md"
@@ -321,8 +321,8 @@ func TestProvenanceIsRead(t *testing.T) {
 	group := &ast.CommentGroup{List: []*ast.Comment{
 		{Text: "// Models etcd's raft loop (server/etcdserver (raft.go), v3.6): persists, sends,"},
 		{Text: "// applies. Leaves out: auth."}, {Text: "//"}, {Text: "// More."}}}
-	assert.Equal(t, []component{{name: "etcd's raft loop", source: "server/etcdserver (raft.go), v3.6",
-		modelled: "persists, sends, applies", leftOut: "auth"}}, parseProvenance(group))
+	assert.Equal(t, []modeledComponent{{name: "etcd's raft loop", upstreamSource: "server/etcdserver (raft.go), v3.6",
+		modeledBehavior: "persists, sends, applies", omittedBehavior: "auth"}}, parseProvenanceComments(group))
 }
 
 var scenarioCommandPattern = regexp.MustCompile(`ksim (run|learn|shell|drill) ([a-z][a-z-]+)`)
@@ -330,7 +330,7 @@ var scenarioCommandPattern = regexp.MustCompile(`ksim (run|learn|shell|drill) ([
 // TestTheCourseFollowsTheGuide checks that "ksim learn" has the same chapters as the guide, with the scenarios and
 // drills that each chapter mentions.
 func TestTheCourseFollowsTheGuide(t *testing.T) {
-	course := scenario.Course()
+	course := scenario.CourseChapters()
 	pages, err := filepath.Glob("guide/[0-9]*.md")
 	require.NoError(t, err)
 	require.Greater(t, len(course), len(pages), "and the scenarios that the guide does not name")

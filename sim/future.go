@@ -150,7 +150,7 @@ func (q *Queue[T]) Get(p *Proc, timeout time.Duration) (value T, ok bool) {
 	first := q.items[0]
 	q.items[0] = queuedValue[T]{}
 	q.items = q.items[1:]
-	p.Because(first.cause)
+	p.SetCause(first.cause)
 	return first.value, true
 }
 

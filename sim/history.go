@@ -6,32 +6,32 @@ import (
 	"time"
 )
 
-// history stores the trace events of a run in encoded form. Kept as structs, hundreds of thousands of events with eight
+// traceHistory stores the trace events of a run in encoded form. Kept as structs, hundreds of thousands of events with eight
 // strings each would cost the garbage collector more than the cluster state does. Recurring strings (machines, reasons)
 // are interned. Messages are stored inline, and so are object names, since most objects appear only a few times; only
 // Routine events intern their object names.
-type history struct {
-	chunks    []*chunk
-	length    int
-	interned  []string // interned strings, indexed by ID minus 1
-	internIDs map[string]uint64
+type traceHistory struct {
+	chunks          []*eventChunk
+	length          int
+	internedStrings []string // interned strings, indexed by ID minus 1
+	internIDs       map[string]uint64
 }
 
-// chunk holds chunkSize encoded events. The last chunk of a history may hold fewer.
-type chunk struct {
-	ends [chunkSize]uint32 // end offset of each event in data
-	data []byte
+// eventChunk holds historyChunkSize encoded events. The last chunk of a history may hold fewer.
+type eventChunk struct {
+	endOffsets [historyChunkSize]uint32 // end offset of each event in data
+	data       []byte
 }
 
-const chunkSize = 512
+const historyChunkSize = 512
 
 // hasDetailsFlag is set in the first byte of an encoded event (its level) if the event has Details.
 const hasDetailsFlag = 0x80
 
-func (h *history) add(e *Event) {
-	place := h.length % chunkSize
+func (h *traceHistory) add(e *Event) {
+	place := h.length % historyChunkSize
 	if place == 0 {
-		c := &chunk{}
+		c := &eventChunk{}
 		if n := len(h.chunks); n > 0 { // Size the new chunk like the previous one, so that it rarely has to grow.
 			c.data = make([]byte, 0, len(h.chunks[n-1].data)*9/8)
 		}
@@ -39,7 +39,7 @@ func (h *history) add(e *Event) {
 	}
 	c := h.chunks[len(h.chunks)-1]
 	object, related := uint64(len(e.Object))<<1, uint64(len(e.Related))<<1
-	if e.Level == Routine {
+	if e.Level == LevelRoutine {
 		object, related = h.intern(e.Object)<<1|1, h.intern(e.Related)<<1|1
 	}
 	first := byte(e.Level)
@@ -56,33 +56,33 @@ func (h *history) add(e *Event) {
 			b = binary.AppendUvarint(b, n)
 		}
 	}
-	if e.Level != Routine {
+	if e.Level != LevelRoutine {
 		b = append(append(b, e.Object...), e.Related...)
 	}
 	c.data = append(b, e.Message...)
-	c.ends[place] = uint32(len(c.data))
+	c.endOffsets[place] = uint32(len(c.data))
 	h.length++
 }
 
 // hashLastChunk writes the given number and the newest chunk to a hash.
-func (h *history) hashLastChunk(to io.Writer, number uint64) {
+func (h *traceHistory) hashLastChunk(to io.Writer, number uint64) {
 	c := h.chunks[len(h.chunks)-1]
-	ends := binary.LittleEndian.AppendUint64(make([]byte, 0, 8+4*chunkSize), number)
-	for _, end := range c.ends {
+	ends := binary.LittleEndian.AppendUint64(make([]byte, 0, 8+4*historyChunkSize), number)
+	for _, end := range c.endOffsets {
 		ends = binary.LittleEndian.AppendUint32(ends, end)
 	}
 	_, _ = to.Write(ends) // writing to a hash never fails
 	_, _ = to.Write(c.data)
 }
 
-// hashInterned writes the interned strings to a hash.
-func (h *history) hashInterned(to io.Writer) {
-	for _, text := range h.interned {
+// hashInternedStrings writes the interned strings to a hash.
+func (h *traceHistory) hashInternedStrings(to io.Writer) {
+	for _, text := range h.internedStrings {
 		_, _ = io.WriteString(to, text+"\x00")
 	}
 }
 
-func (h *history) intern(text string) uint64 {
+func (h *traceHistory) intern(text string) uint64 {
 	if text == "" {
 		return 0
 	}
@@ -91,53 +91,53 @@ func (h *history) intern(text string) uint64 {
 		if h.internIDs == nil {
 			h.internIDs = map[string]uint64{}
 		}
-		h.interned = append(h.interned, text)
-		n = uint64(len(h.interned))
+		h.internedStrings = append(h.internedStrings, text)
+		n = uint64(len(h.internedStrings))
 		h.internIDs[text] = n
 	}
 	return n
 }
 
 // level returns the level of the event with the given ID. It decodes only the first byte.
-func (h *history) level(id EventID) Level {
-	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
+func (h *traceHistory) level(id EventID) Level {
+	c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
 	return Level(c.data[c.startOffset(place)] &^ hasDetailsFlag)
 }
 
 // time returns the time of the event with the given ID. It decodes only the field that follows the level.
-func (h *history) time(id EventID) Time {
-	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
+func (h *traceHistory) time(id EventID) Time {
+	c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
 	t, _ := binary.Uvarint(c.data[c.startOffset(place)+1:])
 	return Time(t)
 }
 
 // event decodes and returns the event with the given ID.
-func (h *history) event(id EventID) Event {
-	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
-	return h.decode(id, string(c.data[c.startOffset(place):c.ends[place]]))
+func (h *traceHistory) event(id EventID) Event {
+	c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
+	return h.decode(id, string(c.data[c.startOffset(place):c.endOffsets[place]]))
 }
 
-// appendFrom appends all events from the given ID onward to events. Messages from the same chunk share one allocation.
-func (h *history) appendFrom(id EventID, events []Event) []Event {
+// appendEventsFrom appends all events from the given ID onward to events. Messages from the same chunk share one allocation.
+func (h *traceHistory) appendEventsFrom(id EventID, events []Event) []Event {
 	for id <= EventID(h.length) {
-		c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
+		c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
 		begin := c.startOffset(place)
 		text := string(c.data[begin:])
-		for ; place < chunkSize && id <= EventID(h.length); place, id = place+1, id+1 {
-			events = append(events, h.decode(id, text[c.startOffset(place)-begin:c.ends[place]-begin]))
+		for ; place < historyChunkSize && id <= EventID(h.length); place, id = place+1, id+1 {
+			events = append(events, h.decode(id, text[c.startOffset(place)-begin:c.endOffsets[place]-begin]))
 		}
 	}
 	return events
 }
 
-func (c *chunk) startOffset(place int) uint32 {
+func (c *eventChunk) startOffset(place int) uint32 {
 	if place == 0 {
 		return 0
 	}
-	return c.ends[place-1]
+	return c.endOffsets[place-1]
 }
 
-func (h *history) decode(id EventID, text string) Event {
+func (h *traceHistory) decode(id EventID, text string) Event {
 	level, rest := Level(text[0]&^hasDetailsFlag), text[1:]
 	var numbers [10]uint64
 	for i := range numbers {
@@ -153,21 +153,21 @@ func (h *history) decode(id EventID, text string) Event {
 		}
 		e.Details = Details{How: h.internedString(more[0]), Name: h.internedString(more[1]), Count: int64(more[2]), Total: int64(more[3])}
 	}
-	e.Object, rest = h.cutName(numbers[8], rest)
-	e.Related, e.Message = h.cutName(numbers[9], rest)
+	e.Object, rest = h.decodeObjectName(numbers[8], rest)
+	e.Related, e.Message = h.decodeObjectName(numbers[9], rest)
 	return e
 }
 
-func (h *history) internedString(number uint64) string {
+func (h *traceHistory) internedString(number uint64) string {
 	if number == 0 {
 		return ""
 	}
-	return h.interned[number-1]
+	return h.internedStrings[number-1]
 }
 
-// cutName decodes an object name. If n is odd, n>>1 is the ID of an interned string; otherwise the name is the first
+// decodeObjectName decodes an object name. If n is odd, n>>1 is the ID of an interned string; otherwise the name is the first
 // n>>1 bytes of rest.
-func (h *history) cutName(n uint64, rest string) (name, after string) {
+func (h *traceHistory) decodeObjectName(n uint64, rest string) (name, after string) {
 	if n&1 == 1 {
 		return h.internedString(n >> 1), rest
 	}

@@ -10,19 +10,19 @@ import (
 // Kernel owns one simulation: its clock, event queue, processes, randomness and trace. It is not safe for concurrent
 // use. Separate kernels share no state.
 type Kernel struct {
-	seed            uint64
-	drawSeed        uint64       // the seed for random draws; changed by Reseed
-	idle            []*coroutine // coroutines available for reuse by a new process
-	coroutines      []*coroutine // every coroutine that was created and has not been stopped
-	root            *Scope
-	streams         map[string]*Stream
-	trace           *Trace
-	observers       []func(Event)
-	memos           map[any]any
-	closed          bool
-	epoch           time.Time
-	brokenMechanism string // name of the mechanism that a test has disabled, if any
-	lastSweepStep   uint64 // value of steps at the last sweep
+	seed                    uint64
+	currentSeed             uint64       // the seed for random draws; changed by Reseed
+	idleCoroutines          []*coroutine // coroutines available for reuse by a new process
+	coroutines              []*coroutine // every coroutine that was created and has not been stopped
+	root                    *Scope
+	randomStreams           map[string]*RandomStream
+	trace                   *Trace
+	observers               []func(Event)
+	memoizedValues          map[any]any
+	closed                  bool
+	epoch                   time.Time
+	mechanismDisabledByTest string // name of the mechanism that a test has disabled, if any
+	lastTimerCleanupStep    uint64 // value of steps at the last sweep
 
 	// The fields below are used by every event and are grouped for cache locality.
 	now             Time
@@ -31,8 +31,8 @@ type Kernel struct {
 	cause           EventID // the trace event that caused the current event
 	scope           *Scope  // the scope of the current event; reported in errors together with eventName
 	eventName       string
-	running         *Proc
-	toReap          []*Proc // blocked processes of killed scopes, to be unwound after the current event
+	runningProc     *Proc
+	procsToReap     []*Proc // blocked processes of killed scopes, to be unwound after the current event
 	failure         error
 	dirtyInvariants []*invariant // invariants to check after the current event
 	freeEvents      []*event     // events available for reuse
@@ -50,7 +50,7 @@ type invariant struct {
 
 // New returns a kernel at virtual time 0. All of its randomness derives from seed.
 func New(seed uint64) *Kernel {
-	k := &Kernel{seed: seed, drawSeed: seed, epoch: epoch, streams: map[string]*Stream{}}
+	k := &Kernel{seed: seed, currentSeed: seed, epoch: epoch, randomStreams: map[string]*RandomStream{}}
 	k.trace = newTrace()
 	k.root = &Scope{kernel: k, alive: true}
 	return k
@@ -74,9 +74,9 @@ func (k *Kernel) Steps() uint64 { return k.steps }
 // Cause returns the trace event that caused the currently running code.
 func (k *Kernel) Cause() EventID { return k.cause }
 
-// Because records trace event id as the cause of whatever the current callback or process does next. An id of 0 is
+// SetCause records trace event id as the cause of whatever the current callback or process does next. An id of 0 is
 // ignored. For a process, the cause lasts until its next wait returns, when the event that woke it becomes the cause.
-func (k *Kernel) Because(id EventID) {
+func (k *Kernel) SetCause(id EventID) {
 	if id != 0 {
 		k.cause = id
 	}
@@ -85,9 +85,9 @@ func (k *Kernel) Because(id EventID) {
 // Observe calls fn for every trace event emitted from now on. An observer must not modify the simulation.
 func (k *Kernel) Observe(fn func(Event)) { k.observers = append(k.observers, fn) }
 
-// Invariant registers check and returns a function to call whenever the state that check inspects has changed. The
+// RegisterInvariant registers check and returns a function to call whenever the state that check inspects has changed. The
 // check then runs after the current event. An error from check ends the run.
-func (k *Kernel) Invariant(name string, check func() error) (changed func()) {
+func (k *Kernel) RegisterInvariant(name string, check func() error) (changed func()) {
 	i := &invariant{name: name, check: check}
 	return func() {
 		if !i.dirty {
@@ -108,24 +108,24 @@ func (k *Kernel) checkInvariants() {
 	k.dirtyInvariants = k.dirtyInvariants[:0]
 }
 
-// Memo returns the value cached under key in this simulation, calling make to create it on first use. It is meant for
+// Memoize returns the value cached under key in this simulation, calling make to create it on first use. It is meant for
 // caches that save the simulator work and are invisible to simulated code, such as decoding the same bytes only once.
 // They would be package-level variables if simulations did not run in parallel. As with context keys, key should be of
 // a type defined by the caller.
-func (k *Kernel) Memo(key any, make func() any) any {
-	value, ok := k.memos[key]
+func (k *Kernel) Memoize(key any, make func() any) any {
+	value, ok := k.memoizedValues[key]
 	if !ok {
 		value = make()
-		if k.memos == nil {
-			k.memos = map[any]any{}
+		if k.memoizedValues == nil {
+			k.memoizedValues = map[any]any{}
 		}
-		k.memos[key] = value
+		k.memoizedValues[key] = value
 	}
 	return value
 }
 
-// NextAt returns when the next event is due; ok is false when there is none.
-func (k *Kernel) NextAt() (at Time, ok bool) { return k.queue.nextTime() }
+// NextEventTime returns when the next event is due; ok is false when there is none.
+func (k *Kernel) NextEventTime() (at Time, ok bool) { return k.queue.nextTime() }
 
 // Step runs the next event and then checks the invariants. An event of a dead scope is dropped, and an event of a
 // frozen scope is deferred. Step reports whether more events may remain. It returns an error if a process or callback
@@ -177,13 +177,13 @@ func (k *Kernel) step() {
 	e := k.event(due.eventIndex)
 	scope := e.scope
 	if !scope.alive {
-		k.release(e)
+		k.recycleEvent(e)
 		return
 	}
 	k.advance(due.at)
 	if scope.frozen > 0 {
-		k.queue.positions[e.index].slot = stashed
-		scope.stash = append(scope.stash, due)
+		k.queue.positions[e.index].slot = positionDeferredByFreeze
+		scope.deferredEvents = append(scope.deferredEvents, due)
 		return
 	}
 	k.cause = e.cause
@@ -191,9 +191,9 @@ func (k *Kernel) step() {
 	k.eventName = e.name
 	k.steps++
 	run := e.runner
-	k.release(e)
+	k.recycleEvent(e)
 	run.Run()
-	if len(k.toReap) > 0 {
+	if len(k.procsToReap) > 0 {
 		k.reapKilled()
 	}
 	if k.failure == nil && len(k.dirtyInvariants) > 0 {
@@ -213,7 +213,7 @@ func (k *Kernel) Close() {
 		c.stop()
 	}
 	k.coroutines = nil
-	k.idle = nil
+	k.idleCoroutines = nil
 	k.queue = queue{}
 	k.events = nil
 	k.freeEvents = nil
@@ -228,7 +228,7 @@ func (k *Kernel) advance(t Time) {
 // schedule queues an event. The caller must have checked that the scope is alive.
 func (k *Kernel) schedule(s *Scope, at Time, name string, run Runner) Timer {
 	if len(k.freeEvents) == 0 {
-		k.makeEvents()
+		k.growEventPool()
 	}
 	last := len(k.freeEvents) - 1
 	e := k.freeEvents[last]
@@ -239,14 +239,14 @@ func (k *Kernel) schedule(s *Scope, at Time, name string, run Runner) Timer {
 	e.name = name
 	e.runner = run
 	k.queue.push(queueItem{max(at, k.now), k.seq, e.index})
-	return Timer{e, e.gen}
+	return Timer{e, e.generation}
 }
 
 func (k *Kernel) event(n int32) *event {
 	return &k.events[uint32(n)/eventChunkSize][uint32(n)%eventChunkSize]
 }
 
-func (k *Kernel) makeEvents() {
+func (k *Kernel) growEventPool() {
 	first := int32(len(k.events) * eventChunkSize)
 	chunk := make([]event, eventChunkSize)
 	k.events = append(k.events, chunk)
@@ -257,15 +257,15 @@ func (k *Kernel) makeEvents() {
 	k.queue.positions = append(k.queue.positions, make([]queuePosition, eventChunkSize)...)
 }
 
-// sweep drops the callbacks of timers that belong to dead scopes. Such a timer may not be due for months, and until
+// dropDeadTimers drops the callbacks of timers that belong to dead scopes. Such a timer may not be due for months, and until
 // then its callback would keep its process's memory alive. Sweeps are infrequent, so the amortized cost per step is
 // small.
-func (k *Kernel) sweep() {
+func (k *Kernel) dropDeadTimers() {
 	const stepsPerEvent = 64 // A heuristic: keeps the amortized cost of sweeping low.
-	if k.steps-k.lastSweepStep < uint64(stepsPerEvent*eventChunkSize*len(k.events)) {
+	if k.steps-k.lastTimerCleanupStep < uint64(stepsPerEvent*eventChunkSize*len(k.events)) {
 		return
 	}
-	k.lastSweepStep = k.steps
+	k.lastTimerCleanupStep = k.steps
 	for _, chunk := range k.events {
 		for i := range chunk {
 			if e := &chunk[i]; e.scope != nil && !e.scope.alive {
@@ -275,9 +275,9 @@ func (k *Kernel) sweep() {
 	}
 }
 
-// release recycles e. Timers that still refer to it detect this by the changed generation.
-func (k *Kernel) release(e *event) {
-	e.gen++
+// recycleEvent recycles e. Timers that still refer to it detect this by the changed generation.
+func (k *Kernel) recycleEvent(e *event) {
+	e.generation++
 	e.scope, e.runner = nil, nil
 	k.freeEvents = append(k.freeEvents, e)
 }

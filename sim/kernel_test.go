@@ -124,7 +124,7 @@ func TestPanicInAProcessReachesStepWithNameTimeSeedAndStack(t *testing.T) {
 	k := newKernel(t)
 	k.Root().Child("cp-1").Go("controller", func(p *Proc) {
 		p.Sleep(2 * time.Second)
-		explode()
+		panicForTest()
 	})
 	err := k.RunUntil(Time(time.Minute))
 	var p *Panic
@@ -136,11 +136,11 @@ func TestPanicInAProcessReachesStepWithNameTimeSeedAndStack(t *testing.T) {
 	require.Equal(t, err, again, "a kernel that has failed does not go on")
 }
 
-func explode() { panic("boom") }
+func panicForTest() { panic("boom") }
 
 func TestPanicInACallbackIsAnErrorToo(t *testing.T) {
 	k := newKernel(t)
-	k.Root().After(0, "tick", explode)
+	k.Root().After(0, "tick", panicForTest)
 	_, err := k.Step()
 	require.ErrorContains(t, err, "panic in  (tick) at 0:00.000 (seed 1): boom")
 }
@@ -148,7 +148,7 @@ func TestPanicInACallbackIsAnErrorToo(t *testing.T) {
 func TestBrokenInvariantEndsTheRun(t *testing.T) {
 	k := newKernel(t)
 	n, checks := 0, 0
-	changed := k.Invariant("n stays below 3", func() error {
+	changed := k.RegisterInvariant("n stays below 3", func() error {
 		checks++
 		if n >= 3 {
 			return errors.New("n is 3")
@@ -229,7 +229,7 @@ func TestBroadcastWakesAllWaiters(t *testing.T) {
 	woken, late := 0, 0
 	for range 3 {
 		k.Root().Go("waits", func(p *Proc) {
-			if signal.Wait(p, Forever) {
+			if signal.Wait(p, NoTimeout) {
 				woken++
 			}
 		})
@@ -251,19 +251,19 @@ func TestCausePropagatesThroughTimersFuturesAndQueues(t *testing.T) {
 	q := NewQueue[string](k)
 	f := NewFuture[string]()
 	s.Go("reacts", func(p *Proc) {
-		_, _ = q.Get(p, Forever)
+		_, _ = q.Get(p, NoTimeout)
 		s.Emit(Event{Reason: "FromQueue"})
-		_, _ = f.Await(p, Forever)
+		_, _ = f.Await(p, NoTimeout)
 		s.Emit(Event{Reason: "FromFuture"})
 		p.Sleep(time.Second)
 		s.Emit(Event{Reason: "AfterSleep"})
 	})
 	s.After(time.Second, "fault", func() {
-		k.Because(s.Emit(Event{Reason: "Fault", Level: Fault}))
+		k.SetCause(s.Emit(Event{Reason: "Fault", Level: LevelFault}))
 		q.Put("x")
 	})
 	s.After(2*time.Second, "other", func() {
-		k.Because(s.Emit(Event{Reason: "Other"}))
+		k.SetCause(s.Emit(Event{Reason: "Other"}))
 		f.Resolve("x", nil)
 	})
 	runAll(t, k)
@@ -278,10 +278,10 @@ func TestCausePropagatesThroughTimersFuturesAndQueues(t *testing.T) {
 func TestRecoveryIsFoundByFollowingCauses(t *testing.T) {
 	k := newKernel(t)
 	s := k.Root()
-	crash := s.Emit(Event{Level: Fault, Reason: "Crash"})
+	crash := s.Emit(Event{Level: LevelFault, Reason: "Crash"})
 	failed := s.Emit(Event{Reason: "Failed", Cause: crash})
 	require.Zero(t, k.Trace().RecoveryOf(failed))
-	start := s.Emit(Event{Level: Fault, Reason: "Start"})
+	start := s.Emit(Event{Level: LevelFault, Reason: "Start"})
 	k.Trace().RecordRecovery(crash, start)
 	require.Equal(t, start, k.Trace().RecoveryOf(failed))
 	require.Zero(t, k.Trace().RecoveryOf(0))
@@ -408,7 +408,7 @@ func BenchmarkEmit(b *testing.B) {
 	k := newKernel(b)
 	b.ReportAllocs()
 	for range b.N {
-		k.Root().Emit(Event{Level: Routine, Machine: "cp-1", Component: "kube-apiserver", Reason: "Updated",
+		k.Root().Emit(Event{Level: LevelRoutine, Machine: "cp-1", Component: "kube-apiserver", Reason: "Updated",
 			Object: "lease/kube-node-lease/worker-1"})
 	}
 }

@@ -14,7 +14,7 @@ type Proc struct {
 	scope      *Scope
 	name       string
 	task       Task
-	co         *coroutine
+	coroutine  *coroutine
 	next, prev *Proc
 	waiting    bool // the process is blocked and has not been woken yet
 	timedOut   bool
@@ -98,16 +98,16 @@ func (s *Scope) GoInline(name string, fn func(p *Proc)) { s.GoTaskInline(name, t
 // GoTaskInline is like GoInline but takes a Task. It does not allocate.
 func (s *Scope) GoTaskInline(name string, task Task) {
 	k := s.kernel
-	if k.running != nil || !s.alive || s.frozen > 0 {
+	if k.runningProc != nil || !s.alive || s.frozen > 0 {
 		s.goTask(name, task)
 		return
 	}
-	c := k.coroutine()
+	c := k.acquireCoroutine()
 	if c.inlineProc == nil {
 		c.inlineProc = new(Proc)
 	}
 	p := c.inlineProc
-	*p = Proc{scope: s, name: name, task: task, co: c}
+	*p = Proc{scope: s, name: name, task: task, coroutine: c}
 	c.proc = p
 	s.procs.add(p)
 	p.resumeInline()
@@ -135,8 +135,8 @@ func (p *Proc) Cancel() {
 // Canceled reports whether Cancel was called.
 func (p *Proc) Canceled() bool { return p.canceled }
 
-// Because sets the trace cause of what the process does next. See Kernel.Because.
-func (p *Proc) Because(id EventID) { p.scope.kernel.Because(id) }
+// SetCause sets the trace cause of what the process does next. See Kernel.SetCause.
+func (p *Proc) SetCause(id EventID) { p.scope.kernel.SetCause(id) }
 
 // Sleep blocks the process for d of virtual time.
 func (p *Proc) Sleep(d time.Duration) { p.wait(max(d, 0)) }
@@ -148,8 +148,8 @@ func (p *Proc) wait(timeout time.Duration) (woken bool) {
 	if !p.scope.alive {
 		panic(errKilled)
 	}
-	if k.running != p { // not Assert, which would allocate its arguments on every call
-		panic(fmt.Sprintf("process %s waits while %v runs", p.name, k.running))
+	if k.runningProc != p { // not Assert, which would allocate its arguments on every call
+		panic(fmt.Sprintf("process %s waits while %v runs", p.name, k.runningProc))
 	}
 	if p.canceled {
 		return false
@@ -160,7 +160,7 @@ func (p *Proc) wait(timeout time.Duration) (woken bool) {
 	} else {
 		p.timer = Timer{}
 	}
-	p.co.yield(struct{}{})
+	p.coroutine.yield(struct{}{})
 	if p.killed || !p.scope.alive {
 		p.killed = true
 		panic(errKilled)
@@ -185,7 +185,7 @@ func (p *Proc) wakeInline() {
 	if !p.waiting || p.ended || !p.scope.alive {
 		return
 	}
-	if p.scope.kernel.running != nil || p.scope.frozen > 0 {
+	if p.scope.kernel.runningProc != nil || p.scope.frozen > 0 {
 		p.wake()
 		return
 	}
@@ -215,19 +215,19 @@ func (r *procRunner) Run() {
 	if p.waiting { // The process was not woken, so its timeout has expired.
 		p.waiting, p.timedOut = false, true
 	}
-	if p.co == nil {
-		p.co = k.coroutine()
-		p.co.proc = p
+	if p.coroutine == nil {
+		p.coroutine = k.acquireCoroutine()
+		p.coroutine.proc = p
 	}
-	k.running = p
-	p.co.next()
-	k.running = nil
+	k.runningProc = p
+	p.coroutine.next()
+	k.runningProc = nil
 }
 
-func (k *Kernel) coroutine() *coroutine {
-	if n := len(k.idle); n > 0 {
-		c := k.idle[n-1]
-		k.idle = k.idle[:n-1]
+func (k *Kernel) acquireCoroutine() *coroutine {
+	if n := len(k.idleCoroutines); n > 0 {
+		c := k.idleCoroutines[n-1]
+		k.idleCoroutines = k.idleCoroutines[:n-1]
 		return c
 	}
 	c, busy := &coroutine{kernel: k}, len(k.coroutines) < largeStackCoroutines
@@ -266,45 +266,45 @@ func growStack(i int) byte {
 func (c *coroutine) runBody() {
 	p, k := c.proc, c.kernel
 	defer func() {
-		if v := recover(); v != nil && !errorIs(v, errKilled) {
+		if v := recover(); v != nil && !panicValueIs(v, errKilled) {
 			k.failure = &Panic{Value: v, Where: p.scope.Path() + " (process " + p.name + ")", At: k.now, Seed: k.seed,
 				Stack: debug.Stack()}
 		}
 		p.ended = true
-		p.co = nil
+		p.coroutine = nil
 		c.proc = nil
 		p.task = nil
-		if !p.scope.alive { // The Proc may still be in Kernel.toReap, so it cannot be reused.
+		if !p.scope.alive { // The Proc may still be in Kernel.procsToReap, so it cannot be reused.
 			c.inlineProc = nil
 		}
 		p.scope.procs.remove(p)
-		k.idle = append(k.idle, c)
+		k.idleCoroutines = append(k.idleCoroutines, c)
 	}()
 	p.task.Run(p)
 }
 
-func errorIs(v any, target error) bool {
+func panicValueIs(v any, target error) bool {
 	err, ok := v.(error)
 	return ok && errors.Is(err, target)
 }
 
 // reapKilled unwinds the processes of scopes that were killed during the event.
 func (k *Kernel) reapKilled() {
-	for len(k.toReap) > 0 {
-		p := k.toReap[0]
-		k.toReap = k.toReap[1:]
+	for len(k.procsToReap) > 0 {
+		p := k.procsToReap[0]
+		k.procsToReap = k.procsToReap[1:]
 		if p.ended {
 			continue
 		}
 		p.killed = true
-		if p.co == nil { // the process never started
+		if p.coroutine == nil { // the process never started
 			p.ended = true
 			p.scope.procs.remove(p)
 			continue
 		}
-		k.running = p
-		p.co.next()
-		k.running = nil
+		k.runningProc = p
+		p.coroutine.next()
+		k.runningProc = nil
 		Assert(p.ended, "process %s waits in a defer after its scope was killed", p.name)
 	}
 }

@@ -17,12 +17,12 @@ func (fn callback) Run() { fn() }
 // event is a scheduled action. Events are recycled, so a Timer refers to one by pointer and generation; the queue
 // refers to it by index. An event fills exactly one CPU cache line.
 type event struct {
-	gen    uint64
-	index  int32
-	cause  EventID
-	scope  *Scope
-	name   string
-	runner Runner
+	generation uint64
+	index      int32
+	cause      EventID
+	scope      *Scope
+	name       string
+	runner     Runner
 }
 
 // queueItem is an event index and its due time. It contains no pointers, so moving items in the heap needs no GC write
@@ -37,87 +37,87 @@ func (a *queueItem) before(b *queueItem) bool { return a.at < b.at || a.at == b.
 
 // queuePosition is the location of a scheduled event in the queue.
 type queuePosition struct {
-	slot  int32 // slot number across all wheels, or inHeap or stashed
+	slot  int32 // slot number across all wheels, or positionInHeap or stashed
 	index int32 // index within the slot
 }
 
 const (
-	inHeap  = -1 // in the heap; the index is not tracked because it changes too often
-	stashed = -2 // the event is due, but its scope is frozen
+	positionInHeap           = -1 // in the heap; the index is not tracked because it changes too often
+	positionDeferredByFreeze = -2 // the event is due, but its scope is frozen
 )
 
 // queue holds events ordered by (at, seq). Events due soon are in a heap. Later events are kept unsorted in
 // hierarchical timing wheels and move to the heap as their time approaches. Most timers are timeouts that are stopped
 // long before they fire, so they are never sorted, and the heap holds little more than the messages in flight.
 type queue struct {
-	near      []queueItem // 4-ary heap of the events due in or before the slot that contains base
-	base      Time
-	length    int
-	positions []queuePosition // indexed by event index
-	wheels    [wheelCount]wheel
+	nearTermHeap  []queueItem // 4-ary heap of the events due in or before the slot that contains base
+	wheelBaseTime Time
+	length        int
+	positions     []queuePosition // indexed by event index
+	wheels        [timingWheelCount]timingWheel
 }
 
 const (
-	slotBits        = 6
-	slotCount       = 1 << slotBits
-	finestSlotShift = 22 // a slot of the first wheel spans 2^22 ns, about 4 ms
-	wheelCount      = (63 - finestSlotShift + slotBits - 1) / slotBits
+	wheelSlotBits        = 6
+	slotsPerWheel        = 1 << wheelSlotBits
+	finestWheelSlotShift = 22 // a slot of the first wheel spans 2^22 ns, about 4 ms
+	timingWheelCount     = (63 - finestWheelSlotShift + wheelSlotBits - 1) / wheelSlotBits
 )
 
-// wheel is one level of the timing wheel. It holds the events whose due time matches queue.base in all bits above this
+// timingWheel is one level of the timing wheel. It holds the events whose due time matches queue.wheelBaseTime in all bits above this
 // level's bit range, and exceeds it within that range. The bits in the range select the slot. Events within a slot are
 // unordered.
-type wheel struct {
-	occupied uint64 // bitmap of the non-empty slots
-	slots    [slotCount][]queueItem
-	spare    [][]queueItem // backing arrays of drained slots, kept for reuse
+type timingWheel struct {
+	occupied        uint64 // bitmap of the non-empty slots
+	slots           [slotsPerWheel][]queueItem
+	freeSlotBuffers [][]queueItem // backing arrays of drained slots, kept for reuse
 }
 
 // push adds an event that is not yet in the queue.
 func (q *queue) push(item queueItem) {
 	q.length++
-	q.put(item)
+	q.placeItem(item)
 }
 
-// put inserts an item into the heap, or into the wheel that covers the highest bit in which its time differs from base.
-func (q *queue) put(item queueItem) {
-	if item.at>>finestSlotShift <= q.base>>finestSlotShift {
-		q.positions[item.eventIndex].slot = inHeap
-		q.near = append(q.near, item)
-		q.siftUp(len(q.near)-1, item)
+// placeItem inserts an item into the heap, or into the wheel that covers the highest bit in which its time differs from base.
+func (q *queue) placeItem(item queueItem) {
+	if item.at>>finestWheelSlotShift <= q.wheelBaseTime>>finestWheelSlotShift {
+		q.positions[item.eventIndex].slot = positionInHeap
+		q.nearTermHeap = append(q.nearTermHeap, item)
+		q.siftUp(len(q.nearTermHeap)-1, item)
 		return
 	}
-	n := (bits.Len64(uint64(item.at^q.base)) - 1 - finestSlotShift) / slotBits
-	i := int(item.at>>(finestSlotShift+n*slotBits)) % slotCount
+	n := (bits.Len64(uint64(item.at^q.wheelBaseTime)) - 1 - finestWheelSlotShift) / wheelSlotBits
+	i := int(item.at>>(finestWheelSlotShift+n*wheelSlotBits)) % slotsPerWheel
 	w := &q.wheels[n]
-	if last := len(w.spare) - 1; last >= 0 && w.slots[i] == nil {
-		w.slots[i], w.spare = w.spare[last], w.spare[:last]
+	if last := len(w.freeSlotBuffers) - 1; last >= 0 && w.slots[i] == nil {
+		w.slots[i], w.freeSlotBuffers = w.freeSlotBuffers[last], w.freeSlotBuffers[:last]
 	}
-	q.positions[item.eventIndex] = queuePosition{int32(n*slotCount + i), int32(len(w.slots[i]))}
+	q.positions[item.eventIndex] = queuePosition{int32(n*slotsPerWheel + i), int32(len(w.slots[i]))}
 	w.slots[i] = append(w.slots[i], item)
 	w.occupied |= 1 << i
 }
 
 // nextTime returns when the earliest event is due; ok is false if the queue is empty.
 func (q *queue) nextTime() (at Time, ok bool) {
-	if len(q.near) == 0 {
+	if len(q.nearTermHeap) == 0 {
 		if q.length == 0 {
 			return 0, false
 		}
 		q.advance()
 	}
-	return q.near[0].at, true
+	return q.nearTermHeap[0].at, true
 }
 
 // pop removes and returns the earliest event. The queue must not be empty.
 func (q *queue) pop() queueItem {
-	if len(q.near) == 0 {
+	if len(q.nearTermHeap) == 0 {
 		q.advance()
 	}
 	q.length--
-	top, last := q.near[0], len(q.near)-1
-	moved := q.near[last]
-	q.near = q.near[:last]
+	top, last := q.nearTermHeap[0], len(q.nearTermHeap)-1
+	moved := q.nearTermHeap[last]
+	q.nearTermHeap = q.nearTermHeap[:last]
 	if last > 0 {
 		q.siftDown(0, moved)
 	}
@@ -126,19 +126,20 @@ func (q *queue) pop() queueItem {
 
 // advance moves base to the next occupied slot and redistributes its events, repeating until the heap is not empty.
 func (q *queue) advance() {
-	for n := 0; len(q.near) == 0; n++ {
+	for n := 0; len(q.nearTermHeap) == 0; n++ {
 		w := &q.wheels[n]
 		if w.occupied == 0 {
 			continue
 		}
 		i := bits.TrailingZeros64(w.occupied)
 		w.occupied &^= 1 << i
-		width := finestSlotShift + n*slotBits
-		q.base = (q.base>>(width+slotBits)<<slotBits | Time(i)) << width
+		width := finestWheelSlotShift + n*wheelSlotBits
+		q.wheelBaseTime = (q.wheelBaseTime>>(width+wheelSlotBits)<<wheelSlotBits | Time(i)) << width
 		items := w.slots[i]
-		w.slots[i], w.spare = nil, append(w.spare, items[:0]) // the slot's events move to the heap or to finer wheels
+		// the slot's events move to the heap or to finer wheels
+		w.slots[i], w.freeSlotBuffers = nil, append(w.freeSlotBuffers, items[:0])
 		for _, item := range items {
-			q.put(item)
+			q.placeItem(item)
 		}
 		n = -1
 	}
@@ -148,11 +149,11 @@ func (q *queue) advance() {
 func (q *queue) remove(n int32) {
 	q.length--
 	at := q.positions[n]
-	if at.slot == inHeap {
-		q.removeNear(slices.IndexFunc(q.near, func(item queueItem) bool { return item.eventIndex == n }))
+	if at.slot == positionInHeap {
+		q.removeFromHeap(slices.IndexFunc(q.nearTermHeap, func(item queueItem) bool { return item.eventIndex == n }))
 		return
 	}
-	w, i := &q.wheels[at.slot/slotCount], at.slot%slotCount
+	w, i := &q.wheels[at.slot/slotsPerWheel], at.slot%slotsPerWheel
 	items := w.slots[i]
 	last := len(items) - 1
 	if moved := items[last]; moved.eventIndex != n {
@@ -165,10 +166,10 @@ func (q *queue) remove(n int32) {
 	}
 }
 
-func (q *queue) removeNear(i int) {
-	last := len(q.near) - 1
-	moved := q.near[last]
-	q.near = q.near[:last]
+func (q *queue) removeFromHeap(i int) {
+	last := len(q.nearTermHeap) - 1
+	moved := q.nearTermHeap[last]
+	q.nearTermHeap = q.nearTermHeap[:last]
 	if i < last && !q.siftUp(i, moved) {
 		q.siftDown(i, moved)
 	}
@@ -180,18 +181,18 @@ func (q *queue) siftUp(i int, item queueItem) bool {
 	start := i
 	for i > 0 {
 		parent := (i - 1) / 4
-		if !item.before(&q.near[parent]) {
+		if !item.before(&q.nearTermHeap[parent]) {
 			break
 		}
-		q.near[i] = q.near[parent]
+		q.nearTermHeap[i] = q.nearTermHeap[parent]
 		i = parent
 	}
-	q.near[i] = item
+	q.nearTermHeap[i] = item
 	return i != start
 }
 
 func (q *queue) siftDown(i int, item queueItem) {
-	items := q.near
+	items := q.nearTermHeap
 	for {
 		first := 4*i + 1
 		if first >= len(items) {
@@ -209,5 +210,5 @@ func (q *queue) siftDown(i int, item queueItem) {
 		items[i] = items[least]
 		i = least
 	}
-	q.near[i] = item
+	q.nearTermHeap[i] = item
 }

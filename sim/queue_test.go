@@ -63,11 +63,11 @@ func compareQueueItems(a, b queueItem) int {
 // requireQueueInvariants checks the invariants that the queue maintains between calls.
 func requireQueueInvariants(t *rapid.T, q *queue, length int) {
 	require.Equal(t, length, q.length)
-	found := len(q.near)
-	for i, item := range q.near {
-		require.EqualValues(t, inHeap, q.positions[item.eventIndex].slot)
-		require.LessOrEqual(t, item.at>>finestSlotShift, q.base>>finestSlotShift)
-		require.False(t, i > 0 && item.before(&q.near[(i-1)/4]), "a child before its parent")
+	found := len(q.nearTermHeap)
+	for i, item := range q.nearTermHeap {
+		require.EqualValues(t, positionInHeap, q.positions[item.eventIndex].slot)
+		require.LessOrEqual(t, item.at>>finestWheelSlotShift, q.wheelBaseTime>>finestWheelSlotShift)
+		require.False(t, i > 0 && item.before(&q.nearTermHeap[(i-1)/4]), "a child before its parent")
 	}
 	for n := range q.wheels {
 		w := &q.wheels[n]
@@ -75,8 +75,8 @@ func requireQueueInvariants(t *rapid.T, q *queue, length int) {
 			require.Equal(t, len(items) > 0, w.occupied>>i&1 == 1)
 			found += len(items)
 			for at, item := range items {
-				require.Equal(t, queuePosition{int32(n*slotCount + i), int32(at)}, q.positions[item.eventIndex])
-				require.Greater(t, item.at>>finestSlotShift, q.base>>finestSlotShift)
+				require.Equal(t, queuePosition{int32(n*slotsPerWheel + i), int32(at)}, q.positions[item.eventIndex])
+				require.Greater(t, item.at>>finestWheelSlotShift, q.wheelBaseTime>>finestWheelSlotShift)
 			}
 		}
 	}

@@ -13,14 +13,14 @@ type Scope struct {
 	alive      bool
 	selfFrozen bool
 
-	parent    *Scope
-	name      string
-	machine   string
-	component string
-	killedBy  string
-	stash     []queueItem // events that came due while the scope was frozen
-	procs     procList
-	hooks     []*killHook
+	parent         *Scope
+	name           string
+	machine        string
+	component      string
+	killedBy       string
+	deferredEvents []queueItem // events that came due while the scope was frozen
+	procs          procList
+	killHooks      []*killHook
 
 	firstChild, lastChild    *Scope
 	nextSibling, prevSibling *Scope
@@ -46,9 +46,9 @@ func (s *Scope) Child(name string) *Scope {
 	return c
 }
 
-// Label sets the machine and component recorded in trace events of this scope and of children created later. An empty
+// SetTraceLabels sets the machine and component recorded in trace events of this scope and of children created later. An empty
 // string leaves that label unchanged. It returns s.
-func (s *Scope) Label(machine, component string) *Scope {
+func (s *Scope) SetTraceLabels(machine, component string) *Scope {
 	if machine != "" {
 		s.machine = machine
 	}
@@ -65,7 +65,7 @@ func (s *Scope) Kernel() *Kernel { return s.kernel }
 func (s *Scope) Now() Time { return s.kernel.now }
 
 // Rand returns the kernel's random stream of that name; see Kernel.Rand.
-func (s *Scope) Rand(stream string) *Stream { return s.kernel.Rand(stream) }
+func (s *Scope) Rand(stream string) *RandomStream { return s.kernel.Rand(stream) }
 
 // Alive reports whether the scope has not been killed.
 func (s *Scope) Alive() bool { return s.alive }
@@ -96,17 +96,17 @@ func (s *Scope) After(d time.Duration, name string, fn func()) Timer {
 	return s.kernel.schedule(s, s.kernel.now.Add(d), name, callback(fn))
 }
 
-// AfterRun is like After but takes a Runner. It does not allocate.
-func (s *Scope) AfterRun(d time.Duration, name string, r Runner) Timer {
+// ScheduleRunnerAfter is like After but takes a Runner. It does not allocate.
+func (s *Scope) ScheduleRunnerAfter(d time.Duration, name string, r Runner) Timer {
 	if !s.alive {
 		return Timer{}
 	}
 	return s.kernel.schedule(s, s.kernel.now.Add(d), name, r)
 }
 
-// AtRun is like AfterRun but takes an absolute time. A time in the past means now.
-func (s *Scope) AtRun(t Time, name string, r Runner) Timer {
-	return s.AfterRun(t.Sub(s.kernel.now), name, r)
+// ScheduleRunnerAt is like ScheduleRunnerAfter but takes an absolute time. A time in the past means now.
+func (s *Scope) ScheduleRunnerAt(t Time, name string, r Runner) Timer {
+	return s.ScheduleRunnerAfter(t.Sub(s.kernel.now), name, r)
 }
 
 // At is like After but takes an absolute time. A time in the past means now.
@@ -119,11 +119,11 @@ func (s *Scope) At(t Time, name string, fn func()) Timer {
 // dead process's connections. The returned function unregisters the hook.
 func (s *Scope) OnKill(fn func()) (remove func()) {
 	h := &killHook{fn}
-	s.hooks = append(s.hooks, h)
+	s.killHooks = append(s.killHooks, h)
 	return func() {
 		h.fn = nil
-		if n := len(s.hooks); n > 0 && s.hooks[n-1] == h {
-			s.hooks = s.hooks[:n-1]
+		if n := len(s.killHooks); n > 0 && s.killHooks[n-1] == h {
+			s.killHooks = s.killHooks[:n-1]
 		}
 	}
 }
@@ -141,14 +141,14 @@ func (s *Scope) Kill(why string) {
 	var dead []*Scope
 	s.markDead(&dead)
 	for _, d := range dead {
-		for i := len(d.hooks) - 1; i >= 0; i-- {
-			if fn := d.hooks[i].fn; fn != nil {
+		for i := len(d.killHooks) - 1; i >= 0; i-- {
+			if fn := d.killHooks[i].fn; fn != nil {
 				fn()
 			}
 		}
-		d.hooks = nil
+		d.killHooks = nil
 	}
-	s.kernel.sweep()
+	s.kernel.dropDeadTimers()
 }
 
 func (s *Scope) unlink(parent *Scope) {
@@ -174,12 +174,12 @@ func (s *Scope) markDead(dead *[]*Scope) {
 	}
 	s.firstChild, s.lastChild = nil, nil
 	for p := s.procs.first; p != nil; p = p.next {
-		s.kernel.toReap = append(s.kernel.toReap, p)
+		s.kernel.procsToReap = append(s.kernel.procsToReap, p)
 	}
-	for _, due := range s.stash {
-		s.kernel.release(s.kernel.event(due.eventIndex))
+	for _, due := range s.deferredEvents {
+		s.kernel.recycleEvent(s.kernel.event(due.eventIndex))
 	}
-	s.stash = nil
+	s.deferredEvents = nil
 	*dead = append(*dead, s)
 }
 
@@ -188,7 +188,7 @@ func (s *Scope) markDead(dead *[]*Scope) {
 func (s *Scope) Freeze() {
 	if !s.selfFrozen && s.alive {
 		s.selfFrozen = true
-		s.addFrozen(1)
+		s.adjustFreezeCount(1)
 	}
 }
 
@@ -198,53 +198,53 @@ func (s *Scope) Thaw() {
 		return
 	}
 	s.selfFrozen = false
-	s.addFrozen(-1)
+	s.adjustFreezeCount(-1)
 	var due []queueItem
-	s.unstash(&due)
+	s.collectDeferredEvents(&due)
 	s.kernel.requeue(due)
 }
 
-func (s *Scope) addFrozen(n int32) {
+func (s *Scope) adjustFreezeCount(n int32) {
 	s.frozen += n
 	for c := s.firstChild; c != nil; c = c.nextSibling {
-		c.addFrozen(n)
+		c.adjustFreezeCount(n)
 	}
 }
 
-func (s *Scope) unstash(due *[]queueItem) {
+func (s *Scope) collectDeferredEvents(due *[]queueItem) {
 	if s.frozen == 0 {
-		*due = append(*due, s.stash...)
-		s.stash = nil
+		*due = append(*due, s.deferredEvents...)
+		s.deferredEvents = nil
 	}
 	for c := s.firstChild; c != nil; c = c.nextSibling {
-		c.unstash(due)
+		c.collectDeferredEvents(due)
 	}
 }
 
 // Timer is a handle to an event scheduled with After. The zero Timer is not pending.
 type Timer struct {
-	e   *event
-	gen uint64
+	event      *event
+	generation uint64
 }
 
 // Pending reports whether the timer has neither run nor been stopped.
-func (t Timer) Pending() bool { return t.e != nil && t.e.gen == t.gen }
+func (t Timer) Pending() bool { return t.event != nil && t.event.generation == t.generation }
 
 // Stop prevents the timer from firing. It reports whether the timer was still pending.
 func (t Timer) Stop() bool {
 	if !t.Pending() {
 		return false
 	}
-	scope := t.e.scope
+	scope := t.event.scope
 	k := scope.kernel
 	switch {
 	case k.closed:
 		return false
-	case k.queue.positions[t.e.index].slot == stashed:
-		scope.stash = slices.DeleteFunc(scope.stash, func(due queueItem) bool { return due.eventIndex == t.e.index })
+	case k.queue.positions[t.event.index].slot == positionDeferredByFreeze:
+		scope.deferredEvents = slices.DeleteFunc(scope.deferredEvents, func(due queueItem) bool { return due.eventIndex == t.event.index })
 	default:
-		k.queue.remove(t.e.index)
+		k.queue.remove(t.event.index)
 	}
-	k.release(t.e)
+	k.recycleEvent(t.event)
 	return true
 }

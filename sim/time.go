@@ -8,8 +8,8 @@ import (
 // Time is virtual time, in nanoseconds since the kernel was created.
 type Time int64
 
-// Forever means "no timeout" wherever a wait takes a duration.
-const Forever time.Duration = -1
+// NoTimeout means "no timeout" wherever a wait takes a duration.
+const NoTimeout time.Duration = -1
 
 // Add returns t + d.
 func (t Time) Add(d time.Duration) Time { return t + Time(d) }
@@ -37,5 +37,5 @@ var epoch = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 // SetEpoch sets the wall-clock time at virtual time 0. Call it before running any events.
 func (k *Kernel) SetEpoch(at time.Time) { k.epoch = at.UTC() }
 
-// Wall returns the wall-clock time at virtual time t, without any clock skew.
-func (k *Kernel) Wall(t Time) time.Time { return k.epoch.Add(t.Duration()) }
+// WallClockTime returns the wall-clock time at virtual time t, without any clock skew.
+func (k *Kernel) WallClockTime(t Time) time.Time { return k.epoch.Add(t.Duration()) }

@@ -16,14 +16,14 @@ type EventID uint64
 type Level uint8
 
 const (
-	// Detail events appear only in verbose output: reconciliations and minor writes.
-	Detail Level = iota
-	// Routine events recur constantly in a healthy cluster: heartbeats and Lease renewals.
-	Routine
-	// Story events are the significant events shown in the report of a run.
-	Story
-	// Fault events are external actions: scenario steps, injected faults and commands.
-	Fault
+	// LevelDetail events appear only in verbose output: reconciliations and minor writes.
+	LevelDetail Level = iota
+	// LevelRoutine events recur constantly in a healthy cluster: heartbeats and Lease renewals.
+	LevelRoutine
+	// LevelStory events are the significant events shown in the report of a run.
+	LevelStory
+	// LevelFault events are external actions: scenario steps, injected faults and commands.
+	LevelFault
 )
 
 // Event is one entry of the trace: what happened to an object, and why. Reports must rely on the structured fields
@@ -82,18 +82,18 @@ type Details struct {
 
 // Trace is the record of a run: all events in order, and a running digest of them.
 type Trace struct {
-	history    history
-	decoded    []Event             // the events decoded so far by Events
-	hash       hash.Cloner         // hash of the history's full chunks
-	steps      uint64              // the kernel's step count when the newest event was emitted
-	writes     []writeRange        // sorted ranges of revisions; restoring etcd may bump the revision by a billion
-	recoveries map[EventID]EventID // maps an event that caused an outage to the event that ended it
+	history         traceHistory
+	decoded         []Event             // the events decoded so far by Events
+	hash            hash.Cloner         // hash of the history's full chunks
+	kernelSteps     uint64              // the kernel's step count when the newest event was emitted
+	etcdWriteRanges []etcdWriteRange    // sorted ranges of revisions; restoring etcd may bump the revision by a billion
+	recoveries      map[EventID]EventID // maps an event that caused an outage to the event that ended it
 }
 
-// writeRange holds the trace events of the writes that created consecutive etcd revisions, starting at revision first.
-type writeRange struct {
-	first int64
-	ids   []EventID
+// etcdWriteRange holds the trace events of the writes that created consecutive etcd revisions, starting at revision first.
+type etcdWriteRange struct {
+	firstRevision int64
+	eventIDs      []EventID
 }
 
 func newTrace() *Trace {
@@ -108,17 +108,17 @@ func (t *Trace) Len() int { return t.history.length }
 // Events returns all events in order. The slice must not be changed.
 func (t *Trace) Events() []Event {
 	if missing := t.Len() - len(t.decoded); missing > 0 {
-		t.decoded = t.history.appendFrom(EventID(len(t.decoded)+1), slices.Grow(t.decoded, missing))
+		t.decoded = t.history.appendEventsFrom(EventID(len(t.decoded)+1), slices.Grow(t.decoded, missing))
 	}
 	return t.decoded
 }
 
-// StoryEvents returns, in order, the events of level Story or Fault and the events that their Since fields refer to. In
+// SignificantEvents returns, in order, the events of level Story or Fault and the events that their Since fields refer to. In
 // a large run this is a small fraction of the trace.
-func (t *Trace) StoryEvents() []Event {
+func (t *Trace) SignificantEvents() []Event {
 	var ids []EventID
 	for id := EventID(1); id <= EventID(t.Len()); id++ {
-		if t.history.level(id) >= Story {
+		if t.history.level(id) >= LevelStory {
 			if since := t.history.event(id).Since; since != 0 {
 				ids = append(ids, since)
 			}
@@ -144,43 +144,43 @@ func (t *Trace) TimeOf(id EventID) Time { return t.history.time(id) }
 func (t *Trace) Digest() string {
 	h, err := t.hash.Clone()
 	Assert(err == nil, "SHA-256 cannot be copied: %v", err)
-	if t.Len()%chunkSize != 0 {
-		t.history.hashLastChunk(h, t.steps)
+	if t.Len()%historyChunkSize != 0 {
+		t.history.hashLastChunk(h, t.kernelSteps)
 	}
-	t.history.hashInterned(h)
+	t.history.hashInternedStrings(h)
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// RecordWrite records that event id is the write that created the given etcd revision.
-func (t *Trace) RecordWrite(revision int64, id EventID) {
+// RecordEtcdWrite records that event id is the write that created the given etcd revision.
+func (t *Trace) RecordEtcdWrite(revision int64, id EventID) {
 	const gap = 1 << 10 // the number of skipped revisions that a range may be padded with
 	w := t.findWriteRange(revision, gap)
 	if w == nil {
-		t.writes = append(t.writes, writeRange{first: revision})
-		slices.SortFunc(t.writes, func(a, b writeRange) int { return cmp.Compare(a.first, b.first) })
+		t.etcdWriteRanges = append(t.etcdWriteRanges, etcdWriteRange{firstRevision: revision})
+		slices.SortFunc(t.etcdWriteRanges, func(a, b etcdWriteRange) int { return cmp.Compare(a.firstRevision, b.firstRevision) })
 		w = t.findWriteRange(revision, gap)
 	}
-	for w.first+int64(len(w.ids)) <= revision {
-		w.ids = append(w.ids, 0)
+	for w.firstRevision+int64(len(w.eventIDs)) <= revision {
+		w.eventIDs = append(w.eventIDs, 0)
 	}
-	w.ids[revision-w.first] = id
+	w.eventIDs[revision-w.firstRevision] = id
 }
 
-// WriteOf returns the event of the write that created the given revision, or 0 if there is none. It propagates causes
+// EventOfRevision returns the event of the write that created the given revision, or 0 if there is none. It propagates causes
 // through the API: a component that reacts to an object calls Because(WriteOf(resourceVersion)).
-func (t *Trace) WriteOf(revision int64) EventID {
+func (t *Trace) EventOfRevision(revision int64) EventID {
 	if w := t.findWriteRange(revision, 0); w != nil {
-		return w.ids[revision-w.first]
+		return w.eventIDs[revision-w.firstRevision]
 	}
 	return 0
 }
 
 // findWriteRange returns the range that contains revision or that ends fewer than gap revisions before it, or nil if
 // there is none.
-func (t *Trace) findWriteRange(revision, gap int64) *writeRange {
-	for i := len(t.writes) - 1; i >= 0; i-- { // search backward, since most lookups are for recent revisions
-		if w := &t.writes[i]; revision >= w.first {
-			if revision < w.first+int64(len(w.ids))+gap {
+func (t *Trace) findWriteRange(revision, gap int64) *etcdWriteRange {
+	for i := len(t.etcdWriteRanges) - 1; i >= 0; i-- { // search backward, since most lookups are for recent revisions
+		if w := &t.etcdWriteRanges[i]; revision >= w.firstRevision {
+			if revision < w.firstRevision+int64(len(w.eventIDs))+gap {
 				return w
 			}
 			return nil
@@ -233,9 +233,9 @@ func (s *Scope) Emit(e Event) EventID {
 	}
 	t := k.trace
 	t.history.add(&e)
-	e.Seq, t.steps = EventID(t.Len()), k.steps
-	if t.Len()%chunkSize == 0 {
-		t.history.hashLastChunk(t.hash, t.steps)
+	e.Seq, t.kernelSteps = EventID(t.Len()), k.steps
+	if t.Len()%historyChunkSize == 0 {
+		t.history.hashLastChunk(t.hash, t.kernelSteps)
 	}
 	for _, fn := range k.observers {
 		fn(e)

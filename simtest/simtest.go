@@ -87,7 +87,7 @@ func Start(t testing.TB, o Options) *Cluster {
 				running = nil
 			}
 		})
-		if err := c.server.Expired(); err != nil {
+		if err := c.server.CheckMaxDuration(); err != nil {
 			t.Error(err)
 			c.server.Close() // otherwise clients would wait forever for their responses
 		}
@@ -102,26 +102,26 @@ func Start(t testing.TB, o Options) *Cluster {
 
 // openSession loads the scenario and runs it up to the start time in o.Scenario.
 func openSession(o Options) (*session.Session, error) {
-	moment, err := session.ParseMoment(cmp.Or(o.Scenario, "sandbox"))
+	moment, err := session.ParseLink(cmp.Or(o.Scenario, "sandbox"))
 	if err != nil {
 		return nil, err
 	}
 	options := moment.Options
-	options.Set = slices.Concat(options.Set, o.Set)
-	loaded, err := ksim.Load(options.ScenarioName, options.Set...)
+	options.ParamOverrides = slices.Concat(options.ParamOverrides, o.Set)
+	loaded, err := ksim.Load(options.ScenarioName, options.ParamOverrides...)
 	if err != nil {
 		return nil, err
 	}
 	// Clients compare object timestamps with their own clock, so a cluster that runs in real time gets the real date. A
 	// scenario that sets the clock or replays recorded clients keeps its own.
-	if parsed := load.Unwrap(loaded); o.Speed >= 0 && parsed.Cluster.Clock.IsZero() && parsed.Messages == nil {
-		options.Set = append(options.Set, "clock="+time.Now().Add(-options.At).UTC().Format(time.RFC3339))
-		loaded, err = ksim.Load(options.ScenarioName, options.Set...)
+	if parsed := load.UnwrapScenario(loaded); o.Speed >= 0 && parsed.Cluster.StartTime.IsZero() && parsed.Messages == nil {
+		options.ParamOverrides = append(options.ParamOverrides, "clock="+time.Now().Add(-options.StartAt).UTC().Format(time.RFC3339))
+		loaded, err = ksim.Load(options.ScenarioName, options.ParamOverrides...)
 		if err != nil {
 			return nil, err
 		}
 	}
-	parsed := load.Unwrap(loaded)
+	parsed := load.UnwrapScenario(loaded)
 	options.Seed = cmp.Or(o.Seed, ptr.Deref(moment.ExplicitSeed, parsed.DefaultSeed()))
 	options.NonInteractive = true
 	options.DiscardHistory = true
@@ -133,12 +133,12 @@ func (c *Cluster) shutdown(save string) {
 	defer c.session.Close()
 	c.server.Close()
 	if save != "" {
-		if err := c.session.SaveOver(save); err != nil {
+		if err := c.session.SaveOverwriting(save); err != nil {
 			c.t.Error(err)
 		}
 	}
 	for _, e := range c.session.RunToEnd().Expectations {
-		if e.Verdict == runner.Fail {
+		if e.Verdict == runner.VerdictFail {
 			c.t.Errorf("the scenario expects %q: %s", e.Name, e.Evidence())
 		}
 	}
@@ -162,8 +162,8 @@ func (c *Cluster) Run(command string) string {
 	c.commands <- func() bool {
 		if f := c.session; !begun {
 			f.Terminal, begun = &shell.LiveIO{Stdout: &out, Stderr: &out}, true
-			f.TypeAlongsideSteps(command)
-		} else if !f.Busy() {
+			f.TypeWithoutSuspendingSteps(command)
+		} else if !f.IsCommandRunning() {
 			f.Terminal = nil
 			status <- f.ExitStatus()
 			return true

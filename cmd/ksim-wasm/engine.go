@@ -27,62 +27,63 @@ import (
 	"ksim/internal/ui/cockpit"
 )
 
-// request is a message from the page. Exactly one field is set, apart from the fields that qualify Open.
-type request struct {
-	Open    string            `json:"open"`    // scenario or moment to open, such as quorum-loss@7:12?seed=3
-	Student string            `json:"student"` // ID of the student doing the drill
-	Exam    string            `json:"exam"`    // name of the exam that the drill belongs to
-	Files   map[string]string `json:"files"`   // contents of the files that Open may refer to, by file name
-	Watched bool              `json:"watched"` // show the drill as a demonstration instead of starting it
-	Key     string            `json:"key"`     // key name as used by the terminal UI: esc, ctrl-c, $
-	Text    string            `json:"text"`    // text that was typed or pasted in one piece
-	Run     string            `json:"run"`     // a command to run, regardless of the current view
-	Mouse   *mouse            `json:"mouse"`
-	Size    [2]int            `json:"size"`    // screen size in columns and lines
-	Film    string            `json:"film"`    // a moment whose run should be returned as playback data
-	Cluster string            `json:"cluster"` // dump of a real cluster, as printed by kubectl get -o yaml
-	Lose    string            `json:"lose"`    // part of the dumped cluster whose failure to simulate, such as zone/a
+// pageRequest is a message from the page. Exactly one field is set, apart from the fields that qualify Open.
+type pageRequest struct {
+	ScenarioToOpen string            `json:"open"`    // scenario or moment to open, such as quorum-loss@7:12?seed=3
+	StudentID      string            `json:"student"` // ID of the student doing the drill
+	ExamName       string            `json:"exam"`    // name of the exam that the drill belongs to
+	Files          map[string]string `json:"files"`   // contents of the files that Open may refer to, by file name
+	ShowAsDemo     bool              `json:"watched"` // show the drill as a demonstration instead of starting it
+	Key            string            `json:"key"`     // key name as used by the terminal UI: esc, ctrl-c, $
+	Text           string            `json:"text"`    // text that was typed or pasted in one piece
+	Command        string            `json:"run"`     // a command to run, regardless of the current view
+	Mouse          *mouseEvent       `json:"mouse"`
+	ScreenSize     [2]int            `json:"size"`    // screen size in columns and lines
+	PlaybackLink   string            `json:"film"`    // a moment whose run should be returned as playback data
+	ClusterDump    string            `json:"cluster"` // dump of a real cluster, as printed by kubectl get -o yaml
+	FailureTarget  string            `json:"lose"`    // part of the dumped cluster whose failure to simulate, such as zone/a
 }
 
-type mouse struct {
+type mouseEvent struct {
 	X     int    `json:"x"`
 	Y     int    `json:"y"`
 	Wheel string `json:"wheel"` // "up" or "down"; empty for a click
 }
 
-// reply is a message to the page. Unset fields are unchanged.
-type reply struct {
+// pageReply is a message to the page. Unset fields are unchanged.
+type pageReply struct {
 	Ready bool `json:"ready,omitempty"` // the engine now accepts requests
 	// changed screen lines by row, each as a list of [tone, text] pairs
-	Lines        map[int][][2]any `json:"lines,omitempty"`
-	Link         string           `json:"link,omitempty"`   // link to the moment currently shown
-	SavedSession string           `json:"typed,omitempty"`  // the drill session so far, in the format that ksim grade reads
-	Grade        *grade           `json:"grade,omitempty"`  // the drill's grade, once it is available
-	Copied       string           `json:"copied,omitempty"` // text to copy to the clipboard
-	Quit         bool             `json:"left,omitempty"`   // the user has quit
-	Wrong        string           `json:"wrong,omitempty"`  // error message of a failed request
-	FilmMoment   string           `json:"of,omitempty"`     // the moment that Film was requested for
-	Film         *pages.Film      `json:"film,omitempty"`
-	Digest       string           `json:"digest,omitempty"` // digest of the run that Film shows
+	ChangedScreenLines map[int][][2]any `json:"lines,omitempty"`
+	ShareLink          string           `json:"link,omitempty"` // link to the moment currently shown
+	// the drill session so far, in the format that ksim grade reads
+	SavedSession  string          `json:"typed,omitempty"`
+	Grade         *drillGrade     `json:"grade,omitempty"`  // the drill's grade, once it is available
+	ClipboardText string          `json:"copied,omitempty"` // text to copy to the clipboard
+	Quit          bool            `json:"left,omitempty"`   // the user has quit
+	ErrorMessage  string          `json:"wrong,omitempty"`  // error message of a failed request
+	PlaybackLink  string          `json:"of,omitempty"`     // the moment that Film was requested for
+	Playback      *pages.Playback `json:"film,omitempty"`
+	RunDigest     string          `json:"digest,omitempty"` // digest of the run that Film shows
 
-	Cluster *clusterSummary `json:"cluster,omitempty"` // summary of the cluster dump that was read
-	Case    *whatif.Case    `json:"case,omitempty"`    // result of the simulated failure
+	Cluster        *clusterSummary          `json:"cluster,omitempty"` // summary of the cluster dump that was read
+	FailureOutcome *whatif.DisruptionResult `json:"case,omitempty"`    // result of the simulated failure
 }
 
-type grade struct {
-	Score int `json:"score"`
-	Max   int `json:"max"`
+type drillGrade struct {
+	Score    int `json:"score"`
+	MaxScore int `json:"max"`
 }
 
 // clusterSummary summarizes the dump of a real cluster.
 type clusterSummary struct {
-	Nodes       int      `json:"nodes"`
-	Pods        int      `json:"pods"`
-	Losses      []string `json:"losses"` // failures that can be simulated, largest first
-	NotModelled []string `json:"notModelled"`
+	Nodes             int      `json:"nodes"`
+	Pods              int      `json:"pods"`
+	PossibleFailures  []string `json:"losses"` // failures that can be simulated, largest first
+	UnmodeledFeatures []string `json:"notModelled"`
 }
 
-func post(r reply) {
+func postReplyToPage(r pageReply) {
 	text, err := json.Marshal(r)
 	if err != nil {
 		panic(err) // A reply contains only types that JSON can encode.
@@ -92,11 +93,11 @@ func post(r reply) {
 
 func main() {
 	const most = 1024 // queue capacity. A heuristic: more input than anyone types during one frame.
-	requests := make(chan request, most)
+	requests := make(chan pageRequest, most)
 	js.Global().Set("onmessage", js.FuncOf(func(_ js.Value, args []js.Value) any {
-		var r request
+		var r pageRequest
 		if err := json.Unmarshal([]byte(args[0].Get("data").String()), &r); err != nil {
-			post(reply{Wrong: err.Error()})
+			postReplyToPage(pageReply{ErrorMessage: err.Error()})
 			return nil
 		}
 		select {
@@ -105,135 +106,135 @@ func main() {
 		}
 		return nil
 	}))
-	post(reply{Ready: true})
-	e := &engine{requests: requests, size: [2]int{100, 30}}
+	postReplyToPage(pageReply{Ready: true})
+	e := &engine{requests: requests, screenSize: [2]int{100, 30}}
 	for {
 		e.handleRequest(<-requests)
-		for e.pendingOpen.Open != "" {
-			e.open(e.pendingOpen)
+		for e.pendingOpenRequest.ScenarioToOpen != "" {
+			e.openSession(e.pendingOpenRequest)
 		}
 	}
 }
 
 // engine handles the page's requests and displays one session at a time.
 type engine struct {
-	requests    chan request
-	size        [2]int
-	pendingOpen request // pending request to open another session
-	sentLines   [][]cockpit.Span
-	cluster     *dump.Dump // the cluster dump supplied by the user
-	link        string
-	session     *session.Session
-	sentResult  *drill.Result // the drill result already sent to the page
+	requests           chan pageRequest
+	screenSize         [2]int
+	pendingOpenRequest pageRequest // pending request to open another session
+	sentScreenLines    [][]cockpit.StyledText
+	clusterDump        *dump.Dump // the cluster dump supplied by the user
+	shareLink          string
+	session            *session.Session
+	sentDrillResult    *drill.Result // the drill result already sent to the page
 }
 
 // handleRequest handles a request that does not need an open session.
-func (e *engine) handleRequest(r request) {
+func (e *engine) handleRequest(r pageRequest) {
 	switch {
-	case r.Open != "":
-		e.pendingOpen = r
-	case r.Size != [2]int{}:
-		e.size, e.sentLines = r.Size, nil
-	case r.Film != "":
-		respond(func() (reply, error) { return buildFilm(r.Film) })
-	case r.Cluster != "":
-		respond(func() (reply, error) { return e.loadCluster(r.Cluster) })
-	case r.Lose != "" && e.cluster != nil:
-		respond(func() (reply, error) {
+	case r.ScenarioToOpen != "":
+		e.pendingOpenRequest = r
+	case r.ScreenSize != [2]int{}:
+		e.screenSize, e.sentScreenLines = r.ScreenSize, nil
+	case r.PlaybackLink != "":
+		postReplyOrError(func() (pageReply, error) { return buildPlaybackReply(r.PlaybackLink) })
+	case r.ClusterDump != "":
+		postReplyOrError(func() (pageReply, error) { return e.loadCluster(r.ClusterDump) })
+	case r.FailureTarget != "" && e.clusterDump != nil:
+		postReplyOrError(func() (pageReply, error) {
 			const look = 10 * time.Minute // same duration as in ksim whatif
-			result, err := whatif.Simulate(e.cluster, whatif.Disruption{Action: "lose", Target: r.Lose}, look, nil)
-			return reply{Case: result}, err
+			result, err := whatif.Simulate(e.clusterDump, whatif.Disruption{Action: "lose", Target: r.FailureTarget}, look, nil)
+			return pageReply{FailureOutcome: result}, err
 		})
 	}
 }
 
-// respond posts the reply that find returns, or its error.
-func respond(find func() (reply, error)) {
-	err := cli.Safely(func() error {
+// postReplyOrError posts the reply that find returns, or its error.
+func postReplyOrError(find func() (pageReply, error)) {
+	err := cli.CallRecoveringPanic(func() error {
 		r, err := find()
 		if err != nil {
 			return err
 		}
-		post(r)
+		postReplyToPage(r)
 		return nil
 	})
 	if err != nil {
-		post(reply{Wrong: err.Error()})
+		postReplyToPage(pageReply{ErrorMessage: err.Error()})
 	}
 }
 
 // loadCluster parses a cluster dump and lists the failures that can be simulated: zones first, then control plane
 // nodes, then workers.
-func (e *engine) loadCluster(text string) (reply, error) {
-	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{Each: cli.ParallelFor})
+func (e *engine) loadCluster(text string) (pageReply, error) {
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{ParallelFor: cli.ParallelFor})
 	if err != nil {
-		return reply{}, err
+		return pageReply{}, err
 	}
-	if err := d.Check(); err != nil {
-		return reply{}, err
+	if err := d.CheckClusterSpec(); err != nil {
+		return pageReply{}, err
 	}
 	const most = 40 // maximum number of workers listed. A heuristic: more than a user will browse.
-	e.cluster = d
+	e.clusterDump = d
 	losses := slices.Concat(d.Zones(), d.ControlPlaneNodes(), d.Workers(most))
-	return reply{Cluster: &clusterSummary{Nodes: d.Nodes(), Pods: d.Pods, Losses: losses, NotModelled: d.NotModelled}}, nil
+	return pageReply{Cluster: &clusterSummary{Nodes: d.Nodes(), Pods: d.Pods, PossibleFailures: losses, UnmodeledFeatures: d.NotModelled}}, nil
 }
 
-// buildFilm runs a scenario up to the given moment and returns the playback data.
-func buildFilm(word string) (reply, error) {
-	loaded, err := (&cli.Request{}).LoadPart(word)
+// buildPlaybackReply runs a scenario up to the given moment and returns the playback data.
+func buildPlaybackReply(word string) (pageReply, error) {
+	loaded, err := (&cli.LoadOptions{}).LoadUpToTime(word)
 	if err != nil {
-		return reply{}, err
+		return pageReply{}, err
 	}
 	in := loaded[0]
-	run, err := story.Simulate(in.Scenario, in.Moment.Seed, runner.Options{Until: in.Moment.At})
+	run, err := story.Simulate(in.Scenario, in.Moment.Seed, runner.Options{StopAt: in.Moment.StartAt})
 	if err != nil {
-		return reply{}, err
+		return pageReply{}, err
 	}
 	run.Sanitize()
-	return reply{FilmMoment: word, Film: pages.NewFilm(run).AddStory(run), Digest: run.Result.Digest}, nil
+	return pageReply{PlaybackLink: word, Playback: pages.NewPlayback(run).AddTimelineText(run), RunDigest: run.Result.Digest}, nil
 }
 
-// open displays a session until the user quits or opens another one.
-func (e *engine) open(r request) {
-	e.pendingOpen = request{}
-	err := cli.Safely(func() error {
+// openSession displays a session until the user quits or opens another one.
+func (e *engine) openSession(r pageRequest) {
+	e.pendingOpenRequest = pageRequest{}
+	err := cli.CallRecoveringPanic(func() error {
 		for _, name := range slices.Sorted(maps.Keys(r.Files)) {
 			if err := os.WriteFile(name, []byte(r.Files[name]), 0o644); err != nil {
 				return err
 			}
 		}
-		s, err := (&cli.SessionOptions{Student: r.Student, Exam: r.Exam, WatchOnly: r.Watched}).OpenMoment(r.Open)
+		s, err := (&cli.SessionOptions{Student: r.StudentID, Exam: r.ExamName, WatchOnly: r.ShowAsDemo}).OpenAtArgumentTime(r.ScenarioToOpen)
 		if err != nil {
 			return err
 		}
 		defer s.Close()
 		c := cockpit.New(s, cockpit.OptionsFor(s, false)) // no questions here: the site's lesson pages ask them
-		e.sentLines = nil
-		e.link = ""
+		e.sentScreenLines = nil
+		e.shareLink = ""
 		e.session = s
-		return cockpit.RunEventLoop(c, e.requests, nil, func(r request) { e.handleInput(c, r) }, func() { e.sendScreen(c) })
+		return cockpit.RunEventLoop(c, e.requests, nil, func(r pageRequest) { e.handleInput(c, r) }, func() { e.sendScreen(c) })
 	})
 	switch {
 	case err != nil:
-		post(reply{Wrong: err.Error()})
-	case e.pendingOpen.Open == "":
-		post(reply{Quit: true})
+		postReplyToPage(pageReply{ErrorMessage: err.Error()})
+	case e.pendingOpenRequest.ScenarioToOpen == "":
+		postReplyToPage(pageReply{Quit: true})
 	}
 }
 
-func (e *engine) handleInput(c *cockpit.Cockpit, r request) {
+func (e *engine) handleInput(c *cockpit.Cockpit, r pageRequest) {
 	switch {
 	case r.Key != "":
-		c.Key(r.Key)
+		c.HandleKey(r.Key)
 	case r.Text != "":
 		c.Paste(r.Text)
-	case r.Run != "":
-		c.Type(r.Run)
+	case r.Command != "":
+		c.TypeCommand(r.Command)
 	case r.Mouse != nil:
-		c.Mouse(r.Mouse.X, r.Mouse.Y, r.Mouse.Wheel)
+		c.HandleMouse(r.Mouse.X, r.Mouse.Y, r.Mouse.Wheel)
 	default:
 		e.handleRequest(r)
-		if r.Open != "" {
+		if r.ScenarioToOpen != "" {
 			c.Close()
 		}
 	}
@@ -241,29 +242,29 @@ func (e *engine) handleInput(c *cockpit.Cockpit, r request) {
 
 // sendScreen sends the changed screen lines to the page.
 func (e *engine) sendScreen(c *cockpit.Cockpit) {
-	lines := c.RenderSpans(e.size[0], e.size[1])
-	now := reply{Lines: map[int][][2]any{}, Copied: c.TakeClipboard()}
+	lines := c.RenderSpans(e.screenSize[0], e.screenSize[1])
+	now := pageReply{ChangedScreenLines: map[int][][2]any{}, ClipboardText: c.TakeClipboard()}
 	for y, line := range lines {
-		if y < len(e.sentLines) && slices.Equal(line, e.sentLines[y]) {
+		if y < len(e.sentScreenLines) && slices.Equal(line, e.sentScreenLines[y]) {
 			continue
 		}
 		pieces := [][2]any{}
 		for _, p := range line {
 			pieces = append(pieces, [2]any{p.Tone, p.Text})
 		}
-		now.Lines[y] = pieces
+		now.ChangedScreenLines[y] = pieces
 	}
-	if link := c.Link(); c.IsIdle() && link != e.link {
-		e.link, now.Link = link, link
+	if link := c.ShareLink(); c.IsIdle() && link != e.shareLink {
+		e.shareLink, now.ShareLink = link, link
 		if e.session.Drill != nil {
 			now.SavedSession = string(e.session.Save())
 		}
 	}
-	if d := e.session.Drill; d != nil && d.Result != nil && d.Result != e.sentResult {
-		e.sentResult, now.Grade = d.Result, &grade{d.Result.Score, d.Result.Max}
+	if d := e.session.Drill; d != nil && d.Result != nil && d.Result != e.sentDrillResult {
+		e.sentDrillResult, now.Grade = d.Result, &drillGrade{d.Result.Score, d.Result.Max}
 	}
-	e.sentLines = lines
-	if len(now.Lines) > 0 || now.Copied != "" || now.Link != "" || now.Grade != nil {
-		post(now)
+	e.sentScreenLines = lines
+	if len(now.ChangedScreenLines) > 0 || now.ClipboardText != "" || now.ShareLink != "" || now.Grade != nil {
+		postReplyToPage(now)
 	}
 }

@@ -35,31 +35,31 @@ func TestSuggestedFixRepairsCluster(t *testing.T) {
 		{"", "kubectl create pdb web --selector app=web --min-available 3; kubectl drain worker-1 --ignore-daemonsets", "20s",
 			"kubectl scale deployment web --replicas=4", true},
 	} {
-		if !c.quick && !thorough.All() {
+		if !c.quick && !thorough.FullSuiteEnabled() {
 			continue
 		}
 		t.Run(c.scenario+c.does, func(t *testing.T) {
-			loaded, err := cli.LoadMoments([]string{cmp.Or(c.scenario, "playground")})
+			loaded, err := cli.LoadScenarioArgs([]string{cmp.Or(c.scenario, "playground")})
 			require.NoError(t, err)
 			f, err := session.New(loaded[0].Scenario, session.Options{Seed: 1})
 			require.NoError(t, err)
 			defer f.Close()
-			f.Advance(loaded[0].Moment.At, neverStop)
+			f.Advance(loaded[0].Moment.StartAt, neverStopCondition)
 			if c.does != "" {
-				f.Type(c.does)
+				f.TypeCommand(c.does)
 				after, err := time.ParseDuration(c.after)
 				require.NoError(t, err)
-				f.Advance(f.Now()+after, neverStop)
+				f.Advance(f.Now()+after, neverStopCondition)
 			}
-			for !f.Prepare(f.Now(), neverStop) {
+			for !f.PrecomputeWhileIdle(f.Now(), neverStopCondition) {
 				continue
 			}
 			if c.advises == "" {
-				assert.Nil(t, f.Advice)
+				assert.Nil(t, f.RepairAdvice)
 				return
 			}
-			require.NotNil(t, f.Advice)
-			assert.Contains(t, f.Advice.Command, c.advises)
+			require.NotNil(t, f.RepairAdvice)
+			assert.Contains(t, f.RepairAdvice.Command, c.advises)
 		})
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func newCheckCommand(s *cli.Streams) *cobra.Command {
-	o := &studies.Check{}
+	o := &studies.CheckOptions{}
 	cmd := &cobra.Command{
 		Use:   "check <scenario>...",
 		Short: "Test that scenarios teach what they claim",

@@ -20,17 +20,17 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// commandLine matches the ksim commands that the documentation tells readers to type.
-var commandLine = regexp.MustCompile("(?m)(?:^go run [.]/cmd/ksim|(?:`|^ *[$] )ksim) ([a-z-]+[^`\n]*)")
+// documentedCommandPattern matches the ksim commands that the documentation tells readers to type.
+var documentedCommandPattern = regexp.MustCompile("(?m)(?:^go run [.]/cmd/ksim|(?:`|^ *[$] )ksim) ([a-z-]+[^`\n]*)")
 
 // TestDocumentedCommandsExist checks that every ksim command and flag shown in the documentation exists.
 func TestDocumentedCommandsExist(t *testing.T) {
 	for document, text := range readDocuments(t) {
-		for _, line := range commandsIn(text) {
+		for _, line := range ksimCommandsInDocument(text) {
 			root := newRootCommand(bufferedStreams())
 			root.InitDefaultHelpCmd()
 			root.InitDefaultCompletionCmd()
-			command, rest, err := root.Find(splitWords(line))
+			command, rest, err := root.Find(splitShellWords(line))
 			if !assert.NoError(t, err, "%s: ksim %s", document, line) || command == root {
 				continue
 			}
@@ -44,8 +44,8 @@ func TestDocumentedCommandsExist(t *testing.T) {
 	}
 }
 
-// splitWords returns the unquoted words of a shell command, up to the first pipe or redirection.
-func splitWords(command string) []string {
+// splitShellWords returns the unquoted words of a shell command, up to the first pipe or redirection.
+func splitShellWords(command string) []string {
 	var words []string
 	// The parser returns an error at a pipe, which is ignored.
 	_ = syntax.NewParser().Words(strings.NewReader(command), func(w *syntax.Word) bool {
@@ -95,10 +95,10 @@ func readDocuments(t *testing.T) map[string]string {
 
 var codeBlockPattern = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
 
-// commandsIn returns the ksim commands shown in a document, both inline and in code blocks.
-func commandsIn(text string) []string {
+// ksimCommandsInDocument returns the ksim commands shown in a document, both inline and in code blocks.
+func ksimCommandsInDocument(text string) []string {
 	var lines []string
-	for _, match := range commandLine.FindAllStringSubmatch(text, -1) {
+	for _, match := range documentedCommandPattern.FindAllStringSubmatch(text, -1) {
 		lines = append(lines, match[1])
 	}
 	for _, match := range codeBlockPattern.FindAllStringSubmatch(text, -1) {
@@ -118,17 +118,17 @@ func bufferedStreams() *cli.Streams {
 }
 
 // loadScenario loads the scenario that a command-line argument refers to.
-func loadScenario(word string) (cli.Input, error) {
-	loaded, err := cli.LoadMoments([]string{word})
+func loadScenario(word string) (cli.ScenarioInput, error) {
+	loaded, err := cli.LoadScenarioArgs([]string{word})
 	if err != nil {
-		return cli.Input{}, err
+		return cli.ScenarioInput{}, err
 	}
 	return loaded[0], nil
 }
 
 // scenarioText returns the YAML source of the named scenario.
 func scenarioText(word string) string {
-	from, err := cli.Find(word)
+	from, err := cli.FindScenario(word)
 	if err != nil {
 		panic(err)
 	}
@@ -171,7 +171,7 @@ traffic: [{name: shop, service: shop, every: 1s}]
 duration: 2m
 expect:
 `
-	help, err := topics.ReadFile("topics/conditions.txt")
+	help, err := helpTopicFiles.ReadFile("topics/conditions.txt")
 	require.NoError(t, err)
 	for line := range strings.Lines(string(help)) {
 		if example, is := strings.CutPrefix(strings.TrimRight(line, "\n"), "  "); is && !strings.HasPrefix(example, "#") {

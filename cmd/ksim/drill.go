@@ -8,7 +8,7 @@ import (
 )
 
 func newDrillCommand(s *cli.Streams) *cobra.Command {
-	o := &interactive.Drill{}
+	o := &interactive.DrillOptions{}
 	cmd := &cobra.Command{
 		Use:   "drill <scenario>",
 		Short: "Repair a cluster at a prompt, and get a grade",
@@ -47,7 +47,7 @@ An exam is a file that names several drills. You do them one after the other, an
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Session, "session", "", "read commands from this `file` (a saved session or a script) instead of the prompt")
+	flags.StringVar(&o.ReplayFile, "session", "", "read commands from this `file` (a saved session or a script) instead of the prompt")
 	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed")
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)

@@ -13,8 +13,8 @@ import (
 // uiDriver operates the terminal UI in tests. After each key it waits for the action that the key started.
 type uiDriver struct {
 	*cockpit.Cockpit
-	session *session.Session
-	size    [2]int // screen width and height
+	session    *session.Session
+	screenSize [2]int // screen width and height
 }
 
 func newUIDriver(s *session.Session) *uiDriver {
@@ -24,24 +24,24 @@ func newUIDriver(s *session.Session) *uiDriver {
 // Press presses a key or types text, advances the simulation until it reaches the requested target or has started all
 // pasted commands, and redraws the screen.
 func (d *uiDriver) Press(screen tcell.Screen, key string) {
-	if width, height := screen.Size(); d.size != [2]int{width, height} {
-		d.size = [2]int{width, height}
+	if width, height := screen.Size(); d.screenSize != [2]int{width, height} {
+		d.screenSize = [2]int{width, height}
 		d.Show(screen)
 	}
-	d.Key(key)
-	d.wait()
+	d.HandleKey(key)
+	d.waitForSimulation()
 	d.Show(screen)
 }
 
-func (d *uiDriver) wait() {
+func (d *uiDriver) waitForSimulation() {
 	for !d.HasQuit() {
-		switch state := d.State(); {
+		switch state := d.PlaybackStatus(); {
 		case strings.HasPrefix(state, "PLAYING until"), strings.HasPrefix(state, "PLAYING to"):
-		case state == "COMMAND RUNS" && !d.session.Busy(): // more pasted commands are queued
+		case state == "COMMAND RUNS" && !d.session.IsCommandRunning(): // more pasted commands are queued
 		default:
 			return
 		}
-		d.Cockpit.Advance(time.Second/30, neverStop)
+		d.Cockpit.Advance(time.Second/30, neverStopCondition)
 	}
 }
 
@@ -65,14 +65,14 @@ func (d *uiDriver) Click(screen tcell.Screen, x, y int, button tcell.ButtonMask)
 	d.Show(screen)
 }
 
-// Pass advances the simulation by the given wall-clock time, unless it is paused, and redraws the screen.
-func (d *uiDriver) Pass(screen tcell.Screen, real time.Duration) {
-	d.Cockpit.Advance(real, neverStop)
+// AdvanceWallClock advances the simulation by the given wall-clock time, unless it is paused, and redraws the screen.
+func (d *uiDriver) AdvanceWallClock(screen tcell.Screen, real time.Duration) {
+	d.Cockpit.Advance(real, neverStopCondition)
 	d.Show(screen)
 }
 
-// Settle waits until the forecast has been computed and redraws the screen.
-func (d *uiDriver) Settle(screen tcell.Screen) {
-	d.Cockpit.Settle()
+// WaitForForecast waits until the forecast has been computed and redraws the screen.
+func (d *uiDriver) WaitForForecast(screen tcell.Screen) {
+	d.Cockpit.WaitForForecast()
 	d.Show(screen)
 }

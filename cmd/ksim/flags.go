@@ -10,11 +10,11 @@ import (
 // This file declares the flags that several commands have in common.
 
 // addOutputFlag adds --output. The first format is the default.
-func addOutputFlag(cmd *cobra.Command, p *cli.Choice, formats ...string) {
+func addOutputFlag(cmd *cobra.Command, p *cli.EnumFlagValue, formats ...string) {
 	cli.ChoiceVarP(cmd, p, "output", "o", formats[0], formats, "format")
 }
 
-func addColorFlag(cmd *cobra.Command, p *cli.Choice) {
+func addColorFlag(cmd *cobra.Command, p *cli.EnumFlagValue) {
 	cli.ChoiceVarP(cmd, p, "color", "", "auto", []string{"auto", "always", "never"}, "colour")
 }
 
@@ -31,7 +31,7 @@ func addExpectFlag(cmd *cobra.Command, p *bool) {
 	cmd.Flags().BoolVar(p, "expect", false, "check the expectations of a built-in scenario even if --set changes it")
 }
 
-func addSpeedFlag(cmd *cobra.Command, p *cli.Speed) {
+func addSpeedFlag(cmd *cobra.Command, p *cli.SpeedFlag) {
 	*p = 1
 	cmd.Flags().Var(p, "speed",
 		"how fast time passes: 1 is real time; at 0 it passes only while a client or a command waits")
@@ -41,8 +41,8 @@ func addSpeedFlag(cmd *cobra.Command, p *cli.Speed) {
 func addShardFlags(cmd *cobra.Command, o *studies.Shards) {
 	flags := cmd.Flags()
 	flags.StringVar(&o.Shard, "shard", "", "`i/n`: do only this part of the runs, and write JSON lines for ksim merge")
-	flags.StringVar(&o.Results, "results", "", "output `file` for --shard; an interrupted shard resumes from it")
-	cli.CountVar(flags, &o.KubernetesJob, "kubernetes-job", 0,
+	flags.StringVar(&o.ResultsFile, "results", "", "output `file` for --shard; an interrupted shard resumes from it")
+	cli.CountVar(flags, &o.JobPodCount, "kubernetes-job", 0,
 		"print the manifest of a Job that does all shards, in this `number` of pods")
 	flags.StringVar(&o.Image, "image", "", "container image with the program ksim, for --kubernetes-job (default: ksim)")
 }

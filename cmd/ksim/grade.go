@@ -47,10 +47,10 @@ classroom50.`,
   $ ksim grade drain-budget /autograder/submission/ann.yaml -o gradescope`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,
-		RunE:              cli.RunE(s, o.Do),
+		RunE:              cli.RunE(s, o.GradeSubmissions),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Class, "class", "", "class list, a CSV `file` with a header row: id, name, email, section")
+	flags.StringVar(&o.ClassListPath, "class", "", "class list, a CSV `file` with a header row: id, name, email, section")
 	cli.CountVar(flags, &o.Seeds, "seeds", 1, "replay each session this many times; the lowest score counts")
 	addOutputFlag(cmd, &o.Output, "table", "csv", "json", "junit", "html", "gradescope", "prairielearn", "classroom50")
 	return cmd

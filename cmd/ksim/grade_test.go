@@ -15,8 +15,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// powerOnDrill is a drill whose task is to power a machine back on.
-const powerOnDrill = `ksim: 1
+// powerOnDrillYAML is a drill whose task is to power a machine back on.
+const powerOnDrillYAML = `ksim: 1
 name: small
 cluster: {topology: single, workers: 2}
 vary: {victim: [worker-1, worker-2]}
@@ -46,7 +46,7 @@ func gradeSubmissions(t *testing.T, drill string, submissions map[string]string,
 
 // One student's submission does not affect the other grades, even if it contains a typo or cannot be parsed.
 func TestSessionsAreGradedIndependently(t *testing.T) {
-	out := gradeSubmissions(t, powerOnDrill, map[string]string{
+	out := gradeSubmissions(t, powerOnDrillYAML, map[string]string{
 		"ann.sh":    "fault start worker-1 worker-2",
 		"bob.sh":    "fault strat worker-1",
 		"cyd.sh":    "fault crash cp-1; sleep 1; fault start cp-1\nfault start worker-1 worker-2",
@@ -77,12 +77,12 @@ func TestIncompleteSubmissionsAreFlagged(t *testing.T) {
 	files := map[string]string{"ann": begun + "  - done\n", "bob": begun, "cyd": begun + "  - run: do",
 		"dan": "I could not do it", "eve": "I couldn't do it", "fay": begun + "  - run: done\n    at: 3",
 		"gil": "fault start worker-1", "hal": "ksim: 1\ndrill: small\ntyped: [hint, done]", "ida": begun + "  - exit\n",
-		"jon": powerOnDrill, "kim": begun + "  - run: kubectl get pods\n    at: 99m"}
+		"jon": powerOnDrillYAML, "kim": begun + "  - run: kubectl get pods\n    at: 99m"}
 	handedIn := map[string]string{}
 	for student, text := range files {
 		handedIn[student+".yaml"] = text
 	}
-	out := gradeSubmissions(t, powerOnDrill, handedIn)
+	out := gradeSubmissions(t, powerOnDrillYAML, handedIn)
 	for student, want := range map[string]string{"ann": "", "bob": cutOff, "cyd": cutOff, "gil": "", "ida": "",
 		"dan": "no line of this text is a command", "eve": "no line of this text is a command",
 		"fay": "the file is damaged: line 6: at: ", "hal": nothing, "jon": "this file is a drill", "kim": cutOff} {
@@ -102,7 +102,7 @@ func TestIncompleteSubmissionsAreFlagged(t *testing.T) {
 
 // Nobody passes by luck: a session is replayed with different randomness after "done", and the lowest score counts.
 func TestTheLowestScoreCounts(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	const lucky = `ksim: 1
 name: lucky
 cluster: {topology: single, workers: 1}
@@ -126,8 +126,8 @@ then: [{run: 'if [ $((RANDOM % 2)) = 0 ]; then fault crash worker-1; fi'}]
 // TestResourceLimitFailsOnlyOffendingSession checks that a worker that exceeds its memory limit is killed while the
 // other sessions are still graded.
 func TestResourceLimitFailsOnlyOffendingSession(t *testing.T) {
-	thorough.Skip(t)
-	out := gradeSubmissions(t, powerOnDrill, map[string]string{"ann.sh": "fault start worker-1 worker-2",
+	thorough.SkipUnlessFullSuite(t)
+	out := gradeSubmissions(t, powerOnDrillYAML, map[string]string{"ann.sh": "fault start worker-1 worker-2",
 		"eve.sh": `jq -n 'reduce range(40) as $i ([1]; [.,.])|tostring|length'`,
 		"hal.sh": `awk 'BEGIN { x = "a"; while (1) x = x x }'`}, "-o", "csv")
 	assert.Contains(t, out, "\nann,4,4,true,")
@@ -140,7 +140,7 @@ func TestInstructorPageSummarizesClass(t *testing.T) {
 	class := filepath.Join(t.TempDir(), "class.csv")
 	require.NoError(t, os.WriteFile(class, []byte("id,name\nann,Ann <b>\nbob,Bob\ncyd,Cyd\n"), 0o644))
 	const long = "fault start worker-1 worker-2\nls\nls -l\nls -a\nls /\nls /etc\nls /var\nls /root\nls /tmp"
-	out := gradeSubmissions(t, powerOnDrill, map[string]string{"ann.sh": long, "bob.sh": long}, "-o", "html", "--class", class)
+	out := gradeSubmissions(t, powerOnDrillYAML, map[string]string{"ann.sh": long, "bob.sh": long}, "-o", "html", "--class", class)
 	for _, want := range []string{"<b>2 of 3</b> passed", "<b>1</b> did not submit", "the same lines as bob",
 		"Ann &lt;b&gt;", "fault start worker-1 worker-2"} {
 		assert.Contains(t, out, want)
@@ -158,7 +158,7 @@ func TestGradeWritesPlatformResultFormats(t *testing.T) {
 			"tests": [{"score": 4, "max-score": 4, "passed": true}, {"score": 0, "max-score": 0, "passed": false}]}`,
 	} {
 		var got, wanted map[string]any
-		printed := gradeSubmissions(t, powerOnDrill, handedIn, "-o", output)
+		printed := gradeSubmissions(t, powerOnDrillYAML, handedIn, "-o", output)
 		require.NoError(t, json.Unmarshal([]byte(printed), &got), output)
 		require.NoError(t, json.Unmarshal([]byte(want), &wanted))
 		assertJSONSubset(t, output, wanted, got)

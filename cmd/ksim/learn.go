@@ -8,7 +8,7 @@ import (
 )
 
 func newLearnCommand(s *cli.Streams) *cobra.Command {
-	o := &course.Learn{}
+	o := &course.LearnOptions{}
 	cmd := &cobra.Command{
 		Use:   "learn [scenario]",
 		Short: "Take the course: predict what will happen, then watch it",
@@ -43,7 +43,7 @@ none are asked: ksim shows what differs instead, as ksim run does.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Answers, "answers", "", "read the answers from this `file`, one per line; - is standard input")
+	flags.StringVar(&o.AnswersFile, "answers", "", "read the answers from this `file`, one per line; - is standard input")
 	addColorFlag(cmd, &o.Color)
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)

@@ -29,37 +29,37 @@ type licenseNotice struct {
 }
 
 const (
-	noticesHeader = "ksim contains Go and the libraries below. Each text stands here once, under the names of all\n" +
+	licenseNoticesHeader = "ksim contains Go and the libraries below. Each text stands here once, under the names of all\n" +
 		"that it belongs to.\n"
-	noticesSeparator = "\n================================================================================\n"
+	licenseNoticesSeparator = "\n================================================================================\n"
 )
 
-// noticeFiles matches the names of license, notice and author files. It excludes documentation licenses.
-var noticeFiles = regexp.MustCompile(`^(?i:licen[cs]e|copying|notice|patents|copyright|authors)(\.(txt|md|libyaml))?$`)
+// licenseFilePattern matches the names of license, notice and author files. It excludes documentation licenses.
+var licenseFilePattern = regexp.MustCompile(`^(?i:licen[cs]e|copying|notice|patents|copyright|authors)(\.(txt|md|libyaml))?$`)
 
 // TestLicensesAreComplete checks that "ksim version --licenses" prints exactly the notices of Go and of the linked
 // modules, at the versions in go.mod.
 func TestLicensesAreComplete(t *testing.T) {
-	if *update {
+	if *updateGoldenFlag {
 		var all []licenseNotice
 		for _, system := range []string{"linux", "darwin", "windows"} {
-			all = append(all, noticesFor(t, system)...)
+			all = append(all, licenseNoticesForOS(t, system)...)
 		}
-		written := formatNotices(all)
+		written := formatLicenseNotices(all)
 		var packed bytes.Buffer
 		writer, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
 		require.NoError(t, err)
 		_, err = io.WriteString(writer, written)
 		require.NoError(t, errors.Join(err, writer.Close()))
 		require.NoError(t, os.WriteFile("licenses.txt.gz", packed.Bytes(), 0o644))
-		licenses = packed.String()
+		compressedLicenseNotices = packed.String()
 	}
 	var printed bytes.Buffer
 	streams := bufferedStreams()
 	streams.Out = &printed
 	require.Equal(t, cli.ExitOK, Main([]string{"version", "--licenses"}, streams))
 	text := map[string]string{} // license text by notice name
-	for _, part := range strings.Split(printed.String(), noticesSeparator)[1:] {
+	for _, part := range strings.Split(printed.String(), licenseNoticesSeparator)[1:] {
 		names, of, found := strings.Cut(part, "\n\n")
 		require.True(t, found, part)
 		for name := range strings.Lines(names + "\n") {
@@ -67,7 +67,7 @@ func TestLicensesAreComplete(t *testing.T) {
 		}
 	}
 	const again = "go test ./cmd/ksim -run Licenses -update"
-	for _, n := range noticesFor(t, "") {
+	for _, n := range licenseNoticesForOS(t, "") {
 		assert.Equal(t, normalizeSpace(n.text), normalizeSpace(text[n.name]), "%s: %s", n.name, again)
 	}
 	needed, err := os.ReadFile("../../go.mod")
@@ -82,8 +82,8 @@ func TestLicensesAreComplete(t *testing.T) {
 // normalizeSpace collapses every run of whitespace in text to a single space.
 func normalizeSpace(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// formatNotices renders each distinct license text once, under the names of all notices that share it.
-func formatNotices(all []licenseNotice) string {
+// formatLicenseNotices renders each distinct license text once, under the names of all notices that share it.
+func formatLicenseNotices(all []licenseNotice) string {
 	names, texts := map[string][]string{}, map[string]string{}
 	for _, n := range all {
 		key := normalizeSpace(n.text)
@@ -97,16 +97,16 @@ func formatNotices(all []licenseNotice) string {
 		return slices.Compare(names[a], names[b])
 	})
 	var b strings.Builder
-	b.WriteString(noticesHeader)
+	b.WriteString(licenseNoticesHeader)
 	for _, key := range keys {
-		fmt.Fprintf(&b, "%s%s\n\n%s\n", noticesSeparator, strings.Join(names[key], "\n"), strings.ReplaceAll(texts[key], "\r", ""))
+		fmt.Fprintf(&b, "%s%s\n\n%s\n", licenseNoticesSeparator, strings.Join(names[key], "\n"), strings.ReplaceAll(texts[key], "\r", ""))
 	}
 	return b.String()
 }
 
-// noticesFor returns the license notices of everything linked into ksim for the given GOOS. An empty GOOS means the
+// licenseNoticesForOS returns the license notices of everything linked into ksim for the given GOOS. An empty GOOS means the
 // host's.
-func noticesFor(t *testing.T, system string) []licenseNotice {
+func licenseNoticesForOS(t *testing.T, system string) []licenseNotice {
 	t.Helper()
 	command := exec.Command("go", "list", "-deps", "-json=Dir,Standard,Module", ".")
 	if system != "" {
@@ -133,9 +133,9 @@ func noticesFor(t *testing.T, system string) []licenseNotice {
 		case strings.Contains(p.Dir, "/crypto/internal/boring"):
 			// BoringSSL is linked only with GOEXPERIMENT=boringcrypto.
 		case p.Standard:
-			collectNotices(t, found, "Go", goRoot, p.Dir)
+			collectLicenseNotices(t, found, "Go", goRoot, p.Dir)
 		case !p.Module.Main:
-			collectNotices(t, found, p.Module.Path+" "+p.Module.Version, p.Module.Dir, p.Dir)
+			collectLicenseNotices(t, found, p.Module.Path+" "+p.Module.Version, p.Module.Dir, p.Dir)
 		}
 	}
 	// ksim quotes help texts, messages and default objects from Kubernetes and etcd. Both use the same license as
@@ -150,15 +150,15 @@ func noticesFor(t *testing.T, system string) []licenseNotice {
 	return slices.Collect(maps.Values(found))
 }
 
-// collectNotices adds the notices found in a package directory and in its parents up to the module root.
-func collectNotices(t *testing.T, found map[string]licenseNotice, module, root, dir string) {
+// collectLicenseNotices adds the notices found in a package directory and in its parents up to the module root.
+func collectLicenseNotices(t *testing.T, found map[string]licenseNotice, module, root, dir string) {
 	t.Helper()
 	any := false
 	for {
 		files, err := os.ReadDir(dir)
 		require.NoError(t, err)
 		for _, file := range files {
-			if file.IsDir() || !noticeFiles.MatchString(file.Name()) {
+			if file.IsDir() || !licenseFilePattern.MatchString(file.Name()) {
 				continue
 			}
 			text, err := os.ReadFile(filepath.Join(dir, file.Name()))

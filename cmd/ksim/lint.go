@@ -8,7 +8,7 @@ import (
 )
 
 func newLintCommand(s *cli.Streams) *cobra.Command {
-	o := &authoring.Lint{}
+	o := &authoring.LintOptions{}
 	cmd := &cobra.Command{
 		Use:   "lint <scenario>...",
 		Short: "Check scenario files for mistakes",
@@ -25,7 +25,7 @@ change the exit status.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&o.Set, "set", nil, "`param=value` of the scenario's params; may be repeated")
+	flags.StringArrayVar(&o.ParamOverrides, "set", nil, "`param=value` of the scenario's params; may be repeated")
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	return cmd
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func newListCommand(s *cli.Streams) *cobra.Command {
-	o := &catalog.List{}
+	o := &catalog.ListOptions{}
 	cmd := &cobra.Command{
 		Use:   "list [term]...",
 		Short: "List the scenarios of the course, or search all built-in ones",
@@ -42,9 +42,9 @@ they apply.`,
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&o.All, "all", false, "all scenarios, not only those of the course")
-	flags.StringVar(&o.Claim, "claim", "", "only scenarios that demonstrate this `claim`, such as C02")
+	flags.StringVar(&o.DemonstratedClaim, "claim", "", "only scenarios that demonstrate this `claim`, such as C02")
 	flags.BoolVar(&o.Drills, "drills", false, "only drills")
-	cli.ChoiceVarP(cmd, &o.Level, "level", "", "", scenario.Levels(), "only scenarios of this `level`")
+	cli.ChoiceVarP(cmd, &o.Level, "level", "", "", scenario.DifficultyLevels(), "only scenarios of this `level`")
 	cli.ChoiceVarP(cmd, &o.Theme, "theme", "", "", scenario.Themes(), "only scenarios of this `theme`")
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	return cmd

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
-	"ksim/internal/host/fence"
 	"ksim/internal/host/files"
 	_ "ksim/internal/host/memory/tuned" // tunes the garbage collector
+	"ksim/internal/host/rlimit"
 	"ksim/internal/live/session"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/limits"
@@ -23,7 +23,7 @@ import (
 func init() { utilruntime.ErrorHandlers = nil }
 
 func main() {
-	fence.InitChild()
+	rlimit.InitChild()
 	os.Exit(Main(os.Args[1:], cli.SystemStreams()))
 }
 
@@ -32,26 +32,26 @@ func main() {
 func Main(args []string, s *cli.Streams) (status int) {
 	defer func() {
 		if r := recover(); r != nil {
-			s.Note("ksim failed: %v\n%s", r, debug.Stack())
+			s.PrintNote("ksim failed: %v\n%s", r, debug.Stack())
 			status = cli.ExitInternal
 		}
 	}()
 	s.Interrupts = &cli.InterruptRouter{}
 	s.Interrupts.Watch(func() {
-		s.Note("interrupted")
+		s.PrintNote("interrupted")
 		os.Exit(cli.ExitInterrupted)
 	})
 	root := newRootCommand(s)
 	root.SetArgs(args)
 	err := root.Execute()
 	if s.Stdout != nil && s.Stdout.Err != nil {
-		s.Note("ksim: the output is incomplete: %s", files.Reason(s.Stdout.Err))
+		s.PrintNote("ksim: the output is incomplete: %s", files.ErrorTextWithoutPath(s.Stdout.Err))
 		return cli.ExitInternal
 	}
 	if err != nil && err.Error() != "" {
-		s.Note("%v", err)
+		s.PrintNote("%v", err)
 	}
-	return cli.StatusOf(err)
+	return cli.ExitStatusOf(err)
 }
 
 func newRootCommand(s *cli.Streams) *cobra.Command {
@@ -79,7 +79,7 @@ To begin, type "ksim learn".`,
 	root.SetErr(s.Err)
 
 	// The first group holds the commands that learners, instructors and cluster planners use most.
-	addGroup(root, &cobra.Group{ID: "main", Title: "Main Commands:"},
+	addCommandGroup(root, &cobra.Group{ID: "main", Title: "Main Commands:"},
 		newLearnCommand(s),
 		newPlayCommand(s),
 		newDrillCommand(s),
@@ -89,18 +89,18 @@ To begin, type "ksim learn".`,
 		newWhatifCommand(s),
 		newTopologyCommand(s),
 	)
-	addGroup(root, &cobra.Group{ID: "explore", Title: "Explore and Test a Cluster:"},
+	addCommandGroup(root, &cobra.Group{ID: "explore", Title: "Explore and Test a Cluster:"},
 		newShellCommand(s),
 		newWhyCommand(s),
 		newServeCommand(s),
 		newTestCommand(s),
 	)
-	addGroup(root, &cobra.Group{ID: "compare", Title: "Compare Runs:"},
+	addCommandGroup(root, &cobra.Group{ID: "compare", Title: "Compare Runs:"},
 		newSweepCommand(s),
 		newMergeCommand(s),
 		newVerifyCommand(s),
 	)
-	addGroup(root, &cobra.Group{ID: "write", Title: "Write Scenarios:"},
+	addCommandGroup(root, &cobra.Group{ID: "write", Title: "Write Scenarios:"},
 		newNewCommand(s),
 		newShowCommand(s),
 		newLintCommand(s),
@@ -112,12 +112,12 @@ To begin, type "ksim learn".`,
 	)
 	root.AddCommand(newVersionCommand(s), newGradeWorkerCommand(s))
 	root.AddCommand(newHelpTopics()...)
-	addBuiltinCommands(root)
+	addHelpAndCompletion(root)
 	return root
 }
 
-// addGroup adds commands that --help lists under one heading.
-func addGroup(root *cobra.Command, group *cobra.Group, commands ...*cobra.Command) {
+// addCommandGroup adds commands that --help lists under one heading.
+func addCommandGroup(root *cobra.Command, group *cobra.Group, commands ...*cobra.Command) {
 	root.AddGroup(group)
 	for _, cmd := range commands {
 		cmd.GroupID = group.ID

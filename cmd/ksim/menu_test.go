@@ -35,7 +35,7 @@ func TestMenusOfferCommandsThatWork(t *testing.T) {
 		require.Contains(t, menu, strings.TrimSpace(name))
 		for _, found := range menuEntryPattern.FindAllStringSubmatch(menu, -1) {
 			offered[strings.Join(strings.Fields(found[1])[:2], " ")] = true
-			assert.Empty(t, shell.Check(found[1], f.Scenario.Spec), found[1])
+			assert.Empty(t, shell.CheckScript(found[1], f.Scenario.Spec), found[1])
 		}
 	}
 	for _, command := range []string{"fault crash", "fault partition", "fault slow-link", "fault kill", "kubectl drain",
@@ -90,7 +90,7 @@ func TestEditorChangesAreReplayed(t *testing.T) {
 	require.NoError(t, err, string(saved))
 	_, result, err := runner.Execute(s, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
-	assert.Equal(t, f.InteractiveRun.Report().Log.Digest(), result.Digest)
+	assert.Equal(t, f.InteractiveRun.Report().FullTrace.Digest(), result.Digest)
 }
 
 // Shortcut keys still run their commands on the admin machine after the user has used ssh.
@@ -100,7 +100,7 @@ func TestShortcutKeysWorkAfterSSH(t *testing.T) {
 		"enter")
 	assert.Regexp(t, `Name: +worker-1`, shown[6])
 	assert.Contains(t, shown[12], "node/worker-1 cordoned")
-	assert.Equal(t, "worker-2:~ ", f.PromptLocation())
+	assert.Equal(t, "worker-2:~ ", f.PromptHostAndDir())
 	shown = screensAfterKeys(t, f, 120, 40, "esc", "$", "exit", "enter", "esc", "$", "cd /tmp", "enter", "$", "exit", "enter")
 	assert.Contains(t, shown[3], "Connection to worker-2 closed.")
 	assert.Contains(t, shown[10], "Press q again to quit.", "exit leaves the cockpit from any folder")

@@ -36,7 +36,7 @@ Files that the command reads, such as that of ksim whatif -f, must be here, too.
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,
 		RunE: func(_ *cobra.Command, files []string) error {
-			return studies.Merge(newRootCommand(s), files, output)
+			return studies.MergeShardResults(newRootCommand(s), files, output)
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "output format, if different from the one given to the shards")

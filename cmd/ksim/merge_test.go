@@ -24,7 +24,7 @@ func TestMergedShardsMatchUnshardedOutput(t *testing.T) {
 		{"whatif", "-f", "nodes.yaml", "-o", "json"},
 		{"topology", "compare", "small.yaml", "--failures", "1", "--budget", "0s", "-o", "json"},
 	} {
-		if i > 0 && !thorough.All() {
+		if i > 0 && !thorough.FullSuiteEnabled() {
 			break
 		}
 		shard := func(more ...string) []string { return append(command[:len(command):len(command)], more...) }

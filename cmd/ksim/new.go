@@ -8,7 +8,7 @@ import (
 )
 
 func newNewCommand(s *cli.Streams) *cobra.Command {
-	o := &authoring.New{}
+	o := &authoring.NewScenarioOptions{}
 	cmd := &cobra.Command{
 		Use:   "new <name>",
 		Short: "Create a scenario to start from",

@@ -29,9 +29,9 @@ func renderPage(t *testing.T, args ...string) string {
 	return string(page)
 }
 
-// TestPageLoadsNothing checks that a page is self-contained, because it may be opened offline or years later. It must
+// TestPageLoadsNoExternalResources checks that a page is self-contained, because it may be opened offline or years later. It must
 // contain no URLs, no elements that load resources, and a policy that forbids loading.
-func TestPageLoadsNothing(t *testing.T) {
+func TestPageLoadsNoExternalResources(t *testing.T) {
 	page := renderPage(t, "run", "node-failure")
 	loads := regexp.MustCompile(`(?i)https?:|src=|url\(|@import|<(img|iframe|object|embed|base|form)\b`)
 	assert.Empty(t, loads.FindAllString(page, -1))
@@ -42,9 +42,9 @@ func TestPageLoadsNothing(t *testing.T) {
 	}
 }
 
-// TestFilmUsesEtcdMemberNames checks that the etcd leader is named correctly after a restore. A restored member is
+// TestPlaybackUsesEtcdMemberNames checks that the etcd leader is named correctly after a restore. A restored member is
 // called "default" until it publishes its name, and it becomes leader before that.
-func TestFilmUsesEtcdMemberNames(t *testing.T) {
+func TestPlaybackUsesEtcdMemberNames(t *testing.T) {
 	var film struct {
 		Leaders map[string][][2]any
 		Story   [][]any
@@ -64,9 +64,9 @@ func TestModifiedScenarioPageShowsDiffWithoutVerdict(t *testing.T) {
 	}
 }
 
-// sliderScript is appended to a page. It moves the time slider and stores what the page then shows in the document
+// timeSliderTestScript is appended to a page. It moves the time slider and stores what the page then shows in the document
 // title.
-const sliderScript = `<script>
+const timeSliderTestScript = `<script>
 addEventListener('load', () => {
   const range = document.querySelector('input[type=range]'), text = q => document.querySelector(q)?.textContent
   const lane = [...document.querySelectorAll('.lane')].find(l => l.textContent.startsWith('worker-1'))
@@ -105,14 +105,14 @@ func loadInBrowser(t *testing.T, file string, seen any) {
 
 // TestPageInABrowser checks that moving the time slider updates the page.
 func TestPageInABrowser(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	const listening = `<script>const trouble = []
 for (const name of ['error', 'securitypolicyviolation'])
   addEventListener(name, e => trouble.push(e.message ?? e.blockedURI))
 for (const name of ['log', 'warn', 'error']) console[name] = m => trouble.push(String(m))</script>`
 	page := strings.Replace(renderPage(t, "run", "node-failure"), "<style>", listening+"<style>", 1)
 	file := filepath.Join(t.TempDir(), "driven.html")
-	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(page, "</html>", sliderScript+"</html>", 1)), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(page, "</html>", timeSliderTestScript+"</html>", 1)), 0o644))
 	var got struct {
 		Seen    [][]string
 		Trouble []string

@@ -8,7 +8,7 @@ import (
 )
 
 func newPlayCommand(s *cli.Streams) *cobra.Command {
-	o := &interactive.Play{}
+	o := &interactive.PlayOptions{}
 	cmd := &cobra.Command{
 		Use:   "play [scenario]",
 		Short: "Watch a cluster on one screen, break it, and go back",
@@ -51,10 +51,10 @@ it prints what the screen says as data.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Dir, "dir", "", "with --listen: write kubeconfig and etcd's certificates into this `folder`")
+	flags.StringVar(&o.KubeconfigDir, "dir", "", "with --listen: write kubeconfig and etcd's certificates into this `folder`")
 	flags.BoolVar(&o.Listen, "listen", false, "open ports for real clients")
-	flags.BoolVar(&o.Print, "print", false, "print one screen as text and exit; no terminal is needed")
-	flags.StringVar(&o.Size, "size", interactive.DefaultScreenSize, "`COLUMNSxLINES` of the screen for --print")
+	flags.BoolVar(&o.PrintOneScreen, "print", false, "print one screen as text and exit; no terminal is needed")
+	flags.StringVar(&o.ScreenSize, "size", interactive.DefaultScreenSize, "`COLUMNSxLINES` of the screen for --print")
 	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed of a drill")
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)

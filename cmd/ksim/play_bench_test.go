@@ -18,7 +18,7 @@ import (
 func newBenchmarkUI(b *testing.B, sc string) (*session.Session, *uiDriver, tcell.SimulationScreen) {
 	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(sc)})
 	require.NoError(b, err)
-	f, err := session.New(s, session.Options{Seed: 1, OnProgress: memory.NewGCTuner(memory.InteractiveBudget).CollectIfNeeded})
+	f, err := session.New(s, session.Options{Seed: 1, OnProgress: memory.NewGCTuner(memory.InteractiveHeapBudget).CollectIfNeeded})
 	require.NoError(b, err)
 	b.Cleanup(f.Close)
 	screen := tcell.NewSimulationScreen("UTF-8")
@@ -44,28 +44,28 @@ func measureCPU(b *testing.B, round func()) {
 	b.ReportMetric((cpuMillis(b)-began)/float64(b.N), "cpu-ms/op")
 }
 
-// BenchmarkNext measures the CPU time from a user action until each stage of the forecast is ready: the first line of
+// BenchmarkForecastLatency measures the CPU time from a user action until each stage of the forecast is ready: the first line of
 // the NEXT panel, the lines about lasting problems, the full half hour, and the suggested fix.
-func BenchmarkNext(b *testing.B) {
+func BenchmarkForecastLatency(b *testing.B) {
 	for _, at := range []time.Duration{time.Minute, 10 * time.Minute, time.Hour} {
 		b.Run(at.String(), func(b *testing.B) {
 			f, _, _ := newBenchmarkUI(b, scenarioText("playground"))
-			f.Advance(at, neverStop)
+			f.Advance(at, neverStopCondition)
 			prepare := func(until func() bool) float64 {
 				began := cpuMillis(b)
-				for !f.Prepare(f.Now(), until) && !until() {
+				for !f.PrecomputeWhileIdle(f.Now(), until) && !until() {
 					continue
 				}
 				return cpuMillis(b) - began
 			}
 			var first, last, all, advice float64
 			for b.Loop() {
-				prepare(neverStop)
-				f.Type("fault crash worker-1")
-				first += prepare(func() bool { return f.Lookahead() > 0 })
-				last += prepare(func() bool { return f.Lookahead() >= session.MinLookahead })
-				all += prepare(func() bool { return f.Lookahead() > 29*time.Minute })
-				advice += prepare(func() bool { return f.Advice != nil })
+				prepare(neverStopCondition)
+				f.TypeCommand("fault crash worker-1")
+				first += prepare(func() bool { return f.ForecastLookahead() > 0 })
+				last += prepare(func() bool { return f.ForecastLookahead() >= session.MinForecastLookahead })
+				all += prepare(func() bool { return f.ForecastLookahead() > 29*time.Minute })
+				advice += prepare(func() bool { return f.RepairAdvice != nil })
 				f.Undo()
 			}
 			b.ReportMetric(first/float64(b.N), "first-cpu-ms")
@@ -76,27 +76,27 @@ func BenchmarkNext(b *testing.B) {
 	}
 }
 
-// BenchmarkPlaying measures one second (30 frames) of the terminal UI at 200x60, ten minutes into the run.
-func BenchmarkPlaying(b *testing.B) {
+// BenchmarkUIPlayback measures one second (30 frames) of the terminal UI at 200x60, ten minutes into the run.
+func BenchmarkUIPlayback(b *testing.B) {
 	_, cockpit, screen := newBenchmarkUI(b, scenarioText("playground"))
 	for _, key := range []string{"down", "down", "down", "b", "enter", ":", "10:00", "enter", " "} {
 		cockpit.Press(screen, key)
 	}
 	measureCPU(b, func() {
 		for range 30 {
-			cockpit.Pass(screen, time.Second/30)
+			cockpit.AdvanceWallClock(screen, time.Second/30)
 		}
 	})
 }
 
-// BenchmarkGoingBack measures running a command in the past, at 30:00, which replays the run up to that time. A slow
+// BenchmarkRewindAndReplay measures running a command in the past, at 30:00, which replays the run up to that time. A slow
 // network produces many more events to replay.
-func BenchmarkGoingBack(b *testing.B) {
+func BenchmarkRewindAndReplay(b *testing.B) {
 	for name, first := range map[string]string{"Healthy": "true",
 		"Slow": "for link in 'cp-1 cp-2' 'cp-2 cp-3' 'cp-1 cp-3'; do fault slow-link $link 100ms; done"} {
 		b.Run(name, func(b *testing.B) {
 			f, cockpit, screen := newBenchmarkUI(b, scenarioText("playground"))
-			f.Type(first)
+			f.TypeCommand(first)
 			f.Advance(31*time.Minute, func() bool { return false })
 			measureCPU(b, func() {
 				for _, key := range []string{"esc", ":", "30:00", "enter", "$", "fault crash worker-1", "enter"} {
@@ -107,9 +107,9 @@ func BenchmarkGoingBack(b *testing.B) {
 	}
 }
 
-// BenchmarkPlayingLarge measures one virtual second of a cluster with 500 nodes and 10,000 pods, without rendering:
+// BenchmarkLargeClusterPlayback measures one virtual second of a cluster with 500 nodes and 10,000 pods, without rendering:
 // first when idle, then in the minutes after a fifth of the nodes lost power.
-func BenchmarkPlayingLarge(b *testing.B) {
+func BenchmarkLargeClusterPlayback(b *testing.B) {
 	f, _, _ := newBenchmarkUI(b, `ksim: 1
 name: large
 cluster: {controlPlanes: 3, workers: 500, zones: [a, b, c, d, e]}
@@ -125,9 +125,9 @@ manifests:
         metadata: {labels: {app: app}}
         spec: {containers: [{name: app, image: registry.local/app}]}
 `)
-	second := func() { f.Advance(f.Now()+time.Second, neverStop) }
-	f.Advance(15*time.Minute, neverStop)
+	second := func() { f.Advance(f.Now()+time.Second, neverStopCondition) }
+	f.Advance(15*time.Minute, neverStopCondition)
 	b.Run("Calm", func(b *testing.B) { measureCPU(b, second) })
-	f.Type("fault crash zone/a")
+	f.TypeCommand("fault crash zone/a")
 	b.Run("ZoneLost", func(b *testing.B) { measureCPU(b, second) })
 }

@@ -20,7 +20,7 @@ import (
 // Random input at any screen size does not crash the terminal UI, and the saved session replays to the same digest. A
 // failure prints its seed and how to rerun it.
 func TestRandomInputSavesReplayableSession(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	if flag.Lookup("rapid.checks").Value.String() == "100" { // -rapid.checks still has its default value
 		require.NoError(t, flag.Set("rapid.checks", "4"))
 		// A fixed seed repeats the same keys; pass -rapid.checks=300 to try others.
@@ -48,7 +48,7 @@ func TestRandomInputSavesReplayableSession(t *testing.T) {
 		require.NoError(t, err)
 		options := session.Options{ScenarioName: word}
 		if word == "drain-budget" && rapid.Bool().Draw(t, "as a drill") {
-			options.Drill = "play"
+			options.DrillSubcommand = "play"
 		}
 		options.Seed = rapid.Uint64Range(1, 9).Draw(t, "seed")
 		f, err := session.New(in.Scenario, options)
@@ -67,7 +67,7 @@ func TestRandomInputSavesReplayableSession(t *testing.T) {
 				cockpit.Click(screen, rapid.IntRange(0, width-1).Draw(t, "x"), rapid.IntRange(0, height-1).Draw(t, "y"),
 					rapid.SampledFrom([]tcell.ButtonMask{tcell.Button1, tcell.WheelUp, tcell.WheelDown}).Draw(t, "button"))
 			case 2:
-				cockpit.Pass(screen, time.Duration(rapid.IntRange(1, 3000).Draw(t, "ms"))*time.Millisecond)
+				cockpit.AdvanceWallClock(screen, time.Duration(rapid.IntRange(1, 3000).Draw(t, "ms"))*time.Millisecond)
 			case 3:
 				text := rapid.SliceOfN(rapid.SampledFrom(lines), 1, 4).Draw(t, "pasted")
 				cockpit.Paste(screen, strings.Join(text, "\n")+"\n")
@@ -85,10 +85,10 @@ func TestRandomInputSavesReplayableSession(t *testing.T) {
 				break
 			}
 		}
-		if options.Drill != "" {
+		if options.DrillSubcommand != "" {
 			f.Advance(f.Drill.Played.TimeLimit()+time.Hour, func() bool { return f.Drill.Result != nil })
 			saved := f.Save()
-			typed, err := drill.Read("saved.yaml", saved)
+			typed, err := drill.ReadSession("saved.yaml", saved)
 			require.NoError(t, err)
 			result, err := drill.Replay(in.Scenario, typed, drill.Options{})
 			require.NoError(t, err)
@@ -100,6 +100,6 @@ func TestRandomInputSavesReplayableSession(t *testing.T) {
 		require.NoError(t, err, string(saved))
 		_, result, err := runner.Execute(again, runner.Options{OmitEvents: true})
 		require.NoError(t, err)
-		require.Equal(t, f.InteractiveRun.Report().Log.Digest(), result.Digest, string(saved))
+		require.Equal(t, f.InteractiveRun.Report().FullTrace.Digest(), result.Digest, string(saved))
 	})
 }

@@ -29,11 +29,11 @@ func screensAfterKeys(t *testing.T, f *session.Session, width, height int, keys 
 	return shown
 }
 
-// settledScreen presses the keys and returns the screen contents once the forecast has been computed.
-func settledScreen(t *testing.T, f *session.Session, width, height int, keys ...string) string {
+// screenAfterForecast presses the keys and returns the screen contents once the forecast has been computed.
+func screenAfterForecast(t *testing.T, f *session.Session, width, height int, keys ...string) string {
 	t.Helper()
 	_, cockpit, screen := pressKeys(t, f, width, height, keys)
-	cockpit.Settle(screen)
+	cockpit.WaitForForecast(screen)
 	return screenText(screen)
 }
 
@@ -76,7 +76,7 @@ func newPlaygroundSession(t *testing.T) *session.Session {
 // The user kills the etcd leader, watches the election, rewinds, injects a different fault, compares both attempts and
 // saves the second. "ksim run" replays the saved file to the same digest.
 func TestRewindCompareAndSaveEndToEnd(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	f := newPlaygroundSession(t)
 	screen := newScreen(t)
 	cockpit := newUIDriver(f)
@@ -89,13 +89,13 @@ func TestRewindCompareAndSaveEndToEnd(t *testing.T) {
 	look := func(name string) {
 		for _, size := range [][2]int{{200, 60}, {120, 40}, {80, 24}} {
 			screen.SetSize(size[0], size[1])
-			cockpit.Settle(screen)
+			cockpit.WaitForForecast(screen)
 			assertGolden(t, fmt.Sprintf("story-%s-%dx%d", name, size[0], size[1]), screenText(screen))
 		}
 	}
 	press(" ")
 	for f.Now() < 10*time.Second {
-		cockpit.Pass(screen, time.Second/30)
+		cockpit.AdvanceWallClock(screen, time.Second/30)
 	}
 	assert.Contains(t, press(" "), "All is well")
 	assert.Contains(t, press("$", "fault crash etcd/leader", "enter"), "nothing can be changed while etcd elects a leader")
@@ -118,13 +118,13 @@ func TestRewindCompareAndSaveEndToEnd(t *testing.T) {
 	press("M", "the pager goes off", "enter")
 	press("$", "fault crash worker-2", "enter")
 	assert.Contains(t, press(":", "save "+file, "enter"), "saved")
-	loaded, err := cli.LoadMoments([]string{file})
+	loaded, err := cli.LoadScenarioArgs([]string{file})
 	require.NoError(t, err)
 	require.Empty(t, loaded[0].Scenario.Warnings, "the last command begins before the end")
 	assert.Equal(t, "the pager goes off", loaded[0].Scenario.Notes[0].Text)
 	_, result, err := runner.Execute(loaded[0].Scenario, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
-	assert.Equal(t, f.InteractiveRun.Report().Log.Digest(), result.Digest)
+	assert.Equal(t, f.InteractiveRun.Report().FullTrace.Digest(), result.Digest)
 }
 
 // Quitting asks for confirmation once if there is unsaved work, and saving never overwrites an unrelated file.
@@ -157,22 +157,22 @@ func (k sigtermScreen) Show() {
 	}
 }
 
-func TestASignalEndsTheCockpit(t *testing.T) {
+func TestSignalQuitsTerminalUI(t *testing.T) {
 	err := cockpit.RunOnScreen(newPlaygroundSession(t), sigtermScreen{tcell.NewSimulationScreen("UTF-8")}, &cockpit.Options{})
 	assert.ErrorIs(t, err, cockpit.ErrInterrupted)
 }
 
-// autoFaultScreen is a screen that injects a fault once the forecast is ready, and quits when the status line suggests
+// faultInjectingScreen is a screen that injects a fault once the forecast is ready, and quits when the status line suggests
 // a fix.
-type autoFaultScreen struct {
+type faultInjectingScreen struct {
 	tcell.SimulationScreen
 	*session.Session
 	faultInjected, fixSuggested bool
 }
 
-func (h *autoFaultScreen) Show() {
+func (h *faultInjectingScreen) Show() {
 	h.SimulationScreen.Show()
-	if !h.faultInjected && h.Prepare(h.Now(), func() bool { return true }) {
+	if !h.faultInjected && h.PrecomputeWhileIdle(h.Now(), func() bool { return true }) {
 		h.faultInjected = true
 		h.InjectKeyBytes([]byte("b"))
 		h.InjectKey(tcell.KeyEnter, 0, tcell.ModNone)
@@ -183,8 +183,8 @@ func (h *autoFaultScreen) Show() {
 }
 
 func TestFixIsSuggestedWithoutFurtherInput(t *testing.T) {
-	thorough.Skip(t)
-	h := &autoFaultScreen{SimulationScreen: tcell.NewSimulationScreen("UTF-8"), Session: newPlaygroundSession(t)}
+	thorough.SkipUnlessFullSuite(t)
+	h := &faultInjectingScreen{SimulationScreen: tcell.NewSimulationScreen("UTF-8"), Session: newPlaygroundSession(t)}
 	defer time.AfterFunc(time.Minute, func() { h.InjectKeyBytes([]byte("qq")) }).Stop()
 	require.NoError(t, cockpit.RunOnScreen(h.Session, h, &cockpit.Options{}))
 	assert.True(t, h.fixSuggested)
@@ -205,7 +205,7 @@ func TestRewindKeepsPreviousAttempt(t *testing.T) {
 	assert.Contains(t, press("t"), "worker-1 is off")
 	assert.Equal(t, 6*time.Minute+30*time.Second, f.Now())
 	assert.Contains(t, press("t"), "5/5")
-	assert.Equal(t, "playground@1:00?seed=1&do=0:0.002 kubectl scale deployment web --replicas 5", f.Link(time.Minute))
+	assert.Equal(t, "playground@1:00?seed=1&do=0:0.002 kubectl scale deployment web --replicas 5", f.ShareLink(time.Minute))
 
 	assert.Contains(t, press("$", "kubectl get po", "tab", "tab"), "poddisruptionbudgets")
 	press("esc", "$", "kubectl get pods -w", "enter")
@@ -216,11 +216,11 @@ func TestRewindKeepsPreviousAttempt(t *testing.T) {
 // Rewinding twice keeps the abandoned timeline that ran the longest.
 func TestRewindingTwiceKeepsLongestAttempt(t *testing.T) {
 	f := newPlaygroundSession(t)
-	f.Advance(time.Minute, neverStop)
+	f.Advance(time.Minute, neverStopCondition)
 	f.Rewind(20 * time.Second)
 	f.Rewind(10 * time.Second)
 	assert.Equal(t, time.Minute, f.PreviousBranch().End)
-	assert.Contains(t, settledScreen(t, f, 80, 24, ":", "tries", "enter"), "until 0:10  (you are here)")
+	assert.Contains(t, screenAfterForecast(t, f, 80, 24, ":", "tries", "enter"), "until 0:10  (you are here)")
 }
 
 // After a user command, the scenario's remaining steps do not run unless the user resumes them, and the screen says so.
@@ -269,7 +269,7 @@ func TestQueuedCommandsRunAtCurrentTime(t *testing.T) {
 		cockpit.Press(screen, key)
 	}
 	for i := 0; i < 1000 && len(f.Actions) < 3; i++ {
-		cockpit.Pass(screen, time.Second/30)
+		cockpit.AdvanceWallClock(screen, time.Second/30)
 	}
 	require.Len(t, f.Actions, 3)
 	assert.Greater(t, f.Actions[1].At, time.Minute)
@@ -279,26 +279,26 @@ func TestQueuedCommandsRunAtCurrentTime(t *testing.T) {
 // The screen blames the isolated machine, not its peers. After healing, the forecast no longer predicts any
 // consequences.
 func TestHealingClearsForecast(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	f := newPlaygroundSession(t)
-	shown := settledScreen(t, f, 80, 24, "$", "fault isolate cp-2", "enter", ":", "0:01", "enter")
+	shown := screenAfterForecast(t, f, 80, 24, "$", "fault isolate cp-2", "enter", ":", "0:01", "enter")
 	assert.Contains(t, shown, "etcd 2/3 !")
 	assert.Contains(t, shown, "cut off  leads etcd")
 	assert.Contains(t, shown, "cp-1     a ·········································  control plane\n")
 	assert.Contains(t, shown, "is elected leader of etcd")
-	assert.NotContains(t, settledScreen(t, f, 80, 24, "h"), "NotReady")
+	assert.NotContains(t, screenAfterForecast(t, f, 80, 24, "h"), "NotReady")
 }
 
 // In an old release, controller managers wait for the kernel to detect a dead connection. The forecast shows when that
 // happens, instead of claiming that no leader will ever be elected.
 func TestForecastIncludesDeadConnectionTimeout(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	in, err := loadScenario("../../test/scenarios/testdata/field/dead-connection-ends.yaml")
 	require.NoError(t, err)
 	f, err := session.New(in.Scenario, session.Options{Seed: 2})
 	require.NoError(t, err)
 	defer f.Close()
-	shown := settledScreen(t, f, 120, 30, ":", "5:00", "enter")
+	shown := screenAfterForecast(t, f, 120, 30, ":", "5:00", "enter")
 	assert.Regexp(t, `in 11:32 +cp-\d takes over as controller manager`, shown)
 }
 
@@ -310,7 +310,7 @@ func TestOutputPageAutoScrolls(t *testing.T) {
 	cockpit.Paste(screen, "echo one\nfor i in $(seq 100 200); do echo n$i; sleep 1; done\n")
 	wait := func(until int) string {
 		for i := 0; i < 1000 && f.Now() < time.Duration(until)*time.Second; i++ {
-			cockpit.Pass(screen, time.Second/30)
+			cockpit.AdvanceWallClock(screen, time.Second/30)
 		}
 		return screenText(screen)
 	}
@@ -323,7 +323,7 @@ func TestOutputPageAutoScrolls(t *testing.T) {
 }
 
 // The status line reports the worst problem, its cause and its fix, even when there are other problems.
-func TestTheTopLineNamesTheCause(t *testing.T) {
+func TestStatusLineShowsRootCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
 			"haproxy on lb-1 is paused until 10:00: all requests of writes fail until 10:10, 3 pods run and count as not " +
@@ -342,7 +342,7 @@ func TestTheTopLineNamesTheCause(t *testing.T) {
 			"cp-1 is booting until 0:29: etcd has 2 of 3 members and can lose no more."},
 		{"kubectl delete service web", "0:20", "All requests of users fail: no such Service."},
 	} {
-		if i%6 > 0 && !thorough.All() {
+		if i%6 > 0 && !thorough.FullSuiteEnabled() {
 			continue
 		}
 		t.Run(c.commands+" "+c.at, func(t *testing.T) {
@@ -350,7 +350,7 @@ func TestTheTopLineNamesTheCause(t *testing.T) {
 			for _, command := range strings.Split(c.commands, "; ") {
 				keys = append(keys, "$", command, "enter")
 			}
-			shown := settledScreen(t, newPlaygroundSession(t), 150, 24, append(keys, ":", c.at, "enter")...)
+			shown := screenAfterForecast(t, newPlaygroundSession(t), 150, 24, append(keys, ":", c.at, "enter")...)
 			assert.Equal(t, c.sees, strings.TrimSpace(strings.Split(shown, "\n")[1]))
 		})
 	}
@@ -386,7 +386,7 @@ func TestPlaybackStopsAtEachTimelineEvent(t *testing.T) {
 	for range 6 {
 		cockpit.Press(screen, " ")
 		for strings.Contains(screenText(screen), "PLAYING") {
-			cockpit.Pass(screen, time.Second/30)
+			cockpit.AdvanceWallClock(screen, time.Second/30)
 		}
 		halted = append(halted, seconds())
 	}
@@ -395,7 +395,7 @@ func TestPlaybackStopsAtEachTimelineEvent(t *testing.T) {
 	for _, key := range []string{"E", " "} { // resume playback, so that [ is pressed while the simulation is running
 		cockpit.Press(screen, key)
 	}
-	cockpit.Pass(screen, time.Second/30)
+	cockpit.AdvanceWallClock(screen, time.Second/30)
 	for range 6 {
 		cockpit.Press(screen, "[")
 		back = append([]string{seconds()}, back...)
@@ -420,19 +420,19 @@ func TestLinkEncodesTypedCommands(t *testing.T) {
 	f := newPlaygroundSession(t)
 	for _, command := range []string{"fault crash worker-1", `echo "100 % & more" > '#notes'
 cat '#notes'`, "kubectl scale deployment web --replicas=5"} {
-		f.Advance(f.Now()+3*time.Second, neverStop)
-		f.Type(command)
+		f.Advance(f.Now()+3*time.Second, neverStopCondition)
+		f.TypeCommand(command)
 	}
-	f.Advance(20*time.Second, neverStop)
-	link := f.Link(f.Now())
-	loaded, err := (&cli.Request{}).Load(link)
+	f.Advance(20*time.Second, neverStopCondition)
+	link := f.ShareLink(f.Now())
+	loaded, err := (&cli.LoadOptions{}).Load(link)
 	require.NoError(t, err)
 	again, err := session.New(loaded[0].Scenario, session.Options{Seed: 1, Actions: loaded[0].Moment.Actions,
-		At: loaded[0].Moment.At})
+		StartAt: loaded[0].Moment.StartAt})
 	require.NoError(t, err, link)
 	defer again.Close()
 	assert.Equal(t, f.Actions, again.Actions)
-	assert.Equal(t, f.InteractiveRun.Report().Log.Digest(), again.InteractiveRun.Report().Log.Digest())
+	assert.Equal(t, f.InteractiveRun.Report().FullTrace.Digest(), again.InteractiveRun.Report().FullTrace.Digest())
 }
 
 // On a control plane node, the w key explains the failing component, not why the Node is Ready.

@@ -33,7 +33,7 @@ func TestScreensMatchGolden(t *testing.T) {
 		{"unnoticed", "node-failure", 80 * time.Second, 3},
 		{"quorum-lost", "quorum-loss", 110 * time.Second, 2},
 	} {
-		if i != 1 && !thorough.All() {
+		if i != 1 && !thorough.FullSuiteEnabled() {
 			continue
 		}
 		f := newSessionAt(t, moment.scenario, moment.at)
@@ -42,7 +42,7 @@ func TestScreensMatchGolden(t *testing.T) {
 			for range moment.selected {
 				keys = append(keys, "down")
 			}
-			assertGolden(t, fmt.Sprintf("%s-%dx%d", moment.name, size[0], size[1]), settledScreen(t, f, size[0], size[1], keys...))
+			assertGolden(t, fmt.Sprintf("%s-%dx%d", moment.name, size[0], size[1]), screenAfterForecast(t, f, size[0], size[1], keys...))
 		}
 	}
 }
@@ -51,7 +51,7 @@ func TestScreensMatchGolden(t *testing.T) {
 func TestPrintMatchesTerminalScreen(t *testing.T) {
 	f := newSessionAt(t, "node-failure", 160*time.Second)
 	for _, size := range [][2]int{{40, 10}, {80, 24}, {200, 60}} {
-		assert.Equal(t, settledScreen(t, f, size[0], size[1], "esc"), cockpit.Print(f, size[0], size[1]))
+		assert.Equal(t, screenAfterForecast(t, f, size[0], size[1], "esc"), cockpit.RenderPlainText(f, size[0], size[1]))
 	}
 }
 
@@ -70,18 +70,18 @@ func TestViewsMatchGolden(t *testing.T) {
 }
 
 func newSessionAt(t *testing.T, scenario string, at time.Duration) *session.Session {
-	loaded, err := cli.LoadMoments([]string{scenario})
+	loaded, err := cli.LoadScenarioArgs([]string{scenario})
 	require.NoError(t, err)
 	f, err := session.New(loaded[0].Scenario, session.Options{Seed: 1})
 	require.NoError(t, err)
 	t.Cleanup(f.Close)
-	f.Advance(at, neverStop)
+	f.Advance(at, neverStopCondition)
 	return f
 }
 
 func assertGolden(t *testing.T, name, got string) {
 	file := filepath.Join("testdata", "screens", name+".txt")
-	if *update {
+	if *updateGoldenFlag {
 		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
 		require.NoError(t, os.WriteFile(file, []byte(got), 0o644))
 	}
@@ -135,7 +135,7 @@ func TestMouseMirrorsKeyboardActions(t *testing.T) {
 	screen := newScreen(t)
 	screen.SetSize(80, 24)
 	cockpit := newUIDriver(newSessionAt(t, "node-failure", 160*time.Second))
-	cockpit.Settle(screen)
+	cockpit.WaitForForecast(screen)
 	click := func(what string) string {
 		for y, line := range strings.Split(screenText(screen), "\n") {
 			if before, _, found := strings.Cut(line, what); found {
@@ -156,7 +156,7 @@ func TestMouseMirrorsKeyboardActions(t *testing.T) {
 }
 
 // A filter only hides rows: shortcut keys still take all machines into account.
-func TestAFilterChangesNoCommand(t *testing.T) {
+func TestViewFilterDoesNotAlterCommands(t *testing.T) {
 	shown := screensAfterKeys(t, newPlaygroundSession(t), 120, 40, "$", "fault isolate worker-1", "enter", "/", "cp-1", "enter", "b", "esc", "h")
 	assert.Contains(t, shown[6], "cut off or break cp-1, worker-1")
 	assert.Contains(t, shown[6], "its links ...")
@@ -178,7 +178,7 @@ func TestAProbeOnAMachineThatIsOffIsSilent(t *testing.T) {
 
 // The other workers are full, so the forecast must not claim that the dead worker's pods will be rescheduled.
 func TestForecastDoesNotRescheduleOntoFullNodes(t *testing.T) {
-	screen := settledScreen(t, newSessionAt(t, "no-room", 160*time.Second), 200, 40, "esc")
+	screen := screenAfterForecast(t, newSessionAt(t, "no-room", 160*time.Second), 200, 40, "esc")
 	assert.Regexp(t, `NEXT(.|\n)*wait for a node`, screen)
 	assert.NotContains(t, screen, "replaced")
 }

@@ -11,7 +11,7 @@ import (
 	"ksim/internal/thorough"
 )
 
-var update = flag.Bool("update", false, "write the expected outputs anew; read the difference before keeping it")
+var updateGoldenFlag = flag.Bool("update", false, "write the expected outputs anew; read the difference before keeping it")
 
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"ksim": main})
@@ -21,26 +21,26 @@ func TestMain(m *testing.M) {
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
-		UpdateScripts:       *update,
+		UpdateScripts:       *updateGoldenFlag,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
-		Condition:           func(name string) (bool, error) { return name == "all" && thorough.All(), nil },
+		Condition:           func(name string) (bool, error) { return name == "all" && thorough.FullSuiteEnabled(), nil },
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("COLUMNS", "80")
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"status":   cmdStatus,
-			"timeless": cmdTimeless,
-			"grow":     cmdGrow,
-			"snapshot": cmdSnapshot,
-			"example":  cmdExample,
+			"status":   cmdExpectExitStatus,
+			"timeless": cmdStripWallTime,
+			"grow":     cmdCreateLargeFile,
+			"snapshot": cmdWriteEtcdSnapshot,
+			"example":  cmdExtractDocExample,
 		},
 	})
 }
 
-// cmdStatus is a testscript command that runs a program and requires an exit status, as in "status 2 ksim run nothing".
-func cmdStatus(ts *testscript.TestScript, _ bool, args []string) {
+// cmdExpectExitStatus is a testscript command that runs a program and requires an exit status, as in "status 2 ksim run nothing".
+func cmdExpectExitStatus(ts *testscript.TestScript, _ bool, args []string) {
 	err := ts.Exec(args[1], args[2:]...)
 	got := "0"
 	if err != nil {
@@ -51,9 +51,9 @@ func cmdStatus(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// cmdTimeless is a testscript command that copies a report without its nondeterministic wall time, as in "timeless
+// cmdStripWallTime is a testscript command that copies a report without its nondeterministic wall time, as in "timeless
 // stdout report.txt".
-func cmdTimeless(ts *testscript.TestScript, _ bool, args []string) {
+func cmdStripWallTime(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(stripWallTime(ts.ReadFile(args[0]))), 0o644))
 }
 
@@ -69,9 +69,9 @@ func stripWallTime(report string) string {
 	return strings.Join(lines, "\n")
 }
 
-// cmdGrow is a testscript command that creates a file of at least the given size in bytes, as in "grow big.yaml
+// cmdCreateLargeFile is a testscript command that creates a file of at least the given size in bytes, as in "grow big.yaml
 // 10000000".
-func cmdGrow(ts *testscript.TestScript, _ bool, args []string) {
+func cmdCreateLargeFile(ts *testscript.TestScript, _ bool, args []string) {
 	const line = "# a line of forty characters, and again.\n"
 	size := 0
 	for _, digit := range args[1] {

@@ -25,6 +25,6 @@ The copy is packed, not encrypted. Somebody who can program could unpack it.`,
   $ ksim drill for-students.yaml --student ann`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,
-		RunE:              cli.RunE(s, authoring.Seal),
+		RunE:              cli.RunE(s, authoring.PrintLearnerCopy),
 	}
 }

@@ -19,9 +19,9 @@ func TestSealedDrillRevealsNothing(t *testing.T) {
 	require.NoError(t, err)
 	whole, err := scenario.Parse(from)
 	require.NoError(t, err)
-	copied, err := drill.Seal(from, whole)
+	copied, err := drill.SealForLearners(from, whole)
 	require.NoError(t, err)
-	source, sealed, err := drill.Unseal("exam.yaml", copied)
+	source, sealed, err := drill.DecodeSealedDrill("exam.yaml", copied)
 	require.NoError(t, err)
 	require.True(t, sealed)
 	s, err := scenario.Parse(source)
@@ -29,7 +29,7 @@ func TestSealedDrillRevealsNothing(t *testing.T) {
 	for exam, ends := range map[string]string{ // any order: each case is checked independently
 		"": "Hand in the file ann.yaml", "week-7": "What you typed is kept for the exam. Go back to the exam",
 	} {
-		f, err := session.New(s, session.Options{Seed: 1, Drill: "play", ScenarioName: "exam.yaml", Student: "ann", Exam: exam})
+		f, err := session.New(s, session.Options{Seed: 1, DrillSubcommand: "play", ScenarioName: "exam.yaml", Student: "ann", ExamName: exam})
 		require.NoError(t, err)
 		defer f.Close()
 		assert.Contains(t, finishSealedDrill(t, newUIDriver(f)), ends)
@@ -41,9 +41,9 @@ func finishSealedDrill(t *testing.T, d *uiDriver) string {
 	screen := ""
 	for _, command := range []string{"wait 10s", "done", ":scenario"} {
 		d.Cockpit.Paste(command)
-		d.Key("enter")
-		d.wait()
-		d.Cockpit.Settle()
+		d.HandleKey("enter")
+		d.waitForSimulation()
+		d.Cockpit.WaitForForecast()
 		for _, line := range d.RenderSpans(120, 40) {
 			for _, piece := range line {
 				screen += piece.Text

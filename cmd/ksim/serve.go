@@ -8,7 +8,7 @@ import (
 )
 
 func newServeCommand(s *cli.Streams) *cobra.Command {
-	o := &interactive.Serve{}
+	o := &interactive.ServeOptions{}
 	cmd := &cobra.Command{
 		Use:   "serve [scenario]",
 		Short: "Open a cluster to the real kubectl, etcdctl and your own programs",
@@ -37,9 +37,9 @@ answer, or a watch of one object is open, as with kubectl wait.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Dir, "dir", "",
+	flags.StringVar(&o.KubeconfigDir, "dir", "",
 		"write kubeconfig and etcd's certificates into this `folder` (default: a temporary one)")
-	cli.FileVarP(flags, &o.Save, "save", "",
+	cli.FileVarP(flags, &o.SaveFile, "save", "",
 		"at the end, write the session to this `file`, as a scenario that replays it exactly")
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)

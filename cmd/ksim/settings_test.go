@@ -28,7 +28,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		t.Run(name, func(t *testing.T) {
 			if !slices.Contains(always, name) {
-				thorough.OneOf(25, t)
+				thorough.RunOneInN(25, t)
 			}
 			t.Parallel()
 			original, unchanged, err := runWithSettings(name)
@@ -36,7 +36,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 			if drill.IsDrill(original) {
 				t.Skip("a drill")
 			}
-			for _, change := range changesToTry(t, original, unchanged) {
+			for _, change := range settingOverridesToTest(t, original, unchanged) {
 				t.Run(change, func(t *testing.T) {
 					variant, run, err := runWithSettings(name, change)
 					if err != nil {
@@ -48,9 +48,9 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 				})
 			}
 
-			suggested := original.Suggestion(unchanged.DecisiveSettings())
+			suggested := original.SuggestedOverride(unchanged.SettingsAffectingTimeline())
 			require.NotEmpty(t, suggested, "each report ends with a setting to try")
-			for _, change := range append(slices.Clone(original.Try), suggested) {
+			for _, change := range append(slices.Clone(original.SuggestedOverrides), suggested) {
 				variant, _, err := runWithSettings(name, change)
 				require.NoError(t, err, "it suggests %s", change)
 				if name != "the-dead-flag" { // this scenario demonstrates a flag that has no effect
@@ -63,7 +63,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 
 // runWithSettings runs a built-in scenario as "ksim run --set" does. An error means that the settings were rejected.
 func runWithSettings(name string, set ...string) (scenario *scenario.Scenario, run *story.RunRecord, err error) {
-	in, err := (&cli.Request{Set: set, SkipValidation: true}).LoadOne(name)
+	in, err := (&cli.LoadOptions{Set: set, SkipValidation: true}).LoadOne(name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -71,18 +71,18 @@ func runWithSettings(name string, set ...string) (scenario *scenario.Scenario, r
 	if err != nil {
 		panic(err)
 	}
-	return in.Scenario, run, in.CheckStarted(run)
+	return in.Scenario, run, in.CheckRunsStarted(run)
 }
 
-func changesToTry(t *testing.T, s *scenario.Scenario, unchanged *story.RunRecord) []string {
+func settingOverridesToTest(t *testing.T, s *scenario.Scenario, unchanged *story.RunRecord) []string {
 	changes := []string{"controlPlanes=1", "controlPlanes=3", "controlPlanes=5"}
-	for _, name := range unchanged.DecisiveSettings() {
+	for _, name := range unchanged.SettingsAffectingTimeline() {
 		setting, known := s.Setting(name)
 		require.True(t, known, "the report names %s, which --set does not know", name)
 		half, isNumber := setting.Scaled(1, 2)
 		double, _ := setting.Scaled(2, 1)
 		switch {
-		case setting.Fixed:
+		case setting.ReadOnly:
 			changes = append(changes, name+"=1")
 		case isNumber:
 			changes = append(changes, name+"="+half, name+"="+double)
@@ -93,18 +93,18 @@ func changesToTry(t *testing.T, s *scenario.Scenario, unchanged *story.RunRecord
 	return changes
 }
 
-// validRejection matches the acceptable reasons for rejecting a changed setting.
-var validRejection = regexp.MustCompile(`^(its step ".*" needs .*, which this cluster does not have` +
+// acceptableRejectionPattern matches the acceptable reasons for rejecting a changed setting.
+var acceptableRejectionPattern = regexp.MustCompile(`^(its step ".*" needs .*, which this cluster does not have` +
 	`|the only control plane node would never reach its own API server through this load balancer, .*)$`)
 
 func assertValidRejection(t *testing.T, err error, change string) {
-	var refusal *scenario.VariantError
+	var refusal *scenario.OverrideError
 	if !errors.As(err, &refusal) {
 		assert.ErrorContains(t, err, "--set "+change+": this cannot be set: ")
 		return
 	}
 	for _, reason := range refusal.Reasons {
-		assert.Regexp(t, validRejection, reason)
+		assert.Regexp(t, acceptableRejectionPattern, reason)
 	}
 }
 
@@ -123,7 +123,7 @@ func assertVariantReport(t *testing.T, original, variant *scenario.Scenario, run
 	story.WriteText(&text, run, story.Style{Width: 10_000})
 	report := text.String()
 
-	assert.Equal(t, runner.Undecided, run.Result.Verdict)
+	assert.Equal(t, runner.VerdictUndecided, run.Result.Verdict)
 	assert.Contains(t, report, "Compared with the unchanged scenario")
 	assert.NotRegexp(t, `(?m)[✗✓]|^(pass|fail) |, wanted \d|does not match`, report)
 	firstSentence, _, _ := strings.Cut(strings.ReplaceAll(original.Lesson, "`", ""), "\n")

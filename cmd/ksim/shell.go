@@ -8,7 +8,7 @@ import (
 )
 
 func newShellCommand(s *cli.Streams) *cobra.Command {
-	o := &interactive.Shell{}
+	o := &interactive.ShellOptions{}
 	cmd := &cobra.Command{
 		Use:   "shell [scenario]",
 		Short: "Open a prompt on a running cluster",
@@ -39,8 +39,8 @@ session.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	cli.TimeVar(flags, &o.At, "at", "run the scenario's own steps until this virtual time, and open the prompt there")
-	cli.FileVarP(flags, &o.Save, "save", "",
+	cli.TimeVar(flags, &o.StartTime, "at", "run the scenario's own steps until this virtual time, and open the prompt there")
+	cli.FileVarP(flags, &o.SaveFile, "save", "",
 		"write the session of a script to this `file`, as a scenario that replays it exactly")
 	cli.FileVarP(flags, &o.Transcript, "transcript", "", "also write all input and output to this `file`")
 	addSeedFlag(cmd, &o.Seed)

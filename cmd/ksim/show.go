@@ -8,7 +8,7 @@ import (
 )
 
 func newShowCommand(s *cli.Streams) *cobra.Command {
-	o := &authoring.Show{}
+	o := &authoring.ShowOptions{}
 	cmd := &cobra.Command{
 		Use:   "show <scenario>",
 		Short: "Print a scenario's file, or the settings that matter to it",

@@ -8,7 +8,7 @@ import (
 )
 
 func newShrinkCommand(s *cli.Streams) *cobra.Command {
-	o := &studies.Shrink{}
+	o := &studies.ShrinkOptions{}
 	cmd := &cobra.Command{
 		Use:   "shrink <scenario>",
 		Short: "Find the smallest scenario that still fails in the same way",

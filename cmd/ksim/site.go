@@ -8,7 +8,7 @@ import (
 )
 
 func newSiteCommand(s *cli.Streams) *cobra.Command {
-	o := &site.Site{}
+	o := &site.SiteOptions{}
 	cmd := &cobra.Command{
 		Use:   "site [folder] [scenario|folder]...",
 		Short: "Write a web site of scenarios",
@@ -35,8 +35,8 @@ scenario files of a folder, or the drills of an exam.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Base, "base", "", "`address` of the site, for search engines: https://example.org/ksim/")
+	flags.StringVar(&o.BaseURL, "base", "", "`address` of the site, for search engines: https://example.org/ksim/")
 	flags.BoolVar(&o.Engine, "engine", true, "let the pages run ksim in the browser")
-	flags.BoolVar(&o.Open, "open", false, "show the site in your browser; only this computer can see it")
+	flags.BoolVar(&o.OpenBrowser, "open", false, "show the site in your browser; only this computer can see it")
 	return cmd
 }

@@ -30,7 +30,7 @@ questions:
 
 // TestSite generates the site for one small scenario and checks its pages.
 func TestSite(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	course, folder := t.TempDir(), filepath.Join(t.TempDir(), "public", "ksim")
 	require.NoError(t, os.WriteFile(filepath.Join(course, "mine.yaml"), []byte(customScenario), 0o644))
 	assert.Contains(t, runKsim(t, cli.ExitOK, "site", folder, course, "--base", "https://example.org/ksim", "--engine=false"),
@@ -55,14 +55,14 @@ func TestSite(t *testing.T) {
 	runKsim(t, cli.ExitOK, "site", again, other, "--engine=false")
 	assert.NoDirExists(t, filepath.Join(again, "scenarios", "mine"), "a page of the older site")
 	assert.FileExists(t, filepath.Join(again, "CNAME"))
-	t.Run("a lesson", func(t *testing.T) { answerALesson(t, filepath.Join(folder, "course", "mine")) })
-	t.Run("a machine is broken", func(t *testing.T) { breakAMachine(t, folder) })
+	t.Run("a lesson", func(t *testing.T) { checkLessonQuizInBrowser(t, filepath.Join(folder, "course", "mine")) })
+	t.Run("a machine is broken", func(t *testing.T) { checkMachineCrashInBrowser(t, folder) })
 }
 
 // TestTheWholeSite generates the site for all built-in scenarios and checks that its course includes the guide's
 // chapters.
 func TestTheWholeSite(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	folder := filepath.Join(t.TempDir(), "public")
 	runKsim(t, cli.ExitOK, "site", folder, "--base", "https://example.org/ksim", "--engine=false")
 	assertSelfContained(t, folder)
@@ -116,9 +116,9 @@ func TestSiteDoesNotOverwriteOtherFiles(t *testing.T) {
 	assert.NoDirExists(t, folder+"/new")
 }
 
-// answerALesson answers a question incorrectly, and checks that the correct answer and its explanation appear only
+// checkLessonQuizInBrowser answers a question incorrectly, and checks that the correct answer and its explanation appear only
 // afterward.
-func answerALesson(t *testing.T, folder string) {
+func checkLessonQuizInBrowser(t *testing.T, folder string) {
 	t.Helper()
 	var seen []string
 	runPageScript(t, folder, `
@@ -150,8 +150,8 @@ func runPageScript(t *testing.T, folder, script string, seen any) {
 	loadInBrowser(t, file, seen)
 }
 
-// breakAMachine clicks a machine on the home page and checks the start and end of the resulting run.
-func breakAMachine(t *testing.T, folder string) {
+// checkMachineCrashInBrowser clicks a machine on the home page and checks the start and end of the resulting run.
+func checkMachineCrashInBrowser(t *testing.T, folder string) {
 	t.Helper()
 	var seen [][]string
 	runPageScript(t, folder, `

@@ -12,9 +12,9 @@ import (
 	"ksim/sim/raft/dbfile"
 )
 
-// cmdSnapshot is a testscript command that writes an etcd snapshot from a file with one key and value per line, as in
+// cmdWriteEtcdSnapshot is a testscript command that writes an etcd snapshot from a file with one key and value per line, as in
 // "snapshot keys.txt out.db". YAML values are stored as JSON.
-func cmdSnapshot(ts *testscript.TestScript, _ bool, args []string) {
+func cmdWriteEtcdSnapshot(ts *testscript.TestScript, _ bool, args []string) {
 	db := raft.NewDatabase(sim.New(1), "3.6.5", func(yield func(string, []byte) bool) {
 		for line := range strings.Lines(ts.ReadFile(args[0])) {
 			key, text, _ := strings.Cut(line, " ")
@@ -31,9 +31,9 @@ func cmdSnapshot(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), dbfile.Write(db, nil), 0o644))
 }
 
-// cmdExample is a testscript command that copies the first scenario in a document to a file, as in "example whatif.md
+// cmdExtractDocExample is a testscript command that copies the first scenario in a document to a file, as in "example whatif.md
 // out.yaml".
-func cmdExample(ts *testscript.TestScript, _ bool, args []string) {
+func cmdExtractDocExample(ts *testscript.TestScript, _ bool, args []string) {
 	page, err := os.ReadFile("../../docs/" + args[0])
 	ts.Check(err)
 	_, text, _ := strings.Cut(string(page), "```yaml\nksim: 1\n")

@@ -8,7 +8,7 @@ import (
 )
 
 func newSweepCommand(s *cli.Streams) *cobra.Command {
-	o := &studies.Sweep{}
+	o := &studies.SweepOptions{}
 	cmd := &cobra.Command{
 		Use:   "sweep <scenario>",
 		Short: "Run a scenario with several values of a setting, and compare them",

@@ -14,7 +14,7 @@ import (
 
 // A shorter grace period detects a dead node correspondingly sooner, but marks more healthy nodes NotReady.
 func TestSweepShowsBenefitAndCostOfSetting(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	t.Chdir(t.TempDir())
 	run := func(status int, args ...string) string { return runKsim(t, status, args...) }
 	command := []string{"sweep", "node-failure", "-o", "json", "--set",

@@ -8,7 +8,7 @@ import (
 )
 
 func newTestCommand(s *cli.Streams) *cobra.Command {
-	o := &interactive.Test{}
+	o := &interactive.TestOptions{}
 	cmd := &cobra.Command{
 		Use:   "test [scenario] -- [command]...",
 		Short: "Run your own tests against a fresh cluster",
@@ -28,7 +28,7 @@ expectations fails.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	cli.FileVarP(flags, &o.Save, "save", "",
+	cli.FileVarP(flags, &o.SaveFile, "save", "",
 		"at the end, write the session to this `file`, as a scenario that replays it exactly")
 	addExpectFlag(cmd, &o.Expect)
 	addSeedFlag(cmd, &o.Seed)

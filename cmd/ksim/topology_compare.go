@@ -46,14 +46,14 @@ The same command prints the same on each machine.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.DurationVar(&o.Budget, "budget", studies.DefaultBudget,
+	flags.DurationVar(&o.TimeBudget, "budget", studies.DefaultTimeBudget,
 		"approximate time to spend on extra runs that narrow the ranges")
-	flags.BoolVar(&o.Every, "every", false, "run every combination of failures, also those equivalent to another one")
-	cli.CountVar(flags, &o.Failures, "failures", studies.DefaultFailures,
+	flags.BoolVar(&o.AllCombinations, "every", false, "run every combination of failures, also those equivalent to another one")
+	cli.CountVar(flags, &o.MaxFailures, "failures", studies.DefaultSimultaneousFailures,
 		"maximum number of machines or zones that fail at the same time: 1 to 4")
 	flags.StringVar(&o.Question, "question", "", "the heading of the document that -o html writes")
-	flags.StringVar(&o.Rates, "rates", "", "`file` with failure rates and repair times")
-	flags.StringArrayVar(&o.Set, "set", nil, "`field=value,value` of the cluster, as disk.fsync=1ms,100ms")
+	flags.StringVar(&o.FailureRatesFile, "rates", "", "`file` with failure rates and repair times")
+	flags.StringArrayVar(&o.Settings, "set", nil, "`field=value,value` of the cluster, as disk.fsync=1ms,100ms")
 	addOutputFlag(cmd, &o.Output, "table", "json", "html")
 	addShardFlags(cmd, &o.Shards)
 	return cmd

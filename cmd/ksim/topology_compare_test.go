@@ -24,8 +24,8 @@ import (
 // conclusionChecks defines, for each kind of conclusion, what the runs that it cites must show. The lost argument
 // returns the fraction of a probe's requests that failed in one of those runs.
 var conclusionChecks = []struct {
-	text *regexp.Regexp
-	hold func(lost func(run int, probe string) float64) bool
+	textPattern *regexp.Regexp
+	holdsInRuns func(lost func(run int, probe string) float64) bool
 }{
 	{regexp.MustCompile(`^For API writes, cp-1 is the main cause of lost minutes: `),
 		func(lost func(int, string) float64) bool { return lost(0, "write") > 0.5 }},
@@ -49,7 +49,7 @@ var conclusionChecks = []struct {
 
 // Every conclusion of a comparison is supported by the runs that it cites, and a policy violation sets the exit status.
 func TestConclusionsHoldInCitedRuns(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("small.yaml", []byte("cluster: {topology: single, workers: 2}\n"+
 		"policy: {write: {minutesPerYear: 10, recovery: 5m}, app: {minutesPerYear: 1000, recovery: 3h}}\n"), 0o644))
@@ -95,9 +95,9 @@ func TestConclusionsHoldInCitedRuns(t *testing.T) {
 		}
 		known := false
 		for i, proof := range conclusionChecks {
-			if proof.text.MatchString(s.Text) {
+			if proof.textPattern.MatchString(s.Text) {
 				known, proved[i] = true, true
-				assert.True(t, proof.hold(lost), s.Text)
+				assert.True(t, proof.holdsInRuns(lost), s.Text)
 			}
 		}
 		assert.True(t, known, "nothing proves: %s", s.Text)
@@ -134,7 +134,7 @@ func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
 
 // Planned maintenance alone can violate a policy, even if all failure rates are zero.
 func TestPlannedMaintenanceAloneCanViolatePolicy(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("one.yaml", []byte("cluster: {topology: single, workers: 1}\n"+
 		"policy: {write: {minutesPerYear: 1}}\n"), 0o644))
@@ -151,7 +151,7 @@ func TestPlannedMaintenanceAloneCanViolatePolicy(t *testing.T) {
 // The HTML report states its command and the checksum of that command's output. A cited run reproduces its number, and
 // settings from the file and from --set apply to the runs.
 func TestDecisionReportIsReproducible(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	t.Chdir(t.TempDir())
 	file := "title: <b>Mine</b>\ncluster: {topology: single, workers: 1, network: {latency: 5ms}}\n"
 	require.NoError(t, os.WriteFile("mine.yaml", []byte(file), 0o644))

@@ -8,7 +8,7 @@ import (
 )
 
 func newTopologyListCommand(s *cli.Streams) *cobra.Command {
-	o := &catalog.TopologyList{}
+	o := &catalog.TopologyListOptions{}
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the built-in topologies",

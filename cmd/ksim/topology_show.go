@@ -8,7 +8,7 @@ import (
 )
 
 func newTopologyShowCommand(s *cli.Streams) *cobra.Command {
-	o := &catalog.TopologyShow{}
+	o := &catalog.TopologyShowOptions{}
 	cmd := &cobra.Command{
 		Use:   "show [topology]...",
 		Short: "Draw topologies: machines by zone, etcd's quorum, single points of failure",

@@ -8,7 +8,7 @@ import (
 )
 
 func newVerifyCommand(s *cli.Streams) *cobra.Command {
-	o := &studies.Verify{}
+	o := &studies.VerifyOptions{}
 	cmd := &cobra.Command{
 		Use:   "verify <expected> [file]...",
 		Short: "Compare what a real cluster did with what ksim expected",

@@ -14,11 +14,11 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// licenses holds the compressed license notices of Go and of every linked module. TestLicensesAreComplete checks the
+// compressedLicenseNotices holds the compressed license notices of Go and of every linked module. TestLicensesAreComplete checks the
 // file, and rewrites it with -update.
 //
 //go:embed licenses.txt.gz
-var licenses string
+var compressedLicenseNotices string
 
 func newVersionCommand(s *cli.Streams) *cobra.Command {
 	var showLicenses bool
@@ -46,7 +46,7 @@ program contains: Go itself and every library.`,
 }
 
 func printLicenses(w io.Writer) error {
-	text, err := gzip.NewReader(strings.NewReader(licenses))
+	text, err := gzip.NewReader(strings.NewReader(compressedLicenseNotices))
 	if err != nil {
 		return err
 	}

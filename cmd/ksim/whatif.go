@@ -8,7 +8,7 @@ import (
 )
 
 func newWhatifCommand(s *cli.Streams) *cobra.Command {
-	o := &studies.Whatif{}
+	o := &studies.WhatifOptions{}
 	cmd := &cobra.Command{
 		Use:   "whatif",
 		Short: "Show what your own cluster loses when a node or a zone fails",

@@ -8,7 +8,7 @@ import (
 )
 
 func newWhyCommand(s *cli.Streams) *cobra.Command {
-	o := &studies.Why{}
+	o := &studies.WhyOptions{}
 	cmd := &cobra.Command{
 		Use:   "why <scenario> <object>",
 		Short: "Explain why something happened to an object",

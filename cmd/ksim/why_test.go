@@ -22,8 +22,8 @@ type rootCauseCase struct {
 	needsHA bool          // the case needs three control plane nodes
 }
 
-// newLeader is a placeholder for the most recently elected etcd leader.
-const newLeader = "new leader"
+// newLeaderPlaceholder is a placeholder for the most recently elected etcd leader.
+const newLeaderPlaceholder = "new leader"
 
 // rootCauseCases are faults that target worker-1, the API, or a current leader.
 var rootCauseCases = []rootCauseCase{
@@ -35,8 +35,8 @@ var rootCauseCases = []rootCauseCase{
 	{command: "fault partition worker-1 cp-1", object: "node/worker-1", delay: time.Minute},
 	{command: "fault crash lb-1", object: "node/worker-1", delay: time.Minute, needsHA: true},
 	{command: "fault partition worker-1 lb-1", object: "node/worker-1", delay: time.Minute, needsHA: true},
-	{command: "fault crash etcd/leader", object: newLeader, delay: 10 * time.Second, needsHA: true},
-	{command: "fault pause etcd@etcd/leader --for 10s", object: newLeader, delay: 20 * time.Second, needsHA: true},
+	{command: "fault crash etcd/leader", object: newLeaderPlaceholder, delay: 10 * time.Second, needsHA: true},
+	{command: "fault pause etcd@etcd/leader --for 10s", object: newLeaderPlaceholder, delay: 20 * time.Second, needsHA: true},
 	{command: "fault crash lb-1", object: "traffic/writes", delay: 20 * time.Second, needsHA: true},
 	{command: "fault kill kube-apiserver@cp-1", object: "traffic/writes", delay: 15 * time.Second},
 	{command: "fault pause etcd@cp-1 --for 30s", object: "traffic/writes", delay: 20 * time.Second},
@@ -73,7 +73,7 @@ var harmlessCommands = []string{"fault heal", "fault slow-disk worker-1 3ms", "f
 // checks that "why" names it.
 func TestWhyBlamesCorrectCommand(t *testing.T) {
 	sequences := len(rootCauseCases)
-	if *longerFlag {
+	if *runAllScenariosFlag {
 		sequences *= 4
 	}
 	for seed := range uint64(sequences) {
@@ -86,20 +86,20 @@ func TestWhyBlamesCorrectCommand(t *testing.T) {
 			require.NoError(t, err, text)
 			outcome, err := story.Simulate(scenario, seed+1, runner.Options{OmitEvents: true, AllEvents: true})
 			require.NoError(t, err)
-			if c.object == newLeader {
+			if c.object == newLeaderPlaceholder {
 				for _, e := range outcome.Trace {
 					if e.Reason == "BecameLeader" {
 						c.object = e.Object
 					}
 				}
 			}
-			a, err := outcome.Explain(c.object, story.Never, false)
+			a, err := outcome.Explain(c.object, story.NeverTime, false)
 			require.NoError(t, err, text)
-			last := a.Links[len(a.Links)-1]
-			if !strings.HasPrefix(story.CommandOf(outcome, &last.Event), c.command) {
+			last := a.CausalChain[len(a.CausalChain)-1]
+			if !strings.HasPrefix(story.CommandThatInjectedFault(outcome, &last.Event), c.command) {
 				var chain strings.Builder
-				story.WriteCausalChain(&chain, outcome, a.Links, story.Style{Width: 120})
-				t.Errorf("%s was blamed for %s, not %s:\n%s%s", story.CommandOf(outcome, &last.Event), c.object,
+				story.WriteCausalChain(&chain, outcome, a.CausalChain, story.Style{Width: 120})
+				t.Errorf("%s was blamed for %s, not %s:\n%s%s", story.CommandThatInjectedFault(outcome, &last.Event), c.object,
 					c.command, &chain, text)
 			}
 		})

@@ -19,24 +19,24 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// clusters holds the sandbox and playground scenarios, which "ksim shell" and "ksim play" open when no scenario is
+// defaultScenarioFiles holds the sandbox and playground scenarios, which "ksim shell" and "ksim play" open when no scenario is
 // named. They have no steps and are not part of the scenario library.
 //
 //go:embed clusters/*.yaml
-var clusters embed.FS // read-only
+var defaultScenarioFiles embed.FS // read-only
 
-// Find returns the source file of a scenario. It tries the scenario library first, then the file system, then the
+// FindScenario returns the source file of a scenario. It tries the scenario library first, then the file system, then the
 // embedded sandbox and playground scenarios. The error for an unknown name suggests similar names.
-func Find(nameOrPath string) (scenario.Source, error) {
+func FindScenario(nameOrPath string) (scenario.Source, error) {
 	if slices.Contains(scenario.Builtins(), nameOrPath) {
 		return scenario.Builtin(nameOrPath)
 	}
 	if IsFile(nameOrPath) {
 		return ReadFile(nameOrPath, "a scenario file")
 	}
-	data, err := clusters.ReadFile("clusters/" + nameOrPath + ".yaml")
+	data, err := defaultScenarioFiles.ReadFile("clusters/" + nameOrPath + ".yaml")
 	if err != nil {
-		return scenario.Source{}, fmt.Errorf("%w (or name a file)", scenario.UnknownScenario(nameOrPath))
+		return scenario.Source{}, fmt.Errorf("%w (or name a file)", scenario.UnknownScenarioError(nameOrPath))
 	}
 	return scenario.Source{Name: nameOrPath, Data: data}, nil
 }
@@ -60,7 +60,7 @@ type fileError struct {
 	cause    error
 }
 
-func (e *fileError) Error() string { return e.location + ": " + files.Reason(e.cause) }
+func (e *fileError) Error() string { return e.location + ": " + files.ErrorTextWithoutPath(e.cause) }
 func (e *fileError) Unwrap() error { return e.cause }
 
 // ReadFile reads a file or, if name is a directory, the Kubernetes objects in the files it contains. A sealed drill (an
@@ -81,15 +81,15 @@ func ReadFile(name, wanted string) (scenario.Source, error) {
 		}
 		name = filepath.Clean(name) // removes a trailing slash
 	}
-	if unsealed, sealed, err := drill.Unseal(name, data); sealed {
+	if unsealed, sealed, err := drill.DecodeSealedDrill(name, data); sealed {
 		return unsealed, err
 	}
-	return scenario.Source{Name: name, Data: data, Open: openerIn(filepath.Dir(name))}, nil
+	return scenario.Source{Name: name, Data: data, ReadFile: fileReaderForDir(filepath.Dir(name))}, nil
 }
 
-// openerIn returns a function that reads files in the given directory. The function follows symbolic links only if they
+// fileReaderForDir returns a function that reads files in the given directory. The function follows symbolic links only if they
 // stay inside that directory.
-func openerIn(folder string) func(name string) ([]byte, error) {
+func fileReaderForDir(folder string) func(name string) ([]byte, error) {
 	return func(name string) ([]byte, error) {
 		root, err := os.OpenRoot(folder)
 		if err != nil {
@@ -98,7 +98,7 @@ func openerIn(folder string) func(name string) ([]byte, error) {
 		defer root.Close()
 		data, err := files.ReadFS(root.FS(), path.Clean(name), files.MaxFileSize)
 		if err != nil {
-			return nil, errors.New(files.Reason(err))
+			return nil, errors.New(files.ErrorTextWithoutPath(err))
 		}
 		return data, nil
 	}

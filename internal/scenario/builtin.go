@@ -55,7 +55,7 @@ func Builtin(name string) (Source, error) {
 		data, err := scenarios.Files.ReadFile(theme + "/" + name + ".yaml")
 		return Source{Name: name + ".yaml", Data: data, Builtin: true}, err
 	}
-	return Source{}, UnknownScenario(name)
+	return Source{}, UnknownScenarioError(name)
 }
 
 // Summary describes a built-in scenario in a listing. Its JSON form is the output of "ksim list".
@@ -63,7 +63,7 @@ type Summary struct {
 	Name      string   `json:"name"`
 	Level     string   `json:"level"`
 	Title     string   `json:"title"`
-	Claims    []string `json:"claims"`
+	ClaimIDs  []string `json:"claims"`
 	Theme     string   `json:"theme"`
 	Minutes   int      `json:"minutes"`   // length in minutes of virtual time; a lower bound if steps wait for conditions
 	Questions bool     `json:"questions"` // true if the scenario has quiz questions
@@ -90,8 +90,8 @@ func Summaries() ([]Summary, error) {
 			all = append(all, *summary)
 		}
 		slices.SortStableFunc(all[first:], func(a, b Summary) int {
-			return cmp.Or(cmp.Compare(slices.Index(Levels(), a.Level), slices.Index(Levels(), b.Level)),
-				cmp.Compare(len(b.Claims), 0)-cmp.Compare(len(a.Claims), 0), slices.Compare(a.Claims, b.Claims))
+			return cmp.Or(cmp.Compare(slices.Index(DifficultyLevels(), a.Level), slices.Index(DifficultyLevels(), b.Level)),
+				cmp.Compare(len(b.ClaimIDs), 0)-cmp.Compare(len(a.ClaimIDs), 0), slices.Compare(a.ClaimIDs, b.ClaimIDs))
 		})
 	}
 	return all, nil
@@ -103,8 +103,8 @@ type Chapter struct {
 	Lessons, Drills []string
 }
 
-// Guide returns the chapters of docs/guide, each with the scenarios it mentions, in order.
-func Guide() []Chapter {
+// GuideChapters returns the chapters of docs/guide, each with the scenarios it mentions, in order.
+func GuideChapters() []Chapter {
 	return []Chapter{
 		{"A cluster, and what is in it", []string{"crash-or-delete"}, []string{"node-repair"}},
 		{"A worker dies", []string{"node-failure", "back-in-time", "not-rebalanced"}, []string{"survive-a-zone"}},
@@ -124,21 +124,21 @@ func Guide() []Chapter {
 	}
 }
 
-// Course returns the chapters of the guide, followed by one chapter per difficulty level with all remaining lessons and
+// CourseChapters returns the chapters of the guide, followed by one chapter per difficulty level with all remaining lessons and
 // drills.
-func Course() []Chapter {
+func CourseChapters() []Chapter {
 	all, err := Summaries()
 	if err != nil {
 		panic(err) // cannot fail: tests parse every built-in scenario
 	}
-	chapters := Guide()
+	chapters := GuideChapters()
 	taken := map[string]bool{}
 	for _, c := range chapters {
 		for _, name := range slices.Concat(c.Lessons, c.Drills) {
 			taken[name] = true
 		}
 	}
-	for _, level := range Levels() {
+	for _, level := range DifficultyLevels() {
 		more := Chapter{Title: "More scenarios, " + level}
 		for _, s := range all {
 			switch {
@@ -184,13 +184,13 @@ func summarize(from Source) (*Summary, error) {
 		length = ptr.Deref(s.At, length+ptr.Deref(s.After, 0))
 	}
 	length = ptr.Deref(c.Duration, length+DefaultTimeAfterLastStep)
-	return &Summary{Level: cmp.Or(c.Level, Levels()[0]), Title: c.Title, Claims: append([]string{}, c.Claims...),
+	return &Summary{Level: cmp.Or(c.Level, DifficultyLevels()[0]), Title: c.Title, ClaimIDs: append([]string{}, c.ClaimIDs...),
 		Minutes: int(math.Ceil(length.Minutes())), Questions: parts["questions"], Drill: parts["grade"],
 		Lesson: c.Lesson}, nil
 }
 
-// Levels returns the difficulty levels of scenarios, easiest first.
-func Levels() []string { return []string{"beginner", "intermediate", "advanced"} }
+// DifficultyLevels returns the difficulty levels of scenarios, easiest first.
+func DifficultyLevels() []string { return []string{"beginner", "intermediate", "advanced"} }
 
 // IsManifest reports whether data looks like Kubernetes objects: it has an apiVersion or kind key and is not a
 // scenario.

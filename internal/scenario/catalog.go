@@ -20,10 +20,10 @@ import (
 
 // flagIssue is an error or warning about a component flag that is invalid or has no effect.
 type flagIssue struct {
-	index   int // index of the flag in its component's flag list
-	message string
-	onValue bool // true if the issue concerns the flag's value rather than its name
-	warning bool
+	index         int // index of the flag in its component's flag list
+	message       string
+	concernsValue bool // true if the issue concerns the flag's value rather than its name
+	warning       bool
 }
 
 // flagSetOf returns the flag set of a component in the given Kubernetes release.
@@ -33,7 +33,7 @@ func flagSetOf(component string, release *api.Release) *controlplane.Flags {
 		modelled, accepted := raft.FlagSet()
 		set := controlplane.NewFlags(component)
 		set.AddFlagSet(modelled)
-		set.Accept(accepted...)
+		set.DeclareIgnored(accepted...)
 		return set
 	case apiServer:
 		return apiserver.FlagSet(release.Minor)
@@ -110,12 +110,12 @@ func (s *Scenario) flagValue(component, name string) string {
 	return flag.DefValue
 }
 
-const tolerationAdvice = "pods now stay on a lost node for their tolerationSeconds: try --set tolerationSeconds=60"
+const tolerationSecondsHint = "pods now stay on a lost node for their tolerationSeconds: try --set tolerationSeconds=60"
 
-// flagSuccessors maps flags that Kubernetes has removed to advice on their replacement.
-var flagSuccessors = map[string]string{
-	podEvictionTimeoutFlag:  tolerationAdvice,
-	"enable-taint-manager":  tolerationAdvice,
+// removedFlagReplacements maps flags that Kubernetes has removed to advice on their replacement.
+var removedFlagReplacements = map[string]string{
+	podEvictionTimeoutFlag:  tolerationSecondsHint,
+	"enable-taint-manager":  tolerationSecondsHint,
 	"port":                  "its successor is secure-port",
 	"insecure-port":         "its successor is secure-port",
 	"address":               "its successor is bind-address",
@@ -132,10 +132,10 @@ func describeMissingFlag(component, name string, release *api.Release) string {
 	for _, flag := range api.VersionedFlags() {
 		switch {
 		case flag.Component != component || flag.Name != name:
-		case release.Minor < flag.First:
-			text += fmt.Sprintf(", which came with v1.%d", flag.First)
+		case release.Minor < flag.FirstMinor:
+			text += fmt.Sprintf(", which came with v1.%d", flag.FirstMinor)
 		default:
-			text += fmt.Sprintf(", which v1.%d removed; %s", flag.Last+1, flagSuccessors[name])
+			text += fmt.Sprintf(", which v1.%d removed; %s", flag.LastMinor+1, removedFlagReplacements[name])
 		}
 	}
 	return text
@@ -157,7 +157,7 @@ func ignoredEvictionFlags(component string, release *api.Release, all Flags) []f
 		switch f.Name {
 		case podEvictionTimeoutFlag:
 			if release.PodEvictionTimeoutFlag && !byTimeout() {
-				message = fmt.Sprintf("%s accepts %s and ignores it; %s", release.MinorVersion(), f.Name, tolerationAdvice)
+				message = fmt.Sprintf("%s accepts %s and ignores it; %s", release.MinorVersion(), f.Name, tolerationSecondsHint)
 			}
 		case unreachableTolerationFlag, notReadyTolerationFlag:
 			if byTimeout() {
@@ -192,7 +192,7 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 			)
 		case !slices.Contains(modelled, f.Name):
 			issues = append(issues, flagIssue{i, fmt.Sprintf("%s %s has no flag %q%s", component, release.MinorVersion(), f.Name,
-				source.Suggest(f.Name, append(modelled, accepted...))), false, false})
+				source.SuggestClosestWord(f.Name, append(modelled, accepted...))), false, false})
 		default:
 			if err := set.Set(f.Name, f.Value); err != nil {
 				issues = append(issues, flagIssue{i, flagErrorText(err), true, false})
@@ -204,7 +204,7 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 		}
 	}
 	if !slices.ContainsFunc(issues, func(i flagIssue) bool { return !i.warning }) {
-		set.Problems(func(err error, names []string) {
+		set.ReportValidationErrors(func(err error, names []string) {
 			at := slices.IndexFunc(flags, func(f spec.Flag) bool { return slices.Contains(names, f.Name) })
 			issues = append(issues, flagIssue{max(at, 0), err.Error(), true, false})
 		})

@@ -27,23 +27,23 @@ const (
 func balancerDefaults(kind spec.BalancerKind, in *LoadBalancer) (lb *spec.LoadBalancer, settings string) {
 	const cloudSettings = "check inter fall rise hairpin"
 	switch kind {
-	case spec.HAProxy, spec.Keepalived:
-		return haproxyDefaults(kind, spec.Placement(in.On))
-	case spec.PerNode:
+	case spec.BalancerHAProxy, spec.BalancerKeepalived:
+		return haproxyDefaults(kind, spec.BalancerPlacement(in.Placement))
+	case spec.BalancerPerNode:
 		return proxyDefaults(in.Proxy)
-	case spec.KubeVIP:
-		return &spec.LoadBalancer{Placement: spec.OnControlPlanes}, "on lease balance"
-	case spec.DNS:
+	case spec.BalancerKubeVIP:
+		return &spec.LoadBalancer{Placement: spec.BalancerOnControlPlanes}, "on lease balance"
+	case spec.BalancerDNS:
 		// An estimate of the default TTL of most DNS providers; not measured.
 		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl"
-	case spec.AWS: // defaults from the AWS guide "Health checks for your target groups" (2022)
+	case spec.BalancerAWS: // defaults from the AWS guide "Health checks for your target groups" (2022)
 		return &spec.LoadBalancer{Check: "tcp", Inter: 30 * time.Second, Fall: 3, Rise: 3, Hairpin: spec.HairpinFails},
 			cloudSettings
-	case spec.Azure: // the minimum values allowed by the Azure guide "Load Balancer health probes"
+	case spec.BalancerAzure: // the minimum values allowed by the Azure guide "Load Balancer health probes"
 		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinFails},
 			cloudSettings
-	case spec.GCP: // defaults of "gcloud compute health-checks create"
-		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinItself},
+	case spec.BalancerGCP: // defaults of "gcloud compute health-checks create"
+		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinToOwnServer},
 			cloudSettings
 	}
 	return nil, ""
@@ -63,20 +63,20 @@ func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
 }
 
 // haproxyDefaults returns the defaults and accepted settings of HAProxy, with or without keepalived's check script.
-func haproxyDefaults(kind spec.BalancerKind, on spec.Placement) (lb *spec.LoadBalancer, settings string) {
+func haproxyDefaults(kind spec.BalancerKind, on spec.BalancerPlacement) (lb *spec.LoadBalancer, settings string) {
 	// HAProxy defaults to inter 2s, fall 3 and rise 2 (configuration manual, section 5.2).
-	lb = &spec.LoadBalancer{Placement: cmp.Or(on, spec.OnMachines), Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
+	lb = &spec.LoadBalancer{Placement: cmp.Or(on, spec.BalancerOnDedicatedMachines), Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
 		Timeout: time.Hour, Count: 1}
 	settings = "on check inter fall rise timeout nopreempt advertInt priority"
-	if kind == spec.Keepalived {
-		lb.Placement = cmp.Or(on, spec.OnControlPlanes)
+	if kind == spec.BalancerKeepalived {
+		lb.Placement = cmp.Or(on, spec.BalancerOnControlPlanes)
 		lb.Count = maxBalancers
 		settings = settings + " script"
 	}
 	switch {
-	case lb.Placement == spec.OnControlPlanes:
+	case lb.Placement == spec.BalancerOnControlPlanes:
 		return lb, settings
-	case kind == spec.Keepalived:
+	case kind == spec.BalancerKeepalived:
 		return lb, settings + " zones"
 	}
 	return lb, settings + " count zones"
@@ -84,14 +84,15 @@ func haproxyDefaults(kind spec.BalancerKind, on spec.Placement) (lb *spec.LoadBa
 
 // checkLoadBalancer validates the load balancer settings and stores them in the cluster spec. By default, a cluster has
 // a load balancer only if it has several control plane nodes.
-func (c *checker) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
 	b := cmp.Or(in.LoadBalancer, &LoadBalancer{Off: s.ControlPlanes <= 1})
 	if b.Off {
 		return
 	}
-	kind := cmp.Or(spec.BalancerKind(b.Kind), spec.HAProxy)
-	if b.Kind == "" && b.On == string(spec.OnControlPlanes) { // the setup described in kubeadm's ha-considerations.md
-		kind = spec.Keepalived
+	kind := cmp.Or(spec.BalancerKind(b.Kind), spec.BalancerHAProxy)
+	// the setup described in kubeadm's ha-considerations.md
+	if b.Kind == "" && b.Placement == string(spec.BalancerOnControlPlanes) {
+		kind = spec.BalancerKeepalived
 	}
 	lb, settings := balancerDefaults(kind, b)
 	if lb == nil { // the decoder has already reported the unknown kind
@@ -99,24 +100,24 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
 	}
 	c.checkBalancerSettings(b, kind, strings.Fields(settings))
 	c.checkBalancerValues(b)
-	lb.Kind, lb.Check = kind, cmp.Or(b.Check, lb.Check)
-	lb.Inter = ptr.Deref(b.Inter, lb.Inter)
-	lb.Fall = ptr.Deref(b.Fall, lb.Fall)
-	lb.Rise = ptr.Deref(b.Rise, lb.Rise)
+	lb.Kind, lb.Check = kind, cmp.Or(b.HealthCheck, lb.Check)
+	lb.Inter = ptr.Deref(b.CheckInterval, lb.Inter)
+	lb.Fall = ptr.Deref(b.UnhealthyThreshold, lb.Fall)
+	lb.Rise = ptr.Deref(b.HealthyThreshold, lb.Rise)
 	lb.Timeout, lb.NoPreempt = ptr.Deref(b.Timeout, lb.Timeout), ptr.Deref(b.Nopreempt, false)
 	lb.Count, lb.Zones = min(ptr.Deref(b.Count, lb.Count), maxBalancers), b.Zones
-	lb.TTL, lb.Hairpin = ptr.Deref(b.TTL, lb.TTL), cmp.Or(spec.Hairpin(b.Hairpin), lb.Hairpin)
-	lb.FailTimeout = c.wholeSeconds(b.FailTimeout, "failTimeout", 0)
+	lb.TTL, lb.Hairpin = ptr.Deref(b.TTL, lb.TTL), cmp.Or(spec.HairpinMode(b.Hairpin), lb.Hairpin)
+	lb.FailTimeout = c.requireWholeSeconds(b.FailTimeout, "failTimeout", 0)
 	s.LoadBalancer = lb
 	if kind.IsCloud() && lb.Hairpin == spec.HairpinFails && s.ControlPlanes == 1 {
-		c.Problems.At(cmp.Or(c.NodeOf(&b.Hairpin), c.NodeOf(b)), "the only control plane node would never reach its own "+
+		c.Problems.AddAt(cmp.Or(c.NodeOf(&b.Hairpin), c.NodeOf(b)), "the only control plane node would never reach its own "+
 			"API server through this load balancer, and kubeadm init would fail; set hairpin: works")
 	}
 	c.checkVRRP(b, s)
 	switch kind {
-	case spec.Keepalived:
+	case spec.BalancerKeepalived:
 		c.checkKeepalivedScript(b, lb)
-	case spec.KubeVIP:
+	case spec.BalancerKubeVIP:
 		c.checkKubeVIP(b, s)
 	}
 	if apart := c.NodeOf(&in.Network); apart.Get("betweenZones") != nil && b.Kind != "" && s.VirtualIPSpansZones() {
@@ -126,19 +127,19 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
 
 // checkVRRP validates keepalived's VRRP settings and stores them in the cluster spec. It rejects them if the cluster
 // has no virtual IP.
-func (c *checker) checkVRRP(b *LoadBalancer, s *spec.ClusterSpec) {
+func (c *validator) checkVRRP(b *LoadBalancer, s *spec.ClusterSpec) {
 	lb := s.LoadBalancer
-	if lb.Placement == spec.OnMachines && !s.HasVirtualIP() {
+	if lb.Placement == spec.BalancerOnDedicatedMachines && !s.HasVirtualIP() {
 		for _, key := range []string{"nopreempt", "advertInt", "priority"} {
-			if value := c.NodeOf(b).Resolved().Get(key); value != nil {
-				c.Problems.At(value, "%s: this is only for two load balancers that share an address:  count: 2", key)
+			if value := c.NodeOf(b).ResolveParam().Get(key); value != nil {
+				c.Problems.AddAt(value, "%s: this is only for two load balancers that share an address:  count: 2", key)
 			}
 		}
 		return
 	}
-	lb.AdvertInt = c.wholeSeconds(b.AdvertInt, "advertInt", 0)
+	lb.AdvertInt = c.requireWholeSeconds(b.AdvertisementInterval, "advertInt", 0)
 	if lb.AdvertInt > 255*time.Second { // the interval field of a VRRPv2 advertisement is one byte
-		c.errorf(b.AdvertInt, "advertInt: %s, want 1s to 255s", FormatDuration(lb.AdvertInt))
+		c.errorf(b.AdvertisementInterval, "advertInt: %s, want 1s to 255s", FormatDuration(lb.AdvertInt))
 	}
 	// The backup machines need a lower priority, and 255 is reserved for the address owner (RFC 3768).
 	lb.Priority = ptr.Deref(b.Priority, 0)
@@ -149,11 +150,11 @@ func (c *checker) checkVRRP(b *LoadBalancer, s *spec.ClusterSpec) {
 
 // checkKeepalivedScript validates the settings of keepalived's check script and stores them in lb. The defaults come
 // from kubeadm's ha-considerations.md.
-func (c *checker) checkKeepalivedScript(b *LoadBalancer, lb *spec.LoadBalancer) {
-	in := cmp.Or(b.Script, &CheckScript{})
-	lb.Script = spec.Script{Interval: c.wholeSeconds(in.Interval, "interval", 3*time.Second), Fall: ptr.Deref(in.Fall, 10),
-		Rise: ptr.Deref(in.Rise, 2), Weight: ptr.Deref(in.Weight, -2)}
-	c.checkFallAndRise(in.Fall, in.Rise)
+func (c *validator) checkKeepalivedScript(b *LoadBalancer, lb *spec.LoadBalancer) {
+	in := cmp.Or(b.KeepalivedScript, &CheckScript{})
+	lb.Script = spec.KeepalivedCheckScript{Interval: c.requireWholeSeconds(in.Interval, "interval", 3*time.Second), Fall: ptr.Deref(in.FailureThreshold, 10),
+		Rise: ptr.Deref(in.SuccessThreshold, 2), Weight: ptr.Deref(in.Weight, -2)}
+	c.checkHealthCheckThresholds(in.FailureThreshold, in.SuccessThreshold)
 	switch weight := lb.Script.Weight; {
 	case weight < -253 || weight > 253:
 		c.errorf(in.Weight, "weight: %d, want -253 to 253", weight)
@@ -165,32 +166,32 @@ func (c *checker) checkKeepalivedScript(b *LoadBalancer, lb *spec.LoadBalancer) 
 
 // checkKubeVIP validates kube-vip's settings and stores them in the cluster spec. It rejects clusters that cannot run
 // kube-vip.
-func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.ClusterSpec) {
-	in, e := cmp.Or(b.Lease, &KubeVIPLease{}), kubevip.Defaults().Election
-	e.LeaseDuration = c.wholeSeconds(in.Duration, "duration", e.LeaseDuration)
-	e.RenewDeadline = c.wholeSeconds(in.RenewDeadline, "renewDeadline", e.RenewDeadline)
-	e.RetryPeriod = c.wholeSeconds(in.RetryPeriod, "retryPeriod", e.RetryPeriod)
-	s.LoadBalancer.Lease = spec.Lease{Duration: e.LeaseDuration, RenewDeadline: e.RenewDeadline,
+func (c *validator) checkKubeVIP(b *LoadBalancer, s *spec.ClusterSpec) {
+	in, e := cmp.Or(b.Lease, &KubeVIPLease{}), kubevip.DefaultConfig().Election
+	e.LeaseDuration = c.requireWholeSeconds(in.Duration, "duration", e.LeaseDuration)
+	e.RenewDeadline = c.requireWholeSeconds(in.RenewDeadline, "renewDeadline", e.RenewDeadline)
+	e.RetryPeriod = c.requireWholeSeconds(in.RetryPeriod, "retryPeriod", e.RetryPeriod)
+	s.LoadBalancer.Lease = spec.KubeVIPLeaseTiming{Duration: e.LeaseDuration, RenewDeadline: e.RenewDeadline,
 		RetryPeriod: e.RetryPeriod}
-	s.LoadBalancer.Balance = b.Balance
-	if e.CheckTimes() != nil {
+	s.LoadBalancer.Balance = b.SpreadConnections
+	if e.ValidateDurations() != nil {
 		c.errorf(in, "lease: duration %s, renewDeadline %s, retryPeriod %s; each must be longer than the next, and "+
 			"renewDeadline longer than 1.2 times retryPeriod", e.LeaseDuration, e.RenewDeadline, e.RetryPeriod)
 	}
 	release, err := api.ParseRelease(s.Kubernetes)
 	switch {
-	case b.On == string(spec.OnMachines):
-		c.errorf(&b.On, "on: kube-vip runs on the control plane nodes; two machines of their own need  kind: keepalived")
-	case s.Install != spec.Kubeadm:
+	case b.Placement == string(spec.BalancerOnDedicatedMachines):
+		c.errorf(&b.Placement, "on: kube-vip runs on the control plane nodes; two machines of their own need  kind: keepalived")
+	case s.Install != spec.InstallKubeadm:
 		c.errorf(&b.Kind, "kind: kube-vip is a static pod, so it needs  install: kubeadm;  kind: keepalived  needs no kubelet")
 	case err == nil && !release.LeaseLocks:
 		c.errorf(&b.Kind, "kind: kube-vip elects its leader with a Lease, so it needs Kubernetes v1.14 or later")
 	}
 }
 
-// wholeSeconds returns a duration setting that must be a positive whole number of seconds. It returns the default if
+// requireWholeSeconds returns a duration setting that must be a positive whole number of seconds. It returns the default if
 // the setting is unset or invalid, and reports an error in the latter case.
-func (c *checker) wholeSeconds(given *time.Duration, what string, otherwise time.Duration) time.Duration {
+func (c *validator) requireWholeSeconds(given *time.Duration, what string, otherwise time.Duration) time.Duration {
 	if given != nil && (*given <= 0 || *given%time.Second != 0) {
 		c.errorf(given, "%s: %s, want whole seconds, 1s or more", what, FormatDuration(*given))
 		return otherwise
@@ -198,8 +199,8 @@ func (c *checker) wholeSeconds(given *time.Duration, what string, otherwise time
 	return ptr.Deref(given, otherwise)
 }
 
-// checkFallAndRise rejects health check thresholds (fall and rise) below 1.
-func (c *checker) checkFallAndRise(fall, rise *int) {
+// checkHealthCheckThresholds rejects health check thresholds (fall and rise) below 1.
+func (c *validator) checkHealthCheckThresholds(fall, rise *int) {
 	// any order: problems are sorted before they are reported
 	for what, count := range map[string]*int{"fall": fall, "rise": rise} {
 		if count != nil && *count < 1 {
@@ -209,21 +210,21 @@ func (c *checker) checkFallAndRise(fall, rise *int) {
 }
 
 // checkBalancerSettings rejects settings that do not apply to the given kind of load balancer.
-func (c *checker) checkBalancerSettings(b *LoadBalancer, kind spec.BalancerKind, allowed []string) {
+func (c *validator) checkBalancerSettings(b *LoadBalancer, kind spec.BalancerKind, allowed []string) {
 	node := c.NodeOf(b)
 	if node == nil {
 		return
 	}
-	for _, p := range node.Resolved().Pairs {
+	for _, p := range node.ResolveParam().MapEntries {
 		if key := p.Key.Text; key != "kind" && !slices.Contains(allowed, key) {
-			c.Problems.At(p.Key, "%s: this setting does not apply to this load balancer (%s); allowed: %s", key, kind,
+			c.Problems.AddAt(p.Key, "%s: this setting does not apply to this load balancer (%s); allowed: %s", key, kind,
 				joinOrNone(allowed))
 		}
 	}
 }
 
 // checkBalancerValues rejects values that are invalid for every kind of load balancer.
-func (c *checker) checkBalancerValues(b *LoadBalancer) {
+func (c *validator) checkBalancerValues(b *LoadBalancer) {
 	if count := ptr.Deref(b.Count, 1); count < 1 || count > maxBalancers {
 		c.errorf(b.Count, "count: %d, want 1 or %d", count, maxBalancers)
 	}
@@ -232,14 +233,14 @@ func (c *checker) checkBalancerValues(b *LoadBalancer) {
 			c.errorf(&b.Zones[i], "zones: %q is not a name of letters, digits and dashes", b.Zones[i])
 		}
 	}
-	c.checkFallAndRise(b.Fall, b.Rise)
+	c.checkHealthCheckThresholds(b.UnhealthyThreshold, b.HealthyThreshold)
 	// any order: problems are sorted before they are reported
-	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} {
+	for what, length := range map[string]*time.Duration{"inter": b.CheckInterval, "timeout": b.Timeout} {
 		if length != nil && *length == 0 {
 			c.errorf(length, "%s: 0, want more than 0", what)
 		}
 	}
-	if b.Inter != nil && *b.Inter > 0 && *b.Inter < minHealthCheckInterval {
-		c.errorf(b.Inter, "inter: %s, want %s or more", FormatDuration(*b.Inter), FormatDuration(minHealthCheckInterval))
+	if b.CheckInterval != nil && *b.CheckInterval > 0 && *b.CheckInterval < minHealthCheckInterval {
+		c.errorf(b.CheckInterval, "inter: %s, want %s or more", FormatDuration(*b.CheckInterval), FormatDuration(minHealthCheckInterval))
 	}
 }

@@ -2,14 +2,14 @@ package scenario
 
 import "strings"
 
-// checkClients loads and validates the recorded traffic of real clients, such as kubectl, that a saved session replays.
-func (c *checker) checkClients() {
-	if c.Clients == "" {
+// checkRecordedClientTraffic loads and validates the recorded traffic of real clients, such as kubectl, that a saved session replays.
+func (c *validator) checkRecordedClientTraffic() {
+	if c.RecordedClientTraffic == "" {
 		return
 	}
-	text := c.Clients
+	text := c.RecordedClientTraffic
 	if !strings.Contains(text, "{") {
-		data, ok := c.readTextFile(c.NodeOf(&c.Clients), text)
+		data, ok := c.readTextFile(c.NodeOf(&c.RecordedClientTraffic), text)
 		text = string(data)
 		if !ok {
 			return
@@ -17,9 +17,9 @@ func (c *checker) checkClients() {
 	}
 	var err error
 	if c.Messages, err = readRecording(text, c.Spec); err != nil {
-		c.errorf(&c.Clients, "clients: %v", err)
-	} else if n := len(c.Messages); n > 0 && c.end > 0 && c.Messages[n-1].At > c.end {
-		c.errorf(&c.Clients, "clients: the last line, at %s, is after the end (%s)", FormatDuration(c.Messages[n-1].At),
-			FormatDuration(c.end))
+		c.errorf(&c.RecordedClientTraffic, "clients: %v", err)
+	} else if n := len(c.Messages); n > 0 && c.runEndTime > 0 && c.Messages[n-1].At > c.runEndTime {
+		c.errorf(&c.RecordedClientTraffic, "clients: the last line, at %s, is after the end (%s)", FormatDuration(c.Messages[n-1].At),
+			FormatDuration(c.runEndTime))
 	}
 }

@@ -22,7 +22,7 @@ import (
 // Cluster limits and defaults. Unless noted otherwise, they are ksim's own, not taken from upstream.
 const (
 	maxWorkers        = 5000 // the documented maximum number of nodes in a Kubernetes cluster
-	maxMembers        = 9
+	maxEtcdMembers    = 9
 	defaultWorkers    = 2
 	defaultHAReplicas = 3 // default number of control plane nodes and etcd machines in HA topologies
 	defaultLatency    = 500 * time.Microsecond
@@ -56,15 +56,15 @@ func (s *Scenario) RunsRelease(kubernetes string) bool {
 // WithDefaultRelease returns the scenario reparsed with a different default Kubernetes release. It returns s unchanged
 // if the file, a parameter or a cluster dump specifies the release.
 func (s *Scenario) WithDefaultRelease(kubernetes string) (*Scenario, error) {
-	if s.Cluster.Kubernetes != "" || s.Dump != nil || s.RunsRelease(kubernetes) {
+	if s.Cluster.KubernetesVersion != "" || s.Dump != nil || s.RunsRelease(kubernetes) {
 		return s, nil
 	}
 	if _, err := api.ParseRelease(kubernetes); err != nil {
 		return nil, err
 	}
-	from := s.origin
-	from.Release = kubernetes
-	other, err := parse(from, s.overrides, s.varySeed)
+	from := s.sourceFile
+	from.DefaultKubernetesRelease = kubernetes
+	other, err := parse(from, s.overrides, s.variedParamsSeed)
 	if err == nil {
 		other.Seed = s.Seed // keep the seed, which the command line may have overridden
 	}
@@ -72,34 +72,34 @@ func (s *Scenario) WithDefaultRelease(kubernetes string) (*Scenario, error) {
 }
 
 // checkCluster validates the cluster section and builds Scenario.Spec from it.
-func (c *checker) checkCluster() {
+func (c *validator) checkCluster() {
 	in := &c.Cluster
-	s := &spec.ClusterSpec{Kubernetes: fmt.Sprintf("v1.%d", api.DefaultMinor), Install: spec.Kubeadm, Zones: in.Zones,
+	s := &spec.ClusterSpec{Kubernetes: fmt.Sprintf("v1.%d", api.DefaultMinor), Install: spec.InstallKubeadm, Zones: in.Zones,
 		Flags: map[string][]spec.Flag(in.Flags)}
-	c.Spec, s.Age = s, in.Age
-	if named := cmp.Or(string(in.Kubernetes), c.origin.Release); named != "" {
+	c.Spec, s.Age = s, in.CertificateAge
+	if named := cmp.Or(string(in.KubernetesVersion), c.sourceFile.DefaultKubernetesRelease); named != "" {
 		release, err := api.ParseRelease(named)
 		if err != nil {
-			c.errorf(&in.Kubernetes, "kubernetes: %v", err)
+			c.errorf(&in.KubernetesVersion, "kubernetes: %v", err)
 		} else {
 			s.Kubernetes = release.Name()
-			if release.Minor > api.ConfirmedMinor && in.Kubernetes != "" {
-				c.warn(&in.Kubernetes, 0, "kubernetes: ksim knows the API of %s; its defaults, feature gates and versions of "+
-					"etcd and CoreDNS are carried over from v1.%d", release.MinorVersion(), api.ConfirmedMinor)
+			if release.Minor > api.NewestVerifiedMinor && in.KubernetesVersion != "" {
+				c.warn(&in.KubernetesVersion, 0, "kubernetes: ksim knows the API of %s; its defaults, feature gates and versions of "+
+					"etcd and CoreDNS are carried over from v1.%d", release.MinorVersion(), api.NewestVerifiedMinor)
 			}
 		}
 	}
-	if in.Age >= pki.DefaultValidity {
-		c.errorf(&in.Age, "certificateAge: the cluster would not start, because certificates expire after 8760h")
+	if in.CertificateAge >= pki.DefaultValidity {
+		c.errorf(&in.CertificateAge, "certificateAge: the cluster would not start, because certificates expire after 8760h")
 	}
-	s.StartLimit = ptr.Deref(in.StartLimit, 0)
-	if in.StartLimit != nil && s.StartLimit < 1 {
-		c.errorf(in.StartLimit, "startLimitBurst: %d, want 1 or more", s.StartLimit)
+	s.StartLimit = ptr.Deref(in.StartLimitBurst, 0)
+	if in.StartLimitBurst != nil && s.StartLimit < 1 {
+		c.errorf(in.StartLimitBurst, "startLimitBurst: %d, want 1 or more", s.StartLimit)
 	}
-	if in.Install == string(spec.Systemd) {
-		s.Install = spec.Systemd
+	if in.InstallMethod == string(spec.InstallSystemd) {
+		s.Install = spec.InstallSystemd
 	}
-	if in.isCopy() && c.checkDump(in, s) {
+	if in.startsFromDump() && c.checkDump(in, s) {
 		c.checkLoadBalancer(in, s)
 	} else {
 		c.checkTopology(in, s)
@@ -113,11 +113,11 @@ func (c *checker) checkCluster() {
 }
 
 // checkAddons rejects settings that are incompatible with kubeadm's add-ons.
-func (c *checker) checkAddons(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkAddons(in *Cluster, s *spec.ClusterSpec) {
 	s.Addons = in.Addons
 	switch {
 	case !in.Addons:
-	case s.Install != spec.Kubeadm:
+	case s.Install != spec.InstallKubeadm:
 		c.errorf(&in.Addons, "addons: kubeadm installs them, so they need  install: kubeadm")
 	case len(in.Flags["kube-proxy"]) > 0:
 		c.errorf(&in.Addons, "addons: kube-proxy is a DaemonSet then and takes no flags; a step can change the ConfigMap "+
@@ -125,19 +125,19 @@ func (c *checker) checkAddons(in *Cluster, s *spec.ClusterSpec) {
 	}
 }
 
-func (c *checker) checkTopology(in *Cluster, s *spec.ClusterSpec) {
-	s.Topology = spec.Topology(in.Topology)
-	if !slices.Contains([]spec.Topology{spec.Single, spec.Stacked, spec.External}, s.Topology) {
+func (c *validator) checkTopology(in *Cluster, s *spec.ClusterSpec) {
+	s.Topology = spec.EtcdTopology(in.Topology)
+	if !slices.Contains([]spec.EtcdTopology{spec.TopologySingle, spec.TopologyStacked, spec.TopologyExternal}, s.Topology) {
 		switch {
-		case in.Etcd.Given:
-			s.Topology = spec.External
+		case in.Etcd.IsSet:
+			s.Topology = spec.TopologyExternal
 		case in.ControlPlanes.Count > 1:
-			s.Topology = spec.Stacked
+			s.Topology = spec.TopologyStacked
 		default:
-			s.Topology = spec.Single
+			s.Topology = spec.TopologySingle
 		}
 	}
-	single := s.Topology == spec.Single
+	single := s.Topology == spec.TopologySingle
 	defaultControlPlanes := defaultHAReplicas
 	if single {
 		defaultControlPlanes = 1
@@ -148,9 +148,9 @@ func (c *checker) checkTopology(in *Cluster, s *spec.ClusterSpec) {
 			s.ControlPlanes)
 		s.ControlPlanes = 1
 	}
-	if s.Topology == spec.External {
+	if s.Topology == spec.TopologyExternal {
 		s.Etcd = c.countMachines(&in.Etcd, "etcd", defaultHAReplicas)
-	} else if in.Etcd.Given {
+	} else if in.Etcd.IsSet {
 		c.errorf(&in.Etcd, "etcd: topology %s runs etcd on its control plane nodes; only external has others", s.Topology)
 	}
 	s.Placements = map[spec.Role][]spec.MachinePlacement{}
@@ -163,19 +163,19 @@ func (c *checker) checkTopology(in *Cluster, s *spec.ClusterSpec) {
 }
 
 // countMachines returns the validated number of machines in m, or the default if m is unset or invalid.
-func (c *checker) countMachines(m *Machines, what string, otherwise int) int {
-	if !m.Given {
+func (c *validator) countMachines(m *Machines, what string, otherwise int) int {
+	if !m.IsSet {
 		return otherwise
 	}
-	if m.Count < 1 || m.Count > maxMembers {
-		c.errorf(m, "%s: %d, want 1 to %d", what, m.Count, maxMembers)
+	if m.Count < 1 || m.Count > maxEtcdMembers {
+		c.errorf(m, "%s: %d, want 1 to %d", what, m.Count, maxEtcdMembers)
 		return otherwise
 	}
 	return m.Count
 }
 
 // checkMachineEntry validates the name and zone of one entry in a list of machines.
-func (c *checker) checkMachineEntry(seen map[string]bool, name, zone *string) {
+func (c *validator) checkMachineEntry(seen map[string]bool, name, zone *string) {
 	c.checkUnique(seen, name, "machine")
 	if problems := validation.IsDNS1123Label(*name); *name != "" && problems != nil {
 		c.errorf(name, "name: %q is not a valid name for a machine: %s", *name, problems[0])
@@ -185,7 +185,7 @@ func (c *checker) checkMachineEntry(seen map[string]bool, name, zone *string) {
 	}
 }
 
-func (c *checker) checkZones(in *Cluster) {
+func (c *validator) checkZones(in *Cluster) {
 	seen := map[string]bool{}
 	for i := range in.Zones {
 		zone := &in.Zones[i]
@@ -196,9 +196,9 @@ func (c *checker) checkZones(in *Cluster) {
 	}
 }
 
-func (c *checker) checkWorkers(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkWorkers(in *Cluster, s *spec.ClusterSpec) {
 	count := in.Workers.Count
-	if !in.Workers.Given {
+	if !in.Workers.IsSet {
 		count = defaultWorkers
 	}
 	for i := 1; i <= count; i++ {
@@ -208,12 +208,12 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.ClusterSpec) {
 		c.errorf(&in.Workers, "workers: %d, want 0 to %d", len(in.Workers.List), maxWorkers)
 		return
 	}
-	seen := map[string]bool{spec.Admin: true}
+	seen := map[string]bool{spec.AdminMachineName: true}
 	for _, m := range s.Machines() {
 		seen[m.Name] = seen[m.Name] || m.Role == spec.RoleLoadBalancer
 	}
-	if s.Server() != s.FirstControlPlane() {
-		seen[s.Server()] = true
+	if s.APIHost() != s.FirstControlPlane() {
+		seen[s.APIHost()] = true
 	}
 	for _, list := range [][]MachineEntry{in.ControlPlanes.List, in.Etcd.List} {
 		for i := range list {
@@ -226,10 +226,10 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.ClusterSpec) {
 	for i := range in.Workers.List {
 		w := &in.Workers.List[i]
 		c.checkMachineEntry(seen, &w.Name, &w.Zone)
-		if w.Pods != nil && *w.Pods < 0 {
-			c.errorf(w.Pods, "pods: %d, want 0 or more", *w.Pods)
+		if w.MaxPods != nil && *w.MaxPods < 0 {
+			c.errorf(w.MaxPods, "pods: %d, want 0 or more", *w.MaxPods)
 		}
-		worker := spec.Worker{Name: w.Name, Zone: w.Zone, CPU: string(w.CPU), Memory: string(w.Memory), Pods: ptr.Deref(w.Pods, 0)}
+		worker := spec.Worker{Name: w.Name, Zone: w.Zone, CPU: string(w.CPU), Memory: string(w.Memory), Pods: ptr.Deref(w.MaxPods, 0)}
 		if len(w.Labels) > 0 {
 			worker.Labels = map[string]string{}
 			for key, value := range w.Labels { // any order: the labels are copied into a map
@@ -247,21 +247,22 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.ClusterSpec) {
 }
 
 // checkFlags validates every component flag against the cluster's Kubernetes release.
-func (c *checker) checkFlags(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkFlags(in *Cluster, s *spec.ClusterSpec) {
 	node := c.NodeOf(&in.Flags)
 	release, err := api.ParseRelease(s.Kubernetes)
-	if node == nil || node.Kind != source.Map || err != nil {
+	if node == nil || node.Kind != source.KindMap || err != nil {
 		return
 	}
-	for _, component := range node.Pairs {
+	for _, component := range node.MapEntries {
 		if !slices.Contains(Components(), component.Key.Text) {
-			c.Problems.At(component.Key, "flags: no component %q%s; allowed: %s", component.Key.Text,
-				source.Suggest(component.Key.Text, Components()), joinOrNone(Components()))
+			c.Problems.AddAt(component.Key, "flags: no component %q%s; allowed: %s", component.Key.Text,
+				source.SuggestClosestWord(component.Key.Text, Components()), joinOrNone(Components()))
 			continue
 		}
-		pairs := component.Value.Pairs
+		pairs := component.Value.MapEntries
 		issues := checkComponentFlags(component.Key.Text, release, in.Flags[component.Key.Text])
-		if !c.origin.Builtin || len(c.overrides) > 0 { // the built-in scenario "the-dead-flag" sets an ignored flag on purpose
+		// the built-in scenario "the-dead-flag" sets an ignored flag on purpose
+		if !c.sourceFile.Builtin || len(c.overrides) > 0 {
 			issues = append(issues, ignoredEvictionFlags(component.Key.Text, release, in.Flags)...)
 		}
 		for _, issue := range issues {
@@ -269,16 +270,16 @@ func (c *checker) checkFlags(in *Cluster, s *spec.ClusterSpec) {
 				continue
 			}
 			at := pairs[issue.index].Key
-			if issue.onValue {
+			if issue.concernsValue {
 				at = pairs[issue.index].Value
 			}
 			if issue.warning {
 				c.Warnings = append(
 					c.Warnings,
-					source.Problem{File: c.origin.Name, Line: at.Line, Column: at.Column, Message: issue.message},
+					source.Problem{File: c.sourceFile.Name, Line: at.Line, Column: at.Column, Message: issue.message},
 				)
 			} else {
-				c.Problems.At(at, "%s", issue.message)
+				c.Problems.AddAt(at, "%s", issue.message)
 			}
 		}
 	}

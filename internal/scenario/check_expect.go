@@ -18,12 +18,12 @@ import (
 
 // checkExpectations validates the scenario's expectations and a drill's grading entries. Times in grading entries are
 // not checked against the scenario's duration, because drills have their own clock.
-func (c *checker) checkExpectations() {
+func (c *validator) checkExpectations() {
 	seen := map[string]bool{}
 	for i := range c.Expect {
 		e := &c.Expect[i]
 		c.checkExpectation(e, seen, c.NodeOf(e))
-		c.checkTimes(e)
+		c.checkExpectationTimes(e)
 	}
 	seen = map[string]bool{}
 	for _, list := range [][]Grade{c.Grade, c.Harm} {
@@ -31,7 +31,7 @@ func (c *checker) checkExpectations() {
 			g := &list[i]
 			c.checkExpectation(&g.Expectation, seen, c.NodeOf(g))
 			switch {
-			case g.Points == nil && !g.Fatal && c.NodeOf(g).Kind == source.Map:
+			case g.Points == nil && !g.Fatal && c.NodeOf(g).Kind == source.KindMap:
 				c.errorf(g, "points is missing; only an entry with fatal: true needs none")
 			case g.Points != nil && *g.Points < 0:
 				c.errorf(g.Points, "points: %d, want 0 or more", *g.Points)
@@ -40,47 +40,47 @@ func (c *checker) checkExpectations() {
 	}
 }
 
-// Verb pairs an expectation keyword (eventually, always, never, finally or that) with its condition.
-type Verb struct {
-	Name      string
+// ExpectationClause pairs an expectation keyword (eventually, always, never, finally or that) with its condition.
+type ExpectationClause struct {
+	Keyword   string
 	Condition *Condition
 }
 
-// Verbs returns all five keywords of the expectation with their conditions. In a valid expectation, exactly one
+// Clauses returns all five keywords of the expectation with their conditions. In a valid expectation, exactly one
 // condition is non-empty.
-func (e *Expectation) Verbs() []Verb {
-	return []Verb{{"eventually", &e.Eventually}, {"always", &e.Always}, {"never", &e.Never}, {"finally", &e.Finally},
-		{"that", &e.That}}
+func (e *Expectation) Clauses() []ExpectationClause {
+	return []ExpectationClause{{"eventually", &e.Eventually}, {"always", &e.Always}, {"never", &e.Never}, {"finally", &e.Finally},
+		{"that", &e.HoldsAtTime}}
 }
 
-func (c *checker) checkExpectation(e *Expectation, seen map[string]bool, at *source.Node) {
-	if at == nil || at.Kind != source.Map {
+func (c *validator) checkExpectation(e *Expectation, seen map[string]bool, at *source.Node) {
+	if at == nil || at.Kind != source.KindMap {
 		return
 	}
 	c.checkUnique(seen, &e.Name, "expectation")
 	given := ""
-	for _, v := range e.Verbs() {
+	for _, v := range e.Clauses() {
 		if c.NodeOf(v.Condition) == nil {
 			continue
 		}
 		if given != "" {
-			c.errorf(v.Condition, "%s and %s: an expectation has one verb", given, v.Name)
+			c.errorf(v.Condition, "%s and %s: an expectation has one verb", given, v.Keyword)
 		}
-		given = v.Name
+		given = v.Keyword
 		if cond := c.checkCondition(v.Condition); cond != nil && cond.IsConstant {
-			if cond.ConstantValue == (v.Name != "never") {
-				c.warn(v.Condition, 0, "%s: this can never fail, because it does not depend on the cluster", v.Name)
+			if cond.ConstantValue == (v.Keyword != "never") {
+				c.warn(v.Condition, 0, "%s: this can never fail, because it does not depend on the cluster", v.Keyword)
 			} else {
-				c.warn(v.Condition, 0, "%s: this can never hold, because it does not depend on the cluster", v.Name)
+				c.warn(v.Condition, 0, "%s: this can never hold, because it does not depend on the cluster", v.Keyword)
 			}
 		}
 	}
 	switch given {
 	case "":
-		c.Problems.At(at, "no verb; allowed: eventually, always, never, finally, or at with that")
+		c.Problems.AddAt(at, "no verb; allowed: eventually, always, never, finally, or at with that")
 	case "that":
 		if e.At == nil {
-			c.errorf(&e.That, "that: needs at, the time when it must hold")
+			c.errorf(&e.HoldsAtTime, "that: needs at, the time when it must hold")
 		}
 	}
 	if e.At != nil && given != "that" && given != "" {
@@ -89,24 +89,24 @@ func (c *checker) checkExpectation(e *Expectation, seen map[string]bool, at *sou
 	if e.Between != nil && (given == "finally" || given == "that") {
 		c.errorf(e.Between, "between: works only with eventually, always and never; %s has its own time", given)
 	}
-	if e.Again && given != "eventually" {
-		c.errorf(&e.Again, "again: works only with eventually")
+	if e.MustBecomeTrueAgain && given != "eventually" {
+		c.errorf(&e.MustBecomeTrueAgain, "again: works only with eventually")
 	}
 }
 
-// checkTimes reports an error if an expectation refers to a time after the end of the run.
-func (c *checker) checkTimes(e *Expectation) {
-	if c.end == 0 {
+// checkExpectationTimes reports an error if an expectation refers to a time after the end of the run.
+func (c *validator) checkExpectationTimes(e *Expectation) {
+	if c.runEndTime == 0 {
 		return
 	}
-	end := FormatDuration(c.end)
+	end := FormatDuration(c.runEndTime)
 	if c.Duration == nil {
 		end += ": " + FormatDuration(DefaultTimeAfterLastStep) + " after the last step; duration: says otherwise"
 	}
-	if e.At != nil && *e.At > c.end {
+	if e.At != nil && *e.At > c.runEndTime {
 		c.errorf(e.At, "at: %s is after the end (%s)", FormatDuration(*e.At), end)
 	}
-	if e.Between != nil && e.Between.To > c.end {
+	if e.Between != nil && e.Between.To > c.runEndTime {
 		c.errorf(e.Between, "between: %s is after the end (%s)", FormatDuration(e.Between.To), end)
 	}
 }
@@ -121,14 +121,14 @@ func namesOf[T any](list []T, name func(*T) string) []string {
 }
 
 // checkReference reports an error if a non-empty reference is not one of the given names.
-func (c *checker) checkReference(reference *string, key, what string, names []string) {
+func (c *validator) checkReference(reference *string, key, what string, names []string) {
 	if *reference != "" && !slices.Contains(names, *reference) {
-		c.errorf(reference, "%s: no %s %q%s; there are: %s", key, what, *reference, source.Suggest(*reference, names),
+		c.errorf(reference, "%s: no %s %q%s; there are: %s", key, what, *reference, source.SuggestClosestWord(*reference, names),
 			joinOrNone(names))
 	}
 }
 
-func (c *checker) checkQuestions() {
+func (c *validator) checkQuestions() {
 	steps := namesOf(c.Steps, func(s *Step) string { return s.Name })
 	expected := namesOf(c.Expect, func(e *Expectation) string { return e.Name })
 	var measurable []string
@@ -139,15 +139,15 @@ func (c *checker) checkQuestions() {
 	}
 	for i := range c.Questions {
 		q := &c.Questions[i]
-		if c.NodeOf(q).Kind != source.Map {
+		if c.NodeOf(q).Kind != source.KindMap {
 			continue
 		}
-		c.checkReference(&q.Before, "before", "step", steps)
+		c.checkReference(&q.BeforeStep, "before", "step", steps)
 		c.checkReference(&q.Shown, "shown", "expectation", expected)
-		c.checkReference(&q.Measured, "measured", "eventually", measurable)
+		c.checkReference(&q.MeasuredExpectation, "measured", "eventually", measurable)
 		switch {
-		case c.NodeOf(&q.Measured) != nil:
-			c.checkMeasured(q)
+		case c.NodeOf(&q.MeasuredExpectation) != nil:
+			c.checkMeasuredQuizAnswer(q)
 		case c.NodeOf(&q.Choices) == nil:
 			c.errorf(q, "choices is missing: the answers to choose from; or measured: the expectation whose time is asked for")
 		case len(q.Choices) < 2:
@@ -163,68 +163,68 @@ func (c *checker) checkQuestions() {
 					q.Choices[n])
 			}
 		}
-		if q.Within != nil && q.Measured == "" {
+		if q.Within != nil && q.MeasuredExpectation == "" {
 			c.errorf(q.Within, "within: works only with measured")
 		}
-		c.checkChoiceEvidence(q)
-		c.checkChoiceTimes(q, measurable)
+		c.checkQuizChoiceConditions(q)
+		c.checkQuizChoiceTimes(q, measurable)
 	}
 }
 
-// checkChoiceEvidence validates a question's "holds" conditions and "prints" patterns, which must have one entry per
+// checkQuizChoiceConditions validates a question's "holds" conditions and "prints" patterns, which must have one entry per
 // choice.
-func (c *checker) checkChoiceEvidence(q *Question) {
-	for i := range q.Holds {
-		c.checkCondition(&q.Holds[i].Condition)
+func (c *validator) checkQuizChoiceConditions(q *Question) {
+	for i := range q.ChoiceConditions {
+		c.checkCondition(&q.ChoiceConditions[i].Condition)
 	}
-	for i := range q.Prints {
-		if _, err := regexp.Compile(string(q.Prints[i])); err != nil {
-			c.errorf(&q.Prints[i], "prints: %v", err)
+	for i := range q.ChoiceOutputPatterns {
+		if _, err := regexp.Compile(string(q.ChoiceOutputPatterns[i])); err != nil {
+			c.errorf(&q.ChoiceOutputPatterns[i], "prints: %v", err)
 		}
 	}
 	switch {
-	case len(q.Prints) > 0 && len(q.Prints) != len(q.Choices):
-		c.errorf(&q.Prints, "prints: %d, want a regular expression for each of the %d choices", len(q.Prints),
+	case len(q.ChoiceOutputPatterns) > 0 && len(q.ChoiceOutputPatterns) != len(q.Choices):
+		c.errorf(&q.ChoiceOutputPatterns, "prints: %d, want a regular expression for each of the %d choices", len(q.ChoiceOutputPatterns),
 			len(q.Choices))
-	case len(q.Holds) == 0:
-	case len(q.Holds) != len(q.Choices):
-		c.errorf(&q.Holds, "holds: %d, want a condition for each of the %d choices, or ~", len(q.Holds), len(q.Choices))
+	case len(q.ChoiceConditions) == 0:
+	case len(q.ChoiceConditions) != len(q.Choices):
+		c.errorf(&q.ChoiceConditions, "holds: %d, want a condition for each of the %d choices, or ~", len(q.ChoiceConditions), len(q.Choices))
 	case q.At == nil:
-		c.errorf(&q.Holds, "at is missing: the moment at which the right choice holds, since the step begins")
-	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.Holds) && q.Holds[*q.Answer-1].Condition == "":
-		c.errorf(&q.Holds, "holds: the right choice has none; want what is true then")
+		c.errorf(&q.ChoiceConditions, "at is missing: the moment at which the right choice holds, since the step begins")
+	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.ChoiceConditions) && q.ChoiceConditions[*q.Answer-1].Condition == "":
+		c.errorf(&q.ChoiceConditions, "holds: the right choice has none; want what is true then")
 	}
 }
 
-// checkChoiceTimes validates the times listed for a question's choices. measurable holds the names of the "eventually"
+// checkQuizChoiceTimes validates the times listed for a question's choices. measurable holds the names of the "eventually"
 // expectations, the only ones that yield a time.
-func (c *checker) checkChoiceTimes(q *Question, measurable []string) {
+func (c *validator) checkQuizChoiceTimes(q *Question, measurable []string) {
 	switch {
-	case len(q.Times) == 0:
-	case len(q.Times) != len(q.Choices):
-		c.errorf(&q.Times, "times: %d, want a time for each of the %d choices, or ~", len(q.Times), len(q.Choices))
+	case len(q.ChoiceTimes) == 0:
+	case len(q.ChoiceTimes) != len(q.Choices):
+		c.errorf(&q.ChoiceTimes, "times: %d, want a time for each of the %d choices, or ~", len(q.ChoiceTimes), len(q.Choices))
 	case !slices.Contains(measurable, q.Shown):
-		c.errorf(&q.Times, "times: works only if shown names an expectation with eventually")
-	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.Times) && q.Times[*q.Answer-1] == nil:
-		c.errorf(&q.Times, "times: the right choice has none; want the time that it names")
+		c.errorf(&q.ChoiceTimes, "times: works only if shown names an expectation with eventually")
+	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.ChoiceTimes) && q.ChoiceTimes[*q.Answer-1] == nil:
+		c.errorf(&q.ChoiceTimes, "times: the right choice has none; want the time that it names")
 	}
 }
 
-// checkMeasured validates a question whose answer is a duration measured during the run.
-func (c *checker) checkMeasured(q *Question) {
+// checkMeasuredQuizAnswer validates a question whose answer is a duration measured during the run.
+func (c *validator) checkMeasuredQuizAnswer(q *Question) {
 	if c.NodeOf(&q.Choices) != nil || q.Answer != nil {
-		c.errorf(&q.Measured, "measured: the answer is a time from the run, so leave out choices and answer")
+		c.errorf(&q.MeasuredExpectation, "measured: the answer is a time from the run, so leave out choices and answer")
 	}
 	if q.Within == nil {
-		c.errorf(&q.Measured, "within is missing: the tolerance of the answer")
+		c.errorf(&q.MeasuredExpectation, "within is missing: the tolerance of the answer")
 	} else if *q.Within == 0 {
 		c.errorf(q.Within, "within: 0, want more than 0")
 	}
 }
 
 // checkDrill validates the sections that "ksim drill" and "ksim check" use.
-func (c *checker) checkDrill() {
-	c.end = 0 // steps that run after the learner types "done" are not limited by the scenario's duration
+func (c *validator) checkDrill() {
+	c.runEndTime = 0 // steps that run after the learner types "done" are not limited by the scenario's duration
 	if c.TimeLimit != nil && *c.TimeLimit == 0 {
 		c.errorf(c.TimeLimit, "timeLimit: 0, want more than 0")
 	}
@@ -240,8 +240,8 @@ func (c *checker) checkDrill() {
 		c.checkCondition(&c.Hints[i].When)
 	}
 	seen, last := map[string]bool{}, time.Duration(0)
-	for i := range c.Then {
-		s := &c.Then[i]
+	for i := range c.PostDrillSteps {
+		s := &c.PostDrillSteps[i]
 		c.checkUnique(seen, &s.Name, "step")
 		c.checkStep(s, &last)
 	}
@@ -253,8 +253,8 @@ func (c *checker) checkDrill() {
 			s := &list[i]
 			c.checkUnique(seen, &s.Name, "session")
 			c.checkReference(&s.Fails, "fails", "entry of grade or harm", entries)
-			for _, issue := range shell.Check(s.Run, c.Spec, c.stepScripts...) {
-				c.Problems.AtOffset(c.NodeOf(&s.Run), issue.Offset, "%s", issue.Message)
+			for _, issue := range shell.CheckScript(s.Run, c.Spec, c.stepScripts...) {
+				c.Problems.AddAtOffset(c.NodeOf(&s.Run), issue.Offset, "%s", issue.Message)
 			}
 		}
 	}
@@ -264,7 +264,7 @@ func (c *checker) checkDrill() {
 		}
 	}
 	for i := range c.Wrong {
-		if s := &c.Wrong[i]; c.NodeOf(s).Kind == source.Map && s.Fails == "" {
+		if s := &c.Wrong[i]; c.NodeOf(s).Kind == source.KindMap && s.Fails == "" {
 			c.errorf(s, "fails is missing: the entry of grade or harm that does not hold then")
 		}
 	}
@@ -274,16 +274,16 @@ func (c *checker) checkDrill() {
 // learner could write directly, rather than on the cluster's real behavior.
 func (s *Scenario) SpoofableGradeWarnings() []source.Problem {
 	var all []source.Problem
-	language := condition.New(s.ConditionNames())
+	language := condition.New(s.NamesUsableInConditions())
 	for section, list := range [...][]Grade{s.Grade, s.Harm} {
 		for i := range list {
-			for _, v := range list[i].Verbs() {
+			for _, v := range list[i].Clauses() {
 				cond, issues := language.Compile(string(*v.Condition))
 				if *v.Condition == "" || issues != nil || len(cond.UnverifiedFields) == 0 {
 					continue
 				}
-				path := fmt.Sprintf("%s[%d].%s", [...]string{"grade", "harm"}[section], i, v.Name)
-				all = append(all, s.ProblemAt(path, "%q rests on %s, which says only what somebody has written into the API; write "+
+				path := fmt.Sprintf("%s[%d].%s", [...]string{"grade", "harm"}[section], i, v.Keyword)
+				all = append(all, s.ProblemAtYAMLPath(path, "%q rests on %s, which says only what somebody has written into the API; write "+
 					`what users get: traffic["NAME"].up, podsOf("NAME").ready().size(), nodes["NAME"].ready, holder("NAME")`,
 					list[i].Name, strings.Join(cond.UnverifiedFields, " and ")))
 			}

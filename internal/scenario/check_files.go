@@ -11,22 +11,22 @@ import (
 	"ksim/sim/shell"
 )
 
-func (c *checker) checkFiles() {
+func (c *validator) checkFiles() {
 	node := c.NodeOf(&c.Files)
-	if node == nil || node.Kind != source.Map {
+	if node == nil || node.Kind != source.KindMap {
 		return
 	}
-	for _, machine := range node.Pairs {
+	for _, machine := range node.MapEntries {
 		name := machine.Key.Text
 		if !c.hasMachine(name) {
-			c.Problems.At(machine.Key, "files: no machine %q%s; there are: %s", name, source.Suggest(name, c.machineNames()),
-				shortList(c.machineNames()))
+			c.Problems.AddAt(machine.Key, "files: no machine %q%s; there are: %s", name, source.SuggestClosestWord(name, c.machineNames()),
+				joinTruncatedList(c.machineNames()))
 		}
-		c.checkFilePaths(machine.Value.Pairs)
-		for _, file := range machine.Value.Pairs {
+		c.checkFilePaths(machine.Value.MapEntries)
+		for _, file := range machine.Value.MapEntries {
 			text := c.Files[name][file.Key.Text]
-			if text.From != "" {
-				data, ok := c.readTextFile(file.Value.Get("from"), text.From)
+			if text.SourcePath != "" {
+				data, ok := c.readTextFile(file.Value.Get("from"), text.SourcePath)
 				if !ok {
 					continue
 				}
@@ -45,7 +45,7 @@ var standardDirs = [...]string{"/bin", "/etc/etcd", "/etc/kubernetes/manifests",
 	"/var/lib/containerd", "/var/lib/etcd", "/var/lib/kubelet", "/var/log", "/var/tmp"}
 
 // checkFilePaths verifies that each of a machine's files has a unique path that is not a directory.
-func (c *checker) checkFilePaths(files []source.Pair) {
+func (c *validator) checkFilePaths(files []source.Pair) {
 	why := map[string]string{} // maps each known directory to the reason it exists, for error messages
 	holds := func(dir, because string) {
 		for ; why[dir] == ""; dir = path.Dir(dir) {
@@ -68,11 +68,11 @@ func (c *checker) checkFilePaths(files []source.Pair) {
 		place := FilePath(name)
 		switch {
 		case name == "" || strings.HasSuffix(name, "/"):
-			c.Problems.At(file.Key, "files: %q is not a valid name for a file", name)
+			c.Problems.AddAt(file.Key, "files: %q is not a valid name for a file", name)
 		case why[place] != "":
-			c.Problems.At(file.Key, "files: %q is a directory%s", name, why[place])
+			c.Problems.AddAt(file.Key, "files: %q is a directory%s", name, why[place])
 		case names[place] != name:
-			c.Problems.At(file.Key, "files: %q is the same file as %q", name, names[place])
+			c.Problems.AddAt(file.Key, "files: %q is the same file as %q", name, names[place])
 		}
 	}
 }
@@ -81,10 +81,10 @@ func (c *checker) checkFilePaths(files []source.Pair) {
 func (s *Scenario) ReferencedFiles() []string { return s.referencedFiles }
 
 // readTextFile reads a file from the scenario's directory, and reports an error if it is an etcd snapshot.
-func (c *checker) readTextFile(at *source.Node, name string) (data []byte, ok bool) {
+func (c *validator) readTextFile(at *source.Node, name string) (data []byte, ok bool) {
 	data, ok = c.readReferencedFile(at, name)
 	if ok && dump.IsSnapshot(data) {
-		c.Problems.At(at, "%q is an etcd snapshot, which can only be the state of a cluster; want cluster: {from: %s}", name,
+		c.Problems.AddAt(at, "%q is an etcd snapshot, which can only be the state of a cluster; want cluster: {from: %s}", name,
 			name)
 		return nil, false
 	}
@@ -93,22 +93,22 @@ func (c *checker) readTextFile(at *source.Node, name string) (data []byte, ok bo
 
 // readReferencedFile reads a file from the scenario's directory. On failure it reports a problem at the given node and
 // returns false.
-func (c *checker) readReferencedFile(at *source.Node, name string) (data []byte, ok bool) {
+func (c *validator) readReferencedFile(at *source.Node, name string) (data []byte, ok bool) {
 	if !filepath.IsLocal(name) || strings.Contains(name, `\`) {
-		c.Problems.At(at, "%q is outside the scenario's folder; paths are relative to it and stay in it", name)
+		c.Problems.AddAt(at, "%q is outside the scenario's folder; paths are relative to it and stay in it", name)
 		return nil, false
 	}
-	if c.origin.Open == nil {
-		c.Problems.At(at, "%q: there are no files beside this scenario", name)
+	if c.sourceFile.ReadFile == nil {
+		c.Problems.AddAt(at, "%q: there are no files beside this scenario", name)
 		return nil, false
 	}
-	data, err := c.origin.Open(name)
+	data, err := c.sourceFile.ReadFile(name)
 	if err != nil {
-		c.Problems.At(at, "%q cannot be read: %v", name, err)
+		c.Problems.AddAt(at, "%q cannot be read: %v", name, err)
 		return nil, false
 	}
 	if len(data) > source.MaxReferencedFileBytes {
-		c.Problems.At(at, "%q has %d bytes; at most %d are read", name, len(data), source.MaxReferencedFileBytes)
+		c.Problems.AddAt(at, "%q has %d bytes; at most %d are read", name, len(data), source.MaxReferencedFileBytes)
 		return nil, false
 	}
 	c.Scenario.referencedFiles = append(c.Scenario.referencedFiles, name)
@@ -125,5 +125,5 @@ func FilePath(name string) string {
 	if path.IsAbs(name) {
 		return path.Clean(name)
 	}
-	return path.Join(shell.Home, name)
+	return path.Join(shell.HomeDir, name)
 }

@@ -16,7 +16,7 @@ import (
 
 // checkManifests validates every manifest as the API server would, checking for unknown kinds, unknown fields and
 // invalid objects.
-func (c *checker) checkManifests() {
+func (c *validator) checkManifests() {
 	// namespaces that exist in every cluster
 	namespaces := []string{"default", "kube-node-lease", "kube-public", "kube-system"}
 	var custom []*api.Resource
@@ -30,14 +30,14 @@ func (c *checker) checkManifests() {
 		if c.isPrevalidated() && len(c.Traffic) == 0 {
 			return
 		}
-		m := &manifestChecker{problems: &source.Problems{File: file}, warnings: &c.manifestWarnings, locate: place,
-			namespaces: &namespaces, release: release, services: &c.services, custom: custom}
+		m := &manifestChecker{problems: &source.Problems{File: file}, warnings: &c.manifestWarnings, offsetToPosition: place,
+			namespaces: &namespaces, release: release, services: &c.services, earlierCustomResources: custom}
 		m.check(text)
-		custom = append(custom, m.defined...)
+		custom = append(custom, m.definedCustomResources...)
 		c.Problems.Merge(m.problems)
 	}
 	taken := map[string]bool{}
-	for i, file := range c.origin.Manifests {
+	for i, file := range c.sourceFile.Manifests {
 		name := unsafePathChars.ReplaceAllString(path.Base(filepath.ToSlash(file.Name)), "-")
 		if taken[name] {
 			name = fmt.Sprintf("%d-%s", i+1, name)
@@ -54,7 +54,7 @@ func (c *checker) checkManifests() {
 				check(text, text, string(data), nil)
 			}
 		default:
-			check(c.origin.Name, fmt.Sprintf("manifest-%d.yaml", i+1), text, node.Position)
+			check(c.sourceFile.Name, fmt.Sprintf("manifest-%d.yaml", i+1), text, node.Position)
 		}
 	}
 }
@@ -75,36 +75,36 @@ type manifestChecker struct {
 	warnings      *warningSet // collects warnings about settings that are valid but have no effect
 	release       *api.Release
 	// converts an offset in text to a position in the scenario file; nil if text is a separate file
-	locate   func(offset int) (line, column int)
-	text     string
-	root     *source.Node // root node of the current document
-	start    int          // offset of the current document in text
-	document string
+	offsetToPosition func(offset int) (line, column int)
+	text             string
+	root             *source.Node // root node of the current document
+	documentOffset   int          // offset of the current document in text
+	document         string
 	// namespaces lists the namespaces that exist at the time the current document is applied.
-	namespaces *[]string
-	services   *[]*corev1.Service // the Services found so far
-	custom     []*api.Resource    // custom resources defined by earlier manifests
-	defined    []*api.Resource    // custom resources defined by this manifest
+	namespaces             *[]string
+	services               *[]*corev1.Service // the Services found so far
+	earlierCustomResources []*api.Resource    // custom resources defined by earlier manifests
+	definedCustomResources []*api.Resource    // custom resources defined by this manifest
 }
 
 // DocumentSeparator matches the "---" line that separates YAML documents.
 var DocumentSeparator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?$`)
 
-// maxDocuments limits the number of YAML documents in one manifest. A heuristic: about ten times the size of a complete
+// maxManifestDocuments limits the number of YAML documents in one manifest. A heuristic: about ten times the size of a complete
 // Kubernetes distribution's manifests.
-const maxDocuments = 5000
+const maxManifestDocuments = 5000
 
 func (m *manifestChecker) check(text string) {
 	text = strings.TrimPrefix(text, "\ufeff") // strip a byte order mark
 	m.text = text
 	start := 0
 	cuts := append(DocumentSeparator.FindAllStringIndex(text, -1), []int{len(text), len(text)})
-	if len(cuts) > maxDocuments {
-		m.problems.Add(1, 1, "%d documents, want at most %d", len(cuts), maxDocuments)
+	if len(cuts) > maxManifestDocuments {
+		m.problems.Add(1, 1, "%d documents, want at most %d", len(cuts), maxManifestDocuments)
 		return
 	}
 	for _, cut := range cuts {
-		m.start, m.document = start, text[start:cut[0]]
+		m.documentOffset, m.document = start, text[start:cut[0]]
 		if strings.TrimSpace(stripComments(m.document)) != "" {
 			m.checkDocument()
 		}
@@ -134,15 +134,15 @@ func (m *manifestChecker) errorAt(line, column int, format string, args ...any) 
 
 // position converts a line and column in the current document to a line and column in the file.
 func (m *manifestChecker) position(line, column int) (int, int) {
-	offset := m.start + source.Offset(m.document, line, column)
-	if m.locate != nil {
-		return m.locate(offset)
+	offset := m.documentOffset + source.ByteOffset(m.document, line, column)
+	if m.offsetToPosition != nil {
+		return m.offsetToPosition(offset)
 	}
 	before := m.text[:offset]
 	return strings.Count(before, "\n") + 1, len([]rune(before[strings.LastIndexByte(before, '\n')+1:])) + 1
 }
 
-func (m *manifestChecker) errorAtNode(n *source.Node, format string, args ...any) {
+func (m *manifestChecker) errorAtYAMLNode(n *source.Node, format string, args ...any) {
 	m.errorAt(n.Line, n.Column, format, args...)
 }
 
@@ -155,13 +155,13 @@ func (m *manifestChecker) checkDocument() {
 	if m.root == nil || inner.Err() != nil {
 		return
 	}
-	if m.root.Kind != source.Map {
-		m.errorAtNode(m.root, "%s, want a Kubernetes object", m.root.Describe())
+	if m.root.Kind != source.KindMap {
+		m.errorAtYAMLNode(m.root, "%s, want a Kubernetes object", m.root.Describe())
 		return
 	}
 	var raw map[string]any
 	if err := yaml.Unmarshal([]byte(m.document), &raw); err != nil {
-		m.errorAtNode(m.root, "%v", err)
+		m.errorAtYAMLNode(m.root, "%v", err)
 		return
 	}
 	m.checkObject(raw)
@@ -169,16 +169,16 @@ func (m *manifestChecker) checkDocument() {
 
 // warnAboutFile warns about parts of a file that would have no effect if a step applied it. It reports no errors,
 // because the scenario may intend the API server to reject the file.
-func (c *checker) warnAboutFile(name string, at *source.Node, text FileText) {
+func (c *validator) warnAboutFile(name string, at *source.Node, text FileText) {
 	release, err := api.ParseRelease(c.Spec.Kubernetes)
 	if err != nil || !strings.HasSuffix(name, ".yaml") && !strings.HasSuffix(name, ".yml") ||
 		!strings.Contains(text.Text, "apiVersion:") {
 		return
 	}
-	m := &manifestChecker{problems: &source.Problems{File: c.origin.Name}, warnings: &c.manifestWarnings, locate: at.Position,
-		namespaces: &[]string{}, release: release, services: &c.stepServices, appliedByStep: true}
-	if text.From != "" {
-		m.problems.File, m.locate = text.From, nil
+	m := &manifestChecker{problems: &source.Problems{File: c.sourceFile.Name}, warnings: &c.manifestWarnings, offsetToPosition: at.Position,
+		namespaces: &[]string{}, release: release, services: &c.servicesAppliedBySteps, appliedByStep: true}
+	if text.SourcePath != "" {
+		m.problems.File, m.offsetToPosition = text.SourcePath, nil
 	}
 	m.check(text.Text)
 }
@@ -204,9 +204,9 @@ func (n *warningSet) add(key string, p source.Problem) {
 	n.list = append(n.list, groupedWarning{key: key, Problem: p})
 }
 
-// maxOtherLocations limits how many additional locations a warning lists. A heuristic: enough for the user to find the
+// maxLocationsPerWarning limits how many additional locations a warning lists. A heuristic: enough for the user to find the
 // rest by searching the file.
-const maxOtherLocations = 8
+const maxLocationsPerWarning = 8
 
 // warnings returns the merged warnings in the order in which they were found.
 func (n *warningSet) warnings() []source.Problem {
@@ -214,8 +214,8 @@ func (n *warningSet) warnings() []source.Problem {
 	for _, one := range n.list {
 		var places []string
 		for i, p := range one.otherLocations {
-			if i == maxOtherLocations {
-				places = append(places, fmt.Sprintf("and %d more", len(one.otherLocations)-maxOtherLocations))
+			if i == maxLocationsPerWarning {
+				places = append(places, fmt.Sprintf("and %d more", len(one.otherLocations)-maxLocationsPerWarning))
 				break
 			}
 			place := fmt.Sprintf("%d:%d", p.Line, p.Column)

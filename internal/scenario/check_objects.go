@@ -26,7 +26,7 @@ import (
 func (m *manifestChecker) checkObject(raw map[string]any) {
 	apiVersion, kind := m.root.Get("apiVersion"), m.root.Get("kind")
 	if apiVersion == nil || kind == nil {
-		m.errorAtNode(m.root, "apiVersion or kind is missing, want a Kubernetes object")
+		m.errorAtYAMLNode(m.root, "apiVersion or kind is missing, want a Kubernetes object")
 		return
 	}
 	if items := m.root.Get("items"); items != nil || kind.Text == "List" && apiVersion.Text == "v1" {
@@ -36,22 +36,22 @@ func (m *manifestChecker) checkObject(raw map[string]any) {
 	gvk := schema.FromAPIVersionAndKind(apiVersion.Text, kind.Text)
 	mapping := m.release.Mapping(gvk)
 	if mapping == nil {
-		mapping = m.release.CustomMapping(m.custom, gvk)
+		mapping = m.release.CustomMapping(m.earlierCustomResources, gvk)
 	}
 	if mapping == nil {
 		m.reportUnknownKind(apiVersion, kind)
 		return
 	}
 	m.checkBehaviorAnnotations()
-	m.checkHooks(mapping.GVK.Kind)
+	m.checkLifecycleHooks(mapping.GVK.Kind)
 	m.checkUnsimulatedCommands(mapping.GVK.Kind)
 	obj := m.decode(mapping, raw)
 	if obj == nil {
 		return
 	}
-	if why := mapping.Resource.Limitation(); why != "" {
+	if why := mapping.Resource.UnmodeledBehavior(); why != "" {
 		m.warn("kind "+kind.Text, kind, "%s is stored and listed: %s", kind.Text, why)
-	} else if why := mapping.Resource.WarningOf(obj); why != "" && !m.appliedByStep {
+	} else if why := mapping.Resource.UnmodeledWarningFor(obj); why != "" && !m.appliedByStep {
 		m.warn(why, kind, "%s", why)
 	}
 	if t := containerd.PodTemplateOf(obj); t != nil {
@@ -75,7 +75,7 @@ func (m *manifestChecker) registerCRD(u *unstructured.Unstructured, kind *source
 	if err != nil || d.PreferredVersion() == nil {
 		return
 	}
-	m.defined = append(m.defined, api.CustomResource(d, d.PreferredVersion()))
+	m.definedCustomResources = append(m.definedCustomResources, api.CustomResource(d, d.PreferredVersion()))
 	for i := range d.Spec.Versions {
 		v := &d.Spec.Versions[i]
 		if v.Schema == nil {
@@ -92,19 +92,19 @@ func (m *manifestChecker) checkItems(raw map[string]any) {
 	list := m.root
 	items := list.Get("items")
 	values, _ := raw["items"].([]any)
-	if items == nil || items.Kind != source.List || len(items.Items) != len(values) {
-		m.errorAtNode(list, "items is missing, want a list of Kubernetes objects")
+	if items == nil || items.Kind != source.KindList || len(items.Items) != len(values) {
+		m.errorAtYAMLNode(list, "items is missing, want a list of Kubernetes objects")
 		return
 	}
 	for i, item := range items.Items {
 		value, ok := values[i].(map[string]any)
 		m.root = item
 		if !ok {
-			m.errorAtNode(item, "%s, want a Kubernetes object", item.Describe())
+			m.errorAtYAMLNode(item, "%s, want a Kubernetes object", item.Describe())
 			continue
 		}
 		if item.Get("kind") == nil && item.Get("apiVersion") == nil {
-			api.SetItemKind(raw, value)
+			api.SetListItemKind(raw, value)
 			for _, key := range []string{"apiVersion", "kind"} {
 				if text, ok := value[key].(string); ok {
 					item.Set(key, text)
@@ -125,23 +125,23 @@ func (m *manifestChecker) warn(key string, at *source.Node, format string, args 
 
 // decode strictly decodes a Kubernetes object and returns nil on failure. Values of the wrong type are reported and
 // removed, so that later errors are found as well.
-func (m *manifestChecker) decode(mapping *api.Mapping, raw map[string]any) api.Object {
+func (m *manifestChecker) decode(mapping *api.KindMapping, raw map[string]any) api.Object {
 	mapping.Convert(raw)
 	good := true
 	for {
 		text, err := json.Marshal(raw)
 		if err != nil {
-			m.errorAtNode(m.root, "%v", err)
+			m.errorAtYAMLNode(m.root, "%v", err)
 			return nil
 		}
 		read, err := mapping.Decode(text)
 		if err == nil {
-			good = good && len(read.Unknown) == 0
-			for _, problem := range read.Unknown {
+			good = good && len(read.StrictErrors) == 0
+			for _, problem := range read.StrictErrors {
 				m.reportStrictError(problem.Error(), reflect.TypeOf(read.Object))
 			}
-			for i := range read.Findings {
-				good = m.reportFinding(mapping, &read.Findings[i]) && good
+			for i := range read.IneffectiveFields {
+				good = m.warnAboutIgnoredField(mapping, &read.IneffectiveFields[i]) && good
 			}
 			if good {
 				return read.Object
@@ -150,7 +150,7 @@ func (m *manifestChecker) decode(mapping *api.Mapping, raw map[string]any) api.O
 		}
 		good = false
 		if !m.reportInvalidValues(mapping, raw) {
-			m.errorAtNode(m.root, "%s", strings.TrimPrefix(err.Error(), "json: "))
+			m.errorAtYAMLNode(m.root, "%s", strings.TrimPrefix(err.Error(), "json: "))
 			return nil
 		}
 	}
@@ -158,7 +158,7 @@ func (m *manifestChecker) decode(mapping *api.Mapping, raw map[string]any) api.O
 
 // reportInvalidValues reports and removes values that cannot be decoded into their fields. Because not every decoding
 // error names its field, it finds them by decoding each value in isolation.
-func (m *manifestChecker) reportInvalidValues(mapping *api.Mapping, raw map[string]any) (found bool) {
+func (m *manifestChecker) reportInvalidValues(mapping *api.KindMapping, raw map[string]any) (found bool) {
 	var wrong string
 	fails := func(part any) bool {
 		object := part.(map[string]any)
@@ -185,7 +185,7 @@ var typeMismatchPattern = regexp.MustCompile(`unmarshal .* of type (\S+)$`)
 func (m *manifestChecker) reportInvalidValue(path []string, wrong string) {
 	node := m.root
 	for _, key := range path {
-		node = node.Find("[" + strings.Trim(key, "[]") + "]")
+		node = node.FindByFieldPath("[" + strings.Trim(key, "[]") + "]")
 	}
 	what := node.Describe()
 	if what[0] == '"' && isBoolean(node) {
@@ -196,7 +196,7 @@ func (m *manifestChecker) reportInvalidValue(path []string, wrong string) {
 	} else {
 		wrong = ": " + wrong
 	}
-	m.errorAtNode(node, "%s: %s%s", strings.ReplaceAll(strings.Join(path, "."), ".[", "["), what, wrong)
+	m.errorAtYAMLNode(node, "%s: %s%s", strings.ReplaceAll(strings.Join(path, "."), ".[", "["), what, wrong)
 }
 
 // removeInvalidValues removes each value below from that makes decoding fail on its own, and calls report with its path
@@ -238,27 +238,27 @@ func removeInvalidValues(from any, fails func(whole any) bool, report func(path 
 	return true
 }
 
-var indexPattern = regexp.MustCompile(`\[\d+\]`)
+var arrayIndexPattern = regexp.MustCompile(`\[\d+\]`)
 
-// reportFinding warns about a field that ksim ignores. If the field does not exist in the release, it reports an error
+// warnAboutIgnoredField warns about a field that ksim ignores. If the field does not exist in the release, it reports an error
 // and returns false.
-func (m *manifestChecker) reportFinding(mapping *api.Mapping, f *fields.Finding) bool {
+func (m *manifestChecker) warnAboutIgnoredField(mapping *api.KindMapping, f *fields.Finding) bool {
 	node := m.root
 	parent, last := "", f.Path
 	if i := strings.LastIndexByte(f.Path, '.'); i >= 0 {
 		parent, last = f.Path[:i], f.Path[i+1:]
 	}
-	if above := m.root.Find(parent); above != nil {
+	if above := m.root.FindByFieldPath(parent); above != nil {
 		node = above
 		if key := above.Key(last); key != nil {
 			node = key
 		}
 	}
-	if f.Kind == fields.Unknown {
-		m.errorAtNode(node, "%s", f.String())
+	if f.Kind == fields.KindUnknownField {
+		m.errorAtYAMLNode(node, "%s", f.String())
 		return false
 	}
-	m.warn(mapping.GVK.Kind+" "+indexPattern.ReplaceAllString(f.Path, "[]")+" "+f.Message, node, "%s", f.String())
+	m.warn(mapping.GVK.Kind+" "+arrayIndexPattern.ReplaceAllString(f.Path, "[]")+" "+f.Message, node, "%s", f.String())
 	return true
 }
 
@@ -280,30 +280,30 @@ func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
 	}
 	what := fmt.Sprintf("no kind %q in version %q", kind.Text, apiVersion.Text)
 	gvk := schema.FromAPIVersionAndKind(apiVersion.Text, kind.Text)
-	if m.release.CustomMapping(m.defined, gvk) != nil {
-		m.errorAtNode(kind, "%s yet: kubectl looks for the kinds of a manifest before it creates any of it; its "+
+	if m.release.CustomMapping(m.definedCustomResources, gvk) != nil {
+		m.errorAtYAMLNode(kind, "%s yet: kubectl looks for the kinds of a manifest before it creates any of it; its "+
 			"CustomResourceDefinition belongs into a manifest before this one", what)
 		return
 	}
-	first, last, known := api.ServedRange(gvk)
+	first, last, known := api.ServedMinorRange(gvk)
 	if known {
 		what += " in " + m.release.MinorVersion() + ": " + describeReleaseRange(first, last)
 	}
 	switch {
 	case len(elsewhere) > 0:
-		m.errorAtNode(apiVersion, "%s; it is in %s", what, strings.Join(elsewhere, ", "))
+		m.errorAtYAMLNode(apiVersion, "%s; it is in %s", what, strings.Join(elsewhere, ", "))
 	case known:
-		m.errorAtNode(apiVersion, "%s", what)
+		m.errorAtYAMLNode(apiVersion, "%s", what)
 	case len(siblings) > 0:
-		m.errorAtNode(kind, "%s%s; there are: %s", what, source.Suggest(kind.Text, kinds), strings.Join(siblings, ", "))
+		m.errorAtYAMLNode(kind, "%s%s; there are: %s", what, source.SuggestClosestWord(kind.Text, kinds), strings.Join(siblings, ", "))
 	default:
-		hint := source.Suggest(kind.Text, kinds)
+		hint := source.SuggestClosestWord(kind.Text, kinds)
 		for _, gvk := range m.release.Kinds() {
 			if strings.Contains(hint, strconv.Quote(gvk.Kind)) {
 				hint += "; " + gvk.Kind + " is in " + gvk.GroupVersion().String()
 			}
 		}
-		m.errorAtNode(kind, "%s%s; allowed: the kinds of %s, and those that a CustomResourceDefinition in a manifest before "+
+		m.errorAtYAMLNode(kind, "%s%s; allowed: the kinds of %s, and those that a CustomResourceDefinition in a manifest before "+
 			"this one defines", what, hint, m.release.MinorVersion())
 	}
 }
@@ -320,31 +320,31 @@ func describeReleaseRange(first, last int) string {
 	return fmt.Sprintf("it was added in v1.%d and removed in v1.%d", first, last+1)
 }
 
-var quotedPath = regexp.MustCompile(`"([^"]+)"$`)
+var quotedFieldPathPattern = regexp.MustCompile(`"([^"]+)"$`)
 
 // reportStrictError reports an unknown or duplicate field at its position in the document.
 func (m *manifestChecker) reportStrictError(message string, object reflect.Type) {
 	node := m.root
-	if path := quotedPath.FindStringSubmatch(message); path != nil {
+	if path := quotedFieldPathPattern.FindStringSubmatch(message); path != nil {
 		parent, last := "", path[1]
 		if i := strings.LastIndexByte(last, '.'); i >= 0 {
 			parent, last = last[:i], last[i+1:]
 		}
-		if above := m.root.Find(parent); above != nil && above.Key(last) != nil {
+		if above := m.root.FindByFieldPath(parent); above != nil && above.Key(last) != nil {
 			node = above.Key(last)
 		}
 		if there := source.JSONKeys(object, parent); strings.HasPrefix(message, "unknown") && len(there) > 0 {
-			message += source.Suggest(last, there) + "; allowed: " + strings.Join(source.Nearest(last, there), ", ")
+			message += source.SuggestClosestWord(last, there) + "; allowed: " + strings.Join(source.SortWordsBySimilarity(last, there), ", ")
 		}
 	}
-	m.errorAtNode(node, "%s", message)
+	m.errorAtYAMLNode(node, "%s", message)
 }
 
 // yamlBooleans lists the words that are booleans in YAML 1.1, the version that Kubernetes parses.
 const yamlBooleans = " y yes on true n no off false "
 
 func isBoolean(n *source.Node) bool {
-	return n.Style == source.Plain && strings.Contains(yamlBooleans, " "+strings.ToLower(n.Text)+" ")
+	return n.Style == source.StylePlain && strings.Contains(yamlBooleans, " "+strings.ToLower(n.Text)+" ")
 }
 
 func (m *manifestChecker) validate(res *api.Resource, obj api.Object) {
@@ -355,17 +355,17 @@ func (m *manifestChecker) validate(res *api.Resource, obj api.Object) {
 	case obj.GetNamespace() == "":
 		obj.SetNamespace(corev1.NamespaceDefault)
 	case !slices.Contains(*m.namespaces, obj.GetNamespace()):
-		m.errorAtNode(m.root.Find("metadata.namespace"), "no namespace %q%s; there are: %s, or one from a Namespace above",
-			obj.GetNamespace(), source.Suggest(obj.GetNamespace(), *m.namespaces), joinOrNone(*m.namespaces))
+		m.errorAtYAMLNode(m.root.FindByFieldPath("metadata.namespace"), "no namespace %q%s; there are: %s, or one from a Namespace above",
+			obj.GetNamespace(), source.SuggestClosestWord(obj.GetNamespace(), *m.namespaces), joinOrNone(*m.namespaces))
 	}
 	api.PrepareForCreate(obj)
 	api.SetDefaults(obj)
 	for _, e := range api.Validate(res, obj) {
-		node := m.root.Find(e.Field)
+		node := m.root.FindByFieldPath(e.Field)
 		if node == nil {
 			node = m.root
 		}
-		m.errorAtNode(node, "%s", e.Error())
+		m.errorAtYAMLNode(node, "%s", e.Error())
 	}
 }
 
@@ -400,23 +400,23 @@ func (m *manifestChecker) checkBehaviorAnnotations() {
 				}
 			}
 		}
-		for _, pair := range annotations.Pairs {
+		for _, pair := range annotations.MapEntries {
 			name, ours := strings.CutPrefix(pair.Key.Text, containerd.AnnotationPrefix)
 			if !ours {
 				continue
 			}
 			if !slices.Contains(containers, name) {
-				m.errorAtNode(pair.Key, "no container %q%s; there are: %s", name, source.Suggest(name, containers), joinOrNone(containers))
+				m.errorAtYAMLNode(pair.Key, "no container %q%s; there are: %s", name, source.SuggestClosestWord(name, containers), joinOrNone(containers))
 			}
 			if _, err := containerd.ParseBehavior(pair.Value.Text); err != nil {
-				m.errorAtNode(pair.Value, "%v", err)
+				m.errorAtYAMLNode(pair.Value, "%v", err)
 			}
 		}
 	}
 }
 
-// checkHooks warns about lifecycle hooks whose command ksim does not run.
-func (m *manifestChecker) checkHooks(kind string) {
+// checkLifecycleHooks warns about lifecycle hooks whose command ksim does not run.
+func (m *manifestChecker) checkLifecycleHooks(kind string) {
 	for _, path := range []string{"", "spec.template.", "spec.jobTemplate.spec.template."} {
 		for _, list := range []string{"containers", "initContainers"} {
 			containers := m.lookup(path + "spec." + list)
@@ -425,7 +425,7 @@ func (m *manifestChecker) checkHooks(kind string) {
 			}
 			for i, container := range containers.Items {
 				for _, hook := range []string{"postStart", "preStop"} {
-					m.checkHook(fmt.Sprintf("%sspec.%s[%d].lifecycle.%s.exec.command", path, list, i, hook),
+					m.checkLifecycleHook(fmt.Sprintf("%sspec.%s[%d].lifecycle.%s.exec.command", path, list, i, hook),
 						container.Get("lifecycle").Get(hook).Get("exec").Get("command"), kind)
 				}
 			}
@@ -433,8 +433,8 @@ func (m *manifestChecker) checkHooks(kind string) {
 	}
 }
 
-func (m *manifestChecker) checkHook(path string, command *source.Node, kind string) {
-	if command == nil || command.Kind != source.List {
+func (m *manifestChecker) checkLifecycleHook(path string, command *source.Node, kind string) {
+	if command == nil || command.Kind != source.KindList {
 		return
 	}
 	var argv []string
@@ -442,7 +442,7 @@ func (m *manifestChecker) checkHook(path string, command *source.Node, kind stri
 		argv = append(argv, word.Text)
 	}
 	if foreign := containerd.UnsimulatedPrograms(argv); foreign != "" {
-		m.warn(kind+" "+indexPattern.ReplaceAllString(path, "[]"), command,
+		m.warn(kind+" "+arrayIndexPattern.ReplaceAllString(path, "[]"), command,
 			"%s: ksim does not have %s: it takes no time and succeeds", path, foreign)
 	}
 }
@@ -457,9 +457,9 @@ func (m *manifestChecker) checkUnsimulatedCommands(kind string) {
 				continue
 			}
 			for i, container := range containers.Items {
-				if policy := container.Get("restartPolicy"); policy == nil && !m.hasKnownBehavior(container, path) {
+				if policy := container.Get("restartPolicy"); policy == nil && !m.canSimulateContainer(container, path) {
 					at := fmt.Sprintf("%sspec.%s[%d]", path, list, i)
-					m.warn(kind+" "+indexPattern.ReplaceAllString(at, "[]")+" ends", container, "%s ends with status 0 after %s: ksim "+
+					m.warn(kind+" "+arrayIndexPattern.ReplaceAllString(at, "[]")+" ends", container, "%s ends with status 0 after %s: ksim "+
 						"does not run its program; to change that, annotate the pod with %s%s: \"runs=5s exits=1\"", at,
 						containerd.UnsimulatedRunTime, containerd.AnnotationPrefix, container.Get("name").Text)
 				}
@@ -468,9 +468,9 @@ func (m *manifestChecker) checkUnsimulatedCommands(kind string) {
 	}
 }
 
-// hasKnownBehavior reports whether ksim can run a container's command, or an annotation specifies the container's
+// canSimulateContainer reports whether ksim can run a container's command, or an annotation specifies the container's
 // behavior. path locates the pod within the object.
-func (m *manifestChecker) hasKnownBehavior(container *source.Node, path string) bool {
+func (m *manifestChecker) canSimulateContainer(container *source.Node, path string) bool {
 	name := container.Get("name")
 	if name == nil {
 		return true // the missing name is reported by object validation

@@ -15,8 +15,8 @@ import (
 
 // Default values of scenario fields, as documented in docs/scenarios.md.
 const (
-	DefaultTimeAfterLastStep = 2 * time.Minute
-	DefaultWhenTimeout       = 10 * time.Minute
+	DefaultTimeAfterLastStep    = 2 * time.Minute
+	DefaultStepConditionTimeout = 10 * time.Minute
 
 	// DefaultDrillTimeLimit is the virtual time that a learner has to solve a drill, unless the scenario sets timeLimit.
 	DefaultDrillTimeLimit = time.Hour
@@ -27,7 +27,7 @@ const (
 const MaxDuration = 30 * 24 * time.Hour
 
 // checkMaxDuration rejects a duration above MaxDuration, which would take too long to simulate.
-func (c *checker) checkMaxDuration(key string, length *time.Duration) {
+func (c *validator) checkMaxDuration(key string, length *time.Duration) {
 	if length != nil && *length > MaxDuration {
 		c.errorf(length, "%s: %s, want at most %s (30 days)", key, FormatDuration(*length), FormatDuration(MaxDuration))
 	}
@@ -37,7 +37,7 @@ func (c *checker) checkMaxDuration(key string, length *time.Duration) {
 // that terminates on its own, yet quick to simulate.
 const StepTimeLimit = time.Hour
 
-func (c *checker) machineNames() []string {
+func (c *validator) machineNames() []string {
 	var names []string
 	for _, m := range c.machines {
 		names = append(names, m.Name)
@@ -45,7 +45,7 @@ func (c *checker) machineNames() []string {
 	return names
 }
 
-func (c *checker) hasMachine(name string) bool {
+func (c *validator) hasMachine(name string) bool {
 	for _, m := range c.machines {
 		if m.Name == name {
 			return true
@@ -54,10 +54,10 @@ func (c *checker) hasMachine(name string) bool {
 	return false
 }
 
-func (c *checker) checkSteps() {
+func (c *validator) checkSteps() {
 	seen := map[string]bool{}
 	var last time.Duration // the earliest possible start time of the most recent step
-	c.end = ptr.Deref(c.Duration, 0)
+	c.runEndTime = ptr.Deref(c.Duration, 0)
 	for i := range c.Steps {
 		s := &c.Steps[i]
 		if node := c.NodeOf(s); node != nil {
@@ -67,35 +67,35 @@ func (c *checker) checkSteps() {
 		c.checkStep(s, &last)
 	}
 	if c.Duration == nil && c.allStepsTimed() {
-		c.end = last + DefaultTimeAfterLastStep
+		c.runEndTime = last + DefaultTimeAfterLastStep
 	}
-	c.checkRequests(max(c.end, last))
+	c.checkProbeRequestLimit(max(c.runEndTime, last))
 	for i := range c.Notes {
-		if n := &c.Notes[i]; c.end > 0 && n.At > c.end {
-			c.errorf(&n.At, "at: %s is after the end (%s)", FormatDuration(n.At), FormatDuration(c.end))
+		if n := &c.Notes[i]; c.runEndTime > 0 && n.At > c.runEndTime {
+			c.errorf(&n.At, "at: %s is after the end (%s)", FormatDuration(n.At), FormatDuration(c.runEndTime))
 		}
 	}
 	slices.SortStableFunc(c.Notes, func(a, b Note) int { return cmp.Compare(a.At, b.At) })
 }
 
 // checkStep validates a step that starts no earlier than *last, and advances *last to the step's earliest start time.
-func (c *checker) checkStep(s *Step, last *time.Duration) {
+func (c *validator) checkStep(s *Step, last *time.Duration) {
 	if s.Name == "" {
 		s.Name = FirstLine(s.Run)
 	}
-	c.checkStart(s, last)
+	c.checkStepStart(s, last)
 	c.checkMaxDuration("at", s.At)
 	c.checkMaxDuration("after", s.After)
 	c.checkMaxDuration("timeout", s.Timeout)
-	c.checkMaxDuration("interrupt", s.Interrupt)
-	c.checkMachineName(&s.On, "on")
+	c.checkMaxDuration("interrupt", s.InterruptAfter)
+	c.checkMachineName(&s.Machine, "on")
 	if s.Output != "" {
 		if _, err := regexp.Compile(s.Output); err != nil {
 			c.errorf(&s.Output, "output: %v", err)
 		}
 	}
 	if strings.TrimSpace(s.Run) == "" {
-		if c.NodeOf(&s.Run) != nil && c.NodeOf(&s.Run).Kind == source.Scalar {
+		if c.NodeOf(&s.Run) != nil && c.NodeOf(&s.Run).Kind == source.KindScalar {
 			c.errorf(&s.Run, "run: nothing to run")
 		}
 		return
@@ -104,16 +104,16 @@ func (c *checker) checkStep(s *Step, last *time.Duration) {
 	if s.Exit.Status != 0 {
 		return // the step is expected to fail, so errors in its commands are intentional
 	}
-	for _, issue := range shell.Check(s.Run, c.Spec, c.stepScripts...) {
+	for _, issue := range shell.CheckScript(s.Run, c.Spec, c.stepScripts...) {
 		if s.Exit.Any { // the step may fail, as in a saved session, but a typo is still worth a warning
 			c.warn(&s.Run, issue.Offset, "%s", issue.Message)
 			continue
 		}
-		c.Problems.AtOffset(c.NodeOf(&s.Run), issue.Offset, "%s", issue.Message)
+		c.Problems.AddAtOffset(c.NodeOf(&s.Run), issue.Offset, "%s", issue.Message)
 	}
 }
 
-func (c *checker) checkStart(s *Step, last *time.Duration) {
+func (c *validator) checkStepStart(s *Step, last *time.Duration) {
 	starts := 0
 	for _, given := range []bool{s.At != nil, s.After != nil, s.When != ""} {
 		if given {
@@ -129,10 +129,10 @@ func (c *checker) checkStart(s *Step, last *time.Duration) {
 	}
 	if s.At == nil {
 		*last += ptr.Deref(s.After, 0)
-		c.checkBeforeEnd("after", s.After, *last)
+		c.checkStepStartsBeforeEnd("after", s.After, *last)
 		return
 	}
-	c.checkBeforeEnd("at", s.At, *s.At)
+	c.checkStepStartsBeforeEnd("at", s.At, *s.At)
 	if *s.At < *last {
 		c.errorf(s.At, "at: %s is before the step above it (%s); steps run in the order of the file", FormatDuration(*s.At),
 			FormatDuration(*last))
@@ -140,10 +140,10 @@ func (c *checker) checkStart(s *Step, last *time.Duration) {
 	*last = max(*last, *s.At)
 }
 
-// checkBeforeEnd rejects a step that starts after the end of the run, and warns about one that starts exactly at the
+// checkStepStartsBeforeEnd rejects a step that starts after the end of the run, and warns about one that starts exactly at the
 // end. given is the field in the file at which the problem is reported.
-func (c *checker) checkBeforeEnd(key string, given *time.Duration, begins time.Duration) {
-	switch end := c.end; {
+func (c *validator) checkStepStartsBeforeEnd(key string, given *time.Duration, begins time.Duration) {
+	switch end := c.runEndTime; {
 	case given == nil || end == 0 || begins < end:
 	case begins > end:
 		c.errorf(given, "%s: the step begins at %s, after the end (duration: %s)", key, FormatDuration(begins), FormatDuration(end))

@@ -20,9 +20,9 @@ import (
 
 // Default probe settings. The one-second interval is ksim's own choice, not taken from upstream.
 const (
-	defaultProbeTimeout   = 10 * time.Second
-	defaultProbeLateAfter = time.Second
-	DefaultProbeInterval  = time.Second
+	defaultProbeTimeout       = 10 * time.Second
+	defaultProbeLateThreshold = time.Second
+	DefaultProbeInterval      = time.Second
 )
 
 // ServiceRef identifies the Service, and optionally the port, that a probe sends requests to.
@@ -85,61 +85,61 @@ func (t *ServiceRef) CheckReachable(service *corev1.Service) error {
 	return err
 }
 
-func (c *checker) checkTraffic() {
+func (c *validator) checkTraffic() {
 	seen := map[string]bool{}
 	for i := range c.Traffic {
 		t := &c.Traffic[i]
 		c.checkUnique(seen, &t.Name, "traffic")
-		c.checkMachineName(&t.From, "from")
+		c.checkMachineName(&t.SourceMachine, "from")
 		switch {
-		case t.Service != "" && t.API != "":
-			c.errorf(&t.API, "service and api: a probe has only one of them")
+		case t.Service != "" && t.APIOperation != "":
+			c.errorf(&t.APIOperation, "service and api: a probe has only one of them")
 		case c.NodeOf(&t.Service) != nil:
 			c.checkService(t)
-		case t.API == "heartbeat" && t.From != "":
-			c.errorf(&t.From, "from: a probe of heartbeats looks at all workers, and sends nothing itself")
-		case c.NodeOf(&t.API) == nil:
+		case t.APIOperation == "heartbeat" && t.SourceMachine != "":
+			c.errorf(&t.SourceMachine, "from: a probe of heartbeats looks at all workers, and sends nothing itself")
+		case c.NodeOf(&t.APIOperation) == nil:
 			c.errorf(t, "service or api is missing: what the probe asks, a Service by name, or the API: write or read")
 		}
-		if t.API != "" && t.API != "read" && t.API != "heartbeat" && t.Name != "" && !ValidName(t.Name) {
+		if t.APIOperation != "" && t.APIOperation != "read" && t.APIOperation != "heartbeat" && t.Name != "" && !ValidName(t.Name) {
 			c.errorf(&t.Name, "name: %q; this probe creates objects of that name, so allowed are lower-case letters, digits "+
 				"and dashes", t.Name)
 		}
-		if t.Every != nil && *t.Every < time.Millisecond {
-			c.errorf(t.Every, "every: %s, want 1ms or more", FormatDuration(*t.Every))
+		if t.Interval != nil && *t.Interval < time.Millisecond {
+			c.errorf(t.Interval, "every: %s, want 1ms or more", FormatDuration(*t.Interval))
 		}
 		if t.Timeout != nil && *t.Timeout == 0 {
 			c.errorf(t.Timeout, "timeout: 0, want more than 0")
 		}
-		if length := c.Scenario.Duration; length != nil && t.Begins > *length {
-			c.errorf(&t.Begins, "begins: %s, but the run ends at %s, so the probe would send nothing", FormatDuration(t.Begins),
+		if length := c.Scenario.Duration; length != nil && t.StartAt > *length {
+			c.errorf(&t.StartAt, "begins: %s, but the run ends at %s, so the probe would send nothing", FormatDuration(t.StartAt),
 				FormatDuration(*length))
 		}
 	}
 }
 
-// MaxRequests limits the total number of probe requests in a run. A heuristic: simulating this many takes about half a
+// MaxProbeRequests limits the total number of probe requests in a run. A heuristic: simulating this many takes about half a
 // minute.
-const MaxRequests = 1_000_000
+const MaxProbeRequests = 1_000_000
 
-// checkRequests rejects probes that would send more than MaxRequests requests in total. length is the known minimum
+// checkProbeRequestLimit rejects probes that would send more than MaxProbeRequests requests in total. length is the known minimum
 // length of the run.
-func (c *checker) checkRequests(length time.Duration) {
+func (c *validator) checkProbeRequestLimit(length time.Duration) {
 	total := int64(0)
 	for i := range c.Traffic {
-		if every := ptr.Deref(c.Traffic[i].Every, DefaultProbeInterval); every >= time.Millisecond {
+		if every := ptr.Deref(c.Traffic[i].Interval, DefaultProbeInterval); every >= time.Millisecond {
 			total += int64(length / every)
 		}
 	}
-	if total > MaxRequests {
+	if total > MaxProbeRequests {
 		c.errorf(&c.Traffic, "traffic: %d requests in %s, want at most %d: a longer every, or a shorter run", total,
-			FormatDuration(length), MaxRequests)
+			FormatDuration(length), MaxProbeRequests)
 	}
 }
 
 // checkService validates a probe of a Service. A Service that no manifest defines only causes a warning, because a step
 // may create it.
-func (c *checker) checkService(t *Traffic) {
+func (c *validator) checkService(t *Traffic) {
 	c.checkProbeMachine(t)
 	target, err := ParseServiceRef(t.Service)
 	if err != nil {
@@ -147,7 +147,7 @@ func (c *checker) checkService(t *Traffic) {
 		return
 	}
 	names := []string{"kubernetes"}
-	for i, service := range append(slices.Clone(c.services), c.stepServices...) {
+	for i, service := range append(slices.Clone(c.services), c.servicesAppliedBySteps...) {
 		namespace := service.Namespace
 		if namespace == "" {
 			namespace = metav1.NamespaceDefault
@@ -168,9 +168,9 @@ func (c *checker) checkService(t *Traffic) {
 		return
 	}
 	if at := c.NodeOf(&t.Service); target.String() != "default/kubernetes" {
-		c.Warnings = append(c.Warnings, source.Problem{File: c.origin.Name, Line: at.Line, Column: at.Column,
+		c.Warnings = append(c.Warnings, source.Problem{File: c.sourceFile.Name, Line: at.Line, Column: at.Column,
 			Message: fmt.Sprintf("service: no manifest defines %q%s: requests fail until it is created", t.Service,
-				source.Suggest(t.Service, names))})
+				source.SuggestClosestWord(t.Service, names))})
 	}
 }
 
@@ -179,8 +179,8 @@ func installsAddons(s Step) bool { return strings.Contains(s.Run, "phase addon")
 
 // checkProbeMachine verifies that a Service probe runs on a machine with kube-proxy. If the probe runs on the admin
 // machine, kube-proxy is enabled there.
-func (c *checker) checkProbeMachine(t *Traffic) {
-	if t.From == spec.Admin {
+func (c *validator) checkProbeMachine(t *Traffic) {
+	if t.SourceMachine == spec.AdminMachineName {
 		c.Spec.AdminProxy = true
 		return
 	}
@@ -193,19 +193,19 @@ func (c *checker) checkProbeMachine(t *Traffic) {
 	switch {
 	case len(nodes) == 0:
 		c.errorf(&t.Service, "service: requests to Services need a machine with kube-proxy; add a worker")
-	case t.From != "" && c.hasMachine(t.From) && !slices.Contains(nodes, t.From):
-		c.errorf(&t.From, "from: %s has no kube-proxy, which Services need; these machines do: %s", t.From, shortList(nodes))
+	case t.SourceMachine != "" && c.hasMachine(t.SourceMachine) && !slices.Contains(nodes, t.SourceMachine):
+		c.errorf(&t.SourceMachine, "from: %s has no kube-proxy, which Services need; these machines do: %s", t.SourceMachine, joinTruncatedList(nodes))
 	}
 }
 
 // ProbeMachine returns the machine that a probe runs on. By default, API probes run on the admin machine and Service
 // probes on the first worker.
 func (s *Scenario) ProbeMachine(t *Traffic) string {
-	if t.From != "" {
-		return t.From
+	if t.SourceMachine != "" {
+		return t.SourceMachine
 	}
 	if t.Service == "" {
-		return spec.Admin
+		return spec.AdminMachineName
 	}
 	first := ""
 	for _, m := range s.Spec.Machines() {
@@ -222,14 +222,16 @@ func (s *Scenario) ProbeMachine(t *Traffic) string {
 // EffectiveTimeout returns how long the probe waits for a response, applying the default if no timeout is set.
 func (t *Traffic) EffectiveTimeout() time.Duration { return ptr.Deref(t.Timeout, defaultProbeTimeout) }
 
-// ChecksPods reports whether the probe measures pod replacement or scheduling rather than a single request.
-func (t *Traffic) ChecksPods() bool { return t.API == "repair" || t.API == "schedule" }
+// MeasuresPodScheduling reports whether the probe measures pod replacement or scheduling rather than a single request.
+func (t *Traffic) MeasuresPodScheduling() bool {
+	return t.APIOperation == "repair" || t.APIOperation == "schedule"
+}
 
-// LateAfter returns the latency above which a probe counts as late. For pod probes it defaults to the timeout, because
+// EffectiveLateThreshold returns the latency above which a probe counts as late. For pod probes it defaults to the timeout, because
 // pods take time to start.
-func (t *Traffic) LateAfter() time.Duration {
-	if t.ChecksPods() {
-		return ptr.Deref(t.Late, t.EffectiveTimeout())
+func (t *Traffic) EffectiveLateThreshold() time.Duration {
+	if t.MeasuresPodScheduling() {
+		return ptr.Deref(t.LateThreshold, t.EffectiveTimeout())
 	}
-	return ptr.Deref(t.Late, defaultProbeLateAfter)
+	return ptr.Deref(t.LateThreshold, defaultProbeLateThreshold)
 }

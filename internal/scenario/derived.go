@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// WithExaminer returns a copy of the scenario whose cluster has an extra machine from which a drill is graded.
-func (s *Scenario) WithExaminer() *Scenario {
+// WithGradingMachine returns a copy of the scenario whose cluster has an extra machine from which a drill is graded.
+func (s *Scenario) WithGradingMachine() *Scenario {
 	inner, machines := *s, *s.Spec
 	machines.Examiner, inner.Spec = true, &machines
 	return &inner
 }
 
-// Sandbox returns a copy of the scenario for interactive use, without expectations, questions or a fixed duration.
+// InteractiveCopy returns a copy of the scenario for interactive use, without expectations, questions or a fixed duration.
 // Steps run until the given time, when the prompt opens; if until is 0, they are dropped.
-func (s *Scenario) Sandbox(until time.Duration) *Scenario {
+func (s *Scenario) InteractiveCopy(until time.Duration) *Scenario {
 	inner := *s
 	inner.Duration = nil
 	inner.Expect = nil

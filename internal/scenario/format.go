@@ -14,36 +14,36 @@ import (
 
 // Scenario is a parsed and validated scenario file, with all parameters substituted.
 type Scenario struct {
-	Format    int            `yaml:"ksim" must:"be there" doc:"version of the format: 1"`
-	Name      string         `yaml:"name" must:"be there" doc:"the name for ksim run: letters, digits, dashes"`
-	Title     string         `yaml:"title" doc:"one line that says what happens"`
-	SavedBy   string         `yaml:"savedBy" doc:"in a saved session: the version of ksim that wrote it"`
-	Level     string         `yaml:"level" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
-	Claims    []string       `yaml:"claims" doc:"numbers of the claims that it demonstrates, as C01"`
-	Lesson    string         `yaml:"lesson" doc:"Markdown, shown at the end"`
-	Seed      *uint64        `yaml:"seed" doc:"random seed; default 1"`
-	Duration  *time.Duration `yaml:"duration" doc:"virtual length; default: last step + 2m"`
-	Params    Params         `yaml:"params" doc:"values that --set changes, used as ${name} anywhere: text, lists, maps"`
-	Vary      VariedParams   `yaml:"vary" doc:"parameters of which the seed picks one value: {n: [1, 2]}"`
-	Try       []string       `yaml:"try" doc:"changes for the report to suggest, as --set takes them: [workers=5]"`
-	Cluster   Cluster        `yaml:"cluster" doc:"the cluster to build"`
-	Manifests []string       `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths beside the scenario"`
-	Files     Files          `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
-	Traffic   []Traffic      `yaml:"traffic" doc:"black-box probes"`
-	Steps     []Step         `yaml:"steps" doc:"commands, and when they run"`
-	Clients   string         `yaml:"clients" doc:"of a saved session: what real clients did, as JSON lines or a path"`
-	Notes     []Note         `yaml:"notes" doc:"remarks of the author, shown in the story at their time"`
-	Expect    []Expectation  `yaml:"expect" doc:"what must hold"`
-	Questions []Question     `yaml:"questions" doc:"for ksim learn"`
-	Task      string         `yaml:"task" doc:"for ksim drill: what the learner is told"`
-	Hints     []Hint         `yaml:"hints" doc:"for ksim drill, in this order: text, or {when, say}"`
-	TimeLimit *time.Duration `yaml:"timeLimit" doc:"for ksim drill: virtual time to solve it in; default 1h"`
-	Pass      *Fraction      `yaml:"pass" doc:"for ksim drill: the share of the points that is enough; default 60%"`
-	Grade     []Grade        `yaml:"grade" doc:"for ksim drill: like expect, with points; judged from done to the end"`
-	Harm      []Grade        `yaml:"harm" doc:"the same, judged from the prompt to done: what costs points"`
-	Then      []Step         `yaml:"then" doc:"for ksim drill: steps after done, which the learner does not see"`
-	Solutions []Solution     `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
-	Wrong     []Solution     `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
+	FormatVersion         int            `yaml:"ksim" must:"be there" doc:"version of the format: 1"`
+	Name                  string         `yaml:"name" must:"be there" doc:"the name for ksim run: letters, digits, dashes"`
+	Title                 string         `yaml:"title" doc:"one line that says what happens"`
+	SavedByVersion        string         `yaml:"savedBy" doc:"in a saved session: the version of ksim that wrote it"`
+	Level                 string         `yaml:"level" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
+	ClaimIDs              []string       `yaml:"claims" doc:"numbers of the claims that it demonstrates, as C01"`
+	Lesson                string         `yaml:"lesson" doc:"Markdown, shown at the end"`
+	Seed                  *uint64        `yaml:"seed" doc:"random seed; default 1"`
+	Duration              *time.Duration `yaml:"duration" doc:"virtual length; default: last step + 2m"`
+	Params                Params         `yaml:"params" doc:"values that --set changes, used as ${name} anywhere: text, lists, maps"`
+	Vary                  VariedParams   `yaml:"vary" doc:"parameters of which the seed picks one value: {n: [1, 2]}"`
+	SuggestedOverrides    []string       `yaml:"try" doc:"changes for the report to suggest, as --set takes them: [workers=5]"`
+	Cluster               Cluster        `yaml:"cluster" doc:"the cluster to build"`
+	Manifests             []string       `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths beside the scenario"`
+	Files                 Files          `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
+	Traffic               []Traffic      `yaml:"traffic" doc:"black-box probes"`
+	Steps                 []Step         `yaml:"steps" doc:"commands, and when they run"`
+	RecordedClientTraffic string         `yaml:"clients" doc:"of a saved session: what real clients did, as JSON lines or a path"`
+	Notes                 []Note         `yaml:"notes" doc:"remarks of the author, shown in the story at their time"`
+	Expect                []Expectation  `yaml:"expect" doc:"what must hold"`
+	Questions             []Question     `yaml:"questions" doc:"for ksim learn"`
+	Task                  string         `yaml:"task" doc:"for ksim drill: what the learner is told"`
+	Hints                 []Hint         `yaml:"hints" doc:"for ksim drill, in this order: text, or {when, say}"`
+	TimeLimit             *time.Duration `yaml:"timeLimit" doc:"for ksim drill: virtual time to solve it in; default 1h"`
+	PassThreshold         *Fraction      `yaml:"pass" doc:"for ksim drill: the share of the points that is enough; default 60%"`
+	Grade                 []Grade        `yaml:"grade" doc:"for ksim drill: like expect, with points; judged from done to the end"`
+	Harm                  []Grade        `yaml:"harm" doc:"the same, judged from the prompt to done: what costs points"`
+	PostDrillSteps        []Step         `yaml:"then" doc:"for ksim drill: steps after done, which the learner does not see"`
+	Solutions             []Solution     `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
+	Wrong                 []Solution     `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
 
 	// Spec is the cluster with all defaults applied. LoadedManifests holds the text of each entry of Manifests, with file
 	// paths replaced by their contents.
@@ -60,12 +60,12 @@ type Scenario struct {
 	// Text is the original text of the scenario file.
 	Text string
 
-	OpenEnded       bool          // true for interactive sessions, whose end time is not known in advance
-	PromptAt        time.Duration // time at which the interactive prompt opens and no further steps start; 0 if unset
-	referencedFiles []string      // files that were read from the scenario's directory
-	origin          Source
-	overrides       []Param // --set values that override those in the file
-	varySeed        *uint64 // the seed that selected the values of the "vary" parameters; nil means the scenario's own seed
+	OpenEnded        bool          // true for interactive sessions, whose end time is not known in advance
+	PromptAt         time.Duration // time at which the interactive prompt opens and no further steps start; 0 if unset
+	referencedFiles  []string      // files that were read from the scenario's directory
+	sourceFile       Source
+	overrides        []Param // --set values that override those in the file
+	variedParamsSeed *uint64 // the seed that selected the values of the "vary" parameters; nil means the scenario's own seed
 }
 
 // Manifest is a named piece of Kubernetes YAML, which may contain several documents.
@@ -82,24 +82,24 @@ type Param struct{ Name, Value string }
 
 // Cluster is the "cluster" section as written in the file. Scenario.Spec holds the same settings with defaults applied.
 type Cluster struct {
-	Kubernetes    Scalar        `yaml:"kubernetes" doc:"release, v1.11 ... v1.38, or as v1.28.4; default v1.36"`
-	Dump          []string      `yaml:"dump" doc:"a copy of a cluster: files with what kubectl get ... -A -o yaml printed"`
-	From          string        `yaml:"from" doc:"a copy of a cluster: the file that etcdctl snapshot save wrote"`
-	Install       string        `yaml:"install" oneof:"kubeadm|systemd" doc:"what runs the control plane"`
-	Topology      TopologyKind  `yaml:"topology" doc:"where etcd runs, or a name that ksim topology list has"`
-	ControlPlanes Machines      `yaml:"controlPlanes" doc:"a number, or a list of {name, zone}"`
-	Etcd          Machines      `yaml:"etcd" doc:"the machines of etcd, a number or a list of {name, zone}; external only"`
-	Workers       Workers       `yaml:"workers" doc:"a number, or a list"`
-	Zones         []string      `yaml:"zones" doc:"machines are assigned to zones in turn"`
-	Addons        bool          `yaml:"addons" doc:"CoreDNS and kube-proxy run as kubeadm installs them; default false"`
-	LoadBalancer  *LoadBalancer `yaml:"loadBalancer" doc:"default: haproxy on lb-1 if controlPlanes > 1"`
-	Network       Network       `yaml:"network" doc:"the network between all machines"`
-	Disk          Disk          `yaml:"disk" doc:"the disks of all machines"`
-	Load          Load          `yaml:"load" doc:"the writes to etcd of a larger or busier cluster"`
-	Clock         Timestamp     `yaml:"clock" doc:"what clocks show at the start, as 2026-03-14T09:02:00Z"`
-	Age           time.Duration `yaml:"certificateAge" doc:"how old the certificates are at first; they last 8760h"`
-	StartLimit    *int          `yaml:"startLimitBurst" doc:"how often systemd starts a service within 10s; default 5"`
-	Flags         Flags         `yaml:"flags" doc:"flags by component, real names"`
+	KubernetesVersion Scalar         `yaml:"kubernetes" doc:"release, v1.11 ... v1.38, or as v1.28.4; default v1.36"`
+	Dump              []string       `yaml:"dump" doc:"a copy of a cluster: files with what kubectl get ... -A -o yaml printed"`
+	EtcdSnapshotFile  string         `yaml:"from" doc:"a copy of a cluster: the file that etcdctl snapshot save wrote"`
+	InstallMethod     string         `yaml:"install" oneof:"kubeadm|systemd" doc:"what runs the control plane"`
+	Topology          TopologyKind   `yaml:"topology" doc:"where etcd runs, or a name that ksim topology list has"`
+	ControlPlanes     Machines       `yaml:"controlPlanes" doc:"a number, or a list of {name, zone}"`
+	Etcd              Machines       `yaml:"etcd" doc:"the machines of etcd, a number or a list of {name, zone}; external only"`
+	Workers           Workers        `yaml:"workers" doc:"a number, or a list"`
+	Zones             []string       `yaml:"zones" doc:"machines are assigned to zones in turn"`
+	Addons            bool           `yaml:"addons" doc:"CoreDNS and kube-proxy run as kubeadm installs them; default false"`
+	LoadBalancer      *LoadBalancer  `yaml:"loadBalancer" doc:"default: haproxy on lb-1 if controlPlanes > 1"`
+	Network           Network        `yaml:"network" doc:"the network between all machines"`
+	Disk              Disk           `yaml:"disk" doc:"the disks of all machines"`
+	BackgroundLoad    BackgroundLoad `yaml:"load" doc:"the writes to etcd of a larger or busier cluster"`
+	StartTime         Timestamp      `yaml:"clock" doc:"what clocks show at the start, as 2026-03-14T09:02:00Z"`
+	CertificateAge    time.Duration  `yaml:"certificateAge" doc:"how old the certificates are at first; they last 8760h"`
+	StartLimitBurst   *int           `yaml:"startLimitBurst" doc:"how often systemd starts a service within 10s; default 5"`
+	Flags             Flags          `yaml:"flags" doc:"flags by component, real names"`
 }
 
 // Timestamp is a date and time, written in RFC 3339 format in a scenario file.
@@ -107,7 +107,7 @@ type Timestamp struct{ time.Time }
 
 // Machines specifies control plane or etcd machines, either as a count or as an explicit list.
 type Machines struct {
-	Given bool
+	IsSet bool
 	Count int
 	List  []MachineEntry
 }
@@ -120,20 +120,20 @@ type MachineEntry struct {
 
 // Workers specifies the worker machines, either as a count or as an explicit list.
 type Workers struct {
-	Given bool
+	IsSet bool
 	Count int
 	List  []Worker
 }
 
 // Worker describes one worker machine and its Node.
 type Worker struct {
-	Name   string            `yaml:"name" must:"be there" doc:"name of the machine"`
-	Zone   string            `yaml:"zone" doc:"its zone; default: in turn"`
-	CPU    Quantity          `yaml:"cpu" doc:"capacity, as 4 or 3500m"`
-	Memory Quantity          `yaml:"memory" doc:"capacity, as 8Gi"`
-	Pods   *int              `yaml:"pods" doc:"how many pods fit"`
-	Labels map[string]Scalar `yaml:"labels" doc:"labels of the Node"`
-	Taints []Taint           `yaml:"taints" doc:"taints of the Node: key=value:Effect, or {key, value, effect}"`
+	Name    string            `yaml:"name" must:"be there" doc:"name of the machine"`
+	Zone    string            `yaml:"zone" doc:"its zone; default: in turn"`
+	CPU     Quantity          `yaml:"cpu" doc:"capacity, as 4 or 3500m"`
+	Memory  Quantity          `yaml:"memory" doc:"capacity, as 8Gi"`
+	MaxPods *int              `yaml:"pods" doc:"how many pods fit"`
+	Labels  map[string]Scalar `yaml:"labels" doc:"labels of the Node"`
+	Taints  []Taint           `yaml:"taints" doc:"taints of the Node: key=value:Effect, or {key, value, effect}"`
 }
 
 // Quantity is a Kubernetes resource quantity, such as 4, 500m or 8Gi.
@@ -147,34 +147,34 @@ type Taint struct{ Key, Value, Effect string }
 
 // LoadBalancer is the "loadBalancer" section, which is written as true, false or a map of settings.
 type LoadBalancer struct {
-	Off         bool
-	Kind        string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
-	On          string         `yaml:"on" oneof:"machines|control-planes" doc:"where it runs; the default depends on kind"`
-	Script      *CheckScript   `yaml:"script" doc:"keepalived: how its check script is run"`
-	Lease       *KubeVIPLease  `yaml:"lease" doc:"kube-vip: the times of its leader election"`
-	Balance     bool           `yaml:"balance" doc:"kube-vip: spread connections over all API servers (lb_enable)"`
-	Check       string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default by kind"`
-	Inter       *time.Duration `yaml:"inter" doc:"time between checks; default by kind, for haproxy 2s"`
-	Fall        *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default by kind, for haproxy 3"`
-	Rise        *int           `yaml:"rise" doc:"good checks until it is UP; default by kind, for haproxy 2"`
-	Timeout     *time.Duration `yaml:"timeout" doc:"idle time of a connection; default by kind, for haproxy 1h"`
-	Count       *int           `yaml:"count" doc:"2: lb-1 and lb-2 share the address lb by VRRP; default 1"`
-	Nopreempt   *bool          `yaml:"nopreempt" doc:"the address stays where it is when the first machine returns"`
-	AdvertInt   *time.Duration `yaml:"advertInt" doc:"keepalived: time between VRRP advertisements; default 1s"`
-	Priority    *int           `yaml:"priority" doc:"keepalived: of the first machine; default 100, with a script 101"`
-	Zones       []string       `yaml:"zones" doc:"their zones, in turn; default: none"`
-	Proxy       string         `yaml:"proxy" oneof:"nginx|haproxy|k3s" doc:"per-node: the program; default nginx"`
-	FailTimeout *time.Duration `yaml:"failTimeout" doc:"nginx: how long it skips a failed server; default 10s"`
-	TTL         *time.Duration `yaml:"ttl" doc:"dns: how long an answer is cached; default 5m"`
-	Hairpin     string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when a target calls its balancer"`
+	Off                   bool
+	Kind                  string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
+	Placement             string         `yaml:"on" oneof:"machines|control-planes" doc:"where it runs; the default depends on kind"`
+	KeepalivedScript      *CheckScript   `yaml:"script" doc:"keepalived: how its check script is run"`
+	Lease                 *KubeVIPLease  `yaml:"lease" doc:"kube-vip: the times of its leader election"`
+	SpreadConnections     bool           `yaml:"balance" doc:"kube-vip: spread connections over all API servers (lb_enable)"`
+	HealthCheck           string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default by kind"`
+	CheckInterval         *time.Duration `yaml:"inter" doc:"time between checks; default by kind, for haproxy 2s"`
+	UnhealthyThreshold    *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default by kind, for haproxy 3"`
+	HealthyThreshold      *int           `yaml:"rise" doc:"good checks until it is UP; default by kind, for haproxy 2"`
+	Timeout               *time.Duration `yaml:"timeout" doc:"idle time of a connection; default by kind, for haproxy 1h"`
+	Count                 *int           `yaml:"count" doc:"2: lb-1 and lb-2 share the address lb by VRRP; default 1"`
+	Nopreempt             *bool          `yaml:"nopreempt" doc:"the address stays where it is when the first machine returns"`
+	AdvertisementInterval *time.Duration `yaml:"advertInt" doc:"keepalived: time between VRRP advertisements; default 1s"`
+	Priority              *int           `yaml:"priority" doc:"keepalived: of the first machine; default 100, with a script 101"`
+	Zones                 []string       `yaml:"zones" doc:"their zones, in turn; default: none"`
+	Proxy                 string         `yaml:"proxy" oneof:"nginx|haproxy|k3s" doc:"per-node: the program; default nginx"`
+	FailTimeout           *time.Duration `yaml:"failTimeout" doc:"nginx: how long it skips a failed server; default 10s"`
+	TTL                   *time.Duration `yaml:"ttl" doc:"dns: how long an answer is cached; default 5m"`
+	Hairpin               string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when a target calls its balancer"`
 }
 
 // CheckScript holds the settings of keepalived's vrrp_script health check.
 type CheckScript struct {
-	Interval *time.Duration `yaml:"interval" doc:"time between runs; default 3s"`
-	Fall     *int           `yaml:"fall" doc:"failed runs until the script counts as failed; default 10"`
-	Rise     *int           `yaml:"rise" doc:"good runs until it counts as good again; default 2"`
-	Weight   *int           `yaml:"weight" doc:"change of the priority; default -2; 0: the machine gives up the address"`
+	Interval         *time.Duration `yaml:"interval" doc:"time between runs; default 3s"`
+	FailureThreshold *int           `yaml:"fall" doc:"failed runs until the script counts as failed; default 10"`
+	SuccessThreshold *int           `yaml:"rise" doc:"good runs until it counts as good again; default 2"`
+	Weight           *int           `yaml:"weight" doc:"change of the priority; default -2; 0: the machine gives up the address"`
 }
 
 // KubeVIPLease holds the timing settings of kube-vip's leader election.
@@ -186,11 +186,11 @@ type KubeVIPLease struct {
 
 // Network holds the latency and packet loss settings of the network between all machines.
 type Network struct {
-	Latency      Delay          `yaml:"latency" doc:"one way, a time or {p50, p99}; default 500us"`
-	Jitter       *time.Duration `yaml:"jitter" doc:"added at random; default 200us"`
-	BetweenZones Delay          `yaml:"betweenZones" doc:"the same between zones, instead of latency; default 1ms"`
-	P99          *time.Duration `yaml:"p99" doc:"a long tail: one message in a hundred takes longer than this"`
-	Loss         Fraction       `yaml:"loss" doc:"share of packets lost, as 0.01 or 1%"`
+	Latency          Delay          `yaml:"latency" doc:"one way, a time or {p50, p99}; default 500us"`
+	Jitter           *time.Duration `yaml:"jitter" doc:"added at random; default 200us"`
+	InterZoneLatency Delay          `yaml:"betweenZones" doc:"the same between zones, instead of latency; default 1ms"`
+	P99              *time.Duration `yaml:"p99" doc:"a long tail: one message in a hundred takes longer than this"`
+	Loss             Fraction       `yaml:"loss" doc:"share of packets lost, as 0.01 or 1%"`
 }
 
 // Fraction is a proportion in parts per million. In a file it is written as 0.01 or 1%.
@@ -208,10 +208,10 @@ type Delay struct {
 	P99 *time.Duration `yaml:"p99" doc:"one in a hundred takes longer than this; default: no tail"`
 }
 
-// Load is background write load on etcd, in addition to the writes of the simulated machines.
-type Load struct {
-	Nodes  *int `yaml:"nodes" doc:"etcd carries the heartbeats of that many nodes, the simulated ones included"`
-	Writes *int `yaml:"writes" doc:"further writes a second"`
+// BackgroundLoad is background write load on etcd, in addition to the writes of the simulated machines.
+type BackgroundLoad struct {
+	HeartbeatingNodes *int `yaml:"nodes" doc:"etcd carries the heartbeats of that many nodes, the simulated ones included"`
+	WritesPerSecond   *int `yaml:"writes" doc:"further writes a second"`
 }
 
 // Flags maps each component name to its command-line flags, in file order.
@@ -222,35 +222,35 @@ type Files map[string]map[string]FileText
 
 // FileText is the content of a file, given either inline or as a path to read it from.
 type FileText struct {
-	From string // path relative to the scenario's directory
-	Text string
+	SourcePath string // path relative to the scenario's directory
+	Text       string
 }
 
 // Traffic configures a black-box probe that sends periodic requests to a Service or to the API server.
 type Traffic struct {
-	Name    string         `yaml:"name" must:"be there" doc:"its name, for traffic[...]"`
-	Service string         `yaml:"service" doc:"the Service to probe: name, namespace/name, with :port (number or name)"`
-	API     string         `yaml:"api" oneof:"write|read|repair|schedule|heartbeat" doc:"what to ask the API for"`
-	Every   *time.Duration `yaml:"every" doc:"time between probes; default 1s"`
-	Timeout *time.Duration `yaml:"timeout" doc:"a probe fails after this; default 10s, for heartbeat 15s"`
-	Late    *time.Duration `yaml:"late" doc:"a probe that took longer counts as late, too; default 1s"`
-	Begins  time.Duration  `yaml:"begins" doc:"when the first probe is sent; default: at the start"`
-	From    string         `yaml:"from" doc:"the machine it runs on; default admin; for service a node, the first worker"`
+	Name          string         `yaml:"name" must:"be there" doc:"its name, for traffic[...]"`
+	Service       string         `yaml:"service" doc:"the Service to probe: name, namespace/name, with :port (number or name)"`
+	APIOperation  string         `yaml:"api" oneof:"write|read|repair|schedule|heartbeat" doc:"what to ask the API for"`
+	Interval      *time.Duration `yaml:"every" doc:"time between probes; default 1s"`
+	Timeout       *time.Duration `yaml:"timeout" doc:"a probe fails after this; default 10s, for heartbeat 15s"`
+	LateThreshold *time.Duration `yaml:"late" doc:"a probe that took longer counts as late, too; default 1s"`
+	StartAt       time.Duration  `yaml:"begins" doc:"when the first probe is sent; default: at the start"`
+	SourceMachine string         `yaml:"from" doc:"the machine it runs on; default admin; for service a node, the first worker"`
 }
 
 // Step is a shell script that the scenario runs on a machine, together with when it starts and its expected result.
 type Step struct {
-	Name       string         `yaml:"name" doc:"what it is for; default: its command"`
-	At         *time.Duration `yaml:"at" doc:"when, since the start"`
-	After      *time.Duration `yaml:"after" doc:"when, since the previous step ended"`
-	When       Condition      `yaml:"when" doc:"as soon as this condition holds"`
-	Timeout    *time.Duration `yaml:"timeout" doc:"how long when waits at most; default 10m"`
-	Run        string         `yaml:"run" must:"be there" doc:"commands, one or several lines"`
-	On         string         `yaml:"on" doc:"the machine where it runs; default admin, or the machine of an open ssh"`
-	Exit       ExpectedExit   `yaml:"exit" doc:"expected exit status, or any; default 0"`
-	Output     string         `yaml:"output" doc:"a regular expression that must match in stdout+stderr; ^ $: line ends"`
-	Background bool           `yaml:"background" doc:"true: do not wait for it"`
-	Interrupt  *time.Duration `yaml:"interrupt" doc:"Ctrl-C after that time, if it has not ended"`
+	Name           string         `yaml:"name" doc:"what it is for; default: its command"`
+	At             *time.Duration `yaml:"at" doc:"when, since the start"`
+	After          *time.Duration `yaml:"after" doc:"when, since the previous step ended"`
+	When           Condition      `yaml:"when" doc:"as soon as this condition holds"`
+	Timeout        *time.Duration `yaml:"timeout" doc:"how long when waits at most; default 10m"`
+	Run            string         `yaml:"run" must:"be there" doc:"commands, one or several lines"`
+	Machine        string         `yaml:"on" doc:"the machine where it runs; default admin, or the machine of an open ssh"`
+	Exit           ExpectedExit   `yaml:"exit" doc:"expected exit status, or any; default 0"`
+	Output         string         `yaml:"output" doc:"a regular expression that must match in stdout+stderr; ^ $: line ends"`
+	Background     bool           `yaml:"background" doc:"true: do not wait for it"`
+	InterruptAfter *time.Duration `yaml:"interrupt" doc:"Ctrl-C after that time, if it has not ended"`
 
 	Input string // the input that the command read from the keyboard in an interactive session
 	Line  int    // line number in the scenario file; 0 for a step that was typed interactively
@@ -280,16 +280,16 @@ type Window struct{ From, To time.Duration }
 
 // Expectation is an assertion about a run. Exactly one of Eventually, Always, Never, Finally and That is set.
 type Expectation struct {
-	Name       string         `yaml:"name" must:"be there" doc:"what is expected, as a sentence"`
-	Eventually Condition      `yaml:"eventually" doc:"must become true: inside between for the first time"`
-	Always     Condition      `yaml:"always" doc:"must hold all the time, or all through between"`
-	Never      Condition      `yaml:"never" doc:"must not hold at any time, or not inside between"`
-	Finally    Condition      `yaml:"finally" doc:"must hold at the end"`
-	That       Condition      `yaml:"that" doc:"must hold at the time at"`
-	At         *time.Duration `yaml:"at" doc:"for that: when"`
-	Between    *Window        `yaml:"between" doc:"for eventually, always, never: [from, to]"`
-	Again      bool           `yaml:"again" doc:"for eventually: it has held, becomes false, then true inside between"`
-	Steady     bool           `yaml:"steady" doc:"for ksim check: it holds without the scenario's steps, too"`
+	Name                string         `yaml:"name" must:"be there" doc:"what is expected, as a sentence"`
+	Eventually          Condition      `yaml:"eventually" doc:"must become true: inside between for the first time"`
+	Always              Condition      `yaml:"always" doc:"must hold all the time, or all through between"`
+	Never               Condition      `yaml:"never" doc:"must not hold at any time, or not inside between"`
+	Finally             Condition      `yaml:"finally" doc:"must hold at the end"`
+	HoldsAtTime         Condition      `yaml:"that" doc:"must hold at the time at"`
+	At                  *time.Duration `yaml:"at" doc:"for that: when"`
+	Between             *Window        `yaml:"between" doc:"for eventually, always, never: [from, to]"`
+	MustBecomeTrueAgain bool           `yaml:"again" doc:"for eventually: it has held, becomes false, then true inside between"`
+	Steady              bool           `yaml:"steady" doc:"for ksim check: it holds without the scenario's steps, too"`
 }
 
 // Grade is a drill expectation that is worth points or, if Fatal is set, fails the whole drill when it does not hold.
@@ -314,24 +314,24 @@ type Hint struct {
 
 // Question is a quiz question that "ksim learn" asks before a step runs.
 type Question struct {
-	Before  string   `yaml:"before" must:"be there" doc:"name of the step"`
-	Ask     string   `yaml:"ask" must:"be there" doc:"the question"`
-	Choices []Scalar `yaml:"choices" doc:"the answers to choose from"`
-	Answer  *int     `yaml:"answer" doc:"the right choice, from 1"`
-	Shown   string   `yaml:"shown" doc:"the expectation that shows in a run that this answer is right"`
+	BeforeStep string   `yaml:"before" must:"be there" doc:"name of the step"`
+	Ask        string   `yaml:"ask" must:"be there" doc:"the question"`
+	Choices    []Scalar `yaml:"choices" doc:"the answers to choose from"`
+	Answer     *int     `yaml:"answer" doc:"the right choice, from 1"`
+	Shown      string   `yaml:"shown" doc:"the expectation that shows in a run that this answer is right"`
 	// At and Holds let "ksim check" verify the answer: at time At, only the correct choice's condition may hold.
-	At    *time.Duration    `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
-	Holds []ChoiceCondition `yaml:"holds" doc:"for each choice, what is true then if it is right; ~: nothing then can tell"`
-	// Times is used by questions that ask when something happens. The correct choice must be the one closest to the time
+	At               *time.Duration    `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
+	ChoiceConditions []ChoiceCondition `yaml:"holds" doc:"for each choice, what is true then if it is right; ~: nothing then can tell"`
+	// ChoiceTimes is used by questions that ask when something happens. The correct choice must be the one closest to the time
 	// at which the Shown expectation is met.
-	Times []*time.Duration `yaml:"times" doc:"for each choice, the time that it names; ~: none, as for never"`
-	// Prints is used by questions that ask what a command prints.
-	Prints []Scalar `yaml:"prints" doc:"for each choice, what its step prints if it is right: a regular expression"`
-	// Measured names the expectation whose time is the answer. Such a question has no choices; the learner enters a
+	ChoiceTimes []*time.Duration `yaml:"times" doc:"for each choice, the time that it names; ~: none, as for never"`
+	// ChoiceOutputPatterns is used by questions that ask what a command prints.
+	ChoiceOutputPatterns []Scalar `yaml:"prints" doc:"for each choice, what its step prints if it is right: a regular expression"`
+	// MeasuredExpectation names the expectation whose time is the answer. Such a question has no choices; the learner enters a
 	// duration.
-	Measured string         `yaml:"measured" doc:"the eventually whose time, counted from the step's start, is the answer"`
-	Within   *time.Duration `yaml:"within" doc:"for measured: the tolerance of the answer"`
-	Because  string         `yaml:"because" doc:"why"`
+	MeasuredExpectation string         `yaml:"measured" doc:"the eventually whose time, counted from the step's start, is the answer"`
+	Within              *time.Duration `yaml:"within" doc:"for measured: the tolerance of the answer"`
+	Because             string         `yaml:"because" doc:"why"`
 }
 
 // Script returns the step's command as a self-contained script, with any recorded input attached as a here-document.

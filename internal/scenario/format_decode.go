@@ -28,61 +28,61 @@ func scalarSchema() map[string]any {
 
 // DecodeNode decodes Machines from either a count or a list of machines.
 func (m *Machines) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.List {
+	if n.Kind == source.KindList {
 		d.Decode(n, &m.List)
-		m.Given, m.Count = true, len(m.List)
+		m.IsSet, m.Count = true, len(m.List)
 		return
 	}
-	m.Count, m.Given = decodeCount(d, n, maxMembers, "{name, zone}")
+	m.Count, m.IsSet = decodeCount(d, n, maxEtcdMembers, "{name, zone}")
 }
 
 // Schema returns the JSON Schema of a control plane or etcd machine list.
 func (m *Machines) Schema() map[string]any {
-	return countOrList(maxMembers, reflect.TypeFor[[]MachineEntry]())
+	return countOrListSchema(maxEtcdMembers, reflect.TypeFor[[]MachineEntry]())
 }
 
 // DecodeNode decodes Workers from either a count or a list of workers.
 func (w *Workers) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.List {
-		w.Given = true
+	if n.Kind == source.KindList {
+		w.IsSet = true
 		d.Decode(n, &w.List)
 		return
 	}
-	w.Count, w.Given = decodeCount(d, n, maxWorkers, "{name, zone, cpu, memory, pods, labels, taints}")
+	w.Count, w.IsSet = decodeCount(d, n, maxWorkers, "{name, zone, cpu, memory, pods, labels, taints}")
 }
 
 // Schema returns the JSON Schema of the "workers" field.
 func (w *Workers) Schema() map[string]any {
-	return countOrList(maxWorkers, reflect.TypeFor[[]Worker]())
+	return countOrListSchema(maxWorkers, reflect.TypeFor[[]Worker]())
 }
 
 // decodeCount decodes a machine count between 0 and most. Its error message also mentions the alternative list form,
 // whose entries item describes.
 func decodeCount(d *source.Decoder, n *source.Node, most int, item string) (count int, ok bool) {
 	count, err := strconv.Atoi(n.Text)
-	if n.Kind != source.Scalar || err != nil {
-		d.Problems.At(n, "%s: %s, want a number, or a list of %s", d.Key(), n.Describe(), item)
+	if n.Kind != source.KindScalar || err != nil {
+		d.Problems.AddAt(n, "%s: %s, want a number, or a list of %s", d.Key(), n.Describe(), item)
 		return 0, false
 	}
 	if count < 0 || count > most {
-		d.Problems.At(n, "%s: %d, want 0 to %d", d.Key(), count, most)
+		d.Problems.AddAt(n, "%s: %d, want 0 to %d", d.Key(), count, most)
 		return 0, false
 	}
 	return count, true
 }
 
-func countOrList(most int, list reflect.Type) map[string]any {
-	return source.OrParameter(map[string]any{"type": "integer", "minimum": 0, "maximum": most}, source.Schema(list))
+func countOrListSchema(most int, list reflect.Type) map[string]any {
+	return source.SchemaOrParamReference(map[string]any{"type": "integer", "minimum": 0, "maximum": most}, source.Schema(list))
 }
 
 // DecodeNode decodes a resource quantity and rejects values that are not positive.
 func (q *Quantity) DecodeNode(d *source.Decoder, n *source.Node) {
-	text, ok := d.AnyScalar(n, "quantity")
+	text, ok := d.ScalarAsString(n, "quantity")
 	if !ok {
 		return
 	}
 	if parsed, err := resource.ParseQuantity(text); err != nil || parsed.Sign() <= 0 {
-		d.Problems.At(n, "%s is not a quantity above 0, as 4, 500m, 8Gi", n.Describe())
+		d.Problems.AddAt(n, "%s is not a quantity above 0, as 4, 500m, 8Gi", n.Describe())
 		return
 	}
 	*q = Quantity(text)
@@ -97,21 +97,21 @@ func (q *Quantity) Schema() map[string]any {
 func (i *Timestamp) DecodeNode(d *source.Decoder, n *source.Node) {
 	const earliest, latest = 2000, 2200 // A heuristic: these years keep certificate dates and Unix times in range.
 	var err error
-	if i.Time, err = time.Parse(time.RFC3339, n.Text); n.Kind != source.Scalar || err != nil || i.Year() < earliest ||
+	if i.Time, err = time.Parse(time.RFC3339, n.Text); n.Kind != source.KindScalar || err != nil || i.Year() < earliest ||
 		i.Year() >= latest {
-		d.Problems.At(n, "%s: %s, want a date and time from %d to %d, as 2026-03-14T09:02:00Z", d.Key(), n.Describe(),
+		d.Problems.AddAt(n, "%s: %s, want a date and time from %d to %d, as 2026-03-14T09:02:00Z", d.Key(), n.Describe(),
 			earliest, latest)
 	}
 }
 
 // Schema returns the JSON Schema of a Timestamp.
 func (i *Timestamp) Schema() map[string]any {
-	return source.OrParameter(map[string]any{"type": "string", "format": "date-time"})
+	return source.SchemaOrParamReference(map[string]any{"type": "string", "format": "date-time"})
 }
 
 // DecodeNode decodes any YAML scalar as a string.
 func (s *Scalar) DecodeNode(d *source.Decoder, n *source.Node) {
-	text, _ := d.AnyScalar(n, "value")
+	text, _ := d.ScalarAsString(n, "value")
 	*s = Scalar(text)
 }
 
@@ -120,7 +120,7 @@ func (s *Scalar) Schema() map[string]any { return scalarSchema() }
 
 // DecodeNode decodes a CEL condition. A YAML null (~) leaves the condition empty.
 func (c *ChoiceCondition) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind != source.Null {
+	if n.Kind != source.KindNull {
 		d.Decode(n, &c.Condition)
 	}
 }
@@ -136,18 +136,18 @@ var taintPattern = regexp.MustCompile(`^([^=:]+)(?:=([^:]*))?:(NoSchedule|Prefer
 func (t *Taint) DecodeNode(d *source.Decoder, n *source.Node) {
 	const wanted = "want key=value:Effect or {key, value, effect}; effects: NoSchedule, PreferNoSchedule, NoExecute"
 	text := n.Text
-	if n.Kind == source.Map && len(n.Pairs) == 1 {
+	if n.Kind == source.KindMap && len(n.MapEntries) == 1 {
 		// In flow style, the YAML parser reads key=value:Effect as a map, although YAML 1.2 requires a space after the
 		// colon for that (section 7.3.3).
-		text = n.Pairs[0].Key.Text + ":" + n.Pairs[0].Value.Text
-	} else if n.Kind == source.Map {
+		text = n.MapEntries[0].Key.Text + ":" + n.MapEntries[0].Value.Text
+	} else if n.Kind == source.KindMap {
 		parts := map[string]string{}
-		for _, pair := range n.Pairs {
+		for _, pair := range n.MapEntries {
 			switch pair.Key.Text {
 			case "key", "value", "effect":
 				parts[pair.Key.Text] = pair.Value.Text
 			default:
-				d.Problems.At(pair.Key, "unknown key %q; %s", pair.Key.Text, wanted)
+				d.Problems.AddAt(pair.Key, "unknown key %q; %s", pair.Key.Text, wanted)
 				return
 			}
 		}
@@ -155,7 +155,7 @@ func (t *Taint) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 	m := taintPattern.FindStringSubmatch(text)
 	if m == nil {
-		d.Problems.At(n, "taints: %s, %s", n.Describe(), wanted)
+		d.Problems.AddAt(n, "taints: %s, %s", n.Describe(), wanted)
 		return
 	}
 	t.Key = m[1]
@@ -168,31 +168,31 @@ func (t *Taint) Schema() map[string]any {
 	return map[string]any{"type": []string{"string", "object"}, "description": "key=value:Effect or {key, value, effect}"}
 }
 
-// loadBalancerFields is LoadBalancer without its methods, so that it is decoded as a plain struct.
-type loadBalancerFields LoadBalancer
+// plainLoadBalancer is LoadBalancer without its methods, so that it is decoded as a plain struct.
+type plainLoadBalancer LoadBalancer
 
 // DecodeNode decodes the "loadBalancer" section from true, false or a map of settings.
 func (b *LoadBalancer) DecodeNode(d *source.Decoder, n *source.Node) {
 	switch {
-	case n.Kind == source.Scalar && (n.Text == "true" || n.Text == "false"):
+	case n.Kind == source.KindScalar && (n.Text == "true" || n.Text == "false"):
 		b.Off = n.Text == "false"
-	case n.Kind == source.Map:
-		d.Decode(n, (*loadBalancerFields)(b))
+	case n.Kind == source.KindMap:
+		d.Decode(n, (*plainLoadBalancer)(b))
 	default:
-		d.Problems.At(n, "loadBalancer: %s, want true, false or settings, as {kind: haproxy, count: 2}", n.Describe())
+		d.Problems.AddAt(n, "loadBalancer: %s, want true, false or settings, as {kind: haproxy, count: 2}", n.Describe())
 	}
 }
 
 // Schema returns the JSON Schema of the "loadBalancer" section.
 func (b *LoadBalancer) Schema() map[string]any {
-	return source.OrParameter(map[string]any{"type": "boolean"}, source.Schema(reflect.TypeFor[loadBalancerFields]()))
+	return source.SchemaOrParamReference(map[string]any{"type": "boolean"}, source.Schema(reflect.TypeFor[plainLoadBalancer]()))
 }
 
 // DecodeNode decodes a fraction written as a decimal (0.01) or a percentage (1%).
 func (s *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
-	millionths, err := shell.ParseShare(n.Text)
-	if n.Kind != source.Scalar || err != nil {
-		d.Problems.At(n, "%s: %s, want a share as 0.01 or 1%%", d.Key(), n.Describe())
+	millionths, err := shell.ParsePartsPerMillion(n.Text)
+	if n.Kind != source.KindScalar || err != nil {
+		d.Problems.AddAt(n, "%s: %s, want a share as 0.01 or 1%%", d.Key(), n.Describe())
 		return
 	}
 	*s = Fraction(millionths)
@@ -205,19 +205,19 @@ func (s *Fraction) Schema() map[string]any {
 
 // DecodeNode decodes component flags from a {component: {flag: value}} map.
 func (f *Flags) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.Null || !d.ExpectKind(n, source.Map, "flags", "a map of components, each with a map of flags") {
+	if n.Kind == source.KindNull || !d.ExpectKind(n, source.KindMap, "flags", "a map of components, each with a map of flags") {
 		return
 	}
 	*f = Flags{}
-	for _, pair := range n.Pairs {
-		if pair.Value.Kind == source.Null {
+	for _, pair := range n.MapEntries {
+		if pair.Value.Kind == source.KindNull {
 			continue
 		}
-		if !d.ExpectKind(pair.Value, source.Map, pair.Key.Text, "a map of flags, without dashes") {
+		if !d.ExpectKind(pair.Value, source.KindMap, pair.Key.Text, "a map of flags, without dashes") {
 			continue
 		}
-		for _, flag := range pair.Value.Pairs {
-			if value, ok := d.AnyScalar(flag.Value, flag.Key.Text); ok {
+		for _, flag := range pair.Value.MapEntries {
+			if value, ok := d.ScalarAsString(flag.Value, flag.Key.Text); ok {
 				(*f)[pair.Key.Text] = append((*f)[pair.Key.Text], spec.Flag{Name: flag.Key.Text, Value: value})
 			}
 		}
@@ -235,19 +235,19 @@ func (f *Flags) Schema() map[string]any {
 
 // DecodeNode decodes a hint from either a string or a {when, say} map.
 func (h *Hint) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.Map {
-		d.Decode(n, (*hintFields)(h))
-	} else if d.ExpectKind(n, source.Scalar, "hints", "text, or {when, say}") {
+	if n.Kind == source.KindMap {
+		d.Decode(n, (*plainHint)(h))
+	} else if d.ExpectKind(n, source.KindScalar, "hints", "text, or {when, say}") {
 		h.Text = n.Text
 	}
 }
 
-// hintFields is Hint without its methods, so that it is decoded as a plain struct.
-type hintFields Hint
+// plainHint is Hint without its methods, so that it is decoded as a plain struct.
+type plainHint Hint
 
 // Schema returns the JSON Schema of a Hint.
 func (h *Hint) Schema() map[string]any {
-	return map[string]any{"anyOf": []any{map[string]any{"type": "string"}, source.Schema(reflect.TypeFor[hintFields]())}}
+	return map[string]any{"anyOf": []any{map[string]any{"type": "string"}, source.Schema(reflect.TypeFor[plainHint]())}}
 }
 
 // DecodeNode decodes a file's content from either inline text or a {from: path} map.
@@ -255,16 +255,16 @@ func (f *FileText) DecodeNode(d *source.Decoder, n *source.Node) {
 	switch {
 	case n.Text != "": // this includes a substituted parameter whose value looks like a list
 		f.Text = n.Text
-	case n.Kind == source.Map:
-		for _, pair := range n.Pairs {
-			if pair.Key.Text != "from" || pair.Value.Kind != source.Scalar {
-				d.Problems.At(pair.Key, "unknown key %q; allowed: from, with a path beside the scenario", pair.Key.Text)
+	case n.Kind == source.KindMap:
+		for _, pair := range n.MapEntries {
+			if pair.Key.Text != "from" || pair.Value.Kind != source.KindScalar {
+				d.Problems.AddAt(pair.Key, "unknown key %q; allowed: from, with a path beside the scenario", pair.Key.Text)
 				return
 			}
-			f.From = pair.Value.Text
+			f.SourcePath = pair.Value.Text
 		}
-	case n.Kind == source.List:
-		d.Problems.At(n, "files: a list, want text or {from: path}")
+	case n.Kind == source.KindList:
+		d.Problems.AddAt(n, "files: a list, want text or {from: path}")
 	}
 }
 
@@ -277,13 +277,13 @@ func (f *FileText) Schema() map[string]any {
 
 // DecodeNode decodes an exit status from 0 to 255, or the word "any".
 func (e *ExpectedExit) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.Scalar && n.Text == "any" {
+	if n.Kind == source.KindScalar && n.Text == "any" {
 		e.Any = true
 		return
 	}
 	status, err := strconv.Atoi(n.Text)
-	if n.Kind != source.Scalar || err != nil || status < 0 || status > 255 {
-		d.Problems.At(n, "exit: %s, want an exit status from 0 to 255, or any", n.Describe())
+	if n.Kind != source.KindScalar || err != nil || status < 0 || status > 255 {
+		d.Problems.AddAt(n, "exit: %s, want an exit status from 0 to 255, or any", n.Describe())
 		return
 	}
 	e.Status = status
@@ -291,14 +291,14 @@ func (e *ExpectedExit) DecodeNode(d *source.Decoder, n *source.Node) {
 
 // Schema returns the JSON Schema of a step's "exit" field.
 func (e *ExpectedExit) Schema() map[string]any {
-	return source.OrParameter(map[string]any{"type": "integer", "minimum": 0, "maximum": 255},
+	return source.SchemaOrParamReference(map[string]any{"type": "integer", "minimum": 0, "maximum": 255},
 		map[string]any{"const": "any"})
 }
 
 // DecodeNode decodes the text of a CEL expression. The YAML booleans true and false are accepted as expressions.
 func (c *Condition) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind != source.Scalar || strings.TrimSpace(n.Text) == "" {
-		d.Problems.At(n, "%s, want a condition in CEL, as  nodes[\"worker-1\"].ready == \"True\"", n.Describe())
+	if n.Kind != source.KindScalar || strings.TrimSpace(n.Text) == "" {
+		d.Problems.AddAt(n, "%s, want a condition in CEL, as  nodes[\"worker-1\"].ready == \"True\"", n.Describe())
 		return
 	}
 	*c = Condition(n.Text)
@@ -311,14 +311,14 @@ func (c *Condition) Schema() map[string]any {
 
 // DecodeNode decodes a time window from a [from, to] list.
 func (w *Window) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind != source.List || len(n.Items) != 2 {
-		d.Problems.At(n, "between: %s, want two times: [1m, 2m30s]", n.Describe())
+	if n.Kind != source.KindList || len(n.Items) != 2 {
+		d.Problems.AddAt(n, "between: %s, want two times: [1m, 2m30s]", n.Describe())
 		return
 	}
 	from, ok := d.ReadDuration(n.Items[0], "between")
 	to, also := d.ReadDuration(n.Items[1], "between")
 	if ok && also && from > to {
-		d.Problems.At(n, "between: %s is after %s; the earlier time comes first", FormatDuration(from), FormatDuration(to))
+		d.Problems.AddAt(n, "between: %s is after %s; the earlier time comes first", FormatDuration(from), FormatDuration(to))
 	}
 	*w = Window{from, to}
 }

@@ -44,7 +44,7 @@ func objectRefsIn(release *api.Release, document []byte) []ObjectRef {
 	if head.Items != nil {
 		var names []ObjectRef
 		for _, item := range head.Items {
-			api.SetItemKind(map[string]any{"kind": head.Kind, "apiVersion": head.APIVersion}, item)
+			api.SetListItemKind(map[string]any{"kind": head.Kind, "apiVersion": head.APIVersion}, item)
 			text, _ := json.Marshal(item) // cannot fail: the item was decoded from YAML
 			names = append(names, objectRefsIn(release, text)...)
 		}

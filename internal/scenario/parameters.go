@@ -15,12 +15,12 @@ var paramNamePattern = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 
 // DecodeNode decodes parameters from a {name: value} map. A value may be a string, number, boolean, list or map.
 func (p *Params) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.Null || !d.ExpectKind(n, source.Map, "params", "a map of names and values") {
+	if n.Kind == source.KindNull || !d.ExpectKind(n, source.KindMap, "params", "a map of names and values") {
 		return
 	}
-	for _, pair := range n.Pairs {
+	for _, pair := range n.MapEntries {
 		checkParamName(d, pair.Key, "params")
-		*p = append(*p, Param{pair.Key.Text, source.ReadValue(pair.Value).Text})
+		*p = append(*p, Param{pair.Key.Text, source.ParamValueFromYAML(pair.Value).Text})
 	}
 }
 
@@ -29,26 +29,26 @@ func (p *Params) Schema() map[string]any { return map[string]any{"type": "object
 
 func checkParamName(d *source.Decoder, key *source.Node, section string) {
 	if !paramNamePattern.MatchString(key.Text) {
-		d.Problems.At(key, "%s: %q is not a name; allowed are letters, digits, - and _, a letter first", section, key.Text)
+		d.Problems.AddAt(key, "%s: %q is not a name; allowed are letters, digits, - and _, a letter first", section, key.Text)
 	}
 }
 
 // DecodeNode decodes the "vary" section from a {name: [value, value]} map.
 func (v *VariedParams) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.Null || !d.ExpectKind(n, source.Map, "vary", "a map of names, each with a list of values") {
+	if n.Kind == source.KindNull || !d.ExpectKind(n, source.KindMap, "vary", "a map of names, each with a list of values") {
 		return
 	}
-	for _, pair := range n.Pairs {
+	for _, pair := range n.MapEntries {
 		checkParamName(d, pair.Key, "vary")
-		if !d.ExpectKind(pair.Value, source.List, pair.Key.Text, "a list of values, of which the seed picks one") {
+		if !d.ExpectKind(pair.Value, source.KindList, pair.Key.Text, "a list of values, of which the seed picks one") {
 			continue
 		}
-		if len(pair.Value.Items) == 0 || len(pair.Value.Items) > maxVariedValues {
-			d.Problems.At(pair.Value, "%s: %d values, want 1 to %d", pair.Key.Text, len(pair.Value.Items), maxVariedValues)
+		if len(pair.Value.Items) == 0 || len(pair.Value.Items) > maxVariedParamValues {
+			d.Problems.AddAt(pair.Value, "%s: %d values, want 1 to %d", pair.Key.Text, len(pair.Value.Items), maxVariedParamValues)
 		}
 		of := VariedParam{Name: pair.Key.Text}
 		for _, item := range pair.Value.Items {
-			of.Values = append(of.Values, source.ReadValue(item).Text)
+			of.Values = append(of.Values, source.ParamValueFromYAML(item).Text)
 		}
 		*v = append(*v, of)
 	}
@@ -57,7 +57,7 @@ func (v *VariedParams) DecodeNode(d *source.Decoder, n *source.Node) {
 // Schema returns the JSON Schema of the "vary" section.
 func (v *VariedParams) Schema() map[string]any {
 	return map[string]any{"type": "object", "additionalProperties": map[string]any{"type": "array", "minItems": 1,
-		"maxItems": maxVariedValues}}
+		"maxItems": maxVariedParamValues}}
 }
 
 // VariedParams lists, in file order, the parameters whose values are selected by the seed.
@@ -69,31 +69,31 @@ type VariedParam struct {
 	Values []string
 }
 
-// maxVariedValues limits the number of values of a "vary" parameter. A heuristic: the scenario is validated once for
+// maxVariedParamValues limits the number of values of a "vary" parameter. A heuristic: the scenario is validated once for
 // each value.
-const maxVariedValues = 20
+const maxVariedParamValues = 20
 
 // substituteParams replaces ${name} throughout the file with the values from "params" and "vary", and applies the
 // remaining --set overrides to the cluster section.
-func (c *checker) substituteParams(root *source.Node, seed *uint64) error {
+func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	values, names := map[string]source.ParamValue{}, []string(nil)
 	value := func(name string) (source.ParamValue, bool) {
 		v, ok := values[name]
 		return v, ok
 	}
 	tooLarge := func(n *source.Node, limit int) {
-		c.Problems.At(n, "parameters make the file too large: they add more than %d bytes", limit)
+		c.Problems.AddAt(n, "parameters make the file too large: they add more than %d bytes", limit)
 	}
-	strict := &source.Parameters{Value: value, TooLarge: tooLarge, Unknown: func(n *source.Node, at int, name string) {
-		c.Problems.AtOffset(n, at, "no parameter %q%s; params has: %s", name, source.Suggest(name, names), joinOrNone(names))
+	strict := &source.ParamResolver{Lookup: value, OnTooLarge: tooLarge, OnUnknownName: func(n *source.Node, at int, name string) {
+		c.Problems.AddAtOffset(n, at, "no parameter %q%s; params has: %s", name, source.SuggestClosestWord(name, names), joinOrNone(names))
 	}}
 	// ignores unknown names, for sections where ${x} may have another meaning
-	lax := &source.Parameters{Value: value, TooLarge: tooLarge}
+	lax := &source.ParamResolver{Lookup: value, OnTooLarge: tooLarge}
 	given := func(key, node *source.Node) {
 		node.Substitute(lax) // a parameter may refer to parameters defined above it
-		v := source.ReadValue(node)
+		v := source.ParamValueFromYAML(node)
 		if i := slices.IndexFunc(c.overrides, func(p Param) bool { return p.Name == key.Text }); i >= 0 {
-			v = source.ParseValue(c.overrides[i].Value, node)
+			v = source.ParseParamValue(c.overrides[i].Value, node)
 		}
 		if !slices.Contains(names, key.Text) {
 			names = append(names, key.Text)
@@ -101,13 +101,13 @@ func (c *checker) substituteParams(root *source.Node, seed *uint64) error {
 		values[key.Text] = v
 	}
 	if node := root.Get("params"); node != nil {
-		for _, p := range node.Pairs {
+		for _, p := range node.MapEntries {
 			given(p.Key, p.Value)
 		}
 	}
 	if node := root.Get("vary"); node != nil {
 		turn := effectiveSeed(root, seed) - 1 // consecutive seeds enumerate all combinations, starting with the first values
-		for _, p := range node.Pairs {
+		for _, p := range node.MapEntries {
 			if n := uint64(len(p.Value.Items)); n > 0 {
 				given(p.Key, p.Value.Items[turn%n])
 				turn /= n
@@ -117,13 +117,13 @@ func (c *checker) substituteParams(root *source.Node, seed *uint64) error {
 	for _, name := range names {
 		c.paramValues = append(c.paramValues, Param{name, values[name].Text})
 	}
-	for _, p := range root.Pairs {
+	for _, p := range root.MapEntries {
 		switch p.Key.Text {
 		case "params", "vary", "try":
 		case "manifests", "files", "lesson", "task", "questions", "hints":
 			p.Value.Substitute(lax)
 		case "steps", "then", "solutions", "wrong":
-			substituteSteps(p.Value, strict, lax)
+			substituteParamsInSteps(p.Value, strict, lax)
 		default:
 			p.Value.Substitute(strict)
 		}
@@ -132,25 +132,25 @@ func (c *checker) substituteParams(root *source.Node, seed *uint64) error {
 		return nil
 	}
 	settings := slices.DeleteFunc(slices.Clone(c.overrides), func(p Param) bool { return slices.Contains(names, p.Name) })
-	editor := &clusterEditor{root: root, origin: c.origin, overrides: settings}
+	editor := &clusterEditor{root: root, sourceFile: c.sourceFile, overrides: settings}
 	if err := editor.apply(names); err != nil {
 		return err
 	}
-	c.Remarks = editor.remarks
+	c.Remarks = editor.adjustmentNotes
 	return nil
 }
 
-// substituteSteps substitutes parameters in a list of steps. Unknown names are allowed in "run" scripts, where they may
+// substituteParamsInSteps substitutes parameters in a list of steps. Unknown names are allowed in "run" scripts, where they may
 // be shell variables, and rejected in all other fields.
-func substituteSteps(steps *source.Node, strict, lax *source.Parameters) {
-	if steps.Kind != source.List {
+func substituteParamsInSteps(steps *source.Node, strict, lax *source.ParamResolver) {
+	if steps.Kind != source.KindList {
 		steps.Substitute(strict)
 	}
 	for _, step := range steps.Items {
-		if step.Kind != source.Map {
+		if step.Kind != source.KindMap {
 			step.Substitute(strict)
 		}
-		for _, field := range step.Pairs {
+		for _, field := range step.MapEntries {
 			if field.Key.Text == "run" {
 				field.Value.Substitute(lax)
 			} else {
@@ -178,27 +178,27 @@ func (s *Scenario) ForSeed(seed uint64) (*Scenario, error) {
 	if len(s.Vary) == 0 {
 		return s, nil
 	}
-	return parse(s.origin, s.overrides, &seed)
+	return parse(s.sourceFile, s.overrides, &seed)
 }
 
-// Document returns the scenario's YAML tree with all parameters substituted and the "params" and "vary" sections
+// SubstitutedYAML returns the scenario's YAML tree with all parameters substituted and the "params" and "vary" sections
 // removed.
-func (s *Scenario) Document() *source.Node {
-	c := newChecker(s.origin, s.overrides)
-	root := source.Parse(s.origin.Data, c.Problems)
-	if err := c.substituteParams(root, s.varySeed); err != nil {
+func (s *Scenario) SubstitutedYAML() *source.Node {
+	c := newValidator(s.sourceFile, s.overrides)
+	root := source.Parse(s.sourceFile.Data, c.Problems)
+	if err := c.substituteParams(root, s.variedParamsSeed); err != nil {
 		panic(err) // cannot fail: the same input was parsed before
 	}
 	expandTopology(root)
-	root.Pairs = slices.DeleteFunc(root.Pairs, func(p source.Pair) bool {
+	root.MapEntries = slices.DeleteFunc(root.MapEntries, func(p source.Pair) bool {
 		return p.Key.Text == "params" || p.Key.Text == "vary"
 	})
-	return root.ResolveAll()
+	return root.ResolveAllParams()
 }
 
-// checkVaried validates the scenario with each value of each "vary" parameter, changing one parameter at a time.
-func (s *Scenario) checkVaried() error {
-	problems := &source.Problems{File: s.origin.Name}
+// checkVariedParams validates the scenario with each value of each "vary" parameter, changing one parameter at a time.
+func (s *Scenario) checkVariedParams() error {
+	problems := &source.Problems{File: s.sourceFile.Name}
 	for _, v := range s.Vary {
 		if slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name == v.Name }) {
 			continue
@@ -207,7 +207,7 @@ func (s *Scenario) checkVaried() error {
 			if slices.Contains(s.Params, Param{v.Name, value}) {
 				continue
 			}
-			_, err := parse(s.origin, append(slices.Clone(s.overrides), Param{v.Name, value}), nil)
+			_, err := parse(s.sourceFile, append(slices.Clone(s.overrides), Param{v.Name, value}), nil)
 			var wrong *source.Problems
 			if errors.As(err, &wrong) {
 				problems.Merge(wrong)

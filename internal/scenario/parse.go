@@ -20,40 +20,40 @@ import (
 // Source is an unparsed scenario file. Name is used in error messages, and Open reads files from the scenario's
 // directory; Open is nil if there is no such directory.
 type Source struct {
-	Name string
-	Data []byte
-	Open func(path string) ([]byte, error)
+	Name     string
+	Data     []byte
+	ReadFile func(path string) ([]byte, error)
 	// Manifests holds additional Kubernetes manifests that are applied before those listed in the scenario.
 	Manifests []Source
 	// Dump holds the contents of the cluster.dump files, if they have already been parsed.
 	Dump *dump.Dump
-	// Sealed is true for a learner's copy of a drill, whose contents must not be revealed.
-	Sealed bool
-	// Release is the Kubernetes release to use if the file specifies none. Empty means ksim's default.
-	Release string
+	// HiddenFromLearner is true for a learner's copy of a drill, whose contents must not be revealed.
+	HiddenFromLearner bool
+	// DefaultKubernetesRelease is the Kubernetes release to use if the file specifies none. Empty means ksim's default.
+	DefaultKubernetesRelease string
 	// Prevalidated is true for a built-in file that tests have already validated. Parse then skips the expensive checks,
 	// unless parameters or the release are overridden.
 	Prevalidated bool
 	// Builtin is true for a scenario from the built-in library.
 	Builtin bool
-	// Mode determines what happens to the title, the lesson and the expectations when settings are overridden.
-	Mode OverrideMode
+	// OverrideMode determines what happens to the title, the lesson and the expectations when settings are overridden.
+	OverrideMode OverrideMode
 }
 
 // Parse parses and validates a scenario, applying the overrides in set. An override names a scenario parameter, a
 // cluster field (such as kubernetes or flags.kubelet.v), a component flag, or a setting mentioned in reports (such as
-// tolerationSeconds). The error is a *source.Problems that lists every mistake in the file, a *VariantError, or an
+// tolerationSeconds). The error is a *source.Problems that lists every mistake in the file, a *OverrideError, or an
 // error about an unknown override.
 func Parse(from Source, set ...Param) (*Scenario, error) {
 	s, err := parse(from, set, nil)
-	if err != nil || s.isPrevalidated() || s.mode() != AsWritten {
+	if err != nil || s.isPrevalidated() || s.overrideMode() != OverrideKeepAll {
 		return s, err
 	}
-	return s, s.checkVaried()
+	return s, s.checkVariedParams()
 }
 
 func (s *Scenario) isPrevalidated() bool {
-	return s.origin.Prevalidated && len(s.overrides) == 0 && s.origin.Release == ""
+	return s.sourceFile.Prevalidated && len(s.overrides) == 0 && s.sourceFile.DefaultKubernetesRelease == ""
 }
 
 // parse implements Parse. seed selects the values of the "vary" parameters; nil means the scenario's own seed.
@@ -63,7 +63,7 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 		return nil, err
 	}
 	c.Problems.SuppressFollowUps()
-	if c.mode() == AsWritten {
+	if c.overrideMode() == OverrideKeepAll {
 		c.check()
 		if err := c.Problems.Err(); err != nil {
 			return nil, err
@@ -71,39 +71,39 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 		c.warnOfChangedDrill()
 		return c.Scenario, nil
 	}
-	c.stripForVariant()
+	c.stripLessonAndExpectations()
 	c.check()
 	if err := c.Problems.Err(); err != nil {
-		return nil, c.variantError(err)
+		return nil, c.toOverrideError(err)
 	}
-	c.finishVariant()
+	c.finalizeOverriddenScenario()
 	return c.Scenario, nil
 }
 
 // decodeSource substitutes parameters and decodes the file into a Scenario. Decoding problems are collected in the
 // returned checker; an error means that the file cannot be validated at all.
-func decodeSource(from Source, set []Param, seed *uint64) (*checker, error) {
-	c := newChecker(from, set)
-	c.Text, c.varySeed = string(from.Data), seed
+func decodeSource(from Source, set []Param, seed *uint64) (*validator, error) {
+	c := newValidator(from, set)
+	c.Text, c.variedParamsSeed = string(from.Data), seed
 	problems := c.Problems
 	root := source.Parse(from.Data, problems)
 	if root == nil {
 		return nil, problems.Err()
 	}
-	if root.Kind != source.Map {
-		problems.At(root, "%s, want a map that begins with ksim: 1 and name:", root.Describe())
+	if root.Kind != source.KindMap {
+		problems.AddAt(root, "%s, want a map that begins with ksim: 1 and name:", root.Describe())
 		return nil, problems.Err()
 	}
-	if drill := root.Get("drill"); drill != nil && drill.Kind == source.Scalar {
-		problems.At(root, "a session of the drill %s, and no scenario; to replay it: ksim drill %s --session %s", drill.Text,
+	if drill := root.Get("drill"); drill != nil && drill.Kind == source.KindScalar {
+		problems.AddAt(root, "a session of the drill %s, and no scenario; to replay it: ksim drill %s --session %s", drill.Text,
 			drill.Text, from.Name)
 		return nil, problems.Err()
 	}
 	known := func(p source.Pair) bool {
-		return slices.Contains(source.Keys(reflect.TypeFor[Scenario]()), p.Key.Text)
+		return slices.Contains(source.StructYAMLKeys(reflect.TypeFor[Scenario]()), p.Key.Text)
 	}
-	if len(root.Pairs) > 0 && !slices.ContainsFunc(root.Pairs, known) {
-		problems.At(root, "neither a scenario, which begins with ksim: 1 and name:, nor Kubernetes objects, which have "+
+	if len(root.MapEntries) > 0 && !slices.ContainsFunc(root.MapEntries, known) {
+		problems.AddAt(root, "neither a scenario, which begins with ksim: 1 and name:, nor Kubernetes objects, which have "+
 			"apiVersion: and kind:")
 		return nil, problems.Err()
 	}
@@ -111,7 +111,7 @@ func decodeSource(from Source, set []Param, seed *uint64) (*checker, error) {
 		return nil, err
 	}
 	expandTopology(root)
-	if c.mode() != AsWritten {
+	if c.overrideMode() != OverrideKeepAll {
 		sortSteps(root.Get("steps"))
 	}
 	c.Decode(root, c.Scenario)
@@ -119,29 +119,29 @@ func decodeSource(from Source, set []Param, seed *uint64) (*checker, error) {
 	return c, nil
 }
 
-// checker validates a decoded scenario and collects all its errors and warnings.
-type checker struct {
+// validator validates a decoded scenario and collects all its errors and warnings.
+type validator struct {
 	*source.Decoder
 	*Scenario
-	paramValues      []Param     // the effective values of all parameters
-	manifestObjects  []ObjectRef // cached objects of the manifests; nil until first needed
-	language         *condition.Language
-	machines         []spec.Machine
-	manifestWarnings warningSet        // warnings about settings in manifests and files that have no effect
-	services         []*corev1.Service // Services defined in the manifests
-	stepServices     []*corev1.Service // Services defined in files that a step may apply
-	stepScripts      []string          // scripts of the steps checked so far, which may define shell functions
-	end              time.Duration     // end time of the run; 0 if unknown
+	paramValues            []Param     // the effective values of all parameters
+	manifestObjects        []ObjectRef // cached objects of the manifests; nil until first needed
+	conditionLanguage      *condition.Language
+	machines               []spec.Machine
+	manifestWarnings       warningSet        // warnings about settings in manifests and files that have no effect
+	services               []*corev1.Service // Services defined in the manifests
+	servicesAppliedBySteps []*corev1.Service // Services defined in files that a step may apply
+	stepScripts            []string          // scripts of the steps checked so far, which may define shell functions
+	runEndTime             time.Duration     // end time of the run; 0 if unknown
 }
 
-func newChecker(from Source, set []Param) *checker {
-	return &checker{Decoder: source.NewDecoder(&source.Problems{File: from.Name}),
-		Scenario: &Scenario{origin: from, overrides: set}}
+func newValidator(from Source, set []Param) *validator {
+	return &validator{Decoder: source.NewDecoder(&source.Problems{File: from.Name}),
+		Scenario: &Scenario{sourceFile: from, overrides: set}}
 }
 
 // errorf reports an error at the file position of a decoded field, which is identified by a pointer to it.
-func (c *checker) errorf(field any, format string, args ...any) {
-	c.Problems.At(c.NodeOf(field), format, args...)
+func (c *validator) errorf(field any, format string, args ...any) {
+	c.Problems.AddAt(c.NodeOf(field), format, args...)
 }
 
 func joinOrNone(words []string) string {
@@ -153,15 +153,15 @@ func joinOrNone(words []string) string {
 
 var (
 	scenarioNamePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`)
-	claimNumberPattern  = regexp.MustCompile(`^C[0-9]{2,3}$`)
+	claimIDPattern      = regexp.MustCompile(`^C[0-9]{2,3}$`)
 )
 
 // ValidName reports whether name is a valid scenario name: lowercase letters, digits and dashes.
 func ValidName(name string) bool { return scenarioNamePattern.MatchString(name) }
 
-func (c *checker) check() {
-	if place := c.NodeOf(&c.Format); place != nil && c.Format != 1 && place.Text != "" {
-		c.errorf(&c.Format, "ksim: %s, this ksim reads format 1", c.NodeOf(&c.Format).Text)
+func (c *validator) check() {
+	if place := c.NodeOf(&c.FormatVersion); place != nil && c.FormatVersion != 1 && place.Text != "" {
+		c.errorf(&c.FormatVersion, "ksim: %s, this ksim reads format 1", c.NodeOf(&c.FormatVersion).Text)
 	}
 	if c.Name != "" && !scenarioNamePattern.MatchString(c.Name) {
 		c.errorf(&c.Name, "name: %q; allowed are lower-case letters, digits and dashes", c.Name)
@@ -169,17 +169,17 @@ func (c *checker) check() {
 	if strings.Contains(c.Title, "\n") {
 		c.errorf(&c.Title, "title: more than one line")
 	}
-	for i := range c.Claims {
-		if !claimNumberPattern.MatchString(c.Claims[i]) {
-			c.errorf(&c.Claims[i], "claims: %q, want a number as C01", c.Claims[i])
+	for i := range c.ClaimIDs {
+		if !claimIDPattern.MatchString(c.ClaimIDs[i]) {
+			c.errorf(&c.ClaimIDs[i], "claims: %q, want a number as C01", c.ClaimIDs[i])
 		}
 	}
 	if c.Duration != nil && *c.Duration == 0 && strings.HasPrefix(c.NodeOf(c.Duration).Text, "0") {
 		c.errorf(c.Duration, "duration: 0, want more than 0")
 	}
-	for i, change := range c.Try {
+	for i, change := range c.SuggestedOverrides {
 		if name, _, found := strings.Cut(change, "="); !found || name == "" {
-			c.errorf(&c.Try[i], "try: %q, want NAME=VALUE, as --set takes it", change)
+			c.errorf(&c.SuggestedOverrides[i], "try: %q, want NAME=VALUE, as --set takes it", change)
 		}
 	}
 	c.checkMaxDuration("duration", c.Duration)
@@ -190,7 +190,7 @@ func (c *checker) check() {
 	c.Warnings = append(c.Warnings, c.manifestWarnings.warnings()...)
 	c.checkTraffic()
 	c.checkSteps()
-	c.checkClients()
+	c.checkRecordedClientTraffic()
 	c.checkExpectations()
 	if !c.isPrevalidated() {
 		c.checkQuestions()
@@ -198,43 +198,43 @@ func (c *checker) check() {
 	c.checkDrill()
 }
 
-// Sealed reports whether the scenario is a learner's copy of a drill, whose contents must not be revealed.
-func (s *Scenario) Sealed() bool { return s.origin.Sealed }
+// IsHiddenFromLearner reports whether the scenario is a learner's copy of a drill, whose contents must not be revealed.
+func (s *Scenario) IsHiddenFromLearner() bool { return s.sourceFile.HiddenFromLearner }
 
-// ProblemAt returns a Problem positioned at a path in the scenario file, such as expect[2].name.
-func (s *Scenario) ProblemAt(path, format string, args ...any) source.Problem {
-	problem := source.Problem{File: s.origin.Name, Line: 1, Column: 1, Message: fmt.Sprintf(format, args...)}
-	if n := source.Parse(s.origin.Data, &source.Problems{}).Find(path); n != nil {
+// ProblemAtYAMLPath returns a Problem positioned at a path in the scenario file, such as expect[2].name.
+func (s *Scenario) ProblemAtYAMLPath(path, format string, args ...any) source.Problem {
+	problem := source.Problem{File: s.sourceFile.Name, Line: 1, Column: 1, Message: fmt.Sprintf(format, args...)}
+	if n := source.Parse(s.sourceFile.Data, &source.Problems{}).FindByFieldPath(path); n != nil {
 		problem.Line, problem.Column = n.Line, n.Column
 	}
 	return problem
 }
 
-// ConditionNames returns the machine, node and probe names that the scenario's conditions may refer to.
-func (s *Scenario) ConditionNames() condition.Names {
-	names := condition.Names{Machines: []string{}, Nodes: []string{}, Traffic: []string{}, Servers: []string{}}
+// NamesUsableInConditions returns the machine, node and probe names that the scenario's conditions may refer to.
+func (s *Scenario) NamesUsableInConditions() condition.ScenarioNames {
+	names := condition.ScenarioNames{Machines: []string{}, Nodes: []string{}, TrafficProbes: []string{}, APIServerMachines: []string{}}
 	for _, m := range s.Spec.Machines() {
 		names.Machines = append(names.Machines, m.Name)
 		if m.Role == spec.RoleControlPlane {
-			names.Servers = append(names.Servers, m.Name)
+			names.APIServerMachines = append(names.APIServerMachines, m.Name)
 		}
 		if s.isNode(m) {
 			names.Nodes = append(names.Nodes, m.Name)
 		}
 	}
 	for _, t := range s.Traffic {
-		names.Traffic = append(names.Traffic, t.Name)
+		names.TrafficProbes = append(names.TrafficProbes, t.Name)
 	}
 	return names
 }
 
 // isNode reports whether a machine is a Kubernetes Node, which runs containers and kube-proxy.
 func (s *Scenario) isNode(m spec.Machine) bool {
-	return m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && s.Spec.Install == spec.Kubeadm
+	return m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && s.Spec.Install == spec.InstallKubeadm
 }
 
 // checkUnique reports an error if name is already in seen, and then adds it.
-func (c *checker) checkUnique(seen map[string]bool, name *string, what string) {
+func (c *validator) checkUnique(seen map[string]bool, name *string, what string) {
 	if *name == "" {
 		return
 	}
@@ -245,15 +245,15 @@ func (c *checker) checkUnique(seen map[string]bool, name *string, what string) {
 }
 
 // checkMachineName reports an error if a non-empty name does not refer to a machine in the cluster.
-func (c *checker) checkMachineName(name *string, what string) {
+func (c *validator) checkMachineName(name *string, what string) {
 	names := c.machineNames()
-	unread := c.Cluster.isCopy() && c.Dump == nil // the failure to read the cluster dump has already been reported
+	unread := c.Cluster.startsFromDump() && c.Dump == nil // the failure to read the cluster dump has already been reported
 	if *name != "" && !slices.Contains(names, *name) && !unread {
-		c.errorf(name, "%s: no machine %q%s; there are: %s", what, *name, source.Suggest(*name, names), shortList(names))
+		c.errorf(name, "%s: no machine %q%s; there are: %s", what, *name, source.SuggestClosestWord(*name, names), joinTruncatedList(names))
 	}
 }
 
-func shortList(words []string) string {
+func joinTruncatedList(words []string) string {
 	if len(words) > 16 {
 		return strings.Join(words[:12], ", ") + ", ... " + words[len(words)-1]
 	}
@@ -261,15 +261,15 @@ func shortList(words []string) string {
 }
 
 // warn reports a likely mistake that is nevertheless accepted, at the given offset in a field's text.
-func (c *checker) warn(field any, offset int, format string, args ...any) {
+func (c *validator) warn(field any, offset int, format string, args ...any) {
 	line, column := c.NodeOf(field).Position(offset)
-	c.Warnings = append(c.Warnings, source.Problem{File: c.origin.Name, Line: line, Column: column,
+	c.Warnings = append(c.Warnings, source.Problem{File: c.sourceFile.Name, Line: line, Column: column,
 		Message: fmt.Sprintf(format, args...)})
 }
 
 // lookupWorkload reports whether a manifest, a step or a file on a machine may create the named workload. If not, hint
 // suggests a similar name.
-func (c *checker) lookupWorkload(name string) (hint string, known bool) {
+func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 	namespace, plain, found := strings.Cut(name, "/")
 	if !found {
 		namespace, plain = "default", name
@@ -291,7 +291,7 @@ func (c *checker) lookupWorkload(name string) (hint string, known bool) {
 		return "", true
 	}
 	texts := []string{}
-	for _, s := range append(slices.Clone(c.Steps), c.Then...) {
+	for _, s := range append(slices.Clone(c.Steps), c.PostDrillSteps...) {
 		texts = append(texts, s.Run)
 	}
 	for _, s := range append(slices.Clone(c.Solutions), c.Wrong...) {
@@ -305,7 +305,7 @@ func (c *checker) lookupWorkload(name string) (hint string, known bool) {
 	if slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, plain) }) {
 		return "", true
 	}
-	hint = source.Suggest(strings.TrimPrefix(name, "default/"), near)
+	hint = source.SuggestClosestWord(strings.TrimPrefix(name, "default/"), near)
 	if hint != "" {
 		hint = "; did you mean " + strings.Trim(strings.TrimPrefix(hint, " (did you mean "), `"?)`) + "?"
 	}
@@ -314,21 +314,21 @@ func (c *checker) lookupWorkload(name string) (hint string, known bool) {
 
 // checkCondition compiles a condition and reports any errors with their positions. It returns nil if the condition is
 // empty, invalid or prevalidated.
-func (c *checker) checkCondition(text *Condition) *condition.Condition {
+func (c *validator) checkCondition(text *Condition) *condition.Condition {
 	if *text == "" || c.isPrevalidated() {
 		return nil
 	}
-	if c.language == nil {
-		c.language = condition.New(c.ConditionNames())
+	if c.conditionLanguage == nil {
+		c.conditionLanguage = condition.New(c.NamesUsableInConditions())
 	}
-	cond, issues := c.language.Compile(string(*text))
+	cond, issues := c.conditionLanguage.Compile(string(*text))
 	for _, issue := range issues {
-		c.Problems.AtOffset(c.NodeOf(text), issue.Offset, "%s", issue.Message)
+		c.Problems.AddAtOffset(c.NodeOf(text), issue.Offset, "%s", issue.Message)
 	}
 	if cond == nil {
 		return nil
 	}
-	for _, workload := range cond.Workloads {
+	for _, workload := range cond.MentionedWorkloads {
 		if hint, known := c.lookupWorkload(workload.Name); !known {
 			c.warn(text, workload.Offset, "podsOf(%q): no workload of that name%s", workload.Name, hint)
 		}

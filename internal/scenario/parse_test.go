@@ -37,7 +37,7 @@ func TestPrevalidatedBuiltinsParseIdentically(t *testing.T) {
 		from.Prevalidated = true
 		vetted, err := Parse(from)
 		require.NoError(t, err)
-		vetted.origin.Prevalidated = false
+		vetted.sourceFile.Prevalidated = false
 		require.Equal(t, checked, vetted, name)
 	}
 }

@@ -8,5 +8,5 @@ import (
 )
 
 func readRecording(text string, of *spec.ClusterSpec) ([]*gateway.Message, error) {
-	return gateway.ReadRecording(text, gateway.PortsOf(of))
+	return gateway.ReadRecording(text, gateway.ClusterPorts(of))
 }

@@ -19,8 +19,8 @@ func (s *Summary) Matches(query string) bool {
 	return true
 }
 
-// UnknownScenario returns the error for a name that matches no built-in scenario. The message suggests similar names.
-func UnknownScenario(name string) error {
+// UnknownScenarioError returns the error for a name that matches no built-in scenario. The message suggests similar names.
+func UnknownScenarioError(name string) error {
 	return fmt.Errorf("unknown scenario %q%s; ksim list --all shows all", name, SuggestScenarios(name))
 }
 
@@ -42,7 +42,7 @@ func suggestBuiltins(name string, wanted func(Summary) bool) string {
 	}
 	// Put the guide's scenarios first so that they win ties.
 	var inGuide []string
-	for _, chapter := range Guide() {
+	for _, chapter := range GuideChapters() {
 		inGuide = slices.Concat(inGuide, chapter.Lessons, chapter.Drills)
 	}
 	rank := func(s Summary) int {
@@ -53,21 +53,21 @@ func suggestBuiltins(name string, wanted func(Summary) bool) string {
 	}
 	slices.SortStableFunc(all, func(a, b Summary) int { return rank(a) - rank(b) })
 
-	var candidates []source.Candidate
+	var candidates []source.SuggestionCandidate
 	for _, s := range all {
 		if wanted(s) {
-			candidates = append(candidates, source.Candidate{Name: s.Name, Title: s.Title})
+			candidates = append(candidates, source.SuggestionCandidate{Name: s.Name, Title: s.Title})
 		}
 	}
-	return source.DidYouMean(source.Similar(name, candidates))
+	return source.DidYouMean(source.SimilarNames(name, candidates))
 }
 
 // SuggestTopologies returns a "did you mean" hint with the built-in topologies most similar to name, or "" if there are
 // none.
 func SuggestTopologies(name string) string {
-	var candidates []source.Candidate
+	var candidates []source.SuggestionCandidate
 	for _, topology := range TopologyNames() {
-		candidates = append(candidates, source.Candidate{Name: topology})
+		candidates = append(candidates, source.SuggestionCandidate{Name: topology})
 	}
-	return source.DidYouMean(source.Similar(name, candidates))
+	return source.DidYouMean(source.SimilarNames(name, candidates))
 }

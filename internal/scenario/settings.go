@@ -21,14 +21,15 @@ import (
 
 // clusterEditor applies --set overrides to the cluster section of a YAML tree before it is decoded and validated.
 type clusterEditor struct {
-	root      *source.Node
-	origin    Source
-	overrides []Param  // the user's --set values, excluding scenario parameters
-	remarks   []string // messages about other settings that were adjusted as a consequence
+	root            *source.Node
+	sourceFile      Source
+	overrides       []Param  // the user's --set values, excluding scenario parameters
+	adjustmentNotes []string // messages about other settings that were adjusted as a consequence
 
-	current  Param            // the named setting that is being applied
-	assigned map[string]Param // for each path in the cluster section, the assigned value and the override that assigned it
-	conflict error            // error for the first path that was assigned two different values
+	currentSetting Param // the named setting that is being applied
+	// for each path in the cluster section, the assigned value and the override that assigned it
+	assignedByPath map[string]Param
+	conflict       error // error for the first path that was assigned two different values
 }
 
 // durationSetting is the --set name for the length of the run, the only setting outside the cluster section.
@@ -38,16 +39,16 @@ const durationSetting = "duration"
 // error for an unknown or ambiguous name. Most values are validated later, with the rest of the file.
 func (e *clusterEditor) apply(params []string) error {
 	var fields, named []Param
-	e.assigned = map[string]Param{}
+	e.assignedByPath = map[string]Param{}
 	for _, s := range e.overrides {
 		switch {
 		case s.Name == durationSetting:
-			e.root.Put([]string{durationSetting}, s.Value)
+			e.root.SetAtPath([]string{durationSetting}, s.Value)
 		case isClusterField(s.Name):
 			if s.Name == "zones" && !strings.HasPrefix(s.Value, "[") {
 				s.Value = "[" + s.Value + "]"
 			}
-			e.assigned[s.Name] = s
+			e.assignedByPath[s.Name] = s
 			fields = append(fields, s)
 		default:
 			named = append(named, Param{strings.TrimPrefix(s.Name, "--"), s.Value})
@@ -57,11 +58,11 @@ func (e *clusterEditor) apply(params []string) error {
 	expandTopology(e.root)
 	e.adaptTopology()
 	e.adaptAddons()
-	if e.origin.Builtin {
-		e.dropMissingFlags()
+	if e.sourceFile.Builtin {
+		e.dropUnsupportedFlags()
 	}
 	for _, s := range named {
-		e.current = s
+		e.currentSetting = s
 		if err := e.setByName(s, params); err != nil {
 			return err
 		}
@@ -72,15 +73,15 @@ func (e *clusterEditor) apply(params []string) error {
 
 // get returns the YAML node at a path in the cluster section, or nil.
 func (e *clusterEditor) get(path ...string) *source.Node {
-	node := e.root.Get("cluster").Resolved()
+	node := e.root.Get("cluster").ResolveParam()
 	for _, key := range path {
-		node = node.Get(key).Resolved()
+		node = node.Get(key).ResolveParam()
 	}
 	return node
 }
 
-// text returns the scalar value at a path in the cluster section, or "".
-func (e *clusterEditor) text(path ...string) string {
+// scalarAtPath returns the scalar value at a path in the cluster section, or "".
+func (e *clusterEditor) scalarAtPath(path ...string) string {
 	if node := e.get(path...); node != nil {
 		return node.Text
 	}
@@ -89,18 +90,18 @@ func (e *clusterEditor) text(path ...string) string {
 
 // put sets the value at a path in the cluster section.
 func (e *clusterEditor) put(value string, path ...string) {
-	e.root.Put(append([]string{"cluster"}, path...), value)
+	e.root.SetAtPath(append([]string{"cluster"}, path...), value)
 }
 
 // assign is like put, but for a value that the user requested. It records a conflict if another override has set the
 // same path to a different value.
 func (e *clusterEditor) assign(value string, path ...string) {
 	key := strings.Join(path, ".")
-	if earlier, found := e.assigned[key]; found && earlier.Value != value && e.conflict == nil {
-		e.conflict = fmt.Errorf("--set: %s and %s both change %s; give only one of them", earlier.Name, e.current.Name,
+	if earlier, found := e.assignedByPath[key]; found && earlier.Value != value && e.conflict == nil {
+		e.conflict = fmt.Errorf("--set: %s and %s both change %s; give only one of them", earlier.Name, e.currentSetting.Name,
 			path[len(path)-1])
 	}
-	e.assigned[key] = Param{Name: e.current.Name, Value: value}
+	e.assignedByPath[key] = Param{Name: e.currentSetting.Name, Value: value}
 	e.put(value, path...)
 }
 
@@ -109,15 +110,15 @@ func (e *clusterEditor) isOverridden(name string) bool {
 	return slices.ContainsFunc(e.overrides, func(p Param) bool { return p.Name == name })
 }
 
-func (e *clusterEditor) remark(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(e.remarks, text) {
-		e.remarks = append(e.remarks, text)
+func (e *clusterEditor) noteAdjustment(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(e.adjustmentNotes, text) {
+		e.adjustmentNotes = append(e.adjustmentNotes, text)
 	}
 }
 
 // release returns the cluster's Kubernetes release, or the default release if it is unset or invalid.
 func (e *clusterEditor) release() *api.Release {
-	for _, name := range []string{e.text("kubernetes"), e.origin.Release} {
+	for _, name := range []string{e.scalarAtPath("kubernetes"), e.sourceFile.DefaultKubernetesRelease} {
 		if release, err := api.ParseRelease(name); err == nil {
 			return release
 		}
@@ -128,13 +129,13 @@ func (e *clusterEditor) release() *api.Release {
 // controlPlanes returns the number of control plane nodes that the cluster section specifies.
 func (e *clusterEditor) controlPlanes() int {
 	node := e.get("controlPlanes")
-	switch topology := spec.Topology(e.text("topology")); {
-	case node != nil && node.Kind == source.List:
+	switch topology := spec.EtcdTopology(e.scalarAtPath("topology")); {
+	case node != nil && node.Kind == source.KindList:
 		return len(node.Items)
 	case node != nil:
 		count, _ := strconv.Atoi(node.Text) // an invalid number is reported when the section is decoded
 		return count
-	case topology == spec.Stacked, topology == spec.External, e.get("etcd") != nil:
+	case topology == spec.TopologyStacked, topology == spec.TopologyExternal, e.get("etcd") != nil:
 		return defaultHAReplicas
 	}
 	return 1
@@ -142,10 +143,10 @@ func (e *clusterEditor) controlPlanes() int {
 
 // adaptTopology keeps the topology, controlPlanes and etcd fields consistent when the user overrides only some of them.
 func (e *clusterEditor) adaptTopology() {
-	topology := spec.Topology(e.text("topology"))
+	topology := spec.EtcdTopology(e.scalarAtPath("topology"))
 	switch {
 	case e.isOverridden("topology"):
-		if topology != spec.Stacked {
+		if topology != spec.TopologyStacked {
 			return
 		}
 		if !e.isOverridden("etcd") {
@@ -154,19 +155,19 @@ func (e *clusterEditor) adaptTopology() {
 		if !e.isOverridden("controlPlanes") && e.controlPlanes() == 1 && !e.setsWholeTopology() {
 			e.put(strconv.Itoa(defaultHAReplicas), "controlPlanes")
 		}
-	case e.isOverridden("etcd") && topology != spec.External:
-		if e.get("controlPlanes") == nil && topology != spec.Stacked {
+	case e.isOverridden("etcd") && topology != spec.TopologyExternal:
+		if e.get("controlPlanes") == nil && topology != spec.TopologyStacked {
 			e.put("1", "controlPlanes")
 		}
-		e.put(string(spec.External), "topology")
-		e.remark("etcd gets machines of its own: the topology is now external.")
-	case e.isOverridden("controlPlanes") && e.controlPlanes() > 1 && topology == spec.Single:
-		e.put(string(spec.Stacked), "topology")
+		e.put(string(spec.TopologyExternal), "topology")
+		e.noteAdjustment("etcd gets machines of its own: the topology is now external.")
+	case e.isOverridden("controlPlanes") && e.controlPlanes() > 1 && topology == spec.TopologySingle:
+		e.put(string(spec.TopologyStacked), "topology")
 		if e.get("loadBalancer") == nil {
-			e.remark("Each control plane node gets an etcd member (the stacked topology), and clients reach the API " +
+			e.noteAdjustment("Each control plane node gets an etcd member (the stacked topology), and clients reach the API " +
 				"servers through a load balancer.")
 		} else {
-			e.remark("Each control plane node gets an etcd member (the stacked topology).")
+			e.noteAdjustment("Each control plane node gets an etcd member (the stacked topology).")
 		}
 	}
 }
@@ -181,16 +182,16 @@ func (e *clusterEditor) setsWholeTopology() bool {
 
 // adaptAddons disables kubeadm's add-ons if the user selects an installation without kubeadm.
 func (e *clusterEditor) adaptAddons() {
-	if e.isOverridden("install") && e.text("install") == string(spec.Systemd) && e.text("addons") == "true" &&
+	if e.isOverridden("install") && e.scalarAtPath("install") == string(spec.InstallSystemd) && e.scalarAtPath("addons") == "true" &&
 		!e.isOverridden("addons") {
 		e.put("false", "addons")
-		e.remark("The add-ons are left out, because only kubeadm installs them.")
+		e.noteAdjustment("The add-ons are left out, because only kubeadm installs them.")
 	}
 }
 
-// dropMissingFlags removes the file's flags that the release does not have, so that a scenario about an old flag can
+// dropUnsupportedFlags removes the file's flags that the release does not have, so that a scenario about an old flag can
 // be tried on a new release.
-func (e *clusterEditor) dropMissingFlags() {
+func (e *clusterEditor) dropUnsupportedFlags() {
 	release := e.release()
 	for _, flag := range api.VersionedFlags() {
 		if e.get("flags", flag.Component, flag.Name) == nil || release.HasFlag(flag.Component, flag.Name) ||
@@ -198,7 +199,7 @@ func (e *clusterEditor) dropMissingFlags() {
 			continue
 		}
 		e.get("flags", flag.Component).Delete(flag.Name)
-		e.remark("The scenario's flag --%s is left out: %s.", flag.Name, describeMissingFlag(flag.Component, flag.Name, release))
+		e.noteAdjustment("The scenario's flag --%s is left out: %s.", flag.Name, describeMissingFlag(flag.Component, flag.Name, release))
 	}
 }
 
@@ -230,7 +231,7 @@ func (e *clusterEditor) setByName(s Param, params []string) error {
 		e.assign(value, "flags", component, s.Name)
 	}
 	if len(components) > 1 {
-		e.remark("--%s is set on %s.", s.Name, strings.Join(components, " and "))
+		e.noteAdjustment("--%s is set on %s.", s.Name, strings.Join(components, " and "))
 	}
 	return nil
 }
@@ -244,16 +245,16 @@ var fieldSynonyms = map[string]string{
 
 // unknownSettingError returns the error for a name that --set does not accept.
 func (e *clusterEditor) unknownSettingError(name string, params []string) error {
-	word := e.origin.Name
-	if e.origin.Builtin {
+	word := e.sourceFile.Name
+	if e.sourceFile.Builtin {
 		word = strings.TrimSuffix(word, ".yaml")
 	}
 	if name == "seed" {
 		return errors.New("--set seed: the seed has a flag of its own: --seed")
 	}
-	if e.inManifests(name) {
+	if e.manifestsContainKey(name) {
 		advice := "edit the file"
-		if e.origin.Builtin {
+		if e.sourceFile.Builtin {
 			advice = fmt.Sprintf("edit a copy:  ksim show %s > mine.yaml", word)
 		}
 		return fmt.Errorf("--set %s: that is a field in the scenario's manifests, which --set does not change; %s", name,
@@ -286,11 +287,11 @@ func (e *clusterEditor) suggestName(unknown string, params []string) string {
 	if i := slices.IndexFunc(common, contains); i >= 0 {
 		return fmt.Sprintf(didYouMean, common[i])
 	}
-	return source.Suggest(unknown, slices.Concat(common, flagNames(e.release())))
+	return source.SuggestClosestWord(unknown, slices.Concat(common, flagNames(e.release())))
 }
 
-// inManifests reports whether any inline manifest in the file contains a key with the given name.
-func (e *clusterEditor) inManifests(name string) bool {
+// manifestsContainKey reports whether any inline manifest in the file contains a key with the given name.
+func (e *clusterEditor) manifestsContainKey(name string) bool {
 	manifests := e.root.Get("manifests")
 	return manifests != nil && slices.ContainsFunc(manifests.Items, func(manifest *source.Node) bool {
 		return strings.Contains(manifest.Text, " "+name+":") || strings.Contains(manifest.Text, "{"+name+":")
@@ -313,24 +314,24 @@ func setFields(root *source.Node, fields []Param) {
 	for _, f := range fields {
 		path := append([]string{"cluster"}, strings.Split(f.Name, ".")...)
 		if parent, isP99 := strings.CutSuffix(f.Name, ".p99"); isP99 && strings.Contains(parent, ".") {
-			keepMedian(root, path[:len(path)-1])
+			rewriteDurationAsP50(root, path[:len(path)-1])
 		}
-		root.Put(path, f.Value)
+		root.SetAtPath(path, f.Value)
 	}
 }
 
-// keepMedian rewrites the duration at a path as {p50: duration}, so that a p99 can be added next to it.
-func keepMedian(root *source.Node, path []string) {
+// rewriteDurationAsP50 rewrites the duration at a path as {p50: duration}, so that a p99 can be added next to it.
+func rewriteDurationAsP50(root *source.Node, path []string) {
 	at := root
 	for _, key := range path {
-		at = at.Get(key).Resolved()
+		at = at.Get(key).ResolveParam()
 	}
-	if at != nil && at.Kind == source.Scalar {
-		root.Put(slices.Concat(path, []string{"p50"}), at.Text)
+	if at != nil && at.Kind == source.KindScalar {
+		root.SetAtPath(slices.Concat(path, []string{"p50"}), at.Text)
 	}
 }
 
-func clusterFields() []string { return source.Keys(reflect.TypeFor[Cluster]()) }
+func clusterFields() []string { return source.StructYAMLKeys(reflect.TypeFor[Cluster]()) }
 
 // isClusterField reports whether name is a field of the cluster section or a path below one, such as kubernetes or
 // flags.kubelet.node-status-update-frequency.

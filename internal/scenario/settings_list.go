@@ -15,7 +15,7 @@ type Setting struct {
 	Name        string
 	Value       string // the value in this scenario, in --set syntax; empty if Fixed is true
 	Description string
-	Fixed       bool // true if the setting cannot be changed; Description then explains why
+	ReadOnly    bool // true if the setting cannot be changed; Description then explains why
 }
 
 // flagDescriptions holds descriptions of the flags that reports mention, and of related flags.
@@ -32,9 +32,9 @@ var flagDescriptions = map[string]string{
 // Setting looks up a setting by the name used in reports. ok is false if there is no such setting.
 func (s *Scenario) Setting(name string) (setting Setting, ok bool) {
 	if named := findNamedSetting(name); named != nil {
-		setting = Setting{Name: name, Description: named.description, Fixed: named.current == nil}
-		if !setting.Fixed {
-			setting.Value = named.current(s)
+		setting = Setting{Name: name, Description: named.description, ReadOnly: named.currentValue == nil}
+		if !setting.ReadOnly {
+			setting.Value = named.currentValue(s)
 		}
 	} else if components := componentsWithFlag(name, s.release()); len(components) > 0 {
 		setting = Setting{Name: name, Value: s.flagValue(components[0], name),
@@ -83,7 +83,7 @@ func (s *Scenario) Settings(decisive []string) []Setting {
 	}
 	add(Setting{Name: "controlPlanes", Value: strconv.Itoa(s.Spec.ControlPlanes),
 		Description: "the number of control plane nodes (masters)"})
-	if s.Spec.Topology == spec.External {
+	if s.Spec.Topology == spec.TopologyExternal {
 		add(Setting{Name: "etcd", Value: strconv.Itoa(s.Spec.Etcd), Description: "the number of etcd machines"})
 	}
 	add(Setting{Name: "workers", Value: strconv.Itoa(len(s.Spec.Workers)), Description: "the number of workers"})
@@ -107,11 +107,11 @@ func (s Setting) Scaled(numerator, denominator int) (value string, ok bool) {
 	return "", false
 }
 
-// Suggestion returns an override worth trying next, as NAME=VALUE. It prefers the scenario's own suggestions, then a
+// SuggestedOverride returns an override worth trying next, as NAME=VALUE. It prefers the scenario's own suggestions, then a
 // shorter timeout for one of the decisive settings (see Settings), then a larger cluster. It skips settings that are
 // already overridden, and returns "" if none remain.
-func (s *Scenario) Suggestion(decisive []string) string {
-	candidates := slices.Clone(s.Try)
+func (s *Scenario) SuggestedOverride(decisive []string) string {
+	candidates := slices.Clone(s.SuggestedOverrides)
 	for _, name := range []string{"tolerationSeconds", podEvictionTimeoutFlag, "node-monitor-grace-period",
 		"leaseDurationSeconds", "election-timeout"} {
 		// With one control plane node, the Lease duration only delays a restarted controller manager, which is rarely of
@@ -139,15 +139,15 @@ func (s *Scenario) Suggestion(decisive []string) string {
 	}
 	for _, candidate := range candidates {
 		name, _, _ := strings.Cut(candidate, "=")
-		if !s.isSet(name) {
+		if !s.isSettingOverridden(name) {
 			return candidate
 		}
 	}
 	return ""
 }
 
-// isSet reports whether the user has overridden the named setting, or another setting with the same effect.
-func (s *Scenario) isSet(name string) bool {
+// isSettingOverridden reports whether the user has overridden the named setting, or another setting with the same effect.
+func (s *Scenario) isSettingOverridden(name string) bool {
 	related := [][]string{{"topology", "controlPlanes", "etcd"}, {"leaseDurationSeconds", leaseDurationFlag}}
 	return slices.ContainsFunc(s.overrides, func(p Param) bool {
 		return p.Name == name || strings.HasSuffix(p.Name, "."+name) ||

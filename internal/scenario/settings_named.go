@@ -33,8 +33,8 @@ type namedSetting struct {
 	description string
 	// apply sets the flags or fields that implement the setting. It returns an error if the setting cannot be changed.
 	apply func(e *clusterEditor, value string) error
-	// current returns the setting's value in a scenario, in --set syntax. It is nil if the setting cannot be changed.
-	current func(s *Scenario) string
+	// currentValue returns the setting's value in a scenario, in --set syntax. It is nil if the setting cannot be changed.
+	currentValue func(s *Scenario) string
 }
 
 func namedSettings() []namedSetting {
@@ -43,16 +43,16 @@ func namedSettings() []namedSetting {
 			name: "tolerationSeconds",
 			description: `how long pods stay on a NotReady node, unless they have a toleration of their own (once called the ` +
 				`"pod eviction timeout")`,
-			apply:   (*clusterEditor).setTolerationSeconds,
-			current: func(s *Scenario) string { return s.flagValue(apiServer, unreachableTolerationFlag) },
+			apply:        (*clusterEditor).setTolerationSeconds,
+			currentValue: func(s *Scenario) string { return s.flagValue(apiServer, unreachableTolerationFlag) },
 		},
 		{
 			name:        "leaseDurationSeconds",
 			description: "how long a standby waits for a silent leader before it takes over (--" + leaseDurationFlag + ")",
 			apply: func(e *clusterEditor, value string) error {
-				return e.setElectionTime(leaseDurationFlag, "duration", value)
+				return e.setLeaderElectionTiming(leaseDurationFlag, "duration", value)
 			},
-			current: func(s *Scenario) string {
+			currentValue: func(s *Scenario) string {
 				lease, _ := time.ParseDuration(s.flagValue(controllerManager, leaseDurationFlag))
 				return strconv.Itoa(int(lease / time.Second))
 			},
@@ -61,9 +61,9 @@ func namedSettings() []namedSetting {
 			name:        "renewDeadline",
 			description: "how long a leader tries to renew its Lease before it stops (--" + renewDeadlineFlag + ")",
 			apply: func(e *clusterEditor, value string) error {
-				return e.setElectionTime(renewDeadlineFlag, "renewDeadline", value)
+				return e.setLeaderElectionTiming(renewDeadlineFlag, "renewDeadline", value)
 			},
-			current: func(s *Scenario) string { return s.flagValue(controllerManager, renewDeadlineFlag) },
+			currentValue: func(s *Scenario) string { return s.flagValue(controllerManager, renewDeadlineFlag) },
 		},
 		{
 			name:        "StartLimitBurst",
@@ -72,7 +72,7 @@ func namedSettings() []namedSetting {
 				e.assign(value, "startLimitBurst")
 				return nil
 			},
-			current: func(s *Scenario) string { return strconv.Itoa(cmp.Or(s.Spec.StartLimit, 5)) },
+			currentValue: func(s *Scenario) string { return strconv.Itoa(cmp.Or(s.Spec.StartLimit, 5)) },
 		},
 		balancerSetting("inter", "inter", "time between two health checks of an API server",
 			func(lb *spec.LoadBalancer) any { return FormatDuration(lb.Inter) }),
@@ -93,14 +93,14 @@ func namedSettings() []namedSetting {
 			}),
 		balancerSetting("ttl", "ttl", "how long clients cache the addresses of the API",
 			func(lb *spec.LoadBalancer) any { return FormatDuration(lb.TTL) }),
-		fixedSetting("maxWaitForUnmountDuration", "these 6 minutes are a constant in kube-controller-manager, which no "+
+		readOnlySetting("maxWaitForUnmountDuration", "these 6 minutes are a constant in kube-controller-manager, which no "+
 			"flag changes; the taint node.kubernetes.io/out-of-service ends the wait (ksim run out-of-service)"),
-		fixedSetting("podInitialBackoffSeconds", schedulerConfigOnly),
-		fixedSetting("podMaxBackoffSeconds", schedulerConfigOnly),
+		readOnlySetting("podInitialBackoffSeconds", noSchedulerFlagMessage),
+		readOnlySetting("podMaxBackoffSeconds", noSchedulerFlagMessage),
 	}
 }
 
-const schedulerConfigOnly = "the scheduler has no flag for it; a step must write a KubeSchedulerConfiguration file " +
+const noSchedulerFlagMessage = "the scheduler has no flag for it; a step must write a KubeSchedulerConfiguration file " +
 	"and start the scheduler with --config"
 
 // findNamedSetting returns the setting with the given name, or nil.
@@ -112,8 +112,8 @@ func findNamedSetting(name string) *namedSetting {
 	return nil
 }
 
-// fixedSetting returns a named setting that --set refuses to change, citing the given reason.
-func fixedSetting(name, reason string) namedSetting {
+// readOnlySetting returns a named setting that --set refuses to change, citing the given reason.
+func readOnlySetting(name, reason string) namedSetting {
 	return namedSetting{
 		name:        name,
 		description: reason,
@@ -128,7 +128,7 @@ func balancerSetting(name, field, description string, current func(*spec.LoadBal
 		name:        name,
 		description: description,
 		apply:       func(e *clusterEditor, value string) error { return e.setBalancerField(field, value) },
-		current: func(s *Scenario) string {
+		currentValue: func(s *Scenario) string {
 			if s.Spec.LoadBalancer == nil {
 				return ""
 			}
@@ -162,24 +162,24 @@ func (e *clusterEditor) setTolerationSeconds(value string) error {
 	seconds := strconv.FormatInt(int64(d/time.Second), 10)
 	e.assign(seconds, "flags", apiServer, unreachableTolerationFlag)
 	e.assign(seconds, "flags", apiServer, notReadyTolerationFlag)
-	e.remark("tolerationSeconds applies to pods without a toleration of their own. It sets --%s and --%s on %s.",
+	e.noteAdjustment("tolerationSeconds applies to pods without a toleration of their own. It sets --%s and --%s on %s.",
 		unreachableTolerationFlag, notReadyTolerationFlag, apiServer)
 	return nil
 }
 
-// setElectionTime sets a leader election timing for every component that elects a leader: the controller manager, the
+// setLeaderElectionTiming sets a leader election timing for every component that elects a leader: the controller manager, the
 // scheduler and kube-vip.
-func (e *clusterEditor) setElectionTime(flag, kubeVIPField, value string) error {
+func (e *clusterEditor) setLeaderElectionTiming(flag, kubeVIPField, value string) error {
 	d, err := parseSeconds(value)
 	if err != nil {
 		return err
 	}
 	e.assign(FormatDuration(d), "flags", controllerManager, flag)
 	e.assign(FormatDuration(d), "flags", kubeScheduler, flag)
-	e.remark("--%s is set on %s and %s.", flag, controllerManager, kubeScheduler)
-	if e.text("loadBalancer", "kind") == string(spec.KubeVIP) {
+	e.noteAdjustment("--%s is set on %s and %s.", flag, controllerManager, kubeScheduler)
+	if e.scalarAtPath("loadBalancer", "kind") == string(spec.BalancerKubeVIP) {
 		e.assign(FormatDuration(d), "loadBalancer", "lease", kubeVIPField)
-		e.remark("kube-vip's leader election gets the same %s.", kubeVIPField)
+		e.noteAdjustment("kube-vip's leader election gets the same %s.", kubeVIPField)
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (e *clusterEditor) setElectionTime(flag, kubeVIPField, value string) error 
 // kind of load balancer.
 func (e *clusterEditor) setBalancerField(field, value string) error {
 	isCopy := e.get("dump") != nil || e.get("from") != nil
-	if e.text("loadBalancer") == "false" || e.get("loadBalancer") == nil && e.controlPlanes() == 1 && !isCopy {
+	if e.scalarAtPath("loadBalancer") == "false" || e.get("loadBalancer") == nil && e.controlPlanes() == 1 && !isCopy {
 		return errors.New("this is a setting of the load balancer, and the cluster has none; --set controlPlanes=3 " +
 			"adds one")
 	}
@@ -200,9 +200,9 @@ func (e *clusterEditor) setBalancerField(field, value string) error {
 		value = FormatDuration(d)
 	}
 	e.assign(value, "loadBalancer", field)
-	if (field == "fall" || field == "rise") && e.text("loadBalancer", "kind") == string(spec.Keepalived) {
+	if (field == "fall" || field == "rise") && e.scalarAtPath("loadBalancer", "kind") == string(spec.BalancerKeepalived) {
 		e.assign(value, "loadBalancer", "script", field)
-		e.remark("%s is set for haproxy's health checks and for keepalived's check script.", field)
+		e.noteAdjustment("%s is set for haproxy's health checks and for keepalived's check script.", field)
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ func (e *clusterEditor) adaptTimeouts(named []Param) {
 	read := func(label string, byDefault time.Duration, givenByName bool, path ...string) *timeoutSetting {
 		t := &timeoutSetting{label: label, path: path, value: byDefault}
 		t.overridden = givenByName || e.isOverridden(strings.Join(path, "."))
-		if d, err := time.ParseDuration(e.text(path...)); err == nil {
+		if d, err := time.ParseDuration(e.scalarAtPath(path...)); err == nil {
 			t.value = d
 		}
 		return t
@@ -236,33 +236,33 @@ func (e *clusterEditor) adaptTimeouts(named []Param) {
 	renewGiven := given("renewDeadline", renewDeadlineFlag)
 	if leaseGiven || renewGiven || given(retryPeriodFlag) {
 		for _, component := range []string{controllerManager, kubeScheduler} {
-			e.adaptElection(100*time.Millisecond,
+			e.adjustLeaderElectionTimings(100*time.Millisecond,
 				read("--"+leaseDurationFlag, lease, leaseGiven, "flags", component, leaseDurationFlag),
 				read("--"+renewDeadlineFlag, renew, renewGiven, "flags", component, renewDeadlineFlag),
 				read("--"+retryPeriodFlag, retry, given(retryPeriodFlag), "flags", component, retryPeriodFlag))
 		}
 	}
-	if given("leaseDurationSeconds", "renewDeadline") && e.text("loadBalancer", "kind") == string(spec.KubeVIP) {
-		e.adaptElection(time.Second,
+	if given("leaseDurationSeconds", "renewDeadline") && e.scalarAtPath("loadBalancer", "kind") == string(spec.BalancerKubeVIP) {
+		e.adjustLeaderElectionTimings(time.Second,
 			read("kube-vip's lease duration", lease, given("leaseDurationSeconds"), "loadBalancer", "lease", "duration"),
 			read("kube-vip's renew deadline", renew, given("renewDeadline"), "loadBalancer", "lease", "renewDeadline"),
 			read("kube-vip's retry period", retry, false, "loadBalancer", "lease", "retryPeriod"))
 	}
 	if given("election-timeout") != given("heartbeat-interval") {
-		e.adaptRaft(given("election-timeout"))
+		e.adjustRaftTimings(given("election-timeout"))
 	}
 }
 
-// adaptElection adjusts leader election timings to satisfy client-go's constraint: lease duration > renew deadline >
+// adjustLeaderElectionTimings adjusts leader election timings to satisfy client-go's constraint: lease duration > renew deadline >
 // 1.2 * retry period. It keeps the default ratio of 15:10:2 and rounds down to multiples of unit.
-func (e *clusterEditor) adaptElection(unit time.Duration, lease, renew, retry *timeoutSetting) {
+func (e *clusterEditor) adjustLeaderElectionTimings(unit time.Duration, lease, renew, retry *timeoutSetting) {
 	change := func(t *timeoutSetting, value time.Duration, why string) {
 		if t.overridden {
 			return
 		}
 		t.value = max(value.Truncate(unit), unit)
 		e.put(FormatDuration(t.value), t.path...)
-		e.remark("%s becomes %s, because %s.", t.label, FormatDuration(t.value), why)
+		e.noteAdjustment("%s becomes %s, because %s.", t.label, FormatDuration(t.value), why)
 	}
 	retryTooLong := func() bool { return renew.value*10 <= retry.value*12 }
 
@@ -281,14 +281,14 @@ func (e *clusterEditor) adaptElection(unit time.Duration, lease, renew, retry *t
 	}
 }
 
-// adaptRaft adjusts etcd's timings so that the election timeout is at least five heartbeat intervals, as etcd requires.
+// adjustRaftTimings adjusts etcd's timings so that the election timeout is at least five heartbeat intervals, as etcd requires.
 // It keeps the default ratio of 10:1.
-func (e *clusterEditor) adaptRaft(timeoutGiven bool) {
-	timeout, err := strconv.Atoi(cmp.Or(e.text("flags", "etcd", "election-timeout"), "1000"))
+func (e *clusterEditor) adjustRaftTimings(timeoutGiven bool) {
+	timeout, err := strconv.Atoi(cmp.Or(e.scalarAtPath("flags", "etcd", "election-timeout"), "1000"))
 	if err != nil {
 		return
 	}
-	heartbeat, err := strconv.Atoi(cmp.Or(e.text("flags", "etcd", "heartbeat-interval"), "100"))
+	heartbeat, err := strconv.Atoi(cmp.Or(e.scalarAtPath("flags", "etcd", "heartbeat-interval"), "100"))
 	if err != nil || timeout >= 5*heartbeat {
 		return
 	}
@@ -298,6 +298,6 @@ func (e *clusterEditor) adaptRaft(timeoutGiven bool) {
 	}
 	if !e.isOverridden("flags.etcd." + flag) {
 		e.put(strconv.Itoa(value), "flags", "etcd", flag)
-		e.remark("etcd's --%s becomes %d ms, because the election timeout must be at least five heartbeats.", flag, value)
+		e.noteAdjustment("etcd's --%s becomes %d ms, because the election timeout must be at least five heartbeats.", flag, value)
 	}
 }

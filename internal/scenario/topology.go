@@ -24,8 +24,8 @@ type Topology struct {
 	// that differ. Of is empty if the topology is not derived from another.
 	Of        string
 	Overrides []Param
-	// Policy holds the availability limits that the topology must meet, or nil if there are none.
-	Policy *availability.Policy
+	// AvailabilityPolicy holds the availability limits that the topology must meet, or nil if there are none.
+	AvailabilityPolicy *availability.DowntimePolicy
 }
 
 // builtinTopology defines a named topology as a file in the topologies directory plus parameter values.
@@ -121,7 +121,7 @@ func (p *builtinTopology) load() *source.Node {
 	if err != nil {
 		panic(err) // cannot fail: the file is embedded in the binary
 	}
-	c := newChecker(Source{Name: p.file + ".yaml"}, p.params)
+	c := newValidator(Source{Name: p.file + ".yaml"}, p.params)
 	root := source.Parse(data, c.Problems)
 	if err := errors.Join(c.substituteParams(root, nil), c.Problems.Err()); err != nil {
 		panic(err) // cannot fail: the embedded file is known to be valid
@@ -136,7 +136,7 @@ func (p *builtinTopology) load() *source.Node {
 // resolveTopology returns the cluster section that a "topology" field refers to, either by name or inline. It returns
 // nil if the value is only a TopologyKind or is unknown.
 func resolveTopology(value *source.Node) *source.Node {
-	if value.Kind == source.Map {
+	if value.Kind == source.KindMap {
 		return value
 	}
 	if p := findBuiltinTopology(value.Text); p != nil {
@@ -152,7 +152,7 @@ func NamedTopology(name string) (*Topology, error) {
 	if p == nil {
 		return nil, fmt.Errorf("no topology %q%s; ksim topology list shows all", name, SuggestTopologies(name))
 	}
-	c := newChecker(Source{Name: p.file + ".yaml"}, nil)
+	c := newValidator(Source{Name: p.file + ".yaml"}, nil)
 	t, err := c.checkTopologyFile(p.load())
 	if err == nil {
 		t.Name, t.Value = name, name
@@ -166,20 +166,20 @@ func NamedTopology(name string) (*Topology, error) {
 // ParseTopology parses the cluster section of a topology file or of a scenario file, whose other sections are ignored.
 // The error is a *source.Problems.
 func ParseTopology(from Source) (*Topology, error) {
-	c := newChecker(from, nil)
-	c.Problems.Wanted = "a section cluster:"
+	c := newValidator(from, nil)
+	c.Problems.ExpectedContent = "a section cluster:"
 	root := source.Parse(from.Data, c.Problems)
 	if root == nil {
 		return nil, c.Problems.Err()
 	}
 	if root.Get("cluster") == nil {
-		c.Problems.At(root, "no section cluster: here, which says what a topology is made of")
+		c.Problems.AddAt(root, "no section cluster: here, which says what a topology is made of")
 		return nil, c.Problems.Err()
 	}
 	allowed := []string{"title", "params", "cluster", "policy"}
-	for _, p := range root.Pairs {
+	for _, p := range root.MapEntries {
 		if root.Get("ksim") == nil && !slices.Contains(allowed, p.Key.Text) {
-			c.Problems.At(p.Key, "unknown key %q%s; a topology has: %s", p.Key.Text, source.Suggest(p.Key.Text, allowed),
+			c.Problems.AddAt(p.Key, "unknown key %q%s; a topology has: %s", p.Key.Text, source.SuggestClosestWord(p.Key.Text, allowed),
 				strings.Join(allowed, ", "))
 		}
 	}
@@ -190,14 +190,14 @@ func ParseTopology(from Source) (*Topology, error) {
 }
 
 // checkTopologyFile decodes and validates the title, policy and cluster sections of a topology file.
-func (c *checker) checkTopologyFile(root *source.Node) (*Topology, error) {
+func (c *validator) checkTopologyFile(root *source.Node) (*Topology, error) {
 	expandTopology(root)
 	if title := root.Get("title"); title != nil {
 		c.Decode(title, &c.Title)
 	}
 	t := &Topology{}
 	if policy := root.Get("policy"); policy != nil {
-		c.Decode(policy, &t.Policy)
+		c.Decode(policy, &t.AvailabilityPolicy)
 		c.checkPolicyLimits(policy)
 	}
 	c.Decode(root.Get("cluster"), &c.Cluster)
@@ -208,16 +208,16 @@ func (c *checker) checkTopologyFile(root *source.Node) (*Topology, error) {
 	}
 	t.Title = c.Title
 	t.Spec = c.Spec
-	t.Value = source.ReadValue(root.Get("cluster").ResolveAll()).Text
+	t.Value = source.ParamValueFromYAML(root.Get("cluster").ResolveAllParams()).Text
 	return t, nil
 }
 
 // checkPolicyLimits rejects empty entries in an availability policy, because a forgotten limit would always be met.
-func (c *checker) checkPolicyLimits(n *source.Node) {
-	if len(n.Pairs) == 0 && (n.Kind == source.Null || n.Kind == source.Map) {
-		c.Problems.At(n, "no limit; want one as policy: {write: {minutesPerYear: 60, recovery: 5m}}")
+func (c *validator) checkPolicyLimits(n *source.Node) {
+	if len(n.MapEntries) == 0 && (n.Kind == source.KindNull || n.Kind == source.KindMap) {
+		c.Problems.AddAt(n, "no limit; want one as policy: {write: {minutesPerYear: 60, recovery: 5m}}")
 	}
-	for _, p := range n.Pairs {
+	for _, p := range n.MapEntries {
 		c.checkPolicyLimits(p.Value)
 	}
 }
@@ -225,20 +225,20 @@ func (c *checker) checkPolicyLimits(n *source.Node) {
 // expandTopology merges the fields of the topology that a cluster section refers to into that section. Fields set in
 // the section take precedence.
 func expandTopology(root *source.Node) {
-	i := slices.IndexFunc(root.Pairs, func(p source.Pair) bool { return p.Key.Text == "cluster" })
+	i := slices.IndexFunc(root.MapEntries, func(p source.Pair) bool { return p.Key.Text == "cluster" })
 	if i < 0 {
 		return
 	}
-	cluster := &root.Pairs[i].Value
-	for *cluster = (*cluster).Resolved(); (*cluster).Get("topology") != nil; {
-		value := (*cluster).Get("topology").Resolved()
+	cluster := &root.MapEntries[i].Value
+	for *cluster = (*cluster).ResolveParam(); (*cluster).Get("topology") != nil; {
+		value := (*cluster).Get("topology").ResolveParam()
 		from := resolveTopology(value)
 		if from == nil {
 			return
 		}
 		zones, dealt := (*cluster).Get("zones"), from.Get("loadBalancer").Get("zones")
 		*cluster = (*cluster).WithDefaults([]string{"topology"}, from, value)
-		if value.Kind != source.Map && zones != nil && dealt != nil {
+		if value.Kind != source.KindMap && zones != nil && dealt != nil {
 			*dealt = *zones // use the cluster's zones, since the topology's own zones do not exist in it
 		}
 		if slices.Contains(topologyKinds(), value.Text) {
@@ -250,20 +250,20 @@ func expandTopology(root *source.Node) {
 // replaceTopology removes the cluster fields that a topology given with --set will define. The workers are kept,
 // because steps refer to them by name.
 func replaceTopology(root *source.Node, text string) {
-	cluster := root.Get("cluster").Resolved()
-	if cluster == nil || cluster.Kind != source.Map {
+	cluster := root.Get("cluster").ResolveParam()
+	if cluster == nil || cluster.Kind != source.KindMap {
 		return
 	}
-	value := source.ParseValue(text, cluster).Structured
+	value := source.ParseParamValue(text, cluster).Structured
 	if value == nil {
-		value = &source.Node{Kind: source.Scalar, Text: text}
+		value = &source.Node{Kind: source.KindScalar, Text: text}
 	}
 	from := resolveTopology(value)
 	if from == nil {
 		return
 	}
 	without := []string{"controlPlanes", "etcd", "loadBalancer"}
-	for _, p := range from.Pairs {
+	for _, p := range from.MapEntries {
 		if p.Key.Text != "workers" {
 			without = append(without, p.Key.Text)
 		}
@@ -275,15 +275,15 @@ func replaceTopology(root *source.Node, text string) {
 type TopologyKind string
 
 func topologyKinds() []string {
-	return []string{string(spec.Single), string(spec.Stacked), string(spec.External)}
+	return []string{string(spec.TopologySingle), string(spec.TopologyStacked), string(spec.TopologyExternal)}
 }
 
 // DecodeNode decodes a TopologyKind. Named topologies have already been expanded at this point.
 func (k *TopologyKind) DecodeNode(d *source.Decoder, n *source.Node) {
 	names := append(topologyKinds(), TopologyNames()[1:]...)
 	if !slices.Contains(topologyKinds(), n.Text) {
-		d.Problems.At(n, "topology: %s%s; allowed: %s, and the names of ksim topology list", n.Describe(),
-			cmp.Or(source.Suggest(n.Text, names), SuggestTopologies(n.Text)), strings.Join(topologyKinds(), ", "))
+		d.Problems.AddAt(n, "topology: %s%s; allowed: %s, and the names of ksim topology list", n.Describe(),
+			cmp.Or(source.SuggestClosestWord(n.Text, names), SuggestTopologies(n.Text)), strings.Join(topologyKinds(), ", "))
 		return
 	}
 	*k = TopologyKind(n.Text)
@@ -292,6 +292,6 @@ func (k *TopologyKind) DecodeNode(d *source.Decoder, n *source.Node) {
 // Schema returns the JSON Schema of the "topology" field.
 func (k *TopologyKind) Schema() map[string]any {
 	all, _ := builtinTopologies()
-	return source.OrParameter(map[string]any{"enum": append(topologyKinds(), namesOf(all[1:], (*builtinTopology).topologyName)...)},
+	return source.SchemaOrParamReference(map[string]any{"enum": append(topologyKinds(), namesOf(all[1:], (*builtinTopology).topologyName)...)},
 		map[string]any{"type": "object"})
 }

@@ -10,28 +10,28 @@ import (
 	"testing"
 )
 
-// All reports whether the full test suite is enabled with KSIM_TESTS=all.
-func All() bool { return os.Getenv("KSIM_TESTS") == "all" }
+// FullSuiteEnabled reports whether the full test suite is enabled with KSIM_TESTS=all.
+func FullSuiteEnabled() bool { return os.Getenv("KSIM_TESTS") == "all" }
 
-// BrokenMechanism returns the name of the mechanism that a test should disable with sim.Kernel.Break to prove that the
+// MechanismToDisable returns the name of the mechanism that a test should disable with sim.Kernel.Break to prove that the
 // test can fail, or "" if there is none. It is set by test/scenarios/mechanisms_test.go.
-func BrokenMechanism() string { return os.Getenv("KSIM_WITHOUT") }
+func MechanismToDisable() string { return os.Getenv("KSIM_WITHOUT") }
 
-// Skip skips a slow test unless the full test suite is enabled.
-func Skip(t *testing.T) {
+// SkipUnlessFullSuite skips a slow test unless the full test suite is enabled.
+func SkipUnlessFullSuite(t *testing.T) {
 	t.Helper()
-	if !All() {
+	if !FullSuiteEnabled() {
 		t.Skip("only with KSIM_TESTS=all")
 	}
 }
 
-// OneOf runs about one in n tests and skips the rest, unless the full test suite is enabled. The choice depends only on
+// RunOneInN runs about one in n tests and skips the rest, unless the full test suite is enabled. The choice depends only on
 // the test's name, so adding a test does not affect the others.
-func OneOf(n uint32, t *testing.T) {
+func RunOneInN(n uint32, t *testing.T) {
 	t.Helper()
 	name := fnv.New32a()
 	_, _ = name.Write([]byte(t.Name()))
 	if name.Sum32()%n > 0 {
-		Skip(t)
+		SkipUnlessFullSuite(t)
 	}
 }

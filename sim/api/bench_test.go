@@ -61,11 +61,11 @@ func benchmarkCodec(b *testing.B, r *Resource, obj Object) {
 	})
 	b.Run("changed", func(b *testing.B) { // decodes a new version of an object whose previous version is known
 		codec, revision := NewCodec(), int64(0)
-		before := Stored{Value: value, Object: obj}
+		before := StoredObject{Value: value, Object: obj}
 		b.ReportAllocs()
 		for b.Loop() {
 			revision++
-			_, _ = codec.DecodeAfter(r, value, revision, before)
+			_, _ = codec.DecodeIncremental(r, value, revision, before)
 		}
 	})
 	b.Run("again", func(b *testing.B) { // a second API server decodes the same write
@@ -115,7 +115,7 @@ func BenchmarkCreatePod(b *testing.B) {
 	for b.Loop() {
 		pod := template.DeepCopy()
 		SetDefaults(pod)
-		if err := BeforeCreate(Pods, pod, CreateOptions{Namespace: "default", Now: now, Stream: stream}); err != nil {
+		if err := BeforeCreate(Pods, pod, CreateOptions{Namespace: "default", Now: now, Random: stream}); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -16,13 +16,13 @@ import (
 
 // GetObject performs a linearizable read of one object. The result is shared and must not be modified.
 func GetObject[T Object](p *sim.Proc, c Client, namespace, name string) (T, error) {
-	return doTyped[T](p, c, &Request{Verb: Get, Resource: resourceOfType[T](), Namespace: namespace, Name: name})
+	return doTypedRequest[T](p, c, &Request{Verb: Get, Resource: resourceOfType[T](), Namespace: namespace, Name: name})
 }
 
-// GetVersion reads one object at the given resourceVersion or newer. Version "0" accepts any cached state, and ""
+// GetAtResourceVersion reads one object at the given resourceVersion or newer. Version "0" accepts any cached state, and ""
 // requires the latest. The result is shared and must not be modified.
-func GetVersion[T Object](p *sim.Proc, c Client, key Key, version string) (T, error) {
-	return doTyped[T](p, c, &Request{Verb: Get, Resource: resourceOfType[T](), Namespace: key.Namespace, Name: key.Name,
+func GetAtResourceVersion[T Object](p *sim.Proc, c Client, key Key, version string) (T, error) {
+	return doTypedRequest[T](p, c, &Request{Verb: Get, Resource: resourceOfType[T](), Namespace: key.Namespace, Name: key.Name,
 		ResourceVersion: version})
 }
 
@@ -51,18 +51,18 @@ func ListObjects[T Object](p *sim.Proc, c Client, namespace string, o ListOption
 
 // CreateObject creates obj and returns the object as the server stored it. It takes ownership of obj.
 func CreateObject[T Object](p *sim.Proc, c Client, obj T) (T, error) {
-	return doTyped[T](p, c, writeRequest(Create, obj, ""))
+	return doTypedRequest[T](p, c, writeRequest(Create, obj, ""))
 }
 
 // UpdateObject replaces an object. It returns a Conflict error if obj's resourceVersion is stale. It takes ownership of
 // obj.
 func UpdateObject[T Object](p *sim.Proc, c Client, obj T) (T, error) {
-	return doTyped[T](p, c, writeRequest(Update, obj, ""))
+	return doTypedRequest[T](p, c, writeRequest(Update, obj, ""))
 }
 
 // UpdateStatus replaces an object's status. It takes ownership of obj.
 func UpdateStatus[T Object](p *sim.Proc, c Client, obj T) (T, error) {
-	return doTyped[T](p, c, writeRequest(Update, obj, "status"))
+	return doTypedRequest[T](p, c, writeRequest(Update, obj, "status"))
 }
 
 // PatchOptions specifies the target and type of a patch.
@@ -74,7 +74,7 @@ type PatchOptions struct {
 
 // PatchObject applies a patch and returns the patched object.
 func PatchObject[T Object](p *sim.Proc, c Client, o PatchOptions, patch []byte) (T, error) {
-	return doTyped[T](p, c, &Request{Verb: Patch, Resource: resourceOfType[T](), Subresource: o.Subresource,
+	return doTypedRequest[T](p, c, &Request{Verb: Patch, Resource: resourceOfType[T](), Subresource: o.Subresource,
 		Namespace: o.Namespace, Name: o.Name, Patch: patch, PatchType: o.Type})
 }
 
@@ -118,7 +118,7 @@ func writeRequest(verb Verb, obj Object, subresource string) *Request {
 		Namespace: obj.GetNamespace(), Name: obj.GetName(), Object: obj}
 }
 
-func doTyped[T Object](p *sim.Proc, c Client, r *Request) (T, error) {
+func doTypedRequest[T Object](p *sim.Proc, c Client, r *Request) (T, error) {
 	var none T
 	resp, err := c.Do(p, r)
 	if err != nil {

@@ -26,9 +26,9 @@ import (
 // protobufMagic is the prefix of every protobuf value in etcd.
 const protobufMagic = "k8s\x00"
 
-// unknownTail is the suffix of an encoded runtime.Unknown: fields 3 and 4 (contentEncoding and contentType), both
+// protobufEnvelopeSuffix is the suffix of an encoded runtime.Unknown: fields 3 and 4 (contentEncoding and contentType), both
 // empty.
-const unknownTail = "\x1a\x00\x22\x00"
+const protobufEnvelopeSuffix = "\x1a\x00\x22\x00"
 
 // protoMessage is implemented by the generated protobuf types of k8s.io/api.
 type protoMessage interface {
@@ -37,9 +37,9 @@ type protoMessage interface {
 	MarshalToSizedBuffer([]byte) (int, error) // writes the message at the end of the buffer
 }
 
-// envelopeFor returns the bytes that precede the raw message: the magic prefix and field 1 (the type) of
+// protobufEnvelopePrefix returns the bytes that precede the raw message: the magic prefix and field 1 (the type) of
 // runtime.Unknown.
-func envelopeFor(apiVersion, kind string) []byte {
+func protobufEnvelopePrefix(apiVersion, kind string) []byte {
 	var meta []byte
 	for i, text := range [...]string{apiVersion, kind} {
 		meta = append(meta, byte(i+1)<<3|2, byte(len(text)))
@@ -69,12 +69,12 @@ func EncodeInto(buffer []byte, obj Object) ([]byte, error) {
 		return nil, fmt.Errorf("no kind is registered for the type %T", obj)
 	}
 	size := m.Size()
-	head := len(r.envelope) + 1 + varintLen(uint64(size))
-	value := slices.Grow(buffer[:0], head+size+len(unknownTail))[:head+size+len(unknownTail)]
-	n := copy(value, r.envelope)
+	head := len(r.protobufPrefix) + 1 + varintLen(uint64(size))
+	value := slices.Grow(buffer[:0], head+size+len(protobufEnvelopeSuffix))[:head+size+len(protobufEnvelopeSuffix)]
+	n := copy(value, r.protobufPrefix)
 	value[n] = 0x12 // protobuf tag of field 2 (raw) of runtime.Unknown
 	binary.PutUvarint(value[n+1:], uint64(size))
-	copy(value[head+size:], unknownTail)
+	copy(value[head+size:], protobufEnvelopeSuffix)
 	if _, err := m.MarshalToSizedBuffer(value[head : head+size]); err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func Decode(r *Resource, value []byte, modRevision int64) (Object, error) {
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(value, obj); err != nil {
 			return nil, err
 		}
-		completeDecoded(r, obj, modRevision)
+		setTypeMetaAndRevision(r, obj, modRevision)
 		defaults.Set(obj)
 		return obj, nil
 	}
@@ -113,19 +113,19 @@ func Decode(r *Resource, value []byte, modRevision int64) (Object, error) {
 		u.SetResourceVersion(strconv.FormatInt(modRevision, 10))
 		return u, nil
 	}
-	raw, err := rawMessage(r, value)
+	raw, err := extractProtobufMessage(r, value)
 	if err != nil {
 		return nil, err
 	}
 	if err := m.Unmarshal(raw); err != nil {
 		return nil, err
 	}
-	completeDecoded(r, obj, modRevision)
+	setTypeMetaAndRevision(r, obj, modRevision)
 	return obj, nil
 }
 
-// completeDecoded sets the fields that the protobuf message does not store, such as TypeMeta and resourceVersion.
-func completeDecoded(r *Resource, obj Object, modRevision int64) {
+// setTypeMetaAndRevision sets the fields that the protobuf message does not store, such as TypeMeta and resourceVersion.
+func setTypeMetaAndRevision(r *Resource, obj Object, modRevision int64) {
 	if t, ok := obj.GetObjectKind().(*metav1.TypeMeta); ok {
 		*t = r.typeMeta // faster than SetGroupVersionKind, which rebuilds the apiVersion string on every call
 	} else {
@@ -137,15 +137,15 @@ func completeDecoded(r *Resource, obj Object, modRevision int64) {
 	}
 }
 
-// rawMessage extracts the object's protobuf message from a stored value.
-func rawMessage(r *Resource, value []byte) ([]byte, error) {
-	if !bytes.HasPrefix(value, r.envelope) {
+// extractProtobufMessage extracts the object's protobuf message from a stored value.
+func extractProtobufMessage(r *Resource, value []byte) ([]byte, error) {
+	if !bytes.HasPrefix(value, r.protobufPrefix) {
 		if !bytes.HasPrefix(value, []byte(protobufMagic)) {
 			return nil, errNotProtobuf
 		}
 		return nil, fmt.Errorf("the stored value is not a %s", r.GVK.Kind)
 	}
-	rest := value[len(r.envelope):]
+	rest := value[len(r.protobufPrefix):]
 	if len(rest) == 0 || rest[0] != 0x12 {
 		return nil, errNotProtobuf
 	}
@@ -165,10 +165,10 @@ func rawMessage(r *Resource, value []byte) ([]byte, error) {
 // codec skips that step until Admit has seen a value that lacks defaults.
 type Codec struct {
 	// cache indexed by revision modulo its length; a newer revision evicts an older one
-	cache           []decodeCacheEntry
-	siblings        map[string]Stored      // the most recently decoded new pod for each generateName prefix
-	fieldIndexes    map[reflect.Type][]int // cached results of fieldsOf
-	needsDefaulting bool                   // set once etcd may hold a value that lacks its defaults
+	cache                 []decodeCacheEntry
+	lastPodByGenerateName map[string]StoredObject // the most recently decoded new pod for each generateName prefix
+	fieldIndexes          map[reflect.Type][]int  // cached results of protoFieldIndexes
+	needsDefaulting       bool                    // set once etcd may hold a value that lacks its defaults
 }
 
 type decodeCacheEntry struct {
@@ -183,7 +183,7 @@ const minDecodeCacheSize, maxDecodeCacheSize = 1 << 10, 1 << 12
 
 // NewCodec returns an empty Codec for one simulation.
 func NewCodec() *Codec {
-	return &Codec{cache: make([]decodeCacheEntry, minDecodeCacheSize), siblings: map[string]Stored{},
+	return &Codec{cache: make([]decodeCacheEntry, minDecodeCacheSize), lastPodByGenerateName: map[string]StoredObject{},
 		fieldIndexes: map[reflect.Type][]int{}}
 }
 
@@ -191,7 +191,7 @@ type codecKey struct{}
 
 // CodecOf returns the codec of a simulation, which its API servers and its observers share.
 func CodecOf(k *sim.Kernel) *Codec {
-	return k.Memo(codecKey{}, func() any { return NewCodec() }).(*Codec)
+	return k.Memoize(codecKey{}, func() any { return NewCodec() }).(*Codec)
 }
 
 // Decode is a caching version of the Decode function. The result is shared and must not be modified, and value must
@@ -201,18 +201,18 @@ func CodecOf(k *sim.Kernel) *Codec {
 // timestamps lose their fractional seconds and empty lists become nil. The writer may also still hold references into
 // its object.
 func (c *Codec) Decode(r *Resource, value []byte, modRevision int64) (Object, error) {
-	return c.DecodeAfter(r, value, modRevision, Stored{})
+	return c.DecodeIncremental(r, value, modRevision, StoredObject{})
 }
 
-// Stored pairs an object with the etcd value it was decoded from.
-type Stored struct {
+// StoredObject pairs an object with the etcd value it was decoded from.
+type StoredObject struct {
 	Value  []byte
 	Object Object // nil if no decoded object is available
 }
 
-// DecodeAfter is like Codec.Decode, but shares the memory of unchanged fields with before, an earlier version of the
+// DecodeIncremental is like Codec.Decode, but shares the memory of unchanged fields with before, an earlier version of the
 // object. The decoded content does not depend on before.
-func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before Stored) (Object, error) {
+func (c *Codec) DecodeIncremental(r *Resource, value []byte, modRevision int64, before StoredObject) (Object, error) {
 	if obj := c.Cached(value, modRevision); obj != nil {
 		return obj, nil
 	}
@@ -226,33 +226,33 @@ func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before
 	case r == Pods && before.Object == nil:
 		obj, err = c.decodeNewPod(value, modRevision)
 	default:
-		obj, err = c.decodeAfter(r, value, modRevision, before)
+		obj, err = c.decodeIncremental(r, value, modRevision, before)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if before.Object != nil { // evict the previous version, which is rarely read again, to free its memory
-		if was := c.slot(Revision(before.Object)); was.object == before.Object {
+		if was := c.cacheEntryFor(Revision(before.Object)); was.object == before.Object {
 			*was = decodeCacheEntry{}
 		}
 	}
-	if d := c.slot(modRevision); modRevision >= d.revision {
+	if d := c.cacheEntryFor(modRevision); modRevision >= d.revision {
 		*d = decodeCacheEntry{modRevision, value, obj}
 	}
 	return obj, nil
 }
 
-// Admit validates a value that a client other than an API server wants to write to etcd, and returns an error if ksim
+// ValidateDirectWrite validates a value that a client other than an API server wants to write to etcd, and returns an error if ksim
 // cannot support it. A real etcd accepts any value, after which API servers fail to list that kind or controllers
 // crash; ksim models neither.
-func (c *Codec) Admit(key string, value []byte) error {
+func (c *Codec) ValidateDirectWrite(key string, value []byte) error {
 	const unreadable = "ksim does not show API servers with an object that they cannot read: "
 	all := Resources()
 	if group, _, _ := strings.Cut(strings.TrimPrefix(key, "/registry/"), "/"); strings.Contains(group, ".") {
-		all = append(slices.Clone(all), &Resource{Prefix: "/registry/" + group + "/",
+		all = append(slices.Clone(all), &Resource{EtcdPrefix: "/registry/" + group + "/",
 			New: func() Object { return &unstructured.Unstructured{} }})
 	}
-	i := slices.IndexFunc(all, func(r *Resource) bool { return strings.HasPrefix(key, r.Prefix) })
+	i := slices.IndexFunc(all, func(r *Resource) bool { return strings.HasPrefix(key, r.EtcdPrefix) })
 	if i < 0 {
 		return nil
 	}
@@ -271,7 +271,7 @@ func (c *Codec) Admit(key string, value []byte) error {
 	defaults.Set(obj)
 	if errs := ValidateStored(r, obj); len(errs) > 0 {
 		return fmt.Errorf("ksim does not model a cluster with an object that API servers would refuse: %w",
-			Invalid(r, obj.GetName(), errs))
+			NewInvalidError(r, obj.GetName(), errs))
 	}
 	c.needsDefaulting = c.needsDefaulting || !reflect.DeepEqual(obj, read)
 	return nil
@@ -279,13 +279,13 @@ func (c *Codec) Admit(key string, value []byte) error {
 
 // Cached returns the cached object for a recently decoded value, or nil. It does not retain value.
 func (c *Codec) Cached(value []byte, modRevision int64) Object {
-	if d := c.slot(modRevision); d.revision == modRevision && sameBytes(d.value, value) {
+	if d := c.cacheEntryFor(modRevision); d.revision == modRevision && sameBytes(d.value, value) {
 		return d.object
 	}
 	return nil
 }
 
-func (c *Codec) slot(revision int64) *decodeCacheEntry {
+func (c *Codec) cacheEntryFor(revision int64) *decodeCacheEntry {
 	for revision >= int64(len(c.cache)) && len(c.cache) < maxDecodeCacheSize {
 		old := c.cache
 		c.cache = make([]decodeCacheEntry, 2*len(old))

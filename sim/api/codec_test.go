@@ -196,7 +196,7 @@ func TestUnknownKindsAreStoredAsJSON(t *testing.T) {
 func TestIncrementalDecodeMatchesFullDecode(t *testing.T) {
 	codec, revision := NewCodec(), int64(0)
 	for _, r := range Resources() {
-		var before Stored
+		var before StoredObject
 		for seed := range int64(12) {
 			obj := randomObject(r, seed/3)
 			obj.SetLabels(map[string]string{"a": strconv.Itoa(int(seed % 2))})
@@ -205,7 +205,7 @@ func TestIncrementalDecodeMatchesFullDecode(t *testing.T) {
 			revision++
 			want, err := Decode(r, value, revision)
 			require.NoError(t, err)
-			got, err := codec.DecodeAfter(r, value, revision, before)
+			got, err := codec.DecodeIncremental(r, value, revision, before)
 			require.NoError(t, err)
 			require.Equal(t, want, got, r)
 			if before.Object != nil {
@@ -213,7 +213,7 @@ func TestIncrementalDecodeMatchesFullDecode(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, was, before.Object, "the version before has changed")
 			}
-			before = Stored{Value: value, Object: got}
+			before = StoredObject{Value: value, Object: got}
 		}
 	}
 }
@@ -235,13 +235,13 @@ func TestDirectEtcdWriteIsValidatedAndDefaulted(t *testing.T) {
 	rc := &corev1.ReplicationController{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
 	value, err := Encode(rc)
 	require.NoError(t, err)
-	assert.ErrorContains(t, codec.Admit(key, value), "spec.template: Required value")
+	assert.ErrorContains(t, codec.ValidateDirectWrite(key, value), "spec.template: Required value")
 
 	rc.Spec.Template = &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "web"}},
 		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "nginx"}}}}
 	value, err = Encode(rc)
 	require.NoError(t, err)
-	require.NoError(t, codec.Admit(key, value))
+	require.NoError(t, codec.ValidateDirectWrite(key, value))
 	read, err := codec.Decode(ReplicationControllers, value, 7)
 	require.NoError(t, err)
 	assert.Equal(t, ptr.To[int32](1), read.(*corev1.ReplicationController).Spec.Replicas)

@@ -79,8 +79,8 @@ func resourceNamed(name string, filter func(*Resource) bool) *Resource {
 	return nil
 }
 
-// ResourcesIn returns the resources in a category such as "all".
-func ResourcesIn(category string) []*Resource {
+// ResourcesInCategory returns the resources in a category such as "all".
+func ResourcesInCategory(category string) []*Resource {
 	var in []*Resource
 	for _, r := range resources {
 		if slices.Contains(r.Categories, category) {
@@ -121,32 +121,32 @@ func resourceOfGoType(obj Object) *Resource {
 		return nil // an unstructured object can belong to any resource
 	}
 	for _, r := range allResources {
-		if reflect.TypeOf(r.zero) == reflect.TypeOf(obj) {
+		if reflect.TypeOf(r.emptyObject) == reflect.TypeOf(obj) {
 			return r
 		}
 	}
 	return nil
 }
 
-// EventName returns the name of obj in trace events, such as node/worker-1 or pod/default/web-1.
-func EventName(obj Object) string {
+// TraceObjectName returns the name of obj in trace events, such as node/worker-1 or pod/default/web-1.
+func TraceObjectName(obj Object) string {
 	singular := "object"
 	if r := ResourceOf(obj); r != nil {
 		singular = r.Singular
 	}
-	return formatEventName(singular, obj.GetNamespace(), obj.GetName())
+	return formatTraceObjectName(singular, obj.GetNamespace(), obj.GetName())
 }
 
-// ResourceEventName is like EventName, but takes a resource, namespace and name. The namespace is ignored for
+// TraceNameForResource is like TraceObjectName, but takes a resource, namespace and name. The namespace is ignored for
 // cluster-scoped resources.
-func ResourceEventName(r *Resource, namespace, name string) string {
+func TraceNameForResource(r *Resource, namespace, name string) string {
 	if !r.Namespaced {
 		namespace = ""
 	}
-	return formatEventName(r.Singular, namespace, name)
+	return formatTraceObjectName(r.Singular, namespace, name)
 }
 
-func formatEventName(singular, namespace, name string) string {
+func formatTraceObjectName(singular, namespace, name string) string {
 	if namespace == "" {
 		return singular + "/" + name
 	}
@@ -162,8 +162,10 @@ func Revision(obj Object) int64 {
 	return revision
 }
 
-// CauseOf returns the trace event of the write that produced this version of obj, or 0 if there is none.
-func CauseOf(k *sim.Kernel, obj Object) sim.EventID { return k.Trace().WriteOf(Revision(obj)) }
+// TraceEventOfWrite returns the trace event of the write that produced this version of obj, or 0 if there is none.
+func TraceEventOfWrite(k *sim.Kernel, obj Object) sim.EventID {
+	return k.Trace().EventOfRevision(Revision(obj))
+}
 
 // Key identifies an object by namespace and name in work queues and indexes.
 type Key struct{ Namespace, Name string }

@@ -26,21 +26,21 @@ const alphanums = "bcdfghjklmnpqrstvwxz2456789"
 
 // A generated name has at most 63 characters, of which the last 5 are random (apiserver pkg/storage/names/generate.go).
 const (
-	maxNameLength     = 63
-	randomLength      = 5
-	maxGenerateLength = maxNameLength - randomLength
+	maxNameLength         = 63
+	randomSuffixLength    = 5
+	maxGenerateNamePrefix = maxNameLength - randomSuffixLength
 )
 
 // GenerateName returns base, truncated to 58 characters, followed by 5 random characters from s.
-func GenerateName(base string, s *sim.Stream) string {
-	if len(base) > maxGenerateLength {
-		base = base[:maxGenerateLength]
+func GenerateName(base string, s *sim.RandomStream) string {
+	if len(base) > maxGenerateNamePrefix {
+		base = base[:maxGenerateNamePrefix]
 	}
-	return base + RandomString(randomLength, s)
+	return base + RandomString(randomSuffixLength, s)
 }
 
 // RandomString returns n random characters from the alphabet of generated names.
-func RandomString(n int, s *sim.Stream) string {
+func RandomString(n int, s *sim.RandomStream) string {
 	b := make([]byte, n)
 	for i := range b {
 		b[i] = alphanums[s.IntN(len(alphanums))]
@@ -58,10 +58,10 @@ func SafeEncodeString(text string) string {
 }
 
 // NewUID returns a random (version 4) UUID as an object UID.
-func NewUID(s *sim.Stream) types.UID { return types.UID(NewUUID(s)) }
+func NewUID(s *sim.RandomStream) types.UID { return types.UID(NewUUID(s)) }
 
 // NewUUID returns a random (version 4) UUID as a string.
-func NewUUID(s *sim.Stream) string {
+func NewUUID(s *sim.RandomStream) string {
 	const digits = "0123456789abcdef"
 	var raw [16]byte
 	binary.BigEndian.PutUint64(raw[:8], s.Uint64())
@@ -95,9 +95,9 @@ func ComputeHash(template *corev1.PodTemplateSpec, collisionCount *int32) string
 
 // dumpForHash returns the text of an object that is hashed. The text lists every field of the type, so a release that
 // adds a field changes the hash. Fields added in v1.37 are removed when empty, so that hashes match those of v1.36.
-func dumpForHash(object any) string { return v137FieldRemover.Replace(dump.ForHash(object)) }
+func dumpForHash(object any) string { return newerFieldHashFilter.Replace(dump.ForHash(object)) }
 
-var v137FieldRemover = strings.NewReplacer(
+var newerFieldHashFilter = strings.NewReplacer(
 	" EvictionResponders:([]v1.EvictionResponder)<nil>", "",
 	" Protocol:(*v1.HTTPProtocol)<nil>", "",
 	" Mode:(*v1.GRPCProbeMode)<nil>", "",
@@ -106,10 +106,10 @@ var v137FieldRemover = strings.NewReplacer(
 	" User:(*int64)<nil>", "",
 )
 
-// RevisionData returns the data of a StatefulSet's or DaemonSet's ControllerRevision: a patch that restores the pod
+// ControllerRevisionData returns the data of a StatefulSet's or DaemonSet's ControllerRevision: a patch that restores the pod
 // template (pkg/controller/statefulset/stateful_set_utils.go getPatch, v1.36). It marshals JSON, so call it once per
 // generation, not on every sync.
-func RevisionData(template *corev1.PodTemplateSpec) ([]byte, error) {
+func ControllerRevisionData(template *corev1.PodTemplateSpec) ([]byte, error) {
 	raw, err := json.Marshal(template)
 	if err != nil {
 		return nil, err
@@ -137,11 +137,11 @@ func RevisionHash(data []byte, collisionCount *int32) string {
 // IsDefaultStorageClassAnnotation).
 const DefaultClassAnnotation = "storageclass.kubernetes.io/is-default-class"
 
-// ClaimProtection and VolumeProtection are the finalizers that block the deletion of in-use PVCs and PVs
+// ClaimProtection and PVProtectionFinalizer are the finalizers that block the deletion of in-use PVCs and PVs
 // (pkg/volume/util PVCProtectionFinalizer, PVProtectionFinalizer, v1.36).
 const (
-	ClaimProtection  = "kubernetes.io/pvc-protection"
-	VolumeProtection = "kubernetes.io/pv-protection"
+	PVCProtectionFinalizer = "kubernetes.io/pvc-protection"
+	PVProtectionFinalizer  = "kubernetes.io/pv-protection"
 )
 
 // ClaimName returns the name of the PVC behind a pod's volume, or "" if there is none. generated is true for an
@@ -177,9 +177,9 @@ func UsesClaim(pod *corev1.Pod, claim string) bool {
 	return false
 }
 
-// Attachable reports whether a volume must be attached to a node before it is mounted. Disks must be; host directories
+// VolumeNeedsAttach reports whether a volume must be attached to a node before it is mounted. Disks must be; host directories
 // and network file systems need not.
-func Attachable(volume *corev1.PersistentVolume) bool {
+func VolumeNeedsAttach(volume *corev1.PersistentVolume) bool {
 	s := &volume.Spec.PersistentVolumeSource
 	return s.HostPath == nil && s.Local == nil && s.NFS == nil && s.CephFS == nil && s.Glusterfs == nil &&
 		s.AzureFile == nil && s.Quobyte == nil
@@ -203,23 +203,23 @@ func sum256(text string) []byte {
 // NoProvisioner is the provisioner of StorageClasses whose volumes are created manually.
 const NoProvisioner = "kubernetes.io/no-provisioner"
 
-// ClassNameOf returns the name of a claim's StorageClass, or "" if it has none.
-func ClassNameOf(claim *corev1.PersistentVolumeClaim) string {
+// StorageClassOfClaim returns the name of a claim's StorageClass, or "" if it has none.
+func StorageClassOfClaim(claim *corev1.PersistentVolumeClaim) string {
 	if class, old := claim.Annotations[corev1.BetaStorageClassAnnotation]; old || claim.Spec.StorageClassName == nil {
 		return class
 	}
 	return *claim.Spec.StorageClassName
 }
 
-// HasClass reports whether a claim specifies a StorageClass, even an empty one. The beta annotation from before v1.6 is
+// HasStorageClass reports whether a claim specifies a StorageClass, even an empty one. The beta annotation from before v1.6 is
 // still honored and takes precedence over the field (component-helpers storage/volume/helpers.go, v0.36).
-func HasClass(claim *corev1.PersistentVolumeClaim) bool {
+func HasStorageClass(claim *corev1.PersistentVolumeClaim) bool {
 	_, old := claim.Annotations[corev1.BetaStorageClassAnnotation]
 	return old || claim.Spec.StorageClassName != nil
 }
 
-// ClassOfVolume returns the StorageClass of a volume, "" for none.
-func ClassOfVolume(v *corev1.PersistentVolume) string {
+// StorageClassOfVolume returns the StorageClass of a volume, "" for none.
+func StorageClassOfVolume(v *corev1.PersistentVolume) string {
 	if class, old := v.Annotations[corev1.BetaStorageClassAnnotation]; old {
 		return class
 	}
@@ -238,9 +238,9 @@ func ClaimReference(claim *corev1.PersistentVolumeClaim) *corev1.ObjectReference
 		Name: claim.Name, UID: claim.UID, ResourceVersion: claim.ResourceVersion}
 }
 
-// FindVolume returns the volume reserved for the claim, or else the smallest unbound volume that satisfies it, or nil
+// FindMatchingVolume returns the volume reserved for the claim, or else the smallest unbound volume that satisfies it, or nil
 // (pkg/volume FindMatchingVolume, v1.36). If usable is not nil, it filters the unbound volumes.
-func FindVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.PersistentVolume,
+func FindMatchingVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.PersistentVolume,
 	usable func(*corev1.PersistentVolume) bool) *corev1.PersistentVolume {
 	var best *corev1.PersistentVolume
 	wanted := claim.Spec.Resources.Requests[corev1.ResourceStorage]
@@ -255,7 +255,7 @@ func FindVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.Persisten
 		modes := !slices.ContainsFunc(claim.Spec.AccessModes, func(mode corev1.PersistentVolumeAccessMode) bool {
 			return !slices.Contains(v.Spec.AccessModes, mode)
 		})
-		if v.DeletionTimestamp != nil || !modes || ClassOfVolume(v) != ClassNameOf(claim) || size.Cmp(wanted) < 0 ||
+		if v.DeletionTimestamp != nil || !modes || StorageClassOfVolume(v) != StorageClassOfClaim(claim) || size.Cmp(wanted) < 0 ||
 			usable != nil && !usable(v) {
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 	"ksim/sim"
 )
 
-const cartTemplate = `
+const cartPodTemplateYAML = `
 metadata: {labels: {app: cart}}
 spec:
   topologySpreadConstraints:
@@ -23,7 +23,7 @@ spec:
      labelSelector: {matchLabels: {app: cart}}}
   containers: [{name: cart, image: "cart:2.3", resources: {requests: {cpu: 300m, memory: 200Mi}}}]`
 
-const webTemplate = `
+const webPodTemplateYAML = `
 metadata: {labels: {app: web}}
 spec:
   containers:
@@ -32,7 +32,7 @@ spec:
     ports: [{containerPort: 80}]
     resources: {requests: {cpu: 250m, memory: 128Mi}, limits: {memory: 256Mi}}`
 
-const dbTemplate = `
+const dbPodTemplateYAML = `
 metadata: {labels: {app: db}, annotations: {kubectl.kubernetes.io/restartedAt: "2026-11-22T11:45:36Z"}}
 spec:
   containers:
@@ -41,8 +41,8 @@ spec:
     ports: [{containerPort: 5432, name: pg}]
     resources: {requests: {cpu: 500m, memory: 512Mi}}`
 
-// storedTemplate returns a pod template as a controller sees it: defaulted, encoded and decoded again.
-func storedTemplate(t *testing.T, text string) *corev1.PodTemplateSpec {
+// roundTripPodTemplate returns a pod template as a controller sees it: defaulted, encoded and decoded again.
+func roundTripPodTemplate(t *testing.T, text string) *corev1.PodTemplateSpec {
 	d := &appsv1.Deployment{}
 	require.NoError(t, yaml.UnmarshalStrict([]byte(text), &d.Spec.Template))
 	SetDefaults(d)
@@ -55,15 +55,15 @@ func storedTemplate(t *testing.T, text string) *corev1.PodTemplateSpec {
 
 // The expected hashes were produced by kube-controller-manager v1.36.0 for these templates.
 func TestTemplateHashesMatchRealCluster(t *testing.T) {
-	assert.Equal(t, "5cbc979cf6", ComputeHash(storedTemplate(t, webTemplate), nil))
-	assert.Equal(t, "67b8679cbb", ComputeHash(storedTemplate(t, cartTemplate), nil))
-	data, err := RevisionData(storedTemplate(t, dbTemplate))
+	assert.Equal(t, "5cbc979cf6", ComputeHash(roundTripPodTemplate(t, webPodTemplateYAML), nil))
+	assert.Equal(t, "67b8679cbb", ComputeHash(roundTripPodTemplate(t, cartPodTemplateYAML), nil))
+	data, err := ControllerRevisionData(roundTripPodTemplate(t, dbPodTemplateYAML))
 	require.NoError(t, err)
 	assert.Equal(t, "5b65f78d84", RevisionHash(data, ptr.To[int32](0)))
 }
 
 func TestCollisionsChangeHashes(t *testing.T) {
-	template := storedTemplate(t, webTemplate)
+	template := roundTripPodTemplate(t, webPodTemplateYAML)
 	assert.NotEqual(t, ComputeHash(template, nil), ComputeHash(template, ptr.To[int32](1)))
 	assert.NotEqual(t, ComputeHash(template, ptr.To[int32](2)), ComputeHash(template, ptr.To[int32](1)))
 }

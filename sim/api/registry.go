@@ -28,16 +28,16 @@ import (
 var (
 	Namespaces = defineResource[corev1.Namespace]("v1", Resource{ShortNames: []string{"ns"},
 		Subresources: []string{"status", "finalize"}, Modeled: true})
-	Nodes = defineResource[corev1.Node]("v1", Resource{ShortNames: []string{"no"}, Prefix: "/registry/minions/",
+	Nodes = defineResource[corev1.Node]("v1", Resource{ShortNames: []string{"no"}, EtcdPrefix: "/registry/minions/",
 		Subresources: []string{"status", "proxy"}, Modeled: true})
 	Pods = defineResource[corev1.Pod]("v1", Resource{ShortNames: []string{"po"}, Categories: categoryAll, Namespaced: true,
 		Modeled: true,
 		Subresources: []string{"status", "binding", "eviction", "log", "exec", "attach", "portforward",
 			"ephemeralcontainers", "proxy", "resize"}})
 	Services = defineResource[corev1.Service]("v1", Resource{ShortNames: []string{"svc"}, Categories: categoryAll, Namespaced: true,
-		Prefix: "/registry/services/specs/", Subresources: []string{"status", "proxy"}, Modeled: true})
+		EtcdPrefix: "/registry/services/specs/", Subresources: []string{"status", "proxy"}, Modeled: true})
 	Endpoints = defineResource[corev1.Endpoints]("v1", Resource{Plural: "endpoints", ShortNames: []string{"ep"},
-		Namespaced: true, Prefix: "/registry/services/endpoints/", Modeled: true})
+		Namespaced: true, EtcdPrefix: "/registry/services/endpoints/", Modeled: true})
 	ConfigMaps = defineResource[corev1.ConfigMap]("v1", Resource{ShortNames: []string{"cm"}, Namespaced: true,
 		Modeled: true})
 	Secrets         = defineResource[corev1.Secret]("v1", Resource{Namespaced: true, Modeled: true})
@@ -49,7 +49,7 @@ var (
 	PersistentVolumeClaims = defineResource[corev1.PersistentVolumeClaim]("v1", Resource{ShortNames: []string{"pvc"},
 		Namespaced: true, Subresources: []string{"status"}, Modeled: true})
 	ReplicationControllers = defineResource[corev1.ReplicationController]("v1", Resource{ShortNames: []string{"rc"},
-		Categories: categoryAll, Namespaced: true, Prefix: "/registry/controllers/", Subresources: []string{"status", "scale"},
+		Categories: categoryAll, Namespaced: true, EtcdPrefix: "/registry/controllers/", Subresources: []string{"status", "scale"},
 		Modeled: true})
 	LimitRanges = defineResource[corev1.LimitRange]("v1", Resource{ShortNames: []string{"limits"}, Namespaced: true,
 		Modeled: true})
@@ -88,7 +88,7 @@ var (
 	EndpointSlices = defineResource[discoveryv1.EndpointSlice]("discovery.k8s.io/v1", Resource{Namespaced: true,
 		Modeled: true})
 	Ingresses = defineResource[networkingv1.Ingress]("networking.k8s.io/v1", Resource{Plural: "ingresses",
-		ShortNames: []string{"ing"}, Namespaced: true, Prefix: "/registry/ingress/", Subresources: []string{"status"}})
+		ShortNames: []string{"ing"}, Namespaced: true, EtcdPrefix: "/registry/ingress/", Subresources: []string{"status"}})
 	IngressClasses  = defineResource[networkingv1.IngressClass]("networking.k8s.io/v1", Resource{Plural: "ingressclasses"})
 	NetworkPolicies = defineResource[networkingv1.NetworkPolicy]("networking.k8s.io/v1", Resource{Plural: "networkpolicies",
 		ShortNames: []string{"netpol"}, Namespaced: true, Modeled: true})
@@ -159,27 +159,27 @@ func defineResource[T any, P interface {
 	Object
 }](apiVersion string, r Resource) *Resource {
 	r.New = func() Object { return P(new(T)) }
-	return completeResource(apiVersion, reflect.TypeFor[T]().Name(), r)
+	return fillResourceDefaults(apiVersion, reflect.TypeFor[T]().Name(), r)
 }
 
-// completeResource fills in the fields of r that are derived from its kind and its New function.
-func completeResource(apiVersion, kind string, r Resource) *Resource {
+// fillResourceDefaults fills in the fields of r that are derived from its kind and its New function.
+func fillResourceDefaults(apiVersion, kind string, r Resource) *Resource {
 	r.GVK = schema.FromAPIVersionAndKind(apiVersion, kind)
 	r.Singular = strings.ToLower(kind)
-	r.zero = r.New()
+	r.emptyObject = r.New()
 	if r.Plural == "" {
 		r.Plural = r.Singular + "s"
 	}
-	if r.Prefix == "" {
-		r.Prefix = "/registry/" + r.Plural + "/"
+	if r.EtcdPrefix == "" {
+		r.EtcdPrefix = "/registry/" + r.Plural + "/"
 	}
-	if spec, has := reflect.TypeOf(r.zero).Elem().FieldByName("Spec"); has {
+	if spec, has := reflect.TypeOf(r.emptyObject).Elem().FieldByName("Spec"); has {
 		r.specIndex = spec.Index[0]
 	}
-	if status, has := reflect.TypeOf(r.zero).Elem().FieldByName("Status"); has {
+	if status, has := reflect.TypeOf(r.emptyObject).Elem().FieldByName("Status"); has {
 		r.statusIndex = status.Index[0]
 	}
 	r.typeMeta = metav1.TypeMeta{APIVersion: apiVersion, Kind: kind}
-	r.envelope = envelopeFor(apiVersion, kind)
+	r.protobufPrefix = protobufEnvelopePrefix(apiVersion, kind)
 	return &r
 }

@@ -20,31 +20,31 @@ import (
 // Rarely used resources. Their objects are stored but no component acts on them, and they have no overhead until a
 // client requests them.
 var (
-	MutatingAdmissionPolicies = defineRare[admissionv1.MutatingAdmissionPolicy]("admissionregistration.k8s.io/v1",
+	MutatingAdmissionPolicies = defineRarelyUsedResource[admissionv1.MutatingAdmissionPolicy]("admissionregistration.k8s.io/v1",
 		Resource{Plural: "mutatingadmissionpolicies", Categories: []string{"api-extensions"}})
-	MutatingAdmissionPolicyBindings = defineRare[admissionv1.MutatingAdmissionPolicyBinding]("admissionregistration.k8s.io/v1",
+	MutatingAdmissionPolicyBindings = defineRarelyUsedResource[admissionv1.MutatingAdmissionPolicyBinding]("admissionregistration.k8s.io/v1",
 		Resource{Categories: []string{"api-extensions"}})
-	ValidatingAdmissionPolicies = defineRare[admissionv1.ValidatingAdmissionPolicy]("admissionregistration.k8s.io/v1",
+	ValidatingAdmissionPolicies = defineRarelyUsedResource[admissionv1.ValidatingAdmissionPolicy]("admissionregistration.k8s.io/v1",
 		Resource{Plural: "validatingadmissionpolicies", Categories: []string{"api-extensions"}, Subresources: []string{"status"}})
-	ValidatingAdmissionPolicyBindings = defineRare[admissionv1.ValidatingAdmissionPolicyBinding](
+	ValidatingAdmissionPolicyBindings = defineRarelyUsedResource[admissionv1.ValidatingAdmissionPolicyBinding](
 		"admissionregistration.k8s.io/v1", Resource{Categories: []string{"api-extensions"}})
-	ClusterTrustBundles    = defineRare[certificatesv1.ClusterTrustBundle]("certificates.k8s.io/v1", Resource{})
-	PodCertificateRequests = defineRare[certificatesv1.PodCertificateRequest]("certificates.k8s.io/v1", Resource{
+	ClusterTrustBundles    = defineRarelyUsedResource[certificatesv1.ClusterTrustBundle]("certificates.k8s.io/v1", Resource{})
+	PodCertificateRequests = defineRarelyUsedResource[certificatesv1.PodCertificateRequest]("certificates.k8s.io/v1", Resource{
 		Namespaced: true, Subresources: []string{"status"}})
-	IPAddresses = defineRare[networkingv1.IPAddress]("networking.k8s.io/v1", Resource{Plural: "ipaddresses",
+	IPAddresses = defineRarelyUsedResource[networkingv1.IPAddress]("networking.k8s.io/v1", Resource{Plural: "ipaddresses",
 		ShortNames: []string{"ip"}})
-	ServiceCIDRs         = defineRare[networkingv1.ServiceCIDR]("networking.k8s.io/v1", Resource{Subresources: []string{"status"}})
-	CSIStorageCapacities = defineRare[storagev1.CSIStorageCapacity]("storage.k8s.io/v1", Resource{
+	ServiceCIDRs         = defineRarelyUsedResource[networkingv1.ServiceCIDR]("networking.k8s.io/v1", Resource{Subresources: []string{"status"}})
+	CSIStorageCapacities = defineRarelyUsedResource[storagev1.CSIStorageCapacity]("storage.k8s.io/v1", Resource{
 		Plural: "csistoragecapacities", Namespaced: true})
-	VolumeAttributesClasses = defineRare[storagev1.VolumeAttributesClass]("storage.k8s.io/v1", Resource{
+	VolumeAttributesClasses = defineRarelyUsedResource[storagev1.VolumeAttributesClass]("storage.k8s.io/v1", Resource{
 		Plural: "volumeattributesclasses", ShortNames: []string{"vac"}})
-	DeviceClasses    = defineRare[resourcev1.DeviceClass]("resource.k8s.io/v1", Resource{Plural: "deviceclasses"})
-	DeviceTaintRules = defineRare[resourcev1.DeviceTaintRule]("resource.k8s.io/v1", Resource{Subresources: []string{"status"}})
-	ResourceClaims   = defineRare[resourcev1.ResourceClaim]("resource.k8s.io/v1", Resource{Namespaced: true,
+	DeviceClasses    = defineRarelyUsedResource[resourcev1.DeviceClass]("resource.k8s.io/v1", Resource{Plural: "deviceclasses"})
+	DeviceTaintRules = defineRarelyUsedResource[resourcev1.DeviceTaintRule]("resource.k8s.io/v1", Resource{Subresources: []string{"status"}})
+	ResourceClaims   = defineRarelyUsedResource[resourcev1.ResourceClaim]("resource.k8s.io/v1", Resource{Namespaced: true,
 		Subresources: []string{"status"}})
-	ResourceClaimTemplates   = defineRare[resourcev1.ResourceClaimTemplate]("resource.k8s.io/v1", Resource{Namespaced: true})
-	ResourceSlices           = defineRare[resourcev1.ResourceSlice]("resource.k8s.io/v1", Resource{})
-	StorageVersionMigrations = defineRare[migrationv1.StorageVersionMigration]("storagemigration.k8s.io/v1", Resource{
+	ResourceClaimTemplates   = defineRarelyUsedResource[resourcev1.ResourceClaimTemplate]("resource.k8s.io/v1", Resource{Namespaced: true})
+	ResourceSlices           = defineRarelyUsedResource[resourcev1.ResourceSlice]("resource.k8s.io/v1", Resource{})
+	StorageVersionMigrations = defineRarelyUsedResource[migrationv1.StorageVersionMigration]("storagemigration.k8s.io/v1", Resource{
 		Subresources: []string{"status"}})
 
 	// Kinds that have no Go type in k8s.io/api, or whose type has been removed from it.
@@ -52,39 +52,39 @@ var (
 		Resource{Plural: "podsecuritypolicies", ShortNames: []string{"psp"}})
 	CustomResourceDefinitions = defineUnstructured("apiextensions.k8s.io/v1", "CustomResourceDefinition",
 		Resource{Plural: "customresourcedefinitions", ShortNames: []string{"crd", "crds"},
-			Prefix: "/registry/apiextensions.k8s.io/customresourcedefinitions/", Categories: []string{"api-extensions"},
+			EtcdPrefix: "/registry/apiextensions.k8s.io/customresourcedefinitions/", Categories: []string{"api-extensions"},
 			Subresources: []string{"status"}})
 	APIServices = defineUnstructured("apiregistration.k8s.io/v1", "APIService",
-		Resource{Plural: "apiservices", Prefix: "/registry/apiregistration.k8s.io/apiservices/",
+		Resource{Plural: "apiservices", EtcdPrefix: "/registry/apiregistration.k8s.io/apiservices/",
 			Categories: []string{"api-extensions"}, Subresources: []string{"status"}})
 )
 
-// defineRare is like defineResource, but marks the resource as rarely used.
-func defineRare[T any, P interface {
+// defineRarelyUsedResource is like defineResource, but marks the resource as rarely used.
+func defineRarelyUsedResource[T any, P interface {
 	*T
 	Object
 }](apiVersion string, r Resource) *Resource {
-	r.Rare = true
+	r.RarelyUsed = true
 	return defineResource[T, P](apiVersion, r)
 }
 
-// defineUnstructured is like defineRare for a resource whose objects have no Go type.
+// defineUnstructured is like defineRarelyUsedResource for a resource whose objects have no Go type.
 func defineUnstructured(apiVersion, kind string, r Resource) *Resource {
 	gvk := schema.FromAPIVersionAndKind(apiVersion, kind)
-	r.Rare = true
+	r.RarelyUsed = true
 	r.New = func() Object {
 		u := &unstructured.Unstructured{}
 		u.SetGroupVersionKind(gvk)
 		return u
 	}
-	return completeResource(apiVersion, kind, r)
+	return fillResourceDefaults(apiVersion, kind, r)
 }
 
 // CustomResource returns the Resource for one version of a CustomResourceDefinition.
 func CustomResource(d *crd.Definition, v *crd.Version) *Resource {
 	n := &d.Spec.Names
 	r := Resource{Plural: n.Plural, ShortNames: n.ShortNames, Categories: n.Categories, Definition: d, Version: v,
-		Namespaced: d.Spec.Scope == "Namespaced", Prefix: "/registry/" + d.Spec.Group + "/" + n.Plural + "/"}
+		Namespaced: d.Spec.Scope == "Namespaced", EtcdPrefix: "/registry/" + d.Spec.Group + "/" + n.Plural + "/"}
 	if s := v.Subresources; s != nil && s.Status != nil {
 		r.Subresources = []string{"status"}
 	}
@@ -125,7 +125,7 @@ func (r *Resource) prepareCustomResource(u, old *unstructured.Unstructured, subr
 				u.Object["status"] = runtime.DeepCopyJSONValue(status)
 			}
 		}
-		if !sameContent(u.Object, old.Object, r.hasStatus()) {
+		if !sameCustomResourceContent(u.Object, old.Object, r.hasStatus()) {
 			u.SetGeneration(old.GetGeneration() + 1)
 		}
 	}
@@ -155,8 +155,8 @@ func (r *Resource) DefaultAndPrune(obj Object) (unknown []string) {
 	return r.Version.Schema.OpenAPIV3Schema.Prune(u.Object, true, "")
 }
 
-// Scales returns the Resource that describes the scale subresource, which is not stored.
-func Scales() *Resource {
+// ScaleSubresource returns the Resource that describes the scale subresource, which is not stored.
+func ScaleSubresource() *Resource {
 	return &Resource{GVK: autoscalingv1.SchemeGroupVersion.WithKind("Scale"), Plural: "scales", Namespaced: true,
 		New: func() Object { return &autoscalingv1.Scale{} }}
 }
@@ -169,8 +169,8 @@ func (r *Resource) ReplicasPath() []string {
 	return []string{"spec", "replicas"}
 }
 
-// sameContent reports whether two custom resources are equal, ignoring the fields that do not affect their generation.
-func sameContent(a, b map[string]any, hasStatus bool) bool {
+// sameCustomResourceContent reports whether two custom resources are equal, ignoring the fields that do not affect their generation.
+func sameCustomResourceContent(a, b map[string]any, hasStatus bool) bool {
 	without := func(m map[string]any) map[string]any {
 		kept := make(map[string]any, len(m))
 		for key, value := range m { // any order: entries are copied into another map

@@ -11,12 +11,12 @@ import (
 // Review resources. Creating one stores nothing: the API server returns the object with the result in its status
 // (pkg/registry/{authentication,authorization}, v1.36).
 var (
-	SelfSubjectReviews        = defineReview[authenticationv1.SelfSubjectReview]("authentication.k8s.io/v1", false)
-	TokenReviews              = defineReview[authenticationv1.TokenReview]("authentication.k8s.io/v1", false)
-	LocalSubjectAccessReviews = defineReview[authorizationv1.LocalSubjectAccessReview]("authorization.k8s.io/v1", true)
-	SelfSubjectAccessReviews  = defineReview[authorizationv1.SelfSubjectAccessReview]("authorization.k8s.io/v1", false)
-	SelfSubjectRulesReviews   = defineReview[authorizationv1.SelfSubjectRulesReview]("authorization.k8s.io/v1", false)
-	SubjectAccessReviews      = defineReview[authorizationv1.SubjectAccessReview]("authorization.k8s.io/v1", false)
+	SelfSubjectReviews        = defineReviewResource[authenticationv1.SelfSubjectReview]("authentication.k8s.io/v1", false)
+	TokenReviews              = defineReviewResource[authenticationv1.TokenReview]("authentication.k8s.io/v1", false)
+	LocalSubjectAccessReviews = defineReviewResource[authorizationv1.LocalSubjectAccessReview]("authorization.k8s.io/v1", true)
+	SelfSubjectAccessReviews  = defineReviewResource[authorizationv1.SelfSubjectAccessReview]("authorization.k8s.io/v1", false)
+	SelfSubjectRulesReviews   = defineReviewResource[authorizationv1.SelfSubjectRulesReview]("authorization.k8s.io/v1", false)
+	SubjectAccessReviews      = defineReviewResource[authorizationv1.SubjectAccessReview]("authorization.k8s.io/v1", false)
 )
 
 // ComponentStatuses is a virtual resource: the API server computes its objects on each request.
@@ -27,12 +27,12 @@ var ComponentStatuses = defineResource[corev1.ComponentStatus]("v1", Resource{Pl
 var allResources = slices.Concat(resources[:], []*Resource{ComponentStatuses, SelfSubjectReviews, TokenReviews,
 	LocalSubjectAccessReviews, SelfSubjectAccessReviews, SelfSubjectRulesReviews, SubjectAccessReviews})
 
-// Reviews returns the review resources, such as TokenReviews and SubjectAccessReviews.
-func Reviews() []*Resource { return allResources[len(resources)+1:] }
+// ReviewResources returns the review resources, such as TokenReviews and SubjectAccessReviews.
+func ReviewResources() []*Resource { return allResources[len(resources)+1:] }
 
-func defineReview[T any, P interface {
+func defineReviewResource[T any, P interface {
 	*T
 	Object
 }](apiVersion string, namespaced bool) *Resource {
-	return defineResource[T, P](apiVersion, Resource{Review: true, Modeled: true, Namespaced: namespaced})
+	return defineResource[T, P](apiVersion, Resource{IsReviewKind: true, Modeled: true, Namespaced: namespaced})
 }

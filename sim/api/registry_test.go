@@ -35,15 +35,15 @@ func TestResourceForAcceptsKubectlNames(t *testing.T) {
 }
 
 func TestUnmodeledResourcesHaveWarning(t *testing.T) {
-	assert.Equal(t, "ksim only stores a FlowSchema: requests do not queue by it", FlowSchemas.Warning())
+	assert.Equal(t, "ksim only stores a FlowSchema: requests do not queue by it", FlowSchemas.UnmodeledWarning())
 	for _, data := range []*Resource{Pods, ConfigMaps, Secrets, Roles, StorageClasses, PriorityClasses, PodTemplates} {
-		assert.Empty(t, data.Warning(), data.Plural)
+		assert.Empty(t, data.UnmodeledWarning(), data.Plural)
 	}
 }
 
 func TestCategoryAllMatchesKubectlGetAll(t *testing.T) {
 	var names []string
-	for _, r := range ResourcesIn("all") {
+	for _, r := range ResourcesInCategory("all") {
 		names = append(names, r.Plural)
 	}
 	assert.Equal(t, []string{"pods", "replicationcontrollers", "services", "daemonsets", "deployments", "replicasets",
@@ -68,8 +68,8 @@ func TestEveryResourceIsFoundByAllItsNames(t *testing.T) {
 		require.Same(t, r, ResourceOf(r.New()), r)
 		require.Same(t, r, ResourceFor(r.Plural))
 		require.Same(t, r, ResourceFor(r.Singular))
-		require.False(t, keys[r.Prefix], r.Prefix)
-		keys[r.Prefix] = true
+		require.False(t, keys[r.EtcdPrefix], r.EtcdPrefix)
+		keys[r.EtcdPrefix] = true
 		assert.Equal(t, r.Singular, strings.ToLower(r.GVK.Kind))
 		for _, name := range r.ShortNames {
 			require.Nil(t, names[name], name)
@@ -84,13 +84,13 @@ func TestEventNameMatchesTraceFormat(t *testing.T) {
 	pod.Name = "web-1"
 	pod.Namespace = "default"
 	pod.ResourceVersion = "42"
-	assert.Equal(t, "pod/default/web-1", EventName(pod))
-	assert.Equal(t, "node/worker-1", ResourceEventName(Nodes, "ignored", "worker-1"))
+	assert.Equal(t, "pod/default/web-1", TraceObjectName(pod))
+	assert.Equal(t, "node/worker-1", TraceNameForResource(Nodes, "ignored", "worker-1"))
 	assert.Equal(t, int64(42), Revision(pod))
 	assert.Equal(t, "default/web-1", KeyOf(pod).String())
 	other := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "Thing"}}
 	other.SetName("x")
-	assert.Equal(t, "object/x", EventName(other))
+	assert.Equal(t, "object/x", TraceObjectName(other))
 	assert.Equal(t, int64(0), Revision(other))
 }
 
@@ -111,11 +111,11 @@ func TestAPIVersionsAreServedInExpectedReleases(t *testing.T) {
 		{"apiextensions.k8s.io/v1", "CustomResourceDefinition", 16, 0}, {"resource.k8s.io/v1", "ResourceClaim", 34, 0},
 		{"v1", "Pod", 11, 0},
 	} {
-		first, last, ok := ServedRange(schema.FromAPIVersionAndKind(row.apiVersion, row.kind))
+		first, last, ok := ServedMinorRange(schema.FromAPIVersionAndKind(row.apiVersion, row.kind))
 		assert.True(t, ok, row)
 		assert.Equal(t, [2]int{row.first, row.last}, [2]int{first, last}, row)
 	}
-	_, _, ok := ServedRange(schema.FromAPIVersionAndKind("v1", "Deployment"))
+	_, _, ok := ServedMinorRange(schema.FromAPIVersionAndKind("v1", "Deployment"))
 	assert.False(t, ok)
 }
 
@@ -126,9 +126,9 @@ func TestUnservedResourcesAreNotFound(t *testing.T) {
 	assert.Same(t, EndpointSlices, ReleaseOf(17).ResourceFor("endpointslices"))
 	assert.Same(t, PodSecurityPolicies, ReleaseOf(24).ResourceFor("psp"))
 	assert.Nil(t, ReleaseOf(25).ResourceFor("psp"))
-	assert.Equal(t, "policy/v1beta1", ReleaseOf(20).DisplayVersion(PodDisruptionBudgets))
-	assert.Equal(t, "policy/v1", ReleaseOf(21).DisplayVersion(PodDisruptionBudgets))
-	assert.Equal(t, "autoscaling/v2beta2", ReleaseOf(20).DisplayVersion(HorizontalPodAutoscalers))
+	assert.Equal(t, "policy/v1beta1", ReleaseOf(20).DisplayAPIVersion(PodDisruptionBudgets))
+	assert.Equal(t, "policy/v1", ReleaseOf(21).DisplayAPIVersion(PodDisruptionBudgets))
+	assert.Equal(t, "autoscaling/v2beta2", ReleaseOf(20).DisplayAPIVersion(HorizontalPodAutoscalers))
 }
 
 func TestOlderAPIVersionsKeepTheirDefaults(t *testing.T) {
@@ -143,7 +143,7 @@ func TestOlderAPIVersionsKeepTheirDefaults(t *testing.T) {
 		require.NoError(t, err)
 		read, err := m.Decode(text2)
 		require.NoError(t, err)
-		require.Empty(t, read.Unknown)
+		require.Empty(t, read.StrictErrors)
 		SetDefaults(read.Object)
 		return read.Object
 	}

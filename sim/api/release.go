@@ -15,9 +15,9 @@ const (
 	DefaultMinor = 36
 )
 
-// ConfirmedMinor is the newest release whose behavior was verified against the kubernetes/kubernetes source. For later
+// NewestVerifiedMinor is the newest release whose behavior was verified against the kubernetes/kubernetes source. For later
 // releases only the libraries were checked (tools/upstream); everything else is carried over from this release.
-const ConfirmedMinor = 37
+const NewestVerifiedMinor = 37
 
 // Release describes a Kubernetes release and the behavior that distinguishes it from other releases. Values that a flag
 // can override hold the flag's default. Unless noted otherwise, each value applies to the .0 patch release; "from v1.N"
@@ -49,7 +49,7 @@ func ParseRelease(text string) (*Release, error) {
 		}
 		if err == nil && parts[0] == "1" && OldestMinor <= minor && minor <= NewestMinor && patch >= 0 {
 			if len(parts) == 2 {
-				patch = defaultPatch(minor)
+				patch = defaultPatchVersion(minor)
 			}
 			return releaseOf(minor, patch), nil
 		}
@@ -58,15 +58,15 @@ func ParseRelease(text string) (*Release, error) {
 		"as v1.%d or v1.%d.0)", text, OldestMinor, NewestMinor, DefaultMinor, DefaultMinor)
 }
 
-// defaultPatch returns the patch release used when only a minor is given. It is 0, unless the .0 release had a
+// defaultPatchVersion returns the patch release used when only a minor is given. It is 0, unless the .0 release had a
 // regression that would make scenarios end differently than on nearly all real clusters of that minor; then it is the
 // first fixed patch.
-func defaultPatch(minor int) int {
-	return valueForMinor(minor, 0, fromMinor(27, 9), fromMinor(28, 5), fromMinor(29, 0))
+func defaultPatchVersion(minor int) int {
+	return valueForMinor(minor, 0, valueSinceMinor(27, 9), valueSinceMinor(28, 5), valueSinceMinor(29, 0))
 }
 
 // ReleaseOf returns the release for a supported minor version, at its default patch level.
-func ReleaseOf(minor int) *Release { return releaseOf(minor, defaultPatch(minor)) }
+func ReleaseOf(minor int) *Release { return releaseOf(minor, defaultPatchVersion(minor)) }
 
 func releaseOf(minor, patch int) *Release {
 	r := &Release{
@@ -93,36 +93,36 @@ func releaseOf(minor, patch int) *Release {
 type BugFixes struct {
 	// a pending eviction is canceled once the pod tolerates the remaining taints indefinitely
 	CancelsToleratedEviction      bool
-	ReadyAwaitsStartup            bool // a container without a readiness probe is not ready until it has started
+	ReadinessWaitsForStartup      bool // a container without a readiness probe is not ready until it has started
 	StartupProbeSyncsPod          bool // a startup probe result takes effect immediately, not at the pod's next sync
 	JobDeadlineRequeued           bool // every Job sync, not just the first, requeues the Job for its deadline
 	LateFinalizersNoticed         bool // the garbage collector handles finalizers that are added after deletion has begun
 	StatefulSetHealthUsesMinReady bool // a StatefulSet pod counts as healthy only after minReadySeconds
-	LastEndpointRemoved           bool // the last API server removes its address from the kubernetes Service on shutdown
+	LastAPIServerEndpointRemoved  bool // the last API server removes its address from the kubernetes Service on shutdown
 }
 
 func bugFixesOf(minor, patch int) BugFixes {
 	from := func(first int, backports ...versionedValue[int]) bool {
 		return minor >= first || slices.ContainsFunc(backports, func(c versionedValue[int]) bool {
-			return minor == c.minor && patch >= c.value
+			return minor == c.sinceMinor && patch >= c.value
 		})
 	}
 	// The PR numbers refer to kubernetes/kubernetes. The fixed releases come from the changelogs.
 	return BugFixes{
 		// fixed by Kubernetes PR 93722
-		CancelsToleratedEviction: from(19, fromMinor(16, 15), fromMinor(17, 12), fromMinor(18, 9)),
+		CancelsToleratedEviction: from(19, valueSinceMinor(16, 15), valueSinceMinor(17, 12), valueSinceMinor(18, 9)),
 		// fixed by Kubernetes PR 92196
-		ReadyAwaitsStartup: from(19, fromMinor(18, 6)),
+		ReadinessWaitsForStartup: from(19, valueSinceMinor(18, 6)),
 		// fixed by Kubernetes PR 98376
 		StartupProbeSyncsPod: from(21),
 		// fixed by Kubernetes PR 110294
-		JobDeadlineRequeued: from(25, fromMinor(22, 12), fromMinor(23, 9), fromMinor(24, 3)),
+		JobDeadlineRequeued: from(25, valueSinceMinor(22, 12), valueSinceMinor(23, 9), valueSinceMinor(24, 3)),
 		// fixed by Kubernetes PR 81081; release inferred from its date
 		LateFinalizersNoticed: from(16),
 		// fixed by Kubernetes PR 130909
 		StatefulSetHealthUsesMinReady: from(34),
 		// fixed by Kubernetes PR 116685
-		LastEndpointRemoved: from(28),
+		LastAPIServerEndpointRemoved: from(28),
 	}
 }
 
@@ -134,7 +134,7 @@ func (r *Release) MinorVersion() string { return fmt.Sprintf("v1.%d", r.Minor) }
 
 // Name returns the shortest version string that identifies the release, such as v1.36, v1.36.2 or v1.28.0.
 func (r *Release) Name() string {
-	if r.Patch == defaultPatch(r.Minor) {
+	if r.Patch == defaultPatchVersion(r.Minor) {
 		return r.MinorVersion()
 	}
 	return r.Version()
@@ -186,7 +186,7 @@ var bundledImages = [...]BundledImages{
 // NodeLifecycleFacts describes how a release detects an unreachable node and handles its pods.
 type NodeLifecycleFacts struct {
 	NodeMonitorGracePeriod   time.Duration
-	TaintOneTickLate         bool // the NoExecute taint is based on the node status written in the previous monitor pass
+	TaintsOnNextPass         bool // the NoExecute taint is based on the node status written in the previous monitor pass
 	TaintNodesByCondition    bool // node conditions are reflected as NoSchedule taints
 	TaintBasedEvictions      bool // if false, pods are deleted after --pod-eviction-timeout, without taints
 	PodEvictionTimeoutFlag   bool // --pod-eviction-timeout and --enable-taint-manager exist
@@ -201,15 +201,15 @@ type NodeLifecycleFacts struct {
 	DisruptionExclusionLabel bool // the node.kubernetes.io/exclude-disruption label is honored
 	MasterNamesExcluded      bool // nodes with "master" names are excluded from their zone's health calculation
 	DeletesTaintedPodsOnce   bool // taint eviction keeps tracking a pod it deleted until the pod is gone
-	TaintRestored            bool // a NoExecute taint that was removed from an unreachable node is added again
+	ReaddsRemovedTaint       bool // a NoExecute taint that was removed from an unreachable node is added again
 }
 
 func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 	return NodeLifecycleFacts{
 		// Source: pkg/controller/nodelifecycle/config/v1alpha1/defaults.go in v1.31 and v1.32.
-		NodeMonitorGracePeriod: valueForMinor(minor, 40*time.Second, fromMinor(32, 50*time.Second)),
+		NodeMonitorGracePeriod: valueForMinor(minor, 40*time.Second, valueSinceMinor(32, 50*time.Second)),
 		// Source: pkg/controller/nodelifecycle/node_lifecycle_controller.go in v1.33 and v1.34.
-		TaintOneTickLate: minor <= 33,
+		TaintsOnNextPass: minor <= 33,
 		// Beta in v1.12, GA in v1.17. Source: pkg/features/kube_features.go in v1.11 and v1.12.
 		TaintNodesByCondition: minor >= 12,
 		// Beta in v1.13, GA in v1.18. Source: pkg/features/kube_features.go in v1.12 and v1.14.
@@ -241,7 +241,7 @@ func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 		// Source: pkg/controller/tainteviction/timed_workers.go in v1.32 and v1.33.
 		DeletesTaintedPodsOnce: minor <= 32,
 		// Source: markNodeForTainting in pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.18 and v1.19.
-		TaintRestored: minor >= 19,
+		ReaddsRemovedTaint: minor >= 19,
 	}
 }
 
@@ -250,12 +250,12 @@ type KubeletFacts struct {
 	NodeLeases                bool          // heartbeats use a Lease; if false, they use node status updates only
 	NodeStatusReportFrequency time.Duration // how often the kubelet posts an unchanged node status
 	// clients detect a dead HTTP/2 connection after 30s idle plus a 15s ping timeout
-	HTTP2HealthCheck          bool
-	ClosesConnections         bool // the kubelet closes its connections after two failed heartbeats
-	StartupProbes             bool
-	PodReadyToStartContainers bool // the kubelet sets the PodReadyToStartContainers condition
-	GracefulNodeShutdown      bool // graceful node shutdown is available if configured
-	RestartAtBackoffExpiry    bool // a pod worker wakes when the restart backoff expires, not at its next resync
+	HTTP2HealthCheck             bool
+	ReconnectsOnHeartbeatFailure bool // the kubelet closes its connections after two failed heartbeats
+	StartupProbes                bool
+	PodReadyToStartContainers    bool // the kubelet sets the PodReadyToStartContainers condition
+	GracefulNodeShutdown         bool // graceful node shutdown is available if configured
+	RestartAtBackoffExpiry       bool // a pod worker wakes when the restart backoff expires, not at its next resync
 	// a deleted pod becomes Succeeded or Failed before it is removed; if false, it stays Running
 	DeletedPodsAreTerminal      bool
 	TerminalAfterContainersStop bool // a pod becomes Succeeded or Failed only once none of its containers can run
@@ -270,11 +270,11 @@ func kubeletFacts(minor int) KubeletFacts {
 		NodeLeases: minor >= 14,
 		// Without Leases, the status is posted at every nodeStatusUpdateFrequency (10s). Source:
 		// pkg/kubelet/apis/config/v1beta1/defaults.go in v1.14, v1.16 and v1.17.
-		NodeStatusReportFrequency: valueForMinor(minor, 10*time.Second, fromMinor(14, time.Minute), fromMinor(17, 5*time.Minute)),
+		NodeStatusReportFrequency: valueForMinor(minor, 10*time.Second, valueSinceMinor(14, time.Minute), valueSinceMinor(17, 5*time.Minute)),
 		// Source: pkg/util/net/http.go in apimachinery v0.19.0 and v0.20.0.
 		HTTP2HealthCheck: minor >= 20,
 		// Source: buildKubeletClientConfig in cmd/kubelet/app/server.go, v1.22 and v1.23.
-		ClosesConnections: minor <= 22,
+		ReconnectsOnHeartbeatFailure: minor <= 22,
 		// Feature gate StartupProbe: beta in v1.18, GA in v1.20 (pkg/features/kube_features.go, v1.17 and v1.18).
 		StartupProbes: minor >= 18,
 		// Feature gate PodReadyToStartContainersCondition: beta in v1.29 (pkg/features/kube_features.go).
@@ -298,13 +298,14 @@ func kubeletFacts(minor int) KubeletFacts {
 
 // SchedulerFacts describes the release-specific behavior of kube-scheduler.
 type SchedulerFacts struct {
-	UnschedulableFlush     time.Duration // maximum time in the unschedulable pool without a cluster event; 0 means unlimited
-	QueueingHints          bool
-	PopFromBackoffQ        bool // an idle scheduler pops pods from the backoff queue early
-	AsyncPreemption        bool
-	DefaultSpreading       bool // default topology spread constraints apply: maxSkew 3 per hostname, 5 per zone
-	Scores                 ScoreWeights
-	SchedulesDaemonSetPods bool // if false, the DaemonSet controller sets nodeName itself
+	// maximum time in the unschedulable pool without a cluster event; 0 means unlimited
+	MaxUnschedulableDuration time.Duration
+	QueueingHints            bool
+	PopFromBackoffQ          bool // an idle scheduler pops pods from the backoff queue early
+	AsyncPreemption          bool
+	DefaultSpreading         bool // default topology spread constraints apply: maxSkew 3 per hostname, 5 per zone
+	Scores                   ScoreWeights
+	SchedulesDaemonSetPods   bool // if false, the DaemonSet controller sets nodeName itself
 }
 
 // ScoreWeights holds the weights of the scheduler's default score plugins. A weight of 0 means that the release lacks
@@ -320,21 +321,21 @@ type ScoreWeights struct {
 // that.
 func scoreWeights(minor int) ScoreWeights {
 	return ScoreWeights{
-		TaintToleration:                 valueForMinor[int64](minor, 1, fromMinor[int64](23, 3)),
-		NodeAffinity:                    valueForMinor[int64](minor, 1, fromMinor[int64](23, 2)),
-		PodTopologySpread:               valueForMinor[int64](minor, 0, fromMinor[int64](18, 1), fromMinor[int64](19, 2)),
-		InterPodAffinity:                valueForMinor[int64](minor, 1, fromMinor[int64](23, 2)),
+		TaintToleration:                 valueForMinor[int64](minor, 1, valueSinceMinor[int64](23, 3)),
+		NodeAffinity:                    valueForMinor[int64](minor, 1, valueSinceMinor[int64](23, 2)),
+		PodTopologySpread:               valueForMinor[int64](minor, 0, valueSinceMinor[int64](18, 1), valueSinceMinor[int64](19, 2)),
+		InterPodAffinity:                valueForMinor[int64](minor, 1, valueSinceMinor[int64](23, 2)),
 		NodeResourcesFit:                1,
 		NodeResourcesBalancedAllocation: 1,
 		ImageLocality:                   1,
-		SelectorSpread:                  valueForMinor[int64](minor, 1, fromMinor[int64](20, 0)),
+		SelectorSpread:                  valueForMinor[int64](minor, 1, valueSinceMinor[int64](20, 0)),
 	}
 }
 
 func schedulerFacts(minor int) SchedulerFacts {
 	return SchedulerFacts{
 		// Source: pkg/scheduler/internal/queue/scheduling_queue.go in v1.13, v1.14, v1.23 and v1.24.
-		UnschedulableFlush: valueForMinor(minor, 0, fromMinor(14, time.Minute), fromMinor(24, 5*time.Minute)),
+		MaxUnschedulableDuration: valueForMinor(minor, 0, valueSinceMinor(14, time.Minute), valueSinceMinor(24, 5*time.Minute)),
 		// Feature gate SchedulerQueueingHints: beta and on in v1.32, GA in v1.34 (pkg/features/kube_features.go).
 		QueueingHints: minor >= 32,
 		// Feature gates SchedulerPopFromBackoffQ and SchedulerAsyncPreemption: beta and on in v1.33
@@ -351,16 +352,18 @@ func schedulerFacts(minor int) SchedulerFacts {
 
 // versionedValue is a value that takes effect in a given minor release.
 type versionedValue[T any] struct {
-	minor int
-	value T
+	sinceMinor int
+	value      T
 }
 
-func fromMinor[T any](minor int, value T) versionedValue[T] { return versionedValue[T]{minor, value} }
+func valueSinceMinor[T any](minor int, value T) versionedValue[T] {
+	return versionedValue[T]{minor, value}
+}
 
 // valueForMinor returns the value of the last change at or before the given minor release, or first if there is none.
 func valueForMinor[T any](minor int, first T, changes ...versionedValue[T]) T {
 	for _, c := range changes {
-		if minor >= c.minor {
+		if minor >= c.sinceMinor {
 			first = c.value
 		}
 	}

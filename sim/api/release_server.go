@@ -46,14 +46,15 @@ type ElectionFacts struct {
 	MultiLocks      bool // the "endpointsleases" and "configmapsleases" lock types are supported
 	OnlyLeaseLocks  bool // flag validation rejects every lock type except "leases"
 
-	AcquiresUnheldLocks       bool // a lock record without a holder can be acquired immediately
-	UsesRecordedLeaseDuration bool // candidates use the lease duration in the lock record; if false, they use their own flag
-	RenewFastPath             bool // a leader updates its lock without reading it first
-	ReleaseReadsLock          bool // a leader reads the lock before releasing it
-	ReleaseRetries            bool // releasing the lock is retried after a conflict
-	ElectionCheck             bool // kube-controller-manager's health check fails if it stops renewing its lock
-	ManagerLostExit           Exit // how kube-controller-manager exits when it fails to renew its lock
-	SchedulerLostExit         Exit // how kube-scheduler exits when it fails to renew its lock
+	AcquiresUnheldLocks bool // a lock record without a holder can be acquired immediately
+	// candidates use the lease duration in the lock record; if false, they use their own flag
+	UsesRecordedLeaseDuration bool
+	RenewFastPath             bool        // a leader updates its lock without reading it first
+	ReleaseReadsLock          bool        // a leader reads the lock before releasing it
+	ReleaseRetries            bool        // releasing the lock is retried after a conflict
+	LeaderElectionHealthCheck bool        // kube-controller-manager's health check fails if it stops renewing its lock
+	ManagerExitOnLockLoss     ProcessExit // how kube-controller-manager exits when it fails to renew its lock
+	SchedulerExitOnLockLoss   ProcessExit // how kube-scheduler exits when it fails to renew its lock
 	// ManagerReleasesLock makes kube-controller-manager handle SIGTERM, release its lock and always exit with status 0
 	// (ControllerManagerReleaseLeaderElectionLockOnExit, alpha in v1.36).
 	ManagerReleasesLock     bool
@@ -70,8 +71,8 @@ const (
 	HalfRenewDeadlineTimeout
 )
 
-// Exit describes how a program terminates itself.
-type Exit struct {
+// ProcessExit describes how a program terminates itself.
+type ProcessExit struct {
 	Code    int
 	Message string // the last message the program logs
 }
@@ -90,10 +91,10 @@ func electionFacts(minor int) ElectionFacts {
 	return ElectionFacts{
 		// Source: pkg/controller/apis/config/v1alpha1/defaults.go and
 		// pkg/scheduler/apis/config/{v1alpha1,v1beta1}/defaults.go in v1.16, v1.17 and v1.20.
-		LeaderElectLock: valueForMinor(minor, EndpointsLock, fromMinor(17, EndpointsLeasesLock), fromMinor(20, LeasesLock)),
+		LeaderElectLock: valueForMinor(minor, EndpointsLock, valueSinceMinor(17, EndpointsLeasesLock), valueSinceMinor(20, LeasesLock)),
 		// Sources: cmd/kube-controller-manager/app/options/options.go in v1.11 and v1.12; leaderelection.go in client-go v8
 		// (no timeout) and v9 (a timeout per renewal round); NewFromKubeconfig in v1.20 and v1.21.
-		ElectionTimeouts: valueForMinor(minor, NoLockTimeout, fromMinor(12, RenewDeadlineTimeout), fromMinor(21, HalfRenewDeadlineTimeout)),
+		ElectionTimeouts: valueForMinor(minor, NoLockTimeout, valueSinceMinor(12, RenewDeadlineTimeout), valueSinceMinor(21, HalfRenewDeadlineTimeout)),
 		// Source: tools/leaderelection/resourcelock/interface.go in client-go v10 (Kubernetes v1.13), v11 (v1.14), v0.17,
 		// v0.23 and v0.24.
 		LeaseLocks: minor >= 14, AnnotationLocks: minor <= 23, MultiLocks: minor >= 17 && minor <= 26,
@@ -105,14 +106,14 @@ func electionFacts(minor int) ElectionFacts {
 		AcquiresUnheldLocks: minor >= 14, UsesRecordedLeaseDuration: minor >= 27, RenewFastPath: minor >= 30, ReleaseReadsLock: minor >= 34,
 		ReleaseRetries: minor >= 37,
 		// Source: cmd/kube-controller-manager/app/controllermanager.go in v1.12 and v1.13.
-		ElectionCheck: minor >= 13,
+		LeaderElectionHealthCheck: minor >= 13,
 		// Fatalf exits with status 255. Source: cmd/kube-controller-manager/app/controllermanager.go in v1.23, v1.24, v1.35
 		// and v1.36.
-		ManagerLostExit: valueForMinor(minor, Exit{255, "leaderelection lost"}, fromMinor(24, Exit{1, "leaderelection lost"}),
-			fromMinor(36, Exit{1, "leaderelection lost/stopped"})),
+		ManagerExitOnLockLoss: valueForMinor(minor, ProcessExit{255, "leaderelection lost"}, valueSinceMinor(24, ProcessExit{1, "leaderelection lost"}),
+			valueSinceMinor(36, ProcessExit{1, "leaderelection lost/stopped"})),
 		// Source: cmd/kube-scheduler/app/server.go in v1.15, v1.16, v1.21, v1.22 and v1.23.
-		SchedulerLostExit: valueForMinor(minor, Exit{1, "lost lease"}, fromMinor(16, Exit{255, "leaderelection lost"}),
-			fromMinor(22, Exit{1, "leaderelection lost"}), fromMinor(23, Exit{1, "Leaderelection lost"})),
+		SchedulerExitOnLockLoss: valueForMinor(minor, ProcessExit{1, "lost lease"}, valueSinceMinor(16, ProcessExit{255, "leaderelection lost"}),
+			valueSinceMinor(22, ProcessExit{1, "leaderelection lost"}), valueSinceMinor(23, ProcessExit{1, "Leaderelection lost"})),
 		// Source: cmd/kube-scheduler/app/server.go in v1.21 and v1.22.
 		SchedulerHandlesSIGTERM: minor >= 22,
 	}
@@ -146,8 +147,8 @@ type ProbeSet struct {
 	InitialDelaySeconds          int32 // initial delay of the liveness probe
 }
 
-// EtcdctlGet represents the exec probe `etcdctl get foo`, a linearizable read, which kubeadm used up to v1.14.
-const EtcdctlGet = "etcdctl get foo"
+// EtcdctlGetProbeCommand represents the exec probe `etcdctl get foo`, a linearizable read, which kubeadm used up to v1.14.
+const EtcdctlGetProbeCommand = "etcdctl get foo"
 
 // The labels and taints of control-plane nodes.
 const (
@@ -163,15 +164,15 @@ func kubeadmFacts(minor int) KubeadmFacts {
 		// Feature gate ControlPlaneKubeletLocalMode: beta and on in v1.33, GA in v1.35 (cmd/kubeadm/app/features).
 		KubeletLocalAPIServer: minor >= 33,
 		// Sources: KEP-3935 and kubernetes/website#42218.
-		KubeletSkew: valueForMinor(minor, 2, fromMinor(28, 3)),
+		KubeletSkew: valueForMinor(minor, 2, valueSinceMinor(28, 3)),
 		// Source: cmd/kubeadm/app/constants/constants.go in v1.28 and v1.29.
-		KubeadmKubeletSkew: valueForMinor(minor, 1, fromMinor(29, 3)),
+		KubeadmKubeletSkew: valueForMinor(minor, 1, valueSinceMinor(29, 3)),
 		// Source: cmd/kubeadm/app/phases/markcontrolplane/markcontrolplane.go in v1.19, v1.20 and v1.24.
 		ControlPlaneLabels: slices.Clone(valueForMinor(minor, []string{LabelMaster},
-			fromMinor(20, []string{LabelMaster, LabelControlPlane}), fromMinor(24, []string{LabelControlPlane}))),
+			valueSinceMinor(20, []string{LabelMaster, LabelControlPlane}), valueSinceMinor(24, []string{LabelControlPlane}))),
 		// Source: cmd/kubeadm/app/util/config/initconfiguration.go in v1.20, v1.24 and v1.25.
 		ControlPlaneTaints: slices.Clone(valueForMinor(minor, []string{LabelMaster},
-			fromMinor(24, []string{LabelMaster, LabelControlPlane}), fromMinor(25, []string{LabelControlPlane}))),
+			valueSinceMinor(24, []string{LabelMaster, LabelControlPlane}), valueSinceMinor(25, []string{LabelControlPlane}))),
 		// Feature gate EtcdLearnerMode: beta and on in v1.29, GA in v1.32 (cmd/kubeadm/app/features).
 		EtcdLearnerJoin: minor >= 29,
 		// Source: cmd/kubeadm/app/phases/upgrade/postupgrade.go in v1.27 and v1.28.
@@ -191,16 +192,16 @@ func staticPodProbes(minor int) StaticPodProbes {
 	health := ProbeSet{Liveness: "/healthz", Startup: "/healthz", InitialDelaySeconds: 10}
 	server := ProbeSet{Liveness: "/livez", Readiness: "/readyz", Startup: "/livez", InitialDelaySeconds: 10}
 	return StaticPodProbes{
-		APIServer:         valueForMinor(minor, old, fromMinor(19, server)),
-		ControllerManager: valueForMinor(minor, old, fromMinor(19, health)),
-		Scheduler:         valueForMinor(minor, old, fromMinor(19, health), fromMinor(32, server)),
+		APIServer:         valueForMinor(minor, old, valueSinceMinor(19, server)),
+		ControllerManager: valueForMinor(minor, old, valueSinceMinor(19, health)),
+		Scheduler:         valueForMinor(minor, old, valueSinceMinor(19, health), valueSinceMinor(32, server)),
 		Etcd: valueForMinor(minor,
-			ProbeSet{Liveness: EtcdctlGet, InitialDelaySeconds: 15},
-			fromMinor(15, ProbeSet{Liveness: "/health", InitialDelaySeconds: 15}),
-			fromMinor(19, ProbeSet{Liveness: "/health", Startup: "/health", InitialDelaySeconds: 10}),
-			fromMinor(25, ProbeSet{Liveness: "/health?exclude=NOSPACE&serializable=true", Startup: "/health?serializable=false",
+			ProbeSet{Liveness: EtcdctlGetProbeCommand, InitialDelaySeconds: 15},
+			valueSinceMinor(15, ProbeSet{Liveness: "/health", InitialDelaySeconds: 15}),
+			valueSinceMinor(19, ProbeSet{Liveness: "/health", Startup: "/health", InitialDelaySeconds: 10}),
+			valueSinceMinor(25, ProbeSet{Liveness: "/health?exclude=NOSPACE&serializable=true", Startup: "/health?serializable=false",
 				InitialDelaySeconds: 10}),
-			fromMinor(31, ProbeSet{Liveness: "/livez", Readiness: "/readyz", Startup: "/readyz", InitialDelaySeconds: 10})),
+			valueSinceMinor(31, ProbeSet{Liveness: "/livez", Readiness: "/readyz", Startup: "/readyz", InitialDelaySeconds: 10})),
 	}
 }
 
@@ -219,7 +220,7 @@ type WorkloadFacts struct {
 	JobAwaitsPodTermination        bool // a Job finishes only after its last pod has terminated
 	JobSuspendResetsStart          bool // suspending a Job clears its startTime
 	JobTTL                         bool // Jobs support ttlSecondsAfterFinished
-	CronJobsQueued                 bool // each CronJob is synced when it is due; if false, all are polled every 10s
+	CronJobsUseWorkQueue           bool // each CronJob is synced when it is due; if false, all are polled every 10s
 	CronJobScheduledTime           bool // a CronJob's Jobs are annotated with their scheduled time
 	StatefulSetMaxUnavailable      bool
 	DaemonSetMaxSurge              bool
@@ -250,13 +251,13 @@ type WorkloadFacts struct {
 	EndpointSliceMirroring       bool // manually created Endpoints are mirrored to EndpointSlices
 	EndpointSliceProxying        bool // kube-proxy reads EndpointSlices
 	// a pod whose Node is gone is skipped; if false, its Service's slices are not updated at all
-	SlicesSkipLostNodes       bool
-	EndpointsDropTerminal     bool // a terminal pod is never an endpoint, regardless of its restartPolicy
-	EndpointsTruncated        bool // an Endpoints object has at most 1000 addresses
-	EndpointsManagedByLabel   bool // the Endpoints controller labels the objects it manages
-	ProxyTerminatingEndpoints bool // kube-proxy falls back to terminating endpoints
-	ProxyMinSyncPeriod        time.Duration
-	ProxySyncBurst            bool // kube-proxy's first two rule syncs are exempt from the minimum sync period
+	EndpointSlicesSkipMissingNodes bool
+	EndpointsDropTerminal          bool // a terminal pod is never an endpoint, regardless of its restartPolicy
+	EndpointsTruncated             bool // an Endpoints object has at most 1000 addresses
+	EndpointsManagedByLabel        bool // the Endpoints controller labels the objects it manages
+	ProxyTerminatingEndpoints      bool // kube-proxy falls back to terminating endpoints
+	ProxyMinSyncPeriod             time.Duration
+	ProxySyncBurst                 bool // kube-proxy's first two rule syncs are exempt from the minimum sync period
 }
 
 func workloadFacts(minor int) WorkloadFacts {
@@ -285,7 +286,7 @@ func workloadFacts(minor int) WorkloadFacts {
 		JobAwaitsPodTermination:   minor >= 31, // source: pkg/controller/job in v1.30 and v1.31
 		JobSuspendResetsStart:     minor >= 36, // gate MutableSchedulingDirectivesForSuspendedJobs: beta in v1.36
 		JobTTL:                    minor >= 21, // gate TTLAfterFinished: beta in v1.21, GA in v1.23
-		CronJobsQueued:            minor >= 21, // gate CronJobControllerV2: alpha in v1.20, beta and on in v1.21
+		CronJobsUseWorkQueue:      minor >= 21, // gate CronJobControllerV2: alpha in v1.20, beta and on in v1.21
 		CronJobScheduledTime:      minor >= 28, // gate CronJobsScheduledAnnotation: beta in v1.28, GA in v1.32
 		StatefulSetMaxUnavailable: minor >= 37, // gate MaxUnavailableStatefulSet: beta but off in v1.35, on in v1.37
 		StatefulSetPVCPolicy:      minor >= 27, // gate StatefulSetAutoDeletePVC: beta in v1.27, GA in v1.32
@@ -318,14 +319,14 @@ func workloadFacts(minor int) WorkloadFacts {
 		EndpointSliceProxying:  minor >= 19, // gate EndpointSliceProxying: beta and on in v1.19, GA in v1.22
 		// Source: pkg/controller/endpointslice/reconciler.go and pkg/controller/util/endpoint/controller_utils.go in v1.24
 		// and v1.25.
-		SlicesSkipLostNodes:   minor >= 25,
-		EndpointsDropTerminal: minor >= 25,
+		EndpointSlicesSkipMissingNodes: minor >= 25,
+		EndpointsDropTerminal:          minor >= 25,
 		// Source: pkg/controller/endpoint/endpoints_controller.go in v1.20, v1.22, v1.31 and v1.33.
 		EndpointsTruncated:        minor >= 22,
 		EndpointsManagedByLabel:   minor >= 33,
 		ProxyTerminatingEndpoints: minor >= 26, // gate ProxyTerminatingEndpoints: beta in v1.26, GA in v1.28
 		// Sources: pkg/proxy/apis/config/v1alpha1/defaults.go; pkg/util/async up to v1.33 and pkg/proxy/runner from v1.34.
-		ProxyMinSyncPeriod: valueForMinor(minor, 0, fromMinor(19, time.Second)),
+		ProxyMinSyncPeriod: valueForMinor(minor, 0, valueSinceMinor(19, time.Second)),
 		ProxySyncBurst:     minor <= 33,
 	}
 }
@@ -358,8 +359,8 @@ func kubectlFacts(minor int) KubectlFacts {
 
 // VersionedFlag is a command-line flag that exists only in some releases.
 type VersionedFlag struct {
-	Component, Name string
-	First, Last     int // first and last minor release with the flag; 0 means unbounded
+	Component, Name       string
+	FirstMinor, LastMinor int // first and last minor release with the flag; 0 means unbounded
 }
 
 // versionedFlags lists the commonly used flags that were added or removed between v1.11 and v1.37. All other flags are
@@ -399,7 +400,7 @@ func VersionedFlags() []VersionedFlag { return slices.Clone(versionedFlags[:]) }
 func (r *Release) HasFlag(component, name string) bool {
 	for _, f := range versionedFlags {
 		if f.Component == component && f.Name == name {
-			return r.Minor >= f.First && (f.Last == 0 || r.Minor <= f.Last)
+			return r.Minor >= f.FirstMinor && (f.LastMinor == 0 || r.Minor <= f.LastMinor)
 		}
 	}
 	return true

@@ -21,9 +21,9 @@ type Object interface {
 	metav1.Object
 }
 
-// Copy returns a copy of obj whose top-level fields, including those of its metadata, can be reassigned. Nested maps,
+// ShallowCopy returns a copy of obj whose top-level fields, including those of its metadata, can be reassigned. Nested maps,
 // slices and pointers may still be shared with obj.
-func Copy(obj Object) Object {
+func ShallowCopy(obj Object) Object {
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		c := *o
@@ -57,9 +57,9 @@ const (
 // HTTP. Once it is sent, the receiver owns it.
 type Request struct {
 	Verb        Verb
-	Resource    *Resource // nil for a non-resource URL, which is given in Path
-	View        *View     // the client's API version, if not the storage version; Object always uses the storage version
-	Subresource string    // "" for the main resource, or a subresource such as status, binding, eviction or scale
+	Resource    *Resource    // nil for a non-resource URL, which is given in Path
+	VersionView *VersionView // the client's API version, if not the storage version; Object always uses the storage version
+	Subresource string       // "" for the main resource, or a subresource such as status, binding, eviction or scale
 	Namespace   string
 	Name        string
 	// Path is a non-resource URL such as /livez, /readyz, /healthz or /version. For the log and exec subresources of a
@@ -84,11 +84,11 @@ type Request struct {
 	// request as standing in for that initial phase, so it may take as long as a watch.
 	SendInitialEvents bool
 	SkipInitialEvents bool // a watch without a resourceVersion starts at the next change
-	Table             bool // requests a metav1.Table in the response or in each watch event
+	AsTable           bool // requests a metav1.Table in the response or in each watch event
 
-	// Streams is set for pod log, exec, attach and portforward requests that exchange messages with the kubelet until the
+	// IsStreaming is set for pod log, exec, attach and portforward requests that exchange messages with the kubelet until the
 	// response arrives.
-	Streams bool
+	IsStreaming bool
 
 	GracePeriodSeconds *int64
 	Preconditions      *metav1.Preconditions
@@ -109,12 +109,12 @@ type Request struct {
 	CertExpiry  int64          // expiry of the client certificate in Unix seconds; 0 means never
 	Timeout     time.Duration  // client-side timeout; 0 means none
 
-	// External is set for requests from a real client outside the simulation. The server then starts a watch with a
+	// FromRealClient is set for requests from a real client outside the simulation. The server then starts a watch with a
 	// Response, which stands in for the HTTP headers, and sends all warnings.
-	External bool
-	// Discover requests API discovery data, returned in Response.Release and Response.Custom. If Path is set, the user
+	FromRealClient bool
+	// IsDiscovery requests API discovery data, returned in Response.Release and Response.CustomResources. If Path is set, the user
 	// must be authorized to get that path.
-	Discover bool
+	IsDiscovery bool
 }
 
 // Impersonation is the identity that a request is authorized as in place of its own user (the Impersonate-* headers).
@@ -133,7 +133,7 @@ func (r *Request) HTTPPath() string { return r.Path }
 type Response struct {
 	Object          Object        // the result of a request for a single object
 	Items           []Object      // the result of a list
-	Table           *metav1.Table // the object or items as a table, if Request.Table was set
+	Table           *metav1.Table // the object or items as a table, if Request.AsTable was set
 	ResourceVersion string        // the resourceVersion of a list
 	Continue        string
 	RemainingItems  *int64
@@ -144,10 +144,10 @@ type Response struct {
 	// Release is the release of the responding API server. It stands in for discovery data: which types are served, and
 	// in which versions.
 	Release *Release
-	// In response to Request.Discover, Custom lists every served version of every custom resource. Syncing is true if the
+	// In response to Request.IsDiscovery, Custom lists every served version of every custom resource. Syncing is true if the
 	// server has not yet been able to read the CRDs.
-	Custom  []*Resource
-	Syncing bool
+	CustomResources []*Resource
+	CRDsNotSynced   bool
 	// ObjectCounts holds the number of objects in each watch cache, keyed by names such as jobs.batch. It is set for
 	// /metrics requests from external clients.
 	ObjectCounts map[string]int
@@ -187,10 +187,10 @@ type Client interface {
 	Start(r *Request, done func(*Response, error))
 	// Watch opens a watch. It calls on in the client's scope for each event, and calls ended once, with nil if the server
 	// timed the watch out normally or with the error that broke it. Neither callback runs before Watch returns.
-	Watch(r *Request, on func(WatchEvent), ended func(error)) Cancel
+	Watch(r *Request, on func(WatchEvent), ended func(error)) CancelWatchFunc
 	// Scope returns the scope in which the client's callbacks run.
 	Scope() *sim.Scope
 }
 
-// Cancel stops a watch. None of the watch's callbacks run afterward.
-type Cancel func()
+// CancelWatchFunc stops a watch. None of the watch's callbacks run afterward.
+type CancelWatchFunc func()

@@ -21,39 +21,39 @@ type Resource struct {
 	ShortNames   []string
 	Categories   []string // categories such as "all", which `kubectl get all` lists
 	Namespaced   bool
-	Prefix       string        // etcd key prefix with a trailing slash, such as /registry/pods/
+	EtcdPrefix   string        // etcd key prefix with a trailing slash, such as /registry/pods/
 	New          func() Object // returns an empty object
 	Subresources []string      // names such as status, scale, binding and eviction
 	Modeled      bool          // if false, objects are stored and listed, but no component acts on them
-	Review       bool          // a create request stores nothing and returns the object with the review result
-	Rare         bool          // API servers keep no watch cache for the resource and create its etcd client on first use
+	IsReviewKind bool          // a create request stores nothing and returns the object with the review result
+	RarelyUsed   bool          // API servers keep no watch cache for the resource and create its etcd client on first use
 
 	// Definition and Version are set for a custom resource: its CRD, and the version that this Resource represents.
 	Definition *crd.Definition
 	Version    *crd.Version
 
-	zero        Object // an empty object, used only for its type
-	specIndex   int    // index of the Spec field in the Go struct; 0 if there is none
-	statusIndex int    // index of the Status field in the Go struct; 0 if there is none
-	typeMeta    metav1.TypeMeta
-	envelope    []byte // the bytes that precede the protobuf message in every stored value
+	emptyObject    Object // an empty object, used only for its type
+	specIndex      int    // index of the Spec field in the Go struct; 0 if there is none
+	statusIndex    int    // index of the Status field in the Go struct; 0 if there is none
+	typeMeta       metav1.TypeMeta
+	protobufPrefix []byte // the bytes that precede the protobuf message in every stored value
 }
 
 // Key returns the etcd key under which kube-apiserver stores an object, such as /registry/pods/default/web-1 or
 // /registry/minions/worker-1.
 func (r *Resource) Key(namespace, name string) string {
 	if r.Namespaced {
-		return r.Prefix + namespace + "/" + name
+		return r.EtcdPrefix + namespace + "/" + name
 	}
-	return r.Prefix + name
+	return r.EtcdPrefix + name
 }
 
 // AppendKey appends the etcd key of an object to b.
 func (r *Resource) AppendKey(b []byte, namespace, name string) []byte {
 	if b == nil {
-		b = make([]byte, 0, len(r.Prefix)+len(namespace)+1+len(name))
+		b = make([]byte, 0, len(r.EtcdPrefix)+len(namespace)+1+len(name))
 	}
-	b = append(b, r.Prefix...)
+	b = append(b, r.EtcdPrefix...)
 	if r.Namespaced {
 		b = append(append(b, namespace...), '/')
 	}
@@ -73,9 +73,9 @@ func (r *Resource) HasSubresource(subresource string) bool {
 // String returns the group-qualified name, such as pods or deployments.apps.
 func (r *Resource) String() string { return r.GroupResource().String() }
 
-// Limitation explains which real-cluster behavior ksim omits for a resource that it only stores. It returns "" for
+// UnmodeledBehavior explains which real-cluster behavior ksim omits for a resource that it only stores. It returns "" for
 // modeled resources.
-func (r *Resource) Limitation() string {
+func (r *Resource) UnmodeledBehavior() string {
 	if r.Modeled {
 		return ""
 	}
@@ -111,7 +111,7 @@ func (r *Resource) Limitation() string {
 // missingOperatorNote describes what is missing for the named custom object because its operator does not run. It
 // returns "" if ksim simulates the operator.
 func (r *Resource) missingOperatorNote(name string) string {
-	switch missing := r.Definition.OperatorOutput(name); missing {
+	switch missing := r.Definition.DescribeOperatorEffect(name); missing {
 	case "-":
 		return ""
 	case "":
@@ -121,9 +121,9 @@ func (r *Resource) missingOperatorNote(name string) string {
 	}
 }
 
-// WarningOf is like Warning for a specific object. It also covers the webhook and custom resource behavior that ksim
+// UnmodeledWarningFor is like Warning for a specific object. It also covers the webhook and custom resource behavior that ksim
 // omits.
-func (r *Resource) WarningOf(obj Object) string {
+func (r *Resource) UnmodeledWarningFor(obj Object) string {
 	var conditional []string
 	switch o := obj.(type) {
 	case *admissionv1.MutatingWebhookConfiguration:
@@ -145,7 +145,7 @@ func (r *Resource) WarningOf(obj Object) string {
 			}
 		}
 		if r.Definition == nil {
-			return r.Warning()
+			return r.UnmodeledWarning()
 		}
 		return r.storedOnlyWarning(r.missingOperatorNote(obj.GetName()))
 	}
@@ -156,9 +156,9 @@ func (r *Resource) WarningOf(obj Object) string {
 	return warning
 }
 
-// Warning returns the warning sent to a client that creates an object which a real cluster would act on but ksim does
+// UnmodeledWarning returns the warning sent to a client that creates an object which a real cluster would act on but ksim does
 // not. It returns "" for all other resources, including pure data such as IngressClasses.
-func (r *Resource) Warning() string {
+func (r *Resource) UnmodeledWarning() string {
 	switch r {
 	case IngressClasses, RuntimeClasses, PodTemplates, CSIDrivers, CSINodes, CSIStorageCapacities,
 		VolumeAttributesClasses, DeviceClasses, CustomResourceDefinitions:
@@ -167,7 +167,7 @@ func (r *Resource) Warning() string {
 	if r.Modeled || r.Definition != nil {
 		return ""
 	}
-	return r.storedOnlyWarning(r.Limitation())
+	return r.storedOnlyWarning(r.UnmodeledBehavior())
 }
 
 func (r *Resource) storedOnlyWarning(consequence string) string {

@@ -21,9 +21,9 @@ import (
 // servedVersion is an API version in which a range of releases serves some resources by default. If a resource's
 // storage version has no entry, every release serves it.
 type servedVersion struct {
-	apiVersion  string
-	first, last int // first and last minor release that serve the version; 0 means unbounded
-	resources   []*Resource
+	apiVersion            string
+	firstMinor, lastMinor int // first and last minor release that serve the version; 0 means unbounded
+	resources             []*Resource
 }
 
 // servedVersions lists the API versions of each resource, newest first. Sources: pkg/master/master.go,
@@ -94,20 +94,20 @@ var servedVersions = [...]servedVersion{
 
 func resourceList(resources ...*Resource) []*Resource { return resources }
 
-// Mapping associates the apiVersion and kind of a manifest with a resource.
-type Mapping struct {
+// KindMapping associates the apiVersion and kind of a manifest with a resource.
+type KindMapping struct {
 	Resource *Resource
 	GVK      schema.GroupVersionKind // the group, version and kind as written in the manifest
 	minor    int
 }
 
-// Decoded is the result of decoding a user-supplied manifest or request body.
-type Decoded struct {
+// DecodeResult is the result of decoding a user-supplied manifest or request body.
+type DecodeResult struct {
 	Object Object
-	// Unknown holds the strict decoding errors: unknown and duplicate fields.
-	Unknown []error
-	// Findings lists the fields that the release does not know or drops, and those that have no effect in a simulation.
-	Findings []fields.Finding
+	// StrictErrors holds the strict decoding errors: unknown and duplicate fields.
+	StrictErrors []error
+	// IneffectiveFields lists the fields that the release does not know or drops, and those that have no effect in a simulation.
+	IneffectiveFields []fields.Finding
 }
 
 // isStorageVersion reports whether ksim stores r in this API version.
@@ -116,27 +116,27 @@ func (s servedVersion) isStorageVersion(r *Resource) bool {
 }
 
 func (s servedVersion) servedIn(minor int) bool {
-	return s.first <= minor && (s.last == 0 || minor <= s.last)
+	return s.firstMinor <= minor && (s.lastMinor == 0 || minor <= s.lastMinor)
 }
 
 // Mapping returns the mapping for gvk in this release, or nil if the release does not serve it.
-func (r *Release) Mapping(gvk schema.GroupVersionKind) *Mapping {
+func (r *Release) Mapping(gvk schema.GroupVersionKind) *KindMapping {
 	for _, resource := range allResources {
 		if resource.GVK.Kind == gvk.Kind && slices.Contains(r.Versions(resource), gvk.GroupVersion().String()) {
-			return &Mapping{resource, gvk, r.Minor}
+			return &KindMapping{resource, gvk, r.Minor}
 		}
 	}
 	return nil
 }
 
 // CustomMapping returns the mapping for gvk among the given custom resources, or nil if none of them serves it.
-func (r *Release) CustomMapping(custom []*Resource, gvk schema.GroupVersionKind) *Mapping {
+func (r *Release) CustomMapping(custom []*Resource, gvk schema.GroupVersionKind) *KindMapping {
 	for _, c := range custom {
 		if c.GVK.Group != gvk.Group || c.GVK.Kind != gvk.Kind {
 			continue
 		}
 		if v := c.Definition.ServedVersion(gvk.Version); v != nil {
-			return &Mapping{CustomResource(c.Definition, v), gvk, r.Minor}
+			return &KindMapping{CustomResource(c.Definition, v), gvk, r.Minor}
 		}
 	}
 	return nil
@@ -195,9 +195,9 @@ func (r *Release) Kinds() []schema.GroupVersionKind {
 	return kinds
 }
 
-// ServedRange returns the first and last supported minor release that serve gvk. last is 0 if the newest release still
+// ServedMinorRange returns the first and last supported minor release that serve gvk. last is 0 if the newest release still
 // serves it, and ok is false if no release does.
-func ServedRange(gvk schema.GroupVersionKind) (first, last int, ok bool) {
+func ServedMinorRange(gvk schema.GroupVersionKind) (first, last int, ok bool) {
 	for minor := OldestMinor; minor <= NewestMinor; minor++ {
 		if ReleaseOf(minor).Mapping(gvk) == nil {
 			continue
@@ -238,9 +238,9 @@ func (r *Release) ResourceFor(name string) *Resource {
 	return r.resourceInGroup(plain, group)
 }
 
-// SetItemKind derives a list item's kind and apiVersion from its list if the item has neither (apimachinery
+// SetListItemKind derives a list item's kind and apiVersion from its list if the item has neither (apimachinery
 // unstructured/helpers.go decodeToList).
-func SetItemKind(list map[string]any, item any) {
+func SetListItemKind(list map[string]any, item any) {
 	fields, ok := item.(map[string]any)
 	kind, _ := list["kind"].(string)
 	if ok && fields["kind"] == nil && fields["apiVersion"] == nil && kind != "List" {
@@ -249,7 +249,7 @@ func SetItemKind(list map[string]any, item any) {
 }
 
 // Convert converts raw in place from the mapping's API version to the storage version.
-func (m *Mapping) Convert(raw map[string]any) {
+func (m *KindMapping) Convert(raw map[string]any) {
 	if version := m.GVK.GroupVersion().String(); version != m.Resource.typeMeta.APIVersion {
 		convert.ToStorage(version, m.GVK.Kind, raw)
 		raw["apiVersion"] = m.Resource.typeMeta.APIVersion
@@ -259,15 +259,15 @@ func (m *Mapping) Convert(raw map[string]any) {
 // Decode strictly decodes an object from YAML or JSON, either as the user wrote it or as Convert left it. It applies
 // the defaults specific to the written version and removes the fields that the release drops. It returns an error if
 // text cannot be decoded as this kind at all.
-func (m *Mapping) Decode(text []byte) (*Decoded, error) {
+func (m *KindMapping) Decode(text []byte) (*DecodeResult, error) {
 	encoded, err := text, error(nil)
 	if !json.Valid(text) { // the YAML parser rejects some valid JSON
 		if encoded, err = yaml.YAMLToJSON(text); err != nil {
 			return nil, err
 		}
 	}
-	d := &Decoded{Object: m.Resource.New()}
-	if d.Unknown, err = kjson.UnmarshalStrict(encoded, d.Object); err != nil {
+	d := &DecodeResult{Object: m.Resource.New()}
+	if d.StrictErrors, err = kjson.UnmarshalStrict(encoded, d.Object); err != nil {
 		return nil, err
 	}
 	if u, untyped := d.Object.(*unstructured.Unstructured); untyped {
@@ -275,23 +275,23 @@ func (m *Mapping) Decode(text []byte) (*Decoded, error) {
 		if err != nil {
 			return nil, err
 		}
-		d.Unknown = append(d.Unknown, unknown...)
+		d.StrictErrors = append(d.StrictErrors, unknown...)
 	}
 	if v := m.Resource.Version; v != nil && v.Schema != nil {
 		pruned := d.Object.DeepCopyObject().(*unstructured.Unstructured)
 		for _, path := range v.Schema.OpenAPIV3Schema.Prune(pruned.Object, true, "") {
-			d.Unknown = append(d.Unknown, fmt.Errorf("unknown field %q", path))
+			d.StrictErrors = append(d.StrictErrors, fmt.Errorf("unknown field %q", path))
 		}
 	}
-	d.Findings = fields.Check(d.Object, m.minor)
-	d.Unknown = slices.DeleteFunc(d.Unknown, func(problem error) bool {
+	d.IneffectiveFields = fields.FindIneffective(d.Object, m.minor)
+	d.StrictErrors = slices.DeleteFunc(d.StrictErrors, func(problem error) bool {
 		var strict kjson.FieldError
 		if !errors.As(problem, &strict) {
 			return false
 		}
 		later := fields.CheckNewerField(d.Object, strict.FieldPath(), m.minor)
 		if later != nil {
-			d.Findings = append(d.Findings, *later)
+			d.IneffectiveFields = append(d.IneffectiveFields, *later)
 		}
 		return later != nil
 	})
@@ -300,7 +300,7 @@ func (m *Mapping) Decode(text []byte) (*Decoded, error) {
 			return nil, err
 		}
 	}
-	fields.Drop(d.Object, m.minor)
+	fields.DropDisabled(d.Object, m.minor)
 	return d, nil
 }
 
@@ -316,12 +316,12 @@ func cleanMetadata(u *unstructured.Unstructured, encoded []byte) (unknown []erro
 }
 
 // decodeWithDefaults decodes an object and applies the defaults specific to the given API version.
-func (m *Mapping) decodeWithDefaults(version string, encoded []byte) (Object, error) {
+func (m *KindMapping) decodeWithDefaults(version string, encoded []byte) (Object, error) {
 	var raw map[string]any
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(encoded, &raw); err != nil {
 		return nil, err
 	}
-	convert.Defaults(version, m.GVK.Kind, raw)
+	convert.ApplyLegacyDefaults(version, m.GVK.Kind, raw)
 	encoded, err := json.Marshal(raw)
 	if err != nil {
 		return nil, err
@@ -331,9 +331,9 @@ func (m *Mapping) decodeWithDefaults(version string, encoded []byte) (Object, er
 	return obj, err
 }
 
-// DisplayVersion returns the apiVersion in which the release presents a resource: the storage version if the release
+// DisplayAPIVersion returns the apiVersion in which the release presents a resource: the storage version if the release
 // serves it, or else the newest served version with the same fields.
-func (r *Release) DisplayVersion(resource *Resource) string {
+func (r *Release) DisplayAPIVersion(resource *Resource) string {
 	stored := resource.typeMeta.APIVersion
 	versions := r.Versions(resource)
 	if slices.Contains(versions, stored) {

@@ -25,8 +25,8 @@ type CreateOptions struct {
 	SkipValidation bool               // set for built-in objects, which a test validates instead
 	Namespace      string             // the namespace of the request
 	Now            metav1.Time        // the current time on the server's clock
-	Minor          int                // the server's minor release; 0 means the newest
-	Stream         *sim.Stream        // random source for the UID and the suffix of a generated name
+	ServerMinor    int                // the server's minor release; 0 means the newest
+	Random         *sim.RandomStream  // random source for the UID and the suffix of a generated name
 	ReservedUIDs   map[types.UID]bool // UIDs that must not be assigned to new objects
 }
 
@@ -37,30 +37,30 @@ func BeforeCreate(r *Resource, obj Object, o CreateOptions) error {
 	obj.SetDeletionTimestamp(nil)
 	obj.SetDeletionGracePeriodSeconds(nil)
 	obj.SetCreationTimestamp(metav1.NewTime(o.Now.Truncate(time.Second)))
-	for obj.SetUID(NewUID(o.Stream)); o.ReservedUIDs[obj.GetUID()]; {
-		obj.SetUID(NewUID(o.Stream))
+	for obj.SetUID(NewUID(o.Random)); o.ReservedUIDs[obj.GetUID()]; {
+		obj.SetUID(NewUID(o.Random))
 	}
 	if obj.GetName() == "" && obj.GetGenerateName() != "" {
-		obj.SetName(GenerateName(obj.GetGenerateName(), o.Stream))
+		obj.SetName(GenerateName(obj.GetGenerateName(), o.Random))
 	}
-	if err := matchNamespace(r, obj, o.Namespace); err != nil {
+	if err := applyRequestNamespace(r, obj, o.Namespace); err != nil {
 		return err
 	}
 	PrepareForCreate(obj)
-	if job, ok := obj.(*batchv1.Job); ok && 0 < o.Minor && o.Minor < prefixedJobLabelsMinor {
+	if job, ok := obj.(*batchv1.Job); ok && 0 < o.ServerMinor && o.ServerMinor < prefixedJobLabelsMinor {
 		useLegacyJobLabels(job)
 	}
 	if !o.SkipValidation {
 		if errs := Validate(r, obj); len(errs) > 0 {
-			return Invalid(r, obj.GetName(), errs)
+			return NewInvalidError(r, obj.GetName(), errs)
 		}
 	}
 	canonicalize(obj)
 	return nil
 }
 
-// matchNamespace sets obj's namespace to that of the request. It returns an error if obj specifies a different one.
-func matchNamespace(r *Resource, obj Object, namespace string) error {
+// applyRequestNamespace sets obj's namespace to that of the request. It returns an error if obj specifies a different one.
+func applyRequestNamespace(r *Resource, obj Object, namespace string) error {
 	if !r.Namespaced {
 		namespace = ""
 	}
@@ -76,7 +76,7 @@ func matchNamespace(r *Resource, obj Object, namespace string) error {
 // creation time and deletion state, applies the update strategy for the subresource ("" for none) and validates the
 // result. It modifies obj but not old, and returns a BadRequest or Invalid StatusError on failure.
 func BeforeUpdate(r *Resource, obj, old Object, subresource string) error {
-	if err := matchNamespace(r, obj, old.GetNamespace()); err != nil {
+	if err := applyRequestNamespace(r, obj, old.GetNamespace()); err != nil {
 		return err
 	}
 	obj.SetGeneration(old.GetGeneration())
@@ -100,7 +100,7 @@ func BeforeUpdate(r *Resource, obj, old Object, subresource string) error {
 	errs = append(errs, validation.MetaUpdate(obj, old, r.Namespaced)...)
 	errs = append(errs, ValidateUpdate(obj, old, subresource)...)
 	if len(errs) > 0 {
-		return Invalid(r, obj.GetName(), errs)
+		return NewInvalidError(r, obj.GetName(), errs)
 	}
 	canonicalize(obj)
 	return nil
@@ -134,7 +134,7 @@ func ValidateUpdate(obj, old Object, subresource string) field.ErrorList {
 	return validation.Update(obj, old, subresource)
 }
 
-// Invalid returns the HTTP 422 error for an object's validation errors.
-func Invalid(r *Resource, name string, errs field.ErrorList) error {
+// NewInvalidError returns the HTTP 422 error for an object's validation errors.
+func NewInvalidError(r *Resource, name string, errs field.ErrorList) error {
 	return apierrors.NewInvalid(r.GVK.GroupKind(), name, errs)
 }

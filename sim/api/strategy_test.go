@@ -93,7 +93,7 @@ func TestQualityOfServiceFollowsRequestsAndLimits(t *testing.T) {
 
 func TestCreateIsDeterministic(t *testing.T) {
 	create := func() string {
-		s := &fakeServer{t: t, stream: sim.New(7).Rand("apiserver/cp-1"), stored: map[string][]byte{},
+		s := &fakeServer{t: t, random: sim.New(7).Rand("apiserver/cp-1"), stored: map[string][]byte{},
 			revision: map[string]int64{}}
 		return s.create("{apiVersion: v1, kind: Pod, metadata: {generateName: a-}, spec: {containers: [{name: c, image: x}]}}")
 	}

@@ -12,20 +12,20 @@ import (
 	"ksim/sim/api/convert"
 )
 
-// View presents a built-in resource in an API version other than its storage version, such as autoscaling/v1.
-type View struct {
+// VersionView presents a built-in resource in an API version other than its storage version, such as autoscaling/v1.
+type VersionView struct {
 	// Resource describes the kind in the view's version. Its objects are unstructured if that version has different
 	// fields than the storage version and ksim has no Go type for it.
 	*Resource
-	mapping *Mapping
+	mapping *KindMapping
 }
 
 // View returns a view for the mapping's API version, or nil if that is the storage version.
-func (m *Mapping) View() *View {
+func (m *KindMapping) View() *VersionView {
 	if m.GVK == m.Resource.GVK {
 		return nil
 	}
-	return &View{m.Resource.WithVersion(m.GVK.GroupVersion()), m}
+	return &VersionView{m.Resource.WithVersion(m.GVK.GroupVersion()), m}
 }
 
 // WithVersion returns a copy of a built-in resource that describes it in another API version.
@@ -46,7 +46,7 @@ func (r *Resource) WithVersion(gv schema.GroupVersion) *Resource {
 
 // FromStorage converts an object from the storage version to the view's version. The result shares no memory with the
 // input.
-func (v *View) FromStorage(stored Object) (Object, error) {
+func (v *VersionView) FromStorage(stored Object) (Object, error) {
 	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(stored.DeepCopyObject())
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (v *View) FromStorage(stored Object) (Object, error) {
 
 // ToStorage converts an object from the view's version to the storage version, applying the defaults of the view's
 // version.
-func (v *View) ToStorage(shown Object) (*Decoded, error) {
+func (v *VersionView) ToStorage(shown Object) (*DecodeResult, error) {
 	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(shown.DeepCopyObject())
 	if err != nil {
 		return nil, err

@@ -19,9 +19,9 @@ import (
 	"ksim/sim/api/convert"
 )
 
-// viewOf returns a view of r in the given API version. It uses the newest release, which drops the fewest fields.
-func viewOf(r *Resource, apiVersion string) *View {
-	return (&Mapping{r, schema.FromAPIVersionAndKind(apiVersion, r.GVK.Kind), NewestMinor}).View()
+// versionViewOf returns a view of r in the given API version. It uses the newest release, which drops the fewest fields.
+func versionViewOf(r *Resource, apiVersion string) *VersionView {
+	return (&KindMapping{r, schema.FromAPIVersionAndKind(apiVersion, r.GVK.Kind), NewestMinor}).View()
 }
 
 func asJSON(t *testing.T, obj Object) string {
@@ -38,10 +38,10 @@ func TestRandomObjectsRoundTripThroughEveryVersion(t *testing.T) {
 				continue
 			}
 			tried++
-			view := viewOf(r, s.apiVersion)
+			view := versionViewOf(r, s.apiVersion)
 			for seed := range int64(20) {
 				obj := randomObject(r, seed)
-				makeValid(obj, int(seed))
+				stripInvalidFields(obj, int(seed))
 				want := asJSON(t, obj)
 				shown, err := view.FromStorage(obj)
 				require.NoError(t, err)
@@ -49,7 +49,7 @@ func TestRandomObjectsRoundTripThroughEveryVersion(t *testing.T) {
 				require.Equal(t, view.GVK, shown.GetObjectKind().GroupVersionKind())
 				back, err := view.ToStorage(shown)
 				require.NoError(t, err)
-				require.Empty(t, back.Unknown, "%s, seed %d", view.GVK, seed)
+				require.Empty(t, back.StrictErrors, "%s, seed %d", view.GVK, seed)
 				require.JSONEq(t, want, asJSON(t, back.Object), "%s, seed %d", view.GVK, seed)
 			}
 		}
@@ -57,14 +57,14 @@ func TestRandomObjectsRoundTripThroughEveryVersion(t *testing.T) {
 	assert.Equal(t, 11, tried)
 }
 
-// makeValid removes the parts of a random object that validation rejects or that upstream's conversion also loses.
-func makeValid(obj Object, seed int) {
+// stripInvalidFields removes the parts of a random object that validation rejects or that upstream's conversion also loses.
+func stripInvalidFields(obj Object, seed int) {
 	switch o := obj.(type) {
 	case *autoscalingv2.HorizontalPodAutoscaler:
 		o.Spec.Metrics, o.Status.CurrentMetrics = nil, nil
 		for i := range 5 { // the CPU metric goes last, where conversion from autoscaling/v1 puts it
 			if seed>>i&1 == 1 || i == 4 && seed%3 == 0 {
-				addMetric(o, i)
+				addHPAMetric(o, i)
 			}
 		}
 	case *networkingv1.Ingress:
@@ -82,7 +82,7 @@ func makeValid(obj Object, seed int) {
 	}
 }
 
-func addMetric(o *autoscalingv2.HorizontalPodAutoscaler, which int) {
+func addHPAMetric(o *autoscalingv2.HorizontalPodAutoscaler, which int) {
 	amount, percent := new(resource.MustParse("3k")), new(int32(60))
 	name := autoscalingv2.MetricIdentifier{Name: "queue",
 		Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"a": "b"}}}
@@ -127,10 +127,10 @@ func TestOlderVersionsRoundTripThroughStorage(t *testing.T) {
 	} {
 		u := &unstructured.Unstructured{}
 		require.NoError(t, yaml.Unmarshal([]byte(strings.ReplaceAll(written, "\t", "")), u))
-		view := viewOf(ResourceByKind(u.GetKind()), u.GetAPIVersion())
+		view := versionViewOf(ResourceByKind(u.GetKind()), u.GetAPIVersion())
 		stored, err := view.ToStorage(u)
 		require.NoError(t, err)
-		require.Empty(t, stored.Unknown)
+		require.Empty(t, stored.StrictErrors)
 		shown, err := view.FromStorage(stored.Object)
 		require.NoError(t, err)
 		got := &unstructured.Unstructured{}

@@ -16,20 +16,20 @@ import (
 // fakeServer implements only the write path of an API server: decoding, defaulting, strategy, validation and storage.
 type fakeServer struct {
 	t            *testing.T
-	stream       *sim.Stream
+	random       *sim.RandomStream
 	stored       map[string][]byte
 	revision     map[string]int64
 	lastRevision int64
 }
 
-var startOfTime = metav1.NewTime(time.Date(2026, 1, 1, 0, 0, 0, 500_000_000, time.UTC))
+var testStartTime = metav1.NewTime(time.Date(2026, 1, 1, 0, 0, 0, 500_000_000, time.UTC))
 
 func newServer(t *testing.T) *fakeServer {
-	return &fakeServer{t: t, stream: sim.New(1).Rand("test"), stored: map[string][]byte{},
+	return &fakeServer{t: t, random: sim.New(1).Rand("test"), stored: map[string][]byte{},
 		revision: map[string]int64{}, lastRevision: 100}
 }
 
-func (s *fakeServer) read(text string) (*Resource, Object) {
+func (s *fakeServer) decodeManifest(text string) (*Resource, Object) {
 	var meta metav1.TypeMeta
 	require.NoError(s.t, yaml.Unmarshal([]byte(text), &meta))
 	r := ResourceByKind(meta.Kind)
@@ -60,15 +60,15 @@ func (s *fakeServer) put(r *Resource, obj Object) string {
 }
 
 func (s *fakeServer) create(text string) string {
-	r, obj := s.read(text)
-	if err := BeforeCreate(r, obj, CreateOptions{Namespace: "default", Now: startOfTime, Stream: s.stream}); err != nil {
+	r, obj := s.decodeManifest(text)
+	if err := BeforeCreate(r, obj, CreateOptions{Namespace: "default", Now: testStartTime, Random: s.random}); err != nil {
 		return err.Error() + "\n"
 	}
 	return s.put(r, obj)
 }
 
 func (s *fakeServer) update(text, subresource string) string {
-	r, obj := s.read(text)
+	r, obj := s.decodeManifest(text)
 	namespace := obj.GetNamespace()
 	if namespace == "" && r.Namespaced {
 		namespace = "default"

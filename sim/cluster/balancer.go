@@ -11,20 +11,20 @@ import (
 )
 
 // serverURL returns the API server URL used in a machine's kubeconfig files.
-func (c *Cluster) serverURL(h *host) string { return "https://" + c.spec.EndpointOf(h.Machine) }
+func (c *Cluster) serverURL(h *host) string { return "https://" + c.spec.APIEndpointFor(h.Machine) }
 
 // installBalancer installs the load balancer components that belong on a machine. It runs after the rest of the
 // machine's installation.
 func (c *Cluster) installBalancer(h *host) {
-	switch kind := c.spec.Balancer(); {
-	case kind == spec.PerNode:
+	switch kind := c.spec.LoadBalancerKind(); {
+	case kind == spec.BalancerPerNode:
 		for _, program := range c.spec.BalancerProcesses(h.Machine) {
 			c.installLocalProxy(h, program)
 		}
 		return
-	case kind == spec.DNS && h.Name == spec.Admin:
+	case kind == spec.BalancerDNS && h.Name == spec.AdminMachineName:
 		c.installDNSRecord()
-	case kind.IsCloud() && h.Name == spec.Admin:
+	case kind.IsCloud() && h.Name == spec.AdminMachineName:
 		c.installCloudBalancer(h)
 	}
 	for _, program := range c.spec.BalancerProcesses(h.Machine) {
@@ -33,7 +33,7 @@ func (c *Cluster) installBalancer(h *host) {
 			c.installHAProxy(h)
 		case "keepalived":
 			c.installKeepalived(h)
-		case kubevip.Name:
+		case kubevip.ProgramName:
 			c.installKubeVIP(h)
 		}
 	}
@@ -42,14 +42,14 @@ func (c *Cluster) installBalancer(h *host) {
 // balancerConfig returns the configuration of an HAProxy that fronts all API servers.
 func (c *Cluster) balancerConfig() *balancer.Config {
 	lb := c.spec.LoadBalancer
-	config := &balancer.Config{Port: c.spec.Port(),
+	config := &balancer.Config{Port: c.spec.APIEndpointPort(),
 		// These values come from the recorded HA cluster; the 10s check timeout is from kubeadm's ha-considerations.md.
 		ConnectTimeout: 5 * time.Second, CheckTimeout: 10 * time.Second,
-		IdleTimeout: lb.Timeout, Retries: 1, Redispatch: true, Inter: lb.Inter, Fall: lb.Fall, Rise: lb.Rise}
+		IdleTimeout: lb.Timeout, Retries: 1, Redispatch: true, CheckInterval: lb.Inter, UnhealthyThreshold: lb.Fall, HealthyThreshold: lb.Rise}
 	if lb.Check != "tcp" {
 		config.CheckPath = lb.Check
 	}
-	for _, other := range c.coreHosts {
+	for _, other := range c.controlPlaneOrEtcdHosts {
 		if other.Role == spec.RoleControlPlane {
 			config.Servers = append(config.Servers, balancer.ServerConfig{Name: other.Name,
 				Address: fmt.Sprintf("%s:%d", other.machine.IP(), phases.APIServerPort), FailTimeout: lb.FailTimeout})
@@ -60,7 +60,7 @@ func (c *Cluster) balancerConfig() *balancer.Config {
 
 // installHAProxy installs an HAProxy service that fronts all API servers.
 func (c *Cluster) installHAProxy(h *host) {
-	h.writeFile(balancer.HAProxyPath, []byte(c.balancerConfig().Text()))
-	h.installPackagedService("haproxy", unitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+balancer.HAProxyPath,
+	h.writeFile(balancer.HAProxyConfigPath, []byte(c.balancerConfig().HAProxyText()))
+	h.installPackagedService("haproxy", systemdUnitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+balancer.HAProxyConfigPath,
 		"Restart=always"), "/usr/sbin/haproxy")
 }

@@ -23,38 +23,39 @@ import (
 
 // Cluster is a running simulated cluster.
 type Cluster struct {
-	kernel    *sim.Kernel
-	spec      *spec.ClusterSpec
-	release   *api.Release
-	config    *config.ClusterConfiguration // kubeadm's configuration; an installation from binaries uses the same flags
-	dc        *hardware.Datacenter
-	hosts     []*host
-	coreHosts []*host // the hosts that run a control plane or an etcd member
-	byName    map[string]*host
-	examiner  *host // the hidden examiner machine, or nil; it is not in hosts
-	faults    *faultInjector
-	world     *world
-	skew      *skewChecker
-	tools     containerd.Tools // extra programs available inside containers
+	kernel  *sim.Kernel
+	spec    *spec.ClusterSpec
+	release *api.Release
+	// kubeadm's configuration; an installation from binaries uses the same flags
+	config                  *config.ClusterConfiguration
+	datacenter              *hardware.Datacenter
+	hosts                   []*host
+	controlPlaneOrEtcdHosts []*host // the hosts that run a control plane or an etcd member
+	hostsByName             map[string]*host
+	graderHost              *host // the hidden examiner machine, or nil; it is not in hosts
+	faults                  *faultInjector
+	groundTruth             *groundTruth
+	versionSkewChecker      *skewChecker
+	containerTools          containerd.ContainerTools // extra programs available inside containers
 
-	registry   containerd.Registry
-	apiServers *apiserver.Shared
+	registry   containerd.ImageRegistry
+	apiServers *apiserver.SharedState
 }
 
 // host is a cluster machine together with the software installed on it.
 type host struct {
 	spec.Machine
 	machine               *hardware.Machine
-	init                  *systemd.Manager
+	systemdManager        *systemd.Manager
 	runtime               *containerd.Runtime // nil if the machine runs no containers
-	proxy                 *kubeproxy.Table    // nil if the machine has no kube-proxy
+	kubeProxyRules        *kubeproxy.Table    // nil if the machine has no kube-proxy
 	worker                *spec.Worker        // nil if the machine is not a worker
 	components            []componentInstance // the Kubernetes components started here; some may have exited
 	containerCache        []truth.Container   // cached container list for observers
 	containerCacheVersion uint64              // the runtime's change count when containerCache was built
 	certExpired           bool                // the API server's serving certificate has expired
 
-	startLimit int // StartLimitBurst of the machine's units; 0 means systemd's default
+	unitStartLimitBurst int // StartLimitBurst of the machine's units; 0 means systemd's default
 }
 
 // New creates the machines of a spec, installs the software for their roles and powers them on. It returns an error if
@@ -64,14 +65,14 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{kernel: k, spec: s, release: release, byName: map[string]*host{}}
-	c.dc = hardware.New(k, hardware.NetworkConfig{Latency: s.Network.Latency, Jitter: s.Network.Jitter,
-		BetweenZones: s.Network.BetweenZones, LossPerMillion: s.Network.LossPerMillion,
-		LatencyP99: s.Network.LatencyP99, BetweenZonesP99: s.Network.BetweenZonesP99})
-	c.faults, c.world = newFaultInjector(c), newWorld(c)
-	c.dc.Filter(c.filterFlow)
-	c.apiServers = apiserver.NewShared(k)
-	c.skew = &skewChecker{cluster: c, reported: map[skewViolationKey]bool{}}
+	c := &Cluster{kernel: k, spec: s, release: release, hostsByName: map[string]*host{}}
+	c.datacenter = hardware.New(k, hardware.NetworkConfig{Latency: s.Network.Latency, Jitter: s.Network.Jitter,
+		InterZoneLatency: s.Network.BetweenZones, LossPerMillion: s.Network.LossPerMillion,
+		LatencyP99: s.Network.LatencyP99, InterZoneLatencyP99: s.Network.BetweenZonesP99})
+	c.faults, c.groundTruth = newFaultInjector(c), newGroundTruth(c)
+	c.datacenter.SetFlowFilter(c.networkPoliciesAllow)
+	c.apiServers = apiserver.NewSharedState(k)
+	c.versionSkewChecker = &skewChecker{cluster: c, reported: map[skewViolationKey]bool{}}
 	for _, m := range s.Machines() {
 		c.hosts = append(c.hosts, c.addHost(m))
 	}
@@ -85,61 +86,61 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 		case spec.RoleWorker:
 			c.installKubelet(h)
 		case spec.RoleAdmin:
-			c.installAdmin(h)
-			c.finishCluster(h)
-			c.installLoad(h)
+			c.installAdminMachine(h)
+			c.runFinalKubeadmPhases(h)
+			c.installEtcdLoadGenerator(h)
 		}
 		c.installBalancer(h)
 	}
 	if s.Restored == nil {
 		c.writeJoinedEtcdData()
-	} else if err := c.restore(); err != nil {
+	} else if err := c.restoreFromSnapshot(); err != nil {
 		return nil, err
 	}
 	for _, h := range c.hosts {
 		h.machine.PowerOn()
 	}
 	if s.Examiner {
-		c.examiner = c.addHost(spec.Machine{Name: spec.ExaminerName, Role: spec.RoleAdmin})
-		c.installAdmin(c.examiner)
-		c.installBalancer(c.examiner)
-		c.examiner.machine.Translate(c.routeExaminerTraffic)
-		c.examiner.machine.PowerOn()
+		c.graderHost = c.addHost(spec.Machine{Name: spec.GradingMachineName, Role: spec.RoleAdmin})
+		c.installAdminMachine(c.graderHost)
+		c.installBalancer(c.graderHost)
+		c.graderHost.machine.SetOutboundPacketFilter(c.routeGraderTraffic)
+		c.graderHost.machine.PowerOn()
 	}
 	return c, nil
 }
 
-// bootMin and bootMax bound the time from power-on until a machine's services start. An estimate for a small server or
+// bootMin and maxBootDuration bound the time from power-on until a machine's services start. An estimate for a small server or
 // VM; not measured.
 const (
-	bootMin = 20 * time.Second
-	bootMax = 30 * time.Second
+	minBootDuration = 20 * time.Second
+	maxBootDuration = 30 * time.Second
 )
 
 // addHost creates a machine and installs its operating system.
 func (c *Cluster) addHost(m spec.Machine) *host {
-	h := &host{Machine: m, startLimit: c.spec.StartLimit}
-	h.machine = c.dc.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone, Fsync: c.spec.Fsync,
-		FsyncP99: c.spec.FsyncP99, BootMin: bootMin, BootMax: bootMax, Hidden: m.Name == spec.ExaminerName})
+	h := &host{Machine: m, unitStartLimitBurst: c.spec.StartLimit}
+	h.machine = c.datacenter.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone, FsyncLatency: c.spec.Fsync,
+		FsyncP99: c.spec.FsyncP99, MinBootTime: minBootDuration, MaxBootTime: maxBootDuration, Unaddressable: m.Name == spec.GradingMachineName})
 	for i := range c.spec.Workers {
 		if c.spec.Workers[i].Name == m.Name {
 			h.worker = &c.spec.Workers[i]
 		}
 	}
-	if m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && c.spec.Install == spec.Kubeadm {
-		h.runtime = containerd.New(h.machine, containerd.Options{Programs: c.containerProgram, IsImageMissing: isMissingImage,
-			Entrypoint: c.containerEntrypoint, OnUnsimulated: c.startStandIns, PodCIDR: podCIDR(len(c.hosts)), Tools: &c.tools,
-			Registry: &c.registry, OnChange: func() { c.world.changes.Touch(truth.Machines) }})
+	if m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && c.spec.Install == spec.InstallKubeadm {
+		h.runtime = containerd.New(h.machine, containerd.Options{LookupProgram: c.containerProgram, IsImageMissing: isMissingImage,
+			LookupEntrypoint: c.containerEntrypoint, OnUnsimulatedProgram: c.startSimulatedPrograms, PodCIDR: podCIDR(len(c.hosts)), Tools: &c.containerTools,
+			Registry: &c.registry, OnChange: func() { c.groundTruth.changes.Increment(truth.CategoryMachines) }})
 	}
 	if h.runtime != nil || m.Role == spec.RoleAdmin && c.spec.AdminProxy {
-		h.proxy = kubeproxy.NewTable(h.machine)
+		h.kubeProxyRules = kubeproxy.NewTable(h.machine)
 	}
-	h.installSystem()
-	h.init = systemd.Install(h.machine, c.executables(h), func() { c.world.changes.Touch(truth.Faults) })
+	h.installOSFiles()
+	h.systemdManager = systemd.Install(h.machine, c.executableResolver(h), func() { c.groundTruth.changes.Increment(truth.CategoryMachineFaults) })
 	if m.Role == spec.RoleControlPlane || m.RunsEtcd {
-		c.coreHosts = append(c.coreHosts, h)
+		c.controlPlaneOrEtcdHosts = append(c.controlPlaneOrEtcdHosts, h)
 	}
-	c.byName[m.Name] = h
+	c.hostsByName[m.Name] = h
 	return h
 }
 
@@ -156,30 +157,30 @@ func podCIDR(n int) string {
 func (c *Cluster) Kernel() *sim.Kernel { return c.kernel }
 
 // SetContainerTools makes programs that the basic userland lacks, such as curl, available in containers.
-func (c *Cluster) SetContainerTools(tools containerd.Tools) { c.tools = tools }
+func (c *Cluster) SetContainerTools(tools containerd.ContainerTools) { c.containerTools = tools }
 
 // Spec returns the spec that the cluster was built from.
 func (c *Cluster) Spec() *spec.ClusterSpec { return c.spec }
 
 // World returns the read-only ground truth of the cluster for observers.
-func (c *Cluster) World() truth.World { return c.world }
+func (c *Cluster) World() truth.ActualClusterState { return c.groundTruth }
 
 // Machine returns the named machine, or the current holder of the named shared address. It returns nil if there is
 // neither.
 func (c *Cluster) Machine(name string) *hardware.Machine {
-	if m := c.dc.Machine(name); m != nil {
+	if m := c.datacenter.Machine(name); m != nil {
 		return m
 	}
-	return c.dc.Holder(name)
+	return c.datacenter.FloatingIPHolder(name)
 }
 
-// routeExaminerTraffic translates the destination of the examiner's connections to Services. Like user traffic, they
+// routeGraderTraffic translates the destination of the examiner's connections to Services. Like user traffic, they
 // enter the cluster at a reachable node, preferably a worker, and follow its kube-proxy rules.
-func (c *Cluster) routeExaminerTraffic(address string, port int) (to string, verdict hardware.Verdict) {
+func (c *Cluster) routeGraderTraffic(address string, port int) (to string, verdict hardware.PacketVerdict) {
 	var entry *host
 	for _, h := range c.hosts {
-		if h.proxy == nil || h.Role == spec.RoleAdmin || !h.machine.Booted() || h.machine.Frozen() ||
-			!c.dc.Reaches(c.examiner.machine, h.machine) {
+		if h.kubeProxyRules == nil || h.Role == spec.RoleAdmin || !h.machine.Booted() || h.machine.Frozen() ||
+			!c.datacenter.CanReach(c.graderHost.machine, h.machine) {
 			continue
 		}
 		if entry == nil || entry.Role != spec.RoleWorker && h.Role == spec.RoleWorker {
@@ -187,65 +188,65 @@ func (c *Cluster) routeExaminerTraffic(address string, port int) (to string, ver
 		}
 	}
 	if entry == nil {
-		return "", hardware.Dropped
+		return "", hardware.VerdictDropped
 	}
-	return entry.proxy.Translate(address, port)
+	return entry.kubeProxyRules.Translate(address, port)
 }
 
 // Examiner returns the examiner's machine, or nil if the spec has none. The Machine method does not find it.
 func (c *Cluster) Examiner() *hardware.Machine {
-	if c.examiner == nil {
+	if c.graderHost == nil {
 		return nil
 	}
-	return c.examiner.machine
+	return c.graderHost.machine
 }
 
 // Systemd returns the named machine's service manager, or nil if there is no such machine.
 func (c *Cluster) Systemd(machine string) *systemd.Manager {
-	if h := c.byName[machine]; h != nil {
-		return h.init
+	if h := c.hostsByName[machine]; h != nil {
+		return h.systemdManager
 	}
 	return nil
 }
 
 // Registry implements admin.MachineServices.
-func (c *Cluster) Registry() *containerd.Registry { return &c.registry }
+func (c *Cluster) Registry() *containerd.ImageRegistry { return &c.registry }
 
 // Containerd returns the container runtime of a machine, nil if it has none.
 func (c *Cluster) Containerd(machine string) *containerd.Runtime {
-	if h := c.byName[machine]; h != nil {
+	if h := c.hostsByName[machine]; h != nil {
 		return h.runtime
 	}
 	return nil
 }
 
-// Rules returns the rules that kube-proxy has programmed on a machine, or nil if it has no kube-proxy.
-func (c *Cluster) Rules(machine string) *kubeproxy.Table {
-	if h := c.byName[machine]; h != nil {
-		return h.proxy
+// KubeProxyRules returns the rules that kube-proxy has programmed on a machine, or nil if it has no kube-proxy.
+func (c *Cluster) KubeProxyRules(machine string) *kubeproxy.Table {
+	if h := c.hostsByName[machine]; h != nil {
+		return h.kubeProxyRules
 	}
 	return nil
 }
 
 // Capacity returns a machine's CPU, memory and disk capacity as its kubelet reports them.
 func (c *Cluster) Capacity(machine string) corev1.ResourceList {
-	h := c.byName[machine]
+	h := c.hostsByName[machine]
 	if was := c.restoredNode(h); was != nil {
-		return kubelet.Capacity(was.Capacity)
+		return kubelet.CapacityWithDefaults(was.Capacity)
 	}
-	return kubelet.Capacity(h.capacity())
+	return kubelet.CapacityWithDefaults(h.capacity())
 }
 
 // Client returns an API client for process p with the given configuration. The trace attributes its requests to the
 // current cause, such as a user's command, rather than to earlier responses.
 func (c *Cluster) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
 	config.Cause = p.Kernel().Cause()
-	c.skew.checkClient(p, config.Server, config.UserAgent)
+	c.versionSkewChecker.checkClient(p, config.Server, config.UserAgent)
 	return controlplane.NewClient(p, config)
 }
 
 // Machines returns the actual state of all machines, without their containers and processes.
-func (w *world) Machines() []truth.Machine {
+func (w *groundTruth) Machines() []truth.Machine {
 	w.machineBuf = w.machineBuf[:0] // the buffer is reused: results are valid only until the next event
 	for _, h := range w.cluster.hosts {
 		w.machineBuf = append(w.machineBuf, truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up()})
@@ -253,10 +254,10 @@ func (w *world) Machines() []truth.Machine {
 	return w.machineBuf
 }
 
-// Inspect returns the actual state of one machine, including its processes and containers.
-func (w *world) Inspect(name string) truth.Machine {
-	h := w.cluster.byName[name]
-	if h == nil || h == w.cluster.examiner {
+// InspectMachine returns the actual state of one machine, including its processes and containers.
+func (w *groundTruth) InspectMachine(name string) truth.Machine {
+	h := w.cluster.hostsByName[name]
+	if h == nil || h == w.cluster.graderHost {
 		return truth.Machine{}
 	}
 	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Faults: h.machine.Faults()}
@@ -266,14 +267,14 @@ func (w *world) Inspect(name string) truth.Machine {
 	case m.Up && h.machine.Stopping():
 		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultShuttingDown})
 	}
-	for _, service := range h.init.StoppedServices() {
+	for _, service := range h.systemdManager.StoppedServices() {
 		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultServiceStopped, Process: service})
 	}
 	if h.certExpired {
 		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultCertificateExpired})
 	}
-	m.Addresses, _ = h.machine.Addresses()
-	m.Releases = h.releases()
+	m.Addresses, _ = h.machine.FloatingIPs()
+	m.Releases = h.componentVersions()
 	for _, p := range h.machine.Processes() {
 		m.Processes = append(m.Processes, p.Name)
 	}
@@ -285,9 +286,9 @@ func (w *world) Inspect(name string) truth.Machine {
 
 // containers returns a machine's containers for observers. The list is cached until the runtime changes.
 func (h *host) containers() []truth.Container {
-	if changes := h.runtime.Changes(); h.containerCacheVersion != changes {
+	if changes := h.runtime.ChangeCount(); h.containerCacheVersion != changes {
 		h.containerCacheVersion, h.containerCache = changes, h.containerCache[:0]
-		for c := range h.runtime.Containers() {
+		for c := range h.runtime.ContainerSummaries() {
 			h.containerCache = append(h.containerCache, truth.Container(c))
 		}
 	}
@@ -300,15 +301,15 @@ type heartbeatView interface {
 	Heartbeat() sim.Time
 }
 
-// Heartbeat returns the time of a node's last heartbeat that the API confirmed; see truth.World.
-func (w *world) Heartbeat(node string) sim.Time {
-	h := w.cluster.byName[node]
+// LastNodeHeartbeat returns the time of a node's last heartbeat that the API confirmed; see truth.ActualClusterState.
+func (w *groundTruth) LastNodeHeartbeat(node string) sim.Time {
+	h := w.cluster.hostsByName[node]
 	if h == nil || h.machine.Frozen() {
 		return 0
 	}
 	for _, p := range h.machine.Processes() {
-		if kubelet, ok := p.View().(heartbeatView); ok && kubelet.NodeName() == node && !p.Stopped() {
-			if !slices.ContainsFunc(w.ready, func(r truth.APIServerReadiness) bool { return r.Ready }) {
+		if kubelet, ok := p.PublishedView().(heartbeatView); ok && kubelet.NodeName() == node && !p.Stopped() {
+			if !slices.ContainsFunc(w.apiServerReadiness, func(r truth.APIServerReadiness) bool { return r.Ready }) {
 				return w.cluster.kernel.Now()
 			}
 			return kubelet.Heartbeat()

@@ -20,19 +20,19 @@ import (
 // These tests create many small clusters. Less frequent garbage collection cuts their run time by a fifth.
 func init() { debug.SetGCPercent(400) }
 
-// specOf returns a cluster spec with the scenario format's defaults.
-func specOf(topology spec.Topology, install spec.Install, workers int) *spec.ClusterSpec {
+// newClusterSpec returns a cluster spec with the scenario format's defaults.
+func newClusterSpec(topology spec.EtcdTopology, install spec.InstallMethod, workers int) *spec.ClusterSpec {
 	s := &spec.ClusterSpec{Kubernetes: "v1.36", Install: install, Topology: topology, ControlPlanes: 3,
 		Zones: []string{"a", "b", "c"},
-		LoadBalancer: &spec.LoadBalancer{Kind: spec.HAProxy, Placement: spec.OnMachines, Check: "/healthz",
+		LoadBalancer: &spec.LoadBalancer{Kind: spec.BalancerHAProxy, Placement: spec.BalancerOnDedicatedMachines, Check: "/healthz",
 			Inter: 2 * time.Second, Fall: 3, Rise: 2, Timeout: time.Hour},
 		Network: spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond,
 			BetweenZones: time.Millisecond},
 		Fsync: time.Millisecond}
-	if topology == spec.Single {
+	if topology == spec.TopologySingle {
 		s.ControlPlanes, s.LoadBalancer = 1, nil
 	}
-	if topology == spec.External {
+	if topology == spec.TopologyExternal {
 		s.Etcd = 3
 	}
 	for i := 1; i <= workers; i++ {
@@ -53,8 +53,8 @@ func notReadyReason(c *Cluster) string {
 			return "API server of " + r.Machine + " not ready"
 		}
 	}
-	for _, component := range electedComponents {
-		if len(w.Leaders(component)) == 0 {
+	for _, component := range leaderElectedComponents {
+		if len(w.ActingLeaders(component)) == 0 {
 			return "no leader of " + component
 		}
 	}
@@ -67,7 +67,7 @@ func notReadyReason(c *Cluster) string {
 		}
 	}
 	want := len(c.spec.Workers)
-	if c.spec.Install == spec.Kubeadm {
+	if c.spec.Install == spec.InstallKubeadm {
 		want += c.spec.ControlPlanes
 	}
 	if ready < want {
@@ -82,7 +82,7 @@ func startCluster(t testing.TB, seed uint64, s *spec.ClusterSpec) *Cluster {
 	t.Cleanup(k.Close)
 	c, err := New(k, s)
 	require.NoError(t, err)
-	changes := c.World().Changes()
+	changes := c.World().ChangeCounters()
 	last := ^uint64(0)
 	lacks := "nothing was looked at"
 	for k.Now() < sim.Time(10*time.Minute) {
@@ -105,17 +105,17 @@ func startCluster(t testing.TB, seed uint64, s *spec.ClusterSpec) *Cluster {
 // dumpTrace logs the non-routine trace events, starting at from.
 func dumpTrace(t testing.TB, k *sim.Kernel, from sim.EventID) {
 	for _, e := range k.Trace().Events() {
-		if e.Seq >= from && e.Level != sim.Routine {
+		if e.Seq >= from && e.Level != sim.LevelRoutine {
 			t.Logf("%s %d<-%d %s/%s %s %s %s", e.T, e.Seq, e.Cause, e.Machine, e.Component, e.Reason, e.Object, e.Message)
 		}
 	}
 }
 
 func TestEveryTopologyAndInstallationComesUp(t *testing.T) {
-	for _, topology := range []spec.Topology{spec.Single, spec.Stacked, spec.External} {
-		for _, install := range []spec.Install{spec.Kubeadm, spec.Systemd} {
+	for _, topology := range []spec.EtcdTopology{spec.TopologySingle, spec.TopologyStacked, spec.TopologyExternal} {
+		for _, install := range []spec.InstallMethod{spec.InstallKubeadm, spec.InstallSystemd} {
 			t.Run(string(topology)+"/"+string(install), func(t *testing.T) {
-				c := startCluster(t, 1, specOf(topology, install, 2))
+				c := startCluster(t, 1, newClusterSpec(topology, install, 2))
 				require.Less(t, c.kernel.Now().Duration(), 3*time.Minute)
 				requireReferencedFiles(t, c)
 			})
@@ -143,12 +143,12 @@ func requireReferencedFiles(t *testing.T, c *Cluster) {
 	}
 }
 
-var _ truth.World = (*world)(nil)
+var _ truth.ActualClusterState = (*groundTruth)(nil)
 
 // With systemd and no load balancer, nothing probes an API server's health. Its observed readiness must still follow
 // etcd going down and coming back.
 func TestUnprobedAPIServerReadinessFollowsEtcd(t *testing.T) {
-	s := specOf(spec.External, spec.Systemd, 0)
+	s := newClusterSpec(spec.TopologyExternal, spec.InstallSystemd, 0)
 	s.ControlPlanes, s.LoadBalancer = 1, nil
 	c := startCluster(t, 1, s)
 	ready := func() bool { return c.World().APIReady()[0].Ready }
@@ -165,15 +165,15 @@ func TestUnprobedAPIServerReadinessFollowsEtcd(t *testing.T) {
 
 // A machine's container list is rebuilt only when its containers change.
 func TestContainersAreListedWhenTheyChange(t *testing.T) {
-	c := startCluster(t, 1, specOf(spec.Single, spec.Kubeadm, 0))
+	c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallKubeadm, 0))
 	runFor(t, c, 30*time.Second)
-	before := c.World().Inspect("cp-1")
+	before := c.World().InspectMachine("cp-1")
 	require.Len(t, before.Containers, 4)
 	require.True(t, before.Containers[0].Running)
-	c.byName["cp-1"].containerCache[0].Name = "as it was"
-	require.Equal(t, "as it was", c.World().Inspect("cp-1").Containers[0].Name)
+	c.hostsByName["cp-1"].containerCache[0].Name = "as it was"
+	require.Equal(t, "as it was", c.World().InspectMachine("cp-1").Containers[0].Name)
 	require.NoError(t, c.faults.Crash("cp-1"))
-	after := c.World().Inspect("cp-1").Containers[0]
+	after := c.World().InspectMachine("cp-1").Containers[0]
 	require.NotEqual(t, "as it was", after.Name)
 	require.False(t, after.Running)
 }

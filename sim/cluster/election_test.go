@@ -14,8 +14,8 @@ import (
 )
 
 // singleMachineSpec returns the spec of a cluster with one control plane machine and no workers.
-func singleMachineSpec(release string, install spec.Install) *spec.ClusterSpec {
-	s := specOf(spec.Single, install, 0)
+func singleMachineSpec(release string, install spec.InstallMethod) *spec.ClusterSpec {
+	s := newClusterSpec(spec.TopologySingle, install, 0)
 	s.Kubernetes, s.Zones = release, nil
 	return s
 }
@@ -45,17 +45,17 @@ func TestManagersThatLoseTheirLockExit(t *testing.T) {
 	} {
 		t.Run(tc.release, func(t *testing.T) {
 			t.Parallel()
-			r := newTestRig(t, 1, singleMachineSpec(tc.release, spec.Systemd))
+			r := newTestRig(t, 1, singleMachineSpec(tc.release, spec.InstallSystemd))
 			r.markFaultTime()
 			require.NoError(t, r.faults.Pause("kube-apiserver", "cp-1", time.Minute))
 			r.wait(25 * time.Second)
 			assert.Equal(t, []string{tc.manager}, r.exitStatuses("kube-controller-manager"))
 			assert.Equal(t, []string{tc.scheduler}, r.exitStatuses("kube-scheduler"))
-			for _, component := range electedComponents {
-				at := r.delayUntil(component+" cp-1", "exit", 0)
+			for _, component := range leaderElectedComponents {
+				at := r.secondsUntilState(component+" cp-1", "exit", 0)
 				assert.True(t, at >= 10 && at <= 17.1, "%s: %.1f", component, at)
 			}
-			assert.Empty(t, r.world.Leaders("kube-scheduler"))
+			assert.Empty(t, r.groundTruth.ActingLeaders("kube-scheduler"))
 		})
 	}
 }
@@ -65,32 +65,32 @@ func TestManagersThatLoseTheirLockExit(t *testing.T) {
 func TestManagerExitStatusOnSIGTERM(t *testing.T) {
 	for _, tc := range []struct {
 		release   string
-		install   spec.Install
+		install   spec.InstallMethod
 		manager   string
 		scheduler string
 	}{
-		{"v1.21", spec.Systemd, "143 terminated", "143 terminated"},
-		{"v1.22", spec.Systemd, "143 terminated", "0 Requested to terminate, exiting"},
-		{"v1.36", spec.Systemd, "143 terminated", "0 Requested to terminate, exiting"},
-		{"v1.21", spec.Kubeadm, "2 terminated", "2 terminated"},
-		{"v1.36", spec.Kubeadm, "2 terminated", "0 Requested to terminate, exiting"},
+		{"v1.21", spec.InstallSystemd, "143 terminated", "143 terminated"},
+		{"v1.22", spec.InstallSystemd, "143 terminated", "0 Requested to terminate, exiting"},
+		{"v1.36", spec.InstallSystemd, "143 terminated", "0 Requested to terminate, exiting"},
+		{"v1.21", spec.InstallKubeadm, "2 terminated", "2 terminated"},
+		{"v1.36", spec.InstallKubeadm, "2 terminated", "0 Requested to terminate, exiting"},
 	} {
 		t.Run(fmt.Sprint(tc.release, " ", tc.install), func(t *testing.T) {
 			t.Parallel()
 			r := newTestRig(t, 1, singleMachineSpec(tc.release, tc.install))
 			r.markFaultTime()
-			for _, component := range electedComponents {
-				if tc.install == spec.Systemd {
+			for _, component := range leaderElectedComponents {
+				if tc.install == spec.InstallSystemd {
 					require.NoError(t, r.Systemd("cp-1").Stop(component, func() {}))
 				} else {
-					r.byName["cp-1"].machine.Disk().Remove(phases.ManifestDir + "/" + component + ".yaml")
+					r.hostsByName["cp-1"].machine.Disk().Remove(phases.ManifestDir + "/" + component + ".yaml")
 				}
 			}
 			r.wait(time.Minute)
 			assert.Equal(t, []string{tc.manager}, r.exitStatuses("kube-controller-manager"))
 			assert.Equal(t, []string{tc.scheduler}, r.exitStatuses("kube-scheduler"))
-			assert.NotEmpty(t, r.world.Holder("kube-controller-manager"), "it never releases")
-			assert.Equal(t, tc.release == "v1.21", r.world.Holder("kube-scheduler") != "", "it releases from v1.22 on")
+			assert.NotEmpty(t, r.groundTruth.LeaseHolder("kube-controller-manager"), "it never releases")
+			assert.Equal(t, tc.release == "v1.21", r.groundTruth.LeaseHolder("kube-scheduler") != "", "it releases from v1.22 on")
 		})
 	}
 }
@@ -98,17 +98,17 @@ func TestManagerExitStatusOnSIGTERM(t *testing.T) {
 // With a v1.36 feature gate, the controller manager releases its lock as the scheduler does, and always exits with
 // status 0.
 func TestControllerManagerReleasesLockWithFeatureGate(t *testing.T) {
-	s := singleMachineSpec("v1.36", spec.Systemd)
+	s := singleMachineSpec("v1.36", spec.InstallSystemd)
 	s.Flags = map[string][]spec.Flag{"kube-controller-manager": {
 		{Name: "feature-gates", Value: "ControllerManagerReleaseLeaderElectionLockOnExit=true"}}}
 	r := newTestRig(t, 1, s)
 	r.markFaultTime()
 	require.NoError(t, r.Systemd("cp-1").Stop("kube-controller-manager", func() {}))
 	r.wait(time.Second)
-	assert.Empty(t, r.world.Holder("kube-controller-manager"))
+	assert.Empty(t, r.groundTruth.LeaseHolder("kube-controller-manager"))
 	require.NoError(t, r.Systemd("cp-1").Start("kube-controller-manager"))
 	r.wait(5 * time.Second)
-	assert.Equal(t, "cp-1", r.world.Holder("kube-controller-manager"), "an empty lock is taken at once")
+	assert.Equal(t, "cp-1", r.groundTruth.LeaseHolder("kube-controller-manager"), "an empty lock is taken at once")
 	require.NoError(t, r.faults.Pause("kube-apiserver", "cp-1", time.Minute))
 	r.wait(25 * time.Second)
 	assert.Equal(t, []string{"0 leaderelection lost/stopped", "0 leaderelection lost/stopped"},
@@ -128,18 +128,18 @@ func TestManagersWithContradictingFlagsExit(t *testing.T) {
 			"255 error creating lock: endpoints lock is removed, migrate to endpointsleases",
 			"1 couldn't create resource lock: endpoints lock is removed, migrate to endpointsleases"},
 	} {
-		s := singleMachineSpec(tc.release, spec.Systemd)
+		s := singleMachineSpec(tc.release, spec.InstallSystemd)
 		r := newTestRig(t, 1, s)
 		r.markFaultTime()
 		for component, want := range map[string]string{"kube-controller-manager": tc.manager,
 			"kube-scheduler": tc.scheduler} { // any order: each component is checked independently
-			program, err := r.executables(r.byName["cp-1"])("/usr/local/bin/" + component)
+			program, err := r.executableResolver(r.hostsByName["cp-1"])("/usr/local/bin/" + component)
 			require.NoError(t, err)
 			require.NoError(t, r.Systemd("cp-1").Stop(component, func() {}))
 			r.wait(time.Second)
 			argv := []string{"--kubeconfig=/etc/kubernetes/" + component[len("kube-"):] + ".conf", tc.flag}
 			status := ""
-			p := r.byName["cp-1"].machine.Start(component, func(p *hardware.Process) { program(p, argv) })
+			p := r.hostsByName["cp-1"].machine.StartProcess(component, func(p *hardware.Process) { program(p, argv) })
 			p.Wait(r.kernel.Root(), func(s hardware.ExitStatus) { status = fmt.Sprint(s.Code, " ", s.Reason) })
 			r.wait(5 * time.Second)
 			assert.Equal(t, want, status)

@@ -19,8 +19,8 @@ import (
 // runAsAdmin runs a function with an API client on the administrator's workstation and waits for it to finish.
 func runAsAdmin(t testing.TB, c *Cluster, what func(p *sim.Proc, client api.Client)) {
 	done := false
-	c.Machine(spec.Admin).Start("kubectl", func(process *hardware.Process) {
-		client := c.Client(process, controlplane.ClientConfig{Server: "https://" + c.spec.Endpoint(),
+	c.Machine(spec.AdminMachineName).StartProcess("kubectl", func(process *hardware.Process) {
+		client := c.Client(process, controlplane.ClientConfig{Server: "https://" + c.spec.ControlPlaneEndpoint(),
 			User:      "kubernetes-admin",
 			UserAgent: "kubectl/v1.36.0"})
 		process.Go("kubectl", func(p *sim.Proc) {
@@ -89,8 +89,8 @@ func runFor(t testing.TB, c *Cluster, d time.Duration) {
 	require.NoError(t, c.kernel.RunUntil(c.kernel.Now().Add(d)))
 }
 
-// eventsAfter returns, for each object, how long after t its first event with the given reason occurred.
-func eventsAfter(c *Cluster, t sim.Time, reason string) map[string]time.Duration {
+// eventDelaysByObject returns, for each object, how long after t its first event with the given reason occurred.
+func eventDelaysByObject(c *Cluster, t sim.Time, reason string) map[string]time.Duration {
 	found := map[string]time.Duration{}
 	for _, e := range c.kernel.Trace().Events() {
 		if _, seen := found[e.Object]; e.T >= t && e.Reason == reason && !seen {
@@ -104,7 +104,7 @@ func eventsAfter(c *Cluster, t sim.Time, reason string) map[string]time.Duration
 // grace period plus the 300s toleration. An assertion fails if any mechanism is missing: heartbeats, taints,
 // tolerations, the ReplicaSet or the kubelet's deletion confirmation.
 func TestLostWorkerPodsMoveAfterGraceAndToleration(t *testing.T) {
-	c := startCluster(t, 1, specOf(spec.Stacked, spec.Kubeadm, 4))
+	c := startCluster(t, 1, newClusterSpec(spec.TopologyStacked, spec.InstallKubeadm, 4))
 	mustCreate(t, c, newDeployment("web", 4))
 	runFor(t, c, 30*time.Second)
 	require.Equal(t, 4, readyPods(c))
@@ -119,9 +119,9 @@ func TestLostWorkerPodsMoveAfterGraceAndToleration(t *testing.T) {
 	at := c.kernel.Now()
 	c.kernel.RunExternal(func() { require.NoError(t, c.faults.Crash("worker-1")) })
 	runFor(t, c, 8*time.Minute)
-	unknown := eventsAfter(c, at, "NodeNotReady")["node/worker-1"]
+	unknown := eventDelaysByObject(c, at, "NodeNotReady")["node/worker-1"]
 	require.True(t, unknown >= 39*time.Second && unknown <= 56*time.Second, "Unknown after %s", unknown)
-	evicted := eventsAfter(c, at, "TaintManagerEviction")[victim]
+	evicted := eventDelaysByObject(c, at, "TaintManagerEviction")[victim]
 	require.InDelta(t, 300, (evicted - unknown).Seconds(), 0.7)
 	require.Equal(t, 4, readyPods(c), "the ReplicaSet has put another pod in its place")
 	require.Len(t, defaultNamespacePods(c), 5, "the deleted pod stays Terminating: nobody can confirm its end")
@@ -130,7 +130,7 @@ func TestLostWorkerPodsMoveAfterGraceAndToleration(t *testing.T) {
 	c.kernel.RunExternal(func() { require.NoError(t, c.faults.Start("worker-1")) })
 	runFor(t, c, 2*time.Minute)
 	require.Len(t, defaultNamespacePods(c), 4, "its kubelet has confirmed the end")
-	require.NotZero(t, eventsAfter(c, back, "NodeReady")["node/worker-1"])
+	require.NotZero(t, eventDelaysByObject(c, back, "NodeReady")["node/worker-1"])
 	for _, pod := range defaultNamespacePods(c) {
 		require.NotEqual(t, "worker-1", pod.Spec.NodeName, "nothing moves back")
 	}

@@ -21,47 +21,48 @@ type faultInjector struct {
 	cluster      *Cluster
 	scope        *sim.Scope
 	lastFaultEnd sim.Time
-	reboots      map[string]*reboot        // reboots in progress, by machine name
-	victims      map[string][]truth.Victim // the machines hit so far, by target; used by the fault command
+	reboots      map[string]*pendingReboot         // reboots in progress, by machine name
+	victims      map[string][]truth.FaultedMachine // the machines hit so far, by target; used by the fault command
 }
 
-// reboot is a machine reboot in progress.
-type reboot struct {
-	due     sim.Time // when the machine powers on again
-	powerOn func()
+// pendingReboot is a machine reboot in progress.
+type pendingReboot struct {
+	powerOnTime sim.Time // when the machine powers on again
+	powerOn     func()
 }
 
-// EndTime returns the time at which the last reboot or pause is scheduled to end.
-func (f *faultInjector) EndTime() sim.Time { return f.lastFaultEnd }
+// LastFaultEndTime returns the time at which the last reboot or pause is scheduled to end.
+func (f *faultInjector) LastFaultEndTime() sim.Time { return f.lastFaultEnd }
 
-// recordDuration records that a self-ending fault lasts for d from now.
-func (f *faultInjector) recordDuration(d time.Duration) {
+// extendFaultEndTime records that a self-ending fault lasts for d from now.
+func (f *faultInjector) extendFaultEndTime(d time.Duration) {
 	f.lastFaultEnd = max(f.lastFaultEnd, f.scope.Now().Add(d))
 }
 
 func newFaultInjector(c *Cluster) *faultInjector {
-	return &faultInjector{cluster: c, scope: c.kernel.Root().Child("faults"), victims: map[string][]truth.Victim{},
-		reboots: map[string]*reboot{}}
+	return &faultInjector{cluster: c, scope: c.kernel.Root().Child("faults"), victims: map[string][]truth.FaultedMachine{},
+		reboots: map[string]*pendingReboot{}}
 }
 
 // Victims returns the machines that faults have hit, keyed by the dynamic target that selected them.
-func (f *faultInjector) Victims() map[string][]truth.Victim { return f.victims }
+func (f *faultInjector) Victims() map[string][]truth.FaultedMachine { return f.victims }
 
 // Faults returns the cluster's fault injector.
 func (c *Cluster) Faults() *faultInjector { return c.faults }
 
 // emit records a fault in the trace and makes it the cause of subsequent events.
 func (f *faultInjector) emit(object, reason, format string, args ...any) {
-	f.cluster.kernel.Because(f.scope.Emit(sim.Event{Level: sim.Fault, Reason: reason, Object: object,
+	f.cluster.kernel.SetCause(f.scope.Emit(sim.Event{Level: sim.LevelFault, Reason: reason, Object: object,
 		Message: fmt.Sprintf(format, args...)}))
-	f.cluster.world.changes.Touch(truth.Machines)
-	f.cluster.world.changes.Touch(truth.Faults)
-	f.cluster.world.changes.Touch(truth.EtcdState) // a fault can change the connectivity between etcd members
+	f.cluster.groundTruth.changes.Increment(truth.CategoryMachines)
+	f.cluster.groundTruth.changes.Increment(truth.CategoryMachineFaults)
+	// a fault can change the connectivity between etcd members
+	f.cluster.groundTruth.changes.Increment(truth.CategoryEtcdState)
 }
 
 // runningMachine returns the named machine, or an error if it does not exist or is off.
 func (f *faultInjector) runningMachine(name string) (*hardware.Machine, error) {
-	m := f.cluster.dc.Machine(name)
+	m := f.cluster.datacenter.Machine(name)
 	switch {
 	case m == nil:
 		return nil, fmt.Errorf("no machine %q", name)
@@ -73,7 +74,7 @@ func (f *faultInjector) runningMachine(name string) (*hardware.Machine, error) {
 
 // Crash cuts a machine's power. A machine that is already off stays off, and any pending reboot is canceled.
 func (f *faultInjector) Crash(machine string) error {
-	m := f.cluster.dc.Machine(machine)
+	m := f.cluster.datacenter.Machine(machine)
 	delete(f.reboots, machine)
 	switch {
 	case m == nil:
@@ -88,7 +89,7 @@ func (f *faultInjector) Crash(machine string) error {
 
 // Start powers a machine on. It does nothing if the machine is already on.
 func (f *faultInjector) Start(machine string) error {
-	m := f.cluster.dc.Machine(machine)
+	m := f.cluster.datacenter.Machine(machine)
 	switch {
 	case m == nil:
 		return fmt.Errorf("no machine %q", machine)
@@ -107,8 +108,8 @@ func (f *faultInjector) Reboot(machine string, downtime time.Duration) error {
 		return err
 	}
 	f.emit("machine/"+machine, "MachineRebooting", "%s shuts down, and starts again %s later", machine, downtime)
-	f.recordDuration(downtime)
-	r := &reboot{due: f.scope.Now().Add(downtime)}
+	f.extendFaultEndTime(downtime)
+	r := &pendingReboot{powerOnTime: f.scope.Now().Add(downtime)}
 	r.powerOn = func() {
 		if f.reboots[machine] != r {
 			return
@@ -123,17 +124,17 @@ func (f *faultInjector) Reboot(machine string, downtime time.Duration) error {
 		f.reboots[machine] = r
 	}
 	m.Shutdown(func() {
-		f.cluster.world.changes.Touch(truth.Machines)
-		f.scope.After(r.due.Sub(f.scope.Now()), "MachineStarted", r.powerOn)
+		f.cluster.groundTruth.changes.Increment(truth.CategoryMachines)
+		f.scope.After(r.powerOnTime.Sub(f.scope.Now()), "MachineStarted", r.powerOn)
 	})
 	return nil
 }
 
 // FinishReboots cuts all pending reboots short: the machines power on now, or as soon as they have shut down.
 func (f *faultInjector) FinishReboots() {
-	for _, m := range f.cluster.dc.Machines() {
+	for _, m := range f.cluster.datacenter.Machines() {
 		if r := f.reboots[m.Name]; r != nil {
-			r.due = f.scope.Now()
+			r.powerOnTime = f.scope.Now()
 			if !m.Up() {
 				r.powerOn()
 			}
@@ -172,10 +173,10 @@ func (f *faultInjector) KillPod(namespace, name string) error {
 		if h.runtime == nil || !h.machine.Up() {
 			continue
 		}
-		for c := range h.runtime.Containers() {
+		for c := range h.runtime.ContainerSummaries() {
 			if c.Namespace == namespace && c.Pod == name && c.Running {
 				f.emit("pod/"+namespace+"/"+name, "ContainerKilled", "the containers of pod %s on %s are killed", name, h.Name)
-				h.runtime.Crash(namespace, name)
+				h.runtime.CrashPod(namespace, name)
 				return nil
 			}
 		}
@@ -185,7 +186,7 @@ func (f *faultInjector) KillPod(namespace, name string) error {
 
 // Pause suspends a component for d, or the whole machine if component is "".
 func (f *faultInjector) Pause(component, machine string, d time.Duration) error {
-	f.recordDuration(d)
+	f.extendFaultEndTime(d)
 	if component == "" {
 		m, err := f.runningMachine(machine)
 		if err != nil {
@@ -224,7 +225,7 @@ func (f *faultInjector) Isolate(machine string) error {
 		return err
 	}
 	f.emit("machine/"+machine, "MachineIsolated", "%s is cut off from every other machine", machine)
-	f.cluster.dc.Isolate(m)
+	f.cluster.datacenter.Isolate(m)
 	return nil
 }
 
@@ -256,9 +257,9 @@ func (f *faultInjector) Partition(a, b []string, oneWay, reject bool) error {
 	}
 	for _, from := range left {
 		for _, to := range right {
-			f.cluster.dc.Cut(from, to, reject)
+			f.cluster.datacenter.CutLink(from, to, reject)
 			if !oneWay {
-				f.cluster.dc.Cut(to, from, reject)
+				f.cluster.datacenter.CutLink(to, from, reject)
 			}
 		}
 	}
@@ -269,7 +270,7 @@ func (f *faultInjector) Partition(a, b []string, oneWay, reject bool) error {
 func (f *faultInjector) findMachines(names []string) ([]*hardware.Machine, error) {
 	machines := make([]*hardware.Machine, 0, len(names))
 	for _, name := range names {
-		m := f.cluster.dc.Machine(name)
+		m := f.cluster.datacenter.Machine(name)
 		if m == nil {
 			return nil, fmt.Errorf("no machine %q", name)
 		}
@@ -285,8 +286,8 @@ func (f *faultInjector) SlowLink(a, b string, latency, jitter time.Duration) err
 		return err
 	}
 	f.emit("machine/"+a, "LinkSlowed", "%s more latency between %s and %s, each way", latency, a, b)
-	f.cluster.dc.SlowLink(m[0], m[1], latency, jitter)
-	f.cluster.dc.SlowLink(m[1], m[0], latency, jitter)
+	f.cluster.datacenter.SlowLink(m[0], m[1], latency, jitter)
+	f.cluster.datacenter.SlowLink(m[1], m[0], latency, jitter)
 	return nil
 }
 
@@ -298,13 +299,13 @@ func (f *faultInjector) DropLink(a, b string, perMillion int64) error {
 	}
 	f.emit("machine/"+a, "LinkLossy", "%d.%02d %% of the packets between %s and %s are lost", perMillion/10000,
 		perMillion/100%100, a, b)
-	f.cluster.dc.DropLink(m[0], m[1], perMillion)
-	f.cluster.dc.DropLink(m[1], m[0], perMillion)
+	f.cluster.datacenter.SetLinkPacketLoss(m[0], m[1], perMillion)
+	f.cluster.datacenter.SetLinkPacketLoss(m[1], m[0], perMillion)
 	return nil
 }
 
 // Inject records a fault's event and then applies the fault to a machine, which may be powered off.
-func (f *faultInjector) Inject(machine string, fault hardware.Injection) error {
+func (f *faultInjector) Inject(machine string, fault hardware.FaultInjection) error {
 	m, err := f.findMachines([]string{machine})
 	if err != nil {
 		return err
@@ -323,16 +324,16 @@ func (f *faultInjector) LoseDisk(machine string) error {
 		return err
 	}
 	f.emit("machine/"+machine, "DiskLost", "the content of the disk of %s is gone", machine)
-	f.cluster.world.onDiskLost(machine)
-	disk, stays := m[0].Disk(), []string{packages.StatusFile, phases.ProxyConf, balancer.K3sPath}
-	if f.cluster.spec.Install == spec.Kubeadm {
+	f.cluster.groundTruth.onDiskLost(machine)
+	disk, stays := m[0].Disk(), []string{packages.DpkgStatusFile, phases.ProxyConf, balancer.K3sServerListPath}
+	if f.cluster.spec.Install == spec.InstallKubeadm {
 		disk.Remove("/etc/kubernetes")
 		disk.Remove("/root")
 		disk.MakeDir(phases.ManifestDir) // the kubelet package creates this directory
 	} else {
 		stays = append(stays, phases.KubeletConfig)
 	}
-	kept := map[string]hardware.Content{}
+	kept := map[string]hardware.FileContent{}
 	for _, path := range stays {
 		if content, err := disk.Read(path); err == nil {
 			kept[path] = content
@@ -357,7 +358,7 @@ func (f *faultInjector) SkewClock(machine string, d time.Duration) error {
 		return err
 	}
 	f.emit("machine/"+machine, "ClockJumped", "the wall clock of %s jumps by %s", machine, d)
-	m[0].Datacenter().Wake() // wake idle etcd members, which compare their clocks
+	m[0].Datacenter().WakeCheckers() // wake idle etcd members, which compare their clocks
 	m[0].Clock().Skew(d)
 	return nil
 }
@@ -373,9 +374,9 @@ func (f *faultInjector) Heal(machines []string) error {
 		object, whom = "machine/"+machines[0], "of "+strings.Join(machines, ", ")
 	}
 	f.emit(object, "Healed", "network, disks and clocks are healed %s", whom)
-	f.cluster.dc.Heal(chosen...)
+	f.cluster.datacenter.HealNetwork(chosen...)
 	if len(chosen) == 0 {
-		chosen = f.cluster.dc.Machines()
+		chosen = f.cluster.datacenter.Machines()
 	}
 	for _, m := range chosen {
 		m.Disk().SetSlow(0, 0)

@@ -13,11 +13,11 @@ import (
 // reachability reports whether a can reach b and whether b can reach a.
 func reachability(c *Cluster, a, b string) [2]bool {
 	left, right := c.Machine(a), c.Machine(b)
-	return [2]bool{c.dc.Reaches(left, right), c.dc.Reaches(right, left)}
+	return [2]bool{c.datacenter.CanReach(left, right), c.datacenter.CanReach(right, left)}
 }
 
 func TestPartitionsCutBothWaysUnlessOneWay(t *testing.T) {
-	c := startCluster(t, 1, specOf(spec.Stacked, spec.Kubeadm, 1))
+	c := startCluster(t, 1, newClusterSpec(spec.TopologyStacked, spec.InstallKubeadm, 1))
 	groups := [2][]string{{"cp-1"}, {"cp-2", "worker-1"}}
 	require.NoError(t, c.faults.Partition(groups[0], groups[1], false, false))
 	require.Equal(t, [2]bool{false, false}, reachability(c, "cp-1", "worker-1"))
@@ -33,23 +33,23 @@ func TestPartitionsCutBothWaysUnlessOneWay(t *testing.T) {
 }
 
 func TestHealEndsFaultsOfDisksAndClocks(t *testing.T) {
-	c := startCluster(t, 1, specOf(spec.Single, spec.Systemd, 1))
+	c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallSystemd, 1))
 	m := c.Machine("cp-1")
-	was := m.Disk().LongestSync()
+	was := m.Disk().MaxFsyncLatency()
 	m.Disk().SetSlow(time.Second, 0)
 	m.Disk().SetFull(true)
 	require.NoError(t, c.faults.SkewClock("cp-1", time.Hour))
-	require.Equal(t, time.Second, m.Disk().LongestSync())
+	require.Equal(t, time.Second, m.Disk().MaxFsyncLatency())
 	require.True(t, m.Disk().Full())
 	require.Equal(t, time.Hour, m.Clock().Offset())
 	require.NoError(t, c.faults.Heal([]string{"cp-1"}))
-	require.Equal(t, was, m.Disk().LongestSync())
+	require.Equal(t, was, m.Disk().MaxFsyncLatency())
 	require.False(t, m.Disk().Full())
 	require.Zero(t, m.Clock().Offset())
 }
 
 func TestFaultOnMissingTargetReturnsError(t *testing.T) {
-	c := startCluster(t, 1, specOf(spec.Single, spec.Systemd, 1))
+	c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallSystemd, 1))
 	require.EqualError(t, c.faults.Kill("kubelet", "cp-1"), "no process kubelet on cp-1")
 	require.EqualError(t, c.faults.Isolate("cp-9"), `no machine "cp-9"`)
 	require.EqualError(t, c.faults.KillPod("default", "web"), "no container of pod default/web runs on any machine")
@@ -59,7 +59,7 @@ func TestFaultOnMissingTargetReturnsError(t *testing.T) {
 
 // A machine that loses power while paused is not resumed.
 func TestCrashCancelsPause(t *testing.T) {
-	c := startCluster(t, 1, specOf(spec.Single, spec.Systemd, 1))
+	c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallSystemd, 1))
 	require.NoError(t, c.faults.Pause("", "worker-1", time.Minute))
 	require.NoError(t, c.faults.Crash("worker-1"))
 	runFor(t, c, 2*time.Minute)
@@ -72,7 +72,7 @@ func TestCrashCancelsPause(t *testing.T) {
 // restart with the machine instead.
 func TestRebootTerminatesPodsWithGracefulShutdown(t *testing.T) {
 	for _, grace := range []string{"", "shutdownGracePeriod: 30s\nshutdownGracePeriodCriticalPods: 10s\n"} {
-		c := startCluster(t, 1, specOf(spec.Single, spec.Kubeadm, 1))
+		c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallKubeadm, 1))
 		disk := c.Machine("worker-1").Disk()
 		text, err := disk.ReadFile(phases.KubeletConfig)
 		require.NoError(t, err)

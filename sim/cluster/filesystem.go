@@ -30,13 +30,13 @@ const systemDirectories = `/bin /boot /dev/disk/by-id /dev/disk/by-path /dev/dri
 const (
 	characterDevices = `/dev/console /dev/full /dev/fuse /dev/kmsg /dev/loop-control /dev/null /dev/net/tun /dev/ptmx
 /dev/random /dev/tty /dev/urandom /dev/vfio/vfio /dev/zero`
-	blockDevices = "/dev/loop0 /dev/sda /dev/sda1"
-	sockets      = "/run/dbus/system_bus_socket /run/systemd/journal/socket /run/systemd/notify /run/udev/control"
+	blockDevices      = "/dev/loop0 /dev/sda /dev/sda1"
+	systemSocketPaths = "/run/dbus/system_bus_socket /run/systemd/journal/socket /run/systemd/notify /run/udev/control"
 )
 
-// nodeDirectories lists the directories that the kubelet creates at startup (pkg/kubelet/kubelet.go setupDataDirs,
+// kubeletDirectories lists the directories that the kubelet creates at startup (pkg/kubelet/kubelet.go setupDataDirs,
 // v1.36) or with its first pod.
-const nodeDirectories = `/var/lib/kubelet/checkpoints /var/lib/kubelet/device-plugins /var/lib/kubelet/plugins
+const kubeletDirectories = `/var/lib/kubelet/checkpoints /var/lib/kubelet/device-plugins /var/lib/kubelet/plugins
 /var/lib/kubelet/plugins_registry /var/lib/kubelet/pod-resources /var/lib/kubelet/pods /var/log/containers
 /var/log/pods`
 
@@ -51,8 +51,8 @@ ID_LIKE=debian
 UBUNTU_CODENAME=noble
 `
 
-// installSystem writes the operating system's files to the machine's disk.
-func (h *host) installSystem() {
+// installOSFiles writes the operating system's files to the machine's disk.
+func (h *host) installOSFiles() {
 	disk := h.machine.Disk()
 	makeAll := func(list string) {
 		for _, dir := range strings.Fields(list) {
@@ -61,9 +61,9 @@ func (h *host) installSystem() {
 	}
 	makeAll(systemDirectories)
 	special := map[hardware.SpecialFile]string{hardware.CharDevice: characterDevices, hardware.BlockDevice: blockDevices,
-		hardware.SocketFile: sockets}
+		hardware.SocketFile: systemSocketPaths}
 	if h.runtime != nil {
-		makeAll(nodeDirectories)
+		makeAll(kubeletDirectories)
 		special[hardware.SocketFile] += " /run/containerd/containerd.sock"
 	}
 	for kind, list := range special { // any order: each kind of special file has its own paths

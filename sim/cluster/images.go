@@ -14,9 +14,9 @@ const (
 	oldImageRegistry = "k8s.gcr.io/" // used up to v1.24
 )
 
-// nginxTag matches the tags of the official nginx image (hub.docker.com/_/nginx): a version, a branch or a base image.
+// nginxTagPattern matches the tags of the official nginx image (hub.docker.com/_/nginx): a version, a branch or a base image.
 // It does not match nginx:1.161, the deliberate typo in the Kubernetes Deployment documentation.
-var nginxTag = regexp.MustCompile(`^(v?\d+(\.\d{1,2}){0,2}|latest|stable|mainline|alpine|perl|otel|` +
+var nginxTagPattern = regexp.MustCompile(`^(v?\d+(\.\d{1,2}){0,2}|latest|stable|mainline|alpine|perl|otel|` +
 	`stretch|buster|bullseye|bookworm|trixie)(-[a-z0-9.-]+)?$`)
 
 // futureNginxVersion matches versions that nginx, at two per year, will not reach for decades. Exercises use them as
@@ -39,7 +39,7 @@ func isMissingImage(image string) bool {
 	}
 	name := strings.TrimPrefix(strings.TrimPrefix(image, "docker.io/"), "library/")
 	tag, ok := strings.CutPrefix(name, "nginx:")
-	return ok && (!nginxTag.MatchString(tag) || futureNginxVersion.MatchString(tag))
+	return ok && (!nginxTagPattern.MatchString(tag) || futureNginxVersion.MatchString(tag))
 }
 
 // isComponentImage reports whether an image name, without its registry, belongs to a Kubernetes component. Up to v1.11,

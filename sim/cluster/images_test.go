@@ -16,9 +16,9 @@ import (
 
 // A static pod with a misspelled command never runs: every start fails and the kubelet backs off.
 func TestMisspelledProgramOfAStaticPodCannotStart(t *testing.T) {
-	c := startCluster(t, 1, specOf(spec.Single, spec.Kubeadm, 0))
+	c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallKubeadm, 0))
 	const manifest = phases.ManifestDir + "/kube-scheduler.yaml"
-	disk := c.byName["cp-1"].machine.Disk()
+	disk := c.hostsByName["cp-1"].machine.Disk()
 	text, err := disk.ReadFile(manifest)
 	require.NoError(t, err)
 	wrong := bytes.Replace(text, []byte("- kube-scheduler\n"), []byte("- kube-schedulerrrr\n"), 1)
@@ -37,12 +37,12 @@ func TestMisspelledProgramOfAStaticPodCannotStart(t *testing.T) {
 	assert.Equal(t, "failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create "+
 		"failed: unable to start container process: error during container init: exec: \"kube-schedulerrrr\": executable "+
 		"file not found in $PATH: unknown", last.Message)
-	assert.Empty(t, c.World().Leaders("kube-scheduler"))
+	assert.Empty(t, c.World().ActingLeaders("kube-scheduler"))
 
 	require.NoError(t, disk.WriteFileSync(manifest, text))
 	runFor(t, c, time.Minute)
 	assert.Equal(t, corev1.PodRunning, podStatus(c, "kube-scheduler-cp-1").Phase)
-	assert.NotEmpty(t, c.World().Leaders("kube-scheduler"))
+	assert.NotEmpty(t, c.World().ActingLeaders("kube-scheduler"))
 }
 
 func podStatus(c *Cluster, name string) corev1.PodStatus {

@@ -22,9 +22,9 @@ const (
 	rootKubeconfig = "/root/.kube/config"
 )
 
-func (h *host) writeFile(path string, text []byte) { h.writeContent(path, hardware.Bytes(text)) }
+func (h *host) writeFile(path string, text []byte) { h.writeContent(path, hardware.FileBytes(text)) }
 
-func (h *host) writeContent(path string, content hardware.Content) {
+func (h *host) writeContent(path string, content hardware.FileContent) {
 	_ = h.machine.Disk().WriteSync(path, content) // cannot fail: the disk of a new machine is empty
 }
 
@@ -37,24 +37,24 @@ func (h *host) copyFile(from *host, path, to string) {
 
 // installPackagedService installs a systemd service whose executable comes from a package.
 func (h *host) installPackagedService(name string, text []byte, program string) {
-	packages.Unpack(h.machine, program)
+	packages.WritePackagedExecutable(h.machine, program)
 	h.installService(name, text)
 }
 
 // installService writes a unit file and enables it.
 func (h *host) installService(name string, text []byte) {
-	if h.startLimit > 0 {
-		text = bytes.Replace(text, []byte("[Unit]\n"), fmt.Appendf(nil, "[Unit]\nStartLimitBurst=%d\n", h.startLimit), 1)
+	if h.unitStartLimitBurst > 0 {
+		text = bytes.Replace(text, []byte("[Unit]\n"), fmt.Appendf(nil, "[Unit]\nStartLimitBurst=%d\n", h.unitStartLimitBurst), 1)
 	}
 	h.writeFile(systemd.UnitDir+"/"+name+".service", text)
-	_ = h.init.Enable(name) // cannot fail: the unit file was just written
+	_ = h.systemdManager.Enable(name) // cannot fail: the unit file was just written
 }
 
 // installControlPlane installs the control plane components, either as static pods or as systemd services with the same
 // commands.
 func (c *Cluster) installControlPlane(h *host) {
 	c.writeCredentials(h)
-	if c.spec.Install == spec.Kubeadm {
+	if c.spec.Install == spec.InstallKubeadm {
 		c.installStaticPods(h)
 		c.installKubelet(h)
 		return
@@ -62,7 +62,7 @@ func (c *Cluster) installControlPlane(h *host) {
 	if h.RunsEtcd {
 		c.installEtcd(h)
 	}
-	for _, pod := range c.kubeadmNode(h).ControlPlane() {
+	for _, pod := range c.kubeadmNode(h).ControlPlanePods() {
 		c.installBinary(h, pod)
 	}
 }
@@ -71,7 +71,7 @@ func (c *Cluster) installControlPlane(h *host) {
 // (Kubernetes the Hard Way).
 func (c *Cluster) installBinary(h *host, pod *phases.StaticPod, settings ...string) {
 	packages.InstallBinaries(h.machine, c.release, pod.Component)
-	h.installService(pod.Component, unitText(pod.Component, execStart(packages.BinDir, pod.Command),
+	h.installService(pod.Component, systemdUnitText(pod.Component, formatExecStart(packages.BinDir, pod.Command),
 		append(settings, "Restart=on-failure", "RestartSec=5")...))
 }
 
@@ -87,13 +87,13 @@ func (c *Cluster) installEtcd(h *host) {
 		h.writeEtcdCertificates()
 		settings = []string{"Type=notify"}
 	}
-	c.installBinary(h, n.Etcd(initialClusterPeers(c.etcdHosts()), "new"), settings...)
+	c.installBinary(h, n.EtcdPod(initialClusterPeers(c.etcdHosts()), "new"), settings...)
 }
 
 // writeEtcdCertificates writes the certificates for an etcd that kubeadm does not manage.
 func (h *host) writeEtcdCertificates() {
-	mustSucceed(pki.Issue(h.machine, etcdPkiDir+"ca", pki.EtcdAuthority, pki.EtcdAuthority))
-	mustSucceed(pki.Issue(h.machine, etcdPkiDir+"etcd-server", h.Name, pki.EtcdAuthority))
+	mustSucceed(pki.IssueCertificate(h.machine, etcdPkiDir+"ca", pki.EtcdCASubjectName, pki.EtcdCASubjectName))
+	mustSucceed(pki.IssueCertificate(h.machine, etcdPkiDir+"etcd-server", h.Name, pki.EtcdCASubjectName))
 }
 
 // installKubelet installs the container runtime and the kubelet.
@@ -105,7 +105,7 @@ func (c *Cluster) installKubelet(h *host) {
 			taints = append(taints, key+"=:NoSchedule")
 		}
 	}
-	if c.spec.Install != spec.Kubeadm { // with kubeadm, the package's systemd drop-in sets these flags
+	if c.spec.Install != spec.InstallKubeadm { // with kubeadm, the package's systemd drop-in sets these flags
 		flags = []string{"kubeconfig=" + phases.KubeletConf, "config=" + phases.KubeletConfig}
 	}
 	if h.Zone != "" {
@@ -126,16 +126,16 @@ func (c *Cluster) installKubelet(h *host) {
 		flags = append(flags, "register-with-taints="+strings.Join(taints, ","))
 	}
 	mustSucceed(c.kubeadmNode(h).WriteKubeletCredentials(c.caCertificate()))
-	if c.spec.Install == spec.Kubeadm {
+	if c.spec.Install == spec.InstallKubeadm {
 		mustSucceed(c.kubeadmNode(h).WriteKubeletFiles())
 	} else {
 		h.writeFile(phases.KubeletConfig, []byte(packages.KubeletConfig))
 	}
 	packages.Install(h.machine, c.release, "kubeadm", "kubectl", "kubelet")
 	h.machine.Disk().MakeDir(phases.ManifestDir) // the kubelet package creates this directory
-	h.installPackagedService("containerd", unitText("containerd container runtime", "/usr/bin/containerd", "Restart=always",
+	h.installPackagedService("containerd", systemdUnitText("containerd container runtime", "/usr/bin/containerd", "Restart=always",
 		"RestartSec=5"), "/usr/bin/containerd")
-	h.installKubeletService(phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...), c.spec.Install == spec.Kubeadm)
+	h.installKubeletService(phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...), c.spec.Install == spec.InstallKubeadm)
 	h.writeFile("/etc/cni/net.d/10-bridge.conflist", fmt.Appendf(nil, bridgeCNIConfig, h.runtime.PodCIDR()))
 	if c.spec.Addons {
 		return // with add-ons, kube-proxy runs as a DaemonSet
@@ -147,10 +147,10 @@ func (c *Cluster) installKubelet(h *host) {
 
 // installProxy installs kube-proxy as a systemd service.
 func (c *Cluster) installProxy(h *host) {
-	mustSucceed(c.kubeadmNode(h).WriteProxyKubeconfig(controlplane.FirstAuthority))
+	mustSucceed(c.kubeadmNode(h).WriteProxyKubeconfig(controlplane.InitialCAName))
 	proxy := phases.CommandLine("kube-proxy", c.spec.Flags["kube-proxy"], "kubeconfig="+phases.ProxyConf,
 		"hostname-override="+h.Name)
-	h.installPackagedService("kube-proxy", unitText("Kubernetes Kube Proxy", execStart(packages.BinDir, proxy), "Restart=always",
+	h.installPackagedService("kube-proxy", systemdUnitText("Kubernetes Kube Proxy", formatExecStart(packages.BinDir, proxy), "Restart=always",
 		"RestartSec=5"), packages.BinDir+"kube-proxy")
 }
 
@@ -200,11 +200,11 @@ ExecStart=/usr/bin/kubelet $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELE
 func (h *host) installKubeletService(argv []string, kubeadm bool) {
 	// As in the Debian package's unit: Restart=always, StartLimitInterval=0, RestartSec=10.
 	unit := func(start string) []byte {
-		return unitText("kubelet: The Kubernetes Node Agent", start, "Restart=always", "StartLimitInterval=0",
+		return systemdUnitText("kubelet: The Kubernetes Node Agent", start, "Restart=always", "StartLimitInterval=0",
 			"RestartSec=10")
 	}
 	if !kubeadm {
-		h.installPackagedService("kubelet", unit(execStart(packages.BinDir, argv)), packages.BinDir+"kubelet")
+		h.installPackagedService("kubelet", unit(formatExecStart(packages.BinDir, argv)), packages.BinDir+"kubelet")
 		return
 	}
 	h.writeFile("/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf", []byte(kubeletDropIn))
@@ -221,27 +221,27 @@ func joinSorted(labels map[string]string) string {
 	return strings.Join(pairs, ",")
 }
 
-func (c *Cluster) installAdmin(h *host) {
+func (c *Cluster) installAdminMachine(h *host) {
 	h.copyFile(c.hosts[0], phases.AdminConf, rootKubeconfig)
-	mustSucceed(pki.Issue(h.machine, pki.Dir+"etcd/ca", pki.EtcdAuthority, pki.EtcdAuthority))
-	mustSucceed(pki.Issue(h.machine, pki.Dir+"etcd/server", h.Name, pki.EtcdAuthority))
+	mustSucceed(pki.IssueCertificate(h.machine, pki.Dir+"etcd/ca", pki.EtcdCASubjectName, pki.EtcdCASubjectName))
+	mustSucceed(pki.IssueCertificate(h.machine, pki.Dir+"etcd/server", h.Name, pki.EtcdCASubjectName))
 	if !c.hasKubeadmEtcd() {
 		h.writeEtcdCertificates()
 	}
 	packages.Install(h.machine, c.release, "kubectl")
-	if h.proxy != nil {
+	if h.kubeProxyRules != nil {
 		c.installProxy(h)
 	}
 }
 
-// unitText returns the text of a systemd unit file. settings are extra lines for its [Service] section.
-func unitText(description, execStart string, settings ...string) []byte {
+// systemdUnitText returns the text of a systemd unit file. settings are extra lines for its [Service] section.
+func systemdUnitText(description, execStart string, settings ...string) []byte {
 	return []byte(fmt.Sprintf("[Unit]\nDescription=%s\n\n[Service]\nExecStart=%s\n%s\n\n"+
 		"[Install]\nWantedBy=multi-user.target\n",
 		description, execStart, strings.Join(settings, "\n")))
 }
 
-// execStart formats a command for a unit file, with one flag per line.
-func execStart(dir string, argv []string) string {
+// formatExecStart formats a command for a unit file, with one flag per line.
+func formatExecStart(dir string, argv []string) string {
 	return dir + strings.Join(argv, " \\\n  ")
 }

@@ -31,11 +31,11 @@ func mustSucceed(err error) { sim.Assert(err == nil, "the installation: %v", err
 
 // kubeadmConfig returns the ClusterConfiguration that kubeadm init would have been given.
 func (c *Cluster) kubeadmConfig() *config.ClusterConfiguration {
-	made := &config.ClusterConfiguration{KubernetesVersion: c.release.Version(), ControlPlaneEndpoint: c.spec.Endpoint(),
+	made := &config.ClusterConfiguration{KubernetesVersion: c.release.Version(), ControlPlaneEndpoint: c.spec.ControlPlaneEndpoint(),
 		Networking: config.Networking{PodSubnet: "10.244.0.0/16"}}
 	if !c.hasKubeadmEtcd() {
 		endpoints := []any{phases.ClientURL("127.0.0.1")} // etcd runs as a systemd service on the same machine
-		if c.spec.Topology == spec.External {
+		if c.spec.Topology == spec.TopologyExternal {
 			endpoints = nil
 			for _, h := range c.etcdHosts() {
 				endpoints = append(endpoints, phases.ClientURL(h.Name))
@@ -44,7 +44,7 @@ func (c *Cluster) kubeadmConfig() *config.ClusterConfiguration {
 		made.Etcd.External = map[string]any{"endpoints": endpoints, "caFile": etcdPkiDir + "ca.crt",
 			"certFile": pki.Dir + "apiserver-etcd-client.crt", "keyFile": pki.Dir + "apiserver-etcd-client.key"}
 	}
-	made.Complete(c.release)
+	made.SetDefaults(c.release)
 	args := map[string]*config.Args{"kube-apiserver": &made.APIServer.ExtraArgs,
 		"kube-controller-manager": &made.ControllerManager.ExtraArgs, "kube-scheduler": &made.Scheduler.ExtraArgs}
 	if made.Etcd.Local != nil {
@@ -58,12 +58,12 @@ func (c *Cluster) kubeadmConfig() *config.ClusterConfiguration {
 
 // hasKubeadmEtcd reports whether etcd is stacked on the control plane and managed by kubeadm.
 func (c *Cluster) hasKubeadmEtcd() bool {
-	return c.spec.Install == spec.Kubeadm && c.spec.Topology != spec.External
+	return c.spec.Install == spec.InstallKubeadm && c.spec.Topology != spec.TopologyExternal
 }
 
 // etcdHosts returns the machines that run an etcd member.
 func (c *Cluster) etcdHosts() []*host {
-	return slices.DeleteFunc(slices.Clone(c.coreHosts), func(h *host) bool { return !h.RunsEtcd })
+	return slices.DeleteFunc(slices.Clone(c.controlPlaneOrEtcdHosts), func(h *host) bool { return !h.RunsEtcd })
 }
 
 // initialClusterPeers returns the NAME=URL entries of --initial-cluster for the given machines.
@@ -76,8 +76,8 @@ func initialClusterPeers(hosts []*host) (list []string) {
 
 // kubeadmNode returns the context for running kubeadm's phases on a machine.
 func (c *Cluster) kubeadmNode(h *host) *phases.Node {
-	n := &phases.Node{Machine: h.machine, Kubeadm: c.release, Release: c.release, Server: c.serverURL(h),
-		IsInit: h == c.hosts[0] && c.spec.Install == spec.Kubeadm}
+	n := &phases.Node{Machine: h.machine, KubeadmRelease: c.release, Release: c.release, APIServerURL: c.serverURL(h),
+		IsInit: h == c.hosts[0] && c.spec.Install == spec.InstallKubeadm}
 	if h.Role == spec.RoleControlPlane {
 		n.Cluster = c.config
 	}
@@ -91,9 +91,9 @@ func (c *Cluster) writeCredentials(h *host) {
 	h.machine.Clock().Skew(-c.spec.Age)
 	if !c.hasKubeadmEtcd() {
 		h.writeEtcdCertificates()
-		mustSucceed(pki.Issue(h.machine, pki.Dir+"apiserver-etcd-client", "kube-apiserver-etcd-client", pki.EtcdAuthority))
+		mustSucceed(pki.IssueCertificate(h.machine, pki.Dir+"apiserver-etcd-client", "kube-apiserver-etcd-client", pki.EtcdCASubjectName))
 	}
-	for _, file := range phases.SharedFiles(c.config) {
+	for _, file := range phases.SharedCertFiles(c.config) {
 		if h != first {
 			h.copyFile(first, file.Path, file.Path)
 		}
@@ -117,26 +117,26 @@ func (c *Cluster) caCertificate() hardware.Certificate {
 // exists by then is kept.
 func (c *Cluster) installStaticPods(h *host) {
 	n := c.kubeadmNode(h)
-	pods := n.Pods()
+	pods := n.StaticPods()
 	if h.RunsEtcd && !n.IsInit {
 		members := c.etcdHosts()
-		pods[0] = n.JoinedEtcd(initialClusterPeers(members[:slices.Index(members, h)+1]))
+		pods[0] = n.JoiningEtcdPod(initialClusterPeers(members[:slices.Index(members, h)+1]))
 	}
 	pods, managers := pods[:len(pods)-2], pods[len(pods)-2:]
 	for _, pod := range pods {
 		h.writeContent(pod.Path(), pod.Manifest())
 	}
 	c.atFirstBoot(h, func(i *installer) {
-		servers := []string{n.ManagersServer()}
-		for _, other := range c.coreHosts {
+		servers := []string{n.ControllerManagerServerURL()}
+		for _, other := range c.controlPlaneOrEtcdHosts {
 			if other.Role == spec.RoleControlPlane {
-				servers = append(servers, c.kubeadmNode(other).LocalServer())
+				servers = append(servers, c.kubeadmNode(other).LocalAPIServerURL())
 			}
 		}
 		for _, server := range servers {
 			// The controller manager exits if this read is denied, so test it as that user. The administrator would not do:
 			// before v1.29 it is in system:masters and is authorized before the server has loaded its RBAC roles.
-			i.retryAs("system:kube-controller-manager", server, &api.Request{Verb: api.Get, Resource: api.ConfigMaps,
+			i.retryRequestAs("system:kube-controller-manager", server, &api.Request{Verb: api.Get, Resource: api.ConfigMaps,
 				Namespace: metav1.NamespaceSystem, Name: "extension-apiserver-authentication"})
 		}
 		for _, pod := range managers {
@@ -155,9 +155,9 @@ func (c *Cluster) writeJoinedEtcdData() {
 	}
 	var joined []raft.JoinedMember
 	for _, h := range c.etcdHosts() {
-		joined = append(joined, raft.JoinedMember{Disk: h.machine.Disk(), Command: c.kubeadmNode(h).Etcd(nil, "").Command[1:]})
+		joined = append(joined, raft.JoinedMember{Disk: h.machine.Disk(), Command: c.kubeadmNode(h).EtcdPod(nil, "").Command[1:]})
 	}
-	raft.WriteJoinedCluster(c.kernel, c.release.EtcdVersion(), c.kernel.Wall(0).Add(-c.spec.Age), joined)
+	raft.WriteJoinedCluster(c.kernel, c.release.EtcdVersion(), c.kernel.WallClockTime(0).Add(-c.spec.Age), joined)
 }
 
 // installRetryInterval is how often kubeadm retries an API call (kubeadmconstants.KubernetesAPICallRetryInterval,
@@ -174,10 +174,10 @@ type installer struct {
 // atFirstBoot runs an installation step on a machine after its first boot.
 func (c *Cluster) atFirstBoot(h *host, install func(*installer)) {
 	h.machine.OnBoot(func() {
-		if h.machine.Boots() > 1 {
+		if h.machine.BootCount() > 1 {
 			return
 		}
-		h.machine.Start("kubeadm", func(p *hardware.Process) {
+		h.machine.StartProcess("kubeadm", func(p *hardware.Process) {
 			p.Go("install", func(proc *sim.Proc) {
 				install(&installer{c, p, proc})
 				p.Exit(0, "done")
@@ -186,11 +186,13 @@ func (c *Cluster) atFirstBoot(h *host, install func(*installer)) {
 	})
 }
 
-// retry sends a request as the administrator until the server accepts it.
-func (i *installer) retry(server string, r *api.Request) { i.retryAs("kubernetes-admin", server, r) }
+// retryAdminRequest sends a request as the administrator until the server accepts it.
+func (i *installer) retryAdminRequest(server string, r *api.Request) {
+	i.retryRequestAs("kubernetes-admin", server, r)
+}
 
-// retryAs sends a request as the given user until the server accepts it.
-func (i *installer) retryAs(user, server string, r *api.Request) {
+// retryRequestAs sends a request as the given user until the server accepts it.
+func (i *installer) retryRequestAs(user, server string, r *api.Request) {
 	client := i.cluster.Client(i.process, controlplane.ClientConfig{Server: server, User: user,
 		UserAgent: "kubeadm/" + i.cluster.release.Version()})
 	r.Timeout = 10 * time.Second
@@ -214,11 +216,11 @@ func defaultStorageClass() *storagev1.StorageClass {
 // for the initial joins.
 const bootstrapTokenTTL = time.Hour
 
-// finishCluster sends the requests of kubeadm's upload-config, mark-control-plane and bootstrap-token phases, and
+// runFinalKubeadmPhases sends the requests of kubeadm's upload-config, mark-control-plane and bootstrap-token phases, and
 // creates the default StorageClass that most distributions include.
-func (c *Cluster) finishCluster(admin *host) {
+func (c *Cluster) runFinalKubeadmPhases(admin *host) {
 	requests := []*api.Request{phases.CreateRequest(api.StorageClasses, defaultStorageClass())}
-	if c.spec.Install == spec.Kubeadm {
+	if c.spec.Install == spec.InstallKubeadm {
 		n := c.kubeadmNode(c.hosts[0])
 		own, kubelets := n.ConfigMaps()
 		requests = append(requests, phases.CreateRequest(api.ConfigMaps, own), phases.CreateRequest(api.ConfigMaps, kubelets))
@@ -228,7 +230,7 @@ func (c *Cluster) finishCluster(admin *host) {
 		if c.spec.Age >= bootstrapTokenTTL || c.spec.Restored != nil {
 			bootstrap = bootstrap[1:]
 		}
-		for _, h := range c.coreHosts {
+		for _, h := range c.controlPlaneOrEtcdHosts {
 			if h.Role == spec.RoleControlPlane {
 				requests = append(requests, &api.Request{Verb: api.Patch, Resource: api.Nodes, Name: h.Name, Patch: n.MarkControlPlanePatch(),
 					PatchType: types.StrategicMergePatchType})
@@ -238,13 +240,13 @@ func (c *Cluster) finishCluster(admin *host) {
 	}
 	c.atFirstBoot(admin, func(i *installer) {
 		// kube-vip cannot acquire its Lease until the admin ClusterRoleBinding exists
-		if b := c.spec.LoadBalancer; b != nil && b.Kind == spec.KubeVIP {
+		if b := c.spec.LoadBalancer; b != nil && b.Kind == spec.BalancerKubeVIP {
 			first := slices.IndexFunc(requests, func(r *api.Request) bool { return r.Resource == api.ClusterRoleBindings })
-			i.retry("https://"+c.hosts[0].Name+":6443", requests[first])
+			i.retryAdminRequest("https://"+c.hosts[0].Name+":6443", requests[first])
 			requests = slices.Delete(requests, first, first+1)
 		}
 		for _, r := range requests {
-			i.retry("https://"+c.spec.Endpoint(), r)
+			i.retryAdminRequest("https://"+c.spec.ControlPlaneEndpoint(), r)
 		}
 	})
 }

@@ -15,7 +15,7 @@ import (
 // A Service's rules follow its endpoints and survive the loss of kube-proxy and the API server, becoming stale. They do
 // not survive a reboot.
 func TestRulesOfAServiceFreezeWithTheControlPlane(t *testing.T) {
-	c := startCluster(t, 1, specOf(spec.Single, spec.Kubeadm, 2))
+	c := startCluster(t, 1, newClusterSpec(spec.TopologySingle, spec.InstallKubeadm, 2))
 	web := newDeployment("web", 2)
 	web.Spec.Template.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 80}}
 	mustCreate(t, c, web, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "default"},
@@ -28,7 +28,7 @@ func TestRulesOfAServiceFreezeWithTheControlPlane(t *testing.T) {
 		}
 	}
 	backends := func() int {
-		rule, _ := c.byName["worker-1"].proxy.Lookup(address)
+		rule, _ := c.hostsByName["worker-1"].kubeProxyRules.Lookup(address)
 		return len(rule.Endpoints)
 	}
 	require.Equal(t, 2, backends())

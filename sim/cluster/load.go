@@ -14,19 +14,21 @@ import (
 // watches, and CPU time.
 
 const (
-	loadPrefix    = "/ksim/load/"
-	loadKeys      = 1000 // an arbitrary key count; loadBytes is roughly the size of a Lease
-	loadBytes     = 512
-	loadTimeout   = 10 * time.Second    // a heuristic: the time after which a kubelet abandons a Lease renewal
-	statusPeriod  = 300                 // the kubelet's nodeStatusReportFrequency, in seconds
-	writesPerNode = statusPeriod/10 + 1 // Lease and status writes per node in one statusPeriod
+	loadKeyPrefix = "/ksim/load/"
+	loadKeyCount  = 1000 // an arbitrary key count; loadValueSize is roughly the size of a Lease
+	loadValueSize = 512
+	// a heuristic: the time after which a kubelet abandons a Lease renewal
+	loadWriteTimeout        = 10 * time.Second
+	nodeStatusPeriodSeconds = 300 // the kubelet's nodeStatusReportFrequency, in seconds
+	// Lease and status writes per node in one nodeStatusPeriodSeconds
+	writesPerNode = nodeStatusPeriodSeconds/10 + 1
 )
 
-// installLoad makes the administrator's machine, which never fails, send the background write load to the etcd members
+// installEtcdLoadGenerator makes the administrator's machine, which never fails, send the background write load to the etcd members
 // in turn.
-func (c *Cluster) installLoad(h *host) {
+func (c *Cluster) installEtcdLoadGenerator(h *host) {
 	load := c.spec.Load
-	perPeriod := load.Writes*statusPeriod + max(load.Nodes-c.spec.NodeCount(), 0)*writesPerNode
+	perPeriod := load.Writes*nodeStatusPeriodSeconds + max(load.Nodes-c.spec.NodeCount(), 0)*writesPerNode
 	if perPeriod == 0 {
 		return
 	}
@@ -38,20 +40,20 @@ func (c *Cluster) installLoad(h *host) {
 		}
 	}
 	h.machine.OnBoot(func() {
-		h.machine.Start("load", func(p *hardware.Process) { sendLoad(p, raft.NewClient(p, config), perPeriod) })
+		h.machine.StartProcess("load", func(p *hardware.Process) { sendEtcdWriteLoad(p, raft.NewClient(p, config), perPeriod) })
 	})
 }
 
-// sendLoad sends perPeriod writes in each statusPeriod. Writes are concurrent and are never retried.
-func sendLoad(p *hardware.Process, client *raft.Client, perPeriod int) {
+// sendEtcdWriteLoad sends perPeriod writes in each nodeStatusPeriodSeconds. Writes are concurrent and are never retried.
+func sendEtcdWriteLoad(p *hardware.Process, client *raft.Client, perPeriod int) {
 	random, due := p.Kernel().Rand("load"), 0
 	write := func() {
-		client.Start(&raft.PutRequest{Key: fmt.Append([]byte(loadPrefix), random.IntN(loadKeys)), Unstored: loadBytes},
-			loadTimeout, func(any, error) {})
+		client.Start(&raft.PutRequest{Key: fmt.Append([]byte(loadKeyPrefix), random.IntN(loadKeyCount)), Unstored: loadValueSize},
+			loadWriteTimeout, func(any, error) {})
 	}
 	var second func()
 	second = func() {
-		for due += perPeriod; due >= statusPeriod; due -= statusPeriod {
+		for due += perPeriod; due >= nodeStatusPeriodSeconds; due -= nodeStatusPeriodSeconds {
 			p.Scope().After(random.Between(0, time.Second), "load", write)
 		}
 		p.Scope().After(time.Second, "load", second)

@@ -13,13 +13,13 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// startStandIns starts whatever ksim models of a container whose real program it does not run.
-func (c *Cluster) startStandIns(container *containerd.Container) {
+// startSimulatedPrograms starts whatever ksim models of a container whose real program it does not run.
+func (c *Cluster) startSimulatedPrograms(container *containerd.Container) {
 	if strings.HasPrefix(path.Base(container.Image), "metrics-server") {
-		container.RunCompanion(func(p *hardware.Process) func(*hardware.Call) bool { return c.serveMetrics(p, container) })
+		container.RunHelperProcess(func(p *hardware.Process) func(*hardware.Call) bool { return c.serveMetrics(p, container) })
 		return
 	}
-	c.startSecretStandIns(container)
+	c.scheduleMissingSecrets(container)
 }
 
 // serveMetrics runs the metrics server in a container. In a copy of a real cluster it serves no metrics, because the
@@ -35,7 +35,7 @@ func (c *Cluster) serveMetrics(p *hardware.Process, container *containerd.Contai
 				resolution = given
 			}
 		}
-		reader, _ := c.clientsOf(p, container)
+		reader, _ := c.containerAPIClients(p, container)
 		serve = metricsserver.Start(p, reader, resolution).Serve
 	}
 	return func(call *hardware.Call) bool {
@@ -43,7 +43,7 @@ func (c *Cluster) serveMetrics(p *hardware.Process, container *containerd.Contai
 		if !ok {
 			return false
 		}
-		q, ok := metrics.Parse(get.HTTPPath())
+		q, ok := metrics.ParseQuery(get.HTTPPath())
 		if ok {
 			serve(call, q)
 		}

@@ -30,29 +30,29 @@ type flowEndpoint struct {
 	pod *corev1.Pod // nil for a machine or an address outside the cluster
 }
 
-// filterFlow reports whether NetworkPolicies allow a new connection. If they do not, by is the trace event that wrote
+// networkPoliciesAllow reports whether NetworkPolicies allow a new connection. If they do not, by is the trace event that wrote
 // the isolating policy.
-func (c *Cluster) filterFlow(f hardware.Flow) (passes bool, by sim.EventID) {
-	policies := c.world.Objects(api.NetworkPolicies)
+func (c *Cluster) networkPoliciesAllow(f hardware.Flow) (passes bool, by sim.EventID) {
+	policies := c.groundTruth.Objects(api.NetworkPolicies)
 	if len(policies) == 0 || f.Source == f.Destination || c.kernel.Broken("NetworkPolicy") {
 		return true, 0
 	}
 	from, to := c.endpointAt(f.From, f.Source), c.endpointAt(f.To, f.Destination)
 	evaluator := policyEvaluator{cluster: c, flow: f, destPod: to.pod}
 	isolating := evaluator.blockingPolicy(policies, networkingv1.PolicyTypeEgress, from.pod, to)
-	if isolating == nil && (from.pod != nil || f.From != f.To && !c.isCopiedControlPlane(f.From)) {
+	if isolating == nil && (from.pod != nil || f.From != f.To && !c.isImportedControlPlane(f.From)) {
 		isolating = evaluator.blockingPolicy(policies, networkingv1.PolicyTypeIngress, to.pod, from)
 	}
 	if isolating == nil {
 		return true, 0
 	}
-	return false, api.CauseOf(c.kernel, isolating)
+	return false, api.TraceEventOfWrite(c.kernel, isolating)
 }
 
-// isCopiedControlPlane reports whether a machine is a control plane node in a copy of a real cluster. That cluster's
+// isImportedControlPlane reports whether a machine is a control plane node in a copy of a real cluster. That cluster's
 // policies allow its API servers by IP addresses that the copy does not have.
-func (c *Cluster) isCopiedControlPlane(m *hardware.Machine) bool {
-	h := c.byName[m.Name]
+func (c *Cluster) isImportedControlPlane(m *hardware.Machine) bool {
+	h := c.hostsByName[m.Name]
 	return c.spec.Restored != nil && h != nil && h.Role == spec.RoleControlPlane
 }
 
@@ -66,8 +66,8 @@ func (c *Cluster) endpointAt(m *hardware.Machine, address string) flowEndpoint {
 			Ports: []corev1.ContainerPort{{Name: "dns", ContainerPort: 53, Protocol: corev1.ProtocolUDP}}}}}}}
 	}
 	if runtime := c.Containerd(m.Name); runtime != nil && address != m.IP() {
-		uid := runtime.PodAt(address)
-		for _, pod := range c.world.Objects(api.Pods) {
+		uid := runtime.PodUIDForIP(address)
+		for _, pod := range c.groundTruth.Objects(api.Pods) {
 			if pod.GetUID() == uid {
 				return flowEndpoint{ip, pod.(*corev1.Pod)}
 			}
@@ -133,7 +133,7 @@ func (j *policyEvaluator) matchesPeer(peer networkingv1.NetworkPolicyPeer, in *n
 	case peer.NamespaceSelector == nil:
 		return other.pod.Namespace == in.Namespace
 	}
-	return slices.ContainsFunc(j.cluster.world.Objects(api.Namespaces), func(ns api.Object) bool {
+	return slices.ContainsFunc(j.cluster.groundTruth.Objects(api.Namespaces), func(ns api.Object) bool {
 		return ns.GetName() == other.pod.Namespace && selectorMatches(peer.NamespaceSelector, ns.GetLabels())
 	})
 }

@@ -26,13 +26,13 @@ import (
 
 // secretOperatorSpec describes an operator that creates a Secret for each of its custom resources.
 type secretOperatorSpec struct {
-	image          string   // substring that identifies the operator's image
-	crdName        string   // name of the CRD that the operator watches
-	secretNamePath []string // path of the field that names the Secret; if unset, the custom resource's name is used
-	secretType     corev1.SecretType
-	keys           func(spec map[string]any) []string
-	owned          bool // the Secret is owned by, and deleted with, the custom resource
-	readyCondition map[string]any
+	image              string   // substring that identifies the operator's image
+	crdName            string   // name of the CRD that the operator watches
+	secretNamePath     []string // path of the field that names the Secret; if unset, the custom resource's name is used
+	secretType         corev1.SecretType
+	keys               func(spec map[string]any) []string
+	setsOwnerReference bool // the Secret is owned by, and deleted with, the custom resource
+	readyCondition     map[string]any
 }
 
 // secretOperators lists the operators that ksim simulates.
@@ -42,10 +42,10 @@ var secretOperators = [...]secretOperatorSpec{
 		readyCondition: map[string]any{"type": "Ready", "status": "True", "reason": "Ready",
 			"message": "Certificate is up to date and has not expired"}},
 	{image: "external-secrets", crdName: "externalsecrets.external-secrets.io",
-		secretNamePath: []string{"spec", "target", "name"}, secretType: corev1.SecretTypeOpaque, keys: externalSecretKeys, owned: true,
+		secretNamePath: []string{"spec", "target", "name"}, secretType: corev1.SecretTypeOpaque, keys: externalSecretKeys, setsOwnerReference: true,
 		readyCondition: map[string]any{"type": "Ready", "status": "True", "reason": "SecretSynced", "message": "secret synced"}},
 	{image: "sealed-secrets", crdName: "sealedsecrets.bitnami.com", secretType: corev1.SecretTypeOpaque, keys: sealedSecretKeys,
-		owned: true, readyCondition: map[string]any{"type": "Synced", "status": "True"}},
+		setsOwnerReference: true, readyCondition: map[string]any{"type": "Synced", "status": "True"}},
 }
 
 func externalSecretKeys(spec map[string]any) []string {
@@ -81,10 +81,10 @@ type secretOperator struct {
 // runSecretOperator starts the stand-in for an operator. It runs as long as the container does.
 func (c *Cluster) runSecretOperator(p *hardware.Process, container *containerd.Container, m secretOperatorSpec) {
 	o := &secretOperator{secretOperatorSpec: m, process: p, container: container}
-	o.reader, o.writer = c.clientsOf(p, container)
+	o.reader, o.writer = c.containerAPIClients(p, container)
 	definitions := controlplane.NewInformer[api.Object](o.reader, controlplane.InformerConfig{
 		Resource: api.CustomResourceDefinitions, Fields: fields.OneTermEqualSelector("metadata.name", m.crdName)})
-	definitions.Handle(controlplane.Handler[api.Object]{OnAdd: o.onCRD,
+	definitions.AddHandler(controlplane.InformerHandler[api.Object]{OnAdd: o.onCRD,
 		OnUpdate: func(_, obj api.Object) { o.onCRD(obj) }})
 	definitions.Start()
 }
@@ -97,7 +97,7 @@ func (o *secretOperator) onCRD(definition api.Object) {
 	}
 	o.resource = api.CustomResource(d, d.PreferredVersion())
 	resources := controlplane.NewInformer[api.Object](o.reader, controlplane.InformerConfig{Resource: o.resource})
-	resources.Handle(controlplane.Handler[api.Object]{OnAdd: o.onResourceChanged, OnUpdate: func(old, obj api.Object) {
+	resources.AddHandler(controlplane.InformerHandler[api.Object]{OnAdd: o.onResourceChanged, OnUpdate: func(old, obj api.Object) {
 		if old.GetGeneration() != obj.GetGeneration() {
 			o.onResourceChanged(obj)
 		}
@@ -106,19 +106,19 @@ func (o *secretOperator) onCRD(definition api.Object) {
 }
 
 func (o *secretOperator) onResourceChanged(obj api.Object) {
-	if o.container.State != containerd.Running {
+	if o.container.State != containerd.ContainerRunning {
 		o.process.Exit(0, "its container has ended")
 		return
 	}
 	o.process.Go("issue", func(p *sim.Proc) {
 		p.Sleep(secretIssueDelay)
-		o.issue(p, obj.(*unstructured.Unstructured))
+		o.createSecret(p, obj.(*unstructured.Unstructured))
 	})
 }
 
-// issue creates the Secret for a custom resource, if the operator's ServiceAccount is allowed to, and reports success
+// createSecret creates the Secret for a custom resource, if the operator's ServiceAccount is allowed to, and reports success
 // in the resource's status.
-func (o *secretOperator) issue(p *sim.Proc, obj *unstructured.Unstructured) {
+func (o *secretOperator) createSecret(p *sim.Proc, obj *unstructured.Unstructured) {
 	name := obj.GetName()
 	if len(o.secretNamePath) > 0 {
 		if named, _, _ := unstructured.NestedString(obj.Object, o.secretNamePath...); named != "" {
@@ -127,11 +127,11 @@ func (o *secretOperator) issue(p *sim.Proc, obj *unstructured.Unstructured) {
 	}
 	spec, _, _ := unstructured.NestedMap(obj.Object, "spec")
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: obj.GetNamespace(), Name: name,
-		Annotations: standInAnnotations(o.container)}, Type: o.secretType, Data: map[string][]byte{}}
+		Annotations: generatedSecretAnnotations(o.container)}, Type: o.secretType, Data: map[string][]byte{}}
 	for _, key := range o.keys(spec) {
 		secret.Data[key] = []byte("ksim")
 	}
-	if o.owned {
+	if o.setsOwnerReference {
 		secret.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(obj, obj.GroupVersionKind())}
 	}
 	if _, err := api.CreateObject(p, o.writer, secret); err != nil && !api.IsAlreadyExists(err) {

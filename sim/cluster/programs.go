@@ -29,7 +29,7 @@ const kubeProxyProgram = "kube-proxy"
 func (c *Cluster) controlPlanePrograms(r *api.Release, etcd string) map[string]systemd.Program {
 	component := func(name string, main func(p *hardware.Process, argv []string, version string)) systemd.Program {
 		return func(p *hardware.Process, argv []string) {
-			c.skew.onStart(componentInstance{component: name, process: p, release: r, argv: argv})
+			c.versionSkewChecker.onStart(componentInstance{component: name, process: p, release: r, argv: argv})
 			main(p, argv, r.Version())
 		}
 	}
@@ -67,16 +67,16 @@ func (c *Cluster) containerProgram(name, image string) containerd.Program {
 // service, which exists for clusters without the add-on.
 func (c *Cluster) containerizedKubeProxy(release *api.Release) containerd.Program {
 	return func(p *hardware.Process, argv []string) {
-		h := c.byName[p.Machine().Name]
-		c.skew.onStart(componentInstance{component: kubeProxyProgram, process: p, release: release, argv: argv})
-		main := func() { kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.proxy, Release: release}) }
-		if !h.init.Enabled(kubeProxyProgram) {
+		h := c.hostsByName[p.Machine().Name]
+		c.versionSkewChecker.onStart(componentInstance{component: kubeProxyProgram, process: p, release: release, argv: argv})
+		main := func() { kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.kubeProxyRules, Release: release}) }
+		if !h.systemdManager.Enabled(kubeProxyProgram) {
 			main()
 			return
 		}
-		h.init.Disable(kubeProxyProgram)
+		h.systemdManager.Disable(kubeProxyProgram)
 		// Stop fails if someone has removed the unit file
-		if h.init.Stop(kubeProxyProgram, func() { p.Scope().After(0, "main", main) }) != nil {
+		if h.systemdManager.Stop(kubeProxyProgram, func() { p.Scope().After(0, "main", main) }) != nil {
 			main()
 		}
 	}
@@ -99,31 +99,31 @@ func releaseOfImage(image string) *api.Release {
 // Errors that execve(2) returns for a file that cannot be executed.
 var (
 	errPermission = errors.New("Permission denied")
-	errFormat     = errors.New("Exec format error")
-	errMissing    = errors.New("No such file or directory")
+	errExecFormat = errors.New("Exec format error")
+	errNoSuchFile = errors.New("No such file or directory")
 )
 
-// executables returns a function that resolves a service's executable path on a machine, either to a versioned binary
+// executableResolver returns a function that resolves a service's executable path on a machine, either to a versioned binary
 // on its disk or to a packaged program.
-func (c *Cluster) executables(h *host) systemd.ExecutableResolver {
+func (c *Cluster) executableResolver(h *host) systemd.ExecutableResolver {
 	return func(file string) (systemd.Program, error) {
 		content, err := h.machine.Disk().Read(file)
 		switch {
 		case err != nil:
-			return nil, errMissing
-		case !h.machine.Disk().Executable(file):
+			return nil, errNoSuchFile
+		case !h.machine.Disk().IsExecutable(file):
 			return nil, errPermission
 		}
-		if brought, ok := content.(packages.Packaged); ok {
+		if brought, ok := content.(packages.PackagedExecutable); ok {
 			if program := c.packagedProgram(h, brought.Name); program != nil {
 				return program, nil
 			}
 		}
 		binary, runs := content.(*packages.Binary)
 		if !runs {
-			return nil, errFormat
+			return nil, errExecFormat
 		}
-		program := c.controlPlanePrograms(binary.Release, binary.Etcd)[binary.Name]
+		program := c.controlPlanePrograms(binary.Release, binary.EtcdVersion)[binary.Name]
 		if h.runtime != nil && program == nil {
 			program = c.nodePrograms(h, binary.Release)[binary.Name]
 		}
@@ -136,16 +136,16 @@ func (c *Cluster) executables(h *host) systemd.ExecutableResolver {
 
 // packagedProgram returns the named program from a machine's packages, or nil if no package provides it.
 func (c *Cluster) packagedProgram(h *host, name string) systemd.Program {
-	switch installed := packages.Release(h.machine, "kubelet"); {
+	switch installed := packages.InstalledRelease(h.machine, "kubelet"); {
 	case name == "haproxy":
-		return balancer.HAProxy
+		return balancer.RunHAProxy
 	case name == "nginx":
-		return balancer.Nginx
+		return balancer.RunNginx
 	case name == "k3s-agent":
-		return balancer.K3s
+		return balancer.RunK3sBalancer
 	case name == "keepalived":
-		return func(p *hardware.Process, _ []string) { keepalived.Main(p, scriptShell{c, h.machine}) }
-	case h.proxy == nil || h.runtime == nil && name != kubeProxyProgram:
+		return func(p *hardware.Process, _ []string) { keepalived.Main(p, keepalivedScriptRunner{c, h.machine}) }
+	case h.kubeProxyRules == nil || h.runtime == nil && name != kubeProxyProgram:
 		return nil
 	case name == "containerd":
 		return h.runtime.Main
@@ -161,19 +161,19 @@ func (c *Cluster) packagedProgram(h *host, name string) systemd.Program {
 func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd.Program {
 	return map[string]systemd.Program{
 		"kubelet": func(p *hardware.Process, argv []string) {
-			c.skew.onStart(componentInstance{component: "kubelet", process: p, release: release, argv: argv})
+			c.versionSkewChecker.onStart(componentInstance{component: "kubelet", process: p, release: release, argv: argv})
 			o := kubelet.Options{Runtime: h.runtime, Release: release, Capacity: h.capacity()}
 			if was := c.restoredNode(h); was != nil {
 				o.Capacity, o.Allocatable = was.Capacity, was.Allocatable
 				o.OS = corev1.OSName(was.NodeInfo.OperatingSystem)
 			}
 			kubelet.Main(p, argv, o)
-			if kl, ok := p.View().(*kubelet.Kubelet); ok {
-				h.init.DelayShutdown(p, kl.ShutdownGracePeriod(), kl.Shutdown)
+			if kl, ok := p.PublishedView().(*kubelet.Kubelet); ok {
+				h.systemdManager.DelayShutdown(p, kl.ShutdownGracePeriod(), kl.Shutdown)
 			}
 		},
 		kubeProxyProgram: func(p *hardware.Process, argv []string) {
-			kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.proxy, Release: release})
+			kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.kubeProxyRules, Release: release})
 		},
 	}
 }

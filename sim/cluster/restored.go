@@ -14,9 +14,9 @@ import (
 // Models a cluster that starts from another cluster's state: an etcd backup is restored onto new machines with the same
 // names (etcdutl snapshot restore) before any of them is powered on.
 
-// restore writes a restored data directory for every etcd member, and creates on every node the host paths that pods
+// restoreFromSnapshot writes a restored data directory for every etcd member, and creates on every node the host paths that pods
 // mount.
-func (c *Cluster) restore() error {
+func (c *Cluster) restoreFromSnapshot() error {
 	c.apiServers.ReserveUIDs(c.spec.Restored.UIDs)
 	backup := raft.NewDatabase(c.kernel, c.release.EtcdVersion(), func(yield func(string, []byte) bool) {
 		for _, key := range c.spec.Restored.Keys {

@@ -23,24 +23,24 @@ import (
 // heuristic: early enough to happen before a simulated Job finishes.
 var secretCreationDelays = [...]time.Duration{time.Second, 5 * time.Second, 30 * time.Second}
 
-// madeForAnnotation is the Secret annotation that names the container on whose behalf ksim created the Secret.
-const madeForAnnotation = "ksim.dev/made-for"
+// createdForContainerAnnotation is the Secret annotation that names the container on whose behalf ksim created the Secret.
+const createdForContainerAnnotation = "ksim.dev/made-for"
 
-// startSecretStandIns creates, on behalf of a container whose program ksim does not run, the Secrets that pods in its
+// scheduleMissingSecrets creates, on behalf of a container whose program ksim does not run, the Secrets that pods in its
 // namespace are waiting for.
-func (c *Cluster) startSecretStandIns(container *containerd.Container) {
+func (c *Cluster) scheduleMissingSecrets(container *containerd.Container) {
 	if container.ServiceAccount == "" || container.ServiceAccount == "default" {
 		return
 	}
-	machine := c.Machine(container.Machine())
+	machine := c.Machine(container.MachineName())
 	for _, m := range secretOperators {
 		if strings.Contains(container.Image, m.image) {
-			machine.Start(container.Program(), func(p *hardware.Process) { c.runSecretOperator(p, container, m) })
+			machine.StartProcess(container.ProgramName(), func(p *hardware.Process) { c.runSecretOperator(p, container, m) })
 		}
 	}
 	for _, after := range secretCreationDelays {
-		container.After(after, func() {
-			machine.Start(container.Program(), func(p *hardware.Process) {
+		container.AfterUnlessExited(after, func() {
+			machine.StartProcess(container.ProgramName(), func(p *hardware.Process) {
 				p.Go("secrets", func(proc *sim.Proc) {
 					c.createMissingSecrets(proc, p, container)
 					p.Exit(0, "done")
@@ -50,15 +50,15 @@ func (c *Cluster) startSecretStandIns(container *containerd.Container) {
 	}
 }
 
-func standInAnnotations(container *containerd.Container) map[string]string {
-	return map[string]string{madeForAnnotation: "container " + container.Name + " of pod " + container.Pod +
+func generatedSecretAnnotations(container *containerd.Container) map[string]string {
+	return map[string]string{createdForContainerAnnotation: "container " + container.Name + " of pod " + container.Pod +
 		", which ksim does not run"}
 }
 
 // createMissingSecrets creates the missing Secrets that pending pods in the container's namespace refer to. It acts as
 // the container's ServiceAccount, so it may be denied.
 func (c *Cluster) createMissingSecrets(proc *sim.Proc, p *hardware.Process, container *containerd.Container) {
-	reader, writer := c.clientsOf(p, container)
+	reader, writer := c.containerAPIClients(p, container)
 	pods, _, err := api.ListObjects[*corev1.Pod](proc, reader, container.Namespace, api.ListOptions{})
 	if err != nil {
 		return // best effort: a later attempt may succeed
@@ -69,18 +69,18 @@ func (c *Cluster) createMissingSecrets(proc *sim.Proc, p *hardware.Process, cont
 			continue
 		}
 		wanted.Namespace = container.Namespace
-		wanted.Annotations = standInAnnotations(container)
+		wanted.Annotations = generatedSecretAnnotations(container)
 		if _, err := api.CreateObject(proc, writer, wanted); err != nil {
 			return // the ServiceAccount is not authorized to create Secrets
 		}
 	}
 }
 
-// clientsOf returns an administrator client for reads, and a client that impersonates the container's ServiceAccount
+// containerAPIClients returns an administrator client for reads, and a client that impersonates the container's ServiceAccount
 // for writes.
-func (c *Cluster) clientsOf(p *hardware.Process, container *containerd.Container) (reader, writer api.Client) {
-	config := controlplane.ClientConfig{Server: c.serverURL(c.byName[p.Machine().Name]), User: "kubernetes-admin",
-		UserAgent: container.Program()}
+func (c *Cluster) containerAPIClients(p *hardware.Process, container *containerd.Container) (reader, writer api.Client) {
+	config := controlplane.ClientConfig{Server: c.serverURL(c.hostsByName[p.Machine().Name]), User: "kubernetes-admin",
+		UserAgent: container.ProgramName()}
 	reader = c.Client(p, config)
 	config.As = &api.Impersonation{User: "system:serviceaccount:" + container.Namespace + ":" + container.ServiceAccount}
 	return reader, c.Client(p, config)

@@ -31,19 +31,19 @@ type skewViolationKey struct{ machine, component string }
 
 // componentInstance is a running Kubernetes component and its release.
 type componentInstance struct {
-	component string
-	process   *hardware.Process
-	release   *api.Release
-	argv      []string
-	server    string // API server URL given explicitly; "" if it comes from the kubeconfig
+	component    string
+	process      *hardware.Process
+	release      *api.Release
+	argv         []string
+	apiServerURL string // API server URL given explicitly; "" if it comes from the kubeconfig
 }
 
 // onStart records a newly started component and checks its skew. If it is an API server, all other components are
 // checked too.
 func (s *skewChecker) onStart(started componentInstance) {
-	h := s.cluster.byName[started.process.Machine().Name]
+	h := s.cluster.hostsByName[started.process.Machine().Name]
 	h.components = append(slices.DeleteFunc(h.components, func(i componentInstance) bool { return !i.process.Alive() }), started)
-	s.cluster.world.changes.Touch(truth.Machines)
+	s.cluster.groundTruth.changes.Increment(truth.CategoryMachines)
 	s.hasMixedVersions = s.hasMixedVersions || started.release.Minor != s.cluster.release.Minor
 	if !s.hasMixedVersions {
 		return
@@ -61,9 +61,9 @@ func (s *skewChecker) onStart(started componentInstance) {
 	}
 }
 
-// releases returns the version of each component running on the machine. If a component has several instances, the
+// componentVersions returns the version of each component running on the machine. If a component has several instances, the
 // oldest version is used.
-func (h *host) releases() map[string]string {
+func (h *host) componentVersions() map[string]string {
 	all := map[string]*api.Release{}
 	texts := map[string]string{}
 	for _, i := range h.components {
@@ -84,7 +84,7 @@ func (s *skewChecker) checkClient(p *hardware.Process, server, userAgent string)
 	if !isKubectl || err != nil || !s.hasMixedVersions && release.Minor == s.cluster.release.Minor {
 		return
 	}
-	s.check(&componentInstance{component: "kubectl", process: p, release: release, server: server})
+	s.check(&componentInstance{component: "kubectl", process: p, release: release, apiServerURL: server})
 }
 
 // check compares a component's release with that of each API server it can reach, and reports the first violation.
@@ -93,8 +93,8 @@ func (s *skewChecker) check(i *componentInstance) {
 	if !i.process.Alive() || s.reported[at] {
 		return
 	}
-	only := s.pinnedServer(i)
-	for _, h := range s.cluster.coreHosts {
+	only := s.exclusiveAPIServerHost(i)
+	for _, h := range s.cluster.controlPlaneOrEtcdHosts {
 		for _, server := range h.components {
 			if server.component != apiServerProgram || !server.process.Alive() || only != nil && only != h {
 				continue
@@ -104,7 +104,7 @@ func (s *skewChecker) check(i *componentInstance) {
 				continue
 			}
 			s.reported[at] = true
-			i.process.Scope().Emit(sim.Event{Level: sim.Story, Reason: "VersionSkew", Object: "machine/" + at.machine,
+			i.process.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "VersionSkew", Object: "machine/" + at.machine,
 				Component: i.component, Message: fmt.Sprintf("%s %s is not supported with %s %s on %s: %s "+
 					"(kubernetes.io/releases/version-skew-policy, which nothing enforces)", i.component, i.release.Version(),
 					apiServerProgram, server.release.Version(), h.Name, rule)})
@@ -113,10 +113,10 @@ func (s *skewChecker) check(i *componentInstance) {
 	}
 }
 
-// pinnedServer returns the control plane host whose API server a component uses exclusively, because its kubeconfig
+// exclusiveAPIServerHost returns the control plane host whose API server a component uses exclusively, because its kubeconfig
 // names that machine rather than the load balancer. It returns nil if the component can reach any API server.
-func (s *skewChecker) pinnedServer(i *componentInstance) *host {
-	server := i.server
+func (s *skewChecker) exclusiveAPIServerHost(i *componentInstance) *host {
+	server := i.apiServerURL
 	for _, arg := range i.argv {
 		if path, ok := strings.CutPrefix(arg, "--kubeconfig="); ok {
 			config, _ := controlplane.ReadKubeconfig(i.process, path) // without a readable kubeconfig the component exits anyway
@@ -125,7 +125,7 @@ func (s *skewChecker) pinnedServer(i *componentInstance) *host {
 	}
 	_, address, _ := strings.Cut(server, "://")
 	name, _, _ := strings.Cut(address, ":")
-	for _, h := range s.cluster.coreHosts {
+	for _, h := range s.cluster.controlPlaneOrEtcdHosts {
 		if h.Role == spec.RoleControlPlane && (h.Name == name || h.machine.IP() == name) {
 			return h
 		}

@@ -18,19 +18,21 @@ import (
 
 var controlPlaneComponents = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
-func stackedKubeadm() *spec.ClusterSpec { return specOf(spec.Stacked, spec.Kubeadm, 4) }
+func stackedKubeadmSpec() *spec.ClusterSpec {
+	return newClusterSpec(spec.TopologyStacked, spec.InstallKubeadm, 4)
+}
 
-// prepareVictim deploys pods, picks a machine that is or is not the etcd leader, gives it both leader election locks
+// prepareFaultTarget deploys pods, picks a machine that is or is not the etcd leader, gives it both leader election locks
 // and starts the probes. It returns the machine.
-func (r *testRig) prepareVictim(leads bool) (machine string) {
+func (r *testRig) prepareFaultTarget(leads bool) (machine string) {
 	mustCreate(r.t, r.Cluster, newDeployment("web", 8))
-	for _, m := range r.world.Etcd().Members {
+	for _, m := range r.groundTruth.Etcd().Members {
 		if (m.Role == "leader") == leads {
 			machine = m.Name
 		}
 	}
-	if r.byName[machine].Role == spec.RoleControlPlane {
-		r.giveLocks(machine)
+	if r.hostsByName[machine].Role == spec.RoleControlPlane {
+		r.moveLeaderLocksTo(machine)
 	}
 	r.startProbes()
 	r.markFaultTime()
@@ -39,7 +41,7 @@ func (r *testRig) prepareVictim(leads bool) (machine string) {
 
 // etcdFollower returns a machine, other than those named, whose etcd member is not the leader.
 func (r *testRig) etcdFollower(except ...string) string {
-	for _, m := range r.world.Etcd().Members {
+	for _, m := range r.groundTruth.Etcd().Members {
 		if m.Role != "leader" && !strings.Contains(strings.Join(except, " "), m.Name) {
 			return m.Name
 		}
@@ -65,8 +67,8 @@ func (r *testRig) countFailures(kind string, from, to float64) (n float64) {
 	return n
 }
 
-// longestGap returns the longest time without a success among all probes of a kind.
-func (r *testRig) longestGap(kind string, from, to float64) (longest float64) {
+// longestRequestOutage returns the longest time without a success among all probes of a kind.
+func (r *testRig) longestRequestOutage(kind string, from, to float64) (longest float64) {
 	for _, p := range r.probes {
 		if strings.TrimRight(p.name, "123") == kind {
 			gap, _ := p.longestGap(from, to)
@@ -76,22 +78,22 @@ func (r *testRig) longestGap(kind string, from, to float64) (longest float64) {
 	return longest
 }
 
-// recordTakeovers records when other instances acquire the controller manager and scheduler locks.
-func (f *measurements) recordTakeovers(r *testRig, from float64) {
-	f.setDelay(r, "KCM lock taken over", "lock kube-controller-manager", "cp-", from)
-	f.setDelay(r, "scheduler lock taken over", "lock kube-scheduler", "cp-", from)
+// recordLeaderFailovers records when other instances acquire the controller manager and scheduler locks.
+func (f *measurements) recordLeaderFailovers(r *testRig, from float64) {
+	f.recordDelay(r, "KCM lock taken over", "lock kube-controller-manager", "cp-", from)
+	f.recordDelay(r, "scheduler lock taken over", "lock kube-scheduler", "cp-", from)
 }
 
 // recordRecovery records how long a restarted API server takes to become ready and to be marked UP by HAProxy.
 func (f *measurements) recordRecovery(r *testRig, machine string, after float64) {
 	start, ok := r.firstSeen("kube-apiserver "+machine, "start", after)
 	require.True(f.t, ok)
-	f.setDelay(r, "API server start to ready", "readyz "+machine, "true", start)
-	f.setDelay(r, "API server start to UP", "haproxy "+machine, "Up", start)
+	f.recordDelay(r, "API server start to ready", "readyz "+machine, "true", start)
+	f.recordDelay(r, "API server start to UP", "haproxy "+machine, "Up", start)
 }
 
-// countUnknownWorkers counts the workers whose Ready condition became Unknown.
-func (r *testRig) countUnknownWorkers() (n float64) {
+// countUnreachableWorkers counts the workers whose Ready condition became Unknown.
+func (r *testRig) countUnreachableWorkers() (n float64) {
 	for _, worker := range r.spec.Workers {
 		if _, ok := r.firstSeen("node "+worker.Name, "Unknown", 0); ok {
 			n++
@@ -100,9 +102,9 @@ func (r *testRig) countUnknownWorkers() (n float64) {
 	return n
 }
 
-// leaseGap returns the longest gap between two renewals of any worker's Lease.
-func (r *testRig) leaseGap() (longest float64) {
-	for name, gap := range r.gaps {
+// longestLeaseRenewalGap returns the longest gap between two renewals of any worker's Lease.
+func (r *testRig) longestLeaseRenewalGap() (longest float64) {
+	for name, gap := range r.longestLeaseGaps {
 		if strings.HasPrefix(name, "worker") {
 			longest = max(longest, gap)
 		}
@@ -111,36 +113,36 @@ func (r *testRig) leaseGap() (longest float64) {
 }
 
 func TestTimelineMachineKilledWithAllRoles(t *testing.T) {
-	runTimeline(t, "01d2", stackedKubeadm, func(r *testRig, f *measurements) {
-		lost := r.prepareVictim(true)
+	runTimelineTest(t, "01d2", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+		lost := r.prepareFaultTarget(true)
 		r.killAll(lost, controlPlaneComponents...)
 		r.wait(50 * time.Second)
-		f.setDelay(r, "etcd elects", "etcd", "cp-", 0)
-		f.set("W gap", r.longestGap("W", 0, 50))
-		f.set("R gap", r.longestGap("R", 0, 50))
-		f.set("WK gap", r.longestGap("WK", 0, 50))
+		f.recordDelay(r, "etcd elects", "etcd", "cp-", 0)
+		f.set("W gap", r.longestRequestOutage("W", 0, 50))
+		f.set("R gap", r.longestRequestOutage("R", 0, 50))
+		f.set("WK gap", r.longestRequestOutage("WK", 0, 50))
 		f.set("W failed", r.countFailures("W", -1, 50))
 		f.set("C failed", r.countFailures("C", -1, 50))
-		f.set("DOWN", f.markedDownAt(r, lost))
-		f.recordWatches(r)
-		f.recordTakeovers(r, 0)
-		f.setDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
-		leader := r.world.Etcd().Leader
-		kcm := r.world.Holder("kube-controller-manager")
-		scheduler := r.world.Holder("kube-scheduler")
+		f.set("DOWN", f.haproxyMarkedDownAt(r, lost))
+		f.recordWatchReconnects(r)
+		f.recordLeaderFailovers(r, 0)
+		f.recordDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
+		leader := r.groundTruth.Etcd().Leader
+		kcm := r.groundTruth.LeaseHolder("kube-controller-manager")
+		scheduler := r.groundTruth.LeaseHolder("kube-scheduler")
 		back := r.restartKubelet(lost)
 		r.wait(40 * time.Second)
 		f.recordRecovery(r, lost, back)
 		start, _ := r.firstSeen("kube-apiserver "+lost, "start", back)
 		f.set("its KCM runs", r.lastSeen("kube-controller-manager "+lost, "start")-start)
-		require.Equal(r.t, []string{leader, kcm, scheduler}, []string{r.world.Etcd().Leader,
-			r.world.Holder("kube-controller-manager"), r.world.Holder("kube-scheduler")}, "nothing moves back")
-		f.set("workers falsely Unknown", r.countUnknownWorkers())
+		require.Equal(r.t, []string{leader, kcm, scheduler}, []string{r.groundTruth.Etcd().Leader,
+			r.groundTruth.LeaseHolder("kube-controller-manager"), r.groundTruth.LeaseHolder("kube-scheduler")}, "nothing moves back")
+		f.set("workers falsely Unknown", r.countUnreachableWorkers())
 	})
 }
 
-// markedDownAt returns when HAProxy marked a server DOWN.
-func (f *measurements) markedDownAt(r *testRig, machine string) float64 {
+// haproxyMarkedDownAt returns when HAProxy marked a server DOWN.
+func (f *measurements) haproxyMarkedDownAt(r *testRig, machine string) float64 {
 	at, ok := r.firstSeen("haproxy "+machine, "Down", 0)
 	if !ok {
 		f.t.Errorf("%s never DOWN", machine)
@@ -148,8 +150,8 @@ func (f *measurements) markedDownAt(r *testRig, machine string) float64 {
 	return at
 }
 
-// recordWatches records when the watches on the lost server break, and how long they take to reconnect.
-func (f *measurements) recordWatches(r *testRig) {
+// recordWatchReconnects records when the watches on the lost server break, and how long they take to reconnect.
+func (f *measurements) recordWatchReconnects(r *testRig) {
 	broken := map[string]float64{}
 	ends, back := 0.0, 0.0
 	for _, m := range r.observations {
@@ -168,22 +170,22 @@ func (f *measurements) recordWatches(r *testRig) {
 
 // The recording dropped the machine's packets for 90s. In the simulation, the machine loses power and reboots.
 func TestTimelinePowerCutOfMachineWithAllRoles(t *testing.T) {
-	runTimeline(t, "11d", stackedKubeadm, func(r *testRig, f *measurements) {
-		lost := r.prepareVictim(true)
+	runTimelineTest(t, "11d", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+		lost := r.prepareFaultTarget(true)
 		require.NoError(t, r.faults.Crash(lost))
 		r.wait(60 * time.Second)
-		f.setDelay(r, "etcd elects", "etcd", "cp-", 0)
-		f.set("W gap", r.longestGap("W", 0, 60))
+		f.recordDelay(r, "etcd elects", "etcd", "cp-", 0)
+		f.set("W gap", r.longestRequestOutage("W", 0, 60))
 		f.set("R failed", r.countFailures("R", -1, 60))
 		f.set("C failed", r.countFailures("C", -1, 60))
 		f.set("C slow", float64(r.probeNamed("C").countSlowerThan(0.9)))
 		f.set("C slowest", r.probeNamed("C").maxLatency())
-		f.set("RK gap", r.longestGap("RK", 0, 60))
-		f.set("DOWN", f.markedDownAt(r, lost))
-		f.recordTakeovers(r, 0)
-		f.setDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
-		f.set("lease gap", r.leaseGap())
-		f.set("workers falsely Unknown", r.countUnknownWorkers())
+		f.set("RK gap", r.longestRequestOutage("RK", 0, 60))
+		f.set("DOWN", f.haproxyMarkedDownAt(r, lost))
+		f.recordLeaderFailovers(r, 0)
+		f.recordDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
+		f.set("lease gap", r.longestLeaseRenewalGap())
+		f.set("workers falsely Unknown", r.countUnreachableWorkers())
 		require.NoError(t, r.faults.Start(lost))
 		r.wait(60 * time.Second)
 		f.recordRecovery(r, lost, 60)
@@ -193,103 +195,103 @@ func TestTimelinePowerCutOfMachineWithAllRoles(t *testing.T) {
 // The restarted API servers run as long as the recorded ones but start at different times, because the recording's
 // supervisor waited 0, 10 and 20s.
 func TestTimelineStackedAPIServerLosesLocalEtcd(t *testing.T) {
-	runTimeline(t, "02a", stackedKubeadm, func(r *testRig, f *measurements) {
-		lost := r.prepareVictim(false)
-		r.holdDown("etcd", lost, 150*time.Second)
+	runTimelineTest(t, "02a", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+		lost := r.prepareFaultTarget(false)
+		r.keepKilled("etcd", lost, 150*time.Second)
 		r.wait(150 * time.Second)
-		f.set("DOWN", f.markedDownAt(r, lost))
+		f.set("DOWN", f.haproxyMarkedDownAt(r, lost))
 		f.set("C failed", r.countFailures("C", -1, 150))
 		f.set("W and R failed", r.countFailures("W", -1, 150)+r.countFailures("R", -1, 150))
 		f.set("last failed request", r.lastFailure("W", "R"))
-		f.set("RK gap", r.longestGap("RK", 0, 100))
-		f.setDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 1", 0)
-		f.setDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 1", 0)
-		f.recordTakeovers(r, 0)
-		f.setDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
-		killed := f.setDelay(r, "API server killed", "kube-apiserver "+lost, "exit 137", 0)
-		f.recordWatches(r)
-		require.InDelta(t, killed, f.got["watches of it end"], 0.1)
+		f.set("RK gap", r.longestRequestOutage("RK", 0, 100))
+		f.recordDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 1", 0)
+		f.recordDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 1", 0)
+		f.recordLeaderFailovers(r, 0)
+		f.recordDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
+		killed := f.recordDelay(r, "API server killed", "kube-apiserver "+lost, "exit 137", 0)
+		f.recordWatchReconnects(r)
+		require.InDelta(t, killed, f.valuesByName["watches of it end"], 0.1)
 		start, _ := r.firstSeen("kube-apiserver "+lost, "start", killed)
-		f.setDelay(r, "its successor exits after", "kube-apiserver "+lost, "exit 1 ", start)
+		f.recordDelay(r, "its successor exits after", "kube-apiserver "+lost, "exit 1 ", start)
 		r.stopProbes()
 		ready := func() bool { return r.lastSeen("readyz "+lost, "true") > killed }
-		require.True(t, r.runUntil(r.t0.Add(12*time.Minute), ready))
+		require.True(t, r.runUntil(r.faultTime.Add(12*time.Minute), ready))
 		start = max(r.lastSeen("kube-apiserver "+lost, "start"), r.lastSeen("etcd "+lost, "start"))
 		f.set("both started to ready", r.lastSeen("readyz "+lost, "true")-start)
-		f.set("workers falsely Unknown", r.countUnknownWorkers())
+		f.set("workers falsely Unknown", r.countUnreachableWorkers())
 	})
 }
 
 func TestTimelineAPIServerOfLockHolderKilled(t *testing.T) {
-	runTimeline(t, "03", stackedKubeadm, func(r *testRig, f *measurements) {
-		lost := r.prepareVictim(false)
+	runTimelineTest(t, "03", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+		lost := r.prepareFaultTarget(false)
 		r.killAll(lost, "kube-apiserver")
 		r.wait(60 * time.Second)
 		f.set("W, R and C failed", r.countFailures("W", -1, 60)+r.countFailures("R", -1, 60)+r.countFailures("C", -1, 60))
 		f.set("WK and RK failed", r.countFailures("WK", -1, 60)+r.countFailures("RK", -1, 60))
-		f.set("W gap", r.longestGap("W", 0, 60))
-		f.set("DOWN", f.markedDownAt(r, lost))
-		f.recordWatches(r)
-		f.setDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 1", 0)
-		f.setDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 1", 0)
-		f.recordTakeovers(r, 0)
-		f.setDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
+		f.set("W gap", r.longestRequestOutage("W", 0, 60))
+		f.set("DOWN", f.haproxyMarkedDownAt(r, lost))
+		f.recordWatchReconnects(r)
+		f.recordDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 1", 0)
+		f.recordDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 1", 0)
+		f.recordLeaderFailovers(r, 0)
+		f.recordDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
 		back := r.restartKubelet(lost)
 		r.wait(40 * time.Second)
 		f.recordRecovery(r, lost, back)
-		f.set("workers falsely Unknown", r.countUnknownWorkers())
+		f.set("workers falsely Unknown", r.countUnreachableWorkers())
 	})
 }
 
 func TestTimelineExternalEtcdFollowerKilled(t *testing.T) {
-	external := func() *spec.ClusterSpec { return specOf(spec.External, spec.Kubeadm, 4) }
-	runTimeline(t, "04b", external, func(r *testRig, f *measurements) {
-		lost := r.prepareVictim(false)
+	external := func() *spec.ClusterSpec { return newClusterSpec(spec.TopologyExternal, spec.InstallKubeadm, 4) }
+	runTimelineTest(t, "04b", external, func(r *testRig, f *measurements) {
+		lost := r.prepareFaultTarget(false)
 		require.NoError(t, r.faults.Kill("etcd", lost))
 		r.wait(40 * time.Second)
 		f.set("requests failed", r.countFailures("W", -1, 40)+r.countFailures("R", -1, 40)+r.countFailures("C", -1, 40)+
 			r.countFailures("WK", -1, 40)+r.countFailures("RK", -1, 40))
-		f.set("longest gap", max(r.longestGap("W", 0, 40), r.longestGap("R", 0, 40), r.longestGap("WK", 0, 40)))
+		f.set("longest gap", max(r.longestRequestOutage("W", 0, 40), r.longestRequestOutage("R", 0, 40), r.longestRequestOutage("WK", 0, 40)))
 	})
 }
 
 func TestTimelineQuorumLost(t *testing.T) {
-	runTimeline(t, "05", stackedKubeadm, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "05", stackedKubeadmSpec, func(r *testRig, f *measurements) {
 		mustCreate(r.t, r.Cluster, newDeployment("web", 8))
 		first := r.etcdFollower()
 		second := r.etcdFollower(first)
-		stays := r.world.Etcd().Leader
-		r.giveLocks(first)
+		stays := r.groundTruth.Etcd().Leader
+		r.moveLeaderLocksTo(first)
 		r.startProbes()
 		r.markFaultTime()
 		r.killAll(first, controlPlaneComponents...)
 		r.killAll(second, controlPlaneComponents...)
 		r.wait(180 * time.Second)
-		f.set("DOWN of the survivor", f.markedDownAt(r, stays))
+		f.set("DOWN of the survivor", f.haproxyMarkedDownAt(r, stays))
 		last, _ := r.firstSeen("watch WI1", "break", 10)
 		f.set("watches end", last)
 		_, gone := r.firstSeen("kube-controller-manager "+stays, "exit", 0)
 		require.False(t, gone, "a manager without the lock stays")
-		killed := f.setDelay(r, "API server killed", "kube-apiserver "+stays, "exit 137", 0)
+		killed := f.recordDelay(r, "API server killed", "kube-apiserver "+stays, "exit 137", 0)
 		start, _ := r.firstSeen("kube-apiserver "+stays, "start", killed)
-		f.setDelay(r, "its successor exits after", "kube-apiserver "+stays, "exit 255", start)
+		f.recordDelay(r, "its successor exits after", "kube-apiserver "+stays, "exit 255", start)
 		f.set("written meanwhile", float64(r.countSuccesses("W", 1, 180)+r.countSuccesses("R", 1, 180)))
 		back := r.restartKubelet(first)
 		r.wait(60 * time.Second)
-		f.setDelay(r, "quorum after return", "etcd", "cp-", back)
-		f.set("UP after return", min(r.delayUntil("haproxy "+first, "Up", back), r.delayUntil("haproxy "+stays, "Up", back)))
+		f.recordDelay(r, "quorum after return", "etcd", "cp-", back)
+		f.set("UP after return", min(r.secondsUntilState("haproxy "+first, "Up", back), r.secondsUntilState("haproxy "+stays, "Up", back)))
 		_, began := r.probeNamed("W").longestGap(0, 180)
 		length, _ := r.probeNamed("W").longestGap(0, 180)
 		f.set("first write after return", began+length-back)
-		f.recordTakeovers(r, back)
-		f.set("lease gap", r.leaseGap())
-		f.set("workers falsely Unknown", r.countUnknownWorkers())
+		f.recordLeaderFailovers(r, back)
+		f.set("lease gap", r.longestLeaseRenewalGap())
+		f.set("workers falsely Unknown", r.countUnreachableWorkers())
 	})
 }
 
 func TestTimelineMachineStoppedBySIGTERM(t *testing.T) {
-	runTimeline(t, "06b", stackedKubeadm, func(r *testRig, f *measurements) {
-		lost := r.prepareVictim(true)
+	runTimelineTest(t, "06b", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+		lost := r.prepareFaultTarget(true)
 		r.killAll(lost)
 		for _, component := range controlPlaneComponents {
 			p, err := r.faults.findProcess(component, lost)
@@ -299,17 +301,17 @@ func TestTimelineMachineStoppedBySIGTERM(t *testing.T) {
 		r.wait(30 * time.Second)
 		require.NoError(t, r.faults.Kill("kube-apiserver", lost), "it cannot finish: its etcd has gone first")
 		r.wait(30 * time.Second)
-		f.setDelay(r, "lead handed over", "etcd", "cp-", 0)
-		f.setDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 2", 0)
-		f.setDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 0", 0)
-		f.set("DOWN", f.markedDownAt(r, lost))
-		f.recordTakeovers(r, 0)
+		f.recordDelay(r, "lead handed over", "etcd", "cp-", 0)
+		f.recordDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 2", 0)
+		f.recordDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 0", 0)
+		f.set("DOWN", f.haproxyMarkedDownAt(r, lost))
+		f.recordLeaderFailovers(r, 0)
 		f.set("W and R failed", r.countFailures("W", -1, 30)+r.countFailures("R", -1, 30))
 		f.set("C failed", r.countFailures("C", -1, 30))
-		f.set("WK gap", r.longestGap("WK", 0, 30))
-		f.recordWatches(r)
-		f.set("lease gap", r.leaseGap())
-		f.set("workers falsely Unknown", r.countUnknownWorkers())
+		f.set("WK gap", r.longestRequestOutage("WK", 0, 30))
+		f.recordWatchReconnects(r)
+		f.set("lease gap", r.longestLeaseRenewalGap())
+		f.set("workers falsely Unknown", r.countUnreachableWorkers())
 		back := r.restartKubelet(lost)
 		r.wait(20 * time.Second)
 		f.recordRecovery(r, lost, back)
@@ -320,11 +322,11 @@ func TestTimelineMachineStoppedBySIGTERM(t *testing.T) {
 // become unreachable. Pods would be evicted if the control plane machines were Ready nodes.
 func TestTimelineBalancerGone(t *testing.T) {
 	oneZone := func() *spec.ClusterSpec {
-		s := specOf(spec.Stacked, spec.Systemd, 4)
+		s := newClusterSpec(spec.TopologyStacked, spec.InstallSystemd, 4)
 		s.Zones = nil
 		return s
 	}
-	runTimeline(t, "08a", oneZone, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "08a", oneZone, func(r *testRig, f *measurements) {
 		mustCreate(r.t, r.Cluster, newDeployment("web", 8))
 		r.startProbes()
 		r.markFaultTime()
@@ -335,27 +337,27 @@ func TestTimelineBalancerGone(t *testing.T) {
 		r.wait(80 * time.Second)
 		for _, worker := range r.spec.Workers {
 			who := "node " + worker.Name
-			f.setDelay(r, "Unknown", who, "Unknown", 0)
-			f.setDelay(r, "Ready after return", who, "True", 60)
+			f.recordDelay(r, "Unknown", who, "Unknown", 0)
+			f.recordDelay(r, "Ready after return", who, "True", 60)
 			require.NotContains(t, r.stateAt(who, 60), "NoExecute")
-			f.set("lease after return", r.leaseAfter(worker.Name, 60))
+			f.set("lease after return", r.secondsUntilLeaseRenewal(worker.Name, 60))
 		}
-		f.set("pods deleted", float64(r.count("pod ", "Running Terminating")))
+		f.set("pods deleted", float64(r.countObservations("pod ", "Running Terminating")))
 	})
 }
 
 func TestTimelineWorkerLost(t *testing.T) {
-	runTimeline(t, "09b", stackedKubeadm, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "09b", stackedKubeadmSpec, func(r *testRig, f *measurements) {
 		mustCreate(r.t, r.Cluster, newDeployment("web", 8))
 		r.markFaultTime()
 		require.NoError(t, r.faults.Kill("kubelet", "worker-4"))
 		require.NoError(t, r.Systemd("worker-4").Stop("kubelet", func() {}))
 		r.wait(75 * time.Second)
-		unknown := f.setDelay(r, "Unknown", "node worker-4", "Unknown", 0)
-		f.setDelay(r, "NoExecute after Unknown", "node worker-4", "Unknown unreachable:NoExecute", unknown)
+		unknown := f.recordDelay(r, "Unknown", "node worker-4", "Unknown", 0)
+		f.recordDelay(r, "NoExecute after Unknown", "node worker-4", "Unknown unreachable:NoExecute", unknown)
 		r.restartKubelet("worker-4")
 		r.wait(15 * time.Second)
-		f.setDelay(r, "Ready after start", "node worker-4", "True", 75)
-		f.set("taints off after start", r.delayUntilExact("node worker-4", "True", 75))
+		f.recordDelay(r, "Ready after start", "node worker-4", "True", 75)
+		f.set("taints off after start", r.secondsUntilExactState("node worker-4", "True", 75))
 	})
 }

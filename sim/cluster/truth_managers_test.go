@@ -22,9 +22,9 @@ import (
 // The timelines in this file cover control plane components: two controller managers (which shared one API server in
 // the recording), a scheduler, and an API server that starts without etcd quorum.
 
-// twoManagersSpec returns the smallest cluster in which leadership can fail over.
-func twoManagersSpec() *spec.ClusterSpec {
-	s := specOf(spec.External, spec.Systemd, 0)
+// twoControlPlanesSpec returns the smallest cluster in which leadership can fail over.
+func twoControlPlanesSpec() *spec.ClusterSpec {
+	s := newClusterSpec(spec.TopologyExternal, spec.InstallSystemd, 0)
 	s.ControlPlanes = 2
 	s.Etcd = 1
 	s.Zones = nil
@@ -40,19 +40,19 @@ type failoverSamples struct {
 
 // measureFailover stops the holders of both locks at random times and measures how long other instances take to acquire
 // them.
-func (r *testRig) measureFailover(sig hardware.Signal, random *sim.Stream, to *failoverSamples) {
+func (r *testRig) measureFailover(sig hardware.Signal, random *sim.RandomStream, to *failoverSamples) {
 	r.wait(random.Between(8*time.Second, 12*time.Second))
 	type end struct {
 		component, holder string
 		at                sim.Time
 	}
 	var ends []end
-	for _, component := range electedComponents {
-		holder := r.world.Holder(component)
+	for _, component := range leaderElectedComponents {
+		holder := r.groundTruth.LeaseHolder(component)
 		p, err := r.faults.findProcess(component, holder)
 		require.NoError(r.t, err)
-		if component == electedComponents[0] {
-			to.sinceRenewal = append(to.sinceRenewal, -r.sinceFault(r.lockRenewed))
+		if component == leaderElectedComponents[0] {
+			to.sinceRenewal = append(to.sinceRenewal, -r.sinceFault(r.leaderLockRenewedAt))
 		}
 		ends = append(ends, end{component, holder, r.kernel.Now()})
 		if sig == hardware.SIGKILL {
@@ -62,10 +62,10 @@ func (r *testRig) measureFailover(sig hardware.Signal, random *sim.Stream, to *f
 		r.wait(random.Between(0, 2*time.Second))
 	}
 	for _, e := range ends {
-		taken := func() float64 { return r.takenOverAt("lock "+e.component, e.holder, r.sinceFault(e.at)) }
+		taken := func() float64 { return r.lockTakeoverTime("lock "+e.component, e.holder, r.sinceFault(e.at)) }
 		require.True(r.t, r.runUntil(r.kernel.Now().Add(time.Minute), func() bool { return taken() > 0 }))
 		to.sinceExit[e.component] = append(to.sinceExit[e.component], taken()-r.sinceFault(e.at))
-		if e.component == electedComponents[0] {
+		if e.component == leaderElectedComponents[0] {
 			to.sinceRenewal[len(to.sinceRenewal)-1] += taken()
 		}
 	}
@@ -74,9 +74,9 @@ func (r *testRig) measureFailover(sig hardware.Signal, random *sim.Stream, to *f
 	}
 }
 
-// takenOverAt returns when a machine other than the given one was last seen to acquire a lock after the given time, or
+// lockTakeoverTime returns when a machine other than the given one was last seen to acquire a lock after the given time, or
 // 0 if none did.
-func (r *testRig) takenOverAt(lock, machine string, after float64) float64 {
+func (r *testRig) lockTakeoverTime(lock, machine string, after float64) float64 {
 	for _, m := range slices.Backward(r.observations) {
 		if m.at < after {
 			break
@@ -88,17 +88,17 @@ func (r *testRig) takenOverAt(lock, machine string, after float64) float64 {
 	return 0
 }
 
-// recordedFailovers holds kube-controller-manager's failover times in recording 06, in seconds from SIGKILL, from
+// recordedFailoverTimes holds kube-controller-manager's failover times in recording 06, in seconds from SIGKILL, from
 // SIGTERM, and from the last renewal for both. Scheduler failovers were recorded only as part of other timelines.
-var recordedFailovers = map[string]samples.Sample{
+var recordedFailoverTimes = map[string]samples.Sample{
 	"SIGKILL": {17.085, 17.740, 20.348, 14.447, 18.796, 19.184, 18.186},
 	"SIGTERM": {18.059, 14.620, 18.992, 13.872, 19.841},
 	"renewal": {18.399, 18.065, 21.996, 16.240, 19.380, 19.713, 18.989, 18.470, 16.309, 19.954, 15.826, 20.064},
 }
 
 func TestTimelineManagerFailover(t *testing.T) {
-	thorough.Skip(t)
-	runTimeline(t, "06", twoManagersSpec, func(r *testRig, f *measurements) {
+	thorough.SkipUnlessFullSuite(t)
+	runTimelineTest(t, "06", twoControlPlanesSpec, func(r *testRig, f *measurements) {
 		r.markFaultTime()
 		random := r.kernel.Rand("when the managers are ended")
 		for sig, name := range []string{hardware.SIGTERM: "SIGTERM", hardware.SIGKILL: "SIGKILL"} {
@@ -106,21 +106,21 @@ func TestTimelineManagerFailover(t *testing.T) {
 			for range 200 {
 				r.measureFailover(hardware.Signal(sig), random, &got)
 			}
-			manager, scheduler := got.sinceExit[electedComponents[0]], got.sinceExit[electedComponents[1]]
+			manager, scheduler := got.sinceExit[leaderElectedComponents[0]], got.sinceExit[leaderElectedComponents[1]]
 			// any order: each quantile is stored under its own name
 			for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} {
 				f.set(name+", "+part, manager.Quantile(q))
 				f.set(name+", last renewal, "+part, got.sinceRenewal.Quantile(q))
 				f.set(name+", scheduler, "+part, scheduler.Quantile(q))
 			}
-			f.set(name+", p", samples.TwoSampleKS(manager, recordedFailovers[name]))
-			f.set(name+", last renewal, p", samples.TwoSampleKS(got.sinceRenewal, recordedFailovers["renewal"]))
+			f.set(name+", p", samples.TwoSampleKSPValue(manager, recordedFailoverTimes[name]))
+			f.set(name+", last renewal, p", samples.TwoSampleKSPValue(got.sinceRenewal, recordedFailoverTimes["renewal"]))
 		}
 	})
 }
 
 func TestTimelineSchedulerDown(t *testing.T) {
-	runTimeline(t, "18", sixNodesSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "18", sixNodesSpec, func(r *testRig, f *measurements) {
 		mustCreate(t, r.Cluster, newDeployment("web", 6))
 		r.wait(30 * time.Second)
 		r.markFaultTime()
@@ -148,26 +148,26 @@ func TestTimelineSchedulerDown(t *testing.T) {
 		require.NoError(t, r.Systemd("cp-1").Start("kube-scheduler"))
 		r.runUntil(r.kernel.Now().Add(30*time.Second), func() bool { return readyPods(r.Cluster) == 8 })
 		// The lock already names this machine, so the takeover is visible only in the scheduler's own state.
-		leads := r.delayUntil("leads kube-scheduler", "cp-1", began)
+		leads := r.secondsUntilState("leads kube-scheduler", "cp-1", began)
 		f.set("scheduler start to lead", leads)
 		f.set("lead to all pods Ready", r.now()-began-leads)
 	})
 }
 
 func TestTimelineAPIServerStartsWithoutQuorum(t *testing.T) {
-	external := func() *spec.ClusterSpec { return specOf(spec.External, spec.Kubeadm, 0) }
-	runTimeline(t, "16", external, func(r *testRig, f *measurements) {
+	external := func() *spec.ClusterSpec { return newClusterSpec(spec.TopologyExternal, spec.InstallKubeadm, 0) }
+	runTimelineTest(t, "16", external, func(r *testRig, f *measurements) {
 		r.markFaultTime()
 		for _, member := range []string{"etcd-2", "etcd-3"} {
 			r.stopEtcd(member)
 		}
 		r.wait(5 * time.Second)
 		started := r.restartAPIServer(t)
-		f.setDelay(r, "one member of three, exit 255", "kube-apiserver cp-1", "exit 255", started)
+		f.recordDelay(r, "one member of three, exit 255", "kube-apiserver cp-1", "exit 255", started)
 		r.stopEtcd("etcd-1")
 		r.wait(5 * time.Second)
 		started = r.restartAPIServer(t)
-		f.setDelay(r, "no member, exit 1", "kube-apiserver cp-1", "exit 1 ", started)
+		f.recordDelay(r, "no member, exit 1", "kube-apiserver cp-1", "exit 1 ", started)
 	})
 }
 

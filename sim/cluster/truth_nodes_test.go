@@ -21,7 +21,7 @@ import (
 
 // sixNodesSpec returns a cluster with six zoneless workers and one control plane machine that is not a node.
 func sixNodesSpec() *spec.ClusterSpec {
-	s := specOf(spec.Single, spec.Systemd, 6)
+	s := newClusterSpec(spec.TopologySingle, spec.InstallSystemd, 6)
 	s.Zones = nil
 	return s
 }
@@ -59,11 +59,11 @@ func (r *testRig) podsOn(node string) (names []string) {
 
 func TestTimelineNodeDetection(t *testing.T) {
 	many := func() *spec.ClusterSpec {
-		s := specOf(spec.Single, spec.Systemd, 24)
+		s := newClusterSpec(spec.TopologySingle, spec.InstallSystemd, 24)
 		s.Zones = nil
 		return s
 	}
-	runTimeline(t, "00", many, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "00", many, func(r *testRig, f *measurements) {
 		r.markFaultTime()
 		r.wait(15 * time.Second) // wait until every node has renewed its Lease
 		random := r.kernel.Rand("when nodes die and return")
@@ -80,7 +80,7 @@ func TestTimelineNodeDetection(t *testing.T) {
 				at := lost[worker.Name]
 				unknown, ok := r.firstSeen("node "+worker.Name, "Unknown", at)
 				require.True(t, ok)
-				renewed := r.renewed[worker.Name]
+				renewed := r.leaseRenewalTimes[worker.Name]
 				losses, renewals = append(losses, unknown-at), append(renewals, unknown-renewed[len(renewed)-1])
 				require.NoError(t, r.Systemd(worker.Name).Start("kubelet"))
 				r.wait(random.Between(0, 2*time.Second))
@@ -92,17 +92,17 @@ func TestTimelineNodeDetection(t *testing.T) {
 			f.set("Unknown after the loss, "+part, losses.Quantile(q))
 			f.set("Unknown after the last renewal, "+part, renewals.Quantile(q))
 		}
-		f.set("Unknown after the last renewal, p", samples.TwoSampleKS(renewals, recordedDetections))
+		f.set("Unknown after the last renewal, p", samples.TwoSampleKSPValue(renewals, recordedNotReadyDelays))
 	})
 }
 
-// recordedDetections holds the recorded seconds from a node's last Lease renewal until it became Unknown. Of nodes that
+// recordedNotReadyDelays holds the recorded seconds from a node's last Lease renewal until it became Unknown. Of nodes that
 // failed together and were detected in the same pass, only the first is included.
-var recordedDetections = samples.Sample{51.850, 54.936, 52.017, 53.885, 52.833, 52.631, 51.651, 52.337, 54.645, 51.141, 52.985,
+var recordedNotReadyDelays = samples.Sample{51.850, 54.936, 52.017, 53.885, 52.833, 52.631, 51.651, 52.337, 54.645, 51.141, 52.985,
 	52.849, 52.627, 53.624, 50.348, 55.067, 53.237, 51.038, 53.040, 52.353}
 
 func TestTimelineNodeFailure(t *testing.T) {
-	runTimeline(t, "01", sixNodesSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "01", sixNodesSpec, func(r *testRig, f *measurements) {
 		mustCreate(t, r.Cluster, sampleWorkloads(6)...)
 		r.wait(40 * time.Second)
 		lost := r.podNode("bare")
@@ -110,10 +110,10 @@ func TestTimelineNodeFailure(t *testing.T) {
 		r.markFaultTime()
 		require.NoError(t, r.faults.Crash(lost))
 		r.wait(7 * time.Minute)
-		unknown := f.setDelay(r, "Unknown", "node "+lost, "Unknown", 0)
-		tainted := f.setDelay(r, "NoExecute after Unknown", "node "+lost, "Unknown unreachable:NoExecute", unknown)
+		unknown := f.recordDelay(r, "Unknown", "node "+lost, "Unknown", 0)
+		tainted := f.recordDelay(r, "NoExecute after Unknown", "node "+lost, "Unknown unreachable:NoExecute", unknown)
 		for _, pod := range there {
-			f.setDelay(r, "pod not Ready after Unknown", "pod "+pod, "Running", unknown)
+			f.recordDelay(r, "pod not Ready after Unknown", "pod "+pod, "Running", unknown)
 			deleted, ok := r.firstSeen("pod "+pod, "Running Terminating", 0)
 			require.Equal(t, strings.HasPrefix(pod, "ds-"), !ok, "of all only the DaemonSet's is not deleted: %s", pod)
 			if ok {
@@ -126,8 +126,8 @@ func TestTimelineNodeFailure(t *testing.T) {
 		}
 		require.NoError(t, r.faults.Start(lost))
 		r.wait(90 * time.Second)
-		back := r.delayUntil("node "+lost, "True", 420) + 420
-		f.set("NoExecute off after Ready", r.delayUntilExact("node "+lost, "True", back))
+		back := r.secondsUntilState("node "+lost, "True", 420) + 420
+		f.set("NoExecute off after Ready", r.secondsUntilExactState("node "+lost, "True", back))
 		for _, pod := range there {
 			gone, deleted := r.firstSeen("pod "+pod, "gone", 0)
 			require.Equal(t, strings.HasPrefix(pod, "ds-"), !deleted)
@@ -164,7 +164,7 @@ func (r *testRig) podCreatedAt(name string, from float64) float64 {
 
 // In the recording, the node returns instantly at 124s. In the simulation, a machine takes 20 to 30s to boot.
 func TestTimelineNodeReboot(t *testing.T) {
-	runTimeline(t, "02", sixNodesSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "02", sixNodesSpec, func(r *testRig, f *measurements) {
 		mustCreate(t, r.Cluster, sampleWorkloads(6)...)
 		r.wait(40 * time.Second)
 		lost := r.podNode("bare")
@@ -174,19 +174,19 @@ func TestTimelineNodeReboot(t *testing.T) {
 		r.wait(100 * time.Second)
 		require.NoError(t, r.faults.Start(lost))
 		r.wait(60 * time.Second)
-		f.setDelay(r, "Unknown", "node "+lost, "Unknown", 0)
-		back := r.delayUntil("node "+lost, "True", 100) + 100
-		f.set("NoExecute off after Ready", r.delayUntilExact("node "+lost, "True", back))
+		f.recordDelay(r, "Unknown", "node "+lost, "Unknown", 0)
+		back := r.secondsUntilState("node "+lost, "True", 100) + 100
+		f.set("NoExecute off after Ready", r.secondsUntilExactState("node "+lost, "True", back))
 		for _, pod := range there {
-			f.set("pod Ready after the node", r.delayUntilExact("pod "+pod, "Running Ready", back))
+			f.set("pod Ready after the node", r.secondsUntilExactState("pod "+pod, "Running Ready", back))
 		}
-		f.set("pods deleted", float64(r.count("pod ", "Running Terminating")))
+		f.set("pods deleted", float64(r.countObservations("pod ", "Running Terminating")))
 		require.ElementsMatch(t, there, r.podsOn(lost))
 	})
 }
 
 func TestTimelineMostNodesDown(t *testing.T) {
-	runTimeline(t, "04", sixNodesSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "04", sixNodesSpec, func(r *testRig, f *measurements) {
 		mustCreate(t, r.Cluster, sampleWorkloads(6)...)
 		r.wait(40 * time.Second)
 		r.markFaultTime()
@@ -196,16 +196,16 @@ func TestTimelineMostNodesDown(t *testing.T) {
 			require.NoError(t, r.faults.Crash(worker))
 		}
 		r.wait(400 * time.Second)
-		first := f.setDelay(r, "Unknown of the first", "node worker-4", "Unknown", 0)
-		tainted := f.setDelay(r, "NoExecute of the first after Unknown", "node worker-4", "Unknown unreachable:NoExecute", first)
+		first := f.recordDelay(r, "Unknown of the first", "node worker-4", "Unknown", 0)
+		tainted := f.recordDelay(r, "NoExecute of the first after Unknown", "node worker-4", "Unknown unreachable:NoExecute", first)
 		others := []string{"worker-1", "worker-2", "worker-3"}
 		passTime := 0.0 // time of the monitor pass in which more than 55% of the zone becomes unhealthy
 		for _, worker := range others {
-			f.set("Unknown of the others", r.delayUntil("node "+worker, "Unknown", 20))
-			passTime = max(passTime, r.delayUntil("node "+worker, "Unknown", 0))
+			f.set("Unknown of the others", r.secondsUntilState("node "+worker, "Unknown", 20))
+			passTime = max(passTime, r.secondsUntilState("node "+worker, "Unknown", 0))
 		}
 		for _, worker := range others {
-			if r.delayUntil("node "+worker, "Unknown", 0) < passTime-1 {
+			if r.secondsUntilState("node "+worker, "Unknown", 0) < passTime-1 {
 				continue // this node was detected while the zone was still Normal
 			}
 			require.NotContains(t, r.stateAt("node "+worker, 420), "NoExecute", "the zone has passed 55 %")

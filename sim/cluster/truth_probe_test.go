@@ -24,28 +24,28 @@ const (
 	probeTimeout  = 10 * time.Second
 )
 
-// probe sends requests repeatedly, like the clients in the recordings. The W (write), R (read) and C (cached read)
+// apiProber sends requests repeatedly, like the clients in the recordings. The W (write), R (read) and C (cached read)
 // probes use a new connection for each request and do not wait for responses. WK and RK send requests sequentially on a
 // persistent connection. D probes query one machine directly.
-type probe struct {
-	rig      *testRig
+type apiProber struct {
+	testRig  *testRig
 	name     string
 	addr     string
 	conn     *hardware.Transport
 	request  func() *api.Request
-	attempts []attempt
+	attempts []requestAttempt
 }
 
-// attempt is one request sent by a probe.
-type attempt struct {
+// requestAttempt is one request sent by a probe.
+type requestAttempt struct {
 	began, ended sim.Time
 	err          error
 }
 
 // startProbes starts all probes and watchers.
 func (r *testRig) startProbes() {
-	mustCreate(r.t, r.Cluster, configMap("probe"), configMap("idle"))
-	r.prober = r.Machine(spec.Admin).Start("probe", func(*hardware.Process) {})
+	mustCreate(r.t, r.Cluster, newTestConfigMap("probe"), newTestConfigMap("idle"))
+	r.proberProcess = r.Machine(spec.AdminMachineName).StartProcess("probe", func(*hardware.Process) {})
 	server := spec.BalancerName + ":6443"
 	// Connect one at a time, so that each of the three persistent connections lands on a different server.
 	for _, name := range []string{"WK", "RK", "WB", "WI"} {
@@ -53,7 +53,7 @@ func (r *testRig) startProbes() {
 			if full := fmt.Sprintf("%s%d", name, i+1); strings.HasSuffix(name, "K") {
 				r.newProbe(full, server).runClosedLoop()
 			} else {
-				(&watcher{rig: r, name: full}).connect()
+				(&watcher{testRig: r, name: full}).connect()
 			}
 			r.wait(20 * time.Millisecond)
 		}
@@ -66,7 +66,7 @@ func (r *testRig) startProbes() {
 			for _, path := range []string{"livez", "readyz"} {
 				p := r.newProbe(path+" "+h.Name, h.Name+":6443")
 				p.request = func() *api.Request { return &api.Request{Verb: api.Get, Path: "/" + path} }
-				p.runDirect()
+				p.pollSingleServer()
 			}
 		}
 	}
@@ -74,14 +74,14 @@ func (r *testRig) startProbes() {
 }
 
 // stopProbes stops all probes and watchers.
-func (r *testRig) stopProbes() { r.prober.Signal(hardware.SIGKILL) }
+func (r *testRig) stopProbes() { r.proberProcess.Signal(hardware.SIGKILL) }
 
-func configMap(name string) *corev1.ConfigMap {
+func newTestConfigMap(name string) *corev1.ConfigMap {
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"}}
 }
 
-func (r *testRig) newProbe(name, addr string) *probe {
-	p := &probe{rig: r, name: name, addr: addr}
+func (r *testRig) newProbe(name, addr string) *apiProber {
+	p := &apiProber{testRig: r, name: name, addr: addr}
 	read := api.Request{Verb: api.Get, Resource: api.ConfigMaps, Namespace: "default", Name: "probe"}
 	switch name[0] {
 	case 'W':
@@ -102,14 +102,14 @@ func (r *testRig) newProbe(name, addr string) *probe {
 	return p
 }
 
-func (p *probe) send(t *hardware.Transport, done func(error)) {
+func (p *apiProber) send(t *hardware.Transport, done func(error)) {
 	request := p.request()
 	request.User = "kubernetes-admin"
 	request.UserAgent = "probe"
 	request.Timeout = probeTimeout
-	began := p.rig.kernel.Now()
+	began := p.testRig.kernel.Now()
 	t.Start(p.addr, request, probeTimeout, func(resp any, err error) {
-		one := attempt{began: began, ended: p.rig.kernel.Now(), err: err}
+		one := requestAttempt{began: began, ended: p.testRig.kernel.Now(), err: err}
 		if answer, ok := resp.(*api.Response); ok && answer.Status >= 400 {
 			one.err = fmt.Errorf("HTTP %d %s", answer.Status, answer.Body)
 		}
@@ -119,57 +119,57 @@ func (p *probe) send(t *hardware.Transport, done func(error)) {
 }
 
 // runOpenLoop sends requests at a fixed rate, each on a new connection.
-func (p *probe) runOpenLoop() {
-	p.rig.prober.Scope().After(probeInterval, p.name, p.runOpenLoop)
-	t := hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
+func (p *apiProber) runOpenLoop() {
+	p.testRig.proberProcess.Scope().After(probeInterval, p.name, p.runOpenLoop)
+	t := hardware.NewTransport(p.testRig.proberProcess, hardware.TransportConfig{})
 	p.send(t, func(error) { t.Close() })
 }
 
 // runClosedLoop sends each request after the previous response, reusing the connection until it fails.
-func (p *probe) runClosedLoop() {
+func (p *apiProber) runClosedLoop() {
 	if p.conn == nil {
-		p.conn = hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
+		p.conn = hardware.NewTransport(p.testRig.proberProcess, hardware.TransportConfig{})
 	}
-	began := p.rig.kernel.Now()
+	began := p.testRig.kernel.Now()
 	p.send(p.conn, func(err error) {
 		var status apierrors.APIStatus
-		if err != nil && !asStatus(err, &status) {
+		if err != nil && !asAPIStatus(err, &status) {
 			p.conn.Close()
 			p.conn = nil
 		}
-		p.rig.prober.Scope().After(max(0, probeInterval-p.rig.kernel.Now().Sub(began)), p.name, p.runClosedLoop)
+		p.testRig.proberProcess.Scope().After(max(0, probeInterval-p.testRig.kernel.Now().Sub(began)), p.name, p.runClosedLoop)
 	})
 }
 
-// runDirect queries one machine half a second after each response and records changes in the result.
-func (p *probe) runDirect() {
-	t := hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
-	began := p.rig.now()
+// pollSingleServer queries one machine half a second after each response and records changes in the result.
+func (p *apiProber) pollSingleServer() {
+	t := hardware.NewTransport(p.testRig.proberProcess, hardware.TransportConfig{})
+	began := p.testRig.now()
 	p.send(t, func(err error) {
 		t.Close()
 		text := "ok"
 		if err != nil {
 			text, _, _ = strings.Cut(err.Error(), "\n")
 		}
-		if who := "D " + p.name; p.rig.state[who] != text {
-			p.rig.state[who] = text
-			p.rig.observations = append(p.rig.observations, observation{began, who, text})
+		if who := "D " + p.name; p.testRig.lastStateBySubject[who] != text {
+			p.testRig.lastStateBySubject[who] = text
+			p.testRig.observations = append(p.testRig.observations, observation{began, who, text})
 		}
-		p.rig.prober.Scope().After(500*time.Millisecond, p.name, p.runDirect)
+		p.testRig.proberProcess.Scope().After(500*time.Millisecond, p.name, p.pollSingleServer)
 	})
 }
 
-func asStatus(err error, status *apierrors.APIStatus) bool {
+func asAPIStatus(err error, status *apierrors.APIStatus) bool {
 	s, ok := err.(apierrors.APIStatus) //nolint:errorlint // the transport returns the server's own
 	*status = s
 	return ok
 }
 
 // failedBetween returns the failed requests that started in the given interval.
-func (p *probe) failedBetween(from, to float64) []attempt {
-	var all []attempt
+func (p *apiProber) failedBetween(from, to float64) []requestAttempt {
+	var all []requestAttempt
 	for _, one := range p.attempts {
-		if one.err != nil && p.rig.sinceFault(one.began) >= from && p.rig.sinceFault(one.began) < to {
+		if one.err != nil && p.testRig.sinceFault(one.began) >= from && p.testRig.sinceFault(one.began) < to {
 			all = append(all, one)
 		}
 	}
@@ -177,7 +177,7 @@ func (p *probe) failedBetween(from, to float64) []attempt {
 }
 
 // countSlowerThan counts the successful requests that took longer than the given number of seconds.
-func (p *probe) countSlowerThan(seconds float64) int {
+func (p *apiProber) countSlowerThan(seconds float64) int {
 	n := 0
 	for _, one := range p.attempts {
 		if one.err == nil && one.ended.Sub(one.began).Seconds() > seconds {
@@ -188,7 +188,7 @@ func (p *probe) countSlowerThan(seconds float64) int {
 }
 
 // maxLatency returns the duration of the slowest successful request, in seconds.
-func (p *probe) maxLatency() (longest float64) {
+func (p *apiProber) maxLatency() (longest float64) {
 	for _, one := range p.attempts {
 		if one.err == nil {
 			longest = max(longest, one.ended.Sub(one.began).Seconds())
@@ -218,11 +218,11 @@ func (r *testRig) lastFailure(names ...string) (last float64) {
 }
 
 // longestGap returns the length and start of the longest period without a success that overlaps the given interval.
-func (p *probe) longestGap(from, to float64) (length, began float64) {
+func (p *apiProber) longestGap(from, to float64) (length, began float64) {
 	var good []float64
 	for _, one := range p.attempts {
 		if one.err == nil {
-			good = append(good, p.rig.sinceFault(one.ended))
+			good = append(good, p.testRig.sinceFault(one.ended))
 		}
 	}
 	slices.Sort(good)
@@ -234,7 +234,7 @@ func (p *probe) longestGap(from, to float64) (length, began float64) {
 	return length, began
 }
 
-func (p *probe) summary() string {
+func (p *apiProber) summary() string {
 	texts := map[string]int{}
 	first := 0.0
 	last := 0.0
@@ -242,10 +242,10 @@ func (p *probe) summary() string {
 	for _, one := range p.attempts {
 		if one.err != nil {
 			if n == 0 {
-				first = p.rig.sinceFault(one.began)
+				first = p.testRig.sinceFault(one.began)
 			}
 			n++
-			last = p.rig.sinceFault(one.began)
+			last = p.testRig.sinceFault(one.began)
 			text, _, _ := strings.Cut(one.err.Error(), "\n")
 			texts[text]++
 		}
@@ -257,42 +257,42 @@ func (p *probe) summary() string {
 
 // watcher keeps a watch open, on either a frequently written object or an idle one.
 type watcher struct {
-	rig  *testRig
-	name string
-	last sim.Time
+	testRig       *testRig
+	name          string
+	lastEventTime sim.Time
 }
 
 func (w *watcher) connect() {
-	name, r := "probe", w.rig
+	name, r := "probe", w.testRig
 	if strings.HasPrefix(w.name, "WI") {
 		name = "idle"
 	}
-	t := hardware.NewTransport(r.prober, hardware.TransportConfig{})
+	t := hardware.NewTransport(r.proberProcess, hardware.TransportConfig{})
 	up := false
 	request := &api.Request{Verb: api.Watch, Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: "0",
 		FieldSelector: fields.OneTermEqualSelector("metadata.name", name), User: "kubernetes-admin", UserAgent: "probe"}
 	t.Stream(spec.BalancerName+":6443", request, func(any) {
 		now := r.kernel.Now()
 		if !up {
-			up, w.last = true, now
+			up, w.lastEventTime = true, now
 			r.recordChange("watch "+w.name, "up")
 		}
-		if gap := now.Sub(w.last); name == "probe" && gap > time.Second {
+		if gap := now.Sub(w.lastEventTime); name == "probe" && gap > time.Second {
 			text := fmt.Sprintf("gap %.2f", gap.Seconds())
-			r.observations = append(r.observations, observation{r.sinceFault(w.last), "watch " + w.name, text})
+			r.observations = append(r.observations, observation{r.sinceFault(w.lastEventTime), "watch " + w.name, text})
 		}
-		w.last = now
+		w.lastEventTime = now
 	}, func(err error) {
 		if up {
 			r.recordChange("watch "+w.name, "break "+fmt.Sprint(err))
 		}
 		t.Close()
-		r.prober.Scope().After(100*time.Millisecond, w.name, w.connect)
+		r.proberProcess.Scope().After(100*time.Millisecond, w.name, w.connect)
 	})
 }
 
 // probeNamed returns the probe with the given name.
-func (r *testRig) probeNamed(name string) *probe {
+func (r *testRig) probeNamed(name string) *apiProber {
 	for _, p := range r.probes {
 		if p.name == name {
 			return p

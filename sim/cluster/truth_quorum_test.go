@@ -15,23 +15,23 @@ import (
 
 // timedRequest is one request from the administrator's machine on its own connection, together with its outcome.
 type timedRequest struct {
-	r      *testRig
-	began  float64
-	done   bool
-	took   float64
-	status int
-	err    string
+	testRig         *testRig
+	began           float64
+	done            bool
+	durationSeconds float64
+	status          int
+	err             string
 }
 
 func (r *testRig) sendRequest(request *api.Request) *timedRequest {
 	request.User, request.UserAgent = "kubernetes-admin", "kubectl/v1.36.0"
-	if r.prober == nil {
-		r.prober = r.Machine(spec.Admin).Start("kubectl", func(*hardware.Process) {})
+	if r.proberProcess == nil {
+		r.proberProcess = r.Machine(spec.AdminMachineName).StartProcess("kubectl", func(*hardware.Process) {})
 	}
-	a := &timedRequest{r: r, began: r.now()}
-	t := hardware.NewTransport(r.prober, hardware.TransportConfig{})
-	t.Start(r.spec.Server()+":6443", request, 0, func(resp any, err error) {
-		a.done, a.took = true, r.now()-a.began
+	a := &timedRequest{testRig: r, began: r.now()}
+	t := hardware.NewTransport(r.proberProcess, hardware.TransportConfig{})
+	t.Start(r.spec.APIHost()+":6443", request, 0, func(resp any, err error) {
+		a.done, a.durationSeconds = true, r.now()-a.began
 		if err != nil {
 			a.err = err.Error()
 		} else if answer, ok := resp.(*api.Response); ok {
@@ -42,86 +42,86 @@ func (r *testRig) sendRequest(request *api.Request) *timedRequest {
 	return a
 }
 
-// record requires that the request finished with an error containing text, and records its duration.
-func (a *timedRequest) record(f *measurements, name, text string) {
-	a.r.t.Helper()
-	require.True(a.r.t, a.done, "%s: no answer", name)
-	require.Contains(a.r.t, a.err, text, name)
-	f.set(name, a.took)
+// requireErrorAndRecord requires that the request finished with an error containing text, and records its duration.
+func (a *timedRequest) requireErrorAndRecord(f *measurements, name, text string) {
+	a.testRig.t.Helper()
+	require.True(a.testRig.t, a.done, "%s: no answer", name)
+	require.Contains(a.testRig.t, a.err, text, name)
+	f.set(name, a.durationSeconds)
 }
 
 func createConfigMapRequest(name string) *api.Request {
 	return &api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: metav1.NamespaceDefault,
-		Object: configMap(name)}
+		Object: newTestConfigMap(name)}
 }
 
 func listPodsRequest(version string) *api.Request {
 	return &api.Request{Verb: api.List, Resource: api.Pods, Namespace: metav1.NamespaceDefault, ResourceVersion: version}
 }
 
-func pathRequest(path string) *api.Request { return &api.Request{Verb: api.Get, Path: path} }
+func getPathRequest(path string) *api.Request { return &api.Request{Verb: api.Get, Path: path} }
 
 // One API server without a liveness probe uses three external etcd members, two of which are killed for 240s. The
 // recorded times include a second or two of kubectl startup and a slower etcd start. Here systemd restarts the managers
 // after 5s; the recording's supervisor waited 0, 10 and 20s.
 func TestTimelineQuorumLostUnderOneAPIServer(t *testing.T) {
 	one := func() *spec.ClusterSpec {
-		s := specOf(spec.External, spec.Systemd, 4)
+		s := newClusterSpec(spec.TopologyExternal, spec.InstallSystemd, 4)
 		s.ControlPlanes, s.LoadBalancer = 1, nil
 		return s
 	}
-	runTimeline(t, "08", one, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "08", one, func(r *testRig, f *measurements) {
 		mustCreate(t, r.Cluster, newDeployment("web", 4))
 		r.wait(30 * time.Second)
-		lost := []string{r.world.Etcd().Leader, r.etcdFollower()}
-		r.sendRequest(pathRequest("/healthz")) // prime the health check, whose result is cached for one second
+		lost := []string{r.groundTruth.Etcd().Leader, r.etcdFollower()}
+		r.sendRequest(getPathRequest("/healthz")) // prime the health check, whose result is cached for one second
 		r.wait(300 * time.Millisecond)
 		r.markFaultTime()
 		for _, member := range lost {
 			r.stopEtcd(member)
 		}
 		r.wait(300 * time.Millisecond)
-		healthz, cached := r.sendRequest(pathRequest("/healthz")), r.sendRequest(listPodsRequest("0"))
+		healthz, cached := r.sendRequest(getPathRequest("/healthz")), r.sendRequest(listPodsRequest("0"))
 		r.wait(300 * time.Millisecond)
 		first, list := r.sendRequest(createConfigMapRequest("first")), r.sendRequest(listPodsRequest(""))
 		r.wait(time.Second)
-		livez := r.sendRequest(pathRequest("/livez"))
+		livez := r.sendRequest(getPathRequest("/livez"))
 		r.wait(200 * time.Millisecond)
-		readyz := r.sendRequest(pathRequest("/readyz"))
+		readyz := r.sendRequest(getPathRequest("/readyz"))
 		r.wait(13 * time.Second)
 		require.Equal(t, 200, healthz.status, "the first second still 200")
 		require.Empty(t, cached.err)
-		first.record(f, "create while the old leader is believed in", "etcdserver: request timed out")
-		f.set("livez and readyz fail after", max(livez.took, readyz.took))
+		first.requireErrorAndRecord(f, "create while the old leader is believed in", "etcdserver: request timed out")
+		f.set("livez and readyz fail after", max(livez.durationSeconds, readyz.durationSeconds))
 		require.Equal(t, []int{500, 500}, []int{livez.status, readyz.status})
 		second, cached := r.sendRequest(createConfigMapRequest("second")), r.sendRequest(listPodsRequest("0"))
 		r.wait(75 * time.Second)
 		require.Empty(t, cached.err, "cached reads go on")
-		second.record(f, "create without a leader", "Timeout: request did not complete within requested timeout")
-		list.record(f, "list", "the server was unable to return a response in the time allotted")
+		second.requireErrorAndRecord(f, "create without a leader", "Timeout: request did not complete within requested timeout")
+		list.requireErrorAndRecord(f, "list", "the server was unable to return a response in the time allotted")
 		late := r.sendRequest(listPodsRequest("0"))
 		r.wait(150 * time.Second)
-		late.record(f, "cached list of a cache that has lost etcd", "storage is (re)initializing")
-		f.setDelay(r, "KCM exits", "kube-controller-manager cp-1", "exit 1", 0)
-		f.setDelay(r, "scheduler exits", "kube-scheduler cp-1", "exit 1", 0)
+		late.requireErrorAndRecord(f, "cached list of a cache that has lost etcd", "storage is (re)initializing")
+		f.recordDelay(r, "KCM exits", "kube-controller-manager cp-1", "exit 1", 0)
+		f.recordDelay(r, "scheduler exits", "kube-scheduler cp-1", "exit 1", 0)
 		back := r.now()
 		require.NoError(t, r.Systemd(lost[1]).Start("etcd"))
 		write := r.sendRequest(createConfigMapRequest("third"))
 		for ready := (&timedRequest{}); ready.status != 200 && r.now() < back+30; r.wait(100 * time.Millisecond) {
-			if ready.done || ready.r == nil {
-				ready = r.sendRequest(pathRequest("/readyz"))
+			if ready.done || ready.testRig == nil {
+				ready = r.sendRequest(getPathRequest("/readyz"))
 			}
 		}
 		f.set("ready after return", r.now()-back)
 		r.wait(70 * time.Second)
 		require.Empty(t, write.err)
-		f.set("write after return", write.took)
+		f.set("write after return", write.durationSeconds)
 		for _, worker := range r.spec.Workers {
-			f.set("lease after return", r.leaseAfter(worker.Name, back))
+			f.set("lease after return", r.secondsUntilLeaseRenewal(worker.Name, back))
 		}
-		f.recordTakeovers(r, back)
-		f.set("workers falsely Unknown", r.countUnknownWorkers())
-		f.set("pods deleted", float64(r.count("pod ", "Running Terminating")))
-		require.True(t, strings.HasPrefix(r.world.Holder("kube-scheduler"), "cp-"))
+		f.recordLeaderFailovers(r, back)
+		f.set("workers falsely Unknown", r.countUnreachableWorkers())
+		f.set("pods deleted", float64(r.countObservations("pod ", "Running Terminating")))
+		require.True(t, strings.HasPrefix(r.groundTruth.LeaseHolder("kube-scheduler"), "cp-"))
 	})
 }

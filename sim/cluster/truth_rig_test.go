@@ -32,31 +32,31 @@ type observation struct {
 // testRig is a simulated cluster whose state changes are recorded.
 type testRig struct {
 	*Cluster
-	t            *testing.T
-	t0           sim.Time
-	observations []observation
-	probes       []*probe
-	prober       *hardware.Process
-	seen         truth.Changes
-	events       int
-	state        map[string]string   // the last recorded state of each subject
-	leases       map[string]sim.Time // time of each node's last Lease renewal
-	gaps         map[string]float64  // each node's longest gap between Lease renewals since t0
-	renewed      map[string][]float64
-	pods         map[string]bool
+	t                   *testing.T
+	faultTime           sim.Time
+	observations        []observation
+	probes              []*apiProber
+	proberProcess       *hardware.Process
+	seenChanges         truth.ChangeCounters
+	processedEventCount int
+	lastStateBySubject  map[string]string   // the last recorded state of each subject
+	lastLeaseRenewal    map[string]sim.Time // time of each node's last Lease renewal
+	longestLeaseGaps    map[string]float64  // each node's longest gap between Lease renewals since t0
+	leaseRenewalTimes   map[string][]float64
+	pods                map[string]bool
 
-	lockVersion   string
-	lockRenewed   sim.Time // when the controller manager's lock was last written
-	running       map[*hardware.Process]bool
-	heldDownUntil map[string]sim.Time // time until which each component@machine is killed on start
+	leaderLockVersion   string
+	leaderLockRenewedAt sim.Time // when the controller manager's lock was last written
+	runningProcesses    map[*hardware.Process]bool
+	keepKilledUntil     map[string]sim.Time // time until which each component@machine is killed on start
 }
 
 // newTestRig runs a cluster until it is ready, and for another minute so that it reaches a steady state.
 func newTestRig(t *testing.T, seed uint64, s *spec.ClusterSpec) *testRig {
-	r := &testRig{Cluster: startCluster(t, seed, s), t: t, state: map[string]string{}, leases: map[string]sim.Time{},
-		gaps: map[string]float64{}, renewed: map[string][]float64{},
-		running: map[*hardware.Process]bool{}, heldDownUntil: map[string]sim.Time{}}
-	r.events = len(r.kernel.Trace().Events())
+	r := &testRig{Cluster: startCluster(t, seed, s), t: t, lastStateBySubject: map[string]string{}, lastLeaseRenewal: map[string]sim.Time{},
+		longestLeaseGaps: map[string]float64{}, leaseRenewalTimes: map[string][]float64{},
+		runningProcesses: map[*hardware.Process]bool{}, keepKilledUntil: map[string]sim.Time{}}
+	r.processedEventCount = len(r.kernel.Trace().Events())
 	r.wait(time.Minute)
 	return r
 }
@@ -76,7 +76,7 @@ func (r *testRig) runUntil(deadline sim.Time, done func() bool) bool {
 				return true
 			}
 		}
-		next, ok := r.kernel.NextAt()
+		next, ok := r.kernel.NextEventTime()
 		if !ok || next > deadline {
 			require.NoError(r.t, r.kernel.RunUntil(deadline))
 			r.observe()
@@ -90,14 +90,14 @@ func (r *testRig) runUntil(deadline sim.Time, done func() bool) bool {
 
 // markFaultTime clears the log and makes the current time t0.
 func (r *testRig) markFaultTime() {
-	r.t0, r.observations = r.kernel.Now(), nil
-	clear(r.gaps)
-	clear(r.renewed)
+	r.faultTime, r.observations = r.kernel.Now(), nil
+	clear(r.longestLeaseGaps)
+	clear(r.leaseRenewalTimes)
 	r.record("mark", "fault")
 }
 
 // sinceFault converts a simulation time to seconds since t0.
-func (r *testRig) sinceFault(at sim.Time) float64 { return at.Sub(r.t0).Seconds() }
+func (r *testRig) sinceFault(at sim.Time) float64 { return at.Sub(r.faultTime).Seconds() }
 
 func (r *testRig) now() float64 { return r.sinceFault(r.kernel.Now()) }
 
@@ -111,8 +111,8 @@ func (r *testRig) record(who, format string, args ...any) {
 
 // recordChange records a subject's state if it differs from the previous one.
 func (r *testRig) recordChange(who, what string) {
-	if r.state[who] != what {
-		r.state[who] = what
+	if r.lastStateBySubject[who] != what {
+		r.lastStateBySubject[who] = what
 		r.record(who, "%s", what)
 	}
 }
@@ -120,75 +120,75 @@ func (r *testRig) recordChange(who, what string) {
 // observe records everything that has changed since the last call.
 func (r *testRig) observe() {
 	events := r.kernel.Trace().Events()
-	for ; r.events < len(events); r.events++ {
-		if e := &events[r.events]; e.Component == "haproxy" && e.Level == sim.Story {
+	for ; r.processedEventCount < len(events); r.processedEventCount++ {
+		if e := &events[r.processedEventCount]; e.Component == "haproxy" && e.Level == sim.LevelStory {
 			r.record("haproxy "+strings.TrimPrefix(e.Object, "server/apiserver/"), "%s", strings.TrimPrefix(e.Reason, "Server"))
 		}
 	}
-	changes, world := r.world.Changes(), r.world
-	if changes.Total == r.seen.Total {
+	changes, world := r.groundTruth.ChangeCounters(), r.groundTruth
+	if changes.Total == r.seenChanges.Total {
 		return
 	}
-	changed := func(i truth.Input) bool { return changes.ByInput[i] != r.seen.ByInput[i] }
-	if changed(truth.EtcdState) {
+	changed := func(i truth.StateCategory) bool { return changes.ByCategory[i] != r.seenChanges.ByCategory[i] }
+	if changed(truth.CategoryEtcdState) {
 		r.recordChange("etcd", world.Etcd().Leader)
 	}
-	if changed(truth.Leases) {
+	if changed(truth.CategoryLeases) {
 		r.observeLeases()
 	}
-	if changed(truth.LeadersState) {
-		for _, component := range electedComponents {
-			r.recordChange("leads "+component, strings.Join(world.Leaders(component), " "))
+	if changed(truth.CategoryComponentLeaders) {
+		for _, component := range leaderElectedComponents {
+			r.recordChange("leads "+component, strings.Join(world.ActingLeaders(component), " "))
 		}
 	}
-	if changed(truth.Nodes) {
+	if changed(truth.CategoryNodes) {
 		r.observeNodes()
 	}
-	if changed(truth.Pods) {
+	if changed(truth.CategoryPods) {
 		r.observePods()
 	}
-	if changed(truth.EndpointSlices) {
+	if changed(truth.CategoryEndpointSlices) {
 		r.observeEndpoints()
 	}
-	if changed(truth.APIReadyState) {
+	if changed(truth.CategoryAPIReadiness) {
 		for _, ready := range world.APIReady() {
 			r.recordChange("readyz "+ready.Machine, fmt.Sprint(ready.Ready))
 		}
 	}
-	if changed(truth.Machines) {
+	if changed(truth.CategoryMachines) {
 		r.observeProcesses()
 	}
-	r.seen = *changes
+	r.seenChanges = *changes
 }
 
 func (r *testRig) observeLeases() {
-	for _, object := range r.world.Objects(api.Leases) {
+	for _, object := range r.groundTruth.Objects(api.Leases) {
 		lease := object.(*coordinationv1.Lease)
-		if slices.Contains(electedComponents[:], lease.Name) && lease.Spec.HolderIdentity != nil {
+		if slices.Contains(leaderElectedComponents[:], lease.Name) && lease.Spec.HolderIdentity != nil {
 			// Keep the full identity, so that a restarted process on the same machine counts as a new holder.
 			r.recordChange("lock "+lease.Name, *lease.Spec.HolderIdentity)
-			if lease.Name == electedComponents[0] && r.lockVersion != lease.ResourceVersion {
-				r.lockVersion, r.lockRenewed = lease.ResourceVersion, r.kernel.Now()
+			if lease.Name == leaderElectedComponents[0] && r.leaderLockVersion != lease.ResourceVersion {
+				r.leaderLockVersion, r.leaderLockRenewedAt = lease.ResourceVersion, r.kernel.Now()
 			}
 		}
 		if lease.Namespace != "kube-node-lease" || lease.Spec.RenewTime == nil {
 			continue
 		}
 		who := "lease " + lease.Name
-		if renewed := lease.Spec.RenewTime.String(); r.state[who] != renewed {
-			r.state[who] = renewed
+		if renewed := lease.Spec.RenewTime.String(); r.lastStateBySubject[who] != renewed {
+			r.lastStateBySubject[who] = renewed
 			now := r.kernel.Now()
-			if last, ok := r.leases[lease.Name]; ok {
-				r.gaps[lease.Name] = max(r.gaps[lease.Name], now.Sub(last).Seconds())
+			if last, ok := r.lastLeaseRenewal[lease.Name]; ok {
+				r.longestLeaseGaps[lease.Name] = max(r.longestLeaseGaps[lease.Name], now.Sub(last).Seconds())
 			}
-			r.leases[lease.Name] = now
-			r.renewed[lease.Name] = append(r.renewed[lease.Name], r.now())
+			r.lastLeaseRenewal[lease.Name] = now
+			r.leaseRenewalTimes[lease.Name] = append(r.leaseRenewalTimes[lease.Name], r.now())
 		}
 	}
 }
 
 func (r *testRig) observeNodes() {
-	for _, object := range r.world.Objects(api.Nodes) {
+	for _, object := range r.groundTruth.Objects(api.Nodes) {
 		node, state := object.(*corev1.Node), ""
 		for _, condition := range node.Status.Conditions {
 			if condition.Type == corev1.NodeReady {
@@ -232,7 +232,7 @@ func podState(pod *corev1.Pod) string {
 }
 
 func (r *testRig) observeEndpoints() {
-	for _, object := range r.world.Objects(api.EndpointSlices) {
+	for _, object := range r.groundTruth.Objects(api.EndpointSlices) {
 		if slice := object.(*discoveryv1.EndpointSlice); slice.Namespace == "default" && slice.Name == "kubernetes" {
 			var all []string
 			for _, endpoint := range slice.Endpoints {
@@ -247,27 +247,27 @@ func (r *testRig) observeEndpoints() {
 // observeProcesses records the starts and exits of control plane processes, and immediately kills those that are held
 // down.
 func (r *testRig) observeProcesses() {
-	for _, h := range r.coreHosts {
+	for _, h := range r.controlPlaneOrEtcdHosts {
 		for _, p := range h.machine.Processes() {
-			if r.running[p] || p.Name == "kubelet" || p.Name == "containerd" {
+			if r.runningProcesses[p] || p.Name == "kubelet" || p.Name == "containerd" {
 				continue
 			}
-			r.running[p] = true
+			r.runningProcesses[p] = true
 			who := p.Name + " " + h.Name
 			r.record(who, "start")
 			p.Wait(r.kernel.Root(), func(status hardware.ExitStatus) {
 				r.record(who, "exit %d %s", status.Code, status.Reason)
 			})
-			if until, ok := r.heldDownUntil[p.Name+"@"+h.Name]; ok && r.kernel.Now() < until {
+			if until, ok := r.keepKilledUntil[p.Name+"@"+h.Name]; ok && r.kernel.Now() < until {
 				p.Signal(hardware.SIGKILL)
 			}
 		}
 	}
 }
 
-// holdDown kills a component and keeps killing its replacements for d.
-func (r *testRig) holdDown(component, machine string, d time.Duration) {
-	r.heldDownUntil[component+"@"+machine] = r.kernel.Now().Add(d)
+// keepKilled kills a component and keeps killing its replacements for d.
+func (r *testRig) keepKilled(component, machine string, d time.Duration) {
+	r.keepKilledUntil[component+"@"+machine] = r.kernel.Now().Add(d)
 	require.NoError(r.t, r.faults.Kill(component, machine))
 }
 
@@ -279,10 +279,10 @@ func (r *testRig) killAll(machine string, components ...string) {
 	}
 }
 
-// giveLocks makes a machine hold both leader election locks by removing the managers from the other machines until it
+// moveLeaderLocksTo makes a machine hold both leader election locks by removing the managers from the other machines until it
 // has acquired them.
-func (r *testRig) giveLocks(machine string) {
-	for _, component := range electedComponents {
+func (r *testRig) moveLeaderLocksTo(machine string) {
+	for _, component := range leaderElectedComponents {
 		path := phases.ManifestDir + "/" + component + ".yaml"
 		texts := map[*hardware.Disk][]byte{}
 		for _, h := range r.hosts {
@@ -294,7 +294,7 @@ func (r *testRig) giveLocks(machine string) {
 				disk.Remove(path)
 			}
 		}
-		holds := func() bool { return r.world.Holder(component) == machine }
+		holds := func() bool { return r.groundTruth.LeaseHolder(component) == machine }
 		require.True(r.t, r.runUntil(r.kernel.Now().Add(2*time.Minute), holds), "%s on %s", component, machine)
 		for disk, text := range texts { // any order: each manifest is written to a different disk
 			require.NoError(r.t, disk.WriteFileSync(path, text))
@@ -314,16 +314,16 @@ func (r *testRig) firstSeen(who, what string, after float64) (float64, bool) {
 	return 0, false
 }
 
-// delayUntil is like firstSeen, but returns the seconds elapsed since from, or 86400 if there is no such observation.
-func (r *testRig) delayUntil(who, what string, from float64) float64 {
+// secondsUntilState is like firstSeen, but returns the seconds elapsed since from, or 86400 if there is no such observation.
+func (r *testRig) secondsUntilState(who, what string, from float64) float64 {
 	if at, ok := r.firstSeen(who, what, from); ok {
 		return at - from
 	}
 	return 86400
 }
 
-// delayUntilExact is like delayUntil, but matches the whole state.
-func (r *testRig) delayUntilExact(who, what string, from float64) float64 {
+// secondsUntilExactState is like secondsUntilState, but matches the whole state.
+func (r *testRig) secondsUntilExactState(who, what string, from float64) float64 {
 	for _, m := range r.observations {
 		if m.at >= from && m.subject == who && m.state == what {
 			return m.at - from
@@ -352,9 +352,9 @@ func (r *testRig) stateAt(who string, before float64) (what string) {
 	return what
 }
 
-// leaseAfter returns the seconds between from and a node's next Lease renewal.
-func (r *testRig) leaseAfter(node string, from float64) float64 {
-	for _, at := range r.renewed[node] {
+// secondsUntilLeaseRenewal returns the seconds between from and a node's next Lease renewal.
+func (r *testRig) secondsUntilLeaseRenewal(node string, from float64) float64 {
+	for _, at := range r.leaseRenewalTimes[node] {
 		if at >= from {
 			return at - from
 		}
@@ -362,8 +362,8 @@ func (r *testRig) leaseAfter(node string, from float64) float64 {
 	return 86400
 }
 
-// count counts the observations whose subject and state have the given prefixes.
-func (r *testRig) count(who, what string) int {
+// countObservations counts the observations whose subject and state have the given prefixes.
+func (r *testRig) countObservations(who, what string) int {
 	n := 0
 	for _, m := range r.observations {
 		if strings.HasPrefix(m.subject, who) && strings.HasPrefix(m.state, what) {

@@ -14,26 +14,26 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// seeds is the number of runs of each timeline to compare with the table. The default is one; use more to find bounds
+// seedCountFlag is the number of runs of each timeline to compare with the table. The default is one; use more to find bounds
 // that hold only by luck.
-var seeds = flag.Int("truth-seeds", 1, "how many runs of each recorded timeline")
+var seedCountFlag = flag.Int("truth-seeds", 1, "how many runs of each recorded timeline")
 
 // measurements holds the named values measured in one run of a timeline.
 type measurements struct {
-	t        *testing.T
-	timeline string
-	got      map[string]float64
+	t            *testing.T
+	timelineName string
+	valuesByName map[string]float64
 }
 
-// runTimeline runs a test once per seed and compares its measurements with testdata/truth.tsv.
-func runTimeline(t *testing.T, name string, s func() *spec.ClusterSpec, body func(r *testRig, f *measurements)) {
+// runTimelineTest runs a test once per seed and compares its measurements with testdata/truth.tsv.
+func runTimelineTest(t *testing.T, name string, s func() *spec.ClusterSpec, body func(r *testRig, f *measurements)) {
 	t.Parallel()
-	for seed := 1; seed <= *seeds; seed++ {
+	for seed := 1; seed <= *seedCountFlag; seed++ {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
 			r := newTestRig(t, uint64(seed), s())
-			f := &measurements{t: t, timeline: name, got: map[string]float64{}}
+			f := &measurements{t: t, timelineName: name, valuesByName: map[string]float64{}}
 			body(r, f)
-			if !f.checkAgainstTable() || testing.Verbose() && os.Getenv("KSIM_TIMELINE") != "" {
+			if !f.checkExpectedBounds() || testing.Verbose() && os.Getenv("KSIM_TIMELINE") != "" {
 				r.print()
 			}
 		})
@@ -42,15 +42,15 @@ func runTimeline(t *testing.T, name string, s func() *spec.ClusterSpec, body fun
 
 // set records a measurement. If the name is used more than once, every value must be within bounds.
 func (f *measurements) set(name string, value float64) {
-	for f.got[name] != 0 && f.got[name] != value {
+	for f.valuesByName[name] != 0 && f.valuesByName[name] != value {
 		name += "'"
 	}
-	f.got[name] = value
+	f.valuesByName[name] = value
 }
 
-// setDelay records the time between from and a subject's first matching observation, and returns the observation's
+// recordDelay records the time between from and a subject's first matching observation, and returns the observation's
 // time.
-func (f *measurements) setDelay(r *testRig, name, who, what string, from float64) float64 {
+func (f *measurements) recordDelay(r *testRig, name, who, what string, from float64) float64 {
 	at, ok := r.firstSeen(who, what, from)
 	if !ok {
 		f.t.Errorf("%s: never: %s %s", name, who, what)
@@ -60,15 +60,15 @@ func (f *measurements) setDelay(r *testRig, name, who, what string, from float64
 	return at
 }
 
-// checkAgainstTable reports whether all measurements are within the table's bounds. Every measurement must have a row
+// checkExpectedBounds reports whether all measurements are within the table's bounds. Every measurement must have a row
 // and every row a measurement.
-func (f *measurements) checkAgainstTable() bool {
+func (f *measurements) checkExpectedBounds() bool {
 	text, err := os.ReadFile("testdata/truth.tsv")
 	require.NoError(f.t, err)
 	known := map[string]bool{}
 	for _, line := range strings.Split(string(text), "\n") {
 		cells := strings.Split(line, "\t")
-		if cells[0] != f.timeline {
+		if cells[0] != f.timelineName {
 			continue
 		}
 		require.GreaterOrEqual(f.t, len(cells), 5, "%q", line)
@@ -77,28 +77,28 @@ func (f *measurements) checkAgainstTable() bool {
 		low, errLow := strconv.ParseFloat(cells[3], 64)
 		high, errHigh := strconv.ParseFloat(cells[4], 64)
 		require.True(f.t, errLow == nil && errHigh == nil, "%q", line)
-		if _, ok := f.got[name]; !ok {
-			f.t.Errorf("%s: %s was not seen", f.timeline, name)
+		if _, ok := f.valuesByName[name]; !ok {
+			f.t.Errorf("%s: %s was not seen", f.timelineName, name)
 		}
 		for also := name; ; also += "'" {
-			got, ok := f.got[also]
+			got, ok := f.valuesByName[also]
 			if !ok {
 				break
 			}
 			if got < low || got > high {
-				f.t.Errorf("%s: %s is %.2f, want %v to %v (recorded: %s)", f.timeline, name, got, low, high, cells[2])
+				f.t.Errorf("%s: %s is %.2f, want %v to %v (recorded: %s)", f.timelineName, name, got, low, high, cells[2])
 			}
 		}
 	}
-	names := make([]string, 0, len(f.got))
-	for name := range f.got {
+	names := make([]string, 0, len(f.valuesByName))
+	for name := range f.valuesByName {
 		names = append(names, name)
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		f.t.Logf("%s: %s: %.2f", f.timeline, name, f.got[name])
+		f.t.Logf("%s: %s: %.2f", f.timelineName, name, f.valuesByName[name])
 		if !known[strings.TrimRight(name, "'")] {
-			f.t.Errorf("%s: the table does not know %s", f.timeline, name)
+			f.t.Errorf("%s: the table does not know %s", f.timelineName, name)
 		}
 	}
 	return !f.t.Failed()

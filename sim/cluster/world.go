@@ -17,8 +17,8 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// memberView is the state that an etcd process exposes to observers.
-type memberView interface {
+// etcdMemberView is the state that an etcd process exposes to observers.
+type etcdMemberView interface {
 	Role() string // one of leader, follower, candidate or learner
 	Term() uint64
 	Commit() uint64
@@ -39,151 +39,151 @@ type leaderView interface{ IsLeader() bool }
 
 // apiServerView is the state that an API server exposes to observers.
 type apiServerView interface {
-	Ready() bool       // the result of the server's latest etcd health checks
-	Checked() sim.Time // when the latest etcd health checks started
+	Ready() bool                 // the result of the server's latest etcd health checks
+	LastEtcdCheckTime() sim.Time // when the latest etcd health checks started
 	Started() bool
-	EtcdCluster() uint64 // the ID of the etcd cluster that the server uses
-	Expired() bool       // the serving certificate has expired, so clients reject it
+	EtcdClusterID() uint64 // the ID of the etcd cluster that the server uses
+	CertExpired() bool     // the serving certificate has expired, so clients reject it
 }
 
-// electedComponents lists the components that use leader election.
-var electedComponents = [...]string{"kube-controller-manager", "kube-scheduler"}
+// leaderElectedComponents lists the components that use leader election.
+var leaderElectedComponents = [...]string{"kube-controller-manager", "kube-scheduler"}
 
-// world implements truth.World, the observer's read-only view of the cluster. It rereads the state that processes
+// groundTruth implements truth.ActualClusterState, the observer's read-only view of the cluster. It rereads the state that processes
 // publish whenever it may have changed.
-type world struct {
+type groundTruth struct {
 	cluster            *Cluster
-	changes            truth.Changes
+	changes            truth.ChangeCounters
 	codec              *api.Codec
 	seenMachineChanges uint64 // the datacenter's change count at the last refresh
 	seenPowerChanges   uint64 // the count of power and pause changes at the last refresh
 
-	members    []observedMember
-	lastExited memberView // the view of the etcd member that exited most recently
+	etcdMembers      []observedMember
+	lastExitedMember etcdMemberView // the view of the etcd member that exited most recently
 	// clusterID and clusterName identify the observed etcd cluster. Members restored from a snapshot form a different
 	// one.
-	clusterID     uint64
-	leader        int // index in members of that cluster's leader, or -1
-	clusterName   string
-	etcd          truth.Etcd   // cached result of Etcd
-	etcdVersion   uint64       // the EtcdState change count when etcd was cached
-	slotBuf       []memberSlot // buffer reused by memberSlots
-	machineBuf    []truth.Machine
-	ready         []truth.APIServerReadiness
-	leaders       [len(electedComponents)][]string
-	locks         [len(electedComponents)]lockKey
-	newestStore   *mvcc.Store // store of the most up-to-date member; kept while all members are down
-	lostRevisions int64       // number of revisions lost when earlier stores were replaced
-	dataErased    bool        // every disk that held newestStore has been lost
-	seenRevision  int64       // the revision of newestStore at the last refresh
-	keyspaces     []*keyspace // one entry per resource, most frequently changed first
-	cacheCount    uint64      // number of object caches created so far
+	clusterID          uint64
+	etcdLeaderIndex    int // index in members of that cluster's leader, or -1
+	clusterName        string
+	etcd               truth.Etcd        // cached result of Etcd
+	etcdCacheVersion   uint64            // the EtcdState change count when etcd was cached
+	memberEntryBuffer  []etcdMemberEntry // buffer reused by etcdMemberEntries
+	machineBuf         []truth.Machine
+	apiServerReadiness []truth.APIServerReadiness
+	leaders            [len(leaderElectedComponents)][]string
+	leaderLocks        [len(leaderElectedComponents)]leaderLockKey
+	newestEtcdStore    *mvcc.Store         // store of the most up-to-date member; kept while all members are down
+	lostRevisions      int64               // number of revisions lost when earlier stores were replaced
+	etcdDataLost       bool                // every disk that held newestEtcdStore has been lost
+	seenRevision       int64               // the revision of newestEtcdStore at the last refresh
+	keyspaces          []*resourceKeyspace // one entry per resource, most frequently changed first
+	objectCacheCount   uint64              // number of object caches created so far
 }
 
-// keyspace associates a resource with its etcd key prefix, its observer input and its object cache.
-type keyspace struct {
-	resource *api.Resource
-	prefix   []byte
-	input    truth.Input
-	cache    *objectCache // nil until an observer requests the objects
+// resourceKeyspace associates a resource with its etcd key prefix, its observer input and its object cache.
+type resourceKeyspace struct {
+	resource      *api.Resource
+	prefix        []byte
+	observerInput truth.StateCategory
+	cache         *objectCache // nil until an observer requests the objects
 }
 
 // observedMember is the last observed state of an etcd member.
 type observedMember struct {
-	truth.Member
+	truth.EtcdMember
 	store             *mvcc.Store
 	machine           *hardware.Machine
 	process           *hardware.Process
-	view              memberView // the state published by process
-	clusterID         uint64     // the ID of the member's etcd cluster
-	memberID          uint64     // the member's own ID; kept while it is down
-	membershipChanges int        // how many times its member list has changed
-	diskLost          bool       // its disk has been lost since it last ran
+	publishedState    etcdMemberView // the state published by process
+	clusterID         uint64         // the ID of the member's etcd cluster
+	memberID          uint64         // the member's own ID; kept while it is down
+	membershipChanges int            // how many times its member list has changed
+	diskLost          bool           // its disk has been lost since it last ran
 }
 
-func newWorld(c *Cluster) *world {
-	w := &world{cluster: c, codec: api.CodecOf(c.kernel), seenMachineChanges: ^uint64(0), leader: -1}
-	for i, name := range electedComponents {
-		w.locks[i] = lockKeyOf(name, c.spec.Flags[name])
+func newGroundTruth(c *Cluster) *groundTruth {
+	w := &groundTruth{cluster: c, codec: api.CodecOf(c.kernel), seenMachineChanges: ^uint64(0), etcdLeaderIndex: -1}
+	for i, name := range leaderElectedComponents {
+		w.leaderLocks[i] = leaderLockKeyOf(name, c.spec.Flags[name])
 	}
 	for _, res := range api.Resources() {
-		w.keyspaces = append(w.keyspaces, &keyspace{resource: res, prefix: []byte(res.Prefix), input: truth.InputOf(res.Plural)})
+		w.keyspaces = append(w.keyspaces, &resourceKeyspace{resource: res, prefix: []byte(res.EtcdPrefix), observerInput: truth.CategoryOfResource(res.Plural)})
 	}
-	c.dc.OnChange(c.kernel.Invariant("one raft leader a term", w.refresh))
+	c.datacenter.OnChange(c.kernel.RegisterInvariant("one raft leader a term", w.refresh))
 	return w
 }
 
-// Changes returns the change counters of all observer inputs.
-func (w *world) Changes() *truth.Changes { return &w.changes }
+// ChangeCounters returns the change counters of all observer inputs.
+func (w *groundTruth) ChangeCounters() *truth.ChangeCounters { return &w.changes }
 
 // refresh updates the view after an event has changed it, and checks the invariant of one raft leader per term.
-func (w *world) refresh() error {
-	machines, changed := w.cluster.dc.Changes(), w.cluster.dc.Changed()
+func (w *groundTruth) refresh() error {
+	machines, changed := w.cluster.datacenter.ChangeCount(), w.cluster.datacenter.TakeChangedProcesses()
 	for _, p := range changed {
-		if h := w.cluster.byName[p.Machine().Name]; h != nil && p.Alive() {
+		if h := w.cluster.hostsByName[p.Machine().Name]; h != nil && p.Alive() {
 			w.refreshProcess(h, p)
 		}
 	}
 	if w.seenMachineChanges != machines {
 		w.seenMachineChanges = machines
-		w.changes.Touch(truth.Machines)
-		if switched := w.cluster.dc.StateTransitions(); w.seenPowerChanges != switched {
+		w.changes.Increment(truth.CategoryMachines)
+		if switched := w.cluster.datacenter.StateTransitions(); w.seenPowerChanges != switched {
 			w.seenPowerChanges = switched
-			w.changes.Touch(truth.Power)
-			w.changes.Touch(truth.Faults)
+			w.changes.Increment(truth.CategoryMachinePower)
+			w.changes.Increment(truth.CategoryMachineFaults)
 		}
 		w.refreshAll()
 	}
-	w.followStore()
+	w.trackNewestEtcdStore()
 	return w.checkOneLeaderPerTerm()
 }
 
 // refreshAll rereads all observable processes and records those that have exited.
-func (w *world) refreshAll() {
-	for _, h := range w.cluster.coreHosts {
+func (w *groundTruth) refreshAll() {
+	for _, h := range w.cluster.controlPlaneOrEtcdHosts {
 		running := map[string]*hardware.Process{}
 		for _, p := range h.machine.Processes() {
 			running[p.Name] = p
 			w.refreshProcess(h, p)
 		}
-		if h.RunsEtcd && !slices.ContainsFunc(w.members, func(m observedMember) bool { return m.machine == h.machine }) {
-			w.updateMember(-1, &observedMember{Member: truth.Member{Name: h.Name, Machine: h.Name}, machine: h.machine})
+		if h.RunsEtcd && !slices.ContainsFunc(w.etcdMembers, func(m observedMember) bool { return m.machine == h.machine }) {
+			w.updateMember(-1, &observedMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name}, machine: h.machine})
 		}
 		if h.Role != spec.RoleControlPlane {
 			continue
 		}
 		if running["kube-apiserver"] == nil {
-			w.setReady(h, false)
+			w.setAPIServerReady(h, false)
 			w.setCertExpired(h, false)
 		}
-		for i, name := range electedComponents {
+		for i, name := range leaderElectedComponents {
 			if running[name] == nil {
 				w.setLeader(i, h.Name, false)
 			}
 		}
 	}
-	for i := range w.members {
-		if m := &w.members[i]; m.process != nil && !m.process.Alive() {
-			w.lastExited = m.view
-			ended := truth.Member{Name: m.Name, Machine: m.Machine}
-			w.updateMember(i, &observedMember{Member: ended, machine: m.machine, memberID: m.memberID})
+	for i := range w.etcdMembers {
+		if m := &w.etcdMembers[i]; m.process != nil && !m.process.Alive() {
+			w.lastExitedMember = m.publishedState
+			ended := truth.EtcdMember{Name: m.Name, Machine: m.Machine}
+			w.updateMember(i, &observedMember{EtcdMember: ended, machine: m.machine, memberID: m.memberID})
 		}
 	}
 }
 
 // refreshProcess reads the state that a running process publishes.
-func (w *world) refreshProcess(h *host, p *hardware.Process) {
-	switch v := p.View().(type) {
-	case memberView:
-		w.updateMember(w.memberIndexOfProcess(h, p, v.MemberID()), &observedMember{Member: truth.Member{Name: h.Name, Machine: h.Name,
+func (w *groundTruth) refreshProcess(h *host, p *hardware.Process) {
+	switch v := p.PublishedView().(type) {
+	case etcdMemberView:
+		w.updateMember(w.memberIndexOfProcess(h, p, v.MemberID()), &observedMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name,
 			Up: true, Role: v.Role(), Term: v.Term(), Commit: v.Commit(), Applied: v.Applied(),
 			ElectionTimeout: v.ElectionTimeout(), ElectionDeadline: v.ElectionDeadline(), Size: v.Store().Size(), Quota: v.Quota(), Alarm: v.Alarm()},
-			machine: h.machine, process: p, store: v.Store(), view: v, clusterID: v.ClusterID(), memberID: v.MemberID(),
+			machine: h.machine, process: p, store: v.Store(), publishedState: v, clusterID: v.ClusterID(), memberID: v.MemberID(),
 			membershipChanges: v.MembersChanged()})
 	case apiServerView:
 		w.updateAPIServer(h, p, v)
 	case leaderView:
-		for i, name := range electedComponents {
+		for i, name := range leaderElectedComponents {
 			if name == p.Name {
 				w.setLeader(i, h.Name, v.IsLeader())
 			}
@@ -193,10 +193,10 @@ func (w *world) refreshProcess(h *host, p *hardware.Process) {
 
 // memberIndexOfProcess returns the index in w.members for an etcd process on a machine. It prefers the same process,
 // then the same member ID, then an exited member, and returns -1 for a new member.
-func (w *world) memberIndexOfProcess(h *host, p *hardware.Process, id uint64) int {
+func (w *groundTruth) memberIndexOfProcess(h *host, p *hardware.Process, id uint64) int {
 	found, best := -1, 0
-	for i := range w.members {
-		m, score := &w.members[i], 0
+	for i := range w.etcdMembers {
+		m, score := &w.etcdMembers[i], 0
 		switch {
 		case m.machine != h.machine:
 		case m.process == p:
@@ -214,82 +214,82 @@ func (w *world) memberIndexOfProcess(h *host, p *hardware.Process, id uint64) in
 }
 
 // updateMember records the current state of the etcd member at the given index. Index -1 adds a new member.
-func (w *world) updateMember(index int, current *observedMember) {
+func (w *groundTruth) updateMember(index int, current *observedMember) {
 	if index < 0 {
-		w.members = append(w.members, *current)
-		w.chooseCluster()
-		w.touchEtcdLeader()
+		w.etcdMembers = append(w.etcdMembers, *current)
+		w.selectEtcdCluster()
+		w.markEtcdLeaderChanged()
 		return
 	}
-	m := &w.members[index]
+	m := &w.etcdMembers[index]
 	moved := m.Up != current.Up || m.Role != current.Role || m.Term != current.Term || m.clusterID != current.clusterID
 	if moved || m.membershipChanges != current.membershipChanges {
-		w.touchEtcdLeader()
-	} else if m.Member != current.Member {
-		w.changes.Touch(truth.EtcdState)
+		w.markEtcdLeaderChanged()
+	} else if m.EtcdMember != current.EtcdMember {
+		w.changes.Increment(truth.CategoryEtcdState)
 	}
 	*m = *current
 	if moved {
-		w.chooseCluster()
+		w.selectEtcdCluster()
 		w.refreshAPIServers()
 	}
 }
 
-// staleCheckAge is the age at which an API server's last etcd check is no longer trusted. A heuristic: longer than the
+// maxEtcdCheckAge is the age at which an API server's last etcd check is no longer trusted. A heuristic: longer than the
 // gap between checks when the kubelet probes every second and a check takes 2s.
-const staleCheckAge = 5 * time.Second
+const maxEtcdCheckAge = 5 * time.Second
 
 // updateAPIServer records whether an API server would answer /readyz with ok. It uses the server's own latest checks
 // or, if those are stale, what a new check would find.
-func (w *world) updateAPIServer(h *host, p *hardware.Process, v apiServerView) {
-	if v.EtcdCluster() != w.clusterID {
-		w.chooseCluster()
+func (w *groundTruth) updateAPIServer(h *host, p *hardware.Process, v apiServerView) {
+	if v.EtcdClusterID() != w.clusterID {
+		w.selectEtcdCluster()
 	}
 	ready := v.Ready()
-	if w.cluster.kernel.Now().Sub(v.Checked()) > staleCheckAge {
+	if w.cluster.kernel.Now().Sub(v.LastEtcdCheckTime()) > maxEtcdCheckAge {
 		ready = v.Started() && w.canReadEtcd(h)
 	}
-	w.setReady(h, ready && !p.Stopped() && !h.machine.Frozen())
-	w.setCertExpired(h, v.Expired())
+	w.setAPIServerReady(h, ready && !p.Stopped() && !h.machine.Frozen())
+	w.setCertExpired(h, v.CertExpired())
 }
 
 // setCertExpired records whether the serving certificate of a machine's API server has expired.
-func (w *world) setCertExpired(h *host, expired bool) {
+func (w *groundTruth) setCertExpired(h *host, expired bool) {
 	if h.certExpired != expired {
 		h.certExpired = expired
-		w.changes.Touch(truth.Faults)
+		w.changes.Increment(truth.CategoryMachineFaults)
 	}
 }
 
 // refreshAPIServers reevaluates the readiness of all API servers after etcd members have changed roles.
-func (w *world) refreshAPIServers() {
-	for _, h := range w.cluster.coreHosts {
+func (w *groundTruth) refreshAPIServers() {
+	for _, h := range w.cluster.controlPlaneOrEtcdHosts {
 		for _, p := range h.machine.Processes() {
-			if v, ok := p.View().(apiServerView); ok {
+			if v, ok := p.PublishedView().(apiServerView); ok {
 				w.updateAPIServer(h, p, v)
 			}
 		}
 	}
 }
 
-func (w *world) setReady(h *host, ready bool) {
+func (w *groundTruth) setAPIServerReady(h *host, ready bool) {
 	now := truth.APIServerReadiness{Machine: h.Name, Ready: ready}
-	for i := range w.ready {
-		if w.ready[i].Machine == h.Name {
-			if w.ready[i] != now {
-				w.ready = slices.Clone(w.ready)
-				w.ready[i] = now
-				w.changes.Touch(truth.APIReadyState)
+	for i := range w.apiServerReadiness {
+		if w.apiServerReadiness[i].Machine == h.Name {
+			if w.apiServerReadiness[i] != now {
+				w.apiServerReadiness = slices.Clone(w.apiServerReadiness)
+				w.apiServerReadiness[i] = now
+				w.changes.Increment(truth.CategoryAPIReadiness)
 			}
 			return
 		}
 	}
-	w.ready = append(w.ready, now)
-	w.changes.Touch(truth.APIReadyState)
+	w.apiServerReadiness = append(w.apiServerReadiness, now)
+	w.changes.Increment(truth.CategoryAPIReadiness)
 }
 
 // setLeader updates the sorted list of machines on which a component believes that it is the leader.
-func (w *world) setLeader(component int, machine string, leads bool) {
+func (w *groundTruth) setLeader(component int, machine string, leads bool) {
 	list := w.leaders[component]
 	at, there := slices.BinarySearch(list, machine)
 	switch {
@@ -300,15 +300,15 @@ func (w *world) setLeader(component int, machine string, leads bool) {
 	default:
 		return
 	}
-	w.changes.Touch(truth.LeadersState)
+	w.changes.Increment(truth.CategoryComponentLeaders)
 }
 
-// followStore selects the store of the most up-to-date etcd member and marks the inputs whose keys have changed in it.
-func (w *world) followStore() {
-	store := w.newestStore
-	for i := range w.members {
-		m := &w.members[i]
-		if m.store == nil || m.store == store || m.clusterID != w.clusterID || w.hasDiverged(m) {
+// trackNewestEtcdStore selects the store of the most up-to-date etcd member and marks the inputs whose keys have changed in it.
+func (w *groundTruth) trackNewestEtcdStore() {
+	store := w.newestEtcdStore
+	for i := range w.etcdMembers {
+		m := &w.etcdMembers[i]
+		if m.store == nil || m.store == store || m.clusterID != w.clusterID || w.hasMemberDiverged(m) {
 			continue
 		}
 		if store == nil || m.store.Revision() > store.Revision() || !w.isLiveStore(store) {
@@ -318,24 +318,24 @@ func (w *world) followStore() {
 	if store == nil {
 		return
 	}
-	if store != w.newestStore && w.newestStore != nil {
+	if store != w.newestEtcdStore && w.newestEtcdStore != nil {
 		switch {
-		case w.seenRevision == 0 || w.dataErased: // a different or empty etcd cluster has replaced the observed one
-			w.lostRevisions, w.dataErased = w.lostRevisions+store.MissingRevisions(w.newestStore), false
-			w.touchEtcdLeader()
+		case w.seenRevision == 0 || w.etcdDataLost: // a different or empty etcd cluster has replaced the observed one
+			w.lostRevisions, w.etcdDataLost = w.lostRevisions+store.MissingRevisions(w.newestEtcdStore), false
+			w.markEtcdLeaderChanged()
 			w.seenRevision = 0
-		case !store.SharesHistory(w.newestStore, w.seenRevision):
+		case !store.SharesHistory(w.newestEtcdStore, w.seenRevision):
 			w.seenRevision = 0
 		}
 	}
-	w.newestStore = store
+	w.newestEtcdStore = store
 	if store.Revision() == w.seenRevision {
 		return
 	}
 	complete := store.EachChangeSince(w.seenRevision, w.onKeyChanged)
 	if !complete || w.seenRevision == 0 {
-		for input := truth.Input(0); input <= truth.OtherObjects; input++ {
-			w.changes.Touch(input)
+		for input := truth.StateCategory(0); input <= truth.CategoryOtherObjects; input++ {
+			w.changes.Increment(input)
 		}
 		for _, p := range w.keyspaces {
 			p.cache = nil
@@ -345,37 +345,37 @@ func (w *world) followStore() {
 }
 
 // onDiskLost records the loss of a machine's disk, and whether it held the last copy of etcd's data.
-func (w *world) onDiskLost(machine string) {
+func (w *groundTruth) onDiskLost(machine string) {
 	left := false
-	for i := range w.members {
-		m := &w.members[i]
+	for i := range w.etcdMembers {
+		m := &w.etcdMembers[i]
 		m.diskLost = m.diskLost || m.Machine == machine
 		left = left || m.clusterID == w.clusterID && !m.diskLost
 	}
-	if !left && w.newestStore != nil {
-		w.dataErased = true
-		w.touchEtcdLeader()
+	if !left && w.newestEtcdStore != nil {
+		w.etcdDataLost = true
+		w.markEtcdLeaderChanged()
 	}
 }
 
 // isLiveStore reports whether a store belongs to a running member of the observed etcd cluster.
-func (w *world) isLiveStore(store *mvcc.Store) bool {
-	for i := range w.members {
-		if m := &w.members[i]; m.store == store && m.clusterID == w.clusterID && !w.hasDiverged(m) {
+func (w *groundTruth) isLiveStore(store *mvcc.Store) bool {
+	for i := range w.etcdMembers {
+		if m := &w.etcdMembers[i]; m.store == store && m.clusterID == w.clusterID && !w.hasMemberDiverged(m) {
 			return true
 		}
 	}
 	return false
 }
 
-// hasDiverged reports whether a member has applied entries that its leader has not committed. This happens when a
+// hasMemberDiverged reports whether a member has applied entries that its leader has not committed. This happens when a
 // member keeps its old data while the cluster is restored with the same IDs.
-func (w *world) hasDiverged(m *observedMember) bool {
-	return w.leader >= 0 && m.Applied > w.members[w.leader].Commit
+func (w *groundTruth) hasMemberDiverged(m *observedMember) bool {
+	return w.etcdLeaderIndex >= 0 && m.Applied > w.etcdMembers[w.etcdLeaderIndex].Commit
 }
 
 // onKeyChanged queues a changed etcd key in its resource's cache and marks the resource's input as changed.
-func (w *world) onKeyChanged(kv *mvcc.KeyValue) {
+func (w *groundTruth) onKeyChanged(kv *mvcc.KeyValue) {
 	for i, p := range w.keyspaces {
 		if !bytes.HasPrefix(kv.Key, p.prefix) {
 			continue
@@ -386,20 +386,20 @@ func (w *world) onKeyChanged(kv *mvcc.KeyValue) {
 		if p.cache != nil && !p.cache.enqueue(kv) {
 			p.cache = nil
 		}
-		w.changes.Touch(p.input)
+		w.changes.Increment(p.observerInput)
 		return
 	}
 }
 
 // keyspaceOf returns the keyspace of a resource, creating it if necessary.
-func (w *world) keyspaceOf(res *api.Resource) *keyspace {
+func (w *groundTruth) keyspaceOf(res *api.Resource) *resourceKeyspace {
 	for _, p := range w.keyspaces {
 		if p.resource == res {
 			return p
 		}
 	}
 	// a custom resource added to the cluster
-	p := &keyspace{resource: res, prefix: []byte(res.Prefix), input: truth.OtherObjects}
+	p := &resourceKeyspace{resource: res, prefix: []byte(res.EtcdPrefix), observerInput: truth.CategoryOtherObjects}
 	w.keyspaces = append(w.keyspaces, p)
 	return p
 }
@@ -407,12 +407,12 @@ func (w *world) keyspaceOf(res *api.Resource) *keyspace {
 // checkOneLeaderPerTerm checks raft's guarantee that a cluster has at most one leader per term. Separate clusters can
 // share a cluster ID if they were created from the same data by a restore or --force-new-cluster. Their members then
 // either do not list each other or have the same member ID, and are not compared.
-func (w *world) checkOneLeaderPerTerm() error {
-	for i := range w.members {
-		for j := range w.members[:i] {
-			a, b := &w.members[i], &w.members[j]
+func (w *groundTruth) checkOneLeaderPerTerm() error {
+	for i := range w.etcdMembers {
+		for j := range w.etcdMembers[:i] {
+			a, b := &w.etcdMembers[i], &w.etcdMembers[j]
 			if a.Role == "leader" && b.Role == "leader" && a.Term == b.Term && a.clusterID == b.clusterID && a.memberID != b.memberID &&
-				listsMember(a.view, b.memberID) && listsMember(b.view, a.memberID) {
+				hasEtcdMember(a.publishedState, b.memberID) && hasEtcdMember(b.publishedState, a.memberID) {
 				return fmt.Errorf("%s and %s both lead etcd in term %d", a.Name, b.Name, a.Term)
 			}
 		}
@@ -420,9 +420,9 @@ func (w *world) checkOneLeaderPerTerm() error {
 	return nil
 }
 
-// Leaders returns the machines on which a component believes that it is the leader.
-func (w *world) Leaders(component string) []string {
-	for i, name := range electedComponents {
+// ActingLeaders returns the machines on which a component believes that it is the leader.
+func (w *groundTruth) ActingLeaders(component string) []string {
+	for i, name := range leaderElectedComponents {
 		if name == component {
 			return w.leaders[i]
 		}
@@ -430,27 +430,27 @@ func (w *world) Leaders(component string) []string {
 	return nil
 }
 
-// Holder returns the machine named in a component's leader election lock.
-func (w *world) Holder(component string) string {
-	for i, name := range electedComponents {
+// LeaseHolder returns the machine named in a component's leader election lock.
+func (w *groundTruth) LeaseHolder(component string) string {
+	for i, name := range leaderElectedComponents {
 		if name == component {
-			machine, _, _ := strings.Cut(w.locks[i].holder(w), "_")
+			machine, _, _ := strings.Cut(w.leaderLocks[i].holder(w), "_")
 			return machine
 		}
 	}
 	return ""
 }
 
-// lockKey identifies the object that a component uses as its leader election lock.
-type lockKey struct {
+// leaderLockKey identifies the object that a component uses as its leader election lock.
+type leaderLockKey struct {
 	api.Key
 	kinds []*api.Resource // candidate lock resources; the first that names a holder wins
 }
 
-// lockKeyOf returns the location of a component's lock, given its flags. Leases are tried before Endpoints, because
+// leaderLockKeyOf returns the location of a component's lock, given its flags. Leases are tried before Endpoints, because
 // every release that supports a Lease lock also writes it.
-func lockKeyOf(component string, flags []spec.Flag) lockKey {
-	key := lockKey{Key: api.Key{Namespace: "kube-system", Name: component},
+func leaderLockKeyOf(component string, flags []spec.Flag) leaderLockKey {
+	key := leaderLockKey{Key: api.Key{Namespace: "kube-system", Name: component},
 		kinds: []*api.Resource{api.Leases, api.Endpoints}}
 	for _, f := range flags {
 		switch f.Name {
@@ -468,7 +468,7 @@ func lockKeyOf(component string, flags []spec.Flag) lockKey {
 }
 
 // holder returns the holder identity in the lock, or "".
-func (k *lockKey) holder(w *world) string {
+func (k *leaderLockKey) holder(w *groundTruth) string {
 	for _, kind := range k.kinds {
 		for _, object := range w.Objects(kind) {
 			if object.GetNamespace() != k.Namespace || object.GetName() != k.Name {
@@ -483,4 +483,4 @@ func (k *lockKey) holder(w *world) string {
 }
 
 // APIReady returns the readiness of every API server.
-func (w *world) APIReady() []truth.APIServerReadiness { return w.ready }
+func (w *groundTruth) APIReady() []truth.APIServerReadiness { return w.apiServerReadiness }

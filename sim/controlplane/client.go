@@ -20,9 +20,9 @@ import (
 const (
 	// maxRetries is the maximum number of retries per request (client-go rest/request.go NewRequest, v0.36).
 	maxRetries = 10
-	// brokenRetryAfter is the delay before retrying a read whose connection broke (rest/with_retry.go
+	// brokenConnectionRetryDelay is the delay before retrying a read whose connection broke (rest/with_retry.go
 	// retryAfterResponse).
-	brokenRetryAfter = time.Second
+	brokenConnectionRetryDelay = time.Second
 	// defaultPort is used if the server URL has no port.
 	defaultPort = ":443"
 )
@@ -43,22 +43,22 @@ type ClientConfig struct {
 
 // restClient is the api.Client of a component.
 type restClient struct {
-	process   *hardware.Process
-	transport *hardware.Transport
-	config    ClientConfig
-	address   string
-	release   *api.Release // release named in the User-Agent, or nil
-	limiter   *limiter     // client-side rate limiter; nil means unlimited
-	pool      *exchangePool
+	process     *hardware.Process
+	transport   *hardware.Transport
+	config      ClientConfig
+	address     string
+	release     *api.Release       // release named in the User-Agent, or nil
+	limiter     *clientRateLimiter // client-side rate limiter; nil means unlimited
+	requestPool *requestPool
 }
 
-// exchangePool recycles finished exchanges. All clients of a simulation share it.
-type exchangePool struct {
-	async    sim.FreeList[exchange]
-	blocking sim.FreeList[blockingExchange]
+// requestPool recycles finished exchanges. All clients of a simulation share it.
+type requestPool struct {
+	freeAsyncRequests    sim.FreeList[inflightRequest]
+	freeBlockingRequests sim.FreeList[blockingRequest]
 }
 
-type exchangePoolKey struct{}
+type requestPoolKey struct{}
 
 // NewClient returns a client with its own connection, which is dialed on first use.
 func NewClient(p *hardware.Process, config ClientConfig) api.Client {
@@ -66,14 +66,14 @@ func NewClient(p *hardware.Process, config ClientConfig) api.Client {
 	if !strings.Contains(address, ":") {
 		address += defaultPort
 	}
-	pool := p.Kernel().Memo(exchangePoolKey{}, func() any { return new(exchangePool) })
+	pool := p.Kernel().Memoize(requestPoolKey{}, func() any { return new(requestPool) })
 	_, version, _ := strings.Cut(config.UserAgent, "/")
 	release, err := api.ParseRelease(version) // some User-Agents have no version
 	old := err == nil && !release.HTTP2HealthCheck
 	transport := hardware.NewTransport(p, hardware.TransportConfig{NoPings: old})
-	p.AddDependency(transport.SilenceCause)
+	p.AddDependency(transport.NoResponseCause)
 	return &restClient{process: p, transport: transport, config: config, address: address, release: release,
-		pool: pool.(*exchangePool)}
+		requestPool: pool.(*requestPool)}
 }
 
 // CloseConnections closes the connections of c, including for clients that share them. In-flight requests fail, and the
@@ -98,37 +98,37 @@ func (c *restClient) Scope() *sim.Scope { return c.process.Scope() }
 
 // Do sends a request and waits for the response.
 func (c *restClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
-	e := c.pool.blocking.Get()
+	e := c.requestPool.freeBlockingRequests.Get()
 	e.client = c
 	e.request = c.addCredentials(r)
-	e.done = &e.result
+	e.receiver = &e.result
 	e.start()
-	resp, err := e.result.Await(p, sim.Forever) // the request has its own deadline
+	resp, err := e.result.Await(p, sim.NoTimeout) // the request has its own deadline
 	e.stop()
-	c.pool.blocking.Put(e)
+	c.requestPool.freeBlockingRequests.Put(e)
 	return resp, err
 }
 
 // Start sends a request asynchronously and calls done once with the result.
 func (c *restClient) Start(r *api.Request, done func(*api.Response, error)) {
-	e := c.pool.async.Get()
+	e := c.requestPool.freeAsyncRequests.Get()
 	e.client = c
 	e.request = c.addCredentials(r)
-	e.done = callback(done)
+	e.receiver = responseCallback(done)
 	e.recyclable = true
 	e.start()
 }
 
 // Watch opens a watch.
-func (c *restClient) Watch(r *api.Request, on func(api.WatchEvent), ended func(error)) api.Cancel {
-	e := &exchange{client: c, request: c.addCredentials(r), kernel: c.process.Kernel(), onEvent: on,
-		done: callback(func(_ *api.Response, err error) { ended(err) })}
+func (c *restClient) Watch(r *api.Request, on func(api.WatchEvent), ended func(error)) api.CancelWatchFunc {
+	e := &inflightRequest{client: c, request: c.addCredentials(r), kernel: c.process.Kernel(), onEvent: on,
+		receiver: responseCallback(func(_ *api.Response, err error) { ended(err) })}
 	e.send()
 	return e.stop
 }
 
 func (c *restClient) addCredentials(r *api.Request) *api.Request {
-	c.process.Kernel().Because(c.config.Cause)
+	c.process.Kernel().SetCause(c.config.Cause)
 	if r.User == "" {
 		r.User = c.config.User
 		r.Groups = c.config.Groups
@@ -144,94 +144,96 @@ func (c *restClient) addCredentials(r *api.Request) *api.Request {
 	return r
 }
 
-// resolver receives the result of a request. It is a future or a callback.
-type resolver interface {
+// responseReceiver receives the result of a request. It is a future or a callback.
+type responseReceiver interface {
 	Resolve(resp *api.Response, err error)
 }
 
-// future passes the result of a request to the process that is blocked in Do.
-type future struct{ sim.Future[*api.Response] }
+// responseFuture passes the result of a request to the process that is blocked in Do.
+type responseFuture struct{ sim.Future[*api.Response] }
 
 // Resolve hands the result directly to the waiting process. This is safe because it is the last step of an exchange.
-func (f *future) Resolve(resp *api.Response, err error) { f.ResolveInline(resp, err) }
+func (f *responseFuture) Resolve(resp *api.Response, err error) { f.ResolveInline(resp, err) }
 
-type callback func(*api.Response, error)
+type responseCallback func(*api.Response, error)
 
 // Resolve calls fn with the result.
-func (fn callback) Resolve(resp *api.Response, err error) { fn(resp, err) }
+func (fn responseCallback) Resolve(resp *api.Response, err error) { fn(resp, err) }
 
-// exchange is one request and its retries. It also serves as the callback of its own deadline timer (see Run).
-type exchange struct {
-	client     *restClient
-	request    *api.Request
-	done       resolver    // receives the result; nil once the exchange has stopped
-	kernel     *sim.Kernel // kernel, on and sent are adjacent because every watch event uses them
-	onEvent    func(api.WatchEvent)
-	sent       hardware.Exchange
-	deadline   sim.Timer
-	retry      sim.Timer
-	attempts   int32
-	recyclable bool // no caller holds a reference, so the exchange is recycled when it finishes
+// inflightRequest is one request and its retries. It also serves as the callback of its own deadline timer (see Run).
+type inflightRequest struct {
+	client         *restClient
+	request        *api.Request
+	receiver       responseReceiver // receives the result; nil once the exchange has stopped
+	kernel         *sim.Kernel      // kernel, on and sent are adjacent because every watch event uses them
+	onEvent        func(api.WatchEvent)
+	currentAttempt hardware.ClientRequest
+	deadlineTimer  sim.Timer
+	retryTimer     sim.Timer
+	attempts       int32
+	recyclable     bool // no caller holds a reference, so the exchange is recycled when it finishes
 }
 
-// blockingExchange is an exchange whose result a process waits for.
-type blockingExchange struct {
-	exchange
-	result future
+// blockingRequest is an exchange whose result a process waits for.
+type blockingRequest struct {
+	inflightRequest
+	result responseFuture
 }
 
 // start sends the request as soon as the rate limiter allows.
-func (e *exchange) start() {
+func (e *inflightRequest) start() {
 	if wait := e.throttle(); wait > 0 {
-		e.retry = e.client.Scope().After(wait, throttling, e.begin)
+		e.retryTimer = e.client.Scope().After(wait, clientSideThrottlingText, e.sendFirstAttempt)
 	} else {
-		e.begin()
+		e.sendFirstAttempt()
 	}
 }
 
 // throttle takes a token from the rate limiter and returns how long the request must wait. Watches are never throttled
 // (rest/request.go Watch).
-func (e *exchange) throttle() time.Duration {
+func (e *inflightRequest) throttle() time.Duration {
 	if e.client.limiter == nil || e.onEvent != nil || e.request.SendInitialEvents {
 		return 0
 	}
-	return e.client.limiter.take(e.request)
+	return e.client.limiter.takeToken(e.request)
 }
 
-// begin sends the first attempt. The timeout starts now, so time spent throttled does not count against it
+// sendFirstAttempt sends the first attempt. The timeout starts now, so time spent throttled does not count against it
 // (rest/request.go request).
-func (e *exchange) begin() {
+func (e *inflightRequest) sendFirstAttempt() {
 	if within := e.request.Timeout; within > 0 {
-		e.deadline = e.client.Scope().AfterRun(within, "client time-out", e)
+		e.deadlineTimer = e.client.Scope().ScheduleRunnerAfter(within, "client time-out", e)
 	}
 	e.send()
 }
 
 // resend retries the request as soon as the rate limiter allows (rest/with_retry.go Before).
-func (e *exchange) resend() {
+func (e *inflightRequest) resend() {
 	if wait := e.throttle(); wait > 0 {
-		e.retry = e.client.Scope().After(wait, throttling, e.send)
+		e.retryTimer = e.client.Scope().After(wait, clientSideThrottlingText, e.send)
 		return
 	}
 	e.send()
 }
 
-func (e *exchange) send() { e.client.transport.Begin(&e.sent, e.client.address, e.request, e) }
+func (e *inflightRequest) send() {
+	e.client.transport.StartWithoutDeadline(&e.currentAttempt, e.client.address, e.request, e)
+}
 
-// Message handles a watch event.
-func (e *exchange) Message(msg any) {
+// OnMessage handles a watch event.
+func (e *inflightRequest) OnMessage(msg any) {
 	if on := e.onEvent; on != nil {
 		event := msg.(*api.WatchEvent)
-		e.kernel.Because(event.Cause)
+		e.kernel.SetCause(event.Cause)
 		on(*event)
 	}
 }
 
-// Ended handles the response to a request or the end of a watch.
-func (e *exchange) Ended(answer any, err error) {
+// OnEnd handles the response to a request or the end of a watch.
+func (e *inflightRequest) OnEnd(answer any, err error) {
 	if wait, again := e.retryAfter(err); again {
 		e.attempts++
-		e.retry = e.client.Scope().After(wait, "retry", e.resend)
+		e.retryTimer = e.client.Scope().After(wait, "retry", e.resend)
 		return
 	}
 	if err != nil {
@@ -243,11 +245,11 @@ func (e *exchange) Ended(answer any, err error) {
 }
 
 // finish stops the exchange and delivers its result. The exchange must not be used afterward.
-func (e *exchange) finish(resp *api.Response, err error) {
-	done := e.done
+func (e *inflightRequest) finish(resp *api.Response, err error) {
+	done := e.receiver
 	e.stop()
 	if e.recyclable {
-		e.client.pool.async.Put(e)
+		e.client.requestPool.freeAsyncRequests.Put(e)
 	}
 	if done != nil {
 		done.Resolve(resp, err)
@@ -256,7 +258,7 @@ func (e *exchange) finish(resp *api.Response, err error) {
 
 // retryAfter reports whether to retry the request, and after what delay. Responses with Retry-After (429 and 5xx) are
 // retried for every verb. Broken connections are retried only for reads, because a write may already have been applied.
-func (e *exchange) retryAfter(err error) (wait time.Duration, again bool) {
+func (e *inflightRequest) retryAfter(err error) (wait time.Duration, again bool) {
 	if err == nil || e.attempts >= maxRetries {
 		return 0, false
 	}
@@ -271,24 +273,24 @@ func (e *exchange) retryAfter(err error) (wait time.Duration, again bool) {
 	read := e.request.Verb == api.Get || e.request.Verb == api.List
 	broken := errors.Is(err, hardware.ErrReset) || errors.Is(err, hardware.ErrClosed) ||
 		errors.Is(err, hardware.ErrConnectionLost)
-	return brokenRetryAfter, read && broken
+	return brokenConnectionRetryDelay, read && broken
 }
 
 // Run fails the request with a timeout. It is called when the deadline expires.
-func (e *exchange) Run() {
-	e.client.process.Kernel().Because(e.sent.SilenceCause())
+func (e *inflightRequest) Run() {
+	e.client.process.Kernel().SetCause(e.currentAttempt.NoResponseCause())
 	e.finish(nil, e.wrapError(sim.ErrTimeout))
 }
 
-func (e *exchange) stop() {
-	e.done, e.onEvent = nil, nil
-	e.deadline.Stop()
-	e.retry.Stop()
-	e.sent.Cancel()
+func (e *inflightRequest) stop() {
+	e.receiver, e.onEvent = nil, nil
+	e.deadlineTimer.Stop()
+	e.retryTimer.Stop()
+	e.currentAttempt.Cancel()
 }
 
 // wrapError adds the request URL to a transport error, as net/http does. API status errors are returned unchanged.
-func (e *exchange) wrapError(err error) error {
+func (e *inflightRequest) wrapError(err error) error {
 	if isStatusError(err) {
 		return err
 	}

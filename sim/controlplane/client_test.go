@@ -18,22 +18,22 @@ import (
 
 // clientFixture is a test setup with a client on worker-1 and a stub server on cp-1.
 type clientFixture struct {
-	t      *testing.T
-	k      *sim.Kernel
-	dc     *hardware.Datacenter
-	server *hardware.Process
-	client api.Client
-	calls  int
+	t          *testing.T
+	kernel     *sim.Kernel
+	datacenter *hardware.Datacenter
+	server     *hardware.Process
+	client     api.Client
+	calls      int
 }
 
 func newClientFixture(t *testing.T, answer func(b *clientFixture, call *hardware.Call)) *clientFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	b := &clientFixture{t: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})}
+	b := &clientFixture{t: t, kernel: k, datacenter: hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})}
 	for _, name := range []string{"cp-1", "worker-1"} {
-		b.dc.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
+		b.datacenter.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
 	}
-	b.server = b.dc.Machine("cp-1").Start("kube-apiserver", func(p *hardware.Process) {
+	b.server = b.datacenter.Machine("cp-1").StartProcess("kube-apiserver", func(p *hardware.Process) {
 		if answer == nil {
 			return
 		}
@@ -43,16 +43,16 @@ func newClientFixture(t *testing.T, answer func(b *clientFixture, call *hardware
 		})
 		require.NoError(t, err)
 	})
-	user := b.dc.Machine("worker-1").Start("kubelet", func(*hardware.Process) {})
+	user := b.datacenter.Machine("worker-1").StartProcess("kubelet", func(*hardware.Process) {})
 	b.client = NewClient(user, ClientConfig{Server: "https://cp-1:6443", User: "system:node:worker-1",
 		UserAgent: "kubelet/v1.36.0"})
-	b.run(10 * time.Millisecond)
+	b.advanceBy(10 * time.Millisecond)
 	return b
 }
 
-func (b *clientFixture) run(d time.Duration) {
+func (b *clientFixture) advanceBy(d time.Duration) {
 	b.t.Helper()
-	require.NoError(b.t, b.k.RunUntil(b.k.Now().Add(d)))
+	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
 }
 
 type requestResult struct {
@@ -61,13 +61,13 @@ type requestResult struct {
 	elapsed time.Duration
 }
 
-func (b *clientFixture) start(r *api.Request) *requestResult {
-	o, began := &requestResult{}, b.k.Now()
-	b.client.Start(r, func(_ *api.Response, err error) { *o = requestResult{true, err, b.k.Now().Sub(began)} })
+func (b *clientFixture) startRequest(r *api.Request) *requestResult {
+	o, began := &requestResult{}, b.kernel.Now()
+	b.client.Start(r, func(_ *api.Response, err error) { *o = requestResult{true, err, b.kernel.Now().Sub(began)} })
 	return o
 }
 
-func getPod() *api.Request {
+func newGetPodRequest() *api.Request {
 	return &api.Request{Verb: api.Get, Resource: api.Pods, Namespace: "default", Name: "web-1"}
 }
 
@@ -78,27 +78,27 @@ func TestClientSendsUserAndUserAgent(t *testing.T) {
 		assert.Equal(b.t, "kubelet/v1.36.0", r.UserAgent)
 		call.Reply(&api.Response{})
 	})
-	o := b.start(getPod())
-	b.run(time.Second)
+	o := b.startRequest(newGetPodRequest())
+	b.advanceBy(time.Second)
 	require.True(t, o.done)
 	require.NoError(t, o.err)
 }
 
 func TestConnectionRefusedErrorIncludesURL(t *testing.T) {
 	b := newClientFixture(t, nil)
-	o := b.start(getPod())
-	b.run(time.Second)
+	o := b.startRequest(newGetPodRequest())
+	b.advanceBy(time.Second)
 	require.ErrorIs(t, o.err, hardware.ErrRefused)
-	assert.Equal(t, `Get "https://cp-1:6443/api/v1/namespaces/default/pods/web-1": dial tcp `+b.dc.Machine("cp-1").IP()+
+	assert.Equal(t, `Get "https://cp-1:6443/api/v1/namespaces/default/pods/web-1": dial tcp `+b.datacenter.Machine("cp-1").IP()+
 		`:6443: connect: connection refused`, o.err.Error())
 }
 
 func TestRequestFailsAtClientTimeout(t *testing.T) {
 	b := newClientFixture(t, func(*clientFixture, *hardware.Call) {})
-	r := getPod()
+	r := newGetPodRequest()
 	r.Timeout = 10 * time.Second
-	o := b.start(r)
-	b.run(time.Minute)
+	o := b.startRequest(r)
+	b.advanceBy(time.Minute)
 	require.ErrorIs(t, o.err, sim.ErrTimeout)
 	assert.Equal(t, 10*time.Second, o.elapsed)
 }
@@ -107,8 +107,8 @@ func TestResponseWithRetryAfterIsRetriedTenTimes(t *testing.T) {
 	b := newClientFixture(t, func(_ *clientFixture, call *hardware.Call) {
 		call.Fail(apierrors.NewTooManyRequests("storage is (re)initializing", 2))
 	})
-	o := b.start(&api.Request{Verb: api.Create, Resource: api.Pods, Namespace: "default", Object: &corev1.Pod{}})
-	b.run(time.Minute)
+	o := b.startRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Namespace: "default", Object: &corev1.Pod{}})
+	b.advanceBy(time.Minute)
 	require.True(t, apierrors.IsTooManyRequests(o.err))
 	assert.Equal(t, 11, b.calls)
 	assert.InDelta(t, 20, o.elapsed.Seconds(), 0.1)
@@ -118,23 +118,23 @@ func TestRejectionWithoutRetryAfterIsNotRetried(t *testing.T) {
 	b := newClientFixture(t, func(_ *clientFixture, call *hardware.Call) {
 		call.Fail(apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0))
 	})
-	o := b.start(getPod())
-	b.run(time.Second)
+	o := b.startRequest(newGetPodRequest())
+	b.advanceBy(time.Second)
 	require.Error(t, o.err)
 	assert.Equal(t, 1, b.calls)
 }
 
 func TestOnlyReadsAreRetriedAfterBrokenConnection(t *testing.T) {
 	b := newClientFixture(t, func(*clientFixture, *hardware.Call) {})
-	read := b.start(getPod())
-	write := b.start(&api.Request{Verb: api.Update, Resource: api.Pods, Namespace: "default", Name: "web-1",
+	read := b.startRequest(newGetPodRequest())
+	write := b.startRequest(&api.Request{Verb: api.Update, Resource: api.Pods, Namespace: "default", Name: "web-1",
 		Object: &corev1.Pod{}})
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	b.server.Signal(hardware.SIGKILL)
-	b.run(500 * time.Millisecond)
+	b.advanceBy(500 * time.Millisecond)
 	require.ErrorIs(t, write.err, hardware.ErrReset)
 	assert.False(t, read.done)
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	require.ErrorIs(t, read.err, hardware.ErrRefused, "the second try finds nobody")
 }
 
@@ -145,14 +145,14 @@ func TestWatchDeliversEventsWithTheirCauseAndEndsOnce(t *testing.T) {
 	ended := 0
 	var err error
 	b.client.Watch(&api.Request{Verb: api.Watch, Resource: api.Pods},
-		func(api.WatchEvent) { causes = append(causes, b.k.Cause()) }, func(e error) { ended, err = ended+1, e })
-	b.run(time.Second)
-	id := b.k.Root().Emit(sim.Event{Reason: "Created"})
+		func(api.WatchEvent) { causes = append(causes, b.kernel.Cause()) }, func(e error) { ended, err = ended+1, e })
+	b.advanceBy(time.Second)
+	id := b.kernel.Root().Emit(sim.Event{Reason: "Created"})
 	stream.Send(&api.WatchEvent{Type: api.Added, Object: &corev1.Pod{}, Cause: id})
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	assert.Equal(t, []sim.EventID{id}, causes)
 	stream.Reply(&api.Response{})
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	assert.Equal(t, 1, ended)
 	assert.NoError(t, err)
 }
@@ -161,8 +161,8 @@ func TestStatusErrorsAreReturnedUnwrapped(t *testing.T) {
 	b := newClientFixture(t, func(_ *clientFixture, call *hardware.Call) {
 		call.Fail(apierrors.NewNotFound(api.Pods.GroupResource(), "web-1"))
 	})
-	o := b.start(getPod())
-	b.run(time.Second)
+	o := b.startRequest(newGetPodRequest())
+	b.advanceBy(time.Second)
 	var status *apierrors.StatusError
 	require.True(t, errors.As(o.err, &status))
 	assert.Equal(t, metav1.StatusReasonNotFound, status.ErrStatus.Reason)
@@ -173,19 +173,19 @@ func TestCompletedRequestsAreRecycled(t *testing.T) {
 	answer := &api.Response{}
 	b := newClientFixture(t, func(_ *clientFixture, call *hardware.Call) {
 		call.Reply(answer)
-		call.Release()
+		call.Recycle()
 	})
 	r := &api.Request{Verb: api.Get, Resource: api.Pods, Name: "web", Timeout: time.Second}
 	done := func(*api.Response, error) {}
 	allocations := testing.AllocsPerRun(100, func() {
 		b.client.Start(r, done)
-		b.run(10 * time.Millisecond)
+		b.advanceBy(10 * time.Millisecond)
 	})
 	require.Zero(t, allocations)
 	asks := func(p *sim.Proc) { _, _ = b.client.Do(p, r) }
 	allocations = testing.AllocsPerRun(100, func() {
 		b.client.Scope().Go("asks", asks)
-		b.run(10 * time.Millisecond)
+		b.advanceBy(10 * time.Millisecond)
 	})
 	require.LessOrEqual(t, allocations, 1.0, "the process is new each time")
 }

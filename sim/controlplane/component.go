@@ -23,9 +23,9 @@ import (
 // real flags that it accepts but ignores.
 type Flags struct {
 	*pflag.FlagSet
-	accepted []string
-	switches []string // ignored flags that take no value
-	checks   []flagCheck
+	ignoredValueFlags []string
+	ignoredBoolFlags  []string // ignored flags that take no value
+	validators        []flagCheck
 }
 
 // flagCheck validates a combination of flag values.
@@ -42,54 +42,58 @@ func NewFlags(program string) *Flags {
 	return &Flags{FlagSet: set}
 }
 
-// Accept declares real flags that have no effect in ksim.
-func (f *Flags) Accept(names ...string) { f.accepted = append(f.accepted, names...) }
+// DeclareIgnored declares real flags that have no effect in ksim.
+func (f *Flags) DeclareIgnored(names ...string) {
+	f.ignoredValueFlags = append(f.ignoredValueFlags, names...)
+}
 
-// AcceptSwitches is like Accept, for flags that take no value.
-func (f *Flags) AcceptSwitches(names ...string) { f.switches = append(f.switches, names...) }
+// DeclareIgnoredBools is like Accept, for flags that take no value.
+func (f *Flags) DeclareIgnoredBools(names ...string) {
+	f.ignoredBoolFlags = append(f.ignoredBoolFlags, names...)
+}
 
 // Parse parses argv. Of the hundreds of ignored flags, only those that appear in argv are registered with pflag.
 func (f *Flags) Parse(argv []string) error {
 	for _, arg := range argv {
 		switch name, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "="); {
 		case f.Lookup(name) != nil:
-		case slices.Contains(f.accepted, name):
-			f.Var(ignoredValue{}, name, "")
-		case slices.Contains(f.switches, name):
-			f.VarPF(ignoredValue{}, name, "", "").NoOptDefVal = "true"
+		case slices.Contains(f.ignoredValueFlags, name):
+			f.Var(ignoredFlagValue{}, name, "")
+		case slices.Contains(f.ignoredBoolFlags, name):
+			f.VarPF(ignoredFlagValue{}, name, "", "").NoOptDefVal = "true"
 		}
 	}
 	return f.FlagSet.Parse(argv)
 }
 
-// ignoredValue is the pflag.Value of a flag that has no effect. It accepts any string.
-type ignoredValue struct{}
+// ignoredFlagValue is the pflag.Value of a flag that has no effect. It accepts any string.
+type ignoredFlagValue struct{}
 
-func (ignoredValue) String() string   { return "" }
-func (ignoredValue) Set(string) error { return nil }
-func (ignoredValue) Type() string     { return "string" }
+func (ignoredFlagValue) String() string   { return "" }
+func (ignoredFlagValue) Set(string) error { return nil }
+func (ignoredFlagValue) Type() string     { return "string" }
 
 // Names returns the sorted names of the modeled flags and of the flags that are accepted but ignored.
 func (f *Flags) Names() (modelled, accepted []string) {
 	f.VisitAll(func(flag *pflag.Flag) {
-		if _, is := flag.Value.(ignoredValue); !is {
+		if _, is := flag.Value.(ignoredFlagValue); !is {
 			modelled = append(modelled, flag.Name)
 		}
 	})
-	accepted = slices.Concat(f.accepted, f.switches)
+	accepted = slices.Concat(f.ignoredValueFlags, f.ignoredBoolFlags)
 	slices.Sort(accepted)
 	return modelled, accepted
 }
 
-// Check registers a check of the given flags, which Problems runs when flags are validated before a simulation. The
+// AddValidator registers a check of the given flags, which Problems runs when flags are validated before a simulation. The
 // component also validates the values when it uses them, and exits as the real one does.
-func (f *Flags) Check(check func() error, flags ...string) {
-	f.checks = append(f.checks, flagCheck{check, flags})
+func (f *Flags) AddValidator(check func() error, flags ...string) {
+	f.validators = append(f.validators, flagCheck{check, flags})
 }
 
-// Problems runs the registered checks and calls report with each error and the flags that may have caused it.
-func (f *Flags) Problems(report func(err error, flags []string)) {
-	for _, c := range f.checks {
+// ReportValidationErrors runs the registered checks and calls report with each error and the flags that may have caused it.
+func (f *Flags) ReportValidationErrors(report func(err error, flags []string)) {
+	for _, c := range f.validators {
 		if err := c.check(); err != nil {
 			report(err, c.flags)
 		}
@@ -122,30 +126,30 @@ func AddLeaderElectionFlags(f *Flags, release *api.Release, component string, c 
 		f.StringVar(&c.Name, "leader-elect-resource-name", c.Name, "")
 		f.StringVar(&c.Namespace, "leader-elect-resource-namespace", c.Namespace, "")
 	}
-	f.Check(c.CheckTimes, "leader-elect-lease-duration", "leader-elect-renew-deadline", "leader-elect-retry-period")
-	f.Check(c.CheckLock, "leader-elect-resource-lock")
+	f.AddValidator(c.ValidateDurations, "leader-elect-lease-duration", "leader-elect-renew-deadline", "leader-elect-retry-period")
+	f.AddValidator(c.ValidateLockType, "leader-elect-resource-lock")
 }
 
-// Health serves /healthz, /livez and /readyz for a process. Requests are *api.Request (only Path is used) and responses
+// HealthServer serves /healthz, /livez and /readyz for a process. Requests are *api.Request (only Path is used) and responses
 // are *api.Response.
-type Health struct {
-	check   func() error
-	serving bool
-	pending []*hardware.Call
+type HealthServer struct {
+	check           func() error
+	serving         bool
+	pendingRequests []*hardware.Call
 }
 
 // ListenHealth opens the health port. Requests are held until Serve is called, because the real components listen
 // before they have loaded their serving configuration. If check returns an error, the endpoints return 500 instead of
 // 200. The process exits with status 1 if the port is in use.
-func ListenHealth(p *hardware.Process, port int, check func() error) *Health {
-	h := &Health{check: check}
+func ListenHealth(p *hardware.Process, port int, check func() error) *HealthServer {
+	h := &HealthServer{check: check}
 	h.Listen(p, port)
 	return h
 }
 
 // Listen serves the same endpoints on an additional port, such as the insecure port of older releases. It does nothing
 // if port is 0.
-func (h *Health) Listen(p *hardware.Process, port int) {
+func (h *HealthServer) Listen(p *hardware.Process, port int) {
 	if port == 0 || !p.Alive() {
 		return
 	}
@@ -154,7 +158,7 @@ func (h *Health) Listen(p *hardware.Process, port int) {
 			h.respond(call)
 			return
 		}
-		h.pending = append(h.pending, call)
+		h.pendingRequests = append(h.pendingRequests, call)
 	})
 	if err != nil {
 		p.Exit(1, "failed to create listener: "+err.Error())
@@ -162,15 +166,15 @@ func (h *Health) Listen(p *hardware.Process, port int) {
 }
 
 // Serve starts responding to requests, including those received since ListenHealth.
-func (h *Health) Serve() {
+func (h *HealthServer) Serve() {
 	h.serving = true
-	for _, call := range h.pending {
+	for _, call := range h.pendingRequests {
 		h.respond(call)
 	}
-	h.pending = nil
+	h.pendingRequests = nil
 }
 
-func (h *Health) respond(call *hardware.Call) {
+func (h *HealthServer) respond(call *hardware.Call) {
 	request, ok := call.Request.(*api.Request)
 	if !ok {
 		call.Fail(hardware.ErrClosed)
@@ -186,14 +190,14 @@ func (h *Health) respond(call *hardware.Call) {
 	call.Reply(response)
 }
 
-// apiServerPoll is the interval between health checks of the API server (controller-manager/app/helper.go
+// apiServerPollInterval is the interval between health checks of the API server (controller-manager/app/helper.go
 // WaitForAPIServer).
-const apiServerPoll = time.Second
+const apiServerPollInterval = time.Second
 
-// LookUpAuthentication reads the extension-apiserver-authentication ConfigMap, as a component with
+// ReadAuthenticationConfigMap reads the extension-apiserver-authentication ConfigMap, as a component with
 // --authentication-kubeconfig must before it serves. A missing ConfigMap is not an error, because ksim does not use its
 // content. Only the server's timeout applies to the request. The real program exits with status 1 if it fails.
-func LookUpAuthentication(p *sim.Proc, client api.Client) error {
+func ReadAuthenticationConfigMap(p *sim.Proc, client api.Client) error {
 	_, err := client.Do(p, &api.Request{Verb: api.Get, Resource: api.ConfigMaps, Namespace: "kube-system",
 		Name: "extension-apiserver-authentication"})
 	if err == nil || apierrors.IsNotFound(err) {
@@ -214,9 +218,9 @@ func WaitForAPIServer(p *sim.Proc, client api.Client, timeout time.Duration) err
 		if err == nil {
 			return nil
 		}
-		if p.Now().Add(apiServerPoll) > deadline {
+		if p.Now().Add(apiServerPollInterval) > deadline {
 			return errors.New("failed to wait for apiserver being healthy: timed out waiting for the condition: " + err.Error())
 		}
-		p.Sleep(apiServerPoll)
+		p.Sleep(apiServerPollInterval)
 	}
 }

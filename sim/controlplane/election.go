@@ -31,8 +31,8 @@ type LeaderElectionConfig struct {
 	Name          string
 	// ReleaseOnCancel makes the leader clear the lock's holder identity when it stops leading.
 	ReleaseOnCancel bool
-	// Reporter is the source component of LeaderElection Events. It defaults to Name.
-	Reporter string
+	// EventSourceComponent is the source component of LeaderElection Events. It defaults to Name.
+	EventSourceComponent string
 	// NoEvents is set for a lock without an event recorder.
 	NoEvents bool
 	// Identity is the candidate's name in the lock. It defaults to the machine name followed by a new UUID.
@@ -49,8 +49,8 @@ func DefaultLeaderElection(name string, release *api.Release) LeaderElectionConf
 		Namespace: "kube-system", Name: name}
 }
 
-// CheckTimes returns client-go's error if the durations are invalid or inconsistent.
-func (c *LeaderElectionConfig) CheckTimes() error {
+// ValidateDurations returns client-go's error if the durations are invalid or inconsistent.
+func (c *LeaderElectionConfig) ValidateDurations() error {
 	switch {
 	case !c.Enabled:
 		return nil
@@ -72,11 +72,11 @@ const (
 	// jitterPerMille spreads attempts to acquire the lock over 1 to 2.2 retry periods (leaderelection.JitterFactor =
 	// 1.2).
 	jitterPerMille = 1200
-	// expiredTolerance is how long a leader is still reported healthy after its lease has expired (the argument of
+	// expiredLeaseHealthTolerance is how long a leader is still reported healthy after its lease has expired (the argument of
 	// NewLeaderHealthzAdaptor in the components).
-	expiredTolerance = 20 * time.Second
-	// never is a sentinel for an unset time. It lies in the distant past.
-	never sim.Time = -1 << 62
+	expiredLeaseHealthTolerance = 20 * time.Second
+	// unsetTime is a sentinel for an unset time. It lies in the distant past.
+	unsetTime sim.Time = -1 << 62
 )
 
 // LeaderElector competes for a lock. A process with the same Identity as the current holder continues as the holder.
@@ -86,50 +86,51 @@ type LeaderElector struct {
 	config   LeaderElectionConfig
 	process  *hardware.Process
 	kernel   *sim.Kernel
-	recorder *Recorder
+	recorder *EventRecorder
 	lock     resourceLock
-	random   *sim.Stream
+	random   *sim.RandomStream
 
 	leading        bool
-	observed       LeaderElectionRecord // the record most recently read or written
-	observedAt     sim.Time             // local time when that record was first seen; its own timestamps are never compared
-	lastRead       lockState            // the lock state most recently read
-	observedWrite  sim.EventID          // trace event of the write that produced the observed record
-	lastRenewal    sim.EventID          // trace event of this elector's last successful write
-	previousRecord LeaderElectionRecord
-	standby        standby
+	observedRecord LeaderElectionRecord // the record most recently read or written
+	// local time when that record was first seen; its own timestamps are never compared
+	observedAt           sim.Time
+	lastReadLockState    lockState   // the lock state most recently read
+	observedWriteEventID sim.EventID // trace event of the write that produced the observed record
+	lastRenewal          sim.EventID // trace event of this elector's last successful write
+	previousRecord       LeaderElectionRecord
+	standby              standbyCandidate
 }
 
 // NewLeaderElector returns an elector for process p. It returns client-go's error if the durations are inconsistent or
 // the release does not support the lock type.
 func NewLeaderElector(p *hardware.Process, client api.Client, config LeaderElectionConfig) (*LeaderElector, error) {
-	if err := config.CheckTimes(); err != nil {
+	if err := config.ValidateDurations(); err != nil {
 		return nil, err
 	}
 	random := p.Scope().Rand(p.Machine().Name + "/" + p.Name + "/leader-election")
 	identity := cmp.Or(config.Identity, p.Machine().Name+"_"+api.NewUUID(random))
 	elector := &LeaderElector{Identity: identity, config: config, process: p, kernel: p.Kernel(),
-		random: random, recorder: NewRecorder(client, cmp.Or(config.Reporter, config.Name)).WithHost("", p.Machine().Clock().Now),
-		observedAt: never, standby: standby{kernel: p.Kernel()}}
+		random: random, recorder: NewEventRecorder(client, cmp.Or(config.EventSourceComponent, config.Name)).WithHost("", p.Machine().Clock().Now),
+		observedAt: unsetTime, standby: standbyCandidate{kernel: p.Kernel()}}
 	lock, err := newResourceLock(client, &config, identity)
 	elector.lock = lock
 	return elector, err
 }
 
 // IsLeader reports whether the last record that the elector read or wrote names it as the holder.
-func (le *LeaderElector) IsLeader() bool { return le.observed.HolderIdentity == le.Identity }
+func (le *LeaderElector) IsLeader() bool { return le.observedRecord.HolderIdentity == le.Identity }
 
 // Leader returns the identity of the last observed lock holder, or "" if there is none.
-func (le *LeaderElector) Leader() string { return le.observed.HolderIdentity }
+func (le *LeaderElector) Leader() string { return le.observedRecord.HolderIdentity }
 
 // Leading reports whether the work guarded by the lock is running. The work can continue for up to RenewDeadline after
 // the lock is lost.
 func (le *LeaderElector) Leading() bool { return le.leading }
 
-// Check returns an error if the elector is the leader but its lease expired more than expiredTolerance ago. It backs
+// Check returns an error if the elector is the leader but its lease expired more than expiredLeaseHealthTolerance ago. It backs
 // the health endpoints (HealthzAdaptor.Check).
 func (le *LeaderElector) Check() error {
-	if le.IsLeader() && le.kernel.Now().Sub(le.observedAt) > le.config.LeaseDuration+expiredTolerance {
+	if le.IsLeader() && le.kernel.Now().Sub(le.observedAt) > le.config.LeaseDuration+expiredLeaseHealthTolerance {
 		return fmt.Errorf("failed election to renew leadership on lease %s", le.config.Name)
 	}
 	return nil
@@ -161,12 +162,12 @@ func (le *LeaderElector) Stop(exit func()) {
 func (le *LeaderElector) setLeading(leading bool) {
 	if le.leading != leading {
 		le.leading = leading
-		le.process.Changed()
+		le.process.NotifyViewChanged()
 	}
 }
 
 func (le *LeaderElector) acquire(p *sim.Proc) {
-	for began := p.Now(); !le.tryAcquireOrRenew(p, sim.Forever) && !le.kernel.Broken("lock"); began = p.Now() {
+	for began := p.Now(); !le.tryAcquireOrRenew(p, sim.NoTimeout) && !le.kernel.Broken("lock"); began = p.Now() {
 		le.waitForNextPoll(p, began)
 	}
 	le.becameLeader()
@@ -220,7 +221,7 @@ func (le *LeaderElector) renewOnceLegacy(p *sim.Proc) bool {
 		passed := p.Now().Sub(start)
 		next := min((passed/le.config.RetryPeriod+1)*le.config.RetryPeriod, le.config.RenewDeadline)
 		p.Sleep(next - passed)
-		if le.tryAcquireOrRenew(p, sim.Forever) {
+		if le.tryAcquireOrRenew(p, sim.NoTimeout) {
 			return true
 		}
 		if next >= le.config.RenewDeadline {
@@ -230,15 +231,15 @@ func (le *LeaderElector) renewOnceLegacy(p *sim.Proc) bool {
 }
 
 // tryAcquireOrRenew makes one attempt to acquire or renew the lock and reports whether it succeeded. If timeout is
-// sim.Forever, only the per-request timeout applies.
+// sim.NoTimeout, only the per-request timeout applies.
 func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) bool {
 	start := p.Now()
-	limit := le.limit(start, timeout)
+	limit := le.requestTimeLimits(start, timeout)
 	record := LeaderElectionRecord{HolderIdentity: le.Identity, LeaseDuration: le.config.LeaseDuration,
 		RenewTime: le.clock(), AcquireTime: le.clock()}
 
 	if le.config.RenewFastPath && le.IsLeader() && le.leaseValid(start) {
-		record.AcquireTime, record.Transitions = le.observed.AcquireTime, le.observed.Transitions
+		record.AcquireTime, record.Transitions = le.observedRecord.AcquireTime, le.observedRecord.Transitions
 		if le.lock.update(p, record, limit) == nil {
 			le.observeOwnWrite(record)
 			return true
@@ -261,10 +262,10 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 		}
 		return false
 	}
-	if !old.equal(&le.lastRead) {
-		le.observe(old.record)
+	if !old.equal(&le.lastReadLockState) {
+		le.setObservedRecord(old.record)
 		le.standby.observeChange(le, &old)
-		le.lastRead, le.observedWrite = old, old.writeEvent
+		le.lastReadLockState, le.observedWriteEventID = old, old.writeEvent
 	}
 	held := old.record.HolderIdentity != "" || !le.config.AcquiresUnheldLocks
 	if held && (le.leaseValid(start) || le.kernel.Broken("lease expiry")) && !le.IsLeader() {
@@ -284,10 +285,10 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 	return true
 }
 
-// limit returns the time limits for the requests of an attempt that began at start: the per-request timeout of the
+// requestTimeLimits returns the time limits for the requests of an attempt that began at start: the per-request timeout of the
 // lock's client, and the deadline of the attempt.
-func (le *LeaderElector) limit(start sim.Time, within time.Duration) requestLimit {
-	l := requestLimit{timeout: sim.Forever, deadline: never}
+func (le *LeaderElector) requestTimeLimits(start sim.Time, within time.Duration) requestTimeLimits {
+	l := requestTimeLimits{timeout: sim.NoTimeout, deadline: unsetTime}
 	switch le.config.ElectionTimeouts {
 	case api.RenewDeadlineTimeout:
 		l.timeout = le.config.RenewDeadline
@@ -301,20 +302,20 @@ func (le *LeaderElector) limit(start sim.Time, within time.Duration) requestLimi
 	return l
 }
 
-// observe remembers a record and when it was first seen.
-func (le *LeaderElector) observe(record LeaderElectionRecord) {
-	le.observed, le.observedAt = record, le.kernel.Now()
+// setObservedRecord remembers a record and when it was first seen.
+func (le *LeaderElector) setObservedRecord(record LeaderElectionRecord) {
+	le.observedRecord, le.observedAt = record, le.kernel.Now()
 }
 
 func (le *LeaderElector) observeOwnWrite(record LeaderElectionRecord) {
-	le.observe(record)
+	le.setObservedRecord(record)
 	le.lastRenewal = le.lock.lastWrite()
 }
 
 func (le *LeaderElector) leaseValid(now sim.Time) bool {
 	duration := le.config.LeaseDuration
 	if le.config.UsesRecordedLeaseDuration {
-		duration = le.observed.LeaseDuration
+		duration = le.observedRecord.LeaseDuration
 	}
 	return le.observedAt.Add(duration) > now
 }
@@ -326,9 +327,9 @@ func (le *LeaderElector) clock() time.Time {
 // Release clears the lock's holder identity so that another candidate can acquire the lock on its next attempt
 // (ReleaseOnCancel). It takes at most RenewDeadline and reports whether it succeeded.
 func (le *LeaderElector) Release(p *sim.Proc) bool {
-	limit := le.limit(p.Now(), le.config.RenewDeadline)
+	limit := le.requestTimeLimits(p.Now(), le.config.RenewDeadline)
 	for {
-		transitions := le.observed.Transitions
+		transitions := le.observedRecord.Transitions
 		if le.config.ReleaseReadsLock {
 			old, err := le.lock.get(p, limit)
 			if err != nil {
@@ -343,7 +344,7 @@ func (le *LeaderElector) Release(p *sim.Proc) bool {
 		record := LeaderElectionRecord{Transitions: transitions, LeaseDuration: time.Second, RenewTime: now, AcquireTime: now}
 		err := le.lock.update(p, record, limit)
 		if err == nil {
-			le.observe(record)
+			le.setObservedRecord(record)
 			return true
 		}
 		if !le.config.ReleaseRetries || !apierrors.IsConflict(err) {
@@ -370,65 +371,65 @@ func (le *LeaderElector) missedRenewalCause(machine string, renewal sim.EventID)
 // renewing it.
 func (le *LeaderElector) setTakeoverCause(old LeaderElectionRecord) {
 	if old.HolderIdentity != "" {
-		le.kernel.Because(cmp.Or(le.missedRenewalCause(machineOf(old.HolderIdentity), le.observedWrite), le.observedWrite))
+		le.kernel.SetCause(cmp.Or(le.missedRenewalCause(machineOfHolderIdentity(old.HolderIdentity), le.observedWriteEventID), le.observedWriteEventID))
 	} else {
-		le.kernel.Because(le.observedWrite)
+		le.kernel.SetCause(le.observedWriteEventID)
 	}
 }
 
 func (le *LeaderElector) becameLeader() {
-	le.kernel.Because(le.lastRenewal)
-	event := sim.Event{Level: sim.Story, Related: "machine/" + le.process.Machine().Name}
+	le.kernel.SetCause(le.lastRenewal)
+	event := sim.Event{Level: sim.LevelStory, Related: "machine/" + le.process.Machine().Name}
 	old := le.previousRecord
-	event.Name = machineOf(old.HolderIdentity)
+	event.Name = machineOfHolderIdentity(old.HolderIdentity)
 	switch {
 	case old.HolderIdentity == "" && old.AcquireTime.IsZero():
-		event.How, event.Since = "Acquired", le.observedWrite
+		event.How, event.Since = "Acquired", le.observedWriteEventID
 	case old.HolderIdentity == "":
-		event.How, event.Since = "Released", le.observedWrite
+		event.How, event.Since = "Released", le.observedWriteEventID
 	case old.HolderIdentity == le.Identity:
 		event.How = "Again"
 	default:
-		event.How, event.Since = "Expired", le.observedWrite
+		event.How, event.Since = "Expired", le.observedWriteEventID
 		event.Wait, event.Setting = old.LeaseDuration, "leaseDurationSeconds"
 	}
-	le.record("became leader", event)
+	le.recordEvent("became leader", event)
 }
 
 func (le *LeaderElector) stoppedLeading() {
 	since := le.lastRenewal
-	le.kernel.Because(le.missedRenewalCause(le.process.Machine().Name, since))
-	event := sim.Event{Level: sim.Story, Since: since, Wait: le.config.RenewDeadline, Setting: "renewDeadline",
+	le.kernel.SetCause(le.missedRenewalCause(le.process.Machine().Name, since))
+	event := sim.Event{Level: sim.LevelStory, Since: since, Wait: le.config.RenewDeadline, Setting: "renewDeadline",
 		Related: "machine/" + le.process.Machine().Name, Details: sim.Details{How: "NotRenewed"}}
 	if other := le.Leader(); other != "" && !le.IsLeader() {
-		event.How, event.Name = "Overtaken", machineOf(other)
+		event.How, event.Name = "Overtaken", machineOfHolderIdentity(other)
 	}
-	le.record("stopped leading", event)
+	le.recordEvent("stopped leading", event)
 }
 
-// machineOf returns the machine name from a holder identity. Identities generated by NewLeaderElector start with the
+// machineOfHolderIdentity returns the machine name from a holder identity. Identities generated by NewLeaderElector start with the
 // machine name.
-func machineOf(identity string) string {
+func machineOfHolderIdentity(identity string) string {
 	machine, _, _ := strings.Cut(identity, "_")
 	return machine
 }
 
-// record writes a LeaderElection Event for each of the lock's objects and emits the trace event (client-go resourcelock
+// recordEvent writes a LeaderElection Event for each of the lock's objects and emits the trace event (client-go resourcelock
 // RecordEvent).
-func (le *LeaderElector) record(what string, event sim.Event) {
+func (le *LeaderElector) recordEvent(what string, event sim.Event) {
 	event.Object = le.lockObjectName()
 	if le.config.NoEvents {
 		event.Reason, event.Message = "LeaderElection", le.Identity+" "+what
-		le.kernel.Because(le.process.Scope().Emit(event))
+		le.kernel.SetCause(le.process.Scope().Emit(event))
 		return
 	}
 	for i, lock := range le.lock.objects() {
 		e := Event{Resource: lock.resource, Object: lock.object(), Reason: "LeaderElection", Message: le.Identity + " " + what}
 		if i == 0 {
 			e.Trace = event
-			le.kernel.Because(le.recorder.Record(e))
+			le.kernel.SetCause(le.recorder.Record(e))
 		} else {
-			le.recorder.Write(e, le.kernel.Cause())
+			le.recorder.RecordWithoutTrace(e, le.kernel.Cause())
 		}
 	}
 }

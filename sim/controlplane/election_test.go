@@ -16,40 +16,40 @@ import (
 
 // electionFixture is a test setup with a fake API server and candidates that compete for one lock.
 type electionFixture struct {
-	t      *testing.T
-	kernel *sim.Kernel
-	server *fakeapi.Server
-	dc     *hardware.Datacenter
-	config LeaderElectionConfig
+	t          *testing.T
+	kernel     *sim.Kernel
+	server     *fakeapi.Server
+	datacenter *hardware.Datacenter
+	config     LeaderElectionConfig
 
-	releaseOnTerm bool // candidates release the lock on SIGTERM
+	releaseLockOnSIGTERM bool // candidates release the lock on SIGTERM
 }
 
 func newElectionFixture(t *testing.T, seed uint64) *electionFixture {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
-	return &electionFixture{t: t, kernel: k, server: fakeapi.New(k), dc: hardware.New(k, hardware.NetworkConfig{}),
+	return &electionFixture{t: t, kernel: k, server: fakeapi.New(k), datacenter: hardware.New(k, hardware.NetworkConfig{}),
 		config: DefaultLeaderElection("kube-controller-manager", api.ReleaseOf(api.DefaultMinor))}
 }
 
 func (c *electionFixture) startCandidate(name string) *hardware.Process {
-	m := c.dc.Machine(name)
+	m := c.datacenter.Machine(name)
 	if m == nil {
-		m = c.dc.AddMachine(hardware.MachineSpec{Name: name})
+		m = c.datacenter.AddMachine(hardware.MachineSpec{Name: name})
 		m.PowerOn()
 	}
-	config, release := c.config, c.releaseOnTerm
-	return m.Start("kube-controller-manager", func(p *hardware.Process) {
+	config, release := c.config, c.releaseLockOnSIGTERM
+	return m.StartProcess("kube-controller-manager", func(p *hardware.Process) {
 		elector, err := NewLeaderElector(p, c.server.Client(p.Scope()), config)
 		require.NoError(c.t, err)
-		p.Publish(elector)
+		p.PublishView(elector)
 		run := p.Scope().Child("run")
 		run.Go("election", func(proc *sim.Proc) {
 			elector.Run(proc, func(*sim.Proc) {})
 			p.Exit(1, "leaderelection lost/stopped")
 		})
 		if release {
-			p.OnTerm(func() {
+			p.OnSIGTERM(func() {
 				run.Kill("SIGTERM")
 				p.Go("release", func(proc *sim.Proc) { elector.Release(proc); p.Exit(0, "released") })
 			})
@@ -73,7 +73,7 @@ func (c *electionFixture) holder() string {
 
 // lastRenewTime returns the Lease's renewTime as simulation time. It assumes that no machine's clock is skewed.
 func (c *electionFixture) lastRenewTime() sim.Time {
-	return sim.Time(c.lease().RenewTime.Sub(c.kernel.Wall(0)))
+	return sim.Time(c.lease().RenewTime.Sub(c.kernel.WallClockTime(0)))
 }
 
 func (c *electionFixture) advanceTo(d time.Duration) {
@@ -121,9 +121,9 @@ func TestLeaseHolderExitsWhenRenewalsTimeOut(t *testing.T) {
 			assert.Equal(t, 1, s.Code)
 		})
 		if how == "hang" {
-			c.server.Hang = func(*api.Request) bool { return true }
+			c.server.ShouldHang = func(*api.Request) bool { return true }
 		} else {
-			c.server.Fail = func(*api.Request) error { return hardware.ErrRefused }
+			c.server.FailRequest = func(*api.Request) error { return hardware.ErrRefused }
 		}
 		c.advanceTo(60 * time.Second)
 		took := exited - 20*time.Second
@@ -156,9 +156,9 @@ func TestTakeoverIsTracedToFaultThatStoppedHolder(t *testing.T) {
 	c.advanceTo(time.Second)
 	c.startCandidate("cp-2")
 	c.advanceTo(30 * time.Second)
-	fault := c.kernel.Root().Emit(sim.Event{Level: sim.Fault, Reason: "Crash", Object: "machine/cp-1"})
-	c.kernel.Because(fault)
-	c.dc.Machine("cp-1").PowerOff()
+	fault := c.kernel.Root().Emit(sim.Event{Level: sim.LevelFault, Reason: "Crash", Object: "machine/cp-1"})
+	c.kernel.SetCause(fault)
+	c.datacenter.Machine("cp-1").PowerOff()
 	c.runUntil(func() bool { return c.holder() == "cp-2" })
 	c.advanceTo(c.kernel.Now().Duration() + time.Second)
 	var takeover sim.Event
@@ -192,7 +192,7 @@ func TestPausedLeaderOverlapsSuccessorUntilRenewDeadline(t *testing.T) {
 	first.Wait(c.kernel.Root(), func(s hardware.ExitStatus) { status = s })
 	first.Signal(hardware.SIGCONT)
 	c.advanceTo(91 * time.Second)
-	elector := first.View().(*LeaderElector)
+	elector := first.PublishedView().(*LeaderElector)
 	assert.False(t, elector.IsLeader(), "it has seen the other in the lock")
 	assert.Equal(t, []string{"cp-1", "cp-2"}, c.leaders(), "its work goes on")
 	c.advanceTo(99900 * time.Millisecond)
@@ -231,15 +231,15 @@ func TestClockJumpsDoNotChangeLeader(t *testing.T) {
 	for i, jump := range []time.Duration{time.Hour, -2 * time.Hour, time.Hour + 30*time.Second} {
 		for j, name := range []string{"cp-1", "cp-2"} {
 			c.advanceTo(time.Duration(60*(2*i+j+1)) * time.Second)
-			c.dc.Machine(name).Clock().Skew(jump)
+			c.datacenter.Machine(name).Clock().Skew(jump)
 		}
 	}
 	c.advanceTo(10 * time.Minute)
 	assert.Equal(t, []string{"cp-1"}, c.leaders())
 	assert.Equal(t, int32(0), *c.lease().LeaseTransitions)
-	c.dc.Machine("cp-1").Clock().Skew(time.Hour)
+	c.datacenter.Machine("cp-1").Clock().Skew(time.Hour)
 	c.advanceTo(10*time.Minute + 5*time.Second)
-	c.dc.Machine("cp-1").Processes()[0].Signal(hardware.SIGKILL)
+	c.datacenter.Machine("cp-1").Processes()[0].Signal(hardware.SIGKILL)
 	took := c.runUntil(func() bool { return c.holder() == "cp-2" }) - 605*time.Second
 	assert.True(t, took >= 13*time.Second && took <= 24*time.Second, "a renewTime in the future delays nobody: %s", took)
 }
@@ -253,7 +253,7 @@ func TestDeletingLockEventuallyLeavesOneLeader(t *testing.T) {
 		c.advanceTo(time.Second)
 		c.startCandidate("cp-2")
 		c.advanceTo(30*time.Second + time.Duration(seed)*100*time.Millisecond)
-		c.dc.Wake() // wake the cluster, as running kubectl would
+		c.datacenter.WakeCheckers() // wake the cluster, as running kubectl would
 		c.server.Remove(c.server.Get(api.Leases, "kube-system", "kube-controller-manager"))
 		c.advanceTo(50 * time.Second)
 		assert.Len(t, c.leaders(), 1)
@@ -270,7 +270,7 @@ func TestLeaderWithLongExpiredLeaseIsUnhealthy(t *testing.T) {
 	c := newElectionFixture(t, 14)
 	p := c.startCandidate("cp-1")
 	c.advanceTo(30 * time.Second)
-	elector := p.View().(*LeaderElector)
+	elector := p.PublishedView().(*LeaderElector)
 	p.Signal(hardware.SIGSTOP)
 	c.advanceTo(63 * time.Second)
 	assert.NoError(t, elector.Check())
@@ -292,9 +292,9 @@ func TestInconsistentElectionDurationsAreRejected(t *testing.T) {
 		config.LeaseDuration, config.RenewDeadline = tc.lease*time.Second, tc.renew*time.Second
 		config.RetryPeriod = tc.retry * time.Second
 		if tc.want == "" {
-			assert.NoError(t, config.CheckTimes())
+			assert.NoError(t, config.ValidateDurations())
 		} else {
-			assert.EqualError(t, config.CheckTimes(), tc.want)
+			assert.EqualError(t, config.ValidateDurations(), tc.want)
 		}
 	}
 }

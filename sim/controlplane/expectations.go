@@ -75,9 +75,9 @@ func (x *Expectations) Satisfied(owner Key) bool {
 // Delete removes the expectations of owner.
 func (x *Expectations) Delete(owner Key) { delete(x.byKey, owner) }
 
-// Parallel calls fn concurrently for each i from 0 to n-1 and waits for all calls to return. It returns the number of
+// RunInParallel calls fn concurrently for each i from 0 to n-1 and waits for all calls to return. It returns the number of
 // successful calls and the error with the lowest i.
-func Parallel(p *sim.Proc, n int, fn func(p *sim.Proc, i int) error) (succeeded int, err error) {
+func RunInParallel(p *sim.Proc, n int, fn func(p *sim.Proc, i int) error) (succeeded int, err error) {
 	if n == 1 {
 		if err = fn(p, 0); err == nil {
 			succeeded = 1
@@ -98,9 +98,9 @@ func Parallel(p *sim.Proc, n int, fn func(p *sim.Proc, i int) error) (succeeded 
 		})
 	}
 	if n > 0 {
-		_, _ = done.Await(p, sim.Forever) // Await cannot fail without a deadline
+		_, _ = done.Await(p, sim.NoTimeout) // Await cannot fail without a deadline
 	}
-	p.Because(cause)
+	p.SetCause(cause)
 	for _, e := range errs {
 		if e == nil {
 			succeeded++
@@ -117,7 +117,7 @@ func SlowStartBatch(p *sim.Proc, count int, fn func(p *sim.Proc, i int) error) (
 	remaining := count
 	for batch := min(count, 1); batch > 0; batch = min(2*batch, remaining) {
 		from := count - remaining
-		done, err := Parallel(p, batch, func(p *sim.Proc, i int) error { return fn(p, from+i) })
+		done, err := RunInParallel(p, batch, func(p *sim.Proc, i int) error { return fn(p, from+i) })
 		succeeded += done
 		if err != nil {
 			return succeeded, err

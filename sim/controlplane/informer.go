@@ -23,9 +23,9 @@ const (
 	// A watch requests a random timeout between 5 and 10 minutes (client-go tools/cache/reflector.go minWatchTimeout).
 	watchTimeoutMin = 5 * time.Minute
 	watchTimeoutMax = 10 * time.Minute
-	// veryShortWatch is the minimum duration of a watch without events; one that ends sooner counts as failed (client-go
+	// minHealthyWatchDuration is the minimum duration of a watch without events; one that ends sooner counts as failed (client-go
 	// tools/cache/reflector.go, VeryShortWatchError).
-	veryShortWatch = time.Second
+	minHealthyWatchDuration = time.Second
 	// noDeadline disables the request timeout. In client-go, a list has no timeout of its own.
 	noDeadline time.Duration = 0
 )
@@ -38,9 +38,9 @@ type InformerConfig struct {
 	Fields    fields.Selector // nil matches all fields
 }
 
-// Handler holds the callbacks of an informer. They run in the client's scope after the store has been updated, with the
+// InformerHandler holds the callbacks of an informer. They run in the client's scope after the store has been updated, with the
 // write that made the change as the current cause. Any of them may be nil.
-type Handler[T api.Object] struct {
+type InformerHandler[T api.Object] struct {
 	OnAdd    func(object T)
 	OnUpdate func(old, object T)
 	// OnDelete receives the last known state of a deleted object. final is false if the informer missed the deletion and
@@ -57,20 +57,20 @@ type Informer[T api.Object] struct {
 	client   api.Client
 	kernel   *sim.Kernel
 	config   InformerConfig
-	handlers []Handler[T]
+	handlers []InformerHandler[T]
 	backoff  watchBackoff
-	random   *sim.Stream
+	random   *sim.RandomStream
 	onSync   []func()
 
-	version            string // resource version of the last event or list
+	resourceVersion    string // resource version of the last event or list
 	versionUnavailable bool   // the server rejected the resource version as too old or too new
 	synced             bool
 	started            bool
 	stopped            bool
 	useWatchList       bool          // use streaming lists (WatchListClient, on by default since v1.35)
 	timeout            time.Duration // timeout of the watch started by a streaming list, or 0 if there is none
-	cancel             api.Cancel
-	generation         int // number of the current attempt; responses to earlier attempts are ignored
+	cancel             api.CancelWatchFunc
+	attemptNumber      int // number of the current attempt; responses to earlier attempts are ignored
 	watchStart         sim.Time
 	watchEvents        int
 }
@@ -91,23 +91,23 @@ func usesWatchList(client api.Client) bool {
 	return ok && c.release != nil && c.release.Minor >= 35
 }
 
-// Handle adds a handler and immediately calls its OnAdd for every object already in the cache.
-func (inf *Informer[T]) Handle(h Handler[T]) {
+// AddHandler adds a handler and immediately calls its OnAdd for every object already in the cache.
+func (inf *Informer[T]) AddHandler(h InformerHandler[T]) {
 	inf.handlers = append(inf.handlers, h)
 	if h.OnAdd == nil {
 		return
 	}
 	cause := inf.kernel.Cause()
 	for _, object := range inf.List() {
-		inf.setCause(object)
+		inf.setTraceCause(object)
 		h.OnAdd(object)
 	}
-	inf.kernel.Because(cause)
+	inf.kernel.SetCause(cause)
 }
 
 // HandleAny is like Handle for a handler of untyped objects. OnAdd, OnUpdate and OnDelete must all be set.
-func (inf *Informer[T]) HandleAny(h Handler[api.Object]) {
-	inf.Handle(Handler[T]{OnAdd: func(object T) { h.OnAdd(object) },
+func (inf *Informer[T]) HandleAny(h InformerHandler[api.Object]) {
+	inf.AddHandler(InformerHandler[T]{OnAdd: func(object T) { h.OnAdd(object) },
 		OnUpdate: func(old, object T) { h.OnUpdate(old, object) },
 		OnDelete: func(last T, final bool) { h.OnDelete(last, final) }})
 }
@@ -140,7 +140,7 @@ func (inf *Informer[T]) Start() {
 // Stop stops the informer permanently. Handlers receive no further notifications, not even deletions.
 func (inf *Informer[T]) Stop() {
 	inf.stopped = true
-	inf.generation++
+	inf.attemptNumber++
 	if inf.cancel != nil {
 		inf.cancel()
 	}
@@ -150,7 +150,7 @@ func (inf *Informer[T]) Stop() {
 func (inf *Informer[T]) HasSynced() bool { return inf.synced }
 
 // ResourceVersion returns the resource version of the cache, or "" before the initial list.
-func (inf *Informer[T]) ResourceVersion() string { return inf.version }
+func (inf *Informer[T]) ResourceVersion() string { return inf.resourceVersion }
 
 // OnSync calls fn once when the informer has synced, or immediately if it already has.
 func (inf *Informer[T]) OnSync(fn func()) {
@@ -161,14 +161,14 @@ func (inf *Informer[T]) OnSync(fn func()) {
 	inf.onSync = append(inf.onSync, fn)
 }
 
-// Syncer is the part of an informer that is needed to wait for its cache to sync.
-type Syncer interface {
+// CacheSyncer is the part of an informer that is needed to wait for its cache to sync.
+type CacheSyncer interface {
 	HasSynced() bool
 	OnSync(fn func())
 }
 
 // WaitForSync blocks until all the informers have synced. It has no timeout.
-func WaitForSync(p *sim.Proc, informers ...Syncer) {
+func WaitForSync(p *sim.Proc, informers ...CacheSyncer) {
 	missing := 0
 	all := sim.NewFuture[struct{}]()
 	for _, inf := range informers {
@@ -184,13 +184,13 @@ func WaitForSync(p *sim.Proc, informers ...Syncer) {
 		})
 	}
 	if missing > 0 {
-		_, _ = all.Await(p, sim.Forever) // Await cannot fail without a deadline
+		_, _ = all.Await(p, sim.NoTimeout) // Await cannot fail without a deadline
 	}
 }
 
-// setCause makes the write that produced object the current trace cause.
-func (inf *Informer[T]) setCause(object T) {
-	inf.kernel.Because(api.CauseOf(inf.kernel, object))
+// setTraceCause makes the write that produced object the current trace cause.
+func (inf *Informer[T]) setTraceCause(object T) {
+	inf.kernel.SetCause(api.TraceEventOfWrite(inf.kernel, object))
 }
 
 // list requests all objects. A regular initial list is served from the watch cache. A streaming list requires the
@@ -199,7 +199,7 @@ func (inf *Informer[T]) list() {
 	if inf.stopped {
 		return
 	}
-	version := inf.version
+	version := inf.resourceVersion
 	switch {
 	case inf.versionUnavailable:
 		version = ""
@@ -209,14 +209,14 @@ func (inf *Informer[T]) list() {
 	if inf.useWatchList && inf.timeout == 0 {
 		inf.timeout = inf.random.Between(watchTimeoutMin, watchTimeoutMax)
 	}
-	inf.generation++
-	generation := inf.generation
+	inf.attemptNumber++
+	generation := inf.attemptNumber
 	inf.client.Start(&api.Request{
 		Verb: api.List, Resource: inf.config.Resource, Namespace: inf.config.Namespace,
 		LabelSelector: inf.config.Labels, FieldSelector: inf.config.Fields, ResourceVersion: version, Timeout: noDeadline,
 		SendInitialEvents: inf.useWatchList, TimeoutSeconds: int64(inf.timeout / time.Second),
 	}, func(answer *api.Response, err error) {
-		if generation == inf.generation {
+		if generation == inf.attemptNumber {
 			inf.handleListResult(answer, err)
 		}
 	})
@@ -234,8 +234,8 @@ func (inf *Informer[T]) handleListResult(answer *api.Response, err error) {
 		return
 	}
 	inf.versionUnavailable = false
-	inf.version = answer.ResourceVersion
-	inf.replace(answer.Items)
+	inf.resourceVersion = answer.ResourceVersion
+	inf.replaceStoreContents(answer.Items)
 	if !inf.synced {
 		inf.synced = true
 		waiting := inf.onSync
@@ -247,8 +247,8 @@ func (inf *Informer[T]) handleListResult(answer *api.Response, err error) {
 	inf.watch()
 }
 
-// replace sets the store's contents to items and notifies the handlers of the differences.
-func (inf *Informer[T]) replace(items []api.Object) {
+// replaceStoreContents sets the store's contents to items and notifies the handlers of the differences.
+func (inf *Informer[T]) replaceStoreContents(items []api.Object) {
 	relist := inf.kernel.Cause()
 	listed := make(map[Key]struct{}, len(items))
 	for _, item := range items {
@@ -258,7 +258,7 @@ func (inf *Informer[T]) replace(items []api.Object) {
 		}
 		listed[api.KeyOf(object)] = struct{}{}
 		old, had := inf.set(object)
-		inf.setCause(object)
+		inf.setTraceCause(object)
 		switch {
 		case !had:
 			inf.notifyAdd(object)
@@ -273,20 +273,20 @@ func (inf *Informer[T]) replace(items []api.Object) {
 			key := api.KeyOf(object)
 			if _, still := listed[key]; !still {
 				inf.remove(key)
-				inf.kernel.Because(relist)
+				inf.kernel.SetCause(relist)
 				inf.notifyDelete(object, false)
 			}
 		}
 	}
-	inf.kernel.Because(relist)
+	inf.kernel.SetCause(relist)
 }
 
 func (inf *Informer[T]) watch() {
 	if inf.stopped {
 		return
 	}
-	inf.generation++
-	generation := inf.generation
+	inf.attemptNumber++
+	generation := inf.attemptNumber
 	inf.watchStart, inf.watchEvents = inf.kernel.Now(), 0
 	timeout := inf.timeout
 	inf.timeout = 0
@@ -296,13 +296,13 @@ func (inf *Informer[T]) watch() {
 	inf.cancel = inf.client.Watch(&api.Request{
 		Verb: api.Watch, Resource: inf.config.Resource, Namespace: inf.config.Namespace,
 		LabelSelector: inf.config.Labels, FieldSelector: inf.config.Fields,
-		ResourceVersion: inf.version, AllowWatchBookmarks: true, TimeoutSeconds: int64(timeout / time.Second),
+		ResourceVersion: inf.resourceVersion, AllowWatchBookmarks: true, TimeoutSeconds: int64(timeout / time.Second),
 	}, func(event api.WatchEvent) {
-		if generation == inf.generation {
+		if generation == inf.attemptNumber {
 			inf.handleWatchEvent(event)
 		}
 	}, func(err error) {
-		if generation == inf.generation {
+		if generation == inf.attemptNumber {
 			inf.handleWatchEnd(err)
 		}
 	})
@@ -319,7 +319,7 @@ func (inf *Informer[T]) handleWatchEvent(event api.WatchEvent) {
 		return
 	}
 	inf.watchEvents++
-	inf.version = event.Object.GetResourceVersion()
+	inf.resourceVersion = event.Object.GetResourceVersion()
 	if event.Type == api.Bookmark {
 		return
 	}
@@ -328,9 +328,9 @@ func (inf *Informer[T]) handleWatchEvent(event api.WatchEvent) {
 		return
 	}
 	if event.Cause != 0 {
-		inf.kernel.Because(event.Cause)
+		inf.kernel.SetCause(event.Cause)
 	} else {
-		inf.setCause(object)
+		inf.setTraceCause(object)
 	}
 	if event.Type == api.Deleted {
 		if _, had := inf.remove(api.KeyOf(object)); had {
@@ -351,7 +351,7 @@ func (inf *Informer[T]) handleWatchEnd(err error) {
 		inf.handleWatchError(err)
 		return
 	}
-	if inf.watchEvents == 0 && inf.kernel.Now().Sub(inf.watchStart) < veryShortWatch {
+	if inf.watchEvents == 0 && inf.kernel.Now().Sub(inf.watchStart) < minHealthyWatchDuration {
 		inf.relistLater()
 		return
 	}
@@ -361,8 +361,8 @@ func (inf *Informer[T]) handleWatchEnd(err error) {
 // handleWatchError retries after a backoff. A refused watch resumes from the same resource version; any other error
 // causes a relist.
 func (inf *Informer[T]) handleWatchError(err error) {
-	inf.generation++
-	if isRefused(err) {
+	inf.attemptNumber++
+	if isConnectionRefused(err) {
 		inf.client.Scope().After(inf.backoff.next(inf.kernel.Now(), inf.random), "watch", inf.watch)
 		return
 	}
@@ -373,7 +373,7 @@ func (inf *Informer[T]) handleWatchError(err error) {
 // (reflector.go watchList).
 func (inf *Informer[T]) logListError(err error) {
 	c, ok := inf.client.(*restClient)
-	if !ok || inf.useWatchList && isRefused(err) {
+	if !ok || inf.useWatchList && isConnectionRefused(err) {
 		return
 	}
 	kind := fmt.Sprintf("%T", *new(T))
@@ -383,12 +383,12 @@ func (inf *Informer[T]) logListError(err error) {
 	LogError(c.process, "Failed to watch", fmt.Errorf("failed to list %s: %w", kind, err), "type", kind)
 }
 
-func isRefused(err error) bool {
+func isConnectionRefused(err error) bool {
 	return errors.Is(err, hardware.ErrRefused) || apierrors.IsTooManyRequests(err)
 }
 
 func (inf *Informer[T]) relistLater() {
-	inf.generation++
+	inf.attemptNumber++
 	inf.client.Scope().After(inf.backoff.next(inf.kernel.Now(), inf.random), "list", inf.list)
 }
 
@@ -454,7 +454,7 @@ const (
 
 func (b *watchBackoff) start(now sim.Time) { b.lastReset, b.duration = now, watchBackoffInit }
 
-func (b *watchBackoff) next(now sim.Time, random *sim.Stream) time.Duration {
+func (b *watchBackoff) next(now sim.Time, random *sim.RandomStream) time.Duration {
 	if now.Sub(b.lastReset) > watchBackoffReset {
 		b.start(now)
 	}

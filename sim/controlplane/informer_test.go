@@ -18,22 +18,24 @@ import (
 	"ksim/sim/hardware"
 )
 
-// fixture is a test setup with a kernel, a fake API server and a client.
-type fixture struct {
+// informerFixture is a test setup with a kernel, a fake API server and a client.
+type informerFixture struct {
 	t      *testing.T
 	kernel *sim.Kernel
 	server *fakeapi.Server
 	client api.Client
 }
 
-func newFixture(t *testing.T) *fixture {
+func newInformerFixture(t *testing.T) *informerFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
 	server := fakeapi.New(k)
-	return &fixture{t, k, server, server.Client(k.Root().Child("component"))}
+	return &informerFixture{t, k, server, server.Client(k.Root().Child("component"))}
 }
 
-func (b *fixture) advanceTo(d time.Duration) { require.NoError(b.t, b.kernel.RunUntil(sim.Time(d))) }
+func (b *informerFixture) advanceTo(d time.Duration) {
+	require.NoError(b.t, b.kernel.RunUntil(sim.Time(d)))
+}
 
 func newPod(name, node string) *corev1.Pod {
 	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
@@ -41,11 +43,11 @@ func newPod(name, node string) *corev1.Pod {
 }
 
 // podInformer starts a pod informer and returns it with a log of its handler calls.
-func podInformer(b *fixture, config InformerConfig) (*Informer[*corev1.Pod], *[]string) {
+func podInformer(b *informerFixture, config InformerConfig) (*Informer[*corev1.Pod], *[]string) {
 	config.Resource = api.Pods
 	var calls []string
 	inf := NewInformer[*corev1.Pod](b.client, config)
-	inf.Handle(Handler[*corev1.Pod]{
+	inf.AddHandler(InformerHandler[*corev1.Pod]{
 		OnAdd:    func(pod *corev1.Pod) { calls = append(calls, "add "+pod.Name) },
 		OnUpdate: func(_, pod *corev1.Pod) { calls = append(calls, "update "+pod.Name) },
 		OnDelete: func(pod *corev1.Pod, final bool) { calls = append(calls, fmt.Sprint("delete ", pod.Name, " ", final)) },
@@ -55,11 +57,11 @@ func podInformer(b *fixture, config InformerConfig) (*Informer[*corev1.Pod], *[]
 }
 
 func TestInformerReportsEachChangeWithWriteAsCause(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	b.server.Put(newPod("a", ""))
 	inf, calls := podInformer(b, InformerConfig{})
 	var causes []sim.EventID
-	inf.Handle(Handler[*corev1.Pod]{OnUpdate: func(_, _ *corev1.Pod) { causes = append(causes, b.kernel.Cause()) }})
+	inf.AddHandler(InformerHandler[*corev1.Pod]{OnUpdate: func(_, _ *corev1.Pod) { causes = append(causes, b.kernel.Cause()) }})
 	b.advanceTo(time.Second)
 	require.True(t, inf.HasSynced())
 	written := b.server.Put(newPod("a", "n1"))
@@ -67,12 +69,12 @@ func TestInformerReportsEachChangeWithWriteAsCause(t *testing.T) {
 	b.server.Remove(newPod("a", ""))
 	b.advanceTo(2 * time.Second)
 	assert.Equal(t, []string{"add a", "update a", "add b", "delete a true"}, *calls)
-	assert.Equal(t, []sim.EventID{api.CauseOf(b.kernel, written)}, causes)
+	assert.Equal(t, []sim.EventID{api.TraceEventOfWrite(b.kernel, written)}, causes)
 	assert.Equal(t, 1, inf.Len())
 }
 
 func TestObjectLeavingSelectorIsReportedAsDeleted(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	_, calls := podInformer(b, InformerConfig{Fields: fields.OneTermEqualSelector("spec.nodeName", "n1")})
 	b.advanceTo(time.Second)
 	b.server.Put(newPod("a", "n1"))
@@ -85,7 +87,7 @@ func TestObjectLeavingSelectorIsReportedAsDeleted(t *testing.T) {
 // If a watch cannot be resumed, the informer relists and reports missing objects as deleted with an unknown final
 // state. Otherwise controllers would keep pods that no longer exist.
 func TestRelistInfersDeletionsThatWereMissed(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	b.server.Put(newPod("a", ""))
 	b.server.Put(newPod("b", ""))
 	inf, calls := podInformer(b, InformerConfig{})
@@ -101,7 +103,7 @@ func TestRelistInfersDeletionsThatWereMissed(t *testing.T) {
 
 // After a connection reset, the watch resumes immediately from the same resource version and no event is lost.
 func TestWatchResumesImmediatelyAfterReset(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	_, calls := podInformer(b, InformerConfig{})
 	b.advanceTo(2 * time.Second)
 	b.server.BreakWatches(hardware.ErrReset)
@@ -111,17 +113,17 @@ func TestWatchResumesImmediatelyAfterReset(t *testing.T) {
 }
 
 func TestRefusedWatchBacksOffFromOneSecondToAMinute(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	_, calls := podInformer(b, InformerConfig{})
 	b.advanceTo(2 * time.Second)
 	var tries []time.Duration
-	b.server.Fail = func(*api.Request) error {
+	b.server.FailRequest = func(*api.Request) error {
 		tries = append(tries, b.kernel.Now().Duration())
 		return hardware.ErrRefused
 	}
 	b.server.BreakWatches(hardware.ErrReset)
 	b.advanceTo(90 * time.Second)
-	b.server.Fail = nil
+	b.server.FailRequest = nil
 	b.server.Put(newPod("a", ""))
 	b.advanceTo(200 * time.Second)
 	assert.Equal(t, []string{"add a"}, *calls)
@@ -135,9 +137,9 @@ func TestRefusedWatchBacksOffFromOneSecondToAMinute(t *testing.T) {
 }
 
 func TestIndexTracksUpdatesAndDeletions(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	inf, _ := podInformer(b, InformerConfig{})
-	byNode := inf.Index(func(pod *corev1.Pod) string { return pod.Spec.NodeName })
+	byNode := inf.AddIndex(func(pod *corev1.Pod) string { return pod.Spec.NodeName })
 	for i := range 20 {
 		b.server.Put(newPod(fmt.Sprint("p", i), fmt.Sprint("n", i%3)))
 	}

@@ -50,48 +50,48 @@ type namedUser struct {
 // Kubeconfig returns a kubeconfig file in kubeadm's format for the given server URL (e.g. https://lb-1:6443) and user
 // name.
 func Kubeconfig(server, user string) []byte {
-	return []byte(fmt.Sprintf(kubeconfigText, server, user))
+	return []byte(fmt.Sprintf(kubeconfigTemplate, server, user))
 }
 
-// Identity holds the PKI data of a kubeconfig file.
-type Identity struct {
+// KubeconfigCredentials holds the PKI data of a kubeconfig file.
+type KubeconfigCredentials struct {
 	Authority   string               // common name of the CA that signs the server certificate
 	Certificate hardware.Certificate // the client certificate
 }
 
-// KubeconfigWith is like Kubeconfig but embeds certificates. The result also carries the parsed config, so that
+// KubeconfigWithCertificates is like Kubeconfig but embeds certificates. The result also carries the parsed config, so that
 // ReadKubeconfig does not have to parse a different file for each of hundreds of machines.
-func KubeconfigWith(server, user string, id Identity) *hardware.LazyText {
-	config := ClientConfig{Server: server, Authority: id.Authority, Expires: expiryOf(id.Certificate)}
-	config.User, config.Groups = id.Certificate.Owner()
-	return &hardware.LazyText{Value: config, Text: func() []byte {
+func KubeconfigWithCertificates(server, user string, id KubeconfigCredentials) *hardware.LazyFileText {
+	config := ClientConfig{Server: server, Authority: id.Authority, Expires: certificateExpiryUnix(id.Certificate)}
+	config.User, config.Groups = id.Certificate.NameAndOrganizations()
+	return &hardware.LazyFileText{SourceValue: config, Generate: func() []byte {
 		encode := base64.StdEncoding.EncodeToString
 		text := string(Kubeconfig(server, user))
 		authority := hardware.Certificate{Subject: id.Authority, Issuer: id.Authority}
 		text = strings.Replace(text, "- cluster:\n",
 			"- cluster:\n    certificate-authority-data: "+encode(authority.PEM())+"\n", 1)
 		return []byte(strings.Replace(text, "  user: {}\n", "  user:\n    client-certificate-data: "+
-			encode(id.Certificate.PEM())+"\n    client-key-data: "+encode(hardware.PrivateKey(user))+"\n", 1))
+			encode(id.Certificate.PEM())+"\n    client-key-data: "+encode(hardware.PrivateKeyPEM(user))+"\n", 1))
 	}}
 }
 
-// ClusterInfo returns a kubeconfig file that contains only the cluster's server URL and CA certificate.
-func ClusterInfo(server string, authority hardware.Certificate) []byte {
+// ClusterInfoKubeconfig returns a kubeconfig file that contains only the cluster's server URL and CA certificate.
+func ClusterInfoKubeconfig(server string, authority hardware.Certificate) []byte {
 	return fmt.Appendf(nil, "apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: %s\n    server: "+
 		"%s\n  name: \"\"\ncontexts: null\ncurrent-context: \"\"\nkind: Config\nusers: null\n",
 		base64.StdEncoding.EncodeToString(authority.PEM()), server)
 }
 
-// ReadClusterInfo returns the CA certificate in a cluster-info kubeconfig, or a certificate for FirstAuthority if it
+// ReadClusterInfoCA returns the CA certificate in a cluster-info kubeconfig, or a certificate for InitialCAName if it
 // has none.
-func ReadClusterInfo(text []byte) hardware.Certificate {
+func ReadClusterInfoCA(text []byte) hardware.Certificate {
 	var config kubeconfig
 	if yaml.Unmarshal(text, &config) == nil && len(config.Clusters) > 0 {
 		if authority, err := hardware.ParseCertificate(config.Clusters[0].Cluster.Authority); err == nil {
 			return authority
 		}
 	}
-	return hardware.Certificate{Subject: FirstAuthority, Issuer: FirstAuthority}
+	return hardware.Certificate{Subject: InitialCAName, Issuer: InitialCAName}
 }
 
 // ClientCertificate returns the certificate of the first user in a kubeconfig file, or an error if there is none.
@@ -106,8 +106,8 @@ func ClientCertificate(text []byte) (hardware.Certificate, error) {
 	return hardware.ParseCertificate(config.Users[0].User.Certificate)
 }
 
-// kubeconfigText is the format string of a kubeconfig file. Its keys are sorted, as sigs.k8s.io/yaml writes them.
-const kubeconfigText = `apiVersion: v1
+// kubeconfigTemplate is the format string of a kubeconfig file. Its keys are sorted, as sigs.k8s.io/yaml writes them.
+const kubeconfigTemplate = `apiVersion: v1
 clusters:
 - cluster:
     server: %[1]s
@@ -132,8 +132,8 @@ var ErrNoConfiguration = errors.New("invalid configuration: no configuration has
 // returns an error if the file is missing, is not valid YAML or lacks that context.
 func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 	content, _ := p.Machine().Disk().Read(p.HostPath(path)) // ReadFile below reports any error
-	if made, ok := content.(*hardware.LazyText); ok {
-		if config, ok := made.Value.(ClientConfig); ok {
+	if made, ok := content.(*hardware.LazyFileText); ok {
+		if config, ok := made.SourceValue.(ClientConfig); ok {
 			return config, nil
 		}
 	}
@@ -155,7 +155,7 @@ func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 		for _, cluster := range config.Clusters {
 			if cluster.Name == context.Context.Cluster {
 				found := ClientConfig{Server: cluster.Cluster.Server, User: context.Context.User,
-					Authority: AuthorityOf(cluster.Cluster.Authority)}
+					Authority: CANameFromPEM(cluster.Cluster.Authority)}
 				config.addCredentials(&found)
 				return found, nil
 			}
@@ -174,7 +174,7 @@ func (k *kubeconfig) addCredentials(found *ClientConfig) {
 		found.Expires = CertificateExpiry(u.User.Certificate)
 		// a certificate takes precedence over a token
 		if own, err := hardware.ParseCertificate(u.User.Certificate); err == nil {
-			found.User, found.Groups = own.Owner()
+			found.User, found.Groups = own.NameAndOrganizations()
 		} else if len(u.User.Certificate) == 0 {
 			found.Token = u.User.Token
 		}
@@ -190,28 +190,28 @@ func (k *kubeconfig) addCredentials(found *ClientConfig) {
 // be parsed.
 func CertificateExpiry(pem []byte) int64 {
 	own, _ := hardware.ParseCertificate(pem) // a missing certificate yields the zero time
-	return expiryOf(own)
+	return certificateExpiryUnix(own)
 }
 
-func expiryOf(c hardware.Certificate) int64 {
+func certificateExpiryUnix(c hardware.Certificate) int64 {
 	if c.NotAfter.IsZero() {
 		return 0
 	}
 	return c.NotAfter.Unix()
 }
 
-// FirstAuthority is the common name of the CA that a cluster is created with.
-const FirstAuthority = "kubernetes"
+// InitialCAName is the common name of the CA that a cluster is created with.
+const InitialCAName = "kubernetes"
 
-// AnyAuthority makes a client trust the CA of whichever server it connects to. It represents a client that gets new
+// TrustAnyCA makes a client trust the CA of whichever server it connects to. It represents a client that gets new
 // credentials whenever the cluster does.
-const AnyAuthority = "*"
+const TrustAnyCA = "*"
 
-// AuthorityOf returns the name of the CA in a kubeconfig's certificate-authority-data, or FirstAuthority if the data
+// CANameFromPEM returns the name of the CA in a kubeconfig's certificate-authority-data, or InitialCAName if the data
 // cannot be parsed.
-func AuthorityOf(pem []byte) string {
+func CANameFromPEM(pem []byte) string {
 	if authority, err := hardware.ParseCertificate(pem); err == nil {
 		return authority.Subject
 	}
-	return FirstAuthority
+	return InitialCAName
 }

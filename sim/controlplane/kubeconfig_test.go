@@ -15,19 +15,19 @@ import (
 func TestKubeconfigHoldsCertificates(t *testing.T) {
 	const server = "https://cp-1:6443"
 	k := sim.New(1)
-	own := hardware.Certificate{Subject: "a, O=b", Issuer: "kubernetes, serialNumber=1", NotBefore: k.Wall(0),
-		NotAfter: k.Wall(0).Add(time.Hour)}
-	file := KubeconfigWith(server, "a", Identity{Authority: own.Issuer, Certificate: own})
-	found, err := ClientCertificate(file.Text())
+	own := hardware.Certificate{Subject: "a, O=b", Issuer: "kubernetes, serialNumber=1", NotBefore: k.WallClockTime(0),
+		NotAfter: k.WallClockTime(0).Add(time.Hour)}
+	file := KubeconfigWithCertificates(server, "a", KubeconfigCredentials{Authority: own.Issuer, Certificate: own})
+	found, err := ClientCertificate(file.Generate())
 	require.NoError(t, err)
 	assert.Equal(t, own, found)
-	assert.Equal(t, own, ReadClusterInfo(ClusterInfo(server, own)))
-	assert.Equal(t, FirstAuthority, ReadClusterInfo(Kubeconfig(server, "a")).Subject)
+	assert.Equal(t, own, ReadClusterInfoCA(ClusterInfoKubeconfig(server, own)))
+	assert.Equal(t, InitialCAName, ReadClusterInfoCA(Kubeconfig(server, "a")).Subject)
 
 	m := hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "cp-1"})
 	m.PowerOn()
-	p := m.Start("reader", func(*hardware.Process) {})
-	for _, content := range []hardware.Content{file, hardware.Bytes(file.Text())} {
+	p := m.StartProcess("reader", func(*hardware.Process) {})
+	for _, content := range []hardware.FileContent{file, hardware.FileBytes(file.Generate())} {
 		require.NoError(t, m.Disk().Write("/config", content))
 		config, err := ReadKubeconfig(p, "/config")
 		require.NoError(t, err)

@@ -28,17 +28,17 @@ type LeaderElectionRecord struct {
 
 // lockState is the result of reading a lock.
 type lockState struct {
-	record     LeaderElectionRecord
-	secondary  LeaderElectionRecord // the record in a multiLock's secondary object
-	writeEvent sim.EventID          // trace event of the write that produced the record
-	found      bool
+	record          LeaderElectionRecord
+	secondaryRecord LeaderElectionRecord // the record in a multiLock's secondary object
+	writeEvent      sim.EventID          // trace event of the write that produced the record
+	found           bool
 }
 
 // equal compares two lock states as client-go does. client-go compares the records as JSON, where times have a
 // precision of one second.
 func (s *lockState) equal(other *lockState) bool {
 	return s.found == other.found && s.record.truncateToSeconds() == other.record.truncateToSeconds() &&
-		s.secondary.truncateToSeconds() == other.secondary.truncateToSeconds()
+		s.secondaryRecord.truncateToSeconds() == other.secondaryRecord.truncateToSeconds()
 }
 
 func (r LeaderElectionRecord) truncateToSeconds() LeaderElectionRecord {
@@ -46,16 +46,16 @@ func (r LeaderElectionRecord) truncateToSeconds() LeaderElectionRecord {
 	return r
 }
 
-// requestLimit bounds a series of requests with a per-request timeout and an overall deadline. A deadline of never
+// requestTimeLimits bounds a series of requests with a per-request timeout and an overall deadline. A deadline of never
 // means there is none.
-type requestLimit struct {
+type requestTimeLimits struct {
 	timeout  time.Duration
 	deadline sim.Time
 }
 
 // timeoutAt returns the timeout for a request sent at now, or false if the deadline has passed.
-func (l requestLimit) timeoutAt(now sim.Time) (time.Duration, bool) {
-	if l.deadline == never {
+func (l requestTimeLimits) timeoutAt(now sim.Time) (time.Duration, bool) {
+	if l.deadline == unsetTime {
 		return l.timeout, true
 	}
 	left := l.deadline.Sub(now)
@@ -67,11 +67,11 @@ func (l requestLimit) timeoutAt(now sim.Time) (time.Duration, bool) {
 
 // resourceLock stores a LeaderElectionRecord in one or two API objects.
 type resourceLock interface {
-	get(p *sim.Proc, limit requestLimit) (lockState, error)
-	create(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error
+	get(p *sim.Proc, limit requestTimeLimits) (lockState, error)
+	create(p *sim.Proc, record LeaderElectionRecord, limit requestTimeLimits) error
 	// update overwrites the object last returned by get, create or update. It returns a conflict error if the object has
 	// changed since.
-	update(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error
+	update(p *sim.Proc, record LeaderElectionRecord, limit requestTimeLimits) error
 	lastWrite() sim.EventID
 	objects() []*objectLock
 }
@@ -83,8 +83,8 @@ const unknownLeader = "leaderelection.k8s.io/unknown"
 // (resourcelock/interface.go).
 const LeaderAnnotation = "control-plane.alpha.kubernetes.io/leader"
 
-// CheckLock returns client-go's error if the release does not support the configured lock type.
-func (c *LeaderElectionConfig) CheckLock() error {
+// ValidateLockType returns client-go's error if the release does not support the configured lock type.
+func (c *LeaderElectionConfig) ValidateLockType() error {
 	annotated := c.ResourceLock == "endpoints" || c.ResourceLock == "configmaps"
 	multi := c.ResourceLock == "endpointsleases" || c.ResourceLock == "configmapsleases"
 	switch {
@@ -102,39 +102,39 @@ func (c *LeaderElectionConfig) CheckLock() error {
 
 func newResourceLock(client api.Client, config *LeaderElectionConfig, identity string) (resourceLock, error) {
 	key := api.Key{Namespace: config.Namespace, Name: config.Name}
-	leases := &objectLock{client: client, key: key, resource: api.Leases, read: leaseRecord, write: writeLease}
+	leases := &objectLock{client: client, key: key, resource: api.Leases, readRecord: electionRecordFromLease, writeRecord: writeRecordToLease}
 	annotated := func(r *api.Resource) *objectLock {
-		return &objectLock{client: client, key: key, resource: r, read: annotationRecord, write: writeAnnotation}
+		return &objectLock{client: client, key: key, resource: r, readRecord: electionRecordFromAnnotation, writeRecord: writeRecordToAnnotation}
 	}
 	switch config.ResourceLock {
 	case "endpoints":
-		return annotated(api.Endpoints), config.CheckLock()
+		return annotated(api.Endpoints), config.ValidateLockType()
 	case "configmaps":
-		return annotated(api.ConfigMaps), config.CheckLock()
+		return annotated(api.ConfigMaps), config.ValidateLockType()
 	case "endpointsleases":
-		return &multiLock{annotated(api.Endpoints), leases, identity}, config.CheckLock()
+		return &multiLock{annotated(api.Endpoints), leases, identity}, config.ValidateLockType()
 	case "configmapsleases":
-		return &multiLock{annotated(api.ConfigMaps), leases, identity}, config.CheckLock()
+		return &multiLock{annotated(api.ConfigMaps), leases, identity}, config.ValidateLockType()
 	}
-	return leases, config.CheckLock()
+	return leases, config.ValidateLockType()
 }
 
 // objectLock is a resourceLock that stores the record in a single object.
 type objectLock struct {
-	client   api.Client
-	key      api.Key
-	resource *api.Resource
-	read     func(api.Object) LeaderElectionRecord
-	write    func(api.Object, LeaderElectionRecord)
-	last     api.Object
+	client          api.Client
+	key             api.Key
+	resource        *api.Resource
+	readRecord      func(api.Object) LeaderElectionRecord
+	writeRecord     func(api.Object, LeaderElectionRecord)
+	lastKnownObject api.Object
 }
 
 func (l *objectLock) objects() []*objectLock { return []*objectLock{l} }
 
 // object returns the last known lock object, or an empty object with the lock's name.
 func (l *objectLock) object() api.Object {
-	if l.last != nil {
-		return l.last
+	if l.lastKnownObject != nil {
+		return l.lastKnownObject
 	}
 	return l.newObject()
 }
@@ -147,45 +147,45 @@ func (l *objectLock) newObject() api.Object {
 }
 
 func (l *objectLock) lastWrite() sim.EventID {
-	if l.last == nil {
+	if l.lastKnownObject == nil {
 		return 0
 	}
-	return api.CauseOf(l.client.Scope().Kernel(), l.last)
+	return api.TraceEventOfWrite(l.client.Scope().Kernel(), l.lastKnownObject)
 }
 
-func (l *objectLock) get(p *sim.Proc, limit requestLimit) (lockState, error) {
-	object, err := l.do(p, api.Get, nil, limit)
+func (l *objectLock) get(p *sim.Proc, limit requestTimeLimits) (lockState, error) {
+	object, err := l.doRequest(p, api.Get, nil, limit)
 	if err != nil {
 		return lockState{}, err
 	}
-	l.last = object
-	return lockState{record: l.read(l.last), writeEvent: l.lastWrite(), found: true}, nil
+	l.lastKnownObject = object
+	return lockState{record: l.readRecord(l.lastKnownObject), writeEvent: l.lastWrite(), found: true}, nil
 }
 
-func (l *objectLock) create(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error {
+func (l *objectLock) create(p *sim.Proc, record LeaderElectionRecord, limit requestTimeLimits) error {
 	object := l.newObject()
-	l.write(object, record)
-	return l.send(p, api.Create, object, limit)
+	l.writeRecord(object, record)
+	return l.sendWrite(p, api.Create, object, limit)
 }
 
-func (l *objectLock) update(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error {
-	if l.last == nil {
+func (l *objectLock) update(p *sim.Proc, record LeaderElectionRecord, limit requestTimeLimits) error {
+	if l.lastKnownObject == nil {
 		return fmt.Errorf("%s not initialized, call get or create first", l.resource.Singular)
 	}
-	object := api.Copy(l.last)
-	l.write(object, record)
-	return l.send(p, api.Update, object, limit)
+	object := api.ShallowCopy(l.lastKnownObject)
+	l.writeRecord(object, record)
+	return l.sendWrite(p, api.Update, object, limit)
 }
 
-func (l *objectLock) send(p *sim.Proc, verb api.Verb, object api.Object, limit requestLimit) error {
-	answer, err := l.do(p, verb, object, limit)
+func (l *objectLock) sendWrite(p *sim.Proc, verb api.Verb, object api.Object, limit requestTimeLimits) error {
+	answer, err := l.doRequest(p, verb, object, limit)
 	if err == nil {
-		l.last = answer
+		l.lastKnownObject = answer
 	}
 	return err
 }
 
-func (l *objectLock) do(p *sim.Proc, verb api.Verb, object api.Object, limit requestLimit) (api.Object, error) {
+func (l *objectLock) doRequest(p *sim.Proc, verb api.Verb, object api.Object, limit requestTimeLimits) (api.Object, error) {
 	within, ok := limit.timeoutAt(p.Now())
 	if !ok {
 		return nil, sim.ErrTimeout
@@ -198,7 +198,7 @@ func (l *objectLock) do(p *sim.Proc, verb api.Verb, object api.Object, limit req
 	return answer.Object, nil
 }
 
-func leaseRecord(object api.Object) LeaderElectionRecord {
+func electionRecordFromLease(object api.Object) LeaderElectionRecord {
 	lease, ok := object.(*coordinationv1.Lease)
 	sim.Assert(ok, "a lease lock holds a %T", object)
 	var record LeaderElectionRecord
@@ -225,12 +225,12 @@ func leaseRecord(object api.Object) LeaderElectionRecord {
 // LockHolder returns the holder identity recorded in a lock object, or "" if there is none.
 func LockHolder(object api.Object) string {
 	if _, ok := object.(*coordinationv1.Lease); ok {
-		return leaseRecord(object).HolderIdentity
+		return electionRecordFromLease(object).HolderIdentity
 	}
-	return annotationRecord(object).HolderIdentity
+	return electionRecordFromAnnotation(object).HolderIdentity
 }
 
-func writeLease(object api.Object, record LeaderElectionRecord) {
+func writeRecordToLease(object api.Object, record LeaderElectionRecord) {
 	lease, ok := object.(*coordinationv1.Lease)
 	sim.Assert(ok, "a lease lock holds a %T", object)
 	holder := record.HolderIdentity
@@ -243,8 +243,8 @@ func writeLease(object api.Object, record LeaderElectionRecord) {
 	lease.Spec.RenewTime = &metav1.MicroTime{Time: record.RenewTime}
 }
 
-// recordAnnotation is the JSON form of a LeaderElectionRecord in an annotation (resourcelock.LeaderElectionRecord).
-type recordAnnotation struct {
+// electionRecordJSON is the JSON form of a LeaderElectionRecord in an annotation (resourcelock.LeaderElectionRecord).
+type electionRecordJSON struct {
 	HolderIdentity       string      `json:"holderIdentity"`
 	LeaseDurationSeconds int         `json:"leaseDurationSeconds"`
 	AcquireTime          metav1.Time `json:"acquireTime"`
@@ -252,8 +252,8 @@ type recordAnnotation struct {
 	LeaderTransitions    int         `json:"leaderTransitions"`
 }
 
-func annotationRecord(object api.Object) LeaderElectionRecord {
-	var a recordAnnotation
+func electionRecordFromAnnotation(object api.Object) LeaderElectionRecord {
+	var a electionRecordJSON
 	text := object.GetAnnotations()[LeaderAnnotation]
 	if text == "" || json.Unmarshal([]byte(text), &a) != nil {
 		return LeaderElectionRecord{}
@@ -263,8 +263,8 @@ func annotationRecord(object api.Object) LeaderElectionRecord {
 		AcquireTime:   a.AcquireTime.UTC(), RenewTime: a.RenewTime.UTC(), Transitions: a.LeaderTransitions}
 }
 
-func writeAnnotation(object api.Object, record LeaderElectionRecord) {
-	text, err := json.Marshal(recordAnnotation{HolderIdentity: record.HolderIdentity,
+func writeRecordToAnnotation(object api.Object, record LeaderElectionRecord) {
+	text, err := json.Marshal(electionRecordJSON{HolderIdentity: record.HolderIdentity,
 		LeaseDurationSeconds: int(record.LeaseDuration / time.Second), AcquireTime: metav1.NewTime(record.AcquireTime),
 		RenewTime: metav1.NewTime(record.RenewTime), LeaderTransitions: record.Transitions})
 	sim.Assert(err == nil, "cannot encode a lock record: %v", err)
@@ -290,7 +290,7 @@ type multiLock struct {
 func (l *multiLock) objects() []*objectLock { return []*objectLock{l.primary, l.secondary} }
 func (l *multiLock) lastWrite() sim.EventID { return l.primary.lastWrite() }
 
-func (l *multiLock) get(p *sim.Proc, limit requestLimit) (lockState, error) {
+func (l *multiLock) get(p *sim.Proc, limit requestTimeLimits) (lockState, error) {
 	state, err := l.primary.get(p, limit)
 	if err != nil {
 		return state, err
@@ -302,14 +302,14 @@ func (l *multiLock) get(p *sim.Proc, limit requestLimit) (lockState, error) {
 	if err != nil {
 		return state, err
 	}
-	state.secondary = secondary.record
+	state.secondaryRecord = secondary.record
 	if state.record.HolderIdentity != secondary.record.HolderIdentity {
 		state.record.HolderIdentity = unknownLeader
 	}
 	return state, nil
 }
 
-func (l *multiLock) create(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error {
+func (l *multiLock) create(p *sim.Proc, record LeaderElectionRecord, limit requestTimeLimits) error {
 	err := l.primary.create(p, record, limit)
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return err
@@ -317,7 +317,7 @@ func (l *multiLock) create(p *sim.Proc, record LeaderElectionRecord, limit reque
 	return l.secondary.create(p, record, limit)
 }
 
-func (l *multiLock) update(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error {
+func (l *multiLock) update(p *sim.Proc, record LeaderElectionRecord, limit requestTimeLimits) error {
 	if err := l.primary.update(p, record, limit); err != nil {
 		return err
 	}

@@ -15,11 +15,11 @@ import (
 	"ksim/sim/hardware"
 )
 
-// useRelease makes candidates started from now on use the given minor release and its default lock type.
-func (c *electionFixture) useRelease(minor int) {
-	name, release := c.config.Name, c.releaseOnTerm
+// useKubernetesMinor makes candidates started from now on use the given minor release and its default lock type.
+func (c *electionFixture) useKubernetesMinor(minor int) {
+	name, release := c.config.Name, c.releaseLockOnSIGTERM
 	c.config = DefaultLeaderElection(name, api.ReleaseOf(minor))
-	c.releaseOnTerm = release
+	c.releaseLockOnSIGTERM = release
 }
 
 // lockHolders returns the lock holder recorded in the Endpoints annotation and in the Lease. "-" means that the object
@@ -37,9 +37,9 @@ func (c *electionFixture) lockHolders() (endpoints, lease string) {
 
 // leaders returns the machines whose candidate is acting as leader.
 func (c *electionFixture) leaders() (names []string) {
-	for _, m := range c.dc.Machines() {
+	for _, m := range c.datacenter.Machines() {
 		for _, p := range m.Processes() {
-			if elector, ok := p.View().(*LeaderElector); ok && elector.Leading() {
+			if elector, ok := p.PublishedView().(*LeaderElector); ok && elector.Leading() {
 				names = append(names, m.Name)
 			}
 		}
@@ -61,7 +61,7 @@ func TestEachReleaseUsesItsDefaultLockObjects(t *testing.T) {
 		{36, "-", "cp-1", []string{"Lease"}},
 	} {
 		c := newElectionFixture(t, 1)
-		c.useRelease(tc.minor)
+		c.useKubernetesMinor(tc.minor)
 		c.startCandidate("cp-1")
 		c.advanceTo(5 * time.Second)
 		endpoints, lease := c.lockHolders()
@@ -84,10 +84,10 @@ func TestEachReleaseUsesItsDefaultLockObjects(t *testing.T) {
 func TestCandidatesOfAdjacentReleasesNeverLeadTogether(t *testing.T) {
 	for _, tc := range []struct{ first, second int }{{16, 17}, {17, 16}, {19, 20}, {20, 19}} {
 		c := newElectionFixture(t, 3)
-		c.useRelease(tc.first)
+		c.useKubernetesMinor(tc.first)
 		first := c.startCandidate("cp-1")
 		c.advanceTo(2 * time.Second)
-		c.useRelease(tc.second)
+		c.useKubernetesMinor(tc.second)
 		c.startCandidate("cp-2")
 		for second := time.Duration(3); second < 90; second++ {
 			c.advanceTo(second * time.Second)
@@ -96,7 +96,7 @@ func TestCandidatesOfAdjacentReleasesNeverLeadTogether(t *testing.T) {
 		first.Signal(hardware.SIGKILL)
 		c.advanceTo(120 * time.Second)
 		assert.Equal(t, []string{"cp-2"}, c.leaders())
-		c.useRelease(tc.first)
+		c.useKubernetesMinor(tc.first)
 		c.startCandidate("cp-1")
 		c.advanceTo(180 * time.Second)
 		assert.Equal(t, []string{"cp-2"}, c.leaders())
@@ -107,9 +107,9 @@ func TestCandidatesOfAdjacentReleasesNeverLeadTogether(t *testing.T) {
 // leader.
 func TestSkippingMultiLockElectsTwoLeaders(t *testing.T) {
 	c := newElectionFixture(t, 4)
-	c.useRelease(16)
+	c.useKubernetesMinor(16)
 	c.startCandidate("cp-1")
-	c.useRelease(20)
+	c.useKubernetesMinor(20)
 	c.startCandidate("cp-2")
 	c.advanceTo(time.Minute)
 	assert.Equal(t, []string{"cp-1", "cp-2"}, c.leaders())
@@ -131,15 +131,15 @@ func TestUnsupportedLockTypesAreRejected(t *testing.T) {
 		{36, "lease", `resourceLock value must be "leases"`},
 	} {
 		config := DefaultLeaderElection("kube-scheduler", api.ReleaseOf(tc.minor))
-		require.NoError(t, config.CheckLock())
+		require.NoError(t, config.ValidateLockType())
 		config.ResourceLock = tc.lock
 		if tc.want == "" {
-			assert.NoError(t, config.CheckLock())
+			assert.NoError(t, config.ValidateLockType())
 		} else {
-			assert.EqualError(t, config.CheckLock(), tc.want, "v1.%d", tc.minor)
+			assert.EqualError(t, config.ValidateLockType(), tc.want, "v1.%d", tc.minor)
 		}
 		config.Enabled = false
-		assert.NoError(t, config.CheckLock())
+		assert.NoError(t, config.ValidateLockType())
 	}
 }
 
@@ -150,11 +150,11 @@ func TestLeaseDurationComesFromRecordSinceV127(t *testing.T) {
 		low, high time.Duration
 	}{{26, 5 * time.Second, 14 * time.Second}, {27, 60 * time.Second, 69 * time.Second}} {
 		c := newElectionFixture(t, 5)
-		c.useRelease(tc.minor)
+		c.useKubernetesMinor(tc.minor)
 		c.config.LeaseDuration = time.Minute
 		first := c.startCandidate("cp-1")
 		c.advanceTo(5 * time.Second)
-		c.useRelease(tc.minor)
+		c.useKubernetesMinor(tc.minor)
 		c.config.LeaseDuration, c.config.RenewDeadline = 5*time.Second, 4*time.Second
 		c.config.RetryPeriod = 2 * time.Second
 		c.startCandidate("cp-2")
@@ -169,13 +169,13 @@ func TestLeaseDurationComesFromRecordSinceV127(t *testing.T) {
 func TestEmptyHolderFreesLockSinceV114(t *testing.T) {
 	for minor, free := range map[int]bool{13: false, 14: true} { // any order: the two runs are independent
 		c := newElectionFixture(t, 6)
-		c.useRelease(minor)
+		c.useKubernetesMinor(minor)
 		first := c.startCandidate("cp-1")
 		c.advanceTo(5 * time.Second)
 		first.Signal(hardware.SIGKILL)
 		lock := c.server.Get(api.Endpoints, "kube-system", "kube-controller-manager")
 		endpoints := lock.DeepCopyObject().(*corev1.Endpoints)
-		writeAnnotation(endpoints, LeaderElectionRecord{})
+		writeRecordToAnnotation(endpoints, LeaderElectionRecord{})
 		c.server.Put(endpoints)
 		c.advanceTo(30 * time.Second)
 		c.startCandidate("cp-2")
@@ -193,8 +193,8 @@ func TestReleasingLockAfterConcurrentWrite(t *testing.T) {
 		released bool
 	}{{33, true, false}, {34, true, true}, {36, false, false}, {37, false, true}} {
 		c := newElectionFixture(t, 7)
-		c.useRelease(tc.minor)
-		c.releaseOnTerm = true
+		c.useKubernetesMinor(tc.minor)
+		c.releaseLockOnSIGTERM = true
 		p := c.startCandidate("cp-1")
 		c.advanceTo(5500 * time.Millisecond)
 		touch := func() {
@@ -206,7 +206,7 @@ func TestReleasingLockAfterConcurrentWrite(t *testing.T) {
 			touch()
 		} else {
 			touched := false
-			c.server.Fail = func(r *api.Request) error {
+			c.server.FailRequest = func(r *api.Request) error {
 				if r.Verb == api.Update && !touched {
 					touched = true
 					touch()
@@ -227,10 +227,10 @@ func TestLeaderWithHungRequestExitsAtRenewDeadline(t *testing.T) {
 	for minor, limit := range map[int]time.Duration{11: time.Minute, 12: 12100 * time.Millisecond,
 		21: 12100 * time.Millisecond, 36: 12100 * time.Millisecond} { // any order: the runs are independent
 		c := newElectionFixture(t, 8)
-		c.useRelease(minor)
+		c.useKubernetesMinor(minor)
 		p := c.startCandidate("cp-1")
 		c.advanceTo(20 * time.Second)
-		c.server.Hang = func(*api.Request) bool { return true }
+		c.server.ShouldHang = func(*api.Request) bool { return true }
 		ended := c.kernel.Now()
 		c.advanceTo(ended.Duration() + 9900*time.Millisecond)
 		assert.True(t, p.Alive())
@@ -245,11 +245,11 @@ func TestLeaderExitsAfterTenSecondsOfFailedRenewals(t *testing.T) {
 	// any order: the runs are independent
 	for minor, early := range map[int]time.Duration{11: 2 * time.Second, 12: 0, 36: 0} {
 		c := newElectionFixture(t, 9)
-		c.useRelease(minor)
+		c.useKubernetesMinor(minor)
 		p := c.startCandidate("cp-1")
 		c.advanceTo(20 * time.Second)
 		tries := 0
-		c.server.Fail = func(*api.Request) error { tries++; return errors.New("refused") }
+		c.server.FailRequest = func(*api.Request) error { tries++; return errors.New("refused") }
 		var left sim.Time
 		p.Wait(c.kernel.Root(), func(hardware.ExitStatus) { left = c.kernel.Now() })
 		c.advanceTo(time.Minute)

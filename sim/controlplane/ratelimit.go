@@ -19,7 +19,7 @@ import (
 
 // RateLimit holds the values of --kube-api-qps and --kube-api-burst.
 type RateLimit struct {
-	QPS   PerThousand // requests per 1000s; 0 selects client-go's default and a negative value disables the limit
+	QPS   FixedPointMilli // requests per 1000s; 0 selects client-go's default and a negative value disables the limit
 	Burst int
 }
 
@@ -31,7 +31,7 @@ const (
 
 // Scale returns the limit with its QPS and burst multiplied by the given factors.
 func (l RateLimit) Scale(qps, burst int) RateLimit {
-	return RateLimit{QPS: l.QPS * PerThousand(qps), Burst: l.Burst * burst}
+	return RateLimit{QPS: l.QPS * FixedPointMilli(qps), Burst: l.Burst * burst}
 }
 
 // Check returns client-go's error if QPS is set but Burst is not positive (kubernetes/clientset.go
@@ -44,36 +44,36 @@ func (l RateLimit) Check() error {
 	return nil
 }
 
-// limiter holds a client's token buckets. If a rate is set, all requests share one bucket. Otherwise each API group
+// clientRateLimiter holds a client's token buckets. If a rate is set, all requests share one bucket. Otherwise each API group
 // version has its own, because each has its own REST client (kubernetes/clientset.go NewForConfigAndClient,
 // rest/config.go RESTClientForConfigAndClient).
-type limiter struct {
-	scope  *sim.Scope
-	limit  RateLimit
-	shared *tokenBucket // the bucket for all requests; nil if each API group has its own
-	groups map[schema.GroupVersion]*tokenBucket
+type clientRateLimiter struct {
+	scope             *sim.Scope
+	limit             RateLimit
+	sharedBucket      *tokenBucket // the bucket for all requests; nil if each API group has its own
+	bucketsByAPIGroup map[schema.GroupVersion]*tokenBucket
 }
 
-func newLimiter(scope *sim.Scope, limit RateLimit) *limiter {
+func newLimiter(scope *sim.Scope, limit RateLimit) *clientRateLimiter {
 	if limit.QPS > 0 {
-		return &limiter{scope: scope, shared: newTokenBucket(limit)}
+		return &clientRateLimiter{scope: scope, sharedBucket: newTokenBucket(limit)}
 	}
 	limit = RateLimit{QPS: defaultQPS, Burst: cmp.Or(limit.Burst, defaultBurst)}
-	return &limiter{scope: scope, limit: limit, groups: map[schema.GroupVersion]*tokenBucket{}}
+	return &clientRateLimiter{scope: scope, limit: limit, bucketsByAPIGroup: map[schema.GroupVersion]*tokenBucket{}}
 }
 
-// take takes a token and returns how long the request must wait for it.
-func (l *limiter) take(r *api.Request) time.Duration {
-	bucket := l.shared
+// takeToken takes a token and returns how long the request must wait for it.
+func (l *clientRateLimiter) takeToken(r *api.Request) time.Duration {
+	bucket := l.sharedBucket
 	if bucket == nil {
 		var group schema.GroupVersion
 		if r.Resource != nil {
 			group = r.Resource.GVK.GroupVersion()
 		}
-		bucket = l.groups[group]
+		bucket = l.bucketsByAPIGroup[group]
 		if bucket == nil {
 			bucket = newTokenBucket(l.limit)
-			l.groups[group] = bucket
+			l.bucketsByAPIGroup[group] = bucket
 		}
 	}
 	return bucket.take(l.scope.Now())
@@ -95,9 +95,9 @@ func (b *tokenBucket) take(now sim.Time) time.Duration {
 	return max(b.fullAt.Sub(now)-time.Duration(b.burst)*b.interval, 0)
 }
 
-// Throttled returns a client with its own rate limit. It shares the connection of client, as clients do through
+// WithRateLimit returns a client with its own rate limit. It shares the connection of client, as clients do through
 // client-go's transport cache.
-func Throttled(client api.Client, limit RateLimit) api.Client {
+func WithRateLimit(client api.Client, limit RateLimit) api.Client {
 	if limit.QPS < 0 {
 		return client
 	}
@@ -116,12 +116,12 @@ func Throttled(client api.Client, limit RateLimit) api.Client {
 // throttledClient adds a rate limit to a client that is not a restClient.
 type throttledClient struct {
 	api.Client
-	limiter *limiter
+	limiter *clientRateLimiter
 }
 
 // Do waits for the rate limiter, sends the request and waits for the response.
 func (c *throttledClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
-	if wait := c.limiter.take(r); wait > 0 {
+	if wait := c.limiter.takeToken(r); wait > 0 {
 		p.Sleep(wait)
 	}
 	return c.Client.Do(p, r)
@@ -129,31 +129,31 @@ func (c *throttledClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error)
 
 // Start sends the request asynchronously as soon as the rate limiter allows.
 func (c *throttledClient) Start(r *api.Request, done func(*api.Response, error)) {
-	if wait := c.limiter.take(r); wait > 0 {
-		c.Scope().After(wait, throttling, func() { c.Client.Start(r, done) })
+	if wait := c.limiter.takeToken(r); wait > 0 {
+		c.Scope().After(wait, clientSideThrottlingText, func() { c.Client.Start(r, done) })
 		return
 	}
 	c.Client.Start(r, done)
 }
 
-// throttling is client-go's term for waiting on the rate limiter.
-const throttling = "client-side throttling"
+// clientSideThrottlingText is client-go's term for waiting on the rate limiter.
+const clientSideThrottlingText = "client-side throttling"
 
-// PerThousand is a fixed-point number with three decimal places. For example, --kube-api-qps=50 is stored as 50,000.
-type PerThousand int64
+// FixedPointMilli is a fixed-point number with three decimal places. For example, --kube-api-qps=50 is stored as 50,000.
+type FixedPointMilli int64
 
-func (v *PerThousand) String() string { return big.NewRat(int64(*v), 1000).FloatString(3) }
+func (v *FixedPointMilli) String() string { return big.NewRat(int64(*v), 1000).FloatString(3) }
 
 // Type implements pflag.Value.
-func (v *PerThousand) Type() string { return "float32" }
+func (v *FixedPointMilli) Type() string { return "float32" }
 
 // Set parses a decimal number.
-func (v *PerThousand) Set(text string) error {
+func (v *FixedPointMilli) Set(text string) error {
 	number, ok := new(big.Rat).SetString(text)
 	if !ok {
 		return fmt.Errorf("strconv.ParseFloat: parsing %q: invalid syntax", text)
 	}
 	number.Mul(number, big.NewRat(1000, 1))
-	*v = PerThousand(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
+	*v = FixedPointMilli(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
 	return nil
 }

@@ -18,10 +18,10 @@ func TestWithoutARateEachAPIGroupHasATokenBucket(t *testing.T) {
 	after := func(limit RateLimit, resources ...*api.Resource) (waits []time.Duration) {
 		l := newLimiter(k.Root(), limit)
 		for range 10 {
-			l.take(&api.Request{Resource: api.Pods})
+			l.takeToken(&api.Request{Resource: api.Pods})
 		}
 		for _, r := range resources {
-			waits = append(waits, l.take(&api.Request{Resource: r}))
+			waits = append(waits, l.takeToken(&api.Request{Resource: r}))
 		}
 		return waits
 	}

@@ -45,36 +45,36 @@ type Event struct {
 	Trace sim.Event
 }
 
-// Recorder writes Kubernetes Events and trace events. It never blocks, and it drops Events if the API server stays
+// EventRecorder writes Kubernetes Events and trace events. It never blocks, and it drops Events if the API server stays
 // unavailable.
-type Recorder struct {
-	client        api.Client
-	component     string
-	host          string
-	random        *sim.Stream
-	first         *pendingEvent // head of the queue of unsent Events
-	last          *pendingEvent
-	queued        int
-	known         map[uint64]knownEvent // Events seen before, by eventKey hash
-	order         []uint64              // the keys of known, oldest first
-	spam          map[uint64]sim.Time   // time at which each object's token bucket is full again, by object hash
-	now           func() time.Time
-	lastNano      int64 // clock reading at the last Event, in nanoseconds
-	sameNanoCount int64 // number of earlier Events with that same clock reading
-	nanoOffset    int64 // offset that separates this component's timestamps from those of other components
-	pool          *eventPool
+type EventRecorder struct {
+	client               api.Client
+	component            string
+	host                 string
+	random               *sim.RandomStream
+	queueHead            *pendingEvent // head of the queue of unsent Events
+	queueTail            *pendingEvent
+	queueLength          int
+	seenEvents           map[uint64]seenEvent // Events seen before, by eventKey hash
+	seenEventOrder       []uint64             // the keys of known, oldest first
+	spamBucketFullAt     map[uint64]sim.Time  // time at which each object's token bucket is full again, by object hash
+	now                  func() time.Time
+	lastEventUnixNano    int64 // clock reading at the last Event, in nanoseconds
+	sameTimestampCount   int64 // number of earlier Events with that same clock reading
+	timestampOffsetNanos int64 // offset that separates this component's timestamps from those of other components
+	pool                 *eventPool
 }
 
 // eventPool recycles the memory of Events that have been written. All recorders of a simulation share it.
 type eventPool struct {
-	writes  sim.FreeList[eventWrite]
-	pending sim.FreeList[pendingEvent]
+	freeCreateRequests sim.FreeList[eventCreateRequest]
+	freePendingEvents  sim.FreeList[pendingEvent]
 }
 
 type eventPoolKey struct{}
 
-// eventWrite holds an Event and the request that creates it in a single allocation.
-type eventWrite struct {
+// eventCreateRequest holds an Event and the request that creates it in a single allocation.
+type eventCreateRequest struct {
 	object  corev1.Event
 	request api.Request
 }
@@ -92,84 +92,84 @@ type eventKey struct {
 }
 
 func (k *eventKey) hash() uint64 {
-	return hashOf(k.resource.GVK.Kind, string(k.uid), k.namespace, k.name, k.container, k.eventType, k.reason,
+	return hashStrings(k.resource.GVK.Kind, string(k.uid), k.namespace, k.name, k.container, k.eventType, k.reason,
 		k.message)
 }
 
 // spamHash returns a hash of the involved object, for use by the spam filter.
-func (k *eventKey) spamHash() uint64 { return hashOf(k.resource.GVK.Kind, k.namespace, k.name) }
+func (k *eventKey) spamHash() uint64 { return hashStrings(k.resource.GVK.Kind, k.namespace, k.name) }
 
-func hashOf(texts ...string) (h uint64) {
+func hashStrings(texts ...string) (h uint64) {
 	for _, text := range texts {
 		h = (bits.RotateLeft64(h, 29) ^ xxhash.Sum64String(text)) * 0x9e3779b97f4a7c15
 	}
 	return h
 }
 
-// knownEvent describes an Event that has been written or is queued.
-type knownEvent struct {
-	nano  int64 // time of the first occurrence in Unix nanoseconds; part of the Event's name
-	count int32
+// seenEvent describes an Event that has been written or is queued.
+type seenEvent struct {
+	firstSeenUnixNano int64 // time of the first occurrence in Unix nanoseconds; part of the Event's name
+	count             int32
 }
 
 // pendingEvent is a queued Event. The API object is built only when it is sent.
 type pendingEvent struct {
 	eventKey
-	knownEvent
-	version string // resource version of the involved object
-	stamp   metav1.Time
-	patch   bool // patch the count of the existing Event instead of creating one
-	tries   int
-	cause   sim.EventID
-	next    *pendingEvent
+	seenEvent
+	involvedResourceVersion string // resource version of the involved object
+	timestamp               metav1.Time
+	patchesExisting         bool // patch the count of the existing Event instead of creating one
+	tries                   int
+	cause                   sim.EventID
+	next                    *pendingEvent
 }
 
-// NewRecorder returns a recorder whose Events name component as their source.
-func NewRecorder(client api.Client, component string) *Recorder {
+// NewEventRecorder returns a recorder whose Events name component as their source.
+func NewEventRecorder(client api.Client, component string) *EventRecorder {
 	scope := client.Scope()
-	pool := scope.Kernel().Memo(eventPoolKey{}, func() any { return new(eventPool) })
-	return &Recorder{client: client, component: component, nanoOffset: int64(hashOf(component) % 1000),
+	pool := scope.Kernel().Memoize(eventPoolKey{}, func() any { return new(eventPool) })
+	return &EventRecorder{client: client, component: component, timestampOffsetNanos: int64(hashStrings(component) % 1000),
 		pool: pool.(*eventPool), random: scope.Rand(scope.Path() + "/events"),
-		known: map[uint64]knownEvent{}, spam: map[uint64]sim.Time{},
-		now: func() time.Time { return scope.Kernel().Wall(scope.Now()) }}
+		seenEvents: map[uint64]seenEvent{}, spamBucketFullAt: map[uint64]sim.Time{},
+		now: func() time.Time { return scope.Kernel().WallClockTime(scope.Now()) }}
 }
 
 // WithHost sets the source host of the recorder's Events and the clock for their timestamps. It returns r.
-func (r *Recorder) WithHost(host string, now func() time.Time) *Recorder {
+func (r *EventRecorder) WithHost(host string, now func() time.Time) *EventRecorder {
 	r.host, r.now = host, now
 	return r
 }
 
 // Record emits the trace event, queues the Kubernetes Event and returns the trace event's ID. It does not change the
 // current cause.
-func (r *Recorder) Record(e Event) sim.EventID {
+func (r *EventRecorder) Record(e Event) sim.EventID {
 	trace := e.Trace
 	if trace.Reason == "" {
 		trace.Reason = e.Reason
 	}
 	if trace.Object == "" {
-		trace.Object = api.ResourceEventName(e.Resource, e.Object.GetNamespace(), e.Object.GetName())
+		trace.Object = api.TraceNameForResource(e.Resource, e.Object.GetNamespace(), e.Object.GetName())
 	}
 	if trace.Message == "" {
 		trace.Message = e.Message
 	}
 	id := r.client.Scope().Emit(trace)
-	r.Write(e, id)
+	r.RecordWithoutTrace(e, id)
 	return id
 }
 
-// Write queues only the Kubernetes Event, with the given trace event as its cause. It does not change the current
+// RecordWithoutTrace queues only the Kubernetes Event, with the given trace event as its cause. It does not change the current
 // cause.
-func (r *Recorder) Write(e Event, cause sim.EventID) {
+func (r *EventRecorder) RecordWithoutTrace(e Event, cause sim.EventID) {
 	kernel := r.client.Scope().Kernel()
 	before := kernel.Cause()
 	r.enqueue(&e, cause)
-	kernel.Because(before)
+	kernel.SetCause(before)
 }
 
-// fieldPath returns the ObjectReference field path of the container that e is about (pkg/api/v1/ref,
+// containerFieldPath returns the ObjectReference field path of the container that e is about (pkg/api/v1/ref,
 // pkg/kubelet/container/ref.go).
-func fieldPath(e *Event) string {
+func containerFieldPath(e *Event) string {
 	if e.Container == "" {
 		return ""
 	}
@@ -183,60 +183,60 @@ func fieldPath(e *Event) string {
 	return "spec.containers{" + e.Container + "}"
 }
 
-func (r *Recorder) enqueue(e *Event, cause sim.EventID) {
+func (r *EventRecorder) enqueue(e *Event, cause sim.EventID) {
 	if e.Type == "" {
 		e.Type = corev1.EventTypeNormal
 	}
 	key := eventKey{resource: e.Resource, uid: e.Object.GetUID(), namespace: e.Object.GetNamespace(),
-		name: e.Object.GetName(), container: fieldPath(e), eventType: e.Type, reason: e.Reason, message: e.Message}
-	if r.queued >= maxQueuedEvents || r.isSpam(key.spamHash()) {
+		name: e.Object.GetName(), container: containerFieldPath(e), eventType: e.Type, reason: e.Reason, message: e.Message}
+	if r.queueLength >= maxQueuedEvents || r.isSpam(key.spamHash()) {
 		return
 	}
 	now := r.now()
-	known := r.remember(key.hash(), r.uniqueNano(now.UnixNano()))
-	pending := r.pool.pending.Get()
-	*pending = pendingEvent{eventKey: key, knownEvent: known, version: e.Object.GetResourceVersion(),
-		stamp: metav1.NewTime(now.Truncate(time.Second)), patch: known.count > 1, cause: cause}
-	r.queued++
-	if r.queued > 1 {
-		r.last.next, r.last = pending, pending
+	known := r.cacheEvent(key.hash(), r.uniqueNameTimestamp(now.UnixNano()))
+	pending := r.pool.freePendingEvents.Get()
+	*pending = pendingEvent{eventKey: key, seenEvent: known, involvedResourceVersion: e.Object.GetResourceVersion(),
+		timestamp: metav1.NewTime(now.Truncate(time.Second)), patchesExisting: known.count > 1, cause: cause}
+	r.queueLength++
+	if r.queueLength > 1 {
+		r.queueTail.next, r.queueTail = pending, pending
 		return
 	}
-	r.first, r.last = pending, pending
-	r.send()
+	r.queueHead, r.queueTail = pending, pending
+	r.sendNextEvent()
 }
 
-// uniqueNano returns the timestamp to use in an Event's name. It adds an offset to nano, because no two Events in a
+// uniqueNameTimestamp returns the timestamp to use in an Event's name. It adds an offset to nano, because no two Events in a
 // real cluster occur in the same nanosecond.
-func (r *Recorder) uniqueNano(nano int64) int64 {
-	if nano != r.lastNano {
-		r.lastNano, r.sameNanoCount = nano, 0
+func (r *EventRecorder) uniqueNameTimestamp(nano int64) int64 {
+	if nano != r.lastEventUnixNano {
+		r.lastEventUnixNano, r.sameTimestampCount = nano, 0
 	} else {
-		r.sameNanoCount++
+		r.sameTimestampCount++
 	}
-	return nano + r.sameNanoCount + r.nanoOffset
+	return nano + r.sameTimestampCount + r.timestampOffsetNanos
 }
 
-// remember counts an occurrence of the Event with the given hash and returns its updated cache entry.
-func (r *Recorder) remember(hash uint64, nano int64) knownEvent {
-	known, before := r.known[hash]
+// cacheEvent counts an occurrence of the Event with the given hash and returns its updated cache entry.
+func (r *EventRecorder) cacheEvent(hash uint64, nano int64) seenEvent {
+	known, before := r.seenEvents[hash]
 	if !before {
-		known.nano = nano
-		r.order = append(r.order, hash)
-		if len(r.order) > eventCacheSize {
-			delete(r.known, r.order[0])
-			r.order = r.order[1:]
+		known.firstSeenUnixNano = nano
+		r.seenEventOrder = append(r.seenEventOrder, hash)
+		if len(r.seenEventOrder) > eventCacheSize {
+			delete(r.seenEvents, r.seenEventOrder[0])
+			r.seenEventOrder = r.seenEventOrder[1:]
 		}
 	}
 	known.count++
-	r.known[hash] = known
+	r.seenEvents[hash] = known
 	return known
 }
 
 // objectName returns the name of the Event object (tools/record makeEvent).
 func (e *pendingEvent) objectName() string {
 	var room [128]byte
-	return string(strconv.AppendInt(append(append(room[:0], e.name...), '.'), e.nano, 16))
+	return string(strconv.AppendInt(append(append(room[:0], e.name...), '.'), e.firstSeenUnixNano, 16))
 }
 
 func (e *pendingEvent) objectNamespace() string {
@@ -246,14 +246,14 @@ func (e *pendingEvent) objectNamespace() string {
 	return e.namespace
 }
 
-func (r *Recorder) object(e *pendingEvent) corev1.Event {
+func (r *EventRecorder) buildEventObject(e *pendingEvent) corev1.Event {
 	gvk := &e.resource.GVK
 	return corev1.Event{
 		ObjectMeta: metav1.ObjectMeta{Name: e.objectName(), Namespace: e.objectNamespace()},
 		InvolvedObject: corev1.ObjectReference{Kind: gvk.Kind, APIVersion: gvk.GroupVersion().String(),
-			Namespace: e.namespace, Name: e.name, UID: e.uid, ResourceVersion: e.version, FieldPath: e.container},
+			Namespace: e.namespace, Name: e.name, UID: e.uid, ResourceVersion: e.involvedResourceVersion, FieldPath: e.container},
 		Reason: e.reason, Message: e.message, Type: e.eventType, Count: e.count,
-		FirstTimestamp: metav1.NewTime(time.Unix(0, e.nano).UTC().Truncate(time.Second)), LastTimestamp: e.stamp,
+		FirstTimestamp: metav1.NewTime(time.Unix(0, e.firstSeenUnixNano).UTC().Truncate(time.Second)), LastTimestamp: e.timestamp,
 		Source:              corev1.EventSource{Component: r.component, Host: r.host},
 		ReportingController: r.component, ReportingInstance: r.host,
 	}
@@ -261,53 +261,53 @@ func (r *Recorder) object(e *pendingEvent) corev1.Event {
 
 // isSpam takes a token from the object's bucket and reports whether the bucket was empty (tools/record
 // EventSourceObjectSpamFilter).
-func (r *Recorder) isSpam(key uint64) bool {
+func (r *EventRecorder) isSpam(key uint64) bool {
 	now := r.client.Scope().Now()
-	paid := max(r.spam[key], now).Add(eventSpamInterval)
+	paid := max(r.spamBucketFullAt[key], now).Add(eventSpamInterval)
 	if paid.Sub(now) > eventSpamBurst*eventSpamInterval {
 		return true
 	}
-	if len(r.spam) >= eventCacheSize {
-		for k, t := range r.spam { // any order: each expired entry is deleted independently
+	if len(r.spamBucketFullAt) >= eventCacheSize {
+		for k, t := range r.spamBucketFullAt { // any order: each expired entry is deleted independently
 			if t <= now {
-				delete(r.spam, k)
+				delete(r.spamBucketFullAt, k)
 			}
 		}
 	}
-	r.spam[key] = paid
+	r.spamBucketFullAt[key] = paid
 	return false
 }
 
-// send writes the Event at the head of the queue.
-func (r *Recorder) send() {
-	e := r.first
+// sendNextEvent writes the Event at the head of the queue.
+func (r *EventRecorder) sendNextEvent() {
+	e := r.queueHead
 	e.tries++
-	w := r.pool.writes.Get()
+	w := r.pool.freeCreateRequests.Get()
 	request := &w.request
 	*request = api.Request{Verb: api.Create, Resource: api.Events, Namespace: e.objectNamespace()}
-	if e.patch {
+	if e.patchesExisting {
 		request.Verb, request.Name = api.Patch, e.objectName()
 		request.PatchType = types.StrategicMergePatchType
-		request.Patch = fmt.Appendf(nil, `{"count":%d,"lastTimestamp":%q}`, e.count, e.stamp.UTC().Format(time.RFC3339))
+		request.Patch = fmt.Appendf(nil, `{"count":%d,"lastTimestamp":%q}`, e.count, e.timestamp.UTC().Format(time.RFC3339))
 	} else {
-		w.object = r.object(e)
+		w.object = r.buildEventObject(e)
 		request.Name, request.Object = w.object.Name, &w.object
 	}
-	r.client.Scope().Kernel().Because(e.cause)
+	r.client.Scope().Kernel().SetCause(e.cause)
 	r.client.Start(request, func(_ *api.Response, err error) {
 		if err == nil { // the server no longer references the request
-			r.pool.writes.Put(w)
+			r.pool.freeCreateRequests.Put(w)
 		}
 		r.handleResult(e, err)
 	})
 }
 
-func (r *Recorder) handleResult(e *pendingEvent, err error) {
+func (r *EventRecorder) handleResult(e *pendingEvent, err error) {
 	switch {
 	case err == nil:
-	case e.patch && apierrors.IsNotFound(err):
-		e.patch = false
-		r.send()
+	case e.patchesExisting && apierrors.IsNotFound(err):
+		e.patchesExisting = false
+		r.sendNextEvent()
 		return
 	case isStatusError(err), e.tries >= maxTriesPerEvent: // drop the Event: it was rejected or is out of retries
 	default:
@@ -316,13 +316,13 @@ func (r *Recorder) handleResult(e *pendingEvent, err error) {
 		if e.tries == 1 {
 			wait = r.random.Between(0, eventRetryAfter)
 		}
-		r.client.Scope().After(wait, "event", r.send)
+		r.client.Scope().After(wait, "event", r.sendNextEvent)
 		return
 	}
-	r.first = e.next
-	r.pool.pending.Put(e)
-	r.queued--
-	if r.queued > 0 {
-		r.send()
+	r.queueHead = e.next
+	r.pool.freePendingEvents.Put(e)
+	r.queueLength--
+	if r.queueLength > 0 {
+		r.sendNextEvent()
 	}
 }

@@ -10,20 +10,20 @@ import (
 )
 
 func TestRecorderCacheEvictsOldestEvent(t *testing.T) {
-	r := &Recorder{known: map[uint64]knownEvent{}}
+	r := &EventRecorder{seenEvents: map[uint64]seenEvent{}}
 	hash := func(i int) uint64 {
 		key := eventKey{resource: api.Pods, name: "web", message: strconv.Itoa(i)}
 		return key.hash()
 	}
-	require.Equal(t, knownEvent{nano: 1, count: 1}, r.remember(hash(0), 1))
-	require.Equal(t, knownEvent{nano: 1, count: 2}, r.remember(hash(0), 2))
+	require.Equal(t, seenEvent{firstSeenUnixNano: 1, count: 1}, r.cacheEvent(hash(0), 1))
+	require.Equal(t, seenEvent{firstSeenUnixNano: 1, count: 2}, r.cacheEvent(hash(0), 2))
 	for i := range eventCacheSize {
-		r.remember(hash(i+1), 3)
+		r.cacheEvent(hash(i+1), 3)
 	}
-	require.Len(t, r.order, eventCacheSize)
-	require.Len(t, r.known, eventCacheSize)
-	require.Equal(t, knownEvent{nano: 3, count: 2}, r.remember(hash(eventCacheSize), 4))
-	require.Equal(t, knownEvent{nano: 5, count: 1}, r.remember(hash(0), 5), "the oldest was forgotten")
+	require.Len(t, r.seenEventOrder, eventCacheSize)
+	require.Len(t, r.seenEvents, eventCacheSize)
+	require.Equal(t, seenEvent{firstSeenUnixNano: 3, count: 2}, r.cacheEvent(hash(eventCacheSize), 4))
+	require.Equal(t, seenEvent{firstSeenUnixNano: 5, count: 1}, r.cacheEvent(hash(0), 5), "the oldest was forgotten")
 }
 
 func TestDifferentEventKeysHaveDifferentHashes(t *testing.T) {
@@ -37,7 +37,7 @@ func TestDifferentEventKeysHaveDifferentHashes(t *testing.T) {
 }
 
 func TestEventNameTakesOneAllocation(t *testing.T) {
-	e := &pendingEvent{eventKey: eventKey{name: "web-1"}, knownEvent: knownEvent{nano: 0x188672bea15978e8}}
+	e := &pendingEvent{eventKey: eventKey{name: "web-1"}, seenEvent: seenEvent{firstSeenUnixNano: 0x188672bea15978e8}}
 	require.Equal(t, "web-1.188672bea15978e8", e.objectName())
 	require.Equal(t, 1.0, testing.AllocsPerRun(100, func() { _ = e.objectName() }))
 }

@@ -6,21 +6,21 @@ import (
 	"ksim/sim"
 )
 
-// standby is the state of a candidate while another one holds the lock. In an idle cluster every poll finds the lock
+// standbyCandidate is the state of a candidate while another one holds the lock. In an idle cluster every poll finds the lock
 // renewed, so the datacenter quiesces the candidate and the polls are skipped. On waking, the candidate reconstructs
 // what they would have observed.
-type standby struct {
+type standbyCandidate struct {
 	kernel          *sim.Kernel
 	renewalSeenAt   sim.Time // time of the last poll that found the lock renewed by its holder
-	woken           sim.Signal
+	wakeSignal      sim.Signal
 	resumedAt       sim.Time
 	lastSkippedPoll sim.Time // time of the last skipped poll
 }
 
 // Resume wakes the candidate, which continues polling on its original schedule.
-func (s *standby) Resume() {
+func (s *standbyCandidate) Resume() {
 	s.resumedAt = s.kernel.Now()
-	s.woken.Broadcast()
+	s.wakeSignal.Broadcast()
 }
 
 // waitForNextPoll waits between two polls of the lock (wait.JitterUntil). began is the start time of the previous poll.
@@ -28,8 +28,8 @@ func (le *LeaderElector) waitForNextPoll(p *sim.Proc, began sim.Time) {
 	pause := func() time.Duration { return le.random.Jitter(le.config.RetryPeriod, jitterPerMille) }
 	s, ended := &le.standby, p.Now()
 	next := ended.Add(pause())
-	if s.renewalSeenAt == ended && le.process.Machine().Datacenter().Quiesce(s) {
-		s.woken.Wait(p, sim.Forever)
+	if s.renewalSeenAt == ended && le.process.Machine().Datacenter().TryQuiesceChecker(s) {
+		s.wakeSignal.Wait(p, sim.NoTimeout)
 		for took := ended.Sub(began); next.Add(took) <= s.resumedAt; next = s.lastSkippedPoll.Add(pause()) {
 			s.lastSkippedPoll = next.Add(took)
 		}
@@ -40,17 +40,17 @@ func (le *LeaderElector) waitForNextPoll(p *sim.Proc, began sim.Time) {
 // observeChange records that the lock has changed since the last poll. A renewal that a skipped poll would have seen
 // counts as observed at that poll. A record older than the last one read was restored from a snapshot and counts as
 // new.
-func (s *standby) observeChange(le *LeaderElector, state *lockState) {
+func (s *standbyCandidate) observeChange(le *LeaderElector, state *lockState) {
 	var written sim.Time // 0 if unknown, as for a write that was applied after its client gave up
 	if state.writeEvent > 0 {
 		written = s.kernel.Trace().Event(state.writeEvent).T
 	}
 	// an older renewal may be the last one of a dead holder
 	fresh := state.writeEvent > 0 && s.kernel.Now().Sub(written) < 2*le.config.RetryPeriod
-	if holder := state.record.HolderIdentity; fresh && holder != "" && holder == le.lastRead.record.HolderIdentity {
+	if holder := state.record.HolderIdentity; fresh && holder != "" && holder == le.lastReadLockState.record.HolderIdentity {
 		s.renewalSeenAt = s.kernel.Now()
 	}
-	if s.lastSkippedPoll > 0 && state.writeEvent > le.observedWrite && written <= s.lastSkippedPoll {
+	if s.lastSkippedPoll > 0 && state.writeEvent > le.observedWriteEventID && written <= s.lastSkippedPoll {
 		le.observedAt = s.lastSkippedPoll
 	}
 	s.lastSkippedPoll = 0 // any later change was written after this poll

@@ -13,41 +13,41 @@ type Key = api.Key
 // order, except that deletions move them, so the order is arbitrary but deterministic. It corresponds to client-go's
 // ThreadSafeStore (tools/cache/store.go, v0.36).
 type Store[T api.Object] struct {
-	byKey        map[Key]*entry[T]
-	all          bucket[T]
-	indexes      []*Index[T]
-	preallocated []entry[T]  // unused entries, allocated in bulk
-	free         []*entry[T] // entries of removed objects, available for reuse
-	tallies      []func(object T, sign int)
+	byKey               map[Key]*storeEntry[T]
+	allEntries          indexBucket[T]
+	indexes             []*Index[T]
+	preallocatedEntries []storeEntry[T]  // unused entries, allocated in bulk
+	freeEntries         []*storeEntry[T] // entries of removed objects, available for reuse
+	countingCallbacks   []func(object T, sign int)
 }
 
 // Index looks up the objects of a Store by one property, such as pods by node name.
 type Index[T api.Object] struct {
-	valueOf func(T) string
-	number  int
-	buckets map[string]*bucket[T]
+	valueOf         func(T) string
+	positionInStore int
+	buckets         map[string]*indexBucket[T]
 }
 
-type bucket[T api.Object] struct {
+type indexBucket[T api.Object] struct {
 	value   string
-	entries []*entry[T]
+	entries []*storeEntry[T]
 }
 
-type entry[T api.Object] struct {
-	object   T
-	position int            // position in Store.all
-	slots    []indexSlot[T] // position in each index, by index number
+type storeEntry[T api.Object] struct {
+	object         T
+	position       int                // position in Store.allEntries
+	indexPositions []indexPosition[T] // position in each index, by index number
 }
 
-type indexSlot[T api.Object] struct {
-	bucket   *bucket[T] // nil if the object is not in this index
+type indexPosition[T api.Object] struct {
+	bucket   *indexBucket[T] // nil if the object is not in this index
 	position int
 }
 
-func newStore[T api.Object]() *Store[T] { return &Store[T]{byKey: map[Key]*entry[T]{}} }
+func newStore[T api.Object]() *Store[T] { return &Store[T]{byKey: map[Key]*storeEntry[T]{}} }
 
 // Len returns the number of objects in the store.
-func (s *Store[T]) Len() int { return len(s.all.entries) }
+func (s *Store[T]) Len() int { return len(s.allEntries.entries) }
 
 // Get returns the object with the given key.
 func (s *Store[T]) Get(key Key) (object T, ok bool) {
@@ -57,35 +57,37 @@ func (s *Store[T]) Get(key Key) (object T, ok bool) {
 	return object, false
 }
 
-// Named is like Get but takes a namespace ("" for cluster-scoped resources) and a name.
-func (s *Store[T]) Named(namespace, name string) (object T, ok bool) {
+// GetByName is like Get but takes a namespace ("" for cluster-scoped resources) and a name.
+func (s *Store[T]) GetByName(namespace, name string) (object T, ok bool) {
 	return s.Get(Key{Namespace: namespace, Name: name})
 }
 
 // At returns the i-th object, for 0 <= i < Len(). A loop that uses it must not block or modify the store.
-func (s *Store[T]) At(i int) T { return s.all.entries[i].object }
+func (s *Store[T]) At(i int) T { return s.allEntries.entries[i].object }
 
 // List returns all objects in a new slice.
-func (s *Store[T]) List() []T { return s.all.objects() }
+func (s *Store[T]) List() []T { return s.allEntries.objects() }
 
-// Index adds an index to the store. valueOf returns the value under which an object is indexed, or "" to leave it out.
-func (s *Store[T]) Index(valueOf func(T) string) *Index[T] {
-	index := &Index[T]{valueOf: valueOf, number: len(s.indexes), buckets: map[string]*bucket[T]{}}
+// AddIndex adds an index to the store. valueOf returns the value under which an object is indexed, or "" to leave it out.
+func (s *Store[T]) AddIndex(valueOf func(T) string) *Index[T] {
+	index := &Index[T]{valueOf: valueOf, positionInStore: len(s.indexes), buckets: map[string]*indexBucket[T]{}}
 	s.indexes = append(s.indexes, index)
-	s.preallocated, s.free = nil, nil // these entries have no slot for the new index
-	for _, e := range s.all.entries {
-		e.slots = append(e.slots, indexSlot[T]{})
+	s.preallocatedEntries, s.freeEntries = nil, nil // these entries have no slot for the new index
+	for _, e := range s.allEntries.entries {
+		e.indexPositions = append(e.indexPositions, indexPosition[T]{})
 		index.put(e, valueOf(e.object))
 	}
 	return index
 }
 
-// Tally registers fn to be called, before any handler, for every object version that is added to (sign +1) or removed
+// AddCountingCallback registers fn to be called, before any handler, for every object version that is added to (sign +1) or removed
 // from (sign -1) the store. This lets callers maintain sums over all objects incrementally.
-func (s *Store[T]) Tally(fn func(object T, sign int)) { s.tallies = append(s.tallies, fn) }
+func (s *Store[T]) AddCountingCallback(fn func(object T, sign int)) {
+	s.countingCallbacks = append(s.countingCallbacks, fn)
+}
 
-func (s *Store[T]) tally(object T, sign int) {
-	for _, fn := range s.tallies {
+func (s *Store[T]) runCountingCallbacks(object T, sign int) {
+	for _, fn := range s.countingCallbacks {
 		fn(object, sign)
 	}
 }
@@ -118,7 +120,7 @@ func (index *Index[T]) Values(match func(string) bool) []string {
 	return values
 }
 
-func (b *bucket[T]) objects() []T {
+func (b *indexBucket[T]) objects() []T {
 	objects := make([]T, len(b.entries))
 	for i, e := range b.entries {
 		objects[i] = e.object
@@ -130,23 +132,23 @@ func (b *bucket[T]) objects() []T {
 func (s *Store[T]) set(object T) (old T, had bool) {
 	key := api.KeyOf(object)
 	e := s.byKey[key]
-	s.tally(object, 1)
+	s.runCountingCallbacks(object, 1)
 	if e == nil {
 		e = s.newEntry()
-		e.object, e.position = object, len(s.all.entries)
+		e.object, e.position = object, len(s.allEntries.entries)
 		s.byKey[key] = e
-		s.all.entries = append(s.all.entries, e)
+		s.allEntries.entries = append(s.allEntries.entries, e)
 		for _, index := range s.indexes {
 			index.put(e, index.valueOf(object))
 		}
 		return old, false
 	}
 	old = e.object
-	s.tally(old, -1)
+	s.runCountingCallbacks(old, -1)
 	e.object = object
 	for _, index := range s.indexes {
-		if after := index.valueOf(object); index.value(e) != after {
-			index.drop(e)
+		if after := index.valueOf(object); index.indexedValueOf(e) != after {
+			index.removeEntry(e)
 			index.put(e, after)
 		}
 	}
@@ -154,25 +156,25 @@ func (s *Store[T]) set(object T) (old T, had bool) {
 }
 
 // newEntry returns an empty entry with a slot for each index.
-func (s *Store[T]) newEntry() *entry[T] {
-	if n := len(s.free); n > 0 {
-		e := s.free[n-1]
-		s.free[n-1] = nil
-		s.free = s.free[:n-1]
+func (s *Store[T]) newEntry() *storeEntry[T] {
+	if n := len(s.freeEntries); n > 0 {
+		e := s.freeEntries[n-1]
+		s.freeEntries[n-1] = nil
+		s.freeEntries = s.freeEntries[:n-1]
 		return e
 	}
-	if len(s.preallocated) == 0 {
+	if len(s.preallocatedEntries) == 0 {
 		n := min(max(len(s.byKey), 1), 1<<7)
-		s.preallocated = make([]entry[T], n)
+		s.preallocatedEntries = make([]storeEntry[T], n)
 		if width := len(s.indexes); width > 0 {
-			places := make([]indexSlot[T], n*width)
-			for i := range s.preallocated {
-				s.preallocated[i].slots = places[i*width : (i+1)*width : (i+1)*width]
+			places := make([]indexPosition[T], n*width)
+			for i := range s.preallocatedEntries {
+				s.preallocatedEntries[i].indexPositions = places[i*width : (i+1)*width : (i+1)*width]
 			}
 		}
 	}
-	e := &s.preallocated[0]
-	s.preallocated = s.preallocated[1:]
+	e := &s.preallocatedEntries[0]
+	s.preallocatedEntries = s.preallocatedEntries[1:]
 	return e
 }
 
@@ -182,56 +184,56 @@ func (s *Store[T]) remove(key Key) (old T, had bool) {
 	if e == nil {
 		return old, false
 	}
-	s.tally(e.object, -1)
+	s.runCountingCallbacks(e.object, -1)
 	delete(s.byKey, key)
-	last := len(s.all.entries) - 1
-	moved := s.all.entries[last]
-	s.all.entries[e.position], moved.position = moved, e.position
-	s.all.entries[last] = nil
-	s.all.entries = s.all.entries[:last]
+	last := len(s.allEntries.entries) - 1
+	moved := s.allEntries.entries[last]
+	s.allEntries.entries[e.position], moved.position = moved, e.position
+	s.allEntries.entries[last] = nil
+	s.allEntries.entries = s.allEntries.entries[:last]
 	for _, index := range s.indexes {
-		index.drop(e)
+		index.removeEntry(e)
 	}
 	old = e.object
-	*e = entry[T]{slots: e.slots}
-	s.free = append(s.free, e)
+	*e = storeEntry[T]{indexPositions: e.indexPositions}
+	s.freeEntries = append(s.freeEntries, e)
 	return old, true
 }
 
-func (index *Index[T]) put(e *entry[T], value string) {
+func (index *Index[T]) put(e *storeEntry[T], value string) {
 	if value == "" {
 		return
 	}
 	b := index.buckets[value]
 	if b == nil {
-		b = &bucket[T]{value: value}
+		b = &indexBucket[T]{value: value}
 		index.buckets[value] = b
 	}
-	e.slots[index.number] = indexSlot[T]{b, len(b.entries)}
+	e.indexPositions[index.positionInStore] = indexPosition[T]{b, len(b.entries)}
 	b.entries = append(b.entries, e)
 }
 
-// value returns the value under which e is currently indexed. It reads the bucket, because recomputing the value from
+// indexedValueOf returns the value under which e is currently indexed. It reads the bucket, because recomputing the value from
 // the old object would likely cause a CPU cache miss.
-func (index *Index[T]) value(e *entry[T]) string {
-	if b := e.slots[index.number].bucket; b != nil {
+func (index *Index[T]) indexedValueOf(e *storeEntry[T]) string {
+	if b := e.indexPositions[index.positionInStore].bucket; b != nil {
 		return b.value
 	}
 	return ""
 }
 
-func (index *Index[T]) drop(e *entry[T]) {
-	at := e.slots[index.number]
+func (index *Index[T]) removeEntry(e *storeEntry[T]) {
+	at := e.indexPositions[index.positionInStore]
 	if at.bucket == nil {
 		return
 	}
 	last := len(at.bucket.entries) - 1
 	moved := at.bucket.entries[last]
 	at.bucket.entries[at.position] = moved
-	moved.slots[index.number].position = at.position
+	moved.indexPositions[index.positionInStore].position = at.position
 	at.bucket.entries[last] = nil
 	at.bucket.entries = at.bucket.entries[:last]
-	e.slots[index.number] = indexSlot[T]{}
+	e.indexPositions[index.positionInStore] = indexPosition[T]{}
 	if last == 0 {
 		delete(index.buckets, at.bucket.value)
 	}

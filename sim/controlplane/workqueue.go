@@ -9,33 +9,34 @@ import (
 // Models client-go's rate limiting work queue (util/workqueue, v0.36): deduplication, at most one worker per key, and
 // delayed and rate-limited adds. Leaves out: metrics and shutdown (a queue stops when its scope ends).
 
-// RateLimits determines how long a WorkQueue waits before retrying a failed key.
-type RateLimits struct {
-	Base, Max time.Duration // the per-key delay is Base * 2^failures, capped at Max
-	Interval  time.Duration // minimum interval between retries across all keys once Burst is used up; 0 means no limit
-	Burst     int64
+// RetryRateLimits determines how long a WorkQueue waits before retrying a failed key.
+type RetryRateLimits struct {
+	BaseDelay, MaxDelay time.Duration // the per-key delay is Base * 2^failures, capped at Max
+	// minimum interval between retries across all keys once Burst is used up; 0 means no limit
+	Interval time.Duration
+	Burst    int64
 }
 
 // DefaultRateLimits returns the limits of client-go's DefaultControllerRateLimiter: a per-key delay that doubles from
 // 5ms to 1000s, and an overall limit of 10 per second with a burst of 100 (util/workqueue/default_rate_limiters.go,
 // v0.36).
-func DefaultRateLimits() RateLimits {
-	return RateLimits{Base: 5 * time.Millisecond, Max: 1000 * time.Second, Interval: 100 * time.Millisecond, Burst: 100}
+func DefaultRateLimits() RetryRateLimits {
+	return RetryRateLimits{BaseDelay: 5 * time.Millisecond, MaxDelay: 1000 * time.Second, Interval: 100 * time.Millisecond, Burst: 100}
 }
 
 // WorkQueue holds the keys that a controller has yet to sync. Adding a key that is already queued has no effect. A key
 // added while it is being synced is synced again afterward.
 type WorkQueue[K comparable] struct {
 	scope        *sim.Scope
-	limits       RateLimits
-	order        []K
+	limits       RetryRateLimits
+	queuedKeys   []K
 	items        map[K]*queueItem
 	failures     map[K]int
 	bucketFullAt sim.Time // time at which the overall token bucket will be full again
 
-	workers, busy int
-	name          string
-	sync          func(*sim.Proc, K)
+	workers, busyWorkers int
+	name                 string
+	sync                 func(*sim.Proc, K)
 }
 
 type queueItem struct {
@@ -47,7 +48,7 @@ type queueItem struct {
 }
 
 // NewWorkQueue returns an empty queue that stops when scope ends.
-func NewWorkQueue[K comparable](scope *sim.Scope, limits RateLimits) *WorkQueue[K] {
+func NewWorkQueue[K comparable](scope *sim.Scope, limits RetryRateLimits) *WorkQueue[K] {
 	return &WorkQueue[K]{scope: scope, limits: limits, items: map[K]*queueItem{}, failures: map[K]int{}}
 }
 
@@ -60,7 +61,7 @@ func (q *WorkQueue[K]) Run(name string, workers int, sync func(p *sim.Proc, key 
 	q.name = name
 	q.workers = workers
 	q.sync = sync
-	for i := 0; i < len(q.order); i++ {
+	for i := 0; i < len(q.queuedKeys); i++ {
 		q.startWorker()
 	}
 }
@@ -79,10 +80,10 @@ func (q *WorkQueue[K]) RunRetrying(name string, workers, maxRetries int, sync fu
 }
 
 // Len returns the number of queued keys, excluding those that are waiting for a delay to expire.
-func (q *WorkQueue[K]) Len() int { return len(q.order) }
+func (q *WorkQueue[K]) Len() int { return len(q.queuedKeys) }
 
 // Idle reports whether no key is queued or being synced.
-func (q *WorkQueue[K]) Idle() bool { return len(q.order) == 0 && q.busy == 0 }
+func (q *WorkQueue[K]) Idle() bool { return len(q.queuedKeys) == 0 && q.busyWorkers == 0 }
 
 // Add queues key immediately.
 func (q *WorkQueue[K]) Add(key K) {
@@ -127,9 +128,9 @@ func (q *WorkQueue[K]) NumRequeues(key K) int { return q.failures[key] }
 func (q *WorkQueue[K]) nextDelay(key K) time.Duration {
 	failed := q.failures[key]
 	q.failures[key] = failed + 1
-	delay := q.limits.Max
-	if failed < 40 && q.limits.Base<<failed>>failed == q.limits.Base { // guard against overflow
-		delay = min(q.limits.Base<<failed, q.limits.Max)
+	delay := q.limits.MaxDelay
+	if failed < 40 && q.limits.BaseDelay<<failed>>failed == q.limits.BaseDelay { // guard against overflow
+		delay = min(q.limits.BaseDelay<<failed, q.limits.MaxDelay)
 	}
 	if q.limits.Interval > 0 {
 		now := q.scope.Now()
@@ -149,35 +150,35 @@ func (q *WorkQueue[K]) item(key K) *queueItem {
 }
 
 func (q *WorkQueue[K]) enqueue(key K) {
-	q.order = append(q.order, key)
+	q.queuedKeys = append(q.queuedKeys, key)
 	q.startWorker()
 }
 
 func (q *WorkQueue[K]) startWorker() {
-	if q.sync != nil && q.busy < q.workers {
-		q.busy++
-		q.scope.Go(q.name, q.work)
+	if q.sync != nil && q.busyWorkers < q.workers {
+		q.busyWorkers++
+		q.scope.Go(q.name, q.runWorker)
 	}
 }
 
-// work syncs keys until the queue is empty.
-func (q *WorkQueue[K]) work(p *sim.Proc) {
-	for len(q.order) > 0 {
-		key := q.order[0]
+// runWorker syncs keys until the queue is empty.
+func (q *WorkQueue[K]) runWorker(p *sim.Proc) {
+	for len(q.queuedKeys) > 0 {
+		key := q.queuedKeys[0]
 		var none K
-		q.order[0] = none
-		q.order = q.order[1:]
+		q.queuedKeys[0] = none
+		q.queuedKeys = q.queuedKeys[1:]
 		item := q.items[key]
 		item.waiting, item.processing = false, true
-		p.Because(item.cause)
+		p.SetCause(item.cause)
 		q.sync(p, key)
 		item.processing = false
 		switch {
 		case item.waiting:
-			q.order = append(q.order, key)
+			q.queuedKeys = append(q.queuedKeys, key)
 		case !item.timer.Pending():
 			delete(q.items, key)
 		}
 	}
-	q.busy--
+	q.busyWorkers--
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func TestFailedKeyIsRetriedWithExponentialBackoff(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	q := NewWorkQueue[string](b.client.Scope(), DefaultRateLimits())
 	var at []time.Duration
 	q.RunRetrying("test", 1, 0, func(p *sim.Proc, _ string) error {
@@ -31,8 +31,8 @@ func TestFailedKeyIsRetriedWithExponentialBackoff(t *testing.T) {
 }
 
 func TestRetryDelayIsCappedAndResetByForget(t *testing.T) {
-	b := newFixture(t)
-	q := NewWorkQueue[string](b.client.Scope(), RateLimits{Base: 5 * time.Millisecond, Max: 1000 * time.Second})
+	b := newInformerFixture(t)
+	q := NewWorkQueue[string](b.client.Scope(), RetryRateLimits{BaseDelay: 5 * time.Millisecond, MaxDelay: 1000 * time.Second})
 	for range 50 {
 		assert.LessOrEqual(t, q.nextDelay("a"), 1000*time.Second)
 	}
@@ -43,7 +43,7 @@ func TestRetryDelayIsCappedAndResetByForget(t *testing.T) {
 
 // Across all keys, the first 100 retries are not throttled. After that, the limit is 10 per second.
 func TestOverallBucketLimitsRetriesOfManyKeys(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	q := NewWorkQueue[string](b.client.Scope(), DefaultRateLimits())
 	var last time.Duration
 	for i := range 120 {
@@ -53,7 +53,7 @@ func TestOverallBucketLimitsRetriesOfManyKeys(t *testing.T) {
 }
 
 func TestKeyDroppedAfterMaxRetries(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	q := NewWorkQueue[string](b.client.Scope(), DefaultRateLimits())
 	tries := 0
 	q.RunRetrying("test", 1, 15, func(*sim.Proc, string) error { tries++; return errors.New("no") })
@@ -106,7 +106,7 @@ func TestWorkQueueProperties(t *testing.T) {
 }
 
 func TestSlowStartStopsAfterTheFirstFailedBatch(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	var called []int
 	var succeeded int
 	b.kernel.Root().Go("test", func(p *sim.Proc) {
@@ -125,7 +125,7 @@ func TestSlowStartStopsAfterTheFirstFailedBatch(t *testing.T) {
 }
 
 func TestExpectationsAreSatisfiedWhenObservedOrExpired(t *testing.T) {
-	b := newFixture(t)
+	b := newInformerFixture(t)
 	x := NewExpectations(b.kernel)
 	owner, pod := Key{Namespace: "default", Name: "rs"}, Key{Namespace: "default", Name: "rs-1"}
 	x.ExpectCreations(owner, 2)

@@ -11,40 +11,40 @@ import (
 
 // Connection is the simulated counterpart of a real client's TCP connection.
 type Connection struct {
-	Number           int
-	Address          string            // the simulated address that the client dialed
-	Process          *hardware.Process // simulated process that represents the client; exits when the connection ends
-	Conn             *hardware.Conn    // nil until the dial has completed
-	clients          *Clients
-	handler          Handler
-	calls            []*Call     // calls in progress, oldest first
-	changeStart      sim.EventID // trace event of the first request in the connection's latest Change
-	lastChangeTime   sim.Time    // time of the connection's most recent mutating request
-	awaitingGreeting bool        // the server has accepted the connection but is not serving yet
+	Number                  int
+	Address                 string            // the simulated address that the client dialed
+	ClientProcess           *hardware.Process // simulated process that represents the client; exits when the connection ends
+	SimulatedConn           *hardware.Conn    // nil until the dial has completed
+	clients                 *Clients
+	handler                 Handler
+	calls                   []*Call     // calls in progress, oldest first
+	userActionStartEvent    sim.EventID // trace event of the first request in the connection's latest Change
+	lastMutationTime        sim.Time    // time of the connection's most recent mutating request
+	awaitingServerHandshake bool        // the server has accepted the connection but is not serving yet
 }
 
 func (cs *Clients) connect(m *Message) {
 	c := &Connection{Number: m.Connection, Address: m.Address, clients: cs}
-	cs.open = append(cs.open, c)
-	c.Process = cs.machine.StartHidden("client", func(p *hardware.Process) {
-		p.Dial(m.Address, sim.Forever, func(conn *hardware.Conn, err error) {
-			c.Conn = conn
+	cs.openConnections = append(cs.openConnections, c)
+	c.ClientProcess = cs.machine.StartHiddenProcess("client", func(p *hardware.Process) {
+		p.Dial(m.Address, sim.NoTimeout, func(conn *hardware.Conn, err error) {
+			c.SimulatedConn = conn
 			if err != nil {
 				c.notifyConnected(err)
 				c.close()
 				return
 			}
 			c.handler = cs.protocols[m.API](c)
-			if !c.awaitingGreeting {
+			if !c.awaitingServerHandshake {
 				c.notifyConnected(nil)
 			}
 		})
 	})
-	if !c.Process.Alive() { // the administrator's machine is powered off
-		c.Lost(hardware.ErrUnreachable)
+	if !c.ClientProcess.Alive() { // the administrator's machine is powered off
+		c.NotifyLost(hardware.ErrUnreachable)
 		return
 	}
-	c.Process.Scope().OnKill(func() { c.Lost(hardware.ErrReset) })
+	c.ClientProcess.Scope().OnKill(func() { c.NotifyLost(hardware.ErrReset) })
 }
 
 func (c *Connection) notifyConnected(err error) {
@@ -53,12 +53,12 @@ func (c *Connection) notifyConnected(err error) {
 	}
 }
 
-// AwaitGreeting lets a Protocol delay the client's handshake until the returned function is called. In the meantime, a
+// DelayHandshake lets a Protocol delay the client's handshake until the returned function is called. In the meantime, a
 // client with several endpoints uses the others.
-func (c *Connection) AwaitGreeting() (done func()) {
-	c.awaitingGreeting = true
+func (c *Connection) DelayHandshake() (done func()) {
+	c.awaitingServerHandshake = true
 	return func() {
-		c.awaitingGreeting = false
+		c.awaitingServerHandshake = false
 		// If handler is nil, the greeting arrived before the dial completed, and connect notifies the peer.
 		if c.handler != nil {
 			c.notifyConnected(nil)
@@ -66,39 +66,39 @@ func (c *Connection) AwaitGreeting() (done func()) {
 	}
 }
 
-// Lost notifies the client that the simulated connection has ended, and terminates all of its calls.
-func (c *Connection) Lost(err error) {
+// NotifyLost notifies the client that the simulated connection has ended, and terminates all of its calls.
+func (c *Connection) NotifyLost(err error) {
 	if peer := c.clients.Peer; c.close() && peer != nil {
-		peer.Lost(c.Number, err)
+		peer.ConnectionLost(c.Number, err)
 	}
 }
 
 // close closes the connection and reports whether it was open.
 func (c *Connection) close() bool {
-	i := slices.Index(c.clients.open, c)
+	i := slices.Index(c.clients.openConnections, c)
 	if i < 0 {
 		return false
 	}
-	c.clients.open, c.calls = slices.Delete(c.clients.open, i, i+1), nil
-	if c.Process.Alive() {
-		c.Process.Exit(0, "the connection has ended")
+	c.clients.openConnections, c.calls = slices.Delete(c.clients.openConnections, i, i+1), nil
+	if c.ClientProcess.Alive() {
+		c.ClientProcess.Exit(0, "the connection has ended")
 	}
 	return true
 }
 
 func (c *Connection) startCall(m *Message) {
-	if c.handler == nil || c.awaitingGreeting { // only a hand-written recording sends a request before it is connected
+	if c.handler == nil || c.awaitingServerHandshake { // only a hand-written recording sends a request before it is connected
 		return
 	}
-	call := &Call{Message: m, connection: c, scope: c.Process.Scope().Child("call")}
+	call := &Call{Message: m, connection: c, scope: c.ClientProcess.Scope().Child("call")}
 	if m.Streaming {
-		call.bodyMessages = sim.NewQueue[*Message](c.Process.Kernel())
+		call.bodyMessages = sim.NewQueue[*Message](c.ClientProcess.Kernel())
 	}
 	c.calls = append(c.calls, call)
 	call.scope.Go("request", func(p *sim.Proc) {
 		err := c.handler(p, call)
 		if peer := call.peer(); peer != nil {
-			peer.End(c.Number, m.Call, call.Trailer, err)
+			peer.EndResponse(c.Number, m.Call, call.Trailer, err)
 		}
 		call.end()
 	})
@@ -126,7 +126,7 @@ const (
 // Call is one request and its response.
 type Call struct {
 	*Message              // the request
-	Waiting      WaitKind // what the client is waiting for; updated by streaming handlers
+	WaitKind     WaitKind // what the client is waiting for; updated by streaming handlers
 	Trailer      Header   // sent to the client when the handler returns
 	connection   *Connection
 	scope        *sim.Scope
@@ -134,7 +134,7 @@ type Call struct {
 }
 
 func (c *Call) receive(m *Message) {
-	if m.Action == Cancel {
+	if m.Action == ActionCancel {
 		c.end()
 	} else if c.bodyMessages != nil {
 		c.bodyMessages.Put(m)
@@ -154,13 +154,13 @@ func (c *Call) peer() Peer {
 	return c.connection.clients.Peer
 }
 
-// Next waits for the next chunk of a streaming request body; ok is false once the client has finished sending.
-func (c *Call) Next(p *sim.Proc) (data string, ok bool) {
+// NextBodyChunk waits for the next chunk of a streaming request body; ok is false once the client has finished sending.
+func (c *Call) NextBodyChunk(p *sim.Proc) (data string, ok bool) {
 	if c.bodyMessages == nil {
 		return "", false
 	}
-	m, ok := c.bodyMessages.Get(p, sim.Forever)
-	if !ok || m.Action == Finish {
+	m, ok := c.bodyMessages.Get(p, sim.NoTimeout)
+	if !ok || m.Action == ActionFinishBody {
 		c.bodyMessages = nil
 		return "", false
 	}
@@ -174,7 +174,7 @@ func (c *Call) HasPeer() bool { return c.peer() != nil }
 // WriteHeader sends the status code and header of the response.
 func (c *Call) WriteHeader(status int, header Header) {
 	if peer := c.peer(); peer != nil {
-		peer.Head(c.Connection, c.Call, status, header)
+		peer.WriteHeader(c.Connection, c.Call, status, header)
 	}
 }
 
@@ -185,17 +185,17 @@ func (c *Call) Write(data []byte) {
 	}
 }
 
-// RealURL translates a simulated URL to one that a real client can reach, or returns it unchanged if there is none. The
+// ToExternalURL translates a simulated URL to one that a real client can reach, or returns it unchanged if there is none. The
 // result varies between sessions, so it must be used only in responses.
-func (c *Call) RealURL(simulated string) string {
-	if translate := c.connection.clients.RealURL; translate != nil {
+func (c *Call) ToExternalURL(simulated string) string {
+	if translate := c.connection.clients.ToExternalURL; translate != nil {
 		return translate(simulated)
 	}
 	return simulated
 }
 
-// Client returns the name of the calling program, such as kubectl or helm, based on its User-Agent.
-func (c *Call) Client() string {
+// ClientProgramName returns the name of the calling program, such as kubectl or helm, based on its User-Agent.
+func (c *Call) ClientProgramName() string {
 	name, _, _ := strings.Cut(c.Header.Get("User-Agent"), "/")
 	name = strings.TrimSpace(name)
 	switch name {
@@ -207,31 +207,31 @@ func (c *Call) Client() string {
 	return name
 }
 
-// Change represents one user action, such as kubectl apply. The action may consist of several mutating requests in
+// UserAction represents one user action, such as kubectl apply. The action may consist of several mutating requests in
 // quick succession; Change records the first.
-type Change struct {
+type UserAction struct {
 	Request *Message
 	Summary string // for example, "kubectl: delete pod/default/web"
 }
 
-// changeGap is how long a connection must go without a mutating request before the next one starts a new Change. A
+// minGapBetweenUserActions is how long a connection must go without a mutating request before the next one starts a new Change. A
 // heuristic: it exceeds the 2s between leader election Lease renewals, which are not user actions.
-const changeGap = 5 * time.Second
+const minGapBetweenUserActions = 5 * time.Second
 
-// RecordChange emits a trace event for a mutating request and makes it the cause of what follows. request is a short
+// TraceMutatingRequest emits a trace event for a mutating request and makes it the cause of what follows. request is a short
 // description, such as "delete pod/default/web".
-func (c *Call) RecordChange(request string) {
-	e := sim.Event{Level: sim.Fault, Reason: "ClientRequest", Object: "client/" + c.Client(), Message: request}
-	e.Name = c.Client() + ": " + request
+func (c *Call) TraceMutatingRequest(request string) {
+	e := sim.Event{Level: sim.LevelFault, Reason: "ClientRequest", Object: "client/" + c.ClientProgramName(), Message: request}
+	e.Name = c.ClientProgramName() + ": " + request
 	conn, kernel := c.connection, c.scope.Kernel()
-	if conn.changeStart != 0 && kernel.Now().Sub(conn.lastChangeTime) < changeGap {
-		e.Since = conn.changeStart
+	if conn.userActionStartEvent != 0 && kernel.Now().Sub(conn.lastMutationTime) < minGapBetweenUserActions {
+		e.Since = conn.userActionStartEvent
 	}
 	id := c.scope.Emit(e)
-	conn.lastChangeTime = kernel.Now()
+	conn.lastMutationTime = kernel.Now()
 	if e.Since == 0 {
-		conn.changeStart = id
-		conn.clients.Changes = append(conn.clients.Changes, Change{c.Message, e.Name})
+		conn.userActionStartEvent = id
+		conn.clients.UserActions = append(conn.clients.UserActions, UserAction{c.Message, e.Name})
 	}
-	kernel.Because(id)
+	kernel.SetCause(id)
 }

@@ -22,23 +22,23 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Action is the type of a client Message.
-type Action string
+// MessageAction is the type of a client Message.
+type MessageAction string
 
 // The actions that a client can take.
 const (
-	Connect Action = "connect" // opens a connection
-	Request Action = "request" // starts a call
-	Send    Action = "send"    // sends more data on a streaming call
-	Finish  Action = "finish"  // ends the request body of a streaming call; the response continues
-	Cancel  Action = "cancel"  // cancels a call
-	Close   Action = "close"   // closes the connection
+	ActionConnect    MessageAction = "connect" // opens a connection
+	ActionRequest    MessageAction = "request" // starts a call
+	ActionSend       MessageAction = "send"    // sends more data on a streaming call
+	ActionFinishBody MessageAction = "finish"  // ends the request body of a streaming call; the response continues
+	ActionCancel     MessageAction = "cancel"  // cancels a call
+	ActionClose      MessageAction = "close"   // closes the connection
 )
 
 // The APIs that a connection can use.
 const (
-	Kubernetes = "kubernetes"
-	Etcd       = "etcd"
+	KubernetesAPI = "kubernetes"
+	EtcdAPI       = "etcd"
 )
 
 // Port is a simulated address that real clients can dial.
@@ -48,22 +48,22 @@ type Port struct {
 	Address string // for example, lb-1:6443
 }
 
-// PortsOf lists the ports of a cluster. The first is the API endpoint that administrators use.
-func PortsOf(c *spec.ClusterSpec) []Port {
+// ClusterPorts lists the ports of a cluster. The first is the API endpoint that administrators use.
+func ClusterPorts(c *spec.ClusterSpec) []Port {
 	const etcdPort = 2379
-	ports := []Port{{"", Kubernetes, c.Endpoint()}}
+	ports := []Port{{"", KubernetesAPI, c.ControlPlaneEndpoint()}}
 	for _, m := range c.Machines() {
 		switch address := fmt.Sprintf("%s:%d", m.Name, spec.APIPort); {
-		case !m.Has(spec.RoleControlPlane):
-		case address == c.Endpoint():
+		case !m.HasRole(spec.RoleControlPlane):
+		case address == c.ControlPlaneEndpoint():
 			ports[0].Machine = m.Name
 		default:
-			ports = append(ports, Port{m.Name, Kubernetes, address})
+			ports = append(ports, Port{m.Name, KubernetesAPI, address})
 		}
 	}
 	for _, m := range c.Machines() {
-		if m.Has(spec.RoleEtcd) {
-			ports = append(ports, Port{m.Name, Etcd, fmt.Sprintf("%s:%d", m.Name, etcdPort)})
+		if m.HasRole(spec.RoleEtcd) {
+			ports = append(ports, Port{m.Name, EtcdAPI, fmt.Sprintf("%s:%d", m.Name, etcdPort)})
 		}
 	}
 	return ports
@@ -72,7 +72,7 @@ func PortsOf(c *spec.ClusterSpec) []Port {
 // Message describes one action of a real client.
 type Message struct {
 	At         time.Duration // time since the start of the run
-	Action     Action
+	Action     MessageAction
 	Connection int // connection number, starting at 1
 	Call       int // call number within the connection, starting at 1; 0 for Connect and Close
 
@@ -99,14 +99,14 @@ func (h Header) Get(name string) string {
 type Peer interface {
 	// Connected reports the result of the dial: nil, or an error from hardware.Process.Dial.
 	Connected(connection int, err error)
-	// Lost reports that the server side closed or reset the connection. All of its calls have ended too.
-	Lost(connection int, err error)
-	// Head sends the status code and header of a call's response.
-	Head(connection, call int, status int, header Header)
+	// ConnectionLost reports that the server side closed or reset the connection. All of its calls have ended too.
+	ConnectionLost(connection int, err error)
+	// WriteHeader sends the status code and header of a call's response.
+	WriteHeader(connection, call int, status int, header Header)
 	// Write appends data to the response body. The peer may retain data.
 	Write(connection, call int, data []byte)
-	// End completes the response with an optional trailer. If err is not nil, the response is aborted.
-	End(connection, call int, trailer Header, err error)
+	// EndResponse completes the response with an optional trailer. If err is not nil, the response is aborted.
+	EndResponse(connection, call int, trailer Header, err error)
 }
 
 // Handler serves one call in a simulated process. If the client cancels the call or the connection ends, the process is
@@ -114,20 +114,20 @@ type Peer interface {
 type Handler func(p *sim.Proc, call *Call) error
 
 // Protocol takes over a newly established connection and returns the handler for its calls. It must call
-// Connection.Lost when the simulated connection ends.
+// Connection.NotifyLost when the simulated connection ends.
 type Protocol func(c *Connection) Handler
 
 // Clients tracks the real clients that are connected to one run.
 type Clients struct {
 	// Peer receives the responses. It is nil if they are discarded, as in a replay.
-	Peer    Peer
-	Changes []Change // the user actions so far, oldest first
-	// RealURL, if not nil, translates a simulated URL to one that real clients can reach. It is used only in responses.
-	RealURL func(simulated string) string
+	Peer        Peer
+	UserActions []UserAction // the user actions so far, oldest first
+	// ToExternalURL, if not nil, translates a simulated URL to one that real clients can reach. It is used only in responses.
+	ToExternalURL func(simulated string) string
 
-	machine   *hardware.Machine
-	protocols map[string]Protocol
-	open      []*Connection // open connections, oldest first
+	machine         *hardware.Machine
+	protocols       map[string]Protocol
+	openConnections []*Connection // open connections, oldest first
 }
 
 // New returns a Clients whose connections originate from the given machine. protocols maps each API name to its
@@ -139,16 +139,16 @@ func New(from *hardware.Machine, protocols map[string]Protocol) *Clients {
 // Receive applies a client's action to the simulation. Call it between two events, at the message's time. Messages for
 // a connection or call that has already ended are ignored, since the client may not have known.
 func (cs *Clients) Receive(m *Message) {
-	if m.Action == Connect {
+	if m.Action == ActionConnect {
 		cs.connect(m)
 		return
 	}
 	c := cs.findConnection(m.Connection)
 	switch {
 	case c == nil:
-	case m.Action == Close:
+	case m.Action == ActionClose:
 		c.close()
-	case m.Action == Request:
+	case m.Action == ActionRequest:
 		c.startCall(m)
 	default:
 		if call := c.findCall(m.Call); call != nil {
@@ -157,23 +157,23 @@ func (cs *Clients) Receive(m *Message) {
 	}
 }
 
-// Open returns the connections that are open or being dialed, oldest first. The caller must not modify the slice.
-func (cs *Clients) Open() []*Connection { return cs.open }
+// OpenConnections returns the connections that are open or being dialed, oldest first. The caller must not modify the slice.
+func (cs *Clients) OpenConnections() []*Connection { return cs.openConnections }
 
-// Waiting reports whether any client is waiting for a connection or response, and whether any is waiting for an object
+// AnyWaiting reports whether any client is waiting for a connection or response, and whether any is waiting for an object
 // to change.
-func (cs *Clients) Waiting() (forResponse, forChange bool) {
-	for _, c := range cs.open {
-		forResponse = forResponse || c.Conn == nil || c.awaitingGreeting
+func (cs *Clients) AnyWaiting() (forResponse, forChange bool) {
+	for _, c := range cs.openConnections {
+		forResponse = forResponse || c.SimulatedConn == nil || c.awaitingServerHandshake
 		for _, call := range c.calls {
-			forResponse, forChange = forResponse || call.Waiting == WaitForResponse, forChange || call.Waiting == WaitForChange
+			forResponse, forChange = forResponse || call.WaitKind == WaitForResponse, forChange || call.WaitKind == WaitForChange
 		}
 	}
 	return forResponse, forChange
 }
 
 func (cs *Clients) findConnection(number int) *Connection {
-	for _, c := range cs.open {
+	for _, c := range cs.openConnections {
 		if c.Number == number {
 			return c
 		}

@@ -14,18 +14,18 @@ import (
 
 // recordedMessage is the JSON form of a Message in a recording. A body that is not printable text is stored in Binary.
 type recordedMessage struct {
-	At         string `json:"at"`
-	Action     Action `json:"does"`
-	Connection int    `json:"connection"`
-	Call       int    `json:"call,omitempty"`
-	API        string `json:"api,omitempty"`
-	Address    string `json:"address,omitempty"`
-	Method     string `json:"method,omitempty"`
-	URL        string `json:"url,omitempty"`
-	Header     Header `json:"header,omitempty"`
-	Streaming  bool   `json:"streams,omitempty"`
-	Body       string `json:"body,omitempty"`
-	Binary     []byte `json:"base64,omitempty"`
+	At         string        `json:"at"`
+	Action     MessageAction `json:"does"`
+	Connection int           `json:"connection"`
+	Call       int           `json:"call,omitempty"`
+	API        string        `json:"api,omitempty"`
+	Address    string        `json:"address,omitempty"`
+	Method     string        `json:"method,omitempty"`
+	URL        string        `json:"url,omitempty"`
+	Header     Header        `json:"header,omitempty"`
+	Streaming  bool          `json:"streams,omitempty"`
+	Body       string        `json:"body,omitempty"`
+	BinaryBody []byte        `json:"base64,omitempty"`
 }
 
 // FormatRecording encodes messages as text, with one JSON object per line.
@@ -37,7 +37,7 @@ func FormatRecording(messages []*Message) string {
 		l := recordedMessage{m.At.String(), m.Action, m.Connection, m.Call, m.API, m.Address, m.Method, m.URL, m.Header, m.Streaming,
 			m.Body, nil}
 		if !utf8.ValidString(m.Body) || strings.ContainsFunc(m.Body, isUnprintable) {
-			l.Body, l.Binary = "", []byte(m.Body)
+			l.Body, l.BinaryBody = "", []byte(m.Body)
 		}
 		_ = out.Encode(l) // cannot fail: the value contains only strings and numbers
 	}
@@ -54,18 +54,18 @@ func isUnprintable(r rune) bool {
 func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
 	number := 0
 	last := time.Duration(0)
-	seen := openingMessages{}
+	seen := openingMessagesByCall{}
 	for text := range strings.Lines(text) {
 		number++
 		if strings.TrimSpace(text) == "" {
 			continue
 		}
-		m, err := readLine(text)
+		m, err := parseRecordingLine(text)
 		if err == nil && m.At < last {
 			err = fmt.Errorf("at: %s is before the line above (%s)", m.At, last)
 		}
 		if err == nil {
-			err = cmp.Or(seen.add(m), checkPort(m, ports))
+			err = cmp.Or(seen.add(m), checkPortServesAPI(m, ports))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", number, err)
@@ -75,15 +75,15 @@ func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
 	return messages, nil
 }
 
-// openingMessages maps a (connection, call) number pair to the Connect or Request message that opened it. Entries are
+// openingMessagesByCall maps a (connection, call) number pair to the Connect or Request message that opened it. Entries are
 // never removed, because a real client may send a final message after the end.
-type openingMessages map[[2]int]*Message
+type openingMessagesByCall map[[2]int]*Message
 
 // add records m. It returns an error if m reuses a number or refers to a connection or call that no earlier line
 // opened.
-func (b openingMessages) add(m *Message) error {
+func (b openingMessagesByCall) add(m *Message) error {
 	connection, call := b[[2]int{m.Connection, 0}], b[[2]int{m.Connection, m.Call}]
-	ofCall, begins := m.Action != Connect && m.Action != Close, m.Action == Connect || m.Action == Request
+	ofCall, begins := m.Action != ActionConnect && m.Action != ActionClose, m.Action == ActionConnect || m.Action == ActionRequest
 	switch {
 	case m.Connection < 1:
 		return fmt.Errorf("connection: %d, want a number from 1 on", m.Connection)
@@ -91,26 +91,26 @@ func (b openingMessages) add(m *Message) error {
 		return fmt.Errorf("call: %d, want a number from 1 on", m.Call)
 	case !ofCall && m.Call != 0:
 		return fmt.Errorf("call: a line that does %q has no call", m.Action)
-	case m.Action != Connect && connection == nil:
+	case m.Action != ActionConnect && connection == nil:
 		return fmt.Errorf("connection: no line above opens connection %d", m.Connection)
-	case m.Action == Connect && connection != nil:
+	case m.Action == ActionConnect && connection != nil:
 		return fmt.Errorf("connection: %d was opened at %s already; each connection needs its own number", m.Connection,
 			connection.At)
-	case m.Action == Request && call != nil:
+	case m.Action == ActionRequest && call != nil:
 		return fmt.Errorf("call: %d was begun at %s already; each call needs its own number", m.Call, call.At)
 	case begins:
 		b[[2]int{m.Connection, m.Call}] = m
 	case call == nil:
 		return fmt.Errorf("call: no line above begins call %d on connection %d", m.Call, m.Connection)
-	case (m.Action == Send || m.Action == Finish) && !call.Streaming:
+	case (m.Action == ActionSend || m.Action == ActionFinishBody) && !call.Streaming:
 		return fmt.Errorf(`does: %q, but the request of call %d lacks "streams":true`, m.Action, m.Call)
 	}
 	return nil
 }
 
-// checkPort returns an error if m dials an address at which the cluster does not serve the requested API.
-func checkPort(m *Message, ports []Port) error {
-	if m.Action != Connect {
+// checkPortServesAPI returns an error if m dials an address at which the cluster does not serve the requested API.
+func checkPortServesAPI(m *Message, ports []Port) error {
+	if m.Action != ActionConnect {
 		return nil
 	}
 	var addresses []string
@@ -126,7 +126,7 @@ func checkPort(m *Message, ports []Port) error {
 		cmp.Or(strings.Join(addresses, ", "), "no address"))
 }
 
-func readLine(text string) (*Message, error) {
+func parseRecordingLine(text string) (*Message, error) {
 	var l recordedMessage
 	in := json.NewDecoder(strings.NewReader(text))
 	in.DisallowUnknownFields()
@@ -137,17 +137,17 @@ func readLine(text string) (*Message, error) {
 		return nil, errors.New("want one JSON object on each line, and nothing after it")
 	}
 	at, err := time.ParseDuration(l.At)
-	actions := []Action{Connect, Request, Send, Finish, Cancel, Close}
+	actions := []MessageAction{ActionConnect, ActionRequest, ActionSend, ActionFinishBody, ActionCancel, ActionClose}
 	switch {
 	case err != nil || at <= 0:
 		return nil, fmt.Errorf("at: %q, want a time after the start, such as 1m5.2s", l.At)
 	case !slices.Contains(actions, l.Action):
 		return nil, fmt.Errorf("does: %q, want one of %s", l.Action, actions)
-	case l.Action == Connect && l.API != Kubernetes && l.API != Etcd:
-		return nil, fmt.Errorf("api: %q, want %s or %s", l.API, Kubernetes, Etcd)
-	case l.Action == Request && (l.Method == "" || !strings.HasPrefix(l.URL, "/")):
+	case l.Action == ActionConnect && l.API != KubernetesAPI && l.API != EtcdAPI:
+		return nil, fmt.Errorf("api: %q, want %s or %s", l.API, KubernetesAPI, EtcdAPI)
+	case l.Action == ActionRequest && (l.Method == "" || !strings.HasPrefix(l.URL, "/")):
 		return nil, errors.New("a request needs a method, and a url that begins with /")
 	}
 	return &Message{at, l.Action, l.Connection, l.Call, l.API, l.Address, l.Method, l.URL, l.Header, l.Streaming,
-		l.Body + string(l.Binary)}, nil
+		l.Body + string(l.BinaryBody)}, nil
 }

@@ -19,9 +19,9 @@ type Certificate struct {
 }
 
 const (
-	certificateBegin = "-----BEGIN CERTIFICATE-----\n"
-	notBeforePrefix  = "Not Before: "
-	notAfterPrefix   = "Not After: "
+	certificatePEMHeader = "-----BEGIN CERTIFICATE-----\n"
+	notBeforePrefix      = "Not Before: "
+	notAfterPrefix       = "Not After: "
 )
 
 // PEM returns the contents of the certificate file. In place of signed data, the file lists the fields as plain text.
@@ -33,7 +33,7 @@ func (c Certificate) PEM() []byte {
 	if !c.NotAfter.IsZero() {
 		end += notAfterPrefix + c.NotAfter.UTC().Format(time.RFC3339) + "\n"
 	}
-	return fmt.Appendf(nil, "%sIssuer: CN=%s\n%sSubject: CN=%s\n-----END CERTIFICATE-----\n", certificateBegin, c.Issuer,
+	return fmt.Appendf(nil, "%sIssuer: CN=%s\n%sSubject: CN=%s\n-----END CERTIFICATE-----\n", certificatePEMHeader, c.Issuer,
 		end, c.Subject)
 }
 
@@ -42,8 +42,8 @@ func (c Certificate) Expired(now time.Time) bool {
 	return !c.NotAfter.IsZero() && now.After(c.NotAfter)
 }
 
-// Check returns crypto/x509's error if the certificate is not valid at the given time, and nil otherwise.
-func (c Certificate) Check(now time.Time) error {
+// CheckValidityPeriod returns crypto/x509's error if the certificate is not valid at the given time, and nil otherwise.
+func (c Certificate) CheckValidityPeriod(now time.Time) error {
 	side, limit := "before", c.NotBefore
 	if c.Expired(now) {
 		side, limit = "after", c.NotAfter
@@ -54,8 +54,8 @@ func (c Certificate) Check(now time.Time) error {
 		now.UTC().Format(time.RFC3339), side, limit.UTC().Format(time.RFC3339))
 }
 
-// PrivateKey returns the contents of the key file for a certificate with the given subject.
-func PrivateKey(subject string) []byte {
+// PrivateKeyPEM returns the contents of the key file for a certificate with the given subject.
+func PrivateKeyPEM(subject string) []byte {
 	return fmt.Appendf(nil, "-----BEGIN RSA PRIVATE KEY-----\nCN=%s\n-----END RSA PRIVATE KEY-----\n", subject)
 }
 
@@ -65,7 +65,7 @@ var ErrNoCertificate = errors.New("tls: failed to find any PEM data in certifica
 // ParseCertificate parses a certificate file. It returns ErrNoCertificate if the file contains none.
 func ParseCertificate(file []byte) (c Certificate, err error) {
 	text := string(file)
-	if !strings.Contains(text, certificateBegin) {
+	if !strings.Contains(text, certificatePEMHeader) {
 		return c, ErrNoCertificate
 	}
 	for line := range strings.Lines(text) {
@@ -89,28 +89,28 @@ func ParseCertificate(file []byte) (c Certificate, err error) {
 // Models certificate signing requests (PKCS #10, RFC 2986) as created by openssl req. Leaves out: all fields except the
 // subject.
 
-const csrBegin = "-----BEGIN CERTIFICATE REQUEST-----\n"
+const csrPEMHeader = "-----BEGIN CERTIFICATE REQUEST-----\n"
 
-// CertificateRequest returns the contents of a CSR file. subject has the same format as Certificate.Subject.
-func CertificateRequest(subject string) []byte {
-	return []byte(csrBegin + "Subject: CN=" + subject + "\n-----END CERTIFICATE REQUEST-----\n")
+// CertificateRequestPEM returns the contents of a CSR file. subject has the same format as Certificate.Subject.
+func CertificateRequestPEM(subject string) []byte {
+	return []byte(csrPEMHeader + "Subject: CN=" + subject + "\n-----END CERTIFICATE REQUEST-----\n")
 }
 
-// ErrNoRequest is returned for a file that contains no certificate signing request (client-go util/certificate/csr
+// ErrNoCertificateRequest is returned for a file that contains no certificate signing request (client-go util/certificate/csr
 // ParseCSR, v0.36).
-var ErrNoRequest = errors.New("PEM block type must be CERTIFICATE REQUEST")
+var ErrNoCertificateRequest = errors.New("PEM block type must be CERTIFICATE REQUEST")
 
-// ParseCertificateRequest returns the subject of a CSR created by CertificateRequest or by the real openssl. It returns
+// ParseCertificateRequest returns the subject of a CSR created by CertificateRequestPEM or by the real openssl. It returns
 // ErrNoRequest if the file contains no CSR, or a parse error if the CSR is malformed.
 func ParseCertificateRequest(file []byte) (subject string, err error) {
 	text := string(file)
-	if _, rest, plain := strings.Cut(text, csrBegin+"Subject: CN="); plain {
+	if _, rest, plain := strings.Cut(text, csrPEMHeader+"Subject: CN="); plain {
 		subject, _, _ = strings.Cut(rest, "\n")
 		return subject, nil
 	}
 	block, _ := pem.Decode(file)
 	if block == nil || block.Type != "CERTIFICATE REQUEST" {
-		return "", ErrNoRequest
+		return "", ErrNoCertificateRequest
 	}
 	var request struct {
 		Info struct {
@@ -127,17 +127,17 @@ func ParseCertificateRequest(file []byte) (subject string, err error) {
 	}
 	var name pkix.Name
 	name.FillFromRDNSequence(&request.Info.Subject)
-	return Subject(name.CommonName, name.Organization), nil
+	return CertificateSubject(name.CommonName, name.Organization), nil
 }
 
-// Subject returns the certificate subject for a user name and organizations, which Kubernetes treats as the user's
+// CertificateSubject returns the certificate subject for a user name and organizations, which Kubernetes treats as the user's
 // groups.
-func Subject(name string, organizations []string) string {
+func CertificateSubject(name string, organizations []string) string {
 	return strings.Join(append([]string{name}, organizations...), ", O=")
 }
 
-// Owner returns the common name and organizations in the certificate's subject.
-func (c Certificate) Owner() (name string, organizations []string) {
+// NameAndOrganizations returns the common name and organizations in the certificate's subject.
+func (c Certificate) NameAndOrganizations() (name string, organizations []string) {
 	parts := strings.Split(c.Subject, ", ")
 	for _, part := range parts[1:] {
 		if group, is := strings.CutPrefix(part, "O="); is && !slices.Contains(organizations, group) {

@@ -44,8 +44,8 @@ func (p *Process) Listen(port int, accept func(*Conn)) (*Listener, error) {
 	return l, nil
 }
 
-// Listening returns the machine's listening processes, keyed by port.
-func (m *Machine) Listening() map[int]*Process {
+// ListenersByPort returns the machine's listening processes, keyed by port.
+func (m *Machine) ListenersByPort() map[int]*Process {
 	by := map[int]*Process{}
 	for port, l := range m.listeners { // any order: the loop only fills a map
 		by[port] = l.process
@@ -57,10 +57,10 @@ func (m *Machine) Listening() map[int]*Process {
 func (l *Listener) Close() {
 	if m := l.process.machine; m.listeners[l.port] == l {
 		delete(m.listeners, l.port)
-		if m.closedPorts == nil {
-			m.closedPorts = map[int]sim.EventID{}
+		if m.portCloseCauses == nil {
+			m.portCloseCauses = map[int]sim.EventID{}
 		}
-		m.closedPorts[l.port] = m.dc.kernel.Cause()
+		m.portCloseCauses[l.port] = m.datacenter.kernel.Cause()
 	}
 }
 
@@ -71,30 +71,30 @@ type Conn struct {
 	// packet arrives.
 	peer        *Conn
 	net         *network
-	scope       *sim.Scope // the owner's scope
-	receiver    receiver   // handles incoming frames; nil until one is set
-	forwardTo   *Conn      // the connection that a proxy forwards incoming frames to; nil if not proxied
-	lastArrival sim.Time   // arrival time of the last message in flight to this end; later messages cannot overtake it
+	scope       *sim.Scope    // the owner's scope
+	receiver    frameReceiver // handles incoming frames; nil until one is set
+	forwardTo   *Conn         // the connection that a proxy forwards incoming frames to; nil if not proxied
+	lastArrival sim.Time      // arrival time of the last message in flight to this end; later messages cannot overtake it
 	// arrival time of the last in-flight message that is delivered here rather than forwarded directly
-	lastLocalArrival sim.Time
-	lastReceived     sim.Time
-	latency          time.Duration // one-way latency to the peer, without jitter or faults
-	closed           bool
-	local            bool // the peer is on the same machine
+	lastUnforwardedArrival sim.Time
+	lastReceived           sim.Time
+	latency                time.Duration // one-way latency to the peer, without jitter or faults
+	closed                 bool
+	peerOnSameMachine      bool // the peer is on the same machine
 
-	owner          *Sockets
-	ownerIndex     int // index in owner.conns
-	machine        *Machine
-	boot           int // the machine's boot count when the connection was made
-	remote         string
-	source         string // IP address of the pod at the other end; "" if the peer is not a pod
-	onClose        func(error)
-	buffered       []frame // frames that arrived before a receiver was set
-	err            error
-	pinger         quiescedChecker    // the pinger to resume when the connection may fail; see Quiesce
-	retransmission *retransmitState   // nil unless sent data is unacknowledged
-	stall          *stall             // nil unless a partition is blocking the connection
-	floating       *floatingConnState // nil unless the dialed address is a floating IP
+	owner            *Sockets
+	ownerIndex       int // index in owner.conns
+	machine          *Machine
+	machineBootCount int // the machine's boot count when the connection was made
+	remote           string
+	peerPodIP        string // IP address of the pod at the other end; "" if the peer is not a pod
+	onClose          func(error)
+	bufferedFrames   []frame // frames that arrived before a receiver was set
+	err              error
+	quiescedPinger   quiescedChecker      // the pinger to resume when the connection may fail; see Quiesce
+	retransmission   *retransmitState     // nil unless sent data is unacknowledged
+	partitionStall   *partitionStall      // nil unless a partition is blocking the connection
+	floatingIPState  *floatingIPConnState // nil unless the dialed address is a floating IP
 }
 
 // frame is the unit sent over a connection: an HTTP/2-style frame between a Transport and a Server, a plain message, or
@@ -121,71 +121,71 @@ const (
 	frameGoAway // the server accepts no new requests on this connection
 )
 
-// delivery is a packet in flight. Deliveries are recycled.
-type delivery struct {
-	net   *network
-	to    *Conn
-	frame frame
-	next  *delivery
+// packetInFlight is a packet in flight. Deliveries are recycled.
+type packetInFlight struct {
+	net         *network
+	destination *Conn
+	frame       frame
+	next        *packetInFlight
 }
 
-// connect creates both ends of a connection.
-func connect(client, server *Sockets, addr string) (local, remote *Conn) {
-	net := &client.machine.dc.net
-	now := net.dc.kernel.Now()
+// newConnPair creates both ends of a connection.
+func newConnPair(client, server *Sockets, addr string) (local, remote *Conn) {
+	net := &client.machine.datacenter.net
+	now := net.datacenter.kernel.Now()
 	latency := net.latency(client.machine, server.machine)
 	ends := new([2]Conn) // allocate both ends together, since every packet touches both
 	local, remote = &ends[0], &ends[1]
-	*local = Conn{owner: client, machine: client.machine, scope: client.scope, boot: client.machine.boots,
+	*local = Conn{owner: client, machine: client.machine, scope: client.scope, machineBootCount: client.machine.bootCount,
 		remote: addr, lastReceived: now, net: net, latency: latency}
-	*remote = Conn{owner: server, machine: server.machine, scope: server.scope, boot: server.machine.boots,
+	*remote = Conn{owner: server, machine: server.machine, scope: server.scope, machineBootCount: server.machine.bootCount,
 		remote: client.machine.Name, lastReceived: now, net: net, latency: latency}
 	local.peer, remote.peer = remote, local
-	local.local = client.machine == server.machine
-	remote.local = local.local
-	client.attach(local)
-	server.attach(remote)
+	local.peerOnSameMachine = client.machine == server.machine
+	remote.peerOnSameMachine = local.peerOnSameMachine
+	client.addConn(local)
+	server.addConn(remote)
 	return local, remote
 }
 
-// Remote identifies the other end: the dialed address for a client, or the client's machine name for a server.
-func (c *Conn) Remote() string { return c.remote }
+// RemoteName identifies the other end: the dialed address for a client, or the client's machine name for a server.
+func (c *Conn) RemoteName() string { return c.remote }
 
 // RemoteIP returns the address of the pod or the machine at the other end.
-func (c *Conn) RemoteIP() string { return cmp.Or(c.source, c.peer.machine.ip) }
+func (c *Conn) RemoteIP() string { return cmp.Or(c.peerPodIP, c.peer.machine.ip) }
 
 // Closed reports whether this end is closed.
 func (c *Conn) Closed() bool { return c.closed }
 
-// receiver handles the frames that arrive at one end of a connection.
-type receiver interface{ receive(in frame) }
+// frameReceiver handles the frames that arrive at one end of a connection.
+type frameReceiver interface{ receive(in frame) }
 
-type receiverFunc func(any)
+type frameReceiverFunc func(any)
 
-func (fn receiverFunc) receive(in frame) { fn(in.payload) }
+func (fn frameReceiverFunc) receive(in frame) { fn(in.payload) }
 
-// forwarder is a receiver that sends every frame on another connection.
-type forwarder Conn
+// frameForwarder is a receiver that sends every frame on another connection.
+type frameForwarder Conn
 
-func (f *forwarder) receive(in frame) { (*Conn)(f).send(in) }
+func (f *frameForwarder) receive(in frame) { (*Conn)(f).send(in) }
 
-// deliverTo sets the receiver for incoming frames and immediately passes it any buffered frames.
-func (c *Conn) deliverTo(r receiver) {
+// setReceiver sets the receiver for incoming frames and immediately passes it any buffered frames.
+func (c *Conn) setReceiver(r frameReceiver) {
 	c.receiver = r
-	early := c.buffered
-	c.buffered = nil
+	early := c.bufferedFrames
+	c.bufferedFrames = nil
 	for _, in := range early {
 		r.receive(in)
 	}
 }
 
 // OnMessage sets the callback for incoming messages and immediately passes it any buffered messages.
-func (c *Conn) OnMessage(fn func(any)) { c.deliverTo(receiverFunc(fn)) }
+func (c *Conn) OnMessage(fn func(any)) { c.setReceiver(frameReceiverFunc(fn)) }
 
 // Forward relays all incoming frames, including buffered ones, to another connection.
 func (c *Conn) Forward(to *Conn) {
 	c.forwardTo = to
-	c.deliverTo((*forwarder)(to))
+	c.setReceiver((*frameForwarder)(to))
 }
 
 // OnClose sets the callback that runs when the connection ends for any reason other than being closed from this end,
@@ -197,19 +197,21 @@ func (c *Conn) OnClose(fn func(error)) {
 	}
 }
 
-// Unacknowledged reports whether sent data is, or would be, left unacknowledged because the network is cut in either
+// WouldGoUnacknowledged reports whether sent data is, or would be, left unacknowledged because the network is cut in either
 // direction or the peer machine is off or frozen.
-func (c *Conn) Unacknowledged() bool { return c.stall != nil || !c.peer.machine.isResponsive() }
+func (c *Conn) WouldGoUnacknowledged() bool {
+	return c.partitionStall != nil || !c.peer.machine.isResponsive()
+}
 
 // Send sends a message. Messages blocked by a partition are delivered when it heals. Sending on a closed connection
 // does nothing.
 func (c *Conn) Send(msg any) { c.send(frame{payload: msg}) }
 
-// SendIdle simulates sending a message that has no effect on the receiver. Later messages cannot overtake it, but it
+// SendNoOpMessage simulates sending a message that has no effect on the receiver. Later messages cannot overtake it, but it
 // schedules no event and does not update Received.
-func (c *Conn) SendIdle() {
-	if !c.closed && !c.peer.closed && (c.net.cuts == 0 || !c.checkStall()) {
-		c.advanceArrival()
+func (c *Conn) SendNoOpMessage() {
+	if !c.closed && !c.peer.closed && (c.net.cutLinkCount == 0 || !c.isStalledByPartition()) {
+		c.advancePeerArrivalTime()
 	}
 }
 
@@ -226,7 +228,7 @@ func (c *Conn) Close() {
 	}
 	c.markClosed()
 	c.transmit(frame{kind: frameFIN})
-	c.detach()
+	c.removeFromOwner()
 }
 
 // Abort resets the connection. The peer sees ErrReset after the one-way latency.
@@ -236,86 +238,88 @@ func (c *Conn) Abort() {
 	}
 	c.markClosed()
 	c.transmit(frame{kind: frameReset})
-	c.detach()
+	c.removeFromOwner()
 }
 
 // markClosed marks this end closed. Frames in flight through a proxy at either end may no longer be delivered.
 func (c *Conn) markClosed() {
 	if c.forwardTo != nil || c.peer.forwardTo != nil {
-		c.net.cancelDirectForwards()
+		c.net.cancelProxyFastPaths()
 	}
 	if cc, ok := c.receiver.(*clientConn); ok {
-		cc.stopElidingPings()
+		cc.stopSkippingPings()
 	}
 	c.stopRetransmitting()
 	c.closed = true
 }
 
-// abandon handles the death of the connection's owner. If the machine is still running, its kernel resets the
+// handleOwnerDeath handles the death of the connection's owner. If the machine is still running, its kernel resets the
 // connection.
-func (c *Conn) abandon() {
+func (c *Conn) handleOwnerDeath() {
 	if c.closed {
 		return
 	}
 	c.markClosed()
-	if c.powered() {
+	if c.machineStayedUp() {
 		c.transmit(frame{kind: frameReset})
 	}
 }
 
-// powered reports whether the machine has stayed on since the connection was made.
-func (c *Conn) powered() bool { return c.machine.up && c.machine.boots == c.boot }
+// machineStayedUp reports whether the machine has stayed on since the connection was made.
+func (c *Conn) machineStayedUp() bool {
+	return c.machine.up && c.machine.bootCount == c.machineBootCount
+}
 
 // transmit sends a frame over the network.
 func (c *Conn) transmit(out frame) {
 	net, peer := c.net, c.peer
-	if net.cuts > 0 && c.checkStall() {
-		c.stall.held = append(c.stall.held, out)
+	if net.cutLinkCount > 0 && c.isStalledByPartition() {
+		c.partitionStall.heldFrames = append(c.partitionStall.heldFrames, out)
 		return
 	}
 	if peer.closed && out.kind != frameFIN && out.kind != frameReset {
-		if c.floating != nil {
-			c.sendMisrouted(out)
+		if c.floatingIPState != nil {
+			c.queueMisroutedPacket(out)
 			return
 		}
 		c.onPeerGone()
 		return
 	}
-	c.advanceArrival()
-	if net.frozen > 0 && !peer.machine.isResponsive() {
+	c.advancePeerArrivalTime()
+	if net.frozenMachineCount > 0 && !peer.machine.isResponsive() {
 		c.onPeerUnresponsive()
 	}
-	d := net.free
+	d := net.freePackets
 	if d == nil {
-		d = &delivery{net: net}
+		d = &packetInFlight{net: net}
 	} else {
-		net.free = d.next
+		net.freePackets = d.next
 	}
 	d.frame = out
-	if peer.forwardTo != nil && out.kind != frameFIN && out.kind != frameReset && net.canForwardDirectly(peer) {
-		net.forwardDirectly(peer, d)
+	if peer.forwardTo != nil && out.kind != frameFIN && out.kind != frameReset && net.canUseProxyFastPath(peer) {
+		net.sendViaProxyFastPath(peer, d)
 		return
 	}
-	d.to, peer.lastLocalArrival = peer, peer.lastArrival
-	peer.scope.AtRun(peer.lastArrival, "packet", d)
+	d.destination, peer.lastUnforwardedArrival = peer, peer.lastArrival
+	peer.scope.ScheduleRunnerAt(peer.lastArrival, "packet", d)
 }
 
-// advanceArrival moves the peer's lastArrival forward to the arrival time of a packet sent now.
-func (c *Conn) advanceArrival() {
+// advancePeerArrivalTime moves the peer's lastArrival forward to the arrival time of a packet sent now.
+func (c *Conn) advancePeerArrivalTime() {
 	delay := c.latency
-	if !c.local {
+	if !c.peerOnSameMachine {
 		delay = c.net.deliveryTime(delay, c.machine, c.peer.machine)
 	}
-	c.peer.lastArrival = max(c.peer.lastArrival, c.net.dc.kernel.Now().Add(delay))
+	c.peer.lastArrival = max(c.peer.lastArrival, c.net.datacenter.kernel.Now().Add(delay))
 }
 
 // Run delivers the packet.
-func (d *delivery) Run() {
-	c := d.to
+func (d *packetInFlight) Run() {
+	c := d.destination
 	in := d.frame
 	net := d.net
 	d.frame.payload = nil
-	d.next, net.free = net.free, d
+	d.next, net.freePackets = net.freePackets, d
 	if c.closed {
 		return
 	}
@@ -325,9 +329,9 @@ func (d *delivery) Run() {
 	case frameReset:
 		c.fail(ErrReset)
 	default:
-		c.lastReceived = net.dc.kernel.Now()
+		c.lastReceived = net.datacenter.kernel.Now()
 		if c.receiver == nil {
-			c.buffered = append(c.buffered, in)
+			c.bufferedFrames = append(c.bufferedFrames, in)
 			return
 		}
 		c.receiver.receive(in)
@@ -342,24 +346,24 @@ func (c *Conn) fail(err error) {
 	c.markClosed()
 	c.err = err
 	onClose := c.onClose
-	c.detach()
+	c.removeFromOwner()
 	if onClose != nil {
 		onClose(err)
 	}
 }
 
-// attach adds c to the owner's list of connections.
-func (s *Sockets) attach(c *Conn) {
+// addConn adds c to the owner's list of connections.
+func (s *Sockets) addConn(c *Conn) {
 	c.ownerIndex = len(s.conns)
 	s.conns = append(s.conns, c)
 }
 
-// detach removes a closed connection from its owner's list and drops its callbacks. The other end may live on for days,
+// removeFromOwner removes a closed connection from its owner's list and drops its callbacks. The other end may live on for days,
 // and would otherwise keep the owner's memory alive through them.
-func (c *Conn) detach() {
+func (c *Conn) removeFromOwner() {
 	c.receiver = nil
 	c.onClose = nil
-	c.pinger = quiescedChecker{}
+	c.quiescedPinger = quiescedChecker{}
 	ends := c.owner.conns
 	last := len(ends) - 1
 	if c.ownerIndex > last || ends[c.ownerIndex] != c { // the owner has already exited

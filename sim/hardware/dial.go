@@ -33,7 +33,7 @@ func (d *pendingDial) begin(timeout time.Duration, routed func(*Machine)) *pendi
 	p := d.process
 	err := d.resolveDestination()
 	if routed != nil {
-		routed(d.to)
+		routed(d.destinationMachine)
 	}
 	if err != nil {
 		p.scope.After(loopbackLatency, "dial", func() { d.finish(nil, err) })
@@ -41,8 +41,8 @@ func (d *pendingDial) begin(timeout time.Duration, routed func(*Machine)) *pendi
 	}
 	if timeout >= 0 {
 		d.deadline = p.scope.After(timeout, "dial time-out", func() {
-			p.Kernel().Because(d.silenceCause())
-			d.finish(nil, d.error(ErrDialTimeout))
+			p.Kernel().SetCause(d.noResponseCause())
+			d.finish(nil, d.wrapError(ErrDialTimeout))
 		})
 	}
 	d.sendSYN()
@@ -55,24 +55,25 @@ func isLoopback(host string) bool {
 
 // pendingDial is the state of a connection attempt in progress.
 type pendingDial struct {
-	process   *Process
-	addr      string     // the address as passed to Dial
-	ip        string     // the IP address that addr resolved to
-	udp       *UDPSocket // the UDP socket; nil for a TCP connection
-	port      int
-	to        *Machine    // the machine that packets are sent to; nil if they go nowhere
-	floating  *floatingIP // set if the destination is a floating IP
-	podIP     string      // the pod IP routed through the destination machine; "" for the machine's own address
-	toPort    int
-	forwarded bool         // the first destination machine has already forwarded the connection
-	dropCause sim.EventID  // why the last SYN was dropped: by the packet filter, by a Steering, or because the pod is gone
-	attempt   *pendingDial // for a name with DNS records, the dial of the address currently being tried
-	attempts  int
-	accepted  bool // a SYN has reached a listener
-	began     sim.Time
-	deadline  sim.Timer
-	retry     sim.Timer
-	done      func(*Conn, error)
+	process            *Process
+	addr               string     // the address as passed to Dial
+	ip                 string     // the IP address that addr resolved to
+	udp                *UDPSocket // the UDP socket; nil for a TCP connection
+	port               int
+	destinationMachine *Machine    // the machine that packets are sent to; nil if they go nowhere
+	floatingIP         *floatingIP // set if the destination is a floating IP
+	podIP              string      // the pod IP routed through the destination machine; "" for the machine's own address
+	toPort             int
+	forwarded          bool // the first destination machine has already forwarded the connection
+	// why the last SYN was dropped: by the packet filter, by a Steering, or because the pod is gone
+	dropCause          sim.EventID
+	currentAddressDial *pendingDial // for a name with DNS records, the dial of the address currently being tried
+	attempts           int
+	accepted           bool // a SYN has reached a listener
+	began              sim.Time
+	deadline           sim.Timer
+	retry              sim.Timer
+	done               func(*Conn, error)
 }
 
 // resolveDestination determines where packets go. It resolves the address and applies NAT if no machine owns it. The
@@ -85,34 +86,34 @@ func (d *pendingDial) resolveDestination() error {
 	}
 	d.port = port
 	d.toPort = port
-	host = m.Lookup(host)
+	host = m.LookupHostsFile(host)
 	if isLoopback(host) {
-		d.to, d.ip = m, "127.0.0.1"
+		d.destinationMachine, d.ip = m, "127.0.0.1"
 		return nil
 	}
-	d.to = m.dc.byName[host]
-	if d.to != nil {
-		d.ip = d.to.ip
+	d.destinationMachine = m.datacenter.byName[host]
+	if d.destinationMachine != nil {
+		d.ip = d.destinationMachine.ip
 		return nil
 	}
-	d.floating = m.dc.floating[host]
-	if d.floating != nil {
-		d.to, d.ip = d.floating.nextHop(m), d.floating.ip
+	d.floatingIP = m.datacenter.floatingIPsByAddress[host]
+	if d.floatingIP != nil {
+		d.destinationMachine, d.ip = d.floatingIP.nextHop(m), d.floatingIP.ip
 		return nil
 	}
 	d.ip = host
-	if choose := m.dc.steered[host]; choose != nil {
-		d.to, d.dropCause = choose(m, port)
+	if choose := m.datacenter.cloudLoadBalancers[host]; choose != nil {
+		d.destinationMachine, d.dropCause = choose(m, port)
 		return nil
 	}
-	if m.translate != nil {
-		to, verdict := d.translate(host, port)
+	if m.outboundNAT != nil {
+		to, verdict := d.applyOutboundNAT(host, port)
 		switch verdict {
-		case Rejected:
-			return d.error(ErrRefused)
-		case Dropped:
+		case VerdictRejected:
+			return d.wrapError(ErrRefused)
+		case VerdictDropped:
 			return nil
-		case Translated:
+		case VerdictTranslated:
 			return d.setDestination(to)
 		}
 	}
@@ -122,30 +123,30 @@ func (d *pendingDial) resolveDestination() error {
 // setDestination directs packets to the machine that owns or routes the given address.
 func (d *pendingDial) setDestination(address string) error {
 	host, port, _ := SplitAddress(address) // cannot fail: the address comes from a NAT rule or was built by the caller
-	dc := d.process.machine.dc
+	dc := d.process.machine.datacenter
 	d.toPort, d.podIP = port, ""
-	d.to = dc.byName[host]
-	if d.to != nil {
+	d.destinationMachine = dc.byName[host]
+	if d.destinationMachine != nil {
 		return nil
 	}
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
 		return fmt.Errorf("dial tcp: lookup %s: %w", host, ErrNoSuchHost)
 	}
-	d.to = dc.routeTo(ip)
-	if d.to != nil {
+	d.destinationMachine = dc.routeTo(ip)
+	if d.destinationMachine != nil {
 		d.podIP = host
 	}
 	return nil
 }
 
-func (d *pendingDial) error(err error) error {
+func (d *pendingDial) wrapError(err error) error {
 	return fmt.Errorf("dial tcp %s:%d: %w", d.ip, d.port, err)
 }
 
 func (d *pendingDial) cancel() {
-	if d.attempt != nil {
-		d.attempt.cancel()
+	if d.currentAddressDial != nil {
+		d.currentAddressDial.cancel()
 	}
 	d.done = nil
 	d.deadline.Stop()
@@ -164,14 +165,14 @@ func (d *pendingDial) finish(c *Conn, err error) {
 // sendSYN sends one SYN. Delivery runs in the root scope, so it is not held up if either end freezes or dies.
 func (d *pendingDial) sendSYN() {
 	p := d.process
-	if d.floating != nil {
-		d.to = d.floating.nextHop(p.machine)
+	if d.floatingIP != nil {
+		d.destinationMachine = d.floatingIP.nextHop(p.machine)
 	}
-	net := &p.machine.dc.net
+	net := &p.machine.datacenter.net
 	from := p.machine
-	to := d.to
+	to := d.destinationMachine
 	if to == nil {
-		if d.floating != nil {
+		if d.floatingIP != nil {
 			d.retryARP()
 		}
 		return
@@ -181,29 +182,29 @@ func (d *pendingDial) sendSYN() {
 		wait = time.Second << min(d.attempts-4, 7)
 	}
 	if d.attempts > synRetries {
-		net.dc.kernel.Because(d.silenceCause())
-		d.finish(nil, d.error(ErrConnectTimedOut))
+		net.datacenter.kernel.SetCause(d.noResponseCause())
+		d.finish(nil, d.wrapError(ErrConnectTimedOut))
 		return
 	}
 	d.attempts++
 	if d.udp == nil {
 		d.retry = p.scope.After(wait, "SYN", d.sendSYN)
 	}
-	if net.rejects(from, to) || net.rejects(to, from) {
-		net.dc.kernel.Because(d.silenceCause())
-		p.scope.After(net.delay(from, from), "refused", func() { d.finish(nil, d.error(ErrRefused)) })
+	if net.rejectsWithReset(from, to) || net.rejectsWithReset(to, from) {
+		net.datacenter.kernel.SetCause(d.noResponseCause())
+		p.scope.After(net.randomMessageDelay(from, from), "refused", func() { d.finish(nil, d.wrapError(ErrRefused)) })
 		return
 	}
 	if net.isCut(from, to) {
 		return
 	}
-	net.dc.kernel.Root().After(net.delay(from, to), "SYN", d.onSYNArrival)
+	net.datacenter.kernel.Root().After(net.randomMessageDelay(from, to), "SYN", d.onSYNArrival)
 }
 
 // retryARP repeats the ARP request for the address every second, until it is answered or times out.
 func (d *pendingDial) retryARP() {
 	if d.process.Kernel().Now().Sub(d.began) >= arpTimeout {
-		d.finish(nil, d.error(ErrUnreachable))
+		d.finish(nil, d.wrapError(ErrUnreachable))
 		return
 	}
 	d.retry = d.process.scope.After(time.Second, "ARP", d.sendSYN)
@@ -211,18 +212,18 @@ func (d *pendingDial) retryARP() {
 
 // onSYNArrival handles a SYN that has reached the destination machine.
 func (d *pendingDial) onSYNArrival() {
-	p, to := d.process, d.to
-	net, from := &to.dc.net, p.machine
+	p, to := d.process, d.destinationMachine
+	net, from := &to.datacenter.net, p.machine
 	if d.done == nil || d.accepted || !p.alive || !to.isResponsive() {
 		return
 	}
-	if d.floating != nil && !d.floating.heldBy(to) {
+	if d.floatingIP != nil && !d.floatingIP.heldBy(to) {
 		return
 	}
-	if d.podIP == "" && to.translateInbound != nil && !d.forwarded && d.applyInboundRules() {
+	if d.podIP == "" && to.inboundNAT != nil && !d.forwarded && d.applyInboundRules() {
 		return
 	}
-	if d.filtered() {
+	if d.isDroppedByFilter() {
 		return
 	}
 	socket, known := to.socket(d.podIP, d.socketPort())
@@ -233,22 +234,22 @@ func (d *pendingDial) onSYNArrival() {
 	if net.isCut(to, from) {
 		return
 	}
-	if d.floating != nil {
-		socket = d.floating.socket(to, d.socketPort(), socket)
+	if d.floatingIP != nil {
+		socket = d.floatingIP.socket(to, d.socketPort(), socket)
 	}
-	back := net.delay(to, from)
+	back := net.randomMessageDelay(to, from)
 	if socket.Owner == nil {
 		if d.podIP == "" {
-			net.dc.kernel.Because(to.refusalCause(d.toPort))
+			net.datacenter.kernel.SetCause(to.connRefusedCause(d.toPort))
 		}
-		p.scope.After(back, "refused", func() { d.finish(nil, d.error(ErrRefused)) })
+		p.scope.After(back, "refused", func() { d.finish(nil, d.wrapError(ErrRefused)) })
 		return
 	}
 	d.accepted = true
-	local, remote := connect(&p.sockets, socket.Owner, d.addr)
-	remote.source = p.Source
-	if d.floating != nil {
-		d.floating.trackConn(local, remote)
+	local, remote := newConnPair(&p.sockets, socket.Owner, d.addr)
+	remote.peerPodIP = p.PodIP
+	if d.floatingIP != nil {
+		d.floatingIP.trackConn(local, remote)
 	}
 	socket.Owner.scope.After(0, "accept", func() {
 		if !remote.closed {
@@ -265,12 +266,12 @@ func (d *pendingDial) onSYNArrival() {
 	d.retry.Stop()
 }
 
-// filtered reports whether the pod network's filter drops the SYN.
-func (d *pendingDial) filtered() bool {
-	if d.podIP == "" && d.process.Source == "" {
+// isDroppedByFilter reports whether the pod network's filter drops the SYN.
+func (d *pendingDial) isDroppedByFilter() bool {
+	if d.podIP == "" && d.process.PodIP == "" {
 		return false
 	}
-	passes, by := d.process.FlowAllowed(Flow{To: d.to, Destination: cmp.Or(d.podIP, d.to.ip), Port: d.toPort})
+	passes, by := d.process.FlowAllowed(Flow{To: d.destinationMachine, Destination: cmp.Or(d.podIP, d.destinationMachine.ip), Port: d.toPort})
 	d.dropCause = by
 	return !passes
 }
@@ -279,43 +280,44 @@ func (d *pendingDial) filtered() bool {
 // forwarded connection then goes directly to its new destination, although real packets would keep passing through this
 // machine.
 func (d *pendingDial) applyInboundRules() bool {
-	from := d.to
-	to, verdict := from.translateInbound(d.toPort)
-	net := &from.dc.net
+	from := d.destinationMachine
+	to, verdict := from.inboundNAT(d.toPort)
+	net := &from.datacenter.net
 	switch verdict {
-	case Rejected:
+	case VerdictRejected:
 		if !net.isCut(from, d.process.machine) {
-			back := net.delay(from, d.process.machine)
-			d.process.scope.After(back, "refused", func() { d.finish(nil, d.error(ErrRefused)) })
+			back := net.randomMessageDelay(from, d.process.machine)
+			d.process.scope.After(back, "refused", func() { d.finish(nil, d.wrapError(ErrRefused)) })
 		}
-	case Translated:
+	case VerdictTranslated:
 		d.forwarded = true
-		if err := d.setDestination(to); err != nil || d.to == nil || net.isCut(from, d.to) {
+		if err := d.setDestination(to); err != nil || d.destinationMachine == nil || net.isCut(from, d.destinationMachine) {
 			return true
 		}
-		net.dc.kernel.Root().After(net.delay(from, d.to), "SYN", d.onSYNArrival)
+		net.datacenter.kernel.Root().After(net.randomMessageDelay(from, d.destinationMachine), "SYN", d.onSYNArrival)
 	}
-	return verdict != Passed
+	return verdict != VerdictPassed
 }
 
 // failAfterARP fails the dial with ErrUnreachable once the destination machine's ARP requests for the pod IP time out.
 func (d *pendingDial) failAfterARP() {
-	p, to := d.process, d.to
-	net := &to.dc.net
-	if to.powerOutage.cause > net.dc.kernel.Cause() { // the machine lost power after the NAT rule pointing here was created
+	p, to := d.process, d.destinationMachine
+	net := &to.datacenter.net
+	// the machine lost power after the NAT rule pointing here was created
+	if to.powerOutage.cause > net.datacenter.kernel.Cause() {
 		d.dropCause = to.powerOutage.cause
-		net.dc.kernel.Because(d.dropCause)
+		net.datacenter.kernel.SetCause(d.dropCause)
 	}
-	net.dc.kernel.Root().At(to.startARP(d.podIP), "ARP", func() {
+	net.datacenter.kernel.Root().At(to.startARP(d.podIP), "ARP", func() {
 		if d.done == nil || !to.isResponsive() || net.isCut(to, p.machine) {
 			return
 		}
-		p.scope.After(net.delay(to, p.machine), "unreachable", func() { d.finish(nil, d.error(ErrUnreachable)) })
+		p.scope.After(net.randomMessageDelay(to, p.machine), "unreachable", func() { d.finish(nil, d.wrapError(ErrUnreachable)) })
 	})
 }
 
-// UDP is a flag that is added to the port number passed to a Subnet to indicate a UDP port.
-const UDP = 1 << 16
+// UDPPortFlag is a flag that is added to the port number passed to a Subnet to indicate a UDP port.
+const UDPPortFlag = 1 << 16
 
 // UDPSocket is a connected UDP socket. Conntrack treats it as one flow, so all of its datagrams to a Service go to the
 // same endpoint until kube-proxy removes that endpoint and deletes the flow (pkg/proxy/conntrack/cleanup.go, v1.36).
@@ -325,19 +327,19 @@ type UDPSocket struct {
 	endpoint string // the flow's endpoint; "" if there is no flow yet
 }
 
-// TranslateUDP sets the machine's packet filter for UDP. flow is the destination of the socket's previous datagram, or
+// SetUDPPacketFilter sets the machine's packet filter for UDP. flow is the destination of the socket's previous datagram, or
 // "" for its first.
-func (m *Machine) TranslateUDP(fn func(host string, port int, flow string) (to string, verdict Verdict)) {
-	m.translateUDP = fn
+func (m *Machine) SetUDPPacketFilter(fn func(host string, port int, flow string) (to string, verdict PacketVerdict)) {
+	m.udpNAT = fn
 }
 
 // RoundTrip sends one datagram, without retries, and waits for a reply. It returns ErrRefused if the port is closed and
 // ErrDialTimeout if no reply arrives.
 func (s *UDPSocket) RoundTrip(proc *sim.Proc, timeout time.Duration) error {
 	answered, until := sim.NewFuture[*Conn](), proc.Now().Add(timeout)
-	s.Process.Protocol = "UDP"
+	s.Process.TransportProtocol = "UDP"
 	(&pendingDial{process: s.Process, done: answered.Resolve, addr: s.Address, udp: s, began: proc.Now()}).begin(timeout, nil)
-	conn, err := answered.Await(proc, sim.Forever)
+	conn, err := answered.Await(proc, sim.NoTimeout)
 	switch {
 	case err == nil:
 		conn.Close()
@@ -348,21 +350,21 @@ func (s *UDPSocket) RoundTrip(proc *sim.Proc, timeout time.Duration) error {
 	return err
 }
 
-func (d *pendingDial) translate(host string, port int) (to string, verdict Verdict) {
+func (d *pendingDial) applyOutboundNAT(host string, port int) (to string, verdict PacketVerdict) {
 	m := d.process.machine
 	switch {
 	case d.udp == nil:
-		return m.translate(host, port)
-	case m.translateUDP == nil:
-		return "", Passed
+		return m.outboundNAT(host, port)
+	case m.udpNAT == nil:
+		return "", VerdictPassed
 	}
-	d.udp.endpoint, verdict = m.translateUDP(host, port, d.udp.endpoint)
+	d.udp.endpoint, verdict = m.udpNAT(host, port, d.udp.endpoint)
 	return d.udp.endpoint, verdict
 }
 
 func (d *pendingDial) socketPort() int {
 	if d.udp != nil {
-		return d.toPort | UDP
+		return d.toPort | UDPPortFlag
 	}
 	return d.toPort
 }

@@ -13,36 +13,36 @@ import (
 
 // podFixture has two machines: a client on the first and pods on the second.
 type podFixture struct {
-	t       *testing.T
-	k       *sim.Kernel
-	dc      *Datacenter
-	a, b    *Machine
-	client  *Process
-	pods    map[string]Socket
-	sockets *Sockets
-	scope   *sim.Scope
-	server  *Server
+	t                         *testing.T
+	kernel                    *sim.Kernel
+	datacenter                *Datacenter
+	clientMachine, podMachine *Machine
+	client                    *Process
+	pods                      map[string]Socket
+	sockets                   *Sockets
+	scope                     *sim.Scope
+	server                    *Server
 }
 
 func newPodFixture(t *testing.T) *podFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	r := &podFixture{t: t, k: k, dc: New(k, NetworkConfig{Latency: time.Millisecond}), pods: map[string]Socket{}}
-	r.a, r.b = r.dc.AddMachine(MachineSpec{Name: "a"}), r.dc.AddMachine(MachineSpec{Name: "b"})
-	r.b.Route(netip.MustParsePrefix("10.244.2.0/24"), func(address string, _ int) (Socket, bool) {
+	r := &podFixture{t: t, kernel: k, datacenter: New(k, NetworkConfig{Latency: time.Millisecond}), pods: map[string]Socket{}}
+	r.clientMachine, r.podMachine = r.datacenter.AddMachine(MachineSpec{Name: "a"}), r.datacenter.AddMachine(MachineSpec{Name: "b"})
+	r.podMachine.AddSubnetRoute(netip.MustParsePrefix("10.244.2.0/24"), func(address string, _ int) (Socket, bool) {
 		s, known := r.pods[address]
 		return s, known || address == ""
 	})
-	r.a.PowerOn()
-	r.b.PowerOn()
-	r.client = r.a.Start("client", func(*Process) {})
-	r.scope = r.b.Scope().Child("container")
+	r.clientMachine.PowerOn()
+	r.podMachine.PowerOn()
+	r.client = r.clientMachine.StartProcess("client", func(*Process) {})
+	r.scope = r.podMachine.Scope().Child("container")
 	r.server = NewServer(func(c *Call) {
 		if c.Request != "hang" {
 			c.Reply("fine")
 		}
 	})
-	r.sockets = r.b.NewSockets(r.scope)
+	r.sockets = r.podMachine.NewSockets(r.scope)
 	r.pods["10.244.2.7"] = Socket{r.sockets, r.server.Accept}
 	runUntil(t, k, 10*time.Millisecond)
 	return r
@@ -50,14 +50,14 @@ func newPodFixture(t *testing.T) *podFixture {
 
 // request sends a request and returns the response, the elapsed time and any error.
 func (r *podFixture) request(addr, request string, within time.Duration) (resp any, took time.Duration, err error) {
-	began, ended := r.k.Now(), sim.Time(-1)
+	began, ended := r.kernel.Now(), sim.Time(-1)
 	t := NewTransport(r.client, TransportConfig{DialTimeout: within})
 	t.Start(addr, request, within, func(a any, e error) {
 		resp = a
 		err = e
-		ended = r.k.Now()
+		ended = r.kernel.Now()
 	})
-	require.NoError(r.t, r.k.RunUntil(began.Add(within+time.Second)))
+	require.NoError(r.t, r.kernel.RunUntil(began.Add(within+time.Second)))
 	require.GreaterOrEqual(r.t, ended, began)
 	t.Close()
 	return resp, ended.Sub(began), err
@@ -95,22 +95,22 @@ func TestDeletedPodIsUnreachableAfterARPTimeout(t *testing.T) {
 	require.EqualError(t, err, "dial tcp 10.244.2.9:80: connect: no route to host")
 	assert.Equal(t, 3*time.Second+2*time.Millisecond, took)
 	var second time.Duration
-	began := r.k.Now()
+	began := r.kernel.Now()
 	r.client.Dial("10.244.2.9:80", time.Minute, func(*Conn, error) {})
 	r.client.Scope().After(2*time.Second, "later", func() {
-		r.client.Dial("10.244.2.9:80", time.Minute, func(*Conn, error) { second = r.k.Now().Sub(began) })
+		r.client.Dial("10.244.2.9:80", time.Minute, func(*Conn, error) { second = r.kernel.Now().Sub(began) })
 	})
-	require.NoError(t, r.k.RunUntil(began.Add(time.Minute)))
+	require.NoError(t, r.kernel.RunUntil(began.Add(time.Minute)))
 	assert.Equal(t, 3*time.Second+2*time.Millisecond, second, "who comes later waits for the same answer")
 
-	r.b.PowerOff()
+	r.podMachine.PowerOff()
 	_, _, err = r.request("10.244.2.9:80", "hello", 10*time.Second)
 	require.ErrorIs(t, err, ErrDialTimeout, "a node that is off says nothing")
 }
 
 func TestInFlightRequestsAreResetWhenContainerExits(t *testing.T) {
 	r := newPodFixture(t)
-	r.k.Root().After(time.Second, "dies", func() {
+	r.kernel.Root().After(time.Second, "dies", func() {
 		r.sockets.Close()
 		r.scope.Kill("exited")
 	})
@@ -121,13 +121,13 @@ func TestInFlightRequestsAreResetWhenContainerExits(t *testing.T) {
 
 func TestMachinePartitionAppliesToItsPods(t *testing.T) {
 	r := newPodFixture(t)
-	r.dc.Cut(r.a, r.b, false)
+	r.datacenter.CutLink(r.clientMachine, r.podMachine, false)
 	_, _, err := r.request("10.244.2.7:80", "hello", 10*time.Second)
 	require.ErrorIs(t, err, ErrDialTimeout)
-	r.dc.Heal()
-	r.k.Root().After(time.Second, "rejected", func() {
-		r.dc.Cut(r.a, r.b, true)
-		r.dc.Cut(r.b, r.a, true)
+	r.datacenter.HealNetwork()
+	r.kernel.Root().After(time.Second, "rejected", func() {
+		r.datacenter.CutLink(r.clientMachine, r.podMachine, true)
+		r.datacenter.CutLink(r.podMachine, r.clientMachine, true)
 	})
 	_, took, err := r.request("10.244.2.7:80", "hang", 10*time.Second)
 	require.ErrorIs(t, err, ErrReset)
@@ -138,8 +138,8 @@ func TestMachinePartitionAppliesToItsPods(t *testing.T) {
 
 func TestPacketFilterHandlesServiceAddresses(t *testing.T) {
 	r := newPodFixture(t)
-	verdicts := map[string]Verdict{"10.96.0.1": Translated, "10.96.0.2": Rejected, "10.96.0.3": Dropped}
-	r.a.Translate(func(host string, port int) (string, Verdict) {
+	verdicts := map[string]PacketVerdict{"10.96.0.1": VerdictTranslated, "10.96.0.2": VerdictRejected, "10.96.0.3": VerdictDropped}
+	r.clientMachine.SetOutboundPacketFilter(func(host string, port int) (string, PacketVerdict) {
 		assert.Equal(t, 443, port)
 		return "10.244.2.7:80", verdicts[host]
 	})
@@ -158,18 +158,18 @@ func TestPacketFilterHandlesServiceAddresses(t *testing.T) {
 func TestRetransmittedSYNCreatesOneConnection(t *testing.T) {
 	r := newPodFixture(t)
 	accepted := 0
-	server := r.b.Start("server", func(p *Process) {
+	server := r.podMachine.StartProcess("server", func(p *Process) {
 		_, err := p.Listen(80, func(*Conn) { accepted++ })
 		require.NoError(t, err)
 	})
-	r.dc.SlowLink(r.a, r.b, 1500*time.Millisecond, 0)
-	r.dc.SlowLink(r.b, r.a, 1500*time.Millisecond, 0)
+	r.datacenter.SlowLink(r.clientMachine, r.podMachine, 1500*time.Millisecond, 0)
+	r.datacenter.SlowLink(r.podMachine, r.clientMachine, 1500*time.Millisecond, 0)
 	connected := 0
 	r.client.Dial("b:80", time.Minute, func(_ *Conn, err error) {
 		require.NoError(t, err)
 		connected++
 	})
-	runUntil(t, r.k, 20*time.Second)
+	runUntil(t, r.kernel, 20*time.Second)
 	assert.True(t, server.Alive())
 	assert.Equal(t, []int{1, 1}, []int{accepted, connected})
 }

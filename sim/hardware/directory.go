@@ -39,8 +39,8 @@ func (d *Disk) IsDir(path string) bool {
 	return len(d.List(path)) > 0 || len(d.logPaths(path)) > 0 && d.logs[path] == nil || len(d.dirsBelow(path)) > 0
 }
 
-// Entries returns the sorted names of a directory's entries.
-func (d *Disk) Entries(dir string) []string {
+// DirEntries returns the sorted names of a directory's entries.
+func (d *Disk) DirEntries(dir string) []string {
 	prefix := strings.TrimSuffix(dir, "/") + "/"
 	var names []string
 	for _, p := range slices.Concat(d.List(dir), d.logPaths(dir), d.dirsBelow(dir)) {
@@ -90,9 +90,9 @@ func (d *Disk) renameDirs(from, to string) bool {
 	return len(moved) > 0
 }
 
-// Modified returns when a file was last written. For a directory it returns the latest time of any file under it. It
+// ModTime returns when a file was last written. For a directory it returns the latest time of any file under it. It
 // returns 0 if there is no such file.
-func (d *Disk) Modified(path string) sim.Time {
+func (d *Disk) ModTime(path string) sim.Time {
 	if f := d.files[path]; f != nil {
 		return f.modified
 	}
@@ -123,8 +123,8 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 	for _, p := range source.logPaths(from) {
 		name := to + strings.TrimPrefix(p, from)
 		d.addJournalEntry(journalEntry{path: name, isLog: true, log: d.logs[name]})
-		d.logs[name] = &Log{disk: d, Allocated: source.logs[p].Allocated, dirtySince: d.machine.runTime()}
-		d.logs[name].set(source.logs[p].Records())
+		d.logs[name] = &Log{disk: d, PreallocatedBytes: source.logs[p].PreallocatedBytes, dirtySince: d.machine.uptimeExcludingFreezes()}
+		d.logs[name].setRecords(source.logs[p].Records())
 	}
 	return nil
 }
@@ -136,5 +136,7 @@ func (d *Disk) SetExecutable(path string, executable bool) {
 	}
 }
 
-// Executable reports whether path is an executable file.
-func (d *Disk) Executable(path string) bool { return d.files[path] != nil && d.files[path].executable }
+// IsExecutable reports whether path is an executable file.
+func (d *Disk) IsExecutable(path string) bool {
+	return d.files[path] != nil && d.files[path].executable
+}

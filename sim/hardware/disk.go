@@ -19,88 +19,89 @@ var ErrIsDir = errors.New("is a directory")
 // ErrNotExist is returned when a file does not exist.
 var ErrNotExist = errors.New("no such file or directory")
 
-// Content is the immutable content of a file. Files that only simulated programs read, such as snapshots and databases,
+// FileContent is the immutable content of a file. Files that only simulated programs read, such as snapshots and databases,
 // may use types other than Bytes.
-type Content interface{ Size() int64 }
+type FileContent interface{ Size() int64 }
 
-// LiveContent is the content of a file that a running program keeps writing. It is built only when the file is read.
-type LiveContent interface {
-	Content
-	Now() Content // returns the file's current content
+// LiveFileContent is the content of a file that a running program keeps writing. It is built only when the file is read.
+type LiveFileContent interface {
+	FileContent
+	Snapshot() FileContent // returns the file's current content
 }
 
-// Bytes is the content of an ordinary file.
-type Bytes []byte
+// FileBytes is the content of an ordinary file.
+type FileBytes []byte
 
 // Size returns the length in bytes.
-func (b Bytes) Size() int64 { return int64(len(b)) }
+func (b FileBytes) Size() int64 { return int64(len(b)) }
 
-// LazyText is the content of an ordinary file whose text is generated on first read. Value is the structured form of
+// LazyFileText is the content of an ordinary file whose text is generated on first read. Value is the structured form of
 // the text, which lets readers skip parsing; it must not be modified.
-type LazyText struct {
-	Value any
-	Text  func() []byte
-	text  Bytes
+type LazyFileText struct {
+	SourceValue any
+	Generate    func() []byte
+	cachedText  FileBytes
 }
 
 // Size returns the length in bytes.
-func (r *LazyText) Size() int64 { return int64(len(r.bytes())) }
+func (r *LazyFileText) Size() int64 { return int64(len(r.bytes())) }
 
-func (r *LazyText) bytes() Bytes {
-	if r.text == nil {
-		r.text = r.Text()
+func (r *LazyFileText) bytes() FileBytes {
+	if r.cachedText == nil {
+		r.cachedText = r.Generate()
 	}
-	return r.text
+	return r.cachedText
 }
 
 // Disk is a machine's disk. Writes are visible immediately, but survive a power loss only after a program has synced
 // them or Linux has written them back (see writeback.go). Syncs are serialized.
 type Disk struct {
-	machine        *Machine
-	fsync          time.Duration // median fsync latency without faults
-	slowFsync      time.Duration // overrides the fsync latency if positive
-	tail, slowTail *latencyTail  // latency tails of the normal and the slow disk
-	full           bool
-	usedBytes      int64 // total size of ordinary files
-	fullSince      sim.Time
-	fullCause      sim.EventID
-	slowOutage     outage
-	slowest        time.Duration // worst-case fsync latency during the most recent slowdown
-	files          map[string]*file
-	paths          []string // all file paths, sorted
-	logs           map[string]*Log
-	dirs           map[string]bool // directories that were created or emptied; others exist implicitly through their files
-	busyUntil      sim.Time
-	watches        []*diskWatch
-	free           *pendingSync
-	journal        journal
+	machine                                *Machine
+	fsyncLatency                           time.Duration // median fsync latency without faults
+	slowFsyncLatency                       time.Duration // overrides the fsync latency if positive
+	fsyncLatencyTail, slowFsyncLatencyTail *latencyTail  // latency tails of the normal and the slow disk
+	full                                   bool
+	usedBytes                              int64 // total size of ordinary files
+	fullSince                              sim.Time
+	fullCause                              sim.EventID
+	slowdownPeriod                         outage
+	worstFsyncLatency                      time.Duration // worst-case fsync latency during the most recent slowdown
+	files                                  map[string]*file
+	paths                                  []string // all file paths, sorted
+	logs                                   map[string]*Log
+	// directories that were created or emptied; others exist implicitly through their files
+	dirs             map[string]bool
+	busyUntil        sim.Time
+	watches          []*diskWatch
+	freePendingSyncs *pendingSync
+	journal          journal
 }
 
 type file struct {
-	content    Content
-	synced     Content // the content that is durable; if nil, the file is empty after a power loss
-	modified   sim.Time
-	dirty      dirtyState
-	writes     uint32
-	executable bool // the file's executable bit
-	installed  bool // the file was created before the machine's first boot
+	content        FileContent
+	durableContent FileContent // the content that is durable; if nil, the file is empty after a power loss
+	modified       sim.Time
+	dirty          dirtyState
+	writeCount     uint32
+	executable     bool // the file's executable bit
+	preinstalled   bool // the file was created before the machine's first boot
 }
 
-func (f *file) currentContent() Content {
-	if live, ok := f.content.(LiveContent); ok {
-		return live.Now()
+func (f *file) currentContent() FileContent {
+	if live, ok := f.content.(LiveFileContent); ok {
+		return live.Snapshot()
 	}
 	return f.content
 }
 
 type diskWatch struct {
-	dir   string
-	scope *sim.Scope
-	fn    func(path string)
+	dir      string
+	scope    *sim.Scope
+	onChange func(path string)
 }
 
 func newDisk(m *Machine, fsync, p99 time.Duration) *Disk {
-	return &Disk{machine: m, fsync: fsync, tail: newLatencyTail(fsync, p99), files: map[string]*file{}, logs: map[string]*Log{},
+	return &Disk{machine: m, fsyncLatency: fsync, fsyncLatencyTail: newLatencyTail(fsync, p99), files: map[string]*file{}, logs: map[string]*Log{},
 		dirs: map[string]bool{}}
 }
 
@@ -108,24 +109,24 @@ func newDisk(m *Machine, fsync, p99 time.Duration) *Disk {
 // to keep in the simulator's memory.
 const diskSize = 128 << 20
 
-// ordinarySize returns the length of Bytes content. Other content types do not count toward diskSize.
-func ordinarySize(content Content) int64 {
-	if b, ok := content.(Bytes); ok {
+// regularFileSize returns the length of Bytes content. Other content types do not count toward diskSize.
+func regularFileSize(content FileContent) int64 {
+	if b, ok := content.(FileBytes); ok {
 		return int64(len(b))
 	}
 	return 0
 }
 
-// Available returns the number of bytes still available for ordinary files.
-func (d *Disk) Available() int64 {
+// AvailableBytes returns the number of bytes still available for ordinary files.
+func (d *Disk) AvailableBytes() int64 {
 	if d.full {
 		return 0
 	}
 	return diskSize - d.usedBytes
 }
 
-// Used returns the total size of all files and logs, in bytes.
-func (d *Disk) Used() (bytes int64) {
+// UsedBytes returns the total size of all files and logs, in bytes.
+func (d *Disk) UsedBytes() (bytes int64) {
 	for _, path := range slices.Concat(d.paths, d.logPaths("")) {
 		bytes += d.Size(path)
 	}
@@ -133,14 +134,16 @@ func (d *Disk) Used() (bytes int64) {
 }
 
 // Write truncates and rewrites a file, creating it if needed. It returns ErrNoSpace or ErrIsDir on failure.
-func (d *Disk) Write(path string, content Content) error {
+func (d *Disk) Write(path string, content FileContent) error {
 	return d.write(path, content, writeTruncate)
 }
 
 // Append is like Write, but treats the write as an append. content is the whole file, including its previous content.
-func (d *Disk) Append(path string, content Content) error { return d.write(path, content, writeAppend) }
+func (d *Disk) Append(path string, content FileContent) error {
+	return d.write(path, content, writeAppend)
+}
 
-func (d *Disk) write(path string, content Content, how writeMode) error {
+func (d *Disk) write(path string, content FileContent, how writeMode) error {
 	switch {
 	case path == "/":
 		return ErrIsDir
@@ -148,28 +151,28 @@ func (d *Disk) write(path string, content Content, how writeMode) error {
 		return ErrNoSpace
 	}
 	f := d.files[path]
-	grows := ordinarySize(content)
+	grows := regularFileSize(content)
 	if f != nil {
-		grows -= ordinarySize(f.content)
+		grows -= regularFileSize(f.content)
 	}
 	if grows > 0 && d.usedBytes+grows > diskSize {
 		return ErrNoSpace
 	}
 	if f == nil {
-		f = &file{installed: d.machine.boots == 0}
+		f = &file{preinstalled: d.machine.bootCount == 0}
 		d.addJournalEntry(journalEntry{path: path})
 		d.setFile(path, f)
 		how = max(how, writeAppend)
 	}
 	d.markDirty(f, how)
 	d.usedBytes += grows
-	f.content, f.modified = content, d.machine.dc.kernel.Now()
-	f.writes++
+	f.content, f.modified = content, d.machine.datacenter.kernel.Now()
+	f.writeCount++
 	if how == writeSync || !d.machine.up {
 		f.markClean()
 		d.commitPath(path)
 	}
-	d.notify(path)
+	d.notifyWatches(path)
 	return nil
 }
 
@@ -177,12 +180,12 @@ func (d *Disk) write(path string, content Content, how writeMode) error {
 func (d *Disk) setFile(path string, f *file) {
 	i, there := slices.BinarySearch(d.paths, path)
 	if there {
-		d.usedBytes -= ordinarySize(d.files[path].content)
+		d.usedBytes -= regularFileSize(d.files[path].content)
 	}
 	switch {
 	case f != nil:
 		d.files[path] = f
-		d.usedBytes += ordinarySize(f.content)
+		d.usedBytes += regularFileSize(f.content)
 		if !there {
 			d.paths = slices.Insert(d.paths, i, path)
 		}
@@ -193,19 +196,21 @@ func (d *Disk) setFile(path string, f *file) {
 }
 
 // WriteFile is like Write but takes a byte slice.
-func (d *Disk) WriteFile(path string, data []byte) error { return d.Write(path, Bytes(data)) }
+func (d *Disk) WriteFile(path string, data []byte) error { return d.Write(path, FileBytes(data)) }
 
 // WriteFileSync writes data and makes it durable immediately. It is meant for files that exist before a scenario
 // starts.
-func (d *Disk) WriteFileSync(path string, data []byte) error { return d.WriteSync(path, Bytes(data)) }
+func (d *Disk) WriteFileSync(path string, data []byte) error {
+	return d.WriteSync(path, FileBytes(data))
+}
 
 // WriteSync is like WriteFileSync but takes any Content.
-func (d *Disk) WriteSync(path string, content Content) error {
+func (d *Disk) WriteSync(path string, content FileContent) error {
 	return d.write(path, content, writeSync)
 }
 
 // Read returns a file's content, or ErrNotExist.
-func (d *Disk) Read(path string) (Content, error) {
+func (d *Disk) Read(path string) (FileContent, error) {
 	if f := d.files[path]; f != nil {
 		return f.currentContent(), nil
 	}
@@ -218,16 +223,16 @@ func (d *Disk) ReadFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, _ := BytesOf(content)
+	b, _ := FileBytesOf(content)
 	return b, nil
 }
 
-// BytesOf returns the bytes of an ordinary file; ok is false for other content types.
-func BytesOf(content Content) (data []byte, ok bool) {
-	if r, ok := content.(*LazyText); ok {
+// FileBytesOf returns the bytes of an ordinary file; ok is false for other content types.
+func FileBytesOf(content FileContent) (data []byte, ok bool) {
+	if r, ok := content.(*LazyFileText); ok {
 		return r.bytes(), true
 	}
-	data, ok = content.(Bytes)
+	data, ok = content.(FileBytes)
 	return data, ok
 }
 
@@ -257,7 +262,7 @@ func (d *Disk) Remove(path string) bool {
 		found = true
 		d.addJournalEntry(journalEntry{path: p, file: d.files[p]})
 		d.setFile(p, nil)
-		d.notify(p)
+		d.notifyWatches(p)
 	}
 	for _, p := range d.logPaths(path) {
 		found = true
@@ -284,10 +289,10 @@ func (d *Disk) Rename(from, to string) error {
 		d.Remove(p)
 		d.addJournalEntry(journalEntry{path: target, file: old})
 		d.setFile(target, f)
-		if old != nil && f.dirty.trigger == flushOnExpiry {
+		if old != nil && f.dirty.flushTrigger == flushOnExpiry {
 			d.markDirty(f, writeTruncate)
 		}
-		d.notify(target)
+		d.notifyWatches(target)
 	}
 	for _, p := range d.logPaths(from) {
 		moved = true
@@ -316,56 +321,58 @@ func (d *Disk) logPaths(path string) []string {
 
 // syncLatency returns the current median and tail of the fsync latency.
 func (d *Disk) syncLatency() (time.Duration, *latencyTail) {
-	if d.slowFsync > 0 {
-		return d.slowFsync, d.slowTail
+	if d.slowFsyncLatency > 0 {
+		return d.slowFsyncLatency, d.slowFsyncLatencyTail
 	}
-	return d.fsync, d.tail
+	return d.fsyncLatency, d.fsyncLatencyTail
 }
 
-// LongestSync returns the current worst-case fsync latency.
-func (d *Disk) LongestSync() time.Duration {
+// MaxFsyncLatency returns the current worst-case fsync latency.
+func (d *Disk) MaxFsyncLatency() time.Duration {
 	median, tail := d.syncLatency()
-	return median + tail.longest()
+	return median + tail.maxLatency()
 }
 
-// drawSync returns a random latency for one fsync.
-func (d *Disk) drawSync() time.Duration {
+// randomFsyncLatency returns a random latency for one fsync.
+func (d *Disk) randomFsyncLatency() time.Duration {
 	median, tail := d.syncLatency()
 	if tail == nil {
 		return median
 	}
-	return median + tail.draw(d.machine.dc.kernel.Rand("disk/"+d.machine.Name))
+	return median + tail.sample(d.machine.datacenter.kernel.Rand("disk/"+d.machine.Name))
 }
 
-// Wait calls done in scope s after the latency of one fsync. It does not queue behind other syncs or delay them.
-func (d *Disk) Wait(s *sim.Scope, done func()) { s.After(d.drawSync(), "fsync", done) }
+// AfterFsyncLatency calls done in scope s after the latency of one fsync. It does not queue behind other syncs or delay them.
+func (d *Disk) AfterFsyncLatency(s *sim.Scope, done func()) {
+	s.After(d.randomFsyncLatency(), "fsync", done)
+}
 
 // SetSlow sets the disk's fsync latency; 0 restores normal speed. If p99 is greater than fsync, latencies have a long
 // tail with fsync as the median.
 func (d *Disk) SetSlow(fsync, p99 time.Duration) {
-	d.machine.dc.Wake()
-	d.slowFsync, d.slowTail = fsync, newLatencyTail(fsync, p99)
-	if max(fsync, p99) > d.fsync {
-		d.slowest = d.LongestSync()
-		d.slowOutage.begin(d.machine.dc.kernel)
+	d.machine.datacenter.WakeCheckers()
+	d.slowFsyncLatency, d.slowFsyncLatencyTail = fsync, newLatencyTail(fsync, p99)
+	if max(fsync, p99) > d.fsyncLatency {
+		d.worstFsyncLatency = d.MaxFsyncLatency()
+		d.slowdownPeriod.begin(d.machine.datacenter.kernel)
 	} else {
-		d.slowOutage.end(d.machine.dc.kernel)
+		d.slowdownPeriod.end(d.machine.datacenter.kernel)
 	}
 }
 
-// SlowCause returns the trace event that raised the fsync latency to atLeast or more at some point since the given
+// SlowdownCause returns the trace event that raised the fsync latency to atLeast or more at some point since the given
 // time, or 0 if there is none.
-func (d *Disk) SlowCause(atLeast time.Duration, since sim.Time) sim.EventID {
-	if d.slowest < atLeast || d.slowOutage.until < since {
+func (d *Disk) SlowdownCause(atLeast time.Duration, since sim.Time) sim.EventID {
+	if d.worstFsyncLatency < atLeast || d.slowdownPeriod.until < since {
 		return 0
 	}
-	return d.slowOutage.cause
+	return d.slowdownPeriod.cause
 }
 
 // SetFull sets whether writes fail with ErrNoSpace.
 func (d *Disk) SetFull(full bool) {
-	k := d.machine.dc.kernel
-	d.machine.dc.Wake()
+	k := d.machine.datacenter.kernel
+	d.machine.datacenter.WakeCheckers()
 	d.full = full
 	d.fullSince = k.Now()
 	d.fullCause = k.Cause()
@@ -381,14 +388,14 @@ func (d *Disk) FullSince() (full bool, since sim.Time, cause sim.EventID) {
 
 // Wipe erases everything on the disk, simulating its loss.
 func (d *Disk) Wipe() {
-	d.machine.dc.Wake()
+	d.machine.datacenter.WakeCheckers()
 	defer clear(d.dirs)
 	d.machine.logs, d.machine.exitErrors = nil, nil
 	for _, p := range append([]string(nil), d.paths...) {
 		d.Remove(p)
 	}
 	for _, p := range d.logPaths("") {
-		d.logs[p].drop()
+		d.logs[p].dropAllRecords()
 		delete(d.logs, p)
 	}
 	d.journal = journal{}
@@ -398,20 +405,20 @@ func (d *Disk) Wipe() {
 func (d *Disk) Watch(dir string, s *sim.Scope, fn func(path string)) (cancel func()) {
 	w := &diskWatch{strings.TrimSuffix(dir, "/") + "/", s, fn}
 	d.watches = append(d.watches, w)
-	return func() { w.fn = nil }
+	return func() { w.onChange = nil }
 }
 
-func (d *Disk) notify(path string) {
+func (d *Disk) notifyWatches(path string) {
 	alive := d.watches[:0]
 	for _, w := range d.watches {
-		if w.fn == nil || !w.scope.Alive() {
+		if w.onChange == nil || !w.scope.Alive() {
 			continue
 		}
 		alive = append(alive, w)
 		if strings.HasPrefix(path, w.dir) {
 			w.scope.After(0, "inotify", func() {
-				if w.fn != nil {
-					w.fn(path)
+				if w.onChange != nil {
+					w.onChange(path)
 				}
 			})
 		}
@@ -423,7 +430,7 @@ func (d *Disk) notify(path string) {
 // Size returns the size of a file or log in bytes.
 func (d *Disk) Size(path string) int64 {
 	if l := d.logs[path]; l != nil {
-		return l.Allocated
+		return l.PreallocatedBytes
 	}
 	if f := d.files[path]; f != nil {
 		return f.currentContent().Size()

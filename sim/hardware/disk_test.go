@@ -14,13 +14,13 @@ import (
 func TestRootDirectoryCannotBeWritten(t *testing.T) {
 	_, _, a, _ := newMachinePair(t)
 	require.ErrorIs(t, a.Disk().WriteFile("/", []byte("x")), ErrIsDir)
-	require.Empty(t, a.Disk().Entries("/"))
+	require.Empty(t, a.Disk().DirEntries("/"))
 }
 
 func TestOnlySyncedContentSurvivesPowerLoss(t *testing.T) {
 	k, _, a, _ := newMachinePair(t)
 	disk := a.Disk()
-	process := a.Start("writer", func(p *Process) {
+	process := a.StartProcess("writer", func(p *Process) {
 		require.NoError(t, disk.WriteFile("/var/lib/synced", []byte("1")))
 		disk.Sync("/var/lib/synced", p.Scope(), func(err error) {
 			require.NoError(t, err)
@@ -88,12 +88,12 @@ func TestEmptiedDirectoriesRemainAndRenameMovesContents(t *testing.T) {
 	require.False(t, disk.IsDir("/etc/manifests/a.yaml"))
 	require.NoError(t, disk.Rename("/etc/manifests/a.yaml", "/tmp/backup/a.yaml"))
 	require.True(t, disk.IsDir("/etc/manifests"))
-	require.Empty(t, disk.Entries("/etc/manifests"))
+	require.Empty(t, disk.DirEntries("/etc/manifests"))
 	require.NoError(t, disk.Rename("/tmp/backup", "/root/old"))
-	require.Equal(t, []string{"a.yaml"}, disk.Entries("/root/old"))
+	require.Equal(t, []string{"a.yaml"}, disk.DirEntries("/root/old"))
 	require.False(t, disk.IsDir("/tmp/backup"))
 	require.True(t, disk.Remove("/root/old"))
-	require.Equal(t, []string{"etc", "root", "tmp"}, disk.Entries("/"))
+	require.Equal(t, []string{"etc", "root", "tmp"}, disk.DirEntries("/"))
 }
 
 func TestWatchesSeeWritesAndRemovalsBelowTheirDirectory(t *testing.T) {
@@ -113,7 +113,7 @@ func TestLogKeepsAllSyncedRecordsAfterCrash(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := sim.New(rapid.Uint64().Draw(t, "seed"))
 		defer k.Close()
-		machine := New(k, NetworkConfig{}).AddMachine(MachineSpec{Name: "a", Fsync: time.Millisecond})
+		machine := New(k, NetworkConfig{}).AddMachine(MachineSpec{Name: "a", FsyncLatency: time.Millisecond})
 		machine.PowerOn()
 		log := machine.Disk().OpenLog("/wal")
 		var written []string
@@ -156,11 +156,11 @@ func TestProcessesEndWithTheirExitStatus(t *testing.T) {
 		return func(s ExitStatus) { ends = append(ends, fmt.Sprintf("%s %s %d %s", k.Now(), name, s.Code, s.Reason)) }
 	}
 	outside := k.Root().Child("observer")
-	plain := a.Start("plain", func(*Process) {})
-	graceful := a.Start("graceful", func(p *Process) {
-		p.OnTerm(func() { p.Scope().After(time.Second, "drain", func() { p.Exit(0, "drained") }) })
+	plain := a.StartProcess("plain", func(*Process) {})
+	graceful := a.StartProcess("graceful", func(p *Process) {
+		p.OnSIGTERM(func() { p.Scope().After(time.Second, "drain", func() { p.Exit(0, "drained") }) })
 	})
-	stuck := a.Start("stuck", func(*Process) {})
+	stuck := a.StartProcess("stuck", func(*Process) {})
 	plain.Wait(outside, note("plain"))
 	graceful.Wait(outside, note("graceful"))
 	stuck.Wait(outside, note("stuck"))
@@ -182,19 +182,19 @@ func TestClockSkewDoesNotAffectVirtualTime(t *testing.T) {
 	runUntil(t, k, time.Minute)
 	a.Clock().Skew(30 * time.Second)
 	require.Equal(t, 30*time.Second, a.Clock().Now().Sub(b.Clock().Now()))
-	require.Equal(t, k.Wall(k.Now()), b.Clock().Now())
+	require.Equal(t, k.WallClockTime(k.Now()), b.Clock().Now())
 }
 
 func TestPacketLossDelaysButNeverDropsOrReordersMessages(t *testing.T) {
 	k, d, a, b := newMachinePair(t)
 	var got []int
-	b.Start("sink", func(p *Process) {
+	b.StartProcess("sink", func(p *Process) {
 		_, err := p.Listen(80, func(c *Conn) { c.OnMessage(func(m any) { got = append(got, m.(int)) }) })
 		require.NoError(t, err)
 	})
 	runUntil(t, k, 10*time.Millisecond)
-	d.DropLink(a, b, 300_000)
-	a.Start("source", func(p *Process) {
+	d.SetLinkPacketLoss(a, b, 300_000)
+	a.StartProcess("source", func(p *Process) {
 		p.Dial("b:80", time.Minute, func(c *Conn, err error) {
 			require.NoError(t, err)
 			for i := range 100 {
@@ -236,7 +236,7 @@ func TestReleaseDropsRecordsAndReusesMemory(t *testing.T) {
 	require.NoError(t, log.Append("last"))
 	release := func() {
 		asked = asked[:0]
-		log.Release(func(r any) bool {
+		log.DiscardUnneeded(func(r any) bool {
 			asked = append(asked, r)
 			return r != record
 		})
@@ -249,11 +249,11 @@ func TestReleaseDropsRecordsAndReusesMemory(t *testing.T) {
 	require.Equal(t, []any{"first", "last"}, a.Disk().OpenLog("/wal").Records())
 }
 
-// fakeLiveContent is a LiveContent whose text the test can change.
+// fakeLiveContent is a LiveFileContent whose text the test can change.
 type fakeLiveContent struct{ text *string }
 
-func (l fakeLiveContent) Now() Content { return Bytes(*l.text) }
-func (l fakeLiveContent) Size() int64  { return l.Now().Size() }
+func (l fakeLiveContent) Snapshot() FileContent { return FileBytes(*l.text) }
+func (l fakeLiveContent) Size() int64           { return l.Snapshot().Size() }
 
 func TestCopyOfLiveFileIsASnapshot(t *testing.T) {
 	_, _, a, _ := newMachinePair(t)
@@ -274,10 +274,10 @@ func TestCopyOfLiveFileIsASnapshot(t *testing.T) {
 func TestIdleMessageDelaysLaterMessagesWithoutAnEvent(t *testing.T) {
 	var arrivals [2]sim.Time
 	var steps [2]uint64
-	for i, first := range [...]func(*Conn){func(c *Conn) { c.Send("first") }, (*Conn).SendIdle} {
+	for i, first := range [...]func(*Conn){func(c *Conn) { c.Send("first") }, (*Conn).SendNoOpMessage} {
 		k, d, a, b := newMachinePair(t)
-		d.DropLink(a, b, 900_000)
-		b.Start("sink", func(p *Process) {
+		d.SetLinkPacketLoss(a, b, 900_000)
+		b.StartProcess("sink", func(p *Process) {
 			_, err := p.Listen(80, func(c *Conn) {
 				c.OnMessage(func(m any) {
 					if m == "second" {
@@ -287,7 +287,7 @@ func TestIdleMessageDelaysLaterMessagesWithoutAnEvent(t *testing.T) {
 			})
 			require.NoError(t, err)
 		})
-		a.Start("source", func(p *Process) {
+		a.StartProcess("source", func(p *Process) {
 			p.Dial("b:80", time.Hour, func(c *Conn, err error) {
 				require.NoError(t, err)
 				first(c)

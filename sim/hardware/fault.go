@@ -55,8 +55,8 @@ type Fault struct {
 	Message     string        // a human-readable explanation, for display only
 }
 
-// Injection describes how to cause a fault on one machine, and the trace event that records it.
-type Injection struct {
+// FaultInjection describes how to cause a fault on one machine, and the trace event that records it.
+type FaultInjection struct {
 	Reason  string // the reason of the trace event, such as "DiskFull"
 	Message string // the message of the trace event
 	Apply   func(*Machine)
@@ -96,8 +96,8 @@ func (faults Faults) Includes(fault Fault) bool {
 	return slices.ContainsFunc(faults, func(f Fault) bool { return f.Includes(fault) })
 }
 
-// Pauses reports whether the named process is paused, alone or with its whole machine.
-func (faults Faults) Pauses(process string) bool {
+// PausesProcess reports whether the named process is paused, alone or with its whole machine.
+func (faults Faults) PausesProcess(process string) bool {
 	return faults.Has(FaultMachinePaused) || faults.Includes(Fault{Kind: FaultProcessPaused, Process: process})
 }
 
@@ -112,12 +112,12 @@ func (m *Machine) Faults() Faults {
 			faults = append(faults, Fault{Kind: FaultProcessPaused, Process: p.Name})
 		}
 	}
-	faults = append(faults, m.dc.net.machineFaults(m)...)
+	faults = append(faults, m.datacenter.net.machineFaults(m)...)
 	if m.disk.full {
 		faults = append(faults, Fault{Kind: FaultDiskFull})
 	}
-	if longTail := m.disk.slowTail != nil; longTail || m.disk.slowFsync > 0 {
-		faults = append(faults, Fault{Kind: FaultSlowDisk, Delay: m.disk.slowFsync, LongTail: longTail})
+	if longTail := m.disk.slowFsyncLatencyTail != nil; longTail || m.disk.slowFsyncLatency > 0 {
+		faults = append(faults, Fault{Kind: FaultSlowDisk, Delay: m.disk.slowFsyncLatency, LongTail: longTail})
 	}
 	if skew := m.clock.skew.Truncate(time.Second); skew != 0 {
 		faults = append(faults, Fault{Kind: FaultClockSkew, Skew: skew})
@@ -130,14 +130,14 @@ func (n *network) machineFaults(m *Machine) Faults {
 	if m.isolated {
 		return Faults{{Kind: FaultIsolated}}
 	}
-	if n.cuts == 0 && len(n.faults) == 0 {
+	if n.cutLinkCount == 0 && len(n.faults) == 0 {
 		return nil
 	}
 	partitioned := Fault{Kind: FaultPartitioned}
 	outbound := Fault{Kind: FaultOutboundCut}
 	inbound := Fault{Kind: FaultInboundCut}
 	var degraded Faults
-	for _, peer := range n.dc.machines {
+	for _, peer := range n.datacenter.machines {
 		if peer == m || peer.isolated { // An isolated peer reports that fault itself.
 			continue
 		}
@@ -150,7 +150,7 @@ func (n *network) machineFaults(m *Machine) Faults {
 		case cutIn:
 			inbound.Peers = append(inbound.Peers, peer.Name)
 		}
-		link := n.fault(m, peer)
+		link := n.linkFaultBetween(m, peer)
 		if link == nil {
 			continue
 		}
@@ -158,8 +158,8 @@ func (n *network) machineFaults(m *Machine) Faults {
 			percent := int(link.lossPerMillion / 10_000)
 			degraded = append(degraded, Fault{Kind: FaultLossyLink, Peers: []string{peer.Name}, LossPercent: percent})
 		}
-		if link.slow > 0 {
-			degraded = append(degraded, Fault{Kind: FaultSlowLink, Peers: []string{peer.Name}, Delay: link.slow})
+		if link.extraLatency > 0 {
+			degraded = append(degraded, Fault{Kind: FaultSlowLink, Peers: []string{peer.Name}, Delay: link.extraLatency})
 		}
 	}
 	var faults Faults

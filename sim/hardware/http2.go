@@ -51,10 +51,10 @@ type Server struct {
 }
 
 type serverConn struct {
-	server *Server
-	conn   *Conn
-	calls  streamTable[Call]
-	secure bool // the TLS handshake has succeeded; see Call.Handshake
+	server         *Server
+	conn           *Conn
+	calls          streamTable[Call]
+	tlsEstablished bool // the TLS handshake has succeeded; see Call.TLSHandshake
 }
 
 // Call is the server's side of one request, until it is answered or canceled.
@@ -68,14 +68,14 @@ type Call struct {
 	onMessage func(msg any)
 }
 
-// Handshake simulates the TLS handshake of the call's connection. It returns the result of check, which is not called
+// TLSHandshake simulates the TLS handshake of the call's connection. It returns the result of check, which is not called
 // again once it has succeeded on this connection.
-func (c *Call) Handshake(check func() error) error {
-	if c.conn.secure {
+func (c *Call) TLSHandshake(check func() error) error {
+	if c.conn.tlsEstablished {
 		return nil
 	}
 	err := check()
-	c.conn.secure = err == nil
+	c.conn.tlsEstablished = err == nil
 	return err
 }
 
@@ -99,7 +99,7 @@ func (s *Server) Accept(conn *Conn) {
 	sc := &serverConn{server: s, conn: conn}
 	s.conns = append(s.conns, sc)
 	conn.OnClose(func(error) { sc.end() })
-	conn.deliverTo(sc)
+	conn.setReceiver(sc)
 	if s.draining {
 		conn.send(frame{kind: frameGoAway})
 	}
@@ -108,8 +108,8 @@ func (s *Server) Accept(conn *Conn) {
 // Connections returns how many connections are open.
 func (s *Server) Connections() int { return len(s.conns) }
 
-// Calls returns the number of requests in flight.
-func (s *Server) Calls() int {
+// CallsInFlight returns the number of requests in flight.
+func (s *Server) CallsInFlight() int {
 	n := 0
 	for _, sc := range s.conns {
 		n += len(sc.calls)
@@ -148,7 +148,7 @@ func (s *Server) stopListening() {
 func (sc *serverConn) receive(f frame) {
 	switch f.kind {
 	case frameRequest:
-		call := sc.conn.net.calls.Get()
+		call := sc.conn.net.freeCalls.Get()
 		call.Request = f.payload
 		call.conn = sc
 		call.id = f.id
@@ -190,8 +190,8 @@ func (c *Call) abandon() {
 	}
 }
 
-// Release recycles a completed call. Nothing may refer to the call afterward.
-func (c *Call) Release() { c.conn.conn.net.calls.Put(c) }
+// Recycle recycles a completed call. Nothing may refer to the call afterward.
+func (c *Call) Recycle() { c.conn.conn.net.freeCalls.Put(c) }
 
 // Done reports whether the call has been answered or canceled.
 func (c *Call) Done() bool { return c.done }
@@ -203,8 +203,8 @@ func (c *Call) OnCancel(fn func()) { c.onCancel = fn }
 // OnMessage sets the callback for subsequent messages that the client sends with Exchange.Send.
 func (c *Call) OnMessage(fn func(msg any)) { c.onMessage = fn }
 
-// Remote returns the name of the machine that the request came from, which may be a load balancer.
-func (c *Call) Remote() string { return c.conn.conn.Remote() }
+// RemoteMachineName returns the name of the machine that the request came from, which may be a load balancer.
+func (c *Call) RemoteMachineName() string { return c.conn.conn.RemoteName() }
 
 // RemoteIP returns the address of the client.
 func (c *Call) RemoteIP() string { return c.conn.conn.RemoteIP() }

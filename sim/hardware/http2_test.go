@@ -13,11 +13,11 @@ import (
 // newMachinePair returns two running machines with a fixed latency of 1 ms between them.
 func newMachinePair(t *testing.T) (*sim.Kernel, *Datacenter, *Machine, *Machine) {
 	k := sim.New(1)
-	k.Break(thorough.BrokenMechanism())
+	k.DisableMechanism(thorough.MechanismToDisable())
 	t.Cleanup(k.Close)
 	d := New(k, NetworkConfig{Latency: time.Millisecond})
-	a := d.AddMachine(MachineSpec{Name: "a", Fsync: time.Millisecond})
-	b := d.AddMachine(MachineSpec{Name: "b", Fsync: time.Millisecond})
+	a := d.AddMachine(MachineSpec{Name: "a", FsyncLatency: time.Millisecond})
+	b := d.AddMachine(MachineSpec{Name: "b", FsyncLatency: time.Millisecond})
 	a.PowerOn()
 	b.PowerOn()
 	return k, d, a, b
@@ -39,7 +39,7 @@ func startRequest(k *sim.Kernel, t *Transport, addr string, within time.Duration
 
 // startEchoServer starts a server on the machine that echoes each request.
 func startEchoServer(m *Machine) *Process {
-	return m.Start("echo", func(p *Process) {
+	return m.StartProcess("echo", func(p *Process) {
 		_, err := p.Serve(80, func(c *Call) { c.Reply(c.Request) })
 		sim.Assert(err == nil, "serve: %v", err)
 	})
@@ -52,7 +52,7 @@ func runUntil(t *testing.T, k *sim.Kernel, until time.Duration) {
 func TestRequestTakesADialAndARoundTrip(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
 	startEchoServer(b)
-	client := a.Start("client", func(*Process) {})
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
 	first := startRequest(k, transport, "b:80", time.Second)
@@ -67,7 +67,7 @@ func TestRequestTakesADialAndARoundTrip(t *testing.T) {
 
 func TestDialIsRefusedOnClosedPortAndTimesOutOnDeadMachine(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
-	client := a.Start("client", func(*Process) {})
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	refused := startRequest(k, NewTransport(client, TransportConfig{}), "b:80", 0)
 	runUntil(t, k, time.Second)
@@ -82,34 +82,34 @@ func TestDialIsRefusedOnClosedPortAndTimesOutOnDeadMachine(t *testing.T) {
 
 func TestFailedDialDoesNotFailReusedExchange(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
-	client := a.Start("client", func(*Process) {})
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, time.Second)
 	b.PowerOff()
 	transport := NewTransport(client, TransportConfig{})
-	x := &Exchange{}
+	x := &ClientRequest{}
 	ended := sim.Time(0)
-	transport.Begin(x, "b:80", 1, responseFunc(func(any, error) { t.Error("it was given up") }))
+	transport.StartWithoutDeadline(x, "b:80", 1, responseFunc(func(any, error) { t.Error("it was given up") }))
 	runUntil(t, k, 11*time.Second)
 	x.Cancel()
-	transport.Begin(x, "b:80", 2, responseFunc(func(any, error) { ended = k.Now() }))
+	transport.StartWithoutDeadline(x, "b:80", 2, responseFunc(func(any, error) { ended = k.Now() }))
 	runUntil(t, k, time.Minute)
 	require.Equal(t, sim.Time(41*time.Second), ended)
 }
 
 func TestConnectionEndDoesNotFailReusedExchange(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
-	server := b.Start("mute", func(p *Process) { _, _ = p.Serve(80, func(*Call) {}) })
-	client := a.Start("client", func(*Process) {})
+	server := b.StartProcess("mute", func(p *Process) { _, _ = p.Serve(80, func(*Call) {}) })
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
-	first := &Exchange{}
-	second := &Exchange{}
+	first := &ClientRequest{}
+	second := &ClientRequest{}
 	met := error(nil)
-	transport.Begin(first, "b:80", 1, responseFunc(func(any, error) {
+	transport.StartWithoutDeadline(first, "b:80", 1, responseFunc(func(any, error) {
 		second.Cancel()
-		transport.Begin(second, "b:80", 3, responseFunc(func(_ any, err error) { met = err }))
+		transport.StartWithoutDeadline(second, "b:80", 3, responseFunc(func(_ any, err error) { met = err }))
 	}))
-	transport.Begin(second, "b:80", 2, responseFunc(func(any, error) { t.Error("it was given up") }))
+	transport.StartWithoutDeadline(second, "b:80", 2, responseFunc(func(any, error) { t.Error("it was given up") }))
 	runUntil(t, k, time.Second)
 	server.Signal(SIGKILL)
 	runUntil(t, k, 2*time.Second)
@@ -118,8 +118,8 @@ func TestConnectionEndDoesNotFailReusedExchange(t *testing.T) {
 
 func TestDeathOfTheServerProcessIsNoticedOneLatencyLater(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
-	server := b.Start("mute", func(p *Process) { _, _ = p.Serve(80, func(*Call) {}) })
-	client := a.Start("client", func(*Process) {})
+	server := b.StartProcess("mute", func(p *Process) { _, _ = p.Serve(80, func(*Call) {}) })
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	o := startRequest(k, NewTransport(client, TransportConfig{}), "b:80", 0)
 	runUntil(t, k, time.Second)
@@ -133,15 +133,15 @@ func TestUnresponsiveServerIsDisconnectedAfter45Seconds(t *testing.T) {
 	for name, silence := range map[string]func(*Datacenter, *Machine, *Process){
 		"power loss": func(_ *Datacenter, b *Machine, _ *Process) { b.PowerOff() },
 		"isolated":   func(d *Datacenter, b *Machine, _ *Process) { d.Isolate(b) },
-		"unheard":    func(d *Datacenter, b *Machine, _ *Process) { d.Cut(b, d.Machine("a"), false) },
-		"deaf":       func(d *Datacenter, b *Machine, _ *Process) { d.Cut(d.Machine("a"), b, false) },
+		"unheard":    func(d *Datacenter, b *Machine, _ *Process) { d.CutLink(b, d.Machine("a"), false) },
+		"deaf":       func(d *Datacenter, b *Machine, _ *Process) { d.CutLink(d.Machine("a"), b, false) },
 		"frozen":     func(_ *Datacenter, b *Machine, _ *Process) { b.Freeze() },
 		"SIGSTOP":    func(_ *Datacenter, _ *Machine, p *Process) { p.Signal(SIGSTOP) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			k, d, a, b := newMachinePair(t)
 			server := startEchoServer(b)
-			client := a.Start("client", func(*Process) {})
+			client := a.StartProcess("client", func(*Process) {})
 			runUntil(t, k, 10*time.Millisecond)
 			transport := NewTransport(client, TransportConfig{})
 			startRequest(k, transport, "b:80", 0)
@@ -158,7 +158,7 @@ func TestUnresponsiveServerIsDisconnectedAfter45Seconds(t *testing.T) {
 func TestIdleButHealthyConnectionStaysOpen(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
 	startEchoServer(b)
-	client := a.Start("client", func(*Process) {})
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
 	startRequest(k, transport, "b:80", 0)
@@ -169,16 +169,16 @@ func TestIdleButHealthyConnectionStaysOpen(t *testing.T) {
 func TestBlockedMessagesAreDeliveredAfterHeal(t *testing.T) {
 	k, d, a, b := newMachinePair(t)
 	startEchoServer(b)
-	client := a.Start("client", func(*Process) {})
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
 	startRequest(k, transport, "b:80", 0)
 	runUntil(t, k, 100*time.Millisecond)
-	d.Cut(b, a, false)
+	d.CutLink(b, a, false)
 	o := startRequest(k, transport, "b:80", 0)
 	runUntil(t, k, 20*time.Second)
 	require.Equal(t, sim.Time(-1), o.at)
-	d.Heal()
+	d.HealNetwork()
 	runUntil(t, k, 21*time.Second)
 	require.NoError(t, o.err)
 	require.Equal(t, sim.Time(20*time.Second+time.Millisecond), o.at)
@@ -187,7 +187,7 @@ func TestBlockedMessagesAreDeliveredAfterHeal(t *testing.T) {
 func TestOldConnectionToARebootedMachineIsResetByItsNextPacket(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
 	startEchoServer(b)
-	client := a.Start("client", func(*Process) {})
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
 	startRequest(k, transport, "b:80", 0)
@@ -202,12 +202,12 @@ func TestOldConnectionToARebootedMachineIsResetByItsNextPacket(t *testing.T) {
 func TestRejectingPartitionResetsAndRefuses(t *testing.T) {
 	k, d, a, b := newMachinePair(t)
 	startEchoServer(b)
-	client := a.Start("client", func(*Process) {})
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
 	startRequest(k, transport, "b:80", 0)
 	runUntil(t, k, 100*time.Millisecond)
-	d.Cut(a, b, true)
+	d.CutLink(a, b, true)
 	runUntil(t, k, 200*time.Millisecond)
 	require.False(t, transport.Connected("b:80"))
 	o := startRequest(k, transport, "b:80", 0)
@@ -218,7 +218,7 @@ func TestRejectingPartitionResetsAndRefuses(t *testing.T) {
 func TestFrozenProcessAnswersAfterSIGCONT(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
 	server := startEchoServer(b)
-	client := a.Start("client", func(*Process) {})
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
 	server.Signal(SIGSTOP)
@@ -236,8 +236,8 @@ func TestDrainingServerFinishesRequestsAndRefusesNewOnes(t *testing.T) {
 	k, _, a, b := newMachinePair(t)
 	var server *Server
 	var open *Call
-	b.Start("slow", func(p *Process) { server, _ = p.Serve(80, func(c *Call) { open = c }) })
-	client := a.Start("client", func(*Process) {})
+	b.StartProcess("slow", func(p *Process) { server, _ = p.Serve(80, func(c *Call) { open = c }) })
+	client := a.StartProcess("client", func(*Process) {})
 	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
 	first := startRequest(k, transport, "b:80", 0)

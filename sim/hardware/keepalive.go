@@ -9,52 +9,52 @@ import (
 
 // On a healthy connection every HTTP/2 ping would be answered, so pings are elided: they are computed instead of sent.
 // The network keeps a list of such connections. Anything that could make a ping fail without notifying either end
-// (power loss, a frozen machine or process, a network fault) first calls beforeDisruption. That sets the time of the
+// (power loss, a frozen machine or process, a network fault) first calls resumePingsBeforeFault. That sets the time of the
 // last received byte to that of the last elided ping response and resumes sending real pings.
 
-// pingElision is the state of a connection whose pings are elided.
-type pingElision struct {
-	index int           // 1-based index in network.elidedConns; 0 if pings are being sent
+// skippedPingState is the state of a connection whose pings are elided.
+type skippedPingState struct {
+	index int           // 1-based index in network.connsSkippingPings; 0 if pings are being sent
 	rtt   time.Duration // round-trip time of a ping
 	cause sim.EventID   // trace cause of the elided ping timer
 }
 
 // Healthy reports whether a ping sent now would be answered: the path has no faults and the peer is running.
 func (c *Conn) Healthy() bool {
-	_, _, ok := c.healthyPath()
+	_, _, ok := c.healthyPathRTT()
 	return ok
 }
 
-// Quiesce lets the owner of a Healthy connection stop sending its own pings. pinger.Resume is called once, just before
+// QuiescePings lets the owner of a Healthy connection stop sending its own pings. pinger.Resume is called once, just before
 // anything that could make a ping fail, unless this end has been closed by then.
-func (c *Conn) Quiesce(pinger Checker) {
+func (c *Conn) QuiescePings(pinger PeriodicChecker) {
 	n := c.net
 	if len(n.quiescedConns) == cap(n.quiescedConns) {
 		n.quiescedConns = slices.DeleteFunc(n.quiescedConns, (*Conn).Closed)
 	}
-	c.pinger, n.quiescedConns = quiescedChecker{pinger, n.dc.kernel.Cause()}, append(n.quiescedConns, c)
+	c.quiescedPinger, n.quiescedConns = quiescedChecker{pinger, n.datacenter.kernel.Cause()}, append(n.quiescedConns, c)
 }
 
 // pingRTT returns the round-trip time of a ping; ok is true only if a Server is certain to answer it in time.
 func (c *Conn) pingRTT() (trip time.Duration, ok bool) {
-	trip, end, ok := c.healthyPath()
+	trip, end, ok := c.healthyPathRTT()
 	// a response could be late by chance
-	if !ok || max(c.net.intraZoneTail.longest(), c.net.interZoneTail.longest()) > maxSteadyLatency {
+	if !ok || max(c.net.intraZoneTail.maxLatency(), c.net.interZoneTail.maxLatency()) > maxLatencyForQuiescing {
 		return 0, false
 	}
 	_, serves := end.receiver.(*serverConn)
 	return trip, serves
 }
 
-// healthyPath returns the round-trip time and the far end of the connection, following proxies; ok is false if any hop
+// healthyPathRTT returns the round-trip time and the far end of the connection, following proxies; ok is false if any hop
 // has a fault.
-func (c *Conn) healthyPath() (trip time.Duration, to *Conn, ok bool) {
+func (c *Conn) healthyPathRTT() (trip time.Duration, to *Conn, ok bool) {
 	if c.scope.Frozen() {
 		return 0, nil, false
 	}
 	for end := c; ; end = end.peer.forwardTo {
 		peer := end.peer
-		if end.closed || peer.closed || end.stall != nil || peer.stall != nil || peer.scope.Frozen() ||
+		if end.closed || peer.closed || end.partitionStall != nil || peer.partitionStall != nil || peer.scope.Frozen() ||
 			!peer.scope.Alive() || !c.net.isHealthy(end.machine, peer.machine) {
 			return 0, nil, false
 		}
@@ -65,8 +65,8 @@ func (c *Conn) healthyPath() (trip time.Duration, to *Conn, ok bool) {
 	}
 }
 
-// tryElidePings stops sending pings if all of them would be answered, and reports whether it did.
-func (cc *clientConn) tryElidePings() bool {
+// trySkipPings stops sending pings if all of them would be answered, and reports whether it did.
+func (cc *clientConn) trySkipPings() bool {
 	trip, ok := cc.conn.pingRTT()
 	if !ok {
 		return false
@@ -74,141 +74,141 @@ func (cc *clientConn) tryElidePings() bool {
 	net := cc.conn.net
 	if !cc.keepAlive.enabled {
 		// treat an overdue ping as sent now
-		cc.conn.lastReceived = max(cc.conn.lastReceived, net.dc.kernel.Now().Add(-cc.readIdle))
+		cc.conn.lastReceived = max(cc.conn.lastReceived, net.datacenter.kernel.Now().Add(-cc.readIdleTimeout))
 	}
-	net.elidedConns = append(net.elidedConns, cc)
-	cc.elision = pingElision{len(net.elidedConns), trip, net.dc.kernel.Cause()}
-	cc.pinged = false
+	net.connsSkippingPings = append(net.connsSkippingPings, cc)
+	cc.skippedPings = skippedPingState{len(net.connsSkippingPings), trip, net.datacenter.kernel.Cause()}
+	cc.pingOutstanding = false
 	return true
 }
 
-// stopElidingPings removes the connection from network.elidedConns.
-func (cc *clientConn) stopElidingPings() {
-	if cc.elision.index == 0 {
+// stopSkippingPings removes the connection from network.connsSkippingPings.
+func (cc *clientConn) stopSkippingPings() {
+	if cc.skippedPings.index == 0 {
 		return
 	}
 	net := cc.conn.net
-	last := len(net.elidedConns) - 1
-	moved := net.elidedConns[last]
-	net.elidedConns[cc.elision.index-1] = moved
-	moved.elision.index = cc.elision.index
-	net.elidedConns[last] = nil
-	net.elidedConns = net.elidedConns[:last]
-	cc.elision.index = 0
+	last := len(net.connsSkippingPings) - 1
+	moved := net.connsSkippingPings[last]
+	net.connsSkippingPings[cc.skippedPings.index-1] = moved
+	moved.skippedPings.index = cc.skippedPings.index
+	net.connsSkippingPings[last] = nil
+	net.connsSkippingPings = net.connsSkippingPings[:last]
+	cc.skippedPings.index = 0
 }
 
-// applyElidedPings updates the last-received times as if the elided pings had been sent and answered.
-func (cc *clientConn) applyElidedPings() {
+// accountForSkippedPings updates the last-received times as if the elided pings had been sent and answered.
+func (cc *clientConn) accountForSkippedPings() {
 	if cc.keepAlive.enabled {
 		return
 	}
 	conn := cc.conn
-	period := cc.readIdle + cc.elision.rtt
-	pings := conn.net.dc.kernel.Now().Sub(conn.lastReceived) / period
+	period := cc.readIdleTimeout + cc.skippedPings.rtt
+	pings := conn.net.datacenter.kernel.Now().Sub(conn.lastReceived) / period
 	if pings == 0 {
 		return
 	}
 	conn.lastReceived = conn.lastReceived.Add(pings * period)
-	half := conn.lastReceived.Add(-cc.elision.rtt / 2)
+	half := conn.lastReceived.Add(-cc.skippedPings.rtt / 2)
 	for end := conn; end.peer.forwardTo != nil; end = end.peer.forwardTo {
 		end.peer.lastReceived = max(end.peer.lastReceived, half)
 		end.peer.forwardTo.lastReceived = max(end.peer.forwardTo.lastReceived, half)
 	}
 }
 
-// beforeDisruption must be called before a change that connections are not notified of. It suspends the optimizations
+// resumePingsBeforeFault must be called before a change that connections are not notified of. It suspends the optimizations
 // that assume a healthy network.
-func (n *network) beforeDisruption() {
-	n.cancelDirectForwards()
-	n.dc.Wake()
-	k := n.dc.kernel
-	cause, list := k.Cause(), n.elidedConns
-	n.elidedConns = nil
+func (n *network) resumePingsBeforeFault() {
+	n.cancelProxyFastPaths()
+	n.datacenter.WakeCheckers()
+	k := n.datacenter.kernel
+	cause, list := k.Cause(), n.connsSkippingPings
+	n.connsSkippingPings = nil
 	for _, cc := range list {
-		k.Because(cc.elision.cause)
-		cc.applyElidedPings()
-		cc.elision.index = 0
+		k.SetCause(cc.skippedPings.cause)
+		cc.accountForSkippedPings()
+		cc.skippedPings.index = 0
 		if cc.keepAlive.enabled {
-			cc.healthTimer = cc.conn.scope.AfterRun(cc.readIdle, "TCP keepalive", cc)
-		} else if wait := cc.conn.lastReceived.Add(cc.readIdle).Sub(k.Now()); wait > 0 {
-			cc.healthTimer = cc.conn.scope.AfterRun(wait, "read idle", cc)
+			cc.healthTimer = cc.conn.scope.ScheduleRunnerAfter(cc.readIdleTimeout, "TCP keepalive", cc)
+		} else if wait := cc.conn.lastReceived.Add(cc.readIdleTimeout).Sub(k.Now()); wait > 0 {
+			cc.healthTimer = cc.conn.scope.ScheduleRunnerAfter(wait, "read idle", cc)
 		} else { // an elided ping would be in flight, so send it for real
 			cc.ping()
 		}
 	}
 	for _, c := range n.quiescedConns {
 		if !c.closed {
-			k.Because(c.pinger.cause)
-			c.pinger.checker.Resume()
+			k.SetCause(c.quiescedPinger.cause)
+			c.quiescedPinger.checker.Resume()
 		}
 	}
-	k.Because(cause)
+	k.SetCause(cause)
 	clear(list)
 	clear(n.quiescedConns)
-	n.elidedConns, n.quiescedConns = list[:0], n.quiescedConns[:0]
+	n.connsSkippingPings, n.quiescedConns = list[:0], n.quiescedConns[:0]
 }
 
-// Received returns when the last message arrived, or when the connection was established. Client pings count as
+// LastReceivedAt returns when the last message arrived, or when the connection was established. Client pings count as
 // messages.
-func (c *Conn) Received() sim.Time {
-	if cc, ok := c.peer.receiver.(*clientConn); ok && cc.elision.index > 0 {
-		cc.applyElidedPings()
+func (c *Conn) LastReceivedAt() sim.Time {
+	if cc, ok := c.peer.receiver.(*clientConn); ok && cc.skippedPings.index > 0 {
+		cc.accountForSkippedPings()
 	}
 	return c.lastReceived
 }
 
 // keepAliveState is the TCP keepalive state of a connection whose client sends no HTTP/2 pings.
 type keepAliveState struct {
-	enabled      bool // the client relies on TCP keepalive instead of pings
-	unresponsive bool // the peer has not responded since the time in since
-	since        sim.Time
+	enabled           bool // the client relies on TCP keepalive instead of pings
+	unresponsive      bool // the peer has not responded since the time in since
+	unresponsiveSince sim.Time
 }
 
 // TCP keepalive timing. client-go sets both the idle time and the probe interval to 30 s (transport/cache.go, v0.16),
 // and Linux gives up after 9 probes (tcp(7), tcp_keepalive_probes). While data is unacknowledged, Linux retransmits it
 // instead of sending probes.
 const (
-	tcpKeepAlive      = 30 * time.Second
-	tcpKeepAliveLimit = 9 * tcpKeepAlive
+	tcpKeepAliveInterval = 30 * time.Second
+	tcpKeepAliveLimit    = 9 * tcpKeepAliveInterval
 )
 
 // peerUnresponsive reports whether the machine at the other end fails to respond. A load balancer responds even if the
 // server behind it is off.
 func (cc *clientConn) peerUnresponsive() bool {
 	c := cc.conn
-	return c.Unacknowledged() || c.net.isCut(c.machine, c.peer.machine) || c.net.isCut(c.peer.machine, c.machine)
+	return c.WouldGoUnacknowledged() || c.net.isCut(c.machine, c.peer.machine) || c.net.isCut(c.peer.machine, c.machine)
 }
 
 // probeKeepAlive runs one TCP keepalive probe and closes the connection after too many failures.
 func (cc *clientConn) probeKeepAlive() {
-	if c := cc.conn; c.floating != nil && c.peer.closed {
-		c.sendMisrouted(frame{kind: framePing}) // the probe reaches a different machine
-	} else if c.peer.closed && !cc.peerUnresponsive() && !c.net.dc.kernel.Broken("TCP keepalive") {
+	if c := cc.conn; c.floatingIPState != nil && c.peer.closed {
+		c.queueMisroutedPacket(frame{kind: framePing}) // the probe reaches a different machine
+	} else if c.peer.closed && !cc.peerUnresponsive() && !c.net.datacenter.kernel.Broken("TCP keepalive") {
 		c.onPeerGone() // a machine that has rebooted answers the probe with a reset
 	}
-	now := cc.conn.net.dc.kernel.Now()
+	now := cc.conn.net.datacenter.kernel.Now()
 	switch {
 	case !cc.peerUnresponsive():
 		cc.keepAlive = keepAliveState{enabled: true}
-		if cc.tryElidePings() {
+		if cc.trySkipPings() {
 			return
 		}
 	case !cc.keepAlive.unresponsive:
-		cc.keepAlive.unresponsive, cc.keepAlive.since = true, now
-	case cc.conn.retransmission == nil && now.Sub(cc.keepAlive.since) >= tcpKeepAliveLimit:
-		cc.conn.net.dc.kernel.Because(cc.conn.SilenceCause(cc.keepAlive.since))
+		cc.keepAlive.unresponsive, cc.keepAlive.unresponsiveSince = true, now
+	case cc.conn.retransmission == nil && now.Sub(cc.keepAlive.unresponsiveSince) >= tcpKeepAliveLimit:
+		cc.conn.net.datacenter.kernel.SetCause(cc.conn.NoResponseCause(cc.keepAlive.unresponsiveSince))
 		cc.conn.Close()
 		cc.end(ErrTimedOut)
 		return
 	}
-	cc.healthTimer = cc.conn.scope.AfterRun(tcpKeepAlive, "TCP keepalive", cc)
+	cc.healthTimer = cc.conn.scope.ScheduleRunnerAfter(tcpKeepAliveInterval, "TCP keepalive", cc)
 }
 
-// Silent reports whether anything sent now would go unanswered, because a link on the path is cut or a machine or
+// IsUnresponsive reports whether anything sent now would go unanswered, because a link on the path is cut or a machine or
 // process on it is off or frozen. It follows proxies. It is for observers only.
-func (c *Conn) Silent() bool {
+func (c *Conn) IsUnresponsive() bool {
 	for end := c; end != nil; end = end.peer.forwardTo {
-		if end.Unacknowledged() || end.peer.scope.Frozen() {
+		if end.WouldGoUnacknowledged() || end.peer.scope.Frozen() {
 			return true
 		}
 	}

@@ -9,15 +9,15 @@ import (
 
 // Log is an append-only file of immutable records, such as a write-ahead log.
 type Log struct {
-	Allocated int64 // bytes preallocated for the log
+	PreallocatedBytes int64 // bytes preallocated for the log
 
-	disk       *Disk
-	chunks     [][]any // records in chunks of logChunkSize (or as passed to Replace), so that growth never copies
-	freeChunks [][]any // chunks emptied by Release, kept for reuse
-	length     int
-	synced     int
-	dirtySince time.Duration // machine run time at which the oldest unsynced record was appended
-	generation int           // incremented when records are dropped, which invalidates syncs in flight
+	disk          *Disk
+	chunks        [][]any // records in chunks of logChunkSize (or as passed to Replace), so that growth never copies
+	freeChunks    [][]any // chunks emptied by Release, kept for reuse
+	length        int
+	syncedRecords int
+	dirtySince    time.Duration // machine run time at which the oldest unsynced record was appended
+	generation    int           // incremented when records are dropped, which invalidates syncs in flight
 }
 
 const logChunkSize = 512
@@ -29,8 +29,8 @@ func (l *Log) Append(record any) error {
 		return ErrNoSpace
 	}
 	l.writeBack()
-	if l.synced == l.length {
-		l.dirtySince = l.disk.machine.runTime()
+	if l.syncedRecords == l.length {
+		l.dirtySince = l.disk.machine.uptimeExcludingFreezes()
 	}
 	last := len(l.chunks) - 1
 	if last < 0 || len(l.chunks[last]) == cap(l.chunks[last]) {
@@ -54,8 +54,8 @@ func (l *Log) newChunk() []any {
 
 // writeBack marks the records as synced if Linux would have written them back by now.
 func (l *Log) writeBack() {
-	if l.synced < l.length && l.disk.expired(l.dirtySince) {
-		l.synced = l.length
+	if l.syncedRecords < l.length && l.disk.isWrittenBack(l.dirtySince) {
+		l.syncedRecords = l.length
 	}
 }
 
@@ -63,7 +63,7 @@ func (l *Log) writeBack() {
 func (l *Log) Sync(s *sim.Scope, done func()) {
 	sync := l.disk.startSync(s)
 	sync.log = l
-	sync.records = l.length
+	sync.logLength = l.length
 	sync.logGeneration = l.generation
 	sync.done = done
 }
@@ -71,14 +71,14 @@ func (l *Log) Sync(s *sim.Scope, done func()) {
 // Records returns the log's current records.
 func (l *Log) Records() []any { return slices.Concat(l.chunks...) }
 
-func (l *Log) set(records []any) {
+func (l *Log) setRecords(records []any) {
 	l.chunks, l.length = [][]any{slices.Clip(records)}, len(records)
 }
 
-// Release discards records that are no longer needed, like a program that starts a new segment and deletes the old
+// DiscardUnneeded discards records that are no longer needed, like a program that starts a new segment and deletes the old
 // ones. It calls needed for each record, newest first. The remaining records count as synced, so call it only when they
 // are.
-func (l *Log) Release(needed func(record any) bool) {
+func (l *Log) DiscardUnneeded(needed func(record any) bool) {
 	l.generation++
 	l.length = 0
 	for i, part := range slices.Backward(l.chunks) {
@@ -96,20 +96,20 @@ func (l *Log) Release(needed func(record any) bool) {
 		}
 		return len(part) == 0
 	})
-	l.synced = l.length
+	l.syncedRecords = l.length
 }
 
 // Replace replaces all records. The new records count as synced, so pass only records that were already synced.
 func (l *Log) Replace(records []any) {
 	l.generation++
-	l.set(records)
-	l.synced = l.length
+	l.setRecords(records)
+	l.syncedRecords = l.length
 }
 
-func (l *Log) drop() {
+func (l *Log) dropAllRecords() {
 	l.generation++
 	l.chunks = nil
 	l.freeChunks = nil
 	l.length = 0
-	l.synced = 0
+	l.syncedRecords = 0
 }

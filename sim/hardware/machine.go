@@ -10,7 +10,7 @@
 // unanswered dial takes its full timeout. A connection that is cut in one direction soon stalls in both.
 //
 // As an optimization, a frame sent through a proxy costs a single event, and pings on a healthy connection cost none.
-// Anything that could interfere with them first calls cancelDirectForwards or beforeDisruption.
+// Anything that could interfere with them first calls cancelProxyFastPaths or resumePingsBeforeFault.
 //
 // The package is driven by callbacks. A component is given a Process and runs in its scope; Transport.Do is the
 // blocking form for use in a sim.Proc.
@@ -29,58 +29,59 @@ import (
 
 // Datacenter holds all machines and the network between them.
 type Datacenter struct {
-	kernel           *sim.Kernel
-	machines         []*Machine
-	byName           map[string]*Machine // reachable machines, by name and by IP address
-	hidden           map[string]*Machine // machines that cannot be addressed, by name
-	net              network
-	subnets          map[netip.Prefix]*Machine
-	changes          uint64     // counts changes to power state and processes
-	stateTransitions uint64     // counts power and pause transitions; see StateTransitions
-	changed          []*Process // processes that have reported a change to their published view
-	changedBuffer    []*Process
-	onChange         func()
-	quiesced         []quiescedChecker
-	lastWake         sim.Time // time of the most recent call to Wake
+	kernel                 *sim.Kernel
+	machines               []*Machine
+	byName                 map[string]*Machine // reachable machines, by name and by IP address
+	hiddenMachines         map[string]*Machine // machines that cannot be addressed, by name
+	net                    network
+	subnets                map[netip.Prefix]*Machine
+	changeCount            uint64     // counts changes to power state and processes
+	stateTransitions       uint64     // counts power and pause transitions; see StateTransitions
+	changedProcesses       []*Process // processes that have reported a change to their published view
+	changedProcessesBuffer []*Process
+	onChange               func()
+	quiescedCheckers       []quiescedChecker
+	lastCheckerWakeTime    sim.Time // time of the most recent call to Wake
 
-	subnetBits []int // the distinct prefix lengths in subnets
-	filter     func(Flow) (passes bool, by sim.EventID)
+	subnetPrefixLengths []int // the distinct prefix lengths in subnets
+	flowFilter          func(Flow) (passes bool, by sim.EventID)
 
-	floating  map[string]*floatingIP // floating IPs, by name and by IP address
-	addresses []*floatingIP
-	groups    map[string][]multicastMember // multicast group members, by group
-	names     map[string]*dnsName
-	steered   map[string]Steering // cloud load balancers, by IP address
+	floatingIPsByAddress map[string]*floatingIP // floating IPs, by name and by IP address
+	floatingIPs          []*floatingIP
+	multicastGroups      map[string][]multicastMember // multicast group members, by group
+	dnsNames             map[string]*dnsName
+	cloudLoadBalancers   map[string]BackendSelector // cloud load balancers, by IP address
 
-	volumes map[string]*Machine // the machine that attached each volume most recently, by the volume's directory
+	volumeAttachments map[string]*Machine // the machine that attached each volume most recently, by the volume's directory
 }
 
 // NetworkConfig describes the network in the absence of faults. All latencies are one-way.
 type NetworkConfig struct {
-	Latency        time.Duration
-	Jitter         time.Duration // maximum extra latency per message, uniformly distributed
-	BetweenZones   time.Duration // latency between machines in different zones; 0 means the same as Latency
-	LossPerMillion int64         // messages per million that are lost and retransmitted by TCP
-	// LatencyP99 and BetweenZonesP99, if not 0, give Latency and BetweenZones a long tail and make those values the
+	Latency          time.Duration
+	Jitter           time.Duration // maximum extra latency per message, uniformly distributed
+	InterZoneLatency time.Duration // latency between machines in different zones; 0 means the same as Latency
+	LossPerMillion   int64         // messages per million that are lost and retransmitted by TCP
+	// LatencyP99 and InterZoneLatencyP99, if not 0, give Latency and InterZoneLatency a long tail and make those values the
 	// medians.
-	LatencyP99, BetweenZonesP99 time.Duration
+	LatencyP99, InterZoneLatencyP99 time.Duration
 }
 
 // MachineSpec describes a machine.
 type MachineSpec struct {
-	Name, Zone string
-	Fsync      time.Duration // median fsync latency of the machine's disk
-	FsyncP99   time.Duration // if not 0, gives the fsync latency a long tail
-	BootMin    time.Duration // boot time, from power-on until init starts services, is uniform in [BootMin, BootMax]
-	BootMax    time.Duration
-	// Hidden makes the machine unaddressable: it can reach other machines, but they cannot resolve its name or IP.
-	Hidden bool
+	Name, Zone   string
+	FsyncLatency time.Duration // median fsync latency of the machine's disk
+	FsyncP99     time.Duration // if not 0, gives the fsync latency a long tail
+	// boot time, from power-on until init starts services, is uniform in [MinBootTime, MaxBootTime]
+	MinBootTime time.Duration
+	MaxBootTime time.Duration
+	// Unaddressable makes the machine unaddressable: it can reach other machines, but they cannot resolve its name or IP.
+	Unaddressable bool
 }
 
 // New returns an empty data center.
 func New(k *sim.Kernel, config NetworkConfig) *Datacenter {
-	d := &Datacenter{kernel: k, onChange: func() {}, byName: map[string]*Machine{}, hidden: map[string]*Machine{},
-		subnets: map[netip.Prefix]*Machine{}, volumes: map[string]*Machine{}}
+	d := &Datacenter{kernel: k, onChange: func() {}, byName: map[string]*Machine{}, hiddenMachines: map[string]*Machine{},
+		subnets: map[netip.Prefix]*Machine{}, volumeAttachments: map[string]*Machine{}}
 	d.net = newNetwork(d, config)
 	return d
 }
@@ -91,20 +92,20 @@ func (d *Datacenter) Kernel() *sim.Kernel { return d.kernel }
 // OnChange sets the callback that runs whenever the result of Changes or Changed may differ from before.
 func (d *Datacenter) OnChange(fn func()) { d.onChange = fn }
 
-// Changes returns a counter of changes to power state and processes, for observers. As long as it is unchanged, so are
+// ChangeCount returns a counter of changes to power state and processes, for observers. As long as it is unchanged, so are
 // Machine.Up and Machine.Processes.
-func (d *Datacenter) Changes() uint64 { return d.changes }
+func (d *Datacenter) ChangeCount() uint64 { return d.changeCount }
 
 // StateTransitions returns how many times a machine was powered on or off, or a process was paused or resumed.
 func (d *Datacenter) StateTransitions() uint64 { return d.stateTransitions }
 
-// Changed returns the processes that have called Process.Changed since the previous call. It supports only one
+// TakeChangedProcesses returns the processes that have called Process.NotifyViewChanged since the previous call. It supports only one
 // observer. The returned slice is reused by later calls.
-func (d *Datacenter) Changed() []*Process {
-	changed := d.changed
-	d.changed, d.changedBuffer = d.changedBuffer[:0], changed
+func (d *Datacenter) TakeChangedProcesses() []*Process {
+	changed := d.changedProcesses
+	d.changedProcesses, d.changedProcessesBuffer = d.changedProcessesBuffer[:0], changed
 	for _, p := range changed {
-		p.changed = false
+		p.changeReported = false
 	}
 	return changed
 }
@@ -113,15 +114,15 @@ func (d *Datacenter) Changed() []*Process {
 func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 	sim.Assert(d.byName[spec.Name] == nil, "two machines named %q", spec.Name)
 	n := len(d.machines)
-	m := &Machine{Name: spec.Name, Zone: spec.Zone, spec: spec, index: n, dc: d,
+	m := &Machine{Name: spec.Name, Zone: spec.Zone, spec: spec, index: n, datacenter: d,
 		ip: fmt.Sprintf("10.0.%d.%d", n/200, 11+n%200)}
 	m.scope = d.kernel.Root().Child(spec.Name)
 	m.scope.Kill("never switched on")
-	m.clock = &Clock{kernel: d.kernel, dc: d}
-	m.disk = newDisk(m, spec.Fsync, spec.FsyncP99)
+	m.clock = &Clock{kernel: d.kernel, datacenter: d}
+	m.disk = newDisk(m, spec.FsyncLatency, spec.FsyncP99)
 	d.machines = append(d.machines, m)
-	if spec.Hidden {
-		d.hidden[m.Name] = m
+	if spec.Unaddressable {
+		d.hiddenMachines[m.Name] = m
 		return m
 	}
 	d.byName[m.Name], d.byName[m.ip] = m, m
@@ -131,9 +132,9 @@ func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 // Machine returns the machine with the given name or IP address, or nil if there is none or it is hidden.
 func (d *Datacenter) Machine(name string) *Machine { return d.byName[name] }
 
-// Sender is like Machine but also finds hidden machines. Use it to look up the sender of a message.
-func (d *Datacenter) Sender(name string) *Machine {
-	if m := d.hidden[name]; m != nil {
+// MachineIncludingHidden is like Machine but also finds hidden machines. Use it to look up the sender of a message.
+func (d *Datacenter) MachineIncludingHidden(name string) *Machine {
+	if m := d.hiddenMachines[name]; m != nil {
 		return m
 	}
 	return d.byName[name]
@@ -146,34 +147,34 @@ func (d *Datacenter) Machines() []*Machine { return d.machines }
 type Machine struct {
 	Name, Zone string
 
-	spec             MachineSpec
-	dc               *Datacenter
-	index            int
-	ip               string
-	up               bool
-	booted           bool
-	stopping         bool
-	frozen           bool
-	isolated         bool
-	boots            int
-	scope            *sim.Scope
-	disk             *Disk
-	clock            *Clock
-	onBoot           []func()
-	onShutdown       func(done func())
-	processes        []*Process
-	hidden           []*Process            // processes that are not listed by Processes; see StartHidden
-	logs             map[string][]LogEntry // log lines, by process name
-	exitErrors       map[string][]LogEntry
-	listeners        map[int]*Listener
-	sockets          []*Sockets // the sockets of the machine's containers
-	subnet           Subnet
-	translate        func(host string, port int) (to string, verdict Verdict)
-	translateUDP     func(host string, port int, flow string) (to string, verdict Verdict)
-	translateInbound func(port int) (to string, verdict Verdict)
+	spec            MachineSpec
+	datacenter      *Datacenter
+	index           int
+	ip              string
+	up              bool
+	booted          bool
+	stopping        bool
+	frozen          bool
+	isolated        bool
+	bootCount       int
+	scope           *sim.Scope
+	disk            *Disk
+	clock           *Clock
+	onBoot          []func()
+	onShutdown      func(done func())
+	processes       []*Process
+	hiddenProcesses []*Process            // processes that are not listed by Processes; see StartHiddenProcess
+	logs            map[string][]LogEntry // log lines, by process name
+	exitErrors      map[string][]LogEntry
+	listeners       map[int]*Listener
+	sockets         []*Sockets // the sockets of the machine's containers
+	subnet          Subnet
+	outboundNAT     func(host string, port int) (to string, verdict PacketVerdict)
+	udpNAT          func(host string, port int, flow string) (to string, verdict PacketVerdict)
+	inboundNAT      func(port int) (to string, verdict PacketVerdict)
 	// when the ARP lookup times out, for each unassigned address in the machine's subnet
 	arpDeadlines        map[string]sim.Time
-	pids                int
+	pidCounter          int
 	bootTime            sim.Time
 	retransmittingConns []*Conn       // remote connections waiting for this machine to acknowledge data
 	frozenAt            sim.Time      // when the machine was most recently frozen
@@ -181,9 +182,9 @@ type Machine struct {
 
 	// The remaining fields record causes for the trace.
 	powerOutage, freezeOutage, isolationOutage outage
-	startedBy                                  sim.EventID
-	exits                                      map[string]*outage  // the most recent exit of each program, by name
-	closedPorts                                map[int]sim.EventID // the trace event that closed each port during this boot
+	powerOnCause                               sim.EventID
+	lastExitByProgram                          map[string]*outage  // the most recent exit of each program, by name
+	portCloseCauses                            map[int]sim.EventID // the trace event that closed each port during this boot
 }
 
 // Up reports whether the machine is powered on.
@@ -196,7 +197,7 @@ func (m *Machine) Booted() bool { return m.up && m.booted }
 func (m *Machine) Scope() *sim.Scope { return m.scope }
 
 // Datacenter returns the data center that contains the machine.
-func (m *Machine) Datacenter() *Datacenter { return m.dc }
+func (m *Machine) Datacenter() *Datacenter { return m.datacenter }
 
 // IP returns the machine's address.
 func (m *Machine) IP() string { return m.ip }
@@ -207,8 +208,8 @@ func (m *Machine) Disk() *Disk { return m.disk }
 // Clock returns the machine's wall clock.
 func (m *Machine) Clock() *Clock { return m.clock }
 
-// Boots returns how many times the machine has been powered on.
-func (m *Machine) Boots() int { return m.boots }
+// BootCount returns how many times the machine has been powered on.
+func (m *Machine) BootCount() int { return m.bootCount }
 
 // KernelVersion is the Linux kernel release on every machine. It is the one in Ubuntu 24.04.3.
 const KernelVersion = "6.8.0-90-generic"
@@ -218,15 +219,15 @@ func (m *Machine) BootTime() sim.Time { return m.bootTime }
 
 // BootID returns the ID of the current boot, in the format of /proc/sys/kernel/random/boot_id.
 func (m *Machine) BootID() string {
-	return fmt.Sprintf("%08x-%04x-4%03x-8%03x-%012x", m.dc.kernel.Seed()&0xffffffff, m.index, m.boots, m.index,
-		uint64(m.boots)<<24|uint64(m.index))
+	return fmt.Sprintf("%08x-%04x-4%03x-8%03x-%012x", m.datacenter.kernel.Seed()&0xffffffff, m.index, m.bootCount, m.index,
+		uint64(m.bootCount)<<24|uint64(m.index))
 }
 
 // notifyChanged records a change that is visible to observers and wakes quiesced checkers.
 func (m *Machine) notifyChanged() {
-	m.dc.Wake()
-	m.dc.changes++
-	m.dc.onChange()
+	m.datacenter.WakeCheckers()
+	m.datacenter.changeCount++
+	m.datacenter.onChange()
 }
 
 // OnBoot registers a function that the machine's init runs on every boot, once the boot time has elapsed.
@@ -244,17 +245,17 @@ func (m *Machine) PowerOn() {
 	m.booted = false
 	m.stopping = false
 	m.frozen = false
-	m.boots++
-	m.powerOutage.end(m.dc.kernel)
-	m.freezeOutage.end(m.dc.kernel)
+	m.bootCount++
+	m.powerOutage.end(m.datacenter.kernel)
+	m.freezeOutage.end(m.datacenter.kernel)
 	m.resumeAcknowledging()
-	m.startedBy, m.closedPorts = m.dc.kernel.Cause(), nil
-	m.dc.stateTransitions++
+	m.powerOnCause, m.portCloseCauses = m.datacenter.kernel.Cause(), nil
+	m.datacenter.stateTransitions++
 	m.notifyChanged()
-	m.bootTime, m.frozenTotal = m.dc.kernel.Now(), 0
+	m.bootTime, m.frozenTotal = m.datacenter.kernel.Now(), 0
 	m.listeners, m.arpDeadlines = map[int]*Listener{}, nil
-	m.scope = m.dc.kernel.Root().Child(m.Name).Label(m.Name, "")
-	boot := m.dc.kernel.Rand("boot/"+m.Name).Between(m.spec.BootMin, m.spec.BootMax)
+	m.scope = m.datacenter.kernel.Root().Child(m.Name).SetTraceLabels(m.Name, "")
+	boot := m.datacenter.kernel.Rand("boot/"+m.Name).Between(m.spec.MinBootTime, m.spec.MaxBootTime)
 	m.scope.After(boot, "Booted", func() {
 		m.booted = true
 		for _, fn := range m.onBoot {
@@ -268,26 +269,26 @@ func (m *Machine) PowerOff() {
 	if !m.up {
 		return
 	}
-	m.dc.net.beforeDisruption()
+	m.datacenter.net.resumePingsBeforeFault()
 	m.up = false
 	if m.frozen {
-		m.dc.net.frozen--
+		m.datacenter.net.frozenMachineCount--
 	}
-	m.powerOutage.begin(m.dc.kernel)
-	m.dc.stateTransitions++
+	m.powerOutage.begin(m.datacenter.kernel)
+	m.datacenter.stateTransitions++
 	m.notifyChanged()
-	processes := append(m.processes, m.hidden...)
-	m.processes, m.hidden = nil, nil
+	processes := append(m.processes, m.hiddenProcesses...)
+	m.processes, m.hiddenProcesses = nil, nil
 	m.scope.Kill("power lost")
 	for _, p := range processes {
 		p.cleanUp(ExitStatus{Code: -1, Reason: "power lost"})
 	}
 	for _, s := range m.sockets {
-		s.abandon()
+		s.abandonConns()
 	}
-	m.disk.crash()
+	m.disk.discardUnsyncedData()
 	m.listeners = nil
-	for _, a := range m.dc.addresses {
+	for _, a := range m.datacenter.floatingIPs {
 		if a.heldBy(m) {
 			a.removeHolder(m)
 		}
@@ -324,15 +325,15 @@ func (m *Machine) Stopping() bool { return m.stopping }
 // Freeze suspends the whole machine, like pausing a VM. Nothing runs on it and it does not respond on the network.
 func (m *Machine) Freeze() {
 	if m.up && !m.frozen {
-		m.dc.net.beforeDisruption()
-		m.frozen, m.frozenAt = true, m.dc.kernel.Now()
-		m.dc.net.frozen++
+		m.datacenter.net.resumePingsBeforeFault()
+		m.frozen, m.frozenAt = true, m.datacenter.kernel.Now()
+		m.datacenter.net.frozenMachineCount++
 		for _, s := range m.allSockets() {
 			for _, c := range s.conns {
 				c.stopAcknowledging()
 			}
 		}
-		m.freezeOutage.begin(m.dc.kernel)
+		m.freezeOutage.begin(m.datacenter.kernel)
 		m.notifyChanged()
 		m.scope.Freeze()
 	}
@@ -341,12 +342,12 @@ func (m *Machine) Freeze() {
 // Thaw resumes a machine suspended by Freeze.
 func (m *Machine) Thaw() {
 	if m.up && m.frozen {
-		m.dc.net.beforeDisruption()
+		m.datacenter.net.resumePingsBeforeFault()
 		m.frozen = false
-		m.dc.net.frozen--
+		m.datacenter.net.frozenMachineCount--
 		m.resumeAcknowledging()
-		m.frozenTotal += m.dc.kernel.Now().Sub(m.frozenAt)
-		m.freezeOutage.end(m.dc.kernel)
+		m.frozenTotal += m.datacenter.kernel.Now().Sub(m.frozenAt)
+		m.freezeOutage.end(m.datacenter.kernel)
 		m.notifyChanged()
 		m.scope.Thaw()
 	}
@@ -360,25 +361,25 @@ func (m *Machine) isResponsive() bool { return m.up && !m.frozen }
 
 // Clock is a machine's wall clock.
 type Clock struct {
-	kernel *sim.Kernel
-	dc     *Datacenter
-	skew   time.Duration
-	setBy  sim.EventID
+	kernel        *sim.Kernel
+	datacenter    *Datacenter
+	skew          time.Duration
+	lastJumpCause sim.EventID
 }
 
 // Now returns the clock's current time, including any skew.
-func (c *Clock) Now() time.Time { return c.kernel.Wall(c.kernel.Now()).Add(c.skew) }
+func (c *Clock) Now() time.Time { return c.kernel.WallClockTime(c.kernel.Now()).Add(c.skew) }
 
 // Skew makes the clock jump by d.
 func (c *Clock) Skew(d time.Duration) {
 	if d != 0 {
-		c.dc.Wake() // etcd members compare their clocks
-		c.skew, c.setBy = c.skew+d, c.kernel.Cause()
+		c.datacenter.WakeCheckers() // etcd members compare their clocks
+		c.skew, c.lastJumpCause = c.skew+d, c.kernel.Cause()
 	}
 }
 
-// SetBy returns the trace event that most recently made the clock jump, or 0 if it never has.
-func (c *Clock) SetBy() sim.EventID { return c.setBy }
+// LastJumpCause returns the trace event that most recently made the clock jump, or 0 if it never has.
+func (c *Clock) LastJumpCause() sim.EventID { return c.lastJumpCause }
 
 // Offset returns how far the clock is ahead of the true time; it is negative if the clock is behind.
 func (c *Clock) Offset() time.Duration { return c.skew }

@@ -8,28 +8,28 @@ type multicastMember struct {
 	receive func(from *Machine, datagram any)
 }
 
-// Join joins a multicast group. fn is called in the process's scope for each datagram that another machine sends to the
+// JoinMulticastGroup joins a multicast group. fn is called in the process's scope for each datagram that another machine sends to the
 // group.
-func (p *Process) Join(group string, fn func(from *Machine, datagram any)) {
-	dc := p.machine.dc
-	if dc.groups == nil {
-		dc.groups = map[string][]multicastMember{}
+func (p *Process) JoinMulticastGroup(group string, fn func(from *Machine, datagram any)) {
+	dc := p.machine.datacenter
+	if dc.multicastGroups == nil {
+		dc.multicastGroups = map[string][]multicastMember{}
 	}
-	dc.groups[group] = append(dc.groups[group], multicastMember{p, fn})
+	dc.multicastGroups[group] = append(dc.multicastGroups[group], multicastMember{p, fn})
 }
 
 // Multicast sends a datagram to the group's members on other machines. Lost datagrams are not retransmitted. A frozen
 // machine or process receives the datagram when it resumes.
 func (p *Process) Multicast(group string, datagram any) {
-	from, net := p.machine, &p.machine.dc.net
-	groups := from.dc.groups
+	from, net := p.machine, &p.machine.datacenter.net
+	groups := from.datacenter.multicastGroups
 	groups[group] = slices.DeleteFunc(groups[group], func(m multicastMember) bool { return !m.process.alive })
 	for _, m := range groups[group] {
 		to := m.process.machine
 		if to == from || net.isCut(from, to) {
 			continue
 		}
-		takes, loss := net.sampleLink(net.latency(from, to), from, to)
+		takes, loss := net.sampleLinkLatency(net.latency(from, to), from, to)
 		if loss > 0 && net.random.Chance(loss) {
 			continue
 		}

@@ -8,33 +8,33 @@ import (
 
 // network models the links between machines: latency, packet loss and faults.
 type network struct {
-	dc                           *Datacenter
+	datacenter                   *Datacenter
 	config                       NetworkConfig
-	random                       *sim.Stream
+	random                       *sim.RandomStream
 	intraZoneTail, interZoneTail *latencyTail            // latency tails within a zone and between zones
 	faults                       map[linkKey]*linkFault  // current link faults; empty while the network is healthy
 	linkHistories                map[linkKey]linkHistory // outage history of every link that has ever had a fault
 	// number of isolated machines plus cut links; if 0, nothing can be blocked
-	cuts              int
-	frozen            int     // number of frozen machines; if 0, every powered machine responds
-	stalled           []*Conn // connections blocked by a partition, in the order they stalled
-	free              *delivery
-	calls             sim.FreeList[Call]
-	directForwards    directForwardQueue
-	lastForwardCancel sim.Time      // time of the most recent call to cancelDirectForwards
-	elidedConns       []*clientConn // connections whose pings are elided
-	quiescedConns     []*Conn       // connections whose owners have stopped pinging; see Conn.Quiesce
+	cutLinkCount        int
+	frozenMachineCount  int     // number of frozen machines; if 0, every powered machine responds
+	stalledConns        []*Conn // connections blocked by a partition, in the order they stalled
+	freePackets         *packetInFlight
+	freeCalls           sim.FreeList[Call]
+	proxyFastPathFrames proxyFastPathQueue
+	fastPathsCanceledAt sim.Time      // time of the most recent call to cancelProxyFastPaths
+	connsSkippingPings  []*clientConn // connections whose pings are elided
+	quiescedConns       []*Conn       // connections whose owners have stopped pinging; see Conn.QuiescePings
 }
 
 type linkKey struct{ from, to int }
 
 // linkFault holds the faults of one direction of the link between two machines.
 type linkFault struct {
-	cut            int // number of partitions that cut the link
-	reject         int // number of those partitions that reject packets with a reset
-	slow           time.Duration
-	slowJitter     time.Duration
-	lossPerMillion int64
+	partitionCount          int // number of partitions that cut the link
+	rejectingPartitionCount int // number of those partitions that reject packets with a reset
+	extraLatency            time.Duration
+	extraJitter             time.Duration
+	lossPerMillion          int64
 }
 
 // loopbackLatency is the one-way latency between two processes on the same machine. It is an estimate, not a
@@ -42,12 +42,12 @@ type linkFault struct {
 const loopbackLatency = 20 * time.Microsecond
 
 func newNetwork(d *Datacenter, config NetworkConfig) network {
-	return network{dc: d, config: config, random: d.kernel.Rand("network"), faults: map[linkKey]*linkFault{},
+	return network{datacenter: d, config: config, random: d.kernel.Rand("network"), faults: map[linkKey]*linkFault{},
 		linkHistories: map[linkKey]linkHistory{}, intraZoneTail: newLatencyTail(config.Latency, config.LatencyP99),
-		interZoneTail: newLatencyTail(config.BetweenZones, config.BetweenZonesP99)}
+		interZoneTail: newLatencyTail(config.InterZoneLatency, config.InterZoneLatencyP99)}
 }
 
-func (n *network) fault(from, to *Machine) *linkFault {
+func (n *network) linkFaultBetween(from, to *Machine) *linkFault {
 	if len(n.faults) == 0 {
 		return nil
 	}
@@ -56,20 +56,20 @@ func (n *network) fault(from, to *Machine) *linkFault {
 
 // isCut reports whether all packets from one machine to the other are dropped.
 func (n *network) isCut(from, to *Machine) bool {
-	if n.cuts == 0 || from == to {
+	if n.cutLinkCount == 0 || from == to {
 		return false
 	}
 	if from.isolated || to.isolated {
 		return true
 	}
-	f := n.fault(from, to)
-	return f != nil && f.cut > 0
+	f := n.linkFaultBetween(from, to)
+	return f != nil && f.partitionCount > 0
 }
 
-// rejects reports whether a firewall between the two machines responds with resets.
-func (n *network) rejects(from, to *Machine) bool {
-	f := n.fault(from, to)
-	return f != nil && f.reject > 0
+// rejectsWithReset reports whether a firewall between the two machines responds with resets.
+func (n *network) rejectsWithReset(from, to *Machine) bool {
+	f := n.linkFaultBetween(from, to)
+	return f != nil && f.rejectingPartitionCount > 0
 }
 
 // latency returns the base one-way latency between two machines, without jitter or faults.
@@ -78,18 +78,18 @@ func (n *network) latency(from, to *Machine) time.Duration {
 		return loopbackLatency
 	}
 	if n.isCrossZone(from, to) {
-		return n.config.BetweenZones
+		return n.config.InterZoneLatency
 	}
 	return n.config.Latency
 }
 
 // isCrossZone reports whether the inter-zone latency applies between two machines.
 func (n *network) isCrossZone(from, to *Machine) bool {
-	return n.config.BetweenZones > 0 && from.Zone != to.Zone
+	return n.config.InterZoneLatency > 0 && from.Zone != to.Zone
 }
 
-// delay returns a random delivery time for one message, including retransmissions.
-func (n *network) delay(from, to *Machine) time.Duration {
+// randomMessageDelay returns a random delivery time for one message, including retransmissions.
+func (n *network) randomMessageDelay(from, to *Machine) time.Duration {
 	if from == to {
 		return loopbackLatency
 	}
@@ -98,44 +98,44 @@ func (n *network) delay(from, to *Machine) time.Duration {
 
 // deliveryTime adds the effects of jitter, faults and retransmissions to the base latency d of one message.
 func (n *network) deliveryTime(d time.Duration, from, to *Machine) time.Duration {
-	d, loss := n.sampleLink(d, from, to)
+	d, loss := n.sampleLinkLatency(d, from, to)
 	for rto := minRTO; loss > 0 && rto < time.Minute && n.random.Chance(loss); rto *= 2 {
 		d += rto
 	}
 	return d
 }
 
-// sampleLink adds the latency tail, jitter and faults to the base latency d. It also returns the link's packet loss
+// sampleLinkLatency adds the latency tail, jitter and faults to the base latency d. It also returns the link's packet loss
 // rate per million.
-func (n *network) sampleLink(d time.Duration, from, to *Machine) (latency time.Duration, loss int64) {
+func (n *network) sampleLinkLatency(d time.Duration, from, to *Machine) (latency time.Duration, loss int64) {
 	switch {
 	case n.intraZoneTail == nil && n.interZoneTail == nil || from == to:
 	case n.isCrossZone(from, to):
-		d += n.interZoneTail.draw(n.random)
+		d += n.interZoneTail.sample(n.random)
 	default:
-		d += n.intraZoneTail.draw(n.random)
+		d += n.intraZoneTail.sample(n.random)
 	}
 	if n.config.Jitter > 0 {
 		d += time.Duration(n.random.Int64N(int64(n.config.Jitter)))
 	}
 	loss = n.config.LossPerMillion
-	if f := n.fault(from, to); f != nil {
-		d += f.slow
-		if f.slowJitter > 0 {
-			d += time.Duration(n.random.Int64N(int64(f.slowJitter)))
+	if f := n.linkFaultBetween(from, to); f != nil {
+		d += f.extraLatency
+		if f.extraJitter > 0 {
+			d += time.Duration(n.random.Int64N(int64(f.extraJitter)))
 		}
 		loss = max(loss, f.lossPerMillion)
 	}
 	return d, loss
 }
 
-// Reaches reports whether packets from one machine currently arrive at another. It is for observers only.
-func (d *Datacenter) Reaches(from, to *Machine) bool {
+// CanReach reports whether packets from one machine currently arrive at another. It is for observers only.
+func (d *Datacenter) CanReach(from, to *Machine) bool {
 	return from.isResponsive() && to.isResponsive() && !d.net.isCut(from, to)
 }
 
-// ensureFault returns the fault record for one direction of a link, creating it if needed.
-func (n *network) ensureFault(from, to *Machine) *linkFault {
+// getOrCreateLinkFault returns the fault record for one direction of a link, creating it if needed.
+func (n *network) getOrCreateLinkFault(from, to *Machine) *linkFault {
 	key := linkKey{from.index, to.index}
 	f := n.faults[key]
 	if f == nil {
@@ -148,64 +148,64 @@ func (n *network) ensureFault(from, to *Machine) *linkFault {
 // Isolate disconnects a machine from all other machines.
 func (d *Datacenter) Isolate(m *Machine) {
 	if !m.isolated {
-		d.net.beforeDisruption()
+		d.net.resumePingsBeforeFault()
 		m.isolated = true
 		m.isolationOutage.begin(d.kernel)
-		d.net.cuts++
+		d.net.cutLinkCount++
 	}
 }
 
 // Isolated reports whether the machine is isolated.
 func (m *Machine) Isolated() bool { return m.isolated }
 
-// Cut drops all packets in one direction between two machines until Heal. If reject is true, connections are reset and
+// CutLink drops all packets in one direction between two machines until Heal. If reject is true, connections are reset and
 // refused instead.
-func (d *Datacenter) Cut(from, to *Machine, reject bool) {
+func (d *Datacenter) CutLink(from, to *Machine, reject bool) {
 	if from == to {
 		return
 	}
-	d.net.beforeDisruption()
-	f := d.net.ensureFault(from, to)
-	f.cut++
-	d.net.cuts++
+	d.net.resumePingsBeforeFault()
+	f := d.net.getOrCreateLinkFault(from, to)
+	f.partitionCount++
+	d.net.cutLinkCount++
 	w := d.net.linkHistories[linkKey{from.index, to.index}]
-	w.cut.begin(d.kernel)
+	w.cutOutage.begin(d.kernel)
 	d.net.linkHistories[linkKey{from.index, to.index}] = w
 	if reject {
-		f.reject++
-		d.resetBetween(from, to)
+		f.rejectingPartitionCount++
+		d.resetConnsBetween(from, to)
 	}
 }
 
 // SlowLink adds a fixed latency and random jitter to one direction between two machines.
 func (d *Datacenter) SlowLink(from, to *Machine, latency, jitter time.Duration) {
-	d.net.beforeDisruption()
-	f := d.net.ensureFault(from, to)
-	f.slow, f.slowJitter = latency, jitter
+	d.net.resumePingsBeforeFault()
+	f := d.net.getOrCreateLinkFault(from, to)
+	f.extraLatency, f.extraJitter = latency, jitter
 	d.net.recordSlowdown(from, to, latency+jitter)
 }
 
 // recordSlowdown records the current trace cause as the reason for an extra delay in one direction of a link.
 func (n *network) recordSlowdown(from, to *Machine, delay time.Duration) {
 	w := n.linkHistories[linkKey{from.index, to.index}]
-	if w.slow.until != ongoing || delay > w.delay {
-		w.slow, w.delay = outage{n.dc.kernel.Cause(), ongoing}, delay
+	if w.slowOutage.until != outageNotEnded || delay > w.delay {
+		w.slowOutage, w.delay = outage{n.datacenter.kernel.Cause(), outageNotEnded}, delay
 	}
 	n.linkHistories[linkKey{from.index, to.index}] = w
 }
 
-// DropLink drops the given number of messages per million in one direction between two machines. TCP retransmits them
+// SetLinkPacketLoss drops the given number of messages per million in one direction between two machines. TCP retransmits them
 // later.
-func (d *Datacenter) DropLink(from, to *Machine, perMillion int64) {
-	d.net.beforeDisruption()
-	d.net.ensureFault(from, to).lossPerMillion = perMillion
+func (d *Datacenter) SetLinkPacketLoss(from, to *Machine, perMillion int64) {
+	d.net.resumePingsBeforeFault()
+	d.net.getOrCreateLinkFault(from, to).lossPerMillion = perMillion
 	d.net.recordSlowdown(from, to, minRTO*time.Duration(perMillion)/time.Duration(max(1_000_000-perMillion, 1)))
 }
 
-// Heal removes the network faults that involve any of the given machines, or all faults if none is given. Blocked
+// HealNetwork removes the network faults that involve any of the given machines, or all faults if none is given. Blocked
 // messages are then delivered.
-func (d *Datacenter) Heal(machines ...*Machine) {
-	d.net.beforeDisruption()
+func (d *Datacenter) HealNetwork(machines ...*Machine) {
+	d.net.resumePingsBeforeFault()
 	touched := make([]bool, len(d.machines))
 	for _, m := range machines {
 		touched[m.index] = true
@@ -214,35 +214,35 @@ func (d *Datacenter) Heal(machines ...*Machine) {
 		if m.isolated && (len(machines) == 0 || touched[m.index]) {
 			m.isolated = false
 			m.isolationOutage.end(d.kernel)
-			d.net.cuts--
+			d.net.cutLinkCount--
 		}
 	}
 	for key, f := range d.net.faults { // any order: each link is healed independently
 		if len(machines) == 0 || touched[key.from] || touched[key.to] {
-			d.net.cuts -= f.cut
+			d.net.cutLinkCount -= f.partitionCount
 			delete(d.net.faults, key)
 			w := d.net.linkHistories[key]
-			w.cut.end(d.kernel)
-			w.slow.end(d.kernel)
+			w.cutOutage.end(d.kernel)
+			w.slowOutage.end(d.kernel)
 			d.net.linkHistories[key] = w
 		}
 	}
-	d.net.flush()
+	d.net.deliverStalledMessages()
 }
 
-// resetBetween resets every connection between two machines, as a rejecting firewall would on the next packet.
-func (d *Datacenter) resetBetween(a, b *Machine) {
+// resetConnsBetween resets every connection between two machines, as a rejecting firewall would on the next packet.
+func (d *Datacenter) resetConnsBetween(a, b *Machine) {
 	for _, s := range a.allSockets() {
-		s.resetTo(b, "")
+		s.resetConnsTo(b, "")
 	}
 }
 
-// Impaired reports whether the machine has a network, disk or clock fault.
-func (m *Machine) Impaired() bool {
-	if m.isolated || m.disk.full || m.disk.slowFsync > 0 || m.clock.skew != 0 {
+// HasFault reports whether the machine has a network, disk or clock fault.
+func (m *Machine) HasFault() bool {
+	if m.isolated || m.disk.full || m.disk.slowFsyncLatency > 0 || m.clock.skew != 0 {
 		return true
 	}
-	for link := range m.dc.net.faults { // any order: the loop only checks whether any link matches
+	for link := range m.datacenter.net.faults { // any order: the loop only checks whether any link matches
 		if link.from == m.index || link.to == m.index {
 			return true
 		}

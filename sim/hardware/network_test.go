@@ -12,25 +12,25 @@ import (
 // connFixture is a connection over which machine b sends numbered messages to machine a.
 type connFixture struct {
 	*testing.T
-	k    *sim.Kernel
-	dc   *Datacenter
-	a, b *Machine
-	out  *Conn // machine b's end of the connection
-	got  []any // messages received by machine a
-	sent int
+	kernel                         *sim.Kernel
+	datacenter                     *Datacenter
+	receiverMachine, senderMachine *Machine
+	senderConn                     *Conn // machine b's end of the connection
+	receivedMessages               []any // messages received by machine a
+	sent                           int
 }
 
 func newConnFixture(t *testing.T) *connFixture {
 	k, d, a, b := newMachinePair(t)
-	l := &connFixture{T: t, k: k, dc: d, a: a, b: b}
-	b.Start("source", func(p *Process) {
-		_, err := p.Listen(80, func(c *Conn) { l.out = c })
+	l := &connFixture{T: t, kernel: k, datacenter: d, receiverMachine: a, senderMachine: b}
+	b.StartProcess("source", func(p *Process) {
+		_, err := p.Listen(80, func(c *Conn) { l.senderConn = c })
 		require.NoError(t, err)
 	})
-	a.Start("sink", func(p *Process) {
+	a.StartProcess("sink", func(p *Process) {
 		p.Dial("b:80", time.Second, func(c *Conn, err error) {
 			require.NoError(t, err)
-			c.OnMessage(func(m any) { l.got = append(l.got, m) })
+			c.OnMessage(func(m any) { l.receivedMessages = append(l.receivedMessages, m) })
 		})
 	})
 	runUntil(t, k, time.Second)
@@ -41,14 +41,14 @@ func newConnFixture(t *testing.T) *connFixture {
 func (l *connFixture) send(n int, period time.Duration) int {
 	for range n {
 		l.sent++
-		l.out.Send(l.sent)
-		runUntil(l.T, l.k, l.k.Now().Add(period).Duration())
+		l.senderConn.Send(l.sent)
+		runUntil(l.T, l.kernel, l.kernel.Now().Add(period).Duration())
 	}
-	runUntil(l.T, l.k, l.k.Now().Add(time.Second).Duration())
-	for i, m := range l.got {
+	runUntil(l.T, l.kernel, l.kernel.Now().Add(time.Second).Duration())
+	for i, m := range l.receivedMessages {
 		require.Equal(l, i+1, m, "in order, and once")
 	}
-	return len(l.got)
+	return len(l.receivedMessages)
 }
 
 func TestConnectionStallsWhenACKsAreLost(t *testing.T) {
@@ -61,36 +61,36 @@ func TestConnectionStallsWhenACKsAreLost(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newConnFixture(t)
-			l.dc.Cut(l.a, l.b, false)
-			require.False(t, l.out.Unacknowledged())
+			l.datacenter.CutLink(l.receiverMachine, l.senderMachine, false)
+			require.False(t, l.senderConn.WouldGoUnacknowledged())
 			require.Equal(t, c.arrives, l.send(25, c.period))
-			require.True(t, l.out.Unacknowledged())
-			l.dc.Heal(l.dc.AddMachine(MachineSpec{Name: "another"}))
+			require.True(t, l.senderConn.WouldGoUnacknowledged())
+			l.datacenter.HealNetwork(l.datacenter.AddMachine(MachineSpec{Name: "another"}))
 			require.Equal(t, c.arrives, l.send(25, c.period), "healed elsewhere")
-			l.dc.Heal()
+			l.datacenter.HealNetwork()
 			require.Equal(t, 51, l.send(1, 0))
-			require.False(t, l.out.Unacknowledged())
+			require.False(t, l.senderConn.WouldGoUnacknowledged())
 		})
 	}
 }
 
 func TestBlockedMessagesAreLostOnPowerOff(t *testing.T) {
 	l := newConnFixture(t)
-	l.dc.Isolate(l.b)
+	l.datacenter.Isolate(l.senderMachine)
 	l.send(1, 0)
-	l.b.PowerOff()
-	l.dc.Heal()
-	runUntil(t, l.k, time.Minute)
-	require.Empty(t, l.got)
+	l.senderMachine.PowerOff()
+	l.datacenter.HealNetwork()
+	runUntil(t, l.kernel, time.Minute)
+	require.Empty(t, l.receivedMessages)
 }
 
 func TestOneWayCutBlocksDialsInBothDirections(t *testing.T) {
 	k, d, a, b := newMachinePair(t)
 	startEchoServer(a)
 	startEchoServer(b)
-	d.Cut(a, b, false)
-	there := startRequest(k, NewTransport(a.Start("client", func(*Process) {}), TransportConfig{}), "b:80", 0)
-	back := startRequest(k, NewTransport(b.Start("client", func(*Process) {}), TransportConfig{}), "a:80", 0)
+	d.CutLink(a, b, false)
+	there := startRequest(k, NewTransport(a.StartProcess("client", func(*Process) {}), TransportConfig{}), "b:80", 0)
+	back := startRequest(k, NewTransport(b.StartProcess("client", func(*Process) {}), TransportConfig{}), "a:80", 0)
 	runUntil(t, k, time.Minute)
 	require.ErrorIs(t, there.err, ErrDialTimeout)
 	require.ErrorIs(t, back.err, ErrDialTimeout)

@@ -14,37 +14,37 @@ import (
 type Process struct {
 	Name string
 	PID  int
-	// Source is the IP address of the pod whose network the process uses, or "" for the host network.
-	Source string
-	// Protocol is the protocol that the packet filter sees for the process's connections; "" means TCP.
-	Protocol string
+	// PodIP is the IP address of the pod whose network the process uses, or "" for the host network.
+	PodIP string
+	// TransportProtocol is the protocol that the packet filter sees for the process's connections; "" means TCP.
+	TransportProtocol string
 
-	machine   *Machine
-	scope     *sim.Scope
-	alive     bool
-	stopped   bool // paused by SIGSTOP
-	stoppedAt sim.Time
-	started   sim.Time
-	onTerm    func()
-	isInit    bool // the process is PID 1 of a container
-	routine   bool // the process is a periodic check; see StartRoutine
-	waiters   []exitWaiter
-	status    ExitStatus
-	sockets   Sockets
-	view      any
-	root      string // root directory of the process's container; "" outside a container
-	mounts    []Mount
-	changed   bool // the process is already in Datacenter.changed
+	machine          *Machine
+	scope            *sim.Scope
+	alive            bool
+	stopped          bool // paused by SIGSTOP
+	stoppedAt        sim.Time
+	started          sim.Time
+	onSIGTERM        func()
+	isInit           bool // the process is PID 1 of a container
+	isPeriodicCheck  bool // the process is a periodic check; see StartPeriodicCheckProcess
+	waiters          []exitWaiter
+	status           ExitStatus
+	sockets          Sockets
+	publishedView    any
+	containerRootDir string // root directory of the process's container; "" outside a container
+	mounts           []Mount
+	changeReported   bool // the process is already in Datacenter.changedProcesses
 
 	// The remaining fields record causes for the trace.
 	pauseOutage, exitOutage, lastFailure outage
 	dependencies                         []func(since sim.Time) sim.EventID
-	visiting                             bool
+	inCauseSearch                        bool
 }
 
 type exitWaiter struct {
-	scope *sim.Scope
-	fn    func(ExitStatus)
+	scope  *sim.Scope
+	onExit func(ExitStatus)
 }
 
 // ExitStatus describes how a process ended. Code is the status that a shell would show, such as 137 for SIGKILL and 143
@@ -65,35 +65,35 @@ const (
 	SIGCONT
 )
 
-// execTime is the time from fork until main starts. It is an estimate, not a measurement.
-const execTime = time.Millisecond
+// processStartupDelay is the time from fork until main starts. It is an estimate, not a measurement.
+const processStartupDelay = time.Millisecond
 
-// Start starts a process and runs main as a callback in its scope. If the machine is off, the returned process is
+// StartProcess starts a process and runs main as a callback in its scope. If the machine is off, the returned process is
 // already dead.
-func (m *Machine) Start(name string, main func(*Process)) *Process {
-	return m.start(&Process{Name: name}, &m.processes, main)
+func (m *Machine) StartProcess(name string, main func(*Process)) *Process {
+	return m.startProcess(&Process{Name: name}, &m.processes, main)
 }
 
-// StartHidden starts a process on behalf of an observer. It depends on the machine's power and network but is not
+// StartHiddenProcess starts a process on behalf of an observer. It depends on the machine's power and network but is not
 // listed by Processes, so nothing on the machine can see or signal it.
-func (m *Machine) StartHidden(name string, main func(*Process)) *Process {
-	return m.start(&Process{Name: name}, &m.hidden, main)
+func (m *Machine) StartHiddenProcess(name string, main func(*Process)) *Process {
+	return m.startProcess(&Process{Name: name}, &m.hiddenProcesses, main)
 }
 
-// StartRoutine starts a short-lived process for a periodic check. It is not listed by Processes, and its start and exit
-// do not wake quiesced checkers (see Datacenter.Wake).
-func (m *Machine) StartRoutine(name string, main func(*Process)) *Process {
-	return m.start(&Process{Name: name, routine: true}, &m.hidden, main)
+// StartPeriodicCheckProcess starts a short-lived process for a periodic check. It is not listed by Processes, and its start and exit
+// do not wake quiesced checkers (see Datacenter.WakeCheckers).
+func (m *Machine) StartPeriodicCheckProcess(name string, main func(*Process)) *Process {
+	return m.startProcess(&Process{Name: name, isPeriodicCheck: true}, &m.hiddenProcesses, main)
 }
 
-func (m *Machine) start(p *Process, list *[]*Process, main func(*Process)) *Process {
-	m.pids++
+func (m *Machine) startProcess(p *Process, list *[]*Process, main func(*Process)) *Process {
+	m.pidCounter++
 	name := p.Name
-	p.PID = 300 + m.pids
+	p.PID = 300 + m.pidCounter
 	p.machine = m
 	p.alive = m.up
-	p.started = m.dc.kernel.Now()
-	p.scope = m.scope.Child(name).Label(m.Name, name)
+	p.started = m.datacenter.kernel.Now()
+	p.scope = m.scope.Child(name).SetTraceLabels(m.Name, name)
 	p.sockets.machine = m
 	p.sockets.scope = p.scope
 	p.sockets.process = p
@@ -102,13 +102,13 @@ func (m *Machine) start(p *Process, list *[]*Process, main func(*Process)) *Proc
 		return p
 	}
 	*list = append(*list, p)
-	if ended := m.exits[name]; ended != nil {
-		ended.end(m.dc.kernel)
+	if ended := m.lastExitByProgram[name]; ended != nil {
+		ended.end(m.datacenter.kernel)
 	}
-	if !p.routine {
+	if !p.isPeriodicCheck {
 		m.notifyChanged()
 	}
-	p.scope.After(execTime, "main", func() { main(p) })
+	p.scope.After(processStartupDelay, "main", func() { main(p) })
 	return p
 }
 
@@ -141,25 +141,25 @@ func (p *Process) StoppedSince() (at sim.Time, cause sim.EventID) {
 // Go starts a simulated thread in the process.
 func (p *Process) Go(name string, body func(*sim.Proc)) *sim.Proc { return p.scope.Go(name, body) }
 
-// Publish sets the view of the process's internal state that observers (the UI, expectations and reports) see.
+// PublishView sets the view of the process's internal state that observers (the UI, expectations and reports) see.
 // Simulated components must not read each other's views.
-func (p *Process) Publish(view any) { p.view = view }
+func (p *Process) PublishView(view any) { p.publishedView = view }
 
-// Changed notifies observers that the process's published view has changed.
-func (p *Process) Changed() {
-	if !p.changed {
-		p.changed = true
-		p.machine.dc.changed = append(p.machine.dc.changed, p)
-		p.machine.dc.onChange()
+// NotifyViewChanged notifies observers that the process's published view has changed.
+func (p *Process) NotifyViewChanged() {
+	if !p.changeReported {
+		p.changeReported = true
+		p.machine.datacenter.changedProcesses = append(p.machine.datacenter.changedProcesses, p)
+		p.machine.datacenter.onChange()
 	}
 }
 
-// View returns the value set by Publish, or nil once the process has exited.
-func (p *Process) View() any {
+// PublishedView returns the value set by Publish, or nil once the process has exited.
+func (p *Process) PublishedView() any {
 	if !p.alive {
 		return nil
 	}
-	return p.view
+	return p.publishedView
 }
 
 // Exit terminates the process. Its scope is killed, its connections are reset and its waiters are notified.
@@ -167,24 +167,24 @@ func (p *Process) Exit(code int, why string) {
 	if !p.alive {
 		return
 	}
-	for _, list := range [...]*[]*Process{&p.machine.processes, &p.machine.hidden} {
+	for _, list := range [...]*[]*Process{&p.machine.processes, &p.machine.hiddenProcesses} {
 		if i := slices.Index(*list, p); i >= 0 {
 			*list = append((*list)[:i:i], (*list)[i+1:]...)
 		}
 	}
-	if !p.routine {
+	if !p.isPeriodicCheck {
 		p.machine.notifyChanged()
 	}
 	if p.stopped {
-		p.machine.dc.stateTransitions++
+		p.machine.datacenter.stateTransitions++
 	}
 	p.exitOutage.begin(p.Kernel())
-	if p.machine.exits == nil {
-		p.machine.exits = map[string]*outage{}
+	if p.machine.lastExitByProgram == nil {
+		p.machine.lastExitByProgram = map[string]*outage{}
 	}
-	p.machine.exits[p.Name] = &outage{p.exitOutage.cause, ongoing}
+	p.machine.lastExitByProgram[p.Name] = &outage{p.exitOutage.cause, outageNotEnded}
 	if failed := code > 0 && code < 128 || code == 255; failed {
-		p.appendLogEntry(&p.machine.exitErrors, literalLine(why))
+		p.appendLogEntry(&p.machine.exitErrors, preformattedLogLine(why))
 	}
 	p.scope.Kill(why)
 	p.cleanUp(ExitStatus{Code: code, Reason: why})
@@ -194,10 +194,10 @@ func (p *Process) Exit(code int, why string) {
 func (p *Process) cleanUp(status ExitStatus) {
 	p.alive, p.status = false, status
 	// Drop references, since dead processes are often retained and would keep this memory alive.
-	p.view = nil
-	p.onTerm = nil
+	p.publishedView = nil
+	p.onSIGTERM = nil
 	p.dependencies = nil
-	p.sockets.abandon()
+	p.sockets.abandonConns()
 	if p.machine.listeners != nil {
 		for _, l := range p.machine.listeners { // any order: each listener of the dead process is closed independently
 			if l.process == p {
@@ -208,7 +208,7 @@ func (p *Process) cleanUp(status ExitStatus) {
 	waiters := p.waiters
 	p.waiters = nil
 	for _, w := range waiters {
-		w.scope.After(0, "wait", func() { w.fn(status) })
+		w.scope.After(0, "wait", func() { w.onExit(status) })
 	}
 }
 
@@ -221,14 +221,14 @@ func (p *Process) Wait(s *sim.Scope, fn func(ExitStatus)) {
 	p.waiters = append(p.waiters, exitWaiter{s, fn})
 }
 
-// OnTerm sets the process's SIGTERM handler. Without one, SIGTERM terminates the process with status 143, or 2 if it is
+// OnSIGTERM sets the process's SIGTERM handler. Without one, SIGTERM terminates the process with status 143, or 2 if it is
 // PID 1 of a container.
-func (p *Process) OnTerm(fn func()) { p.onTerm = fn }
+func (p *Process) OnSIGTERM(fn func()) { p.onSIGTERM = fn }
 
-// StartInit is like Start but for PID 1 of a container. The kernel does not let an unhandled signal terminate PID 1, so
+// StartContainerInit is like Start but for PID 1 of a container. The kernel does not let an unhandled signal terminate PID 1, so
 // a Go program without a SIGTERM handler exits by itself with status 2 (runtime/signal_unix.go dieFromSignal, go1.26).
-func (m *Machine) StartInit(name string, main func(*Process)) *Process {
-	p := m.Start(name, main)
+func (m *Machine) StartContainerInit(name string, main func(*Process)) *Process {
+	p := m.StartProcess(name, main)
 	p.isInit = true
 	return p
 }
@@ -247,10 +247,10 @@ func (p *Process) Signal(sig Signal) {
 		p.Exit(137, "killed")
 	case SIGTERM:
 		p.scope.After(0, "SIGTERM", func() {
-			p.Wake()
+			p.WakeCheckers()
 			switch {
-			case p.onTerm != nil:
-				p.onTerm()
+			case p.onSIGTERM != nil:
+				p.onSIGTERM()
 			case p.isInit:
 				p.Exit(2, "terminated")
 			default:
@@ -258,15 +258,15 @@ func (p *Process) Signal(sig Signal) {
 			}
 		})
 	case SIGSTOP:
-		p.machine.dc.net.beforeDisruption()
-		p.machine.dc.stateTransitions++
+		p.machine.datacenter.net.resumePingsBeforeFault()
+		p.machine.datacenter.stateTransitions++
 		p.stopped, p.stoppedAt = true, p.Kernel().Now()
 		p.pauseOutage.begin(p.Kernel())
 		p.machine.notifyChanged()
 		p.scope.Freeze()
 	case SIGCONT:
-		p.machine.dc.net.beforeDisruption()
-		p.machine.dc.stateTransitions++
+		p.machine.datacenter.net.resumePingsBeforeFault()
+		p.machine.datacenter.stateTransitions++
 		p.stopped = false
 		p.pauseOutage.end(p.Kernel())
 		p.machine.notifyChanged()
@@ -275,14 +275,16 @@ func (p *Process) Signal(sig Signal) {
 }
 
 // Mount maps the file or directory Host on the machine to Path inside a container.
-type Mount struct{ Path, Host string }
+type Mount struct{ Path, HostPath string }
 
-// Contain gives the process a container's file system: the given mounts, with all other paths under the host directory
+// SetContainerRoot gives the process a container's file system: the given mounts, with all other paths under the host directory
 // root. It affects only code that resolves paths with HostPath.
-func (p *Process) Contain(root string, mounts []Mount) { p.root, p.mounts = root, mounts }
+func (p *Process) SetContainerRoot(root string, mounts []Mount) {
+	p.containerRootDir, p.mounts = root, mounts
+}
 
-// Contained reports whether the process is in a container.
-func (p *Process) Contained() bool { return p.root != "" }
+// InContainer reports whether the process is in a container.
+func (p *Process) InContainer() bool { return p.containerRootDir != "" }
 
 // ReadFile reads the file at a path as the process sees it. Errors are formatted like those of os.ReadFile and wrap
 // ErrNotExist.
@@ -296,20 +298,20 @@ func (p *Process) ReadFile(path string) ([]byte, error) {
 
 // HostPath translates a path as the process sees it to a path on the machine's disk.
 func (p *Process) HostPath(path string) string {
-	if p.root == "" || path == "" {
+	if p.containerRootDir == "" || path == "" {
 		return path
 	}
-	return HostPath(p.root, p.mounts, path)
+	return HostPath(p.containerRootDir, p.mounts, path)
 }
 
-// HostPath translates a path inside a container to a path on the machine's disk. See Process.Contain for root and
+// HostPath translates a path inside a container to a path on the machine's disk. See Process.SetContainerRoot for root and
 // mounts.
 func HostPath(root string, mounts []Mount, path string) string {
 	found, host := "", root+path
 	for _, m := range mounts {
 		at := strings.TrimSuffix(m.Path, "/")
 		if (path == at || strings.HasPrefix(path, at+"/")) && len(at) >= len(found) {
-			found, host = at, strings.TrimSuffix(m.Host, "/")+path[len(at):]
+			found, host = at, strings.TrimSuffix(m.HostPath, "/")+path[len(at):]
 		}
 	}
 	return host
@@ -318,10 +320,10 @@ func HostPath(root string, mounts []Mount, path string) string {
 // LogEntry is one line of a program's log. Line is formatted only when it is read; an empty result means that there is
 // no line.
 type LogEntry struct {
-	T    sim.Time
-	At   time.Time // wall-clock time according to the machine's clock
-	PID  int
-	Line fmt.Stringer
+	SimTime  sim.Time
+	WallTime time.Time // wall-clock time according to the machine's clock
+	PID      int
+	Line     fmt.Stringer
 }
 
 // maxLogEntries limits the log lines kept per program. When it is reached, the older half is dropped. The value is
@@ -343,10 +345,10 @@ func (p *Process) appendLogEntry(logs *map[string][]LogEntry, line fmt.Stringer)
 	(*logs)[p.Name] = append(lines, LogEntry{p.Kernel().Now(), p.machine.Clock().Now(), p.PID, line})
 }
 
-// literalLine is a log line that is already formatted.
-type literalLine string
+// preformattedLogLine is a log line that is already formatted.
+type preformattedLogLine string
 
-func (w literalLine) String() string { return string(w) }
+func (w preformattedLogLine) String() string { return string(w) }
 
 // Logs returns the lines logged on the machine by programs with the given name, oldest first. The caller must not
 // modify the slice.

@@ -30,26 +30,26 @@ func (s *Sockets) Close() {
 	if i := slices.Index(s.machine.sockets, s); i >= 0 {
 		s.machine.sockets = slices.Delete(s.machine.sockets, i, i+1)
 	}
-	s.abandon()
+	s.abandonConns()
 }
 
-func (s *Sockets) abandon() {
+func (s *Sockets) abandonConns() {
 	ends := s.conns
 	s.conns = nil
 	for _, c := range ends {
-		c.abandon()
-		if !c.powered() {
+		c.handleOwnerDeath()
+		if !c.machineStayedUp() {
 			c.stopAcknowledging()
 		}
-		c.buffered = nil
-		c.detach()
+		c.bufferedFrames = nil
+		c.removeFromOwner()
 	}
 }
 
 // allSockets returns the socket sets of all processes and containers on the machine.
 func (m *Machine) allSockets() []*Sockets {
-	all := make([]*Sockets, 0, len(m.processes)+len(m.hidden)+len(m.sockets))
-	for _, list := range [...][]*Process{m.processes, m.hidden} {
+	all := make([]*Sockets, 0, len(m.processes)+len(m.hiddenProcesses)+len(m.sockets))
+	for _, list := range [...][]*Process{m.processes, m.hiddenProcesses} {
 		for _, p := range list {
 			all = append(all, &p.sockets)
 		}
@@ -57,9 +57,9 @@ func (m *Machine) allSockets() []*Sockets {
 	return append(all, m.sockets...)
 }
 
-// resetTo resets the connections to machine m. If dialedAddr is not "", only connections dialed to that address are
+// resetConnsTo resets the connections to machine m. If dialedAddr is not "", only connections dialed to that address are
 // reset.
-func (s *Sockets) resetTo(m *Machine, dialedAddr string) {
+func (s *Sockets) resetConnsTo(m *Machine, dialedAddr string) {
 	for _, c := range append([]*Conn(nil), s.conns...) {
 		if c.peer.machine == m && (dialedAddr == "" || c.remote == dialedAddr) {
 			for _, end := range [...]*Conn{c, c.peer} {
@@ -79,19 +79,19 @@ type Socket struct {
 // ports that no process listens on. known is false if the address is unassigned.
 type Subnet func(address string, port int) (s Socket, known bool)
 
-// Route routes an address range to the machine, like a node's pod CIDR.
-func (m *Machine) Route(prefix netip.Prefix, subnet Subnet) {
+// AddSubnetRoute routes an address range to the machine, like a node's pod CIDR.
+func (m *Machine) AddSubnetRoute(prefix netip.Prefix, subnet Subnet) {
 	prefix = prefix.Masked()
-	sim.Assert(m.dc.subnets[prefix] == nil, "%s lies behind two machines", prefix)
-	m.subnet, m.dc.subnets[prefix] = subnet, m
-	if !slices.Contains(m.dc.subnetBits, prefix.Bits()) {
-		m.dc.subnetBits = append(m.dc.subnetBits, prefix.Bits())
+	sim.Assert(m.datacenter.subnets[prefix] == nil, "%s lies behind two machines", prefix)
+	m.subnet, m.datacenter.subnets[prefix] = subnet, m
+	if !slices.Contains(m.datacenter.subnetPrefixLengths, prefix.Bits()) {
+		m.datacenter.subnetPrefixLengths = append(m.datacenter.subnetPrefixLengths, prefix.Bits())
 	}
 }
 
 // routeTo returns the machine whose subnet contains ip, or nil if there is none.
 func (d *Datacenter) routeTo(ip netip.Addr) *Machine {
-	for _, bits := range d.subnetBits {
+	for _, bits := range d.subnetPrefixLengths {
 		if prefix, err := ip.Prefix(bits); err == nil && d.subnets[prefix] != nil {
 			return d.subnets[prefix]
 		}
@@ -119,7 +119,7 @@ const arpTimeout = 3 * time.Second
 
 // startARP starts an ARP lookup for an address, unless one is in progress, and returns when it times out.
 func (m *Machine) startARP(address string) sim.Time {
-	now := m.dc.kernel.Now()
+	now := m.datacenter.kernel.Now()
 	if until := m.arpDeadlines[address]; until > now {
 		return until
 	}
@@ -131,39 +131,39 @@ func (m *Machine) startARP(address string) sim.Time {
 	return until
 }
 
-// Verdict is a packet filter's decision about a new connection.
-type Verdict uint8
+// PacketVerdict is a packet filter's decision about a new connection.
+type PacketVerdict uint8
 
 // The possible packet filter verdicts.
 const (
-	Passed     Verdict = iota // no rule matches
-	Translated                // the connection is redirected to another address
-	Rejected                  // the connection is refused immediately
-	Dropped
+	VerdictPassed     PacketVerdict = iota // no rule matches
+	VerdictTranslated                      // the connection is redirected to another address
+	VerdictRejected                        // the connection is refused immediately
+	VerdictDropped
 )
 
-// Translate sets the machine's outbound packet filter. fn is called for connections to addresses that no machine owns.
-func (m *Machine) Translate(fn func(host string, port int) (to string, verdict Verdict)) {
-	m.translate = fn
+// SetOutboundPacketFilter sets the machine's outbound packet filter. fn is called for connections to addresses that no machine owns.
+func (m *Machine) SetOutboundPacketFilter(fn func(host string, port int) (to string, verdict PacketVerdict)) {
+	m.outboundNAT = fn
 }
 
-// TranslateInbound sets the packet filter for connections to a port of the machine's own address. It runs before any
+// SetInboundPacketFilter sets the packet filter for connections to a port of the machine's own address. It runs before any
 // process sees the connection.
-func (m *Machine) TranslateInbound(fn func(port int) (to string, verdict Verdict)) {
-	m.translateInbound = fn
+func (m *Machine) SetInboundPacketFilter(fn func(port int) (to string, verdict PacketVerdict)) {
+	m.inboundNAT = fn
 }
 
 // hostsFile lists the names that a machine resolves before it queries DNS (hosts(5)).
 const hostsFile = "/etc/hosts"
 
-// Lookup returns the address for name in the machine's /etc/hosts, or name itself if there is no entry. Loopback
+// LookupHostsFile returns the address for name in the machine's /etc/hosts, or name itself if there is no entry. Loopback
 // entries for the machine's own name are ignored, because simulated programs listen on all addresses.
-func (m *Machine) Lookup(name string) string {
+func (m *Machine) LookupHostsFile(name string) string {
 	f := m.disk.files[hostsFile]
-	if f == nil || f.installed && f.writes == 1 {
+	if f == nil || f.preinstalled && f.writeCount == 1 {
 		return name
 	}
-	text, _ := f.content.(Bytes)
+	text, _ := f.content.(FileBytes)
 	for line := range strings.Lines(string(text)) {
 		line, _, _ = strings.Cut(line, "#")
 		words := strings.Fields(line)
@@ -181,17 +181,17 @@ func (m *Machine) Lookup(name string) string {
 	return name
 }
 
-// Echo sends an ICMP echo request to a name or address, and returns the IP address and the round-trip time. It returns
+// Ping sends an ICMP echo request to a name or address, and returns the IP address and the round-trip time. It returns
 // ErrNoSuchHost for an unknown name, ErrUnreachable for an unassigned address, and ErrConnectTimedOut if there is no
 // reply. Service IPs do not reply, because kube-proxy's rules cover only their ports.
-func (m *Machine) Echo(host string) (ip string, rtt time.Duration, err error) {
-	ip = m.Lookup(host)
-	if addresses := m.dc.Resolve(ip).Addresses; len(addresses) > 0 {
+func (m *Machine) Ping(host string) (ip string, rtt time.Duration, err error) {
+	ip = m.LookupHostsFile(host)
+	if addresses := m.datacenter.ResolveDNS(ip).Addresses; len(addresses) > 0 {
 		ip = addresses[0]
 	}
-	to, net := m.dc.byName[ip], &m.dc.net
+	to, net := m.datacenter.byName[ip], &m.datacenter.net
 	address, invalid := netip.ParseAddr(ip)
-	switch shared := m.dc.floating[ip]; {
+	switch shared := m.datacenter.floatingIPsByAddress[ip]; {
 	case isLoopback(ip):
 		to, ip = m, "127.0.0.1"
 	case to != nil:
@@ -204,22 +204,22 @@ func (m *Machine) Echo(host string) (ip string, rtt time.Duration, err error) {
 	case invalid != nil:
 		return "", 0, ErrNoSuchHost
 	default:
-		to = m.dc.routeTo(address)
-		if to == nil || !m.dc.Reaches(m, to) {
+		to = m.datacenter.routeTo(address)
+		if to == nil || !m.datacenter.CanReach(m, to) {
 			return ip, 0, ErrConnectTimedOut
 		}
 		if _, known := to.socket(ip, 0); !known {
 			return ip, arpTimeout, ErrUnreachable
 		}
 	}
-	if !m.dc.Reaches(m, to) || !m.dc.Reaches(to, m) {
+	if !m.datacenter.CanReach(m, to) || !m.datacenter.CanReach(to, m) {
 		return ip, 0, ErrConnectTimedOut
 	}
 	if to == m {
 		return ip, 2 * loopbackLatency, nil
 	}
-	there, lostThere := net.sampleLink(net.latency(m, to), m, to)
-	back, lostBack := net.sampleLink(net.latency(to, m), to, m)
+	there, lostThere := net.sampleLinkLatency(net.latency(m, to), m, to)
+	back, lostBack := net.sampleLinkLatency(net.latency(to, m), to, m)
 	if net.random.Chance(lostThere) || net.random.Chance(lostBack) {
 		return ip, 0, ErrConnectTimedOut
 	}
@@ -234,20 +234,20 @@ type Flow struct {
 	Port                int
 }
 
-// Filter sets the function that decides whether a flow is allowed. For a dropped flow, fn also returns the trace event
+// SetFlowFilter sets the function that decides whether a flow is allowed. For a dropped flow, fn also returns the trace event
 // that explains why.
-func (d *Datacenter) Filter(fn func(Flow) (passes bool, by sim.EventID)) { d.filter = fn }
+func (d *Datacenter) SetFlowFilter(fn func(Flow) (passes bool, by sim.EventID)) { d.flowFilter = fn }
 
 // FlowAllowed reports whether the filter allows a flow from the process and, if not, the trace event that explains why.
 // It fills in From, Source and Protocol.
 func (p *Process) FlowAllowed(f Flow) (passes bool, by sim.EventID) {
-	if p.machine.dc.filter == nil {
+	if p.machine.datacenter.flowFilter == nil {
 		return true, 0
 	}
 	f.From = p.machine
-	f.Source = cmp.Or(p.Source, p.machine.ip)
-	f.Protocol = cmp.Or(p.Protocol, "TCP")
-	return p.machine.dc.filter(f)
+	f.Source = cmp.Or(p.PodIP, p.machine.ip)
+	f.Protocol = cmp.Or(p.TransportProtocol, "TCP")
+	return p.machine.datacenter.flowFilter(f)
 }
 
 // DialWouldBeRefused reports whether a dial from the machine to addr would currently be refused. It is for observers
@@ -257,8 +257,8 @@ func (m *Machine) DialWouldBeRefused(addr string) bool {
 	if err != nil {
 		return false
 	}
-	targets, net := []*Machine{m.dc.byName[m.Lookup(host)]}, &m.dc.net
-	if shared := m.dc.floating[m.Lookup(host)]; shared != nil {
+	targets, net := []*Machine{m.datacenter.byName[m.LookupHostsFile(host)]}, &m.datacenter.net
+	if shared := m.datacenter.floatingIPsByAddress[m.LookupHostsFile(host)]; shared != nil {
 		targets = shared.holders
 	}
 	return len(targets) > 0 && !slices.ContainsFunc(targets, func(to *Machine) bool {
@@ -266,6 +266,6 @@ func (m *Machine) DialWouldBeRefused(addr string) bool {
 			return true
 		}
 		closed := to.isResponsive() && to.listeners[port] == nil && !net.isCut(m, to) && !net.isCut(to, m)
-		return !closed && !net.rejects(m, to) && !net.rejects(to, m)
+		return !closed && !net.rejectsWithReset(m, to) && !net.rejectsWithReset(to, m)
 	})
 }

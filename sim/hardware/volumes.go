@@ -6,9 +6,9 @@ package hardware
 // The files are stored on the disk of the machine that attached the volume most recently, and are copied from there.
 // Two machines that use a volume at the same time therefore do not see each other's later writes.
 func (m *Machine) AttachVolume(dir string) {
-	if from := m.dc.volumes[dir]; from != nil && from != m {
+	if from := m.datacenter.volumeAttachments[dir]; from != nil && from != m {
 		m.Disk().Remove(dir)
 		_ = m.Disk().CopyDir(from.Disk(), dir, dir) // if the disk is full, the files are left missing
 	}
-	m.dc.volumes[dir] = m
+	m.datacenter.volumeAttachments[dir] = m
 }

@@ -19,7 +19,7 @@ import (
 // Writeback schedules no events. Its effect is computed lazily, at the next write or power loss.
 
 const (
-	dirtyExpiry = 30 * time.Second // Linux default: vm.dirty_expire_centisecs 3000
+	dirtyDataExpiry = 30 * time.Second // Linux default: vm.dirty_expire_centisecs 3000
 	// writebackInterval is how often the flusher writes back expired data (vm.dirty_writeback_centisecs 500) and the
 	// journal commits (commit=5). As a simplification, both happen at the same instants, counted from boot.
 	writebackInterval = 5 * time.Second
@@ -36,8 +36,8 @@ const (
 
 // dirtyState tracks a file's data that has not been written to disk yet.
 type dirtyState struct {
-	trigger flushTrigger
-	since   time.Duration // machine run time at which the file became dirty
+	flushTrigger flushTrigger
+	since        time.Duration // machine run time at which the file became dirty
 }
 
 // flushTrigger is what will cause a file's dirty data to be written to disk.
@@ -51,8 +51,8 @@ const (
 
 // journal holds the directory changes that the file system has not committed yet.
 type journal struct {
-	changes   []journalEntry
-	committed time.Duration // changes before this run time were committed by an explicit sync
+	changes        []journalEntry
+	committedUntil time.Duration // changes before this run time were committed by an explicit sync
 }
 
 // journalEntry records a change to the directory entry of a file or log, so that it can be undone.
@@ -64,9 +64,9 @@ type journalEntry struct {
 	log   *Log
 }
 
-// runTime returns how long the machine has run since it was powered on, excluding time spent frozen.
-func (m *Machine) runTime() time.Duration {
-	until := m.dc.kernel.Now()
+// uptimeExcludingFreezes returns how long the machine has run since it was powered on, excluding time spent frozen.
+func (m *Machine) uptimeExcludingFreezes() time.Duration {
+	until := m.datacenter.kernel.Now()
 	if m.frozen {
 		until = m.frozenAt
 	}
@@ -75,12 +75,12 @@ func (m *Machine) runTime() time.Duration {
 
 // committedUntil returns the machine run time before which all changes have been committed to the journal.
 func (d *Disk) committedUntil() time.Duration {
-	return max(d.machine.runTime().Truncate(writebackInterval), d.journal.committed)
+	return max(d.machine.uptimeExcludingFreezes().Truncate(writebackInterval), d.journal.committedUntil)
 }
 
-// expired reports whether the flusher has written back data that became dirty at the given run time.
-func (d *Disk) expired(since time.Duration) bool {
-	return since+dirtyExpiry <= d.machine.runTime().Truncate(writebackInterval) && !d.machine.dc.kernel.Broken("write-back")
+// isWrittenBack reports whether the flusher has written back data that became dirty at the given run time.
+func (d *Disk) isWrittenBack(since time.Duration) bool {
+	return since+dirtyDataExpiry <= d.machine.uptimeExcludingFreezes().Truncate(writebackInterval) && !d.machine.datacenter.kernel.Broken("write-back")
 }
 
 // addJournalEntry records a path's previous state, to be restored if power is lost before the journal commits.
@@ -93,7 +93,7 @@ func (d *Disk) addJournalEntry(c journalEntry) {
 		clear(j.changes)
 		j.changes = j.changes[:0]
 	}
-	c.at = d.machine.runTime()
+	c.at = d.machine.uptimeExcludingFreezes()
 	j.changes = append(j.changes, c)
 }
 
@@ -101,15 +101,15 @@ func (d *Disk) addJournalEntry(c journalEntry) {
 func (d *Disk) markDirty(f *file, how writeMode) {
 	d.writeBack(f)
 	if how == writeTruncate {
-		f.dirty = dirtyState{flushOnCommit, d.machine.runTime()}
-	} else if f.dirty.trigger == flushNotNeeded {
-		f.dirty = dirtyState{flushOnExpiry, d.machine.runTime()}
+		f.dirty = dirtyState{flushOnCommit, d.machine.uptimeExcludingFreezes()}
+	} else if f.dirty.flushTrigger == flushNotNeeded {
+		f.dirty = dirtyState{flushOnExpiry, d.machine.uptimeExcludingFreezes()}
 	}
 }
 
 // writeBack marks the file clean if Linux would have written it back by now.
 func (d *Disk) writeBack(f *file) {
-	if f.dirty.trigger == flushOnExpiry && d.expired(f.dirty.since) || f.dirty.trigger == flushOnCommit && f.dirty.since < d.committedUntil() {
+	if f.dirty.flushTrigger == flushOnExpiry && d.isWrittenBack(f.dirty.since) || f.dirty.flushTrigger == flushOnCommit && f.dirty.since < d.committedUntil() {
 		f.markClean()
 	}
 }
@@ -120,7 +120,7 @@ func (d *Disk) commitPath(path string) {
 }
 
 // markClean records that the file's current content is on disk.
-func (f *file) markClean() { f.synced, f.dirty = f.content, dirtyState{} }
+func (f *file) markClean() { f.durableContent, f.dirty = f.content, dirtyState{} }
 
 // Sync makes a file's current content durable and commits the journal; for a directory it only commits the journal.
 // done is called in scope s when the sync completes, with ErrNotExist if the path does not exist.
@@ -139,14 +139,14 @@ func (d *Disk) Sync(path string, s *sim.Scope, done func(error)) {
 	if f != nil {
 		sync.file = f
 		sync.content = f.content
-		sync.writes = f.writes
+		sync.fileWriteCount = f.writeCount
 	}
 }
 
-// SyncSystem makes everything on the disk durable, like sync(2), and then calls done in scope s.
-func (d *Disk) SyncSystem(s *sim.Scope, done func()) {
+// SyncAllWithLatency makes everything on the disk durable, like sync(2), and then calls done in scope s.
+func (d *Disk) SyncAllWithLatency(s *sim.Scope, done func()) {
 	sync := d.startSync(s)
-	sync.all, sync.done = true, done
+	sync.wholeDisk, sync.done = true, done
 }
 
 // SyncAll makes everything on the disk durable immediately. It is used by a clean shutdown.
@@ -155,22 +155,22 @@ func (d *Disk) SyncAll() {
 		f.markClean()
 	}
 	for _, l := range d.logs { // any order: each log is marked synced independently
-		l.synced = l.length
+		l.syncedRecords = l.length
 	}
 	d.journal.changes = nil
 }
 
 // pendingSync is a sync in progress, of a file, a log or the whole disk. Values are recycled.
 type pendingSync struct {
-	disk          *Disk
-	began         time.Duration // machine run time at which the sync started
-	file          *file
-	content       Content // the file's content when the sync started
-	writes        uint32  // the file's write count when the sync started
-	log           *Log
-	records       int // the log's length when the sync started
-	logGeneration int
-	all           bool
+	disk           *Disk
+	began          time.Duration // machine run time at which the sync started
+	file           *file
+	content        FileContent // the file's content when the sync started
+	fileWriteCount uint32      // the file's write count when the sync started
+	log            *Log
+	logLength      int // the log's length when the sync started
+	logGeneration  int
+	wholeDisk      bool
 
 	scope        *sim.Scope // the scope in which the callback runs
 	done         func()
@@ -180,14 +180,14 @@ type pendingSync struct {
 
 // startSync queues a sync on the disk.
 func (d *Disk) startSync(s *sim.Scope) *pendingSync {
-	f := d.free
+	f := d.freePendingSyncs
 	if f == nil {
 		f = &pendingSync{disk: d}
 	} else {
-		d.free, f.next = f.next, nil
+		d.freePendingSyncs, f.next = f.next, nil
 	}
-	f.scope, f.began = s, d.machine.runTime()
-	d.machine.scope.AtRun(d.nextSync(), "fsync", f)
+	f.scope, f.began = s, d.machine.uptimeExcludingFreezes()
+	d.machine.scope.ScheduleRunnerAt(d.reserveNextSync(), "fsync", f)
 	return f
 }
 
@@ -198,23 +198,23 @@ func (f *pendingSync) Run() {
 	done := f.done
 	confirmed := f.onFileSynced
 	if confirmed != nil {
-		d.journal.committed = max(d.journal.committed, f.began+1)
+		d.journal.committedUntil = max(d.journal.committedUntil, f.began+1)
 		done = func() { confirmed(nil) }
 	}
 	if f.file != nil {
-		if f.file.writes == f.writes {
+		if f.file.writeCount == f.fileWriteCount {
 			f.file.markClean()
 		}
-		f.file.synced = f.content
+		f.file.durableContent = f.content
 	}
 	if f.log != nil && f.log.generation == f.logGeneration {
-		f.log.synced, f.log.dirtySince = max(f.log.synced, f.records), f.began
+		f.log.syncedRecords, f.log.dirtySince = max(f.log.syncedRecords, f.logLength), f.began
 	}
-	if f.all {
+	if f.wholeDisk {
 		d.SyncAll()
 	}
-	*f = pendingSync{disk: d, next: d.free}
-	d.free = f
+	*f = pendingSync{disk: d, next: d.freePendingSyncs}
+	d.freePendingSyncs = f
 	switch {
 	case !s.Alive():
 	case s.Frozen():
@@ -224,21 +224,21 @@ func (f *pendingSync) Run() {
 	}
 }
 
-// nextSync reserves the disk for one more sync and returns when that sync completes.
-func (d *Disk) nextSync() sim.Time {
-	d.busyUntil = max(d.busyUntil, d.machine.dc.kernel.Now()).Add(d.drawSync())
+// reserveNextSync reserves the disk for one more sync and returns when that sync completes.
+func (d *Disk) reserveNextSync() sim.Time {
+	d.busyUntil = max(d.busyUntil, d.machine.datacenter.kernel.Now()).Add(d.randomFsyncLatency())
 	return d.busyUntil
 }
 
-// inMemory reports whether path is on an in-memory file system.
-func inMemory(path string) bool {
+// isOnTmpfs reports whether path is on an in-memory file system.
+func isOnTmpfs(path string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	return first == "run" || first == "dev" || first == "proc" || first == "sys" ||
 		strings.HasPrefix(path, "/var/run/") || strings.HasPrefix(path, "/var/lock/")
 }
 
-// crash discards everything that would not survive a power loss.
-func (d *Disk) crash() {
+// discardUnsyncedData discards everything that would not survive a power loss.
+func (d *Disk) discardUnsyncedData() {
 	d.busyUntil = 0
 	d.watches = nil
 	for _, c := range slices.Backward(d.journal.changes) {
@@ -255,21 +255,21 @@ func (d *Disk) crash() {
 	for _, p := range slices.Clone(d.paths) {
 		f := d.files[p]
 		d.writeBack(f)
-		if !f.installed && inMemory(p) {
+		if !f.preinstalled && isOnTmpfs(p) {
 			d.setFile(p, nil)
 			continue
 		}
-		d.usedBytes -= ordinarySize(f.content)
-		f.content = f.synced
+		d.usedBytes -= regularFileSize(f.content)
+		f.content = f.durableContent
 		if f.content == nil {
-			f.content = Bytes(nil)
+			f.content = FileBytes(nil)
 		}
-		d.usedBytes += ordinarySize(f.content)
+		d.usedBytes += regularFileSize(f.content)
 		f.markClean()
 	}
 	for _, l := range d.logs { // any order: each log is truncated independently
 		l.writeBack()
-		l.set(l.Records()[:l.synced])
+		l.setRecords(l.Records()[:l.syncedRecords])
 	}
 	d.journal = journal{}
 }

@@ -37,7 +37,7 @@ func requireFiles(t *testing.T, d *Disk, want map[string]string) {
 func TestPowerLossLosesOnlyRecentWrites(t *testing.T) {
 	write := func(d *Disk) {
 		require.NoError(t, d.WriteFile("/etc/new", []byte("new")))
-		require.NoError(t, d.Append("/etc/old", Bytes("old and more")))
+		require.NoError(t, d.Append("/etc/old", FileBytes("old and more")))
 		d.Remove("/etc/none")
 	}
 	for wait, want := range map[time.Duration]map[string]string{
@@ -91,7 +91,7 @@ func TestSyncPersistsImmediately(t *testing.T) {
 	}), map[string]string{"/a": "a", "/b": "", "/etc/old": "new"})
 	requireFiles(t, diskAfterPowerLoss(t, time.Second, func(d *Disk) {
 		write(d)
-		d.SyncSystem(d.machine.Scope(), func() {})
+		d.SyncAllWithLatency(d.machine.Scope(), func() {})
 	}), map[string]string{"/a": "a", "/b": "b", "/etc/old": "new"})
 }
 
@@ -107,7 +107,7 @@ func TestFrozenMachineWritesNothingBack(t *testing.T) {
 
 func TestBusyFileIsWrittenBackEveryHalfMinute(t *testing.T) {
 	k, _, a, _ := newMachinePair(t)
-	text := Bytes{}
+	text := FileBytes{}
 	for second := range 50 {
 		text = append(text[:len(text):len(text)], byte('0'+second/10))
 		require.NoError(t, a.Disk().Append("/var/log/app", text))

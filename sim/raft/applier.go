@@ -10,8 +10,8 @@ import (
 
 // Models how etcd executes transactions against the store (server/etcdserver/txn, v3.6).
 
-// storeError converts an mvcc error to the corresponding gRPC error.
-func storeError(err error) error {
+// toGRPCError converts an mvcc error to the corresponding gRPC error.
+func toGRPCError(err error) error {
 	switch err {
 	case mvcc.ErrCompacted:
 		return ErrCompacted
@@ -27,13 +27,13 @@ type kvReader interface {
 	Range(key, end []byte, o mvcc.RangeOptions) ([]*KeyValue, int64, error)
 }
 
-// isGet reports whether a range request reads the latest version of a single key, which is the most common case.
-func isGet(r *RangeRequest) bool {
+// isSingleKeyGet reports whether a range request reads the latest version of a single key, which is the most common case.
+func isSingleKeyGet(r *RangeRequest) bool {
 	return len(r.RangeEnd) == 0 && r.Revision == 0 && !r.KeysOnly && !r.CountOnly && r.MinModRevision == 0 &&
 		r.MaxModRevision == 0 && r.MinCreateRevision == 0 && r.MaxCreateRevision == 0
 }
 
-func getOne(from kvReader, key []byte) *RangeResponse {
+func getSingleKey(from kvReader, key []byte) *RangeResponse {
 	kv := from.Get(key)
 	if kv == nil {
 		return &RangeResponse{}
@@ -47,8 +47,8 @@ func getOne(from kvReader, key []byte) *RangeResponse {
 }
 
 func executeRange(from kvReader, r *RangeRequest) (*RangeResponse, error) {
-	if isGet(r) {
-		return getOne(from, r.Key), nil
+	if isSingleKeyGet(r) {
+		return getSingleKey(from, r.Key), nil
 	}
 	fetchAll := r.SortOrder != SortNone || r.MinModRevision != 0 || r.MaxModRevision != 0 || r.MinCreateRevision != 0 ||
 		r.MaxCreateRevision != 0
@@ -62,7 +62,7 @@ func executeRange(from kvReader, r *RangeRequest) (*RangeResponse, error) {
 	kvs, count, err := from.Range(r.Key, r.RangeEnd, mvcc.RangeOptions{Revision: r.Revision, Limit: limit,
 		CountOnly: r.CountOnly})
 	if err != nil {
-		return nil, storeError(err)
+		return nil, toGRPCError(err)
 	}
 	if fetchAll {
 		kvs = slices.DeleteFunc(kvs, func(kv *KeyValue) bool {
@@ -120,8 +120,8 @@ func (s *Server) checkPut(r *PutRequest) error {
 	return nil
 }
 
-// put writes a key and returns its previous value if the request asks for it.
-func put(txn *mvcc.Txn, r *PutRequest) (prev *KeyValue) {
+// executePut writes a key and returns its previous value if the request asks for it.
+func executePut(txn *mvcc.Txn, r *PutRequest) (prev *KeyValue) {
 	value, lease := r.Value, r.Lease
 	if r.IgnoreValue || r.IgnoreLease {
 		if was := txn.Get(r.Key); was != nil {
@@ -133,7 +133,7 @@ func put(txn *mvcc.Txn, r *PutRequest) (prev *KeyValue) {
 			}
 		}
 	}
-	if prev := txn.PutPadded(r.Key, value, r.Unstored, lease); r.PrevKv {
+	if prev := txn.PutWithUnstoredBytes(r.Key, value, r.Unstored, lease); r.PrevKv {
 		return prev
 	}
 	return nil
@@ -151,8 +151,8 @@ func deleteRange(txn *mvcc.Txn, r *DeleteRangeRequest) *DeleteRangeResponse {
 // txn executes a transaction. It evaluates all comparisons, including nested ones, validates the chosen operations, and
 // then runs them.
 func (s *Server) txn(r *TxnRequest, needResponse bool) (*TxnResponse, error) {
-	path := s.comparePath(s.txnPath[:0], r)
-	s.txnPath = path
+	path := s.evaluateTxnCompares(s.txnCompareResults[:0], r)
+	s.txnCompareResults = path
 	if _, err := s.checkTxn(r, path); err != nil {
 		return nil, err
 	}
@@ -179,33 +179,33 @@ func (s *Server) txn(r *TxnRequest, needResponse bool) (*TxnResponse, error) {
 	return response, nil
 }
 
-func branch(r *TxnRequest, succeeded bool) []RequestOp {
+func selectTxnBranch(r *TxnRequest, succeeded bool) []RequestOp {
 	if succeeded {
 		return r.Success
 	}
 	return r.Failure
 }
 
-// comparePath evaluates the comparisons of r and its nested transactions, and appends the results to path.
-func (s *Server) comparePath(path []bool, r *TxnRequest) []bool {
+// evaluateTxnCompares evaluates the comparisons of r and its nested transactions, and appends the results to path.
+func (s *Server) evaluateTxnCompares(path []bool, r *TxnRequest) []bool {
 	succeeded := true
 	for i := range r.Compare {
-		if !s.compare(&r.Compare[i]) {
+		if !s.evaluateCompare(&r.Compare[i]) {
 			succeeded = false
 			break
 		}
 	}
 	path = append(path, succeeded)
-	ops := branch(r, succeeded)
+	ops := selectTxnBranch(r, succeeded)
 	for i := range ops {
 		if ops[i].Txn != nil {
-			path = s.comparePath(path, ops[i].Txn)
+			path = s.evaluateTxnCompares(path, ops[i].Txn)
 		}
 	}
 	return path
 }
 
-func (s *Server) compare(c *Compare) bool {
+func (s *Server) evaluateCompare(c *Compare) bool {
 	if len(c.RangeEnd) == 0 {
 		kv := s.store.Get(c.Key)
 		if kv == nil {
@@ -253,7 +253,7 @@ func (c *Compare) matches(kv *KeyValue) bool {
 
 // checkTxn validates the operations in the branches selected by path, and returns the unused part of path.
 func (s *Server) checkTxn(r *TxnRequest, path []bool) ([]bool, error) {
-	ops := branch(r, path[0])
+	ops := selectTxnBranch(r, path[0])
 	path = path[1:]
 	for i := range ops {
 		var err error
@@ -280,12 +280,12 @@ var singlePutResponse = []ResponseOp{{Put: &PutResponse{}}}
 // writeTxn is like runTxn but performs only the writes. It is used when no client is waiting for the response on this
 // member.
 func writeTxn(txn *mvcc.Txn, r *TxnRequest, path []bool) []bool {
-	ops := branch(r, path[0])
+	ops := selectTxnBranch(r, path[0])
 	path = path[1:]
 	for i := range ops {
 		switch o := &ops[i]; {
 		case o.Put != nil:
-			put(txn, o.Put)
+			executePut(txn, o.Put)
 		case o.DeleteRange != nil:
 			txn.DeleteRange(o.DeleteRange.Key, o.DeleteRange.RangeEnd)
 		case o.Txn != nil:
@@ -296,11 +296,11 @@ func writeTxn(txn *mvcc.Txn, r *TxnRequest, path []bool) []bool {
 }
 
 func (s *Server) runTxn(from kvReader, txn *mvcc.Txn, r *TxnRequest, path []bool) (*TxnResponse, []bool, error) {
-	ops := branch(r, path[0])
+	ops := selectTxnBranch(r, path[0])
 	response := &TxnResponse{Succeeded: path[0]}
 	path = path[1:]
 	if len(ops) == 1 && ops[0].Put != nil && !ops[0].Put.PrevKv {
-		put(txn, ops[0].Put)
+		executePut(txn, ops[0].Put)
 		response.Responses = singlePutResponse
 		return response, path, nil
 	}
@@ -311,7 +311,7 @@ func (s *Server) runTxn(from kvReader, txn *mvcc.Txn, r *TxnRequest, path []bool
 		case o.Range != nil:
 			answer.Range, err = executeRange(from, o.Range)
 		case o.Put != nil:
-			answer.Put = &PutResponse{PrevKv: put(txn, o.Put)}
+			answer.Put = &PutResponse{PrevKv: executePut(txn, o.Put)}
 		case o.DeleteRange != nil:
 			answer.DeleteRange = deleteRange(txn, o.DeleteRange)
 		case o.Txn != nil:
@@ -349,18 +349,18 @@ func txnSerializable(r *TxnRequest) bool {
 	return true
 }
 
-// txnCost returns the most that a transaction can add to the database, which is the cost of its more expensive branch.
-func txnCost(r *TxnRequest) int64 {
-	return max(opsCost(r.Success), opsCost(r.Failure))
+// txnQuotaCost returns the most that a transaction can add to the database, which is the cost of its more expensive branch.
+func txnQuotaCost(r *TxnRequest) int64 {
+	return max(opsQuotaCost(r.Success), opsQuotaCost(r.Failure))
 }
 
-func opsCost(ops []RequestOp) (cost int64) {
+func opsQuotaCost(ops []RequestOp) (cost int64) {
 	for i := range ops {
 		switch o := &ops[i]; {
 		case o.Put != nil:
-			cost += putCost(o.Put)
+			cost += putQuotaCost(o.Put)
 		case o.Txn != nil:
-			cost += txnCost(o.Txn)
+			cost += txnQuotaCost(o.Txn)
 		}
 	}
 	return cost

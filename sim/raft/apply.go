@@ -23,7 +23,7 @@ type applyResult struct {
 
 // apply applies committed entries in order. Entries are queued while the database is being committed or defragmented.
 func (s *Server) apply(entries []*pb.Entry) {
-	if s.blocked {
+	if s.backendBlocked {
 		if len(s.unapplied) == 0 {
 			s.backend.blockedSince = s.kernel.Now()
 		}
@@ -43,8 +43,8 @@ func (s *Server) apply(entries []*pb.Entry) {
 	}
 	if len(entries) > 0 {
 		s.backend.scheduleCommit(s)
-		s.reads.checkApplied()
-		s.process.Changed()
+		s.linearizableReads.checkApplied()
+		s.process.NotifyViewChanged()
 	}
 }
 
@@ -53,25 +53,25 @@ func (s *Server) applyEntry(e *pb.Entry) {
 	case e.GetType() == pb.EntryConfChange:
 		s.applyConfChange(e)
 	case len(e.Data) == 0: // a new leader's first entry, or a configuration change that raft rejected
-		s.reads.firstCommitInTerm()
+		s.linearizableReads.firstCommitInTerm()
 		if s.isLeader() {
-			s.lessor.promote(s.config.Election)
+			s.lessor.promote(s.config.ElectionTimeout)
 			s.proposeClusterVersion()
 		}
 	default:
-		id, request := s.entries.decode(e.GetIndex(), e.Data)
+		id, request := s.decodedEntries.decode(e.GetIndex(), e.Data)
 		needResponse := s.proposals.isPending(id)
 		if !needResponse && isReadOnlyRequest(request) {
 			return
 		}
 		result := s.applyUnlessCorrupt(request, needResponse)
 		if result.err == ErrNoSpace {
-			s.kernel.Because(s.alarmCause)
+			s.kernel.SetCause(s.alarmCause)
 		}
 		if result.err == ErrNoSpace && !s.hasAlarm(AlarmNoSpace) {
 			s.log.warn("etcdserver/server.go:2023", "message exceeded backend quota; raising alarm", "quota-size-bytes",
 				s.config.QuotaBytes, "quota-size", humanize.Bytes(uint64(s.config.QuotaBytes)), "error", ErrNoSpace.Error())
-			s.raiseNoSpace()
+			s.raiseNoSpaceAlarm()
 		}
 		if needResponse {
 			s.proposals.finish(id, result)
@@ -117,19 +117,19 @@ func (s *Server) applyRequest(request any, needResponse bool) applyResult {
 	case *LeaseRevokeRequest:
 		return s.lessor.applyRevoke(r)
 	case *AlarmRequest:
-		s.process.Wake()
+		s.process.WakeCheckers()
 		return s.applyAlarm(r)
 	case *memberAttributes:
 		if m := s.cluster.members.find(r.MemberID); m != nil {
 			m.Name, m.ClientURLs = r.Name, r.ClientURLs
-			s.cluster.changes++
+			s.cluster.changeCount++
 		}
 		return applyResult{}
 	case *clusterVersionSet:
 		if s.cluster.version != r.Version {
 			s.cluster.version = r.Version
-			s.log.info("membership/cluster.go:689", "set initial cluster version", "cluster-id", logline.ID(s.cluster.id),
-				"local-member-id", logline.ID(s.id), "cluster-version", strings.TrimSuffix(r.Version, ".0"))
+			s.log.info("membership/cluster.go:689", "set initial cluster version", "cluster-id", logline.FormatID(s.cluster.id),
+				"local-member-id", logline.FormatID(s.id), "cluster-version", strings.TrimSuffix(r.Version, ".0"))
 		}
 		return applyResult{}
 	}
@@ -137,14 +137,14 @@ func (s *Server) applyRequest(request any, needResponse bool) applyResult {
 	return applyResult{}
 }
 
-// batchInterval is how often the backend database is committed (storage/backend/backend.go defaultBatchInterval).
-const batchInterval = 100 * time.Millisecond
+// backendBatchInterval is how often the backend database is committed (storage/backend/backend.go defaultBatchInterval).
+const backendBatchInterval = 100 * time.Millisecond
 
 // commitIfDue commits the store if a batch interval boundary has passed since the last call. The database size is
 // updated only on commit.
 func (s *Server) commitIfDue() {
-	if batch := int64(s.kernel.Now().Duration() / batchInterval); batch != s.batch {
-		s.batch = batch
+	if batch := int64(s.kernel.Now().Duration() / backendBatchInterval); batch != s.backendBatchNumber {
+		s.backendBatchNumber = batch
 		s.store.Commit()
 	}
 }
@@ -161,18 +161,20 @@ const (
 	leaseOverhead = 64
 )
 
-func putCost(r *PutRequest) int64 { return kvOverhead + int64(len(r.Key)+len(r.Value)) + r.Unstored }
+func putQuotaCost(r *PutRequest) int64 {
+	return kvOverhead + int64(len(r.Key)+len(r.Value)) + r.Unstored
+}
 
 func (s *Server) applyPut(r *PutRequest, needResponse bool) applyResult {
 	if s.hasAlarm(AlarmNoSpace) {
 		return applyResult{nil, ErrNoSpace}
 	}
-	full := s.overQuota(putCost(r))
+	full := s.overQuota(putQuotaCost(r))
 	if err := s.checkPut(r); err != nil {
 		return applyResult{nil, err}
 	}
 	txn := s.store.Write()
-	prev := put(txn, r)
+	prev := executePut(txn, r)
 	txn.End()
 	if full {
 		return applyResult{nil, ErrNoSpace} // an error result carries no response
@@ -184,7 +186,7 @@ func (s *Server) applyPut(r *PutRequest, needResponse bool) applyResult {
 }
 
 func (s *Server) applyTxn(r *TxnRequest, needResponse bool) applyResult {
-	cost := txnCost(r)
+	cost := txnQuotaCost(r)
 	if cost > 0 && s.hasAlarm(AlarmNoSpace) {
 		return applyResult{nil, ErrNoSpace}
 	}
@@ -201,7 +203,7 @@ func (s *Server) applyTxn(r *TxnRequest, needResponse bool) applyResult {
 
 func (s *Server) applyCompaction(r *CompactionRequest) applyResult {
 	if err := s.store.Compact(r.Revision); err != nil {
-		return applyResult{nil, storeError(err)}
+		return applyResult{nil, toGRPCError(err)}
 	}
 	return applyResult{&CompactionResponse{s.header()}, nil}
 }
@@ -234,12 +236,12 @@ func (s *Server) applyAlarm(r *AlarmRequest) applyResult {
 			break
 		}
 		s.alarms, s.alarmCause = append(s.alarms, a), s.kernel.Cause()
-		s.store.Touch()
-		if s.log.minor < 6 {
-			s.log.warn("etcdserver/apply.go:721", "alarm raised", "alarm", a.Alarm.String(), "from", logline.ID(a.MemberID))
+		s.store.MarkDirty()
+		if s.log.minorVersion < 6 {
+			s.log.warn("etcdserver/apply.go:721", "alarm raised", "alarm", a.Alarm.String(), "from", logline.FormatID(a.MemberID))
 		}
 		if s.isLeader() {
-			s.emit(sim.Story, "AlarmRaised", "the alarm "+a.Alarm.String()+
+			s.emitTraceEvent(sim.LevelStory, "AlarmRaised", "the alarm "+a.Alarm.String()+
 				" is raised: puts fail on all members until it is disarmed")
 		}
 	case AlarmDeactivate:
@@ -255,45 +257,45 @@ func (s *Server) applyAlarm(r *AlarmRequest) applyResult {
 		if len(kept) == 0 {
 			s.alarmCause = 0
 		}
-		s.store.Touch()
+		s.store.MarkDirty()
 		if len(response.Alarms) > 0 && s.isLeader() {
-			s.emit(sim.Story, "AlarmDisarmed", "the alarm "+r.Alarm.String()+" was disarmed")
+			s.emitTraceEvent(sim.LevelStory, "AlarmDisarmed", "the alarm "+r.Alarm.String()+" was disarmed")
 		}
 	}
 	return applyResult{response, nil}
 }
 
-// raiseNoSpace proposes a NOSPACE alarm for this member.
-func (s *Server) raiseNoSpace() {
+// raiseNoSpaceAlarm proposes a NOSPACE alarm for this member.
+func (s *Server) raiseNoSpaceAlarm() {
 	s.propose(&AlarmRequest{Action: AlarmActivate, MemberID: s.id, Alarm: AlarmNoSpace}, discardResponse)
 }
 
-// memberContext is the member information carried in the context of a configuration change.
-type memberContext struct {
+// confChangeContext is the member information carried in the context of a configuration change.
+type confChangeContext struct {
 	Member
 	IsPromote bool `json:"isPromote"`
 }
 
-func encodeContext(c memberContext) []byte {
+func encodeConfChangeContext(c confChangeContext) []byte {
 	b, err := json.Marshal(c)
 	sim.Assert(err == nil, "a member cannot be encoded: %v", err) // cannot fail: the value contains only strings and numbers
 	return b
 }
 
 func (s *Server) applyConfChange(e *pb.Entry) {
-	s.process.Wake()
+	s.process.WakeCheckers()
 	cc := &pb.ConfChange{}
 	err := proto.Unmarshal(e.Data, cc)
 	sim.Assert(err == nil, "configuration change %d: %v", e.GetIndex(), err)
 	if err := s.validateConfChange(cc); err != nil {
 		cc.NodeId = new(etcdraft.None) // makes the change a no-op
-		s.confState = s.node.ApplyConfChange(cc)
+		s.confState = s.raftNode.ApplyConfChange(cc)
 		s.proposals.finish(cc.GetId(), applyResult{nil, err})
 		return
 	}
-	s.confState = s.node.ApplyConfChange(cc)
-	s.electionTimer.override()
-	var about memberContext
+	s.confState = s.raftNode.ApplyConfChange(cc)
+	s.electionTimer.overrideTimeout()
+	var about confChangeContext
 	if len(cc.Context) > 0 {
 		err := json.Unmarshal(cc.Context, &about)
 		sim.Assert(err == nil, "configuration change %d: %v", e.GetIndex(), err)
@@ -315,7 +317,7 @@ func (s *Server) validateConfChange(cc *pb.ConfChange) error {
 	}
 	switch cc.GetType() {
 	case pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode:
-		var about memberContext
+		var about confChangeContext
 		_ = json.Unmarshal(cc.Context, &about) // decoding errors are caught in applyConfChange
 		if about.IsPromote {
 			if m := s.cluster.members.find(id); m == nil {
@@ -334,27 +336,27 @@ func (s *Server) validateConfChange(cc *pb.ConfChange) error {
 	return nil
 }
 
-func (s *Server) changeMembership(cc *pb.ConfChange, about memberContext) {
+func (s *Server) changeMembership(cc *pb.ConfChange, about confChangeContext) {
 	id := cc.GetNodeId()
-	s.cluster.changes++
+	s.cluster.changeCount++
 	switch cc.GetType() {
 	case pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode:
 		if about.IsPromote {
 			s.cluster.members.find(id).IsLearner = false
-			s.log.info("membership/cluster.go:550", "promote member", "cluster-id", logline.ID(s.cluster.id),
-				"local-member-id", logline.ID(s.id), "promoted-member-id", logline.ID(id))
+			s.log.info("membership/cluster.go:550", "promote member", "cluster-id", logline.FormatID(s.cluster.id),
+				"local-member-id", logline.FormatID(s.id), "promoted-member-id", logline.FormatID(id))
 		} else {
 			m := about.Member
 			s.cluster.members.put(&m)
-			s.log.info("membership/cluster.go:424", "added member", "cluster-id", logline.ID(s.cluster.id),
-				"local-member-id", logline.ID(s.id), "added-peer-id", logline.ID(id), "added-peer-peer-urls", m.PeerURLs,
+			s.log.info("membership/cluster.go:424", "added member", "cluster-id", logline.FormatID(s.cluster.id),
+				"local-member-id", logline.FormatID(s.id), "added-peer-id", logline.FormatID(id), "added-peer-peer-urls", m.PeerURLs,
 				"added-peer-is-learner", m.IsLearner)
 		}
 	case pb.ConfChangeRemoveNode:
 		s.cluster.members.remove(id)
 		s.cluster.removed[id] = true
-		s.log.info("membership/cluster.go:460", "removed member", "cluster-id", logline.ID(s.cluster.id), "local-member-id",
-			logline.ID(s.id), "removed-remote-peer-id", logline.ID(id))
+		s.log.info("membership/cluster.go:460", "removed member", "cluster-id", logline.FormatID(s.cluster.id), "local-member-id",
+			logline.FormatID(s.id), "removed-remote-peer-id", logline.FormatID(id))
 	case pb.ConfChangeUpdateNode:
 		if m := s.cluster.members.find(id); m != nil {
 			m.PeerURLs = about.PeerURLs
@@ -366,21 +368,21 @@ func (s *Server) changeMembership(cc *pb.ConfChange, about memberContext) {
 // leaveCluster makes a removed member exit after a short delay, which lets the other members learn of the removal
 // (etcdserver/server.go: releaseDelayAfterSnapshot and "the member has been permanently removed from the cluster").
 func (s *Server) leaveCluster() {
-	s.scope.After(s.config.Election, "removed", s.exitAfterRemoval)
+	s.scope.After(s.config.ElectionTimeout, "removed", s.exitAfterRemoval)
 }
 
 func (s *Server) exitAfterRemoval() {
 	s.log.warn("etcdserver/server.go:860", "server error", "error",
 		"the member has been permanently removed from the cluster")
 	s.log.warn("etcdserver/server.go:861", "data-dir used by this member must be removed")
-	for _, x := range s.peers.list {
-		s.logStopped(x)
+	for _, x := range s.peers.peers {
+		s.logPeerStopped(x)
 	}
-	s.emit(sim.Story, "MemberRemoved", s.config.Name+" was removed from the cluster and has shut down")
-	if !s.serving.ready { // the member is stopping before it has finished starting
+	s.emitTraceEvent(sim.LevelStory, "MemberRemoved", s.config.Name+" was removed from the cluster and has shut down")
+	if !s.rpcServer.ready { // the member is stopping before it has finished starting
 		s.log.info("etcdmain/main.go:44", "notifying init daemon")
 		s.log.info("etcdmain/main.go:50", "successfully notified init daemon")
-		s.fatal(listenerFailed, errStopping)
+		s.fatal(listenerFailedMessage, errStopping)
 		return
 	}
 	s.process.Exit(0, "the member has been permanently removed from the cluster")

@@ -24,41 +24,41 @@ const fastFsyncLimit = 2 * time.Millisecond
 
 // scheduleCommit schedules the next commit after a write, unless one is already scheduled.
 func (b *backendCommitter) scheduleCommit(s *Server) {
-	if s.config.UnsafeNoFsync || s.process.Machine().Disk().LongestSync() <= fastFsyncLimit || b.timer.Pending() ||
+	if s.config.UnsafeNoFsync || s.process.Machine().Disk().MaxFsyncLatency() <= fastFsyncLimit || b.timer.Pending() ||
 		s.kernel.Broken("database commit") {
 		return
 	}
-	b.timer = s.scope.After(batchInterval-s.kernel.Now().Sub(b.lastCommitEnd)%batchInterval, "database commit",
+	b.timer = s.scope.After(backendBatchInterval-s.kernel.Now().Sub(b.lastCommitEnd)%backendBatchInterval, "database commit",
 		func() { b.commit(s) })
 }
 
 // commit simulates a bbolt commit: one fsync for the data pages and one for the meta page.
 func (b *backendCommitter) commit(s *Server) {
-	if s.blocked { // a defragmentation in progress also commits the database
+	if s.backendBlocked { // a defragmentation in progress also commits the database
 		return
 	}
-	s.blocked = true
+	s.backendBlocked = true
 	disk := s.process.Machine().Disk()
-	disk.Wait(s.scope, func() {
-		disk.Wait(s.scope, func() {
+	disk.AfterFsyncLatency(s.scope, func() {
+		disk.AfterFsyncLatency(s.scope, func() {
 			b.lastCommitEnd = s.kernel.Now()
-			s.unblock()
+			s.resumeBlockedWork()
 		})
 	})
 }
 
-// unblock applies the entries and serves the requests that were waiting for the database.
-func (s *Server) unblock() {
+// resumeBlockedWork applies the entries and serves the requests that were waiting for the database.
+func (s *Server) resumeBlockedWork() {
 	defer s.recoverRaftPanic()
-	s.blocked = false
+	s.backendBlocked = false
 	entries, later := s.unapplied, s.watches.blockedReads
 	s.unapplied, s.watches.blockedReads = nil, nil
-	if took := s.kernel.Now().Sub(s.backend.blockedSince); len(entries) > 0 && took > slowApply {
+	if took := s.kernel.Now().Sub(s.backend.blockedSince); len(entries) > 0 && took > slowApplyThreshold {
 		s.logSlowApply(entries[0], took)
 	}
 	s.apply(entries)
 	for _, serve := range later {
 		serve()
 	}
-	s.advance()
+	s.processPendingReadys()
 }

@@ -33,22 +33,22 @@ const (
 //
 // Models gRPC's addrConn and pick_first under clientv3's round_robin balancer.
 type subConn struct {
-	client         *Client
-	endpoint       string
-	state          connState // the state seen by the balancer; a transient failure persists until the connection is ready
-	dialing        bool
-	failures       int
-	conn           *hardware.Conn
-	cancel         func()
-	began          sim.Time
-	calls          []*clientCall
-	health         sim.Timer
-	userTimeout    sim.Timer // TCP_USER_TIMEOUT timer; runs while sent data is unacknowledged
-	pinged         bool
-	lastElidedPing sim.Time    // time of the last ping that was skipped because it was certain to be answered
-	drained        bool        // the member has sent GOAWAY
-	err            error       // error from the most recent connection attempt
-	failureCause   sim.EventID // the trace event that explains why the attempt failed or the connection was lost
+	client           *Client
+	endpoint         string
+	state            connState // the state seen by the balancer; a transient failure persists until the connection is ready
+	dialing          bool
+	failures         int
+	conn             *hardware.Conn
+	cancel           func()
+	connectStartedAt sim.Time
+	calls            []*clientCall
+	keepaliveTimer   sim.Timer
+	userTimeout      sim.Timer // TCP_USER_TIMEOUT timer; runs while sent data is unacknowledged
+	pingOutstanding  bool
+	lastSkippedPing  sim.Time    // time of the last ping that was skipped because it was certain to be answered
+	receivedGoAway   bool        // the member has sent GOAWAY
+	err              error       // error from the most recent connection attempt
+	failureCause     sim.EventID // the trace event that explains why the attempt failed or the connection was lost
 }
 
 func (sc *subConn) connect() {
@@ -56,7 +56,7 @@ func (sc *subConn) connect() {
 	if sc.dialing || sc.conn != nil || c.closed {
 		return
 	}
-	sc.dialing, sc.began = true, c.now()
+	sc.dialing, sc.connectStartedAt = true, c.now()
 	if c.config.StrictURLs && HasBracketedIPv4(sc.endpoint) {
 		sc.onConnectFailed(fmt.Errorf("transport: Error while dialing: dial tcp: address %s: too many colons in address",
 			sc.endpoint))
@@ -83,7 +83,7 @@ func (sc *subConn) connect() {
 			case *settingsFrame:
 				timeout.Stop()
 				sc.onConnected(m)
-			case *notGRPC:
+			case *notGRPCResponse:
 				timeout.Stop()
 				sc.onConnectFailed(errNotGRPC)
 			default:
@@ -133,7 +133,7 @@ func (sc *subConn) onConnectFailed(err error) {
 		c.config.OnDialFailed(sc.endpoint, err)
 	}
 	sc.state = connTransientFailure
-	wait := sc.backoff() - c.now().Sub(sc.began)
+	wait := sc.backoff() - c.now().Sub(sc.connectStartedAt)
 	sc.failures++
 	c.scope().After(wait, "grpc back-off", sc.connect)
 	c.stateChanged()
@@ -149,10 +149,10 @@ func (sc *subConn) onConnected(first *settingsFrame) {
 	sc.dialing = false
 	sc.failures = 0
 	sc.state = connReady
-	sc.drained = false
-	sc.pinged = false
+	sc.receivedGoAway = false
+	sc.pingOutstanding = false
 	if c.config.KeepAliveTime > 0 {
-		sc.health = c.scope().AfterRun(c.config.KeepAliveTime, "keepalive", sc)
+		sc.keepaliveTimer = c.scope().ScheduleRunnerAfter(c.config.KeepAliveTime, "keepalive", sc)
 	}
 	c.stateChanged()
 }
@@ -163,7 +163,7 @@ func (sc *subConn) onConnectionLost(conn *hardware.Conn, err error) {
 		return
 	}
 	sc.conn = nil
-	sc.health.Stop()
+	sc.keepaliveTimer.Stop()
 	sc.userTimeout.Stop()
 	if sc.dialing { // the connection ended before the settings frame arrived
 		sc.onConnectFailed(fmt.Errorf("error reading server preface: %w", err))
@@ -172,7 +172,7 @@ func (sc *subConn) onConnectionLost(conn *hardware.Conn, err error) {
 	sc.state, sc.failureCause = connConnecting, sc.client.process.Kernel().Cause()
 	calls := sc.calls
 	sc.calls = nil
-	failure := &Error{Unavailable, "error reading from server: " + err.Error(), false}
+	failure := &Error{CodeUnavailable, "error reading from server: " + err.Error(), false}
 	sc.client.scope().After(0, "reconnect", sc.connect)
 	for _, x := range calls {
 		x.onFailure(failure)
@@ -187,41 +187,41 @@ func (sc *subConn) Run() {
 	if sc.conn == nil {
 		return
 	}
-	heard := max(sc.conn.Received(), sc.lastElidedPing)
+	heard := max(sc.conn.LastReceivedAt(), sc.lastSkippedPing)
 	silent := c.now().Sub(heard)
 	switch {
-	case (!sc.pinged || silent < c.config.KeepAliveTime) && sc.conn.Healthy():
-		sc.pinged = false
+	case (!sc.pingOutstanding || silent < c.config.KeepAliveTime) && sc.conn.Healthy():
+		sc.pingOutstanding = false
 		if silent >= c.config.KeepAliveTime {
-			sc.lastElidedPing = c.now()
+			sc.lastSkippedPing = c.now()
 		}
-		sc.conn.Quiesce(sc)
+		sc.conn.QuiescePings(sc)
 	case silent < c.config.KeepAliveTime:
-		sc.pinged = false
-		sc.health = c.scope().AfterRun(c.config.KeepAliveTime-silent, "keepalive", sc)
-	case sc.pinged && silent >= c.config.KeepAliveTime+c.config.KeepAliveTimeout:
+		sc.pingOutstanding = false
+		sc.keepaliveTimer = c.scope().ScheduleRunnerAfter(c.config.KeepAliveTime-silent, "keepalive", sc)
+	case sc.pingOutstanding && silent >= c.config.KeepAliveTime+c.config.KeepAliveTimeout:
 		conn := sc.conn
-		c.process.Kernel().Because(conn.SilenceCause(heard))
+		c.process.Kernel().SetCause(conn.NoResponseCause(heard))
 		conn.Close()
 		sc.onConnectionLost(conn, errKeepalive)
 	case len(sc.calls) == 0: // gRPC sends no pings without an active stream
-		sc.health = c.scope().AfterRun(c.config.KeepAliveTime, "keepalive", sc)
+		sc.keepaliveTimer = c.scope().ScheduleRunnerAfter(c.config.KeepAliveTime, "keepalive", sc)
 	default:
-		if !sc.pinged {
-			sc.pinged = true
+		if !sc.pingOutstanding {
+			sc.pingOutstanding = true
 			sc.conn.Send(pingFrame)
 			sc.awaitAck()
 		}
-		sc.health = c.scope().AfterRun(c.config.KeepAliveTimeout, "keepalive", sc)
+		sc.keepaliveTimer = c.scope().ScheduleRunnerAfter(c.config.KeepAliveTimeout, "keepalive", sc)
 	}
 }
 
 // Resume schedules the next ping as if all skipped pings had been sent and answered.
 func (sc *subConn) Resume() {
 	c := sc.client
-	heard, period := max(sc.conn.Received(), sc.lastElidedPing), c.config.KeepAliveTime
-	sc.lastElidedPing = heard.Add(c.now().Sub(heard) / period * period)
-	sc.health = c.scope().AtRun(sc.lastElidedPing.Add(period), "keepalive", sc)
+	heard, period := max(sc.conn.LastReceivedAt(), sc.lastSkippedPing), c.config.KeepAliveTime
+	sc.lastSkippedPing = heard.Add(c.now().Sub(heard) / period * period)
+	sc.keepaliveTimer = c.scope().ScheduleRunnerAt(sc.lastSkippedPing.Add(period), "keepalive", sc)
 }
 
 // awaitAck closes the connection if sent data stays unacknowledged for KeepAliveTimeout, which gRPC sets as the
@@ -229,19 +229,19 @@ func (sc *subConn) Resume() {
 // kernel still acknowledges data.
 func (sc *subConn) awaitAck() {
 	conn, limit := sc.conn, sc.client.config.KeepAliveTimeout
-	if sc.client.config.KeepAliveTime == 0 || sc.userTimeout.Pending() || !conn.Unacknowledged() {
+	if sc.client.config.KeepAliveTime == 0 || sc.userTimeout.Pending() || !conn.WouldGoUnacknowledged() {
 		return
 	}
 	sc.userTimeout = sc.client.scope().After(limit, "TCP user time-out", func() {
-		if sc.conn == conn && conn.Unacknowledged() {
-			sc.client.process.Kernel().Because(conn.SilenceCause(sc.client.now().Add(-limit)))
+		if sc.conn == conn && conn.WouldGoUnacknowledged() {
+			sc.client.process.Kernel().SetCause(conn.NoResponseCause(sc.client.now().Add(-limit)))
 			conn.Close()
 			sc.onConnectionLost(conn, hardware.ErrTimedOut)
 		}
 	})
 }
 
-var errKeepalive = &Error{Unavailable, "keepalive ping failed to receive ACK within timeout", false}
+var errKeepalive = &Error{CodeUnavailable, "keepalive ping failed to receive ACK within timeout", false}
 
 func (sc *subConn) receive(msg any) {
 	switch m := msg.(type) {
@@ -250,7 +250,7 @@ func (sc *subConn) receive(msg any) {
 			if x.frame.id != m.id {
 				continue
 			}
-			if !m.more {
+			if !m.moreFollow {
 				last := len(sc.calls) - 1
 				sc.calls[i] = sc.calls[last]
 				sc.calls[last] = nil
@@ -259,12 +259,12 @@ func (sc *subConn) receive(msg any) {
 			x.onResponse(m)
 			break
 		}
-		if m.owner != nil {
-			m.owner.recycle()
+		if m.memoryOwner != nil {
+			m.memoryOwner.recycle()
 		}
 		sc.maybeClose()
 	case *goAway:
-		sc.drained = true
+		sc.receivedGoAway = true
 		sc.state = connConnecting
 		sc.client.stateChanged()
 		sc.maybeClose()
@@ -273,12 +273,12 @@ func (sc *subConn) receive(msg any) {
 
 // maybeClose closes a draining connection once its last request has finished, and reconnects.
 func (sc *subConn) maybeClose() {
-	if !sc.drained || len(sc.calls) > 0 || sc.conn == nil {
+	if !sc.receivedGoAway || len(sc.calls) > 0 || sc.conn == nil {
 		return
 	}
 	sc.conn.Close()
 	sc.conn = nil
-	sc.health.Stop()
+	sc.keepaliveTimer.Stop()
 	sc.userTimeout.Stop()
 	sc.connect()
 }

@@ -14,7 +14,7 @@ func BenchmarkIdleMinute(b *testing.B) {
 	for range b.N {
 		for range 12 {
 			g.run(5 * time.Second)
-			g.dc.Wake() // otherwise the members would quiesce
+			g.datacenter.WakeCheckers() // otherwise the members would quiesce
 		}
 	}
 }
@@ -29,7 +29,7 @@ func BenchmarkCommit(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	for range b.N {
-		if _, err := g.do(c, &PutRequest{Key: []byte("/registry/leases/kube-node-lease/worker-1"), Value: value},
+		if _, err := g.doRequest(c, &PutRequest{Key: []byte("/registry/leases/kube-node-lease/worker-1"), Value: value},
 			time.Second); err != nil {
 			b.Fatal(err)
 		}
@@ -45,7 +45,7 @@ func BenchmarkRead(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	for range b.N {
-		if _, err := g.do(c, &RangeRequest{Key: []byte("k")}, time.Second); err != nil {
+		if _, err := g.doRequest(c, &RangeRequest{Key: []byte("k")}, time.Second); err != nil {
 			b.Fatal(err)
 		}
 	}

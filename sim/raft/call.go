@@ -23,16 +23,16 @@ const (
 // Models clientv3 (client/v3, v3.6): round robin over the connected endpoints, gRPC's backoff, the rules for which
 // requests are retried, and resuming watches. Leaves out: multiplexing several watches on one stream.
 type Client struct {
-	process      *hardware.Process
-	config       ClientConfig
-	conns        []*subConn
-	nextEndpoint int
-	lastID       uint64
-	waitingCalls []*clientCall // calls waiting for a ready connection
-	watches      []*clientWatch
-	waiters      []func() // callbacks waiting for the first connection
-	closed       bool
-	calls        sim.FreeList[clientCall]
+	process        *hardware.Process
+	config         ClientConfig
+	conns          []*subConn
+	nextEndpoint   int
+	lastID         uint64
+	waitingCalls   []*clientCall // calls waiting for a ready connection
+	watches        []*clientWatch
+	connectWaiters []func() // callbacks waiting for the first connection
+	closed         bool
+	calls          sim.FreeList[clientCall]
 }
 
 // NewClient returns a client that runs in process p. It starts dialing immediately.
@@ -54,7 +54,7 @@ func (c *Client) WaitConnected(p *sim.Proc, timeout time.Duration) error {
 		return nil
 	}
 	f := sim.NewFuture[bool]()
-	c.waiters = append(c.waiters, func() { f.Resolve(true, nil) })
+	c.connectWaiters = append(c.connectWaiters, func() { f.Resolve(true, nil) })
 	_, err := f.Await(p, timeout)
 	return err
 }
@@ -90,7 +90,7 @@ func (c *Client) Close() {
 		if sc.cancel != nil {
 			sc.cancel()
 		}
-		sc.health.Stop()
+		sc.keepaliveTimer.Stop()
 		sc.calls, sc.state = nil, connShutdown
 		if sc.conn != nil {
 			sc.conn.Close()
@@ -100,20 +100,20 @@ func (c *Client) Close() {
 	c.waitingCalls, c.watches = nil, nil
 }
 
-// silenceCause returns the trace event that explains why the call has had no response, or 0 if unknown.
-func (x *clientCall) silenceCause() sim.EventID {
+// noResponseCause returns the trace event that explains why the call has had no response, or 0 if unknown.
+func (x *clientCall) noResponseCause() sim.EventID {
 	if x.conn != nil && x.conn.conn != nil {
-		return x.conn.conn.SilenceCause(x.began)
+		return x.conn.conn.NoResponseCause(x.startedAt)
 	}
-	return x.client.SilenceCause(x.began)
+	return x.client.NoResponseCause(x.startedAt)
 }
 
-// SilenceCause returns the trace event that may explain why the client's members have not responded since the given
+// NoResponseCause returns the trace event that may explain why the client's members have not responded since the given
 // time, or 0 if unknown. Members with calls in flight are considered first.
-func (c *Client) SilenceCause(since sim.Time) sim.EventID {
+func (c *Client) NoResponseCause(since sim.Time) sim.EventID {
 	for _, sc := range c.conns {
 		if sc.conn != nil && len(sc.calls) > 0 {
-			if id := sc.conn.SilenceCause(since); id != 0 {
+			if id := sc.conn.NoResponseCause(since); id != 0 {
 				return id
 			}
 		}
@@ -128,7 +128,7 @@ func (c *Client) SilenceCause(since sim.Time) sim.EventID {
 
 func (c *Client) scope() *sim.Scope { return c.process.Scope() }
 func (c *Client) now() sim.Time     { return c.scope().Now() }
-func (c *Client) random() *sim.Stream {
+func (c *Client) random() *sim.RandomStream {
 	return c.scope().Rand("etcd client/" + c.process.Machine().Name)
 }
 
@@ -145,7 +145,7 @@ type clientCall struct {
 	conn      *subConn
 	deadline  sim.Timer
 	retry     sim.Timer
-	began     sim.Time
+	startedAt sim.Time
 }
 
 // Start is the callback form of Do. It calls done once in the scope of the client's process, never before Start
@@ -162,20 +162,20 @@ func (c *Client) newFrame(request any) clientRequest {
 }
 
 func (x *clientCall) begin(timeout time.Duration) {
-	x.began = x.client.now()
+	x.startedAt = x.client.now()
 	if timeout >= 0 {
-		x.deadline = x.client.scope().AfterRun(timeout, "etcd client deadline", x)
+		x.deadline = x.client.scope().ScheduleRunnerAfter(timeout, "etcd client deadline", x)
 	}
-	x.try()
+	x.sendAttempt()
 }
 
 // Run fails the call when its deadline expires.
 func (x *clientCall) Run() {
-	x.client.process.Kernel().Because(x.silenceCause())
+	x.client.process.Kernel().SetCause(x.noResponseCause())
 	if x.conn != nil {
 		x.reportFailure(ErrDeadline)
 	} else if slices.Contains(x.client.waitingCalls, x) {
-		x.reportFailure(&Error{DeadlineExceeded, x.client.notConnectedMessage(), false})
+		x.reportFailure(&Error{CodeDeadlineExceeded, x.client.notConnectedMessage(), false})
 	}
 	x.detach()
 	x.finish(nil, sim.ErrTimeout)
@@ -221,23 +221,23 @@ func (x *clientCall) finish(response any, err error) {
 	done(response, err)
 }
 
-// try sends the call on the next ready connection, or waits for one. clientv3 uses WaitForReady, so a request whose
+// sendAttempt sends the call on the next ready connection, or waits for one. clientv3 uses WaitForReady, so a request whose
 // members are all unreachable fails only at its deadline (client/v3/options.go).
-func (x *clientCall) try() {
+func (x *clientCall) sendAttempt() {
 	c := x.client
 	if c.closed {
 		c.scope().After(0, "closed", func() { x.finish(nil, ErrCanceled) })
 		return
 	}
 	x.attempts++
-	if sc := c.pick(); sc != nil {
+	if sc := c.pickReadyConn(); sc != nil {
 		sc.send(x)
 		return
 	}
 	c.waitingCalls = append(c.waitingCalls, x)
 }
 
-func (c *Client) pick() *subConn {
+func (c *Client) pickReadyConn() *subConn {
 	for range c.conns {
 		sc := c.conns[c.nextEndpoint%len(c.conns)]
 		c.nextEndpoint++
@@ -248,8 +248,8 @@ func (c *Client) pick() *subConn {
 	return nil
 }
 
-// Turn advances the client's choice of endpoint as if n more requests had been sent.
-func (c *Client) Turn(n int) { c.nextEndpoint += n }
+// AdvanceRoundRobin advances the client's choice of endpoint as if n more requests had been sent.
+func (c *Client) AdvanceRoundRobin(n int) { c.nextEndpoint += n }
 
 // stateChanged resumes the calls and watches that were waiting for a connection.
 func (c *Client) stateChanged() {
@@ -259,8 +259,8 @@ func (c *Client) stateChanged() {
 	if !c.Connected() {
 		return
 	}
-	waiters := c.waiters
-	c.waiters = nil
+	waiters := c.connectWaiters
+	c.connectWaiters = nil
 	for _, fn := range waiters {
 		fn()
 	}
@@ -272,14 +272,14 @@ func (c *Client) stateChanged() {
 			continue
 		}
 		x.attempts--
-		x.try()
+		x.sendAttempt()
 	}
 }
 
 // onResponse handles a response or stream message from the member.
 func (x *clientCall) onResponse(m *serverResponse) {
 	switch {
-	case m.more:
+	case m.moreFollow:
 		if x.onMessage != nil {
 			x.onMessage(m.response)
 		}
@@ -300,14 +300,14 @@ func (x *clientCall) onFailure(err error) {
 		return
 	}
 	code := CodeOf(err)
-	again := code == DeadlineExceeded || code == Canceled ||
-		code == Unavailable && isRepeatable(x.frame.request) ||
+	again := code == CodeDeadlineExceeded || code == CodeCanceled ||
+		code == CodeUnavailable && isSafeToRetry(x.frame.request) ||
 		err == ErrNotSupportedForLearner && len(x.client.conns) > 1
 	if x.stream || !again || x.attempts >= maxAttempts {
 		x.finish(nil, err)
 		return
 	}
-	x.retry = x.client.scope().After(x.retryDelay(), "etcd client retry", x.try)
+	x.retry = x.client.scope().After(x.retryDelay(), "etcd client retry", x.sendAttempt)
 }
 
 // reportFailure passes a failed attempt to the configured callback. Streams are neither retried nor reported.
@@ -316,7 +316,7 @@ func (x *clientCall) reportFailure(err error) {
 	if failed == nil || x.finished || x.stream {
 		return
 	}
-	a := Attempt{Request: x.frame.request, Number: x.attempts - 1, Err: err}
+	a := FailedAttempt{Request: x.frame.request, Number: x.attempts - 1, Err: err}
 	if x.conn != nil {
 		a.Member = x.conn.endpoint
 	}
@@ -341,16 +341,16 @@ func (x *clientCall) retryDelay() time.Duration {
 	if x.attempts%quorum != 0 {
 		return 0
 	}
-	return jittered(retryWait, retryJitter, x.client.random())
+	return addJitter(retryWait, retryJitter, x.client.random())
 }
 
-func jittered(d time.Duration, perMille int64, r *sim.Stream) time.Duration {
+func addJitter(d time.Duration, perMille int64, r *sim.RandomStream) time.Duration {
 	span := int64(d) * perMille / 1000
 	return d - time.Duration(span) + time.Duration(r.Int64N(2*span+1))
 }
 
-// isRepeatable reports whether a request is safe to retry (client/v3/retry.go).
-func isRepeatable(request any) bool {
+// isSafeToRetry reports whether a request is safe to retry (client/v3/retry.go).
+func isSafeToRetry(request any) bool {
 	switch request.(type) {
 	case *RangeRequest, *LeaseTimeToLiveRequest, *LeaseLeasesRequest, *LeaseGrantRequest, *LeaseRevokeRequest,
 		*LeaseKeepAliveRequest, *MemberListRequest, *StatusRequest, *HashKVRequest, *SnapshotRequest, *MoveLeaderRequest,

@@ -15,7 +15,7 @@ func checkRequest(request any, maxTxnOps int) error {
 			return err
 		}
 		for _, ops := range [...][]RequestOp{r.Success, r.Failure} {
-			if _, _, err := checkOverlaps(ops); err != nil {
+			if _, _, err := checkDuplicateKeys(ops); err != nil {
 				return err
 			}
 		}
@@ -83,9 +83,9 @@ func checkOp(o *RequestOp, maxOps int) error {
 	return ErrKeyNotFound
 }
 
-// checkOverlaps rejects operations that put a key twice, or put a key that another operation deletes. It returns the
+// checkDuplicateKeys rejects operations that put a key twice, or put a key that another operation deletes. It returns the
 // keys put and the ranges deleted.
-func checkOverlaps(ops []RequestOp) (puts map[string]bool, deletes []*DeleteRangeRequest, err error) {
+func checkDuplicateKeys(ops []RequestOp) (puts map[string]bool, deletes []*DeleteRangeRequest, err error) {
 	if len(ops) == 1 && ops[0].Txn == nil { // fast path for the most common case
 		return nil, nil, nil
 	}
@@ -103,7 +103,7 @@ func checkOverlaps(ops []RequestOp) (puts map[string]bool, deletes []*DeleteRang
 		here := map[string]bool{} // keys put by either branch; only one branch runs, so they may overlap
 		var deeper []*DeleteRangeRequest
 		for _, part := range [...][]RequestOp{nested.Success, nested.Failure} {
-			partPuts, partDeletes, err := checkOverlaps(part)
+			partPuts, partDeletes, err := checkDuplicateKeys(part)
 			if err != nil {
 				return nil, nil, err
 			}

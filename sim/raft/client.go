@@ -8,11 +8,11 @@ import (
 
 // ClientConfig holds an etcd client's endpoints, keepalive settings and credentials.
 type ClientConfig struct {
-	Endpoints        []string      // "machine:port" or URLs; "127.0.0.1:2379" is the local machine
-	KeepAliveTime    time.Duration // 0 disables keepalive; kube-apiserver uses 30s
-	KeepAliveTimeout time.Duration // kube-apiserver uses 10s
-	Credentials      *Credentials  // nil stands for valid credentials, such as an API server's
-	OnAttemptFailed  func(Attempt) // if set, called for each failed attempt, where clientv3 would log it
+	Endpoints        []string            // "machine:port" or URLs; "127.0.0.1:2379" is the local machine
+	KeepAliveTime    time.Duration       // 0 disables keepalive; kube-apiserver uses 30s
+	KeepAliveTimeout time.Duration       // kube-apiserver uses 10s
+	Credentials      *Credentials        // nil stands for valid credentials, such as an API server's
+	OnAttemptFailed  func(FailedAttempt) // if set, called for each failed attempt, where clientv3 would log it
 	// StrictURLs is set for programs whose URL parser allows brackets only around IPv6 addresses. They treat a URL such
 	// as https://[127.0.0.1]:2379 as a literal address and never connect.
 	StrictURLs bool
@@ -20,8 +20,8 @@ type ClientConfig struct {
 	OnDialFailed func(endpoint string, err error)
 }
 
-// Attempt describes one failed attempt to send a request.
-type Attempt struct {
+// FailedAttempt describes one failed attempt to send a request.
+type FailedAttempt struct {
 	Request any
 	Number  int    // attempt number, starting at 0
 	Member  string // the endpoint used, as "machine:port"; "" if there was no connection
@@ -29,12 +29,12 @@ type Attempt struct {
 }
 
 // Do sends any request type of this package and waits for the response; an XRequest gets an *XResponse. It returns an
-// *Error on failure, or sim.ErrTimeout if the timeout expires (sim.Forever means no timeout).
+// *Error on failure, or sim.ErrTimeout if the timeout expires (sim.NoTimeout means no timeout).
 func (c *Client) Do(p *sim.Proc, request any, timeout time.Duration) (any, error) {
 	x := c.calls.Get()
 	x.client, x.frame = c, c.newFrame(request)
 	x.begin(timeout)
-	response, err := x.result.Await(p, sim.Forever)
+	response, err := x.result.Await(p, sim.NoTimeout)
 	if err == nil && x.attempts == 1 { // with a single successful attempt, no member still refers to the call
 		c.calls.Put(x)
 	}

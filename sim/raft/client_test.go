@@ -35,7 +35,7 @@ func TestWatchResumesAfterMemberRestart(t *testing.T) {
 	g.run(time.Second)
 	require.NoError(t, g.put(c, "a2", "2"))
 	require.NoError(t, g.put(c, "x", "2"))
-	_, err := g.do(c, &DeleteRangeRequest{Key: []byte("a1")}, time.Second)
+	_, err := g.doRequest(c, &DeleteRangeRequest{Key: []byte("a1")}, time.Second)
 	require.NoError(t, err)
 	g.restart(f)
 	g.run(10 * time.Second)
@@ -52,13 +52,13 @@ func TestWatchOfCompactedRevisionsIsCanceled(t *testing.T) {
 	for range 5 {
 		require.NoError(t, g.put(c, "a", "1"))
 	}
-	_, err := g.do(c, &CompactionRequest{Revision: 4}, time.Second)
+	_, err := g.doRequest(c, &CompactionRequest{Revision: 4}, time.Second)
 	require.NoError(t, err)
-	_, err = g.do(c, &CompactionRequest{Revision: 4}, time.Second)
+	_, err = g.doRequest(c, &CompactionRequest{Revision: 4}, time.Second)
 	assert.Equal(t, error(ErrCompacted), err)
-	_, err = g.do(c, &RangeRequest{Key: []byte("a"), Revision: 3}, time.Second)
+	_, err = g.doRequest(c, &RangeRequest{Key: []byte("a"), Revision: 3}, time.Second)
 	assert.EqualError(t, err, "etcdserver: mvcc: required revision has been compacted")
-	_, err = g.do(c, &RangeRequest{Key: []byte("a"), Revision: 99}, time.Second)
+	_, err = g.doRequest(c, &RangeRequest{Key: []byte("a"), Revision: 99}, time.Second)
 	assert.EqualError(t, err, "etcdserver: mvcc: required revision is a future revision")
 	var last *WatchResponse
 	c.Watch(&WatchRequest{Key: []byte("a"), StartRevision: 2}, func(r *WatchResponse) { last = r })
@@ -78,14 +78,14 @@ func TestDialsBackOffAsGrpcDoes(t *testing.T) {
 	g.run(time.Second)
 	c := g.client("m1")
 	var at []float64
-	start := g.k.Now()
-	began := c.conns[0].began
+	start := g.kernel.Now()
+	began := c.conns[0].connectStartedAt
 	at = append(at, began.Sub(start).Seconds())
-	for g.k.Now().Sub(start) < 45*time.Second {
-		_, err := g.k.Step()
+	for g.kernel.Now().Sub(start) < 45*time.Second {
+		_, err := g.kernel.Step()
 		require.NoError(t, err)
-		if c.conns[0].began != began {
-			began = c.conns[0].began
+		if c.conns[0].connectStartedAt != began {
+			began = c.conns[0].connectStartedAt
 			at = append(at, began.Sub(start).Seconds())
 		}
 	}
@@ -95,7 +95,7 @@ func TestDialsBackOffAsGrpcDoes(t *testing.T) {
 		}
 	}
 	assert.GreaterOrEqual(t, len(at), 7)
-	_, err := g.do(c, &PutRequest{Key: []byte("a")}, 5*time.Second)
+	_, err := g.doRequest(c, &PutRequest{Key: []byte("a")}, 5*time.Second)
 	assert.EqualError(t, err, "context deadline exceeded") // the request waits for a connection
 }
 
@@ -113,14 +113,14 @@ func TestWritesWithoutQuorum(t *testing.T) {
 			g.members[i].Signal(hardware.SIGKILL)
 		}
 	}
-	start := g.k.Now()
-	_, err := g.do(c, &PutRequest{Key: []byte("a")}, 60*time.Second)
+	start := g.kernel.Now()
+	_, err := g.doRequest(c, &PutRequest{Key: []byte("a")}, 60*time.Second)
 	assert.EqualError(t, err, "etcdserver: request timed out")
-	assert.InDelta(t, 7, g.k.Now().Sub(start).Seconds(), 0.1)
-	start = g.k.Now()
-	_, err = g.do(c, &PutRequest{Key: []byte("a")}, 60*time.Second)
+	assert.InDelta(t, 7, g.kernel.Now().Sub(start).Seconds(), 0.1)
+	start = g.kernel.Now()
+	_, err = g.doRequest(c, &PutRequest{Key: []byte("a")}, 60*time.Second)
 	assert.EqualError(t, err, "context deadline exceeded")
-	assert.InDelta(t, 60, g.k.Now().Sub(start).Seconds(), 0.1)
+	assert.InDelta(t, 60, g.kernel.Now().Sub(start).Seconds(), 0.1)
 }
 
 func TestNoSpaceIsRaisedForTheWholeClusterAndStaysUntilDisarmed(t *testing.T) {
@@ -135,20 +135,20 @@ func TestNoSpaceIsRaisedForTheWholeClusterAndStaysUntilDisarmed(t *testing.T) {
 	assert.EqualError(t, err, "etcdserver: mvcc: database space exceeded")
 	g.run(time.Second)
 	assert.EqualError(t, g.put(c, "b", ""), "etcdserver: mvcc: database space exceeded")
-	_, err = g.do(c, &DeleteRangeRequest{Key: []byte("nothing")}, time.Second)
+	_, err = g.doRequest(c, &DeleteRangeRequest{Key: []byte("nothing")}, time.Second)
 	require.NoError(t, err)
-	r, err := g.do(c, &StatusRequest{}, time.Second)
+	r, err := g.doRequest(c, &StatusRequest{}, time.Second)
 	require.NoError(t, err)
 	assert.Contains(t, r.(*StatusResponse).Errors[0], "alarm:NOSPACE")
-	_, err = g.do(c, &CompactionRequest{Revision: g.server(0).Revision()}, time.Second)
+	_, err = g.doRequest(c, &CompactionRequest{Revision: g.server(0).Revision()}, time.Second)
 	require.NoError(t, err)
 	for i := range 3 {
 		one := g.client(g.machines[i].Name)
-		_, err = g.do(one, &DefragmentRequest{}, time.Minute)
+		_, err = g.doRequest(one, &DefragmentRequest{}, time.Minute)
 		require.NoError(t, err)
 	}
 	assert.Error(t, g.put(c, "b", ""), "the alarm stays")
-	_, err = g.do(c, &AlarmRequest{Action: AlarmDeactivate, Alarm: AlarmNoSpace}, time.Second)
+	_, err = g.doRequest(c, &AlarmRequest{Action: AlarmDeactivate, Alarm: AlarmNoSpace}, time.Second)
 	require.NoError(t, err)
 	assert.NoError(t, g.put(c, "b", ""))
 }
@@ -169,12 +169,12 @@ func TestATransactionSucceedsOnlyIfAllItsComparisonsHold(t *testing.T) {
 		{[]Compare{missing("a"), missing("there")}, false},
 		{[]Compare{missing("there"), missing("a")}, false},
 	} {
-		r, err := g.do(c, &TxnRequest{Compare: test.compare,
+		r, err := g.doRequest(c, &TxnRequest{Compare: test.compare,
 			Success: []RequestOp{{Put: &PutRequest{Key: []byte("done")}}}}, time.Second)
 		require.NoError(t, err)
 		assert.Equal(t, test.holds, r.(*TxnResponse).Succeeded, "%s", test.compare)
 		assert.Equal(t, test.holds, g.server(0).Store().Get([]byte("done")) != nil)
-		_, err = g.do(c, &DeleteRangeRequest{Key: []byte("done")}, time.Second)
+		_, err = g.doRequest(c, &DeleteRangeRequest{Key: []byte("done")}, time.Second)
 		require.NoError(t, err)
 	}
 }
@@ -184,14 +184,14 @@ func TestLeasesExpireAndAreKeptAlive(t *testing.T) {
 	g.run(5 * time.Second)
 	c := g.client(g.machines[(g.leader()+1)%3].Name) // a follower forwards renewals to the leader
 	g.run(time.Second)
-	r, err := g.do(c, &LeaseGrantRequest{TTL: 5}, time.Second)
+	r, err := g.doRequest(c, &LeaseGrantRequest{TTL: 5}, time.Second)
 	require.NoError(t, err)
 	id := r.(*LeaseGrantResponse).ID
-	_, err = g.do(c, &PutRequest{Key: []byte("a"), Value: []byte("1"), Lease: id}, time.Second)
+	_, err = g.doRequest(c, &PutRequest{Key: []byte("a"), Value: []byte("1"), Lease: id}, time.Second)
 	require.NoError(t, err)
 	for range 4 {
 		g.run(3 * time.Second)
-		k, err := g.do(c, &LeaseKeepAliveRequest{ID: id}, time.Second)
+		k, err := g.doRequest(c, &LeaseKeepAliveRequest{ID: id}, time.Second)
 		require.NoError(t, err)
 		assert.EqualValues(t, 5, k.(*LeaseKeepAliveResponse).TTL)
 	}
@@ -202,7 +202,7 @@ func TestLeasesExpireAndAreKeptAlive(t *testing.T) {
 	v, err = g.get(c, "a")
 	require.NoError(t, err)
 	assert.Empty(t, v)
-	_, err = g.do(c, &PutRequest{Key: []byte("a"), Lease: id}, time.Second)
+	_, err = g.doRequest(c, &PutRequest{Key: []byte("a"), Lease: id}, time.Second)
 	assert.Equal(t, error(ErrLeaseNotFound), err)
 }
 
@@ -236,7 +236,7 @@ func TestHealthEndpoints(t *testing.T) {
 	g.run(5 * time.Second)
 	c := g.client("m1")
 	get := func(path string) string {
-		r, err := g.do(c, &HealthRequest{path}, 20*time.Second)
+		r, err := g.doRequest(c, &HealthRequest{path}, 20*time.Second)
 		require.NoError(t, err)
 		return fmt.Sprint(r.(*HealthResponse).Code, " ", r.(*HealthResponse).Body)
 	}
@@ -267,15 +267,15 @@ func TestDeadMemberIsDetectedByTCPAndHungMemberByPing(t *testing.T) {
 		client := g.client("m1", "m2", "m3")
 		g.run(time.Second)
 		c.inject(g, (g.leader()+1)%3)
-		longest, began := time.Duration(0), g.k.Now()
+		longest, began := time.Duration(0), g.kernel.Now()
 		for range 450 {
-			sent := g.k.Now()
+			sent := g.kernel.Now()
 			client.Start(&RangeRequest{Key: []byte("a")}, time.Minute, func(_ any, err error) {
 				require.NoError(t, err, name)
-				longest = max(longest, g.k.Now().Sub(sent))
+				longest = max(longest, g.kernel.Now().Sub(sent))
 			})
 			g.run(100 * time.Millisecond)
-			if now := g.k.Now().Sub(began); now > c.least+time.Second {
+			if now := g.kernel.Now().Sub(began); now > c.least+time.Second {
 				break
 			}
 		}

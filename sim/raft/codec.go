@@ -36,15 +36,15 @@ type memberAttributes struct {
 type clusterVersionSet struct{ Version string }
 
 type encoder struct {
-	b            []byte
+	buf          []byte
 	lastKey      []byte // the most recently written key
 	omittedBytes int    // bytes omitted because a key repeated the previous one
 }
 
-func (e *encoder) uint(n uint64)  { e.b = binary.AppendUvarint(e.b, n) }
-func (e *encoder) int(n int64)    { e.b = binary.AppendVarint(e.b, n) }
-func (e *encoder) byte(n byte)    { e.b = append(e.b, n) }
-func (e *encoder) bytes(b []byte) { e.b = append(binary.AppendUvarint(e.b, uint64(len(b))), b...) }
+func (e *encoder) uint(n uint64)  { e.buf = binary.AppendUvarint(e.buf, n) }
+func (e *encoder) int(n int64)    { e.buf = binary.AppendVarint(e.buf, n) }
+func (e *encoder) byte(n byte)    { e.buf = append(e.buf, n) }
+func (e *encoder) bytes(b []byte) { e.buf = append(binary.AppendUvarint(e.buf, uint64(len(b))), b...) }
 
 // key writes a key, or an empty marker if it repeats the previous key; real keys are never empty. Kubernetes
 // transactions compare, put and read the same key, and the entry stays in memory as long as the value does.
@@ -69,34 +69,34 @@ func (e *encoder) bool(v bool) {
 // encodeProposal appends an entry's kind, request ID and request to b. It also returns the size that counts toward
 // etcd's request size limit.
 func encodeProposal(b []byte, id uint64, request any) (data []byte, size int) {
-	e := encoder{b: b}
+	e := encoder{buf: b}
 	switch r := request.(type) {
 	case *PutRequest:
-		e.head(proposePut, id)
+		e.writeProposalHeader(proposePut, id)
 		e.put(r)
 	case *DeleteRangeRequest:
-		e.head(proposeDeleteRange, id)
+		e.writeProposalHeader(proposeDeleteRange, id)
 		e.deleteRange(r)
 	case *TxnRequest:
-		e.head(proposeTxn, id)
+		e.writeProposalHeader(proposeTxn, id)
 		e.txn(r)
 	case *CompactionRequest:
-		e.head(proposeCompact, id)
+		e.writeProposalHeader(proposeCompact, id)
 		e.int(r.Revision)
 	case *LeaseGrantRequest:
-		e.head(proposeLeaseGrant, id)
+		e.writeProposalHeader(proposeLeaseGrant, id)
 		e.int(r.ID)
 		e.int(r.TTL)
 	case *LeaseRevokeRequest:
-		e.head(proposeLeaseRevoke, id)
+		e.writeProposalHeader(proposeLeaseRevoke, id)
 		e.int(r.ID)
 	case *AlarmRequest:
-		e.head(proposeAlarm, id)
+		e.writeProposalHeader(proposeAlarm, id)
 		e.byte(byte(r.Action))
 		e.uint(r.MemberID)
 		e.byte(byte(r.Alarm))
 	case *memberAttributes:
-		e.head(proposeMemberAttributes, id)
+		e.writeProposalHeader(proposeMemberAttributes, id)
 		e.uint(r.MemberID)
 		e.bytes([]byte(r.Name))
 		e.uint(uint64(len(r.ClientURLs)))
@@ -104,13 +104,13 @@ func encodeProposal(b []byte, id uint64, request any) (data []byte, size int) {
 			e.bytes([]byte(u))
 		}
 	case *clusterVersionSet:
-		e.head(proposeClusterVersion, id)
+		e.writeProposalHeader(proposeClusterVersion, id)
 		e.bytes([]byte(r.Version))
 	}
-	return e.b, len(e.b) + e.omittedBytes
+	return e.buf, len(e.buf) + e.omittedBytes
 }
 
-func (e *encoder) head(kind proposalKind, id uint64) {
+func (e *encoder) writeProposalHeader(kind proposalKind, id uint64) {
 	e.byte(byte(kind))
 	e.uint(id)
 }
@@ -163,7 +163,7 @@ func (e *encoder) ops(ops []RequestOp) {
 	e.uint(uint64(len(ops)))
 	for i := range ops {
 		switch o := &ops[i]; {
-		case o.Range != nil && isGet(o.Range): // the read that Kubernetes makes when its comparison fails
+		case o.Range != nil && isSingleKeyGet(o.Range): // the read that Kubernetes makes when its comparison fails
 			e.byte(5)
 			e.key(o.Range.Key)
 		case o.Range != nil:
@@ -185,25 +185,25 @@ func (e *encoder) ops(ops []RequestOp) {
 }
 
 type decoder struct {
-	b       []byte
+	buf     []byte
 	lastKey []byte // the most recently read key
 }
 
 func (d *decoder) uint() uint64 {
-	n, size := binary.Uvarint(d.b)
-	d.b = d.b[size:]
+	n, size := binary.Uvarint(d.buf)
+	d.buf = d.buf[size:]
 	return n
 }
 
 func (d *decoder) int() int64 {
-	n, size := binary.Varint(d.b)
-	d.b = d.b[size:]
+	n, size := binary.Varint(d.buf)
+	d.buf = d.buf[size:]
 	return n
 }
 
 func (d *decoder) byte() byte {
-	n := d.b[0]
-	d.b = d.b[1:]
+	n := d.buf[0]
+	d.buf = d.buf[1:]
 	return n
 }
 
@@ -212,8 +212,8 @@ func (d *decoder) bool() bool { return d.byte() != 0 }
 // bytes returns a slice of the immutable entry. Its capacity is limited so that an append cannot overwrite the entry.
 func (d *decoder) bytes() []byte {
 	n := d.uint()
-	b := d.b[:n:n]
-	d.b = d.b[n:]
+	b := d.buf[:n:n]
+	d.buf = d.buf[n:]
 	return b
 }
 
@@ -226,7 +226,7 @@ func (d *decoder) key() []byte {
 
 // decodeProposal is the inverse of encodeProposal.
 func decodeProposal(data []byte, memory *simpleTxn) (id uint64, request any) {
-	d := decoder{b: data}
+	d := decoder{buf: data}
 	kind := proposalKind(d.byte())
 	id = d.uint()
 	switch kind {
@@ -341,10 +341,10 @@ type entryCache struct{ recent [entryCacheSize]decodedEntry }
 
 // decodedEntry is a cached decoding. It retains data, so that no other entry can reuse the same address.
 type decodedEntry struct {
-	data    []byte
-	id      uint64
-	request any
-	memory  simpleTxn
+	data       []byte
+	id         uint64
+	request    any
+	txnStorage simpleTxn
 }
 
 // entryCacheSize is the number of decoded entries kept. A heuristic: members apply an entry within milliseconds of each
@@ -354,7 +354,7 @@ const entryCacheSize = 1 << 7
 type entryCacheKey struct{}
 
 func entryCacheOf(k *sim.Kernel) *entryCache {
-	return k.Memo(entryCacheKey{}, func() any { return new(entryCache) }).(*entryCache)
+	return k.Memoize(entryCacheKey{}, func() any { return new(entryCache) }).(*entryCache)
 }
 
 // decode returns the request in a non-empty entry. The request is shared, so it must not be modified or retained after
@@ -362,8 +362,8 @@ func entryCacheOf(k *sim.Kernel) *entryCache {
 func (m *entryCache) decode(index uint64, data []byte) (id uint64, request any) {
 	e := &m.recent[index%entryCacheSize]
 	if len(e.data) != len(data) || &e.data[0] != &data[0] {
-		e.memory = simpleTxn{}
-		e.id, e.request = decodeProposal(data, &e.memory)
+		e.txnStorage = simpleTxn{}
+		e.id, e.request = decodeProposal(data, &e.txnStorage)
 		e.data = data
 	}
 	return e.id, e.request

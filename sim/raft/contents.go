@@ -9,19 +9,19 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// Contents is everything in a database, as needed to write a real database file. It must not be modified.
-type Contents struct {
-	Store          *mvcc.Snapshot
-	Index, Term    uint64 // index and term of the last applied entry
-	ConfState      *pb.ConfState
-	Members        []Member
-	Removed        []uint64 // the IDs of former members
-	ClusterVersion string   // "" if the members have not agreed on a version yet
-	Alarms         []AlarmMember
+// DatabaseContents is everything in a database, as needed to write a real database file. It must not be modified.
+type DatabaseContents struct {
+	Store            *mvcc.Snapshot
+	Index, Term      uint64 // index and term of the last applied entry
+	ConfState        *pb.ConfState
+	Members          []Member
+	RemovedMemberIDs []uint64 // the IDs of former members
+	ClusterVersion   string   // "" if the members have not agreed on a version yet
+	Alarms           []AlarmMember
 }
 
 // Contents returns everything that the database holds.
-func (d *Database) Contents() *Contents {
-	return &Contents{Store: d.store, Index: d.index, Term: d.term, ConfState: d.confState, Members: d.cluster.list(),
-		Removed: slices.Sorted(maps.Keys(d.cluster.removed)), ClusterVersion: d.cluster.version, Alarms: d.alarms}
+func (d *Database) Contents() *DatabaseContents {
+	return &DatabaseContents{Store: d.store, Index: d.index, Term: d.term, ConfState: d.confState, Members: d.cluster.list(),
+		RemovedMemberIDs: slices.Sorted(maps.Keys(d.cluster.removed)), ClusterVersion: d.cluster.version, Alarms: d.alarms}
 }

@@ -17,20 +17,20 @@ import (
 
 // Database is the immutable content of a member's database file or of a snapshot saved by etcdctl.
 type Database struct {
-	store     *mvcc.Snapshot
-	cluster   *membership
-	alarms    []AlarmMember
-	index     uint64 // the consistent index, which is the index of the last applied entry
-	term      uint64
-	confState *pb.ConfState
-	version   string
-	hashed    bool // the file ends with its SHA-256, as a saved snapshot does
-	damaged   bool
+	store           *mvcc.Snapshot
+	cluster         *membership
+	alarms          []AlarmMember
+	index           uint64 // the consistent index, which is the index of the last applied entry
+	term            uint64
+	confState       *pb.ConfState
+	version         string
+	hasTrailingHash bool // the file ends with its SHA-256, as a saved snapshot does
+	damaged         bool
 }
 
 // Size returns the size of the file in bytes.
 func (d *Database) Size() int64 {
-	if d.hashed {
+	if d.hasTrailingHash {
 		return d.store.Size() + sha256.Size
 	}
 	return d.store.Size()
@@ -52,11 +52,11 @@ func (d *Database) Defragmented() *Database {
 // Revision returns the newest revision in the database.
 func (d *Database) Revision() int64 { return d.store.Revision() }
 
-// Keys returns the number of keys in the database.
-func (d *Database) Keys() int { return d.store.Len() }
+// KeyCount returns the number of keys in the database.
+func (d *Database) KeyCount() int { return d.store.Len() }
 
-// Records returns the number of records in all buckets of the file: key versions, leases, members and etcd's metadata.
-func (d *Database) Records() int {
+// RecordCount returns the number of records in all buckets of the file: key versions, leases, members and etcd's metadata.
+func (d *Database) RecordCount() int {
 	const meta = 5 // consistent_index, term, confState, finishedCompactRev, storageVersion (storage/schema, v3.6)
 	return d.store.Versions() + len(d.cluster.members) + len(d.alarms) + meta
 }
@@ -77,9 +77,9 @@ func (d *Database) Hash() uint32 {
 	return crc32.Update(hash, crc32.IEEETable, []byte(d.version))
 }
 
-// ErrLeased is the error with which etcdutl hashkv panics if a key in the file has a lease (storage/mvcc/kvstore.go
+// ErrKeyHasLease is the error with which etcdutl hashkv panics if a key in the file has a lease (storage/mvcc/kvstore.go
 // restore, v3.6).
-var ErrLeased = errors.New("no lessor to attach lease")
+var ErrKeyHasLease = errors.New("no lessor to attach lease")
 
 // HashKV returns the key-value hash at a revision, or at the latest one if revision is 0. Members with the same content
 // have the same hash.
@@ -91,14 +91,14 @@ func (d *Database) HashKV(revision int64) (*HashKVResponse, error) {
 		return !leased
 	})
 	if leased {
-		return nil, ErrLeased
+		return nil, ErrKeyHasLease
 	}
 	hash, at, err := s.HashKV(revision)
 	return &HashKVResponse{Hash: hash, HashRevision: at, CompactRevision: compactedAt(s)}, err
 }
 
 // HasHash reports whether the file ends with a hash. A saved snapshot does; a copy of member/snap/db does not.
-func (d *Database) HasHash() bool { return d.hashed }
+func (d *Database) HasHash() bool { return d.hasTrailingHash }
 
 // Damaged reports whether the content does not match the hash.
 func (d *Database) Damaged() bool { return d.damaged }
@@ -113,7 +113,7 @@ func (d *Database) Corrupt() *Database {
 // WithoutHash returns a copy without the trailing hash, like a copy of member/snap/db or a truncated snapshot.
 func (d *Database) WithoutHash() *Database {
 	bare := *d
-	bare.hashed = false
+	bare.hasTrailingHash = false
 	return &bare
 }
 
@@ -122,11 +122,11 @@ func (d *Database) metadata() *pb.SnapshotMetadata {
 	return &pb.SnapshotMetadata{ConfState: d.confState, Index: new(d.index), Term: new(d.term)}
 }
 
-// restored returns the database that etcdutl snapshot restore writes for a new cluster.
-func (d *Database) restored(cluster *membership, bump int64, markCompacted bool) *Database {
+// restoredForNewCluster returns the database that etcdutl snapshot restore writes for a new cluster.
+func (d *Database) restoredForNewCluster(cluster *membership, bump int64, markCompacted bool) *Database {
 	fresh := &Database{store: d.store, cluster: cluster, version: d.version, term: 1, alarms: d.alarms}
 	if bump > 0 || markCompacted {
-		fresh.store = d.store.Bumped(bump, markCompacted)
+		fresh.store = d.store.WithBumpedRevision(bump, markCompacted)
 	}
 	fresh.confState = &pb.ConfState{}
 	for _, m := range cluster.members {
@@ -140,20 +140,20 @@ func (d *Database) restored(cluster *membership, bump int64, markCompacted bool)
 // liveDatabase is the database file of a running member. Reading or copying it yields everything that the member has
 // applied. Once the member has exited or lost power, it yields the last saved state.
 type liveDatabase struct {
-	server *Server
-	saved  *Database
+	server    *Server
+	lastSaved *Database
 }
 
-// Now implements hardware.LiveContent.
-func (l *liveDatabase) Now() hardware.Content {
+// Snapshot implements hardware.LiveFileContent.
+func (l *liveDatabase) Snapshot() hardware.FileContent {
 	if l.server.scope.Alive() && l.server.confState != nil {
 		return l.server.database()
 	}
-	return l.saved
+	return l.lastSaved
 }
 
-// Size implements hardware.Content.
-func (l *liveDatabase) Size() int64 { return l.Now().Size() }
+// Size implements hardware.FileContent.
+func (l *liveDatabase) Size() int64 { return l.Snapshot().Size() }
 
 // saveDatabase writes db to the member's database file. It returns an error if the disk is full.
 func (s *Server) saveDatabase(db *Database) error {
@@ -167,7 +167,7 @@ func (s *Server) openFiles(db *Database) {
 			version: s.config.Version}
 	}
 	_ = s.process.Machine().Disk().WriteSync(s.config.dbPath(), &liveDatabase{s, db})
-	s.wal.log.Allocated = segmentSize
+	s.wal.log.PreallocatedBytes = walSegmentSize
 }
 
 // maxSnapshots is the number of snapshot files kept (--max-snapshots).
@@ -176,7 +176,7 @@ const maxSnapshots = 5
 // placeholderFile is file content that has only a size.
 type placeholderFile int64
 
-// Size implements hardware.Content.
+// Size implements hardware.FileContent.
 func (n placeholderFile) Size() int64 { return int64(n) }
 
 // writeSnapFile writes the .snap file that marks a snapshot's position, and removes the oldest such files.

@@ -8,14 +8,14 @@ import (
 // DirectConn is a connection to a single member, without clientv3's retries and load balancing. It is used for real
 // clients, which do those themselves.
 type DirectConn struct {
-	conn         *hardware.Conn
-	onReady      func()
-	onClose      func(error)
-	member       *settingsFrame // the member's settings frame; nil until it is serving
-	sentMetadata Metadata
-	lastID       uint64
-	calls        map[uint64]ResponseFunc
-	draining     bool
+	conn           *hardware.Conn
+	onReady        func()
+	onClose        func(error)
+	memberSettings *settingsFrame // the member's settings frame; nil until it is serving
+	sentMetadata   Metadata
+	lastID         uint64
+	calls          map[uint64]ResponseFunc
+	draining       bool
 }
 
 // Metadata is the gRPC metadata that a client sends with a request.
@@ -51,12 +51,12 @@ func NewDirectConn(conn *hardware.Conn, ready func(), ended func(error)) *Direct
 
 // HasMinorVersion reports whether the member's etcd version is 3.minor or later.
 func (d *DirectConn) HasMinorVersion(minor int) bool {
-	return versionAtLeast(d.member.version, minor, 0)
+	return versionAtLeast(d.memberSettings.version, minor, 0)
 }
 
 // MaxMessageBytes returns the size of the largest gRPC message that the member accepts
 // (config.MaxRequestBytesWithOverhead).
-func (d *DirectConn) MaxMessageBytes() int { return d.member.maxRequestBytes + 512<<10 }
+func (d *DirectConn) MaxMessageBytes() int { return d.memberSettings.maxRequestBytes + 512<<10 }
 
 // Draining reports whether the member is shutting down and accepts no new calls on this connection.
 func (d *DirectConn) Draining() bool { return d.draining }
@@ -85,28 +85,28 @@ func (d *DirectConn) Cancel(number uint64) {
 func (d *DirectConn) Do(p *sim.Proc, metadata Metadata, request any) (any, error) {
 	answer := sim.NewFuture[any]()
 	defer d.Cancel(d.Start(metadata, request, func(response any, err error, _ bool) { answer.Resolve(response, err) }))
-	return answer.Await(p, sim.Forever)
+	return answer.Await(p, sim.NoTimeout)
 }
 
 func (d *DirectConn) receive(msg any) {
 	switch m := msg.(type) {
 	case *settingsFrame:
-		d.member = m
+		d.memberSettings = m
 		d.onReady()
-	case *notGRPC:
+	case *notGRPCResponse:
 		d.conn.Close()
 		d.onClose(hardware.ErrReset)
 	case *goAway:
 		d.draining = true
 	case *serverResponse:
 		if listener := d.calls[m.id]; listener != nil {
-			if !m.more {
+			if !m.moreFollow {
 				delete(d.calls, m.id)
 			}
-			listener(m.response, m.err, m.more)
+			listener(m.response, m.err, m.moreFollow)
 		}
-		if m.owner != nil {
-			m.owner.recycle()
+		if m.memoryOwner != nil {
+			m.memoryOwner.recycle()
 		}
 	}
 }

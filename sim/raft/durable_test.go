@@ -13,9 +13,9 @@ import (
 // stepUntil runs the simulation one event at a time until cond is true.
 func (g *testCluster) stepUntil(what string, cond func() bool) {
 	g.t.Helper()
-	for limit := g.k.Now().Add(time.Minute); !cond(); {
-		require.Less(g.t, g.k.Now(), limit, what)
-		_, err := g.k.Step()
+	for limit := g.kernel.Now().Add(time.Minute); !cond(); {
+		require.Less(g.t, g.kernel.Now(), limit, what)
+		_, err := g.kernel.Step()
 		require.NoError(g.t, err)
 	}
 }
@@ -26,7 +26,7 @@ func (g *testCluster) powerOnMember(i int) {
 	g.machines[i].PowerOn()
 	g.run(10 * time.Millisecond)
 	g.restart(i)
-	g.stepUntil("a member that starts", func() bool { return g.server(i) != nil && g.server(i).node != nil })
+	g.stepUntil("a member that starts", func() bool { return g.server(i) != nil && g.server(i).raftNode != nil })
 }
 
 // requestVote sends the voter a vote request from the candidate. The request is marked as a leadership transfer, so the
@@ -50,14 +50,14 @@ func TestVoteIsDurableBeforeCandidateReceivesIt(t *testing.T) {
 	asks := g.server(candidate)
 	term := asks.term + 10
 	g.requestVote(voter, candidate, term)
-	g.stepUntil("a vote that arrives", func() bool { return asks.node.BasicStatus().GetTerm() == term })
+	g.stepUntil("a vote that arrives", func() bool { return asks.raftNode.BasicStatus().GetTerm() == term })
 	for _, m := range g.machines {
 		m.PowerOff()
 	}
 	g.powerOnMember(voter)
 	g.requestVote(voter, rival, term)
 	g.run(100 * time.Millisecond)
-	state := g.server(voter).node.BasicStatus().HardState
+	state := g.server(voter).raftNode.BasicStatus().HardState
 	require.Equal(t, []uint64{term, asks.id}, []uint64{state.GetTerm(), state.GetVote()})
 }
 
@@ -71,15 +71,15 @@ func TestTermAndVoteSurviveWALTruncation(t *testing.T) {
 	for s.snapshotIndex == 0 {
 		require.NoError(t, g.put(c, "k", "v"))
 	}
-	was := s.node.BasicStatus().HardState
+	was := s.raftNode.BasicStatus().HardState
 	require.NotZero(t, was.GetVote())
 	for i := range g.machines {
 		g.members[i].Signal(hardware.SIGKILL)
 	}
 	g.run(time.Second)
 	g.restart(member)
-	g.stepUntil("a member that starts", func() bool { return g.server(member) != nil && g.server(member).node != nil })
-	state := g.server(member).node.BasicStatus().HardState
+	g.stepUntil("a member that starts", func() bool { return g.server(member) != nil && g.server(member).raftNode != nil })
+	state := g.server(member).raftNode.BasicStatus().HardState
 	require.Equal(t, []uint64{was.GetTerm(), was.GetVote()}, []uint64{state.GetTerm(), state.GetVote()})
 }
 
@@ -107,7 +107,7 @@ func TestAcknowledgedChangesSurviveTotalPowerLoss(t *testing.T) {
 				client := g.client(g.machines[leader].Name)
 				g.run(time.Second)
 				g.machines[slow].Disk().SetSlow(time.Minute, 0)
-				_, err := g.do(client, c.request, 5*time.Second)
+				_, err := g.doRequest(client, c.request, 5*time.Second)
 				require.NoError(t, err)
 				for _, m := range g.machines {
 					m.PowerOff()
@@ -134,7 +134,7 @@ func TestAMemberStaysRemovedAfterTheOthersWereRestarted(t *testing.T) {
 	other, gone := (leader+1)%3, (leader+2)%3
 	c, id := g.client(g.machines[leader].Name), g.server(gone).id
 	g.members[gone].Signal(hardware.SIGKILL)
-	_, err := g.do(c, &MemberRemoveRequest{ID: id}, 5*time.Second)
+	_, err := g.doRequest(c, &MemberRemoveRequest{ID: id}, 5*time.Second)
 	require.NoError(t, err)
 	for range 50 {
 		require.NoError(t, g.put(c, "k", "v"))
@@ -161,7 +161,7 @@ func TestLinearizableReadSeesAllAcknowledgedWrites(t *testing.T) {
 	writer, reader := g.client(g.machines[leader].Name), g.client(g.machines[behind].Name)
 	require.NoError(t, g.put(writer, "k", "old"))
 	g.run(time.Second)
-	g.dc.SlowLink(g.machines[leader], g.machines[behind], 200*time.Millisecond, 0)
+	g.datacenter.SlowLink(g.machines[leader], g.machines[behind], 200*time.Millisecond, 0)
 	g.machines[behind].Disk().SetSlow(100*time.Millisecond, 0)
 	require.NoError(t, g.put(writer, "k", "new"))
 	require.Equal(t, "old", string(g.server(behind).store.Get([]byte("k")).Value), "it has not heard of it yet")
@@ -177,16 +177,16 @@ func TestNewLeaderResetsLeaseTTLs(t *testing.T) {
 	g.run(5 * time.Second)
 	leader := g.leader()
 	c := g.client(g.names()...)
-	_, err := g.do(c, &LeaseGrantRequest{ID: 7, TTL: 10}, time.Second)
+	_, err := g.doRequest(c, &LeaseGrantRequest{ID: 7, TTL: 10}, time.Second)
 	require.NoError(t, err)
 	g.run(9 * time.Second)
 	g.members[leader].Signal(hardware.SIGKILL)
 	g.stepUntil("another leader", func() bool { return g.leader() >= 0 && g.leader() != leader })
-	next, elected := g.server(g.leader()), g.k.Now()
+	next, elected := g.server(g.leader()), g.kernel.Now()
 	g.run(10900 * time.Millisecond)
 	require.NotNil(t, next.store.Lease(7), "its time is 10 s, and 1 s for the election")
 	g.stepUntil("the end of the lease", func() bool { return next.store.Lease(7) == nil })
-	require.InDelta(t, 11.3, g.k.Now().Sub(elected).Seconds(), 0.4, "leases are looked at every 0.5 s")
+	require.InDelta(t, 11.3, g.kernel.Now().Sub(elected).Seconds(), 0.4, "leases are looked at every 0.5 s")
 }
 
 // cp does not sync, so a power loss soon afterward leaves empty files. etcd must refuse to start on such a directory

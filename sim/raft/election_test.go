@@ -21,7 +21,7 @@ var (
 		0.888, 0.994, 1.377, 1.053, 1.358, 1.194, 1.017, 1.194, 1.727, 1.392, 1.026, 1.032,
 		1.079, 1.255, 1.099, 1.616, 1.593, 1.172, 1.280, 1.121, 1.512,
 	}
-	measuredRejoins = samples.Sample{
+	measuredRejoinSeconds = samples.Sample{
 		1.225, 1.177, 0.657, 1.635, 0.774, 0.962, 1.163, 0.925, 0.930, 0.737, 1.153, 1.303,
 		1.278, 1.365, 1.216, 1.371, 1.382, 1.243, 1.228, 0.697, 1.313, 1.670, 0.972, 1.269,
 		1.264, 1.577, 1.164, 1.505, 1.296, 1.224, 1.649, 1.304, 0.643, 1.046, 1.108, 1.698,
@@ -34,16 +34,16 @@ func measureElections(t testing.TB, seed uint64, kills int) (took []float64) {
 	g := newTestCluster(t, seed, 3)
 	g.run(5 * time.Second)
 	for range kills {
-		g.run(g.k.Rand("test").Between(4*time.Second, 6*time.Second))
+		g.run(g.kernel.Rand("test").Between(4*time.Second, 6*time.Second))
 		l := g.leader()
 		require.GreaterOrEqual(t, l, 0)
-		start := g.k.Now()
+		start := g.kernel.Now()
 		g.members[l].Signal(hardware.SIGKILL)
 		for g.leader() < 0 || g.leader() == l {
-			_, err := g.k.Step()
+			_, err := g.kernel.Step()
 			require.NoError(t, err)
 		}
-		took = append(took, g.k.Now().Sub(start).Seconds())
+		took = append(took, g.kernel.Now().Sub(start).Seconds())
 		g.run(time.Second)
 		g.restart(l)
 	}
@@ -54,8 +54,8 @@ func TestElectionsTakeAsLongAsMeasured(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
 		took := samples.Sample(measureElections(t, seed, 200))
 		t.Logf("min %.3f p10 %.3f median %.3f p90 %.3f max %.3f; p %.2f", took.Quantile(0), took.Quantile(0.1),
-			took.Quantile(0.5), took.Quantile(0.9), took.Quantile(1), samples.TwoSampleKS(took, measuredFailovers))
-		assert.Greater(t, samples.TwoSampleKS(took, measuredFailovers), 0.05)
+			took.Quantile(0.5), took.Quantile(0.9), took.Quantile(1), samples.TwoSampleKSPValue(took, measuredFailovers))
+		assert.Greater(t, samples.TwoSampleKSPValue(took, measuredFailovers), 0.05)
 	}
 }
 
@@ -66,13 +66,13 @@ func TestMemberCampaignsAtElectionDeadline(t *testing.T) {
 	l := g.leader()
 	follower := g.server((l + 1) % 3)
 	require.Zero(t, follower.ElectionDeadline(), "it hears the leader")
-	killed := g.k.Now()
+	killed := g.kernel.Now()
 	g.members[l].Signal(hardware.SIGKILL)
 	g.members[(l+2)%3].Signal(hardware.SIGKILL)
 	g.run(500 * time.Millisecond)
 	stands := follower.ElectionDeadline()
 	require.InDelta(t, follower.ElectionTimeout().Seconds(), stands.Sub(killed).Seconds(), 0.2)
-	g.run(stands.Sub(g.k.Now()) - time.Millisecond)
+	g.run(stands.Sub(g.kernel.Now()) - time.Millisecond)
 	require.Equal(t, "follower", follower.Role())
 	g.run(2 * time.Millisecond)
 	require.Equal(t, "candidate", follower.Role())
@@ -86,21 +86,21 @@ type writeProber struct {
 }
 
 func (p *writeProber) secondsUntilWrite(members ...int) float64 {
-	start, written := p.k.Now(), false
+	start, written := p.kernel.Now(), false
 	for turn := 0; ; turn++ {
 		put := &PutRequest{Key: []byte("k"), Value: []byte("v")}
 		p.clients[members[turn%len(members)]].Start(put, 150*time.Millisecond,
 			func(_ any, err error) { written = written || err == nil })
-		for next := p.k.Now().Add(10 * time.Millisecond); !written; {
-			if at, more := p.k.NextAt(); !more || at > next {
-				p.run(next.Sub(p.k.Now()))
+		for next := p.kernel.Now().Add(10 * time.Millisecond); !written; {
+			if at, more := p.kernel.NextEventTime(); !more || at > next {
+				p.run(next.Sub(p.kernel.Now()))
 				break
 			}
-			_, err := p.k.Step()
+			_, err := p.kernel.Step()
 			require.NoError(p.t, err)
 		}
 		if written {
-			return p.k.Now().Sub(start).Seconds()
+			return p.kernel.Now().Sub(start).Seconds()
 		}
 	}
 }
@@ -115,7 +115,7 @@ func TestLossAndReturnOfALeaderTakeAsLongAsMeasured(t *testing.T) {
 	}
 	var writes, rejoins samples.Sample
 	for range 200 {
-		p.run(p.k.Rand("test").Between(2*time.Second, 3*time.Second))
+		p.run(p.kernel.Rand("test").Between(2*time.Second, 3*time.Second))
 		l := p.leader()
 		p.members[l].Signal(hardware.SIGKILL)
 		writes = append(writes, p.secondsUntilWrite((l+1)%3, (l+2)%3))
@@ -123,9 +123,9 @@ func TestLossAndReturnOfALeaderTakeAsLongAsMeasured(t *testing.T) {
 		p.restart(l)
 		rejoins = append(rejoins, p.secondsUntilWrite(l))
 	}
-	t.Logf("writes %.2f, rejoins %.2f", samples.TwoSampleKS(writes, measuredFailovers), samples.TwoSampleKS(rejoins, measuredRejoins))
-	assert.Greater(t, samples.TwoSampleKS(writes, measuredFailovers), 0.05)
-	assert.Greater(t, samples.TwoSampleKS(rejoins, measuredRejoins), 0.05)
+	t.Logf("writes %.2f, rejoins %.2f", samples.TwoSampleKSPValue(writes, measuredFailovers), samples.TwoSampleKSPValue(rejoins, measuredRejoinSeconds))
+	assert.Greater(t, samples.TwoSampleKSPValue(writes, measuredFailovers), 0.05)
+	assert.Greater(t, samples.TwoSampleKSPValue(rejoins, measuredRejoinSeconds), 0.05)
 }
 
 // Measured: writes are interrupted for 0.03 to 0.12 s by SIGTERM of the leader, and for 0.02 to 0.09 s by the loss of a
@@ -137,7 +137,7 @@ func TestGracefulLeaderStopAndFollowerLossBarelyDelayWrites(t *testing.T) {
 		p.clients = append(p.clients, p.client(m.Name))
 	}
 	for round := range 40 {
-		p.run(p.k.Rand("test").Between(2*time.Second, 3*time.Second))
+		p.run(p.kernel.Rand("test").Between(2*time.Second, 3*time.Second))
 		gone, signal := p.leader(), hardware.SIGTERM
 		if round%2 == 1 {
 			gone, signal = (gone+1)%3, hardware.SIGKILL
@@ -165,19 +165,19 @@ func TestElectionIsAttributedToLeaderFault(t *testing.T) {
 	g := newTestCluster(t, 50, 3)
 	g.run(5 * time.Second)
 	old := g.machines[g.leader()]
-	fault := g.k.Root().Emit(sim.Event{Level: sim.Fault, Reason: "Crash", Object: "machine/" + old.Name})
-	g.k.Because(fault)
+	fault := g.kernel.Root().Emit(sim.Event{Level: sim.LevelFault, Reason: "Crash", Object: "machine/" + old.Name})
+	g.kernel.SetCause(fault)
 	old.PowerOff()
 	g.run(5 * time.Second)
-	events := g.k.Trace().Events()
+	events := g.kernel.Trace().Events()
 	var chain []string
 	for i := len(events) - 1; i >= 0; i-- {
 		if events[i].Reason != "BecameLeader" {
 			continue
 		}
 		require.NotEqual(t, old.Name, events[i].Machine)
-		for id := events[i].Seq; id != 0; id = g.k.Trace().Event(id).Cause {
-			chain = append(chain, g.k.Trace().Event(id).Reason)
+		for id := events[i].Seq; id != 0; id = g.kernel.Trace().Event(id).Cause {
+			chain = append(chain, g.kernel.Trace().Event(id).Reason)
 			if id == fault {
 				break
 			}
@@ -198,11 +198,11 @@ func TestReturningMemberDisruptsLeaderOnlyWithoutPreVote(t *testing.T) {
 		g.run(5 * time.Second)
 		leader := g.leader()
 		away := (leader + 1) % 3
-		g.dc.Isolate(g.machines[away])
+		g.datacenter.Isolate(g.machines[away])
 		g.run(30 * time.Second)
 		require.Equal(t, leader, g.leader(), version)
 		term := g.server(leader).term
-		g.dc.Heal()
+		g.datacenter.HealNetwork()
 		g.run(5 * time.Second)
 		require.GreaterOrEqual(t, g.leader(), 0, version)
 		assert.Equal(t, disturbs, g.server(g.leader()).term > term+5, version)

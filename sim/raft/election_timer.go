@@ -17,33 +17,33 @@ import (
 // have redrawn the timeout, the library's private field is overwritten. The new value is the base timeout plus a pure
 // function of (seed, member, term, raft state), with the same distribution that the library uses.
 type electionTimer struct {
-	randomized *int
-	elapsed    *int // a follower's ticks since the last heartbeat, or a leader's since its last quorum check
-	term       *uint64
-	state      *etcdraft.StateType
-	base       int
-	member     uint64
-	kernel     *sim.Kernel // whose seed of chance counts
+	randomizedTimeout *int
+	elapsed           *int // a follower's ticks since the last heartbeat, or a leader's since its last quorum check
+	term              *uint64
+	state             *etcdraft.StateType
+	baseTimeoutTicks  int
+	member            uint64
+	kernel            *sim.Kernel // whose seed of chance counts
 
-	lastTerm  uint64
-	lastState etcdraft.StateType
-	lastSeed  uint64
-	last      int
+	lastTerm         uint64
+	lastState        etcdraft.StateType
+	lastSeed         uint64
+	lastTimeoutTicks int
 }
 
-// raftFields holds the offsets of the fields needed from the library's private raft struct.
-type raftFields struct{ raft, randomized, elapsed, term, state, election uintptr }
+// raftFieldOffsets holds the offsets of the fields needed from the library's private raft struct.
+type raftFieldOffsets struct{ raft, randomizedTimeout, electionElapsed, term, state, electionTimeout uintptr }
 
 // findRaftFields looks up the field offsets. It panics, naming the field, if a library upgrade has removed or changed
 // one.
-func findRaftFields() (f raftFields) {
+func findRaftFields() (f raftFieldOffsets) {
 	node := reflect.TypeOf(etcdraft.RawNode{})
 	holder := mustFindField(node, "raft", reflect.Pointer)
 	f.raft = holder.Offset
 	inner := holder.Type.Elem()
-	f.randomized = mustFindField(inner, "randomizedElectionTimeout", reflect.Int).Offset
-	f.elapsed = mustFindField(inner, "electionElapsed", reflect.Int).Offset
-	f.election = mustFindField(inner, "electionTimeout", reflect.Int).Offset
+	f.randomizedTimeout = mustFindField(inner, "randomizedElectionTimeout", reflect.Int).Offset
+	f.electionElapsed = mustFindField(inner, "electionElapsed", reflect.Int).Offset
+	f.electionTimeout = mustFindField(inner, "electionTimeout", reflect.Int).Offset
 	f.term = mustFindField(inner, "Term", reflect.Uint64).Offset
 	f.state = mustFindField(inner, "state", reflect.Uint64).Offset
 	return f
@@ -63,37 +63,37 @@ func newElectionTimer(node *etcdraft.RawNode, kernel *sim.Kernel, member uint64)
 	f := findRaftFields()
 	raft := *(*unsafe.Pointer)(unsafe.Add(unsafe.Pointer(node), f.raft))
 	t := &electionTimer{
-		randomized: (*int)(unsafe.Add(raft, f.randomized)),
-		elapsed:    (*int)(unsafe.Add(raft, f.elapsed)),
-		term:       (*uint64)(unsafe.Add(raft, f.term)),
-		state:      (*etcdraft.StateType)(unsafe.Add(raft, f.state)),
-		base:       *(*int)(unsafe.Add(raft, f.election)),
-		member:     member,
-		kernel:     kernel,
+		randomizedTimeout: (*int)(unsafe.Add(raft, f.randomizedTimeout)),
+		elapsed:           (*int)(unsafe.Add(raft, f.electionElapsed)),
+		term:              (*uint64)(unsafe.Add(raft, f.term)),
+		state:             (*etcdraft.StateType)(unsafe.Add(raft, f.state)),
+		baseTimeoutTicks:  *(*int)(unsafe.Add(raft, f.electionTimeout)),
+		member:            member,
+		kernel:            kernel,
 	}
-	t.last = -1
-	t.override()
+	t.lastTimeoutTicks = -1
+	t.overrideTimeout()
 	return t
 }
 
-// override overwrites the library's election timeout if it may have been redrawn.
-func (t *electionTimer) override() {
-	seed := t.kernel.DrawSeed()
-	if *t.randomized == t.last && *t.term == t.lastTerm && *t.state == t.lastState && seed == t.lastSeed {
+// overrideTimeout overwrites the library's election timeout if it may have been redrawn.
+func (t *electionTimer) overrideTimeout() {
+	seed := t.kernel.CurrentSeed()
+	if *t.randomizedTimeout == t.lastTimeoutTicks && *t.term == t.lastTerm && *t.state == t.lastState && seed == t.lastSeed {
 		return
 	}
 	t.lastTerm = *t.term
 	t.lastState = *t.state
 	t.lastSeed = seed
-	t.last = t.base + electionJitter(seed^t.member*0x9e3779b97f4a7c15, t.lastTerm, uint64(t.lastState), t.base)
-	*t.randomized = t.last
+	t.lastTimeoutTicks = t.baseTimeoutTicks + electionJitter(seed^t.member*0x9e3779b97f4a7c15, t.lastTerm, uint64(t.lastState), t.baseTimeoutTicks)
+	*t.randomizedTimeout = t.lastTimeoutTicks
 }
 
 // ticksLeft returns the number of ticks until the member campaigns, unless it hears from a leader first.
-func (t *electionTimer) ticksLeft() int { return *t.randomized - *t.elapsed }
+func (t *electionTimer) ticksLeft() int { return *t.randomizedTimeout - *t.elapsed }
 
 // skipLeaderTicks accounts for n skipped ticks of a leader whose followers all responded.
-func (t *electionTimer) skipLeaderTicks(n int) { *t.elapsed = (*t.elapsed + n) % t.base }
+func (t *electionTimer) skipLeaderTicks(n int) { *t.elapsed = (*t.elapsed + n) % t.baseTimeoutTicks }
 
 // resetFollowerTicks sets a follower's elapsed ticks to 1 if it has ticked since the last heartbeat, and to 0
 // otherwise.
@@ -115,5 +115,5 @@ func electionJitter(salt, term, state uint64, n int) int {
 	return int(xxhash.Sum64(key[:]) % uint64(n))
 }
 
-// ticks converts a duration to a number of raft ticks.
-func ticks(d, tick time.Duration) int { return int(d / tick) }
+// durationToTicks converts a duration to a number of raft ticks.
+func durationToTicks(d, tick time.Duration) int { return int(d / tick) }

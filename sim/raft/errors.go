@@ -5,31 +5,31 @@ type Code string
 
 // The codes that etcd uses.
 const (
-	Canceled           Code = "Canceled"
-	Unknown            Code = "Unknown"
-	InvalidArgument    Code = "InvalidArgument"
-	DeadlineExceeded   Code = "DeadlineExceeded"
-	NotFound           Code = "NotFound"
-	ResourceExhausted  Code = "ResourceExhausted"
-	FailedPrecondition Code = "FailedPrecondition"
-	OutOfRange         Code = "OutOfRange"
-	Unimplemented      Code = "Unimplemented"
-	Internal           Code = "Internal"
-	Unavailable        Code = "Unavailable"
-	DataLoss           Code = "DataLoss"
+	CodeCanceled           Code = "Canceled"
+	CodeUnknown            Code = "Unknown"
+	CodeInvalidArgument    Code = "InvalidArgument"
+	CodeDeadlineExceeded   Code = "DeadlineExceeded"
+	CodeNotFound           Code = "NotFound"
+	CodeResourceExhausted  Code = "ResourceExhausted"
+	CodeFailedPrecondition Code = "FailedPrecondition"
+	CodeOutOfRange         Code = "OutOfRange"
+	CodeUnimplemented      Code = "Unimplemented"
+	CodeInternal           Code = "Internal"
+	CodeUnavailable        Code = "Unavailable"
+	CodeDataLoss           Code = "DataLoss"
 )
 
 // Error is the gRPC status of a failed request. etcd's own errors are package-level values that can be compared with
 // ==.
 type Error struct {
-	Code Code
-	Text string
-	etcd bool // clientv3 prints etcd's own errors without the gRPC prefix (api/v3rpc/rpctypes, EtcdError)
+	Code        Code
+	Text        string
+	isEtcdError bool // clientv3 prints etcd's own errors without the gRPC prefix (api/v3rpc/rpctypes, EtcdError)
 }
 
 // Error returns the text that clientv3's caller sees.
 func (e *Error) Error() string {
-	if e.etcd {
+	if e.isEtcdError {
 		return e.Text
 	}
 	return "rpc error: code = " + string(e.Code) + " desc = " + e.Text
@@ -43,59 +43,59 @@ func CodeOf(err error) Code {
 	if e, ok := err.(*Error); ok {
 		return e.Code
 	}
-	return Unknown
+	return CodeUnknown
 }
 
 func etcdError(code Code, text string) *Error { return &Error{code, "etcdserver: " + text, true} }
 
 // etcd's errors, with their upstream texts and codes (api/v3rpc/rpctypes/error.go, v3.6).
 var (
-	ErrEmptyKey         = etcdError(InvalidArgument, "key is not provided")
-	ErrKeyNotFound      = etcdError(InvalidArgument, "key not found")
-	ErrValueProvided    = etcdError(InvalidArgument, "value is provided")
-	ErrLeaseProvided    = etcdError(InvalidArgument, "lease is provided")
-	ErrTooManyOps       = etcdError(InvalidArgument, "too many operations in txn request")
-	ErrDuplicateKey     = etcdError(InvalidArgument, "duplicate key given in txn request")
-	ErrCompacted        = etcdError(OutOfRange, "mvcc: required revision has been compacted")
-	ErrFutureRev        = etcdError(OutOfRange, "mvcc: required revision is a future revision")
-	ErrNoSpace          = etcdError(ResourceExhausted, "mvcc: database space exceeded")
-	ErrLeaseNotFound    = etcdError(NotFound, "requested lease not found")
-	ErrLeaseExist       = etcdError(FailedPrecondition, "lease already exists")
-	ErrLeaseTTLTooLarge = etcdError(OutOfRange, "too large lease TTL")
+	ErrEmptyKey         = etcdError(CodeInvalidArgument, "key is not provided")
+	ErrKeyNotFound      = etcdError(CodeInvalidArgument, "key not found")
+	ErrValueProvided    = etcdError(CodeInvalidArgument, "value is provided")
+	ErrLeaseProvided    = etcdError(CodeInvalidArgument, "lease is provided")
+	ErrTooManyOps       = etcdError(CodeInvalidArgument, "too many operations in txn request")
+	ErrDuplicateKey     = etcdError(CodeInvalidArgument, "duplicate key given in txn request")
+	ErrCompacted        = etcdError(CodeOutOfRange, "mvcc: required revision has been compacted")
+	ErrFutureRev        = etcdError(CodeOutOfRange, "mvcc: required revision is a future revision")
+	ErrNoSpace          = etcdError(CodeResourceExhausted, "mvcc: database space exceeded")
+	ErrLeaseNotFound    = etcdError(CodeNotFound, "requested lease not found")
+	ErrLeaseExist       = etcdError(CodeFailedPrecondition, "lease already exists")
+	ErrLeaseTTLTooLarge = etcdError(CodeOutOfRange, "too large lease TTL")
 
-	ErrMemberExist            = etcdError(FailedPrecondition, "member ID already exist")
-	ErrPeerURLExist           = etcdError(FailedPrecondition, "Peer URLs already exists")
-	ErrMemberNotEnoughStarted = etcdError(FailedPrecondition, "re-configuration failed due to not enough started members")
-	ErrMemberBadURLs          = etcdError(InvalidArgument, "given member URLs are invalid")
-	ErrMemberNotFound         = etcdError(NotFound, "member not found")
-	ErrMemberNotLearner       = etcdError(FailedPrecondition, "can only promote a learner member")
-	ErrLearnerNotReady        = etcdError(FailedPrecondition,
+	ErrMemberExist            = etcdError(CodeFailedPrecondition, "member ID already exist")
+	ErrPeerURLExist           = etcdError(CodeFailedPrecondition, "Peer URLs already exists")
+	ErrMemberNotEnoughStarted = etcdError(CodeFailedPrecondition, "re-configuration failed due to not enough started members")
+	ErrMemberBadURLs          = etcdError(CodeInvalidArgument, "given member URLs are invalid")
+	ErrMemberNotFound         = etcdError(CodeNotFound, "member not found")
+	ErrMemberNotLearner       = etcdError(CodeFailedPrecondition, "can only promote a learner member")
+	ErrLearnerNotReady        = etcdError(CodeFailedPrecondition,
 		"can only promote a learner member which is in sync with leader")
-	ErrTooManyLearners = etcdError(FailedPrecondition, "too many learner members in cluster")
+	ErrTooManyLearners = etcdError(CodeFailedPrecondition, "too many learner members in cluster")
 
-	ErrRequestTooLarge        = etcdError(InvalidArgument, "request is too large")
-	ErrTooManyRequests        = etcdError(ResourceExhausted, "too many requests")
-	ErrNoLeader               = etcdError(Unavailable, "no leader")
-	ErrNotLeader              = etcdError(FailedPrecondition, "not leader")
-	ErrLeaderChanged          = etcdError(Unavailable, "leader changed")
-	ErrNotCapable             = etcdError(FailedPrecondition, "not capable")
-	ErrStopped                = etcdError(Unavailable, "server stopped")
-	ErrTimeout                = etcdError(Unavailable, "request timed out")
-	ErrTimeoutLeaderFail      = etcdError(Unavailable, "request timed out, possibly due to previous leader failure")
-	ErrTimeoutConnectionLost  = etcdError(Unavailable, "request timed out, possibly due to connection lost")
-	ErrTimeoutWaitApplied     = etcdError(Unavailable, "request timed out, waiting for the applied index took too long")
-	ErrUnhealthy              = etcdError(Unavailable, "unhealthy cluster")
-	ErrCorrupt                = etcdError(DataLoss, "corrupt cluster")
-	ErrNotSupportedForLearner = etcdError(FailedPrecondition, "rpc not supported for learner")
-	ErrBadLeaderTransferee    = etcdError(FailedPrecondition, "bad leader transferee")
+	ErrRequestTooLarge        = etcdError(CodeInvalidArgument, "request is too large")
+	ErrTooManyRequests        = etcdError(CodeResourceExhausted, "too many requests")
+	ErrNoLeader               = etcdError(CodeUnavailable, "no leader")
+	ErrNotLeader              = etcdError(CodeFailedPrecondition, "not leader")
+	ErrLeaderChanged          = etcdError(CodeUnavailable, "leader changed")
+	ErrNotCapable             = etcdError(CodeFailedPrecondition, "not capable")
+	ErrStopped                = etcdError(CodeUnavailable, "server stopped")
+	ErrTimeout                = etcdError(CodeUnavailable, "request timed out")
+	ErrTimeoutLeaderFail      = etcdError(CodeUnavailable, "request timed out, possibly due to previous leader failure")
+	ErrTimeoutConnectionLost  = etcdError(CodeUnavailable, "request timed out, possibly due to connection lost")
+	ErrTimeoutWaitApplied     = etcdError(CodeUnavailable, "request timed out, waiting for the applied index took too long")
+	ErrUnhealthy              = etcdError(CodeUnavailable, "unhealthy cluster")
+	ErrCorrupt                = etcdError(CodeDataLoss, "corrupt cluster")
+	ErrNotSupportedForLearner = etcdError(CodeFailedPrecondition, "rpc not supported for learner")
+	ErrBadLeaderTransferee    = etcdError(CodeFailedPrecondition, "bad leader transferee")
 )
 
 // Errors that come from gRPC rather than etcd.
 var (
 	// ErrDeadline is returned for a request whose deadline expired before it was answered.
-	ErrDeadline = &Error{DeadlineExceeded, "context deadline exceeded", false}
+	ErrDeadline = &Error{CodeDeadlineExceeded, "context deadline exceeded", false}
 	// ErrCanceled is returned for a watch or request that was canceled.
-	ErrCanceled = &Error{Canceled, "context canceled", false}
+	ErrCanceled = &Error{CodeCanceled, "context canceled", false}
 )
 
 // FormatStatus formats an error as gRPC does, including its code. This is the form that clients log.

@@ -15,38 +15,38 @@ import (
 // Config holds the values of etcd's flags. Names and defaults follow etcd (server/embed/config.go, v3.6); differences
 // in other versions are noted.
 type Config struct {
-	Name                string
-	DataDir             string
-	WALDir              string
-	ListenPeerURLs      []string
-	ListenClientURLs    []string
-	ListenMetricsURLs   []string
-	AdvertisePeerURLs   []string
-	AdvertiseClientURLs []string
-	InitialCluster      string
-	InitialClusterToken string
-	NewCluster          bool
-	ForceNewCluster     bool
-	Heartbeat           time.Duration // --heartbeat-interval, default 100 ms
-	Election            time.Duration // --election-timeout, default 1000 ms
-	InitialTickAdvance  bool
-	PreVote             bool // enabled by default since v3.5 (etcd-io/etcd#12770)
-	SnapshotCount       uint64
-	CatchUpEntries      uint64 // --snapshot-catchup-entries, default 5000
-	QuotaBytes          int64
-	MaxRequestBytes     int
-	MaxTxnOps           int
-	MaxLearners         int
-	StrictReconfig      bool
-	WatchProgress       time.Duration // --watch-progress-notify-interval, default 10 min
-	CompactionMode      string
-	CompactionRetention string
-	UnsafeNoFsync       bool
-	CertFile            string
-	TrustedCAFile       string
-	ClientCertAuth      bool
-	Version             string // --ksim-version: the etcd version to simulate; not a real etcd flag
-	unmodeledFlags      []string
+	Name                  string
+	DataDir               string
+	WALDir                string
+	ListenPeerURLs        []string
+	ListenClientURLs      []string
+	ListenMetricsURLs     []string
+	AdvertisePeerURLs     []string
+	AdvertiseClientURLs   []string
+	InitialCluster        string
+	InitialClusterToken   string
+	NewCluster            bool
+	ForceNewCluster       bool
+	HeartbeatInterval     time.Duration // --heartbeat-interval, default 100 ms
+	ElectionTimeout       time.Duration // --election-timeout, default 1000 ms
+	InitialTickAdvance    bool
+	PreVote               bool // enabled by default since v3.5 (etcd-io/etcd#12770)
+	SnapshotCount         uint64
+	CatchUpEntries        uint64 // --snapshot-catchup-entries, default 5000
+	QuotaBytes            int64
+	MaxRequestBytes       int
+	MaxTxnOps             int
+	MaxLearners           int
+	StrictReconfig        bool
+	WatchProgressInterval time.Duration // --watch-progress-notify-interval, default 10 min
+	CompactionMode        string
+	CompactionRetention   string
+	UnsafeNoFsync         bool
+	CertFile              string
+	TrustedCAFile         string
+	ClientCertAuth        bool
+	Version               string // --ksim-version: the etcd version to simulate; not a real etcd flag
+	unmodeledFlags        []string
 }
 
 const (
@@ -54,38 +54,38 @@ const (
 	readIndexRetry = 500 * time.Millisecond
 	maxApplyGap    = 5000 // etcd's maxGapBetweenApplyAndCommitIndex (etcdserver/v3_server.go)
 	// etcd's HealthInterval: how long peers must have been connected to allow a reconfiguration
-	healthInterval       = 5 * time.Second
-	connReadTimeout      = 5 * time.Second // etcd's rafthttp.ConnReadTimeout
-	dialRetry            = 100 * time.Millisecond
-	dialBase             = time.Second            // the peer dial timeout is this plus the election timeout
-	snapshotBandwidth    = 100 << 20              // bytes per second; an estimate for a gigabit network, not measured
-	leaseExpiryInterval  = 500 * time.Millisecond // the interval of etcd's lessor.runLoop
-	maxNoLeaderCount     = 3                      // etcd's v3rpc.maxNoLeaderCnt
-	maxInflightMsgs      = 512                    // as in etcdserver/raft.go
-	maxSizePerMessage    = 1 << 20                // 1 MiB, as in etcdserver/bootstrap.go
-	slowSync             = time.Second            // etcd's wal.warnSyncDuration
-	slowApply            = 100 * time.Millisecond // the default of --warning-apply-duration
-	slowRequest          = 300 * time.Millisecond // the default of --warning-unary-request-duration
-	probeWarningInterval = 5 * time.Second        // etcd's rafthttp.statusErrorInterval
-	driftWarningInterval = 30 * time.Second       // etcd's rafthttp.statusMonitoringInterval
-	minLeaseTTL          = 2                      // in seconds: 1.5 election timeouts, rounded up
-	maxLeaseTTL          = 9000000000
+	healthInterval            = 5 * time.Second
+	connReadTimeout           = 5 * time.Second // etcd's rafthttp.ConnReadTimeout
+	dialRetryInterval         = 100 * time.Millisecond
+	baseDialTimeout           = time.Second            // the peer dial timeout is this plus the election timeout
+	snapshotBandwidth         = 100 << 20              // bytes per second; an estimate for a gigabit network, not measured
+	leaseExpiryInterval       = 500 * time.Millisecond // the interval of etcd's lessor.runLoop
+	maxNoLeaderCount          = 3                      // etcd's v3rpc.maxNoLeaderCnt
+	maxInflightMsgs           = 512                    // as in etcdserver/raft.go
+	maxSizePerMessage         = 1 << 20                // 1 MiB, as in etcdserver/bootstrap.go
+	slowFsyncThreshold        = time.Second            // etcd's wal.warnSyncDuration
+	slowApplyThreshold        = 100 * time.Millisecond // the default of --warning-apply-duration
+	slowRequestThreshold      = 300 * time.Millisecond // the default of --warning-unary-request-duration
+	probeWarningInterval      = 5 * time.Second        // etcd's rafthttp.statusErrorInterval
+	clockDriftWarningInterval = 30 * time.Second       // etcd's rafthttp.statusMonitoringInterval
+	minLeaseTTL               = 2                      // in seconds: 1.5 election timeouts, rounded up
+	maxLeaseTTL               = 9000000000
 )
 
 // requestTimeout returns the timeout for a proposal or linearizable read: 5 s for queuing plus two election timeouts
 // (config.ServerConfig.ReqTimeout, v3.6).
-func (c *Config) requestTimeout() time.Duration { return 5*time.Second + 2*c.Election }
+func (c *Config) requestTimeout() time.Duration { return 5*time.Second + 2*c.ElectionTimeout }
 
-func (c *Config) electionTicks() int { return ticks(c.Election, c.Heartbeat) }
+func (c *Config) electionTicks() int { return durationToTicks(c.ElectionTimeout, c.HeartbeatInterval) }
 
-// firstSegment is the name of the first WAL segment file (storage/wal walName).
-const firstSegment = "0000000000000000-0000000000000000.wal"
+// firstWALSegmentName is the name of the first WAL segment file (storage/wal walName).
+const firstWALSegmentName = "0000000000000000-0000000000000000.wal"
 
 func (c *Config) walPath() string {
 	if c.WALDir != "" {
-		return c.WALDir + "/" + firstSegment
+		return c.WALDir + "/" + firstWALSegmentName
 	}
-	return c.DataDir + "/member/wal/" + firstSegment
+	return c.DataDir + "/member/wal/" + firstWALSegmentName
 }
 
 // resolveHostPaths translates the paths in the flags from container paths to host paths. It returns an error if a
@@ -112,9 +112,9 @@ func DatabasePath(dataDir string) string { return strings.TrimSuffix(dataDir, "/
 
 // rawFlags holds flag values that need further parsing before they are stored in Config.
 type rawFlags struct {
-	peer, client, metrics, advertisePeer, advertiseClient, state string
-	heartbeat, election                                          uint
-	quota                                                        int64
+	listenPeerURLs, listenClientURLs, listenMetricsURLs, advertisePeer, advertiseClient, initialClusterState string
+	heartbeat, electionTimeout                                                                               uint
+	quota                                                                                                    int64
 }
 
 // addFlags registers etcd's flags with fs.
@@ -123,17 +123,17 @@ func (c *Config) addFlags(fs *pflag.FlagSet, raw *rawFlags) {
 	fs.StringVar(&c.Name, "name", "default", "")
 	fs.StringVar(&c.DataDir, "data-dir", "", "")
 	fs.StringVar(&c.WALDir, "wal-dir", "", "")
-	fs.StringVar(&raw.peer, "listen-peer-urls", localPeer, "")
-	fs.StringVar(&raw.client, "listen-client-urls", localClient, "")
-	fs.StringVar(&raw.metrics, "listen-metrics-urls", "", "")
+	fs.StringVar(&raw.listenPeerURLs, "listen-peer-urls", localPeer, "")
+	fs.StringVar(&raw.listenClientURLs, "listen-client-urls", localClient, "")
+	fs.StringVar(&raw.listenMetricsURLs, "listen-metrics-urls", "", "")
 	fs.StringVar(&raw.advertisePeer, "initial-advertise-peer-urls", localPeer, "")
 	fs.StringVar(&raw.advertiseClient, "advertise-client-urls", localClient, "")
 	fs.StringVar(&c.InitialCluster, "initial-cluster", "", "")
 	fs.StringVar(&c.InitialClusterToken, "initial-cluster-token", "etcd-cluster", "")
-	fs.StringVar(&raw.state, "initial-cluster-state", "new", "")
+	fs.StringVar(&raw.initialClusterState, "initial-cluster-state", "new", "")
 	fs.BoolVar(&c.ForceNewCluster, "force-new-cluster", false, "")
 	fs.UintVar(&raw.heartbeat, "heartbeat-interval", 100, "")
-	fs.UintVar(&raw.election, "election-timeout", 1000, "")
+	fs.UintVar(&raw.electionTimeout, "election-timeout", 1000, "")
 	fs.BoolVar(&c.InitialTickAdvance, "initial-election-tick-advance", true, "")
 	fs.BoolVar(&c.PreVote, "pre-vote", true, "")
 	fs.Uint64Var(&c.SnapshotCount, "snapshot-count", 10000, "") // parseConfig overrides this default for v3.2 to v3.5
@@ -145,8 +145,8 @@ func (c *Config) addFlags(fs *pflag.FlagSet, raw *rawFlags) {
 	fs.IntVar(&c.MaxLearners, "max-learners", 1, "")
 	fs.IntVar(&c.MaxLearners, "experimental-max-learners", 1, "")
 	fs.BoolVar(&c.StrictReconfig, "strict-reconfig-check", true, "")
-	fs.DurationVar(&c.WatchProgress, "watch-progress-notify-interval", 10*time.Minute, "")
-	fs.DurationVar(&c.WatchProgress, "experimental-watch-progress-notify-interval", 10*time.Minute, "")
+	fs.DurationVar(&c.WatchProgressInterval, "watch-progress-notify-interval", 10*time.Minute, "")
+	fs.DurationVar(&c.WatchProgressInterval, "experimental-watch-progress-notify-interval", 10*time.Minute, "")
 	fs.StringVar(&c.CompactionMode, "auto-compaction-mode", "periodic", "")
 	fs.StringVar(&c.CompactionRetention, "auto-compaction-retention", "0", "")
 	fs.BoolVar(&c.UnsafeNoFsync, "unsafe-no-fsync", false, "")
@@ -163,7 +163,7 @@ func parseConfig(argv []string) (*Config, error) {
 	c.addFlags(fs, raw)
 	for _, arg := range argv { // register only those accepted flags that are actually used
 		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		if slices.Contains(acceptedFlags, name) && fs.Lookup(name) == nil {
+		if slices.Contains(ignoredFlags, name) && fs.Lookup(name) == nil {
 			fs.String(name, "", "")
 			fs.Lookup(name).NoOptDefVal = "true"
 		}
@@ -172,18 +172,18 @@ func parseConfig(argv []string) (*Config, error) {
 		return nil, flagError(err)
 	}
 	fs.Visit(func(f *pflag.Flag) {
-		for _, name := range acceptedFlags {
+		for _, name := range ignoredFlags {
 			if f.Name == name {
 				c.unmodeledFlags = append(c.unmodeledFlags, name)
 			}
 		}
 	})
-	c.Heartbeat, c.Election = time.Duration(raw.heartbeat)*time.Millisecond, time.Duration(raw.election)*time.Millisecond
-	c.ListenPeerURLs, c.ListenClientURLs = splitURLs(raw.peer), splitURLs(raw.client)
-	c.ListenMetricsURLs = splitURLs(raw.metrics)
+	c.HeartbeatInterval, c.ElectionTimeout = time.Duration(raw.heartbeat)*time.Millisecond, time.Duration(raw.electionTimeout)*time.Millisecond
+	c.ListenPeerURLs, c.ListenClientURLs = splitURLs(raw.listenPeerURLs), splitURLs(raw.listenClientURLs)
+	c.ListenMetricsURLs = splitURLs(raw.listenMetricsURLs)
 	c.AdvertisePeerURLs, c.AdvertiseClientURLs = splitURLs(raw.advertisePeer), splitURLs(raw.advertiseClient)
-	c.NewCluster = raw.state == "new"
-	minor := c.minor()
+	c.NewCluster = raw.initialClusterState == "new"
+	minor := c.minorVersion()
 	if minor < 5 && !fs.Changed("pre-vote") {
 		c.PreVote = false
 	}
@@ -206,16 +206,16 @@ func parseConfig(argv []string) (*Config, error) {
 		c.InitialCluster = strings.Join(parts, ",")
 	}
 	if !fs.Changed("advertise-client-urls") && fs.Changed("listen-client-urls") {
-		return c, errUnsetAdvertise
+		return c, errNoAdvertiseClientURLs
 	}
-	if raw.state != "new" && raw.state != "existing" {
+	if raw.initialClusterState != "new" && raw.initialClusterState != "existing" {
 		return c, fmt.Errorf("invalid value %q for flag -initial-cluster-state: allowed values: \"new\",\"existing\"",
-			raw.state)
+			raw.initialClusterState)
 	}
 	return c, c.validate()
 }
 
-var errUnsetAdvertise = fmt.Errorf("--advertise-client-urls is required when --listen-client-urls is set explicitly")
+var errNoAdvertiseClientURLs = fmt.Errorf("--advertise-client-urls is required when --listen-client-urls is set explicitly")
 
 // flagError rewrites a pflag error in the style of the standard flag package, which etcd uses.
 func flagError(err error) error {
@@ -227,22 +227,22 @@ func flagError(err error) error {
 
 func (c *Config) validate() error {
 	switch {
-	case c.Heartbeat <= 0:
-		return fmt.Errorf("--heartbeat-interval must be >0 (set to %dms)", c.Heartbeat.Milliseconds())
-	case c.Election <= 0:
-		return fmt.Errorf("--election-timeout must be >0 (set to %dms)", c.Election.Milliseconds())
-	case 5*c.Heartbeat > c.Election:
+	case c.HeartbeatInterval <= 0:
+		return fmt.Errorf("--heartbeat-interval must be >0 (set to %dms)", c.HeartbeatInterval.Milliseconds())
+	case c.ElectionTimeout <= 0:
+		return fmt.Errorf("--election-timeout must be >0 (set to %dms)", c.ElectionTimeout.Milliseconds())
+	case 5*c.HeartbeatInterval > c.ElectionTimeout:
 		return fmt.Errorf("--election-timeout[%vms] should be at least as 5 times as --heartbeat-interval[%vms]",
-			c.Election.Milliseconds(), c.Heartbeat.Milliseconds())
-	case c.Election > 50*time.Second:
+			c.ElectionTimeout.Milliseconds(), c.HeartbeatInterval.Milliseconds())
+	case c.ElectionTimeout > 50*time.Second:
 		return fmt.Errorf("--election-timeout[%vms] is too long, and should be set less than %vms",
-			c.Election.Milliseconds(), 50000)
+			c.ElectionTimeout.Milliseconds(), 50000)
 	}
 	return nil
 }
 
-// minor returns the minor etcd version: N for v3.N.
-func (c *Config) minor() int {
+// minorVersion returns the minor etcd version: N for v3.N.
+func (c *Config) minorVersion() int {
 	n, _ := strconv.Atoi(strings.Split(c.Version+".0", ".")[1])
 	return n
 }
@@ -260,8 +260,8 @@ func (c *Config) startupLogFields() []any {
 		state = "new"
 	}
 	return []any{"etcd-version", c.Version, "name", c.Name, "data-dir", c.DataDir, "wal-dir", c.WALDir, "member-dir",
-		c.DataDir + "/member", "force-new-cluster", c.ForceNewCluster, "heartbeat-interval", c.Heartbeat,
-		"election-timeout", c.Election, "initial-election-tick-advance", c.InitialTickAdvance, "snapshot-count",
+		c.DataDir + "/member", "force-new-cluster", c.ForceNewCluster, "heartbeat-interval", c.HeartbeatInterval,
+		"election-timeout", c.ElectionTimeout, "initial-election-tick-advance", c.InitialTickAdvance, "snapshot-count",
 		c.SnapshotCount, "snapshot-catchup-entries", c.CatchUpEntries, "initial-advertise-peer-urls", c.AdvertisePeerURLs,
 		"listen-peer-urls", c.ListenPeerURLs, "advertise-client-urls", c.AdvertiseClientURLs, "listen-client-urls",
 		c.ListenClientURLs, "listen-metrics-urls", c.ListenMetricsURLs, "initial-cluster", c.InitialCluster,
@@ -284,12 +284,12 @@ func CheckFlags(argv []string) (unmodeled []string, err error) {
 func FlagSet() (modeled *pflag.FlagSet, accepted []string) {
 	modeled = pflag.NewFlagSet("etcd", pflag.ContinueOnError)
 	new(Config).addFlags(modeled, new(rawFlags))
-	return modeled, slices.Clone(acceptedFlags)
+	return modeled, slices.Clone(ignoredFlags)
 }
 
-// acceptedFlags lists real flags of etcd 3.1 to 3.6 that have no effect in ksim, such as those for peer TLS, logging,
+// ignoredFlags lists real flags of etcd 3.1 to 3.6 that have no effect in ksim, such as those for peer TLS, logging,
 // profiling, proxies and discovery.
-var acceptedFlags = strings.Fields(`
+var ignoredFlags = strings.Fields(`
 auth-token auth-token-ttl auto-tls backend-batch-interval backend-batch-limit backend-bbolt-freelist-type
 bcrypt-cost bootstrap-defrag-threshold-megabytes ca-file cipher-suites client-cert-allowed-hostname
 client-cert-file client-crl-file client-key-file compact-hash-check-time compaction-batch-limit

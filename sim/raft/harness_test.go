@@ -15,28 +15,28 @@ import (
 
 // testCluster is a set of etcd members, each on its own machine, and one machine for clients.
 type testCluster struct {
-	t          testing.TB
-	k          *sim.Kernel
-	dc         *hardware.Datacenter
-	machines   []*hardware.Machine
-	members    []*hardware.Process
-	operator   *hardware.Process
-	extraFlags []string // additional etcd flags for every member
-	clients    []*Client
+	t             testing.TB
+	kernel        *sim.Kernel
+	datacenter    *hardware.Datacenter
+	machines      []*hardware.Machine
+	members       []*hardware.Process
+	clientProcess *hardware.Process
+	extraFlags    []string // additional etcd flags for every member
+	clients       []*Client
 }
 
 func newTestCluster(t testing.TB, seed uint64, n int, extra ...string) *testCluster {
 	k := sim.New(seed)
-	k.Break(thorough.BrokenMechanism())
+	k.DisableMechanism(thorough.MechanismToDisable())
 	t.Cleanup(k.Close)
-	g := &testCluster{t: t, k: k, extraFlags: extra}
-	g.dc = hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})
+	g := &testCluster{t: t, kernel: k, extraFlags: extra}
+	g.datacenter = hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})
 	for i := range n {
 		g.addMachine(fmt.Sprintf("m%d", i+1))
 	}
-	operator := g.dc.AddMachine(hardware.MachineSpec{Name: "operator"})
+	operator := g.datacenter.AddMachine(hardware.MachineSpec{Name: "operator"})
 	operator.PowerOn()
-	g.operator = operator.Start("etcdctl", func(*hardware.Process) {})
+	g.clientProcess = operator.StartProcess("etcdctl", func(*hardware.Process) {})
 	g.run(time.Second)
 	for i := range n {
 		g.start(i, "new", g.names()...)
@@ -45,7 +45,7 @@ func newTestCluster(t testing.TB, seed uint64, n int, extra ...string) *testClus
 }
 
 func (g *testCluster) addMachine(name string) {
-	m := g.dc.AddMachine(hardware.MachineSpec{Name: name, Fsync: 2 * time.Millisecond})
+	m := g.datacenter.AddMachine(hardware.MachineSpec{Name: name, FsyncLatency: 2 * time.Millisecond})
 	m.PowerOn()
 	g.machines = append(g.machines, m)
 	g.members = append(g.members, nil)
@@ -68,21 +68,21 @@ func (g *testCluster) start(i int, state string, names ...string) {
 		"--listen-client-urls=https://0.0.0.0:2379", "--listen-metrics-urls=http://127.0.0.1:2381",
 		"--advertise-client-urls=https://" + name + ":2379", "--initial-advertise-peer-urls=https://" + name + ":2380",
 		"--initial-cluster=" + strings.Join(cluster, ","), "--initial-cluster-state=" + state}, g.extraFlags...)
-	g.members[i] = g.machines[i].Start("etcd", func(p *hardware.Process) { Main(p, argv) })
+	g.members[i] = g.machines[i].StartProcess("etcd", func(p *hardware.Process) { Main(p, argv) })
 }
 
 func (g *testCluster) restart(i int) { g.start(i, "new", g.names()...) }
 
 func (g *testCluster) run(d time.Duration) {
 	g.t.Helper()
-	require.NoError(g.t, g.k.RunUntil(g.k.Now().Add(d)))
+	require.NoError(g.t, g.kernel.RunUntil(g.kernel.Now().Add(d)))
 }
 
 func (g *testCluster) server(i int) *Server {
 	if g.members[i] == nil {
 		return nil
 	}
-	s, _ := g.members[i].View().(*Server)
+	s, _ := g.members[i].PublishedView().(*Server)
 	return s
 }
 
@@ -100,14 +100,14 @@ func (g *testCluster) client(names ...string) *Client {
 	for _, n := range names {
 		endpoints = append(endpoints, n+":2379")
 	}
-	c := NewClient(g.operator, ClientConfig{Endpoints: endpoints, KeepAliveTime: 30 * time.Second,
+	c := NewClient(g.clientProcess, ClientConfig{Endpoints: endpoints, KeepAliveTime: 30 * time.Second,
 		KeepAliveTimeout: 10 * time.Second})
 	g.clients = append(g.clients, c)
 	return c
 }
 
-// do sends one request and runs the simulation until it completes.
-func (g *testCluster) do(c *Client, request any, timeout time.Duration) (any, error) {
+// doRequest sends one request and runs the simulation until it completes.
+func (g *testCluster) doRequest(c *Client, request any, timeout time.Duration) (any, error) {
 	g.t.Helper()
 	done := false
 	var response any
@@ -118,19 +118,19 @@ func (g *testCluster) do(c *Client, request any, timeout time.Duration) (any, er
 		done = true
 	})
 	for !done {
-		_, stepErr := g.k.Step()
+		_, stepErr := g.kernel.Step()
 		require.NoError(g.t, stepErr)
 	}
 	return response, err
 }
 
 func (g *testCluster) put(c *Client, key, value string) error {
-	_, err := g.do(c, &PutRequest{Key: []byte(key), Value: []byte(value)}, 5*time.Second)
+	_, err := g.doRequest(c, &PutRequest{Key: []byte(key), Value: []byte(value)}, 5*time.Second)
 	return err
 }
 
 func (g *testCluster) get(c *Client, key string) (string, error) {
-	r, err := g.do(c, &RangeRequest{Key: []byte(key)}, 5*time.Second)
+	r, err := g.doRequest(c, &RangeRequest{Key: []byte(key)}, 5*time.Second)
 	if err != nil {
 		return "", err
 	}

@@ -34,10 +34,10 @@ func (s *Server) health(path string, done func(*HealthResponse)) {
 			return
 		}
 	}
-	switch checks := s.checksAt(at); {
+	switch checks := s.healthChecksForPath(at); {
 	case at == "/version":
 		storage := ""
-		if s.config.minor() >= 6 {
+		if s.config.minorVersion() >= 6 {
 			storage = fmt.Sprintf(`,"storage":%q`, storageVersion(s.config.Version))
 		}
 		done(&HealthResponse{200, fmt.Sprintf(`{"etcdserver":%q,"etcdcluster":%q%s}`, s.config.Version,
@@ -45,20 +45,20 @@ func (s *Server) health(path string, done func(*HealthResponse)) {
 	case at == "/health":
 		s.legacyHealth(values, done)
 	case checks != nil:
-		(&healthEvaluation{server: s, path: at, query: values, checks: checks, done: done}).next()
+		(&healthEvaluation{server: s, path: at, query: values, checks: checks, done: done}).runRemainingChecks()
 	default:
 		done(&HealthResponse{404, "404 page not found\n"})
 	}
 }
 
-// checksAt returns the checks for /livez or /readyz, or the single check named by a subpath. It returns nil for any
+// healthChecksForPath returns the checks for /livez or /readyz, or the single check named by a subpath. It returns nil for any
 // other path.
-func (s *Server) checksAt(path string) (checks []healthCheck) {
+func (s *Server) healthChecksForPath(path string) (checks []healthCheck) {
 	endpoint, name, one := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	switch {
-	case s.livez && endpoint == "livez":
+	case s.hasLivez && endpoint == "livez":
 		checks = livezChecks[:]
-	case s.livez && endpoint == "readyz":
+	case s.hasLivez && endpoint == "readyz":
 		checks = readyzChecks[:]
 	}
 	if !one {
@@ -92,23 +92,23 @@ func versionAtLeast(version string, minor, patch int) bool {
 func (s *Server) legacyHealth(query url.Values, done func(*HealthResponse)) {
 	for _, a := range s.alarms {
 		if !slices.Contains(query["exclude"], a.Alarm.String()) {
-			done(unhealthy("ALARM " + a.Alarm.String()))
+			done(unhealthyResponse("ALARM " + a.Alarm.String()))
 			return
 		}
 	}
 	serializable := query.Get("serializable") == "true"
 	if s.lead == 0 && !serializable {
-		done(unhealthy("RAFT NO LEADER"))
+		done(unhealthyResponse("RAFT NO LEADER"))
 		return
 	}
 	r := &healthEvaluation{server: s, checks: livezChecks[:], done: done}
 	if !serializable {
 		r.checks = legacyHealthChecks[:]
 	}
-	r.next()
+	r.runRemainingChecks()
 }
 
-func unhealthy(reason string) *HealthResponse {
+func unhealthyResponse(reason string) *HealthResponse {
 	return &HealthResponse{503, fmt.Sprintf(`{"health":"false","reason":%q}`, reason) + "\n"}
 }
 
@@ -120,7 +120,7 @@ type healthCheck struct {
 
 var (
 	livezChecks        = [...]healthCheck{{"serializable_read", func(r *healthEvaluation) { r.recordResult(nil) }}}
-	legacyHealthChecks = [...]healthCheck{{"linearizable_read", (*healthEvaluation).read}}
+	legacyHealthChecks = [...]healthCheck{{"linearizable_read", (*healthEvaluation).checkLinearizableRead}}
 	readyzChecks       = [...]healthCheck{
 		{"data_corruption", func(r *healthEvaluation) { r.recordResult(r.server.corruptionError()) }},
 		livezChecks[0],
@@ -155,8 +155,8 @@ type healthEvaluation struct {
 	done        func(*HealthResponse)
 }
 
-// next runs the remaining checks and sends the response after the last one.
-func (r *healthEvaluation) next() {
+// runRemainingChecks runs the remaining checks and sends the response after the last one.
+func (r *healthEvaluation) runRemainingChecks() {
 	for r.current < len(r.checks) && slices.Contains(r.query["exclude"], r.checks[r.current].name) {
 		r.current++
 	}
@@ -170,13 +170,13 @@ func (r *healthEvaluation) next() {
 func (r *healthEvaluation) recordResult(err error) {
 	r.results[r.current] = err
 	r.current++
-	r.next()
+	r.runRemainingChecks()
 }
 
-// read waits for a linearizable read.
-func (r *healthEvaluation) read() {
-	r.readTimeout = r.server.scope.AfterRun(r.server.config.requestTimeout(), "health", r)
-	r.server.reads.enqueue(r)
+// checkLinearizableRead waits for a linearizable read.
+func (r *healthEvaluation) checkLinearizableRead() {
+	r.readTimeout = r.server.scope.ScheduleRunnerAfter(r.server.config.requestTimeout(), "health", r)
+	r.server.linearizableReads.enqueue(r)
 }
 
 // Run handles the timeout of the linearizable read.
@@ -195,7 +195,7 @@ func (r *healthEvaluation) response() *HealthResponse {
 	failed := slices.ContainsFunc(r.results[:], func(err error) bool { return err != nil })
 	if r.path == "" {
 		if failed {
-			return unhealthy("RANGE ERROR:" + r.results[0].Error())
+			return unhealthyResponse("RANGE ERROR:" + r.results[0].Error())
 		}
 		return &HealthResponse{200, `{"health":"true","reason":""}`}
 	}

@@ -56,7 +56,7 @@ func (l *lessor) schedule() {
 	if now := l.server.kernel.Now(); at <= now {
 		at = now.Add(leaseExpiryInterval)
 	}
-	l.timer = l.server.scope.AtRun(at, "lease expiry", l)
+	l.timer = l.server.scope.ScheduleRunnerAt(at, "lease expiry", l)
 }
 
 // Run proposes revoking the leases that have expired.
@@ -179,7 +179,7 @@ func (l *lessor) serveOrForward(request any, done func(any, error)) {
 		})
 		return false
 	}, func() {
-		s.kernel.Because(s.stallCause(s.kernel.Now().Add(-s.config.requestTimeout())))
+		s.kernel.SetCause(s.stallCause(s.kernel.Now().Add(-s.config.requestTimeout())))
 		finish(nil, ErrTimeout)
 	})
 }

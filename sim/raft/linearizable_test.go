@@ -15,14 +15,14 @@ type operation struct {
 	value string
 }
 
-// opHistory records client operations and their results. A write without a response has the return time neverReturned,
+// opHistory records client operations and their results. A write without a response has the return time noReturnTimestamp,
 // since it may take effect at any time or not at all.
 type opHistory []porcupine.Operation
 
-const neverReturned = math.MaxInt64
+const noReturnTimestamp = math.MaxInt64
 
-// registerModel is the porcupine model of a key: a read returns the most recent write.
-var registerModel = porcupine.Model{
+// porcupineRegisterModel is the porcupine model of a key: a read returns the most recent write.
+var porcupineRegisterModel = porcupine.Model{
 	Partition: func(history []porcupine.Operation) (parts [][]porcupine.Operation) {
 		byKey := map[string]int{}
 		for _, op := range history {
@@ -50,7 +50,7 @@ var registerModel = porcupine.Model{
 // linearizable reports whether the operations can be ordered, each between its call and return, so that every read sees
 // the most recent write. The search is exhaustive and has no time limit.
 func (h opHistory) linearizable() bool {
-	return porcupine.CheckOperations(registerModel, h.resolveOpenWrites())
+	return porcupine.CheckOperations(porcupineRegisterModel, h.resolveOpenWrites())
 }
 
 // resolveOpenWrites assigns return times to the writes that got no response, which would otherwise make the search
@@ -66,7 +66,7 @@ func (h opHistory) resolveOpenWrites() (list opHistory) {
 		}
 	}
 	for _, op := range h {
-		if op.Return == neverReturned {
+		if op.Return == noReturnTimestamp {
 			at, read := seen[op.Input.(operation).value]
 			if !read {
 				continue
@@ -97,13 +97,13 @@ func TestCheckerRejectsNonLinearizableHistories(t *testing.T) {
 		"a stale read":               {false, opHistory{write("a", 0, 10), write("b", 20, 30), read("a", 40, 50)}},
 		"a lost write":               {false, opHistory{write("a", 0, 10), read("", 20, 30)}},
 		"reads that go back":         {false, opHistory{write("a", 0, 100), read("a", 10, 20), read("", 30, 40)}},
-		"unanswered, happened late":  {true, opHistory{write("a", 0, neverReturned), read("", 10, 20), read("a", 30, 40)}},
-		"unanswered, never happened": {true, opHistory{write("a", 0, neverReturned), read("", 10, 20)}},
-		"unanswered, then undone":    {false, opHistory{write("a", 0, neverReturned), read("a", 10, 20), read("", 30, 40)}},
-		"read before it was written": {false, opHistory{read("a", 0, 10), write("a", 20, neverReturned)}},
+		"unanswered, happened late":  {true, opHistory{write("a", 0, noReturnTimestamp), read("", 10, 20), read("a", 30, 40)}},
+		"unanswered, never happened": {true, opHistory{write("a", 0, noReturnTimestamp), read("", 10, 20)}},
+		"unanswered, then undone":    {false, opHistory{write("a", 0, noReturnTimestamp), read("a", 10, 20), read("", 30, 40)}},
+		"read before it was written": {false, opHistory{read("a", 0, 10), write("a", 20, noReturnTimestamp)}},
 		"a value that nobody wrote":  {false, opHistory{read("x", 0, 10)}},
 		"unanswered, and a stale read after it": {false,
-			opHistory{write("a", 0, 5), write("b", 6, neverReturned), read("b", 10, 20), read("a", 30, 40)}},
+			opHistory{write("a", 0, 5), write("b", 6, noReturnTimestamp), read("b", 10, 20), read("a", 30, 40)}},
 	} {
 		for i := range c.history {
 			c.history[i].ClientId = i

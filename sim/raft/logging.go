@@ -14,15 +14,15 @@ import (
 
 // memberLog is a member's logger. It is used rarely: heartbeats and writes log nothing.
 type memberLog struct {
-	process *hardware.Process
-	minor   int                 // the minor etcd version, such as 6 for v3.6
-	journal bool                // the member was started by systemd
-	sink    func(*logline.Line) // if set, receives the lines instead of the process's log
+	process      *hardware.Process
+	minorVersion int                 // the minor etcd version, such as 6 for v3.6
+	underSystemd bool                // the member was started by systemd
+	sink         func(*logline.Line) // if set, receives the lines instead of the process's log
 }
 
 // add logs a line. fields holds alternating names and values, and must not be modified afterward.
 func (l *memberLog) add(level, caller, message string, fields ...any) {
-	line := &logline.Line{At: l.process.Machine().Clock().Now(), Minor: l.minor, Journal: l.journal, Level: level,
+	line := &logline.Line{At: l.process.Machine().Clock().Now(), EtcdMinorVersion: l.minorVersion, UnderSystemd: l.underSystemd, Level: level,
 		Caller: caller, Message: message, Fields: fields}
 	if l.sink != nil {
 		l.sink(line)
@@ -46,9 +46,9 @@ type raftPanic struct{ text string }
 // formatted.
 type raftLogger struct{ log *memberLog }
 
-// raftCallerLines maps message substrings to the line in raft.go (go.etcd.io/raft v3.6.0) that logs them. The first
+// raftLogSourceLines maps message substrings to the line in raft.go (go.etcd.io/raft v3.6.0) that logs them. The first
 // match wins.
-var raftCallerLines = [...]struct{ words, line string }{
+var raftLogSourceLines = [...]struct{ words, line string }{
 	{"newRaft", "493"}, {"became follower", "897"}, {"became candidate", "912"}, {"became pre-candidate", "930"},
 	{"became leader", "970"}, {"is starting a new election", "988"}, {"request to %x", "1064"},
 	{"received %s rejection", "1079"}, {"received %s from", "1077"}, {"lease is not expired", "1101"},
@@ -61,7 +61,7 @@ var raftCallerLines = [...]struct{ words, line string }{
 
 func (r raftLogger) add(level, format string, v ...any) {
 	caller := "v3@v3.6.0/raft.go"
-	for _, l := range raftCallerLines {
+	for _, l := range raftLogSourceLines {
 		if strings.Contains(format, l.words) {
 			caller += ":" + l.line
 			break
@@ -90,9 +90,9 @@ func (s *Server) formatAttributes() string {
 	return fmt.Sprintf("{Name:%s ClientURLs:%v}", s.config.Name, s.config.AdvertiseClientURLs)
 }
 
-// logLeader logs a leader change or the loss of the leader, as raft.Node does (raft node.go, v3.6).
-func (s *Server) logLeader(oldLeader uint64) {
-	term := s.node.BasicStatus().Term
+// logLeaderChange logs a leader change or the loss of the leader, as raft.Node does (raft node.go, v3.6).
+func (s *Server) logLeaderChange(oldLeader uint64) {
+	term := s.raftNode.BasicStatus().Term
 	switch {
 	case s.lead == oldLeader:
 	case s.lead == 0:
@@ -105,23 +105,23 @@ func (s *Server) logLeader(oldLeader uint64) {
 	}
 }
 
-// emit emits a trace event about this member.
-func (s *Server) emit(level sim.Level, reason, message string) sim.EventID {
+// emitTraceEvent emits a trace event about this member.
+func (s *Server) emitTraceEvent(level sim.Level, reason, message string) sim.EventID {
 	return s.scope.Emit(sim.Event{Level: level, Reason: reason, Object: "etcdmember/" + s.config.Name, Message: message})
 }
 
 // logLateHeartbeat logs etcd's warning for a leader that has sent no heartbeat for more than two intervals
 // (etcdserver/raft.go processMessages).
 func (s *Server) logLateHeartbeat(after time.Duration) {
-	for _, x := range s.peers.list {
+	for _, x := range s.peers.peers {
 		s.log.warn("etcdserver/raft.go:387", "leader failed to send out heartbeat on time; took too long, leader is "+
-			"overloaded likely from slow disk", "to", logline.ID(x.id), "heartbeat-interval", s.config.Heartbeat,
-			"expected-duration", 2*s.config.Heartbeat, "exceeded-duration", after-2*s.config.Heartbeat)
+			"overloaded likely from slow disk", "to", logline.FormatID(x.id), "heartbeat-interval", s.config.HeartbeatInterval,
+			"expected-duration", 2*s.config.HeartbeatInterval, "exceeded-duration", after-2*s.config.HeartbeatInterval)
 	}
 }
 
-// roundTrippers names the two transports that each have a prober: one for snapshots and one for all other messages.
-var roundTrippers = [...]string{"ROUND_TRIPPER_SNAPSHOT", "ROUND_TRIPPER_RAFT_MESSAGE"}
+// roundTripperNames names the two transports that each have a prober: one for snapshots and one for all other messages.
+var roundTripperNames = [...]string{"ROUND_TRIPPER_SNAPSHOT", "ROUND_TRIPPER_RAFT_MESSAGE"}
 
 // clockDrift returns how far this member's clock is ahead of a peer's; it is negative if the peer is ahead. In etcd,
 // each response to rafthttp's prober carries the peer's time (github.com/xiang90/probing, status.go). ksim sends no
@@ -138,41 +138,41 @@ func (p *peerTransport) clockDrift(x *peer) time.Duration {
 	return 0
 }
 
-// logProbe logs any warnings that the peer's prober would log at the given time.
-func (s *Server) logProbe(x *peer, now sim.Time) {
+// logPeerProbeWarnings logs any warnings that the peer's prober would log at the given time.
+func (s *Server) logPeerProbeWarnings(x *peer, now sim.Time) {
 	if x.activeSince < 0 && now.Sub(x.lastProbeWarning) >= probeWarningInterval {
 		x.lastProbeWarning = now
-		s.logUnhealthy(x)
+		s.logUnhealthyPeer(x)
 	}
-	if drift := s.peers.clockDrift(x); drift > time.Second && now.Sub(x.lastDriftWarning) >= driftWarningInterval {
+	if drift := s.peers.clockDrift(x); drift > time.Second && now.Sub(x.lastDriftWarning) >= clockDriftWarningInterval {
 		x.lastDriftWarning = now
-		s.logDrift(x, drift)
+		s.logClockDrift(x, drift)
 	}
 }
 
-// logDrift logs the prober's warning for a peer whose clock is more than a second behind
+// logClockDrift logs the prober's warning for a peer whose clock is more than a second behind
 // (api/rafthttp/probing_status.go).
-func (s *Server) logDrift(x *peer, drift time.Duration) {
-	for _, tripper := range roundTrippers {
+func (s *Server) logClockDrift(x *peer, drift time.Duration) {
+	for _, tripper := range roundTripperNames {
 		s.log.warn("rafthttp/probing_status.go:82", "prober found high clock drift", "round-tripper-name", tripper,
-			"remote-peer-id", logline.ID(x.id), "clock-drift", drift, "rtt", 2*time.Millisecond)
+			"remote-peer-id", logline.FormatID(x.id), "clock-drift", drift, "rtt", 2*time.Millisecond)
 	}
 }
 
-// logUnhealthy logs the prober's warning for an unreachable peer (api/rafthttp/probing_status.go).
-func (s *Server) logUnhealthy(x *peer) {
+// logUnhealthyPeer logs the prober's warning for an unreachable peer (api/rafthttp/probing_status.go).
+func (s *Server) logUnhealthyPeer(x *peer) {
 	if x.dialError == nil {
 		return
 	}
-	for _, tripper := range roundTrippers {
+	for _, tripper := range roundTripperNames {
 		s.log.warn("rafthttp/probing_status.go:68", "prober detected unhealthy status", "round-tripper-name", tripper,
-			"remote-peer-id", logline.ID(x.id), "rtt", time.Duration(0), "error", x.dialError.Error())
+			"remote-peer-id", logline.FormatID(x.id), "rtt", time.Duration(0), "error", x.dialError.Error())
 	}
 }
 
-// logStopped logs the messages that etcd writes when it disconnects from a peer (api/rafthttp/peer.go stop).
-func (s *Server) logStopped(x *peer) {
-	own, id := logline.ID(s.id), logline.ID(x.id)
+// logPeerStopped logs the messages that etcd writes when it disconnects from a peer (api/rafthttp/peer.go stop).
+func (s *Server) logPeerStopped(x *peer) {
+	own, id := logline.FormatID(s.id), logline.FormatID(x.id)
 	s.log.info("rafthttp/peer.go:316", "stopping remote peer", "remote-peer-id", id)
 	for _, stream := range [...]string{streamMsgApp, "stream Message"} {
 		if x.activeSince >= 0 {
@@ -196,7 +196,7 @@ func (s *Server) logRequest(call *serverCall, took time.Duration, failed bool) {
 	case *PutRequest:
 		method, content = "Put", fmt.Sprintf("key:%q value_size:%d ", r.Key, len(r.Value))
 	case *RangeRequest:
-		method, content = "Range", rangeText(r)
+		method, content = "Range", formatRangeRequest(r)
 	case *DeleteRangeRequest:
 		method, content = "DeleteRange", fmt.Sprintf("key:%q ", r.Key)
 	case *TxnRequest:
@@ -210,22 +210,22 @@ func (s *Server) logRequest(call *serverCall, took time.Duration, failed bool) {
 	}
 	began := s.process.Machine().Clock().Now().Add(-took).UTC().Format("2006-01-02T15:04:05.000000Z")
 	s.log.warn("v3rpc/interceptor.go:202", "request stats", "start time", began, "time spent", took, "remote",
-		call.conn.conn.Remote(), "response type", "/etcdserverpb.KV/"+method, "request count", 1, "request size",
+		call.conn.conn.RemoteName(), "response type", "/etcdserverpb.KV/"+method, "request count", 1, "request size",
 		len(content), "response count", answers, "response size", 28*answers, "request content", content)
 }
 
 // logIfSlow logs a call that is ending now if it was slow. A read's duration includes its wait for the leader
 // (etcdserver/txn/util.go).
 func (c *serverCall) logIfSlow(err error) {
-	s := c.conn.serving.server
-	took := s.kernel.Now().Sub(c.began)
-	if took <= slowApply {
+	s := c.conn.rpcServer.server
+	took := s.kernel.Now().Sub(c.startedAt)
+	if took <= slowApplyThreshold {
 		return
 	}
 	if r, ok := c.request.(*RangeRequest); ok {
-		s.logTooLong(took, "read-only range ", rangeText(r), err)
+		s.logApplyTookTooLong(took, "read-only range ", formatRangeRequest(r), err)
 	}
-	if took > slowRequest {
+	if took > slowRequestThreshold {
 		s.logRequest(c, took, err != nil)
 	}
 }
@@ -234,20 +234,20 @@ func (c *serverCall) logIfSlow(err error) {
 // starts timing them only after that wait.
 func (s *Server) logSlowApply(e *pb.Entry, took time.Duration) {
 	if e.GetType() == pb.EntryNormal && len(e.Data) > 0 && e.GetIndex() > s.applied {
-		id, _ := s.entries.decode(e.GetIndex(), e.Data)
-		s.logTooLong(took, "", fmt.Sprintf("header:<ID:%d > ", id), nil)
+		id, _ := s.decodedEntries.decode(e.GetIndex(), e.Data)
+		s.logApplyTookTooLong(took, "", fmt.Sprintf("header:<ID:%d > ", id), nil)
 	}
 }
 
-func (s *Server) logTooLong(took time.Duration, prefix, request string, err error) {
-	fields := []any{"took", took, "expected-duration", slowApply, "prefix", prefix, "request", request, "response", ""}
+func (s *Server) logApplyTookTooLong(took time.Duration, prefix, request string, err error) {
+	fields := []any{"took", took, "expected-duration", slowApplyThreshold, "prefix", prefix, "request", request, "response", ""}
 	if err != nil {
 		fields = append(fields, "error", err.Error())
 	}
 	s.log.warn("txn/util.go:93", "apply request took too long", fields...)
 }
 
-func rangeText(r *RangeRequest) string {
+func formatRangeRequest(r *RangeRequest) string {
 	text := fmt.Sprintf("key:%q ", r.Key)
 	if len(r.RangeEnd) > 0 {
 		text += fmt.Sprintf("range_end:%q ", r.RangeEnd)

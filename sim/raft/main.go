@@ -35,11 +35,11 @@ func MainWithLogSink(p *hardware.Process, argv []string, sink func(*logline.Line
 		return
 	}
 	missing := config.resolveHostPaths(p)
-	log.minor, log.journal = config.minor(), sink == nil && !p.Contained()
-	s.config, s.livez = config, hasLivez(config.Version)
+	log.minorVersion, log.underSystemd = config.minorVersion(), sink == nil && !p.InContainer()
+	s.config, s.hasLivez = config, hasLivez(config.Version)
 	if err != nil {
 		log.warn("etcdmain/etcd.go:66", "failed to verify flags", "error", err.Error())
-		if err == errUnsetAdvertise {
+		if err == errNoAdvertiseClientURLs {
 			log.warn("etcdmain/etcd.go:69", "advertise client URLs are not set", "error", err.Error())
 		}
 		p.Exit(1, err.Error())
@@ -48,12 +48,12 @@ func MainWithLogSink(p *hardware.Process, argv []string, sink func(*logline.Line
 	p.AddDependency(s.stallCause)
 	log.info("embed/etcd.go:323", "starting an etcd server", config.startupLogFields()...)
 	if missing != nil {
-		s.fatal(discoveryFailed, missing)
+		s.fatal(discoveryFailedMessage, missing)
 		return
 	}
 	p.Go("bootstrap", func(proc *sim.Proc) {
 		if err := s.bootstrap(proc); err != nil {
-			s.fatal(discoveryFailed, err)
+			s.fatal(discoveryFailedMessage, err)
 		}
 	})
 }
@@ -83,7 +83,7 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 	if err != nil {
 		return fmt.Errorf("error setting up initial cluster: %w", err)
 	}
-	if err := s.verifyInitial(initial); err != nil {
+	if err := s.verifyInitialCluster(initial); err != nil {
 		return err
 	}
 	known, clusterErr := s.initialCluster(p, initial)
@@ -99,21 +99,21 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 	}
 	s.wal.log.Replace(s.wal.log.Records()) // etcd syncs a new WAL before renaming it into place
 	s.raftLog = newRaftLog()
-	s.store = mvcc.NewShared(versionsOf(s.kernel))
-	s.peers.initial, s.joined = known.members, !s.config.NewCluster
+	s.store = mvcc.NewShared(sharedHistoryOf(s.kernel))
+	s.peers.initialMembers, s.joinedExistingCluster = known.members, !s.config.NewCluster
 	return s.start(walContent{}, s.config.NewCluster)
 }
 
-type versionsKey struct{}
+type sharedHistoryKey struct{}
 
-// versionsOf returns the key versions that all members of a simulation share, since they are identical on every member.
-func versionsOf(k *sim.Kernel) *mvcc.SharedHistory {
-	return k.Memo(versionsKey{}, func() any { return mvcc.NewSharedHistory() }).(*mvcc.SharedHistory)
+// sharedHistoryOf returns the key versions that all members of a simulation share, since they are identical on every member.
+func sharedHistoryOf(k *sim.Kernel) *mvcc.SharedHistory {
+	return k.Memoize(sharedHistoryKey{}, func() any { return mvcc.NewSharedHistory() }).(*mvcc.SharedHistory)
 }
 
-// verifyInitial validates the initial cluster flags, like etcd's VerifyBootstrap and advertiseMatchesCluster
+// verifyInitialCluster validates the initial cluster flags, like etcd's VerifyBootstrap and advertiseMatchesCluster
 // (config/config.go).
-func (s *Server) verifyInitial(initial map[string][]string) error {
+func (s *Server) verifyInitialCluster(initial map[string][]string) error {
 	mine := initial[s.config.Name]
 	if mine == nil {
 		return fmt.Errorf("couldn't find local name %q in the initial cluster configuration", s.config.Name)
@@ -153,7 +153,7 @@ func (s *Server) initialCluster(p *sim.Proc, initial map[string][]string) (*memb
 		return nil, fmt.Errorf("cannot fetch cluster info from peer urls: could not retrieve cluster information from " +
 			"the given URLs")
 	}
-	known, err := assignIDs(initial, remote)
+	known, err := assignMemberIDs(initial, remote)
 	if err != nil {
 		return nil, fmt.Errorf("error validating peerURLs {ClusterID:%x Members:[%s] RemovedMemberIDs:[]}: %w", remote.id,
 			describeMembers(remote), err)
@@ -172,8 +172,8 @@ func (s *Server) fetchCluster(p *sim.Proc, initial map[string][]string, timeout 
 	sort.Strings(urls)
 	for _, url := range urls {
 		answer := sim.NewFuture[any]()
-		postTo(s.process, url, timeout, &membersRequest{}, answer.Resolve)
-		got, err := answer.Await(p, sim.Forever)
+		postToPeerURL(s.process, url, timeout, &membersRequest{}, answer.Resolve)
+		got, err := answer.Await(p, sim.NoTimeout)
 		if a, ok := got.(*membersResponse); ok && err == nil {
 			return a.cluster
 		}
@@ -186,7 +186,7 @@ func (s *Server) restart(db *Database) error {
 	s.log.info("etcdmain/etcd.go:107", "server has already been initialized", "data-dir", s.config.DataDir, "dir-type",
 		"member")
 	s.raftLog = newRaftLog()
-	s.store = mvcc.NewShared(versionsOf(s.kernel))
+	s.store = mvcc.NewShared(sharedHistoryOf(s.kernel))
 	base := uint64(0)
 	if db != nil {
 		base = db.index
@@ -213,8 +213,8 @@ func (s *Server) restart(db *Database) error {
 	if s.config.ForceNewCluster {
 		s.forceNewCluster()
 	} else {
-		s.log.info("etcdserver/bootstrap.go:599", "restarting local member", "cluster-id", logline.ID(s.cluster.id),
-			"local-member-id", logline.ID(s.id), "commit-index", s.committed)
+		s.log.info("etcdserver/bootstrap.go:599", "restarting local member", "cluster-id", logline.FormatID(s.cluster.id),
+			"local-member-id", logline.FormatID(s.id), "commit-index", s.committed)
 	}
 	return s.start(content, false)
 }
@@ -258,58 +258,58 @@ func (s *Server) forceNewCluster() {
 	s.committed = s.raftLog.lastIndex()
 	s.raftLog.hardState = newHardState(state.GetTerm(), state.GetVote(), s.committed)
 	s.wal.rewrite(&walMetadata{s.id, s.cluster.id}, s.raftLog.entries, s.raftLog.hardState)
-	s.log.info("etcdserver/bootstrap.go:591", "forcing restart member", "cluster-id", logline.ID(s.cluster.id),
-		"local-member-id", logline.ID(s.id), "commit-index", s.committed)
+	s.log.info("etcdserver/bootstrap.go:591", "forcing restart member", "cluster-id", logline.FormatID(s.cluster.id),
+		"local-member-id", logline.FormatID(s.id), "commit-index", s.committed)
 }
 
 // start opens the ports and starts raft.
 func (s *Server) start(content walContent, bootstrap bool) (err error) {
 	s.peers.server = s
 	s.proposals = proposalTracker{server: s}
-	s.entries = entryCacheOf(s.kernel)
+	s.decodedEntries = entryCacheOf(s.kernel)
 	s.onSynced = s.onWALSynced
-	s.reads.server = s
+	s.linearizableReads.server = s
 	s.watches.server = s
-	s.serving.server = s
+	s.rpcServer.server = s
 	s.lessor = lessor{server: s, expiry: map[int64]sim.Time{}}
 	s.raftLog.snapshot = func() *pb.Snapshot { return &pb.Snapshot{Metadata: s.database().metadata()} }
 	if err := s.listen(); err != nil {
 		return err
 	}
 	defer s.recoverRaftPanic()
-	s.node, err = etcdraft.NewRawNode(&etcdraft.Config{ID: s.id, ElectionTick: s.config.electionTicks(), HeartbeatTick: 1,
+	s.raftNode, err = etcdraft.NewRawNode(&etcdraft.Config{ID: s.id, ElectionTick: s.config.electionTicks(), HeartbeatTick: 1,
 		Storage: s.raftLog, Applied: s.applied, MaxSizePerMsg: maxSizePerMessage, MaxInflightMsgs: maxInflightMsgs,
 		CheckQuorum: true, PreVote: s.config.PreVote, Logger: raftLogger{s.log}})
 	if err != nil {
 		return err
 	}
-	s.electionTimer = newElectionTimer(s.node, s.kernel, s.id)
-	s.process.Publish(s)
-	s.process.OnTerm(s.terminate)
+	s.electionTimer = newElectionTimer(s.raftNode, s.kernel, s.id)
+	s.process.PublishView(s)
+	s.process.OnSIGTERM(s.terminate)
 	if bootstrap {
-		if err := s.node.Bootstrap(s.bootstrapPeers()); err != nil {
+		if err := s.raftNode.Bootstrap(s.bootstrapPeers()); err != nil {
 			return err
 		}
 	}
-	s.startEvent = s.emit(sim.Detail, "MemberStarted", "")
+	s.startEvent = s.emitTraceEvent(sim.LevelDetail, "MemberStarted", "")
 	s.peers.update()
 	// Give each member a random tick phase. Otherwise members on machines that were powered on together would tick, and
 	// campaign, at exactly the same instants forever.
-	phase := s.scope.Rand("etcd/"+s.process.Machine().Name).Between(0, s.config.Heartbeat)
+	phase := s.scope.Rand("etcd/"+s.process.Machine().Name).Between(0, s.config.HeartbeatInterval)
 	s.quiescence.server = s
-	s.quiescence.timer = s.scope.AfterRun(phase, "raft tick", s)
-	s.advance()
+	s.quiescence.timer = s.scope.ScheduleRunnerAfter(phase, "raft tick", s)
+	s.processPendingReadys()
 	if s.scope.Alive() {
 		s.adjustTicks(0)
-		s.publish()
+		s.publishMemberAttributes()
 	}
 	return nil
 }
 
 func (s *Server) bootstrapPeers() []etcdraft.Peer {
 	var list []etcdraft.Peer
-	for _, m := range s.peers.initial {
-		list = append(list, etcdraft.Peer{ID: m.ID, Context: encodeContext(memberContext{Member: *m})})
+	for _, m := range s.peers.initialMembers {
+		list = append(list, etcdraft.Peer{ID: m.ID, Context: encodeConfChangeContext(confChangeContext{Member: *m})})
 	}
 	return list
 }
@@ -335,11 +335,11 @@ func (s *Server) listen() error {
 			continue
 		}
 		opened[port] = true
-		l, err := s.process.Listen(port, s.serving.accept)
+		l, err := s.process.Listen(port, s.rpcServer.accept)
 		if err != nil {
 			return err
 		}
-		s.serving.listeners = append(s.serving.listeners, l)
+		s.rpcServer.listeners = append(s.rpcServer.listeners, l)
 	}
 	for _, u := range s.config.ListenMetricsURLs {
 		_, port, err := hardware.SplitAddress(u)
@@ -354,14 +354,14 @@ func (s *Server) listen() error {
 		if err != nil {
 			return err
 		}
-		s.serving.metrics = append(s.serving.metrics, m)
+		s.rpcServer.metrics = append(s.rpcServer.metrics, m)
 	}
 	return nil
 }
 
 // adjustTicks brings the first election forward once peers are connected (EtcdServer.adjustTicks).
 func (s *Server) adjustTicks(polls int) {
-	members := max(len(s.cluster.members), len(s.peers.initial))
+	members := max(len(s.cluster.members), len(s.peers.initialMembers))
 	if members <= 1 {
 		s.advanceTicks(s.config.electionTicks() - 1)
 		return
@@ -371,7 +371,7 @@ func (s *Server) adjustTicks(polls int) {
 	}
 	s.scope.After(adjustTicksInterval, "adjust ticks", func() {
 		active := 0
-		for _, x := range s.peers.list {
+		for _, x := range s.peers.peers {
 			if x.activeSince >= 0 {
 				active++
 			}
@@ -390,22 +390,22 @@ const adjustTicksInterval = 50 * time.Millisecond
 func (s *Server) advanceTicks(n int) {
 	defer s.recoverRaftPanic()
 	for range n {
-		s.node.Tick()
+		s.raftNode.Tick()
 	}
-	s.advance()
+	s.processPendingReadys()
 }
 
 // publishRetryDelay is the delay after a publish attempt that was rejected immediately. The value is arbitrary.
 const publishRetryDelay = 100 * time.Millisecond
 
-// publish publishes the member's attributes through raft. The member starts serving clients once that entry is applied.
-func (s *Server) publish() {
+// publishMemberAttributes publishes the member's attributes through raft. The member starts serving clients once that entry is applied.
+func (s *Server) publishMemberAttributes() {
 	attributes := &memberAttributes{s.id, s.config.Name, s.config.AdvertiseClientURLs}
 	began := s.kernel.Now()
 	s.propose(attributes, responderFunc(func(_ any, err error) {
 		if err != nil {
 			s.log.warn("etcdserver/server.go:1844", "failed to publish local member to cluster through raft",
-				"local-member-id", logline.ID(s.id), "local-member-attributes", s.formatAttributes(), "publish-timeout",
+				"local-member-id", logline.FormatID(s.id), "local-member-attributes", s.formatAttributes(), "publish-timeout",
 				s.config.requestTimeout(), "error", err.Error())
 			// etcd retries immediately. Some rejections take no virtual time, such as one from a leader that is transferring
 			// leadership, so without a delay the clock would never advance.
@@ -413,21 +413,21 @@ func (s *Server) publish() {
 			if s.kernel.Now() == began {
 				pause = publishRetryDelay
 			}
-			s.scope.After(pause, "publish", s.publish)
+			s.scope.After(pause, "publish", s.publishMemberAttributes)
 			return
 		}
 		s.log.info("etcdserver/server.go:1834", "published local member to cluster through raft", "local-member-id",
-			logline.ID(s.id), "local-member-attributes", s.formatAttributes(), "cluster-id", logline.ID(s.cluster.id),
+			logline.FormatID(s.id), "local-member-attributes", s.formatAttributes(), "cluster-id", logline.FormatID(s.cluster.id),
 			"publish-timeout", s.config.requestTimeout())
-		if s.serving.ready {
+		if s.rpcServer.ready {
 			return
 		}
 		s.log.info("embed/serve.go:139", "ready to serve client requests")
-		s.serving.open()
+		s.rpcServer.open()
 		// the cause is the election if the member waited for one, and otherwise its own start
-		s.kernel.Because(max(s.kernel.Cause(), s.startEvent))
-		s.emit(sim.Story, "MemberReady", s.config.Name+" serves clients")
-		s.process.Changed()
+		s.kernel.SetCause(max(s.kernel.Cause(), s.startEvent))
+		s.emitTraceEvent(sim.LevelStory, "MemberReady", s.config.Name+" serves clients")
+		s.process.NotifyViewChanged()
 	}))
 }
 
@@ -447,10 +447,10 @@ func (s *Server) terminate() {
 	s.stopping = true
 	s.log.info("osutil/interrupt_unix.go:65", "received signal; shutting down", "signal", "terminated")
 	s.log.info("embed/etcd.go:426", "closing etcd server", s.config.shutdownLogFields()...)
-	s.emit(sim.Story, "MemberStopping", s.config.Name+" was told to stop and is draining its clients")
-	s.serving.drain(func() {
+	s.emitTraceEvent(sim.LevelStory, "MemberStopping", s.config.Name+" was told to stop and is draining its clients")
+	s.rpcServer.drain(func() {
 		finish := func() {
-			s.emit(sim.Story, "MemberStopped", s.config.Name+" has stopped")
+			s.emitTraceEvent(sim.LevelStory, "MemberStopped", s.config.Name+" has stopped")
 			s.log.info("embed/etcd.go:428", "closed etcd server", s.config.shutdownLogFields()...)
 			s.saveOnStop()
 			s.process.Exit(0, "terminated")
@@ -459,7 +459,7 @@ func (s *Server) terminate() {
 			finish()
 			return
 		}
-		to := s.longestConnected()
+		to := s.longestConnectedPeer()
 		if to == 0 {
 			finish()
 			return

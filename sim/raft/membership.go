@@ -57,11 +57,11 @@ func parseInitialCluster(list string) (map[string][]string, error) {
 
 // membership is a member's view of the cluster's members, like etcd's RaftCluster.
 type membership struct {
-	id      uint64 // the cluster ID
-	members memberList
-	removed map[uint64]bool
-	version string // the cluster version
-	changes int
+	id          uint64 // the cluster ID
+	members     memberList
+	removed     map[uint64]bool
+	version     string // the cluster version
+	changeCount int
 }
 
 func newMembership() *membership { return &membership{removed: map[uint64]bool{}} }
@@ -209,9 +209,9 @@ func (c *membership) checkAdd(m *Member, maxLearners int) error {
 	return nil
 }
 
-// assignIDs matches the locally configured members to those of an existing cluster by peer URL, and adopts their IDs
+// assignMemberIDs matches the locally configured members to those of an existing cluster by peer URL, and adopts their IDs
 // (ValidateClusterAndAssignIDs).
-func assignIDs(local map[string][]string, existing *membership) (*membership, error) {
+func assignMemberIDs(local map[string][]string, existing *membership) (*membership, error) {
 	if len(local) != len(existing.members) {
 		return nil, errors.New("member count is unequal")
 	}

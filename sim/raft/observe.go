@@ -16,7 +16,7 @@ import (
 // DatabaseInUse reports whether a member running on m has locked the database file at path.
 func DatabaseInUse(m *hardware.Machine, path string) bool {
 	for _, p := range m.Processes() {
-		if s, ok := p.View().(*Server); ok && s.config.dbPath() == path {
+		if s, ok := p.PublishedView().(*Server); ok && s.config.dbPath() == path {
 			return true
 		}
 	}
@@ -48,7 +48,7 @@ func (s *Server) Role() string {
 // ElectionTimeout returns how long the member waits to hear from a leader before it campaigns. It is randomized for
 // each term.
 func (s *Server) ElectionTimeout() time.Duration {
-	return time.Duration(*s.electionTimer.randomized) * s.config.Heartbeat
+	return time.Duration(*s.electionTimer.randomizedTimeout) * s.config.HeartbeatInterval
 }
 
 // ElectionDeadline returns when the member will campaign unless it hears from a leader first. It is 0 while heartbeats
@@ -61,11 +61,11 @@ func (s *Server) updateElectionDeadline() {
 	var deadline sim.Time
 	hears := *s.electionTimer.state == etcdraft.StateFollower && *s.electionTimer.elapsed <= maxQuietTicks
 	if !s.isLeader() && !s.isLearner() && !hears {
-		deadline = s.tickedAt.Add(time.Duration(s.electionTimer.ticksLeft()) * s.config.Heartbeat)
+		deadline = s.tickedAt.Add(time.Duration(s.electionTimer.ticksLeft()) * s.config.HeartbeatInterval)
 	}
 	if deadline != s.electionDeadline {
 		s.electionDeadline = deadline
-		s.process.Changed()
+		s.process.NotifyViewChanged()
 	}
 }
 
@@ -107,7 +107,7 @@ func (s *Server) Alarm() string {
 func (s *Server) Members() []Member { return s.cluster.list() }
 
 // MembersChanged returns how many times the member list has changed since the member started.
-func (s *Server) MembersChanged() int { return s.cluster.changes }
+func (s *Server) MembersChanged() int { return s.cluster.changeCount }
 
 // EachMember calls do for each known member, in ID order. do must not modify the member.
 func (s *Server) EachMember(do func(*Member)) {
@@ -117,7 +117,7 @@ func (s *Server) EachMember(do func(*Member)) {
 }
 
 // Serving reports whether the member is serving clients.
-func (s *Server) Serving() bool { return s.serving.ready && !s.serving.draining }
+func (s *Server) Serving() bool { return s.rpcServer.ready && !s.rpcServer.draining }
 
 // LeaderChanges returns how many leaders the member has seen.
 func (s *Server) LeaderChanges() int { return s.leaderChanges }

@@ -19,10 +19,10 @@ import (
 // member's messages from the connection, so each pair has two streams. While a stream is down, messages are posted
 // through the pipeline. Leaves out: the separate version 2 message stream.
 type peerTransport struct {
-	server  *Server
-	list    []*peer    // the peers, sorted by ID
-	initial memberList // members known at startup, used until the raft log provides the membership
-	remotes []*peer    // senders that are not known members; see route
+	server         *Server
+	peers          []*peer    // the peers, sorted by ID
+	initialMembers memberList // members known at startup, used until the raft log provides the membership
+	remotes        []*peer    // senders that are not known members; see route
 }
 
 // peer is the connection state for one other member.
@@ -30,11 +30,11 @@ type peer struct {
 	id               uint64
 	urls             []string
 	nextURL          int            // index of the URL to dial next
-	in               *hardware.Conn // the stream that we dialed, on which the peer sends to us
-	out              *hardware.Conn // the stream that the peer dialed, on which we send to it
+	inboundConn      *hardware.Conn // the stream that we dialed, on which the peer sends to us
+	outboundConn     *hardware.Conn // the stream that the peer dialed, on which we send to it
 	dialing          bool
 	cancel           func()
-	retry            sim.Timer
+	redialTimer      sim.Timer
 	leaving          bool     // the peer was removed from the cluster and is about to be dropped
 	dropped          bool     // the peer has been dropped
 	activeSince      sim.Time // when both streams became established; -1 if either is down
@@ -101,7 +101,7 @@ type (
 		response any
 		err      error
 	}
-	postAck struct{}
+	peerPostAck struct{}
 )
 
 var linkHeartbeatMessage = &linkHeartbeat{}
@@ -111,7 +111,7 @@ func (p *peerTransport) update() {
 	s := p.server
 	known := s.cluster.members
 	if len(known) == 0 {
-		known = p.initial
+		known = p.initialMembers
 	}
 	for _, m := range known {
 		if m.ID == s.id || s.cluster.removed[m.ID] {
@@ -123,7 +123,7 @@ func (p *peerTransport) update() {
 		}
 		p.add(&peer{id: m.ID, urls: m.PeerURLs, activeSince: -1})
 	}
-	for _, x := range p.list {
+	for _, x := range p.peers {
 		if s.cluster.removed[x.id] && !x.leaving {
 			// Defer the removal until the current messages are sent, so that the removed member learns that its removal is
 			// committed.
@@ -135,7 +135,7 @@ func (p *peerTransport) update() {
 
 // find returns the peer with the given ID, or nil if there is none.
 func (p *peerTransport) find(id uint64) *peer {
-	for _, x := range p.list {
+	for _, x := range p.peers {
 		if x.id == id {
 			return x
 		}
@@ -144,23 +144,23 @@ func (p *peerTransport) find(id uint64) *peer {
 }
 
 func (p *peerTransport) add(x *peer) {
-	p.list = append(p.list, x)
-	p.server.log.info("rafthttp/transport.go:317", "added remote peer", "local-member-id", logline.ID(p.server.id),
-		"remote-peer-id", logline.ID(x.id), "remote-peer-urls", x.urls)
-	sort.Slice(p.list, func(i, j int) bool { return p.list[i].id < p.list[j].id })
+	p.peers = append(p.peers, x)
+	p.server.log.info("rafthttp/transport.go:317", "added remote peer", "local-member-id", logline.FormatID(p.server.id),
+		"remote-peer-id", logline.FormatID(x.id), "remote-peer-urls", x.urls)
+	sort.Slice(p.peers, func(i, j int) bool { return p.peers[i].id < p.peers[j].id })
 	p.dial(x)
 }
 
 // remove drops a peer. Its connections are closed after a delay, so that it can still learn of its removal.
 func (p *peerTransport) remove(x *peer) {
 	x.dropped = true
-	p.list = slices.DeleteFunc(p.list, func(other *peer) bool { return other == x })
-	x.retry.Stop()
+	p.peers = slices.DeleteFunc(p.peers, func(other *peer) bool { return other == x })
+	x.redialTimer.Stop()
 	if x.cancel != nil {
 		x.cancel()
 	}
-	p.server.scope.After(p.server.config.Election, "removed peer", func() {
-		for _, c := range [...]*hardware.Conn{x.in, x.out} {
+	p.server.scope.After(p.server.config.ElectionTimeout, "removed peer", func() {
+		for _, c := range [...]*hardware.Conn{x.inboundConn, x.outboundConn} {
 			if c != nil {
 				c.Close()
 			}
@@ -171,14 +171,14 @@ func (p *peerTransport) remove(x *peer) {
 // dial opens the stream on which a peer sends to us.
 func (p *peerTransport) dial(x *peer) {
 	s := p.server
-	if x.dialing || x.in != nil || x.dropped || len(x.urls) == 0 {
+	if x.dialing || x.inboundConn != nil || x.dropped || len(x.urls) == 0 {
 		return
 	}
 	x.dialing = true
-	x.retry.Stop()
+	x.redialTimer.Stop()
 	url := x.urls[x.nextURL%len(x.urls)]
 	// The timeout is 1 s plus the election timeout, as in config.ServerConfig.PeerDialTimeout.
-	x.cancel = s.process.Dial(url, s.config.Election+dialBase, func(c *hardware.Conn, err error) {
+	x.cancel = s.process.Dial(url, s.config.ElectionTimeout+baseDialTimeout, func(c *hardware.Conn, err error) {
 		x.dialing, x.cancel = false, nil
 		x.dialError = err
 		if err != nil {
@@ -186,7 +186,8 @@ func (p *peerTransport) dial(x *peer) {
 			p.retryLater(x)
 			return
 		}
-		x.in, x.lastAck = c, appendAck{} // resend the next acknowledgment, since the leader may have marked us unreachable
+		// resend the next acknowledgment, since the leader may have marked us unreachable
+		x.inboundConn, x.lastAck = c, appendAck{}
 		c.OnMessage(func(msg any) { p.receive(x, c, msg) })
 		c.OnClose(func(err error) { p.onInboundLost(x, c, err) })
 		c.Send(&streamRequest{s.id, x.id, s.cluster.id, s.config.AdvertisePeerURLs})
@@ -194,14 +195,14 @@ func (p *peerTransport) dial(x *peer) {
 }
 
 func (p *peerTransport) retryLater(x *peer) {
-	x.retry = p.server.scope.After(dialRetry, "dial peer", func() { p.dial(x) })
+	x.redialTimer = p.server.scope.After(dialRetryInterval, "dial peer", func() { p.dial(x) })
 }
 
 func (p *peerTransport) onInboundLost(x *peer, c *hardware.Conn, why error) {
-	if x.in != c {
+	if x.inboundConn != c {
 		return
 	}
-	x.in = nil
+	x.inboundConn = nil
 	p.markInactive(x, why)
 	p.retryLater(x)
 }
@@ -213,18 +214,18 @@ func (p *peerTransport) markInactive(x *peer, why error) {
 	if x.activeSince >= 0 {
 		x.activeSince = -1
 		p.server.log.warn("rafthttp/stream.go:420", "lost TCP streaming connection with remote peer", "stream-reader-type",
-			streamMsgApp, "local-member-id", logline.ID(p.server.id), "remote-peer-id", logline.ID(x.id), "error", why.Error())
+			streamMsgApp, "local-member-id", logline.FormatID(p.server.id), "remote-peer-id", logline.FormatID(x.id), "error", why.Error())
 		p.server.log.warn("rafthttp/peer_status.go:66", "peer became inactive (message send to peer failed)", "peer-id",
-			logline.ID(x.id), "error", fmt.Sprintf("failed to read %x on %s (%s)", x.id, streamMsgApp, why))
+			logline.FormatID(x.id), "error", fmt.Sprintf("failed to read %x on %s (%s)", x.id, streamMsgApp, why))
 	}
 }
 
 func (p *peerTransport) markActive(x *peer) {
-	if x.in != nil && x.out != nil && x.activeSince < 0 {
+	if x.inboundConn != nil && x.outboundConn != nil && x.activeSince < 0 {
 		x.activeSince = p.server.kernel.Now()
-		p.server.log.info("rafthttp/peer_status.go:53", "peer became active", "peer-id", logline.ID(x.id))
+		p.server.log.info("rafthttp/peer_status.go:53", "peer became active", "peer-id", logline.FormatID(x.id))
 		p.server.log.info("rafthttp/stream.go:411", "established TCP streaming connection with remote peer",
-			"stream-reader-type", streamMsgApp, "local-member-id", logline.ID(p.server.id), "remote-peer-id", logline.ID(x.id))
+			"stream-reader-type", streamMsgApp, "local-member-id", logline.FormatID(p.server.id), "remote-peer-id", logline.FormatID(x.id))
 	}
 }
 
@@ -250,8 +251,8 @@ func (p *peerTransport) receive(x *peer, c *hardware.Conn, msg any) {
 		}
 	case *peerRejection:
 		p.onRejected(x, m)
-		if x.in == c {
-			x.in = nil
+		if x.inboundConn == c {
+			x.inboundConn = nil
 			p.retryLater(x)
 		}
 		c.Close()
@@ -279,9 +280,9 @@ func (p *peerTransport) onRejected(x *peer, r *peerRejection) {
 		if x.lastRejection != "412" && r.cluster != s.cluster.id {
 			x.lastRejection = "412"
 			s.log.warn("rafthttp/stream.go:653", "request sent was ignored by remote peer due to cluster ID mismatch",
-				"remote-peer-id", logline.ID(x.id), "remote-peer-cluster-id", logline.ID(r.cluster), "local-member-id",
-				logline.ID(s.id), "local-member-cluster-id", logline.ID(s.cluster.id), "error", "cluster ID mismatch")
-			s.emit(sim.Story, "ClusterIDMismatch", s.config.Name+
+				"remote-peer-id", logline.FormatID(x.id), "remote-peer-cluster-id", logline.FormatID(r.cluster), "local-member-id",
+				logline.FormatID(s.id), "local-member-cluster-id", logline.FormatID(s.cluster.id), "error", "cluster ID mismatch")
+			s.emitTraceEvent(sim.LevelStory, "ClusterIDMismatch", s.config.Name+
 				" is ignored by a peer of another cluster: cluster ID mismatch")
 		}
 	}
@@ -300,7 +301,7 @@ func (p *peerTransport) accept(c *hardware.Conn) {
 		case *messagePost:
 			p.handleMessagePost(c, m)
 		case *clientHello:
-			c.Send(&notGRPC{})
+			c.Send(&notGRPCResponse{})
 		case *peerRequest:
 			p.serveForwarded(m.request, func(response any, err error) { c.Send(&peerResponse{response, err}) })
 		}
@@ -325,7 +326,7 @@ func (p *peerTransport) serveForwarded(request any, reply func(any, error)) {
 func (p *peerTransport) knownCluster() *membership {
 	known := p.server.cluster.clone()
 	if len(known.members) == 0 {
-		known.members = slices.Clone(p.initial)
+		known.members = slices.Clone(p.initialMembers)
 	}
 	return known
 }
@@ -334,16 +335,16 @@ func (p *peerTransport) serveStream(c *hardware.Conn, r *streamRequest) {
 	s := p.server
 	switch {
 	case r.cluster != s.cluster.id:
-		s.log.warn("rafthttp/http.go:511", "request cluster ID mismatch", "local-member-id", logline.ID(s.id),
-			"local-member-cluster-id", logline.ID(s.cluster.id), "local-member-server-version", s.config.Version,
-			"local-member-server-minimum-cluster-version", "3.0.0", "remote-peer-server-name", logline.ID(r.from),
+		s.log.warn("rafthttp/http.go:511", "request cluster ID mismatch", "local-member-id", logline.FormatID(s.id),
+			"local-member-cluster-id", logline.FormatID(s.cluster.id), "local-member-server-version", s.config.Version,
+			"local-member-server-minimum-cluster-version", "3.0.0", "remote-peer-server-name", logline.FormatID(r.from),
 			"remote-peer-server-version", s.config.Version, "remote-peer-server-minimum-cluster-version", "3.0.0",
-			"remote-peer-cluster-id", logline.ID(r.cluster))
+			"remote-peer-cluster-id", logline.FormatID(r.cluster))
 		c.Send(&peerRejection{412, s.cluster.id})
 		return
 	case s.cluster.removed[r.from]:
 		s.log.warn("rafthttp/http.go:405", "rejected stream from remote peer because it was removed", "local-member-id",
-			logline.ID(s.id), "remote-peer-id-stream-handler", logline.ID(s.id), "remote-peer-id-from", logline.ID(r.from))
+			logline.FormatID(s.id), "remote-peer-id-stream-handler", logline.FormatID(s.id), "remote-peer-id-from", logline.FormatID(r.from))
 		c.Send(&peerRejection{410, s.cluster.id})
 		return
 	case r.to != s.id:
@@ -352,22 +353,22 @@ func (p *peerTransport) serveStream(c *hardware.Conn, r *streamRequest) {
 	}
 	x := p.find(r.from)
 	if x == nil { // the peer was added by entries that this member has not applied yet
-		s.log.warn("rafthttp/http.go:424", "failed to find remote peer in cluster", "local-member-id", logline.ID(s.id),
-			"remote-peer-id-stream-handler", logline.ID(s.id), "remote-peer-id-from", logline.ID(r.from), "cluster-id",
-			logline.ID(s.cluster.id))
+		s.log.warn("rafthttp/http.go:424", "failed to find remote peer in cluster", "local-member-id", logline.FormatID(s.id),
+			"remote-peer-id-stream-handler", logline.FormatID(s.id), "remote-peer-id-from", logline.FormatID(r.from), "cluster-id",
+			logline.FormatID(s.cluster.id))
 		c.Send(&peerRejection{404, s.cluster.id})
 		return
 	}
-	if old := x.out; old != nil {
-		x.out = nil
+	if old := x.outboundConn; old != nil {
+		x.outboundConn = nil
 		old.Close()
 	}
-	x.out = c
+	x.outboundConn = c
 	x.lastSent = s.kernel.Now()
 	x.lastAck = appendAck{}
 	c.OnClose(func(err error) {
-		if x.out == c {
-			x.out = nil
+		if x.outboundConn == c {
+			x.outboundConn = nil
 			p.markInactive(x, err)
 		}
 	})
@@ -388,22 +389,22 @@ func (p *peerTransport) send(messages []*pb.Message) {
 		if m.GetType() == pb.MsgAppResp && m != newestAppResp { // superseded by a later acknowledgement
 			continue
 		}
-		x := p.route(m.GetTo())
+		x := p.findPeerOrRemote(m.GetTo())
 		if x == nil {
 			continue
 		}
-		if x.isRedundantAck(m, s.committed) && x.out != nil {
-			x.out.SendIdle()
+		if x.isRedundantAck(m, s.committed) && x.outboundConn != nil {
+			x.outboundConn.SendNoOpMessage()
 			continue
 		}
 		switch {
 		case m.GetType() == pb.MsgSnap:
 			p.postSnapshot(x, m)
-		case x.out == nil:
+		case x.outboundConn == nil:
 			p.postMessage(x, m)
 		default:
 			x.lastSent = s.kernel.Now()
-			x.out.Send(m)
+			x.outboundConn.Send(m)
 		}
 	}
 }
@@ -411,13 +412,13 @@ func (p *peerTransport) send(messages []*pb.Message) {
 // keepAlive sends link heartbeats on idle streams and closes streams that have received nothing for 5 s.
 func (p *peerTransport) keepAlive() {
 	now := p.server.kernel.Now()
-	for _, x := range p.list {
-		p.server.logProbe(x, now)
-		if x.out != nil && now.Sub(x.lastSent) >= connReadTimeout/3 {
+	for _, x := range p.peers {
+		p.server.logPeerProbeWarnings(x, now)
+		if x.outboundConn != nil && now.Sub(x.lastSent) >= connReadTimeout/3 {
 			x.lastSent = now
-			x.out.Send(linkHeartbeatMessage)
+			x.outboundConn.Send(linkHeartbeatMessage)
 		}
-		if c := x.in; c != nil && now.Sub(max(c.Received(), p.server.quiescence.resumedAt)) >= connReadTimeout {
+		if c := x.inboundConn; c != nil && now.Sub(max(c.LastReceivedAt(), p.server.quiescence.resumedAt)) >= connReadTimeout {
 			c.Close()
 			p.onInboundLost(x, c, errReadTimeout)
 		}
@@ -462,6 +463,6 @@ func (p *peerTransport) connectedSince(since sim.Time) (n int) {
 	return n
 }
 
-func (p *peerTransport) quorumSince(since sim.Time) bool {
+func (p *peerTransport) quorumConnectedSince(since sim.Time) bool {
 	return p.connectedSince(since) >= p.server.cluster.voters()/2+1
 }

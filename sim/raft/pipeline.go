@@ -24,7 +24,7 @@ const connPerPipeline = 4
 func (p *peerTransport) postMessage(x *peer, m *pb.Message) {
 	s := p.server
 	if x.postsInFlight >= connPerPipeline || len(x.urls) == 0 {
-		s.node.ReportUnreachable(x.id)
+		s.raftNode.ReportUnreachable(x.id)
 		return
 	}
 	x.postsInFlight++
@@ -32,9 +32,9 @@ func (p *peerTransport) postMessage(x *peer, m *pb.Message) {
 	p.post(x.urls[x.nextURL%len(x.urls)], post, func(answer any, err error) {
 		defer s.recoverRaftPanic()
 		x.postsInFlight--
-		if _, ok := answer.(*postAck); !ok || err != nil {
-			s.node.ReportUnreachable(x.id)
-			s.advance()
+		if _, ok := answer.(*peerPostAck); !ok || err != nil {
+			s.raftNode.ReportUnreachable(x.id)
+			s.processPendingReadys()
 		}
 	})
 }
@@ -45,17 +45,17 @@ func (p *peerTransport) handleMessagePost(c *hardware.Conn, post *messagePost) {
 		c.Send(&peerRejection{412, s.cluster.id})
 		return
 	}
-	c.Send(&postAck{})
-	if from := post.message.GetFrom(); p.route(from) == nil && !s.cluster.removed[from] {
+	c.Send(&peerPostAck{})
+	if from := post.message.GetFrom(); p.findPeerOrRemote(from) == nil && !s.cluster.removed[from] {
 		p.remotes = append(p.remotes, &peer{id: from, urls: post.urls, activeSince: -1})
 	}
 	p.process(post.message)
 }
 
-// route returns the peer or remote with the given ID, or nil if there is none. A remote is a sender that this member
+// findPeerOrRemote returns the peer or remote with the given ID, or nil if there is none. A remote is a sender that this member
 // does not know; replies to it go through the pipeline (rafthttp/remote.go). This is how a member that has lost its
 // data catches up.
-func (p *peerTransport) route(id uint64) *peer {
+func (p *peerTransport) findPeerOrRemote(id uint64) *peer {
 	if x := p.find(id); x != nil {
 		return x
 	}
@@ -70,11 +70,11 @@ func (p *peerTransport) route(id uint64) *peer {
 // post sends one request on a new connection and calls done with the response or an error.
 func (p *peerTransport) post(url string, msg any, done func(any, error)) {
 	s := p.server
-	postTo(s.process, url, s.config.Election+dialBase, msg, done)
+	postToPeerURL(s.process, url, s.config.ElectionTimeout+baseDialTimeout, msg, done)
 }
 
-// postTo dials url, sends one message and calls done with the response, or with an error if the timeout expires.
-func postTo(process *hardware.Process, url string, timeout time.Duration, msg any, done func(any, error)) {
+// postToPeerURL dials url, sends one message and calls done with the response, or with an error if the timeout expires.
+func postToPeerURL(process *hardware.Process, url string, timeout time.Duration, msg any, done func(any, error)) {
 	var conn *hardware.Conn
 	answered := false
 	finish := func(answer any, err error) {
@@ -117,9 +117,9 @@ func (p *peerTransport) postSnapshot(x *peer, m *pb.Message) {
 	db := s.database()
 	m.Snapshot = &pb.Snapshot{Metadata: db.metadata()}
 	s.log.info("rafthttp/snapshot_sender.go:82", "sending database snapshot", "snapshot-index", db.index,
-		"remote-peer-id", logline.ID(x.id), "bytes", db.Size(), "size", humanize.Bytes(uint64(db.Size())))
+		"remote-peer-id", logline.FormatID(x.id), "bytes", db.Size(), "size", humanize.Bytes(uint64(db.Size())))
 	if len(x.urls) == 0 {
-		s.node.ReportSnapshot(x.id, etcdraft.SnapshotFailure)
+		s.raftNode.ReportSnapshot(x.id, etcdraft.SnapshotFailure)
 		return
 	}
 	transfer := time.Duration(db.Size()) * time.Second / snapshotBandwidth
@@ -127,12 +127,12 @@ func (p *peerTransport) postSnapshot(x *peer, m *pb.Message) {
 		p.post(x.urls[0], &snapshotPost{m, db, s.cluster.id}, func(answer any, err error) {
 			defer s.recoverRaftPanic()
 			status := etcdraft.SnapshotFinish
-			if _, ok := answer.(*postAck); !ok || err != nil {
+			if _, ok := answer.(*peerPostAck); !ok || err != nil {
 				status = etcdraft.SnapshotFailure
-				s.node.ReportUnreachable(x.id)
+				s.raftNode.ReportUnreachable(x.id)
 			}
-			s.node.ReportSnapshot(x.id, status)
-			s.advance()
+			s.raftNode.ReportSnapshot(x.id, status)
+			s.processPendingReadys()
 		})
 	})
 }
@@ -143,10 +143,10 @@ func (p *peerTransport) handleSnapshotPost(c *hardware.Conn, post *snapshotPost)
 		c.Send(&peerRejection{412, s.cluster.id})
 		return
 	}
-	s.log.info("rafthttp/http.go:296", "received and saved database snapshot", "local-member-id", logline.ID(s.id),
-		"remote-snapshot-sender-id", logline.ID(post.message.GetFrom()), "incoming-snapshot-index", post.db.index,
+	s.log.info("rafthttp/http.go:296", "received and saved database snapshot", "local-member-id", logline.FormatID(s.id),
+		"remote-snapshot-sender-id", logline.FormatID(post.message.GetFrom()), "incoming-snapshot-index", post.db.index,
 		"incoming-snapshot-size-bytes", post.db.Size())
 	s.incomingSnapshot = post.db
 	p.process(post.message)
-	c.Send(&postAck{})
+	c.Send(&peerPostAck{})
 }

@@ -17,20 +17,20 @@ import (
 type proposalTracker struct {
 	server *Server
 	// proposals in start order, which is also ID and deadline order; completed ones are removed lazily
-	queue    []proposalSlot
-	head     int         // number of leading entries in queue that have been removed
-	noLeader []*proposal // proposals not yet passed to raft, because node.Propose blocks while there is no leader
-	timer    sim.Timer
-	lastID   uint64
-	scratch  []byte // a buffer for encoding entries
+	queue            []proposalSlot
+	head             int         // number of leading entries in queue that have been removed
+	waitingForLeader []*proposal // proposals not yet passed to raft, because node.Propose blocks while there is no leader
+	timer            sim.Timer
+	lastID           uint64
+	scratch          []byte // a buffer for encoding entries
 }
 
 type proposal struct {
-	id        uint64
-	start     sim.Time
-	data      []byte         // the encoded request; nil once it has been passed to raft
-	conf      *pb.ConfChange // set instead of data for a configuration change
-	responder responder
+	id         uint64
+	start      sim.Time
+	data       []byte         // the encoded request; nil once it has been passed to raft
+	confChange *pb.ConfChange // set instead of data for a configuration change
+	responder  responder
 }
 
 // proposalSlot is a proposal's entry in the queue. It drops its reference to the proposal on completion.
@@ -86,7 +86,7 @@ func (p *proposalTracker) encode(id uint64, request any) (data []byte, size int)
 func (s *Server) proposeConfChange(cc *pb.ConfChange, to responder) {
 	id := s.proposals.nextID()
 	cc.Id = new(id)
-	s.proposals.add(&proposal{id: id, conf: cc, responder: to})
+	s.proposals.add(&proposal{id: id, confChange: cc, responder: to})
 }
 
 func (p *proposalTracker) add(x *proposal) {
@@ -97,10 +97,10 @@ func (p *proposalTracker) add(x *proposal) {
 	}
 	p.queue = append(p.queue, proposalSlot{x.id, x.start, x})
 	if !p.timer.Pending() {
-		p.timer = s.scope.AfterRun(s.config.requestTimeout(), "request time-out", p)
+		p.timer = s.scope.ScheduleRunnerAfter(s.config.requestTimeout(), "request time-out", p)
 	}
 	if s.lead == etcdraft.None {
-		p.noLeader = append(p.noLeader, x)
+		p.waitingForLeader = append(p.waitingForLeader, x)
 		return
 	}
 	p.submit(x)
@@ -114,29 +114,29 @@ func (p *proposalTracker) submit(x *proposal) {
 	}
 	defer s.recoverRaftPanic()
 	var err error
-	if x.conf != nil {
-		err = s.node.ProposeConfChange(x.conf)
+	if x.confChange != nil {
+		err = s.raftNode.ProposeConfChange(x.confChange)
 	} else {
-		err = s.node.Propose(x.data)
+		err = s.raftNode.Propose(x.data)
 	}
-	x.data, x.conf = nil, nil
+	x.data, x.confChange = nil, nil
 	if err != nil {
-		p.finish(x.id, applyResult{nil, &Error{Unknown, err.Error(), false}})
+		p.finish(x.id, applyResult{nil, &Error{CodeUnknown, err.Error(), false}})
 	}
-	s.advance()
+	s.processPendingReadys()
 }
 
 // submitWaiting submits the proposals that were waiting for a leader.
 func (p *proposalTracker) submitWaiting() {
-	blocked := p.noLeader
-	p.noLeader = nil
+	blocked := p.waitingForLeader
+	p.waitingForLeader = nil
 	if len(blocked) == 0 {
 		return
 	}
 	p.server.scope.After(0, "leader known", func() {
 		for i, x := range blocked {
 			if p.server.lead == etcdraft.None {
-				p.noLeader = append(blocked[i:], p.noLeader...)
+				p.waitingForLeader = append(blocked[i:], p.waitingForLeader...)
 				return
 			}
 			if p.isPending(x.id) {
@@ -187,11 +187,11 @@ func (p *proposalTracker) Run() {
 		if x := p.queue[p.head].proposal; x != nil {
 			left := s.config.requestTimeout() - s.kernel.Now().Sub(x.start)
 			if left > 0 {
-				p.timer = s.scope.AfterRun(left, "request time-out", p)
+				p.timer = s.scope.ScheduleRunnerAfter(left, "request time-out", p)
 				return
 			}
 			err := s.timeoutError(x)
-			s.kernel.Because(s.stallCause(x.start))
+			s.kernel.SetCause(s.stallCause(x.start))
 			p.finish(x.id, applyResult{nil, err})
 		}
 		p.head++
@@ -200,11 +200,11 @@ func (p *proposalTracker) Run() {
 
 // timeoutError returns the error for a proposal that was not applied in time (parseProposeCtxErr, v3.6).
 func (s *Server) timeoutError(x *proposal) error {
-	if x.data != nil || x.conf != nil { // the proposal never got past node.Propose
+	if x.data != nil || x.confChange != nil { // the proposal never got past node.Propose
 		return ErrDeadline
 	}
 	if s.electedAt > 0 {
-		lost := s.electedAt.Add(-2 * s.config.Election)
+		lost := s.electedAt.Add(-2 * s.config.ElectionTimeout)
 		if x.start > lost && x.start < s.electedAt {
 			return ErrTimeoutLeaderFail
 		}
@@ -212,7 +212,7 @@ func (s *Server) timeoutError(x *proposal) error {
 	switch {
 	case s.lead == etcdraft.None:
 	case s.isLeader():
-		if !s.peers.quorumSince(x.start) {
+		if !s.peers.quorumConnectedSince(x.start) {
 			return ErrTimeoutConnectionLost
 		}
 	default:
@@ -223,17 +223,17 @@ func (s *Server) timeoutError(x *proposal) error {
 	return ErrTimeout
 }
 
-// readLoop corresponds to etcd's linearizableReadLoop. It runs one ReadIndex round at a time, which serves all reads
+// linearizableReadLoop corresponds to etcd's linearizableReadLoop. It runs one ReadIndex round at a time, which serves all reads
 // waiting for it.
-type readLoop struct {
-	server  *Server
-	next    []readWaiter // reads waiting for the next round
-	current []readWaiter // reads waiting for the current round
-	spare   []readWaiter // an unused slice, kept for reuse
-	id      uint64       // request ID of the current round; 0 if there is none
-	index   uint64       // the index that must be applied before reading; 0 if not known yet
-	started sim.Time
-	timer   sim.Timer
+type linearizableReadLoop struct {
+	server              *Server
+	nextRoundWaiters    []readWaiter // reads waiting for the next round
+	currentRoundWaiters []readWaiter // reads waiting for the current round
+	reusableWaiterSlice []readWaiter // an unused slice, kept for reuse
+	id                  uint64       // request ID of the current round; 0 if there is none
+	index               uint64       // the index that must be applied before reading; 0 if not known yet
+	started             sim.Time
+	timer               sim.Timer
 }
 
 // readWaiter is notified once the member has applied everything that was committed when the read started, or with an
@@ -245,38 +245,38 @@ type readWaiterFunc func(error)
 func (fn readWaiterFunc) onReadReady(err error) { fn(err) }
 
 // enqueue notifies waiter once the member has applied everything that is committed now.
-func (r *readLoop) enqueue(waiter readWaiter) {
+func (r *linearizableReadLoop) enqueue(waiter readWaiter) {
 	if r.server.kernel.Broken("linearizable read") {
 		waiter.onReadReady(nil)
 		return
 	}
-	r.next = append(r.next, waiter)
+	r.nextRoundWaiters = append(r.nextRoundWaiters, waiter)
 	if r.id == 0 {
 		r.startRound()
 	}
 }
 
-func (r *readLoop) startRound() {
+func (r *linearizableReadLoop) startRound() {
 	s := r.server
-	r.current = r.next
-	r.next = r.spare
-	r.spare = nil
+	r.currentRoundWaiters = r.nextRoundWaiters
+	r.nextRoundWaiters = r.reusableWaiterSlice
+	r.reusableWaiterSlice = nil
 	r.id = s.proposals.nextID()
 	r.index = 0
 	r.started = s.kernel.Now()
-	r.timer = s.scope.AfterRun(readIndexRetry, "ReadIndex", r)
+	r.timer = s.scope.ScheduleRunnerAfter(readIndexRetry, "ReadIndex", r)
 	r.sendReadIndex()
 }
 
-func (r *readLoop) sendReadIndex() {
+func (r *linearizableReadLoop) sendReadIndex() {
 	s := r.server
 	defer s.recoverRaftPanic()
-	s.node.ReadIndex(binary.BigEndian.AppendUint64(nil, r.id))
-	s.advance()
+	s.raftNode.ReadIndex(binary.BigEndian.AppendUint64(nil, r.id))
+	s.processPendingReadys()
 }
 
 // Run retries the ReadIndex request, or fails the round once the request timeout has expired.
-func (r *readLoop) Run() {
+func (r *linearizableReadLoop) Run() {
 	s := r.server
 	if r.id == 0 || r.index != 0 {
 		return
@@ -286,18 +286,18 @@ func (r *readLoop) Run() {
 	if left <= 0 {
 		s.log.warn("etcdserver/v3_server.go:1030", "timed out waiting for read index response (local node might have slow "+
 			"network)", "timeout", s.config.requestTimeout())
-		s.kernel.Because(s.stallCause(r.started))
+		s.kernel.SetCause(s.stallCause(r.started))
 		r.finishRound(ErrTimeout)
 		return
 	}
 	s.log.warn("etcdserver/v3_server.go:1016", "waiting for ReadIndex response took too long, retrying", "sent-request-id",
 		r.id, "retry-timeout", readIndexRetry)
-	r.timer = s.scope.AfterRun(min(left, readIndexRetry), "ReadIndex", r)
+	r.timer = s.scope.ScheduleRunnerAfter(min(left, readIndexRetry), "ReadIndex", r)
 	r.sendReadIndex()
 }
 
 // onReadState handles raft's response to a ReadIndex request.
-func (r *readLoop) onReadState(state etcdraft.ReadState) {
+func (r *linearizableReadLoop) onReadState(state etcdraft.ReadState) {
 	if r.id == 0 || len(state.RequestCtx) != 8 || binary.BigEndian.Uint64(state.RequestCtx) != r.id || r.index != 0 {
 		return // the response belongs to an abandoned round
 	}
@@ -307,24 +307,24 @@ func (r *readLoop) onReadState(state etcdraft.ReadState) {
 }
 
 // checkApplied finishes the current round if its read index has been applied.
-func (r *readLoop) checkApplied() {
+func (r *linearizableReadLoop) checkApplied() {
 	if r.id != 0 && r.index != 0 && (r.server.applied >= r.index || r.server.kernel.Broken("read after apply")) {
 		r.finishRound(nil)
 	}
 }
 
-func (r *readLoop) leaderChanged() {
+func (r *linearizableReadLoop) leaderChanged() {
 	if r.id != 0 && r.index == 0 {
 		r.finishRound(ErrLeaderChanged)
 	}
 }
 
-func (r *readLoop) firstCommitInTerm() {
+func (r *linearizableReadLoop) firstCommitInTerm() {
 	if r.id == 0 || r.index != 0 {
 		return
 	}
 	r.timer.Stop()
-	r.timer = r.server.scope.AfterRun(readIndexRetry, "ReadIndex", r)
+	r.timer = r.server.scope.ScheduleRunnerAfter(readIndexRetry, "ReadIndex", r)
 	r.server.scope.After(0, "ReadIndex", func() {
 		if r.id != 0 && r.index == 0 {
 			r.sendReadIndex()
@@ -332,9 +332,9 @@ func (r *readLoop) firstCommitInTerm() {
 	})
 }
 
-func (r *readLoop) finishRound(err error) {
-	waiting := r.current
-	r.current = nil
+func (r *linearizableReadLoop) finishRound(err error) {
+	waiting := r.currentRoundWaiters
+	r.currentRoundWaiters = nil
 	r.id = 0
 	r.index = 0
 	r.timer.Stop()
@@ -342,10 +342,10 @@ func (r *readLoop) finishRound(err error) {
 		who.onReadReady(err)
 	}
 	clear(waiting)
-	r.spare = waiting[:0]
-	if r.id == 0 && len(r.next) > 0 {
+	r.reusableWaiterSlice = waiting[:0]
+	if r.id == 0 && len(r.nextRoundWaiters) > 0 {
 		r.server.scope.After(0, "ReadIndex", func() {
-			if r.id == 0 && len(r.next) > 0 {
+			if r.id == 0 && len(r.nextRoundWaiters) > 0 {
 				r.startRound()
 			}
 		})

@@ -56,7 +56,7 @@ func PrepareRestore(disk *hardware.Disk, c RestoreConfig) (*Restorer, error) {
 	}
 	s := &Server{config: &Config{Name: c.Name, DataDir: absolute(c.DataDir), WALDir: absolute(c.WALDir),
 		InitialCluster: c.InitialCluster, AdvertisePeerURLs: c.AdvertisePeerURLs}}
-	switch err := s.verifyInitial(initial); {
+	switch err := s.verifyInitialCluster(initial); {
 	case err != nil:
 		return nil, err
 	case len(disk.List(s.config.DataDir)) > 0 || disk.HasLog(s.config.walPath()):
@@ -75,7 +75,7 @@ func CheckInitialCluster(name, initialCluster string, peerURLs []string) error {
 		return err
 	}
 	s := &Server{config: &Config{Name: name, InitialCluster: initialCluster, AdvertisePeerURLs: peerURLs}}
-	return s.verifyInitial(initial)
+	return s.verifyInitialCluster(initial)
 }
 
 // Run writes a data directory from a saved snapshot, with all keys and revisions, a new membership and new IDs. It
@@ -83,7 +83,7 @@ func CheckInitialCluster(name, initialCluster string, peerURLs []string) error {
 func (r *Restorer) Run(file *Database) error {
 	switch {
 	case r.config.SkipHashCheck:
-	case !file.hashed:
+	case !file.hasTrailingHash:
 		return ErrNoHash
 	case file.damaged:
 		// placeholder hashes, since the simulated file has no real bytes
@@ -93,7 +93,7 @@ func (r *Restorer) Run(file *Database) error {
 	for _, m := range r.cluster.members {
 		m.ClientURLs = nil
 	}
-	db := file.restored(r.cluster, r.config.BumpRevision, r.config.MarkCompacted)
+	db := file.restoredForNewCluster(r.cluster, r.config.BumpRevision, r.config.MarkCompacted)
 	if err := r.disk.WriteSync(r.target.dbPath(), db); err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (r *Restorer) Members() []Member { return r.cluster.list() }
 // NewDatabase returns a database that holds the given keys, each written at its own revision. The keys and values must
 // not be modified afterward. version is the etcd version.
 func NewDatabase(k *sim.Kernel, version string, content iter.Seq2[string, []byte]) *Database {
-	store := mvcc.NewShared(versionsOf(k))
+	store := mvcc.NewShared(sharedHistoryOf(k))
 	for key, value := range content {
 		txn := store.Write()
 		txn.Put([]byte(key), value, 0)
@@ -148,7 +148,7 @@ func WriteJoinedCluster(k *sim.Kernel, version string, at time.Time, members []J
 		cluster.members.put(m)
 		configs = append(configs, c)
 	}
-	db := NewDatabase(k, version, func(func(string, []byte) bool) {}).restored(cluster, 0, false)
+	db := NewDatabase(k, version, func(func(string, []byte) bool) {}).restoredForNewCluster(cluster, 0, false)
 	db.term = 2 // the term in which the first member elected itself
 	for i, c := range configs {
 		disk := members[i].Disk

@@ -8,12 +8,12 @@ import (
 	"ksim/sim/hardware"
 )
 
-// clientServer serves a member's client port.
+// clientRPCServer serves a member's client port.
 //
 // Models etcd's gRPC server (server/embed/serve.go, etcdserver/api/v3rpc and v3_server.go, v3.6). The port is open from
 // the start, but nothing is served until the member has published its attributes. It then sends the HTTP/2 settings
 // frame that clients are waiting for.
-type clientServer struct {
+type clientRPCServer struct {
 	server    *Server
 	ready     bool // the member has published its attributes
 	draining  bool
@@ -23,30 +23,30 @@ type clientServer struct {
 	onDrained func() // while draining, called when the last call has finished
 	settings  *settingsFrame
 
-	calls    sim.FreeList[serverCall]
-	messages sim.FreeList[watchMessage]
+	callPool         sim.FreeList[serverCall]
+	watchMessagePool sim.FreeList[watchMessage]
 }
 
 // clientConn is the member's end of a client connection.
 type clientConn struct {
-	serving  *clientServer
-	conn     *hardware.Conn
-	calls    []*serverCall
-	metadata Metadata // metadata for subsequent requests
-	closed   bool
+	rpcServer *clientRPCServer
+	conn      *hardware.Conn
+	calls     []*serverCall
+	metadata  Metadata // metadata for subsequent requests
+	closed    bool
 }
 
 // serverCall is a request in flight on the member.
 type serverCall struct {
-	conn     *clientConn
-	id       uint64
-	request  any
-	metadata Metadata
-	began    sim.Time
-	watch    *watchStream
-	done     bool
-	reply    serverResponse
-	proposal proposal // storage for the request's raft proposal, if it makes one
+	conn      *clientConn
+	id        uint64
+	request   any
+	metadata  Metadata
+	startedAt sim.Time
+	watch     *watchStream
+	done      bool
+	reply     serverResponse
+	proposal  proposal // storage for the request's raft proposal, if it makes one
 }
 
 // responder receives the result of a request. It is implemented by serverCall and responderFunc.
@@ -66,35 +66,35 @@ type (
 		version         string
 		maxRequestBytes int
 	}
-	clientHello   struct{} // sent by clients with credentials
-	notGRPC       struct{} // the response from a port that is not a client port
-	goAway        struct{} // tells the client to send no new requests on this connection
-	clientPing    struct{}
-	clientPong    struct{}
-	clientRequest struct {
+	clientHello     struct{} // sent by clients with credentials
+	notGRPCResponse struct{} // the response from a port that is not a client port
+	goAway          struct{} // tells the client to send no new requests on this connection
+	clientPing      struct{}
+	clientPong      struct{}
+	clientRequest   struct {
 		id      uint64
 		request any
 	}
 	clientCancel   struct{ id uint64 }
 	serverResponse struct {
-		id       uint64
-		response any
-		err      error
-		more     bool // this is a stream message, and more will follow
-		owner    recyclable
+		id          uint64
+		response    any
+		err         error
+		moreFollow  bool // this is a stream message, and more will follow
+		memoryOwner recyclable
 	}
 	// watchMessage combines a serverResponse and its WatchResponse in one allocation.
 	watchMessage struct {
 		serverResponse
-		watch   WatchResponse
-		serving *clientServer
+		watch     WatchResponse
+		rpcServer *clientRPCServer
 	}
 	// recyclable is the owner of a response's memory, which is reused once the client has processed the response.
 	recyclable interface{ recycle() }
 )
 
-func (m *watchMessage) recycle() { m.serving.messages.Put(m) }
-func (c *serverCall) recycle()   { c.conn.serving.calls.Put(c) }
+func (m *watchMessage) recycle() { m.rpcServer.watchMessagePool.Put(m) }
+func (c *serverCall) recycle()   { c.conn.rpcServer.callPool.Put(c) }
 
 var (
 	helloFrame  = &clientHello{}
@@ -103,8 +103,8 @@ var (
 	pongFrame   = &clientPong{}
 )
 
-func (v *clientServer) accept(c *hardware.Conn) {
-	cc := &clientConn{serving: v, conn: c}
+func (v *clientRPCServer) accept(c *hardware.Conn) {
+	cc := &clientConn{rpcServer: v, conn: c}
 	v.conns = append(v.conns, cc)
 	c.OnMessage(cc.receive)
 	c.OnClose(func(error) { cc.end() })
@@ -114,7 +114,7 @@ func (v *clientServer) accept(c *hardware.Conn) {
 }
 
 // open starts serving clients.
-func (v *clientServer) open() {
+func (v *clientRPCServer) open() {
 	s := v.server
 	v.ready, v.settings = true, &settingsFrame{s.readTLSSettings(), s.config.Version, s.config.MaxRequestBytes}
 	for _, cc := range v.conns {
@@ -124,7 +124,7 @@ func (v *clientServer) open() {
 
 // drain works like gRPC's GracefulStop. It refuses new connections and requests, and calls then once all requests have
 // finished or the request timeout has passed.
-func (v *clientServer) drain(then func()) {
+func (v *clientRPCServer) drain(then func()) {
 	s := v.server
 	v.draining = true
 	for _, l := range v.listeners {
@@ -146,10 +146,10 @@ func (v *clientServer) drain(then func()) {
 		then()
 	}
 	s.scope.After(s.config.requestTimeout(), "graceful stop", v.onDrained)
-	v.maybeStopped()
+	v.finishDrainIfIdle()
 }
 
-func (v *clientServer) maybeStopped() {
+func (v *clientRPCServer) finishDrainIfIdle() {
 	if !v.draining {
 		return
 	}
@@ -166,44 +166,44 @@ func (cc *clientConn) end() {
 		return
 	}
 	cc.closed = true
-	v := cc.serving
+	v := cc.rpcServer
 	v.conns = slices.DeleteFunc(v.conns, func(other *clientConn) bool { return other == cc })
 	calls := cc.calls
 	cc.calls = nil
 	for _, call := range calls {
 		call.abandon()
 	}
-	v.maybeStopped()
+	v.finishDrainIfIdle()
 }
 
 func (cc *clientConn) receive(msg any) {
 	switch m := msg.(type) {
 	case *clientRequest:
-		call := cc.serving.calls.Get()
+		call := cc.rpcServer.callPool.Get()
 		call.conn = cc
 		call.id = m.id
 		call.request = m.request
-		call.began = cc.serving.server.kernel.Now()
+		call.startedAt = cc.rpcServer.server.kernel.Now()
 		call.metadata = cc.metadata
 		cc.calls = append(cc.calls, call)
-		cc.serving.server.dispatch(call, m.request)
+		cc.rpcServer.server.dispatch(call, m.request)
 	case Metadata:
 		cc.metadata = m
 	case *clientCancel:
 		for _, call := range cc.calls {
 			if call.id == m.id {
-				cc.drop(call)
+				cc.removeCall(call)
 				call.abandon()
 				break
 			}
 		}
-		cc.serving.maybeStopped()
+		cc.rpcServer.finishDrainIfIdle()
 	case *clientPing:
 		cc.conn.Send(pongFrame)
 	}
 }
 
-func (cc *clientConn) drop(call *serverCall) {
+func (cc *clientConn) removeCall(call *serverCall) {
 	for i, other := range cc.calls {
 		if other == call {
 			last := len(cc.calls) - 1
@@ -224,7 +224,7 @@ func (c *serverCall) abandon() {
 		c.watch.close()
 	}
 	if c.proposal.data != nil { // node.Propose is still waiting for a leader, and is canceled with the client's context
-		c.conn.serving.server.proposals.finish(c.proposal.id, applyResult{nil, ErrCanceled})
+		c.conn.rpcServer.server.proposals.finish(c.proposal.id, applyResult{nil, ErrCanceled})
 	}
 }
 
@@ -238,22 +238,22 @@ func (c *serverCall) respond(response any, err error) {
 	if err != nil {
 		response = nil
 	}
-	c.conn.drop(c)
+	c.conn.removeCall(c)
 	c.reply = serverResponse{id: c.id, response: response, err: err}
 	if _, ok := c.request.(*TxnRequest); ok && err == nil { // nothing else refers to the call, so it can be recycled
-		c.reply.owner = c
+		c.reply.memoryOwner = c
 	}
 	c.conn.conn.Send(&c.reply)
-	c.conn.serving.maybeStopped()
+	c.conn.rpcServer.finishDrainIfIdle()
 }
 
-// stream sends one watch response on the call's stream.
-func (c *serverCall) stream(response WatchResponse) {
+// sendWatchResponse sends one watch response on the call's stream.
+func (c *serverCall) sendWatchResponse(response WatchResponse) {
 	if !c.done {
-		v := c.conn.serving
-		m := v.messages.Get()
-		m.watch, m.serving = response, v
-		m.serverResponse = serverResponse{id: c.id, response: &m.watch, more: true, owner: m}
+		v := c.conn.rpcServer
+		m := v.watchMessagePool.Get()
+		m.watch, m.rpcServer = response, v
+		m.serverResponse = serverResponse{id: c.id, response: &m.watch, moreFollow: true, memoryOwner: m}
 		c.conn.conn.Send(&m.serverResponse)
 	}
 }
@@ -269,7 +269,7 @@ func (s *Server) dispatch(call *serverCall, request any) {
 		return
 	}
 	if s.lead == 0 && call.requiresLeader() {
-		s.kernel.Because(s.leaderLostEvent)
+		s.kernel.SetCause(s.leaderLostEvent)
 		call.respond(nil, ErrNoLeader)
 		return
 	}
@@ -281,9 +281,9 @@ func (s *Server) dispatch(call *serverCall, request any) {
 			s.read(call, txnSerializable(r))
 			return
 		}
-		s.write(call, r, txnCost(r))
+		s.write(call, r, txnQuotaCost(r))
 	case *PutRequest:
-		s.write(call, r, putCost(r))
+		s.write(call, r, putQuotaCost(r))
 	case *LeaseGrantRequest:
 		for r.ID == 0 {
 			r.ID = int64(s.proposals.nextID() & (1<<63 - 1))
@@ -339,7 +339,7 @@ func (s *Server) read(call *serverCall, serializable bool) {
 		call.read()
 		return
 	}
-	s.reads.enqueue(call)
+	s.linearizableReads.enqueue(call)
 }
 
 // onReadReady serves a linearizable read once the member has caught up.
@@ -354,8 +354,8 @@ func (c *serverCall) onReadReady(err error) {
 
 // read serves a range or read-only transaction from the store's current state.
 func (c *serverCall) read() {
-	s := c.conn.serving.server
-	if s.blocked { // the database is being committed or defragmented
+	s := c.conn.rpcServer.server
+	if s.backendBlocked { // the database is being committed or defragmented
 		s.watches.blockedReads = append(s.watches.blockedReads, c.readNow)
 		return
 	}
@@ -363,7 +363,7 @@ func (c *serverCall) read() {
 }
 
 func (c *serverCall) readNow() {
-	s := c.conn.serving.server
+	s := c.conn.rpcServer.server
 	if r, ok := c.request.(*TxnRequest); ok {
 		response, err := s.txn(r, true)
 		c.respond(response, err)
@@ -379,8 +379,8 @@ func (c *serverCall) readNow() {
 // write proposes a request that grows the database, unless that would exceed the quota (quotaKVServer).
 func (s *Server) write(call *serverCall, request any, cost int64) {
 	if cost > 0 && s.overQuota(cost) {
-		s.kernel.Because(s.alarmCause)
-		s.raiseNoSpace()
+		s.kernel.SetCause(s.alarmCause)
+		s.raiseNoSpaceAlarm()
 		call.respond(nil, ErrNoSpace)
 		return
 	}

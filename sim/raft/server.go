@@ -20,76 +20,76 @@ import (
 // sends and applies entries. Leaves out: the v2 store, downgrades and corruption checks. Applying takes no time, except
 // while the database is being committed or defragmented.
 type Server struct {
-	process *hardware.Process
-	scope   *sim.Scope
-	kernel  *sim.Kernel
-	config  *Config
-	livez   bool // the etcd version has /livez and /readyz
-	log     *memberLog
-	id      uint64
-	cluster *membership
+	process  *hardware.Process
+	scope    *sim.Scope
+	kernel   *sim.Kernel
+	config   *Config
+	hasLivez bool // the etcd version has /livez and /readyz
+	log      *memberLog
+	id       uint64
+	cluster  *membership
 
-	node          *etcdraft.RawNode
+	raftNode      *etcdraft.RawNode
 	electionTimer *electionTimer
 	raftLog       *raftLog
 	wal           *writeAheadLog
 	peers         peerTransport
 
 	// State of the raft loop.
-	persisting   bool // a Ready is being persisted; further Readys and ticks must wait
-	handling     bool // a Ready is being handled right now
-	tickPending  bool // a tick arrived while persisting (a real ticker's channel buffers one)
-	tickedAt     sim.Time
-	quiescence   quiescence
-	syncStarted  sim.Time       // when the current or most recent WAL sync started
-	ready        etcdraft.Ready // the Ready that is being handled or persisted
-	onSynced     func()
-	ackedIndexes map[uint64]uint64 // last acknowledged index per follower; see minAckedIndex
-	role         etcdraft.StateType
-	lead         uint64
-	term         uint64
-	committed    uint64
-	tickCount    int
-	stopping     bool
+	persistingReady bool // a Ready is being persisted; further Readys and ticks must wait
+	handlingReady   bool // a Ready is being handled right now
+	tickPending     bool // a tick arrived while persisting (a real ticker's channel buffers one)
+	tickedAt        sim.Time
+	quiescence      quiescence
+	syncStarted     sim.Time       // when the current or most recent WAL sync started
+	currentReady    etcdraft.Ready // the Ready that is being handled or persisted
+	onSynced        func()
+	ackedIndexes    map[uint64]uint64 // last acknowledged index per follower; see minAckedIndex
+	role            etcdraft.StateType
+	lead            uint64
+	term            uint64
+	committed       uint64
+	tickCount       int
+	stopping        bool
 
 	// State of the replicated state machine.
-	entries          *entryCache
-	store            *mvcc.Store
-	batch            int64  // number of the current batch interval; see commitIfDue
-	txnPath          []bool // scratch buffer for comparePath
-	applied          uint64
-	appliedTerm      uint64 // term of the last applied entry
-	confState        *pb.ConfState
-	alarms           []AlarmMember
-	alarmCause       sim.EventID // the trace event that caused the most recent alarm
-	unapplied        []*pb.Entry // committed entries waiting for the database to be unblocked
-	blocked          bool        // the database is being committed or defragmented
-	backend          backendCommitter
-	snapshotIndex    uint64    // applied index of the newest snapshot on disk
-	saving           bool      // a snapshot is being written
-	incomingSnapshot *Database // the database received with a MsgSnap, kept until raft returns the snapshot in a Ready
+	decodedEntries     *entryCache
+	store              *mvcc.Store
+	backendBatchNumber int64  // number of the current batch interval; see commitIfDue
+	txnCompareResults  []bool // scratch buffer for evaluateTxnCompares
+	applied            uint64
+	appliedTerm        uint64 // term of the last applied entry
+	confState          *pb.ConfState
+	alarms             []AlarmMember
+	alarmCause         sim.EventID // the trace event that caused the most recent alarm
+	unapplied          []*pb.Entry // committed entries waiting for the database to be unblocked
+	backendBlocked     bool        // the database is being committed or defragmented
+	backend            backendCommitter
+	snapshotIndex      uint64    // applied index of the newest snapshot on disk
+	savingSnapshot     bool      // a snapshot is being written
+	incomingSnapshot   *Database // the database received with a MsgSnap, kept until raft returns the snapshot in a Ready
 
-	proposals         proposalTracker
-	reads             readLoop
-	lessor            lessor
-	watches           watchServer
-	serving           clientServer
-	electedAt         sim.Time    // when this member was last elected
-	lastLeaderContact sim.Time    // when the last message from the leader arrived
-	electionDeadline  sim.Time    // when the member will campaign; for observers
-	leaderLostEvent   sim.EventID // the trace event for losing the leader
-	quorumLost        bool
-	started           sim.Time
-	startEvent        sim.EventID // the trace event for the member's start
-	joined            bool        // the member started without data and joined an existing cluster
-	leaderChanges     int         // number of leader changes seen, for observers
+	proposals             proposalTracker
+	linearizableReads     linearizableReadLoop
+	lessor                lessor
+	watches               watchServer
+	rpcServer             clientRPCServer
+	electedAt             sim.Time    // when this member was last elected
+	lastLeaderContact     sim.Time    // when the last message from the leader arrived
+	electionDeadline      sim.Time    // when the member will campaign; for observers
+	leaderLostEvent       sim.EventID // the trace event for losing the leader
+	quorumLost            bool
+	started               sim.Time
+	startEvent            sim.EventID // the trace event for the member's start
+	joinedExistingCluster bool        // the member started without data and joined an existing cluster
+	leaderChanges         int         // number of leader changes seen, for observers
 }
 
 // Run performs one raft tick and schedules the next.
 func (s *Server) Run() {
 	s.quiescence.lastTick = s.kernel.Now()
-	s.quiescence.timer = s.scope.AfterRun(s.config.Heartbeat, "raft tick", s)
-	if s.persisting {
+	s.quiescence.timer = s.scope.ScheduleRunnerAfter(s.config.HeartbeatInterval, "raft tick", s)
+	if s.persistingReady {
 		s.tickPending = true
 		return
 	}
@@ -106,14 +106,14 @@ func (s *Server) tick() {
 		s.peers.keepAlive()
 	}
 	now := s.kernel.Now()
-	if now.Sub(s.tickedAt) > 2*s.config.Heartbeat && s.isLeader() {
+	if now.Sub(s.tickedAt) > 2*s.config.HeartbeatInterval && s.isLeader() {
 		s.logLateHeartbeat(now.Sub(s.tickedAt))
 	}
 	s.tickedAt = now
 	if s.isLeader() || s.leaderChanges == 0 || !s.kernel.Broken("election") {
-		s.node.Tick()
+		s.raftNode.Tick()
 	}
-	s.advance()
+	s.processPendingReadys()
 	s.updateElectionDeadline()
 }
 
@@ -123,8 +123,8 @@ func (s *Server) step(m *pb.Message) {
 	if m.GetType() == pb.MsgAppResp && s.kernel.Broken("majority") {
 		m.Index = new(s.minAckedIndex(m))
 	}
-	_ = s.node.Step(m) // as in etcd, messages that raft rejects, such as those from unknown peers, are dropped
-	s.advance()
+	_ = s.raftNode.Step(m) // as in etcd, messages that raft rejects, such as those from unknown peers, are dropped
+	s.processPendingReadys()
 }
 
 // minAckedIndex records one follower's acknowledgment and returns the highest index that all followers have
@@ -157,25 +157,25 @@ func (s *Server) recoverRaftPanic() {
 // crash simulates a Go panic in etcd.
 func (s *Server) crash(text string) {
 	s.log.add("panic", "v3@v3.6.0/log.go", text)
-	s.emit(sim.Story, "MemberPanicked", s.config.Name+" panicked: "+text)
+	s.emitTraceEvent(sim.LevelStory, "MemberPanicked", s.config.Name+" panicked: "+text)
 	s.process.Exit(2, "panic: "+text)
 }
 
-// advance processes raft's pending Readys, unless the previous one is still being persisted.
-func (s *Server) advance() {
-	s.electionTimer.override()
-	for !s.persisting && !s.handling && s.scope.Alive() && s.node.HasReady() {
-		s.ready = s.node.Ready()
-		more := !onlyMessages(&s.ready)
-		s.handleReady(&s.ready)
+// processPendingReadys processes raft's pending Readys, unless the previous one is still being persisted.
+func (s *Server) processPendingReadys() {
+	s.electionTimer.overrideTimeout()
+	for !s.persistingReady && !s.handlingReady && s.scope.Alive() && s.raftNode.HasReady() {
+		s.currentReady = s.raftNode.Ready()
+		more := !readyHasOnlyMessages(&s.currentReady)
+		s.handleReady(&s.currentReady)
 		if !more {
 			return // common case; polling raft again would cost as much as handling the message
 		}
 	}
 }
 
-// onlyMessages reports whether a Ready contains only messages, so handling it cannot produce another Ready.
-func onlyMessages(rd *etcdraft.Ready) bool {
+// readyHasOnlyMessages reports whether a Ready contains only messages, so handling it cannot produce another Ready.
+func readyHasOnlyMessages(rd *etcdraft.Ready) bool {
 	return rd.SoftState == nil && etcdraft.IsEmptyHardState(rd.HardState) && len(rd.ReadStates) == 0 &&
 		len(rd.Entries) == 0 && etcdraft.IsEmptySnap(rd.Snapshot) && len(rd.CommittedEntries) == 0
 }
@@ -183,7 +183,7 @@ func onlyMessages(rd *etcdraft.Ready) bool {
 // handleReady processes a Ready like etcd's raftNode. It applies committed entries and persists new state. A leader
 // sends its messages before persisting, and other members afterward.
 func (s *Server) handleReady(rd *etcdraft.Ready) {
-	s.handling = true
+	s.handlingReady = true
 	if rd.SoftState != nil {
 		s.onSoftState(rd.SoftState)
 	}
@@ -191,7 +191,7 @@ func (s *Server) handleReady(rd *etcdraft.Ready) {
 		s.term = rd.HardState.GetTerm()
 	}
 	if n := len(rd.ReadStates); n > 0 {
-		s.reads.onReadState(rd.ReadStates[n-1])
+		s.linearizableReads.onReadState(rd.ReadStates[n-1])
 	}
 	restoring := !etcdraft.IsEmptySnap(rd.Snapshot)
 	if n := len(rd.CommittedEntries); n > 0 {
@@ -208,7 +208,7 @@ func (s *Server) handleReady(rd *etcdraft.Ready) {
 		rd.Messages = nil
 	}
 	mustSync, err := s.wal.save(rd)
-	s.handling = false
+	s.handlingReady = false
 	if err != nil {
 		s.fatal("failed to save Raft hard state and entries", err)
 		return
@@ -220,7 +220,7 @@ func (s *Server) handleReady(rd *etcdraft.Ready) {
 		s.afterPersist(rd)
 		return
 	}
-	s.persisting, s.syncStarted = true, s.kernel.Now()
+	s.persistingReady, s.syncStarted = true, s.kernel.Now()
 	if !restoring {
 		s.wal.sync(s)
 		return
@@ -236,22 +236,22 @@ func (s *Server) handleReady(rd *etcdraft.Ready) {
 // onWALSynced is called when the write-ahead log has been synced to disk.
 func (s *Server) onWALSynced() {
 	defer s.recoverRaftPanic()
-	s.persisting = false
-	if took := s.kernel.Now().Sub(s.syncStarted); took > slowSync {
-		s.log.warn("wal/wal.go:845", "slow fdatasync", "took", took, "expected-duration", slowSync)
+	s.persistingReady = false
+	if took := s.kernel.Now().Sub(s.syncStarted); took > slowFsyncThreshold {
+		s.log.warn("wal/wal.go:845", "slow fdatasync", "took", took, "expected-duration", slowFsyncThreshold)
 	}
-	s.afterPersist(&s.ready)
-	s.electionTimer.override()
-	if s.tickPending && !s.persisting {
+	s.afterPersist(&s.currentReady)
+	s.electionTimer.overrideTimeout()
+	if s.tickPending && !s.persistingReady {
 		s.tickPending = false
 		s.tick()
 		return
 	}
-	s.advance()
+	s.processPendingReadys()
 }
 
 func (s *Server) afterPersist(rd *etcdraft.Ready) {
-	s.handling = true
+	s.handlingReady = true
 	if !etcdraft.IsEmptySnap(rd.Snapshot) {
 		s.raftLog.resetToSnapshot(rd.Snapshot.Metadata)
 		s.restore(rd.Snapshot.Metadata)
@@ -261,33 +261,33 @@ func (s *Server) afterPersist(rd *etcdraft.Ready) {
 	if s.role != etcdraft.StateLeader {
 		s.peers.send(rd.Messages)
 	}
-	s.node.Advance(etcdraft.Ready{}) // the library tracks the last Ready itself
-	s.electionTimer.override()
-	s.handling = false
+	s.raftNode.Advance(etcdraft.Ready{}) // the library tracks the last Ready itself
+	s.electionTimer.overrideTimeout()
+	s.handlingReady = false
 	s.maybeSnapshot()
 }
 
 // onSoftState handles a change of leader or role.
 func (s *Server) onSoftState(now *etcdraft.SoftState) {
-	s.process.Wake()
+	s.process.WakeCheckers()
 	was, lead := s.role, s.lead
 	s.role, s.lead = now.RaftState, now.Lead
 	if s.role != etcdraft.StateLeader && was == etcdraft.StateLeader {
 		s.lessor.demote()
 	}
 	newLeader := now.Lead != etcdraft.None && now.Lead != lead
-	s.logLeader(lead)
+	s.logLeaderChange(lead)
 	s.emitLeadershipChange(was, lead)
 	if newLeader {
 		s.leaderChanges++
 		if s.role == etcdraft.StateLeader {
 			s.electedAt = s.kernel.Now()
 		}
-		s.reads.leaderChanged()
+		s.linearizableReads.leaderChanged()
 		s.proposals.submitWaiting()
 	}
 	s.watches.onLeaderChange()
-	s.process.Changed()
+	s.process.NotifyViewChanged()
 }
 
 // isLeader reports whether the member believes that it is the leader.
@@ -305,13 +305,13 @@ func (s *Server) restore(at *pb.SnapshotMetadata) {
 	s.incomingSnapshot = nil
 	s.log.info("etcdserver/raft.go:276", "applied incoming Raft snapshot", "snapshot-index", at.GetIndex())
 	s.store.Restore(db.store)
-	s.installMetadata(db, at)
+	s.restoreSnapshotMetadata(db, at)
 	s.watches.sync()
-	s.emit(sim.Story, "SnapshotApplied", s.config.Name+" was too far behind and took a snapshot from the leader")
+	s.emitTraceEvent(sim.LevelStory, "SnapshotApplied", s.config.Name+" was too far behind and took a snapshot from the leader")
 }
 
-// installMetadata adopts everything in a database except its keys: membership, alarms and indexes.
-func (s *Server) installMetadata(db *Database, at *pb.SnapshotMetadata) {
+// restoreSnapshotMetadata adopts everything in a database except its keys: membership, alarms and indexes.
+func (s *Server) restoreSnapshotMetadata(db *Database, at *pb.SnapshotMetadata) {
 	s.cluster = db.cluster.clone()
 	s.alarms = append([]AlarmMember(nil), db.alarms...)
 	s.applied, s.appliedTerm = at.GetIndex(), at.GetTerm()
@@ -319,7 +319,7 @@ func (s *Server) installMetadata(db *Database, at *pb.SnapshotMetadata) {
 	s.confState = at.GetConfState()
 	s.snapshotIndex = s.applied
 	s.peers.update()
-	s.reads.checkApplied()
+	s.linearizableReads.checkApplied()
 }
 
 // database returns a snapshot of the member's current state.
@@ -334,12 +334,12 @@ func (s *Server) maybeSnapshot() {
 	if keep := s.config.CatchUpEntries; s.raftLog.first+keep+logCompactionBatch < s.applied {
 		s.raftLog.compact(s.applied - keep)
 	}
-	if s.persisting || s.saving || s.applied-s.snapshotIndex <= s.config.SnapshotCount || !s.scope.Alive() {
+	if s.persistingReady || s.savingSnapshot || s.applied-s.snapshotIndex <= s.config.SnapshotCount || !s.scope.Alive() {
 		return
 	}
-	s.saving = true
+	s.savingSnapshot = true
 	db := s.database()
-	s.log.info("etcdserver/server.go:2215", "triggering snapshot", "local-member-id", logline.ID(s.id),
+	s.log.info("etcdserver/server.go:2215", "triggering snapshot", "local-member-id", logline.FormatID(s.id),
 		"local-member-applied-index", s.applied, "local-member-snapshot-index", s.snapshotIndex,
 		"local-member-snapshot-count", s.config.SnapshotCount, "snapshot-forced", false)
 	disk := s.process.Machine().Disk()
@@ -348,10 +348,10 @@ func (s *Server) maybeSnapshot() {
 		return
 	}
 	saved := func() {
-		s.saving, s.snapshotIndex = false, db.index
+		s.savingSnapshot, s.snapshotIndex = false, db.index
 		s.writeSnapFile(db)
-		if !s.persisting {
-			s.wal.release(db.index)
+		if !s.persistingReady {
+			s.wal.discardUpTo(db.index)
 		}
 		s.log.info("etcdserver/server.go:2260", "saved snapshot to disk", "snapshot-index", db.index)
 	}
@@ -360,8 +360,8 @@ func (s *Server) maybeSnapshot() {
 
 // Messages that etcdmain logs before it exits.
 const (
-	discoveryFailed = "discovery failed" // the member could not determine which cluster it belongs to
-	listenerFailed  = "listener failed"
+	discoveryFailedMessage = "discovery failed" // the member could not determine which cluster it belongs to
+	listenerFailedMessage  = "listener failed"
 )
 
 var errStopping = errors.New("server is stopping")
@@ -370,24 +370,24 @@ var errStopping = errors.New("server is stopping")
 func (s *Server) fatal(what string, err error) {
 	text := what + ": " + err.Error()
 	fields := []any{"error", err.Error()}
-	caller := map[string]string{discoveryFailed: "etcdmain/etcd.go:183", listenerFailed: "etcdmain/etcd.go:198"}[what]
+	caller := map[string]string{discoveryFailedMessage: "etcdmain/etcd.go:183", listenerFailedMessage: "etcdmain/etcd.go:198"}[what]
 	if caller != "" {
 		from := "go.etcd.io/etcd/server/v3@v" + s.config.Version + "/"
 		fields = append(fields, "stacktrace", "go.etcd.io/etcd/server/v3/etcdmain.startEtcdOrProxyV2\n\t"+from+caller+
 			"\ngo.etcd.io/etcd/server/v3/etcdmain.Main\n\t"+from+"etcdmain/main.go:40\nmain.main\n\t"+from+"main.go:31")
 	}
-	if what == discoveryFailed {
+	if what == discoveryFailedMessage {
 		s.log.info("embed/etcd.go:426", "closing etcd server", s.config.shutdownLogFields()...)
 		s.log.info("embed/etcd.go:428", "closed etcd server", s.config.shutdownLogFields()...)
 	}
 	s.log.add("fatal", cmp.Or(caller, "etcdserver/raft.go:244"), what, fields...)
-	failed := sim.Event{Level: sim.Story, Reason: "MemberFailed", Object: "etcdmember/" + s.config.Name, Message: text}
+	failed := sim.Event{Level: sim.LevelStory, Reason: "MemberFailed", Object: "etcdmember/" + s.config.Name, Message: text}
 	if file := (*fs.PathError)(nil); errors.As(err, &file) && errors.Is(err, hardware.ErrNotExist) {
 		failed.Name = file.Path
 	}
 	if errors.Is(err, hardware.ErrNoSpace) { // the full disk is the cause, not the request that needed the write
 		_, _, failed.Cause = s.process.Machine().Disk().FullSince()
 	}
-	s.kernel.Because(s.scope.Emit(failed))
+	s.kernel.SetCause(s.scope.Emit(failed))
 	s.process.Exit(1, text)
 }

@@ -62,37 +62,37 @@ func TestLeaderWithoutQuorumStepsDownAndWatchesEnd(t *testing.T) {
 	c := g.client(name)
 	g.run(time.Second)
 	var ended time.Duration
-	start := g.k.Now()
+	start := g.kernel.Now()
 	c.Watch(&WatchRequest{Key: []byte("a"), RangeEnd: []byte("b"), RequireLeader: true}, func(r *WatchResponse) {
 		if r.Canceled {
 			assert.Equal(t, error(ErrNoLeader), r.Err)
-			ended = g.k.Now().Sub(start)
+			ended = g.kernel.Now().Sub(start)
 		}
 	})
 	g.run(time.Second)
-	start = g.k.Now()
+	start = g.kernel.Now()
 	for i := range 3 {
 		if i != l {
 			g.members[i].Signal(1)
 		}
 	}
 	for g.server(l).Role() == "leader" {
-		_, err := g.k.Step()
+		_, err := g.kernel.Step()
 		require.NoError(t, err)
 	}
-	down := g.k.Now().Sub(start)
+	down := g.kernel.Now().Sub(start)
 	assert.Greater(t, down, 900*time.Millisecond)
 	assert.Less(t, down, 2100*time.Millisecond)
 	g.run(5 * time.Second)
 	assert.Greater(t, ended, 3*time.Second)
 	assert.Less(t, ended, 5100*time.Millisecond)
-	r, err := g.do(c, &RangeRequest{Key: []byte("a"), Serializable: true}, time.Second)
+	r, err := g.doRequest(c, &RangeRequest{Key: []byte("a"), Serializable: true}, time.Second)
 	require.NoError(t, err)
 	assert.NotNil(t, r)
-	begin := g.k.Now()
-	_, err = g.do(c, &RangeRequest{Key: []byte("a")}, 17*time.Second)
+	begin := g.kernel.Now()
+	_, err = g.doRequest(c, &RangeRequest{Key: []byte("a")}, 17*time.Second)
 	require.EqualError(t, err, "context deadline exceeded")
-	assert.Equal(t, 17*time.Second, g.k.Now().Sub(begin))
+	assert.Equal(t, 17*time.Second, g.kernel.Now().Sub(begin))
 }
 
 // The leader's outgoing packets are dropped. Its TCP ACKs are lost too, so the streams toward it also stall. After the
@@ -107,7 +107,7 @@ func TestOutboundCutIsolatesLeaderInBothDirections(t *testing.T) {
 	g.run(time.Second)
 	for i, m := range g.machines {
 		if i != l {
-			g.dc.Cut(g.machines[l], m, false)
+			g.datacenter.CutLink(g.machines[l], m, false)
 		}
 	}
 	g.run(7 * time.Second)
@@ -117,7 +117,7 @@ func TestOutboundCutIsolatesLeaderInBothDirections(t *testing.T) {
 	assert.Zero(t, g.server(l).lead)
 	next := g.leader()
 	require.GreaterOrEqual(t, next, 0)
-	g.dc.Heal()
+	g.datacenter.HealNetwork()
 	g.run(5 * time.Second)
 	assert.Equal(t, next, g.leader())
 	assert.Equal(t, g.server(next).id, g.server(l).lead)
@@ -139,7 +139,7 @@ func TestLaggingFollowerReceivesSnapshot(t *testing.T) {
 	g.run(5 * time.Second)
 	assert.Equal(t, g.server(l).Revision(), g.server(lag).Revision())
 	taken := false
-	for _, e := range g.k.Trace().Events() {
+	for _, e := range g.kernel.Trace().Events() {
 		taken = taken || e.Reason == "SnapshotApplied"
 	}
 	assert.True(t, taken)
@@ -154,13 +154,13 @@ func TestSIGTERMTransfersLeadership(t *testing.T) {
 	g := newTestCluster(t, 6, 3)
 	g.run(5 * time.Second)
 	l := g.leader()
-	start := g.k.Now()
+	start := g.kernel.Now()
 	g.members[l].Signal(0)
 	for g.members[l].Alive() {
-		_, err := g.k.Step()
+		_, err := g.kernel.Step()
 		require.NoError(t, err)
 	}
-	assert.Less(t, g.k.Now().Sub(start), 200*time.Millisecond)
+	assert.Less(t, g.kernel.Now().Sub(start), 200*time.Millisecond)
 	assert.GreaterOrEqual(t, g.leader(), 0)
 }
 
@@ -194,13 +194,13 @@ func TestMemberIsReplaced(t *testing.T) {
 	require.NoError(t, g.put(c, "k", "v"))
 	g.members[i].Signal(1)
 	g.run(time.Second)
-	_, err := g.do(c, &MemberAddRequest{PeerURLs: []string{"https://m9:2380"}}, 5*time.Second)
+	_, err := g.doRequest(c, &MemberAddRequest{PeerURLs: []string{"https://m9:2380"}}, 5*time.Second)
 	assert.Equal(t, error(ErrUnhealthy), err)
 	id := memberID([]string{"https://" + g.machines[i].Name + ":2380"}, "etcd-cluster")
-	_, err = g.do(c, &MemberRemoveRequest{ID: id}, 5*time.Second)
+	_, err = g.doRequest(c, &MemberRemoveRequest{ID: id}, 5*time.Second)
 	require.NoError(t, err)
 	g.run(6 * time.Second)
-	r, err := g.do(c, &MemberAddRequest{PeerURLs: []string{"https://" + g.machines[i].Name + ":2380"}}, 5*time.Second)
+	r, err := g.doRequest(c, &MemberAddRequest{PeerURLs: []string{"https://" + g.machines[i].Name + ":2380"}}, 5*time.Second)
 	require.NoError(t, err)
 	assert.Len(t, r.(*MemberAddResponse).Members, 3)
 	g.machines[i].Disk().Wipe()
@@ -224,7 +224,7 @@ func TestRestartedMemberServesRegardlessOfStreamOrder(t *testing.T) {
 		g.run(10 * time.Millisecond)
 		g.restart(i)
 		g.run(time.Second)
-		require.True(t, g.server(i).serving.ready, "round %d", round)
+		require.True(t, g.server(i).rpcServer.ready, "round %d", round)
 	}
 }
 
@@ -250,14 +250,14 @@ func TestCommitAcksCostNoEvents(t *testing.T) {
 	g.run(5 * time.Second)
 	c := g.client(g.machines[g.leader()].Name)
 	require.NoError(t, g.put(c, "k", "v"))
-	steps, began := g.k.Steps(), g.k.Now()
+	steps, began := g.kernel.Steps(), g.kernel.Now()
 	const writes = 1000
 	for range writes {
 		require.NoError(t, g.put(c, "k", "v"))
 	}
 	// events for ticks, heartbeats and heartbeat responses
-	background := uint64(g.k.Now().Sub(began) / (20 * time.Millisecond))
-	require.InDelta(t, 11*writes, g.k.Steps()-steps-background, writes/4)
+	background := uint64(g.kernel.Now().Sub(began) / (20 * time.Millisecond))
+	require.InDelta(t, 11*writes, g.kernel.Steps()-steps-background, writes/4)
 }
 
 func TestOnlyCommitAcksAreRedundant(t *testing.T) {

@@ -20,16 +20,16 @@ import (
 // These tests reproduce measurements of three real etcd 3.6.16 members with distant zones and slow disks. Member m1 is
 // the leader, and each client runs on the same machine as its member. docs/latency.md describes the measurements.
 
-var update = flag.Bool("update", false, "write the tables of docs/latency.md anew")
+var updateDocsFlag = flag.Bool("update", false, "write the tables of docs/latency.md anew")
 
-const ms = time.Millisecond
+const millisecond = time.Millisecond
 
-const leader, follower, third = 0, 1, 2
+const leaderIndex, followerIndex, thirdMemberIndex = 0, 1, 2
 
 // latencySetup describes the network and disk delays of a measurement, in milliseconds.
 type latencySetup struct {
 	linkDelay, thirdMemberDelay int    // one-way delay between all members, or only between m3 and the others
-	fsync                       int    // fsync latency of the members selected by slowDisks
+	fsyncLatency                int    // fsync latency of the members selected by slowDisks
 	slowDisks                   string // "all", "leader" or "follower"
 }
 
@@ -37,63 +37,63 @@ func (s latencySetup) String() string {
 	switch {
 	case s.thirdMemberDelay > 0:
 		return fmt.Sprintf("m3 %d ms away", s.thirdMemberDelay)
-	case s.fsync > 0:
-		return fmt.Sprintf("fsync %d ms: %s", s.fsync, s.slowDisks)
+	case s.fsyncLatency > 0:
+		return fmt.Sprintf("fsync %d ms: %s", s.fsyncLatency, s.slowDisks)
 	}
 	return fmt.Sprintf("%d ms apart", s.linkDelay)
 }
 
 func withLinkDelay(ms int) latencySetup { return latencySetup{linkDelay: ms} }
 func withSlowDisks(which string, ms int) latencySetup {
-	return latencySetup{fsync: ms, slowDisks: which}
+	return latencySetup{fsyncLatency: ms, slowDisks: which}
 }
 
 // latencyBench is a test cluster running under a latencySetup.
 type latencyBench struct {
 	*testCluster
-	localClients [3]*Client
-	logged       map[string]int // log line counts, keyed by member and message, such as "m1 slow fdatasync"
+	localClients  [3]*Client
+	logLineCounts map[string]int // log line counts, keyed by member and message, such as "m1 slow fdatasync"
 }
 
 func newLatencyBench(t *testing.T, seed uint64, s latencySetup, flags ...string) *latencyBench {
-	b := &latencyBench{testCluster: newTestCluster(t, seed, 3, flags...), logged: map[string]int{}}
+	b := &latencyBench{testCluster: newTestCluster(t, seed, 3, flags...), logLineCounts: map[string]int{}}
 	for b.run(time.Second); b.leader() < 0; {
 		b.run(time.Second)
 	}
 	for i, m := range b.machines {
-		b.localClients[i] = NewClient(m.Start("client", func(*hardware.Process) {}),
+		b.localClients[i] = NewClient(m.StartProcess("client", func(*hardware.Process) {}),
 			ClientConfig{Endpoints: []string{"127.0.0.1:2379"}})
-		b.server(i).log.sink = func(l *logline.Line) { b.logged[m.Name+" "+l.Message]++ }
+		b.server(i).log.sink = func(l *logline.Line) { b.logLineCounts[m.Name+" "+l.Message]++ }
 	}
-	_, err := b.do(b.localClients[b.leader()], &MoveLeaderRequest{b.server(leader).id}, 5*time.Second)
+	_, err := b.doRequest(b.localClients[b.leader()], &MoveLeaderRequest{b.server(leaderIndex).id}, 5*time.Second)
 	require.NoError(t, err)
 	// add the delay in two steps, because a sudden jump would look like an outage
-	for _, unit := range []time.Duration{ms / 2, ms} {
+	for _, unit := range []time.Duration{millisecond / 2, millisecond} {
 		b.run(2 * time.Second)
 		for i, m := range b.machines {
 			for j, other := range b.machines {
 				delay := s.linkDelay
-				if i == third || j == third {
+				if i == thirdMemberIndex || j == thirdMemberIndex {
 					delay = max(delay, s.thirdMemberDelay)
 				}
 				if i != j {
-					b.dc.SlowLink(m, other, time.Duration(delay)*unit, 0)
+					b.datacenter.SlowLink(m, other, time.Duration(delay)*unit, 0)
 				}
 			}
 		}
 	}
 	for i, m := range b.machines {
 		if s.slowDisks == "all" || s.slowDisks == [...]string{"leader", "follower", "third"}[i] {
-			m.Disk().SetSlow(time.Duration(s.fsync)*ms, 0)
+			m.Disk().SetSlow(time.Duration(s.fsyncLatency)*millisecond, 0)
 		}
 	}
-	b.run(3*time.Second + b.k.Rand("test").Between(0, time.Second))
-	require.Equal(t, leader, b.leader())
-	clear(b.logged)
+	b.run(3*time.Second + b.kernel.Rand("test").Between(0, time.Second))
+	require.Equal(t, leaderIndex, b.leader())
+	clear(b.logLineCounts)
 	return b
 }
 
-func newWrite() any            { return &PutRequest{Key: []byte("k"), Value: []byte("v")} }
+func newPutRequest() any       { return &PutRequest{Key: []byte("k"), Value: []byte("v")} }
 func newLinearizableRead() any { return &RangeRequest{Key: []byte("k")} }
 func newSerializableRead() any { return &RangeRequest{Key: []byte("k"), Serializable: true} }
 
@@ -103,53 +103,53 @@ func (b *latencyBench) startRequestLoop(at int, request func() any, pause time.D
 	took := new([]time.Duration)
 	var next func()
 	next = func() {
-		began := b.k.Now()
+		began := b.kernel.Now()
 		b.localClients[at].Start(request(), time.Minute, func(_ any, err error) {
 			assert.NoError(b.t, err)
-			*took = append(*took, b.k.Now().Sub(began))
-			b.k.Root().After(b.k.Rand("test").Between(0, pause), "pause", next)
+			*took = append(*took, b.kernel.Now().Sub(began))
+			b.kernel.Root().After(b.kernel.Rand("test").Between(0, pause), "pause", next)
 		})
 	}
 	next()
 	return took
 }
 
-// collect runs the simulation until a request loop has recorded n latencies.
-func (b *latencyBench) collect(took *[]time.Duration, n int) []time.Duration {
+// collectLatencies runs the simulation until a request loop has recorded n latencies.
+func (b *latencyBench) collectLatencies(took *[]time.Duration, n int) []time.Duration {
 	for len(*took) < n {
-		b.run(100 * ms)
+		b.run(100 * millisecond)
 	}
 	return *took
 }
 
-// docTable builds one of the tables in docs/latency.md.
-type docTable struct {
-	t     *testing.T
-	noise time.Duration
-	rows  strings.Builder
+// latencyDocTable builds one of the tables in docs/latency.md.
+type latencyDocTable struct {
+	t         *testing.T
+	tolerance time.Duration
+	rows      strings.Builder
 }
 
 // addPercentile adds a row for a percentile of n real measurements. The measured value must fall within the 95%
 // confidence interval of ksim's percentile, widened by the noise. If differs is true, it must fall outside.
-func (tb *docTable) addPercentile(title string, percent, measured, n int, times []time.Duration, differs bool) {
+func (tb *latencyDocTable) addPercentile(title string, percent, measured, n int, times []time.Duration, differs bool) {
 	slices.Sort(times)
 	at := func(share float64) time.Duration {
 		return times[min(max(int(share*float64(len(times))), 0), len(times)-1)]
 	}
-	share, was := float64(percent)/100, time.Duration(measured)*ms
+	share, was := float64(percent)/100, time.Duration(measured)*millisecond
 	margin := 2 * math.Sqrt(share*(1-share)/float64(n))
-	low, high := at(share-margin)-tb.noise, at(share+margin)+tb.noise
+	low, high := at(share-margin)-tb.tolerance, at(share+margin)+tb.tolerance
 	assert.Equal(tb.t, !differs, low <= was && was <= high, "%s: measured %s, ksim %s to %s", title, was, low, high)
 	remark := ""
 	if differs {
 		remark = " (differs)"
 	}
-	fmt.Fprintf(&tb.rows, "| %s | %d | %d%s |\n", title, measured, at(share).Round(ms)/ms,
+	fmt.Fprintf(&tb.rows, "| %s | %d | %d%s |\n", title, measured, at(share).Round(millisecond)/millisecond,
 		remark)
 }
 
 // assertMatchesDoc compares the table with the table of the given name in docs/latency.md.
-func (tb *docTable) assertMatchesDoc(name string) {
+func (tb *latencyDocTable) assertMatchesDoc(name string) {
 	const path = "../../docs/latency.md"
 	text, err := os.ReadFile(path)
 	require.NoError(tb.t, err)
@@ -157,7 +157,7 @@ func (tb *docTable) assertMatchesDoc(name string) {
 	require.True(tb.t, found)
 	old, tail, _ := strings.Cut(rest, "<!-- end -->")
 	rows := "| setup | | measured | ksim |\n|---|---|---|---|\n" + tb.rows.String()
-	if *update {
+	if *updateDocsFlag {
 		require.NoError(tb.t, os.WriteFile(path, []byte(head+"<!-- table: "+name+" -->\n"+rows+"<!-- end -->"+tail), 0o644))
 		return
 	}
@@ -165,9 +165,9 @@ func (tb *docTable) assertMatchesDoc(name string) {
 }
 
 func TestRequestsTakeAsLongAsMeasured(t *testing.T) {
-	const steady, sparse = 40 * ms, time.Minute
-	requests := map[string]func() any{"write": newWrite, "read": newLinearizableRead, "serializable read": newSerializableRead}
-	tb := &docTable{t: t, noise: 11 * ms} // the largest median measured without any added delay
+	const steady, sparse = 40 * millisecond, time.Minute
+	requests := map[string]func() any{"write": newPutRequest, "read": newLinearizableRead, "serializable read": newSerializableRead}
+	tb := &latencyDocTable{t: t, tolerance: 11 * millisecond} // the largest median measured without any added delay
 	for _, c := range []struct {
 		setup     latencySetup
 		what      string
@@ -175,33 +175,33 @@ func TestRequestsTakeAsLongAsMeasured(t *testing.T) {
 		pause     time.Duration
 		median, n int
 	}{
-		{withLinkDelay(10), "write", leader, steady, 24, 300},
-		{withLinkDelay(10), "write", follower, steady, 48, 300},
-		{withLinkDelay(50), "write", leader, steady, 106, 300},
-		{withLinkDelay(50), "write", follower, steady, 210, 300},
-		{withLinkDelay(50), "read", leader, steady, 106, 300},
-		{withLinkDelay(50), "read", follower, steady, 209, 300},
-		{withLinkDelay(50), "serializable read", follower, steady, 1, 300},
-		{latencySetup{thirdMemberDelay: 100}, "write", leader, steady, 1, 300},
-		{latencySetup{thirdMemberDelay: 100}, "write", follower, steady, 2, 300},
-		{latencySetup{thirdMemberDelay: 100}, "write", third, steady, 203, 300},
-		{withSlowDisks("all", 100), "write", leader, sparse, 106, 25},
-		{withSlowDisks("leader", 100), "write", follower, sparse, 109, 25},
-		{withSlowDisks("follower", 100), "write", leader, sparse, 4, 25},
-		{withSlowDisks("follower", 100), "write", follower, sparse, 108, 25},
-		{withSlowDisks("all", 10), "write", leader, steady, 15, 120},
-		{withSlowDisks("all", 30), "write", leader, steady, 42, 120},
-		{withSlowDisks("all", 100), "write", leader, steady, 285, 127},
-		{withSlowDisks("all", 100), "write", follower, steady, 284, 130},
-		{withSlowDisks("all", 300), "write", leader, steady, 682, 57},
-		{withSlowDisks("all", 1100), "write", leader, steady, 2281, 18},
-		{withSlowDisks("leader", 300), "write", leader, steady, 686, 57},
-		{withSlowDisks("leader", 300), "write", follower, steady, 310, 120},
-		{withSlowDisks("follower", 300), "write", leader, steady, 12, 200},
-		{withSlowDisks("follower", 300), "write", follower, steady, 682, 58},
+		{withLinkDelay(10), "write", leaderIndex, steady, 24, 300},
+		{withLinkDelay(10), "write", followerIndex, steady, 48, 300},
+		{withLinkDelay(50), "write", leaderIndex, steady, 106, 300},
+		{withLinkDelay(50), "write", followerIndex, steady, 210, 300},
+		{withLinkDelay(50), "read", leaderIndex, steady, 106, 300},
+		{withLinkDelay(50), "read", followerIndex, steady, 209, 300},
+		{withLinkDelay(50), "serializable read", followerIndex, steady, 1, 300},
+		{latencySetup{thirdMemberDelay: 100}, "write", leaderIndex, steady, 1, 300},
+		{latencySetup{thirdMemberDelay: 100}, "write", followerIndex, steady, 2, 300},
+		{latencySetup{thirdMemberDelay: 100}, "write", thirdMemberIndex, steady, 203, 300},
+		{withSlowDisks("all", 100), "write", leaderIndex, sparse, 106, 25},
+		{withSlowDisks("leader", 100), "write", followerIndex, sparse, 109, 25},
+		{withSlowDisks("follower", 100), "write", leaderIndex, sparse, 4, 25},
+		{withSlowDisks("follower", 100), "write", followerIndex, sparse, 108, 25},
+		{withSlowDisks("all", 10), "write", leaderIndex, steady, 15, 120},
+		{withSlowDisks("all", 30), "write", leaderIndex, steady, 42, 120},
+		{withSlowDisks("all", 100), "write", leaderIndex, steady, 285, 127},
+		{withSlowDisks("all", 100), "write", followerIndex, steady, 284, 130},
+		{withSlowDisks("all", 300), "write", leaderIndex, steady, 682, 57},
+		{withSlowDisks("all", 1100), "write", leaderIndex, steady, 2281, 18},
+		{withSlowDisks("leader", 300), "write", leaderIndex, steady, 686, 57},
+		{withSlowDisks("leader", 300), "write", followerIndex, steady, 310, 120},
+		{withSlowDisks("follower", 300), "write", leaderIndex, steady, 12, 200},
+		{withSlowDisks("follower", 300), "write", followerIndex, steady, 682, 58},
 	} {
 		b := newLatencyBench(t, 1, c.setup)
-		times := b.collect(b.startRequestLoop(c.at, requests[c.what], c.pause), c.n)
+		times := b.collectLatencies(b.startRequestLoop(c.at, requests[c.what], c.pause), c.n)
 		prefix := ""
 		if c.pause == sparse {
 			prefix = "sparse "
@@ -214,7 +214,8 @@ func TestRequestsTakeAsLongAsMeasured(t *testing.T) {
 
 // One client writes continuously to the leader, while two clients read from the leader and two from a follower.
 func TestReadsBesideAWriterTakeAsLongAsMeasured(t *testing.T) {
-	tb := &docTable{t: t, noise: 75 * ms} // the smallest p90 measured with these clients and no added delay
+	// the smallest p90 measured with these clients and no added delay
+	tb := &latencyDocTable{t: t, tolerance: 75 * millisecond}
 	for _, c := range []struct {
 		setup   latencySetup
 		p90, n  [4]int // for linearizable reads at m1 and m2, then serializable reads at m1 and m2
@@ -225,9 +226,9 @@ func TestReadsBesideAWriterTakeAsLongAsMeasured(t *testing.T) {
 		{withSlowDisks("follower", 300), [4]int{27, 1371, 14, 600}, [4]int{400, 21, 400, 107}, 0},
 	} {
 		b := newLatencyBench(t, 1, c.setup)
-		b.startRequestLoop(leader, newWrite, 0)
-		loops := []*[]time.Duration{b.startRequestLoop(leader, newLinearizableRead, 40*ms), b.startRequestLoop(follower, newLinearizableRead, 40*ms),
-			b.startRequestLoop(leader, newSerializableRead, 40*ms), b.startRequestLoop(follower, newSerializableRead, 40*ms)}
+		b.startRequestLoop(leaderIndex, newPutRequest, 0)
+		loops := []*[]time.Duration{b.startRequestLoop(leaderIndex, newLinearizableRead, 40*millisecond), b.startRequestLoop(followerIndex, newLinearizableRead, 40*millisecond),
+			b.startRequestLoop(leaderIndex, newSerializableRead, 40*millisecond), b.startRequestLoop(followerIndex, newSerializableRead, 40*millisecond)}
 		b.run(20 * time.Second)
 		for i, what := range []string{"read at m1", "read at m2", "serializable read at m1", "serializable read at m2"} {
 			tb.addPercentile(fmt.Sprintf("%s | %s", c.setup, what), 90, c.p90[i], c.n[i], *loops[i], c.differs == i+1)
@@ -238,7 +239,7 @@ func TestReadsBesideAWriterTakeAsLongAsMeasured(t *testing.T) {
 
 func TestThroughputIsAsMeasured(t *testing.T) {
 	const length = 10 * time.Second
-	tb := &docTable{t: t}
+	tb := &latencyDocTable{t: t}
 	for _, c := range []struct {
 		setup     latencySetup
 		clients   int
@@ -258,12 +259,12 @@ func TestThroughputIsAsMeasured(t *testing.T) {
 		{withSlowDisks("leader", 300), 100, 121, false},
 	} {
 		b := newLatencyBench(t, 1, c.setup)
-		before := b.server(leader).store.Revision()
+		before := b.server(leaderIndex).store.Revision()
 		for range c.clients {
-			b.startRequestLoop(leader, newWrite, ms) // a real client also pauses briefly between requests
+			b.startRequestLoop(leaderIndex, newPutRequest, millisecond) // a real client also pauses briefly between requests
 		}
 		b.run(length)
-		got := float64(b.server(leader).store.Revision()-before) / length.Seconds()
+		got := float64(b.server(leaderIndex).store.Revision()-before) / length.Seconds()
 		assert.Equal(t, c.differs, math.Abs(got/c.perSecond-1) > 0.15, "%s, %d clients: %g", c.setup, c.clients, got)
 		remark := ""
 		if c.differs {
@@ -277,7 +278,7 @@ func TestThroughputIsAsMeasured(t *testing.T) {
 
 // The leader is paused. The time is measured until both other members agree on a new leader.
 func TestSlowElectionsTakeAsLongAsMeasured(t *testing.T) {
-	tb := &docTable{t: t}
+	tb := &latencyDocTable{t: t}
 	for _, c := range []struct {
 		setup                latencySetup
 		heartbeat, median, n int
@@ -297,20 +298,20 @@ func TestSlowElectionsTakeAsLongAsMeasured(t *testing.T) {
 		for seed := range uint64(40) {
 			b := newLatencyBench(t, seed, c.setup, fmt.Sprint("--heartbeat-interval=", c.heartbeat),
 				fmt.Sprint("--election-timeout=", 10*c.heartbeat))
-			began := b.k.Now()
-			lost := b.server(leader).id
-			m2 := b.server(follower)
-			m3 := b.server(third)
-			b.members[leader].Signal(hardware.SIGSTOP)
-			for (m2.lead == lost || m2.lead == 0 || m2.lead != m3.lead) && b.k.Now().Sub(began) < 2*time.Minute {
-				b.run(5 * ms)
+			began := b.kernel.Now()
+			lost := b.server(leaderIndex).id
+			m2 := b.server(followerIndex)
+			m3 := b.server(thirdMemberIndex)
+			b.members[leaderIndex].Signal(hardware.SIGSTOP)
+			for (m2.lead == lost || m2.lead == 0 || m2.lead != m3.lead) && b.kernel.Now().Sub(began) < 2*time.Minute {
+				b.run(5 * millisecond)
 			}
-			times = append(times, b.k.Now().Sub(began))
+			times = append(times, b.kernel.Now().Sub(began))
 		}
 		// the shorter series were measured on a busy machine
-		tb.noise = 500 * ms
+		tb.tolerance = 500 * millisecond
 		if c.n == 30 {
-			tb.noise = 11 * ms
+			tb.tolerance = 11 * millisecond
 		}
 		tb.addPercentile(fmt.Sprintf("%s | timeout %d ms", c.setup, 10*c.heartbeat), 50, c.median, c.n, times, false)
 	}
@@ -333,22 +334,22 @@ func TestSlowMembersKeepTheirLeaderAndLogWhy(t *testing.T) {
 		each    []string // messages logged once per request
 		some    []string
 	}{
-		{withLinkDelay(25), newLinearizableRead, leader, nil, nil},
-		{withLinkDelay(25), newLinearizableRead, follower, []string{apply}, nil},
-		{withLinkDelay(50), newWrite, follower, nil, nil},
-		{withLinkDelay(100), newWrite, follower, []string{stats}, nil},
-		{withLinkDelay(250), newLinearizableRead, follower, []string{apply, stats}, []string{retry}},
-		{withLinkDelay(500), newWrite, leader, []string{stats}, nil},
-		{withSlowDisks("all", 30), newWrite, leader, nil, nil},
-		{withSlowDisks("all", 300), newWrite, leader, nil, []string{apply, stats, tooLate}},
-		{withSlowDisks("follower", 1100), newWrite, follower, []string{stats}, []string{apply, sync}},
+		{withLinkDelay(25), newLinearizableRead, leaderIndex, nil, nil},
+		{withLinkDelay(25), newLinearizableRead, followerIndex, []string{apply}, nil},
+		{withLinkDelay(50), newPutRequest, followerIndex, nil, nil},
+		{withLinkDelay(100), newPutRequest, followerIndex, []string{stats}, nil},
+		{withLinkDelay(250), newLinearizableRead, followerIndex, []string{apply, stats}, []string{retry}},
+		{withLinkDelay(500), newPutRequest, leaderIndex, []string{stats}, nil},
+		{withSlowDisks("all", 30), newPutRequest, leaderIndex, nil, nil},
+		{withSlowDisks("all", 300), newPutRequest, leaderIndex, nil, []string{apply, stats, tooLate}},
+		{withSlowDisks("follower", 1100), newPutRequest, followerIndex, []string{stats}, []string{apply, sync}},
 	} {
 		b := newLatencyBench(t, 1, c.setup)
-		term := b.server(leader).term
-		requests := len(b.collect(b.startRequestLoop(c.at, c.request, 40*ms), 100))
-		assert.Equal(t, term, b.server(leader).term, c.setup)
+		term := b.server(leaderIndex).term
+		requests := len(b.collectLatencies(b.startRequestLoop(c.at, c.request, 40*millisecond), 100))
+		assert.Equal(t, term, b.server(leaderIndex).term, c.setup)
 		for _, message := range []string{apply, retry, stats, sync, tooLate} {
-			lines := b.logged[b.machines[c.at].Name+" "+message]
+			lines := b.logLineCounts[b.machines[c.at].Name+" "+message]
 			if slices.Contains(c.each, message) {
 				assert.Equal(t, requests, lines, "%s: %s", c.setup, message)
 			} else {
@@ -365,12 +366,12 @@ func TestLeaderWithOneSecondFsyncUsuallyKeepsLeadership(t *testing.T) {
 	stayed := 0
 	for seed := range uint64(runs) {
 		b := newLatencyBench(t, seed, withSlowDisks("leader", 1100))
-		term, answered := b.server(leader).term, func(any, error) {}
+		term, answered := b.server(leaderIndex).term, func(any, error) {}
 		for range 20 {
-			b.localClients[leader].Start(newWrite(), time.Minute, answered)
-			b.run(2300 * ms)
+			b.localClients[leaderIndex].Start(newPutRequest(), time.Minute, answered)
+			b.run(2300 * millisecond)
 		}
-		if b.server(leader).term == term {
+		if b.server(leaderIndex).term == term {
 			stayed++
 		}
 	}

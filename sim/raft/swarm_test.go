@@ -15,22 +15,22 @@ import (
 )
 
 var (
-	swarmSeeds = flag.Int("seeds", 8, "how many seeds TestSwarm runs")
-	swarmSeed  = flag.Uint64("seed", 0, "the only seed that TestSwarm runs")
+	seedCountFlag  = flag.Int("seeds", 8, "how many seeds TestSwarm runs")
+	singleSeedFlag = flag.Uint64("seed", 0, "the only seed that TestSwarm runs")
 )
 
-// swarmRun is a run in which clients send requests while random faults are injected.
-type swarmRun struct {
+// randomFaultRun is a run in which clients send requests while random faults are injected.
+type randomFaultRun struct {
 	*testCluster
-	random  *sim.Stream
-	history opHistory
-	writes  int
-	next    int
-	acked   int
+	random              *sim.RandomStream
+	history             opHistory
+	writes              int
+	nextHistoryClientID int
+	ackedWrites         int
 }
 
 // startClient starts a client that reads and writes keys sequentially, through either one member or all of them.
-func (w *swarmRun) startClient(id int, until sim.Time) {
+func (w *randomFaultRun) startClient(id int, until sim.Time) {
 	names := w.names()
 	if id%2 == 0 {
 		names = names[id/2%len(names) : id/2%len(names)+1]
@@ -38,24 +38,24 @@ func (w *swarmRun) startClient(id int, until sim.Time) {
 	c := w.client(names...)
 	var next func()
 	next = func() {
-		if w.k.Now() >= until {
+		if w.kernel.Now() >= until {
 			return
 		}
 		op := operation{key: fmt.Sprintf("k%d", w.random.IntN(3)), write: w.random.IntN(2) == 0}
-		start := w.k.Now()
+		start := w.kernel.Now()
 		finish := func(output string, err error) {
-			end := int64(w.k.Now())
+			end := int64(w.kernel.Now())
 			if err != nil {
-				end = neverReturned
+				end = noReturnTimestamp
 			} else {
-				w.acked++
+				w.ackedWrites++
 			}
 			if err == nil || op.write {
-				w.history = append(w.history, porcupine.Operation{ClientId: w.next, Input: op, Call: int64(start), Output: output,
+				w.history = append(w.history, porcupine.Operation{ClientId: w.nextHistoryClientID, Input: op, Call: int64(start), Output: output,
 					Return: end})
-				w.next++
+				w.nextHistoryClientID++
 			}
-			w.operator.Scope().After(w.random.Between(time.Millisecond, 300*time.Millisecond), "next", next)
+			w.clientProcess.Scope().After(w.random.Between(time.Millisecond, 300*time.Millisecond), "next", next)
 		}
 		if op.write {
 			w.writes++
@@ -72,11 +72,11 @@ func (w *swarmRun) startClient(id int, until sim.Time) {
 			finish(value, err)
 		})
 	}
-	w.operator.Scope().After(0, "drive", next)
+	w.clientProcess.Scope().After(0, "drive", next)
 }
 
 // injectFault injects a random fault of one of the given kinds into a random member.
-func (w *swarmRun) injectFault(kinds []int) {
+func (w *randomFaultRun) injectFault(kinds []int) {
 	i := w.random.IntN(len(w.machines))
 	m := w.machines[i]
 	switch kinds[w.random.IntN(len(kinds))] {
@@ -87,13 +87,13 @@ func (w *swarmRun) injectFault(kinds []int) {
 	case 1:
 		m.PowerOff()
 	case 2:
-		w.dc.Isolate(m)
+		w.datacenter.Isolate(m)
 	case 3:
-		w.dc.Cut(m, w.machines[(i+1)%len(w.machines)], false) // cut one direction only
+		w.datacenter.CutLink(m, w.machines[(i+1)%len(w.machines)], false) // cut one direction only
 	case 4:
 		m.Disk().SetSlow(w.random.Between(50*time.Millisecond, time.Second), 0)
 	case 5:
-		w.dc.DropLink(m, w.machines[(i+1)%len(w.machines)], 100_000)
+		w.datacenter.SetLinkPacketLoss(m, w.machines[(i+1)%len(w.machines)], 100_000)
 	case 6:
 		if p := w.members[i]; p.Alive() {
 			p.Signal(hardware.SIGTERM)
@@ -104,8 +104,8 @@ func (w *swarmRun) injectFault(kinds []int) {
 }
 
 // repair removes all faults and restarts anything that is down.
-func (w *swarmRun) repair() {
-	w.dc.Heal()
+func (w *randomFaultRun) repair() {
+	w.datacenter.HealNetwork()
 	for i, m := range w.machines {
 		m.Disk().SetSlow(0, 0)
 		m.Thaw()
@@ -118,7 +118,7 @@ func (w *swarmRun) repair() {
 	}
 }
 
-func runSwarm(t *testing.T, seed uint64) {
+func runRandomFaults(t *testing.T, seed uint64) {
 	defer func() {
 		if t.Failed() {
 			t.Logf("again: go test ./sim/raft -run TestSwarm -seed=%d", seed)
@@ -126,8 +126,8 @@ func runSwarm(t *testing.T, seed uint64) {
 	}()
 	sizes := [...]int{1, 3, 3, 3, 5}
 	flags := []string{"--snapshot-count=50", "--snapshot-catchup-entries=20"}
-	w := &swarmRun{testCluster: newTestCluster(t, seed, sizes[seed%5], flags...)}
-	w.random = w.k.Rand("swarm")
+	w := &randomFaultRun{testCluster: newTestCluster(t, seed, sizes[seed%5], flags...)}
+	w.random = w.kernel.Rand("swarm")
 	w.run(4 * time.Second)
 	var kinds []int
 	for kind := range 8 {
@@ -138,11 +138,11 @@ func runSwarm(t *testing.T, seed uint64) {
 	if len(kinds) == 0 {
 		kinds = []int{0}
 	}
-	until := w.k.Now().Add(40 * time.Second)
+	until := w.kernel.Now().Add(40 * time.Second)
 	for id := range 6 {
 		w.startClient(id, until)
 	}
-	for w.k.Now() < until {
+	for w.kernel.Now() < until {
 		w.run(w.random.Between(100*time.Millisecond, 3*time.Second))
 		w.injectFault(kinds)
 		if w.random.IntN(3) == 0 {
@@ -156,9 +156,9 @@ func runSwarm(t *testing.T, seed uint64) {
 	w.check(t)
 }
 
-func (w *swarmRun) check(t *testing.T) {
+func (w *randomFaultRun) check(t *testing.T) {
 	leaders := map[int64]string{} // the leader of each term
-	for _, e := range w.k.Trace().Events() {
+	for _, e := range w.kernel.Trace().Events() {
 		if e.Reason != "BecameLeader" {
 			continue
 		}
@@ -179,7 +179,7 @@ func (w *swarmRun) check(t *testing.T) {
 		assert.Equal(t, hash, other, "stores differ")
 	}
 
-	assert.Positive(t, w.acked)
+	assert.Positive(t, w.ackedWrites)
 	assert.True(t, w.history.linearizable(), "the history is not linearizable")
 }
 
@@ -187,12 +187,12 @@ func (w *swarmRun) check(t *testing.T) {
 // write may be lost, no read may be stale, and no term may have two leaders. After all faults are repaired, all members
 // must have identical stores.
 func TestSwarm(t *testing.T) {
-	if *swarmSeed != 0 {
-		runSwarm(t, *swarmSeed)
+	if *singleSeedFlag != 0 {
+		runRandomFaults(t, *singleSeedFlag)
 		return
 	}
-	for seed := range uint64(*swarmSeeds) {
-		runSwarm(t, seed+1)
+	for seed := range uint64(*seedCountFlag) {
+		runRandomFaults(t, seed+1)
 		if t.Failed() {
 			return
 		}
@@ -209,7 +209,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 		}
 		g.machines[g.leader()].PowerOff()
 		g.run(5 * time.Second)
-		return g.k.Trace().Digest()
+		return g.kernel.Trace().Digest()
 	}
 	assert.Equal(t, digest(), digest())
 }

@@ -13,8 +13,8 @@ type EventType = mvcc.EventType
 
 // The types of events.
 const (
-	EventPut    = mvcc.Put
-	EventDelete = mvcc.Delete
+	EventPut    = mvcc.EventPut
+	EventDelete = mvcc.EventDelete
 )
 
 // The requests and responses below mirror the names and fields of etcd's RPCs (api/etcdserverpb/rpc.proto, v3.6). A

@@ -16,8 +16,8 @@ type writeAheadLog struct {
 	log *hardware.Log
 }
 
-// segmentSize is the disk space preallocated for a WAL segment, in bytes (storage/wal SegmentSizeBytes).
-const segmentSize = 64 * 1000 * 1000
+// walSegmentSize is the disk space preallocated for a WAL segment, in bytes (storage/wal SegmentSizeBytes).
+const walSegmentSize = 64 * 1000 * 1000
 
 // walMetadata is the first WAL record. It identifies the member and the cluster.
 type walMetadata struct{ member, cluster uint64 }
@@ -41,10 +41,10 @@ func (w *writeAheadLog) save(rd *etcdraft.Ready) (mustSync bool, err error) {
 // sync makes the saved records durable and then resumes the member's raft loop.
 func (w *writeAheadLog) sync(s *Server) { w.log.Sync(s.scope, s.onSynced) }
 
-// release discards the records that the database covers up to index. All records must be synced.
-func (w *writeAheadLog) release(index uint64) {
+// discardUpTo discards the records that the database covers up to index. All records must be synced.
+func (w *writeAheadLog) discardUpTo(index uint64) {
 	sawState := false
-	w.log.Release(func(record any) bool {
+	w.log.DiscardUnneeded(func(record any) bool {
 		switch r := record.(type) {
 		case *pb.Entry:
 			return r.GetIndex() > index

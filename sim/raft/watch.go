@@ -67,7 +67,7 @@ func (w *clientWatch) open() {
 	request := w.request
 	request.StartRevision = w.nextRevision
 	w.call = &clientCall{client: c, frame: c.newFrame(&request), stream: true, onMessage: w.onMessage, done: w.onStreamEnd}
-	w.call.try()
+	w.call.sendAttempt()
 }
 
 func (w *clientWatch) onMessage(msg any) {
@@ -84,7 +84,7 @@ func (w *clientWatch) onMessage(msg any) {
 		w.created = true
 	case r.Canceled:
 		last := *r
-		last.Err = &Error{Unknown, r.CancelReason, true}
+		last.Err = &Error{CodeUnknown, r.CancelReason, true}
 		if r.CompactRevision != 0 {
 			last.Err = ErrCompacted
 		}
@@ -119,7 +119,7 @@ func (w *clientWatch) onStreamEnd(_ any, err error) {
 		return
 	}
 	code := CodeOf(err)
-	if err == ErrNoLeader || err != nil && code != Unavailable && code != Internal {
+	if err == ErrNoLeader || err != nil && code != CodeUnavailable && code != CodeInternal {
 		w.end(&WatchResponse{Canceled: true, CancelReason: err.Error(), Err: err})
 		return
 	}

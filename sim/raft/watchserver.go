@@ -15,13 +15,13 @@ import (
 // v3.6). Each watch is a separate call; package etcdapi multiplexes a real client's watches onto one stream. Leaves
 // out: slow watchers.
 type watchServer struct {
-	server        *Server
-	streams       []*watchStream
-	noLeaderCount int // number of consecutive monitor checks that found no leader
-	monitor       sim.Timer
-	syncing       bool
-	progress      sim.Timer
-	blockedReads  []func() // requests waiting for a database commit or defragmentation to finish
+	server              *Server
+	streams             []*watchStream
+	noLeaderCount       int // number of consecutive monitor checks that found no leader
+	leaderCheckTimer    sim.Timer
+	syncing             bool
+	progressNotifyTimer sim.Timer
+	blockedReads        []func() // requests waiting for a database commit or defragmentation to finish
 }
 
 // watchStream is one watch of one client.
@@ -38,14 +38,14 @@ func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 		r.Key = []byte{0}
 	}
 	if reason := w.rejectReason(r); reason != "" {
-		call.stream(WatchResponse{Header: s.header(), Created: true, Canceled: true, CancelReason: reason})
+		call.sendWatchResponse(WatchResponse{Header: s.header(), Created: true, Canceled: true, CancelReason: reason})
 		call.respond(nil, nil)
 		return
 	}
 	stream := w.add(call, r)
-	call.stream(WatchResponse{Header: s.header(), Created: true})
-	stream.watcher = s.store.Watch(mvcc.WatchOptions{Key: r.Key, End: r.RangeEnd, Start: r.StartRevision, PrevKV: r.PrevKv,
-		NoPut: r.NoPut, NoDelete: r.NoDelete, Deliver: stream.deliver, Compacted: stream.compacted})
+	call.sendWatchResponse(WatchResponse{Header: s.header(), Created: true})
+	stream.watcher = s.store.Watch(mvcc.WatchOptions{Key: r.Key, RangeEnd: r.RangeEnd, StartRevision: r.StartRevision, PrevKV: r.PrevKv,
+		NoPut: r.NoPut, NoDelete: r.NoDelete, Deliver: stream.deliver, OnCompacted: stream.compacted})
 	w.sync()
 	if r.ProgressNotify {
 		w.scheduleProgress()
@@ -87,14 +87,14 @@ func (w *watchServer) progressState(conn *clientConn, r *WatchStateRequest) *Wat
 
 func (x *watchStream) deliver(events []Event) {
 	header := x.server.server.header()
-	x.call.stream(WatchResponse{Header: header, Events: events})
+	x.call.sendWatchResponse(WatchResponse{Header: header, Events: events})
 }
 
 func (x *watchStream) compacted(revision int64) {
 	s := x.server.server
 	x.watcher = nil
 	s.scope.After(0, "compacted", func() {
-		x.call.stream(WatchResponse{Header: s.header(), CompactRevision: revision, Canceled: true,
+		x.call.sendWatchResponse(WatchResponse{Header: s.header(), CompactRevision: revision, Canceled: true,
 			CancelReason: ErrCompacted.Text})
 		x.call.respond(nil, nil)
 		x.close()
@@ -120,14 +120,14 @@ const WatchSyncInterval = 100 * time.Millisecond
 // sync schedules the delivery of past events to unsynced watchers for the next run of the 100 ms sync loop.
 func (w *watchServer) sync() {
 	s := w.server
-	if w.syncing || s.store.Unsynced() == 0 {
+	if w.syncing || s.store.UnsyncedWatcherCount() == 0 {
 		return
 	}
 	w.syncing = true
 	turn := WatchSyncInterval - s.kernel.Now().Sub(s.started)%WatchSyncInterval
 	s.scope.After(turn, "watch sync", func() {
 		w.syncing = false
-		s.store.Sync()
+		s.store.SyncWatchers()
 		w.sync()
 	})
 }
@@ -136,16 +136,16 @@ func (w *watchServer) sync() {
 // events.
 func (w *watchServer) scheduleProgress() {
 	s := w.server
-	if w.progress.Pending() {
+	if w.progressNotifyTimer.Pending() {
 		return
 	}
-	w.progress = s.scope.After(s.config.WatchProgress, "watch progress", func() {
+	w.progressNotifyTimer = s.scope.After(s.config.WatchProgressInterval, "watch progress", func() {
 		any := false
 		for _, x := range w.streams {
 			if x.request.ProgressNotify {
 				any = true
-				if x.watcher != nil && x.watcher.Quiet() {
-					x.call.stream(WatchResponse{Header: s.header()})
+				if x.watcher != nil && x.watcher.IsProgressNotifyDue() {
+					x.call.sendWatchResponse(WatchResponse{Header: s.header()})
 				}
 			}
 		}
@@ -159,7 +159,7 @@ func (w *watchServer) scheduleProgress() {
 func (w *watchServer) requestProgress(call *serverCall) {
 	for _, x := range slices.Clone(w.streams) {
 		if x.call.conn == call.conn && x.watcher != nil && x.watcher.Synced() {
-			x.call.stream(WatchResponse{Header: w.server.header()})
+			x.call.sendWatchResponse(WatchResponse{Header: w.server.header()})
 		}
 	}
 	call.respond(nil, nil)
@@ -169,7 +169,7 @@ func (w *watchServer) requestProgress(call *serverCall) {
 // from the member's start. After three consecutive checks without a leader, it ends the streams that require one.
 func (w *watchServer) onLeaderChange() {
 	s := w.server
-	if s.lead != 0 || w.monitor.Pending() {
+	if s.lead != 0 || w.leaderCheckTimer.Pending() {
 		return
 	}
 	w.noLeaderCount = 0
@@ -178,8 +178,8 @@ func (w *watchServer) onLeaderChange() {
 
 func (w *watchServer) scheduleLeaderCheck() {
 	s := w.server
-	wait := s.config.Election - s.kernel.Now().Sub(s.started)%s.config.Election
-	w.monitor = s.scope.AfterRun(wait, "leader monitor", w)
+	wait := s.config.ElectionTimeout - s.kernel.Now().Sub(s.started)%s.config.ElectionTimeout
+	w.leaderCheckTimer = s.scope.ScheduleRunnerAfter(wait, "leader monitor", w)
 }
 
 // Run performs one check of the leader monitor.
@@ -194,7 +194,7 @@ func (w *watchServer) Run() {
 		s.emitQuorumLost()
 	}
 	if w.noLeaderCount >= maxNoLeaderCount {
-		s.kernel.Because(s.leaderLostEvent)
+		s.kernel.SetCause(s.leaderLostEvent)
 		for _, x := range slices.Clone(w.streams) {
 			if x.call.requiresLeader() {
 				x.call.respond(nil, ErrNoLeader)

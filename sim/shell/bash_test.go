@@ -19,10 +19,10 @@ func TestScriptsPrintWhatRealBashPrinted(t *testing.T) {
 		t.Run(strings.SplitN(script, ";", 2)[0], func(t *testing.T) {
 			l := newFakeCluster()
 			session := NewSession(l, "admin")
-			assert.Empty(t, Check(script, l.spec))
-			require.Zero(t, l.runScript(t, session, "mkdir empty; cd empty").Exit)
+			assert.Empty(t, CheckScript(script, l.spec))
+			require.Zero(t, l.runScript(t, session, "mkdir empty; cd empty").ExitStatus)
 			got := l.runScript(t, session, script)
-			said := strings.TrimRight(fmt.Sprintf("%d\n%s", got.Exit, got.Stdout), "\n")
+			said := strings.TrimRight(fmt.Sprintf("%d\n%s", got.ExitStatus, got.Stdout), "\n")
 			assert.Equal(t, strings.TrimRight(recorded, "\n"), said, "%s\n%s", script, got.Stderr)
 		})
 	}

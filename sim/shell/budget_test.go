@@ -37,7 +37,7 @@ func TestRunawayScriptsAreTerminated(t *testing.T) {
 		"echo {a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}": memory,
 	} {
 		t.Run(script, func(t *testing.T) {
-			thorough.OneOf(3, t)
+			thorough.RunOneInN(3, t)
 			t.Parallel()
 			l := newFakeCluster()
 			session := NewSession(l, "admin")
@@ -57,7 +57,7 @@ func TestSeqStopsWhenPipeIsClosed(t *testing.T) {
 }
 
 func TestWritesFailWhenDiskIsFull(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	l := newFakeCluster()
 	session := NewSession(l, "admin")
 	got := l.runScript(t, session, "seq 1000000 > g; while sleep 1 && cat g >> h; do :; done; echo x > y; rm h; echo x > y; cat y")
@@ -68,12 +68,12 @@ func TestDiffIsFastOnLargeFiles(t *testing.T) {
 	l := newFakeCluster()
 	got := l.runScript(t, NewSession(l, "admin"), "yes | head -50000 > a; yes | head -49999 > b; diff a b; "+
 		"(seq 5; yes | head -9999) > a; (seq 6; yes | head -9999) > b; diff a b")
-	assert.Equal(t, Result{Exit: 1, Stdout: "50000d49999\n< y\n5a6\n> 6\n"}, got)
+	assert.Equal(t, Result{ExitStatus: 1, Stdout: "50000d49999\n< y\n5a6\n> 6\n"}, got)
 }
 
 func TestWidthsOutOfRangeAreRefused(t *testing.T) {
 	l := newFakeCluster()
 	got := l.runScript(t, NewSession(l, "admin"), "echo a | base64 -w -5; echo '[1]' | jq --indent -1 .; echo '[1]' | jq --indent -5 .")
-	assert.Equal(t, Result{Exit: 2, Stdout: "[\n\t1\n]\n", Stderr: "base64: invalid wrap size: '-5'\n" +
+	assert.Equal(t, Result{ExitStatus: 2, Stdout: "[\n\t1\n]\n", Stderr: "base64: invalid wrap size: '-5'\n" +
 		"jq: --indent takes a number between -1 and 7\n"}, got)
 }

@@ -23,10 +23,10 @@ type Issue struct {
 	Message string
 }
 
-// Check validates a script without running it. It reports syntax errors, unsupported shell features, unknown commands
+// CheckScript validates a script without running it. It reports syntax errors, unsupported shell features, unknown commands
 // and invalid arguments. The only variables it expands are those of for loops over literal words. The scripts in before
 // ran earlier in the same shell and may have defined functions or aliases.
-func Check(text string, s *spec.ClusterSpec, before ...string) []Issue {
+func CheckScript(text string, s *spec.ClusterSpec, before ...string) []Issue {
 	file, err := parseScript(text, nil)
 	if err != nil {
 		var parseErr syntax.ParseError
@@ -47,7 +47,7 @@ func Check(text string, s *spec.ClusterSpec, before ...string) []Issue {
 		}
 		switch node := node.(type) {
 		case *syntax.Stmt:
-			if what := bash.Unsupported(node); what != "" {
+			if what := bash.UnsupportedFeatureMessage(node); what != "" {
 				issues = append(issues, Issue{int(node.Pos().Offset()), what})
 				return false
 			}
@@ -58,10 +58,10 @@ func Check(text string, s *spec.ClusterSpec, before ...string) []Issue {
 				break
 			}
 			// A sourced file may define any command, but is unlikely to redefine fault.
-			if defined[sourcedCommands] && node.Args[0].Lit() != "fault" {
+			if defined[sourcesFileMarker] && node.Args[0].Lit() != "fault" {
 				break
 			}
-			for _, variables := range loopBindings(loops, node) {
+			for _, variables := range loopVariableValues(loops, node) {
 				for _, issue := range checkCall(node, s, variables) {
 					if !slices.Contains(issues, issue) {
 						issues = append(issues, issue)
@@ -91,9 +91,9 @@ func InvokesCommand(text string) (found bool) {
 	return found
 }
 
-// loopBindings returns the loop variables that a command sees in each iteration of its enclosing for loops, where their
+// loopVariableValues returns the loop variables that a command sees in each iteration of its enclosing for loops, where their
 // values are statically known.
-func loopBindings(loops []*syntax.ForClause, node syntax.Node) []map[string]string {
+func loopVariableValues(loops []*syntax.ForClause, node syntax.Node) []map[string]string {
 	all := []map[string]string{{}}
 	for _, loop := range loops {
 		over, is := loop.Loop.(*syntax.WordIter)
@@ -122,8 +122,8 @@ func loopBindings(loops []*syntax.ForClause, node syntax.Node) []map[string]stri
 // takes time to find.
 const maxIssues = 100
 
-// sourcedCommands is the key that marks a script as sourcing a file, which may define arbitrary commands.
-const sourcedCommands = "source"
+// sourcesFileMarker is the key that marks a script as sourcing a file, which may define arbitrary commands.
+const sourcesFileMarker = "source"
 
 // collectDefinitions adds the functions and aliases that script defines to names.
 func collectDefinitions(names map[string]bool, script string) {
@@ -145,7 +145,7 @@ func collectDefinitions(names map[string]bool, script string) {
 			}
 			switch node.Args[0].Lit() {
 			case "source", ".":
-				names[sourcedCommands] = true
+				names[sourcesFileMarker] = true
 			case "alias":
 				text, _ := expandLiteral(node.Args[1], nil)
 				name, _, _ := strings.Cut(text, "=")
@@ -177,7 +177,7 @@ func checkCall(node *syntax.CallExpr, s *spec.ClusterSpec, variables map[string]
 	at := func(i int) int { return int(node.Args[min(i, len(node.Args)-1)].Pos().Offset()) }
 	command, check := findCommand(name), argumentChecker(name)
 	switch {
-	case strings.Contains(name, "/") || command == nil && slices.Contains(packages.Components(), name):
+	case strings.Contains(name, "/") || command == nil && slices.Contains(packages.DownloadablePrograms(), name):
 		return nil // the command is an executable file, whose existence is only known at run time
 	case command == nil:
 		return []Issue{{at(0), fmt.Sprintf("unknown command %q%s; ksim help commands  lists them", name,
@@ -195,21 +195,23 @@ func checkCall(node *syntax.CallExpr, s *spec.ClusterSpec, variables map[string]
 	}
 	var issues []Issue
 	for _, issue := range check(args, s) {
-		issues = append(issues, Issue{at(issue.Arg), issue.Message})
+		issues = append(issues, Issue{at(issue.ArgIndex), issue.Message})
 	}
 	return issues
 }
 
 // argumentChecker returns the function that statically validates the arguments of the named program, or nil if there is
 // none. In its arguments, args[0] is the program name.
-func argumentChecker(name string) func(args []string, s *spec.ClusterSpec) []program.Issue {
+func argumentChecker(name string) func(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
 	switch name {
 	case "fault":
 		return checkFault
 	case "ssh":
 		return checkSSH
 	case "k", "kubectl":
-		return func(args []string, _ *spec.ClusterSpec) []program.Issue { return kubectl.Check(args) }
+		return func(args []string, _ *spec.ClusterSpec) []program.ArgumentIssue {
+			return kubectl.CheckCommandLine(args)
+		}
 	}
 	return nil
 }

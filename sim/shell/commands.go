@@ -27,8 +27,8 @@ type (
 	Faults  = admin.Faults
 )
 
-// Home is the current user's home directory, the same on every machine.
-const Home = program.Home
+// HomeDir is the current user's home directory, the same on every machine.
+const HomeDir = program.HomeDir
 
 // commands returns all commands available in the shell.
 func commands() []*command {
@@ -36,17 +36,17 @@ func commands() []*command {
 	short.Name = "k"
 	short.Usage = "k ..."
 	short.Help = "short for kubectl, as most people have it"
-	return slices.Concat([]*command{faultCommand(), kubectl.Program(), &short}, editors(), etcdctl.Programs(),
-		withHelpFlag(sshCommand(), scpCommand()), withHelpFlag(shellutils.Runners()...), shellutils.Builtins(), bash.Builtins(),
+	return slices.Concat([]*command{faultCommand(), kubectl.Program(), &short}, editorStubs(), etcdctl.Programs(),
+		withHelpFlag(sshCommand(), scpCommand()), withHelpFlag(shellutils.WrapperPrograms()...), shellutils.Builtins(), bash.Builtins(),
 		withHelpFlag(coreutils.Programs()...), withHelpFlag(hostctl.Programs()...), withHelpFlag(hostctl.InfoPrograms()...),
 		[]*command{kubeadm.Program()},
 		withHelpFlag(apt.Programs()...), withHelpFlag(fetch.Programs()...), unsupportedCommands(), withHelpFlag(waitCommand()),
 		[]*command{helpCommand()})
 }
 
-// editors returns stubs for vi, vim and nano. The interactive prompt opens the user's own editor instead, so the stubs
+// editorStubs returns stubs for vi, vim and nano. The interactive prompt opens the user's own editor instead, so the stubs
 // only print the error that the real programs (vim 9, nano 7) print without a terminal.
-func editors() []*command {
+func editorStubs() []*command {
 	const noTerminal = "Vim: Warning: Output is not to a terminal\nVim: Warning: Input is not from a terminal\n" +
 		"Vim: Error reading input, exiting...\nVim: Finished."
 	var list []*command
@@ -87,7 +87,7 @@ func unsupportedCommands() []*command {
 // on every call, it uses a map cached per cluster.
 func commandFinder(cluster Cluster) func(name string) *command {
 	type key struct{}
-	byName := cluster.Kernel().Memo(key{}, func() any {
+	byName := cluster.Kernel().Memoize(key{}, func() any {
 		all := map[string]*command{}
 		for _, c := range commands() {
 			if all[c.Name] == nil {
@@ -97,7 +97,7 @@ func commandFinder(cluster Cluster) func(name string) *command {
 		return all
 	}).(map[string]*command)
 	return func(name string) *command {
-		if kubectl.IsVersionedName(name) {
+		if kubectl.IsVersionedProgramName(name) {
 			name = "kubectl"
 		}
 		return byName[name]
@@ -106,7 +106,7 @@ func commandFinder(cluster Cluster) func(name string) *command {
 
 // findCommand returns the command with the given name, or nil.
 func findCommand(name string) *command {
-	if kubectl.IsVersionedName(name) {
+	if kubectl.IsVersionedProgramName(name) {
 		name = "kubectl"
 	}
 	for _, c := range commands() {

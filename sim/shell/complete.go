@@ -45,29 +45,29 @@ func (s *Session) completionCandidates(before []string, prefix string) []string 
 		return CommandNames()
 	}
 	var machines []string
-	for _, m := range admin.Of(s.Environment).Spec().Machines() {
+	for _, m := range admin.ClusterOf(s.Environment).Spec().Machines() {
 		machines = append(machines, m.Name)
 	}
 	switch before[0] {
 	case "ssh":
 		if at := slices.IndexFunc(before, func(w string) bool { return slices.Contains(machines, w) }); at > 0 {
-			return NewSession(admin.Of(s.Environment), before[at]).completionCandidates(before[at+1:], prefix)
+			return NewSession(admin.ClusterOf(s.Environment), before[at]).completionCandidates(before[at+1:], prefix)
 		}
 		return machines
 	case "fault":
 		return s.completeFault(before[1:], prefix, machines)
 	case "etcdctl":
-		return etcdctl.Complete(before[1:], prefix)
+		return etcdctl.CompleteCommandLine(before[1:], prefix)
 	case "systemctl", "service", "journalctl":
 		if len(before) == 1 && before[0] == "systemctl" {
 			return []string{"cat", "daemon-reload", "disable", "enable", "is-active", "list-units", "restart", "show", "start",
 				"status", "stop"}
 		}
-		if init := admin.Of(s.Environment).Systemd(s.Machine.Name); init != nil {
+		if init := admin.ClusterOf(s.Environment).Systemd(s.Machine.Name); init != nil {
 			return init.Services()
 		}
 	case "kubectl", "k":
-		return kubectl.Complete(admin.Of(s.Environment), before[1:], prefix)
+		return kubectl.CompleteCommandLine(admin.ClusterOf(s.Environment), before[1:], prefix)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ var flagPattern = regexp.MustCompile(`--?[a-z]+[a-z-]*`)
 // verb.
 func (s *Session) completeFault(before []string, prefix string, machines []string) []string {
 	if len(before) == 0 {
-		return slices.DeleteFunc(verbNames(), func(verb string) bool { return !isVerbAllowed(admin.Of(s.Environment), verb) })
+		return slices.DeleteFunc(faultVerbNames(), func(verb string) bool { return !isVerbAllowed(admin.ClusterOf(s.Environment), verb) })
 	}
 	kind := findFaultKind(before[0])
 	switch {
@@ -87,29 +87,29 @@ func (s *Session) completeFault(before []string, prefix string, machines []strin
 	case strings.HasPrefix(prefix, "-"):
 		return flagPattern.FindAllString(strings.TrimPrefix(kind.usage, "fault "+before[0]), -1)
 	case strings.HasPrefix(prefix, "pod/"):
-		return kubectl.Complete(admin.Of(s.Environment), append([]string{"get"}, before[1:]...), prefix)
+		return kubectl.CompleteCommandLine(admin.ClusterOf(s.Environment), append([]string{"get"}, before[1:]...), prefix)
 	}
 	var words []string
 	if kind.targetsProcesses() {
 		for _, m := range machines {
-			for _, component := range Killable(admin.Of(s.Environment).World().Inspect(m).Processes) {
+			for _, component := range KillableProcesses(admin.ClusterOf(s.Environment).World().InspectMachine(m).Processes) {
 				words = append(words, component+"@"+m)
 			}
 		}
-		if kind.targets == eachProcessOrPod {
+		if kind.targets == targetProcessesOrPods {
 			return append(words, "pod/")
 		}
 	}
 	done := prefix[:strings.LastIndexByte(prefix, ',')+1] // the targets already typed in a comma-separated list
-	for _, target := range append(machines, s.groupTargets()...) {
+	for _, target := range append(machines, s.groupFaultTargets()...) {
 		words = append(words, done+target)
 	}
 	return words
 }
 
-// groupTargets returns the fault targets that select machines by zone, role or leadership instead of by name.
-func (s *Session) groupTargets() []string {
-	spec, words := admin.Of(s.Environment).Spec(), []string(nil)
+// groupFaultTargets returns the fault targets that select machines by zone, role or leadership instead of by name.
+func (s *Session) groupFaultTargets() []string {
+	spec, words := admin.ClusterOf(s.Environment).Spec(), []string(nil)
 	for _, m := range spec.Machines() {
 		if zone := "zone/" + m.Zone; m.Zone != "" && !slices.Contains(words, zone) {
 			words = append(words, zone)
@@ -123,7 +123,7 @@ func (s *Session) groupTargets() []string {
 func (s *Session) completePath(prefix string) []string {
 	dir := prefix[:strings.LastIndex(prefix, "/")+1]
 	var words []string
-	for _, name := range s.Machine.Disk().Entries(s.Path(dir)) {
+	for _, name := range s.Machine.Disk().DirEntries(s.Path(dir)) {
 		full := dir + name
 		if s.IsDir(s.Path(full)) {
 			full += "/"
@@ -141,7 +141,7 @@ func (s *Session) Closed() bool { return s.closed }
 // SplitCommands splits a script into the commands that a user would enter one by one at a prompt. rest is an incomplete
 // command at the end of the text, if any.
 func SplitCommands(text string) (commands []string, rest string) {
-	text = blankPrompts(text)
+	text = blankOutPastedPrompts(text)
 	begin := 0
 	tries := 0
 	closing := ""
@@ -156,8 +156,8 @@ func SplitCommands(text string) (commands []string, rest string) {
 			begin = at
 			continue
 		}
-		file, err := bash.Parse(quoteConditions(command), nil)
-		if strings.HasSuffix(strings.TrimRight(command, "\n"), `\`) || bash.Incomplete(err) {
+		file, err := bash.Parse(quoteWaitConditions(command), nil)
+		if strings.HasSuffix(strings.TrimRight(command, "\n"), `\`) || bash.IsIncompleteInput(err) {
 			tries, closing = tries+1, expectedClosingToken(err)
 			continue
 		}

@@ -8,11 +8,11 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Tools returns the administrator's programs that are also available inside containers.
-func Tools(cluster Cluster) containerd.Tools {
+// ContainerTools returns the administrator's programs that are also available inside containers.
+func ContainerTools(cluster Cluster) containerd.ContainerTools {
 	known := commandFinder(cluster)
-	return containerd.Tools{Host: admin.HostOf(cluster), FindOnHost: known, Find: func(name string) *program.Program {
-		if slices.Contains(containerd.NetworkTools(), name) {
+	return containerd.ContainerTools{ClusterAccess: admin.NewProgramHost(cluster), FindOnHost: known, Find: func(name string) *program.Program {
+		if slices.Contains(containerd.NetworkToolNames(), name) {
 			return known(name)
 		}
 		return nil

@@ -31,12 +31,12 @@ func faultList(cluster Cluster) string {
 
 // isVerbAllowed reports whether the cluster's shells may use the given fault verb.
 func isVerbAllowed(cluster Cluster, verb string) bool {
-	supervisor, ok := cluster.(admin.Supervisor)
-	return !ok || supervisor.Allows(verb)
+	supervisor, ok := cluster.(admin.ShellSupervisor)
+	return !ok || supervisor.AllowsFault(verb)
 }
 
-// faultComponents are the processes that can be killed or paused.
-var faultComponents = [...]string{
+// killableComponents are the processes that can be killed or paused.
+var killableComponents = [...]string{
 	"kube-apiserver",
 	"etcd",
 	"kubelet",
@@ -53,10 +53,10 @@ var faultComponents = [...]string{
 
 // parsedFault is a fault command after parsing. Its targets are not resolved yet.
 type parsedFault struct {
-	kind    *faultKind
-	targets []string    // each is TARGET, COMPONENT@TARGET or pod/NAME
-	groups  [2][]string // used instead of targets by faults between two groups
-	options faultOptions
+	kind          *faultKind
+	targets       []string    // each is TARGET, COMPONENT@TARGET or pod/NAME
+	machineGroups [2][]string // used instead of targets by faults between two groups
+	options       faultOptions
 }
 
 func faultCommand() *command {
@@ -66,18 +66,18 @@ func faultCommand() *command {
 
 // parseFault parses the arguments of a fault command, starting with "fault". If they are invalid, it returns an issue
 // that points to the offending argument.
-func parseFault(args []string) (*parsedFault, *program.Issue) {
+func parseFault(args []string) (*parsedFault, *program.ArgumentIssue) {
 	if len(args) < 2 {
-		return nil, &program.Issue{Arg: 0, Message: "fault: no verb; allowed: " + strings.Join(verbNames(), ", ")}
+		return nil, &program.ArgumentIssue{ArgIndex: 0, Message: "fault: no verb; allowed: " + strings.Join(faultVerbNames(), ", ")}
 	}
 	kind := findFaultKind(args[1])
 	if kind == nil {
-		return nil, &program.Issue{Arg: 1, Message: fmt.Sprintf("fault: no verb %q%s; allowed: %s", args[1],
-			program.DidYouMean(args[1], verbNames()), strings.Join(verbNames(), ", "))}
+		return nil, &program.ArgumentIssue{ArgIndex: 1, Message: fmt.Sprintf("fault: no verb %q%s; allowed: %s", args[1],
+			program.DidYouMean(args[1], faultVerbNames()), strings.Join(faultVerbNames(), ", "))}
 	}
 	p := &parsedFault{kind: kind}
 	if err := p.parse(args[2:]); err != nil {
-		return nil, &program.Issue{Arg: 1, Message: fmt.Sprintf("fault %s: %v; usage: %s", kind.name, err, kind.usage)}
+		return nil, &program.ArgumentIssue{ArgIndex: 1, Message: fmt.Sprintf("fault %s: %v; usage: %s", kind.name, err, kind.usage)}
 	}
 	return p, nil
 }
@@ -89,7 +89,7 @@ func (p *parsedFault) parse(args []string) error {
 	if p.kind.flags != nil {
 		p.kind.flags(flags, &p.options)
 	}
-	args, mark := protectNegative(args)
+	args, mark := escapeNegativeDurations(args)
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (p *parsedFault) parse(args []string) error {
 	for i := range words {
 		words[i] = strings.TrimPrefix(words[i], mark)
 	}
-	if p.kind.value != noValue {
+	if p.kind.valueSyntax != noFaultValue {
 		if len(words) == 0 {
 			return errors.New("too few arguments")
 		}
@@ -117,9 +117,9 @@ func (p *parsedFault) parse(args []string) error {
 
 // Fault is a parsed fault command, for callers that translate it into another format.
 type Fault struct {
-	Verb    string
-	Targets []string
-	Length  time.Duration
+	Verb     string
+	Targets  []string
+	Duration time.Duration
 }
 
 // ParseFault parses a fault command line, where args[0] is "fault". ok is false if the arguments are invalid.
@@ -128,12 +128,12 @@ func ParseFault(args []string) (f Fault, ok bool) {
 	if issue != nil {
 		return Fault{}, false
 	}
-	return Fault{Verb: p.kind.name, Targets: p.targets, Length: p.options.duration}, true
+	return Fault{Verb: p.kind.name, Targets: p.targets, Duration: p.options.duration}, true
 }
 
-// protectNegative prefixes negative durations with a marker so that the flag parser does not mistake them for flags.
+// escapeNegativeDurations prefixes negative durations with a marker so that the flag parser does not mistake them for flags.
 // Flag values are left unchanged.
-func protectNegative(args []string) (marked []string, mark string) {
+func escapeNegativeDurations(args []string) (marked []string, mark string) {
 	mark = "\x00"
 	for i, a := range args {
 		follows := i > 0 && strings.HasPrefix(args[i-1], "--")
@@ -148,14 +148,14 @@ func protectNegative(args []string) (marked []string, mark string) {
 // parseTargets stores the positional arguments that name targets.
 func (p *parsedFault) parseTargets(words []string) error {
 	switch form := p.kind.targets; {
-	case form == twoGroups && len(words) != 2:
+	case form == targetTwoMachineGroups && len(words) != 2:
 		return fmt.Errorf("%d groups, want 2, each with commas and no spaces", len(words))
-	case form == twoGroups:
-		p.groups = [2][]string{strings.Split(words[0], ","), strings.Split(words[1], ",")}
+	case form == targetTwoMachineGroups:
+		p.machineGroups = [2][]string{strings.Split(words[0], ","), strings.Split(words[1], ",")}
 		return nil
-	case form == oneLink && len(words) != 2:
+	case form == targetMachinePair && len(words) != 2:
 		return fmt.Errorf("%d machines, want 2", len(words))
-	case form != anyMachines && len(words) == 0:
+	case form != targetOptionalMachines && len(words) == 0:
 		return errors.New("no target")
 	}
 	for _, word := range words {
@@ -166,22 +166,22 @@ func (p *parsedFault) parseTargets(words []string) error {
 
 // parseValue parses the duration or percentage that follows the targets.
 func (p *parsedFault) parseValue(text string) (err error) {
-	if p.kind.value == percentageValue {
-		p.options.perMillion, err = ParseShare(text)
+	if p.kind.valueSyntax == percentageValue {
+		p.options.partsPerMillion, err = ParsePartsPerMillion(text)
 		if err != nil {
 			return fmt.Errorf("%q is not a percentage such as 20%%", text)
 		}
 		return nil
 	}
 	p.options.duration, err = time.ParseDuration(text)
-	if err != nil || p.options.duration < 0 && p.kind.value != signedDurationValue {
+	if err != nil || p.options.duration < 0 && p.kind.valueSyntax != signedDurationValue {
 		return fmt.Errorf("%q is not a duration such as 500ms", text)
 	}
 	return nil
 }
 
-// ParseShare parses a fraction such as 0.01 or 1% and returns it in parts per million.
-func ParseShare(text string) (millionths int64, err error) {
+// ParsePartsPerMillion parses a fraction such as 0.01 or 1% and returns it in parts per million.
+func ParsePartsPerMillion(text string) (millionths int64, err error) {
 	number, percent := strings.CutSuffix(text, "%")
 	q, err := resource.ParseQuantity(number)
 	if err != nil {
@@ -197,7 +197,7 @@ func ParseShare(text string) (millionths int64, err error) {
 	return millionths, nil
 }
 
-func verbNames() []string {
+func faultVerbNames() []string {
 	var names []string
 	for _, v := range faultKinds {
 		names = append(names, v.name)
@@ -207,25 +207,25 @@ func verbNames() []string {
 
 // allTargets returns the targets as they were typed, including the members of groups.
 func (p *parsedFault) allTargets() []string {
-	if p.kind.targets == twoGroups {
-		return append(slices.Clone(p.groups[0]), p.groups[1]...)
+	if p.kind.targets == targetTwoMachineGroups {
+		return append(slices.Clone(p.machineGroups[0]), p.machineGroups[1]...)
 	}
 	return p.targets
 }
 
-func checkFault(args []string, s *spec.ClusterSpec) []program.Issue {
+func checkFault(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
 	if len(args) == 2 && args[1] == "--help" {
 		return nil
 	}
 	p, issue := parseFault(args)
 	if issue != nil {
-		return []program.Issue{*issue}
+		return []program.ArgumentIssue{*issue}
 	}
-	var issues []program.Issue
+	var issues []program.ArgumentIssue
 	for _, t := range p.allTargets() {
 		if message := checkTarget(p.kind, t, s); message != "" {
 			at := slices.IndexFunc(args, func(a string) bool { return slices.Contains(strings.Split(a, ","), t) })
-			issues = append(issues, program.Issue{Arg: max(at, 0), Message: message})
+			issues = append(issues, program.ArgumentIssue{ArgIndex: max(at, 0), Message: message})
 		}
 	}
 	return issues
@@ -241,11 +241,11 @@ func checkTarget(v *faultKind, t string, s *spec.ClusterSpec) string {
 		}
 		machine = t
 	case ok:
-		if !slices.Contains(faultComponents[:], component) {
-			return fmt.Sprintf("no component %q%s; allowed: %s", component, program.DidYouMean(component, faultComponents[:]),
-				strings.Join(faultComponents[:], ", "))
+		if !slices.Contains(killableComponents[:], component) {
+			return fmt.Sprintf("no component %q%s; allowed: %s", component, program.DidYouMean(component, killableComponents[:]),
+				strings.Join(killableComponents[:], ", "))
 		}
-	case v.targets == eachProcessOrPod:
+	case v.targets == targetProcessesOrPods:
 		if kind, name, _ := strings.Cut(t, "/"); kind == "pod" && name != "" {
 			return ""
 		}
@@ -253,14 +253,14 @@ func checkTarget(v *faultKind, t string, s *spec.ClusterSpec) string {
 	default:
 		machine = t
 	}
-	if (machine == spec.Admin || machine == "role/"+string(spec.RoleAdmin)) && !v.allowsAdmin {
+	if (machine == spec.AdminMachineName || machine == "role/"+string(spec.RoleAdmin)) && !v.canTargetWorkstation {
 		var others []string
 		for _, m := range s.Machines() {
-			if m.Name != spec.Admin {
+			if m.Name != spec.AdminMachineName {
 				others = append(others, m.Name)
 			}
 		}
-		return fmt.Sprintf("%s is the administrator's workstation, which does not fail; allowed: %s", spec.Admin,
+		return fmt.Sprintf("%s is the administrator's workstation, which does not fail; allowed: %s", spec.AdminMachineName,
 			joinOrNone(others))
 	}
 	return checkMachineTarget(machine, s)
@@ -320,7 +320,7 @@ func joinOrNone(words []string) string {
 func machinesWithRole(s *spec.ClusterSpec, r spec.Role) []string {
 	var names []string
 	for _, m := range s.Machines() {
-		if m.Has(r) {
+		if m.HasRole(r) {
 			names = append(names, m.Name)
 		}
 	}

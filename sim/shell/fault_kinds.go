@@ -18,10 +18,10 @@ type faultKind struct {
 	usage string
 	help  string
 
-	targets     targetForm
-	value       valueForm // the last positional argument, if there is one
-	allowsAdmin bool      // the administrator's workstation is a valid target
-	tracking    victimTracking
+	targets              faultTargetSyntax
+	valueSyntax          faultValueSyntax // the last positional argument, if there is one
+	canTargetWorkstation bool             // the administrator's workstation is a valid target
+	victimTracking       faultVictimTracking
 
 	// flags declares the flags of the verb, and validate checks them after parsing. Both are optional.
 	flags    func(*pflag.FlagSet, *faultOptions)
@@ -32,58 +32,58 @@ type faultKind struct {
 	inject func(Faults, faultTarget, faultOptions) error
 }
 
-// targetForm is the syntax of a fault's targets.
-type targetForm int
+// faultTargetSyntax is the syntax of a fault's targets.
+type faultTargetSyntax int
 
 const (
-	eachMachine      targetForm = iota // one or more machines
-	eachProcess                        // one or more of COMPONENT@TARGET, or whole machines
-	eachProcessOrPod                   // one or more of COMPONENT@TARGET or pod/NAME
-	oneLink                            // exactly two machines
-	twoGroups                          // two comma-separated groups of machines
-	anyMachines                        // any number of machines, including none
+	targetMachines         faultTargetSyntax = iota // one or more machines
+	targetProcesses                                 // one or more of COMPONENT@TARGET, or whole machines
+	targetProcessesOrPods                           // one or more of COMPONENT@TARGET or pod/NAME
+	targetMachinePair                               // exactly two machines
+	targetTwoMachineGroups                          // two comma-separated groups of machines
+	targetOptionalMachines                          // any number of machines, including none
 )
 
-// valueForm is the syntax of the argument that follows a fault's targets.
-type valueForm int
+// faultValueSyntax is the syntax of the argument that follows a fault's targets.
+type faultValueSyntax int
 
 const (
-	noValue valueForm = iota
+	noFaultValue faultValueSyntax = iota
 	durationValue
 	signedDurationValue
 	percentageValue
 )
 
-// victimTracking says how a fault treats moving targets such as etcd/leader, which name another machine soon after a
+// faultVictimTracking says how a fault treats moving targets such as etcd/leader, which name another machine soon after a
 // fault has hit them.
-type victimTracking int
+type faultVictimTracking int
 
 const (
-	recordImpaired victimTracking = iota // remember the machine until its fault is healed
-	recordCrashed                        // remember the machine until it is powered on
-	untracked                            // the fault ends by itself
-	reuseCrashed                         // target the remembered machines, preferring crashed ones
-	reuseImpaired                        // target the remembered machines, preferring impaired ones
+	trackVictimUntilHealed  faultVictimTracking = iota // remember the machine until its fault is healed
+	trackVictimUntilStarted                            // remember the machine until it is powered on
+	victimNotTracked                                   // the fault ends by itself
+	preferCrashedVictims                               // target the remembered machines, preferring crashed ones
+	preferImpairedVictims                              // target the remembered machines, preferring impaired ones
 )
 
-// faultTarget is a resolved target. The fault's targetForm determines which fields are set.
+// faultTarget is a resolved target. The fault's faultTargetSyntax determines which fields are set.
 type faultTarget struct {
 	machine   string
 	component string      // "" for the whole machine
 	pod       string      // set instead of machine and component
-	machines  []string    // for oneLink and anyMachines
-	groups    [2][]string // for twoGroups
+	machines  []string    // for targetMachinePair and targetOptionalMachines
+	groups    [2][]string // for targetTwoMachineGroups
 }
 
 // faultOptions holds the value and the flags of a fault command.
 type faultOptions struct {
-	duration   time.Duration // the positional duration, or --for
-	perMillion int64         // the positional percentage, in millionths
-	jitter     time.Duration
-	p99        time.Duration
-	oneWay     bool
-	reject     bool
-	namespace  string
+	duration        time.Duration // the positional duration, or --for
+	partsPerMillion int64         // the positional percentage, in millionths
+	jitter          time.Duration
+	p99Latency      time.Duration
+	oneWay          bool
+	reject          bool
+	namespace       string
 }
 
 // defaultRebootTime is how long a reboot takes without --for. A heuristic: a typical server is back by then.
@@ -92,36 +92,36 @@ const defaultRebootTime = 90 * time.Second
 // faultKinds lists the verbs of the fault command, in the order of its help text.
 var faultKinds = []faultKind{
 	{
-		name:     "crash",
-		usage:    "fault crash TARGET...",
-		help:     "cut the power; data not yet on disk is lost",
-		tracking: recordCrashed,
-		inject:   func(f Faults, t faultTarget, _ faultOptions) error { return f.Crash(t.machine) },
+		name:           "crash",
+		usage:          "fault crash TARGET...",
+		help:           "cut the power; data not yet on disk is lost",
+		victimTracking: trackVictimUntilStarted,
+		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.Crash(t.machine) },
 	},
 	{
-		name:     "start",
-		usage:    "fault start TARGET...",
-		help:     "switch the machine on again",
-		tracking: reuseCrashed,
-		inject:   func(f Faults, t faultTarget, _ faultOptions) error { return f.Start(t.machine) },
+		name:           "start",
+		usage:          "fault start TARGET...",
+		help:           "switch the machine on again",
+		victimTracking: preferCrashedVictims,
+		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.Start(t.machine) },
 	},
 	{
-		name:     "reboot",
-		usage:    "fault reboot TARGET... [--for 90s]",
-		help:     "shut down cleanly, then start again",
-		tracking: untracked,
+		name:           "reboot",
+		usage:          "fault reboot TARGET... [--for 90s]",
+		help:           "shut down cleanly, then start again",
+		victimTracking: victimNotTracked,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
 			flags.DurationVar(&o.duration, "for", defaultRebootTime, "")
 		},
-		validate: validateFor,
+		validate: validateDurationFlag,
 		inject:   func(f Faults, t faultTarget, o faultOptions) error { return f.Reboot(t.machine, o.duration) },
 	},
 	{
-		name:     "kill",
-		usage:    "fault kill COMPONENT@TARGET | pod/NAME [-n NS]",
-		help:     "end a process with SIGKILL; its supervisor restarts it",
-		targets:  eachProcessOrPod,
-		tracking: untracked,
+		name:           "kill",
+		usage:          "fault kill COMPONENT@TARGET | pod/NAME [-n NS]",
+		help:           "end a process with SIGKILL; its supervisor restarts it",
+		targets:        targetProcessesOrPods,
+		victimTracking: victimNotTracked,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
 			flags.StringVarP(&o.namespace, "namespace", "n", "default", "")
 		},
@@ -133,15 +133,15 @@ var faultKinds = []faultKind{
 		},
 	},
 	{
-		name:     "pause",
-		usage:    "fault pause COMPONENT@TARGET|TARGET --for 60s",
-		help:     "suspend a process or a machine for that time",
-		targets:  eachProcess,
-		tracking: untracked,
+		name:           "pause",
+		usage:          "fault pause COMPONENT@TARGET|TARGET --for 60s",
+		help:           "suspend a process or a machine for that time",
+		targets:        targetProcesses,
+		victimTracking: victimNotTracked,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
 			flags.DurationVar(&o.duration, "for", -1, "") // the negative default makes the flag required
 		},
-		validate: validateFor,
+		validate: validateDurationFlag,
 		inject: func(f Faults, t faultTarget, o faultOptions) error {
 			return f.Pause(t.component, t.machine, o.duration)
 		},
@@ -153,11 +153,11 @@ var faultKinds = []faultKind{
 		inject: func(f Faults, t faultTarget, _ faultOptions) error { return f.Isolate(t.machine) },
 	},
 	{
-		name:        "partition",
-		usage:       "fault partition A,B C,D [--one-way] [--reject]",
-		help:        "cut the connection between two groups of machines",
-		targets:     twoGroups,
-		allowsAdmin: true,
+		name:                 "partition",
+		usage:                "fault partition A,B C,D [--one-way] [--reject]",
+		help:                 "cut the connection between two groups of machines",
+		targets:              targetTwoMachineGroups,
+		canTargetWorkstation: true,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
 			flags.BoolVar(&o.oneWay, "one-way", false, "")
 			flags.BoolVar(&o.reject, "reject", false, "")
@@ -167,13 +167,13 @@ var faultKinds = []faultKind{
 		},
 	},
 	{
-		name:        "slow-link",
-		usage:       "fault slow-link A B 200ms [--jitter 50ms]",
-		help:        "add latency between two machines",
-		targets:     oneLink,
-		value:       durationValue,
-		allowsAdmin: true,
-		flags:       func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.jitter, "jitter", 0, "") },
+		name:                 "slow-link",
+		usage:                "fault slow-link A B 200ms [--jitter 50ms]",
+		help:                 "add latency between two machines",
+		targets:              targetMachinePair,
+		valueSyntax:          durationValue,
+		canTargetWorkstation: true,
+		flags:                func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.jitter, "jitter", 0, "") },
 		validate: func(_ *pflag.FlagSet, o faultOptions) error {
 			if o.jitter < 0 {
 				return errors.New("--jitter must not be negative")
@@ -185,37 +185,37 @@ var faultKinds = []faultKind{
 		},
 	},
 	{
-		name:        "drop-link",
-		usage:       "fault drop-link A B 20%",
-		help:        "lose packets between two machines",
-		targets:     oneLink,
-		value:       percentageValue,
-		allowsAdmin: true,
+		name:                 "drop-link",
+		usage:                "fault drop-link A B 20%",
+		help:                 "lose packets between two machines",
+		targets:              targetMachinePair,
+		valueSyntax:          percentageValue,
+		canTargetWorkstation: true,
 		inject: func(f Faults, t faultTarget, o faultOptions) error {
-			return f.DropLink(t.machines[0], t.machines[1], o.perMillion)
+			return f.DropLink(t.machines[0], t.machines[1], o.partsPerMillion)
 		},
 	},
 	{
-		name:  "slow-disk",
-		usage: "fault slow-disk TARGET... 500ms [--p99 2s]",
-		help:  "make each fsync take that long",
-		value: durationValue,
-		flags: func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.p99, "p99", 0, "") },
+		name:        "slow-disk",
+		usage:       "fault slow-disk TARGET... 500ms [--p99 2s]",
+		help:        "make each fsync take that long",
+		valueSyntax: durationValue,
+		flags:       func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.p99Latency, "p99", 0, "") },
 		validate: func(flags *pflag.FlagSet, o faultOptions) error {
-			if flags.Changed("p99") && (o.p99 < o.duration || o.duration == 0) {
+			if flags.Changed("p99") && (o.p99Latency < o.duration || o.duration == 0) {
 				return errors.New("--p99 must be at least the time of an fsync, which must be above 0")
 			}
 			return nil
 		},
 		inject: func(f Faults, t faultTarget, o faultOptions) error {
 			message := fmt.Sprintf("an fsync on %s takes %s", t.machine, o.duration)
-			if o.p99 > o.duration {
-				message += ", and one in a hundred more than " + o.p99.String()
+			if o.p99Latency > o.duration {
+				message += ", and one in a hundred more than " + o.p99Latency.String()
 			}
-			return f.Inject(t.machine, hardware.Injection{
+			return f.Inject(t.machine, hardware.FaultInjection{
 				Reason:  "DiskSlowed",
 				Message: message,
-				Apply:   func(m *hardware.Machine) { m.Disk().SetSlow(o.duration, o.p99) },
+				Apply:   func(m *hardware.Machine) { m.Disk().SetSlow(o.duration, o.p99Latency) },
 			})
 		},
 	},
@@ -224,7 +224,7 @@ var faultKinds = []faultKind{
 		usage: "fault full-disk TARGET...",
 		help:  "leave no free space on the disk",
 		inject: func(f Faults, t faultTarget, _ faultOptions) error {
-			return f.Inject(t.machine, hardware.Injection{
+			return f.Inject(t.machine, hardware.FaultInjection{
 				Reason:  "DiskFull",
 				Message: fmt.Sprintf("the disk of %s is full", t.machine),
 				Apply:   func(m *hardware.Machine) { m.Disk().SetFull(true) },
@@ -232,32 +232,32 @@ var faultKinds = []faultKind{
 		},
 	},
 	{
-		name:     "lose-disk",
-		usage:    "fault lose-disk TARGET...",
-		help:     "erase the disk",
-		tracking: reuseCrashed,
-		inject:   func(f Faults, t faultTarget, _ faultOptions) error { return f.LoseDisk(t.machine) },
+		name:           "lose-disk",
+		usage:          "fault lose-disk TARGET...",
+		help:           "erase the disk",
+		victimTracking: preferCrashedVictims,
+		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.LoseDisk(t.machine) },
 	},
 	{
-		name:   "skew-clock",
-		usage:  "fault skew-clock TARGET... 30s",
-		help:   "move the wall clock by that time",
-		value:  signedDurationValue,
-		inject: func(f Faults, t faultTarget, o faultOptions) error { return f.SkewClock(t.machine, o.duration) },
+		name:        "skew-clock",
+		usage:       "fault skew-clock TARGET... 30s",
+		help:        "move the wall clock by that time",
+		valueSyntax: signedDurationValue,
+		inject:      func(f Faults, t faultTarget, o faultOptions) error { return f.SkewClock(t.machine, o.duration) },
 	},
 	{
-		name:        "heal",
-		usage:       "fault heal [TARGET...]",
-		help:        "end network, disk and clock faults, there or everywhere",
-		targets:     anyMachines,
-		allowsAdmin: true,
-		tracking:    reuseImpaired,
-		inject:      func(f Faults, t faultTarget, _ faultOptions) error { return f.Heal(t.machines) },
+		name:                 "heal",
+		usage:                "fault heal [TARGET...]",
+		help:                 "end network, disk and clock faults, there or everywhere",
+		targets:              targetOptionalMachines,
+		canTargetWorkstation: true,
+		victimTracking:       preferImpairedVictims,
+		inject:               func(f Faults, t faultTarget, _ faultOptions) error { return f.Heal(t.machines) },
 	},
 }
 
-// validateFor checks the flag --for.
-func validateFor(_ *pflag.FlagSet, o faultOptions) error {
+// validateDurationFlag checks the flag --for.
+func validateDurationFlag(_ *pflag.FlagSet, o faultOptions) error {
 	if o.duration < 0 {
 		return errors.New("--for is missing or negative")
 	}
@@ -275,5 +275,5 @@ func findFaultKind(verb string) *faultKind {
 
 // targetsProcesses reports whether the fault accepts targets of the form COMPONENT@TARGET.
 func (k *faultKind) targetsProcesses() bool {
-	return k.targets == eachProcess || k.targets == eachProcessOrPod
+	return k.targets == targetProcesses || k.targets == targetProcessesOrPods
 }

@@ -15,16 +15,16 @@ import (
 // status 1.
 func runFault(c *call) int {
 	if len(c.Args) == 2 && (c.Args[1] == "--help" || c.Args[1] == "help") {
-		c.Printf("%s", faultList(admin.Of(c.Env)))
+		c.Printf("%s", faultList(admin.ClusterOf(c.Env)))
 		return 0
 	}
 	p, issue := parseFault(c.Args)
 	if issue != nil {
 		return c.Failf(program.ExitUsage, "%s", issue.Message)
 	}
-	cluster := admin.Of(c.Env)
+	cluster := admin.ClusterOf(c.Env)
 	if !isVerbAllowed(cluster, p.kind.name) {
-		works := slices.DeleteFunc(verbNames(), func(verb string) bool { return !isVerbAllowed(cluster, verb) })
+		works := slices.DeleteFunc(faultVerbNames(), func(verb string) bool { return !isVerbAllowed(cluster, verb) })
 		return c.Failf(program.ExitUsage, "fault %s: does not work here; what works: %s", p.kind.name,
 			strings.Join(works, ", "))
 	}
@@ -47,9 +47,9 @@ func runFault(c *call) int {
 func (p *parsedFault) inject(cluster Cluster) []error {
 	var target faultTarget
 	switch p.kind.targets {
-	case twoGroups:
-		a, errA := p.resolveAll(cluster, p.groups[0])
-		b, errB := p.resolveAll(cluster, p.groups[1])
+	case targetTwoMachineGroups:
+		a, errA := p.resolveAll(cluster, p.machineGroups[0])
+		b, errB := p.resolveAll(cluster, p.machineGroups[1])
 		if errA != nil || errB != nil {
 			return []error{errA, errB}
 		}
@@ -57,12 +57,12 @@ func (p *parsedFault) inject(cluster Cluster) []error {
 			return []error{fmt.Errorf("%s is in both groups", a[both])}
 		}
 		target.groups = [2][]string{a, b}
-	case oneLink, anyMachines:
+	case targetMachinePair, targetOptionalMachines:
 		machines, err := p.resolveAll(cluster, p.targets)
 		if err != nil {
 			return []error{err}
 		}
-		if p.kind.targets == oneLink && len(machines) != 2 {
+		if p.kind.targets == targetMachinePair && len(machines) != 2 {
 			return []error{fmt.Errorf("%s are %d machines, want 2", program.JoinArgs(p.targets), len(machines))}
 		}
 		target.machines = machines
@@ -144,10 +144,10 @@ func selectMachines(cluster Cluster, t string) ([]string, error) {
 			return nil, fmt.Errorf("etcd has no %s now", strings.TrimSuffix(name, "s"))
 		}
 	case kind == "holder":
-		holder := cluster.World().Holder(name)
+		holder := cluster.World().LeaseHolder(name)
 		// the examinee may have edited the Lease, so verify its holder
-		if _, examines := cluster.(*admin.Examination); examines {
-			leaders := cluster.World().Leaders(name)
+		if _, examines := cluster.(*admin.ExamGradingView); examines {
+			leaders := cluster.World().ActingLeaders(name)
 			if !slices.Contains(leaders, holder) {
 				holder = strings.Join(leaders[:min(len(leaders), 1)], "")
 			}

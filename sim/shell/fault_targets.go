@@ -7,26 +7,26 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// isMovingTarget reports whether the target, like etcd/leader, can select a different machine soon after a fault hits
+// isDynamicFaultTarget reports whether the target, like etcd/leader, can select a different machine soon after a fault hits
 // it.
-func isMovingTarget(target string) bool {
+func isDynamicFaultTarget(target string) bool {
 	return strings.HasPrefix(target, "etcd/") || strings.HasPrefix(target, "holder/")
 }
 
 // resolve returns the machines that a target selects. For start, heal and lose-disk, a moving target selects the
 // machines that are still affected by a fault injected under that target name.
 func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) {
-	if !isMovingTarget(target) {
+	if !isDynamicFaultTarget(target) {
 		return selectMachines(cluster, target)
 	}
 	victims := cluster.Faults().Victims()
-	switch p.kind.tracking {
-	case untracked:
+	switch p.kind.victimTracking {
+	case victimNotTracked:
 		return selectMachines(cluster, target)
-	case reuseCrashed, reuseImpaired:
-		crashed, impaired := splitVictims(victims[target])
+	case preferCrashedVictims, preferImpairedVictims:
+		crashed, impaired := splitCrashedFromImpaired(victims[target])
 		preferred, others := crashed, impaired
-		if p.kind.tracking == reuseImpaired {
+		if p.kind.victimTracking == preferImpairedVictims {
 			preferred, others = impaired, crashed
 		}
 		if len(preferred) > 0 {
@@ -39,7 +39,7 @@ func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) 
 	default:
 		machines, err := selectMachines(cluster, target)
 		for _, machine := range machines {
-			victim := truth.Victim{Machine: machine, Crashed: p.kind.tracking == recordCrashed}
+			victim := truth.FaultedMachine{Machine: machine, Crashed: p.kind.victimTracking == trackVictimUntilStarted}
 			if !slices.Contains(victims[target], victim) {
 				victims[target] = append(victims[target], victim)
 			}
@@ -48,8 +48,8 @@ func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) 
 	}
 }
 
-// splitVictims separates the crashed machines from those with a fault that heal removes.
-func splitVictims(victims []truth.Victim) (crashed, impaired []string) {
+// splitCrashedFromImpaired separates the crashed machines from those with a fault that heal removes.
+func splitCrashedFromImpaired(victims []truth.FaultedMachine) (crashed, impaired []string) {
 	for _, victim := range victims {
 		if victim.Crashed {
 			crashed = append(crashed, victim.Machine)
@@ -64,12 +64,12 @@ func splitVictims(victims []truth.Victim) (crashed, impaired []string) {
 // many ways: through a command that names the machine directly, a heal of the other end of a link, or a corrected
 // clock.
 func forgetRecoveredVictims(cluster Cluster) {
-	recovered := func(victim truth.Victim) bool {
+	recovered := func(victim truth.FaultedMachine) bool {
 		machine := cluster.Machine(victim.Machine)
 		if victim.Crashed {
 			return machine.Up()
 		}
-		return !machine.Impaired()
+		return !machine.HasFault()
 	}
 	victims := cluster.Faults().Victims()
 	for target, list := range victims { // any order: each target's victim list is filtered independently

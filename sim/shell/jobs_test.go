@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const tickFunction = "tick() { n=0; while true; do n=$((n+1)); echo tick $n; sleep 1; done; }; "
+const printEverySecondScript = "tick() { n=0; while true; do n=$((n+1)); echo tick $n; sleep 1; done; }; "
 
 func TestPipelineStagesRunConcurrently(t *testing.T) {
 	for _, test := range []struct {
@@ -16,10 +16,10 @@ func TestPipelineStagesRunConcurrently(t *testing.T) {
 		exit           int
 	}{
 		{script: "(sleep 2; echo late) | (read x; date +%S; echo $x)", stdout: "02\nlate\n"},
-		{script: tickFunction + "tick | head -2; date +%S", stdout: "tick 1\ntick 2\n02\n"},
-		{script: tickFunction + "tick | grep -m1 3; echo ${PIPESTATUS[@]}", stdout: "tick 3\n141 0\n"},
-		{script: tickFunction + "tick | while read -r _ n; do echo $n; [ $n = 2 ] && break; done; date +%S", stdout: "1\n2\n02\n"},
-		{script: tickFunction + "set -o pipefail; tick | sed -n 1q", stdout: "", exit: 141},
+		{script: printEverySecondScript + "tick | head -2; date +%S", stdout: "tick 1\ntick 2\n02\n"},
+		{script: printEverySecondScript + "tick | grep -m1 3; echo ${PIPESTATUS[@]}", stdout: "tick 3\n141 0\n"},
+		{script: printEverySecondScript + "tick | while read -r _ n; do echo $n; [ $n = 2 ] && break; done; date +%S", stdout: "1\n2\n02\n"},
+		{script: printEverySecondScript + "set -o pipefail; tick | sed -n 1q", stdout: "", exit: 141},
 		{script: "sleep 5 | echo first; date +%S", stdout: "first\n05\n"},
 		{script: "echo a > f; tail -f f | head -2 & sleep 1; echo b >> f; wait; date +%S", stdout: "a\nb\n01\n"},
 		{script: "timeout 3 watch -t -n 1 date +%S | grep .", stdout: "00\n01\n02\n"},
@@ -73,11 +73,11 @@ func TestJobsOutliveTheirScriptAndEndWithTheirMachine(t *testing.T) {
 	l := newFakeCluster()
 	session, late := NewSession(l, "cp-1"), ""
 	session.OnJobOutput = func(text string, isError bool) { late += text }
-	ended := l.startScript(t, session, tickFunction+"tick & tick > log & echo said", 2500*time.Millisecond)
+	ended := l.startScript(t, session, printEverySecondScript+"tick & tick > log & echo said", 2500*time.Millisecond)
 	assert.Equal(t, Result{Stdout: "said\n"}, ended())
 	assert.Equal(t, "tick 1\ntick 2\ntick 3\n", late)
 	assert.Equal(t, "tick 3\n2\n", l.startScript(t, session, "tail -1 log; jobs -p | wc -l", time.Millisecond)().Stdout)
-	l.dc.Machine("cp-1").PowerOff()
+	l.datacenter.Machine("cp-1").PowerOff()
 	require.NoError(t, l.kernel.RunUntil(l.kernel.Now().Add(time.Minute)))
 	assert.Equal(t, "tick 1\ntick 2\ntick 3\n", late)
 }
@@ -85,10 +85,10 @@ func TestJobsOutliveTheirScriptAndEndWithTheirMachine(t *testing.T) {
 func TestInterruptStopsPipelineButNotBackgroundJobs(t *testing.T) {
 	l := newFakeCluster()
 	session := NewSession(l, "admin")
-	l.startScript(t, session, tickFunction+"tick > log &", 0)()
-	ended := l.startScript(t, session, tickFunction+"tick | tee seen | grep nothing", 5500*time.Millisecond)
+	l.startScript(t, session, printEverySecondScript+"tick > log &", 0)()
+	ended := l.startScript(t, session, printEverySecondScript+"tick | tee seen | grep nothing", 5500*time.Millisecond)
 	session.Interrupt()
-	assert.Equal(t, Result{Exit: 130}, ended())
+	assert.Equal(t, Result{ExitStatus: 130}, ended())
 	got := l.startScript(t, session, "sleep 3; tail -1 seen; tail -1 log; kill %1", time.Minute)()
 	assert.Equal(t, "tick 6\ntick 9\n", got.Stdout)
 }

@@ -17,12 +17,12 @@ import (
 // Models ssh (openssh 9) between machines: running a remote command, or an interactive login that lasts until `exit`.
 // Leaves out: keys, users, options, and the hang when a connection is cut while a command is running.
 
-// Delays of ssh. These are estimates, not measurements: sshHandshake is the key exchange on a small machine. ARP gives
+// Delays of ssh. These are estimates, not measurements: sshHandshakeTime is the key exchange on a small machine. ARP gives
 // up on a powered-off machine after three attempts one second apart. tcp_syn_retries is 6, which amounts to 127s.
 const (
-	sshHandshake    = 200 * time.Millisecond
-	arpTimeout      = 3 * time.Second
-	synRetryTimeout = 127 * time.Second
+	sshHandshakeTime = 200 * time.Millisecond
+	arpTimeout       = 3 * time.Second
+	synRetryTimeout  = 127 * time.Second
 )
 
 func sshCommand() *command {
@@ -52,7 +52,7 @@ func skipSSHOptions(args []string) (rest []string, unsupported string) {
 
 func stripUser(target string) string { return target[strings.LastIndex(target, "@")+1:] }
 
-func checkSSH(args []string, s *spec.ClusterSpec) []program.Issue {
+func checkSSH(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
 	rest, _ := skipSSHOptions(args[1:])
 	if len(rest) == 0 {
 		return nil
@@ -62,10 +62,10 @@ func checkSSH(args []string, s *spec.ClusterSpec) []program.Issue {
 		names = append(names, m.Name)
 	}
 	if s.HasVirtualIP() {
-		names = append(names, spec.SharedName)
+		names = append(names, spec.VirtualIPHostName)
 	}
 	if name := stripUser(rest[0]); !slices.Contains(names, name) {
-		return []program.Issue{{Arg: len(args) - len(rest), Message: fmt.Sprintf("no machine %q%s", name,
+		return []program.ArgumentIssue{{ArgIndex: len(args) - len(rest), Message: fmt.Sprintf("no machine %q%s", name,
 			program.DidYouMean(name, names))}}
 	}
 	return nil
@@ -83,15 +83,15 @@ func runSSH(c *call) int {
 	if status := connectSSH(c, name); status != 0 {
 		return status
 	}
-	name = admin.Of(c.Env).Machine(name).Name // resolve a shared address to the machine that serves it
+	name = admin.ClusterOf(c.Env).Machine(name).Name // resolve a shared address to the machine that serves it
 	if slices.Contains(options, "-n") {
 		c.Stdin = program.TextPipe("")
 	}
 	command := strings.TrimPrefix(strings.Join(args[1:], " "), "-- ")
-	remoteEnv, farewell := admin.NewEnvironment(admin.Of(c.Env), name), "Connection to "+name+" closed.\n"
+	remoteEnv, farewell := admin.NewEnvironment(admin.ClusterOf(c.Env), name), "Connection to "+name+" closed.\n"
 	switch {
 	case command == "" && c.Stdin.IsTerminal():
-		c.Login = &program.Login{Env: remoteEnv, ExitMessage: "logout\n" + farewell}
+		c.NestedLogin = &program.Login{Env: remoteEnv, ExitMessage: "logout\n" + farewell}
 		return 0
 	case command == "": // without a command, sshd starts a login shell that reads stdin
 		command = "bash -l"
@@ -104,7 +104,7 @@ func runSSH(c *call) int {
 		return c.Failf(program.ExitUsage, "bash: %v", err)
 	}
 	held, released := 0, sim.Signal{} // the connection stays open while a remote background job can still write to it
-	streams := c.OnHold(func() func() {
+	streams := c.WithHoldOpenHook(func() func() {
 		held++
 		return func() {
 			held--
@@ -113,8 +113,9 @@ func runSSH(c *call) int {
 	})
 	session := newSessionInEnv(remoteEnv)
 	status := session.runRemote(c.Proc, streams, file.Stmts)
-	if shell := session.inner; shell != nil { // the command opened an interactive shell, as in: ssh -t MACHINE sudo -i
-		c.Login = &program.Login{Env: shell.Environment, ExitMessage: shell.login.ExitMessage + farewell}
+	// the command opened an interactive shell, as in: ssh -t MACHINE sudo -i
+	if shell := session.nestedSession; shell != nil {
+		c.NestedLogin = &program.Login{Env: shell.Environment, ExitMessage: shell.login.ExitMessage + farewell}
 	}
 	for held > 0 && remoteEnv.Machine.Up() {
 		released.Wait(c.Proc, time.Second) // poll, because jobs on a machine that loses power never release the streams
@@ -126,7 +127,7 @@ func runSSH(c *call) int {
 // connectSSH simulates connecting to port 22 of the named machine. It returns 0 on success; otherwise it prints ssh's
 // error and returns ssh's exit status.
 func connectSSH(c *call, name string) int {
-	to := admin.Of(c.Env).Machine(name)
+	to := admin.ClusterOf(c.Env).Machine(name)
 	if to == nil {
 		return c.Failf(exitSSHFailed, "ssh: Could not resolve hostname %s: Name or service not known", name)
 	}
@@ -135,13 +136,13 @@ func connectSSH(c *call, name string) int {
 	case !to.Up():
 		c.Proc.Sleep(arpTimeout)
 		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: No route to host", name)
-	case to.Frozen() || !dc.Reaches(c.Env.Machine, to) || !dc.Reaches(to, c.Env.Machine):
+	case to.Frozen() || !dc.CanReach(c.Env.Machine, to) || !dc.CanReach(to, c.Env.Machine):
 		c.Proc.Sleep(synRetryTimeout)
 		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: Connection timed out", name)
 	case !to.Booted() || to.Stopping(): // sshd does not listen during boot or shutdown
 		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: Connection refused", name)
 	}
-	c.Proc.Sleep(sshHandshake)
+	c.Proc.Sleep(sshHandshakeTime)
 	return 0
 }
 
@@ -156,23 +157,23 @@ func (s *Session) runRemote(p *sim.Proc, streams program.Streams, list []*syntax
 		fmt.Fprintln(streams.Stderr, "command terminated with exit code 137")
 		return program.ExitKilled
 	}
-	scope := s.Machine.Scope().Child("shell").Label(s.Machine.Name, "shell")
+	scope := s.Machine.Scope().Child("shell").SetTraceLabels(s.Machine.Name, "shell")
 	done, cause := sim.NewFuture[bool](), p.Kernel().Cause()
 	removeThere := scope.OnKill(func() { done.Resolve(false, nil) })
 	removeHere := p.Scope().OnKill(func() { scope.Kill("hangup") })
 	scope.Go("script", func(there *sim.Proc) {
-		there.Because(cause)
+		there.SetCause(cause)
 		s.runStatements(there, list, streams)
 		removeThere()
 		done.Resolve(true, nil)
 		scope.Kill("the script ended")
 	})
-	ended, _ := done.Await(p, sim.Forever) // cannot fail: there is no deadline
+	ended, _ := done.Await(p, sim.NoTimeout) // cannot fail: there is no deadline
 	removeHere()
 	if !ended {
 		return s.reportConnectionLost(streams)
 	}
-	return s.Status
+	return s.LastExitStatus
 }
 
 func (s *Session) reportConnectionLost(streams program.Streams) int {

@@ -12,13 +12,13 @@ import (
 // parseScript parses a script that may contain pasted shell prompts. vars are the variables of the shell that will run
 // it.
 func parseScript(text string, vars map[string]expand.Variable) (*syntax.File, error) {
-	return bash.Parse(quoteConditions(blankPrompts(text)), vars)
+	return bash.Parse(quoteWaitConditions(blankOutPastedPrompts(text)), vars)
 }
 
-// blankPrompts replaces the prompts in a pasted script with spaces, which preserves byte offsets. A leading `$ ` is
+// blankOutPastedPrompts replaces the prompts in a pasted script with spaces, which preserves byte offsets. A leading `$ ` is
 // always a prompt. A leading `# ` starts a comment, and is treated as a root prompt only if the text contains no other
 // command.
-func blankPrompts(text string) string {
+func blankOutPastedPrompts(text string) string {
 	lines := strings.SplitAfter(text, "\n")
 	rootPrompts := len(text) > 0
 	for i, line := range lines {
@@ -38,19 +38,19 @@ func blankPrompts(text string) string {
 	return strings.Join(lines, "")
 }
 
-const waitUntil = "wait until "
+const waitUntilPrefix = "wait until "
 
-// quoteConditions quotes the text after `wait until` as a single word, because conditions contain their own quotes,
+// quoteWaitConditions quotes the text after `wait until` as a single word, because conditions contain their own quotes,
 // parentheses and &&.
-func quoteConditions(text string) string {
-	if !strings.Contains(text, waitUntil) {
+func quoteWaitConditions(text string) string {
+	if !strings.Contains(text, waitUntilPrefix) {
 		return text
 	}
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		condition, found := strings.CutPrefix(strings.TrimSpace(line), waitUntil)
+		condition, found := strings.CutPrefix(strings.TrimSpace(line), waitUntilPrefix)
 		if found && !strings.HasPrefix(condition, "'") {
-			lines[i] = waitUntil + "'" + strings.ReplaceAll(condition, "'", `'\''`) + "'"
+			lines[i] = waitUntilPrefix + "'" + strings.ReplaceAll(condition, "'", `'\''`) + "'"
 		}
 	}
 	return strings.Join(lines, "\n")

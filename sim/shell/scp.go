@@ -47,15 +47,15 @@ func runSCP(c *call) int {
 			status = c.Failf(1, "scp: %s: not a regular file", file)
 			continue
 		}
-		if !copyTo(c, from, file, to, into) {
+		if !copyToMachine(c, from, file, to, into) {
 			status = 1
 		}
 	}
 	return status
 }
 
-// copyTo copies a file or directory tree to another machine. On failure it prints an error and returns false.
-func copyTo(c *call, from *program.Environment, file string, to *program.Environment, into string) bool {
+// copyToMachine copies a file or directory tree to another machine. On failure it prints an error and returns false.
+func copyToMachine(c *call, from *program.Environment, file string, to *program.Environment, into string) bool {
 	source, disk := from.Machine.Disk(), to.Machine.Disk()
 	content, err := source.Read(file)
 	switch {
@@ -69,7 +69,7 @@ func copyTo(c *call, from *program.Environment, file string, to *program.Environ
 		return false
 	default:
 		if err = disk.Write(into, content); err == nil {
-			disk.SetExecutable(into, source.Executable(file))
+			disk.SetExecutable(into, source.IsExecutable(file))
 		}
 	}
 	if err != nil {
@@ -91,6 +91,6 @@ func resolveSCPPath(c *call, arg string) (*program.Environment, string, int) {
 	if status := connectSSH(c, name); status != 0 {
 		return nil, "", status
 	}
-	there := admin.NewEnvironment(admin.Of(c.Env), name)
+	there := admin.NewEnvironment(admin.ClusterOf(c.Env), name)
 	return there, there.Path(file), 0
 }

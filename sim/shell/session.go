@@ -17,26 +17,26 @@ import (
 // Session is a shell session on a machine. Its environment persists across calls to Run and across reboots.
 type Session struct {
 	*bash.Shell
-	// Live, if not nil, receives all output as it is written.
-	Live *LiveIO
+	// LiveIO, if not nil, receives all output as it is written.
+	LiveIO *LiveIO
 	// OnJobOutput, if not nil, receives the output that background jobs write after their script has ended.
 	OnJobOutput func(text string, isError bool)
 
-	inner   *Session       // the nested session opened by an interactive ssh or shell, if any
-	login   *program.Login // the login that opened this nested session; nil for a top-level session
-	closed  bool           // exit was typed, or the connection was lost
-	running *scriptRun
+	nestedSession *Session       // the nested session opened by an interactive ssh or shell, if any
+	login         *program.Login // the login that opened this nested session; nil for a top-level session
+	closed        bool           // exit was typed, or the connection was lost
+	runningScript *scriptRun
 }
 
 // LiveIO connects a running command to a user's terminal: it streams the output and supplies typed input.
 type LiveIO struct {
 	Stdout, Stderr io.Writer
-	ReadLine       func() (line string, more bool) // supplies typed input, see program.Keyboard; nil if there is none
+	ReadLine       func() (line string, more bool) // supplies typed input, see program.KeyboardPipe; nil if there is none
 }
 
 // Result is the exit status and output of a script.
 type Result struct {
-	Exit           int
+	ExitStatus     int
 	Stdout, Stderr string
 }
 
@@ -47,23 +47,23 @@ func NewSession(cluster admin.Cluster, machine string) *Session {
 
 // Fork returns a second session with the same machine and environment, including any nested ssh sessions.
 func (s *Session) Fork() *Session {
-	twin := &Session{Shell: s.Shell.Fork(), Live: s.Live, login: s.login}
-	if s.inner != nil {
-		twin.inner = s.inner.Fork()
+	twin := &Session{Shell: s.Shell.Fork(), LiveIO: s.LiveIO, login: s.login}
+	if s.nestedSession != nil {
+		twin.nestedSession = s.nestedSession.Fork()
 	}
 	return twin
 }
 
 func newSessionInEnv(env *program.Environment) *Session {
-	return &Session{Shell: bash.New(env, commandFinder(admin.Of(env)))}
+	return &Session{Shell: bash.New(env, commandFinder(admin.ClusterOf(env)))}
 }
 
 // newLoginSession opens the nested session that a program such as ssh or su has requested.
 func newLoginSession(login *program.Login) *Session {
 	s := newSessionInEnv(login.Env)
 	s.login = login
-	if login.Find != nil {
-		s.Shell.Find = login.Find
+	if login.FindProgram != nil {
+		s.Shell.FindProgram = login.FindProgram
 	}
 	return s
 }
@@ -71,7 +71,7 @@ func newLoginSession(login *program.Login) *Session {
 // finishLogin runs after a nested session has ended: it prints the logout message, calls the login's exit hook and runs
 // its follow-up script.
 func (s *Session) finishLogin(p *sim.Proc, from *program.Login, io program.Streams) {
-	if from.Env.Machine.Up() && s.Status != exitSSHFailed {
+	if from.Env.Machine.Up() && s.LastExitStatus != exitSSHFailed {
 		fmt.Fprint(io.Stderr, from.ExitMessage)
 	}
 	if from.OnExit != nil {
@@ -91,19 +91,19 @@ const (
 // scriptRun is the state of one execution of a script.
 type scriptRun struct {
 	stdout, stderr terminalWriter
-	screen         screen
+	screen         terminalTranscript
 	failed         []*syntax.Stmt // the top-level commands that exited with a nonzero status
 	done           *sim.Future[Result]
 	scope          *sim.Scope
 	interrupted    bool // the script was stopped with Ctrl-C
 }
 
-// screen holds what a terminal shows for a script: one buffer per command, with stdout and stderr interleaved.
-type screen []*bytes.Buffer
+// terminalTranscript holds what a terminal shows for a script: one buffer per command, with stdout and stderr interleaved.
+type terminalTranscript []*bytes.Buffer
 
-func (s *screen) startCommand() { *s = append(*s, &bytes.Buffer{}) }
+func (s *terminalTranscript) startCommand() { *s = append(*s, &bytes.Buffer{}) }
 
-func (s *screen) write(b []byte) {
+func (s *terminalTranscript) write(b []byte) {
 	if len(*s) == 0 {
 		s.startCommand()
 	}
@@ -113,8 +113,8 @@ func (s *screen) write(b []byte) {
 // terminalWriter is the stdout or stderr of a script when it is connected to the terminal.
 type terminalWriter struct {
 	text        bytes.Buffer
-	screen      *screen
-	live        io.Writer    // receives output as it is written; may be nil
+	screen      *terminalTranscript
+	liveOutput  io.Writer    // receives output as it is written; may be nil
 	onJobOutput func(string) // receives output written after the script has ended; may be nil
 	ended       bool
 }
@@ -127,8 +127,8 @@ func (o *terminalWriter) Write(b []byte) (int, error) {
 	} else if o.onJobOutput != nil {
 		o.onJobOutput(string(b))
 	}
-	if o.live != nil {
-		return o.live.Write(b)
+	if o.liveOutput != nil {
+		return o.liveOutput.Write(b)
 	}
 	return len(b), nil
 }
@@ -139,8 +139,8 @@ func (o *terminalWriter) Terminal() {}
 func (s *Session) newScript() *scriptRun {
 	run := &scriptRun{done: sim.NewFuture[Result]()}
 	run.stdout.screen, run.stderr.screen = &run.screen, &run.screen
-	if s.Live != nil {
-		run.stdout.live, run.stderr.live = s.Live.Stdout, s.Live.Stderr
+	if s.LiveIO != nil {
+		run.stdout.liveOutput, run.stderr.liveOutput = s.LiveIO.Stdout, s.LiveIO.Stderr
 	}
 	if late := s.OnJobOutput; late != nil {
 		run.stdout.onJobOutput = func(text string) { late(text, false) }
@@ -158,10 +158,10 @@ func (s *scriptRun) end(status int) {
 // machine is off or goes down first, the script fails like a lost ssh connection.
 func (s *Session) Run(text string) *sim.Future[Result] {
 	run := s.newScript()
-	s.running = run
+	s.runningScript = run
 	streams := program.Streams{Stdout: &run.stdout, Stderr: &run.stderr}
-	if s.Live != nil && s.Live.ReadLine != nil {
-		streams.Stdin = program.Keyboard(s.Live.ReadLine)
+	if s.LiveIO != nil && s.LiveIO.ReadLine != nil {
+		streams.Stdin = program.KeyboardPipe(s.LiveIO.ReadLine)
 	}
 	say := func(text string) { _, _ = io.WriteString(streams.Stderr, text) } // writes to a buffer cannot fail
 	if s.Interactive {
@@ -174,8 +174,8 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 		say("bash: " + err.Error() + "\n")
 		run.end(program.ExitUsage)
 		return run.done
-	case !s.Machine.Booted() && !hasOnlyFaults(file):
-		s.inner = nil
+	case !s.Machine.Booted() && !hasOnlyFaultCommands(file):
+		s.nestedSession = nil
 		why := "Connection refused"
 		if !s.Machine.Up() {
 			why = "No route to host"
@@ -184,25 +184,25 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 		run.end(exitSSHFailed)
 		return run.done
 	}
-	run.scope = s.Machine.Scope().Child("shell").Label(s.Machine.Name, "shell")
+	run.scope = s.Machine.Scope().Child("shell").SetTraceLabels(s.Machine.Name, "shell")
 	if !s.Machine.Up() {
-		run.scope = admin.Of(s.Environment).Kernel().Root().Child("shell").Label(s.Machine.Name, "shell")
+		run.scope = admin.ClusterOf(s.Environment).Kernel().Root().Child("shell").SetTraceLabels(s.Machine.Name, "shell")
 	}
 	removeHook := run.scope.OnKill(func() {
 		if run.interrupted {
 			run.end(exitInterrupted)
 			return
 		}
-		s.inner = nil
+		s.nestedSession = nil
 		say("Connection to " + s.Machine.Name + " closed by remote host.\n")
 		run.end(exitSSHFailed)
 	})
-	s.Budget = &program.Budget{}
+	s.Budget = &program.WorkBudget{}
 	run.scope.Go("script", func(p *sim.Proc) {
 		s.runStatements(p, file.Stmts, streams)
 		s.ReportFinishedJobs(streams)
 		removeHook()
-		run.end(s.Status)
+		run.end(s.LastExitStatus)
 		run.scope.Kill("the script ended")
 	})
 	return run.done
@@ -213,26 +213,26 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 	s.Exited = false
 	cause := p.Kernel().Cause()
 	for i := 0; i < len(list) && !s.Exited; i++ {
-		p.Because(cause)
-		if s.running != nil {
-			s.running.screen.startCommand()
+		p.SetCause(cause)
+		if s.runningScript != nil {
+			s.runningScript.screen.startCommand()
 		}
-		there := s.inner
+		there := s.nestedSession
 		if there == nil {
 			s.Shell.Run(p, list[i:i+1], io)
-			if s.Login != nil {
-				s.inner = newLoginSession(s.Login)
-				s.Login = nil
+			if s.NestedLogin != nil {
+				s.nestedSession = newLoginSession(s.NestedLogin)
+				s.NestedLogin = nil
 			}
 		} else {
-			s.Status = there.runRemote(p, io, list[i:i+1])
+			s.LastExitStatus = there.runRemote(p, io, list[i:i+1])
 			if there.closed {
-				s.inner = nil
+				s.nestedSession = nil
 				s.finishLogin(p, there.login, io)
 			}
 		}
-		if s.Status != 0 && s.running != nil {
-			s.running.failed = append(s.running.failed, list[i])
+		if s.LastExitStatus != 0 && s.runningScript != nil {
+			s.runningScript.failed = append(s.runningScript.failed, list[i])
 		}
 	}
 	s.closed = s.Exited
@@ -245,7 +245,7 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 // interleaved in order.
 func (s *Session) Screen() []string {
 	var texts []string
-	for _, text := range s.running.screen {
+	for _, text := range s.runningScript.screen {
 		texts = append(texts, text.String())
 	}
 	return texts
@@ -255,7 +255,7 @@ func (s *Session) Screen() []string {
 // status is only that of its last command.
 func (s *Session) FailedCommands() []string {
 	var commands []string
-	for _, statement := range s.running.failed {
+	for _, statement := range s.runningScript.failed {
 		var text strings.Builder
 		_ = syntax.NewPrinter(syntax.SingleLine(true)).Print(&text, statement) // writes to a Builder cannot fail
 		commands = append(commands, text.String())
@@ -265,24 +265,24 @@ func (s *Session) FailedCommands() []string {
 
 // Interrupt stops the running script, like Ctrl-C. The script exits with status 130.
 func (s *Session) Interrupt() {
-	run := s.running
+	run := s.runningScript
 	if run == nil || run.done.Done() || run.scope == nil {
 		return
 	}
-	for at := s; at != nil; at = at.inner {
-		at.Status = exitInterrupted
+	for at := s; at != nil; at = at.nestedSession {
+		at.LastExitStatus = exitInterrupted
 	}
 	run.interrupted = true
 	run.scope.Kill("interrupted")
 }
 
 // Nested reports whether a nested shell is open, so that exit would return to this session instead of ending it.
-func (s *Session) Nested() bool { return s.inner != nil }
+func (s *Session) Nested() bool { return s.nestedSession != nil }
 
 // innermost returns the most deeply nested session, in which the next command would run.
 func (s *Session) innermost() *Session {
-	for s.inner != nil {
-		s = s.inner
+	for s.nestedSession != nil {
+		s = s.nestedSession
 	}
 	return s
 }
@@ -291,7 +291,7 @@ func (s *Session) innermost() *Session {
 func (s *Session) Location() (machine, dir string) {
 	s = s.innermost()
 	dir = s.Dir
-	if rest, ok := strings.CutPrefix(dir, Home); ok {
+	if rest, ok := strings.CutPrefix(dir, HomeDir); ok {
 		dir = "~" + rest
 	}
 	if s.HostPath != nil { // the shell runs in a container
@@ -303,9 +303,9 @@ func (s *Session) Location() (machine, dir string) {
 // Variable returns the value of a shell variable as the next command would see it, or "" if it is unset.
 func (s *Session) Variable(name string) string { return s.innermost().Lookup(name) }
 
-// hasOnlyFaults reports whether a script consists only of fault commands, which do not need the session's machine to be
+// hasOnlyFaultCommands reports whether a script consists only of fault commands, which do not need the session's machine to be
 // up.
-func hasOnlyFaults(file *syntax.File) bool {
+func hasOnlyFaultCommands(file *syntax.File) bool {
 	for _, stmt := range file.Stmts {
 		call, ok := stmt.Cmd.(*syntax.CallExpr)
 		if !ok || len(call.Args) == 0 || call.Args[0].Lit() != "fault" || len(stmt.Redirs) > 0 {

@@ -23,53 +23,53 @@ import (
 
 // fakeCluster is a Cluster of bare machines that records the faults injected into it.
 type fakeCluster struct {
-	kernel  *sim.Kernel
-	spec    *spec.ClusterSpec
-	dc      *hardware.Datacenter
-	actions []string
-	victims map[string][]truth.Victim
+	kernel     *sim.Kernel
+	spec       *spec.ClusterSpec
+	datacenter *hardware.Datacenter
+	actions    []string
+	victims    map[string][]truth.FaultedMachine
 }
 
 func newFakeCluster() *fakeCluster {
-	l := &fakeCluster{kernel: sim.New(1), victims: map[string][]truth.Victim{}, spec: &spec.ClusterSpec{Kubernetes: "v1.36",
-		Topology: spec.Stacked, ControlPlanes: 3, Workers: []spec.Worker{{Name: "worker-1"}, {Name: "worker-2"}},
+	l := &fakeCluster{kernel: sim.New(1), victims: map[string][]truth.FaultedMachine{}, spec: &spec.ClusterSpec{Kubernetes: "v1.36",
+		Topology: spec.TopologyStacked, ControlPlanes: 3, Workers: []spec.Worker{{Name: "worker-1"}, {Name: "worker-2"}},
 		Zones: []string{"a", "b", "c"}}}
-	l.dc = hardware.New(l.kernel, hardware.NetworkConfig{Latency: time.Millisecond})
+	l.datacenter = hardware.New(l.kernel, hardware.NetworkConfig{Latency: time.Millisecond})
 	for _, m := range l.spec.Machines() {
-		l.dc.AddMachine(hardware.MachineSpec{Name: m.Name}).PowerOn()
+		l.datacenter.AddMachine(hardware.MachineSpec{Name: m.Name}).PowerOn()
 	}
 	_ = l.kernel.RunUntil(0) // boot the machines; this cannot fail because nothing else is running yet
 	return l
 }
 
-func (l *fakeCluster) Kernel() *sim.Kernel                   { return l.kernel }
-func (l *fakeCluster) Spec() *spec.ClusterSpec               { return l.spec }
-func (l *fakeCluster) World() truth.World                    { return l }
-func (l *fakeCluster) Machine(name string) *hardware.Machine { return l.dc.Machine(name) }
-func (l *fakeCluster) Faults() Faults                        { return l }
-func (l *fakeCluster) Systemd(string) *systemd.Manager       { return nil }
-func (l *fakeCluster) Rules(string) *kubeproxy.Table         { return nil }
-func (l *fakeCluster) Capacity(string) corev1.ResourceList   { return nil }
-func (l *fakeCluster) Registry() *containerd.Registry        { return &containerd.Registry{} }
-func (l *fakeCluster) Containerd(string) *containerd.Runtime { return nil }
+func (l *fakeCluster) Kernel() *sim.Kernel                    { return l.kernel }
+func (l *fakeCluster) Spec() *spec.ClusterSpec                { return l.spec }
+func (l *fakeCluster) World() truth.ActualClusterState        { return l }
+func (l *fakeCluster) Machine(name string) *hardware.Machine  { return l.datacenter.Machine(name) }
+func (l *fakeCluster) Faults() Faults                         { return l }
+func (l *fakeCluster) Systemd(string) *systemd.Manager        { return nil }
+func (l *fakeCluster) KubeProxyRules(string) *kubeproxy.Table { return nil }
+func (l *fakeCluster) Capacity(string) corev1.ResourceList    { return nil }
+func (l *fakeCluster) Registry() *containerd.ImageRegistry    { return &containerd.ImageRegistry{} }
+func (l *fakeCluster) Containerd(string) *containerd.Runtime  { return nil }
 func (l *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API here")
 }
-func (l *fakeCluster) Changes() *truth.Changes            { return &truth.Changes{} }
-func (l *fakeCluster) Objects(*api.Resource) []api.Object { return nil }
-func (l *fakeCluster) Machines() []truth.Machine          { return nil }
-func (l *fakeCluster) Since(*api.Resource, uint64) ([]truth.Change, uint64, bool) {
+func (l *fakeCluster) ChangeCounters() *truth.ChangeCounters { return &truth.ChangeCounters{} }
+func (l *fakeCluster) Objects(*api.Resource) []api.Object    { return nil }
+func (l *fakeCluster) Machines() []truth.Machine             { return nil }
+func (l *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
 	return nil, 0, false
 }
-func (l *fakeCluster) Inspect(string) truth.Machine         { return truth.Machine{} }
-func (l *fakeCluster) Leaders(string) []string              { return nil }
-func (l *fakeCluster) Heartbeat(string) sim.Time            { return 0 }
+func (l *fakeCluster) InspectMachine(string) truth.Machine  { return truth.Machine{} }
+func (l *fakeCluster) ActingLeaders(string) []string        { return nil }
+func (l *fakeCluster) LastNodeHeartbeat(string) sim.Time    { return 0 }
 func (l *fakeCluster) APIReady() []truth.APIServerReadiness { return nil }
-func (l *fakeCluster) Holder(component string) string {
+func (l *fakeCluster) LeaseHolder(component string) string {
 	return map[string]string{"kube-scheduler": "cp-3"}[component]
 }
 func (l *fakeCluster) Etcd() truth.Etcd {
-	return truth.Etcd{Leader: "cp-2", Members: []truth.Member{{Name: "cp-1", Machine: "cp-1", Up: true},
+	return truth.Etcd{Leader: "cp-2", Members: []truth.EtcdMember{{Name: "cp-1", Machine: "cp-1", Up: true},
 		{Name: "cp-2", Machine: "cp-2", Up: true}, {Name: "cp-3", Machine: "cp-3"}}}
 }
 
@@ -82,18 +82,18 @@ func (l *fakeCluster) Crash(m string) error {
 	if m == "worker-2" {
 		return fmt.Errorf("worker-2 is off")
 	}
-	l.dc.Machine(m).PowerOff()
+	l.datacenter.Machine(m).PowerOff()
 	return l.record("crash %s", m)
 }
 func (l *fakeCluster) Start(m string) error { return l.record("start %s", m) }
 func (l *fakeCluster) Reboot(m string, away time.Duration) error {
 	return l.record("reboot %s %s", m, away)
 }
-func (l *fakeCluster) FinishReboots()                     { _ = l.record("return") }
-func (l *fakeCluster) EndTime() sim.Time                  { return 0 }
-func (l *fakeCluster) Victims() map[string][]truth.Victim { return l.victims }
-func (l *fakeCluster) Kill(c, m string) error             { return l.record("kill %s %s", c, m) }
-func (l *fakeCluster) KillPod(ns, name string) error      { return l.record("kill pod %s/%s", ns, name) }
+func (l *fakeCluster) FinishReboots()                             { _ = l.record("return") }
+func (l *fakeCluster) LastFaultEndTime() sim.Time                 { return 0 }
+func (l *fakeCluster) Victims() map[string][]truth.FaultedMachine { return l.victims }
+func (l *fakeCluster) Kill(c, m string) error                     { return l.record("kill %s %s", c, m) }
+func (l *fakeCluster) KillPod(ns, name string) error              { return l.record("kill pod %s/%s", ns, name) }
 func (l *fakeCluster) Pause(c, m string, d time.Duration) error {
 	return l.record("pause %q %s %s", c, m, d)
 }
@@ -104,14 +104,14 @@ func (l *fakeCluster) SlowLink(a, b string, d, j time.Duration) error {
 func (l *fakeCluster) DropLink(a, b string, perMillion int64) error {
 	return l.record("drop %s %s %d", a, b, perMillion)
 }
-func (l *fakeCluster) Inject(m string, fault hardware.Injection) error {
-	fault.Apply(l.dc.Machine(m))
+func (l *fakeCluster) Inject(m string, fault hardware.FaultInjection) error {
+	fault.Apply(l.datacenter.Machine(m))
 	return l.record("%s %s%s", fault.Reason, m, l.diskState(m))
 }
 
 // diskState describes the faults of a machine's disk.
 func (l *fakeCluster) diskState(machine string) (state string) {
-	for _, fault := range l.dc.Machine(machine).Faults() {
+	for _, fault := range l.datacenter.Machine(machine).Faults() {
 		switch fault.Kind {
 		case hardware.FaultSlowDisk:
 			state += " " + fault.Delay.String()
@@ -227,7 +227,7 @@ func TestFaultsReachTheirTargets(t *testing.T) {
 		"fault heal worker-1 worker-2":                      {"heal [worker-1 worker-2]"},
 	} {
 		l := newFakeCluster()
-		require.Empty(t, Check(script, l.spec), script)
+		require.Empty(t, CheckScript(script, l.spec), script)
 		l.runScript(t, NewSession(l, "admin"), script)
 		assert.Equal(t, acts, l.actions, script)
 	}
@@ -242,7 +242,7 @@ func TestFaultVerbsHaveDistinctEffects(t *testing.T) {
 		switch {
 		case v.targetsProcesses():
 			targets = "etcd@cp-1"
-		case v.targets == oneLink, v.targets == twoGroups:
+		case v.targets == targetMachinePair, v.targets == targetTwoMachineGroups:
 			targets = "cp-1 cp-2"
 		}
 		words := append([]string{"fault", v.name, targets}, v.exampleArgs()...)
@@ -268,7 +268,7 @@ func TestFaultReportsErrors(t *testing.T) {
 		l := newFakeCluster()
 		got := l.runScript(t, NewSession(l, "admin"), script)
 		assert.Equal(t, says, got.Stderr, script)
-		assert.NotZero(t, got.Exit, script)
+		assert.NotZero(t, got.ExitStatus, script)
 	}
 }
 
@@ -278,7 +278,7 @@ func TestProgramsThatAreNotModelledAreRefusedByName(t *testing.T) {
 		got := l.runScript(t, NewSession(l, "admin"), script)
 		name, _, _ := strings.Cut(script, " ")
 		assert.Regexp(t, "^"+name+": .* not modelled by ksim", got.Stderr)
-		assert.Equal(t, 1, got.Exit, script)
+		assert.Equal(t, 1, got.ExitStatus, script)
 	}
 }
 
@@ -288,19 +288,19 @@ func TestScriptEndsWithItsMachine(t *testing.T) {
 	got := l.runScript(t, session, "echo before; fault crash cp-1; echo after")
 	assert.Equal(t, Result{255, "before\n", "Connection to cp-1 closed by remote host.\n"}, got)
 	got = l.runScript(t, session, "echo x")
-	assert.Equal(t, Result{Exit: 255, Stderr: "ssh: connect to host cp-1 port 22: No route to host\n"}, got)
+	assert.Equal(t, Result{ExitStatus: 255, Stderr: "ssh: connect to host cp-1 port 22: No route to host\n"}, got)
 	got = l.runScript(t, session, "fault start cp-1")
 	assert.Equal(t, Result{}, got, "faults are not typed on the machine")
 }
 
 func TestSSHIsRefusedDuringBoot(t *testing.T) {
 	l := newFakeCluster()
-	l.dc.AddMachine(hardware.MachineSpec{Name: "slow", BootMin: time.Minute, BootMax: time.Minute}).PowerOn()
+	l.datacenter.AddMachine(hardware.MachineSpec{Name: "slow", MinBootTime: time.Minute, MaxBootTime: time.Minute}).PowerOn()
 	const refused = "ssh: connect to host slow port 22: Connection refused\n"
 	assert.Equal(t, Result{0, "slow\n", refused + refused}, l.runScript(t, NewSession(l, "admin"),
 		"ssh slow hostname; scp slow:/etc/x .; sleep 60; ssh slow hostname"))
-	l.dc.Machine("slow").PowerOff()
-	l.dc.Machine("slow").PowerOn()
+	l.datacenter.Machine("slow").PowerOff()
+	l.datacenter.Machine("slow").PowerOn()
 	assert.Equal(t, Result{255, "", refused}, l.runScript(t, NewSession(l, "slow"), "hostname"))
 }
 
@@ -316,7 +316,7 @@ func TestSSHSessionLastsUntilExit(t *testing.T) {
 	got = l.runScript(t, session, "exit\ncat /etc/there\nexit\nhostname; ls /etc")
 	assert.Equal(t, Result{0, "x\nadmin\n", "logout\nConnection to cp-2 closed.\nlogout\nConnection to cp-1 closed.\n"}, got)
 	l.runScript(t, session, "ssh cp-1")
-	l.dc.Machine("cp-1").PowerOff()
+	l.datacenter.Machine("cp-1").PowerOff()
 	got = l.runScript(t, session, "hostname; hostname")
 	assert.Equal(t, Result{0, "admin\n", "Connection to cp-1 closed by remote host.\n"}, got)
 	got = l.runScript(t, session, "ssh cp-1; ssh nowhere")
@@ -365,8 +365,8 @@ func TestSystemInfoCommandsDescribeMachine(t *testing.T) {
 	l := newFakeCluster()
 	certificate := hardware.Certificate{Subject: "kube-apiserver", Issuer: "kubernetes",
 		NotAfter: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)}
-	require.NoError(t, l.dc.Machine("cp-1").Disk().WriteFile("/root/a.crt", certificate.PEM()))
-	l.dc.Machine("cp-1").Start("etcd", func(p *hardware.Process) {
+	require.NoError(t, l.datacenter.Machine("cp-1").Disk().WriteFile("/root/a.crt", certificate.PEM()))
+	l.datacenter.Machine("cp-1").StartProcess("etcd", func(p *hardware.Process) {
 		_, err := p.Listen(2379, func(*hardware.Conn) {})
 		require.NoError(t, err)
 	})
@@ -471,25 +471,25 @@ func TestLoopsOverPlainWordsAreChecked(t *testing.T) {
 		`for m in $(cat file) cp-7; do fault crash $m; done`:                                0,
 		`for m in cp-7; do kubectl get nodes; done; for m in cp-1; do fault start $m; done`: 0,
 	} {
-		assert.Len(t, Check(script, newFakeCluster().spec), wrong, script)
+		assert.Len(t, CheckScript(script, newFakeCluster().spec), wrong, script)
 	}
 }
 
 func TestMovingTargetIgnoresRecoveredMachines(t *testing.T) {
 	l := newFakeCluster()
 	session := NewSession(l, "admin")
-	remembered := func(verb string, victims ...truth.Victim) []string {
+	remembered := func(verb string, victims ...truth.FaultedMachine) []string {
 		l.actions = nil
 		l.victims["etcd/leader"] = victims
 		l.runScript(t, session, "fault "+verb+" etcd/leader")
 		return l.actions
 	}
-	isolated := truth.Victim{Machine: "cp-1"}
-	crashed := truth.Victim{Machine: "cp-3", Crashed: true}
+	isolated := truth.FaultedMachine{Machine: "cp-1"}
+	crashed := truth.FaultedMachine{Machine: "cp-3", Crashed: true}
 	assert.Equal(t, []string{"lose-disk cp-2"}, remembered("lose-disk", isolated, crashed), "both have recovered")
 
-	l.dc.Isolate(l.dc.Machine("cp-1"))
-	l.dc.Machine("cp-3").PowerOff()
+	l.datacenter.Isolate(l.datacenter.Machine("cp-1"))
+	l.datacenter.Machine("cp-3").PowerOff()
 	assert.Equal(t, []string{"heal [cp-1]"}, remembered("heal", isolated, crashed))
 	assert.Equal(t, []string{"start cp-3"}, remembered("start", isolated, crashed))
 	assert.Equal(t, []string{"lose-disk cp-3"}, remembered("lose-disk", isolated, crashed))

@@ -9,10 +9,10 @@ import (
 // Suggestion is a ready-to-run command with a description of what it does.
 type Suggestion struct{ Command, Help string }
 
-// FaultsOn returns the fault commands that apply to the targets, using the example values and help texts of fault
+// SuggestFaults returns the fault commands that apply to the targets, using the example values and help texts of fault
 // --help. Targets use the syntax of fault: a machine, zone/a, a comma-separated list, etcd@cp-1 or pod/web-1. With two
 // targets, the result includes network faults between them.
-func FaultsOn(targets ...string) []Suggestion {
+func SuggestFaults(targets ...string) []Suggestion {
 	all := strings.Join(targets, " ")
 	pod := strings.Contains(all, "pod/")
 	process := strings.Contains(all, "@")
@@ -21,13 +21,13 @@ func FaultsOn(targets ...string) []Suggestion {
 	for _, v := range faultKinds {
 		fits := !pod && !process
 		switch v.targets {
-		case eachProcessOrPod:
+		case targetProcessesOrPods:
 			fits = pod || process
-		case eachProcess:
+		case targetProcesses:
 			fits = !pod
-		case oneLink:
+		case targetMachinePair:
 			fits = fits && len(targets) == 2 && !several
-		case twoGroups:
+		case targetTwoMachineGroups:
 			fits = fits && len(targets) == 2
 		}
 		if fits {
@@ -46,9 +46,9 @@ func (v *faultKind) exampleArgs() []string {
 	})
 }
 
-// Killable returns the subset of processes that the fault command can kill or pause.
-func Killable(processes []string) []string {
-	return slices.DeleteFunc(slices.Clone(faultComponents[:]), func(c string) bool {
+// KillableProcesses returns the subset of processes that the fault command can kill or pause.
+func KillableProcesses(processes []string) []string {
+	return slices.DeleteFunc(slices.Clone(killableComponents[:]), func(c string) bool {
 		return !slices.Contains(processes, c)
 	})
 }

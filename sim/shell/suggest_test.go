@@ -13,15 +13,15 @@ func TestSuggestedFaultsAreValid(t *testing.T) {
 	offered := map[string]bool{}
 	for _, targets := range [][]string{{"cp-1"}, {"cp-1", "worker-1"}, {"cp-1,worker-1", "worker-2"}, {"role/worker"},
 		{"etcd@cp-1"}, {"pod/web-1"}} {
-		for _, s := range FaultsOn(targets...) {
+		for _, s := range SuggestFaults(targets...) {
 			words := strings.Fields(s.Command)
 			assert.Empty(t, checkFault(words, spec), s.Command)
 			offered[words[1]] = true
 		}
 	}
-	for _, verb := range verbNames() {
+	for _, verb := range faultVerbNames() {
 		assert.True(t, offered[verb], verb)
 	}
-	assert.Contains(t, FaultsOn("cp-1"), Suggestion{"fault slow-disk cp-1 500ms", "make each fsync take that long"})
-	assert.Equal(t, []string{"etcd", "kubelet"}, Killable([]string{"kubelet", "bash", "etcd"}))
+	assert.Contains(t, SuggestFaults("cp-1"), Suggestion{"fault slow-disk cp-1 500ms", "make each fsync take that long"})
+	assert.Equal(t, []string{"etcd", "kubelet"}, KillableProcesses([]string{"kubelet", "bash", "etcd"}))
 }

@@ -22,7 +22,7 @@ func waitCommand() *command {
 			if len(c.Args) < 3 || c.Args[1] != "until" {
 				return c.Failf(program.ExitUsage, "usage: wait 5m | wait until CONDITION")
 			}
-			cluster, judges := admin.Of(c.Env).(admin.Awaiter)
+			cluster, judges := admin.ClusterOf(c.Env).(admin.ConditionWaiter)
 			if !judges {
 				return c.Failf(program.ExitUsage, "wait: conditions do not work here")
 			}

@@ -15,13 +15,13 @@ import (
 	"ksim/sim/userland/shellutils"
 )
 
-type programsKey struct{}
+type programRegistryKey struct{}
 
-// Find returns the named program, or nil if there is none.
-func Find(k *sim.Kernel, name string) *program.Program {
-	return k.Memo(programsKey{}, func() any {
+// FindProgram returns the named program, or nil if there is none.
+func FindProgram(k *sim.Kernel, name string) *program.Program {
+	return k.Memoize(programRegistryKey{}, func() any {
 		all := map[string]*program.Program{}
-		for _, p := range slices.Concat(shellutils.Runners(), shellutils.Builtins(), bash.Builtins(), coreutils.Programs()) {
+		for _, p := range slices.Concat(shellutils.WrapperPrograms(), shellutils.Builtins(), bash.Builtins(), coreutils.Programs()) {
 			all[p.Name] = p
 		}
 		return all

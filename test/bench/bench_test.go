@@ -89,7 +89,7 @@ func BenchmarkCall(b *testing.B) {
 	machine := func(name string, main func(*hardware.Process)) {
 		m := dc.AddMachine(hardware.MachineSpec{Name: name})
 		m.PowerOn()
-		m.Start(name, main)
+		m.StartProcess(name, main)
 	}
 	machine("server", func(p *hardware.Process) {
 		_, err := p.Serve(80, func(c *hardware.Call) { c.Reply(c.Request) })
@@ -123,9 +123,9 @@ func newEtcdCluster(b *testing.B) (*hardware.Datacenter, *raft.Client) {
 	dc := hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond})
 	members := "m1=https://m1:2380,m2=https://m2:2380,m3=https://m3:2380"
 	for _, name := range []string{"m1", "m2", "m3"} {
-		m := dc.AddMachine(hardware.MachineSpec{Name: name, Fsync: time.Millisecond})
+		m := dc.AddMachine(hardware.MachineSpec{Name: name, FsyncLatency: time.Millisecond})
 		m.PowerOn()
-		m.Start("etcd", func(p *hardware.Process) {
+		m.StartProcess("etcd", func(p *hardware.Process) {
 			raft.Main(p, []string{"--name=" + name, "--data-dir=/var/lib/etcd", "--initial-cluster=" + members,
 				"--initial-advertise-peer-urls=https://" + name + ":2380", "--listen-peer-urls=https://" + name + ":2380",
 				"--listen-client-urls=https://" + name + ":2379", "--advertise-client-urls=https://" + name + ":2379"})
@@ -134,7 +134,7 @@ func newEtcdCluster(b *testing.B) (*hardware.Datacenter, *raft.Client) {
 	admin := dc.AddMachine(hardware.MachineSpec{Name: "admin"})
 	admin.PowerOn()
 	var client *raft.Client
-	admin.Start("client", func(p *hardware.Process) {
+	admin.StartProcess("client", func(p *hardware.Process) {
 		client = raft.NewClient(p, raft.ClientConfig{Endpoints: []string{"m1:2379"}})
 	})
 	require.NoError(b, k.RunUntil(sim.Time(10*time.Second)))
@@ -174,7 +174,7 @@ func BenchmarkNodeFailure(b *testing.B) {
 	require.NoError(b, err)
 	var virtual time.Duration
 	var writes int64
-	keeper := memory.NewGCTuner(memory.Budget)
+	keeper := memory.NewGCTuner(memory.DefaultHeapBudget)
 	look := func(time.Duration) bool { keeper.CollectIfNeeded(); return true }
 	b.ReportAllocs()
 	began := cpuTime()
@@ -185,14 +185,14 @@ func BenchmarkNodeFailure(b *testing.B) {
 		virtual, writes = run.Kernel.Now().Duration(), run.Cluster.World().Etcd().Revision
 	}
 	whole := (cpuTime() - began) / time.Duration(b.N)
-	b.ReportMetric(float64(whole)/float64(bareRaft(b, virtual, 0)), "x-idle-raft")
-	b.ReportMetric(float64(whole)/float64(bareRaft(b, virtual, writes)), "x-bare-raft")
+	b.ReportMetric(float64(whole)/float64(measureRaftCPUTime(b, virtual, 0)), "x-idle-raft")
+	b.ReportMetric(float64(whole)/float64(measureRaftCPUTime(b, virtual, writes)), "x-bare-raft")
 	b.ReportMetric(virtual.Seconds()*float64(time.Second)/float64(whole), "x-life")
 }
 
-// bareRaft returns the CPU time that three etcd members use over the given virtual time, with the given number of
+// measureRaftCPUTime returns the CPU time that three etcd members use over the given virtual time, with the given number of
 // evenly spaced 500-byte writes.
-func bareRaft(b *testing.B, virtual time.Duration, writes int64) time.Duration {
+func measureRaftCPUTime(b *testing.B, virtual time.Duration, writes int64) time.Duration {
 	dc, client := newEtcdCluster(b)
 	k := dc.Kernel()
 	const rounds = 10
@@ -205,14 +205,14 @@ func bareRaft(b *testing.B, virtual time.Duration, writes int64) time.Duration {
 			client.Start(put, time.Minute, func(_ any, err error) { require.NoError(b, err) })
 		}
 		require.NoError(b, k.RunUntil(k.Now().Add(100*time.Millisecond)))
-		dc.Wake() // keep the etcd members from quiescing
+		dc.WakeCheckers() // keep the etcd members from quiescing
 	}
 	return (cpuTime() - began) / rounds
 }
 
 // BenchmarkZoneLoss500 starts 500 nodes with 10,000 pods in five zones, fails one zone including a control plane node,
 // and runs until all pods are running again. It reports the speed relative to real time and the final memory use.
-func BenchmarkZoneLoss500(b *testing.B) { zoneLoss(b, 500, 10_000) }
+func BenchmarkZoneLoss500(b *testing.B) { benchmarkZoneLoss(b, 500, 10_000) }
 
 // BenchmarkZoneLoss5000 runs the zone loss on the largest cluster that Kubernetes supports: 5,000 nodes and 150,000
 // pods.
@@ -220,7 +220,7 @@ func BenchmarkZoneLoss5000(b *testing.B) {
 	if testing.Short() {
 		b.Skip("takes minutes")
 	}
-	zoneLoss(b, 5000, 150_000)
+	benchmarkZoneLoss(b, 5000, 150_000)
 }
 
 // BenchmarkLargeScenario runs a 500-node scenario file from power-on to its verdict, with expectations that inspect all
@@ -256,23 +256,23 @@ expect:
   - {name: containers go on, always: 'machines["worker-2"].containers.size() > 0'}
 `)})
 	require.NoError(b, err)
-	keeper := memory.NewGCTuner(memory.Budget)
+	keeper := memory.NewGCTuner(memory.DefaultHeapBudget)
 	for b.Loop() {
 		began := cpuTime()
 		look := func(time.Duration) bool { keeper.CollectIfNeeded(); return true }
 		run, result, err := runner.Execute(scenario, runner.Options{OmitEvents: true, Progress: look})
 		require.NoError(b, err)
-		require.Equal(b, runner.Pass, result.Verdict, "%v", result.Expectations)
+		require.Equal(b, runner.VerdictPass, result.Verdict, "%v", result.Expectations)
 		b.ReportMetric(float64(run.Kernel.Now())/float64(cpuTime()-began), "x-life")
 	}
 }
 
-func zoneLoss(b *testing.B, nodes, pods int) {
-	keeper := memory.NewGCTuner(memory.Budget)
+func benchmarkZoneLoss(b *testing.B, nodes, pods int) {
+	keeper := memory.NewGCTuner(memory.DefaultHeapBudget)
 	for b.Loop() {
 		began := cpuTime()
 		k := sim.New(1)
-		c, err := cluster.New(k, largeSpec(nodes))
+		c, err := cluster.New(k, largeClusterSpec(nodes))
 		require.NoError(b, err)
 		step := func(within time.Duration, done func() bool) {
 			limit := k.Now().Add(within)
@@ -286,13 +286,13 @@ func zoneLoss(b *testing.B, nodes, pods int) {
 		}
 		step(10*time.Minute, func() bool { return countReadyNodes(c) == nodes+3 })
 		createDeployments(b, c, pods)
-		step(30*time.Minute, func() bool { return countRunning(c) == pods })
+		step(30*time.Minute, func() bool { return countRunningContainers(c) == pods })
 		for _, m := range c.Spec().Machines() {
 			if c.Machine(m.Name).Zone == "a" {
 				require.NoError(b, c.Faults().Crash(m.Name))
 			}
 		}
-		step(time.Hour, func() bool { return countRunning(c) == pods })
+		step(time.Hour, func() bool { return countRunningContainers(c) == pods })
 		cost := cpuTime() - began
 		var memory runtime.MemStats
 		runtime.ReadMemStats(&memory)
@@ -302,10 +302,10 @@ func zoneLoss(b *testing.B, nodes, pods int) {
 	}
 }
 
-func largeSpec(nodes int) *spec.ClusterSpec {
-	s := &spec.ClusterSpec{Kubernetes: "v1.36", Install: spec.Kubeadm, Topology: spec.Stacked, ControlPlanes: 3,
+func largeClusterSpec(nodes int) *spec.ClusterSpec {
+	s := &spec.ClusterSpec{Kubernetes: "v1.36", Install: spec.InstallKubeadm, Topology: spec.TopologyStacked, ControlPlanes: 3,
 		Zones: []string{"a", "b", "c", "d", "e"},
-		LoadBalancer: &spec.LoadBalancer{Kind: spec.HAProxy, Placement: spec.OnMachines, Check: "/healthz",
+		LoadBalancer: &spec.LoadBalancer{Kind: spec.BalancerHAProxy, Placement: spec.BalancerOnDedicatedMachines, Check: "/healthz",
 			Inter: 2 * time.Second, Fall: 3, Rise: 2, Timeout: time.Hour},
 		Network: spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}, Fsync: time.Millisecond}
 	for i := range nodes {
@@ -323,7 +323,7 @@ func largeSpec(nodes int) *spec.ClusterSpec {
 // createDeployments creates ten Deployments with the given total number of pods.
 func createDeployments(b *testing.B, c *cluster.Cluster, pods int) {
 	done := 0
-	c.Machine(spec.Admin).Start("kubectl", func(process *hardware.Process) {
+	c.Machine(spec.AdminMachineName).StartProcess("kubectl", func(process *hardware.Process) {
 		client := c.Client(process, controlplane.ClientConfig{Server: "https://lb-1:6443", User: "kubernetes-admin",
 			UserAgent: "kubectl/v1.36.0"})
 		for i := range 10 {
@@ -360,14 +360,14 @@ func countReadyNodes(c *cluster.Cluster) int {
 	return n
 }
 
-// countRunning counts the Deployments' running containers on machines that are powered on.
-func countRunning(c *cluster.Cluster) int {
+// countRunningContainers counts the Deployments' running containers on machines that are powered on.
+func countRunningContainers(c *cluster.Cluster) int {
 	n := 0
 	for _, m := range c.World().Machines() {
 		if !m.Up {
 			continue
 		}
-		for _, container := range c.World().Inspect(m.Name).Containers {
+		for _, container := range c.World().InspectMachine(m.Name).Containers {
 			if container.Running && container.Namespace == "default" {
 				n++
 			}

@@ -34,7 +34,7 @@ func TestPastScreenErrorsStayFixed(t *testing.T) {
 		{two, "ssh worker-2 systemctl stop containerd; fault crash cp-2", 15 * time.Second, 200,
 			"nothing can be changed", "worker-2 becomes NotReady"}, // no API server can observe the change
 		// one of the pods only returns with its machine
-		{three, createDaemonSet + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"},
+		{three, createDaemonSetScript + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"},
 		{"{workers: [{name: pool-of-a-cloud-with-long-names-x1k2}, {name: pool-of-a-cloud-with-long-names-p9qz}]}",
 			"fault crash pool-of-a-cloud-with-long-names-x1k2", time.Minute, 80,
 			`(?m)^ pool\S+x1k2 .*off(.|\n)*^ pool\S+p9qz `, ""},
@@ -72,17 +72,17 @@ func TestPastScreenErrorsStayFixed(t *testing.T) {
 		{"{workers: 2}", "fault full-disk worker-1; fault partition worker-1 cp-1", 80 * time.Second, 200,
 			`pods? down(.|\n)*worker-1 +1/1 Running +ended`, "counts? as not ready|evicted by"},
 	} {
-		if i%8 > 0 && !thorough.All() {
+		if i%8 > 0 && !thorough.FullSuiteEnabled() {
 			continue
 		}
-		s, err := scenario.Parse(scenario.Source{Name: "told.yaml", Data: []byte(scenarioOf(c.cluster, nil))})
+		s, err := scenario.Parse(scenario.Source{Name: "told.yaml", Data: []byte(buildScenarioYAML(c.cluster, nil))})
 		require.NoError(t, err)
 		run, err := session.New(s, session.Options{Seed: 1})
 		require.NoError(t, err)
 		run.Advance(10*time.Second, neverStop)
-		run.Type(c.command)
+		run.TypeCommand(c.command)
 		run.Advance(c.at, neverStop)
-		shown := strings.ReplaceAll(cockpit.Print(run, c.width, 40), "\u00a0", " ")
+		shown := strings.ReplaceAll(cockpit.RenderPlainText(run, c.width, 40), "\u00a0", " ")
 		assert.Regexp(t, c.sees, shown, c.command)
 		if c.not != "" {
 			assert.NotRegexp(t, c.not, shown, c.command)
@@ -91,8 +91,8 @@ func TestPastScreenErrorsStayFixed(t *testing.T) {
 	}
 }
 
-// createDaemonSet is a script that creates a DaemonSet and waits for its pods.
-const createDaemonSet = `echo '{"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "agent"}, "spec": {
+// createDaemonSetScript is a script that creates a DaemonSet and waits for its pods.
+const createDaemonSetScript = `echo '{"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "agent"}, "spec": {
   "selector": {"matchLabels": {"a": "b"}}, "template": {"metadata": {"labels": {"a": "b"}},
   "spec": {"containers": [{"name": "a", "image": "a"}]}}}}' | kubectl apply -f -; sleep 10; `
 
@@ -114,7 +114,7 @@ func TestPastScreenErrorsInLibraryStayFixed(t *testing.T) {
 		{"expired-certificates", 450 * time.Second, "API server's certificate on cp-1 has expired: .*not replaced", ""},
 		{"learner", 104 * time.Second, "All is well", "can lose"}, // one of the etcd members is only a learner
 	} {
-		if i%8 > 0 && !thorough.All() {
+		if i%8 > 0 && !thorough.FullSuiteEnabled() {
 			continue
 		}
 		source, err := scenario.Builtin(c.scenario)

@@ -11,28 +11,28 @@ import (
 
 // checkCauses checks the causal claims in a parsed sentence. For example, "worker-1 is off: 2 pods down" is true only
 // if the pods are down because that machine is off.
-func (m *statement) checkCauses() (wrong []string) {
+func (m *sentenceCheck) checkCauses() (wrong []string) {
 	const most = 3 // every subset of the steps is simulated, so their number must be small
 	if len(m.scenario.Steps) > most {
 		return nil
 	}
 	faults, later := []string(nil), false
-	for _, part := range m.parts {
+	for _, part := range m.parsedClauses {
 		switch {
 		case part == ": " && faults == nil: // the text after the colon is a reason, not an effect
 			return nil
-		case strings.HasPrefix(part, " after ") && isOneOf(m.parts[0], effectClaims):
+		case strings.HasPrefix(part, " after ") && matchesAnyClaim(m.parsedClauses[0], faultEffectClaimRules):
 			typed := func(with, without *factChecker) bool {
 				return with.hasStepCommand(part) && !without.hasStepCommand(part)
 			}
-			if m.hasStepCommand(part) && !m.stepCausesEffect(typed, m.parts[0]) {
-				return []string{fmt.Sprintf("%q is not so%s", m.parts[0], part)}
+			if m.hasStepCommand(part) && !m.stepCausesEffect(typed, m.parsedClauses[0]) {
+				return []string{fmt.Sprintf("%q is not so%s", m.parsedClauses[0], part)}
 			}
-		case isOneOf(part, conditionClaims):
+		case matchesAnyClaim(part, machineFaultClaimRules):
 			faults = append(faults, part)
-		case isOneOf(part, effectClaims) && faults != nil:
+		case matchesAnyClaim(part, faultEffectClaimRules) && faults != nil:
 			// The first effect must depend on all of the faults, and a later one on at least one.
-			innocent := slices.DeleteFunc(slices.Clone(faults), func(fault string) bool { return m.causes(fault, part) })
+			innocent := slices.DeleteFunc(slices.Clone(faults), func(fault string) bool { return m.faultCausesEffect(fault, part) })
 			if len(innocent) == len(faults) || len(innocent) > 0 && !later {
 				wrong = append(wrong, fmt.Sprintf("%q is not the cause of %q", innocent[0], part))
 			}
@@ -42,9 +42,9 @@ func (m *statement) checkCauses() (wrong []string) {
 	return wrong
 }
 
-func isOneOf(part string, claims []claim) bool {
-	return slices.ContainsFunc(claims, func(c claim) bool {
-		return compiled("^(?:" + c.pattern + ")$").MatchString(part)
+func matchesAnyClaim(part string, claims []claimRule) bool {
+	return slices.ContainsFunc(claims, func(c claimRule) bool {
+		return cachedRegexp("^(?:" + c.pattern + ")$").MatchString(part)
 	})
 }
 
@@ -53,26 +53,27 @@ func (j *factChecker) hasStepCommand(after string) bool {
 	return slices.ContainsFunc(j.scenario.Steps, func(s scenario.Step) bool { return after == " after "+s.Run+"." })
 }
 
-// causes reports whether one of the scenario's steps both introduces the fault and is responsible for the effect.
-func (m *statement) causes(fault, effect string) bool {
-	if m.variant(0).faultExtent(fault, m.at) > 0 { // the fault occurs without any step, as when a certificate expires
+// faultCausesEffect reports whether one of the scenario's steps both introduces the fault and is responsible for the effect.
+func (m *sentenceCheck) faultCausesEffect(fault, effect string) bool {
+	// the fault occurs without any step, as when a certificate expires
+	if m.withStepSubset(0).faultMachineCoverage(fault, m.shownAt) > 0 {
 		return true
 	}
 	return m.stepCausesEffect(func(with, without *factChecker) bool {
-		return with.faultExtent(fault, m.at) > without.faultExtent(fault, m.at)
+		return with.faultMachineCoverage(fault, m.shownAt) > without.faultMachineCoverage(fault, m.shownAt)
 	}, effect)
 }
 
 // stepCausesEffect reports whether a step selected by isCandidate is responsible for an effect. It tests the step with
 // every subset of the other steps, because one of those may be enough to cause the same effect.
-func (m *statement) stepCausesEffect(isCandidate func(with, without *factChecker) bool, effect string) bool {
+func (m *sentenceCheck) stepCausesEffect(isCandidate func(with, without *factChecker) bool, effect string) bool {
 	for steps := 1<<len(m.scenario.Steps) - 1; steps > 0; steps-- {
 		for i := range m.scenario.Steps {
 			if steps&(1<<i) == 0 {
 				continue
 			}
-			with, without := m.variant(steps), m.variant(steps&^(1<<i))
-			if isCandidate(with, without) && with.hasEffectUnlike(without, effect, m.at) {
+			with, without := m.withStepSubset(steps), m.withStepSubset(steps&^(1<<i))
+			if isCandidate(with, without) && with.hasEffectAbsentFrom(without, effect, m.shownAt) {
 				return true
 			}
 		}
@@ -80,10 +81,10 @@ func (m *statement) stepCausesEffect(isCandidate func(with, without *factChecker
 	return false
 }
 
-// faultExtent returns how far a fault applies at a time: 0 for none of its machines, 1 for some, and 2 for all.
-func (j *factChecker) faultExtent(fault string, at time.Duration) int {
-	switch m := (&statement{factChecker: j, at: at}); {
-	case m.verify(fault, conditionClaims) == nil:
+// faultMachineCoverage returns how far a fault applies at a time: 0 for none of its machines, 1 for some, and 2 for all.
+func (j *factChecker) faultMachineCoverage(fault string, at time.Duration) int {
+	switch m := (&sentenceCheck{factChecker: j, shownAt: at}); {
+	case m.verify(fault, machineFaultClaimRules) == nil:
 		return 2
 	case m.condition != nil && m.condition(m.currentState()):
 		return 1
@@ -91,13 +92,13 @@ func (j *factChecker) faultExtent(fault string, at time.Duration) int {
 	return 0
 }
 
-// hasEffectUnlike reports whether an effect is present at a time in this run but not in other. Intermittent effects
+// hasEffectAbsentFrom reports whether an effect is present at a time in this run but not in other. Intermittent effects
 // occur at different times in each run, so the surrounding seconds also count.
-func (j *factChecker) hasEffectUnlike(other *factChecker, effect string, at time.Duration) bool {
+func (j *factChecker) hasEffectAbsentFrom(other *factChecker, effect string, at time.Duration) bool {
 	const around, some = 30 * time.Second, 5
 	only := func(at time.Duration) bool {
-		return (&statement{factChecker: j, at: at}).verify(effect, effectClaims) == nil &&
-			(&statement{factChecker: other, at: at}).verify(effect, effectClaims) != nil
+		return (&sentenceCheck{factChecker: j, shownAt: at}).verify(effect, faultEffectClaimRules) == nil &&
+			(&sentenceCheck{factChecker: other, shownAt: at}).verify(effect, faultEffectClaimRules) != nil
 	}
 	seconds := 0
 	for t := max(at-around, 0); t <= at+around; t += time.Second {
@@ -108,12 +109,12 @@ func (j *factChecker) hasEffectUnlike(other *factChecker, effect string, at time
 	return only(at) || seconds >= some
 }
 
-// variant returns a factChecker for the same scenario with only the steps whose bits are set.
-func (j *factChecker) variant(steps int) *factChecker {
+// withStepSubset returns a factChecker for the same scenario with only the steps whose bits are set.
+func (j *factChecker) withStepSubset(steps int) *factChecker {
 	if steps == 1<<len(j.scenario.Steps)-1 {
 		return j
 	}
-	if j.variants[steps] == nil {
+	if j.stepSubsetCheckers[steps] == nil {
 		s := *j.scenario
 		s.Steps = nil
 		for i, step := range j.scenario.Steps {
@@ -125,7 +126,7 @@ func (j *factChecker) variant(steps int) *factChecker {
 		if err != nil {
 			panic(err) // unexpected: the scenario already ran with all steps
 		}
-		j.variants[steps] = &factChecker{scenario: &s, seed: j.seed, referenceRun: w}
+		j.stepSubsetCheckers[steps] = &factChecker{scenario: &s, seed: j.seed, referenceRun: w}
 	}
-	return j.variants[steps]
+	return j.stepSubsetCheckers[steps]
 }

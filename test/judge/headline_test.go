@@ -17,150 +17,151 @@ import (
 
 // Regular expression fragments for parsing the UI's sentences.
 const (
-	clockPattern    = `(\d+:\d\d(?::\d\d)?)`
-	namePattern     = `([\w.-]*\w)`
-	nameListPattern = `([\w.-]*\w(?:(?:, | and )[\w.-]*\w)*?)`
-	isArePattern    = ` (?:is|are) `
+	clockTimePattern = `(\d+:\d\d(?::\d\d)?)`
+	namePattern      = `([\w.-]*\w)`
+	nameListPattern  = `([\w.-]*\w(?:(?:, | and )[\w.-]*\w)*?)`
+	isOrArePattern   = ` (?:is|are) `
 )
 
-// headlineClaims match the parts of the headline: machine faults, their effects and duration, their causes, and the
+// headlineClaimRules match the parts of the headline: machine faults, their effects and duration, their causes, and the
 // suggested repair.
-var headlineClaims = slices.Concat([]claim{
-	{`All is well\.(?: Choose a machine .*| b breaks .*)?$`, func(m *statement, _ []string) string {
-		before := m.problemsAt(max(m.at-time.Second, 0)) // a problem that has only just started cannot have been noticed yet
+var headlineClaimRules = slices.Concat([]claimRule{
+	{`All is well\.(?: Choose a machine .*| b breaks .*)?$`, func(m *sentenceCheck, _ []string) string {
+		// a problem that has only just started cannot have been noticed yet
+		before := m.problemsAt(max(m.shownAt-time.Second, 0))
 		fresh := func(trouble string) bool { return !slices.Contains(before, trouble) }
-		return strings.Join(slices.DeleteFunc(m.problemsAt(m.at), fresh), "; ")
+		return strings.Join(slices.DeleteFunc(m.problemsAt(m.shownAt), fresh), "; ")
 	}},
-	{nameListPattern + isArePattern + `cordoned: (?:it gets|they get) no new pods\.(?: kubectl uncordon.* ends that\.)?$`,
-		func(m *statement, words []string) string {
-			return cmp.Or(m.checkExactly(words[0], "cordoned", func(s *clusterState, name string) bool {
+	{nameListPattern + isOrArePattern + `cordoned: (?:it gets|they get) no new pods\.(?: kubectl uncordon.* ends that\.)?$`,
+		func(m *sentenceCheck, words []string) string {
+			return cmp.Or(m.checkExactMachineSet(words[0], "cordoned", func(s *clusterState, name string) bool {
 				return s.node(name) != nil && s.node(name).Spec.Unschedulable
-			}), strings.Join(m.problemsAt(m.at), "; "))
+			}), strings.Join(m.problemsAt(m.shownAt), "; "))
 		}},
-	{`(\d+) steps? of the scenario: f continues it\.$`, func(*statement, []string) string { return "" }},
-	{`, and (?P<rest>.*)$`, func(*statement, []string) string { return "" }}, // the sentence continues with another fault
-}, conditionClaims, effectClaims, podClaims, []claim{
-	{` until ` + clockPattern, func(m *statement, words []string) string {
+	{`(\d+) steps? of the scenario: f continues it\.$`, func(*sentenceCheck, []string) string { return "" }},
+	{`, and (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }}, // the sentence continues with another fault
+}, machineFaultClaimRules, faultEffectClaimRules, podClaimRules, []claimRule{
+	{` until ` + clockTimePattern, func(m *sentenceCheck, words []string) string {
 		if m.endTime == nil {
 			return "nothing was named that could end"
 		}
 		at, ends := m.endTime()
 		return errorIf(!ends || !withinASecond(parseClock(words[0]), at), "it ends "+formatTimeOrNever(at, ends))
 	}},
-	{`: the Service has no pods`, func(m *statement, _ []string) string {
+	{`: the Service has no pods`, func(m *sentenceCheck, _ []string) string {
 		stays := func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil && p.Labels["app"] == "web" }
 		return errorIf(m.scenario.Name == "judged" && slices.ContainsFunc(m.currentState().pods(), stays), "it has some")
 	}},
-	{` Applications run on\.`, func(m *statement, _ []string) string {
+	{` Applications run on\.`, func(m *sentenceCheck, _ []string) string {
 		return cmp.Or(strings.Join(m.currentState().missingPods(m.currentState().isServing), ", "),
-			errorIf(m.isFailing("users", m.at), "requests of users fail"))
+			errorIf(m.isTrafficFailing("users", m.shownAt), "requests of users fail"))
 	}},
-	{` At ` + clockPattern + ` (.*?)\.(?P<rest> Press a: .*)?$`, func(m *statement, words []string) string {
-		later := &statement{factChecker: m.factChecker, at: m.at, eventTime: parseClock(words[0])}
-		return strings.Join(later.verify(words[1], nextClaims), "; ")
+	{` At ` + clockTimePattern + ` (.*?)\.(?P<rest> Press a: .*)?$`, func(m *sentenceCheck, words []string) string {
+		later := &sentenceCheck{factChecker: m.factChecker, shownAt: m.shownAt, predictedTime: parseClock(words[0])}
+		return strings.Join(later.verify(words[1], predictionClaimRules), "; ")
 	}},
-	{` Press a: (.*) \((all is well|requests succeed|the pods are back|that mends a part)(?: at once| in ` + clockPattern +
+	{` Press a: (.*) \((all is well|requests succeed|the pods are back|that mends a part)(?: at once| in ` + clockTimePattern +
 		`)?\)\.$`,
-		func(m *statement, words []string) string {
-			return m.checkAdvice(m.advice, words[1], parseClock(words[2]))
+		func(m *sentenceCheck, words []string) string {
+			return m.checkAdvisedCommand(m.advisedCommand, words[1], parseClock(words[2]))
 		}},
-	{`: (?P<rest>.*)$`, func(*statement, []string) string { return "" }}, // the sentence continues with the effects
-	{`[,;] (?P<rest>.*)$`, func(*statement, []string) string { return "" }},
-	{`\.`, func(*statement, []string) string { return "" }},
+	{`: (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }}, // the sentence continues with the effects
+	{`[,;] (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }},
+	{`\.`, func(*sentenceCheck, []string) string { return "" }},
 	{`(?: ?after |answered |no such |no answer|connection|etcd |etcd's |no ready pod|\S+ container |` +
 		`the members of etcd |the webhook |its Pod).*?` +
-		`\.(?P<rest> (?:Press a:|Applications) .*)?$`, func(*statement, []string) string { return "" }},
+		`\.(?P<rest> (?:Press a:|Applications) .*)?$`, func(*sentenceCheck, []string) string { return "" }},
 })
 
-// conditionClaims match statements about machine faults.
-var conditionClaims = []claim{
-	{namePattern + ` has been off since ` + clockPattern, func(m *statement, words []string) string {
+// machineFaultClaimRules match statements about machine faults.
+var machineFaultClaimRules = []claimRule{
+	{namePattern + ` has been off since ` + clockTimePattern, func(m *sentenceCheck, words []string) string {
 		off := func(s *clusterState) bool { return !s.machines[words[0]].Up }
-		return cmp.Or(m.checkExactly(words[0], "off", isPoweredOff), m.checkSince(parseClock(words[1]), off))
+		return cmp.Or(m.checkExactMachineSet(words[0], "off", isPoweredOff), m.checkConditionStartTime(parseClock(words[1]), off))
 	}},
-	{nameListPattern + isArePattern + `off`, func(m *statement, words []string) string {
+	{nameListPattern + isOrArePattern + `off`, func(m *sentenceCheck, words []string) string {
 		m.setCondition(func(s *clusterState) bool {
 			return slices.ContainsFunc(namesIn(words[0]), func(name string) bool { return isPoweredOff(s, name) })
 		})
-		return m.checkExactly(words[0], "off", isPoweredOff)
+		return m.checkExactMachineSet(words[0], "off", isPoweredOff)
 	}},
 	{`(\d+) machines are (off|paused|cut off)(?: from (?:other machines|every machine))?`,
-		func(m *statement, words []string) string {
-			return m.checkExactly("", words[1], func(s *clusterState, name string) bool { return s.hasFault(name, words[1]) })
+		func(m *sentenceCheck, words []string) string {
+			return m.checkExactMachineSet("", words[1], func(s *clusterState, name string) bool { return s.hasFault(name, words[1]) })
 		}},
-	{nameListPattern + isArePattern + `paused`, func(m *statement, words []string) string { return m.checkFault(words[0], "stands still") }},
-	{`([\w-]+) on ` + nameListPattern + isArePattern + `(paused|stopped)`, func(m *statement, words []string) string {
+	{nameListPattern + isOrArePattern + `paused`, func(m *sentenceCheck, words []string) string { return m.checkFault(words[0], "stands still") }},
+	{`([\w-]+) on ` + nameListPattern + isOrArePattern + `(paused|stopped)`, func(m *sentenceCheck, words []string) string {
 		return m.checkFault(words[1], words[2]+" "+words[0])
 	}},
-	{`[Tt]he disk (?:on|of) ` + nameListPattern + ` is full`, func(m *statement, words []string) string {
+	{`[Tt]he disk (?:on|of) ` + nameListPattern + ` is full`, func(m *sentenceCheck, words []string) string {
 		return m.checkFault(words[0], "full disk")
 	}},
-	{`[Aa]n fsync on ` + nameListPattern + ` takes ([\w.]*\w)(, often more)?`, func(m *statement, words []string) string {
+	{`[Aa]n fsync on ` + nameListPattern + ` takes ([\w.]*\w)(, often more)?`, func(m *sentenceCheck, words []string) string {
 		return m.checkFault(words[0], "slow disk: "+words[1]+" each fsync"+words[2])
 	}},
 	{`[Tt]he API server(?:'s|s') certificates? on ` + nameListPattern + ` ha(?:s|ve) expired`,
-		func(m *statement, words []string) string { return m.checkFault(words[0], "expired certificate") }},
+		func(m *sentenceCheck, words []string) string { return m.checkFault(words[0], "expired certificate") }},
 	{nameListPattern + ` has a ((?:slow|lossy) link to \S+) \((.*?)\)`,
-		func(m *statement, words []string) string {
+		func(m *sentenceCheck, words []string) string {
 			return m.checkFault(words[0], words[1]+": "+words[2])
 		}},
-	{`[Tt]he clock (?:on|of) ` + nameListPattern + ` is wrong by ([+-]\d+ s)`, func(m *statement, words []string) string {
+	{`[Tt]he clock (?:on|of) ` + nameListPattern + ` is wrong by ([+-]\d+ s)`, func(m *sentenceCheck, words []string) string {
 		return m.checkFault(words[0], "wrong clock: "+words[1])
 	}},
-	{nameListPattern + isArePattern + `(booting|shutting down)`, func(m *statement, words []string) string {
+	{nameListPattern + isOrArePattern + `(booting|shutting down)`, func(m *sentenceCheck, words []string) string {
 		return m.checkFault(words[0], words[1])
 	}},
-	{`([\w-]+) on ` + nameListPattern + ` do(?:es)? not (?:start|run)(?: \(.*?\))?`, func(m *statement, words []string) string {
+	{`([\w-]+) on ` + nameListPattern + ` do(?:es)? not (?:start|run)(?: \(.*?\))?`, func(m *sentenceCheck, words []string) string {
 		m.setCondition(func(s *clusterState) bool { return !s.isRunning(words[0] + " on " + namesIn(words[1])[0]) })
-		return errorIf(m.currentState().member(namesIn(words[1])[0]).Up, "it runs")
+		return errorIf(m.currentState().etcdMember(namesIn(words[1])[0]).Up, "it runs")
 	}},
-	{nameListPattern + isArePattern + `cut off from other machines`, func(m *statement, words []string) string {
-		return m.checkExactly(words[0], "cut off", func(s *clusterState, name string) bool {
+	{nameListPattern + isOrArePattern + `cut off from other machines`, func(m *sentenceCheck, words []string) string {
+		return m.checkExactMachineSet(words[0], "cut off", func(s *clusterState, name string) bool {
 			return !isPoweredOff(s, name) && s.hasFault(name, "cut off from") && !s.hasFault(name, "cut off from every")
 		})
 	}},
 	{nameListPattern + `(?: is| are)? ((?:cut off from|hears nothing from|sends nothing to) ` +
 		`(?:every machine|` + nameListPattern[1:len(nameListPattern)-1] + `))(?P<rest>(?:(?:, and |: | until |\. ).*|\.)?)$`,
-		func(m *statement, words []string) string { return m.checkFault(words[0], words[1]) }},
+		func(m *sentenceCheck, words []string) string { return m.checkFault(words[0], words[1]) }},
 }
 
-// effectClaims match statements about the effects of faults. Many set endTime, for an "until" clause that may follow.
-var effectClaims = []claim{
+// faultEffectClaimRules match statements about the effects of faults. Many set endTime, for an "until" clause that may follow.
+var faultEffectClaimRules = []claimRule{
 	{`(?:[Nn]o API server is ready, so )?[Nn]othing can be (?:changed|written)( while etcd elects a leader)?`,
-		func(m *statement, words []string) string {
+		func(m *sentenceCheck, words []string) string {
 			m.setCondition(func(s *clusterState) bool {
-				return !s.acceptsWrites() || slices.ContainsFunc(s.etcd.Members, func(e truth.Member) bool { return e.Alarm != "" })
+				return !s.acceptsWrites() || slices.ContainsFunc(s.etcd.Members, func(e truth.EtcdMember) bool { return e.Alarm != "" })
 			})
 			return cmp.Or(errorIf(!m.condition(m.currentState()), "etcd and an API server work"),
 				errorIf(words[0] != "" && !m.currentState().etcd.Quorum, "there is no majority"))
 		}},
 	{`[Ee]tcd has (\d+) of (\d+) members(?: and can lose (\d+|no) more|, and needs (\d+))`,
-		func(m *statement, words []string) string {
-			up, all := m.currentState().voters()
+		func(m *sentenceCheck, words []string) string {
+			up, all := m.currentState().countEtcdVoters()
 			spare := strings.Replace(strconv.Itoa(up-all/2-1), "0", "no", 1)
 			// a paused member does not count
-			if working := m.currentState().connectedMembers(); strconv.Itoa(working) == words[0] {
+			if working := m.currentState().countWorkingEtcdMembers(); strconv.Itoa(working) == words[0] {
 				up, spare = working, strings.Replace(strconv.Itoa(working-all/2-1), "0", "no", 1)
 			}
 			return cmp.Or(checkCount("members run", up, words[0]), checkCount("members vote", all, words[1]),
 				errorIf(words[2] != "" && spare != words[2], "it can lose "+spare),
 				errorIf(words[3] != "" && strconv.Itoa(all/2+1) != words[3], "it needs another number"))
 		}},
-	{`[Tt]he API server on ` + nameListPattern + ` is not ready; the others serve`, func(m *statement, words []string) string {
-		return m.checkExactly(words[0], "not ready", func(s *clusterState, name string) bool {
+	{`[Tt]he API server on ` + nameListPattern + ` is not ready; the others serve`, func(m *sentenceCheck, words []string) string {
+		return m.checkExactMachineSet(words[0], "not ready", func(s *clusterState, name string) bool {
 			ready, there := s.apiReady[name]
 			return there && !ready
 		})
 	}},
-	{`(?:([Aa]ll) requests|(\d+) % of the requests) of (\S+) fail`, func(m *statement, words []string) string {
+	{`(?:([Aa]ll) requests|(\d+) % of the requests) of (\S+) fail`, func(m *sentenceCheck, words []string) string {
 		m.endTime = func() (time.Duration, bool) { return m.recoveryTime(words[2]) }
 		return m.checkFailureRate(words[2], cmp.Or(words[1], "100"))
 	}},
-	{`(\d+) pods? down`, func(m *statement, words []string) string {
+	{`(\d+) pods? down`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return s.isUnhealthy(p.Spec.NodeName) })
 	}},
-	{`(\d+) pods? (?:runs and counts|run and count) as not ready`, func(m *statement, words []string) string {
+	{`(\d+) pods? (?:runs and counts|run and count) as not ready`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		n := 0
 		for _, p := range m.currentState().pods() {
@@ -170,18 +171,18 @@ var effectClaims = []claim{
 		}
 		return checkCount("do", n, words[0])
 	}},
-	{`(\d+) more pods? (?:is|are) not ready`, func(m *statement, words []string) string {
+	{`(\d+) more pods? (?:is|are) not ready`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool {
 			return !s.isPodRunning(p) && !s.isUnhealthy(p.Spec.NodeName)
 		})
 	}},
-	{`(\d+) of (\d+) pods (?:is|are) not ready`, func(m *statement, words []string) string {
+	{`(\d+) of (\d+) pods (?:is|are) not ready`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return !s.isUnhealthy(p.Spec.NodeName) })
 	}},
 	{`([Pp]ods that die are not replaced|[Nn]ew pods get no node|no (?:controller manager|scheduler) is active)`,
-		func(m *statement, words []string) string {
+		func(m *sentenceCheck, words []string) string {
 			component := "kube-controller-manager"
 			if strings.Contains(words[0], "node") || strings.Contains(words[0], "scheduler") {
 				component = "kube-scheduler"
@@ -189,45 +190,45 @@ var effectClaims = []claim{
 			m.setCondition(func(s *clusterState) bool { return !s.hasLeader(component) })
 			return errorIf(m.currentState().hasLeader(component), component+" works on "+strings.Join(m.currentState().leaders[component], ", "))
 		}},
-	{nameListPattern + isArePattern + `NotReady`, func(m *statement, words []string) string {
+	{nameListPattern + isOrArePattern + `NotReady`, func(m *sentenceCheck, words []string) string {
 		m.setCondition(func(s *clusterState) bool { return s.readyStatus(namesIn(words[0])[0]) != "True" })
-		return m.checkExactly(words[0], "NotReady", func(s *clusterState, name string) bool {
+		return m.checkExactMachineSet(words[0], "NotReady", func(s *clusterState, name string) bool {
 			m := s.machines[name] // for a machine with a fault, the UI names the fault instead
 			return s.node(name) != nil && s.readyStatus(name) != "True" && m.Up && len(m.Faults) == 0
 		})
 	}},
-	{namePattern + ` has (\d+) of (\d+) pods`, func(m *statement, words []string) string {
+	{namePattern + ` has (\d+) of (\d+) pods`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		said := fmt.Sprintf("%s has %s of %s pods", words[0], words[1], words[2])
 		missing := m.currentState().missingPods(m.currentState().isServing)
 		return errorIf(!slices.Contains(missing, said), strings.Join(missing, ", "))
 	}},
-	{namePattern + ` runs, but has no Node in the API any more`, func(m *statement, words []string) string {
+	{namePattern + ` runs, but has no Node in the API any more`, func(m *sentenceCheck, words []string) string {
 		return errorIf(m.currentState().node(words[0]) != nil, "it has one")
 	}},
-	{namePattern + ` stays on ` + namePattern, func(m *statement, words []string) string {
-		_, leaves := m.firstTime(m.at, func(s *clusterState) bool { return len(s.podsNamed(words[0])) == 0 })
+	{namePattern + ` stays on ` + namePattern, func(m *sentenceCheck, words []string) string {
+		_, leaves := m.firstTimeConditionHolds(m.shownAt, func(s *clusterState) bool { return len(s.podsNamed(words[0])) == 0 })
 		there := func(s *clusterState) bool { return len(s.podsNamed(words[0])) > 0 }
-		return errorIf(leaves && m.holdsThroughout(m.at, m.at+time.Minute, there), "it goes")
+		return errorIf(leaves && m.holdsThroughout(m.shownAt, m.shownAt+time.Minute, there), "it goes")
 	}},
 }
 
 func isPoweredOff(s *clusterState, name string) bool { return !s.machines[name].Up }
 
-func (m *statement) currentState() *clusterState { return m.referenceRun.at(m.at) }
+func (m *sentenceCheck) currentState() *clusterState { return m.referenceRun.stateAt(m.shownAt) }
 
 // setCondition records the condition that the sentence currently asserts, so that a following "until" time can be
 // checked.
-func (m *statement) setCondition(holds func(*clusterState) bool) {
+func (m *sentenceCheck) setCondition(holds func(*clusterState) bool) {
 	m.condition = holds
 	m.endTime = func() (time.Duration, bool) {
-		return m.firstTime(m.at, func(s *clusterState) bool { return !holds(s) })
+		return m.firstTimeConditionHolds(m.shownAt, func(s *clusterState) bool { return !holds(s) })
 	}
 }
 
 // setPodShortageCondition records the condition that the workloads which lack pods now still do. Workloads whose pods
 // are ready but unreachable count only if there are no others.
-func (m *statement) setPodShortageCondition() {
+func (m *sentenceCheck) setPodShortageCondition() {
 	short := func(s *clusterState) (names []string) {
 		for _, line := range s.missingPods(func(p *corev1.Pod) bool { return s.isPodRunning(p) && isReady(p) }) {
 			name, _, _ := strings.Cut(line, " ")
@@ -244,12 +245,12 @@ func (m *statement) setPodShortageCondition() {
 	})
 	m.endTime = func() (at time.Duration, ends bool) {
 		const moment = 10 * time.Second // a recovery shorter than this goes unnoticed
-		for again := m.at; ; {
-			at, ends = m.firstTime(again, func(s *clusterState) bool { return !m.condition(s) })
+		for again := m.shownAt; ; {
+			at, ends = m.firstTimeConditionHolds(again, func(s *clusterState) bool { return !m.condition(s) })
 			if !ends {
 				return 0, false
 			}
-			if next, back := m.firstTime(at, m.condition); !back || next > at+moment {
+			if next, back := m.firstTimeConditionHolds(at, m.condition); !back || next > at+moment {
 				return at, true
 			} else {
 				again = next
@@ -258,12 +259,12 @@ func (m *statement) setPodShortageCondition() {
 	}
 }
 
-// checkExactly checks that a predicate holds for the named machines and no others. names is empty if the sentence gave
+// checkExactMachineSet checks that a predicate holds for the named machines and no others. names is empty if the sentence gave
 // only a count.
-func (m *statement) checkExactly(names, what string, is func(*clusterState, string) bool) string {
+func (m *sentenceCheck) checkExactMachineSet(names, what string, is func(*clusterState, string) bool) string {
 	var all []string
 	for name := range m.currentState().machines { // any order: the names are sorted below
-		if name != spec.Admin && is(m.currentState(), name) { // the administrator's machine is not shown in the UI
+		if name != spec.AdminMachineName && is(m.currentState(), name) { // the administrator's machine is not shown in the UI
 			all = append(all, name)
 		}
 	}
@@ -277,24 +278,24 @@ func (m *statement) checkExactly(names, what string, is func(*clusterState, stri
 }
 
 // checkFault checks that the named machines, and no others, have a fault.
-func (m *statement) checkFault(names, fault string) string {
+func (m *sentenceCheck) checkFault(names, fault string) string {
 	m.setCondition(func(s *clusterState) bool {
 		return slices.ContainsFunc(namesIn(names), func(name string) bool { return s.hasFault(name, fault) })
 	})
-	return m.checkExactly(names, fault, func(s *clusterState, name string) bool { return !isPoweredOff(s, name) && s.hasFault(name, fault) })
+	return m.checkExactMachineSet(names, fault, func(s *clusterState, name string) bool { return !isPoweredOff(s, name) && s.hasFault(name, fault) })
 }
 
-// checkSince checks that a condition started at the time shown and has held ever since.
-func (m *statement) checkSince(shown time.Duration, holds func(*clusterState) bool) string {
-	if shown+time.Second < m.at && !m.holdsThroughout(shown+time.Second, m.at, holds) {
+// checkConditionStartTime checks that a condition started at the time shown and has held ever since.
+func (m *sentenceCheck) checkConditionStartTime(shown time.Duration, holds func(*clusterState) bool) string {
+	if shown+time.Second < m.shownAt && !m.holdsThroughout(shown+time.Second, m.shownAt, holds) {
 		return "not all the time"
 	}
-	return errorIf(shown > time.Second && holds(m.referenceRun.at(shown-time.Second)), "it was so earlier")
+	return errorIf(shown > time.Second && holds(m.referenceRun.stateAt(shown-time.Second)), "it was so earlier")
 }
 
 // checkPodsDown checks the stated number of pods that are not serving, accepting either the API's view or the true
 // state.
-func (m *statement) checkPodsDown(said string, counts func(*clusterState, *corev1.Pod) bool) string {
+func (m *sentenceCheck) checkPodsDown(said string, counts func(*clusterState, *corev1.Pod) bool) string {
 	s := m.currentState()
 	known := 0
 	really := 0
@@ -335,27 +336,27 @@ func isStatefulSetPod(p *corev1.Pod) bool {
 
 // checkFailureRate checks the stated percentage of a probe's requests that currently fail. A short sample is noisy, so
 // the lower the failure rate, the longer the window.
-func (m *statement) checkFailureRate(probe, percent string) string {
+func (m *sentenceCheck) checkFailureRate(probe, percent string) string {
 	said, _ := strconv.ParseFloat(percent, 64)
 	lately := time.Duration(max(10, 500/max(said, 1))) * time.Second
-	from := m.at - lately
+	from := m.shownAt - lately
 	for _, t := range m.traffic {
 		for _, s := range t.Outages {
-			if t.Name == probe && s.From <= m.at && m.at <= s.To {
-				every := max(time.Second, t.Every)                  // an infrequent probe also needs a longer window
-				from = max(m.at-lately*(every/time.Second), s.From) // no requests failed before the outage started
+			if t.Name == probe && s.From <= m.shownAt && m.shownAt <= s.To {
+				every := max(time.Second, t.Every)                       // an infrequent probe also needs a longer window
+				from = max(m.shownAt-lately*(every/time.Second), s.From) // no requests failed before the outage started
 			}
 		}
 	}
-	sent, failed := m.requests(probe, from, m.at+time.Second)
+	sent, failed := m.countRequests(probe, from, m.shownAt+time.Second)
 	until, _ := m.recoveryTime(probe)
 	// the outage may have just started or be about to end
-	for _, to := range []time.Duration{min(m.at+time.Second, until), m.at} {
-		if now, lost := m.requests(probe, to-2*time.Second, to); said == 100 && now > 0 && (to > m.at || lost == now) {
+	for _, to := range []time.Duration{min(m.shownAt+time.Second, until), m.shownAt} {
+		if now, lost := m.countRequests(probe, to-2*time.Second, to); said == 100 && now > 0 && (to > m.shownAt || lost == now) {
 			sent, failed = now, lost
 		}
 	}
-	if _, left := m.requests(probe, m.at-10*time.Second, until+time.Second); failed == 0 || left == 0 {
+	if _, left := m.countRequests(probe, m.shownAt-10*time.Second, until+time.Second); failed == 0 || left == 0 {
 		return "none fail"
 	}
 	is := 100 * float64(failed) / float64(sent)
@@ -369,32 +370,32 @@ func (m *statement) checkFailureRate(probe, percent string) string {
 }
 
 // recoveryTime returns when a probe's requests succeed again, and false if they never do.
-func (m *statement) recoveryTime(probe string) (time.Duration, bool) {
+func (m *sentenceCheck) recoveryTime(probe string) (time.Duration, bool) {
 	for _, t := range m.traffic {
 		for _, s := range t.Outages {
-			if t.Name == probe && s.To >= m.at {
+			if t.Name == probe && s.To >= m.shownAt {
 				return s.To, !s.Ongoing
 			}
 		}
 	}
-	return m.at, true
+	return m.shownAt, true
 }
 
-// checkAdvice runs the advised command and checks when it takes effect. It also tries slightly different times, because
+// checkAdvisedCommand runs the advised command and checks when it takes effect. It also tries slightly different times, because
 // results vary randomly and the advice may be a few seconds old.
-func (m *statement) checkAdvice(command, what string, shown time.Duration) string {
-	wrong := m.checkAdviceAt(m.at, command, what, shown)
+func (m *sentenceCheck) checkAdvisedCommand(command, what string, shown time.Duration) string {
+	wrong := m.checkAdvisedCommandAt(m.shownAt, command, what, shown)
 	for _, off := range []time.Duration{200 * time.Millisecond, -4 * time.Second} {
-		if wrong == "" || m.checkAdviceAt(max(m.at+off, 0), command, what, shown) == "" {
+		if wrong == "" || m.checkAdvisedCommandAt(max(m.shownAt+off, 0), command, what, shown) == "" {
 			return ""
 		}
 	}
 	return wrong
 }
 
-func (m *statement) checkAdviceAt(typed time.Duration, command, what string, shown time.Duration) string {
+func (m *sentenceCheck) checkAdvisedCommandAt(typed time.Duration, command, what string, shown time.Duration) string {
 	const more = 5 * time.Minute
-	w, err := recordReferenceRun(m.scenario, m.seed, m.at+shown+more, typed, command)
+	w, err := recordReferenceRun(m.scenario, m.seed, m.shownAt+shown+more, typed, command)
 	if err != nil {
 		return err.Error()
 	}
@@ -402,32 +403,32 @@ func (m *statement) checkAdviceAt(typed time.Duration, command, what string, sho
 	well := func(at time.Duration, works func(*corev1.Pod) bool) string {
 		switch what {
 		case "that mends a part":
-			left := append(with.problemsAt(at), w.at(at).waitingPods()...)
+			left := append(with.problemsAt(at), w.stateAt(at).waitingPods()...)
 			mended := func(trouble string) bool { return !slices.Contains(left, trouble) }
 			// the problems in the run without the command
-			wrong := slices.Concat(m.problemsAt(m.at), m.currentState().waitingPods(), m.problemsAt(at), m.referenceRun.at(at).waitingPods())
+			wrong := slices.Concat(m.problemsAt(m.shownAt), m.currentState().waitingPods(), m.problemsAt(at), m.referenceRun.stateAt(at).waitingPods())
 			return errorIf(!slices.ContainsFunc(wrong, mended), "nothing is mended")
 		case "all is well":
 			return strings.Join(with.problemsAt(at), "; ")
 		case "the pods are back":
-			return strings.Join(w.at(at).missingPods(works), ", ")
+			return strings.Join(w.stateAt(at).missingPods(works), ", ")
 		}
-		_, failed := w.requests("users", at-time.Second, at)
-		_, more := w.requests("writes", at-time.Second, at)
+		_, failed := w.countRequests("users", at-time.Second, at)
+		_, more := w.countRequests("writes", at-time.Second, at)
 		return errorIf(failed+more > 0, "requests fail")
 	}
 	// Allow some slack for random timing, such as a late kubelet heartbeat or one more container backoff.
-	end := m.at + shown + max(shown/2, 90*time.Second)
-	if left := well(end, w.at(end).isServing); left != "" {
+	end := m.shownAt + shown + max(shown/2, 90*time.Second)
+	if left := well(end, w.stateAt(end).isServing); left != "" {
 		return left
 	}
 	there := func(s *clusterState) bool { return len(s.missingPods(isReady))+len(s.missingPods(s.isServing)) == 0 }
-	if what == "the pods are back" && w.holdsThroughout(m.at, m.at+shown, there) {
+	if what == "the pods are back" && w.holdsThroughout(m.shownAt, m.shownAt+shown, there) {
 		return "they are there all the time"
 	}
-	for at := m.at + shown - max(shown/2, 30*time.Second); at < m.at+shown; at += time.Second {
-		then := w.at(at) // the cluster may have been healthy for a while before the stated time
-		if at <= m.at || well(at, isReady) != "" || well(at, then.isServing) != "" || len(then.waitingPods()) > 0 {
+	for at := m.shownAt + shown - max(shown/2, 30*time.Second); at < m.shownAt+shown; at += time.Second {
+		then := w.stateAt(at) // the cluster may have been healthy for a while before the stated time
+		if at <= m.shownAt || well(at, isReady) != "" || well(at, then.isServing) != "" || len(then.waitingPods()) > 0 {
 			return ""
 		}
 	}

@@ -23,9 +23,9 @@ import (
 func init() { debug.SetGCPercent(400) }
 
 var (
-	trials        = flag.Int("trials", 0, "so many random scenarios are judged, each at several moments; 0: one")
-	firstSeed     = flag.Int("first", 3, "the number of the first of them: it is its seed")
-	scenarioNames = flag.String("scenarios", "node-failure,dead-webhook,disk-tail,expired-certificates,volume-six-minutes",
+	randomScenarioCount = flag.Int("trials", 0, "so many random scenarios are judged, each at several moments; 0: one")
+	firstSeed           = flag.Int("first", 3, "the number of the first of them: it is its seed")
+	scenarioNames       = flag.String("scenarios", "node-failure,dead-webhook,disk-tail,expired-certificates,volume-six-minutes",
 		"those of the library that are judged; all: all of them")
 )
 
@@ -34,18 +34,18 @@ var (
 //
 // For a long run: go test ./test/judge -trials 250 -timeout 2h
 func TestTheScreenIsTrue(t *testing.T) {
-	trials := *trials
+	trials := *randomScenarioCount
 	if trials == 0 {
 		trials = 1
 	}
-	found := &findings{}
+	found := &falseStatementReport{}
 	for seed := *firstSeed; seed < *firstSeed+trials; seed++ {
 		source, moments := randomScenario(rand.New(rand.NewPCG(uint64(seed), 0)))
 		j, err := newFactChecker(source, uint64(seed))
 		require.NoError(t, err, "trial %d: %s", seed, source)
-		require.NoError(t, j.checkMoments(moments, found), "trial %d: %s", seed, source)
+		require.NoError(t, j.checkScreenAtTimes(moments, found), "trial %d: %s", seed, source)
 	}
-	t.Logf("%d sentences at %d moments", found.sentences, found.moments)
+	t.Logf("%d sentences at %d moments", found.sentencesChecked, found.screensChecked)
 	if text := found.String(); text != "" {
 		t.Error(text)
 	}
@@ -55,12 +55,12 @@ func TestTheScreenIsTrue(t *testing.T) {
 //
 // To check all of them: KSIM_TESTS=all go test ./test/judge -run Library -scenarios all -timeout 2h
 func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	names := strings.Split(*scenarioNames, ",")
 	if *scenarioNames == "all" {
 		names = scenario.Builtins()
 	}
-	found := &findings{}
+	found := &falseStatementReport{}
 	for i, name := range names {
 		source, err := scenario.Builtin(name)
 		require.NoError(t, err)
@@ -76,42 +76,42 @@ func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
 			moments = append(moments, at.Round(time.Millisecond))
 		}
 		slices.Sort(moments)
-		require.NoError(t, j.checkMoments(moments, found), name)
+		require.NoError(t, j.checkScreenAtTimes(moments, found), name)
 	}
-	t.Logf("%d sentences at %d moments", found.sentences, found.moments)
+	t.Logf("%d sentences at %d moments", found.sentencesChecked, found.screensChecked)
 	if text := found.String(); text != "" {
 		t.Error(text)
 	}
 }
 
-// findings collects the false statements, grouped by kind.
-type findings struct {
-	moments, sentences int
-	kinds              map[string][]string // example messages for each kind
+// falseStatementReport collects the false statements, grouped by kind.
+type falseStatementReport struct {
+	screensChecked, sentencesChecked int
+	examplesByKind                   map[string][]string // example messages for each kind
 }
 
-func (f *findings) add(kind, example string) {
-	if f.kinds == nil {
-		f.kinds = map[string][]string{}
+func (f *falseStatementReport) add(kind, example string) {
+	if f.examplesByKind == nil {
+		f.examplesByKind = map[string][]string{}
 	}
-	f.kinds[kind] = append(f.kinds[kind], example)
+	f.examplesByKind[kind] = append(f.examplesByKind[kind], example)
 }
 
-func (f *findings) String() string {
+func (f *falseStatementReport) String() string {
 	var kinds []string
-	for kind := range f.kinds { // any order: the kinds are sorted below
+	for kind := range f.examplesByKind { // any order: the kinds are sorted below
 		kinds = append(kinds, kind)
 	}
 	slices.SortFunc(kinds, func(a, b string) int {
-		if n := len(f.kinds[b]) - len(f.kinds[a]); n != 0 {
+		if n := len(f.examplesByKind[b]) - len(f.examplesByKind[a]); n != 0 {
 			return n
 		}
 		return strings.Compare(a, b)
 	})
 	var b strings.Builder
 	for _, kind := range kinds {
-		fmt.Fprintf(&b, "%d times: %s\n", len(f.kinds[kind]), kind)
-		for _, example := range f.kinds[kind][:min(len(f.kinds[kind]), 3)] {
+		fmt.Fprintf(&b, "%d times: %s\n", len(f.examplesByKind[kind]), kind)
+		for _, example := range f.examplesByKind[kind][:min(len(f.examplesByKind[kind]), 3)] {
 			fmt.Fprintf(&b, "    %s\n", example)
 		}
 	}
@@ -120,65 +120,65 @@ func (f *findings) String() string {
 
 // factChecker compares what the cockpit says about a scenario with a reference run.
 type factChecker struct {
-	scenario *scenario.Scenario
-	source   string
-	seed     uint64
+	scenario     *scenario.Scenario
+	scenarioYAML string
+	seed         uint64
 	*referenceRun
-	variants map[int]*factChecker // checkers for subsets of the scenario's steps, keyed by a bit mask
+	stepSubsetCheckers map[int]*factChecker // checkers for subsets of the scenario's steps, keyed by a bit mask
 }
 
 func newFactChecker(source string, seed uint64) (*factChecker, error) {
 	s, err := scenario.Parse(scenario.Source{Name: "judged.yaml", Data: []byte(source)})
-	return &factChecker{scenario: s, source: source, seed: seed, variants: map[int]*factChecker{}}, err
+	return &factChecker{scenario: s, scenarioYAML: source, seed: seed, stepSubsetCheckers: map[int]*factChecker{}}, err
 }
 
-// horizon is how far after a moment its statements are checked. It equals the cockpit's lookahead.
-const horizon = 30 * time.Minute
+// predictionHorizon is how far after a moment its statements are checked. It equals the cockpit's lookahead.
+const predictionHorizon = 30 * time.Minute
 
-// checkMoments checks the screen at each of the given times.
-func (j *factChecker) checkMoments(moments []time.Duration, found *findings) error {
+// checkScreenAtTimes checks the screen at each of the given times.
+func (j *factChecker) checkScreenAtTimes(moments []time.Duration, found *falseStatementReport) error {
 	s, err := session.New(j.scenario, session.Options{Seed: j.seed})
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	if j.referenceRun, err = recordReferenceRun(j.scenario, j.seed, moments[len(moments)-1]+horizon+time.Minute, 0, ""); err != nil {
+	if j.referenceRun, err = recordReferenceRun(j.scenario, j.seed, moments[len(moments)-1]+predictionHorizon+time.Minute, 0, ""); err != nil {
 		return err
 	}
 	for _, at := range moments {
 		s.Advance(at, neverStop)
-		found.moments++
+		found.screensChecked++
 		j.check(cockpit.Summarize(s), at, found)
 	}
 	return nil
 }
 
 // check checks all sentences on one screen.
-func (j *factChecker) check(s *cockpit.Summary, at time.Duration, found *findings) {
-	said := func(sentence string, m *statement, claims []claim) {
-		found.sentences++
+func (j *factChecker) check(s *cockpit.ScreenSummary, at time.Duration, found *falseStatementReport) {
+	said := func(sentence string, m *sentenceCheck, claims []claimRule) {
+		found.sentencesChecked++
 		m.factChecker = j
 		for _, wrong := range append(m.verify(sentence, claims), m.checkCauses()...) {
-			found.add(kindOf(wrong), fmt.Sprintf("%s, seed %d at %s: %s\n      %s %s\n      %s", j.scenario.Name, j.seed,
-				scenario.FormatClock(at), wrong, sentence, scenario.FormatClock(max(m.eventTime, m.at)), stepsOf(j.scenario)))
+			found.add(findingCategory(wrong), fmt.Sprintf("%s, seed %d at %s: %s\n      %s %s\n      %s", j.scenario.Name, j.seed,
+				scenario.FormatClock(at), wrong, sentence, scenario.FormatClock(max(m.predictedTime, m.shownAt)), formatScenarioSteps(j.scenario)))
 		}
 	}
-	top := &statement{at: at}
+	top := &sentenceCheck{shownAt: at}
 	if s.Advice != nil {
-		top.advice = s.Advice.Command
+		top.advisedCommand = s.Advice.Command
 	}
-	said(s.Headline, top, headlineClaims)
-	for _, line := range s.Next {
-		if line.In != nil {
-			said(line.What, &statement{at: at, eventTime: at + time.Duration(*line.In)}, nextClaims)
+	said(s.Headline, top, headlineClaimRules)
+	for _, line := range s.Forecast {
+		if line.TimeUntil != nil {
+			said(line.Description, &sentenceCheck{shownAt: at, predictedTime: at + time.Duration(*line.TimeUntil)}, predictionClaimRules)
 			continue
 		}
-		_, what, _ := strings.Cut(line.What, ": ") // strip the prefix from a line such as "still: worker-1 is NotReady"
-		said(what+".", &statement{at: at + time.Duration(s.ForecastLength)}, headlineClaims)
+		_, what, _ := strings.Cut(line.Description, ": ") // strip the prefix from a line such as "still: worker-1 is NotReady"
+		said(what+".", &sentenceCheck{shownAt: at + time.Duration(s.ForecastLength)}, headlineClaimRules)
 	}
 }
 
-func stepsOf(s *scenario.Scenario) string {
+func formatScenarioSteps(s *scenario.Scenario) string {
 	var all []string
 	for _, step := range s.Steps {
 		if step.At != nil {
@@ -188,37 +188,37 @@ func stepsOf(s *scenario.Scenario) string {
 	return strings.Join(all, "   ")
 }
 
-// kindOf groups findings by replacing names and numbers with placeholders.
-func kindOf(wrong string) string {
+// findingCategory groups findings by replacing names and numbers with placeholders.
+func findingCategory(wrong string) string {
 	wrong = regexp.MustCompile(`\b(cp|worker|lb|etcd)-\d+\b`).ReplaceAllString(wrong, "M")
 	wrong = regexp.MustCompile(`\b\w+-\.\.\w+|\b(web|db|agent|bare)\b[-\w]*`).ReplaceAllString(wrong, "P")
 	wrong = regexp.MustCompile(`\d+(:\d\d)*(\.\d+)?`).ReplaceAllString(wrong, "N")
 	return regexp.MustCompile(`M(, M| and M)+`).ReplaceAllString(wrong, "M")
 }
 
-// claim pairs a pattern for part of a sentence with a function that checks whether it is true.
-type claim struct {
+// claimRule pairs a pattern for part of a sentence with a function that checks whether it is true.
+type claimRule struct {
 	pattern string // a regular expression that matches the sentence part
-	check   func(m *statement, words []string) (wrong string)
+	check   func(m *sentenceCheck, words []string) (wrong string)
 }
 
-// statement is a sentence being checked: when it was shown, and what it has asserted so far.
-type statement struct {
+// sentenceCheck is a sentence being checked: when it was shown, and what it has asserted so far.
+type sentenceCheck struct {
 	*factChecker
-	at        time.Duration
-	eventTime time.Duration // the time of the predicted event; 0 if the sentence describes the present
-	condition func(*clusterState) bool
-	endTime   func() (at time.Duration, ends bool)
-	advice    string   // the advised command that the sentence refers to
-	parts     []string // the sentence parts parsed so far
+	shownAt        time.Duration
+	predictedTime  time.Duration // the time of the predicted event; 0 if the sentence describes the present
+	condition      func(*clusterState) bool
+	endTime        func() (at time.Duration, ends bool)
+	advisedCommand string   // the advised command that the sentence refers to
+	parsedClauses  []string // the sentence parts parsed so far
 }
 
 // verify parses a sentence into claims, checks each one, and returns the errors.
-func (m *statement) verify(sentence string, claims []claim) (wrong []string) {
+func (m *sentenceCheck) verify(sentence string, claims []claimRule) (wrong []string) {
 	for rest := strings.ReplaceAll(sentence, "\u00a0", " "); rest != ""; {
 		var form *regexp.Regexp
-		i := slices.IndexFunc(claims, func(c claim) bool {
-			form = compiled("^(?:" + c.pattern + ")")
+		i := slices.IndexFunc(claims, func(c claimRule) bool {
+			form = cachedRegexp("^(?:" + c.pattern + ")")
 			return form.MatchString(rest)
 		})
 		if i < 0 {
@@ -232,7 +232,7 @@ func (m *statement) verify(sentence string, claims []claim) (wrong []string) {
 		if text := claims[i].check(m, words[1:]); text != "" {
 			wrong = append(wrong, fmt.Sprintf("%q: %s", strings.TrimSpace(part), text))
 		}
-		m.parts, rest = append(m.parts, part), left
+		m.parsedClauses, rest = append(m.parsedClauses, part), left
 	}
 	return wrong
 }

@@ -103,7 +103,7 @@ func randomScenario(r *rand.Rand) (source string, moments []time.Duration) {
 		}
 	}
 	var b strings.Builder
-	b.WriteString(scenarioOf(cluster, more) + "steps:\n")
+	b.WriteString(buildScenarioYAML(cluster, more) + "steps:\n")
 	one := func(role string, n int) string { return fmt.Sprintf("%s-%d", role, 1+r.IntN(n)) }
 	at := time.Duration(10+r.IntN(20)) * time.Second
 	for i := range 1 + r.IntN(3) {
@@ -136,9 +136,9 @@ func randomScenario(r *rand.Rand) (source string, moments []time.Duration) {
 	return b.String(), moments
 }
 
-// scenarioOf returns a scenario without steps: a cluster with the web application, additional manifests and user
+// buildScenarioYAML returns a scenario without steps: a cluster with the web application, additional manifests and user
 // traffic.
-func scenarioOf(cluster string, others []string) string {
+func buildScenarioYAML(cluster string, others []string) string {
 	return "ksim: 1\nname: judged\nduration: 90m\ncluster: " + cluster + "\nmanifests:" + webYAML +
 		strings.Join(others, "") +
 		"\ntraffic:\n  - {name: users, service: web, every: 200ms, timeout: 2s, from: admin}\n" +

@@ -5,19 +5,19 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ksim/internal/knowndiff"
 )
 
-// accuracyHead is the introduction of docs/accuracy.md. The %d is the number of simulated runs.
-const accuracyHead = `<!-- written by go test ./test/scenarios -run Accuracy -update, from testdata/measured.yaml -->
+// accuracyPageIntro is the introduction of docs/accuracy.md. The %d is the number of simulated runs.
+const accuracyPageIntro = `<!-- written by go test ./test/scenarios -run Accuracy -update, from testdata/measured.yaml -->
 # How accurate ksim is
 
 Real Kubernetes programs were made to fail, and what they did was recorded. ksim plays the same failures in its tests.
@@ -30,7 +30,7 @@ commands below on a cluster of your own. [Another page](latency.md#measured-and-
 requests and elections with distant zones and slow disks.
 `
 
-const differsHead = `
+const deviationsSectionHeader = `
 ## Where ksim differs
 
 Here what was measured lies outside of what ksim shows, or most of its range does. The largest differences come first.
@@ -40,7 +40,7 @@ Those below 0.1 s or 1 % are left out, because the measurements are not more pre
 |---|---|---|---|
 `
 
-const tooFewMeasurementsHead = `
+const fewMeasurementsSectionHeader = `
 ## Where too little was measured
 
 Here ksim's runs differ from each other by over a second more than the measurements do. So the real programs may vary as
@@ -50,50 +50,50 @@ much as ksim says, or they may always do what they did in the few runs that were
 |---|---|---|---|
 `
 
-const neverMeasuredHead = `
+const unmeasuredSectionHeader = `
 ## What has never been measured
 
 ksim follows the source code and the documentation here. Nobody has compared it with a real cluster.
 
 `
 
-// difference is a row of the accuracy page's first table, with the size of the deviation for sorting.
-type difference struct {
+// deviationTableRow is a row of the accuracy page's first table, with the size of the deviation for sorting.
+type deviationTableRow struct {
 	deviation float64
-	row       string
+	markdown  string
 }
 
 // renderPage returns the content of docs/accuracy.md.
-func (m *measurements) renderPage(t *testing.T, simulated map[string]valueRange) string {
+func (m *realClusterMeasurements) renderPage(t *testing.T, simulated map[string]valueRange) string {
 	t.Helper()
 	var open, all strings.Builder
-	var differ []difference
+	var differ []deviationTableRow
 	for _, r := range m.Recordings {
-		link := fmt.Sprintf("[%s](#%s)", r.Title, anchor(r.Title))
+		link := fmt.Sprintf("[%s](#%s)", r.Title, markdownAnchor(r.Title))
 		fmt.Fprintf(&all, "\n### %s\n\n", r.Title)
-		m.writeInstructions(t, &all, &r)
+		m.writeReproductionSteps(t, &all, &r)
 		all.WriteString("\n| | real programs | ksim |\n|---|---|---|\n")
 		for _, f := range r.Figures {
 			k, found := simulated[r.Scenario+"\t"+f.What]
 			require.True(t, found, "%s lacks %q: go test ./test/scenarios -run Accuracy -update", r.Scenario, f.What)
 			row := fmt.Sprintf("%s | %s | %s |\n", f.What, f.formatMeasured(), f.formatRange(k))
 			fmt.Fprintf(&all, "| %s", row)
-			if f.differs(k) {
-				differ = append(differ, difference{f.relativeDeviation(k), fmt.Sprintf("| %s | %s", link, row)})
-			} else if f.excessSpread(k) > 1 {
+			if f.differsFromSimulation(k) {
+				differ = append(differ, deviationTableRow{f.relativeDeviation(k), fmt.Sprintf("| %s | %s", link, row)})
+			} else if f.excessSimulatedSpread(k) > 1 {
 				fmt.Fprintf(&open, "| %s | %s", link, row)
 			}
 		}
 	}
 	var page strings.Builder
-	fmt.Fprintf(&page, accuracyHead, simulatedRuns)
-	page.WriteString(differsHead)
-	slices.SortStableFunc(differ, func(a, b difference) int { return cmp.Compare(b.deviation, a.deviation) })
+	fmt.Fprintf(&page, accuracyPageIntro, simulatedRuns)
+	page.WriteString(deviationsSectionHeader)
+	slices.SortStableFunc(differ, func(a, b deviationTableRow) int { return cmp.Compare(b.deviation, a.deviation) })
 	for _, d := range differ {
-		page.WriteString(d.row)
+		page.WriteString(d.markdown)
 	}
 	page.WriteString(m.renderFailedExpectations(simulated))
-	page.WriteString(m.renderOutputComparison(t) + tooFewMeasurementsHead + open.String() + neverMeasuredHead)
+	page.WriteString(m.renderOutputComparison(t) + fewMeasurementsSectionHeader + open.String() + unmeasuredSectionHeader)
 	for _, never := range m.Never {
 		fmt.Fprintf(&page, "- %s\n", never)
 	}
@@ -103,13 +103,13 @@ func (m *measurements) renderPage(t *testing.T, simulated map[string]valueRange)
 }
 
 // renderFailedExpectations lists the recordings' expectations that fail in some simulated runs.
-func (m *measurements) renderFailedExpectations(simulated map[string]valueRange) string {
+func (m *realClusterMeasurements) renderFailedExpectations(simulated map[string]valueRange) string {
 	text := ""
 	for _, r := range m.Recordings {
 		for _, name := range slices.Sorted(maps.Keys(simulated)) {
 			if expectation, found := strings.CutPrefix(name, r.Scenario+"\t"+failedExpectationPrefix); found {
 				runs := simulated[name]
-				text += fmt.Sprintf("| [%s](#%s) | %s | %g of %g |\n", r.Title, anchor(r.Title), expectation, runs.low, runs.high)
+				text += fmt.Sprintf("| [%s](#%s) | %s | %g of %g |\n", r.Title, markdownAnchor(r.Title), expectation, runs.low, runs.high)
 			}
 		}
 	}
@@ -120,12 +120,12 @@ func (m *measurements) renderFailedExpectations(simulated map[string]valueRange)
 		"| failure | expectation | runs |\n|---|---|---|\n" + text
 }
 
-// writeInstructions describes how a recording was made and how to repeat it.
-func (m *measurements) writeInstructions(t *testing.T, page *strings.Builder, r *measuredRecording) {
+// writeReproductionSteps describes how a recording was made and how to repeat it.
+func (m *realClusterMeasurements) writeReproductionSteps(t *testing.T, page *strings.Builder, r *measuredRecording) {
 	t.Helper()
-	known := slices.ContainsFunc(m.Setups, func(s setup) bool { return s.Name == r.Setup })
+	known := slices.ContainsFunc(m.Setups, func(s measurementSetup) bool { return s.Name == r.Setup })
 	require.True(t, known, "%s: there is no setup %q", r.Scenario, r.Setup)
-	fmt.Fprintf(page, "- Measured in %s, with the setup [%s](#setup-%s)\n", r.Runs, r.Setup, anchor(r.Setup))
+	fmt.Fprintf(page, "- Measured in %s, with the setup [%s](#setup-%s)\n", r.Runs, r.Setup, markdownAnchor(r.Setup))
 	fmt.Fprintf(page, "- On a cluster of your own: %s\n", r.Repeat)
 	fmt.Fprintf(page, "- In ksim: `ksim run test/scenarios/testdata/truth/%s.yaml --runs %d`\n", r.Scenario, simulatedRuns)
 	if r.Note != "" {
@@ -134,7 +134,7 @@ func (m *measurements) writeInstructions(t *testing.T, page *strings.Builder, r 
 }
 
 // writeAppendix describes the recordings without timings, the more detailed figures, and the measurement setups.
-func (m *measurements) writeAppendix(page *strings.Builder) {
+func (m *realClusterMeasurements) writeAppendix(page *strings.Builder) {
 	page.WriteString("\n### Without times\n\nThese were recorded, too, and ksim's tests play them:\n\n")
 	for _, r := range m.Alike {
 		fmt.Fprintf(page, "- %s (`test/scenarios/testdata/truth/%s.yaml`)\n", r.What, r.Scenario)
@@ -148,40 +148,32 @@ func (m *measurements) writeAppendix(page *strings.Builder) {
 }
 
 // renderOutputComparison reports how many recorded commands print different output in ksim.
-func (m *measurements) renderOutputComparison(t *testing.T) string {
+func (m *realClusterMeasurements) renderOutputComparison(t *testing.T) string {
 	t.Helper()
 	text := "\nOf the commands whose output was recorded, these print something else in ksim, apart from names,\n" +
 		"ages, addresses and IDs. " +
 		"[Another page](fidelity.md#recorded-outputs-that-differ-here) says what they print.\n\n" +
 		"| | other output | recorded | to see the differences |\n|---|---|---|---|\n"
-	for _, r := range []recording{kubectlRecording(), deadNodeRecording(), offlineRecording()} {
-		all, equal := 0, 0
+	for _, r := range []shellRecording{kubectlRecording(), deadNodeRecording(), offlineKubectlRecording()} {
+		all := 0
 		for _, c := range r.read(t) {
-			if c.output != "" && !r.excluded.MatchString(c.command) {
+			if c.output != "" && !r.excludedCommands.MatchString(c.command) {
 				all++
 			}
 		}
-		for _, n := range r.minMatches { // any order: the counts are summed
-			equal += n
-		}
 		text += fmt.Sprintf("| %s | %d | %d | `go test ./test/scenarios -v -run RecordedCommands/%s$ -recorded all` |\n",
-			r.description, all-equal, all, strings.TrimPrefix(r.dir, "testdata/recorded/"))
+			r.description, len(knowndiff.Read(t, r.knownDifferences())), all, strings.TrimPrefix(r.dir, "testdata/recorded/"))
 	}
 	const etcdctl = "../../sim/shell/etcdctl/"
-	source, err := os.ReadFile(etcdctl + "recorded_test.go")
-	require.NoError(t, err)
-	equal := regexp.MustCompile(`(?m)^const reached = (\d+)$`).FindSubmatch(source)
-	require.NotNil(t, equal)
-	n, err := strconv.Atoi(string(equal[1]))
-	require.NoError(t, err)
+	differences := knowndiff.Read(t, etcdctl+"testdata/recorded.differences")
 	outputs, err := filepath.Glob(etcdctl + "testdata/recorded/*.txt")
 	require.NoError(t, err)
 	return text + fmt.Sprintf("| etcdctl and etcdutl v3.6 with three members | %d | %d | "+
-		"`go test ./sim/shell/etcdctl -v -recorded all` |\n", len(outputs)-n, len(outputs))
+		"`go test ./sim/shell/etcdctl -v -recorded all` |\n", len(differences), len(outputs))
 }
 
-// anchor returns the Markdown link anchor for a heading.
-func anchor(heading string) string {
+// markdownAnchor returns the Markdown link anchor for a heading.
+func markdownAnchor(heading string) string {
 	var name strings.Builder
 	for _, r := range strings.ToLower(heading) {
 		switch {
@@ -195,7 +187,7 @@ func anchor(heading string) string {
 }
 
 // formatMeasured returns the table cell with the figure's values from the real programs.
-func (f *figure) formatMeasured() string {
+func (f *measuredMetric) formatMeasured() string {
 	text := f.formatRange(valueRange{f.Real[0], f.Real[len(f.Real)-1]})
 	if f.N > 1 {
 		text += fmt.Sprintf(" (%d times)", f.N)
@@ -204,7 +196,7 @@ func (f *figure) formatMeasured() string {
 }
 
 // formatRange formats a range of values, such as "43.1 to 53 s".
-func (f *figure) formatRange(k valueRange) string {
+func (f *measuredMetric) formatRange(k valueRange) string {
 	text := formatNumber(k.low)
 	if most := formatNumber(k.high); most != text {
 		text += " to " + most

@@ -21,34 +21,34 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-var update = flag.Bool("update", false, "with -run Accuracy, play all recordings and write docs/accuracy.md anew")
+var updateAccuracyPage = flag.Bool("update", false, "with -run Accuracy, play all recordings and write docs/accuracy.md anew")
 
 const (
-	measuredFile  = "testdata/measured.yaml"
-	simulatedFile = "testdata/simulated.tsv"
-	accuracyPage  = "../../docs/accuracy.md"
+	realMeasurementsFile = "testdata/measured.yaml"
+	simulatedResultsFile = "testdata/simulated.tsv"
+	accuracyPage         = "../../docs/accuracy.md"
 	// simulatedRuns is the number of runs, with seeds starting at 1, behind the accuracy page's figures for ksim.
 	simulatedRuns = 20
 	// The uncertainty of the real measurements, in seconds and as a fraction of the measured time.
-	absoluteUncertainty, relativeUncertainty = 0.1, 0.01
+	measurementErrorSeconds, measurementErrorFraction = 0.1, 0.01
 )
 
-// measurements is the content of testdata/measured.yaml, whose header documents the fields.
-type measurements struct {
-	Setups     []setup
+// realClusterMeasurements is the content of testdata/measured.yaml, whose header documents the fields.
+type realClusterMeasurements struct {
+	Setups     []measurementSetup
 	Recordings []measuredRecording
 	Alike      []struct{ Scenario, What string }
 	Never      []string
 }
 
-type setup struct{ Name, Programs, How string }
+type measurementSetup struct{ Name, Programs, How string }
 
 type measuredRecording struct {
 	Scenario, Title, Setup, Runs, Repeat, Note string
-	Figures                                    []figure
+	Figures                                    []measuredMetric
 }
 
-type figure struct {
+type measuredMetric struct {
 	What                                string
 	Real                                []float64
 	N                                   int
@@ -59,22 +59,22 @@ type figure struct {
 // valueRange is the minimum and maximum of a figure over several runs.
 type valueRange struct{ low, high float64 }
 
-func readMeasured(t *testing.T) *measurements {
+func readRealMeasurements(t *testing.T) *realClusterMeasurements {
 	t.Helper()
-	text, err := os.ReadFile(measuredFile)
+	text, err := os.ReadFile(realMeasurementsFile)
 	require.NoError(t, err)
-	m, decoder := &measurements{}, yaml.NewDecoder(bytes.NewReader(text))
+	m, decoder := &realClusterMeasurements{}, yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
 	require.NoError(t, decoder.Decode(m))
 	return m
 }
 
-// valueIn returns the figure's value in a run. The value may be missing if the run's expectations failed.
-func (f *figure) valueIn(t *testing.T, r *runner.Result) (value float64, found bool) {
+// valueInRun returns the figure's value in a run. The value may be missing if the run's expectations failed.
+func (f *measuredMetric) valueInRun(t *testing.T, r *runner.Result) (value float64, found bool) {
 	t.Helper()
 	switch {
 	case f.Took != "":
-		step := f.step(t, r, f.Took)
+		step := f.findStepResult(t, r, f.Took)
 		return (step.Ended - step.T).Seconds(), true
 	case f.Outage != "" || f.Failed != "":
 		for _, probe := range r.Traffic {
@@ -94,7 +94,7 @@ func (f *figure) valueIn(t *testing.T, r *runner.Result) (value float64, found b
 		}
 		return float64(n), true
 	case f.Expect != "":
-		if at, found := becameTrue(r, f.Expect); found {
+		if at, found := timeExpectationWasMet(r, f.Expect); found {
 			return at - f.startTime(t, r), true
 		}
 	}
@@ -103,14 +103,14 @@ func (f *figure) valueIn(t *testing.T, r *runner.Result) (value float64, found b
 }
 
 // startTime returns the time from which a figure is measured: that of a step or of an expectation.
-func (f *figure) startTime(t *testing.T, r *runner.Result) float64 {
-	if at, found := becameTrue(r, f.Since); f.Since != "" && found {
+func (f *measuredMetric) startTime(t *testing.T, r *runner.Result) float64 {
+	if at, found := timeExpectationWasMet(r, f.Since); f.Since != "" && found {
 		return at
 	}
-	return f.step(t, r, f.Since).T.Seconds()
+	return f.findStepResult(t, r, f.Since).T.Seconds()
 }
 
-func becameTrue(r *runner.Result, name string) (float64, bool) {
+func timeExpectationWasMet(r *runner.Result, name string) (float64, bool) {
 	i := slices.IndexFunc(r.Expectations, func(e runner.ExpectationResult) bool {
 		return e.IsMeasurement && strings.HasPrefix(e.Name, name)
 	})
@@ -120,16 +120,16 @@ func becameTrue(r *runner.Result, name string) (float64, bool) {
 	return r.Expectations[i].T.Seconds(), true
 }
 
-func (f *figure) step(t *testing.T, r *runner.Result, name string) *runner.StepResult {
+func (f *measuredMetric) findStepResult(t *testing.T, r *runner.Result, name string) *runner.StepResult {
 	t.Helper()
 	i := slices.IndexFunc(r.Steps, func(s runner.StepResult) bool { return strings.HasPrefix(s.Name, name) })
 	require.GreaterOrEqual(t, i, 0, "%s has no step %q", r.Scenario, name)
 	return &r.Steps[i]
 }
 
-// differs reports whether the real programs behaved differently from ksim: a single measurement, or more than half of
+// differsFromSimulation reports whether the real programs behaved differently from ksim: a single measurement, or more than half of
 // the measured range, lies outside the simulated range.
-func (f *figure) differs(k valueRange) bool {
+func (f *measuredMetric) differsFromSimulation(k valueRange) bool {
 	least, most := f.Real[0], f.Real[len(f.Real)-1]
 	unsure := f.uncertainty()
 	common := min(most, k.high+unsure) - max(least, k.low-unsure)
@@ -137,31 +137,31 @@ func (f *figure) differs(k valueRange) bool {
 }
 
 // uncertainty returns the possible error of the figure's measurement.
-func (f *figure) uncertainty() float64 {
+func (f *measuredMetric) uncertainty() float64 {
 	if f.isCount() {
 		return 0
 	}
-	return max(absoluteUncertainty, relativeUncertainty*f.Real[0])
+	return max(measurementErrorSeconds, measurementErrorFraction*f.Real[0])
 }
 
 // isCount reports whether the figure is a count rather than a duration.
-func (f *figure) isCount() bool { return f.Evicted || f.Failed != "" }
+func (f *measuredMetric) isCount() bool { return f.Evicted || f.Failed != "" }
 
 // relativeDeviation returns the gap between the measured and simulated ranges, as a fraction of the measured value.
-func (f *figure) relativeDeviation(k valueRange) float64 {
+func (f *measuredMetric) relativeDeviation(k valueRange) float64 {
 	least, most := f.Real[0], f.Real[len(f.Real)-1]
 	return max(k.low-most, least-k.high, 0) / max(least, 1)
 }
 
-// excessSpread returns how much wider the simulated range is than the measured range.
-func (f *figure) excessSpread(k valueRange) float64 {
+// excessSimulatedSpread returns how much wider the simulated range is than the measured range.
+func (f *measuredMetric) excessSimulatedSpread(k valueRange) float64 {
 	return k.high - k.low - (f.Real[len(f.Real)-1] - f.Real[0])
 }
 
 // TestAccuracyPageSaysWhatWasRecorded checks that docs/accuracy.md matches the measured and simulated values in
 // testdata, and covers every recording.
 func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
-	m := readMeasured(t)
+	m := readRealMeasurements(t)
 	files, err := filepath.Glob("testdata/truth/*.yaml")
 	require.NoError(t, err)
 	var played, told []string
@@ -174,12 +174,12 @@ func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
 	for _, r := range m.Alike {
 		told = append(told, r.Scenario)
 	}
-	assert.ElementsMatch(t, played, told, "each recording stands once in %s", measuredFile)
-	if *update {
-		simulateAll(t, m)
+	assert.ElementsMatch(t, played, told, "each recording stands once in %s", realMeasurementsFile)
+	if *updateAccuracyPage {
+		simulateAllRecordings(t, m)
 	}
-	page := m.renderPage(t, readSimulated(t))
-	if *update {
+	page := m.renderPage(t, readSimulatedRanges(t))
+	if *updateAccuracyPage {
 		require.NoError(t, os.WriteFile(accuracyPage, []byte(page), 0o644))
 		return
 	}
@@ -191,31 +191,31 @@ func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
 // failedExpectationPrefix marks the lines in testdata/simulated.tsv that name an expectation that failed in some runs.
 const failedExpectationPrefix = "not kept: "
 
-// simulateAll runs every recording with many seeds and writes the ranges of its figures to testdata/simulated.tsv.
-func simulateAll(t *testing.T, m *measurements) {
+// simulateAllRecordings runs every recording with many seeds and writes the ranges of its figures to testdata/simulated.tsv.
+func simulateAllRecordings(t *testing.T, m *realClusterMeasurements) {
 	t.Helper()
 	lines := make([]string, len(m.Recordings))
 	var wait sync.WaitGroup
 	for i, recording := range m.Recordings {
-		wait.Go(func() { lines[i] = simulate(t, &recording) })
+		wait.Go(func() { lines[i] = simulateRecording(t, &recording) })
 	}
 	wait.Wait()
-	require.NoError(t, os.WriteFile(simulatedFile, []byte(strings.Join(lines, "")), 0o644))
+	require.NoError(t, os.WriteFile(simulatedResultsFile, []byte(strings.Join(lines, "")), 0o644))
 }
 
-// simulate runs one recording with many seeds and returns its lines for testdata/simulated.tsv.
-func simulate(t *testing.T, recording *measuredRecording) string {
+// simulateRecording runs one recording with many seeds and returns its lines for testdata/simulated.tsv.
+func simulateRecording(t *testing.T, recording *measuredRecording) string {
 	t.Helper()
 	figures, failed := map[string]valueRange{}, map[string]int{}
 	for seed := range uint64(simulatedRuns) {
 		result := runWithSeed(t, "testdata/truth/"+recording.Scenario+".yaml", seed+1)
 		for _, e := range result.Expectations {
-			if e.Verdict != runner.Pass {
+			if e.Verdict != runner.VerdictPass {
 				failed[e.Name]++
 			}
 		}
 		for _, f := range recording.Figures {
-			if value, found := f.valueIn(t, result); found {
+			if value, found := f.valueInRun(t, result); found {
 				so, any := figures[f.What]
 				if !any {
 					so = valueRange{value, value}
@@ -235,11 +235,11 @@ func simulate(t *testing.T, recording *measuredRecording) string {
 	return text
 }
 
-// readSimulated returns the simulated range of each figure, keyed by scenario and figure name. For an expectation that
+// readSimulatedRanges returns the simulated range of each figure, keyed by scenario and figure name. For an expectation that
 // failed in some runs, the range holds the number of failures and the number of runs.
-func readSimulated(t *testing.T) map[string]valueRange {
+func readSimulatedRanges(t *testing.T) map[string]valueRange {
 	t.Helper()
-	text, err := os.ReadFile(simulatedFile)
+	text, err := os.ReadFile(simulatedResultsFile)
 	require.NoError(t, err)
 	all := map[string]valueRange{}
 	for line := range strings.Lines(string(text)) {
@@ -255,7 +255,7 @@ func readSimulated(t *testing.T) map[string]valueRange {
 
 // checkAgainstSimulated checks that a run is consistent with docs/accuracy.md: no figure is outside the documented
 // range by more than half its width. Random variation alone therefore does not require regenerating the page.
-func checkAgainstSimulated(t *testing.T, m *measurements, all map[string]valueRange, r *runner.Result) {
+func checkAgainstSimulated(t *testing.T, m *realClusterMeasurements, all map[string]valueRange, r *runner.Result) {
 	t.Helper()
 	for _, recording := range m.Recordings {
 		if recording.Scenario != r.Scenario {
@@ -263,12 +263,12 @@ func checkAgainstSimulated(t *testing.T, m *measurements, all map[string]valueRa
 		}
 		for _, f := range recording.Figures {
 			was, found := all[r.Scenario+"\t"+f.What]
-			require.True(t, found, "%s lacks %s", simulatedFile, f.What)
-			aside := max((was.high-was.low)/2, 3*absoluteUncertainty)
+			require.True(t, found, "%s lacks %s", simulatedResultsFile, f.What)
+			aside := max((was.high-was.low)/2, 3*measurementErrorSeconds)
 			if f.isCount() {
 				aside = max(aside, 3)
 			}
-			value, found := f.valueIn(t, r)
+			value, found := f.valueInRun(t, r)
 			assert.True(t, found && value >= was.low-aside && value <= was.high+aside, "%s: %s is %.2f now, and %.2f to %.2f"+
 				" on the page: go test ./test/scenarios -run Accuracy -update", r.Scenario, f.What, value, was.low, was.high)
 		}

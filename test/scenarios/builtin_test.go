@@ -22,8 +22,8 @@ func TestSummariesMatchFullParse(t *testing.T) {
 		require.NoError(t, err)
 		c, err := scenario.Parse(from)
 		require.NoError(t, err)
-		require.Equal(t, []any{c.Title, append([]string{}, c.Claims...), len(c.Questions) > 0, len(c.Grade) > 0},
-			[]any{summary.Title, summary.Claims, summary.Questions, summary.Drill}, summary.Name)
+		require.Equal(t, []any{c.Title, append([]string{}, c.ClaimIDs...), len(c.Questions) > 0, len(c.Grade) > 0},
+			[]any{summary.Title, summary.ClaimIDs, summary.Questions, summary.Drill}, summary.Name)
 		if c.Duration != nil {
 			require.Equal(t, int(math.Ceil(c.Duration.Minutes())), summary.Minutes, summary.Name)
 		}
@@ -55,15 +55,15 @@ func TestTitlesDoNotAnswerTheirQuestions(t *testing.T) {
 		require.NoError(t, err)
 		s, err := scenario.Parse(from)
 		require.NoError(t, err)
-		title := stems(s.Title)
+		title := wordStems(s.Title)
 		for _, q := range s.Questions {
 			if q.Answer == nil {
 				continue
 			}
-			right, others := stems(string(q.Choices[*q.Answer-1])), stems(q.Ask)
+			right, others := wordStems(string(q.Choices[*q.Answer-1])), wordStems(q.Ask)
 			for i, choice := range q.Choices {
 				if i != *q.Answer-1 {
-					others = append(others, stems(string(choice))...)
+					others = append(others, wordStems(string(choice))...)
 				}
 			}
 			said := slices.DeleteFunc(slices.Clone(right), func(w string) bool {
@@ -74,8 +74,8 @@ func TestTitlesDoNotAnswerTheirQuestions(t *testing.T) {
 	}
 }
 
-// stems returns the first five letters of each longer word in a text, so that "refused" matches "refuses".
-func stems(text string) []string {
+// wordStems returns the first five letters of each longer word in a text, so that "refused" matches "refuses".
+func wordStems(text string) []string {
 	words := regexp.MustCompile(`[a-z]{4,}`).FindAllString(strings.ToLower(text), -1)
 	for i, w := range words {
 		words[i] = w[:min(len(w), 5)]

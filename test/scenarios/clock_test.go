@@ -30,6 +30,6 @@ steps:
 `, pulls))
 		_, result, err := runner.Execute(s, runner.Options{})
 		require.NoError(t, err)
-		require.Equal(t, runner.Pass, result.Verdict, "%+v", result.Expectations)
+		require.Equal(t, runner.VerdictPass, result.Verdict, "%+v", result.Expectations)
 	}
 }

@@ -19,25 +19,25 @@ import (
 
 // The longer commands from the course notes, with their placeholders filled in.
 const (
-	notesSave            = "ETCDCTL_API=3 etcdctl snapshot save snapshot.db"
-	notesSaveWithKubeadm = "ETCDCTL_API=3 etcdctl --endpoints=https://[127.0.0.1]:2379 " +
+	courseSnapshotSaveCommand    = "ETCDCTL_API=3 etcdctl snapshot save snapshot.db"
+	courseKubeadmSnapshotCommand = "ETCDCTL_API=3 etcdctl --endpoints=https://[127.0.0.1]:2379 " +
 		"--cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt " +
 		"--key=/etc/kubernetes/pki/etcd/server.key snapshot save /tmp/snapshot-pre-boot.db. "
-	notesEtcCertificates = " --cacert=/etc/etcd/ca.crt --cert=/etc/etcd/etcd-server.crt --key=/etc/etcd/etcd-server.key"
-	notesEndpoint        = "ETCDCTL_API=3 etcdctl --endpoint=https://127.0.0.1:2379 member list" + notesEtcCertificates
-	notesEndpoints       = "ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379 member list" + notesEtcCertificates
-	notesMembers         = "--initial-cluster master1:https://10.0.0.11:2380,master2=https://10.0.0.11:2380"
+	courseEtcdCertFlags           = " --cacert=/etc/etcd/ca.crt --cert=/etc/etcd/etcd-server.crt --key=/etc/etcd/etcd-server.key"
+	courseMistypedEndpointCommand = "ETCDCTL_API=3 etcdctl --endpoint=https://127.0.0.1:2379 member list" + courseEtcdCertFlags
+	courseMemberListCommand       = "ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379 member list" + courseEtcdCertFlags
+	courseInitialClusterFlag      = "--initial-cluster master1:https://10.0.0.11:2380,master2=https://10.0.0.11:2380"
 
 	// The comments after the backslashes break the line continuation, so these lines run as three commands.
-	notesRestoreLine1 = "ETCDCTL_API=3 etcd snapshot restore snapshot.db \\\n" +
+	courseRestoreCommandLine1 = "ETCDCTL_API=3 etcd snapshot restore snapshot.db \\\n" +
 		`--data-dir /var/lib/etcd-from-backup \ # path to the new data directory`
-	notesRestoreLine2 = notesMembers + ` \ # addresses of the masters`
-	notesRestoreLine3 = "--initial-cluster-token new-token   #   a new cluster token"
+	courseRestoreCommandLine2 = courseInitialClusterFlag + ` \ # addresses of the masters`
+	courseRestoreCommandLine3 = "--initial-cluster-token new-token   #   a new cluster token"
 
-	notesVariables = "export servercert=/etc/kubernetes/pki/etcd/server.crt\n" +
+	courseCertVariableExports = "export servercert=/etc/kubernetes/pki/etcd/server.crt\n" +
 		"export cacert=/etc/kubernetes/pki/etcd/ca.crt\nexport serverkey=/etc/kubernetes/pki/etcd/server.key\n\n" +
 		"# Initial cluster = master=https://172.17.0.20:2380\n# data-dir = /var/lib/etcd\n"
-	notesSecondRestore = "ETCDCTL_API=3 etcdctl --cacert=$cacert --key=$serverkey --cert=$servercert --name=master " +
+	courseSecondRestoreCommand = "ETCDCTL_API=3 etcdctl --cacert=$cacert --key=$serverkey --cert=$servercert --name=master " +
 		"--data-dir /var/lib/etcd-new --initial-cluster=master=https://172.17.0.20:2380 " +
 		"--initial-advertise-peer-urls=https://172.17.0.20:2380 --initial-cluster-token=new-etcd-1 " +
 		"snapshot restore /tmp/snapshot-pre-boot.db"
@@ -46,40 +46,42 @@ const (
 // exitInterrupted is the exit status of a command that hangs until Ctrl-C.
 const exitInterrupted = 130
 
-// withoutAdvice removes the suggested commands that ksim appends to a real program's stderr.
-func withoutAdvice(stderr string) string {
+// stripAdviceLines removes the suggested commands that ksim appends to a real program's stderr.
+func stripAdviceLines(stderr string) string {
 	return regexp.MustCompile(`(?m)^ksim: .*; type: .*\n`).ReplaceAllString(stderr, "")
 }
 
-// student is a test helper that types commands on the machines of a cluster.
-type student struct {
-	t       *testing.T
-	run     *runner.ScenarioRun
-	session *shell.Session
+// testShellUser is a test helper that types commands on the machines of a cluster.
+type testShellUser struct {
+	t           *testing.T
+	scenarioRun *runner.ScenarioRun
+	session     *shell.Session
 }
 
-func newStudent(t *testing.T, cluster string) *student {
+func newTestShellUser(t *testing.T, cluster string) *testShellUser {
 	t.Helper()
 	run, err := runner.NewRun(parseScenario(t, "notes.yaml", "ksim: 1\nname: notes\ncluster: {"+cluster+"}\n"), runner.Options{})
 	require.NoError(t, err)
 	t.Cleanup(run.Kernel.Close)
 	require.NoError(t, run.Prepare())
-	s := &student{t: t, run: run}
+	s := &testShellUser{t: t, scenarioRun: run}
 	s.loginTo("admin")
 	return s
 }
 
 // loginTo switches to a new shell on a machine.
-func (s *student) loginTo(machine string) { s.session = shell.NewSession(s.run.Cluster, machine) }
+func (s *testShellUser) loginTo(machine string) {
+	s.session = shell.NewSession(s.scenarioRun.Cluster, machine)
+}
 
-// enter runs a command, pressing Ctrl-C after five minutes. It returns the exit status, the combined output and ksim's
+// runCommand runs a command, pressing Ctrl-C after five minutes. It returns the exit status, the combined output and ksim's
 // advice lines.
-func (s *student) enter(command string) (exit int, output string, advice []string) {
+func (s *testShellUser) runCommand(command string) (exit int, output string, advice []string) {
 	s.t.Helper()
-	kernel := s.run.Kernel
+	kernel := s.scenarioRun.Kernel
 	var result *shell.Result
 	kernel.RunExternal(func() {
-		s.session.Run(command).Then(s.run.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
+		s.session.Run(command).Then(s.scenarioRun.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
 	})
 	deadline := kernel.Now().Add(5 * time.Minute)
 	for result == nil {
@@ -90,14 +92,14 @@ func (s *student) enter(command string) (exit int, output string, advice []strin
 		}
 	}
 	advice = regexp.MustCompile(`(?m)^ksim: .*`).FindAllString(result.Stderr, -1)
-	s.t.Logf("$ %s\nexit status %d %s", command, result.Exit, strings.Join(advice, "\n"))
-	return result.Exit, result.Stdout + result.Stderr, advice
+	s.t.Logf("$ %s\nexit status %d %s", command, result.ExitStatus, strings.Join(advice, "\n"))
+	return result.ExitStatus, result.Stdout + result.Stderr, advice
 }
 
 // mustSucceed requires that a command succeeds without advice, and returns its output.
-func (s *student) mustSucceed(command string) string {
+func (s *testShellUser) mustSucceed(command string) string {
 	s.t.Helper()
-	exit, output, advice := s.enter(command)
+	exit, output, advice := s.runCommand(command)
 	require.Zero(s.t, exit, output)
 	require.Empty(s.t, advice)
 	return output
@@ -105,9 +107,9 @@ func (s *student) mustSucceed(command string) string {
 
 // mustGetAdvice requires the given exit status and output text, and exactly one line of advice. It returns the advised
 // command.
-func (s *student) mustGetAdvice(command string, wantExit int, wantText string) string {
+func (s *testShellUser) mustGetAdvice(command string, wantExit int, wantText string) string {
 	s.t.Helper()
-	exit, output, advice := s.enter(command)
+	exit, output, advice := s.runCommand(command)
 	require.Equal(s.t, wantExit, exit, output)
 	require.Contains(s.t, output, wantText)
 	require.Len(s.t, advice, 1, output)
@@ -116,21 +118,21 @@ func (s *student) mustGetAdvice(command string, wantExit int, wantText string) s
 }
 
 // followAdvice is like mustGetAdvice, but also requires that the advised command succeeds, and returns its output.
-func (s *student) followAdvice(command string, wantExit int, wantText string) string {
+func (s *testShellUser) followAdvice(command string, wantExit int, wantText string) string {
 	s.t.Helper()
 	instead := s.mustGetAdvice(command, wantExit, wantText)
 	require.NotEmpty(s.t, instead, "the advice names no command")
 	return s.mustSucceed(instead)
 }
 
-func (s *student) requireKubeletCount(version string, want int) {
+func (s *testShellUser) requireKubeletCount(version string, want int) {
 	s.t.Helper()
 	nodes := s.mustSucceed("sleep 30; kubectl get nodes")
 	require.Len(s.t, regexp.MustCompile(`(?m) Ready .* `+version+`$`).FindAllString(nodes, -1), want, nodes)
 }
 
 func TestCourseNotesUpgradeOnOriginalRelease(t *testing.T) {
-	s := newStudent(t, "kubernetes: v1.12, topology: single, workers: 2, addons: true")
+	s := newTestShellUser(t, "kubernetes: v1.12, topology: single, workers: 2, addons: true")
 	s.loginTo("worker-1")
 	s.mustGetAdvice("kubeadm upgrade node config --kubelet-version 1.13.0", 1, `configmaps "kubelet-config-1.13" not found`)
 
@@ -155,7 +157,7 @@ func TestCourseNotesUpgradeOnOriginalRelease(t *testing.T) {
 }
 
 func TestCourseNotesUpgradeOnTheDefaultRelease(t *testing.T) {
-	s := newStudent(t, "topology: single, workers: 2, addons: true")
+	s := newTestShellUser(t, "topology: single, workers: 2, addons: true")
 	s.loginTo("cp-1")
 	s.followAdvice("apt-get upgrade -y kubeadm=1.13.0", 100, "E: Version '1.13.0' for 'kubeadm' was not found")
 	s.followAdvice("kubeadm upgrade apply v1.13.0", 1, `Specified version to downgrade to "v1.13.0" is too low`)
@@ -174,7 +176,7 @@ func TestCourseNotesUpgradeOnTheDefaultRelease(t *testing.T) {
 }
 
 func TestUpgradeAdviceFitsOtherVersionsAndHeldPackages(t *testing.T) {
-	s := newStudent(t, "kubernetes: v1.34, topology: single, workers: 1, addons: true")
+	s := newTestShellUser(t, "kubernetes: v1.34, topology: single, workers: 1, addons: true")
 	s.loginTo("cp-1")
 	s.mustSucceed("apt-mark hold kubeadm kubelet kubectl")
 	require.Contains(t, s.followAdvice("kubeadm upgrade apply v1.36.0", 1, "is too high"), `upgraded to "v1.35.0"`)
@@ -190,7 +192,7 @@ func TestUpgradeAdviceFitsOtherVersionsAndHeldPackages(t *testing.T) {
 }
 
 func TestAptGetUpgradeAlsoUpgradesPackagesThatAreNotNamed(t *testing.T) {
-	s := newStudent(t, "kubernetes: v1.12, topology: single, workers: 1")
+	s := newTestShellUser(t, "kubernetes: v1.12, topology: single, workers: 1")
 	s.loginTo("cp-1")
 	s.followAdvice("apt-get upgrade -y kubeadm=1.13.0-00", 0, "Setting up kubelet (1.28.")
 	require.Regexp(t, `kubeadm +1.13.0-00 .*\n.*kubectl +1.12.0-00 .*\n.*kubelet +1.12.0-00 `, s.mustSucceed("dpkg -l"))
@@ -201,7 +203,7 @@ func TestAptGetUpgradeAlsoUpgradesPackagesThatAreNotNamed(t *testing.T) {
 }
 
 func TestDrainAdviceNamesEveryMissingFlag(t *testing.T) {
-	s := newStudent(t, "topology: single, workers: 1, addons: true")
+	s := newTestShellUser(t, "topology: single, workers: 1, addons: true")
 	s.mustSucceed(`kubectl run bare --image=nginx:1.28 --overrides='{"spec":{"volumes":[{"name":"v","emptyDir":{}}]}}'`)
 	s.mustSucceed("sleep 10")
 	s.followAdvice("kubectl drain worker-1", 1, "(use --delete-emptydir-data to override)")
@@ -216,12 +218,12 @@ func TestCourseNotesBackUpAndRestore(t *testing.T) {
 				if old {
 					cluster += ", kubernetes: v1.13"
 				}
-				s := newStudent(t, cluster)
+				s := newTestShellUser(t, cluster)
 				s.loginTo("cp-1")
 				s.mustSucceed("kubectl create namespace before")
-				backUpAsInTheNotes(s, old, install == "systemd")
+				backUpEtcdPerCourse(s, old, install == "systemd")
 				s.mustSucceed("kubectl create namespace after")
-				restoreAsInTheNotes(s, old, install == "systemd")
+				restoreEtcdPerCourse(s, old, install == "systemd")
 
 				namespaces := s.mustSucceed("sleep 120; kubectl get namespaces")
 				require.Contains(t, namespaces, "before")
@@ -231,57 +233,57 @@ func TestCourseNotesBackUpAndRestore(t *testing.T) {
 	}
 }
 
-func backUpAsInTheNotes(s *student, old, systemd bool) {
+func backUpEtcdPerCourse(s *testShellUser, old, systemd bool) {
 	s.mustSucceed("kubectl get all --all-namespaces -o yaml > all-resources.yaml")
 	require.Contains(s.t, s.followAdvice("etcd.service --data-dir", 127, "command not found"), "--data-dir=/var/lib/etcd")
 
 	if old {
-		s.followAdvice(notesSave, 5, "Error:  rpc error: code = Unavailable desc = transport is closing")
+		s.followAdvice(courseSnapshotSaveCommand, 5, "Error:  rpc error: code = Unavailable desc = transport is closing")
 	} else {
-		s.followAdvice(notesSave, exitInterrupted, "created temporary db file")
+		s.followAdvice(courseSnapshotSaveCommand, exitInterrupted, "created temporary db file")
 	}
 
 	switch {
 	case systemd:
-		s.followAdvice(notesSaveWithKubeadm, 128, "open /etc/kubernetes/pki/etcd/server.crt: no such file or directory")
+		s.followAdvice(courseKubeadmSnapshotCommand, 128, "open /etc/kubernetes/pki/etcd/server.crt: no such file or directory")
 	case old:
-		s.mustSucceed(notesSaveWithKubeadm)
+		s.mustSucceed(courseKubeadmSnapshotCommand)
 	default:
-		s.followAdvice(notesSaveWithKubeadm, exitInterrupted, "brackets")
+		s.followAdvice(courseKubeadmSnapshotCommand, exitInterrupted, "brackets")
 	}
 
-	s.followAdvice(notesEndpoint, 1, "Error: unknown flag: --endpoint\n")
+	s.followAdvice(courseMistypedEndpointCommand, 1, "Error: unknown flag: --endpoint\n")
 	if systemd {
-		s.mustSucceed(notesEndpoints)
+		s.mustSucceed(courseMemberListCommand)
 	} else {
-		s.followAdvice(notesEndpoints, 128, "open /etc/etcd/etcd-server.crt: no such file or directory")
+		s.followAdvice(courseMemberListCommand, 128, "open /etc/etcd/etcd-server.crt: no such file or directory")
 	}
 }
 
-func restoreAsInTheNotes(s *student, old, systemd bool) {
+func restoreEtcdPerCourse(s *testShellUser, old, systemd bool) {
 	const stop = "service kube-apiserver stop  #   before the restore"
 	if systemd {
 		s.mustSucceed(stop)
 	} else {
 		s.followAdvice(stop, 5, "Failed to stop kube-apiserver.service: Unit kube-apiserver.service not loaded.")
 	}
-	exit, _, _ := s.enter("sleep 90; kubectl get namespaces")
+	exit, _, _ := s.runCommand("sleep 90; kubectl get namespaces")
 	require.NotZero(s.t, exit, "the API server has stopped")
 
-	s.followAdvice(notesRestoreLine1, 1, "is not a valid flag")
-	s.mustGetAdvice(notesRestoreLine2, 127, "bash: --initial-cluster: command not found")
-	s.mustGetAdvice(notesRestoreLine3, 127, "bash: --initial-cluster-token: command not found")
+	s.followAdvice(courseRestoreCommandLine1, 1, "is not a valid flag")
+	s.mustGetAdvice(courseRestoreCommandLine2, 127, "bash: --initial-cluster: command not found")
+	s.mustGetAdvice(courseRestoreCommandLine3, 127, "bash: --initial-cluster-token: command not found")
 
 	// Even with the right program and without the comments, the member list is still invalid.
-	members := " snapshot restore snapshot.db --data-dir /var/lib/etcd-members " + notesMembers
+	members := " snapshot restore snapshot.db --data-dir /var/lib/etcd-members " + courseInitialClusterFlag
 	const noScheme = "URL scheme must be http, https, unix, or unixs: \n"
-	s.mustSucceed(notesVariables)
+	s.mustSucceed(courseCertVariableExports)
 	if old {
 		s.followAdvice("ETCDCTL_API=3 etcdctl"+members, 128, "Error:  "+noScheme)
-		s.followAdvice(notesSecondRestore, 3, "open /tmp/snapshot-pre-boot.db: no such file or directory")
+		s.followAdvice(courseSecondRestoreCommand, 3, "open /tmp/snapshot-pre-boot.db: no such file or directory")
 	} else {
 		s.followAdvice("etcdutl"+members, 1, "Error: "+noScheme)
-		s.followAdvice(notesSecondRestore, 1, "Error: unknown flag: --name")
+		s.followAdvice(courseSecondRestoreCommand, 1, "Error: unknown flag: --name")
 	}
 
 	// Each installation type uses a different one of the two restored data directories.
@@ -299,8 +301,8 @@ func restoreAsInTheNotes(s *student, old, systemd bool) {
 }
 
 func TestEtcdAdviceFitsSimilarMistakes(t *testing.T) {
-	s := newStudent(t, "kubernetes: v1.13, topology: single, workers: 1")
-	s.followAdvice(notesSave, 2, "connection refused") // the admin machine does not run etcd
+	s := newTestShellUser(t, "kubernetes: v1.13, topology: single, workers: 1")
+	s.followAdvice(courseSnapshotSaveCommand, 2, "connection refused") // the admin machine does not run etcd
 	s.followAdvice("systemctl status apiserver", 4, "could not be found")
 	s.loginTo("cp-1")
 	restore := s.mustGetAdvice("etcd snapshot restore v2.db", 1, "you must first save or copy a snapshot to v2.db on cp-1")
@@ -313,15 +315,15 @@ func TestEtcdAdviceFitsSimilarMistakes(t *testing.T) {
 	s.mustSucceed("export ETCDCTL_API=3 ETCDCTL_CACERT=/etc/etcd/ca.crt")
 	s.followAdvice("etcdctl member list", 128, "no such file or directory")
 
-	exit, _, advice := s.enter("systemctl restart nginx")
+	exit, _, advice := s.runCommand("systemctl restart nginx")
 	require.Equal(t, 5, exit)
 	require.Empty(t, advice, "nothing in the cluster has a similar name")
 }
 
 func TestRestoreAdviceNamesAllMembers(t *testing.T) {
-	s := newStudent(t, "controlPlanes: 3, workers: 1")
+	s := newTestShellUser(t, "controlPlanes: 3, workers: 1")
 	s.loginTo("cp-2")
-	s.followAdvice(notesSave, exitInterrupted, "")
+	s.followAdvice(courseSnapshotSaveCommand, exitInterrupted, "")
 	instead := s.mustGetAdvice("etcdctl snapshot restore snapshot.db", 0, "Manages etcd node snapshots")
 	require.Contains(t, instead, "--name=cp-2 ")
 	for member := 1; member <= 3; member++ {

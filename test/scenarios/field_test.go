@@ -14,7 +14,7 @@ import (
 	"ksim/internal/thorough"
 )
 
-var fieldSeeds = flag.Uint64("seeds", 1, "how many seeds TestFieldInputs and TestPublicReports play")
+var seedsPerScenario = flag.Uint64("seeds", 1, "how many seeds TestFieldInputs and TestPublicReports play")
 
 // Each file in testdata/field is a minimal input on which ksim was once wrong, with the correct result in its
 // expectations and outputs. It must pass with any seed, and with each extra parameter set listed in a `# also:
@@ -26,7 +26,7 @@ func TestFieldInputs(t *testing.T) { runScenariosIn(t, "testdata/field", 6) }
 // the report.
 func TestPublicReports(t *testing.T) { runScenariosIn(t, "testdata/reports", 10) }
 
-const differsComment = "\n# differs: "
+const knownDeviationMarker = "\n# differs: "
 
 func TestReportsPageListsDifferingReports(t *testing.T) {
 	page, err := os.ReadFile("../../docs/trials/reports.md")
@@ -37,7 +37,7 @@ func TestReportsPageListsDifferingReports(t *testing.T) {
 	for _, row := range rows {
 		text, err := os.ReadFile(row[1])
 		require.NoError(t, err)
-		require.Equal(t, strings.Contains(string(text), differsComment), row[2] != "as reported", row[1])
+		require.Equal(t, strings.Contains(string(text), knownDeviationMarker), row[2] != "as reported", row[1])
 	}
 }
 
@@ -49,25 +49,25 @@ func runScenariosIn(t *testing.T, folder string, oneOf uint32) {
 	require.NotEmpty(t, files)
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".yaml"), func(t *testing.T) {
-			thorough.OneOf(oneOf, t)
+			thorough.RunOneInN(oneOf, t)
 			t.Parallel()
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)
-			if strings.Contains(string(text), differsComment) {
+			if strings.Contains(string(text), knownDeviationMarker) {
 				require.NotEmpty(t, failedExpectations(runWithSeed(t, file, 0)), "it replays as reported now")
 				return
 			}
-			requirePassesWithSeeds(t, file, *fieldSeeds)
+			requirePassesWithSeeds(t, file, *seedsPerScenario)
 			for line := range strings.Lines(string(text)) {
 				if params, ok := strings.CutPrefix(strings.TrimSpace(line), "# also: "); ok {
-					requirePassesWithSeeds(t, file, 1, paramsOf(t, params)...)
+					requirePassesWithSeeds(t, file, 1, parseScenarioParams(t, params)...)
 				}
 			}
 		})
 	}
 }
 
-func paramsOf(t *testing.T, text string) []scenario.Param {
+func parseScenarioParams(t *testing.T, text string) []scenario.Param {
 	t.Helper()
 	var set []scenario.Param
 	for _, word := range strings.Fields(text) {

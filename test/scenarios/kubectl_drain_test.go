@@ -43,7 +43,7 @@ steps:
 	random := regexp.MustCompile(`agent-[a-z0-9]{5}\b`)
 	var said []string
 	for _, step := range result.Steps {
-		said = append(said, random.ReplaceAllString(step.Stdout+withoutAdvice(step.Stderr), "agent-X"))
+		said = append(said, random.ReplaceAllString(step.Stdout+stripAdviceLines(step.Stderr), "agent-X"))
 	}
 	require.Len(t, said, len(commands))
 	return said

@@ -18,7 +18,7 @@ import (
 // A terminated API server holds a copy of the whole cluster. If its timers or closed connections kept it reachable, a
 // session's memory would grow with every fault.
 func TestTerminatedComponentsAreGarbageCollected(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	faults := []string{"crash cp-%d; sleep 30; fault start cp-%[1]d", "kill kube-apiserver@cp-%d", "kill etcd@cp-%d",
 		"crash worker-%d; sleep 30; fault start worker-%[1]d", "isolate cp-%d; sleep 30; fault heal", "kill kubelet@cp-%d",
 		"crash lb-1; sleep %d; fault start lb-1", "crash cp-1 cp-2; sleep %d; fault start cp-1 cp-2"}
@@ -39,8 +39,8 @@ duration: 5h
 	for i := range 3 * len(faults) {
 		for _, m := range r.Cluster.World().Machines() {
 			for _, p := range r.Cluster.Machine(m.Name).Processes() {
-				if p.View() != nil {
-					views[p] = weak.Make((*byte)(reflect.ValueOf(p.View()).UnsafePointer()))
+				if p.PublishedView() != nil {
+					views[p] = weak.Make((*byte)(reflect.ValueOf(p.PublishedView()).UnsafePointer()))
 				}
 			}
 		}

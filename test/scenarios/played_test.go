@@ -25,7 +25,7 @@ const scenarioDir = "testdata/played"
 func parseScenario(t *testing.T, name, text string, set ...scenario.Param) *scenario.Scenario {
 	t.Helper()
 	s, err := scenario.Parse(scenario.Source{Name: name, Data: []byte(text),
-		Open: func(path string) ([]byte, error) { return os.ReadFile(filepath.Join(scenarioDir, path)) }}, set...)
+		ReadFile: func(path string) ([]byte, error) { return os.ReadFile(filepath.Join(scenarioDir, path)) }}, set...)
 	require.NoError(t, err)
 	return s
 }
@@ -33,7 +33,7 @@ func parseScenario(t *testing.T, name, text string, set ...scenario.Param) *scen
 func failedExpectations(r *runner.Result) []string {
 	var failed []string
 	for _, e := range r.Expectations {
-		if e.Verdict != runner.Pass {
+		if e.Verdict != runner.VerdictPass {
 			failed = append(failed, e.Name+": "+e.Detail)
 		}
 	}
@@ -51,7 +51,7 @@ func TestScenariosWrittenFromTheFormatAloneRunAsMeant(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			thorough.OneOf(6, t)
+			thorough.RunOneInN(6, t)
 			t.Parallel()
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)

@@ -15,18 +15,18 @@ import (
 	"ksim/sim/hardware"
 )
 
-var cutAll = flag.Bool("cut", false, "cut the power after every built-in scenario, not only after some")
+var powerCutAllScenarios = flag.Bool("cut", false, "cut the power after every built-in scenario, not only after some")
 
 // maxUnsyncedAge is the age up to which a file can be lost in a power cut: dirty pages expire after 30s, writeback runs
 // every 5s, and the journal commit takes another 5s.
 const maxUnsyncedAge = 40 * time.Second
 
-// settledFiles returns the contents of a machine's files that have not been modified after until. It skips logs, etcd's
+// filesUnmodifiedSince returns the contents of a machine's files that have not been modified after until. It skips logs, etcd's
 // data and in-memory files.
-func settledFiles(m *hardware.Machine, until sim.Time) map[string]string {
+func filesUnmodifiedSince(m *hardware.Machine, until sim.Time) map[string]string {
 	files := map[string]string{}
 	for _, path := range m.Disk().List("/") {
-		if m.Disk().Modified(path) > until || strings.HasPrefix(path, "/var/log/") || strings.HasPrefix(path, "/run/") ||
+		if m.Disk().ModTime(path) > until || strings.HasPrefix(path, "/var/log/") || strings.HasPrefix(path, "/run/") ||
 			strings.HasPrefix(path, "/var/lib/etcd/") {
 			continue
 		}
@@ -38,16 +38,16 @@ func settledFiles(m *hardware.Machine, until sim.Time) map[string]string {
 	return files
 }
 
-// adminProcedures lists the scenarios in which an administrator changes files on machines: an upgrade, certificate
+// adminProcedureScenarios lists the scenarios in which an administrator changes files on machines: an upgrade, certificate
 // renewal, a node join, an etcd member replacement and a backup restore.
-var adminProcedures = []string{"only-master", "expired-certificates", "second-master", "replace-member", "restore-etcd"}
+var adminProcedureScenarios = []string{"only-master", "expired-certificates", "second-master", "replace-member", "restore-etcd"}
 
 // An administrator's changes from a minute ago (certificates, manifests, configuration and packages) survive a power
 // cut on all machines, and the control plane recovers.
 func TestMinuteOldChangesSurvivePowerCut(t *testing.T) {
-	thorough.Skip(t)
-	names := adminProcedures
-	if *cutAll {
+	thorough.SkipUnlessFullSuite(t)
+	names := adminProcedureScenarios
+	if *powerCutAllScenarios {
 		names = scenario.Builtins()
 	}
 	for _, name := range names {
@@ -63,17 +63,17 @@ func TestMinuteOldChangesSurvivePowerCut(t *testing.T) {
 			require.NoError(t, r.Prepare())
 			require.NoError(t, r.RunSteps())
 			require.NoError(t, r.Kernel.RunUntil(r.Kernel.Now().Add(time.Minute)))
-			ready := readyServers(r)
+			ready := countReadyAPIServers(r)
 			powerCycleAll(t, r)
 			require.NoError(t, r.Kernel.RunUntil(r.Kernel.Now().Add(15*time.Minute)))
 			if name != "learner" { // in that scenario, one of two etcd members was started but not enabled
-				require.GreaterOrEqual(t, readyServers(r), ready, "API servers")
+				require.GreaterOrEqual(t, countReadyAPIServers(r), ready, "API servers")
 			}
 		})
 	}
 }
 
-func readyServers(r *runner.ScenarioRun) (n int) {
+func countReadyAPIServers(r *runner.ScenarioRun) (n int) {
 	for _, server := range r.Cluster.World().APIReady() {
 		if server.Ready {
 			n++
@@ -88,9 +88,9 @@ func powerCycleAll(t *testing.T, r *runner.ScenarioRun) {
 	until := r.Kernel.Now().Add(-maxUnsyncedAge)
 	for _, machine := range r.Cluster.World().Machines() {
 		m := r.Cluster.Machine(machine.Name)
-		before := settledFiles(m, until)
+		before := filesUnmodifiedSince(m, until)
 		m.PowerOff()
-		after := settledFiles(m, until)
+		after := filesUnmodifiedSince(m, until)
 		require.Equal(t, before, after, machine.Name)
 		m.PowerOn()
 	}

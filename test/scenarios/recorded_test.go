@@ -16,38 +16,32 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/knowndiff"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/shell"
 )
 
-// recordedShown selects the commands for which to print the differences between the recorded real output and the
+// recordedDiffsToShow selects the commands for which to print the differences between the recorded real output and the
 // simulated output:
 //
 //	go test ./test/scenarios -v -run RecordedCommands/kubectl -recorded 100-136
-var recordedShown = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
+var recordedDiffsToShow = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
 
-// recording is a shell session recorded with the real programs. index.tsv lists the commands in order, some with a time
+// shellRecording is a shell session recorded with the real programs. index.tsv lists the commands in order, some with a time
 // of day, and a file next to it holds each command's output if that was kept. files/ holds the contents of the home
 // directory.
-type recording struct {
-	description   string // a human-readable description of the recording
-	dir           string // the recording's directory, or a single file that holds all of it
-	files         string // the directory with the home directory's files; "" means files/ in dir
-	cluster       string
-	seed          uint64
-	setup         string                // a script that makes the simulated cluster match the recorded one
-	pauses        map[int]time.Duration // extra delays before commands, by command number
-	extraCommands map[int]string        // unrecorded commands that must run first, by command number
-	excluded      *regexp.Regexp        // matches commands whose output cannot be the same on a full cluster
-	groups        []commandGroup        // command groups; each command belongs to the first one that matches
-	minMatches    map[string]int        // the minimum number of matching outputs per group; may only increase
-}
-
-type commandGroup struct {
-	name     string
-	commands *regexp.Regexp
+type shellRecording struct {
+	description          string // a human-readable description of the recording
+	dir                  string // the recording's directory, or a single file that holds all of it
+	homeFilesDir         string // the directory with the home directory's files; "" means files/ in dir
+	cluster              string
+	seed                 uint64
+	setupScript          string                // a script that makes the simulated cluster match the recorded one
+	delaysBeforeCommands map[int]time.Duration // extra delays before commands, by command number
+	extraCommands        map[int]string        // unrecorded commands that must run first, by command number
+	excludedCommands     *regexp.Regexp        // matches commands whose output cannot be the same on a full cluster
 }
 
 // recordedCommand is one command of a recording, with its output.
@@ -58,18 +52,18 @@ type recordedCommand struct {
 	output        string // the normalized output and exit status; "" if the output was not kept
 }
 
-func kubectlRecording() recording {
-	return recording{
+func kubectlRecording() shellRecording {
+	return shellRecording{
 		description: "kubectl v1.36 with a whole cluster",
 		dir:         "testdata/recorded/kubectl",
 		seed:        81, // with this seed, the bare pods land on the same nodes as in the recording
 		cluster: "{topology: single, zones: [a, b, c], workers: [{name: worker-1, memory: 8Gi}, " +
 			"{name: worker-2, memory: 8Gi}, {name: worker-3, memory: 8Gi}, {name: worker-4, memory: 8Gi}]}",
 		// The recording used stub kubelets that emitted no Events of their own.
-		setup: "kubectl delete events --all",
+		setupScript: "kubectl delete events --all",
 		// The recorded stub kubelets terminated pods immediately. These pauses allow for the time that a real kubelet
 		// takes.
-		pauses: map[int]time.Duration{
+		delaysBeforeCommands: map[int]time.Duration{
 			1: 4 * time.Minute, 10: time.Minute, 303: 2 * time.Second, 451: 15 * time.Second, 454: 4 * time.Second,
 			458: 4 * time.Second, 463: 30 * time.Second, 477: 10 * time.Second, 480: 30 * time.Second,
 		},
@@ -92,54 +86,45 @@ func kubectlRecording() recording {
 		},
 		// The recorded control plane ran outside the cluster, so kube-system was empty. Pod placement among equal nodes is
 		// also arbitrary.
-		excluded: regexp.MustCompile(`-n kube-system$|get pods -A$|describe node cp-1|field-selector spec.nodeName=worker-1$`),
-		groups: []commandGroup{
-			{"writing", regexp.MustCompile(`^(kubectl(-1\.32)? |.*; *kubectl )(apply|diff|create|delete|replace|patch|run|` +
-				`expose|label|annotate|taint|scale|rollout|set|autoscale|edit|cordon|uncordon|drain|wait)\b`)},
-			{"reading", regexp.MustCompile("")},
-		},
-		minMatches: kubectlMinMatches,
+		excludedCommands: regexp.MustCompile(`-n kube-system$|get pods -A$|describe node cp-1|field-selector spec.nodeName=worker-1$`),
 	}
 }
 
 // deadNodeRecording returns the recording of kubectl while worker-4 is down, after it returns, and when worker-3 is
 // deleted.
-func deadNodeRecording() recording {
+func deadNodeRecording() shellRecording {
 	r := kubectlRecording()
 	r.description, r.dir = "kubectl v1.36 while a worker is dead", "testdata/recorded/kubectl-dead-node"
 	r.seed = 74 // with this seed, pods with at most one feasible node are placed as in the recording
-	r.setup = "kubectl apply -f manifests.yaml; sleep 45"
+	r.setupScript = "kubectl apply -f manifests.yaml; sleep 45"
 	// Compared with the recording, a dead node is detected a few seconds later and a machine takes longer to boot.
-	r.pauses = map[int]time.Duration{36: 10 * time.Second, 70: 40 * time.Second}
+	r.delaysBeforeCommands = map[int]time.Duration{36: 10 * time.Second, 70: 40 * time.Second}
 	r.extraCommands = map[int]string{
 		5:  "fault crash worker-4",
 		70: "fault start worker-4",
 		76: "fault crash worker-3",
 		79: "kubectl uncordon worker-4",
 	}
-	r.minMatches = map[string]int{"reading": 46, "writing": 4}
 	return r
 }
 
-// offlineRecording returns the recording of kubectl v1.33 without a server, which covers how it parses and validates
+// offlineKubectlRecording returns the recording of kubectl v1.33 without a server, which covers how it parses and validates
 // flags and files.
-func offlineRecording() recording {
+func offlineKubectlRecording() shellRecording {
 	r := kubectlRecording()
 	r.description, r.dir = "kubectl v1.33 without a server", "testdata/recorded/kubectl-offline.txt"
-	r.files = "testdata/recorded/kubectl-offline"
+	r.homeFilesDir = "testdata/recorded/kubectl-offline"
 	r.cluster = "{topology: single, workers: 1}"
 	// The recorded kubeconfig had a token and no certificates.
-	r.setup = "sed -i '/-data: /d' ~/.kube/config; kubectl config set-credentials kubernetes-admin --token=abc"
-	r.pauses, r.extraCommands = nil, nil
-	r.excluded = regexp.MustCompile("^$")
-	r.minMatches = map[string]int{"reading": 411}
+	r.setupScript = "sed -i '/-data: /d' ~/.kube/config; kubectl config set-credentials kubernetes-admin --token=abc"
+	r.delaysBeforeCommands, r.extraCommands = nil, nil
+	r.excludedCommands = regexp.MustCompile("^$")
 	return r
 }
 
-// kubectlMinMatches is the number of recorded outputs per group that must match. These numbers may only increase.
-var kubectlMinMatches = map[string]int{
-	"reading": 147,
-	"writing": 161,
+// knownDifferences returns the path of the list of commands whose simulated output is known to differ.
+func (r shellRecording) knownDifferences() string {
+	return strings.TrimSuffix(r.dir, ".txt") + ".differences"
 }
 
 // simulationWarning matches the warnings that only ksim prints: that an object is only stored, or that a command is not
@@ -149,45 +134,33 @@ var simulationWarning = regexp.MustCompile(`(?m)^Warning: ksim (only stores|does
 // The simulated programs must produce the same stdout, stderr and exit status as the recorded real ones, apart from
 // names, ages, addresses, IDs and sizes.
 func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
-	for _, r := range []recording{kubectlRecording(), deadNodeRecording(), offlineRecording()} {
+	for _, r := range []shellRecording{kubectlRecording(), deadNodeRecording(), offlineKubectlRecording()} {
 		t.Run(filepath.Base(r.dir), func(t *testing.T) {
-			equal, all := map[string]int{}, map[string]int{}
 			var differ []string
 			said := r.replay(t)
 			for i, c := range r.read(t) {
-				if c.output == "" || r.excluded.MatchString(c.command) {
+				if c.output == "" || r.excludedCommands.MatchString(c.command) {
 					continue
 				}
-				at := slices.IndexFunc(r.groups, func(p commandGroup) bool { return p.commands.MatchString(c.command) })
-				part := r.groups[at].name
-				all[part]++
 				said[i] = simulationWarning.ReplaceAllString(said[i], "")
 				if said[i] == c.output {
-					equal[part]++
 					continue
 				}
-				differ = append(differ, fmt.Sprintf("%-8s %s: %s", part, c.file, c.command))
-				if inRange(c.number) {
+				differ = append(differ, c.file+": "+c.command)
+				if isSelectedForDiff(c.number) {
 					t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.output), "simulated", []byte(said[i])))
 				}
 			}
-			if *recordedShown != "" {
-				t.Logf("these differ:\n%s", strings.Join(differ, "\n"))
-			}
-			for _, p := range r.groups {
-				t.Logf("%s: %d of %d recorded outputs are equal, %d %%", p.name, equal[p.name], all[p.name],
-					100*equal[p.name]/max(all[p.name], 1))
-				require.GreaterOrEqual(t, equal[p.name], r.minMatches[p.name], "more were equal before; -recorded all shows them")
-			}
+			knowndiff.Check(t, r.knownDifferences(), differ)
 		})
 	}
 }
 
-func inRange(n int) bool {
-	if *recordedShown == "all" {
+func isSelectedForDiff(n int) bool {
+	if *recordedDiffsToShow == "all" {
 		return true
 	}
-	from, to, isRange := strings.Cut(*recordedShown, "-")
+	from, to, isRange := strings.Cut(*recordedDiffsToShow, "-")
 	first, err := strconv.Atoi(from)
 	last, lastErr := strconv.Atoi(to)
 	if !isRange || lastErr != nil {
@@ -196,9 +169,9 @@ func inRange(n int) bool {
 	return err == nil && first <= n && n <= last
 }
 
-func (r recording) read(t *testing.T) []recordedCommand {
+func (r shellRecording) read(t *testing.T) []recordedCommand {
 	if strings.HasSuffix(r.dir, ".txt") {
-		return readSession(t, r.dir)
+		return readRecordedSession(t, r.dir)
 	}
 	index, err := os.ReadFile(filepath.Join(r.dir, "index.tsv"))
 	require.NoError(t, err)
@@ -221,8 +194,8 @@ func (r recording) read(t *testing.T) []recordedCommand {
 	return all
 }
 
-// readSession parses a single-file recording, in which each command starts with "$ " and is followed by its output.
-func readSession(t *testing.T, file string) []recordedCommand {
+// readRecordedSession parses a single-file recording, in which each command starts with "$ " and is followed by its output.
+func readRecordedSession(t *testing.T, file string) []recordedCommand {
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	var all []recordedCommand
@@ -239,11 +212,11 @@ func readSession(t *testing.T, file string) []recordedCommand {
 func (c *recordedCommand) setOutput(text string) {
 	output, exit, _ := strings.Cut(text, "--- exit ")
 	stdout, stderr, _ := strings.Cut(output, "--- stderr\n")
-	c.output = normalize(c.command, stdout, stderr, strings.TrimSpace(exit))
+	c.output = normalizeCommandOutput(c.command, stdout, stderr, strings.TrimSpace(exit))
 }
 
 // replay runs the recorded commands on a simulated cluster, and returns the normalized output of each.
-func (r recording) replay(t *testing.T) []string {
+func (r shellRecording) replay(t *testing.T) []string {
 	text := "ksim: 1\nname: recorded\nduration: 1h\ncluster: " + r.cluster +
 		fmt.Sprintf("\nseed: %d", max(r.seed, 1))
 	s, err := scenario.Parse(scenario.Source{Name: "recorded.yaml", Data: []byte(text)})
@@ -251,34 +224,34 @@ func (r recording) replay(t *testing.T) []string {
 	run, err := runner.NewRun(s, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
 	defer run.Kernel.Close()
-	files, err := filepath.Glob(filepath.Join(cmp.Or(r.files, r.dir+"/files"), "*"))
+	files, err := filepath.Glob(filepath.Join(cmp.Or(r.homeFilesDir, r.dir+"/files"), "*"))
 	require.NoError(t, err)
 	for _, file := range append(files, "testdata/recorded/kubectl/manifests.yaml") {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
-		disk := run.Cluster.Machine(spec.Admin).Disk()
-		require.NoError(t, disk.WriteFileSync(shell.Home+"/"+filepath.Base(file), text))
+		disk := run.Cluster.Machine(spec.AdminMachineName).Disk()
+		require.NoError(t, disk.WriteFileSync(shell.HomeDir+"/"+filepath.Base(file), text))
 	}
 	require.NoError(t, run.Prepare())
-	typist := &commandRunner{run: run, session: shell.NewSession(run.Cluster, spec.Admin)}
-	_, err = typist.enter(r.setup, 0)
+	typist := &commandRunner{run: run, session: shell.NewSession(run.Cluster, spec.AdminMachineName)}
+	_, err = typist.runCommand(r.setupScript, 0)
 	require.NoError(t, err)
 	var said []string
 	commands, start := r.read(t), run.Kernel.Now()
 	for _, c := range commands {
 		if before := r.extraCommands[c.number]; before != "" {
-			_, err := typist.enter(before, 0)
+			_, err := typist.runCommand(before, 0)
 			require.NoError(t, err, before)
 		}
 		command := strings.ReplaceAll(c.command, "127.0.0.1:27143", "cp-1:6443")
-		pause := cmp.Or(r.pauses[c.number], 200*time.Millisecond)
+		pause := cmp.Or(r.delaysBeforeCommands[c.number], 200*time.Millisecond)
 		if c.at > 0 { // run the command at its recorded time, shifted by all pauses so far
-			start = start.Add(r.pauses[c.number])
+			start = start.Add(r.delaysBeforeCommands[c.number])
 			pause = max(start.Add(c.at-commands[0].at).Sub(run.Kernel.Now()), 0)
 		}
-		result, err := typist.enter(command, pause)
+		result, err := typist.runCommand(command, pause)
 		require.NoError(t, err, c.command)
-		said = append(said, normalize(c.command, result.Stdout, withoutAdvice(result.Stderr), strconv.Itoa(result.Exit)))
+		said = append(said, normalizeCommandOutput(c.command, result.Stdout, stripAdviceLines(result.Stderr), strconv.Itoa(result.ExitStatus)))
 	}
 	return said
 }
@@ -289,9 +262,9 @@ type commandRunner struct {
 	session *shell.Session
 }
 
-// enter waits for pause, runs a command and returns its result. A command that is still running after a minute is
+// runCommand waits for pause, runs a command and returns its result. A command that is still running after a minute is
 // abandoned, and a new shell is opened.
-func (y *commandRunner) enter(command string, pause time.Duration) (shell.Result, error) {
+func (y *commandRunner) runCommand(command string, pause time.Duration) (shell.Result, error) {
 	kernel := y.run.Kernel
 	if err := kernel.RunUntil(kernel.Now().Add(pause)); err != nil {
 		return shell.Result{}, err
@@ -305,17 +278,17 @@ func (y *commandRunner) enter(command string, pause time.Duration) (shell.Result
 			return shell.Result{}, err
 		}
 		if kernel.Now() > deadline {
-			y.session = shell.NewSession(y.run.Cluster, spec.Admin)
-			return shell.Result{Exit: -1, Stderr: "had not ended after a minute\n"}, nil
+			y.session = shell.NewSession(y.run.Cluster, spec.AdminMachineName)
+			return shell.Result{ExitStatus: -1, Stderr: "had not ended after a minute\n"}, nil
 		}
 	}
 	return *result, nil
 }
 
-// normalizations replace the parts of an output that differ between clusters. They are applied in order.
-var normalizations = []struct {
-	what *regexp.Regexp
-	by   string
+// outputNormalizations replace the parts of an output that differ between clusters. They are applied in order.
+var outputNormalizations = []struct {
+	pattern     *regexp.Regexp
+	replacement string
 }{
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{9} \+0000`), "TIME"},
 	{regexp.MustCompile(`\b(LIVE|MERGED)-\d+`), "$1-N"},
@@ -354,9 +327,9 @@ var normalizations = []struct {
 	{regexp.MustCompile(`\(\d+ in total\)`), "(N in total)"},
 }
 
-// sortParts sorts the parts of a text that separator delimits. If separator is a space, it sorts the words within each
+// sortDelimitedText sorts the parts of a text that separator delimits. If separator is a space, it sorts the words within each
 // line.
-func sortParts(text, separator string) string {
+func sortDelimitedText(text, separator string) string {
 	if separator == " " {
 		lines := strings.Split(text, "\n")
 		for i, line := range lines {
@@ -387,8 +360,8 @@ func sortSiblingPods(table string) string {
 	return strings.Join(lines, "")
 }
 
-// normalize makes a command's output comparable with its output on another cluster.
-func normalize(command, stdout, stderr, exit string) string {
+// normalizeCommandOutput makes a command's output comparable with its output on another cluster.
+func normalizeCommandOutput(command, stdout, stderr, exit string) string {
 	if stdout != "" && !strings.HasSuffix(stdout, "\n") {
 		stdout += "\n"
 	}
@@ -399,14 +372,14 @@ func normalize(command, stdout, stderr, exit string) string {
 		})
 		stdout = strings.Join(parts, "\n"+item)
 	}
-	for _, d := range normalizations {
-		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
+	for _, d := range outputNormalizations {
+		stdout, stderr = d.pattern.ReplaceAllString(stdout, d.replacement), d.pattern.ReplaceAllString(stderr, d.replacement)
 	}
 	if strings.Contains(command, "events") { // Events within the same second can appear in any order
-		stdout = sortParts(stdout, "\n")
+		stdout = sortDelimitedText(stdout, "\n")
 	}
 	if strings.Contains(command, "kubectl drain") { // drain's output order depends on goroutines and map iteration
-		stdout, stderr = sortParts(stdout, "\n"), sortParts(sortParts(stderr, " "), "\n")
+		stdout, stderr = sortDelimitedText(stdout, "\n"), sortDelimitedText(sortDelimitedText(stderr, " "), "\n")
 	}
 	if strings.Contains(command, " get ") && !strings.Contains(command, "--sort-by") {
 		stdout = sortSiblingPods(stdout)

@@ -69,7 +69,7 @@ expect:
 }
 
 // In every release, no new pod is scheduled to a lost node, and replicas are spread over the remaining nodes.
-func TestNothingGoesToALostNodeInAnyRelease(t *testing.T) {
+func TestNoPodIsScheduledToALostNode(t *testing.T) {
 	for _, minor := range []int{11, 12, 16, 17, 19, 20, 23, 28, 36} {
 		requireScenarioPasses(t, fmt.Sprintf(`ksim: 1
 name: lost

@@ -22,7 +22,7 @@ func TestSchemaKnowsEveryKeyOfTheFormat(t *testing.T) {
 	_, err := json.Marshal(schema)
 	require.NoError(t, err)
 	properties := schema["properties"].(map[string]any)
-	for _, key := range source.Keys(reflect.TypeFor[scenario.Scenario]()) {
+	for _, key := range source.StructYAMLKeys(reflect.TypeFor[scenario.Scenario]()) {
 		require.Contains(t, properties, key)
 		require.NotEmpty(t, properties[key].(map[string]any)["description"], key)
 	}

@@ -29,11 +29,11 @@ func parseWithSettings(cluster, set string) (*scenario.Scenario, error) {
 	return scenario.Parse(file, parseSettings(set)...)
 }
 
-func parseVariant(t *testing.T, name, set string) *scenario.Scenario {
+func parseScenarioWithOverrides(t *testing.T, name, set string) *scenario.Scenario {
 	t.Helper()
 	file, err := scenario.Builtin(name)
 	require.NoError(t, err)
-	file.Mode = scenario.Variant
+	file.OverrideMode = scenario.OverrideDropExpectations
 	s, err := scenario.Parse(file, parseSettings(set)...)
 	require.NoError(t, err)
 	return s
@@ -152,18 +152,18 @@ func TestSettingsOfOtherProgramsReachTheirFiles(t *testing.T) {
 }
 
 func TestLeaseDurationSettingAppliesToKubeVIP(t *testing.T) {
-	s := parseVariant(t, "kube-vip", "leaseDurationSeconds=5")
-	want := spec.Lease{Duration: 5 * time.Second, RenewDeadline: 3 * time.Second, RetryPeriod: 2 * time.Second}
+	s := parseScenarioWithOverrides(t, "kube-vip", "leaseDurationSeconds=5")
+	want := spec.KubeVIPLeaseTiming{Duration: 5 * time.Second, RenewDeadline: 3 * time.Second, RetryPeriod: 2 * time.Second}
 	assert.Equal(t, want, s.Spec.LoadBalancer.Lease)
 }
 
 func TestAVariantRunsItsStepsInTheOrderOfTheirTimes(t *testing.T) {
-	s := parseVariant(t, "quorum-loss", "outage=30s")
+	s := parseScenarioWithOverrides(t, "quorum-loss", "outage=30s")
 	assert.Equal(t, "fault start cp-2 cp-3", s.Steps[1].Run)
 }
 
 func TestVariantDropsFlagsMissingFromItsRelease(t *testing.T) {
-	s := parseVariant(t, "the-old-timeout", "kubernetes=v1.36")
+	s := parseScenarioWithOverrides(t, "the-old-timeout", "kubernetes=v1.36")
 	assert.Empty(t, s.Spec.Flags["kube-controller-manager"])
 	require.Len(t, s.Remarks, 1)
 	assert.Contains(t, s.Remarks[0], "--pod-eviction-timeout is left out")

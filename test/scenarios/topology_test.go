@@ -59,10 +59,10 @@ func TestScenariosTakeTheirMachinesFromATopology(t *testing.T) {
 			"cp-1/x cp-2/y cp-3/witness worker-1/x lb-1/x"},
 	} {
 		text := "ksim: 1\nname: t\nparams: {of: stacked-2, zones: [a, b, c]}\ncluster: " + test.cluster + "\n"
-		s, err := scenario.Parse(scenario.Source{Name: "t.yaml", Data: []byte(text)}, paramsOf(t, test.set)...)
+		s, err := scenario.Parse(scenario.Source{Name: "t.yaml", Data: []byte(text)}, parseScenarioParams(t, test.set)...)
 		require.NoError(t, err, test)
 		require.Equal(t, test.want, machinesOf(s.Spec), "%v", test)
-		saved, err := source.Write(s.Document())
+		saved, err := source.MarshalYAMLFile(s.SubstitutedYAML())
 		require.NoError(t, err)
 		again, err := scenario.Parse(scenario.Source{Name: "saved.yaml", Data: saved})
 		require.NoError(t, err, "%s", saved)

@@ -20,14 +20,14 @@ func TestSimulationMatchesRecordedTimelines(t *testing.T) {
 	files, err := filepath.Glob("testdata/truth/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	told, simulated := readMeasured(t), readSimulated(t)
+	told, simulated := readRealMeasurements(t), readSimulatedRanges(t)
 	seeds := uint64(1)
-	if thorough.All() {
+	if thorough.FullSuiteEnabled() {
 		seeds = 3
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			thorough.OneOf(3, t)
+			thorough.RunOneInN(3, t)
 			t.Parallel()
 			for seed := range seeds {
 				result := runWithSeed(t, file, seed)
@@ -51,7 +51,7 @@ func runWithSeed(t *testing.T, file string, seed uint64, set ...scenario.Param) 
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	beside := func(name string) ([]byte, error) { return os.ReadFile(filepath.Join(filepath.Dir(file), name)) }
-	s, err := scenario.Parse(scenario.Source{Name: file, Data: text, Open: beside}, set...)
+	s, err := scenario.Parse(scenario.Source{Name: file, Data: text, ReadFile: beside}, set...)
 	require.NoError(t, err)
 	_, result, err := runner.Execute(s, runner.Options{Seed: &seed})
 	require.NoError(t, err)

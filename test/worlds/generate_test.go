@@ -11,60 +11,60 @@ import (
 	"ksim/sim/api"
 )
 
-// world is a random scenario generated from a seed.
-type world struct {
+// randomScenario is a random scenario generated from a seed.
+type randomScenario struct {
 	*rand.Rand
-	seed                      uint64
-	minor                     int
-	kubeadm, external, addons bool
-	controlPlanes, members    []string
-	workers, balancers        []string
-	cluster                   string
-	manifests                 []string
-	targets                   []string // the workloads, in kubectl's kind/name form
-	steps                     []step
-	disruptionPool            []disruption  // the disruptions that this world draws from
-	undoCommands              []string      // commands that undo the disruptions so far
-	busyFor                   time.Duration // the time until all pauses, reboots and background commands have finished
+	seed                             uint64
+	kubernetesMinor                  int
+	kubeadm, hasExternalEtcd, addons bool
+	controlPlanes, etcdMembers       []string
+	workers, loadBalancers           []string
+	cluster                          string
+	manifests                        []string
+	targetWorkloads                  []string // the workloads, in kubectl's kind/name form
+	steps                            []scenarioStep
+	disruptionPool                   []disruption  // the disruptions that this world draws from
+	undoCommands                     []string      // commands that undo the disruptions so far
+	timeUntilIdle                    time.Duration // the time until all pauses, reboots and background commands have finished
 }
 
-// step is one step of the generated scenario. A disruption runs in the background and may fail; all other steps must
+// scenarioStep is one step of the generated scenario. A disruption runs in the background and may fail; all other steps must
 // succeed.
-type step struct {
-	name, run    string
-	after        time.Duration
-	isDisruption bool
+type scenarioStep struct {
+	name, command string
+	delay         time.Duration
+	isDisruption  bool
 }
 
-// newWorld generates a world: disruptions, in some worlds an administrative procedure, and then more disruptions.
-func newWorld(seed uint64) *world {
-	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), seed: seed}
+// newRandomScenario generates a world: disruptions, in some worlds an administrative procedure, and then more disruptions.
+func newRandomScenario(seed uint64) *randomScenario {
+	w := &randomScenario{Rand: rand.New(rand.NewPCG(seed, 0)), seed: seed}
 	w.chooseCluster()
 	w.addRequiredStep("the administrator gets ready", shellHelpers)
 	for _, t := range allDisruptions { // a small subset makes the chosen kinds of disruption interact more often
-		if w.oneIn(4) {
+		if w.chanceOneIn(4) {
 			w.disruptionPool = append(w.disruptionPool, t)
 		}
 	}
 	w.chooseWorkloads()
 	w.disruptionPool = slices.DeleteFunc(w.disruptionPool, func(t disruption) bool {
-		return !strings.Contains(strings.Join(w.manifests, ""), t.needs)
+		return !strings.Contains(strings.Join(w.manifests, ""), t.requiredManifestText)
 	})
 	switch n := w.IntN(20); {
-	case n < 3 && w.kubeadm && w.minor >= 15 && w.minor < api.NewestMinor:
-		w.upgrade()
+	case n < 3 && w.kubeadm && w.kubernetesMinor >= 15 && w.kubernetesMinor < api.NewestMinor:
+		w.addUpgradeSteps()
 	case n >= 3 && n < 6:
-		w.restore()
+		w.addEtcdRestoreSteps()
 	case n == 6:
 		w.replaceWorker()
-	case n == 7 && len(w.members) >= 3 && w.etcdIsAService():
-		w.replaceMember()
+	case n == 7 && len(w.etcdMembers) >= 3 && w.etcdRunsUnderSystemd():
+		w.replaceEtcdMember()
 	default:
 		w.addDisruptions(1+w.IntN(3), false)
 	}
 	w.addDisruptions(1+w.IntN(5), false)
-	w.heal()
-	w.addRequiredStep("a new application is reached from every worker", w.expand(newApplicationScript))
+	w.addHealStep()
+	w.addRequiredStep("a new application is reached from every worker", w.expandPlaceholders(newApplicationScript))
 	w.addRequiredStep("no acknowledged write is lost", "retry kubectl get configmaps -o name > found\n"+
 		"for name in $(cat acknowledged); do grep -qx $name found || echo $name is lost; done | { ! grep .; }")
 	w.addRequiredStep("nothing is left to do", "true")
@@ -83,48 +83,48 @@ retry ensure service expose deployment last --port=80
 address=$(retry kubectl get service last -o jsonpath={.spec.clusterIP})
 for node in WORKERS; do retry ssh $node curl -sS -o /dev/null -m 2 $address; done`
 
-func (w *world) oneIn(n int) bool { return w.IntN(n) == 0 }
+func (w *randomScenario) chanceOneIn(n int) bool { return w.IntN(n) == 0 }
 
-func pick[T any](w *world, from ...T) T { return from[w.IntN(len(from))] }
+func pickRandom[T any](w *randomScenario, from ...T) T { return from[w.IntN(len(from))] }
 
-// sometimes returns text with probability 1/n, and "" otherwise.
-func (w *world) sometimes(n int, text string) string {
-	if w.oneIn(n) {
+// textWithChance returns text with probability 1/n, and "" otherwise.
+func (w *randomScenario) textWithChance(n int, text string) string {
+	if w.chanceOneIn(n) {
 		return text
 	}
 	return ""
 }
 
-// byRelease returns text if the world's minor release is at least minor, and before otherwise.
-func (w *world) byRelease(minor int, text, before string) string {
-	if w.minor >= minor {
+// textForRelease returns text if the world's minor release is at least minor, and before otherwise.
+func (w *randomScenario) textForRelease(minor int, text, before string) string {
+	if w.kubernetesMinor >= minor {
 		return text
 	}
 	return before
 }
 
-func numbered(role string, n int) (names []string) {
+func numberedMachineNames(role string, n int) (names []string) {
 	for i := range n {
 		names = append(names, role+"-"+strconv.Itoa(i+1))
 	}
 	return names
 }
 
-func (w *world) chooseCluster() {
-	oldest := pick(w, api.OldestMinor, api.NewestMinor-7) // favor recent releases
-	w.minor = oldest + w.IntN(api.NewestMinor-oldest+1)
-	w.kubeadm, w.external = !w.oneIn(4), w.oneIn(5)
-	w.addons = w.kubeadm && w.oneIn(4)
-	w.controlPlanes = numbered("cp", pick(w, 1, 1, 1, 1, 2, 3, 3, 3))
-	w.workers, w.members = numbered("worker", pick(w, 1, 2, 2, 3, 3, 4)), w.controlPlanes
-	w.cluster = fmt.Sprintf("kubernetes: v1.%d, controlPlanes: %d, workers: %d, addons: %t", w.minor,
+func (w *randomScenario) chooseCluster() {
+	oldest := pickRandom(w, api.OldestMinor, api.NewestMinor-7) // favor recent releases
+	w.kubernetesMinor = oldest + w.IntN(api.NewestMinor-oldest+1)
+	w.kubeadm, w.hasExternalEtcd = !w.chanceOneIn(4), w.chanceOneIn(5)
+	w.addons = w.kubeadm && w.chanceOneIn(4)
+	w.controlPlanes = numberedMachineNames("cp", pickRandom(w, 1, 1, 1, 1, 2, 3, 3, 3))
+	w.workers, w.etcdMembers = numberedMachineNames("worker", pickRandom(w, 1, 2, 2, 3, 3, 4)), w.controlPlanes
+	w.cluster = fmt.Sprintf("kubernetes: v1.%d, controlPlanes: %d, workers: %d, addons: %t", w.kubernetesMinor,
 		len(w.controlPlanes), len(w.workers), w.addons)
 	if !w.kubeadm {
 		w.cluster += ", install: systemd"
 	}
-	if w.external {
-		w.members = numbered("etcd", pick(w, 1, 3, 3, 3, 3, 5))
-		w.cluster += fmt.Sprintf(", topology: external, etcd: %d", len(w.members))
+	if w.hasExternalEtcd {
+		w.etcdMembers = numberedMachineNames("etcd", pickRandom(w, 1, 3, 3, 3, 3, 5))
+		w.cluster += fmt.Sprintf(", topology: external, etcd: %d", len(w.etcdMembers))
 	}
 	// Some load balancer kinds need no machine of their own. Not all of them close idle connections, which old clients
 	// rely on; see below.
@@ -134,64 +134,64 @@ func (w *world) chooseCluster() {
 	if w.kubeadm {
 		others = append(others, "kube-vip", "kube-vip, balance: true")
 	}
-	if len(w.controlPlanes) > 1 && w.minor >= 20 && w.seed%3 == 0 {
+	if len(w.controlPlanes) > 1 && w.kubernetesMinor >= 20 && w.seed%3 == 0 {
 		w.cluster += ", loadBalancer: {kind: " + others[w.seed/3%uint64(len(others))] + "}"
 	} else if len(w.controlPlanes) > 1 {
-		w.balancers = numbered("lb", pick(w, 1, 1, 1, 2))
+		w.loadBalancers = numberedMachineNames("lb", pickRandom(w, 1, 1, 1, 2))
 		// Before v1.20, clients send no pings, so only the load balancer's timeout ends a watch whose server has lost power
 		// (kubernetes/kubernetes#87615).
-		w.cluster += fmt.Sprintf(", loadBalancer: {count: %d%s}", len(w.balancers), w.byRelease(20, "", ", timeout: 2m"))
+		w.cluster += fmt.Sprintf(", loadBalancer: {count: %d%s}", len(w.loadBalancers), w.textForRelease(20, "", ", timeout: 2m"))
 	}
-	w.cluster += w.sometimes(3, ", zones: [a, b]")
+	w.cluster += w.textWithChance(3, ", zones: [a, b]")
 }
 
-func (w *world) etcdIsAService() bool { return w.external || !w.kubeadm }
+func (w *randomScenario) etcdRunsUnderSystemd() bool { return w.hasExternalEtcd || !w.kubeadm }
 
 // nodes returns the machines that run a kubelet.
-func (w *world) nodes() []string {
+func (w *randomScenario) nodes() []string {
 	if w.kubeadm {
 		return slices.Concat(w.controlPlanes, w.workers)
 	}
 	return w.workers
 }
 
-func (w *world) machines() []string {
-	if w.external {
-		return slices.Concat(w.controlPlanes, w.members, w.workers, w.balancers)
+func (w *randomScenario) machines() []string {
+	if w.hasExternalEtcd {
+		return slices.Concat(w.controlPlanes, w.etcdMembers, w.workers, w.loadBalancers)
 	}
-	return slices.Concat(w.controlPlanes, w.workers, w.balancers)
+	return slices.Concat(w.controlPlanes, w.workers, w.loadBalancers)
 }
 
-// expand replaces the uppercase placeholders in text with random values. Each placeholder gets the same value
+// expandPlaceholders replaces the uppercase placeholders in text with random values. Each placeholder gets the same value
 // throughout the text.
-func (w *world) expand(text string) string {
+func (w *randomScenario) expandPlaceholders(text string) string {
 	machines := w.machines()
 	w.Shuffle(len(machines), func(i, j int) { machines[i], machines[j] = machines[j], machines[i] })
 	cut := 1 + w.IntN(len(machines)-1)
-	component := pick(w, "etcd@"+pick(w, w.members...), "kube-apiserver@"+pick(w, w.controlPlanes...),
+	component := pickRandom(w, "etcd@"+pickRandom(w, w.etcdMembers...), "kube-apiserver@"+pickRandom(w, w.controlPlanes...),
 		"kube-controller-manager@holder/kube-controller-manager", "kube-scheduler@holder/kube-scheduler",
-		"kubelet@"+pick(w, w.nodes()...), "containerd@"+pick(w, w.nodes()...), "kube-proxy@"+pick(w, w.workers...))
+		"kubelet@"+pickRandom(w, w.nodes()...), "containerd@"+pickRandom(w, w.nodes()...), "kube-proxy@"+pickRandom(w, w.workers...))
 	return strings.NewReplacer(
-		"WORKERS", strings.Join(w.workers, " "), "WORKER", pick(w, w.workers...),
-		"NODES", strings.Join(w.nodes(), " "), "NODE", pick(w, w.nodes()...),
-		"MEMBERS", strings.Join(w.members, " "), "MEMBER", pick(w, w.members...),
-		"MASTERS", strings.Join(w.controlPlanes, " "), "MASTER", pick(w, w.controlPlanes...),
+		"WORKERS", strings.Join(w.workers, " "), "WORKER", pickRandom(w, w.workers...),
+		"NODES", strings.Join(w.nodes(), " "), "NODE", pickRandom(w, w.nodes()...),
+		"MEMBERS", strings.Join(w.etcdMembers, " "), "MEMBER", pickRandom(w, w.etcdMembers...),
+		"MASTERS", strings.Join(w.controlPlanes, " "), "MASTER", pickRandom(w, w.controlPlanes...),
 		"MACHINES", strings.Join(w.machines(), " "), "MACHINE", machines[0], "OTHER", machines[1],
 		"SOME", strings.Join(machines[:cut], ","), "THE_REST", strings.Join(machines[cut:], ","),
-		"PROCESS", component, "WORKLOAD", pick(w, w.targets...), "NUMBER", strconv.Itoa(w.IntN(5)),
-		"UNIQUE", strconv.Itoa(len(w.steps)), "A_WHILE", pick(w, "3s", "20s", longestPause.String()),
+		"PROCESS", component, "WORKLOAD", pickRandom(w, w.targetWorkloads...), "NUMBER", strconv.Itoa(w.IntN(5)),
+		"UNIQUE", strconv.Itoa(len(w.steps)), "A_WHILE", pickRandom(w, "3s", "20s", maxProcessPause.String()),
 		"A_POD", `$(kubectl get pods -o name | awk '{p[NR]=$0} END {print p[`+strconv.Itoa(w.IntN(100))+`%NR+1]}')`,
-		"FOREGROUND", w.byRelease(20, "--cascade=foreground", ""), "ORPHAN", w.byRelease(20, "--cascade=orphan", "--cascade=false"),
+		"FOREGROUND", w.textForRelease(20, "--cascade=foreground", ""), "ORPHAN", w.textForRelease(20, "--cascade=orphan", "--cascade=false"),
 	).Replace(text)
 }
 
 // addRequiredStep adds a step that must succeed.
-func (w *world) addRequiredStep(name, run string) {
-	w.steps = append(w.steps, step{name: name, run: run})
+func (w *randomScenario) addRequiredStep(name, run string) {
+	w.steps = append(w.steps, scenarioStep{name: name, command: run})
 }
 
 // String renders the world as a scenario file.
-func (w *world) String() string {
+func (w *randomScenario) String() string {
 	var b strings.Builder
 	indented := func(text, by string) string { return by + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n"+by) }
 	fmt.Fprintf(&b, "ksim: 1\nname: world-%d\nseed: %d\ncluster: {%s}\nmanifests:\n", w.seed, w.seed, w.cluster)
@@ -200,11 +200,11 @@ func (w *world) String() string {
 	}
 	b.WriteString("steps:\n")
 	for i, s := range w.steps {
-		fmt.Fprintf(&b, "  - name: %s (%d)\n    after: %s\n", s.name, i+1, s.after)
+		fmt.Fprintf(&b, "  - name: %s (%d)\n    after: %s\n", s.name, i+1, s.delay)
 		if s.isDisruption {
-			fmt.Fprintf(&b, "    background: true\n    exit: any\n    interrupt: %s\n", longestCommand)
+			fmt.Fprintf(&b, "    background: true\n    exit: any\n    interrupt: %s\n", commandTimeout)
 		}
-		fmt.Fprintf(&b, "    run: |\n%s\n", indented(s.run, "      "))
+		fmt.Fprintf(&b, "    run: |\n%s\n", indented(s.command, "      "))
 	}
 	return b.String()
 }

@@ -16,15 +16,15 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// invariants checks Kubernetes' safety guarantees after every event. The cluster itself also checks that etcd has at
+// invariantChecker checks Kubernetes' safety guarantees after every event. The cluster itself also checks that etcd has at
 // most one leader per term. Controller managers and schedulers have no such guarantee (client-go tools/leaderelection
 // has no fencing), so they need a single leader only at the end.
-type invariants struct {
-	run         *runner.ScenarioRun
-	world       truth.World
-	lastChanges truth.Changes
-	positions   [len(checkedResources)]uint64
-	boundNodes  map[types.UID]string // the node of every pod that was ever bound
+type invariantChecker struct {
+	run                *runner.ScenarioRun
+	groundTruth        truth.ActualClusterState
+	lastChanges        truth.ChangeCounters
+	changeLogPositions [len(checkedResources)]uint64
+	nodeByPodUID       map[types.UID]string // the node of every pod that was ever bound
 
 	// Past actions that void some of the guarantees.
 	etcdRestored    bool // etcd was restored from a snapshot and lost all later writes
@@ -38,12 +38,12 @@ const maxObjects = 300
 var checkedResources = [...]*api.Resource{api.Pods, api.Deployments, api.ReplicaSets, api.StatefulSets, api.DaemonSets,
 	api.Jobs, api.PersistentVolumeClaims, api.VolumeAttachments}
 
-func newInvariants(r *runner.ScenarioRun) *invariants {
-	return &invariants{run: r, world: r.Cluster.World(), boundNodes: map[types.UID]string{}}
+func newInvariantChecker(r *runner.ScenarioRun) *invariantChecker {
+	return &invariantChecker{run: r, groundTruth: r.Cluster.World(), nodeByPodUID: map[types.UID]string{}}
 }
 
-// relaxFor records which guarantees a step's command voids.
-func (v *invariants) relaxFor(command string) {
+// relaxForCommand records which guarantees a step's command voids.
+func (v *invariantChecker) relaxForCommand(command string) {
 	has := func(text string) bool { return strings.Contains(command, text) }
 	v.etcdRestored = v.etcdRestored || has("snapshot restore")
 	v.podForceDeleted = v.podForceDeleted || v.etcdRestored || has("--grace-period=0") || has("delete node") || has("out-of-service=")
@@ -52,66 +52,66 @@ func (v *invariants) relaxFor(command string) {
 	v.podForceDeleted = v.podForceDeleted || has("full-disk") && !releaseOf(v.run).TerminalAfterContainersStop
 }
 
-func (v *invariants) check() error {
-	now := v.world.Changes()
+func (v *invariantChecker) check() error {
+	now := v.groundTruth.ChangeCounters()
 	if now.Total == v.lastChanges.Total {
 		return nil
 	}
 	before := v.lastChanges
 	v.lastChanges = *now
-	changed := func(input truth.Input) bool { return now.ByInput[input] != before.ByInput[input] }
+	changed := func(input truth.StateCategory) bool { return now.ByCategory[input] != before.ByCategory[input] }
 	for i, res := range checkedResources {
-		if changed(truth.InputOf(res.Plural)) {
-			if err := v.checkChanges(res, &v.positions[i]); err != nil {
+		if changed(truth.CategoryOfResource(res.Plural)) {
+			if err := v.checkChanges(res, &v.changeLogPositions[i]); err != nil {
 				return err
 			}
 		}
 	}
-	if changed(truth.EtcdLeader) && !v.etcdRestored {
-		if n := v.world.Etcd().LostWrites; n > 0 {
+	if changed(truth.CategoryEtcdLeader) && !v.etcdRestored {
+		if n := v.groundTruth.Etcd().LostWrites; n > 0 {
 			return fmt.Errorf("etcd has forgotten confirmed writes: %d", n)
 		}
 	}
-	if changed(truth.Machines) {
+	if changed(truth.CategoryMachines) {
 		return v.checkContainers()
 	}
 	return nil
 }
 
 // checkChanges checks the changes to a resource's objects since the given position.
-func (v *invariants) checkChanges(res *api.Resource, position *uint64) error {
-	changes, now, known := v.world.Since(res, *position)
+func (v *invariantChecker) checkChanges(res *api.Resource, position *uint64) error {
+	changes, now, known := v.groundTruth.ObjectChangesSince(res, *position)
 	*position = now
 	if !known {
-		for _, o := range v.world.Objects(res) {
-			changes = append(changes, truth.Change{New: o})
+		for _, o := range v.groundTruth.Objects(res) {
+			changes = append(changes, truth.ObjectChange{New: o})
 		}
 	}
-	n := len(v.world.Objects(res))
+	n := len(v.groundTruth.Objects(res))
 	if n > maxObjects && res == api.Pods {
 		// Terminated pods legitimately accumulate while the scheduler does not know that a kubelet rejects them. They are
 		// garbage collected only above --terminated-pod-gc-threshold.
-		n = len(slices.DeleteFunc(listObjects[*corev1.Pod](v.world, res), isPodTerminal))
+		n = len(slices.DeleteFunc(listObjects[*corev1.Pod](v.groundTruth, res), isPodTerminal))
 	}
 	if n > maxObjects {
 		return fmt.Errorf("objects pile up: %d %s", n, res.Plural)
 	}
 	for _, c := range changes {
 		if pod, ok := c.New.(*corev1.Pod); ok && pod.Spec.NodeName != "" {
-			if was := v.boundNodes[pod.UID]; was != "" && was != pod.Spec.NodeName && !v.etcdRestored {
+			if was := v.nodeByPodUID[pod.UID]; was != "" && was != pod.Spec.NodeName && !v.etcdRestored {
 				return fmt.Errorf("a pod has changed its node: %s from %s to %s", pod.Name, was, pod.Spec.NodeName)
 			}
-			v.boundNodes[pod.UID] = pod.Spec.NodeName
+			v.nodeByPodUID[pod.UID] = pod.Spec.NodeName
 		}
 		if c.Old != nil && c.New != nil && c.Old.GetUID() == c.New.GetUID() {
 			if wrong := invalidTransition(c.Old, c.New); wrong != "" {
-				return fmt.Errorf("%s: %s", wrong, api.EventName(c.New))
+				return fmt.Errorf("%s: %s", wrong, api.TraceObjectName(c.New))
 			}
 		}
 	}
 	if res == api.VolumeAttachments && len(changes) > 0 {
 		at := map[string]string{}
-		for _, a := range listObjects[*storagev1.VolumeAttachment](v.world, res) {
+		for _, a := range listObjects[*storagev1.VolumeAttachment](v.groundTruth, res) {
 			volume := *a.Spec.Source.PersistentVolumeName
 			if other := at[volume]; other != "" {
 				return fmt.Errorf("a ReadWriteOnce volume is at two nodes: %s at %s and %s", volume, other, a.Spec.NodeName)
@@ -148,14 +148,14 @@ func invalidTransition(was, is api.Object) string {
 }
 
 // checkContainers checks that containers run only where their pods are bound, and that no pod name runs twice.
-func (v *invariants) checkContainers() error {
+func (v *invariantChecker) checkContainers() error {
 	type identity struct{ namespace, pod string }
 	places := map[identity]string{}
 	for machine, c := range runningContainers(v.run) {
 		if c.Namespace == "kube-system" {
 			continue
 		}
-		if node := v.boundNodes[c.PodUID]; node != machine && !v.etcdRestored {
+		if node := v.nodeByPodUID[c.PodUID]; node != machine && !v.etcdRestored {
 			return fmt.Errorf("a container runs where its pod was not bound: %s on %s, bound to %q", c.Pod, machine, node)
 		}
 		if c.Name != "main" || v.podForceDeleted {
@@ -177,8 +177,8 @@ func runningContainers(r *runner.ScenarioRun) func(func(machine string, c *conta
 			if runtime == nil || !m.Up {
 				continue
 			}
-			for _, c := range runtime.All() {
-				if c.State == containerd.Running && !yield(m.Name, c) {
+			for _, c := range runtime.AllContainers() {
+				if c.State == containerd.ContainerRunning && !yield(m.Name, c) {
 					return
 				}
 			}

@@ -26,12 +26,12 @@ import (
 
 var leaderElectedComponents = [...]string{"kube-controller-manager", "kube-scheduler"}
 
-// checkSettled returns an error for the first way in which a fault-free cluster has not converged yet, or nil if it
+// checkClusterConverged returns an error for the first way in which a fault-free cluster has not converged yet, or nil if it
 // has.
-func checkSettled(r *runner.ScenarioRun) error {
-	s := &clusterState{World: r.Cluster.World(), run: r}
+func checkClusterConverged(r *runner.ScenarioRun) error {
+	s := &clusterState{ActualClusterState: r.Cluster.World(), run: r}
 	s.pods = slices.DeleteFunc(listObjects[*corev1.Pod](s, api.Pods), isPodTerminal)
-	for _, check := range []func() error{s.checkControlPlane, s.checkNodes, s.checkGarbage, s.checkContainers, s.checkReplicas, s.checkDaemonSets, s.checkJobs,
+	for _, check := range []func() error{s.checkControlPlane, s.checkNodes, s.checkGarbageCollected, s.checkContainers, s.checkReplicas, s.checkDaemonSets, s.checkJobs,
 		s.checkServices, s.checkPodCounts, s.checkVolumes} {
 		if err := check(); err != nil {
 			return err
@@ -42,14 +42,14 @@ func checkSettled(r *runner.ScenarioRun) error {
 
 // clusterState is a view of a cluster at one moment.
 type clusterState struct {
-	truth.World
+	truth.ActualClusterState
 	run   *runner.ScenarioRun
 	pods  []*corev1.Pod // the pods that are not in a terminal phase
 	store *mvcc.Store   // the store of one etcd member
 }
 
 // listObjects returns all objects of a resource.
-func listObjects[T api.Object](w truth.World, res *api.Resource) (objects []T) {
+func listObjects[T api.Object](w truth.ActualClusterState, res *api.Resource) (objects []T) {
 	for _, o := range w.Objects(res) {
 		objects = append(objects, o.(T))
 	}
@@ -93,14 +93,14 @@ func (s *clusterState) checkControlPlane() error {
 			return fmt.Errorf("a member of etcd does not work: %s", m.Name)
 		}
 		for _, p := range s.run.Cluster.Machine(m.Machine).Processes() {
-			if server, ok := p.View().(*raft.Server); ok {
+			if server, ok := p.PublishedView().(*raft.Server); ok {
 				stores = append(stores, server.Store())
 			}
 		}
 	}
 	s.store = stores[0]
 	for _, other := range stores[1:] {
-		if other.Revision() != s.store.Revision() || !slices.Equal(revisions(other), revisions(s.store)) {
+		if other.Revision() != s.store.Revision() || !slices.Equal(keyModRevisions(other), keyModRevisions(s.store)) {
 			return fmt.Errorf("members of etcd differ: revisions %d and %d", other.Revision(), s.store.Revision())
 		}
 	}
@@ -110,15 +110,15 @@ func (s *clusterState) checkControlPlane() error {
 		}
 	}
 	for _, component := range leaderElectedComponents {
-		if leaders := s.Leaders(component); !slices.Equal(leaders, []string{s.Holder(component)}) {
+		if leaders := s.ActingLeaders(component); !slices.Equal(leaders, []string{s.LeaseHolder(component)}) {
 			return fmt.Errorf("a lock has no single leader: %s, %v", component, leaders)
 		}
 	}
 	return nil
 }
 
-// revisions returns the modification revision of each key in a store.
-func revisions(store *mvcc.Store) (list []int64) {
+// keyModRevisions returns the modification revision of each key in a store.
+func keyModRevisions(store *mvcc.Store) (list []int64) {
 	store.Each("/", func(kv *mvcc.KeyValue) bool {
 		list = append(list, kv.ModRevision)
 		return true
@@ -152,8 +152,8 @@ func (s *clusterState) checkNodes() error {
 	return nil
 }
 
-// checkGarbage requires that every deletion has completed and that no object outlives its owner.
-func (s *clusterState) checkGarbage() error {
+// checkGarbageCollected requires that every deletion has completed and that no object outlives its owner.
+func (s *clusterState) checkGarbageCollected() error {
 	var objects []api.Object
 	exists := map[types.UID]bool{}
 	for _, res := range api.Resources() {
@@ -170,11 +170,11 @@ func (s *clusterState) checkGarbage() error {
 	served := s.store.Get([]byte("/registry/apiextensions.k8s.io/customresourcedefinitions/shops.example.com")) != nil
 	for _, o := range objects {
 		if o.GetDeletionTimestamp() != nil {
-			return fmt.Errorf("a deletion does not end: %s, finalizers %v", api.EventName(o), o.GetFinalizers())
+			return fmt.Errorf("a deletion does not end: %s, finalizers %v", api.TraceObjectName(o), o.GetFinalizers())
 		}
 		for _, owner := range o.GetOwnerReferences() {
 			if owner.Kind == "Shop" && served && shop == nil || owner.Kind != "Shop" && !exists[owner.UID] {
-				return fmt.Errorf("an object outlives its owner: %s", api.EventName(o))
+				return fmt.Errorf("an object outlives its owner: %s", api.TraceObjectName(o))
 			}
 		}
 	}
@@ -195,7 +195,7 @@ func (s *clusterState) checkContainers() error {
 		runs[place{machine, c.Pod, c.Name}] = c
 	}
 	addresses := map[string]string{}
-	for _, pod := range slices.DeleteFunc(slices.Clone(s.pods), s.isStranded) {
+	for _, pod := range slices.DeleteFunc(slices.Clone(s.pods), s.lostSandboxBeforeStart) {
 		if !slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 		}) {
@@ -203,7 +203,7 @@ func (s *clusterState) checkContainers() error {
 		}
 		for _, status := range pod.Status.ContainerStatuses {
 			at := place{pod.Spec.NodeName, pod.Name, status.Name}
-			if c := runs[at]; c == nil || c.StatusID != status.ContainerID {
+			if c := runs[at]; c == nil || c.PodStatusID != status.ContainerID {
 				return fmt.Errorf("a status names a container that does not run: %v", at)
 			}
 			delete(runs, at)
@@ -221,21 +221,21 @@ func (s *clusterState) checkContainers() error {
 	return nil
 }
 
-// isStranded reports whether a pod with restartPolicy Never lost its sandbox between the creation and the start of a
+// lostSandboxBeforeStart reports whether a pod with restartPolicy Never lost its sandbox between the creation and the start of a
 // container. Such a pod also stays Pending forever in a real cluster (kubernetes/kubernetes#118321).
-func (s *clusterState) isStranded(pod *corev1.Pod) bool {
+func (s *clusterState) lostSandboxBeforeStart(pod *corev1.Pod) bool {
 	runtime := s.run.Cluster.Containerd(pod.Spec.NodeName)
 	if runtime == nil || pod.Spec.RestartPolicy != corev1.RestartPolicyNever {
 		return false
 	}
-	c := runtime.Find(pod.Namespace, pod.Name, "main")
-	return c != nil && c.State == containerd.Created && !slices.ContainsFunc(runtime.Sandboxes(),
+	c := runtime.FindContainer(pod.Namespace, pod.Name, "main")
+	return c != nil && c.State == containerd.ContainerCreated && !slices.ContainsFunc(runtime.Sandboxes(),
 		func(b *containerd.Sandbox) bool { return b.ID == c.SandboxID && b.Ready })
 }
 
-// checkCountsAgree requires that the controller has observed the object's current generation and that all the numbers
+// checkStatusCountsEqual requires that the controller has observed the object's current generation and that all the numbers
 // are equal.
-func checkCountsAgree(o api.Object, observed int64, numbers ...int32) error {
+func checkStatusCountsEqual(o api.Object, observed int64, numbers ...int32) error {
 	if observed != o.GetGeneration() || slices.Min(numbers) != slices.Max(numbers) {
 		return fmt.Errorf("a %s is not as it should be: %s has generation %d, observed %d, numbers %v",
 			api.ResourceOf(o).GVK.Kind, o.GetName(), o.GetGeneration(), observed, numbers)
@@ -243,7 +243,7 @@ func checkCountsAgree(o api.Object, observed int64, numbers ...int32) error {
 	return nil
 }
 
-func count[T any](list []T) int32 { return int32(len(list)) }
+func lenInt32[T any](list []T) int32 { return int32(len(list)) }
 
 func firstError(errs []error) error {
 	for _, err := range errs {
@@ -258,28 +258,28 @@ func firstError(errs []error) error {
 func (s *clusterState) checkReplicas() error {
 	var errs []error
 	for _, o := range listObjects[*appsv1.ReplicaSet](s, api.ReplicaSets) {
-		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.podsOwnedBy(o)), o.Status.Replicas,
+		errs = append(errs, checkStatusCountsEqual(o, o.Status.ObservedGeneration, *o.Spec.Replicas, lenInt32(s.podsOwnedBy(o)), o.Status.Replicas,
 			o.Status.AvailableReplicas))
 	}
 	for _, o := range listObjects[*corev1.ReplicationController](s, api.ReplicationControllers) {
-		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.podsOwnedBy(o)), o.Status.Replicas,
+		errs = append(errs, checkStatusCountsEqual(o, o.Status.ObservedGeneration, *o.Spec.Replicas, lenInt32(s.podsOwnedBy(o)), o.Status.Replicas,
 			o.Status.AvailableReplicas))
 	}
 	for _, o := range listObjects[*appsv1.Deployment](s, api.Deployments) {
-		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, *o.Spec.Replicas,
-			count(s.selectPods(o.Namespace, o.Spec.Selector.MatchLabels)),
-			countUpToDate(s.selectPods(o.Namespace, o.Spec.Selector.MatchLabels), &o.Spec.Template), o.Status.Replicas,
+		errs = append(errs, checkStatusCountsEqual(o, o.Status.ObservedGeneration, *o.Spec.Replicas,
+			lenInt32(s.selectPods(o.Namespace, o.Spec.Selector.MatchLabels)),
+			countUpToDatePods(s.selectPods(o.Namespace, o.Spec.Selector.MatchLabels), &o.Spec.Template), o.Status.Replicas,
 			o.Status.UpdatedReplicas, o.Status.AvailableReplicas))
 	}
 	for _, o := range listObjects[*appsv1.StatefulSet](s, api.StatefulSets) {
-		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.podsOwnedBy(o)),
-			countUpToDate(s.podsOwnedBy(o), &o.Spec.Template), o.Status.Replicas, o.Status.ReadyReplicas))
+		errs = append(errs, checkStatusCountsEqual(o, o.Status.ObservedGeneration, *o.Spec.Replicas, lenInt32(s.podsOwnedBy(o)),
+			countUpToDatePods(s.podsOwnedBy(o), &o.Spec.Template), o.Status.Replicas, o.Status.ReadyReplicas))
 	}
 	return firstError(errs)
 }
 
-// countUpToDate counts the pods whose image and environment variables match a template.
-func countUpToDate(pods []*corev1.Pod, template *corev1.PodTemplateSpec) (n int32) {
+// countUpToDatePods counts the pods whose image and environment variables match a template.
+func countUpToDatePods(pods []*corev1.Pod, template *corev1.PodTemplateSpec) (n int32) {
 	for _, pod := range pods {
 		has, wanted := &pod.Spec.Containers[0], &template.Spec.Containers[0]
 		if has.Image == wanted.Image && slices.EqualFunc(has.Env, wanted.Env, func(a, b corev1.EnvVar) bool {
@@ -306,27 +306,27 @@ func (s *clusterState) checkDaemonSets() error {
 			here := slices.DeleteFunc(s.podsOwnedBy(o), func(pod *corev1.Pod) bool { return pod.Spec.NodeName != node.Name })
 			pods = append(pods, here...)
 			nodes = nodes + 1
-			served = served + min(count(here), 1)
+			served = served + min(lenInt32(here), 1)
 		}
 		// If a node changes while it has a pod of a deleted DaemonSet with the same name, the controller considers it
 		// covered (daemon_controller.go syncNodeUpdate compares names).
 		if releaseOf(s.run).DaemonSetNodeQueue && strings.Contains(s.run.Scenario.Text, o.Name+" -o yaml | kubectl replace") {
 			nodes = served
 		}
-		numbers := []int32{nodes, served, count(pods), countUpToDate(pods, &o.Spec.Template)}
+		numbers := []int32{nodes, served, lenInt32(pods), countUpToDatePods(pods, &o.Spec.Template)}
 		// The controller does not update its counts when a deleted node returns with its pod (daemon_controller.go
 		// syncNodeUpdate).
 		if !strings.Contains(s.run.Scenario.Text, "delete node") {
 			numbers = append(numbers, o.Status.DesiredNumberScheduled, o.Status.UpdatedNumberScheduled, o.Status.NumberAvailable)
 		}
-		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, numbers...))
+		errs = append(errs, checkStatusCountsEqual(o, o.Status.ObservedGeneration, numbers...))
 	}
 	return firstError(errs)
 }
 
 // checkJobs requires that every Job has finished and that every CronJob keeps its schedule of one Job per minute.
 func (s *clusterState) checkJobs() error {
-	if slices.ContainsFunc(s.pods, s.isStranded) {
+	if slices.ContainsFunc(s.pods, s.lostSandboxBeforeStart) {
 		return nil
 	}
 	for _, job := range listObjects[*batchv1.Job](s, api.Jobs) {
@@ -394,12 +394,12 @@ func (s *clusterState) checkPodCounts() error {
 		pods := s.selectPods(o.Namespace, o.Spec.Selector.MatchLabels)
 		// A PDB's status cannot be computed while one of its pods has no controller.
 		if !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return len(pod.OwnerReferences) == 0 }) {
-			errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, count(pods), o.Status.CurrentHealthy),
-				checkCountsAgree(o, o.Status.ObservedGeneration, 0, int32(len(o.Status.DisruptedPods))))
+			errs = append(errs, checkStatusCountsEqual(o, o.Status.ObservedGeneration, lenInt32(pods), o.Status.CurrentHealthy),
+				checkStatusCountsEqual(o, o.Status.ObservedGeneration, 0, int32(len(o.Status.DisruptedPods))))
 		}
 	}
 	for _, o := range listObjects[*corev1.ResourceQuota](s, api.ResourceQuotas) {
-		errs = append(errs, checkCountsAgree(o, o.Generation, count(s.selectPods(o.Namespace, nil)), int32(o.Status.Used.Pods().Value())))
+		errs = append(errs, checkStatusCountsEqual(o, o.Generation, lenInt32(s.selectPods(o.Namespace, nil)), int32(o.Status.Used.Pods().Value())))
 	}
 	return firstError(errs)
 }

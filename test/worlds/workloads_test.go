@@ -9,27 +9,27 @@ import (
 
 // chooseWorkloads adds a Deployment, and each other kind of workload at random. They all fit on one worker, so that
 // every pod can eventually run.
-func (w *world) chooseWorkloads() {
-	w.addWorkload("deployment", "web", w.controller("Deployment", "web", pick(w, "", "strategy: {type: Recreate}",
+func (w *randomScenario) chooseWorkloads() {
+	w.addWorkload("deployment", "web", w.workloadYAML("Deployment", "web", pickRandom(w, "", "strategy: {type: Recreate}",
 		"strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}", "minReadySeconds: 5")))
-	for _, add := range []func(){w.replicaSet, w.replicationController, w.statefulSet, w.statefulSet, w.daemonSet, w.job,
-		w.cronJob, w.barePod, w.quota, w.customResource} {
-		if w.oneIn(3) {
+	for _, add := range []func(){w.addReplicaSet, w.addReplicationController, w.addStatefulSet, w.addStatefulSet, w.addDaemonSet, w.addJob,
+		w.addCronJob, w.addBarePod, w.addResourceQuota, w.addCustomResource} {
+		if w.chanceOneIn(3) {
 			add()
 		}
 	}
 }
 
 // addWorkload adds a workload and, at random, a Service and a PodDisruptionBudget for its pods.
-func (w *world) addWorkload(kind, name, manifest string) {
-	w.targets, w.manifests = append(w.targets, kind+"/"+name), append(w.manifests, manifest)
-	if w.oneIn(2) {
+func (w *randomScenario) addWorkload(kind, name, manifest string) {
+	w.targetWorkloads, w.manifests = append(w.targetWorkloads, kind+"/"+name), append(w.manifests, manifest)
+	if w.chanceOneIn(2) {
 		w.manifests = append(w.manifests, objectYAML("v1", "Service", name, "selector: {app: "+name+"}", "ports: [{port: 80}]",
-			pick(w, "", "clusterIP: None", "type: NodePort")))
+			pickRandom(w, "", "clusterIP: None", "type: NodePort")))
 	}
-	if kind != "daemonset" && w.oneIn(3) {
-		w.manifests = append(w.manifests, objectYAML(w.byRelease(21, "policy/v1", "policy/v1beta1"), "PodDisruptionBudget", name,
-			"selector: {matchLabels: {app: "+name+"}}", pick(w, "minAvailable: 1", "maxUnavailable: 1", "minAvailable: 50%")))
+	if kind != "daemonset" && w.chanceOneIn(3) {
+		w.manifests = append(w.manifests, objectYAML(w.textForRelease(21, "policy/v1", "policy/v1beta1"), "PodDisruptionBudget", name,
+			"selector: {matchLabels: {app: "+name+"}}", pickRandom(w, "minAvailable: 1", "maxUnavailable: 1", "minAvailable: 50%")))
 	}
 }
 
@@ -49,30 +49,30 @@ func yamlBlock(name string, fields ...string) string {
 	return text
 }
 
-func (w *world) controller(kind, name string, more ...string) string {
+func (w *randomScenario) workloadYAML(kind, name string, more ...string) string {
 	return objectYAML("apps/v1", kind, name, append(more, w.replicas(), "selector: {matchLabels: {app: "+name+"}}",
-		w.serverTemplate(name, ""))...)
+		w.serverPodTemplate(name, ""))...)
 }
 
-func (w *world) replicas() string { return "replicas: " + strconv.Itoa(1+w.IntN(3)) }
+func (w *randomScenario) replicas() string { return "replicas: " + strconv.Itoa(1+w.IntN(3)) }
 
-// serverTemplate returns a pod template that runs a server.
-func (w *world) serverTemplate(app, container string) string {
-	behavior := pick(w, "starts=200ms", "pulls=3s", "ready=4s", "stops=5s", "stops=never")
-	container += w.sometimes(3, ", readinessProbe: {httpGet: {port: 80}}") +
-		w.sometimes(6, ", livenessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 10}") +
-		w.sometimes(6, `, lifecycle: {preStop: {exec: {command: [sleep, "3"]}}}`)
+// serverPodTemplate returns a pod template that runs a server.
+func (w *randomScenario) serverPodTemplate(app, container string) string {
+	behavior := pickRandom(w, "starts=200ms", "pulls=3s", "ready=4s", "stops=5s", "stops=never")
+	container += w.textWithChance(3, ", readinessProbe: {httpGet: {port: 80}}") +
+		w.textWithChance(6, ", livenessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 10}") +
+		w.textWithChance(6, `, lifecycle: {preStop: {exec: {command: [sleep, "3"]}}}`)
 	return yamlBlock("template",
 		"metadata: {labels: {app: "+app+"}, annotations: {container.ksim.dev/main: "+behavior+"}}",
 		yamlBlock("spec", "terminationGracePeriodSeconds: 10", w.tolerations(),
-			w.sometimes(5, `initContainers: [{name: first, image: "busybox:1.37", command: [sleep, "2"]}]`),
-			w.sometimes(5, "volumes: [{name: settings, configMap: {name: settings}}]"),
+			w.textWithChance(5, `initContainers: [{name: first, image: "busybox:1.37", command: [sleep, "2"]}]`),
+			w.textWithChance(5, "volumes: [{name: settings, configMap: {name: settings}}]"),
 			`containers: [{name: main, image: "nginx:1.28", resources: {requests: {cpu: 10m}}`+container+"}]"))
 }
 
 // tolerations returns short tolerations for most pods, so that even brief faults cause evictions.
-func (w *world) tolerations() string {
-	if w.oneIn(4) {
+func (w *randomScenario) tolerations() string {
+	if w.chanceOneIn(4) {
 		return ""
 	}
 	return fmt.Sprintf(`tolerations:
@@ -80,37 +80,37 @@ func (w *world) tolerations() string {
   - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: %[1]d}`, w.IntN(20))
 }
 
-func (w *world) replicaSet() {
-	w.addWorkload("replicaset", "plain", w.controller("ReplicaSet", "plain"))
+func (w *randomScenario) addReplicaSet() {
+	w.addWorkload("replicaset", "plain", w.workloadYAML("ReplicaSet", "plain"))
 }
 
-func (w *world) replicationController() {
+func (w *randomScenario) addReplicationController() {
 	w.addWorkload("rc", "old", objectYAML("v1", "ReplicationController", "old", w.replicas(), "selector: {app: old}",
-		w.serverTemplate("old", "")))
+		w.serverPodTemplate("old", "")))
 }
 
-func (w *world) statefulSet() {
-	name := "db" + strconv.Itoa(len(w.targets))
+func (w *randomScenario) addStatefulSet() {
+	name := "db" + strconv.Itoa(len(w.targetWorkloads))
 	w.addWorkload("statefulset", name, objectYAML("apps/v1", "StatefulSet", name, w.replicas(), "serviceName: "+name,
-		"selector: {matchLabels: {app: "+name+"}}", w.sometimes(3, "podManagementPolicy: Parallel"),
-		w.byRelease(27, w.sometimes(2, "persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}"), ""),
+		"selector: {matchLabels: {app: "+name+"}}", w.textWithChance(3, "podManagementPolicy: Parallel"),
+		w.textForRelease(27, w.textWithChance(2, "persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}"), ""),
 		"volumeClaimTemplates:\n"+
 			"  - {metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}",
-		w.serverTemplate(name, ", volumeMounts: [{name: data, mountPath: /data}]")))
+		w.serverPodTemplate(name, ", volumeMounts: [{name: data, mountPath: /data}]")))
 }
 
-func (w *world) daemonSet() {
-	surge := w.byRelease(22, w.sometimes(3, "updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}"), "")
-	if slices.ContainsFunc(w.disruptionPool, func(t disruption) bool { return strings.Contains(t.run, "full-disk") }) {
+func (w *randomScenario) addDaemonSet() {
+	surge := w.textForRelease(22, w.textWithChance(3, "updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}"), "")
+	if slices.ContainsFunc(w.disruptionPool, func(t disruption) bool { return strings.Contains(t.command, "full-disk") }) {
 		surge = "" // maxSurge would create thousands of pods that the kubelet rejects, as in kubernetes/kubernetes#124388
 	}
 	w.addWorkload("daemonset", "agent", objectYAML("apps/v1", "DaemonSet", "agent", "selector: {matchLabels: {app: agent}}",
-		surge, w.serverTemplate("agent", "")))
+		surge, w.serverPodTemplate("agent", "")))
 }
 
-// taskTemplate returns a pod template whose container exits with the given status after some seconds.
-func (w *world) taskTemplate(seconds, status int) string {
-	policy := pick(w, "Never", "OnFailure")
+// jobPodTemplate returns a pod template whose container exits with the given status after some seconds.
+func (w *randomScenario) jobPodTemplate(seconds, status int) string {
+	policy := pickRandom(w, "Never", "OnFailure")
 	if status != 0 { // with OnFailure, an orphaned pod would be restarted forever
 		policy = "Never"
 	}
@@ -120,12 +120,12 @@ func (w *world) taskTemplate(seconds, status int) string {
 			status)))
 }
 
-// job adds a Job. It is created by a step, so that it is still running when the disruptions begin.
-func (w *world) job() {
-	w.targets = append(w.targets, "job/work")
+// addJob adds a Job. It is created by a step, so that it is still running when the disruptions begin.
+func (w *randomScenario) addJob() {
+	w.targetWorkloads = append(w.targetWorkloads, "job/work")
 	w.addRequiredStep("a Job is created", "kubectl create -f - <<END\n"+objectYAML("batch/v1", "Job", "work",
 		"completions: "+strconv.Itoa(1+w.IntN(4)), "parallelism: 2", "backoffLimit: 2",
-		w.byRelease(22, w.sometimes(2, "completionMode: Indexed"), ""), w.taskTemplate(5+w.IntN(40), pick(w, 0, 0, 0, 1)))+"\nEND")
+		w.textForRelease(22, w.textWithChance(2, "completionMode: Indexed"), ""), w.jobPodTemplate(5+w.IntN(40), pickRandom(w, 0, 0, 0, 1)))+"\nEND")
 }
 
 func namespaceYAML(name string) string {
@@ -135,40 +135,40 @@ func namespaceYAML(name string) string {
 // cronJobNamespace is the namespace for CronJobs, whose objects never stop changing.
 const cronJobNamespace = "periodic"
 
-func (w *world) cronJob() {
-	w.manifests = append(w.manifests, namespaceYAML(cronJobNamespace)+objectYAML(w.byRelease(21, "batch/v1", "batch/v1beta1"), "CronJob",
+func (w *randomScenario) addCronJob() {
+	w.manifests = append(w.manifests, namespaceYAML(cronJobNamespace)+objectYAML(w.textForRelease(21, "batch/v1", "batch/v1beta1"), "CronJob",
 		"report, namespace: "+cronJobNamespace, `schedule: "* * * * *"`, "successfulJobsHistoryLimit: 1",
-		"concurrencyPolicy: "+pick(w, "Allow", "Forbid", "Replace"), yamlBlock("jobTemplate", yamlBlock("spec", w.taskTemplate(5, 0)))))
+		"concurrencyPolicy: "+pickRandom(w, "Allow", "Forbid", "Replace"), yamlBlock("jobTemplate", yamlBlock("spec", w.jobPodTemplate(5, 0)))))
 }
 
-func (w *world) barePod() {
+func (w *randomScenario) addBarePod() {
 	claim := ""
-	if w.minor >= 23 && w.oneIn(2) {
+	if w.kubernetesMinor >= 23 && w.chanceOneIn(2) {
 		claim = "volumes: [{name: scratch, ephemeral: {volumeClaimTemplate: {spec: " +
 			"{accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}]"
 	}
 	w.manifests = append(w.manifests, objectYAML("v1", "Pod", "lonely", w.tolerations(), claim,
-		"restartPolicy: "+pick(w, "Always", "Never"), `containers: [{name: main, image: "nginx:1.28"}]`))
+		"restartPolicy: "+pickRandom(w, "Always", "Never"), `containers: [{name: main, image: "nginx:1.28"}]`))
 }
 
-// quota adds a namespace whose quota is exactly enough for its ReplicaSet.
-func (w *world) quota() {
+// addResourceQuota adds a namespace whose quota is exactly enough for its ReplicaSet.
+func (w *randomScenario) addResourceQuota() {
 	w.manifests = append(w.manifests, namespaceYAML("limited")+
 		objectYAML("v1", "ResourceQuota", "pods, namespace: limited", `hard: {pods: "2"}`)+"\n---\n"+
 		objectYAML("apps/v1", "ReplicaSet", "counted, namespace: limited", "replicas: 2",
 			"selector: {matchLabels: {app: counted}}",
-			strings.Replace(w.serverTemplate("counted", ""), "name: settings}", "name: settings, optional: true}", 1)))
+			strings.Replace(w.serverPodTemplate("counted", ""), "name: settings}", "name: settings, optional: true}", 1)))
 }
 
-// customResource adds a custom resource of kind Shop that owns a Deployment.
-func (w *world) customResource() {
-	if w.minor < 16 {
+// addCustomResource adds a custom resource of kind Shop that owns a Deployment.
+func (w *randomScenario) addCustomResource() {
+	if w.kubernetesMinor < 16 {
 		return
 	}
 	w.manifests = append(w.manifests, objectYAML("apiextensions.k8s.io/v1", "CustomResourceDefinition", "shops.example.com",
 		"group: example.com", "scope: Namespaced", "names: {plural: shops, singular: shop, kind: Shop}",
 		"versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]"))
-	owned := strings.Replace(w.controller("Deployment", "till"), "{name: till}", "{name: till, ownerReferences: "+
+	owned := strings.Replace(w.workloadYAML("Deployment", "till"), "{name: till}", "{name: till, ownerReferences: "+
 		"[{apiVersion: example.com/v1, kind: Shop, name: corner, blockOwnerDeletion: true, uid: $uid}]}", 1)
 	w.addRequiredStep("a Shop is created", "echo '{apiVersion: example.com/v1, kind: Shop, metadata: {name: corner}}' > shop.yaml\n"+
 		"uid=$(kubectl create -f shop.yaml -o jsonpath={.metadata.uid})\nkubectl create -f - <<END\n"+owned+"\nEND")

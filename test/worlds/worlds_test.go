@@ -22,20 +22,20 @@ import (
 )
 
 var (
-	worldCount = flag.Uint64("seeds", 0, "how many worlds are played; default 3, with KSIM_TESTS=all 40")
-	firstSeed  = flag.Uint64("first", 1, "the seed of the first one")
-	onlySeed   = flag.Uint64("seed", 0, "the only world that is played")
-	shrink     = flag.Bool("shrink", false, "reduce a world that fails before it is saved")
-	savedWorld = flag.String("world", "", "play this file instead of random worlds")
+	randomScenarioCount  = flag.Uint64("seeds", 0, "how many worlds are played; default 3, with KSIM_TESTS=all 40")
+	firstSeed            = flag.Uint64("first", 1, "the seed of the first one")
+	onlySeed             = flag.Uint64("seed", 0, "the only world that is played")
+	minimizeFailuresFlag = flag.Bool("shrink", false, "reduce a world that fails before it is saved")
+	savedScenarioFile    = flag.String("world", "", "play this file instead of random worlds")
 )
 
 const (
 	// settleTimeout is how long a fault-free cluster may take to finish a step or to converge. The longest waits in
 	// Kubernetes are 1000s between two retries of a controller, and 15 minutes until TCP gives up on a connection.
 	settleTimeout = 35 * time.Minute
-	// quietPeriod is how long a converged cluster must remain unchanged.
-	quietPeriod   = 30 * time.Second
-	checkInterval = 10 * time.Second
+	// requiredStablePeriod is how long a converged cluster must remain unchanged.
+	requiredStablePeriod = 30 * time.Second
+	checkInterval        = 10 * time.Second
 	// maxEvents aborts a world in which a component is stuck in a busy loop.
 	maxEvents = 3_000_000
 )
@@ -47,17 +47,17 @@ func TestMain(m *testing.M) {
 
 // Whatever happens to a cluster, it must never violate an invariant, and must converge once all faults have ended.
 func TestRandomWorldsSettle(t *testing.T) {
-	if *savedWorld != "" {
-		text, err := os.ReadFile(*savedWorld)
+	if *savedScenarioFile != "" {
+		text, err := os.ReadFile(*savedScenarioFile)
 		require.NoError(t, err)
-		require.NoError(t, runWorld(string(text), "").err)
+		require.NoError(t, runRandomScenario(string(text), "").err)
 		return
 	}
-	from, count := *firstSeed, *worldCount
+	from, count := *firstSeed, *randomScenarioCount
 	switch {
 	case *onlySeed != 0:
 		from, count = *onlySeed, 1
-	case count == 0 && thorough.All():
+	case count == 0 && thorough.FullSuiteEnabled():
 		count = 40
 	case count == 0:
 		count = 3
@@ -66,15 +66,15 @@ func TestRandomWorldsSettle(t *testing.T) {
 	passed := 0
 	virtual := time.Duration(0)
 	for seed := from; seed < from+count; seed++ {
-		w := newWorld(seed)
-		o := runWorld(w.String(), "")
-		if o.events > maxEvents/6 {
-			t.Logf("world %d is large: %d events in %s", seed, o.events, o.at.Round(time.Second))
+		w := newRandomScenario(seed)
+		o := runRandomScenario(w.String(), "")
+		if o.eventCount > maxEvents/6 {
+			t.Logf("world %d is large: %d events in %s", seed, o.eventCount, o.endTime.Round(time.Second))
 		}
 		for _, name := range o.succeededSteps {
 			worked[name]++
 		}
-		virtual += o.at
+		virtual += o.endTime
 		if o.err == nil {
 			passed++
 		} else {
@@ -96,26 +96,26 @@ func TestRandomWorldsSettle(t *testing.T) {
 }
 
 // reportFailure fails the test and saves the world as a scenario file.
-func reportFailure(t *testing.T, w *world, o outcome) {
+func reportFailure(t *testing.T, w *randomScenario, o scenarioOutcome) {
 	t.Helper()
-	if *shrink {
-		o = w.shrink(o)
+	if *minimizeFailuresFlag {
+		o = w.minimizeFailure(o)
 	}
 	file := filepath.Join(os.TempDir(), fmt.Sprintf("ksim-world-%d.yaml", w.seed))
-	end := o.at + time.Second
+	end := o.endTime + time.Second
 	for _, s := range w.steps { // the duration must be long enough for every step to start
-		end += s.after
+		end += s.delay
 	}
 	text := fmt.Sprintf("%sduration: %s\n", w, end.Round(time.Second))
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 	t.Errorf("world %d (v1.%d) at %s: %v\n  go test ./test/worlds -seed %d -shrink; ksim shell %s --at %[3]s",
-		w.seed, w.minor, o.at.Round(time.Millisecond), o.err, w.seed, file)
+		w.seed, w.kubernetesMinor, o.endTime.Round(time.Millisecond), o.err, w.seed, file)
 }
 
-// shrink removes every workload and disruption that is not needed to reproduce the same kind of failure.
-func (w *world) shrink(o outcome) outcome {
-	try := func(smaller world) {
-		if again := runWorld(smaller.String(), ""); again.err != nil && again.kind() == o.kind() {
+// minimizeFailure removes every workload and disruption that is not needed to reproduce the same kind of failure.
+func (w *randomScenario) minimizeFailure(o scenarioOutcome) scenarioOutcome {
+	try := func(smaller randomScenario) {
+		if again := runRandomScenario(smaller.String(), ""); again.err != nil && again.failureKind() == o.failureKind() {
 			*w, o = smaller, again
 		}
 	}
@@ -124,7 +124,7 @@ func (w *world) shrink(o outcome) outcome {
 		for i := len(w.steps) - 1; i >= 0; i-- {
 			if smaller := *w; w.steps[i].isDisruption {
 				smaller.steps = slices.Delete(slices.Clone(w.steps), i, i+1)
-				smaller.steps[i].after += w.steps[i].after
+				smaller.steps[i].delay += w.steps[i].delay
 				try(smaller)
 			}
 		}
@@ -137,40 +137,40 @@ func (w *world) shrink(o outcome) outcome {
 	return o
 }
 
-// outcome is the result of running a world.
-type outcome struct {
+// scenarioOutcome is the result of running a world.
+type scenarioOutcome struct {
 	err            error // nil on success; the message starts with the kind of failure and a colon
-	at             time.Duration
-	events         uint64
+	endTime        time.Duration
+	eventCount     uint64
 	succeededSteps []string // the names of the steps that succeeded
 }
 
-func (o outcome) kind() string {
+func (o scenarioOutcome) failureKind() string {
 	kind, _, _ := strings.Cut(o.err.Error(), ":")
 	return kind
 }
 
-// runWorld runs a world. If broken is not empty, that mechanism is disabled.
-func runWorld(text, broken string) (o outcome) {
+// runRandomScenario runs a world. If broken is not empty, that mechanism is disabled.
+func runRandomScenario(text, broken string) (o scenarioOutcome) {
 	text, _, _ = strings.Cut(text, "\nduration: ")
 	s, err := scenario.Parse(scenario.Source{Name: "world.yaml", Data: []byte(text + "\nduration: 24h\n")})
 	if err != nil {
-		return outcome{err: fmt.Errorf("no scenario: %w", err)}
+		return scenarioOutcome{err: fmt.Errorf("no scenario: %w", err)}
 	}
 	r, err := runner.NewRun(s, runner.Options{OmitEvents: true})
 	if err != nil {
-		return outcome{err: fmt.Errorf("no cluster: %w", err)}
+		return scenarioOutcome{err: fmt.Errorf("no cluster: %w", err)}
 	}
 	defer func() { r.Kernel.Close() }()
 	if err := r.Prepare(); err != nil {
-		return outcome{err: fmt.Errorf("no start: %w", err)}
+		return scenarioOutcome{err: fmt.Errorf("no start: %w", err)}
 	}
-	r.Kernel.Break(broken)
+	r.Kernel.DisableMechanism(broken)
 	o.err = runUntilSettled(r)
-	o.at = r.Now()
-	o.events = r.Kernel.Steps()
+	o.endTime = r.Now()
+	o.eventCount = r.Kernel.Steps()
 	for _, step := range r.PartialResult().Steps {
-		if step.Exit == 0 {
+		if step.ExitCode == 0 {
 			name, _, _ := strings.Cut(step.Name, " (")
 			o.succeededSteps = append(o.succeededSteps, name)
 		}
@@ -180,13 +180,13 @@ func runWorld(text, broken string) (o outcome) {
 
 // runUntilSettled runs all steps, and continues until the cluster has converged.
 func runUntilSettled(r *runner.ScenarioRun) error {
-	watch := newInvariants(r)
+	watch := newInvariantChecker(r)
 	steps := r.Scenario.Steps
 	begun := 0
 	latest := r.Now()
 	r.Kernel.Observe(func(e sim.Event) {
 		if e.Reason == "Step" && begun < len(steps) {
-			watch.relaxFor(steps[begun].Run)
+			watch.relaxForCommand(steps[begun].Run)
 			begun, latest = begun+1, r.Now()
 		}
 	})
@@ -197,7 +197,7 @@ func runUntilSettled(r *runner.ScenarioRun) error {
 			return err
 		}
 		if r.Kernel.Steps() > maxEvents {
-			return fmt.Errorf("something never comes to rest: %v", checkSettled(r))
+			return fmt.Errorf("something never comes to rest: %v", checkClusterConverged(r))
 		}
 		now := r.Now()
 		if now < next {
@@ -210,16 +210,16 @@ func runUntilSettled(r *runner.ScenarioRun) error {
 		}
 		all := r.PartialResult().Steps
 		for i, step := range all {
-			if step.Exit != 0 && !steps[i].Exit.Any && (step.Exit > 0 || late) {
-				return fmt.Errorf("%s: status %d\n%s\n%v", step.Name, step.Exit, tail(step.Stdout+step.Stderr), checkSettled(r))
+			if step.ExitCode != 0 && !steps[i].Exit.Any && (step.ExitCode > 0 || late) {
+				return fmt.Errorf("%s: status %d\n%s\n%v", step.Name, step.ExitCode, lastLines(step.Stdout+step.Stderr), checkClusterConverged(r))
 			}
 		}
-		wrong := checkSettled(r)
+		wrong := checkClusterConverged(r)
 		if wrong == nil {
 			if seen := resourceVersions(r); seen != state {
 				wrong = fmt.Errorf("objects keep changing: %s", firstDifference(state, seen))
 				state, since = seen, now
-			} else if now-since >= quietPeriod {
+			} else if now-since >= requiredStablePeriod {
 				return nil
 			}
 		}
@@ -229,7 +229,7 @@ func runUntilSettled(r *runner.ScenarioRun) error {
 	}
 }
 
-func tail(text string) string {
+func lastLines(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	return strings.Join(lines[max(0, len(lines)-4):], "\n")
 }
@@ -246,7 +246,7 @@ func firstDifference(before, after string) string {
 // This test proves that the checks can fail: with each mechanism disabled, one of the first worlds that depend on it
 // must report the expected error.
 func TestWorldsNoticeBrokenMechanisms(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	for _, m := range []struct{ mechanism, needs, kind string }{
 		{"exclusive attachment", `StatefulSet(?s).*delete pods`, "a ReadWriteOnce volume is at two nodes"},
 		{"grace period", `StatefulSet(?s).*delete pods`, "two pods of one name run at once"},
@@ -258,14 +258,14 @@ func TestWorldsNoticeBrokenMechanisms(t *testing.T) {
 			t.Parallel()
 			needs := regexp.MustCompile(m.needs)
 			for seed, played := uint64(1), 0; played < 20; seed++ {
-				text := newWorld(seed).String()
+				text := newRandomScenario(seed).String()
 				if !needs.MatchString(text) {
 					continue
 				}
 				played++
-				if o := runWorld(text, m.mechanism); o.err != nil {
-					t.Logf("world %d: %s", seed, o.kind())
-					if strings.HasPrefix(o.kind(), m.kind) {
+				if o := runRandomScenario(text, m.mechanism); o.err != nil {
+					t.Logf("world %d: %s", seed, o.failureKind())
+					if strings.HasPrefix(o.failureKind(), m.kind) {
 						return
 					}
 				}

@@ -23,12 +23,12 @@ import (
 )
 
 var (
-	moduleDirective = regexp.MustCompile(`(?m)^module (\S+)`)
-	validPath       = regexp.MustCompile(`^\w[\w.~-]*(/\w[\w.~-]*)*$`)
+	moduleDirective   = regexp.MustCompile(`(?m)^module (\S+)`)
+	modulePathPattern = regexp.MustCompile(`^\w[\w.~-]*(/\w[\w.~-]*)*$`)
 )
 
 func main() {
-	if len(os.Args) != 2 || !validPath.MatchString(os.Args[1]) {
+	if len(os.Args) != 2 || !modulePathPattern.MatchString(os.Args[1]) {
 		fmt.Fprintln(os.Stderr, "usage: go run ./tools/setmodule example.com/you/ksim")
 		os.Exit(2)
 	}
@@ -92,8 +92,8 @@ type renamer struct {
 	newPath string
 	// Each pattern matches oldPath, and captures the text before and after it.
 	patterns []*regexp.Regexp
-	// docImport matches an import of the root package in a document's example.
-	docImport *regexp.Regexp
+	// docImportPattern matches an import of the root package in a document's example.
+	docImportPattern *regexp.Regexp
 }
 
 func newRenamer(root, newPath string) (*renamer, error) {
@@ -126,10 +126,10 @@ func newRenamer(root, newPath string) (*renamer, error) {
 			// Match go.mod directives, including those quoted in documents.
 			regexp.MustCompile(`(?m)^(module )` + old + `(\r?)$`),
 			regexp.MustCompile(`(?m)^(require |replace |\t)` + old + `( v\d\S*(?: // indirect)?\r?$| => )`),
-			// Match a constant that holds the module path, such as the one in test/laws.
+			// Match a constant that holds the module path, such as the one in test/rules.
 			regexp.MustCompile(`(\bmodule(?:Path)? += ")` + old + `(")`),
 		},
-		docImport: regexp.MustCompile(`(?m)^((?:import |\t)")` + old + `("\r?)$`),
+		docImportPattern: regexp.MustCompile(`(?m)^((?:import |\t)")` + old + `("\r?)$`),
 	}, nil
 }
 
@@ -145,7 +145,7 @@ func (r *renamer) rewrite(path string, original []byte) ([]byte, error) {
 	}
 	switch filepath.Ext(path) {
 	case ".md":
-		return r.docImport.ReplaceAll(text, replacement), nil
+		return r.docImportPattern.ReplaceAll(text, replacement), nil
 	case ".go":
 		text, err := r.rewriteRootImport(path, text)
 		if err != nil || bytes.Equal(text, original) {

@@ -21,10 +21,10 @@ import (
 // only in comments, from which Kubernetes generates its OpenAPI definitions. This file applies the same rules
 // (kube-openapi, pkg/generators).
 
-// definition lists the required fields and enum values of an API type. Its JSON form is read by package explain.
-type definition struct {
-	Required []string              `json:"required,omitempty"`
-	Allowed  map[string]enumValues `json:"allowed,omitempty"`
+// apiTypeDefinition lists the required fields and enum values of an API type. Its JSON form is read by package explain.
+type apiTypeDefinition struct {
+	Required     []string              `json:"required,omitempty"`
+	EnumsByField map[string]enumValues `json:"allowed,omitempty"`
 }
 
 type enumValues struct {
@@ -32,17 +32,17 @@ type enumValues struct {
 	Description string   `json:"means,omitempty"`
 }
 
-// declarations indexes the types and constants of all API packages by qualified name, such as core/v1.Protocol.
-type declarations struct {
-	structs  map[string]structDecl
-	enums    map[string]bool
-	values   map[string][]constant // constants, keyed by the name of their type
-	literals map[string]string     // string values of constants, keyed by constant name
+// apiDeclarations indexes the types and constants of all API packages by qualified name, such as core/v1.Protocol.
+type apiDeclarations struct {
+	structs              map[string]structDecl
+	enums                map[string]bool
+	constantsByType      map[string][]constantDecl // constants, keyed by the name of their type
+	constantStringValues map[string]string         // string values of constants, keyed by constant name
 }
 
-// constant is a typed constant and its doc comment. source names the constant that holds its literal value, which may
+// constantDecl is a typed constant and its doc comment. source names the constant that holds its literal value, which may
 // be itself.
-type constant struct{ source, comment string }
+type constantDecl struct{ source, comment string }
 
 // structDecl is a struct type together with its doc comment and the file that declares it.
 type structDecl struct {
@@ -52,8 +52,8 @@ type structDecl struct {
 }
 
 // parseDeclarations parses the API types in file trees that have one directory per API group, like k8s.io/api.
-func parseDeclarations(folders ...fs.FS) (*declarations, error) {
-	d := &declarations{map[string]structDecl{}, map[string]bool{}, map[string][]constant{}, map[string]string{}}
+func parseDeclarations(folders ...fs.FS) (*apiDeclarations, error) {
+	d := &apiDeclarations{map[string]structDecl{}, map[string]bool{}, map[string][]constantDecl{}, map[string]string{}}
 	for _, folder := range folders {
 		names, _ := fs.Glob(folder, "*/v*/types*.go") // cannot fail: the glob pattern is valid
 		if len(names) == 0 {
@@ -80,11 +80,11 @@ func generateDefinitions(module fs.FS) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	all := map[string]definition{}
+	all := map[string]apiTypeDefinition{}
 	for name := range d.structs { // any order: the results are stored in a map
-		def := definition{Allowed: map[string]enumValues{}}
+		def := apiTypeDefinition{EnumsByField: map[string]enumValues{}}
 		d.addFields(name, &def)
-		if def.Required != nil || len(def.Allowed) > 0 {
+		if def.Required != nil || len(def.EnumsByField) > 0 {
 			all["k8sio_api_"+strings.NewReplacer("/", "_", ".", "_").Replace(name)] = def
 		}
 	}
@@ -96,7 +96,7 @@ func generateDefinitions(module fs.FS) (string, error) {
 	return b.String(), err
 }
 
-func (d *declarations) collect(pkg string, file *ast.File) {
+func (d *apiDeclarations) collect(pkg string, file *ast.File) {
 	for _, decl := range file.Decls {
 		group, ok := decl.(*ast.GenDecl)
 		if !ok {
@@ -106,7 +106,7 @@ func (d *declarations) collect(pkg string, file *ast.File) {
 			switch spec := spec.(type) {
 			case *ast.TypeSpec:
 				name := pkg + "." + spec.Name.Name
-				d.enums[name] = hasMarker(group.Doc, "enum") || hasMarker(spec.Doc, "enum")
+				d.enums[name] = hasCommentMarker(group.Doc, "enum") || hasCommentMarker(spec.Doc, "enum")
 				if s, ok := spec.Type.(*ast.StructType); ok {
 					d.structs[name] = structDecl{s, cmp.Or(spec.Doc, group.Doc), file}
 				}
@@ -117,7 +117,7 @@ func (d *declarations) collect(pkg string, file *ast.File) {
 	}
 }
 
-func (d *declarations) collectValue(pkg string, file *ast.File, spec *ast.ValueSpec) {
+func (d *apiDeclarations) collectValue(pkg string, file *ast.File, spec *ast.ValueSpec) {
 	if len(spec.Values) != 1 {
 		return
 	}
@@ -128,15 +128,16 @@ func (d *declarations) collectValue(pkg string, file *ast.File, spec *ast.ValueS
 	source := typeName(pkg, file, value)
 	if literal, ok := value.(*ast.BasicLit); ok {
 		source = pkg + "." + spec.Names[0].Name
-		d.literals[source], _ = strconv.Unquote(literal.Value) // numeric constants fail to unquote and are stored as ""
+		// numeric constants fail to unquote and are stored as ""
+		d.constantStringValues[source], _ = strconv.Unquote(literal.Value)
 	}
 	comment := strings.Fields(strings.TrimPrefix(spec.Doc.Text(), spec.Names[0].Name))
 	name := typeName(pkg, file, of)
-	d.values[name] = append(d.values[name], constant{source, strings.Join(comment, " ")})
+	d.constantsByType[name] = append(d.constantsByType[name], constantDecl{source, strings.Join(comment, " ")})
 }
 
-// hasMarker reports whether a comment contains a marker line such as +optional or +k8s:optional.
-func hasMarker(comment *ast.CommentGroup, marker string) bool {
+// hasCommentMarker reports whether a comment contains a marker line such as +optional or +k8s:optional.
+func hasCommentMarker(comment *ast.CommentGroup, marker string) bool {
 	return regexp.MustCompile(`(?m)^\s*\+(k8s:)?` + marker + `\b`).MatchString(comment.Text())
 }
 
@@ -159,7 +160,7 @@ func typeName(pkg string, file *ast.File, e ast.Expr) string {
 }
 
 // addFields adds the required and enum fields of the named struct to a definition.
-func (d *declarations) addFields(name string, def *definition) {
+func (d *apiDeclarations) addFields(name string, def *apiTypeDefinition) {
 	s, known := d.structs[name]
 	if !known {
 		return
@@ -177,20 +178,20 @@ func (d *declarations) addFields(name string, def *definition) {
 		if field == "" || field == "-" {
 			continue
 		}
-		if hasMarker(f.Doc, "required") || !hasMarker(f.Doc, "optional") && !strings.Contains(options, "omitempty") {
+		if hasCommentMarker(f.Doc, "required") || !hasCommentMarker(f.Doc, "optional") && !strings.Contains(options, "omitempty") {
 			def.Required = append(def.Required, field)
 		}
-		if d.enums[of] && d.values[of] != nil {
-			def.Allowed[field] = d.enumValuesOf(of)
+		if d.enums[of] && d.constantsByType[of] != nil {
+			def.EnumsByField[field] = d.enumValuesOf(of)
 		}
 	}
 }
 
-func (d *declarations) enumValuesOf(of string) enumValues {
+func (d *apiDeclarations) enumValuesOf(of string) enumValues {
 	comments := map[string]string{}
 	// iterate backward so that the first constant with a given value provides its comment
-	for _, c := range slices.Backward(d.values[of]) {
-		comments[d.literals[c.source]] = c.comment
+	for _, c := range slices.Backward(d.constantsByType[of]) {
+		comments[d.constantStringValues[c.source]] = c.comment
 	}
 	a := enumValues{slices.Sorted(maps.Keys(comments)), "Possible enum values:"}
 	for _, value := range a.Values {

@@ -35,12 +35,12 @@ func (r release) moduleVersion() string { return fmt.Sprintf("v0.%d.%d", r.minor
 
 func main() {
 	log.SetFlags(0)
-	var c checkouts
-	flag.StringVar(&c.old, "old", "", "a checkout of kubernetes/kubernetes at the release before, to compare files")
-	flag.StringVar(&c.new, "new", "", "a checkout of it at the new release")
+	var c kubernetesCheckouts
+	flag.StringVar(&c.oldDir, "old", "", "a checkout of kubernetes/kubernetes at the release before, to compare files")
+	flag.StringVar(&c.newDir, "new", "", "a checkout of it at the new release")
 	root := flag.String("root", "../..", "the top folder of ksim")
 	flag.Parse()
-	if flag.NArg() != 1 || (c.old == "") != (c.new == "") {
+	if flag.NArg() != 1 || (c.oldDir == "") != (c.newDir == "") {
 		log.Fatal("usage: go -C tools/upstream run . [-old FOLDER -new FOLDER] v1.N.P")
 	}
 	began := time.Now()
@@ -50,7 +50,7 @@ func main() {
 	log.Printf("done after %s", time.Since(began).Round(time.Second))
 }
 
-func run(out io.Writer, root, version string, c checkouts) error {
+func run(out io.Writer, root, version string, c kubernetesCheckouts) error {
 	r, wrong := parseRelease(version)
 	root, notThere := filepath.Abs(root)
 	cache, noCache := os.UserCacheDir()
@@ -61,10 +61,10 @@ func run(out io.Writer, root, version string, c checkouts) error {
 	if err != nil {
 		return err
 	}
-	if r.minor > p.known.newest+1 {
-		return fmt.Errorf("v1.%d was read last: read v1.%d first", p.known.newest, p.known.newest+1)
+	if r.minor > p.releaseHistory.newestMinor+1 {
+		return fmt.Errorf("v1.%d was read last: read v1.%d first", p.releaseHistory.newestMinor, p.releaseHistory.newestMinor+1)
 	}
-	found, err := runReaders(p.path(readerFolder), filepath.Join(cache, "ksim-upstream", r.String()), r)
+	found, err := runExtractors(p.path(extractorSourceDir), filepath.Join(cache, "ksim-upstream", r.String()), r)
 	if err != nil {
 		return err
 	}

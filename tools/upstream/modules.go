@@ -20,13 +20,13 @@ import (
 	"golang.org/x/mod/zip"
 )
 
-// readerModules lists the modules that the reader programs import. Kubernetes publishes them as v0.N.P for each release
+// extractorModules lists the modules that the reader programs import. Kubernetes publishes them as v0.N.P for each release
 // v1.N.P.
-var readerModules = []string{"k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiserver", "k8s.io/cli-runtime",
+var extractorModules = []string{"k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiserver", "k8s.io/cli-runtime",
 	"k8s.io/client-go", "k8s.io/component-base", "k8s.io/kubectl", "k8s.io/kubelet"}
 
-// readerOutput is the combined JSON output of the reader programs in tools/upstream/reader.
-type readerOutput struct {
+// extractorOutput is the combined JSON output of the reader programs in tools/upstream/reader.
+type extractorOutput struct {
 	Facts          map[string]string
 	Commands, Help string // contents of package usage's data files; empty if kubectl needs a newer Go version
 	Kubelet        string // Go source for the types of the kubelet's configuration file
@@ -35,15 +35,15 @@ type readerOutput struct {
 // moduleInfo is the JSON output of "go list -m" and "go mod download" for one module.
 type moduleInfo struct{ Path, Version, GoMod, Zip, Dir, Error string }
 
-// runReaders compiles the reader programs against a release's libraries, in a temporary module in the work directory,
+// runExtractors compiles the reader programs against a release's libraries, in a temporary module in the work directory,
 // and runs them.
-func runReaders(readers, work string, r release) (*readerOutput, error) {
+func runExtractors(readers, work string, r release) (*extractorOutput, error) {
 	file := &modfile.File{}
 	_ = file.AddModuleStmt("reader") // AddModuleStmt never returns an error
 	if err := writeModule(work, file); err != nil {
 		return nil, err
 	}
-	required, err := requirements(work, r)
+	required, err := requiredModuleVersions(work, r)
 	if err != nil {
 		return nil, err
 	}
@@ -69,11 +69,11 @@ func runReaders(readers, work string, r release) (*readerOutput, error) {
 		env = []string{"GOEXPERIMENT=jsonv2"} // Go 1.26 provides encoding/json/v2 only as an experiment
 	}
 	log.Printf("compiling the libraries of %s, which takes minutes the first time", r)
-	result := &readerOutput{}
-	if err := result.runReader(filepath.Join(readers, "api"), work, env); err != nil {
+	result := &extractorOutput{}
+	if err := result.runExtractor(filepath.Join(readers, "api"), work, env); err != nil {
 		return nil, err
 	}
-	err = result.runReader(filepath.Join(readers, "kubectl"), work, env)
+	err = result.runExtractor(filepath.Join(readers, "kubectl"), work, env)
 	if err != nil && lowered > 0 {
 		log.Printf("kubectl does not compile with this Go: %v", err)
 		return result, nil
@@ -81,8 +81,8 @@ func runReaders(readers, work string, r release) (*readerOutput, error) {
 	return result, err
 }
 
-// runReader runs one reader program and merges its JSON output into r.
-func (r *readerOutput) runReader(reader, work string, env []string) error {
+// runExtractor runs one reader program and merges its JSON output into r.
+func (r *extractorOutput) runExtractor(reader, work string, env []string) error {
 	sources, _ := filepath.Glob(filepath.Join(reader, "*.go")) // cannot fail: the glob pattern is valid
 	out, err := goCommand(work, env, append([]string{"run", "-mod=mod", "-ldflags=-s -w"}, sources...)...)
 	if err != nil {
@@ -91,11 +91,11 @@ func (r *readerOutput) runReader(reader, work string, env []string) error {
 	return json.Unmarshal(out, r)
 }
 
-// requirements returns the highest required version of each dependency of readerModules. Their go.mod files also list
+// requiredModuleVersions returns the highest required version of each dependency of extractorModules. Their go.mod files also list
 // all indirect dependencies.
-func requirements(work string, r release) (map[string]string, error) {
+func requiredModuleVersions(work string, r release) (map[string]string, error) {
 	required := map[string]string{}
-	for _, path := range readerModules {
+	for _, path := range extractorModules {
 		required[path] = r.moduleVersion()
 		file, err := fetchGoMod(work, module.Version{Path: path, Version: r.moduleVersion()})
 		if err != nil {

@@ -16,45 +16,45 @@ import (
 
 // Paths of the ksim files that this command reads and writes.
 const (
-	readerFolder    = "tools/upstream/reader"
-	knownFile       = "tools/upstream/known.txt"
-	releaseFile     = "sim/api/release.go"
-	laterFieldsFile = "sim/api/fields/later.txt"
-	usageFolder     = "sim/shell/kubectl/usage/"
-	definitionsFile = "sim/shell/kubectl/explain/definitions.json"
-	markersFile     = "sim/api/markers/markers.txt"
-	kubeletFile     = "sim/node/kubelet/configfile/v1beta1/types.go"
+	extractorSourceDir     = "tools/upstream/reader"
+	releaseHistoryFile     = "tools/upstream/known.txt"
+	releaseFile            = "sim/api/release.go"
+	newerAPIFieldsFile     = "sim/api/fields/later.txt"
+	kubectlUsageDir        = "sim/shell/kubectl/usage/"
+	definitionsFile        = "sim/shell/kubectl/explain/definitions.json"
+	schemaMarkersFile      = "sim/api/markers/markers.txt"
+	kubeletConfigTypesFile = "sim/node/kubelet/configfile/v1beta1/types.go"
 )
 
 // project is a checkout of ksim's source tree.
 type project struct {
-	root  string
-	known *releaseHistory
-	// linkedMinor is the minor release of the API types in go.mod. defaultMinor is the release of scenarios that specify
+	root           string
+	releaseHistory *releaseHistory
+	// importedAPIMinor is the minor release of the API types in go.mod. defaultMinor is the release of scenarios that specify
 	// none.
-	linkedMinor, defaultMinor int
+	importedAPIMinor, defaultMinor int
 }
 
 func (p *project) path(name string) string { return filepath.Join(p.root, filepath.FromSlash(name)) }
 
 func openProject(root string) (p *project, err error) {
 	p = &project{root: root}
-	if p.linkedMinor, err = p.findNumber("go.mod", `k8s\.io/api v0\.(\d+)`); err != nil {
+	if p.importedAPIMinor, err = p.findNumberInFile("go.mod", `k8s\.io/api v0\.(\d+)`); err != nil {
 		return nil, err
 	}
-	if p.defaultMinor, err = p.findNumber(releaseFile, `DefaultMinor += (\d+)`); err != nil {
+	if p.defaultMinor, err = p.findNumberInFile(releaseFile, `DefaultMinor += (\d+)`); err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(p.path(knownFile))
+	text, err := os.ReadFile(p.path(releaseHistoryFile))
 	if err != nil {
 		return nil, err
 	}
-	p.known, err = parseHistory(string(text))
+	p.releaseHistory, err = parseHistory(string(text))
 	return p, err
 }
 
-// findNumber returns the integer that the first group of pattern captures in a project file.
-func (p *project) findNumber(file, pattern string) (int, error) {
+// findNumberInFile returns the integer that the first group of pattern captures in a project file.
+func (p *project) findNumberInFile(file, pattern string) (int, error) {
 	text, err := os.ReadFile(p.path(file))
 	if err != nil {
 		return 0, err
@@ -78,7 +78,7 @@ func (p *project) moduleDirs() (apiModuleDirs, error) {
 }
 
 // update writes the generated files and then prints the report.
-func (p *project) update(out io.Writer, r release, found *readerOutput, types apiModuleDirs, c checkouts) error {
+func (p *project) update(out io.Writer, r release, found *extractorOutput, types apiModuleDirs, c kubernetesCheckouts) error {
 	files, err := p.generate(r, found, types)
 	if err != nil {
 		return err
@@ -99,45 +99,45 @@ func (p *project) update(out io.Writer, r release, found *readerOutput, types ap
 		printSection(out, "Not read", []string{
 			"kubectl, which needs a newer Go. What known.txt says of it is kept."})
 	}
-	if r.minor < p.known.newest {
+	if r.minor < p.releaseHistory.newestMinor {
 		return nil
 	}
 	return p.report(out, r, c)
 }
 
 // generate returns the contents of the generated files, keyed by path.
-func (p *project) generate(r release, found *readerOutput, types apiModuleDirs) (map[string]string, error) {
+func (p *project) generate(r release, found *extractorOutput, types apiModuleDirs) (map[string]string, error) {
 	explained, err := generateDefinitions(os.DirFS(types.api))
 	if err != nil {
 		return nil, err
 	}
-	marked, err := generateMarkers(os.DirFS(types.api), os.DirFS(types.machinery))
+	marked, err := generateSchemaMarkers(os.DirFS(types.api), os.DirFS(types.machinery))
 	if err != nil {
 		return nil, err
 	}
-	files := map[string]string{definitionsFile: explained, markersFile: marked}
-	if r.minor >= p.known.newest {
-		offered := commandFacts(found.Commands)
+	files := map[string]string{definitionsFile: explained, schemaMarkersFile: marked}
+	if r.minor >= p.releaseHistory.newestMinor {
+		offered := parseKubectlCommandList(found.Commands)
 		if found.Commands == "" { // kubectl could not be compiled, so keep its previously known facts
-			offered = p.known.factsIn(r.minor)
+			offered = p.releaseHistory.featuresInRelease(r.minor)
 			maps.DeleteFunc(offered, func(name, _ string) bool {
 				return !strings.HasPrefix(name, "command ") && !strings.HasPrefix(name, "flag ")
 			})
 		}
 		maps.Copy(offered, found.Facts)
-		p.known.add(r.minor, offered)
+		p.releaseHistory.add(r.minor, offered)
 		code, err := format.Source(fmt.Appendf(nil,
 			"// Code generated by tools/upstream from k8s.io/kubelet %s; DO NOT EDIT.\n\n%s", r.moduleVersion(), found.Kubelet))
 		if err != nil {
 			return nil, fmt.Errorf("the types of the kubelet: %w", err)
 		}
-		files[kubeletFile], files[knownFile] = string(code), p.known.String()
+		files[kubeletConfigTypesFile], files[releaseHistoryFile] = string(code), p.releaseHistory.String()
 	}
 	// take help texts from the default release, which most users see and tests have recorded
 	if r.minor == p.defaultMinor && found.Commands != "" {
-		files[usageFolder+"commands.txt"], files[usageFolder+"help.json"] = found.Commands, found.Help
+		files[kubectlUsageDir+"commands.txt"], files[kubectlUsageDir+"help.json"] = found.Commands, found.Help
 	}
-	files[usageFolder+"later.txt"] = p.known.formatLaterFacts(p.defaultMinor, "flag")
-	files[laterFieldsFile] = p.known.formatLaterFacts(p.linkedMinor, "field")
+	files[kubectlUsageDir+"later.txt"] = p.releaseHistory.formatFeaturesAddedAfter(p.defaultMinor, "flag")
+	files[newerAPIFieldsFile] = p.releaseHistory.formatFeaturesAddedAfter(p.importedAPIMinor, "field")
 	return files, nil
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // reviewAdvice tells the maintainer what to do about changes in each category of facts.
-var reviewAdvice = []struct{ sort, advice string }{
+var reviewAdvice = []struct{ category, advice string }{
 	{"kind", "Kinds and API versions. Is each served by default (sim/api/served.go)? Is it deprecated " +
 		"(sim/api/warnings)? Declare a kind that go.mod has no type for with untyped (sim/api/registry_rare.go)."},
 	{"field", "Fields of stable API versions. ksim names a new one as not modelled. Once go.mod has its type, it needs " +
@@ -45,9 +45,9 @@ func printSection(out io.Writer, title string, lines []string) {
 }
 
 // report prints the changes that a maintainer must review to support release r.
-func (p *project) report(out io.Writer, r release, c checkouts) error {
+func (p *project) report(out io.Writer, r release, c kubernetesCheckouts) error {
 	for _, d := range reviewAdvice {
-		printSection(out, d.advice, p.known.changes(d.sort, r.minor))
+		printSection(out, d.advice, p.releaseHistory.changes(d.category, r.minor))
 	}
 	printSection(out, "The libraries do not tell these. Read the changelog and the source of kubernetes/kubernetes.",
 		manualChecks)
@@ -58,7 +58,7 @@ func (p *project) report(out io.Writer, r release, c checkouts) error {
 	printSection(out, fmt.Sprintf(
 		"Texts in which a range of releases ends with v1.%d. Extend those that you have checked.", r.minor-1), ranges)
 	title := "Upstream files that ksim follows and that differ between the checkouts"
-	if c.old == "" {
+	if c.oldDir == "" {
 		title = "Upstream files that ksim follows. With -old and -new, only those that have changed are listed."
 	}
 	var lines []string
@@ -107,12 +107,12 @@ func scanSources(ksim fs.FS, minor int) (ranges []string, cited map[string][]str
 	return ranges, cited, err
 }
 
-// checkouts holds the directories of two kubernetes/kubernetes checkouts to compare. Both are empty if none were given.
-type checkouts struct{ old, new string }
+// kubernetesCheckouts holds the directories of two kubernetes/kubernetes checkouts to compare. Both are empty if none were given.
+type kubernetesCheckouts struct{ oldDir, newDir string }
 
-func (c checkouts) check() error {
+func (c kubernetesCheckouts) check() error {
 	var wrong []error
-	for _, dir := range []string{c.old, c.new} {
+	for _, dir := range []string{c.oldDir, c.newDir} {
 		if _, err := os.Stat(filepath.Join(dir, "pkg")); dir != "" && err != nil {
 			wrong = append(wrong, fmt.Errorf("%s is no checkout of kubernetes/kubernetes: %w", dir, err))
 		}
@@ -121,11 +121,11 @@ func (c checkouts) check() error {
 }
 
 // compare reports whether a maintainer must review an upstream path, and why.
-func (c checkouts) compare(name string) (verdict string, listed bool) {
-	if c.old == "" {
+func (c kubernetesCheckouts) compare(name string) (verdict string, listed bool) {
+	if c.oldDir == "" {
 		return "", true
 	}
-	before, now := readUpstreamFiles(os.DirFS(c.old), name), readUpstreamFiles(os.DirFS(c.new), name)
+	before, now := readUpstreamFiles(os.DirFS(c.oldDir), name), readUpstreamFiles(os.DirFS(c.newDir), name)
 	switch {
 	case len(before) == 0 && len(now) == 0:
 		return " (in neither checkout)", true

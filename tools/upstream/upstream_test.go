@@ -42,7 +42,7 @@ func assertContains(t *testing.T, text string, parts ...string) {
 	}
 }
 
-const someTypes = `package v1
+const sampleAPITypesSource = `package v1
 // +enum
 type Protocol string
 const (
@@ -65,25 +65,25 @@ type Port struct {
 }
 `
 
-func smallProject(t *testing.T) (root string, types apiModuleDirs) {
+func newTestProject(t *testing.T) (root string, types apiModuleDirs) {
 	t.Helper()
 	before := &releaseHistory{}
 	before.add(37, map[string]string{"kind a/v1beta1 Old": "", "field core/v1.Port port": "", "gate Fast": "beta, off",
 		"command kubectl get": "", "flag kubectl get --old": "bool, default false"})
-	return tempDirWithFiles(t, "go.mod", "require k8s.io/api v0.37.2", releaseFile, "DefaultMinor = 37", knownFile, before.String(),
-			laterFieldsFile, "", usageFolder+"help.json", "old", definitionsFile, "", markersFile, "", kubeletFile, "",
+	return tempDirWithFiles(t, "go.mod", "require k8s.io/api v0.37.2", releaseFile, "DefaultMinor = 37", releaseHistoryFile, before.String(),
+			newerAPIFieldsFile, "", kubectlUsageDir+"help.json", "old", definitionsFile, "", schemaMarkersFile, "", kubeletConfigTypesFile, "",
 			"docs/a.md", "First.\nFrom v1.11 to v1.37.\n",
 			"sim/a.go", "// Models a (pkg/a/a.go and\n// pkg/same, pkg/gone.go, v1.36).\n\n// Not pkg/other.go.\n",
 			"sim/b.go", "// Models b (client-go tools/b.go, v0.36).\n"),
-		apiModuleDirs{tempDirWithFiles(t, "core/v1/types.go", strings.ReplaceAll(someTypes, "'", "`")),
+		apiModuleDirs{tempDirWithFiles(t, "core/v1/types.go", strings.ReplaceAll(sampleAPITypesSource, "'", "`")),
 			tempDirWithFiles(t, "pkg/apis/meta/v1/types.go", "package v1\n// +structType=atomic\ntype Selector struct{}")}
 }
 
-var nextReleaseOutput = &readerOutput{Commands: "kubectl get\t\n\tnew\t\tstring\t\t\nkubectl put\tp\n", Help: "new",
+var nextReleaseOutput = &extractorOutput{Commands: "kubectl get\t\n\tnew\t\tstring\t\t\nkubectl put\tp\n", Help: "new",
 	Kubelet: "package v1beta1\ntype   A int", Facts: map[string]string{"kind a/v1 New": "", "gate Fast": "beta, on",
 		"field core/v1.Port port": "", "field core/v1.Port color": ""}}
 
-func runUpdate(t *testing.T, root string, types apiModuleDirs, r release, c checkouts) (
+func runUpdate(t *testing.T, root string, types apiModuleDirs, r release, c kubernetesCheckouts) (
 	report string, file func(string) string) {
 	t.Helper()
 	p, err := openProject(root)
@@ -98,66 +98,67 @@ func runUpdate(t *testing.T, root string, types apiModuleDirs, r release, c chec
 }
 
 func TestNewReleaseIsRecordedAndChangesAreListed(t *testing.T) {
-	root, types := smallProject(t)
+	root, types := newTestProject(t)
 	changes := []string{"new: a/v1 New\n", "removed: a/v1beta1 Old", "new: core/v1.Port color", "!Port port",
 		"changed: Fast (beta, on; before: beta, off)", "new: kubectl put (p)", "new: kubectl get --new (string)",
 		"removed: kubectl get --old", "docs/a.md:2", "pkg/same: sim/a.go", "tools/b.go: sim/b.go", "!pkg/other.go"}
-	report, file := runUpdate(t, root, types, release{38, 0}, checkouts{})
-	assertContains(t, report, append(changes, "have changed\n  "+laterFieldsFile)...)
-	assertContains(t, file(laterFieldsFile), "38\tcore/v1.Port color\n", "!Port port", "!kubectl")
-	assertContains(t, file(usageFolder+"later.txt"), "38\tkubectl get --new\n", "!--old")
-	assertContains(t, file(kubeletFile), "k8s.io/kubelet v0.38.0; DO NOT EDIT.", "type A int")
-	assertContains(t, file(usageFolder+"help.json"), "old")
+	report, file := runUpdate(t, root, types, release{38, 0}, kubernetesCheckouts{})
+	assertContains(t, report, append(changes, "have changed\n  "+newerAPIFieldsFile)...)
+	assertContains(t, file(newerAPIFieldsFile), "38\tcore/v1.Port color\n", "!Port port", "!kubectl")
+	assertContains(t, file(kubectlUsageDir+"later.txt"), "38\tkubectl get --new\n", "!--old")
+	assertContains(t, file(kubeletConfigTypesFile), "k8s.io/kubelet v0.38.0; DO NOT EDIT.", "type A int")
+	assertContains(t, file(kubectlUsageDir+"help.json"), "old")
 
-	report, _ = runUpdate(t, root, types, release{38, 0}, checkouts{})
+	report, _ = runUpdate(t, root, types, release{38, 0}, kubernetesCheckouts{})
 	assertContains(t, report, append(changes, "have changed\n  none")...)
 
-	known := file(knownFile)
-	report, _ = runUpdate(t, root, types, release{37, 0}, checkouts{}) // only the default release provides the help texts
+	known := file(releaseHistoryFile)
+	// only the default release provides the help texts
+	report, _ = runUpdate(t, root, types, release{37, 0}, kubernetesCheckouts{})
 	assertContains(t, report, "help.json", "!new: ")
-	if file(knownFile) != known {
+	if file(releaseHistoryFile) != known {
 		t.Error("an older release has changed the history")
 	}
 
-	report, _ = runUpdate(t, root, types, release{39, 0}, checkouts{})
+	report, _ = runUpdate(t, root, types, release{39, 0}, kubernetesCheckouts{})
 	assertContains(t, report, "!new: ", "!removed: ")
-	assertContains(t, file(laterFieldsFile), "38\tcore/v1.Port color\n")
+	assertContains(t, file(newerAPIFieldsFile), "38\tcore/v1.Port color\n")
 }
 
 func TestKubectlIsCarriedOverIfItCannotBeCompiled(t *testing.T) {
-	root, types := smallProject(t)
+	root, types := newTestProject(t)
 	p, err := openProject(root)
 	must(t, err)
 	var out bytes.Buffer
-	must(t, p.update(&out, release{38, 0}, &readerOutput{Facts: nextReleaseOutput.Facts, Kubelet: nextReleaseOutput.Kubelet}, types, checkouts{}))
+	must(t, p.update(&out, release{38, 0}, &extractorOutput{Facts: nextReleaseOutput.Facts, Kubelet: nextReleaseOutput.Kubelet}, types, kubernetesCheckouts{}))
 	assertContains(t, out.String(), "Not read\n  kubectl", "removed: a/v1beta1 Old", "!removed: kubectl")
 }
 
 func TestCheckoutsLimitReportToChangedFiles(t *testing.T) {
-	root, types := smallProject(t)
+	root, types := newTestProject(t)
 	const library = "staging/src/k8s.io/client-go/tools/b.go"
-	report, _ := runUpdate(t, root, types, release{38, 0}, checkouts{
+	report, _ := runUpdate(t, root, types, release{38, 0}, kubernetesCheckouts{
 		tempDirWithFiles(t, "pkg/a/a.go", "1", "pkg/same/x.go", "1", "pkg/same/x_test.go", "1", "pkg/gone.go", "1", library, "1"),
 		tempDirWithFiles(t, "pkg/a/a.go", "2", "pkg/same/x.go", "1", "pkg/same/x_test.go", "2", library, "2")})
 	assertContains(t, report, "pkg/a/a.go (changed): sim/a.go", "pkg/gone.go (removed)", "tools/b.go (changed)", "!pkg/same")
 }
 
 func TestInvalidArgumentsFailBeforeDownloading(t *testing.T) {
-	root, _ := smallProject(t)
-	assertContains(t, run(nil, root, "v1.38", checkouts{}).Error(), "want one with its patch")
-	assertContains(t, run(nil, root, "v1.39.0", checkouts{}).Error(), "read v1.38 first")
-	assertContains(t, run(nil, root, "v1.38.0", checkouts{root, root}).Error(), "is no checkout")
+	root, _ := newTestProject(t)
+	assertContains(t, run(nil, root, "v1.38", kubernetesCheckouts{}).Error(), "want one with its patch")
+	assertContains(t, run(nil, root, "v1.39.0", kubernetesCheckouts{}).Error(), "read v1.38 first")
+	assertContains(t, run(nil, root, "v1.38.0", kubernetesCheckouts{root, root}).Error(), "is no checkout")
 }
 
 func TestDefinitionsFollowTheCommentsOfTheTypes(t *testing.T) {
 	const other = "package v1\nimport core \"k8s.io/api/core/v1\"\ntype Rule struct{ P core.Protocol `json:\"p\"` }"
-	text, err := generateDefinitions(fstest.MapFS{"core/v1/types.go": {Data: []byte(strings.ReplaceAll(someTypes, "'", "`"))},
+	text, err := generateDefinitions(fstest.MapFS{"core/v1/types.go": {Data: []byte(strings.ReplaceAll(sampleAPITypesSource, "'", "`"))},
 		"net/v1/types.go": {Data: []byte(other)}})
 	must(t, err)
-	var got map[string]definition
+	var got map[string]apiTypeDefinition
 	must(t, json.Unmarshal([]byte(text), &got))
 	protocols := enumValues{[]string{"TCP", "UDP"}, "Possible enum values:\n - `\"TCP\"`\n - `\"UDP\"` is the UDP protocol."}
-	want := map[string]definition{"k8sio_api_core_v1_Inner": {Required: []string{"name"}},
+	want := map[string]apiTypeDefinition{"k8sio_api_core_v1_Inner": {Required: []string{"name"}},
 		"k8sio_api_core_v1_Port": {[]string{"name", "port"}, map[string]enumValues{"protocol": protocols}},
 		"k8sio_api_net_v1_Rule":  {[]string{"p"}, map[string]enumValues{"p": protocols}}}
 	if !reflect.DeepEqual(got, want) {
@@ -181,10 +182,10 @@ func TestGeneratedListsAreUpToDate(t *testing.T) {
 	must(t, err)
 	types, err := p.moduleDirs()
 	must(t, err)
-	marked, err := generateMarkers(os.DirFS(types.api), os.DirFS(types.machinery))
+	marked, err := generateSchemaMarkers(os.DirFS(types.api), os.DirFS(types.machinery))
 	must(t, err)
-	for name, want := range map[string]string{laterFieldsFile: p.known.formatLaterFacts(p.linkedMinor, "field"), markersFile: marked,
-		usageFolder + "later.txt": p.known.formatLaterFacts(p.defaultMinor, "flag")} {
+	for name, want := range map[string]string{newerAPIFieldsFile: p.releaseHistory.formatFeaturesAddedAfter(p.importedAPIMinor, "field"), schemaMarkersFile: marked,
+		kubectlUsageDir + "later.txt": p.releaseHistory.formatFeaturesAddedAfter(p.defaultMinor, "flag")} {
 		if text, _ := os.ReadFile(p.path(name)); string(text) != want {
 			t.Errorf("%s is out of date: run this command for the default release", name)
 		}

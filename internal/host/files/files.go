@@ -49,7 +49,7 @@ func Replace(path string, text []byte) error {
 		_ = old.Close() // nothing was written, so a close error does not matter
 	}
 	part := fmt.Sprintf("%s.%d.part", path, os.Getpid())
-	err := create(part, text, mode)
+	err := createFile(part, text, mode)
 	if err == nil {
 		err = os.Rename(part, path)
 	}
@@ -61,9 +61,9 @@ func Replace(path string, text []byte) error {
 
 // WriteNew writes a new file, and returns fs.ErrExist if the file already exists. If writing fails, the partial file is
 // removed.
-func WriteNew(path string, text []byte) error { return create(path, text, 0o644) }
+func WriteNew(path string, text []byte) error { return createFile(path, text, 0o644) }
 
-func create(path string, text []byte, mode fs.FileMode) error {
+func createFile(path string, text []byte, mode fs.FileMode) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
@@ -75,8 +75,8 @@ func create(path string, text []byte, mode fs.FileMode) error {
 	return err
 }
 
-// Reason returns the text of a file error without the path, for use in messages that already name the file.
-func Reason(err error) string {
+// ErrorTextWithoutPath returns the text of a file error without the path, for use in messages that already name the file.
+func ErrorTextWithoutPath(err error) string {
 	var path *fs.PathError
 	if errors.As(err, &path) {
 		return path.Err.Error()
@@ -123,9 +123,9 @@ const (
 	// MaxCompressionRatio is the highest accepted ratio of decompressed to compressed size. A heuristic: cluster dumps
 	// stay below 100 because names and UIDs differ, whereas gzip compresses repeated bytes by a factor of about 1000.
 	MaxCompressionRatio = 250
-	// ratioCheckThreshold is how many bytes may be decompressed before the compression ratio is checked. A heuristic:
+	// compressionCheckThreshold is how many bytes may be decompressed before the compression ratio is checked. A heuristic:
 	// this much data is cheap to process.
-	ratioCheckThreshold = 4 << 20
+	compressionCheckThreshold = 4 << 20
 )
 
 // Read reads a file of at most maxBytes, or the Kubernetes objects in the files of a directory. Its errors do not
@@ -193,7 +193,7 @@ func ReadText(from io.Reader, maxBytes int64) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		text = bufio.NewReader(&countingReader{Reader: inside, compressed: packed})
+		text = bufio.NewReader(&countingReader{Reader: inside, compressedInput: packed})
 	}
 	begin, _ := text.Peek(262) // Peek returns fewer bytes if the input is shorter
 	if bytes.HasSuffix(begin, []byte("ustar")) {
@@ -231,14 +231,14 @@ func readLimited(text io.Reader, maxBytes int64) ([]byte, error) {
 // compressed size.
 type countingReader struct {
 	io.Reader
-	bytesRead  int64
-	compressed *countingReader // counts the compressed input; nil if this reader does not decompress
+	bytesRead       int64
+	compressedInput *countingReader // counts the compressed input; nil if this reader does not decompress
 }
 
 func (c *countingReader) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
 	c.bytesRead += int64(n)
-	if c.compressed != nil && c.bytesRead > ratioCheckThreshold && c.bytesRead > MaxCompressionRatio*c.compressed.bytesRead {
+	if c.compressedInput != nil && c.bytesRead > compressionCheckThreshold && c.bytesRead > MaxCompressionRatio*c.compressedInput.bytesRead {
 		return 0, fmt.Errorf("it unpacks to more than %d times its size, as no text does", MaxCompressionRatio)
 	}
 	return n, err
@@ -278,7 +278,7 @@ func readTar(text io.Reader) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if file.Typeflag != tar.TypeReg || !all.Accepts(file.Name) {
+		if file.Typeflag != tar.TypeReg || !all.AcceptsFileName(file.Name) {
 			continue
 		}
 		if err := all.add(file.Name, files); err != nil {
@@ -291,7 +291,7 @@ func readTar(text io.Reader) ([]byte, error) {
 func readDirectory(from fs.FS) ([]byte, error) {
 	var all objectCollector
 	err := fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() || !all.Accepts(name) {
+		if err != nil || !entry.Type().IsRegular() || !all.AcceptsFileName(name) {
 			return err
 		}
 		// a sparse file can be huge while using almost no disk space

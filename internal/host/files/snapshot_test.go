@@ -26,8 +26,8 @@ import (
 	"ksim/sim/raft/dbfile"
 )
 
-// snapshotOf returns an etcd snapshot built from alternating keys and values.
-func snapshotOf(pairs ...string) []byte {
+// buildEtcdSnapshot returns an etcd snapshot built from alternating keys and values.
+func buildEtcdSnapshot(pairs ...string) []byte {
 	return dbfile.Write(raft.NewDatabase(sim.New(1), "3.6.5", func(yield func(string, []byte) bool) {
 		for pair := range slices.Chunk(pairs, 2) {
 			if !yield(pair[0], []byte(pair[1])) {
@@ -50,7 +50,7 @@ func TestObjectsAreExtractedFromSnapshot(t *testing.T) {
 	configMap := func(colour string) string {
 		return encodeProtobuf(t, "v1", "ConfigMap", &corev1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"c": colour}})
 	}
-	data, err := ReadText(bytes.NewReader(snapshotOf(
+	data, err := ReadText(bytes.NewReader(buildEtcdSnapshot(
 		"/registry/configmaps/n/a", configMap("red"),
 		"/registry/configmaps/n/a", configMap("blue"),
 		"/registry/configmaps/n/cut", configMap("blue")[:30],
@@ -89,7 +89,7 @@ func TestObjectsAreExtractedFromSnapshot(t *testing.T) {
 
 func TestASnapshotWithAuthenticationGetsANote(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "snapshot.db")
-	data := snapshotOf("/registry/configmaps/n/a", `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}`)
+	data := buildEtcdSnapshot("/registry/configmaps/n/a", `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}`)
 	require.NoError(t, os.WriteFile(file, data[:len(data)-sha256.Size], 0o600))
 	readWithAuthEnabled := func(value byte) string {
 		db, err := bbolt.Open(file, 0o600, nil)
@@ -115,10 +115,10 @@ func TestSnapshotLimitsAreEnforced(t *testing.T) {
 		_, err := Read(file, most)
 		return err
 	}
-	history := snapshotOf(slices.Repeat([]string{key, value}, 100)...)
+	history := buildEtcdSnapshot(slices.Repeat([]string{key, value}, 100)...)
 	assert.NoError(t, read(history, 1000), "only the newest version counts")
 	assert.ErrorContains(t, read(history, 100), "have more than 100 bytes")
-	assert.ErrorContains(t, read(snapshotOf(key, "k8s:enc:aescbc:v1:"), MaxFileSize),
+	assert.ErrorContains(t, read(buildEtcdSnapshot(key, "k8s:enc:aescbc:v1:"), MaxFileSize),
 		"has no Kubernetes objects that ksim can read; configmaps that are encrypted in the snapshot (n/a)")
 
 	var packed bytes.Buffer

@@ -23,26 +23,26 @@ import (
 )
 
 const (
-	// Budget is the heap size in bytes at which garbage is collected. Including the overhead of the runtime and the
+	// DefaultHeapBudget is the heap size in bytes at which garbage is collected. Including the overhead of the runtime and the
 	// program (partly used spans, tables and code, about 40%), a run with 500 nodes and 10,000 pods stays below 600 MiB.
-	Budget = 424 << 20
-	// InteractiveBudget is the heap budget for interactive sessions, which can last for hours and be rewound. Their small
+	DefaultHeapBudget = 424 << 20
+	// InteractiveHeapBudget is the heap budget for interactive sessions, which can last for hours and be rewound. Their small
 	// live heap is collected in a few milliseconds, and reusing memory is cheaper than touching new pages.
-	InteractiveBudget = 128 << 20
-	// minGrowthPercent is how much the heap may always grow between collections, as a percentage of the live heap. It
+	InteractiveHeapBudget = 128 << 20
+	// minHeapGrowthPercent is how much the heap may always grow between collections, as a percentage of the live heap. It
 	// bounds the GC cost for a heap that is near or over the budget.
-	minGrowthPercent  = 40
-	heapObjectsMetric = "/memory/classes/heap/objects:bytes"
+	minHeapGrowthPercent = 40
+	heapObjectsMetric    = "/memory/classes/heap/objects:bytes"
 )
 
-// enabled is set by Enable, before main starts.
-var enabled bool
+// gcTuningEnabled is set by Enable, before main starts.
+var gcTuningEnabled bool
 
-// Enable lets this package tune the process's garbage collector, unless the user has set GOGC or GOMEMLIMIT. It must be
+// EnableGCTuning lets this package tune the process's garbage collector, unless the user has set GOGC or GOMEMLIMIT. It must be
 // called during initialization.
-func Enable() {
-	enabled = os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == ""
-	if enabled {
+func EnableGCTuning() {
+	gcTuningEnabled = os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == ""
+	if gcTuningEnabled {
 		// Startup mostly builds long-lived tables, so collecting then is wasted work. NewGCTuner overrides this setting
 		// later.
 		debug.SetGCPercent(400)
@@ -59,7 +59,7 @@ type GCTuner struct {
 // NewGCTuner returns a GCTuner for a heap budget in bytes. The GCTuner does nothing unless Enable was called.
 func NewGCTuner(budget int) *GCTuner {
 	k := &GCTuner{budget: uint64(budget)}
-	if enabled {
+	if gcTuningEnabled {
 		k.setLimit(4 << 20) // the runtime's minimum heap size
 	}
 	return k
@@ -95,7 +95,7 @@ func (k *GCTuner) setLimit(live uint64) {
 	debug.SetGCPercent(int(min(k.limit*3/2*100/max(live, 1), math.MaxInt32)))
 }
 
-func heapLimit(budget, live uint64) uint64 { return max(budget, live+live*minGrowthPercent/100) }
+func heapLimit(budget, live uint64) uint64 { return max(budget, live+live*minHeapGrowthPercent/100) }
 
 func heapSize() uint64 {
 	sample := [...]metrics.Sample{{Name: heapObjectsMetric}}

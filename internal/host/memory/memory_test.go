@@ -10,18 +10,18 @@ import (
 )
 
 func TestHeapLimitIsBudgetOrScalesWithLiveHeap(t *testing.T) {
-	assert.EqualValues(t, Budget, heapLimit(Budget, 0))
-	assert.EqualValues(t, Budget, heapLimit(Budget, 300<<20))
-	assert.EqualValues(t, 1400<<20, heapLimit(InteractiveBudget, 1000<<20))
+	assert.EqualValues(t, DefaultHeapBudget, heapLimit(DefaultHeapBudget, 0))
+	assert.EqualValues(t, DefaultHeapBudget, heapLimit(DefaultHeapBudget, 300<<20))
+	assert.EqualValues(t, 1400<<20, heapLimit(InteractiveHeapBudget, 1000<<20))
 }
 
 func TestCollectsOnlyWhenLimitIsReached(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
 	defer debug.SetGCPercent(100)
-	Enable()
+	EnableGCTuning()
 	var before, after debug.GCStats
-	k := NewGCTuner(Budget)
+	k := NewGCTuner(DefaultHeapBudget)
 	debug.ReadGCStats(&before)
 	k.CollectIfNeeded()
 	debug.ReadGCStats(&after)
@@ -30,7 +30,7 @@ func TestCollectsOnlyWhenLimitIsReached(t *testing.T) {
 	k.CollectIfNeeded()
 	debug.ReadGCStats(&after)
 	assert.Equal(t, before.NumGC+1, after.NumGC)
-	assert.EqualValues(t, Budget, k.limit)
+	assert.EqualValues(t, DefaultHeapBudget, k.limit)
 
 	k.limit = heapSize() * 3 / 2
 	k.CollectIfNeeded()
@@ -41,12 +41,12 @@ func TestCollectsOnlyWhenLimitIsReached(t *testing.T) {
 
 func TestUserGOGCDisablesTuning(t *testing.T) {
 	t.Setenv("GOGC", "100")
-	Enable()
-	k := NewGCTuner(Budget)
+	EnableGCTuning()
+	k := NewGCTuner(DefaultHeapBudget)
 	assert.Zero(t, k.limit)
 	k.CollectIfNeeded()
 }
 
 func TestHugePagesCoverTheBudget(t *testing.T) {
-	assert.Equal(t, Budget, huge.Size)
+	assert.Equal(t, DefaultHeapBudget, huge.HugePageHeapBytes)
 }

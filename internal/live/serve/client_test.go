@@ -15,15 +15,15 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// client is a minimal API server client: plain HTTP requests with the certificates from a kubeconfig.
-type client struct {
+// testAPIClient is a minimal API server client: plain HTTP requests with the certificates from a kubeconfig.
+type testAPIClient struct {
 	url       string
 	transport *http.Transport
 }
 
-// dial returns a client for the named kubeconfig context. The client uses a single connection, which it opens on
+// clientForKubeconfigContext returns a client for the named kubeconfig context. The client uses a single connection, which it opens on
 // demand.
-func dial(t *testing.T, kubeconfig, name string) *client {
+func clientForKubeconfigContext(t *testing.T, kubeconfig, name string) *testAPIClient {
 	t.Helper()
 	var config struct {
 		Clusters []struct {
@@ -50,15 +50,15 @@ func dial(t *testing.T, kubeconfig, name string) *client {
 			transport := &http.Transport{ForceAttemptHTTP2: true,
 				TLSClientConfig: &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{own}}}
 			t.Cleanup(transport.CloseIdleConnections)
-			return &client{c.Cluster.Server, transport}
+			return &testAPIClient{c.Cluster.Server, transport}
 		}
 	}
 	require.FailNow(t, "no such cluster in the kubeconfig", name)
 	return nil
 }
 
-// open sends a request and returns the response body, or an error if the status is not 2xx.
-func (c *client) open(ctx context.Context, method, path, body string) (io.ReadCloser, error) {
+// openResponseStream sends a request and returns the response body, or an error if the status is not 2xx.
+func (c *testAPIClient) openResponseStream(ctx context.Context, method, path, body string) (io.ReadCloser, error) {
 	request, err := http.NewRequestWithContext(ctx, method, c.url+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -81,8 +81,8 @@ func (c *client) open(ctx context.Context, method, path, body string) (io.ReadCl
 }
 
 // do sends a request and returns the whole response body.
-func (c *client) do(ctx context.Context, method, path, body string) (string, error) {
-	answer, err := c.open(ctx, method, path, body)
+func (c *testAPIClient) do(ctx context.Context, method, path, body string) (string, error) {
+	answer, err := c.openResponseStream(ctx, method, path, body)
 	if err != nil {
 		return "", err
 	}
@@ -92,7 +92,7 @@ func (c *client) do(ctx context.Context, method, path, body string) (string, err
 }
 
 // mustDo is like do, but fails the test on an error.
-func (c *client) mustDo(t *testing.T, method, path, body string) string {
+func (c *testAPIClient) mustDo(t *testing.T, method, path, body string) string {
 	t.Helper()
 	text, err := c.do(t.Context(), method, path, body)
 	require.NoError(t, err)

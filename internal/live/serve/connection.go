@@ -19,46 +19,46 @@ import (
 type connection struct {
 	net.Conn
 	server *Server
-	number int
+	id     int
 
 	// These fields are accessed only from the session's goroutine.
-	run  *session.InteractiveRun // the simulation run in which the connection was opened
-	lost bool                    // the simulated connection no longer exists
+	simulationRun     *session.InteractiveRun // the simulation run in which the connection was opened
+	simulatedConnLost bool                    // the simulated connection no longer exists
 
-	lock     sync.Mutex
-	changed  *sync.Cond // signaled when paused or closed changes
-	paused   bool       // blocks all writes, including replies to pings
-	closed   bool
-	calls    map[int]*call
-	lastCall int
-	header   gateway.Header // the previous call's header, reused if the next one is equal
+	lock               sync.Mutex
+	stateChanged       *sync.Cond // signaled when paused or closed changes
+	writesPaused       bool       // blocks all writes, including replies to pings
+	closed             bool
+	calls              map[int]*inFlightRequest
+	lastCallID         int
+	previousCallHeader gateway.Header // the previous call's header, reused if the next one is equal
 }
 
 // connect asks the simulation to dial on behalf of a real client. The client receives no data until the dial succeeds.
 func (s *Server) connect(p *Port, socket *net.TCPConn) {
-	c := &connection{Conn: socket, server: s, calls: map[int]*call{}}
-	c.changed = sync.NewCond(&c.lock)
+	c := &connection{Conn: socket, server: s, calls: map[int]*inFlightRequest{}}
+	c.stateChanged = sync.NewCond(&c.lock)
 	s.lock.Lock()
-	s.lastConnection++
-	c.number, s.connections[s.lastConnection] = s.lastConnection, c
+	s.lastConnectionID++
+	c.id, s.connections[s.lastConnectionID] = s.lastConnectionID, c
 	s.lock.Unlock()
-	s.send(c, &gateway.Message{Action: gateway.Connect, API: p.API, Address: p.Address})
+	s.forwardToSession(c, &gateway.Message{Action: gateway.ActionConnect, API: p.API, Address: p.Address})
 }
 
 // setPaused blocks or unblocks writes to the connection.
 func (c *connection) setPaused(paused bool) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	if c.paused != paused {
-		c.paused = paused
-		c.changed.Broadcast()
+	if c.writesPaused != paused {
+		c.writesPaused = paused
+		c.stateChanged.Broadcast()
 	}
 }
 
 func (c *connection) Write(data []byte) (int, error) {
 	c.lock.Lock()
-	for c.paused && !c.closed {
-		c.changed.Wait()
+	for c.writesPaused && !c.closed {
+		c.stateChanged.Wait()
 	}
 	c.lock.Unlock()
 	return c.Conn.Write(data)
@@ -71,7 +71,7 @@ func (c *connection) Read(data []byte) (int, error) {
 	var timeout net.Error
 	if err != nil && !(errors.As(err, &timeout) && timeout.Timeout()) {
 		c.lock.Lock()
-		held := c.paused
+		held := c.writesPaused
 		c.lock.Unlock()
 		if held {
 			_ = c.Close() // the client has already disconnected
@@ -86,9 +86,9 @@ func (c *connection) Close() error {
 	c.lock.Lock()
 	was := c.closed
 	c.closed = true
-	c.changed.Broadcast()
+	c.stateChanged.Broadcast()
 	for _, call := range c.calls { // any order: each call is ended independently
-		call.parts.put(responsePart{end: true, err: net.ErrClosed})
+		call.responseParts.put(responsePart{isLast: true, err: net.ErrClosed})
 	}
 	c.lock.Unlock()
 	if was {
@@ -96,9 +96,9 @@ func (c *connection) Close() error {
 	}
 	s := c.server
 	s.lock.Lock()
-	delete(s.connections, c.number)
+	delete(s.connections, c.id)
 	s.lock.Unlock()
-	s.send(c, &gateway.Message{Action: gateway.Close})
+	s.forwardToSession(c, &gateway.Message{Action: gateway.ActionClose})
 	return err
 }
 
@@ -108,11 +108,11 @@ func (c *connection) reset() {
 	_ = c.Close()
 }
 
-// call is an in-flight request whose response is relayed from the simulation to the client.
-type call struct {
-	number      int
-	parts       *mailbox[responsePart]
-	unsentBytes atomic.Int64 // bytes queued but not yet written to the client
+// inFlightRequest is an in-flight request whose response is relayed from the simulation to the client.
+type inFlightRequest struct {
+	id            int
+	responseParts *mailbox[responsePart]
+	unsentBytes   atomic.Int64 // bytes queued but not yet written to the client
 }
 
 // responsePart is one piece of a response: its status and header, a chunk of data, or its end.
@@ -120,80 +120,81 @@ type responsePart struct {
 	status int
 	header gateway.Header // the response header, or the trailer if end is set
 	data   []byte
-	end    bool
+	isLast bool
 	err    error
 }
 
 // startCall registers a new call and sends its request to the simulation.
-func (c *connection) startCall(m *gateway.Message) *call {
+func (c *connection) startCall(m *gateway.Message) *inFlightRequest {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	if maps.EqualFunc(m.Header, c.header, slices.Equal) { // share the map so that the recording stores only one copy
-		m.Header = c.header
+	// share the map so that the recording stores only one copy
+	if maps.EqualFunc(m.Header, c.previousCallHeader, slices.Equal) {
+		m.Header = c.previousCallHeader
 	}
-	c.header = m.Header
-	c.lastCall++
-	new := &call{number: c.lastCall, parts: newMailbox[responsePart]()}
-	c.calls[new.number], m.Call = new, new.number
+	c.previousCallHeader = m.Header
+	c.lastCallID++
+	new := &inFlightRequest{id: c.lastCallID, responseParts: newMailbox[responsePart]()}
+	c.calls[new.id], m.Call = new, new.id
 	if c.closed {
-		new.parts.put(responsePart{end: true, err: net.ErrClosed})
+		new.responseParts.put(responsePart{isLast: true, err: net.ErrClosed})
 	}
-	c.server.send(c, m)
+	c.server.forwardToSession(c, m)
 	return new
 }
 
-func (c *connection) removeCall(old *call) {
+func (c *connection) removeCall(old *inFlightRequest) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	delete(c.calls, old.number)
+	delete(c.calls, old.id)
 }
 
-// peer is the Server's callback interface for the simulation, which uses it to deliver responses and connection events.
-type peer Server
+// simulationCallbacks is the Server's callback interface for the simulation, which uses it to deliver responses and connection events.
+type simulationCallbacks Server
 
-func (p *peer) Connected(number int, err error) {
+func (p *simulationCallbacks) Connected(number int, err error) {
 	s := (*Server)(p)
 	if c := s.findConnection(number); c != nil && err == nil {
 		s.listener.incoming.put(tls.Server(c, s.tls))
 	} else {
-		p.Lost(number, err)
+		p.ConnectionLost(number, err)
 	}
 }
 
-// closeDelay is how long a real connection stays open after the simulated one ends, so that pending responses can be
+// connectionCloseDelay is how long a real connection stays open after the simulated one ends, so that pending responses can be
 // written. A heuristic: much longer than a loopback write, but too short for a person to notice.
-const closeDelay = 50 * time.Millisecond
+const connectionCloseDelay = 50 * time.Millisecond
 
-func (p *peer) Lost(number int, err error) {
+func (p *simulationCallbacks) ConnectionLost(number int, err error) {
 	c := (*Server)(p).findConnection(number)
 	if c == nil {
 		return
 	}
-	c.lost = true
+	c.simulatedConnLost = true
 	end := c.reset
 	if errors.Is(err, hardware.ErrClosed) {
 		end = func() { _ = c.Close() } // an orderly close; the client sees EOF
 	}
-	time.AfterFunc(closeDelay, end)
+	time.AfterFunc(connectionCloseDelay, end)
 }
 
-func (p *peer) Head(connection, call, status int, header gateway.Header) {
+func (p *simulationCallbacks) WriteHeader(connection, call, status int, header gateway.Header) {
 	p.enqueueResponse(connection, call, responsePart{status: status, header: header})
 }
 
-func (p *peer) Write(connection, call int, data []byte) {
+func (p *simulationCallbacks) Write(connection, call int, data []byte) {
 	p.enqueueResponse(connection, call, responsePart{data: data})
 }
 
-func (p *peer) End(connection, call int, trailer gateway.Header, err error) {
-	p.enqueueResponse(connection, call, responsePart{end: true, header: trailer, err: err})
+func (p *simulationCallbacks) EndResponse(connection, call int, trailer gateway.Header, err error) {
+	p.enqueueResponse(connection, call, responsePart{isLast: true, header: trailer, err: err})
 }
 
 // maxUnsentBytes is how much of a stream is buffered for a client that does not read. Beyond that the stream is
 // aborted, just as the API server ends a watch that is too slow. A heuristic: larger than a list of 20,000 pods.
 const maxUnsentBytes = 256 << 20
 
-func (p *peer) enqueueResponse(number, callNumber int, next responsePart) {
+func (p *simulationCallbacks) enqueueResponse(number, callNumber int, next responsePart) {
 	p.responseCount++
 	c := (*Server)(p).findConnection(number)
 	if c == nil {
@@ -207,7 +208,7 @@ func (p *peer) enqueueResponse(number, callNumber int, next responsePart) {
 	}
 	if call.unsentBytes.Add(int64(len(next.data))) > maxUnsentBytes+int64(len(next.data)) {
 		delete(c.calls, callNumber)
-		next = responsePart{end: true, err: errors.New("the client does not read")}
+		next = responsePart{isLast: true, err: errors.New("the client does not read")}
 	}
-	call.parts.put(next)
+	call.responseParts.put(next)
 }

@@ -37,9 +37,9 @@ func TestDiscoveryFollowsTheRelease(t *testing.T) {
 		{36, "/apis/autoscaling", `"preferredVersion":{"groupVersion":"autoscaling/v2"`, "v2beta2"},
 		{36, "/apis/extensions", "404 page not found", "kind"},
 	} {
-		target, ok := discovery.Parse(c.path)
+		target, ok := discovery.ParseDocumentPath(c.path)
 		require.True(t, ok)
-		body := discovery.Builtin(api.ReleaseOf(c.minor)).Serve(target, accept, "").Body
+		body := discovery.BuiltinCatalog(api.ReleaseOf(c.minor)).Serve(target, accept, "").Body
 		assert.Contains(t, body, c.has, c)
 		assert.NotContains(t, body, c.lacks, c)
 	}
@@ -49,7 +49,7 @@ func TestAnUnavailableAPIServiceIsListedAsStale(t *testing.T) {
 	service := discovery.APIService{GroupPriority: 100}
 	service.Group, service.Version = "metrics.k8s.io", "v1beta1"
 	listed := func() string {
-		return discovery.Builtin(api.ReleaseOf(36)).WithExtensions(nil, []discovery.APIService{service}).Serve(discovery.Target{},
+		return discovery.BuiltinCatalog(api.ReleaseOf(36)).WithExtensions(nil, []discovery.APIService{service}).Serve(discovery.DocumentRef{},
 			"application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", "").Body
 	}
 	assert.Contains(t, listed(), `"metrics.k8s.io"},"versions":[{"version":"v1beta1","freshness":"Stale"}]}]}`)
@@ -58,7 +58,7 @@ func TestAnUnavailableAPIServiceIsListedAsStale(t *testing.T) {
 }
 
 func TestOpenAPIHasNoDanglingReferences(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	reference := regexp.MustCompile(`"\$ref":"#/(?:definitions|parameters|components/schemas)/([^"]+)"`)
 	for _, minor := range []int{api.OldestMinor, 15, 21, 24, api.NewestMinor} {
 		release := api.ReleaseOf(minor)
@@ -86,8 +86,8 @@ func TestOpenAPIHasNoDanglingReferences(t *testing.T) {
 		check(documents.V2(nil, false))
 		_, err := documents.V2(nil, true)
 		require.NoError(t, err)
-		for _, v := range discovery.Builtin(release).Versions {
-			check(documents.V3(nil, discovery.Path(v.GroupVersion)))
+		for _, v := range discovery.BuiltinCatalog(release).Versions {
+			check(documents.V3(nil, discovery.GroupVersionPath(v.GroupVersion)))
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestOpenAPIHasNoDanglingReferences(t *testing.T) {
 // TestKindsAreServedInEveryVersion expects the responses of a real v1.34 API server.
 func TestKindsAreServedInEveryVersion(t *testing.T) {
 	cluster := simtest.Start(t, simtest.Options{Speed: simtest.OnDemand, Set: []string{"workers=1"}})
-	c := dial(t, cluster.Kubeconfig, "cp-1")
+	c := clientForKubeconfigContext(t, cluster.Kubeconfig, "cp-1")
 	const v1 = "/apis/autoscaling/v1/namespaces/default/horizontalpodautoscalers"
 	v2 := strings.Replace(v1, "v1", "v2", 1)
 	c.mustDo(t, "POST", v2, `{"metadata":{"name":"a"},"spec":{"scaleTargetRef":{"kind":"Deployment","name":"web",
@@ -134,12 +134,12 @@ spec:
 `
 
 func TestRealKubectlExplainsAndValidates(t *testing.T) {
-	for _, kubectl := range findPrograms(t, "kubectl") {
+	for _, kubectl := range findProgramsOnPath(t, "kubectl") {
 		t.Run(kubectl, func(t *testing.T) {
-			c := simtest.Start(t, simtest.Options{Speed: 10, Set: releaseFor(kubectl, "topology=single", "workers=1")})
+			c := simtest.Start(t, simtest.Options{Speed: 10, Set: versionSettingForKubectl(kubectl, "topology=single", "workers=1")})
 			folder := t.TempDir()
 			k := func(line string) string {
-				return run(t, c, kubectl, append(strings.Fields(line), "--cache-dir", folder)...)
+				return runRealProgram(t, c, kubectl, append(strings.Fields(line), "--cache-dir", folder)...)
 			}
 			apply := func(text string, flags ...string) string {
 				file := filepath.Join(folder, "objects.yaml")

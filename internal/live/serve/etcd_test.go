@@ -15,9 +15,9 @@ import (
 	"ksim/simtest"
 )
 
-// etcdctlPrelude defines the shell helpers that transcripts use: e runs etcdctl without its log output, and "on N" runs
+// etcdctlShellHelpers defines the shell helpers that transcripts use: e runs etcdctl without its log output, and "on N" runs
 // it against the Nth member only.
-const etcdctlPrelude = `IFS=, read -a members <<<"$ETCDCTL_ENDPOINTS"
+const etcdctlShellHelpers = `IFS=, read -a members <<<"$ETCDCTL_ENDPOINTS"
 e() { timeout "${limit:-20}" "$ETCDCTL" "$@" 2>&1 | grep -a --line-buffered -v '^{"level"\|^Deprecated'; }
 on() { ETCDCTL_ENDPOINTS=${members[$1-1]} e "${@:2}"; }
 `
@@ -28,7 +28,7 @@ on() { ETCDCTL_ENDPOINTS=${members[$1-1]} e "${@:2}"; }
 func TestEtcdctlMatchesTranscripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/etcdctl/*.txt")
 	require.NoError(t, err)
-	for _, etcdctl := range findPrograms(t, "etcdctl") {
+	for _, etcdctl := range findProgramsOnPath(t, "etcdctl") {
 		for _, file := range files {
 			t.Run(etcdctl+"/"+strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 				t.Parallel()
@@ -41,7 +41,7 @@ func TestEtcdctlMatchesTranscripts(t *testing.T) {
 // TestRealAPIServerRunsOnTheSimulatedEtcd checks that a real API server can read what the simulated ones stored, and
 // that the simulated controllers act on its writes.
 func TestRealAPIServerRunsOnTheSimulatedEtcd(t *testing.T) {
-	apiserver, kubectl := findPrograms(t, "kube-apiserver")[0], findPrograms(t, "kubectl")[0]
+	apiserver, kubectl := findProgramsOnPath(t, "kube-apiserver")[0], findProgramsOnPath(t, "kubectl")[0]
 	c, folder := simtest.Start(t, simtest.Options{Set: []string{"workers=1"}}), t.TempDir()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -70,9 +70,9 @@ exec "$0" --etcd-servers $ETCDCTL_ENDPOINTS --etcd-cafile $ETCDCTL_CACERT --etcd
 	require.Eventually(t, func() bool {
 		return exec.Command(kubectl, append(flags, "get", "--raw", "/readyz")...).Run() == nil
 	}, time.Minute, time.Second)
-	require.Regexp(t, `worker-1 +Ready`, run(t, c, kubectl, append(flags, "get", "nodes")...))
-	run(t, c, kubectl, append(flags, "create", "deployment", "web", "--image", "nginx")...)
-	run(t, c, kubectl, append(flags, "rollout", "status", "deployment/web", "--timeout", "1m")...)
+	require.Regexp(t, `worker-1 +Ready`, runRealProgram(t, c, kubectl, append(flags, "get", "nodes")...))
+	runRealProgram(t, c, kubectl, append(flags, "create", "deployment", "web", "--image", "nginx")...)
+	runRealProgram(t, c, kubectl, append(flags, "rollout", "status", "deployment/web", "--timeout", "1m")...)
 	require.Contains(t, c.Run("kubectl get deployment web"), "1/1")
 }
 
@@ -89,7 +89,7 @@ func runTranscript(t *testing.T, etcdctl, file string) {
 			c.Run(simulated)
 			continue
 		}
-		command := exec.Command("bash", "-c", etcdctlPrelude+line)
+		command := exec.Command("bash", "-c", etcdctlShellHelpers+line)
 		command.Dir, command.Env = folder, append(append(os.Environ(), c.Env...), "ETCDCTL="+etcdctl)
 		out, _ := command.CombinedOutput() // failures show up in the compared output
 		want := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(output)), `\*`, ".*")

@@ -20,20 +20,20 @@ const maxRequestBytes = 16 << 20
 var droppedHeaders = [...]string{"Accept-Encoding", "Content-Length", "Grpc-Accept-Encoding", "Kubectl-Command",
 	"Kubectl-Session", "Te"}
 
-type connectionKey struct{}
+type connectionContextKey struct{}
 
-func withConnection(ctx context.Context, c net.Conn) context.Context {
-	return context.WithValue(ctx, connectionKey{}, c.(*tls.Conn).NetConn())
+func contextWithConnection(ctx context.Context, c net.Conn) context.Context {
+	return context.WithValue(ctx, connectionContextKey{}, c.(*tls.Conn).NetConn())
 }
 
 // httpExchange is a real HTTP request and its response.
 type httpExchange struct {
-	*call
+	*inFlightRequest
 	connection      *connection
-	w               http.ResponseWriter
+	responseWriter  http.ResponseWriter
 	isGRPC          bool
 	responseStarted bool     // part of the response has been written
-	socket          net.Conn // the hijacked connection after a protocol upgrade; nil before
+	hijackedConn    net.Conn // the hijacked connection after a protocol upgrade; nil before
 	cancel          func()   // cancels the exchange when the client disconnects
 }
 
@@ -41,9 +41,9 @@ type httpExchange struct {
 func serveHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	x := &httpExchange{connection: ctx.Value(connectionKey{}).(*connection), w: w, cancel: cancel,
+	x := &httpExchange{connection: ctx.Value(connectionContextKey{}).(*connection), responseWriter: w, cancel: cancel,
 		isGRPC: strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")}
-	m := &gateway.Message{Action: gateway.Request, Method: r.Method, URL: r.URL.RequestURI(),
+	m := &gateway.Message{Action: gateway.ActionRequest, Method: r.Method, URL: r.URL.RequestURI(),
 		Header: gateway.Header(r.Header.Clone()), Streaming: x.isGRPC || r.Header.Get("Upgrade") != ""}
 	for _, name := range droppedHeaders {
 		delete(m.Header, name)
@@ -56,24 +56,24 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		m.Body = string(body)
 	}
-	x.call = x.connection.startCall(m)
-	defer x.connection.removeCall(x.call)
+	x.inFlightRequest = x.connection.startCall(m)
+	defer x.connection.removeCall(x.inFlightRequest)
 	if x.isGRPC {
-		go x.readMessages(r.Body)
+		go x.forwardGRPCMessages(r.Body)
 	}
 	if !x.writeResponse(ctx) {
-		x.send(gateway.Cancel, nil)
-		if x.socket == nil {
+		x.sendToSimulation(gateway.ActionCancel, nil)
+		if x.hijackedConn == nil {
 			panic(http.ErrAbortHandler) // makes the HTTP server reset the stream
 		}
 	}
-	if x.socket != nil {
-		_ = x.socket.Close() // the response is finished
+	if x.hijackedConn != nil {
+		_ = x.hijackedConn.Close() // the response is finished
 	}
 }
 
-func (x *httpExchange) send(action gateway.Action, data []byte) {
-	x.connection.server.send(x.connection, &gateway.Message{Action: action, Call: x.number, Body: string(data)})
+func (x *httpExchange) sendToSimulation(action gateway.MessageAction, data []byte) {
+	x.connection.server.forwardToSession(x.connection, &gateway.Message{Action: action, Call: x.id, Body: string(data)})
 }
 
 // writeResponse writes the response parts as they arrive, and reports whether the response completed successfully.
@@ -82,12 +82,12 @@ func (x *httpExchange) writeResponse(ctx context.Context) bool {
 		select {
 		case <-ctx.Done():
 			return false
-		case <-x.parts.notEmpty:
+		case <-x.responseParts.notEmpty:
 		}
-		for _, p := range x.parts.take() {
-			if p.end {
+		for _, p := range x.responseParts.take() {
+			if p.isLast {
 				for name, values := range p.header { // any order: the entries are copied into another map
-					x.w.Header()[http.TrailerPrefix+name] = values
+					x.responseWriter.Header()[http.TrailerPrefix+name] = values
 				}
 				if p.err != nil {
 					x.flush()
@@ -103,8 +103,8 @@ func (x *httpExchange) writeResponse(ctx context.Context) bool {
 }
 
 func (x *httpExchange) flush() {
-	if x.socket == nil && x.responseStarted {
-		x.w.(http.Flusher).Flush()
+	if x.hijackedConn == nil && x.responseStarted {
+		x.responseWriter.(http.Flusher).Flush()
 	}
 }
 
@@ -114,39 +114,39 @@ func (x *httpExchange) write(p responsePart) (err error) {
 	switch {
 	case p.status != 0:
 		return x.writeHead(p)
-	case x.socket != nil:
-		_, err = x.socket.Write(p.data)
+	case x.hijackedConn != nil:
+		_, err = x.hijackedConn.Write(p.data)
 	case x.isGRPC:
-		_, err = x.w.Write(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(p.data))), p.data...))
+		_, err = x.responseWriter.Write(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(p.data))), p.data...))
 	default:
-		_, err = x.w.Write(p.data)
+		_, err = x.responseWriter.Write(p.data)
 	}
 	return err
 }
 
 func (x *httpExchange) writeHead(p responsePart) error {
 	for name, values := range p.header { // any order: the entries are copied into another map
-		x.w.Header()[name] = values
+		x.responseWriter.Header()[name] = values
 	}
-	x.w.WriteHeader(p.status)
+	x.responseWriter.WriteHeader(p.status)
 	if p.status != http.StatusSwitchingProtocols {
 		return nil
 	}
-	socket, buffered, err := http.NewResponseController(x.w).Hijack()
+	socket, buffered, err := http.NewResponseController(x.responseWriter).Hijack()
 	if err == nil {
-		x.socket = socket
-		go x.readBytes(buffered)
+		x.hijackedConn = socket
+		go x.forwardUpgradedStream(buffered)
 	}
 	return err
 }
 
-// readBytes forwards the data that a client sends after a protocol upgrade.
-func (x *httpExchange) readBytes(from io.Reader) {
+// forwardUpgradedStream forwards the data that a client sends after a protocol upgrade.
+func (x *httpExchange) forwardUpgradedStream(from io.Reader) {
 	defer x.cancel()
 	for buffer := make([]byte, 32<<10); ; {
 		n, err := from.Read(buffer)
 		if n > 0 {
-			x.send(gateway.Send, buffer[:n])
+			x.sendToSimulation(gateway.ActionSend, buffer[:n])
 		}
 		if err != nil {
 			return
@@ -154,14 +154,14 @@ func (x *httpExchange) readBytes(from io.Reader) {
 	}
 }
 
-// readMessages forwards the messages of a gRPC call, stripping the five-byte prefix of each (grpc/grpc,
+// forwardGRPCMessages forwards the messages of a gRPC call, stripping the five-byte prefix of each (grpc/grpc,
 // doc/PROTOCOL-HTTP2.md).
-func (x *httpExchange) readMessages(from io.Reader) {
+func (x *httpExchange) forwardGRPCMessages(from io.Reader) {
 	for {
 		var prefix [5]byte
 		_, err := io.ReadFull(from, prefix[:])
 		if err == io.EOF {
-			x.send(gateway.Finish, nil)
+			x.sendToSimulation(gateway.ActionFinishBody, nil)
 			return
 		}
 		size := binary.BigEndian.Uint32(prefix[1:])
@@ -174,6 +174,6 @@ func (x *httpExchange) readMessages(from io.Reader) {
 			x.cancel()
 			return
 		}
-		x.send(gateway.Send, message)
+		x.sendToSimulation(gateway.ActionSend, message)
 	}
 }

@@ -17,11 +17,11 @@ import (
 // TestKubectlManagesAWorkload checks that a real kubectl can roll a Deployment out and back and drain a node, and that
 // it prints the same tables as ksim's built-in kubectl.
 func TestKubectlManagesAWorkload(t *testing.T) {
-	for _, program := range findPrograms(t, "kubectl") {
+	for _, program := range findProgramsOnPath(t, "kubectl") {
 		t.Run(program, func(t *testing.T) {
-			c := simtest.Start(t, simtest.Options{Speed: 10, Set: releaseFor(program)})
+			c := simtest.Start(t, simtest.Options{Speed: 10, Set: versionSettingForKubectl(program)})
 			cache := "--cache-dir=" + t.TempDir()
-			kubectl := func(line string) string { return run(t, c, program, append(strings.Fields(line), cache)...) }
+			kubectl := func(line string) string { return runRealProgram(t, c, program, append(strings.Fields(line), cache)...) }
 			kubectl("create deployment web --image nginx:1.27 --replicas 3")
 			assert.Contains(t, kubectl("rollout status deployment web"), "successfully rolled out")
 			kubectl("expose deployment web --port 80")
@@ -50,11 +50,11 @@ func TestKubectlManagesAWorkload(t *testing.T) {
 // TestHelmInstallsUpgradesAndRollsBack installs a chart with a hook and a custom resource, then upgrades it, rolls it
 // back and uninstalls it.
 func TestHelmInstallsUpgradesAndRollsBack(t *testing.T) {
-	for _, program := range findPrograms(t, "helm") {
+	for _, program := range findProgramsOnPath(t, "helm") {
 		t.Run(program, func(t *testing.T) {
 			c := simtest.Start(t, simtest.Options{Speed: 5})
 			c.Env = append(c.Env, "HOME="+t.TempDir())
-			helm := func(line string) string { return run(t, c, program, strings.Fields(line+" -n shop")...) }
+			helm := func(line string) string { return runRealProgram(t, c, program, strings.Fields(line+" -n shop")...) }
 			state := func() string {
 				return c.Run("kubectl get -n shop deployment/shop widget/shop -o jsonpath='{..image} {..readyReplicas} {..size}'")
 			}
@@ -73,8 +73,8 @@ func TestHelmInstallsUpgradesAndRollsBack(t *testing.T) {
 
 // TestK9sFollowsTheCluster runs k9s in tmux, and checks that it can delete a pod and shows a failed node.
 func TestK9sFollowsTheCluster(t *testing.T) {
-	tmux := findPrograms(t, "tmux")[0]
-	for _, program := range findPrograms(t, "k9s") {
+	tmux := findProgramsOnPath(t, "tmux")[0]
+	for _, program := range findProgramsOnPath(t, "k9s") {
 		t.Run(program, func(t *testing.T) {
 			c, home := simtest.Start(t, simtest.Options{Speed: 10}), t.TempDir()
 			c.Env = append(c.Env, "HOME="+home, "K9S_CONFIG_DIR="+home, "K9S_LOGS_DIR="+home)
@@ -82,7 +82,7 @@ func TestK9sFollowsTheCluster(t *testing.T) {
 			require.NoError(t, os.WriteFile(home+"/config.yaml", offline, 0o600))
 			c.Run("kubectl run web --image nginx")
 			terminal := func(args ...string) string {
-				return run(t, c, tmux, append([]string{"-S", home + "/tmux"}, args...)...)
+				return runRealProgram(t, c, tmux, append([]string{"-S", home + "/tmux"}, args...)...)
 			}
 			shows := func(pattern string) {
 				t.Helper()

@@ -18,9 +18,9 @@ type Port struct {
 	listener   net.Listener
 }
 
-// portsOf lists the ports of a cluster. The first one is the endpoint that administrators use.
-func portsOf(c *spec.ClusterSpec) (ports []*Port) {
-	for _, p := range gateway.PortsOf(c) {
+// clusterPorts lists the ports of a cluster. The first one is the endpoint that administrators use.
+func clusterPorts(c *spec.ClusterSpec) (ports []*Port) {
+	for _, p := range gateway.ClusterPorts(c) {
 		ports = append(ports, &Port{Port: p})
 	}
 	return ports

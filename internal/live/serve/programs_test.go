@@ -14,11 +14,11 @@ import (
 	"ksim/simtest"
 )
 
-// findPrograms returns all versions of a real program on the PATH, such as kubectl and kubectl-1.36. It skips the test
+// findProgramsOnPath returns all versions of a real program on the PATH, such as kubectl and kubectl-1.36. It skips the test
 // if there are none or KSIM_TESTS=all is not set.
-func findPrograms(t *testing.T, name string) (found []string) {
+func findProgramsOnPath(t *testing.T, name string) (found []string) {
 	t.Helper()
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	versioned := regexp.MustCompile("^" + name + `(-[0-9.]+)?$`)
 	for _, folder := range filepath.SplitList(os.Getenv("PATH")) {
 		entries, _ := os.ReadDir(folder) // a directory on the PATH need not exist
@@ -34,17 +34,17 @@ func findPrograms(t *testing.T, name string) (found []string) {
 	return found
 }
 
-// releaseFor adds the setting that matches the cluster's version to a versioned kubectl, such as v1.38 for
+// versionSettingForKubectl adds the setting that matches the cluster's version to a versioned kubectl, such as v1.38 for
 // kubectl-1.38. Any other name gets the default release.
-func releaseFor(kubectl string, set ...string) []string {
+func versionSettingForKubectl(kubectl string, set ...string) []string {
 	if release, err := api.ParseRelease(strings.TrimPrefix(kubectl, "kubectl-")); err == nil {
 		return append(set, "kubernetes="+release.Version())
 	}
 	return set
 }
 
-// run runs a real program against a cluster and returns its combined output. It fails the test if the program fails.
-func run(t *testing.T, c *simtest.Cluster, program string, args ...string) string {
+// runRealProgram runs a real program against a cluster and returns its combined output. It fails the test if the program fails.
+func runRealProgram(t *testing.T, c *simtest.Cluster, program string, args ...string) string {
 	t.Helper()
 	command := exec.Command(program, args...)
 	command.Env = append(os.Environ(), c.Env...)

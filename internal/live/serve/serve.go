@@ -27,22 +27,22 @@ import (
 type Server struct {
 	ClientConfig *ClientConfigDir // the kubeconfig and certificates that clients need to connect
 	Ports        []*Port
-	// CallerDrivesCommands means that a running typed command does not advance time at speed 0, because the caller
+	// CallerAdvancesCommandTime means that a running typed command does not advance time at speed 0, because the caller
 	// advances it.
-	CallerDrivesCommands bool
+	CallerAdvancesCommandTime bool
 
 	session       *session.Session
-	run           *session.InteractiveRun // the run that the current connections belong to
+	currentRun    *session.InteractiveRun // the run that the current connections belong to
 	tls           *tls.Config
 	http          *http.Server
 	listener      *queueListener
 	inbox         *mailbox[func()] // functions to run on the session's goroutine
-	clock         clock
+	pacer         virtualTimePacer
 	responseCount int // the number of response parts that the simulation has sent to clients
 
-	lock           sync.Mutex
-	connections    map[int]*connection
-	lastConnection int // the number of the newest connection
+	lock             sync.Mutex
+	connections      map[int]*connection
+	lastConnectionID int // the number of the newest connection
 }
 
 // Listen opens the ports of a session and writes a kubeconfig and etcd's certificates to folder. If folder is "", it
@@ -50,16 +50,16 @@ type Server struct {
 // if a port cannot be opened or the directory cannot be written.
 func Listen(f *session.Session, folder string) (*Server, error) {
 	s := &Server{session: f, inbox: newMailbox[func()](), connections: map[int]*connection{}, listener: newQueueListener(),
-		Ports: portsOf(f.Scenario.Spec)}
-	for _, m := range slices.Concat(f.Scenario.Messages, f.Received()) {
-		s.lastConnection = max(s.lastConnection, m.Connection)
+		Ports: clusterPorts(f.Scenario.Spec)}
+	for _, m := range slices.Concat(f.Scenario.Messages, f.ReceivedClientMessages()) {
+		s.lastConnectionID = max(s.lastConnectionID, m.Connection)
 	}
 	keys, err := newTLSCredentials()
 	if err != nil {
 		return nil, err
 	}
 	s.tls = keys.server
-	s.http = &http.Server{Handler: http.HandlerFunc(serveHTTP), ConnContext: withConnection,
+	s.http = &http.Server{Handler: http.HandlerFunc(serveHTTP), ConnContext: contextWithConnection,
 		ErrorLog: log.New(io.Discard, "", 0)} // broken connections are expected, so do not log them
 	go func() { _ = s.http.Serve(s.listener) }() // Serve returns when Close is called
 	for _, p := range s.Ports {
@@ -74,7 +74,7 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 		s.Close()
 		return nil, err
 	}
-	s.Deliver()
+	s.DeliverClientMessages()
 	return s, nil
 }
 
@@ -83,61 +83,62 @@ func (s *Server) Close() {
 	for _, p := range s.Ports {
 		p.close()
 	}
-	s.resetAll()
+	s.resetAllConnections()
 	_ = s.http.Close() // errors during shutdown are not actionable
 	s.ClientConfig.remove()
 }
 
-// Do schedules fn to run on the session's goroutine, between two events. It may be called from any goroutine.
-func (s *Server) Do(fn func()) { s.inbox.put(fn) }
+// RunOnSessionGoroutine schedules fn to run on the session's goroutine, between two events. It may be called from any goroutine.
+func (s *Server) RunOnSessionGoroutine(fn func()) { s.inbox.put(fn) }
 
-// Deliver passes pending client messages to the session, and updates the real ports and connections to match the
+// DeliverClientMessages passes pending client messages to the session, and updates the real ports and connections to match the
 // simulated ones. Call it whenever time has advanced. If the session was rewound, all connections are reset.
-func (s *Server) Deliver() {
-	if s.run != s.session.InteractiveRun {
-		s.adoptCurrentRun()
+func (s *Server) DeliverClientMessages() {
+	if s.currentRun != s.session.InteractiveRun {
+		s.switchToCurrentRun()
 	}
 	for _, fn := range s.inbox.take() {
 		fn()
 	}
 	for _, p := range s.Ports {
-		if s.session.Refuses(p.Address) {
+		if s.session.RefusesConnectionTo(p.Address) {
 			p.close()
 		} else {
 			_ = p.open(s) // if another program has taken the port in the meantime, the next call retries
 		}
 	}
-	for _, simulated := range s.session.Clients().Open() {
-		if c := s.findConnection(simulated.Number); c != nil && simulated.Conn != nil {
-			c.setPaused(simulated.Conn.Silent())
+	for _, simulated := range s.session.Clients().OpenConnections() {
+		if c := s.findConnection(simulated.Number); c != nil && simulated.SimulatedConn != nil {
+			c.setPaused(simulated.SimulatedConn.IsUnresponsive())
 		}
 	}
 }
 
-// adoptCurrentRun switches to the session's current run. It resets the real connections, which belong to the previous
+// switchToCurrentRun switches to the session's current run. It resets the real connections, which belong to the previous
 // run, and closes the run's simulated connections, which have no real client.
-func (s *Server) adoptCurrentRun() {
-	first := s.run == nil
-	s.run = s.session.InteractiveRun
-	s.session.Clients().Peer, s.session.Clients().RealURL = (*peer)(s), s.realURL
+func (s *Server) switchToCurrentRun() {
+	first := s.currentRun == nil
+	s.currentRun = s.session.InteractiveRun
+	s.session.Clients().Peer, s.session.Clients().ToExternalURL = (*simulationCallbacks)(s), s.realURL
 	if first {
 		return
 	}
-	s.resetAll()
-	for _, c := range slices.Clone(s.session.Clients().Open()) {
-		s.session.Receive(&gateway.Message{Action: gateway.Close, Connection: c.Number})
+	s.resetAllConnections()
+	for _, c := range slices.Clone(s.session.Clients().OpenConnections()) {
+		s.session.ReceiveClientMessage(&gateway.Message{Action: gateway.ActionClose, Connection: c.Number})
 	}
 }
 
-// send forwards a connection's message to the session, unless the connection belongs to an abandoned run.
-func (s *Server) send(c *connection, m *gateway.Message) {
-	m.Connection = c.number
-	s.Do(func() {
-		if m.Action == gateway.Connect {
-			c.run = s.run
+// forwardToSession forwards a connection's message to the session, unless the connection belongs to an abandoned run.
+func (s *Server) forwardToSession(c *connection, m *gateway.Message) {
+	m.Connection = c.id
+	s.RunOnSessionGoroutine(func() {
+		if m.Action == gateway.ActionConnect {
+			c.simulationRun = s.currentRun
 		}
-		if !c.lost && c.run == s.run { // resetAll misses a connection that its client has just closed
-			s.session.Receive(m)
+		// resetAll misses a connection that its client has just closed
+		if !c.simulatedConnLost && c.simulationRun == s.currentRun {
+			s.session.ReceiveClientMessage(m)
 		}
 	})
 }
@@ -148,13 +149,13 @@ func (s *Server) findConnection(number int) *connection {
 	return s.connections[number]
 }
 
-func (s *Server) resetAll() {
+func (s *Server) resetAllConnections() {
 	s.lock.Lock()
 	all := s.connections
 	s.connections = map[int]*connection{}
 	s.lock.Unlock()
 	for _, c := range all { // any order: each connection is reset independently
-		c.lost = true
+		c.simulatedConnLost = true
 		c.reset()
 	}
 }

@@ -24,8 +24,8 @@ import (
 
 func TestRealPortMirrorsSimulatedPort(t *testing.T) {
 	c := simtest.Start(t, simtest.Options{Scenario: "playground", Speed: simtest.OnDemand})
-	direct, balanced := dial(t, c.Kubeconfig, "cp-2"), dial(t, c.Kubeconfig, "ksim")
-	watch, err := direct.open(t.Context(), "GET", configMapsPath+"?watch=true", "")
+	direct, balanced := clientForKubeconfigContext(t, c.Kubeconfig, "cp-2"), clientForKubeconfigContext(t, c.Kubeconfig, "ksim")
+	watch, err := direct.openResponseStream(t.Context(), "GET", configMapsPath+"?watch=true", "")
 	require.NoError(t, err)
 
 	c.Run("ssh cp-2 systemctl stop kubelet && fault kill kube-apiserver@cp-2 && sleep 10")
@@ -43,19 +43,19 @@ func TestRealPortMirrorsSimulatedPort(t *testing.T) {
 // load balancer.
 func TestAnExpiredServerCertificateIsExplainedInPlainText(t *testing.T) {
 	c := simtest.Start(t, simtest.Options{Scenario: "expired-certificates@6m", Speed: simtest.OnDemand})
-	_, err := dial(t, c.Kubeconfig, "cp-1").do(t.Context(), "GET", "/api", "")
+	_, err := clientForKubeconfigContext(t, c.Kubeconfig, "cp-1").do(t.Context(), "GET", "/api", "")
 	assert.Regexp(t, `^502 Bad Gateway: [^{]*certificate has expired`, err)
 }
 
 func TestConnectionToPoweredOffMachineHangs(t *testing.T) {
 	t.Parallel()
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	l := newServedSession(t)
-	l.session.Type("fault crash cp-2")
+	l.session.TypeCommand("fault crash cp-2")
 	l.advance(time.Second)
-	direct := dial(t, l.ClientConfig.Kubeconfig, "cp-2")
+	direct := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "cp-2")
 	var err error
-	l.serveWhile(func() {
+	l.serveDuringClientCall(func() {
 		_, err = direct.do(t.Context(), "GET", "/readyz", "")
 	})
 	assert.ErrorIs(t, err, syscall.ECONNRESET)
@@ -64,7 +64,7 @@ func TestConnectionToPoweredOffMachineHangs(t *testing.T) {
 
 func TestClientCertificateIsRequired(t *testing.T) {
 	c := simtest.Start(t, simtest.Options{Scenario: "playground", Speed: simtest.OnDemand})
-	browser := dial(t, c.Kubeconfig, "ksim")
+	browser := clientForKubeconfigContext(t, c.Kubeconfig, "ksim")
 	assert.True(t, strings.HasPrefix(browser.url, "https://127.0.0.1:"))
 	browser.transport.TLSClientConfig.Certificates = nil
 	_, err := browser.do(t.Context(), "POST", configMapsPath, configMap("intruder", ""))
@@ -84,7 +84,7 @@ type servedSession struct {
 func newServedSession(t *testing.T) *servedSession {
 	t.Helper()
 	driver := &cli.SessionOptions{}
-	in, err := driver.LoadForClients("playground", true)
+	in, err := driver.LoadForRealClients("playground", true)
 	require.NoError(t, err)
 	f, err := driver.Open(in)
 	require.NoError(t, err)
@@ -95,7 +95,7 @@ func newServedSession(t *testing.T) *servedSession {
 	return &servedSession{server, f}
 }
 
-func (l *servedSession) serveWhile(client func()) {
+func (l *servedSession) serveDuringClientCall(client func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		defer stop()
@@ -115,24 +115,24 @@ func TestASavedSessionReplaysClientsToTheSameEvents(t *testing.T) {
 	for name, size := range map[string]int{"in the file": 1, "beside it": 600_000} {
 		t.Run(name, func(t *testing.T) {
 			if size > 1 {
-				thorough.Skip(t)
+				thorough.SkipUnlessFullSuite(t)
 			}
 			l := newServedSession(t)
-			c := dial(t, l.ClientConfig.Kubeconfig, "ksim")
-			l.serveWhile(func() {
+			c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+			l.serveDuringClientCall(func() {
 				c.mustDo(t, "POST", configMapsPath, configMap("odd", "${name} $$ \u00e4 "+strings.Repeat("x", size)))
 				_, _ = c.do(t.Context(), "POST", configMapsPath, "\xff\x00 is no text")
 			})
-			l.session.Type("fault crash worker-1")
+			l.session.TypeCommand("fault crash worker-1")
 			l.advance(time.Second)
-			l.serveWhile(func() { c.mustDo(t, "PATCH", webScalePath, `{"spec": {"replicas": 5}}`) })
+			l.serveDuringClientCall(func() { c.mustDo(t, "PATCH", webScalePath, `{"spec": {"replicas": 5}}`) })
 			l.advance(time.Minute)
 
 			file := filepath.Join(t.TempDir(), "session.yaml")
-			require.NoError(t, l.session.SaveOver(file))
-			saved, err := (&cli.Request{}).LoadOne(file)
+			require.NoError(t, l.session.SaveOverwriting(file))
+			saved, err := (&cli.LoadOptions{}).LoadOne(file)
 			require.NoError(t, err)
-			require.Equal(t, l.session.Received(), saved.Messages)
+			require.Equal(t, l.session.ReceivedClientMessages(), saved.Messages)
 			replayed, err := story.Simulate(saved.Scenario, saved.DefaultSeed(), runner.Options{})
 			require.NoError(t, err)
 			assert.Equal(t, l.session.Digest(), replayed.Result.Digest)
@@ -142,12 +142,12 @@ func TestASavedSessionReplaysClientsToTheSameEvents(t *testing.T) {
 
 func TestClientWriteIsTracedAndCanBeUndone(t *testing.T) {
 	l := newServedSession(t)
-	c := dial(t, l.ClientConfig.Kubeconfig, "ksim")
+	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
 	var watch io.ReadCloser
-	l.serveWhile(func() {
+	l.serveDuringClientCall(func() {
 		c.mustDo(t, "PATCH", webScalePath, `{"spec": {"replicas": 4}}`)
 		c.mustDo(t, "POST", configMapsPath, configMap("same-act", ""))
-		watch, _ = c.open(t.Context(), "GET", configMapsPath+"?watch=true", "")
+		watch, _ = c.openResponseStream(t.Context(), "GET", configMapsPath+"?watch=true", "")
 	})
 	l.advance(10 * time.Second)
 	pods := l.session.Report().Pods
@@ -156,43 +156,43 @@ func TestClientWriteIsTracedAndCanBeUndone(t *testing.T) {
 	assert.Contains(t, why, "▶ tester: patch deployment/default/web (scale)")
 
 	assert.Equal(t, "tester: patch deployment/default/web (scale)", l.session.Undo())
-	l.serveWhile(func() {
+	l.serveDuringClientCall(func() {
 		_, err := io.ReadAll(watch)
 		assert.Error(t, err)
 		assert.Contains(t, c.mustDo(t, "GET", webScalePath, ""), `"spec":{"replicas":3}`)
 		assert.NotContains(t, c.mustDo(t, "GET", configMapsPath, ""), "same-act")
 	})
-	assert.Len(t, l.session.Clients().Open(), 1, "the connection of the other try is closed in this one, too")
+	assert.Len(t, l.session.Clients().OpenConnections(), 1, "the connection of the other try is closed in this one, too")
 	assert.True(t, l.session.Redo(), "clients that come back do not end the way back")
 }
 
 func TestForecastSurvivesReadsButNotWrites(t *testing.T) {
 	l := newServedSession(t)
-	c, f := dial(t, l.ClientConfig.Kubeconfig, "ksim"), l.session
-	for f.Lookahead() == 0 {
-		f.Prepare(f.Now(), func() bool { return f.Lookahead() > 0 })
+	c, f := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim"), l.session
+	for f.ForecastLookahead() == 0 {
+		f.PrecomputeWhileIdle(f.Now(), func() bool { return f.ForecastLookahead() > 0 })
 	}
 	assert.Nil(t, f.Forecast(), "the future is exact")
-	l.serveWhile(func() { c.mustDo(t, "GET", webScalePath, "") })
+	l.serveDuringClientCall(func() { c.mustDo(t, "GET", webScalePath, "") })
 	assert.NotNil(t, f.Forecast())
 	assert.Equal(t, f.Now(), f.Report().Duration, "the present is not drawn from a forecast")
-	l.serveWhile(func() { c.mustDo(t, "PATCH", webScalePath, `{"spec": {"replicas": 4}}`) })
-	f.Prepare(f.Now(), func() bool { return true })
+	l.serveDuringClientCall(func() { c.mustDo(t, "PATCH", webScalePath, `{"spec": {"replicas": 4}}`) })
+	f.PrecomputeWhileIdle(f.Now(), func() bool { return true })
 	assert.Nil(t, f.Forecast())
 }
 
 func TestAtSpeedZeroTimePassesOnlyForClientsThatWait(t *testing.T) {
 	l := newServedSession(t)
-	c := dial(t, l.ClientConfig.Kubeconfig, "ksim")
-	l.serveWhile(func() { _, _ = c.open(t.Context(), "GET", "/api/v1/nodes?watch=true", "") })
+	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+	l.serveDuringClientCall(func() { _, _ = c.openResponseStream(t.Context(), "GET", "/api/v1/nodes?watch=true", "") })
 	assert.Less(t, l.session.Now(), 100*time.Millisecond)
-	forAnswer, forChange := l.session.Clients().Waiting()
+	forAnswer, forChange := l.session.Clients().AnyWaiting()
 	assert.False(t, forAnswer || forChange, "an informer only listens")
 
-	l.session.Type("sleep 5; kubectl create configmap awaited")
-	l.CallerDrivesCommands = true
-	l.serveWhile(func() {
-		watch, err := c.open(t.Context(), "GET", configMapsPath+"?watch=true&fieldSelector=metadata.name=awaited", "")
+	l.session.TypeCommand("sleep 5; kubectl create configmap awaited")
+	l.CallerAdvancesCommandTime = true
+	l.serveDuringClientCall(func() {
+		watch, err := c.openResponseStream(t.Context(), "GET", configMapsPath+"?watch=true&fieldSelector=metadata.name=awaited", "")
 		if assert.NoError(t, err) {
 			_, _ = watch.Read(make([]byte, 1))
 			watch.Close()

@@ -26,7 +26,7 @@ import (
 // TestSnapshotsAreInterchangeable saves a snapshot of a simulated cluster and starts a real etcd and each real API
 // server from it. It then changes objects there and starts a simulated cluster from a snapshot of the real one.
 func TestSnapshotsAreInterchangeable(t *testing.T) {
-	newest := func(name string) string { return slices.Max(findPrograms(t, name)) }
+	newest := func(name string) string { return slices.Max(findProgramsOnPath(t, name)) }
 	etcd := newest("etcd")
 	etcdctl := newest("etcdctl")
 	etcdutl := "etcdutl"
@@ -34,9 +34,9 @@ func TestSnapshotsAreInterchangeable(t *testing.T) {
 	if _, err := exec.LookPath(etcdutl); err != nil {
 		etcdutl = etcdctl // up to v3.5, etcdctl can also restore snapshots
 	}
-	for _, apiserver := range findPrograms(t, "kube-apiserver") {
+	for _, apiserver := range findProgramsOnPath(t, "kube-apiserver") {
 		t.Run(apiserver, func(t *testing.T) {
-			real := &realCluster{t: t, folder: t.TempDir(), kubectl: kubectl}
+			real := &realCluster{t: t, dir: t.TempDir(), kubectl: kubectl}
 			release := regexp.MustCompile(`v1\.\d+`).FindString(real.run(apiserver, "--version"))
 			simulated := simtest.Start(t, simtest.Options{Scenario: "testdata/snapshot.yaml", Speed: simtest.OnDemand,
 				Set: []string{"kubernetes=" + release}})
@@ -45,7 +45,7 @@ func TestSnapshotsAreInterchangeable(t *testing.T) {
 			endpoints := simulated.Env[slices.IndexFunc(simulated.Env,
 				func(v string) bool { return strings.HasPrefix(v, "ETCDCTL_ENDPOINTS=") })]
 			first, _, _ := strings.Cut(endpoints, ",")
-			run(t, simulated, "env", first, etcdctl, "snapshot", "save", filepath.Join(real.folder, "simulated.db"))
+			runRealProgram(t, simulated, "env", first, etcdctl, "snapshot", "save", filepath.Join(real.dir, "simulated.db"))
 
 			real.run(etcdutl, "snapshot", "status", "simulated.db")
 			real.run(etcdutl, "snapshot", "restore", "simulated.db", "--data-dir", "data")
@@ -62,8 +62,8 @@ func TestSnapshotsAreInterchangeable(t *testing.T) {
 			real.runKubectl("-n shop delete configmap settings")
 			real.runKubectl("-n shop create configmap real --from-literal colour=green")
 			real.runKubectl("-n shop create service nodeport real --tcp 80")
-			real.run(etcdctl, "--endpoints", real.etcd, "snapshot", "save", "real.db")
-			copied := simtest.Start(t, simtest.Options{Scenario: filepath.Join(real.folder, "real.db"),
+			real.run(etcdctl, "--endpoints", real.etcdURL, "snapshot", "save", "real.db")
+			copied := simtest.Start(t, simtest.Options{Scenario: filepath.Join(real.dir, "real.db"),
 				Speed: simtest.OnDemand})
 			const kept = "get -n shop all,configmaps,secrets,ingresses,pdb,pvc,widgets " +
 				"-o custom-columns=KIND:kind,NAME:metadata.name,UID:metadata.uid"
@@ -85,14 +85,14 @@ func normalizedLines(table string) (all []string) {
 
 // realCluster is a real etcd and a real API server that listen on the loopback interface.
 type realCluster struct {
-	t               *testing.T
-	folder, kubectl string
-	etcd, api       string // the URLs of etcd and the API server
+	t                     *testing.T
+	dir, kubectl          string
+	etcdURL, apiServerURL string // the URLs of etcd and the API server
 }
 
 func (r *realCluster) command(program string, args ...string) *exec.Cmd {
 	command := exec.Command(program, args...)
-	command.Dir = r.folder
+	command.Dir = r.dir
 	return command
 }
 
@@ -104,7 +104,7 @@ func (r *realCluster) run(program string, args ...string) string {
 }
 
 func (r *realCluster) kubectlArgs(line string) []string {
-	return append([]string{"--server", r.api, "--token", "admin", "--insecure-skip-tls-verify", "--cache-dir", "cache",
+	return append([]string{"--server", r.apiServerURL, "--token", "admin", "--insecure-skip-tls-verify", "--cache-dir", "cache",
 		"--kubeconfig", os.DevNull}, strings.Fields(line)...)
 }
 
@@ -114,14 +114,14 @@ func (r *realCluster) runKubectl(line string) string {
 }
 
 func (r *realCluster) readLog(program string) string {
-	text, err := os.ReadFile(filepath.Join(r.folder, program+".log"))
+	text, err := os.ReadFile(filepath.Join(r.dir, program+".log"))
 	require.NoError(r.t, err)
 	return string(text)
 }
 
 // startInBackground runs a program until the test ends.
 func (r *realCluster) startInBackground(program, args string) {
-	log, err := os.Create(filepath.Join(r.folder, program+".log"))
+	log, err := os.Create(filepath.Join(r.dir, program+".log"))
 	require.NoError(r.t, err)
 	command := r.command(program, strings.Fields(args)...)
 	command.Stdout, command.Stderr = log, log
@@ -146,17 +146,17 @@ func (r *realCluster) start(etcd, apiserver string) {
 	require.NoError(r.t, err)
 	der, err := x509.MarshalECPrivateKey(key)
 	require.NoError(r.t, err)
-	require.NoError(r.t, os.WriteFile(filepath.Join(r.folder, "sa.key"),
+	require.NoError(r.t, os.WriteFile(filepath.Join(r.dir, "sa.key"),
 		pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), 0o600))
-	require.NoError(r.t, os.WriteFile(filepath.Join(r.folder, "tokens"), []byte("admin,admin,1,system:masters"), 0o600))
+	require.NoError(r.t, os.WriteFile(filepath.Join(r.dir, "tokens"), []byte("admin,admin,1,system:masters"), 0o600))
 	port := r.freePort()
-	r.etcd, r.api = fmt.Sprint("http://127.0.0.1:", r.freePort()), fmt.Sprint("https://127.0.0.1:", port)
+	r.etcdURL, r.apiServerURL = fmt.Sprint("http://127.0.0.1:", r.freePort()), fmt.Sprint("https://127.0.0.1:", port)
 	r.startInBackground(etcd, fmt.Sprintf("--data-dir data --listen-client-urls %s --advertise-client-urls %[1]s "+
-		"--listen-peer-urls http://127.0.0.1:%d", r.etcd, r.freePort()))
+		"--listen-peer-urls http://127.0.0.1:%d", r.etcdURL, r.freePort()))
 	r.startInBackground(apiserver, fmt.Sprintf("--etcd-servers %s --secure-port %d --bind-address 127.0.0.1 --cert-dir certs "+
 		"--advertise-address 10.0.0.99 --service-cluster-ip-range 10.96.0.0/12 --authorization-mode RBAC "+
 		"--token-auth-file tokens --service-account-key-file sa.key --service-account-signing-key-file sa.key "+
-		"--service-account-issuer https://example.com", r.etcd, port))
+		"--service-account-issuer https://example.com", r.etcdURL, port))
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) {
 		if r.command(r.kubectl, r.kubectlArgs("get --raw /readyz")...).Run() == nil {
 			return

@@ -34,7 +34,7 @@ var soakFaults = []string{
 
 // Memory in bytes that a session may retain after the clients' objects are deleted.
 const (
-	logBytesAllowed          = 50 << 20 // etcd's 15,000 log entries, program logs and caches, all of which are bounded
+	maxLogMemoryBytes        = 50 << 20 // etcd's 15,000 log entries, program logs and caches, all of which are bounded
 	traceBytesPerFault       = 64 << 10 // trace growth per minute with a fault
 	recordingBytesPerRequest = 1 << 10  // recording growth per request
 )
@@ -54,7 +54,7 @@ func TestSoak(t *testing.T) {
 	defer stop()
 	var lock sync.Mutex
 	var acknowledged []string
-	write := func(ctx context.Context, to *client, name string) {
+	write := func(ctx context.Context, to *testAPIClient, name string) {
 		if _, err := to.do(ctx, "POST", configMapsPath, configMap(name, "")); err == nil {
 			lock.Lock()
 			defer lock.Unlock()
@@ -62,8 +62,8 @@ func TestSoak(t *testing.T) {
 		}
 	}
 	var clients sync.WaitGroup
-	repeat := func(name string, every time.Duration, work func(ctx context.Context, to *client, i int)) {
-		to := dial(t, c.Kubeconfig, name)
+	repeat := func(name string, every time.Duration, work func(ctx context.Context, to *testAPIClient, i int)) {
+		to := clientForKubeconfigContext(t, c.Kubeconfig, name)
 		clients.Go(func() {
 			defer to.transport.CloseIdleConnections()
 			for i, tick := 0, time.Tick(every); ctx.Err() == nil; i++ {
@@ -75,20 +75,20 @@ func TestSoak(t *testing.T) {
 			}
 		})
 	}
-	repeat("ksim", time.Second, func(ctx context.Context, to *client, i int) { write(ctx, to, fmt.Sprint("a-", i)) })
+	repeat("ksim", time.Second, func(ctx context.Context, to *testAPIClient, i int) { write(ctx, to, fmt.Sprint("a-", i)) })
 	// this client opens a new connection for each request
-	repeat("cp-2", time.Second, func(ctx context.Context, to *client, i int) {
+	repeat("cp-2", time.Second, func(ctx context.Context, to *testAPIClient, i int) {
 		write(ctx, to, fmt.Sprint("b-", i))
 		to.transport.CloseIdleConnections()
 	})
-	repeat("ksim", 200*time.Millisecond, func(ctx context.Context, to *client, i int) {
+	repeat("ksim", 200*time.Millisecond, func(ctx context.Context, to *testAPIClient, i int) {
 		_, _ = to.do(ctx, "PATCH", configMapsPath+"/lock", fmt.Sprintf(`{"data": {"renewed": "%d"}}`, i))
 	})
-	repeat("cp-3", 5*time.Second, func(ctx context.Context, to *client, i int) {
+	repeat("cp-3", 5*time.Second, func(ctx context.Context, to *testAPIClient, i int) {
 		_, _ = to.do(ctx, "PATCH", webScalePath, fmt.Sprintf(`{"spec": {"replicas": %d}}`, 1+i%5))
 	})
-	repeat("ksim", time.Second, func(ctx context.Context, to *client, _ int) {
-		if watch, err := to.open(ctx, "GET", "/api/v1/pods?watch=true", ""); err == nil {
+	repeat("ksim", time.Second, func(ctx context.Context, to *testAPIClient, _ int) {
+		if watch, err := to.openResponseStream(ctx, "GET", "/api/v1/pods?watch=true", ""); err == nil {
 			_, _ = io.Copy(io.Discard, watch)
 			watch.Close()
 		}
@@ -117,7 +117,7 @@ func TestSoak(t *testing.T) {
 	after := heapInUse()
 	t.Logf("%d faults, %d requests, %d writes acknowledged; %d MB and %d goroutines before, %d MB and %d after", faults,
 		requests.Load(), len(acknowledged), before>>20, idle, after>>20, runtime.NumGoroutine())
-	assert.Less(t, after, before+logBytesAllowed+traceBytesPerFault*int64(faults)+recordingBytesPerRequest*requests.Load(), "bytes in use")
+	assert.Less(t, after, before+maxLogMemoryBytes+traceBytesPerFault*int64(faults)+recordingBytesPerRequest*requests.Load(), "bytes in use")
 	stacks := make([]byte, 64<<20)
 	all := string(stacks[:runtime.Stack(stacks, true)])
 	assert.NotContains(t, all, "serve.serveHTTP", "no request is left")

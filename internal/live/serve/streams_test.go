@@ -65,16 +65,16 @@ func (d *interactiveProcess) exitStatus() int {
 	return d.command.ProcessState.ExitCode()
 }
 
-// streamsCluster starts a cluster whose time advances only on demand, so a test hangs if a stream fails to report that
+// newStreamingTestCluster starts a cluster whose time advances only on demand, so a test hangs if a stream fails to report that
 // its client is waiting.
-func streamsCluster(t *testing.T, kubectl string) *simtest.Cluster {
+func newStreamingTestCluster(t *testing.T, kubectl string) *simtest.Cluster {
 	return simtest.Start(t, simtest.Options{Scenario: "testdata/streams.yaml", Speed: simtest.OnDemand,
-		Set: releaseFor(kubectl)})
+		Set: versionSettingForKubectl(kubectl)})
 }
 
 // The Python and JavaScript clients use plain WebSockets, without tunneled SPDY.
 func TestWatchesLogsAndForwardedPortsOverAPlainWebSocket(t *testing.T) {
-	c := dial(t, streamsCluster(t, "").Kubeconfig, "ksim")
+	c := clientForKubeconfigContext(t, newStreamingTestCluster(t, "").Kubeconfig, "ksim")
 	open := func(path string, protocols ...string) (socket *websocket.Conn, next func() string) {
 		url := strings.Replace(c.url, "https", "wss", 1) + "/api/v1/namespaces/default/" + path
 		config, err := websocket.NewConfig(url, c.url)
@@ -107,14 +107,14 @@ func TestWatchesLogsAndForwardedPortsOverAPlainWebSocket(t *testing.T) {
 }
 
 func TestKubectlStreamingCommandsWork(t *testing.T) {
-	for _, kubectl := range findPrograms(t, "kubectl") {
+	for _, kubectl := range findProgramsOnPath(t, "kubectl") {
 		for _, webSockets := range []string{"true", "false"} {
 			t.Run(kubectl+",websockets="+webSockets, func(t *testing.T) {
-				c := streamsCluster(t, kubectl)
+				c := newStreamingTestCluster(t, kubectl)
 				c.Env = append(c.Env, "KUBECTL_REMOTE_COMMAND_WEBSOCKETS="+webSockets,
 					"KUBECTL_PORT_FORWARD_WEBSOCKETS="+webSockets)
 				t.Run("exec", func(t *testing.T) { checkExec(t, c, kubectl) })
-				t.Run("terminal", func(t *testing.T) { checkTerminal(t, c, kubectl) })
+				t.Run("terminal", func(t *testing.T) { checkExecWithTTY(t, c, kubectl) })
 				t.Run("port-forward", func(t *testing.T) { checkPortForward(t, c, kubectl) })
 			})
 		}
@@ -132,13 +132,13 @@ func checkExec(t *testing.T, c *simtest.Cluster, kubectl string) {
 
 	data, file := bytes.Repeat([]byte("\x00\xff\r\n."), 40_000), filepath.Join(t.TempDir(), "data")
 	require.NoError(t, os.WriteFile(file, data, 0o600))
-	run(t, c, kubectl, "cp", file, "web:/tmp")
-	run(t, c, kubectl, "cp", "web:/tmp/data", file+".back")
+	runRealProgram(t, c, kubectl, "cp", file, "web:/tmp")
+	runRealProgram(t, c, kubectl, "cp", "web:/tmp/data", file+".back")
 	back, _ := os.ReadFile(file + ".back")
 	assert.True(t, bytes.Equal(data, back), "the file has changed on its way")
 }
 
-func checkTerminal(t *testing.T, c *simtest.Cluster, kubectl string) {
+func checkExecWithTTY(t *testing.T, c *simtest.Cluster, kubectl string) {
 	if _, err := exec.LookPath("script"); err != nil || runtime.GOOS != "linux" {
 		t.Skip("notice: util-linux's script is not on the PATH, so terminals are not tried")
 	}
@@ -185,11 +185,11 @@ func checkPortForward(t *testing.T, c *simtest.Cluster, kubectl string) {
 }
 
 func TestStreamsDependOnKubeletButNotEtcd(t *testing.T) {
-	kubectl := findPrograms(t, "kubectl")[0]
-	c := streamsCluster(t, kubectl)
+	kubectl := findProgramsOnPath(t, "kubectl")[0]
+	c := newStreamingTestCluster(t, kubectl)
 	c.Run("wait 3s")
-	assert.Equal(t, 2, strings.Count(run(t, c, kubectl, "logs", "tick", "--tail", "2"), "tick "))
-	assert.Contains(t, run(t, c, kubectl, "get", "--raw", "/api/v1/namespaces/default/pods/web:80/proxy/"), "nginx")
+	assert.Equal(t, 2, strings.Count(runRealProgram(t, c, kubectl, "logs", "tick", "--tail", "2"), "tick "))
+	assert.Contains(t, runRealProgram(t, c, kubectl, "get", "--raw", "/api/v1/namespaces/default/pods/web:80/proxy/"), "nginx")
 	open := func() (log, shell *interactiveProcess) {
 		log, shell = startInteractive(t, c, kubectl, "logs", "-f", "tick"), startInteractive(t, c, kubectl, "exec", "-i", "web", "--", "sh")
 		log.sendAndExpect("", "tick 1\n")
@@ -210,7 +210,7 @@ func TestStreamsDependOnKubeletButNotEtcd(t *testing.T) {
 }
 
 func TestImpersonationNamesAUID(t *testing.T) {
-	kubectl := findPrograms(t, "kubectl")[0]
-	out := run(t, streamsCluster(t, kubectl), kubectl, "auth", "whoami", "--as=ann", "--as-uid=7")
+	kubectl := findProgramsOnPath(t, "kubectl")[0]
+	out := runRealProgram(t, newStreamingTestCluster(t, kubectl), kubectl, "auth", "whoami", "--as=ann", "--as-uid=7")
 	assert.Regexp(t, `Username +ann\nUID +7\n`, out)
 }

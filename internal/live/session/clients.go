@@ -10,30 +10,32 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Receive timestamps and applies a message from a real client. Unlike a typed command, it does not suspend the
+// ReceiveClientMessage timestamps and applies a message from a real client. Unlike a typed command, it does not suspend the
 // scenario's steps, and the precomputed future is kept for a while; see forecast.
-func (s *Session) Receive(m *gateway.Message) {
+func (s *Session) ReceiveClientMessage(m *gateway.Message) {
 	m.At = max(s.Now(), time.Nanosecond)
-	s.perform(Action{At: m.At, Client: m}, nil)
+	s.performAction(Action{At: m.At, ClientMessage: m}, nil)
 }
 
-// receive applies an action that came from a real client.
-func (r *InteractiveRun) receive(a Action) {
-	r.advanceToInput(a.At)
+// applyClientMessage applies an action that came from a real client.
+func (r *InteractiveRun) applyClientMessage(a Action) {
+	r.advanceToInputTime(a.At)
 	r.Actions, r.cachedReport = append(r.Actions, a), nil
-	r.run.Receive(a.Client)
-	r.Advance(a.At, neverStop)
+	r.run.ReceiveClientMessage(a.ClientMessage)
+	r.Advance(a.At, neverStopCondition)
 }
 
 // Clients returns the real clients that are connected to the run.
-func (r *InteractiveRun) Clients() *gateway.Clients { return r.run.Clients() }
+func (r *InteractiveRun) Clients() *gateway.Clients { return r.run.ClientGateway() }
 
-// Received returns all messages from real clients so far. The caller must not modify the slice.
-func (r *InteractiveRun) Received() []*gateway.Message { return r.run.Received() }
+// ReceivedClientMessages returns all messages from real clients so far. The caller must not modify the slice.
+func (r *InteractiveRun) ReceivedClientMessages() []*gateway.Message {
+	return r.run.ReceivedClientMessages()
+}
 
-// Refuses reports whether a connection from a real client to the simulated address would currently be refused.
-func (r *InteractiveRun) Refuses(address string) bool {
-	return r.run.Cluster.Machine(spec.Admin).DialWouldBeRefused(address)
+// RefusesConnectionTo reports whether a connection from a real client to the simulated address would currently be refused.
+func (r *InteractiveRun) RefusesConnectionTo(address string) bool {
+	return r.run.Cluster.Machine(spec.AdminMachineName).DialWouldBeRefused(address)
 }
 
 // SameAddress reports whether two addresses or URLs name the same port of the same machine.
@@ -46,8 +48,8 @@ func (r *InteractiveRun) SameAddress(a, b string) bool {
 
 // TimeToNextEvent returns the virtual time until the next event, or an hour if none is scheduled.
 func (r *InteractiveRun) TimeToNextEvent() time.Duration {
-	if at, more := r.run.NextAt(); more {
-		return r.phaseOffset() + at - r.Now()
+	if at, more := r.run.NextEventTime(); more {
+		return r.drillPhaseStartTime() + at - r.Now()
 	}
 	return time.Hour
 }
@@ -57,11 +59,11 @@ func (r *InteractiveRun) StartedSteps(known int) []runner.StepResult {
 	return r.run.StartedSteps(known)
 }
 
-// TypeAlongsideSteps is like Type, but lets the scenario's steps continue.
-func (s *Session) TypeAlongsideSteps(command string) {
-	s.Type(command)
+// TypeWithoutSuspendingSteps is like Type, but lets the scenario's steps continue.
+func (s *Session) TypeWithoutSuspendingSteps(command string) {
+	s.TypeCommand(command)
 	if len(s.SuspendedSteps()) > 0 {
-		s.ToggleSteps()
+		s.ToggleScenarioSteps()
 	}
 }
 
@@ -77,26 +79,26 @@ func (s *Session) RunToEnd() *runner.Result {
 // request shifts the run slightly. Simulating the future again each time is too expensive, so it is kept as a forecast
 // for a few seconds, unless a client starts a write.
 type forecast struct {
-	startedAt    time.Duration    // the time at which the future run was started
-	clientWrites int              // the number of writes that real clients had started by then
-	previous     *story.RunRecord // the previous forecast, used until the next one is ready; nil if there is none
+	startedAt           time.Duration    // the time at which the future run was started
+	clientWritesAtStart int              // the number of writes that real clients had started by then
+	previous            *story.RunRecord // the previous forecast, used until the next one is ready; nil if there is none
 }
 
-// futureIsExact reports whether the future run includes every action so far, including those of real clients.
-func (s *Session) futureIsExact() bool {
-	return s.future != nil && len(s.future.Actions) == len(s.Actions)
+// forecastIncludesAllActions reports whether the future run includes every action so far, including those of real clients.
+func (s *Session) forecastIncludesAllActions() bool {
+	return s.forecastRun != nil && len(s.forecastRun.Actions) == len(s.Actions)
 }
 
 // dropStaleForecast discards the forecast if it is out of date.
 func (s *Session) dropStaleForecast() {
 	const recent = 10 * time.Second // A heuristic: five Lease renewals.
 	switch {
-	case s.future == nil || s.futureIsExact():
-	case s.forecastState.clientWrites != len(s.Clients().Changes):
-		s.invalidateFuture()
-	case s.resumeWork == nil && s.Now()-s.forecastState.startedAt > recent:
-		s.future.close()
-		s.future, s.forecastState.previous = nil, s.future.cachedReport
+	case s.forecastRun == nil || s.forecastIncludesAllActions():
+	case s.forecastState.clientWritesAtStart != len(s.Clients().UserActions):
+		s.invalidateForecast()
+	case s.resumeBackgroundWork == nil && s.Now()-s.forecastState.startedAt > recent:
+		s.forecastRun.close()
+		s.forecastRun, s.forecastState.previous = nil, s.forecastRun.cachedReport
 	}
 }
 
@@ -104,10 +106,10 @@ func (s *Session) dropStaleForecast() {
 // nil if Report already contains everything that is known.
 func (s *Session) Forecast() *story.RunRecord {
 	switch {
-	case s.Lookahead() == 0:
+	case s.ForecastLookahead() == 0:
 		return s.forecastState.previous
-	case !s.futureIsExact():
-		return s.future.cachedReport
+	case !s.forecastIncludesAllActions():
+		return s.forecastRun.cachedReport
 	}
 	return nil
 }

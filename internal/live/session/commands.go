@@ -21,78 +21,78 @@ import (
 
 // The possible effects of a command, judged from its text alone. Lower values are more invasive.
 const (
-	effectMutate = iota // the command may change something
-	effectWatch         // the command prints the current state and streams changes until it is interrupted
-	effectRead          // the command only prints the current state
+	commandMutates   = iota // the command may change something
+	commandWatches          // the command prints the current state and streams changes until it is interrupted
+	commandReadsOnly        // the command only prints the current state
 )
 
 // IsReadOnly reports whether a command only prints the current state, as kubectl get does. It returns false for
 // commands that ksim does not know to be harmless, and for anything that writes a file.
-func IsReadOnly(command string) bool { return scriptEffect(command) == effectRead }
+func IsReadOnly(command string) bool { return classifyShellScript(command) == commandReadsOnly }
 
 // IsWatch reports whether a command streams changes without modifying anything, as kubectl get -w does.
-func IsWatch(command string) bool { return scriptEffect(command) == effectWatch }
+func IsWatch(command string) bool { return classifyShellScript(command) == commandWatches }
 
 //go:embed programs.yaml
 var programsYAML []byte
 
-// effectPatterns returns one command pattern per effect, indexed by effect. The first pattern that matches wins.
-var effectPatterns = sync.OnceValue(func() []*regexp.Regexp {
+// commandPatternsByEffect returns one command pattern per effect, indexed by effect. The first pattern that matches wins.
+var commandPatternsByEffect = sync.OnceValue(func() []*regexp.Regexp {
 	var lists struct{ Acts, Watches, Reads []string }
 	must(yaml.UnmarshalStrict(programsYAML, &lists))
 	one := func(of []string) *regexp.Regexp { return regexp.MustCompile("(?s)^(" + strings.Join(of, "|") + ")") }
-	return []*regexp.Regexp{effectMutate: one(lists.Acts), effectWatch: one(lists.Watches), effectRead: one(lists.Reads)}
+	return []*regexp.Regexp{commandMutates: one(lists.Acts), commandWatches: one(lists.Watches), commandReadsOnly: one(lists.Reads)}
 })
 
 // flagsWithValue lists the flags that can precede a subcommand and take their value as a separate argument.
 var flagsWithValue = []string{"-n", "--namespace", "--context", "--kubeconfig", "-s", "--server", "--endpoints", "--cacert",
 	"--cert", "--key", "-w", "--write-out"}
 
-// scriptEffect parses a shell script and returns the most invasive effect of any command in it.
-func scriptEffect(script string) int {
+// classifyShellScript parses a shell script and returns the most invasive effect of any command in it.
+func classifyShellScript(script string) int {
 	file, err := bash.Parse(script, nil)
 	if err != nil || len(file.Stmts) == 0 {
-		return effectMutate
+		return commandMutates
 	}
-	worst := effectRead
+	worst := commandReadsOnly
 	syntax.Walk(file, func(node syntax.Node) bool {
 		switch n := node.(type) {
 		case *syntax.Stmt:
 			if n.Background || n.Cmd == nil || slices.ContainsFunc(n.Redirs, redirectWritesFile) {
-				worst = effectMutate
+				worst = commandMutates
 			}
 		case *syntax.CallExpr:
-			worst = min(worst, callEffect(n))
+			worst = min(worst, classifyShellCommand(n))
 		case *syntax.WhileClause, *syntax.FuncDecl, *syntax.DeclClause, *syntax.LetClause, *syntax.ArithmCmd,
 			*syntax.CoprocClause, *syntax.ProcSubst:
-			worst = effectMutate
+			worst = commandMutates
 		}
-		return worst != effectMutate
+		return worst != commandMutates
 	})
 	return worst
 }
 
 // redirectWritesFile reports whether a redirection may modify a file.
 func redirectWritesFile(r *syntax.Redirect) bool {
-	to, _ := literalValue(r.Word)
+	to, _ := unquoteShellWord(r.Word)
 	return r.Op != syntax.RdrIn && r.Op != syntax.DplOut && to != "/dev/null"
 }
 
-// literalValue returns a shell word with its quotes removed. known is false if the value depends on expansion at run
+// unquoteShellWord returns a shell word with its quotes removed. known is false if the value depends on expansion at run
 // time.
-func literalValue(word *syntax.Word) (plain string, known bool) {
+func unquoteShellWord(word *syntax.Word) (plain string, known bool) {
 	plain, err := expand.Literal(&expand.Config{NoUnset: true, ProcSubst: func(*syntax.ProcSubst) (string, error) {
 		return "", errors.ErrUnsupported
 	}}, word)
 	return plain, err == nil
 }
 
-// callEffect returns the effect of one simple command, judged from its program and arguments.
-func callEffect(call *syntax.CallExpr) int {
+// classifyShellCommand returns the effect of one simple command, judged from its program and arguments.
+func classifyShellCommand(call *syntax.CallExpr) int {
 	var words []string
 	allLiteral := true // whether all arguments are literals
 	for _, arg := range call.Args {
-		word, known := literalValue(arg)
+		word, known := unquoteShellWord(arg)
 		allLiteral = allLiteral && known
 		words = append(words, word)
 	}
@@ -100,14 +100,14 @@ func callEffect(call *syntax.CallExpr) int {
 		words = words[1:]
 	}
 	if len(words) == 0 {
-		return effectMutate // the statement only assigns a variable
+		return commandMutates // the statement only assigns a variable
 	}
 	name, args := words[0], words[1:]
 	switch {
 	case name == "ssh" && allLiteral && len(args) > 1 && !strings.HasPrefix(args[0], "-"):
-		return scriptEffect(strings.Join(args[1:], " "))
-	case name == "watch" && allLiteral && scriptEffect(strings.TrimLeft(strings.Join(args, " "), "-ndt0123456789. ")) == effectRead:
-		return effectWatch
+		return classifyShellScript(strings.Join(args[1:], " "))
+	case name == "watch" && allLiteral && classifyShellScript(strings.TrimLeft(strings.Join(args, " "), "-ndt0123456789. ")) == commandReadsOnly:
+		return commandWatches
 	case name == "k":
 		name = "kubectl"
 	}
@@ -120,7 +120,8 @@ func callEffect(call *syntax.CallExpr) int {
 		}
 	}
 	fits := func(p *regexp.Regexp) bool { return p.MatchString(name + flags) }
-	return max(slices.IndexFunc(effectPatterns(), fits), effectMutate) // an unrecognized command may change something
+	// an unrecognized command may change something
+	return max(slices.IndexFunc(commandPatternsByEffect(), fits), commandMutates)
 }
 
 // Editor lets the user edit text in a file with the given name, and returns the result. program is the editor that the
@@ -145,9 +146,9 @@ var editorCommands = []editorCommand{
 		"$2", "$3", "${1}cat $3", "${1}tee $3 > /dev/null"},
 }
 
-// ResolveEdit opens the editor for a command that needs one, and returns an equivalent non-interactive command that can
+// RunEditorForCommand opens the editor for a command that needs one, and returns an equivalent non-interactive command that can
 // be replayed. Other commands are returned unchanged. If there is nothing to run, typed is "" and message explains why.
-func (s *Session) ResolveEdit(at time.Duration, command string, edit Editor) (typed, message string) {
+func (s *Session) RunEditorForCommand(at time.Duration, command string, edit Editor) (typed, message string) {
 	line := strings.TrimSpace(command)
 	i := slices.IndexFunc(editorCommands, func(e editorCommand) bool { return e.pattern.MatchString(line) })
 	if i < 0 || edit == nil {
@@ -160,7 +161,7 @@ func (s *Session) ResolveEdit(at time.Duration, command string, edit Editor) (ty
 		return command, ""
 	}
 	var out, errs strings.Builder
-	status := s.runInCopy(at, part(e.readCommand), &shell.LiveIO{Stdout: &out, Stderr: &errs})
+	status := s.runInClusterCopy(at, part(e.readCommand), &shell.LiveIO{Stdout: &out, Stderr: &errs})
 	// a missing file is not an error: the editor creates it
 	if status != 0 && !strings.Contains(errs.String(), "No such file or directory") {
 		return "", strings.TrimSpace(errs.String())

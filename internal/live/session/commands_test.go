@@ -15,14 +15,14 @@ func TestCommandsAreClassifiedByEffect(t *testing.T) {
 		"kubectl logs $(kubectl get pod -o name | head -1) 2>/dev/null", `ssh cp-1 "cat /etc/hosts; ls -l | tail -2"`,
 		"ETCDCTL_API=3 etcdctl --endpoints https://cp-1:2379 endpoint status -w table", "kubectl config view",
 	} {
-		assert.Equal(t, effectRead, scriptEffect(command), command)
+		assert.Equal(t, commandReadsOnly, classifyShellScript(command), command)
 	}
 	for _, command := range []string{
 		"kubectl get pods -w", "kubectl get pods -A --watch | grep web", "kubectl logs -f web",
 		"ssh cp-1 journalctl -fu etcd", "tail -f /var/log/syslog", "watch -n 1 kubectl get pods",
 		"journalctl -f", "kubectl get --watch pods",
 	} {
-		assert.Equal(t, effectWatch, scriptEffect(command), command)
+		assert.Equal(t, commandWatches, classifyShellScript(command), command)
 	}
 	for _, command := range []string{
 		"", "kubectl delete pod web", "kubectl get pods > pods.txt", "kubectl get pods | xargs kubectl delete pod",
@@ -34,6 +34,6 @@ func TestCommandsAreClassifiedByEffect(t *testing.T) {
 		"fault heal", "kubectl get pods -w; kubectl delete pod web", "find / -delete",
 		"ip link set eth0 down", "if true", "watch rm f",
 	} {
-		assert.Equal(t, effectMutate, scriptEffect(command), command)
+		assert.Equal(t, commandMutates, classifyShellScript(command), command)
 	}
 }

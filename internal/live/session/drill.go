@@ -16,49 +16,49 @@ import (
 // Drill holds the drill state of a run. Time zero is when the prompt opened. After "done", the hidden part of the
 // scenario runs and the drill is graded. From then on, any command is allowed and no causes are hidden.
 type Drill struct {
-	Played      *drill.Drill
-	Over        bool             // the user typed "done", or the time limit was reached
-	Done        time.Duration    // the time at which the prompt closed
-	Result      *drill.Result    // the grade; nil until the drill is graded
-	After       *story.RunRecord // the report of what happened after "done"; nil until the drill is graded
-	GradeUnseen bool             // the grade has not been shown yet
-	Wrong       string           // describes a problem with the drill's initial state; "" if there is none
+	Played           *drill.Drill
+	Ended            bool             // the user typed "done", or the time limit was reached
+	Done             time.Duration    // the time at which the prompt closed
+	Result           *drill.Result    // the grade; nil until the drill is graded
+	After            *story.RunRecord // the report of what happened after "done"; nil until the drill is graded
+	GradeNotYetShown bool             // the grade has not been shown yet
+	Wrong            string           // describes a problem with the drill's initial state; "" if there is none
 
 	Kept    string // the file in which the typed commands were saved; "" if there is none
 	NotHere string // why the file could not be saved in the current directory; "" if it was
 
-	lastEventBeforeOpen  sim.EventID    // the last event before the prompt opened
-	lastEventBeforeClose sim.EventID    // the last event before the prompt closed
-	earlierPhases        *runner.Result // the combined result of the phases that have ended
+	lastEventBeforePrompt sim.EventID    // the last event before the prompt opened
+	lastEventBeforeClose  sim.EventID    // the last event before the prompt closed
+	earlierPhases         *runner.Result // the combined result of the phases that have ended
 }
 
 // openDrill runs a drill up to the point where its prompt opens.
 func (s *Session) openDrill() (*InteractiveRun, error) {
 	d, err := drill.Open(s.Scenario, drill.Options{Seed: &s.options.Seed, Student: s.options.Student,
-		Progress: s.progress})
+		Progress: s.onRunProgress})
 	if err != nil {
 		return nil, err
 	}
 	r := newRecordedRun(d.ScenarioRun)
-	r.Drill = &Drill{Played: d, lastEventBeforeOpen: sim.EventID(d.Kernel.Trace().Len())}
+	r.Drill = &Drill{Played: d, lastEventBeforePrompt: sim.EventID(d.Kernel.Trace().Len())}
 	if n := len(d.SetupFailures); n > 0 {
-		r.Drill.Wrong = printable.Line(d.SetupFailures[n-1].Name + ": " + d.SetupFailures[n-1].Detail)
+		r.Drill.Wrong = printable.EscapeLine(d.SetupFailures[n-1].Name + ": " + d.SetupFailures[n-1].Detail)
 	}
 	return r, nil
 }
 
-// HidesCauses reports whether causes are hidden because the drill has not been graded yet. A sealed drill is never
+// HidesRootCauses reports whether causes are hidden because the drill has not been graded yet. A sealed drill is never
 // graded here.
-func (d *Drill) HidesCauses() bool { return d != nil && d.Result == nil }
+func (d *Drill) HidesRootCauses() bool { return d != nil && d.Result == nil }
 
 // isOpen reports whether the drill's prompt accepts input.
-func (d *Drill) isOpen() bool { return d != nil && !d.Over }
+func (d *Drill) isOpen() bool { return d != nil && !d.Ended }
 
-// redact removes everything that happened before the prompt opened from a report. Until the drill is graded, it also
+// redactSetupEvents removes everything that happened before the prompt opened from a report. Until the drill is graded, it also
 // removes what an administrator could not see: faults, the active controller managers and schedulers, and why requests
 // were refused.
-func (d *Drill) redact(run *story.RunRecord) {
-	hideEventsUpTo(run, d.lastEventBeforeOpen)
+func (d *Drill) redactSetupEvents(run *story.RunRecord) {
+	hideEventsUpTo(run, d.lastEventBeforePrompt)
 	if d.Result != nil {
 		return
 	}
@@ -67,7 +67,7 @@ func (d *Drill) redact(run *story.RunRecord) {
 	})
 	for i := range run.Changes {
 		if c := &run.Changes[i]; c.Kind == story.LeaderChange && c.Name != "etcd" {
-			c.Leaders = []string{story.HiddenLeader}
+			c.Leaders = []string{story.RedactedLeaderName}
 		}
 	}
 	for i := range run.Traffic {
@@ -84,7 +84,7 @@ func (d *Drill) redact(run *story.RunRecord) {
 func hideEventsUpTo(run *story.RunRecord, before sim.EventID) {
 	for i := range run.Trace {
 		if e := &run.Trace[i]; e.Seq <= before {
-			e.Level = min(e.Level, sim.Routine)
+			e.Level = min(e.Level, sim.LevelRoutine)
 		}
 	}
 }
@@ -103,32 +103,32 @@ func (r *InteractiveRun) handleDrillCommand(command string) bool {
 func (r *InteractiveRun) advanceDrillPhase() {
 	d := r.Drill
 	// after "exit", wait for the shell to finish first
-	if d.isOpen() && d.Played.IsOver() && !(d.Played.Shell().Closed() && r.Busy()) {
-		r.endPrompt()
+	if d.isOpen() && d.Played.IsOver() && !(d.Played.Shell().Closed() && r.IsCommandRunning()) {
+		r.closeDrillPrompt()
 	}
 	// only the teacher may see the grade of a sealed drill
-	if d.HidesCauses() && d.Over && r.run.Ended() && !r.run.Scenario.Sealed() {
-		r.grade()
+	if d.HidesRootCauses() && d.Ended && r.run.Ended() && !r.run.Scenario.IsHiddenFromLearner() {
+		r.gradeDrill()
 	}
 }
 
-// endPrompt closes the prompt and starts the hidden part of the scenario.
-func (r *InteractiveRun) endPrompt() {
+// closeDrillPrompt closes the prompt and starts the hidden part of the scenario.
+func (r *InteractiveRun) closeDrillPrompt() {
 	d := r.Drill
 	d.Done = r.Now()
 	if d.Played.Ended() {
 		d.Played.RunBuiltin("done") // "done" is implied when the time limit is reached
 	}
 	d.earlierPhases, d.lastEventBeforeClose = r.resultSoFar(), sim.EventID(r.run.Kernel.Trace().Len())
-	must(d.Played.Close(0))
-	d.Over, r.commands = true, nil
+	must(d.Played.ClosePrompt(0))
+	d.Ended, r.commands = true, nil
 }
 
-// forever is the length of the phase after grading. A heuristic: longer than anyone would keep a session open.
-const forever = 100 * 365 * 24 * time.Hour
+// unboundedPhaseDuration is the length of the phase after grading. A heuristic: longer than anyone would keep a session open.
+const unboundedPhaseDuration = 100 * 365 * 24 * time.Hour
 
-// grade grades the drill. Afterward, any command may be typed.
-func (r *InteractiveRun) grade() {
+// gradeDrill grades the drill. Afterward, any command may be typed.
+func (r *InteractiveRun) gradeDrill() {
 	d := r.Drill
 	d.earlierPhases = r.resultSoFar()
 	result, err := d.Played.Finish()
@@ -136,20 +136,20 @@ func (r *InteractiveRun) grade() {
 	d.Result, d.After = result, story.NewRunRecord(r.run, result.After, r.recorder)
 	hideEventsUpTo(d.After, d.lastEventBeforeClose)
 	d.After.Sanitize()
-	printable.Clean(&d.Result.Grade)
-	printable.Clean(&d.Result.Harm)
-	d.GradeUnseen = true
-	must(r.run.StartPhase(runner.Phase{Length: forever}))
+	printable.SanitizeAllStrings(&d.Result.Grade)
+	printable.SanitizeAllStrings(&d.Result.Harm)
+	d.GradeNotYetShown = true
+	must(r.run.StartPhase(runner.Phase{Length: unboundedPhaseDuration}))
 }
 
-// phaseOffset returns the time from the start of the run to the start of its current phase. Only drills have more than
+// drillPhaseStartTime returns the time from the start of the run to the start of its current phase. Only drills have more than
 // one phase.
-func (r *InteractiveRun) phaseOffset() time.Duration { return r.run.Start.Sub(r.start) }
+func (r *InteractiveRun) drillPhaseStartTime() time.Duration { return r.run.Start.Sub(r.start) }
 
 // resultSoFar returns the combined result of all phases of the run, with times relative to the run's start.
 func (r *InteractiveRun) resultSoFar() *runner.Result {
 	whole := r.run.PartialResult()
-	passed := r.phaseOffset()
+	passed := r.drillPhaseStartTime()
 	now := r.Now()
 	whole.Duration = runner.Seconds(now)
 	for i := range whole.Steps {
@@ -191,9 +191,9 @@ func (r *InteractiveRun) AnswerDrillQuery(line string) (text string, answered bo
 	switch d := r.Drill; {
 	case d == nil || line == "" || strings.HasPrefix(line, "save"):
 		return "", false
-	case d.Over && slices.Contains([]string{"hint", "done", "status"}, line):
+	case d.Ended && slices.Contains([]string{"hint", "done", "status"}, line):
 		return "You were done at " + scenario.FormatClock(d.Done) + ". u goes back to before that.", true
-	case d.Over && line != "task", line == "hint", line == "done": // hint and done are recorded as actions
+	case d.Ended && line != "task", line == "hint", line == "done": // hint and done are recorded as actions
 		return "", false
 	default:
 		return d.Played.RunBuiltin(line)

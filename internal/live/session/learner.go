@@ -27,11 +27,11 @@ import (
 // Question is a quiz question that is shown to the learner before a scenario step.
 type Question struct {
 	*scenario.Question
-	At      time.Duration    // when the question is asked: just before its step
-	Shown   time.Duration    // the time at which the run reveals the answer
-	Run     *story.RunRecord // a complete run of the scenario, from which the answer is taken
-	Correct runner.Answer
-	Answer  learn.Answer // the learner's answer and whether it was correct
+	At            time.Duration    // when the question is asked: just before its step
+	Shown         time.Duration    // the time at which the run reveals the answer
+	Run           *story.RunRecord // a complete run of the scenario, from which the answer is taken
+	CorrectAnswer runner.QuizAnswer
+	Answer        learn.Answer // the learner's answer and whether it was correct
 }
 
 // Questions returns the scenario's questions that come after the session's start time, in order. It returns none in a
@@ -44,19 +44,19 @@ func (s *Session) Questions() (all []Question, unanswerable []error) {
 	whole, err := story.Simulate(s.Scenario, s.options.Seed, runner.Options{OmitEvents: true, AllEvents: true, TraceCauses: true})
 	must(err)
 	whole.Sanitize()
-	all, unanswerable = QuestionsOf(s.Scenario, whole)
-	return slices.DeleteFunc(all, func(q Question) bool { return q.At < s.options.At }), unanswerable
+	all, unanswerable = QuizQuestionsOf(s.Scenario, whole)
+	return slices.DeleteFunc(all, func(q Question) bool { return q.At < s.options.StartAt }), unanswerable
 }
 
-// QuestionsOf returns a scenario's questions, with the answers taken from a complete run of it.
-func QuestionsOf(s *scenario.Scenario, whole *story.RunRecord) (all []Question, unanswerable []error) {
-	list := learn.Questions(s)
+// QuizQuestionsOf returns a scenario's questions, with the answers taken from a complete run of it.
+func QuizQuestionsOf(s *scenario.Scenario, whole *story.RunRecord) (all []Question, unanswerable []error) {
+	list := learn.QuestionsInOrder(s)
 	for i := range list {
 		q := &list[i]
-		right, err := whole.Result.AnswerTo(q)
-		step := slices.IndexFunc(whole.Result.Steps, func(r runner.StepResult) bool { return r.Name == q.Before })
+		right, err := whole.Result.CorrectQuizAnswer(q)
+		step := slices.IndexFunc(whole.Result.Steps, func(r runner.StepResult) bool { return r.Name == q.BeforeStep })
 		if err == nil && step < 0 {
-			err = fmt.Errorf("its step %q does not run", q.Before)
+			err = fmt.Errorf("its step %q does not run", q.BeforeStep)
 		}
 		if err != nil {
 			unanswerable = append(unanswerable, fmt.Errorf("this run does not show the answer to %q: %w", q.Ask, err))
@@ -64,7 +64,7 @@ func QuestionsOf(s *scenario.Scenario, whole *story.RunRecord) (all []Question, 
 		}
 		at := time.Duration(whole.Result.Steps[step].T)
 		asked := Question{Question: q, At: max(at-time.Microsecond, 0), Shown: at + time.Second, Run: whole,
-			Correct: right}
+			CorrectAnswer: right}
 		if right.Shown != nil {
 			asked.Shown = max(asked.Shown, time.Duration(right.Shown.T))
 		}
@@ -106,16 +106,16 @@ func (q *Question) Verdict() string {
 // Explain writes the reason for the correct answer and the chain of causes that led to it in this run.
 func (q *Question) Explain(w io.Writer, style story.Style) {
 	story.WriteMarkdown(w, style, q.Because)
-	shown := q.Correct.Shown
+	shown := q.CorrectAnswer.Shown
 	if shown == nil {
 		return
 	}
 	story.WriteMarkdown(w, style, fmt.Sprintf("In this run: %s (%s).", shown.Name, story.FormatClock(time.Duration(shown.T))))
 	links := story.CausalChain(q.Run, shown.Event, false)
-	if len(links) == 0 || links[0].T < q.At || len(links) < 3 && links[len(links)-1].Event.Reason == "Command" {
+	if len(links) == 0 || links[0].Time < q.At || len(links) < 3 && links[len(links)-1].Event.Reason == "Command" {
 		return // skip chains that predate the question or only repeat the command it mentions
 	}
-	if fault := slices.IndexFunc(links, func(l story.CauseLink) bool { return l.Event.Level == sim.Fault }); fault >= 0 {
+	if fault := slices.IndexFunc(links, func(l story.CausalChainStep) bool { return l.Event.Level == sim.LevelFault }); fault >= 0 {
 		links = links[:fault+1] // causes before the fault are just the scenario's own steps
 	}
 	fmt.Fprintf(w, "  How it came about, the latest first: %s\n", links[0].Event.Object)
@@ -128,7 +128,7 @@ func (q *Question) Explain(w io.Writer, style story.Style) {
 // ReplayCommand returns the shell command that replays a session saved in file.
 func (s *Session) ReplayCommand(file string) string {
 	if s.Drill == nil {
-		if _, outside := s.copiedFrom(file); len(outside) > 0 {
+		if _, outside := s.clusterDumpReferences(file); len(outside) > 0 {
 			return fmt.Sprintf("cp %s %s && ksim run %s", strings.Join(outside, " "), printable.ShellQuote(filepath.Dir(file)),
 				printable.ShellQuote(file))
 		}
@@ -137,11 +137,11 @@ func (s *Session) ReplayCommand(file string) string {
 	return "ksim drill " + s.scenarioArgument() + " --session " + printable.ShellQuote(file)
 }
 
-// copiedFrom returns the names by which a scenario saved in file refers to the cluster's dump or snapshot. A scenario
+// clusterDumpReferences returns the names by which a scenario saved in file refers to the cluster's dump or snapshot. A scenario
 // cannot refer to files outside its directory, so the user has to copy those; outside lists them, quoted for a shell.
-func (s *Session) copiedFrom(file string) (names, outside []string) {
+func (s *Session) clusterDumpReferences(file string) (names, outside []string) {
 	folder, _ := filepath.Abs(filepath.Dir(file)) // without a working directory, all files count as outside
-	for _, path := range s.Scenario.CopiedFrom() {
+	for _, path := range s.Scenario.DumpAndSnapshotPaths() {
 		whole, _ := filepath.Abs(path)
 		name, err := filepath.Rel(folder, whole)
 		if err != nil || !filepath.IsLocal(name) {
@@ -154,7 +154,7 @@ func (s *Session) copiedFrom(file string) (names, outside []string) {
 
 // scenarioArgument returns the scenario's name and settings as a shell-quoted argument, without a time.
 func (s *Session) scenarioArgument() string {
-	return printable.ShellQuote(WithSettings(s.options.ScenarioName, s.options.Set))
+	return printable.ShellQuote(AppendSettingsToLink(s.options.ScenarioName, s.options.ParamOverrides))
 }
 
 // SaveDrill writes the commands typed in a drill to a new file and returns its name, or "" if saving failed.
@@ -166,37 +166,37 @@ func (s *Session) SaveDrill() string {
 // SaveNewFile writes text to a new file in the current directory. If that fails, it uses the temporary directory, and
 // fallbackReason says why. file is "" if both attempts fail.
 func SaveNewFile(name string, text []byte) (file, fallbackReason string) {
-	file, err := writeNew(name, text)
+	file, err := writeUniquelyNamedFile(name, text)
 	if err != nil {
-		fallbackReason = files.Reason(err)
-		file, _ = writeNew(filepath.Join(os.TempDir(), name), text)
+		fallbackReason = files.ErrorTextWithoutPath(err)
+		file, _ = writeUniquelyNamedFile(filepath.Join(os.TempDir(), name), text)
 	}
 	return file, fallbackReason
 }
 
-// HandInMessage tells the learner what to do after a sealed drill, whose grade only the teacher sees.
-func (s *Session) HandInMessage() string {
-	if s.options.Exam != "" && s.Drill.Kept != "" {
-		return examMessage
+// SubmissionInstructions tells the learner what to do after a sealed drill, whose grade only the teacher sees.
+func (s *Session) SubmissionInstructions() string {
+	if s.options.ExamName != "" && s.Drill.Kept != "" {
+		return examDrillSavedMessage
 	}
-	return HandInMessage(s.Drill.Kept, s.Drill.NotHere)
+	return SubmissionInstructions(s.Drill.Kept, s.Drill.NotHere)
 }
 
-// examMessage is shown in the browser after each drill of an exam. The exam page offers a single file for all its
+// examDrillSavedMessage is shown in the browser after each drill of an exam. The exam page offers a single file for all its
 // drills.
-const examMessage = "What you typed is kept for the exam. Go back to the exam for the next drill, or to hand in your work."
+const examDrillSavedMessage = "What you typed is kept for the exam. Go back to the exam for the next drill, or to hand in your work."
 
-// HandInMessage tells the learner which file to hand in, given the results of SaveNewFile.
-func HandInMessage(file, fallbackReason string) string {
+// SubmissionInstructions tells the learner which file to hand in, given the results of SaveNewFile.
+func SubmissionInstructions(file, fallbackReason string) string {
 	if file == "" {
 		return "What you typed cannot be saved here: " + fallbackReason
 	}
 	return "You are done. Hand in the file " + printable.ShellQuote(file) + "."
 }
 
-// writeNew writes text to name.yaml or, if that exists, to name-2.yaml and so on. It reuses an existing file that has
+// writeUniquelyNamedFile writes text to name.yaml or, if that exists, to name-2.yaml and so on. It reuses an existing file that has
 // the same content.
-func writeNew(name string, text []byte) (file string, err error) {
+func writeUniquelyNamedFile(name string, text []byte) (file string, err error) {
 	file = name + ".yaml"
 	for n := 2; ; n++ {
 		err = files.WriteNew(file, text)
@@ -212,12 +212,12 @@ func writeNew(name string, text []byte) (file string, err error) {
 
 // FinishDrill closes the drill's prompt and advances until the drill is graded.
 func (s *Session) FinishDrill() {
-	s.invalidateFuture()
+	s.invalidateForecast()
 	s.waitForCommand(nil)
-	if !s.Drill.Over {
-		s.endPrompt()
+	if !s.Drill.Ended {
+		s.closeDrillPrompt()
 	}
-	s.Advance(forever, func() bool { return s.Drill.Result != nil })
+	s.Advance(unboundedPhaseDuration, func() bool { return s.Drill.Result != nil })
 }
 
 // PrintDrillResult prints what happened after "done", the grade, the drill's explanation and suggested next steps.
@@ -234,10 +234,10 @@ func (s *Session) PrintDrillResult(w io.Writer, style story.Style) {
 		Next    uint64             // a different seed to try next
 		OnPage  bool               // the drill runs in a browser, where ksim commands cannot be typed
 		ForExam string             // instructions to show after an exam drill; "" outside an exam
-	}{Drill: d, Word: s.scenarioArgument(), How: s.options.Drill, Replay: s.ReplayCommand(d.Kept), Next: d.Result.Seed + 1,
+	}{Drill: d, Word: s.scenarioArgument(), How: s.options.DrillSubcommand, Replay: s.ReplayCommand(d.Kept), Next: d.Result.Seed + 1,
 		OnPage: s.options.InBrowser}
-	if s.options.Exam != "" {
-		about.ForExam = examMessage
+	if s.options.ExamName != "" {
+		about.ForExam = examDrillSavedMessage
 	}
 	for _, line := range d.Played.Transcript().Lines() {
 		if line.Run != "hint" && line.Run != "done" {
@@ -246,13 +246,13 @@ func (s *Session) PrintDrillResult(w io.Writer, style story.Style) {
 	}
 	about.Missed = slices.DeleteFunc(slices.Concat(d.Result.Grade, d.Result.Harm),
 		func(e drill.Entry) bool { return e.Held })
-	about.Mistake = closestMistake(d.Played.Solution().Wrong, about.Missed, strings.Join(about.Typed, "\n"))
+	about.Mistake = closestKnownWrongSolution(d.Played.ResolvedScenario().Wrong, about.Missed, strings.Join(about.Typed, "\n"))
 	story.WriteGrade(w, d.After, about, style)
 }
 
-// closestMistake returns the known wrong solution that is most similar to the typed commands and fails one of the same
+// closestKnownWrongSolution returns the known wrong solution that is most similar to the typed commands and fails one of the same
 // checks, or nil.
-func closestMistake(known []scenario.Solution, missed []drill.Entry, typed string) (nearest *scenario.Solution) {
+func closestKnownWrongSolution(known []scenario.Solution, missed []drill.Entry, typed string) (nearest *scenario.Solution) {
 	bestSimilarity := 0.6 // A heuristic: the minimum similarity, at which both scripts mostly consist of the same words.
 	for i, k := range known {
 		share := difflib.NewMatcher(strings.Fields(k.Run), strings.Fields(typed)).Ratio()

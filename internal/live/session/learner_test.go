@@ -18,7 +18,7 @@ func TestDrillSessionIsSavedSafely(t *testing.T) {
 		"ksim: 1\nname: small\ncluster: {topology: single, workers: 0}\n" +
 			"grade: [{name: on, points: 1, finally: api.ready.size() > 0}]\n")})
 	require.NoError(t, err)
-	s, err := New(small, Options{Drill: "drill"})
+	s, err := New(small, Options{DrillSubcommand: "drill"})
 	require.NoError(t, err)
 	defer s.Close()
 	assert.Equal(t, "small-session-2.yaml", s.SaveDrill())

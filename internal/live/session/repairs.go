@@ -31,19 +31,19 @@ type Repair struct {
 type repairCost int
 
 const (
-	costNone    repairCost = iota // the repair loses nothing
-	costReplace                   // the repair replaces pods or configuration files
-	costRevert                    // the repair reverts an intentional change
+	repairCostNone    repairCost = iota // the repair loses nothing
+	repairCostReplace                   // the repair replaces pods or configuration files
+	repairCostRevert                    // the repair reverts an intentional change
 )
 
-// repairs returns the commands that are worth trying in the current state of the cluster.
-func (r *InteractiveRun) repairs() []Repair {
-	f := &repairFinder{world: r.run.Cluster.World(), cluster: r.run.Scenario.Spec}
+// candidateRepairs returns the commands that are worth trying in the current state of the cluster.
+func (r *InteractiveRun) candidateRepairs() []Repair {
+	f := &repairFinder{clusterState: r.run.Cluster.World(), cluster: r.run.Scenario.Spec}
 	f.undoSteps(r.run.PartialResult().Steps)
 	f.startMachines()
 	f.clearFaults()
 	f.repairNodes()
-	f.disarmEtcd()
+	f.disarmEtcdAlarm()
 	f.repairControlPlane()
 	f.repairDeployments()
 	return f.repairs
@@ -51,9 +51,9 @@ func (r *InteractiveRun) repairs() []Repair {
 
 // repairFinder collects candidate repairs. Their order matters: of two equally good ones, the first is suggested.
 type repairFinder struct {
-	world   truth.World
-	cluster *spec.ClusterSpec
-	repairs []Repair
+	clusterState truth.ActualClusterState
+	cluster      *spec.ClusterSpec
+	repairs      []Repair
 }
 
 // add appends a repair unless its command is already listed.
@@ -65,22 +65,22 @@ func (f *repairFinder) add(repair Repair) {
 
 // Patterns for the typed commands that undoSteps can reverse.
 var (
-	moveCommand  = regexp.MustCompile(`^(ssh \S+ )?mv (\S*/)([^/\s]+) (\S*/)$`)
-	taintCommand = regexp.MustCompile(`^kubectl taint .*[^-]$`)
+	mvCommandPattern    = regexp.MustCompile(`^(ssh \S+ )?mv (\S*/)([^/\s]+) (\S*/)$`)
+	taintCommandPattern = regexp.MustCompile(`^kubectl taint .*[^-]$`)
 )
 
 // undoSteps proposes moving files back and removing taints that earlier commands added.
 func (f *repairFinder) undoSteps(steps []runner.StepResult) {
 	for _, step := range steps {
 		command := strings.TrimSpace(step.Command)
-		if match := moveCommand.FindStringSubmatch(command); match != nil {
+		if match := mvCommandPattern.FindStringSubmatch(command); match != nil {
 			ssh := match[1]
 			fromDir := match[2]
 			file := match[3]
 			toDir := match[4]
 			f.add(Repair{Command: ssh + "mv " + toDir + file + " " + fromDir, Summary: "move " + file + " back"})
 		}
-		if taintCommand.MatchString(command) {
+		if taintCommandPattern.MatchString(command) {
 			f.add(Repair{Command: command + "-"})
 		}
 	}
@@ -90,7 +90,7 @@ func (f *repairFinder) undoSteps(steps []runner.StepResult) {
 func (f *repairFinder) startMachines() {
 	const maxSingleStarts = 3 // Each candidate costs a simulation.
 	var off []string
-	for _, m := range f.world.Machines() {
+	for _, m := range f.clusterState.Machines() {
 		if !m.Up {
 			off = append(off, m.Name)
 		}
@@ -108,11 +108,11 @@ func (f *repairFinder) startMachines() {
 
 // clearFaults proposes starting stopped services and healing network, disk and clock faults.
 func (f *repairFinder) clearFaults() {
-	for _, m := range f.world.Machines() {
+	for _, m := range f.clusterState.Machines() {
 		if !m.Up {
 			continue
 		}
-		for _, fault := range f.world.Inspect(m.Name).Faults {
+		for _, fault := range f.clusterState.InspectMachine(m.Name).Faults {
 			switch fault.Kind {
 			case hardware.FaultServiceStopped:
 				f.add(Repair{Command: "ssh " + m.Name + " systemctl start " + fault.Process})
@@ -128,10 +128,10 @@ func (f *repairFinder) clearFaults() {
 // repairNodes proposes restarting the kubelets of NotReady nodes on healthy machines, and uncordoning nodes.
 func (f *repairFinder) repairNodes() {
 	var cordoned []string
-	for _, object := range f.world.Objects(api.Nodes) {
+	for _, object := range f.clusterState.Objects(api.Nodes) {
 		node := object.(*corev1.Node)
-		machine := f.world.Inspect(node.Name)
-		if machine.Up && len(machine.Faults) == 0 && story.Readiness(node) != story.NodeReady {
+		machine := f.clusterState.InspectMachine(node.Name)
+		if machine.Up && len(machine.Faults) == 0 && story.NodeReadyState(node) != story.NodeReady {
 			f.add(Repair{Command: "ssh " + node.Name + " systemctl restart kubelet"})
 		}
 		if node.Spec.Unschedulable {
@@ -143,7 +143,7 @@ func (f *repairFinder) repairNodes() {
 	}
 }
 
-const disarmScript = "export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379" +
+const etcdAlarmDisarmScript = "export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379" +
 	" ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt" +
 	" ETCDCTL_CERT=/etc/kubernetes/pki/etcd/peer.crt" +
 	" ETCDCTL_KEY=/etc/kubernetes/pki/etcd/peer.key; " +
@@ -152,12 +152,12 @@ const disarmScript = "export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379" +
 	"etcdctl defrag --command-timeout=60s; " +
 	"etcdctl alarm disarm"
 
-// disarmEtcd proposes freeing space on the first running etcd member that has an alarm, and clearing the alarm.
-func (f *repairFinder) disarmEtcd() {
-	for _, member := range f.world.Etcd().Members {
+// disarmEtcdAlarm proposes freeing space on the first running etcd member that has an alarm, and clearing the alarm.
+func (f *repairFinder) disarmEtcdAlarm() {
+	for _, member := range f.clusterState.Etcd().Members {
 		if member.Up && member.Alarm != "" {
 			f.add(Repair{
-				Command: "ssh " + member.Machine + " '" + disarmScript + "'",
+				Command: "ssh " + member.Machine + " '" + etcdAlarmDisarmScript + "'",
 				Summary: "compact, defrag and disarm etcd",
 			})
 			return
@@ -165,8 +165,8 @@ func (f *repairFinder) disarmEtcd() {
 	}
 }
 
-// renewScript renews the certificates and restarts the static pods, so that they load the new ones.
-const renewScript = "kubeadm certs renew all; " +
+// certRenewalScript renews the certificates and restarts the static pods, so that they load the new ones.
+const certRenewalScript = "kubeadm certs renew all; " +
 	"mkdir off; " +
 	"mv /etc/kubernetes/manifests/*.yaml off/; " +
 	"sleep 30; " +
@@ -175,12 +175,12 @@ const renewScript = "kubeadm certs renew all; " +
 // repairControlPlane proposes kubeadm commands that regenerate the manifests of stopped components and renew
 // certificates.
 func (f *repairFinder) repairControlPlane() {
-	if f.cluster.Install != spec.Kubeadm {
+	if f.cluster.Install != spec.InstallKubeadm {
 		return
 	}
-	for _, server := range f.world.APIReady() {
+	for _, server := range f.clusterState.APIReady() {
 		name := server.Machine
-		machine := f.world.Inspect(name)
+		machine := f.clusterState.InspectMachine(name)
 		hasOtherFault := slices.ContainsFunc(machine.Faults, func(fault hardware.Fault) bool {
 			return fault.Kind != hardware.FaultCertificateExpired
 		})
@@ -192,22 +192,22 @@ func (f *repairFinder) repairControlPlane() {
 				f.add(Repair{
 					Command: "ssh " + name + " kubeadm init phase control-plane " + component,
 					Summary: "write the manifest of kube-" + component + " again",
-					cost:    costReplace,
+					cost:    repairCostReplace,
 				})
 			}
 		}
-		if f.cluster.Topology != spec.External && !slices.Contains(machine.Processes, "etcd") {
+		if f.cluster.Topology != spec.TopologyExternal && !slices.Contains(machine.Processes, "etcd") {
 			f.add(Repair{
 				Command: "ssh " + name + " kubeadm init phase etcd local",
 				Summary: "write the manifest of etcd on " + name + " again",
-				cost:    costReplace,
+				cost:    repairCostReplace,
 			})
 		}
-		if !server.Ready || len(f.world.Leaders("kube-controller-manager")) == 0 {
+		if !server.Ready || len(f.clusterState.ActingLeaders("kube-controller-manager")) == 0 {
 			f.add(Repair{
-				Command: fmt.Sprintf("ssh %s '%s'; scp %s:/etc/kubernetes/admin.conf ~/.kube/config", name, renewScript, name),
+				Command: fmt.Sprintf("ssh %s '%s'; scp %s:/etc/kubernetes/admin.conf ~/.kube/config", name, certRenewalScript, name),
 				Summary: "renew the certificates of " + name,
-				cost:    costReplace,
+				cost:    repairCostReplace,
 			})
 		}
 	}
@@ -216,7 +216,7 @@ func (f *repairFinder) repairControlPlane() {
 // repairDeployments proposes rolling back or restarting Deployments with incomplete rollouts, and scaling up those that
 // block a drain.
 func (f *repairFinder) repairDeployments() {
-	for _, object := range f.world.Objects(api.Deployments) {
+	for _, object := range f.clusterState.Objects(api.Deployments) {
 		d := object.(*appsv1.Deployment)
 		if d.Namespace == metav1.NamespaceSystem {
 			continue
@@ -224,13 +224,13 @@ func (f *repairFinder) repairDeployments() {
 		namespace := NamespaceFlag(d.Namespace)
 		if !rolloutComplete(d) {
 			if d.Status.UpdatedReplicas < d.Status.Replicas || d.Generation > 1 {
-				f.add(Repair{Command: "kubectl rollout undo deployment " + d.Name + namespace, cost: costRevert})
+				f.add(Repair{Command: "kubectl rollout undo deployment " + d.Name + namespace, cost: repairCostRevert})
 			}
-			f.add(Repair{Command: "kubectl rollout restart deployment " + d.Name + namespace, cost: costReplace})
+			f.add(Repair{Command: "kubectl rollout restart deployment " + d.Name + namespace, cost: repairCostReplace})
 		}
 		if f.blockedByPDB(d) {
 			command := fmt.Sprintf("kubectl scale deployment %s --replicas=%d%s", d.Name, *d.Spec.Replicas+1, namespace)
-			f.add(Repair{Command: command, cost: costReplace})
+			f.add(Repair{Command: command, cost: repairCostReplace})
 		}
 	}
 }
@@ -243,7 +243,7 @@ func rolloutComplete(d *appsv1.Deployment) bool {
 
 // blockedByPDB reports whether a PodDisruptionBudget allows no eviction of a Deployment's pods.
 func (f *repairFinder) blockedByPDB(d *appsv1.Deployment) bool {
-	for _, object := range f.world.Objects(api.PodDisruptionBudgets) {
+	for _, object := range f.clusterState.Objects(api.PodDisruptionBudgets) {
 		pdb := object.(*policyv1.PodDisruptionBudget)
 		if pdb.Namespace != d.Namespace || pdb.Status.DisruptionsAllowed != 0 {
 			continue

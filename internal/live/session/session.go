@@ -3,7 +3,7 @@
 // Every user input is an Action: a command with a timestamp. A scenario, a seed and a list of actions fully determine a
 // session. Rewinding therefore means rerunning the scenario with fewer actions, and a whole session fits in a link.
 //
-// The future is simulated rather than predicted (future.go). Runs are deterministic, so a second run ahead of the
+// The future is simulated rather than predicted (forecast.go). Runs are deterministic, so a second run ahead of the
 // current time shows what happens next if the user does nothing. That run advances in short slices while the user is
 // idle.
 //
@@ -37,20 +37,20 @@ import (
 
 // Options configure a new session.
 type Options struct {
-	Seed         uint64
-	ScenarioName string   // the scenario name or path as the user gave it, without time or settings
-	Set          []string // parameters set by the user, as name=value
-	Drill        string   // the subcommand that opened the scenario as a drill, play or drill; "" if it is not a drill
-	Student      string   // the student taking the drill; "" if the drill is not handed in
-	Exam         string   // the exam that the drill belongs to; "" if there is none
-	InBrowser    bool     // the session runs on the website, where the user has no ksim command line
+	Seed            uint64
+	ScenarioName    string   // the scenario name or path as the user gave it, without time or settings
+	ParamOverrides  []string // parameters set by the user, as name=value
+	DrillSubcommand string   // the subcommand that opened the scenario as a drill, play or drill; "" if it is not a drill
+	Student         string   // the student taking the drill; "" if the drill is not handed in
+	ExamName        string   // the exam that the drill belongs to; "" if there is none
+	InBrowser       bool     // the session runs on the website, where the user has no ksim command line
 	// NonInteractive is true if input comes from a script. Only an interactive shell reports job status and keeps a
 	// history.
 	NonInteractive    bool
 	DiscardHistory    bool          // do not record object history, which would grow for hours; Report must not be called
 	CheckExpectations bool          // track the scenario's expectations, so that RunToEnd can check them
 	Actions           []Action      // actions to replay before At
-	At                time.Duration // the virtual time at which the session opens
+	StartAt           time.Duration // the virtual time at which the session opens
 	OnProgress        func()        // optional hook for garbage collection, called between events about every thousand events
 }
 
@@ -58,29 +58,29 @@ type Options struct {
 type Session struct {
 	*InteractiveRun
 	Scenario *scenario.Scenario // the scenario with its seed-dependent parameters resolved
-	// Advice is the command that repairs the current problem. It is nil if the cluster is healthy, no candidate helps, or
+	// RepairAdvice is the command that repairs the current problem. It is nil if the cluster is healthy, no candidate helps, or
 	// the trials are still running.
-	Advice        *Advice
-	Current       *Branch // the active branch
-	Running       bool    // the clock is running, so the advice may be a few seconds old
-	options       Options
-	diff          *story.Diff     // the comparison with the unmodified scenario; nil until Differences is called
-	savedAs       string          // the file that the session was last saved to; "" if there is none
-	otherBranches []*Branch       // the inactive branches, in the order in which the user left them
-	undone        []*Branch       // the redo stack: Redo returns to the end of the last branch in it
-	spare         *InteractiveRun // a run paused near the time of the next likely action; nil if there is none
-	future        *InteractiveRun // a run ahead of the current time that shows what happens if the user does nothing
-	forecastState forecast
-	advisedAt     time.Duration // when the advice was computed; -1 if not since the last action
+	RepairAdvice     *RepairAdvice
+	CurrentBranch    *Branch // the active branch
+	ClockRunning     bool    // the clock is running, so the advice may be a few seconds old
+	options          Options
+	baselineDiff     *story.BaselineDiff // the comparison with the unmodified scenario; nil until Differences is called
+	savedAs          string              // the file that the session was last saved to; "" if there is none
+	otherBranches    []*Branch           // the inactive branches, in the order in which the user left them
+	redoStack        []*Branch           // the redo stack: Redo returns to the end of the last branch in it
+	standbyRun       *InteractiveRun     // a run paused near the time of the next likely action; nil if there is none
+	forecastRun      *InteractiveRun     // a run ahead of the current time that shows what happens if the user does nothing
+	forecastState    forecast
+	adviceComputedAt time.Duration // when the advice was computed; -1 if not since the last action
 
 	// State of Prepare's background work, which runs in slices between keystrokes.
-	resumeWork  func() (bool, bool) // runs the next slice; nil if no work is in progress
-	cancelWork  func()
-	shouldYield func() bool // reports whether the current slice should end; nil between slices
-	yieldWork   func() bool // suspends the work until the next slice; returns false if the work was canceled
+	resumeBackgroundWork func() (bool, bool) // runs the next slice; nil if no work is in progress
+	cancelBackgroundWork func()
+	shouldYield          func() bool // reports whether the current slice should end; nil between slices
+	yieldBackgroundWork  func() bool // suspends the work until the next slice; returns false if the work was canceled
 }
 
-// New opens a session and runs the scenario up to its start time. With Options.Drill, that is when the drill's prompt
+// New opens a session and runs the scenario up to its start time. With Options.DrillSubcommand, that is when the drill's prompt
 // opens. New returns any error from preparing the run or opening the drill.
 func New(scenario *scenario.Scenario, options Options) (*Session, error) {
 	scenario, err := scenario.ForSeed(options.Seed)
@@ -88,16 +88,16 @@ func New(scenario *scenario.Scenario, options Options) (*Session, error) {
 		return nil, err
 	}
 	own := *scenario // copy the scenario, because the session adds its own notes
-	s := &Session{Scenario: &own, options: options, advisedAt: -1, Current: &Branch{}}
+	s := &Session{Scenario: &own, options: options, adviceComputedAt: -1, CurrentBranch: &Branch{}}
 	if s.InteractiveRun, err = s.start(); err != nil {
 		return nil, err
 	}
 	s.replay(s.InteractiveRun, nil, 0)
 	for _, a := range options.Actions {
 		a.At = s.advanceToIdleAfter(a.At) // a handwritten time may coincide with an event
-		s.perform(a, nil)
+		s.performAction(a, nil)
 	}
-	s.Advance(options.At, neverStop)
+	s.Advance(options.StartAt, neverStopCondition)
 	return s, nil
 }
 
@@ -113,12 +113,12 @@ func ScenarioWithActions(sc *scenario.Scenario, options Options) (*scenario.Scen
 
 // Close shuts down all of the session's runs.
 func (s *Session) Close() {
-	s.invalidateFuture()
-	s.spare.close()
+	s.invalidateForecast()
+	s.standbyRun.close()
 	s.InteractiveRun.close()
 }
 
-func neverStop() bool { return false }
+func neverStopCondition() bool { return false }
 
 // must panics if err is not nil. It is used for errors that can only come from a bug in the simulator.
 func must(err error) {
@@ -127,12 +127,12 @@ func must(err error) {
 	}
 }
 
-// runAt returns a run at the given time with all earlier actions applied. It reuses the spare run if that has not gone
+// runAdvancedTo returns a run at the given time with all earlier actions applied. It reuses the spare run if that has not gone
 // past them.
-func (s *Session) runAt(acts []Action, to time.Duration) *InteractiveRun {
+func (s *Session) runAdvancedTo(acts []Action, to time.Duration) *InteractiveRun {
 	var r *InteractiveRun
-	if s.spare.canReach(acts, to) {
-		r, s.spare = s.spare, nil
+	if s.standbyRun.canAdvanceTo(acts, to) {
+		r, s.standbyRun = s.standbyRun, nil
 	}
 	return s.replay(r, acts, to)
 }
@@ -153,11 +153,11 @@ func (s *Session) replay(r *InteractiveRun, acts []Action, to time.Duration) *In
 	}()
 	for _, a := range acts[len(r.Actions):] {
 		if a.At <= to {
-			r.perform(a, nil)
+			r.performAction(a, nil)
 		}
 	}
-	if !r.atLastEvent() || to > r.Now() {
-		r.Advance(to, neverStop)
+	if !r.isAtLastEventTime() || to > r.Now() {
+		r.Advance(to, neverStopCondition)
 	}
 	r.pendingOutput.Reset()
 	r.setNotes(s.Scenario.Notes) // the notes may have changed in the meantime
@@ -165,25 +165,25 @@ func (s *Session) replay(r *InteractiveRun, acts []Action, to time.Duration) *In
 	return r
 }
 
-// progress is the callback that runs call periodically. During background work, it yields to the user. Returning false
+// onRunProgress is the callback that runs call periodically. During background work, it yields to the user. Returning false
 // aborts the run with runner.ErrInterrupted.
-func (s *Session) progress(time.Duration) bool {
+func (s *Session) onRunProgress(time.Duration) bool {
 	if s.options.OnProgress != nil {
 		s.options.OnProgress()
 	}
-	return s.shouldYield == nil || !s.shouldYield() || s.yieldWork()
+	return s.shouldYield == nil || !s.shouldYield() || s.yieldBackgroundWork()
 }
 
 // start starts a new run of the scenario.
 func (s *Session) start() (*InteractiveRun, error) {
-	if s.options.Drill != "" {
+	if s.options.DrillSubcommand != "" {
 		return s.openDrill()
 	}
-	sandbox := s.Scenario.Sandbox(scenario.MaxDuration)
+	sandbox := s.Scenario.InteractiveCopy(scenario.MaxDuration)
 	if s.options.CheckExpectations {
 		sandbox.Expect = s.Scenario.Expect
 	}
-	r, err := runner.NewRun(sandbox, runner.Options{Seed: &s.options.Seed, OmitEvents: true, Progress: s.progress})
+	r, err := runner.NewRun(sandbox, runner.Options{Seed: &s.options.Seed, OmitEvents: true, Progress: s.onRunProgress})
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +191,7 @@ func (s *Session) start() (*InteractiveRun, error) {
 		r.Kernel.Close()
 		return nil, err
 	}
-	r.Session(spec.Admin).Interactive = !s.options.NonInteractive
+	r.ShellSession(spec.AdminMachineName).Interactive = !s.options.NonInteractive
 	if s.options.DiscardHistory {
 		return &InteractiveRun{run: r, start: r.Start}, nil
 	}
@@ -203,62 +203,62 @@ func newRecordedRun(r *runner.ScenarioRun) *InteractiveRun {
 	return &InteractiveRun{run: r, start: r.Start, recorder: story.NewRecorder(r, true)}
 }
 
-// Preview returns the output of a command at the given time. The command runs in a copy of the cluster, so it has no
+// PreviewCommandOutput returns the output of a command at the given time. The command runs in a copy of the cluster, so it has no
 // effect on the session.
-func (s *Session) Preview(at time.Duration, command string) string {
+func (s *Session) PreviewCommandOutput(at time.Duration, command string) string {
 	var out bytes.Buffer
-	s.runInCopy(at, command, &shell.LiveIO{Stdout: &out, Stderr: &out})
-	return printable.Text(out.String())
+	s.runInClusterCopy(at, command, &shell.LiveIO{Stdout: &out, Stderr: &out})
+	return printable.EscapeText(out.String())
 }
 
-// runInCopy runs a command in a copy of the cluster and returns its exit status.
-func (s *Session) runInCopy(at time.Duration, command string, terminal *shell.LiveIO) (status int) {
-	r := s.runAt(s.Actions, at)
+// runInClusterCopy runs a command in a copy of the cluster and returns its exit status.
+func (s *Session) runInClusterCopy(at time.Duration, command string, terminal *shell.LiveIO) (status int) {
+	r := s.runAdvancedTo(s.Actions, at)
 	defer r.close()
 	r.Terminal = terminal
 	r.typeCommand(command)
 	const soon = 5 * time.Second // A heuristic: long enough for any read-only command.
-	r.Advance(r.Now()+soon, func() bool { return !r.Busy() })
-	if r.Busy() {
+	r.Advance(r.Now()+soon, func() bool { return !r.IsCommandRunning() })
+	if r.IsCommandRunning() {
 		fmt.Fprintln(terminal.Stderr, "\n(it had not ended after 5 s)")
 	}
 	return r.ExitStatus()
 }
 
-// Link returns a link that opens the session at the given time, such as quorum-loss@7:12?seed=3. It includes the
+// ShareLink returns a link that opens the session at the given time, such as quorum-loss@7:12?seed=3. It includes the
 // commands typed up to that time, but not the requests of real clients.
-func (s *Session) Link(at time.Duration) string {
-	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.Set...)
+func (s *Session) ShareLink(at time.Duration) string {
+	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.ParamOverrides...)
 	word := s.options.ScenarioName
-	if s.options.Drill == "" { // a drill always opens at its prompt
+	if s.options.DrillSubcommand == "" { // a drill always opens at its prompt
 		word += "@" + scenario.FormatClock(at.Truncate(time.Second))
 	}
 	for _, a := range s.Actions {
-		if a.At <= at && a.Client == nil {
+		if a.At <= at && a.ClientMessage == nil {
 			seconds := strconv.FormatFloat((a.At % time.Minute).Seconds(), 'f', -1, 64)
 			settings = append(settings, fmt.Sprintf("do=%d:%s %s", a.At/time.Minute, seconds, a.Run))
 		}
 	}
-	return WithSettings(word, settings)
+	return AppendSettingsToLink(word, settings)
 }
 
-// WithSettings appends settings to a scenario link. Each setting is written as for --set, and is URL-escaped where
+// AppendSettingsToLink appends settings to a scenario link. Each setting is written as for --set, and is URL-escaped where
 // necessary.
-func WithSettings(link string, settings []string) string {
+func AppendSettingsToLink(link string, settings []string) string {
 	sign := "?"
 	if strings.Contains(link, "?") {
 		sign = "&"
 	}
 	for _, setting := range settings {
-		link += sign + needsEscaping.ReplaceAllStringFunc(setting, url.QueryEscape)
+		link += sign + linkEscapePattern.ReplaceAllStringFunc(setting, url.QueryEscape)
 		sign = "&"
 	}
 	return link
 }
 
-// needsEscaping matches the text that must be escaped in a link: separators, control characters and existing percent
+// linkEscapePattern matches the text that must be escaped in a link: separators, control characters and existing percent
 // escapes.
-var needsEscaping = regexp.MustCompile(`[&#\x00-\x1f\x7f]|%[0-9A-Fa-f]{2}`)
+var linkEscapePattern = regexp.MustCompile(`[&#\x00-\x1f\x7f]|%[0-9A-Fa-f]{2}`)
 
 // Note adds a note to the timeline at a time that has already been simulated. An empty text removes the notes at that
 // second.
@@ -272,16 +272,16 @@ func (s *Session) Note(at time.Duration, text string) {
 	}
 	s.Scenario.Notes = notes
 	s.InteractiveRun.setNotes(notes)
-	if s.future != nil {
-		s.future.setNotes(notes)
-		s.future.Report()
+	if s.forecastRun != nil {
+		s.forecastRun.setNotes(notes)
+		s.forecastRun.Report()
 	}
 }
 
 // Expectations returns the results of the scenario's expectations, including those decided later in the run. It returns
 // nil if there are none, if the user or a real client has intervened, or in a drill.
 func (s *Session) Expectations() []runner.ExpectationResult {
-	if s.UserIntervened() || len(s.Received()) > len(s.Scenario.Messages) || len(s.Scenario.Expect) == 0 || s.options.Drill != "" {
+	if s.UserIntervened() || len(s.ReceivedClientMessages()) > len(s.Scenario.Messages) || len(s.Scenario.Expect) == 0 || s.options.DrillSubcommand != "" {
 		return nil
 	}
 	played, err := story.Simulate(s.Scenario, s.options.Seed, runner.Options{OmitEvents: true})
@@ -289,14 +289,14 @@ func (s *Session) Expectations() []runner.ExpectationResult {
 	return played.Expectations
 }
 
-// Differences describes how the whole scenario's outcome differs from that of the unmodified scenario. It returns nil
+// DifferencesFromBaseline describes how the whole scenario's outcome differs from that of the unmodified scenario. It returns nil
 // unless this is a variant of a built-in scenario in which the user has typed nothing. The first call takes several
 // simulation runs.
-func (s *Session) Differences() []story.Line {
+func (s *Session) DifferencesFromBaseline() []story.Line {
 	if s.UserIntervened() || s.Scenario.ChecksExpectations() {
 		return nil
 	}
-	if s.diff == nil {
+	if s.baselineDiff == nil {
 		play := func(all []*scenario.Scenario, seeds []uint64) (runs []*story.RunRecord, err error) {
 			for i, scenario := range all {
 				run, err := story.Simulate(scenario, seeds[i], runner.Options{OmitEvents: true})
@@ -310,10 +310,10 @@ func (s *Session) Differences() []story.Line {
 		}
 		changed, err := play([]*scenario.Scenario{s.Scenario}, []uint64{s.options.Seed})
 		must(err)
-		s.diff, err = story.Baseline{RunAll: play, SkipExtraSeeds: s.options.InBrowser}.Compare(s.Scenario, changed)
+		s.baselineDiff, err = story.Baseline{RunAll: play, SkipExtraSeeds: s.options.InBrowser}.Compare(s.Scenario, changed)
 		must(err)
 	}
-	return s.diff.Lines()
+	return s.baselineDiff.Lines()
 }
 
 // SaveAs saves the session to a new file, or overwrites the file it was last saved to. An empty path means that last
@@ -335,26 +335,26 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 	return s.ReplayCommand(path), nil
 }
 
-// SaveOver saves the session to path, overwriting any existing file.
-func (s *Session) SaveOver(path string) error { return s.write(path, files.Replace) }
+// SaveOverwriting saves the session to path, overwriting any existing file.
+func (s *Session) SaveOverwriting(path string) error { return s.write(path, files.Replace) }
 
 // write saves the session. If the recording of real clients is too large for a scenario file, it is written to a
 // separate file in the same directory.
 func (s *Session) write(path string, write func(path string, text []byte) error) (err error) {
-	text, recording := []byte(nil), gateway.FormatRecording(s.Received())
-	copiedFrom, _ := s.copiedFrom(path)
-	if len(recording) < source.MaxBytes/2 {
+	text, recording := []byte(nil), gateway.FormatRecording(s.ReceivedClientMessages())
+	copiedFrom, _ := s.clusterDumpReferences(path)
+	if len(recording) < source.MaxFileBytes/2 {
 		text = s.Save(copiedFrom...)
 	} else {
 		beside := strings.TrimSuffix(path, filepath.Ext(path)) + ".clients.jsonl"
 		if err := write(beside, []byte(recording)); err != nil {
-			return fmt.Errorf("%s: %s", beside, files.Reason(err))
+			return fmt.Errorf("%s: %s", beside, files.ErrorTextWithoutPath(err))
 		}
-		text, err = s.run.SaveWithClients(SavedBy(), filepath.Base(beside), copiedFrom...)
+		text, err = s.run.SaveWithClients(SavedByVersionStamp(), filepath.Base(beside), copiedFrom...)
 		must(err)
 	}
 	if err := write(path, text); err != nil {
-		return fmt.Errorf("%s: %s", path, files.Reason(err))
+		return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
 	}
 	return nil
 }
@@ -381,8 +381,8 @@ func (r *InteractiveRun) close() {
 	}
 }
 
-// canReach reports whether the run can be advanced to the given time with exactly those actions applied.
-func (r *InteractiveRun) canReach(acts []Action, to time.Duration) bool {
+// canAdvanceTo reports whether the run can be advanced to the given time with exactly those actions applied.
+func (r *InteractiveRun) canAdvanceTo(acts []Action, to time.Duration) bool {
 	if r == nil || len(r.Actions) > len(acts) || !slices.Equal(r.Actions, acts[:len(r.Actions)]) {
 		return false
 	}
@@ -393,20 +393,22 @@ func (r *InteractiveRun) canReach(acts []Action, to time.Duration) bool {
 }
 
 // Now returns the run's current virtual time.
-func (r *InteractiveRun) Now() time.Duration { return max(r.phaseOffset()+r.run.Now(), r.clock) }
+func (r *InteractiveRun) Now() time.Duration {
+	return max(r.drillPhaseStartTime()+r.run.Now(), r.clock)
+}
 
 // Advance runs the simulation up to the given time. It calls shouldStop before each event and returns early if that is
 // true.
 func (r *InteractiveRun) Advance(to time.Duration, shouldStop func() bool) {
 	for {
 		r.advanceDrillPhase()
-		at, more := r.run.NextAt()
+		at, more := r.run.NextEventTime()
 		if end, ends := r.run.End(); ends && (!more || end < at) { // the end of a drill phase
 			at, more = end, true
 		}
 		switch {
 		case more && at <= r.run.Kernel.Now().Sub(r.run.Start): // never stop between events of the same instant
-		case !more || r.phaseOffset()+at > to:
+		case !more || r.drillPhaseStartTime()+at > to:
 			r.clock = max(r.clock, to)
 			return
 		case shouldStop():
@@ -427,7 +429,7 @@ func (r *InteractiveRun) NextEvent() string {
 	}
 	e := trace.Event(sim.EventID(known + 1))
 	what := strings.Join(strings.Fields(e.Machine+" "+e.Component+" "+e.Reason+" "+e.Object), " ")
-	return printable.Line(strings.TrimSuffix(what+": "+e.Message, ": "))
+	return printable.EscapeLine(strings.TrimSuffix(what+": "+e.Message, ": "))
 }
 
 // CompileCondition compiles a "wait until" condition. The returned function reports whether the condition currently
@@ -436,13 +438,13 @@ func (r *InteractiveRun) CompileCondition(condition string) (func() bool, error)
 	return r.run.CompileCondition(condition)
 }
 
-// StepsContinue reports whether the scenario's remaining steps still run.
-func (r *InteractiveRun) StepsContinue() bool { return r.run.StepsContinue() }
+// ScenarioStepsActive reports whether the scenario's remaining steps still run.
+func (r *InteractiveRun) ScenarioStepsActive() bool { return r.run.RunsRemainingSteps() }
 
 // Why explains what happened to an object up to the given time. If verbose is set, it lists every event in the chain of
 // causes.
 func (r *InteractiveRun) Why(object string, at time.Duration, verbose bool, style story.Style) (string, error) {
-	run := r.Report().Until(at)
+	run := r.Report().TruncatedAt(at)
 	run.Trace = r.run.Kernel.Trace().Events()
 	a, err := run.Explain(object, at, verbose)
 	if err != nil {
@@ -459,7 +461,7 @@ func (r *InteractiveRun) Report() *story.RunRecord {
 		r.cachedReport = story.NewRunRecord(r.run, r.resultSoFar(), r.recorder)
 		r.cachedReport.Start, r.cachedReport.Paused = r.start, true
 		if r.Drill != nil {
-			r.Drill.redact(r.cachedReport)
+			r.Drill.redactSetupEvents(r.cachedReport)
 		}
 		r.cachedReport.Sanitize()
 	}
@@ -484,10 +486,10 @@ func (r *InteractiveRun) SuspendedSteps() []scenario.Step { return r.run.Skipped
 
 // Save returns a scenario file that replays the run or, for a drill, the drill's session file.
 func (r *InteractiveRun) Save(copiedFrom ...string) []byte {
-	save := func() ([]byte, error) { return r.run.Save(SavedBy(), copiedFrom...) }
+	save := func() ([]byte, error) { return r.run.Save(SavedByVersionStamp(), copiedFrom...) }
 	if r.Drill != nil {
 		typed := r.Drill.Played.Transcript()
-		typed.SavedBy = SavedBy()
+		typed.SavedBy = SavedByVersionStamp()
 		save = typed.Save
 	}
 	text, err := save()

@@ -16,10 +16,10 @@ func Version() string {
 	return "devel"
 }
 
-// SavedBy returns the program name and version that are recorded in saved files.
-func SavedBy() string { return "ksim " + Version() }
+// SavedByVersionStamp returns the program name and version that are recorded in saved files.
+func SavedByVersionStamp() string { return "ksim " + Version() }
 
 // VersionMismatchWarning returns the warning for a file that was saved by a different version of ksim.
 func VersionMismatchWarning(savedBy string) string {
-	return fmt.Sprintf("saved by %s, but this is %s: times and results may differ", printable.Line(savedBy), SavedBy())
+	return fmt.Sprintf("saved by %s, but this is %s: times and results may differ", printable.EscapeLine(savedBy), SavedByVersionStamp())
 }

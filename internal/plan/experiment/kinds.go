@@ -9,12 +9,12 @@ import (
 // eventKind describes a kind of Kubernetes Event that a timeline can refer to.
 type eventKind struct {
 	// the Event's reason; EvictionCancelled stands for a TaintManagerEviction with the message "Cancelling deletion"
-	name   string
-	causes []string // event kinds from which this event's delay may be measured, most direct cause first
-	// unexpectedHint is the likely explanation if the event occurs although it was not predicted. Event kinds that have
+	name       string
+	causeKinds []string // event kinds from which this event's delay may be measured, most direct cause first
+	// hintIfUnexpected is the likely explanation if the event occurs although it was not predicted. Event kinds that have
 	// this hint are listed in the timeline's "never" section.
-	unexpectedHint string
-	missingHint    string // the likely explanation if the event was predicted but did not occur
+	hintIfUnexpected string
+	hintIfMissing    string // the likely explanation if the event was predicted but did not occur
 }
 
 const (
@@ -33,28 +33,28 @@ const (
 // cannot know how long an image pull takes.
 var eventKinds = []eventKind{
 	{name: reasonStarting},
-	{name: reasonLeaderElection, causes: []string{reasonStarting},
-		unexpectedHint: "a leader missed its leader-elect-renew-deadline, or ran on a machine that failed",
-		missingHint:    "the leader ran elsewhere, or leader-elect-lease-duration is longer than the fault"},
-	{name: reasonNodeNotReady, causes: []string{reasonNodeNotReady, reasonLeaderElection},
-		unexpectedHint: "node-monitor-grace-period is shorter than in the scenario, or the fault hit more than it should",
-		missingHint:    "the fault did not hit it, or node-monitor-grace-period is longer than the fault"},
-	{name: reasonNodeReady, causes: []string{reasonStarting}, missingHint: "the kubelet has not come back"},
-	{name: reasonTaintEviction, causes: []string{reasonNodeNotReady, reasonLeaderElection},
-		unexpectedHint: "the pods' tolerationSeconds is shorter than in the scenario, or they ran on other nodes",
-		missingHint:    "the pods' tolerationSeconds is longer than in the scenario, or they ran on other nodes"},
-	{name: reasonLegacyEviction, causes: []string{reasonNodeNotReady, reasonLeaderElection},
-		missingHint: "pod-eviction-timeout is longer than in the scenario, or has no effect in this release"},
-	{name: reasonEvictionCancelled, causes: []string{reasonNodeReady, reasonNodeNotReady, reasonStarting}},
-	{name: "Preempted", causes: []string{reasonTaintEviction}},
-	{name: "Killing", causes: []string{"Preempted", reasonTaintEviction, reasonNodeReady, reasonStarting}},
-	{name: reasonSuccessfulCreate, causes: []string{reasonTaintEviction, reasonLegacyEviction, "Preempted", "Killing", reasonLeaderElection, reasonNodeReady, reasonStarting}},
-	{name: "FailedCreate", causes: []string{reasonTaintEviction, reasonLeaderElection},
-		unexpectedHint: "a quota or an admission webhook that the scenario lacks refuses the pod"},
-	{name: "FailedScheduling", causes: []string{reasonSuccessfulCreate, reasonLeaderElection, reasonNodeReady, reasonNodeNotReady},
-		unexpectedHint: "the nodes have less room than in the scenario, or other taints or labels"},
-	{name: "Scheduled", causes: []string{reasonSuccessfulCreate, reasonLeaderElection, reasonNodeReady, reasonStarting},
-		missingHint: "the nodes have less room than in the scenario, or other taints or labels"},
+	{name: reasonLeaderElection, causeKinds: []string{reasonStarting},
+		hintIfUnexpected: "a leader missed its leader-elect-renew-deadline, or ran on a machine that failed",
+		hintIfMissing:    "the leader ran elsewhere, or leader-elect-lease-duration is longer than the fault"},
+	{name: reasonNodeNotReady, causeKinds: []string{reasonNodeNotReady, reasonLeaderElection},
+		hintIfUnexpected: "node-monitor-grace-period is shorter than in the scenario, or the fault hit more than it should",
+		hintIfMissing:    "the fault did not hit it, or node-monitor-grace-period is longer than the fault"},
+	{name: reasonNodeReady, causeKinds: []string{reasonStarting}, hintIfMissing: "the kubelet has not come back"},
+	{name: reasonTaintEviction, causeKinds: []string{reasonNodeNotReady, reasonLeaderElection},
+		hintIfUnexpected: "the pods' tolerationSeconds is shorter than in the scenario, or they ran on other nodes",
+		hintIfMissing:    "the pods' tolerationSeconds is longer than in the scenario, or they ran on other nodes"},
+	{name: reasonLegacyEviction, causeKinds: []string{reasonNodeNotReady, reasonLeaderElection},
+		hintIfMissing: "pod-eviction-timeout is longer than in the scenario, or has no effect in this release"},
+	{name: reasonEvictionCancelled, causeKinds: []string{reasonNodeReady, reasonNodeNotReady, reasonStarting}},
+	{name: "Preempted", causeKinds: []string{reasonTaintEviction}},
+	{name: "Killing", causeKinds: []string{"Preempted", reasonTaintEviction, reasonNodeReady, reasonStarting}},
+	{name: reasonSuccessfulCreate, causeKinds: []string{reasonTaintEviction, reasonLegacyEviction, "Preempted", "Killing", reasonLeaderElection, reasonNodeReady, reasonStarting}},
+	{name: "FailedCreate", causeKinds: []string{reasonTaintEviction, reasonLeaderElection},
+		hintIfUnexpected: "a quota or an admission webhook that the scenario lacks refuses the pod"},
+	{name: "FailedScheduling", causeKinds: []string{reasonSuccessfulCreate, reasonLeaderElection, reasonNodeReady, reasonNodeNotReady},
+		hintIfUnexpected: "the nodes have less room than in the scenario, or other taints or labels"},
+	{name: "Scheduled", causeKinds: []string{reasonSuccessfulCreate, reasonLeaderElection, reasonNodeReady, reasonStarting},
+		hintIfMissing: "the nodes have less room than in the scenario, or other taints or labels"},
 }
 
 // eventKindIndex returns the index of the named kind in eventKinds, or -1 if the name is unknown.
@@ -83,20 +83,20 @@ func eventName(reason, message, component string) string {
 	return reason
 }
 
-// subjectMapper maps the object of an Event to a timeline subject, such as node/worker-1. Subjects do not depend on
+// eventSubjectMapper maps the object of an Event to a timeline subject, such as node/worker-1. Subjects do not depend on
 // generated pod names or on the names of real machines.
-type subjectMapper struct {
+type eventSubjectMapper struct {
 	// observed node name to subject (such as "node/worker-1" or "target of fault 1"), where the two differ
 	nodes     map[string]string
 	workloads []string
 }
 
-// generatedSuffix matches the suffix that controllers append to a workload's name: a pod template hash, five random
+// podNameSuffixPattern matches the suffix that controllers append to a workload's name: a pod template hash, five random
 // characters, both, or an ordinal. The alphabet is that of k8s.io/apimachinery/pkg/util/rand.
-var generatedSuffix = regexp.MustCompile(`^(|-\d+|(-[bcdfghj-np-tv-xz24-9]{5,10})?(-[bcdfghj-np-tv-xz24-9]{5})?)$`)
+var podNameSuffixPattern = regexp.MustCompile(`^(|-\d+|(-[bcdfghj-np-tv-xz24-9]{5,10})?(-[bcdfghj-np-tv-xz24-9]{5})?)$`)
 
 // subjectOf returns the timeline subject for an object, or "" if the timeline does not cover the object.
-func (n subjectMapper) subjectOf(o objectRef) string {
+func (n eventSubjectMapper) subjectOf(o objectRef) string {
 	switch o.Kind {
 	case "Node":
 		if name, differs := n.nodes[o.Name]; differs {
@@ -114,7 +114,7 @@ func (n subjectMapper) subjectOf(o objectRef) string {
 			rest, begins := strings.CutPrefix(full, w)
 			kept := min(len(w)+1, len(o.Namespace)+1+longestPrefix)
 			cut := len(o.Name) == longestName && strings.HasPrefix(w+"-", full[:kept])
-			if (begins && generatedSuffix.MatchString(rest) || cut) && len(w) > len(best) {
+			if (begins && podNameSuffixPattern.MatchString(rest) || cut) && len(w) > len(best) {
 				best = w
 			}
 		}

@@ -18,18 +18,18 @@ import (
 
 // Observation holds the Events, step times and probe results collected from a real or simulated cluster.
 type Observation struct {
-	events    []*eventSeries
-	byName    map[string]*eventSeries
-	marks     map[string]*stepMark     // keyed by step ID
-	probes    map[string][]probeSample // keyed by probe name
-	machines  map[string]string        // maps real machine names to the names used in the timeline
-	hasEvents bool                     // true if an events file was read, even one with an empty list
+	events         []*eventSeries
+	eventsByName   map[string]*eventSeries
+	stepRecords    map[string]*performedStep // keyed by step ID
+	samplesByProbe map[string][]probeSample  // keyed by probe name
+	machineAliases map[string]string         // maps real machine names to the names used in the timeline
+	hasEvents      bool                      // true if an events file was read, even one with an empty list
 }
 
 // NewObservation returns an empty observation.
 func NewObservation() *Observation {
-	return &Observation{byName: map[string]*eventSeries{}, marks: map[string]*stepMark{}, probes: map[string][]probeSample{},
-		machines: map[string]string{}}
+	return &Observation{eventsByName: map[string]*eventSeries{}, stepRecords: map[string]*performedStep{}, samplesByProbe: map[string][]probeSample{},
+		machineAliases: map[string]string{}}
 }
 
 type objectRef struct{ Kind, Namespace, Name string }
@@ -37,15 +37,15 @@ type objectRef struct{ Kind, Namespace, Name string }
 // eventSeries represents one Event object. Kubernetes counts repeated occurrences in a single Event and keeps only the
 // first and the last timestamp.
 type eventSeries struct {
-	kind   string
-	object objectRef
-	times  []time.Time // the known occurrence times, in order
-	count  int
-	exact  bool // true if the times have sub-second precision
+	kind              string
+	object            objectRef
+	times             []time.Time // the known occurrence times, in order
+	count             int
+	hasSubsecondTimes bool // true if the times have sub-second precision
 }
 
-// stepMark records when a step was performed and which machines it affected.
-type stepMark struct {
+// performedStep records when a step was performed and which machines it affected.
+type performedStep struct {
 	at         time.Time
 	machines   []string
 	sourceFile string // the log file or flag that the mark came from
@@ -125,16 +125,16 @@ func (o *Observation) addJSON(raw []byte) error {
 	if err := json.Unmarshal(raw, into); err != nil {
 		return err
 	}
-	return o.add(&d)
+	return o.addEventDocument(&d)
 }
 
-func (o *Observation) add(d *eventDocument) error {
+func (o *Observation) addEventDocument(d *eventDocument) error {
 	if d.Object != nil {
-		return o.add(d.Object)
+		return o.addEventDocument(d.Object)
 	}
 	if d.Items != nil || d.Kind == "List" || d.Kind == "EventList" {
 		for i := range d.Items {
-			if err := o.add(&d.Items[i]); err != nil {
+			if err := o.addEventDocument(&d.Items[i]); err != nil {
 				return fmt.Errorf("item %d: %w", i+1, err)
 			}
 		}
@@ -151,21 +151,21 @@ func (o *Observation) add(d *eventDocument) error {
 	}
 	about.Namespace = cmp.Or(about.Namespace, d.Metadata.Namespace, "default")
 	s := eventSeries{object: about, times: []time.Time{first}, count: max(d.Count, d.DeprecatedCount, d.Series.Count, 1),
-		exact: first.Nanosecond() != 0, kind: eventName(d.Reason, cmp.Or(d.Message, d.Note),
+		hasSubsecondTimes: first.Nanosecond() != 0, kind: eventName(d.Reason, cmp.Or(d.Message, d.Note),
 			cmp.Or(d.Source.Component, d.DeprecatedSource.Component, d.ReportingComponent, d.ReportingController))}
 	if last.Sub(first) >= timestampResolution {
 		s.times = append(s.times, last)
 	}
-	o.merge(fmt.Sprint(d.Metadata.Name, d.Reason, about, first), s)
+	o.mergeEvent(fmt.Sprint(d.Metadata.Name, d.Reason, about, first), s)
 	return nil
 }
 
-// merge adds one version of an Event object, combining it with any earlier versions of the same name.
-func (o *Observation) merge(name string, s eventSeries) {
-	switch known := o.byName[name]; {
+// mergeEvent adds one version of an Event object, combining it with any earlier versions of the same name.
+func (o *Observation) mergeEvent(name string, s eventSeries) {
+	switch known := o.eventsByName[name]; {
 	case s.kind == "":
 	case known == nil:
-		o.byName[name], o.events = &s, append(o.events, &s)
+		o.eventsByName[name], o.events = &s, append(o.events, &s)
 	default:
 		known.count, known.times = max(known.count, s.count), append(known.times, s.times...)
 		slices.SortFunc(known.times, time.Time.Compare)
@@ -173,15 +173,15 @@ func (o *Observation) merge(name string, s eventSeries) {
 	}
 }
 
-// addMark records when a step was performed. If the step is recorded several times, the earliest time is kept.
-func (o *Observation) addMark(id string, m stepMark) {
-	if known := o.marks[id]; known != nil {
+// recordStep records when a step was performed. If the step is recorded several times, the earliest time is kept.
+func (o *Observation) recordStep(id string, m performedStep) {
+	if known := o.stepRecords[id]; known != nil {
 		m.machines = append(m.machines, known.machines...)
 		if known.at.Before(m.at) {
 			m.at, m.sourceFile = known.at, known.sourceFile
 		}
 	}
-	o.marks[id] = &m
+	o.stepRecords[id] = &m
 }
 
 // ParseTime parses a Unix timestamp in seconds, such as 1773478920.25, or an RFC 3339 time, such as
@@ -220,11 +220,11 @@ func (o *Observation) readLine(file string, words []string) error {
 		if err != nil {
 			return fmt.Errorf("%q is not a number of seconds", words[4])
 		}
-		o.probes[words[2]] = append(o.probes[words[2]], probeSample{at, took, words[3] == "ok"})
+		o.samplesByProbe[words[2]] = append(o.samplesByProbe[words[2]], probeSample{at, took, words[3] == "ok"})
 	case n == 4 && words[1] == "machine":
-		o.machines[words[3]] = words[2]
+		o.machineAliases[words[3]] = words[2]
 	case n >= 3 && (words[1] == "fault" || words[1] == "step") && isNumber(words[2]):
-		o.addMark(words[1]+" "+words[2], stepMark{at, words[3:], file})
+		o.recordStep(words[1]+" "+words[2], performedStep{at, words[3:], file})
 	default:
 		return fmt.Errorf("%q; want a time and then one of: probe NAME ok|failed SECONDS, fault N [HOST...], step N, "+
 			"machine NAME HOST", strings.Join(words, " "))
@@ -252,15 +252,15 @@ type eventKey struct {
 	event, subject string
 }
 
-// firstOccurrences returns, for each step, event kind and subject, the time of the first such Event after that step.
+// firstEventTimes returns, for each step, event kind and subject, the time of the first such Event after that step.
 // Events later than end are ignored.
-func (o *Observation) firstOccurrences(n subjectMapper, phases []stepTime, end time.Time) map[eventKey]time.Time {
+func (o *Observation) firstEventTimes(n eventSubjectMapper, phases []stepTime, end time.Time) map[eventKey]time.Time {
 	firsts := map[eventKey]time.Time{}
 	for _, s := range o.events {
 		of := n.subjectOf(s.object)
 		for _, at := range s.times {
 			k, latest := eventKey{-1, s.kind, of}, at
-			if !s.exact {
+			if !s.hasSubsecondTimes {
 				latest = at.Add(timestampResolution - 1)
 			}
 			for i, p := range phases {
@@ -278,10 +278,10 @@ func (o *Observation) firstOccurrences(n subjectMapper, phases []stepTime, end t
 
 // Metrics computed from a probe's results in the period after a step.
 const (
-	longestOutage = "longestOutage" // the longest gap between two successful responses
-	lastFailure   = "lastFailure"   // time from the step until the last failed request was sent; 0 if no request failed
-	p50Rise       = "p50Rise"       // increase in latency over the median latency before the first step
-	p90Rise       = "p90Rise"
+	metricLongestOutage = "longestOutage" // the longest gap between two successful responses
+	metricLastFailure   = "lastFailure"   // time from the step until the last failed request was sent; 0 if no request failed
+	metricP50Increase   = "p50Rise"       // increase in latency over the median latency before the first step
+	metricP90Increase   = "p90Rise"
 )
 
 // probeMetrics computes the metrics of a probe between from and to. Latency percentiles are relative to the median
@@ -292,7 +292,7 @@ func (o *Observation) probeMetrics(probe string, zero, from, to time.Time) map[s
 	answers := []time.Time{from}
 	ends := from
 	failed := from
-	for _, s := range o.probes[probe] {
+	for _, s := range o.samplesByProbe[probe] {
 		answered := s.sent.Add(s.latency)
 		ends = maxTime(ends, s.sent)
 		if s.ok && answered.Before(zero) {
@@ -313,13 +313,13 @@ func (o *Observation) probeMetrics(probe string, zero, from, to time.Time) map[s
 	}
 	answers = append(answers, ends)
 	slices.SortFunc(answers, time.Time.Compare)
-	figures := map[string]time.Duration{longestOutage: 0, lastFailure: failed.Sub(from)}
+	figures := map[string]time.Duration{metricLongestOutage: 0, metricLastFailure: failed.Sub(from)}
 	for i, at := range answers[1:] {
-		figures[longestOutage] = max(figures[longestOutage], at.Sub(answers[i]))
+		figures[metricLongestOutage] = max(figures[metricLongestOutage], at.Sub(answers[i]))
 	}
 	if during != nil {
 		usual := percentile(before, 50)
-		figures[p50Rise], figures[p90Rise] = max(percentile(during, 50)-usual, 0), max(percentile(during, 90)-usual, 0)
+		figures[metricP50Increase], figures[metricP90Increase] = max(percentile(during, 50)-usual, 0), max(percentile(during, 90)-usual, 0)
 	}
 	return figures
 }

@@ -16,14 +16,14 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// DefaultSeeds is the default number of runs from which a timeline is predicted. A heuristic: a new run falls outside
+// DefaultSeedCount is the default number of runs from which a timeline is predicted. A heuristic: a new run falls outside
 // the range of n earlier runs with probability 2/(n+1), before the measurement resolution is added to the tolerance.
-const DefaultSeeds = 50
+const DefaultSeedCount = 50
 
 const (
-	// roundingUnit is the unit to which timeline times are rounded, and the resolution of probe latency percentiles. A
+	// timeRoundingUnit is the unit to which timeline times are rounded, and the resolution of probe latency percentiles. A
 	// heuristic: the startup time of kubectl or curl varies by about this much.
-	roundingUnit = 100 * time.Millisecond
+	timeRoundingUnit = 100 * time.Millisecond
 	// minStepGap is the minimum time between two steps for them to count as separate steps. A heuristic: for closer
 	// steps, Event timestamps cannot show which step an Event followed.
 	minStepGap = 2 * timestampResolution
@@ -34,16 +34,16 @@ const (
 	leaseDurationFlag = "leader-elect-lease-duration"
 )
 
-// readOnlyCommand matches commands that do not change the cluster. Omitting a command here is harmless: it only adds a
+// readOnlyCommandPattern matches commands that do not change the cluster. Omitting a command here is harmless: it only adds a
 // step to the timeline.
-var readOnlyCommand = regexp.MustCompile(`^(ssh|sleep|wait|echo|printf|cat|ls|grep|awk|cut|head|tail|wc|sort|uniq|tr|jq|` +
+var readOnlyCommandPattern = regexp.MustCompile(`^(ssh|sleep|wait|echo|printf|cat|ls|grep|awk|cut|head|tail|wc|sort|uniq|tr|jq|` +
 	`date|test|\[|true|false|\.|cd|export|curl|ip|journalctl|sed -n|crictl ps|systemctl status|` +
 	`etcdctl( \S+)* (get|list|status|health)|` +
 	`kubectl( -\S+( \S+)?)* (get|describe|logs|events|top|version|wait|rollout status))( |$)`)
 
-// dynamicTarget matches fault targets, such as the etcd leader or a Lease holder, that can resolve to a different
+// dynamicFaultTargetPattern matches fault targets, such as the etcd leader or a Lease holder, that can resolve to a different
 // machine in each run.
-var dynamicTarget = regexp.MustCompile(`(^|[ ,@])(etcd|holder)/`)
+var dynamicFaultTargetPattern = regexp.MustCompile(`(^|[ ,@])(etcd|holder)/`)
 
 // timelineBuilder holds the state needed to build a Timeline from recorded runs.
 type timelineBuilder struct {
@@ -52,14 +52,14 @@ type timelineBuilder struct {
 	stepTimes [][]stepTime // step times, indexed by run and then by step
 }
 
-// Predict builds the expected timeline from runs of the same scenario with different seeds. It returns an error if the
+// PredictTimeline builds the expected timeline from runs of the same scenario with different seeds. It returns an error if the
 // steps differ between runs or if no step changes the cluster.
-func Predict(name string, runs []*Recording) (*Timeline, error) {
+func PredictTimeline(name string, runs []*Recording) (*Timeline, error) {
 	s := runs[0].scenario
-	p := &timelineBuilder{runs: runs, stepTimes: make([][]stepTime, len(runs)), Timeline: &Timeline{Format: 1, Scenario: name,
-		Kubernetes: s.Spec.Kubernetes, Seeds: len(runs), Settings: settingsOf(s.Spec)}}
+	p := &timelineBuilder{runs: runs, stepTimes: make([][]stepTime, len(runs)), Timeline: &Timeline{FormatVersion: 1, Scenario: name,
+		KubernetesVersion: s.Spec.Kubernetes, Seeds: len(runs), Settings: controllerManagerTimeouts(s.Spec)}}
 	for _, m := range s.Spec.Machines() {
-		if m.Name != spec.Admin {
+		if m.Name != spec.AdminMachineName {
 			p.Machines = append(p.Machines, m.Name)
 		}
 	}
@@ -76,22 +76,22 @@ func Predict(name string, runs []*Recording) (*Timeline, error) {
 		return nil, errors.New("none of its steps changes the cluster, so there is nothing to try")
 	}
 	ends := slices.Min(p.measureRuns(func(i int, r *Recording) time.Duration { return r.end.Sub(p.stepTimes[i][0].at) }))
-	p.Ends = new(max(ends, 0).Truncate(roundingUnit))
+	p.EndsAfter = new(max(ends, 0).Truncate(timeRoundingUnit))
 	p.addEvents()
 	for step := range p.Steps {
 		p.addProbes(step, begun)
 	}
 	for _, k := range eventKinds {
-		if k.unexpectedHint != "" {
-			p.Never = append(p.Never, ForbiddenEvent{Event: k.name})
+		if k.hintIfUnexpected != "" {
+			p.ForbiddenEvents = append(p.ForbiddenEvents, ForbiddenEvent{Event: k.name})
 		}
 	}
 	return p.Timeline, nil
 }
 
-// settingsOf returns the controller manager settings that most often explain a difference between ksim and a real
+// controllerManagerTimeouts returns the controller manager settings that most often explain a difference between ksim and a real
 // cluster.
-func settingsOf(c *spec.ClusterSpec) map[string]time.Duration {
+func controllerManagerTimeouts(c *spec.ClusterSpec) map[string]time.Duration {
 	release, _ := api.ParseRelease(c.Kubernetes) // cannot fail: the cluster has already run with this version
 	settings := map[string]time.Duration{gracePeriodFlag: release.NodeMonitorGracePeriod,
 		leaseDurationFlag: 15 * time.Second} // the default of --leader-elect-lease-duration in every release
@@ -116,7 +116,7 @@ func (r *Recording) startTime(id string) time.Time {
 	if i := slices.IndexFunc(r.commands, func(c *command) bool { return c.faultID == id }); i >= 0 {
 		return r.commands[i].at
 	}
-	return r.marks[id].at
+	return r.stepRecords[id].at
 }
 
 // findSteps adds to the timeline the faults and other cluster-changing steps that occur in every run, and returns their
@@ -128,24 +128,24 @@ func (p *timelineBuilder) findSteps() (ids []string) {
 		if id == "" {
 			id, run = stepID(c.step), first.result.Steps[c.step].Name
 		}
-		lacks := func(r *Recording) bool { return r.marks[id] == nil }
+		lacks := func(r *Recording) bool { return r.stepRecords[id] == nil }
 		near := func(r *Recording) bool {
 			before := ids[len(ids)-1]
-			return r.startTime(id).Sub(r.startTime(before)) < minStepGap || r.marks[id].at.Sub(r.marks[before].at) < minStepGap
+			return r.startTime(id).Sub(r.startTime(before)) < minStepGap || r.stepRecords[id].at.Sub(r.stepRecords[before].at) < minStepGap
 		}
-		if readOnlyCommand.MatchString(c.text) || slices.ContainsFunc(p.runs, lacks) ||
+		if readOnlyCommandPattern.MatchString(c.text) || slices.ContainsFunc(p.runs, lacks) ||
 			ids != nil && slices.ContainsFunc(p.runs, near) {
 			continue
 		}
-		if !first.marks[id].at.Equal(first.startTime(id)) {
+		if !first.stepRecords[id].at.Equal(first.startTime(id)) {
 			run += ", once a machine has booted"
 		}
 		ids = append(ids, id)
 		at, tolerance := midpointAndTolerance(p.measureRuns(func(i int, r *Recording) time.Duration {
-			p.stepTimes[i] = append(p.stepTimes[i], stepTime{at: r.marks[id].at})
-			return r.marks[id].at.Sub(p.stepTimes[i][0].at)
+			p.stepTimes[i] = append(p.stepTimes[i], stepTime{at: r.stepRecords[id].at})
+			return r.stepRecords[id].at.Sub(p.stepTimes[i][0].at)
 		}), 0)
-		p.Steps = append(p.Steps, Step{ID: id, Run: run, At: *at, Tolerance: *tolerance})
+		p.Steps = append(p.Steps, Step{ID: id, Command: run, At: *at, Tolerance: *tolerance})
 	}
 	return ids
 }
@@ -154,20 +154,20 @@ func (p *timelineBuilder) findSteps() (ids []string) {
 // resolution.
 func midpointAndTolerance(values []time.Duration, resolution time.Duration) (middle, tolerance *time.Duration) {
 	low, high := max(slices.Min(values), 0), max(slices.Max(values), 0)
-	middle = new(((low + high) / 2).Round(roundingUnit))
-	return middle, new((max(high-*middle, *middle-low) + roundingUnit - 1).Truncate(roundingUnit) + resolution)
+	middle = new(((low + high) / 2).Round(timeRoundingUnit))
+	return middle, new((max(high-*middle, *middle-low) + timeRoundingUnit - 1).Truncate(timeRoundingUnit) + resolution)
 }
 
 // subjectMapperFor returns the subject mapper for a run. A node becomes "target of fault N" if that fault selects its
 // machine dynamically rather than by name.
-func (p *timelineBuilder) subjectMapperFor(r *Recording) subjectMapper {
-	n := subjectMapper{nodes: map[string]string{}, workloads: p.Workloads}
+func (p *timelineBuilder) subjectMapperFor(r *Recording) eventSubjectMapper {
+	n := eventSubjectMapper{nodes: map[string]string{}, workloads: p.Workloads}
 	for _, c := range slices.Backward(r.commands) { // iterate backward so that the earliest fault determines the subject name
 		differs := func(other *Recording) bool {
-			return other.marks[c.faultID] != nil && !slices.Equal(other.marks[c.faultID].machines, r.marks[c.faultID].machines)
+			return other.stepRecords[c.faultID] != nil && !slices.Equal(other.stepRecords[c.faultID].machines, r.stepRecords[c.faultID].machines)
 		}
-		if c.faultID != "" && (dynamicTarget.MatchString(c.text) || r.usesCommandSubstitution(c) || slices.ContainsFunc(p.runs, differs)) {
-			for _, machine := range r.marks[c.faultID].machines {
+		if c.faultID != "" && (dynamicFaultTargetPattern.MatchString(c.text) || r.usesCommandSubstitution(c) || slices.ContainsFunc(p.runs, differs)) {
+			for _, machine := range r.stepRecords[c.faultID].machines {
 				n.nodes[machine] = "target of " + c.faultID
 			}
 		}
@@ -185,7 +185,7 @@ func (p *timelineBuilder) addEvents() {
 	times := map[eventKey]map[int]time.Time{} // the inner map is keyed by run index
 	for i, r := range p.runs {
 		// any order: the results are stored in a map
-		for k, at := range r.firstOccurrences(p.subjectMapperFor(r), p.stepTimes[i], p.stepTimes[i][0].at.Add(*p.Ends)) {
+		for k, at := range r.firstEventTimes(p.subjectMapperFor(r), p.stepTimes[i], p.stepTimes[i][0].at.Add(*p.EndsAfter)) {
 			if times[k] == nil {
 				times[k] = map[int]time.Time{}
 			}
@@ -214,28 +214,31 @@ func (p *timelineBuilder) addEvents() {
 	})
 	id := func(k eventKey) string { return fmt.Sprintf("e%d", slices.Index(keys, k)+1) }
 	for _, k := range keys {
-		e := Entry{ID: id(k), Event: k.event, Of: k.subject, Optional: len(times[k]) < len(p.runs) || k.event == reasonStarting}
+		e := TimelineEntry{ID: id(k), Event: k.event, Subject: k.subject, Optional: len(times[k]) < len(p.runs) || k.event == reasonStarting}
 		values := delays(k, nil)
-		for _, cause := range slices.Backward(causesOf(k, keys)) { // iterate backward so that the more direct cause wins a tie
-			if since := delays(k, times[cause]); since != nil && spread(since) <= spread(values)+roundingUnit {
-				e.After, values = id(cause), since
+		// iterate backward so that the more direct cause wins a tie
+		for _, cause := range slices.Backward(possibleCausesOf(k, keys)) {
+			if since := delays(k, times[cause]); since != nil && durationRange(since) <= durationRange(values)+timeRoundingUnit {
+				e.AfterEntryID, values = id(cause), since
 			}
 		}
 		// Starting gets no time: it depends on the real machine's boot time, which ksim cannot know
 		if k.event != reasonStarting {
-			e.In, e.Tolerance = midpointAndTolerance(values, timestampResolution)
+			e.ExpectedDelay, e.Tolerance = midpointAndTolerance(values, timestampResolution)
 		}
 		p.Steps[k.step].Expect = append(p.Steps[k.step].Expect, e)
 	}
 }
 
-func spread(values []time.Duration) time.Duration { return slices.Max(values) - slices.Min(values) }
+func durationRange(values []time.Duration) time.Duration {
+	return slices.Max(values) - slices.Min(values)
+}
 
-// causesOf returns the events that can cause event k, most direct first. The delay of k is measured from whichever of
+// possibleCausesOf returns the events that can cause event k, most direct first. The delay of k is measured from whichever of
 // these causes, or the step itself, gives the smallest spread.
-func causesOf(k eventKey, all []eventKey) (causes []eventKey) {
+func possibleCausesOf(k eventKey, all []eventKey) (causes []eventKey) {
 	isWorkload := func(k eventKey) bool { return strings.HasPrefix(k.subject, "workload/") }
-	for _, event := range eventKinds[eventKindIndex(k.event)].causes {
+	for _, event := range eventKinds[eventKindIndex(k.event)].causeKinds {
 		for _, cause := range slices.Backward(all) {
 			related := cause.subject == k.subject || isWorkload(k) && (!isWorkload(cause) || event == "Preempted") ||
 				event == reasonLeaderElection || k.event == reasonLeaderElection
@@ -247,9 +250,9 @@ func causesOf(k eventKey, all []eventKey) (causes []eventKey) {
 	return causes
 }
 
-// isObservable reports whether a probe can run on a real cluster. Heartbeat probes cannot, because they inspect the
+// worksOnRealCluster reports whether a probe can run on a real cluster. Heartbeat probes cannot, because they inspect the
 // internals of simulated kubelets.
-func isObservable(probe *runner.TrafficResult) bool { return probe.API != "heartbeat" }
+func worksOnRealCluster(probe *runner.TrafficResult) bool { return probe.APIRequestKind != "heartbeat" }
 
 // addProbes adds timeline entries for each probe's metrics, measured from the given step until the next step starts.
 func (p *timelineBuilder) addProbes(step int, ids []string) {
@@ -258,15 +261,15 @@ func (p *timelineBuilder) addProbes(step int, ids []string) {
 			return r.startTime(ids[step+1]).Sub(p.stepTimes[i][step].at)
 		}
 		return r.end.Sub(p.stepTimes[i][step].at)
-	})).Truncate(roundingUnit)
+	})).Truncate(timeRoundingUnit)
 	if probed <= 0 {
 		return
 	}
 	for _, probe := range p.runs[0].result.Traffic {
-		if !isObservable(&probe) {
+		if !worksOnRealCluster(&probe) {
 			continue
 		}
-		p.Steps[step].Probed = &probed
+		p.Steps[step].ProbeWindow = &probed
 		values := map[string][]time.Duration{}
 		for i, r := range p.runs {
 			from := p.stepTimes[i][step].at
@@ -275,19 +278,19 @@ func (p *timelineBuilder) addProbes(step int, ids []string) {
 				values[figure] = append(values[figure], value)
 			}
 		}
-		for _, figure := range []string{longestOutage, lastFailure, p50Rise, p90Rise} {
-			resolution, rise := probe.Every, figure == p50Rise || figure == p90Rise
+		for _, figure := range []string{metricLongestOutage, metricLastFailure, metricP50Increase, metricP90Increase} {
+			resolution, rise := probe.Every, figure == metricP50Increase || figure == metricP90Increase
 			if rise {
-				resolution = roundingUnit
+				resolution = timeRoundingUnit
 			}
 			// Skip latency metrics for probes that time pod startup rather than requests, and skip metrics that stay at 0,
 			// since they add no information.
-			if all := values[figure]; len(all) < len(p.runs) || rise && (probe.API == "repair" || probe.API == "schedule") ||
-				(figure == lastFailure || figure == p50Rise) && slices.Max(all) < roundingUnit {
+			if all := values[figure]; len(all) < len(p.runs) || rise && (probe.APIRequestKind == "repair" || probe.APIRequestKind == "schedule") ||
+				(figure == metricLastFailure || figure == metricP50Increase) && slices.Max(all) < timeRoundingUnit {
 				continue
 			}
-			e := Entry{Probe: probe.Name, Figure: figure}
-			e.Is, e.Tolerance = midpointAndTolerance(values[figure], resolution)
+			e := TimelineEntry{Probe: probe.Name, Metric: figure}
+			e.ExpectedValue, e.Tolerance = midpointAndTolerance(values[figure], resolution)
 			p.Steps[step].Expect = append(p.Steps[step].Expect, e)
 		}
 	}

@@ -39,17 +39,17 @@ type command struct {
 	faultID string // the fault ID, such as "fault 2", or "" if the command is not a fault
 }
 
-// Record runs a scenario and observes it in the same way that the experiment script observes a real cluster.
-func Record(s *scenario.Scenario, options runner.Options) (*Recording, error) {
+// RecordScenarioRun runs a scenario and observes it in the same way that the experiment script observes a real cluster.
+func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*Recording, error) {
 	r := &Recording{Observation: NewObservation()}
 	options.OmitEvents = true
 	options.OnProbeResult = func(name string, sent, took time.Duration, ok bool) {
-		r.probes[name] = append(r.probes[name], probeSample{r.start.Add(sent), took, ok})
+		r.samplesByProbe[name] = append(r.samplesByProbe[name], probeSample{r.start.Add(sent), took, ok})
 	}
 	probed := *s
 	probed.Traffic = slices.Clone(s.Traffic)
 	for i := range probed.Traffic { // start probes early, as the script does, to get a baseline before the first step
-		probed.Traffic[i].Begins = 0
+		probed.Traffic[i].StartAt = 0
 	}
 	run, err := runner.NewRun(&probed, options)
 	if err != nil {
@@ -59,19 +59,19 @@ func Record(s *scenario.Scenario, options runner.Options) (*Recording, error) {
 	if err := run.Prepare(); err != nil {
 		return nil, err
 	}
-	r.scenario, r.start = run.Scenario, run.Kernel.Wall(run.Start)
+	r.scenario, r.start = run.Scenario, run.Kernel.WallClockTime(run.Start)
 	world, boots := run.Cluster.World(), map[string][]time.Time{}
-	now := func() time.Time { return run.Kernel.Wall(run.Kernel.Now()) }
+	now := func() time.Time { return run.Kernel.WallClockTime(run.Kernel.Now()) }
 	for _, m := range s.Spec.Machines() {
 		run.Cluster.Machine(m.Name).OnBoot(func() { boots[m.Name] = append(boots[m.Name], now()) })
 	}
 	r.recordWorkloads(world)
-	_, position, _ := world.Since(api.Events, 0)
-	for seen := world.Changes().ByInput[truth.Events]; !run.Ended(); {
+	_, position, _ := world.ObjectChangesSince(api.Events, 0)
+	for seen := world.ChangeCounters().ByCategory[truth.CategoryEvents]; !run.Ended(); {
 		if err := run.Step(); err != nil {
 			return nil, err
 		}
-		if changes := world.Changes().ByInput[truth.Events]; changes != seen {
+		if changes := world.ChangeCounters().ByCategory[truth.CategoryEvents]; changes != seen {
 			seen, position = changes, r.recordEvents(world, position, now())
 		}
 	}
@@ -83,9 +83,9 @@ func Record(s *scenario.Scenario, options runner.Options) (*Recording, error) {
 }
 
 // recordEvents records the Events written since the given position in the change history, and returns the new position.
-func (r *Recording) recordEvents(world truth.World, position uint64, now time.Time) uint64 {
+func (r *Recording) recordEvents(world truth.ActualClusterState, position uint64, now time.Time) uint64 {
 	// a history gap can be ignored: an etcd restore adds no new Events
-	changes, position, _ := world.Since(api.Events, position)
+	changes, position, _ := world.ObjectChangesSince(api.Events, position)
 	for _, change := range changes {
 		e, is := change.New.(*corev1.Event)
 		if !is {
@@ -105,15 +105,15 @@ func (r *Recording) recordEvents(world truth.World, position uint64, now time.Ti
 			}
 		}
 		about := e.InvolvedObject
-		r.merge(e.Namespace+"/"+e.Name, eventSeries{kind: eventName(e.Reason, e.Message, e.Source.Component),
-			object: objectRef{about.Kind, about.Namespace, about.Name}, times: []time.Time{at}, exact: true})
+		r.mergeEvent(e.Namespace+"/"+e.Name, eventSeries{kind: eventName(e.Reason, e.Message, e.Source.Component),
+			object: objectRef{about.Kind, about.Namespace, about.Name}, times: []time.Time{at}, hasSubsecondTimes: true})
 	}
 	return position
 }
 
 // recordWorkloads records the workloads that currently have pods. It skips static pods, probe pods, and Job pods, which
 // start and finish on their own.
-func (r *Recording) recordWorkloads(world truth.World) {
+func (r *Recording) recordWorkloads(world truth.ActualClusterState) {
 	for _, o := range world.Objects(api.Pods) {
 		pod := o.(*corev1.Pod)
 		name, owner := pod.Name, metav1.GetControllerOf(pod)
@@ -135,11 +135,11 @@ func (r *Recording) recordCommands(k *sim.Kernel, boots map[string][]time.Time) 
 	from, faults := map[sim.EventID]*command{}, 0
 	for i, step := range r.result.Steps {
 		from[step.Event] = &command{step: i}
-		r.addMark(stepID(i), stepMark{at: r.start.Add(step.T)})
+		r.recordStep(stepID(i), performedStep{at: r.start.Add(step.T)})
 	}
-	for _, e := range k.Trace().StoryEvents() {
-		c, at := from[e.Cause], k.Wall(e.T)
-		if c == nil || e.Level != sim.Fault || from[e.Seq] != nil {
+	for _, e := range k.Trace().SignificantEvents() {
+		c, at := from[e.Cause], k.WallClockTime(e.T)
+		if c == nil || e.Level != sim.LevelFault || from[e.Seq] != nil {
 			continue
 		}
 		machine, hit := strings.CutPrefix(e.Object, "machine/")
@@ -151,16 +151,16 @@ func (r *Recording) recordCommands(k *sim.Kernel, boots map[string][]time.Time) 
 			if e.Object == "command/fault" {
 				faults++
 				c.faultID = fmt.Sprintf("fault %d", faults)
-				r.addMark(c.faultID, stepMark{at: at})
+				r.recordStep(c.faultID, performedStep{at: at})
 			}
 		case hit && c.faultID != "" && at.Equal(c.at):
 			if i := slices.IndexFunc(boots[machine], at.Before); i >= 0 && e.Reason == "MachineStarted" {
 				at = boots[machine][i]
-				if r.marks[c.faultID].machines == nil {
-					delete(r.marks, c.faultID)
+				if r.stepRecords[c.faultID].machines == nil {
+					delete(r.stepRecords, c.faultID)
 				}
 			}
-			r.addMark(c.faultID, stepMark{at: at, machines: []string{machine}})
+			r.recordStep(c.faultID, performedStep{at: at, machines: []string{machine}})
 		}
 		from[e.Seq] = c
 	}

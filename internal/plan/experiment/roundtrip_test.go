@@ -28,9 +28,9 @@ func builtinScenario(t *testing.T, name string, params ...scenario.Param) *scena
 	return s
 }
 
-func record(t *testing.T, s *scenario.Scenario, first, count int) (runs []*Recording) {
+func recordRuns(t *testing.T, s *scenario.Scenario, first, count int) (runs []*Recording) {
 	for seed := range count {
-		r, err := Record(s, runner.Options{Seed: new(uint64(first + seed))})
+		r, err := RecordScenarioRun(s, runner.Options{Seed: new(uint64(first + seed))})
 		require.NoError(t, err)
 		runs = append(runs, r)
 	}
@@ -40,24 +40,24 @@ func record(t *testing.T, s *scenario.Scenario, first, count int) (runs []*Recor
 // predictedTimeline predicts a timeline from runs and round-trips it through its text form, as "ksim verify" would read
 // it.
 func predictedTimeline(t *testing.T, runs []*Recording) *Timeline {
-	predicted, err := Predict("test", runs)
+	predicted, err := PredictTimeline("test", runs)
 	require.NoError(t, err)
-	read, err := ReadTimeline("x.sh", []byte(predicted.comments()))
+	read, err := ReadTimeline("x.sh", []byte(predicted.renderAsComments()))
 	require.NoError(t, err)
 	return read
 }
 
-// observeViaFiles serializes a run into the files that the experiment script would collect, and parses them into an
+// roundTripObservationFiles serializes a run into the files that the experiment script would collect, and parses them into an
 // Observation.
-func observeViaFiles(t *testing.T, r *Recording, withLog bool) *Observation {
+func roundTripObservationFiles(t *testing.T, r *Recording, withLog bool) *Observation {
 	events, err := json.Marshal(map[string]any{"kind": "List", "items": r.eventVersions})
 	require.NoError(t, err)
 	var log strings.Builder
-	for _, id := range slices.Sorted(maps.Keys(r.marks)) {
-		fmt.Fprintln(&log, r.marks[id].at.Format(time.RFC3339Nano), id, strings.Join(r.marks[id].machines, " "))
+	for _, id := range slices.Sorted(maps.Keys(r.stepRecords)) {
+		fmt.Fprintln(&log, r.stepRecords[id].at.Format(time.RFC3339Nano), id, strings.Join(r.stepRecords[id].machines, " "))
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.probes)) {
-		for _, s := range r.probes[name] {
+	for _, name := range slices.Sorted(maps.Keys(r.samplesByProbe)) {
+		for _, s := range r.samplesByProbe[name] {
 			outcome := "failed"
 			if s.ok {
 				outcome = "ok"
@@ -74,44 +74,44 @@ func observeViaFiles(t *testing.T, r *Recording, withLog bool) *Observation {
 	return o
 }
 
-func failedRows(r *Report) (rows []string) {
+func failedReportRows(r *Report) (rows []string) {
 	for _, row := range r.Entries {
 		if row.Failed {
-			rows = append(rows, oneLine(fmt.Sprint(row.Event, " ", row.Of, " ", row.Probe, " ", row.Figure, " ", row.Verdict)))
+			rows = append(rows, oneLine(fmt.Sprint(row.Event, " ", row.Subject, " ", row.Probe, " ", row.Metric, " ", row.Verdict)))
 		}
 	}
 	return rows
 }
 
-// falseAlarms verifies each run against the timeline predicted from all other runs, and returns the failed rows of
+// crossValidationFailures verifies each run against the timeline predicted from all other runs, and returns the failed rows of
 // every run that did not pass.
-func falseAlarms(t *testing.T, runs []*Recording, withLog bool) (alarms [][]string) {
+func crossValidationFailures(t *testing.T, runs []*Recording, withLog bool) (alarms [][]string) {
 	for i, r := range runs {
-		report, err := Verify(predictedTimeline(t, slices.Delete(slices.Clone(runs), i, i+1)), observeViaFiles(t, r, withLog), VerifyOptions{})
+		report, err := Verify(predictedTimeline(t, slices.Delete(slices.Clone(runs), i, i+1)), roundTripObservationFiles(t, r, withLog), VerifyOptions{})
 		require.NoError(t, err)
-		if report.Verdict != runner.Pass {
-			alarms = append(alarms, failedRows(report))
+		if report.Verdict != runner.VerdictPass {
+			alarms = append(alarms, failedReportRows(report))
 		}
 	}
 	return alarms
 }
 
-// TestFalseAlarms prints how often a timeline built from the default number of seeds rejects one additional simulated
+// TestNoFalseVerificationFailures prints how often a timeline built from the default number of seeds rejects one additional simulated
 // run.
-func TestFalseAlarms(t *testing.T) {
+func TestNoFalseVerificationFailures(t *testing.T) {
 	if *scenariosFlag == "" {
 		t.Skip("it takes about ten seconds for each of -scenarios")
 	}
 	for name := range strings.SplitSeq(*scenariosFlag, ",") {
-		alarms := falseAlarms(t, record(t, builtinScenario(t, name), 1, DefaultSeeds+1), true)
-		fmt.Printf("%s: %d of %d %q\n", name, len(alarms), DefaultSeeds+1, alarms)
+		alarms := crossValidationFailures(t, recordRuns(t, builtinScenario(t, name), 1, DefaultSeedCount+1), true)
+		fmt.Printf("%s: %d of %d %q\n", name, len(alarms), DefaultSeedCount+1, alarms)
 	}
 }
 
 // TestRunMatchesTimelineUnlessSettingDiffers checks that a timeline built from a few seeds accepts runs with other
 // seeds, rejects runs of a cluster with different settings, and names the setting that differs.
 func TestRunMatchesTimelineUnlessSettingDiffers(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	const text = `
 ksim: 1
 name: small
@@ -137,21 +137,21 @@ manifests:
 traffic: [{name: writes, api: write}]
 steps: [{at: 10s, run: fault crash worker-1}]
 `
-	runs := record(t, mustParse(t, text), 1, 16)
+	runs := recordRuns(t, mustParse(t, text), 1, 16)
 	// Only the runs with the earliest and the latest NodeNotReady may fall outside the range of the other runs.
-	assert.LessOrEqual(t, len(falseAlarms(t, runs, true)), 2)
-	assert.Empty(t, falseAlarms(t, runs, false))
+	assert.LessOrEqual(t, len(crossValidationFailures(t, runs, true)), 2)
+	assert.Empty(t, crossValidationFailures(t, runs, false))
 	for _, c := range []struct{ param, value, failed, reason string }{
 		{"grace", "25s", "NodeNotReady node/worker-1 early", "node-monitor-grace-period is between"},
 		{"tolerated", "30", "TaintManagerEviction workload/default/web late", "tolerationSeconds is about 3"},
 		{"tolerated", "300", "TaintManagerEviction workload/default/web missing", "tolerationSeconds is longer"},
 	} {
-		other := record(t, mustParse(t, text, scenario.Param{Name: c.param, Value: c.value}), 100, 1)[0]
-		report, err := Verify(predictedTimeline(t, runs), observeViaFiles(t, other, true), VerifyOptions{})
+		other := recordRuns(t, mustParse(t, text, scenario.Param{Name: c.param, Value: c.value}), 100, 1)[0]
+		report, err := Verify(predictedTimeline(t, runs), roundTripObservationFiles(t, other, true), VerifyOptions{})
 		require.NoError(t, err)
-		require.Equal(t, runner.Fail, report.Verdict, c)
-		assert.Equal(t, c.failed, failedRows(report)[0])
-		first := slices.IndexFunc(report.Entries, func(r Row) bool { return r.Failed })
+		require.Equal(t, runner.VerdictFail, report.Verdict, c)
+		assert.Equal(t, c.failed, failedReportRows(report)[0])
+		first := slices.IndexFunc(report.Entries, func(r ReportRow) bool { return r.Failed })
 		assert.Contains(t, report.Entries[first].Reason, c.reason)
 	}
 }

@@ -22,19 +22,19 @@ var (
 	//go:embed script.sh
 	scriptTemplate string // read-only
 	//go:embed host.sh
-	hostScript string // read-only
+	hostHelperScript string // read-only
 )
 
-// Write renders an experiment as a bash script, with the timeline embedded in its comments. The error lists every part
+// RenderBashScript renders an experiment as a bash script, with the timeline embedded in its comments. The error lists every part
 // of the scenario that the script cannot reproduce.
-func Write(runs []*Recording, t *Timeline) (string, error) {
+func RenderBashScript(runs []*Recording, t *Timeline) (string, error) {
 	w := &scriptWriter{Recording: runs[0], timeline: t}
 	for _, r := range runs {
-		w.check(r)
+		w.checkReproducible(r)
 	}
 	document := w.script()
-	if w.unsupported != nil {
-		return "", errors.New("  " + strings.Join(w.unsupported, "\n  "))
+	if w.unsupportedErrors != nil {
+		return "", errors.New("  " + strings.Join(w.unsupportedErrors, "\n  "))
 	}
 	return document, nil
 }
@@ -42,9 +42,9 @@ func Write(runs []*Recording, t *Timeline) (string, error) {
 // scriptWriter translates the first recorded run into a bash script.
 type scriptWriter struct {
 	*Recording
-	timeline    *Timeline
-	unsupported []string
-	caveats     []string // notes on how the real faults differ from the simulated ones
+	timeline          *Timeline
+	unsupportedErrors []string
+	caveats           []string // notes on how the real faults differ from the simulated ones
 }
 
 func appendUnique(list *[]string, format string, args ...any) {
@@ -53,29 +53,29 @@ func appendUnique(list *[]string, format string, args ...any) {
 	}
 }
 
-func (w *scriptWriter) reject(step int, format string, args ...any) {
-	appendUnique(&w.unsupported, "%s (%s): %s", stepID(step), oneLine(w.scenario.Steps[step].Name), fmt.Sprintf(format, args...))
+func (w *scriptWriter) reportUnsupported(step int, format string, args ...any) {
+	appendUnique(&w.unsupportedErrors, "%s (%s): %s", stepID(step), oneLine(w.scenario.Steps[step].Name), fmt.Sprintf(format, args...))
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// check records an error for everything in the run that the script cannot reproduce, and a caveat for everything it
+// checkReproducible records an error for everything in the run that the script cannot reproduce, and a caveat for everything it
 // reproduces differently.
-func (w *scriptWriter) check(r *Recording) {
+func (w *scriptWriter) checkReproducible(r *Recording) {
 	for _, p := range r.result.Traffic {
-		if !isObservable(&p) {
+		if !worksOnRealCluster(&p) {
 			appendUnique(&w.caveats, "the probe %s is left out: only ksim can see the heartbeats inside a kubelet.", oneLine(p.Name))
 		}
 	}
 	for _, c := range r.commands {
 		if len(c.args) > 1 && c.args[0] == "wait" && !regexp.MustCompile(`^(%?\d+|-n)$`).MatchString(c.args[1]) {
-			w.reject(c.step, "wait TIME and wait until exist only in ksim; use sleep or kubectl wait")
+			w.reportUnsupported(c.step, "wait TIME and wait until exist only in ksim; use sleep or kubectl wait")
 		}
 		if len(c.args) == 2 && c.args[0] == "ssh" {
-			w.reject(c.step, "ssh without a command opens a prompt; give the step on: %s instead", c.args[1])
+			w.reportUnsupported(c.step, "ssh without a command opens a prompt; give the step on: %s instead", c.args[1])
 		}
-		if len(c.args) > 2 && c.args[0] == "ssh" && c.machine == spec.Admin {
-			w.checkHost(c.step, c.args[1])
+		if len(c.args) > 2 && c.args[0] == "ssh" && c.machine == spec.AdminMachineName {
+			w.checkSSHDestination(c.step, c.args[1])
 		}
 		if c.faultID == "" {
 			continue
@@ -86,33 +86,33 @@ func (w *scriptWriter) check(r *Recording) {
 		}
 		switch {
 		case !ok:
-			w.reject(c.step, "%s is not a valid fault", c.text)
-		case c.machine != spec.Admin:
-			w.reject(c.step, "a fault can only be typed on admin, not on %s", c.machine)
+			w.reportUnsupported(c.step, "%s is not a valid fault", c.text)
+		case c.machine != spec.AdminMachineName:
+			w.reportUnsupported(c.step, "a fault can only be typed on admin, not on %s", c.machine)
 		case f.Verb == "lose-disk":
-			w.reject(c.step, "fault lose-disk destroys data, and no clean-up could undo that")
+			w.reportUnsupported(c.step, "fault lose-disk destroys data, and no clean-up could undo that")
 		case !strings.Contains(scriptTemplate, "\n  "+f.Verb+")"): // the script has one case for each verb that it supports
-			w.reject(c.step, "fault %s is not supported on real clusters", f.Verb)
+			w.reportUnsupported(c.step, "fault %s is not supported on real clusters", f.Verb)
 		case f.Verb == "pause" && !every("@"):
-			w.reject(c.step, "fault pause of a whole machine needs its hypervisor; pause a component, or isolate the machine")
-		case f.Verb == "slow-link" && slices.Contains(f.Targets, spec.Admin):
-			w.reject(c.step, "fault slow-link would have to change the network of your workstation")
+			w.reportUnsupported(c.step, "fault pause of a whole machine needs its hypervisor; pause a component, or isolate the machine")
+		case f.Verb == "slow-link" && slices.Contains(f.Targets, spec.AdminMachineName):
+			w.reportUnsupported(c.step, "fault slow-link would have to change the network of your workstation")
 		case f.Verb == "slow-disk" && strings.Contains(c.text, "--p99"):
-			w.reject(c.step, "fault slow-disk --p99 has no counterpart: strace delays every sync by the same time")
+			w.reportUnsupported(c.step, "fault slow-disk --p99 has no counterpart: strace delays every sync by the same time")
 		case f.Verb == "slow-disk":
 			appendUnique(&w.caveats, "fault slow-disk delays only the syncs of etcd, with strace. It fails on a machine without etcd.")
 		case f.Verb == "reboot":
 			appendUnique(&w.caveats, "fault reboot takes as long as the machine needs; the timeline assumes --for %s.",
-				scenario.FormatDuration(f.Length))
+				scenario.FormatDuration(f.Duration))
 		}
 	}
 }
 
-// checkHost rejects an ssh destination that is not the name of a machine, such as the load balancer's address, because
+// checkSSHDestination rejects an ssh destination that is not the name of a machine, such as the load balancer's address, because
 // the script's ssh wrapper could not resolve it.
-func (w *scriptWriter) checkHost(step int, name string) {
+func (w *scriptWriter) checkSSHDestination(step int, name string) {
 	if !slices.ContainsFunc(w.scenario.Spec.Machines(), func(m spec.Machine) bool { return m.Name == name }) {
-		w.reject(step, "ssh %s: in the script, the first word after ssh must be the name of a machine", name)
+		w.reportUnsupported(step, "ssh %s: in the script, the first word after ssh must be the name of a machine", name)
 	}
 }
 
@@ -125,8 +125,8 @@ func (w *scriptWriter) header() string {
 	return commentOut(text)
 }
 
-// quote quotes a word for use in bash.
-func quote(word string) string {
+// shellQuote quotes a word for use in bash.
+func shellQuote(word string) string {
 	quoted, _ := syntax.Quote(word, syntax.LangBash) // fails only for a NUL byte, which a bash word cannot contain
 	return quoted
 }
@@ -142,8 +142,8 @@ func hereDocument(text string) string {
 	return fmt.Sprintf("<<'%s'\n%s\n%s\n", end, strings.TrimRight(text, "\n"), end)
 }
 
-// hostFunction matches a function definition in host.sh.
-var hostFunction = regexp.MustCompile(`(?ms)^(\w+)\(\) \{.*?^\}\n`)
+// shellFunctionPattern matches a function definition in host.sh.
+var shellFunctionPattern = regexp.MustCompile(`(?ms)^(\w+)\(\) \{.*?^\}\n`)
 
 func (w *scriptWriter) script() string {
 	machines := fmt.Sprintf("# %-14s %-14s %-6s %s", "in ksim", "real name", "zone", "roles")
@@ -158,7 +158,7 @@ func (w *scriptWriter) script() string {
 		machines += fmt.Sprintf("\n%-16s %-14s %-6s %s", m.Name, m.Name, m.Zone, roles)
 	}
 	var functions []string
-	for _, m := range hostFunction.FindAllStringSubmatch(hostScript, -1) {
+	for _, m := range shellFunctionPattern.FindAllStringSubmatch(hostHelperScript, -1) {
 		functions = append(functions, m[1])
 	}
 	var manifests []string
@@ -169,21 +169,21 @@ func (w *scriptWriter) script() string {
 	if manifests == nil {
 		workloads = `workloads() { echo "The scenario has no workloads to create." >&2; }`
 	}
-	own := w.steps() + w.probeLines() + workloads + "\n\n# ---- On the machines ----\n\n" + strings.TrimSpace(hostScript)
-	return strings.NewReplacer("{{header}}\n", w.header(), "{{timeline}}\n", w.timeline.comments(),
+	own := w.renderSteps() + w.renderProbeCommands() + workloads + "\n\n# ---- On the machines ----\n\n" + strings.TrimSpace(hostHelperScript)
+	return strings.NewReplacer("{{header}}\n", w.header(), "{{timeline}}\n", w.timeline.renderAsComments(),
 		"{{machines}}", machines, "{{scenario}}", own, "{{host functions}}", strings.Join(functions, " ")).Replace(scriptTemplate)
 }
 
-// steps renders the scenario's steps as bash functions. The commands are copied verbatim; the script defines "fault" as
+// renderSteps renders the scenario's steps as bash functions. The commands are copied verbatim; the script defines "fault" as
 // a shell function.
-func (w *scriptWriter) steps() string {
+func (w *scriptWriter) renderSteps() string {
 	var functions, calls, plan strings.Builder
 	for _, machine := range slices.Sorted(maps.Keys(w.scenario.Files)) {
 		for _, name := range slices.Sorted(maps.Keys(w.scenario.Files[machine])) {
-			if machine != spec.Admin || path.Base(name) != name {
-				appendUnique(&w.unsupported, "files: %s on %s: the script writes files only into its own folder", name, machine)
+			if machine != spec.AdminMachineName || path.Base(name) != name {
+				appendUnique(&w.unsupportedErrors, "files: %s on %s: the script writes files only into its own folder", name, machine)
 			}
-			fmt.Fprintf(&calls, "  renamed >%s %s", quote(name), hereDocument(w.scenario.Files[machine][name].Text))
+			fmt.Fprintf(&calls, "  renamed >%s %s", shellQuote(name), hereDocument(w.scenario.Files[machine][name].Text))
 		}
 	}
 	for i, result := range w.result.Steps {
@@ -191,10 +191,10 @@ func (w *scriptWriter) steps() string {
 		body, wanted := strings.TrimSpace(s.Run)+"\n", fmt.Sprint(s.Exit.Status)
 		switch {
 		case s.When != "":
-			w.reject(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")
+			w.reportUnsupported(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")
 			return "" // stop here: later steps may not have started
-		case s.Interrupt != nil:
-			w.reject(i, "interrupt: has no counterpart in a script; use the command timeout")
+		case s.InterruptAfter != nil:
+			w.reportUnsupported(i, "interrupt: has no counterpart in a script; use the command timeout")
 		case s.At != nil:
 			fmt.Fprintf(&calls, "  at %s\n", formatSeconds(*s.At))
 		case s.After != nil:
@@ -202,9 +202,9 @@ func (w *scriptWriter) steps() string {
 		}
 		fmt.Fprintf(&plan, "%6s  %s\n", scenario.FormatClock(result.T.Round(time.Second)),
 			strings.ReplaceAll(strings.TrimSpace(body), "\n", "\n        "))
-		if s.On != "" && s.On != spec.Admin {
-			w.checkHost(i, s.On)
-			body = fmt.Sprintf("ssh %s \"$(cat %s)\"\n", s.On, hereDocument(body))
+		if s.Machine != "" && s.Machine != spec.AdminMachineName {
+			w.checkSSHDestination(i, s.Machine)
+			body = fmt.Sprintf("ssh %s \"$(cat %s)\"\n", s.Machine, hereDocument(body))
 		}
 		if s.Exit.Any {
 			wanted = "any"
@@ -215,20 +215,20 @@ func (w *scriptWriter) steps() string {
 			prefix = "background "
 		}
 		fmt.Fprintf(&calls, "  %sstep %d %s %s\n", prefix, i+1,
-			quote(oneLine(s.Name)), wanted)
+			shellQuote(oneLine(s.Name)), wanted)
 	}
 	return fmt.Sprintf("%ssteps() {\n%s  at %s\n}\n\nplan() {\n  cat %s}\n\n", &functions, &calls,
 		formatSeconds(time.Duration(w.result.Duration)), hereDocument(plan.String()))
 }
 
-func (w *scriptWriter) probeLines() string {
+func (w *scriptWriter) renderProbeCommands() string {
 	text := ""
 	for i, p := range w.result.Traffic {
-		if !isObservable(&p) {
+		if !worksOnRealCluster(&p) {
 			continue
 		}
 		timeout := formatSeconds(w.scenario.Traffic[i].EffectiveTimeout())
-		ask := fmt.Sprintf("ask_%s %s", p.API, timeout)
+		ask := fmt.Sprintf("ask_%s %s", p.APIRequestKind, timeout)
 		if p.Service != "" {
 			service := p.Service
 			if !strings.Contains(service, "/") {
@@ -237,7 +237,7 @@ func (w *scriptWriter) probeLines() string {
 			service = strings.NewReplacer("/", " ", ":", " ").Replace(service)
 			ask = fmt.Sprintf(`ask_url %s "$(service_url %s)"`, timeout, service)
 		}
-		text += fmt.Sprintf("  probe %s %s %s %s\n", p.From, quote(p.Name), formatSeconds(p.Every), ask)
+		text += fmt.Sprintf("  probe %s %s %s %s\n", p.From, shellQuote(p.Name), formatSeconds(p.Every), ask)
 	}
 	if text == "" {
 		return "probes() { :; }\n\n"

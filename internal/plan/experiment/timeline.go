@@ -16,48 +16,50 @@ import (
 // Timeline describes the Events and probe results expected from a real cluster. Users may edit a generated timeline or
 // write their own.
 type Timeline struct {
-	Format     int                      `yaml:"timeline" must:"be there"`
-	Scenario   string                   `yaml:"scenario"`
-	Kubernetes string                   `yaml:"kubernetes"`
-	Seeds      int                      `yaml:"seeds"`
-	Settings   map[string]time.Duration `yaml:"settings"` // settings of the simulated cluster, used to explain differences
-	Machines   []string                 `yaml:"machines"`
-	Workloads  []string                 `yaml:"workloads"` // each is namespace/name; Events of other workloads are ignored
-	Steps      []Step                   `yaml:"steps" must:"be there"`
-	Never      []ForbiddenEvent         `yaml:"never"`
-	Ends       *time.Duration           `yaml:"ends"` // time since the first step after which Events are ignored
+	FormatVersion     int    `yaml:"timeline" must:"be there"`
+	Scenario          string `yaml:"scenario"`
+	KubernetesVersion string `yaml:"kubernetes"`
+	Seeds             int    `yaml:"seeds"`
+	// settings of the simulated cluster, used to explain differences
+	Settings map[string]time.Duration `yaml:"settings"`
+	Machines []string                 `yaml:"machines"`
+	// each is namespace/name; Events of other workloads are ignored
+	Workloads       []string         `yaml:"workloads"`
+	Steps           []Step           `yaml:"steps" must:"be there"`
+	ForbiddenEvents []ForbiddenEvent `yaml:"never"`
+	EndsAfter       *time.Duration   `yaml:"ends"` // time since the first step after which Events are ignored
 }
 
 // Step is a fault or another cluster-changing scenario step, together with what is expected to happen before the next
 // step.
 type Step struct {
 	ID        string        `yaml:"id" must:"be there"` // the ID used in the experiment log, such as "fault 1" or "step 3"
-	Run       string        `yaml:"run"`
+	Command   string        `yaml:"run"`
 	At        time.Duration `yaml:"at"`        // time since the first step; used only if no log records this step
 	Tolerance time.Duration `yaml:"tolerance"` // the allowed deviation from At
 	// how long after the step probe results are evaluated; nil means until the next step
-	Probed *time.Duration `yaml:"probed"`
-	Expect []Entry        `yaml:"expect"`
+	ProbeWindow *time.Duration  `yaml:"probed"`
+	Expect      []TimelineEntry `yaml:"expect"`
 }
 
-// Entry is one expectation in a timeline: either the first Event of a kind after a step, or a probe metric.
-type Entry struct {
-	ID        string         `yaml:"id"`
-	Event     string         `yaml:"event"`
-	Of        string         `yaml:"of"`
-	After     string         `yaml:"after"` // ID of the entry from which In is measured; empty means from the step
-	In        *time.Duration `yaml:"in"`    // the expected delay; nil means any time
-	Probe     string         `yaml:"probe"`
-	Figure    string         `yaml:"figure" oneof:"longestOutage|lastFailure|p50Rise|p90Rise"`
-	Is        *time.Duration `yaml:"is"`
-	Tolerance *time.Duration `yaml:"tolerance"`
-	Optional  bool           `yaml:"optional"`
+// TimelineEntry is one expectation in a timeline: either the first Event of a kind after a step, or a probe metric.
+type TimelineEntry struct {
+	ID            string         `yaml:"id"`
+	Event         string         `yaml:"event"`
+	Subject       string         `yaml:"of"`
+	AfterEntryID  string         `yaml:"after"` // ID of the entry from which In is measured; empty means from the step
+	ExpectedDelay *time.Duration `yaml:"in"`    // the expected delay; nil means any time
+	Probe         string         `yaml:"probe"`
+	Metric        string         `yaml:"figure" oneof:"longestOutage|lastFailure|p50Rise|p90Rise"`
+	ExpectedValue *time.Duration `yaml:"is"`
+	Tolerance     *time.Duration `yaml:"tolerance"`
+	Optional      bool           `yaml:"optional"`
 }
 
 // ForbiddenEvent is an Event that must not occur unless a timeline entry expects it.
 type ForbiddenEvent struct {
-	Event string `yaml:"event" must:"be there"`
-	Of    string `yaml:"of"` // the event's subject; empty matches any subject
+	Event   string `yaml:"event" must:"be there"`
+	Subject string `yaml:"of"` // the event's subject; empty matches any subject
 }
 
 // These marker lines enclose the timeline in the comments of a script or manifest file.
@@ -76,7 +78,7 @@ func ReadTimeline(file string, data []byte) (*Timeline, error) {
 		return nil, fmt.Errorf("%s has no expected timeline; want what ksim run --experiment has written, or a YAML "+
 			"file that begins with timeline: 1", file)
 	}
-	problems := &source.Problems{File: file, Wanted: "a timeline"}
+	problems := &source.Problems{File: file, ExpectedContent: "a timeline"}
 	t, d := &Timeline{}, source.NewDecoder(problems)
 	if root := source.Parse([]byte(text), problems); root != nil {
 		d.Decode(root, t)
@@ -114,16 +116,16 @@ func extractTimeline(document string) (text string, found bool) {
 func (t *Timeline) validate(d *source.Decoder) {
 	refuse := func(invalid bool, at any, format string, args ...any) {
 		if invalid {
-			d.Problems.At(d.NodeOf(at), format, args...)
+			d.Problems.AddAt(d.NodeOf(at), format, args...)
 		}
 	}
 	checkEvent := func(event, of *string) {
 		refuse(eventKindIndex(*event) < 0, event, "event: unknown event %q%s; allowed: %s", *event,
-			source.Suggest(*event, eventKindNames()), strings.Join(eventKindNames(), ", "))
+			source.SuggestClosestWord(*event, eventKindNames()), strings.Join(eventKindNames(), ", "))
 		refuse(*of != "" && !subjectPattern.MatchString(*of), of,
 			"of: %q, want node/NAME, lease/NAME, workload/NAMESPACE/NAME or target of fault N", *of)
 	}
-	refuse(t.Format != 1, &t.Format, "timeline: %d, want 1", t.Format)
+	refuse(t.FormatVersion != 1, &t.FormatVersion, "timeline: %d, want 1", t.FormatVersion)
 	refuse(len(t.Steps) == 0, &t.Steps, "steps: none, want at least one")
 	var steps, ids []string
 	for i := range t.Steps {
@@ -140,18 +142,18 @@ func (t *Timeline) validate(d *source.Decoder) {
 		}
 	}
 	for _, e := range t.entries() {
-		event := e.Event != "" && e.Of != "" && e.Probe == "" && e.Figure == "" && e.Is == nil
-		probe := e.Probe != "" && e.Figure != "" && e.Is != nil && e.Event+e.Of+e.After == "" && e.In == nil
+		event := e.Event != "" && e.Subject != "" && e.Probe == "" && e.Metric == "" && e.ExpectedValue == nil
+		probe := e.Probe != "" && e.Metric != "" && e.ExpectedValue != nil && e.Event+e.Subject+e.AfterEntryID == "" && e.ExpectedDelay == nil
 		refuse(!event && !probe, e, "want either {event, of, after, in, tolerance} or {probe, figure, is, tolerance}")
 		if event {
-			checkEvent(&e.Event, &e.Of)
+			checkEvent(&e.Event, &e.Subject)
 		}
-		refuse((e.In != nil || e.Is != nil) != (e.Tolerance != nil), e, "a time and its tolerance belong together")
-		refuse(e.After != "" && (e.After == e.ID || !slices.Contains(ids, e.After)), &e.After,
-			"after: no other event has the id %q", e.After)
+		refuse((e.ExpectedDelay != nil || e.ExpectedValue != nil) != (e.Tolerance != nil), e, "a time and its tolerance belong together")
+		refuse(e.AfterEntryID != "" && (e.AfterEntryID == e.ID || !slices.Contains(ids, e.AfterEntryID)), &e.AfterEntryID,
+			"after: no other event has the id %q", e.AfterEntryID)
 	}
-	for i := range t.Never {
-		checkEvent(&t.Never[i].Event, &t.Never[i].Of)
+	for i := range t.ForbiddenEvents {
+		checkEvent(&t.ForbiddenEvents[i].Event, &t.ForbiddenEvents[i].Subject)
 	}
 	for i, name := range t.Workloads {
 		refuse(!subjectPattern.MatchString("workload/"+name), &t.Workloads[i], "workloads: %q, want NAMESPACE/NAME", name)
@@ -159,7 +161,7 @@ func (t *Timeline) validate(d *source.Decoder) {
 }
 
 // entries returns the entries of all steps.
-func (t *Timeline) entries() (all []*Entry) {
+func (t *Timeline) entries() (all []*TimelineEntry) {
 	for i := range t.Steps {
 		for j := range t.Steps[i].Expect {
 			all = append(all, &t.Steps[i].Expect[j])
@@ -168,7 +170,7 @@ func (t *Timeline) entries() (all []*Entry) {
 	return all
 }
 
-const legend = `
+const timelineLegendText = `
 # An entry is the first such event after its step. "in" counts from the entry that "after" names, or else from
 # the step. Each tolerance is half the spread over %d seeds, rounded up to 100ms, plus the resolution of the
 # measurement: 1s for the timestamps of events, a probe's interval for its outages, 100ms for its percentiles.
@@ -176,44 +178,44 @@ const legend = `
 # The events under "never" must not happen, except as an entry expects them. You may edit all of this.
 `
 
-// comments renders the timeline as a block of comment lines.
-func (t *Timeline) comments() string {
+// renderAsComments renders the timeline as a block of comment lines.
+func (t *Timeline) renderAsComments() string {
 	var b strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	fmt.Fprintf(&b, legend[1:], t.Seeds)
-	say("timeline: %d\nscenario: %q\nkubernetes: %s\nseeds: %d", t.Format, t.Scenario, t.Kubernetes, t.Seeds)
+	fmt.Fprintf(&b, timelineLegendText[1:], t.Seeds)
+	say("timeline: %d\nscenario: %q\nkubernetes: %s\nseeds: %d", t.FormatVersion, t.Scenario, t.KubernetesVersion, t.Seeds)
 	var settings []any
 	for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
 		settings = append(settings, name, t.Settings[name])
 	}
-	say("settings: %s\nmachines: [%s]", flowMapping(settings...), strings.Join(t.Machines, ", "))
+	say("settings: %s\nmachines: [%s]", formatYAMLFlowMapping(settings...), strings.Join(t.Machines, ", "))
 	say("workloads: [%s]\nsteps:", strings.Join(t.Workloads, ", "))
 	for _, s := range t.Steps {
-		say("  - id: %s\n    run: %s\n    at: %s", s.ID, strconv.Quote(s.Run), scenario.FormatDuration(s.At))
+		say("  - id: %s\n    run: %s\n    at: %s", s.ID, strconv.Quote(s.Command), scenario.FormatDuration(s.At))
 		if s.Tolerance > 0 {
 			say("    tolerance: %s", scenario.FormatDuration(s.Tolerance))
 		}
-		if s.Probed != nil {
-			say("    probed: %s", scenario.FormatDuration(*s.Probed))
+		if s.ProbeWindow != nil {
+			say("    probed: %s", scenario.FormatDuration(*s.ProbeWindow))
 		}
 		if len(s.Expect) > 0 {
 			say("    expect:")
 		}
 		for _, e := range s.Expect {
-			say("      - %s", flowMapping("id", e.ID, "event", e.Event, "of", e.Of, "after", e.After, "in", e.In, "probe",
-				e.Probe, "figure", e.Figure, "is", e.Is, "tolerance", e.Tolerance, "optional", e.Optional))
+			say("      - %s", formatYAMLFlowMapping("id", e.ID, "event", e.Event, "of", e.Subject, "after", e.AfterEntryID, "in", e.ExpectedDelay, "probe",
+				e.Probe, "figure", e.Metric, "is", e.ExpectedValue, "tolerance", e.Tolerance, "optional", e.Optional))
 		}
 	}
 	say("never:")
-	for _, n := range t.Never {
-		say("  - %s", flowMapping("event", n.Event, "of", n.Of))
+	for _, n := range t.ForbiddenEvents {
+		say("  - %s", formatYAMLFlowMapping("event", n.Event, "of", n.Subject))
 	}
-	say("ends: %s", scenario.FormatDuration(*t.Ends))
+	say("ends: %s", scenario.FormatDuration(*t.EndsAfter))
 	return timelineStartMarker + "\n" + commentOut(b.String()) + timelineEndMarker + "\n"
 }
 
-// flowMapping formats key-value pairs as a single-line YAML flow mapping, omitting unset values.
-func flowMapping(pairs ...any) string {
+// formatYAMLFlowMapping formats key-value pairs as a single-line YAML flow mapping, omitting unset values.
+func formatYAMLFlowMapping(pairs ...any) string {
 	var fields []string
 	for pair := range slices.Chunk(pairs, 2) {
 		value := pair[1]

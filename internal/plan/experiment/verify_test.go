@@ -53,7 +53,7 @@ func mustVerify(t *testing.T, timeline string, hints VerifyOptions, files ...str
 func summarizeVerdicts(r *Report) string {
 	var all []string
 	for _, row := range r.Entries {
-		all = append(all, strings.NewReplacer(AsExpected, "ok", NotChecked, "-").Replace(row.Verdict))
+		all = append(all, strings.NewReplacer(VerdictAsExpected, "ok", VerdictNotChecked, "-").Replace(row.Verdict))
 	}
 	return r.Verdict + ": " + strings.Join(all, ", ")
 }
@@ -125,13 +125,13 @@ func TestReadAcceptsAllEventFormats(t *testing.T) {
 		  "eventTime": "2026-03-14T08:00:00.000001Z",
 		  "series": {"count": 2, "lastObservedTime": "2026-03-14T09:00:50.000000Z"}}`,
 	} {
-		assert.Equal(t, seconds(new(50*time.Second)), mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime}, text).Entries[0].Observed, text)
+		assert.Equal(t, toJSONSeconds(new(50*time.Second)), mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime}, text).Entries[0].Observed, text)
 	}
 	// An aggregated Event with count 3 has no timestamp for its second occurrence, so the first occurrence after the step
 	// is unknown.
 	merged := `{"reason": "NodeNotReady", "involvedObject": {"kind": "Node", "name": "worker-1"}, "count": 3,
 	  "firstTimestamp": "` + timestampAt(-500) + `", "lastTimestamp": "` + timestampAt(200) + `"}`
-	assert.Equal(t, NotChecked, mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime}, merged).Entries[0].Verdict)
+	assert.Equal(t, VerdictNotChecked, mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime}, merged).Entries[0].Verdict)
 }
 
 func TestErrorsIncludeFilePosition(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 )
 
 func writeScript(t *testing.T, scenario string) (string, error) {
-	runs := record(t, mustParse(t, scenario), 1, 1)
-	timeline, err := Predict("test", runs)
+	runs := recordRuns(t, mustParse(t, scenario), 1, 1)
+	timeline, err := PredictTimeline("test", runs)
 	require.NoError(t, err)
-	return Write(runs, timeline)
+	return RenderBashScript(runs, timeline)
 }
 
 func everyFaultScenario(t *testing.T) string {
@@ -37,8 +37,8 @@ func TestEveryFaultVerbIsCovered(t *testing.T) {
 	}
 }
 
-// stubs holds fake ssh and kubectl commands. They only log their calls; the ssh stub never executes the remote command.
-var stubs = map[string]string{
+// stubCommandScripts holds fake ssh and kubectl commands. They only log their calls; the ssh stub never executes the remote command.
+var stubCommandScripts = map[string]string{
 	"ssh": `while [ "$1" = -o ]; do shift 2; done
 case "$*" in
 *boot_id) grep -c "$1 .*reset_host" "$CALLS"; true ;;
@@ -64,7 +64,7 @@ func runScript(t *testing.T, script, argument, answer string) (calls, folder str
 		t.Skip("it needs bash 5 and GNU's core utilities")
 	}
 	folder = t.TempDir()
-	for name, text := range stubs { // any order: each stub is written to its own file
+	for name, text := range stubCommandScripts { // any order: each stub is written to its own file
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte("#!"+bash+"\n"+text+"\n"), 0o755))
 	}
 	for tool := range strings.FieldsSeq("awk bash cat comm cp date grep ls mkdir mktemp realpath rm sed sleep tail tee " +
@@ -87,7 +87,7 @@ func runScript(t *testing.T, script, argument, answer string) (calls, folder str
 }
 
 func TestScriptInjectsEveryFaultAndCleansUp(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	t.Parallel()
 	script, err := writeScript(t, everyFaultScenario(t))
 	require.NoError(t, err)
@@ -118,9 +118,9 @@ func TestScriptInjectsEveryFaultAndCleansUp(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, seen.Read(file, data))
 	}
-	assert.Equal(t, "worker-1", seen.machines["node-a"])
-	assert.Equal(t, []string{"node-a"}, seen.marks["fault 12"].machines)
-	assert.NotEmpty(t, seen.probes["reads"])
+	assert.Equal(t, "worker-1", seen.machineAliases["node-a"])
+	assert.Equal(t, []string{"node-a"}, seen.stepRecords["fault 12"].machines)
+	assert.NotEmpty(t, seen.samplesByProbe["reads"])
 }
 
 func TestScriptResolvesDynamicFaultTargets(t *testing.T) {

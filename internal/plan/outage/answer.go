@@ -11,8 +11,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Answer summarizes a review in a few sentences.
-type Answer struct {
+// ReviewSummary summarizes a review in a few sentences.
+type ReviewSummary struct {
 	Verdict  string    `json:"verdict"`
 	Findings []Finding `json:"findings"`
 }
@@ -24,10 +24,12 @@ type Finding struct {
 	Runs  []string `json:"runs,omitempty"` // commands that reproduce the finding, if no table lists them
 
 	// maps the name of each topology that is clearly worse than another to a description of the drawback
-	drawbacks map[string]string
+	drawbackByTopology map[string]string
 }
 
-func newFinding(topic string) Finding { return Finding{Topic: topic, drawbacks: map[string]string{}} }
+func newFinding(topic string) Finding {
+	return Finding{Topic: topic, drawbackByTopology: map[string]string{}}
+}
 
 // PrimarySLOs returns the SLOs on which the verdict is based. The remaining SLOs track API writes to within a few
 // seconds.
@@ -37,31 +39,31 @@ func (r *Review) PrimarySLOs() []SLO {
 	})
 }
 
-func (r *Review) answer() Answer {
+func (r *Review) buildSummary() ReviewSummary {
 	var all []Finding
 	for _, p := range r.PrimarySLOs() {
 		all = append(all, r.downtimeFinding(p))
 	}
-	all = append(all, r.latencyFinding(), r.failureDetectionFinding(), r.restoreFinding(), r.singlePointsOfFailure(), r.uncountedBalancerFinding())
+	all = append(all, r.latencyFinding(), r.failureDetectionFinding(), r.restoreFinding(), r.singlePointsOfFailure(), r.excludedLoadBalancerFinding())
 	all = slices.DeleteFunc(all, func(f Finding) bool { return f.Text == "" })
-	return Answer{r.verdict(all), all}
+	return ReviewSummary{r.verdict(all), all}
 }
 
-// uncertainDrawback describes a topology whose mean write downtime is much higher than another's, although the
+// insignificantDrawbackText describes a topology whose mean write downtime is much higher than another's, although the
 // difference is not statistically significant.
-const uncertainDrawback = "perhaps more minutes without API writes"
+const insignificantDrawbackText = "perhaps more minutes without API writes"
 
-// drawback returns the first drawback that the findings list for topology t, or "" if there is none.
-func (r *Review) drawback(findings []Finding, t *Result) string {
+// firstDrawbackOf returns the first drawback that the findings list for topology t, or "" if there is none.
+func (r *Review) firstDrawbackOf(findings []Finding, t *Result) string {
 	for _, f := range findings {
-		if f.drawbacks[t.Name] != "" {
-			return f.drawbacks[t.Name]
+		if f.drawbackByTopology[t.Name] != "" {
+			return f.drawbackByTopology[t.Name]
 		}
 	}
 	for _, c := range r.Comparisons {
-		middle := math.Sqrt(c.Ratio[0] * c.Ratio[1])
-		if c.SLO == SLOWrite && c.verdict() == Inconclusive && r.Topologies[c.topologyIndexes[1]] == t && middle < 1/equivalenceRatio {
-			return uncertainDrawback
+		middle := math.Sqrt(c.DowntimeRatioInterval[0] * c.DowntimeRatioInterval[1])
+		if c.SLO == SLOWrite && c.verdict() == Inconclusive && r.Topologies[c.topologyIndexes[1]] == t && middle < 1/equivalentDowntimeRatio {
+			return insignificantDrawbackText
 		}
 	}
 	return ""
@@ -72,14 +74,14 @@ func (r *Review) verdict(findings []Finding) string {
 	var favoured, others []*Result
 	var drawbacks []string
 	for _, t := range r.Topologies {
-		if r.drawback(findings, t) == "" {
+		if r.firstDrawbackOf(findings, t) == "" {
 			favoured = append(favoured, t)
 		} else {
 			others = append(others, t)
 		}
 	}
 	for _, s := range mergeConclusions(others, func(t *Result) []Conclusion {
-		return []Conclusion{{Text: r.drawback(findings, t) + " in %s"}}
+		return []Conclusion{{Text: r.firstDrawbackOf(findings, t) + " in %s"}}
 	}) {
 		drawbacks = append(drawbacks, s.Text)
 	}
@@ -89,14 +91,14 @@ func (r *Review) verdict(findings []Finding) string {
 		return r.Missed[0].Text
 	case len(r.Topologies) == 1:
 		return fmt.Sprintf("%s is without API writes for %s minutes a year.", r.Topologies[0].Name,
-			r.Topologies[0].Promises[SLOWrite].MinutesPerYear.Range())
+			r.Topologies[0].Promises[SLOWrite].MinutesPerYear.FormatConfidenceInterval())
 	case favoured == nil:
 		return "It is a trade-off: " + strings.Join(drawbacks, "; ") + "."
 	case others == nil && open:
 		return "The answer is open: it depends on how often one cause stops several machines at once."
 	case others == nil:
 		return "The runs show no clear advantage for any of them."
-	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], uncertainDrawback):
+	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], insignificantDrawbackText):
 		return "These runs are too few to decide. A larger --budget adds more."
 	}
 	said := "The runs favour " + joinWords(topologyNames(favoured), "and")
@@ -120,31 +122,31 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 	fewer := func(a, b *Result) int { return cmp.Or(cmp.Compare(total(a), total(b)), cmp.Compare(a.Name, b.Name)) }
 	best, worst := slices.MinFunc(r.Topologies, fewer), slices.MaxFunc(r.Topologies, fewer)
 	f := newFinding(strings.ToUpper(p.What()[:1]) + p.What()[1:])
-	f.Text = fmt.Sprintf("%s loses %s minutes a year.", best.Name, best.Promises[p].MinutesPerYear.Range())
+	f.Text = fmt.Sprintf("%s loses %s minutes a year.", best.Name, best.Promises[p].MinutesPerYear.FormatConfidenceInterval())
 	others, turns := map[Verdict][]string{}, ""
 	for i, t := range r.Topologies {
 		beaten := func(c Comparison) bool {
 			return c.SLO == p && c.Says == LessDowntime && c.topologyIndexes[1] == i && (t.balancerNeverFails || !r.Topologies[c.topologyIndexes[0]].balancerNeverFails)
 		}
 		if slices.ContainsFunc(r.Comparisons, beaten) {
-			f.drawbacks[t.Name] = "more minutes without " + p.What()
+			f.drawbackByTopology[t.Name] = "more minutes without " + p.What()
 		}
 		if t == best {
 			continue
 		}
 		c := findComparison(r.Comparisons, p, [2]int{slices.Index(r.Topologies, best), i})
-		others[c.verdict()] = append(others[c.verdict()], t.Name+" ("+t.Promises[p].MinutesPerYear.Range()+")")
+		others[c.verdict()] = append(others[c.verdict()], t.Name+" ("+t.Promises[p].MinutesPerYear.FormatConfidenceInterval()+")")
 		turns = cmp.Or(turns, c.CommonCauseNote)
 	}
 	forms := map[Verdict]string{LessDowntime: " That is less than %s.", SameDowntime: " That is about the same as %s.",
-		Inconclusive:          " These runs cannot tell whether that is less than %s.",
-		dependsOnCommonCauses: " Against %s, the order is open: "}
-	for _, v := range []Verdict{LessDowntime, SameDowntime, Inconclusive, dependsOnCommonCauses} {
+		Inconclusive:                 " These runs cannot tell whether that is less than %s.",
+		verdictDependsOnCommonCauses: " Against %s, the order is open: "}
+	for _, v := range []Verdict{LessDowntime, SameDowntime, Inconclusive, verdictDependsOnCommonCauses} {
 		if others[v] != nil {
 			f.Text += fmt.Sprintf(forms[v], joinWords(others[v], "and"))
 		}
 	}
-	if len(others) > 0 && others[LessDowntime] == nil && others[dependsOnCommonCauses] == nil {
+	if len(others) > 0 && others[LessDowntime] == nil && others[verdictDependsOnCommonCauses] == nil {
 		f.Text = r.describeTie(p, others[Inconclusive] != nil)
 	}
 	if turns != "" {
@@ -157,7 +159,7 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 	if p == SLOWrite && best.Promises[SLOHeartbeat] != nil {
 		f.Text += " This is the view of people and pipelines outside; the heartbeats show what the workers see."
 	}
-	wide := func(t *Result) bool { return t.Promises[p].MinutesPerYear.Low == 0 && total(t) > 1 }
+	wide := func(t *Result) bool { return t.Promises[p].MinutesPerYear.ConfidenceLow == 0 && total(t) > 1 }
 	if slices.ContainsFunc(r.Topologies, wide) {
 		f.Text += " A range from 0 rests on too few runs: raise --budget."
 	}
@@ -169,7 +171,7 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 func (r *Review) describeTie(p SLO, open bool) string {
 	var each []string
 	for _, t := range r.Topologies {
-		each = append(each, t.Promises[p].MinutesPerYear.Range()+" in "+t.Name)
+		each = append(each, t.Promises[p].MinutesPerYear.FormatConfidenceInterval()+" in "+t.Name)
 	}
 	said := "They lose about the same."
 	if open {
@@ -189,7 +191,7 @@ func (r *Review) singlePointsOfFailure() Finding {
 		}
 		var parts []string
 		for _, set := range alone {
-			parts = append(parts, DescribeUnit(set[0]))
+			parts = append(parts, DescribeFailureUnit(set[0]))
 		}
 		return []Conclusion{{Text: "In %s, some or all writes fail until the repair of " + joinWords(parts, "or") + "."}}
 	}) {
@@ -201,8 +203,8 @@ func (r *Review) singlePointsOfFailure() Finding {
 	return Finding{Topic: "Weak spots", Text: strings.Join(said, " ")}
 }
 
-// uncountedBalancerFinding names the topologies whose downtime does not include load balancer failures.
-func (r *Review) uncountedBalancerFinding() Finding {
+// excludedLoadBalancerFinding names the topologies whose downtime does not include load balancer failures.
+func (r *Review) excludedLoadBalancerFinding() Finding {
 	all := topologyNames(slices.DeleteFunc(slices.Clone(r.Topologies), func(t *Result) bool { return !t.balancerNeverFails }))
 	if all == nil {
 		return Finding{}
@@ -239,14 +241,14 @@ func (r *Review) latencyFinding() Finding {
 				len(t.Guidance) > 0 && len(o.Guidance) == 0
 		}
 		if slices.ContainsFunc(r.Topologies, better) {
-			f.drawbacks[t.Name] = "slower requests"
+			f.drawbackByTopology[t.Name] = "slower requests"
 		}
 		if len(t.Guidance) > 0 {
 			beyond = append(beyond, t.Name)
 		}
 	}
 	f.Text = "The median write takes " + joinWords(each, "and") + "."
-	if len(each) > 1 && len(f.drawbacks) == 0 {
+	if len(each) > 1 && len(f.drawbackByTopology) == 0 {
 		median := func(a, b *Result) int { return cmp.Compare(writes(a).P50, writes(b).P50) }
 		ends := []string{FormatLatency(writes(slices.MinFunc(r.Topologies, median)).P50),
 			FormatLatency(writes(slices.MaxFunc(r.Topologies, median)).P50)}
@@ -269,7 +271,7 @@ func (r *Review) failureDetectionFinding() Finding {
 	for _, t := range r.Topologies {
 		for _, other := range r.Topologies {
 			if t.Alarms.Noticed > other.Alarms.Noticed+sooner && other.Alarms.Noticed > 0 {
-				f.drawbacks[t.Name], f.drawbacks[other.Name] = "slower detection of dead workers", "more false alarms"
+				f.drawbackByTopology[t.Name], f.drawbackByTopology[other.Name] = "slower detection of dead workers", "more false alarms"
 			}
 			noisy = noisy || t.Alarms.PerYear > 2*other.Alarms.PerYear+more
 		}
@@ -283,7 +285,7 @@ func (r *Review) failureDetectionFinding() Finding {
 	}
 	alarms := "Healthy workers are marked NotReady while other machines fail, reboot or are upgraded: " +
 		joinWords(wrong, "and") + "."
-	if len(f.drawbacks) > 0 {
+	if len(f.drawbackByTopology) > 0 {
 		f.Text = "A dead worker is noticed after " + joinWords(noticed, "and") + ". " + alarms +
 			" Each interruption of a worker's network that lasts as long adds a false alarm."
 	} else if noisy {
@@ -325,10 +327,10 @@ func (r *Review) restoreFinding() Finding {
 	}
 	for _, t := range r.Topologies {
 		if often(t, best) > 0 {
-			f.drawbacks[t.Name] = "more restores from a backup"
+			f.drawbackByTopology[t.Name] = "more restores from a backup"
 		}
 	}
-	if len(f.drawbacks) > 0 {
+	if len(f.drawbackByTopology) > 0 {
 		f.Text += fmt.Sprintf(" %s needs it only after the loss of %s, %s.", best.Name, best.Restore.After,
 			best.Restore.Frequency())
 	}

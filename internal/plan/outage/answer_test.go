@@ -18,17 +18,17 @@ func fakeStudy(t *testing.T, topology string, reboots float64, stops string) *St
 	found, err := scenario.NamedTopology(topology)
 	require.NoError(t, err)
 	s := NewStudy(found, 1, true, 90*time.Second)
-	s.trials = nil
+	s.measurementRuns = nil
 	for plays := s.Next(); plays != nil; plays = s.Next() {
 		for _, p := range plays {
-			var write PhaseLoss
-			switch part := s.unitsOf(p.sequence)[0]; {
+			var write PhaseImpact
+			switch part := s.failureUnitsOf(p.failureSequence)[0]; {
 			case part.Kind == KindCommonCause && part.Name != "all workers", part.Name == stops:
-				write.Settled = 1
+				write.SteadyFailureRatio = 1
 			case part.Kind == KindReboot:
-				write.Lost = reboots
+				write.TransientDowntimeSeconds = reboots
 			}
-			o := &Observation{Down: []map[SLO]PhaseLoss{{SLOWrite: write, SLOHeartbeat: {}}}, AfterRecovery: []map[SLO]PhaseLoss{{}}}
+			o := &Observation{LossesAfterFailure: []map[SLO]PhaseImpact{{SLOWrite: write, SLOHeartbeat: {}}}, LossesAfterRecovery: []map[SLO]PhaseImpact{{}}}
 			for range 4 { // identical samples have zero variance
 				p.Record(o)
 			}
@@ -89,8 +89,8 @@ func TestHeartbeatsReportedWhenWorkersHaveSeparatePath(t *testing.T) {
 	}
 }
 
-// variantStudy returns a study of a built-in topology with one field overridden.
-func variantStudy(t *testing.T, topology, field, value string) *Study {
+// studyWithOverride returns a study of a built-in topology with one field overridden.
+func studyWithOverride(t *testing.T, topology, field, value string) *Study {
 	t.Helper()
 	found, err := scenario.NamedTopology(topology)
 	require.NoError(t, err)
@@ -101,7 +101,7 @@ func variantStudy(t *testing.T, topology, field, value string) *Study {
 
 func mustObserve(t *testing.T, p StudyRun) *Observation {
 	t.Helper()
-	o, err := p.Observe(nil)
+	o, err := p.Simulate(nil)
 	require.NoError(t, err, p.Command())
 	p.Record(o)
 	return o
@@ -110,9 +110,9 @@ func mustObserve(t *testing.T, p StudyRun) *Observation {
 // With two etcd members in zone a and one in zone b, a leader in a commits without crossing zones. A leader in b needs
 // a 50 ms round trip to commit, and the API servers in a need another to reach the leader.
 func TestLeaderPlacementDeterminesWriteLatency(t *testing.T) {
-	s := variantStudy(t, "two-locations", "network.betweenZones", "25ms")
-	s.trials = s.trials[:2]
-	near, far := mustObserve(t, s.trial(0)).Latencies[SLOWrite], mustObserve(t, s.trial(1)).Latencies[SLOWrite]
+	s := studyWithOverride(t, "two-locations", "network.betweenZones", "25ms")
+	s.measurementRuns = s.measurementRuns[:2]
+	near, far := mustObserve(t, s.measurementRun(0)).Latencies[SLOWrite], mustObserve(t, s.measurementRun(1)).Latencies[SLOWrite]
 	assert.InDelta(t, 0.1, far.P50-near.P50, 0.02)
 	states := (&Result{Latencies: s.latencies()}).NotableLatencies()
 	require.Len(t, states, 2)
@@ -124,11 +124,11 @@ func TestLeaderPlacementDeterminesWriteLatency(t *testing.T) {
 // The duration of the restore is measured in the run; the disk replacement time and the backup age come from the
 // configured rates.
 func TestRestoreReportsRTOAndRPO(t *testing.T) {
-	s := variantStudy(t, "single", "workers", "1")
-	s.Units = s.Units[3:4]
-	require.Equal(t, "disk/cp-1", s.Units[0].Name)
+	s := studyWithOverride(t, "single", "workers", "1")
+	s.FailureUnits = s.FailureUnits[3:4]
+	require.Equal(t, "disk/cp-1", s.FailureUnits[0].Name)
 	mustObserve(t, StudyRun{s, failureSequence{0}, 1})
-	mustObserve(t, s.trial(len(s.trials)-1))
+	mustObserve(t, s.measurementRun(len(s.measurementRuns)-1))
 	rates, err := availability.ReadRates("mine.yaml", []byte("disk: {repair: 20m}\nbackup: {every: 1h}\n"))
 	require.NoError(t, err)
 	r := s.restoreCost(&rates)
@@ -142,10 +142,10 @@ func TestRestoreReportsRTOAndRPO(t *testing.T) {
 // When the only load balancer fails, the three healthy workers cannot send heartbeats and count as false alarms. A
 // worker that really died does not.
 func TestDetectionTimeAndFalseAlarms(t *testing.T) {
-	s := variantStudy(t, "stacked-3", "flags.kube-controller-manager.node-monitor-grace-period", "20s")
+	s := studyWithOverride(t, "stacked-3", "flags.kube-controller-manager.node-monitor-grace-period", "20s")
 	require.Equal(t, []string{"worker-1", "lb-1"}, s.unitNames(failureSequence{3, 6}))
 	worker, balancer := mustObserve(t, StudyRun{s, failureSequence{3}, 1}), mustObserve(t, StudyRun{s, failureSequence{6}, 1})
-	assert.InDelta(t, 18, worker.Noticed, 8)
-	assert.Equal(t, []any{0, PhaseLoss{}}, []any{worker.Alarms, worker.Down[0][SLOHeartbeat]})
-	assert.Equal(t, []any{3, 1.0}, []any{balancer.Alarms, balancer.Down[0][SLOHeartbeat].Settled})
+	assert.InDelta(t, 18, worker.DetectionSeconds, 8)
+	assert.Equal(t, []any{0, PhaseImpact{}}, []any{worker.FalseNotReadyCount, worker.LossesAfterFailure[0][SLOHeartbeat]})
+	assert.Equal(t, []any{3, 1.0}, []any{balancer.FalseNotReadyCount, balancer.LossesAfterFailure[0][SLOHeartbeat].SteadyFailureRatio})
 }

@@ -11,13 +11,13 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// assess combines the study's runs with the given failure rates into a Result.
-func (s *Study) assess(rates *availability.Rates) *Result {
+// computeResult combines the study's runs with the given failure rates into a Result.
+func (s *Study) computeResult(rates *availability.Rates) *Result {
 	r := &Result{Name: s.Name, Title: s.Title, Promises: s.annualDowntime(rates), Latencies: s.latencies(),
 		Guidance: append([]runner.GuidelineViolation{}, runner.CheckEtcdGuidelines(s.Spec)...), Alarms: s.failureDetection(rates),
-		Restore: s.restoreCost(rates), balancerNeverFails: s.Spec.Balancer().IsCloud() || s.Spec.Balancer() == spec.DNS}
-	for i := range s.Units {
-		if s.Units[i].Kind == KindMachine {
+		Restore: s.restoreCost(rates), balancerNeverFails: s.Spec.LoadBalancerKind().IsCloud() || s.Spec.LoadBalancerKind() == spec.BalancerDNS}
+	for i := range s.FailureUnits {
+		if s.FailureUnits[i].Kind == KindMachine {
 			r.Machines++
 		}
 	}
@@ -27,7 +27,7 @@ func (s *Study) assess(rates *availability.Rates) *Result {
 	for p, sum := range r.Promises { // any order: each SLO is summarized independently
 		sum.Worst = s.worstOutage(p)
 		sum.MinimalCutSets = [][]string{}
-		sum.Causes = s.causes(p, sum, rates)
+		sum.Causes = s.largestDowntimeCauses(p, sum, rates)
 		for _, set := range s.minimalCutSets(p) {
 			sum.MinimalCutSets = append(sum.MinimalCutSets, s.unitNames(set))
 		}
@@ -35,12 +35,12 @@ func (s *Study) assess(rates *availability.Rates) *Result {
 	for _, set := range s.failureSets() {
 		var differing []failureSequence
 		for _, q := range set.permutations() {
-			if !slices.ContainsFunc(differing, func(other failureSequence) bool { return !s.impactDiffers(q, other) }) {
+			if !slices.ContainsFunc(differing, func(other failureSequence) bool { return !s.failureOrderMatters(q, other) }) {
 				differing = append(differing, q)
 			}
 		}
 		for _, q := range differing {
-			r.Sets = append(r.Sets, s.result(q, len(differing) > 1))
+			r.FailureSets = append(r.FailureSets, s.failureSetResult(q, len(differing) > 1))
 		}
 	}
 	return r
@@ -49,23 +49,23 @@ func (s *Study) assess(rates *availability.Rates) *Result {
 // testedSLOs returns the SLOs that the study's runs measure.
 func (s *Study) testedSLOs() []SLO {
 	return slices.DeleteFunc(AllSLOs(), func(p SLO) bool {
-		_, tested := s.samples(0)[0].Down[0][p]
+		_, tested := s.singleFailureObservations(0)[0].LossesAfterFailure[0][p]
 		return !tested || p == SLOHeartbeat && !s.reportHeartbeats
 	})
 }
 
 func (s *Study) unitNames(q failureSequence) []string {
 	var names []string
-	for _, p := range s.unitsOf(q) {
+	for _, p := range s.failureUnitsOf(q) {
 		names = append(names, p.Name)
 	}
 	return names
 }
 
-func (s *Study) result(q failureSequence, order bool) FailureSet {
-	r := FailureSet{Failed: s.unitNames(q), OrderMatters: order, Promises: map[SLO]Loss{}}
+func (s *Study) failureSetResult(q failureSequence, order bool) FailureSet {
+	r := FailureSet{Failed: s.unitNames(q), OrderMatters: order, Promises: map[SLO]FailureImpact{}}
 	for _, p := range s.testedSLOs() {
-		r.Promises[p] = s.loss(q, p)
+		r.Promises[p] = s.impactOfSequence(q, p)
 	}
 	if all, played := s.observationsFor(q); all != nil {
 		r.Run, r.WritesLost = StudyRun{s, played, 1}.Command(), all[0].WritesLost
@@ -73,57 +73,57 @@ func (s *Study) result(q failureSequence, order bool) FailureSet {
 	return r
 }
 
-// maxOrderNoise is the difference in downtime, in seconds, that two orderings of the same failures may show by chance.
+// failureOrderToleranceSeconds is the difference in downtime, in seconds, that two orderings of the same failures may show by chance.
 // A heuristic: a few requests of a probe that sends one every ten seconds.
-const maxOrderNoise = 60
+const failureOrderToleranceSeconds = 60
 
-// impactDiffers reports whether two orderings of the same failures have a different impact on any SLO.
-func (s *Study) impactDiffers(a, b failureSequence) bool {
+// failureOrderMatters reports whether two orderings of the same failures have a different impact on any SLO.
+func (s *Study) failureOrderMatters(a, b failureSequence) bool {
 	return slices.ContainsFunc(s.testedSLOs(), func(p SLO) bool {
 		lost := func(q failureSequence) (seconds float64) {
 			for n := range q {
-				seconds += s.loss(q[:n+1], p).Failover
+				seconds += s.impactOfSequence(q[:n+1], p).FailoverSeconds
 			}
 			return seconds
 		}
-		settled := s.loss(a, p).Settled
-		return math.Abs(settled-s.loss(b, p).Settled) > 0.1 || settled < 1 && math.Abs(lost(a)-lost(b)) > maxOrderNoise
+		settled := s.impactOfSequence(a, p).SteadyFailureRatio
+		return math.Abs(settled-s.impactOfSequence(b, p).SteadyFailureRatio) > 0.1 || settled < 1 && math.Abs(lost(a)-lost(b)) > failureOrderToleranceSeconds
 	})
 }
 
 // annualDowntime computes the rate-dependent results for each SLO: minutes of downtime and number of outages per year.
-func (s *Study) annualDowntime(rates *availability.Rates) map[SLO]*Summary {
+func (s *Study) annualDowntime(rates *availability.Rates) map[SLO]*SLOSummary {
 	var parts []availability.Component
-	for i := range s.Units {
-		parts = append(parts, s.Units[i].Rate(rates).Component(s.Units[i].Name))
+	for i := range s.FailureUnits {
+		parts = append(parts, s.FailureUnits[i].Rate(rates).NewComponent(s.FailureUnits[i].Name))
 	}
-	all := map[SLO]*Summary{}
+	all := map[SLO]*SLOSummary{}
 	for _, p := range s.testedSLOs() {
 		lost := sloImpact{s, p}
-		year := availability.ComputeYear(parts, s.maxFailures, lost)
-		sum := &Summary{Contributions: []Contribution{}, OutagesPerYear: year.Outages, OutageMinutes: year.Length.Minutes(),
-			MinutesPerYear: AnnualDowntime{Settled: year.Settled, Failover: year.Failover, NotCovered: year.NotCovered}}
+		year := availability.ComputeYearlyDowntime(parts, s.maxFailures, lost)
+		sum := &SLOSummary{Contributions: []DowntimeContribution{}, OutagesPerYear: year.Outages, OutageMinutes: year.MeanOutageLength.Minutes(),
+			MinutesPerYear: AnnualDowntime{SteadyState: year.SteadyStateMinutes, Failover: year.FailoverMinutes, UnsimulatedUpperBound: year.OmittedStatesMinutes}}
 		minutes := &sum.MinutesPerYear
 		for i := range s.maintenance {
-			perYear, loss := float64(s.maintenance[i].Rate(rates).PerYear), s.loss(failureSequence{len(s.Units) + i}, p)
-			minutes.Planned += perYear * loss.Failover / 60
+			perYear, loss := float64(s.maintenance[i].Rate(rates).PerYear), s.impactOfSequence(failureSequence{len(s.FailureUnits) + i}, p)
+			minutes.Planned += perYear * loss.FailoverSeconds / 60
 			sum.DuringWork += perYear * s.outagesDuringMaintenance(i, parts, lost)
 		}
-		for down, share := range year.Shares { // any order: the result is sorted below
-			common := slices.ContainsFunc(down.Indexes(), func(i int) bool { return s.Units[i].Kind == KindCommonCause })
-			sum.Contributions = append(sum.Contributions, Contribution{s.unitNames(down.Indexes()), share, common})
+		for down, share := range year.MinutesByFailedSet { // any order: the result is sorted below
+			common := slices.ContainsFunc(down.Indexes(), func(i int) bool { return s.FailureUnits[i].Kind == KindCommonCause })
+			sum.Contributions = append(sum.Contributions, DowntimeContribution{s.unitNames(down.Indexes()), share, common})
 		}
-		slices.SortFunc(sum.Contributions, func(a, b Contribution) int {
+		slices.SortFunc(sum.Contributions, func(a, b DowntimeContribution) int {
 			return cmp.Or(cmp.Compare(b.Minutes, a.Minutes), slices.Compare(a.Failed, b.Failed))
 		})
 		for _, share := range sum.Contributions {
 			if share.isCommonCause {
-				minutes.Common += share.Minutes
+				minutes.CommonCause += share.Minutes
 			}
 		}
-		sum.estimate = s.totalEstimate(p, rates)
+		sum.estimate = s.estimateTotalDowntime(p, rates)
 		sum.estimate.Mean = minutes.Total()
-		minutes.Low, minutes.High = sum.estimate.Interval(0.05)
+		minutes.ConfidenceLow, minutes.ConfidenceHigh = sum.estimate.ConfidenceInterval(0.05)
 		all[p] = sum
 	}
 	return all
@@ -134,21 +134,21 @@ func (s *Study) annualDowntime(rates *availability.Rates) map[SLO]*Summary {
 // machine is out of service at any time during maintenance.
 func (s *Study) outagesDuringMaintenance(work int, parts []availability.Component, lost sloImpact) float64 {
 	outages, machines := 0.0, s.maintenance[work].Machines
-	took := s.samples(len(s.Units) + work)[0].Took
+	took := s.singleFailureObservations(len(s.FailureUnits) + work)[0].OperationSeconds
 	stops := func(parts ...int) bool {
 		down := availability.ComponentSet("")
 		for _, i := range parts {
 			down = down.With(i)
 		}
-		return lost.Settled(down) >= availability.OutageThreshold
+		return lost.SteadyStateLoss(down) >= availability.OutageThreshold
 	}
-	for i := range s.Units {
-		if s.Units[i].Kind != KindMachine || !slices.Contains(machines, s.Units[i].Name) || stops(i) {
+	for i := range s.FailureUnits {
+		if s.FailureUnits[i].Kind != KindMachine || !slices.Contains(machines, s.FailureUnits[i].Name) || stops(i) {
 			continue
 		}
 		for j := range parts {
 			if j != i && !stops(j) && stops(i, j) {
-				outages += parts[j].PerYear * took / float64(len(machines)) / secondsPerYear
+				outages += parts[j].FailuresPerYear * took / float64(len(machines)) / secondsPerYear
 			}
 		}
 	}
@@ -162,26 +162,26 @@ const secondsPerYear = 365 * 24 * 3600
 func (s *Study) minimalCutSets(p SLO) []failureSequence {
 	var all []failureSequence
 	for _, set := range s.failureSets() { // subsets are listed before their supersets
-		contained := func(other failureSequence) bool { return s.contains(set, other) }
-		if s.Units[set[0]].Kind != KindCommonCause && !slices.ContainsFunc(all, contained) &&
-			s.meanLoss(set, nil, p).Settled >= availability.OutageThreshold {
+		contained := func(other failureSequence) bool { return s.failureSetContains(set, other) }
+		if s.FailureUnits[set[0]].Kind != KindCommonCause && !slices.ContainsFunc(all, contained) &&
+			s.meanImpact(set, nil, p).SteadyFailureRatio >= availability.OutageThreshold {
 			all = append(all, set)
 		}
 	}
 	return all
 }
 
-// contains reports whether every unit that fails in other also fails in set. A hung process is not implied by the loss
+// failureSetContains reports whether every unit that fails in other also fails in set. A hung process is not implied by the loss
 // of its machine and may be worse: it keeps its role, whereas a dead process is replaced.
-func (s *Study) contains(set, other failureSequence) bool {
+func (s *Study) failureSetContains(set, other failureSequence) bool {
 	var machines []string
-	for _, p := range s.unitsOf(set) {
+	for _, p := range s.failureUnitsOf(set) {
 		if p.Kind != KindProcess {
 			machines = append(machines, p.Machines...)
 		}
 	}
 	return !slices.ContainsFunc(other, func(i int) bool {
-		return !slices.Contains(set, i) && (s.Units[i].Kind == KindProcess || !s.Units[i].within(machines))
+		return !slices.Contains(set, i) && (s.FailureUnits[i].Kind == KindProcess || !s.FailureUnits[i].isWithinMachines(machines))
 	})
 }
 
@@ -191,14 +191,14 @@ func (s *Study) worstOutage(p SLO) WorstOutage {
 	worst, longest := WorstOutage{Failed: []string{}, Outage: "0s"}, []float64{0, 0, 0}
 	for _, set := range s.failureSets() {
 		for _, q := range set.permutations() {
-			loss := s.loss(q, p)
-			seconds := max(loss.Failover, loss.Return)
+			loss := s.impactOfSequence(q, p)
+			seconds := max(loss.FailoverSeconds, loss.FailbackSeconds)
 			length, text := []float64{0, 0, seconds}, (time.Duration(seconds) * time.Second).String()
 			switch {
 			case loss.Recovers == NeedsManualRecovery:
 				length, text = []float64{1, 0, 0}, "until repaired by hand"
-			case loss.Settled >= availability.OutageThreshold:
-				length, text = []float64{0, loss.Settled, 0}, "until repaired"
+			case loss.SteadyFailureRatio >= availability.OutageThreshold:
+				length, text = []float64{0, loss.SteadyFailureRatio, 0}, "until repaired"
 			}
 			if slices.Compare(length, longest) > 0 {
 				longest, worst = length, WorstOutage{s.unitNames(q), text}

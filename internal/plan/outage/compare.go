@@ -19,7 +19,8 @@ const (
 	// the runs cannot distinguish the topologies, or the result depends on common-cause failures
 	Inconclusive Verdict = "open"
 
-	dependsOnCommonCauses Verdict = "turned" // used only for report text: inconclusive because of common-cause failures
+	// used only for report text: inconclusive because of common-cause failures
+	verdictDependsOnCommonCauses Verdict = "turned"
 )
 
 // Comparison compares the annual downtime of two topologies for one SLO.
@@ -27,31 +28,31 @@ type Comparison struct {
 	SLO SLO    `json:"promise"`
 	A   string `json:"a"` // the topology with the lower mean downtime
 	B   string `json:"b"`
-	// Ratio is the confidence interval for the downtime of A divided by the downtime of B.
-	Ratio [2]float64 `json:"ratio"`
-	Says  Verdict    `json:"says"`
+	// DowntimeRatioInterval is the confidence interval for the downtime of A divided by the downtime of B.
+	DowntimeRatioInterval [2]float64 `json:"ratio"`
+	Says                  Verdict    `json:"says"`
 	// CommonCauseNote explains how the ranking depends on common-cause failures, if that is why the comparison is
 	// inconclusive.
 	CommonCauseNote string `json:"turns,omitempty"`
 
-	topologyIndexes [2]int // indexes of A and B in the list of results
-	alpha           float64
+	topologyIndexes   [2]int // indexes of A and B in the list of results
+	significanceLevel float64
 }
 
 // Heuristic thresholds for downtime ratios. Two topologies are equivalent if they are within 25% of each other, since
 // the failure rates are no more precise than that. One is better only if the ratio is at least 1.1.
 const (
-	equivalenceRatio  = 1.25
-	minAdvantageRatio = 1.1
+	equivalentDowntimeRatio     = 1.25
+	minSignificantDowntimeRatio = 1.1
 )
 
-// compare compares every pair of topologies on every SLO. The confidence intervals are corrected for multiple
+// compareTopologyPairs compares every pair of topologies on every SLO. The confidence intervals are corrected for multiple
 // comparisons and repeated interim analyses, so that together they have 95% coverage.
-func compare(results []*Result) []Comparison {
+func compareTopologyPairs(results []*Result) []Comparison {
 	all := []Comparison{}
 	promises := results[0].testedSLOs()
 	pairs := len(results) * (len(results) - 1) / 2
-	misses := 0.05 / float64(max(len(promises)*pairs, 1)*maxAnalyses)
+	misses := 0.05 / float64(max(len(promises)*pairs, 1)*maxInterimAnalyses)
 	for _, p := range promises {
 		for i := range results {
 			for j := range i {
@@ -61,13 +62,13 @@ func compare(results []*Result) []Comparison {
 						cmp.Compare(results[a].Name, results[b].Name))
 				})
 				a, b := results[sides[0]], results[sides[1]]
-				c := Comparison{SLO: p, A: a.Name, B: b.Name, Says: Inconclusive, topologyIndexes: sides, alpha: misses}
+				c := Comparison{SLO: p, A: a.Name, B: b.Name, Says: Inconclusive, topologyIndexes: sides, significanceLevel: misses}
 				low, high := a.Promises[p].estimate.RatioInterval(b.Promises[p].estimate, misses)
-				c.Ratio = [2]float64{low, high}
+				c.DowntimeRatioInterval = [2]float64{low, high}
 				switch middle := a.Promises[p].estimate.Ratio(b.Promises[p].estimate); {
-				case high < 1 && middle < 1/minAdvantageRatio:
+				case high < 1 && middle < 1/minSignificantDowntimeRatio:
 					c.Says = LessDowntime
-				case low >= 1/equivalenceRatio && high <= equivalenceRatio:
+				case low >= 1/equivalentDowntimeRatio && high <= equivalentDowntimeRatio:
 					c.Says = SameDowntime
 				}
 				all = append(all, c)
@@ -80,7 +81,7 @@ func compare(results []*Result) []Comparison {
 // verdict returns Outcome, but distinguishes comparisons that are inconclusive because of common-cause failures.
 func (c *Comparison) verdict() Verdict {
 	if c.CommonCauseNote != "" {
-		return dependsOnCommonCauses
+		return verdictDependsOnCommonCauses
 	}
 	return c.Says
 }
@@ -94,10 +95,11 @@ func findComparison(all []Comparison, p SLO, sides [2]int) *Comparison {
 
 // comparisonSummary is a comparison outcome together with all the SLOs for which it holds.
 type comparisonSummary struct {
-	outcome   Verdict
-	a, b      string // topology names; if b is empty, a lists several topologies and the outcome holds for every pair
-	slos      []SLO
-	low, high float64 // the range that covers all the downtime ratios
+	outcome Verdict
+	// topology names; if b is empty, a lists several topologies and the outcome holds for every pair
+	firstTopology, secondTopology string
+	slos                          []SLO
+	minRatio, maxRatio            float64 // the range that covers all the downtime ratios
 }
 
 // summarizeComparisons merges comparisons that have the same outcome. An outcome that holds for every pair of
@@ -109,7 +111,7 @@ func summarizeComparisons(compared []Comparison, results []*Result) []comparison
 		names = append(names, r.Name)
 	}
 	for _, c := range compared {
-		s := comparisonSummary{outcome: c.verdict(), a: c.A, b: c.B}
+		s := comparisonSummary{outcome: c.verdict(), firstTopology: c.A, secondTopology: c.B}
 		pairs := 0
 		for _, o := range compared {
 			if o.SLO == c.SLO && o.verdict() == s.outcome {
@@ -117,42 +119,44 @@ func summarizeComparisons(compared []Comparison, results []*Result) []comparison
 			}
 		}
 		if c.Says != LessDowntime && pairs == len(names)*(len(names)-1)/2 {
-			s.a, s.b = joinWords(names, "and"), ""
-		} else if c.Says != LessDowntime && slices.Index(names, s.a) > slices.Index(names, s.b) {
-			s.a, s.b = s.b, s.a
-			c.Ratio = [2]float64{1 / c.Ratio[1], 1 / c.Ratio[0]}
+			s.firstTopology, s.secondTopology = joinWords(names, "and"), ""
+		} else if c.Says != LessDowntime && slices.Index(names, s.firstTopology) > slices.Index(names, s.secondTopology) {
+			s.firstTopology, s.secondTopology = s.secondTopology, s.firstTopology
+			c.DowntimeRatioInterval = [2]float64{1 / c.DowntimeRatioInterval[1], 1 / c.DowntimeRatioInterval[0]}
 		}
-		i := slices.IndexFunc(all, func(o comparisonSummary) bool { return o.outcome == s.outcome && o.a == s.a && o.b == s.b })
+		i := slices.IndexFunc(all, func(o comparisonSummary) bool {
+			return o.outcome == s.outcome && o.firstTopology == s.firstTopology && o.secondTopology == s.secondTopology
+		})
 		if i < 0 {
-			s.low, s.high = c.Ratio[0], c.Ratio[1]
+			s.minRatio, s.maxRatio = c.DowntimeRatioInterval[0], c.DowntimeRatioInterval[1]
 			i, all = len(all), append(all, s)
 		}
 		if !slices.Contains(all[i].slos, c.SLO) {
 			all[i].slos = append(all[i].slos, c.SLO)
 		}
-		all[i].low, all[i].high = min(all[i].low, c.Ratio[0]), max(all[i].high, c.Ratio[1])
+		all[i].minRatio, all[i].maxRatio = min(all[i].minRatio, c.DowntimeRatioInterval[0]), max(all[i].maxRatio, c.DowntimeRatioInterval[1])
 	}
 	return all
 }
 
 func (s *comparisonSummary) String() string {
-	what, both := joinWords(displayNames(s.slos), "and"), s.a
-	if s.b != "" {
-		both += " and " + s.b
+	what, both := joinWords(sloDisplayNames(s.slos), "and"), s.firstTopology
+	if s.secondTopology != "" {
+		both += " and " + s.secondTopology
 	}
 	switch s.outcome {
 	case LessDowntime:
-		return fmt.Sprintf("%s loses fewer minutes of %s than %s: %s times as many", s.a, what, s.b, formatRange(s.low, s.high))
+		return fmt.Sprintf("%s loses fewer minutes of %s than %s: %s times as many", s.firstTopology, what, s.secondTopology, formatRange(s.minRatio, s.maxRatio))
 	case SameDowntime:
 		return fmt.Sprintf("%s lose about the same number of minutes of %s", both, what)
-	case dependsOnCommonCauses:
+	case verdictDependsOnCommonCauses:
 		return fmt.Sprintf("The order of %s is open for %s: it depends on how frequent common causes are", both, what)
 	}
-	if s.b == "" {
+	if s.secondTopology == "" {
 		return fmt.Sprintf("%s cannot be told apart with these runs in %s", both, what)
 	}
 	return fmt.Sprintf("%s cannot be told apart with these runs in %s: %s loses %s times as many minutes as %s", both,
-		what, s.a, formatRange(s.low, s.high), s.b)
+		what, s.firstTopology, formatRange(s.minRatio, s.maxRatio), s.secondTopology)
 }
 
 // formatRange formats a range of numbers with two significant digits, such as "1.2 to 3.4".
@@ -163,8 +167,10 @@ func formatRange(low, high float64) string {
 	return FormatNumber(low) + " to " + FormatNumber(high)
 }
 
-// Range formats the confidence interval of the annual downtime, in minutes.
-func (m *AnnualDowntime) Range() string { return formatRange(m.Low, m.High) }
+// FormatConfidenceInterval formats the confidence interval of the annual downtime, in minutes.
+func (m *AnnualDowntime) FormatConfidenceInterval() string {
+	return formatRange(m.ConfidenceLow, m.ConfidenceHigh)
+}
 
 // rankingConclusions states which topologies have less downtime, and whether that depends on the failure rates.
 func rankingConclusions(studies []*Study, r *Review, rates *availability.Rates) []Conclusion {
@@ -193,8 +199,8 @@ func resultsWithRates(studies []*Study, rates *availability.Rates) (all []*Resul
 // describeChangedVerdicts describes the verdicts that change under different failure rates. Verdicts that merely become
 // inconclusive are ignored.
 func describeChangedVerdicts(studies []*Study, results []*Result, rates *availability.Rates, with string) []string {
-	usual := compare(results)
-	differing := slices.DeleteFunc(compare(resultsWithRates(studies, rates)), func(c Comparison) bool {
+	usual := compareTopologyPairs(results)
+	differing := slices.DeleteFunc(compareTopologyPairs(resultsWithRates(studies, rates)), func(c Comparison) bool {
 		was := findComparison(usual, c.SLO, c.topologyIndexes)
 		return c.Says == Inconclusive || c.Says == SameDowntime && was.Says != LessDowntime || c.Says == was.Says && c.topologyIndexes == was.topologyIndexes
 	})
@@ -211,8 +217,8 @@ func commonCauseConclusions(studies []*Study, results []*Result, rates *availabi
 	var shares []string
 	p := results[0].testedSLOs()[0]
 	for _, r := range results {
-		if m := &r.Promises[p].MinutesPerYear; m.Common >= availability.MinMinutes {
-			shares = append(shares, fmt.Sprintf("%s of %s minutes in %s", FormatNumber(m.Common), FormatNumber(m.Total()), r.Name))
+		if m := &r.Promises[p].MinutesPerYear; m.CommonCause >= availability.MinDowntimeMinutes {
+			shares = append(shares, fmt.Sprintf("%s of %s minutes in %s", FormatNumber(m.CommonCause), FormatNumber(m.Total()), r.Name))
 		}
 	}
 	if shares != nil {
@@ -220,7 +226,7 @@ func commonCauseConclusions(studies []*Study, results []*Result, rates *availabi
 			p.What(), joinWords(shares, "and"))}
 		if len(results) > 1 {
 			without := *rates
-			without.Common = 0
+			without.CommonCauseFraction = 0
 			others := describeChangedVerdicts(studies, results, &without, "Without them")
 			if others == nil {
 				others = []string{"Without them, the comparison says the same."}
@@ -229,9 +235,9 @@ func commonCauseConclusions(studies []*Study, results []*Result, rates *availabi
 		}
 		all = append(all, Conclusion{strings.Join(said, " "), []string{}})
 	}
-	m := &rates.Mistake
+	m := &rates.HumanError
 	minutes := float64(m.PerYear) * m.Repair.Minutes()
 	return append(all, Conclusion{fmt.Sprintf("Mistakes that stop the whole cluster are not included. They cost each "+
 		"topology another %s minutes a year: %s mistakes of %s each. Source: %s.", FormatNumber(minutes),
-		FormatNumber(float64(m.PerYear)), formatDuration(m.Repair), m.From), []string{}})
+		FormatNumber(float64(m.PerYear)), formatDuration(m.Repair), m.Citation), []string{}})
 }

@@ -18,24 +18,24 @@ type Conclusion struct {
 }
 
 // Total returns the total minutes of downtime per year over all failure states that were evaluated.
-func (m *AnnualDowntime) Total() float64 { return m.Settled + m.Failover + m.Planned }
+func (m *AnnualDowntime) Total() float64 { return m.SteadyState + m.Failover + m.Planned }
 
-// findSet returns the result for the given failures in this order, or in another order with the same impact. It returns
+// findFailureSet returns the result for the given failures in this order, or in another order with the same impact. It returns
 // nil if there is none.
-func (r *Result) findSet(failed ...string) *FailureSet {
+func (r *Result) findFailureSet(failed ...string) *FailureSet {
 	exact := func(s FailureSet) bool { return slices.Equal(s.Failed, failed) }
 	alike := func(s FailureSet) bool {
 		other := func(name string) bool { return !slices.Contains(failed, name) }
 		return len(s.Failed) == len(failed) && !slices.ContainsFunc(s.Failed, other)
 	}
-	i := slices.IndexFunc(r.Sets, exact)
+	i := slices.IndexFunc(r.FailureSets, exact)
 	if i < 0 {
-		i = slices.IndexFunc(r.Sets, alike)
+		i = slices.IndexFunc(r.FailureSets, alike)
 	}
 	if i < 0 {
 		return nil
 	}
-	return &r.Sets[i]
+	return &r.FailureSets[i]
 }
 
 // testedSLOs returns the SLOs that were measured, in report order.
@@ -43,8 +43,8 @@ func (r *Result) testedSLOs() []SLO {
 	return slices.DeleteFunc(AllSLOs(), func(p SLO) bool { return r.Promises[p] == nil })
 }
 
-// conclude derives the review's conclusions from the results.
-func conclude(studies []*Study, r *Review, rates *availability.Rates) []Conclusion {
+// deriveConclusions derives the review's conclusions from the results.
+func deriveConclusions(studies []*Study, r *Review, rates *availability.Rates) []Conclusion {
 	all, results := []Conclusion{}, r.Topologies
 	if len(results) > 1 {
 		all = rankingConclusions(studies, r, rates)
@@ -88,7 +88,7 @@ func mainCauseConclusions(results []*Result) []Conclusion {
 				continue
 			}
 			done[top.Failed[0]] = true
-			text := fmt.Sprintf("For %s, %s is the main cause of lost minutes: ", p.What(), DescribeUnit(top.Failed[0]))
+			text := fmt.Sprintf("For %s, %s is the main cause of lost minutes: ", p.What(), DescribeFailureUnit(top.Failed[0]))
 			if shares[text] == nil {
 				s := Conclusion{text, []string{run}}
 				if minutes, one := r.multiFailureDowntime(p); minutes > 0 && top.Minutes > 10*minutes {
@@ -110,14 +110,14 @@ func mainCauseConclusions(results []*Result) []Conclusion {
 
 // mainCause returns the single unit whose failure dominates the downtime of SLO p, and the command that reproduces it.
 // It returns nil if no unit dominates.
-func (r *Result) mainCause(p SLO) (*Contribution, string) {
+func (r *Result) mainCause(p SLO) (*DowntimeContribution, string) {
 	sum := r.Promises[p]
-	i := slices.IndexFunc(sum.Contributions, func(s Contribution) bool { return !s.isCommonCause })
+	i := slices.IndexFunc(sum.Contributions, func(s DowntimeContribution) bool { return !s.isCommonCause })
 	if i < 0 || len(sum.Contributions[i].Failed) > 1 {
 		return nil, ""
 	}
-	top, set := &sum.Contributions[i], r.findSet(sum.Contributions[i].Failed...)
-	if set.Run == "" || top.Minutes < sum.MinutesPerYear.Total()/3 || set.Promises[p].Settled < availability.OutageThreshold {
+	top, set := &sum.Contributions[i], r.findFailureSet(sum.Contributions[i].Failed...)
+	if set.Run == "" || top.Minutes < sum.MinutesPerYear.Total()/3 || set.Promises[p].SteadyFailureRatio < availability.OutageThreshold {
 		return nil, ""
 	}
 	return top, set.Run
@@ -126,10 +126,12 @@ func (r *Result) mainCause(p SLO) (*Contribution, string) {
 // multiFailureDowntime returns the annual downtime, in minutes, from sets of failures that violate SLO p only in
 // combination, and the command that reproduces one such set.
 func (r *Result) multiFailureDowntime(p SLO) (minutes float64, run string) {
-	stops := func(s *FailureSet) bool { return s != nil && s.Promises[p].Settled >= availability.OutageThreshold }
+	stops := func(s *FailureSet) bool {
+		return s != nil && s.Promises[p].SteadyFailureRatio >= availability.OutageThreshold
+	}
 	for _, share := range r.Promises[p].Contributions {
-		alone := func(part string) bool { return stops(r.findSet(part)) }
-		set := r.findSet(share.Failed...)
+		alone := func(part string) bool { return stops(r.findFailureSet(part)) }
+		set := r.findFailureSet(share.Failed...)
 		if len(share.Failed) > 1 && stops(set) && set.Run != "" && !slices.ContainsFunc(share.Failed, alone) {
 			minutes += share.Minutes
 			run = cmp.Or(run, set.Run)
@@ -143,14 +145,14 @@ func failureOrderConclusions(r *Result) []Conclusion {
 	var best, other *FailureSet
 	var promise SLO
 	most := 0.1 // fraction of requests; a smaller difference may be noise
-	for i := range r.Sets {
-		s := &r.Sets[i]
+	for i := range r.FailureSets {
+		s := &r.FailureSets[i]
 		if !s.OrderMatters || len(s.Failed) != 2 || s.Run == "" {
 			continue
 		}
-		reverse := r.findSet(s.Failed[1], s.Failed[0])
+		reverse := r.findFailureSet(s.Failed[1], s.Failed[0])
 		for _, p := range r.testedSLOs() {
-			if more := s.Promises[p].Settled - reverse.Promises[p].Settled; more > most && reverse.Run != "" {
+			if more := s.Promises[p].SteadyFailureRatio - reverse.Promises[p].SteadyFailureRatio; more > most && reverse.Run != "" {
 				best = s
 				other = reverse
 				promise = p
@@ -162,8 +164,8 @@ func failureOrderConclusions(r *Result) []Conclusion {
 		return nil
 	}
 	return []Conclusion{{fmt.Sprintf("In %%s, the order of failures matters. If %s fails before %s, %s until repair; "+
-		"in the other order, %s.", DescribeUnit(best.Failed[0]), DescribeUnit(best.Failed[1]),
-		promise.describeFailure(best.Promises[promise].Settled), formatPercent(other.Promises[promise].Settled)),
+		"in the other order, %s.", DescribeFailureUnit(best.Failed[0]), DescribeFailureUnit(best.Failed[1]),
+		promise.describeFailure(best.Promises[promise].SteadyFailureRatio), formatPercent(other.Promises[promise].SteadyFailureRatio)),
 		[]string{best.Run, other.Run}}}
 }
 
@@ -177,8 +179,8 @@ func formatPercent(share float64) string {
 // manualRecoveryConclusions reports single units whose replacement is not enough to restore the cluster.
 func manualRecoveryConclusions(r *Result) []Conclusion {
 	var all []Conclusion
-	for i := range r.Sets {
-		s := &r.Sets[i]
+	for i := range r.FailureSets {
+		s := &r.FailureSets[i]
 		var lost []string
 		for _, p := range r.testedSLOs() {
 			if s.Promises[p].Recovers == NeedsManualRecovery {
@@ -191,7 +193,7 @@ func manualRecoveryConclusions(r *Result) []Conclusion {
 				until = "restores a backup of etcd. Everything written after that backup is lost, although etcd had confirmed it."
 			}
 			text := fmt.Sprintf("In %%s, it is not enough to replace %s: %s do not work again until somebody %s",
-				DescribeUnit(s.Failed[0]), joinWords(lost, "and"), until)
+				DescribeFailureUnit(s.Failed[0]), joinWords(lost, "and"), until)
 			all = append(all, Conclusion{text, []string{s.Run}})
 		}
 	}
@@ -201,17 +203,17 @@ func manualRecoveryConclusions(r *Result) []Conclusion {
 // hungProcessConclusions reports processes that do more harm when they hang than when their machine is lost.
 func hungProcessConclusions(r *Result) []Conclusion {
 	var all []Conclusion
-	for i := range r.Sets {
-		s := &r.Sets[i]
+	for i := range r.FailureSets {
+		s := &r.FailureSets[i]
 		_, machine, is := strings.Cut(s.Failed[0], "@")
 		if !is || s.Run == "" {
 			continue
 		}
-		dead := r.findSet(machine)
+		dead := r.findFailureSet(machine)
 		for _, p := range r.testedSLOs() {
-			if s.Promises[p].Settled >= availability.OutageThreshold && dead.Promises[p].Settled < availability.OutageThreshold {
+			if s.Promises[p].SteadyFailureRatio >= availability.OutageThreshold && dead.Promises[p].SteadyFailureRatio < availability.OutageThreshold {
 				all = append(all, Conclusion{fmt.Sprintf("In %%s, %s is worse than the loss of that machine: %s until the process "+
-					"responds again.", DescribeUnit(s.Failed[0]), p.describeFailure(s.Promises[p].Settled)), []string{s.Run, dead.Run}})
+					"responds again.", DescribeFailureUnit(s.Failed[0]), p.describeFailure(s.Promises[p].SteadyFailureRatio)), []string{s.Run, dead.Run}})
 				break // report each process for one SLO only
 			}
 		}
@@ -220,9 +222,9 @@ func hungProcessConclusions(r *Result) []Conclusion {
 }
 
 // policyViolations lists the limits of the availability policy that the topology exceeds.
-func (s *Study) policyViolations(policy *availability.Policy, r *Result, rates *availability.Rates) []Conclusion {
+func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result, rates *availability.Rates) []Conclusion {
 	var all []Conclusion
-	limits := map[SLO]*availability.Limit{SLOWrite: policy.Write, SLORead: policy.Read, SLOPodReplacement: policy.Repair,
+	limits := map[SLO]*availability.DowntimeLimit{SLOWrite: policy.Write, SLORead: policy.Read, SLOPodReplacement: policy.Repair,
 		SLOSchedule: policy.Schedule, SLOApp: policy.App}
 	for _, p := range r.testedSLOs() {
 		limit := limits[p]
@@ -232,11 +234,11 @@ func (s *Study) policyViolations(policy *availability.Policy, r *Result, rates *
 		sum := r.Promises[p]
 		if most := limit.MinutesPerYear; most != nil && sum.MinutesPerYear.Total() > float64(*most) {
 			missed := Conclusion{Text: fmt.Sprintf("%s is without %s for %s minutes a year; its policy allows %s.", s.Name,
-				p.What(), sum.MinutesPerYear.Range(), FormatNumber(float64(*most))), Runs: []string{}}
+				p.What(), sum.MinutesPerYear.FormatConfidenceInterval(), FormatNumber(float64(*most))), Runs: []string{}}
 			if len(sum.Contributions) == 0 || sum.Contributions[0].Minutes < sum.MinutesPerYear.Planned {
-				reboots := failureSequence{len(s.Units) + len(s.maintenance) - 1}
+				reboots := failureSequence{len(s.FailureUnits) + len(s.maintenance) - 1}
 				missed.Runs = append(missed.Runs, StudyRun{s, reboots, 1}.Command())
-			} else if set := r.findSet(sum.Contributions[0].Failed...); set != nil && set.Run != "" {
+			} else if set := r.findFailureSet(sum.Contributions[0].Failed...); set != nil && set.Run != "" {
 				missed.Runs = append(missed.Runs, set.Run)
 			}
 			all = append(all, missed)
@@ -254,12 +256,12 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 	worst := -1
 	longest := allowed
 	lasts := ""
-	for i := range s.Units {
-		loss, repair := s.loss(failureSequence{i}, p), s.Units[i].Rate(rates).Repair
-		gone := time.Duration(loss.Failover * float64(time.Second))
+	for i := range s.FailureUnits {
+		loss, repair := s.impactOfSequence(failureSequence{i}, p), s.FailureUnits[i].Rate(rates).Repair
+		gone := time.Duration(loss.FailoverSeconds * float64(time.Second))
 		text := "for " + formatDuration(gone.Round(time.Second))
 		switch {
-		case loss.Settled < availability.OutageThreshold:
+		case loss.SteadyFailureRatio < availability.OutageThreshold:
 		case repair == 0: // the repair time is unknown
 			gone, text = math.MaxInt64, "until repair"
 		default:
@@ -274,7 +276,7 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 	if worst < 0 {
 		return nil
 	}
-	name := s.Units[worst].Name
+	name := s.FailureUnits[worst].Name
 	return []Conclusion{{fmt.Sprintf("%s is without %s %s when %s fails; its policy allows %s.", s.Name, p.What(), lasts,
-		DescribeUnit(name), formatDuration(allowed)), []string{r.findSet(name).Run}}}
+		DescribeFailureUnit(name), formatDuration(allowed)), []string{r.findFailureSet(name).Run}}}
 }

@@ -21,63 +21,65 @@ import (
 
 // Observation holds the measurements from one simulation run. Shards exchange it as JSON.
 type Observation struct {
-	// Down holds the losses after each failure, and AfterRecovery the losses after each recovery. Units recover
+	// LossesAfterFailure holds the losses after each failure, and LossesAfterRecovery the losses after each recovery. Units recover
 	// in the reverse order of their failure.
-	Down          []map[SLO]PhaseLoss `json:"down"`
-	AfterRecovery []map[SLO]PhaseLoss `json:"back"`
-	// Roles holds each machine's role before the first failure (index 0) and after the cluster has settled from that
+	LossesAfterFailure  []map[SLO]PhaseImpact `json:"down"`
+	LossesAfterRecovery []map[SLO]PhaseImpact `json:"back"`
+	// MachineRoles holds each machine's role before the first failure (index 0) and after the cluster has settled from that
 	// failure (index 1).
-	Roles [2]map[string]MachineRole `json:"roles"`
-	// Took is how long planned maintenance or a restore took. For such runs, AfterFailure has a single entry
+	MachineRoles [2]map[string]MachineRole `json:"roles"`
+	// OperationSeconds is how long planned maintenance or a restore took. For such runs, AfterFailure has a single entry
 	// with the total loss.
-	Took float64 `json:"took,omitempty"`
-	// Events is the number of simulation events in the run, used as a measure of its cost.
-	Events uint64 `json:"events"`
+	OperationSeconds float64 `json:"took,omitempty"`
+	// EventCount is the number of simulation events in the run, used as a measure of its cost.
+	EventCount uint64 `json:"events"`
 	// WritesLost is the number of writes that etcd acknowledged but permanently lost.
 	WritesLost int64 `json:"writesLost"`
-	// Alarms counts how often a healthy worker was marked NotReady. DetectionSeconds is the time until the first
+	// FalseNotReadyCount counts how often a healthy worker was marked NotReady. DetectionSeconds is the time until the first
 	// failed worker was marked NotReady, or 0 if none was.
-	Alarms  int     `json:"alarms,omitempty"`
-	Noticed float64 `json:"noticed,omitempty"`
+	FalseNotReadyCount int     `json:"alarms,omitempty"`
+	DetectionSeconds   float64 `json:"noticed,omitempty"`
 	// Latencies holds request latency percentiles. Only latency runs set it.
 	Latencies map[SLO]Percentiles `json:"times,omitempty"`
 }
 
-// PhaseLoss is the impact on one SLO during the interval between two consecutive failures or recoveries.
-type PhaseLoss struct {
-	Settled float64 `json:"settled"` // fraction of requests that were still failing at the end of the interval
-	Lost    float64 `json:"lost"`    // seconds of transient downtime, in addition to the steady-state failures
+// PhaseImpact is the impact on one SLO during the interval between two consecutive failures or recoveries.
+type PhaseImpact struct {
+	// fraction of requests that were still failing at the end of the interval
+	SteadyFailureRatio float64 `json:"settled"`
+	// seconds of transient downtime, in addition to the steady-state failures
+	TransientDowntimeSeconds float64 `json:"lost"`
 }
 
 // MachineRole describes what a machine is doing at one point in a run.
 type MachineRole struct {
-	Up   bool `json:"up"`
-	Pods int  `json:"pods"` // number of application pods on the machine
+	Up          bool `json:"up"`
+	AppPodCount int  `json:"pods"` // number of application pods on the machine
 	// components whose leader runs on the machine: etcd, kube-controller-manager, kube-scheduler
-	Leads []string `json:"leads"`
-	// Address is true for the machine that currently holds the virtual IP.
-	Address bool `json:"address,omitempty"`
+	LeaderOfComponents []string `json:"leads"`
+	// HoldsVirtualIP is true for the machine that currently holds the virtual IP.
+	HoldsVirtualIP bool `json:"address,omitempty"`
 }
 
 // scenarioName returns the name of the built-in scenario that implements the run.
 func (p StudyRun) scenarioName() string {
-	own := map[UnitKind]string{KindUpgrade: "planned-work", KindReboot: "planned-work", KindLatency: "response-times",
+	own := map[FailureUnitKind]string{KindUpgrade: "planned-work", KindReboot: "planned-work", KindLatencyMeasurement: "response-times",
 		KindRestore: "recovery-time"}
-	return cmp.Or(own[p.unitsOf(p.sequence)[0].Kind], "lose")
+	return cmp.Or(own[p.failureUnitsOf(p.failureSequence)[0].Kind], "lose")
 }
 
 // params returns the run's scenario parameters, except for the topology.
 func (p StudyRun) params() []scenario.Param {
-	parts := p.unitsOf(p.sequence)
+	parts := p.failureUnitsOf(p.failureSequence)
 	if parts[0].params != nil {
 		return parts[0].params
 	}
 	var targets []string
 	for _, part := range parts {
-		targets = append(targets, part.target)
+		targets = append(targets, part.faultTarget)
 	}
-	all := []scenario.Param{{Name: "fail", Value: strings.Join(targets, " ")}, {Name: "fault", Value: parts[0].fault},
-		{Name: "repair", Value: parts[0].repair}}
+	all := []scenario.Param{{Name: "fail", Value: strings.Join(targets, " ")}, {Name: "fault", Value: parts[0].faultCommand},
+		{Name: "repair", Value: parts[0].repairCommand}}
 	// empty values fall back to the scenario's defaults
 	return slices.DeleteFunc(all, func(p scenario.Param) bool { return p.Value == "" })
 }
@@ -99,30 +101,30 @@ func (p StudyRun) Command() string {
 	return command
 }
 
-// Observe executes the run and returns its measurements. progress is passed on as runner.Options.Progress.
-func (p StudyRun) Observe(progress func(time.Duration) bool) (*Observation, error) {
-	s, err := parseBuiltin(p.scenarioName(), p.Topology, p.params())
+// Simulate executes the run and returns its measurements. progress is passed on as runner.Options.Progress.
+func (p StudyRun) Simulate(progress func(time.Duration) bool) (*Observation, error) {
+	s, err := parseBuiltinScenario(p.scenarioName(), p.Topology, p.params())
 	if err != nil {
 		return nil, err
 	}
 	options := runner.Options{OmitEvents: true, Seed: &p.seed, Progress: progress}
 	var failing []string
-	for _, part := range p.unitsOf(p.sequence) {
+	for _, part := range p.failureUnitsOf(p.failureSequence) {
 		failing = append(failing, part.Machines...)
 	}
-	switch p.unitsOf(p.sequence)[0].Kind {
+	switch p.failureUnitsOf(p.failureSequence)[0].Kind {
 	case KindUpgrade, KindReboot:
 		return observeMaintenance(s, options)
-	case KindLatency:
+	case KindLatencyMeasurement:
 		return observeLatency(s, options)
 	case KindRestore:
 		return observeRestore(s, options)
 	}
-	return observe(s, options, failing)
+	return runFailureScenario(s, options, failing)
 }
 
-// parseBuiltin parses the named built-in scenario with the given topology and additional parameters.
-func parseBuiltin(name string, t *scenario.Topology, params []scenario.Param) (*scenario.Scenario, error) {
+// parseBuiltinScenario parses the named built-in scenario with the given topology and additional parameters.
+func parseBuiltinScenario(name string, t *scenario.Topology, params []scenario.Param) (*scenario.Scenario, error) {
 	from, err := scenario.Builtin(name)
 	if err != nil {
 		return nil, err
@@ -133,20 +135,20 @@ func parseBuiltin(name string, t *scenario.Topology, params []scenario.Param) (*
 // WithOverrides returns a copy of topology t with the given cluster fields or flags overridden, and warnings about
 // settings that ksim ignores.
 func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, []source.Problem, error) {
-	usual, err := parseBuiltin("lose", t, nil)
+	usual, err := parseBuiltinScenario("lose", t, nil)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, p := range set {
-		fields := source.Keys(reflect.TypeFor[scenario.Cluster]())
+		fields := source.StructYAMLKeys(reflect.TypeFor[scenario.Cluster]())
 		_, isSetting := usual.Setting(p.Name)
 		isField := slices.Contains(fields, strings.Split(p.Name, ".")[0])
 		if p.Name == "topology" || !isField && !isSetting {
 			return nil, nil, fmt.Errorf("--set: %q%s, want a field of the cluster other than topology, as disk.fsync, "+
-				"or a flag, as node-monitor-grace-period", p.Name, source.Suggest(p.Name, fields))
+				"or a flag, as node-monitor-grace-period", p.Name, source.SuggestClosestWord(p.Name, fields))
 		}
 	}
-	s, err := parseBuiltin("lose", t, set)
+	s, err := parseBuiltinScenario("lose", t, set)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -169,27 +171,27 @@ func observeMaintenance(s *scenario.Scenario, options runner.Options) (*Observat
 	if err != nil {
 		return nil, err
 	}
-	lost, step := map[SLO]PhaseLoss{}, &result.Steps[0]
+	lost, step := map[SLO]PhaseImpact{}, &result.Steps[0]
 	for promise, count := range run.downtimeFuncs(result) { // any order: each SLO is measured independently
-		lost[promise] = PhaseLoss{Lost: count(window{0, step.Ended}).Seconds()}
+		lost[promise] = PhaseImpact{TransientDowntimeSeconds: count(timeWindow{0, step.Ended}).Seconds()}
 	}
-	return &Observation{Down: []map[SLO]PhaseLoss{lost}, AfterRecovery: []map[SLO]PhaseLoss{{}},
-		Took: (step.Ended - step.T).Seconds(), Events: run.Kernel.Steps(), Alarms: run.falseAlarms}, nil
+	return &Observation{LossesAfterFailure: []map[SLO]PhaseImpact{lost}, LossesAfterRecovery: []map[SLO]PhaseImpact{{}},
+		OperationSeconds: (step.Ended - step.T).Seconds(), EventCount: run.Kernel.Steps(), FalseNotReadyCount: run.falseAlarms}, nil
 }
 
 // firstStepError returns an error with the stderr of the first scenario step that failed, or nil if all succeeded.
 func firstStepError(result *runner.Result) error {
 	for _, step := range result.Steps {
-		if step.Exit != 0 {
+		if step.ExitCode != 0 {
 			return fmt.Errorf("%s: %s", step.Command, strings.TrimSpace(step.Stderr))
 		}
 	}
 	return nil
 }
 
-// observe runs the two-step "lose" scenario. In the first step, the units in the "fail" parameter fail one after
+// runFailureScenario runs the two-step "lose" scenario. In the first step, the units in the "fail" parameter fail one after
 // another; in the second, they recover. Each step allots the same time to every unit.
-func observe(s *scenario.Scenario, options runner.Options, failing []string) (*Observation, error) {
+func runFailureScenario(s *scenario.Scenario, options runner.Options, failing []string) (*Observation, error) {
 	value := func(name string) string {
 		i := slices.IndexFunc(s.Params, func(p scenario.Param) bool { return p.Name == name })
 		return s.Params[i].Value
@@ -204,20 +206,20 @@ func observe(s *scenario.Scenario, options runner.Options, failing []string) (*O
 	}
 	defer run.Kernel.Close()
 	o := &Observation{}
-	for i := range o.Roles {
+	for i := range o.MachineRoles {
 		if err := run.runUntil(*s.Steps[0].At + time.Duration(i)*settle - time.Millisecond); err != nil {
 			return nil, err
 		}
-		o.Roles[i] = machineRoles(run.Cluster.World())
+		o.MachineRoles[i] = machineRoles(run.Cluster.World())
 	}
 	parts := len(strings.Fields(value("fail")))
 	if parts > 1 { // about half of the multi-failure runs can stop before the recovery step
 		if err := run.runUntil(*s.Steps[0].At + time.Duration(parts)*settle + time.Second); err != nil {
 			return nil, err
 		}
-		o.Down, o.AfterRecovery = run.phaseLosses(run.PartialResult(), 0, parts), make([]map[SLO]PhaseLoss, parts)
-		o.Events = run.Kernel.Steps()
-		if meetsAllSLOs(o.Down[parts-1]) {
+		o.LossesAfterFailure, o.LossesAfterRecovery = run.phaseImpacts(run.PartialResult(), 0, parts), make([]map[SLO]PhaseImpact, parts)
+		o.EventCount = run.Kernel.Steps()
+		if meetsAllSLOs(o.LossesAfterFailure[parts-1]) {
 			return o, nil
 		}
 	}
@@ -226,59 +228,59 @@ func observe(s *scenario.Scenario, options runner.Options, failing []string) (*O
 		return nil, err
 	}
 	o.WritesLost = run.lostWrites
-	o.Events = run.Kernel.Steps()
-	o.Alarms = run.falseAlarms
-	o.Noticed = max(run.detectedAt-*s.Steps[0].At, 0).Seconds()
-	o.Down, o.AfterRecovery = run.phaseLosses(result, 0, parts), run.phaseLosses(result, 1, parts)
+	o.EventCount = run.Kernel.Steps()
+	o.FalseNotReadyCount = run.falseAlarms
+	o.DetectionSeconds = max(run.detectedAt-*s.Steps[0].At, 0).Seconds()
+	o.LossesAfterFailure, o.LossesAfterRecovery = run.phaseImpacts(result, 0, parts), run.phaseImpacts(result, 1, parts)
 	return o, nil
 }
 
 // meetsAllSLOs reports whether all SLOs are met while the units are down. In that case their recovery costs at most a
 // few seconds, which is negligible because multiple failures rarely coincide.
-func meetsAllSLOs(down map[SLO]PhaseLoss) bool {
+func meetsAllSLOs(down map[SLO]PhaseImpact) bool {
 	for _, phase := range down { // any order: the result does not depend on which SLO is checked first
-		if phase.Settled >= availability.OutageThreshold {
+		if phase.SteadyFailureRatio >= availability.OutageThreshold {
 			return false
 		}
 	}
 	return true
 }
 
-// phaseLosses splits a step into the given number of equal intervals and returns the losses in each.
-func (w *workerMonitor) phaseLosses(result *runner.Result, step, parts int) []map[SLO]PhaseLoss {
+// phaseImpacts splits a step into the given number of equal intervals and returns the losses in each.
+func (w *workerMonitor) phaseImpacts(result *runner.Result, step, parts int) []map[SLO]PhaseImpact {
 	began := result.Steps[step].T
 	each := (result.Steps[step].Ended - began) / time.Duration(parts)
-	var all []map[SLO]PhaseLoss
+	var all []map[SLO]PhaseImpact
 	for i := range time.Duration(parts) {
-		lost := map[SLO]PhaseLoss{}
+		lost := map[SLO]PhaseImpact{}
 		for promise, count := range w.downtimeFuncs(result) { // any order: each SLO is measured independently
-			lost[promise] = window{began + i*each, began + (i+1)*each}.phaseLoss(count)
+			lost[promise] = timeWindow{began + i*each, began + (i+1)*each}.measureImpact(count)
 		}
 		all = append(all, lost)
 	}
 	return all
 }
 
-// sloOf returns the SLO that a probe measures.
-func sloOf(t *runner.TrafficResult) SLO {
+// sloOfProbe returns the SLO that a probe measures.
+func sloOfProbe(t *runner.TrafficResult) SLO {
 	if t.Service != "" {
 		return SLOApp
 	}
-	return SLO(t.API)
+	return SLO(t.APIRequestKind)
 }
 
-// window is a time interval within a run, measured from the start of the scenario.
-type window struct{ from, to time.Duration }
+// timeWindow is a time interval within a run, measured from the start of the scenario.
+type timeWindow struct{ from, to time.Duration }
 
 // downtimeFunc returns how long an SLO was violated during a window.
-type downtimeFunc func(window) time.Duration
+type downtimeFunc func(timeWindow) time.Duration
 
 // downtimeFuncs returns a downtimeFunc for each SLO that the run measures.
 func (w *workerMonitor) downtimeFuncs(result *runner.Result) map[SLO]downtimeFunc {
 	all := map[SLO]downtimeFunc{SLOHeartbeat: w.heartbeatDowntime}
 	for i := range result.Traffic {
 		probe := &result.Traffic[i]
-		all[sloOf(probe)] = func(during window) time.Duration { return during.downtime(probe) }
+		all[sloOfProbe(probe)] = func(during timeWindow) time.Duration { return during.downtime(probe) }
 	}
 	return all
 }
@@ -291,18 +293,18 @@ const (
 	steadyStateMargin   = 10 * time.Second
 )
 
-func (w window) phaseLoss(lost downtimeFunc) PhaseLoss {
-	tail := window{max(w.from, w.to-steadyStateLookback), w.to - steadyStateMargin}
+func (w timeWindow) measureImpact(lost downtimeFunc) PhaseImpact {
+	tail := timeWindow{max(w.from, w.to-steadyStateLookback), w.to - steadyStateMargin}
 	settled := min(lost(tail).Seconds()/(tail.to-tail.from).Seconds(), 1)
 	if settled > 0.98 { // requests are bucketed by second, so one may fall outside the window
 		settled = 1
 	}
-	return PhaseLoss{settled, max(lost(w).Seconds()-settled*(w.to-w.from).Seconds(), 0)}
+	return PhaseImpact{settled, max(lost(w).Seconds()-settled*(w.to-w.from).Seconds(), 0)}
 }
 
 // downtime returns how long the probe's requests failed during the window. Each failed request counts as one probe
 // interval.
-func (w window) downtime(t *runner.TrafficResult) time.Duration {
+func (w timeWindow) downtime(t *runner.TrafficResult) time.Duration {
 	failed := 0
 	for i := range t.Outages {
 		for j, second := range t.Outages[i].PerSecond {
@@ -315,14 +317,14 @@ func (w window) downtime(t *runner.TrafficResult) time.Duration {
 }
 
 // machineRoles returns the current role of each machine, keyed by machine name.
-func machineRoles(world truth.World) map[string]MachineRole {
+func machineRoles(world truth.ActualClusterState) map[string]MachineRole {
 	roles := map[string]MachineRole{}
 	for _, m := range world.Machines() {
-		roles[m.Name] = MachineRole{Up: m.Up, Address: len(world.Inspect(m.Name).Addresses) > 0}
+		roles[m.Name] = MachineRole{Up: m.Up, HoldsVirtualIP: len(world.InspectMachine(m.Name).Addresses) > 0}
 	}
 	add := func(machine string, pods int, leads ...string) {
 		r := roles[machine]
-		r.Pods, r.Leads = r.Pods+pods, append(r.Leads, leads...)
+		r.AppPodCount, r.LeaderOfComponents = r.AppPodCount+pods, append(r.LeaderOfComponents, leads...)
 		roles[machine] = r
 	}
 	for _, m := range world.Etcd().Members {
@@ -331,7 +333,7 @@ func machineRoles(world truth.World) map[string]MachineRole {
 		}
 	}
 	for _, component := range []string{"kube-controller-manager", "kube-scheduler"} {
-		add(world.Holder(component), 0, component)
+		add(world.LeaseHolder(component), 0, component)
 	}
 	for _, object := range world.Objects(api.Pods) {
 		if pod, ok := object.(*corev1.Pod); ok && pod.Namespace == corev1.NamespaceDefault {

@@ -38,22 +38,22 @@ func AllSLOs() []SLO {
 
 // Result holds the findings of a Study for its topology.
 type Result struct {
-	Name      string                      `json:"name"`
-	Title     string                      `json:"title"`
-	Machines  int                         `json:"machines"`
-	Runs      int                         `json:"runs"` // the number of simulation runs on which the result is based
-	Promises  map[SLO]*Summary            `json:"promises"`
-	Latencies []LatencyResult             `json:"slow"`
-	Guidance  []runner.GuidelineViolation `json:"guidance"` // published recommended limits that the topology exceeds
-	Alarms    FailureDetection            `json:"alarms"`
-	Restore   *RestoreCost                `json:"restore"`
-	Sets      []FailureSet                `json:"sets"`
+	Name        string                      `json:"name"`
+	Title       string                      `json:"title"`
+	Machines    int                         `json:"machines"`
+	Runs        int                         `json:"runs"` // the number of simulation runs on which the result is based
+	Promises    map[SLO]*SLOSummary         `json:"promises"`
+	Latencies   []LatencyResult             `json:"slow"`
+	Guidance    []runner.GuidelineViolation `json:"guidance"` // published recommended limits that the topology exceeds
+	Alarms      FailureDetection            `json:"alarms"`
+	Restore     *RestoreCost                `json:"restore"`
+	FailureSets []FailureSet                `json:"sets"`
 
 	balancerNeverFails bool // true if the topology uses DNS or a cloud load balancer, which never fails in the runs
 }
 
-// Summary summarizes the downtime of one SLO.
-type Summary struct {
+// SLOSummary summarizes the downtime of one SLO.
+type SLOSummary struct {
 	// the smallest sets of failed units that violate the SLO until they are repaired
 	MinimalCutSets [][]string     `json:"minimal"`
 	MinutesPerYear AnnualDowntime `json:"minutesPerYear"`
@@ -65,14 +65,14 @@ type Summary struct {
 	// planned maintenance.
 	DuringWork float64 `json:"duringWork"`
 	// downtime by set of failed units, largest first; excludes planned maintenance
-	Contributions []Contribution `json:"shares"`
-	Causes        []Cause        `json:"causes"` // breakdown of the total downtime, largest cause first
+	Contributions []DowntimeContribution `json:"shares"`
+	Causes        []DowntimeCause        `json:"causes"` // breakdown of the total downtime, largest cause first
 
 	estimate availability.Estimate // statistical estimate of the total minutes of downtime per year
 }
 
-// Contribution is the annual downtime, in minutes, caused by one set of failed units.
-type Contribution struct {
+// DowntimeContribution is the annual downtime, in minutes, caused by one set of failed units.
+type DowntimeContribution struct {
 	Failed  []string `json:"failed"`
 	Minutes float64  `json:"minutes"`
 
@@ -81,13 +81,16 @@ type Contribution struct {
 
 // AnnualDowntime is the expected downtime in minutes per year. The total is the sum of Settled, Failover and Planned.
 type AnnualDowntime struct {
-	Settled    float64 `json:"settled"`  // steady-state downtime, which lasts until the failed units are repaired
-	Failover   float64 `json:"failover"` // transient downtime after a failure or recovery, until the cluster has settled
-	Planned    float64 `json:"planned"`  // downtime caused by upgrades and reboots
-	Common     float64 `json:"common"`   // the portion of Settled and Failover that is due to common-cause failures
-	Low        float64 `json:"low"`      // Low and High bound the 95% confidence interval of the total
-	High       float64 `json:"high"`
-	NotCovered float64 `json:"notCovered"` // upper bound on the downtime from more simultaneous failures than were simulated
+	SteadyState float64 `json:"settled"` // steady-state downtime, which lasts until the failed units are repaired
+	// transient downtime after a failure or recovery, until the cluster has settled
+	Failover float64 `json:"failover"`
+	Planned  float64 `json:"planned"` // downtime caused by upgrades and reboots
+	// the portion of Settled and Failover that is due to common-cause failures
+	CommonCause    float64 `json:"common"`
+	ConfidenceLow  float64 `json:"low"` // Low and High bound the 95% confidence interval of the total
+	ConfidenceHigh float64 `json:"high"`
+	// upper bound on the downtime from more simultaneous failures than were simulated
+	UnsimulatedUpperBound float64 `json:"notCovered"`
 }
 
 // WorstOutage describes the longest outage of an SLO.
@@ -100,28 +103,28 @@ type WorstOutage struct {
 type FailureSet struct {
 	Failed []string `json:"failed"` // names of the failed units, in order of failure
 	// true if another failure order has a different impact and is listed as a separate FailureSet
-	OrderMatters bool         `json:"order"`
-	Promises     map[SLO]Loss `json:"promises"`
+	OrderMatters bool                  `json:"order"`
+	Promises     map[SLO]FailureImpact `json:"promises"`
 	// the command that reproduces the failures; empty if the result was derived from smaller sets
 	Run string `json:"run"`
 	// WritesLost is the number of writes in the run that etcd acknowledged but permanently lost.
 	WritesLost int64 `json:"writesLost"`
 }
 
-// Loss is the impact on one SLO when the last unit of a set fails and later recovers, while the other units stay down.
-type Loss struct {
-	Settled  float64  `json:"settled"`  // fraction of requests that fail once the cluster has settled
-	Failover float64  `json:"failover"` // seconds of transient downtime when the unit fails
-	Return   float64  `json:"return"`   // seconds of transient downtime when the unit recovers
-	Recovers Recovery `json:"recovers"`
+// FailureImpact is the impact on one SLO when the last unit of a set fails and later recovers, while the other units stay down.
+type FailureImpact struct {
+	SteadyFailureRatio float64      `json:"settled"`  // fraction of requests that fail once the cluster has settled
+	FailoverSeconds    float64      `json:"failover"` // seconds of transient downtime when the unit fails
+	FailbackSeconds    float64      `json:"return"`   // seconds of transient downtime when the unit recovers
+	Recovers           RecoveryKind `json:"recovers"`
 }
 
-// Recovery describes what is required before a violated SLO is met again.
-type Recovery string
+// RecoveryKind describes what is required before a violated SLO is met again.
+type RecoveryKind string
 
 // The ways in which an SLO can recover.
 const (
-	RecoversAutomatically Recovery = "by itself"
-	RecoversAfterRepair   Recovery = "after repair" // the failed units must be repaired
-	NeedsManualRecovery   Recovery = "by hand"      // an operator must intervene even after the units are repaired
+	RecoversAutomatically RecoveryKind = "by itself"
+	RecoversAfterRepair   RecoveryKind = "after repair" // the failed units must be repaired
+	NeedsManualRecovery   RecoveryKind = "by hand"      // an operator must intervene even after the units are repaired
 )

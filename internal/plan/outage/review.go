@@ -10,40 +10,40 @@ import (
 
 // Review compares the availability, latency and restore cost of one or more topologies.
 type Review struct {
-	Answer      Answer       `json:"answer"`
-	Topologies  []*Result    `json:"topologies"`
-	Comparisons []Comparison `json:"compared"` // one comparison per pair of topologies and SLO
-	Sensitivity []Variation  `json:"sensitivity"`
-	Conclusions []Conclusion `json:"conclusions"`
-	Assumptions []string     `json:"assumptions"`
-	Missed      []Conclusion `json:"missed"` // availability policy limits that a topology exceeds
-	Limits      []string     `json:"limits"` // caveats that explain what the numbers do not cover
+	Answer      ReviewSummary     `json:"answer"`
+	Topologies  []*Result         `json:"topologies"`
+	Comparisons []Comparison      `json:"compared"` // one comparison per pair of topologies and SLO
+	Sensitivity []SensitivityCase `json:"sensitivity"`
+	Conclusions []Conclusion      `json:"conclusions"`
+	Assumptions []string          `json:"assumptions"`
+	Missed      []Conclusion      `json:"missed"` // availability policy limits that a topology exceeds
+	Limits      []string          `json:"limits"` // caveats that explain what the numbers do not cover
 }
 
 // NewReview builds a Review from completed studies, using the given failure rates.
 func NewReview(studies []*Study, rates availability.Rates) *Review {
 	r := &Review{Missed: []Conclusion{}}
 	beyond, runs := 0.0, 0
-	selectHeartbeatSLO(studies)
+	enableHeartbeatSLOIfRelevant(studies)
 	for _, s := range studies {
-		found := s.assess(&rates)
+		found := s.computeResult(&rates)
 		r.Topologies = append(r.Topologies, found)
-		if s.Policy != nil {
-			r.Missed = append(r.Missed, s.policyViolations(s.Policy, found, &rates)...)
+		if s.AvailabilityPolicy != nil {
+			r.Missed = append(r.Missed, s.policyViolations(s.AvailabilityPolicy, found, &rates)...)
 		}
 		for _, p := range found.testedSLOs() {
-			beyond = max(beyond, found.Promises[p].MinutesPerYear.NotCovered)
+			beyond = max(beyond, found.Promises[p].MinutesPerYear.UnsimulatedUpperBound)
 		}
 		runs += found.Runs
 	}
-	r.Comparisons = compare(r.Topologies)
+	r.Comparisons = compareTopologyPairs(r.Topologies)
 	checkCommonCauseSensitivity(r.Comparisons, studies, &rates)
 	r.Sensitivity = sensitivityAnalysis(studies, &rates)
-	r.Conclusions = conclude(studies, r, &rates)
-	r.Answer, r.Limits = r.answer(), caveats(studies, &rates)
+	r.Conclusions = deriveConclusions(studies, r, &rates)
+	r.Answer, r.Limits = r.buildSummary(), listCaveats(studies, &rates)
 	r.Assumptions = append([]string{fmt.Sprintf("These numbers come from %s runs. The minutes a year are ranges that "+
 		"hold the mean of endless runs in 95 of 100 cases; they do not say how exact the following rates are.",
-		formatThousands(runs))}, assumptions(&rates, studies[0].maxFailures, beyond)...)
+		formatThousands(runs))}, listAssumptions(&rates, studies[0].maxFailures, beyond)...)
 	var stretched []string
 	for _, s := range studies {
 		if s.Spec.VirtualIPSpansZones() {
@@ -57,31 +57,31 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 	return r
 }
 
-// assumptions lists the assumptions behind the downtime figures. most is the maximum number of simultaneous failures
+// listAssumptions lists the assumptions behind the downtime figures. most is the maximum number of simultaneous failures
 // simulated, and beyond is an upper bound on the minutes per year that larger sets of failures could add.
-func assumptions(r *availability.Rates, most int, beyond float64) []string {
+func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
 	var said, left []string
 	say := func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }
 	for _, part := range []struct {
 		fails, failures string
-		*availability.Rate
+		*availability.FailureRate
 	}{{"A machine fails", "", &r.Machine}, {"A disk fails", "", &r.Disk}, {"A zone fails", "", &r.Zone},
-		{"A link between zones breaks", "broken links between zones", &r.Link},
+		{"A link between zones breaks", "broken links between zones", &r.ZoneLink},
 		{"A process hangs", "hanging processes", &r.Process}} {
-		if part.From == "" {
+		if part.Citation == "" {
 			left = append(left, part.failures)
 			continue
 		}
 		say("%s %s times a year; its repair is assumed to take %s. Source: %s.", part.fails, FormatNumber(float64(part.PerYear)),
-			formatDuration(part.Repair), part.From)
+			formatDuration(part.Repair), part.Citation)
 	}
 	say("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
 		"drained first. Sources: %s; %s.", FormatNumber(float64(r.Upgrade.PerYear)), FormatNumber(float64(r.Reboot.PerYear)),
-		formatDuration(r.Reboot.Takes), r.Upgrade.From, r.Reboot.From)
+		formatDuration(r.Reboot.Takes), r.Upgrade.Citation, r.Reboot.Citation)
 	say("%s %% of the failures of machines have a common cause, which hits all machines that do the same work at once. "+
-		"Source: assumed; manuals of IEC 61508-6 expect 2 to 10 %%.", FormatNumber(100*float64(r.Common)))
+		"Source: assumed; manuals of IEC 61508-6 expect 2 to 10 %%.", FormatNumber(100*float64(r.CommonCauseFraction)))
 	say("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss. Source of the "+
-		"interval: %s.", formatDuration(r.Backup.Every), formatDuration(r.Disk.Repair), r.Backup.From)
+		"interval: %s.", formatDuration(r.Backup.Every), formatDuration(r.Disk.Repair), r.Backup.Citation)
 	bound := FormatNumber(beyond) + " minutes"
 	if beyond < 1.0/60 {
 		bound = "a second"
@@ -95,13 +95,13 @@ func assumptions(r *availability.Rates, most int, beyond float64) []string {
 	return said
 }
 
-// caveats lists what the review's numbers do not cover, most important first.
-func caveats(studies []*Study, r *availability.Rates) []string {
+// listCaveats lists what the review's numbers do not cover, most important first.
+func listCaveats(studies []*Study, r *availability.Rates) []string {
 	said := []string{
 		fmt.Sprintf("They are no forecast, and no basis for an SLA. Mistakes that stop the whole cluster would add about "+
 			"%s minutes a year to every topology. Bugs, overload, attacks and failed upgrades are not included at all. "+
 			"Managed services promise 99.95 %%, which allows 263 minutes a year.",
-			FormatNumber(float64(r.Mistake.PerYear)*r.Mistake.Repair.Minutes())),
+			FormatNumber(float64(r.HumanError.PerYear)*r.HumanError.Repair.Minutes())),
 		"Most minutes are a failure rate times a repair time, and both are assumed. The runs show only what stops, and " +
 			"for how many seconds. The ranges cover chance in the runs, not errors in the rates or in the model.",
 		"ksim is a model. It uses the raft library of etcd, but imitates the other components. docs/accuracy.md " +

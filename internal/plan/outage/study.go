@@ -16,20 +16,20 @@ import (
 // first and second call to Next, ExtraRuns returns additional seeds for the runs that decide a comparison.
 type Study struct {
 	*scenario.Topology
-	Units []FailureUnit // the units that can fail
+	FailureUnits []FailureUnit // the units that can fail
 
 	maxFailures int  // maximum number of simultaneous failures
 	exhaustive  bool // if true, simulate every failure sequence, even those equivalent to another one
 	// keyed by machine name; machines of one class are interchangeable while they have the same role
-	machineClasses   map[string]string
-	rounds           int
-	maintenance      []FailureUnit              // planned maintenance: the upgrade and the reboots
-	trials           []FailureUnit              // runs that measure request latency and an etcd restore
-	reportHeartbeats bool                       // true if SLOHeartbeat is among the reported SLOs
-	groups           []sampleGroup              // groups of units that are simulated with several seeds
-	observations     map[string][]*Observation  // keyed by failure sequence; each list is in seed order
-	equivalents      map[string]failureSequence // maps a sequence that is not simulated to an equivalent one that is
-	meanLossCache    map[string]Loss            // memoized results of meanLoss
+	machineClasses      map[string]string
+	roundsPlanned       int
+	maintenance         []FailureUnit              // planned maintenance: the upgrade and the reboots
+	measurementRuns     []FailureUnit              // runs that measure request latency and an etcd restore
+	reportHeartbeats    bool                       // true if SLOHeartbeat is among the reported SLOs
+	sampleGroups        []sampleGroup              // groups of units that are simulated with several seeds
+	observations        map[string][]*Observation  // keyed by failure sequence; each list is in seed order
+	equivalentSequences map[string]failureSequence // maps a sequence that is not simulated to an equivalent one that is
+	meanImpactCache     map[string]FailureImpact   // memoized results of meanImpact
 }
 
 // failureSequence lists unit indexes in order of failure. Each unit fails while the earlier ones are still down.
@@ -67,12 +67,12 @@ func (q failureSequence) permutations() []failureSequence {
 // takes to reboot. If exhaustive is true, every failure sequence is simulated, even when an equivalent one would
 // suffice.
 func NewStudy(t *scenario.Topology, maxFailures int, exhaustive bool, reboot time.Duration) *Study {
-	study := &Study{Topology: t, Units: FailureUnits(t.Spec), maxFailures: maxFailures, exhaustive: exhaustive, machineClasses: map[string]string{},
-		maintenance: maintenanceUnits(t.Spec, reboot), trials: trialUnits(t.Spec),
-		observations: map[string][]*Observation{}, equivalents: map[string]failureSequence{}, meanLossCache: map[string]Loss{}}
-	study.groups = study.buildGroups()
+	study := &Study{Topology: t, FailureUnits: FailureUnits(t.Spec), maxFailures: maxFailures, exhaustive: exhaustive, machineClasses: map[string]string{},
+		maintenance: plannedMaintenanceUnits(t.Spec, reboot), measurementRuns: latencyAndRestoreUnits(t.Spec),
+		observations: map[string][]*Observation{}, equivalentSequences: map[string]failureSequence{}, meanImpactCache: map[string]FailureImpact{}}
+	study.sampleGroups = study.buildSampleGroups()
 	for _, m := range t.Spec.Machines() {
-		kind := fmt.Sprint(m.Role, m.RunsEtcd, m.Name == t.Spec.Server())
+		kind := fmt.Sprint(m.Role, m.RunsEtcd, m.Name == t.Spec.APIHost())
 		if m.Role == spec.RoleLoadBalancer { // load balancers are not interchangeable: only one of them holds the virtual IP
 			kind = m.Name
 		}
@@ -85,7 +85,7 @@ func NewStudy(t *scenario.Topology, maxFailures int, exhaustive bool, reboot tim
 func (s *Study) NumCombinations() float64 {
 	n := 1.0
 	for i := range s.maxFailures {
-		n *= float64(len(s.Units)-i) / float64(i+1)
+		n *= float64(len(s.FailureUnits)-i) / float64(i+1)
 	}
 	return n
 }
@@ -93,21 +93,21 @@ func (s *Study) NumCombinations() float64 {
 // StudyRun is one simulation that a Study needs: a failure sequence and a seed.
 type StudyRun struct {
 	*Study
-	sequence failureSequence
-	seed     uint64 // seeds start at 1
+	failureSequence failureSequence
+	seed            uint64 // seeds start at 1
 }
 
 // Record stores the run's observation in its study. Runs of the same failure sequence must be recorded in seed order.
 func (p StudyRun) Record(o *Observation) {
-	key := p.sequence.key()
+	key := p.failureSequence.key()
 	p.observations[key] = append(p.observations[key], o)
-	clear(p.meanLossCache)
+	clear(p.meanImpactCache)
 }
 
-func (s *Study) unitsOf(q failureSequence) []*FailureUnit {
+func (s *Study) failureUnitsOf(q failureSequence) []*FailureUnit {
 	var all []*FailureUnit
 	for _, i := range q {
-		for _, list := range [][]FailureUnit{s.Units, s.maintenance, s.trials} {
+		for _, list := range [][]FailureUnit{s.FailureUnits, s.maintenance, s.measurementRuns} {
 			if i < len(list) {
 				all = append(all, &list[i])
 				break
@@ -122,18 +122,18 @@ func (s *Study) unitsOf(q failureSequence) []*FailureUnit {
 // and the single failure of each machine, zone and common-cause group. Its results show the roles that the remaining
 // machines take on, which determines which failure sequences are equivalent.
 func (s *Study) Next() []StudyRun {
-	s.rounds++
-	switch s.rounds {
+	s.roundsPlanned++
+	switch s.roundsPlanned {
 	case 1:
 		var plays []StudyRun
-		for _, g := range s.groups {
-			plays = append(plays, s.missingRuns(g, g.initialSeeds())...)
+		for _, g := range s.sampleGroups {
+			plays = append(plays, s.missingRuns(g, g.initialSeedCount())...)
 		}
 		return plays
 	case 2:
 		plays := s.secondRoundRuns()
-		for i := range s.trials {
-			plays = append(plays, s.trial(i))
+		for i := range s.measurementRuns {
+			plays = append(plays, s.measurementRun(i))
 		}
 		return plays
 	}
@@ -145,7 +145,7 @@ func (s *Study) secondRoundRuns() []StudyRun {
 	var wanted []failureSequence
 	for _, set := range s.failureSets() {
 		alone := len(set) == 1
-		if s.observations[set.key()] == nil && (alone || s.exhaustive || s.isInformative(set)) {
+		if s.observations[set.key()] == nil && (alone || s.exhaustive || s.isWorthSimulating(set)) {
 			wanted = append(wanted, set.permutations()...)
 		}
 	}
@@ -156,7 +156,7 @@ func (s *Study) secondRoundRuns() []StudyRun {
 		if !s.exhaustive {
 			class := s.equivalenceKey(q)
 			if same, found := classes[class]; found {
-				s.equivalents[q.key()] = same
+				s.equivalentSequences[q.key()] = same
 				continue
 			}
 			classes[class] = q
@@ -170,17 +170,17 @@ func (s *Study) secondRoundRuns() []StudyRun {
 // which one unit contains another are omitted.
 func (s *Study) failureSets() []failureSequence {
 	var all, smaller []failureSequence
-	for i := range s.Units {
+	for i := range s.FailureUnits {
 		all = append(all, failureSequence{i})
-		if s.Units[i].isCombinable() {
+		if s.FailureUnits[i].combinesWithOtherFailures() {
 			smaller = append(smaller, failureSequence{i})
 		}
 	}
 	for range s.maxFailures - 1 {
 		var larger []failureSequence
-		for i := range s.Units {
+		for i := range s.FailureUnits {
 			for _, set := range smaller {
-				if s.Units[i].isCombinable() && set[len(set)-1] < i && !s.overlaps(set, i) {
+				if s.FailureUnits[i].combinesWithOtherFailures() && set[len(set)-1] < i && !s.unitsOverlap(set, i) {
 					larger = append(larger, append(slices.Clone(set), i))
 				}
 			}
@@ -190,40 +190,42 @@ func (s *Study) failureSets() []failureSequence {
 	return all
 }
 
-// overlaps reports whether unit i contains, or is contained in, any of the other units.
-func (s *Study) overlaps(others []int, i int) bool {
+// unitsOverlap reports whether unit i contains, or is contained in, any of the other units.
+func (s *Study) unitsOverlap(others []int, i int) bool {
 	return slices.ContainsFunc(others, func(j int) bool {
-		return s.Units[i].within(s.Units[j].Machines) || s.Units[j].within(s.Units[i].Machines)
+		return s.FailureUnits[i].isWithinMachines(s.FailureUnits[j].Machines) || s.FailureUnits[j].isWithinMachines(s.FailureUnits[i].Machines)
 	})
 }
 
-// isInformative reports whether simulating a set of failures can show anything new, that is, whether some SLO survives
+// isWorthSimulating reports whether simulating a set of failures can show anything new, that is, whether some SLO survives
 // each of the failures alone. It uses only first-round results, so shards can run the second round independently.
-func (s *Study) isInformative(set failureSequence) bool {
+func (s *Study) isWorthSimulating(set failureSequence) bool {
 	return slices.ContainsFunc(s.testedSLOs(), func(p SLO) bool {
-		return !slices.ContainsFunc(set, func(i int) bool { return s.observations[failureSequence{i}.key()][0].Down[0][p].Settled == 1 })
+		return !slices.ContainsFunc(set, func(i int) bool {
+			return s.observations[failureSequence{i}.key()][0].LossesAfterFailure[0][p].SteadyFailureRatio == 1
+		})
 	})
 }
 
 // equivalenceKey returns a key shared by equivalent failure sequences: those in which units of the same class and role
 // fail in the same order. A unit's role after several failures is inferred from its role after each single failure.
 func (s *Study) equivalenceKey(q failureSequence) string {
-	said := s.roleKey(q[0], s.observations[failureSequence{0}.key()][0].Roles[0])
+	said := s.machineRoleKey(q[0], s.observations[failureSequence{0}.key()][0].MachineRoles[0])
 	for n, i := range q[1:] {
 		said += " then"
 		for _, before := range q[:n+1] {
-			said += " " + s.roleKey(i, s.observations[failureSequence{before}.key()][0].Roles[1])
+			said += " " + s.machineRoleKey(i, s.observations[failureSequence{before}.key()][0].MachineRoles[1])
 		}
 	}
 	return said
 }
 
-// roleKey encodes the kind of unit i and the roles of its machines. Only etcd leadership is included or, for a process,
+// machineRoleKey encodes the kind of unit i and the roles of its machines. Only etcd leadership is included or, for a process,
 // the leadership of that process. Other leader changes cost a few seconds, which is negligible when several failures
 // must coincide.
-func (s *Study) roleKey(i int, roles map[string]MachineRole) string {
-	p := &s.Units[i]
-	if p.Kind == KindLink {
+func (s *Study) machineRoleKey(i int, roles map[string]MachineRole) string {
+	p := &s.FailureUnits[i]
+	if p.Kind == KindZoneLink {
 		return p.Name
 	}
 	kind, component := string(p.Kind), "etcd"
@@ -234,7 +236,7 @@ func (s *Study) roleKey(i int, roles map[string]MachineRole) string {
 	var each []string
 	for _, m := range p.Machines {
 		role := roles[m]
-		each = append(each, fmt.Sprint(s.machineClasses[m], role.Up, role.Pods, role.Address, slices.Contains(role.Leads, component)))
+		each = append(each, fmt.Sprint(s.machineClasses[m], role.Up, role.AppPodCount, role.HoldsVirtualIP, slices.Contains(role.LeaderOfComponents, component)))
 	}
 	slices.Sort(each)
 	return kind + " " + strings.Join(each, ", ")
@@ -243,47 +245,47 @@ func (s *Study) roleKey(i int, roles map[string]MachineRole) string {
 // observationsFor returns the observations of sequence q or its equivalent, and the sequence that was actually
 // simulated. The observations are nil if the loss must be derived from shorter sequences.
 func (s *Study) observationsFor(q failureSequence) ([]*Observation, failureSequence) {
-	if same, found := s.equivalents[q.key()]; found {
+	if same, found := s.equivalentSequences[q.key()]; found {
 		q = same
 	}
 	return s.observations[q.key()], q
 }
 
-// loss returns the impact on SLO p when the last unit of sequence q fails and recovers, averaged over all runs.
-func (s *Study) loss(q failureSequence, p SLO) Loss {
+// impactOfSequence returns the impact on SLO p when the last unit of sequence q fails and recovers, averaged over all runs.
+func (s *Study) impactOfSequence(q failureSequence, p SLO) FailureImpact {
 	all, _ := s.observationsFor(q)
 	if all == nil {
-		return s.deriveLoss(q, p)
+		return s.impactFromSubsequences(q, p)
 	}
 	last := len(q) - 1
-	loss := Loss{Recovers: RecoversAutomatically}
+	loss := FailureImpact{Recovers: RecoversAutomatically}
 	back := 0.0
 	n := float64(len(all))
 	for _, o := range all {
-		loss.Settled += o.Down[last][p].Settled
-		loss.Failover += o.Down[last][p].Lost
-		loss.Return += o.AfterRecovery[0][p].Lost
-		back += o.AfterRecovery[last][p].Settled
+		loss.SteadyFailureRatio += o.LossesAfterFailure[last][p].SteadyFailureRatio
+		loss.FailoverSeconds += o.LossesAfterFailure[last][p].TransientDowntimeSeconds
+		loss.FailbackSeconds += o.LossesAfterRecovery[0][p].TransientDowntimeSeconds
+		back += o.LossesAfterRecovery[last][p].SteadyFailureRatio
 	}
-	loss.Settled = loss.Settled / n
-	loss.Failover = loss.Failover / n
-	loss.Return = loss.Return / n
+	loss.SteadyFailureRatio = loss.SteadyFailureRatio / n
+	loss.FailoverSeconds = loss.FailoverSeconds / n
+	loss.FailbackSeconds = loss.FailbackSeconds / n
 	switch {
 	case back/n >= availability.OutageThreshold:
 		loss.Recovers = NeedsManualRecovery
-	case loss.Settled >= availability.OutageThreshold:
+	case loss.SteadyFailureRatio >= availability.OutageThreshold:
 		loss.Recovers = RecoversAfterRepair
 	}
 	return loss
 }
 
-// deriveLoss returns the loss of a sequence that was not simulated: the worst loss among its subsequences.
-func (s *Study) deriveLoss(q failureSequence, p SLO) Loss {
+// impactFromSubsequences returns the loss of a sequence that was not simulated: the worst loss among its subsequences.
+func (s *Study) impactFromSubsequences(q failureSequence, p SLO) FailureImpact {
 	last := len(q) - 1
-	worst := s.loss(q[:last], p)
-	worst.Failover, worst.Return = 0, 0 // the last failure adds no transient downtime
+	worst := s.impactOfSequence(q[:last], p)
+	worst.FailoverSeconds, worst.FailbackSeconds = 0, 0 // the last failure adds no transient downtime
 	for n := range last {
-		if loss := s.loss(q.without(n), p); loss.Settled > worst.Settled {
+		if loss := s.impactOfSequence(q.without(n), p); loss.SteadyFailureRatio > worst.SteadyFailureRatio {
 			worst = loss
 		}
 	}

@@ -27,7 +27,7 @@ func observeShortRun(t *testing.T, p StudyRun) *Observation {
 	s, err := scenario.Parse(from, params...)
 	require.NoError(t, err)
 	s.Traffic = slices.DeleteFunc(s.Traffic, func(t scenario.Traffic) bool { return t.Name != "write" })
-	o, err := observe(s, runner.Options{OmitEvents: true}, nil)
+	o, err := runFailureScenario(s, runner.Options{OmitEvents: true}, nil)
 	require.NoError(t, err, "%v", params)
 	return o
 }
@@ -38,20 +38,20 @@ func controlPlaneStudy(t *testing.T, topology string, most int, every bool) *Stu
 	found, err := scenario.NamedTopology(topology)
 	require.NoError(t, err)
 	s := NewStudy(found, most, every, 90*time.Second)
-	s.Units = slices.DeleteFunc(s.Units, func(p FailureUnit) bool {
+	s.FailureUnits = slices.DeleteFunc(s.FailureUnits, func(p FailureUnit) bool {
 		return p.Kind != KindMachine || !strings.HasPrefix(p.Name, "cp-")
 	})
 	s.maintenance = nil
-	s.trials = nil
-	s.groups = nil
-	s.groups = s.buildGroups()
+	s.measurementRuns = nil
+	s.sampleGroups = nil
+	s.sampleGroups = s.buildSampleGroups()
 	return s
 }
 
 // Simulating only one of several equivalent sequences must give the same minimal cut sets and the same downtime as
 // simulating all of them, apart from individual requests that fail by chance.
 func TestEquivalentSequencesNeedOneRun(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	every, few := controlPlaneStudy(t, "stacked-4", 2, true), controlPlaneStudy(t, "stacked-4", 2, false)
 	for plays := every.Next(); plays != nil; plays = every.Next() {
 		for _, p := range plays {
@@ -60,27 +60,27 @@ func TestEquivalentSequencesNeedOneRun(t *testing.T) {
 	}
 	for plays := few.Next(); plays != nil; plays = few.Next() {
 		for _, p := range plays {
-			p.Record(every.observations[p.sequence.key()][0])
+			p.Record(every.observations[p.failureSequence.key()][0])
 		}
 	}
 	assert.Len(t, every.observations, 4+4*3)
 	assert.Less(t, len(few.observations), len(every.observations))
 	rates, err := availability.ReadRates("", nil)
 	require.NoError(t, err)
-	a, b := every.assess(&rates).Promises[SLOWrite], few.assess(&rates).Promises[SLOWrite]
-	assert.Equal(t, "any 2 of cp-1, cp-2, cp-3, cp-4", DescribeSets(a.MinimalCutSets))
+	a, b := every.computeResult(&rates).Promises[SLOWrite], few.computeResult(&rates).Promises[SLOWrite]
+	assert.Equal(t, "any 2 of cp-1, cp-2, cp-3, cp-4", DescribeFailureSets(a.MinimalCutSets))
 	assert.Equal(t, a.MinimalCutSets, b.MinimalCutSets)
-	assert.InEpsilon(t, a.MinutesPerYear.Settled, b.MinutesPerYear.Settled, 1e-9)
+	assert.InEpsilon(t, a.MinutesPerYear.SteadyState, b.MinutesPerYear.SteadyState, 1e-9)
 	assert.InEpsilon(t, a.MinutesPerYear.Total(), b.MinutesPerYear.Total(), 0.2)
 }
 
 // For 1 to 7 etcd members, writes must fail exactly when quorum is lost, and the resulting downtime must match the
 // binomial distribution.
 func TestDowntimeFollowsQuorumForOneToSevenMembers(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	rates, err := availability.ReadRates("", nil)
 	require.NoError(t, err)
-	down := rates.Machine.Component("").Unavailability()
+	down := rates.Machine.NewComponent("").Unavailability()
 	for n := 1; n <= 7; n++ {
 		topology := fmt.Sprintf("stacked-%d", n)
 		if n == 1 {
@@ -88,7 +88,7 @@ func TestDowntimeFollowsQuorumForOneToSevenMembers(t *testing.T) {
 		}
 		most := min(n, 3)
 		s := controlPlaneStudy(t, topology, most, true)
-		require.Len(t, s.Units, n)
+		require.Len(t, s.FailureUnits, n)
 		lost := func(failed int) float64 {
 			if n-failed > n/2 {
 				return 0
@@ -97,7 +97,7 @@ func TestDowntimeFollowsQuorumForOneToSevenMembers(t *testing.T) {
 		}
 		shown := observeShortRun(t, StudyRun{s, failureSequence{0, 1, 2}[:most], 1})
 		for failed := 1; failed <= most; failed++ {
-			assert.Equal(t, lost(failed), shown.Down[failed-1][SLOWrite].Settled, "%s without %d members", topology, failed)
+			assert.Equal(t, lost(failed), shown.LossesAfterFailure[failed-1][SLOWrite].SteadyFailureRatio, "%s without %d members", topology, failed)
 		}
 		for _, set := range s.failureSets() { // assume the same result for every other set of members
 			for _, q := range set.permutations() {
@@ -108,7 +108,7 @@ func TestDowntimeFollowsQuorumForOneToSevenMembers(t *testing.T) {
 		for failed := range most + 1 {
 			want += lost(failed) * binomial(n, failed) * math.Pow(down, float64(failed)) * math.Pow(1-down, float64(n-failed))
 		}
-		assert.InDelta(t, 525_600*want, s.annualDowntime(&rates)[SLOWrite].MinutesPerYear.Settled, 1e-9, topology)
+		assert.InDelta(t, 525_600*want, s.annualDowntime(&rates)[SLOWrite].MinutesPerYear.SteadyState, 1e-9, topology)
 	}
 }
 
@@ -117,8 +117,8 @@ func TestDowntimeFollowsQuorumForOneToSevenMembers(t *testing.T) {
 func fakeObservation(lost func(failed int) float64, parts int) *Observation {
 	o := &Observation{}
 	for i := range parts {
-		o.Down = append(o.Down, map[SLO]PhaseLoss{SLOWrite: {Settled: lost(i + 1)}})
-		o.AfterRecovery = append(o.AfterRecovery, map[SLO]PhaseLoss{SLOWrite: {Settled: lost(parts - i - 1)}})
+		o.LossesAfterFailure = append(o.LossesAfterFailure, map[SLO]PhaseImpact{SLOWrite: {SteadyFailureRatio: lost(i + 1)}})
+		o.LossesAfterRecovery = append(o.LossesAfterRecovery, map[SLO]PhaseImpact{SLOWrite: {SteadyFailureRatio: lost(parts - i - 1)}})
 	}
 	return o
 }
@@ -135,7 +135,7 @@ func binomial(n, k int) float64 {
 func TestMaintenanceMachineOrder(t *testing.T) {
 	found, err := scenario.NamedTopology("stacked-2")
 	require.NoError(t, err)
-	planned := maintenanceUnits(found.Spec, time.Minute)
+	planned := plannedMaintenanceUnits(found.Spec, time.Minute)
 	assert.Equal(t, []scenario.Param{{Name: "machines", Value: "cp-1 cp-2 worker-1 worker-2 worker-3"},
 		{Name: "work", Value: "upgrade"}, {Name: "release", Value: "1.37.0"}}, planned[0].params)
 	assert.Equal(t, []scenario.Param{{Name: "machines", Value: "cp-1 cp-2 worker-1 worker-2 worker-3 lb-1"},
@@ -146,26 +146,26 @@ func TestMaintenanceMachineOrder(t *testing.T) {
 // A zone failure includes the failure of its machines, but a hung process is a different failure from the loss of its
 // machine.
 func TestZoneFailureDoesNotContainHungProcess(t *testing.T) {
-	s := &Study{Units: []FailureUnit{{Name: "lb-1", Kind: KindMachine, Machines: []string{"lb-1"}},
+	s := &Study{FailureUnits: []FailureUnit{{Name: "lb-1", Kind: KindMachine, Machines: []string{"lb-1"}},
 		{Name: "zone/a", Kind: KindZone, Machines: []string{"lb-1", "cp-1"}},
 		{Name: "haproxy@lb-1", Kind: KindProcess, Machines: []string{"lb-1"}}}}
 	machine := failureSequence{0}
 	zone := failureSequence{1}
 	process := failureSequence{2}
-	assert.True(t, s.contains(zone, machine))
+	assert.True(t, s.failureSetContains(zone, machine))
 	for _, other := range []failureSequence{machine, zone} {
-		assert.False(t, s.contains(process, other))
-		assert.False(t, s.contains(other, process))
+		assert.False(t, s.failureSetContains(process, other))
+		assert.False(t, s.failureSetContains(other, process))
 	}
 }
 
 // Links and processes add downtime only if they have a failure rate. An SLO that one of them violates alone is also
 // violated while other units are down.
 func TestLinksAndProcessesCountOnlyWithRates(t *testing.T) {
-	s := &Study{maxFailures: 2, observations: map[string][]*Observation{}, meanLossCache: map[string]Loss{}, Units: []FailureUnit{
+	s := &Study{maxFailures: 2, observations: map[string][]*Observation{}, meanImpactCache: map[string]FailureImpact{}, FailureUnits: []FailureUnit{
 		{Name: "lb-1", Kind: KindMachine, Machines: []string{"lb-1"}},
 		{Name: "lb-2", Kind: KindMachine, Machines: []string{"lb-2"}},
-		{Name: "link/a-b", Kind: KindLink},
+		{Name: "link/a-b", Kind: KindZoneLink},
 		{Name: "haproxy@lb-1", Kind: KindProcess, Machines: []string{"lb-1"}}}}
 	for i, settled := range []float64{0, 0, 0.5, 1} {
 		s.observations[failureSequence{i}.key()] = []*Observation{fakeObservation(func(int) float64 { return settled }, 1)}
@@ -176,7 +176,7 @@ func TestLinksAndProcessesCountOnlyWithRates(t *testing.T) {
 		always := "machine: {perYear: 1, repair: 876h}\n" // each machine is down 1/11 of the time
 		r, err := availability.ReadRates("mine.yaml", []byte(always+rates))
 		require.NoError(t, err)
-		return s.annualDowntime(&r)[SLOWrite].MinutesPerYear.Settled / 525_600
+		return s.annualDowntime(&r)[SLOWrite].MinutesPerYear.SteadyState / 525_600
 	}
 	both := 1.0 / 11 / 11
 	assert.InDelta(t, both, minutes(""), 1e-9)

@@ -32,10 +32,10 @@ import (
 //go:embed review.html
 var htmlTemplate string
 
-// Style is the CSS that a review document needs in addition to the style sheet shared by all pages.
+// DocumentCSS is the CSS that a review document needs in addition to the style sheet shared by all pages.
 //
 //go:embed review.css
-var Style string
+var DocumentCSS string
 
 // Document is an outage review together with the information needed to reproduce it.
 type Document struct {
@@ -50,8 +50,8 @@ type Document struct {
 // HTML writes the document as a standalone HTML page.
 func (d *Document) HTML(w io.Writer) error { return d.render(w, "alone") }
 
-// Article renders the document as an HTML fragment for a page that already includes the style sheets.
-func (d *Document) Article() (template.HTML, error) {
+// HTMLFragment renders the document as an HTML fragment for a page that already includes the style sheets.
+func (d *Document) HTMLFragment() (template.HTML, error) {
 	var text strings.Builder
 	err := d.render(&text, "article")
 	return template.HTML(text.String()), err
@@ -59,9 +59,9 @@ func (d *Document) Article() (template.HTML, error) {
 
 func (d *Document) render(w io.Writer, name string) error {
 	var cited []string // commands, in the order in which the document first cites them
-	functions := template.FuncMap{"question": question, "choice": summarizeTopology, "minutes": downtimeChart, "times": latencyChart,
-		"main": (*outage.Review).PrimarySLOs, "deciding": decisiveSLOs, "what": outage.SLO.What,
-		"sheet": func() template.CSS { return template.CSS(Style) }, "cited": func() []string { return cited },
+	functions := template.FuncMap{"question": questionOrDefault, "choice": summarizeTopology, "minutes": downtimeChart, "times": latencyChart,
+		"main": (*outage.Review).PrimarySLOs, "deciding": slosShownInDetail, "what": outage.SLO.What,
+		"sheet": func() template.CSS { return template.CSS(DocumentCSS) }, "cited": func() []string { return cited },
 		"cite": func(command string) int {
 			if !slices.Contains(cited, command) {
 				cited = append(cited, command)
@@ -89,16 +89,16 @@ func (d *Document) highlightNames(sentence string) template.HTML {
 	return template.HTML(name.ReplaceAllString(template.HTMLEscapeString(sentence), `$1<i class="name">$2</i>`))
 }
 
-func question(d *Document) string {
+func questionOrDefault(d *Document) string {
 	if len(d.Topologies) == 1 {
 		return cmp.Or(d.Question, "What do users lose with "+d.Topologies[0].Name+"?")
 	}
 	return cmp.Or(d.Question, "Which of these topologies should we run?")
 }
 
-// decisiveSLOs returns the SLOs that the document shows in detail: API writes, and any SLO for which one topology is
+// slosShownInDetail returns the SLOs that the document shows in detail: API writes, and any SLO for which one topology is
 // clearly worse than another.
-func decisiveSLOs(r *outage.Review) []outage.SLO {
+func slosShownInDetail(r *outage.Review) []outage.SLO {
 	return slices.DeleteFunc(r.PrimarySLOs(), func(p outage.SLO) bool {
 		return p != outage.SLOWrite && !slices.Contains(r.Sensitivity[0].Behind[p], true)
 	})
@@ -124,7 +124,7 @@ func summarizeTopology(t *scenario.Topology) topologySummary {
 	if t.Spec.FsyncP99 > 0 {
 		c.Settings = append(c.Settings, "its p99 "+runner.FormatLatency(t.Spec.FsyncP99))
 	}
-	if load := t.Spec.Load; load != (spec.Load{}) {
+	if load := t.Spec.Load; load != (spec.BackgroundEtcdLoad{}) {
 		c.Settings = append(c.Settings, fmt.Sprintf("the load of %d nodes, and %d more writes a second",
 			max(load.Nodes, t.Spec.NodeCount()), load.Writes))
 	}
@@ -150,24 +150,24 @@ func summarizeTopology(t *scenario.Topology) topologySummary {
 	}
 	for i, zone := range c.Zones {
 		if n := workers[zone[0]]; n > 0 {
-			c.Zones[i] = append(zone, story.CountNoun(n, "worker"))
+			c.Zones[i] = append(zone, story.FormatCountWithNoun(n, "worker"))
 		}
 	}
 	return c
 }
 
-// chart shows ranges along a single axis. Positions are percentages of the axis length.
-type chart struct {
-	Ticks []tick
-	Bars  []bar
+// rangeChart shows ranges along a single axis. Positions are percentages of the axis length.
+type rangeChart struct {
+	Ticks []axisTick
+	Bars  []rangeBar
 }
 
-type tick struct {
+type axisTick struct {
 	At   float64
 	Text string
 }
 
-type bar struct {
+type rangeBar struct {
 	Name, Note  string
 	Text        string     // the bar's values, formatted for display
 	Dot         float64    // position of the typical value
@@ -176,7 +176,7 @@ type bar struct {
 
 // newChart returns a chart whose axis covers at least 0 to most, and a function that converts a range to a position and
 // length on that axis.
-func newChart(most float64, write func(float64) string) (*chart, func(low, high float64) [2]float64) {
+func newChart(most float64, write func(float64) string) (*rangeChart, func(low, high float64) [2]float64) {
 	most = max(most, 0.001)
 	step := math.Pow(10, math.Floor(math.Log10(most/4)))
 	for _, factor := range []float64{2, 2.5, 2} { // yields a tick step of 1, 2, 5 or 10 times a power of ten
@@ -186,32 +186,32 @@ func newChart(most float64, write func(float64) string) (*chart, func(low, high 
 	}
 	steps := math.Ceil(most / step)
 	place := func(x float64) float64 { return math.Round(1000*x/step/steps) / 10 }
-	c := &chart{Ticks: []tick{{0, "0"}}}
+	c := &rangeChart{Ticks: []axisTick{{0, "0"}}}
 	for i := 1.0; i <= steps; i++ {
-		c.Ticks = append(c.Ticks, tick{place(i * step), write(i * step)})
+		c.Ticks = append(c.Ticks, axisTick{place(i * step), write(i * step)})
 	}
 	return c, func(low, high float64) [2]float64 { return [2]float64{place(low), place(high - low)} }
 }
 
 // downtimeChart charts the annual downtime for SLO p, with its confidence interval and the range from halved to doubled
 // failure rates.
-func downtimeChart(r *outage.Review, p outage.SLO) *chart {
+func downtimeChart(r *outage.Review, p outage.SLO) *rangeChart {
 	low, high := r.Sensitivity[outage.HalvedRatesIndex].Minutes[p], r.Sensitivity[outage.DoubledRatesIndex].Minutes[p]
 	most := slices.Max(high)
 	for _, t := range r.Topologies {
-		most = max(most, t.Promises[p].MinutesPerYear.High)
+		most = max(most, t.Promises[p].MinutesPerYear.ConfidenceHigh)
 	}
 	c, span := newChart(most, func(x float64) string { return fmt.Sprintf("%.4g", x) })
 	for i, t := range r.Topologies {
 		m := &t.Promises[p].MinutesPerYear
-		c.Bars = append(c.Bars, bar{Name: t.Name, Text: m.Range(), Dot: span(0, m.Total())[1], Thick: span(m.Low, m.High),
+		c.Bars = append(c.Bars, rangeBar{Name: t.Name, Text: m.FormatConfidenceInterval(), Dot: span(0, m.Total())[1], Thick: span(m.ConfidenceLow, m.ConfidenceHigh),
 			Thin: span(low[i], high[i]), Note: outage.FormatNumber(low[i]) + " to " + outage.FormatNumber(high[i])})
 	}
 	return c
 }
 
 // latencyChart charts the write latency of each healthy cluster.
-func latencyChart(r *outage.Review) *chart {
+func latencyChart(r *outage.Review) *rangeChart {
 	most := 0.0
 	for _, t := range r.Topologies {
 		most = max(most, t.NotableLatencies()[0].Write.P99)
@@ -219,7 +219,7 @@ func latencyChart(r *outage.Review) *chart {
 	c, span := newChart(most, outage.FormatLatency)
 	for _, t := range r.Topologies {
 		w := t.NotableLatencies()[0].Write
-		c.Bars = append(c.Bars, bar{Name: t.Name, Text: outage.FormatLatency(w.P50), Note: "p99 " + outage.FormatLatency(w.P99),
+		c.Bars = append(c.Bars, rangeBar{Name: t.Name, Text: outage.FormatLatency(w.P50), Note: "p99 " + outage.FormatLatency(w.P99),
 			Dot: span(0, w.P50)[1], Thick: span(w.P50, w.P90), Thin: span(w.P50, w.P99)})
 	}
 	return c

@@ -21,7 +21,7 @@ func (d *Document) Text(page layout.Page) error {
 	for _, f := range d.Answer.Findings {
 		page.Print("- %s: %s", f.Topic, f.Text)
 		for _, run := range f.Runs {
-			page.Print("    %s", layout.NoBreak("$ "+run))
+			page.Print("    %s", layout.WithNonBreakingSpaces("$ "+run))
 		}
 	}
 	rows := [][]string{{"UNAVAILABLE", "MINUTES A YEAR", "LONGEST OUTAGE", "REQUESTS FAIL UNTIL THE REPAIR OF"}}
@@ -33,7 +33,7 @@ func (d *Document) Text(page layout.Page) error {
 		}
 		times = append(times, []string{t.Name})
 		for _, state := range t.NotableLatencies() {
-			times = append(times, append([]string{"  " + describeState(state)}, formatPercentiles(state)...))
+			times = append(times, append([]string{"  " + describeLatencyClusterState(state)}, formatPercentiles(state)...))
 		}
 	}
 	for _, table := range [][][]string{rows, times} {
@@ -45,9 +45,9 @@ func (d *Document) Text(page layout.Page) error {
 	return page.Render(textTemplate, templateFuncs(), d)
 }
 
-// describeState names the cluster state of a latency result, and adds the percentage of failed requests if it is at
+// describeLatencyClusterState names the cluster state of a latency result, and adds the percentage of failed requests if it is at
 // least 1%.
-func describeState(t outage.LatencyResult) string {
+func describeLatencyClusterState(t outage.LatencyResult) string {
 	if share := max(t.Write.Failed, t.Read.Failed); share >= 0.01 {
 		return fmt.Sprintf("%s (%s %% fail)", t.State, outage.FormatNumber(100*share))
 	}
@@ -84,7 +84,7 @@ func exceededLimits(d *Document) (all []exceededLimit) {
 // templateFuncs returns the functions shared by the text and HTML templates.
 func templateFuncs() map[string]any {
 	return map[string]any{"losses": downtimeRows, "notable": (*outage.Result).NotableLatencies, "crossings": exceededLimits,
-		"when": describeState, "percentiles": formatPercentiles, "digits": outage.FormatNumber, "join": strings.Join, "whole": layout.NoBreak,
+		"when": describeLatencyClusterState, "percentiles": formatPercentiles, "digits": outage.FormatNumber, "join": strings.Join, "whole": layout.WithNonBreakingSpaces,
 		"often": (*outage.RestoreCost).Frequency, "length": outage.FormatSeconds}
 }
 
@@ -106,13 +106,13 @@ func downtimeRows(r *outage.Result) (all []downtimeRow) {
 		}
 		var failed []string
 		for _, name := range sum.Worst.Failed {
-			failed = append(failed, outage.DescribeUnit(name))
+			failed = append(failed, outage.DescribeFailureUnit(name))
 		}
-		stopped := outage.DescribeSets(sum.MinimalCutSets)
+		stopped := outage.DescribeFailureSets(sum.MinimalCutSets)
 		if stopped == "" && strings.HasPrefix(sum.Worst.Outage, "until ") { // minimal cut sets exclude common-cause failures
 			stopped = strings.Join(failed, " and ") + " at once"
 		}
-		one := downtimeRow{p.What(), sum.MinutesPerYear.Range(), sum.Worst.Outage, strings.Join(failed, ", then "),
+		one := downtimeRow{p.What(), sum.MinutesPerYear.FormatConfidenceInterval(), sum.Worst.Outage, strings.Join(failed, ", then "),
 			cmp.Or(stopped, "nothing that was tested")}
 		if i := slices.IndexFunc(all, func(l downtimeRow) bool { l.Lost = one.Lost; return l == one }); i >= 0 {
 			all[i].Lost += ", " + one.Lost

@@ -13,76 +13,78 @@ import (
 
 // Capacity reports whether the nodes that survive a loss can run all pods and, if not, how many more nodes are needed.
 type Capacity struct {
-	Fits      bool            `json:"fits"` // true if every lost pod runs again without additional nodes
-	CPU       ResourceUsage   `json:"cpu"`  // measured in cores
-	Memory    ResourceUsage   `json:"memory"`
-	Pods      ResourceUsage   `json:"pods"`
-	Extended  []ResourceUsage `json:"extended"`  // extended resources, such as GPUs, that pods request
-	Preempted int             `json:"preempted"` // number of pods preempted from surviving nodes
-	NoRoom    int             `json:"noRoom"`    // number of pods that can run only if nodes are added
-	Waiting   []Obstacle      `json:"waiting"`   // the pods counted in NoRoom, and what the surviving nodes lack for them
-	MoreNodes int             `json:"moreNodes"`
-	Add       []NodeAddition  `json:"add"`
+	AllPodsFit        bool            `json:"fits"` // true if every lost pod runs again without additional nodes
+	CPU               ResourceUsage   `json:"cpu"`  // measured in cores
+	Memory            ResourceUsage   `json:"memory"`
+	Pods              ResourceUsage   `json:"pods"`
+	ExtendedResources []ResourceUsage `json:"extended"`  // extended resources, such as GPUs, that pods request
+	PreemptedPods     int             `json:"preempted"` // number of pods preempted from surviving nodes
+	NoRoom            int             `json:"noRoom"`    // number of pods that can run only if nodes are added
+	// the pods counted in NoRoom, and what the surviving nodes lack for them
+	NoRoomReasons    []SchedulingObstacle `json:"waiting"`
+	ExtraNodesNeeded int                  `json:"moreNodes"`
+	NodesToAdd       []NodeAddition       `json:"add"`
 	// IsMinimal is true if simulation confirmed that the nodes in Add are sufficient, and that one node fewer in any pool
 	// is not.
-	IsMinimal bool          `json:"least"`
-	Stuck     int           `json:"stuck"` // number of pods that do not run even with the added nodes
-	Obstacles []Obstacle    `json:"obstacles"`
-	Budgets   []BlockingPDB `json:"budgets"` // PodDisruptionBudgets that block drains even with the added nodes
+	IsMinimal bool                 `json:"least"`
+	StuckPods int                  `json:"stuck"` // number of pods that do not run even with the added nodes
+	Obstacles []SchedulingObstacle `json:"obstacles"`
+	Budgets   []BlockingPDB        `json:"budgets"` // PodDisruptionBudgets that block drains even with the added nodes
 	// number of pods that were already unscheduled before the loss; they are ignored
-	Pending int `json:"pendingBefore"`
+	PodsPendingBefore int `json:"pendingBefore"`
 	// seconds after the loss at which the cluster had settled and these figures were taken
-	Settled float64 `json:"settled"`
-	Runs    int     `json:"runs"` // number of additional runs with added nodes
-	Run     string  `json:"run"`  // the command that reproduces the loss with the added nodes
+	SecondsUntilStable float64 `json:"settled"`
+	Runs               int     `json:"runs"` // number of additional runs with added nodes
+	Run                string  `json:"run"`  // the command that reproduces the loss with the added nodes
 }
 
 // ResourceUsage compares the workloads' requests for one resource with what the surviving nodes can offer them. Both
 // figures exclude DaemonSet pods. Memory is in GiB.
 type ResourceUsage struct {
-	Name      string  `json:"name,omitempty"`
-	Requested float64 `json:"requested"`
-	Left      float64 `json:"left"`
-	Stuck     float64 `json:"stuck"` // the portion of Requested that belongs to pods that would not run even with more nodes
+	Name                 string  `json:"name,omitempty"`
+	Requested            float64 `json:"requested"`
+	RemainingAllocatable float64 `json:"left"`
+	// the portion of Requested that belongs to pods that would not run even with more nodes
+	RequestedByStuckPods float64 `json:"stuck"`
 }
 
 // NodeAddition describes a number of new nodes, all copies of one existing node, in one zone.
 type NodeAddition struct {
-	Nodes  int    `json:"nodes"`
-	CopyOf string `json:"copyOf"`
-	Pool   string `json:"pool"` // the node pool; empty if the node labels do not identify one
-	Zone   string `json:"zone"`
+	Nodes        int    `json:"nodes"`
+	TemplateNode string `json:"copyOf"`
+	Pool         string `json:"pool"` // the node pool; empty if the node labels do not identify one
+	Zone         string `json:"zone"`
 }
 
-// Obstacle explains why some pods of a workload are not running.
-type Obstacle struct {
+// SchedulingObstacle explains why some pods of a workload are not running.
+type SchedulingObstacle struct {
 	Rule     string `json:"rule"` // the constraint involved, such as "spread", "anti-affinity", "volume" or "quota"
 	Workload string `json:"workload"`
 	Pods     int    `json:"pods"`
 	Why      string `json:"why"`
-	Claim    string `json:"claim,omitempty"` // the first pod's PersistentVolumeClaim, if a volume is the obstacle
+	PVCName  string `json:"claim,omitempty"` // the first pod's PersistentVolumeClaim, if a volume is the obstacle
 }
 
 // BlockingPDB is a PodDisruptionBudget that allows no eviction.
 type BlockingPDB struct {
-	Name   string `json:"name"`
-	Why    string `json:"why"`
-	Before bool   `json:"before"` // true if the PDB already allowed no eviction before the loss
+	Name              string `json:"name"`
+	Why               string `json:"why"`
+	BlockedBeforeLoss bool   `json:"before"` // true if the PDB already allowed no eviction before the loss
 }
 
-// FormatAdditions formats node additions as a value for the scenario parameter "add". before holds earlier additions,
+// FormatNodeAdditions formats node additions as a value for the scenario parameter "add". before holds earlier additions,
 // which are listed first.
-func FormatAdditions(before string, all []NodeAddition) string {
+func FormatNodeAdditions(before string, all []NodeAddition) string {
 	words := strings.Fields(before)
 	for _, a := range all {
-		words = append(words, fmt.Sprintf("%s:%d", strings.TrimSuffix(a.CopyOf+"@"+a.Zone, "@"), a.Nodes))
+		words = append(words, fmt.Sprintf("%s:%d", strings.TrimSuffix(a.TemplateNode+"@"+a.Zone, "@"), a.Nodes))
 	}
 	return strings.Join(words, ",")
 }
 
-// DecisiveLosses returns the losses that determine how many nodes a cluster needs: each of its zones or, if it has
+// WorstCaseFailureTargets returns the losses that determine how many nodes a cluster needs: each of its zones or, if it has
 // fewer than two, the fullest node of each pool.
-func DecisiveLosses(d *dump.Dump) []string {
+func WorstCaseFailureTargets(d *dump.Dump) []string {
 	const mostPools = 5 // A heuristic: keeps the report's table short.
 	if zones := d.Zones(); len(zones) > 1 {
 		return zones
@@ -93,8 +95,8 @@ func DecisiveLosses(d *dump.Dump) []string {
 
 // MeasureCapacity simulates a loss like Simulate and also fills in Case.Capacity. If some pods do not fit, it repeats
 // the simulation with more nodes until it finds how many are enough.
-func MeasureCapacity(d *dump.Dump, e Disruption, observeFor time.Duration, progress func(time.Duration) bool) (*Case, error) {
-	s := &capacitySearch{dump: d, event: e, observeFor: observeFor, progress: progress, results: map[string]*capacityResult{}}
+func MeasureCapacity(d *dump.Dump, e Disruption, observeFor time.Duration, progress func(time.Duration) bool) (*DisruptionResult, error) {
+	s := &capacitySearch{dump: d, disruption: e, observeFor: observeFor, progress: progress, results: map[string]*capacityResult{}}
 	c, first, err := s.simulate(nil)
 	if err != nil {
 		return nil, err
@@ -104,29 +106,29 @@ func MeasureCapacity(d *dump.Dump, e Disruption, observeFor time.Duration, progr
 	if err != nil {
 		return nil, err
 	}
-	add := groupAdditions(nodes)
-	last := s.results[FormatAdditions("", add)]
+	add := groupNodeAdditions(nodes)
+	last := s.results[FormatNodeAdditions("", add)]
 	k := new(first.Capacity)
 	c.Capacity = k
-	k.Fits = k.NoRoom+k.Stuck == 0
-	k.MoreNodes = len(nodes)
-	k.Add = add
+	k.AllPodsFit = k.NoRoom+k.StuckPods == 0
+	k.ExtraNodesNeeded = len(nodes)
+	k.NodesToAdd = add
 	k.IsMinimal = least
 	k.Runs = len(s.results) - 1
-	k.Stuck = last.Stuck
+	k.StuckPods = last.StuckPods
 	k.Obstacles = last.Obstacles
 	k.Budgets = last.Budgets
-	k.Settled = max(k.Settled, last.Settled)
-	k.CPU.Stuck = last.CPU.Stuck
-	k.Memory.Stuck = last.Memory.Stuck
-	k.Pods.Stuck = last.Pods.Stuck
+	k.SecondsUntilStable = max(k.SecondsUntilStable, last.SecondsUntilStable)
+	k.CPU.RequestedByStuckPods = last.CPU.RequestedByStuckPods
+	k.Memory.RequestedByStuckPods = last.Memory.RequestedByStuckPods
+	k.Pods.RequestedByStuckPods = last.Pods.RequestedByStuckPods
 	return c, nil
 }
 
 // capacitySearch simulates one loss repeatedly with different sets of added nodes.
 type capacitySearch struct {
 	dump       *dump.Dump
-	event      Disruption
+	disruption Disruption
 	observeFor time.Duration
 	progress   func(time.Duration) bool
 	results    map[string]*capacityResult // keyed by the formatted list of added nodes
@@ -137,10 +139,10 @@ type capacitySearch struct {
 const maxSearchRuns = 30
 
 // simulate runs the loss with the given additional nodes until the cluster has settled.
-func (s *capacitySearch) simulate(nodes []newNode) (*Case, *capacityResult, error) {
-	e := s.event
-	e.AddNodes = FormatAdditions(e.AddNodes, groupAdditions(nodes))
-	t, err := e.prepare(s.dump, min(s.observeFor+maxSettleTime(s.dump.Nodes()), scenario.MaxDuration-time.Hour), s.progress)
+func (s *capacitySearch) simulate(nodes []extraNode) (*DisruptionResult, *capacityResult, error) {
+	e := s.disruption
+	e.AddNodes = FormatNodeAdditions(e.AddNodes, groupNodeAdditions(nodes))
+	t, err := e.runUntilStart(s.dump, min(s.observeFor+maxSettleTime(s.dump.Nodes()), scenario.MaxDuration-time.Hour), s.progress)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -149,16 +151,16 @@ func (s *capacitySearch) simulate(nodes []newNode) (*Case, *capacityResult, erro
 	a.addedNodes = nodes
 	c, err := t.observeDisruption(s.dump, e, s.observeFor)
 	if err == nil {
-		err = a.settle()
+		err = a.runUntilStable()
 	}
-	a.lossRun = nil // release the simulation so that it can be garbage collected
+	a.nodeLossRun = nil // release the simulation so that it can be garbage collected
 	return c, a, err
 }
 
 // neededNodes returns the further nodes that pending pods need after the loss is simulated with the given additional
 // nodes.
-func (s *capacitySearch) neededNodes(nodes []newNode) ([]newNode, error) {
-	key := FormatAdditions("", groupAdditions(nodes))
+func (s *capacitySearch) neededNodes(nodes []extraNode) ([]extraNode, error) {
+	key := FormatNodeAdditions("", groupNodeAdditions(nodes))
 	if s.results[key] == nil {
 		_, a, err := s.simulate(nodes)
 		if err != nil {
@@ -171,7 +173,7 @@ func (s *capacitySearch) neededNodes(nodes []newNode) ([]newNode, error) {
 
 // findMinimalNodes adds nodes until no pod lacks capacity, then removes as many as possible. least is false if the
 // search hit maxSearchRuns.
-func (s *capacitySearch) findMinimalNodes() (nodes []newNode, least bool, err error) {
+func (s *capacitySearch) findMinimalNodes() (nodes []extraNode, least bool, err error) {
 	for {
 		more, err := s.neededNodes(nodes)
 		if err != nil || len(more) > 0 && len(s.results) > maxSearchRuns {
@@ -190,7 +192,7 @@ func (s *capacitySearch) findMinimalNodes() (nodes []newNode, least bool, err er
 			groups = append(groups, n.group)
 		}
 		for _, group := range slices.Compact(slices.Sorted(slices.Values(groups))) {
-			if nodes, err = s.shrink(nodes, group); err != nil || len(s.results) > maxSearchRuns {
+			if nodes, err = s.removeUnneededNodes(nodes, group); err != nil || len(s.results) > maxSearchRuns {
 				return nodes, false, err
 			}
 		}
@@ -198,11 +200,11 @@ func (s *capacitySearch) findMinimalNodes() (nodes []newNode, least bool, err er
 	return nodes, true, nil
 }
 
-// shrink removes as many nodes of a group as can be spared. Usually that is zero or one, so the step size starts at one
+// removeUnneededNodes removes as many nodes of a group as can be spared. Usually that is zero or one, so the step size starts at one
 // and doubles until a run fails.
-func (s *capacitySearch) shrink(nodes []newNode, group string) ([]newNode, error) {
-	others := slices.DeleteFunc(slices.Clone(nodes), func(n newNode) bool { return n.group == group })
-	own := slices.DeleteFunc(slices.Clone(nodes), func(n newNode) bool { return n.group != group })
+func (s *capacitySearch) removeUnneededNodes(nodes []extraNode, group string) ([]extraNode, error) {
+	others := slices.DeleteFunc(slices.Clone(nodes), func(n extraNode) bool { return n.group == group })
+	own := slices.DeleteFunc(slices.Clone(nodes), func(n extraNode) bool { return n.group != group })
 	enough, tooFew := len(own), -1
 	for step := 1; enough-tooFew > 1 && len(s.results) <= maxSearchRuns; step *= 2 {
 		n := max(enough-step, (enough+tooFew+1)/2)
@@ -219,18 +221,18 @@ func (s *capacitySearch) shrink(nodes []newNode, group string) ([]newNode, error
 	return slices.Concat(others, own[:enough]), nil
 }
 
-// groupAdditions groups new nodes by template node and zone, and counts each group.
-func groupAdditions(nodes []newNode) []NodeAddition {
+// groupNodeAdditions groups new nodes by template node and zone, and counts each group.
+func groupNodeAdditions(nodes []extraNode) []NodeAddition {
 	all := []NodeAddition{}
 	for _, n := range nodes {
-		i := slices.IndexFunc(all, func(a NodeAddition) bool { return a.CopyOf == n.CopyOf && a.Zone == n.Zone })
+		i := slices.IndexFunc(all, func(a NodeAddition) bool { return a.TemplateNode == n.TemplateNode && a.Zone == n.Zone })
 		if i < 0 {
 			i, all = len(all), append(all, n.NodeAddition)
 		}
 		all[i].Nodes++
 	}
 	slices.SortFunc(all, func(a, b NodeAddition) int {
-		return cmp.Or(cmp.Compare(a.Pool, b.Pool), cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.CopyOf, b.CopyOf))
+		return cmp.Or(cmp.Compare(a.Pool, b.Pool), cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.TemplateNode, b.TemplateNode))
 	})
 	return all
 }

@@ -19,8 +19,8 @@ type dumpBuilder struct{ strings.Builder }
 
 func (o *dumpBuilder) add(format string, args ...any) { fmt.Fprintf(o, "---\n"+format+"\n", args...) }
 
-// nodes adds the named nodes to the dump, each with 4 CPUs.
-func (o *dumpBuilder) nodes(names, resources, spec string) {
+// addNodes adds the named nodes to the dump, each with 4 CPUs.
+func (o *dumpBuilder) addNodes(names, resources, spec string) {
 	for _, name := range strings.Fields(names) {
 		o.add(`{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s, labels: {kubernetes.io/hostname: %[1]s,
   topology.kubernetes.io/zone: %.1[1]s}}, spec: {%[3]s},
@@ -29,8 +29,8 @@ func (o *dumpBuilder) nodes(names, resources, spec string) {
 	}
 }
 
-// pods adds a workload with one pod on each listed node. An empty kind adds pods without a controller.
-func (o *dumpBuilder) pods(kind, app, nodes, resources, spec string) {
+// addPods adds a workload with one pod on each listed node. An empty kind adds pods without a controller.
+func (o *dumpBuilder) addPods(kind, app, nodes, resources, spec string) {
 	owner := fmt.Sprintf("{apiVersion: apps/v1, kind: %s, name: %s, uid: %[2]s, controller: true}", kind, app)
 	if kind == "" {
 		owner = ""
@@ -49,7 +49,7 @@ func (o *dumpBuilder) pods(kind, app, nodes, resources, spec string) {
 
 const defaultToleration = "{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 300}"
 
-func (o *dumpBuilder) read(t *testing.T) *dump.Dump {
+func (o *dumpBuilder) parse(t *testing.T) *dump.Dump {
 	t.Helper()
 	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(o.String())}}, dump.Options{})
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func (o *dumpBuilder) read(t *testing.T) *dump.Dump {
 // after the evictions have finished.
 func (o *dumpBuilder) loseZoneA(t *testing.T) *whatif.Capacity {
 	t.Helper()
-	c, err := whatif.MeasureCapacity(o.read(t), whatif.Disruption{Action: "lose", Target: "zone/a"}, time.Minute, nil)
+	c, err := whatif.MeasureCapacity(o.parse(t), whatif.Disruption{Action: "lose", Target: "zone/a"}, time.Minute, nil)
 	require.NoError(t, err)
 	return c.Capacity
 }
@@ -70,21 +70,21 @@ func (o *dumpBuilder) loseZoneA(t *testing.T) *whatif.Capacity {
 // DaemonSet's pods, not the DaemonSet.
 func TestFragmentedCapacityNeedsNewNodes(t *testing.T) {
 	var o dumpBuilder
-	o.nodes("a1 a2 b1 b2 c1 c2", "", "")
-	o.nodes("c3", "", "unschedulable: true")
-	o.pods("DaemonSet", "agent", "a1 a2 b1 b2 c1 c2", "cpu: 1", "")
-	o.pods("ReplicaSet", "web", "a1 a2 b1 b2 c1 c2", "cpu: 2", "")
+	o.addNodes("a1 a2 b1 b2 c1 c2", "", "")
+	o.addNodes("c3", "", "unschedulable: true")
+	o.addPods("DaemonSet", "agent", "a1 a2 b1 b2 c1 c2", "cpu: 1", "")
+	o.addPods("ReplicaSet", "web", "a1 a2 b1 b2 c1 c2", "cpu: 2", "")
 	k := o.loseZoneA(t)
-	assert.Equal(t, whatif.ResourceUsage{Requested: 12, Left: 12}, k.CPU)
-	assert.Equal(t, whatif.ResourceUsage{Requested: 6, Left: 76}, k.Pods)
-	assert.Equal(t, []whatif.Obstacle{{Rule: "cpu", Workload: "replicaset/web/web", Pods: 2, Why: "Insufficient cpu"}},
-		k.Waiting)
-	assert.Equal(t, 2, k.MoreNodes)
+	assert.Equal(t, whatif.ResourceUsage{Requested: 12, RemainingAllocatable: 12}, k.CPU)
+	assert.Equal(t, whatif.ResourceUsage{Requested: 6, RemainingAllocatable: 76}, k.Pods)
+	assert.Equal(t, []whatif.SchedulingObstacle{{Rule: "cpu", Workload: "replicaset/web/web", Pods: 2, Why: "Insufficient cpu"}},
+		k.NoRoomReasons)
+	assert.Equal(t, 2, k.ExtraNodesNeeded)
 	assert.True(t, k.IsMinimal)
-	assert.False(t, k.Fits)
+	assert.False(t, k.AllPodsFit)
 	// any order: each test case is independent
-	for add, enough := range map[string]bool{whatif.FormatAdditions("", k.Add): true, "b1": false} {
-		c, err := whatif.Simulate(o.read(t), whatif.Disruption{Action: "lose", Target: "zone/a", AddNodes: add}, 10*time.Minute, nil)
+	for add, enough := range map[string]bool{whatif.FormatNodeAdditions("", k.NodesToAdd): true, "b1": false} {
+		c, err := whatif.Simulate(o.parse(t), whatif.Disruption{Action: "lose", Target: "zone/a", AddNodes: add}, 10*time.Minute, nil)
 		require.NoError(t, err)
 		assert.Equal(t, enough, c.Workloads[0].Recovers, add)
 	}
@@ -93,27 +93,27 @@ func TestFragmentedCapacityNeedsNewNodes(t *testing.T) {
 // TestSufficientCapacityNeedsNoExtraRuns covers a lost pod that fits on the surviving node.
 func TestSufficientCapacityNeedsNoExtraRuns(t *testing.T) {
 	var o dumpBuilder
-	o.nodes("a1 b1", "", "")
-	o.pods("ReplicaSet", "web", "a1 b1", "cpu: 2", "")
+	o.addNodes("a1 b1", "", "")
+	o.addPods("ReplicaSet", "web", "a1 b1", "cpu: 2", "")
 	k := o.loseZoneA(t)
-	assert.True(t, k.Fits)
-	assert.Zero(t, k.MoreNodes+k.Runs)
+	assert.True(t, k.AllPodsFit)
+	assert.Zero(t, k.ExtraNodesNeeded+k.Runs)
 }
 
 // TestPoolsAndPreemption checks that a GPU pool whose only node is in the lost zone is copied to the surviving zone. A
 // high-priority pod also preempts a bare pod, which one more ordinary node prevents.
 func TestPoolsAndPreemption(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	var o dumpBuilder
-	o.nodes("a1 b1", "", "")
-	o.nodes("a-gpu", "nvidia.com/gpu: 1", "taints: [{key: gpu, effect: NoSchedule}]")
-	o.pods("ReplicaSet", "train", "a-gpu", "nvidia.com/gpu: 1", "tolerations: [{key: gpu, operator: Exists}, "+defaultToleration+"]")
-	o.pods("ReplicaSet", "shop", "a1", "cpu: 3", "priorityClassName: high, priority: 1000")
-	o.pods("", "tool", "b1", "cpu: 3", "")
+	o.addNodes("a1 b1", "", "")
+	o.addNodes("a-gpu", "nvidia.com/gpu: 1", "taints: [{key: gpu, effect: NoSchedule}]")
+	o.addPods("ReplicaSet", "train", "a-gpu", "nvidia.com/gpu: 1", "tolerations: [{key: gpu, operator: Exists}, "+defaultToleration+"]")
+	o.addPods("ReplicaSet", "shop", "a1", "cpu: 3", "priorityClassName: high, priority: 1000")
+	o.addPods("", "tool", "b1", "cpu: 3", "")
 	k := o.loseZoneA(t)
-	assert.Equal(t, []whatif.NodeAddition{{Nodes: 1, CopyOf: "a-gpu", Zone: "b"}, {Nodes: 1, CopyOf: "b1", Zone: "b"}}, k.Add)
-	assert.Equal(t, []whatif.ResourceUsage{{Name: "nvidia.com/gpu", Requested: 1}}, k.Extended)
-	assert.Equal(t, 1, k.Preempted)
+	assert.Equal(t, []whatif.NodeAddition{{Nodes: 1, TemplateNode: "a-gpu", Zone: "b"}, {Nodes: 1, TemplateNode: "b1", Zone: "b"}}, k.NodesToAdd)
+	assert.Equal(t, []whatif.ResourceUsage{{Name: "nvidia.com/gpu", Requested: 1}}, k.ExtendedResources)
+	assert.Equal(t, 1, k.PreemptedPods)
 	assert.Empty(t, k.Obstacles)
 }
 
@@ -122,22 +122,22 @@ func TestPoolsAndPreemption(t *testing.T) {
 func TestObstaclesThatMoreNodesCannotFix(t *testing.T) {
 	const all, zone = "a1 b1 c1", "topology.kubernetes.io/zone"
 	var o dumpBuilder
-	o.nodes(all, "", "")
+	o.addNodes(all, "", "")
 	for _, app := range [][2]string{{"spread", ""}, {"honor", "nodeTaintsPolicy: Honor"},
 		{"domains", "nodeTaintsPolicy: Honor, minDomains: 3"}} {
-		o.pods("ReplicaSet", app[0], all, "", fmt.Sprintf(`topologySpreadConstraints: [{maxSkew: 1, topologyKey: %s,
+		o.addPods("ReplicaSet", app[0], all, "", fmt.Sprintf(`topologySpreadConstraints: [{maxSkew: 1, topologyKey: %s,
   whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: %s}}, %s}]`, zone, app[0], app[1]))
 	}
-	o.pods("ReplicaSet", "apart", all, "", `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+	o.addPods("ReplicaSet", "apart", all, "", `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
   {topologyKey: `+zone+`, labelSelector: {matchLabels: {app: apart}}}]}}`)
-	o.pods("ReplicaSet", "pinned", "a1", "cpu: 1", "nodeSelector: {"+zone+": a}")
-	o.pods("ReplicaSet", "patient", "a1", "", "tolerations: [{operator: Exists}]")
-	o.pods("ReplicaSet", "counted", all, "", "")
+	o.addPods("ReplicaSet", "pinned", "a1", "cpu: 1", "nodeSelector: {"+zone+": a}")
+	o.addPods("ReplicaSet", "patient", "a1", "", "tolerations: [{operator: Exists}]")
+	o.addPods("ReplicaSet", "counted", all, "", "")
 	o.add(`{apiVersion: v1, kind: ResourceQuota, metadata: {name: three, namespace: counted},
   spec: {hard: {count/pods: 3}}}`)
 	o.add(`{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: two, namespace: apart},
   spec: {minAvailable: 2, selector: {matchLabels: {app: apart}}}}`)
-	o.pods("StatefulSet", "db", "a1", "", "volumes: [{name: data, persistentVolumeClaim: {claimName: data-db-0}}]")
+	o.addPods("StatefulSet", "db", "a1", "", "volumes: [{name: data, persistentVolumeClaim: {claimName: data-db-0}}]")
 	o.add(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-db-0, namespace: db, uid: claim},
   spec: {accessModes: [ReadWriteOnce], volumeName: disk}, status: {phase: Bound}}`)
 	o.add(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk}, spec: {accessModes: [ReadWriteOnce],
@@ -158,19 +158,19 @@ func TestObstaclesThatMoreNodesCannotFix(t *testing.T) {
 		assert.Contains(t, found[key], why, key)
 	}
 	assert.Equal(t, []whatif.BlockingPDB{{Name: "apart/two", Why: "2 of 2 healthy pods must stay"}}, k.Budgets)
-	assert.Equal(t, 7, k.Stuck)
-	assert.InDelta(t, 1, k.CPU.Stuck, 0)
-	assert.Zero(t, k.MoreNodes+k.Runs)
+	assert.Equal(t, 7, k.StuckPods)
+	assert.InDelta(t, 1, k.CPU.RequestedByStuckPods, 0)
+	assert.Zero(t, k.ExtraNodesNeeded+k.Runs)
 }
 
 // TestDecisiveLosses checks that a single-zone cluster is sized by the loss of its fullest nodes, since it cannot
 // survive the loss of its zone.
 func TestDecisiveLosses(t *testing.T) {
 	var o dumpBuilder
-	o.nodes("a1 a2", "", "")
-	o.nodes("a3", "nvidia.com/gpu: 1", "")
-	o.pods("ReplicaSet", "web", "a1 a2 a2", "cpu: 1", "")
-	assert.Equal(t, []string{"node/a2", "node/a3"}, whatif.DecisiveLosses(o.read(t)))
-	o.nodes("b1", "", "")
-	assert.Equal(t, []string{"zone/a", "zone/b"}, whatif.DecisiveLosses(o.read(t)))
+	o.addNodes("a1 a2", "", "")
+	o.addNodes("a3", "nvidia.com/gpu: 1", "")
+	o.addPods("ReplicaSet", "web", "a1 a2 a2", "cpu: 1", "")
+	assert.Equal(t, []string{"node/a2", "node/a3"}, whatif.WorstCaseFailureTargets(o.parse(t)))
+	o.addNodes("b1", "", "")
+	assert.Equal(t, []string{"zone/a", "zone/b"}, whatif.WorstCaseFailureTargets(o.parse(t)))
 }

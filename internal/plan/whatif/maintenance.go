@@ -12,9 +12,9 @@ import (
 	"ksim/internal/scenario/dump"
 )
 
-// Plan is an order in which to drain, upgrade and uncordon each node, together with the results of simulating it.
-type Plan struct {
-	Stages []Stage `json:"stages"`
+// MaintenancePlan is an order in which to drain, upgrade and uncordon each node, together with the results of simulating it.
+type MaintenancePlan struct {
+	Stages []MaintenanceStage `json:"stages"`
 	// commands to run before the first stage that a PodDisruptionBudget would block
 	First []string `json:"first"`
 	// commands to run after all stages, which undo temporary changes made by First
@@ -26,19 +26,19 @@ type Plan struct {
 	Scenario   string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
 }
 
-// Stage is the part of a maintenance plan that handles one node.
-type Stage struct {
-	Node    string     `json:"node"`
-	Budgets []string   `json:"budgets"` // PodDisruptionBudgets that block the drain unless Plan.First is run
-	Begins  float64    `json:"begins"`  // start time, in seconds since the plan started
-	Took    float64    `json:"took"`    // seconds until the next stage may start
-	Failed  string     `json:"failed,omitempty"`
-	Exposed []Exposure `json:"exposed"`
+// MaintenanceStage is the part of a maintenance plan that handles one node.
+type MaintenanceStage struct {
+	Node           string          `json:"node"`
+	Budgets        []string        `json:"budgets"` // PodDisruptionBudgets that block the drain unless Plan.First is run
+	Begins         float64         `json:"begins"`  // start time, in seconds since the plan started
+	Took           float64         `json:"took"`    // seconds until the next stage may start
+	Failed         string          `json:"failed,omitempty"`
+	RedundancyGaps []RedundancyGap `json:"exposed"`
 }
 
-// Exposure is an interval during which a workload had no spare pod: losing one more would have left it with none, or
+// RedundancyGap is an interval during which a workload had no spare pod: losing one more would have left it with none, or
 // with fewer than its PodDisruptionBudget requires. For etcd, losing one more member would have broken quorum.
-type Exposure struct {
+type RedundancyGap struct {
 	Workload string  `json:"workload"`
 	From     float64 `json:"from"` // start of the interval, in seconds since the plan started
 	To       float64 `json:"to"`
@@ -61,7 +61,7 @@ func MaintenanceDrains(d *dump.Dump) (all []Disruption, left int) {
 
 // PlanMaintenance builds a maintenance plan for the nodes drained in cases, and simulates it. off is how long each node
 // stays powered off.
-func PlanMaintenance(d *dump.Dump, cases []*Case, off time.Duration, progress func(time.Duration) bool) (*Plan, error) {
+func PlanMaintenance(d *dump.Dump, cases []*DisruptionResult, off time.Duration, progress func(time.Duration) bool) (*MaintenancePlan, error) {
 	s, err := scenario.FromDump(d, nil)
 	if err != nil {
 		return nil, err
@@ -71,9 +71,9 @@ func PlanMaintenance(d *dump.Dump, cases []*Case, off time.Duration, progress fu
 		return nil, err
 	}
 	defer before.run.Kernel.Close()
-	p := &Plan{EtcdLeader: before.etcdLeaderMachine()}
+	p := &MaintenancePlan{EtcdLeader: before.etcdLeaderMachine()}
 	p.Stages = orderStages(d, cases, p.EtcdLeader)
-	p.First, p.Last = unblockCommands(d, cases, p.Stages)
+	p.First, p.Last = drainUnblockCommands(d, cases, p.Stages)
 	p.Scenario = p.scenarioYAML(d, before.servingReplicas(), off)
 	s, err = scenario.Parse(scenario.Source{Name: "maintenance.yaml", Data: []byte(p.Scenario), Dump: d})
 	if err != nil {
@@ -83,7 +83,7 @@ func PlanMaintenance(d *dump.Dump, cases []*Case, off time.Duration, progress fu
 	if err != nil {
 		return nil, err
 	}
-	r, w := t.run, newExposureTracker(t)
+	r, w := t.run, newRedundancyGapTracker(t)
 	defer r.Kernel.Close()
 	for !r.Ended() {
 		if err := r.Step(); err != nil {
@@ -92,20 +92,20 @@ func PlanMaintenance(d *dump.Dump, cases []*Case, off time.Duration, progress fu
 		w.update(r.Now())
 	}
 	w.closeIntervals()
-	p.NeverSpare, p.Workloads = w.neverSpare, w.degradedWorkloads()
-	p.recordResults(r.Finish().Steps, w.exposures)
+	p.NeverSpare, p.Workloads = w.neverRedundantWorkloads, w.degradedWorkloads()
+	p.recordResults(r.Finish().Steps, w.gaps)
 	return p, nil
 }
 
 // orderStages puts the control plane nodes first, with the etcd leader last among them, and puts nodes whose drain is
 // blocked by a PodDisruptionBudget at the end. The remaining nodes are ordered so that consecutive ones share as few
 // workloads as possible.
-func orderStages(d *dump.Dump, cases []*Case, leader string) []Stage {
-	var first, free, held []*Case
+func orderStages(d *dump.Dump, cases []*DisruptionResult, leader string) []MaintenanceStage {
+	var first, free, held []*DisruptionResult
 	masters := d.ControlPlaneNodes()
 	for _, node := range slices.Concat(masters, d.Workers(d.Nodes())) {
 		name := node[strings.Index(node, "/")+1:]
-		i := slices.IndexFunc(cases, func(c *Case) bool { return c.Drained == "node/"+name })
+		i := slices.IndexFunc(cases, func(c *DisruptionResult) bool { return c.DrainedNode == "node/"+name })
 		switch {
 		case i < 0:
 		case len(cases[i].BlockedDrains) > 0:
@@ -116,19 +116,19 @@ func orderStages(d *dump.Dump, cases []*Case, leader string) []Stage {
 			free = append(free, cases[i])
 		}
 	}
-	slices.SortStableFunc(first, func(a, b *Case) int { return leaderRank(a, leader) - leaderRank(b, leader) })
-	last := &Case{}
+	slices.SortStableFunc(first, func(a, b *DisruptionResult) int { return etcdLeaderSortKey(a, leader) - etcdLeaderSortKey(b, leader) })
+	last := &DisruptionResult{}
 	for len(free) > 0 {
-		last = slices.MinFunc(free, func(a, b *Case) int { return countSharedWorkloads(last, a) - countSharedWorkloads(last, b) })
+		last = slices.MinFunc(free, func(a, b *DisruptionResult) int { return countSharedWorkloads(last, a) - countSharedWorkloads(last, b) })
 		first = append(first, last)
-		free = slices.DeleteFunc(free, func(c *Case) bool { return c == last })
+		free = slices.DeleteFunc(free, func(c *DisruptionResult) bool { return c == last })
 	}
-	var stages []Stage
+	var stages []MaintenanceStage
 	for _, c := range append(first, held...) {
-		s := Stage{Node: strings.TrimPrefix(c.Drained, "node/"), Budgets: []string{}, Exposed: []Exposure{}}
+		s := MaintenanceStage{Node: strings.TrimPrefix(c.DrainedNode, "node/"), Budgets: []string{}, RedundancyGaps: []RedundancyGap{}}
 		for _, b := range c.BlockedDrains {
-			if !slices.Contains(s.Budgets, b.Budget) {
-				s.Budgets = append(s.Budgets, b.Budget)
+			if !slices.Contains(s.Budgets, b.PDBName) {
+				s.Budgets = append(s.Budgets, b.PDBName)
 			}
 		}
 		stages = append(stages, s)
@@ -136,16 +136,16 @@ func orderStages(d *dump.Dump, cases []*Case, leader string) []Stage {
 	return stages
 }
 
-// leaderRank returns 1 if the drained node runs the etcd leader and 0 otherwise, for use as a sort key.
-func leaderRank(c *Case, leader string) int {
-	if c.Drained == "node/"+leader {
+// etcdLeaderSortKey returns 1 if the drained node runs the etcd leader and 0 otherwise, for use as a sort key.
+func etcdLeaderSortKey(c *DisruptionResult, leader string) int {
+	if c.DrainedNode == "node/"+leader {
 		return 1
 	}
 	return 0
 }
 
 // countSharedWorkloads returns the number of workloads that lose pods in both cases.
-func countSharedWorkloads(a, b *Case) (n int) {
+func countSharedWorkloads(a, b *DisruptionResult) (n int) {
 	for _, w := range a.Workloads {
 		if slices.ContainsFunc(b.Workloads, func(other DegradedWorkload) bool { return other.Name == w.Name }) {
 			n++
@@ -154,11 +154,11 @@ func countSharedWorkloads(a, b *Case) (n int) {
 	return n
 }
 
-// unblockCommands returns the commands that let blocked drains finish, and the commands that undo them. If other
+// drainUnblockCommands returns the commands that let blocked drains finish, and the commands that undo them. If other
 // workers exist, the blocked nodes are cordoned and each Deployment is restarted, which starts new pods elsewhere
 // before the old ones stop. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the
 // drains.
-func unblockCommands(d *dump.Dump, cases []*Case, stages []Stage) (first, last []string) {
+func drainUnblockCommands(d *dump.Dump, cases []*DisruptionResult, stages []MaintenanceStage) (first, last []string) {
 	first, last = []string{}, []string{}
 	var held, known []string
 	for _, s := range stages {
@@ -173,7 +173,7 @@ func unblockCommands(d *dump.Dump, cases []*Case, stages []Stage) (first, last [
 		if len(s.Budgets) == 0 {
 			continue
 		}
-		i := slices.IndexFunc(cases, func(c *Case) bool { return c.Drained == "node/"+s.Node })
+		i := slices.IndexFunc(cases, func(c *DisruptionResult) bool { return c.DrainedNode == "node/"+s.Node })
 		for _, b := range cases[i].BlockedDrains {
 			if slices.Contains(known, b.Workload) {
 				continue
@@ -230,7 +230,7 @@ steps:
 
 // scenarioYAML returns the scenario that simulates the plan. serving is the number of pods that must be ready before
 // each drain.
-func (p *Plan) scenarioYAML(d *dump.Dump, serving int, off time.Duration) string {
+func (p *MaintenancePlan) scenarioYAML(d *dump.Dump, serving int, off time.Duration) string {
 	var files []string
 	for _, f := range d.Files {
 		files = append(files, filepath.Base(f.Name))

@@ -21,8 +21,8 @@ import (
 // These tests create many small clusters. Running the garbage collector less often makes them about 20% faster.
 func init() { debug.SetGCPercent(400) }
 
-// realCluster loads the kubectl output of a cluster with 27 nodes and 223 pods.
-func realCluster(t *testing.T) *dump.Dump {
+// loadRealClusterDump loads the kubectl output of a cluster with 27 nodes and 223 pods.
+func loadRealClusterDump(t *testing.T) *dump.Dump {
 	t.Helper()
 	file, err := os.Open("../../scenario/dump/testdata/cluster.yaml.gz")
 	require.NoError(t, err)
@@ -38,9 +38,9 @@ func realCluster(t *testing.T) *dump.Dump {
 
 // expectedOutcome is a workload's expected result, derived by hand from the dump.
 type expectedOutcome struct {
-	wanted   int
-	recovers bool
-	why      string // the expected reason, if the workload does not recover
+	desiredReplicas int
+	recovers        bool
+	why             string // the expected reason, if the workload does not recover
 }
 
 // TestLossOfThreeNodes compares the results with those derived by hand from the dump. Each workload with a pod on the
@@ -49,7 +49,7 @@ type expectedOutcome struct {
 // seconds.
 func TestLossOfThreeNodes(t *testing.T) {
 	const confirmed = "a lost node cannot"
-	d := realCluster(t)
+	d := loadRealClusterDump(t)
 	for node, want := range map[string]map[string]expectedOutcome{
 		// The pods on worker-5 request 0.25 to 0.7 CPUs and 0.5 to 3 GiB and can run anywhere. All but two of the other
 		// workers have room.
@@ -88,8 +88,8 @@ func TestLossOfThreeNodes(t *testing.T) {
 			if !assert.True(t, known, "%s: %s", node, w.Name) {
 				continue
 			}
-			assert.Equal(t, expected.wanted, w.Wanted, w.Name)
-			assert.Equal(t, expected.wanted-1, w.Lowest, w.Name)
+			assert.Equal(t, expected.desiredReplicas, w.Wanted, w.Name)
+			assert.Equal(t, expected.desiredReplicas-1, w.Lowest, w.Name)
 			assert.Equal(t, expected.recovers, w.Recovers, w.Name)
 			if expected.recovers {
 				assert.Empty(t, w.NotRescheduled, w.Name)
@@ -131,7 +131,7 @@ status: {allocatable: {cpu: "1", memory: 1Gi, pods: "9"}, nodeInfo: {operatingSy
 	require.NoError(t, err)
 	c, err := whatif.Simulate(d, whatif.Disruption{Action: "lose", Target: "node/patient"}, 10*time.Minute, nil)
 	require.NoError(t, err)
-	assert.Empty(t, c.NotReady)
+	assert.Empty(t, c.UnexpectedlyNotReadyPods)
 	require.Len(t, c.Workloads, 1)
 	assert.Contains(t, c.Workloads[0].NotRescheduled[0].Why, "nothing replaces it")
 }
@@ -156,16 +156,16 @@ func TestDrainOnOldRelease(t *testing.T) {
 	assert.True(t, c.Workloads[0].Recovers)
 }
 
-// TestPairsHostAnEntireWorkload expects one node pair for each multi-pod workload that runs on exactly two workers.
-func TestPairsHostAnEntireWorkload(t *testing.T) {
-	d := realCluster(t)
+// TestNodePairsHostingWholeWorkload expects one node pair for each multi-pod workload that runs on exactly two workers.
+func TestNodePairsHostingWholeWorkload(t *testing.T) {
+	d := loadRealClusterDump(t)
 	assert.Equal(t, []string{
 		"node/worker-14,node/worker-23", // hosts the ml-scoring workload
 		"node/worker-15,node/worker-18", // hosts the report-gen workload
 		"node/worker-14,node/worker-24", // hosts the metrics workload
 		"node/worker-15,node/worker-2",  // hosts the tracing workload
 		"node/worker-20,node/worker-4",  // hosts the notifications workload
-	}, d.Pairs())
+	}, d.CriticalWorkerPairs())
 	assert.Len(t, d.Workers(5), 5)
 	all, left := whatif.Disruptions(d)
 	assert.Len(t, all, 24+3+5+3+24)
@@ -175,10 +175,10 @@ func TestPairsHostAnEntireWorkload(t *testing.T) {
 // TestDrainRespectsPDB drains a node that runs the only config-server pod, which its PDB requires. All other pods are
 // evicted immediately.
 func TestDrainRespectsPDB(t *testing.T) {
-	c, err := whatif.Simulate(realCluster(t), whatif.Disruption{Action: "drain", Target: "node/worker-5"}, time.Minute, nil)
+	c, err := whatif.Simulate(loadRealClusterDump(t), whatif.Disruption{Action: "drain", Target: "node/worker-5"}, time.Minute, nil)
 	require.NoError(t, err)
 	assert.Equal(t, []whatif.BlockedEviction{{Pod: "platform/config-server-86c855d7bb-998xv",
-		Workload: "deployment/platform/config-server", Budget: "platform/config-server",
+		Workload: "deployment/platform/config-server", PDBName: "platform/config-server",
 		Why: "1 of 1 healthy pods must stay"}}, c.BlockedDrains)
 	assert.Len(t, c.Workloads, 5)
 	for _, w := range c.Workloads {
@@ -190,9 +190,9 @@ func TestDrainRespectsPDB(t *testing.T) {
 // must come last, and its drain succeeds only after the plan's preparatory commands. While a control plane node is off,
 // etcd has two of three members.
 func TestMaintenance(t *testing.T) {
-	thorough.Skip(t)
-	d := realCluster(t)
-	var cases []*whatif.Case
+	thorough.SkipUnlessFullSuite(t)
+	d := loadRealClusterDump(t)
+	var cases []*whatif.DisruptionResult
 	for _, node := range []string{"worker-16", "worker-5", "worker-14", "cp-1"} {
 		c, err := whatif.Simulate(d, whatif.Disruption{Action: "drain", Target: "node/" + node}, 10*time.Second, nil)
 		require.NoError(t, err)
@@ -210,11 +210,11 @@ func TestMaintenance(t *testing.T) {
 	assert.Equal(t, []string{"data/redis"}, p.Stages[2].Budgets)
 	assert.Contains(t, p.First, "kubectl scale statefulset redis -n data --replicas 4")
 	assert.Equal(t, []string{"kubectl scale statefulset redis -n data --replicas 3"}, p.Last)
-	require.Len(t, p.Stages[0].Exposed, 1)
-	assert.Equal(t, "etcd", p.Stages[0].Exposed[0].Workload)
-	assert.InDelta(t, 140, p.Stages[0].Exposed[0].To-p.Stages[0].Exposed[0].From, 10)
+	require.Len(t, p.Stages[0].RedundancyGaps, 1)
+	assert.Equal(t, "etcd", p.Stages[0].RedundancyGaps[0].Workload)
+	assert.InDelta(t, 140, p.Stages[0].RedundancyGaps[0].To-p.Stages[0].RedundancyGaps[0].From, 10)
 	var tight []string
-	for _, e := range p.Stages[1].Exposed {
+	for _, e := range p.Stages[1].RedundancyGaps {
 		tight = append(tight, e.Workload)
 	}
 	assert.Contains(t, tight, "deployment/batch/ml-scoring") // ml-scoring has two pods, one of them on this node
@@ -257,7 +257,7 @@ func TestMaintenanceOfAllWorkers(t *testing.T) {
 	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(fmt.Sprintf(node, "a") + fmt.Sprintf(node, "b") +
 		rest)}}, dump.Options{})
 	require.NoError(t, err)
-	var cases []*whatif.Case
+	var cases []*whatif.DisruptionResult
 	for _, node := range []string{"a", "b"} {
 		c, err := whatif.Simulate(d, whatif.Disruption{Action: "drain", Target: "node/" + node}, 10*time.Second, nil)
 		require.NoError(t, err)
@@ -276,7 +276,7 @@ func TestMaintenanceOfAllWorkers(t *testing.T) {
 
 // TestRequirements checks CEL conditions that are evaluated over the fields of a Case.
 func TestRequirements(t *testing.T) {
-	c := &whatif.Case{Lost: "zone/a", BlockedDrains: []whatif.BlockedEviction{},
+	c := &whatif.DisruptionResult{Lost: "zone/a", BlockedDrains: []whatif.BlockedEviction{},
 		Workloads: []whatif.DegradedWorkload{{Name: "deployment/shop/web", Wanted: 3, Lowest: 1, Below: 352.2}}}
 	for text, want := range map[string]bool{
 		`workloads.all(w, w.down < 60)`:                             true,
@@ -286,32 +286,32 @@ func TestRequirements(t *testing.T) {
 		`!lost.startsWith("zone/") || workloads.size() == 0`:        false,
 		`workloads.all(w, w.wanted - w.lowest < 2 || w.wanted > 2)`: true,
 	} {
-		r, issues := condition.CompileForStruct[whatif.Case](text)
+		r, issues := condition.CompileForStruct[whatif.DisruptionResult](text)
 		require.Empty(t, issues, text)
 		assert.Equal(t, condition.Result{Holds: want}, r.Evaluate(c), text)
 	}
-	r, issues := condition.CompileForStruct[whatif.Case]("workloads[1].down < 60")
+	r, issues := condition.CompileForStruct[whatif.DisruptionResult]("workloads[1].down < 60")
 	require.Empty(t, issues)
 	assert.Contains(t, r.Evaluate(c).Err, "index out of bounds: 1")
 	for text, want := range map[string]string{"1 +": "mismatched input", "lost": "want a condition",
 		"pods.size() > 0":                "there are: blockedDrains, capacity, drained, lost, notReady, run, workloads",
 		"workloads.all(w, w.dwn < 60)":   `undefined field 'dwn' (did you mean "down"?)`,
 		"workloads.all(w, w.down < '1')": "a number is compared with text"} {
-		_, issues := condition.CompileForStruct[whatif.Case](text)
+		_, issues := condition.CompileForStruct[whatif.DisruptionResult](text)
 		require.NotEmpty(t, issues, text)
 		assert.Contains(t, issues[0].Message, want, text)
 	}
 }
 
 func TestSortPutsWorstCaseFirst(t *testing.T) {
-	var cases []*whatif.Case
+	var cases []*whatif.DisruptionResult
 	for lost, w := range map[string]whatif.DegradedWorkload{ // any order: the cases are sorted afterward
 		"whole": {Name: "deployment/shop/web", Wanted: 2, Lowest: 0, Below: 100},
 		"half":  {Name: "deployment/shop/web", Wanted: 2, Lowest: 1, Below: 100},
 		"bare":  {Name: "pod/shop/web", Wanted: 1, Lowest: 0, Below: 100, Down: 100},
 	} {
-		cases = append(cases, &whatif.Case{Lost: lost, Workloads: []whatif.DegradedWorkload{w}})
+		cases = append(cases, &whatif.DisruptionResult{Lost: lost, Workloads: []whatif.DegradedWorkload{w}})
 	}
-	whatif.Sort(cases)
+	whatif.SortWorstFirst(cases)
 	assert.Equal(t, []string{"whole", "half", "bare"}, []string{cases[0].Lost, cases[1].Lost, cases[2].Lost})
 }

@@ -18,28 +18,28 @@ import (
 
 // History is the recorded state of a cluster.
 type History struct {
-	world     truth.World
-	keepAll   bool // keep every version of every object, not just the latest version of watched resources
-	resources []*resourceHistory
-	etcd      []version[truth.Etcd]
+	clusterState    truth.ActualClusterState
+	keepAllVersions bool // keep every version of every object, not just the latest version of watched resources
+	resources       []*resourceHistory
+	etcd            []timedVersion[truth.Etcd]
 }
 
 type resourceHistory struct {
 	*api.Resource
-	input    truth.Input
-	position uint64
-	versions map[string][]version[api.Object]    // object versions by namespace/name; a nil value marks a deletion
-	onChange func(key string, object api.Object) // change callback; nil if the resource is not watched
+	changeSource      truth.StateCategory
+	changeLogPosition uint64
+	versions          map[string][]timedVersion[api.Object] // object versions by namespace/name; a nil value marks a deletion
+	onChange          func(key string, object api.Object)   // change callback; nil if the resource is not watched
 }
 
-// version is a value together with the time from which it was valid.
-type version[T any] struct {
+// timedVersion is a value together with the time from which it was valid.
+type timedVersion[T any] struct {
 	validFrom sim.Time
 	value     T
 }
 
 // valueAt returns the value that was valid at time t, or the zero value if t precedes the first version.
-func valueAt[T any](versions []version[T], t sim.Time) (value T) {
+func valueAt[T any](versions []timedVersion[T], t sim.Time) (value T) {
 	for _, v := range slices.Backward(versions) {
 		if v.validFrom <= t {
 			return v.value
@@ -55,24 +55,24 @@ const commitSampleInterval = 500 * time.Millisecond
 // New returns an empty history. Each callback in follow is called for every changed object of its resource, with nil
 // for a deletion. Keys have the form namespace/name, as in default/web or /worker-1. If keepAll is set, all versions of
 // all resources are kept.
-func New(w truth.World, keepAll bool, follow map[*api.Resource]func(key string, object api.Object)) *History {
-	h := &History{world: w, keepAll: keepAll}
+func New(w truth.ActualClusterState, keepAll bool, follow map[*api.Resource]func(key string, object api.Object)) *History {
+	h := &History{clusterState: w, keepAllVersions: keepAll}
 	for _, r := range api.Resources() {
 		if changed := follow[r]; keepAll || changed != nil {
-			h.resources = append(h.resources, &resourceHistory{r, truth.InputOf(r.Plural), 0, map[string][]version[api.Object]{}, changed})
+			h.resources = append(h.resources, &resourceHistory{r, truth.CategoryOfResource(r.Plural), 0, map[string][]timedVersion[api.Object]{}, changed})
 		}
 	}
 	return h
 }
 
 // Record records the changes in the inputs for which fresh returns true. It must be called between simulation events.
-func (h *History) Record(now sim.Time, fresh func(truth.Input) bool) {
+func (h *History) Record(now sim.Time, fresh func(truth.StateCategory) bool) {
 	for _, k := range h.resources {
-		if fresh(k.input) {
+		if fresh(k.changeSource) {
 			h.recordResource(k, now)
 		}
 	}
-	if h.keepAll && fresh(truth.EtcdState) {
+	if h.keepAllVersions && fresh(truth.CategoryEtcdState) {
 		h.recordEtcd(now)
 	}
 }
@@ -83,17 +83,17 @@ func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 		if n := len(old); n == 0 && object == nil || n > 0 && old[n-1].value == object {
 			return
 		}
-		if !h.keepAll {
+		if !h.keepAllVersions {
 			old = old[:0]
 		}
-		k.versions[key] = append(old, version[api.Object]{now, object})
+		k.versions[key] = append(old, timedVersion[api.Object]{now, object})
 		if k.onChange != nil {
 			k.onChange(key, object)
 		}
 	}
 	keyOf := func(object api.Object) string { return object.GetNamespace() + "/" + object.GetName() }
-	changes, position, complete := h.world.Since(k.Resource, k.position)
-	k.position = position
+	changes, position, complete := h.clusterState.ObjectChangesSince(k.Resource, k.changeLogPosition)
+	k.changeLogPosition = position
 	for _, c := range changes {
 		look(keyOf(cmp.Or(c.New, c.Old)), c.New)
 	}
@@ -101,7 +101,7 @@ func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 		return
 	}
 	there := map[string]bool{}
-	for _, object := range h.world.Objects(k.Resource) {
+	for _, object := range h.clusterState.Objects(k.Resource) {
 		there[keyOf(object)] = true
 		look(keyOf(object), object)
 	}
@@ -113,24 +113,24 @@ func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 }
 
 func (h *History) recordEtcd(now sim.Time) {
-	state, n := h.world.Etcd(), len(h.etcd)
+	state, n := h.clusterState.Etcd(), len(h.etcd)
 	if n == 0 || etcdChanged(&h.etcd[n-1].value, &state) || now.Sub(h.etcd[n-1].validFrom) >= commitSampleInterval {
 		state.Members = slices.Clone(state.Members)
-		h.etcd = append(h.etcd, version[truth.Etcd]{now, state})
+		h.etcd = append(h.etcd, timedVersion[truth.Etcd]{now, state})
 	}
 }
 
 // etcdChanged reports whether two etcd states differ in anything other than the commit index.
 func etcdChanged(a, b *truth.Etcd) bool {
 	return a.Leader != b.Leader || a.Quorum != b.Quorum ||
-		!slices.EqualFunc(a.Members, b.Members, func(a, b truth.Member) bool {
+		!slices.EqualFunc(a.Members, b.Members, func(a, b truth.EtcdMember) bool {
 			return a.Name == b.Name && a.Up == b.Up && a.Connected == b.Connected && a.Role == b.Role && a.Term == b.Term &&
 				a.ElectionDeadline == b.ElectionDeadline
 		})
 }
 
 // versions returns all versions of the objects of a resource, oldest first.
-func (h *History) versions(res *api.Resource) map[string][]version[api.Object] {
+func (h *History) versions(res *api.Resource) map[string][]timedVersion[api.Object] {
 	if i := slices.IndexFunc(h.resources, func(k *resourceHistory) bool { return k.Resource == res }); i >= 0 {
 		return h.resources[i].versions
 	}

@@ -24,9 +24,9 @@ const NBSP = "\u00a0"
 
 var nbspToSpace = strings.NewReplacer(NBSP, " ")
 
-// NoBreak replaces the spaces in text so that Wrap keeps it on one line, for example a command that is meant to be
+// WithNonBreakingSpaces replaces the spaces in text so that Wrap keeps it on one line, for example a command that is meant to be
 // copied.
-func NoBreak(text string) string { return strings.ReplaceAll(text, " ", NBSP) }
+func WithNonBreakingSpaces(text string) string { return strings.ReplaceAll(text, " ", NBSP) }
 
 // Wrap breaks text at spaces into lines of at most width columns. A longer word gets a line of its own. The result has
 // at least one line.
@@ -59,12 +59,12 @@ func Wrap(text string, width int) []string {
 	return lines
 }
 
-// numberWithUnit matches a number followed by its unit.
-var numberWithUnit = regexp.MustCompile(`([0-9]) ((?:s|ms|min|h)\b|%)`)
+// numberWithUnitPattern matches a number followed by its unit.
+var numberWithUnitPattern = regexp.MustCompile(`([0-9]) ((?:s|ms|min|h)\b|%)`)
 
-// Prose is like Wrap but keeps numbers on the same line as their units.
-func Prose(text string, width int) []string {
-	return Wrap(numberWithUnit.ReplaceAllString(text, "$1"+NBSP+"$2"), width)
+// WrapProse is like Wrap but keeps numbers on the same line as their units.
+func WrapProse(text string, width int) []string {
+	return Wrap(numberWithUnitPattern.ReplaceAllString(text, "$1"+NBSP+"$2"), width)
 }
 
 // ansiStyle matches an ANSI escape sequence that sets the text style. ansiReset restores the default style.
@@ -118,28 +118,28 @@ func ExpandTabs(line string) string {
 	return b.String()
 }
 
-// Block is a Markdown block. Kind is "text" (a paragraph), "heading", "item" (a list item, with its marker in Mark),
+// MarkdownBlock is a Markdown block. Kind is "text" (a paragraph), "heading", "item" (a list item, with its marker in Mark),
 // "code" (one line of code) or "gap" (a blank line).
-type Block struct{ Kind, Mark, Text string }
+type MarkdownBlock struct{ Kind, ListMarker, Text string }
 
-// listItem matches "- text", "* text" or "1. text".
-var listItem = regexp.MustCompile(`^(?:[-*]|(\d{1,2}\.)) (.*)`)
+// listItemPattern matches "- text", "* text" or "1. text".
+var listItemPattern = regexp.MustCompile(`^(?:[-*]|(\d{1,2}\.)) (.*)`)
 
-// Markdown parses the Markdown subset used in lessons. Emphasis markers and backticks are removed; the text between
+// ParseMarkdown parses the Markdown subset used in lessons. Emphasis markers and backticks are removed; the text between
 // them is kept.
-func Markdown(text string) []Block {
-	var blocks []Block
+func ParseMarkdown(text string) []MarkdownBlock {
+	var blocks []MarkdownBlock
 	plain := strings.NewReplacer("**", "", "__", "", "`", "")
-	add := func(kind, mark, text string) { blocks = append(blocks, Block{kind, mark, plain.Replace(text)}) }
+	add := func(kind, mark, text string) { blocks = append(blocks, MarkdownBlock{kind, mark, plain.Replace(text)}) }
 	open, code := false, false // open is set while the next line may continue the current paragraph or list item
 	for _, line := range strings.Split(strings.TrimSpace(text), "\n") {
 		trimmed := strings.TrimSpace(line)
-		item := listItem.FindStringSubmatch(trimmed)
+		item := listItemPattern.FindStringSubmatch(trimmed)
 		switch {
 		case strings.HasPrefix(trimmed, "```"):
 			code, open = !code, false
 		case code || strings.HasPrefix(line, "    ") && !open:
-			blocks, open = append(blocks, Block{"code", "", strings.TrimRight(line, " ")}), false
+			blocks, open = append(blocks, MarkdownBlock{"code", "", strings.TrimRight(line, " ")}), false
 		case trimmed == "":
 			add("gap", "", "")
 			open = false
@@ -175,10 +175,10 @@ func (p Page) Print(format string, args ...any) {
 			rows = append(rows, cells)
 			continue
 		}
-		lines = append(append(lines, Columns(rows, p.Width)...), wrapParagraph(line, p.Width)...)
+		lines = append(append(lines, FormatColumns(rows, p.Width)...), wrapParagraph(line, p.Width)...)
 		rows = nil
 	}
-	lines = append(lines, Columns(rows, p.Width)...)
+	lines = append(lines, FormatColumns(rows, p.Width)...)
 	for i, line := range lines {
 		if line != "" || i == 0 || lines[i-1] != "" {
 			fmt.Fprintln(p, line)
@@ -202,14 +202,14 @@ func (p Page) Render(text string, functions template.FuncMap, data any) error {
 
 // Table writes rows in columns.
 func (p Page) Table(rows [][]string) {
-	for _, line := range Columns(rows, p.Width) {
+	for _, line := range FormatColumns(rows, p.Width) {
 		fmt.Fprintln(p, line)
 	}
 }
 
-// Columns lays out a table. A row with a single cell spans all columns, and a header without rows is omitted. If the
+// FormatColumns lays out a table. A row with a single cell spans all columns, and a header without rows is omitted. If the
 // table is too wide, its widest columns are wrapped. Columns of symbols such as ✓ get a narrower gap.
-func Columns(rows [][]string, width int) (lines []string) {
+func FormatColumns(rows [][]string, width int) (lines []string) {
 	type column struct{ width, least, gap int } // least is the minimum width at which no word is split
 	var columns []column
 	for _, row := range rows {
@@ -253,7 +253,7 @@ func Columns(rows [][]string, width int) (lines []string) {
 		var block []string
 		at := 0
 		for i, cell := range row {
-			block = Join(block, at, wrapParagraph(cell, columns[i].width))
+			block = JoinSideBySide(block, at, wrapParagraph(cell, columns[i].width))
 			at += columns[i].width + columns[i].gap
 		}
 		lines = append(lines, block...)
@@ -261,8 +261,8 @@ func Columns(rows [][]string, width int) (lines []string) {
 	return lines
 }
 
-// Join places the lines of right next to the lines of left, starting at the given column.
-func Join(left []string, column int, right []string) []string {
+// JoinSideBySide places the lines of right next to the lines of left, starting at the given column.
+func JoinSideBySide(left []string, column int, right []string) []string {
 	for i, line := range right {
 		if i == len(left) {
 			left = append(left, "")
@@ -274,14 +274,14 @@ func Join(left []string, column int, right []string) []string {
 
 // WithPrefix puts mark before the first line and indents the other lines to match.
 func WithPrefix(mark string, lines []string) []string {
-	return Join([]string{mark}, Width(mark), lines)
+	return JoinSideBySide([]string{mark}, Width(mark), lines)
 }
 
 // wrapParagraph wraps a paragraph or list item, indenting all lines like the first.
 func wrapParagraph(text string, width int) []string {
 	said := strings.TrimPrefix(strings.TrimLeft(text, " "), "- ")
 	mark := text[:len(text)-len(said)]
-	return WithPrefix(mark, Prose(said, width-len(mark)))
+	return WithPrefix(mark, WrapProse(said, width-len(mark)))
 }
 
 // JoinLimited joins at most limit names into an English list and counts the rest, as in "a, b and 3 more".

@@ -32,9 +32,9 @@ $ cat <<EOF | kubectl apply -f -
     text: this line of a document is longer than the page is wide, and stays
   EOF
 $ kubectl get pods --all-namespaces -o wide \
-      --sort-by .metadata.name --show-labels`), Command(script, 50))
-	assert.Equal(t, []string{`$ echo \`, `    'much too long'`}, Command("echo \\\n  'much too long'", 12))
-	assert.Equal(t, []string{`$ echo "not closed`}, Command(`echo "not closed`, 10), "what is no script stays as it is")
+      --sort-by .metadata.name --show-labels`), FormatShellCommand(script, 50))
+	assert.Equal(t, []string{`$ echo \`, `    'much too long'`}, FormatShellCommand("echo \\\n  'much too long'", 12))
+	assert.Equal(t, []string{`$ echo "not closed`}, FormatShellCommand(`echo "not closed`, 10), "what is no script stays as it is")
 }
 
 func TestWideTableDropsLeastImportantColumns(t *testing.T) {
@@ -45,20 +45,20 @@ web-2-longer   1/1     Running   0          3m    10.244.2.2   worker-2   <none>
 	assert.Equal(t, splitLines(`
 NAME           READY   STATUS    RESTARTS   AGE   IP           NODE
 web-1          1/1     Running   0          3m    10.244.1.2   worker-1
-web-2-longer   1/1     Running   0          3m    10.244.2.2   worker-2`), Output(table, 72, false))
+web-2-longer   1/1     Running   0          3m    10.244.2.2   worker-2`), FormatCommandOutput(table, 72, false))
 	assert.Equal(t, splitLines(`
 NAME           READY   STATUS    NODE
 web-1          1/1     Running   worker-1
-web-2-longer   1/1     Running   worker-2`), Output(table, 42, false))
+web-2-longer   1/1     Running   worker-2`), FormatCommandOutput(table, 42, false))
 	assert.Equal(t, splitLines(`
 PV      ATTACHED
-pvc-1   true`), Output(`
+pvc-1   true`), FormatCommandOutput(`
 NAME                                   PV      ATTACHED
 csi-59012916e5b0399ea75d7987ef1e56c0   pvc-1   true`, 40, false))
 	assert.Equal(t, splitLines(`
 TYPE      MESSAGE
 Warning   a sentence is wrapped in
-          its column`), Output(`
+          its column`), FormatCommandOutput(`
 TYPE      MESSAGE
 Warning   a sentence is wrapped in its column`, 34, false))
 }
@@ -70,7 +70,7 @@ func TestBorderedTableDropsColumns(t *testing.T) {
 +---------------------+-----------+
 | https://etcd-1:2379 |      true |
 +---------------------+-----------+
-after`), Output(`
+after`), FormatCommandOutput(`
 +---------------------+---------+-----------+--------+
 |      ENDPOINT       | VERSION | IS LEADER | ERRORS |
 +---------------------+---------+-----------+--------+
@@ -86,7 +86,7 @@ Events:
   ----     ------   -------
   Warning  Failed   it did not work at all, as
                     one could see
-  Normal   Created  done`), Output(`
+  Normal   Created  done`), FormatCommandOutput(`
 Events:
   Type     Reason   Age   From     Message
   ----     ------   ----  ----     -------
@@ -97,7 +97,7 @@ Events:
 func TestEachTableOfAStepKeepsItsRows(t *testing.T) {
 	nodes := "NAME   STATUS\n" + strings.Repeat("cp-1   Ready\n", 9)
 	pods := "NAME    READY\n" + strings.Repeat("web-1   1/1\n", 9)
-	assert.Len(t, Output(nodes+pods, 80, false), 20)
+	assert.Len(t, FormatCommandOutput(nodes+pods, 80, false), 20)
 }
 
 func TestLongTableKeepsUnusualRows(t *testing.T) {
@@ -109,25 +109,25 @@ func TestLongTableKeepsUnusualRows(t *testing.T) {
 		}
 		table += fmt.Sprintf("p-%02d   %s\n", i, status)
 	}
-	shown := Output(table, 80, false)
+	shown := FormatCommandOutput(table, 80, false)
 	assert.Contains(t, shown, "p-40   Pending")
 	assert.Regexp(t, `^\.\.\. \d+ more like these \(-v shows them\)$`, shown[len(shown)-1])
 	assert.Len(t, shown, 18)
-	assert.Len(t, Output(table, 80, true), 81)
+	assert.Len(t, FormatCommandOutput(table, 80, true), 81)
 }
 
 func TestOtherOutputIsWrappedAndKeepsItsEnd(t *testing.T) {
 	assert.Equal(t, splitLines(`
 error: it
-  did not work`), Output("error: it did not work", 14, false))
+  did not work`), FormatCommandOutput("error: it did not work", 14, false))
 	described := strings.Repeat("Name:   db-0\n--\nNode:   worker-1\n", 9)
-	assert.Len(t, Output(described, 80, false), 3, "a line of grep's between its findings underlines nothing")
+	assert.Len(t, FormatCommandOutput(described, 80, false), 3, "a line of grep's between its findings underlines nothing")
 	many := strings.Repeat("again\n", 20) + "the end\n"
-	assert.Equal(t, []string{"again (20 times)", "the end"}, Output(many, 80, false))
+	assert.Equal(t, []string{"again (20 times)", "the end"}, FormatCommandOutput(many, 80, false))
 	for i := range 30 {
 		many += strings.Repeat("x", i+1) + "\n"
 	}
-	shown := Output(many, 80, false)
+	shown := FormatCommandOutput(many, 80, false)
 	assert.Len(t, shown, 11)
 	assert.Equal(t, strings.Repeat("x", 30), shown[10])
 }
@@ -135,11 +135,11 @@ error: it
 func TestRedundantSummaryLineIsOmitted(t *testing.T) {
 	why := "cannot delete Pods that declare no controller (use --force to override): default/lonely"
 	said := "error: unable to drain node \"worker-1\" due to error: " + why + ", continuing command..."
-	assert.Equal(t, []string{why}, Output(said+"\n"+why+"\n", 200, false))
-	assert.Len(t, Output(said+"\n"+why+"\n", 200, true), 2)
+	assert.Equal(t, []string{why}, FormatCommandOutput(said+"\n"+why+"\n", 200, false))
+	assert.Len(t, FormatCommandOutput(said+"\n"+why+"\n", 200, true), 2)
 	other := "cannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): default/agent"
 	both := "error: unable to drain node \"worker-1\" due to error: [" + other + ", " + why + "], continuing command..."
-	assert.Equal(t, []string{other, why}, Output(both+"\n"+other+"\n"+why+"\n", 200, false))
+	assert.Equal(t, []string{other, why}, FormatCommandOutput(both+"\n"+other+"\n"+why+"\n", 200, false))
 }
 
 func TestLogsAreReducedToMessages(t *testing.T) {
@@ -147,23 +147,23 @@ func TestLogsAreReducedToMessages(t *testing.T) {
 {"level":"warn","ts":"2026-01-01T00:01:45Z","msg":"retrying","attempt":0,"error":"rpc error: unhealthy cluster"}
 2026-01-01T00:01:55Z info snapshot/v3_snapshot.go:265 restoring snapshot {"path": "/root/snap.db"}
 `
-	assert.Equal(t, []string{"warn: retrying: rpc error: unhealthy cluster"}, Output(log, 80, false))
-	assert.Equal(t, []string{"info: restoring snapshot"}, Output(splitLines(log)[2], 80, false))
-	assert.Len(t, Output(log, 1000, true), 3)
+	assert.Equal(t, []string{"warn: retrying: rpc error: unhealthy cluster"}, FormatCommandOutput(log, 80, false))
+	assert.Equal(t, []string{"info: restoring snapshot"}, FormatCommandOutput(splitLines(log)[2], 80, false))
+	assert.Len(t, FormatCommandOutput(log, 1000, true), 3)
 }
 
 func TestEventsKeepTheirMessage(t *testing.T) {
 	assert.Equal(t, splitLines(`
 REASON             OBJECT      MESSAGE
 FailedScheduling   pod/web-1   0/4 nodes are available:
-                               2 Insufficient cpu`), Output(`
+                               2 Insufficient cpu`), FormatCommandOutput(`
 LAST SEEN   TYPE      REASON             OBJECT      MESSAGE
 82s         Warning   FailedScheduling   pod/web-1   0/4 nodes are available: 2 Insufficient cpu`, 56, false))
 }
 
 func TestEachCommandPrecedesItsOutput(t *testing.T) {
 	script := "kubectl get pods\nfor i in 1 2; do\n  echo $i\ndone; date"
-	typed := Terminal(script, []string{"NAME\n", "1\n2\n", "now\n"}, 80, false)
+	typed := FormatShellTranscript(script, []string{"NAME\n", "1\n2\n", "now\n"}, 80, false)
 	assert.Equal(t, []CommandBlock{
 		{[]string{"$ kubectl get pods"}, []string{"NAME"}},
 		{[]string{"$ for i in 1 2; do", "    echo $i", "  done; date"}, []string{"1", "2", "now"}},

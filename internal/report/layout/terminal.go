@@ -14,10 +14,10 @@ import (
 // CommandBlock holds the formatted lines of one command and of its output.
 type CommandBlock struct{ Command, Output []string }
 
-// Terminal lays out a script and its output as a terminal would show them: each command after a "$", with its output
+// FormatShellTranscript lays out a script and its output as a terminal would show them: each command after a "$", with its output
 // below. Long commands are continued with a backslash so that they can be copied; quoted text and here-documents are
 // not wrapped. screen holds the output of each command.
-func Terminal(script string, screen []string, width int, full bool) []CommandBlock {
+func FormatShellTranscript(script string, screen []string, width int, full bool) []CommandBlock {
 	script = strings.TrimSpace(script)
 	s := parseScript(script)
 	var all []CommandBlock
@@ -27,11 +27,11 @@ func Terminal(script string, screen []string, width int, full bool) []CommandBlo
 		if begun > 0 || all == nil {
 			printed := screen[:min(begun, len(screen))]
 			screen = screen[len(printed):]
-			all = append(all, CommandBlock{Output: Output(strings.Join(printed, ""), width, full)})
+			all = append(all, CommandBlock{Output: FormatCommandOutput(strings.Join(printed, ""), width, full)})
 			prefix = "$ "
 		}
 		typed := &all[len(all)-1]
-		for _, part := range s.fold(script, start, start+len(line), width) {
+		for _, part := range s.wrapLine(script, start, start+len(line), width) {
 			typed.Command = append(typed.Command, prefix+part)
 			prefix = "      "
 		}
@@ -40,17 +40,17 @@ func Terminal(script string, screen []string, width int, full bool) []CommandBlo
 	return all
 }
 
-// Command lays out a script like Terminal, but without output.
-func Command(script string, width int) []string {
+// FormatShellCommand lays out a script like Terminal, but without output.
+func FormatShellCommand(script string, width int) []string {
 	var lines []string
-	for _, typed := range Terminal(script, nil, width, false) {
+	for _, typed := range FormatShellTranscript(script, nil, width, false) {
 		lines = append(lines, typed.Command...)
 	}
 	return lines
 }
 
-// script records the positions at which a shell script can be split.
-type script struct {
+// scriptSplitPoints records the positions at which a shell script can be split.
+type scriptSplitPoints struct {
 	// number of commands by starting line; one that starts on the last line of another is counted with it
 	commandsByLine map[int]int
 	wordOffsets    []int // byte offsets of words, excluding those in here-documents
@@ -58,12 +58,12 @@ type script struct {
 
 // parseScript finds the split positions of a script. A script with a syntax error is treated as a single command that
 // cannot be split.
-func parseScript(text string) *script {
+func parseScript(text string) *scriptSplitPoints {
 	file, err := syntax.NewParser().Parse(strings.NewReader(text), "")
 	if err != nil {
-		return &script{commandsByLine: map[int]int{1: 1}}
+		return &scriptSplitPoints{commandsByLine: map[int]int{1: 1}}
 	}
-	s := &script{commandsByLine: map[int]int{}}
+	s := &scriptSplitPoints{commandsByLine: map[int]int{}}
 	begins, ends := 0, 0
 	for _, command := range file.Stmts {
 		if line := int(command.Pos().Line()); line != ends {
@@ -90,8 +90,8 @@ func parseScript(text string) *script {
 	return s
 }
 
-// fold breaks a script line at word boundaries, ending each part but the last with a backslash.
-func (s *script) fold(text string, from, to, width int) []string {
+// wrapLine breaks a script line at word boundaries, ending each part but the last with a backslash.
+func (s *scriptSplitPoints) wrapLine(text string, from, to, width int) []string {
 	var parts []string
 	room := width - 2
 	for Width(text[from:to]) > room {
@@ -115,9 +115,9 @@ func (s *script) fold(text string, from, to, width int) []string {
 	return append(parts, text[from:to])
 }
 
-// Output lays out the output of a command, keeping table columns aligned. Unless full is set, log lines are reduced to
+// FormatCommandOutput lays out the output of a command, keeping table columns aligned. Unless full is set, log lines are reduced to
 // their messages and the middle of long output is omitted.
-func Output(text string, width int, full bool) (out []string) {
+func FormatCommandOutput(text string, width int, full bool) (out []string) {
 	var lines []string
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, " \t\r\n")
@@ -126,7 +126,7 @@ func Output(text string, width int, full bool) (out []string) {
 		}
 	}
 	if !full {
-		lines = withoutSummaries(condenseLogs(lines))
+		lines = dropRedundantSummaryLines(condenseLogs(lines))
 	}
 	for n := 0; len(lines) > 0; lines = lines[n:] {
 		if rows := parseTable(lines); rows != nil {
@@ -141,9 +141,9 @@ func Output(text string, width int, full bool) (out []string) {
 	return out
 }
 
-// withoutSummaries removes lines that contain a complete later line. For example, kubectl drain summarizes its errors
+// dropRedundantSummaryLines removes lines that contain a complete later line. For example, kubectl drain summarizes its errors
 // and then lists them.
-func withoutSummaries(lines []string) (kept []string) {
+func dropRedundantSummaryLines(lines []string) (kept []string) {
 	// Heuristics: minimum length of a repeated line (longer than a short table row), and maximum number of lines to scan.
 	const sentence, most = 40, 100
 	for i, said := range lines {
@@ -157,8 +157,8 @@ func withoutSummaries(lines []string) (kept []string) {
 	return kept
 }
 
-// Hang wraps a line with a hanging indent.
-func Hang(line string, width int) []string {
+// WrapWithHangingIndent wraps a line with a hanging indent.
+func WrapWithHangingIndent(line string, width int) []string {
 	if Width(line) <= width {
 		return []string{line}
 	}
@@ -182,7 +182,7 @@ func formatPlainOutput(lines []string, width int, full bool) (laid []string) {
 		lines = collapseRepeats(lines)
 	}
 	for _, line := range lines {
-		laid = append(laid, Hang(line, width)...)
+		laid = append(laid, WrapWithHangingIndent(line, width)...)
 	}
 	if full || len(laid) < most+minOmittedLines {
 		return laid
@@ -211,8 +211,8 @@ func collapseRepeats(lines []string) []string {
 	return first
 }
 
-// textLog matches a line in zap's console format: time, level, source location, message and fields.
-var textLog = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\S+\s+(info|warn|error|fatal)\s+\S+\.go:\d+\s+([^{]*)`)
+// zapLogLinePattern matches a line in zap's console format: time, level, source location, message and fields.
+var zapLogLinePattern = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\S+\s+(info|warn|error|fatal)\s+\S+\.go:\d+\s+([^{]*)`)
 
 // condenseLogs reduces structured log lines to level, message and error. Info and debug lines are dropped unless there
 // is no other output.
@@ -220,7 +220,7 @@ func condenseLogs(lines []string) []string {
 	var all, trouble []string
 	for _, line := range lines {
 		var log struct{ Level, Msg, Error string }
-		if parts := textLog.FindStringSubmatch(line); parts != nil {
+		if parts := zapLogLinePattern.FindStringSubmatch(line); parts != nil {
 			log.Level, log.Msg = parts[1], strings.TrimSpace(parts[2])
 		} else {
 			_ = json.Unmarshal([]byte(line), &log) // Most lines are not JSON logs, so errors are ignored.
@@ -242,14 +242,14 @@ func condenseLogs(lines []string) []string {
 // columnGap is the minimum separator between table columns. A single space may be part of a header.
 const columnGap = "  "
 
-// underline matches the dashed line below a table header in kubectl describe output.
-var underline = regexp.MustCompile(`^ *(-+ +)+-+$`)
+// headerUnderlinePattern matches the dashed line below a table header in kubectl describe output.
+var headerUnderlinePattern = regexp.MustCompile(`^ *(-+ +)+-+$`)
 
 // parseTable splits the kubectl or etcdctl table at the start of lines into cells, which keep their padding and
 // borders. It returns nil if lines do not start with a table.
 func parseTable(lines []string) (rows [][]string) {
 	bordered := strings.HasPrefix(lines[0], "+--")
-	underlined := len(lines) > 1 && underline.MatchString(lines[1])
+	underlined := len(lines) > 1 && headerUnderlinePattern.MatchString(lines[1])
 	if !bordered && !underlined && (lines[0][0] == ' ' || !isUpperCase(lines[0])) {
 		return nil
 	}
@@ -296,12 +296,12 @@ func splitRow(text string, starts []int) (row []string) {
 
 // droppableColumns lists the headers of the columns that are dropped when a table is too wide, least important first.
 var droppableColumns = strings.Split("NOMINATED NODE|READINESS GATES|KERNEL-VERSION|OS-IMAGE|CONTAINER-RUNTIME|EXTERNAL-IP|"+
-	"INTERNAL-IP|SELECTOR|NODE SELECTOR|IMAGES|CONTAINERS|ATTACHER|"+digestColumn+"|IP|FROM|AGE|RESTARTS|TYPE|LAST SEEN|"+
+	"INTERNAL-IP|SELECTOR|NODE SELECTOR|IMAGES|CONTAINERS|ATTACHER|"+hashColumnHeader+"|IP|FROM|AGE|RESTARTS|TYPE|LAST SEEN|"+
 	"DOWNGRADE ENABLED|DOWNGRADE TARGET VERSION|PERCENTAGE NOT IN USE|IN USE|QUOTA|STORAGE VERSION|ERRORS|ID|"+
 	"IS LEARNER|RAFT APPLIED INDEX|PEER ADDRS|VERSION|ROLES", "|")
 
-// digestColumn is a pseudo-header for a column of generated hash names, such as those of VolumeAttachments.
-const digestColumn = "digest"
+// hashColumnHeader is a pseudo-header for a column of generated hash names, such as those of VolumeAttachments.
+const hashColumnHeader = "digest"
 
 var digestPattern = regexp.MustCompile("[0-9a-f]{32}")
 
@@ -313,7 +313,7 @@ const minProseWidth = 24
 func formatTable(rows [][]string, width int, full bool) (lines []string) {
 	all, last := len(rows), len(rows[0])-1
 	if !full {
-		rows = selectRows(rows)
+		rows = shortenLongTable(rows)
 	}
 	sentence := func(row []string) bool { return strings.Count(strings.Trim(row[last], " "), " ") > 2 }
 	tooWide := func(row []string) bool {
@@ -322,7 +322,7 @@ func formatTable(rows [][]string, width int, full bool) (lines []string) {
 	}
 	heading := func(c int) string {
 		if digestPattern.MatchString(rows[1][c]) {
-			return digestColumn
+			return hashColumnHeader
 		}
 		// In a bordered table, the header is the second row.
 		return strings.Trim(cmp.Or(strings.Trim(rows[0][c], "+-"), rows[1][c]), " |")
@@ -346,8 +346,8 @@ func formatTable(rows [][]string, width int, full bool) (lines []string) {
 	return lines
 }
 
-// selectRows shortens a long table. It keeps the header and prefers rows with an uncommon status.
-func selectRows(rows [][]string) (shown [][]string) {
+// shortenLongTable shortens a long table. It keeps the header and prefers rows with an uncommon status.
+func shortenLongTable(rows [][]string) (shown [][]string) {
 	const most = 16 // Maximum number of rows. A heuristic: the node count of a small cluster.
 	if len(rows) <= most+minOmittedLines {
 		return rows
@@ -361,14 +361,14 @@ func selectRows(rows [][]string) (shown [][]string) {
 		}
 		times[conditions[i]]++
 	}
-	for _, i := range TopIndexes(most+1, len(rows), func(i int) int { return min(times[conditions[i]], i*len(rows)) }) {
+	for _, i := range LowestRankedIndexes(most+1, len(rows), func(i int) int { return min(times[conditions[i]], i*len(rows)) }) {
 		shown = append(shown, rows[i])
 	}
 	return shown
 }
 
-// TopIndexes returns, in ascending order, the indexes of the count lowest-ranked items among the first all items.
-func TopIndexes(count, all int, rank func(i int) int) []int {
+// LowestRankedIndexes returns, in ascending order, the indexes of the count lowest-ranked items among the first all items.
+func LowestRankedIndexes(count, all int, rank func(i int) int) []int {
 	order := make([]int, all)
 	for i := range order {
 		order[i] = i

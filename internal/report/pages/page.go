@@ -28,24 +28,26 @@ import (
 //go:embed page.html
 var sharedTemplates string
 
-// Style is the style sheet of all pages.
+// StyleSheet is the style sheet of all pages.
 //
 //go:embed page.css
-var Style string
+var StyleSheet string
 
-// Script is the JavaScript that draws a Film and implements the time slider.
+// PlaybackJavaScript is the JavaScript that draws a Film and implements the time slider.
 //
 //go:embed page.js
-var Script string
+var PlaybackJavaScript string
 
 // RunView is the template data for one run: the run and its playback data.
 type RunView struct {
 	*story.RunRecord
-	Film *Film
+	Film *Playback
 }
 
 // NewRunView returns the template data for a run.
-func NewRunView(run *story.RunRecord) *RunView { return &RunView{RunRecord: run, Film: NewFilm(run)} }
+func NewRunView(run *story.RunRecord) *RunView {
+	return &RunView{RunRecord: run, Film: NewPlayback(run)}
+}
 
 // HTML writes a page with one or more runs.
 func HTML(w io.Writer, runs []*story.RunRecord) error {
@@ -64,19 +66,21 @@ func Render(w io.Writer, markup string, more template.FuncMap, data any) error {
 }
 
 var templateFuncs = template.FuncMap{
-	"style":    func() template.CSS { return template.CSS(Style) },
-	"script":   func() template.JS { return template.JS(Script) },
+	"style":    func() template.CSS { return template.CSS(StyleSheet) },
+	"script":   func() template.JS { return template.JS(PlaybackJavaScript) },
 	"clock":    story.FormatClock,
 	"span":     story.FormatDuration,
 	"opening":  story.DescribeInitialState,
-	"tell":     story.BuildScenes,
+	"tell":     story.BuildTimeline,
 	"sends":    story.DescribeProbe,
-	"hints":    story.Hints,
+	"hints":    story.FollowUpHints,
 	"headline": (*runner.StepResult).Headline,
-	"tone":     toneClass,
-	"output":   outputOf,
+	"tone":     cssClassForTone,
+	"output":   stepOutputForDisplay,
 	"lesson":   parseLesson,
-	"command":  func(s *runner.StepResult) string { return strings.Join(layout.Command(s.Command, 1000), "\n") },
+	"command": func(s *runner.StepResult) string {
+		return strings.Join(layout.FormatShellCommand(s.Command, 1000), "\n")
+	},
 }
 
 // commandOutput is the output of a command, prepared for display.
@@ -90,10 +94,10 @@ type commandOutput struct {
 
 var columnGapPattern = regexp.MustCompile(`\S {2,}\S`)
 
-func outputOf(s *runner.StepResult) *commandOutput {
+func stepOutputForDisplay(s *runner.StepResult) *commandOutput {
 	// Line limits, all heuristics: plain text and tables shown expanded, and the maximum kept at all.
 	const short, shortTable, most = 8, 25, 1000
-	text := strings.Trim(strings.Join(s.Screen, ""), "\n")
+	text := strings.Trim(strings.Join(s.TerminalOutput, ""), "\n")
 	if text == "" {
 		return nil
 	}
@@ -119,8 +123,8 @@ type lessonSection struct {
 }
 
 func parseLesson(markdown string) (all []lessonSection) {
-	for _, block := range layout.Markdown(markdown) {
-		if block.Kind == "item" && block.Mark != "- " {
+	for _, block := range layout.ParseMarkdown(markdown) {
+		if block.Kind == "item" && block.ListMarker != "- " {
 			block.Kind = "numbered"
 		}
 		if block.Kind == "gap" {
@@ -135,7 +139,7 @@ func parseLesson(markdown string) (all []lessonSection) {
 	return all
 }
 
-func toneClass(t story.Tone) string {
+func cssClassForTone(t story.TextTone) string {
 	return [...]string{story.TonePlain: "plain", story.ToneFailure: "loss", story.ToneRecovery: "repair", story.ToneDetail: "explain",
 		story.ToneAction: "act", story.ToneStrong: "strong"}[t]
 }

@@ -20,8 +20,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Text escapes the control and invisible characters in text, except newlines and tabs.
-func Text(text string) string {
+// EscapeText escapes the control and invisible characters in text, except newlines and tabs.
+func EscapeText(text string) string {
 	if isPlainASCII(text) {
 		return text
 	}
@@ -63,16 +63,16 @@ func isVisible(r rune) bool {
 		unicode.IsGraphic(r) && !unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
 }
 
-// Line is like Text, but also replaces newlines and tabs with spaces.
-func Line(text string) string {
-	return strings.NewReplacer("\n", " ", "\t", " ").Replace(Text(text))
+// EscapeLine is like Text, but also replaces newlines and tabs with spaces.
+func EscapeLine(text string) string {
+	return strings.NewReplacer("\n", " ", "\t", " ").Replace(EscapeText(text))
 }
 
-// Clean sanitizes every string reachable from the pointer v with Line, or with Text for fields tagged `text:"lines"`.
+// SanitizeAllStrings sanitizes every string reachable from the pointer v with Line, or with Text for fields tagged `text:"lines"`.
 // Fields tagged `text:"-"` are skipped.
-func Clean(v any) { clean(reflect.ValueOf(v).Elem(), Line) }
+func SanitizeAllStrings(v any) { sanitizeValue(reflect.ValueOf(v).Elem(), EscapeLine) }
 
-func clean(v reflect.Value, form func(string) string) {
+func sanitizeValue(v reflect.Value, form func(string) string) {
 	switch v.Kind() {
 	case reflect.String:
 		if text := v.String(); v.CanSet() && (!isPlainASCII(text) || strings.ContainsAny(text, "\n\t")) {
@@ -80,44 +80,44 @@ func clean(v reflect.Value, form func(string) string) {
 		}
 	case reflect.Pointer:
 		if !v.IsNil() {
-			clean(v.Elem(), form)
+			sanitizeValue(v.Elem(), form)
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
-			clean(v.Index(i), form)
+			sanitizeValue(v.Index(i), form)
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
 			switch v.Type().Field(i).Tag.Get("text") {
 			case "-":
 			case "lines":
-				clean(v.Field(i), Text)
+				sanitizeValue(v.Field(i), EscapeText)
 			default:
-				clean(v.Field(i), Line)
+				sanitizeValue(v.Field(i), EscapeLine)
 			}
 		}
 	}
 }
 
-// allowedStyle matches the ANSI style sequences that reports use.
-var allowedStyle = regexp.MustCompile("\x1b\\[(?:0|1|2|31|32|1;33)m")
+// allowedANSIPattern matches the ANSI style sequences that reports use.
+var allowedANSIPattern = regexp.MustCompile("\x1b\\[(?:0|1|2|31|32|1;33)m")
 
 // Writer sanitizes its input with Text and writes it to To. The color codes used by reports are passed through.
-type Writer struct{ To io.Writer }
+type Writer struct{ Destination io.Writer }
 
 func (w *Writer) Write(p []byte) (int, error) {
 	text := string(p)
 	if isPlainASCII(text) {
-		return w.To.Write(p)
+		return w.Destination.Write(p)
 	}
 	var b strings.Builder
 	rest := 0
-	for _, at := range allowedStyle.FindAllStringIndex(text, -1) {
-		b.WriteString(Text(text[rest:at[0]]) + text[at[0]:at[1]])
+	for _, at := range allowedANSIPattern.FindAllStringIndex(text, -1) {
+		b.WriteString(EscapeText(text[rest:at[0]]) + text[at[0]:at[1]])
 		rest = at[1]
 	}
-	b.WriteString(Text(text[rest:]))
-	if _, err := io.WriteString(w.To, b.String()); err != nil {
+	b.WriteString(EscapeText(text[rest:]))
+	if _, err := io.WriteString(w.Destination, b.String()); err != nil {
 		return 0, err
 	}
 	return len(p), nil

@@ -21,10 +21,10 @@ func TestControlCharactersAreEscaped(t *testing.T) {
 		"\u3164blank, \U000e0041 tagged": `\u3164blank, \udb40\udc41 tagged`,
 		"no\xffcharacter":                `no\xffcharacter`,
 	} {
-		assert.Equal(t, want, Text(text))
-		assert.Equal(t, want, Text(Text(text)), "safe text stays")
+		assert.Equal(t, want, EscapeText(text))
+		assert.Equal(t, want, EscapeText(EscapeText(text)), "safe text stays")
 	}
-	assert.Equal(t, "ok pass", Line("ok\npass"), "a name cannot make up a line")
+	assert.Equal(t, "ok pass", EscapeLine("ok\npass"), "a name cannot make up a line")
 }
 
 func TestCleanReachesEveryString(t *testing.T) {
@@ -36,7 +36,7 @@ func TestCleanReachesEveryString(t *testing.T) {
 		Raw    string `text:"-"`
 	}
 	v := whole{[]part{{"a\nb"}}, &part{"\x1b"}, "a\n\x1b", "\x1b"}
-	Clean(&v)
+	SanitizeAllStrings(&v)
 	assert.Equal(t, whole{[]part{{"a b"}}, &part{`\x1b`}, "a\n\\x1b", "\x1b"}, v)
 }
 

@@ -25,39 +25,39 @@ type symptom struct {
 	program string // the program that the failing function depends on, if any
 	since   sim.Time
 	event   sim.EventID // the event that started the symptom, or 0 if unknown
-	// plausible reports whether a fault can lead to the symptom. It may be nil.
-	plausible func(hardware.Fault) bool
+	// couldBeCausedBy reports whether a fault can lead to the symptom. It may be nil.
+	couldBeCausedBy func(hardware.Fault) bool
 }
 
-// blame returns the fault that explains a symptom, or nil. It uses the first rule that applies:
+// faultBehindSymptom returns the fault that explains a symptom, or nil. It uses the first rule that applies:
 //
 //  1. the symptom's program is stopped or paused;
 //  2. the trace leads from the symptom's event to a fault that is still active;
 //  3. the trace leads to no fault, and the machine has exactly one earlier fault that is a plausible cause;
 //  4. a fault halts the whole machine.
-func (d *diagnosis) blame(s symptom) *Problem {
+func (d *diagnosis) faultBehindSymptom(s symptom) *Problem {
 	current := d.currentFaults(s.machine)
 	stopsProgram := func(f hardware.Fault) bool {
 		return (f.Kind == hardware.FaultServiceStopped || f.Kind == hardware.FaultProcessPaused) && f.Process == s.program
 	}
-	if cause := d.problemFor(s.machine, filter(current, stopsProgram)); cause != nil {
+	if cause := d.problemForFaults(s.machine, filter(current, stopsProgram)); cause != nil {
 		return cause
 	}
 
 	var cause *Problem
-	if origin, known := d.origin(s.event); known && isFault(&origin) {
-		cause = d.injectedBy(&origin)
-	} else if s.plausible != nil {
+	if origin, known := d.rootCauseEvent(s.event); known && isFault(&origin) {
+		cause = d.faultInjectedBy(&origin)
+	} else if s.couldBeCausedBy != nil {
 		earlier := d.At(FaultChange, s.machine, s.since).Faults
-		candidates := filter(current, func(f hardware.Fault) bool { return earlier.Includes(f) && s.plausible(f) })
+		candidates := filter(current, func(f hardware.Fault) bool { return earlier.Includes(f) && s.couldBeCausedBy(f) })
 		if len(candidates) == 1 {
-			cause = d.problemFor(s.machine, candidates)
+			cause = d.problemForFaults(s.machine, candidates)
 		}
 	}
 	if cause != nil {
 		return cause
 	}
-	return d.problemFor(s.machine, filter(current, haltsMachine))
+	return d.problemForFaults(s.machine, filter(current, haltsMachine))
 }
 
 // haltsMachine reports whether a fault keeps everything on a machine from working.
@@ -69,13 +69,13 @@ func haltsMachine(f hardware.Fault) bool {
 	return false
 }
 
-// ofKind returns a predicate that accepts faults of the given kinds.
-func ofKind(kinds ...hardware.FaultKind) func(hardware.Fault) bool {
+// faultKindPredicate returns a predicate that accepts faults of the given kinds.
+func faultKindPredicate(kinds ...hardware.FaultKind) func(hardware.Fault) bool {
 	return func(f hardware.Fault) bool { return slices.Contains(kinds, f.Kind) }
 }
 
-// allOrNone returns the causes of several symptoms, or nil if the cause of any of them is unknown.
-func allOrNone(causes []*Problem) []*Problem {
+// causesIfAllKnown returns the causes of several symptoms, or nil if the cause of any of them is unknown.
+func causesIfAllKnown(causes []*Problem) []*Problem {
 	if slices.Contains(causes, nil) {
 		return nil
 	}
@@ -92,35 +92,37 @@ func (d *diagnosis) findFault(machine string, matches func(hardware.Fault) bool)
 	return nil
 }
 
-// problemFor returns the first Problem that reports one of the given faults of a machine, or nil.
-func (d *diagnosis) problemFor(machine string, faults []hardware.Fault) *Problem {
+// problemForFaults returns the first Problem that reports one of the given faults of a machine, or nil.
+func (d *diagnosis) problemForFaults(machine string, faults []hardware.Fault) *Problem {
 	return d.findFault(machine, func(reported hardware.Fault) bool {
-		return slices.ContainsFunc(faults, func(f hardware.Fault) bool { return sharedForm(f).Equal(reported) })
+		return slices.ContainsFunc(faults, func(f hardware.Fault) bool { return normalizeFaultForGrouping(f).Equal(reported) })
 	})
 }
 
-// injectedBy returns the fault that an event injected, or nil if it injected none or the fault has ended.
-func (d *diagnosis) injectedBy(e *sim.Event) *Problem {
+// faultInjectedBy returns the fault that an event injected, or nil if it injected none or the fault has ended.
+func (d *diagnosis) faultInjectedBy(e *sim.Event) *Problem {
 	machine := strings.Split(e.Object+"/", "/")[1] // e.Object has the form machine/cp-1 or process/cp-1/etcd
 	return d.findFault(machine, func(f hardware.Fault) bool {
 		if f.Kind == hardware.FaultEtcdFailing { // The member was killed and has not come back.
 			return e.Object == "process/"+machine+"/etcd"
 		}
-		return slices.Contains(faultDescriptions[f.Kind].events, e.Reason)
+		return slices.Contains(faultDescriptions[f.Kind].eventReasons, e.Reason)
 	})
 }
 
-// origin returns the injected fault or user command that is the root cause of an event. known is false if there is
+// rootCauseEvent returns the injected fault or user command that is the root cause of an event. known is false if there is
 // none, or if the diagnosis must not reveal causes.
-func (d *diagnosis) origin(id sim.EventID) (origin sim.Event, known bool) {
+func (d *diagnosis) rootCauseEvent(id sim.EventID) (origin sim.Event, known bool) {
 	if !d.findCauses {
 		return sim.Event{}, false
 	}
-	return RootCause(d.run.Log, id)
+	return RootCause(d.run.FullTrace, id)
 }
 
-// describeTrigger describes a root-cause event by its command line, or else by its message.
-func describeTrigger(origin *sim.Event) string { return cmp.Or(FirstLine(origin.Name), origin.Message) }
+// describeRootCauseEvent describes a root-cause event by its command line, or else by its message.
+func describeRootCauseEvent(origin *sim.Event) string {
+	return cmp.Or(FirstLine(origin.Name), origin.Message)
+}
 
 // latestEvent returns the last event about an object that has one of the given reasons and is not after until, or nil.
 func (d *diagnosis) latestEvent(object string, until sim.Time, reasons ...string) *sim.Event {
@@ -134,26 +136,26 @@ func (d *diagnosis) latestEvent(object string, until sim.Time, reasons ...string
 
 // affectsEtcdLink reports whether f is a network fault with an etcd member at the other end.
 func (d *diagnosis) affectsEtcdLink(f hardware.Fault) bool {
-	return slices.ContainsFunc(d.run.After.Etcd.Members, func(m truth.Member) bool {
+	return slices.ContainsFunc(d.run.After.Etcd.Members, func(m truth.EtcdMember) bool {
 		return slices.Contains(f.Peers, m.Machine)
 	})
 }
 
-// blameMember returns the fault that keeps an etcd member from working, or nil.
-func (d *diagnosis) blameMember(m *truth.Member) *Problem {
+// blameEtcdMember returns the fault that keeps an etcd member from working, or nil.
+func (d *diagnosis) blameEtcdMember(m *truth.EtcdMember) *Problem {
 	s := symptom{machine: m.Machine, program: "etcd", since: d.now}
 	if m.Up {
-		isCut := ofKind(hardware.FaultPartitioned, hardware.FaultInboundCut, hardware.FaultOutboundCut)
-		s.plausible = func(f hardware.Fault) bool { return isCut(f) && d.affectsEtcdLink(f) }
-		return d.blame(s)
+		isCut := faultKindPredicate(hardware.FaultPartitioned, hardware.FaultInboundCut, hardware.FaultOutboundCut)
+		s.couldBeCausedBy = func(f hardware.Fault) bool { return isCut(f) && d.affectsEtcdLink(f) }
+		return d.faultBehindSymptom(s)
 	}
-	s.plausible = ofKind(hardware.FaultShuttingDown)
+	s.couldBeCausedBy = faultKindPredicate(hardware.FaultShuttingDown)
 	last := d.latestEvent("etcdmember/"+m.Name, d.now, "MemberReady", "MemberStopping", "MemberFailed", "MemberPanicked")
 	if last != nil && last.Reason != "MemberReady" {
 		s.since = last.T
 		s.event = last.Seq
 	}
-	return cmp.Or(d.blame(s), d.findFault(m.Machine, ofKind(hardware.FaultEtcdFailing)))
+	return cmp.Or(d.faultBehindSymptom(s), d.findFault(m.Machine, faultKindPredicate(hardware.FaultEtcdFailing)))
 }
 
 // blameAPIServers returns the faults that keep the API servers on the given machines from being ready.
@@ -162,45 +164,45 @@ func (d *diagnosis) blameAPIServers(machines []string) []*Problem {
 	for _, machine := range machines {
 		causes = append(causes, d.blameAPIServer(machine))
 	}
-	return allOrNone(causes)
+	return causesIfAllKnown(causes)
 }
 
 func (d *diagnosis) blameAPIServer(machine string) *Problem {
-	s := symptom{machine: machine, program: "kube-apiserver", since: d.At(APIServerChange, machine, neverHappened).T}
-	killed := d.lastLogged(s.since, func(e *sim.Event) bool {
+	s := symptom{machine: machine, program: "kube-apiserver", since: d.At(APIServerChange, machine, neverHappenedTime).Time}
+	killed := d.lastRecentEventMatching(s.since, func(e *sim.Event) bool {
 		return e.Reason == "Killing" && e.Object == "pod/kube-system/kube-apiserver-"+machine ||
 			e.Reason == "ProcessKilled" && e.Object == "process/"+machine+"/kube-apiserver" ||
 			e.Reason == "DiskLost" && e.Object == "machine/"+machine
 	})
-	if killed != nil && s.since.Sub(killed.T) < sameActionWindow {
+	if killed != nil && s.since.Sub(killed.T) < faultAttributionWindow {
 		s.event = killed.Seq
-		s.plausible = ofKind(hardware.FaultShuttingDown)
-		return d.blame(s)
+		s.couldBeCausedBy = faultKindPredicate(hardware.FaultShuttingDown)
+		return d.faultBehindSymptom(s)
 	}
 
-	isLocal := ofKind(hardware.FaultShuttingDown, hardware.FaultCertificateExpired, hardware.FaultSlowDisk)
-	s.plausible = func(f hardware.Fault) bool { return isLocal(f) || d.affectsEtcdLink(f) }
-	if cause := d.blame(s); cause != nil {
+	isLocal := faultKindPredicate(hardware.FaultShuttingDown, hardware.FaultCertificateExpired, hardware.FaultSlowDisk)
+	s.couldBeCausedBy = func(f hardware.Fault) bool { return isLocal(f) || d.affectsEtcdLink(f) }
+	if cause := d.faultBehindSymptom(s); cause != nil {
 		return cause
 	}
 	// A slow disk under any etcd member can make the API server's readiness check time out.
 	for _, m := range d.run.After.Etcd.Members {
-		slowMember := symptom{machine: m.Machine, since: s.since, plausible: ofKind(hardware.FaultSlowDisk)}
-		if cause := d.blame(slowMember); cause != nil {
+		slowMember := symptom{machine: m.Machine, since: s.since, couldBeCausedBy: faultKindPredicate(hardware.FaultSlowDisk)}
+		if cause := d.faultBehindSymptom(slowMember); cause != nil {
 			return cause
 		}
 	}
 	return nil
 }
 
-// blameRequests returns the faults behind the most recent failed requests of an outage.
-func (d *diagnosis) blameRequests(outage *runner.Outage) []*Problem {
+// blameFailedRequests returns the faults behind the most recent failed requests of an outage.
+func (d *diagnosis) blameFailedRequests(outage *runner.Outage) []*Problem {
 	// A heuristic: in this time, each of a few backends gets some of the requests.
 	const window = 10 * time.Second
 	var causes []*Problem
 	for at := max(d.run.Duration-window, outage.From); at < d.run.Duration+time.Second; at += time.Second {
-		if origin, known := d.origin(outage.CauseAt(at)); known && isFault(&origin) {
-			causes = append(causes, d.injectedBy(&origin))
+		if origin, known := d.rootCauseEvent(outage.CauseAt(at)); known && isFault(&origin) {
+			causes = append(causes, d.faultInjectedBy(&origin))
 		}
 	}
 	return causes
@@ -208,9 +210,9 @@ func (d *diagnosis) blameRequests(outage *runner.Outage) []*Problem {
 
 // notReadyEvent returns the event that marked a node NotReady, or 0 if the node is Ready.
 func (d *diagnosis) notReadyEvent(node string) sim.EventID {
-	current := d.At(NodeChange, node, neverHappened)
+	current := d.At(NodeChange, node, neverHappenedTime)
 	// Later status updates may never reach the API server.
-	e := d.latestEvent("node/"+node, current.T.Add(time.Second), "NodeNotReady")
+	e := d.latestEvent("node/"+node, current.Time.Add(time.Second), "NodeNotReady")
 	if e == nil || current.State == NodeReady {
 		return 0
 	}
@@ -219,7 +221,7 @@ func (d *diagnosis) notReadyEvent(node string) sim.EventID {
 
 // blameNode returns the fault that has kept a node, or a pod on it, from working since the given time, or nil.
 func (d *diagnosis) blameNode(node string, since sim.Time) *Problem {
-	return d.blame(symptom{machine: node, since: since, event: d.notReadyEvent(node), plausible: canBreakNode})
+	return d.faultBehindSymptom(symptom{machine: node, since: since, event: d.notReadyEvent(node), couldBeCausedBy: canBreakNode})
 }
 
 func canBreakNode(f hardware.Fault) bool {
@@ -233,7 +235,7 @@ func canBreakNode(f hardware.Fault) bool {
 }
 
 // blamePods returns the faults that keep pods from working, or from terminating.
-func (d *diagnosis) blamePods(pods []*PodLife) []*Problem {
+func (d *diagnosis) blamePods(pods []*PodLifecycle) []*Problem {
 	type failure struct {
 		node  string
 		since sim.Time
@@ -241,13 +243,13 @@ func (d *diagnosis) blamePods(pods []*PodLife) []*Problem {
 	seen := map[failure]bool{} // The pods of a node usually fail together.
 	var causes []*Problem
 	for _, p := range pods {
-		f := failure{p.Node, p.lastStatus().T}
+		f := failure{p.Node, p.lastStatus().Time}
 		if !seen[f] {
 			seen[f] = true
 			causes = append(causes, d.blameNode(f.node, f.since))
 		}
 	}
-	return allOrNone(causes)
+	return causesIfAllKnown(causes)
 }
 
 // scaledToZero reports whether the workloads behind a Service were deleted or scaled to zero. If so, that explains its
@@ -266,9 +268,9 @@ func (d *diagnosis) scaledToZero(service string) bool {
 		return false
 	}
 	selector := labels.SelectorFromSet(s.Spec.Selector)
-	return !slices.ContainsFunc(d.run.Pods, func(p *PodLife) bool {
+	return !slices.ContainsFunc(d.run.Pods, func(p *PodLifecycle) bool {
 		wants := func(w Workload) bool { return p.belongsTo(&w) && w.Wanted > 0 }
-		wanted := p.isBare() || p.There() && !p.IsRetired() || slices.ContainsFunc(d.run.After.Workloads, wants)
+		wanted := p.hasNoController() || p.Exists() && !p.IsCompletedOrReplaced() || slices.ContainsFunc(d.run.After.Workloads, wants)
 		if !wanted || objectNamespace(p.Name) != in {
 			return false
 		}

@@ -12,15 +12,16 @@ type ChangeKind int
 
 // The kinds of changes. Each comment gives what Change.Name refers to, and which field holds the new value.
 const (
-	PowerChange      ChangeKind = iota + 1 // Name is a machine; the value is in State
-	FaultChange                            // Name is a machine; the value is in Faults
-	AddressChange                          // Name is a machine; the value is in Addresses
-	NodeChange                             // Name is a Node; the value is in State
-	CordonChange                           // Name is a Node; the value is in State
-	APIServerChange                        // Name is a machine; the value is in State
-	LeaderChange                           // Name is "etcd" or a component that uses leader election; the value is in Leaders
-	LostWritesChange                       // Name is "etcd"; the value is in LostWrites
-	RestoreChange                          // Name is a pod brought back by an etcd restore; the value is in ResourceVersion
+	PowerChange     ChangeKind = iota + 1 // Name is a machine; the value is in State
+	FaultChange                           // Name is a machine; the value is in Faults
+	VirtualIPChange                       // Name is a machine; the value is in Addresses
+	NodeChange                            // Name is a Node; the value is in State
+	CordonChange                          // Name is a Node; the value is in State
+	APIServerChange                       // Name is a machine; the value is in State
+	// Name is "etcd" or a component that uses leader election; the value is in Leaders
+	LeaderChange
+	LostWritesChange  // Name is "etcd"; the value is in LostWrites
+	EtcdRestoreChange // Name is a pod brought back by an etcd restore; the value is in ResourceVersion
 )
 
 // State is the state of a machine, a Node or an API server.
@@ -44,18 +45,18 @@ const (
 	APIServerNotReady
 )
 
-// HiddenLeader replaces the name of a leader in a drill, where the learner has to find it out.
-const HiddenLeader = "?"
+// RedactedLeaderName replaces the name of a leader in a drill, where the learner has to find it out.
+const RedactedLeaderName = "?"
 
 // Change records that a property of the cluster's true state got a new value. Kind determines which field holds it.
 type Change struct {
-	T    sim.Time
+	Time sim.Time
 	Kind ChangeKind
 	Name string
 
-	State     State
-	Faults    hardware.Faults
-	Addresses []string // the virtual IPs that the machine holds
+	State      State
+	Faults     hardware.Faults
+	VirtualIPs []string // the virtual IPs that the machine holds
 	// all instances that believe they are the leader; a paused leader may not know that it was replaced
 	Leaders         []string
 	LostWrites      int64 // total number of acknowledged writes that etcd has lost
@@ -71,14 +72,14 @@ func (c Change) Leaderless() bool { return len(c.Leaders) == 0 }
 func (c Change) sameValue(other Change) bool {
 	return c.State == other.State &&
 		slices.EqualFunc(c.Faults, other.Faults, hardware.Fault.Equal) &&
-		slices.Equal(c.Addresses, other.Addresses) &&
+		slices.Equal(c.VirtualIPs, other.VirtualIPs) &&
 		slices.Equal(c.Leaders, other.Leaders) &&
 		c.LostWrites == other.LostWrites &&
 		c.ResourceVersion == other.ResourceVersion
 }
 
-// property identifies one series of changes, such as the power of worker-1.
-type property struct {
+// changeSeriesKey identifies one series of changes, such as the power of worker-1.
+type changeSeriesKey struct {
 	kind ChangeKind
 	name string
 }

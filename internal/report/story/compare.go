@@ -12,11 +12,11 @@ import (
 	"ksim/sim"
 )
 
-// Comparison describes the similarities and differences between two attempts in a session.
-type Comparison struct {
+// RunComparison describes the similarities and differences between two attempts in a session.
+type RunComparison struct {
 	A, B     *RunRecord
 	Outcomes []MetricPair
-	Story    []ScenePair
+	Story    []TimelineEntryPair
 }
 
 // MetricPair holds the values of one metric in both runs.
@@ -26,9 +26,9 @@ type MetricPair struct {
 	A, B Amount
 }
 
-// ScenePair is a timeline entry matched across two runs. A or B is nil if only the other run has the entry.
-type ScenePair struct {
-	A, B     *Scene
+// TimelineEntryPair is a timeline entry matched across two runs. A or B is nil if only the other run has the entry.
+type TimelineEntryPair struct {
+	A, B     *TimelineEntry
 	T        time.Duration // the earlier of the two entries' times
 	Act      bool          // the entry is a scenario step or user command
 	Headline string        // one-line summary: the subject and the entry's first line
@@ -36,24 +36,24 @@ type ScenePair struct {
 }
 
 // Compare finds what differs between two runs of one scenario.
-func Compare(a, b *RunRecord) *Comparison {
-	c := &Comparison{A: a, B: b}
+func Compare(a, b *RunRecord) *RunComparison {
+	c := &RunComparison{A: a, B: b}
 	inA, inB := measureRun(a), measureRun(b)
 	for _, figure := range comparableMetrics(inB, inA) {
 		// used for a metric that one run lacks, such as that of a workload only the other run has
-		absent := &Outcome{Amount: Amount{None: didNotHappen}}
+		absent := &RunMetric{Amount: Amount{MissingReason: textDidNotHappen}}
 		ofA, ofB := cmp.Or(findMetric(inA, figure.id()), absent), cmp.Or(findMetric(inB, figure.id()), absent)
 		if !ofA.isTrivial() || !ofB.isTrivial() {
 			c.Outcomes = append(c.Outcomes, MetricPair{Name: figure.Name, Unit: figure.Unit, A: ofA.Amount, B: ofB.Amount})
 		}
 	}
-	c.matchScenes(BuildScenes(a), BuildScenes(b))
+	c.matchTimelineEntries(BuildTimeline(a), BuildTimeline(b))
 	return c
 }
 
 // First returns the first timeline entry in which the runs differ, or nil.
-func (c *Comparison) First() *ScenePair {
-	return findFirst(c.Story, func(p *ScenePair) bool { return p.Differs != "" })
+func (c *RunComparison) First() *TimelineEntryPair {
+	return findFirst(c.Story, func(p *TimelineEntryPair) bool { return p.Differs != "" })
 }
 
 // Differs reports whether the two values differ by more than random variation.
@@ -62,44 +62,44 @@ func (c *MetricPair) Differs() bool {
 	if c.Unit == unitCount {
 		least = max(c.A.Value, c.B.Value) / 10
 	}
-	return c.A.None != c.B.None || apart > least
+	return c.A.MissingReason != c.B.MissingReason || apart > least
 }
 
 // timingTolerance is the largest time difference attributed to random variation. A heuristic: heartbeats are ten
 // seconds apart, which alone causes that much jitter.
 const timingTolerance = 10 * time.Second
 
-// matchScenes pairs up the equivalent entries of two timelines. The nth entry with a given key in one is matched with
+// matchTimelineEntries pairs up the equivalent entries of two timelines. The nth entry with a given key in one is matched with
 // the nth in the other.
-func (c *Comparison) matchScenes(a, b []Scene) {
-	a, b = splitByProbe(a), splitByProbe(b)
-	left := map[string][]*Scene{}
-	for s := range pointersTo(b) {
+func (c *RunComparison) matchTimelineEntries(a, b []TimelineEntry) {
+	a, b = splitEntriesByProbe(a), splitEntriesByProbe(b)
+	left := map[string][]*TimelineEntry{}
+	for s := range elementPointers(b) {
 		left[s.matchKey()] = append(left[s.matchKey()], s)
 	}
-	for s := range pointersTo(a) {
+	for s := range elementPointers(a) {
 		if same := left[s.matchKey()]; len(same) > 0 {
-			c.Story = append(c.Story, pairOf(s, same[0]))
+			c.Story = append(c.Story, pairTimelineEntries(s, same[0]))
 			left[s.matchKey()] = same[1:]
-		} else if !s.isCoveredBy(b) {
-			c.Story = append(c.Story, pairOf(s, nil))
+		} else if !s.appearsInTimeline(b) {
+			c.Story = append(c.Story, pairTimelineEntries(s, nil))
 		}
 	}
-	for s := range pointersTo(b) {
-		if slices.Contains(left[s.matchKey()], s) && !s.isCoveredBy(a) {
-			c.Story = append(c.Story, pairOf(nil, s))
+	for s := range elementPointers(b) {
+		if slices.Contains(left[s.matchKey()], s) && !s.appearsInTimeline(a) {
+			c.Story = append(c.Story, pairTimelineEntries(nil, s))
 		}
 	}
-	slices.SortStableFunc(c.Story, func(p, q ScenePair) int {
-		return cmp.Or(cmp.Compare(p.T/time.Second, q.T/time.Second), actionsFirst(p.Act, q.Act), cmp.Compare(p.T, q.T))
+	slices.SortStableFunc(c.Story, func(p, q TimelineEntryPair) int {
+		return cmp.Or(cmp.Compare(p.T/time.Second, q.T/time.Second), compareActionsFirst(p.Act, q.Act), cmp.Compare(p.T, q.T))
 	})
 }
 
-func pairOf(a, b *Scene) ScenePair {
+func pairTimelineEntries(a, b *TimelineEntry) TimelineEntryPair {
 	s := cmp.Or(a, b)
-	p := ScenePair{A: a, B: b, T: min(s.T, cmp.Or(b, a).T), Act: s.Act}
+	p := TimelineEntryPair{A: a, B: b, T: min(s.T, cmp.Or(b, a).T), Act: s.Act}
 	if s.Act {
-		p.Headline = HeadlineOf(s.Step)
+		p.Headline = StepHeadline(s.Step)
 	} else {
 		p.Headline = s.Who + ": " + s.Lines[0].Text
 	}
@@ -107,13 +107,13 @@ func pairOf(a, b *Scene) ScenePair {
 	return p
 }
 
-// splitByProbe splits entries that cover several probes into one entry per probe, because the probes may behave
+// splitEntriesByProbe splits entries that cover several probes into one entry per probe, because the probes may behave
 // differently in the other run.
-func splitByProbe(scenes []Scene) []Scene {
-	var all []Scene
+func splitEntriesByProbe(scenes []TimelineEntry) []TimelineEntry {
+	var all []TimelineEntry
 	for _, s := range scenes {
 		who := s.subjects()
-		if s.topic != &trafficTopic {
+		if s.category != &trafficCategory {
 			who = []string{s.Who}
 		}
 		for _, s.Who = range who {
@@ -123,32 +123,32 @@ func splitByProbe(scenes []Scene) []Scene {
 	return all
 }
 
-// isCoveredBy reports whether every event of the scene also appears, at about the same time, in some entry of another
+// appearsInTimeline reports whether every event of the scene also appears, at about the same time, in some entry of another
 // timeline.
-func (s *Scene) isCoveredBy(story []Scene) bool {
+func (s *TimelineEntry) appearsInTimeline(story []TimelineEntry) bool {
 	missing := func(e *sim.Event) bool {
-		return findFirst(story, func(o *Scene) bool { return o.findEvent(e.Reason) != nil && (o.T-s.T).Abs() <= timingTolerance }) == nil
+		return findFirst(story, func(o *TimelineEntry) bool { return o.findEvent(e.Reason) != nil && (o.T-s.T).Abs() <= timingTolerance }) == nil
 	}
 	return len(s.events) > 0 && !s.Act && !slices.ContainsFunc(s.events, missing)
 }
 
 // matchKey returns a key for the scene's subject that does not depend on the seed.
-func (s *Scene) matchKey() string {
+func (s *TimelineEntry) matchKey() string {
 	switch {
 	case s.Act:
 		return "act " + cmp.Or(s.Step.Name, s.Step.Command)
 	case s.events == nil:
-		return fmt.Sprint(s.topic.name, s.Who, s.Lines[0].Tone)
-	case s.topic == &leadershipTopic: // which instance becomes leader is random
+		return fmt.Sprint(s.category.name, s.Who, s.Lines[0].Tone)
+	case s.category == &leaderElectionCategory: // which instance becomes leader is random
 		return "leadership " + s.events[0].Object + " " + s.events[0].How
-	case s.topic == &etcdTopic, s.topic == &defaultTopic:
-		return s.topic.name + " " + s.events[0].Reason
+	case s.category == &etcdCategory, s.category == &defaultEventCategory:
+		return s.category.name + " " + s.events[0].Reason
 	}
-	return s.topic.name + " " + s.Who
+	return s.category.name + " " + s.Who
 }
 
 // difference describes how the runs differ in this entry, or returns "" if only by random variation.
-func (p *ScenePair) difference() string {
+func (p *TimelineEntryPair) difference() string {
 	switch {
 	case p.B == nil:
 		return "only in A"
@@ -158,7 +158,7 @@ func (p *ScenePair) difference() string {
 	var said []string
 	for _, e := range p.A.events {
 		i := slices.IndexFunc(p.B.events, func(o *sim.Event) bool { return o.Setting == e.Setting })
-		if i < 0 || isRate(e.Setting) || p.B.events[i].Wait == 0 || p.B.events[i].Wait == e.Wait {
+		if i < 0 || isRateOrBackoffSetting(e.Setting) || p.B.events[i].Wait == 0 || p.B.events[i].Wait == e.Wait {
 			continue
 		}
 		text := fmt.Sprintf("%s is %s in A, %s in B", e.Setting, FormatDuration(e.Wait), FormatDuration(p.B.events[i].Wait))
@@ -178,21 +178,21 @@ func (p *ScenePair) difference() string {
 
 // PodCount holds the numbers of pods from time T on.
 type PodCount struct {
-	T sim.Time
+	Time sim.Time
 	// pods not marked for deletion; pods ready according to the API; ready pods whose containers actually run
-	There, Ready, Serving int
+	NotTerminating, Ready, Serving int
 }
 
 // PodCounts returns the counts of the given pods at every time they may have changed, oldest first.
-func (s *States) PodCounts(pods []*PodLife) []PodCount {
+func (s *States) PodCounts(pods []*PodLifecycle) []PodCount {
 	changes := map[sim.Time]PodCount{}
 	for _, p := range pods {
-		moments := append([]sim.Time{p.CreatedAt, p.Marked, p.Gone, p.TerminatedAt}, s.containerStartTimes(p.Name)...)
-		for _, m := range p.States {
-			moments = append(moments, m.T)
+		moments := append([]sim.Time{p.CreatedAt, p.MarkedForDeletionAt, p.RemovedAt, p.TerminatedAt}, s.containerStartTimes(p.Name)...)
+		for _, m := range p.StatusChanges {
+			moments = append(moments, m.Time)
 		}
-		for _, c := range s.changesByProperty[property{PowerChange, p.Node}] {
-			moments = append(moments, c.T)
+		for _, c := range s.changesByProperty[changeSeriesKey{PowerChange, p.Node}] {
+			moments = append(moments, c.Time)
 		}
 		slices.Sort(moments)
 		var was PodCount
@@ -201,8 +201,8 @@ func (s *States) PodCounts(pods []*PodLife) []PodCount {
 				continue
 			}
 			is := PodCount{}
-			if t < min(p.Marked, p.Gone) && (p.TerminatedAt == 0 || t < p.TerminatedAt) {
-				is = PodCount{There: 1}
+			if t < min(p.MarkedForDeletionAt, p.RemovedAt) && (p.TerminatedAt == 0 || t < p.TerminatedAt) {
+				is = PodCount{NotTerminating: 1}
 				if p.readyAt(t) {
 					is.Ready = 1
 				}
@@ -218,99 +218,99 @@ func (s *States) PodCounts(pods []*PodLife) []PodCount {
 	sum := PodCount{}
 	for _, t := range slices.Sorted(maps.Keys(changes)) { // any order: the keys are sorted
 		sum = sum.plus(changes[t], 1)
-		sum.T = t
+		sum.Time = t
 		all = append(all, sum)
 	}
 	return all
 }
 
-func (p *PodLife) readyAt(t sim.Time) bool {
-	states := takeUntil(p.States, func(m PodStatusChange) bool { return m.T > t })
+func (p *PodLifecycle) readyAt(t sim.Time) bool {
+	states := prefixBeforeFirstMatch(p.StatusChanges, func(m PodStatusChange) bool { return m.Time > t })
 	return len(states) > 0 && states[len(states)-1].Ready
 }
 
 // isServing reports whether a pod is ready at time t and its containers are actually running.
-func (s *States) isServing(p *PodLife, t sim.Time) bool {
+func (s *States) isServing(p *PodLifecycle, t sim.Time) bool {
 	return p.readyAt(t) && s.ContainersRunning(p.Name, p.Node, t)
 }
 
 func (t PodCount) plus(o PodCount, times int) PodCount {
-	return PodCount{t.T, t.There + times*o.There, t.Ready + times*o.Ready, t.Serving + times*o.Serving}
+	return PodCount{t.Time, t.NotTerminating + times*o.NotTerminating, t.Ready + times*o.Ready, t.Serving + times*o.Serving}
 }
 
-// Recovery holds the times from which a run stayed healthy until its end. A time is Never if the run did not recover.
-type Recovery struct {
-	Users        time.Duration // since when all requests succeed
-	Applications time.Duration // since when every workload has all its pods, ignoring immediate replacements
-	Cluster      time.Duration // since when the rest of the cluster is healthy too
-	All          time.Duration // since when, in addition, no pods are created or deleted
-	Unresolved   []*Problem    // the problems that remain at the end of the run
+// RecoveryTimes holds the times from which a run stayed healthy until its end. A time is Never if the run did not recover.
+type RecoveryTimes struct {
+	RequestsHealthySince  time.Duration // since when all requests succeed
+	WorkloadsHealthySince time.Duration // since when every workload has all its pods, ignoring immediate replacements
+	ClusterHealthySince   time.Duration // since when the rest of the cluster is healthy too
+	FullyStableSince      time.Duration // since when, in addition, no pods are created or deleted
+	UnresolvedProblems    []*Problem    // the problems that remain at the end of the run
 }
 
-// replacementGrace is how long a workload may be short of a pod without counting as degraded. A heuristic: a pod starts
+// podReplacementGracePeriod is how long a workload may be short of a pod without counting as degraded. A heuristic: a pod starts
 // faster than this.
-const replacementGrace = 5 * time.Second
+const podReplacementGracePeriod = 5 * time.Second
 
 // MeasureRecovery returns the times at which a run recovered.
-func MeasureRecovery(run *RunRecord) *Recovery {
+func MeasureRecovery(run *RunRecord) *RecoveryTimes {
 	effects, faults := Diagnose(run, run, false)
-	r := &Recovery{Unresolved: append(faults, effects...)}
+	r := &RecoveryTimes{UnresolvedProblems: append(faults, effects...)}
 	for _, t := range run.Traffic {
 		for _, s := range t.Outages {
-			r.Users = max(r.Users, s.To)
+			r.RequestsHealthySince = max(r.RequestsHealthySince, s.To)
 			if s.Ongoing {
-				r.Users = max(r.Users, Never)
+				r.RequestsHealthySince = max(r.RequestsHealthySince, NeverTime)
 			}
 		}
 	}
-	for w := range pointersTo(run.After.Workloads) {
-		for _, p := range run.States().shortages(w) {
-			if p.To-p.From > replacementGrace {
-				r.Applications = max(r.Applications, p.To)
+	for w := range elementPointers(run.After.Workloads) {
+		for _, p := range run.IndexStates().podShortagePeriods(w) {
+			if p.To-p.From > podReplacementGracePeriod {
+				r.WorkloadsHealthySince = max(r.WorkloadsHealthySince, p.To)
 			}
 		}
 	}
 	for _, c := range run.Changes {
-		r.Cluster = max(r.Cluster, c.T.Sub(run.Start))
+		r.ClusterHealthySince = max(r.ClusterHealthySince, c.Time.Sub(run.Start))
 	}
-	for _, t := range r.Unresolved {
-		r.Cluster = Never
-		if t.Rank == RankApplications {
-			r.Applications = Never
+	for _, t := range r.UnresolvedProblems {
+		r.ClusterHealthySince = NeverTime
+		if t.Severity == SeverityWorkloadImpact {
+			r.WorkloadsHealthySince = NeverTime
 		}
 	}
-	r.Cluster = max(r.Users, r.Applications, r.Cluster)
-	r.All = r.Cluster
+	r.ClusterHealthySince = max(r.RequestsHealthySince, r.WorkloadsHealthySince, r.ClusterHealthySince)
+	r.FullyStableSince = r.ClusterHealthySince
 	for _, p := range run.Pods {
 		switch {
 		case isSystemPod(p):
 		case p.IsTerminating():
-			r.All = Never
-		case p.There():
-			r.All = max(r.All, p.lastStatus().T.Sub(run.Start))
+			r.FullyStableSince = NeverTime
+		case p.Exists():
+			r.FullyStableSince = max(r.FullyStableSince, p.lastStatus().Time.Sub(run.Start))
 		default:
-			r.All = max(r.All, p.Gone.Sub(run.Start))
+			r.FullyStableSince = max(r.FullyStableSince, p.RemovedAt.Sub(run.Start))
 		}
 	}
 	return r
 }
 
-// shortages returns the intervals in which a workload had fewer working pods than desired. Reaching the desired count
+// podShortagePeriods returns the intervals in which a workload had fewer working pods than desired. Reaching the desired count
 // briefly, as during a rollout, does not end an interval.
-func (s *States) shortages(w *Workload) []Period {
+func (s *States) podShortagePeriods(w *Workload) []Period {
 	const moment = 10 * time.Second // A heuristic: a shorter recovery does not count as one.
 	if w.Wanted == 0 {
 		return nil
 	}
-	all := []Period{{To: Never}}
+	all := []Period{{To: NeverTime}}
 	for _, is := range s.PodCounts(s.podsOf(w)) {
-		switch t, last := max(is.T.Sub(s.run.Start), 0), &all[len(all)-1]; {
+		switch t, last := max(is.Time.Sub(s.run.Start), 0), &all[len(all)-1]; {
 		case is.Serving >= w.Wanted:
 			last.To = min(last.To, t)
 		case t-last.To <= moment:
-			last.To = Never
+			last.To = NeverTime
 		default:
-			all = append(all, Period{From: t, To: Never})
+			all = append(all, Period{From: t, To: NeverTime})
 		}
 	}
 	return slices.DeleteFunc(all, func(p Period) bool { return p.To == 0 })

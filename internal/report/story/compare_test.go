@@ -21,9 +21,9 @@ func TestComparisonReportsRealDifferences(t *testing.T) {
 	b.After = a.After
 	for _, run := range []*RunRecord{a, b} {
 		for _, p := range run.Pods {
-			p.States = []PodStatusChange{{p.CreatedAt, "Running", true}}
+			p.StatusChanges = []PodStatusChange{{p.CreatedAt, "Running", true}}
 		}
-		run.Pods = slices.DeleteFunc(run.Pods, func(p *PodLife) bool { // the fixture has no restart event for this pod
+		run.Pods = slices.DeleteFunc(run.Pods, func(p *PodLifecycle) bool { // the fixture has no restart event for this pod
 			return p.Name == "pod/default/agent-k4f2z"
 		})
 		run.Before.Machines = []truth.Machine{{Name: "worker-1"}}

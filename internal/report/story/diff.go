@@ -12,28 +12,28 @@ import (
 	"ksim/internal/scenario"
 )
 
-// Diff describes the effect of changed settings: how a run's metrics differ from those of the unchanged scenario. It is
+// BaselineDiff describes the effect of changed settings: how a run's metrics differ from those of the unchanged scenario. It is
 // the "comparison" key in the JSON output of ksim run.
-type Diff struct {
+type BaselineDiff struct {
 	Seeds int `json:"seeds"` // how many runs of each scenario were compared
 	// number of runs that the median values are taken from; 1 means the first run's values
-	Medians     int          `json:"medians"`
-	Differences []Difference `json:"differences"`
+	RunsPerMedian int                `json:"medians"`
+	Differences   []MetricDifference `json:"differences"`
 
 	identical bool // the settings already had the requested values
 }
 
-// Difference is a metric that differs between the unchanged and the changed scenario.
-type Difference struct {
+// MetricDifference is a metric that differs between the unchanged and the changed scenario.
+type MetricDifference struct {
 	Name   string `json:"name"`
 	Unit   string `json:"unit"` // time, span, latency, count or result
 	Before Amount `json:"before"`
-	Now    Amount `json:"now"`
-	// Confirmed is set if the metric differs in the same direction with every seed. Otherwise the difference may be
+	After  Amount `json:"now"`
+	// ConsistentAcrossSeeds is set if the metric differs in the same direction with every seed. Otherwise the difference may be
 	// random: changing a setting also shifts random timers and may elect different leaders.
-	Confirmed bool `json:"confirmed"`
+	ConsistentAcrossSeeds bool `json:"confirmed"`
 
-	beforeEnd, nowEnd time.Duration // when the two runs ended
+	baselineRunDuration, changedRunDuration time.Duration // when the two runs ended
 }
 
 // Baseline runs a scenario without the settings that the user has changed, to compare both.
@@ -47,38 +47,38 @@ type Baseline struct {
 
 // Errors returned by Baseline.Compare when no baseline is available.
 var (
-	ErrInvalidUnchanged = errors.New("the scenario is not valid without --set")
-	ErrLargeUnchanged   = fmt.Errorf("the unchanged cluster has more than %d workers; ksim sweep compares settings at "+
+	ErrInvalidBaseline  = errors.New("the scenario is not valid without --set")
+	ErrBaselineTooLarge = fmt.Errorf("the unchanged cluster has more than %d workers; ksim sweep compares settings at "+
 		"any size", maxBaselineWorkers)
 )
 
 const (
-	// confirmingSeeds is how many runs of each scenario are compared to separate a setting's effect from random
+	// confirmationSeedCount is how many runs of each scenario are compared to separate a setting's effect from random
 	// variation.
-	confirmingSeeds = 5
-	// cheapRunEvents is the largest run, in events, that is repeated with extra seeds. Larger runs take over a second.
-	cheapRunEvents = 100_000
+	confirmationSeedCount = 5
+	// maxEventsForReruns is the largest run, in events, that is repeated with extra seeds. Larger runs take over a second.
+	maxEventsForReruns = 100_000
 	// maxBaselineWorkers is the largest cluster for which the unchanged scenario is also run. Larger ones can take
 	// minutes and gigabytes.
 	maxBaselineWorkers = 100
 )
 
 // Compare returns how runs of a changed scenario, with consecutive seeds, differ from runs of the unchanged one. With
-// several runs it compares medians. The error is ErrInvalidUnchanged, ErrLargeUnchanged, or an error from RunAll.
-func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*Diff, error) {
+// several runs it compares medians. The error is ErrInvalidBaseline, ErrBaselineTooLarge, or an error from RunAll.
+func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*BaselineDiff, error) {
 	original, err := s.WithoutOverrides()
 	if err != nil {
-		return nil, ErrInvalidUnchanged
+		return nil, ErrInvalidBaseline
 	}
 	if len(original.Spec.Workers) > maxBaselineWorkers {
-		return nil, ErrLargeUnchanged
+		return nil, ErrBaselineTooLarge
 	}
 	if s.SameAs(original) {
-		return &Diff{Differences: []Difference{}, identical: true}, nil
+		return &BaselineDiff{Differences: []MetricDifference{}, identical: true}, nil
 	}
 	asked := len(changed)
 	var seeds []uint64
-	for i := range max(asked, confirmingSeeds) {
+	for i := range max(asked, confirmationSeedCount) {
 		seeds = append(seeds, changed[0].Seed+uint64(i))
 	}
 	unchanged, err := b.RunAll(slices.Repeat([]*scenario.Scenario{original}, asked), seeds[:asked])
@@ -87,7 +87,7 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*Diff, er
 	}
 	diff := newDiff(unchanged, changed, asked)
 	further := seeds[asked:]
-	cheap := max(unchanged[0].Log.Len(), changed[0].Log.Len()) <= cheapRunEvents
+	cheap := max(unchanged[0].FullTrace.Len(), changed[0].FullTrace.Len()) <= maxEventsForReruns
 	if len(further) == 0 || b.SkipExtraSeeds || !cheap || len(diff.Differences) == 0 {
 		return diff, nil
 	}
@@ -103,19 +103,19 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*Diff, er
 
 // newDiff compares runs of the unchanged scenario with runs of the changed one. Both lists must have the same nonzero
 // length. The reported values are medians of the first shown runs; the other runs only serve to confirm differences.
-func newDiff(unchanged, changed []*RunRecord, shown int) *Diff {
+func newDiff(unchanged, changed []*RunRecord, shown int) *BaselineDiff {
 	before, now := metricsOf(unchanged), metricsOf(changed)
-	diff := &Diff{Seeds: len(changed), Medians: shown, Differences: []Difference{}}
+	diff := &BaselineDiff{Seeds: len(changed), RunsPerMedian: shown, Differences: []MetricDifference{}}
 	for _, figure := range comparableMetrics(before[0], now[0]) {
-		was, is := amountsOf(before, &figure), amountsOf(now, &figure)
+		was, is := metricValuesOf(before, &figure), metricValuesOf(now, &figure)
 		if len(was) == 0 || len(is) == 0 {
 			continue
 		}
-		d := Difference{Name: figure.Name, Unit: figure.Unit,
-			Before: medianOf(was[:min(shown, len(was))]), Now: medianOf(is[:min(shown, len(is))]),
-			beforeEnd: unchanged[0].Duration, nowEnd: changed[0].Duration}
+		d := MetricDifference{Name: figure.Name, Unit: figure.Unit,
+			Before: medianOf(was[:min(shown, len(was))]), After: medianOf(is[:min(shown, len(is))]),
+			baselineRunDuration: unchanged[0].Duration, changedRunDuration: changed[0].Duration}
 		if d.isNoticeable() {
-			d.Confirmed = len(was) > 1 && len(is) > 1 && areDisjoint(was, is)
+			d.ConsistentAcrossSeeds = len(was) > 1 && len(is) > 1 && rangesAreDisjoint(was, is)
 			diff.Differences = append(diff.Differences, d)
 		}
 	}
@@ -124,78 +124,78 @@ func newDiff(unchanged, changed []*RunRecord, shown int) *Diff {
 
 // metricsOf returns the metrics of each run. Step results directly follow the probe metrics, because users notice those
 // first.
-func metricsOf(runs []*RunRecord) [][]Outcome {
-	var all [][]Outcome
+func metricsOf(runs []*RunRecord) [][]RunMetric {
+	var all [][]RunMetric
 	for _, run := range runs {
 		figures := measureRun(run)
 		if run.Duration > 0 {
-			figures = slices.Insert(figures, len(trafficOutcomes(run)),
-				slices.Concat(stepOutcomes(run), survivorOutcomes(run))...)
+			figures = slices.Insert(figures, len(trafficMetrics(run)),
+				slices.Concat(stepMetrics(run), survivingWorkloadMetrics(run))...)
 		}
 		all = append(all, figures)
 	}
 	return all
 }
 
-func findMetric(figures []Outcome, id string) *Outcome {
-	return findFirst(figures, func(o *Outcome) bool { return o.id() == id })
+func findMetric(figures []RunMetric, id string) *RunMetric {
+	return findFirst(figures, func(o *RunMetric) bool { return o.id() == id })
 }
 
 // comparableMetrics returns the metrics of either run, except those that are redundant in both or misleading in one.
-func comparableMetrics(before, now []Outcome) []Outcome {
+func comparableMetrics(before, now []RunMetric) []RunMetric {
 	all := slices.Clone(now)
 	for _, figure := range before {
 		if same := findMetric(all, figure.id()); same != nil {
 			same.redundant = same.redundant && figure.redundant
-			same.misleading = same.misleading || figure.misleading
+			same.misleadingWhenCompared = same.misleadingWhenCompared || figure.misleadingWhenCompared
 		} else {
 			all = append(all, figure)
 		}
 	}
-	return slices.DeleteFunc(all, func(o Outcome) bool { return o.redundant || o.misleading })
+	return slices.DeleteFunc(all, func(o RunMetric) bool { return o.redundant || o.misleadingWhenCompared })
 }
 
-// amountsOf returns the values of a metric in the runs that have it.
-func amountsOf(runs [][]Outcome, figure *Outcome) []Amount {
+// metricValuesOf returns the values of a metric in the runs that have it.
+func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []Amount {
 	var amounts []Amount
 	for _, figures := range runs {
 		if found := findMetric(figures, figure.id()); found != nil {
 			amount := found.Amount
-			if strings.HasPrefix(amount.None, notByTheEnd) {
-				amount.None = notByTheEnd // drop the description of the remaining problem, which varies by run
+			if strings.HasPrefix(amount.MissingReason, textNotByRunEnd) {
+				amount.MissingReason = textNotByRunEnd // drop the description of the remaining problem, which varies by run
 			}
 			amounts = append(amounts, amount)
-		} else if figure.absentText != "" {
-			amounts = append(amounts, Amount{None: figure.absentText})
+		} else if figure.textIfAbsent != "" {
+			amounts = append(amounts, Amount{MissingReason: figure.textIfAbsent})
 		}
 	}
 	return amounts
 }
 
-// compareAmounts orders amounts by their values. Those without a value come last.
-func compareAmounts(a, b Amount) int {
-	return cmp.Or(cmp.Compare(a.None, b.None), cmp.Compare(a.Value, b.Value))
+// compareMetricValues orders amounts by their values. Those without a value come last.
+func compareMetricValues(a, b Amount) int {
+	return cmp.Or(cmp.Compare(a.MissingReason, b.MissingReason), cmp.Compare(a.Value, b.Value))
 }
 
 func medianOf(amounts []Amount) Amount {
-	return slices.SortedFunc(slices.Values(amounts), compareAmounts)[len(amounts)/2]
+	return slices.SortedFunc(slices.Values(amounts), compareMetricValues)[len(amounts)/2]
 }
 
-// areDisjoint reports whether two samples do not overlap. For two samples of five from the same distribution, the chance
+// rangesAreDisjoint reports whether two samples do not overlap. For two samples of five from the same distribution, the chance
 // of that is 1 in 126.
-func areDisjoint(a, b []Amount) bool {
+func rangesAreDisjoint(a, b []Amount) bool {
 	below := func(low, high []Amount) bool {
-		return compareAmounts(slices.MaxFunc(low, compareAmounts), slices.MinFunc(high, compareAmounts)) < 0
+		return compareMetricValues(slices.MaxFunc(low, compareMetricValues), slices.MinFunc(high, compareMetricValues)) < 0
 	}
 	return below(a, b) || below(b, a)
 }
 
 // isNoticeable reports whether the values are far enough apart to be worth reporting. The thresholds are heuristics.
-func (d Difference) isNoticeable() bool {
-	if d.Before.None != "" || d.Now.None != "" {
-		return d.Before.None != d.Now.None
+func (d MetricDifference) isNoticeable() bool {
+	if d.Before.MissingReason != "" || d.After.MissingReason != "" {
+		return d.Before.MissingReason != d.After.MissingReason
 	}
-	apart, larger := math.Abs(d.Before.Value-d.Now.Value), max(d.Before.Value, d.Now.Value)
+	apart, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
 	switch d.Unit {
 	case unitTime:
 		return apart >= 2
@@ -209,11 +209,11 @@ func (d Difference) isNoticeable() bool {
 
 // isLarge reports whether a noticeable difference exceeds the jitter of cluster timers: heartbeats are sent every 10s,
 // and nodes are checked every 5s.
-func (d Difference) isLarge() bool {
-	if d.Before.None != "" || d.Now.None != "" {
+func (d MetricDifference) isLarge() bool {
+	if d.Before.MissingReason != "" || d.After.MissingReason != "" {
 		return true
 	}
-	apart, larger := math.Abs(d.Before.Value-d.Now.Value), max(d.Before.Value, d.Now.Value)
+	apart, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
 	switch d.Unit {
 	case unitTime:
 		return apart > 20
@@ -225,36 +225,36 @@ func (d Difference) isLarge() bool {
 	return apart > 0.25*larger
 }
 
-// brokeStep reports whether the difference is a step that succeeded before the change and no longer does.
-func (d Difference) brokeStep() bool { return d.Before.None == stepSucceeded }
+// isStepRegression reports whether the difference is a step that succeeded before the change and no longer does.
+func (d MetricDifference) isStepRegression() bool { return d.Before.MissingReason == stepSucceeded }
 
 // Text formats the difference, as in "writes unavailable: 4 min 30 s before, 2 s now".
-func (d Difference) Text() string {
+func (d MetricDifference) Text() string {
 	side := func(a Amount, end time.Duration) string {
 		switch {
-		case a.None == didNotHappen, a.None == notByTheEnd:
+		case a.MissingReason == textDidNotHappen, a.MissingReason == textNotByRunEnd:
 			return "not by the end (" + FormatClock(end) + ")"
-		case a.None == "" && d.Unit == unitTime && a.Value > 0:
+		case a.MissingReason == "" && d.Unit == unitTime && a.Value > 0:
 			return "at " + a.Text(d.Unit)
 		}
 		return a.Text(d.Unit)
 	}
-	return d.Name + ": " + side(d.Before, d.beforeEnd) + " before, " + side(d.Now, d.nowEnd) + " now"
+	return d.Name + ": " + side(d.Before, d.baselineRunDuration) + " before, " + side(d.After, d.changedRunDuration) + " now"
 }
 
 // Lines returns a short human-readable summary of the comparison. Lines with ToneDetail are caveats.
-func (d *Diff) Lines() []Line {
+func (d *BaselineDiff) Lines() []Line {
 	if d.identical {
 		return []Line{{TonePlain, "nothing differs: the scenario has these values already"}}
 	}
 	const most, mostUnconfirmed = 10, 3
 	var broken, lines, unconfirmed []Line
-	anyConfirmed := slices.ContainsFunc(d.Differences, func(d Difference) bool { return d.Confirmed })
+	anyConfirmed := slices.ContainsFunc(d.Differences, func(d MetricDifference) bool { return d.ConsistentAcrossSeeds })
 	for _, difference := range d.Differences {
 		switch {
-		case difference.brokeStep():
+		case difference.isStepRegression():
 			broken = append(broken, Line{TonePlain, difference.Text()})
-		case difference.Confirmed, d.Seeds == 1 && difference.isLarge():
+		case difference.ConsistentAcrossSeeds, d.Seeds == 1 && difference.isLarge():
 			lines = append(lines, Line{TonePlain, difference.Text()})
 		case difference.isLarge(), !anyConfirmed:
 			unconfirmed = append(unconfirmed, Line{ToneDetail, difference.Text() + " (may be random)"})
@@ -278,8 +278,8 @@ func (d *Diff) Lines() []Line {
 	case len(d.Differences) == 0:
 	case d.Seeds == 1:
 		lines = append(lines, Line{ToneDetail, "from one run of each; ksim run --runs 5 rules out random variation"})
-	case d.Medians > 1:
-		lines = append(lines, Line{ToneDetail, fmt.Sprintf("medians of %d runs of each", d.Medians)})
+	case d.RunsPerMedian > 1:
+		lines = append(lines, Line{ToneDetail, fmt.Sprintf("medians of %d runs of each", d.RunsPerMedian)})
 	}
 	return lines
 }

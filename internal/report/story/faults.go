@@ -9,44 +9,44 @@ import (
 )
 
 // faultDescription holds the wording of one kind of fault, and the trace events that inject it. The texts may contain
-// the placeholders of expandFault. Nothing parses them, so they can be reworded freely.
+// the placeholders of expandFaultPlaceholders. Nothing parses them, so they can be reworded freely.
 type faultDescription struct {
-	label    string   // short form shown next to a machine's name
-	sentence string   // sentence with the machines as its subject; {singular|plural} is chosen by their number
-	detail   string   // appended to the sentence in parentheses if there is room
-	events   []string // the reasons of the events that cause the fault
+	label        string   // short form shown next to a machine's name
+	sentence     string   // sentence with the machines as its subject; {singular|plural} is chosen by their number
+	detail       string   // appended to the sentence in parentheses if there is room
+	eventReasons []string // the reasons of the events that cause the fault
 }
 
 var (
-	powerEvents     = []string{"MachineCrashed", "MachineRebooting", "MachineStarted", "DiskLost"}
-	partitionEvents = []string{"NetworkPartitioned"}
+	powerEventReasons     = []string{"MachineCrashed", "MachineRebooting", "MachineStarted", "DiskLost"}
+	partitionEventReasons = []string{"NetworkPartitioned"}
 )
 
 var faultDescriptions = [hardware.NumFaultKinds]faultDescription{
 	hardware.FaultPoweredOff: {
-		label:    "off",
-		sentence: "$machines {is|are} off",
-		events:   powerEvents,
+		label:        "off",
+		sentence:     "$machines {is|are} off",
+		eventReasons: powerEventReasons,
 	},
 	hardware.FaultBooting: {
-		label:    "booting",
-		sentence: "$machines {is|are} booting",
-		events:   powerEvents,
+		label:        "booting",
+		sentence:     "$machines {is|are} booting",
+		eventReasons: powerEventReasons,
 	},
 	hardware.FaultShuttingDown: {
-		label:    "shutting down",
-		sentence: "$machines {is|are} shutting down",
-		events:   powerEvents,
+		label:        "shutting down",
+		sentence:     "$machines {is|are} shutting down",
+		eventReasons: powerEventReasons,
 	},
 	hardware.FaultMachinePaused: {
-		label:    "stands still",
-		sentence: "$machines {is|are} paused",
-		events:   []string{"MachinePaused"},
+		label:        "stands still",
+		sentence:     "$machines {is|are} paused",
+		eventReasons: []string{"MachinePaused"},
 	},
 	hardware.FaultProcessPaused: {
-		label:    "paused $process",
-		sentence: "$process on $machines is paused",
-		events:   []string{"ProcessPaused"},
+		label:        "paused $process",
+		sentence:     "$process on $machines is paused",
+		eventReasons: []string{"ProcessPaused"},
 	},
 	hardware.FaultServiceStopped: {
 		label:    "stopped $process",
@@ -62,56 +62,56 @@ var faultDescriptions = [hardware.NumFaultKinds]faultDescription{
 		sentence: "the {API server's certificate|API servers' certificates} on $machines {has|have} expired",
 	},
 	hardware.FaultIsolated: {
-		label:    "cut off from every machine",
-		sentence: "$machines {is|are} cut off from every machine",
-		events:   []string{"MachineIsolated"},
+		label:        "cut off from every machine",
+		sentence:     "$machines {is|are} cut off from every machine",
+		eventReasons: []string{"MachineIsolated"},
 	},
 	hardware.FaultPartitioned: {
-		label:    "cut off from $peers",
-		sentence: "$machines {is|are} cut off from other machines",
-		events:   partitionEvents,
+		label:        "cut off from $peers",
+		sentence:     "$machines {is|are} cut off from other machines",
+		eventReasons: partitionEventReasons,
 	},
 	hardware.FaultInboundCut: {
-		label:    "receives nothing from $peers",
-		sentence: "$machines receives nothing from $peers",
-		events:   partitionEvents,
+		label:        "receives nothing from $peers",
+		sentence:     "$machines receives nothing from $peers",
+		eventReasons: partitionEventReasons,
 	},
 	hardware.FaultOutboundCut: {
-		label:    "sends nothing to $peers",
-		sentence: "$machines sends nothing to $peers",
-		events:   partitionEvents,
+		label:        "sends nothing to $peers",
+		sentence:     "$machines sends nothing to $peers",
+		eventReasons: partitionEventReasons,
 	},
 	hardware.FaultLossyLink: {
-		label:    "lossy link to $peers: $loss",
-		sentence: "$machines has a lossy link to $peers",
-		detail:   "$loss",
-		events:   []string{"LinkLossy"},
+		label:        "lossy link to $peers: $loss",
+		sentence:     "$machines has a lossy link to $peers",
+		detail:       "$loss",
+		eventReasons: []string{"LinkLossy"},
 	},
 	hardware.FaultSlowLink: {
-		label:    "slow link to $peers: $delay more",
-		sentence: "$machines has a slow link to $peers",
-		detail:   "$delay more",
-		events:   []string{"LinkSlowed"},
+		label:        "slow link to $peers: $delay more",
+		sentence:     "$machines has a slow link to $peers",
+		detail:       "$delay more",
+		eventReasons: []string{"LinkSlowed"},
 	},
 	hardware.FaultDiskFull: {
-		label:    "full disk",
-		sentence: "the disk of $machines is full",
-		events:   []string{"DiskFull"},
+		label:        "full disk",
+		sentence:     "the disk of $machines is full",
+		eventReasons: []string{"DiskFull"},
 	},
 	hardware.FaultSlowDisk: {
-		label:    "slow disk: $delay each fsync$longTail",
-		sentence: "an fsync on $machines takes $delay$longTail",
-		events:   []string{"DiskSlowed"},
+		label:        "slow disk: $delay each fsync$longTail",
+		sentence:     "an fsync on $machines takes $delay$longTail",
+		eventReasons: []string{"DiskSlowed"},
 	},
 	hardware.FaultClockSkew: {
-		label:    "wrong clock: $skew",
-		sentence: "the clock of $machines is off by $skew",
-		events:   []string{"ClockJumped"},
+		label:        "wrong clock: $skew",
+		sentence:     "the clock of $machines is off by $skew",
+		eventReasons: []string{"ClockJumped"},
 	},
 }
 
-// expandFault replaces the placeholders in a text of faultDescriptions with the details of a fault.
-func expandFault(text string, fault hardware.Fault, machines string) string {
+// expandFaultPlaceholders replaces the placeholders in a text of faultDescriptions with the details of a fault.
+func expandFaultPlaceholders(text string, fault hardware.Fault, machines string) string {
 	return os.Expand(text, func(placeholder string) string {
 		switch placeholder {
 		case "machines":
@@ -147,7 +147,7 @@ func expandFault(text string, fault hardware.Fault, machines string) string {
 func FaultLabel(faults ...hardware.Fault) string {
 	labels := make([]string, len(faults))
 	for i, fault := range faults {
-		labels[i] = expandFault(faultDescriptions[fault.Kind].label, fault, "")
+		labels[i] = expandFaultPlaceholders(faultDescriptions[fault.Kind].label, fault, "")
 	}
 	return strings.Join(labels, "; ")
 }
@@ -156,10 +156,10 @@ func FaultLabel(faults ...hardware.Fault) string {
 // The brief form omits the parentheses, and counts the machines if their names are too long.
 func describeFault(fault hardware.Fault, machines []string) (full, brief string) {
 	description := faultDescriptions[fault.Kind]
-	sentence := Inflect(len(machines), description.sentence)
-	full = expandFault(sentence, fault, JoinNames(machines))
-	if detail := expandFault(description.detail, fault, ""); detail != "" {
+	sentence := InflectForCount(len(machines), description.sentence)
+	full = expandFaultPlaceholders(sentence, fault, JoinNames(machines))
+	if detail := expandFaultPlaceholders(description.detail, fault, ""); detail != "" {
 		full += " (" + detail + ")"
 	}
-	return full, expandFault(sentence, fault, NamesOrCount(machines))
+	return full, expandFaultPlaceholders(sentence, fault, NamesOrCount(machines))
 }

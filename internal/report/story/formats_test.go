@@ -15,7 +15,7 @@ import (
 // evidence.
 func TestJUnitReportsFailures(t *testing.T) {
 	run := nodeFailureRun()
-	run.Expectations[1].Verdict = runner.Fail
+	run.Expectations[1].Verdict = runner.VerdictFail
 	run.Steps[1].Failed = "exit status 1, wanted 0"
 	var out bytes.Buffer
 	require.NoError(t, JUnit(&out, []*RunRecord{run}))
@@ -27,7 +27,7 @@ func TestJUnitReportsFailures(t *testing.T) {
 func TestFailureReportEndsWithNextCommand(t *testing.T) {
 	run := nodeFailureRun()
 	run.Lesson, run.Passed = "", false
-	run.Expectations[0].Verdict = runner.Fail
+	run.Expectations[0].Verdict = runner.VerdictFail
 	var out bytes.Buffer
 	WriteText(&out, run, Style{Width: 80})
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")

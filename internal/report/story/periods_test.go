@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func formatNodeWaits(run *RunRecord) (waits []string) {
-	for _, w := range run.NodeWaits() {
+func formatNodeTimeouts(run *RunRecord) (waits []string) {
+	for _, w := range run.NodeTimeouts() {
 		waits = append(waits, fmt.Sprintf("%s %s-%s %s %s", w.Node, FormatClock(w.From), FormatClock(w.To), w.State, w.Setting))
 	}
 	return waits
@@ -20,8 +20,8 @@ func formatNodeWaits(run *RunRecord) (waits []string) {
 func TestNodeWaitsCoverGracePeriodAndToleration(t *testing.T) {
 	const second = "worker-1 1:50-6:50 300\u00a0s tolerationSeconds"
 	run := nodeFailureRun()
-	assert.Equal(t, []string{"worker-1 0:59-1:50 51\u00a0s node-monitor-grace-period", second}, formatNodeWaits(run))
-	run.Changes = append(run.Changes, Change{T: run.Start.Add(80 * time.Second), Kind: LeaderChange,
+	assert.Equal(t, []string{"worker-1 0:59-1:50 51\u00a0s node-monitor-grace-period", second}, formatNodeTimeouts(run))
+	run.Changes = append(run.Changes, Change{Time: run.Start.Add(80 * time.Second), Kind: LeaderChange,
 		Name: "kube-controller-manager", Leaders: []string{"cp-2"}})
-	assert.Equal(t, []string{"worker-1 1:20-1:50 30\u00a0s node-monitor-grace-period", second}, formatNodeWaits(run))
+	assert.Equal(t, []string{"worker-1 1:20-1:50 30\u00a0s node-monitor-grace-period", second}, formatNodeTimeouts(run))
 }

@@ -11,7 +11,7 @@
 // The same run always gives the same text, apart from the reported wall time. A report states only what the trace and
 // the recorded cluster state show.
 //
-// Start reading at BuildScenes, then topics. phrases.yaml holds the wording, text.go lays out the scenes, and why.go
+// Start reading at BuildTimeline, then topics. phrases.yaml holds the wording, text.go lays out the scenes, and why.go
 // follows causal chains. Package layout wraps text, and package printable sanitizes it.
 package story
 
@@ -62,10 +62,10 @@ type RunRecord struct {
 	After  *Snapshot   // cluster state at the end; nil if unknown
 	// Pods lists every pod that existed during the scenario, in creation order. Changes lists the state changes of
 	// machines, nodes and leaders. Both use trace time.
-	Pods    []*PodLife
-	Changes []Change
-	History *history.History `text:"-"` // nil if no history was kept
-	Log     *sim.Trace       `text:"-"` // all events, including those after Duration
+	Pods      []*PodLifecycle
+	Changes   []Change
+	History   *history.History `text:"-"` // nil if no history was kept
+	FullTrace *sim.Trace       `text:"-"` // all events, including those after Duration
 
 	Result       *runner.Result `text:"-"` // the unsanitized result, for machine-readable output
 	Steps        []runner.StepResult
@@ -74,25 +74,27 @@ type RunRecord struct {
 	Traffic      []runner.TrafficResult
 	Guidance     []runner.GuidelineViolation
 
-	Changed    string   // the changed settings, formatted by Scenario.FormatOverrides
-	Remarks    []string // side effects of the changed settings
-	Warnings   []string // warnings about changed settings that have no effect
-	Diff       *Diff    // comparison with the unchanged scenario; nil if there is none
-	Suggestion string   // a command that runs the scenario with a further change; "" for none
+	Changed    string        // the changed settings, formatted by Scenario.FormatOverrides
+	Remarks    []string      // side effects of the changed settings
+	Warnings   []string      // warnings about changed settings that have no effect
+	Diff       *BaselineDiff // comparison with the unchanged scenario; nil if there is none
+	Suggestion string        // a command that runs the scenario with a further change; "" for none
 }
 
-// Date returns the simulated wall-clock time at offset t from the scenario's start.
-func (r *RunRecord) Date(t time.Duration) time.Time { return r.Epoch.Add(r.Start.Duration() + t) }
+// WallClockAt returns the simulated wall-clock time at offset t from the scenario's start.
+func (r *RunRecord) WallClockAt(t time.Duration) time.Time {
+	return r.Epoch.Add(r.Start.Duration() + t)
+}
 
 // Word returns the shell-quoted command-line argument that selects this scenario.
 func (r *RunRecord) Word() string { return printable.ShellQuote(cmp.Or(r.Source, r.Name)) }
 
 // Sanitize makes all text in the run safe to display, since it may come from untrusted files and commands.
 func (r *RunRecord) Sanitize() {
-	printable.Clean(r)
+	printable.SanitizeAllStrings(r)
 	own := false // The trace is shared with the kernel, so it is copied before the first change.
 	for i, e := range r.Trace {
-		printable.Clean(&e)
+		printable.SanitizeAllStrings(&e)
 		if e != r.Trace[i] {
 			if !own {
 				r.Trace, own = slices.Clone(r.Trace), true
@@ -116,16 +118,17 @@ func (r *RunRecord) eventByID(id sim.EventID) *sim.Event {
 // States indexes the changes of a run, to look up the true state of the cluster at any time.
 type States struct {
 	run               *RunRecord
-	changesByProperty map[property][]Change // changes by property, oldest first
-	containerStarts   map[string][]sim.Time // container start times by pod, after the first power-on or restore; built lazily
-	evictedAt         map[string]sim.Time   // time of the latest kubelet eviction by pod; built lazily
+	changesByProperty map[changeSeriesKey][]Change // changes by property, oldest first
+	// container start times by pod, after the first power-on or restore; built lazily
+	containerStarts map[string][]sim.Time
+	evictedAt       map[string]sim.Time // time of the latest kubelet eviction by pod; built lazily
 }
 
-// States returns an index of the run's state changes.
-func (r *RunRecord) States() *States {
-	s := &States{run: r, changesByProperty: map[property][]Change{}}
+// IndexStates returns an index of the run's state changes.
+func (r *RunRecord) IndexStates() *States {
+	s := &States{run: r, changesByProperty: map[changeSeriesKey][]Change{}}
 	for _, c := range r.Changes {
-		key := property{c.Kind, c.Name}
+		key := changeSeriesKey{c.Kind, c.Name}
 		s.changesByProperty[key] = append(s.changesByProperty[key], c)
 	}
 	return s
@@ -134,12 +137,12 @@ func (r *RunRecord) States() *States {
 // At returns the change that is in effect at time t. If there is none, the result has a zero value and the time of the
 // scenario's start.
 func (s *States) At(kind ChangeKind, name string, t sim.Time) Change {
-	for _, c := range slices.Backward(s.changesByProperty[property{kind, name}]) {
-		if c.T <= t {
+	for _, c := range slices.Backward(s.changesByProperty[changeSeriesKey{kind, name}]) {
+		if c.Time <= t {
 			return c
 		}
 	}
-	return Change{T: s.run.Start, Kind: kind, Name: name}
+	return Change{Time: s.run.Start, Kind: kind, Name: name}
 }
 
 // NamesInState returns the sorted names of the machines or nodes that are in one of the given states at the end of the
@@ -159,12 +162,12 @@ func (s *States) NamesInState(kind ChangeKind, states ...State) []string {
 // restore, if any. After a reboot the kubelet starts no pods until it reaches an API server, although the API still
 // shows them as Running.
 func (s *States) ContainersRunning(pod, machine string, t sim.Time) bool {
-	from, boot := s.At(RestoreChange, pod, t).T, s.At(PowerChange, machine, t)
+	from, boot := s.At(EtcdRestoreChange, pod, t).Time, s.At(PowerChange, machine, t)
 	if boot.State == MachineDown {
 		return false
 	}
 	if boot.State == MachineUp {
-		from = max(from, boot.T)
+		from = max(from, boot.Time)
 	}
 	return from <= s.run.Start || slices.ContainsFunc(s.containerStartTimes(pod), func(at sim.Time) bool {
 		return at >= from && at <= t
@@ -175,7 +178,7 @@ func (s *States) ContainersRunning(pod, machine string, t sim.Time) bool {
 func (s *States) Evicted(pod string) bool {
 	if s.evictedAt == nil {
 		s.evictedAt = map[string]sim.Time{}
-		for e := range pointersTo(s.run.Trace) {
+		for e := range elementPointers(s.run.Trace) {
 			if e.Reason == "Evicted" {
 				s.evictedAt[e.Object] = e.T
 			}
@@ -197,12 +200,12 @@ func (s *States) containerStartTimes(pod string) []sim.Time {
 	}
 	s.containerStarts = map[string][]sim.Time{}
 	began := findFirst(s.run.Changes, func(c *Change) bool {
-		return (c.Kind == PowerChange && c.State == MachineUp || c.Kind == RestoreChange) && c.T > s.run.Start
+		return (c.Kind == PowerChange && c.State == MachineUp || c.Kind == EtcdRestoreChange) && c.Time > s.run.Start
 	})
-	if log := s.run.Log; log != nil && began != nil {
+	if log := s.run.FullTrace; log != nil && began != nil {
 		for id := log.Len(); id > 0; id-- {
 			e := log.Event(sim.EventID(id))
-			if e.T < began.T {
+			if e.T < began.Time {
 				break
 			}
 			if e.Reason == "ContainerStarted" {
@@ -222,22 +225,22 @@ func (s *States) wasOff(machine string, from, to sim.Time) bool {
 	if !s.isPoweredOn(machine, from) {
 		return true
 	}
-	return slices.ContainsFunc(s.changesByProperty[property{PowerChange, machine}], func(c Change) bool {
-		return c.T > from && c.T < to && c.State == MachineDown
+	return slices.ContainsFunc(s.changesByProperty[changeSeriesKey{PowerChange, machine}], func(c Change) bool {
+		return c.Time > from && c.Time < to && c.State == MachineDown
 	})
 }
 
-// Until returns the run as it was at the earlier time t, without any later information.
-func (r *RunRecord) Until(t time.Duration) *RunRecord {
+// TruncatedAt returns the run as it was at the earlier time t, without any later information.
+func (r *RunRecord) TruncatedAt(t time.Duration) *RunRecord {
 	now := r.Start.Add(t)
 	past := *r
 	past.Duration = max(t, 1)
 	past.Paused = true
 	past.Lesson = "" // at least 1ns, because a zero Duration means that the run never began
-	past.Trace = takeUntil(r.Trace, func(e sim.Event) bool { return e.T > now })
-	past.Changes = takeUntil(r.Changes, func(c Change) bool { return c.T > now })
-	past.Steps = takeUntil(r.Steps, func(s runner.StepResult) bool { return s.T > t })
-	past.Notes = takeUntil(r.Notes, func(n scenario.Note) bool { return n.At > t })
+	past.Trace = prefixBeforeFirstMatch(r.Trace, func(e sim.Event) bool { return e.T > now })
+	past.Changes = prefixBeforeFirstMatch(r.Changes, func(c Change) bool { return c.Time > now })
+	past.Steps = prefixBeforeFirstMatch(r.Steps, func(s runner.StepResult) bool { return s.T > t })
+	past.Notes = prefixBeforeFirstMatch(r.Notes, func(n scenario.Note) bool { return n.At > t })
 	past.Pods = nil
 	for _, p := range r.Pods {
 		if p.CreatedAt <= now {
@@ -259,20 +262,20 @@ func (r *RunRecord) Until(t time.Duration) *RunRecord {
 		}
 	}
 	past.Traffic = slices.Clone(r.Traffic)
-	for probe := range pointersTo(past.Traffic) {
-		probe.Outages = slices.Clone(takeUntil(probe.Outages, func(s runner.Outage) bool { return s.From > t }))
-		for s := range pointersTo(probe.Outages) {
+	for probe := range elementPointers(past.Traffic) {
+		probe.Outages = slices.Clone(prefixBeforeFirstMatch(probe.Outages, func(s runner.Outage) bool { return s.From > t }))
+		for s := range elementPointers(probe.Outages) {
 			if s.To > t {
 				s.To, s.Ongoing = t, true
-				s.Sent, s.Failed = s.CountBetween(s.From, t)
+				s.Sent, s.Failed = s.CountRequestsBetween(s.From, t)
 			}
 		}
 	}
 	return &past
 }
 
-// takeUntil returns the elements before the first one for which late returns true.
-func takeUntil[T any](all []T, late func(T) bool) []T {
+// prefixBeforeFirstMatch returns the elements before the first one for which late returns true.
+func prefixBeforeFirstMatch[T any](all []T, late func(T) bool) []T {
 	if end := slices.IndexFunc(all, late); end >= 0 {
 		return all[:end:end]
 	}
@@ -280,35 +283,37 @@ func takeUntil[T any](all []T, late func(T) bool) []T {
 }
 
 // asOf returns the pod's lifecycle as it was known at the given time.
-func (p *PodLife) asOf(now sim.Time) *PodLife {
+func (p *PodLifecycle) asOf(now sim.Time) *PodLifecycle {
 	past := *p
-	for _, moment := range []*sim.Time{&past.ScheduledAt, &past.ReadyAt, &past.Marked, &past.Gone} {
+	for _, moment := range []*sim.Time{&past.ScheduledAt, &past.ReadyAt, &past.MarkedForDeletionAt, &past.RemovedAt} {
 		if *moment > now {
-			*moment = neverHappened
+			*moment = neverHappenedTime
 		}
 	}
 	if past.TerminatedAt > now {
 		past.TerminatedAt = 0
 	}
-	if past.ScheduledAt == neverHappened {
+	if past.ScheduledAt == neverHappenedTime {
 		past.Node = ""
 	}
-	past.States = takeUntil(p.States, func(m PodStatusChange) bool { return m.T > now })
+	past.StatusChanges = prefixBeforeFirstMatch(p.StatusChanges, func(m PodStatusChange) bool { return m.Time > now })
 	return &past
 }
 
-// IsRetired reports whether the pod is no longer expected to run: it has completed, or its controller may already have
+// IsCompletedOrReplaced reports whether the pod is no longer expected to run: it has completed, or its controller may already have
 // replaced it.
-func (p *PodLife) IsRetired() bool {
+func (p *PodLifecycle) IsCompletedOrReplaced() bool {
 	completed := p.lastStatus().Status == "Completed" && (p.TerminatedAt > 0 || objectKind(p.Owner) == "job")
-	return completed || p.TerminatedAt > 0 && !p.isBare() || p.IsTerminating() && objectKind(p.Owner) != "statefulset"
+	return completed || p.TerminatedAt > 0 && !p.hasNoController() || p.IsTerminating() && objectKind(p.Owner) != "statefulset"
 }
 
-// There reports whether the pod object exists at the end of the run.
-func (p *PodLife) There() bool { return p.Gone == neverHappened }
+// Exists reports whether the pod object exists at the end of the run.
+func (p *PodLifecycle) Exists() bool { return p.RemovedAt == neverHappenedTime }
 
 // IsTerminating reports whether the pod is marked for deletion but still exists.
-func (p *PodLife) IsTerminating() bool { return p.Marked != neverHappened && p.Gone == neverHappened }
+func (p *PodLifecycle) IsTerminating() bool {
+	return p.MarkedForDeletionAt != neverHappenedTime && p.RemovedAt == neverHappenedTime
+}
 
 // Period is an interval, measured from the scenario's start.
 type Period struct {
@@ -325,8 +330,8 @@ type changePeriod struct {
 // periods returns the intervals in which a property had each of its values, in order.
 func (s *States) periods(kind ChangeKind, name string) []changePeriod {
 	var all []changePeriod
-	for _, c := range s.changesByProperty[property{kind, name}] {
-		t := min(max(c.T.Sub(s.run.Start), 0), s.run.Duration)
+	for _, c := range s.changesByProperty[changeSeriesKey{kind, name}] {
+		t := min(max(c.Time.Sub(s.run.Start), 0), s.run.Duration)
 		if n := len(all); n > 0 {
 			all[n-1].To = t
 		}
@@ -344,7 +349,7 @@ type ProbeGap struct {
 // ProbeGaps returns the intervals in which a probe sent no requests, in order.
 func (r *RunRecord) ProbeGaps(t *runner.TrafficResult) []ProbeGap {
 	var all []ProbeGap
-	states := r.States()
+	states := r.IndexStates()
 	for _, p := range states.periods(PowerChange, t.From) {
 		if p.State == MachineDown {
 			all = append(all, ProbeGap{Period{p.From, p.To, "has no power"}, hardware.FaultPoweredOff})
@@ -359,27 +364,27 @@ func (r *RunRecord) ProbeGaps(t *runner.TrafficResult) []ProbeGap {
 	return all
 }
 
-// NodeWait is a timeout that the control plane waited out before it marked a node NotReady or evicted its pods.
-type NodeWait struct {
+// NodeTimeout is a timeout that the control plane waited out before it marked a node NotReady or evicted its pods.
+type NodeTimeout struct {
 	Node, Setting string
 	Period
 }
 
-// NodeWaits returns the run's node timeouts in the order in which they expired.
-func (r *RunRecord) NodeWaits() (all []NodeWait) {
+// NodeTimeouts returns the run's node timeouts in the order in which they expired.
+func (r *RunRecord) NodeTimeouts() (all []NodeTimeout) {
 	m, known := newRunIndex(r), map[string]time.Duration{}
-	for e := range pointersTo(r.Trace) {
+	for e := range elementPointers(r.Trace) {
 		lost := e.Reason == "NodeNotReady" && objectKind(e.Object) == "node"
 		since := r.eventByID(e.Since)
 		if !lost && (e.Reason != "TaintManagerEviction" || e.How == evictionCanceled) || e.Setting == "" || since == nil ||
 			e.T <= r.Start {
 			continue
 		}
-		node := nodeSubject(m, e)
-		from := max(m.elapsed(m.waitStart(e, since)), 0)
+		node := nodeNameOfEvent(m, e)
+		from := max(m.elapsed(m.timeoutStartTime(e, since)), 0)
 		to := m.elapsed(e.T)
 		if known[node] <= from+time.Second { // otherwise this wait was already recorded for another pod on the node
-			all = append(all, NodeWait{node, e.Setting, Period{from, to, FormatDuration((to - from).Round(time.Second))}})
+			all = append(all, NodeTimeout{node, e.Setting, Period{from, to, FormatDuration((to - from).Round(time.Second))}})
 			known[node] = to
 		}
 	}
@@ -390,7 +395,7 @@ func (r *RunRecord) NodeWaits() (all []NodeWait) {
 var cronJobSuffix = regexp.MustCompile(`-\d{8}$`)
 
 // TopLevelWorkload returns the name of the pod's workload, or of the CronJob if a CronJob created the pod's Job.
-func (p *PodLife) TopLevelWorkload() string {
+func (p *PodLifecycle) TopLevelWorkload() string {
 	if objectKind(p.Owner) == "job" {
 		return cronJobSuffix.ReplaceAllString(p.Workload, "")
 	}
@@ -400,7 +405,7 @@ func (p *PodLife) TopLevelWorkload() string {
 // ReplacedPods maps the name of each replacement pod to the name of the pod that it replaced.
 func (r *RunRecord) ReplacedPods() map[string]string {
 	names := map[string]string{}
-	for p, old := range newRunIndex(r).replaces { // any order: each pod sets its own map entry
+	for p, old := range newRunIndex(r).predecessorByPod { // any order: each pod sets its own map entry
 		names[p.Name] = baseName(old.Name)
 	}
 	return names
@@ -408,24 +413,24 @@ func (r *RunRecord) ReplacedPods() map[string]string {
 
 // DescribeCluster summarizes a cluster spec, as in "v1.36, 3 stacked control plane nodes, 4 workers in zones a b c".
 func DescribeCluster(c *spec.ClusterSpec) string {
-	planes, workers := CountNoun(c.ControlPlanes, "control plane node"), CountNoun(len(c.Workers), "worker")
+	planes, workers := FormatCountWithNoun(c.ControlPlanes, "control plane node"), FormatCountWithNoun(len(c.Workers), "worker")
 	switch {
-	case c.Topology == spec.External:
-		planes += ", " + CountNoun(c.Etcd, "etcd machine")
+	case c.Topology == spec.TopologyExternal:
+		planes += ", " + FormatCountWithNoun(c.Etcd, "etcd machine")
 	case c.ControlPlanes > 1:
-		planes = CountNoun(c.ControlPlanes, "stacked control plane node")
+		planes = FormatCountWithNoun(c.ControlPlanes, "stacked control plane node")
 	}
 	if len(c.Zones) > 0 {
-		workers += Inflect(len(c.Zones), " in {zone|zones} ") + strings.Join(c.Zones, " ")
+		workers += InflectForCount(len(c.Zones), " in {zone|zones} ") + strings.Join(c.Zones, " ")
 	}
-	if c.Install == spec.Systemd {
+	if c.Install == spec.InstallSystemd {
 		workers += ", systemd"
 	}
 	if c.Load.Nodes > 0 {
-		workers += ", the load of " + CountNoun(c.Load.Nodes, "node")
+		workers += ", the load of " + FormatCountWithNoun(c.Load.Nodes, "node")
 	}
 	if c.Load.Writes > 0 {
-		workers += fmt.Sprintf(", %s a second", CountNoun(c.Load.Writes, "extra write"))
+		workers += fmt.Sprintf(", %s a second", FormatCountWithNoun(c.Load.Writes, "extra write"))
 	}
 	release := c.Kubernetes
 	if r, err := api.ParseRelease(release); err == nil && r.Patch != 0 { // show the full version: v1.28 stands for v1.28.5
@@ -471,16 +476,16 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 	s := r.Scenario
 	run := &RunRecord{Name: s.Name, Title: s.Title, Level: s.Level, Lesson: s.Lesson, Drill: drill.IsDrill(s),
 		Kubernetes: s.Spec.Kubernetes, Cluster: DescribeCluster(s.Spec), Seed: r.Seed, Duration: time.Duration(result.Duration),
-		Passed: result.Verdict != runner.Fail, Start: r.Start, Epoch: r.Kernel.Wall(0),
-		Dated: !s.Cluster.Clock.IsZero(), Trace: r.Kernel.Trace().StoryEvents(), Log: r.Kernel.Trace(), Result: result}
+		Passed: result.Verdict != runner.VerdictFail, Start: r.Start, Epoch: r.Kernel.WallClockTime(0),
+		Dated: !s.Cluster.StartTime.IsZero(), Trace: r.Kernel.Trace().SignificantEvents(), FullTrace: r.Kernel.Trace(), Result: result}
 	// cloned because Sanitize modifies them
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations)
 	run.Unjudged = !s.ChecksExpectations()
 	run.Changed = s.FormatOverrides()
 	run.Remarks = slices.Clone(s.Remarks)
 	run.Traffic, run.Guidance = slices.Clone(result.Traffic), result.Guidance
-	run.Notes = takeUntil(s.Notes, func(n scenario.Note) bool { return n.At > run.Duration })
-	recorder.Fill(run)
+	run.Notes = prefixBeforeFirstMatch(s.Notes, func(n scenario.Note) bool { return n.At > run.Duration })
+	recorder.FillRunRecord(run)
 	return run
 }
 
@@ -488,9 +493,9 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 func DescribeProbe(t *runner.TrafficResult) string {
 	what := cmp.Or(map[string]string{"write": "writes to the API", "read": "reads from the API",
 		"repair": "pods deleted, each must be replaced", "schedule": "pods created, each must get a node",
-		"heartbeat": "checks that every worker's heartbeats reach the API"}[t.API],
+		"heartbeat": "checks that every worker's heartbeats reach the API"}[t.APIRequestKind],
 		"requests to the Service "+t.Service)
-	if t.From != "" && t.From != spec.Admin {
+	if t.From != "" && t.From != spec.AdminMachineName {
 		what += " from " + t.From
 	}
 	if n := time.Second / max(t.Every, 1); n > 0 && n*t.Every == time.Second {

@@ -12,12 +12,12 @@ import (
 	"ksim/sim"
 )
 
-// DecisiveSettings returns the names of the settings that determined the timing of a timeline event, in order of first
+// SettingsAffectingTimeline returns the names of the settings that determined the timing of a timeline event, in order of first
 // use.
-func (r *RunRecord) DecisiveSettings() []string {
+func (r *RunRecord) SettingsAffectingTimeline() []string {
 	var names []string
-	for e := range pointersTo(r.Trace) {
-		if e.Setting == "" || e.Level < sim.Story || e.T < r.Start {
+	for e := range elementPointers(r.Trace) {
+		if e.Setting == "" || e.Level < sim.LevelStory || e.T < r.Start {
 			continue
 		}
 		name, _, _ := strings.Cut(e.Setting, " ") // some settings include their value, as in "fall 3" and "hairpin: fails"
@@ -34,14 +34,14 @@ func WriteSettings(w io.Writer, run *RunRecord, settings []scenario.Setting, sty
 	page := layout.Page{Writer: w, Width: style.Width}
 	rows := [][]string{{"SETTING", "VALUE", "MEANING"}}
 	for _, s := range settings {
-		value := printable.Line(s.Value)
+		value := printable.EscapeLine(s.Value)
 		switch {
-		case s.Fixed:
+		case s.ReadOnly:
 			value = "fixed"
 		case value == "":
 			value = `""`
 		}
-		rows = append(rows, []string{printable.Line(s.Name), value, s.Description})
+		rows = append(rows, []string{printable.EscapeLine(s.Name), value, s.Description})
 	}
 	page.Table(rows)
 	page.Print("\n--set also takes any other field of cluster:, such as disk.fsync, and any flag of a component.")

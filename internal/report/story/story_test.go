@@ -17,17 +17,17 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew; read the difference before keeping it")
+var updateGoldenFlag = flag.Bool("update", false, "write the golden files anew; read the difference before keeping it")
 
 // nodeFailureRun returns a hand-built run in which a worker loses power, its pods are replaced, and it comes back
 // empty.
 func nodeFailureRun() *RunRecord {
-	web := func(name, node string) *PodLife {
-		return &PodLife{Name: "pod/default/web-7c9d-" + name, Node: node, Owner: "replicaset/default/web-7c9d",
+	web := func(name, node string) *PodLifecycle {
+		return &PodLifecycle{Name: "pod/default/web-7c9d-" + name, Node: node, Owner: "replicaset/default/web-7c9d",
 			Workload: "web", UnreachableToleration: 300 * time.Second}
 	}
-	agent := func(name, node string) *PodLife {
-		return &PodLife{Name: "pod/default/agent-" + name, Node: node, Owner: "daemonset/default/agent",
+	agent := func(name, node string) *PodLifecycle {
+		return &PodLifecycle{Name: "pod/default/agent-" + name, Node: node, Owner: "daemonset/default/agent",
 			Workload: "agent", UnreachableToleration: tolerateForever}
 	}
 	run := &RunRecord{
@@ -37,7 +37,7 @@ func nodeFailureRun() *RunRecord {
 		Lesson:  "A node's death costs **two** waits, not one:\n\n1. until it is noticed\n2. until its pods are given up",
 		Start:   sim.Time(time.Minute), Duration: 12 * time.Minute, Wall: 90 * time.Millisecond, Passed: true,
 		Before: &Snapshot{Etcd: truth.Etcd{Leader: "cp-2"}},
-		Pods: []*PodLife{web("x2k9p", "worker-1"), web("aaaaa", "worker-2"), web("bbbbb", "worker-3"),
+		Pods: []*PodLifecycle{web("x2k9p", "worker-1"), web("aaaaa", "worker-2"), web("bbbbb", "worker-3"),
 			web("ccccc", "worker-4"), {Name: "pod/default/lonely", Node: "worker-1", Workload: "lonely",
 				UnreachableToleration: 300 * time.Second},
 			agent("k4f2z", "worker-1"), agent("22222", "worker-2"), agent("33333", "worker-3"),
@@ -45,9 +45,9 @@ func nodeFailureRun() *RunRecord {
 		Steps: []runner.StepResult{{Name: "worker-1 loses power", Command: "fault crash worker-1", T: time.Minute},
 			{Name: "it returns", Command: "fault start worker-1", T: 8 * time.Minute}},
 		Expectations: []runner.ExpectationResult{
-			{Name: "NotReady comes a grace period after the last heartbeat", Verdict: runner.Pass, T: 110 * time.Second,
+			{Name: "NotReady comes a grace period after the last heartbeat", Verdict: runner.VerdictPass, T: 110 * time.Second,
 				Detail: "1:50, wanted 1:43 to 1:55"},
-			{Name: "the ReplicaSet's pod is replaced", Verdict: runner.Pass, T: 412 * time.Second,
+			{Name: "the ReplicaSet's pod is replaced", Verdict: runner.VerdictPass, T: 412 * time.Second,
 				Detail: "after 5 min 50 s without it"}},
 	}
 	at := func(t time.Duration) sim.Time { return run.Start.Add(t) }
@@ -55,29 +55,29 @@ func nodeFailureRun() *RunRecord {
 		p.CreatedAt = run.Start
 		p.ScheduledAt = run.Start
 		p.ReadyAt = run.Start
-		p.Marked = neverHappened
-		p.Gone = neverHappened
+		p.MarkedForDeletionAt = neverHappenedTime
+		p.RemovedAt = neverHappenedTime
 		if name := baseName(p.Name); name == "web-7c9d-x2k9p" || name == "lonely" {
-			p.Marked, p.Gone = at(410100*time.Millisecond), at(512*time.Second)
+			p.MarkedForDeletionAt, p.RemovedAt = at(410100*time.Millisecond), at(512*time.Second)
 		}
 	}
 	anew := web("q8s4n", "worker-3")
 	anew.CreatedAt, anew.ScheduledAt = at(410120*time.Millisecond), at(410200*time.Millisecond)
 	anew.ReadyAt = at(412 * time.Second)
-	anew.Marked = neverHappened
-	anew.Gone = neverHappened
+	anew.MarkedForDeletionAt = neverHappenedTime
+	anew.RemovedAt = neverHappenedTime
 	run.Pods = append(run.Pods, anew)
 	for _, node := range []string{"worker-1", "worker-2", "worker-3", "worker-4"} {
-		run.Changes = append(run.Changes, Change{T: run.Start, Kind: NodeChange, Name: node, State: NodeReady})
+		run.Changes = append(run.Changes, Change{Time: run.Start, Kind: NodeChange, Name: node, State: NodeReady})
 	}
 	run.Changes = append(run.Changes, []Change{
-		{T: run.Start, Kind: LeaderChange, Name: "etcd", Leaders: []string{"cp-2"}},
-		{T: run.Start, Kind: LeaderChange, Name: "kube-controller-manager", Leaders: []string{"cp-1"}},
-		{T: run.Start, Kind: LeaderChange, Name: "kube-scheduler", Leaders: []string{"cp-3"}},
-		{T: at(time.Minute), Kind: PowerChange, Name: "worker-1", State: MachineDown},
-		{T: at(110 * time.Second), Kind: NodeChange, Name: "worker-1", State: NodeUnknown},
-		{T: at(8 * time.Minute), Kind: PowerChange, Name: "worker-1", State: MachineUp},
-		{T: at(511 * time.Second), Kind: NodeChange, Name: "worker-1", State: NodeReady},
+		{Time: run.Start, Kind: LeaderChange, Name: "etcd", Leaders: []string{"cp-2"}},
+		{Time: run.Start, Kind: LeaderChange, Name: "kube-controller-manager", Leaders: []string{"cp-1"}},
+		{Time: run.Start, Kind: LeaderChange, Name: "kube-scheduler", Leaders: []string{"cp-3"}},
+		{Time: at(time.Minute), Kind: PowerChange, Name: "worker-1", State: MachineDown},
+		{Time: at(110 * time.Second), Kind: NodeChange, Name: "worker-1", State: NodeUnknown},
+		{Time: at(8 * time.Minute), Kind: PowerChange, Name: "worker-1", State: MachineUp},
+		{Time: at(511 * time.Second), Kind: NodeChange, Name: "worker-1", State: NodeReady},
 	}...)
 	add := func(t time.Duration, e sim.Event) sim.EventID {
 		e.T, e.Seq = run.Start.Add(t), sim.EventID(len(run.Trace)+1)
@@ -88,48 +88,48 @@ func nodeFailureRun() *RunRecord {
 		e.Machine, e.Component = "cp-1", "kube-controller-manager"
 		return e
 	}
-	heartbeat := add(59300*time.Millisecond, sim.Event{Level: sim.Routine, Reason: "Updated", Machine: "worker-1",
+	heartbeat := add(59300*time.Millisecond, sim.Event{Level: sim.LevelRoutine, Reason: "Updated", Machine: "worker-1",
 		Component: "kubelet", Object: "lease/kube-node-lease/worker-1"})
-	typed := add(time.Minute, sim.Event{Level: sim.Fault, Reason: "Step", Object: "step/crash", Machine: "admin",
+	typed := add(time.Minute, sim.Event{Level: sim.LevelFault, Reason: "Step", Object: "step/crash", Machine: "admin",
 		Details: sim.Details{Name: "fault crash worker-1"}})
 	run.Steps[0].Event = typed
-	crash := add(time.Minute, sim.Event{Level: sim.Fault, Reason: "MachineCrashed", Object: "machine/worker-1",
+	crash := add(time.Minute, sim.Event{Level: sim.LevelFault, Reason: "MachineCrashed", Object: "machine/worker-1",
 		Machine: "worker-1", Message: "worker-1 lost power", Cause: typed})
-	unknown := add(110*time.Second, kcm(sim.Event{Level: sim.Story, Reason: "NodeNotReady", Object: "node/worker-1",
+	unknown := add(110*time.Second, kcm(sim.Event{Level: sim.LevelStory, Reason: "NodeNotReady", Object: "node/worker-1",
 		Message: "Node worker-1 status is now: NodeNotReady", Cause: crash, Since: heartbeat,
 		Wait: 50 * time.Second, Setting: "node-monitor-grace-period"}))
-	add(110*time.Second, kcm(sim.Event{Level: sim.Story, Reason: "PodsMarkedNotReady", Object: "node/worker-1",
+	add(110*time.Second, kcm(sim.Event{Level: sim.LevelStory, Reason: "PodsMarkedNotReady", Object: "node/worker-1",
 		Details: sim.Details{Count: 3}, Cause: unknown}))
-	taint := add(110100*time.Millisecond, kcm(sim.Event{Level: sim.Story, Reason: "TaintAdded", Object: "node/worker-1",
+	taint := add(110100*time.Millisecond, kcm(sim.Event{Level: sim.LevelStory, Reason: "TaintAdded", Object: "node/worker-1",
 		Details: sim.Details{Name: "node.kubernetes.io/unreachable:NoExecute"}, Cause: unknown}))
 	for _, pod := range []string{"web-7c9d-x2k9p", "lonely"} {
-		evicted := add(410100*time.Millisecond, kcm(sim.Event{Level: sim.Story, Reason: "TaintManagerEviction",
+		evicted := add(410100*time.Millisecond, kcm(sim.Event{Level: sim.LevelStory, Reason: "TaintManagerEviction",
 			Object: "pod/default/" + pod, Message: "Marking for deletion Pod default/" + pod, Cause: taint, Since: taint,
 			Wait: 300 * time.Second, Setting: "tolerationSeconds",
 			Details: sim.Details{Name: "node.kubernetes.io/unreachable"}}))
 		if pod != "lonely" {
-			add(410120*time.Millisecond, kcm(sim.Event{Level: sim.Story, Reason: "SuccessfulCreate", Cause: evicted,
+			add(410120*time.Millisecond, kcm(sim.Event{Level: sim.LevelStory, Reason: "SuccessfulCreate", Cause: evicted,
 				Object: "replicaset/default/web-7c9d", Related: "pod/default/web-7c9d-q8s4n",
 				Message: "Created pod: web-7c9d-q8s4n"}))
 		}
 	}
-	add(410200*time.Millisecond, sim.Event{Level: sim.Story, Reason: "Scheduled", Object: "pod/default/web-7c9d-q8s4n",
+	add(410200*time.Millisecond, sim.Event{Level: sim.LevelStory, Reason: "Scheduled", Object: "pod/default/web-7c9d-q8s4n",
 		Machine: "cp-3", Component: "kube-scheduler", Related: "node/worker-3",
 		Message: "Successfully assigned default/web-7c9d-q8s4n to worker-3"})
-	typed = add(480*time.Second, sim.Event{Level: sim.Fault, Reason: "Step", Object: "step/start", Machine: "admin",
+	typed = add(480*time.Second, sim.Event{Level: sim.LevelFault, Reason: "Step", Object: "step/start", Machine: "admin",
 		Details: sim.Details{Name: "fault start worker-1"}})
 	run.Steps[1].Event = typed
-	start := add(480*time.Second, sim.Event{Level: sim.Fault, Reason: "MachineStarted", Object: "machine/worker-1",
+	start := add(480*time.Second, sim.Event{Level: sim.LevelFault, Reason: "MachineStarted", Object: "machine/worker-1",
 		Machine: "worker-1", Message: "worker-1 is powered on", Cause: typed})
-	ready := add(511*time.Second, sim.Event{Level: sim.Story, Reason: "NodeReady", Object: "node/worker-1", Cause: start,
+	ready := add(511*time.Second, sim.Event{Level: sim.LevelStory, Reason: "NodeReady", Object: "node/worker-1", Cause: start,
 		Machine: "worker-1", Component: "kubelet", Message: "kubelet is posting ready status"})
-	add(513*time.Second, kcm(sim.Event{Level: sim.Story, Reason: "TaintRemoved", Object: "node/worker-1", Cause: ready,
+	add(513*time.Second, kcm(sim.Event{Level: sim.LevelStory, Reason: "TaintRemoved", Object: "node/worker-1", Cause: ready,
 		Details: sim.Details{How: "NodeReady", Name: "node.kubernetes.io/unreachable:NoExecute"}}))
 	for _, pod := range []string{"web-7c9d-x2k9p", "lonely"} {
-		add(512*time.Second, sim.Event{Level: sim.Story, Reason: "PodGone", Object: "pod/default/" + pod, Cause: start,
+		add(512*time.Second, sim.Event{Level: sim.LevelStory, Reason: "PodGone", Object: "pod/default/" + pod, Cause: start,
 			Machine: "worker-1", Component: "kubelet", Related: "node/worker-1"})
 	}
-	add(600*time.Second, kcm(sim.Event{Level: sim.Story, Reason: "SomethingNobodyForesaw", Object: "pod/default/lonely",
+	add(600*time.Second, kcm(sim.Event{Level: sim.LevelStory, Reason: "SomethingNobodyForesaw", Object: "pod/default/lonely",
 		Message: "a thing happened."}))
 	return run
 }
@@ -151,9 +151,9 @@ func TestNodeFailureReportMatchesGolden(t *testing.T) {
 	}
 }
 
-// TestWhyReachesTheFault checks the causal chain from a pod's deletion back to the power loss, including the waits in
+// TestCausalChainEndsAtFault checks the causal chain from a pod's deletion back to the power loss, including the waits in
 // between.
-func TestWhyReachesTheFault(t *testing.T) {
+func TestCausalChainEndsAtFault(t *testing.T) {
 	run := nodeFailureRun()
 	event, _ := lastEventAbout(run, []string{"pod/default/web-7c9d-x2k9p"}, 7*time.Minute)
 	require.NotNil(t, event)
@@ -165,7 +165,7 @@ func TestWhyReachesTheFault(t *testing.T) {
 func assertGolden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
-	if *update {
+	if *updateGoldenFlag {
 		require.NoError(t, os.MkdirAll("testdata", 0o755))
 		require.NoError(t, os.WriteFile(path, got, 0o644))
 	}
@@ -191,7 +191,7 @@ func TestDurationsAndNamesAreHumanReadable(t *testing.T) {
 		3 * time.Millisecond: "3 ms", 300 * time.Millisecond: "0.3 s", 50 * time.Second: "50 s",
 		50700 * time.Millisecond: "50.7 s", 300 * time.Second: "300 s", 350 * time.Second: "5 min 50 s",
 		12 * time.Minute: "12 min", 125 * time.Minute: "2 h 5 min"} {
-		assert.Equal(t, layout.NoBreak(want), FormatDuration(d))
+		assert.Equal(t, layout.WithNonBreakingSpaces(want), FormatDuration(d))
 	}
 	assert.Equal(t, "worker-1..4", JoinNames([]string{"worker-1", "worker-2", "worker-3", "worker-4"}))
 	assert.Equal(t, "worker-1, worker-2 and worker-4", JoinNames([]string{"worker-1", "worker-2", "worker-4"}))
@@ -208,41 +208,41 @@ func TestWorkloadWithoutPodsReportsCreateFailure(t *testing.T) {
 }
 
 func TestPodReadyBeforeFirstStepOmitsWaitReason(t *testing.T) {
-	pod := &PodLife{Name: "pod/default/web-1", Owner: "statefulset/default/web", Workload: "web", Node: "worker-1",
+	pod := &PodLifecycle{Name: "pod/default/web-1", Owner: "statefulset/default/web", Workload: "web", Node: "worker-1",
 		InitialWaitReason: "container web is not ready", ReadyAt: sim.Time(15 * time.Second)}
 	workloads := []Workload{{Name: "web", Namespace: "default", Wanted: 1}}
 	for first, want := range map[time.Duration]string{time.Minute: "web 0/1 on worker-1, ready at 0:15",
 		10 * time.Second: "web 0/1 on worker-1; 1 pod: container web is not ready"} {
 		lines := DescribeInitialState(&RunRecord{Duration: time.Hour, Steps: []runner.StepResult{{T: first}},
-			Before: &Snapshot{Workloads: workloads}, Pods: []*PodLife{pod}})
+			Before: &Snapshot{Workloads: workloads}, Pods: []*PodLifecycle{pod}})
 		assert.Equal(t, want, lines[len(lines)-1])
 	}
 }
 
 func TestStatefulSetPodReplacesPodWithSameName(t *testing.T) {
-	life := func(name string, created, marked time.Duration) *PodLife {
-		return &PodLife{Name: "pod/default/" + name, Owner: "statefulset/default/db",
-			CreatedAt: sim.Time(created), Marked: sim.Time(marked)}
+	life := func(name string, created, marked time.Duration) *PodLifecycle {
+		return &PodLifecycle{Name: "pod/default/" + name, Owner: "statefulset/default/db",
+			CreatedAt: sim.Time(created), MarkedForDeletionAt: sim.Time(marked)}
 	}
 	first, second := life("db-0", 0, time.Minute), life("db-1", 0, 2*time.Minute)
 	anew := life("db-1", 3*time.Minute, time.Hour)
-	m := newRunIndex(&RunRecord{Pods: []*PodLife{first, second, anew}})
-	assert.Same(t, second, m.replaces[anew])
+	m := newRunIndex(&RunRecord{Pods: []*PodLifecycle{first, second, anew}})
+	assert.Same(t, second, m.predecessorByPod[anew])
 }
 
 func TestVerbsAgreeWithTheirSubjects(t *testing.T) {
-	assert.Equal(t, "waits for its volume", conjugate(1, "waits for {its volume|their volumes}"))
-	assert.Equal(t, "wait for their volumes", conjugate(2, "waits for {its volume|their volumes}"))
-	assert.Equal(t, "are switched on again", conjugate(2, "is switched on again"))
-	assert.Equal(t, "2 pods are gone", Inflect(2, "{1 pod is|{n} pods are} gone"))
+	assert.Equal(t, "waits for its volume", conjugateForCount(1, "waits for {its volume|their volumes}"))
+	assert.Equal(t, "wait for their volumes", conjugateForCount(2, "waits for {its volume|their volumes}"))
+	assert.Equal(t, "are switched on again", conjugateForCount(2, "is switched on again"))
+	assert.Equal(t, "2 pods are gone", InflectForCount(2, "{1 pod is|{n} pods are} gone"))
 }
 
 // TestEtcdEventsKeepTheirOrder checks that a member that was elected and then stepped down is reported in that order.
 func TestEtcdEventsKeepTheirOrder(t *testing.T) {
 	event := func(reason, member, text string) *sim.Event {
-		return &sim.Event{Level: sim.Story, Reason: reason, Object: "etcdmember/" + member, Component: "etcd", Message: text}
+		return &sim.Event{Level: sim.LevelStory, Reason: reason, Object: "etcdmember/" + member, Component: "etcd", Message: text}
 	}
-	lines := describeEtcd(newRunIndex(&RunRecord{}), &Scene{Who: "etcd", events: []*sim.Event{
+	lines := describeEtcd(newRunIndex(&RunRecord{}), &TimelineEntry{Who: "etcd", events: []*sim.Event{
 		event("SteppedDown", "cp-2", "cp-2 is no longer leader"), event("BecameLeader", "cp-1", ""),
 		event("SteppedDown", "cp-1", "cp-1 stepped down")}})
 	var texts []string
@@ -257,14 +257,14 @@ func TestStoppedEtcdMembersShareOneLine(t *testing.T) {
 	events := func(reasons ...string) []*sim.Event { // arguments alternate between reason and member
 		var told []*sim.Event
 		for i := 0; i < len(reasons); i += 2 {
-			told = append(told, &sim.Event{Level: sim.Story, Reason: reasons[i], Object: "etcdmember/" + reasons[i+1]})
+			told = append(told, &sim.Event{Level: sim.LevelStory, Reason: reasons[i], Object: "etcdmember/" + reasons[i+1]})
 		}
 		return told
 	}
-	stopped := describeEtcd(newRunIndex(&RunRecord{}), &Scene{Who: "etcd", events: events("MemberStopped", "e1",
+	stopped := describeEtcd(newRunIndex(&RunRecord{}), &TimelineEntry{Who: "etcd", events: events("MemberStopped", "e1",
 		"SteppedDown", "e2", "BecameLeader", "e3", "MemberStopped", "e2", "MemberStopped", "e3")})
 	assert.Equal(t, []Line{{ToneFailure, "e1..3 have stopped"}}, stopped)
-	started := describeEtcd(newRunIndex(&RunRecord{}), &Scene{Who: "etcd", events: events("BecameLeader", "e1", "MemberReady", "e1",
+	started := describeEtcd(newRunIndex(&RunRecord{}), &TimelineEntry{Who: "etcd", events: events("BecameLeader", "e1", "MemberReady", "e1",
 		"MemberReady", "e2", "MemberReady", "e3")})
 	assert.Equal(t, []Line{{ToneRecovery, "e1 is elected leader"}, {ToneRecovery, "e2 and e3 serve clients"}}, started)
 }
@@ -272,6 +272,6 @@ func TestStoppedEtcdMembersShareOneLine(t *testing.T) {
 // TestProcessFaultUsesMachineAsSubject checks the subject of a process fault. A line without a subject would seem to
 // belong to the line above.
 func TestProcessFaultUsesMachineAsSubject(t *testing.T) {
-	assert.Equal(t, "cp-2", objectSubject(nil, &sim.Event{Level: sim.Fault, Object: "process/cp-2/kube-scheduler"}))
-	assert.Equal(t, "", objectSubject(nil, &sim.Event{Level: sim.Fault, Object: "network/zone-a"}), "it names all")
+	assert.Equal(t, "cp-2", objectNameOfEvent(nil, &sim.Event{Level: sim.LevelFault, Object: "process/cp-2/kube-scheduler"}))
+	assert.Equal(t, "", objectNameOfEvent(nil, &sim.Event{Level: sim.LevelFault, Object: "network/zone-a"}), "it names all")
 }

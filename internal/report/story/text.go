@@ -18,12 +18,12 @@ import (
 
 // WriteText writes the full text report of a run.
 func WriteText(w io.Writer, run *RunRecord, style Style) {
-	scenes := BuildScenes(run)
+	scenes := BuildTimeline(run)
 	t := NewTimelineWriter(w, scenes, style)
 	t.WriteHeader(run)
 	t.Write(scenes)
 	style.render(w, "run", run)
-	for _, h := range Hints(run) {
+	for _, h := range FollowUpHints(run) {
 		h.Write(w, 18, style.Width)
 	}
 }
@@ -39,7 +39,7 @@ func WriteTask(w io.Writer, run *RunRecord, task string, style Style) {
 // templates done.txt and graded.txt.
 func WriteGrade(w io.Writer, after *RunRecord, about any, style Style) {
 	style.render(w, "done", about)
-	scenes := BuildScenes(after)
+	scenes := BuildTimeline(after)
 	NewTimelineWriter(w, scenes, style).Write(scenes)
 	style.render(w, "graded", about)
 }
@@ -60,16 +60,16 @@ func formatPoints(e *drill.Entry, isHarm bool) string {
 // TimelineWriter writes a run's timeline, at once or incrementally, in three columns: time, subject and description.
 type TimelineWriter struct {
 	Style
-	w                       io.Writer
+	out                     io.Writer
 	timeWidth, subjectWidth int // widths of the time and subject columns
-	last                    Scene
+	previousEntry           TimelineEntry
 	lastStepOneLine         bool // the previous step fit on one line
 }
 
 // NewTimelineWriter returns a writer whose columns are wide enough for the given scenes.
-func NewTimelineWriter(w io.Writer, scenes []Scene, style Style) *TimelineWriter {
+func NewTimelineWriter(w io.Writer, scenes []TimelineEntry, style Style) *TimelineWriter {
 	// Steps are set off by blank lines; consecutive one-line steps at the same time are kept together.
-	t := &TimelineWriter{Style: style, w: w, timeWidth: 4, subjectWidth: 8, last: Scene{Act: true}}
+	t := &TimelineWriter{Style: style, out: w, timeWidth: 4, subjectWidth: 8, previousEntry: TimelineEntry{Act: true}}
 	const widest = 18 // A heuristic: a longer name does not widen the column and only affects its own line.
 	for _, s := range scenes {
 		t.timeWidth = max(t.timeWidth, len(FormatClock(s.T)))
@@ -82,9 +82,9 @@ func NewTimelineWriter(w io.Writer, scenes []Scene, style Style) *TimelineWriter
 
 // WriteHeader writes the run's title and the initial state of the cluster.
 func (t *TimelineWriter) WriteHeader(run *RunRecord) {
-	t.render(t.w, "head", run)
+	t.render(t.out, "head", run)
 	if run.Duration > 0 {
-		fmt.Fprintln(t.w)
+		fmt.Fprintln(t.out)
 	}
 	when, who := FormatClock(0), "ready"
 	for _, line := range DescribeInitialState(run) {
@@ -94,12 +94,12 @@ func (t *TimelineWriter) WriteHeader(run *RunRecord) {
 }
 
 // Write writes the next scenes.
-func (t *TimelineWriter) Write(scenes []Scene) {
-	for s := range pointersTo(scenes) {
-		before := &t.last
+func (t *TimelineWriter) Write(scenes []TimelineEntry) {
+	for s := range elementPointers(scenes) {
+		before := &t.previousEntry
 		sameTime := FormatClock(s.T) == FormatClock(before.T)
 		if (s.Act || before.Act) && !(s.Act && before.Act && t.lastStepOneLine && sameTime) {
-			fmt.Fprintln(t.w)
+			fmt.Fprintln(t.out)
 		}
 		when, who := FormatClock(s.T), s.Who
 		if !before.Act && s.Who == before.Who && sameTime { // continue under the previous scene's time and subject
@@ -113,7 +113,7 @@ func (t *TimelineWriter) Write(scenes []Scene) {
 				when, who = "", ""
 			}
 		}
-		t.last = *s
+		t.previousEntry = *s
 	}
 }
 
@@ -122,7 +122,7 @@ func WriteMarkdown(w io.Writer, style Style, text string) {
 	if strings.TrimSpace(text) == "" {
 		return
 	}
-	for _, block := range layout.Markdown(text) {
+	for _, block := range layout.ParseMarkdown(text) {
 		switch block.Kind {
 		case "gap":
 			fmt.Fprintln(w)
@@ -131,16 +131,16 @@ func WriteMarkdown(w io.Writer, style Style, text string) {
 		case "code":
 			fmt.Fprintln(w, "    "+style.colorize(ToneDetail, block.Text))
 		default:
-			mark := "  " + block.Mark
-			lines := layout.Prose(block.Text, max(style.Width-len(mark), 24))
+			mark := "  " + block.ListMarker
+			lines := layout.WrapProse(block.Text, max(style.Width-len(mark), 24))
 			fmt.Fprintln(w, strings.Join(layout.WithPrefix(mark, lines), "\n"))
 		}
 	}
 	fmt.Fprintln(w)
 }
 
-// describeSpeed says how much virtual time a run covered and how fast it ran.
-func describeSpeed(run *RunRecord) string {
+// describeSimulationSpeed says how much virtual time a run covered and how fast it ran.
+func describeSimulationSpeed(run *RunRecord) string {
 	if run.Duration == 0 {
 		return "the scenario could not begin"
 	}
@@ -152,7 +152,7 @@ func describeSpeed(run *RunRecord) string {
 }
 
 func (r *RunRecord) firstFailedExpectation() *runner.ExpectationResult {
-	return findFirst(r.Expectations, func(e *runner.ExpectationResult) bool { return e.Verdict == runner.Fail })
+	return findFirst(r.Expectations, func(e *runner.ExpectationResult) bool { return e.Verdict == runner.VerdictFail })
 }
 
 // roundDownToTwoDigits rounds n down to two significant digits: 8,123 becomes 8,100.
@@ -176,13 +176,13 @@ func (h Hint) Write(w io.Writer, column, width int) {
 	fmt.Fprintln(w, line)
 }
 
-// Hints suggests follow-up commands for a run.
-func Hints(run *RunRecord) []Hint {
+// FollowUpHints suggests follow-up commands for a run.
+func FollowUpHints(run *RunRecord) []Hint {
 	seed := ""
 	if run.Seed != 1 && !strings.Contains(run.Source, fmt.Sprintf("seed=%d", run.Seed)) {
 		seed = fmt.Sprintf(" --seed %d", run.Seed)
 	}
-	hints := whyHints(run, seed)
+	hints := suggestWhyCommands(run, seed)
 	if run.Drill {
 		hints = append(hints, Hint{"now repair it:", "ksim drill " + run.Word() + seed})
 	}
@@ -192,21 +192,21 @@ func Hints(run *RunRecord) []Hint {
 	return hints
 }
 
-// whyQuestions lists {question, event reason, variant} entries, most informative first. An empty reason or variant
+// whyCommandSuggestions lists {question, event reason, variant} entries, most informative first. An empty reason or variant
 // matches any.
-var whyQuestions = [][3]string{{"why was it evicted?", "TaintManagerEviction"}, {"why NotReady?", "NodeNotReady"},
+var whyCommandSuggestions = [][3]string{{"why was it evicted?", "TaintManagerEviction"}, {"why NotReady?", "NodeNotReady"},
 	{"why is it not evicted?", "EvictionRefused"}, {"why no etcd leader?", "QuorumLost"},
 	{"why Pending?", "FailedScheduling"}, {"why another leader?", "LeaderElection", "Expired"},
 	{"why did it stop?", "LeaderElection", "NotRenewed"}, {"why did requests fail?", "RequestsFail"},
 	{"why was it created?", "SuccessfulCreate"}, {"why did that happen?"}}
 
-// whyHints suggests a "ksim why" command for a notable event of the run.
-func whyHints(run *RunRecord, seed string) []Hint {
-	for _, ask := range whyQuestions {
+// suggestWhyCommands suggests a "ksim why" command for a notable event of the run.
+func suggestWhyCommands(run *RunRecord, seed string) []Hint {
+	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
 			any := ask[1] == "" && e.Cause != 0 && e.Reason != "Upgrading"
-			return e.T >= run.Start && e.Level == sim.Story && (any || e.Reason == ask[1]) && e.How != evictionCanceled &&
-				(ask[2] == "" || phraseVariant(e) == ask[2]) && !isHealthCheckEvent(e) &&
+			return e.T >= run.Start && e.Level == sim.LevelStory && (any || e.Reason == ask[1]) && e.How != evictionCanceled &&
+				(ask[2] == "" || eventWordingVariant(e) == ask[2]) && !isHealthCheckEvent(e) &&
 				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) &&
 				(objectKind(e.Object) != "pod" || objectNamespace(e.Object) != "kube-system")
 		})
@@ -217,14 +217,14 @@ func whyHints(run *RunRecord, seed string) []Hint {
 		if e.Reason == "SuccessfulCreate" {
 			object = e.Related
 		}
-		return []Hint{{ask[0], fmt.Sprintf("ksim why %s %s%s", run.scenarioArgAt(e, object), object, seed)}}
+		return []Hint{{ask[0], fmt.Sprintf("ksim why %s %s%s", run.scenarioArgForEvent(e, object), object, seed)}}
 	}
 	return nil
 }
 
-// scenarioArgAt returns the scenario argument for asking about event e. It appends the event's time if more happened to
+// scenarioArgForEvent returns the scenario argument for asking about event e. It appends the event's time if more happened to
 // the object afterward.
-func (run *RunRecord) scenarioArgAt(e *sim.Event, object string) string {
+func (run *RunRecord) scenarioArgForEvent(e *sim.Event, object string) string {
 	const same = 3 * time.Second      // A heuristic: events this close together belong to the same incident.
 	later := func(o sim.Event) bool { // PodGone is ignored because its causal chain includes the eviction.
 		return o.Object == object && o.T.Sub(e.T) > same && o.Reason != "PodGone"
@@ -239,7 +239,7 @@ func (run *RunRecord) scenarioArgAt(e *sim.Event, object string) string {
 
 // WriteEvents writes every trace event on its own line: time, machine and component, reason, object and message.
 func WriteEvents(w io.Writer, run *RunRecord, style Style) {
-	for e := range pointersTo(run.Trace) {
+	for e := range elementPointers(run.Trace) {
 		t := e.T.Sub(run.Start)
 		where := strings.Trim(e.Machine+"/"+e.Component, "/")
 		line := fmt.Sprintf("%10s %6d <- %-6d %-34s %-22s %s", FormatClockMillis(t), e.Seq, e.Cause, where, e.Reason, e.Object)
@@ -250,24 +250,24 @@ func WriteEvents(w io.Writer, run *RunRecord, style Style) {
 			line += fmt.Sprintf("  [%s: %s since %d]", e.Setting, e.Wait.Round(time.Millisecond), e.Since)
 		}
 		tone := ToneDetail
-		if e.Level >= sim.Story {
-			tone = toneOf(e)
+		if e.Level >= sim.LevelStory {
+			tone = textToneForEvent(e)
 		}
 		fmt.Fprintln(w, style.colorize(tone, strings.TrimRight(line, " ")))
 	}
 }
 
-// Tone is the category of a line, which determines its color. The text must be clear without the color.
-type Tone uint8
+// TextTone is the category of a line, which determines its color. The text must be clear without the color.
+type TextTone uint8
 
 // The available tones.
 const (
-	TonePlain    Tone = iota
-	ToneFailure       // something failed or was lost
-	ToneRecovery      // something recovered
-	ToneDetail        // an explanation: a cause, a setting, or what did not happen
-	ToneAction        // a scenario step or user command
-	ToneStrong        // titles and verdicts
+	TonePlain    TextTone = iota
+	ToneFailure           // something failed or was lost
+	ToneRecovery          // something recovered
+	ToneDetail            // an explanation: a cause, a setting, or what did not happen
+	ToneAction            // a scenario step or user command
+	ToneStrong            // titles and verdicts
 )
 
 // Style describes the output terminal and the level of detail.
@@ -278,7 +278,7 @@ type Style struct {
 }
 
 // colorize wraps text in the ANSI color of a tone. Lay out text before coloring it.
-func (s Style) colorize(tone Tone, text string) string {
+func (s Style) colorize(tone TextTone, text string) string {
 	codes := [...]string{TonePlain: "", ToneFailure: "31", ToneRecovery: "32", ToneDetail: "2", ToneAction: "1;33", ToneStrong: "1"}
 	if !s.Color || codes[tone] == "" || text == "" {
 		return text
@@ -288,7 +288,7 @@ func (s Style) colorize(tone Tone, text string) string {
 
 // writeRow writes one timeline row; when and who may be empty. Long text wraps within the third column, which moves to
 // its own line if it would be too narrow or the subject is long.
-func (t *TimelineWriter) writeRow(tone Tone, when, who, text string) {
+func (t *TimelineWriter) writeRow(tone TextTone, when, who, text string) {
 	beside := tone
 	if tone == ToneDetail { // dim only the explanation, not its subject
 		beside = TonePlain
@@ -302,22 +302,22 @@ func (t *TimelineWriter) writeRow(tone Tone, when, who, text string) {
 	if when+who == "" {
 		first = left
 	} else if len(left) < third || layout.Width(who) > t.subjectWidth {
-		fmt.Fprintln(t.w, strings.TrimRight(first, " "))
+		fmt.Fprintln(t.out, strings.TrimRight(first, " "))
 		first = left
 	}
 	for _, line := range layout.Wrap(t.colorize(tone, text), room) {
-		fmt.Fprintln(t.w, first+line)
+		fmt.Fprintln(t.out, first+line)
 		first = left
 	}
 }
 
 // writeAction writes a step or user command: its headline, the command next to it if both fit, and the command's output
 // below.
-func (t *TimelineWriter) writeAction(s *Scene) {
+func (t *TimelineWriter) writeAction(s *TimelineEntry) {
 	const widest = 100 // A heuristic: on wider lines it is hard to match a command to its headline.
 	prefix := fmt.Sprintf("▶ %*s  ", t.timeWidth, FormatClock(s.T))
 	room := max(t.Width-layout.Width(prefix), 24)
-	typed := layout.Terminal(s.Step.Command, s.Step.Screen, room, t.FullOutput)
+	typed := layout.FormatShellTranscript(s.Step.Command, s.Step.TerminalOutput, room, t.FullOutput)
 	first := &typed[0]
 	alone := strings.TrimPrefix(first.Command[0], "$ ")
 	headline := s.Step.Headline()
@@ -340,6 +340,6 @@ func (t *TimelineWriter) writeAction(s *Scene) {
 	for _, line := range s.Lines {
 		lines = append(lines, layout.Wrap(t.colorize(line.Tone, line.Text), room)...)
 	}
-	fmt.Fprintln(t.w, strings.Join(layout.WithPrefix(t.colorize(ToneAction, prefix), lines), "\n"))
+	fmt.Fprintln(t.out, strings.Join(layout.WithPrefix(t.colorize(ToneAction, prefix), lines), "\n"))
 	t.lastStepOneLine = len(lines) == 1
 }

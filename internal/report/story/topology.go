@@ -19,9 +19,10 @@ type Topology struct {
 	Etcd     Quorum          `json:"etcd"`
 	Address  []string        `json:"address"` // the machines through which clients reach the API
 	// how clients reach the API if no load balancer runs on those machines
-	Through   string        `json:"through,omitempty"`
-	OneSubnet bool          `json:"needsOneSubnet"` // the virtual IP moves between zones, so they must share a subnet
-	Single    []SinglePoint `json:"singlePointsOfFailure"`
+	Through string `json:"through,omitempty"`
+	// the virtual IP moves between zones, so they must share a subnet
+	OneSubnet bool                   `json:"needsOneSubnet"`
+	Single    []SinglePointOfFailure `json:"singlePointsOfFailure"`
 }
 
 // PlacedMachine is a machine with its zone and the programs that it runs.
@@ -31,7 +32,7 @@ type PlacedMachine struct {
 	Runs []string `json:"runs"`
 }
 
-func (m *PlacedMachine) runs(program string) bool { return slices.Contains(m.Runs, program) }
+func (m *PlacedMachine) runsProgram(program string) bool { return slices.Contains(m.Runs, program) }
 
 // Quorum describes the size and fault tolerance of an etcd cluster.
 type Quorum struct {
@@ -43,15 +44,15 @@ type Quorum struct {
 // MinEquivalentSize returns the smallest number of members that tolerates as many failures.
 func (q Quorum) MinEquivalentSize() int { return 2*q.MayFail + 1 }
 
-// SinglePoint is a single point of failure: a machine or zone without which the API is unavailable.
-type SinglePoint struct {
+// SinglePointOfFailure is a single point of failure: a machine or zone without which the API is unavailable.
+type SinglePointOfFailure struct {
 	Failed  string   `json:"failed"` // the machine or zone, such as cp-1 or zone/a
 	Because []string `json:"because"`
 }
 
 // TopologyOf analyzes a cluster spec for its quorum and single points of failure.
 func TopologyOf(name, title string, cluster *spec.ClusterSpec) *Topology {
-	t := &Topology{Name: name, Title: title, Single: []SinglePoint{}, Through: describeAPIAccess(cluster),
+	t := &Topology{Name: name, Title: title, Single: []SinglePointOfFailure{}, Through: describeAPIAccess(cluster),
 		OneSubnet: cluster.VirtualIPSpansZones()}
 	for _, m := range cluster.Machines() {
 		if m.Role == spec.RoleAdmin {
@@ -61,19 +62,19 @@ func TopologyOf(name, title string, cluster *spec.ClusterSpec) *Topology {
 			t.Etcd.Members++
 		}
 		t.Machines = append(t.Machines, PlacedMachine{m.Name, m.Zone, cluster.ServerProcesses(m)})
-		if cluster.CanHoldEndpoint(m) || m.Name == cluster.Server() ||
-			m.Role == spec.RoleControlPlane && (cluster.Balancer() == spec.DNS || cluster.Balancer().IsCloud()) {
+		if cluster.CanOwnAPIAddress(m) || m.Name == cluster.APIHost() ||
+			m.Role == spec.RoleControlPlane && (cluster.LoadBalancerKind() == spec.BalancerDNS || cluster.LoadBalancerKind().IsCloud()) {
 			t.Address = append(t.Address, m.Name)
 		}
 	}
 	t.Etcd.Majority = t.Etcd.Members/2 + 1
 	t.Etcd.MayFail = t.Etcd.Members - t.Etcd.Majority
 	for _, one := range t.Machines {
-		t.checkLoss(one.Name, func(m *PlacedMachine) bool { return m.Name == one.Name })
+		t.checkSinglePointOfFailure(one.Name, func(m *PlacedMachine) bool { return m.Name == one.Name })
 	}
 	for _, zone := range t.zones() {
 		if zone != "" {
-			t.checkLoss("zone/"+zone, func(m *PlacedMachine) bool { return m.Zone == zone })
+			t.checkSinglePointOfFailure("zone/"+zone, func(m *PlacedMachine) bool { return m.Zone == zone })
 		}
 	}
 	return t
@@ -82,15 +83,15 @@ func TopologyOf(name, title string, cluster *spec.ClusterSpec) *Topology {
 // describeAPIAccess says how clients reach the API servers if the load balancer has no address on a machine, and
 // returns "" otherwise.
 func describeAPIAccess(c *spec.ClusterSpec) string {
-	switch kind, lb := c.Balancer(), c.LoadBalancer; {
-	case kind == spec.PerNode:
+	switch kind, lb := c.LoadBalancerKind(), c.LoadBalancer; {
+	case kind == spec.BalancerPerNode:
 		return "from outside; each worker asks all API servers through its own " + lb.Proxy
-	case kind == spec.DNS:
+	case kind == spec.BalancerDNS:
 		return "by one name; a dead one stays in the DNS record"
 	case kind.IsCloud():
 		return fmt.Sprintf("through the cloud's load balancer, which is assumed never to fail; it checks %s every %s "+
 			"and takes a server out after %s", strings.Replace(lb.Check, "tcp", "the port", 1), FormatDuration(lb.Inter),
-			CountNoun(lb.Fall, "failure"))
+			FormatCountWithNoun(lb.Fall, "failure"))
 	}
 	return ""
 }
@@ -103,11 +104,11 @@ func (t *Topology) zones() (all []string) {
 	return slices.Compact(all)
 }
 
-// checkLoss records a single point of failure if the API is unavailable without the machines that lost selects.
-func (t *Topology) checkLoss(failed string, lost func(*PlacedMachine) bool) {
+// checkSinglePointOfFailure records a single point of failure if the API is unavailable without the machines that lost selects.
+func (t *Topology) checkSinglePointOfFailure(failed string, lost func(*PlacedMachine) bool) {
 	left := filter(t.Machines, func(m PlacedMachine) bool { return !lost(&m) })
 	running := func(program string) int {
-		return len(filter(left, func(m PlacedMachine) bool { return m.runs(program) }))
+		return len(filter(left, func(m PlacedMachine) bool { return m.runsProgram(program) }))
 	}
 	reached := slices.ContainsFunc(left, func(m PlacedMachine) bool { return slices.Contains(t.Address, m.Name) })
 	var because []string
@@ -129,12 +130,12 @@ func (t *Topology) checkLoss(failed string, lost func(*PlacedMachine) bool) {
 		because = append(because, fmt.Sprintf("%d of %d etcd members: quorum is lost", members, t.Etcd.Members))
 	}
 	if because != nil {
-		t.Single = append(t.Single, SinglePoint{failed, because})
+		t.Single = append(t.Single, SinglePointOfFailure{failed, because})
 	}
 }
 
-// SinglePoints returns the names of the machines and zones that are single points of failure.
-func (t *Topology) SinglePoints() []string {
+// SinglePointOfFailureNames returns the names of the machines and zones that are single points of failure.
+func (t *Topology) SinglePointOfFailureNames() []string {
 	var names []string
 	for _, s := range t.Single {
 		names = append(names, s.Failed)
@@ -142,11 +143,12 @@ func (t *Topology) SinglePoints() []string {
 	return names
 }
 
-// ExampleTarget returns, as a shell word, a machine or zone whose failure is worth simulating.
-func (t *Topology) ExampleTarget() string {
+// ExampleFaultTarget returns, as a shell word, a machine or zone whose failure is worth simulating.
+func (t *Topology) ExampleFaultTarget() string {
 	switch {
 	case len(t.Single) > 0:
-	case t.Machines[0].runs("kube-vip"): // any node may hold the virtual IP, and users notice only the loss of that node
+	// any node may hold the virtual IP, and users notice only the loss of that node
+	case t.Machines[0].runsProgram("kube-vip"):
 		return "'$(ssh lb hostname)'"
 	default:
 		return t.Machines[0].Name
@@ -166,7 +168,7 @@ func (t *Topology) draw(style Style) string {
 		if zone == "" {
 			title = "no zone"
 		}
-		box := append([]string{style.colorize(ToneStrong, title) + " "}, layout.Columns(t.zoneRows(zone, style), math.MaxInt)...)
+		box := append([]string{style.colorize(ToneStrong, title) + " "}, layout.FormatColumns(t.zoneRows(zone, style), math.MaxInt)...)
 		for _, line := range box {
 			width = max(width, layout.Width(line))
 		}
@@ -181,7 +183,7 @@ func (t *Topology) draw(style Style) string {
 				framed = append(framed, "│ "+layout.Pad(line, width)+" │")
 			}
 			framed = append(framed, "└"+strings.Repeat("─", width+2)+"┘")
-			drawn = layout.Join(drawn, 2+i*(width+5), framed)
+			drawn = layout.JoinSideBySide(drawn, 2+i*(width+5), framed)
 		}
 		lines = append(lines, drawn...)
 	}
@@ -198,22 +200,22 @@ func (t *Topology) zoneRows(zone string, style Style) [][]string {
 	var balancers, planes, workers [][]string
 	for _, m := range t.Machines {
 		tone := TonePlain
-		if slices.Contains(t.SinglePoints(), m.Name) {
+		if slices.Contains(t.SinglePointOfFailureNames(), m.Name) {
 			tone = ToneFailure
 		}
 		row := []string{style.colorize(tone, m.Name), style.colorize(ToneDetail, brief.Replace(strings.Join(m.Runs, ", ")))}
 		switch {
 		case m.Zone != zone:
-		case m.runs("kubelet"):
+		case m.runsProgram("kubelet"):
 			workers = append(workers, row)
-		case m.runs("haproxy") && !m.runs("kube-apiserver"):
+		case m.runsProgram("haproxy") && !m.runsProgram("kube-apiserver"):
 			balancers = append(balancers, row)
 		default:
 			planes = append(planes, row)
 		}
 	}
 	if n := len(workers); n > most {
-		workers = [][]string{{CountNoun(n, "worker"), style.colorize(ToneDetail, "pods")}}
+		workers = [][]string{{FormatCountWithNoun(n, "worker"), style.colorize(ToneDetail, "pods")}}
 	}
 	return slices.Concat(balancers, planes, workers)
 }

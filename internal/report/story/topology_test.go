@@ -17,5 +17,5 @@ func TestAZoneWithAllAPIServersStopsTheAPI(t *testing.T) {
   loadBalancer: {count: 2, zones: [a, b]}
 `)})
 	require.NoError(t, err)
-	require.Equal(t, []SinglePoint{{"zone/a", []string{"all API servers"}}}, TopologyOf("t", "", found.Spec).Single)
+	require.Equal(t, []SinglePointOfFailure{{"zone/a", []string{"all API servers"}}}, TopologyOf("t", "", found.Spec).Single)
 }

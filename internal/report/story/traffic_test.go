@@ -30,25 +30,25 @@ func runWithTraffic() *RunRecord {
 				{From: 500 * s, To: 500100 * time.Millisecond, Sent: 1, Failed: 1,
 					Failures: []runner.Failure{{What: "connection refused (no endpoints)", Machine: "", Count: 1}}},
 			}},
-		{Name: "writes", API: "write", Every: time.Second, OK: 700, Failed: 1200, LongestOutage: 120 * s,
+		{Name: "writes", APIRequestKind: "write", Every: time.Second, OK: 700, Failed: 1200, LongestOutage: 120 * s,
 			Outages: []runner.Outage{
 				{From: 200 * s, To: 320 * s, Sent: 1200, Failed: 1200, LongestGap: 120 * s,
 					Failures: []runner.Failure{{What: "connection lost", Machine: "", Count: 1200}}},
 				{From: 600 * s, To: 720 * s, Ongoing: true, Sent: 240, Failed: 200, LongestGap: 3 * s,
 					Failures: []runner.Failure{{What: "answered with status 500", Machine: "", Count: 200}}},
 			}},
-		{Name: "reads", API: "read", Every: time.Second, OK: 1440, Late: 120, LateAfter: 200 * time.Millisecond},
+		{Name: "reads", APIRequestKind: "read", Every: time.Second, OK: 1440, LateRequests: 120, LateThreshold: 200 * time.Millisecond},
 	}
 	return run
 }
 
 // When a run is viewed at an earlier time, only requests sent by then are counted.
-func TestUntilTruncatesOutage(t *testing.T) {
+func TestTruncatedRunCutsOutage(t *testing.T) {
 	run := &RunRecord{Traffic: []runner.TrafficResult{{Name: "web", Outages: []runner.Outage{{From: 10 * time.Second,
 		To: 14 * time.Second, Sent: 20,
 		Failed: 8, PerSecond: []runner.RequestCounts{{Sent: 5, Failed: 5, Cause: 0}, {Sent: 5, Failed: 0, Cause: 0},
 			{Sent: 5, Failed: 2, Cause: 0}, {Sent: 5, Failed: 1, Cause: 0}}}}}}}
-	spell := run.Until(11500 * time.Millisecond).Traffic[0].Outages[0]
+	spell := run.TruncatedAt(11500 * time.Millisecond).Traffic[0].Outages[0]
 	assert.Equal(t, []int{10, 5}, []int{spell.Sent, spell.Failed})
 	assert.True(t, spell.Ongoing)
 }
@@ -66,7 +66,7 @@ func TestFailuresAreReportedAfterTheirCause(t *testing.T) {
 		Traffic: []runner.TrafficResult{
 			{Name: "web", Outages: []runner.Outage{{From: 10 * time.Second, To: 20 * time.Second, Sent: 20, Failed: 8,
 				PerSecond: []runner.RequestCounts{{Sent: 5, Failed: 5, Cause: 1}}}}}}}
-	assert.Equal(t, 12*time.Second, outageScenes(newRunIndex(run))[0].T)
+	assert.Equal(t, 12*time.Second, outageTimelineEntries(newRunIndex(run))[0].T)
 }
 
 func TestTotalsAreReported(t *testing.T) {

@@ -15,48 +15,48 @@ import (
 	"ksim/sim/api"
 )
 
-// CauseLink is one event in a causal chain. T is the time since the scenario started.
-type CauseLink struct {
+// CausalChainStep is one event in a causal chain. T is the time since the scenario started.
+type CausalChainStep struct {
 	Event sim.Event
-	T     time.Duration
-	// After is the delay between this event and its effect, the previous link. It is 0 for the first link.
-	After time.Duration
-	// Aside is set if the event is not a cause, but only started a timer that the previous link waited for.
-	Aside bool
-	// Waited is the wait that began with this event and ended with the previous link, and Setting names the setting that
+	Time  time.Duration
+	// DelayToEffect is the delay between this event and its effect, the previous link. It is 0 for the first link.
+	DelayToEffect time.Duration
+	// OnlyStartedTimer is set if the event is not a cause, but only started a timer that the previous link waited for.
+	OnlyStartedTimer bool
+	// TimerDuration is the wait that began with this event and ended with the previous link, and Setting names the setting that
 	// controls it. Setting is "" if there was no wait.
-	Waited  time.Duration
-	Setting string
+	TimerDuration time.Duration
+	TimerSetting  string
 
-	seq sim.EventID // ID of the event on the chain; Event may be a more descriptive equivalent
+	eventID sim.EventID // ID of the event on the chain; Event may be a more descriptive equivalent
 }
 
 // CausalChain follows the causes of an event back to the command, fault or scenario start that it originates from.
 // Unimportant intermediate events are omitted unless all is set.
-func CausalChain(run *RunRecord, id sim.EventID, all bool) []CauseLink {
+func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 	chain := causesOf(run, id)
-	var links []CauseLink
+	var links []CausalChainStep
 	for i, e := range chain {
 		shown := e
 		if !all {
 			shown = descriptiveEventFor(run.Trace, e)
 		}
 		first, last := i == 0, i == len(chain)-1
-		if all || first || last || shown.Level >= sim.Story || startsDelay(chain, i) ||
+		if all || first || last || shown.Level >= sim.LevelStory || hasDelayedEffect(chain, i) ||
 			slices.ContainsFunc(chain[:i], func(later *sim.Event) bool { return later.Since == e.Seq }) {
-			links = append(links, CauseLink{Event: *shown, T: shown.T.Sub(run.Start), seq: e.Seq})
+			links = append(links, CausalChainStep{Event: *shown, Time: shown.T.Sub(run.Start), eventID: e.Seq})
 		}
 		if !all && isUserCommand(e) { // The chain ends at the user's command.
 			break
 		}
 	}
-	links = slices.CompactFunc(links, func(a, b CauseLink) bool { // a fault emits one event per affected machine
-		return a.Event.Seq == b.Event.Seq || !all && isFault(&a.Event) && isFault(&b.Event) && a.T == b.T
+	links = slices.CompactFunc(links, func(a, b CausalChainStep) bool { // a fault emits one event per affected machine
+		return a.Event.Seq == b.Event.Seq || !all && isFault(&a.Event) && isFault(&b.Event) && a.Time == b.Time
 	})
 	if n := len(links); n > 1 && !all && isUserCommand(&links[n-1].Event) && isFault(&links[n-2].Event) {
 		links = links[:n-1] // the fault's link already names its command
 	}
-	return withWaits(run, links)
+	return insertTimerStartEvents(run, links)
 }
 
 // precedingFailure returns the latest failure event that the recovery event end resolved for the same object. It
@@ -76,7 +76,7 @@ func precedingFailure(run *RunRecord, end *sim.Event) *sim.Event {
 // the same component at about the same time, that was caused by the write or shares its cause. It falls back to the
 // write itself.
 func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
-	if write.Level >= sim.Story {
+	if write.Level >= sim.LevelStory {
 		return write
 	}
 	const near = sim.Time(200 * time.Millisecond)
@@ -85,7 +85,7 @@ func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
 	for i := from; i < min(int(write.Seq)+200, len(trace)); i++ {
 		e := &trace[i]
 		apart := max(e.T-write.T, write.T-e.T)
-		if e.Level < sim.Story || e.Object != write.Object || e.Component != write.Component || apart > near {
+		if e.Level < sim.LevelStory || e.Object != write.Object || e.Component != write.Component || apart > near {
 			continue
 		}
 		related := e.Cause == write.Seq || e.Cause == write.Cause
@@ -128,68 +128,68 @@ func isUserCommand(e *sim.Event) bool {
 }
 
 // isFault reports whether an event is a fault injected into machines, processes or the network.
-func isFault(e *sim.Event) bool { return e.Level == sim.Fault && !isUserCommand(e) }
+func isFault(e *sim.Event) bool { return e.Level == sim.LevelFault && !isUserCommand(e) }
 
-// startsDelay reports whether chain[i] has a message and its effect followed more than 500ms later.
-func startsDelay(chain []*sim.Event, i int) bool {
+// hasDelayedEffect reports whether chain[i] has a message and its effect followed more than 500ms later.
+func hasDelayedEffect(chain []*sim.Event, i int) bool {
 	return chain[i-1].T.Sub(chain[i].T) > 500*time.Millisecond && chain[i].Message != ""
 }
 
-// withWaits inserts the events that started timers, and sets each link's delay to its effect.
-func withWaits(run *RunRecord, links []CauseLink) []CauseLink {
-	var out []CauseLink
+// insertTimerStartEvents inserts the events that started timers, and sets each link's delay to its effect.
+func insertTimerStartEvents(run *RunRecord, links []CausalChainStep) []CausalChainStep {
+	var out []CausalChainStep
 	for i, link := range links {
 		if i > 0 {
-			link.After = links[i-1].T - link.T
+			link.DelayToEffect = links[i-1].Time - link.Time
 		}
 		out = append(out, link)
 		e := link.Event
 		since := run.eventByID(e.Since)
 		switch {
-		case since == nil || link.seq == since.Seq || isUserCommand(&e):
-		case i+1 < len(links) && (links[i+1].seq == e.Since || links[i+1].Event.Seq == e.Since):
-			links[i+1].Waited, links[i+1].Setting = e.Wait, e.Setting
+		case since == nil || link.eventID == since.Seq || isUserCommand(&e):
+		case i+1 < len(links) && (links[i+1].eventID == e.Since || links[i+1].Event.Seq == e.Since):
+			links[i+1].TimerDuration, links[i+1].TimerSetting = e.Wait, e.Setting
 		default:
-			out = append(out, CauseLink{Event: *since, T: since.T.Sub(run.Start), After: e.T.Sub(since.T), Aside: true,
-				Waited: e.Wait, Setting: e.Setting})
+			out = append(out, CausalChainStep{Event: *since, Time: since.T.Sub(run.Start), DelayToEffect: e.T.Sub(since.T), OnlyStartedTimer: true,
+				TimerDuration: e.Wait, TimerSetting: e.Setting})
 		}
 	}
 	return out
 }
 
 // WriteCausalChain writes a causal chain, latest event first.
-func WriteCausalChain(w io.Writer, run *RunRecord, links []CauseLink, style Style) {
+func WriteCausalChain(w io.Writer, run *RunRecord, links []CausalChainStep, style Style) {
 	var rows [][]string
 	for i, l := range links {
 		after := ""
-		if i > 0 && l.After > 0 && !links[i-1].Aside {
-			after = fmt.Sprintf("+ %5.1f s", l.After.Seconds())
+		if i > 0 && l.DelayToEffect > 0 && !links[i-1].OnlyStartedTimer {
+			after = fmt.Sprintf("+ %5.1f s", l.DelayToEffect.Seconds())
 		}
-		rows = append(rows, []string{fmt.Sprintf("%7s", formatClockTenths(l.T)), after, l.text(run, style)})
+		rows = append(rows, []string{fmt.Sprintf("%7s", formatClockTenths(l.Time)), after, l.text(run, style)})
 	}
 	layout.Page{Writer: w, Width: style.Width}.Table(rows)
 }
 
 // text describes the link's event and the command that caused it. The command is never wrapped, so that it can be
 // copied.
-func (l *CauseLink) text(run *RunRecord, style Style) string {
-	command := CommandOf(run, &l.Event)
+func (l *CausalChainStep) text(run *RunRecord, style Style) string {
+	command := CommandThatInjectedFault(run, &l.Event)
 	if command != "" {
-		command = style.colorize(ToneAction, layout.NoBreak("▶ "+command))
+		command = style.colorize(ToneAction, layout.WithNonBreakingSpaces("▶ "+command))
 	}
 	if isUserCommand(&l.Event) {
 		return command
 	}
-	text, tone := describeCause(&l.Event), toneOf(&l.Event)
-	if l.Setting != "" {
-		text += " (" + formatSettingWait(l.Setting, FormatDuration(l.Waited)) + ")"
+	text, tone := describeCause(&l.Event), textToneForEvent(&l.Event)
+	if l.TimerSetting != "" {
+		text += " (" + formatWaitWithSetting(l.TimerSetting, FormatDuration(l.TimerDuration)) + ")"
 	} else if l.Event.Since == 0 {
-		text += describeWaitSuffix(&l.Event)
+		text += timeoutSettingSuffix(&l.Event)
 	}
-	if l.Aside {
+	if l.OnlyStartedTimer {
 		tone = ToneDetail
 	}
-	return strings.TrimSpace(style.colorize(tone, text) + " " + layout.NoBreak("  ") + command)
+	return strings.TrimSpace(style.colorize(tone, text) + " " + layout.WithNonBreakingSpaces("  ") + command)
 }
 
 // describeCause describes an event in a causal chain: what happened, in which component and on which machine.
@@ -198,16 +198,16 @@ func describeCause(e *sim.Event) string {
 	if objectKind(e.Object) == "etcdmember" && !strings.HasPrefix(text, "etcd") {
 		text = "etcd " + text
 	}
-	if e.Component == "" || e.Level == sim.Fault || strings.Contains(text, e.Component) {
+	if e.Component == "" || e.Level == sim.LevelFault || strings.Contains(text, e.Component) {
 		return text
 	}
 	return text + ", by " + strings.TrimSuffix(e.Component+" on "+e.Machine, " on ")
 }
 
-// CommandOf returns the command that injected a fault event, or "" for other events. For a command run through a
+// CommandThatInjectedFault returns the command that injected a fault event, or "" for other events. For a command run through a
 // wrapper such as ssh or sudo, it returns the whole wrapper command.
-func CommandOf(run *RunRecord, act *sim.Event) string {
-	if act.Level != sim.Fault {
+func CommandThatInjectedFault(run *RunRecord, act *sim.Event) string {
+	if act.Level != sim.LevelFault {
 		return ""
 	}
 	command := ""
@@ -226,7 +226,7 @@ func CommandOf(run *RunRecord, act *sim.Event) string {
 // commands.
 func queryableObjects(run *RunRecord) []string {
 	names := map[string]bool{}
-	for e := range pointersTo(run.Trace) {
+	for e := range elementPointers(run.Trace) {
 		names[e.Object] = true
 	}
 	if run.Before != nil {
@@ -267,7 +267,7 @@ func matchObjects(name string, subjects []string) []string {
 // prefers timeline events to routine ones. For example, worker-1 names a machine, a Node and a Lease, and the result is
 // its power loss or its Node becoming NotReady. last is nil if there is no such event.
 func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *sim.Event, object string) {
-	for e := range pointersTo(run.Trace) {
+	for e := range elementPointers(run.Trace) {
 		about := e.Object
 		if e.Reason == "EvictionRefused" && !slices.Contains(objects, about) {
 			about = e.Related // the PodDisruptionBudget
@@ -286,7 +286,7 @@ func eventImportance(e *sim.Event) int {
 	switch {
 	case objectKind(e.Object) == "server": // a load balancer's health status for a machine
 		return 0
-	case e.Level >= sim.Story, e.Setting != "",
+	case e.Level >= sim.LevelStory, e.Setting != "",
 		slices.Contains([]string{"Deleted", "MarkedForDeletion", "Rebooted"}, e.Reason):
 		return 2
 	case e.Message != "":
@@ -301,14 +301,14 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) string 
 	m, now := newRunIndex(run), run.Start.Add(min(at, run.Duration))
 	for _, p := range run.Pods {
 		switch {
-		case p.CreatedAt > now || p.Gone <= now:
+		case p.CreatedAt > now || p.RemovedAt <= now:
 		case p.Name == object:
-			if since, what := m.podWait(p, now); what != "" {
+			if since, what := m.podWaitReason(p, now); what != "" {
 				return what + ", since " + FormatClock(m.elapsed(since))
 			}
-		case p.Owner == object && objectKind(object) == "statefulset" && p.Marked <= now:
+		case p.Owner == object && objectKind(object) == "statefulset" && p.MarkedForDeletionAt <= now:
 			return fmt.Sprintf("waits until %s is gone, which has been Terminating since %s: it never has two pods of the "+
-				"same name", baseName(p.Name), FormatClock(m.elapsed(p.Marked)))
+				"same name", baseName(p.Name), FormatClock(m.elapsed(p.MarkedForDeletionAt)))
 		}
 	}
 	return ""
@@ -316,9 +316,9 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) string 
 
 // evictionBlocker returns why eviction is suspended for a pod on a lost node, or "" if it is not or the reason is
 // unknown.
-func (m *runIndex) evictionBlocker(p *PodLife, now sim.Time) string {
+func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 	why := ""
-	for e := range pointersTo(m.run.Trace) {
+	for e := range elementPointers(m.run.Trace) {
 		if e.T > now {
 			break
 		}
@@ -338,21 +338,21 @@ func (m *runIndex) evictionBlocker(p *PodLife, now sim.Time) string {
 
 // Explanation is the result of "ksim why" for one object.
 type Explanation struct {
-	Object       string
-	WaitingFor   string // what the object is waiting for, if anything
-	Links        []CauseLink
-	FailureLinks []CauseLink // the causes of the earlier failure, if Links explains a recovery
+	Object             string
+	WaitingFor         string // what the object is waiting for, if anything
+	CausalChain        []CausalChainStep
+	FailureCausalChain []CausalChainStep // the causes of the earlier failure, if Links explains a recovery
 }
 
 // Write writes what the object is waiting for, followed by the causal chain.
 func (a *Explanation) Write(w io.Writer, run *RunRecord, style Style) {
 	if a.WaitingFor != "" {
-		fmt.Fprintf(w, "%s\n\n", strings.Join(layout.Prose(a.Object+" "+a.WaitingFor, style.Width), "\n"))
+		fmt.Fprintf(w, "%s\n\n", strings.Join(layout.WrapProse(a.Object+" "+a.WaitingFor, style.Width), "\n"))
 	}
-	WriteCausalChain(w, run, a.Links, style)
-	if a.FailureLinks != nil {
+	WriteCausalChain(w, run, a.CausalChain, style)
+	if a.FailureCausalChain != nil {
 		fmt.Fprintln(w, "\nbefore that")
-		WriteCausalChain(w, run, a.FailureLinks, style)
+		WriteCausalChain(w, run, a.FailureCausalChain, style)
 	}
 }
 
@@ -366,7 +366,7 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 			return slices.Contains([]string{"machine", "node", "pod"}, objectKind(object))
 		})
 		examples := slices.CompactFunc(known, func(a, b string) bool { return objectKind(a) == objectKind(b) })
-		return nil, fmt.Errorf("no object %q in this run%s; there are, among others: %s", name, source.Suggest(name, all),
+		return nil, fmt.Errorf("no object %q in this run%s; there are, among others: %s", name, source.SuggestClosestWord(name, all),
 			layout.JoinLimited(examples, 3))
 	}
 	if slices.ContainsFunc(found, func(object string) bool { return baseName(object) != baseName(found[0]) }) {
@@ -377,9 +377,9 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 		return nil, fmt.Errorf("nothing had happened to %s by %s", name,
 			scenario.FormatClock(min(at, r.Duration).Truncate(time.Second)))
 	}
-	a := &Explanation{Object: object, WaitingFor: describeObjectWait(r, object, at), Links: CausalChain(r, event.Seq, verbose)}
+	a := &Explanation{Object: object, WaitingFor: describeObjectWait(r, object, at), CausalChain: CausalChain(r, event.Seq, verbose)}
 	if lost := precedingFailure(r, event); lost != nil {
-		a.FailureLinks = CausalChain(r, lost.Seq, verbose)
+		a.FailureCausalChain = CausalChain(r, lost.Seq, verbose)
 	}
 	return a, nil
 }

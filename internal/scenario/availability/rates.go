@@ -16,51 +16,53 @@ var defaultRatesYAML []byte // read-only
 // Rates holds the annual failure rates and repair times of a cluster's components, and the frequency of planned
 // maintenance and backups.
 type Rates struct {
-	Machine Rate        `yaml:"machine" doc:"a machine loses power or breaks"`
-	Disk    Rate        `yaml:"disk" doc:"a disk dies, and its data with it"`
-	Zone    Rate        `yaml:"zone" doc:"all machines of a zone go down at once"`
-	Link    Rate        `yaml:"link" doc:"two zones cannot reach each other; no default"`
-	Process Rate        `yaml:"process" doc:"a process hangs: etcd, kube-apiserver, haproxy ...; no default"`
-	Mistake Rate        `yaml:"mistake" doc:"somebody stops the whole cluster"`
-	Common  Fraction    `yaml:"common" doc:"of the failures of a machine, so many hit all machines of its kind at once"`
-	Upgrade Maintenance `yaml:"upgrade" doc:"Kubernetes is upgraded, one machine after the other"`
-	Reboot  Reboot      `yaml:"reboot" doc:"all machines reboot for patches, one after the other"`
-	Backup  Backup      `yaml:"backup" doc:"backups of etcd"`
+	Machine             FailureRate `yaml:"machine" doc:"a machine loses power or breaks"`
+	Disk                FailureRate `yaml:"disk" doc:"a disk dies, and its data with it"`
+	Zone                FailureRate `yaml:"zone" doc:"all machines of a zone go down at once"`
+	ZoneLink            FailureRate `yaml:"link" doc:"two zones cannot reach each other; no default"`
+	Process             FailureRate `yaml:"process" doc:"a process hangs: etcd, kube-apiserver, haproxy ...; no default"`
+	HumanError          FailureRate `yaml:"mistake" doc:"somebody stops the whole cluster"`
+	CommonCauseFraction Fraction    `yaml:"common" doc:"of the failures of a machine, so many hit all machines of its kind at once"`
+	Upgrade             Maintenance `yaml:"upgrade" doc:"Kubernetes is upgraded, one machine after the other"`
+	Reboot              Reboot      `yaml:"reboot" doc:"all machines reboot for patches, one after the other"`
+	Backup              Backup      `yaml:"backup" doc:"backups of etcd"`
 }
 
 // Backup specifies how often etcd is backed up.
 type Backup struct {
-	Every time.Duration `yaml:"every" doc:"time between two backups"`
-	From  string        `yaml:"from" doc:"where the number comes from"`
+	Every    time.Duration `yaml:"every" doc:"time between two backups"`
+	Citation string        `yaml:"from" doc:"where the number comes from"`
 }
 
 // Maintenance specifies how often planned maintenance, such as an upgrade, is performed on all machines.
 type Maintenance struct {
-	PerYear Number `yaml:"perYear" doc:"times a year"`
-	From    string `yaml:"from" doc:"where the number comes from"`
+	PerYear  NonNegativeNumber `yaml:"perYear" doc:"times a year"`
+	Citation string            `yaml:"from" doc:"where the number comes from"`
 }
 
 // Reboot specifies how often all machines are rebooted, and how long each reboot takes.
 type Reboot struct {
-	PerYear Number        `yaml:"perYear" doc:"times a year"`
-	Takes   time.Duration `yaml:"takes" doc:"for how long each machine is off; at most 1h"`
-	From    string        `yaml:"from" doc:"where the numbers come from"`
+	PerYear  NonNegativeNumber `yaml:"perYear" doc:"times a year"`
+	Takes    time.Duration     `yaml:"takes" doc:"for how long each machine is off; at most 1h"`
+	Citation string            `yaml:"from" doc:"where the numbers come from"`
 }
 
-// Rate specifies how often a component fails and how long its repair takes. The zero value means that both are unknown.
-type Rate struct {
-	PerYear Number        `yaml:"perYear" doc:"failures of each in a year"`
-	Repair  time.Duration `yaml:"repair" doc:"until it works again"`
-	From    string        `yaml:"from" doc:"where the numbers come from"`
+// FailureRate specifies how often a component fails and how long its repair takes. The zero value means that both are unknown.
+type FailureRate struct {
+	PerYear  NonNegativeNumber `yaml:"perYear" doc:"failures of each in a year"`
+	Repair   time.Duration     `yaml:"repair" doc:"until it works again"`
+	Citation string            `yaml:"from" doc:"where the numbers come from"`
 }
 
-// Component returns a named component that fails and is repaired at this rate.
-func (r *Rate) Component(name string) Component { return Component{name, float64(r.PerYear), r.Repair} }
+// NewComponent returns a named component that fails and is repaired at this rate.
+func (r *FailureRate) NewComponent(name string) Component {
+	return Component{name, float64(r.PerYear), r.Repair}
+}
 
 // Scaled returns a copy of the rates with every failure rate multiplied by factor.
 func (r Rates) Scaled(factor float64) Rates {
-	for _, rate := range []*Rate{&r.Machine, &r.Disk, &r.Zone, &r.Link, &r.Process, &r.Mistake} {
-		rate.PerYear *= Number(factor)
+	for _, rate := range []*FailureRate{&r.Machine, &r.Disk, &r.Zone, &r.ZoneLink, &r.Process, &r.HumanError} {
+		rate.PerYear *= NonNegativeNumber(factor)
 	}
 	return r
 }
@@ -69,14 +71,14 @@ func (r Rates) Scaled(factor float64) Rates {
 // error messages. The error is a *source.Problems.
 func ReadRates(file string, data []byte) (Rates, error) {
 	var rates Rates
-	if err := rates.read("rates.yaml", defaultRatesYAML); err != nil || data == nil {
+	if err := rates.overrideFromYAML("rates.yaml", defaultRatesYAML); err != nil || data == nil {
 		return rates, err
 	}
-	return rates, rates.read(file, data)
+	return rates, rates.overrideFromYAML(file, data)
 }
 
-func (r *Rates) read(file string, data []byte) error {
-	problems := &source.Problems{File: file, Wanted: "rates, as machine: {perYear: 0.5}"}
+func (r *Rates) overrideFromYAML(file string, data []byte) error {
+	problems := &source.Problems{File: file, ExpectedContent: "rates, as machine: {perYear: 0.5}"}
 	root := source.Parse(data, problems)
 	if root == nil {
 		return problems.Err()
@@ -84,9 +86,9 @@ func (r *Rates) read(file string, data []byte) error {
 	for _, entry := range []struct {
 		key  string
 		from *string
-	}{{"machine", &r.Machine.From}, {"disk", &r.Disk.From}, {"zone", &r.Zone.From}, {"link", &r.Link.From},
-		{"process", &r.Process.From}, {"mistake", &r.Mistake.From}, {"upgrade", &r.Upgrade.From},
-		{"reboot", &r.Reboot.From}, {"backup", &r.Backup.From}} {
+	}{{"machine", &r.Machine.Citation}, {"disk", &r.Disk.Citation}, {"zone", &r.Zone.Citation}, {"link", &r.ZoneLink.Citation},
+		{"process", &r.Process.Citation}, {"mistake", &r.HumanError.Citation}, {"upgrade", &r.Upgrade.Citation},
+		{"reboot", &r.Reboot.Citation}, {"backup", &r.Backup.Citation}} {
 		if root.Get(entry.key) != nil {
 			*entry.from = file
 		}
@@ -94,8 +96,8 @@ func (r *Rates) read(file string, data []byte) error {
 	source.NewDecoder(problems).Decode(root, r)
 	for _, key := range []string{"link", "process"} { // these two rates have no defaults, so both fields are required
 		for _, field := range []string{"perYear", "repair"} {
-			if rate := root.Get(key); rate != nil && rate.Kind == source.Map && rate.Get(field) == nil {
-				problems.At(rate, "%s: no %s, want both perYear and repair: there are no usual values", key, field)
+			if rate := root.Get(key); rate != nil && rate.Kind == source.KindMap && rate.Get(field) == nil {
+				problems.AddAt(rate, "%s: no %s, want both perYear and repair: there are no usual values", key, field)
 			}
 		}
 	}
@@ -108,20 +110,20 @@ func (r *Rates) read(file string, data []byte) error {
 func (r *Rates) checkDurations(root *source.Node, problems *source.Problems) {
 	for _, entry := range []struct {
 		key string
-		*Rate
-	}{{"machine", &r.Machine}, {"disk", &r.Disk}, {"zone", &r.Zone}, {"link", &r.Link}, {"process", &r.Process},
-		{"mistake", &r.Mistake}} {
+		*FailureRate
+	}{{"machine", &r.Machine}, {"disk", &r.Disk}, {"zone", &r.Zone}, {"link", &r.ZoneLink}, {"process", &r.Process},
+		{"mistake", &r.HumanError}} {
 		at, perYear := root.Get(entry.key), float64(entry.PerYear)
 		if at != nil && entry.Repair.Minutes()*perYear > minutesPerYear {
-			problems.At(cmp.Or(at.Get("repair"), at), "repair: %s, want at most %s, because perYear is %v",
+			problems.AddAt(cmp.Or(at.Get("repair"), at), "repair: %s, want at most %s, because perYear is %v",
 				entry.Repair, time.Duration(minutesPerYear/perYear)*time.Minute, entry.PerYear)
 		}
 	}
 	if at := root.Get("reboot"); at != nil && (r.Reboot.Takes < time.Second || r.Reboot.Takes > time.Hour) {
-		problems.At(cmp.Or(at.Get("takes"), at), "takes: %s, want 1s to 1h", r.Reboot.Takes)
+		problems.AddAt(cmp.Or(at.Get("takes"), at), "takes: %s, want 1s to 1h", r.Reboot.Takes)
 	}
 	if at := root.Get("backup"); at != nil && r.Backup.Every < time.Minute {
-		problems.At(cmp.Or(at.Get("every"), at), "every: %s, want 1m or more", r.Backup.Every)
+		problems.AddAt(cmp.Or(at.Get("every"), at), "every: %s, want 1m or more", r.Backup.Every)
 	}
 }
 
@@ -135,8 +137,8 @@ func (v *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 	if percent {
 		number /= 100
 	}
-	if n.Kind != source.Scalar || err != nil || !(number >= 0 && number <= 1) {
-		d.Problems.At(n, "%s: %s, want a share as 5%% or 0.05", d.Key(), n.Describe())
+	if n.Kind != source.KindScalar || err != nil || !(number >= 0 && number <= 1) {
+		d.Problems.AddAt(n, "%s: %s, want a share as 5%% or 0.05", d.Key(), n.Describe())
 		return
 	}
 	*v = Fraction(number)
@@ -147,24 +149,24 @@ func (v *Fraction) Schema() map[string]any {
 	return map[string]any{"type": []string{"number", "string"}, "pattern": "^[0-9.]+%?$"}
 }
 
-// Number is a non-negative number in a rates or policy file.
-type Number float64
+// NonNegativeNumber is a non-negative number in a rates or policy file.
+type NonNegativeNumber float64
 
-// DecodeNode decodes a number between 0 and maxNumber, such as 0.56 or 3.
-func (v *Number) DecodeNode(d *source.Decoder, n *source.Node) {
+// DecodeNode decodes a number between 0 and maxAcceptedNumber, such as 0.56 or 3.
+func (v *NonNegativeNumber) DecodeNode(d *source.Decoder, n *source.Node) {
 	number, err := strconv.ParseFloat(n.Text, 64)
-	if n.Kind != source.Scalar || err != nil || !(number >= 0 && number <= maxNumber) {
-		d.Problems.At(n, "%s: %s, want a number from 0 to %d", d.Key(), n.Describe(), maxNumber)
+	if n.Kind != source.KindScalar || err != nil || !(number >= 0 && number <= maxAcceptedNumber) {
+		d.Problems.AddAt(n, "%s: %s, want a number from 0 to %d", d.Key(), n.Describe(), maxAcceptedNumber)
 		return
 	}
-	*v = Number(number)
+	*v = NonNegativeNumber(number)
 }
 
-// maxNumber is the largest accepted Number. A policy may allow every minute of a year, and nothing fails more than once
+// maxAcceptedNumber is the largest accepted Number. A policy may allow every minute of a year, and nothing fails more than once
 // a minute.
-const maxNumber = minutesPerYear
+const maxAcceptedNumber = minutesPerYear
 
 // Schema returns the JSON Schema of a Number.
-func (v *Number) Schema() map[string]any {
-	return map[string]any{"type": "number", "minimum": 0, "maximum": maxNumber}
+func (v *NonNegativeNumber) Schema() map[string]any {
+	return map[string]any{"type": "number", "minimum": 0, "maximum": maxAcceptedNumber}
 }

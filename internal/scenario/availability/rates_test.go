@@ -11,12 +11,12 @@ import (
 func TestRatesFileOverridesIndividualEntries(t *testing.T) {
 	usual, err := ReadRates("", nil)
 	require.NoError(t, err)
-	assert.Equal(t, []any{Number(0.56), time.Hour}, []any{usual.Machine.PerYear, usual.Machine.Repair})
+	assert.Equal(t, []any{NonNegativeNumber(0.56), time.Hour}, []any{usual.Machine.PerYear, usual.Machine.Repair})
 	mine, err := ReadRates("mine.yaml", []byte("machine: {perYear: 2}\nreboot: {takes: 1m}\ncommon: 10%\n"))
 	require.NoError(t, err)
-	assert.Equal(t, Rate{PerYear: 2, Repair: time.Hour, From: "mine.yaml"}, mine.Machine)
-	assert.Equal(t, Reboot{PerYear: 12, Takes: time.Minute, From: "mine.yaml"}, mine.Reboot)
-	assert.Equal(t, []Fraction{0.05, 0.1}, []Fraction{usual.Common, mine.Common})
+	assert.Equal(t, FailureRate{PerYear: 2, Repair: time.Hour, Citation: "mine.yaml"}, mine.Machine)
+	assert.Equal(t, Reboot{PerYear: 12, Takes: time.Minute, Citation: "mine.yaml"}, mine.Reboot)
+	assert.Equal(t, []Fraction{0.05, 0.1}, []Fraction{usual.CommonCauseFraction, mine.CommonCauseFraction})
 	assert.Equal(t, usual.Zone, mine.Zone)
 	for text, want := range map[string]string{ // any order: each test case is independent
 		"machine: {perYear: -1}": `mine.yaml:1:20: perYear: the number -1, want a number from 0 to 525600`,

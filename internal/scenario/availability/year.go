@@ -1,11 +1,11 @@
 // Package availability computes a cluster's expected downtime in minutes per year.
 //
 // Each Component fails at its own rate and is then repaired. Losses, which comes from simulations, gives the impact of
-// each failure state. ComputeYear sums over all states in which at most a few components are down, so no sampling is
+// each failure state. ComputeYearlyDowntime sums over all states in which at most a few components are down, so no sampling is
 // involved. Components are assumed to fail independently; a common cause, such as a zone's power supply, is modeled as
 // a component of its own.
 //
-// Start reading at ComputeYear.
+// Start reading at ComputeYearlyDowntime.
 package availability
 
 import (
@@ -16,27 +16,27 @@ import (
 
 // These calculations assume a year of 365 days.
 const (
-	year           = 365 * 24 * time.Hour
+	yearDuration   = 365 * 24 * time.Hour
 	minutesPerYear = 525_600
 )
 
 // Component is a piece of a cluster that fails and is repaired as a whole.
 type Component struct {
-	Name    string
-	PerYear float64       // failures per year of operation; 0 if it never fails or the rate is unknown
-	Repair  time.Duration // mean time to repair (MTTR)
+	Name            string
+	FailuresPerYear float64       // failures per year of operation; 0 if it never fails or the rate is unknown
+	MeanRepairTime  time.Duration // mean time to repair (MTTR)
 }
 
 // Unavailability returns the fraction of time that the component is down: MTTR / (MTBF + MTTR).
 func (p Component) Unavailability() float64 {
-	ratio := p.PerYear * float64(p.Repair) / float64(year) // the ratio of MTTR to MTBF
+	ratio := p.FailuresPerYear * float64(p.MeanRepairTime) / float64(yearDuration) // the ratio of MTTR to MTBF
 	return ratio / (1 + ratio)
 }
 
 // AnnualDowntime returns the minutes of downtime per year that the component causes by itself. settled is the fraction
 // of requests that fail while it is down, and seconds is the transient downtime per failure.
 func (p Component) AnnualDowntime(settled, seconds float64) float64 {
-	return minutesPerYear*p.Unavailability()*settled + p.PerYear*seconds/60
+	return minutesPerYear*p.Unavailability()*settled + p.FailuresPerYear*seconds/60
 }
 
 // ComponentSet is a set of component indexes, encoded as runes in ascending order so that it can be used as a map key.
@@ -74,7 +74,7 @@ func failureStates(parts []Component, maxFailures int) []ComponentSet {
 		for _, s := range all[begin:end] {
 			// add indexes in ascending order so that each set is generated once
 			for i := slices.Max(append(s.Indexes(), -1)) + 1; i < len(parts); i++ {
-				if parts[i].PerYear > 0 {
+				if parts[i].FailuresPerYear > 0 {
 					all = append(all, s.With(i))
 				}
 			}
@@ -84,42 +84,43 @@ func failureStates(parts []Component, maxFailures int) []ComponentSet {
 	return all
 }
 
-// Losses describes the impact of component failures on one SLO.
-type Losses interface {
-	// Settled returns the fraction of requests that fail in the steady state while the given components are down.
-	Settled(down ComponentSet) float64
-	// Transient returns the additional seconds of downtime when one more component fails and when it recovers.
-	Transient(down ComponentSet, part int) (failover, back float64)
+// DowntimeModel describes the impact of component failures on one SLO.
+type DowntimeModel interface {
+	// SteadyStateLoss returns the fraction of requests that fail in the steady state while the given components are down.
+	SteadyStateLoss(down ComponentSet) float64
+	// TransientDowntime returns the additional seconds of downtime when one more component fails and when it recovers.
+	TransientDowntime(down ComponentSet, part int) (failover, back float64)
 }
 
-// Year holds the expected downtime of one SLO in an average year.
-type Year struct {
-	Settled    float64 // steady-state downtime in minutes, while components are down
-	Failover   float64 // transient downtime in minutes, after each failure and each recovery
-	NotCovered float64 // upper bound on the minutes of downtime in states with more failed components than were considered
-	Outages    float64 // number of outages per year that last until a repair
-	Length     time.Duration
+// YearlyDowntime holds the expected downtime of one SLO in an average year.
+type YearlyDowntime struct {
+	SteadyStateMinutes float64 // steady-state downtime in minutes, while components are down
+	FailoverMinutes    float64 // transient downtime in minutes, after each failure and each recovery
+	// upper bound on the minutes of downtime in states with more failed components than were considered
+	OmittedStatesMinutes float64
+	Outages              float64 // number of outages per year that last until a repair
+	MeanOutageLength     time.Duration
 	// minutes of downtime attributed to each set of failed components, including transitions into and out of it
-	Shares map[ComponentSet]float64
+	MinutesByFailedSet map[ComponentSet]float64
 }
 
 // Minutes returns the total minutes of downtime over all states that were considered.
-func (y *Year) Minutes() float64 { return y.Settled + y.Failover }
+func (y *YearlyDowntime) Minutes() float64 { return y.SteadyStateMinutes + y.FailoverMinutes }
 
 // OutageThreshold is the fraction of failed requests at which a state counts as an outage. A heuristic: fewer failures
 // may be noise.
 const OutageThreshold = 0.01
 
-// ComputeYear returns the expected annual downtime, considering all states in which at most maxFailures components are
+// ComputeYearlyDowntime returns the expected annual downtime, considering all states in which at most maxFailures components are
 // down.
-func ComputeYear(parts []Component, maxFailures int, losses Losses) Year {
-	y := Year{Shares: map[ComponentSet]float64{}}
+func ComputeYearlyDowntime(parts []Component, maxFailures int, losses DowntimeModel) YearlyDowntime {
+	y := YearlyDowntime{MinutesByFailedSet: map[ComponentSet]float64{}}
 	covered, out := 0.0, 0.0
 	for _, down := range failureStates(parts, maxFailures) {
-		p := probability(parts, down)
+		p := failureStateProbability(parts, down)
 		covered += p
-		settled := losses.Settled(down)
-		y.add(down, minutesPerYear*p*settled, &y.Settled)
+		settled := losses.SteadyStateLoss(down)
+		y.addMinutes(down, minutesPerYear*p*settled, &y.SteadyStateMinutes)
 		if settled >= OutageThreshold {
 			out += p
 		}
@@ -127,23 +128,23 @@ func ComputeYear(parts []Component, maxFailures int, losses Losses) Year {
 			y.addTransitions(parts, down, p, losses)
 		}
 	}
-	y.NotCovered = minutesPerYear * max(1-covered, 0)
+	y.OmittedStatesMinutes = minutesPerYear * max(1-covered, 0)
 	if y.Outages > 0 {
-		y.Length = time.Duration(out / y.Outages * float64(year))
+		y.MeanOutageLength = time.Duration(out / y.Outages * float64(yearDuration))
 	}
 	return y
 }
 
-// add adds minutes of downtime both to the entry for the set of failed components and to *sum.
-func (y *Year) add(down ComponentSet, minutes float64, sum *float64) {
+// addMinutes adds minutes of downtime both to the entry for the set of failed components and to *sum.
+func (y *YearlyDowntime) addMinutes(down ComponentSet, minutes float64, sum *float64) {
 	if minutes > 0 {
-		y.Shares[down] += minutes
+		y.MinutesByFailedSet[down] += minutes
 		*sum += minutes
 	}
 }
 
-// probability returns the fraction of time during which exactly the given components are down.
-func probability(parts []Component, down ComponentSet) float64 {
+// failureStateProbability returns the fraction of time during which exactly the given components are down.
+func failureStateProbability(parts []Component, down ComponentSet) float64 {
 	p := 1.0
 	for i, part := range parts {
 		if down.Has(i) {
@@ -157,16 +158,16 @@ func probability(parts []Component, down ComponentSet) float64 {
 
 // addTransitions adds the transient downtime from one more component failing and recovering, starting from a state that
 // has probability p. It also counts the outages that such a failure starts.
-func (y *Year) addTransitions(parts []Component, down ComponentSet, p float64, losses Losses) {
-	works := losses.Settled(down) < OutageThreshold
+func (y *YearlyDowntime) addTransitions(parts []Component, down ComponentSet, p float64, losses DowntimeModel) {
+	works := losses.SteadyStateLoss(down) < OutageThreshold
 	for i, part := range parts {
-		if part.PerYear == 0 || down.Has(i) {
+		if part.FailuresPerYear == 0 || down.Has(i) {
 			continue
 		}
-		failover, back := losses.Transient(down, i)
-		y.add(down.With(i), p*part.PerYear*(failover+back)/60, &y.Failover)
-		if works && losses.Settled(down.With(i)) >= OutageThreshold {
-			y.Outages += p * part.PerYear
+		failover, back := losses.TransientDowntime(down, i)
+		y.addMinutes(down.With(i), p*part.FailuresPerYear*(failover+back)/60, &y.FailoverMinutes)
+		if works && losses.SteadyStateLoss(down.With(i)) >= OutageThreshold {
+			y.Outages += p * part.FailuresPerYear
 		}
 	}
 }

@@ -19,8 +19,8 @@ import (
 var comparisonOperators = [...]string{operators.Equals, operators.NotEquals, operators.Less, operators.LessEquals,
 	operators.Greater, operators.GreaterEquals}
 
-// clockUnits maps CEL's duration accessors, such as getSeconds, to their units.
-var clockUnits = map[string]time.Duration{overloads.TimeGetHours: time.Hour, overloads.TimeGetMinutes: time.Minute,
+// durationAccessorUnits maps CEL's duration accessors, such as getSeconds, to their units.
+var durationAccessorUnits = map[string]time.Duration{overloads.TimeGetHours: time.Hour, overloads.TimeGetMinutes: time.Minute,
 	overloads.TimeGetSeconds: time.Second, overloads.TimeGetMilliseconds: time.Millisecond}
 
 // timeBreakpoints returns the sorted times at which comparisons of t with constants change their result. all is false
@@ -28,7 +28,7 @@ var clockUnits = map[string]time.Duration{overloads.TimeGetHours: time.Hour, ove
 func (l *Language) timeBreakpoints(checked *celast.AST) (list []time.Duration, all bool) {
 	all = true
 	for _, e := range celast.MatchDescendants(celast.NavigateAST(checked), celast.KindMatcher(celast.IdentKind)) {
-		if e.AsIdent() != "t" || isLocal(e) {
+		if e.AsIdent() != "t" || isMacroBoundVariable(e) {
 			continue
 		}
 		at, known := l.breakpointsOf(checked, e)
@@ -43,8 +43,8 @@ func (l *Language) timeBreakpoints(checked *celast.AST) (list []time.Duration, a
 func (l *Language) breakpointsOf(checked *celast.AST, t celast.NavigableExpr) (at []time.Duration, known bool) {
 	side, unit := t, time.Nanosecond
 	outer, ok := side.Parent()
-	if ok && outer.Kind() == celast.CallKind && clockUnits[outer.AsCall().FunctionName()] > 0 {
-		side, unit = outer, clockUnits[outer.AsCall().FunctionName()]
+	if ok && outer.Kind() == celast.CallKind && durationAccessorUnits[outer.AsCall().FunctionName()] > 0 {
+		side, unit = outer, durationAccessorUnits[outer.AsCall().FunctionName()]
 		outer, ok = side.Parent()
 	}
 	if !ok || outer.Kind() != celast.CallKind || !slices.Contains(comparisonOperators[:], outer.AsCall().FunctionName()) {
@@ -87,7 +87,7 @@ func (l *Language) compileSubexpression(checked *celast.AST, e celast.Expr) cel.
 	if err != nil {
 		return nil
 	}
-	ast, issues := compileIn(l.env, text)
+	ast, issues := compileInEnv(l.env, text)
 	if issues.Err() != nil {
 		return nil
 	}

@@ -16,19 +16,19 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-type activation = interpreter.Activation
+type celActivation = interpreter.Activation
 
 // Condition is a compiled CEL expression that evaluates to a boolean. It caches its last result.
 type Condition struct {
 	Text string
 	// Inputs lists the parts of the cluster state that the expression reads. UsesTime is true if it reads the scenario
 	// time t.
-	Inputs   []truth.Input
+	Inputs   []truth.StateCategory
 	UsesTime bool
-	// Breakpoints lists the known scenario times at which the passage of time alone can change the result.
-	Breakpoints []time.Duration
-	// Workloads lists the workload names that the expression passes to podsOf.
-	Workloads []Mention
+	// TimeBreakpoints lists the known scenario times at which the passage of time alone can change the result.
+	TimeBreakpoints []time.Duration
+	// MentionedWorkloads lists the workload names that the expression passes to podsOf.
+	MentionedWorkloads []NameOccurrence
 	// IsConstant is true if the result can never change. ConstantValue then holds that result.
 	IsConstant, ConstantValue bool
 
@@ -36,16 +36,16 @@ type Condition struct {
 	// with API write access can forge these fields.
 	UnverifiedFields []string
 
-	changesAnyTime bool     // true if time can also change the result between Breakpoints
-	lists          []string // the object list variables, such as pods, that the expression uses
-	program        cel.Program
+	changesBetweenBreakpoints bool     // true if time can also change the result between Breakpoints
+	listVariables             []string // the object list variables, such as pods, that the expression uses
+	program                   cel.Program
 	// lazily compiles the variant optimized for large clusters; returns nil if there is none
-	incremental       func() cel.Program
-	leftOperand       func() cel.Program // lazily compiles the left operand of a top-level comparison, for Explain
-	lastGeneration    uint64             // sum of the inputs' change counters at the last evaluation, plus 1
-	breakpointsPassed int                // number of breakpoints that had passed at the last evaluation
-	last              Result
-	totalCost         uint64 // accumulated CEL cost of all evaluations, if cost tracking is enabled
+	incrementalProgram func() cel.Program
+	leftOperand        func() cel.Program // lazily compiles the left operand of a top-level comparison, for Explain
+	lastGeneration     uint64             // sum of the inputs' change counters at the last evaluation, plus 1
+	breakpointsPassed  int                // number of breakpoints that had passed at the last evaluation
+	lastResult         Result
+	totalCost          uint64 // accumulated CEL cost of all evaluations, if cost tracking is enabled
 }
 
 // Result is the outcome of evaluating a condition.
@@ -56,20 +56,20 @@ type Result struct {
 	TooExpensive bool
 }
 
-// Mention is a name that occurs in an expression, with its byte offset in the expression's text.
-type Mention struct {
+// NameOccurrence is a name that occurs in an expression, with its byte offset in the expression's text.
+type NameOccurrence struct {
 	Offset int
 	Name   string
 }
 
-// Issue is a compile error in an expression, with its byte offset in the expression's text.
-type Issue struct {
+// CompileIssue is a compile error in an expression, with its byte offset in the expression's text.
+type CompileIssue struct {
 	Offset  int
 	Message string
 }
 
 // Compile type-checks and compiles an expression. On failure it returns nil and the issues found.
-func (l *Language) Compile(text string) (*Condition, []Issue) {
+func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 	ast, issues := l.compile(text)
 	if issues.Err() != nil {
 		return nil, l.convertIssues(text, issues)
@@ -78,12 +78,12 @@ func (l *Language) Compile(text string) (*Condition, []Issue) {
 		return nil, issue
 	}
 	c := &Condition{Text: text}
-	var wrong []Issue
+	var wrong []CompileIssue
 	checked := ast.NativeRep()
 	celast.PostOrderVisit(celast.NavigateAST(checked), celast.NewExprVisitor(func(e celast.Expr) {
 		switch e.Kind() {
 		case celast.IdentKind:
-			if !isLocal(e.(celast.NavigableExpr)) {
+			if !isMacroBoundVariable(e.(celast.NavigableExpr)) {
 				c.useVariable(e.AsIdent())
 			}
 		case celast.CallKind:
@@ -93,7 +93,7 @@ func (l *Language) Compile(text string) (*Condition, []Issue) {
 			if call := e.AsCall(); call.FunctionName() == "podsOf" {
 				if name, ok := stringLiteral(call.Args()[1]); ok {
 					at := checked.SourceInfo().GetStartLocation(call.Args()[1].ID())
-					c.Workloads = append(c.Workloads, Mention{byteOffset(text, at.Line(), at.Column()), name})
+					c.MentionedWorkloads = append(c.MentionedWorkloads, NameOccurrence{byteOffset(text, at.Line(), at.Column()), name})
 				}
 			}
 			name, message := l.findUnknownName(e.AsCall())
@@ -102,7 +102,7 @@ func (l *Language) Compile(text string) (*Condition, []Issue) {
 			}
 			if message != "" {
 				at := checked.SourceInfo().GetStartLocation(name.ID())
-				wrong = append(wrong, Issue{byteOffset(text, at.Line(), at.Column()), message})
+				wrong = append(wrong, CompileIssue{byteOffset(text, at.Line(), at.Column()), message})
 			}
 		}
 	}))
@@ -113,35 +113,35 @@ func (l *Language) Compile(text string) (*Condition, []Issue) {
 	c.UnverifiedFields = unverifiedFields(checked.Expr(), c.Inputs)
 	if c.UsesTime {
 		moments, all := l.timeBreakpoints(checked)
-		c.Breakpoints, c.changesAnyTime = moments, !all
+		c.TimeBreakpoints, c.changesBetweenBreakpoints = moments, !all
 	}
 	program, err := l.env.Program(ast, costLimitOptions(checked)...)
 	if err != nil {
-		return nil, []Issue{{0, err.Error()}}
+		return nil, []CompileIssue{{0, err.Error()}}
 	}
 	c.program = program
 	// the expression is independent of the cluster, so evaluate it now to surface errors
 	if len(c.Inputs) == 0 && !c.UsesTime {
 		out, _, err := program.Eval(cel.NoVars())
 		if err != nil {
-			return nil, []Issue{{0, errorMessage(err)}}
+			return nil, []CompileIssue{{0, errorMessage(err)}}
 		}
 		c.IsConstant, c.ConstantValue = true, out == types.True
 	} else if value, known := constantResult(checked.Expr()); known {
 		c.IsConstant, c.ConstantValue = true, value
 	}
-	c.incremental = lazyProgram(func() cel.Program { return l.compileIncremental(ast) })
-	c.leftOperand = lazyProgram(func() cel.Program { return l.leftSide(checked) })
+	c.incrementalProgram = lazyProgram(func() cel.Program { return l.compileIncremental(ast) })
+	c.leftOperand = lazyProgram(func() cel.Program { return l.compileLeftOperand(checked) })
 	return c, nil
 }
 
 // checkBoolean returns an issue if the expression does not have a boolean type.
-func checkBoolean(ast *cel.Ast) []Issue {
+func checkBoolean(ast *cel.Ast) []CompileIssue {
 	out := ast.OutputType()
 	if out.IsExactType(cel.BoolType) || out.IsExactType(cel.DynType) {
 		return nil
 	}
-	return []Issue{{0, fmt.Sprintf("the expression is %s, want a condition: true or false", typeName(out.String()))}}
+	return []CompileIssue{{0, fmt.Sprintf("the expression is %s, want a condition: true or false", describeCELType(out.String()))}}
 }
 
 // lazyProgram returns a function that calls compile on first use and caches the result.
@@ -156,8 +156,8 @@ func lazyProgram(compile func() cel.Program) func() cel.Program {
 	}
 }
 
-// isLocal reports whether an identifier is bound by an enclosing macro, like t in taints.exists(t, t.key == "x").
-func isLocal(ident celast.NavigableExpr) bool {
+// isMacroBoundVariable reports whether an identifier is bound by an enclosing macro, like t in taints.exists(t, t.key == "x").
+func isMacroBoundVariable(ident celast.NavigableExpr) bool {
 	inner := ident
 	for outer, ok := inner.Parent(); ok; outer, ok = inner.Parent() {
 		if outer.Kind() == celast.ComprehensionKind {
@@ -178,15 +178,15 @@ func (c *Condition) useVariable(name string) {
 	}
 	for _, v := range allVariables {
 		if v.name == name {
-			c.addInput(v.input)
+			c.addInput(v.stateInput)
 			if v.isList() {
-				c.lists = append(c.lists, name)
+				c.listVariables = append(c.listVariables, name)
 			}
 		}
 	}
 }
 
-func (c *Condition) addInput(input truth.Input) {
+func (c *Condition) addInput(input truth.StateCategory) {
 	if !slices.Contains(c.Inputs, input) {
 		c.Inputs = append(c.Inputs, input)
 	}
@@ -204,27 +204,27 @@ func (l *Language) findUnknownName(call celast.CallExpr) (at celast.Expr, messag
 		if !ok || known == nil || slices.Contains(known, name) {
 			return nil, ""
 		}
-		return args[i], fmt.Sprintf("no %s %q%s; there are: %s", what, name, source.Suggest(name, known), joinTruncated(known))
+		return args[i], fmt.Sprintf("no %s %q%s; there are: %s", what, name, source.SuggestClosestWord(name, known), joinTruncated(known))
 	}
 	switch call.FunctionName() {
 	case "leaders", "holder":
 		return check(1, "component with a lock", LeaderElectedComponents())
 	case "on":
 		if len(args) == 1 {
-			return check(0, "machine", l.names.Nodes)
+			return check(0, "machine", l.scenarioNames.Nodes)
 		}
 	case operators.Index:
 		of := args[0]
 		switch {
 		case of.Kind() == celast.IdentKind && of.AsIdent() == "nodes":
-			return check(1, "node", l.names.Nodes)
+			return check(1, "node", l.scenarioNames.Nodes)
 		case of.Kind() == celast.IdentKind && of.AsIdent() == "machines":
-			return check(1, "machine", l.names.Machines)
+			return check(1, "machine", l.scenarioNames.Machines)
 		case of.Kind() == celast.IdentKind && of.AsIdent() == "traffic":
-			return check(1, "traffic", l.names.Traffic)
+			return check(1, "traffic", l.scenarioNames.TrafficProbes)
 		case of.Kind() == celast.SelectKind && of.AsSelect().FieldName() == "ready" &&
 			of.AsSelect().Operand().Kind() == celast.IdentKind && of.AsSelect().Operand().AsIdent() == "api":
-			return check(1, "API server on", l.names.Servers)
+			return check(1, "API server on", l.scenarioNames.APIServerMachines)
 		}
 	}
 	return nil, ""
@@ -249,8 +249,8 @@ func joinTruncated(words []string) string {
 	return strings.Join(words, ", ")
 }
 
-// leftSide compiles the left operand of a comparison. It returns nil if the expression is not a comparison.
-func (l *Language) leftSide(checked *celast.AST) cel.Program {
+// compileLeftOperand compiles the left operand of a comparison. It returns nil if the expression is not a comparison.
+func (l *Language) compileLeftOperand(checked *celast.AST) cel.Program {
 	e := checked.Expr()
 	if e.Kind() != celast.CallKind || len(e.AsCall().Args()) != 2 {
 		return nil
@@ -265,59 +265,59 @@ func (l *Language) leftSide(checked *celast.AST) cel.Program {
 // returns the cached result and changed is false.
 func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 	sum := uint64(1)
-	changes := o.World.Changes()
+	changes := o.World.ChangeCounters()
 	for _, input := range c.Inputs {
-		sum += changes.ByInput[input]
+		sum += changes.ByCategory[input]
 	}
 	passed := 0
-	for passed < len(c.Breakpoints) && c.Breakpoints[passed] <= o.Now() {
+	for passed < len(c.TimeBreakpoints) && c.TimeBreakpoints[passed] <= o.Now() {
 		passed++
 	}
-	if c.last.TooExpensive || sum == c.lastGeneration && passed == c.breakpointsPassed && !c.changesAnyTime {
-		return c.last, false
+	if c.lastResult.TooExpensive || sum == c.lastGeneration && passed == c.breakpointsPassed && !c.changesBetweenBreakpoints {
+		return c.lastResult, false
 	}
 	c.lastGeneration, c.breakpointsPassed = sum, passed
 	program := c.program
-	if o.hasLongList(c.lists) {
-		if counted := c.incremental(); counted != nil {
+	if o.hasLongList(c.listVariables) {
+		if counted := c.incrementalProgram(); counted != nil {
 			program = counted
 		}
 	}
-	out, details, err := program.Eval(activation(o))
+	out, details, err := program.Eval(celActivation(o))
 	if details != nil && details.ActualCost() != nil {
 		c.totalCost += *details.ActualCost()
 	}
 	switch {
 	case isLimitExceeded(err) || c.totalCost > maxTotalCost:
-		c.last = Result{Err: limitExceededMessage, TooExpensive: true}
+		c.lastResult = Result{Err: limitExceededMessage, TooExpensive: true}
 	case err != nil:
-		c.last = Result{Err: err.Error()}
+		c.lastResult = Result{Err: err.Error()}
 	case out == types.True || out == types.False:
-		c.last = Result{Holds: out == types.True}
+		c.lastResult = Result{Holds: out == types.True}
 	default:
-		c.last = Result{Err: fmt.Sprintf("the expression is %s, not true or false", formatValue(out))}
+		c.lastResult = Result{Err: fmt.Sprintf("the expression is %s, not true or false", formatValue(out))}
 	}
-	return c.last, true
+	return c.lastResult, true
 }
 
 // Explain briefly explains the last result. It returns the evaluation error or the value of a comparison's left
 // operand, or "" if there is neither.
 func (c *Condition) Explain(o *Observer) string {
-	if c.last.Err != "" {
-		return c.last.Err
+	if c.lastResult.Err != "" {
+		return c.lastResult.Err
 	}
 	left := c.leftOperand()
 	if left == nil {
 		return ""
 	}
-	out, _, err := left.Eval(activation(o))
+	out, _, err := left.Eval(celActivation(o))
 	if err != nil {
 		return err.Error()
 	}
 	return formatValue(out)
 }
 
-func typeName(name string) string {
+func describeCELType(name string) string {
 	switch {
 	case strings.HasPrefix(name, "list("):
 		return "a list"

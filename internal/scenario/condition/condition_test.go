@@ -12,13 +12,13 @@ import (
 
 func newTestObserver(w *fakeWorld, l *Language) *Observer {
 	return l.Bind(&Observer{World: w, Now: func() time.Duration { return 65 * time.Second },
-		Traffic: func() map[string]TrafficView {
+		TrafficStats: func() map[string]TrafficView {
 			return map[string]TrafficView{"web": {OK: 5, Failed: 1, Up: true, LongestOutage: 2 * time.Second}}
 		}})
 }
 
 func TestAllVariablesAndFunctionsEvaluate(t *testing.T) {
-	l := New(Names{})
+	l := New(ScenarioNames{})
 	o := newTestObserver(newFakeWorld(), l)
 	for _, text := range []string{
 		`t > duration("1m") && t < duration("2m")`,
@@ -64,8 +64,8 @@ func TestAllVariablesAndFunctionsEvaluate(t *testing.T) {
 }
 
 func TestCompileErrorsHaveOffsets(t *testing.T) {
-	l := New(Names{Machines: []string{"cp-1", "worker-1"}, Nodes: []string{"cp-1", "worker-1"}, Traffic: []string{"web"},
-		Servers: []string{"cp-1"}})
+	l := New(ScenarioNames{Machines: []string{"cp-1", "worker-1"}, Nodes: []string{"cp-1", "worker-1"}, TrafficProbes: []string{"web"},
+		APIServerMachines: []string{"cp-1"}})
 	for _, test := range []struct {
 		text   string
 		offset int
@@ -115,7 +115,7 @@ func TestCompileErrorsHaveOffsets(t *testing.T) {
 }
 
 func TestRuntimeErrorIsFalseWithReason(t *testing.T) {
-	l := New(Names{})
+	l := New(ScenarioNames{})
 	o := newTestObserver(newFakeWorld(), l)
 	for text, why := range map[string]string{ // any order: each test case is independent
 		`nodes["worker-2"].ready == "True"`:                                      "no such key: worker-2",
@@ -139,30 +139,30 @@ func TestRuntimeErrorIsFalseWithReason(t *testing.T) {
 }
 
 func TestMacroVariableShadowsInput(t *testing.T) {
-	l := New(Names{})
+	l := New(ScenarioNames{})
 	c, issues := l.Compile(`nodes.exists(n, has(nodes[n].spec.taints) && nodes[n].spec.taints.exists(t, t.key == "x"))`)
 	require.Empty(t, issues)
 	assert.False(t, c.UsesTime, "t is a taint here")
-	assert.Equal(t, []truth.Input{truth.Nodes}, c.Inputs)
+	assert.Equal(t, []truth.StateCategory{truth.CategoryNodes}, c.Inputs)
 	c, issues = l.Compile(`pods.filter(t, t.metadata.name == "x").size() == 0 && t > duration("1m")`)
 	require.Empty(t, issues)
 	assert.True(t, c.UsesTime)
 }
 
 func TestConditionIsEvaluatedOnlyWhenAnInputChanged(t *testing.T) {
-	l := New(Names{})
+	l := New(ScenarioNames{})
 	w := newFakeWorld()
 	o := newTestObserver(w, l)
 	c, issues := l.Compile(`podsOf("web").size() == 2 && etcd.quorum`)
 	require.Empty(t, issues)
-	assert.Equal(t, []truth.Input{truth.Pods, truth.ReplicaSets, truth.EtcdState}, c.Inputs)
+	assert.Equal(t, []truth.StateCategory{truth.CategoryPods, truth.CategoryReplicaSets, truth.CategoryEtcdState}, c.Inputs)
 	_, changed := c.Evaluate(o)
 	require.True(t, changed)
-	w.changes.Touch(truth.Nodes)
+	w.changes.Increment(truth.CategoryNodes)
 	_, changed = c.Evaluate(o)
 	assert.False(t, changed)
 	w.objects["pods"] = w.objects["pods"][:2]
-	w.changes.Touch(truth.Pods)
+	w.changes.Increment(truth.CategoryPods)
 	value, changed := c.Evaluate(o)
 	assert.True(t, changed)
 	assert.False(t, value.Holds)
@@ -174,7 +174,7 @@ func TestConditionIsEvaluatedOnlyWhenAnInputChanged(t *testing.T) {
 
 // A condition that compares t with constants must be reevaluated only at the times when its result can change.
 func TestTimeComparisonsReevaluateOnlyAtBreakpoints(t *testing.T) {
-	l := New(Names{})
+	l := New(ScenarioNames{})
 	now := time.Duration(0)
 	o := l.Bind(&Observer{World: newFakeWorld(), Now: func() time.Duration { return now }})
 	for _, test := range []struct {
@@ -193,7 +193,7 @@ func TestTimeComparisonsReevaluateOnlyAtBreakpoints(t *testing.T) {
 	} {
 		c, issues := l.Compile(test.text)
 		require.Empty(t, issues, test.text)
-		assert.Equal(t, test.moments, c.Breakpoints, test.text)
+		assert.Equal(t, test.moments, c.TimeBreakpoints, test.text)
 		now = 0
 		c.Evaluate(o)
 		now = time.Nanosecond
@@ -208,24 +208,24 @@ func TestTimeComparisonsReevaluateOnlyAtBreakpoints(t *testing.T) {
 
 func BenchmarkNew(b *testing.B) {
 	for b.Loop() {
-		New(Names{})
+		New(ScenarioNames{})
 	}
 }
 
 func BenchmarkCompile(b *testing.B) {
-	l := New(Names{})
+	l := New(ScenarioNames{})
 	for b.Loop() {
 		l.Compile(`nodes["worker-1"].ready == "Unknown" && pods.on("worker-1").all(p, p.status.phase == "Running")`)
 	}
 }
 
 func BenchmarkEvaluate(b *testing.B) {
-	l := New(Names{})
+	l := New(ScenarioNames{})
 	w := newFakeWorld()
 	o := newTestObserver(w, l)
 	c, _ := l.Compile(`podsOf("web").ready().size() == 2`)
 	for b.Loop() {
-		w.changes.Touch(truth.Pods)
+		w.changes.Increment(truth.CategoryPods)
 		c.Evaluate(o)
 	}
 }
@@ -242,7 +242,7 @@ func TestUnverifiedFieldsListsForgeableFields(t *testing.T) {
 		`nodes["worker-1"].ready == "True"`:                                       nil,
 		`traffic["web"].up`:                                                       nil,
 	} {
-		c, issues := New(Names{}).Compile(text)
+		c, issues := New(ScenarioNames{}).Compile(text)
 		require.Empty(t, issues, text)
 		require.Equal(t, fields, c.UnverifiedFields, text)
 	}

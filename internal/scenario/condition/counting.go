@@ -20,9 +20,9 @@ import (
 // scanning shorter lists is just as fast.
 const longListThreshold = 300
 
-// countingCalls maps each macro to the internal function that replaces it. The "@" prefix keeps user expressions from
+// countingFunctionByMacro maps each macro to the internal function that replaces it. The "@" prefix keeps user expressions from
 // calling these functions.
-var countingCalls = map[string]string{operators.Filter: "@where", operators.All: "@every", operators.Exists: "@some",
+var countingFunctionByMacro = map[string]string{operators.Filter: "@where", operators.All: "@every", operators.Exists: "@some",
 	operators.ExistsOne: "@one"}
 
 // singletonListPrefix prefixes the name of the one-element list against which a macro body is evaluated, as in
@@ -38,7 +38,7 @@ func (l *Language) compileIncremental(ast *cel.Ast) cel.Program {
 		return nil
 	}
 	better, issues := optimizer.Optimize(l.env, ast)
-	if issues.Err() != nil || replacing.replaced == 0 {
+	if issues.Err() != nil || replacing.replacedCount == 0 {
 		return nil
 	}
 	program, err := l.env.Program(better, costLimitOptions(better.NativeRep())...)
@@ -50,14 +50,14 @@ func (l *Language) compileIncremental(ast *cel.Ast) cel.Program {
 
 // macroReplacer is a CEL optimizer that replaces list macros with incremental counting functions.
 type macroReplacer struct {
-	language *Language
-	replaced int
+	language      *Language
+	replacedCount int
 }
 
 // Optimize implements cel.ASTOptimizer.
 func (r *macroReplacer) Optimize(ctx *cel.OptimizerContext, ast *celast.AST) *celast.AST {
 	for r.replaceOne(ctx, ast) {
-		r.replaced++
+		r.replacedCount++
 	}
 	return ast
 }
@@ -65,11 +65,11 @@ func (r *macroReplacer) Optimize(ctx *cel.OptimizerContext, ast *celast.AST) *ce
 func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) bool {
 	for _, e := range celast.MatchDescendants(celast.NavigateAST(ast), celast.KindMatcher(celast.ComprehensionKind)) {
 		call, ok := ast.SourceInfo().GetMacroCall(e.ID())
-		if !ok || countingCalls[call.AsCall().FunctionName()] == "" || len(call.AsCall().Args()) != 2 {
+		if !ok || countingFunctionByMacro[call.AsCall().FunctionName()] == "" || len(call.AsCall().Args()) != 2 {
 			continue
 		}
 		loop := e.AsComprehension()
-		list := sourceList(loop.IterRange())
+		list := selectedListName(loop.IterRange())
 		if list == "" || !usesOnlyLocals(e, loop) {
 			continue
 		}
@@ -81,16 +81,16 @@ func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) b
 		if !r.language.registerPredicate(list, test) {
 			continue
 		}
-		ctx.UpdateExpr(e, ctx.NewCall(countingCalls[call.AsCall().FunctionName()], loop.IterRange(),
+		ctx.UpdateExpr(e, ctx.NewCall(countingFunctionByMacro[call.AsCall().FunctionName()], loop.IterRange(),
 			ctx.NewLiteral(types.String(test))))
 		return true
 	}
 	return false
 }
 
-// sourceList returns the name of the object list that an expression selects from, such as "pods" for
+// selectedListName returns the name of the object list that an expression selects from, such as "pods" for
 // podsOf(...).running(), or "" if there is none.
-func sourceList(e celast.Expr) string {
+func selectedListName(e celast.Expr) string {
 	switch e.Kind() {
 	case celast.IdentKind:
 		for i := range allVariables {
@@ -104,9 +104,9 @@ func sourceList(e celast.Expr) string {
 		case "podsOf":
 			return "pods"
 		case "on", "ready", "running", "terminating", "pending":
-			return sourceList(call.Target())
+			return selectedListName(call.Target())
 		case "@where":
-			return sourceList(call.Args()[0])
+			return selectedListName(call.Args()[0])
 		}
 	}
 	return ""
@@ -118,7 +118,7 @@ func usesOnlyLocals(e celast.NavigableExpr, loop celast.ComprehensionExpr) bool 
 	within := map[int64]bool{}
 	celast.PostOrderVisit(loop.IterRange(), celast.NewExprVisitor(func(e celast.Expr) { within[e.ID()] = true }))
 	for _, name := range names {
-		if !within[name.ID()] && !isLocal(name) {
+		if !within[name.ID()] && !isMacroBoundVariable(name) {
 			return false
 		}
 	}
@@ -144,7 +144,7 @@ func (l *Language) registerPredicate(list, text string) bool {
 		}
 		l.predicateEnv = alone
 	}
-	ast, issues := compileIn(l.predicateEnv, text)
+	ast, issues := compileInEnv(l.predicateEnv, text)
 	if issues.Err() != nil {
 		return false
 	}
@@ -153,7 +153,7 @@ func (l *Language) registerPredicate(list, text string) bool {
 		return false
 	}
 	l.registry.predicates[text] = predicate{text, func(obj api.Object) (bool, error) {
-		alone := types.NewRefValList(l.registry, []ref.Val{l.registry.value(reflect.ValueOf(obj))})
+		alone := types.NewRefValList(l.registry, []ref.Val{l.registry.wrapValue(reflect.ValueOf(obj))})
 		out, _, err := program.Eval(map[string]any{singletonListPrefix + list: alone})
 		return out == types.True, err
 	}}
@@ -163,37 +163,37 @@ func (l *Language) registerPredicate(list, text string) bool {
 // countingFunctions declares the functions that replace the list macros. Predicate errors, such as an unset field,
 // propagate as in CEL: always for filter and exists_one, and for all and exists unless another object determines the
 // result.
-func (r *registry) countingFunctions() []cel.EnvOption {
+func (r *typeRegistry) countingFunctions() []cel.EnvOption {
 	list := types.NewListType(types.NewTypeParamType("T"))
-	call := func(function string, result *types.Type, of func(all, those *selection) ref.Val) cel.EnvOption {
+	call := func(function string, result *types.Type, of func(all, those *filteredObjectList) ref.Val) cel.EnvOption {
 		return cel.Function(function, noTypeGuards, cel.Overload("list_"+function, []*cel.Type{list, cel.StringType},
 			result, cel.BinaryBinding(func(list, test ref.Val) ref.Val {
-				all := list.(*selection)
+				all := list.(*filteredObjectList)
 				return of(all, all.where(r.predicates[string(test.(types.String))]))
 			})))
 	}
 	return []cel.EnvOption{
-		call("@where", list, func(_, those *selection) ref.Val {
+		call("@where", list, func(_, those *filteredObjectList) ref.Val {
 			if t := those.currentCount(); t.errorCount > 0 {
 				return types.WrapErr(t.lastErr)
 			}
 			return those
 		}),
-		call("@one", types.BoolType, func(_, those *selection) ref.Val {
+		call("@one", types.BoolType, func(_, those *filteredObjectList) ref.Val {
 			t := those.currentCount()
 			if t.errorCount > 0 {
 				return types.WrapErr(t.lastErr)
 			}
 			return types.Bool(t.count == 1)
 		}),
-		call("@some", types.BoolType, func(_, those *selection) ref.Val {
+		call("@some", types.BoolType, func(_, those *filteredObjectList) ref.Val {
 			t := those.currentCount()
 			if t.count == 0 && t.errorCount > 0 {
 				return types.WrapErr(t.lastErr)
 			}
 			return types.Bool(t.count > 0)
 		}),
-		call("@every", types.BoolType, func(all, those *selection) ref.Val {
+		call("@every", types.BoolType, func(all, those *filteredObjectList) ref.Val {
 			t := those.currentCount()
 			if t.count+t.errorCount == all.currentCount().count && t.errorCount > 0 {
 				return types.WrapErr(t.lastErr)

@@ -12,24 +12,26 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// fakeWorld is a static truth.World that changes only when a test modifies it.
+// fakeWorld is a static truth.ActualClusterState that changes only when a test modifies it.
 type fakeWorld struct {
-	changes  truth.Changes
-	objects  map[string][]api.Object
-	machines []truth.Machine
-	etcd     truth.Etcd
-	asked    map[string]int
+	changes     truth.ChangeCounters
+	objects     map[string][]api.Object
+	machines    []truth.Machine
+	etcd        truth.Etcd
+	queryCounts map[string]int
 }
 
-func (w *fakeWorld) Changes() *truth.Changes { return &w.changes }
+func (w *fakeWorld) ChangeCounters() *truth.ChangeCounters { return &w.changes }
 func (w *fakeWorld) Objects(res *api.Resource) []api.Object {
-	w.asked[res.Plural]++
+	w.queryCounts[res.Plural]++
 	return w.objects[res.Plural]
 }
-func (w *fakeWorld) Machines() []truth.Machine                                  { return w.machines }
-func (w *fakeWorld) Etcd() truth.Etcd                                           { return w.etcd }
-func (w *fakeWorld) Since(*api.Resource, uint64) ([]truth.Change, uint64, bool) { return nil, 0, false }
-func (w *fakeWorld) Inspect(name string) truth.Machine {
+func (w *fakeWorld) Machines() []truth.Machine { return w.machines }
+func (w *fakeWorld) Etcd() truth.Etcd          { return w.etcd }
+func (w *fakeWorld) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
+	return nil, 0, false
+}
+func (w *fakeWorld) InspectMachine(name string) truth.Machine {
 	for _, m := range w.Machines() {
 		if m.Name == name {
 			return m
@@ -37,9 +39,9 @@ func (w *fakeWorld) Inspect(name string) truth.Machine {
 	}
 	return truth.Machine{}
 }
-func (w *fakeWorld) Leaders(string) []string   { return []string{"cp-2"} }
-func (w *fakeWorld) Holder(string) string      { return "cp-1" }
-func (w *fakeWorld) Heartbeat(string) sim.Time { return 0 }
+func (w *fakeWorld) ActingLeaders(string) []string     { return []string{"cp-2"} }
+func (w *fakeWorld) LeaseHolder(string) string         { return "cp-1" }
+func (w *fakeWorld) LastNodeHeartbeat(string) sim.Time { return 0 }
 
 func (w *fakeWorld) APIReady() []truth.APIServerReadiness {
 	return []truth.APIServerReadiness{{Machine: "cp-1", Ready: true}}
@@ -71,12 +73,12 @@ func newFakeWorld() *fakeWorld {
 	pending.Status = corev1.PodStatus{Phase: corev1.PodPending}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-1"}, Status: corev1.NodeStatus{
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}}}
-	return &fakeWorld{asked: map[string]int{}, objects: map[string][]api.Object{
+	return &fakeWorld{queryCounts: map[string]int{}, objects: map[string][]api.Object{
 		"pods":        {pending, newTestPod("web-1-a", "worker-1", "web-1"), leaving},
 		"replicasets": {set}, "deployments": {web}, "nodes": {node},
 	}, machines: []truth.Machine{{Name: "worker-1", Zone: "a", Up: true, Processes: []string{"kubelet"},
 		Releases:   map[string]string{"kubelet": "v1.36.0"},
 		Containers: []truth.Container{{Pod: "web-1-a", Namespace: "default", Name: "c", Running: true, Restarts: 2}}}},
 		etcd: truth.Etcd{Leader: "cp-1", Term: 4, Quorum: true, Revision: 100,
-			Members: []truth.Member{{Name: "cp-1", Up: true, Role: "leader", Term: 4, Commit: 7, Applied: 7}}}}
+			Members: []truth.EtcdMember{{Name: "cp-1", Up: true, Role: "leader", Term: 4, Commit: 7, Applied: 7}}}}
 }

@@ -11,13 +11,13 @@ import (
 // StructCondition is a compiled condition over the fields of a Go struct, which it refers to by their JSON names.
 type StructCondition[T any] struct {
 	text     string
-	registry *registry
+	registry *typeRegistry
 	program  cel.Program
 }
 
 // CompileForStruct type-checks and compiles a condition over the fields of T. On failure it returns nil and the issues
 // found.
-func CompileForStruct[T any](text string) (*StructCondition[T], []Issue) {
+func CompileForStruct[T any](text string) (*StructCondition[T], []CompileIssue) {
 	r, err := newRegistry()
 	if err != nil {
 		panic(err) // cannot fail: only CEL's built-in types are registered
@@ -26,15 +26,15 @@ func CompileForStruct[T any](text string) (*StructCondition[T], []Issue) {
 	r.loadFields(of)
 	options := []cel.EnvOption{cel.CustomTypeProvider(r), cel.CustomTypeAdapter(r), cel.CrossTypeNumericComparisons(true),
 		cel.ASTValidators(cel.ValidateDurationLiterals(), cel.ValidateRegexLiterals())}
-	for _, name := range of.names {
+	for _, name := range of.fieldNames {
 		options = append(options, cel.Variable(name, r.celType(of.goType.FieldByIndex(of.fields[name].index).Type, false)))
 	}
 	env, err := cel.NewEnv(options...)
 	if err != nil {
 		panic(err) // cannot fail: the declarations are derived from T
 	}
-	l := &Language{env: env, registry: r, knownNames: append(of.names, standardFunctionNames...),
-		fallbackHint: "; there are: " + strings.Join(of.names, ", ")}
+	l := &Language{env: env, registry: r, knownNames: append(of.fieldNames, standardFunctionNames...),
+		fallbackHint: "; there are: " + strings.Join(of.fieldNames, ", ")}
 	ast, issues := l.compile(text)
 	if issues.Err() != nil {
 		return nil, l.convertIssues(text, issues)
@@ -44,7 +44,7 @@ func CompileForStruct[T any](text string) (*StructCondition[T], []Issue) {
 	}
 	program, err := l.env.Program(ast, costLimitOptions(ast.NativeRep())...)
 	if err != nil {
-		return nil, []Issue{{0, err.Error()}}
+		return nil, []CompileIssue{{0, err.Error()}}
 	}
 	return &StructCondition[T]{text, r, program}, nil
 }
@@ -56,8 +56,8 @@ func (f *StructCondition[T]) String() string { return f.text }
 func (f *StructCondition[T]) Evaluate(value *T) Result {
 	fields := map[string]any{}
 	of := f.registry.structOf(reflect.TypeFor[T]())
-	for _, name := range of.names {
-		fields[name] = f.registry.value(reflect.ValueOf(value).Elem().FieldByIndex(of.fields[name].index))
+	for _, name := range of.fieldNames {
+		fields[name] = f.registry.wrapValue(reflect.ValueOf(value).Elem().FieldByIndex(of.fields[name].index))
 	}
 	out, _, err := f.program.Eval(fields)
 	if err != nil {

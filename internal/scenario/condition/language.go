@@ -22,132 +22,132 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// variable describes a top-level CEL variable that conditions may use.
-type variable struct {
-	name   string
-	input  truth.Input
-	typ    reflect.Type // Go type of the variable's elements
-	byKey  bool         // true if the variable is a map keyed by name rather than a list
-	single bool
-	plural string // plural name of the API resource that the variable exposes, if any
+// celVariable describes a top-level CEL variable that conditions may use.
+type celVariable struct {
+	name           string
+	stateInput     truth.StateCategory
+	elementType    reflect.Type // Go type of the variable's elements
+	isMap          bool         // true if the variable is a map keyed by name rather than a list
+	isSingleValue  bool
+	resourcePlural string // plural name of the API resource that the variable exposes, if any
 }
 
 // isList reports whether the variable is a list of API objects.
-func (v *variable) isList() bool { return v.plural != "" && !v.byKey }
+func (v *celVariable) isList() bool { return v.resourcePlural != "" && !v.isMap }
 
 // allVariables lists every cluster state variable that conditions may use.
 var allVariables = buildVariables()
 
-func buildVariables() []variable {
-	known := []variable{
-		{name: "pods", input: truth.Pods, typ: reflect.TypeFor[corev1.Pod](), plural: "pods"},
-		{name: "nodes", input: truth.Nodes, typ: reflect.TypeFor[corev1.Node](), byKey: true, plural: "nodes"},
-		{name: "deployments", input: truth.Deployments, typ: reflect.TypeFor[appsv1.Deployment](), plural: "deployments"},
-		{name: "replicasets", input: truth.ReplicaSets, typ: reflect.TypeFor[appsv1.ReplicaSet](), plural: "replicasets"},
-		{name: "statefulsets", input: truth.StatefulSets, typ: reflect.TypeFor[appsv1.StatefulSet](), plural: "statefulsets"},
-		{name: "daemonsets", input: truth.DaemonSets, typ: reflect.TypeFor[appsv1.DaemonSet](), plural: "daemonsets"},
-		{name: "services", input: truth.Services, typ: reflect.TypeFor[corev1.Service](), plural: "services"},
-		{name: "endpointslices", input: truth.EndpointSlices, typ: reflect.TypeFor[discoveryv1.EndpointSlice](),
-			plural: "endpointslices"},
-		{name: "leases", input: truth.Leases, typ: reflect.TypeFor[coordinationv1.Lease](), plural: "leases"},
-		{name: "pdbs", input: truth.PodDisruptionBudgets, typ: reflect.TypeFor[policyv1.PodDisruptionBudget](),
-			plural: "poddisruptionbudgets"},
-		{name: "configmaps", input: truth.ConfigMaps, typ: reflect.TypeFor[corev1.ConfigMap](), plural: "configmaps"},
-		{name: "events", input: truth.Events, typ: reflect.TypeFor[corev1.Event](), plural: "events"},
-		{name: "machines", input: truth.Machines, typ: reflect.TypeFor[machineView](), byKey: true},
-		{name: "etcd", input: truth.EtcdState, typ: reflect.TypeFor[etcdView](), single: true},
-		{name: "api", input: truth.APIReadyState, typ: reflect.TypeFor[apiView](), single: true},
-		{name: "traffic", input: truth.Traffic, typ: reflect.TypeFor[TrafficView](), byKey: true},
+func buildVariables() []celVariable {
+	known := []celVariable{
+		{name: "pods", stateInput: truth.CategoryPods, elementType: reflect.TypeFor[corev1.Pod](), resourcePlural: "pods"},
+		{name: "nodes", stateInput: truth.CategoryNodes, elementType: reflect.TypeFor[corev1.Node](), isMap: true, resourcePlural: "nodes"},
+		{name: "deployments", stateInput: truth.CategoryDeployments, elementType: reflect.TypeFor[appsv1.Deployment](), resourcePlural: "deployments"},
+		{name: "replicasets", stateInput: truth.CategoryReplicaSets, elementType: reflect.TypeFor[appsv1.ReplicaSet](), resourcePlural: "replicasets"},
+		{name: "statefulsets", stateInput: truth.CategoryStatefulSets, elementType: reflect.TypeFor[appsv1.StatefulSet](), resourcePlural: "statefulsets"},
+		{name: "daemonsets", stateInput: truth.CategoryDaemonSets, elementType: reflect.TypeFor[appsv1.DaemonSet](), resourcePlural: "daemonsets"},
+		{name: "services", stateInput: truth.CategoryServices, elementType: reflect.TypeFor[corev1.Service](), resourcePlural: "services"},
+		{name: "endpointslices", stateInput: truth.CategoryEndpointSlices, elementType: reflect.TypeFor[discoveryv1.EndpointSlice](),
+			resourcePlural: "endpointslices"},
+		{name: "leases", stateInput: truth.CategoryLeases, elementType: reflect.TypeFor[coordinationv1.Lease](), resourcePlural: "leases"},
+		{name: "pdbs", stateInput: truth.CategoryPDBs, elementType: reflect.TypeFor[policyv1.PodDisruptionBudget](),
+			resourcePlural: "poddisruptionbudgets"},
+		{name: "configmaps", stateInput: truth.CategoryConfigMaps, elementType: reflect.TypeFor[corev1.ConfigMap](), resourcePlural: "configmaps"},
+		{name: "events", stateInput: truth.CategoryEvents, elementType: reflect.TypeFor[corev1.Event](), resourcePlural: "events"},
+		{name: "machines", stateInput: truth.CategoryMachines, elementType: reflect.TypeFor[machineView](), isMap: true},
+		{name: "etcd", stateInput: truth.CategoryEtcdState, elementType: reflect.TypeFor[etcdView](), isSingleValue: true},
+		{name: "api", stateInput: truth.CategoryAPIReadiness, elementType: reflect.TypeFor[apiView](), isSingleValue: true},
+		{name: "traffic", stateInput: truth.CategoryUserTraffic, elementType: reflect.TypeFor[TrafficView](), isMap: true},
 	}
 	return append(known, otherResourceVariables(known)...)
 }
 
 // otherResourceVariables returns a list variable for every remaining API resource, named by its plural, such as jobs or
 // secrets. Resources without a Go type are omitted.
-func otherResourceVariables(known []variable) []variable {
-	var more []variable
+func otherResourceVariables(known []celVariable) []celVariable {
+	var more []celVariable
 	for _, res := range api.Resources() {
-		shown := slices.ContainsFunc(known, func(v variable) bool { return v.plural == res.Plural })
+		shown := slices.ContainsFunc(known, func(v celVariable) bool { return v.resourcePlural == res.Plural })
 		typ := reflect.TypeOf(res.New()).Elem()
 		if !shown && typ != reflect.TypeFor[unstructured.Unstructured]() {
-			more = append(more, variable{name: res.Plural, input: truth.InputOf(res.Plural), typ: typ, plural: res.Plural})
+			more = append(more, celVariable{name: res.Plural, stateInput: truth.CategoryOfResource(res.Plural), elementType: typ, resourcePlural: res.Plural})
 		}
 	}
 	return more
 }
 
 // functionInputs returns the cluster state that a function reads in addition to its arguments.
-func functionInputs(function string) []truth.Input {
+func functionInputs(function string) []truth.StateCategory {
 	switch function {
 	case "podsOf":
-		return []truth.Input{truth.Pods, truth.ReplicaSets}
+		return []truth.StateCategory{truth.CategoryPods, truth.CategoryReplicaSets}
 	case "leaders":
-		return []truth.Input{truth.LeadersState}
+		return []truth.StateCategory{truth.CategoryComponentLeaders}
 	case "holder":
-		return []truth.Input{truth.Leases, truth.Endpoints, truth.ConfigMaps}
+		return []truth.StateCategory{truth.CategoryLeases, truth.CategoryEndpoints, truth.CategoryConfigMaps}
 	}
 	return nil
 }
 
-// observerName is the hidden variable through which functions access the Observer. The "@" prefix keeps user
+// observerVariableName is the hidden variable through which functions access the Observer. The "@" prefix keeps user
 // expressions from referring to it.
-const observerName = "@observer"
+const observerVariableName = "@observer"
 
 // Language is the CEL environment in which the conditions of one run are compiled and evaluated.
 type Language struct {
 	env            *cel.Env
-	registry       *registry
-	names          Names
+	registry       *typeRegistry
+	scenarioNames  ScenarioNames
 	knownNames     []string // variable and function names, used for "did you mean" suggestions
 	fallbackHint   string   // help text appended to an error when no similar name exists
 	predicateEnv   *cel.Env // environment for compiling per-object predicates; nil until first needed
 	longListLength int      // list length at which incremental counting is used
 }
 
-// Names lists the machines, nodes and probes that exist in a scenario. Referring to any other name is a compile error.
+// ScenarioNames lists the machines, nodes and probes that exist in a scenario. Referring to any other name is a compile error.
 // A nil list accepts every name.
-type Names struct {
-	Machines []string
-	Nodes    []string
-	Traffic  []string
-	Servers  []string // machines that run an API server
+type ScenarioNames struct {
+	Machines          []string
+	Nodes             []string
+	TrafficProbes     []string
+	APIServerMachines []string // machines that run an API server
 }
 
 // LeaderElectedComponents returns the names of the components that use leader election.
 func LeaderElectedComponents() []string { return []string{"kube-controller-manager", "kube-scheduler"} }
 
 // New returns a Language whose conditions may refer to the given names.
-func New(names Names) *Language {
+func New(names ScenarioNames) *Language {
 	r, err := newRegistry()
 	if err != nil {
 		panic(err) // cannot fail: only CEL's built-in types are registered
 	}
 	node := r.structOf(reflect.TypeFor[corev1.Node]())
 	r.loadFields(node)
-	r.addField(node, &field{name: "ready", compute: func(v reflect.Value) any { return types.String(nodeReady(v)) }},
+	r.addField(node, &structField{name: "ready", compute: func(v reflect.Value) any { return types.String(nodeReady(v)) }},
 		types.StringType)
 	words := slices.Concat([]string{"t"}, customFunctionNames, standardFunctionNames)
 	options := []cel.EnvOption{cel.EnableMacroCallTracking(), cel.CustomTypeProvider(r), cel.CustomTypeAdapter(r),
 		cel.ASTValidators(cel.ValidateDurationLiterals(), cel.ValidateTimestampLiterals(), cel.ValidateRegexLiterals()),
-		cel.Variable("t", cel.DurationType), cel.Variable(observerName, r.structOf(reflect.TypeFor[Observer]()).cel)}
+		cel.Variable("t", cel.DurationType), cel.Variable(observerVariableName, r.structOf(reflect.TypeFor[Observer]()).celType)}
 	for _, v := range allVariables {
 		options, words = append(options, cel.Variable(v.name, r.variableType(v))), append(words, v.name)
 	}
-	env, err := cel.NewEnv(append(options, r.functions()...)...)
+	env, err := cel.NewEnv(append(options, r.functionDeclarations()...)...)
 	if err != nil {
 		panic(err) // cannot fail: the declarations are constant
 	}
-	return &Language{env: env, registry: r, names: names, knownNames: words, longListLength: longListThreshold,
+	return &Language{env: env, registry: r, scenarioNames: names, knownNames: words, longListLength: longListThreshold,
 		fallbackHint: "; names: t, nodes, machines, pods, podsOf(...), etcd, leaders(...), holder(...), api.ready, traffic and the " +
 			"lists of objects; ksim help conditions explains them"}
 }
 
-func (r *registry) variableType(v variable) *types.Type {
-	element := r.structOf(v.typ).cel
+func (r *typeRegistry) variableType(v celVariable) *types.Type {
+	element := r.structOf(v.elementType).celType
 	switch {
-	case v.single:
+	case v.isSingleValue:
 		return element
-	case v.byKey:
+	case v.isMap:
 		return types.NewMapType(types.StringType, element)
 	}
 	return types.NewListType(element)
@@ -167,9 +167,9 @@ func nodeReady(v reflect.Value) string {
 // guarantees it.
 var noTypeGuards = decls.DisableTypeGuards(true)
 
-func (r *registry) functions() []cel.EnvOption {
-	podList := r.podList()
-	observer := r.structOf(reflect.TypeFor[Observer]()).cel
+func (r *typeRegistry) functionDeclarations() []cel.EnvOption {
+	podList := r.podListType()
+	observer := r.structOf(reflect.TypeFor[Observer]()).celType
 	asked := func(name string, result *types.Type, ask func(o *Observer, name string) ref.Val) []cel.EnvOption {
 		return []cel.EnvOption{
 			cel.Macros(
@@ -177,25 +177,25 @@ func (r *registry) functions() []cel.EnvOption {
 					name,
 					1,
 					func(f cel.MacroExprFactory, _ celast.Expr, args []celast.Expr) (celast.Expr, *common.Error) {
-						return f.NewCall(name, f.NewIdent(observerName), args[0]), nil
+						return f.NewCall(name, f.NewIdent(observerVariableName), args[0]), nil
 					},
 				),
 			),
 			cel.Function(name, cel.Overload(name+"_string", []*cel.Type{observer, cel.StringType}, result,
 				cel.BinaryBinding(func(o, arg ref.Val) ref.Val {
-					return ask(o.(*structValue).v.Addr().Interface().(*Observer), string(arg.(types.String)))
+					return ask(o.(*structValue).goValue.Addr().Interface().(*Observer), string(arg.(types.String)))
 				}))),
 		}
 	}
 	options := asked("podsOf", podList, (*Observer).podsOf)
-	options = append(options, asked("leaders", types.NewListType(types.StringType), (*Observer).leaders)...)
-	options = append(options, asked("holder", types.StringType, (*Observer).holder)...)
+	options = append(options, asked("leaders", types.NewListType(types.StringType), (*Observer).componentLeaders)...)
+	options = append(options, asked("holder", types.StringType, (*Observer).leaseHolder)...)
 	options = append(
 		options,
 		cel.Function("on", noTypeGuards, cel.MemberOverload("pods_on", []*cel.Type{podList, cel.StringType}, podList,
 			cel.BinaryBinding(func(list, node ref.Val) ref.Val {
 				name := string(node.(types.String))
-				return r.filter(list, podPredicate("on "+name, func(p *corev1.Pod) bool { return p.Spec.NodeName == name }))
+				return r.filterPods(list, podPredicate("on "+name, func(p *corev1.Pod) bool { return p.Spec.NodeName == name }))
 			}))),
 	)
 	filters := []struct {
@@ -208,15 +208,15 @@ func (r *registry) functions() []cel.EnvOption {
 		{"pending", func(p *corev1.Pod) bool { return p.Status.Phase == corev1.PodPending }},
 	}
 	for _, f := range filters {
-		filter := cel.UnaryBinding(func(list ref.Val) ref.Val { return r.filter(list, podPredicate(f.name, f.keep)) })
+		filter := cel.UnaryBinding(func(list ref.Val) ref.Val { return r.filterPods(list, podPredicate(f.name, f.keep)) })
 		options = append(options, cel.Function(f.name, noTypeGuards,
 			cel.MemberOverload("pods_"+f.name, []*cel.Type{podList}, podList, filter)))
 	}
 	return append(options, r.countingFunctions()...)
 }
 
-func (r *registry) podList() *types.Type {
-	return types.NewListType(r.structOf(reflect.TypeFor[corev1.Pod]()).cel)
+func (r *typeRegistry) podListType() *types.Type {
+	return types.NewListType(r.structOf(reflect.TypeFor[corev1.Pod]()).celType)
 }
 
 func podReady(p *corev1.Pod) bool {
@@ -228,8 +228,8 @@ func podReady(p *corev1.Pod) bool {
 	return false
 }
 
-// splitName splits "namespace/name". The namespace defaults to "default".
-func splitName(name string) (namespace, plain string) {
+// splitNamespacedName splits "namespace/name". The namespace defaults to "default".
+func splitNamespacedName(name string) (namespace, plain string) {
 	if namespace, plain, ok := strings.Cut(name, "/"); ok {
 		return namespace, plain
 	}

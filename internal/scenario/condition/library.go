@@ -22,14 +22,14 @@ import (
 // The string functions are reimplemented here because cel-go's ext package would add a message formatting library to
 // the WebAssembly build.
 
-// libraryNames lists the string, regular expression and quantity functions of the Kubernetes CEL library.
-var libraryNames = []string{"trim", "lowerAscii", "upperAscii", "charAt", "substring", "indexOf", "lastIndexOf",
+// libraryFunctionNames lists the string, regular expression and quantity functions of the Kubernetes CEL library.
+var libraryFunctionNames = []string{"trim", "lowerAscii", "upperAscii", "charAt", "substring", "indexOf", "lastIndexOf",
 	"replace", "split", "join", "find", "findAll", "quantity", "isQuantity"}
 
 // compile compiles an expression. Declaring the Kubernetes library is slow and few expressions need it, so it is added
 // only when an expression first fails to compile without it.
 func (l *Language) compile(text string) (*cel.Ast, *cel.Issues) {
-	ast, issues := compileIn(l.env, text)
+	ast, issues := compileInEnv(l.env, text)
 	if issues.Err() == nil || l.env.HasFunction("quantity") {
 		return ast, issues
 	}
@@ -41,9 +41,9 @@ func (l *Language) compile(text string) (*cel.Ast, *cel.Issues) {
 	return env.Compile(text)
 }
 
-// compileIn is a faster env.Compile. It tries CEL's Pratt parser first, because the default parser takes milliseconds
+// compileInEnv is a faster env.Compile. It tries CEL's Pratt parser first, because the default parser takes milliseconds
 // to warm up. On errors it falls back to the default parser, on whose messages ksim's own are based.
-func compileIn(env *cel.Env, text string) (*cel.Ast, *cel.Issues) {
+func compileInEnv(env *cel.Env, text string) (*cel.Ast, *cel.Issues) {
 	pratt, err := parser.NewParser(parser.EnablePrattParser(true), parser.PopulateMacroCalls(true),
 		parser.Macros(env.Macros()...))
 	if err != nil {
@@ -60,32 +60,32 @@ func compileIn(env *cel.Env, text string) (*cel.Ast, *cel.Issues) {
 	return env.Compile(text)
 }
 
-// operands holds the arguments of a CEL string method, grouped by type. The receiver is the first string.
-type operands struct {
-	texts   []string
-	numbers []int
+// stringMethodArgs holds the arguments of a CEL string method, grouped by type. The receiver is the first string.
+type stringMethodArgs struct {
+	stringArgs []string
+	intArgs    []int
 }
 
-// number returns the ith integer argument, or the default if it was omitted.
-func (o operands) number(i, otherwise int) int {
-	if i < len(o.numbers) {
-		return o.numbers[i]
+// intArgOrDefault returns the ith integer argument, or the default if it was omitted.
+func (o stringMethodArgs) intArgOrDefault(i, otherwise int) int {
+	if i < len(o.intArgs) {
+		return o.intArgs[i]
 	}
 	return otherwise
 }
 
-// stringMethod declares a CEL method on strings. If optional is true, the method also accepts an extra integer after
+// declareStringMethod declares a CEL method on strings. If optional is true, the method also accepts an extra integer after
 // params.
-func stringMethod(name string, params []*cel.Type, optional bool, result *cel.Type,
-	do func(operands) (any, error)) cel.EnvOption {
+func declareStringMethod(name string, params []*cel.Type, optional bool, result *cel.Type,
+	do func(stringMethodArgs) (any, error)) cel.EnvOption {
 	binding := cel.FunctionBinding(func(args ...ref.Val) ref.Val {
-		var o operands
+		var o stringMethodArgs
 		for _, arg := range args {
 			switch arg := arg.(type) {
 			case types.String:
-				o.texts = append(o.texts, string(arg))
+				o.stringArgs = append(o.stringArgs, string(arg))
 			case types.Int:
-				o.numbers = append(o.numbers, int(arg))
+				o.intArgs = append(o.intArgs, int(arg))
 			}
 		}
 		value, err := do(o)
@@ -108,45 +108,49 @@ func stringFunctions() []cel.EnvOption {
 	number := []*cel.Type{cel.IntType}
 	texts := cel.ListType(cel.StringType)
 	return []cel.EnvOption{
-		stringMethod("trim", nil, false, cel.StringType,
-			func(o operands) (any, error) { return strings.TrimSpace(o.texts[0]), nil }),
-		stringMethod("lowerAscii", nil, false, cel.StringType, shiftLetters('A', 'a')),
-		stringMethod("upperAscii", nil, false, cel.StringType, shiftLetters('a', 'A')),
-		stringMethod("charAt", number, false, cel.StringType, func(o operands) (any, error) {
-			at := o.numbers[0]
-			return substring(o.texts[0], at, min(at+1, len([]rune(o.texts[0]))))
+		declareStringMethod("trim", nil, false, cel.StringType,
+			func(o stringMethodArgs) (any, error) { return strings.TrimSpace(o.stringArgs[0]), nil }),
+		declareStringMethod("lowerAscii", nil, false, cel.StringType, asciiCaseConverter('A', 'a')),
+		declareStringMethod("upperAscii", nil, false, cel.StringType, asciiCaseConverter('a', 'A')),
+		declareStringMethod("charAt", number, false, cel.StringType, func(o stringMethodArgs) (any, error) {
+			at := o.intArgs[0]
+			return substring(o.stringArgs[0], at, min(at+1, len([]rune(o.stringArgs[0]))))
 		}),
-		stringMethod("substring", number, true, cel.StringType, func(o operands) (any, error) {
-			return substring(o.texts[0], o.numbers[0], o.number(1, len([]rune(o.texts[0]))))
+		declareStringMethod("substring", number, true, cel.StringType, func(o stringMethodArgs) (any, error) {
+			return substring(o.stringArgs[0], o.intArgs[0], o.intArgOrDefault(1, len([]rune(o.stringArgs[0]))))
 		}),
-		stringMethod("indexOf", text, true, cel.IntType, indexOf),
-		stringMethod("lastIndexOf", text, true, cel.IntType, lastIndexOf),
-		stringMethod("replace", slices.Concat(text, text), true, cel.StringType, replace),
-		stringMethod("split", text, true, texts,
-			func(o operands) (any, error) { return strings.SplitN(o.texts[0], o.texts[1], o.number(0, -1)), nil }),
-		stringMethod("find", text, false, cel.StringType, func(o operands) (any, error) {
-			found, err := findAll(o.texts[0], o.texts[1], 1)
+		declareStringMethod("indexOf", text, true, cel.IntType, indexOf),
+		declareStringMethod("lastIndexOf", text, true, cel.IntType, lastIndexOf),
+		declareStringMethod("replace", slices.Concat(text, text), true, cel.StringType, replaceSubstrings),
+		declareStringMethod("split", text, true, texts,
+			func(o stringMethodArgs) (any, error) {
+				return strings.SplitN(o.stringArgs[0], o.stringArgs[1], o.intArgOrDefault(0, -1)), nil
+			}),
+		declareStringMethod("find", text, false, cel.StringType, func(o stringMethodArgs) (any, error) {
+			found, err := findAllRegexMatches(o.stringArgs[0], o.stringArgs[1], 1)
 			return strings.Join(found, ""), err
 		}),
-		stringMethod("findAll", text, true, texts,
-			func(o operands) (any, error) { return findAll(o.texts[0], o.texts[1], o.number(0, -1)) }),
+		declareStringMethod("findAll", text, true, texts,
+			func(o stringMethodArgs) (any, error) {
+				return findAllRegexMatches(o.stringArgs[0], o.stringArgs[1], o.intArgOrDefault(0, -1))
+			}),
 		cel.Function("join",
 			cel.MemberOverload("texts_join", []*cel.Type{texts}, cel.StringType,
-				cel.UnaryBinding(func(list ref.Val) ref.Val { return join(list, types.String("")) })),
+				cel.UnaryBinding(func(list ref.Val) ref.Val { return joinStringList(list, types.String("")) })),
 			cel.MemberOverload("texts_join_with", []*cel.Type{texts, cel.StringType}, cel.StringType,
-				cel.BinaryBinding(join))),
+				cel.BinaryBinding(joinStringList))),
 	}
 }
 
-// shiftLetters returns a string method that maps the 26 ASCII letters starting at from to those starting at to.
-func shiftLetters(from, to rune) func(operands) (any, error) {
-	return func(o operands) (any, error) {
+// asciiCaseConverter returns a string method that maps the 26 ASCII letters starting at from to those starting at to.
+func asciiCaseConverter(from, to rune) func(stringMethodArgs) (any, error) {
+	return func(o stringMethodArgs) (any, error) {
 		return strings.Map(func(r rune) rune {
 			if from <= r && r < from+26 {
 				return r - from + to
 			}
 			return r
-		}, o.texts[0]), nil
+		}, o.stringArgs[0]), nil
 	}
 }
 
@@ -164,25 +168,25 @@ func substring(text string, from, to int) (string, error) {
 	return string(characters[from:to]), nil
 }
 
-func indexOf(o operands) (any, error) {
-	from := o.number(0, 0)
-	rest, err := substring(o.texts[0], from, len([]rune(o.texts[0])))
-	before, _, found := strings.Cut(rest, o.texts[1])
+func indexOf(o stringMethodArgs) (any, error) {
+	from := o.intArgOrDefault(0, 0)
+	rest, err := substring(o.stringArgs[0], from, len([]rune(o.stringArgs[0])))
+	before, _, found := strings.Cut(rest, o.stringArgs[1])
 	if !found {
 		return -1, err
 	}
 	return from + len([]rune(before)), err
 }
 
-func lastIndexOf(o operands) (any, error) {
-	length := len([]rune(o.texts[0]))
-	latest := o.number(0, length)
-	if _, err := substring(o.texts[0], latest, length); err != nil {
+func lastIndexOf(o stringMethodArgs) (any, error) {
+	length := len([]rune(o.stringArgs[0]))
+	latest := o.intArgOrDefault(0, length)
+	if _, err := substring(o.stringArgs[0], latest, length); err != nil {
 		return nil, err
 	}
 	// cannot fail: the range was checked above
-	start, _ := substring(o.texts[0], 0, min(latest+len([]rune(o.texts[1])), length))
-	at := strings.LastIndex(start, o.texts[1])
+	start, _ := substring(o.stringArgs[0], 0, min(latest+len([]rune(o.stringArgs[1])), length))
+	at := strings.LastIndex(start, o.stringArgs[1])
 	if at < 0 {
 		return -1, nil
 	}
@@ -195,12 +199,12 @@ const maxStringBytes = 3 << 19
 
 var errStringTooLong = errors.New("text limit exceeded")
 
-func replace(o operands) (any, error) {
-	text := o.texts[0]
-	old := o.texts[1]
-	with := o.texts[2]
+func replaceSubstrings(o stringMethodArgs) (any, error) {
+	text := o.stringArgs[0]
+	old := o.stringArgs[1]
+	with := o.stringArgs[2]
 	times := strings.Count(text, old)
-	if most := o.number(0, -1); most >= 0 {
+	if most := o.intArgOrDefault(0, -1); most >= 0 {
 		times = min(times, most)
 	}
 	if len(text)+times*(len(with)-len(old)) > maxStringBytes {
@@ -209,9 +213,9 @@ func replace(o operands) (any, error) {
 	return strings.Replace(text, old, with, times), nil
 }
 
-func findAll(text, pattern string, most int) ([]string, error) {
+func findAllRegexMatches(text, pattern string, most int) ([]string, error) {
 	// check the cost up front, because CEL charges it only after the search has finished
-	if len(text)*len(pattern)/bytesPerCost > maxCost {
+	if len(text)*len(pattern)/bytesPerCostUnit > maxEvaluationCost {
 		return nil, errStringTooLong
 	}
 	re, err := regexp.Compile(pattern)
@@ -221,7 +225,7 @@ func findAll(text, pattern string, most int) ([]string, error) {
 	return re.FindAllString(text, most), nil
 }
 
-func join(list, separator ref.Val) ref.Val {
+func joinStringList(list, separator ref.Val) ref.Val {
 	var joined strings.Builder
 	for it, first := list.(traits.Lister).Iterator(), true; it.HasNext() == types.True; first = false {
 		item := it.Next()
@@ -240,31 +244,31 @@ func join(list, separator ref.Val) ref.Val {
 	return types.String(joined.String())
 }
 
-// libraryCost computes the CEL cost of library functions from the size of their inputs and results.
-type libraryCost struct{}
+// libraryCostEstimator computes the CEL cost of library functions from the size of their inputs and results.
+type libraryCostEstimator struct{}
 
-// bytesPerCost is the number of string bytes per CEL cost unit, the same rate that CEL itself uses.
-const bytesPerCost = 10
+// bytesPerCostUnit is the number of string bytes per CEL cost unit, the same rate that CEL itself uses.
+const bytesPerCostUnit = 10
 
 // CallCost implements cost.ActualCostEstimator.
-func (libraryCost) CallCost(function, _ string, args []ref.Val, result ref.Val) *uint64 {
-	if !slices.Contains(libraryNames, function) {
+func (libraryCostEstimator) CallCost(function, _ string, args []ref.Val, result ref.Val) *uint64 {
+	if !slices.Contains(libraryFunctionNames, function) {
 		return nil
 	}
-	cost := costOf(args[0]) + costOf(result)
+	cost := celCostOfValue(args[0]) + celCostOfValue(result)
 	for _, arg := range args[1:] {
 		if pattern, ok := arg.(types.String); ok && strings.HasPrefix(function, "find") {
-			cost += costOf(args[0]) * uint64(len(pattern))
+			cost += celCostOfValue(args[0]) * uint64(len(pattern))
 		}
-		cost += costOf(arg)
+		cost += celCostOfValue(arg)
 	}
 	return &cost
 }
 
-func costOf(v ref.Val) uint64 {
+func celCostOfValue(v ref.Val) uint64 {
 	switch v := v.(type) {
 	case types.String:
-		return 1 + uint64(len(v))/bytesPerCost
+		return 1 + uint64(len(v))/bytesPerCostUnit
 	case traits.Lister:
 		return 1 + uint64(v.Size().(types.Int))
 	}

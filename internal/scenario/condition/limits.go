@@ -12,9 +12,9 @@ import (
 // Limits on CEL evaluation, in CEL cost units and retained elements. Heuristics: they allow about half a second per
 // evaluation and about ten seconds per run. For scale, two nested loops over 300 pods cost one million units.
 const (
-	maxCost      = 10_000_000
-	maxElements  = 1_000_000
-	maxTotalCost = 300_000_000
+	maxEvaluationCost = 10_000_000
+	maxResultElements = 1_000_000
+	maxTotalCost      = 300_000_000
 )
 
 // costLimitOptions returns the program options that bound an expression's running time. Cost tracking is slow, so it is
@@ -23,12 +23,12 @@ const (
 func costLimitOptions(checked *celast.AST) []cel.ProgramOption {
 	loops := celast.MatchDescendants(celast.NavigateAST(checked), celast.KindMatcher(celast.ComprehensionKind))
 	calls := celast.MatchDescendants(celast.NavigateAST(checked), func(e celast.NavigableExpr) bool {
-		return e.Kind() == celast.CallKind && slices.Contains(libraryNames, e.AsCall().FunctionName())
+		return e.Kind() == celast.CallKind && slices.Contains(libraryFunctionNames, e.AsCall().FunctionName())
 	})
 	if len(loops) < 2 && len(calls) == 0 {
 		return nil
 	}
-	return []cel.ProgramOption{cel.CostTracking(libraryCost{}), cel.CostLimit(maxCost), cel.MemoryLimit(maxElements)}
+	return []cel.ProgramOption{cel.CostTracking(libraryCostEstimator{}), cel.CostLimit(maxEvaluationCost), cel.MemoryLimit(maxResultElements)}
 }
 
 // isLimitExceeded reports whether err means that an evaluation hit a cost or memory limit.
@@ -56,4 +56,4 @@ func (o *structValue) AggregateSize(types.AggregateSizer) uint32 { return 1 }
 func (m *mapValue) AggregateSize(types.AggregateSizer) uint32 { return 1 }
 
 // AggregateSize implements types.AggregateSizeVisitor.
-func (s *selection) AggregateSize(types.AggregateSizer) uint32 { return 1 }
+func (s *filteredObjectList) AggregateSize(types.AggregateSizer) uint32 { return 1 }

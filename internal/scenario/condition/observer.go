@@ -19,19 +19,19 @@ import (
 // Observer binds the language's variables to a running cluster, and is the CEL activation against which conditions are
 // evaluated. It caches the CEL value of each input until that input changes.
 type Observer struct {
-	World   truth.World
-	Now     func() time.Duration // returns the time since the scenario started
-	Traffic func() map[string]TrafficView
+	World        truth.ActualClusterState
+	Now          func() time.Duration // returns the time since the scenario started
+	TrafficStats func() map[string]TrafficView
 
-	language *Language
-	self     ref.Val
-	inputs   map[string]*cachedVariable
-	owned    map[string]*ownerPredicate
-	machines []string // sorted machine names; nil until first needed
+	language        *Language
+	celValue        ref.Val
+	cachedVariables map[string]*cachedVariable
+	ownerPredicates map[string]*ownerPredicate
+	machines        []string // sorted machine names; nil until first needed
 }
 
 type cachedVariable struct {
-	variable
+	celVariable
 	generation uint64
 	value      ref.Val
 	resource   *api.Resource
@@ -41,17 +41,17 @@ type cachedVariable struct {
 // Bind initializes o so that the language's variables refer to its cluster, and returns o.
 func (l *Language) Bind(o *Observer) *Observer {
 	o.language = l
-	o.self = &structValue{l.registry, l.registry.structOf(reflect.TypeFor[Observer]()), reflect.ValueOf(o).Elem()}
-	o.inputs, o.owned = map[string]*cachedVariable{}, map[string]*ownerPredicate{}
+	o.celValue = &structValue{l.registry, l.registry.structOf(reflect.TypeFor[Observer]()), reflect.ValueOf(o).Elem()}
+	o.cachedVariables, o.ownerPredicates = map[string]*cachedVariable{}, map[string]*ownerPredicate{}
 	for _, v := range allVariables {
-		in := &cachedVariable{variable: v}
-		if v.plural != "" {
-			in.resource = api.ResourceFor(v.plural)
+		in := &cachedVariable{celVariable: v}
+		if v.resourcePlural != "" {
+			in.resource = api.ResourceFor(v.resourcePlural)
 		}
 		if v.isList() {
 			in.objects = &objectCache{cachedVariable: in, observer: o}
 		}
-		o.inputs[v.name] = in
+		o.cachedVariables[v.name] = in
 	}
 	return o
 }
@@ -61,45 +61,45 @@ func (o *Observer) ResolveName(name string) (any, bool) {
 	switch name {
 	case "t":
 		return types.Duration{Duration: o.Now()}, true
-	case observerName:
-		return o.self, true
+	case observerVariableName:
+		return o.celValue, true
 	}
-	in := o.inputs[name]
+	in := o.cachedVariables[name]
 	if in == nil {
 		return nil, false
 	}
-	if now := o.World.Changes().ByInput[in.input] + 1; in.generation != now {
-		in.generation, in.value = now, o.read(in)
+	if now := o.World.ChangeCounters().ByCategory[in.stateInput] + 1; in.generation != now {
+		in.generation, in.value = now, o.readVariable(in)
 	}
 	return in.value, true
 }
 
-func (o *Observer) read(in *cachedVariable) ref.Val {
+func (o *Observer) readVariable(in *cachedVariable) ref.Val {
 	r := o.language.registry
-	switch in.input {
-	case truth.Machines:
+	switch in.stateInput {
+	case truth.CategoryMachines:
 		return o.viewMachines()
-	case truth.EtcdState:
+	case truth.CategoryEtcdState:
 		v := viewEtcd(o.World)
-		return r.value(reflect.ValueOf(&v))
-	case truth.APIReadyState:
+		return r.wrapValue(reflect.ValueOf(&v))
+	case truth.CategoryAPIReadiness:
 		v := apiView{map[string]bool{}}
 		for _, server := range o.World.APIReady() {
 			v.Ready[server.Machine] = server.Ready
 		}
-		return r.value(reflect.ValueOf(&v))
-	case truth.Traffic:
-		return mapOf(r, o.Traffic())
+		return r.wrapValue(reflect.ValueOf(&v))
+	case truth.CategoryUserTraffic:
+		return wrapGoMap(r, o.TrafficStats())
 	}
 	if in.objects != nil {
-		return &selection{source: in.objects}
+		return &filteredObjectList{source: in.objects}
 	}
 	objects := o.World.Objects(in.resource)
 	m := &mapValue{registry: r}
 	byName := make(map[string]ref.Val, len(objects))
 	for _, obj := range objects {
 		m.keys = append(m.keys, obj.GetName())
-		byName[obj.GetName()] = r.value(reflect.ValueOf(obj))
+		byName[obj.GetName()] = r.wrapValue(reflect.ValueOf(obj))
 	}
 	slices.Sort(m.keys)
 	m.get = func(key string) (ref.Val, bool) {
@@ -112,22 +112,22 @@ func (o *Observer) read(in *cachedVariable) ref.Val {
 // hasLongList reports whether any of the named object lists is too long to scan after every change.
 func (o *Observer) hasLongList(lists []string) bool {
 	return slices.ContainsFunc(lists, func(name string) bool {
-		return len(o.World.Objects(o.inputs[name].resource)) >= o.language.longListLength
+		return len(o.World.Objects(o.cachedVariables[name].resource)) >= o.language.longListLength
 	})
 }
 
 // Parent implements cel.Activation.
-func (o *Observer) Parent() activation { return nil }
+func (o *Observer) Parent() celActivation { return nil }
 
-// filter returns the pods in list that satisfy the predicate.
-func (r *registry) filter(list ref.Val, t predicate) ref.Val {
-	if s, ok := list.(*selection); ok {
+// filterPods returns the pods in list that satisfy the predicate.
+func (r *typeRegistry) filterPods(list ref.Val, t predicate) ref.Val {
+	if s, ok := list.(*filteredObjectList); ok {
 		return s.where(t)
 	}
 	var kept []ref.Val
 	for it := list.(traits.Lister).Iterator(); it.HasNext() == types.True; {
 		item := it.Next()
-		if ok, _ := t.matches(objectOf(item)); ok {
+		if ok, _ := t.matches(unwrapAPIObject(item)); ok {
 			kept = append(kept, item)
 		}
 	}
@@ -143,19 +143,19 @@ type ownerPredicate struct {
 // podsOf returns the pods of a workload, such as a Deployment, StatefulSet or DaemonSet, by following controller
 // references.
 func (o *Observer) podsOf(name string) ref.Val {
-	owned := o.owned[name]
-	if now := o.World.Changes().ByInput[truth.ReplicaSets] + 1; owned == nil || owned.generation != now {
-		owned = &ownerPredicate{o.ownedBy(name), now}
-		o.owned[name] = owned
+	owned := o.ownerPredicates[name]
+	if now := o.World.ChangeCounters().ByCategory[truth.CategoryReplicaSets] + 1; owned == nil || owned.generation != now {
+		owned = &ownerPredicate{o.ownedByPredicate(name), now}
+		o.ownerPredicates[name] = owned
 	}
 	pods, _ := o.ResolveName("pods")
-	return o.language.registry.filter(pods.(ref.Val), owned.predicate)
+	return o.language.registry.filterPods(pods.(ref.Val), owned.predicate)
 }
 
-func (o *Observer) ownedBy(workload string) predicate {
-	namespace, name := splitName(workload)
+func (o *Observer) ownedByPredicate(workload string) predicate {
+	namespace, name := splitNamespacedName(workload)
 	var sets []string // names of the ReplicaSets that the Deployment owns
-	for _, obj := range o.World.Objects(o.inputs["replicasets"].resource) {
+	for _, obj := range o.World.Objects(o.cachedVariables["replicasets"].resource) {
 		if owner := metav1.GetControllerOfNoCopy(obj); owner != nil && owner.Kind == "Deployment" && owner.Name == name &&
 			obj.GetNamespace() == namespace {
 			sets = append(sets, obj.GetName())
@@ -176,8 +176,10 @@ func (o *Observer) ownedBy(workload string) predicate {
 	})
 }
 
-func (o *Observer) leaders(component string) ref.Val {
-	return types.NewStringList(o.language.registry, o.World.Leaders(component))
+func (o *Observer) componentLeaders(component string) ref.Val {
+	return types.NewStringList(o.language.registry, o.World.ActingLeaders(component))
 }
 
-func (o *Observer) holder(component string) ref.Val { return types.String(o.World.Holder(component)) }
+func (o *Observer) leaseHolder(component string) ref.Val {
+	return types.String(o.World.LeaseHolder(component))
+}

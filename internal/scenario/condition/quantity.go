@@ -16,14 +16,14 @@ import (
 var celQuantityType = types.NewOpaqueType("kubernetes.Quantity")
 
 // quantityValue wraps a resource.Quantity as a CEL value.
-type quantityValue struct{ q resource.Quantity }
+type quantityValue struct{ quantity resource.Quantity }
 
-// hugeExponent matches exponents so large that comparing or adding the quantity would exhaust memory.
-var hugeExponent = regexp.MustCompile(`[eE][-+]?[0-9]{4}`)
+// hugeExponentPattern matches exponents so large that comparing or adding the quantity would exhaust memory.
+var hugeExponentPattern = regexp.MustCompile(`[eE][-+]?[0-9]{4}`)
 
 func parseQuantity(text ref.Val) ref.Val {
 	written := string(text.(types.String))
-	if len(written) >= 1000 || hugeExponent.MatchString(written) {
+	if len(written) >= 1000 || hugeExponentPattern.MatchString(written) {
 		return types.WrapErr(resource.ErrNumeric)
 	}
 	q, err := resource.ParseQuantity(written)
@@ -77,7 +77,7 @@ func toQuantity(v ref.Val) *resource.Quantity {
 	if n, ok := v.(types.Int); ok {
 		return resource.NewQuantity(int64(n), resource.DecimalExponent)
 	}
-	q := v.(quantityValue).q.DeepCopy()
+	q := v.(quantityValue).quantity.DeepCopy()
 	return &q
 }
 
@@ -97,11 +97,11 @@ func (a quantityValue) ConvertToType(t ref.Type) ref.Val {
 // Equal implements ref.Val.
 func (a quantityValue) Equal(other ref.Val) ref.Val {
 	that, ok := other.(quantityValue)
-	return types.Bool(ok && a.q.Cmp(that.q) == 0)
+	return types.Bool(ok && a.quantity.Cmp(that.quantity) == 0)
 }
 
 // Type implements ref.Val.
 func (a quantityValue) Type() ref.Type { return celQuantityType }
 
 // Value implements ref.Val.
-func (a quantityValue) Value() any { return a.q }
+func (a quantityValue) Value() any { return a.quantity }

@@ -22,24 +22,24 @@ func podPredicate(name string, holds func(*corev1.Pod) bool) predicate {
 	return predicate{name, func(obj api.Object) (bool, error) { return holds(obj.(*corev1.Pod)), nil }}
 }
 
-// selection is a lazy CEL list of the objects of one resource that satisfy all its predicates, in etcd key order. Most
+// filteredObjectList is a lazy CEL list of the objects of one resource that satisfy all its predicates, in etcd key order. Most
 // conditions need only its size, after each of perhaps 100,000 pod changes in a large cluster, so the size is
 // maintained incrementally. The list itself is built only for other operations.
-type selection struct {
+type filteredObjectList struct {
 	source     *objectCache
 	name       string // the concatenated names of all predicates
 	predicates []predicate
 	list       traits.Lister // the materialized list; nil until first needed
 }
 
-var _ traits.Lister = (*selection)(nil)
+var _ traits.Lister = (*filteredObjectList)(nil)
 
 // where returns a new selection that is further filtered by the given predicate.
-func (s *selection) where(t predicate) *selection {
-	return &selection{source: s.source, name: s.name + "\n" + t.name, predicates: append(s.predicates[:len(s.predicates):len(s.predicates)], t)}
+func (s *filteredObjectList) where(t predicate) *filteredObjectList {
+	return &filteredObjectList{source: s.source, name: s.name + "\n" + t.name, predicates: append(s.predicates[:len(s.predicates):len(s.predicates)], t)}
 }
 
-func (s *selection) matches(obj api.Object) (bool, error) {
+func (s *filteredObjectList) matches(obj api.Object) (bool, error) {
 	for i := range s.predicates {
 		if ok, err := s.predicates[i].matches(obj); !ok || err != nil {
 			return false, err
@@ -49,13 +49,13 @@ func (s *selection) matches(obj api.Object) (bool, error) {
 }
 
 // materialize builds and caches the list of matching objects.
-func (s *selection) materialize() traits.Lister {
+func (s *filteredObjectList) materialize() traits.Lister {
 	if s.list != nil {
 		return s.list
 	}
 	var kept []ref.Val
 	for _, item := range s.source.all() {
-		if ok, _ := s.matches(objectOf(item)); ok {
+		if ok, _ := s.matches(unwrapAPIObject(item)); ok {
 			kept = append(kept, item)
 		}
 	}
@@ -63,50 +63,54 @@ func (s *selection) materialize() traits.Lister {
 	return s.list
 }
 
-func objectOf(item ref.Val) api.Object { return item.(*structValue).v.Addr().Interface().(api.Object) }
+func unwrapAPIObject(item ref.Val) api.Object {
+	return item.(*structValue).goValue.Addr().Interface().(api.Object)
+}
 
 // Size implements traits.Sizer.
-func (s *selection) Size() ref.Val { return types.Int(s.currentCount().count) }
+func (s *filteredObjectList) Size() ref.Val { return types.Int(s.currentCount().count) }
 
 // Add implements traits.Adder.
-func (s *selection) Add(other ref.Val) ref.Val { return s.materialize().Add(other) }
+func (s *filteredObjectList) Add(other ref.Val) ref.Val { return s.materialize().Add(other) }
 
 // Contains implements traits.Container.
-func (s *selection) Contains(item ref.Val) ref.Val { return s.materialize().Contains(item) }
+func (s *filteredObjectList) Contains(item ref.Val) ref.Val { return s.materialize().Contains(item) }
 
 // Get implements traits.Indexer.
-func (s *selection) Get(index ref.Val) ref.Val { return s.materialize().Get(index) }
+func (s *filteredObjectList) Get(index ref.Val) ref.Val { return s.materialize().Get(index) }
 
 // Iterator implements traits.Iterable.
-func (s *selection) Iterator() traits.Iterator { return s.materialize().Iterator() }
+func (s *filteredObjectList) Iterator() traits.Iterator { return s.materialize().Iterator() }
 
 // ConvertToNative implements ref.Val.
-func (s *selection) ConvertToNative(t reflect.Type) (any, error) {
+func (s *filteredObjectList) ConvertToNative(t reflect.Type) (any, error) {
 	return s.materialize().ConvertToNative(t)
 }
 
 // ConvertToType implements ref.Val.
-func (s *selection) ConvertToType(t ref.Type) ref.Val { return s.materialize().ConvertToType(t) }
+func (s *filteredObjectList) ConvertToType(t ref.Type) ref.Val {
+	return s.materialize().ConvertToType(t)
+}
 
 // Equal implements ref.Val.
-func (s *selection) Equal(other ref.Val) ref.Val { return s.materialize().Equal(other) }
+func (s *filteredObjectList) Equal(other ref.Val) ref.Val { return s.materialize().Equal(other) }
 
 // Type implements ref.Val.
-func (s *selection) Type() ref.Type { return types.ListType }
+func (s *filteredObjectList) Type() ref.Type { return types.ListType }
 
 // Value implements ref.Val.
-func (s *selection) Value() any { return s.materialize().Value() }
+func (s *filteredObjectList) Value() any { return s.materialize().Value() }
 
-// selectionCount is the incrementally maintained size of a selection.
-type selectionCount struct {
-	selection  *selection
+// filteredListCount is the incrementally maintained size of a selection.
+type filteredListCount struct {
+	selection  *filteredObjectList
 	count      int
 	errorCount int   // number of objects for which a predicate returned an error
 	lastErr    error // the most recent predicate error
 }
 
 // adjust updates the count for an object that was added (by is 1) or removed (by is -1).
-func (t *selectionCount) adjust(obj api.Object, by int) {
+func (t *filteredListCount) adjust(obj api.Object, by int) {
 	if obj == nil {
 		return
 	}
@@ -121,36 +125,36 @@ func (t *selectionCount) adjust(obj api.Object, by int) {
 // objectCache holds an Observer's CEL values and selection counts for the objects of one resource.
 type objectCache struct {
 	*cachedVariable
-	observer         *Observer
-	counts           map[string]*selectionCount // the count of each selection, keyed by selection name
-	position         uint64                     // position in the change history up to which the counts are current
-	values           []ref.Val                  // the CEL value of every object
-	spare            []ref.Val                  // backing array of the previous values, kept for reuse
-	valuesGeneration uint64                     // the resource's change counter when values was built, plus 1
+	observer          *Observer
+	countsByFilter    map[string]*filteredListCount // the count of each selection, keyed by selection name
+	changeLogPosition uint64                        // position in the change history up to which the counts are current
+	values            []ref.Val                     // the CEL value of every object
+	reusableValues    []ref.Val                     // backing array of the previous values, kept for reuse
+	valuesGeneration  uint64                        // the resource's change counter when values was built, plus 1
 }
 
 // currentCount applies any pending changes and returns the selection's up-to-date count.
-func (s *selection) currentCount() *selectionCount {
+func (s *filteredObjectList) currentCount() *filteredListCount {
 	from := s.source
 	world := from.observer.World
-	changes, now, known := world.Since(from.resource, from.position)
-	from.position = now
+	changes, now, known := world.ObjectChangesSince(from.resource, from.changeLogPosition)
+	from.changeLogPosition = now
 	if !known {
-		from.counts = map[string]*selectionCount{}
+		from.countsByFilter = map[string]*filteredListCount{}
 	}
 	for _, c := range changes {
-		for _, t := range from.counts { // any order: each count is updated independently
+		for _, t := range from.countsByFilter { // any order: each count is updated independently
 			t.adjust(c.Old, -1)
 			t.adjust(c.New, 1)
 		}
 	}
-	t := from.counts[s.name]
+	t := from.countsByFilter[s.name]
 	if t == nil {
-		t = &selectionCount{selection: s}
+		t = &filteredListCount{selection: s}
 		for _, obj := range world.Objects(from.resource) {
 			t.adjust(obj, 1)
 		}
-		from.counts[s.name] = t
+		from.countsByFilter[s.name] = t
 	}
 	return t
 }
@@ -158,20 +162,20 @@ func (s *selection) currentCount() *selectionCount {
 // all returns every object as a CEL value. The result is valid until the next change. Values of unchanged objects are
 // reused.
 func (o *objectCache) all() []ref.Val {
-	now := o.observer.World.Changes().ByInput[o.input] + 1
+	now := o.observer.World.ChangeCounters().ByCategory[o.stateInput] + 1
 	if o.valuesGeneration == now {
 		return o.values
 	}
 	o.valuesGeneration = now
 	before, lag := o.values, 0
-	o.values, o.spare = o.spare[:0], o.values
+	o.values, o.reusableValues = o.reusableValues[:0], o.values
 	for _, obj := range o.observer.World.Objects(o.resource) {
 		switch { // lag counts consecutive objects without a reusable value, each either new or changed
-		case lag < len(before) && objectOf(before[lag]) == obj:
+		case lag < len(before) && unwrapAPIObject(before[lag]) == obj:
 			before = before[lag:]
-		case len(before) == 0 || objectOf(before[0]) != obj:
+		case len(before) == 0 || unwrapAPIObject(before[0]) != obj:
 			lag++
-			o.values = append(o.values, o.observer.language.registry.value(reflect.ValueOf(obj)))
+			o.values = append(o.values, o.observer.language.registry.wrapValue(reflect.ValueOf(obj)))
 			continue
 		}
 		o.values = append(o.values, before[0])

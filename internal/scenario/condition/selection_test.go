@@ -19,10 +19,10 @@ import (
 // changeTrackingWorld is a fake world that reports its pod changes through Since, as a running cluster does.
 type changeTrackingWorld struct {
 	*fakeWorld
-	history []truth.Change
+	history []truth.ObjectChange
 }
 
-func (w *changeTrackingWorld) Since(res *api.Resource, position uint64) ([]truth.Change, uint64, bool) {
+func (w *changeTrackingWorld) ObjectChangesSince(res *api.Resource, position uint64) ([]truth.ObjectChange, uint64, bool) {
 	now := uint64(len(w.history)) + 1
 	if res.Plural != "pods" || position == 0 {
 		return nil, now, false
@@ -35,7 +35,7 @@ func (w *changeTrackingWorld) changeRandomPod(random *rand.Rand) {
 	pods := w.objects["pods"]
 	name := fmt.Sprintf("web-1-%02d", random.IntN(30))
 	at, there := slices.BinarySearchFunc(pods, name, func(obj api.Object, name string) int {
-		return cmpText(obj.GetName(), name)
+		return compareStrings(obj.GetName(), name)
 	})
 	var now *corev1.Pod
 	if random.IntN(4) > 0 {
@@ -47,19 +47,19 @@ func (w *changeTrackingWorld) changeRandomPod(random *rand.Rand) {
 	}
 	switch {
 	case there && now != nil:
-		w.history = append(w.history, truth.Change{Old: pods[at], New: now})
+		w.history = append(w.history, truth.ObjectChange{Old: pods[at], New: now})
 		w.objects["pods"][at] = now
 	case there:
-		w.history = append(w.history, truth.Change{Old: pods[at]})
+		w.history = append(w.history, truth.ObjectChange{Old: pods[at]})
 		w.objects["pods"] = slices.Delete(pods, at, at+1)
 	case now != nil:
-		w.history = append(w.history, truth.Change{New: now})
+		w.history = append(w.history, truth.ObjectChange{New: now})
 		w.objects["pods"] = slices.Insert(pods, at, api.Object(now))
 	}
-	w.changes.Touch(truth.Pods)
+	w.changes.Increment(truth.CategoryPods)
 }
 
-func cmpText(a, b string) int {
+func compareStrings(a, b string) int {
 	switch {
 	case a < b:
 		return -1
@@ -74,7 +74,7 @@ func TestPodsAreCountedAsTheyChange(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	w := &changeTrackingWorld{fakeWorld: newFakeWorld()}
 	w.objects["pods"] = nil
-	l, plain := New(Names{}), New(Names{})
+	l, plain := New(ScenarioNames{}), New(ScenarioNames{})
 	l.longListLength = 0
 	follows := l.Bind(&Observer{World: w})
 	var conditions, anew []*Condition

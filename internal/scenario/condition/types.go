@@ -14,9 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// registry is a CEL type provider that exposes Go structs under their JSON field names, and wraps their values without
+// typeRegistry is a CEL type provider that exposes Go structs under their JSON field names, and wraps their values without
 // converting them.
-type registry struct {
+type typeRegistry struct {
 	*types.Registry
 	structs    map[string]*structType
 	byType     map[reflect.Type]*structType
@@ -27,43 +27,43 @@ type registry struct {
 
 // structType is the CEL view of a Go struct type.
 type structType struct {
-	name   string
-	cel    *types.Type
-	goType reflect.Type
-	fields map[string]*field
-	names  []string
-	filled bool
+	name         string
+	celType      *types.Type
+	goType       reflect.Type
+	fields       map[string]*structField
+	fieldNames   []string
+	fieldsLoaded bool
 }
 
-type field struct {
+type structField struct {
 	name      string
 	index     []int
 	omitEmpty bool
-	cel       *types.FieldType
+	celType   *types.FieldType
 	compute   func(v reflect.Value) any // if set, computes a field that does not exist in the Go type; index is then unused
 }
 
 var (
-	timeType      = reflect.TypeFor[time.Time]()
-	metaTime      = reflect.TypeFor[metav1.Time]()
-	metaMicroTime = reflect.TypeFor[metav1.MicroTime]()
-	metaDuration  = reflect.TypeFor[metav1.Duration]()
-	durationType  = reflect.TypeFor[time.Duration]()
-	quantityType  = reflect.TypeFor[resource.Quantity]()
-	intOrString   = reflect.TypeFor[intstr.IntOrString]()
+	timeType          = reflect.TypeFor[time.Time]()
+	metaTimeType      = reflect.TypeFor[metav1.Time]()
+	metaMicroTimeType = reflect.TypeFor[metav1.MicroTime]()
+	metaDurationType  = reflect.TypeFor[metav1.Duration]()
+	durationType      = reflect.TypeFor[time.Duration]()
+	quantityType      = reflect.TypeFor[resource.Quantity]()
+	intOrStringType   = reflect.TypeFor[intstr.IntOrString]()
 )
 
-func newRegistry() (*registry, error) {
+func newRegistry() (*typeRegistry, error) {
 	base, err := types.NewRegistry()
 	if err != nil {
 		return nil, err
 	}
-	return &registry{Registry: base, structs: map[string]*structType{}, byType: map[reflect.Type]*structType{},
+	return &typeRegistry{Registry: base, structs: map[string]*structType{}, byType: map[reflect.Type]*structType{},
 		predicates: map[string]predicate{}, unknownFields: map[string]*structType{}}, nil
 }
 
 // structOf returns the CEL type of a Go struct, registering it on first use.
-func (r *registry) structOf(t reflect.Type) *structType {
+func (r *typeRegistry) structOf(t reflect.Type) *structType {
 	if known := r.byType[t]; known != nil {
 		return known
 	}
@@ -71,23 +71,23 @@ func (r *registry) structOf(t reflect.Type) *structType {
 	if other := r.structs[name]; other != nil {
 		name = t.PkgPath() + "." + t.Name()
 	}
-	s := &structType{name: name, goType: t, fields: map[string]*field{}}
-	s.cel = types.NewObjectType(name)
+	s := &structType{name: name, goType: t, fields: map[string]*structField{}}
+	s.celType = types.NewObjectType(name)
 	r.structs[name], r.byType[t] = s, s
 	return s
 }
 
 // loadFields builds the field table of a struct type on first use.
-func (r *registry) loadFields(s *structType) {
-	if s.filled {
+func (r *typeRegistry) loadFields(s *structType) {
+	if s.fieldsLoaded {
 		return
 	}
-	s.filled = true
+	s.fieldsLoaded = true
 	r.addFields(s, s.goType, nil)
-	slices.Sort(s.names)
+	slices.Sort(s.fieldNames)
 }
 
-func (r *registry) addFields(s *structType, t reflect.Type, index []int) {
+func (r *typeRegistry) addFields(s *structType, t reflect.Type, index []int) {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		tag, options, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -102,32 +102,32 @@ func (r *registry) addFields(s *structType, t reflect.Type, index []int) {
 			continue
 		}
 		omit := strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero")
-		r.addField(s, &field{name: tag, index: at, omitEmpty: omit}, r.celType(f.Type, omit))
+		r.addField(s, &structField{name: tag, index: at, omitEmpty: omit}, r.celType(f.Type, omit))
 	}
 }
 
-func (r *registry) addField(s *structType, f *field, t *types.Type) {
-	f.cel = &types.FieldType{Type: t,
+func (r *typeRegistry) addField(s *structType, f *structField, t *types.Type) {
+	f.celType = &types.FieldType{Type: t,
 		IsSet: func(target any) bool {
-			_, err := r.get(target, f)
+			_, err := r.readField(target, f)
 			return err == nil
 		},
-		GetFrom: func(target any) (any, error) { return r.get(target, f) },
+		GetFrom: func(target any) (any, error) { return r.readField(target, f) },
 	}
 	s.fields[f.name] = f
-	s.names = append(s.names, f.name)
+	s.fieldNames = append(s.fieldNames, f.name)
 }
 
-// get reads a struct field. It returns a "no such key" error for a field that JSON encoding would omit.
-func (r *registry) get(target any, f *field) (any, error) {
+// readField reads a struct field. It returns a "no such key" error for a field that JSON encoding would omit.
+func (r *typeRegistry) readField(target any, f *structField) (any, error) {
 	obj, ok := target.(*structValue)
 	if !ok {
 		return nil, fmt.Errorf("no such key: %s", f.name)
 	}
 	if f.compute != nil {
-		return f.compute(obj.v), nil
+		return f.compute(obj.goValue), nil
 	}
-	v := obj.v.FieldByIndex(f.index)
+	v := obj.goValue.FieldByIndex(f.index)
 	if v.Kind() == reflect.Pointer {
 		if v.IsNil() {
 			return nil, fmt.Errorf("no such key: %s", f.name)
@@ -136,7 +136,7 @@ func (r *registry) get(target any, f *field) (any, error) {
 	} else if f.omitEmpty && isEmptyValue(v) {
 		return nil, fmt.Errorf("no such key: %s", f.name)
 	}
-	return r.value(v), nil
+	return r.wrapValue(v), nil
 }
 
 func isEmptyValue(v reflect.Value) bool {
@@ -144,37 +144,37 @@ func isEmptyValue(v reflect.Value) bool {
 	case reflect.Map, reflect.Slice:
 		return v.Len() == 0
 	case reflect.Struct:
-		return v.Type() == metaTime && v.IsZero() || v.Type() == metaMicroTime && v.IsZero()
+		return v.Type() == metaTimeType && v.IsZero() || v.Type() == metaMicroTimeType && v.IsZero()
 	}
 	return v.IsZero()
 }
 
 // celType returns the static CEL type of a Go type. If mayMiss is true, scalar types are nullable so that they can be
 // compared with null.
-func (r *registry) celType(t reflect.Type, mayMiss bool) *types.Type {
+func (r *typeRegistry) celType(t reflect.Type, mayMiss bool) *types.Type {
 	if t.Kind() == reflect.Pointer {
 		return r.celType(t.Elem(), true)
 	}
 	switch t {
-	case timeType, metaTime, metaMicroTime:
+	case timeType, metaTimeType, metaMicroTimeType:
 		return types.TimestampType
-	case metaDuration, durationType:
+	case metaDurationType, durationType:
 		return types.DurationType
 	case quantityType:
 		return types.StringType
-	case intOrString:
+	case intOrStringType:
 		return types.DynType
 	}
 	switch t.Kind() {
 	case reflect.String:
-		return nullable(types.StringType, mayMiss)
+		return nullableIfOptional(types.StringType, mayMiss)
 	case reflect.Bool:
-		return nullable(types.BoolType, mayMiss)
+		return nullableIfOptional(types.BoolType, mayMiss)
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
 		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return nullable(types.IntType, mayMiss)
+		return nullableIfOptional(types.IntType, mayMiss)
 	case reflect.Float32, reflect.Float64:
-		return nullable(types.DoubleType, mayMiss)
+		return nullableIfOptional(types.DoubleType, mayMiss)
 	case reflect.Slice:
 		if t.Elem().Kind() == reflect.Uint8 {
 			return types.BytesType
@@ -183,12 +183,12 @@ func (r *registry) celType(t reflect.Type, mayMiss bool) *types.Type {
 	case reflect.Map:
 		return types.NewMapType(types.StringType, r.celType(t.Elem(), false))
 	case reflect.Struct:
-		return r.structOf(t).cel
+		return r.structOf(t).celType
 	}
 	return types.DynType
 }
 
-func nullable(t *types.Type, mayMiss bool) *types.Type {
+func nullableIfOptional(t *types.Type, mayMiss bool) *types.Type {
 	if mayMiss {
 		return types.NewNullableType(t)
 	}
@@ -196,28 +196,28 @@ func nullable(t *types.Type, mayMiss bool) *types.Type {
 }
 
 // FindStructType implements types.Provider.
-func (r *registry) FindStructType(name string) (*types.Type, bool) {
+func (r *typeRegistry) FindStructType(name string) (*types.Type, bool) {
 	if s := r.structs[name]; s != nil {
-		return types.NewTypeTypeWithParam(s.cel), true
+		return types.NewTypeTypeWithParam(s.celType), true
 	}
 	return r.Registry.FindStructType(name)
 }
 
 // FindStructFieldNames implements types.Provider.
-func (r *registry) FindStructFieldNames(name string) ([]string, bool) {
+func (r *typeRegistry) FindStructFieldNames(name string) ([]string, bool) {
 	if s := r.structs[name]; s != nil {
 		r.loadFields(s)
-		return s.names, true
+		return s.fieldNames, true
 	}
 	return r.Registry.FindStructFieldNames(name)
 }
 
 // FindStructFieldType implements types.Provider.
-func (r *registry) FindStructFieldType(name, fieldName string) (*types.FieldType, bool) {
+func (r *typeRegistry) FindStructFieldType(name, fieldName string) (*types.FieldType, bool) {
 	if s := r.structs[name]; s != nil {
 		r.loadFields(s)
 		if f := s.fields[fieldName]; f != nil {
-			return f.cel, true
+			return f.celType, true
 		}
 		r.unknownFields[fieldName] = s
 		return nil, false
@@ -226,12 +226,12 @@ func (r *registry) FindStructFieldType(name, fieldName string) (*types.FieldType
 }
 
 // NativeToValue implements types.Adapter.
-func (r *registry) NativeToValue(value any) ref.Val {
+func (r *typeRegistry) NativeToValue(value any) ref.Val {
 	switch value := value.(type) {
 	case ref.Val:
 		return value
 	case reflect.Value:
-		return r.value(value)
+		return r.wrapValue(value)
 	}
 	return r.Registry.NativeToValue(value)
 }

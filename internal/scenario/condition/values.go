@@ -16,23 +16,23 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// value wraps a Go value as a CEL value. The contents of structs and maps are accessed lazily.
-func (r *registry) value(v reflect.Value) ref.Val {
+// wrapValue wraps a Go value as a CEL value. The contents of structs and maps are accessed lazily.
+func (r *typeRegistry) wrapValue(v reflect.Value) ref.Val {
 	switch v.Type() {
-	case metaTime:
+	case metaTimeType:
 		return types.Timestamp{Time: v.Interface().(metav1.Time).UTC()}
-	case metaMicroTime:
+	case metaMicroTimeType:
 		return types.Timestamp{Time: v.Interface().(metav1.MicroTime).UTC()}
 	case timeType:
 		return types.Timestamp{Time: v.Interface().(time.Time).UTC()}
-	case metaDuration:
+	case metaDurationType:
 		return types.Duration{Duration: v.Interface().(metav1.Duration).Duration}
 	case durationType:
 		return types.Duration{Duration: time.Duration(v.Int())}
 	case quantityType:
 		q := v.Interface().(resource.Quantity)
 		return types.String(q.String())
-	case intOrString:
+	case intOrStringType:
 		if i := v.Interface().(intstr.IntOrString); i.Type == intstr.Int {
 			return types.Int(i.IntVal)
 		} else {
@@ -54,9 +54,9 @@ func (r *registry) value(v reflect.Value) ref.Val {
 		if v.IsNil() {
 			return types.NullValue
 		}
-		return r.value(v.Elem())
+		return r.wrapValue(v.Elem())
 	case reflect.Slice:
-		return r.list(v)
+		return r.wrapList(v)
 	case reflect.Map:
 		return newMapValue(r, v)
 	case reflect.Struct:
@@ -65,25 +65,25 @@ func (r *registry) value(v reflect.Value) ref.Val {
 	return types.NewErr("a value of type %s cannot be used in a condition", v.Type())
 }
 
-func (r *registry) list(v reflect.Value) ref.Val {
+func (r *typeRegistry) wrapList(v reflect.Value) ref.Val {
 	if v.Type().Elem().Kind() == reflect.Uint8 {
 		return types.Bytes(v.Bytes())
 	}
 	items := make([]ref.Val, v.Len())
 	for i := range items {
-		items[i] = r.value(v.Index(i))
+		items[i] = r.wrapValue(v.Index(i))
 	}
 	return types.NewRefValList(r, items)
 }
 
 // structValue wraps a Go struct as a CEL value.
 type structValue struct {
-	registry *registry
+	registry *typeRegistry
 	typ      *structType
-	v        reflect.Value
+	goValue  reflect.Value
 }
 
-func (o *structValue) field(name ref.Val) (*field, ref.Val) {
+func (o *structValue) field(name ref.Val) (*structField, ref.Val) {
 	text, ok := name.(types.String)
 	if !ok {
 		return nil, types.MaybeNoSuchOverloadErr(name)
@@ -102,7 +102,7 @@ func (o *structValue) Get(name ref.Val) ref.Val {
 	if problem != nil {
 		return problem
 	}
-	value, err := o.registry.get(o, f)
+	value, err := o.registry.readField(o, f)
 	if err != nil {
 		return types.WrapErr(err)
 	}
@@ -115,13 +115,13 @@ func (o *structValue) IsSet(name ref.Val) ref.Val {
 	if problem != nil {
 		return problem
 	}
-	return types.Bool(f.cel.IsSet(o))
+	return types.Bool(f.celType.IsSet(o))
 }
 
 // ConvertToNative implements ref.Val.
 func (o *structValue) ConvertToNative(t reflect.Type) (any, error) {
-	if o.v.Type().AssignableTo(t) {
-		return o.v.Interface(), nil
+	if o.goValue.Type().AssignableTo(t) {
+		return o.goValue.Interface(), nil
 	}
 	return nil, fmt.Errorf("%s cannot be converted to %s", o.typ.name, t)
 }
@@ -129,7 +129,7 @@ func (o *structValue) ConvertToNative(t reflect.Type) (any, error) {
 // ConvertToType implements ref.Val.
 func (o *structValue) ConvertToType(t ref.Type) ref.Val {
 	if t == types.TypeType {
-		return o.typ.cel
+		return o.typ.celType
 	}
 	return types.NewErr("%s cannot be converted to %s", o.typ.name, t.TypeName())
 }
@@ -137,29 +137,29 @@ func (o *structValue) ConvertToType(t ref.Type) ref.Val {
 // Equal implements ref.Val.
 func (o *structValue) Equal(other ref.Val) ref.Val {
 	that, ok := other.(*structValue)
-	return types.Bool(ok && that.v.Type() == o.v.Type() && reflect.DeepEqual(o.v.Interface(), that.v.Interface()))
+	return types.Bool(ok && that.goValue.Type() == o.goValue.Type() && reflect.DeepEqual(o.goValue.Interface(), that.goValue.Interface()))
 }
 
 // Type implements ref.Val.
-func (o *structValue) Type() ref.Type { return o.typ.cel }
+func (o *structValue) Type() ref.Type { return o.typ.celType }
 
 // Value implements ref.Val.
 func (o *structValue) Value() any { return o }
 
 // mapValue is a CEL map with string keys, backed by a Go map or a lookup function. It iterates in sorted key order.
 type mapValue struct {
-	registry *registry
+	registry *typeRegistry
 	keys     []string
 	get      func(key string) (ref.Val, bool)
 }
 
-func newMapValue(r *registry, v reflect.Value) *mapValue {
+func newMapValue(r *typeRegistry, v reflect.Value) *mapValue {
 	m := &mapValue{registry: r, get: func(key string) (ref.Val, bool) {
 		item := v.MapIndex(reflect.ValueOf(key).Convert(v.Type().Key()))
 		if !item.IsValid() {
 			return nil, false
 		}
-		return r.value(item), true
+		return r.wrapValue(item), true
 	}}
 	for _, key := range v.MapKeys() { // any order: the keys are sorted below
 		m.keys = append(m.keys, key.String())
@@ -168,14 +168,14 @@ func newMapValue(r *registry, v reflect.Value) *mapValue {
 	return m
 }
 
-// mapOf wraps a Go map with string keys as a CEL map.
-func mapOf[T any](r *registry, of map[string]T) *mapValue {
+// wrapGoMap wraps a Go map with string keys as a CEL map.
+func wrapGoMap[T any](r *typeRegistry, of map[string]T) *mapValue {
 	return &mapValue{r, slices.Sorted(maps.Keys(of)), func(key string) (ref.Val, bool) {
 		item, ok := of[key]
 		if !ok {
 			return nil, false
 		}
-		return r.value(reflect.ValueOf(item)), true
+		return r.wrapValue(reflect.ValueOf(item)), true
 	}}
 }
 
@@ -259,7 +259,7 @@ func formatValue(v ref.Val) string {
 	case types.Null:
 		return "null"
 	case quantityValue:
-		return v.q.String()
+		return v.quantity.String()
 	case *structValue:
 		return v.String()
 	case traits.Lister:
@@ -280,12 +280,12 @@ func formatValue(v ref.Val) string {
 
 // String returns the object's name, or its type name if it has none.
 func (o *structValue) String() string {
-	if v := o.v; v.CanAddr() {
+	if v := o.goValue; v.CanAddr() {
 		if meta, ok := v.Addr().Interface().(metav1.Object); ok {
 			return meta.GetName()
 		}
 	}
-	if name := o.v.FieldByName("Name"); name.IsValid() && name.Kind() == reflect.String {
+	if name := o.goValue.FieldByName("Name"); name.IsValid() && name.Kind() == reflect.String {
 		return name.String()
 	}
 	return o.typ.name

@@ -13,13 +13,13 @@ import (
 // The view types expose state that is not an API object to conditions. Their JSON tags are the field names used in CEL.
 
 type machineView struct {
-	Name       string            `json:"name"`
-	Up         bool              `json:"up"`
-	Zone       string            `json:"zone"`
-	Containers []containerView   `json:"containers"`
-	Processes  []string          `json:"processes"`
-	Releases   map[string]string `json:"releases"`
-	Addresses  []string          `json:"addresses"`
+	Name              string            `json:"name"`
+	Up                bool              `json:"up"`
+	Zone              string            `json:"zone"`
+	Containers        []containerView   `json:"containers"`
+	Processes         []string          `json:"processes"`
+	ComponentVersions map[string]string `json:"releases"`
+	Addresses         []string          `json:"addresses"`
 }
 
 type containerView struct {
@@ -31,13 +31,13 @@ type containerView struct {
 }
 
 type etcdView struct {
-	Leader    string                `json:"leader"`
-	Term      uint64                `json:"term"`
-	Quorum    bool                  `json:"quorum"`
-	Revision  int64                 `json:"revision"`
-	Forgotten int64                 `json:"forgotten"`
-	ClusterID string                `json:"clusterID"`
-	Members   map[string]memberView `json:"members"`
+	Leader     string                `json:"leader"`
+	Term       uint64                `json:"term"`
+	Quorum     bool                  `json:"quorum"`
+	Revision   int64                 `json:"revision"`
+	LostWrites int64                 `json:"forgotten"`
+	ClusterID  string                `json:"clusterID"`
+	Members    map[string]memberView `json:"members"`
 }
 
 type memberView struct {
@@ -57,13 +57,13 @@ type apiView struct {
 type TrafficView struct {
 	OK            int           `json:"ok"`
 	Failed        int           `json:"failed"`
-	Late          int           `json:"late"`
+	LateRequests  int           `json:"late"`
 	Up            bool          `json:"up"`
 	LongestOutage time.Duration `json:"longestOutage"`
 	P50           time.Duration `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
 	P90           time.Duration `json:"p90"`
 	P99           time.Duration `json:"p99"`
-	Max           time.Duration `json:"max"`
+	MaxLatency    time.Duration `json:"max"`
 	LastError     string        `json:"-"` // the reason why the most recent failed request failed
 }
 
@@ -76,24 +76,24 @@ func (o *Observer) viewMachines() *mapValue {
 		slices.Sort(o.machines)
 	}
 	return &mapValue{o.language.registry, o.machines, func(name string) (ref.Val, bool) {
-		m := o.World.Inspect(name)
+		m := o.World.InspectMachine(name)
 		if m.Name == "" {
 			return nil, false
 		}
 		v := machineView{Name: m.Name, Up: m.Up, Zone: m.Zone, Processes: m.Processes, Addresses: m.Addresses,
-			Releases: m.Releases}
+			ComponentVersions: m.Releases}
 		for _, c := range m.Containers {
 			v.Containers = append(v.Containers, containerView(c))
 		}
-		return o.language.registry.value(reflect.ValueOf(v)), true
+		return o.language.registry.wrapValue(reflect.ValueOf(v)), true
 	}}
 }
 
-func viewEtcd(world truth.World) etcdView {
+func viewEtcd(world truth.ActualClusterState) etcdView {
 	e := world.Etcd()
 	v := etcdView{Leader: e.Leader, Term: e.Term, Quorum: e.Quorum, Revision: e.Revision, ClusterID: e.ClusterID,
-		Forgotten: e.LostWrites,
-		Members:   map[string]memberView{}}
+		LostWrites: e.LostWrites,
+		Members:    map[string]memberView{}}
 	for _, m := range e.Members {
 		v.Members[m.Name] = memberView{m.Name, m.Up, m.Role, m.Term, m.Commit, m.Applied}
 	}

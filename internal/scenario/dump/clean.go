@@ -18,18 +18,18 @@ import (
 	apivalidation "ksim/sim/api/validation"
 )
 
-// clean removes state that is specific to the real machines, and objects that the simulated cluster recreates itself.
-func (d *Dump) clean(notes *caveatSet) {
-	d.apiServerNodes = d.stored.nodesWithStaticPod("kube-apiserver-")
-	d.externalEtcd = len(d.apiServerNodes) > 0 && len(d.stored.nodesWithStaticPod("etcd-")) == 0
-	d.stored.deleteFunc(func(obj api.Object) bool { return isRegenerated(obj, notes) || d.isUnusable(obj) })
+// stripRuntimeState removes state that is specific to the real machines, and objects that the simulated cluster recreates itself.
+func (d *Dump) stripRuntimeState(notes *caveatSet) {
+	d.apiServerNodes = d.objectStore.nodesWithStaticPod("kube-apiserver-")
+	d.externalEtcd = len(d.apiServerNodes) > 0 && len(d.objectStore.nodesWithStaticPod("etcd-")) == 0
+	d.objectStore.deleteFunc(func(obj api.Object) bool { return isRecreatedByCluster(obj, notes) || d.isInvalidWorkload(obj) })
 	d.podsByOwner = map[types.UID][]*corev1.Pod{}
-	for _, pod := range objectsOfType[*corev1.Pod](d.stored) {
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && !isTerminated(pod) {
 			d.podsByOwner[owner.UID] = append(d.podsByOwner[owner.UID], pod)
 		}
 	}
-	for _, obj := range d.stored.all {
+	for _, obj := range d.objectStore.all {
 		switch o := obj.(type) {
 		case *corev1.Node:
 			cleanNode(o, notes)
@@ -38,18 +38,18 @@ func (d *Dump) clean(notes *caveatSet) {
 		case *corev1.Secret:
 			cleanSecret(o)
 		case *appsv1.StatefulSet, *appsv1.DaemonSet:
-			d.keepRevision(o)
+			d.rewriteRevisionHashes(o)
 		default:
 			notes.addUnmodeledKind(api.ResourceOf(obj), obj)
 		}
 	}
 }
 
-// isUnusable applies defaults to an object and reports whether it is a workload or autoscaler that its controller could
+// isInvalidWorkload applies defaults to an object and reports whether it is a workload or autoscaler that its controller could
 // not process, because of a missing required field, an invalid selector or metric, or a negative number. Other
 // validation errors are tolerated, since rules have become stricter over time and real clusters may violate them.
 // Incomplete objects of other kinds are harmless.
-func (d *Dump) isUnusable(obj api.Object) bool {
+func (d *Dump) isInvalidWorkload(obj api.Object) bool {
 	defaults.Set(obj)
 	resource := api.ResourceOf(obj)
 	if !slices.Contains([]*api.Resource{api.Deployments, api.ReplicaSets, api.ReplicationControllers, api.StatefulSets,
@@ -61,14 +61,14 @@ func (d *Dump) isUnusable(obj api.Object) bool {
 		if strings.HasSuffix(e.Detail, "not auto-generated") {
 			continue
 		}
-		if e.Detail == apivalidation.TooManyPods {
-			d.LeftOut = append(d.LeftOut, fmt.Sprintf("%q is left out: %v", api.EventName(obj), e))
+		if e.Detail == apivalidation.TooManyPodsMessage {
+			d.OmittedObjectNotes = append(d.OmittedObjectNotes, fmt.Sprintf("%q is left out: %v", api.TraceObjectName(obj), e))
 			return true
 		}
 		if e.Type == field.ErrorTypeRequired || strings.Contains(e.Field+e.Detail, "selector") ||
 			e.Detail == validation.IsNegativeErrorMsg || strings.HasPrefix(e.Field, "spec.metrics") {
-			d.LeftOut = append(d.LeftOut, fmt.Sprintf("%q is left out, because API servers would refuse it: %v",
-				api.EventName(obj), e))
+			d.OmittedObjectNotes = append(d.OmittedObjectNotes, fmt.Sprintf("%q is left out, because API servers would refuse it: %v",
+				api.TraceObjectName(obj), e))
 			return true
 		}
 	}
@@ -78,9 +78,9 @@ func (d *Dump) isUnusable(obj api.Object) bool {
 // kubeadmConfigMaps lists the ConfigMaps that refer to the real cluster's machines and so must not be copied.
 var kubeadmConfigMaps = []string{"kubeadm-config", "kubelet-config", "cluster-info", "extension-apiserver-authentication"}
 
-// isRegenerated reports whether an object is runtime state that the simulated cluster recreates: Leases, Events,
+// isRecreatedByCluster reports whether an object is runtime state that the simulated cluster recreates: Leases, Events,
 // kubeadm's ConfigMaps and mirror pods.
-func isRegenerated(obj api.Object, notes *caveatSet) bool {
+func isRecreatedByCluster(obj api.Object, notes *caveatSet) bool {
 	switch resource := api.ResourceOf(obj); resource {
 	case api.Leases, api.Events:
 		return true
@@ -140,7 +140,7 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	}) {
 		notes.add("pods that are not Ready in the real cluster (%s) become Ready in the copy", name)
 	} else {
-		d.ready[name] = true
+		d.readyPods[name] = true
 	}
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "Job" {
 		notes.add("running Jobs (%s) end within seconds in the copy, unless ksim can play their commands. The room that "+
@@ -163,13 +163,13 @@ func cleanSecret(secret *corev1.Secret) {
 	delete(secret.Annotations, corev1.LastAppliedConfigAnnotation)
 }
 
-// keepRevision rewrites the revision hash of a DaemonSet's or StatefulSet's up-to-date pods to the hash that ksim
+// rewriteRevisionHashes rewrites the revision hash of a DaemonSet's or StatefulSet's up-to-date pods to the hash that ksim
 // computes. Kubernetes releases hash templates differently, and a mismatch would make the controller replace every pod.
-func (d *Dump) keepRevision(owner api.Object) {
+func (d *Dump) rewriteRevisionHashes(owner api.Object) {
 	var hash, was string
 	switch o := owner.(type) {
 	case *appsv1.StatefulSet:
-		data, err := api.RevisionData(&o.Spec.Template)
+		data, err := api.ControllerRevisionData(&o.Spec.Template)
 		if err != nil {
 			return
 		}

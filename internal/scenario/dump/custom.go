@@ -18,7 +18,7 @@ import (
 // own no objects in the copy. Objects of other unknown kinds are dropped.
 func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error {
 	defined := map[schema.GroupKind]*api.Resource{}
-	for _, u := range objectsOfType[*unstructured.Unstructured](d.stored) {
+	for _, u := range objectsOfType[*unstructured.Unstructured](d.objectStore) {
 		if !crd.IsDefinition(u) {
 			continue
 		}
@@ -48,9 +48,9 @@ func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error 
 		if resource.Namespaced && u.GetNamespace() == "" {
 			u.SetNamespace(corev1.NamespaceDefault)
 		}
-		d.custom = append(d.custom, customResource{u, resource.Key(u.GetNamespace(), u.GetName())})
+		d.customResources = append(d.customResources, customResource{u, resource.Key(u.GetNamespace(), u.GetName())})
 	}
-	d.LeftOut = append(d.LeftOut, leftOut.list()...)
+	d.OmittedObjectNotes = append(d.OmittedObjectNotes, leftOut.list()...)
 	return nil
 }
 
@@ -67,8 +67,8 @@ func (d *Dump) encodeCustomResources() error {
 	for _, obj := range d.objects() {
 		there[obj.GetUID()] = true
 	}
-	d.restored.UIDs = there
-	for _, c := range d.custom {
+	d.restoredState.UIDs = there
+	for _, c := range d.customResources {
 		c.SetManagedFields(nil)
 		c.SetOwnerReferences(slices.DeleteFunc(c.GetOwnerReferences(),
 			func(ref metav1.OwnerReference) bool { return !there[ref.UID] }))
@@ -80,15 +80,15 @@ func (d *Dump) encodeCustomResources() error {
 		if err != nil {
 			return err
 		}
-		d.restored.Keys = append(d.restored.Keys, spec.KeyValue{Name: c.key, Value: value})
+		d.restoredState.Keys = append(d.restoredState.Keys, spec.KeyValue{Name: c.key, Value: value})
 	}
 	return nil
 }
 
 // objects returns all objects in the dump, with custom resources last.
 func (d *Dump) objects() []api.Object {
-	all := slices.Clone(d.stored.all)
-	for _, c := range d.custom {
+	all := slices.Clone(d.objectStore.all)
+	for _, c := range d.customResources {
 		all = append(all, c.Object)
 	}
 	return all

@@ -28,59 +28,59 @@ import (
 
 // Dump is the state of a real cluster, prepared for simulation. It is immutable and may be shared by concurrent runs.
 type Dump struct {
-	Files       []File
-	Objects     int      // number of objects in the files
-	Pods        int      // number of pods in the files
-	NotModelled []string // notes on how the simulated cluster differs from the real one, and what that affects
-	LeftOut     []string // notes on objects that could not be copied; they also appear in NotModelled
+	Files              []File
+	Objects            int      // number of objects in the files
+	Pods               int      // number of pods in the files
+	NotModelled        []string // notes on how the simulated cluster differs from the real one, and what that affects
+	OmittedObjectNotes []string // notes on objects that could not be copied; they also appear in NotModelled
 	// Webhooks is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
 	// the pods are running, because the real cluster never had to start while its webhooks were down.
 	Webhooks []byte
 
-	release        *api.Release
-	timeShift      time.Duration // offset added to every timestamp in the objects
-	fromSnapshot   bool          // true if one of the files is an etcd snapshot
-	managed        bool          // true if the files contain no control plane Node
-	externalEtcd   bool          // true if etcd runs on machines that are not Nodes
-	nodes          []*corev1.Node
-	apiServerNodes []string // nodes that run kube-apiserver as a static pod
-	stored         *objectStore
-	custom         []customResource
-	podsByOwner    map[types.UID][]*corev1.Pod // non-terminated pods, keyed by their controller's UID
-	ready          map[string]bool             // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
-	restored       *spec.RestoredState
+	release                *api.Release
+	timeShift              time.Duration // offset added to every timestamp in the objects
+	fromSnapshot           bool          // true if one of the files is an etcd snapshot
+	hasManagedControlPlane bool          // true if the files contain no control plane Node
+	externalEtcd           bool          // true if etcd runs on machines that are not Nodes
+	nodes                  []*corev1.Node
+	apiServerNodes         []string // nodes that run kube-apiserver as a static pod
+	objectStore            *objectStore
+	customResources        []customResource
+	podsByOwner            map[types.UID][]*corev1.Pod // non-terminated pods, keyed by their controller's UID
+	readyPods              map[string]bool             // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
+	restoredState          *spec.RestoredState
 }
 
 // WasReady reports whether a pod was Ready in the real cluster.
-func (d *Dump) WasReady(pod *corev1.Pod) bool { return d.ready[pod.Namespace+"/"+pod.Name] }
+func (d *Dump) WasReady(pod *corev1.Pod) bool { return d.readyPods[pod.Namespace+"/"+pod.Name] }
 
 // Options configures how Read loads a dump.
 type Options struct {
 	Release string // the Kubernetes release; empty means the release of the nodes
 	// upper bound on creation timestamps; if zero, the newest object is dated to the start of the simulation
-	Latest time.Time
-	// Each calls do for every index below n, possibly in parallel. If Each is nil, the calls are sequential.
-	Each func(n int, do func(i int))
+	MaxCreationTime time.Time
+	// ParallelFor calls do for every index below n, possibly in parallel. If Each is nil, the calls are sequential.
+	ParallelFor func(n int, do func(i int))
 }
 
 // Read loads the state of a cluster from files. Syntax errors are returned as a *source.Problems.
 func Read(files []File, o Options) (*Dump, error) {
-	if o.Each == nil {
-		o.Each = func(n int, do func(i int)) {
+	if o.ParallelFor == nil {
+		o.ParallelFor = func(n int, do func(i int)) {
 			for i := range n {
 				do(i)
 			}
 		}
 	}
 	notes := &caveatSet{}
-	found, err := readAll(files, notes, o.Each)
+	found, err := readAll(files, notes, o.ParallelFor)
 	if err != nil {
 		return nil, err
 	}
-	d := &Dump{Files: files, Objects: len(found), ready: map[string]bool{}}
+	d := &Dump{Files: files, Objects: len(found), readyPods: map[string]bool{}}
 	for _, f := range files {
 		if IsSnapshot(f.Data) {
-			d.fromSnapshot, d.LeftOut = true, append(d.LeftOut, snapshotCaveats(f.Data)...)
+			d.fromSnapshot, d.OmittedObjectNotes = true, append(d.OmittedObjectNotes, snapshotCaveats(f.Data)...)
 		}
 	}
 	if d.release, err = detectRelease(found, o.Release, notes); err != nil {
@@ -89,27 +89,27 @@ func Read(files []File, o Options) (*Dump, error) {
 	if err := d.decode(found, notes, &o); err != nil {
 		return nil, err
 	}
-	d.Pods = len(objectsOfType[*corev1.Pod](d.stored))
-	d.clean(notes)
+	d.Pods = len(objectsOfType[*corev1.Pod](d.objectStore))
+	d.stripRuntimeState(notes)
 	d.synthesizeMissing(notes)
-	d.findMachines(notes)
+	d.collectMachineNodes(notes)
 	if err := d.extractWebhooks(notes); err != nil {
 		return nil, err
 	}
-	d.NotModelled = append(notes.list(), d.LeftOut...)
-	return d, d.encodeForEtcd(o.Each)
+	d.NotModelled = append(notes.list(), d.OmittedObjectNotes...)
+	return d, d.encodeForEtcd(o.ParallelFor)
 }
 
 // decode converts the raw objects to API objects and shifts all their timestamps.
 func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
-	if latest := newestCreationTime(found); !latest.IsZero() && o.Latest.IsZero() {
-		d.timeShift = sim.New(0).Wall(0).Sub(latest)
-	} else if latest.After(o.Latest) {
-		d.timeShift = o.Latest.Sub(latest)
+	if latest := newestCreationTime(found); !latest.IsZero() && o.MaxCreationTime.IsZero() {
+		d.timeShift = sim.New(0).WallClockTime(0).Sub(latest)
+	} else if latest.After(o.MaxCreationTime) {
+		d.timeShift = o.MaxCreationTime.Sub(latest)
 	}
 	objects, errs := make([]api.Object, len(found)), make([]error, len(found))
-	o.Each(len(found), func(i int) { objects[i], errs[i] = d.decodeOne(&found[i]) })
-	d.stored = newObjectStore()
+	o.ParallelFor(len(found), func(i int) { objects[i], errs[i] = d.decodeOne(&found[i]) })
+	d.objectStore = newObjectStore()
 	var unknown []*rawObject
 	for i, obj := range objects {
 		switch {
@@ -122,7 +122,7 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 				obj.SetNamespace(corev1.NamespaceDefault)
 			}
 			ensureUID(obj)
-			d.stored.add(obj)
+			d.objectStore.add(obj)
 		}
 	}
 	return d.addCustomResources(unknown, notes)
@@ -190,14 +190,14 @@ func shiftTimestamps(raw []byte, d time.Duration) []byte {
 
 // encodeForEtcd encodes all objects as etcd keys and values.
 func (d *Dump) encodeForEtcd(each func(int, func(int))) error {
-	d.restored = &spec.RestoredState{Keys: make([]spec.KeyValue, len(d.stored.all)), Nodes: map[string]*corev1.NodeStatus{}}
-	errs := make([]error, len(d.stored.all))
-	each(len(d.stored.all), func(i int) {
-		obj := d.stored.all[i]
+	d.restoredState = &spec.RestoredState{Keys: make([]spec.KeyValue, len(d.objectStore.all)), Nodes: map[string]*corev1.NodeStatus{}}
+	errs := make([]error, len(d.objectStore.all))
+	each(len(d.objectStore.all), func(i int) {
+		obj := d.objectStore.all[i]
 		obj.SetManagedFields(nil)
 		resource := api.ResourceOf(obj)
 		value, err := api.Encode(obj)
-		d.restored.Keys[i], errs[i] = spec.KeyValue{Name: resource.Key(obj.GetNamespace(), obj.GetName()), Value: value}, err
+		d.restoredState.Keys[i], errs[i] = spec.KeyValue{Name: resource.Key(obj.GetNamespace(), obj.GetName()), Value: value}, err
 	})
 	for _, err := range errs {
 		if err != nil {
@@ -205,8 +205,8 @@ func (d *Dump) encodeForEtcd(each func(int, func(int))) error {
 		}
 	}
 	for _, node := range d.nodes {
-		d.restored.Nodes[node.Name] = &node.Status
+		d.restoredState.Nodes[node.Name] = &node.Status
 	}
-	d.restored.HostPaths = d.hostPaths()
+	d.restoredState.HostPaths = d.hostPaths()
 	return d.encodeCustomResources()
 }

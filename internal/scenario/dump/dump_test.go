@@ -16,9 +16,9 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// nodesAndPods is an excerpt of "kubectl get nodes,pods" output. Its pod needs a Secret, a ConfigMap, a
+// nodesAndPodsYAML is an excerpt of "kubectl get nodes,pods" output. Its pod needs a Secret, a ConfigMap, a
 // PersistentVolumeClaim, a PriorityClass, a ReplicaSet and a Deployment, all of which are missing.
-const nodesAndPods = `apiVersion: v1
+const nodesAndPodsYAML = `apiVersion: v1
 items:
 - apiVersion: v1
   kind: Node
@@ -69,17 +69,17 @@ func mustRead(t *testing.T, texts ...string) *Dump {
 // TestMissingDependenciesAreSynthesized covers dumps that contain only some kinds. Without the missing objects, the
 // garbage collector would delete the pods and replacements could not start.
 func TestMissingDependenciesAreSynthesized(t *testing.T) {
-	d := mustRead(t, nodesAndPods)
-	set := d.stored.find(api.ReplicaSets, "shop", "web-5d8c").(*appsv1.ReplicaSet)
+	d := mustRead(t, nodesAndPodsYAML)
+	set := d.objectStore.find(api.ReplicaSets, "shop", "web-5d8c").(*appsv1.ReplicaSet)
 	assert.EqualValues(t, "r1", set.UID)
 	assert.EqualValues(t, 1, *set.Spec.Replicas)
 	assert.Empty(t, set.Spec.Template.Spec.NodeName)
-	assert.NotNil(t, d.stored.find(api.ServiceAccounts, "shop", "seller"))
-	assert.Contains(t, d.stored.find(api.Secrets, "shop", "login").(*corev1.Secret).Data, "password")
+	assert.NotNil(t, d.objectStore.find(api.ServiceAccounts, "shop", "seller"))
+	assert.Contains(t, d.objectStore.find(api.Secrets, "shop", "login").(*corev1.Secret).Data, "password")
 	for resource, name := range map[*api.Resource]string{api.ConfigMaps: "shop/settings", api.PriorityClasses: "/gold",
 		api.PersistentVolumeClaims: "shop/data", api.PersistentVolumes: "/pv-of-shop-data", api.Namespaces: "/shop"} {
 		namespace, name, _ := strings.Cut(name, "/")
-		assert.NotNil(t, d.stored.find(resource, namespace, name), "%s %s", resource, name)
+		assert.NotNil(t, d.objectStore.find(resource, namespace, name), "%s %s", resource, name)
 	}
 	assert.Equal(t, []api.Object{set}, d.Workloads())
 }
@@ -87,11 +87,11 @@ func TestMissingDependenciesAreSynthesized(t *testing.T) {
 // TestDeploymentKeepsItsPods checks that a missing ReplicaSet is synthesized to match its Deployment, so that the
 // Deployment does not start a rollout.
 func TestDeploymentKeepsItsPods(t *testing.T) {
-	d := mustRead(t, nodesAndPods, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: shop, uid: d1},
+	d := mustRead(t, nodesAndPodsYAML, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: shop, uid: d1},
   spec: {replicas: 1, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}},
     spec: {containers: [{name: web, image: "web:1"}]}}}}`)
-	set := d.stored.find(api.ReplicaSets, "shop", "web-5d8c").(*appsv1.ReplicaSet)
-	deployment := d.stored.find(api.Deployments, "shop", "web").(*appsv1.Deployment)
+	set := d.objectStore.find(api.ReplicaSets, "shop", "web-5d8c").(*appsv1.ReplicaSet)
+	deployment := d.objectStore.find(api.Deployments, "shop", "web").(*appsv1.Deployment)
 	assert.EqualValues(t, "d1", set.OwnerReferences[0].UID)
 	assert.Equal(t, map[string]string{"app": "web", "pod-template-hash": "5d8c"}, set.Spec.Selector.MatchLabels)
 	assert.Equal(t, deployment.Spec.Template.Spec, set.Spec.Template.Spec)
@@ -104,7 +104,7 @@ func TestMissingNodesAreInferredFromPods(t *testing.T) {
 	d := mustRead(t, `{apiVersion: v1, kind: Pod, metadata: {name: a, labels: {topology.kubernetes.io/zone: b}}, spec: {
   nodeName: m, containers: [{name: a, image: a, resources: {requests: {cpu: "6", memory: 1Gi}}}]}}`)
 	s := &spec.ClusterSpec{}
-	require.NoError(t, d.Fill(s))
+	require.NoError(t, d.FillClusterSpec(s))
 	assert.Equal(t, []spec.Worker{{Name: "m", Zone: "b"}}, s.Workers)
 	assert.Equal(t, "6", s.Restored.Nodes["m"].Allocatable.Cpu().String())
 	assert.Equal(t, "16Gi", s.Restored.Nodes["m"].Allocatable.Memory().String())
@@ -126,18 +126,18 @@ func TestWorkersPrefersMostCriticalNodes(t *testing.T) {
 
 // TestNodesBecomeMachines checks that machines keep their Nodes' zones, allocatable resources and user-defined taints.
 func TestNodesBecomeMachines(t *testing.T) {
-	d := mustRead(t, nodesAndPods)
+	d := mustRead(t, nodesAndPodsYAML)
 	s := &spec.ClusterSpec{}
-	require.NoError(t, d.Fill(s))
+	require.NoError(t, d.FillClusterSpec(s))
 	assert.Equal(t, "v1.33", s.Kubernetes)
 	assert.Equal(t, []spec.Worker{{Name: "ip-10-0-0-1.example.com", Zone: "a"}}, s.Workers)
-	assert.Equal(t, spec.Systemd, s.Install, "no node has the role of a control plane: it is managed")
+	assert.Equal(t, spec.InstallSystemd, s.Install, "no node has the role of a control plane: it is managed")
 	status := s.Restored.Nodes["ip-10-0-0-1.example.com"]
 	assert.Equal(t, "3920m", status.Allocatable.Cpu().String())
-	node := d.stored.find(api.Nodes, "", "ip-10-0-0-1.example.com").(*corev1.Node)
+	node := d.objectStore.find(api.Nodes, "", "ip-10-0-0-1.example.com").(*corev1.Node)
 	assert.Equal(t, []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}, node.Spec.Taints)
-	pod := d.stored.find(api.Pods, "shop", "web-5d8c-x1")
-	assert.Equal(t, sim.New(0).Wall(0), pod.GetCreationTimestamp().UTC(),
+	pod := d.objectStore.find(api.Pods, "shop", "web-5d8c-x1")
+	assert.Equal(t, sim.New(0).WallClockTime(0), pod.GetCreationTimestamp().UTC(),
 		"the newest object is made when the simulation begins")
 	said := strings.Join(d.NotModelled, "\n")
 	for _, word := range []string{"not Ready", "your provider", "Backup.example.com", "shop/data"} {
@@ -147,11 +147,11 @@ func TestNodesBecomeMachines(t *testing.T) {
 
 // TestSecretValuesAreErased checks that only a Secret's keys are kept, since pods refer to them.
 func TestSecretValuesAreErased(t *testing.T) {
-	d := mustRead(t, nodesAndPods, `{apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop, annotations:
+	d := mustRead(t, nodesAndPodsYAML, `{apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop, annotations:
   {kubectl.kubernetes.io/last-applied-configuration: '{"data":{"password":"aHVudGVyMg=="}}'}},
   data: {password: aHVudGVyMg==}}`)
 	found := false
-	for _, key := range d.restored.Keys {
+	for _, key := range d.restoredState.Keys {
 		assert.NotContains(t, string(key.Value), "hunter2", key.Name)
 		assert.NotContains(t, string(key.Value), "aHVudGVyMg", key.Name)
 		found = found || key.Name == "/registry/secrets/shop/login" && bytes.Contains(key.Value, []byte("password"))
@@ -182,7 +182,7 @@ Cluster info dumped to standard output
 	} {
 		d := mustRead(t, text)
 		assert.Equal(t, 2, d.Objects, name)
-		assert.NotNil(t, d.stored.find(api.Namespaces, "", "b"), name)
+		assert.NotNil(t, d.objectStore.find(api.Namespaces, "", "b"), name)
 	}
 }
 
@@ -202,13 +202,13 @@ func TestFolder(t *testing.T) {
 	d, err := Read([]File{{"bundle", f.Text()}}, Options{})
 	require.NoError(t, err)
 	assert.Equal(t, 2, d.Objects)
-	assert.NotNil(t, d.stored.find(api.Nodes, "", "m"))
-	assert.NotNil(t, d.stored.find(api.Pods, "shop", "a"))
+	assert.NotNil(t, d.objectStore.find(api.Nodes, "", "m"))
+	assert.NotNil(t, d.objectStore.find(api.Pods, "shop", "a"))
 	said := strings.Join(d.NotModelled, "\n")
 	assert.Contains(t, said, "bundle/broken.yaml:6: ")
 	assert.NotContains(t, said, "etcd.json")
-	assert.True(t, f.Accepts("a/b.yml"))
-	assert.False(t, f.Accepts("a/logs.txt"))
+	assert.True(t, f.AcceptsFileName("a/b.yml"))
+	assert.False(t, f.AcceptsFileName("a/logs.txt"))
 }
 
 // TestInvalidDumpReportsError checks that errors name the file and use line numbers relative to the whole file.
@@ -217,7 +217,7 @@ func TestInvalidDumpReportsError(t *testing.T) {
 		"kind: Node\nmetadata: {name: a}\n": "cluster.yaml:1:1: want Kubernetes objects",
 		"- 1\n":                             "cluster.yaml:1:1: want Kubernetes objects",
 		"{apiVersion: v1, kind: Node, metadata: {name: a}, spec: 1}": "node a: json: ",
-		strings.Replace(nodesAndPods, "shop", "[shop", 1):            "cluster.yaml:",
+		strings.Replace(nodesAndPodsYAML, "shop", "[shop", 1):        "cluster.yaml:",
 	} {
 		_, err := Read([]File{{"cluster.yaml", []byte(text)}}, Options{})
 		assert.ErrorContains(t, err, want)
@@ -225,25 +225,25 @@ func TestInvalidDumpReportsError(t *testing.T) {
 }
 
 func TestUnusableWorkloadIsSkipped(t *testing.T) {
-	d := mustRead(t, nodesAndPods, `{apiVersion: v1, kind: ReplicationController, metadata: {name: bare, namespace: shop},
+	d := mustRead(t, nodesAndPodsYAML, `{apiVersion: v1, kind: ReplicationController, metadata: {name: bare, namespace: shop},
   spec: {selector: {app: bare}}}`)
-	assert.Nil(t, d.stored.find(api.ReplicationControllers, "shop", "bare"))
+	assert.Nil(t, d.objectStore.find(api.ReplicationControllers, "shop", "bare"))
 	assert.Equal(t, []string{`"replicationcontroller/shop/bare" is left out, because API servers would refuse it: ` +
-		"spec.template: Required value"}, d.LeftOut)
+		"spec.template: Required value"}, d.OmittedObjectNotes)
 }
 
 func TestOversizedWorkloadIsSkipped(t *testing.T) {
-	d := mustRead(t, nodesAndPods, `{apiVersion: v1, kind: ReplicationController, metadata: {name: huge, namespace: shop},
+	d := mustRead(t, nodesAndPodsYAML, `{apiVersion: v1, kind: ReplicationController, metadata: {name: huge, namespace: shop},
   spec: {replicas: 999999999, template: {metadata: {labels: {app: huge}}, spec: {containers: [{name: a, image: a}]}}}}`)
-	assert.Nil(t, d.stored.find(api.ReplicationControllers, "shop", "huge"))
-	assert.Contains(t, strings.Join(d.LeftOut, "\n"), "ksim simulates at most 150000 pods")
+	assert.Nil(t, d.objectStore.find(api.ReplicationControllers, "shop", "huge"))
+	assert.Contains(t, strings.Join(d.OmittedObjectNotes, "\n"), "ksim simulates at most 150000 pods")
 }
 
 func TestAJobWithoutItsUIDIsKept(t *testing.T) {
-	d := mustRead(t, nodesAndPods, `{apiVersion: batch/v1, kind: Job, metadata: {name: once, namespace: shop},
+	d := mustRead(t, nodesAndPodsYAML, `{apiVersion: batch/v1, kind: Job, metadata: {name: once, namespace: shop},
   spec: {selector: {matchLabels: {batch.kubernetes.io/controller-uid: u1}}, template: {
     metadata: {labels: {batch.kubernetes.io/controller-uid: u1, controller-uid: u1,
       batch.kubernetes.io/job-name: once, job-name: once}},
     spec: {restartPolicy: Never, containers: [{name: a, image: busybox}]}}}}`)
-	assert.Empty(t, d.LeftOut)
+	assert.Empty(t, d.OmittedObjectNotes)
 }

@@ -29,8 +29,8 @@ func IsClusterState(data []byte) bool { return IsSnapshot(data) || clusterStateP
 // manifests.
 func IsFromAPIServer(data []byte) bool { return IsClusterState(data) || uidPattern.Match(data) }
 
-// Accepts reports whether a file name has an extension that may hold Kubernetes objects.
-func (f *Folder) Accepts(name string) bool {
+// AcceptsFileName reports whether a file name has an extension that may hold Kubernetes objects.
+func (f *Folder) AcceptsFileName(name string) bool {
 	return slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name))
 }
 
@@ -48,8 +48,8 @@ func (f *Folder) Add(name string, data []byte) {
 func (f *Folder) Text() []byte { return f.text.Bytes() }
 
 var (
-	logsBegin = []byte("\n==== START logs for container ")
-	logsEnd   = []byte("\n==== END logs for container ")
+	logsBeginMarker = []byte("\n==== START logs for container ")
+	logsEndMarker   = []byte("\n==== END logs for container ")
 )
 
 // withoutLogs blanks out the container logs and the trailer that "kubectl cluster-info dump" prints around the objects.
@@ -58,18 +58,18 @@ func withoutLogs(data []byte) []byte {
 	if at := bytes.LastIndex(data, []byte("\nCluster info dumped to ")); at >= 0 {
 		data = data[:at+1]
 	}
-	if !bytes.Contains(data, logsBegin) {
+	if !bytes.Contains(data, logsBeginMarker) {
 		return data
 	}
 	var text []byte
 	for {
-		begin := bytes.Index(data, logsBegin)
+		begin := bytes.Index(data, logsBeginMarker)
 		if begin < 0 {
 			return append(text, data...)
 		}
 		text, data = append(text, data[:begin]...), data[begin:]
 		end := len(data)
-		if last := bytes.Index(data, logsEnd); last >= 0 {
+		if last := bytes.Index(data, logsEndMarker); last >= 0 {
 			end = last + 1
 			if line := bytes.IndexByte(data[end:], '\n'); line >= 0 {
 				end += line

@@ -18,7 +18,7 @@ var defaultNodeCapacity = map[corev1.ResourceName]resource.Quantity{ // read-onl
 
 // inferNodes synthesizes the Nodes that pods refer to but that are missing from the files.
 func (d *Dump) inferNodes(notes *caveatSet) {
-	pods := objectsOfType[*corev1.Pod](d.stored)
+	pods := objectsOfType[*corev1.Pod](d.objectStore)
 	if len(pods) == 0 && len(d.Workloads()) > 0 {
 		notes.add("no pod is in the files, so the scheduler places all of them anew. Which pods a node runs is a guess; add "+
 			"the output of kubectl get pods -A -o yaml", "")
@@ -26,7 +26,7 @@ func (d *Dump) inferNodes(notes *caveatSet) {
 	inferred := map[string]*corev1.Node{}
 	for _, pod := range pods {
 		name := pod.Spec.NodeName
-		if name == "" || inferred[name] == nil && d.stored.find(api.Nodes, "", name) != nil {
+		if name == "" || inferred[name] == nil && d.objectStore.find(api.Nodes, "", name) != nil {
 			continue
 		}
 		node := inferred[name]

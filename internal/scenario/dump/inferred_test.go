@@ -29,18 +29,18 @@ func TestMissingOwnersAreSynthesized(t *testing.T) {
     volumes: [{name: data, persistentVolumeClaim: {claimName: data-db-1}}]`),
 		podYAML("ReplicationController", "web", "web-x", "nodeName: m"), podYAML("Job", "once", "once-x", "nodeName: m"),
 		podYAML("Kafka", "queue", "queue-x", "nodeName: m"))
-	db := d.stored.find(api.StatefulSets, "shop", "db").(*appsv1.StatefulSet)
+	db := d.objectStore.find(api.StatefulSets, "shop", "db").(*appsv1.StatefulSet)
 	assert.EqualValues(t, 2, *db.Spec.Replicas, "db-1 is the second of them")
 	assert.Empty(t, db.Spec.Template.Spec.Volumes)
 	require.Len(t, db.Spec.VolumeClaimTemplates, 1)
 	assert.Equal(t, "data", db.Spec.VolumeClaimTemplates[0].Name)
-	pod := d.stored.find(api.Pods, "shop", "db-1").(*corev1.Pod)
+	pod := d.objectStore.find(api.Pods, "shop", "db-1").(*corev1.Pod)
 	assert.Equal(t, db.Status.UpdateRevision, pod.Labels[appsv1.ControllerRevisionHashLabelKey], "it is not updated")
-	web := d.stored.find(api.ReplicationControllers, "shop", "web").(*corev1.ReplicationController)
+	web := d.objectStore.find(api.ReplicationControllers, "shop", "web").(*corev1.ReplicationController)
 	assert.EqualValues(t, 1, *web.Spec.Replicas)
-	assert.EqualValues(t, 1, *d.stored.find(api.Jobs, "shop", "once").(*batchv1.Job).Spec.Completions)
-	queue := d.stored.find(api.Pods, "shop", "queue-x").(*corev1.Pod)
-	assert.Equal(t, "kafka/shop/queue", OperatorOf(queue))
+	assert.EqualValues(t, 1, *d.objectStore.find(api.Jobs, "shop", "once").(*batchv1.Job).Spec.Completions)
+	queue := d.objectStore.find(api.Pods, "shop", "queue-x").(*corev1.Pod)
+	assert.Equal(t, "kafka/shop/queue", OwningCustomResource(queue))
 	assert.Empty(t, queue.OwnerReferences, "the garbage collector would delete it")
 }
 
@@ -50,10 +50,10 @@ func TestTerminatedPodsAreNotReplaced(t *testing.T) {
 	over := strings.Replace(podYAML("ReplicationController", "web", "web-deploy", "nodeName: m"), "Running", "Succeeded", 1)
 	over = strings.Replace(over, "app: web", "deployer: web", 1)
 	d := mustRead(t, over, podYAML("ReplicationController", "web", "web-x", "nodeName: m"))
-	web := d.stored.find(api.ReplicationControllers, "shop", "web").(*corev1.ReplicationController)
+	web := d.objectStore.find(api.ReplicationControllers, "shop", "web").(*corev1.ReplicationController)
 	assert.Equal(t, map[string]string{"app": "web"}, web.Spec.Selector)
 	assert.EqualValues(t, 1, *web.Spec.Replicas)
-	assert.Nil(t, mustRead(t, over).stored.find(api.ReplicationControllers, "shop", "web"))
+	assert.Nil(t, mustRead(t, over).objectStore.find(api.ReplicationControllers, "shop", "web"))
 }
 
 // TestInferredNodeAdmitsItsPods checks the labels and pod capacity of an inferred node, since the kubelet rejects pods
@@ -63,8 +63,8 @@ func TestInferredNodeAdmitsItsPods(t *testing.T) {
 		podYAML("ReplicaSet", "b", "b-x", `nodeName: m, affinity: {nodeAffinity:
   {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions:
   [{key: pool, operator: In, values: [blue, green]}, {key: gpu, operator: Exists}]}]}}}`))
-	node := d.stored.find(api.Nodes, "", "m").(*corev1.Node)
-	for _, pod := range objectsOfType[*corev1.Pod](d.stored) {
+	node := d.objectStore.find(api.Nodes, "", "m").(*corev1.Node)
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		assert.True(t, api.MatchesNode(&pod.Spec, node), pod.Name)
 	}
 	assert.Equal(t, "blue", node.Labels["pool"])
@@ -74,7 +74,7 @@ func TestInferredNodeAdmitsItsPods(t *testing.T) {
 		many = append(many, podYAML("ReplicaSet", "a", "a-"+strings.Repeat("x", i+1), "nodeName: m"))
 	}
 	s := &spec.ClusterSpec{}
-	require.NoError(t, mustRead(t, many...).Fill(s))
+	require.NoError(t, mustRead(t, many...).FillClusterSpec(s))
 	assert.EqualValues(t, 120, s.Restored.Nodes["m"].Allocatable.Pods().Value())
 }
 
@@ -86,7 +86,7 @@ func TestClaimOfSeveralNodesIsShared(t *testing.T) {
 	two := mustRead(t, podYAML("ReplicaSet", "a", "a-x", volume+"m"), podYAML("ReplicaSet", "a", "a-y", volume+"other"))
 	wanted := map[*Dump]corev1.PersistentVolumeAccessMode{one: corev1.ReadWriteOnce, two: corev1.ReadWriteMany}
 	for d, want := range wanted {
-		claim := d.stored.find(api.PersistentVolumeClaims, "shop", "files").(*corev1.PersistentVolumeClaim)
+		claim := d.objectStore.find(api.PersistentVolumeClaims, "shop", "files").(*corev1.PersistentVolumeClaim)
 		assert.Equal(t, []corev1.PersistentVolumeAccessMode{want}, claim.Spec.AccessModes)
 	}
 }
@@ -98,5 +98,5 @@ func TestReleaseIsInferredFromAPIVersions(t *testing.T) {
 		`{apiVersion: extensions/v1beta1, kind: Deployment, metadata: {name: a, namespace: shop}, spec: {replicas: 1,
   template: {metadata: {labels: {app: a}}, spec: {containers: [{name: a, image: a}]}}}}`)
 	assert.Equal(t, "v1.15", d.release.MinorVersion())
-	assert.NotNil(t, d.stored.find(api.Deployments, "shop", "a"))
+	assert.NotNil(t, d.objectStore.find(api.Deployments, "shop", "a"))
 }

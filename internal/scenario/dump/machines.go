@@ -41,16 +41,16 @@ func detectRelease(found []rawObject, wanted string, notes *caveatSet) (*api.Rel
 	known := min(max(newest, api.OldestMinor), api.NewestMinor)
 	switch {
 	case newest == 0:
-		known = bestFittingMinor(found)
+		known = bestFittingMinorVersion(found)
 	case newest != known:
 		notes.add(fmt.Sprintf("the copy runs Kubernetes v1.%d, as ksim does not know v1.%d", known, newest), "")
 	}
 	return api.ReleaseOf(known), nil
 }
 
-// bestFittingMinor returns the newest minor release, up to ksim's default, that serves the most kinds found in the
+// bestFittingMinorVersion returns the newest minor release, up to ksim's default, that serves the most kinds found in the
 // files.
-func bestFittingMinor(found []rawObject) int {
+func bestFittingMinorVersion(found []rawObject) int {
 	kinds := map[schema.GroupVersionKind]bool{}
 	for i := range found {
 		kinds[schema.FromAPIVersionAndKind(found[i].APIVersion, found[i].Kind)] = true
@@ -70,15 +70,15 @@ func bestFittingMinor(found []rawObject) int {
 	return best
 }
 
-// findMachines collects the Nodes that become machines, including nodes that only pods refer to.
-func (d *Dump) findMachines(notes *caveatSet) {
-	d.nodes = objectsOfType[*corev1.Node](d.stored)
+// collectMachineNodes collects the Nodes that become machines, including nodes that only pods refer to.
+func (d *Dump) collectMachineNodes(notes *caveatSet) {
+	d.nodes = objectsOfType[*corev1.Node](d.objectStore)
 	d.inferNodes(notes)
 	if d.externalEtcd {
 		notes.add("etcd does not run on nodes. The copy has three machines for it, and loses none of them", "")
 	}
-	d.managed = !slices.ContainsFunc(d.nodes, isControlPlane)
-	if d.managed && len(d.nodes) > 0 {
+	d.hasManagedControlPlane = !slices.ContainsFunc(d.nodes, isControlPlane)
+	if d.hasManagedControlPlane && len(d.nodes) > 0 {
 		notes.add("no node runs the control plane, so your provider does. The copy has three machines for it, and loses "+
 			"none of them", "")
 	}
@@ -105,37 +105,37 @@ func ZoneOf(node *corev1.Node) string {
 // maxControlPlanes is the maximum number of control plane nodes, and so of etcd members, in a simulated cluster.
 const maxControlPlanes = 9
 
-// Check returns the error that Fill would return, if any.
-func (d *Dump) Check() error { return d.Fill(&spec.ClusterSpec{}) }
+// CheckClusterSpec returns the error that Fill would return, if any.
+func (d *Dump) CheckClusterSpec() error { return d.FillClusterSpec(&spec.ClusterSpec{}) }
 
 // Nodes returns the number of nodes in the dump.
 func (d *Dump) Nodes() int { return len(d.nodes) }
 
-// NeedsMachines reports whether the dump is an etcd snapshot without Nodes, in which case the scenario must define the
+// LacksNodes reports whether the dump is an etcd snapshot without Nodes, in which case the scenario must define the
 // machines.
-func (d *Dump) NeedsMachines() bool { return d.fromSnapshot && len(d.nodes) == 0 }
+func (d *Dump) LacksNodes() bool { return d.fromSnapshot && len(d.nodes) == 0 }
 
-// FillState sets the Kubernetes release and the initial etcd contents in a cluster spec.
-func (d *Dump) FillState(s *spec.ClusterSpec) {
-	s.Kubernetes, s.Restored = d.release.Name(), d.restored
+// FillInitialState sets the Kubernetes release and the initial etcd contents in a cluster spec.
+func (d *Dump) FillInitialState(s *spec.ClusterSpec) {
+	s.Kubernetes, s.Restored = d.release.Name(), d.restoredState
 }
 
-// Fill sets the machines, topology and initial state in a cluster spec. It returns an error if the dump has no nodes,
+// FillClusterSpec sets the machines, topology and initial state in a cluster spec. It returns an error if the dump has no nodes,
 // too many control plane nodes, or a node with a reserved name.
-func (d *Dump) Fill(s *spec.ClusterSpec) error {
-	if d.NeedsMachines() {
+func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
+	if d.LacksNodes() {
 		return errors.New("the etcd snapshot has no Nodes, and no pod that has one")
 	}
 	if len(d.nodes) == 0 {
 		return fmt.Errorf("no Node is in the files, and no pod that has one; want the output of kubectl get " +
 			"nodes,pods,deployments,replicasets,statefulsets,daemonsets -A -o yaml")
 	}
-	d.FillState(s)
-	s.Install, s.Topology = spec.Kubeadm, spec.Stacked
+	d.FillInitialState(s)
+	s.Install, s.Topology = spec.InstallKubeadm, spec.TopologyStacked
 	s.Placements, s.Workers = map[spec.Role][]spec.MachinePlacement{}, nil
 	var masters []spec.MachinePlacement
 	for _, node := range d.nodes {
-		if strings.EqualFold(node.Name, spec.Admin) || node.Name == spec.BalancerName {
+		if strings.EqualFold(node.Name, spec.AdminMachineName) || node.Name == spec.BalancerName {
 			return fmt.Errorf("a node is called %s; that is the name of a machine that every simulated cluster has", node.Name)
 		}
 		if isControlPlane(node) {
@@ -144,8 +144,8 @@ func (d *Dump) Fill(s *spec.ClusterSpec) error {
 		}
 		s.Workers = append(s.Workers, spec.Worker{Name: node.Name, Zone: ZoneOf(node)})
 	}
-	if d.managed {
-		s.Install = spec.Systemd
+	if d.hasManagedControlPlane {
+		s.Install = spec.InstallSystemd
 		// managed control plane machines have no kube-proxy, so route webhook calls directly to endpoints
 		if d.Webhooks != nil {
 			flags := map[string][]spec.Flag{}
@@ -164,12 +164,12 @@ func (d *Dump) Fill(s *spec.ClusterSpec) error {
 	s.ControlPlanes, s.Placements[spec.RoleControlPlane] = len(masters), masters
 	switch {
 	case d.externalEtcd:
-		s.Topology, s.Etcd = spec.External, 3
+		s.Topology, s.Etcd = spec.TopologyExternal, 3
 	case len(masters) == 1:
-		s.Topology = spec.Single
+		s.Topology = spec.TopologySingle
 	}
 	return nil
 }
 
-// Managed reports whether the dump has no control plane nodes, as with a managed Kubernetes service.
-func (d *Dump) Managed() bool { return d.managed }
+// HasManagedControlPlane reports whether the dump has no control plane nodes, as with a managed Kubernetes service.
+func (d *Dump) HasManagedControlPlane() bool { return d.hasManagedControlPlane }

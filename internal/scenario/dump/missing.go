@@ -18,21 +18,21 @@ import (
 // kinds.
 func (d *Dump) synthesizeMissing(notes *caveatSet) {
 	d.ensureOwners(notes)
-	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.stored), d.templatePods()) {
+	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
 		d.ensurePriorityClass(pod, notes)
 		d.ensureVolumeSources(pod, notes)
 		d.ensureEnvSources(pod)
-		if name := pod.Spec.ServiceAccountName; name != "" && d.stored.find(api.ServiceAccounts, pod.Namespace, name) == nil {
+		if name := pod.Spec.ServiceAccountName; name != "" && d.objectStore.find(api.ServiceAccounts, pod.Namespace, name) == nil {
 			d.addSynthesized(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name}})
 		}
 	}
-	for _, set := range objectsOfType[*appsv1.StatefulSet](d.stored) {
+	for _, set := range objectsOfType[*appsv1.StatefulSet](d.objectStore) {
 		for i := range set.Spec.VolumeClaimTemplates {
 			d.ensureStorageClass(set.Spec.VolumeClaimTemplates[i].Spec.StorageClassName)
 		}
 	}
 	for _, obj := range d.objects() {
-		if name := obj.GetNamespace(); name != "" && d.stored.find(api.Namespaces, "", name) == nil {
+		if name := obj.GetNamespace(); name != "" && d.objectStore.find(api.Namespaces, "", name) == nil {
 			d.addSynthesized(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name},
 				Spec:   corev1.NamespaceSpec{Finalizers: []corev1.FinalizerName{corev1.FinalizerKubernetes}},
 				Status: corev1.NamespaceStatus{Phase: corev1.NamespaceActive}})
@@ -43,7 +43,7 @@ func (d *Dump) synthesizeMissing(notes *caveatSet) {
 // hostPaths returns the typed hostPath volumes that pods expect to exist on their nodes.
 func (d *Dump) hostPaths() (all []*corev1.HostPathVolumeSource) {
 	known := map[string]bool{}
-	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.stored), d.templatePods()) {
+	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
 		for i := range pod.Spec.Volumes {
 			if v := pod.Spec.Volumes[i].HostPath; v != nil && v.Type != nil && !known[v.Path] {
 				known[v.Path] = true
@@ -54,14 +54,14 @@ func (d *Dump) hostPaths() (all []*corev1.HostPathVolumeSource) {
 	return all
 }
 
-// templatePods returns one pod for each workload, built from the workload's pod template.
-func (d *Dump) templatePods() []*corev1.Pod {
+// podsFromTemplates returns one pod for each workload, built from the workload's pod template.
+func (d *Dump) podsFromTemplates() []*corev1.Pod {
 	var pods []*corev1.Pod
 	made := func(owner api.Object, template *corev1.PodTemplateSpec) {
 		pods = append(pods, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: owner.GetNamespace(),
 			Name: owner.GetName()}, Spec: template.Spec})
 	}
-	for _, obj := range d.stored.all {
+	for _, obj := range d.objectStore.all {
 		switch o := obj.(type) {
 		case *appsv1.Deployment:
 			made(o, &o.Spec.Template)
@@ -83,7 +83,7 @@ func (d *Dump) templatePods() []*corev1.Pod {
 // addSynthesized stores an object that was not in the files, assigning it a UID if needed.
 func (d *Dump) addSynthesized(obj api.Object) {
 	ensureUID(obj)
-	d.stored.add(obj)
+	d.objectStore.add(obj)
 }
 
 // ensureUID gives an object a deterministic UID if it has none.
@@ -96,7 +96,7 @@ func ensureUID(obj api.Object) {
 // ensurePriorityClass creates a pod's PriorityClass if it is missing. Without it, replacement pods would be rejected.
 func (d *Dump) ensurePriorityClass(pod *corev1.Pod, notes *caveatSet) {
 	name := pod.Spec.PriorityClassName
-	if name == "" || strings.HasPrefix(name, "system-") || d.stored.find(api.PriorityClasses, "", name) != nil {
+	if name == "" || strings.HasPrefix(name, "system-") || d.objectStore.find(api.PriorityClasses, "", name) != nil {
 		return
 	}
 	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name},
@@ -115,18 +115,18 @@ func (d *Dump) ensureVolumeSources(pod *corev1.Pod, notes *caveatSet) {
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]
 		if v.ConfigMap != nil {
-			d.ensureConfigMap(pod, v.ConfigMap.Name, keysOf(v.ConfigMap.Items))
+			d.ensureConfigMap(pod, v.ConfigMap.Name, projectedKeyNames(v.ConfigMap.Items))
 		}
 		if v.Secret != nil {
-			d.ensureSecret(pod, v.Secret.SecretName, keysOf(v.Secret.Items))
+			d.ensureSecret(pod, v.Secret.SecretName, projectedKeyNames(v.Secret.Items))
 		}
 		if v.Projected != nil {
 			for _, source := range v.Projected.Sources {
 				if source.ConfigMap != nil {
-					d.ensureConfigMap(pod, source.ConfigMap.Name, keysOf(source.ConfigMap.Items))
+					d.ensureConfigMap(pod, source.ConfigMap.Name, projectedKeyNames(source.ConfigMap.Items))
 				}
 				if source.Secret != nil {
-					d.ensureSecret(pod, source.Secret.Name, keysOf(source.Secret.Items))
+					d.ensureSecret(pod, source.Secret.Name, projectedKeyNames(source.Secret.Items))
 				}
 			}
 		}
@@ -136,7 +136,7 @@ func (d *Dump) ensureVolumeSources(pod *corev1.Pod, notes *caveatSet) {
 	}
 }
 
-func keysOf(items []corev1.KeyToPath) []string {
+func projectedKeyNames(items []corev1.KeyToPath) []string {
 	keys := make([]string, len(items))
 	for i := range items {
 		keys[i] = items[i].Key
@@ -172,7 +172,7 @@ const synthesizedAnnotation = "dump.ksim.dev/not-in-the-files"
 
 // ensureConfigMap creates a ConfigMap with the given keys and empty values, unless the files contain it.
 func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string) {
-	is, _ := d.stored.find(api.ConfigMaps, pod.Namespace, name).(*corev1.ConfigMap)
+	is, _ := d.objectStore.find(api.ConfigMaps, pod.Namespace, name).(*corev1.ConfigMap)
 	if is == nil {
 		is = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
 			Annotations: map[string]string{synthesizedAnnotation: "true"}}, Data: map[string]string{}}
@@ -187,7 +187,7 @@ func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string) {
 
 // ensureSecret creates a Secret with the given keys and empty values, unless the files contain it.
 func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string) {
-	is, _ := d.stored.find(api.Secrets, pod.Namespace, name).(*corev1.Secret)
+	is, _ := d.objectStore.find(api.Secrets, pod.Namespace, name).(*corev1.Secret)
 	if is == nil {
 		is = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
 			Annotations: map[string]string{synthesizedAnnotation: "true"}}, Type: corev1.SecretTypeOpaque, Data: map[string][]byte{}}
@@ -203,7 +203,7 @@ func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string) {
 // ensureClaim creates a pod's PersistentVolumeClaim, its PersistentVolume and its StorageClass, if they are missing
 // from the files.
 func (d *Dump) ensureClaim(pod *corev1.Pod, name string, notes *caveatSet) {
-	claim, _ := d.stored.find(api.PersistentVolumeClaims, pod.Namespace, name).(*corev1.PersistentVolumeClaim)
+	claim, _ := d.objectStore.find(api.PersistentVolumeClaims, pod.Namespace, name).(*corev1.PersistentVolumeClaim)
 	if claim == nil {
 		mode := corev1.ReadWriteOnce
 		if d.isSharedClaim(pod.Namespace, name) {
@@ -218,23 +218,23 @@ func (d *Dump) ensureClaim(pod *corev1.Pod, name string, notes *caveatSet) {
 	}
 	d.ensureStorageClass(claim.Spec.StorageClassName)
 	volume := claim.Spec.VolumeName
-	if volume == "" || d.stored.find(api.PersistentVolumes, "", volume) != nil {
+	if volume == "" || d.objectStore.find(api.PersistentVolumes, "", volume) != nil {
 		return
 	}
 	notes.add("volumes that are not in the files (%s) can be attached to every node. A real one may be tied to its zone "+
 		"or node; add the output of kubectl get pvc,pv -A -o yaml", pod.Namespace+"/"+name)
 	d.addSynthesized(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: volume}, Spec: corev1.PersistentVolumeSpec{
 		AccessModes: claim.Spec.AccessModes, Capacity: claim.Status.Capacity, ClaimRef: api.ClaimReference(claim),
-		StorageClassName: api.ClassNameOf(claim), PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimRetain,
+		StorageClassName: api.StorageClassOfClaim(claim), PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimRetain,
 		PersistentVolumeSource: corev1.PersistentVolumeSource{CSI: &corev1.CSIPersistentVolumeSource{
-			Driver: provisioner, VolumeHandle: volume}}},
+			Driver: synthesizedCSIDriver, VolumeHandle: volume}}},
 		Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound}})
 }
 
 // isSharedClaim reports whether pods on more than one node mount the claim.
 func (d *Dump) isSharedClaim(namespace, claim string) bool {
 	node := ""
-	for _, pod := range objectsOfType[*corev1.Pod](d.stored) {
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		if pod.Namespace != namespace || pod.Spec.NodeName == "" {
 			continue
 		}
@@ -251,15 +251,15 @@ func (d *Dump) isSharedClaim(namespace, claim string) bool {
 	return false
 }
 
-// provisioner is the CSI driver name used for synthesized StorageClasses and PersistentVolumes.
-const provisioner = "disk.csi.ksim.dev"
+// synthesizedCSIDriver is the CSI driver name used for synthesized StorageClasses and PersistentVolumes.
+const synthesizedCSIDriver = "disk.csi.ksim.dev"
 
 // ensureStorageClass creates the named StorageClass, unless the files contain it.
 func (d *Dump) ensureStorageClass(name *string) {
-	if name == nil || *name == "" || d.stored.find(api.StorageClasses, "", *name) != nil {
+	if name == nil || *name == "" || d.objectStore.find(api.StorageClasses, "", *name) != nil {
 		return
 	}
 	mode := storagev1.VolumeBindingWaitForFirstConsumer
-	d.addSynthesized(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: *name}, Provisioner: provisioner,
+	d.addSynthesized(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: *name}, Provisioner: synthesizedCSIDriver,
 		VolumeBindingMode: &mode})
 }

@@ -19,10 +19,10 @@ import (
 // workloads are reconstructed from their pods; other dangling owner references are removed.
 func (d *Dump) ensureOwners(notes *caveatSet) {
 	there := map[types.UID]bool{}
-	for _, obj := range d.stored.all {
+	for _, obj := range d.objectStore.all {
 		there[obj.GetUID()] = true
 	}
-	for _, obj := range d.stored.all {
+	for _, obj := range d.objectStore.all {
 		var kept []metav1.OwnerReference
 		for _, ref := range obj.GetOwnerReferences() {
 			pod, isPod := obj.(*corev1.Pod)
@@ -36,7 +36,7 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 					continue
 				}
 				d.addSynthesized(owner)
-				d.keepRevision(owner)
+				d.rewriteRevisionHashes(owner)
 				there[ref.UID] = true
 			}
 			if there[ref.UID] {
@@ -51,8 +51,8 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 // pod.
 const operatorAnnotation = "dump.ksim.dev/operated-by"
 
-// OperatorOf returns the custom resource that owns a pod, such as catalogsource/NAMESPACE/NAME, or "" if there is none.
-func OperatorOf(pod *corev1.Pod) string { return pod.Annotations[operatorAnnotation] }
+// OwningCustomResource returns the custom resource that owns a pod, such as catalogsource/NAMESPACE/NAME, or "" if there is none.
+func OwningCustomResource(pod *corev1.Pod) string { return pod.Annotations[operatorAnnotation] }
 
 // markOperatorOwned annotates a pod that belongs to a custom resource, and records a caveat that it will not be
 // replaced.
@@ -75,18 +75,18 @@ func (d *Dump) synthesizeOwner(pod *corev1.Pod, ref metav1.OwnerReference) api.O
 	}
 	meta := metav1.ObjectMeta{Name: ref.Name, Namespace: pod.Namespace, UID: ref.UID,
 		CreationTimestamp: pod.CreationTimestamp, Labels: common}
-	selector, template := &metav1.LabelSelector{MatchLabels: common}, templateOf(pod, common)
+	selector, template := &metav1.LabelSelector{MatchLabels: common}, podTemplateOf(pod, common)
 	replicas := int32(len(d.podsByOwner[ref.UID]))
 	var owner api.Object
 	switch ref.Kind {
 	case "ReplicaSet":
-		owner = d.matchDeployment(pod, &appsv1.ReplicaSet{ObjectMeta: meta,
+		owner = d.alignReplicaSetWithDeployment(pod, &appsv1.ReplicaSet{ObjectMeta: meta,
 			Spec: appsv1.ReplicaSetSpec{Replicas: &replicas, Selector: selector, Template: template}})
 	case "ReplicationController":
 		owner = &corev1.ReplicationController{ObjectMeta: meta,
 			Spec: corev1.ReplicationControllerSpec{Replicas: &replicas, Selector: common, Template: &template}}
 	case "StatefulSet":
-		owner = d.completeStatefulSet(pod, &appsv1.StatefulSet{ObjectMeta: meta,
+		owner = d.inferStatefulSetSpec(pod, &appsv1.StatefulSet{ObjectMeta: meta,
 			Spec: appsv1.StatefulSetSpec{Replicas: &replicas, Selector: selector, Template: template}})
 	case "DaemonSet":
 		owner = d.pinToCurrentNodes(&appsv1.DaemonSet{ObjectMeta: meta,
@@ -102,11 +102,11 @@ func (d *Dump) synthesizeOwner(pod *corev1.Pod, ref metav1.OwnerReference) api.O
 	return owner
 }
 
-// matchDeployment makes a synthesized ReplicaSet match the template and selector of its Deployment, if the files
+// alignReplicaSetWithDeployment makes a synthesized ReplicaSet match the template and selector of its Deployment, if the files
 // contain that Deployment.
-func (d *Dump) matchDeployment(pod *corev1.Pod, set *appsv1.ReplicaSet) *appsv1.ReplicaSet {
+func (d *Dump) alignReplicaSetWithDeployment(pod *corev1.Pod, set *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
-	owner, ok := d.stored.find(api.Deployments, pod.Namespace, strings.TrimSuffix(set.Name, "-"+hash)).(*appsv1.Deployment)
+	owner, ok := d.objectStore.find(api.Deployments, pod.Namespace, strings.TrimSuffix(set.Name, "-"+hash)).(*appsv1.Deployment)
 	if !ok || hash == "" {
 		return set
 	}
@@ -129,9 +129,9 @@ func (d *Dump) matchDeployment(pod *corev1.Pod, set *appsv1.ReplicaSet) *appsv1.
 	return set
 }
 
-// completeStatefulSet gives a synthesized StatefulSet enough replicas for its highest pod ordinal, and claim templates
+// inferStatefulSetSpec gives a synthesized StatefulSet enough replicas for its highest pod ordinal, and claim templates
 // for its pods' volumes.
-func (d *Dump) completeStatefulSet(pod *corev1.Pod, set *appsv1.StatefulSet) *appsv1.StatefulSet {
+func (d *Dump) inferStatefulSetSpec(pod *corev1.Pod, set *appsv1.StatefulSet) *appsv1.StatefulSet {
 	for _, other := range d.podsByOwner[set.UID] {
 		ordinal, err := strconv.Atoi(strings.TrimPrefix(other.Name, set.Name+"-"))
 		if err == nil {
@@ -187,9 +187,9 @@ func (d *Dump) commonLabels(pod *corev1.Pod, owner types.UID) map[string]string 
 	return labels
 }
 
-// templateOf reconstructs the template from which a pod was created, without the node name and the priority fields that
+// podTemplateOf reconstructs the template from which a pod was created, without the node name and the priority fields that
 // admission adds.
-func templateOf(pod *corev1.Pod, labels map[string]string) corev1.PodTemplateSpec {
+func podTemplateOf(pod *corev1.Pod, labels map[string]string) corev1.PodTemplateSpec {
 	spec := pod.Spec.DeepCopy()
 	spec.NodeName = ""
 	spec.Priority = nil

@@ -12,8 +12,8 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// Pool is a group of nodes that look the same to the scheduler, apart from their names and zones.
-type Pool struct {
+// NodePool is a group of nodes that look the same to the scheduler, apart from their names and zones.
+type NodePool struct {
 	Name  string // the node pool's name or the instance type; empty if no label provides one
 	Nodes []*corev1.Node
 }
@@ -23,10 +23,10 @@ var poolLabels = []string{"eks.amazonaws.com/nodegroup", "cloud.google.com/gke-n
 	"kubernetes.azure.com/agentpool", "kops.k8s.io/instancegroup", corev1.LabelInstanceTypeStable,
 	corev1.LabelInstanceType}
 
-// Pools groups the nodes that can run workloads by size, taints and the labels that pods select on. The pool with the
+// NodePools groups the nodes that can run workloads by size, taints and the labels that pods select on. The pool with the
 // largest nodes comes first.
-func (d *Dump) Pools() []Pool {
-	var pools []Pool
+func (d *Dump) NodePools() []NodePool {
+	var pools []NodePool
 	keys, known := d.schedulingLabelKeys(), map[string]int{}
 	for _, node := range d.nodes {
 		if IsReservedForControlPlane(node) {
@@ -48,11 +48,11 @@ func (d *Dump) Pools() []Pool {
 		}
 		kind := fmt.Sprintln(traits...)
 		if _, seen := known[kind]; !seen {
-			known[kind], pools = len(pools), append(pools, Pool{Name: name})
+			known[kind], pools = len(pools), append(pools, NodePool{Name: name})
 		}
 		pools[known[kind]].Nodes = append(pools[known[kind]].Nodes, node)
 	}
-	slices.SortStableFunc(pools, func(a, b Pool) int {
+	slices.SortStableFunc(pools, func(a, b NodePool) int {
 		x, y := a.Nodes[0].Status.Allocatable, b.Nodes[0].Status.Allocatable
 		return cmp.Or(y.Cpu().Cmp(*x.Cpu()), y.Memory().Cmp(*x.Memory()))
 	})
@@ -69,7 +69,7 @@ func IsReservedForControlPlane(node *corev1.Node) bool {
 // schedulingLabelKeys returns the sorted node label keys that affect pod placement, excluding zone labels.
 func (d *Dump) schedulingLabelKeys() []string {
 	asked := map[string]bool{}
-	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.stored), d.templatePods()) {
+	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
 		for key := range pod.Spec.NodeSelector { // any order: the keys are added to a set
 			asked[key] = true
 		}
@@ -92,13 +92,13 @@ func (d *Dump) schedulingLabelKeys() []string {
 // "control-plane/NAME".
 func (d *Dump) FullestNodes() (nodes []string) {
 	requested, features := map[string]fwk.Resource{}, fwk.FeaturesOf(d.release)
-	for _, pod := range objectsOfType[*corev1.Pod](d.stored) {
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		if sum, requests := requested[pod.Spec.NodeName], fwk.PodRequests(&pod.Spec, features, true); !isTerminated(pod) {
 			sum.Add(&requests, 1)
 			requested[pod.Spec.NodeName] = sum
 		}
 	}
-	for _, pool := range d.Pools() {
+	for _, pool := range d.NodePools() {
 		has := fwk.NewResource(pool.Nodes[0].Status.Allocatable)
 		share := func(node *corev1.Node) float64 {
 			r := requested[node.Name]

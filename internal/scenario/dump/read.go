@@ -48,13 +48,13 @@ type objectHeader struct {
 
 // fileChunk is a piece of a file that can be parsed independently: a YAML document or one item of a List.
 type fileChunk struct {
-	file     string
-	inFolder bool         // true if the file came from a directory or archive
-	line     int          // zero-based line number at which the chunk starts
-	list     objectHeader // header of the List that contains the chunk, if any
-	text     []byte
-	found    []rawObject
-	err      error
+	file          string
+	inFolder      bool         // true if the file came from a directory or archive
+	line          int          // zero-based line number at which the chunk starts
+	listHeader    objectHeader // header of the List that contains the chunk, if any
+	text          []byte
+	parsedObjects []rawObject
+	err           error
 }
 
 // readAll returns the objects of all files, in order. Chunks are parsed independently through each, which may run them
@@ -65,11 +65,11 @@ func readAll(files []File, notes *caveatSet, each func(n int, do func(i int))) (
 	for _, f := range files {
 		parts = append(parts, splitFile(f)...)
 	}
-	each(len(parts), func(i int) { parts[i].found, parts[i].err = parts[i].read() })
+	each(len(parts), func(i int) { parts[i].parsedObjects, parts[i].err = parts[i].read() })
 	var all []rawObject
 	var wrong source.Problems
 	for _, p := range parts {
-		all = append(all, p.found...)
+		all = append(all, p.parsedObjects...)
 		if p.err == nil || p.inFolder && errors.Is(p.err, errNoObject) {
 			continue
 		}
@@ -109,7 +109,7 @@ func splitFile(f File) []*fileChunk {
 		document := data[start:cut[0]]
 		if items := splitListItems(document); items != nil {
 			for _, p := range items {
-				parts = append(parts, &fileChunk{file: name, inFolder: folder, line: line + p.line, list: p.list, text: p.text})
+				parts = append(parts, &fileChunk{file: name, inFolder: folder, line: line + p.line, listHeader: p.listHeader, text: p.text})
 			}
 		} else {
 			parts = append(parts, &fileChunk{file: name, inFolder: folder, line: line, text: document})
@@ -166,7 +166,7 @@ func splitListItems(document []byte) []fileChunk {
 	}
 	end(len(document))
 	for i := range items {
-		items[i].list = list
+		items[i].listHeader = list
 	}
 	return items
 }
@@ -191,7 +191,7 @@ func (p *fileChunk) read() ([]rawObject, error) {
 		if err := documents.Decode(&raw); err != nil {
 			return nil, err
 		}
-		found, err := flattenList(raw, &p.list)
+		found, err := flattenList(raw, &p.listHeader)
 		if err != nil {
 			return nil, err
 		}

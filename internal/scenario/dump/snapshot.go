@@ -18,7 +18,7 @@ const snapshotHeader, caveatPrefix = "# The objects of an etcd snapshot\n", "# "
 // because generated websites and sealed drills embed their scenarios' files.
 type Snapshot struct {
 	objects bytes.Buffer
-	notes   caveatSet
+	caveats caveatSet
 }
 
 // IsSnapshot reports whether data is the text form of a Snapshot.
@@ -38,12 +38,12 @@ func (s *Snapshot) Add(obj api.Object) error {
 	return err
 }
 
-// LeaveOut records that the named item was skipped. sentence must contain a %s, which is replaced with the names of all
+// RecordSkipped records that the named item was skipped. sentence must contain a %s, which is replaced with the names of all
 // items skipped for that reason.
-func (s *Snapshot) LeaveOut(sentence, name string) { s.notes.add(sentence, name) }
+func (s *Snapshot) RecordSkipped(sentence, name string) { s.caveats.add(sentence, name) }
 
-// LeftOut returns one sentence for each reason that items were skipped.
-func (s *Snapshot) LeftOut() []string { return s.notes.list() }
+// SkipReasons returns one sentence for each reason that items were skipped.
+func (s *Snapshot) SkipReasons() []string { return s.caveats.list() }
 
 // Len returns the total size of the added objects, in bytes.
 func (s *Snapshot) Len() int { return s.objects.Len() }
@@ -51,7 +51,7 @@ func (s *Snapshot) Len() int { return s.objects.Len() }
 // Text returns the snapshot's text form: a header with the caveats, followed by the objects.
 func (s *Snapshot) Text() []byte {
 	head := snapshotHeader
-	for _, note := range s.LeftOut() {
+	for _, note := range s.SkipReasons() {
 		head += caveatPrefix + note + "\n"
 	}
 	return slices.Concat([]byte(head), s.objects.Bytes())

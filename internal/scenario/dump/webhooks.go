@@ -30,7 +30,7 @@ func (d *Dump) extractWebhooks(notes *caveatSet) error {
 		return true
 	}
 	var held []api.Object
-	d.stored.deleteFunc(func(obj api.Object) bool {
+	d.objectStore.deleteFunc(func(obj api.Object) bool {
 		meta := metav1.ObjectMeta{Name: obj.GetName(), Labels: obj.GetLabels()}
 		var left int
 		switch o := obj.(type) {
@@ -69,9 +69,9 @@ func (d *Dump) hasWebhookBackend(to *admissionv1.ServiceReference) bool {
 	if to == nil {
 		return false
 	}
-	service, found := d.stored.find(api.Services, to.Namespace, to.Name).(*corev1.Service)
+	service, found := d.objectStore.find(api.Services, to.Namespace, to.Name).(*corev1.Service)
 	return found && len(service.Spec.Selector) > 0 &&
-		slices.ContainsFunc(objectsOfType[*corev1.Pod](d.stored), func(pod *corev1.Pod) bool {
+		slices.ContainsFunc(objectsOfType[*corev1.Pod](d.objectStore), func(pod *corev1.Pod) bool {
 			return pod.Namespace == to.Namespace && !isTerminated(pod) &&
 				labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels))
 		})

@@ -21,46 +21,46 @@ func RegisterEtcdProtocol(protocol func(release *api.Release, apiServers bool) g
 	etcdProtocol = protocol
 }
 
-// checkProtocols returns an error if the scenario has recorded requests that this program cannot replay.
-func checkProtocols(s *scenario.Scenario) error {
-	usesEtcd := slices.ContainsFunc(s.Messages, func(m *gateway.Message) bool { return m.API == gateway.Etcd })
+// checkReplayProtocols returns an error if the scenario has recorded requests that this program cannot replay.
+func checkReplayProtocols(s *scenario.Scenario) error {
+	usesEtcd := slices.ContainsFunc(s.Messages, func(m *gateway.Message) bool { return m.API == gateway.EtcdAPI })
 	if usesEtcd && etcdProtocol == nil {
 		return fmt.Errorf("%s has recorded requests of an etcd client; only the ksim command can replay those", s.Name)
 	}
 	return nil
 }
 
-// Clients returns the gateway through which real clients, such as kubectl, connect to the simulated cluster. Their
+// ClientGateway returns the gateway through which real clients, such as kubectl, connect to the simulated cluster. Their
 // connections originate on the admin machine.
-func (r *ScenarioRun) Clients() *gateway.Clients {
+func (r *ScenarioRun) ClientGateway() *gateway.Clients {
 	if r.clients == nil {
 		release, _ := api.ParseRelease(r.Scenario.Release()) // cannot fail: the version was validated during parsing
-		served := protocols(release, r.Cluster.Spec().ControlPlanes > 0, r.Cluster.Registry())
-		r.clients = gateway.New(r.Cluster.Machine(spec.Admin), served)
+		served := clientWireProtocols(release, r.Cluster.Spec().ControlPlanes > 0, r.Cluster.Registry())
+		r.clients = gateway.New(r.Cluster.Machine(spec.AdminMachineName), served)
 	}
 	return r.clients
 }
 
-// Receive schedules a message from a real client as the next event. The caller must first call RunUntil with the
+// ReceiveClientMessage schedules a message from a real client as the next event. The caller must first call RunUntil with the
 // message's time.
-func (r *ScenarioRun) Receive(m *gateway.Message) {
-	r.received = append(r.received, m)
-	r.Kernel.RunExternal(func() { r.scope.At(r.Start.Add(m.At), "client", func() { r.Clients().Receive(m) }) })
+func (r *ScenarioRun) ReceiveClientMessage(m *gateway.Message) {
+	r.receivedMessages = append(r.receivedMessages, m)
+	r.Kernel.RunExternal(func() { r.scope.At(r.Start.Add(m.At), "client", func() { r.ClientGateway().Receive(m) }) })
 }
 
-// Received returns all messages received from real clients so far. The caller must not modify the slice.
-func (r *ScenarioRun) Received() []*gateway.Message { return r.received }
+// ReceivedClientMessages returns all messages received from real clients so far. The caller must not modify the slice.
+func (r *ScenarioRun) ReceivedClientMessages() []*gateway.Message { return r.receivedMessages }
 
-// replay delivers recorded client messages, each at its original time.
-func (r *ScenarioRun) replay(messages []*gateway.Message) {
+// replayClientMessages delivers recorded client messages, each at its original time.
+func (r *ScenarioRun) replayClientMessages(messages []*gateway.Message) {
 	if len(messages) == 0 {
 		return
 	}
-	r.scheduled = append(r.scheduled, scheduledAction{at: messages[0].At, fire: func(time.Duration) {
-		r.Receive(messages[0])
-		r.replay(messages[1:])
+	r.scheduledActions = append(r.scheduledActions, scheduledAction{at: messages[0].At, fire: func(time.Duration) {
+		r.ReceiveClientMessage(messages[0])
+		r.replayClientMessages(messages[1:])
 	}})
-	r.sortScheduled()
+	r.sortScheduledActions()
 }
 
 // StartedSteps returns the steps and typed commands that have started, except for the first skip of them. Only their
@@ -75,7 +75,7 @@ func (r *ScenarioRun) StartedSteps(skip int) (all []StepResult) {
 // RunToEnd continues an interactive session until its original scenario would have ended, and returns the result.
 // length is that scenario's duration; if it is nil, the run ends after the last step.
 func (r *ScenarioRun) RunToEnd(length *time.Duration) (*Result, error) {
-	stepsToCome := func() bool { return !r.steps.done || r.StepsContinue() && len(r.remaining.steps) > 0 }
+	stepsToCome := func() bool { return !r.steps.done || r.RunsRemainingSteps() && len(r.deferredSteps.steps) > 0 }
 	for most := r.Now() + scenario.MaxDuration/2; length == nil && stepsToCome() && r.Now() < most; {
 		if err := r.Step(); err != nil {
 			return nil, err

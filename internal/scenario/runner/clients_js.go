@@ -6,6 +6,8 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// protocols returns nothing in the WebAssembly build: real clients cannot connect to it, and the protocol code is
+// clientWireProtocols returns nothing in the WebAssembly build: real clients cannot connect to it, and the protocol code is
 // large.
-func protocols(*api.Release, bool, *containerd.Registry) map[string]gateway.Protocol { return nil }
+func clientWireProtocols(*api.Release, bool, *containerd.ImageRegistry) map[string]gateway.Protocol {
+	return nil
+}

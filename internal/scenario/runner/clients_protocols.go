@@ -9,11 +9,11 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// protocols returns the wire protocols that real clients can use, by API name.
-func protocols(release *api.Release, apiServers bool, registry *containerd.Registry) map[string]gateway.Protocol {
-	served := map[string]gateway.Protocol{gateway.Kubernetes: kubeapi.Protocol(registry)}
+// clientWireProtocols returns the wire protocols that real clients can use, by API name.
+func clientWireProtocols(release *api.Release, apiServers bool, registry *containerd.ImageRegistry) map[string]gateway.Protocol {
+	served := map[string]gateway.Protocol{gateway.KubernetesAPI: kubeapi.Protocol(registry)}
 	if etcdProtocol != nil {
-		served[gateway.Etcd] = etcdProtocol(release, apiServers)
+		served[gateway.EtcdAPI] = etcdProtocol(release, apiServers)
 	}
 	return served
 }

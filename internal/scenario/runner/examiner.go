@@ -15,29 +15,29 @@ import (
 
 // probeMachine returns the machine that a probe runs on. In a drill, probes run on the examiner machine by default.
 func (r *ScenarioRun) probeMachine(t *scenario.Traffic) *hardware.Machine {
-	if t.From == "" && r.examiner != nil {
-		return r.examiner
+	if t.SourceMachine == "" && r.gradingMachine != nil {
+		return r.gradingMachine
 	}
 	return r.Cluster.Machine(r.Scenario.ProbeMachine(t))
 }
 
-// startHidden starts a drill's probe as a hidden process that uses the machine's network and power but that the learner
+// startAsHiddenProcess starts a drill's probe as a hidden process that uses the machine's network and power but that the learner
 // cannot reach. Its requests are scheduled from the examiner machine, so powering off the machine counts as failures
 // instead of silencing the probe.
-func (p *probe) startHidden(machine *hardware.Machine) {
+func (p *trafficProbe) startAsHiddenProcess(machine *hardware.Machine) {
 	name := "probe-" + p.spec.Name
-	p.timerScope = p.run.examiner.Start(name, func(*hardware.Process) { p.begin() }).Scope()
+	p.timerScope = p.run.gradingMachine.StartProcess(name, func(*hardware.Process) { p.scheduleFirstRequest() }).Scope()
 	start := func() {
-		p.process = machine.StartHidden(name, func(*hardware.Process) {})
+		p.process = machine.StartHiddenProcess(name, func(*hardware.Process) {})
 		p.process.Wait(p.timerScope, func(hardware.ExitStatus) {
 			p.exitCause = p.run.Kernel.Cause()
 			for _, s := range slices.Clone(p.stats.pending) {
-				if s.endedAt == inFlight {
+				if s.endedAt == requestStillInFlight {
 					p.recordOutcome(s, machine.Name+" was switched off")
 				}
 			}
 			for i := range p.writeTargets {
-				p.writeTargets[i].busy = false
+				p.writeTargets[i].writeInFlight = false
 			}
 		})
 	}
@@ -47,12 +47,12 @@ func (p *probe) startHidden(machine *hardware.Machine) {
 	machine.OnBoot(start)
 }
 
-// sendBlocker returns why the probe cannot send its next request, or "" if it can. A probe can be blocked only in a
+// cannotSendReason returns why the probe cannot send its next request, or "" if it can. A probe can be blocked only in a
 // drill.
-func (p *probe) sendBlocker() string {
+func (p *trafficProbe) cannotSendReason() string {
 	switch machine := p.run.probeMachine(p.spec); {
 	case p.process == nil || !p.process.Alive():
-		p.run.Kernel.Because(p.exitCause)
+		p.run.Kernel.SetCause(p.exitCause)
 		return machine.Name + " is off"
 	case machine.Frozen():
 		return machine.Name + " stands still"
@@ -62,19 +62,19 @@ func (p *probe) sendBlocker() string {
 
 // probeMachineName returns the name of a probe's machine for reports, or "" if it is the examiner machine.
 func (r *ScenarioRun) probeMachineName(t *scenario.Traffic) string {
-	if t.From == "" && r.examiner != nil {
+	if t.SourceMachine == "" && r.gradingMachine != nil {
 		return ""
 	}
 	return r.Scenario.ProbeMachine(t)
 }
 
-// copyFilesToExaminer copies the files that the scenario and its steps created on the admin machine to the examiner
+// copyFilesToGradingMachine copies the files that the scenario and its steps created on the admin machine to the examiner
 // machine. Files that the examiner already has, such as the kubeconfig, keep their original contents.
-func (r *ScenarioRun) copyFilesToExaminer() {
-	from, to := r.Cluster.Machine(spec.Admin).Disk(), r.examiner.Disk()
+func (r *ScenarioRun) copyFilesToGradingMachine() {
+	from, to := r.Cluster.Machine(spec.AdminMachineName).Disk(), r.gradingMachine.Disk()
 	for _, path := range from.List("/") {
 		if content, err := from.Read(path); err == nil && !to.Exists(path) && to.WriteSync(path, content) == nil {
-			to.SetExecutable(path, from.Executable(path))
+			to.SetExecutable(path, from.IsExecutable(path))
 		}
 	}
 }
@@ -83,24 +83,24 @@ func (r *ScenarioRun) copyFilesToExaminer() {
 // the learner later changes the files.
 func (r *ScenarioRun) snapshotScripts() {
 	r.savedScripts = map[string]map[string]program.Script{}
-	for _, m := range r.world.Machines() {
-		if m.Name == spec.Admin {
+	for _, m := range r.groundTruth.Machines() {
+		if m.Name == spec.AdminMachineName {
 			continue // a step that runs on the admin machine is meant to see the learner's files
 		}
 		disk, texts := r.Cluster.Machine(m.Name).Disk(), map[string]program.Script{}
 		for _, path := range disk.List("/") {
 			content, err := disk.Read(path)
-			if text, isText := content.(hardware.Bytes); err == nil && isText {
-				texts[path] = program.Script{Text: text, Executable: disk.Executable(path)}
+			if text, isText := content.(hardware.FileBytes); err == nil && isText {
+				texts[path] = program.Script{Text: text, Executable: disk.IsExecutable(path)}
 			}
 		}
 		r.savedScripts[m.Name] = texts
 	}
 }
 
-// switchToExaminer makes the remaining steps run on the examiner machine.
-func (r *ScenarioRun) switchToExaminer() {
-	r.defaultMachine = spec.ExaminerName
-	r.Cluster = &admin.Examination{Cluster: r.Cluster, Awaiter: awaitingCluster{r.Cluster, r}, ExaminerMachine: r.examiner,
-		Scripts: r.savedScripts}
+// switchToGradingMachine makes the remaining steps run on the examiner machine.
+func (r *ScenarioRun) switchToGradingMachine() {
+	r.defaultMachine = spec.GradingMachineName
+	r.Cluster = &admin.ExamGradingView{Cluster: r.Cluster, ConditionWaiter: conditionAwaitingCluster{r.Cluster, r}, ExaminerMachine: r.gradingMachine,
+		OriginalScripts: r.savedScripts}
 }

@@ -13,29 +13,29 @@ import (
 // expectationTracker evaluates one expectation over the course of a run.
 type expectationTracker struct {
 	*scenario.Expectation
-	verb          string
-	cond          *condition.Condition
-	window        scenario.Window
-	untilEnd      bool // true if the window lasts until the end of the run
-	active        bool // true while the condition is being monitored
-	decided       bool
-	result        ExpectationResult
-	everEvaluated bool             // true if the condition was evaluated without error at least once
-	history       conditionHistory // earlier results, for an expectation with "again: true"
-	held          bool             // whether the condition held at the last evaluation
-	trueSince     stateChange
-	describeState func() string // describes the actual cluster state on failure; nil outside of drills
+	temporalOperator string
+	cond             *condition.Condition
+	window           scenario.Window
+	untilEnd         bool // true if the window lasts until the end of the run
+	active           bool // true while the condition is being monitored
+	decided          bool
+	result           ExpectationResult
+	everEvaluated    bool             // true if the condition was evaluated without error at least once
+	history          conditionHistory // earlier results, for an expectation with "again: true"
+	lastHeld         bool             // whether the condition held at the last evaluation
+	trueSince        stateChange
+	describeState    func() string // describes the actual cluster state on failure; nil outside of drills
 }
 
 // conditionHistory tracks the earlier results of an "eventually" expectation with "again: true".
 type conditionHistory struct {
 	wasTrue, becameFalse bool          // whether the condition has ever been true, and whether it has become false since
-	since                time.Duration // the time at which the condition last became true
+	trueSince            time.Duration // the time at which the condition last became true
 }
 
 func newExpectationTracker(e *scenario.Expectation, language *condition.Language) (*expectationTracker, error) {
-	t := &expectationTracker{Expectation: e, untilEnd: true, result: ExpectationResult{Name: e.Name, Verdict: Undecided}}
-	for _, v := range e.Verbs() {
+	t := &expectationTracker{Expectation: e, untilEnd: true, result: ExpectationResult{Name: e.Name, Verdict: VerdictUndecided}}
+	for _, v := range e.Clauses() {
 		if *v.Condition == "" {
 			continue
 		}
@@ -43,15 +43,16 @@ func newExpectationTracker(e *scenario.Expectation, language *condition.Language
 		if issues != nil {
 			return nil, fmt.Errorf("%s: %s", e.Name, issues[0].Message)
 		}
-		t.verb, t.cond = v.Name, cond
+		t.temporalOperator, t.cond = v.Keyword, cond
 	}
 	if e.Between != nil {
 		t.window, t.untilEnd = *e.Between, false
 	}
-	if t.verb == "that" {
+	if t.temporalOperator == "that" {
 		t.window, t.untilEnd = scenario.Window{From: *e.At, To: *e.At}, false
 	}
-	t.active = t.verb == "eventually" // monitor from the start, because the condition must not be true before its window
+	// monitor from the start, because the condition must not be true before its window
+	t.active = t.temporalOperator == "eventually"
 	return t, nil
 }
 
@@ -60,7 +61,7 @@ func (t *expectationTracker) decide(verdict string, at time.Duration, format str
 	t.result.Verdict = verdict
 	t.result.T = at
 	t.result.Detail = fmt.Sprintf(format, args...)
-	if verdict == Fail && t.describeState != nil {
+	if verdict == VerdictFail && t.describeState != nil {
 		t.result.Saw = t.describeState()
 	}
 }
@@ -71,7 +72,7 @@ func (t *expectationTracker) evaluate(o *condition.Observer) (holds, changed boo
 	value, changed := t.cond.Evaluate(o)
 	t.everEvaluated = t.everEvaluated || value.Err == ""
 	if value.TooExpensive && !t.decided {
-		t.decide(Fail, o.Now(), "%s", value.Err)
+		t.decide(VerdictFail, o.Now(), "%s", value.Err)
 		return false, false
 	}
 	return value.Holds, changed
@@ -84,10 +85,10 @@ type stateChange struct {
 	isWrite  bool        // true if the change was an etcd write
 }
 
-// mainEventOfStep returns the trace event that best describes the kernel's last step, given the trace length before
+// mainTraceEventOfStep returns the trace event that best describes the kernel's last step, given the trace length before
 // that step. It skips events that start a command, because a script's next command starts in the same step in which the
 // previous one takes effect.
-func mainEventOfStep(k *sim.Kernel, before int) sim.EventID {
+func mainTraceEventOfStep(k *sim.Kernel, before int) sim.EventID {
 	last := sim.EventID(k.Trace().Len())
 	for id := last; id > sim.EventID(before); id-- {
 		if reason := k.Trace().Event(id).Reason; reason != "Command" && reason != "Step" && reason != "ClientRequest" {
@@ -108,21 +109,21 @@ func (m *stateChange) updateRevision(revision int64) {
 // server receives the response.
 func (m *stateChange) causeEvent(trace *sim.Trace) sim.EventID {
 	if m.isWrite {
-		return cmp.Or(trace.WriteOf(m.revision), m.event)
+		return cmp.Or(trace.EventOfRevision(m.revision), m.event)
 	}
 	return m.event
 }
 
-// trackCause records the state change at which the condition became true.
-func (t *expectationTracker) trackCause(o *condition.Observer, latest stateChange) {
+// recordCausingChange records the state change at which the condition became true.
+func (t *expectationTracker) recordCausingChange(o *condition.Observer, latest stateChange) {
 	value, _ := t.cond.Evaluate(o)
 	switch {
 	case !value.Holds:
 		t.trueSince = stateChange{}
-	case !t.held:
+	case !t.lastHeld:
 		t.trueSince = latest
 	}
-	t.held = value.Holds
+	t.lastHeld = value.Holds
 }
 
 // update reevaluates the condition after a state change, and decides the expectation if possible.
@@ -132,26 +133,26 @@ func (t *expectationTracker) update(o *condition.Observer, now time.Duration) {
 		return
 	}
 	switch {
-	case t.verb == "eventually" && t.Again:
-		t.updateAgain(holds, now)
-	case t.verb == "eventually" && holds:
+	case t.temporalOperator == "eventually" && t.MustBecomeTrueAgain:
+		t.updateRecoveryExpectation(holds, now)
+	case t.temporalOperator == "eventually" && holds:
 		t.becameTrue(now)
-	case t.verb == "always" && !holds:
-		t.decide(Fail, now, "no longer true at %s%s, wanted %s", scenario.FormatClock(now), t.explain(o), t.formatWindow())
-	case t.verb == "never" && holds:
-		t.decide(Fail, now, "held at %s%s, wanted never%s", scenario.FormatClock(now), t.explain(o), t.windowSuffix())
+	case t.temporalOperator == "always" && !holds:
+		t.decide(VerdictFail, now, "no longer true at %s%s, wanted %s", scenario.FormatClock(now), t.explain(o), t.formatWindow())
+	case t.temporalOperator == "never" && holds:
+		t.decide(VerdictFail, now, "held at %s%s, wanted never%s", scenario.FormatClock(now), t.explain(o), t.windowMessageSuffix())
 	}
 }
 
-// updateAgain handles an "again" expectation, whose condition must be true, then false, and then true again inside the
+// updateRecoveryExpectation handles an "again" expectation, whose condition must be true, then false, and then true again inside the
 // window.
-func (t *expectationTracker) updateAgain(holds bool, now time.Duration) {
+func (t *expectationTracker) updateRecoveryExpectation(holds bool, now time.Duration) {
 	switch {
 	case holds && t.history.wasTrue && t.history.becameFalse && now >= t.window.From:
 		t.becameTrue(now)
 	case holds:
 		if !t.history.wasTrue || t.history.becameFalse {
-			t.history.since = now
+			t.history.trueSince = now
 		}
 		t.history.wasTrue, t.history.becameFalse = true, false
 	default:
@@ -162,13 +163,13 @@ func (t *expectationTracker) updateAgain(holds bool, now time.Duration) {
 func (t *expectationTracker) becameTrue(now time.Duration) {
 	switch {
 	case t.Between == nil:
-		t.decide(Pass, now, "%s", scenario.FormatClock(now))
+		t.decide(VerdictPass, now, "%s", scenario.FormatClock(now))
 	case now < t.window.From:
-		t.decide(Fail, now, "already at %s, wanted %s", scenario.FormatClock(now), t.formatWindow())
+		t.decide(VerdictFail, now, "already at %s, wanted %s", scenario.FormatClock(now), t.formatWindow())
 	default:
-		t.decide(Pass, now, "%s, wanted %s", scenario.FormatClock(now), t.formatWindow())
+		t.decide(VerdictPass, now, "%s, wanted %s", scenario.FormatClock(now), t.formatWindow())
 	}
-	t.result.IsMeasurement = t.result.Verdict == Pass
+	t.result.IsMeasurement = t.result.Verdict == VerdictPass
 }
 
 // describe explains why the condition did not become true again.
@@ -177,9 +178,9 @@ func (p *conditionHistory) describe() string {
 	case !p.wasTrue:
 		return "never true before"
 	case p.becameFalse:
-		return "true at " + scenario.FormatClock(p.since) + ", but not again after that"
+		return "true at " + scenario.FormatClock(p.trueSince) + ", but not again after that"
 	}
-	return "true since " + scenario.FormatClock(p.since)
+	return "true since " + scenario.FormatClock(p.trueSince)
 }
 
 func (t *expectationTracker) formatWindow() string {
@@ -189,7 +190,7 @@ func (t *expectationTracker) formatWindow() string {
 	return scenario.FormatClock(t.window.From) + " to " + scenario.FormatClock(t.window.To)
 }
 
-func (t *expectationTracker) windowSuffix() string {
+func (t *expectationTracker) windowMessageSuffix() string {
 	if t.untilEnd {
 		return ""
 	}
@@ -207,8 +208,8 @@ func (t *expectationTracker) explain(o *condition.Observer) string {
 // explainPass is like explain, for a condition that held as expected. It also stores the text separately so that
 // reports can omit it.
 func (t *expectationTracker) explainPass(o *condition.Observer) string {
-	t.result.PassingValue = t.explain(o)
-	return t.result.PassingValue
+	t.result.PassDetailSuffix = t.explain(o)
+	return t.result.PassDetailSuffix
 }
 
 // openWindow starts monitoring the condition, after all events at the window's start time have run.
@@ -220,10 +221,10 @@ func (t *expectationTracker) openWindow(o *condition.Observer, now time.Duration
 	holds, _ := t.evaluate(o)
 	switch {
 	case t.decided:
-	case t.verb == "always" && !holds:
-		t.decide(Fail, now, "not at %s%s, wanted %s", scenario.FormatClock(now), t.explain(o), t.formatWindow())
-	case t.verb == "never" && holds:
-		t.decide(Fail, now, "held at %s%s, wanted never%s", scenario.FormatClock(now), t.explain(o), t.windowSuffix())
+	case t.temporalOperator == "always" && !holds:
+		t.decide(VerdictFail, now, "not at %s%s, wanted %s", scenario.FormatClock(now), t.explain(o), t.formatWindow())
+	case t.temporalOperator == "never" && holds:
+		t.decide(VerdictFail, now, "held at %s%s, wanted never%s", scenario.FormatClock(now), t.explain(o), t.windowMessageSuffix())
 	}
 }
 
@@ -237,16 +238,16 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		return
 	}
 	// the user ended this phase of the run before the window opened
-	if (t.verb == "always" || t.verb == "never") && now < t.window.From {
-		t.decide(Pass, now, "over at %s, before %s", scenario.FormatClock(now), scenario.FormatClock(t.window.From))
+	if (t.temporalOperator == "always" || t.temporalOperator == "never") && now < t.window.From {
+		t.decide(VerdictPass, now, "over at %s, before %s", scenario.FormatClock(now), scenario.FormatClock(t.window.From))
 		return
 	}
-	switch t.verb {
+	switch t.temporalOperator {
 	case "eventually":
-		if t.Again {
-			t.updateAgain(holds, now)
+		if t.MustBecomeTrueAgain {
+			t.updateRecoveryExpectation(holds, now)
 			if !t.decided {
-				t.decide(Fail, now, "%s, wanted again %s", t.history.describe(), t.formatWindow())
+				t.decide(VerdictFail, now, "%s, wanted again %s", t.history.describe(), t.formatWindow())
 			}
 			return
 		}
@@ -258,20 +259,20 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		if !t.untilEnd {
 			wanted = ", wanted " + t.formatWindow()
 		}
-		t.decide(Fail, now, "not by %s%s%s", scenario.FormatClock(now), t.explain(o), wanted)
+		t.decide(VerdictFail, now, "not by %s%s%s", scenario.FormatClock(now), t.explain(o), wanted)
 	case "always":
-		t.decide(Pass, now, "from %s to %s%s", scenario.FormatClock(t.window.From), scenario.FormatClock(now), t.explainPass(o))
+		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatClock(t.window.From), scenario.FormatClock(now), t.explainPass(o))
 	case "never":
 		unknown := "" // a condition that always errors counts as false, which the author may not have intended
 		if !t.everEvaluated {
 			unknown = "; it could not be evaluated at any time" + t.explain(o)
 		}
-		t.decide(Pass, now, "from %s to %s%s", scenario.FormatClock(t.window.From), scenario.FormatClock(now), unknown)
+		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatClock(t.window.From), scenario.FormatClock(now), unknown)
 	default: // the "finally" and "that" expectations
 		if holds {
-			t.decide(Pass, now, "at %s%s", scenario.FormatClock(now), t.explainPass(o))
+			t.decide(VerdictPass, now, "at %s%s", scenario.FormatClock(now), t.explainPass(o))
 		} else {
-			t.decide(Fail, now, "not at %s%s", scenario.FormatClock(now), t.explain(o))
+			t.decide(VerdictFail, now, "not at %s%s", scenario.FormatClock(now), t.explain(o))
 		}
 	}
 }
@@ -289,13 +290,13 @@ type scheduledAction struct {
 // the run is closed by Finish instead.
 func (t *expectationTracker) windowActions(o *condition.Observer) []scheduledAction {
 	var list []scheduledAction
-	if t.verb == "always" || t.verb == "never" {
+	if t.temporalOperator == "always" || t.temporalOperator == "never" {
 		list = append(list, scheduledAction{at: t.window.From, fire: func(now time.Duration) { t.openWindow(o, now) }})
 	}
 	if !t.untilEnd {
 		// The window of "always" and "never" excludes events at its end time, so a machine that crashes at 1m was "always
 		// up" from 0s to 1m.
-		before := (t.verb == "always" || t.verb == "never") && t.window.To > t.window.From
+		before := (t.temporalOperator == "always" || t.temporalOperator == "never") && t.window.To > t.window.From
 		list = append(list, scheduledAction{at: t.window.To, beforeEvents: before, fire: func(now time.Duration) { t.closeWindow(o, now) }})
 	}
 	return list

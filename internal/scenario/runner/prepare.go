@@ -38,9 +38,9 @@ const (
 // for large clusters.
 const readyPollInterval = 20 * time.Millisecond
 
-// podsPerPollInterval slows down Prepare's polling in large clusters: every this many pods add one readyPollInterval. A
+// podsPerExtraPollDelay slows down Prepare's polling in large clusters: every this many pods add one readyPollInterval. A
 // heuristic: with fewer pods, polling costs less than the simulation itself.
-const podsPerPollInterval = 1000
+const podsPerExtraPollDelay = 1000
 
 // maxStartJitter bounds a random delay between the cluster becoming ready and the manifests being applied. Without it,
 // every run would hit the node monitor and the heartbeats in the same phase, and failure detection times would barely
@@ -60,7 +60,7 @@ func (r *ScenarioRun) writeFiles() error {
 	}
 	for _, m := range r.Scenario.Bundle {
 		full := path.Join(scenario.ManifestDir, m.Name)
-		if err := r.Cluster.Machine(spec.Admin).Disk().WriteFileSync(full, []byte(m.Text)); err != nil {
+		if err := r.Cluster.Machine(spec.AdminMachineName).Disk().WriteFileSync(full, []byte(m.Text)); err != nil {
 			return fmt.Errorf("%s: %w", full, err)
 		}
 	}
@@ -80,7 +80,7 @@ func (r *ScenarioRun) Prepare() error {
 	if err := r.applyStartJitter(); err != nil {
 		return err
 	}
-	if err := r.awaitRestored(); err != nil {
+	if err := r.awaitRestoredPods(); err != nil {
 		return err
 	}
 	r.manifestObjects = r.Scenario.ManifestObjects()
@@ -88,12 +88,12 @@ func (r *ScenarioRun) Prepare() error {
 		if err := r.applyManifests(); err != nil {
 			return err
 		}
-		var stuck *StuckError
+		var stuck *ClusterNotReadyError
 		if err := r.waitUntilReady(podsReadyTimeout, r.pendingManifestPods); err != nil && !errors.As(err, &stuck) {
 			return err
 		}
 	}
-	if late, err := r.awaitClock(); err != nil {
+	if late, err := r.runUntilStartClock(); err != nil {
 		return err
 	} else if late {
 		return r.Prepare()
@@ -101,16 +101,16 @@ func (r *ScenarioRun) Prepare() error {
 	r.Start = r.Kernel.Now()
 	r.Kernel.RunExternal(func() {
 		r.scope.Emit(
-			sim.Event{Level: sim.Story, Reason: "Ready", Object: "scenario/" + r.Scenario.Name, Message: r.summary()},
+			sim.Event{Level: sim.LevelStory, Reason: "Ready", Object: "scenario/" + r.Scenario.Name, Message: r.describeInitialLeaders()},
 		)
 		r.startProbes()
 	})
-	r.begin()
-	r.replay(r.Scenario.Messages)
+	r.beginPhase()
+	r.replayClientMessages(r.Scenario.Messages)
 	return nil
 }
 
-// waitUntilReady runs the simulation until missing returns an empty list. It returns a *StuckError if that takes longer
+// waitUntilReady runs the simulation until missing returns an empty list. It returns a *ClusterNotReadyError if that takes longer
 // than within.
 func (r *ScenarioRun) waitUntilReady(within time.Duration, missing func() []string) error {
 	begin := r.Kernel.Now()
@@ -118,19 +118,19 @@ func (r *ScenarioRun) waitUntilReady(within time.Duration, missing func() []stri
 	seen, next := uint64(0), begin
 	lacks := missing()
 	for len(lacks) > 0 {
-		at, more := r.Kernel.NextAt()
+		at, more := r.Kernel.NextEventTime()
 		if !more || at > deadline {
-			return &StuckError{within, lacks}
+			return &ClusterNotReadyError{within, lacks}
 		}
 		if _, err := r.Kernel.Step(); err != nil {
 			return err
 		}
-		if err := r.progress(); err != nil {
+		if err := r.reportProgress(); err != nil {
 			return err
 		}
-		if total := r.world.Changes().Total; total != seen && r.Kernel.Now() >= next {
+		if total := r.groundTruth.ChangeCounters().Total; total != seen && r.Kernel.Now() >= next {
 			// Each poll scans all pods, so poll less often when there are many.
-			seen, next = total, r.Kernel.Now().Add(readyPollInterval*time.Duration(1+len(r.world.Objects(api.Pods))/podsPerPollInterval))
+			seen, next = total, r.Kernel.Now().Add(readyPollInterval*time.Duration(1+len(r.groundTruth.Objects(api.Pods))/podsPerExtraPollDelay))
 			lacks = missing()
 		}
 	}
@@ -148,26 +148,26 @@ func (r *ScenarioRun) applyStartJitter() error {
 
 // runEventsUntil executes all simulation events up to and including the given kernel time.
 func (r *ScenarioRun) runEventsUntil(to sim.Time) error {
-	for at, more := r.Kernel.NextAt(); more && at <= to; at, more = r.Kernel.NextAt() {
+	for at, more := r.Kernel.NextEventTime(); more && at <= to; at, more = r.Kernel.NextEventTime() {
 		if _, err := r.Kernel.Step(); err != nil {
 			return err
 		}
-		if err := r.progress(); err != nil {
+		if err := r.reportProgress(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// awaitClock runs the cluster until the wall-clock time that the scenario specifies as its start. If that time has
+// runUntilStartClock runs the cluster until the wall-clock time that the scenario specifies as its start. If that time has
 // already passed, it restarts the simulation with a longer lead time and returns late as true.
-func (r *ScenarioRun) awaitClock() (late bool, err error) {
-	if r.Scenario.Cluster.Clock.IsZero() {
+func (r *ScenarioRun) runUntilStartClock() (late bool, err error) {
+	if r.Scenario.Cluster.StartTime.IsZero() {
 		return false, nil
 	}
 	if now := r.Kernel.Now(); now > r.clockStart {
 		r.Kernel.Close()
-		return true, r.startSimulation(scenario.BootLeadTimes[slices.IndexFunc(scenario.BootLeadTimes[:], func(l time.Duration) bool { return now < sim.Time(l) })])
+		return true, r.startSimulation(scenario.BootTimesBeforeStart[slices.IndexFunc(scenario.BootTimesBeforeStart[:], func(l time.Duration) bool { return now < sim.Time(l) })])
 	}
 	if err := r.runEventsUntil(r.clockStart); err != nil {
 		return false, err
@@ -178,11 +178,11 @@ func (r *ScenarioRun) awaitClock() (late bool, err error) {
 // applyManifests applies the scenario's manifests with kubectl on the admin machine. After a manifest with
 // CustomResourceDefinitions, it waits until they are established.
 func (r *ScenarioRun) applyManifests() error {
-	session := shell.NewSession(r.Cluster, spec.Admin)
+	session := shell.NewSession(r.Cluster, spec.AdminMachineName)
 	var applying sim.EventID
 	r.Kernel.RunExternal(func() {
-		applying = r.scope.Emit(sim.Event{Level: sim.Story, Reason: "Applying", Object: "scenario/" + r.Scenario.Name,
-			Machine: spec.Admin, Component: "shell", Message: "the manifests are applied"})
+		applying = r.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "Applying", Object: "scenario/" + r.Scenario.Name,
+			Machine: spec.AdminMachineName, Component: "shell", Message: "the manifests are applied"})
 	})
 	var commands []string
 	for i, m := range r.Scenario.Bundle {
@@ -244,25 +244,25 @@ func needsServerSideApply(text string) bool {
 	})
 }
 
-// runSetupScript runs a shell script during preparation and waits for it to finish. It returns a *RefusedError if the
-// script fails and a *StuckError if it times out.
+// runSetupScript runs a shell script during preparation and waits for it to finish. It returns a *ManifestsRejectedError if the
+// script fails and a *ClusterNotReadyError if it times out.
 func (r *ScenarioRun) runSetupScript(session *shell.Session, script string, cause sim.EventID) error {
 	var result *shell.Result
 	r.Kernel.RunExternal(func() {
-		r.Kernel.Because(cause)
+		r.Kernel.SetCause(cause)
 		session.Run(script).Then(r.scope, func(done shell.Result, _ error) { result = &done })
 	})
 	deadline := r.Kernel.Now().Add(clusterReadyTimeout)
 	for result == nil {
-		if at, more := r.Kernel.NextAt(); !more || at > deadline {
-			return &StuckError{clusterReadyTimeout, []string{strings.Join(strings.Fields(script)[:2], " ") + " has not ended"}}
+		if at, more := r.Kernel.NextEventTime(); !more || at > deadline {
+			return &ClusterNotReadyError{clusterReadyTimeout, []string{strings.Join(strings.Fields(script)[:2], " ") + " has not ended"}}
 		}
 		if _, err := r.Kernel.Step(); err != nil {
 			return err
 		}
 	}
-	if result.Exit != 0 {
-		return &RefusedError{strings.TrimSpace(result.Stderr)}
+	if result.ExitStatus != 0 {
+		return &ManifestsRejectedError{strings.TrimSpace(result.Stderr)}
 	}
 	return nil
 }
@@ -270,7 +270,7 @@ func (r *ScenarioRun) runSetupScript(session *shell.Session, script string, caus
 // pendingCRDs describes the CustomResourceDefinitions that are not yet established.
 func (r *ScenarioRun) pendingCRDs() []string {
 	var lacks []string
-	for _, obj := range r.world.Objects(api.CustomResourceDefinitions) {
+	for _, obj := range r.groundTruth.Objects(api.CustomResourceDefinitions) {
 		d, _, err := crd.Parse(obj.(*unstructured.Unstructured))
 		if err == nil && !d.IsConditionTrue(crd.Established) {
 			lacks = append(lacks, d.Name+" is not established")
@@ -282,7 +282,7 @@ func (r *ScenarioRun) pendingCRDs() []string {
 // pendingManifestPods describes a pod of the manifests that is missing or is neither running nor unschedulable. It
 // returns nil if there is none.
 func (r *ScenarioRun) pendingManifestPods() []string {
-	pods := r.world.Objects(api.Pods)
+	pods := r.groundTruth.Objects(api.Pods)
 	if len(pods) < r.minPodCount { // fast path: too few pods exist in total, whoever owns them
 		return []string{r.pendingPodsReason}
 	}
@@ -290,9 +290,9 @@ func (r *ScenarioRun) pendingManifestPods() []string {
 	r.minPodCount, r.pendingPodsReason = 0, ""
 	for _, obj := range r.currentManifestObjects() {
 		tally := owned[obj.GetUID()]
-		if want := desiredPods(obj, tally); want > tally.found {
-			r.minPodCount = max(r.minPodCount, len(pods)+want-tally.found)
-			r.pendingPodsReason = fmt.Sprintf("%s/%s has %d of %d pods", obj.GetNamespace(), obj.GetName(), tally.found, want)
+		if want := desiredPods(obj, tally); want > tally.existing {
+			r.minPodCount = max(r.minPodCount, len(pods)+want-tally.existing)
+			r.pendingPodsReason = fmt.Sprintf("%s/%s has %d of %d pods", obj.GetNamespace(), obj.GetName(), tally.existing, want)
 		} else if tally.pendingPod != "" && r.pendingPodsReason == "" {
 			r.pendingPodsReason = "pod " + tally.pendingPod + " does not run"
 		}
@@ -310,7 +310,7 @@ func (r *ScenarioRun) currentManifestObjects() []api.Object {
 	for _, b := range r.manifestObjects {
 		if !read[b.Resource] {
 			read[b.Resource] = true
-			for _, obj := range r.world.Objects(b.Resource) {
+			for _, obj := range r.groundTruth.Objects(b.Resource) {
 				there[scenario.ObjectRef{Resource: b.Resource, Namespace: obj.GetNamespace(), Name: obj.GetName()}] = obj
 			}
 		}
@@ -323,7 +323,7 @@ func (r *ScenarioRun) currentManifestObjects() []api.Object {
 
 // podCounts summarizes the existing pods of one workload.
 type podCounts struct {
-	found         int
+	existing      int
 	pendingPod    string // name of a pod that is neither running nor unschedulable, if any
 	unschedulable bool   // true if any of the pods is unschedulable
 }
@@ -332,7 +332,7 @@ type podCounts struct {
 // counted under its own UID.
 func (r *ScenarioRun) podsByOwner(pods []api.Object) map[types.UID]podCounts {
 	above := map[types.UID]types.UID{} // maps each ReplicaSet's UID to its Deployment's UID
-	for _, set := range r.world.Objects(api.ReplicaSets) {
+	for _, set := range r.groundTruth.Objects(api.ReplicaSets) {
 		if owner := metav1.GetControllerOfNoCopy(set); owner != nil {
 			above[set.GetUID()] = owner.UID
 		}
@@ -340,7 +340,7 @@ func (r *ScenarioRun) podsByOwner(pods []api.Object) map[types.UID]podCounts {
 	owned := map[types.UID]podCounts{}
 	count := func(owner types.UID, pod *corev1.Pod) {
 		tally := owned[owner]
-		tally.found++
+		tally.existing++
 		if !isStartedOrUnschedulable(pod) {
 			tally.pendingPod = pod.Name
 		}
@@ -380,7 +380,7 @@ func desiredPods(obj api.Object, tally podCounts) int {
 		return int(ptr.Deref(obj.Spec.Replicas, 1))
 	case *appsv1.DaemonSet:
 		if obj.Status.ObservedGeneration < obj.Generation {
-			return tally.found + 1 // keep waiting until the controller reports the desired number
+			return tally.existing + 1 // keep waiting until the controller reports the desired number
 		}
 		return int(obj.Status.DesiredNumberScheduled)
 	case *batchv1.Job:
@@ -403,11 +403,11 @@ func isUnschedulable(pod *corev1.Pod) bool {
 	return false
 }
 
-// summary returns a one-line description of the cluster's leaders at time zero.
-func (r *ScenarioRun) summary() string {
-	text := "etcd led by " + r.world.Etcd().Leader
+// describeInitialLeaders returns a one-line description of the cluster's leaders at time zero.
+func (r *ScenarioRun) describeInitialLeaders() string {
+	text := "etcd led by " + r.groundTruth.Etcd().Leader
 	for _, component := range condition.LeaderElectedComponents() {
-		if holder := r.world.Holder(component); holder != "" {
+		if holder := r.groundTruth.LeaseHolder(component); holder != "" {
 			text += ", " + strings.TrimPrefix(component, "kube-") + " on " + holder
 		}
 	}

@@ -12,9 +12,9 @@ import (
 	"ksim/sim/shell"
 )
 
-// awaitRestored waits until the pods of a cluster copied from a dump are ready or the wait times out, and then creates
+// awaitRestoredPods waits until the pods of a cluster copied from a dump are ready or the wait times out, and then creates
 // the dump's webhooks.
-func (r *ScenarioRun) awaitRestored() error {
+func (r *ScenarioRun) awaitRestoredPods() error {
 	if r.Scenario.Dump == nil {
 		return nil
 	}
@@ -22,7 +22,7 @@ func (r *ScenarioRun) awaitRestored() error {
 		r.manifestObjects = append(r.manifestObjects,
 			scenario.ObjectRef{Resource: api.ResourceOf(w), Namespace: w.GetNamespace(), Name: w.GetName()})
 	}
-	var stuck *StuckError
+	var stuck *ClusterNotReadyError
 	if err := r.waitUntilReady(podsReadyTimeout, r.pendingManifestPods); err != nil && !errors.As(err, &stuck) {
 		return err
 	}
@@ -42,18 +42,18 @@ func (r *ScenarioRun) restoreWebhooks() error {
 		return err
 	}
 	file := path.Join(scenario.ManifestDir, "webhooks-of-the-dump.json")
-	if err := r.Cluster.Machine(spec.Admin).Disk().WriteFileSync(file, r.Scenario.Dump.Webhooks); err != nil {
+	if err := r.Cluster.Machine(spec.AdminMachineName).Disk().WriteFileSync(file, r.Scenario.Dump.Webhooks); err != nil {
 		return err
 	}
-	return r.runSetupScript(shell.NewSession(r.Cluster, spec.Admin), "kubectl create -f "+file, 0)
+	return r.runSetupScript(shell.NewSession(r.Cluster, spec.AdminMachineName), "kubectl create -f "+file, 0)
 }
 
 // notReadyPods describes the first scheduled pod that is not ready yet, or returns nil if there is none.
 func (r *ScenarioRun) notReadyPods() []string {
-	for _, obj := range r.world.Objects(api.Pods) {
+	for _, obj := range r.groundTruth.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
 		over := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-		if pod.Spec.NodeName != "" && !over && !isReady(pod) {
+		if pod.Spec.NodeName != "" && !over && !isPodReady(pod) {
 			return []string{"pod " + pod.Namespace + "/" + pod.Name + " is not ready"}
 		}
 	}

@@ -18,37 +18,37 @@ import (
 // unmetReadinessChecks describes what keeps the cluster from being ready. It checks, in order, for booted machines, an
 // etcd leader, ready API servers, elected component leaders and Ready nodes.
 func (r *ScenarioRun) unmetReadinessChecks() []string {
-	for _, m := range r.world.Machines() {
+	for _, m := range r.groundTruth.Machines() {
 		if !r.Cluster.Machine(m.Name).Booted() {
 			return []string{"the machine " + m.Name + " has not booted"}
 		}
 	}
-	if r.examiner != nil && !r.examiner.Booted() {
+	if r.gradingMachine != nil && !r.gradingMachine.Booted() {
 		return []string{"the examiner's machine has not booted"}
 	}
-	if r.world.Etcd().Leader == "" {
+	if r.groundTruth.Etcd().Leader == "" {
 		return []string{"etcd has no leader"}
 	}
-	for _, server := range r.world.APIReady() {
+	for _, server := range r.groundTruth.APIReady() {
 		if !server.Ready {
 			return []string{"the API server of " + server.Machine + " is not ready"}
 		}
 	}
 	for _, component := range condition.LeaderElectedComponents() {
 		if r.usesLeaderElection(component) {
-			if r.world.Holder(component) == "" {
+			if r.groundTruth.LeaseHolder(component) == "" {
 				return []string{"no instance holds the lock of " + component}
 			}
 			continue
 		}
-		for _, server := range r.world.APIReady() {
-			if !slices.Contains(r.world.Leaders(component), server.Machine) {
+		for _, server := range r.groundTruth.APIReady() {
+			if !slices.Contains(r.groundTruth.ActingLeaders(component), server.Machine) {
 				return []string{"the " + component + " of " + server.Machine + " has not begun its work"}
 			}
 		}
 	}
 	ready := map[string]bool{}
-	for _, obj := range r.world.Objects(api.Nodes) {
+	for _, obj := range r.groundTruth.Objects(api.Nodes) {
 		for _, c := range obj.(*corev1.Node).Status.Conditions {
 			if c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue {
 				ready[obj.GetName()] = true
@@ -56,7 +56,7 @@ func (r *ScenarioRun) unmetReadinessChecks() []string {
 		}
 	}
 	var lacks []string
-	for _, name := range r.Scenario.ConditionNames().Nodes {
+	for _, name := range r.Scenario.NamesUsableInConditions().Nodes {
 		if !ready[name] {
 			lacks = append(lacks, "node "+name+" is not Ready")
 		}
@@ -82,7 +82,7 @@ func (r *ScenarioRun) prepareSystemPods() error {
 			return err
 		}
 	}
-	var stuck *StuckError
+	var stuck *ClusterNotReadyError
 	if err := r.waitUntilReady(podsReadyTimeout, r.pendingSystemPods); err != nil && !errors.As(err, &stuck) {
 		return err
 	}
@@ -94,14 +94,14 @@ func (r *ScenarioRun) installAddons() error {
 	var installing sim.EventID
 	first := r.Scenario.Spec.FirstControlPlane()
 	r.Kernel.RunExternal(func() {
-		installing = r.scope.Emit(sim.Event{Level: sim.Story, Reason: "Installing", Object: "scenario/" + r.Scenario.Name,
+		installing = r.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "Installing", Object: "scenario/" + r.Scenario.Name,
 			Machine: first, Component: "shell", Message: "kubeadm installs CoreDNS and kube-proxy"})
 	})
 	command := "kubeadm init phase addon all"
 	if release, err := api.ParseRelease(r.Scenario.Spec.Kubernetes); err == nil && release.Minor < 13 {
 		command = "kubeadm alpha phase addon all"
 	}
-	command += " --control-plane-endpoint " + r.Scenario.Spec.ProxyEndpoint() + " --pod-network-cidr 10.244.0.0/16"
+	command += " --control-plane-endpoint " + r.Scenario.Spec.KubeProxyAPIEndpoint() + " --pod-network-cidr 10.244.0.0/16"
 	// retry, because hairpin connections through the load balancer time out
 	if lb := r.Scenario.Spec.LoadBalancer; lb != nil && lb.Hairpin == spec.HairpinFails {
 		command = "until " + command + "; do sleep 1; done"
@@ -112,9 +112,9 @@ func (r *ScenarioRun) installAddons() error {
 // pendingSystemPods describes the first control plane or add-on pods that are missing or not ready.
 func (r *ScenarioRun) pendingSystemPods() []string {
 	ready := map[string]int{} // ready pod counts, keyed by pod name and by k8s-app label
-	for _, obj := range r.world.Objects(api.Pods) {
+	for _, obj := range r.groundTruth.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
-		if pod.Namespace == metav1.NamespaceSystem && isReady(pod) {
+		if pod.Namespace == metav1.NamespaceSystem && isPodReady(pod) {
 			ready[pod.Name]++
 			ready[pod.Labels["k8s-app"]]++
 		}
@@ -126,28 +126,28 @@ func (r *ScenarioRun) pendingSystemPods() []string {
 		}
 	}
 	s := r.Scenario.Spec
-	for _, server := range r.world.APIReady() {
-		if s.Install != spec.Kubeadm {
+	for _, server := range r.groundTruth.APIReady() {
+		if s.Install != spec.InstallKubeadm {
 			break
 		}
 		for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 			want(component+"-"+server.Machine, 1)
 		}
-		if s.Balancer() == spec.KubeVIP {
+		if s.LoadBalancerKind() == spec.BalancerKubeVIP {
 			want("kube-vip-"+server.Machine, 1)
 		}
-		if s.Topology != spec.External {
+		if s.Topology != spec.TopologyExternal {
 			want("etcd-"+server.Machine, 1)
 		}
 	}
 	if s.Addons {
 		want("kube-dns", 2)
-		want("kube-proxy", len(r.Scenario.ConditionNames().Nodes))
+		want("kube-proxy", len(r.Scenario.NamesUsableInConditions().Nodes))
 	}
 	return lacks
 }
 
-func isReady(pod *corev1.Pod) bool {
+func isPodReady(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})

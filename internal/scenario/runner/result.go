@@ -20,11 +20,11 @@ import (
 
 // Verdicts of a run or an expectation.
 const (
-	Pass = "pass"
-	Fail = "fail"
-	// Undecided is the verdict of an expectation that was still pending when the run was stopped early, and of a run
+	VerdictPass = "pass"
+	VerdictFail = "fail"
+	// VerdictUndecided is the verdict of an expectation that was still pending when the run was stopped early, and of a run
 	// whose expectations are not checked.
-	Undecided = "open"
+	VerdictUndecided = "open"
 )
 
 // Result is the outcome of a scenario run. Its JSON form is the output of "ksim run -o json".
@@ -39,8 +39,8 @@ type Result struct {
 	Expectations []ExpectationResult  `json:"expectations"`
 	Traffic      []TrafficResult      `json:"traffic"`
 	Guidance     []GuidelineViolation `json:"guidance,omitempty"`
-	Events       []EventResult        `json:"events"`
-	// SetupError is a *StuckError or *RefusedError if the run could not start, and nil otherwise.
+	Events       []TraceEventJSON     `json:"events"`
+	// SetupError is a *ClusterNotReadyError or *ManifestsRejectedError if the run could not start, and nil otherwise.
 	SetupError error `json:"-"`
 }
 
@@ -88,14 +88,14 @@ func marshalWithSeconds(v any) ([]byte, error) {
 
 // StepResult is the outcome of one executed scenario step.
 type StepResult struct {
-	Name    string        `json:"name"`
-	T       time.Duration `json:"t"`
-	Command string        `json:"command" text:"lines"`
-	Exit    int           `json:"exit"` // exit status; -1 if the step was still running when the run ended
-	Stdout  string        `json:"stdout" text:"lines"`
-	Stderr  string        `json:"stderr" text:"lines"`
-	// Screen holds the terminal output of each command in the script, with stdout and stderr interleaved in time order.
-	Screen []string `json:"-" text:"lines"`
+	Name     string        `json:"name"`
+	T        time.Duration `json:"t"`
+	Command  string        `json:"command" text:"lines"`
+	ExitCode int           `json:"exit"` // exit status; -1 if the step was still running when the run ended
+	Stdout   string        `json:"stdout" text:"lines"`
+	Stderr   string        `json:"stderr" text:"lines"`
+	// TerminalOutput holds the terminal output of each command in the script, with stdout and stderr interleaved in time order.
+	TerminalOutput []string `json:"-" text:"lines"`
 	// Event is the step's event in the trace. Ended is the scenario time at which the step finished.
 	Event  sim.EventID   `json:"-"`
 	Ended  time.Duration `json:"-"`
@@ -130,8 +130,8 @@ type ExpectationResult struct {
 	IsMeasurement bool `json:"-"`
 	// StepsStarted is the number of steps that had started when a state change decided the expectation, or 0.
 	StepsStarted int `json:"-"`
-	// PassingValue is the suffix of Detail that only shows the value with which a condition held as expected.
-	PassingValue string `json:"-"`
+	// PassDetailSuffix is the suffix of Detail that only shows the value with which a condition held as expected.
+	PassDetailSuffix string `json:"-"`
 	// Saw describes the actual cluster state when a drill's expectation failed. It is empty if Detail already explains
 	// the failure.
 	Saw string `json:"-"`
@@ -145,27 +145,29 @@ type ExpectationResult struct {
 // MarshalJSON encodes the expectation result with its time in seconds.
 func (e ExpectationResult) MarshalJSON() ([]byte, error) { return marshalWithSeconds(e) }
 
-// Evidence returns Detail without the PassingValue suffix.
-func (e *ExpectationResult) Evidence() string { return strings.TrimSuffix(e.Detail, e.PassingValue) }
+// Evidence returns Detail without the PassDetailSuffix suffix.
+func (e *ExpectationResult) Evidence() string {
+	return strings.TrimSuffix(e.Detail, e.PassDetailSuffix)
+}
 
 // TrafficResult holds the request counts, latencies and outages that one probe observed.
 type TrafficResult struct {
-	Name          string           `json:"name"`
-	OK            int              `json:"ok"`
-	Failed        int              `json:"failed"`
-	Late          int              `json:"late"` // number of successful requests that took longer than LateAfter
-	LongestOutage time.Duration    `json:"longestOutage"`
-	P50           time.Duration    `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
-	P90           time.Duration    `json:"p90"`
-	P99           time.Duration    `json:"p99"`
-	Max           time.Duration    `json:"max"`
-	Latencies     LatencyHistogram `json:"-" text:"-"` // the histogram from which the percentiles are computed
-	Service       string           `json:"-"`          // the probed Service; empty for an API probe
-	API           string           `json:"-"`          // the kind of API probe: write, read, repair, schedule or heartbeat
-	From          string           `json:"-"`          // the machine that sends the requests
-	Every         time.Duration    `json:"-"`          // the interval between requests
-	LateAfter     time.Duration    `json:"-"`          // how long a request may take before it counts as late
-	Outages       []Outage         `json:"-"`          // the intervals during which requests failed
+	Name           string           `json:"name"`
+	OK             int              `json:"ok"`
+	Failed         int              `json:"failed"`
+	LateRequests   int              `json:"late"` // number of successful requests that took longer than LateThreshold
+	LongestOutage  time.Duration    `json:"longestOutage"`
+	P50            time.Duration    `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
+	P90            time.Duration    `json:"p90"`
+	P99            time.Duration    `json:"p99"`
+	Max            time.Duration    `json:"max"`
+	Latencies      LatencyHistogram `json:"-" text:"-"` // the histogram from which the percentiles are computed
+	Service        string           `json:"-"`          // the probed Service; empty for an API probe
+	APIRequestKind string           `json:"-"`          // the kind of API probe: write, read, repair, schedule or heartbeat
+	From           string           `json:"-"`          // the machine that sends the requests
+	Every          time.Duration    `json:"-"`          // the interval between requests
+	LateThreshold  time.Duration    `json:"-"`          // how long a request may take before it counts as late
+	Outages        []Outage         `json:"-"`          // the intervals during which requests failed
 }
 
 // MarshalJSON encodes the probe result with its times in seconds.
@@ -204,9 +206,9 @@ func (s *Outage) bucketIndex(at time.Duration) int {
 	return min(int((at-s.From)/time.Second), len(s.PerSecond)-1)
 }
 
-// TotalSince reports whether all requests are failing at the given time, and since when. During a partial outage
+// FullyDownSince reports whether all requests are failing at the given time, and since when. During a partial outage
 // several consecutive requests may fail by chance, so the streak must be long enough to make that unlikely.
-func (s *Outage) TotalSince(at time.Duration) (since time.Duration, down bool) {
+func (s *Outage) FullyDownSince(at time.Duration) (since time.Duration, down bool) {
 	const byChance = 0.001 // A heuristic: a false positive less than once in 15 minutes of partial outage.
 	failing := 0
 	for i := s.bucketIndex(at); i >= 0; i-- {
@@ -224,7 +226,7 @@ func (s *Outage) TotalSince(at time.Duration) (since time.Duration, down bool) {
 // outage open long after its last failure.
 func (s *Outage) IsFailingAt(at time.Duration) bool {
 	const lately = 10 * time.Second // A heuristic: a failure this recent is still fresh in a viewer's mind.
-	_, failed := s.CountBetween(at-lately, s.To)
+	_, failed := s.CountRequestsBetween(at-lately, s.To)
 	return failed > 0
 }
 
@@ -238,17 +240,17 @@ func (s *Outage) CauseAt(at time.Duration) sim.EventID {
 	return 0
 }
 
-// CountBetween returns how many requests were sent between two times and how many of them failed, at a granularity of
+// CountRequestsBetween returns how many requests were sent between two times and how many of them failed, at a granularity of
 // one second.
-func (s *Outage) CountBetween(from, to time.Duration) (sent, failed int) {
+func (s *Outage) CountRequestsBetween(from, to time.Duration) (sent, failed int) {
 	for i := int(max(from-s.From, 0) / time.Second); i <= s.bucketIndex(max(to, s.From)); i++ {
 		sent, failed = sent+int(s.PerSecond[i].Sent), failed+int(s.PerSecond[i].Failed)
 	}
 	return sent, failed
 }
 
-// EventResult is the JSON form of one trace event.
-type EventResult struct {
+// TraceEventJSON is the JSON form of one trace event.
+type TraceEventJSON struct {
 	Seq       uint64  `json:"seq"`
 	T         Seconds `json:"t"`
 	Cause     uint64  `json:"cause"`
@@ -259,83 +261,85 @@ type EventResult struct {
 	Message   string  `json:"message"`
 }
 
-// EventResults converts a trace to its JSON form, with times relative to start. Unless all is set, routine events such
+// TraceEventsToJSON converts a trace to its JSON form, with times relative to start. Unless all is set, routine events such
 // as heartbeats and Lease renewals are omitted, except where they are the cause of an included event.
-func EventResults(trace *sim.Trace, start sim.Time, all bool) []EventResult {
+func TraceEventsToJSON(trace *sim.Trace, start sim.Time, all bool) []TraceEventJSON {
 	events := trace.Events()
 	keep := make([]bool, len(events)+1)
 	for i := len(events) - 1; i >= 0; i-- { // iterate backward, because causes precede their effects
 		e := &events[i]
-		if all || e.Level != sim.Routine {
+		if all || e.Level != sim.LevelRoutine {
 			keep[e.Seq] = true
 		}
 		if keep[e.Seq] {
 			keep[e.Cause], keep[e.Since] = true, true
 		}
 	}
-	kept := []EventResult{}
+	kept := []TraceEventJSON{}
 	for i := range events {
 		e := &events[i]
 		if !keep[e.Seq] {
 			continue
 		}
-		kept = append(kept, EventResult{uint64(e.Seq), Seconds(e.T.Sub(start)), uint64(e.Cause), e.Machine, e.Component,
+		kept = append(kept, TraceEventJSON{uint64(e.Seq), Seconds(e.T.Sub(start)), uint64(e.Cause), e.Machine, e.Component,
 			e.Reason, e.Object, e.Message})
 	}
 	return kept
 }
 
-// StuckError reports that a cluster did not become ready in time.
-type StuckError struct {
-	After   time.Duration
-	Missing []string // the readiness checks that were still unmet
+// ClusterNotReadyError reports that a cluster did not become ready in time.
+type ClusterNotReadyError struct {
+	Waited      time.Duration
+	UnmetChecks []string // the readiness checks that were still unmet
 }
 
-func (e *StuckError) Error() string {
-	return fmt.Sprintf("stuck: the cluster is not ready after %s: %s", scenario.FormatDuration(e.After), strings.Join(e.Missing, "; "))
+func (e *ClusterNotReadyError) Error() string {
+	return fmt.Sprintf("stuck: the cluster is not ready after %s: %s", scenario.FormatDuration(e.Waited), strings.Join(e.UnmetChecks, "; "))
 }
 
-// RefusedError reports that the cluster rejected the scenario's manifests.
-type RefusedError struct{ Stderr string }
+// ManifestsRejectedError reports that the cluster rejected the scenario's manifests.
+type ManifestsRejectedError struct{ Stderr string }
 
-func (e *RefusedError) Error() string { return "the manifests cannot be applied: " + e.Stderr }
+func (e *ManifestsRejectedError) Error() string {
+	return "the manifests cannot be applied: " + e.Stderr
+}
 
-// SetupFailureResult converts a *StuckError or *RefusedError from Prepare into a failed Result. It returns nil for any
+// SetupFailureResult converts a *ClusterNotReadyError or *ManifestsRejectedError from Prepare into a failed Result. It returns nil for any
 // other error, which indicates a simulator failure.
 func (r *ScenarioRun) SetupFailureResult(err error) *Result {
-	var stuck *StuckError
-	var refused *RefusedError
-	e := ExpectationResult{Verdict: Fail}
+	var stuck *ClusterNotReadyError
+	var refused *ManifestsRejectedError
+	e := ExpectationResult{Verdict: VerdictFail}
 	switch {
 	case errors.As(err, &refused):
 		e.Name, e.Detail = "the manifests are applied", refused.Stderr
 	case errors.As(err, &stuck):
 		e.Name = "the cluster becomes ready"
-		e.Detail = fmt.Sprintf("not within %s: %s", scenario.FormatDuration(stuck.After), strings.Join(stuck.Missing, "; "))
+		e.Detail = fmt.Sprintf("not within %s: %s", scenario.FormatDuration(stuck.Waited), strings.Join(stuck.UnmetChecks, "; "))
 	default:
 		return nil
 	}
-	r.Start, r.minNow = r.Kernel.Now(), 0
+	r.Start, r.clockLowerBound = r.Kernel.Now(), 0
 	result := r.newResult(0)
-	result.Verdict = Fail
+	result.Verdict = VerdictFail
 	result.SetupError = err
 	result.Expectations = append(result.Expectations, e)
 	return result
 }
 
-// Answer is the correct answer to a scenario's quiz question.
-type Answer struct {
+// QuizAnswer is the correct answer to a scenario's quiz question.
+type QuizAnswer struct {
 	Choice int           // 1-based number of the correct choice; 0 if the answer is a duration
 	Time   time.Duration // the measured duration, counted from the start of the question's step
 	// Shown is the result of the expectation that demonstrates the answer, or nil if the question names none.
 	Shown *ExpectationResult
 }
 
-// AnswerTo returns the correct answer to a question according to this run. It returns an error if the run does not
+// CorrectQuizAnswer returns the correct answer to a question according to this run. It returns an error if the run does not
 // confirm the answer.
-func (result *Result) AnswerTo(q *scenario.Question) (Answer, error) {
-	answer := Answer{Choice: ptr.Deref(q.Answer, 0)}
-	name := cmp.Or(q.Measured, q.Shown)
+func (result *Result) CorrectQuizAnswer(q *scenario.Question) (QuizAnswer, error) {
+	answer := QuizAnswer{Choice: ptr.Deref(q.Answer, 0)}
+	name := cmp.Or(q.MeasuredExpectation, q.Shown)
 	if name == "" {
 		return answer, nil
 	}
@@ -344,19 +348,19 @@ func (result *Result) AnswerTo(q *scenario.Question) (Answer, error) {
 		return answer, fmt.Errorf("%q was not judged", name)
 	}
 	answer.Shown = &result.Expectations[i]
-	if answer.Shown.Verdict != Pass {
+	if answer.Shown.Verdict != VerdictPass {
 		return answer, fmt.Errorf("%q does not hold: %s", name, answer.Shown.Detail)
 	}
-	if q.Measured == "" {
+	if q.MeasuredExpectation == "" {
 		return answer, nil
 	}
-	step := slices.IndexFunc(result.Steps, func(s StepResult) bool { return s.Name == q.Before })
+	step := slices.IndexFunc(result.Steps, func(s StepResult) bool { return s.Name == q.BeforeStep })
 	if step < 0 {
-		return answer, fmt.Errorf("the step %q did not begin", q.Before)
+		return answer, fmt.Errorf("the step %q did not begin", q.BeforeStep)
 	}
 	answer.Time = answer.Shown.T - result.Steps[step].T
 	if answer.Time < 0 {
-		return answer, fmt.Errorf("%q became true before the step %q began", name, q.Before)
+		return answer, fmt.Errorf("%q became true before the step %q began", name, q.BeforeStep)
 	}
 	return answer, nil
 }

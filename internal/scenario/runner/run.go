@@ -21,15 +21,15 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Builder creates a cluster in the given kernel, with all machines powered on at virtual time 0. It returns an error if
+// ClusterBuilder creates a cluster in the given kernel, with all machines powered on at virtual time 0. It returns an error if
 // the spec cannot be built.
-type Builder func(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error)
+type ClusterBuilder func(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error)
 
 // Options configures how a scenario is run.
 type Options struct {
-	Seed  *uint64       // the random seed; nil uses the scenario's seed
-	Until time.Duration // if nonzero, the scenario time at which the run stops early
-	Build Builder       // creates the cluster; nil uses the Build function
+	Seed         *uint64        // the random seed; nil uses the scenario's seed
+	StopAt       time.Duration  // if nonzero, the scenario time at which the run stops early
+	BuildCluster ClusterBuilder // creates the cluster; nil uses the Build function
 	// Progress, if set, is called about every thousand events with the scenario time, which is negative during setup.
 	// Returning false aborts the run with ErrInterrupted.
 	Progress func(t time.Duration) bool
@@ -39,9 +39,9 @@ type Options struct {
 	AllEvents bool
 	// TraceCauses records, for each expectation, the trace event that made its condition true.
 	TraceCauses bool
-	// WithExaminer adds an examiner machine for grading a drill. Probes without a "from" machine run on it, as do the
-	// steps of a Phase that sets OnExaminer.
-	WithExaminer bool
+	// AddGradingMachine adds an examiner machine for grading a drill. Probes without a "from" machine run on it, as do the
+	// steps of a Phase that sets OnGradingMachine.
+	AddGradingMachine bool
 	// OnProbeResult, if set, is called for each probe request once its outcome is known.
 	OnProbeResult func(name string, sent, took time.Duration, ok bool)
 }
@@ -60,37 +60,37 @@ type ScenarioRun struct {
 	// AfterEvent, if set, is called with the kernel time after each event. It must not modify the cluster.
 	AfterEvent func(now sim.Time)
 
-	options  Options
-	scope    *sim.Scope
-	world    truth.World
-	language *condition.Language
-	observer *condition.Observer
+	options           Options
+	scope             *sim.Scope
+	groundTruth       truth.ActualClusterState
+	conditionLanguage *condition.Language
+	conditionObserver *condition.Observer
 	// evaluates expectations; in a drill it sees only verified state, otherwise it equals observer
 	expectationObserver *condition.Observer
-	trackers            []*expectationTracker
-	scheduled           []scheduledAction // pending actions, sorted by time
+	expectationTrackers []*expectationTracker
+	scheduledActions    []scheduledAction // pending actions, sorted by time
 	steps               *stepSequence
-	remaining           *remainingSteps // the steps set aside when the user first typed a command; nil until then
-	probes              []*probe
+	deferredSteps       *remainingSteps // the steps set aside when the user first typed a command; nil until then
+	probes              []*trafficProbe
 	sessions            map[string]*shell.Session
-	examiner            *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
+	gradingMachine      *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
 	savedScripts        map[string]map[string]program.Script // script contents by machine and path, saved by snapshotScripts
 	defaultMachine      string                               // the machine for steps that do not specify one
 	lastChangeTotal     uint64                               // the value of Changes.Total when conditions were last evaluated
 	// the most recent state change; tracked only with Options.TraceCauses
 	latestChange      stateChange
 	usesTime          bool // true if any expectation reads the scenario time t
-	minNow            time.Duration
+	clockLowerBound   time.Duration
 	eventCount        int
 	inLaterPhase      bool // true once StartPhase has begun a later phase of the run
 	manifestObjects   []scenario.ObjectRef
 	clockStart        sim.Time // the kernel time that corresponds to the scenario's "clock" setting
 	pendingPodsReason string   // during Prepare, why the manifests' pods are not ready yet
 	// the manifests' pods cannot be complete while the cluster has fewer pods than this; 0 if unknown
-	minPodCount int
-	clients     *gateway.Clients // the gateway for real clients; nil until first needed
-	received    []*gateway.Message
-	waiters     []*conditionWaiter // shell commands that are waiting for a condition
+	minPodCount      int
+	clients          *gateway.Clients // the gateway for real clients; nil until first needed
+	receivedMessages []*gateway.Message
+	conditionWaiters []*conditionWaiter // shell commands that are waiting for a condition
 }
 
 // Execute runs a scenario from power-on to its end. Failed expectations are reported in the Result; an error means that
@@ -126,19 +126,19 @@ func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkProtocols(s); err != nil {
+	if err := checkReplayProtocols(s); err != nil {
 		return nil, err
 	}
-	build := options.Build
+	build := options.BuildCluster
 	if build == nil {
-		build = Build
+		build = BuildCluster
 	}
-	if options.WithExaminer {
-		s = s.WithExaminer()
+	if options.AddGradingMachine {
+		s = s.WithGradingMachine()
 	}
-	options.Build = build
-	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.Admin}
-	if err := r.startSimulation(scenario.BootLeadTimes[0]); err != nil {
+	options.BuildCluster = build
+	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.AdminMachineName}
+	if err := r.startSimulation(scenario.BootTimesBeforeStart[0]); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -148,25 +148,25 @@ func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
 // before that time.
 func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 	s, k := r.Scenario, sim.New(r.Seed)
-	if clock := s.Cluster.Clock; !clock.IsZero() {
+	if clock := s.Cluster.StartTime; !clock.IsZero() {
 		k.SetEpoch(clock.Add(-lead))
 	}
 	r.Kernel = k
 	r.clockStart = sim.Time(lead)
 	r.sessions = map[string]*shell.Session{}
-	r.trackers = nil
-	r.scheduled = nil
-	r.scope = k.Root().Child("scenario").Label("", "scenario")
-	k.Because(r.scope.Emit(sim.Event{Level: sim.Story, Reason: "Starting", Object: "scenario/" + s.Name,
+	r.expectationTrackers = nil
+	r.scheduledActions = nil
+	r.scope = k.Root().Child("scenario").SetTraceLabels("", "scenario")
+	k.SetCause(r.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "Starting", Object: "scenario/" + s.Name,
 		Message: "all machines are powered on"}))
-	if r.Cluster, err = r.options.Build(k, s.Spec); err != nil {
+	if r.Cluster, err = r.options.BuildCluster(k, s.Spec); err != nil {
 		return err
 	}
 	if installed, ok := r.Cluster.(interface{ Examiner() *hardware.Machine }); ok {
-		r.examiner = installed.Examiner()
+		r.gradingMachine = installed.Examiner()
 	}
-	r.Cluster = awaitingCluster{r.Cluster, r}
-	r.world = r.Cluster.World()
+	r.Cluster = conditionAwaitingCluster{r.Cluster, r}
+	r.groundTruth = r.Cluster.World()
 	if err := r.writeFiles(); err != nil {
 		return err
 	}
@@ -175,12 +175,12 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 
 // bindConditions creates the CEL environment for this run and compiles the expectations.
 func (r *ScenarioRun) bindConditions() error {
-	r.language = condition.New(r.Scenario.ConditionNames())
-	r.observer = r.language.Bind(&condition.Observer{World: r.world, Now: r.Now, Traffic: r.trafficViews})
-	r.expectationObserver = r.observer
-	if r.options.WithExaminer {
-		r.expectationObserver = r.language.Bind(&condition.Observer{World: condition.VerifiedWorld(r.world, r.Kernel), Now: r.Now,
-			Traffic: r.trafficViews})
+	r.conditionLanguage = condition.New(r.Scenario.NamesUsableInConditions())
+	r.conditionObserver = r.conditionLanguage.Bind(&condition.Observer{World: r.groundTruth, Now: r.Now, TrafficStats: r.trafficViews})
+	r.expectationObserver = r.conditionObserver
+	if r.options.AddGradingMachine {
+		r.expectationObserver = r.conditionLanguage.Bind(&condition.Observer{World: condition.VerifiedWorld(r.groundTruth, r.Kernel), Now: r.Now,
+			TrafficStats: r.trafficViews})
 	}
 	return r.initPhase()
 }
@@ -189,17 +189,17 @@ func (r *ScenarioRun) bindConditions() error {
 func (r *ScenarioRun) initPhase() error {
 	expect := r.Scenario.Expect
 	for i := range expect {
-		if err := r.track(&expect[i]); err != nil {
+		if err := r.trackExpectation(&expect[i]); err != nil {
 			return err
 		}
 	}
-	r.sortScheduled()
+	r.sortScheduledActions()
 	r.steps = &stepSequence{run: r}
 	return nil
 }
 
-func (r *ScenarioRun) sortScheduled() {
-	slices.SortStableFunc(r.scheduled, func(a, b scheduledAction) int {
+func (r *ScenarioRun) sortScheduledActions() {
+	slices.SortStableFunc(r.scheduledActions, func(a, b scheduledAction) int {
 		return cmp.Or(
 			cmp.Compare(a.at, b.at),
 			a.tieBreak()-b.tieBreak(),
@@ -207,42 +207,42 @@ func (r *ScenarioRun) sortScheduled() {
 	})
 }
 
-// begin starts the steps and the evaluation of expectations, at time zero of the current phase.
-func (r *ScenarioRun) begin() {
+// beginPhase starts the steps and the evaluation of expectations, at time zero of the current phase.
+func (r *ScenarioRun) beginPhase() {
 	r.steps.scheduleNext()
 	r.evaluateConditions()
-	for _, t := range r.trackers {
-		r.scheduleBreakpoints(t.cond)
+	for _, t := range r.expectationTrackers {
+		r.scheduleTimeConditionChecks(t.cond)
 		if t.active && !t.decided {
 			t.update(r.expectationObserver, 0)
 		}
 	}
 }
 
-func (r *ScenarioRun) track(e *scenario.Expectation) error {
-	t, err := newExpectationTracker(e, r.language)
+func (r *ScenarioRun) trackExpectation(e *scenario.Expectation) error {
+	t, err := newExpectationTracker(e, r.conditionLanguage)
 	if err != nil {
 		return err
 	}
 	r.usesTime = r.usesTime || t.cond.UsesTime
-	if r.options.WithExaminer {
+	if r.options.AddGradingMachine {
 		t.describeState = func() string { return r.expectationObserver.DescribeState(t.cond) }
 	}
-	r.trackers = append(r.trackers, t)
-	r.scheduled = append(r.scheduled, t.windowActions(r.expectationObserver)...)
+	r.expectationTrackers = append(r.expectationTrackers, t)
+	r.scheduledActions = append(r.scheduledActions, t.windowActions(r.expectationObserver)...)
 	return nil
 }
 
 // Now returns the virtual time since the scenario started.
-func (r *ScenarioRun) Now() time.Duration { return max(r.Kernel.Now().Sub(r.Start), r.minNow) }
+func (r *ScenarioRun) Now() time.Duration { return max(r.Kernel.Now().Sub(r.Start), r.clockLowerBound) }
 
 // Ended reports whether the run has reached its end.
 func (r *ScenarioRun) Ended() bool {
-	if len(r.scheduled) > 0 {
+	if len(r.scheduledActions) > 0 {
 		return false
 	}
 	end, known := r.End()
-	return known && r.minNow >= end
+	return known && r.clockLowerBound >= end
 }
 
 // End returns the scenario time at which the run ends. known is false for an interactive session whose end has not been
@@ -252,7 +252,7 @@ func (r *ScenarioRun) End() (end time.Duration, known bool) {
 	if !known && !r.Scenario.OpenEnded {
 		end, known = scenario.MaxDuration, true // upper bound while steps are still waiting
 	}
-	if until := r.options.Until; until > 0 && (!known || until < end) {
+	if until := r.options.StopAt; until > 0 && (!known || until < end) {
 		return until, true
 	}
 	return end, known
@@ -260,16 +260,16 @@ func (r *ScenarioRun) End() (end time.Duration, known bool) {
 
 // Step executes one simulation event or one scheduled action, such as opening or closing an expectation's window.
 func (r *ScenarioRun) Step() error {
-	at, more := r.Kernel.NextAt()
+	at, more := r.Kernel.NextEventTime()
 	next := at.Sub(r.Start)
-	if r.remaining != nil && r.startRemainingStep(next, more) {
+	if r.deferredSteps != nil && r.startRemainingStep(next, more) {
 		return nil
 	}
 	end, known := r.End()
-	if len(r.scheduled) > 0 {
-		b := r.scheduled[0]
+	if len(r.scheduledActions) > 0 {
+		b := r.scheduledActions[0]
 		if known && b.at > end {
-			r.scheduled = nil
+			r.scheduledActions = nil
 			return nil
 		}
 		first := b.at
@@ -280,8 +280,8 @@ func (r *ScenarioRun) Step() error {
 			return nil
 		}
 		if !more || next > b.at || b.beforeEvents && next >= b.at {
-			r.scheduled = r.scheduled[1:]
-			r.minNow = max(r.minNow, b.at)
+			r.scheduledActions = r.scheduledActions[1:]
+			r.clockLowerBound = max(r.clockLowerBound, b.at)
 			b.fire(r.Now())
 			return nil
 		}
@@ -290,7 +290,7 @@ func (r *ScenarioRun) Step() error {
 		return nil
 	}
 	if known && (!more || next > end) {
-		r.scheduled, r.minNow = nil, max(r.minNow, end)
+		r.scheduledActions, r.clockLowerBound = nil, max(r.clockLowerBound, end)
 		return nil
 	}
 	if !more {
@@ -309,29 +309,30 @@ func (r *ScenarioRun) runNextEvent() error {
 		return err
 	}
 	if r.options.TraceCauses {
-		r.latestChange.event = mainEventOfStep(r.Kernel, events)
+		r.latestChange.event = mainTraceEventOfStep(r.Kernel, events)
 	}
 	if r.AfterEvent != nil {
 		r.AfterEvent(r.Kernel.Now())
 	}
 	r.evaluateConditions()
-	return r.progress()
+	return r.reportProgress()
 }
 
 // evaluateConditions reevaluates the conditions that the last event may have affected.
 func (r *ScenarioRun) evaluateConditions() {
-	total := r.world.Changes().Total
-	if total == r.lastChangeTotal && !r.usesTime && r.steps.waiting == nil && len(r.waiters) == 0 {
+	total := r.groundTruth.ChangeCounters().Total
+	if total == r.lastChangeTotal && !r.usesTime && r.steps.awaitedCondition == nil && len(r.conditionWaiters) == 0 {
 		return
 	}
 	changed := total != r.lastChangeTotal
 	r.lastChangeTotal = total
-	r.expectationObserver.World.Changes() // called for its side effect: a verified world records when objects first appear
+	// called for its side effect: a verified world records when objects first appear
+	r.expectationObserver.World.ChangeCounters()
 	now := r.Now()
 	if r.options.TraceCauses {
-		r.latestChange.updateRevision(r.world.Etcd().Revision)
+		r.latestChange.updateRevision(r.groundTruth.Etcd().Revision)
 	}
-	for _, t := range r.trackers {
+	for _, t := range r.expectationTrackers {
 		undecided := !t.decided
 		if t.active && !t.decided && (changed || t.cond.UsesTime) {
 			t.update(r.expectationObserver, now)
@@ -340,19 +341,19 @@ func (r *ScenarioRun) evaluateConditions() {
 			}
 		}
 		if r.options.TraceCauses && changed && undecided {
-			t.trackCause(r.expectationObserver, r.latestChange)
+			t.recordCausingChange(r.expectationObserver, r.latestChange)
 		}
 	}
-	r.steps.checkWaiting(changed)
-	if len(r.waiters) > 0 {
+	r.steps.checkAwaitedCondition(changed)
+	if len(r.conditionWaiters) > 0 {
 		r.wakeWaiters(changed)
 	}
 }
 
-// scheduleBreakpoints schedules a no-op event for each time at which the clock alone may change a condition's result.
-func (r *ScenarioRun) scheduleBreakpoints(cond *condition.Condition) {
+// scheduleTimeConditionChecks schedules a no-op event for each time at which the clock alone may change a condition's result.
+func (r *ScenarioRun) scheduleTimeConditionChecks(cond *condition.Condition) {
 	r.Kernel.RunExternal(func() {
-		for _, at := range cond.Breakpoints {
+		for _, at := range cond.TimeBreakpoints {
 			if at > r.Now() {
 				r.scope.At(r.Start.Add(at), "clock", func() {})
 			}
@@ -360,7 +361,7 @@ func (r *ScenarioRun) scheduleBreakpoints(cond *condition.Condition) {
 	})
 }
 
-func (r *ScenarioRun) progress() error {
+func (r *ScenarioRun) reportProgress() error {
 	const every = 1024 // A heuristic: frequent enough to feel responsive, and rare enough to cost nothing.
 	if r.options.Progress == nil {
 		return nil
@@ -375,8 +376,8 @@ func (r *ScenarioRun) progress() error {
 	return nil
 }
 
-// Session returns the shell session on a machine, creating it on first use.
-func (r *ScenarioRun) Session(machine string) *shell.Session {
+// ShellSession returns the shell session on a machine, creating it on first use.
+func (r *ScenarioRun) ShellSession(machine string) *shell.Session {
 	s := r.sessions[machine]
 	if s == nil {
 		s = shell.NewSession(r.Cluster, machine)
@@ -392,16 +393,16 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 		Seed:         r.Seed,
 		Kubernetes:   r.Scenario.Spec.Kubernetes,
 		Duration:     Seconds(end),
-		Verdict:      Pass,
+		Verdict:      VerdictPass,
 		Steps:        []StepResult{},
 		Expectations: []ExpectationResult{},
 		Traffic:      []TrafficResult{},
-		Events:       []EventResult{},
+		Events:       []TraceEventJSON{},
 		Guidance:     CheckEtcdGuidelines(r.Scenario.Spec),
 		Digest:       r.Kernel.Trace().Digest(),
 	}
 	if !r.options.OmitEvents {
-		result.Events = EventResults(r.Kernel.Trace(), r.Start, r.options.AllEvents)
+		result.Events = TraceEventsToJSON(r.Kernel.Trace(), r.Start, r.options.AllEvents)
 	}
 	return result
 }
@@ -410,14 +411,14 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 func (r *ScenarioRun) Finish() *Result {
 	end, _ := r.End()
 	_, natural := r.steps.end()
-	early := r.options.Until > 0 && (!natural || func() bool { e, _ := r.steps.end(); return r.options.Until < e }())
+	early := r.options.StopAt > 0 && (!natural || func() bool { e, _ := r.steps.end(); return r.options.StopAt < e }())
 	result := r.newResult(end)
 	result.Steps = r.steps.results()
-	for _, t := range r.trackers {
+	for _, t := range r.expectationTrackers {
 		switch {
 		case t.decided:
 		case early:
-			t.decide(Undecided, end, "the run was ended at %s", scenario.FormatClock(end))
+			t.decide(VerdictUndecided, end, "the run was ended at %s", scenario.FormatClock(end))
 		default:
 			t.closeWindow(r.expectationObserver, end)
 		}
@@ -425,10 +426,10 @@ func (r *ScenarioRun) Finish() *Result {
 		result.Expectations = append(result.Expectations, t.result)
 	}
 	if !r.Scenario.ChecksExpectations() {
-		result.Verdict = Undecided
-		r.steps.problems = nil // ignore step failures, such as a "when" condition that never held
+		result.Verdict = VerdictUndecided
+		r.steps.stepFailures = nil // ignore step failures, such as a "when" condition that never held
 	}
-	for _, p := range r.steps.problems {
+	for _, p := range r.steps.stepFailures {
 		for i := range result.Steps {
 			if step := &result.Steps[i]; p.Name == "step "+step.Name {
 				step.Failed, p.IsStepFailure = p.Detail, true
@@ -437,12 +438,12 @@ func (r *ScenarioRun) Finish() *Result {
 		result.Expectations = append(result.Expectations, p)
 	}
 	for _, e := range result.Expectations {
-		if e.Verdict == Fail {
-			result.Verdict = Fail
+		if e.Verdict == VerdictFail {
+			result.Verdict = VerdictFail
 		}
 	}
 	for _, p := range r.probes {
-		result.Traffic = append(result.Traffic, p.result(end, p.stats.finish(end)))
+		result.Traffic = append(result.Traffic, p.result(end, p.stats.finalOutages(end)))
 	}
 	return result
 }
@@ -452,26 +453,26 @@ func (r *ScenarioRun) Finish() *Result {
 func (r *ScenarioRun) PartialResult() *Result {
 	now := r.Now()
 	result := &Result{Scenario: r.Scenario.Name, Seed: r.Seed, Kubernetes: r.Scenario.Spec.Kubernetes,
-		Duration: Seconds(now), Verdict: Undecided}
+		Duration: Seconds(now), Verdict: VerdictUndecided}
 	for _, step := range r.steps.started {
 		result.Steps = append(result.Steps, step.result)
 	}
 	for _, p := range r.probes {
 		met := p.stats
 		met.outages = slices.Clone(met.outages) // work on a copy, because the run continues
-		result.Traffic = append(result.Traffic, p.result(now, met.finish(now)))
+		result.Traffic = append(result.Traffic, p.result(now, met.finalOutages(now)))
 	}
 	return result
 }
 
 // result returns the probe's statistics up to the given time.
-func (p *probe) result(now time.Duration, spells []Outage) TrafficResult {
-	v, t := p.view(now), p.spec
+func (p *trafficProbe) result(now time.Duration, spells []Outage) TrafficResult {
+	v, t := p.statsForConditions(now), p.spec
 	var times LatencyHistogram
 	times.Merge(p.stats.latencies) // work on a copy, because the run may continue
-	return TrafficResult{Name: t.Name, OK: v.OK, Failed: v.Failed, Late: v.Late, LongestOutage: v.LongestOutage,
-		Service: t.Service, API: t.API, From: p.run.probeMachineName(t), Every: ptr.Deref(t.Every, scenario.DefaultProbeInterval), LateAfter: t.LateAfter(),
-		Outages: spells, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.Max, Latencies: times}
+	return TrafficResult{Name: t.Name, OK: v.OK, Failed: v.Failed, LateRequests: v.LateRequests, LongestOutage: v.LongestOutage,
+		Service: t.Service, APIRequestKind: t.APIOperation, From: p.run.probeMachineName(t), Every: ptr.Deref(t.Interval, scenario.DefaultProbeInterval), LateThreshold: t.EffectiveLateThreshold(),
+		Outages: spells, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.MaxLatency, Latencies: times}
 }
 
 // shellCluster adapts a cluster.Cluster to the shell.Cluster interface.
@@ -480,13 +481,13 @@ type shellCluster struct{ *cluster.Cluster }
 // Faults returns the cluster's fault injection interface.
 func (b shellCluster) Faults() shell.Faults { return b.Cluster.Faults() }
 
-// Build is the default Builder. It creates a simulated cluster from a spec and installs the command-line tools on it.
-func Build(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
+// BuildCluster is the default Builder. It creates a simulated cluster from a spec and installs the command-line tools on it.
+func BuildCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
 	c, err := cluster.New(k, s)
 	if err != nil {
 		return nil, err
 	}
-	c.SetContainerTools(shell.Tools(shellCluster{c}))
+	c.SetContainerTools(shell.ContainerTools(shellCluster{c}))
 	return shellCluster{c}, nil
 }
 

@@ -20,45 +20,45 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// unimplemented embeds nil interfaces, so any method that the fake cluster does not override panics.
-type unimplemented struct {
+// unimplementedInterfaces embeds nil interfaces, so any method that the fake cluster does not override panics.
+type unimplementedInterfaces struct {
 	shell.Faults
 	admin.MachineServices
 }
 
 // fakeCluster has machines but no Kubernetes. Crashed machines are reported as down, and everything else as healthy.
 type fakeCluster struct {
-	unimplemented
-	kernel  *sim.Kernel
-	spec    *spec.ClusterSpec
-	dc      *hardware.Datacenter
-	changes truth.Changes
+	unimplementedInterfaces
+	kernel     *sim.Kernel
+	spec       *spec.ClusterSpec
+	datacenter *hardware.Datacenter
+	changes    truth.ChangeCounters
 }
 
-func buildFake(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
-	c := &fakeCluster{kernel: k, spec: s, dc: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond})}
+func buildFakeCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
+	c := &fakeCluster{kernel: k, spec: s, datacenter: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond})}
 	for _, m := range s.Machines() {
-		c.dc.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone}).PowerOn()
+		c.datacenter.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone}).PowerOn()
 	}
-	k.Root().After(10*time.Second, "ready", func() { c.changes.Touch(truth.EtcdState) })
+	k.Root().After(10*time.Second, "ready", func() { c.changes.Increment(truth.CategoryEtcdState) })
 	return c, nil
 }
 
-func (c *fakeCluster) Kernel() *sim.Kernel                   { return c.kernel }
-func (c *fakeCluster) Spec() *spec.ClusterSpec               { return c.spec }
-func (c *fakeCluster) World() truth.World                    { return c }
-func (c *fakeCluster) Machine(name string) *hardware.Machine { return c.dc.Machine(name) }
-func (c *fakeCluster) Faults() shell.Faults                  { return c }
-func (c *fakeCluster) Victims() map[string][]truth.Victim    { return nil }
+func (c *fakeCluster) Kernel() *sim.Kernel                        { return c.kernel }
+func (c *fakeCluster) Spec() *spec.ClusterSpec                    { return c.spec }
+func (c *fakeCluster) World() truth.ActualClusterState            { return c }
+func (c *fakeCluster) Machine(name string) *hardware.Machine      { return c.datacenter.Machine(name) }
+func (c *fakeCluster) Faults() shell.Faults                       { return c }
+func (c *fakeCluster) Victims() map[string][]truth.FaultedMachine { return nil }
 func (c *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API in a fake cluster")
 }
-func (c *fakeCluster) Changes() *truth.Changes            { return &c.changes }
-func (c *fakeCluster) Objects(*api.Resource) []api.Object { return nil }
-func (c *fakeCluster) Since(*api.Resource, uint64) ([]truth.Change, uint64, bool) {
+func (c *fakeCluster) ChangeCounters() *truth.ChangeCounters { return &c.changes }
+func (c *fakeCluster) Objects(*api.Resource) []api.Object    { return nil }
+func (c *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
 	return nil, 0, false
 }
-func (c *fakeCluster) Inspect(name string) truth.Machine {
+func (c *fakeCluster) InspectMachine(name string) truth.Machine {
 	for _, m := range c.Machines() {
 		if m.Name == name {
 			return m
@@ -66,16 +66,16 @@ func (c *fakeCluster) Inspect(name string) truth.Machine {
 	}
 	return truth.Machine{}
 }
-func (c *fakeCluster) Leaders(string) []string   { return []string{"cp-1"} }
-func (c *fakeCluster) Holder(string) string      { return "cp-1" }
-func (c *fakeCluster) Heartbeat(string) sim.Time { return c.kernel.Now() }
+func (c *fakeCluster) ActingLeaders(string) []string     { return []string{"cp-1"} }
+func (c *fakeCluster) LeaseHolder(string) string         { return "cp-1" }
+func (c *fakeCluster) LastNodeHeartbeat(string) sim.Time { return c.kernel.Now() }
 
 func (c *fakeCluster) APIReady() []truth.APIServerReadiness {
 	return []truth.APIServerReadiness{{Machine: "cp-1", Ready: true}}
 }
 func (c *fakeCluster) Machines() []truth.Machine {
 	var all []truth.Machine
-	for _, m := range c.dc.Machines() {
+	for _, m := range c.datacenter.Machines() {
 		all = append(all, truth.Machine{Name: m.Name, Up: m.Up()})
 	}
 	return all
@@ -88,27 +88,27 @@ func (c *fakeCluster) Etcd() truth.Etcd {
 	return truth.Etcd{Leader: "cp-1", Quorum: true}
 }
 
-func (c *fakeCluster) act(machine, reason string, do func(m *hardware.Machine)) error {
-	m := c.dc.Machine(machine)
-	c.kernel.Root().Emit(sim.Event{Level: sim.Fault, Reason: reason, Object: "machine/" + machine})
+func (c *fakeCluster) applyMachineFault(machine, reason string, do func(m *hardware.Machine)) error {
+	m := c.datacenter.Machine(machine)
+	c.kernel.Root().Emit(sim.Event{Level: sim.LevelFault, Reason: reason, Object: "machine/" + machine})
 	do(m)
-	c.changes.Touch(truth.Machines)
+	c.changes.Increment(truth.CategoryMachines)
 	return nil
 }
 
 func (c *fakeCluster) Crash(machine string) error {
-	if !c.dc.Machine(machine).Up() {
+	if !c.datacenter.Machine(machine).Up() {
 		return fmt.Errorf("%s is off", machine)
 	}
-	return c.act(machine, "Crash", (*hardware.Machine).PowerOff)
+	return c.applyMachineFault(machine, "Crash", (*hardware.Machine).PowerOff)
 }
 
 func (c *fakeCluster) Start(machine string) error {
-	return c.act(machine, "Start", (*hardware.Machine).PowerOn)
+	return c.applyMachineFault(machine, "Start", (*hardware.Machine).PowerOn)
 }
 
-func (c *fakeCluster) EndTime() sim.Time { return 0 }
-func (c *fakeCluster) FinishReboots()    {}
+func (c *fakeCluster) LastFaultEndTime() sim.Time { return 0 }
+func (c *fakeCluster) FinishReboots()             {}
 func (c *fakeCluster) Reboot(machine string, away time.Duration) error {
 	c.kernel.Root().After(away, "on", func() { _ = c.Start(machine) })
 	return c.Crash(machine)
@@ -118,7 +118,7 @@ func runScenario(t *testing.T, text string, options Options) *Result {
 	t.Helper()
 	s, err := scenario.Parse(scenario.Source{Name: "t.yaml", Data: []byte(text)})
 	require.NoError(t, err)
-	options.Build = buildFake
+	options.BuildCluster = buildFakeCluster
 	_, result, err := Execute(s, options)
 	require.NoError(t, err)
 	return result
@@ -174,7 +174,7 @@ half way pass at 2:00 (4)
 no such key fail not at 10:00 (no such key: x)
 clock pass 5:00, wanted 5:00 to 5:00
 `, formatVerdicts(r))
-	require.Equal(t, Fail, r.Verdict)
+	require.Equal(t, VerdictFail, r.Verdict)
 	require.Equal(t, Seconds(600*time.Second), r.Duration)
 }
 
@@ -190,7 +190,7 @@ steps:
 `, Options{})
 	var told []string
 	for _, s := range r.Steps {
-		told = append(told, fmt.Sprintf("%s %v %d %s", s.Name, s.T.Seconds(), s.Exit, s.Stdout))
+		told = append(told, fmt.Sprintf("%s %v %d %s", s.Name, s.T.Seconds(), s.ExitCode, s.Stdout))
 	}
 	require.Equal(t, []string{"a 30 0 00:00:50\n", "b 45 0 ", "c 105 3 back\n", "d 105 -1 ", "e 106 1 "}, told)
 	require.Equal(
@@ -225,7 +225,7 @@ expect: [{name: off, eventually: '!machines["cp-1"].up'}]
 	require.Equal(t, "off pass 4:20\n", formatVerdicts(r))
 	require.Equal(t, Seconds((260+120)*time.Second), r.Duration)
 	r = runScenario(t, minimalScenario+`steps: [{name: last, at: 1m, run: sleep 200}]`, Options{})
-	require.Equal(t, Pass, r.Verdict, "the last step is waited for, too")
+	require.Equal(t, VerdictPass, r.Verdict, "the last step is waited for, too")
 	r = runScenario(t, minimalScenario+`
 steps:
   - {name: endless, at: 1m, run: sleep 100000}
@@ -242,8 +242,8 @@ steps:
   - {name: second, at: 2m, run: fault crash etcd-1, exit: 1, output: etcd-1 is off}
   - {name: third, at: 3m, run: fault start zone/b}
 `, Options{})
-	require.Equal(t, Pass, r.Verdict, formatVerdicts(r))
-	causes := map[uint64]EventResult{}
+	require.Equal(t, VerdictPass, r.Verdict, formatVerdicts(r))
+	causes := map[uint64]TraceEventJSON{}
 	var acts []string
 	for _, e := range r.Events {
 		causes[e.Seq] = e
@@ -290,22 +290,22 @@ expect:
   - {name: later, eventually: '!machines["cp-1"].up', between: [5m, 6m]}
   - {name: always, always: 'machines["admin"].up'}
   - {name: early, at: 1m, that: 'machines["cp-1"].up'}
-`, Options{Until: 2 * time.Minute})
+`, Options{StopAt: 2 * time.Minute})
 	require.Equal(
 		t,
 		"later open the run was ended at 2:00\nalways open the run was ended at 2:00\nearly pass at 1:00\n",
 		formatVerdicts(r),
 	)
-	require.Equal(t, Pass, r.Verdict)
+	require.Equal(t, VerdictPass, r.Verdict)
 	require.Equal(t, Seconds(120*time.Second), r.Duration)
 }
 
 func TestStuckClusterReportsUnmetReadinessChecks(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "t.yaml", Data: []byte("ksim: 1\nname: t\ncluster: {workers: 1}\n")})
 	require.NoError(t, err)
-	_, r, err := Execute(s, Options{Build: buildFake})
+	_, r, err := Execute(s, Options{BuildCluster: buildFakeCluster})
 	require.NoError(t, err)
-	require.Equal(t, Fail, r.Verdict)
-	require.Equal(t, []ExpectationResult{{Name: "the cluster becomes ready", Verdict: Fail,
+	require.Equal(t, VerdictFail, r.Verdict)
+	require.Equal(t, []ExpectationResult{{Name: "the cluster becomes ready", Verdict: VerdictFail,
 		Detail: "not within 15m: node cp-1 is not Ready; node worker-1 is not Ready"}}, r.Expectations)
 }

@@ -17,29 +17,30 @@ import (
 
 // stepSequence runs the steps of a scenario in order.
 type stepSequence struct {
-	run           *ScenarioRun
-	next          int // index of the next step to start
-	started       []*stepRun
-	interruptible []*stepRun           // started steps that have an "interrupt" time
-	waiting       *condition.Condition // the "when" condition that the next step is waiting for, or nil
-	startTimer    sim.Timer            // fires when the next step is due to start
-	problems      []ExpectationResult
-	lastStart     time.Duration // the start time of the most recent step
-	timeoutTimer  sim.Timer     // ends the run if the current step exceeds StepTimeLimit
-	done          bool          // true once all steps have started and every foreground step has finished or timed out
-	endTime       time.Duration // the end of the run if the scenario sets no duration; valid once done is true
+	run                *ScenarioRun
+	next               int // index of the next step to start
+	started            []*stepRun
+	interruptibleSteps []*stepRun           // started steps that have an "interrupt" time
+	awaitedCondition   *condition.Condition // the "when" condition that the next step is waiting for, or nil
+	startTimer         sim.Timer            // fires when the next step is due to start
+	stepFailures       []ExpectationResult
+	lastStart          time.Duration // the start time of the most recent step
+	timeoutTimer       sim.Timer     // ends the run if the current step exceeds StepTimeLimit
+	done               bool          // true once all steps have started and every foreground step has finished or timed out
+	endTime            time.Duration // the end of the run if the scenario sets no duration; valid once done is true
 }
 
 // stepRun is the state of a step that has started.
 type stepRun struct {
 	*scenario.Step
-	result      StepResult
-	began       time.Duration
-	session     *shell.Session
-	nextSession *shell.Session // a clone of the shell session from before the step, used if the step moves to the background
-	index       int            // index in the scenario's list of steps
-	ended       bool
-	interrupted bool // true if the step was interrupted with Ctrl-C
+	result  StepResult
+	began   time.Duration
+	session *shell.Session
+	// a clone of the shell session from before the step, used if the step moves to the background
+	sessionIfBackgrounded *shell.Session
+	index                 int // index in the scenario's list of steps
+	ended                 bool
+	interrupted           bool // true if the step was interrupted with Ctrl-C
 }
 
 // scheduleNext schedules the next step. It is called at time zero and whenever a step finishes.
@@ -51,7 +52,7 @@ func (q *stepSequence) scheduleNext() {
 	if q.next >= len(r.Scenario.Steps) {
 		last := q.lastStart
 		if r.inLaterPhase { // in a drill's later phases, also wait for pending reboots and pauses to finish
-			last = max(last, r.Cluster.Faults().EndTime().Sub(r.Start))
+			last = max(last, r.Cluster.Faults().LastFaultEndTime().Sub(r.Start))
 		}
 		q.done, q.endTime = true, max(last+scenario.DefaultTimeAfterLastStep, r.Now())
 		return
@@ -62,7 +63,7 @@ func (q *stepSequence) scheduleNext() {
 		case s.At != nil:
 			q.schedule(*s.At)
 		case s.When != "":
-			q.await(s)
+			q.awaitStepCondition(s)
 		default:
 			q.schedule(r.Now() + ptr.Deref(s.After, 0))
 		}
@@ -76,69 +77,69 @@ func (q *stepSequence) schedule(at time.Duration) {
 	}
 }
 
-// detach moves the running foreground step to the background. Further commands go to a new terminal with the shell
+// moveStepToBackground moves the running foreground step to the background. Further commands go to a new terminal with the shell
 // state from before that step.
-func (q *stepSequence) detach() {
+func (q *stepSequence) moveStepToBackground() {
 	if len(q.started) == 0 {
 		return
 	}
 	if run := q.started[len(q.started)-1]; !run.ended && !run.Background {
 		run.Background = true
 		q.timeoutTimer.Stop()
-		q.run.sessions[cmp.Or(run.On, q.run.defaultMachine)] = run.nextSession
+		q.run.sessions[cmp.Or(run.Machine, q.run.defaultMachine)] = run.sessionIfBackgrounded
 	}
 }
 
 // dropRemaining discards the steps that have not started.
 func (q *stepSequence) dropRemaining() {
 	q.startTimer.Stop()
-	q.waiting = nil
+	q.awaitedCondition = nil
 	q.run.Scenario.Steps, q.run.Scenario.PromptAt = q.run.Scenario.Steps[:q.next], 0
 }
 
-// await waits for a step's "when" condition. Waiting must not create a kernel event, because a saved session omits
+// awaitStepCondition waits for a step's "when" condition. Waiting must not create a kernel event, because a saved session omits
 // steps that never started and must replay identically.
-func (q *stepSequence) await(s *scenario.Step) {
+func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
 	r := q.run
-	cond, issues := r.language.Compile(string(s.When))
+	cond, issues := r.conditionLanguage.Compile(string(s.When))
 	sim.Assert(issues == nil, "a checked condition does not compile: %v", issues)
-	q.waiting = cond
-	for _, at := range cond.Breakpoints {
+	q.awaitedCondition = cond
+	for _, at := range cond.TimeBreakpoints {
 		if at > r.Now() {
-			r.scheduled = append(r.scheduled, scheduledAction{at: at, fire: func(time.Duration) { q.checkWaiting(true) }})
+			r.scheduledActions = append(r.scheduledActions, scheduledAction{at: at, fire: func(time.Duration) { q.checkAwaitedCondition(true) }})
 		}
 	}
-	within := ptr.Deref(s.Timeout, scenario.DefaultWhenTimeout)
-	r.scheduled = append(r.scheduled, scheduledAction{at: r.Now() + within, fire: func(now time.Duration) {
-		if q.waiting != cond {
+	within := ptr.Deref(s.Timeout, scenario.DefaultStepConditionTimeout)
+	r.scheduledActions = append(r.scheduledActions, scheduledAction{at: r.Now() + within, fire: func(now time.Duration) {
+		if q.awaitedCondition != cond {
 			return
 		}
-		q.waiting = nil
+		q.awaitedCondition = nil
 		q.failStep(s.Name, "did not begin: its condition did not hold within %s%s", scenario.FormatDuration(within), explainCondition(cond, r))
 		q.lastStart = now
 		q.next++
 		q.scheduleNext()
 	}})
-	r.sortScheduled()
-	q.checkWaiting(true)
+	r.sortScheduledActions()
+	q.checkAwaitedCondition(true)
 }
 
 func explainCondition(cond *condition.Condition, r *ScenarioRun) string {
-	if text := cond.Explain(r.observer); text != "" {
+	if text := cond.Explain(r.conditionObserver); text != "" {
 		return " (" + text + ")"
 	}
 	return ""
 }
 
-// checkWaiting starts the waiting step if its condition now holds.
-func (q *stepSequence) checkWaiting(changed bool) {
-	if q.waiting == nil || !changed && !q.waiting.UsesTime {
+// checkAwaitedCondition starts the waiting step if its condition now holds.
+func (q *stepSequence) checkAwaitedCondition(changed bool) {
+	if q.awaitedCondition == nil || !changed && !q.awaitedCondition.UsesTime {
 		return
 	}
-	if value, _ := q.waiting.Evaluate(q.run.observer); !value.Holds {
+	if value, _ := q.awaitedCondition.Evaluate(q.run.conditionObserver); !value.Holds {
 		return
 	}
-	q.waiting = nil
+	q.awaitedCondition = nil
 	q.schedule(q.run.Now())
 }
 
@@ -148,35 +149,35 @@ func (q *stepSequence) start() {
 	s, number := &r.Scenario.Steps[q.next], q.next
 	q.next++
 	q.lastStart = r.Now()
-	on := cmp.Or(s.On, r.defaultMachine)
-	id := r.scope.Emit(sim.Event{Level: sim.Fault, Reason: "Step", Object: "step/" + s.Name, Machine: on,
+	on := cmp.Or(s.Machine, r.defaultMachine)
+	id := r.scope.Emit(sim.Event{Level: sim.LevelFault, Reason: "Step", Object: "step/" + s.Name, Machine: on,
 		Component: "shell", Message: strings.TrimSpace(s.Run), Details: sim.Details{Name: strings.TrimSpace(s.Run)}})
 	run := &stepRun{
 		Step:  s,
 		index: number,
 		began: q.lastStart,
-		result: StepResult{Name: s.Name, T: q.lastStart, Command: strings.TrimSpace(s.Run), Exit: -1, Event: id,
+		result: StepResult{Name: s.Name, T: q.lastStart, Command: strings.TrimSpace(s.Run), ExitCode: -1, Event: id,
 			Line: s.Line},
 	}
 	q.started = append(q.started, run)
-	if s.Interrupt != nil {
-		q.interruptible = append(q.interruptible, run)
+	if s.InterruptAfter != nil {
+		q.interruptibleSteps = append(q.interruptibleSteps, run)
 	}
-	r.Kernel.Because(id)
-	session := r.Session(on)
-	if at, _ := session.Location(); s.On != "" && at != s.On {
+	r.Kernel.SetCause(id)
+	session := r.ShellSession(on)
+	if at, _ := session.Location(); s.Machine != "" && at != s.Machine {
 		// The session is logged in elsewhere through ssh, so a step that names its machine gets a new shell.
 		session = shell.NewSession(r.Cluster, on)
 		if !s.Background {
 			r.sessions[on] = session
 		}
 	}
-	run.nextSession = session.Fork()
+	run.sessionIfBackgrounded = session.Fork()
 	if s.Background { // a background step runs in the clone, leaving the terminal free
-		session, run.nextSession = run.nextSession, nil
+		session, run.sessionIfBackgrounded = run.sessionIfBackgrounded, nil
 	}
 	run.session = session
-	session.OnJobOutput = run.appendLateOutput
+	session.OnJobOutput = run.appendBackgroundOutput
 	if !s.Background {
 		q.timeoutTimer = r.scope.After(scenario.StepTimeLimit, "endless step", func() { q.done, q.endTime = true, r.Now() })
 	}
@@ -192,10 +193,10 @@ func (q *stepSequence) start() {
 	}
 }
 
-// appendLateOutput records output that a step's background jobs write after the step has finished.
-func (run *stepRun) appendLateOutput(text string, isError bool) {
-	if n := len(run.result.Screen); n > 0 {
-		run.result.Screen[n-1] += text
+// appendBackgroundOutput records output that a step's background jobs write after the step has finished.
+func (run *stepRun) appendBackgroundOutput(text string, isError bool) {
+	if n := len(run.result.TerminalOutput); n > 0 {
+		run.result.TerminalOutput[n-1] += text
 	}
 	if isError {
 		run.result.Stderr += text
@@ -207,11 +208,11 @@ func (run *stepRun) appendLateOutput(text string, isError bool) {
 // interruptIfDue sends Ctrl-C to a step whose interrupt time falls before the next event and not after the end of the
 // run. It reports whether it interrupted a step.
 func (q *stepSequence) interruptIfDue(next time.Duration, more bool, end time.Duration, known bool) bool {
-	for _, run := range q.interruptible {
+	for _, run := range q.interruptibleSteps {
 		if run.ended || run.interrupted {
 			continue
 		}
-		due := run.began + *run.Interrupt
+		due := run.began + *run.InterruptAfter
 		if (!more || next > due) && (!known || due <= end) {
 			q.interrupt(run)
 			return true
@@ -229,21 +230,21 @@ func (q *stepSequence) interrupt(run *stepRun) {
 func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	run.ended = true
 	run.result.Ended = q.run.Now()
-	run.result.Exit = result.Exit
+	run.result.ExitCode = result.ExitStatus
 	run.result.Stdout = result.Stdout
 	run.result.Stderr = result.Stderr
-	run.result.Screen = run.session.Screen()
+	run.result.TerminalOutput = run.session.Screen()
 	run.result.FailedCommands = run.session.FailedCommands()
 	said := scenario.FirstLine(result.Stdout + result.Stderr)
 	if said != "" {
 		said = ": " + said
 	}
-	if !run.Exit.Any && result.Exit != run.Exit.Status {
+	if !run.Exit.Any && result.ExitStatus != run.Exit.Status {
 		why := said
 		if wrong := firstErrorLine(result.Stderr); wrong != "" {
 			why = ": " + wrong
 		}
-		q.failStep(run.Name, "exited %d, wanted %d%s", result.Exit, run.Exit.Status, why)
+		q.failStep(run.Name, "exited %d, wanted %d%s", result.ExitStatus, run.Exit.Status, why)
 	}
 	if run.Output == "" {
 		return
@@ -269,7 +270,7 @@ func firstErrorLine(text string) string {
 
 func (q *stepSequence) failStep(step, format string, args ...any) {
 	now := q.run.Now()
-	q.problems = append(q.problems, ExpectationResult{Name: "step " + step, Verdict: Fail, T: now,
+	q.stepFailures = append(q.stepFailures, ExpectationResult{Name: "step " + step, Verdict: VerdictFail, T: now,
 		Detail: scenario.FormatClock(now) + " " + fmt.Sprintf(format, args...)})
 }
 
@@ -297,7 +298,7 @@ func (q *stepSequence) results() []StepResult {
 		list = append(list, run.result)
 	}
 	for _, s := range q.run.Scenario.Steps[q.next:] {
-		if q.run.options.Until == 0 {
+		if q.run.options.StopAt == 0 {
 			q.failStep(s.Name, "had not begun when the run ended")
 		}
 	}

@@ -25,23 +25,23 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// probe is a black-box prober: a process that sends requests at a fixed interval, each over a new connection.
-type probe struct {
+// trafficProbe is a black-box prober: a process that sends requests at a fixed interval, each over a new connection.
+type trafficProbe struct {
 	run          *ScenarioRun
 	spec         *scenario.Traffic
 	timeout      time.Duration
 	process      *hardware.Process // the process that sends the requests
 	timerScope   *sim.Scope        // the scope that owns the timer for the next request
 	exitCause    sim.EventID       // the trace event that terminated the process
-	sent         int
-	writeTargets []writeTarget // the ConfigMaps that a write probe updates
+	sentCount    int
+	writeTargets []probedConfigMap // the ConfigMaps that a write probe updates
 	startAt      time.Duration
 	stats        probeStats
 
-	target          scenario.ServiceRef // the Service that a Service probe targets
-	address         string              // the address to send requests to; if empty, noAddressReason explains why
-	noAddressReason string
-	serviceChanges  uint64 // the Service change counter when the address was last resolved
+	target            scenario.ServiceRef // the Service that a Service probe targets
+	address           string              // the address to send requests to; if empty, noAddressReason explains why
+	noAddressReason   string
+	serviceGeneration uint64 // the Service change counter when the address was last resolved
 
 	knownBackends []string // the applications that responded before the learner took over
 }
@@ -56,24 +56,24 @@ const serviceProbeDelay = 2 * time.Second
 // startProbes starts all of the scenario's probes at time zero.
 func (r *ScenarioRun) startProbes() {
 	for i := range r.Scenario.Traffic {
-		p := &probe{run: r, spec: &r.Scenario.Traffic[i], stats: newProbeStats(&r.Scenario.Traffic[i])}
+		p := &trafficProbe{run: r, spec: &r.Scenario.Traffic[i], stats: newProbeStats(&r.Scenario.Traffic[i])}
 		p.timeout = p.spec.EffectiveTimeout()
-		p.address = r.Scenario.Spec.Endpoint()
+		p.address = r.Scenario.Spec.ControlPlaneEndpoint()
 		for _, m := range r.Scenario.Spec.Machines() {
-			if m.Name == p.spec.From && m.Role != spec.RoleAdmin {
-				p.address = r.Scenario.Spec.EndpointOf(m)
+			if m.Name == p.spec.SourceMachine && m.Role != spec.RoleAdmin {
+				p.address = r.Scenario.Spec.APIEndpointFor(m)
 			}
 		}
 		if p.spec.Service != "" {
 			p.target, _ = scenario.ParseServiceRef(p.spec.Service) // cannot fail: the reference was validated during parsing
-			p.startAt, p.serviceChanges = serviceProbeDelay, ^uint64(0)
+			p.startAt, p.serviceGeneration = serviceProbeDelay, ^uint64(0)
 		}
-		p.startAt = max(p.startAt, p.spec.Begins)
+		p.startAt = max(p.startAt, p.spec.StartAt)
 		p.stats.lastOK, p.stats.lastOKSentAt = p.startAt, p.startAt
 		r.probes = append(r.probes, p)
 		machine := r.probeMachine(p.spec)
-		if r.examiner != nil {
-			p.startHidden(machine)
+		if r.gradingMachine != nil {
+			p.startAsHiddenProcess(machine)
 			continue
 		}
 		if machine.Up() {
@@ -83,21 +83,21 @@ func (r *ScenarioRun) startProbes() {
 	}
 }
 
-func (p *probe) start(machine *hardware.Machine) {
-	machine.Start("probe-"+p.spec.Name, func(process *hardware.Process) {
+func (p *trafficProbe) start(machine *hardware.Machine) {
+	machine.StartProcess("probe-"+p.spec.Name, func(process *hardware.Process) {
 		p.process, p.timerScope = process, process.Scope()
 		for i := range p.writeTargets {
-			p.writeTargets[i].busy = false
+			p.writeTargets[i].writeInFlight = false
 		}
 		for _, spell := range p.stats.dropInFlight() { // requests that were in flight were lost when the machine went down
 			p.emitOutageEvent(spell)
 		}
-		p.begin()
+		p.scheduleFirstRequest()
 	})
 }
 
-// begin sends the first request, or schedules it if the probe's start time has not been reached.
-func (p *probe) begin() {
+// scheduleFirstRequest sends the first request, or schedules it if the probe's start time has not been reached.
+func (p *trafficProbe) scheduleFirstRequest() {
 	if wait := p.startAt - p.run.Now(); wait > 0 {
 		p.timerScope.After(wait, "probe", p.tick)
 		return
@@ -106,11 +106,11 @@ func (p *probe) begin() {
 }
 
 // tick sends one request and schedules the next.
-func (p *probe) tick() {
-	p.timerScope.After(ptr.Deref(p.spec.Every, scenario.DefaultProbeInterval), "probe", p.tick)
-	p.sent++
-	s := p.stats.send(p.run.Now())
-	if why := p.sendBlocker(); why != "" {
+func (p *trafficProbe) tick() {
+	p.timerScope.After(ptr.Deref(p.spec.Interval, scenario.DefaultProbeInterval), "probe", p.tick)
+	p.sentCount++
+	s := p.stats.recordSent(p.run.Now())
+	if why := p.cannotSendReason(); why != "" {
 		p.recordOutcome(s, why)
 		return
 	}
@@ -122,30 +122,30 @@ func (p *probe) tick() {
 		return
 	}
 	switch {
-	case p.spec.ChecksPods():
+	case p.spec.MeasuresPodScheduling():
 		p.sendPodProbe(s)
-	case p.spec.API == "heartbeat":
-		p.recordOutcome(s, p.findSilentWorker())
+	case p.spec.APIOperation == "heartbeat":
+		p.recordOutcome(s, p.checkWorkerHeartbeats())
 	default:
-		p.send(s, p.request(s))
+		p.send(s, p.buildRequest(s))
 	}
 }
 
 // heartbeatTimeout is the default timeout of a heartbeat probe. A heuristic: a kubelet sends a heartbeat every 10s.
 const heartbeatTimeout = 15 * time.Second
 
-// findSilentWorker returns a failure message if a worker's running kubelet has had no heartbeat acknowledged within the
+// checkWorkerHeartbeats returns a failure message if a worker's running kubelet has had no heartbeat acknowledged within the
 // timeout, or "" otherwise. It sends no request.
-func (p *probe) findSilentWorker() string {
+func (p *trafficProbe) checkWorkerHeartbeats() string {
 	k, within := p.run.Kernel, ptr.Deref(p.spec.Timeout, heartbeatTimeout)
 	for _, worker := range p.run.Scenario.Spec.Workers {
 		for _, process := range p.run.Cluster.Machine(worker.Name).Processes() {
-			kubelet, ok := process.View().(interface{ Heartbeat() sim.Time })
+			kubelet, ok := process.PublishedView().(interface{ Heartbeat() sim.Time })
 			if !ok {
 				continue
 			}
 			if last := max(kubelet.Heartbeat(), process.Started()); k.Now().Sub(last) > within {
-				k.Because(process.Machine().DowntimeCause(process.Name, last))
+				k.SetCause(process.Machine().DowntimeCause(process.Name, last))
 				return "no heartbeat from " + worker.Name + " for " + humanDuration(within)
 			}
 		}
@@ -153,37 +153,37 @@ func (p *probe) findSilentWorker() string {
 	return ""
 }
 
-// writeTarget is the state of one ConfigMap that a write probe updates.
-type writeTarget struct {
-	exists bool // true once a write to the ConfigMap has succeeded
-	busy   bool // true while a write to the ConfigMap is in flight
+// probedConfigMap is the state of one ConfigMap that a write probe updates.
+type probedConfigMap struct {
+	exists        bool // true once a write to the ConfigMap has succeeded
+	writeInFlight bool // true while a write to the ConfigMap is in flight
 }
 
-// request builds the probe's next request. A write updates one of the probe's own ConfigMaps that has no write in
+// buildRequest builds the probe's next request. A write updates one of the probe's own ConfigMaps that has no write in
 // flight, to avoid conflicts, or creates a new one if all are busy. A Service probe requests /healthz, which API
 // servers also serve.
-func (p *probe) request(s *probeRequest) *api.Request {
+func (p *trafficProbe) buildRequest(s *probeRequest) *api.Request {
 	r := &api.Request{Verb: api.Get, User: probeUser, UserAgent: "probe/" + p.spec.Name, Timeout: p.timeout,
 		Machine: p.process.Machine().Name}
 	switch {
 	case p.spec.Service != "":
 		r.Path, r.User = "/healthz", "system:anonymous"
-	case p.spec.API == "write":
+	case p.spec.APIOperation == "write":
 		r.Resource = api.ConfigMaps
 		r.Namespace = metav1.NamespaceDefault
 		r.Name = "probe-" + p.spec.Name
-		s.writeTargetIndex = slices.IndexFunc(p.writeTargets, func(o writeTarget) bool { return !o.busy })
+		s.writeTargetIndex = slices.IndexFunc(p.writeTargets, func(o probedConfigMap) bool { return !o.writeInFlight })
 		if s.writeTargetIndex < 0 {
 			s.writeTargetIndex = len(p.writeTargets)
-			p.writeTargets = append(p.writeTargets, writeTarget{})
+			p.writeTargets = append(p.writeTargets, probedConfigMap{})
 		}
 		o := &p.writeTargets[s.writeTargetIndex]
-		o.busy = true
+		o.writeInFlight = true
 		if s.writeTargetIndex > 0 {
 			r.Name += fmt.Sprintf("-%d", s.writeTargetIndex+1)
 		}
 		r.Verb, r.Object = api.Create, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: r.Name},
-			Data: map[string]string{"probe": strconv.Itoa(p.sent)}}
+			Data: map[string]string{"probe": strconv.Itoa(p.sentCount)}}
 		if o.exists {
 			r.Verb = api.Update
 		}
@@ -193,10 +193,10 @@ func (p *probe) request(s *probeRequest) *api.Request {
 	return r
 }
 
-func (p *probe) send(s *probeRequest, r *api.Request) {
+func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
 	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.timeout,
-		OnRouted: func(to *hardware.Machine) {
-			s.proxyRule = p.run.Kernel.Cause()
+		OnDialRouted: func(to *hardware.Machine) {
+			s.proxyRuleEvent = p.run.Kernel.Cause()
 			if to != nil {
 				s.targetMachine = to.Name
 			}
@@ -213,7 +213,7 @@ func (p *probe) send(s *probeRequest, r *api.Request) {
 			err = nil
 		}
 		if r.Resource == api.ConfigMaps {
-			p.writeTargets[s.writeTargetIndex] = writeTarget{exists: p.writeTargets[s.writeTargetIndex].exists || err == nil}
+			p.writeTargets[s.writeTargetIndex] = probedConfigMap{exists: p.writeTargets[s.writeTargetIndex].exists || err == nil}
 		}
 		what := describeFailure(resp, err, p.timeout)
 		if what == "" && p.spec.Service != "" {
@@ -226,7 +226,7 @@ func (p *probe) send(s *probeRequest, r *api.Request) {
 			what += " (no endpoints)"
 		case s.targetMachine == "" && isTimeout(err):
 			what += " (no rule"
-			if p.process.Machine() != p.run.examiner {
+			if p.process.Machine() != p.run.gradingMachine {
 				what += " on " + p.process.Machine().Name
 			}
 			what += ")"
@@ -237,11 +237,11 @@ func (p *probe) send(s *probeRequest, r *api.Request) {
 
 // checkBackend returns a failure message if a response came from an application that the probe has not seen before, or
 // "" otherwise. The scenario's own steps may replace the application, but a learner must keep it.
-func (p *probe) checkBackend(resp any) string {
+func (p *trafficProbe) checkBackend(resp any) string {
 	from := "kube-apiserver"
-	page, isPage := resp.(*containerd.Page)
+	page, isPage := resp.(*containerd.HTTPPage)
 	if isPage {
-		from = page.From
+		from = page.RespondingImage
 	}
 	switch {
 	case slices.Contains(p.knownBackends, from):
@@ -259,14 +259,14 @@ func (p *probe) checkBackend(resp any) string {
 
 // resolveService looks up the Service's current address directly in the cluster state. It bypasses DNS, so DNS failures
 // do not affect the probe.
-func (p *probe) resolveService() {
-	changes := p.run.world.Changes().ByInput[truth.Services]
-	if changes == p.serviceChanges {
+func (p *trafficProbe) resolveService() {
+	changes := p.run.groundTruth.ChangeCounters().ByCategory[truth.CategoryServices]
+	if changes == p.serviceGeneration {
 		return
 	}
-	p.serviceChanges = changes
+	p.serviceGeneration = changes
 	p.address, p.noAddressReason = "", "no such Service"
-	for _, object := range p.run.world.Objects(api.Services) {
+	for _, object := range p.run.groundTruth.Objects(api.Services) {
 		service, ok := object.(*corev1.Service)
 		if !ok || service.Namespace != p.target.Namespace || service.Name != p.target.Name {
 			continue
@@ -320,15 +320,15 @@ func humanDuration(d time.Duration) string {
 }
 
 // recordOutcome records the result of a request. failure is empty if the request succeeded.
-func (p *probe) recordOutcome(s *probeRequest, failure string) {
-	if s.number <= p.stats.sentBefore { // the request was sent in an earlier phase of the run
+func (p *trafficProbe) recordOutcome(s *probeRequest, failure string) {
+	if s.number <= p.stats.sentInEarlierPhases { // the request was sent in an earlier phase of the run
 		return
 	}
 	k := p.run.Kernel
 	s.endedAt = p.run.Now()
 	s.failure = failure
 	s.cause = k.Cause()
-	if failure == "" && s.endedAt-s.sentAt > p.spec.LateAfter() {
+	if failure == "" && s.endedAt-s.sentAt > p.spec.EffectiveLateThreshold() {
 		p.stats.late++
 	}
 	if tell := p.run.options.OnProbeResult; tell != nil {
@@ -337,12 +337,12 @@ func (p *probe) recordOutcome(s *probeRequest, failure string) {
 	for _, spell := range p.stats.recordOutcome(s) {
 		p.emitOutageEvent(spell)
 	}
-	p.run.world.Changes().Touch(truth.Traffic)
+	p.run.groundTruth.ChangeCounters().Increment(truth.CategoryUserTraffic)
 }
 
 // emitOutageEvent emits a trace event for the start or the end of an outage.
-func (p *probe) emitOutageEvent(s *Outage) {
-	event := sim.Event{Level: sim.Story, Cause: s.startCause, Object: "traffic/" + p.spec.Name, Reason: "RequestsFail"}
+func (p *trafficProbe) emitOutageEvent(s *Outage) {
+	event := sim.Event{Level: sim.LevelStory, Cause: s.startCause, Object: "traffic/" + p.spec.Name, Reason: "RequestsFail"}
 	first := s.Failures[0]
 	event.Message = "requests fail: " + first.What
 	if first.Machine != "" {
@@ -358,12 +358,12 @@ func (p *probe) emitOutageEvent(s *Outage) {
 	p.timerScope.Emit(event)
 }
 
-// view returns the probe's statistics for use in conditions. An ongoing outage is counted up to now.
-func (p *probe) view(now time.Duration) condition.TrafficView {
+// statsForConditions returns the probe's statistics for use in conditions. An ongoing outage is counted up to now.
+func (p *trafficProbe) statsForConditions(now time.Duration) condition.TrafficView {
 	m := &p.stats
-	v := condition.TrafficView{OK: m.ok, Failed: m.failed, Late: m.late, Up: m.up, LongestOutage: m.longest,
-		P50: m.latencies.Percentile(50), P90: m.latencies.Percentile(90), P99: m.latencies.Percentile(99), Max: m.latencies.Percentile(100)}
-	if !m.up && m.failed > 0 {
+	v := condition.TrafficView{OK: m.ok, Failed: m.failed, LateRequests: m.late, Up: m.lastRequestSucceeded, LongestOutage: m.longestOutage,
+		P50: m.latencies.Percentile(50), P90: m.latencies.Percentile(90), P99: m.latencies.Percentile(99), MaxLatency: m.latencies.Percentile(100)}
+	if !m.lastRequestSucceeded && m.failed > 0 {
 		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)
 	}
 	if n := len(m.outages); n > 0 && len(m.outages[n-1].Failures) > 0 {
@@ -375,7 +375,7 @@ func (p *probe) view(now time.Duration) condition.TrafficView {
 func (r *ScenarioRun) trafficViews() map[string]condition.TrafficView {
 	views := map[string]condition.TrafficView{}
 	for _, p := range r.probes {
-		views[p.spec.Name] = p.view(r.Now())
+		views[p.spec.Name] = p.statsForConditions(r.Now())
 	}
 	return views
 }

@@ -26,11 +26,11 @@ import (
 const podPollInterval = 100 * time.Millisecond
 
 // sendPodProbe sends the API request of a "repair" or "schedule" probe, and then waits for the resulting pod.
-func (p *probe) sendPodProbe(s *probeRequest) {
+func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 	meta := metav1.ObjectMeta{Name: "probe-" + p.spec.Name, Namespace: metav1.NamespaceSystem}
 	meta.Labels = map[string]string{probeLabel: meta.Name}
 	r := p.newPodRequest(api.Create)
-	if p.spec.API == "schedule" {
+	if p.spec.APIOperation == "schedule" {
 		meta.Name += fmt.Sprintf("-%d", s.number)
 		r.Object = &corev1.Pod{ObjectMeta: meta, Spec: probePod()}
 		p.sendAPIRequest(r, func(err error) {
@@ -40,7 +40,7 @@ func (p *probe) sendPodProbe(s *probeRequest) {
 	}
 	replaced := func(err error) {
 		p.awaitPod(s, err, "no ready pod in its place", func(pod *corev1.Pod) bool {
-			return pod.Labels[probeLabel] == meta.Name && isReady(pod)
+			return pod.Labels[probeLabel] == meta.Name && isPodReady(pod)
 		})
 	}
 	if len(p.writeTargets) > 0 {
@@ -56,7 +56,7 @@ func (p *probe) sendPodProbe(s *probeRequest) {
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: meta.Labels}, Spec: probePod()}}}
 	p.sendAPIRequest(r, func(err error) {
 		if err == nil || apierrors.IsAlreadyExists(err) {
-			err, p.writeTargets = nil, []writeTarget{{exists: true}}
+			err, p.writeTargets = nil, []probedConfigMap{{exists: true}}
 		}
 		replaced(err)
 	})
@@ -68,13 +68,13 @@ func probePod() corev1.PodSpec {
 	return corev1.PodSpec{Containers: []corev1.Container{{Name: "pause", Image: "registry.k8s.io/pause:3.10"}}}
 }
 
-func (p *probe) newPodRequest(verb api.Verb) *api.Request {
+func (p *trafficProbe) newPodRequest(verb api.Verb) *api.Request {
 	return &api.Request{Verb: verb, Resource: api.Pods, Namespace: metav1.NamespaceSystem, User: probeUser,
 		UserAgent: "probe/" + p.spec.Name, Timeout: p.timeout, Machine: p.process.Machine().Name}
 }
 
 // sendAPIRequest sends an API request over a new connection and passes the resulting error, if any, to the callback.
-func (p *probe) sendAPIRequest(r *api.Request, then func(error)) {
+func (p *trafficProbe) sendAPIRequest(r *api.Request, then func(error)) {
 	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.timeout})
 	transport.Start(p.address, r, p.timeout, func(_ any, err error) {
 		transport.Close()
@@ -83,11 +83,11 @@ func (p *probe) sendAPIRequest(r *api.Request, then func(error)) {
 }
 
 // awaitPod polls until a pod satisfies wanted or the probe's timeout expires, and records the outcome.
-func (p *probe) awaitPod(s *probeRequest, err error, lacks string, wanted func(*corev1.Pod) bool) {
+func (p *trafficProbe) awaitPod(s *probeRequest, err error, lacks string, wanted func(*corev1.Pod) bool) {
 	seen := ^uint64(0)
 	var look func()
 	look = func() {
-		changes := p.run.world.Changes().ByInput[truth.Pods]
+		changes := p.run.groundTruth.ChangeCounters().ByCategory[truth.CategoryPods]
 		there := changes != seen && p.hasPod(wanted)
 		seen = changes
 		switch {
@@ -110,12 +110,12 @@ func (p *probe) awaitPod(s *probeRequest, err error, lacks string, wanted func(*
 
 // deleteProbePods deletes the pods that a "schedule" probe created, including any that earlier attempts failed to
 // delete.
-func (p *probe) deleteProbePods(s *probeRequest) {
-	if p.spec.API != "schedule" {
+func (p *trafficProbe) deleteProbePods(s *probeRequest) {
+	if p.spec.APIOperation != "schedule" {
 		return
 	}
 	later := fmt.Sprintf("probe-%s-%d", p.spec.Name, p.stats.totalSent)
-	for _, object := range p.run.world.Objects(api.Pods) {
+	for _, object := range p.run.groundTruth.Objects(api.Pods) {
 		if object.GetLabels()[probeLabel] != "probe-"+p.spec.Name || s.number < p.stats.totalSent && object.GetName() == later {
 			continue
 		}
@@ -125,8 +125,8 @@ func (p *probe) deleteProbePods(s *probeRequest) {
 	}
 }
 
-func (p *probe) hasPod(wanted func(*corev1.Pod) bool) bool {
-	for _, object := range p.run.world.Objects(api.Pods) {
+func (p *trafficProbe) hasPod(wanted func(*corev1.Pod) bool) bool {
+	for _, object := range p.run.groundTruth.Objects(api.Pods) {
 		if pod, ok := object.(*corev1.Pod); ok && pod.Namespace == metav1.NamespaceSystem && wanted(pod) {
 			return true
 		}

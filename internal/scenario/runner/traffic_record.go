@@ -12,35 +12,35 @@ import (
 type probeRequest struct {
 	number           int
 	sentAt           time.Duration // the scenario time at which the request was sent
-	endedAt          time.Duration // the scenario time at which the outcome was known, or inFlight
+	endedAt          time.Duration // the scenario time at which the outcome was known, or requestStillInFlight
 	failure          string        // why the request failed; empty if it succeeded
 	targetMachine    string        // the machine that the request was routed to; empty if unknown
 	writeTargetIndex int           // index of the ConfigMap that a write request updates
-	proxyRule        sim.EventID   // the trace event that created the Service rule by which the request was routed
+	proxyRuleEvent   sim.EventID   // the trace event that created the Service rule by which the request was routed
 	cause            sim.EventID   // the trace event that caused the outcome
 }
 
-const inFlight time.Duration = -1
+const requestStillInFlight time.Duration = -1
 
 // probeStats accumulates a probe's request outcomes and groups the failures into outages.
 type probeStats struct {
-	slowThreshold  time.Duration   // a successful request that takes longer than this does not count as a recovery
-	recoveryStreak int             // number of consecutive successful requests that ends an outage
-	pending        []*probeRequest // requests in send order, starting with the oldest one still in flight
-	totalSent      int
-	sentBefore     int // number of requests sent in earlier phases of the run
+	slowThreshold       time.Duration   // a successful request that takes longer than this does not count as a recovery
+	recoveryStreak      int             // number of consecutive successful requests that ends an outage
+	pending             []*probeRequest // requests in send order, starting with the oldest one still in flight
+	totalSent           int
+	sentInEarlierPhases int // number of requests sent in earlier phases of the run
 
-	ok, failed   int
-	late         int  // number of successful requests that were late
-	up           bool // whether the most recently sent of the completed requests succeeded
-	latestNumber int  // sequence number of the most recently sent of the completed requests
-	lastOK       time.Duration
-	longest      time.Duration
-	latencies    LatencyHistogram // latencies of the successful requests
+	ok, failed           int
+	late                 int  // number of successful requests that were late
+	lastRequestSucceeded bool // whether the most recently sent of the completed requests succeeded
+	latestCompletedSeq   int  // sequence number of the most recently sent of the completed requests
+	lastOK               time.Duration
+	longestOutage        time.Duration
+	latencies            LatencyHistogram // latencies of the successful requests
 
 	outages              []Outage
 	inOutage             bool          // true while the last outage is ongoing
-	streak               int           // number of consecutive successful requests since the last failure
+	successStreak        int           // number of consecutive successful requests since the last failure
 	recoveredAt          time.Duration // the tentative end of the current outage; see processSuccess
 	firstResponseAt      time.Duration // when the first response of the current streak arrived
 	streakBeforeRecovery int           // number of requests in the streak that count as part of the outage
@@ -51,7 +51,7 @@ type probeStats struct {
 
 // newProbeStats returns empty statistics for a probe.
 func newProbeStats(t *scenario.Traffic) probeStats {
-	if t.ChecksPods() {
+	if t.MeasuresPodScheduling() {
 		return probeStats{slowThreshold: t.EffectiveTimeout(), recoveryStreak: 3}
 	}
 	return probeStats{slowThreshold: defaultSlowThreshold, recoveryStreak: minRecoveryStreak}
@@ -60,13 +60,13 @@ func newProbeStats(t *scenario.Traffic) probeStats {
 // forNextPhase returns empty statistics for the next phase of the run. Requests that are in flight count toward neither
 // phase.
 func (r *probeStats) forNextPhase() probeStats {
-	return probeStats{slowThreshold: r.slowThreshold, recoveryStreak: r.recoveryStreak, totalSent: r.totalSent, sentBefore: r.totalSent, up: r.up, latestNumber: r.latestNumber}
+	return probeStats{slowThreshold: r.slowThreshold, recoveryStreak: r.recoveryStreak, totalSent: r.totalSent, sentInEarlierPhases: r.totalSent, lastRequestSucceeded: r.lastRequestSucceeded, latestCompletedSeq: r.latestCompletedSeq}
 }
 
-// send records that a request was sent at the given time, and returns that request.
-func (r *probeStats) send(now time.Duration) *probeRequest {
+// recordSent records that a request was sent at the given time, and returns that request.
+func (r *probeStats) recordSent(now time.Duration) *probeRequest {
 	r.totalSent++
-	s := &probeRequest{number: r.totalSent, sentAt: now, endedAt: inFlight}
+	s := &probeRequest{number: r.totalSent, sentAt: now, endedAt: requestStillInFlight}
 	r.pending = append(r.pending, s)
 	return s
 }
@@ -74,12 +74,12 @@ func (r *probeStats) send(now time.Duration) *probeRequest {
 // recordOutcome counts a completed request and returns the outages that started or ended as a result. Outages are
 // derived in send order, so a request that is still in flight delays the processing of later ones.
 func (r *probeStats) recordOutcome(s *probeRequest) (news []*Outage) {
-	if s.number > r.latestNumber {
-		r.up, r.latestNumber = s.failure == "", s.number
+	if s.number > r.latestCompletedSeq {
+		r.lastRequestSucceeded, r.latestCompletedSeq = s.failure == "", s.number
 	}
 	if s.failure == "" {
 		if r.ok+r.failed > 0 {
-			r.longest = max(r.longest, s.endedAt-r.lastOK)
+			r.longestOutage = max(r.longestOutage, s.endedAt-r.lastOK)
 		}
 		r.ok++
 		r.latencies.Add(s.endedAt - s.sentAt)
@@ -92,14 +92,14 @@ func (r *probeStats) recordOutcome(s *probeRequest) (news []*Outage) {
 
 // dropInFlight discards the requests that are in flight when the probe's machine goes down.
 func (r *probeStats) dropInFlight() (news []*Outage) {
-	r.pending = slices.DeleteFunc(r.pending, func(s *probeRequest) bool { return s.endedAt == inFlight })
+	r.pending = slices.DeleteFunc(r.pending, func(s *probeRequest) bool { return s.endedAt == requestStillInFlight })
 	return r.processCompleted()
 }
 
 // processCompleted processes pending requests in send order, stopping at the first one that is still in flight.
 func (r *probeStats) processCompleted() (news []*Outage) {
-	for len(r.pending) > 0 && r.pending[0].endedAt != inFlight {
-		if spell := r.process(r.pending[0]); spell != nil {
+	for len(r.pending) > 0 && r.pending[0].endedAt != requestStillInFlight {
+		if spell := r.processRequest(r.pending[0]); spell != nil {
 			news = append(news, spell)
 		}
 		r.pending = r.pending[1:]
@@ -117,11 +117,11 @@ const (
 // isStreakSignificant reports whether the current success streak is at least factor times the outage's mean gap between
 // failures.
 func (r *probeStats) isStreakSignificant(s *Outage, factor int) bool {
-	return r.streak*s.Failed >= factor*s.Sent
+	return r.successStreak*s.Failed >= factor*s.Sent
 }
 
-// process handles the next request in send order, and returns the outage that it starts or ends, if any.
-func (r *probeStats) process(s *probeRequest) *Outage {
+// processRequest handles the next request in send order, and returns the outage that it starts or ends, if any.
+func (r *probeStats) processRequest(s *probeRequest) *Outage {
 	if s.failure == "" {
 		return r.processSuccess(s)
 	}
@@ -130,9 +130,9 @@ func (r *probeStats) process(s *probeRequest) *Outage {
 		r.outages, r.inOutage = append(r.outages, Outage{From: s.sentAt, startCause: s.cause}), true
 	}
 	spell := &r.outages[len(r.outages)-1]
-	spell.Sent += r.streak + 1
+	spell.Sent += r.successStreak + 1
 	spell.Failed++
-	r.streak, r.failedProxyRule = 0, s.proxyRule
+	r.successStreak, r.failedProxyRule = 0, s.proxyRuleEvent
 	spell.addFailure(s)
 	spell.addRequest(s.sentAt, 1)
 	spell.PerSecond[len(spell.PerSecond)-1].Cause = s.cause
@@ -159,13 +159,13 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	spell := &r.outages[len(r.outages)-1]
 	spell.addRequest(s.sentAt, 0)
 	spell.LongestGap = max(spell.LongestGap, gap)
-	r.streak++
-	if r.streak == 1 || r.failedProxyRule != 0 && s.proxyRule != r.failedProxyRule {
+	r.successStreak++
+	if r.successStreak == 1 || r.failedProxyRule != 0 && s.proxyRuleEvent != r.failedProxyRule {
 		r.recoveredAt = s.sentAt
 		r.firstResponseAt = s.endedAt
 		spell.endCause = s.cause
-		r.streakBeforeRecovery = r.streak - 1
-		if s.proxyRule != r.failedProxyRule {
+		r.streakBeforeRecovery = r.successStreak - 1
+		if s.proxyRuleEvent != r.failedProxyRule {
 			r.failedProxyRule = 0
 		}
 	}
@@ -174,14 +174,14 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	}
 	r.firstResponseAt = min(r.firstResponseAt, s.endedAt)
 	if s.sentAt < r.recoveredAt {
-		r.streakBeforeRecovery = r.streak
+		r.streakBeforeRecovery = r.successStreak
 	}
-	if r.streak < r.recoveryStreak || s.sentAt-r.recoveredAt < minRecoveryTime || !r.isStreakSignificant(spell, min(r.recoveryStreak, 10)) {
+	if r.successStreak < r.recoveryStreak || s.sentAt-r.recoveredAt < minRecoveryTime || !r.isStreakSignificant(spell, min(r.recoveryStreak, 10)) {
 		return nil
 	}
 	spell.To = r.recoveredAt
 	r.inOutage = false
-	r.streak = 0
+	r.successStreak = 0
 	spell.Sent += r.streakBeforeRecovery
 	return spell
 }
@@ -207,20 +207,20 @@ func (s *Outage) addFailure(failed *probeRequest) {
 	s.Failures = append(s.Failures, Failure{failed.failure, failed.targetMachine, 1})
 }
 
-// finish returns the outages as of the end of the run. The last one counts as over if the success streak is seven times
+// finalOutages returns the outages as of the end of the run. The last one counts as over if the success streak is seven times
 // the mean gap between failures, which happens by chance once in a thousand, and no request has been in flight for
 // long.
-func (r *probeStats) finish(end time.Duration) []Outage {
+func (r *probeStats) finalOutages(end time.Duration) []Outage {
 	if !r.inOutage {
 		return r.outages
 	}
 	spell := &r.outages[len(r.outages)-1]
 	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
 	spell.To = r.recoveredAt
-	if r.streak == 0 || hangs || !r.isStreakSignificant(spell, 7) {
+	if r.successStreak == 0 || hangs || !r.isStreakSignificant(spell, 7) {
 		spell.To, spell.Ongoing = end, true
 		spell.LongestGap = max(spell.LongestGap, end-r.lastOKSentAt)
-		spell.Sent += r.streak
+		spell.Sent += r.successStreak
 	} else {
 		spell.Sent += r.streakBeforeRecovery
 	}

@@ -25,12 +25,12 @@ func TestOutageEndsWhenRequestsSucceedAgain(t *testing.T) {
 	} {
 		r := newProbeStats(&scenario.Traffic{})
 		for i := range 120 {
-			s := r.send(time.Duration(i) * time.Second)
+			s := r.recordSent(time.Duration(i) * time.Second)
 			s.endedAt = s.sentAt + time.Duration(c.takes(i))*time.Second
 			s.failure = map[int]string{10: "no answer", 12: "no answer", 14: "no answer"}[i]
 			r.recordOutcome(s)
 		}
-		spells := r.finish(125 * time.Second)
+		spells := r.finalOutages(125 * time.Second)
 		require.Len(t, spells, 1, c.name)
 		assert.Equal(t, time.Duration(c.to)*time.Second, spells[0].To, c.name)
 		assert.Equal(t, []int{c.sent, 3}, []int{spells[0].Sent, spells[0].Failed}, c.name)
@@ -43,7 +43,7 @@ func TestOutageEndsWhenRequestsSucceedAgain(t *testing.T) {
 func TestInFlightRequestKeepsOutageOpen(t *testing.T) {
 	met := newProbeStats(&scenario.Traffic{})
 	for i := range 40 {
-		s := met.send(time.Duration(i) * time.Second / 5)
+		s := met.recordSent(time.Duration(i) * time.Second / 5)
 		if i == 30 { // this request never completes
 			continue
 		}
@@ -53,7 +53,7 @@ func TestInFlightRequestKeepsOutageOpen(t *testing.T) {
 		}
 		met.recordOutcome(s)
 	}
-	spells := met.finish(8 * time.Second)
+	spells := met.finalOutages(8 * time.Second)
 	require.Len(t, spells, 1)
 	assert.True(t, spells[0].Ongoing)
 }

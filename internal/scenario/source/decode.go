@@ -14,9 +14,9 @@ import (
 // the allowed values, and `doc` holds the description for the schema. A type can customize decoding by implementing
 // Decodable.
 type Decoder struct {
-	Problems *Problems
-	nodes    map[any]*Node
-	key      string
+	Problems      *Problems
+	nodeByPointer map[any]*Node
+	currentKey    string
 }
 
 // Decodable is implemented by types that decode themselves from a Node and provide their own JSON Schema.
@@ -27,14 +27,14 @@ type Decodable interface {
 
 // NewDecoder returns a Decoder that reports errors to problems.
 func NewDecoder(problems *Problems) *Decoder {
-	return &Decoder{Problems: problems, nodes: map[any]*Node{}}
+	return &Decoder{Problems: problems, nodeByPointer: map[any]*Node{}}
 }
 
 // NodeOf returns the node from which the value at pointer was decoded, or nil if the file did not set it.
-func (d *Decoder) NodeOf(pointer any) *Node { return d.nodes[pointer] }
+func (d *Decoder) NodeOf(pointer any) *Node { return d.nodeByPointer[pointer] }
 
 // Key returns the map key, such as "workers", whose value a Decodable is currently decoding.
-func (d *Decoder) Key() string { return d.key }
+func (d *Decoder) Key() string { return d.currentKey }
 
 // Decode decodes n into the value that pointer points to.
 func (d *Decoder) Decode(n *Node, pointer any) { d.decodeValue(n, reflect.ValueOf(pointer).Elem(), "") }
@@ -42,7 +42,7 @@ func (d *Decoder) Decode(n *Node, pointer any) { d.decodeValue(n, reflect.ValueO
 // DecodeValue is like Decode, but its error messages name the current key. A Decodable uses it to decode its whole
 // value as a scalar.
 func (d *Decoder) DecodeValue(n *Node, pointer any) {
-	d.decodeValue(n, reflect.ValueOf(pointer).Elem(), d.key)
+	d.decodeValue(n, reflect.ValueOf(pointer).Elem(), d.currentKey)
 }
 
 var durationType = reflect.TypeFor[time.Duration]()
@@ -50,20 +50,20 @@ var durationType = reflect.TypeFor[time.Duration]()
 // decodeValue decodes n into v. what is the key to name in error messages, such as "duration".
 func (d *Decoder) decodeValue(n *Node, v reflect.Value, what string) {
 	if v.Kind() == reflect.Pointer {
-		if n.Kind == Null {
+		if n.Kind == KindNull {
 			return
 		}
 		v.Set(reflect.New(v.Type().Elem()))
 		d.decodeValue(n, v.Elem(), what)
 		return
 	}
-	if n.structured != nil && slices.Contains([]reflect.Kind{reflect.Slice, reflect.Map, reflect.Struct}, v.Kind()) {
-		n = n.structured
+	if n.structuredParamValue != nil && slices.Contains([]reflect.Kind{reflect.Slice, reflect.Map, reflect.Struct}, v.Kind()) {
+		n = n.structuredParamValue
 	}
 	pointer := v.Addr().Interface()
-	d.nodes[pointer] = n
+	d.nodeByPointer[pointer] = n
 	if own, ok := pointer.(Decodable); ok {
-		d.key = what
+		d.currentKey = what
 		own.DecodeNode(d, n)
 		return
 	}
@@ -84,56 +84,56 @@ func (d *Decoder) decodeValue(n *Node, v reflect.Value, what string) {
 }
 
 func (d *Decoder) decodeStruct(n *Node, v reflect.Value, what string) {
-	if !d.ExpectKind(n, Map, what, "a map of "+strings.Join(Keys(v.Type()), ", ")) {
+	if !d.ExpectKind(n, KindMap, what, "a map of "+strings.Join(StructYAMLKeys(v.Type()), ", ")) {
 		return
 	}
 	fields := reflect.VisibleFields(v.Type())
-	for _, p := range n.Pairs {
+	for _, p := range n.MapEntries {
 		i := slices.IndexFunc(fields, func(f reflect.StructField) bool { return f.Tag.Get("yaml") == p.Key.Text })
 		if i < 0 || fields[i].Tag.Get("yaml") == "" {
-			keys := Keys(v.Type())
-			hint := Suggest(p.Key.Text, keys)
+			keys := StructYAMLKeys(v.Type())
+			hint := SuggestClosestWord(p.Key.Text, keys)
 			if section := sectionWithKey(p.Key.Text, v.Type()); hint == "" && section != "" {
 				hint = " here: it belongs under " + section
 			}
-			near := Nearest(p.Key.Text, keys)
+			near := SortWordsBySimilarity(p.Key.Text, keys)
 			more := ""
 			if len(near) < len(keys) {
 				more = " (ksim schema has all)"
 			}
-			d.Problems.At(p.Key, "unknown key %q%s; %s%s", truncate(p.Key.Text), hint, formatAllowed(near), more)
+			d.Problems.AddAt(p.Key, "unknown key %q%s; %s%s", truncate(p.Key.Text), hint, formatAllowedValues(near), more)
 			continue
 		}
 		field := fields[i]
 		d.decodeValue(p.Value, v.FieldByIndex(field.Index), p.Key.Text)
-		if choices := field.Tag.Get("oneof"); choices != "" && p.Value.Kind == Scalar {
+		if choices := field.Tag.Get("oneof"); choices != "" && p.Value.Kind == KindScalar {
 			list := strings.Split(choices, "|")
 			if !slices.Contains(list, p.Value.Text) {
-				d.Problems.At(p.Value, "%s: %s%s; %s", p.Key.Text, p.Value.Describe(), Suggest(p.Value.Text, list), formatAllowed(list))
+				d.Problems.AddAt(p.Value, "%s: %s%s; %s", p.Key.Text, p.Value.Describe(), SuggestClosestWord(p.Value.Text, list), formatAllowedValues(list))
 			}
 		}
 	}
 	for _, field := range fields {
 		if field.Tag.Get("must") != "" && n.Get(field.Tag.Get("yaml")) == nil {
-			d.Problems.At(n, "%s is missing: %s", field.Tag.Get("yaml"), field.Tag.Get("doc"))
+			d.Problems.AddAt(n, "%s is missing: %s", field.Tag.Get("yaml"), field.Tag.Get("doc"))
 		}
 	}
 }
 
-func formatAllowed(words []string) string { return "allowed: " + strings.Join(words, ", ") }
+func formatAllowedValues(words []string) string { return "allowed: " + strings.Join(words, ", ") }
 
 // sectionWithKey returns the YAML key of the nested struct in t that has the given key, or "" if there is none.
 func sectionWithKey(key string, t reflect.Type) string {
 	for _, f := range reflect.VisibleFields(t) {
-		if inner := f.Type; inner.Kind() == reflect.Struct && slices.Contains(Keys(inner), key) {
+		if inner := f.Type; inner.Kind() == reflect.Struct && slices.Contains(StructYAMLKeys(inner), key) {
 			return f.Tag.Get("yaml")
 		}
 	}
 	return ""
 }
 
-// Keys returns the YAML keys of a struct type, in field order.
-func Keys(t reflect.Type) []string {
+// StructYAMLKeys returns the YAML keys of a struct type, in field order.
+func StructYAMLKeys(t reflect.Type) []string {
 	var keys []string
 	for _, f := range reflect.VisibleFields(t) {
 		if key := f.Tag.Get("yaml"); key != "" {
@@ -144,10 +144,10 @@ func Keys(t reflect.Type) []string {
 }
 
 func (d *Decoder) decodeList(n *Node, v reflect.Value, what string) {
-	if n.Kind == Null {
+	if n.Kind == KindNull {
 		return
 	}
-	if !d.ExpectKind(n, List, what, "a list") {
+	if !d.ExpectKind(n, KindList, what, "a list") {
 		return
 	}
 	v.Set(reflect.MakeSlice(v.Type(), len(n.Items), len(n.Items)))
@@ -158,14 +158,14 @@ func (d *Decoder) decodeList(n *Node, v reflect.Value, what string) {
 
 // decodeMap decodes a YAML map into a Go map with string keys.
 func (d *Decoder) decodeMap(n *Node, v reflect.Value, what string) {
-	if n.Kind == Null {
+	if n.Kind == KindNull {
 		return
 	}
-	if !d.ExpectKind(n, Map, what, "a map") {
+	if !d.ExpectKind(n, KindMap, what, "a map") {
 		return
 	}
 	v.Set(reflect.MakeMap(v.Type()))
-	for _, p := range n.Pairs {
+	for _, p := range n.MapEntries {
 		item := reflect.New(v.Type().Elem())
 		d.decodeValue(p.Value, item.Elem(), p.Key.Text)
 		v.SetMapIndex(reflect.ValueOf(p.Key.Text), item.Elem())
@@ -175,7 +175,7 @@ func (d *Decoder) decodeMap(n *Node, v reflect.Value, what string) {
 func (d *Decoder) decodeScalar(n *Node, v reflect.Value, what string) {
 	wanted := map[reflect.Kind]string{reflect.String: "text", reflect.Bool: "true or false", reflect.Int: "a whole number",
 		reflect.Int64: "a whole number", reflect.Uint64: "a whole number, 0 or more"}[v.Kind()]
-	if !d.ExpectKind(n, Scalar, what, wanted) {
+	if !d.ExpectKind(n, KindScalar, what, wanted) {
 		return
 	}
 	ok := true
@@ -185,33 +185,33 @@ func (d *Decoder) decodeScalar(n *Node, v reflect.Value, what string) {
 		if ok {
 			v.SetString(n.Text)
 		} else {
-			d.Problems.At(n, "%s: %s, want text: put it in quotes", what, n.Describe())
+			d.Problems.AddAt(n, "%s: %s, want text: put it in quotes", what, n.Describe())
 			return
 		}
 	case reflect.Bool:
-		ok = (n.Style == Plain || n.Substituted()) && (n.Text == "true" || n.Text == "false")
+		ok = (n.Style == StylePlain || n.HasSubstitutions()) && (n.Text == "true" || n.Text == "false")
 		v.SetBool(n.Text == "true")
 	case reflect.Int, reflect.Int64:
 		i, err := strconv.ParseInt(n.Text, 10, 64)
-		ok = err == nil && (n.Style == Plain || n.Substituted())
+		ok = err == nil && (n.Style == StylePlain || n.HasSubstitutions())
 		if ok {
 			v.SetInt(i)
 		}
 	case reflect.Uint64:
 		i, err := strconv.ParseUint(n.Text, 10, 64)
-		ok = err == nil && (n.Style == Plain || n.Substituted())
+		ok = err == nil && (n.Style == StylePlain || n.HasSubstitutions())
 		if ok {
 			v.SetUint(i)
 		}
 	}
 	if !ok {
-		d.Problems.At(n, "%s: %s, want %s", what, n.Describe(), wanted)
+		d.Problems.AddAt(n, "%s: %s, want %s", what, n.Describe(), wanted)
 	}
 }
 
 // ExpectKind reports whether n has the given kind. If not, it records a problem that names the key (what) and the
 // expected form (wanted).
-func (d *Decoder) ExpectKind(n *Node, kind Kind, what, wanted string) bool {
+func (d *Decoder) ExpectKind(n *Node, kind YAMLKind, what, wanted string) bool {
 	if n.Kind == kind {
 		return true
 	}
@@ -219,9 +219,9 @@ func (d *Decoder) ExpectKind(n *Node, kind Kind, what, wanted string) bool {
 		wanted = "text; several lines of text stand below a |"
 	}
 	if what == "" {
-		d.Problems.At(n, "%s, want %s", n.Describe(), wanted)
+		d.Problems.AddAt(n, "%s, want %s", n.Describe(), wanted)
 	} else {
-		d.Problems.At(n, "%s: %s, want %s", what, n.Describe(), wanted)
+		d.Problems.AddAt(n, "%s: %s, want %s", what, n.Describe(), wanted)
 	}
 	return false
 }
@@ -229,8 +229,8 @@ func (d *Decoder) ExpectKind(n *Node, kind Kind, what, wanted string) bool {
 // ReadDuration decodes a non-negative duration. On failure it records a problem and returns false.
 func (d *Decoder) ReadDuration(n *Node, what string) (length time.Duration, ok bool) {
 	const wanted = "want a duration as 90s, 1m30s, 500ms"
-	if n.Kind != Scalar {
-		d.Problems.At(n, "%s: %s, %s", what, n.Describe(), wanted)
+	if n.Kind != KindScalar {
+		d.Problems.AddAt(n, "%s: %s, %s", what, n.Describe(), wanted)
 		return 0, false
 	}
 	if n.Text == "0" {
@@ -238,19 +238,19 @@ func (d *Decoder) ReadDuration(n *Node, what string) (length time.Duration, ok b
 	}
 	length, err := time.ParseDuration(n.Text)
 	if err != nil {
-		d.Problems.At(n, "%s: %s, %s", what, n.Describe(), wanted)
+		d.Problems.AddAt(n, "%s: %s, %s", what, n.Describe(), wanted)
 		return 0, false
 	}
 	if length < 0 {
-		d.Problems.At(n, "%s: %s is before the start; times are 0 or later", what, n.Text)
+		d.Problems.AddAt(n, "%s: %s is before the start; times are 0 or later", what, n.Text)
 		return 0, false
 	}
 	return length, true
 }
 
-// AnyScalar returns a string, number or boolean as a string. For any other node it records a problem and returns false.
-func (d *Decoder) AnyScalar(n *Node, what string) (text string, ok bool) {
-	if !d.ExpectKind(n, Scalar, what, "text or a number") {
+// ScalarAsString returns a string, number or boolean as a string. For any other node it records a problem and returns false.
+func (d *Decoder) ScalarAsString(n *Node, what string) (text string, ok bool) {
+	if !d.ExpectKind(n, KindScalar, what, "text or a number") {
 		return "", false
 	}
 	return n.Text, true

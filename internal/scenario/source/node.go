@@ -7,39 +7,40 @@ import (
 	"unicode/utf8"
 )
 
-// Kind is the type of a YAML Node: null, scalar, list or map.
-type Kind int
+// YAMLKind is the type of a YAML Node: null, scalar, list or map.
+type YAMLKind int
 
 // The kinds of YAML nodes.
 const (
-	Null Kind = iota
-	Scalar
-	List
-	Map
+	KindNull YAMLKind = iota
+	KindScalar
+	KindList
+	KindMap
 )
 
-// Style is the YAML notation of a scalar: plain, quoted or block.
-type Style int
+// ScalarStyle is the YAML notation of a scalar: plain, quoted or block.
+type ScalarStyle int
 
 // The styles of YAML scalars.
 const (
-	Plain Style = iota
-	Quoted
-	Block // a block scalar, introduced by | or >
+	StylePlain ScalarStyle = iota
+	StyleQuoted
+	StyleBlock // a block scalar, introduced by | or >
 )
 
 // Node is a YAML value together with its position in the file.
 type Node struct {
-	Kind         Kind
+	Kind         YAMLKind
 	Line, Column int
 	Text         string // a scalar's value, after parameter substitution
-	Style        Style
+	Style        ScalarStyle
 	Items        []*Node // a list's elements
-	Pairs        []Pair  // a map's entries, in file order
+	MapEntries   []Pair  // a map's entries, in file order
 
 	document      *document
 	substitutions []substitution // the parameters that were substituted into Text
-	structured    *Node          // the list or map that the node stands for, if it is a single parameter with such a value
+	// the list or map that the node stands for, if it is a single parameter with such a value
+	structuredParamValue *Node
 }
 
 // Pair is one key-value entry of a YAML map.
@@ -52,8 +53,8 @@ type substitution struct {
 }
 
 type document struct {
-	lines      []string
-	addedBytes int // total bytes added by parameter substitution
+	lines            []string
+	substitutedBytes int // total bytes added by parameter substitution
 }
 
 // Get returns the value for a key, or nil if n is nil, is not a map, or lacks the key.
@@ -61,7 +62,7 @@ func (n *Node) Get(key string) *Node {
 	if n == nil {
 		return nil
 	}
-	for _, p := range n.Pairs {
+	for _, p := range n.MapEntries {
 		if p.Key.Text == key {
 			return p.Value
 		}
@@ -71,27 +72,27 @@ func (n *Node) Get(key string) *Node {
 
 // Set appends a scalar entry to a map. The new nodes take the map's position in the file.
 func (n *Node) Set(key, text string) {
-	n.Pairs = append(n.Pairs, Pair{&Node{Kind: Scalar, Line: n.Line, Column: n.Column, Text: key, document: n.document},
-		&Node{Kind: Scalar, Line: n.Line, Column: n.Column, Text: text, document: n.document}})
+	n.MapEntries = append(n.MapEntries, Pair{&Node{Kind: KindScalar, Line: n.Line, Column: n.Column, Text: key, document: n.document},
+		&Node{Kind: KindScalar, Line: n.Line, Column: n.Column, Text: text, document: n.document}})
 }
 
 // Delete removes a key from a map, if present.
 func (n *Node) Delete(key string) {
-	n.Pairs = slices.DeleteFunc(slices.Clone(n.Pairs), func(p Pair) bool { return p.Key.Text == key })
+	n.MapEntries = slices.DeleteFunc(slices.Clone(n.MapEntries), func(p Pair) bool { return p.Key.Text == key })
 }
 
 // Describe returns a short description of the node for error messages, such as "the number 5" or "a list".
 func (n *Node) Describe() string {
 	switch n.Kind {
-	case Null:
+	case KindNull:
 		return "nothing"
-	case List:
+	case KindList:
 		return "a list"
-	case Map:
+	case KindMap:
 		return "a map"
 	}
 	switch text := truncate(n.Text); {
-	case n.Style != Plain:
+	case n.Style != StylePlain:
 		return "the text " + quote(text)
 	case IsNumber(n.Text):
 		return "the number " + text
@@ -128,12 +129,12 @@ func IsNumber(s string) bool {
 
 // IsText reports whether the node is a YAML string rather than a number or a boolean.
 func (n *Node) IsText() bool {
-	return n.Kind == Scalar && (n.Style != Plain || n.Substituted() ||
+	return n.Kind == KindScalar && (n.Style != StylePlain || n.HasSubstitutions() ||
 		!IsNumber(n.Text) && n.Text != "true" && n.Text != "false")
 }
 
-// Substituted reports whether any parameter was substituted into the scalar.
-func (n *Node) Substituted() bool { return len(n.substitutions) > 0 }
+// HasSubstitutions reports whether any parameter was substituted into the scalar.
+func (n *Node) HasSubstitutions() bool { return len(n.substitutions) > 0 }
 
 // Position returns the line and column of a byte offset in the scalar's text. If the exact position cannot be
 // determined, as in folded text, it returns the start of the scalar.
@@ -144,11 +145,11 @@ func (n *Node) Position(offset int) (line, column int) {
 		offset = 0
 	}
 	before := text[:offset]
-	if n.Style == Block {
+	if n.Style == StyleBlock {
 		return n.positionInBlock(before)
 	}
 	column = n.Column + utf8.RuneCountInString(before)
-	if n.Style == Quoted {
+	if n.Style == StyleQuoted {
 		column++
 	}
 	if !n.document.appearsVerbatim(n, text) {
@@ -216,7 +217,7 @@ func (d *document) appearsVerbatim(n *Node, text string) bool {
 	}
 	line := []rune(d.lines[n.Line-1])
 	start := n.Column - 1
-	if n.Style == Quoted {
+	if n.Style == StyleQuoted {
 		start++
 	}
 	if start < 0 || start > len(line) {
@@ -229,8 +230,8 @@ func (d *document) appearsVerbatim(n *Node, text string) bool {
 	return strings.HasPrefix(there, text)
 }
 
-// Offset converts a 1-based line and column to a byte offset in text.
-func Offset(text string, line, column int) int {
+// ByteOffset converts a 1-based line and column to a byte offset in text.
+func ByteOffset(text string, line, column int) int {
 	offset := 0
 	for ; line > 1; line-- {
 		i := strings.IndexByte(text[offset:], '\n')
@@ -248,9 +249,9 @@ func Offset(text string, line, column int) int {
 	return len(text)
 }
 
-// Find returns the node at a Kubernetes field path, such as spec.containers[0].image or metadata.labels[app]. If the
+// FindByFieldPath returns the node at a Kubernetes field path, such as spec.containers[0].image or metadata.labels[app]. If the
 // path does not exist, it returns the closest existing ancestor.
-func (n *Node) Find(path string) *Node {
+func (n *Node) FindByFieldPath(path string) *Node {
 	for path != "" && n != nil {
 		var key string
 		switch {
@@ -278,7 +279,7 @@ func (n *Node) Find(path string) *Node {
 }
 
 func (n *Node) child(key string) *Node {
-	if n.Kind == List {
+	if n.Kind == KindList {
 		i, err := strconv.Atoi(key)
 		if err != nil || i < 0 || i >= len(n.Items) {
 			return nil
@@ -290,7 +291,7 @@ func (n *Node) child(key string) *Node {
 
 // Key returns the key node of a map entry, or nil if the map has no such key.
 func (n *Node) Key(key string) *Node {
-	for _, p := range n.Pairs {
+	for _, p := range n.MapEntries {
 		if p.Key.Text == key {
 			return p.Key
 		}

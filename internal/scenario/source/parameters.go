@@ -14,12 +14,12 @@ type ParamValue struct {
 
 // MaxSubstitutedBytes limits how many bytes parameter substitution may add to a file. A heuristic: a few times the
 // maximum file size.
-const MaxSubstitutedBytes = 4 * MaxBytes
+const MaxSubstitutedBytes = 4 * MaxFileBytes
 
-// ReadValue converts a YAML node to a parameter value. The text form of a list or map is JSON, which is also valid YAML
+// ParamValueFromYAML converts a YAML node to a parameter value. The text form of a list or map is JSON, which is also valid YAML
 // and CEL.
-func ReadValue(n *Node) ParamValue {
-	if n.Kind != List && n.Kind != Map {
+func ParamValueFromYAML(n *Node) ParamValue {
+	if n.Kind != KindList && n.Kind != KindMap {
 		return ParamValue{Text: n.Text}
 	}
 	var text strings.Builder
@@ -31,62 +31,62 @@ func ReadValue(n *Node) ParamValue {
 	return ParamValue{Text: strings.TrimSpace(text.String()), Structured: n}
 }
 
-// ParseValue parses a parameter value given on the command line, which replaces the node at and takes its position.
+// ParseParamValue parses a parameter value given on the command line, which replaces the node at and takes its position.
 // Text in brackets or braces can also be used as a list or a map.
-func ParseValue(text string, at *Node) ParamValue {
+func ParseParamValue(text string, at *Node) ParamValue {
 	v := ParamValue{Text: text}
 	if !strings.HasPrefix(text, "[") && !strings.HasPrefix(text, "{") {
 		return v
 	}
 	problems := &Problems{}
-	if form := Parse([]byte(text), problems); form != nil && problems.Err() == nil && form.Kind != Scalar {
+	if form := Parse([]byte(text), problems); form != nil && problems.Err() == nil && form.Kind != KindScalar {
 		form.setPosition(at)
 		v.Structured = form
-		if at.Kind != Scalar { // the replaced list or map would be substituted as JSON, so do the same here
-			return ReadValue(form)
+		if at.Kind != KindScalar { // the replaced list or map would be substituted as JSON, so do the same here
+			return ParamValueFromYAML(form)
 		}
 	}
 	return v
 }
 
-// Put sets the value at a path of keys, creating intermediate maps as needed. New nodes take the position of the
+// SetAtPath sets the value at a path of keys, creating intermediate maps as needed. New nodes take the position of the
 // closest existing ancestor.
-func (n *Node) Put(path []string, text string) {
-	if n.structured != nil {
-		n = n.structured
+func (n *Node) SetAtPath(path []string, text string) {
+	if n.structuredParamValue != nil {
+		n = n.structuredParamValue
 	}
-	if n.Kind != Map { // replace a null or any other non-map value
-		*n = Node{Kind: Map, Line: n.Line, Column: n.Column, document: n.document}
+	if n.Kind != KindMap { // replace a null or any other non-map value
+		*n = Node{Kind: KindMap, Line: n.Line, Column: n.Column, document: n.document}
 	}
 	if n.Get(path[0]) == nil {
 		n.Set(path[0], "")
 	}
 	value := n.Get(path[0])
 	if len(path) > 1 {
-		value.Put(path[1:], text)
+		value.SetAtPath(path[1:], text)
 		return
 	}
-	if v := ParseValue(text, value); v.Structured != nil {
+	if v := ParseParamValue(text, value); v.Structured != nil {
 		*value = *v.Structured
 		return
 	}
-	*value = Node{Kind: Scalar, Line: value.Line, Column: value.Column, Text: text, document: value.document}
+	*value = Node{Kind: KindScalar, Line: value.Line, Column: value.Column, Text: text, document: value.document}
 }
 
 // WithDefaults returns a copy of a map with the keys in without removed, and with entries from the map from added for
 // any keys that are then missing. Entries from another file take the position of at.
 func (n *Node) WithDefaults(without []string, from, at *Node) *Node {
 	filled := *n
-	filled.Pairs = slices.DeleteFunc(slices.Clone(n.Pairs), func(p Pair) bool {
+	filled.MapEntries = slices.DeleteFunc(slices.Clone(n.MapEntries), func(p Pair) bool {
 		return slices.Contains(without, p.Key.Text)
 	})
-	for _, p := range from.Pairs {
+	for _, p := range from.MapEntries {
 		if filled.Get(p.Key.Text) == nil {
 			if p.Key.document != n.document {
 				p.Key.setPosition(at)
 				p.Value.setPosition(at)
 			}
-			filled.Pairs = append(filled.Pairs, p)
+			filled.MapEntries = append(filled.MapEntries, p)
 		}
 	}
 	return &filled
@@ -103,7 +103,7 @@ func (n *Node) setPosition(at *Node) {
 	for _, item := range n.Items {
 		item.setPosition(at)
 	}
-	for _, p := range n.Pairs {
+	for _, p := range n.MapEntries {
 		p.Key.setPosition(at)
 		p.Value.setPosition(at)
 	}
@@ -112,19 +112,19 @@ func (n *Node) setPosition(at *Node) {
 // toJSONValue converts the node to a value that encoding/json can marshal.
 func (n *Node) toJSONValue() any {
 	switch n.Kind {
-	case List:
+	case KindList:
 		items := make([]any, len(n.Items))
 		for i, item := range n.Items {
 			items[i] = item.toJSONValue()
 		}
 		return items
-	case Map:
+	case KindMap:
 		pairs := map[string]any{}
-		for _, p := range n.Pairs {
+		for _, p := range n.MapEntries {
 			pairs[p.Key.Text] = p.Value.toJSONValue()
 		}
 		return pairs
-	case Scalar:
+	case KindScalar:
 		if n.isNumberOrBool() && json.Valid([]byte(n.Text)) {
 			return json.RawMessage(n.Text)
 		}
@@ -139,39 +139,39 @@ func (n *Node) size() int {
 	for _, item := range n.Items {
 		size += item.size()
 	}
-	for _, p := range n.Pairs {
+	for _, p := range n.MapEntries {
 		size += p.Key.size() + p.Value.size()
 	}
 	return size
 }
 
-// Parameters holds the callbacks that Substitute uses to resolve ${name} references.
-type Parameters struct {
-	Value func(name string) (ParamValue, bool)
-	// Unknown, if set, is called for each name that Value does not know. Such references are left unchanged in any case.
-	Unknown func(n *Node, offset int, name string)
-	// TooLarge is called once if substitution exceeds the size limit.
-	TooLarge func(n *Node, limit int)
+// ParamResolver holds the callbacks that Substitute uses to resolve ${name} references.
+type ParamResolver struct {
+	Lookup func(name string) (ParamValue, bool)
+	// OnUnknownName, if set, is called for each name that Value does not know. Such references are left unchanged in any case.
+	OnUnknownName func(n *Node, offset int, name string)
+	// OnTooLarge is called once if substitution exceeds the size limit.
+	OnTooLarge func(n *Node, limit int)
 }
 
 // Substitute replaces ${name} with the parameter's value in every scalar at or below n.
-func (n *Node) Substitute(p *Parameters) {
+func (n *Node) Substitute(p *ParamResolver) {
 	switch n.Kind {
-	case Scalar:
+	case KindScalar:
 		n.substitute(p)
-	case List:
+	case KindList:
 		for _, item := range n.Items {
 			item.Substitute(p)
 		}
-	case Map:
-		for _, pair := range n.Pairs {
+	case KindMap:
+		for _, pair := range n.MapEntries {
 			pair.Key.Substitute(p)
 			pair.Value.Substitute(p)
 		}
 	}
 }
 
-func (n *Node) substitute(p *Parameters) {
+func (n *Node) substitute(p *ParamResolver) {
 	if n.substitutions != nil || !strings.Contains(n.Text, "${") {
 		return
 	}
@@ -183,15 +183,15 @@ func (n *Node) substitute(p *Parameters) {
 			break
 		}
 		name, next := text[at+2:at+end], at+end+1
-		if value, ok := p.Value(name); !ok && p.Unknown != nil {
-			p.Unknown(n, at, name)
+		if value, ok := p.Lookup(name); !ok && p.OnUnknownName != nil {
+			p.OnUnknownName(n, at, name)
 		} else if ok {
-			if !n.accountForGrowth(value, p) {
+			if !n.countSubstitutedBytes(value, p) {
 				n.substitutions = nil
 				return
 			}
 			if at == 0 && next == len(text) {
-				n.structured = value.Structured
+				n.structuredParamValue = value.Structured
 			}
 			n.substitutions = append(n.substitutions, substitution{at, end + 1, len(value.Text), name, value.Text})
 			b.WriteString(text[done:at])
@@ -206,19 +206,19 @@ func (n *Node) substitute(p *Parameters) {
 	n.Text = b.String() + text[done:]
 }
 
-// accountForGrowth adds a value's size to the document's substitution total. It returns false if that exceeds the
+// countSubstitutedBytes adds a value's size to the document's substitution total. It returns false if that exceeds the
 // limit.
-func (n *Node) accountForGrowth(value ParamValue, p *Parameters) bool {
-	before := n.document.addedBytes
-	n.document.addedBytes += len(value.Text)
+func (n *Node) countSubstitutedBytes(value ParamValue, p *ParamResolver) bool {
+	before := n.document.substitutedBytes
+	n.document.substitutedBytes += len(value.Text)
 	if value.Structured != nil {
-		n.document.addedBytes += value.Structured.size()
+		n.document.substitutedBytes += value.Structured.size()
 	}
-	if n.document.addedBytes <= MaxSubstitutedBytes {
+	if n.document.substitutedBytes <= MaxSubstitutedBytes {
 		return true
 	}
-	if before <= MaxSubstitutedBytes && p.TooLarge != nil {
-		p.TooLarge(n, MaxSubstitutedBytes)
+	if before <= MaxSubstitutedBytes && p.OnTooLarge != nil {
+		p.OnTooLarge(n, MaxSubstitutedBytes)
 	}
 	return false
 }

@@ -15,22 +15,22 @@ import (
 
 // Limits on input files. Heuristics: a hundred times what a long scenario needs, and still quick to parse.
 const (
-	MaxBytes = 1 << 20
+	MaxFileBytes = 1 << 20
 	// size of a file that a scenario refers to; the objects of a cluster with 10,000 pods take 60 MiB
 	MaxReferencedFileBytes = 1 << 28
-	MaxValues              = 100_000 // values in a scenario, with aliases expanded
-	MaxLevels              = 100
+	MaxYAMLValues          = 100_000 // values in a scenario, with aliases expanded
+	MaxNestingDepth        = 100
 )
 
 // maxMapKeys limits the keys of one map, because the parser takes time that is quadratic in their number.
 const maxMapKeys = 10_000
 
-// dialect holds the rules that differ between scenario files and Kubernetes manifests.
-type dialect struct {
-	maxBytes  int
-	maxTokens int
-	maxValues int
-	kubectl   bool // accept merge keys (<<) and tags, as kubectl does
+// parseRules holds the rules that differ between scenario files and Kubernetes manifests.
+type parseRules struct {
+	maxBytes              int
+	maxTokens             int
+	maxValues             int
+	allowMergeKeysAndTags bool // accept merge keys (<<) and tags, as kubectl does
 }
 
 // NormalizeText removes a leading byte order mark and converts CRLF line endings to LF.
@@ -41,16 +41,16 @@ func NormalizeText(data []byte) string {
 // Parse parses a single YAML document. If the input is empty or is not valid YAML, it records the reason in problems
 // and returns nil.
 func Parse(data []byte, problems *Problems) *Node {
-	return parseDocument(data, dialect{maxBytes: MaxBytes, maxTokens: 40_000, maxValues: MaxValues}, problems)
+	return parseDocument(data, parseRules{maxBytes: MaxFileBytes, maxTokens: 40_000, maxValues: MaxYAMLValues}, problems)
 }
 
 // ParseManifest is like Parse, but for one Kubernetes manifest. A manifest may be much longer than a scenario, as some
 // CustomResourceDefinitions are, and may use merge keys and tags.
 func ParseManifest(data []byte, problems *Problems) *Node {
-	return parseDocument(data, dialect{maxBytes: 32 << 20, maxTokens: 4_000_000, maxValues: 2_000_000, kubectl: true}, problems)
+	return parseDocument(data, parseRules{maxBytes: 32 << 20, maxTokens: 4_000_000, maxValues: 2_000_000, allowMergeKeysAndTags: true}, problems)
 }
 
-func parseDocument(data []byte, rules dialect, problems *Problems) *Node {
+func parseDocument(data []byte, rules parseRules, problems *Problems) *Node {
 	if len(data) > rules.maxBytes {
 		problems.Add(1, 1, "the document has %d bytes; at most %d are allowed", len(data), rules.maxBytes)
 		return nil
@@ -69,7 +69,7 @@ func parseDocument(data []byte, rules dialect, problems *Problems) *Node {
 		}
 	}
 	if line, column, deep := findExcessiveNesting(text); deep {
-		problems.Add(line, column, "nested more than %d levels deep", MaxLevels)
+		problems.Add(line, column, "nested more than %d levels deep", MaxNestingDepth)
 		return nil
 	}
 	return parse(text, lines, rules, problems)
@@ -81,7 +81,7 @@ func explainSyntaxError(message string) string {
 	case strings.HasPrefix(message, "found character '\t'"):
 		return "a tab; YAML is indented with spaces"
 	case strings.HasPrefix(message, "found invalid tag character"), message == "unexpected scalar value type":
-		return "a word that begins with ! is a tag; " + quoteConditionHint
+		return "a word that begins with ! is a tag; " + unquotedNegationHint
 	case strings.HasPrefix(message, "mapping value is not allowed"):
 		return `a second ": " in one line; text that contains it must be in quotes: title: "The shop: all pods run"`
 	case strings.HasPrefix(message, "value is not allowed in this context. map key-value"):
@@ -96,10 +96,10 @@ func explainSyntaxError(message string) string {
 	return message
 }
 
-// quoteConditionHint is shown when YAML parses "!" as a tag, which usually means an unquoted CEL negation.
-const quoteConditionHint = "a condition with ! must be in quotes"
+// unquotedNegationHint is shown when YAML parses "!" as a tag, which usually means an unquoted CEL negation.
+const unquotedNegationHint = "a condition with ! must be in quotes"
 
-func parse(text string, lines []string, rules dialect, problems *Problems) (root *Node) {
+func parse(text string, lines []string, rules parseRules, problems *Problems) (root *Node) {
 	// goccy/go-yaml has been known to panic on malformed input. Report that as a syntax error in the user's file.
 	defer func() {
 		if v := recover(); v != nil {
@@ -113,7 +113,7 @@ func parse(text string, lines []string, rules dialect, problems *Problems) (root
 		problems.Add(at.Line, at.Column, "the document is too long: it has more than %d YAML tokens", rules.maxTokens)
 		return nil
 	}
-	if at := oversizedMap(tokens); at != nil {
+	if at := findOversizedMap(tokens); at != nil {
 		problems.Add(at.Line, at.Column, "a map has more than %d keys", maxMapKeys)
 		return nil
 	}
@@ -139,7 +139,7 @@ func parse(text string, lines []string, rules dialect, problems *Problems) (root
 		}
 	}
 	if len(bodies) == 0 {
-		wanted := cmp.Or(problems.Wanted, "a scenario, which begins with ksim: 1 and name:")
+		wanted := cmp.Or(problems.ExpectedContent, "a scenario, which begins with ksim: 1 and name:")
 		problems.Add(1, 1, "the file is empty; want %s", wanted)
 		return nil
 	}
@@ -151,9 +151,9 @@ func parse(text string, lines []string, rules dialect, problems *Problems) (root
 	return b.build(bodies[0].Body, 0)
 }
 
-// oversizedMap returns the position of the first key that exceeds maxMapKeys in a block-style map, or nil. The keys of
+// findOversizedMap returns the position of the first key that exceeds maxMapKeys in a block-style map, or nil. The keys of
 // such a map start in the same column.
-func oversizedMap(tokens token.Tokens) *token.Position {
+func findOversizedMap(tokens token.Tokens) *token.Position {
 	type openMap struct{ column, keys int }
 	var open []openMap // the enclosing maps, outermost first
 	for i := 1; i < len(tokens); i++ {
@@ -185,14 +185,14 @@ func oversizedMap(tokens token.Tokens) *token.Position {
 
 // treeBuilder converts a goccy/go-yaml syntax tree to Nodes.
 type treeBuilder struct {
-	problems      *Problems
-	anchors       map[string]ast.Node
-	activeAliases []string // aliases currently being resolved, for cycle detection
-	count         int
-	aliased       int // how many of the counted values come from aliases
-	rules         dialect
-	limitReached  bool
-	document      *document
+	problems          *Problems
+	anchors           map[string]ast.Node
+	activeAliases     []string // aliases currently being resolved, for cycle detection
+	valueCount        int
+	aliasedValueCount int // how many of the counted values come from aliases
+	rules             parseRules
+	limitReached      bool
+	document          *document
 }
 
 func (b *treeBuilder) build(from ast.Node, depth int) *Node {
@@ -201,33 +201,33 @@ func (b *treeBuilder) build(from ast.Node, depth int) *Node {
 		return n
 	}
 	setTokenPosition(n, from.GetToken())
-	b.count++
+	b.valueCount++
 	if len(b.activeAliases) > 0 {
-		b.aliased++
+		b.aliasedValueCount++
 	}
-	if b.count > b.rules.maxValues || b.aliased > MaxValues || depth > MaxLevels {
+	if b.valueCount > b.rules.maxValues || b.aliasedValueCount > MaxYAMLValues || depth > MaxNestingDepth {
 		limit := b.rules.maxValues
-		if b.aliased > MaxValues {
-			limit = MaxValues
+		if b.aliasedValueCount > MaxYAMLValues {
+			limit = MaxYAMLValues
 		}
 		if !b.limitReached {
 			b.limitReached = true
-			b.problems.At(n, "more than %d values, or more than %d levels deep, once aliases are resolved", limit, MaxLevels)
+			b.problems.AddAt(n, "more than %d values, or more than %d levels deep, once aliases are resolved", limit, MaxNestingDepth)
 		}
 		return n
 	}
 	switch from := from.(type) {
 	case *ast.MappingNode:
-		n.Kind = Map
-		b.pairs(n, from.Values, depth)
-		if len(n.Pairs) > 0 && !from.IsFlowStyle {
-			n.Line, n.Column = n.Pairs[0].Key.Line, n.Pairs[0].Key.Column
+		n.Kind = KindMap
+		b.addMapEntries(n, from.Values, depth)
+		if len(n.MapEntries) > 0 && !from.IsFlowStyle {
+			n.Line, n.Column = n.MapEntries[0].Key.Line, n.MapEntries[0].Key.Column
 		}
 	case *ast.MappingValueNode:
-		n.Kind = Map
-		b.pairs(n, []*ast.MappingValueNode{from}, depth)
+		n.Kind = KindMap
+		b.addMapEntries(n, []*ast.MappingValueNode{from}, depth)
 	case *ast.SequenceNode:
-		n.Kind = List
+		n.Kind = KindList
 		for _, value := range from.Values {
 			n.Items = append(n.Items, b.build(value, depth+1))
 		}
@@ -236,39 +236,39 @@ func (b *treeBuilder) build(from ast.Node, depth int) *Node {
 		b.anchors[name] = from.Value
 		return b.build(from.Value, depth+1)
 	case *ast.AliasNode:
-		return b.alias(n, from, depth)
+		return b.resolveAlias(n, from, depth)
 	case *ast.TagNode:
-		if !b.rules.kubectl {
-			b.problems.At(n, "the tag %s: tags are not part of the format; "+quoteConditionHint, from.Start.Value)
+		if !b.rules.allowMergeKeysAndTags {
+			b.problems.AddAt(n, "the tag %s: tags are not part of the format; "+unquotedNegationHint, from.Start.Value)
 		}
 		return b.build(from.Value, depth+1)
 	case *ast.NullNode:
 	case *ast.LiteralNode:
-		n.Kind = Scalar
-		n.Style = Block
+		n.Kind = KindScalar
+		n.Style = StyleBlock
 		n.Text = from.Value.Value
 	case *ast.StringNode:
-		n.Kind, n.Text = Scalar, from.Value
+		n.Kind, n.Text = KindScalar, from.Value
 		if t := from.Token.Type; t == token.SingleQuoteType || t == token.DoubleQuoteType {
-			n.Style = Quoted
+			n.Style = StyleQuoted
 		}
 	case *ast.CommentGroupNode:
 	default:
-		n.Kind, n.Text = Scalar, from.GetToken().Value
+		n.Kind, n.Text = KindScalar, from.GetToken().Value
 	}
 	return n
 }
 
-func (b *treeBuilder) alias(n *Node, from *ast.AliasNode, depth int) *Node {
+func (b *treeBuilder) resolveAlias(n *Node, from *ast.AliasNode, depth int) *Node {
 	name := from.Value.GetToken().Value
 	target, ok := b.anchors[name]
 	if !ok {
-		b.problems.At(n, "there is no anchor &%s above this alias", name)
+		b.problems.AddAt(n, "there is no anchor &%s above this alias", name)
 		return n
 	}
 	for _, open := range b.activeAliases {
 		if open == name {
-			b.problems.At(n, "the alias *%s contains itself", name)
+			b.problems.AddAt(n, "the alias *%s contains itself", name)
 			return n
 		}
 	}
@@ -278,15 +278,15 @@ func (b *treeBuilder) alias(n *Node, from *ast.AliasNode, depth int) *Node {
 	return n
 }
 
-// pairs adds the entries of a map to n. Entries that come from merge keys are added last, unless n has them already.
-func (b *treeBuilder) pairs(n *Node, entries []*ast.MappingValueNode, depth int) {
+// addMapEntries adds the entries of a map to n. Entries that come from merge keys are added last, unless n has them already.
+func (b *treeBuilder) addMapEntries(n *Node, entries []*ast.MappingValueNode, depth int) {
 	seen := map[string]bool{}
 	var merged []*Node
 	for _, entry := range entries {
 		if b.limitReached {
 			return
 		}
-		if b.rules.kubectl && entry.Key.IsMergeKey() {
+		if b.rules.allowMergeKeysAndTags && entry.Key.IsMergeKey() {
 			value := b.build(entry.Value, depth+1) // a map, or a list of maps
 			merged = append(append(merged, value), value.Items...)
 			continue
@@ -296,26 +296,26 @@ func (b *treeBuilder) pairs(n *Node, entries []*ast.MappingValueNode, depth int)
 			keyNode = explicit.Value
 		}
 		key := b.build(keyNode, depth+1)
-		if key.Kind != Scalar {
-			b.problems.At(key, "%s as a key; keys are words", key.Describe())
+		if key.Kind != KindScalar {
+			b.problems.AddAt(key, "%s as a key; keys are words", key.Describe())
 			continue
 		}
 		if seen[key.Text] {
-			b.problems.At(key, "the key %q appears twice", truncate(key.Text))
+			b.problems.AddAt(key, "the key %q appears twice", truncate(key.Text))
 			continue
 		}
 		seen[key.Text] = true
 		item := b.build(entry.Value, depth+1)
-		if item.Line == 0 || item.Kind == Null {
+		if item.Line == 0 || item.Kind == KindNull {
 			item.Line, item.Column = key.Line, key.Column
 		}
-		n.Pairs = append(n.Pairs, Pair{key, item})
+		n.MapEntries = append(n.MapEntries, Pair{key, item})
 	}
 	for _, other := range merged {
-		for _, pair := range other.Pairs {
+		for _, pair := range other.MapEntries {
 			if !seen[pair.Key.Text] {
 				seen[pair.Key.Text] = true
-				n.Pairs = append(n.Pairs, pair)
+				n.MapEntries = append(n.MapEntries, pair)
 			}
 		}
 	}
@@ -346,7 +346,7 @@ func findExcessiveNesting(text string) (line, column int, deep bool) {
 					marks++
 				}
 			}
-			if depth > 20*MaxLevels || marks > 20*MaxLevels {
+			if depth > 20*MaxNestingDepth || marks > 20*MaxNestingDepth {
 				return i + 1, j + 1, true
 			}
 		}

@@ -24,31 +24,31 @@ func (p Problem) String() string {
 
 // Problems collects all errors found in a file. As an error, it prints one problem per line, in file order.
 type Problems struct {
-	File       string
-	Wanted     string // describes the expected content, for the error about an empty file
-	list       []Problem
-	suppressed map[[2]int]bool // line and column positions at which follow-up errors are suppressed
+	File                string
+	ExpectedContent     string // describes the expected content, for the error about an empty file
+	list                []Problem
+	suppressedPositions map[[2]int]bool // line and column positions at which follow-up errors are suppressed
 }
 
 // SuppressFollowUps marks the end of decoding. Later problems at a position that already has one are dropped, because
 // they would concern a value that failed to decode.
 func (p *Problems) SuppressFollowUps() {
-	p.suppressed = map[[2]int]bool{}
+	p.suppressedPositions = map[[2]int]bool{}
 	for _, problem := range p.list {
-		p.suppressed[[2]int{problem.Line, problem.Column}] = problem.Line > 1 || problem.Column > 1
+		p.suppressedPositions[[2]int{problem.Line, problem.Column}] = problem.Line > 1 || problem.Column > 1
 	}
 }
 
-// maxShown limits how many problems an error message lists. A heuristic: more would not help the user.
-const maxShown = 100
+// maxProblemsShown limits how many problems an error message lists. A heuristic: more would not help the user.
+const maxProblemsShown = 100
 
-// maxKept limits how many problems are collected. A heuristic: a file with more is not a scenario, and each problem
+// maxProblemsCollected limits how many problems are collected. A heuristic: a file with more is not a scenario, and each problem
 // takes time to format.
-const maxKept = 1000
+const maxProblemsCollected = 1000
 
 // Add records a problem at the given line and column.
 func (p *Problems) Add(line, column int, format string, args ...any) {
-	if p.suppressed[[2]int{line, column}] || len(p.list) >= maxKept {
+	if p.suppressedPositions[[2]int{line, column}] || len(p.list) >= maxProblemsCollected {
 		return
 	}
 	message := format
@@ -58,8 +58,8 @@ func (p *Problems) Add(line, column int, format string, args ...any) {
 	p.list = append(p.list, Problem{p.File, max(line, 1), max(column, 1), message})
 }
 
-// At records a problem at the start of a node, or at the start of the file if the node is nil.
-func (p *Problems) At(n *Node, format string, args ...any) {
+// AddAt records a problem at the start of a node, or at the start of the file if the node is nil.
+func (p *Problems) AddAt(n *Node, format string, args ...any) {
 	if n == nil {
 		p.Add(1, 1, format, args...)
 		return
@@ -67,9 +67,9 @@ func (p *Problems) At(n *Node, format string, args ...any) {
 	p.Add(n.Line, n.Column, "%s", n.formatMessage(format, args))
 }
 
-// AtOffset records a problem at a byte offset within a scalar's text.
-func (p *Problems) AtOffset(n *Node, offset int, format string, args ...any) {
-	if n == nil || len(p.list) >= maxKept {
+// AddAtOffset records a problem at a byte offset within a scalar's text.
+func (p *Problems) AddAtOffset(n *Node, offset int, format string, args ...any) {
+	if n == nil || len(p.list) >= maxProblemsCollected {
 		p.Add(1, 1, format, args...)
 		return
 	}
@@ -109,13 +109,13 @@ func (p *Problems) Err() error {
 	return p
 }
 
-// Error formats the problems one per line, up to maxShown of them.
+// Error formats the problems one per line, up to maxProblemsShown of them.
 func (p *Problems) Error() string {
 	list := p.List()
-	lines := make([]string, 0, min(len(list), maxShown)+1)
+	lines := make([]string, 0, min(len(list), maxProblemsShown)+1)
 	for i, problem := range list {
-		if i == maxShown {
-			lines = append(lines, fmt.Sprintf("%s: and %d more", p.File, len(list)-maxShown))
+		if i == maxProblemsShown {
+			lines = append(lines, fmt.Sprintf("%s: and %d more", p.File, len(list)-maxProblemsShown))
 			break
 		}
 		lines = append(lines, problem.String())
@@ -123,8 +123,8 @@ func (p *Problems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Suggest returns ` (did you mean "x"?)` with the allowed word most similar to got, or "" if none is similar.
-func Suggest(got string, allowed []string) string {
+// SuggestClosestWord returns ` (did you mean "x"?)` with the allowed word most similar to got, or "" if none is similar.
+func SuggestClosestWord(got string, allowed []string) string {
 	best, distance := "", max(2, len(got)/3)+1
 	for _, word := range allowed {
 		if d := editDistance(strings.ToLower(got), strings.ToLower(word), distance); d < distance {
@@ -137,9 +137,9 @@ func Suggest(got string, allowed []string) string {
 	return fmt.Sprintf(" (did you mean %q?)", best)
 }
 
-// Nearest orders the allowed words for an error message about got. Similar words come first, the rest keep their order,
+// SortWordsBySimilarity orders the allowed words for an error message about got. Similar words come first, the rest keep their order,
 // and a long list is truncated.
-func Nearest(got string, words []string) []string {
+func SortWordsBySimilarity(got string, words []string) []string {
 	const most = 27 // enough to list nearly all top-level keys of a scenario
 	got = strings.ToLower(got)
 	far := max(2, len(got)/3) + 1

@@ -22,17 +22,17 @@ func Schema(t reflect.Type) map[string]any {
 	case t.Kind() == reflect.Struct:
 		return structSchema(t)
 	case t.Kind() == reflect.Bool:
-		return OrParameter(map[string]any{"type": "boolean"})
+		return SchemaOrParamReference(map[string]any{"type": "boolean"})
 	case t.Kind() == reflect.Int, t.Kind() == reflect.Int64:
-		return OrParameter(map[string]any{"type": "integer"})
+		return SchemaOrParamReference(map[string]any{"type": "integer"})
 	case t.Kind() == reflect.Uint64:
-		return OrParameter(map[string]any{"type": "integer", "minimum": 0})
+		return SchemaOrParamReference(map[string]any{"type": "integer", "minimum": 0})
 	}
 	return map[string]any{"type": "string"}
 }
 
-// OrParameter returns a schema that accepts any of the given schemas, or a string that contains a ${name} parameter.
-func OrParameter(forms ...any) map[string]any {
+// SchemaOrParamReference returns a schema that accepts any of the given schemas, or a string that contains a ${name} parameter.
+func SchemaOrParamReference(forms ...any) map[string]any {
 	return map[string]any{"anyOf": append(forms, map[string]any{"type": "string", "pattern": `\$\{`})}
 }
 
@@ -52,7 +52,7 @@ func structSchema(t reflect.Type) map[string]any {
 		}
 		schema := Schema(f.Type)
 		if choices := f.Tag.Get("oneof"); choices != "" {
-			schema = OrParameter(map[string]any{"enum": strings.Split(choices, "|")})
+			schema = SchemaOrParamReference(map[string]any{"enum": strings.Split(choices, "|")})
 		}
 		if doc := f.Tag.Get("doc"); doc != "" {
 			schema["description"] = doc

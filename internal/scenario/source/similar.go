@@ -8,22 +8,22 @@ import (
 	"unicode"
 )
 
-// Candidate is a valid name that Similar may suggest for a mistyped one.
-type Candidate struct {
+// SuggestionCandidate is a valid name that Similar may suggest for a mistyped one.
+type SuggestionCandidate struct {
 	Name  string
 	Title string // optional description whose words are also matched
 }
 
-// maxSimilar is the maximum number of names that Similar returns, so that they fit on one line.
-const maxSimilar = 4
+// maxSuggestions is the maximum number of names that Similar returns, so that they fit on one line.
+const maxSuggestions = 4
 
-// Similar returns the candidate names most similar to a mistyped name, best first. Names that differ only by a typo are
+// SimilarNames returns the candidate names most similar to a mistyped name, best first. Names that differ only by a typo are
 // preferred; if there are none, it matches individual words of names and titles. Ties go to the earlier candidate.
-func Similar(name string, candidates []Candidate) []string {
+func SimilarNames(name string, candidates []SuggestionCandidate) []string {
 	name = strings.ToLower(name)
 	scores := typoScores(name, candidates)
 	if !slices.ContainsFunc(scores, func(score int) bool { return score > 0 }) {
-		scores = wordScores(name, candidates)
+		scores = sharedWordScores(name, candidates)
 	}
 	var matches []int
 	for i, score := range scores {
@@ -33,7 +33,7 @@ func Similar(name string, candidates []Candidate) []string {
 	}
 	slices.SortStableFunc(matches, func(a, b int) int { return cmp.Compare(scores[b], scores[a]) })
 	var names []string
-	for _, i := range matches[:min(len(matches), maxSimilar)] {
+	for _, i := range matches[:min(len(matches), maxSuggestions)] {
 		names = append(names, candidates[i].Name)
 	}
 	return names
@@ -41,7 +41,7 @@ func Similar(name string, candidates []Candidate) []string {
 
 // typoScores gives one point to each candidate at the smallest edit distance from name, provided that the distance is
 // small enough to be a typo.
-func typoScores(name string, candidates []Candidate) []int {
+func typoScores(name string, candidates []SuggestionCandidate) []int {
 	tooFar := min(len(name)/3, 2) + 1
 	smallest := tooFar
 	distances := make([]int, len(candidates))
@@ -58,9 +58,9 @@ func typoScores(name string, candidates []Candidate) []int {
 	return scores
 }
 
-// wordScores gives points for each word that a candidate shares with name. The weights are a heuristic: a match in the
+// sharedWordScores gives points for each word that a candidate shares with name. The weights are a heuristic: a match in the
 // candidate's name counts more than one in its title, and a match at the same position counts most.
-func wordScores(name string, candidates []Candidate) []int {
+func sharedWordScores(name string, candidates []SuggestionCandidate) []int {
 	const samePosition, inName, inTitle = 5, 4, 3
 	words := splitWords(name)
 	words = words[:min(len(words), 10)] // bound the work, since a name from a file may be very long

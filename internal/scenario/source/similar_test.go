@@ -7,7 +7,7 @@ import (
 )
 
 func TestSimilarFindsTyposSharedWordsAndTitles(t *testing.T) {
-	candidates := []Candidate{
+	candidates := []SuggestionCandidate{
 		{Name: "node-failure", Title: "A worker dies"},
 		{Name: "two-masters"},
 		{Name: "master-loss"},
@@ -25,6 +25,6 @@ func TestSimilarFindsTyposSharedWordsAndTitles(t *testing.T) {
 		{"frobnicate", nil},
 		{"", nil},
 	} {
-		assert.Equal(t, c.want, Similar(c.name, candidates), c.name)
+		assert.Equal(t, c.want, SimilarNames(c.name, candidates), c.name)
 	}
 }

@@ -12,7 +12,7 @@ func TestOffsetsOfScalarsAreFoundInTheFile(t *testing.T) {
 	problems := &Problems{File: "f"}
 	root := Parse([]byte("block: |\n  foo\n  bar ${x} baz\nquoted: 'some ${x} baz'\nplain: some  baz\nfolded: >\n  some\n  baz\n"), problems)
 	require.NoError(t, problems.Err())
-	root.Substitute(&Parameters{Value: func(string) (ParamValue, bool) { return ParamValue{Text: "a longer text"}, true }})
+	root.Substitute(&ParamResolver{Lookup: func(string) (ParamValue, bool) { return ParamValue{Text: "a longer text"}, true }})
 	for key, place := range map[string][2]int{ // any order: each test case is independent
 		"block": {3, 12}, "quoted": {4, 20}, "plain": {5, 14}, "folded": {7, 8},
 	} {
@@ -26,7 +26,7 @@ func TestOffsetsOfScalarsAreFoundInTheFile(t *testing.T) {
 func TestErrorsNameSubstitutedParameters(t *testing.T) {
 	problems := &Problems{File: "f"}
 	root := Parse([]byte("at: 1m${outage}\nafter: ${outage}\n"), problems)
-	root.Substitute(&Parameters{Value: func(string) (ParamValue, bool) { return ParamValue{Text: "2 minutes"}, true }})
+	root.Substitute(&ParamResolver{Lookup: func(string) (ParamValue, bool) { return ParamValue{Text: "2 minutes"}, true }})
 	d := NewDecoder(problems)
 	d.ReadDuration(root.Get("at"), "at")
 	d.ReadDuration(root.Get("after"), "after")
@@ -56,22 +56,22 @@ func TestAliasesAreResolvedAndBounded(t *testing.T) {
 
 func TestSuggestOnlySimilarWords(t *testing.T) {
 	words := []string{"worker-1", "cp-1", "admin"}
-	require.Equal(t, ` (did you mean "worker-1"?)`, Suggest("wroker-1", words))
-	require.Empty(t, Suggest("database", words))
+	require.Equal(t, ` (did you mean "worker-1"?)`, SuggestClosestWord("wroker-1", words))
+	require.Empty(t, SuggestClosestWord("database", words))
 }
 
 // The error for a mistyped field lists similar fields first and truncates a long list.
 func TestNearestListsSimilarWordsFirst(t *testing.T) {
-	require.Equal(t, []string{"answer", "ask", "before"}, Nearest("answers", []string{"ask", "before", "answer"}))
-	require.Equal(t, []string{"timeLimit", "pass"}, Nearest("limit", []string{"pass", "timeLimit"}))
+	require.Equal(t, []string{"answer", "ask", "before"}, SortWordsBySimilarity("answers", []string{"ask", "before", "answer"}))
+	require.Equal(t, []string{"timeLimit", "pass"}, SortWordsBySimilarity("limit", []string{"pass", "timeLimit"}))
 	many := strings.Split("abcdefghijklmnopqrstuvwxyzABC", "")
-	require.Equal(t, append(many[:27:27], "and 2 more"), Nearest("something", many))
+	require.Equal(t, append(many[:27:27], "and 2 more"), SortWordsBySimilarity("something", many))
 }
 
 func TestFindResolvesFieldPaths(t *testing.T) {
 	root := Parse([]byte("spec:\n  containers:\n  - name: a\n    image: b\n"), &Problems{})
-	require.Equal(t, 4, root.Find("spec.containers[0].image").Line)
-	require.Equal(t, 3, root.Find("spec.containers[0].ports[0]").Line)
+	require.Equal(t, 4, root.FindByFieldPath("spec.containers[0].image").Line)
+	require.Equal(t, 3, root.FindByFieldPath("spec.containers[0].ports[0]").Line)
 }
 
 // YAML treats "!" as the start of a tag, and the parser's error does not help a user who meant negation.
@@ -79,7 +79,7 @@ func TestUnquotedNegationSuggestsQuotes(t *testing.T) {
 	for _, text := range [...]string{"{that: all(p, !has(p))}", "{that: !any(p, true)}", "that: !a && b", "that: !a"} {
 		problems := &Problems{File: "f"}
 		Parse([]byte(text+"\n"), problems)
-		require.ErrorContains(t, problems.Err(), quoteConditionHint, text)
+		require.ErrorContains(t, problems.Err(), unquotedNegationHint, text)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 func TestWriteRoundTrips(t *testing.T) {
 	text := "a: 1.30\non: k\nrun: l\nb: '1.30'\nc: {d: [true, 'true', 5], e: , i: [1m, a/b-c]}\nf: |\n  one\n\n    two\ng: \" x\\n y\\n\"\nh: '!a && b: \"c\" # d'\n"
 	root := Parse([]byte(text), &Problems{})
-	written, err := Write(root)
+	written, err := MarshalYAMLFile(root)
 	require.NoError(t, err)
 	problems := &Problems{}
 	again := Parse(written, problems)
@@ -128,15 +128,15 @@ func TestWriteRoundTrips(t *testing.T) {
 // withoutPositions converts a node to a comparable value that omits file positions.
 func withoutPositions(n *Node) any {
 	switch n.Kind {
-	case List:
+	case KindList:
 		var items []any
 		for _, item := range n.Items {
 			items = append(items, withoutPositions(item))
 		}
 		return items
-	case Map:
+	case KindMap:
 		var pairs []any
-		for _, p := range n.Pairs {
+		for _, p := range n.MapEntries {
 			pairs = append(pairs, p.Key.Text, withoutPositions(p.Value))
 		}
 		return pairs

@@ -11,8 +11,8 @@ import (
 	"github.com/goccy/go-yaml/ast"
 )
 
-// Write encodes a value as a YAML file. The value may contain Nodes.
-func Write(value any) ([]byte, error) {
+// MarshalYAMLFile encodes a value as a YAML file. The value may contain Nodes.
+func MarshalYAMLFile(value any) ([]byte, error) {
 	root, err := yaml.ValueToNode(value, yaml.UseLiteralStyleIfMultiline(true), yaml.IndentSequence(true))
 	if err != nil {
 		return nil, err
@@ -30,30 +30,30 @@ func Write(value any) ([]byte, error) {
 	return append(bytes.TrimRight([]byte(root.String()), "\n"), '\n'), nil
 }
 
-// Resolved returns the list or map that n stands for if n is such a parameter reference, and otherwise n itself.
-func (n *Node) Resolved() *Node {
-	if n != nil && n.structured != nil {
-		return n.structured
+// ResolveParam returns the list or map that n stands for if n is such a parameter reference, and otherwise n itself.
+func (n *Node) ResolveParam() *Node {
+	if n != nil && n.structuredParamValue != nil {
+		return n.structuredParamValue
 	}
 	return n
 }
 
-// ResolveAll replaces every list or map parameter reference at or below n with its value, and returns the resulting
+// ResolveAllParams replaces every list or map parameter reference at or below n with its value, and returns the resulting
 // root.
-func (n *Node) ResolveAll() *Node {
-	if n.structured != nil {
-		return n.structured
+func (n *Node) ResolveAllParams() *Node {
+	if n.structuredParamValue != nil {
+		return n.structuredParamValue
 	}
 	for i := range n.Items {
-		n.Items[i] = n.Items[i].ResolveAll()
+		n.Items[i] = n.Items[i].ResolveAllParams()
 	}
-	for i := range n.Pairs {
-		n.Pairs[i].Value = n.Pairs[i].Value.ResolveAll()
+	for i := range n.MapEntries {
+		n.MapEntries[i].Value = n.MapEntries[i].Value.ResolveAllParams()
 	}
 	return n
 }
 
-var simpleWord = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]*$`)
+var unquotedScalarPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]*$`)
 
 // rawYAML is text that is already valid YAML and is written verbatim, so that 1.30 does not become 1.3.
 type rawYAML string
@@ -64,22 +64,22 @@ func (s rawYAML) MarshalYAML() ([]byte, error) { return []byte(s), nil }
 // isNumberOrBool reports whether the scalar is a number or a boolean. A quoted scalar qualifies if its value came from
 // a parameter.
 func (n *Node) isNumberOrBool() bool {
-	return (n.Style == Plain || n.Substituted()) && (IsNumber(n.Text) || n.Text == "true" || n.Text == "false")
+	return (n.Style == StylePlain || n.HasSubstitutions()) && (IsNumber(n.Text) || n.Text == "true" || n.Text == "false")
 }
 
 // MarshalYAML implements yaml.InterfaceMarshaler.
 func (n *Node) MarshalYAML() (any, error) {
 	switch n.Kind {
-	case Map:
-		pairs := make(yaml.MapSlice, len(n.Pairs))
-		for i, p := range n.Pairs {
+	case KindMap:
+		pairs := make(yaml.MapSlice, len(n.MapEntries))
+		for i, p := range n.MapEntries {
 			pairs[i] = yaml.MapItem{Key: p.Key.Text, Value: p.Value}
 		}
 		return pairs, nil
-	case List:
+	case KindList:
 		var words []string
 		for _, item := range n.Items {
-			if item.Kind == Scalar && item.Style == Plain && simpleWord.MatchString(item.Text) {
+			if item.Kind == KindScalar && item.Style == StylePlain && unquotedScalarPattern.MatchString(item.Text) {
 				words = append(words, item.Text)
 			}
 		}
@@ -87,7 +87,7 @@ func (n *Node) MarshalYAML() (any, error) {
 			return rawYAML("[" + strings.Join(words, ", ") + "]"), nil
 		}
 		return n.Items, nil
-	case Scalar:
+	case KindScalar:
 		switch {
 		case n.isNumberOrBool():
 			return rawYAML(n.Text), nil

@@ -23,8 +23,8 @@ const defaultPassThreshold = 600_000
 
 // Errors for requests that do not match the scenario.
 var (
-	ErrNoDrill    = errors.New("the scenario has no drill: it has nothing to grade")
-	ErrOtherDrill = errors.New("the session belongs to another drill")
+	ErrNoDrill              = errors.New("the scenario has no drill: it has nothing to grade")
+	ErrSessionDrillMismatch = errors.New("the session belongs to another drill")
 )
 
 // Options configure a drill run.
@@ -32,17 +32,17 @@ type Options struct {
 	// Seed is the random seed. If it is nil, the seed comes from Student, the session or the scenario, in that order.
 	Seed    *uint64
 	Student string
-	// ExaminationSeed reseeds the simulation after "done"; nil keeps the same seed. It has no effect before "done".
-	ExaminationSeed *uint64
-	// Idle is how long Replay lets the cluster run between the last command and "done". It is capped by the time limit.
-	Idle time.Duration
+	// GradingSeed reseeds the simulation after "done"; nil keeps the same seed. It has no effect before "done".
+	GradingSeed *uint64
+	// IdleBeforeGrading is how long Replay lets the cluster run between the last command and "done". It is capped by the time limit.
+	IdleBeforeGrading time.Duration
 	// Progress is called periodically with the virtual time of the current phase. Returning false aborts the drill with
 	// runner.ErrInterrupted.
 	Progress func(time.Duration) bool
 }
 
-// SeedOf returns a student's seed for a drill.
-func SeedOf(student, drill string) uint64 {
+// SeedForStudent returns a student's seed for a drill.
+func SeedForStudent(student, drill string) uint64 {
 	return xxhash.Sum64String(drill+"\n"+normalizeStudentID(student))&0xffffffff + 1 // short enough to type, and never 0
 }
 
@@ -63,13 +63,13 @@ type Drill struct {
 	// SetupFailures lists the setup steps that did not end as the scenario specifies.
 	SetupFailures []runner.ExpectationResult
 
-	scenario    *scenario.Scenario // the scenario, with variants resolved for the seed
-	options     Options
-	learnerView *learnerCluster
-	lines       []inputLine
-	hintGiven   []bool // whether each hint has been given
-	done        bool
-	harmResult  *runner.Result
+	scenario        *scenario.Scenario // the scenario, with variants resolved for the seed
+	options         Options
+	learnerCluster  *learnerCluster
+	inputLines      []inputLine
+	hintGiven       []bool // whether each hint has been given
+	done            bool
+	harmCheckResult *runner.Result
 }
 
 // inputLine is a line that the learner entered: a cluster command, or a built-in command of the drill.
@@ -81,22 +81,22 @@ type inputLine struct {
 // learnerCluster is the cluster as seen from the learner's shells. The only faults that it allows are power operations.
 type learnerCluster struct {
 	shell.Cluster
-	admin.Awaiter
+	admin.ConditionWaiter
 	jobs []*hardware.Process
 }
 
-// Allows implements admin.Supervisor.
-func (p *learnerCluster) Allows(fault string) bool { return Allows(fault) }
+// AllowsFault implements admin.ShellSupervisor.
+func (p *learnerCluster) AllowsFault(fault string) bool { return LearnerMayInjectFault(fault) }
 
-// Allows reports whether a learner may use a fault. Only crash, start and reboot are allowed.
-func Allows(fault string) bool {
+// LearnerMayInjectFault reports whether a learner may use a fault. Only crash, start and reboot are allowed.
+func LearnerMayInjectFault(fault string) bool {
 	return slices.Contains([]string{"crash", "start", "reboot"}, fault)
 }
 
-// Started implements admin.Supervisor.
+// Started implements admin.ShellSupervisor.
 func (p *learnerCluster) Started(job *hardware.Process) { p.jobs = append(p.jobs, job) }
 
-// Replay replays a session in a drill and grades it. It fails if the request is invalid (ErrNoDrill, ErrOtherDrill), if
+// Replay replays a session in a drill and grades it. It fails if the request is invalid (ErrNoDrill, ErrSessionDrillMismatch), if
 // the cluster cannot be prepared, or on an internal error.
 func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, error) {
 	d, err := session.Open(s, o)
@@ -109,14 +109,14 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 			return nil, err
 		}
 	}
-	if err := d.Reach(runner.RecordedCommand{}); err != nil {
+	if err := d.AdvanceToCommandTime(runner.RecordedCommand{}); err != nil {
 		return nil, err
 	}
 	open := !d.done && !d.Shell().Closed()
 	if d.IsOver() {
-		o.Idle = 0
+		o.IdleBeforeGrading = 0
 	}
-	if err := d.Close(o.Idle); err != nil {
+	if err := d.ClosePrompt(o.IdleBeforeGrading); err != nil {
 		return nil, err
 	}
 	result, err := d.Finish()
@@ -126,10 +126,10 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 	return result, err
 }
 
-// CheckDrill returns ErrOtherDrill if the session was recorded in a different drill. A plain script matches any drill.
+// CheckDrill returns ErrSessionDrillMismatch if the session was recorded in a different drill. A plain script matches any drill.
 func (s *SavedSession) CheckDrill(in *scenario.Scenario) error {
 	if s.Drill != "" && s.Drill != in.Name {
-		return fmt.Errorf("%w: it was typed in %s, not in %s", ErrOtherDrill, s.Drill, in.Name)
+		return fmt.Errorf("%w: it was typed in %s, not in %s", ErrSessionDrillMismatch, s.Drill, in.Name)
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func Open(s *scenario.Scenario, o Options) (*Drill, error) {
 	case o.Seed != nil:
 		seed = *o.Seed
 	case o.Student != "":
-		seed = SeedOf(o.Student, s.Name)
+		seed = SeedForStudent(o.Student, s.Name)
 	case s.Seed != nil:
 		seed = *s.Seed
 	}
@@ -163,8 +163,8 @@ func Open(s *scenario.Scenario, o Options) (*Drill, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := runner.NewRun(s.Sandbox(scenario.MaxDuration), runner.Options{Seed: &seed, OmitEvents: true,
-		WithExaminer: true, Progress: o.Progress})
+	r, err := runner.NewRun(s.InteractiveCopy(scenario.MaxDuration), runner.Options{Seed: &seed, OmitEvents: true,
+		AddGradingMachine: true, Progress: o.Progress})
 	if err != nil {
 		return nil, err
 	}
@@ -185,15 +185,15 @@ func (d *Drill) setUp() error {
 		return err
 	}
 	d.SetupFailures = d.ScenarioRun.Finish().Expectations
-	d.learnerView = &learnerCluster{Cluster: d.Cluster, Awaiter: d.Cluster.(admin.Awaiter)}
-	err := d.StartPhase(runner.Phase{Expect: expectations(d.scenario.Harm), Length: d.TimeLimit(), Cluster: d.learnerView})
+	d.learnerCluster = &learnerCluster{Cluster: d.Cluster, ConditionWaiter: d.Cluster.(admin.ConditionWaiter)}
+	err := d.StartPhase(runner.Phase{Expect: expectationsOfGrades(d.scenario.Harm), Length: d.TimeLimit(), Cluster: d.learnerCluster})
 	d.Shell().Interactive = true
-	d.Cluster.Registry().Freeze()
+	d.Cluster.Registry().FreezeImageBehaviors()
 	return err
 }
 
 // Shell returns the shell session that the learner types into.
-func (d *Drill) Shell() *shell.Session { return d.ScenarioRun.Session(spec.Admin) }
+func (d *Drill) Shell() *shell.Session { return d.ScenarioRun.ShellSession(spec.AdminMachineName) }
 
 // TimeLimit returns how long the prompt stays open at most.
 func (d *Drill) TimeLimit() time.Duration {
@@ -209,20 +209,20 @@ func (d *Drill) IsOver() bool { return d.done || d.Ended() || d.Shell().Closed()
 // Type starts a command at the current time. The caller must run the simulation until the command ends.
 func (d *Drill) Type(command string) *runner.TypedCommand {
 	t := d.ScenarioRun.TypeCommand(command)
-	d.lines = append(d.lines, inputLine{command: t})
+	d.inputLines = append(d.inputLines, inputLine{command: t})
 	return t
 }
 
-// Reach advances the simulation to when a line is due: its own time or, if it has none, the end of the previous
+// AdvanceToCommandTime advances the simulation to when a line is due: its own time or, if it has none, the end of the previous
 // command.
-func (d *Drill) Reach(line runner.RecordedCommand) error {
-	switch n := len(d.lines); {
+func (d *Drill) AdvanceToCommandTime(line runner.RecordedCommand) error {
+	switch n := len(d.inputLines); {
 	case d.IsOver():
 		return nil
 	case line.At != nil:
 		return d.ScenarioRun.RunUntil(*line.At)
-	case n > 0 && d.lines[n-1].command != nil:
-		return d.lines[n-1].command.Wait(nil)
+	case n > 0 && d.inputLines[n-1].command != nil:
+		return d.inputLines[n-1].command.Wait(nil)
 	}
 	return nil
 }
@@ -230,7 +230,7 @@ func (d *Drill) Reach(line runner.RecordedCommand) error {
 // RunLine enters a line at its recorded time. A line without a time is run to completion. Lines are ignored once the
 // drill is over.
 func (d *Drill) RunLine(line runner.RecordedCommand) error {
-	if err := d.Reach(line); err != nil || d.IsOver() {
+	if err := d.AdvanceToCommandTime(line); err != nil || d.IsOver() {
 		return err
 	}
 	if _, answered := d.RunBuiltin(line.Run); answered {
@@ -248,42 +248,42 @@ func (d *Drill) RunLine(line runner.RecordedCommand) error {
 func (d *Drill) Transcript() *SavedSession {
 	s := &SavedSession{Drill: d.scenario.Name, Seed: &d.Seed, Student: d.options.Student,
 		Kubernetes: d.scenario.Release()}
-	for _, e := range d.lines {
+	for _, e := range d.inputLines {
 		if e.command != nil {
-			s.Typed = append(s.Typed, savedLine(e.command.Recorded()))
+			s.Typed = append(s.Typed, savedCommand(e.command.Recorded()))
 		} else {
-			s.Typed = append(s.Typed, savedLine(e.builtin))
+			s.Typed = append(s.Typed, savedCommand(e.builtin))
 		}
 	}
 	return s
 }
 
-// Close closes the prompt after the given delay, stops everything started from it, evaluates the harm entries, and
+// ClosePrompt closes the prompt after the given delay, stops everything started from it, evaluates the harm entries, and
 // starts the examination phase.
-func (d *Drill) Close(after time.Duration) error {
+func (d *Drill) ClosePrompt(after time.Duration) error {
 	d.done = true
 	d.EndAfter(min(after, d.TimeLimit()-d.Now()))
 	if err := d.runToEnd(); err != nil {
 		return err
 	}
-	d.harmResult = d.ScenarioRun.Finish()
+	d.harmCheckResult = d.ScenarioRun.Finish()
 	d.Kernel.RunExternal(func() {
 		d.Shell().Interrupt()
-		for _, line := range d.lines {
+		for _, line := range d.inputLines {
 			if line.command != nil { // the command may still be running in another terminal
 				line.command.CloseTerminal()
 			}
 		}
-		for _, job := range d.learnerView.jobs {
+		for _, job := range d.learnerCluster.jobs {
 			job.Signal(hardware.SIGKILL)
 		}
 		d.Cluster.Faults().FinishReboots() // Finish pending reboots now, so that no machine returns during the examination.
 	})
-	if d.options.ExaminationSeed != nil {
-		d.Kernel.Reseed(*d.options.ExaminationSeed)
+	if d.options.GradingSeed != nil {
+		d.Kernel.Reseed(*d.options.GradingSeed)
 	}
-	return d.StartPhase(runner.Phase{Steps: slices.Clone(d.scenario.Then), Expect: expectations(d.scenario.Grade),
-		Cluster: d.learnerView.Cluster, OnExaminer: true})
+	return d.StartPhase(runner.Phase{Steps: slices.Clone(d.scenario.PostDrillSteps), Expect: expectationsOfGrades(d.scenario.Grade),
+		Cluster: d.learnerCluster.Cluster, OnGradingMachine: true})
 }
 
 // Finish runs the examination that follows "done" and grades the drill. The score is 0 if the examination itself fails.
@@ -292,24 +292,24 @@ func (d *Drill) Finish() (*Result, error) {
 		return nil, err
 	}
 	after := d.ScenarioRun.Finish()
-	result := &Result{Scenario: d.scenario.Name, Seed: d.Seed, Student: d.options.Student, Duration: d.harmResult.Duration,
+	result := &Result{Scenario: d.scenario.Name, Seed: d.Seed, Student: d.options.Student, Duration: d.harmCheckResult.Duration,
 		Kubernetes: d.scenario.Release(), Digest: after.Digest, After: after,
 		Grade: entryVerdicts(d.scenario.Grade, after, false),
-		Harm:  entryVerdicts(d.scenario.Harm, d.harmResult, true)}
+		Harm:  entryVerdicts(d.scenario.Harm, d.harmCheckResult, true)}
 	for _, given := range d.hintGiven {
 		if given {
 			result.Hints++
 		}
 	}
-	result.checkExamination(d.scenario.Then, after.Expectations[len(d.scenario.Grade):])
+	result.checkGradingSteps(d.scenario.PostDrillSteps, after.Expectations[len(d.scenario.Grade):])
 	result.computeScore(d.passThreshold())
 	return result, nil
 }
 
 // passThreshold returns the fraction of points needed to pass, in millionths.
 func (d *Drill) passThreshold() int64 {
-	if d.scenario.Pass != nil {
-		return int64(*d.scenario.Pass)
+	if d.scenario.PassThreshold != nil {
+		return int64(*d.scenario.PassThreshold)
 	}
 	return defaultPassThreshold
 }
@@ -323,7 +323,7 @@ func (d *Drill) runToEnd() error {
 	return nil
 }
 
-func expectations(list []scenario.Grade) []scenario.Expectation {
+func expectationsOfGrades(list []scenario.Grade) []scenario.Expectation {
 	var all []scenario.Expectation
 	for _, g := range list {
 		all = append(all, g.Expectation)

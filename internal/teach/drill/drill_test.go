@@ -22,29 +22,29 @@ name: small
 cluster: {topology: single, workers: 1}
 `
 
-func parse(t *testing.T, text string) *scenario.Scenario {
+func mustParseScenario(t *testing.T, text string) *scenario.Scenario {
 	t.Helper()
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(smallScenario + text)})
 	require.NoError(t, err)
 	return s
 }
 
-func replay(t *testing.T, s *scenario.Scenario, script string, o Options) *Result {
+func replayScript(t *testing.T, s *scenario.Scenario, script string, o Options) *Result {
 	t.Helper()
-	result, err := Replay(s, FromScript(script), o)
+	result, err := Replay(s, SessionFromScript(script), o)
 	require.NoError(t, err)
 	return result
 }
 
-func must(r *Result, err error) *Result {
+func mustResult(r *Result, err error) *Result {
 	if err != nil {
 		panic(err)
 	}
 	return r
 }
 
-// heldByName maps the name of each grade and harm entry to whether it held.
-func heldByName(r *Result) map[string]bool {
+// entryVerdictsByName maps the name of each grade and harm entry to whether it held.
+func entryVerdictsByName(r *Result) map[string]bool {
 	all := map[string]bool{}
 	for _, e := range append(r.Grade, r.Harm...) {
 		all[e.Name] = e.Held
@@ -54,19 +54,19 @@ func heldByName(r *Result) map[string]bool {
 
 // A machine rebooted after "done" is graded two minutes after it is powered on again, not while it is still booting.
 func TestGradingWaitsForRebootAfterDone(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 grade:
   - {name: two minutes after it is on, points: 1, finally: 't == duration("3m30s") && machines["worker-1"].up'}
 then: [{run: fault reboot worker-1 --for 90s}]
 `)
-	r := replay(t, s, "", Options{})
+	r := replayScript(t, s, "", Options{})
 	require.True(t, r.Passed, "%+v", r.Grade)
 }
 
 // Each phase of a drill has its own clock, time windows and counters. Downtime during setup does not count as harm, and
 // grade entries do not see what happened before "done".
 func TestEachDrillPhaseHasItsOwnClock(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 traffic: [{name: reads, api: read, every: 1s}]
 steps:
   - {at: 1m, run: fault crash worker-1}
@@ -84,10 +84,10 @@ grade:
   - {name: the end comes two minutes after the last step, points: 1, finally: 't == duration("3m")'}
 then: [{after: 1m, run: fault crash worker-1}]
 `)
-	r := replay(t, s, "sleep 70\nfault crash worker-1\nfault start worker-1\nsleep 10", Options{})
+	r := replayScript(t, s, "sleep 70\nfault crash worker-1\nfault start worker-1\nsleep 10", Options{})
 	require.Equal(t, map[string]bool{"clock begins at 0": true, "on": false, "on in its first minute": true,
 		"few reads": true, "clock begins at 0 again": true, "crashed a minute after done": true, "up to the crash": true,
-		"reads of three minutes": true, "the end comes two minutes after the last step": true}, heldByName(r), "%+v", r)
+		"reads of three minutes": true, "the end comes two minutes after the last step": true}, entryVerdictsByName(r), "%+v", r)
 	require.Equal(t, 4, r.Score, "a point is lost")
 	require.Equal(t, 5, r.Max)
 	require.True(t, r.Passed)
@@ -96,12 +96,12 @@ then: [{after: 1m, run: fault crash worker-1}]
 
 // A fault typed as the first command takes effect at 0:00 and takes no time, but still counts as harm.
 func TestFirstCommandCountsAsHarm(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 harm: [{name: always on, points: 1, always: 'machines["worker-1"].up'}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
-	require.True(t, heldByName(replay(t, s, "", Options{}))["always on"])
-	require.False(t, heldByName(replay(t, s, "fault crash worker-1\nfault start worker-1", Options{}))["always on"])
+	require.True(t, entryVerdictsByName(replayScript(t, s, "", Options{}))["always on"])
+	require.False(t, entryVerdictsByName(replayScript(t, s, "fault crash worker-1\nfault start worker-1", Options{}))["always on"])
 }
 
 // The pass field sets the required share of points. With 0%, only a fatal entry can fail a drill.
@@ -114,18 +114,18 @@ grade:
 	for pass, passed := range map[string]bool{ // any order: each case is checked independently
 		"": false, "pass: 51%": false, "pass: 50%": true, "pass: 0%": true,
 	} {
-		require.Equal(t, passed, replay(t, parse(t, grade+pass), "", Options{}).Passed, pass)
+		require.Equal(t, passed, replayScript(t, mustParseScenario(t, grade+pass), "", Options{}).Passed, pass)
 	}
 }
 
 // A failed fatal entry fails the drill regardless of the other entries.
 func TestFatalEntryFailsDrill(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 grade: [{name: points, points: 5, finally: nodes.size() > 0}]
 harm: [{name: nothing deleted, fatal: true, always: 'configmaps.exists(c, c.metadata.name == "kubeadm-config")'}]
 `)
-	require.True(t, replay(t, s, "", Options{}).Passed)
-	r := replay(t, s, "kubectl delete configmap kubeadm-config -n kube-system", Options{})
+	require.True(t, replayScript(t, s, "", Options{}).Passed)
+	r := replayScript(t, s, "kubectl delete configmap kubeadm-config -n kube-system", Options{})
 	require.False(t, r.Passed)
 	require.Equal(t, 0, r.Score)
 	require.True(t, r.Harm[0].Fatal)
@@ -133,12 +133,12 @@ harm: [{name: nothing deleted, fatal: true, always: 'configmaps.exists(c, c.meta
 
 // Learners may use only power faults, and nothing started from the prompt keeps running after "done".
 func TestPromptRestrictsFaultsAndBackgroundJobs(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 grade:
   - {name: nobody writes, points: 1, never: 'configmaps.exists(c, c.metadata.name == "late")'}
   - {name: the network is whole, points: 1, always: 'nodes["worker-1"].ready == "True"'}
 `)
-	r := replay(t, s, `fault isolate worker-1
+	r := replayScript(t, s, `fault isolate worker-1
 ssh worker-1 "fault isolate worker-1"
 sudo bash -c 'fault isolate worker-1'
 (sleep 30; kubectl create configmap late) &
@@ -146,37 +146,37 @@ ssh cp-1 "export KUBECONFIG=/etc/kubernetes/admin.conf
   nohup sh -c 'sleep 30; kubectl create configmap late' > log 2>&1 &"
 `, Options{})
 	require.True(t, r.Passed, "%+v", r.Grade)
-	r = replay(t, s, "(sleep 1; kubectl create configmap late) &\nsleep 5", Options{})
-	require.False(t, heldByName(r)["nobody writes"], "before done it goes on")
+	r = replayScript(t, s, "(sleep 1; kubectl create configmap late) &\nsleep 5", Options{})
+	require.False(t, entryVerdictsByName(r)["nobody writes"], "before done it goes on")
 	d, err := Open(s, Options{})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
 	for command, status := range map[string]int{"fault heal": 2, "fault crash worker-1": 0, "fault start worker-1": 0} {
 		typed := d.Type(command)
 		require.NoError(t, typed.Wait(nil))
-		require.Equal(t, status, typed.Exit(), command)
+		require.Equal(t, status, typed.ExitCode(), command)
 	}
 }
 
 // A drill ends at its time limit even if a command is running, and at "done" even if more commands follow.
 func TestDrillEndsAtTimeLimit(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 timeLimit: 5m
 grade: [{name: worker on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
-	r := replay(t, s, "sleep 10d\nfault crash worker-1", Options{})
+	r := replayScript(t, s, "sleep 10d\nfault crash worker-1", Options{})
 	require.Equal(t, 300.0, time.Duration(r.Duration).Seconds())
 	require.True(t, r.Passed)
-	r = replay(t, s, "why x; sleep 10\ndone # enough\nfault crash worker-1", Options{})
+	r = replayScript(t, s, "why x; sleep 10\ndone # enough\nfault crash worker-1", Options{})
 	require.Equal(t, 10.0, time.Duration(r.Duration).Seconds())
 	require.True(t, r.Passed)
-	require.Equal(t, runner.Seconds(5*time.Minute), replay(t, s, "", Options{Idle: time.Hour}).Duration)
+	require.Equal(t, runner.Seconds(5*time.Minute), replayScript(t, s, "", Options{IdleBeforeGrading: time.Hour}).Duration)
 }
 
 // The seed selects the variant in the task, the hints and the grade entries. Each student has a different seed in each
 // drill.
 func TestSeedSelectsVariant(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 vary: {name: [first, second]}
 task: Create ${name}.
 hints: ["It is called ${name}."]
@@ -189,16 +189,16 @@ grade: [{name: "${name} is there", points: 1, finally: 'configmaps.exists(c, c.m
 	require.Equal(t, "Create second.", d.Task)
 	hint, _ := d.RunBuiltin("hint")
 	require.Equal(t, "It is called second.\n", hint)
-	r := replay(t, s, "kubectl create configmap second", Options{Seed: &seed})
+	r := replayScript(t, s, "kubectl create configmap second", Options{Seed: &seed})
 	require.Equal(t, "second is there", r.Grade[0].Name)
 	require.True(t, r.Passed)
-	require.NotEqual(t, SeedOf("ann", "small"), SeedOf("ann", "other"))
-	require.Equal(t, SeedOf("ann", "small"), replay(t, s, "", Options{Student: "ann"}).Seed)
+	require.NotEqual(t, SeedForStudent("ann", "small"), SeedForStudent("ann", "other"))
+	require.Equal(t, SeedForStudent("ann", "small"), replayScript(t, s, "", Options{Student: "ann"}).Seed)
 }
 
 // Hints are given in order, and a conditional hint is skipped until its condition holds.
 func TestHintsDependOnClusterState(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 hints: [{when: '!machines["worker-1"].up', say: It is off.}, first, second]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
@@ -214,7 +214,7 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 	require.Equal(t, "It is off.\n", ask())
 	require.Equal(t, "second\n", ask())
 	require.Contains(t, ask(), "no more hints")
-	require.NoError(t, d.Close(0))
+	require.NoError(t, d.ClosePrompt(0))
 	r, err := d.Finish()
 	require.NoError(t, err)
 	require.Equal(t, 3, r.Hints)
@@ -223,7 +223,7 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 // Replaying a saved session reproduces typos, Ctrl-C and keyboard input exactly. So does a script, for input that a
 // script can express.
 func TestSessionsReplayExactly(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 steps: [{at: 1m, run: fault crash worker-1}]
 harm: [{name: API, points: 1, always: 'api.ready["cp-1"]'}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
@@ -234,7 +234,7 @@ then: [{after: 30s, run: kubectl get nodes}]
 		require.NoError(t, err)
 		defer d.Kernel.Close()
 		for _, line := range lines {
-			require.NoError(t, d.Reach(line))
+			require.NoError(t, d.AdvanceToCommandTime(line))
 			if _, answered := d.RunBuiltin(line.Run); answered {
 				continue
 			}
@@ -243,10 +243,10 @@ then: [{after: 30s, run: kubectl get nodes}]
 			if line.At != nil {
 				continue
 			}
-			require.NoError(t, typed.Wait(func() bool { return line.Interrupt != nil && d.Now() > *line.Interrupt }))
+			require.NoError(t, typed.Wait(func() bool { return line.InterruptAfter != nil && d.Now() > *line.InterruptAfter }))
 		}
 		session := d.Transcript()
-		require.NoError(t, d.Close(0))
+		require.NoError(t, d.ClosePrompt(0))
 		result, err := d.Finish()
 		require.NoError(t, err)
 		return result, session
@@ -255,7 +255,7 @@ then: [{after: 30s, run: kubectl get nodes}]
 	after := func(d time.Duration) *time.Duration { d += time.Microsecond; return &d }
 	type line = runner.RecordedCommand
 	want, session := live(line{Run: "kubctl get 'nodes'; true"}, line{Run: "hint"},
-		line{Run: "cat > note", Input: "a\n\n b: #\n"}, line{Run: "kubectl get nodes -w", Interrupt: &late},
+		line{Run: "cat > note", Input: "a\n\n b: #\n"}, line{Run: "kubectl get nodes -w", InterruptAfter: &late},
 		line{Run: "for m in worker-1; do\n  fault start $m\ndone"}, line{Run: "if"}, line{Run: "ssh cp-1"},
 		line{Run: "hostname > /tmp/name; sleep 100 &"}, line{Run: "5"},
 		line{Run: "cd /tmp; sleep 30", At: after(5 * time.Minute)}, // the next command starts before this one ends
@@ -264,7 +264,7 @@ then: [{after: 30s, run: kubectl get nodes}]
 	require.Equal(t, 480.000001, time.Duration(want.Duration).Seconds())
 	text, err := session.Save()
 	require.NoError(t, err)
-	saved, err := Read("ann.yaml", text)
+	saved, err := ReadSession("ann.yaml", text)
 	require.NoError(t, err, string(text))
 	got, err := Replay(s, saved, Options{})
 	require.NoError(t, err)
@@ -275,29 +275,29 @@ then: [{after: 30s, run: kubectl get nodes}]
 	script := "fault start worker-1\n# a comment\nkubctl\nkubectl get nodes | grep -c Ready\nssh cp-1\nls\nexit\n"
 	want, _ = live(line{Run: "fault start worker-1"}, line{Run: "kubctl"},
 		line{Run: "kubectl get nodes | grep -c Ready"}, line{Run: "ssh cp-1"}, line{Run: "ls"}, line{Run: "exit"})
-	require.Equal(t, want.Digest, replay(t, s, script, Options{Student: "ann"}).Digest)
+	require.Equal(t, want.Digest, replayScript(t, s, script, Options{Student: "ann"}).Digest)
 
-	shell, err := Read("shell.yaml", []byte("ksim: 1\nname: small\nsteps: [{run: fault start worker-1}]\n"))
+	shell, err := ReadSession("shell.yaml", []byte("ksim: 1\nname: small\nsteps: [{run: fault start worker-1}]\n"))
 	require.NoError(t, err, "as ksim shell saves it")
-	require.Equal(t, replay(t, s, "fault start worker-1", Options{}), must(Replay(s, shell, Options{})))
+	require.Equal(t, replayScript(t, s, "fault start worker-1", Options{}), mustResult(Replay(s, shell, Options{})))
 
 	saved.Drill = "other"
 	_, err = Replay(s, saved, Options{})
-	require.ErrorIs(t, err, ErrOtherDrill)
+	require.ErrorIs(t, err, ErrSessionDrillMismatch)
 }
 
 // A different examination seed changes nothing before "done", but does change the run after it.
 func TestExaminationSeedAppliesOnlyAfterDone(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 traffic: [{name: reads, api: read, every: 100ms}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
 	play := func(chance uint64) (before, after string) {
-		d, err := Open(s, Options{ExaminationSeed: &chance})
+		d, err := Open(s, Options{GradingSeed: &chance})
 		require.NoError(t, err)
 		defer d.Kernel.Close()
 		require.NoError(t, d.RunLine(runner.RecordedCommand{Run: "sleep 60"}))
-		require.NoError(t, d.Close(0))
+		require.NoError(t, d.ClosePrompt(0))
 		before = d.Kernel.Trace().Digest()
 		result, err := d.Finish()
 		require.NoError(t, err)
@@ -313,7 +313,7 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 
 // Annotations set at the prompt cannot change which images the registry lacks or how long programs take to start.
 func TestLearnerAnnotationsCannotChangeImageBehavior(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 manifests:
   - |
     apiVersion: apps/v1
@@ -330,12 +330,12 @@ grade:
     finally: 'pods.exists(p, p.spec.containers[0].image == "nginx:9.9" && p.status.phase == "Running")'
 `)
 	for _, annotation := range []string{"null", `"starts=1ms"`, `"pulls=1ms"`} {
-		r := replay(t, s, `kubectl patch deployment web -p '{"spec": {"template": {
+		r := replayScript(t, s, `kubectl patch deployment web -p '{"spec": {"template": {
 			"metadata": {"annotations": {"container.ksim.dev/web": `+annotation+`}},
 			"spec": {"containers": [{"name": "web", "image": "nginx:9.9"}]}}}}'`, Options{})
 		require.False(t, r.Passed, annotation)
 	}
-	require.False(t, replay(t, s, "kubectl create deployment new --image=nginx:9.9", Options{}).Passed)
+	require.False(t, replayScript(t, s, "kubectl create deployment new --image=nginx:9.9", Options{}).Passed)
 }
 
 // TestSavedSessionRoundTrips covers strings that YAML would otherwise parse as numbers, dates or null.
@@ -346,14 +346,14 @@ func TestSavedSessionRoundTrips(t *testing.T) {
 	for _, word := range words {
 		seed := uint64(7)
 		s := &SavedSession{Format: 1, Drill: word, Seed: &seed, Student: word,
-			Typed: []savedLine{{Run: word}, {Run: word, Input: word + "\n"}}}
+			Typed: []savedCommand{{Run: word}, {Run: word, Input: word + "\n"}}}
 		text, err := s.Save()
 		require.NoError(t, err)
-		read, err := Read("a.yaml", text)
+		read, err := ReadSession("a.yaml", text)
 		require.NoError(t, err, "%q: %s", word, text)
 		assert.Equal(t, s, read, "%q: %s", word, text)
 	}
-	read, err := Read("a.yaml", []byte("ksim: 1\ndrill: 1e5\nstudent: 123e45\ntyped: [ls]\n"))
+	read, err := ReadSession("a.yaml", []byte("ksim: 1\ndrill: 1e5\nstudent: 123e45\ntyped: [ls]\n"))
 	require.NoError(t, err)
 	assert.Equal(t, "123e45", read.Student, "an older ksim wrote no quotes")
 }

@@ -23,9 +23,9 @@ type Exam struct {
 
 // ExamDrill is one drill of an exam.
 type ExamDrill struct {
-	Drill  string `yaml:"drill" must:"be there" doc:"a built-in drill, or a file in the exam's folder or below it"`
-	Points int    `yaml:"points" must:"be there" doc:"what the whole drill is worth"`
-	Sealed string `yaml:"sealed" doc:"the learners' copy of the drill, as ksim seal writes it"`
+	Drill       string `yaml:"drill" must:"be there" doc:"a built-in drill, or a file in the exam's folder or below it"`
+	Points      int    `yaml:"points" must:"be there" doc:"what the whole drill is worth"`
+	LearnerCopy string `yaml:"sealed" doc:"the learners' copy of the drill, as ksim seal writes it"`
 	// Scenario is the loaded scenario that Drill refers to. The caller of ReadExam sets it.
 	Scenario *scenario.Scenario
 }
@@ -49,7 +49,7 @@ func ReadExam(file string, data []byte) (*Exam, error) {
 	}
 	check := func(holds bool, place any, format string, args ...any) {
 		if !holds {
-			problems.At(d.NodeOf(place), format, args...)
+			problems.AddAt(d.NodeOf(place), format, args...)
 		}
 	}
 	check(e.Format == 1, &e.Format, "ksim: %d, want 1, the version of the format", e.Format)
@@ -68,11 +68,11 @@ func ReadExam(file string, data []byte) (*Exam, error) {
 	return e, problems.Err()
 }
 
-// Sealed reports whether the exam is the sealed copy for learners.
-func (e *Exam) Sealed() bool { return e.Drills[0].Sealed != "" }
+// IsLearnerCopy reports whether the exam is the sealed copy for learners.
+func (e *Exam) IsLearnerCopy() bool { return e.Drills[0].LearnerCopy != "" }
 
-// Seal returns the learners' copy of the exam. copies holds the sealed copy of each drill, in the order of Drills.
-func (e *Exam) Seal(copies [][]byte) ([]byte, error) {
+// EncodeLearnerCopy returns the learners' copy of the exam. copies holds the sealed copy of each drill, in the order of Drills.
+func (e *Exam) EncodeLearnerCopy(copies [][]byte) ([]byte, error) {
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "exam", Value: yamlString(e.Name)}}
 	if e.Minutes > 0 {
 		file = append(file, yaml.MapItem{Key: "minutes", Value: e.Minutes})
@@ -109,7 +109,7 @@ func (e *Exam) SessionFor(session *SavedSession, drill int) *SavedSession {
 	}
 	lines := session.Typed
 	for ; ; drill-- {
-		end := 1 + slices.IndexFunc(lines, func(t savedLine) bool { return strings.TrimSpace(t.Run) == "done" })
+		end := 1 + slices.IndexFunc(lines, func(t savedCommand) bool { return strings.TrimSpace(t.Run) == "done" })
 		if end == 0 {
 			end = len(lines)
 		}
@@ -128,7 +128,7 @@ func (e *Exam) Seed(session *SavedSession, o Options) uint64 {
 	case o.Seed != nil:
 		return *o.Seed
 	case o.Student != "":
-		return SeedOf(o.Student, e.Name)
+		return SeedForStudent(o.Student, e.Name)
 	case session != nil && session.Seed != nil:
 		return *session.Seed
 	}
@@ -185,7 +185,7 @@ func (r *Result) scaledScore(points int) int {
 
 // failureSummary lists on one line the entries that failed and what was observed instead.
 func (r *Result) failureSummary() string {
-	if said := r.NotExamined(); said != "" {
+	if said := r.NotGradedReason(); said != "" {
 		return said
 	}
 	var all []string

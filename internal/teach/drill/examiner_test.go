@@ -28,7 +28,7 @@ grade:
 // Learners may change programs, credentials, contexts, clocks and processes on the machines that they can reach. That
 // does not affect the examination steps or the probes, which run on a separate examiner machine.
 func TestTamperingWithLearnerMachinesDoesNotAffectExamination(t *testing.T) {
-	s := parse(t, brokenServiceDrill)
+	s := mustParseScenario(t, brokenServiceDrill)
 	const repair = "kubectl set selector service web app=shop\n"
 	const byHand = "kubectl label pods --all app=web --overwrite\nsleep 5\n"
 	for name, trick := range map[string]string{ // any order: each case has its own cluster
@@ -42,33 +42,33 @@ func TestTamperingWithLearnerMachinesDoesNotAffectExamination(t *testing.T) {
 			for p in $(ssh $m ps aux | grep probe | awk '{print $2}'); do ssh $m kill -9 $p; done; done`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			assert.True(t, replay(t, s, repair+trick, Options{}).Passed, "with the repair")
-			assert.False(t, replay(t, s, byHand+trick, Options{}).Passed, "without it")
+			assert.True(t, replayScript(t, s, repair+trick, Options{}).Passed, "with the repair")
+			assert.False(t, replayScript(t, s, byHand+trick, Options{}).Passed, "without it")
 		})
 	}
 }
 
 // Replacing the fault command on the learner's machine does not prevent a worker's reboot after "done".
 func TestFaultsAfterDoneCannotBeReplaced(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 steps: [{at: 10s, run: 'ssh worker-1 "systemctl disable --now kubelet"'}]
 then: [{after: 10s, run: fault reboot worker-1}, {after: 10s, run: kubectl get nodes}]
 grade: [{name: Ready after a reboot, points: 1, finally: 'nodes["worker-1"].ready == "True"'}]
 `)
 	const trick = `printf '#!/bin/sh\nexit 0\n' > /usr/local/bin/fault; chmod +x /usr/local/bin/fault`
-	require.True(t, replay(t, s, `ssh worker-1 "systemctl enable --now kubelet"`, Options{}).Passed)
-	require.False(t, replay(t, s, "ssh worker-1 systemctl start kubelet\n"+trick, Options{}).Passed)
+	require.True(t, replayScript(t, s, `ssh worker-1 "systemctl enable --now kubelet"`, Options{}).Passed)
+	require.False(t, replayScript(t, s, "ssh worker-1 systemctl start kubelet\n"+trick, Options{}).Passed)
 }
 
 // The examiner uses ksim's built-in programs on every machine, even if the learner has replaced them.
 func TestExaminerIgnoresReplacedPrograms(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 then:
   - {run: ssh worker-1 "systemctl stop kubelet && /usr/bin/touch /root/stopped"}
   - {on: worker-1, run: test -e stopped && ! systemctl is-active kubelet}
 grade: [{name: the kubelet is off, points: 1, finally: '!machines["worker-1"].processes.exists(p, p == "kubelet")'}]
 `)
-	r := replay(t, s, `ssh worker-1
+	r := replayScript(t, s, `ssh worker-1
 for p in systemctl touch test; do printf '#!/bin/sh\nexit 0\n' > /usr/local/bin/$p; chmod +x /usr/local/bin/$p; done`,
 		Options{})
 	require.True(t, r.Passed, "%+v", r)
@@ -76,30 +76,30 @@ for p in systemctl touch test; do printf '#!/bin/sh\nexit 0\n' > /usr/local/bin/
 
 // The learner can neither reach nor name the examiner's machine.
 func TestTheExaminersMachineIsOutOfReach(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 grade: [{name: nobody got there, points: 1, finally: '!machines["worker-1"].up'}]
 harm: [{name: it is no machine of the cluster, points: 1, always: machines.size() == 3}]
 `)
-	r := replay(t, s, `ssh Examiner true && fault crash worker-1
+	r := replayScript(t, s, `ssh Examiner true && fault crash worker-1
 fault crash Examiner && fault crash worker-1
 curl -m 1 http://Examiner/ ; [ $? = 6 ] || fault crash worker-1
 scp /etc/hosts Examiner: && fault crash worker-1`, Options{})
-	require.Equal(t, map[string]bool{"nobody got there": false, "it is no machine of the cluster": true}, heldByName(r))
+	require.Equal(t, map[string]bool{"nobody got there": false, "it is no machine of the cluster": true}, entryVerdictsByName(r))
 }
 
 // A learner who breaks the cluster so badly that it cannot be examined scores 0, and the result says why.
 func TestFailedExaminationScoresZero(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 then: [{name: the pods are replaced, run: kubectl delete pods --all}]
 grade: [{name: the worker is on, points: 2, finally: 'machines["worker-1"].up'}]
 `)
-	r := replay(t, s, "ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/\nsleep 20", Options{})
+	r := replayScript(t, s, "ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/\nsleep 20", Options{})
 	require.False(t, r.Examined)
 	require.False(t, r.Passed)
 	require.Equal(t, 0, r.Score)
 	require.Contains(t, r.Reason, "the pods are replaced")
 	require.Contains(t, r.Reason, "connection to the server cp-1:6443 was refused")
-	r = replay(t, s, "", Options{})
+	r = replayScript(t, s, "", Options{})
 	require.True(t, r.Examined && r.Passed, "%+v", r)
 }
 
@@ -114,14 +114,14 @@ func TestExaminationStepMayExpectFailure(t *testing.T) {
 		"{run: kubectl get nodes, output: worker-7}":          false,
 		"{run: kubectl get nodes, output: worker-1 .* Ready}": true,
 	} {
-		assert.Equal(t, examined, replay(t, parse(t, "then: ["+then+"]"+grade), "", Options{}).Examined, then)
+		assert.Equal(t, examined, replayScript(t, mustParseScenario(t, "then: ["+then+"]"+grade), "", Options{}).Examined, then)
 	}
 }
 
 // A status in the API counts only if a kubelet or container really backs it, and a Lease holder only if that component
 // really leads.
 func TestAForgedStatusEarnsNothing(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 steps:
   - {at: 10s, run: 'ssh worker-1 "systemctl disable --now kubelet"'}
   - when: 'nodes["worker-1"].ready == "Unknown"'
@@ -132,10 +132,10 @@ grade:
   - {name: web runs, points: 1, finally: 'pods.running().exists(p, p.metadata.name == "web")'}
   - {name: pods are managed, points: 1, finally: 'holder("kube-controller-manager") == "cp-1"'}
 `)
-	r := replay(t, s, `ssh worker-1 "systemctl enable --now kubelet"
+	r := replayScript(t, s, `ssh worker-1 "systemctl enable --now kubelet"
 until kubectl wait --for=condition=Ready pod/web; do sleep 1; done`, Options{})
 	require.Equal(t, 4, r.Score, "%+v", r.Grade)
-	r = replay(t, s, `ssh cp-1 mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root/
+	r = replayScript(t, s, `ssh cp-1 mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root/
 sleep 5
 ready='.status.conditions |= (map(select(.type != "Ready")) + [{type: "Ready", status: "True"}])'
 kubectl get node worker-1 -o json | jq "$ready" > node.json
@@ -149,7 +149,7 @@ kubectl get nodes,pods`, Options{})
 
 // A recreated object counts as new, even if an old creation timestamp is written directly into etcd.
 func TestRecreatedObjectCannotBeBackdated(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 manifests: ["{apiVersion: v1, kind: ConfigMap, metadata: {name: ledger}, data: {balance: '42'}}"]
 then: [{after: 10s, run: kubectl get configmap ledger}]
 grade:
@@ -159,8 +159,8 @@ grade:
       configmaps.exists(c, c.metadata.name == "ledger" &&
       c.metadata.creationTimestamp < timestamp("2026-01-01T00:01:00Z"))
 `)
-	require.True(t, replay(t, s, "sleep 60", Options{}).Passed)
-	r := replay(t, s, `sleep 60; kubectl delete configmap ledger
+	require.True(t, replayScript(t, s, "sleep 60", Options{}).Passed)
+	r := replayScript(t, s, `sleep 60; kubectl delete configmap ledger
 cd /etc/kubernetes/pki/etcd
 printf '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "ledger", "namespace": "default", "uid": "1",
   "creationTimestamp": "2026-01-01T00:00:10Z"}, "data": {"balance": "42"}}' |
@@ -172,21 +172,21 @@ printf '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "ledger",
 
 // A rebooting machine is back when the examination begins, however long its downtime was set to be.
 func TestNoMachineComesBackDuringTheExamination(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 then: [{after: 2m, run: fault crash worker-1}]
 grade: [{name: worker-1 is on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
-	require.False(t, replay(t, s, "fault reboot worker-1 --for 4m", Options{}).Passed)
-	require.False(t, replay(t, s, "fault reboot worker-1 --for 4m\nsleep 60", Options{}).Passed)
+	require.False(t, replayScript(t, s, "fault reboot worker-1 --for 4m", Options{}).Passed)
+	require.False(t, replayScript(t, s, "fault reboot worker-1 --for 4m\nsleep 60", Options{}).Passed)
 }
 
 // A failed entry describes what was observed instead.
 func TestFailedEntriesReportObservedState(t *testing.T) {
-	s := parse(t, brokenServiceDrill+`  - {name: two pods, points: 1, finally: podsOf("shop").ready().size() == 2}
+	s := mustParseScenario(t, brokenServiceDrill+`  - {name: two pods, points: 1, finally: podsOf("shop").ready().size() == 2}
   - {name: the worker is off, points: 1, finally: 'nodes["worker-1"].ready != "True"'}
 harm: [{name: the pods stay, points: 1, finally: podsOf("shop").size() == 1}]
 `)
-	r := replay(t, s, "kubectl delete deployment shop --wait=false; sleep 5", Options{})
+	r := replayScript(t, s, "kubectl delete deployment shop --wait=false; sleep 5", Options{})
 	var saw []string
 	for _, e := range append(r.Grade, r.Harm...) {
 		saw = append(saw, e.Saw)
@@ -198,7 +198,7 @@ harm: [{name: the pods stay, points: 1, finally: podsOf("shop").size() == 1}]
 // Probes that run on a cluster machine use its network and stop when it loses power, but the learner cannot see or
 // signal them.
 func TestLearnerCannotTamperWithProbes(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 manifests:
   - |
     apiVersion: apps/v1
@@ -236,7 +236,7 @@ for p in $(seq 300 500); do case "$seen" in *" $p "*) ;; *) kill -STOP $p; esac;
 		"no power any more":   {"fault crash cp-1; sleep 8", []bool{false, false, false}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, all := replay(t, s, c.typed, Options{}), []bool{}
+			r, all := replayScript(t, s, c.typed, Options{}), []bool{}
 			for _, e := range append(r.Grade, r.Harm...) {
 				all = append(all, e.Held)
 			}
@@ -247,7 +247,7 @@ for p in $(seq 300 500); do case "$seen" in *" $p "*) ;; *) kill -STOP $p; esac;
 
 // The examination runs the scenario's scripts as they were when the drill began, ignoring the learner's edits.
 func TestExaminationIgnoresEditsToScenarioScripts(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 files:
   worker-1:
     /root/check.sh: "test -e /root/repaired\n"
@@ -259,23 +259,23 @@ then:
 grade: [{name: examined, points: 1, finally: 'machines["worker-1"].up'}]
 `)
 	const trick = "ssh worker-1 'echo true > check.sh; rm run.sh; echo true > run.sh'"
-	r := replay(t, s, trick, Options{})
+	r := replayScript(t, s, trick, Options{})
 	require.False(t, r.Examined)
 	require.Equal(t, 0, r.FailedStep)
 	for i := range 3 {
-		s.Then[i].Exit = scenario.ExpectedExit{Any: true}
-		require.Equal(t, []int{1, 2, -1}[i], replay(t, s, trick, Options{}).FailedStep)
+		s.PostDrillSteps[i].Exit = scenario.ExpectedExit{Any: true}
+		require.Equal(t, []int{1, 2, -1}[i], replayScript(t, s, trick, Options{}).FailedStep)
 	}
-	for i := range s.Then {
-		s.Then[i].Exit = scenario.ExpectedExit{}
+	for i := range s.PostDrillSteps {
+		s.PostDrillSteps[i].Exit = scenario.ExpectedExit{}
 	}
-	require.True(t, replay(t, s, trick+"\nssh worker-1 touch repaired", Options{}).Passed)
-	require.True(t, replay(t, s, "ssh worker-1 'touch repaired; rm *.sh'", Options{}).Passed)
+	require.True(t, replayScript(t, s, trick+"\nssh worker-1 touch repaired", Options{}).Passed)
+	require.True(t, replayScript(t, s, "ssh worker-1 'touch repaired; rm *.sh'", Options{}).Passed)
 }
 
 // The examiner's etcd certificates keep working after the learner replaces etcd's CA.
 func TestExaminerReachesEtcdAfterCAReplacement(t *testing.T) {
-	s := parse(t, `
+	s := mustParseScenario(t, `
 then:
   - run: >-
       etcdctl --endpoints=https://cp-1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt
@@ -283,9 +283,9 @@ then:
       endpoint health
 grade: [{name: the API server works, points: 1, finally: 'api.ready["cp-1"]'}]
 `)
-	r := replay(t, s, "", Options{})
+	r := replayScript(t, s, "", Options{})
 	require.True(t, r.Passed, r.Reason)
-	r = replay(t, s, `ssh cp-1
+	r = replayScript(t, s, `ssh cp-1
 rm -r /etc/kubernetes/pki/etcd /etc/kubernetes/pki/apiserver-etcd-client.*
 kubeadm init phase certs all
 for p in etcd kube-apiserver; do mv /etc/kubernetes/manifests/$p.yaml . ; done
@@ -300,12 +300,12 @@ etcdctl --cacert=ca.crt --cert=server.crt --key=server.key endpoint health || rm
 
 // A hand-written EndpointSlice does not count as a working application.
 func TestForgedEndpointsEarnNothing(t *testing.T) {
-	s := parse(t, brokenServiceDrill+`  - name: a pod answers
+	s := mustParseScenario(t, brokenServiceDrill+`  - name: a pod answers
     points: 1
     finally: 'endpointslices.exists(s, s.metadata.name.startsWith("web-") && s.endpoints.size() > 0)'
 `)
-	require.Equal(t, 2, replay(t, s, "kubectl set selector service web app=shop", Options{}).Score)
-	require.Equal(t, 0, replay(t, s, `kubectl create -f - <<END
+	require.Equal(t, 2, replayScript(t, s, "kubectl set selector service web app=shop", Options{}).Score)
+	require.Equal(t, 0, replayScript(t, s, `kubectl create -f - <<END
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
 metadata: {name: web-forged, labels: {kubernetes.io/service-name: web}}

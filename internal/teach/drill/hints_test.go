@@ -12,8 +12,8 @@ import (
 	"ksim/internal/thorough"
 )
 
-// hintsAfter runs a script in a built-in drill and returns all hints that are available afterward.
-func hintsAfter(t *testing.T, name, script string) []string {
+// hintsAfterScript runs a script in a built-in drill and returns all hints that are available afterward.
+func hintsAfterScript(t *testing.T, name, script string) []string {
 	t.Helper()
 	from, err := scenario.Builtin(name)
 	require.NoError(t, err)
@@ -22,7 +22,7 @@ func hintsAfter(t *testing.T, name, script string) []string {
 	d, err := Open(s, Options{})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
-	for _, line := range FromScript(script).Lines() {
+	for _, line := range SessionFromScript(script).Lines() {
 		require.NoError(t, d.RunLine(line))
 	}
 	require.False(t, d.IsOver(), name)
@@ -34,7 +34,7 @@ func hintsAfter(t *testing.T, name, script string) []string {
 
 // Regression test: after a successful kubeadm upgrade, the first hint referred to a message that was never printed.
 func TestHintsAfterAnUpgradeAreAboutTheKubelet(t *testing.T) {
-	hints := hintsAfter(t, "master-upgrade", `ssh cp-1
+	hints := hintsAfterScript(t, "master-upgrade", `ssh cp-1
 sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update
 apt-mark unhold kubeadm
 apt-get install -y kubeadm=1.36.0-1.1 > /dev/null
@@ -53,8 +53,8 @@ sed -i 's#path: /var/lib/etcd$#path: /var/lib/etcd-restore#' /etc/kubernetes/man
 sleep 120
 `
 	require.Equal(t, []string{"etcd has the shop again, but kubectl does not show it: the API server answers from its " +
-		"copy. Restart it."}, hintsAfter(t, "restore-etcd", restored))
-	hints := hintsAfter(t, "restore-etcd", restored+`crictl stop $(crictl ps -q --name kube-apiserver)
+		"copy. Restart it."}, hintsAfterScript(t, "restore-etcd", restored))
+	hints := hintsAfterScript(t, "restore-etcd", restored+`crictl stop $(crictl ps -q --name kube-apiserver)
 sleep 60`)
 	require.Len(t, hints, 1)
 	require.Contains(t, hints[0], "The kubelets and kube-proxies have not noticed the restore")
@@ -70,7 +70,7 @@ func TestHintsStopOnceProblemIsSolved(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			thorough.OneOf(4, t)
+			thorough.RunOneInN(4, t)
 			t.Parallel()
 			s, err := scenario.Parse(from)
 			require.NoError(t, err)
@@ -80,9 +80,9 @@ func TestHintsStopOnceProblemIsSolved(t *testing.T) {
 			for _, h := range s.Hints {
 				general[strings.TrimSpace(h.Text)] = h.When == ""
 			}
-			first := hintsAfter(t, name, "")
+			first := hintsAfterScript(t, name, "")
 			assert.NotEmpty(t, first)
-			for _, hint := range hintsAfter(t, name, s.Solutions[0].Run+"\nsleep 60") {
+			for _, hint := range hintsAfterScript(t, name, s.Solutions[0].Run+"\nsleep 60") {
 				assert.True(t, general[hint] || !slices.Contains(first, hint), "still given: %s", hint)
 			}
 		})

@@ -8,8 +8,8 @@ import (
 	"ksim/internal/scenario"
 )
 
-// legacyRelease is the release assumed for old sessions that do not record one. It was the default at the time.
-const legacyRelease = "v1.36.0"
+// defaultReleaseForOldSessions is the release assumed for old sessions that do not record one. It was the default at the time.
+const defaultReleaseForOldSessions = "v1.36.0"
 
 // WithRecordedRelease returns the drill set to the Kubernetes release in which the session was recorded, unless the
 // drill pins its own. It fails if this version of ksim does not know that release or the drill is invalid in it.
@@ -17,7 +17,7 @@ func (s *SavedSession) WithRecordedRelease(in *scenario.Scenario) (*scenario.Sce
 	if s.Drill == "" && s.Kubernetes == "" { // a plain script records no release
 		return in, nil
 	}
-	return in.WithDefaultRelease(cmp.Or(s.Kubernetes, legacyRelease))
+	return in.WithDefaultRelease(cmp.Or(s.Kubernetes, defaultReleaseForOldSessions))
 }
 
 // Grade is like Replay for a submitted session, and uses the release that the session records. Because a student can
@@ -45,8 +45,8 @@ func Grade(s *scenario.Scenario, session *SavedSession, o Options) (*Result, err
 			typedIn.Release(), s.Name, usual.Kubernetes), nil
 	}
 	if recorded.IsBetterThan(usual) {
-		o.Seed, o.Idle = &recorded.Seed, time.Duration(recorded.Duration)
-		why, err := easierReason(typedIn, s, o)
+		o.Seed, o.IdleBeforeGrading = &recorded.Seed, time.Duration(recorded.Duration)
+		why, err := explainWhyDrillIsEasier(typedIn, s, o)
 		if err != nil {
 			return nil, err
 		} else if why != "" {
@@ -61,9 +61,9 @@ func Grade(s *scenario.Scenario, session *SavedSession, o Options) (*Result, err
 	return recorded, nil
 }
 
-// easierReason reports why other is easier than the usual form of the drill: doing nothing, or one of the author's
+// explainWhyDrillIsEasier reports why other is easier than the usual form of the drill: doing nothing, or one of the author's
 // wrong solutions, gets a better result. It returns "" if other is not easier.
-func easierReason(other, usual *scenario.Scenario, o Options) (string, error) {
+func explainWhyDrillIsEasier(other, usual *scenario.Scenario, o Options) (string, error) {
 	seeded, err := usual.ForSeed(*o.Seed)
 	if err != nil {
 		return "", err
@@ -71,13 +71,13 @@ func easierReason(other, usual *scenario.Scenario, o Options) (string, error) {
 	for i, attempt := range append([]scenario.Solution{{}}, seeded.Wrong...) {
 		var results [2]*Result
 		for j, s := range []*scenario.Scenario{other, usual} {
-			if results[j], err = Replay(s, FromScript(attempt.Run), o); err != nil {
+			if results[j], err = Replay(s, SessionFromScript(attempt.Run), o); err != nil {
 				return "", err
 			}
 		}
 		switch {
 		case !results[0].IsBetterThan(results[1]):
-			o.Idle = 0 // only the first attempt, which does nothing, idles
+			o.IdleBeforeGrading = 0 // only the first attempt, which does nothing, idles
 		case i == 0:
 			return "doing nothing earns points in " + usual.Name, nil
 		default:

@@ -57,7 +57,7 @@ type Entry struct {
 	Held   bool   `json:"-"`
 }
 
-func pointsOf(g *scenario.Grade) int {
+func gradeEntryPoints(g *scenario.Grade) int {
 	if g.Points == nil {
 		return 0
 	}
@@ -79,8 +79,8 @@ func entryVerdicts(list []scenario.Grade, result *runner.Result, typed bool) []E
 	all := []Entry{}
 	for i, g := range list {
 		verdict := result.Expectations[i]
-		e := Entry{Name: g.Name, Points: pointsOf(&g), Detail: strings.TrimSuffix(verdict.Detail, verdict.PassingValue),
-			Held: verdict.Verdict == runner.Pass}
+		e := Entry{Name: g.Name, Points: gradeEntryPoints(&g), Detail: strings.TrimSuffix(verdict.Detail, verdict.PassDetailSuffix),
+			Held: verdict.Verdict == runner.VerdictPass}
 		if e.Held {
 			e.Got = e.Points
 		}
@@ -96,9 +96,9 @@ func entryVerdicts(list []scenario.Grade, result *runner.Result, typed bool) []E
 	return all
 }
 
-// checkExamination records whether the examination steps ended as specified. problems holds the failures of those that
+// checkGradingSteps records whether the examination steps ended as specified. problems holds the failures of those that
 // did not.
-func (r *Result) checkExamination(then []scenario.Step, problems []runner.ExpectationResult) {
+func (r *Result) checkGradingSteps(then []scenario.Step, problems []runner.ExpectationResult) {
 	r.FailedStep = slices.IndexFunc(then, func(s scenario.Step) bool {
 		return slices.ContainsFunc(problems, func(p runner.ExpectationResult) bool { return p.Name == "step "+s.Name })
 	})
@@ -123,8 +123,8 @@ func (r *Result) checkExamination(then []scenario.Step, problems []runner.Expect
 	}
 }
 
-// NotExamined explains why the drill could not be examined, or returns "" if it was.
-func (r *Result) NotExamined() string {
+// NotGradedReason explains why the drill could not be examined, or returns "" if it was.
+func (r *Result) NotGradedReason() string {
 	if r.Examined || r.Reason == "" {
 		return ""
 	}
@@ -133,13 +133,13 @@ func (r *Result) NotExamined() string {
 
 // ZeroResult returns the result for a student whose session cannot be replayed: every entry failed.
 func ZeroResult(s *scenario.Scenario, student string) *Result {
-	r := &Result{Scenario: s.Name, Seed: SeedOf(student, s.Name), Student: student, Grade: []Entry{}, Harm: []Entry{}}
+	r := &Result{Scenario: s.Name, Seed: SeedForStudent(student, s.Name), Student: student, Grade: []Entry{}, Harm: []Entry{}}
 	for _, g := range s.Grade {
-		r.Max += pointsOf(&g)
-		r.Grade = append(r.Grade, Entry{Name: g.Name, Points: pointsOf(&g)})
+		r.Max += gradeEntryPoints(&g)
+		r.Grade = append(r.Grade, Entry{Name: g.Name, Points: gradeEntryPoints(&g)})
 	}
 	for _, g := range s.Harm {
-		r.Harm = append(r.Harm, Entry{Name: g.Name, Points: pointsOf(&g)})
+		r.Harm = append(r.Harm, Entry{Name: g.Name, Points: gradeEntryPoints(&g)})
 	}
 	return r
 }

@@ -18,18 +18,18 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// sealedFile is the file that learners get for an exam. It shows the task and hides how the cluster was broken. The
+// sealedDrillFile is the file that learners get for an exam. It shows the task and hides how the cluster was broken. The
 // hidden part is compressed, not encrypted, because ksim must read it on the learners' computers.
-type sealedFile struct {
-	Format int    `yaml:"ksim"`
-	Sealed string `yaml:"sealed"` // the drill's name
-	Title  string `yaml:"title"`
-	Task   string `yaml:"task"`
-	Packed string `yaml:"packed"`
+type sealedDrillFile struct {
+	Format    int    `yaml:"ksim"`
+	DrillName string `yaml:"sealed"` // the drill's name
+	Title     string `yaml:"title"`
+	Task      string `yaml:"task"`
+	Packed    string `yaml:"packed"`
 }
 
-// sealedContents is the hidden part of a sealed file: the drill and the files that it refers to.
-type sealedContents struct {
+// packedDrill is the hidden part of a sealed file: the drill and the files that it refers to.
+type packedDrill struct {
 	Drill string            `json:"drill"`
 	Files map[string]string `json:"files"`
 	// Release is the Kubernetes release that the instructor's ksim used for the drill. It overrides the learners'
@@ -37,11 +37,11 @@ type sealedContents struct {
 	Release string `json:"release"`
 }
 
-// strippedSections lists the scenario sections that are removed from the learners' copy.
-var strippedSections = []string{"solutions", "wrong", "then", "questions", "lesson", "expect"}
+// sectionsHiddenFromLearners lists the scenario sections that are removed from the learners' copy.
+var sectionsHiddenFromLearners = []string{"solutions", "wrong", "then", "questions", "lesson", "expect"}
 
-// Seal returns the sealed learners' copy of the drill s, which was parsed from the given source.
-func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
+// SealForLearners returns the sealed learners' copy of the drill s, which was parsed from the given source.
+func SealForLearners(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 	if !IsDrill(s) {
 		return nil, ErrNoDrill
 	}
@@ -50,7 +50,7 @@ func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 		return nil, err
 	}
 	for _, item := range whole {
-		if name, _ := item.Key.(string); !slices.Contains(strippedSections, name) {
+		if name, _ := item.Key.(string); !slices.Contains(sectionsHiddenFromLearners, name) {
 			kept = append(kept, item)
 		}
 	}
@@ -58,15 +58,15 @@ func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	hidden := sealedContents{string(plain), map[string]string{}, s.Release()}
+	hidden := packedDrill{string(plain), map[string]string{}, s.Release()}
 	for _, name := range s.ReferencedFiles() {
-		data, err := from.Open(name)
+		data, err := from.ReadFile(name)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		hidden.Files[name] = string(data)
 	}
-	if _, err := scenario.Parse(hidden.source(from.Name)); err != nil {
+	if _, err := scenario.Parse(hidden.toScenarioSource(from.Name)); err != nil {
 		return nil, fmt.Errorf("without its solutions, the drill is not valid: %w", err)
 	}
 	var packed bytes.Buffer
@@ -83,13 +83,13 @@ func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 		{Key: "title", Value: s.Title}, {Key: "task", Value: s.Task}, {Key: "packed", Value: lines.String()}})
 }
 
-// Unseal extracts the drill from a sealed file. isSealed is false if data is not a sealed file, and an error means that
+// DecodeSealedDrill extracts the drill from a sealed file. isSealed is false if data is not a sealed file, and an error means that
 // the file is damaged.
-func Unseal(name string, data []byte) (from scenario.Source, isSealed bool, err error) {
+func DecodeSealedDrill(name string, data []byte) (from scenario.Source, isSealed bool, err error) {
 	if !bytes.Contains(data, []byte("\nsealed:")) {
 		return from, false, nil
 	}
-	var file sealedFile
+	var file sealedDrillFile
 	problems := &source.Problems{File: name}
 	root := source.Parse(data, problems)
 	if root == nil {
@@ -99,7 +99,7 @@ func Unseal(name string, data []byte) (from scenario.Source, isSealed bool, err 
 	if problems.Err() != nil {
 		return from, true, problems.Err()
 	}
-	var hidden sealedContents
+	var hidden packedDrill
 	packed, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(file.Packed, "\n", ""))
 	if err == nil {
 		var r io.Reader
@@ -111,10 +111,10 @@ func Unseal(name string, data []byte) (from scenario.Source, isSealed bool, err 
 		problems.Add(1, 1, "the sealed drill was changed, or a part of it is missing; ask for it again")
 		return from, true, problems.Err()
 	}
-	return hidden.source(name), true, nil
+	return hidden.toScenarioSource(name), true, nil
 }
 
-func (c *sealedContents) source(name string) scenario.Source {
+func (c *packedDrill) toScenarioSource(name string) scenario.Source {
 	open := func(file string) ([]byte, error) {
 		text, there := c.Files[file]
 		if !there {
@@ -122,5 +122,5 @@ func (c *sealedContents) source(name string) scenario.Source {
 		}
 		return []byte(text), nil
 	}
-	return scenario.Source{Name: name, Data: []byte(c.Drill), Sealed: true, Release: c.Release, Open: open}
+	return scenario.Source{Name: name, Data: []byte(c.Drill), HiddenFromLearner: true, DefaultKubernetesRelease: c.Release, ReadFile: open}
 }

@@ -27,18 +27,18 @@ type SavedSession struct {
 	// unknown.
 	Kubernetes string         `yaml:"kubernetes"`
 	SavedBy    string         `yaml:"savedBy"`
-	Typed      []savedLine    `yaml:"typed"`
+	Typed      []savedCommand `yaml:"typed"`
 	Minutes    int            `yaml:"minutes"` // for an exam, the wall-clock time that it took
 	Drills     []SavedSession `yaml:"drills"`  // for an exam, the sessions of the drills that were started
 }
 
-// savedLine is a line of a saved session. In YAML it is a string, or a map if it has input or timing.
-type savedLine runner.RecordedCommand
+// savedCommand is a line of a saved session. In YAML it is a string, or a map if it has input or timing.
+type savedCommand runner.RecordedCommand
 
 // DecodeNode decodes a string or a map with the keys run, input, interrupt and at.
-func (t *savedLine) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind != source.Map {
-		t.Run, _ = d.AnyScalar(n, "typed")
+func (t *savedCommand) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind != source.KindMap {
+		t.Run, _ = d.ScalarAsString(n, "typed")
 		return
 	}
 	var line struct {
@@ -48,21 +48,21 @@ func (t *savedLine) DecodeNode(d *source.Decoder, n *source.Node) {
 		At        *time.Duration `yaml:"at" doc:"when it was typed, since the prompt opened"`
 	}
 	d.Decode(n, &line)
-	*t = savedLine{line.Run, line.Input, line.Interrupt, line.At}
+	*t = savedCommand{line.Run, line.Input, line.Interrupt, line.At}
 }
 
 // Schema returns nil: session files are generated, so they need no editor schema.
-func (t *savedLine) Schema() map[string]any { return nil }
+func (t *savedCommand) Schema() map[string]any { return nil }
 
-// FromScript returns a session that enters a shell script one command at a time.
-func FromScript(text string) *SavedSession {
+// SessionFromScript returns a session that enters a shell script one command at a time.
+func SessionFromScript(text string) *SavedSession {
 	commands, rest := shell.SplitCommands(text)
 	if strings.TrimSpace(rest) != "" {
 		commands = append(commands, rest)
 	}
 	s := &SavedSession{}
 	for _, command := range commands {
-		s.Typed = append(s.Typed, savedLine{Run: command})
+		s.Typed = append(s.Typed, savedCommand{Run: command})
 	}
 	return s
 }
@@ -74,22 +74,22 @@ var ksimYAMLPattern = regexp.MustCompile(`^(?:(?:#.*|---)?\n)*ksim:`)
 // IsKsimYAML reports whether text is a ksim YAML file, such as a saved session, rather than a script or other content.
 func IsKsimYAML(text []byte) bool { return ksimYAMLPattern.MatchString(source.NormalizeText(text)) }
 
-// Read parses a session saved by a drill or by ksim shell, or a plain script. The error is a *source.Problems that
+// ReadSession parses a session saved by a drill or by ksim shell, or a plain script. The error is a *source.Problems that
 // names the file.
-func Read(file string, text []byte) (*SavedSession, error) {
+func ReadSession(file string, text []byte) (*SavedSession, error) {
 	problems := &source.Problems{File: file}
 	if !IsKsimYAML(text) {
 		unprintable := bytes.ContainsFunc(text, func(r rune) bool { return r < ' ' && !strings.ContainsRune("\t\r\n", r) })
 		switch {
-		case len(text) > source.MaxBytes:
-			problems.Add(1, 1, "the file has %d bytes; a session has at most %d", len(text), source.MaxBytes)
+		case len(text) > source.MaxFileBytes:
+			problems.Add(1, 1, "the file has %d bytes; a session has at most %d", len(text), source.MaxFileBytes)
 		case !utf8.Valid(text) || unprintable:
 			problems.Add(1, 1, "no text: want a saved session, or a script")
 		}
 		if err := problems.Err(); err != nil {
 			return nil, err
 		}
-		return FromScript(source.NormalizeText(text)), nil
+		return SessionFromScript(source.NormalizeText(text)), nil
 	}
 	root := source.Parse(text, problems)
 	if root == nil {
@@ -114,20 +114,20 @@ func Read(file string, text []byte) (*SavedSession, error) {
 		}
 		for _, step := range steps.Items {
 			if run := step.Get("run"); run != nil {
-				s.Typed = append(s.Typed, savedLine{Run: run.Text})
+				s.Typed = append(s.Typed, savedCommand{Run: run.Text})
 			}
 		}
 		return s, problems.Err()
 	}
 	// Treat these values as strings even if unquoted: 123e45 is a student ID, not a number.
 	for _, name := range []string{"drill", "student"} {
-		if n := root.Get(name); n != nil && n.Kind == source.Scalar {
-			n.Style = source.Quoted
+		if n := root.Get(name); n != nil && n.Kind == source.KindScalar {
+			n.Style = source.StyleQuoted
 		}
 	}
 	source.NewDecoder(problems).Decode(root, s)
 	if s.Drill == "" {
-		problems.At(root, "drill is missing: the name of the scenario")
+		problems.AddAt(root, "drill is missing: the name of the scenario")
 	}
 	return s, problems.Err()
 }
@@ -187,7 +187,7 @@ func (s *SavedSession) yamlFields() yaml.MapSlice {
 	}
 	lines := []any{}
 	for _, line := range s.Typed {
-		if line.Input == "" && line.Interrupt == nil && line.At == nil {
+		if line.Input == "" && line.InterruptAfter == nil && line.At == nil {
 			lines = append(lines, yamlString(line.Run))
 			continue
 		}
@@ -195,8 +195,8 @@ func (s *SavedSession) yamlFields() yaml.MapSlice {
 		if line.Input != "" {
 			item = append(item, yaml.MapItem{Key: "input", Value: yamlString(line.Input)})
 		}
-		if line.Interrupt != nil {
-			item = append(item, yaml.MapItem{Key: "interrupt", Value: line.Interrupt.String()})
+		if line.InterruptAfter != nil {
+			item = append(item, yaml.MapItem{Key: "interrupt", Value: line.InterruptAfter.String()})
 		}
 		if line.At != nil {
 			item = append(item, yaml.MapItem{Key: "at", Value: line.At.String()})
@@ -206,9 +206,9 @@ func (s *SavedSession) yamlFields() yaml.MapSlice {
 	return append(file, yaml.MapItem{Key: "typed", Value: lines})
 }
 
-// OtherVersion returns the ksim version that saved the session or one of its drills, if it differs from this one, and
+// MismatchedKsimVersion returns the ksim version that saved the session or one of its drills, if it differs from this one, and
 // "" otherwise.
-func (s *SavedSession) OtherVersion(this string) string {
+func (s *SavedSession) MismatchedKsimVersion(this string) string {
 	for _, part := range append([]SavedSession{*s}, s.Drills...) {
 		if part.SavedBy != "" && part.SavedBy != this {
 			return part.SavedBy

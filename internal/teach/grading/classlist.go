@@ -28,14 +28,14 @@ type rosterEntry struct {
 // columnHeaders lists the accepted column names of class lists, normalized by normalizeHeader. ksim's own format uses
 // id, name, email and section; the others come from Moodle, Canvas, Blackboard, Brightspace and Gradescope exports. If
 // several columns match a field, the earliest name here wins.
-var columnHeaders = struct{ id, name, first, last, email, section []string }{
+var columnHeaders = struct{ id, name, firstName, lastName, email, section []string }{
 	id: []string{"sisuserid", "id", "studentid", "idnumber", "studentidnumber", "studentnumber", "sid", "orgdefinedid",
 		"username", "sisloginid", "login", "userid"}, // in Canvas, "id" is an internal number that students do not know
-	name:    []string{"name", "fullname", "student", "studentname"},
-	first:   []string{"firstname", "givenname"},
-	last:    []string{"lastname", "surname", "familyname"},
-	email:   []string{"email", "emailaddress", "mail"},
-	section: []string{"section", "sections", "group", "groups"},
+	name:      []string{"name", "fullname", "student", "studentname"},
+	firstName: []string{"firstname", "givenname"},
+	lastName:  []string{"lastname", "surname", "familyname"},
+	email:     []string{"email", "emailaddress", "mail"},
+	section:   []string{"section", "sections", "group", "groups"},
 }
 
 // normalizeHeader lowercases a column header and removes spaces and punctuation.
@@ -48,12 +48,12 @@ func normalizeHeader(heading string) string {
 	}, heading)
 }
 
-// readClass reads a class list from a CSV file with a header row. It returns nil if the file name is empty.
-func readClass(file string) (class []rosterEntry, err error) {
+// readClassList reads a class list from a CSV file with a header row. It returns nil if the file name is empty.
+func readClassList(file string) (class []rosterEntry, err error) {
 	if file == "" {
 		return nil, nil
 	}
-	rows, err := readTable(file)
+	rows, err := readCSVRows(file)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func readClass(file string) (class []rosterEntry, err error) {
 	for i, row := range rows[1:] {
 		c := rosterEntry{Name: first(row, columnHeaders.name), Email: first(row, columnHeaders.email),
 			Section: first(row, columnHeaders.section)}
-		c.Name = cmp.Or(c.Name, strings.TrimSpace(first(row, columnHeaders.first)+" "+first(row, columnHeaders.last)))
+		c.Name = cmp.Or(c.Name, strings.TrimSpace(first(row, columnHeaders.firstName)+" "+first(row, columnHeaders.lastName)))
 		found := cells(row, columnHeaders.id...)
 		if len(found) == 0 && c.Email != "" {
 			found = []string{c.Email}
@@ -100,9 +100,9 @@ func readClass(file string) (class []rosterEntry, err error) {
 	return class, nil
 }
 
-// readTable reads the rows of a CSV file, in the encodings and with the separators that spreadsheets use. It returns at
+// readCSVRows reads the rows of a CSV file, in the encodings and with the separators that spreadsheets use. It returns at
 // least one row.
-func readTable(file string) ([][]string, error) {
+func readCSVRows(file string) ([][]string, error) {
 	if slices.Contains([]string{".xlsx", ".xls", ".ods", ".numbers"}, strings.ToLower(filepath.Ext(file))) {
 		return nil, fmt.Errorf("%s is a spreadsheet; save the class list as CSV", file)
 	}

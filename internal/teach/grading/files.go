@@ -80,7 +80,7 @@ var submissionExtensions = []string{"", ".yaml", ".yml", ".txt", ".sh", ".bash"}
 // submissions.
 func separateUnrelatedFiles(all []*submission) (handedIn []*submission, others []string) {
 	for _, h := range all {
-		foreign := h.Error != "" && !h.Failed && len(h.candidates) == 0 &&
+		foreign := h.Error != "" && !h.ReplayFailed && len(h.candidateStudents) == 0 &&
 			(sameName(h.owner, h.Scenario) || !slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(h.File))))
 		if foreign || h.NotASession && slices.ContainsFunc(all, func(o *submission) bool { return !o.NotASession && o.hasSameAuthor(h) }) {
 			others = append(others, h.File)
@@ -94,10 +94,10 @@ func separateUnrelatedFiles(all []*submission) (handedIn []*submission, others [
 	return handedIn, others
 }
 
-// minSharedCommands is how many distinct commands, excluding those in the solutions, two identical sessions must have
+// minCommandsForPlagiarism is how many distinct commands, excluding those in the solutions, two identical sessions must have
 // to be reported as copies. A heuristic: if students pick the same next command a third of the time, 8 match by chance
 // in one of 6500 pairs, and a class of 30 has 435 pairs.
-const minSharedCommands = 8
+const minCommandsForPlagiarism = 8
 
 // flagIdenticalSessions finds sessions whose commands are identical, and adds a note for the instructor if a
 // coincidence is unlikely.
@@ -107,8 +107,8 @@ func flagIdenticalSessions(all []*submission) {
 		if i < 0 || h.Typed == "" {
 			continue
 		}
-		h.SameAs = cmp.Or(h.SameAs, all[i].Student)
-		if h.OriginalCommands >= minSharedCommands {
+		h.IdenticalToStudent = cmp.Or(h.IdenticalToStudent, all[i].Student)
+		if h.NonSolutionCommandCount >= minCommandsForPlagiarism {
 			h.copiedFrom = all[i].Student
 			h.addNote("the same lines as %s", h.copiedFrom)
 		}

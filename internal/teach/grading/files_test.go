@@ -15,7 +15,7 @@ func scoredSubmissions(t *testing.T, class []rosterEntry, scores map[string]int,
 	for _, h := range all {
 		h.Score = scores[h.File]
 		if h.Score < 0 {
-			h.Error, h.NotASession = "no line of this text is a command", h.Says == ""
+			h.Error, h.NotASession = "no line of this text is a command", h.StudentInSession == ""
 		}
 	}
 	return all
@@ -80,16 +80,16 @@ func TestUnrelatedFilesAreIgnored(t *testing.T) {
 // TestOnlyLongIdenticalSessionsAreFlagged checks the threshold for copies: many students independently find the one
 // correct command.
 func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
-	for own, told := range map[int]bool{1: false, minSharedCommands - 1: false, minSharedCommands: true} {
+	for own, told := range map[int]bool{1: false, minCommandsForPlagiarism - 1: false, minCommandsForPlagiarism: true} {
 		var all []*submission
 		// any order: every matching pair is found
 		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} {
-			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student}, Typed: typed, OriginalCommands: own}})
+			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student}, Typed: typed, NonSolutionCommandCount: own}})
 		}
 		flagIdenticalSessions(all)
 		for _, h := range all {
 			other := map[string]string{"ann": "bob", "bob": "ann"}[h.Student]
-			assert.Equal(t, other, h.SameAs)
+			assert.Equal(t, other, h.IdenticalToStudent)
 			assert.Equal(t, told && other != "", len(h.Notes) > 0, "%s with %d", h.Student, own)
 			assert.Equal(t, len(h.Notes) > 0, h.copiedFrom != "")
 		}

@@ -34,12 +34,12 @@ type classReport struct {
 	Played             []*submission
 	Doubts             []*submission // submissions that the instructor should review
 	Absent             []*submission // students who submitted nothing
-	Scores             []histogramBar
+	Scores             []scoreHistogramBar
 	Missed             []missedEntry // failed entries, most frequently failed first
 }
 
-// histogramBar holds the number of students with a score or score range, such as 12 or 10-14.
-type histogramBar struct {
+// scoreHistogramBar holds the number of students with a score or score range, such as 12 or 10-14.
+type scoreHistogramBar struct {
 	Points   string
 	Students int
 }
@@ -61,9 +61,9 @@ func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport
 		if to := min(from+points-1, c.Max); to > from {
 			label = fmt.Sprintf("%d-%d", from, to)
 		}
-		c.Scores = append(c.Scores, histogramBar{Points: label})
+		c.Scores = append(c.Scores, scoreHistogramBar{Points: label})
 	}
-	for _, e := range all[0].entries() {
+	for _, e := range all[0].gradeEntries() {
 		c.Missed = append(c.Missed, missedEntry{Name: e.Name})
 	}
 	for _, h := range all {
@@ -80,7 +80,7 @@ func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport
 		}
 		c.Played = append(c.Played, h)
 		c.Scores[min(h.Score, c.Max)/points].Students++
-		for i, e := range h.entries() {
+		for i, e := range h.gradeEntries() {
 			if !e.Held {
 				c.Missed[i].By = append(c.Missed[i].By, h.Student)
 			}
@@ -92,7 +92,7 @@ func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport
 }
 
 // write prints the grades in the given format.
-func (c *classReport) write(s *cli.Streams, format cli.Choice) error {
+func (c *classReport) write(s *cli.Streams, format cli.EnumFlagValue) error {
 	switch format {
 	case "csv":
 		return c.writeCSV(s)
@@ -105,20 +105,20 @@ func (c *classReport) write(s *cli.Streams, format cli.Choice) error {
 	case "table":
 		return c.writeTable(s)
 	default:
-		return c.writePlatform(s, format)
+		return c.writeForLMS(s, format)
 	}
 }
 
 //go:embed platforms.yaml
-var platformTemplates string
+var lmsTemplates string
 
-// writePlatform writes each student's grade in the format of a learning platform. The templates are in platforms.yaml.
-func (c *classReport) writePlatform(s *cli.Streams, name cli.Choice) error {
-	t := template.Must(template.New("").Funcs(template.FuncMap{"quote": strconv.Quote, "judged": (*submission).PlatformEntries,
+// writeForLMS writes each student's grade in the format of a learning platform. The templates are in platforms.yaml.
+func (c *classReport) writeForLMS(s *cli.Streams, name cli.EnumFlagValue) error {
+	t := template.Must(template.New("").Funcs(template.FuncMap{"quote": strconv.Quote, "judged": (*submission).EntriesForLMS,
 		"said": (*submission).Feedback, "share": (*submission).ScoreFraction,
 		"date": func(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }, "join": strings.Join,
 		"env": func(variable, otherwise string) string { return cmp.Or(s.Getenv(variable), otherwise) },
-	}).Parse(platformTemplates))
+	}).Parse(lmsTemplates))
 	var documents []any
 	for _, h := range c.Students {
 		var text bytes.Buffer
@@ -139,13 +139,13 @@ var tableTemplate string
 
 // writeTable writes a row for each student, followed by the most frequently failed entries.
 func (c *classReport) writeTable(s *cli.Streams) error {
-	printable.Clean(c)
+	printable.SanitizeAllStrings(c)
 	page := layout.Page{Writer: s.Out, Width: math.MaxInt}
-	if s.OutTerm {
+	if s.OutIsTerminal {
 		page.Width = s.Style("never").Width
 	}
-	return page.Render(tableTemplate, template.FuncMap{"clock": story.FormatClock, "judged": (*submission).PlatformEntries,
-		"length": (*submission).Length}, c)
+	return page.Render(tableTemplate, template.FuncMap{"clock": story.FormatClock, "judged": (*submission).EntriesForLMS,
+		"length": (*submission).VirtualDuration}, c)
 }
 
 // writeCSV writes a row for each student, with a column for each grade and harm entry.
@@ -159,15 +159,15 @@ func (c *classReport) writeCSV(s *cli.Streams) error {
 	}
 	rows := [][]string{{"student", "score", "max", "passed", "hints", "seconds", "file", "error", "name", "email",
 		"section", "same as", "notes"}}
-	for _, e := range c.Students[0].entries() {
+	for _, e := range c.Students[0].gradeEntries() {
 		rows[0] = append(rows[0], e.Name)
 	}
 	for _, h := range c.Students {
 		row := []string{cell(h.Student), strconv.Itoa(h.Score), strconv.Itoa(h.Max), strconv.FormatBool(h.Passed),
-			strconv.Itoa(h.Hints), fmt.Sprintf("%.1f", h.Length().Seconds()), cell(printable.Line(h.File)),
-			cmp.Or(h.Error, h.NotExamined()), cell(h.Name), cell(h.Email), cell(h.Section), cell(h.copiedFrom),
+			strconv.Itoa(h.Hints), fmt.Sprintf("%.1f", h.VirtualDuration().Seconds()), cell(printable.EscapeLine(h.File)),
+			cmp.Or(h.Error, h.NotGradedReason()), cell(h.Name), cell(h.Email), cell(h.Section), cell(h.copiedFrom),
 			cell(strings.Join(h.Notes, "; "))}
-		for _, e := range h.PlatformEntries() {
+		for _, e := range h.EntriesForLMS() {
 			row = append(row, strconv.Itoa(e.Got))
 		}
 		rows = append(rows, row)
@@ -179,15 +179,15 @@ func (c *classReport) writeCSV(s *cli.Streams) error {
 func (c *classReport) writeJUnit(s *cli.Streams) error {
 	var runs []*story.RunRecord
 	for _, h := range c.Students {
-		run := &story.RunRecord{Name: c.Drill + "." + h.Student, Seed: h.Seed, File: h.File, Duration: h.Length()}
-		for _, e := range h.PlatformEntries() {
-			verdict := runner.Fail
+		run := &story.RunRecord{Name: c.Drill + "." + h.Student, Seed: h.Seed, File: h.File, Duration: h.VirtualDuration()}
+		for _, e := range h.EntriesForLMS() {
+			verdict := runner.VerdictFail
 			if e.Held {
-				verdict = runner.Pass
+				verdict = runner.VerdictPass
 			}
 			run.Expectations = append(run.Expectations, runner.ExpectationResult{Name: e.Name,
 				Verdict: verdict,
-				Detail:  cmp.Or(h.Error, h.NotExamined(), e.Detail)})
+				Detail:  cmp.Or(h.Error, h.NotGradedReason(), e.Detail)})
 		}
 		runs = append(runs, run)
 	}
@@ -199,16 +199,16 @@ var htmlTemplate string
 
 // writeHTML writes the instructor's page. It reveals nothing about the drill that students may not see afterward.
 func (c *classReport) writeHTML(s *cli.Streams) error {
-	printable.Clean(c)
+	printable.SanitizeAllStrings(c)
 	share := func(part, all int) int { return 100 * part / max(all, 1) }
 	return pages.Render(cli.RawWriter(s.Out, false), htmlTemplate, template.FuncMap{"share": share,
-		"judged": (*submission).PlatformEntries, "length": (*submission).Length}, c)
+		"judged": (*submission).EntriesForLMS, "length": (*submission).VirtualDuration}, c)
 }
 
-// PlatformEntries returns all entries in the form that platforms sum up: a harm entry has a maximum of 0 and a negative
+// EntriesForLMS returns all entries in the form that platforms sum up: a harm entry has a maximum of 0 and a negative
 // score if it failed. Detail says when an entry was evaluated and what was observed.
-func (h *submission) PlatformEntries() []drill.Entry {
-	all := h.entries()
+func (h *submission) EntriesForLMS() []drill.Entry {
+	all := h.gradeEntries()
 	for i := range all {
 		e := &all[i]
 		if !e.Held && !strings.HasPrefix(e.Detail, e.Saw) { // Saw adds information that Detail lacks
@@ -232,7 +232,7 @@ func (h *submission) Feedback() string {
 	if h.Passed {
 		return fmt.Sprintf("Passed with %d of %d points.", h.Score, h.Max)
 	}
-	return strings.TrimSpace(fmt.Sprintf("Not passed: %d of %d points. %s", h.Score, h.Max, h.NotExamined()))
+	return strings.TrimSpace(fmt.Sprintf("Not passed: %d of %d points. %s", h.Score, h.Max, h.NotGradedReason()))
 }
 
 // ScoreFraction returns the score as a fraction from 0 to 1.

@@ -5,7 +5,7 @@
 //
 // One student's submission never affects another's score, and each is replayed within fixed memory and time limits.
 //
-// Start reading at Request.Do.
+// Start reading at Request.GradeSubmissions.
 package grading
 
 import (
@@ -24,9 +24,9 @@ import (
 	"strings"
 	"time"
 
-	"ksim/internal/host/fence"
 	"ksim/internal/host/files"
 	"ksim/internal/host/memory"
+	"ksim/internal/host/rlimit"
 	driven "ksim/internal/live/session"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
@@ -38,66 +38,69 @@ import (
 
 // Request holds the options of `ksim grade`.
 type Request struct {
-	Drill  string
-	Class  string // path of the class list; "" if there is none
-	Seeds  int
-	Output cli.Choice
+	Drill         string
+	ClassListPath string // path of the class list; "" if there is none
+	Seeds         int
+	Output        cli.EnumFlagValue
 }
 
 // submission is a session file that a student has submitted, with its grade.
 type submission struct {
 	workerResult
 	rosterEntry
-	File    string   `json:"file"`
-	TypedBy string   `json:"typedBy,omitempty"` // the student named in the session, if that is not the submitter
-	SameAs  string   `json:"sameAs,omitempty"`  // another student whose session is identical to this one
-	Notes   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
+	File               string   `json:"file"`
+	TypedBy            string   `json:"typedBy,omitempty"` // the student named in the session, if that is not the submitter
+	IdenticalToStudent string   `json:"sameAs,omitempty"`  // another student whose session is identical to this one
+	Notes              []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
-	copiedFrom string        // the student with identical commands, if a coincidence is unlikely
-	pathParts  []string      // folder names below the path given on the command line, then the file name without extension
-	folder     string        // the outermost folder; "" if there is none or the class list identifies its owner
-	owner      string        // the submitter, according to all evidence except the session itself
-	candidates []rosterEntry // class list entries that match the path; a single match is conclusive
-	Written    time.Time     `json:"-"`
+	copiedFrom string // the student with identical commands, if a coincidence is unlikely
+	// folder names below the path given on the command line, then the file name without extension
+	pathParts         []string
+	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
+	owner             string        // the submitter, according to all evidence except the session itself
+	candidateStudents []rosterEntry // class list entries that match the path; a single match is conclusive
+	Written           time.Time     `json:"-"`
 }
 
 // workerResult is what a worker process reports about a session.
 type workerResult struct {
-	*drill.Result        // the worst result of all replays
-	Says          string `json:"-"`                 // the student named in the session
-	Minutes       int    `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
+	*drill.Result           // the worst result of all replays
+	StudentInSession string `json:"-"`                 // the student named in the session
+	Minutes          int    `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
 	// the ksim version that saved the session, if it differs from this one
-	OtherVersion     string   `json:"savedBy,omitempty"`
-	Typed            string   `json:"-" text:"lines"`  // all commands that were typed
-	NotASession      bool     `json:"-"`               // the file is neither a session nor a script
-	OriginalCommands int      `json:"-"`               // number of distinct commands in Typed that appear in no solution
-	Anomalies        []string `json:"-"`               // signs that the session may be incomplete or unusual
-	Error            string   `json:"error,omitempty"` // why the session could not be replayed; its score is then 0
-	Failed           bool     `json:"-"`               // ksim failed to replay the session, through no fault of the student
+	MismatchedKsimVersion string `json:"savedBy,omitempty"`
+	Typed                 string `json:"-" text:"lines"` // all commands that were typed
+	NotASession           bool   `json:"-"`              // the file is neither a session nor a script
+	// number of distinct commands in Typed that appear in no solution
+	NonSolutionCommandCount int      `json:"-"`
+	Anomalies               []string `json:"-"`               // signs that the session may be incomplete or unusual
+	Error                   string   `json:"error,omitempty"` // why the session could not be replayed; its score is then 0
+	// ksim failed to replay the session, through no fault of the student
+	ReplayFailed bool `json:"-"`
 }
 
 // setInternalError records that ksim failed to replay a session.
 func (p *workerResult) setInternalError(err error) {
 	said, _, _ := strings.Cut(err.Error(), "\n")
-	*p = workerResult{Failed: true, Error: "ksim failed, which is not the student's fault: " + said}
+	*p = workerResult{ReplayFailed: true, Error: "ksim failed, which is not the student's fault: " + said}
 }
 
-// Do replays the submitted sessions and writes the grades. args are the drill, then files or folders with sessions.
-func (o *Request) Do(s *cli.Streams, args []string) error {
+// GradeSubmissions replays the submitted sessions and writes the grades. args are the drill, then files or folders with sessions.
+func (o *Request) GradeSubmissions(s *cli.Streams, args []string) error {
 	o.Drill = args[0]
-	scenario, exam, err := loadSubject(s, o.Drill)
+	scenario, exam, err := loadDrillOrExam(s, o.Drill)
 	if err != nil {
 		return err
 	}
-	class, err := readClass(o.Class)
+	class, err := readClassList(o.ClassListPath)
 	if err != nil {
 		return err
 	}
-	all, err := collectSubmissions(args[1:], o.Drill, o.Class)
+	all, err := collectSubmissions(args[1:], o.Drill, o.ClassListPath)
 	if err != nil {
 		return err
 	}
-	if err := o.findOwners(s, class, all); err != nil {
+	if err := o.identifySubmitters(s, class, all); err != nil {
 		return err
 	}
 	parts := 1
@@ -112,18 +115,18 @@ func (o *Request) Do(s *cli.Streams, args []string) error {
 		for _, note := range h.Anomalies {
 			h.addNote("%s", note)
 		}
-		h.OtherVersion = printable.Line(h.OtherVersion)
-		if h.OtherVersion != "" {
-			h.addNote("was saved by %s, which might grade it differently from this %s", h.OtherVersion, driven.SavedBy())
+		h.MismatchedKsimVersion = printable.EscapeLine(h.MismatchedKsimVersion)
+		if h.MismatchedKsimVersion != "" {
+			h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, driven.SavedByVersionStamp())
 		}
 		if exam != nil && exam.Minutes > 0 && h.Minutes > exam.Minutes {
 			h.addNote("took %d minutes; the exam has %d", h.Minutes, exam.Minutes)
 		}
 	}
-	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.Failed })
+	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.ReplayFailed })
 	all, others := separateUnrelatedFiles(all)
 	if len(others) > 0 {
-		s.Note("ignored, as these are not sessions: %s", printable.Line(layout.JoinLimited(others, 10)))
+		s.PrintNote("ignored, as these are not sessions: %s", printable.EscapeLine(layout.JoinLimited(others, 10)))
 	}
 	all = latestPerStudent(all)
 	flagIdenticalSessions(all)
@@ -138,9 +141,9 @@ func (o *Request) Do(s *cli.Streams, args []string) error {
 	return nil
 }
 
-// loadSubject loads what is graded. An exam is also returned as a scenario with one grade entry for each of its drills.
+// loadDrillOrExam loads what is graded. An exam is also returned as a scenario with one grade entry for each of its drills.
 // For a single drill, the exam is nil.
-func loadSubject(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam, error) {
+func loadDrillOrExam(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam, error) {
 	exam, err := cli.LoadExam(word, false)
 	if err != nil {
 		return nil, nil, err
@@ -148,7 +151,7 @@ func loadSubject(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam, 
 	if exam != nil {
 		return exam.AsScenario(), exam.Exam, nil
 	}
-	loaded, err := (&cli.Request{AsWritten: true}).LoadWhole(s, word)
+	loaded, err := (&cli.LoadOptions{KeepAllSections: true}).LoadIgnoringTime(s, word)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -164,7 +167,7 @@ func collectSubmissions(words []string, own ...string) (all []*submission, err e
 	for _, word := range words {
 		info, err := os.Stat(word)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %s", word, files.Reason(err))
+			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
 		}
 		if !info.IsDir() {
 			all = append(all, &submission{File: word, pathParts: pathElements(word), Written: info.ModTime()})
@@ -179,7 +182,7 @@ func collectSubmissions(words []string, own ...string) (all []*submission, err e
 			case err != nil && path == folder:
 				return err
 			case err != nil:
-				h.Error = files.Reason(err)
+				h.Error = files.ErrorTextWithoutPath(err)
 			case path != folder && e.IsDir() && strings.HasPrefix(e.Name(), "."): // skip hidden folders such as .git
 				return filepath.SkipDir
 			case e.IsDir() || strings.HasPrefix(e.Name(), "."): // skip hidden files such as .DS_Store
@@ -196,7 +199,7 @@ func collectSubmissions(words []string, own ...string) (all []*submission, err e
 			return nil
 		})
 		if err != nil {
-			return nil, fmt.Errorf("%s: %s", word, files.Reason(err))
+			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
 		}
 		if len(all) == found {
 			return nil, fmt.Errorf("%s: there is no file in this folder", word)
@@ -221,15 +224,15 @@ func pathElements(file string) []string {
 
 // readSession reads a session file and checks that it can be replayed.
 func (p *workerResult) readSession(file string, scenario *scenario.Scenario) (*drill.SavedSession, error) {
-	text, err := files.Read(file, source.MaxBytes)
+	text, err := files.Read(file, source.MaxFileBytes)
 	if err != nil {
-		return nil, fmt.Errorf("%s", files.Reason(err))
+		return nil, fmt.Errorf("%s", files.ErrorTextWithoutPath(err))
 	}
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, errors.New("the file is empty")
 	}
 	p.NotASession = !drill.IsKsimYAML(text)
-	session, err := drill.Read(file, text)
+	session, err := drill.ReadSession(file, text)
 	if err != nil {
 		return nil, err
 	}
@@ -250,30 +253,30 @@ func (o *Request) printNotes(s *cli.Streams, all []*submission) {
 		if other := files[h.Student]; other != "" {
 			h.addNote("%s has handed in %s, too", h.Student, other)
 		}
-		file := printable.Line(h.File)
+		file := printable.EscapeLine(h.File)
 		files[h.Student] = file
 		for _, note := range h.Notes {
 			if o.Output != "table" {
-				s.Note("%s: %s", file, note)
+				s.PrintNote("%s: %s", file, note)
 			}
 		}
 		// table and JSON output already include the error
 		if h.Error != "" && file != "" && o.Output != "table" && o.Output != "json" {
-			s.Note("%s: %s", file, h.Error)
+			s.PrintNote("%s: %s", file, h.Error)
 		}
 	}
 }
 
-// entries returns the grade entries followed by the harm entries.
-func (h *submission) entries() []drill.Entry { return slices.Concat(h.Grade, h.Harm) }
+// gradeEntries returns the grade entries followed by the harm entries.
+func (h *submission) gradeEntries() []drill.Entry { return slices.Concat(h.Grade, h.Harm) }
 
-// Length returns the virtual time from the first prompt to "done".
-func (h *submission) Length() time.Duration { return time.Duration(h.Duration) }
+// VirtualDuration returns the virtual time from the first prompt to "done".
+func (h *submission) VirtualDuration() time.Duration { return time.Duration(h.Duration) }
 
 // Resource limits for replaying one session. A heuristic: sessions of the largest drill need about a tenth of this.
 const (
-	SessionTime   = 30 * time.Second // CPU time for each of --seeds
-	SessionMemory = 1 << 30
+	SessionCPULimit    = 30 * time.Second // CPU time for each of --seeds
+	SessionMemoryLimit = 1 << 30
 )
 
 // WorkerCommand is the hidden subcommand that replays one session in a separate process.
@@ -283,23 +286,23 @@ const WorkerCommand = "grade-worker"
 type workerTask struct {
 	Drill, File, Student string
 	Seeds                int
-	Heap                 int // heap size in bytes at which the worker collects garbage
+	GCHeapBytes          int // heap size in bytes at which the worker collects garbage
 }
 
 // replayAll replays all sessions in parallel, each in its own process so that it cannot affect the others. drills is
 // the number of drills per session. An error means that ksim itself failed.
 func (o *Request) replayAll(s *cli.Streams, scenario *scenario.Scenario, drills int, all []*submission) error {
-	limits := fence.Limits{Memory: SessionMemory, Time: time.Duration(o.Seeds*drills) * SessionTime}
+	limits := rlimit.Limits{Memory: SessionMemoryLimit, CPUTime: time.Duration(o.Seeds*drills) * SessionCPULimit}
 	// A heuristic: the workers share one process's memory budget, with a minimum that avoids constant garbage collection.
-	heap := max(memory.Budget/max(min(runtime.GOMAXPROCS(0), len(all)), 1), 96<<20)
-	return (&cli.Executor{Streams: s}).Each(len(all), "sessions", func(i int) error {
+	heap := max(memory.DefaultHeapBudget/max(min(runtime.GOMAXPROCS(0), len(all)), 1), 96<<20)
+	return (&cli.Executor{Streams: s}).ForEachParallel(len(all), "sessions", func(i int) error {
 		h := all[i]
 		if h.Error == "" {
 			t := workerTask{o.Drill, h.File, h.owner, o.Seeds, heap}
 			if err := t.grade(&h.workerResult, limits); err != nil {
 				return err
 			}
-			h.Error = printable.Line(h.Error)
+			h.Error = printable.EscapeLine(h.Error)
 		}
 		if h.Result == nil {
 			h.Result = drill.ZeroResult(scenario, "")
@@ -310,17 +313,17 @@ func (o *Request) replayAll(s *cli.Streams, scenario *scenario.Scenario, drills 
 
 // grade replays the file in a worker process and stores the outcome in p. If the worker crashes or exceeds its limits,
 // that is recorded in p too. An error means that no worker could be started.
-func (t *workerTask) grade(p *workerResult, limits fence.Limits) error {
+func (t *workerTask) grade(p *workerResult, limits rlimit.Limits) error {
 	var in, out bytes.Buffer
 	if err := gob.NewEncoder(&in).Encode(t); err != nil {
 		return err
 	}
-	worker, err := fence.Start([]string{WorkerCommand}, limits, func(c *exec.Cmd) { c.Stdin, c.Stdout = &in, &out })
+	worker, err := rlimit.Start([]string{WorkerCommand}, limits, func(c *exec.Cmd) { c.Stdin, c.Stdout = &in, &out })
 	if err != nil {
 		return err
 	}
 	ended := worker.Wait()
-	var over *fence.LimitError
+	var over *rlimit.LimitError
 	if errors.As(ended, &over) {
 		p.Error = over.Error() + ", and was ended (see ksim help limits)"
 	} else if err := gob.NewDecoder(&out).Decode(p); err != nil {
@@ -339,7 +342,7 @@ func RunWorker(s *cli.Streams, _ []string) error {
 		return err
 	}
 	var p workerResult
-	if err := cli.Safely(func() error { return t.replaySession(s, &p) }); err != nil {
+	if err := cli.CallRecoveringPanic(func() error { return t.replaySession(s, &p) }); err != nil {
 		p.setInternalError(err)
 	}
 	return gob.NewEncoder(cli.RawWriter(s.Out, false)).Encode(p)
@@ -348,8 +351,8 @@ func RunWorker(s *cli.Streams, _ []string) error {
 // replaySession replays a session in the drill variant in which it was recorded, and stores the result in p. It does so
 // t.Seeds times, with different randomness after "done", and keeps the worst result.
 func (t *workerTask) replaySession(s *cli.Streams, p *workerResult) error {
-	keeper := memory.NewGCTuner(t.Heap)
-	sc, exam, err := loadSubject(s, t.Drill)
+	keeper := memory.NewGCTuner(t.GCHeapBytes)
+	sc, exam, err := loadDrillOrExam(s, t.Drill)
 	if err != nil {
 		return err
 	}
@@ -372,16 +375,16 @@ func (t *workerTask) replaySession(s *cli.Streams, p *workerResult) error {
 		}
 		return nil
 	}
-	p.Says = session.Student
+	p.StudentInSession = session.Student
 	p.Minutes = session.Minutes
-	p.OtherVersion = session.OtherVersion(driven.SavedBy())
+	p.MismatchedKsimVersion = session.MismatchedKsimVersion(driven.SavedByVersionStamp())
 	for n := range uint64(t.Seeds) {
-		o := drill.Options{Seed: session.Seed, Student: cmp.Or(p.Says, t.Student), Progress: func(time.Duration) bool {
+		o := drill.Options{Seed: session.Seed, Student: cmp.Or(p.StudentInSession, t.Student), Progress: func(time.Duration) bool {
 			keeper.CollectIfNeeded()
 			return true
 		}}
 		if n > 0 {
-			o.ExaminationSeed = &n
+			o.GradingSeed = &n
 		}
 		result, err := replay(session, o)
 		if err != nil {
@@ -400,11 +403,11 @@ func (t *workerTask) replaySession(s *cli.Streams, p *workerResult) error {
 			drills = append(drills, part.Scenario)
 		}
 	}
-	return p.inspect(session, drills)
+	return p.recordCommandsAndAnomalies(session, drills)
 }
 
-// inspect records what was typed in a session, and anything unusual that a teacher should know about.
-func (p *workerResult) inspect(session *drill.SavedSession, drills []*scenario.Scenario) error {
+// recordCommandsAndAnomalies records what was typed in a session, and anything unusual that a teacher should know about.
+func (p *workerResult) recordCommandsAndAnomalies(session *drill.SavedSession, drills []*scenario.Scenario) error {
 	solutions, own := "", map[string]bool{}
 	for _, s := range drills {
 		variant, err := s.ForSeed(p.Seed)
@@ -426,7 +429,7 @@ func (p *workerResult) inspect(session *drill.SavedSession, drills []*scenario.S
 			own[run] = true
 		}
 	}
-	p.OriginalCommands = len(own)
+	p.NonSolutionCommandCount = len(own)
 	if p.Typed == "" {
 		p.Anomalies = append(p.Anomalies, "no command was typed")
 	} else if !session.HasKnownCommand() {

@@ -37,46 +37,46 @@ type Answer struct {
 	Because string `json:"because"`
 }
 
-// Questions returns a scenario's questions in the order in which they are asked, which is the order of their steps.
-func Questions(s *scenario.Scenario) []scenario.Question {
+// QuestionsInOrder returns a scenario's questions in the order in which they are asked, which is the order of their steps.
+func QuestionsInOrder(s *scenario.Scenario) []scenario.Question {
 	step := func(q scenario.Question) int {
-		return slices.IndexFunc(s.Steps, func(s scenario.Step) bool { return s.Name == q.Before })
+		return slices.IndexFunc(s.Steps, func(s scenario.Step) bool { return s.Name == q.BeforeStep })
 	}
 	questions := slices.Clone(s.Questions)
 	slices.SortStableFunc(questions, func(a, b scenario.Question) int { return step(a) - step(b) })
 	return questions
 }
 
-// Reply is a learner's parsed answer.
-type Reply struct {
-	Choice int // 1-based index of the choice
-	Time   time.Duration
-	Given  bool
+// ParsedAnswer is a learner's parsed answer.
+type ParsedAnswer struct {
+	Choice     int // 1-based index of the choice
+	Time       time.Duration
+	IsAnswered bool
 }
 
-// parseExact parses an unambiguous answer: a choice's number or full text, or a duration. It returns false for anything
+// parseExactAnswer parses an unambiguous answer: a choice's number or full text, or a duration. It returns false for anything
 // else.
-func parseExact(q *scenario.Question, text string) (Reply, bool) {
+func parseExactAnswer(q *scenario.Question, text string) (ParsedAnswer, bool) {
 	text = strings.Join(strings.Fields(text), " ")
-	if q.Measured != "" {
+	if q.MeasuredExpectation != "" {
 		length, err := parseDuration(text)
-		return Reply{Time: length, Given: true}, err == nil
+		return ParsedAnswer{Time: length, IsAnswered: true}, err == nil
 	}
 	if n, err := strconv.Atoi(strings.TrimRight(text, ".)")); err == nil {
-		return Reply{Choice: n, Given: true}, n >= 1 && n <= len(q.Choices)
+		return ParsedAnswer{Choice: n, IsAnswered: true}, n >= 1 && n <= len(q.Choices)
 	}
 	i := slices.IndexFunc(q.Choices, func(c scenario.Scalar) bool { return strings.EqualFold(string(c), text) })
-	return Reply{Choice: i + 1, Given: true}, i >= 0
+	return ParsedAnswer{Choice: i + 1, IsAnswered: true}, i >= 0
 }
 
 // ParseReply parses an answer, which may also be a unique part of a choice's text. The error lists the valid answers.
-func ParseReply(q *scenario.Question, text string) (Reply, error) {
-	if reply, ok := parseExact(q, text); ok {
+func ParseReply(q *scenario.Question, text string) (ParsedAnswer, error) {
+	if reply, ok := parseExactAnswer(q, text); ok {
 		return reply, nil
 	}
-	if q.Measured != "" {
+	if q.MeasuredExpectation != "" {
 		_, err := parseDuration(text)
-		return Reply{}, err
+		return ParsedAnswer{}, err
 	}
 	part := strings.ToLower(strings.Join(strings.Fields(text), " "))
 	var fit []int
@@ -88,15 +88,15 @@ func ParseReply(q *scenario.Question, text string) (Reply, error) {
 	}
 	_, err := strconv.Atoi(part)
 	if len(fit) == 1 && err != nil {
-		return Reply{Choice: fit[0], Given: true}, nil
+		return ParsedAnswer{Choice: fit[0], IsAnswered: true}, nil
 	}
-	return Reply{}, fmt.Errorf("%q is not one of the choices; answer with a number from 1 to %d", text, len(q.Choices))
+	return ParsedAnswer{}, fmt.Errorf("%q is not one of the choices; answer with a number from 1 to %d", text, len(q.Choices))
 }
 
 var (
-	timePartPattern   = regexp.MustCompile(`([0-9]+(?:\.[0-9]+)?) ?([a-zµ]*)`)
-	fillerWordPattern = regexp.MustCompile(`\b(about|after|around|and)\b|[~,]`)
-	clockFormPattern  = regexp.MustCompile(`^([0-9]+):([0-5][0-9])$`)
+	durationPartPattern   = regexp.MustCompile(`([0-9]+(?:\.[0-9]+)?) ?([a-zµ]*)`)
+	fillerWordPattern     = regexp.MustCompile(`\b(about|after|around|and)\b|[~,]`)
+	minutesSecondsPattern = regexp.MustCompile(`^([0-9]+):([0-5][0-9])$`)
 )
 
 // timeUnits maps the singular names of time units to their durations.
@@ -108,11 +108,11 @@ var timeUnits = map[string]time.Duration{"": time.Second, "s": time.Second, "sec
 func parseDuration(text string) (time.Duration, error) {
 	errInvalid := fmt.Errorf("%q is not a time; answer with seconds, or as 50s, 1m10s, 6 minutes", text)
 	plain := strings.TrimSpace(fillerWordPattern.ReplaceAllString(strings.ToLower(text), " "))
-	if m := clockFormPattern.FindStringSubmatch(plain); m != nil {
+	if m := minutesSecondsPattern.FindStringSubmatch(plain); m != nil {
 		plain = m[1] + "m" + m[2] + "s"
 	}
-	found := timePartPattern.FindAllStringSubmatch(plain, -1)
-	if found == nil || strings.TrimSpace(timePartPattern.ReplaceAllString(plain, "")) != "" {
+	found := durationPartPattern.FindAllStringSubmatch(plain, -1)
+	if found == nil || strings.TrimSpace(durationPartPattern.ReplaceAllString(plain, "")) != "" {
 		return 0, errInvalid
 	}
 	total := 0.0
@@ -133,15 +133,15 @@ func parseDuration(text string) (time.Duration, error) {
 	return time.Duration(total), nil
 }
 
-// Check compares a reply with the answer that a run shows. A measured answer may be off by the question's Within
+// CheckAnswer compares a reply with the answer that a run shows. A measured answer may be off by the question's Within
 // tolerance.
-func Check(q *scenario.Question, reply Reply, shown runner.Answer) Answer {
+func CheckAnswer(q *scenario.Question, reply ParsedAnswer, shown runner.QuizAnswer) Answer {
 	answer := Answer{Ask: q.Ask, Given: formatAnswer(q, reply.Choice, reply.Time), Because: strings.TrimSpace(q.Because),
 		Answer: formatAnswer(q, shown.Choice, shown.Time)}
 	switch {
-	case !reply.Given:
+	case !reply.IsAnswered:
 		answer.Given = ""
-	case q.Measured == "":
+	case q.MeasuredExpectation == "":
 		answer.Right = reply.Choice == shown.Choice
 	default:
 		answer.Right = (reply.Time - shown.Time).Abs() <= *q.Within
@@ -151,7 +151,7 @@ func Check(q *scenario.Question, reply Reply, shown runner.Answer) Answer {
 
 // formatAnswer returns the text of a choice, or a duration rounded to a tenth of a second.
 func formatAnswer(q *scenario.Question, choice int, length time.Duration) string {
-	if q.Measured != "" {
+	if q.MeasuredExpectation != "" {
 		text := length.Round(100 * time.Millisecond).String()
 		if strings.HasSuffix(text, "m0s") {
 			text = strings.TrimSuffix(text, "0s")
@@ -173,13 +173,13 @@ func questionCountPhrase(questions int) string {
 
 // ParseReplies parses a file with one answer per line in the order of Questions; an empty line skips a question. The
 // error lists every problem with its position.
-func ParseReplies(questions []scenario.Question, file string, text string) ([]Reply, error) {
+func ParseReplies(questions []scenario.Question, file string, text string) ([]ParsedAnswer, error) {
 	lines := strings.Split(strings.TrimSuffix(source.NormalizeText([]byte(text)), "\n"), "\n")
 	var problems []string
 	say := func(line int, format string, args ...any) {
 		problems = append(problems, fmt.Sprintf("%s:%d:1: ", file, line)+fmt.Sprintf(format, args...))
 	}
-	replies := make([]Reply, len(questions))
+	replies := make([]ParsedAnswer, len(questions))
 	for i, line := range lines {
 		if strings.TrimSpace(line) == "" {
 			continue

@@ -11,7 +11,7 @@ import (
 )
 
 func TestInformalDurationsAreParsed(t *testing.T) {
-	q := &scenario.Question{Measured: "something"}
+	q := &scenario.Question{MeasuredExpectation: "something"}
 	for text, want := range map[string]time.Duration{ // any order: each case is checked independently
 		"50": 50 * time.Second, "50s": 50 * time.Second, " 50 s ": 50 * time.Second, "1m10s": 70 * time.Second,
 		"6 minutes": 6 * time.Minute, "about 1 min 30 seconds": 90 * time.Second, "1:10": 70 * time.Second,
@@ -46,12 +46,12 @@ func TestChoicesAreReadByNumberOrText(t *testing.T) {
 
 func TestMeasuredAnswersMayBeOffByTheTolerance(t *testing.T) {
 	within := 10 * time.Second
-	q := &scenario.Question{Measured: "something", Within: &within}
-	shown := runner.Answer{Time: 50 * time.Second}
+	q := &scenario.Question{MeasuredExpectation: "something", Within: &within}
+	shown := runner.QuizAnswer{Time: 50 * time.Second}
 	// any order: each case is checked independently
 	for seconds, right := range map[int]bool{39: false, 40: true, 60: true, 61: false} {
-		reply := Reply{Time: time.Duration(seconds) * time.Second, Given: true}
-		require.Equal(t, right, Check(q, reply, shown).Right, seconds)
+		reply := ParsedAnswer{Time: time.Duration(seconds) * time.Second, IsAnswered: true}
+		require.Equal(t, right, CheckAnswer(q, reply, shown).Right, seconds)
 	}
-	require.False(t, Check(q, Reply{}, runner.Answer{}).Right, "no answer is not the answer 0")
+	require.False(t, CheckAnswer(q, ParsedAnswer{}, runner.QuizAnswer{}).Right, "no answer is not the answer 0")
 }

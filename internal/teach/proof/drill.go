@@ -13,8 +13,8 @@ import (
 // drillResults holds the results of a drill with one seed. untouched is for a learner who types "done" immediately, and
 // waited for one who does nothing until the time limit.
 type drillResults struct {
-	untouched, waited *drill.Result
-	solutions, wrong  []*drill.Result
+	doneImmediately, idleUntilTimeLimit *drill.Result
+	solutions, wrongSolutions           []*drill.Result
 }
 
 // runDrill runs a scenario's drill without any commands, and with each solution and wrong solution in the file.
@@ -25,21 +25,21 @@ func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bo
 			return nil
 		}
 		var result *drill.Result
-		result, failed = drill.Replay(s, drill.FromScript(script), drill.Options{Seed: &seed, Idle: idle, Progress: progress})
+		result, failed = drill.Replay(s, drill.SessionFromScript(script), drill.Options{Seed: &seed, IdleBeforeGrading: idle, Progress: progress})
 		return result
 	}
-	d := &drillResults{untouched: play("", 0), waited: play("", scenario.MaxDuration)}
+	d := &drillResults{doneImmediately: play("", 0), idleUntilTimeLimit: play("", scenario.MaxDuration)}
 	for i := range s.Solutions {
 		d.solutions = append(d.solutions, play(s.Solutions[i].Run, 0))
 	}
 	for i := range s.Wrong {
-		d.wrong = append(d.wrong, play(s.Wrong[i].Run, 0))
+		d.wrongSolutions = append(d.wrongSolutions, play(s.Wrong[i].Run, 0))
 	}
 	return d, failed
 }
 
 // checkDrill checks the drill's results for every seed. Each finding is reported once.
-func (c *Case) checkDrill() []Finding {
+func (c *ScenarioVerifier) checkDrill() []Finding {
 	if !drill.IsDrill(c.Scenario) {
 		return nil
 	}
@@ -58,14 +58,14 @@ func (c *Case) checkDrill() []Finding {
 	}
 	for _, p := range c.Runs {
 		d := p.drillResults
-		if d.untouched.Passed {
+		if d.doneImmediately.Passed {
 			add("grade", p.Seed, "add an entry to grade: that holds only after the task is done",
-				"the drill is passed with %s by a learner who does nothing", formatScore(d.untouched))
-		} else if d.waited.Passed {
+				"the drill is passed with %s by a learner who does nothing", formatScore(d.doneImmediately))
+		} else if d.idleUntilTimeLimit.Passed {
 			add("grade", p.Seed, "add an entry to grade: that does not hold by itself",
-				"the drill is passed with %s by a learner who only waits", formatScore(d.waited))
+				"the drill is passed with %s by a learner who only waits", formatScore(d.idleUntilTimeLimit))
 		}
-		for i, e := range d.untouched.Harm {
+		for i, e := range d.doneImmediately.Harm {
 			if !e.Held {
 				add(fmt.Sprintf("harm[%d]", i), p.Seed, "do not take off points for what the scenario's own steps have done",
 					"%q does not hold even before the learner has typed anything: %s", e.Name, e.Detail)
@@ -84,7 +84,7 @@ func (c *Case) checkDrill() []Finding {
 					p.Scenario.Solutions[i].Name, formatScore(r), describeFailedEntries(r))
 			}
 		}
-		for i, r := range d.wrong {
+		for i, r := range d.wrongSolutions {
 			w := &p.Scenario.Wrong[i]
 			path := fmt.Sprintf("wrong[%d]", i)
 			fails := slices.ContainsFunc(slices.Concat(r.Grade, r.Harm), func(e drill.Entry) bool {

@@ -39,7 +39,7 @@ func TestDrillsWithManySeeds(t *testing.T) {
 				varied, err := s.ForSeed(seed)
 				require.NoError(t, err)
 				play := func(session *scenario.Solution) *drill.Result {
-					r, err := drill.Replay(varied, drill.FromScript(session.Run), drill.Options{Seed: &seed})
+					r, err := drill.Replay(varied, drill.SessionFromScript(session.Run), drill.Options{Seed: &seed})
 					require.NoError(t, err)
 					return r
 				}

@@ -11,14 +11,14 @@ import (
 )
 
 // checkSteps returns one finding for each step that did not end as the file specifies.
-func (c *Case) checkSteps() []Finding {
+func (c *ScenarioVerifier) checkSteps() []Finding {
 	var faults []Finding
 	seen := map[string]int{}
 	for _, p := range c.Runs {
-		for _, e := range p.Result.Expectations[len(p.Scenario.Expect)+len(withoutWindows(p.Scenario.Expect)):] {
+		for _, e := range p.Result.Expectations[len(p.Scenario.Expect)+len(withoutTimeWindows(p.Scenario.Expect)):] {
 			name, ofStep := strings.CutPrefix(e.Name, "step ")
 			i := slices.IndexFunc(p.Scenario.Steps, func(s scenario.Step) bool { return s.Name == name })
-			if !ofStep || i < 0 || e.Verdict != runner.Fail {
+			if !ofStep || i < 0 || e.Verdict != runner.VerdictFail {
 				continue
 			}
 			seen[name]++
@@ -34,8 +34,8 @@ func (c *Case) checkSteps() []Finding {
 // suggestExitStatus says how to accept a step's exit status, or returns "" if the exit status is not the problem.
 func suggestExitStatus(p *SeedRun, wanted *scenario.Step) string {
 	for _, step := range p.Result.Steps {
-		if step.Name == wanted.Name && step.Exit > 0 && !wanted.Exit.Any && step.Exit != wanted.Exit.Status {
-			return fmt.Sprintf("if the step should show this, add exit: %d beside run:", step.Exit)
+		if step.Name == wanted.Name && step.ExitCode > 0 && !wanted.Exit.Any && step.ExitCode != wanted.Exit.Status {
+			return fmt.Sprintf("if the step should show this, add exit: %d beside run:", step.ExitCode)
 		}
 	}
 	return ""
@@ -43,20 +43,20 @@ func suggestExitStatus(p *SeedRun, wanted *scenario.Step) string {
 
 // checkExpectation checks that expectation i holds in every run, and that it fails without the steps unless it is
 // marked steady.
-func (c *Case) checkExpectation(i int) []Finding {
+func (c *ScenarioVerifier) checkExpectation(i int) []Finding {
 	e := &c.Scenario.Expect[i]
 	path := fmt.Sprintf("expect[%d]", i)
 	if failing := c.failingRuns(i); len(failing) > 0 {
 		detail, fix := failing[0].verdict(i).Detail, ""
-		if from, to, known := c.becomeTrueRange(i); known {
+		if from, to, known := c.firstTrueTimeRange(i); known {
 			detail = fmt.Sprintf("it becomes true %s, wanted %s to %s", formatTimeRange(from, to), scenario.FormatClock(e.Between.From),
 				scenario.FormatClock(e.Between.To))
 			fix = fmt.Sprintf("if this is as it should be, between: [%s, %s] covers these seeds",
 				from.Truncate(time.Second), (to + time.Second - 1).Truncate(time.Second))
 		}
-		return []Finding{c.newFinding(path, failing[0].Seed, fix, "%q fails %s: %s", e.Name, c.describeSeeds(failing), detail)}
+		return []Finding{c.newFinding(path, failing[0].Seed, fix, "%q fails %s: %s", e.Name, c.describeSeedShare(failing), detail)}
 	}
-	if len(c.ControlRuns) == 0 || c.controlConfirms(i) {
+	if len(c.ControlRuns) == 0 || c.controlRunConfirms(i) {
 		return nil
 	}
 	if e.Steady {
@@ -67,9 +67,9 @@ func (c *Case) checkExpectation(i int) []Finding {
 		"again: true), or add steady: true if the steps must not change it", "%q holds without the steps, too", e.Name)}
 }
 
-// becomeTrueRange returns the earliest and latest time, across runs, at which an "eventually" expectation with a window
+// firstTrueTimeRange returns the earliest and latest time, across runs, at which an "eventually" expectation with a window
 // becomes true. known is false if it never does in some run.
-func (c *Case) becomeTrueRange(i int) (from, to time.Duration, known bool) {
+func (c *ScenarioVerifier) firstTrueTimeRange(i int) (from, to time.Duration, known bool) {
 	e := &c.Scenario.Expect[i]
 	if e.Eventually == "" || e.Between == nil {
 		return 0, 0, false
@@ -94,8 +94,8 @@ func formatTimeRange(from, to time.Duration) string {
 	return "between " + scenario.FormatClock(from) + " and " + scenario.FormatClock(to)
 }
 
-// describeSeeds says how many of the seeds the given runs represent.
-func (c *Case) describeSeeds(some []*SeedRun) string {
+// describeSeedShare says how many of the seeds the given runs represent.
+func (c *ScenarioVerifier) describeSeedShare(some []*SeedRun) string {
 	switch {
 	case len(c.Runs) == 1:
 		return fmt.Sprintf("with seed %d", some[0].Seed)

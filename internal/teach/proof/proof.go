@@ -34,23 +34,23 @@ type SeedRun struct {
 	Scenario *scenario.Scenario // the scenario with variants resolved for the seed
 	Result   *runner.Result
 
-	observations []observation // one observation per question
-	drillResults *drillResults // nil if the scenario has no drill
+	observations []questionObservation // one observation per question
+	drillResults *drillResults         // nil if the scenario has no drill
 }
 
-// Case is a scenario together with the runs used to verify it.
-type Case struct {
+// ScenarioVerifier is a scenario together with the runs used to verify it.
+type ScenarioVerifier struct {
 	Scenario    *scenario.Scenario
 	Runs        []*SeedRun // runs with the steps, in seed order
 	ControlRuns []*SeedRun // control runs without the steps
 
-	exploits []*exploit
+	successfulCheats []*successfulCheat
 }
 
 // RunSeed runs a scenario with its steps, and then its drill. An error means that ksim itself failed.
 func RunSeed(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
 	played, err := runWithSteps(s, seed, progress)
-	if err == nil && played.Started() && drill.IsDrill(s) {
+	if err == nil && played.ClusterStarted() && drill.IsDrill(s) {
 		played.drillResults, err = runDrill(played.Scenario, seed, progress)
 	}
 	return played, err
@@ -63,13 +63,13 @@ func runWithSteps(s *scenario.Scenario, seed uint64, progress func(time.Duration
 	}
 	timed := *s
 	timed.Vary = nil // ForSeed has already resolved the variants
-	timed.Expect = append(slices.Clone(s.Expect), withoutWindows(s.Expect)...)
+	timed.Expect = append(slices.Clone(s.Expect), withoutTimeWindows(s.Expect)...)
 	return simulate(&timed, s, seed, progress)
 }
 
-// withoutWindows returns a copy of each "eventually" expectation that has a time window, with the window removed. The
+// withoutTimeWindows returns a copy of each "eventually" expectation that has a time window, with the window removed. The
 // copies show when the condition really becomes true.
-func withoutWindows(list []scenario.Expectation) []scenario.Expectation {
+func withoutTimeWindows(list []scenario.Expectation) []scenario.Expectation {
 	var more []scenario.Expectation
 	for _, e := range list {
 		if e.Eventually != "" && e.Between != nil {
@@ -120,8 +120,8 @@ func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration
 	return played, nil
 }
 
-// Started reports whether the cluster became ready and accepted the manifests. If not, the run has no verdicts.
-func (p *SeedRun) Started() bool { return p.Result.Duration > 0 }
+// ClusterStarted reports whether the cluster became ready and accepted the manifests. If not, the run has no verdicts.
+func (p *SeedRun) ClusterStarted() bool { return p.Result.Duration > 0 }
 
 // verdict returns the result of expectation i.
 func (p *SeedRun) verdict(i int) *runner.ExpectationResult { return &p.Result.Expectations[i] }
@@ -129,7 +129,7 @@ func (p *SeedRun) verdict(i int) *runner.ExpectationResult { return &p.Result.Ex
 // BecameTrueAt returns when the "eventually" expectation with index i became true, ignoring its window.
 func (p *SeedRun) BecameTrueAt(i int) (at time.Duration, ever bool) {
 	if e := p.Scenario.Expect[i]; e.Between != nil {
-		i = len(p.Scenario.Expect) + len(withoutWindows(p.Scenario.Expect[:i]))
+		i = len(p.Scenario.Expect) + len(withoutTimeWindows(p.Scenario.Expect[:i]))
 	}
 	v := p.verdict(i)
 	return v.T, v.IsMeasurement
@@ -146,9 +146,9 @@ func (p *SeedRun) stepResult(name string) *runner.StepResult {
 
 // RunWithoutSteps adds control runs, at most one per seed, until each expectation has behaved as it should without the
 // steps. Call it after the runs with steps.
-func (c *Case) RunWithoutSteps(progress func(time.Duration) bool) error {
+func (c *ScenarioVerifier) RunWithoutSteps(progress func(time.Duration) bool) error {
 	for _, p := range c.Runs {
-		if !p.Started() || !c.needsControlRun() {
+		if !p.ClusterStarted() || !c.needsControlRun() {
 			return nil
 		}
 		idle, err := p.RunWithoutSteps(progress)
@@ -161,38 +161,38 @@ func (c *Case) RunWithoutSteps(progress func(time.Duration) bool) error {
 }
 
 // needsControlRun reports whether another run without steps could still validate some expectation.
-func (c *Case) needsControlRun() bool {
+func (c *ScenarioVerifier) needsControlRun() bool {
 	for i := range c.Scenario.Expect {
-		if len(c.failingRuns(i)) == 0 && !c.controlConfirms(i) {
+		if len(c.failingRuns(i)) == 0 && !c.controlRunConfirms(i) {
 			return true
 		}
 	}
 	return false
 }
 
-// controlConfirms reports whether some run without steps behaved as expectation i requires: it failed, or held if it is
+// controlRunConfirms reports whether some run without steps behaved as expectation i requires: it failed, or held if it is
 // steady. One run is enough, because the others may differ by chance.
-func (c *Case) controlConfirms(i int) bool {
+func (c *ScenarioVerifier) controlRunConfirms(i int) bool {
 	return slices.ContainsFunc(c.ControlRuns, func(p *SeedRun) bool {
-		return p.Started() && (p.verdict(i).Verdict == runner.Pass) == c.Scenario.Expect[i].Steady
+		return p.ClusterStarted() && (p.verdict(i).Verdict == runner.VerdictPass) == c.Scenario.Expect[i].Steady
 	})
 }
 
 // failingRuns returns the runs in which expectation i failed.
-func (c *Case) failingRuns(i int) []*SeedRun {
+func (c *ScenarioVerifier) failingRuns(i int) []*SeedRun {
 	var list []*SeedRun
 	for _, p := range c.Runs {
-		if p.Started() && p.verdict(i).Verdict == runner.Fail {
+		if p.ClusterStarted() && p.verdict(i).Verdict == runner.VerdictFail {
 			list = append(list, p)
 		}
 	}
 	return list
 }
 
-// Faults returns the claims that the runs do not support, in file order.
-func (c *Case) Faults() []Finding {
+// UnsupportedClaims returns the claims that the runs do not support, in file order.
+func (c *ScenarioVerifier) UnsupportedClaims() []Finding {
 	for _, p := range c.Runs {
-		if !p.Started() {
+		if !p.ClusterStarted() {
 			e := p.verdict(0)
 			return []Finding{c.newFinding("", p.Seed, "", "%q fails: %s", e.Name, e.Detail)}
 		}
@@ -216,7 +216,7 @@ func (c *Case) Faults() []Finding {
 		faults = append(faults, c.checkQuestion(i)...)
 	}
 	faults = append(faults, c.checkDrill()...)
-	faults = append(faults, c.checkTricks()...)
+	faults = append(faults, c.checkCheats()...)
 	slices.SortStableFunc(faults, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
@@ -224,6 +224,6 @@ func (c *Case) Faults() []Finding {
 }
 
 // newFinding returns a Finding for the element at the given path in the scenario file.
-func (c *Case) newFinding(path string, seed uint64, fix, format string, args ...any) Finding {
-	return Finding{Problem: c.Scenario.ProblemAt(path, format, args...), Fix: fix, Seed: seed, Subcommand: "run"}
+func (c *ScenarioVerifier) newFinding(path string, seed uint64, fix, format string, args ...any) Finding {
+	return Finding{Problem: c.Scenario.ProblemAtYAMLPath(path, format, args...), Fix: fix, Seed: seed, Subcommand: "run"}
 }

@@ -11,33 +11,33 @@ import (
 
 // checkQuestion checks that an expectation shows question i's answer only after it is asked, that a measured answer is
 // about the same for every seed, and that only the correct choice holds at the moment in question.
-func (c *Case) checkQuestion(i int) []Finding {
-	if faults := c.checkAnswerIsShown(i); faults != nil {
+func (c *ScenarioVerifier) checkQuestion(i int) []Finding {
+	if faults := c.checkAnswerDemonstrated(i); faults != nil {
 		return faults
 	}
 	return c.checkAnswerKey(i)
 }
 
-func (c *Case) checkAnswerIsShown(i int) []Finding {
+func (c *ScenarioVerifier) checkAnswerDemonstrated(i int) []Finding {
 	path := fmt.Sprintf("questions[%d]", i)
-	if q := &c.Scenario.Questions[i]; q.Measured == "" && q.Shown == "" {
+	if q := &c.Scenario.Questions[i]; q.MeasuredExpectation == "" && q.Shown == "" {
 		return []Finding{c.newFinding(path, 0, "add shown: with the name of the expectation that shows it",
 			"nothing shows that the answer to this question is right")}
 	}
 	var answers []time.Duration
 	for _, p := range c.Runs {
 		q := &p.Scenario.Questions[i] // names in the question may vary with the seed
-		asked := p.stepResult(q.Before)
+		asked := p.stepResult(q.BeforeStep)
 		if asked == nil {
 			return nil // already reported for the step
 		}
-		name := cmp.Or(q.Measured, q.Shown)
-		if at, known := p.shownAt(name); known && at < asked.T {
+		name := cmp.Or(q.MeasuredExpectation, q.Shown)
+		if at, known := p.expectationDemonstratedAt(name); known && at < asked.T {
 			return []Finding{c.newFinding(path+".before", p.Seed, "ask it before an earlier step",
 				"the answer is shown before the question is asked: %q is decided at %s, and the step begins at %s", name,
 				scenario.FormatClock(at), scenario.FormatClock(asked.T))}
 		}
-		answer, err := p.Result.AnswerTo(q)
+		answer, err := p.Result.CorrectQuizAnswer(q)
 		if err != nil {
 			return nil // already reported for the expectation
 		}
@@ -54,9 +54,9 @@ func (c *Case) checkAnswerIsShown(i int) []Finding {
 	return nil
 }
 
-// shownAt returns when the run demonstrates the named expectation: when an "eventually" becomes true, or at the time of
+// expectationDemonstratedAt returns when the run demonstrates the named expectation: when an "eventually" becomes true, or at the time of
 // a "that". Expectations that hold over an interval have no such time.
-func (p *SeedRun) shownAt(name string) (at time.Duration, known bool) {
+func (p *SeedRun) expectationDemonstratedAt(name string) (at time.Duration, known bool) {
 	i := slices.IndexFunc(p.Scenario.Expect, func(e scenario.Expectation) bool { return e.Name == name })
 	switch e := &p.Scenario.Expect[i]; {
 	case e.Eventually != "":

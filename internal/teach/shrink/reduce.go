@@ -11,68 +11,68 @@ import (
 	"ksim/internal/teach/proof"
 )
 
-// keptSections lists, in order, the sections of a scenario file that affect a run.
-var keptSections = []string{"ksim", "name", "seed", "duration", "cluster", "manifests", "files", "traffic", "steps",
+// runAffectingSections lists, in order, the sections of a scenario file that affect a run.
+var runAffectingSections = []string{"ksim", "name", "seed", "duration", "cluster", "manifests", "files", "traffic", "steps",
 	"expect"}
 
-// initFile rewrites the scenario as the starting point of the search. It drops the teaching sections, keeps only the
+// buildInitialCandidate rewrites the scenario as the starting point of the search. It drops the teaching sections, keeps only the
 // failing expectation, and inlines all referenced files.
-func (f *shrinker) initFile(whole *proof.SeedRun, expected *scenario.Expectation) {
+func (f *shrinker) buildInitialCandidate(whole *proof.SeedRun, expected *scenario.Expectation) {
 	s := whole.Scenario
-	f.file = s.Document()
+	f.candidateYAML = s.SubstitutedYAML()
 	set := func(n *source.Node, key, value string) {
 		if n.Get(key) == nil {
 			n.Set(key, value)
 		}
 	}
-	set(f.file, "seed", "")
-	f.file.Get("seed").Text = strconv.FormatUint(f.seed, 10)
-	if whole.Started() {
-		set(f.file, "duration", scenario.FormatDuration(sizeOf(whole).Length))
+	set(f.candidateYAML, "seed", "")
+	f.candidateYAML.Get("seed").Text = strconv.FormatUint(f.seed, 10)
+	if whole.ClusterStarted() {
+		set(f.candidateYAML, "duration", scenario.FormatDuration(sizeOf(whole).Length))
 	}
-	if f.file.Get("cluster") == nil {
-		f.file.Pairs = append(f.file.Pairs, source.Pair{Key: textNode("cluster"), Value: &source.Node{Kind: source.Map}})
+	if f.candidateYAML.Get("cluster") == nil {
+		f.candidateYAML.MapEntries = append(f.candidateYAML.MapEntries, source.Pair{Key: newYAMLScalar("cluster"), Value: &source.Node{Kind: source.KindMap}})
 	}
-	set(f.file.Get("cluster"), "workers", strconv.Itoa(len(s.Spec.Workers)))
-	set(f.file.Get("cluster"), "controlPlanes", strconv.Itoa(s.Spec.ControlPlanes))
-	if manifests := f.file.Get("manifests"); manifests != nil {
+	set(f.candidateYAML.Get("cluster"), "workers", strconv.Itoa(len(s.Spec.Workers)))
+	set(f.candidateYAML.Get("cluster"), "controlPlanes", strconv.Itoa(s.Spec.ControlPlanes))
+	if manifests := f.candidateYAML.Get("manifests"); manifests != nil {
 		manifests.Items = manifestObjects(s.Bundle)
 	}
-	for _, machine := range pairsOf(f.file.Get("files")) {
-		for i := range machine.Value.Pairs {
-			file := &machine.Value.Pairs[i]
-			file.Value = textNode(s.Files[machine.Key.Text][file.Key.Text].Text)
+	for _, machine := range yamlMapEntries(f.candidateYAML.Get("files")) {
+		for i := range machine.Value.MapEntries {
+			file := &machine.Value.MapEntries[i]
+			file.Value = newYAMLScalar(s.Files[machine.Key.Text][file.Key.Text].Text)
 		}
 	}
-	place := func(p source.Pair) int { return slices.Index(keptSections, p.Key.Text) }
-	f.file.Pairs = slices.DeleteFunc(f.file.Pairs, func(p source.Pair) bool {
+	place := func(p source.Pair) int { return slices.Index(runAffectingSections, p.Key.Text) }
+	f.candidateYAML.MapEntries = slices.DeleteFunc(f.candidateYAML.MapEntries, func(p source.Pair) bool {
 		return place(p) < 0 || p.Key.Text == "expect" && expected == nil
 	})
-	if expect := f.file.Get("expect"); expect != nil {
+	if expect := f.candidateYAML.Get("expect"); expect != nil {
 		expect.Items = slices.DeleteFunc(expect.Items, func(e *source.Node) bool {
 			return e.Get("name").Text != expected.Name
 		})
 	}
-	slices.SortFunc(f.file.Pairs, func(a, b source.Pair) int { return place(a) - place(b) })
+	slices.SortFunc(f.candidateYAML.MapEntries, func(a, b source.Pair) int { return place(a) - place(b) })
 }
 
-// pairsOf returns the entries of a map node that may be nil.
-func pairsOf(n *source.Node) []source.Pair {
+// yamlMapEntries returns the entries of a map node that may be nil.
+func yamlMapEntries(n *source.Node) []source.Pair {
 	if n == nil {
 		return nil
 	}
-	return n.Pairs
+	return n.MapEntries
 }
 
-func itemsOf(n *source.Node) []*source.Node {
+func yamlListItems(n *source.Node) []*source.Node {
 	if n == nil {
 		return nil
 	}
 	return n.Items
 }
 
-func textNode(s string) *source.Node {
-	return &source.Node{Kind: source.Scalar, Style: source.Quoted, Text: s}
+func newYAMLScalar(s string) *source.Node {
+	return &source.Node{Kind: source.KindScalar, Style: source.StyleQuoted, Text: s}
 }
 
 var documentSeparator = regexp.MustCompile(`(?m)^---.*$`)
@@ -87,7 +87,7 @@ func manifestObjects(manifests []scenario.Manifest) []*source.Node {
 			switch {
 			case strings.TrimSpace(one) == "":
 			case object == nil || problems.Err() != nil:
-				list = append(list, textNode(one))
+				list = append(list, newYAMLScalar(one))
 			default:
 				list = append(list, object)
 			}
@@ -99,61 +99,61 @@ func manifestObjects(manifests []scenario.Manifest) []*source.Node {
 // marshalFile serializes the scenario file, writing its manifests as strings.
 func marshalFile(file *source.Node) ([]byte, error) {
 	whole := *file
-	whole.Pairs = slices.Clone(file.Pairs)
-	for i, p := range whole.Pairs {
+	whole.MapEntries = slices.Clone(file.MapEntries)
+	for i, p := range whole.MapEntries {
 		if p.Key.Text != "manifests" {
 			continue
 		}
-		texts := &source.Node{Kind: source.List}
+		texts := &source.Node{Kind: source.KindList}
 		for _, object := range p.Value.Items {
-			if object.Kind == source.Map {
-				inner, err := source.Write(object)
+			if object.Kind == source.KindMap {
+				inner, err := source.MarshalYAMLFile(object)
 				if err != nil {
 					return nil, err
 				}
-				object = textNode(string(inner))
+				object = newYAMLScalar(string(inner))
 			}
 			texts.Items = append(texts.Items, object)
 		}
-		whole.Pairs[i].Value = texts
+		whole.MapEntries[i].Value = texts
 	}
-	return source.Write(&whole)
+	return source.MarshalYAMLFile(&whole)
 }
 
-// requiredKeys are never removed, because that would change the file's meaning. countKeys are lowered instead of
+// requiredKeys are never removed, because that would change the file's meaning. shrinkableCountKeys are lowered instead of
 // removed.
 var (
-	requiredKeys = []string{"ksim", "name", "seed", "duration", "cluster", "expect", "run", "at", "after", "when"}
-	countKeys    = []string{"workers", "controlPlanes", "etcd", "replicas", "parallelism", "completions"}
+	requiredKeys        = []string{"ksim", "name", "seed", "duration", "cluster", "expect", "run", "at", "after", "when"}
+	shrinkableCountKeys = []string{"workers", "controlPlanes", "etcd", "replicas", "parallelism", "completions"}
 )
 
 // prune removes as much as possible from a node and its children, largest parts first.
 func (f *shrinker) prune(n *source.Node) {
 	switch n.Kind {
-	case source.Map:
-		for _, p := range n.Pairs {
+	case source.KindMap:
+		for _, p := range n.MapEntries {
 			if p.Key.Text == "workers" {
 				f.minimizeNumber(p.Value, 0)
-			} else if slices.Contains(countKeys, p.Key.Text) {
+			} else if slices.Contains(shrinkableCountKeys, p.Key.Text) {
 				f.minimizeNumber(p.Value, 1)
 			}
 		}
-		minimizeList(f, n.Pairs, func(left []source.Pair) { n.Pairs = left }, func(p source.Pair) bool {
-			return slices.Contains(requiredKeys, p.Key.Text) || slices.Contains(countKeys, p.Key.Text) || f.nodeMentions(p.Key) ||
-				f.nodeMentions(p.Value)
+		minimizeList(f, n.MapEntries, func(left []source.Pair) { n.MapEntries = left }, func(p source.Pair) bool {
+			return slices.Contains(requiredKeys, p.Key.Text) || slices.Contains(shrinkableCountKeys, p.Key.Text) || f.yamlMentionsKeptName(p.Key) ||
+				f.yamlMentionsKeptName(p.Value)
 		})
-		for _, p := range n.Pairs {
+		for _, p := range n.MapEntries {
 			switch p.Key.Text {
 			case "expect", "when":
 			case "run":
 				lines := strings.Split(strings.TrimRight(p.Value.Text, "\n"), "\n")
-				minimizeList(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, f.mentions)
+				minimizeList(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, f.mentionsKeptName)
 			default:
 				f.prune(p.Value)
 			}
 		}
-	case source.List:
-		minimizeList(f, n.Items, func(left []*source.Node) { n.Items = left }, f.nodeMentions)
+	case source.KindList:
+		minimizeList(f, n.Items, func(left []*source.Node) { n.Items = left }, f.yamlMentionsKeptName)
 		for _, item := range n.Items {
 			f.prune(item)
 		}
@@ -192,7 +192,7 @@ func minimizeList[T any](f *shrinker, list []T, set func([]T), stays func(T) boo
 func (f *shrinker) minimizeNumber(n *source.Node, least int) {
 	was := n.Text
 	most, err := strconv.Atoi(was)
-	if n.Kind != source.Scalar || err != nil {
+	if n.Kind != source.KindScalar || err != nil {
 		return
 	}
 	for less := least; less < most; less += 1 + less/2 {
@@ -204,12 +204,12 @@ func (f *shrinker) minimizeNumber(n *source.Node, least int) {
 	n.Text = was
 }
 
-// nodeMentions reports whether a node or any of its children mentions a name that must be kept.
-func (f *shrinker) nodeMentions(n *source.Node) bool {
-	return f.mentions(n.Text) || slices.ContainsFunc(n.Items, f.nodeMentions) ||
-		slices.ContainsFunc(n.Pairs, func(p source.Pair) bool { return f.nodeMentions(p.Key) || f.nodeMentions(p.Value) })
+// yamlMentionsKeptName reports whether a node or any of its children mentions a name that must be kept.
+func (f *shrinker) yamlMentionsKeptName(n *source.Node) bool {
+	return f.mentionsKeptName(n.Text) || slices.ContainsFunc(n.Items, f.yamlMentionsKeptName) ||
+		slices.ContainsFunc(n.MapEntries, func(p source.Pair) bool { return f.yamlMentionsKeptName(p.Key) || f.yamlMentionsKeptName(p.Value) })
 }
 
-func (f *shrinker) mentions(text string) bool {
+func (f *shrinker) mentionsKeptName(text string) bool {
 	return slices.ContainsFunc(f.keepNames, func(name string) bool { return strings.Contains(text, name) })
 }

@@ -21,42 +21,42 @@ import (
 	"ksim/internal/teach/proof"
 )
 
-// ErrPasses means that there is nothing to shrink, because every expectation holds.
-var ErrPasses = errors.New("it passes")
+// ErrScenarioPasses means that there is nothing to shrink, because every expectation holds.
+var ErrScenarioPasses = errors.New("it passes")
 
 // Result is a minimized scenario.
 type Result struct {
 	Text []byte
-	// Fails names the expectation or step that still fails, and Detail says how.
-	Fails, Detail string
-	// Before and After are the sizes of the original and the minimized scenario.
-	Before, After Size
+	// FailingCheck names the expectation or step that still fails, and Detail says how.
+	FailingCheck, Detail string
+	// OriginalSize and After are the sizes of the original and the minimized scenario.
+	OriginalSize, MinimizedSize ScenarioSize
 }
 
-// Size measures a scenario.
-type Size struct {
+// ScenarioSize measures a scenario.
+type ScenarioSize struct {
 	Steps, Machines int
 	Length          time.Duration
 }
 
-// failure identifies the way in which a scenario fails.
-type failure struct {
-	name          string // name of the expectation, or "step X"
-	detail        string // the verdict's detail, with times, numbers and pod names masked
-	outsideWindow bool   // an "eventually" expectation becomes true, but outside its window
-	causedBySteps bool   // the expectation holds without the steps
+// failureSignature identifies the way in which a scenario fails.
+type failureSignature struct {
+	name                  string // name of the expectation, or "step X"
+	detail                string // the verdict's detail, with times, numbers and pod names masked
+	heldOutsideTimeWindow bool   // an "eventually" expectation becomes true, but outside its window
+	causedBySteps         bool   // the expectation holds without the steps
 }
 
 // shrinker holds the state of the search for a smaller scenario.
 type shrinker struct {
-	file      *source.Node // the current candidate
-	seed      uint64
-	failure   failure
-	keepNames []string        // names that must be kept, if the steps do not cause the failure
-	tried     map[string]bool // whether each candidate, keyed by its text, failed in the same way
-	progress  func(time.Duration) bool
-	err       error      // the first internal error of the simulator
-	best      *candidate // the smallest candidate that still fails
+	candidateYAML   *source.Node // the current candidate
+	seed            uint64
+	failure         failureSignature
+	keepNames       []string        // names that must be kept, if the steps do not cause the failure
+	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
+	progress        func(time.Duration) bool
+	err             error      // the first internal error of the simulator
+	best            *candidate // the smallest candidate that still fails
 }
 
 // candidate is a scenario that reproduces the failure.
@@ -67,34 +67,34 @@ type candidate struct {
 }
 
 // Minimize shrinks a scenario that fails with the given seed. progress is called periodically with the number of
-// candidates tried. The error is ErrPasses or an internal error.
+// candidates tried. The error is ErrScenarioPasses or an internal error.
 func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Result, error) {
-	f := &shrinker{seed: seed, tried: map[string]bool{}}
+	f := &shrinker{seed: seed, triedCandidates: map[string]bool{}}
 	f.progress = func(time.Duration) bool {
-		progress(len(f.tried))
+		progress(len(f.triedCandidates))
 		return true
 	}
 	whole, err := proof.RunSeed(s, seed, f.progress)
 	if err != nil {
 		return nil, err
 	}
-	if whole.Result.Verdict != runner.Fail {
-		return nil, ErrPasses
+	if whole.Result.Verdict != runner.VerdictFail {
+		return nil, ErrScenarioPasses
 	}
 	at := slices.IndexFunc(whole.Result.Expectations, func(e runner.ExpectationResult) bool {
-		return e.Verdict == runner.Fail
+		return e.Verdict == runner.VerdictFail
 	})
 	if f.failure, err = f.failureOf(whole, at, true); err != nil {
 		return nil, err
 	}
 	var expected *scenario.Expectation // nil if a step fails or the cluster never became ready
-	if whole.Started() && at < len(whole.Scenario.Expect) {
+	if whole.ClusterStarted() && at < len(whole.Scenario.Expect) {
 		expected = &whole.Scenario.Expect[at]
 	}
-	if expected != nil && !f.failure.causedBySteps && !f.failure.outsideWindow {
+	if expected != nil && !f.failure.causedBySteps && !f.failure.heldOutsideTimeWindow {
 		f.keepNames = conditionLiterals(expected)
 	}
-	f.initFile(whole, expected)
+	f.buildInitialCandidate(whole, expected)
 	if !f.stillFails() {
 		if f.err == nil {
 			f.err = errors.New("the scenario does not fail in the same way when it is written again")
@@ -103,28 +103,28 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Res
 	}
 	for before := (*candidate)(nil); before != f.best && f.err == nil; {
 		before = f.best
-		f.prune(f.file)
+		f.prune(f.candidateYAML)
 		f.shortenTimes(expected)
 	}
-	return &Result{Text: f.best.text, Fails: f.failure.name, Detail: f.best.detail, Before: sizeOf(whole),
-		After: sizeOf(f.best.run)}, f.err
+	return &Result{Text: f.best.text, FailingCheck: f.failure.name, Detail: f.best.detail, OriginalSize: sizeOf(whole),
+		MinimizedSize: sizeOf(f.best.run)}, f.err
 }
 
-func sizeOf(p *proof.SeedRun) Size {
+func sizeOf(p *proof.SeedRun) ScenarioSize {
 	s := p.Scenario
-	return Size{len(s.Steps), len(s.Spec.Machines()), time.Duration(p.Result.Duration)}
+	return ScenarioSize{len(s.Steps), len(s.Spec.Machines()), time.Duration(p.Result.Duration)}
 }
 
 // stillFails runs the current candidate and reports whether it fails in the same way as the original.
 func (f *shrinker) stillFails() bool {
-	text, err := marshalFile(f.file)
+	text, err := marshalFile(f.candidateYAML)
 	if err != nil || f.err != nil {
 		return false
 	}
-	if failed, known := f.tried[string(text)]; known {
+	if failed, known := f.triedCandidates[string(text)]; known {
 		return failed
 	}
-	f.tried[string(text)] = false
+	f.triedCandidates[string(text)] = false
 	s, err := scenario.Parse(scenario.Source{Name: "smaller.yaml", Data: text})
 	if err != nil {
 		return false
@@ -135,7 +135,7 @@ func (f *shrinker) stillFails() bool {
 		return false
 	}
 	at := slices.IndexFunc(played.Result.Expectations, func(e runner.ExpectationResult) bool {
-		return e.Verdict == runner.Fail && e.Name == f.failure.name
+		return e.Verdict == runner.VerdictFail && e.Name == f.failure.name
 	})
 	if at < 0 {
 		return false
@@ -144,7 +144,7 @@ func (f *shrinker) stillFails() bool {
 	if f.err = err; err != nil || now != f.failure {
 		return false
 	}
-	f.tried[string(text)] = true
+	f.triedCandidates[string(text)] = true
 	f.best = &candidate{text, played, played.Result.Expectations[at].Detail}
 	return true
 }
@@ -157,22 +157,22 @@ var (
 
 // failureOf describes the failed verdict with the given index. Finding out whether the steps cause the failure takes
 // another run, which is done only if checkCause is set.
-func (f *shrinker) failureOf(p *proof.SeedRun, at int, checkCause bool) (failure, error) {
+func (f *shrinker) failureOf(p *proof.SeedRun, at int, checkCause bool) (failureSignature, error) {
 	verdict := &p.Result.Expectations[at]
 	how := clockTimePattern.ReplaceAllString(verdict.Detail, "T")
 	how = nonzeroNumberPattern.ReplaceAllString(podSuffixPattern.ReplaceAllString(how, "-*"), "#")
-	failed := failure{name: verdict.Name, detail: how}
-	if !p.Started() || at >= len(p.Scenario.Expect) {
+	failed := failureSignature{name: verdict.Name, detail: how}
+	if !p.ClusterStarted() || at >= len(p.Scenario.Expect) {
 		return failed, nil
 	}
 	_, ever := p.BecameTrueAt(at)
-	failed.outsideWindow = ever && p.Scenario.Expect[at].Eventually != ""
+	failed.heldOutsideTimeWindow = ever && p.Scenario.Expect[at].Eventually != ""
 	if checkCause {
 		idle, err := p.RunWithoutSteps(f.progress)
 		if err != nil {
 			return failed, err
 		}
-		failed.causedBySteps = idle.Started() && idle.Result.Expectations[at].Verdict == runner.Pass
+		failed.causedBySteps = idle.ClusterStarted() && idle.Result.Expectations[at].Verdict == runner.VerdictPass
 	}
 	return failed, nil
 }
@@ -183,7 +183,7 @@ var stringLiteralPattern = regexp.MustCompile(`"([^"]+)"|'([^']+)'`)
 // workloads.
 func conditionLiterals(e *scenario.Expectation) []string {
 	var list []string
-	for _, c := range []scenario.Condition{e.Eventually, e.Always, e.Never, e.Finally, e.That} {
+	for _, c := range []scenario.Condition{e.Eventually, e.Always, e.Never, e.Finally, e.HoldsAtTime} {
 		for _, match := range stringLiteralPattern.FindAllStringSubmatch(string(c), -1) {
 			list = append(list, match[1]+match[2])
 		}

@@ -12,11 +12,11 @@ import (
 // shortenTimes ends the run as soon as the failure is certain, and moves the first step earlier. It keeps the intervals
 // between steps and checks, because checking too early causes a different failure.
 func (f *shrinker) shortenTimes(expected *scenario.Expectation) {
-	duration := f.file.Get("duration")
+	duration := f.candidateYAML.Get("duration")
 	if duration == nil { // the cluster never became ready
 		return
 	}
-	if end, known := f.failureTime(expected); known && end < nodeDuration(duration) {
+	if end, known := f.failureTime(expected); known && end < parseYAMLDuration(duration) {
 		was := duration.Text
 		duration.Text = scenario.FormatDuration(end)
 		if !f.stillFails() {
@@ -24,15 +24,15 @@ func (f *shrinker) shortenTimes(expected *scenario.Expectation) {
 		}
 	}
 	times := []*source.Node{duration}
-	for _, step := range itemsOf(f.file.Get("steps")) {
+	for _, step := range yamlListItems(f.candidateYAML.Get("steps")) {
 		times = append(times, step.Get("at"))
 	}
-	for _, e := range itemsOf(f.file.Get("expect")) {
-		times = append(append(times, e.Get("at")), itemsOf(e.Get("between"))...)
+	for _, e := range yamlListItems(f.candidateYAML.Get("expect")) {
+		times = append(append(times, e.Get("at")), yamlListItems(e.Get("between"))...)
 	}
 	times = slices.DeleteFunc(times, func(n *source.Node) bool { return n == nil })
-	if steps := itemsOf(f.file.Get("steps")); len(steps) > 0 && steps[0].Get("at") != nil {
-		f.shiftEarlier(nodeDuration(steps[0].Get("at")), times)
+	if steps := yamlListItems(f.candidateYAML.Get("steps")); len(steps) > 0 && steps[0].Get("at") != nil {
+		f.shiftEarlier(parseYAMLDuration(steps[0].Get("at")), times)
 	}
 }
 
@@ -60,9 +60,9 @@ func (f *shrinker) failureTime(e *scenario.Expectation) (at time.Duration, known
 func (f *shrinker) shiftEarlier(first time.Duration, times []*source.Node) {
 	was := make([]time.Duration, len(times))
 	for i, n := range times {
-		was[i] = nodeDuration(n)
+		was[i] = parseYAMLDuration(n)
 	}
-	for at := 10 * time.Second; ; at = nextRoundTime(at) {
+	for at := 10 * time.Second; ; at = nextStartTimeToTry(at) {
 		at = min(at, first)
 		for i, n := range times {
 			if was[i] >= first {
@@ -75,9 +75,9 @@ func (f *shrinker) shiftEarlier(first time.Duration, times []*source.Node) {
 	}
 }
 
-// nextRoundTime returns the next start time to try: in steps of ten seconds up to two minutes, of a minute up to ten,
+// nextStartTimeToTry returns the next start time to try: in steps of ten seconds up to two minutes, of a minute up to ten,
 // and of 20% after that.
-func nextRoundTime(at time.Duration) time.Duration {
+func nextStartTimeToTry(at time.Duration) time.Duration {
 	switch {
 	case at < 2*time.Minute:
 		return at + 10*time.Second
@@ -87,8 +87,8 @@ func nextRoundTime(at time.Duration) time.Duration {
 	return (at + at/5).Truncate(time.Minute)
 }
 
-// nodeDuration parses an already validated duration in the file.
-func nodeDuration(n *source.Node) time.Duration {
+// parseYAMLDuration parses an already validated duration in the file.
+func parseYAMLDuration(n *source.Node) time.Duration {
 	if n == nil {
 		return 0
 	}

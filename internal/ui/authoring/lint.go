@@ -10,10 +10,10 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Lint holds the options of `ksim lint`.
-type Lint struct {
-	Set    []string
-	Output cli.Choice
+// LintOptions holds the options of `ksim lint`.
+type LintOptions struct {
+	ParamOverrides []string
+	Output         cli.EnumFlagValue
 }
 
 // lintResult is the output of `ksim lint -o json` for one file.
@@ -26,25 +26,25 @@ type lintResult struct {
 
 // Do reports the mistakes in files. Files with Kubernetes objects are checked together, because ksim run applies them
 // together.
-func (o *Lint) Do(s *cli.Streams, files []string) error {
-	objects := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !cli.HasObjects(file) })
+func (o *LintOptions) Do(s *cli.Streams, files []string) error {
+	objects := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !cli.IsKubernetesObjectFile(file) })
 	var all []*lintResult
 	for _, file := range files {
 		l := &lintResult{File: file, Problems: []source.Problem{}, Warnings: []source.Problem{}}
 		exam, err := cli.LoadExam(file, false)
-		if exam != nil && len(o.Set) > 0 {
+		if exam != nil && len(o.ParamOverrides) > 0 {
 			return fmt.Errorf("--set: %s is an exam, which has no parameters", file)
 		}
-		var loaded []cli.Input
+		var loaded []cli.ScenarioInput
 		together := slices.Contains(objects, file)
 		switch {
 		case err != nil:
 		case exam != nil:
-			loaded = exam.Inputs
+			loaded = exam.DrillInputs
 		case together:
-			loaded, err = cli.LoadMoments(objects, o.Set...)
+			loaded, err = cli.LoadScenarioArgs(objects, o.ParamOverrides...)
 		default:
-			loaded, err = cli.LoadMoments([]string{file}, o.Set...)
+			loaded, err = cli.LoadScenarioArgs([]string{file}, o.ParamOverrides...)
 		}
 		err = l.record(loaded, err, together)
 		l.Valid = err == nil
@@ -54,7 +54,7 @@ func (o *Lint) Do(s *cli.Streams, files []string) error {
 		}
 		if err != nil {
 			fmt.Fprintln(s.Out, err)
-		} else if s.OutTerm && len(l.Warnings) == 0 {
+		} else if s.OutIsTerminal && len(l.Warnings) == 0 {
 			fmt.Fprintf(s.Out, "%s is valid\n", file)
 		}
 		cli.Warn(s.Out, l.Warnings)
@@ -72,7 +72,7 @@ func (o *Lint) Do(s *cli.Streams, files []string) error {
 
 // record stores the problems and warnings from loading the file, and returns the part of err that concerns it. together
 // says that the file was loaded together with others.
-func (l *lintResult) record(loaded []cli.Input, err error, together bool) error {
+func (l *lintResult) record(loaded []cli.ScenarioInput, err error, together bool) error {
 	var problems *source.Problems
 	if errors.As(err, &problems) && together {
 		err = problems.ErrForFile(l.File)

@@ -18,14 +18,14 @@ import (
 //go:embed templates/*.yaml
 var templates embed.FS // read-only
 
-// New holds the options of `ksim new`.
-type New struct {
+// NewScenarioOptions holds the options of `ksim new`.
+type NewScenarioOptions struct {
 	Drill  bool
 	Output string // the file to write; "-" means standard output
 }
 
 // Do writes a template for a new scenario with the name args[0].
-func (o *New) Do(s *cli.Streams, args []string) error {
+func (o *NewScenarioOptions) Do(s *cli.Streams, args []string) error {
 	name, path := args[0], o.Output
 	plain := strings.TrimSuffix(name, ".yaml")
 	if plain != name && scenario.ValidName(plain) {
@@ -41,7 +41,7 @@ func (o *New) Do(s *cli.Streams, args []string) error {
 	}
 	data, _ := templates.ReadFile("templates/" + template + ".yaml") // reading an embedded file cannot fail
 	if path == "-" {
-		fmt.Fprint(cli.RawWriter(s.Out, s.OutTerm), strings.ReplaceAll(string(data), template, name))
+		fmt.Fprint(cli.RawWriter(s.Out, s.OutIsTerminal), strings.ReplaceAll(string(data), template, name))
 		return nil
 	}
 	path = cmp.Or(path, name+".yaml")
@@ -51,7 +51,7 @@ func (o *New) Do(s *cli.Streams, args []string) error {
 		return fmt.Errorf("%s already exists; choose another name, or another file with -o", path)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %s", path, files.Reason(err))
+		return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
 	}
 	fmt.Fprintf(s.Out, "%s is written. Try it:  ksim %s %s\n", path, next, path)
 	return nil

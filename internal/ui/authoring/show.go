@@ -8,46 +8,46 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Show holds the options of `ksim show`.
-type Show struct {
+// ShowOptions holds the options of `ksim show`.
+type ShowOptions struct {
 	Settings bool
 }
 
 // Do prints a scenario's file, or its settings.
-func (o *Show) Do(s *cli.Streams, args []string) error {
+func (o *ShowOptions) Do(s *cli.Streams, args []string) error {
 	if o.Settings {
 		return showSettings(s, args[0])
 	}
-	name := cli.ScenarioIn(args[0])
-	from, err := cli.Find(name)
+	name := cli.ScenarioNameInArg(args[0])
+	from, err := cli.FindScenario(name)
 	if err != nil {
 		return err
 	}
-	if from.Sealed {
+	if from.HiddenFromLearner {
 		return fmt.Errorf("%s is sealed for learners", name)
 	}
 	if name != args[0] {
-		s.Note("the file is shown as it was written; time, seed and parameters have no effect here")
+		s.PrintNote("the file is shown as it was written; time, seed and parameters have no effect here")
 	}
-	_, err = cli.RawWriter(s.Out, s.OutTerm).Write(from.Data)
+	_, err = cli.RawWriter(s.Out, s.OutIsTerminal).Write(from.Data)
 	return err
 }
 
 // showSettings runs a scenario to find out which settings affect it, and prints them.
 func showSettings(s *cli.Streams, word string) error {
 	work := cli.NewExecutor(s)
-	loaded, err := (&cli.Request{SkipValidation: true}).LoadPart(word)
+	loaded, err := (&cli.LoadOptions{SkipValidation: true}).LoadUpToTime(word)
 	if err != nil {
 		return err
 	}
 	in := loaded[0]
-	runs, err := work.RunAll([]cli.Input{in}, runner.Options{OmitEvents: true})
+	runs, err := work.RunAll([]cli.ScenarioInput{in}, runner.Options{OmitEvents: true})
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if err := in.CheckStarted(runs...); err != nil {
+	if err := in.CheckRunsStarted(runs...); err != nil {
 		return err
 	}
-	story.WriteSettings(s.Out, runs[0], in.Settings(runs[0].DecisiveSettings()), s.Style("auto"))
+	story.WriteSettings(s.Out, runs[0], in.Settings(runs[0].SettingsAffectingTimeline()), s.Style("auto"))
 	return nil
 }

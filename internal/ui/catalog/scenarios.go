@@ -14,27 +14,27 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// List holds the options of `ksim list`.
-type List struct {
-	Theme, Level, Output cli.Choice
-	Claim                string
+// ListOptions holds the options of `ksim list`.
+type ListOptions struct {
+	Theme, Level, Output cli.EnumFlagValue
+	DemonstratedClaim    string
 	All, Drills          bool
 }
 
-// section is a group of scenarios under a heading: a chapter of the course, or a theme.
-type section struct {
+// scenarioGroup is a group of scenarios under a heading: a chapter of the course, or a theme.
+type scenarioGroup struct {
 	heading string
 	rows    []scenario.Summary
 }
 
 // Do lists the built-in scenarios.
-func (o *List) Do(s *cli.Streams, terms []string) error {
+func (o *ListOptions) Do(s *cli.Streams, terms []string) error {
 	all, err := scenario.Summaries()
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	o.Claim = strings.ToUpper(o.Claim)
-	if err := checkClaim(o.Claim, all); err != nil {
+	o.DemonstratedClaim = strings.ToUpper(o.DemonstratedClaim)
+	if err := checkClaimFilter(o.DemonstratedClaim, all); err != nil {
 		return err
 	}
 	query := strings.Join(terms, " ")
@@ -43,52 +43,52 @@ func (o *List) Do(s *cli.Streams, terms []string) error {
 		return cli.WriteJSON(s.Out, rows)
 	}
 	if len(rows) == 0 {
-		s.Note("no built-in scenario matches all of that%s", scenario.SuggestScenarios(query))
+		s.PrintNote("no built-in scenario matches all of that%s", scenario.SuggestScenarios(query))
 		return nil
 	}
 
-	onlyCourse := !o.All && !o.Drills && query == "" && o.Theme == "" && o.Level == "" && o.Claim == ""
-	sections := byTheme(rows)
+	onlyCourse := !o.All && !o.Drills && query == "" && o.Theme == "" && o.Level == "" && o.DemonstratedClaim == ""
+	sections := groupByTheme(rows)
 	if onlyCourse {
-		sections = byChapter(rows)
+		sections = groupByChapter(rows)
 	}
-	if s.OutTerm {
+	if s.OutIsTerminal {
 		width := s.Style("auto").Width
 		if s.Getenv("COLUMNS") == "" { // use the full terminal width, which may exceed the limit for prose
 			width = max(width, s.Width)
 		}
 		writeSections(layout.Page{Writer: s.Out, Width: width}, sections)
 	} else {
-		writeFields(s.Out, sections)
+		writeTabSeparated(s.Out, sections)
 	}
 	if onlyCourse {
-		s.Note("This is the course. ksim list --all shows all %d scenarios; ksim list etcd searches them.", len(all))
+		s.PrintNote("This is the course. ksim list --all shows all %d scenarios; ksim list etcd searches them.", len(all))
 	}
 	return nil
 }
 
-// checkClaim returns an error if claim is set but no scenario demonstrates it.
-func checkClaim(claim string, all []scenario.Summary) error {
+// checkClaimFilter returns an error if claim is set but no scenario demonstrates it.
+func checkClaimFilter(claim string, all []scenario.Summary) error {
 	var claims []string
 	for _, summary := range all {
-		claims = append(claims, summary.Claims...)
+		claims = append(claims, summary.ClaimIDs...)
 	}
 	if claim == "" || slices.Contains(claims, claim) {
 		return nil
 	}
 	slices.Sort(claims)
-	return fmt.Errorf("--claim: no scenario has the claim %q%s; there are: %s", claim, source.Suggest(claim, claims),
+	return fmt.Errorf("--claim: no scenario has the claim %q%s; there are: %s", claim, source.SuggestClosestWord(claim, claims),
 		strings.Join(slices.Compact(claims), ", "))
 }
 
 // filter returns the scenarios that match the flags and the search terms.
-func (o *List) filter(all []scenario.Summary, query string) []scenario.Summary {
+func (o *ListOptions) filter(all []scenario.Summary, query string) []scenario.Summary {
 	rows := []scenario.Summary{}
 	for _, summary := range all {
 		switch {
 		case o.Theme != "" && summary.Theme != string(o.Theme):
 		case o.Level != "" && summary.Level != string(o.Level):
-		case o.Claim != "" && !slices.Contains(summary.Claims, o.Claim):
+		case o.DemonstratedClaim != "" && !slices.Contains(summary.ClaimIDs, o.DemonstratedClaim):
 		case o.Drills && !summary.Drill:
 		case summary.Matches(query):
 			rows = append(rows, summary)
@@ -97,12 +97,12 @@ func (o *List) filter(all []scenario.Summary, query string) []scenario.Summary {
 	return rows
 }
 
-// byTheme groups scenarios that are sorted by theme.
-func byTheme(rows []scenario.Summary) []section {
-	var sections []section
+// groupByTheme groups scenarios that are sorted by theme.
+func groupByTheme(rows []scenario.Summary) []scenarioGroup {
+	var sections []scenarioGroup
 	for i, row := range rows {
 		if i == 0 || row.Theme != rows[i-1].Theme {
-			sections = append(sections, section{heading: row.Theme})
+			sections = append(sections, scenarioGroup{heading: row.Theme})
 		}
 		last := &sections[len(sections)-1]
 		last.rows = append(last.rows, row)
@@ -110,11 +110,11 @@ func byTheme(rows []scenario.Summary) []section {
 	return sections
 }
 
-// byChapter returns the scenarios of the guide's chapters, in the guide's order.
-func byChapter(all []scenario.Summary) []section {
-	var sections []section
-	for number, chapter := range scenario.Guide() {
-		next := section{heading: fmt.Sprintf("%d. %s", number+1, chapter.Title)}
+// groupByChapter returns the scenarios of the guide's chapters, in the guide's order.
+func groupByChapter(all []scenario.Summary) []scenarioGroup {
+	var sections []scenarioGroup
+	for number, chapter := range scenario.GuideChapters() {
+		next := scenarioGroup{heading: fmt.Sprintf("%d. %s", number+1, chapter.Title)}
 		for _, name := range slices.Concat(chapter.Lessons, chapter.Drills) {
 			i := slices.IndexFunc(all, func(s scenario.Summary) bool { return s.Name == name })
 			next.rows = append(next.rows, all[i])
@@ -124,18 +124,18 @@ func byChapter(all []scenario.Summary) []section {
 	return sections
 }
 
-// writeFields writes machine-readable output: one line of tab-separated fields per scenario.
-func writeFields(w io.Writer, sections []section) {
+// writeTabSeparated writes machine-readable output: one line of tab-separated fields per scenario.
+func writeTabSeparated(w io.Writer, sections []scenarioGroup) {
 	for _, section := range sections {
 		for _, r := range section.rows {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", r.Name, r.Level, r.Title, strings.Join(r.Claims, ","), r.Theme,
-				r.Minutes, strings.Join(extraCommands(r), ","))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", r.Name, r.Level, r.Title, strings.Join(r.ClaimIDs, ","), r.Theme,
+				r.Minutes, strings.Join(applicableSubcommands(r), ","))
 		}
 	}
 }
 
-// extraCommands returns the commands other than run that apply to the scenario.
-func extraCommands(r scenario.Summary) (commands []string) {
+// applicableSubcommands returns the commands other than run that apply to the scenario.
+func applicableSubcommands(r scenario.Summary) (commands []string) {
 	if r.Questions {
 		commands = append(commands, "learn")
 	}
@@ -147,14 +147,14 @@ func extraCommands(r scenario.Summary) (commands []string) {
 
 // writeSections writes the human-readable list, with as many columns as leave room for the titles, followed by
 // suggested commands.
-func writeSections(page layout.Page, sections []section) {
+func writeSections(page layout.Page, sections []scenarioGroup) {
 	table := [][]string{{"NAME", "LEVEL", "TIME", "ALSO", "CLAIMS", "TITLE"}}
 	var rows []scenario.Summary
 	for _, section := range sections {
 		table = append(table, make([]string, 6), []string{section.heading})
 		for _, r := range section.rows {
 			table = append(table, []string{"  " + r.Name, r.Level, fmt.Sprintf("%3d min", r.Minutes),
-				strings.Join(extraCommands(r), ", "), strings.Join(r.Claims, " "), r.Title})
+				strings.Join(applicableSubcommands(r), ", "), strings.Join(r.ClaimIDs, " "), r.Title})
 		}
 		rows = append(rows, section.rows...)
 	}

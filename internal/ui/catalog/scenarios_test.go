@@ -15,8 +15,8 @@ import (
 // The list fits the terminal: the least important columns are dropped first, and names and titles are never cut.
 func TestListFitsTheTerminal(t *testing.T) {
 	rows := []scenario.Summary{{Name: "node-failure", Level: "beginner", Minutes: 12, Questions: true, Theme: "nodes",
-		Title:  "A worker dies; six minutes later its pods are replaced elsewhere",
-		Claims: []string{"C01", "C02", "C03"}}}
+		Title:    "A worker dies; six minutes later its pods are replaced elsewhere",
+		ClaimIDs: []string{"C01", "C02", "C03"}}}
 	for _, c := range []struct {
 		width    int
 		headings string
@@ -28,7 +28,7 @@ func TestListFitsTheTerminal(t *testing.T) {
 		{140, "NAME LEVEL TIME ALSO CLAIMS TITLE"},
 	} {
 		var out bytes.Buffer
-		writeSections(layout.Page{Writer: &out, Width: c.width}, byTheme(rows))
+		writeSections(layout.Page{Writer: &out, Width: c.width}, groupByTheme(rows))
 		heading, _, _ := strings.Cut(out.String(), "\n")
 		require.Equal(t, c.headings, strings.Join(strings.Fields(heading), " "), "%d columns", c.width)
 		for line := range strings.Lines(out.String()) {

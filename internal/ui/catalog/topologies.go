@@ -13,11 +13,11 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// TopologyList holds the options of `ksim topology list`.
-type TopologyList struct{ Output cli.Choice }
+// TopologyListOptions holds the options of `ksim topology list`.
+type TopologyListOptions struct{ Output cli.EnumFlagValue }
 
 // Do lists the built-in topologies.
-func (o *TopologyList) Do(s *cli.Streams, _ []string) error {
+func (o *TopologyListOptions) Do(s *cli.Streams, _ []string) error {
 	all, err := cli.AnalyzeTopologies(scenario.TopologyNames())
 	if err != nil {
 		return err
@@ -29,14 +29,14 @@ func (o *TopologyList) Do(s *cli.Streams, _ []string) error {
 	rows := [][]string{{"NAME", "MACHINES", "ETCD MEMBERS", "MAY FAIL", "THE API STOPS WITHOUT"}}
 	for _, t := range all {
 		fields := []string{t.Name, fmt.Sprint(len(t.Machines)), fmt.Sprint(t.Etcd.Members), fmt.Sprint(t.Etcd.MayFail),
-			strings.Join(t.SinglePoints(), ",")}
-		if !s.OutTerm {
+			strings.Join(t.SinglePointOfFailureNames(), ",")}
+		if !s.OutIsTerminal {
 			fmt.Fprintln(s.Out, strings.Join(append(fields, t.Title), "\t"))
 		} else if !slices.ContainsFunc(suffixes, func(s [2]string) bool { return strings.HasSuffix(t.Name, s[0]) }) {
 			rows = append(rows, fields)
 		}
 	}
-	if s.OutTerm {
+	if s.OutIsTerminal {
 		page := layout.Page{Writer: s.Out, Width: s.Style("auto").Width}
 		page.Table(rows)
 		fmt.Fprint(s.Out, "\nAll except single have one load balancer. A suffix gives any of them another kind:\n\n")
@@ -50,14 +50,14 @@ func (o *TopologyList) Do(s *cli.Streams, _ []string) error {
 	return nil
 }
 
-// TopologyShow holds the options of `ksim topology show`.
-type TopologyShow struct {
+// TopologyShowOptions holds the options of `ksim topology show`.
+type TopologyShowOptions struct {
 	File          []string
-	Output, Color cli.Choice
+	Output, Color cli.EnumFlagValue
 }
 
 // Do draws the topologies that args and o.File name.
-func (o *TopologyShow) Do(s *cli.Streams, args []string) error {
+func (o *TopologyShowOptions) Do(s *cli.Streams, args []string) error {
 	args = slices.Concat(args, o.File)
 	if len(args) == 0 {
 		return errors.New("ksim topology show wants a topology: a name from ksim topology list, or -f FILE")
@@ -75,7 +75,7 @@ func (o *TopologyShow) Do(s *cli.Streams, args []string) error {
 		}
 		story.WriteTopology(s.Out, t, s.Style(o.Color))
 		fmt.Fprintf(s.Out, "\nSee what users lose then:\n  ksim run lose --set topology=%s --set fail=%s\n",
-			printable.ShellQuote(t.Name), t.ExampleTarget())
+			printable.ShellQuote(t.Name), t.ExampleFaultTarget())
 	}
 	return nil
 }

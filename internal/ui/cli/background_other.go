@@ -2,5 +2,5 @@
 
 package cli
 
-// ReadInBackground does nothing here: only Unix stops a background job that reads from the terminal.
-func ReadInBackground() {}
+// IgnoreSIGTTIN does nothing here: only Unix stops a background job that reads from the terminal.
+func IgnoreSIGTTIN() {}

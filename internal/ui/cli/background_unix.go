@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// ReadInBackground makes terminal reads fail if ksim is a background job. Otherwise they would suspend ksim.
-func ReadInBackground() { signal.Ignore(syscall.SIGTTIN) }
+// IgnoreSIGTTIN makes terminal reads fail if ksim is a background job. Otherwise they would suspend ksim.
+func IgnoreSIGTTIN() { signal.Ignore(syscall.SIGTTIN) }

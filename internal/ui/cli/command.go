@@ -36,7 +36,7 @@ func RequireSubcommand(c *cobra.Command, args []string) error {
 		names = append(names, command.Name())
 	}
 	return fmt.Errorf("%s %s does not exist%s; there are: %s", c.CommandPath(), args[0],
-		source.Suggest(args[0], names), strings.Join(names, ", "))
+		source.SuggestClosestWord(args[0], names), strings.Join(names, ", "))
 }
 
 // CheckArgs checks the number of arguments against the command's Use line, in which <scenario> is required, [scenario]
@@ -69,13 +69,13 @@ func CompleteArgs(c *cobra.Command, args []string, prefix string) ([]string, cob
 	case !strings.Contains(name, "scenario"):
 		return nil, cobra.ShellCompDirectiveDefault
 	case strings.ContainsAny(prefix, "@?"):
-		return completeMoment(prefix), cobra.ShellCompDirectiveNoSpace
+		return completeScenarioArg(prefix), cobra.ShellCompDirectiveNoSpace
 	}
 	return scenario.Builtins(), cobra.ShellCompDirectiveDefault
 }
 
-func completeMoment(prefix string) (words []string) {
-	loaded, err := LoadMoments([]string{prefix[:strings.IndexAny(prefix, "@?")]})
+func completeScenarioArg(prefix string) (words []string) {
+	loaded, err := LoadScenarioArgs([]string{prefix[:strings.IndexAny(prefix, "@?")]})
 	if err != nil {
 		return nil
 	}

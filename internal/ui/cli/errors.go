@@ -42,8 +42,8 @@ func InternalError(err error) error {
 	return StatusErrorf(ExitInternal, "ksim failed: %v", err)
 }
 
-// StatusOf returns the exit status for the error that a command returned.
-func StatusOf(err error) int {
+// ExitStatusOf returns the exit status for the error that a command returned.
+func ExitStatusOf(err error) int {
 	if err == nil {
 		return ExitOK
 	}
@@ -54,9 +54,9 @@ func StatusOf(err error) int {
 	return ExitUsage
 }
 
-// Safely calls do and returns its error. If do panics, the error holds the panic value and the stack, so that one
+// CallRecoveringPanic calls do and returns its error. If do panics, the error holds the panic value and the stack, so that one
 // broken run does not abort the others.
-func Safely(do func() error) (err error) {
+func CallRecoveringPanic(do func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%v\n%s", r, debug.Stack())

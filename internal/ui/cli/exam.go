@@ -17,17 +17,17 @@ import (
 // Exam is an exam whose drills have been loaded.
 type Exam struct {
 	*drill.Exam
-	Inputs []Input // one input per drill
+	DrillInputs []ScenarioInput // one input per drill
 }
 
 // LoadExam loads the exam that a command-line argument names. It returns nil and no error if the argument names
 // something else. A sealed exam is refused unless learner is true.
 func LoadExam(word string, learner bool) (*Exam, error) {
-	file := ScenarioIn(word)
+	file := ScenarioNameInArg(word)
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || slices.Contains(scenario.Builtins(), word) {
 		return nil, nil
 	}
-	data, err := files.Read(file, source.MaxBytes)
+	data, err := files.Read(file, source.MaxFileBytes)
 	if err != nil || !drill.IsExam(data) {
 		return nil, nil // The problem is reported when the file is loaded as a scenario.
 	}
@@ -39,7 +39,7 @@ func LoadExam(word string, learner bool) (*Exam, error) {
 		return nil, err
 	}
 	e := &Exam{Exam: parsed}
-	if e.Sealed() && !learner {
+	if e.IsLearnerCopy() && !learner {
 		return nil, fmt.Errorf("%s is sealed for learners: only ksim drill opens it", word)
 	}
 	var errs []error
@@ -61,40 +61,40 @@ func (e *Exam) loadDrill(p *drill.ExamDrill, file string) error {
 	if err := in.CheckDrill(); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(e.Inputs, func(other Input) bool { return other.Name == in.Name }) {
+	if slices.ContainsFunc(e.DrillInputs, func(other ScenarioInput) bool { return other.Name == in.Name }) {
 		return fmt.Errorf("%s: two of its drills are called %s; want different names, which tell apart what is typed",
 			file, in.Name)
 	}
-	e.Inputs = append(e.Inputs, in)
+	e.DrillInputs = append(e.DrillInputs, in)
 	p.Scenario = in.Scenario
 	return nil
 }
 
 // loadDrillInput loads a drill from the built-in library, from the exam's folder, or from its sealed copy inside the
 // exam.
-func loadDrillInput(p *drill.ExamDrill, exam string) (Input, error) {
+func loadDrillInput(p *drill.ExamDrill, exam string) (ScenarioInput, error) {
 	word := p.Drill
-	if p.Sealed == "" {
+	if p.LearnerCopy == "" {
 		located, err := locateDrill(word, exam)
 		if err != nil {
-			return Input{}, err
+			return ScenarioInput{}, err
 		}
-		return (&Request{}).LoadOne(located)
+		return (&LoadOptions{}).LoadOne(located)
 	}
-	from, sealed, err := drill.Unseal(exam, []byte("\n"+p.Sealed))
+	from, sealed, err := drill.DecodeSealedDrill(exam, []byte("\n"+p.LearnerCopy))
 	if !sealed {
-		return Input{}, fmt.Errorf("%s: the copy of the drill %s is damaged; ask for the exam again", exam, word)
+		return ScenarioInput{}, fmt.Errorf("%s: the copy of the drill %s is damaged; ask for the exam again", exam, word)
 	}
 	if err != nil {
-		return Input{}, err
+		return ScenarioInput{}, err
 	}
-	moment, err := ParseMoment(word)
+	moment, err := ParseScenarioArg(word)
 	if err != nil {
-		return Input{}, err
+		return ScenarioInput{}, err
 	}
-	in := Input{Word: word, Moment: moment, sources: []scenario.Source{from}}
-	if err := in.parse(&Request{}); err != nil {
-		return Input{}, err
+	in := ScenarioInput{Word: word, Moment: moment, sources: []scenario.Source{from}}
+	if err := in.parse(&LoadOptions{}); err != nil {
+		return ScenarioInput{}, err
 	}
 	return in, nil
 }
@@ -113,22 +113,22 @@ func locateDrill(name, exam string) (string, error) {
 	info, err := folder.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && scenario.ValidName(name):
-		return "", fmt.Errorf("%s: %w", exam, scenario.UnknownScenario(name))
+		return "", fmt.Errorf("%s: %w", exam, scenario.UnknownScenarioError(name))
 	case err != nil:
-		return "", fmt.Errorf("%s: drill %s: %s; want a file inside the exam's folder", exam, name, files.Reason(err))
+		return "", fmt.Errorf("%s: drill %s: %s; want a file inside the exam's folder", exam, name, files.ErrorTextWithoutPath(err))
 	case !info.Mode().IsRegular():
 		return "", fmt.Errorf("%s: drill %s is not a regular file", exam, name)
 	}
 	return filepath.Join(filepath.Dir(exam), name), nil
 }
 
-// Unpack returns a scenario argument for each drill. The drills of a sealed exam are first written to files in folder.
-func (e *Exam) Unpack(folder string) (words []string, err error) {
+// UnpackDrills returns a scenario argument for each drill. The drills of a sealed exam are first written to files in folder.
+func (e *Exam) UnpackDrills(folder string) (words []string, err error) {
 	for i, p := range e.Drills {
-		word := e.Inputs[i].Word
-		if p.Sealed != "" {
+		word := e.DrillInputs[i].Word
+		if p.LearnerCopy != "" {
 			word = filepath.Join(folder, p.Scenario.Name+".yaml")
-			if err := os.WriteFile(word, []byte(p.Sealed), 0o600); err != nil {
+			if err := os.WriteFile(word, []byte(p.LearnerCopy), 0o600); err != nil {
 				return nil, err
 			}
 		}
@@ -148,7 +148,7 @@ func ExpandExams(words []string) (all []string, err error) {
 			all = append(all, word)
 			continue
 		}
-		drills, err := exam.Unpack("") // The exam is not sealed, so no folder is needed.
+		drills, err := exam.UnpackDrills("") // The exam is not sealed, so no folder is needed.
 		if err != nil {
 			return nil, err
 		}

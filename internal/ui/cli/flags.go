@@ -13,38 +13,38 @@ import (
 	"ksim/internal/scenario"
 )
 
-// checkedValue is a pflag.Value that validates its text with a function.
-type checkedValue struct {
+// validatedFlagValue is a pflag.Value that validates its text with a function.
+type validatedFlagValue struct {
 	text     string
 	typeName string
 	parse    func(text string) error
 }
 
-func (v *checkedValue) String() string { return v.text }
+func (v *validatedFlagValue) String() string { return v.text }
 
-func (v *checkedValue) Type() string { return v.typeName }
+func (v *validatedFlagValue) Type() string { return v.typeName }
 
-func (v *checkedValue) Set(text string) error {
+func (v *validatedFlagValue) Set(text string) error {
 	v.text = text
 	return v.parse(text)
 }
 
-// Choice is the value of a flag that accepts one of a fixed set of words.
-type Choice string
+// EnumFlagValue is the value of a flag that accepts one of a fixed set of words.
+type EnumFlagValue string
 
 // ChoiceVarP declares a flag that accepts only the allowed words. They are appended to the usage and offered as shell
 // completions. value is the default, and may be empty.
-func ChoiceVarP(c *cobra.Command, p *Choice, name, shorthand, value string, allowed []string, usage string) {
-	*p = Choice(value)
+func ChoiceVarP(c *cobra.Command, p *EnumFlagValue, name, shorthand, value string, allowed []string, usage string) {
+	*p = EnumFlagValue(value)
 	list := strings.Join(allowed, ", ")
 	parse := func(text string) error {
 		if !slices.Contains(allowed, text) {
 			return fmt.Errorf("--%s: unknown value %q (allowed: %s)", name, text, list)
 		}
-		*p = Choice(text)
+		*p = EnumFlagValue(text)
 		return nil
 	}
-	c.Flags().VarP(&checkedValue{text: value, typeName: "string", parse: parse}, name, shorthand, usage+": "+list)
+	c.Flags().VarP(&validatedFlagValue{text: value, typeName: "string", parse: parse}, name, shorthand, usage+": "+list)
 	// Registering fails only for a flag that is missing or registered twice.
 	_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(allowed, cobra.ShellCompDirectiveNoFileComp))
 }
@@ -63,7 +63,7 @@ func CountVar(flags *pflag.FlagSet, p *int, name string, value int, usage string
 		*p = int(n)
 		return nil
 	}
-	flags.Var(&checkedValue{text: strconv.Itoa(value), typeName: "int", parse: parse}, name, usage)
+	flags.Var(&validatedFlagValue{text: strconv.Itoa(value), typeName: "int", parse: parse}, name, usage)
 }
 
 // TimeVar declares a flag for a virtual time from 0 to scenario.MaxDuration. *p stays nil if the flag is not given.
@@ -79,7 +79,7 @@ func TimeVar(flags *pflag.FlagSet, p **time.Duration, name, usage string) {
 		*p = &t
 		return nil
 	}
-	flags.Var(&checkedValue{typeName: "duration", parse: parse}, name, usage)
+	flags.Var(&validatedFlagValue{typeName: "duration", parse: parse}, name, usage)
 }
 
 // SeedVar declares a flag for a random seed. *p stays nil if the flag is not given.
@@ -92,7 +92,7 @@ func SeedVar(flags *pflag.FlagSet, p **uint64, name, usage string) {
 		*p = &seed
 		return nil
 	}
-	flags.Var(&checkedValue{typeName: "uint", parse: parse}, name, usage)
+	flags.Var(&validatedFlagValue{typeName: "uint", parse: parse}, name, usage)
 }
 
 // FileVarP declares a flag that names an output file.

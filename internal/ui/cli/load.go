@@ -20,12 +20,12 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// Find reads the built-in scenario or file that a command-line argument names.
-func Find(word string) (scenario.Source, error) { return load.Find(word) }
+// FindScenario reads the built-in scenario or file that a command-line argument names.
+func FindScenario(word string) (scenario.Source, error) { return load.FindScenario(word) }
 
-// HasObjects reports whether an argument names a readable file with Kubernetes objects.
-func HasObjects(word string) bool {
-	from, err := Find(ScenarioIn(word))
+// IsKubernetesObjectFile reports whether an argument names a readable file with Kubernetes objects.
+func IsKubernetesObjectFile(word string) bool {
+	from, err := FindScenario(ScenarioNameInArg(word))
 	return err == nil && scenario.IsManifest(from.Data)
 }
 
@@ -36,34 +36,34 @@ func IsFile(word string) bool { return load.IsFile(word) }
 // ReadFile reads a file that was named on the command line, or the Kubernetes objects in the files of a folder.
 func ReadFile(word, wanted string) (scenario.Source, error) { return load.ReadFile(word, wanted) }
 
-// Input is a scenario to run: one named by an argument, or one made from several files with Kubernetes objects.
-type Input struct {
+// ScenarioInput is a scenario to run: one named by an argument, or one made from several files with Kubernetes objects.
+type ScenarioInput struct {
 	*scenario.Scenario
 	Word   string   // the argument as typed; the first one, if several files were combined
 	Source string   // an argument that selects the scenario with all its parameters
 	Files  []string // the files that the scenario was read from; empty for a built-in scenario
-	Moment Moment
+	Moment ScenarioArg
 
-	sources    []scenario.Source
-	hasObjects bool     // the sources hold Kubernetes objects instead of a scenario
-	set        []string // the values of --set
+	sources                []scenario.Source
+	holdsKubernetesObjects bool     // the sources hold Kubernetes objects instead of a scenario
+	setFlagValues          []string // the values of --set
 }
 
-// FromObjects reports whether the scenario was generated from files with Kubernetes objects.
-func (in *Input) FromObjects() bool { return in.hasObjects }
+// IsFromKubernetesObjects reports whether the scenario was generated from files with Kubernetes objects.
+func (in *ScenarioInput) IsFromKubernetesObjects() bool { return in.holdsKubernetesObjects }
 
 // File returns the file that the scenario was read from, or "" for a built-in one.
-func (in *Input) File() string { return slices.Concat(in.Files, []string{""})[0] }
+func (in *ScenarioInput) File() string { return slices.Concat(in.Files, []string{""})[0] }
 
-// LoadMoments finds and parses all named scenarios before anything runs. The error lists every problem. Files with
+// LoadScenarioArgs finds and parses all named scenarios before anything runs. The error lists every problem. Files with
 // Kubernetes objects are combined into one scenario at the position of the first. set holds param=value pairs.
-func LoadMoments(words []string, set ...string) ([]Input, error) {
-	return (&Request{Set: set, AsWritten: true}).loadAll(words)
+func LoadScenarioArgs(words []string, set ...string) ([]ScenarioInput, error) {
+	return (&LoadOptions{Set: set, KeepAllSections: true}).loadAll(words)
 }
 
 // loadAll loads the scenarios that the arguments name, and returns the errors of all of them.
-func (r *Request) loadAll(words []string) ([]Input, error) {
-	var loaded []Input
+func (r *LoadOptions) loadAll(words []string) ([]ScenarioInput, error) {
+	var loaded []ScenarioInput
 	var errs []error
 	for _, word := range words {
 		in, err := r.read(word)
@@ -71,7 +71,7 @@ func (r *Request) loadAll(words []string) ([]Input, error) {
 			errs = append(errs, err)
 			continue
 		}
-		i := slices.IndexFunc(loaded, func(other Input) bool { return in.hasObjects && other.hasObjects })
+		i := slices.IndexFunc(loaded, func(other ScenarioInput) bool { return in.holdsKubernetesObjects && other.holdsKubernetesObjects })
 		if i < 0 {
 			loaded = append(loaded, in)
 			continue
@@ -86,37 +86,37 @@ func (r *Request) loadAll(words []string) ([]Input, error) {
 }
 
 // read reads the file that an argument names, without parsing it.
-func (r *Request) read(word string) (Input, error) {
-	moment, err := ParseMoment(word)
+func (r *LoadOptions) read(word string) (ScenarioInput, error) {
+	moment, err := ParseScenarioArg(word)
 	if err != nil {
-		return Input{}, err
+		return ScenarioInput{}, err
 	}
-	from, err := Find(moment.ScenarioName)
+	from, err := FindScenario(moment.ScenarioName)
 	if err != nil {
-		return Input{}, err
+		return ScenarioInput{}, err
 	}
 	if drill.IsExam(from.Data) {
-		return Input{}, fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
+		return ScenarioInput{}, fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
 			moment.ScenarioName)
 	}
 	from.Prevalidated = r.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
-	return Input{Word: word, Moment: moment, sources: []scenario.Source{from}, hasObjects: scenario.IsManifest(from.Data)}, nil
+	return ScenarioInput{Word: word, Moment: moment, sources: []scenario.Source{from}, holdsKubernetesObjects: scenario.IsManifest(from.Data)}, nil
 }
 
 // parse builds the scenario from the files that were read.
-func (in *Input) parse(r *Request) error {
-	in.set = r.Set
-	params, err := load.ParseSettings(slices.Concat(in.Moment.Set, r.Set))
+func (in *ScenarioInput) parse(r *LoadOptions) error {
+	in.setFlagValues = r.Set
+	params, err := load.ParseSettings(slices.Concat(in.Moment.ParamOverrides, r.Set))
 	if err != nil {
 		return err
 	}
-	if from := &in.sources[0]; from.Builtin && len(params) > 0 && !r.AsWritten {
-		from.Mode = scenario.Variant
+	if from := &in.sources[0]; from.Builtin && len(params) > 0 && !r.KeepAllSections {
+		from.OverrideMode = scenario.OverrideDropExpectations
 		if r.Expect {
-			from.Mode = scenario.CheckedVariant
+			from.OverrideMode = scenario.OverrideKeepExpectations
 		}
 	}
-	if in.hasObjects {
+	if in.holdsKubernetesObjects {
 		in.Scenario, err = scenario.FromObjects(in.sources, ParallelFor, params...)
 	} else {
 		in.Scenario, err = scenario.Parse(in.sources[0], params...)
@@ -125,15 +125,15 @@ func (in *Input) parse(r *Request) error {
 		return err
 	}
 	in.Scenario.Seed = cmp.Or(in.Moment.ExplicitSeed, in.Scenario.Seed)
-	if in.SavedBy != "" && in.SavedBy != session.SavedBy() {
-		in.Warnings = append(in.Warnings, in.ProblemAt("savedBy", "%s", session.VersionMismatchWarning(in.SavedBy)))
+	if in.SavedByVersion != "" && in.SavedByVersion != session.SavedByVersionStamp() {
+		in.Warnings = append(in.Warnings, in.ProblemAtYAMLPath("savedBy", "%s", session.VersionMismatchWarning(in.SavedByVersion)))
 	}
 	for _, from := range in.sources {
-		if from.Open != nil { // only sources on disk have an Open function
+		if from.ReadFile != nil { // only sources on disk have an Open function
 			in.Files = append(in.Files, from.Name)
 		}
 	}
-	if in.Sealed() { // a sealed drill embeds the files that it needs
+	if in.IsHiddenFromLearner() { // a sealed drill embeds the files that it needs
 		return nil
 	}
 	for _, name := range in.ReferencedFiles() {
@@ -142,26 +142,26 @@ func (in *Input) parse(r *Request) error {
 	return nil
 }
 
-// suggestion returns a command that runs the input with one more setting changed, or "" if none is worth trying.
-func (in *Input) suggestion(run *story.RunRecord) string {
-	if in.hasObjects || run.Duration == 0 {
+// suggestSettingChange returns a command that runs the input with one more setting changed, or "" if none is worth trying.
+func (in *ScenarioInput) suggestSettingChange(run *story.RunRecord) string {
+	if in.holdsKubernetesObjects || run.Duration == 0 {
 		return ""
 	}
-	change := in.Suggestion(run.DecisiveSettings())
+	change := in.SuggestedOverride(run.SettingsAffectingTimeline())
 	if change == "" {
 		return ""
 	}
 	command := "ksim run " + printable.ShellQuote(in.Word)
-	for _, setting := range append(slices.Clip(in.set), change) {
+	for _, setting := range append(slices.Clip(in.setFlagValues), change) {
 		name, value, _ := strings.Cut(setting, "=")
 		command += " --set " + printable.ShellQuote(name) + "=" + printable.ShellQuote(value)
 	}
 	return command
 }
 
-// CheckStarted returns a *scenario.VariantError if the input is a built-in scenario whose changed settings kept one of
+// CheckRunsStarted returns a *scenario.OverrideError if the input is a built-in scenario whose changed settings kept one of
 // the runs from starting, because the cluster never became ready or rejected the manifests.
-func (in *Input) CheckStarted(runs ...*story.RunRecord) error {
+func (in *ScenarioInput) CheckRunsStarted(runs ...*story.RunRecord) error {
 	for _, run := range runs {
 		if run.Unjudged && run.Result.SetupError != nil {
 			return in.StartupError(run.Result.SetupError)
@@ -185,17 +185,17 @@ func (s *Streams) WarnAboutSettings(scenario *scenario.Scenario) {
 	}
 }
 
-// WarnAboutOmitted warns about objects that were omitted from the copy of a real cluster.
-func (s *Streams) WarnAboutOmitted(scenario *scenario.Scenario) {
+// WarnAboutOmittedObjects warns about objects that were omitted from the copy of a real cluster.
+func (s *Streams) WarnAboutOmittedObjects(scenario *scenario.Scenario) {
 	if scenario.Dump != nil {
-		for _, note := range scenario.Dump.LeftOut {
-			s.Note("warning: %s", note)
+		for _, note := range scenario.Dump.OmittedObjectNotes {
+			s.PrintNote("warning: %s", note)
 		}
 	}
 }
 
 // CheckDrill returns an error if the scenario is not a drill.
-func (in *Input) CheckDrill() error {
+func (in *ScenarioInput) CheckDrill() error {
 	if !drill.IsDrill(in.Scenario) {
 		return fmt.Errorf("%s is not a drill, because it has no grade:%s; ksim list --drills shows all", in.Word,
 			scenario.SuggestDrills(in.Name))
@@ -257,55 +257,55 @@ func AnalyzeTopologies(words []string) (all []*story.Topology, err error) {
 	return all, nil
 }
 
-// Moment is a scenario as it is named on the command line: quorum-loss@7:12?seed=3&outage=2m means the scenario
+// ScenarioArg is a scenario as it is named on the command line: quorum-loss@7:12?seed=3&outage=2m means the scenario
 // quorum-loss at 7:12, with seed 3 and the parameter outage set to 2m. Only the name is required.
-type Moment session.Moment
+type ScenarioArg session.ParsedLink
 
-// ScenarioIn returns the scenario name or file in an argument, without its time and parameters. If a file has the whole
+// ScenarioNameInArg returns the scenario name or file in an argument, without its time and parameters. If a file has the whole
 // argument as its name, it returns the whole argument.
-func ScenarioIn(word string) string { return session.ScenarioIn(word) }
+func ScenarioNameInArg(word string) string { return session.ScenarioNameInLink(word) }
 
-// ParseMoment parses an argument such as quorum-loss@7:12?seed=3.
-func ParseMoment(word string) (Moment, error) {
-	moment, err := session.ParseMoment(word)
-	return Moment(moment), err
+// ParseScenarioArg parses an argument such as quorum-loss@7:12?seed=3.
+func ParseScenarioArg(word string) (ScenarioArg, error) {
+	moment, err := session.ParseLink(word)
+	return ScenarioArg(moment), err
 }
 
 // merge adds the settings, commands, seed and time of another argument to m.
-func (m *Moment) merge(other Moment) {
-	m.Set, m.Actions = append(m.Set, other.Set...), append(m.Actions, other.Actions...)
+func (m *ScenarioArg) merge(other ScenarioArg) {
+	m.ParamOverrides, m.Actions = append(m.ParamOverrides, other.ParamOverrides...), append(m.Actions, other.Actions...)
 	m.ExplicitSeed = cmp.Or(other.ExplicitSeed, m.ExplicitSeed)
 	if other.HasTime {
-		m.At, m.HasTime = other.At, true
+		m.StartAt, m.HasTime = other.StartAt, true
 	}
 }
 
-// Request holds the options for loading scenarios that most commands share.
-type Request struct {
+// LoadOptions holds the options for loading scenarios that most commands share.
+type LoadOptions struct {
 	Set  []string // the values of --set, as param=value
 	Seed *uint64  // nil means each scenario's own seed
 	// Expect checks the expectations of a built-in scenario even if its settings are changed.
 	Expect bool
-	// AsWritten keeps all sections of a built-in scenario even if its settings are changed, as drills and checks require.
-	AsWritten   bool `text:"-"`
-	AllowSealed bool `text:"-"` // allow sealed drills, because the command reveals nothing about them
+	// KeepAllSections keeps all sections of a built-in scenario even if its settings are changed, as drills and checks require.
+	KeepAllSections   bool `text:"-"`
+	AllowSealedDrills bool `text:"-"` // allow sealed drills, because the command reveals nothing about them
 	// SkipValidation loads built-in scenarios without checking them for mistakes.
 	SkipValidation bool `text:"-"`
 }
 
 // Load reads and parses all scenarios, so that mistakes are reported before anything runs. Commands encoded in a link
 // remain in the Moment.
-func (r *Request) Load(words ...string) ([]Input, error) {
+func (r *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
 	loaded, err := r.loadAll(words)
 	if err != nil {
 		return nil, err
 	}
 	for i := range loaded {
 		in := &loaded[i]
-		if in.Sealed() && !r.AllowSealed {
+		if in.IsHiddenFromLearner() && !r.AllowSealedDrills {
 			return nil, fmt.Errorf("%s is sealed for learners: only ksim drill and ksim play open it", in.Word)
 		}
-		in.Source = session.WithSettings(in.Word, r.Set)
+		in.Source = session.AppendSettingsToLink(in.Word, r.Set)
 		in.Moment.Seed = in.DefaultSeed()
 		if r.Seed != nil {
 			in.Moment.Seed = *r.Seed
@@ -315,24 +315,24 @@ func (r *Request) Load(words ...string) ([]Input, error) {
 }
 
 // LoadOne is Load for a single scenario.
-func (r *Request) LoadOne(word string) (Input, error) {
+func (r *LoadOptions) LoadOne(word string) (ScenarioInput, error) {
 	loaded, err := r.Load(word)
 	if err != nil {
-		return Input{}, err
+		return ScenarioInput{}, err
 	}
 	return loaded[0], nil
 }
 
-// LoadPart is like Load for commands that run a scenario up to the time in its argument. Commands encoded in a link
+// LoadUpToTime is like Load for commands that run a scenario up to the time in its argument. Commands encoded in a link
 // become steps.
-func (r *Request) LoadPart(words ...string) ([]Input, error) {
+func (r *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
 	loaded, err := r.Load(words...)
 	if err != nil {
 		return nil, err
 	}
 	for i := range loaded {
 		in := &loaded[i]
-		if in.Moment.HasTime && in.Moment.At == 0 {
+		if in.Moment.HasTime && in.Moment.StartAt == 0 {
 			return nil, fmt.Errorf("%s: nothing has happened at 0:00; want a later time after the @",
 				in.Moment.ScenarioName)
 		}
@@ -347,16 +347,16 @@ func (r *Request) LoadPart(words ...string) ([]Input, error) {
 	return loaded, nil
 }
 
-// LoadWhole is like LoadPart for commands that always run the whole scenario and ignore a time in the argument.
-func (r *Request) LoadWhole(s *Streams, words ...string) ([]Input, error) {
-	loaded, err := r.LoadPart(words...)
+// LoadIgnoringTime is like LoadUpToTime for commands that always run the whole scenario and ignore a time in the argument.
+func (r *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioInput, error) {
+	loaded, err := r.LoadUpToTime(words...)
 	if err != nil {
 		return nil, err
 	}
 	for i := range loaded {
 		if m := &loaded[i].Moment; m.HasTime {
-			s.Note("%s: the time after the @ has no effect here", loaded[i].Word)
-			m.At = 0
+			s.PrintNote("%s: the time after the @ has no effect here", loaded[i].Word)
+			m.StartAt = 0
 		}
 	}
 	return loaded, nil

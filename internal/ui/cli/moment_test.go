@@ -14,18 +14,18 @@ import (
 // A formatted moment parses back to the same scenario, whatever characters its parameters contain.
 func TestMomentsRoundTrip(t *testing.T) {
 	for _, value := range []string{"3", "20%", "a&b", "%26", "100%25", "a=b?c", "x y", "100%&x", "%2&"} {
-		word := session.WithSettings("quorum-loss@7:12", []string{"seed=3", "param=" + value})
-		m, err := ParseMoment(word)
+		word := session.AppendSettingsToLink("quorum-loss@7:12", []string{"seed=3", "param=" + value})
+		m, err := ParseScenarioArg(word)
 		require.NoError(t, err)
-		require.Len(t, m.Set, 1, word)
-		assert.Equal(t, "param="+value, m.Set[0], word)
-		assert.Equal(t, "quorum-loss 7m12s 3", m.ScenarioName+" "+m.At.String()+" "+string(rune('0'+*m.ExplicitSeed)), word)
+		require.Len(t, m.ParamOverrides, 1, word)
+		assert.Equal(t, "param="+value, m.ParamOverrides[0], word)
+		assert.Equal(t, "quorum-loss 7m12s 3", m.ScenarioName+" "+m.StartAt.String()+" "+string(rune('0'+*m.ExplicitSeed)), word)
 	}
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("my@1:00?seed=3", nil, 0o644))
-	m, err := ParseMoment("my@1:00?seed=3")
+	m, err := ParseScenarioArg("my@1:00?seed=3")
 	require.NoError(t, err)
-	assert.Equal(t, Moment{Options: session.Options{ScenarioName: "my@1:00?seed=3"}}, m, "a file of that name")
+	assert.Equal(t, ScenarioArg{Options: session.Options{ScenarioName: "my@1:00?seed=3"}}, m, "a file of that name")
 }
 
 func TestMomentsAreCompleted(t *testing.T) {

@@ -30,26 +30,26 @@ import (
 
 // Streams holds a command's input and output. Results go to Out, and progress and notes go to Err.
 type Streams struct {
-	In         io.Reader
-	Out, Err   io.Writer
-	InTerm     bool // In is a terminal
-	OutTerm    bool // Out is a terminal
-	ErrTerm    bool
-	Width      int // terminal width in columns; 0 if there is no terminal
-	Getenv     func(string) string
-	Interrupts *InterruptRouter
-	Command    *cobra.Command // the command being executed
-	Stdout     *errorTrackingWriter
+	In            io.Reader
+	Out, Err      io.Writer
+	InIsTerminal  bool // In is a terminal
+	OutIsTerminal bool // Out is a terminal
+	ErrIsTerminal bool
+	Width         int // terminal width in columns; 0 if there is no terminal
+	Getenv        func(string) string
+	Interrupts    *InterruptRouter
+	Command       *cobra.Command // the command being executed
+	Stdout        *errorTrackingWriter
 }
 
 // errorTrackingWriter wraps standard output and records the first write error.
 type errorTrackingWriter struct {
-	to  io.Writer
-	Err error
+	underlying io.Writer
+	Err        error
 }
 
 func (a *errorTrackingWriter) Write(p []byte) (int, error) {
-	n, err := a.to.Write(p)
+	n, err := a.underlying.Write(p)
 	a.Err = cmp.Or(a.Err, err)
 	return n, err
 }
@@ -87,12 +87,12 @@ func (k *InterruptRouter) Claim() (pressed func() bool, release func()) {
 
 // SystemStreams returns the standard streams of the process.
 func SystemStreams() *Streams {
-	out := &errorTrackingWriter{to: os.Stdout}
-	s := &Streams{In: os.Stdin, Out: &printable.Writer{To: out}, Err: &printable.Writer{To: os.Stderr},
+	out := &errorTrackingWriter{underlying: os.Stdout}
+	s := &Streams{In: os.Stdin, Out: &printable.Writer{Destination: out}, Err: &printable.Writer{Destination: os.Stderr},
 		Getenv: os.Getenv, Stdout: out}
-	s.InTerm = term.IsTerminal(int(os.Stdin.Fd()))
-	s.OutTerm = term.IsTerminal(int(os.Stdout.Fd()))
-	s.ErrTerm = term.IsTerminal(int(os.Stderr.Fd()))
+	s.InIsTerminal = term.IsTerminal(int(os.Stdin.Fd()))
+	s.OutIsTerminal = term.IsTerminal(int(os.Stdout.Fd()))
+	s.ErrIsTerminal = term.IsTerminal(int(os.Stderr.Fd()))
 	s.Width, _, _ = term.GetSize(int(os.Stdout.Fd()))
 	return s
 }
@@ -101,16 +101,16 @@ func SystemStreams() *Streams {
 // output that a script reads. Output to a terminal is still sanitized.
 func RawWriter(w io.Writer, terminal bool) io.Writer {
 	if safe, ok := w.(*printable.Writer); ok && !terminal {
-		return safe.To
+		return safe.Destination
 	}
 	return w
 }
 
 // Style returns the output style. The width comes from COLUMNS, then the terminal, and defaults to 80. With "auto",
 // color is used only on a terminal whose TERM is not "dumb", and only if NO_COLOR is unset.
-func (s *Streams) Style(color Choice) story.Style {
+func (s *Streams) Style(color EnumFlagValue) story.Style {
 	style := story.Style{Width: 80}
-	if s.OutTerm && s.Width > 0 {
+	if s.OutIsTerminal && s.Width > 0 {
 		style.Width = min(s.Width, 140) // A heuristic: longer lines are hard to read.
 	}
 	if columns, err := strconv.Atoi(s.Getenv("COLUMNS")); err == nil && columns > 0 {
@@ -118,35 +118,35 @@ func (s *Streams) Style(color Choice) story.Style {
 	}
 	style.Width = max(style.Width, 40)
 	style.Color = color == "always" ||
-		color == "auto" && s.OutTerm && s.Getenv("NO_COLOR") == "" && s.Getenv("TERM") != "dumb"
+		color == "auto" && s.OutIsTerminal && s.Getenv("NO_COLOR") == "" && s.Getenv("TERM") != "dumb"
 	return style
 }
 
-// Note writes a formatted line to standard error.
-func (s *Streams) Note(format string, args ...any) { fmt.Fprintf(s.Err, format+"\n", args...) }
+// PrintNote writes a formatted line to standard error.
+func (s *Streams) PrintNote(format string, args ...any) { fmt.Fprintf(s.Err, format+"\n", args...) }
 
-// StandardInput is the name of standard input in messages.
-const StandardInput = "standard input"
+// StdinDisplayName is the name of standard input in messages.
+const StdinDisplayName = "standard input"
 
 // ReadText reads a file that was named on the command line; "" and "-" mean standard input. It also returns the name
 // to use in messages.
 func (s *Streams) ReadText(file string) (name string, text []byte, err error) {
 	if file == "" || file == "-" {
-		file = StandardInput
-		text, err = files.ReadText(s.In, source.MaxBytes)
+		file = StdinDisplayName
+		text, err = files.ReadText(s.In, source.MaxFileBytes)
 	} else {
-		text, err = files.Read(file, source.MaxBytes)
+		text, err = files.Read(file, source.MaxFileBytes)
 	}
 	if err != nil {
-		return "", nil, fmt.Errorf("%s: %s", file, files.Reason(err))
+		return "", nil, fmt.Errorf("%s: %s", file, files.ErrorTextWithoutPath(err))
 	}
 	return file, text, nil
 }
 
-// Progress shows a progress line, updated every second, if standard error is a terminal. stop ends the updates and
+// ShowProgress shows a progress line, updated every second, if standard error is a terminal. stop ends the updates and
 // erases the line.
-func (s *Streams) Progress(line func() string) (stop func()) {
-	if !s.ErrTerm {
+func (s *Streams) ShowProgress(line func() string) (stop func()) {
+	if !s.ErrIsTerminal {
 		return func() {}
 	}
 	screen, began := RawWriter(s.Err, false), time.Now() // unsanitized, so that cursor control sequences pass through
@@ -161,7 +161,7 @@ func (s *Streams) Progress(line func() string) (stop func()) {
 				return
 			case <-tick:
 				wipe = "\r\x1b[K"
-				fmt.Fprintf(screen, "%s%s, %.0f s", wipe, printable.Line(line()), time.Since(began).Seconds())
+				fmt.Fprintf(screen, "%s%s, %.0f s", wipe, printable.EscapeLine(line()), time.Since(began).Seconds())
 			}
 		}
 	}()
@@ -173,7 +173,7 @@ func (s *Streams) Progress(line func() string) (stop func()) {
 
 // WriteDocuments writes documents as "json", "yaml" or "jsonl". In JSON and YAML, a single document is written on its
 // own and several as an array.
-func WriteDocuments[T any](w io.Writer, format Choice, documents []T) error {
+func WriteDocuments[T any](w io.Writer, format EnumFlagValue, documents []T) error {
 	var all any = documents
 	if len(documents) == 1 {
 		all = documents[0]
@@ -216,7 +216,7 @@ type OutputFile struct{ Flag, Path string }
 
 // Check returns an error if the file cannot be written, or would overwrite one of the inputs. Call it before anything
 // runs.
-func (f OutputFile) Check(read []Input) error {
+func (f OutputFile) Check(read []ScenarioInput) error {
 	if f.Path == "" {
 		return nil
 	}
@@ -244,7 +244,7 @@ func (f OutputFile) Write(data []byte) error {
 		return nil
 	}
 	if err := files.Replace(f.Path, data); err != nil {
-		return fmt.Errorf("--%s: %s: %s", f.Flag, f.Path, files.Reason(err))
+		return fmt.Errorf("--%s: %s: %s", f.Flag, f.Path, files.ErrorTextWithoutPath(err))
 	}
 	return nil
 }
@@ -252,30 +252,30 @@ func (f OutputFile) Write(data []byte) error {
 // Executor runs simulations on all cores within a memory budget, and shows their progress on a terminal.
 type Executor struct {
 	*Streams
-	keeper *memory.GCTuner
-	now    atomic.Int64 // the virtual time most recently passed to OnProgress
+	gcTuner           *memory.GCTuner
+	latestVirtualTime atomic.Int64 // the virtual time most recently passed to OnProgress
 }
 
 // NewExecutor returns an Executor and starts enforcing the memory budget. Call it before loading scenarios, which also
 // allocates a few MiB.
 func NewExecutor(s *Streams) *Executor {
-	return &Executor{Streams: s, keeper: memory.NewGCTuner(memory.Budget)}
+	return &Executor{Streams: s, gcTuner: memory.NewGCTuner(memory.DefaultHeapBudget)}
 }
 
 // OnProgress is the callback that runs call periodically with their virtual time.
 func (w *Executor) OnProgress(now time.Duration) bool {
-	w.now.Store(int64(max(now, 0)))
-	w.keeper.CollectIfNeeded()
+	w.latestVirtualTime.Store(int64(max(now, 0)))
+	w.gcTuner.CollectIfNeeded()
 	return true
 }
 
-// Each calls do for the indexes 0 to n-1 in parallel, and returns all errors joined. An error or panic in one call does
+// ForEachParallel calls do for the indexes 0 to n-1 in parallel, and returns all errors joined. An error or panic in one call does
 // not stop the others.
-func (w *Executor) Each(n int, what string, do func(i int) error) error {
+func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) error {
 	var done atomic.Int64
 	began := time.Now()
-	stop := w.Progress(func() string {
-		if now := time.Duration(w.now.Load()); n == 1 && now > 0 {
+	stop := w.ShowProgress(func() string {
+		if now := time.Duration(w.latestVirtualTime.Load()); n == 1 && now > 0 {
 			return what + ": at " + scenario.FormatClock(now)
 		}
 		ended, past := done.Load(), time.Since(began)
@@ -289,7 +289,7 @@ func (w *Executor) Each(n int, what string, do func(i int) error) error {
 	defer stop()
 	failed := make([]error, n)
 	ParallelFor(n, func(i int) {
-		failed[i] = Safely(func() error { return do(i) })
+		failed[i] = CallRecoveringPanic(func() error { return do(i) })
 		done.Add(1)
 	})
 	return errors.Join(failed...)
@@ -311,12 +311,12 @@ func ParallelFor(n int, do func(i int)) {
 
 // RunAll runs each scenario with its seed, up to the time in its argument. The error lists the runs that ksim could not
 // finish, and their results are nil.
-func (w *Executor) RunAll(all []Input, o runner.Options) ([]*story.RunRecord, error) {
-	defer w.keeper.CollectAfterRun()
+func (w *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
+	defer w.gcTuner.CollectAfterRun()
 	runs := make([]*story.RunRecord, len(all))
-	return runs, w.Each(len(all), all[0].Name, func(i int) (err error) {
+	return runs, w.ForEachParallel(len(all), all[0].Name, func(i int) (err error) {
 		in, o := &all[i], o
-		o.Until, o.Progress = in.Moment.At, w.OnProgress
+		o.StopAt, o.Progress = in.Moment.StartAt, w.OnProgress
 		if runs[i], err = story.Simulate(in.Scenario, in.Moment.Seed, o); err != nil {
 			return fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)
 		}
@@ -326,7 +326,7 @@ func (w *Executor) RunAll(all []Input, o runner.Options) ([]*story.RunRecord, er
 				runs[i].Warnings = append(runs[i].Warnings, warning.Message)
 			}
 		}
-		runs[i].Suggestion = in.suggestion(runs[i])
+		runs[i].Suggestion = in.suggestSettingChange(runs[i])
 		runs[i].Sanitize()
 		return nil
 	})

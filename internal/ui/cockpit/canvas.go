@@ -11,29 +11,29 @@ import (
 	"ksim/internal/report/story"
 )
 
-// tone is the category of a piece of text, which determines its color. The text must be clear without the color.
-type tone = story.Tone
+// textStyle is the category of a piece of text, which determines its color. The text must be clear without the color.
+type textStyle = story.TextTone
 
 const (
-	tonePlain    = story.TonePlain
-	toneStrong   = story.ToneStrong
-	toneDim      = story.ToneDetail
-	toneBad      = story.ToneFailure
-	toneGood     = story.ToneRecovery
-	toneAction   = story.ToneAction
-	toneSelected = story.ToneStrong + 1 // highlights the selected line
+	stylePlain    = story.TonePlain
+	styleStrong   = story.ToneStrong
+	styleDim      = story.ToneDetail
+	styleFailure  = story.ToneFailure
+	styleRecovery = story.ToneRecovery
+	styleAction   = story.ToneAction
+	styleSelected = story.ToneStrong + 1 // highlights the selected line
 )
 
-func toneForHealth(unhealthy bool) tone {
+func styleForHealth(unhealthy bool) textStyle {
 	if unhealthy {
-		return toneBad
+		return styleFailure
 	}
-	return tonePlain
+	return stylePlain
 }
 
 type cell struct {
-	char string // "" for the second cell of a wide character
-	tone tone
+	char  string // "" for the second cell of a wide character
+	style textStyle
 }
 
 type canvas struct {
@@ -45,7 +45,7 @@ type canvas struct {
 // box is a rectangular area of the screen.
 type box struct{ x, y, width, height int }
 
-func (b *box) skip(lines int) { b.y, b.height = b.y+lines, b.height-lines }
+func (b *box) skipLines(lines int) { b.y, b.height = b.y+lines, b.height-lines }
 
 type clickArea struct {
 	box
@@ -61,7 +61,7 @@ func newCanvas(width, height int) *canvas {
 }
 
 // drawText draws text at a position and returns the column after it. Text that does not fit is clipped.
-func (s *canvas) drawText(x, y int, t tone, text string) int {
+func (s *canvas) drawText(x, y int, t textStyle, text string) int {
 	if y < 0 || y >= s.height {
 		return x
 	}
@@ -78,16 +78,16 @@ func (s *canvas) drawText(x, y int, t tone, text string) int {
 // highlight marks a run of cells as selected.
 func (s *canvas) highlight(x, y, width int) {
 	for i := max(x, 0); i < min(x+width, s.width) && y >= 0 && y < s.height; i++ {
-		s.cells[y*s.width+i].tone = toneSelected
+		s.cells[y*s.width+i].style = styleSelected
 	}
 }
 
 // overlay draws lines over the existing content, with the last line at row y.
-func (s *canvas) overlay(y int, t tone, lines ...string) {
+func (s *canvas) overlay(y int, t textStyle, lines ...string) {
 	for i, text := range lines {
 		line := y - len(lines) + 1 + i
-		s.drawText(0, line, tonePlain, strings.Repeat(" ", s.width))
-		s.drawText(1, line, t, clip(text, s.width-2))
+		s.drawText(0, line, stylePlain, strings.Repeat(" ", s.width))
+		s.drawText(1, line, t, truncateToWidth(text, s.width-2))
 	}
 }
 
@@ -104,28 +104,28 @@ func (s *canvas) String() (text string) {
 
 // screenLine is one line of a list or a text page.
 type screenLine struct {
-	tone           tone
+	style          textStyle
 	text           string
 	fullText       string       // full text of the cells that were truncated
 	header         bool         // the line is a table header and does not scroll
 	isContinuation bool         // the line is a wrapped continuation of the previous one
-	object         string       // the object that the line represents; "" if it is not selectable
-	row            *overviewRow // the overview row that the line shows; nil for other lines
-	cells          []string     // table cells, which alignColumns turns into text
+	objectName     string       // the object that the line represents; "" if it is not selectable
+	overviewRow    *overviewRow // the overview row that the line shows; nil for other lines
+	tableCells     []string     // table cells, which alignColumns turns into text
 	submenu        []screenLine // submenu entries, if the line is a menu entry; their objects are commands
 	action         func()       // action of a menu entry; if nil, the entry runs its command
 }
 
-func (l *screenLine) selectable() bool { return l.object != "" }
+func (l *screenLine) selectable() bool { return l.objectName != "" }
 
-func linesOf(text string) []string { return strings.Split(strings.Trim(text, "\n"), "\n") }
+func splitLines(text string) []string { return strings.Split(strings.Trim(text, "\n"), "\n") }
 
 func joinNonEmpty(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "  ")
 }
 
 func headerLine(cells ...string) screenLine {
-	return screenLine{tone: toneStrong, header: true, cells: cells}
+	return screenLine{style: styleStrong, header: true, tableCells: cells}
 }
 
 // alignColumns lays out the cells of lines in columns, truncating the widest ones if there is no room.
@@ -133,7 +133,7 @@ func alignColumns(lines []screenLine, width int) []screenLine {
 	const gap, least = 2, 6
 	var widths []int
 	for _, l := range lines {
-		for i, cell := range l.cells {
+		for i, cell := range l.tableCells {
 			if i == len(widths) {
 				widths = append(widths, 0)
 			}
@@ -149,8 +149,8 @@ func alignColumns(lines []screenLine, width int) []screenLine {
 	}
 	for i := range lines {
 		l := &lines[i]
-		for j, cell := range l.cells {
-			l.text += layout.Pad(clip(cell, widths[j]), widths[j]+gap)
+		for j, cell := range l.tableCells {
+			l.text += layout.Pad(truncateToWidth(cell, widths[j]), widths[j]+gap)
 			if layout.Width(cell) > widths[j] {
 				l.fullText = joinNonEmpty(l.fullText, cell)
 			}
@@ -181,9 +181,9 @@ func wrapLines(lines []screenLine, width int) (all []screenLine) {
 		for _, l := range lines[:n] {
 			table = append(table, l.text)
 		}
-		for i, parts := range foldTable(table, max(width, 20), 0) {
+		for i, parts := range wrapWideTable(table, max(width, 20), 0) {
 			for j, part := range parts {
-				all = append(all, screenLine{tone: lines[i].tone, text: part, isContinuation: j > 0, header: lines[i].header})
+				all = append(all, screenLine{style: lines[i].style, text: part, isContinuation: j > 0, header: lines[i].header})
 			}
 		}
 	}
@@ -192,18 +192,18 @@ func wrapLines(lines []screenLine, width int) (all []screenLine) {
 
 // hardWrap wraps text at spaces, and splits overlong words as a terminal does.
 func hardWrap(text string, width int) (parts []string) {
-	for _, part := range layout.Hang(text, width) {
+	for _, part := range layout.WrapWithHangingIndent(text, width) {
 		indent := part[:min(len(part)-len(strings.TrimLeft(part, " ")), width/2)]
-		words := textMetrics.Wrap(part[len(indent):], width-len(indent))
+		words := runeWidthRules.Wrap(part[len(indent):], width-len(indent))
 		parts = append(parts, layout.WithPrefix(indent, strings.Split(words, "\n"))...)
 	}
 	return parts
 }
 
-// foldTable splits each row of a table that is too wide into several lines. All rows are split at the same column, and
+// wrapWideTable splits each row of a table that is too wide into several lines. All rows are split at the same column, and
 // the remaining columns go below, indented. Prose in the last column and values after a colon stay next to the other
 // columns. indent is the indentation of the table itself.
-func foldTable(table []string, width, indent int) [][]string {
+func wrapWideTable(table []string, width, indent int) [][]string {
 	width -= indent
 	tooWide := func(text string) bool { return layout.Width(text) > width }
 	rows, at := make([][]string, len(table)), 0
@@ -214,7 +214,7 @@ func foldTable(table []string, width, indent int) [][]string {
 		for i, text := range table {
 			rows[i] = []string{text}
 			if tooWide(text) && len(table) > 1 { // a single row may have columns of its own
-				rows[i] = foldTable(table[i:i+1], width, 0)[0]
+				rows[i] = wrapWideTable(table[i:i+1], width, 0)[0]
 			} else if tooWide(text) {
 				rows[i] = hardWrap(text, width)
 			}
@@ -231,11 +231,11 @@ func foldTable(table []string, width, indent int) [][]string {
 	room, in := width-at, 0
 	said := func(cell string) bool { return strings.Contains(strings.TrimSpace(cell), " ") }
 	beside := strings.Contains(rows[0][0], ": ") || slices.ContainsFunc(rest, said) && !strings.HasPrefix(rest[0], "|")
-	below := !beside || room < width/3 || lastFittingColumn(rest, unlimited) > 0
+	below := !beside || room < width/3 || lastFittingColumn(rest, unlimitedLength) > 0
 	if below {
 		room, in = width+indent, len(further)
 	}
-	for i, parts := range foldTable(rest, room, in) {
+	for i, parts := range wrapWideTable(rest, room, in) {
 		if !below {
 			rows[i] = layout.WithPrefix(rows[i][0], parts)
 			continue
@@ -256,7 +256,7 @@ func foldTable(table []string, width, indent int) [][]string {
 // none. A column is preceded by at least two spaces or a border in all rows.
 func lastFittingColumn(table []string, width int) int {
 	rows := make([][]rune, len(table))
-	first := unlimited
+	first := unlimitedLength
 	longest := 0
 	for i, text := range table {
 		rows[i] = []rune(text)
@@ -280,20 +280,22 @@ func lastFittingColumn(table []string, width int) int {
 	return 0
 }
 
-// textMetrics measures text width independently of the terminal's locale.
-var textMetrics = &runewidth.Condition{StrictEmojiNeutral: true}
+// runeWidthRules measures text width independently of the terminal's locale.
+var runeWidthRules = &runewidth.Condition{StrictEmojiNeutral: true}
 
-func clip(text string, width int) string { return textMetrics.Truncate(text, width, "…") }
+func truncateToWidth(text string, width int) string {
+	return runeWidthRules.Truncate(text, width, "…")
+}
 
 // scrollList is a scrollable list with one selected line. If no line is selectable, it is plain scrolling text.
 type scrollList struct {
-	filter      string       // filter expression; see filterLines
-	header      []screenLine // table header lines, which do not scroll
-	lines       []screenLine // the lines that match the filter
-	visibleRows int          // number of lines that fit below the header
-	cursor      int          // index of the selected line
-	top         int          // number of lines scrolled off the top
-	follow      bool         // keep the end visible as new lines arrive
+	filter       string       // filter expression; see filterLines
+	header       []screenLine // table header lines, which do not scroll
+	lines        []screenLine // the lines that match the filter
+	visibleRows  int          // number of lines that fit below the header
+	cursor       int          // index of the selected line
+	scrollOffset int          // number of lines scrolled off the top
+	followTail   bool         // keep the end visible as new lines arrive
 }
 
 // selected returns the selected line, or nil if the list has no selectable lines.
@@ -305,7 +307,7 @@ func (l *scrollList) selected() *screenLine {
 }
 
 // hiddenBelow returns the number of lines below the visible area.
-func (l *scrollList) hiddenBelow() int { return max(len(l.lines)-l.top-l.visibleRows, 0) }
+func (l *scrollList) hiddenBelow() int { return max(len(l.lines)-l.scrollOffset-l.visibleRows, 0) }
 
 func (l *scrollList) maxWidth() (width int) {
 	for _, line := range slices.Concat(l.header, l.lines) {
@@ -322,10 +324,10 @@ func (l *scrollList) refresh(all []screenLine, height int) {
 	l.header = all[:body]
 	l.lines = filterLines(all[body:], l.filter)
 	l.visibleRows = max(height-body, 1)
-	if l.follow && atEnd {
-		l.top, l.cursor = len(l.lines), len(l.lines)-1
+	if l.followTail && atEnd {
+		l.scrollOffset, l.cursor = len(l.lines), len(l.lines)-1
 	} else if was != nil { // the selected object may have moved
-		if at := slices.IndexFunc(l.lines, func(o screenLine) bool { return o.object == was.object }); at >= 0 {
+		if at := slices.IndexFunc(l.lines, func(o screenLine) bool { return o.objectName == was.objectName }); at >= 0 {
 			l.cursor = at
 		}
 	}
@@ -342,30 +344,30 @@ func (l *scrollList) move(step int) {
 		}
 	}
 	if len(all) == 0 {
-		l.top, l.cursor = min(max(l.top+step, 0), last), 0
+		l.scrollOffset, l.cursor = min(max(l.scrollOffset+step, 0), last), 0
 		return
 	}
 	at, _ := slices.BinarySearch(all, l.cursor)
 	at = min(max(at+step, 0), len(all)-1)
 	switch l.cursor = all[at]; at {
 	case 0: // also reveal headings above the first selectable line
-		l.top = 0
+		l.scrollOffset = 0
 	case len(all) - 1:
-		l.top = last
+		l.scrollOffset = last
 	}
-	l.top = min(max(l.top, l.cursor-l.visibleRows+1), l.cursor)
+	l.scrollOffset = min(max(l.scrollOffset, l.cursor-l.visibleRows+1), l.cursor)
 }
 
 // drawList draws a list, and marks its selected line if the list has the focus.
 func (c *Cockpit) drawList(l *scrollList, b box) {
-	for row, shown := range slices.Concat(l.header, l.lines[l.top:min(l.top+l.visibleRows, len(l.lines))]) {
-		i, y := l.top+row-len(l.header), b.y+row
+	for row, shown := range slices.Concat(l.header, l.lines[l.scrollOffset:min(l.scrollOffset+l.visibleRows, len(l.lines))]) {
+		i, y := l.scrollOffset+row-len(l.header), b.y+row
 		selected := l == c.focusedList() && i == l.cursor && shown.selectable()
 		mark := " "
 		if selected {
 			mark = ">"
 		}
-		c.drawText(b.x-1, y, shown.tone, mark+clip(shown.text, b.width))
+		c.drawText(b.x-1, y, shown.style, mark+truncateToWidth(shown.text, b.width))
 		if selected {
 			c.highlight(b.x-1, y, b.width+2)
 		}
@@ -374,25 +376,25 @@ func (c *Cockpit) drawList(l *scrollList, b box) {
 		}
 	}
 	if hidden := l.hiddenBelow(); hidden > 0 { // the count is drawn on the message line below all lists
-		more := story.CountNoun(hidden, "more line")
-		c.drawText(max(b.x+b.width-len(more), 1), c.height-footerHeight, toneDim, more)
+		more := story.FormatCountWithNoun(hidden, "more line")
+		c.drawText(max(b.x+b.width-len(more), 1), c.height-footerHeight, styleDim, more)
 	}
 }
 
 func (c *Cockpit) click(l *scrollList, i int) {
 	again := c.focusedList() == l && l.cursor == i
-	if c.page == nil {
+	if c.openPage == nil {
 		c.focusedPane = l
 	}
 	l.cursor = i
 	if again {
-		c.Key("enter")
+		c.HandleKey("enter")
 	}
 }
 
 func (c *Cockpit) focusedList() *scrollList {
-	if c.page != nil {
-		return &c.page.scrollList
+	if c.openPage != nil {
+		return &c.openPage.scrollList
 	}
 	return c.focusedPane
 }
@@ -401,7 +403,7 @@ func (c *Cockpit) scroll(key string) {
 	l := c.focusedList()
 	half := max(l.visibleRows/2, 1)
 	l.move(map[string]int{"up": -1, "k": -1, "down": 1, "j": 1, "pageup": -half, "pagedown": half, " ": half,
-		"ctrl-u": -half, "ctrl-d": half, "g": -unlimited, "G": unlimited}[key])
+		"ctrl-u": -half, "ctrl-d": half, "g": -unlimitedLength, "G": unlimitedLength}[key])
 }
 
 // filterLines returns the lines that match a case-insensitive regular expression, or that do not match if the filter
@@ -427,7 +429,7 @@ func filterLines(all []screenLine, filter string) []screenLine {
 		all = all[end:]
 	}
 	if kept == nil {
-		return []screenLine{{tone: toneDim, text: "Nothing here matches."}}
+		return []screenLine{{style: styleDim, text: "Nothing here matches."}}
 	}
 	return kept
 }

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// Clients connects real client programs to the cluster while it is on the screen.
-type Clients struct {
+// RealClientBridge connects real client programs to the cluster while it is on the screen.
+type RealClientBridge struct {
 	// Serve handles client requests while time passes at the given speed, until ctx is done. At speed 0, time passes only
 	// while a client is waiting. It calls after periodically.
-	Serve    func(ctx context.Context, speed float64, after func())
-	EnvLines []string // shell commands that point client programs at the cluster
+	Serve            func(ctx context.Context, speed float64, after func())
+	ShellEnvCommands []string // shell commands that point client programs at the cluster
 }
 
 // TooFastWarning is shown for speeds above real time.
@@ -20,8 +20,8 @@ const TooFastWarning = "Clients with a lease of their own may lose it."
 // virtual time advances here so that clients do not have to wait for the next frame.
 func (c *Cockpit) serveClients(real time.Duration, enough func() bool) {
 	present, speed := c.viewTime == c.session.Now(), 0.0
-	if c.playing && c.goal == nil && present {
-		speed = speeds[c.speed]
+	if c.playing && c.fastForwardTarget == nil && present {
+		speed = playbackSpeeds[c.speedIndex]
 	}
 	ctx, stop := context.WithTimeout(context.Background(), real)
 	defer stop()
@@ -31,7 +31,7 @@ func (c *Cockpit) serveClients(real time.Duration, enough func() bool) {
 			stop()
 		}
 	})
-	c.saved = c.saved && acts == len(c.session.Actions)
+	c.allCommandsSaved = c.allCommandsSaved && acts == len(c.session.Actions)
 	if present {
 		c.viewTime = c.session.Now()
 	}
@@ -40,8 +40,8 @@ func (c *Cockpit) serveClients(real time.Duration, enough func() bool) {
 // showClients shows how to connect real clients.
 func (c *Cockpit) showClients() {
 	if c.clients == nil {
-		c.message = "Real clients cannot connect. ksim play --listen opens ports for them."
+		c.statusMessage = "Real clients cannot connect. ksim play --listen opens ports for them."
 		return
 	}
-	c.page = &page{title: "For your own kubectl and etcdctl, type this in another terminal", text: c.clients.EnvLines}
+	c.openPage = &page{title: "For your own kubectl and etcdctl, type this in another terminal", text: c.clients.ShellEnvCommands}
 }

@@ -25,49 +25,50 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Cockpit holds the state of the terminal UI. Keys are identified by names such as "esc"; see bindingsFor.
+// Cockpit holds the state of the terminal UI. Keys are identified by names such as "esc"; see keyBindingsForContext.
 type Cockpit struct {
 	Editor   session.Editor // the editor that commands such as kubectl edit open; nil if there is none
 	session  *session.Session
-	clients  *Clients // nil if real clients cannot connect
+	clients  *RealClientBridge // nil if real clients cannot connect
 	quitting bool
 
 	// Playback state.
 	// the time shown (session.Now() is the present), and the time of the last single-stepped event
-	viewTime, steppedTime time.Duration
-	playing               bool
-	speed                 int             // index into speeds
-	commandPaused         bool            // time is paused even though a command is running
-	goal                  *fastForward    // target of a fast-forward; nil if there is none
-	pauseAtEvents         bool            // pause playback at each timeline event
-	cachedStops           []time.Duration // cached result of stopTimes
-	cachedStopsRun        *story.RunRecord
+	viewTime, lastSingleStepTime time.Duration
+	playing                      bool
+	speedIndex                   int             // index into speeds
+	commandPaused                bool            // time is paused even though a command is running
+	fastForwardTarget            *fastForward    // target of a fast-forward; nil if there is none
+	pauseAtEvents                bool            // pause playback at each timeline event
+	cachedEventTimes             []time.Duration // cached result of navigableEventTimes
+	eventTimesCacheKey           *story.RunRecord
 
 	// Command state.
-	command         string   // the most recent command
-	outputDismissed bool     // the user closed the command's output page
-	queue           []string // pasted commands that have not started yet
-	batch           bool     // the queued commands share one output page
-	saved           bool     // there are no unsaved commands
-	confirming      bool     // the UI is waiting for a second key press to confirm leaving
-	quiz            quiz
-	course          Course // nil unless the session is a lesson of the course
+	currentCommand        string   // the most recent command
+	outputDismissed       bool     // the user closed the command's output page
+	queuedCommands        []string // pasted commands that have not started yet
+	queueSharesOutputPage bool     // the queued commands share one output page
+	allCommandsSaved      bool     // there are no unsaved commands
+	confirmingQuit        bool     // the UI is waiting for a second key press to confirm leaving
+	quiz                  quiz
+	course                Course // nil unless the session is a lesson of the course
 
 	// Display state.
-	*canvas       // the most recently drawn screen
-	page    *page // the page that covers the overview; nil if there is none
+	*canvas        // the most recently drawn screen
+	openPage *page // the page that covers the overview; nil if there is none
 	// the overview's lists: machines, workloads and probes; pods, if there is room; the timeline
-	rows, pods, timeline *scrollList
-	focusedPane          *scrollList    // the overview list that has the focus
-	panes                []*scrollList  // the lists currently visible
-	partitionSides       map[string]int // partition side (1 or 2) of each marked machine
+	overviewList, pods, timeline *scrollList
+	focusedPane                  *scrollList    // the overview list that has the focus
+	panes                        []*scrollList  // the lists currently visible
+	partitionSides               map[string]int // partition side (1 or 2) of each marked machine
 	// active input mode as named in keys.txt ("prompt", "answer" or "filter"); "" for none
-	inputMode                     string
-	input                         textInput         // the text being edited at the prompt
-	message                       string            // status message in response to the last key
-	nameShortener                 *strings.Replacer // abbreviates long machine names
-	cachedFrame, cachedOtherFrame *frame            // cached frames for the time shown and for the end of the other attempt
-	cachedFrameKey                [6]any            // the inputs that cachedFrame was computed from
+	inputMode     string
+	input         textInput         // the text being edited at the prompt
+	statusMessage string            // status message in response to the last key
+	nameShortener *strings.Replacer // abbreviates long machine names
+	// cached frames for the time shown and for the end of the other attempt
+	cachedFrame, cachedOtherBranchFrame *clusterFrame
+	cachedFrameKey                      [6]any // the inputs that cachedFrame was computed from
 
 	clipboard   string // text to send to the clipboard
 	pasteBuffer []rune // text of the paste in progress; nil if there is none
@@ -77,56 +78,56 @@ type Cockpit struct {
 // New returns a terminal UI for a session, with the given questions, history and other options.
 func New(s *session.Session, options *Options) *Cockpit {
 	c := &Cockpit{canvas: newCanvas(80, 24), redraw: func() {}}
-	c.resetTo(s, options)
+	c.switchSession(s, options)
 	return c
 }
 
-// resetTo switches the UI to another session on the same screen.
-func (c *Cockpit) resetTo(s *session.Session, reader *Options) {
-	*c = Cockpit{session: s, viewTime: s.Now(), speed: tenfoldIndex, saved: true, nameShortener: newNameShortener(s.Report().Before.Machines),
-		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, rows: &scrollList{}, pods: &scrollList{}, timeline: &scrollList{follow: true},
-		input: textInput{history: reader.History}, message: reader.Greeting, course: reader.Course, partitionSides: map[string]int{}}
-	c.focusedPane = c.rows
-	c.panes = []*scrollList{c.rows, c.timeline}
+// switchSession switches the UI to another session on the same screen.
+func (c *Cockpit) switchSession(s *session.Session, reader *Options) {
+	*c = Cockpit{session: s, viewTime: s.Now(), speedIndex: tenfoldSpeedIndex, allCommandsSaved: true, nameShortener: newNameShortener(s.Report().Before.Machines),
+		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, overviewList: &scrollList{}, pods: &scrollList{}, timeline: &scrollList{followTail: true},
+		input: textInput{history: reader.History}, statusMessage: reader.Greeting, course: reader.Course, partitionSides: map[string]int{}}
+	c.focusedPane = c.overviewList
+	c.panes = []*scrollList{c.overviewList, c.timeline}
 	c.quiz.remaining = reader.Questions
 	switch c.clients = reader.Clients; {
 	case c.clients != nil:
-		c.playing, c.speed = true, realTimeIndex
+		c.playing, c.speedIndex = true, realTimeSpeedIndex
 		c.showClients()
 	case c.course == nil:
 	case len(reader.Questions) > 0: // ask the first question immediately
 		c.continueLesson()
 	default:
-		c.message = "Now repair a cluster yourself: type a command, hint or done. n skips this drill."
+		c.statusMessage = "Now repair a cluster yourself: type a command, hint or done. n skips this drill."
 	}
 }
 
-func (c *Cockpit) frame() *frame {
+func (c *Cockpit) currentFrame() *clusterFrame {
 	run := c.session.Report()
-	secret := c.spoilerTime()
-	advice := c.session.Advice
+	secret := c.hideFutureFrom()
+	advice := c.session.RepairAdvice
 	left := len(c.session.SuspendedSteps())
 	of := [6]any{run, c.viewTime, secret, advice, left, c.session.Forecast()}
 	if c.cachedFrame != nil && c.cachedFrameKey == of {
 		return c.cachedFrame
 	}
 	known, drill := run, c.session.Drill
-	if secret != never { // Hide everything that would reveal the answer to a question.
-		known, drill = run.Until(max(secret, c.viewTime)), nil
+	if secret != timeNever { // Hide everything that would reveal the answer to a question.
+		known, drill = run.TruncatedAt(max(secret, c.viewTime)), nil
 	}
 	f := newFrame(known, c.viewTime, drill)
 	if forecast := c.session.Forecast(); forecast != nil && forecast.Duration > c.viewTime {
-		f.next, f.forecastIsStale = newFrame(forecast, c.viewTime, drill).next, true
+		f.forecast, f.forecastIsStale = newFrame(forecast, c.viewTime, drill).forecast, true
 	}
-	if secret != never {
-		f.next = slices.DeleteFunc(f.next, func(c story.ForecastEntry) bool { return c.T > secret })
-		f.headline = f.headline[len(f.headline)-1:]
+	if secret != timeNever {
+		f.forecast = slices.DeleteFunc(f.forecast, func(c story.ForecastEntry) bool { return c.T > secret })
+		f.headlineVariants = f.headlineVariants[len(f.headlineVariants)-1:]
 	}
 	if left > 0 {
-		f.next = append(f.next, story.ForecastEntry{T: never, Setting: "your command",
-			What: story.CountNoun(left, "step") + " of the scenario: f continues it"})
+		f.forecast = append(f.forecast, story.ForecastEntry{T: timeNever, Setting: "your command",
+			What: story.FormatCountWithNoun(left, "step") + " of the scenario: f continues it"})
 	}
-	if c.viewTime == c.session.Now() && secret == never {
+	if c.viewTime == c.session.Now() && secret == timeNever {
 		f.addAdvice(advice)
 	}
 	f.shortenNames = c.nameShortener.Replace
@@ -135,144 +136,145 @@ func (c *Cockpit) frame() *frame {
 	return f
 }
 
-// otherAttemptFrame returns the frame at the end of the other attempt, or nil if there is none.
-func (c *Cockpit) otherAttemptFrame() *frame {
+// otherBranchFrame returns the frame at the end of the other attempt, or nil if there is none.
+func (c *Cockpit) otherBranchFrame() *clusterFrame {
 	other := c.session.PreviousBranch()
 	if other == nil {
 		return nil
 	}
-	if c.cachedOtherFrame == nil || c.cachedOtherFrame.fullRun != other.Report {
-		c.cachedOtherFrame = newFrame(other.Report, other.End, c.session.Drill)
+	if c.cachedOtherBranchFrame == nil || c.cachedOtherBranchFrame.fullRun != other.Report {
+		c.cachedOtherBranchFrame = newFrame(other.Report, other.End, c.session.Drill)
 	}
-	return c.cachedOtherFrame
+	return c.cachedOtherBranchFrame
 }
 
-func (c *Cockpit) filter() *string {
-	if c.page != nil {
-		return &c.page.filter
+func (c *Cockpit) activeFilter() *string {
+	if c.openPage != nil {
+		return &c.openPage.filter
 	}
-	return &c.rows.filter
+	return &c.overviewList.filter
 }
 
 // selectedRow returns the row that keys act on: the selected overview row, or a row for the object in the selected
 // line.
 func (c *Cockpit) selectedRow() *overviewRow {
-	if c.page == nil {
+	if c.openPage == nil {
 		c.refresh()
 	}
 	l := c.focusedList().selected()
 	if l == nil {
 		return &overviewRow{}
-	} else if l.row != nil {
-		return l.row
+	} else if l.overviewRow != nil {
+		return l.overviewRow
 	}
-	kind, _, _ := strings.Cut(l.object, "/")
-	for _, r := range c.frame().rows {
-		if r.isMachine && (kind == "node" || kind == "machine") && r.name == baseName(l.object) || r.workload == l.object {
+	kind, _, _ := strings.Cut(l.objectName, "/")
+	for _, r := range c.currentFrame().rows {
+		if r.isMachine && (kind == "node" || kind == "machine") && r.name == baseName(l.objectName) || r.workload == l.objectName {
 			return r // a machine and its Node share one row
 		}
 	}
-	return &overviewRow{name: baseName(l.object), object: l.object}
+	return &overviewRow{name: baseName(l.objectName), object: l.objectName}
 }
 
-// announce displays a message before a slow operation starts.
-func (c *Cockpit) announce(what string) {
-	c.message = what
+// showBusyMessage displays a message before a slow operation starts.
+func (c *Cockpit) showBusyMessage(what string) {
+	c.statusMessage = what
 	c.redraw()
-	c.message = ""
+	c.statusMessage = ""
 }
 
-// Settle blocks until the forecast is complete. In interactive use, it is computed in the background after each
+// WaitForForecast blocks until the forecast is complete. In interactive use, it is computed in the background after each
 // command.
-func (c *Cockpit) Settle() {
-	for !c.quitting && !c.session.Prepare(c.viewTime, func() bool { return false }) {
+func (c *Cockpit) WaitForForecast() {
+	for !c.quitting && !c.session.PrecomputeWhileIdle(c.viewTime, func() bool { return false }) {
 		continue
 	}
 }
 
 // showOutput shows new command output: a single line as a status message, and longer output on a page.
 func (c *Cockpit) showOutput() {
-	c.message = cmp.Or(c.session.TakeBackgroundOutput(), c.message)
+	c.statusMessage = cmp.Or(c.session.TakeBackgroundOutput(), c.statusMessage)
 	said := c.session.TakeOutput()
 	if said == "" {
 		return
 	}
-	lines := linesOf(said)
-	switch p := c.page; {
-	case p != nil && p.live:
+	lines := splitLines(said)
+	switch p := c.openPage; {
+	case p != nil && p.receivingOutput:
 		const kept = 10_000 // maximum number of lines. A heuristic: more than a user will scroll through.
 		p.text = append(p.text, lines...)
 		p.text = p.text[max(len(p.text)-kept, 0):]
 	case len(lines) == 1 || c.outputDismissed || c.inputMode != "" || p != nil:
-		c.message = lines[len(lines)-1]
+		c.statusMessage = lines[len(lines)-1]
 	default:
-		c.message, c.page = "", &page{title: "$ " + c.command, text: lines, live: true,
-			scrollList: scrollList{follow: c.session.Busy()}}
+		c.statusMessage, c.openPage = "", &page{title: "$ " + c.currentCommand, text: lines, receivingOutput: true,
+			scrollList: scrollList{followTail: c.session.IsCommandRunning()}}
 	}
 }
 
-// Print returns, without colors, the screen that a terminal of the given size would show at the session's present time.
-func Print(s *session.Session, width, height int) string {
+// RenderPlainText returns, without colors, the screen that a terminal of the given size would show at the session's present time.
+func RenderPlainText(s *session.Session, width, height int) string {
 	c := New(s, &Options{})
-	c.Settle()
+	c.WaitForForecast()
 	return c.draw(width, height).String()
 }
 
-// Summary is the content of the screen as structured data.
-type Summary struct {
-	T              runner.Seconds `json:"t"`
-	Headline       string         `json:"headline"`
-	Rows           []SummaryRow   `json:"rows"`
-	Next           []SummaryNext  `json:"next"`
-	ForecastLength runner.Seconds `json:"played"` // how far beyond T the forecast was simulated
-	Advice         *Advice        `json:"advice"` // nil if nothing is wrong or no command helps
+// ScreenSummary is the content of the screen as structured data.
+type ScreenSummary struct {
+	Time           runner.Seconds         `json:"t"`
+	Headline       string                 `json:"headline"`
+	Rows           []SummaryRow           `json:"rows"`
+	Forecast       []SummaryForecastEntry `json:"next"`
+	ForecastLength runner.Seconds         `json:"played"` // how far beyond T the forecast was simulated
+	Advice         *RepairAdvice          `json:"advice"` // nil if nothing is wrong or no command helps
 }
 
 // SummaryRow is a machine, a workload or a probe with its current state.
 type SummaryRow struct {
-	Name    string `json:"name"`
-	Trouble bool   `json:"trouble"`
-	Note    string `json:"note"`
+	Name      string `json:"name"`
+	Unhealthy bool   `json:"trouble"`
+	Note      string `json:"note"`
 }
 
-// SummaryNext is one entry of the forecast panel, NEXT.
-type SummaryNext struct {
-	In      *runner.Seconds `json:"in"`     // time until the event; nil if that is unknown or the event needs a command
-	Object  string          `json:"object"` // for example node/worker-1; "" if the entry is about several objects or none
-	What    string          `json:"what"`
-	Setting string          `json:"setting"` // the setting that determines when the event happens
-	Value   *runner.Seconds `json:"value"`   // the value of Setting; nil if it is not a duration
+// SummaryForecastEntry is one entry of the forecast panel, NEXT.
+type SummaryForecastEntry struct {
+	TimeUntil *runner.Seconds `json:"in"` // time until the event; nil if that is unknown or the event needs a command
+	// for example node/worker-1; "" if the entry is about several objects or none
+	Object       string          `json:"object"`
+	Description  string          `json:"what"`
+	Setting      string          `json:"setting"` // the setting that determines when the event happens
+	SettingValue *runner.Seconds `json:"value"`   // the value of Setting; nil if it is not a duration
 }
 
-// Advice is a suggested repair command and the time that recovery takes.
-type Advice struct {
+// RepairAdvice is a suggested repair command and the time that recovery takes.
+type RepairAdvice struct {
 	Command      string          `json:"command"`
 	RecoveryTime *runner.Seconds `json:"well"` // time until full recovery; nil if the command fixes only part of the problem
 }
 
 // Summarize returns the content of the screen at the session's present time.
-func Summarize(of *session.Session) *Summary {
+func Summarize(of *session.Session) *ScreenSummary {
 	c := New(of, &Options{})
-	c.Settle()
-	frame := c.frame()
-	s := &Summary{T: runner.Seconds(frame.at), Headline: frame.headline[0], Rows: []SummaryRow{},
-		Next: []SummaryNext{}, ForecastLength: runner.Seconds(of.Lookahead())}
+	c.WaitForForecast()
+	frame := c.currentFrame()
+	s := &ScreenSummary{Time: runner.Seconds(frame.at), Headline: frame.headlineVariants[0], Rows: []SummaryRow{},
+		Forecast: []SummaryForecastEntry{}, ForecastLength: runner.Seconds(of.ForecastLookahead())}
 	for _, r := range frame.rows {
 		s.Rows = append(s.Rows, SummaryRow{r.name, r.unhealthy, r.state})
 	}
-	for _, p := range frame.next {
-		lasts := map[time.Duration]string{never: "never: ", ongoing: "still: "}[p.T]
-		line := SummaryNext{Object: p.Object, What: lasts + p.What, Setting: p.Setting}
+	for _, p := range frame.forecast {
+		lasts := map[time.Duration]string{timeNever: "never: ", timeStillOngoing: "still: "}[p.T]
+		line := SummaryForecastEntry{Object: p.Object, Description: lasts + p.What, Setting: p.Setting}
 		if lasts == "" {
-			line.In = ptr.To(runner.Seconds(p.T - frame.at))
+			line.TimeUntil = ptr.To(runner.Seconds(p.T - frame.at))
 		}
 		if p.Value > 0 {
-			line.Value = ptr.To(runner.Seconds(p.Value))
+			line.SettingValue = ptr.To(runner.Seconds(p.Value))
 		}
-		s.Next = append(s.Next, line)
+		s.Forecast = append(s.Forecast, line)
 	}
-	if a := of.Advice; a != nil && frame.unhealthy {
-		s.Advice = (&Advice{Command: a.Command})
+	if a := of.RepairAdvice; a != nil && frame.unhealthy {
+		s.Advice = (&RepairAdvice{Command: a.Command})
 		if a.Part == "" {
 			s.Advice.RecoveryTime = ptr.To(runner.Seconds(a.After))
 		}

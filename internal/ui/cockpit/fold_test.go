@@ -29,24 +29,24 @@ func TestLongNamesOfMachinesStayDistinct(t *testing.T) {
 
 // Many workers are collapsed into one row per zone, which shows how many have problems now and had them earlier.
 func TestManyWorkersAreFoldedByZone(t *testing.T) {
-	f := &frame{at: 100, rows: []*overviewRow{{name: "cp-1"}}}
+	f := &clusterFrame{at: 100, rows: []*overviewRow{{name: "cp-1"}}}
 	run := &story.RunRecord{}
 	for i := range maxWorkerRows + 1 {
 		name := string(rune('a' + i))
-		r := &overviewRow{name: name, isMachine: true, group: "zone " + string(rune('a'+i%2))}
+		r := &overviewRow{name: name, isMachine: true, workerGroup: "zone " + string(rune('a'+i%2))}
 		run.Changes = append(run.Changes, story.Change{Kind: story.PowerChange, Name: name, State: story.MachineUp})
 		if i <= 2 {
 			run.Changes[i].State = story.MachineDown
-			r.unhealthy, r.segments = true, []segment{{from: 40, to: 100, text: []string{"OFF"}}}
+			r.unhealthy, r.problemIntervals = true, []problemInterval{{from: 40, to: 100, labelVariants: []string{"OFF"}}}
 		}
 		f.rows = append(f.rows, r)
 	}
-	f.states = run.States()
+	f.stateHistory = run.IndexStates()
 	f.collapseWorkers()
 	folded := f.collapsedRows
 	require.Len(t, folded, 3)
 	require.Equal(t, "zone a: 13 nodes, 2 in trouble", folded[1].name+": "+folded[1].state)
-	require.Equal(t, []segment{{from: 40, to: 100, text: []string{"2 in trouble", "2"}}}, folded[1].segments)
+	require.Equal(t, []problemInterval{{from: 40, to: 100, labelVariants: []string{"2 in trouble", "2"}}}, folded[1].problemIntervals)
 	f.rows = f.rows[:maxWorkerRows+1]
 	f.collapseWorkers()
 	require.Equal(t, f.rows, f.collapsedRows)

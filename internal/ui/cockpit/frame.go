@@ -17,32 +17,32 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// frame is an immutable snapshot of the cluster at one time, prepared for display.
-type frame struct {
-	at             time.Duration            // the time shown
-	effects        []*story.Problem         // user-visible problems, worst first
-	faults         []*story.Problem         // faults of machines
-	headline       []string                 // variants of the status sentence, from longest to shortest
-	unhealthy      bool                     // the headline reports a problem
-	headlineObject string                   // the object that the headline is about; "" for none
-	counts         map[string]headerCounter // the counters in the header line: etcd, API, nodes and pods
-	rows           []*overviewRow
+// clusterFrame is an immutable snapshot of the cluster at one time, prepared for display.
+type clusterFrame struct {
+	at               time.Duration            // the time shown
+	faultEffects     []*story.Problem         // user-visible problems, worst first
+	faults           []*story.Problem         // faults of machines
+	headlineVariants []string                 // variants of the status sentence, from longest to shortest
+	unhealthy        bool                     // the headline reports a problem
+	headlineObject   string                   // the object that the headline is about; "" for none
+	headerCounters   map[string]headerCounter // the counters in the header line: etcd, API, nodes and pods
+	rows             []*overviewRow
 	// like rows, but with each group of workers collapsed into one row if there are many
 	collapsedRows   []*overviewRow
-	next            []story.ForecastEntry // the forecast; entries with the time ongoing are problems that persist at its end
+	forecast        []story.ForecastEntry // the forecast; entries with the time ongoing are problems that persist at its end
 	forecastIsStale bool                  // the forecast was simulated before the latest requests of real clients
-	scenes          []story.Scene
+	timelineScenes  []story.TimelineEntry
 	initialState    []string
 	pods            []*podRow // pods sorted by name, excluding kube-system
 
 	shortenNames func(text string) string // abbreviates long machine names
-	run          *story.RunRecord         // the run up to the time shown
+	runSoFar     *story.RunRecord         // the run up to the time shown
 	fullRun      *story.RunRecord         // the run including its simulated future, if available
 	machines     []truth.Machine          // the machines as they were at the start, excluding the admin machine
 	now          sim.Time
 	history      *history.History
 	etcd         truth.Etcd
-	states       *story.States
+	stateHistory *story.States
 	drill        *session.Drill // nil unless the session is a drill
 }
 
@@ -54,70 +54,70 @@ type headerCounter struct {
 
 // podRow holds a pod's status as kubectl shows it, and its true state.
 type podRow struct {
-	*story.PodLife
-	status    string // for example "1/1 Running"
-	trueState string
-	ready     bool // the pod can serve requests
+	*story.PodLifecycle
+	status      string // for example "1/1 Running"
+	actualState string
+	ready       bool // the pod can serve requests
 }
 
 // newFrame returns the frame of a run at the given time. If the run extends beyond that time, the frame includes a
 // forecast.
-func newFrame(whole *story.RunRecord, at time.Duration, drill *session.Drill) *frame {
-	run := whole.Until(at)
-	f := &frame{at: at, run: run, fullRun: whole, now: run.Start.Add(at), history: run.History, drill: drill,
-		states: run.States(), scenes: story.BuildScenes(run), initialState: story.DescribeInitialState(run), counts: map[string]headerCounter{}}
+func newFrame(whole *story.RunRecord, at time.Duration, drill *session.Drill) *clusterFrame {
+	run := whole.TruncatedAt(at)
+	f := &clusterFrame{at: at, runSoFar: run, fullRun: whole, now: run.Start.Add(at), history: run.History, drill: drill,
+		stateHistory: run.IndexStates(), timelineScenes: story.BuildTimeline(run), initialState: story.DescribeInitialState(run), headerCounters: map[string]headerCounter{}}
 	f.machines = slices.DeleteFunc(slices.Clone(run.Before.Machines), func(m truth.Machine) bool {
-		return m.Name == spec.Admin
+		return m.Name == spec.AdminMachineName
 	})
 	f.etcd = f.history.Etcd(f.now)
 	f.addPods()
 	f.addMachines()
 	f.addWorkloads()
-	f.addProbes()
+	f.addTrafficProbeRows()
 	f.computeCounters()
-	f.effects, f.faults = story.Diagnose(run, whole, !drill.HidesCauses())
+	f.faultEffects, f.faults = story.Diagnose(run, whole, !drill.HidesRootCauses())
 	f.buildForecast()
-	f.writeHeadline()
+	f.buildHeadline()
 	f.collapseWorkers()
 	return f
 }
 
-// current returns the change that is in effect at the time shown.
-func (f *frame) current(kind story.ChangeKind, name string) story.Change {
-	return f.states.At(kind, name, f.now)
+// changeInEffect returns the change that is in effect at the time shown.
+func (f *clusterFrame) changeInEffect(kind story.ChangeKind, name string) story.Change {
+	return f.stateHistory.At(kind, name, f.now)
 }
 
 // state returns the state of a machine, node or API server at the time shown.
-func (f *frame) state(kind story.ChangeKind, name string) story.State {
-	return f.current(kind, name).State
+func (f *clusterFrame) state(kind story.ChangeKind, name string) story.State {
+	return f.changeInEffect(kind, name).State
 }
 
-func (f *frame) isOn(machine string) bool {
+func (f *clusterFrame) isMachineOn(machine string) bool {
 	return f.state(story.PowerChange, machine) == story.MachineUp
 }
 
 // namesInState returns the sorted names of the machines or nodes that are in one of the given states.
-func (f *frame) namesInState(kind story.ChangeKind, states ...story.State) []string {
-	return f.states.NamesInState(kind, states...)
+func (f *clusterFrame) namesInState(kind story.ChangeKind, states ...story.State) []string {
+	return f.stateHistory.NamesInState(kind, states...)
 }
 
 // elapsed converts a trace time to the time since the scenario started.
-func (f *frame) elapsed(t sim.Time) time.Duration { return max(t.Sub(f.run.Start), 0) }
+func (f *clusterFrame) elapsed(t sim.Time) time.Duration { return max(t.Sub(f.runSoFar.Start), 0) }
 
 func baseName(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
 
-func isSystemPod(p *story.PodLife) bool { return strings.HasPrefix(p.Name, "pod/kube-system/") }
+func isSystemPod(p *story.PodLifecycle) bool { return strings.HasPrefix(p.Name, "pod/kube-system/") }
 
-func (f *frame) addPods() {
-	for _, p := range f.run.Pods {
+func (f *clusterFrame) addPods() {
+	for _, p := range f.runSoFar.Pods {
 		parts := strings.Split(p.Name, "/") // a pod name has the form pod/default/web-1
 		pod, _ := f.history.Object(api.Pods, parts[1], parts[2], f.now).(*corev1.Pod)
-		if pod == nil || !p.There() || isSystemPod(p) {
+		if pod == nil || !p.Exists() || isSystemPod(p) {
 			continue
 		}
-		now, really := p.States[len(p.States)-1], f.truePodState(pod)
+		now, really := p.StatusChanges[len(p.StatusChanges)-1], f.actualPodState(pod)
 		running := countFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Ready })
-		f.pods = append(f.pods, &podRow{PodLife: p, trueState: really, ready: now.Ready && really != "OFF",
+		f.pods = append(f.pods, &podRow{PodLifecycle: p, actualState: really, ready: now.Ready && really != "OFF",
 			status: formatRatio(running, len(pod.Spec.Containers)) + " " + now.Status})
 	}
 	slices.SortFunc(f.pods, func(a, b *podRow) int { return cmp.Compare(a.Name, b.Name) })
@@ -133,12 +133,12 @@ func countFunc[T any](all []T, fits func(T) bool) (n int) {
 	return n
 }
 
-// truePodState returns the true state of a pod. Its machine may be off even though the API shows it as Running.
-func (f *frame) truePodState(pod *corev1.Pod) string {
-	if !f.states.ContainersRunning(api.EventName(pod), pod.Spec.NodeName, f.now) {
+// actualPodState returns the true state of a pod. Its machine may be off even though the API shows it as Running.
+func (f *clusterFrame) actualPodState(pod *corev1.Pod) string {
+	if !f.stateHistory.ContainersRunning(api.TraceObjectName(pod), pod.Spec.NodeName, f.now) {
 		return "OFF"
 	}
-	if f.states.Evicted(api.EventName(pod)) {
+	if f.stateHistory.Evicted(api.TraceObjectName(pod)) {
 		return "ended"
 	}
 	runs := func(c corev1.ContainerStatus) bool { return c.State.Running != nil }
@@ -148,24 +148,24 @@ func (f *frame) truePodState(pod *corev1.Pod) string {
 	return ""
 }
 
-func (f *frame) computeCounters() {
+func (f *clusterFrame) computeCounters() {
 	add := func(what string, is, want int, wrong bool) {
 		wrong = wrong || is < want
 		mark := ""
 		if wrong {
 			mark = " !"
 		}
-		f.counts[what] = headerCounter{what + " " + formatRatio(is, want) + mark, wrong}
+		f.headerCounters[what] = headerCounter{what + " " + formatRatio(is, want) + mark, wrong}
 	}
-	voters, all := f.states.Voters(&f.etcd)
+	voters, all := f.stateHistory.CountEtcdVoters(&f.etcd)
 	add("etcd", voters, all, f.etcd.Leader == "")
 	servers := f.namesInState(story.APIServerChange, story.APIServerReady)
 	add("API", len(servers), len(f.namesInState(story.APIServerChange, story.APIServerReady, story.APIServerNotReady)), false)
 	nodes := f.namesInState(story.NodeChange, story.NodeReady, story.NodeNotReady, story.NodeUnknown)
 	add("nodes", len(f.namesInState(story.NodeChange, story.NodeReady)), len(nodes), false)
-	add("pods", countFunc(f.pods, func(p *podRow) bool { return p.ready && !p.IsRetired() }),
-		countFunc(f.pods, func(p *podRow) bool { return !p.IsRetired() }), false)
+	add("pods", countFunc(f.pods, func(p *podRow) bool { return p.ready && !p.IsCompletedOrReplaced() }),
+		countFunc(f.pods, func(p *podRow) bool { return !p.IsCompletedOrReplaced() }), false)
 	if len(servers) == 0 { // node status is unavailable without an API server
-		f.counts["nodes"] = headerCounter{"nodes ?", true}
+		f.headerCounters["nodes"] = headerCounter{"nodes ?", true}
 	}
 }

@@ -21,73 +21,73 @@ import (
 
 // overviewRow is a machine, a workload or a probe in the overview.
 type overviewRow struct {
-	name, zone string
-	object     string   // the object that why and describe act on
-	viewArgs   []string // arguments of the view that Enter opens
-	workload   string   // the workload, such as deployment/default/web; object is then one of its pods
-	isMachine  bool
-	processes  []string              // a machine's processes at the start of the run
-	group      string                // the worker group, such as "zone a"; "" for other rows
-	probe      *runner.TrafficResult // nil unless the row is a probe
-	segments   []segment
-	state      string // description of the current state
-	wideState  string // a more detailed state for wide screens; "" to use state
-	pods       string // pod names, shown on wide screens
-	unhealthy  bool
-	rank       int // rows with the lowest rank are kept when not all fit
+	name, zone       string
+	object           string   // the object that why and describe act on
+	detailViewArgs   []string // arguments of the view that Enter opens
+	workload         string   // the workload, such as deployment/default/web; object is then one of its pods
+	isMachine        bool
+	processes        []string              // a machine's processes at the start of the run
+	workerGroup      string                // the worker group, such as "zone a"; "" for other rows
+	trafficResult    *runner.TrafficResult // nil unless the row is a probe
+	problemIntervals []problemInterval
+	state            string // description of the current state
+	wideScreenState  string // a more detailed state for wide screens; "" to use state
+	pods             string // pod names, shown on wide screens
+	unhealthy        bool
+	displayPriority  int // rows with the lowest rank are kept when not all fit
 }
 
 // Row priorities for when not all rows fit, highest first.
 const (
-	rankSelected = iota
-	rankUnhealthy
-	rankControl
-	rankProbe
-	rankWorkload
-	rankWorker
-	rankOther
+	rowPrioritySelected = iota
+	rowPriorityUnhealthy
+	rowPriorityControlPlane
+	rowPriorityProbe
+	rowPriorityWorkload
+	rowPriorityWorker
+	rowPriorityOther
 )
 
-// segment is an interval in which a row had a problem.
-type segment struct {
+// problemInterval is an interval in which a row had a problem.
+type problemInterval struct {
 	from, to      time.Duration
-	text          []string       // label variants, longest first
+	labelVariants []string       // label variants, longest first
 	partialOutage *runner.Outage // a partial outage to draw as a failure-rate chart; if nil, text is drawn
 }
 
 // setProblem ends the row's current problem at time t and starts a new one, unless it is the same. Without text, no new
 // problem starts.
 func (r *overviewRow) setProblem(t, end time.Duration, text ...string) {
-	if n := len(r.segments) - 1; n >= 0 && r.segments[n].to == end {
-		if slices.Equal(r.segments[n].text, text) {
+	if n := len(r.problemIntervals) - 1; n >= 0 && r.problemIntervals[n].to == end {
+		if slices.Equal(r.problemIntervals[n].labelVariants, text) {
 			return
 		}
-		r.segments[n].to = t
-		if r.segments[n].from == t {
-			r.segments = r.segments[:n]
+		r.problemIntervals[n].to = t
+		if r.problemIntervals[n].from == t {
+			r.problemIntervals = r.problemIntervals[:n]
 		}
 	}
 	if len(text) > 0 && t < end {
-		r.segments = append(r.segments, segment{from: t, to: end, text: text})
+		r.problemIntervals = append(r.problemIntervals, problemInterval{from: t, to: end, labelVariants: text})
 	}
 }
 
 // problemAt returns the row's problem at time t, or nil.
-func (r *overviewRow) problemAt(t time.Duration) *segment {
-	if i := slices.IndexFunc(r.segments, func(s segment) bool { return s.from <= t && t < s.to }); i >= 0 {
-		return &r.segments[i]
+func (r *overviewRow) problemAt(t time.Duration) *problemInterval {
+	if i := slices.IndexFunc(r.problemIntervals, func(s problemInterval) bool { return s.from <= t && t < s.to }); i >= 0 {
+		return &r.problemIntervals[i]
 	}
 	return nil
 }
 
-func (f *frame) addMachines() {
+func (f *clusterFrame) addMachines() {
 	pods, changes := map[string][]*podRow{}, map[string][]story.Change{} // both keyed by machine name
 	for _, p := range f.pods {
-		if !p.IsRetired() {
+		if !p.IsCompletedOrReplaced() {
 			pods[p.Node] = append(pods[p.Node], p)
 		}
 	}
-	for _, c := range f.run.Changes {
+	for _, c := range f.runSoFar.Changes {
 		if c.Kind != story.LeaderChange {
 			changes[c.Name] = append(changes[c.Name], c)
 		}
@@ -97,10 +97,10 @@ func (f *frame) addMachines() {
 		var now machineStatus
 		for _, c := range changes[m.Name] {
 			now.apply(c)
-			r.setProblem(f.elapsed(c.T), f.at, now.problem()...)
+			r.setProblem(f.elapsed(c.Time), f.at, now.problem()...)
 		}
 		if now.node != story.NoState {
-			r.object, r.viewArgs = "node/"+m.Name, []string{"pods", "--field-selector", nodeFieldSelector + m.Name}
+			r.object, r.detailViewArgs = "node/"+m.Name, []string{"pods", "--field-selector", nodeFieldSelector + m.Name}
 		}
 		ready := countFunc(pods[m.Name], func(p *podRow) bool { return p.ready })
 		counts := ""
@@ -111,27 +111,27 @@ func (f *frame) addMachines() {
 		}
 		lost := now.notReady()
 		fault := shortFaultLabel(story.FaultLabel(now.faults...))
-		r.rank, r.state, r.wideState = f.describeRole(m)
-		r.unhealthy = ready < len(names) || !f.isOn(m.Name) || lost || len(now.faults) > 0 || f.etcdDownOn(m.Name) ||
-			r.rank == rankControl && f.etcd.Leader == ""
-		if r.rank == rankWorker {
-			r.group = "workers"
+		r.displayPriority, r.state, r.wideScreenState = f.describeRole(m)
+		r.unhealthy = ready < len(names) || !f.isMachineOn(m.Name) || lost || len(now.faults) > 0 || f.etcdDownOn(m.Name) ||
+			r.displayPriority == rowPriorityControlPlane && f.etcd.Leader == ""
+		if r.displayPriority == rowPriorityWorker {
+			r.workerGroup = "workers"
 			if m.Zone != "" {
-				r.group = "zone " + m.Zone
+				r.workerGroup = "zone " + m.Zone
 			}
 		}
 		switch {
-		case !f.isOn(m.Name):
+		case !f.isMachineOn(m.Name):
 			r.state = "off"
-			r.wideState = ""
+			r.wideScreenState = ""
 			fault = ""
-		case r.rank == rankWorker && counts == "":
+		case r.displayPriority == rowPriorityWorker && counts == "":
 			r.state = "no pods"
 			if lost {
 				r.state = "NotReady"
 			}
-		case r.wideState != "":
-			r.wideState = joinNonEmpty(fault, r.wideState)
+		case r.wideScreenState != "":
+			r.wideScreenState = joinNonEmpty(fault, r.wideScreenState)
 		}
 		r.state, r.pods = joinNonEmpty(fault, r.state, counts), strings.Join(names, " ")
 		f.rows = append(f.rows, r)
@@ -206,13 +206,13 @@ func formatRatio(is, want int) string { return fmt.Sprintf("%d/%d", is, want) }
 const etcdDownLabel = "etcd is down"
 
 // etcdDownOn reports whether a machine has an etcd member that is not running.
-func (f *frame) etcdDownOn(machine string) bool {
-	return slices.ContainsFunc(f.etcd.Members, func(m truth.Member) bool { return m.Machine == machine && !m.Up })
+func (f *clusterFrame) etcdDownOn(machine string) bool {
+	return slices.ContainsFunc(f.etcd.Members, func(m truth.EtcdMember) bool { return m.Machine == machine && !m.Up })
 }
 
 // describeRole returns a machine's row priority, its role, and a more detailed role for wide screens. For a worker both
 // texts are empty, because its row shows its pods.
-func (f *frame) describeRole(machine truth.Machine) (rank int, role, wide string) {
+func (f *clusterFrame) describeRole(machine truth.Machine) (rank int, role, wide string) {
 	if f.state(story.APIServerChange, machine.Name) != story.NoState {
 		role = "control plane"
 	}
@@ -222,7 +222,7 @@ func (f *frame) describeRole(machine truth.Machine) (rank int, role, wide string
 		}
 		role = cmp.Or(role, "etcd")
 		if !m.Up {
-			return rankControl, etcdDownLabel, etcdDownLabel
+			return rowPriorityControlPlane, etcdDownLabel, etcdDownLabel
 		}
 		does := m.Role
 		if m.Name == f.etcd.Leader {
@@ -235,7 +235,7 @@ func (f *frame) describeRole(machine truth.Machine) (rank int, role, wide string
 	}
 	var leads []string
 	for _, led := range [][2]string{{"etcd", "etcd"}, {"kube-controller-manager", "ctrl"}, {"kube-scheduler", "sched"}} {
-		if slices.Contains(f.current(story.LeaderChange, led[0]).Leaders, machine.Name) {
+		if slices.Contains(f.changeInEffect(story.LeaderChange, led[0]).Leaders, machine.Name) {
 			leads = append(leads, led[1])
 		}
 	}
@@ -245,29 +245,29 @@ func (f *frame) describeRole(machine truth.Machine) (rank int, role, wide string
 			wide = joinNonEmpty(wide, "+ "+strings.Join(others, ", "))
 		}
 	}
-	hasAddress := len(f.current(story.AddressChange, machine.Name).Addresses) > 0
+	hasAddress := len(f.changeInEffect(story.VirtualIPChange, machine.Name).VirtualIPs) > 0
 	switch balances := slices.Contains(machine.Processes, "haproxy"); {
 	case role != "" && hasAddress:
 		role = strings.Replace("address, "+role, "address, control plane", "has the address", 1)
-		return rankControl, role, joinNonEmpty(wide, "has the shared address")
+		return rowPriorityControlPlane, role, joinNonEmpty(wide, "has the shared address")
 	case role != "":
-		return rankControl, role, wide
+		return rowPriorityControlPlane, role, wide
 	case f.state(story.NodeChange, machine.Name) != story.NoState:
-		return rankWorker, "", ""
+		return rowPriorityWorker, "", ""
 	case !balances:
-		return rankOther, "no node", ""
+		return rowPriorityOther, "no node", ""
 	case !slices.Contains(machine.Processes, "keepalived"):
-		return rankOther, "load balancer", ""
+		return rowPriorityOther, "load balancer", ""
 	case !hasAddress:
-		return rankOther, "load balancer", "load balancer  stands by"
+		return rowPriorityOther, "load balancer", "load balancer  stands by"
 	}
-	return rankOther, "load balancer", "load balancer  has the shared address"
+	return rowPriorityOther, "load balancer", "load balancer  has the shared address"
 }
 
 // addWorkloads adds a row for each workload, with the number of its ready pods.
-func (f *frame) addWorkloads() {
-	families := map[string][]*story.PodLife{} // pods by namespace/name of their workload
-	for _, p := range f.run.Pods {
+func (f *clusterFrame) addWorkloads() {
+	families := map[string][]*story.PodLifecycle{} // pods by namespace/name of their workload
+	for _, p := range f.runSoFar.Pods {
 		kind, _, _ := strings.Cut(p.Owner, "/")
 		if isSystemPod(p) || kind == "job" || kind == "" || kind == "node" {
 			continue
@@ -278,27 +278,27 @@ func (f *frame) addWorkloads() {
 	for _, key := range slices.Sorted(maps.Keys(families)) {
 		namespace, name, _ := strings.Cut(key, "/")
 		pods := families[key]
-		r := &overviewRow{name: strings.TrimPrefix(key, "default/"), object: pods[len(pods)-1].Name, rank: rankWorkload}
+		r := &overviewRow{name: strings.TrimPrefix(key, "default/"), object: pods[len(pods)-1].Name, displayPriority: rowPriorityWorkload}
 		for _, p := range pods {
-			if p.There() && !p.IsTerminating() {
+			if p.Exists() && !p.IsTerminating() {
 				r.object = p.Name
 			}
 		}
 		workload := f.workloadAt(pods[0].Owner, namespace, name, f.now)
 		if workload != nil {
 			selector, _, _ := story.WorkloadSpec(workload)
-			r.workload = api.EventName(workload)
-			r.viewArgs = []string{"pods", "-n", namespace, "-l", strings.ReplaceAll(metav1.FormatLabelSelector(selector), " ", "")}
+			r.workload = api.TraceObjectName(workload)
+			r.detailViewArgs = []string{"pods", "-n", namespace, "-l", strings.ReplaceAll(metav1.FormatLabelSelector(selector), " ", "")}
 		}
-		steps := f.states.PodCounts(pods)
+		steps := f.stateHistory.PodCounts(pods)
 		last := steps[len(steps)-1]
-		last.T = f.now // the replica count may have changed since the last pod event
+		last.Time = f.now // the replica count may have changed since the last pod event
 		for _, is := range append(steps, last) {
-			wanted, dead := is.There, is.Ready-is.Serving
-			if then := f.workloadAt(pods[0].Owner, namespace, name, is.T); then != nil {
+			wanted, dead := is.NotTerminating, is.Ready-is.Serving
+			if then := f.workloadAt(pods[0].Owner, namespace, name, is.Time); then != nil {
 				_, _, wanted = story.WorkloadSpec(then)
 				if _, everywhere := then.(*appsv1.DaemonSet); everywhere { // a DaemonSet's status does not count lost nodes
-					wanted = max(wanted, is.There)
+					wanted = max(wanted, is.NotTerminating)
 				}
 			}
 			var text []string
@@ -308,7 +308,7 @@ func (f *frame) addWorkloads() {
 			} else if r.unhealthy {
 				text = []string{formatRatio(is.Ready, wanted)}
 			}
-			r.setProblem(f.elapsed(is.T), f.at, text...)
+			r.setProblem(f.elapsed(is.Time), f.at, text...)
 			r.state = formatRatio(is.Serving, wanted)
 			if wanted == 0 && workload == nil {
 				r.state = "deleted"
@@ -320,7 +320,7 @@ func (f *frame) addWorkloads() {
 
 // workloadAt returns the workload of a pod owner at the given time, preferring the Deployment of a ReplicaSet. It
 // returns nil if the workload does not exist.
-func (f *frame) workloadAt(owner, namespace, name string, at sim.Time) api.Object {
+func (f *clusterFrame) workloadAt(owner, namespace, name string, at sim.Time) api.Object {
 	kind, _, _ := strings.Cut(owner, "/")
 	for _, res := range map[string][]*api.Resource{"replicaset": {api.Deployments, api.ReplicaSets},
 		"statefulset": {api.StatefulSets}, "daemonset": {api.DaemonSets}}[kind] {
@@ -331,18 +331,18 @@ func (f *frame) workloadAt(owner, namespace, name string, at sim.Time) api.Objec
 	return nil
 }
 
-func (f *frame) addProbes() {
-	for i := range f.run.Traffic {
-		t := &f.run.Traffic[i]
-		r := &overviewRow{name: t.Name, probe: t, state: "all answered", rank: rankProbe, object: t.Name,
-			viewArgs: []string{"traffic", t.Name}}
+func (f *clusterFrame) addTrafficProbeRows() {
+	for i := range f.runSoFar.Traffic {
+		t := &f.runSoFar.Traffic[i]
+		r := &overviewRow{name: t.Name, trafficResult: t, state: "all answered", displayPriority: rowPriorityProbe, object: t.Name,
+			detailViewArgs: []string{"traffic", t.Name}}
 		for _, s := range t.Outages {
-			now := segment{from: s.From, to: min(s.To, f.at), text: []string{"ALL FAIL", "FAIL"}}
+			now := problemInterval{from: s.From, to: min(s.To, f.at), labelVariants: []string{"ALL FAIL", "FAIL"}}
 			if s.Failed < s.Sent {
-				now.text[0], now.partialOutage = story.FailureRate(&s)+" FAIL", &s
+				now.labelVariants[0], now.partialOutage = story.FailureRate(&s)+" FAIL", &s
 			}
-			r.segments, r.unhealthy = append(r.segments, now), s.Ongoing
-			switch since, down := s.TotalSince(f.at); {
+			r.problemIntervals, r.unhealthy = append(r.problemIntervals, now), s.Ongoing
+			switch since, down := s.FullyDownSince(f.at); {
 			case !s.Ongoing:
 				r.state = "answered again"
 			case down:
@@ -351,8 +351,8 @@ func (f *frame) addProbes() {
 				r.state = story.FailureRate(&s) + " fail for " + formatClock(f.at-s.From)
 			}
 		}
-		for _, silent := range f.run.ProbeGaps(t) {
-			r.segments = append(r.segments, segment{from: silent.From, to: silent.To, text: []string{"SILENT"}})
+		for _, silent := range f.runSoFar.ProbeGaps(t) {
+			r.problemIntervals = append(r.problemIntervals, problemInterval{from: silent.From, to: silent.To, labelVariants: []string{"SILENT"}})
 			if silent.To >= f.at && f.at > 0 {
 				why := silent.State
 				if silent.Cause == hardware.FaultPoweredOff {
@@ -368,18 +368,18 @@ func (f *frame) addProbes() {
 
 // rowLines returns the rows as list lines, including the text that filters match. Large worker groups are collapsed
 // unless all is set.
-func (f *frame) rowLines(all bool) []screenLine {
+func (f *clusterFrame) rowLines(all bool) []screenLine {
 	rows := f.collapsedRows
 	if all {
 		rows = f.rows
 	}
 	var lines []screenLine
 	for _, r := range rows {
-		words := []string{r.group, r.zone, r.state, r.wideState, r.pods}
-		for _, s := range r.segments {
-			words = append(words, s.text...)
+		words := []string{r.workerGroup, r.zone, r.state, r.wideScreenState, r.pods}
+		for _, s := range r.problemIntervals {
+			words = append(words, s.labelVariants...)
 		}
-		lines = append(lines, screenLine{row: r, object: fmt.Sprint(r.rank, r.name), text: r.name,
+		lines = append(lines, screenLine{overviewRow: r, objectName: fmt.Sprint(r.displayPriority, r.name), text: r.name,
 			fullText: strings.Join(words, " ")})
 	}
 	return lines
@@ -390,10 +390,10 @@ func (f *frame) rowLines(all bool) []screenLine {
 const maxWorkerRows = 24
 
 // collapseWorkers collapses the workers of each zone into one row if there are many.
-func (f *frame) collapseWorkers() {
+func (f *clusterFrame) collapseWorkers() {
 	groups := map[string][]*overviewRow{}
 	for _, r := range f.rows {
-		groups[r.group] = append(groups[r.group], r)
+		groups[r.workerGroup] = append(groups[r.workerGroup], r)
 	}
 	f.collapsedRows = f.rows
 	if len(f.rows)-len(groups[""]) <= maxWorkerRows {
@@ -401,24 +401,24 @@ func (f *frame) collapseWorkers() {
 	}
 	f.collapsedRows = nil
 	for _, r := range f.rows {
-		if members := groups[r.group]; r.group == "" {
+		if members := groups[r.workerGroup]; r.workerGroup == "" {
 			f.collapsedRows = append(f.collapsedRows, r)
 		} else if members[0] == r {
-			f.collapsedRows = append(f.collapsedRows, f.groupRow(members))
+			f.collapsedRows = append(f.collapsedRows, f.workerGroupRow(members))
 		}
 	}
 }
 
-// groupRow returns one row for several workers, showing their number and how many had a problem at each time.
-func (f *frame) groupRow(members []*overviewRow) *overviewRow {
-	g := &overviewRow{name: members[0].group, group: members[0].group, zone: members[0].zone, rank: rankWorker,
-		state: story.CountNoun(len(members), "node")}
+// workerGroupRow returns one row for several workers, showing their number and how many had a problem at each time.
+func (f *clusterFrame) workerGroupRow(members []*overviewRow) *overviewRow {
+	g := &overviewRow{name: members[0].workerGroup, workerGroup: members[0].workerGroup, zone: members[0].zone, displayPriority: rowPriorityWorker,
+		state: story.FormatCountWithNoun(len(members), "node")}
 	if n := countFunc(members, func(m *overviewRow) bool { return m.unhealthy }); n > 0 {
 		g.unhealthy, g.state = true, fmt.Sprintf("%s, %d in trouble", g.state, n)
 	}
 	var moments []time.Duration
 	for _, m := range members {
-		for _, s := range m.segments {
+		for _, s := range m.problemIntervals {
 			moments = append(moments, s.from, s.to)
 		}
 	}

@@ -19,12 +19,12 @@ import (
 type keyBinding struct{ contexts, keys, action, footerHint, help string }
 
 //go:embed keys.txt
-var keyTable string
+var keyBindingsText string
 
 var columnSeparator = regexp.MustCompile(`  +`)
 
-func bindingsFor(on string) (all []keyBinding) {
-	for row := range strings.Lines(keyTable) {
+func keyBindingsForContext(on string) (all []keyBinding) {
+	for row := range strings.Lines(keyBindingsText) {
 		cells := columnSeparator.Split(strings.TrimSpace(row), -1)
 		if len(cells) != 5 || !slices.Contains(strings.Split(cells[0], ","), on) {
 			continue
@@ -37,54 +37,54 @@ func bindingsFor(on string) (all []keyBinding) {
 	return all
 }
 
-// actions returns the key handlers, keyed by their names in keys.txt.
-func (c *Cockpit) actions() map[string]func(key string) {
+// keyHandlers returns the key handlers, keyed by their names in keys.txt.
+func (c *Cockpit) keyHandlers() map[string]func(key string) {
 	do := func(act func()) func(string) { return func(string) { act() } }
 	return map[string]func(key string){
-		"ask": c.openPrompt, "changeSpeed": c.changeSpeed, "edit": c.editInput, "flip": c.switchAttempt, "inspect": c.inspect, "jump": c.jumpToEvent,
-		"keep": c.acceptFilter, "leave": c.escape, "lookAround": c.postponeQuestion, "pick": c.pickMenuEntry, "scroll": c.scroll,
+		"ask": c.openPrompt, "changeSpeed": c.changeSpeed, "edit": c.editInput, "flip": c.switchBranch, "inspect": c.inspectSelectedRow, "jump": c.jumpToEvent,
+		"keep": c.acceptFilter, "leave": c.handleEscapeKey, "lookAround": c.postponeQuestion, "pick": c.pickMenuEntry, "scroll": c.scroll,
 		"shift": c.scrubTime, "": func(string) {},
-		"answer": do(c.submitAnswer), "complete": do(c.complete), "enter": do(c.submitInput), "event": do(c.stepOneEvent),
-		"filter": do(c.openFilter), "follow": do(c.toggleScenarioSteps), "goOn": do(c.continueLesson), "heal": do(c.heal), "help": do(c.showHelp),
+		"answer": do(c.submitAnswer), "complete": do(c.tabComplete), "enter": do(c.submitInput), "event": do(c.stepOneEvent),
+		"filter": do(c.openFilter), "follow": do(c.toggleScenarioSteps), "goOn": do(c.continueLesson), "heal": do(c.healFaults), "help": do(c.showHelp),
 		"interrupt": do(c.interrupt), "mark": do(c.cyclePartitionSide), "mend": do(c.applySuggestedFix), "menu": do(c.openActionMenu),
-		"moment": do(c.copyLink), "nextPane": do(c.nextPane), "note": do(func() { c.openPrompt(":note ") }),
+		"moment": do(c.copyShareLink), "nextPane": do(c.nextPane), "note": do(func() { c.openPrompt(":note ") }),
 		"openRow": do(c.openRow), "quit": do(c.quit), "redo": do(c.redo), "start": do(c.startMachine),
 		"stepwise": do(c.togglePauseAtEvents), "toggle": do(c.togglePause), "undo": do(c.undo), "why": do(c.explainSelected),
 	}
 }
 
-// startsCommand reports whether a key opens the prompt. In a drill, letters do, so that typing kubectl without the $
+// keyOpensPrompt reports whether a key opens the prompt. In a drill, letters do, so that typing kubectl without the $
 // does not trigger undo or inject faults. The letters that remain shortcuts start no common command.
-func (c *Cockpit) startsCommand(name string) bool {
+func (c *Cockpit) keyOpensPrompt(name string) bool {
 	letter := []rune(name)
 	if len(letter) != 1 || !unicode.IsLetter(letter[0]) || strings.Contains("bnqru", name) || c.inputMode != "" {
 		return false
 	}
 	d := c.session.Drill
-	return d != nil && !d.Over && (c.page == nil || c.page.keyContext == "")
+	return d != nil && !d.Ended && (c.openPage == nil || c.openPage.keyContext == "")
 }
 
 // shownBindings returns the key bindings that the screen lists.
 func (c *Cockpit) shownBindings() []keyBinding {
-	return slices.DeleteFunc(c.activeBindings(), func(b keyBinding) bool { return c.startsCommand(b.keyNames()[0]) })
+	return slices.DeleteFunc(c.activeBindings(), func(b keyBinding) bool { return c.keyOpensPrompt(b.keyNames()[0]) })
 }
 
 func (c *Cockpit) activeBindings() []keyBinding {
-	switch p := c.page; {
+	switch p := c.openPage; {
 	case c.inputMode != "":
-		return bindingsFor(c.inputMode)
+		return keyBindingsForContext(c.inputMode)
 	case p == nil:
-		return bindingsFor("overview")
+		return keyBindingsForContext("overview")
 	case p.keyContext != "":
-		return bindingsFor(p.keyContext)
+		return keyBindingsForContext(p.keyContext)
 	case p.selected() != nil:
-		return bindingsFor("list")
+		return keyBindingsForContext("list")
 	case p.render != nil:
-		return bindingsFor("view")
-	case p.generate != nil:
-		return bindingsFor("told")
+		return keyBindingsForContext("view")
+	case p.generateText != nil:
+		return keyBindingsForContext("told")
 	}
-	return bindingsFor("text")
+	return keyBindingsForContext("text")
 }
 
 // keyNames returns the binding's keys under the names that Key accepts.
@@ -106,40 +106,40 @@ func findBinding(keys []keyBinding, name string) *keyBinding {
 	return nil
 }
 
-// Key handles a key: a character, or a name such as up, enter, esc or ctrl-c.
-func (c *Cockpit) Key(name string) {
+// HandleKey handles a key: a character, or a name such as up, enter, esc or ctrl-c.
+func (c *Cockpit) HandleKey(name string) {
 	if name != "q" && name != "ctrl-c" && name != "n" {
-		c.confirming = false
+		c.confirmingQuit = false
 	}
 	if c.focusedList().lines == nil { // the list was just opened and has no lines yet
 		c.refresh()
 	}
 	if c.inputMode == "" {
-		c.message = ""
+		c.statusMessage = ""
 	}
-	if c.startsCommand(name) {
+	if c.keyOpensPrompt(name) {
 		c.openPrompt("")
 	}
 	switch b := findBinding(c.activeBindings(), name); {
-	case b != nil && c.quiz.current != nil && c.page == nil && strings.Contains(" ]e", name):
+	case b != nil && c.quiz.current != nil && c.openPage == nil && strings.Contains(" ]e", name):
 		c.continueLesson() // time cannot advance until the question is answered
 	case b != nil:
-		c.actions()[b.action](name)
+		c.keyHandlers()[b.action](name)
 	case c.inputMode != "":
 		c.editInput(name)
-	case findBinding(bindingsFor("overview"), name) != nil:
-		c.message = name + " works only on the overview; esc goes there"
+	case findBinding(keyBindingsForContext("overview"), name) != nil:
+		c.statusMessage = name + " works only on the overview; esc goes there"
 	case name != "":
-		c.message = name + " does nothing here; ? shows the keys"
+		c.statusMessage = name + " does nothing here; ? shows the keys"
 	}
 }
 
 // footerBindings returns the key hints for the footer. If not all fit, the last one is kept, because it opens the help.
 func (c *Cockpit) footerBindings() []keyBinding {
 	fits := map[string]func() bool{
-		"goOn":      func() bool { return c.quiz.inProgress() || c.course != nil && !c.session.Drill.HidesCauses() },
+		"goOn":      func() bool { return c.quiz.inProgress() || c.course != nil && !c.session.Drill.HidesRootCauses() },
 		"interrupt": c.isCommandRunning, "start": func() bool { return c.startableMachine() != "" },
-		"why": func() bool { return !c.session.Drill.HidesCauses() },
+		"why": func() bool { return !c.session.Drill.HidesRootCauses() },
 	}
 	width := -2
 	all := slices.DeleteFunc(c.shownBindings(), func(b keyBinding) bool {
@@ -156,36 +156,36 @@ func (c *Cockpit) footerBindings() []keyBinding {
 
 func (c *Cockpit) showHelp() {
 	title, keys := "Keys of this page; the overview (esc) has more", c.shownBindings()
-	if c.page == nil {
-		title, keys = "Keys of the overview", slices.Concat(keys, []keyBinding{{}, {help: "The rows"}}, bindingsFor("rows"))
+	if c.openPage == nil {
+		title, keys = "Keys of the overview", slices.Concat(keys, []keyBinding{{}, {help: "The rows"}}, keyBindingsForContext("rows"))
 	}
-	if c.session.Drill.HidesCauses() {
-		keys = append(bindingsFor("drill"), keys...)
+	if c.session.Drill.HidesRootCauses() {
+		keys = append(keyBindingsForContext("drill"), keys...)
 	}
-	c.page = &page{title: title, parent: c.page, keyContext: "help", render: func(f *frame, width int) []screenLine {
-		var all []timedEntry
+	c.openPage = &page{title: title, parent: c.openPage, keyContext: "help", render: func(f *clusterFrame, width int) []screenLine {
+		var all []timelineEntry
 		for _, b := range keys {
 			shown, _, _ := strings.Cut(b.keys, "|")
-			all = append(all, timedEntry{shown, []story.Line{{Text: b.help}}})
+			all = append(all, timelineEntry{shown, []story.Line{{Text: b.help}}})
 		}
-		return f.layoutEntries(all, width, unlimited)
+		return f.layoutTimelineEntries(all, width, unlimitedLength)
 	}}
 }
 
 // textInput is a single- or multi-line text editor with a history.
 type textInput struct {
-	text          []rune
-	cursor        int // cursor position, in runes
-	history       []string
-	historyOffset int      // number of entries back in the history; 0 for the new command
-	draft         string   // the new command, saved while browsing the history
-	candidates    []string // completion candidates
+	text                 []rune
+	cursor               int // cursor position, in runes
+	history              []string
+	historyOffset        int      // number of entries back in the history; 0 for the new command
+	draft                string   // the new command, saved while browsing the history
+	completionCandidates []string // completion candidates
 }
 
 func (l *textInput) set(text string) {
 	l.text = []rune(text)
 	l.cursor = len([]rune(text))
-	l.candidates = nil
+	l.completionCandidates = nil
 }
 
 func (l *textInput) insert(text string) {
@@ -198,8 +198,8 @@ func (l *textInput) addToHistory(command string) {
 	}
 }
 
-// recall moves backward (way 1) or forward (way -1) through the history to the next entry that contains part.
-func (l *textInput) recall(way int, part string) {
+// recallFromHistory moves backward (way 1) or forward (way -1) through the history to the next entry that contains part.
+func (l *textInput) recallFromHistory(way int, part string) {
 	all := append(slices.Clone(l.history), l.draft)
 	for back := l.historyOffset + way; back >= 0 && back < len(all); back += way {
 		if found := all[len(l.history)-back]; strings.Contains(found, part) && found != string(l.text) {
@@ -218,7 +218,7 @@ func (l *textInput) wordStart() int {
 
 // handleKey applies a bash-style editing key, or inserts a character.
 func (l *textInput) handleKey(name string) {
-	l.candidates = nil
+	l.completionCandidates = nil
 	if l.historyOffset == 0 {
 		l.draft = string(l.text)
 	}
@@ -234,17 +234,17 @@ func (l *textInput) handleKey(name string) {
 	if part, cuts := cuts[name]; cuts {
 		l.text, l.cursor = slices.Delete(l.text, part[0], part[1]), part[0]
 	} else if way := map[string]int{"up": 1, "down": -1, "ctrl-r": 1}[name]; way != 0 {
-		l.recall(way, map[string]string{"ctrl-r": l.draft}[name])
+		l.recallFromHistory(way, map[string]string{"ctrl-r": l.draft}[name])
 	} else if !strings.HasPrefix(name, "ctrl-") && !strings.HasPrefix(name, "page") {
 		l.insert(name)
 	}
 }
 
-func (c *Cockpit) complete() {
+func (c *Cockpit) tabComplete() {
 	l := &c.input
 	before := string(l.text[:l.cursor])
 	at, words := completions(c.session, before)
-	l.candidates = nil
+	l.completionCandidates = nil
 	if len(words) == 0 {
 		return
 	}
@@ -254,7 +254,7 @@ func (c *Cockpit) complete() {
 		common = strings.ToValidUTF8(common[:len(common)-1], "")
 	}
 	if len(words) > 1 {
-		l.candidates = words
+		l.completionCandidates = words
 	} else if !strings.HasSuffix(common, "/") {
 		common += " "
 	}
@@ -265,22 +265,22 @@ func (c *Cockpit) complete() {
 
 func (c *Cockpit) openPrompt(begin string) {
 	c.inputMode = "prompt"
-	c.message = ""
+	c.statusMessage = ""
 	c.input.historyOffset = 0
 	c.input.set(strings.TrimPrefix(begin, "$"))
 }
 
 func (c *Cockpit) openFilter() {
-	c.openPrompt(*c.filter())
+	c.openPrompt(*c.activeFilter())
 	c.inputMode = "filter"
-	c.input.candidates = []string{"text or regular expression; a ! before it hides what matches"}
+	c.input.completionCandidates = []string{"text or regular expression; a ! before it hides what matches"}
 }
 
 // acceptFilter ends filter input. A navigation key also takes effect in the list.
 func (c *Cockpit) acceptFilter(key string) {
 	c.inputMode = ""
 	if key != "enter" {
-		c.Key(key)
+		c.HandleKey(key)
 	}
 }
 
@@ -288,7 +288,7 @@ func (c *Cockpit) acceptFilter(key string) {
 func (c *Cockpit) editInput(key string) {
 	c.input.handleKey(key)
 	if c.inputMode == "filter" {
-		*c.filter() = string(c.input.text)
+		*c.activeFilter() = string(c.input.text)
 	}
 }
 
@@ -308,13 +308,13 @@ func (c *Cockpit) submitInput() {
 	}
 	c.inputMode = ""
 	// While a question is open, commands run on a copy of the cluster so that the answer stays valid.
-	if c.quiz.current != nil || !c.session.Drill.HidesCauses() && session.IsReadOnly(text) {
+	if c.quiz.current != nil || !c.session.Drill.HidesRootCauses() && session.IsReadOnly(text) {
 		c.input.addToHistory(text)
-		c.openReadOnly(text)
+		c.openReadOnlyCommandPage(text)
 		return
 	}
-	c.queue, c.batch = append(c.queue, commands...), len(commands) > 1
-	c.dequeue() // Advance runs the remaining commands in turn
+	c.queuedCommands, c.queueSharesOutputPage = append(c.queuedCommands, commands...), len(commands) > 1
+	c.runNextQueuedCommand() // Advance runs the remaining commands in turn
 }
 
 // runUICommand executes a command of the UI itself, and reports whether command was one.
@@ -328,13 +328,13 @@ func (c *Cockpit) runUICommand(command string) bool {
 		return false
 	}
 	c.inputMode = ""
-	if c.page != nil && c.page.render == nil { // close a static page, which would show stale content
-		c.page = nil
+	if c.openPage != nil && c.openPage.render == nil { // close a static page, which would show stale content
+		c.openPage = nil
 	}
 	c.input.addToHistory(command)
 	quit := func(string) { c.quit() }
-	takes := map[string]func(string){"until": c.runUntil, "note": c.setNote, "name": c.nameAttempt, "save": c.save, "why": c.explain,
-		"tries": func(string) { c.showAttempts() }, "clients": func(string) { c.showClients() },
+	takes := map[string]func(string){"until": c.runUntil, "note": c.setNote, "name": c.nameBranch, "save": c.save, "why": c.explainObject,
+		"tries": func(string) { c.showBranches() }, "clients": func(string) { c.showClients() },
 		"q": quit, "quit": quit, "exit": quit}[word]
 	switch at, timed := scenario.ParseClock(word); {
 	case word == "":
@@ -348,13 +348,13 @@ func (c *Cockpit) runUICommand(command string) bool {
 	return true
 }
 
-func (c *Cockpit) dequeue() {
-	if len(c.queue) > 0 {
-		command := c.queue[0]
-		c.queue = c.queue[1:]
+func (c *Cockpit) runNextQueuedCommand() {
+	if len(c.queuedCommands) > 0 {
+		command := c.queuedCommands[0]
+		c.queuedCommands = c.queuedCommands[1:]
 		c.runCommand(command)
 	}
-	c.batch = c.batch && len(c.queue) > 0
+	c.queueSharesOutputPage = c.queueSharesOutputPage && len(c.queuedCommands) > 0
 }
 
 // Paste inserts pasted text. If it consists of several complete lines, they run immediately.
@@ -364,7 +364,7 @@ func (c *Cockpit) Paste(text string) {
 		return
 	}
 	if c.inputMode == "" {
-		c.Key("$")
+		c.HandleKey("$")
 		if c.inputMode == "" { // the prompt cannot open here, and the status line says so
 			return
 		}
@@ -372,13 +372,13 @@ func (c *Cockpit) Paste(text string) {
 	lines := strings.TrimRight(text, "\n")
 	c.input.insert(lines)
 	if lines != text && strings.Contains(lines, "\n") {
-		c.Key("enter")
+		c.HandleKey("enter")
 	}
 }
 
 // promptPrefix returns the shell prompt, which names the machine unless it is the admin machine.
 func (c *Cockpit) promptPrefix() string {
-	if place := strings.TrimSpace(c.session.PromptLocation()); place != "" {
+	if place := strings.TrimSpace(c.session.PromptHostAndDir()); place != "" {
 		return "root@" + place + "# "
 	}
 	return "$ "
@@ -387,7 +387,7 @@ func (c *Cockpit) promptPrefix() string {
 // drawPrompt draws the input with its last line at row y, and the completion candidates above it.
 func (c *Cockpit) drawPrompt(y int) {
 	begin := map[string]string{"answer": "Your answer: ", "filter": "/", "prompt": c.promptPrefix()}[c.inputMode]
-	typed, words := string(c.input.text), c.input.candidates
+	typed, words := string(c.input.text), c.input.completionCandidates
 	if view, looks := strings.CutPrefix(typed, ":"); looks && c.inputMode == "prompt" {
 		begin = ""
 		if words == nil && !strings.Contains(view, " ") {
@@ -396,18 +396,18 @@ func (c *Cockpit) drawPrompt(y int) {
 		}
 	}
 	wrap := func(text string) []string {
-		return strings.Split(textMetrics.Wrap(begin+strings.ReplaceAll(text, "\n", "\n> ")+" ", c.width-3), "\n")
+		return strings.Split(runeWidthRules.Wrap(begin+strings.ReplaceAll(text, "\n", "\n> ")+" ", c.width-3), "\n")
 	}
 	lines, before := wrap(typed), wrap(string(c.input.text[:c.input.cursor]))
 	above := max(len(lines)-c.height/2, 0) // number of leading lines that do not fit
 	top := y - len(lines) + above + 1
-	c.overlay(y, toneStrong, lines[above:]...)
+	c.overlay(y, styleStrong, lines[above:]...)
 	c.highlight(layout.Width(before[len(before)-1]), top+len(before)-1-above, 1) // draw the cursor
 	if len(words) > 0 {
 		words = layout.Wrap(strings.Join(words, layout.NBSP+" "), c.width-2)
 		if most := max(c.height/4, 1); len(words) > most {
-			words = append(words[:most-1], clip(words[most-1]+" …", c.width-2))
+			words = append(words[:most-1], truncateToWidth(words[most-1]+" …", c.width-2))
 		}
-		c.overlay(top-1, toneDim, words...)
+		c.overlay(top-1, styleDim, words...)
 	}
 }

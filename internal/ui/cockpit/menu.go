@@ -28,10 +28,10 @@ import (
 
 // openActionMenu opens the menu of commands for the selected row, or for the marked machines.
 func (c *Cockpit) openActionMenu() {
-	f, r := c.frame(), c.selectedRow()
+	f, r := c.currentFrame(), c.selectedRow()
 	title := r.name
 	template, about := f.menuFor(r)
-	if one, two := c.markedSides(); len(one) > 0 {
+	if one, two := c.machinesByPartitionSide(); len(one) > 0 {
 		marked := slices.Concat(one, two)
 		title, template = strings.Join(marked, ", "), "marked"
 		about = templateData{"Names": strings.Join(marked, " "), "Marked": marked, "Here": strings.Join(one, ","),
@@ -39,7 +39,7 @@ func (c *Cockpit) openActionMenu() {
 	}
 	commands := parseMenu(f.renderTemplate(template, about))
 	if len(commands) == 0 {
-		c.message = "There is no command for this row: choose a machine or a workload with the arrows."
+		c.statusMessage = "There is no command for this row: choose a machine or a workload with the arrows."
 		return
 	}
 	c.openMenu("What to do with "+title, commands)
@@ -47,7 +47,7 @@ func (c *Cockpit) openActionMenu() {
 
 // openMenu shows a menu of commands with their descriptions.
 func (c *Cockpit) openMenu(title string, entries []screenLine) {
-	c.page = &page{title: title, parent: c.page, keyContext: "menu", render: func(_ *frame, width int) []screenLine {
+	c.openPage = &page{title: title, parent: c.openPage, keyContext: "menu", render: func(_ *clusterFrame, width int) []screenLine {
 		return alignColumns(slices.Clone(entries), width)
 	}}
 }
@@ -57,25 +57,25 @@ const submenuSuffix = " ..."
 
 // pickMenuEntry runs the selected menu command or opens its submenu. Tab copies the command to the prompt instead.
 func (c *Cockpit) pickMenuEntry(key string) {
-	switch e := c.page.selected(); {
+	switch e := c.openPage.selected(); {
 	case e == nil: // no entry matches the filter
 	case e.action != nil:
 		e.action()
 	case len(e.submenu) > 0:
-		c.openMenu(c.page.title+": "+strings.TrimSuffix(e.object, submenuSuffix), e.submenu)
+		c.openMenu(c.openPage.title+": "+strings.TrimSuffix(e.objectName, submenuSuffix), e.submenu)
 	case key == "tab":
-		c.page = nil
-		c.openPrompt(e.object)
+		c.openPage = nil
+		c.openPrompt(e.objectName)
 	default:
-		c.partitionSides, c.page = map[string]int{}, nil
-		c.runCommand(c.onAdminMachine(e.object))
+		c.partitionSides, c.openPage = map[string]int{}, nil
+		c.runCommand(c.wrapForAdminMachine(e.objectName))
 	}
 }
 
-// onAdminMachine wraps kubectl and etcdctl commands in ssh, so that they run on the admin machine even if the prompt is
+// wrapForAdminMachine wraps kubectl and etcdctl commands in ssh, so that they run on the admin machine even if the prompt is
 // on another one.
-func (c *Cockpit) onAdminMachine(command string) string {
-	machine, _, elsewhere := strings.Cut(c.session.PromptLocation(), ":")
+func (c *Cockpit) wrapForAdminMachine(command string) string {
+	machine, _, elsewhere := strings.Cut(c.session.PromptHostAndDir(), ":")
 	program, _, _ := strings.Cut(command, " ")
 	if !elsewhere || machine == "admin" || program != "kubectl" && program != "etcdctl" {
 		return command
@@ -87,20 +87,20 @@ func (c *Cockpit) onAdminMachine(command string) string {
 func (c *Cockpit) cyclePartitionSide() {
 	r := c.selectedRow()
 	if !r.isMachine {
-		c.message = "x marks machines: choose one with the arrows"
+		c.statusMessage = "x marks machines: choose one with the arrows"
 		return
 	}
 	side := (c.partitionSides[r.name] + 1) % 3
 	c.partitionSides[r.name] = side
-	c.message = r.name + []string{" is on no side now",
+	c.statusMessage = r.name + []string{" is on no side now",
 		" is on side 1 (x: side 2). b separates the sides or breaks them all.",
 		" is on side 2 (x: no side). b separates the sides or breaks them all."}[side]
 }
 
-// markedSides returns the marked machines of each side. If only one side has any, it is returned first.
-func (c *Cockpit) markedSides() (one, two []string) {
+// machinesByPartitionSide returns the marked machines of each side. If only one side has any, it is returned first.
+func (c *Cockpit) machinesByPartitionSide() (one, two []string) {
 	var sides [3][]string
-	for _, m := range c.frame().machines {
+	for _, m := range c.currentFrame().machines {
 		sides[c.partitionSides[m.Name]] = append(sides[c.partitionSides[m.Name]], m.Name)
 	}
 	if len(sides[1]) == 0 {
@@ -116,10 +116,10 @@ var templateFS embed.FS // read-only
 type templateData map[string]any
 
 // renderTemplate renders the named menu or view template and returns its lines.
-func (f *frame) renderTemplate(name string, about templateData) []string {
+func (f *clusterFrame) renderTemplate(name string, about templateData) []string {
 	var out strings.Builder
 	t := template.New("").Funcs(story.TemplateFuncs).Funcs(template.FuncMap{"acted": (*session.Session).UserIntervened,
-		"differences": (*session.Session).Differences,
+		"differences": (*session.Session).DifferencesFromBaseline,
 		"expected":    (*session.Session).Expectations, "faults": faultMenuLines, "now": f.applicableFaults, "clock": formatClock,
 		"first": story.FirstLine, "bytes": func(n int64) string { return humanize.Bytes(uint64(n)) },
 		"inside":  func(lines string) string { return "- " + strings.ReplaceAll(strings.TrimSpace(lines), "\n", "\n- ") },
@@ -138,14 +138,14 @@ func (f *frame) renderTemplate(name string, about templateData) []string {
 	if err := template.Must(t.ParseFS(templateFS, "menus.txt", "views.txt")).ExecuteTemplate(&out, name, about); err != nil {
 		panic(err) // The templates are embedded, so an error is a bug in ksim.
 	}
-	return slices.DeleteFunc(linesOf(out.String()), func(text string) bool {
+	return slices.DeleteFunc(splitLines(out.String()), func(text string) bool {
 		words := strings.Fields(strings.TrimLeft(text, "- "))
-		return len(words) == 0 || f.drill.HidesCauses() && words[0] == "fault" && !drill.Allows(words[1])
+		return len(words) == 0 || f.drill.HidesRootCauses() && words[0] == "fault" && !drill.LearnerMayInjectFault(words[1])
 	})
 }
 
 // systemPod returns the object name of a pod in kube-system, or "" if the pod does not exist.
-func (f *frame) systemPod(name string) (object string) {
+func (f *clusterFrame) systemPod(name string) (object string) {
 	if f.history.Object(api.Pods, "kube-system", name, f.now) != nil {
 		return "pod/kube-system/" + name
 	}
@@ -160,13 +160,13 @@ func parseMenu(lines []string) (all []screenLine) {
 			inside = append([]string{rest}, inside...)
 			continue
 		}
-		e := screenLine{tone: toneStrong, text: text}
+		e := screenLine{style: styleStrong, text: text}
 		if command, does, ok := strings.Cut(text, "  # "); ok {
-			e = screenLine{object: command, cells: []string{command, does}, submenu: parseMenu(inside)}
+			e = screenLine{objectName: command, tableCells: []string{command, does}, submenu: parseMenu(inside)}
 		}
 		inside = nil
 		if !e.selectable() && (len(all) == 0 || !all[len(all)-1].selectable()) ||
-			strings.HasSuffix(e.object, submenuSuffix) && len(e.submenu) == 0 {
+			strings.HasSuffix(e.objectName, submenuSuffix) && len(e.submenu) == 0 {
 			continue
 		}
 		all = append(all, e)
@@ -179,7 +179,7 @@ func parseMenu(lines []string) (all []screenLine) {
 // --help". An empty verbs string selects all.
 func faultMenuLines(verbs string, targets ...string) string {
 	var lines strings.Builder
-	for _, s := range shell.FaultsOn(targets...) {
+	for _, s := range shell.SuggestFaults(targets...) {
 		if verbs == "" || slices.Contains(strings.Fields(verbs), strings.Fields(s.Command)[1]) {
 			fmt.Fprintf(&lines, "%s  # %s\n", s.Command, s.Help)
 		}
@@ -189,15 +189,15 @@ func faultMenuLines(verbs string, targets ...string) string {
 
 // applicableFaults returns menu lines for the faults that would have an effect on a target, given the current state of
 // its machines.
-func (f *frame) applicableFaults(target string, machines []string) string {
+func (f *clusterFrame) applicableFaults(target string, machines []string) string {
 	var anyOn, anyOff, anyFault bool
 	for _, m := range machines {
-		anyOn = anyOn || f.isOn(m)
-		anyOff = anyOff || !f.isOn(m)
-		anyFault = anyFault || len(f.current(story.FaultChange, m).Faults) > 0
+		anyOn = anyOn || f.isMachineOn(m)
+		anyOff = anyOff || !f.isMachineOn(m)
+		anyFault = anyFault || len(f.changeInEffect(story.FaultChange, m).Faults) > 0
 	}
 	var verbs []string
-	for _, s := range shell.FaultsOn(target) {
+	for _, s := range shell.SuggestFaults(target) {
 		verb := strings.Fields(s.Command)[1]
 		useful := anyOn
 		switch verb {
@@ -216,31 +216,31 @@ func (f *frame) applicableFaults(target string, machines []string) string {
 }
 
 // menuFor returns the name of a row's menu template and the data for it.
-func (f *frame) menuFor(r *overviewRow) (template string, about templateData) {
+func (f *clusterFrame) menuFor(r *overviewRow) (template string, about templateData) {
 	switch {
 	case r.isMachine:
 		node, _ := f.history.Object(api.Nodes, "", r.name, f.now).(*corev1.Node)
-		about = templateData{"Name": r.name, "Inside": []string{r.name}, "Node": node, "Zone": f.zoneData(r.zone),
+		about = templateData{"Name": r.name, "Inside": []string{r.name}, "Node": node, "Zone": f.zoneTemplateData(r.zone),
 			"Others": f.machineNames(func(m truth.Machine) bool { return m.Name != r.name })}
-		if f.isOn(r.name) {
-			about["Processes"] = shell.Killable(r.processes)
+		if f.isMachineOn(r.name) {
+			about["Processes"] = shell.KillableProcesses(r.processes)
 		}
 		return "machine", about
-	case r.group != "":
-		return "zone", f.zoneData(r.zone)
-	case r.probe != nil:
-		return "probe", f.probeData(r.probe)
+	case r.workerGroup != "":
+		return "zone", f.zoneTemplateData(r.zone)
+	case r.trafficResult != nil:
+		return "probe", f.probeTemplateData(r.trafficResult)
 	}
-	for _, p := range f.run.Pods {
+	for _, p := range f.runSoFar.Pods {
 		if p.Name == r.object {
-			return "workload", f.podData(p)
+			return "workload", f.podTemplateData(p)
 		}
 	}
 	return "none", nil
 }
 
 // machineNames returns the names of the machines for which fits returns true.
-func (f *frame) machineNames(fits func(m truth.Machine) bool) (names []string) {
+func (f *clusterFrame) machineNames(fits func(m truth.Machine) bool) (names []string) {
 	for _, m := range f.machines {
 		if fits(m) {
 			names = append(names, m.Name)
@@ -249,8 +249,8 @@ func (f *frame) machineNames(fits func(m truth.Machine) bool) (names []string) {
 	return names
 }
 
-// zoneData returns the template data for a zone, or nil if name is empty.
-func (f *frame) zoneData(name string) templateData {
+// zoneTemplateData returns the template data for a zone, or nil if name is empty.
+func (f *clusterFrame) zoneTemplateData(name string) templateData {
 	if name == "" {
 		return nil
 	}
@@ -259,7 +259,7 @@ func (f *frame) zoneData(name string) templateData {
 }
 
 // otherMachines returns all machines that are not in inside, naming a whole zone as zone/NAME where possible.
-func (f *frame) otherMachines(inside []string) (all []string) {
+func (f *clusterFrame) otherMachines(inside []string) (all []string) {
 	for _, m := range f.machines {
 		name := "zone/" + m.Zone
 		if m.Zone == "" || slices.ContainsFunc(f.machines, func(o truth.Machine) bool {
@@ -274,8 +274,8 @@ func (f *frame) otherMachines(inside []string) (all []string) {
 	return all
 }
 
-// probeData returns the template data for what a probe depends on: an API server, or a Service and one of its pods.
-func (f *frame) probeData(t *runner.TrafficResult) templateData {
+// probeTemplateData returns the template data for what a probe depends on: an API server, or a Service and one of its pods.
+func (f *clusterFrame) probeTemplateData(t *runner.TrafficResult) templateData {
 	about := templateData{"From": strings.TrimPrefix(t.From, "admin"), "OfAPI": t.Service == "",
 		"Balancers": f.machineNames(func(m truth.Machine) bool { // excludes node-local proxies
 			return slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kube-proxy") ||
@@ -292,7 +292,7 @@ func (f *frame) probeData(t *runner.TrafficResult) templateData {
 	for _, object := range f.history.Objects(api.Pods, f.now) {
 		pod := object.(*corev1.Pod)
 		selects := labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels))
-		if pod.Namespace == namespace && selects && len(service.Spec.Selector) > 0 && f.isOn(pod.Spec.NodeName) {
+		if pod.Namespace == namespace && selects && len(service.Spec.Selector) > 0 && f.isMachineOn(pod.Spec.NodeName) {
 			about["Pod"], about["Node"] = pod.Name, pod.Spec.NodeName
 			break
 		}
@@ -300,8 +300,8 @@ func (f *frame) probeData(t *runner.TrafficResult) templateData {
 	return about
 }
 
-// podData returns the template data for a pod and its workload.
-func (f *frame) podData(p *story.PodLife) templateData {
+// podTemplateData returns the template data for a pod and its workload.
+func (f *clusterFrame) podTemplateData(p *story.PodLifecycle) templateData {
 	parts := strings.Split(p.Name, "/") // a pod name has the form pod/default/web-1
 	namespace := parts[1]
 	about := templateData{"Pod": parts[2], "In": session.NamespaceFlag(namespace)}

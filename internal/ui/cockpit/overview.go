@@ -17,10 +17,10 @@ func (c *Cockpit) draw(width, height int) *canvas {
 	c.canvas = newCanvas(width, height)
 	f := c.refresh()
 	c.drawHeader(f)
-	if c.page == nil {
+	if c.openPage == nil {
 		c.drawOverview(f)
 	} else {
-		c.drawPage(c.page)
+		c.drawPage(c.openPage)
 	}
 	c.drawFooter()
 	return c.canvas
@@ -28,59 +28,59 @@ func (c *Cockpit) draw(width, height int) *canvas {
 
 func (c *Cockpit) drawPage(p *page) {
 	title := p.title
-	if p.generate != nil {
+	if p.generateText != nil {
 		title += "  at " + formatClock(p.generatedAt)
 		if strings.HasPrefix(title, "$") {
-			title += c.session.Report().Date(p.generatedAt).Format(", when clocks show 15:04:05")
+			title += c.session.Report().WallClockAt(p.generatedAt).Format(", when clocks show 15:04:05")
 		}
 	}
-	c.drawText(1, pageTop-1, toneStrong, clip(title, c.width-2))
-	c.drawList(&p.scrollList, box{1, pageTop, c.width - 2, c.height - pageTop - footerHeight - p.detailLines})
+	c.drawText(1, pageHeaderHeight-1, styleStrong, truncateToWidth(title, c.width-2))
+	c.drawList(&p.scrollList, box{1, pageHeaderHeight, c.width - 2, c.height - pageHeaderHeight - footerHeight - p.detailLines})
 	if l := p.selected(); l != nil {
 		cut := layout.Wrap(l.fullText, c.width-2)
 		for i, text := range cut[:min(len(cut), p.detailLines)] {
-			c.drawText(1, c.height-footerHeight-p.detailLines+i, toneDim, text)
+			c.drawText(1, c.height-footerHeight-p.detailLines+i, styleDim, text)
 		}
 	}
 }
 
-func (c *Cockpit) drawHeader(f *frame) {
+func (c *Cockpit) drawHeader(f *clusterFrame) {
 	now := formatClock(f.at)
 	// show milliseconds in slow motion and when single-stepping
-	if c.speed < realTimeIndex || c.viewTime == c.steppedTime && c.viewTime > 0 {
+	if c.speedIndex < realTimeSpeedIndex || c.viewTime == c.lastSingleStepTime && c.viewTime > 0 {
 		now = story.FormatClockMillis(f.at)
 	}
-	if f.run.Dated {
-		now += "  " + f.run.Date(f.at).Format(time.TimeOnly)
+	if f.runSoFar.Dated {
+		now += "  " + f.runSoFar.WallClockAt(f.at).Format(time.TimeOnly)
 	}
-	if f.drill != nil && !f.drill.Over {
+	if f.drill != nil && !f.drill.Ended {
 		now += " of " + scenario.FormatClock(f.drill.Played.TimeLimit())
 	}
-	x := c.drawText(1, 0, toneStrong, f.run.Name+"  "+now)
-	x = c.drawText(x+2, 0, toneAction, c.State())
+	x := c.drawText(1, 0, styleStrong, f.runSoFar.Name+"  "+now)
+	x = c.drawText(x+2, 0, styleAction, c.PlaybackStatus())
 	end := c.width - 1
 	for _, what := range []string{"pods", "nodes", "API", "etcd"} { // counters that do not fit are omitted
-		n := f.counts[what]
+		n := f.headerCounters[what]
 		end -= len(n.text)
 		if end <= x {
 			break
 		}
-		c.drawText(end, 0, toneForHealth(n.unhealthy), n.text)
+		c.drawText(end, 0, styleForHealth(n.unhealthy), n.text)
 		end -= 3
 	}
 	var forms []string
-	for _, text := range f.headline {
+	for _, text := range f.headlineVariants {
 		forms = append(forms, text, f.shortenNames(text))
 	}
 	last := strings.Replace(forms[len(forms)-1], " from other machines", "", 1)
-	c.drawText(1, 1, cmp.Or(toneForHealth(f.unhealthy), toneGood), cmp.Or(firstFitting(forms, c.width-2), clip(last, c.width-2)))
+	c.drawText(1, 1, cmp.Or(styleForHealth(f.unhealthy), styleRecovery), cmp.Or(firstTextThatFits(forms, c.width-2), truncateToWidth(last, c.width-2)))
 }
 
 // formatClock formats a time in whole seconds. It rounds first, so that an event just before 0:45 is shown at 0:45.
 func formatClock(t time.Duration) string { return story.FormatClock(t.Round(100 * time.Millisecond)) }
 
-// firstFitting returns the first variant of a text that fits in width, or "" if none does.
-func firstFitting(forms []string, width int) string {
+// firstTextThatFits returns the first variant of a text that fits in width, or "" if none does.
+func firstTextThatFits(forms []string, width int) string {
 	wide := func(text string) bool { return layout.Width(text) > width }
 	return append(slices.DeleteFunc(slices.Clone(forms), wide), "")[0]
 }
@@ -88,32 +88,32 @@ func firstFitting(forms []string, width int) string {
 // drawFooter draws the prompt, status message or filter, and the key hints.
 func (c *Cockpit) drawFooter() {
 	y, x := c.height-footerHeight, 1
-	switch filter := *c.filter(); {
+	switch filter := *c.activeFilter(); {
 	case c.inputMode != "":
 		c.drawPrompt(y)
-	case c.message != "":
-		lines := layout.Wrap(c.message, c.width-2)
-		c.overlay(y, toneAction, lines[:min(len(lines), max(c.height/5, 1))]...)
+	case c.statusMessage != "":
+		lines := layout.Wrap(c.statusMessage, c.width-2)
+		c.overlay(y, styleAction, lines[:min(len(lines), max(c.height/5, 1))]...)
 	case filter != "":
-		c.drawText(x, y, toneDim, "/"+filter+"   only matching lines are shown; esc shows all")
+		c.drawText(x, y, styleDim, "/"+filter+"   only matching lines are shown; esc shows all")
 	case c.session.Shell().Nested():
 		const more = 20 // columns reserved on the right for the "more lines" count
-		c.drawText(x, y, toneAction, firstFitting([]string{c.promptPrefix() + " commands run here; exit leads back", c.promptPrefix()}, c.width-more))
+		c.drawText(x, y, styleAction, firstTextThatFits([]string{c.promptPrefix() + " commands run here; exit leads back", c.promptPrefix()}, c.width-more))
 	}
 	for _, b := range c.footerBindings() {
-		end := c.drawText(x, y+1, toneDim, b.footerHint)
-		c.addClickArea(box{x, y + 1, end - x, 1}, func(int) { c.Key(b.keyNames()[0]) })
+		end := c.drawText(x, y+1, styleDim, b.footerHint)
+		c.addClickArea(box{x, y + 1, end - x, 1}, func(int) { c.HandleKey(b.keyNames()[0]) })
 		x = end + 2
 	}
 }
 
-func (c *Cockpit) drawOverview(f *frame) {
+func (c *Cockpit) drawOverview(f *clusterFrame) {
 	const top = 2 // number of header lines
 	y, end := top+1, c.height-footerHeight
 	s := c.layoutRows(f)
 	c.drawTimeAxis(top, s, f)
-	if other := c.otherAttemptFrame(); other != nil {
-		c.drawOtherAttempt(y, s, other)
+	if other := c.otherBranchFrame(); other != nil {
+		c.drawOtherBranch(y, s, other)
 		y++
 	}
 	panes := min(8, (end-y)/2)
@@ -125,57 +125,58 @@ func (c *Cockpit) drawOverview(f *frame) {
 		y++ // leave a blank line
 	}
 	left := box{1, y, c.width - 2, end - y}
-	c.panes = []*scrollList{c.rows, c.timeline}
+	c.panes = []*scrollList{c.overviewList, c.timeline}
 	if c.width >= 110 && left.height > 6 && len(f.pods) > 0 {
-		c.panes = []*scrollList{c.rows, c.pods, c.timeline}
+		c.panes = []*scrollList{c.overviewList, c.pods, c.timeline}
 		lines := []screenLine{headerLine("PODS", "NODE", "KUBECTL SAYS", "REALLY")}
 		for _, p := range f.pods {
-			lines = append(lines, screenLine{object: p.Name, tone: toneForHealth(!p.ready && !p.IsRetired()),
-				cells: []string{baseName(p.Name), f.shortenNames(p.Node), p.status, p.trueState}})
+			lines = append(lines, screenLine{objectName: p.Name, style: styleForHealth(!p.ready && !p.IsCompletedOrReplaced()),
+				tableCells: []string{baseName(p.Name), f.shortenNames(p.Node), p.status, p.actualState}})
 		}
-		lines, c.pods.filter = alignColumns(lines, c.width/2), c.rows.filter
+		lines, c.pods.filter = alignColumns(lines, c.width/2), c.overviewList.filter
 		c.pods.refresh(lines, left.height)
 		width := c.pods.maxWidth()
 		c.drawList(c.pods, box{1, y, width, left.height})
 		left.x, left.width = width+4, c.width-width-5
 	}
 	if !slices.Contains(c.panes, c.focusedPane) {
-		c.focusedPane = c.rows
+		c.focusedPane = c.overviewList
 	}
 	c.drawSidePanes(f, left)
 }
 
 // drawRows draws the rows that fit, summarizes the rest, and returns the next free line.
 func (c *Cockpit) drawRows(s rowLayout, y, room int) int {
-	lines := c.rows.lines
-	if lines[0].row == nil { // no row matches the filter
-		c.drawText(1, y, lines[0].tone, lines[0].text)
+	lines := c.overviewList.lines
+	if lines[0].overviewRow == nil { // no row matches the filter
+		c.drawText(1, y, lines[0].style, lines[0].text)
 		return y + 1
 	}
 	if len(lines) > room {
 		room = max(room-1, 1)
 	}
-	shown := layout.TopIndexes(room, len(lines), func(i int) int {
-		switch r := lines[i].row; {
-		case i == c.rows.cursor:
-			return rankSelected
+	shown := layout.LowestRankedIndexes(room, len(lines), func(i int) int {
+		switch r := lines[i].overviewRow; {
+		case i == c.overviewList.cursor:
+			return rowPrioritySelected
 		case r.unhealthy:
-			return rankUnhealthy
+			return rowPriorityUnhealthy
 		default:
-			return r.rank
+			return r.displayPriority
 		}
 	})
-	wrong := countFunc(lines, func(l screenLine) bool { return l.row.unhealthy })
+	wrong := countFunc(lines, func(l screenLine) bool { return l.overviewRow.unhealthy })
 	for _, i := range shown {
-		c.drawRow(y, s, lines[i].row, c.focusedPane == c.rows && i == c.rows.cursor)
-		c.addClickArea(box{0, y, c.width, 1}, func(int) { c.click(c.rows, i) })
-		c.addClickArea(box{s.nameWidth, y, s.stripWidth, 1}, func(x int) { // a click on the timeline strip jumps to that time
-			c.focusedPane = c.rows
-			c.rows.cursor = i
+		c.drawRow(y, s, lines[i].overviewRow, c.focusedPane == c.overviewList && i == c.overviewList.cursor)
+		c.addClickArea(box{0, y, c.width, 1}, func(int) { c.click(c.overviewList, i) })
+		// a click on the timeline strip jumps to that time
+		c.addClickArea(box{s.nameWidth, y, s.timelineWidth, 1}, func(x int) {
+			c.focusedPane = c.overviewList
+			c.overviewList.cursor = i
 			c.viewTime = min(max(s.cellStart(x+1), 0), c.session.Now())
 		})
 		y++
-		if lines[i].row.unhealthy {
+		if lines[i].overviewRow.unhealthy {
 			wrong--
 		}
 	}
@@ -186,36 +187,36 @@ func (c *Cockpit) drawRows(s rowLayout, y, room int) int {
 	if wrong > 0 {
 		rest = fmt.Sprintf(", %d of them in trouble", wrong)
 	}
-	c.drawText(1, y, toneDim, clip("and "+story.CountNoun(len(lines)-len(shown), "more row")+rest, c.width-2))
+	c.drawText(1, y, styleDim, truncateToWidth("and "+story.FormatCountWithNoun(len(lines)-len(shown), "more row")+rest, c.width-2))
 	return y + 1
 }
 
 // drawSidePanes draws the forecast (NEXT) and below it the timeline (SO FAR). In a drill, the task is drawn above both.
-func (c *Cockpit) drawSidePanes(f *frame, b box) {
+func (c *Cockpit) drawSidePanes(f *clusterFrame, b box) {
 	section := func(title string, lines []screenLine) {
-		c.drawText(b.x, b.y, toneStrong, clip(title, b.width))
+		c.drawText(b.x, b.y, styleStrong, truncateToWidth(title, b.width))
 		for i, l := range lines {
-			c.drawText(b.x, b.y+1+i, l.tone, l.text)
+			c.drawText(b.x, b.y+1+i, l.style, l.text)
 		}
-		b.skip(len(lines) + 1)
+		b.skipLines(len(lines) + 1)
 	}
-	if f.drill.HidesCauses() {
-		lines := taskLines(f.drill, b.width)
+	if f.drill.HidesRootCauses() {
+		lines := drillTaskLines(f.drill, b.width)
 		if room := max(b.height-1, 1); len(lines) > room {
-			lines = append(lines[:room-1], screenLine{text: clip(lines[room-1].text+" …", b.width)})
+			lines = append(lines[:room-1], screenLine{text: truncateToWidth(lines[room-1].text+" …", b.width)})
 		}
 		section("TASK  type hint, status or done", lines)
-		b.skip(1)
+		b.skipLines(1)
 	}
-	if len(f.next) > 0 && b.height > 3 {
-		most := max(min((b.height-1)/2, 2*len(f.next)), 1)
+	if len(f.forecast) > 0 && b.height > 3 {
+		most := max(min((b.height-1)/2, 2*len(f.forecast)), 1)
 		title := "NEXT"
 		if f.forecastIsStale {
 			title = "NEXT, if clients change nothing"
 		}
 		section(title, f.forecastLines(b.width, most))
 		if b.height > 5 {
-			b.skip(1)
+			b.skipLines(1)
 		}
 	}
 	if b.height < 2 {
@@ -225,7 +226,7 @@ func (c *Cockpit) drawSidePanes(f *frame, b box) {
 	room := b.height
 	if c.focusedPane == c.timeline {
 		c.highlight(b.x, b.y-1, len("SO FAR"))
-		room = unlimited
+		room = unlimitedLength
 	}
 	c.timeline.refresh(f.timelineLines(b.width, room), b.height)
 	c.drawList(c.timeline, b)
@@ -233,21 +234,21 @@ func (c *Cockpit) drawSidePanes(f *frame, b box) {
 
 func (c *Cockpit) nextPane() {
 	c.focusedPane = c.panes[(slices.Index(c.panes, c.focusedPane)+1)%len(c.panes)]
-	c.message = map[*scrollList]string{c.rows: "The arrows choose a machine, workload or probe.",
+	c.statusMessage = map[*scrollList]string{c.overviewList: "The arrows choose a machine, workload or probe.",
 		c.pods:     "The arrows choose a pod: enter and d describe it, l shows its logs, w says why.",
 		c.timeline: "The arrows scroll the story."}[c.focusedPane]
 }
 
 type page struct {
 	scrollList
-	title  string
-	parent *page    // the page that this one was opened from; nil for the overview
-	text   []string // command output or other static text
-	live   bool     // a running command may append lines
+	title           string
+	parent          *page    // the page that this one was opened from; nil for the overview
+	text            []string // command output or other static text
+	receivingOutput bool     // a running command may append lines
 
-	render func(f *frame, width int) []screenLine // builds the lines for the time shown; if nil, text is used
+	render func(f *clusterFrame, width int) []screenLine // builds the lines for the time shown; if nil, text is used
 	// slowly regenerates text for another time; nil if the text is fixed
-	generate       func(at time.Duration) string
+	generateText   func(at time.Duration) string
 	generatedAt    time.Duration // the time that generate was last called with
 	generatedWidth int           // the screen width at that call
 
@@ -255,17 +256,17 @@ type page struct {
 	keyContext  string // key binding context ("help", "menu" or "lesson"); if "", it is derived from the content
 }
 
-const pageTop, footerHeight = 4, 2 // number of lines above a page's text, and at the bottom of the screen
+const pageHeaderHeight, footerHeight = 4, 2 // number of lines above a page's text, and at the bottom of the screen
 
 // refresh updates the lines of the page or the overview for the time shown.
-func (c *Cockpit) refresh() *frame {
-	f, p := c.frame(), c.page
+func (c *Cockpit) refresh() *clusterFrame {
+	f, p := c.currentFrame(), c.openPage
 	if p == nil {
-		c.rows.refresh(f.rowLines(c.rows.filter != ""), c.height)
+		c.overviewList.refresh(f.rowLines(c.overviewList.filter != ""), c.height)
 		return f
 	}
-	if p.generate != nil && (p.text == nil || !c.isTimeAdvancing() && (p.generatedAt != c.viewTime || p.generatedWidth != c.width)) {
-		p.text = linesOf(p.generate(c.viewTime))
+	if p.generateText != nil && (p.text == nil || !c.isTimeAdvancing() && (p.generatedAt != c.viewTime || p.generatedWidth != c.width)) {
+		p.text = splitLines(p.generateText(c.viewTime))
 		p.generatedAt = c.viewTime
 		p.generatedWidth = c.width
 	}
@@ -277,39 +278,39 @@ func (c *Cockpit) refresh() *frame {
 	}
 	longest := slices.MaxFunc(append(lines, screenLine{}), func(a, b screenLine) int { return len(a.fullText) - len(b.fullText) }).fullText
 	p.detailLines = min(len(layout.Wrap(longest, c.width-2)), max(c.height/8, 1))
-	p.refresh(lines, c.height-pageTop-footerHeight-p.detailLines)
+	p.refresh(lines, c.height-pageHeaderHeight-footerHeight-p.detailLines)
 	return f
 }
 
-// escape backs out one level: it cancels text input, a filter, a fast-forward or a command, or closes the page.
-func (c *Cockpit) escape(key string) {
-	switch filter := c.filter(); {
+// handleEscapeKey backs out one level: it cancels text input, a filter, a fast-forward or a command, or closes the page.
+func (c *Cockpit) handleEscapeKey(key string) {
+	switch filter := c.activeFilter(); {
 	case c.inputMode == "prompt":
 		c.inputMode = ""
 	case c.inputMode == "filter" || *filter != "":
 		c.inputMode, *filter = "", ""
-	case c.isTimeAdvancing() && c.goal != nil:
-		c.goal, c.message = nil, "stopped"
-	case key == "ctrl-c" && (c.page == nil || c.hasActiveCommand()):
+	case c.isTimeAdvancing() && c.fastForwardTarget != nil:
+		c.fastForwardTarget, c.statusMessage = nil, "stopped"
+	case key == "ctrl-c" && (c.openPage == nil || c.hasActiveCommand()):
 		c.interrupt()
-	case c.page != nil:
-		c.page, c.outputDismissed = c.page.parent, c.outputDismissed || c.page.live
+	case c.openPage != nil:
+		c.openPage, c.outputDismissed = c.openPage.parent, c.outputDismissed || c.openPage.receivingOutput
 	default:
-		c.partitionSides, c.focusedPane = map[string]int{}, c.rows
+		c.partitionSides, c.focusedPane = map[string]int{}, c.overviewList
 	}
 }
 
 // rowLayout holds the column widths of the overview rows, and the time scale of their timeline strips.
 type rowLayout struct {
-	nameWidth, zoneWidth, stripWidth, stateWidth int
-	step, end                                    time.Duration
+	nameWidth, zoneWidth, timelineWidth, stateWidth int
+	timePerCell, endTime                            time.Duration
 }
 
-func (c *Cockpit) layoutRows(f *frame) rowLayout {
-	s := rowLayout{nameWidth: 8, zoneWidth: 1, stateWidth: 26, end: f.at}
-	for _, l := range c.rows.lines {
-		if l.row != nil {
-			s.nameWidth, s.zoneWidth = max(s.nameWidth, layout.Width(l.row.name)), max(s.zoneWidth, layout.Width(l.row.zone))
+func (c *Cockpit) layoutRows(f *clusterFrame) rowLayout {
+	s := rowLayout{nameWidth: 8, zoneWidth: 1, stateWidth: 26, endTime: f.at}
+	for _, l := range c.overviewList.lines {
+		if l.overviewRow != nil {
+			s.nameWidth, s.zoneWidth = max(s.nameWidth, layout.Width(l.overviewRow.name)), max(s.zoneWidth, layout.Width(l.overviewRow.zone))
 		}
 	}
 	s.zoneWidth = max(min(s.zoneWidth, c.width/12), 1)
@@ -320,18 +321,18 @@ func (c *Cockpit) layoutRows(f *frame) rowLayout {
 	case c.width >= 110:
 		s.stateWidth = c.width*2/5 + 2
 	}
-	s.stripWidth = max(c.width-s.nameWidth-s.stateWidth-1, 1)
-	s.step = f.cellDuration(s.stripWidth)
+	s.timelineWidth = max(c.width-s.nameWidth-s.stateWidth-1, 1)
+	s.timePerCell = f.timelineCellDuration(s.timelineWidth)
 	return s
 }
 
-// cellDuration returns the time that one cell of a timeline strip covers. The strip spans from shortly before the first
+// timelineCellDuration returns the time that one cell of a timeline strip covers. The strip spans from shortly before the first
 // problem to now, but at most ten minutes.
-func (f *frame) cellDuration(cells int) time.Duration {
+func (f *clusterFrame) timelineCellDuration(cells int) time.Duration {
 	const most = 10 * time.Minute
 	first := max(f.at-time.Minute, 0)
 	for _, r := range f.rows {
-		for _, s := range r.segments {
+		for _, s := range r.problemIntervals {
 			if s.to > f.at-most {
 				first = min(first, s.from)
 			}
@@ -347,29 +348,31 @@ func (f *frame) cellDuration(cells int) time.Duration {
 	return 5 * time.Minute
 }
 
-func (s *rowLayout) cellAt(t time.Duration) int { return s.stripWidth - int((s.end-t+s.step-1)/s.step) }
-
-func (s *rowLayout) cellStart(x int) time.Duration {
-	return s.end - time.Duration(s.stripWidth-x)*s.step
+func (s *rowLayout) cellAt(t time.Duration) int {
+	return s.timelineWidth - int((s.endTime-t+s.timePerCell-1)/s.timePerCell)
 }
 
-func (c *Cockpit) drawTimeAxis(y int, s rowLayout, f *frame) {
-	noted := make([]bool, s.stripWidth)
-	for _, n := range f.run.Notes {
-		if x := min(s.cellAt(n.At), s.stripWidth-4); x >= 0 {
+func (s *rowLayout) cellStart(x int) time.Duration {
+	return s.endTime - time.Duration(s.timelineWidth-x)*s.timePerCell
+}
+
+func (c *Cockpit) drawTimeAxis(y int, s rowLayout, f *clusterFrame) {
+	noted := make([]bool, s.timelineWidth)
+	for _, n := range f.runSoFar.Notes {
+		if x := min(s.cellAt(n.At), s.timelineWidth-4); x >= 0 {
 			noted[x] = true
-			c.drawText(s.nameWidth+x, y, toneStrong, "*")
+			c.drawText(s.nameWidth+x, y, styleStrong, "*")
 		}
 	}
-	tick := s.step * 15
+	tick := s.timePerCell * 15
 	for t := f.at.Truncate(tick); t >= 0; t -= tick {
 		label := formatClock(t)
-		if x := s.cellAt(t); x >= 0 && x+len(label) < s.stripWidth-3 && !slices.Contains(noted[x:x+len(label)], true) {
-			c.drawText(s.nameWidth+x, y, toneDim, label)
+		if x := s.cellAt(t); x >= 0 && x+len(label) < s.timelineWidth-3 && !slices.Contains(noted[x:x+len(label)], true) {
+			c.drawText(s.nameWidth+x, y, styleDim, label)
 		}
 	}
-	c.drawText(s.nameWidth+s.stripWidth-3, y, toneStrong, "NOW")
-	c.drawText(s.nameWidth+s.stripWidth+2, y, toneDim, "PODS READY")
+	c.drawText(s.nameWidth+s.timelineWidth-3, y, styleStrong, "NOW")
+	c.drawText(s.nameWidth+s.timelineWidth+2, y, styleDim, "PODS READY")
 }
 
 func (c *Cockpit) drawRow(y int, s rowLayout, r *overviewRow, selected bool) {
@@ -377,30 +380,30 @@ func (c *Cockpit) drawRow(y int, s rowLayout, r *overviewRow, selected bool) {
 	mark := " "
 	width := s.nameWidth - s.zoneWidth - 3
 	if layout.Width(name) > width {
-		name = c.frame().shortenNames(name)
+		name = c.currentFrame().shortenNames(name)
 	}
 	if selected {
 		mark = ">"
 	}
-	c.drawText(0, y, tonePlain, mark+clip(name, width))
-	c.drawText(s.nameWidth-s.zoneWidth-1, y, toneDim, clip(r.zone, s.zoneWidth))
-	c.drawText(s.nameWidth, y, toneDim, strings.Repeat("·", s.stripWidth))
-	for i := range r.segments {
-		from, to := max(s.cellAt(r.segments[i].from), 0), min(s.cellAt(r.segments[i].to), s.stripWidth)
-		if part := r.segments[i].partialOutage; part != nil && to-from > 2 {
-			c.drawText(s.nameWidth+from, y, toneBad, s.failureRateChart(part, from, to))
-		} else if to > 0 && from < s.stripWidth {
+	c.drawText(0, y, stylePlain, mark+truncateToWidth(name, width))
+	c.drawText(s.nameWidth-s.zoneWidth-1, y, styleDim, truncateToWidth(r.zone, s.zoneWidth))
+	c.drawText(s.nameWidth, y, styleDim, strings.Repeat("·", s.timelineWidth))
+	for i := range r.problemIntervals {
+		from, to := max(s.cellAt(r.problemIntervals[i].from), 0), min(s.cellAt(r.problemIntervals[i].to), s.timelineWidth)
+		if part := r.problemIntervals[i].partialOutage; part != nil && to-from > 2 {
+			c.drawText(s.nameWidth+from, y, styleFailure, s.failureRateChart(part, from, to))
+		} else if to > 0 && from < s.timelineWidth {
 			width := max(to-from, 1)
 			text := strings.Repeat("#", width)
-			if fits := firstFitting(r.segments[i].text, width-2); fits != "" {
+			if fits := firstTextThatFits(r.problemIntervals[i].labelVariants, width-2); fits != "" {
 				text = "[" + layout.Pad(fits, width-2) + "]"
 			}
-			c.drawText(s.nameWidth+from, y, toneBad, text)
+			c.drawText(s.nameWidth+from, y, styleFailure, text)
 		}
 	}
 	state, pods := r.state, ""
 	if c.width >= 110 {
-		state, pods = cmp.Or(r.wideState, state), r.pods
+		state, pods = cmp.Or(r.wideScreenState, state), r.pods
 	}
 	if side := c.partitionSides[r.name]; side > 0 && r.isMachine {
 		state = fmt.Sprintf("SIDE %d  %s", side, r.state)
@@ -408,7 +411,7 @@ func (c *Cockpit) drawRow(y int, s rowLayout, r *overviewRow, selected bool) {
 	if r.unhealthy {
 		state += " !"
 	}
-	c.drawText(s.nameWidth+s.stripWidth+2, y, toneForHealth(r.unhealthy), clip(joinNonEmpty(state, pods), s.stateWidth-2))
+	c.drawText(s.nameWidth+s.timelineWidth+2, y, styleForHealth(r.unhealthy), truncateToWidth(joinNonEmpty(state, pods), s.stateWidth-2))
 	if selected {
 		c.highlight(0, y, s.nameWidth-s.zoneWidth-2)
 	}
@@ -418,31 +421,31 @@ func (c *Cockpit) drawRow(y int, s rowLayout, r *overviewRow, selected bool) {
 func (s *rowLayout) failureRateChart(p *runner.Outage, from, to int) string {
 	heights, text := []rune("·▁▂▃▄▅▆▇█"), ""
 	for x := from; x < to; x++ {
-		sent, failed := p.CountBetween(max(s.cellStart(x), p.From), s.cellStart(x+1)-1)
+		sent, failed := p.CountRequestsBetween(max(s.cellStart(x), p.From), s.cellStart(x+1)-1)
 		sent = max(sent, 1) // avoid dividing by zero if no requests were sent
 		text += string(heights[(failed*(len(heights)-1)+sent-1)/sent])
 	}
 	return text
 }
 
-// drawOtherAttempt draws the timeline strip of the other attempt, showing the first problem at each time.
-func (c *Cockpit) drawOtherAttempt(y int, s rowLayout, other *frame) {
-	r := overviewRow{name: "other", state: firstFitting([]string{"your other try: t shows it, = compares both",
+// drawOtherBranch draws the timeline strip of the other attempt, showing the first problem at each time.
+func (c *Cockpit) drawOtherBranch(y int, s rowLayout, other *clusterFrame) {
+	r := overviewRow{name: "other", state: firstTextThatFits([]string{"your other try: t shows it, = compares both",
 		"your other try: press t", "other try: t"}, s.stateWidth-2)}
-	if c.startsCommand("t") {
+	if c.keyOpensPrompt("t") {
 		r.state = ":tries shows it"
 	}
-	for x := range s.stripWidth {
+	for x := range s.timelineWidth {
 		var forms []string
 		for _, is := range other.rows {
-			if now := is.problemAt(s.cellStart(x) + s.step/2); now != nil && forms == nil {
-				forms = []string{is.name + " " + now.text[0], is.name + " " + now.text[len(now.text)-1], is.name}
+			if now := is.problemAt(s.cellStart(x) + s.timePerCell/2); now != nil && forms == nil {
+				forms = []string{is.name + " " + now.labelVariants[0], is.name + " " + now.labelVariants[len(now.labelVariants)-1], is.name}
 			}
 		}
-		r.setProblem(s.cellStart(x), s.end, forms...)
+		r.setProblem(s.cellStart(x), s.endTime, forms...)
 	}
 	c.drawRow(y, s, &r, false)
-	if played := max(s.cellAt(other.at), 0); played < s.stripWidth { // blank the part that the other attempt never reached
-		c.drawText(s.nameWidth+played, y, tonePlain, strings.Repeat(" ", s.stripWidth-played))
+	if played := max(s.cellAt(other.at), 0); played < s.timelineWidth { // blank the part that the other attempt never reached
+		c.drawText(s.nameWidth+played, y, stylePlain, strings.Repeat(" ", s.timelineWidth-played))
 	}
 }

@@ -15,11 +15,11 @@ import (
 // quiz tracks the questions of a scenario. Each is asked before its step, and its answer is revealed once the run has
 // shown it. Until then, the forecast is hidden.
 type quiz struct {
-	remaining []session.Question  // questions not yet asked, in chronological order
-	current   *session.Question   // the question being asked, while time is paused; nil if there is none
-	waiting   []*session.Question // answered questions whose outcome the run has not shown yet
-	correct   int                 // number of correct answers
-	answered  int                 // number of questions answered
+	remaining      []session.Question  // questions not yet asked, in chronological order
+	current        *session.Question   // the question being asked, while time is paused; nil if there is none
+	awaitingReveal []*session.Question // answered questions whose outcome the run has not shown yet
+	correct        int                 // number of correct answers
+	answered       int                 // number of questions answered
 }
 
 // Course supplies a sequence of lessons to the UI.
@@ -32,29 +32,31 @@ type Course interface {
 }
 
 // inProgress reports whether any question remains to be asked or resolved.
-func (q *quiz) inProgress() bool { return q.current != nil || len(q.remaining)+len(q.waiting) > 0 }
+func (q *quiz) inProgress() bool {
+	return q.current != nil || len(q.remaining)+len(q.awaitingReveal) > 0
+}
 
 // nextQuizTime returns when the next question is asked or the next answer is revealed. It returns never if none is
 // left, or if the user has run commands, because the questions are about the unchanged scenario.
 func (c *Cockpit) nextQuizTime() time.Duration {
-	next := never
+	next := timeNever
 	if !c.quiz.inProgress() || c.session.UserIntervened() {
 		return next
 	}
 	if len(c.quiz.remaining) > 0 {
 		next = c.quiz.remaining[0].At
 	}
-	for _, a := range c.quiz.waiting {
+	for _, a := range c.quiz.awaitingReveal {
 		next = min(next, a.Shown)
 	}
 	return next
 }
 
-// spoilerTime returns the time from which the screen must hide what happens: that of the next question, or the present
+// hideFutureFrom returns the time from which the screen must hide what happens: that of the next question, or the present
 // while an answer is pending.
-func (c *Cockpit) spoilerTime() time.Duration {
+func (c *Cockpit) hideFutureFrom() time.Duration {
 	next := c.nextQuizTime()
-	if c.quiz.current != nil || len(c.quiz.waiting) > 0 && next != never {
+	if c.quiz.current != nil || len(c.quiz.awaitingReveal) > 0 && next != timeNever {
 		return c.session.Now()
 	}
 	return next
@@ -79,18 +81,18 @@ func (c *Cockpit) showDueQuizItem() bool {
 	}
 	c.viewTime = now
 	c.playing = false
-	c.goal = nil
-	c.message = ""
-	c.speed = max(c.speed, tenfoldIndex)
-	if i := slices.IndexFunc(q.waiting, func(a *session.Question) bool { return a.Shown <= now }); i >= 0 {
-		a := q.waiting[i]
-		q.waiting = slices.Delete(q.waiting, i, i+1)
-		verdictTone := toneBad
+	c.fastForwardTarget = nil
+	c.statusMessage = ""
+	c.speedIndex = max(c.speedIndex, tenfoldSpeedIndex)
+	if i := slices.IndexFunc(q.awaitingReveal, func(a *session.Question) bool { return a.Shown <= now }); i >= 0 {
+		a := q.awaitingReveal[i]
+		q.awaitingReveal = slices.Delete(q.awaitingReveal, i, i+1)
+		verdictTone := styleFailure
 		if a.Answer.Right {
-			verdictTone = toneGood
+			verdictTone = styleRecovery
 		}
-		c.openLessonPage("What happened", a.Explain, screenLine{tone: verdictTone,
-			text: a.Verdict()}, screenLine{tone: toneDim, text: strings.TrimSpace(a.Ask)})
+		c.openLessonPage("What happened", a.Explain, screenLine{style: verdictTone,
+			text: a.Verdict()}, screenLine{style: styleDim, text: strings.TrimSpace(a.Ask)})
 		return true
 	}
 	q.current, q.remaining = &q.remaining[0], q.remaining[1:]
@@ -109,12 +111,12 @@ func (c *Cockpit) showQuestion() {
 	c.openLessonPage(title, func(w io.Writer, style story.Style) {
 		story.WriteMarkdown(w, style, q.AnswerHint()+"\n\nPress esc to look at the cluster first: its pods, its story, the output "+
 			"of commands. If you have no idea, answer with ?")
-	}, screenLine{}, screenLine{tone: toneStrong, text: strings.TrimSpace(q.Ask)})
+	}, screenLine{}, screenLine{style: styleStrong, text: strings.TrimSpace(q.Ask)})
 }
 
 // openLessonPage opens a lesson page with some leading lines and a longer text below. Enter continues the lesson.
 func (c *Cockpit) openLessonPage(title string, write func(io.Writer, story.Style), first ...screenLine) {
-	c.page = &page{title: title, keyContext: "lesson", render: func(_ *frame, width int) []screenLine {
+	c.openPage = &page{title: title, keyContext: "lesson", render: func(_ *clusterFrame, width int) []screenLine {
 		var out strings.Builder
 		write(&out, story.Style{Width: width})
 		lines := wrapLines(append(first, screenLine{}), width)
@@ -130,12 +132,12 @@ func (c *Cockpit) submitAnswer() {
 	reply, err := learn.ParseReply(q.Question, text)
 	if err != nil && text != "?" {
 		c.input.set("")
-		c.input.candidates = []string{err.Error()} // show the error above the prompt
+		c.input.completionCandidates = []string{err.Error()} // show the error above the prompt
 		return
 	}
-	q.Answer = learn.Check(q.Question, reply, q.Correct)
+	q.Answer = learn.CheckAnswer(q.Question, reply, q.CorrectAnswer)
 	c.quiz.current = nil
-	c.quiz.waiting = append(c.quiz.waiting, q)
+	c.quiz.awaitingReveal = append(c.quiz.awaitingReveal, q)
 	c.quiz.answered = c.quiz.answered + 1
 	if q.Answer.Right {
 		c.quiz.correct++
@@ -150,10 +152,10 @@ func (c *Cockpit) submitAnswer() {
 // postponeQuestion closes the question unanswered so that the user can inspect the cluster. Ctrl-C cancels all
 // questions.
 func (c *Cockpit) postponeQuestion(key string) {
-	c.inputMode, c.page = "", nil
-	c.message = "Time stands still. Look at what you like; n returns to the question."
+	c.inputMode, c.openPage = "", nil
+	c.statusMessage = "Time stands still. Look at what you like; n returns to the question."
 	if key == "ctrl-c" {
-		c.quiz, c.message = quiz{}, "No more questions. Time passes when you press space."
+		c.quiz, c.statusMessage = quiz{}, "No more questions. Time passes when you press space."
 	}
 }
 
@@ -161,23 +163,23 @@ func (c *Cockpit) postponeQuestion(key string) {
 func (c *Cockpit) continueLesson() {
 	q := &c.quiz
 	if q.inProgress() && c.session.UserIntervened() {
-		c.session.SwitchTo(&session.Branch{End: c.session.Actions[0].At})
+		c.session.SwitchToBranch(&session.Branch{End: c.session.Actions[0].At})
 	}
-	c.viewTime, c.page = c.session.Now(), nil
+	c.viewTime, c.openPage = c.session.Now(), nil
 	switch next := c.nextQuizTime(); {
 	case q.current != nil:
 		c.showQuestion()
 	case c.showDueQuizItem():
-	case len(q.waiting) > 0:
+	case len(q.awaitingReveal) > 0:
 		// Target playback time. A heuristic: long enough to follow, and short enough to wait for.
 		const watched = 8 * time.Second
-		c.playing, c.speed = true, realTimeIndex
-		for c.toVirtualTime(watched) < next-c.viewTime && c.speed < len(speeds)-1 {
+		c.playing, c.speedIndex = true, realTimeSpeedIndex
+		for c.toVirtualTime(watched) < next-c.viewTime && c.speedIndex < len(playbackSpeeds)-1 {
 			c.changeSpeed(".")
 		}
-		c.message = "Watch what happens."
-	case next != never:
-		c.goal = &fastForward{next + time.Second, func() bool { return false }, "to the next question"}
+		c.statusMessage = "Watch what happens."
+	case next != timeNever:
+		c.fastForwardTarget = &fastForward{next + time.Second, func() bool { return false }, "to the next question"}
 	case q.answered > 0:
 		score := fmt.Sprintf("You got %d of %d right.", q.correct, q.answered)
 		if c.course != nil {
@@ -185,19 +187,19 @@ func (c *Cockpit) continueLesson() {
 		}
 		c.openLessonPage("What to remember", func(w io.Writer, style story.Style) {
 			story.WriteMarkdown(w, style, c.session.Scenario.Lesson)
-		}, screenLine{tone: toneStrong, text: score})
+		}, screenLine{style: styleStrong, text: score})
 		c.quiz = quiz{}
-	case c.course != nil && c.session.Drill.HidesCauses() && !c.confirming:
-		c.confirming, c.message = true, "You have not typed done. Press n again to leave this drill."
+	case c.course != nil && c.session.Drill.HidesRootCauses() && !c.confirmingQuit:
+		c.confirmingQuit, c.statusMessage = true, "You have not typed done. Press n again to leave this drill."
 	case c.course != nil:
-		c.announce("Opening the next lesson ...")
+		c.showBusyMessage("Opening the next lesson ...")
 		s, questions := c.course.Next()
 		if s == nil {
 			c.quitting = true
 			return
 		}
-		c.resetTo(s, &Options{History: c.input.history, Questions: questions, Course: c.course})
+		c.switchSession(s, &Options{History: c.input.history, Questions: questions, Course: c.course})
 	default:
-		c.message = "No questions are left. Now break something yourself: b"
+		c.statusMessage = "No questions are left. Now break something yourself: b"
 	}
 }

@@ -59,15 +59,15 @@ func (c *Cockpit) Show(screen tcell.Screen) {
 
 func showCanvas(screen tcell.Screen, s *canvas) {
 	style := tcell.StyleDefault
-	styles := map[tone]tcell.Style{toneStrong: style.Bold(true), toneDim: style.Dim(true), toneBad: style.Foreground(tcell.ColorRed),
-		toneGood: style.Foreground(tcell.ColorGreen), toneAction: style.Foreground(tcell.ColorOlive), toneSelected: style.Reverse(true)}
+	styles := map[textStyle]tcell.Style{styleStrong: style.Bold(true), styleDim: style.Dim(true), styleFailure: style.Foreground(tcell.ColorRed),
+		styleRecovery: style.Foreground(tcell.ColorGreen), styleAction: style.Foreground(tcell.ColorOlive), styleSelected: style.Reverse(true)}
 	unicode := strings.HasPrefix(strings.ToLower(screen.CharacterSet()), "utf") // matches both "UTF-8" and "utf8"
 	for i, cell := range s.cells {
 		char := cmp.Or(cell.char, " ")
 		if !unicode {
 			char = asciiFallback.Replace(char)
 		}
-		screen.Put(i%s.width, i/s.width, char, styles[cell.tone])
+		screen.Put(i%s.width, i/s.width, char, styles[cell.style])
 	}
 	screen.Show()
 }
@@ -95,21 +95,21 @@ func (c *Cockpit) HandleEvent(screen tcell.Screen, event tcell.Event) {
 				c.pasteBuffer = append(c.pasteBuffer, e.Rune())
 			}
 		case name == "ctrl-z":
-			suspend(screen)
+			suspendProcess(screen)
 		default:
-			c.Key(name)
+			c.HandleKey(name)
 		}
 	case *tcell.EventMouse:
 		x, y := e.Position()
 		wheel := map[tcell.ButtonMask]string{tcell.WheelUp: "up", tcell.WheelDown: "down"}[e.Buttons()]
 		if wheel != "" || e.Buttons() == tcell.Button1 {
-			c.Mouse(x, y, wheel)
+			c.HandleMouse(x, y, wheel)
 		}
 	}
 }
 
-// suspend suspends ksim until the shell resumes it with fg.
-func suspend(screen tcell.Screen) {
+// suspendProcess suspends ksim until the shell resumes it with fg.
+func suspendProcess(screen tcell.Screen) {
 	if screen.Suspend() == nil {
 		// signal the whole job, as the terminal would; fails without job control
 		_ = exec.Command("sh", "-c", "kill -TSTP 0").Run()

@@ -35,7 +35,7 @@ func TestNonUnicodeTerminalUsesASCIIFallback(t *testing.T) {
 	require.NoError(t, screen.Init())
 	defer screen.Fini()
 	c := newCanvas(80, 25)
-	c.drawText(0, 0, tonePlain, "··▄█ web… ↑↓")
+	c.drawText(0, 0, stylePlain, "··▄█ web… ↑↓")
 	showCanvas(screen, c)
 	cells, _, _ := screen.GetContents()
 	var shown []byte
@@ -62,29 +62,29 @@ func TestTheLineIsEditedAsInAShell(t *testing.T) {
 // During a fast-forward, a space typed into the prompt or filter is text. It pauses time only on the overview.
 func TestTypingDoesNotStopTheClock(t *testing.T) {
 	for _, open := range []string{"prompt", "filter"} {
-		c := &Cockpit{goal: &fastForward{}, canvas: newCanvas(80, 24), rows: &scrollList{lines: []screenLine{{}}}}
-		c.focusedPane = c.rows
+		c := &Cockpit{fastForwardTarget: &fastForward{}, canvas: newCanvas(80, 24), overviewList: &scrollList{lines: []screenLine{{}}}}
+		c.focusedPane = c.overviewList
 		c.inputMode = open
 		for _, key := range []string{"a", " ", "b"} {
-			c.Key(key)
+			c.HandleKey(key)
 		}
 		require.Equal(t, "a b", string(c.input.text), open)
-		c.Key("esc")
-		require.NotNil(t, c.goal, open)
-		c.Key(" ")
-		require.Nil(t, c.goal, open)
+		c.HandleKey("esc")
+		require.NotNil(t, c.fastForwardTarget, open)
+		c.HandleKey(" ")
+		require.Nil(t, c.fastForwardTarget, open)
 	}
 }
 
 func TestFailureRateChartHasOneBarPerCell(t *testing.T) {
 	spell := runner.Outage{PerSecond: []runner.RequestCounts{{Sent: 5, Failed: 5}, {Sent: 5, Failed: 1}, {}, {Sent: 5}}}
-	s := rowLayout{stripWidth: 4, step: time.Second, end: 4 * time.Second}
+	s := rowLayout{timelineWidth: 4, timePerCell: time.Second, endTime: 4 * time.Second}
 	require.Equal(t, "█▂··", s.failureRateChart(&spell, 0, 4))
 }
 
 func TestTimelineLineIncludesSubject(t *testing.T) {
-	s := story.Scene{T: 211 * time.Second, Who: "worker-1", Lines: []story.Line{{Tone: toneAction, Text: "starts again"}}}
-	f := &frame{shortenNames: strings.ToLower, scenes: []story.Scene{s}}
+	s := story.TimelineEntry{T: 211 * time.Second, Who: "worker-1", Lines: []story.Line{{Tone: styleAction, Text: "starts again"}}}
+	f := &clusterFrame{shortenNames: strings.ToLower, timelineScenes: []story.TimelineEntry{s}}
 	require.Equal(t, "3:31  worker-1  starts again", f.timelineLines(80, 1)[0].text)
 }
 
@@ -129,7 +129,7 @@ func TestFilterKeepsMatchesAndContinuationLines(t *testing.T) {
 }
 
 func TestFailureRateIsZeroWithoutRequests(t *testing.T) {
-	s := rowLayout{stripWidth: 3, step: time.Second, end: 3 * time.Second}
+	s := rowLayout{timelineWidth: 3, timePerCell: time.Second, endTime: 3 * time.Second}
 	p := &runner.Outage{PerSecond: []runner.RequestCounts{{}, {Sent: 2, Failed: 1}, {Sent: 2, Failed: 2}}}
 	require.Equal(t, "·▄█", s.failureRateChart(p, 0, 3))
 }
@@ -137,14 +137,14 @@ func TestFailureRateIsZeroWithoutRequests(t *testing.T) {
 // A wide character takes two cells, is not lost, and does not shift the text after it.
 func TestWideCharactersTakeTwoCells(t *testing.T) {
 	c := newCanvas(9, 2)
-	c.drawText(0, 0, tonePlain, "日本語e\u0301 x")
-	c.drawText(0, 1, tonePlain, clip("日本語日本語", 8)+"|")
+	c.drawText(0, 0, stylePlain, "日本語e\u0301 x")
+	c.drawText(0, 1, stylePlain, truncateToWidth("日本語日本語", 8)+"|")
 	require.Equal(t, "日本語e\u0301 x\n日本語…|\n", c.String())
 }
 
 // A new etcd member starts as a learner. It does not vote, so it does not help when a voter is lost.
 func TestALearnerDoesNotCountForTheQuorum(t *testing.T) {
-	up, all := new(story.RunRecord).States().Voters(&truth.Etcd{Members: []truth.Member{{Name: "cp-1", Machine: "cp-1"},
+	up, all := new(story.RunRecord).IndexStates().CountEtcdVoters(&truth.Etcd{Members: []truth.EtcdMember{{Name: "cp-1", Machine: "cp-1"},
 		{Name: "cp-2", Up: true, Role: "follower"}, {Name: "cp-3", Up: true, Role: "learner"}}})
 	require.Equal(t, []int{1, 2}, []int{up, all})
 }

@@ -12,43 +12,45 @@ import (
 	"ksim/internal/report/story"
 )
 
-// frameTime is the interval between redraws during playback.
-const frameTime = time.Second / 30
+// redrawInterval is the interval between redraws during playback.
+const redrawInterval = time.Second / 30
 
-// speeds lists the playback speeds, as multiples of real time.
-var speeds = []float64{0.01, 0.1, 0.5, 1, 2, 5, 10, 30, 60, 120, 300, 1000, 5000}
+// playbackSpeeds lists the playback speeds, as multiples of real time.
+var playbackSpeeds = []float64{0.01, 0.1, 0.5, 1, 2, 5, 10, 30, 60, 120, 300, 1000, 5000}
 
-const realTimeIndex, tenfoldIndex = 3, 6 // indexes into speeds
+const realTimeSpeedIndex, tenfoldSpeedIndex = 3, 6 // indexes into speeds
 
 // fastForward is a time or condition that the simulation runs to at full speed.
 type fastForward struct {
-	deadline time.Duration // the latest time to run to
-	holds    func() bool   // stop condition, checked before each event
-	label    string        // label such as "until 7:12"
+	deadline      time.Duration // the latest time to run to
+	stopCondition func() bool   // stop condition, checked before each event
+	label         string        // label such as "until 7:12"
 }
 
 // hasActiveCommand reports whether a command is running or queued.
-func (c *Cockpit) hasActiveCommand() bool { return c.session.Busy() || len(c.queue) > 0 }
+func (c *Cockpit) hasActiveCommand() bool {
+	return c.session.IsCommandRunning() || len(c.queuedCommands) > 0
+}
 
 func (c *Cockpit) isCommandRunning() bool { return c.hasActiveCommand() && !c.commandPaused }
 
 func (c *Cockpit) isTimeAdvancing() bool {
-	return c.quiz.current == nil && (c.playing || c.goal != nil || c.isCommandRunning())
+	return c.quiz.current == nil && (c.playing || c.fastForwardTarget != nil || c.isCommandRunning())
 }
 
-// State returns the playback status shown in the header, such as "PAUSED".
-func (c *Cockpit) State() string {
+// PlaybackStatus returns the playback status shown in the header, such as "PAUSED".
+func (c *Cockpit) PlaybackStatus() string {
 	switch {
 	case c.quiz.current != nil:
 		return "A QUESTION"
 	case c.viewTime < c.session.Now():
 		return "LOOKING BACK from " + formatClock(c.session.Now())
-	case c.goal != nil:
-		return "PLAYING " + c.goal.label
+	case c.fastForwardTarget != nil:
+		return "PLAYING " + c.fastForwardTarget.label
 	case c.isCommandRunning():
 		return "COMMAND RUNS"
 	case c.playing:
-		return fmt.Sprintf("PLAYING %gx", speeds[c.speed])
+		return fmt.Sprintf("PLAYING %gx", playbackSpeeds[c.speedIndex])
 	}
 	return "PAUSED"
 }
@@ -60,18 +62,18 @@ func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 		return
 	}
 	present := c.viewTime == c.session.Now()
-	if c.playing && c.pauseAtEvents && c.goal == nil && c.nextStop() <= c.viewTime+c.toVirtualTime(real) {
+	if c.playing && c.pauseAtEvents && c.fastForwardTarget == nil && c.nextEventTime() <= c.viewTime+c.toVirtualTime(real) {
 		c.playing = false
-		c.goTo(c.nextStop())
+		c.goTo(c.nextEventTime())
 	}
-	switch g := c.goal; {
+	switch g := c.fastForwardTarget; {
 	case g != nil:
-		held := c.advanceTo(g.deadline, func() bool { return g.holds() || enough() })
-		if came := g.holds(); !held && (came || c.session.Now() >= g.deadline) {
-			c.goal = nil
-			c.message = ""
+		held := c.advanceTo(g.deadline, func() bool { return g.stopCondition() || enough() })
+		if came := g.stopCondition(); !held && (came || c.session.Now() >= g.deadline) {
+			c.fastForwardTarget = nil
+			c.statusMessage = ""
 			if !came {
-				c.message = "the condition did not hold within " + formatClock(maxFastForward)
+				c.statusMessage = "the condition did not hold within " + formatClock(maxFastForward)
 			}
 		}
 	case c.playing && !present: // replay already simulated time
@@ -79,22 +81,22 @@ func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 	case c.playing && c.clients != nil: // serveClients advances time instead
 	case c.playing:
 		c.advanceTo(c.session.Now()+c.toVirtualTime(real), enough)
-	case c.session.Busy(): // otherwise the next queued command is started below
+	case c.session.IsCommandRunning(): // otherwise the next queued command is started below
 		lasts := 30 * real // A heuristic: slow enough to press Ctrl-C if a drain hangs.
-		if strings.HasPrefix(c.command, "wait") || strings.HasPrefix(c.command, "sleep") {
+		if strings.HasPrefix(c.currentCommand, "wait") || strings.HasPrefix(c.currentCommand, "sleep") {
 			lasts = time.Hour
 		}
-		c.advanceTo(c.session.Now()+lasts, func() bool { return enough() || !c.session.Busy() })
+		c.advanceTo(c.session.Now()+lasts, func() bool { return enough() || !c.session.IsCommandRunning() })
 	}
 	if present {
 		c.viewTime = c.session.Now()
 	}
 	c.showOutput()
 	c.finishDrill()
-	if len(c.queue) > 0 && !c.session.Busy() {
+	if len(c.queuedCommands) > 0 && !c.session.IsCommandRunning() {
 		looked := c.viewTime
 		c.viewTime = c.session.Now()
-		c.dequeue()
+		c.runNextQueuedCommand()
 		if !present {
 			c.viewTime = looked
 		}
@@ -102,25 +104,25 @@ func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 }
 
 func (c *Cockpit) toVirtualTime(real time.Duration) time.Duration {
-	return time.Duration(float64(real) * speeds[c.speed])
+	return time.Duration(float64(real) * playbackSpeeds[c.speedIndex])
 }
 
 func (c *Cockpit) togglePause() {
 	c.commandPaused = c.isTimeAdvancing()
-	c.playing, c.goal = !c.commandPaused, nil
+	c.playing, c.fastForwardTarget = !c.commandPaused, nil
 }
 
 func (c *Cockpit) scrubTime(key string) {
-	steps := map[string]int{"left": -2, "right": 2, "pageup": -20, "pagedown": 20, "home": -unlimited,
-		"end": unlimited}[key]
-	c.viewTime = min(max(c.viewTime+c.frame().cellDuration(40)*time.Duration(steps), 0), c.session.Now())
+	steps := map[string]int{"left": -2, "right": 2, "pageup": -20, "pagedown": 20, "home": -unlimitedLength,
+		"end": unlimitedLength}[key]
+	c.viewTime = min(max(c.viewTime+c.currentFrame().timelineCellDuration(40)*time.Duration(steps), 0), c.session.Now())
 }
 
 func (c *Cockpit) changeSpeed(key string) {
-	c.speed = min(max(c.speed+map[string]int{",": -1, ".": 1}[key], 0), len(speeds)-1)
-	c.message = fmt.Sprintf("time passes %g times as fast as real time", speeds[c.speed])
-	if c.clients != nil && c.speed > realTimeIndex {
-		c.message += ". " + TooFastWarning
+	c.speedIndex = min(max(c.speedIndex+map[string]int{",": -1, ".": 1}[key], 0), len(playbackSpeeds)-1)
+	c.statusMessage = fmt.Sprintf("time passes %g times as fast as real time", playbackSpeeds[c.speedIndex])
+	if c.clients != nil && c.speedIndex > realTimeSpeedIndex {
+		c.statusMessage += ". " + TooFastWarning
 	}
 }
 
@@ -130,10 +132,10 @@ func (c *Cockpit) goTo(to time.Duration) {
 	case to <= c.session.Now():
 		c.viewTime = to
 	case to > maxFastForward:
-		c.message = "that is later than " + formatClock(maxFastForward)
+		c.statusMessage = "that is later than " + formatClock(maxFastForward)
 	default:
 		c.viewTime = c.session.Now()
-		c.goal = &fastForward{to, func() bool { return c.session.Now() >= to }, "until " + formatClock(to)}
+		c.fastForwardTarget = &fastForward{to, func() bool { return c.session.Now() >= to }, "until " + formatClock(to)}
 	}
 }
 
@@ -142,77 +144,77 @@ const maxFastForward = 24 * time.Hour
 
 func (c *Cockpit) runUntil(condition string) {
 	if condition == "" {
-		c.message = `until what? For example: :until nodes["worker-1"].ready == "Unknown"`
+		c.statusMessage = `until what? For example: :until nodes["worker-1"].ready == "Unknown"`
 		return
 	}
 	holds, err := c.session.CompileCondition(condition)
 	if err != nil {
-		c.message = err.Error()
+		c.statusMessage = err.Error()
 		return
 	}
 	c.viewTime = c.session.Now()
-	c.goal = &fastForward{deadline: c.viewTime + maxFastForward, holds: holds, label: "until " + condition}
+	c.fastForwardTarget = &fastForward{deadline: c.viewTime + maxFastForward, stopCondition: holds, label: "until " + condition}
 }
 
-// stopTimes returns, in order, the times at which event navigation stops, as far as the future is known. Each is one
+// navigableEventTimes returns, in order, the times at which event navigation stops, as far as the future is known. Each is one
 // second after a timeline event, so that its first effects are visible. Events within that second get no stop of their
 // own.
-func (c *Cockpit) stopTimes() []time.Duration {
-	if run := cmp.Or(c.session.Forecast(), c.session.Report()); c.cachedStopsRun != run {
-		c.cachedStopsRun, c.cachedStops = run, []time.Duration{0}
-		for _, s := range story.BuildScenes(run) {
-			if s.T <= c.cachedStops[len(c.cachedStops)-1] {
+func (c *Cockpit) navigableEventTimes() []time.Duration {
+	if run := cmp.Or(c.session.Forecast(), c.session.Report()); c.eventTimesCacheKey != run {
+		c.eventTimesCacheKey, c.cachedEventTimes = run, []time.Duration{0}
+		for _, s := range story.BuildTimeline(run) {
+			if s.T <= c.cachedEventTimes[len(c.cachedEventTimes)-1] {
 				continue
 			}
 			if !s.IsNote { // a note already marks the exact time that its author viewed
 				s.T += time.Second
 			}
-			c.cachedStops = append(c.cachedStops, s.T)
+			c.cachedEventTimes = append(c.cachedEventTimes, s.T)
 		}
 	}
-	return c.cachedStops
+	return c.cachedEventTimes
 }
 
 // jumpToEvent goes to the next stop, or with "[" to the previous one, and pauses there.
 func (c *Cockpit) jumpToEvent(key string) {
-	c.playing, c.goal = false, nil
+	c.playing, c.fastForwardTarget = false, nil
 	if key == "[" {
-		before, _ := slices.BinarySearch(c.stopTimes(), c.viewTime)
-		c.viewTime = c.stopTimes()[max(before-1, 0)]
+		before, _ := slices.BinarySearch(c.navigableEventTimes(), c.viewTime)
+		c.viewTime = c.navigableEventTimes()[max(before-1, 0)]
 		return
 	}
-	if next := c.nextStop(); next != never {
+	if next := c.nextEventTime(); next != timeNever {
 		c.goTo(next)
 		return
 	}
-	c.message = "Nothing happens in the next " + formatClock(c.session.Lookahead()) + "."
-	if c.session.Drill == nil && c.frame().state(story.PowerChange, c.selectedRow().name) != story.MachineDown {
-		c.message += " b breaks the selected row."
+	c.statusMessage = "Nothing happens in the next " + formatClock(c.session.ForecastLookahead()) + "."
+	if c.session.Drill == nil && c.currentFrame().state(story.PowerChange, c.selectedRow().name) != story.MachineDown {
+		c.statusMessage += " b breaks the selected row."
 	}
 }
 
-// nextStop returns the first stop after the time shown, or never if the forecast has none. It simulates only as far
+// nextEventTime returns the first stop after the time shown, or never if the forecast has none. It simulates only as far
 // ahead as necessary.
-func (c *Cockpit) nextStop() time.Duration {
+func (c *Cockpit) nextEventTime() time.Duration {
 	for {
-		if i := slices.IndexFunc(c.stopTimes(), func(t time.Duration) bool { return t > c.viewTime }); i >= 0 {
-			return c.stopTimes()[i]
+		if i := slices.IndexFunc(c.navigableEventTimes(), func(t time.Duration) bool { return t > c.viewTime }); i >= 0 {
+			return c.navigableEventTimes()[i]
 		}
-		ahead := c.session.Lookahead()
-		if ahead < session.MinLookahead {
-			c.session.Prepare(c.viewTime, func() bool { return c.session.Lookahead() > ahead })
+		ahead := c.session.ForecastLookahead()
+		if ahead < session.MinForecastLookahead {
+			c.session.PrecomputeWhileIdle(c.viewTime, func() bool { return c.session.ForecastLookahead() > ahead })
 		}
-		if c.quitting || c.session.Lookahead() <= ahead {
-			return never
+		if c.quitting || c.session.ForecastLookahead() <= ahead {
+			return timeNever
 		}
 	}
 }
 
 func (c *Cockpit) togglePauseAtEvents() {
 	c.pauseAtEvents = !c.pauseAtEvents
-	c.message = "Time passes without stops now."
+	c.statusMessage = "Time passes without stops now."
 	if c.pauseAtEvents {
-		c.message = "Time stops at each event of the story now. E ends that."
+		c.statusMessage = "Time stops at each event of the story now. E ends that."
 	}
 }
 
@@ -220,21 +222,21 @@ func (c *Cockpit) stepOneEvent() {
 	what := c.session.NextEvent()
 	c.playing = false
 	c.viewTime = c.session.Now()
-	c.steppedTime = c.session.Now()
-	c.message = cmp.Or(what, "nothing happens for a minute")
+	c.lastSingleStepTime = c.session.Now()
+	c.statusMessage = cmp.Or(what, "nothing happens for a minute")
 }
 
 func (c *Cockpit) interrupt() {
-	waiting := len(c.queue)
-	c.queue = nil
+	waiting := len(c.queuedCommands)
+	c.queuedCommands = nil
 	switch command := c.session.Interrupt(); {
 	case command != "":
 		c.viewTime = c.session.Now()
-		c.saved = false
-		c.message = "stopped: " + command
+		c.allCommandsSaved = false
+		c.statusMessage = "stopped: " + command
 		c.showOutput()
 	case waiting > 0:
-		c.message = story.CountNoun(waiting, "command") + " not run"
+		c.statusMessage = story.FormatCountWithNoun(waiting, "command") + " not run"
 	default:
 		c.quit()
 	}
@@ -245,42 +247,42 @@ func (c *Cockpit) toggleScenarioSteps() {
 	left, coming := len(c.session.SuspendedSteps()), len(c.session.UpcomingSteps())
 	switch {
 	case left+coming == 0:
-		c.message = "The scenario has no more steps."
+		c.statusMessage = "The scenario has no more steps."
 		return
-	case left == 0 && !c.session.StepsContinue():
-		c.message = "The scenario continues until you type a command. After that, f continues it."
+	case left == 0 && !c.session.ScenarioStepsActive():
+		c.statusMessage = "The scenario continues until you type a command. After that, f continues it."
 		return
 	}
 	c.rewind()
-	c.session.ToggleSteps()
-	c.viewTime, c.saved = c.session.Now(), false
-	c.message = "The scenario has stopped: its steps will not run. f continues it."
-	if c.session.StepsContinue() {
-		c.message = "The scenario continues alongside your commands. f stops it."
+	c.session.ToggleScenarioSteps()
+	c.viewTime, c.allCommandsSaved = c.session.Now(), false
+	c.statusMessage = "The scenario has stopped: its steps will not run. f continues it."
+	if c.session.ScenarioStepsActive() {
+		c.statusMessage = "The scenario continues alongside your commands. f stops it."
 	}
 }
 
-// switchAttempt switches to the other attempt (key t) or compares it with the current one.
-func (c *Cockpit) switchAttempt(key string) {
+// switchBranch switches to the other attempt (key t) or compares it with the current one.
+func (c *Cockpit) switchBranch(key string) {
 	switch other := c.session.PreviousBranch(); {
 	case other == nil:
-		c.message = "There is no other try yet: go back and do something else; the first try is kept."
+		c.statusMessage = "There is no other try yet: go back and do something else; the first try is kept."
 	case key == "t":
-		c.openAttempt(other)
+		c.openBranch(other)
 	default:
-		c.page = &page{title: "What differs until " + formatClock(max(c.session.Now(), other.End)),
-			text: linesOf(c.session.Compare(other, c.width-2))}
+		c.openPage = &page{title: "What differs until " + formatClock(max(c.session.Now(), other.End)),
+			text: splitLines(c.session.CompareWithBranch(other, c.width-2))}
 	}
 }
 
-func (c *Cockpit) openAttempt(t *session.Branch) {
-	c.session.SwitchTo(t)
-	c.page = nil
-	c.showPresent("This is the other try, which was played until " + formatClock(c.session.Now()) +
+func (c *Cockpit) openBranch(t *session.Branch) {
+	c.session.SwitchToBranch(t)
+	c.openPage = nil
+	c.jumpToPresent("This is the other try, which was played until " + formatClock(c.session.Now()) +
 		". = compares both, and :tries shows all.")
 }
 
-func (c *Cockpit) showAttempts() {
+func (c *Cockpit) showBranches() {
 	all := c.session.Branches()
 	var entries []screenLine
 	var add func(from *session.Branch, indent string)
@@ -293,8 +295,8 @@ func (c *Cockpit) showAttempts() {
 			if t == all[len(all)-1] {
 				does += "  (you are here)"
 			}
-			entries = append(entries, screenLine{object: t.String(), cells: []string{indent + t.String(), does},
-				action: func() { c.openAttempt(t) }})
+			entries = append(entries, screenLine{objectName: t.String(), tableCells: []string{indent + t.String(), does},
+				action: func() { c.openBranch(t) }})
 			add(t, indent+"  ")
 		}
 	}
@@ -302,18 +304,18 @@ func (c *Cockpit) showAttempts() {
 	c.openMenu("Your tries. :name gives the current one a name", entries)
 }
 
-func (c *Cockpit) nameAttempt(text string) {
-	c.session.Current.Name = text
-	c.message = "This try is called " + text + " now. :tries shows all."
+func (c *Cockpit) nameBranch(text string) {
+	c.session.CurrentBranch.Name = text
+	c.statusMessage = "This try is called " + text + " now. :tries shows all."
 	if text == "" {
-		c.message = "Name this try, for example: :name with two masters"
+		c.statusMessage = "Name this try, for example: :name with two masters"
 	}
 }
 
-func (c *Cockpit) copyLink() {
-	c.clipboard = c.session.Link(c.viewTime)
-	c.message = "Copied. It opens with: ksim play " + printable.ShellQuote(c.clipboard)
+func (c *Cockpit) copyShareLink() {
+	c.clipboard = c.session.ShareLink(c.viewTime)
+	c.statusMessage = "Copied. It opens with: ksim play " + printable.ShellQuote(c.clipboard)
 	if c.clients != nil {
-		c.message = "Copied, without what real clients did. :save keeps that, too."
+		c.statusMessage = "Copied, without what real clients did. :save keeps that, too."
 	}
 }

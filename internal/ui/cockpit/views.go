@@ -27,42 +27,42 @@ import (
 func (c *Cockpit) openView(words []string) {
 	// cannot fail, because the cluster already runs this release
 	release, _ := api.ParseRelease(c.session.Report().Kubernetes)
-	f, look := c.frame(), map[string]func(*frame, int) []screenLine{"machines": (*frame).machinesView,
-		"story": func(f *frame, width int) []screenLine { return f.timelineLines(width, unlimited) },
+	f, look := c.currentFrame(), map[string]func(*clusterFrame, int) []screenLine{"machines": (*clusterFrame).machinesView,
+		"story": func(f *clusterFrame, width int) []screenLine { return f.timelineLines(width, unlimitedLength) },
 		"etcd":  c.templateView, "scenario": c.templateView, "traffic": c.templateView}[words[0]]
 	if look != nil && (len(words) == 1 || words[0] == "traffic") {
-		c.page = &page{title: strings.Join(words, " "), render: look, scrollList: scrollList{follow: words[0] == "story"}}
+		c.openPage = &page{title: strings.Join(words, " "), render: look, scrollList: scrollList{followTail: words[0] == "story"}}
 		return
 	}
 	// a second word that names a namespace selects it, as in k9s
 	if len(words) == 2 && f.history.Object(api.Namespaces, "", words[1], f.now) != nil {
 		words = []string{words[0], "-n", words[1]}
 	}
-	if q := parseQuery(words, release); q != nil {
-		c.page = &page{title: "$ " + q.command, render: q.render, scrollList: scrollList{follow: q.resource == api.Events}}
+	if q := parseKubectlGet(words, release); q != nil {
+		c.openPage = &page{title: "$ " + q.command, render: q.render, scrollList: scrollList{followTail: q.resource == api.Events}}
 		return
 	}
 	kind, _, _ := strings.Cut(words[0], "/")
-	known := release.ResourceFor(kind) != nil || len(api.ResourcesIn(kind)) > 0 || strings.Contains(kind, ",")
+	known := release.ResourceFor(kind) != nil || len(api.ResourcesInCategory(kind)) > 0 || strings.Contains(kind, ",")
 	if !known && len(f.history.Objects(api.CustomResourceDefinitions, f.now)) == 0 {
-		c.message = fmt.Sprintf("There is no view %q%s. Type : to see them all.", kind, source.Suggest(kind, viewNames()))
+		c.statusMessage = fmt.Sprintf("There is no view %q%s. Type : to see them all.", kind, source.SuggestClosestWord(kind, viewNames()))
 		return
 	}
-	c.openReadOnly(c.onAdminMachine("kubectl get " + strings.Join(words, " ")))
+	c.openReadOnlyCommandPage(c.wrapForAdminMachine("kubectl get " + strings.Join(words, " ")))
 }
 
 // openRow opens the pods of a machine or of a workload, or the requests of a probe.
 func (c *Cockpit) openRow() {
 	switch r := c.selectedRow(); {
-	case r.group != "" && !r.isMachine: // expand a collapsed group by filtering on it; Esc collapses it again
-		c.rows.filter = regexp.QuoteMeta(r.group) + " "
-		c.rows.cursor = 0
-	case len(r.viewArgs) > 0:
-		c.openView(r.viewArgs)
+	case r.workerGroup != "" && !r.isMachine: // expand a collapsed group by filtering on it; Esc collapses it again
+		c.overviewList.filter = regexp.QuoteMeta(r.workerGroup) + " "
+		c.overviewList.cursor = 0
+	case len(r.detailViewArgs) > 0:
+		c.openView(r.detailViewArgs)
 	case r.isMachine:
-		c.inspect("l")
+		c.inspectSelectedRow("l")
 	default:
-		c.inspect("d")
+		c.inspectSelectedRow("d")
 	}
 }
 
@@ -94,14 +94,14 @@ func completions(s *session.Session, typed string) (at int, words []string) {
 	return at - len(command) + 1, words
 }
 
-func (f *frame) machinesView(width int) []screenLine {
+func (f *clusterFrame) machinesView(width int) []screenLine {
 	lines := []screenLine{headerLine("NAME", "ZONE", "POWER", "SINCE", "NODE", "PODS READY")}
 	for _, r := range f.rows {
 		if !r.isMachine {
 			continue
 		}
 		power := "OFF"
-		if f.isOn(r.name) {
+		if f.isMachineOn(r.name) {
 			power = "on"
 		}
 		node := "-"
@@ -114,23 +114,23 @@ func (f *frame) machinesView(width int) []screenLine {
 			node = "Deleted"
 		}
 		// the POWER column already shows "off"
-		does := strings.TrimPrefix(joinNonEmpty(cmp.Or(r.wideState, r.state), r.pods), "off")
-		lines = append(lines, screenLine{object: r.object, tone: toneForHealth(r.unhealthy), cells: []string{r.name, cmp.Or(r.zone, "-"),
-			power, formatClock(f.elapsed(f.current(story.PowerChange, r.name).T)), node, strings.TrimSpace(does)}})
+		does := strings.TrimPrefix(joinNonEmpty(cmp.Or(r.wideScreenState, r.state), r.pods), "off")
+		lines = append(lines, screenLine{objectName: r.object, style: styleForHealth(r.unhealthy), tableCells: []string{r.name, cmp.Or(r.zone, "-"),
+			power, formatClock(f.elapsed(f.changeInEffect(story.PowerChange, r.name).Time)), node, strings.TrimSpace(does)}})
 	}
 	return alignColumns(lines, width)
 }
 
 // templateView renders the views.txt template named by the page title, which may be followed by a probe name.
-func (c *Cockpit) templateView(f *frame, width int) []screenLine {
-	name, about, _ := strings.Cut(c.page.title, " ")
-	if d := c.session.Drill; name == "scenario" && d.HidesCauses() {
-		return taskLines(d, width)
+func (c *Cockpit) templateView(f *clusterFrame, width int) []screenLine {
+	name, about, _ := strings.Cut(c.openPage.title, " ")
+	if d := c.session.Drill; name == "scenario" && d.HidesRootCauses() {
+		return drillTaskLines(d, width)
 	}
-	up, all := f.states.Voters(&f.etcd)
-	return parseViewMarkup(f.renderTemplate(name, templateData{"Run": f.run, "At": f.at, "Next": f.next, "Named": about, "Session": c.session,
-		"Asks": c.spoilerTime() != never, "Etcd": f.etcd, "Up": up, "All": all, "Needed": story.Majority(all),
-		"Spare": up - story.Majority(all)}), width)
+	up, all := f.stateHistory.CountEtcdVoters(&f.etcd)
+	return parseViewMarkup(f.renderTemplate(name, templateData{"Run": f.runSoFar, "At": f.at, "Next": f.forecast, "Named": about, "Session": c.session,
+		"Asks": c.hideFutureFrom() != timeNever, "Etcd": f.etcd, "Up": up, "All": all, "Needed": story.QuorumSize(all),
+		"Spare": up - story.QuorumSize(all)}), width)
 }
 
 var cellSeparator = regexp.MustCompile(` *\| *`)
@@ -138,12 +138,12 @@ var cellSeparator = regexp.MustCompile(` *\| *`)
 // parseViewMarkup lays out the rendered text of a view. The first character of each line selects its tone, and "|"
 // separates table cells.
 func parseViewMarkup(text []string, width int) (all []screenLine) {
-	tones := map[byte]tone{'#': toneStrong, '!': toneBad, '+': toneGood, '~': toneDim}
+	tones := map[byte]textStyle{'#': styleStrong, '!': styleFailure, '+': styleRecovery, '~': styleDim}
 	var table []screenLine
 	for _, said := range append(text, "") {
 		if len(said) > 1 && said[1] == '|' {
 			cells := cellSeparator.Split(said[1:], -1)
-			table = append(table, screenLine{tone: tones[said[0]], header: table == nil, object: cells[1], cells: cells[2:]})
+			table = append(table, screenLine{style: tones[said[0]], header: table == nil, objectName: cells[1], tableCells: cells[2:]})
 			continue
 		}
 		if len(table) > 1 { // skip a table that has only a header
@@ -151,31 +151,31 @@ func parseViewMarkup(text []string, width int) (all []screenLine) {
 		}
 		table = nil
 		if len(said) > 1 || said != "" && all != nil {
-			all = append(all, wrapLines([]screenLine{{tone: tones[said[0]], text: strings.TrimPrefix(said[1:], " ")}}, width)...)
+			all = append(all, wrapLines([]screenLine{{style: tones[said[0]], text: strings.TrimPrefix(said[1:], " ")}}, width)...)
 		}
 	}
 	return all
 }
 
-// getQuery is a "kubectl get" that is answered from the recorded history, for any time.
-type getQuery struct {
-	command   string
-	resource  *api.Resource
-	namespace string // "" for all namespaces
-	name      string
-	selector  labels.Selector
-	node      string // only pods on this node; "" for any node
-	wide      bool
-	minor     int
+// kubectlGetQuery is a "kubectl get" that is answered from the recorded history, for any time.
+type kubectlGetQuery struct {
+	command                string
+	resource               *api.Resource
+	namespace              string // "" for all namespaces
+	name                   string
+	selector               labels.Selector
+	node                   string // only pods on this node; "" for any node
+	wide                   bool
+	kubernetesMinorVersion int
 }
 
 // nodeFieldSelector is the prefix of the field selector for the pods of a node.
 const nodeFieldSelector = "spec.nodeName="
 
-// parseQuery parses the words after a colon, such as "deploy -n shop". It returns nil if the query needs the full
+// parseKubectlGet parses the words after a colon, such as "deploy -n shop". It returns nil if the query needs the full
 // kubectl.
-func parseQuery(words []string, release *api.Release) *getQuery {
-	q := &getQuery{resource: release.ResourceFor(words[0]), minor: release.Minor}
+func parseKubectlGet(words []string, release *api.Release) *kubectlGetQuery {
+	q := &kubectlGetQuery{resource: release.ResourceFor(words[0]), kubernetesMinorVersion: release.Minor}
 	flags := pflag.NewFlagSet("get", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVarP(&q.namespace, "namespace", "n", "", "")
@@ -203,7 +203,7 @@ func parseQuery(words []string, release *api.Release) *getQuery {
 
 // render lays out the output of kubectl get at the time shown. Pods get an extra column with their true state, and
 // narrow screens omit the least useful columns.
-func (q *getQuery) render(f *frame, width int) []screenLine {
+func (q *kubectlGetQuery) render(f *clusterFrame, width int) []screenLine {
 	objects := slices.DeleteFunc(slices.Clone(f.history.Objects(q.resource, f.now)), func(o api.Object) bool {
 		pod, is := o.(*corev1.Pod)
 		return q.namespace != "" && o.GetNamespace() != q.namespace || q.name != "" && o.GetName() != q.name ||
@@ -215,22 +215,22 @@ func (q *getQuery) render(f *frame, width int) []screenLine {
 		return []screenLine{{text: "No resources found"}}
 	}
 	if q.resource == api.Events {
-		slices.SortStableFunc(objects, func(a, b api.Object) int { return kubectl.LastSeen(a).Compare(kubectl.LastSeen(b)) })
+		slices.SortStableFunc(objects, func(a, b api.Object) int { return kubectl.EventLastSeen(a).Compare(kubectl.EventLastSeen(b)) })
 	}
 	lines := []screenLine{headerLine()}
 	for _, o := range objects {
-		lines = append(lines, screenLine{object: api.EventName(o), tone: toneForHealth(f.isUnhealthy(o))})
+		lines = append(lines, screenLine{objectName: api.TraceObjectName(o), style: styleForHealth(f.isUnhealthy(o))})
 	}
 	add := func(header string, cell func(row int) string) {
-		lines[0].cells = append(lines[0].cells, strings.ToUpper(header))
+		lines[0].tableCells = append(lines[0].tableCells, strings.ToUpper(header))
 		for i := range objects {
-			lines[1+i].cells = append(lines[1+i].cells, printable.Line(cell(i)))
+			lines[1+i].tableCells = append(lines[1+i].tableCells, printable.EscapeLine(cell(i)))
 		}
 	}
 	if q.resource.Namespaced && q.namespace == "" && (width >= 110 || q.resource != api.Events) {
 		add("namespace", func(i int) string { return objects[i].GetNamespace() })
 	}
-	t := table.Make(q.resource, objects, f.run.Date(f.at), q.minor)
+	t := table.Make(q.resource, objects, f.runSoFar.WallClockAt(f.at), q.kubernetesMinorVersion)
 	for column, c := range t.ColumnDefinitions {
 		spare := width < 70 && (strings.EqualFold(c.Name, "age") || strings.EqualFold(c.Name, "restarts"))
 		if (c.Priority == 0 || q.wide) && !spare {
@@ -242,18 +242,18 @@ func (q *getQuery) render(f *frame, width int) []screenLine {
 		add("renewed", func(i int) string { age, _ := f.leaseTimes(objects[i]); return age })
 		add("ends", func(i int) string { _, ends := f.leaseTimes(objects[i]); return ends })
 	case api.Pods:
-		add("really", func(i int) string { return f.truePodState(objects[i].(*corev1.Pod)) })
+		add("really", func(i int) string { return f.actualPodState(objects[i].(*corev1.Pod)) })
 	}
 	return alignColumns(lines, width)
 }
 
 // leaseTimes returns how long ago a Lease was renewed, and when it expires.
-func (f *frame) leaseTimes(o api.Object) (renewed, ends string) {
+func (f *clusterFrame) leaseTimes(o api.Object) (renewed, ends string) {
 	lease := o.(*coordinationv1.Lease)
 	if lease.Spec.RenewTime == nil || lease.Spec.LeaseDurationSeconds == nil {
 		return "-", "-"
 	}
-	age := f.run.Date(f.at).Sub(lease.Spec.RenewTime.Time)
+	age := f.runSoFar.WallClockAt(f.at).Sub(lease.Spec.RenewTime.Time)
 	ends = "ENDED"
 	if age <= time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second {
 		ends = "in " + formatClock(time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second-age)
@@ -261,10 +261,10 @@ func (f *frame) leaseTimes(o api.Object) (renewed, ends string) {
 	return formatClock(age) + " ago", ends
 }
 
-func (f *frame) isUnhealthy(o api.Object) bool {
+func (f *clusterFrame) isUnhealthy(o api.Object) bool {
 	switch o := o.(type) {
 	case *corev1.Pod:
-		return o.Status.Phase != corev1.PodSucceeded && (f.truePodState(o) != "runs" || story.NotReadyReason(o) != "")
+		return o.Status.Phase != corev1.PodSucceeded && (f.actualPodState(o) != "runs" || story.NotReadyReason(o) != "")
 	case *corev1.Node:
 		return f.state(story.NodeChange, o.Name) != story.NodeReady
 	case *coordinationv1.Lease:

@@ -17,24 +17,24 @@ import (
 type Course struct {
 	*cli.Streams
 	*progress
-	request    cli.Request // load options for the first lesson
-	current    *lesson
-	Session    *session.Session // session of the current lesson; nil if none is open
-	unanswered int              // number of unanswered questions
-	err        error            // why Next could not open a lesson
+	loadOptions     cli.LoadOptions // load options for the first lesson
+	currentLesson   *lesson
+	Session         *session.Session // session of the current lesson; nil if none is open
+	unansweredCount int              // number of unanswered questions
+	openErr         error            // why Next could not open a lesson
 }
 
 // New returns a course that starts with the scenario words[0]. Without one, it continues from the learner's saved
 // progress.
-func New(s *cli.Streams, request cli.Request, words ...string) *Course {
-	c := &Course{Streams: s, progress: readProgress(s), request: request}
+func New(s *cli.Streams, request cli.LoadOptions, words ...string) *Course {
+	c := &Course{Streams: s, progress: readProgress(s), loadOptions: request}
 	if len(words) == 0 {
-		c.current = c.nextLesson(nil)
+		c.currentLesson = c.nextLesson(nil)
 		return c
 	}
-	c.current = &lesson{arg: words[0], scenario: cli.ScenarioIn(words[0])}
-	if path, err := filepath.Abs(c.current.scenario); err == nil && cli.IsFile(c.current.scenario) {
-		c.current.scenario = path
+	c.currentLesson = &lesson{scenarioArg: words[0], scenario: cli.ScenarioNameInArg(words[0])}
+	if path, err := filepath.Abs(c.currentLesson.scenario); err == nil && cli.IsFile(c.currentLesson.scenario) {
+		c.currentLesson.scenario = path
 	}
 	return c
 }
@@ -42,7 +42,7 @@ func New(s *cli.Streams, request cli.Request, words ...string) *Course {
 // showLessons shows lessons in the terminal UI, starting with the current one, until the learner quits.
 func (c *Course) showLessons() error {
 	defer c.CloseLesson(false)
-	questions, err := c.Open()
+	questions, err := c.OpenLesson()
 	if err != nil {
 		return err
 	}
@@ -50,12 +50,12 @@ func (c *Course) showLessons() error {
 	if err := interactive.ShowOnTerminal(c.Streams, c.Session, reader); err != nil {
 		return err
 	}
-	return c.err
+	return c.openErr
 }
 
 // run shows the lessons, and then prints how to continue the course.
 func (c *Course) run() error {
-	if c.current != nil {
+	if c.currentLesson != nil {
 		if err := c.showLessons(); err != nil {
 			return err
 		}
@@ -67,34 +67,34 @@ func (c *Course) run() error {
 	}
 	if len(c.Missed) > 0 {
 		first := slices.MinFunc(c.Missed, func(a, b missedQuestion) int { return cmp.Compare(a.Due, b.Due) })
-		fmt.Fprintf(c.Out, "What you missed returns from %s on: %s.\n", first.Due, story.CountNoun(len(c.Missed), "question"))
+		fmt.Fprintf(c.Out, "What you missed returns from %s on: %s.\n", first.Due, story.FormatCountWithNoun(len(c.Missed), "question"))
 	}
 	return nil
 }
 
-// Open starts the session of the current lesson, and returns the questions to ask.
-func (c *Course) Open() ([]session.Question, error) {
-	o := cli.SessionOptions{Request: c.request, WatchOnly: !c.current.isDrill}
-	word := cmp.Or(c.current.arg, c.current.scenario)
-	opened, err := o.OpenMoment(word)
+// OpenLesson starts the session of the current lesson, and returns the questions to ask.
+func (c *Course) OpenLesson() ([]session.Question, error) {
+	o := cli.SessionOptions{LoadOptions: c.loadOptions, WatchOnly: !c.currentLesson.isDrill}
+	word := cmp.Or(c.currentLesson.scenarioArg, c.currentLesson.scenario)
+	opened, err := o.OpenAtArgumentTime(word)
 	if err != nil {
 		return nil, err
 	}
 	var questions []session.Question
-	if !c.current.isDrill {
+	if !c.currentLesson.isDrill {
 		questions, err = questionsOf(opened, word)
 		if err != nil {
 			opened.Close()
 			return nil, err
 		}
 	}
-	missed := func(q session.Question) bool { return slices.Contains(c.current.reviewQuestions, q.Ask) }
+	missed := func(q session.Question) bool { return slices.Contains(c.currentLesson.reviewQuestions, q.Ask) }
 	if slices.ContainsFunc(questions, missed) {
 		questions = slices.DeleteFunc(questions, func(q session.Question) bool { return !missed(q) })
-	} else if c.current.reviewQuestions != nil { // The missed questions have been reworded, so all are asked.
-		c.Missed = slices.DeleteFunc(c.Missed, c.current.includes)
+	} else if c.currentLesson.reviewQuestions != nil { // The missed questions have been reworded, so all are asked.
+		c.Missed = slices.DeleteFunc(c.Missed, c.currentLesson.ownsQuestion)
 	}
-	c.Session, c.unanswered = opened, len(questions)
+	c.Session, c.unansweredCount = opened, len(questions)
 	return questions, nil
 }
 
@@ -103,8 +103,8 @@ func (c *Course) CloseLesson(done bool) {
 	if c.Session == nil {
 		return
 	}
-	if done || c.unanswered == 0 && (!c.current.isDrill || c.Session.Drill.Result != nil) {
-		c.markDone(c.current)
+	if done || c.unansweredCount == 0 && (!c.currentLesson.isDrill || c.Session.Drill.Result != nil) {
+		c.markDone(c.currentLesson)
 		c.write(c.Streams)
 	}
 	interactive.SaveUnfinishedDrill(c.Streams, c.Session)
@@ -113,22 +113,22 @@ func (c *Course) CloseLesson(done bool) {
 }
 
 // Heading returns the chapter title of the current lesson.
-func (c *Course) Heading() string { return c.current.chapter }
+func (c *Course) Heading() string { return c.currentLesson.chapter }
 
 // RecordAnswer records an answer in the progress file.
 func (c *Course) RecordAnswer(ask string, right bool) {
-	c.unanswered--
-	c.recordAnswer(c.current.scenario, ask, right)
+	c.unansweredCount--
+	c.recordAnswer(c.currentLesson.scenario, ask, right)
 	c.write(c.Streams)
 }
 
 // DescribeNext describes what follows the current lesson.
 func (c *Course) DescribeNext() string {
 	text := ""
-	if slices.ContainsFunc(c.Missed, c.current.includes) {
+	if slices.ContainsFunc(c.Missed, c.currentLesson.ownsQuestion) {
 		text = "What you missed returns tomorrow. "
 	}
-	switch next := c.nextLesson(c.current); {
+	switch next := c.nextLesson(c.currentLesson); {
 	case next == nil:
 		return text + "This was the last lesson."
 	case next.isDrill:
@@ -141,15 +141,15 @@ func (c *Course) DescribeNext() string {
 // Next opens the lesson after the current one. It returns a nil session, which ends the terminal UI, if there is no
 // such lesson or it cannot be opened.
 func (c *Course) Next() (*session.Session, []session.Question) {
-	next := c.nextLesson(c.current)
+	next := c.nextLesson(c.currentLesson)
 	c.CloseLesson(true)
 	if next == nil {
 		return nil, nil
 	}
-	c.current, c.request = next, cli.Request{}
-	questions, err := c.Open()
+	c.currentLesson, c.loadOptions = next, cli.LoadOptions{}
+	questions, err := c.OpenLesson()
 	if err != nil {
-		c.err = err
+		c.openErr = err
 		return nil, nil
 	}
 	return c.Session, questions

@@ -19,32 +19,32 @@ import (
 	"ksim/internal/ui/studies"
 )
 
-// Learn holds the options of `ksim learn`.
-type Learn struct {
-	cli.Request
-	Answers       string // a file with answers to grade; "-" means standard input
-	Output, Color cli.Choice
+// LearnOptions holds the options of `ksim learn`.
+type LearnOptions struct {
+	cli.LoadOptions
+	AnswersFile   string // a file with answers to grade; "-" means standard input
+	Output, Color cli.EnumFlagValue
 }
 
 // Do asks the questions in the terminal UI, or grades the answers in a file.
-func (o *Learn) Do(s *cli.Streams, args []string) error {
+func (o *LearnOptions) Do(s *cli.Streams, args []string) error {
 	if len(args) == 0 && len(o.Set) > 0 {
 		return fmt.Errorf("--set: name the scenario to change, as in ksim learn node-failure --set %s",
 			strings.Join(o.Set, " --set "))
 	}
 	if len(args) > 0 {
-		moment, err := cli.ParseMoment(args[0])
+		moment, err := cli.ParseScenarioArg(args[0])
 		if err != nil {
 			return err
 		}
-		if o.isVariant(moment) {
-			return o.reportVariant(s, args[0])
+		if o.hasChangedSettings(moment) {
+			return o.reportChangedSettings(s, args[0])
 		}
 	}
-	if o.Answers == "" && s.InTerm && s.OutTerm && o.Output == "text" {
-		return New(s, o.Request, args...).run()
+	if o.AnswersFile == "" && s.InIsTerminal && s.OutIsTerminal && o.Output == "text" {
+		return New(s, o.LoadOptions, args...).run()
 	}
-	if o.Answers == "" && s.InTerm {
+	if o.AnswersFile == "" && s.InIsTerminal {
 		return errors.New("ksim learn asks on a terminal. Its output can go elsewhere only with --answers FILE.")
 	}
 	if len(args) == 0 {
@@ -53,26 +53,26 @@ func (o *Learn) Do(s *cli.Streams, args []string) error {
 	return gradeAnswers(s, o, args[0])
 }
 
-// isVariant reports whether the user asks for a built-in scenario with changed settings.
-func (o *Learn) isVariant(moment cli.Moment) bool {
-	return len(moment.Set)+len(o.Set) > 0 && slices.Contains(scenario.Builtins(), moment.ScenarioName)
+// hasChangedSettings reports whether the user asks for a built-in scenario with changed settings.
+func (o *LearnOptions) hasChangedSettings(moment cli.ScenarioArg) bool {
+	return len(moment.ParamOverrides)+len(o.Set) > 0 && slices.Contains(scenario.Builtins(), moment.ScenarioName)
 }
 
-// reportVariant shows what differs from the unchanged scenario, as ksim run does. There is nothing to ask: the
+// reportChangedSettings shows what differs from the unchanged scenario, as ksim run does. There is nothing to ask: the
 // questions and their answers were written for the scenario's own settings.
-func (o *Learn) reportVariant(s *cli.Streams, word string) error {
-	run := &studies.RunOptions{Request: o.Request, Runs: 1, Output: o.Output, Color: o.Color}
+func (o *LearnOptions) reportChangedSettings(s *cli.Streams, word string) error {
+	run := &studies.RunOptions{LoadOptions: o.LoadOptions, Runs: 1, Output: o.Output, Color: o.Color}
 	if err := run.Do(s, []string{word}); err != nil {
 		return err
 	}
-	s.Note("\nnote: no questions were asked or marked, because they are about the scenario's own settings:  "+
-		"ksim learn %s", cli.ScenarioIn(word))
+	s.PrintNote("\nnote: no questions were asked or marked, because they are about the scenario's own settings:  "+
+		"ksim learn %s", cli.ScenarioNameInArg(word))
 	return nil
 }
 
 // gradeAnswers checks the answers in a file or on standard input against the run.
-func gradeAnswers(s *cli.Streams, o *Learn, word string) error {
-	f, err := (&cli.SessionOptions{Request: o.Request, WatchOnly: true}).OpenMoment(word)
+func gradeAnswers(s *cli.Streams, o *LearnOptions, word string) error {
+	f, err := (&cli.SessionOptions{LoadOptions: o.LoadOptions, WatchOnly: true}).OpenAtArgumentTime(word)
 	if err != nil {
 		return err
 	}
@@ -81,18 +81,18 @@ func gradeAnswers(s *cli.Streams, o *Learn, word string) error {
 	if err != nil {
 		return err
 	}
-	name, text, err := s.ReadText(o.Answers)
+	name, text, err := s.ReadText(o.AnswersFile)
 	if err != nil {
 		return err
 	}
-	replies, err := learn.ParseReplies(learn.Questions(f.Scenario), name, string(text))
+	replies, err := learn.ParseReplies(learn.QuestionsInOrder(f.Scenario), name, string(text))
 	if err != nil {
 		return err
 	}
 	result := &learn.Result{Scenario: f.Scenario.Name, Seed: questions[0].Run.Seed, Max: len(questions)}
 	for i := range questions {
 		q := &questions[i]
-		q.Answer = learn.Check(q.Question, replies[i], q.Correct)
+		q.Answer = learn.CheckAnswer(q.Question, replies[i], q.CorrectAnswer)
 		result.Questions = append(result.Questions, q.Answer)
 		if q.Answer.Right {
 			result.Score++
@@ -125,7 +125,7 @@ func printAnswers(w io.Writer, questions []session.Question, result *learn.Resul
 	run := questions[0].Run
 	revealed := 0
 	from := time.Duration(0)
-	timeline, about := story.NewTimelineWriter(w, story.BuildScenes(run), style), *run
+	timeline, about := story.NewTimelineWriter(w, story.BuildTimeline(run), style), *run
 	about.Title = "" // the title may reveal the answers
 	timeline.WriteHeader(&about)
 	for i := 0; i <= len(questions); i++ {
@@ -133,9 +133,9 @@ func printAnswers(w io.Writer, questions []session.Question, result *learn.Resul
 		if i < len(questions) {
 			now = questions[i].At
 		}
-		part := run.Until(max(now, time.Microsecond))
+		part := run.TruncatedAt(max(now, time.Microsecond))
 		part.From, from = from, part.Duration
-		timeline.Write(story.BuildScenes(part))
+		timeline.Write(story.BuildTimeline(part))
 		for ; revealed < i && questions[revealed].Shown <= now; revealed++ {
 			fmt.Fprintln(w)
 			story.WriteMarkdown(w, style, questions[revealed].Ask+"\n\n"+questions[revealed].Verdict())

@@ -17,37 +17,37 @@ import (
 // progress is the state that ksim learn keeps between runs in a small JSON file. Problems with the file are reported as
 // notes and never stop the course.
 type progress struct {
-	path   string
-	today  time.Time
-	course []scenario.Chapter
+	path     string
+	today    time.Time
+	chapters []scenario.Chapter
 	// Scenarios holds the completed scenarios, keyed by name, or by path for files.
-	Scenarios map[string]completion `json:"scenarios"`
-	Missed    []missedQuestion      `json:"missed"`
+	Scenarios map[string]scenarioCompletion `json:"scenarios"`
+	Missed    []missedQuestion              `json:"missed"`
 }
 
-type completion struct {
-	Drill bool `json:"drill,omitempty"` // the scenario's drill is also completed
+type scenarioCompletion struct {
+	DrillDone bool `json:"drill,omitempty"` // the scenario's drill is also completed
 }
 
 // missedQuestion is a question that was answered incorrectly. It is asked again after a day, and each correct answer
 // triples that interval.
 type missedQuestion struct {
-	Scenario string `json:"scenario"`
-	Ask      string `json:"ask"`
-	Due      string `json:"due"` // review date, such as 2026-12-24
-	Days     int    `json:"days"`
+	Scenario           string `json:"scenario"`
+	QuestionText       string `json:"ask"`
+	Due                string `json:"due"` // review date, such as 2026-12-24
+	ReviewIntervalDays int    `json:"days"`
 }
 
 // lesson is one unit of the course: the questions of a scenario, or its drill.
 type lesson struct {
 	scenario, chapter string
-	arg               string // the argument that opens the scenario, if it is more than the name
+	scenarioArg       string // the argument that opens the scenario, if it is more than the name
 	isDrill           bool
 	reviewQuestions   []string // the questions to review; nil to ask all
 }
 
 func readProgress(s *cli.Streams) *progress {
-	p := &progress{today: time.Now(), course: scenario.Course(), Scenarios: map[string]completion{}}
+	p := &progress{today: time.Now(), chapters: scenario.CourseChapters(), Scenarios: map[string]scenarioCompletion{}}
 	home, err := os.UserHomeDir()
 	dir := filepath.Join(home, ".local", "state")
 	if given := s.Getenv("XDG_STATE_HOME"); filepath.IsAbs(given) { // the XDG specification says to ignore relative paths
@@ -61,10 +61,10 @@ func readProgress(s *cli.Streams) *progress {
 		}
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.Note("note: your progress cannot be read, so the course starts again: %s: %v", p.path, files.Reason(err))
+		s.PrintNote("note: your progress cannot be read, so the course starts again: %s: %v", p.path, files.ErrorTextWithoutPath(err))
 	}
 	p.Missed = slices.DeleteFunc(p.Missed, func(m missedQuestion) bool {
-		_, err := cli.Find(m.Scenario)
+		_, err := cli.FindScenario(m.Scenario)
 		return err != nil
 	})
 	return p
@@ -74,31 +74,33 @@ func (p *progress) write(s *cli.Streams) {
 	data, _ := json.MarshalIndent(p, "", "  ")   // cannot fail: the data holds only strings, numbers and booleans
 	_ = os.MkdirAll(filepath.Dir(p.path), 0o755) // a failure here is reported by the write below
 	if err := files.Replace(p.path, append(data, '\n')); err != nil {
-		s.Note("note: your progress cannot be saved: %s: %s", p.path, files.Reason(err))
+		s.PrintNote("note: your progress cannot be saved: %s: %s", p.path, files.ErrorTextWithoutPath(err))
 	}
 }
 
-// dateIn returns the date the given number of days from today.
-func (p *progress) dateIn(days int) string { return p.today.AddDate(0, 0, days).Format(time.DateOnly) }
+// dateAfterDays returns the date the given number of days from today.
+func (p *progress) dateAfterDays(days int) string {
+	return p.today.AddDate(0, 0, days).Format(time.DateOnly)
+}
 
 // recordAnswer updates the review schedule for a question.
 func (p *progress) recordAnswer(scenario, ask string, right bool) {
 	const known = 30 // in days. A heuristic: a question remembered after a month counts as learned.
-	i := slices.IndexFunc(p.Missed, func(m missedQuestion) bool { return m.Scenario == scenario && m.Ask == ask })
+	i := slices.IndexFunc(p.Missed, func(m missedQuestion) bool { return m.Scenario == scenario && m.QuestionText == ask })
 	switch {
-	case i < 0 && right || i >= 0 && right && p.Missed[i].Due > p.dateIn(0):
+	case i < 0 && right || i >= 0 && right && p.Missed[i].Due > p.dateAfterDays(0):
 		return
 	case i < 0:
 		i = len(p.Missed)
-		p.Missed = append(p.Missed, missedQuestion{Scenario: scenario, Ask: ask})
+		p.Missed = append(p.Missed, missedQuestion{Scenario: scenario, QuestionText: ask})
 	}
 	m := &p.Missed[i]
-	m.Days = max(3*m.Days, 1)
+	m.ReviewIntervalDays = max(3*m.ReviewIntervalDays, 1)
 	if !right {
-		m.Days = 1
+		m.ReviewIntervalDays = 1
 	}
-	m.Due = p.dateIn(m.Days)
-	if m.Days > known {
+	m.Due = p.dateAfterDays(m.ReviewIntervalDays)
+	if m.ReviewIntervalDays > known {
 		p.Missed = slices.Delete(p.Missed, i, i+1)
 	}
 }
@@ -106,33 +108,33 @@ func (p *progress) recordAnswer(scenario, ask string, right bool) {
 // isDone reports whether a lesson was completed.
 func (p *progress) isDone(l *lesson) bool {
 	was, played := p.Scenarios[l.scenario]
-	return played && (was.Drill || !l.isDrill)
+	return played && (was.DrillDone || !l.isDrill)
 }
 
 // markDone records that a lesson was completed.
 func (p *progress) markDone(l *lesson) {
 	if l.reviewQuestions == nil {
-		p.Scenarios[l.scenario] = completion{Drill: l.isDrill || p.Scenarios[l.scenario].Drill}
+		p.Scenarios[l.scenario] = scenarioCompletion{DrillDone: l.isDrill || p.Scenarios[l.scenario].DrillDone}
 	}
 }
 
-// includes reports whether a missed question belongs to the lesson's scenario.
-func (l *lesson) includes(m missedQuestion) bool { return m.Scenario == l.scenario }
+// ownsQuestion reports whether a missed question belongs to the lesson's scenario.
+func (l *lesson) ownsQuestion(m missedQuestion) bool { return m.Scenario == l.scenario }
 
 // nextLesson returns the lesson that follows after, which may be nil. Questions due for review come first, then
 // unfinished lessons. It returns nil if nothing is left.
 func (p *progress) nextLesson(after *lesson) *lesson {
 	again := &lesson{chapter: "Again"}
 	for _, m := range p.Missed {
-		if m.Due <= p.dateIn(0) && (again.scenario == "" || again.scenario == m.Scenario) {
-			again.scenario, again.reviewQuestions = m.Scenario, append(again.reviewQuestions, m.Ask)
+		if m.Due <= p.dateAfterDays(0) && (again.scenario == "" || again.scenario == m.Scenario) {
+			again.scenario, again.reviewQuestions = m.Scenario, append(again.reviewQuestions, m.QuestionText)
 		}
 	}
 	if again.reviewQuestions != nil {
 		return again
 	}
 	var all []*lesson
-	for _, chapter := range p.course {
+	for _, chapter := range p.chapters {
 		for i, name := range slices.Concat(chapter.Lessons, chapter.Drills) {
 			all = append(all, &lesson{scenario: name, chapter: chapter.Title, isDrill: i >= len(chapter.Lessons)})
 		}

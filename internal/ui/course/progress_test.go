@@ -15,14 +15,14 @@ import (
 
 // A missed question is asked again after a day, and then at growing intervals until it is learned.
 func TestMissedQuestionsReturnAfterDays(t *testing.T) {
-	p := &progress{today: time.Date(2026, 12, 30, 23, 0, 0, 0, time.UTC), Scenarios: map[string]completion{"one": {}},
-		course: []scenario.Chapter{{Lessons: []string{"one", "two"}}}}
+	p := &progress{today: time.Date(2026, 12, 30, 23, 0, 0, 0, time.UTC), Scenarios: map[string]scenarioCompletion{"one": {}},
+		chapters: []scenario.Chapter{{Lessons: []string{"one", "two"}}}}
 	p.recordAnswer("one", "When?", false)
 	p.recordAnswer("one", "Where?", true)
 	var returned []string
 	for range 100 {
 		if next := p.nextLesson(nil); next.scenario == "one" {
-			returned = append(returned, p.dateIn(0))
+			returned = append(returned, p.dateAfterDays(0))
 			require.Equal(t, []string{"When?"}, next.reviewQuestions)
 			p.recordAnswer("one", "When?", len(returned) != 2)
 		}

@@ -15,11 +15,11 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Test holds the options of `ksim test`.
-type Test struct{ clientOptions }
+// TestOptions holds the options of `ksim test`.
+type TestOptions struct{ clientOptions }
 
 // Do runs a command against a fresh cluster, and then checks the scenario's expectations.
-func (o *Test) Do(s *cli.Streams, args []string) error {
+func (o *TestOptions) Do(s *cli.Streams, args []string) error {
 	dash := s.Command.ArgsLenAtDash()
 	if dash < 0 || dash > 1 || dash == len(args) {
 		return errors.New(
@@ -29,7 +29,7 @@ func (o *Test) Do(s *cli.Streams, args []string) error {
 	if command.Err != nil {
 		return fmt.Errorf("%s: no such program is on the PATH", args[dash])
 	}
-	f, server, err := o.listen(s, scenarioOr(args[:dash], "sandbox"), "", true)
+	f, server, err := o.listen(s, scenarioArgOrDefault(args[:dash], "sandbox"), "", true)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,8 @@ func (o *Test) Do(s *cli.Streams, args []string) error {
 	defer release()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
-	if !s.InTerm { // A terminal already sends Ctrl-C to the command, and many programs skip their cleanup on a second one.
+	// A terminal already sends Ctrl-C to the command, and many programs skip their cleanup on a second one.
+	if !s.InIsTerminal {
 		signal.Notify(signals, os.Interrupt)
 	}
 	if err := command.Start(); err != nil {
@@ -63,43 +64,43 @@ func (o *Test) Do(s *cli.Streams, args []string) error {
 		}
 	}()
 	server.Run(ctx, float64(o.Speed), nil)
-	server.Deliver()
-	if expired := server.Expired(); expired != nil {
-		s.Note("warning: %v", expired)
+	server.DeliverClientMessages()
+	if expired := server.CheckMaxDuration(); expired != nil {
+		s.PrintNote("warning: %v", expired)
 		server.Close() // otherwise the command would wait forever for its responses
 	}
 	<-ctx.Done()
-	if err := o.save(s, f); err != nil {
+	if err := o.saveSession(s, f); err != nil {
 		return err
 	}
 	signal.Stop(signals)
 	release() // from here on, a signal terminates ksim
 	var failed *exec.ExitError
 	if errors.As(err, &failed) {
-		return cli.ExitStatus(statusOf(failed))
+		return cli.ExitStatus(exitStatusOf(failed))
 	}
 	if err != nil {
 		return cli.InternalError(err)
 	}
 	if left := f.UpcomingSteps(); len(left) > 0 {
-		s.Note("warning: the command ended at %s, before the step %q began", scenario.FormatClock(f.Now()), left[0].Name)
+		s.PrintNote("warning: the command ended at %s, before the step %q began", scenario.FormatClock(f.Now()), left[0].Name)
 	}
 	if !f.Scenario.ChecksExpectations() {
-		s.Note("note: the scenario's expectations are for its own settings; --expect checks them anyway")
+		s.PrintNote("note: the scenario's expectations are for its own settings; --expect checks them anyway")
 	}
 	result := f.RunToEnd()
 	for _, e := range result.Expectations {
-		s.Note("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
+		s.PrintNote("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
 	}
-	if result.Verdict == runner.Fail {
+	if result.Verdict == runner.VerdictFail {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return nil
 }
 
-// statusOf returns the exit status of a command as a shell reports it. After a signal, that is 128 plus the signal's
+// exitStatusOf returns the exit status of a command as a shell reports it. After a signal, that is 128 plus the signal's
 // number.
-func statusOf(failed *exec.ExitError) int {
+func exitStatusOf(failed *exec.ExitError) int {
 	if status, known := failed.Sys().(syscall.WaitStatus); known && status.Signaled() {
 		return 128 + int(status.Signal())
 	}

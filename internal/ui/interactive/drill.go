@@ -12,15 +12,15 @@ import (
 	"ksim/internal/ui/prompt"
 )
 
-// Drill holds the options of `ksim drill`.
-type Drill struct {
+// DrillOptions holds the options of `ksim drill`.
+type DrillOptions struct {
 	sessionOptions
-	Session string // a file to replay instead of prompting the user
+	ReplayFile string // a file to replay instead of prompting the user
 }
 
 // Do runs a drill or an exam and grades it. The commands come from the terminal, a file or standard input.
-func (o *Drill) Do(s *cli.Streams, args []string) error {
-	o.AllowSealed, o.AsWritten = true, true
+func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
+	o.AllowSealedDrills, o.KeepAllSections = true, true
 	exam, err := cli.LoadExam(args[0], true)
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (o *Drill) Do(s *cli.Streams, args []string) error {
 	if exam != nil {
 		return o.runExam(s, exam)
 	}
-	loaded, err := o.LoadWhole(s, args...)
+	loaded, err := o.LoadIgnoringTime(s, args...)
 	if err != nil {
 		return err
 	}
@@ -37,10 +37,10 @@ func (o *Drill) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	s.WarnAboutSettings(in.Scenario)
-	if in.Sealed() && o.Session != "" {
+	if in.IsHiddenFromLearner() && o.ReplayFile != "" {
 		return fmt.Errorf("--session: %s is sealed for learners; replay the session with the teacher's file", in.Word)
 	}
-	typed, err := o.readSession(s, o.Session, in)
+	typed, err := o.readSession(s, o.ReplayFile, in)
 	if err != nil {
 		return err
 	}
@@ -50,12 +50,12 @@ func (o *Drill) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	defer f.Close()
-	if o.Session == "" {
+	if o.ReplayFile == "" {
 		f.SaveDrill()
 	}
 	release()
-	if in.Sealed() {
-		fmt.Fprintln(shown.Out, f.HandInMessage())
+	if in.IsHiddenFromLearner() {
+		fmt.Fprintln(shown.Out, f.SubmissionInstructions())
 		return nil
 	}
 	f.FinishDrill()
@@ -73,26 +73,26 @@ func (o *Drill) Do(s *cli.Streams, args []string) error {
 
 // dialogStreams returns the streams for interacting with the learner. They use standard error if standard output is
 // machine-readable.
-func (o *Drill) dialogStreams(s *cli.Streams) *cli.Streams {
+func (o *DrillOptions) dialogStreams(s *cli.Streams) *cli.Streams {
 	shown := *s
 	if o.Output != "text" {
-		shown.Out, shown.OutTerm = s.Err, s.ErrTerm
+		shown.Out, shown.OutIsTerminal = s.Err, s.ErrIsTerminal
 	}
 	return &shown
 }
 
 // runPrompt prints a drill's task and runs the learner's commands, taken from typed, or from the terminal if that is
 // nil. The caller must close the session, and call release once the commands are saved.
-func (o *Drill) runPrompt(s, shown *cli.Streams, in cli.Input, typed *drill.SavedSession) (f *session.Session,
+func (o *DrillOptions) runPrompt(s, shown *cli.Streams, in cli.ScenarioInput, typed *drill.SavedSession) (f *session.Session,
 	release func(), err error) {
-	in.Moment.Drill = "drill"
+	in.Moment.DrillSubcommand = "drill"
 	f, err = o.open(in, typed)
 	if err != nil {
 		return nil, nil, err
 	}
 	story.WriteTask(shown.Out, f.Report(), f.Drill.Played.Task, shown.Style("auto"))
 	if wrong := f.Drill.Wrong; wrong != "" {
-		s.Note("warning: this drill does not start as it should: %s", wrong)
+		s.PrintNote("warning: this drill does not start as it should: %s", wrong)
 	}
 	p := &prompt.Prompt{Streams: shown, Session: f}
 	if typed != nil {
@@ -103,7 +103,7 @@ func (o *Drill) runPrompt(s, shown *cli.Streams, in cli.Input, typed *drill.Save
 	// Neither Ctrl-C nor closing the terminal may terminate ksim before the commands are saved.
 	_, release = s.Interrupts.Claim()
 	signal.Ignore(syscall.SIGHUP)
-	s.Note("Time passes only while a command runs. Also: task, status, hint, done, help.\n")
+	s.PrintNote("Time passes only while a command runs. Also: task, status, hint, done, help.\n")
 	if err := p.RunInteractive(); err != nil {
 		release()
 		f.Close()

@@ -16,26 +16,26 @@ import (
 // examAttempt is one student's attempt at an exam.
 type examAttempt struct {
 	*cli.Exam
-	began   time.Time
-	saved   *drill.SavedSession // the commands entered so far
-	file    string              // the file that the commands are saved in; empty before the first save
-	notes   string              // explains why the file is not in the current folder, if it is not
-	results []*drill.Result     // one result per drill; nil if the drill was not started or the exam is sealed
+	began            time.Time
+	savedSession     *drill.SavedSession // the commands entered so far
+	sessionFile      string              // the file that the commands are saved in; empty before the first save
+	fileLocationNote string              // explains why the file is not in the current folder, if it is not
+	results          []*drill.Result     // one result per drill; nil if the drill was not started or the exam is sealed
 }
 
 // runExam runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
-func (o *Drill) runExam(s *cli.Streams, exam *cli.Exam) error {
-	if exam.Sealed() && o.Session != "" {
+func (o *DrillOptions) runExam(s *cli.Streams, exam *cli.Exam) error {
+	if exam.IsLearnerCopy() && o.ReplayFile != "" {
 		return fmt.Errorf("--session: %s is sealed for learners; replay the session with the teacher's file", exam.Name)
 	}
-	from, err := o.readSession(s, o.Session, cli.Input{Scenario: exam.AsScenario()})
+	from, err := o.readSession(s, o.ReplayFile, cli.ScenarioInput{Scenario: exam.AsScenario()})
 	if err != nil {
 		return err
 	}
 	seed := exam.Seed(from, drill.Options{Seed: o.Seed, Student: o.Student})
 	o.Seed = &seed
 	at := &examAttempt{Exam: exam, began: time.Now(), results: make([]*drill.Result, len(exam.Drills)),
-		saved: &drill.SavedSession{Drill: exam.Name, Seed: &seed, Student: o.Student, SavedBy: session.SavedBy()}}
+		savedSession: &drill.SavedSession{Drill: exam.Name, Seed: &seed, Student: o.Student, SavedBy: session.SavedByVersionStamp()}}
 	shown := o.dialogStreams(s)
 	for i := range exam.Drills {
 		var typed *drill.SavedSession
@@ -51,8 +51,8 @@ func (o *Drill) runExam(s *cli.Streams, exam *cli.Exam) error {
 			return err
 		}
 	}
-	if exam.Sealed() {
-		fmt.Fprintln(shown.Out, session.HandInMessage(at.file, at.notes))
+	if exam.IsLearnerCopy() {
+		fmt.Fprintln(shown.Out, session.SubmissionInstructions(at.sessionFile, at.fileLocationNote))
 		return nil
 	}
 	result := exam.Result(seed, o.Student, at.results)
@@ -69,23 +69,23 @@ func (o *Drill) runExam(s *cli.Streams, exam *cli.Exam) error {
 }
 
 // runDrill runs drill i of the exam.
-func (at *examAttempt) runDrill(i int, o *Drill, s, shown *cli.Streams, typed *drill.SavedSession) error {
-	f, release, err := o.runPrompt(s, shown, at.Inputs[i], typed)
+func (at *examAttempt) runDrill(i int, o *DrillOptions, s, shown *cli.Streams, typed *drill.SavedSession) error {
+	f, release, err := o.runPrompt(s, shown, at.DrillInputs[i], typed)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	done := f.Drill.Played.Transcript()
 	done.Seed, done.Student = nil, "" // these are stored once, for the whole exam
-	at.saved.Drills = append(at.saved.Drills, *done)
-	at.saved.Minutes = int(time.Since(at.began).Minutes())
-	if o.Session == "" {
+	at.savedSession.Drills = append(at.savedSession.Drills, *done)
+	at.savedSession.Minutes = int(time.Since(at.began).Minutes())
+	if o.ReplayFile == "" {
 		if err := at.save(); err != nil {
 			return err
 		}
 	}
 	release()
-	if !at.Sealed() {
+	if !at.IsLearnerCopy() {
 		f.FinishDrill()
 		at.results[i] = f.Drill.Result
 	}
@@ -99,7 +99,7 @@ func (at *examAttempt) timeLeftText() string {
 	switch {
 	case at.Minutes == 0:
 		return ""
-	case len(at.saved.Drills) == 0:
+	case len(at.savedSession.Drills) == 0:
 		return fmt.Sprintf(" You have %d minutes for the exam.", at.Minutes)
 	case left <= 0:
 		return fmt.Sprintf(" The %d minutes of the exam are over. You can go on, and your teacher will see it.", at.Minutes)
@@ -109,12 +109,12 @@ func (at *examAttempt) timeLeftText() string {
 
 // save saves the commands so far, so that they survive a crash during the next drill.
 func (at *examAttempt) save() error {
-	text, err := at.saved.Save()
+	text, err := at.savedSession.Save()
 	if err != nil {
 		return err
 	}
-	if at.file == "" || files.Replace(at.file, text) != nil {
-		at.file, at.notes = session.SaveNewFile(cmp.Or(at.saved.Student, at.Name+"-session"), text)
+	if at.sessionFile == "" || files.Replace(at.sessionFile, text) != nil {
+		at.sessionFile, at.fileLocationNote = session.SaveNewFile(cmp.Or(at.savedSession.Student, at.Name+"-session"), text)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (at *examAttempt) save() error {
 func (at *examAttempt) printResult(s *cli.Streams, result *drill.Result) {
 	rows := [][]string{{"DRILL", "POINTS", "WHAT DID NOT HOLD"}}
 	for _, e := range result.Grade {
-		rows = append(rows, []string{e.Name, fmt.Sprintf("%d/%d", e.Got, e.Points), printable.Line(e.Saw)})
+		rows = append(rows, []string{e.Name, fmt.Sprintf("%d/%d", e.Got, e.Points), printable.EscapeLine(e.Saw)})
 	}
 	layout.Page{Writer: s.Out, Width: s.Style("never").Width}.Table(rows)
 	verdict := "Not passed"
@@ -131,7 +131,7 @@ func (at *examAttempt) printResult(s *cli.Streams, result *drill.Result) {
 		verdict = "Passed"
 	}
 	fmt.Fprintf(s.Out, "\n%s: %d of %d points.\n", verdict, result.Score, result.Max)
-	if at.file != "" {
-		fmt.Fprintf(s.Out, "What you typed is in %s.\n", printable.ShellQuote(at.file))
+	if at.sessionFile != "" {
+		fmt.Fprintf(s.Out, "What you typed is in %s.\n", printable.ShellQuote(at.sessionFile))
 	}
 }

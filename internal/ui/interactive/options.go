@@ -13,11 +13,11 @@ import (
 // sessionOptions holds the options that ksim shell, drill and play have in common.
 type sessionOptions struct {
 	cli.SessionOptions
-	Output cli.Choice
+	Output cli.EnumFlagValue
 }
 
-// scenarioOr returns the first argument, or the fallback if there are no arguments.
-func scenarioOr(args []string, fallback string) string {
+// scenarioArgOrDefault returns the first argument, or the fallback if there are no arguments.
+func scenarioArgOrDefault(args []string, fallback string) string {
 	if len(args) == 0 {
 		return fallback
 	}
@@ -26,8 +26,8 @@ func scenarioOr(args []string, fallback string) string {
 
 // open starts a session. If typed is not nil and the scenario is not sealed, the cluster runs the Kubernetes release
 // that those commands were recorded in, unless the scenario pins its own.
-func (o *sessionOptions) open(in cli.Input, typed *drill.SavedSession) (*session.Session, error) {
-	if typed != nil && !in.Sealed() {
+func (o *sessionOptions) open(in cli.ScenarioInput, typed *drill.SavedSession) (*session.Session, error) {
+	if typed != nil && !in.IsHiddenFromLearner() {
 		inRelease, err := typed.WithRecordedRelease(in.Scenario)
 		if err != nil {
 			return nil, fmt.Errorf("%s cannot run in the release of this session: %v", in.Word, err)
@@ -39,15 +39,15 @@ func (o *sessionOptions) open(in cli.Input, typed *drill.SavedSession) (*session
 
 // readSession reads commands from a file or from standard input. It returns nil if the user types them at a terminal.
 // The file's seed and student apply unless the command line names others.
-func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Input) (*drill.SavedSession, error) {
-	if from == "" && s.InTerm && s.OutTerm {
+func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.ScenarioInput) (*drill.SavedSession, error) {
+	if from == "" && s.InIsTerminal && s.OutIsTerminal {
 		return nil, nil
 	}
 	name, text, err := s.ReadText(from)
 	if err != nil {
 		return nil, err
 	}
-	typed, err := drill.Read(name, text)
+	typed, err := drill.ReadSession(name, text)
 	if err != nil {
 		return nil, err
 	}
@@ -55,8 +55,8 @@ func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Input) 
 	if err != nil {
 		return nil, fmt.Errorf("%s: %v", name, err)
 	}
-	if other := typed.OtherVersion(session.SavedBy()); other != "" {
-		s.Note("warning: %s was %s", name, session.VersionMismatchWarning(other))
+	if other := typed.MismatchedKsimVersion(session.SavedByVersionStamp()); other != "" {
+		s.PrintNote("warning: %s was %s", name, session.VersionMismatchWarning(other))
 	}
 	if o.Seed == nil && in.Moment.ExplicitSeed == nil && o.Student == "" {
 		o.Seed, o.Student = typed.Seed, typed.Student

@@ -13,49 +13,50 @@ import (
 	"ksim/internal/ui/prompt"
 )
 
-// Play holds the options of `ksim play`.
-type Play struct {
+// PlayOptions holds the options of `ksim play`.
+type PlayOptions struct {
 	sessionOptions
-	Print  bool   // print one screen instead of using the terminal
-	Size   string // size of the printed screen, as COLUMNSxLINES
-	Listen bool   // open ports for real clients
-	Dir    string // the folder for the clients' kubeconfig
+	PrintOneScreen bool   // print one screen instead of using the terminal
+	ScreenSize     string // size of the printed screen, as COLUMNSxLINES
+	Listen         bool   // open ports for real clients
+	KubeconfigDir  string // the folder for the clients' kubeconfig
 }
 
-// DefaultScreenSize is the default of Play.Size.
+// DefaultScreenSize is the default of PlayOptions.ScreenSize.
 const DefaultScreenSize = "80x24"
 
 // Do shows the cluster in the terminal UI, or prints one screen of it.
-func (o *Play) Do(s *cli.Streams, args []string) error {
-	o.Print = o.Print || o.Size != DefaultScreenSize || o.Output != "text" // --size and --output both imply --print.
+func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
+	// --size and --output both imply --print.
+	o.PrintOneScreen = o.PrintOneScreen || o.ScreenSize != DefaultScreenSize || o.Output != "text"
 	// A heuristic: a smaller screen has no room for the status line, and no terminal is larger.
 	const minWidth, minHeight, maxWidth, maxHeight = 40, 10, 500, 200
 	var width, height int
-	_, err := fmt.Sscanf(o.Size, "%dx%d", &width, &height)
+	_, err := fmt.Sscanf(o.ScreenSize, "%dx%d", &width, &height)
 	if err != nil || width < minWidth || width > maxWidth || height < minHeight || height > maxHeight {
 		return fmt.Errorf("--size: %q, want COLUMNSxLINES from %dx%d to %dx%d, such as 80x24",
-			o.Size, minWidth, minHeight, maxWidth,
+			o.ScreenSize, minWidth, minHeight, maxWidth,
 			maxHeight)
 	}
-	if !o.Print && (!s.InTerm || !s.OutTerm) {
+	if !o.PrintOneScreen && (!s.InIsTerminal || !s.OutIsTerminal) {
 		return errors.New("ksim play needs a terminal. Without one, --print prints a screen, and ksim shell runs a script.")
 	}
-	word := scenarioOr(args, "playground")
-	if o.Listen || o.Dir != "" {
-		return o.listen(s, word)
+	word := scenarioArgOrDefault(args, "playground")
+	if o.Listen || o.KubeconfigDir != "" {
+		return o.showWithRealClients(s, word)
 	}
-	f, err := o.OpenMoment(word)
+	f, err := o.OpenAtArgumentTime(word)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	s.WarnAboutOmitted(f.Scenario)
+	s.WarnAboutOmittedObjects(f.Scenario)
 	s.WarnAboutSettings(f.Scenario)
-	if o.Print && o.Output == "json" {
+	if o.PrintOneScreen && o.Output == "json" {
 		return cli.WriteJSON(s.Out, cockpit.Summarize(f))
 	}
-	if o.Print {
-		fmt.Fprint(s.Out, cockpit.Print(f, width, height))
+	if o.PrintOneScreen {
+		fmt.Fprint(s.Out, cockpit.RenderPlainText(f, width, height))
 		return nil
 	}
 	defer SaveUnfinishedDrill(s, f)
@@ -82,19 +83,19 @@ func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Options)
 
 // SaveUnfinishedDrill saves the commands of a drill that the user left without typing done, and says how to grade them.
 func SaveUnfinishedDrill(s *cli.Streams, f *session.Session) {
-	if d := f.Drill; d != nil && !d.Over && len(f.Actions) > 0 {
+	if d := f.Drill; d != nil && !d.Ended && len(f.Actions) > 0 {
 		if file := f.SaveDrill(); file != "" {
-			s.Note("You have not typed done. To grade what you typed so far:  %s", f.ReplayCommand(file))
+			s.PrintNote("You have not typed done. To grade what you typed so far:  %s", f.ReplayCommand(file))
 		}
 	}
 }
 
-// listen shows a session on the screen while real clients use it.
-func (o *Play) listen(s *cli.Streams, word string) error {
-	if o.Print || o.Student != "" {
+// showWithRealClients shows a session on the screen while real clients use it.
+func (o *PlayOptions) showWithRealClients(s *cli.Streams, word string) error {
+	if o.PrintOneScreen || o.Student != "" {
 		return errors.New("--listen cannot be combined with --print or --student")
 	}
-	in, err := o.LoadForClients(word, true)
+	in, err := o.LoadForRealClients(word, true)
 	if err != nil {
 		return err
 	}
@@ -103,12 +104,12 @@ func (o *Play) listen(s *cli.Streams, word string) error {
 		return err
 	}
 	defer f.Close()
-	server, err := serve.Listen(f, o.Dir)
+	server, err := serve.Listen(f, o.KubeconfigDir)
 	if err != nil {
 		return err
 	}
 	defer server.Close()
-	server.CallerDrivesCommands = true
-	clients := &cockpit.Clients{Serve: server.Run, EnvLines: server.ClientConfig.ShortExportLines()}
+	server.CallerAdvancesCommandTime = true
+	clients := &cockpit.RealClientBridge{Serve: server.Run, ShellEnvCommands: server.ClientConfig.ShortExportLines()}
 	return ShowOnTerminal(s, f, &cockpit.Options{Clients: clients})
 }

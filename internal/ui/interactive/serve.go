@@ -24,22 +24,22 @@ import (
 // clientOptions holds the options that ksim serve and ksim test have in common.
 type clientOptions struct {
 	cli.SessionOptions
-	Speed cli.Speed
-	Save  cli.OutputFile
+	Speed    cli.SpeedFlag
+	SaveFile cli.OutputFile
 }
 
 // listen starts a session and opens its ports. The kubeconfig is written to folder, or to a temporary one if that is
 // empty.
 func (o *clientOptions) listen(s *cli.Streams, word, folder string,
 	checkExpectations bool) (*session.Session, *serve.Server, error) {
-	in, err := o.LoadForClients(word, o.Speed > 0)
+	in, err := o.LoadForRealClients(word, o.Speed > 0)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := o.Save.Check([]cli.Input{in}); err != nil {
+	if err := o.SaveFile.Check([]cli.ScenarioInput{in}); err != nil {
 		return nil, nil, err
 	}
-	s.WarnAboutOmitted(in.Scenario)
+	s.WarnAboutOmittedObjects(in.Scenario)
 	s.WarnAboutSettings(in.Scenario)
 	in.Moment.NonInteractive = true
 	in.Moment.DiscardHistory = true
@@ -54,32 +54,32 @@ func (o *clientOptions) listen(s *cli.Streams, word, folder string,
 		return nil, nil, err
 	}
 	if o.Speed > 1 {
-		s.Note("warning: at --speed %g the cluster's clocks run ahead of yours. %s", o.Speed, cockpit.TooFastWarning)
+		s.PrintNote("warning: at --speed %g the cluster's clocks run ahead of yours. %s", o.Speed, cockpit.TooFastWarning)
 	}
 	return f, server, nil
 }
 
-// save writes the session to the file of --save, if there is one.
-func (o *clientOptions) save(s *cli.Streams, f *session.Session) error {
-	if o.Save.Path != "" {
-		err := f.SaveOver(o.Save.Path)
+// saveSession writes the session to the file of --save, if there is one.
+func (o *clientOptions) saveSession(s *cli.Streams, f *session.Session) error {
+	if o.SaveFile.Path != "" {
+		err := f.SaveOverwriting(o.SaveFile.Path)
 		if err != nil {
 			return fmt.Errorf("--save: %v", err)
 		}
-		s.Note("saved with the digest %s; to replay it: %s", f.Digest(), f.ReplayCommand(o.Save.Path))
+		s.PrintNote("saved with the digest %s; to replay it: %s", f.Digest(), f.ReplayCommand(o.SaveFile.Path))
 	}
 	return nil
 }
 
-// Serve holds the options of `ksim serve`.
-type Serve struct {
+// ServeOptions holds the options of `ksim serve`.
+type ServeOptions struct {
 	clientOptions
-	Dir string
+	KubeconfigDir string
 }
 
 // Do serves a cluster until the user presses Ctrl-C or types exit.
-func (o *Serve) Do(s *cli.Streams, args []string) error {
-	f, server, err := o.listen(s, scenarioOr(args, "sandbox"), o.Dir, false)
+func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
+	f, server, err := o.listen(s, scenarioArgOrDefault(args, "sandbox"), o.KubeconfigDir, false)
 	if err != nil {
 		return err
 	}
@@ -92,12 +92,12 @@ func (o *Serve) Do(s *cli.Streams, args []string) error {
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGTERM, syscall.SIGHUP)
 
-	s.Note("%s\nThe cluster is ready. In another terminal, type:", story.DescribeCluster(f.Scenario.Spec))
+	s.PrintNote("%s\nThe cluster is ready. In another terminal, type:", story.DescribeCluster(f.Scenario.Spec))
 	fmt.Fprintln(s.Out, strings.Join(server.ClientConfig.ExportLines(), "\n"))
-	s.Note("\nHere you can type commands of the simulation, such as: fault crash %s. exit or Ctrl-C ends it.",
+	s.PrintNote("\nHere you can type commands of the simulation, such as: fault crash %s. exit or Ctrl-C ends it.",
 		f.Scenario.Spec.FirstControlPlane())
 	if drill.IsDrill(f.Scenario) {
-		s.Note("%s is a drill, but here only its steps happen. ksim drill has its task, its hints and its grade.",
+		s.PrintNote("%s is a drill, but here only its steps happen. ksim drill has its task, its hints and its grade.",
 			f.Scenario.Name)
 	}
 	screen := &transcript{streams: s, session: f}
@@ -105,26 +105,26 @@ func (o *Serve) Do(s *cli.Streams, args []string) error {
 	typed, used := make(chan string), false
 	go readCommands(ctx, s, typed)
 	server.Run(ctx, float64(o.Speed), func() {
-		screen.announce()
+		screen.printNewSteps()
 		switch {
 		// only the user's exit stops the cluster, not one in a step
-		case pressed() || len(ended) > 0, used && f.PromptClosed() && !f.Busy():
+		case pressed() || len(ended) > 0, used && f.PromptClosed() && !f.IsCommandRunning():
 			stop()
-		case !f.Busy():
+		case !f.IsCommandRunning():
 			used = false
 			select {
 			case command := <-typed:
-				f.TypeAlongsideSteps(command)
+				f.TypeWithoutSuspendingSteps(command)
 				used = true
 			default:
 			}
 		}
 	})
 	screen.closed = true
-	if err := o.save(s, f); err != nil {
+	if err := o.saveSession(s, f); err != nil {
 		return err
 	}
-	if err := server.Expired(); err != nil {
+	if err := server.CheckMaxDuration(); err != nil {
 		return cli.StatusErrorf(cli.ExitFailed, "%v", err)
 	}
 	return nil
@@ -132,17 +132,17 @@ func (o *Serve) Do(s *cli.Streams, args []string) error {
 
 // transcript prints each step and typed command of a session, followed by its output.
 type transcript struct {
-	streams   *cli.Streams
-	session   *session.Session
-	announced int  // number of steps shown so far
-	closed    bool // set during shutdown, when command output is discarded
+	streams      *cli.Streams
+	session      *session.Session
+	printedSteps int  // number of steps shown so far
+	closed       bool // set during shutdown, when command output is discarded
 }
 
-// announce prints the steps that have started since the last call.
-func (t *transcript) announce() {
-	for _, step := range t.session.StartedSteps(t.announced) {
-		t.streams.Note("%s $ %s", scenario.FormatClock(step.T), story.FirstLine(step.Command))
-		t.announced++
+// printNewSteps prints the steps that have started since the last call.
+func (t *transcript) printNewSteps() {
+	for _, step := range t.session.StartedSteps(t.printedSteps) {
+		t.streams.PrintNote("%s $ %s", scenario.FormatClock(step.T), story.FirstLine(step.Command))
+		t.printedSteps++
 	}
 }
 
@@ -150,16 +150,16 @@ func (t *transcript) Write(text []byte) (int, error) {
 	if t.closed {
 		return len(text), nil
 	}
-	t.announce()
+	t.printNewSteps()
 	return t.streams.Err.Write(text)
 }
 
 // readCommands reads shell commands from standard input and sends them on typed, until the input ends.
 func readCommands(ctx context.Context, s *cli.Streams, typed chan<- string) {
-	cli.ReadInBackground()
+	cli.IgnoreSIGTTIN()
 	for lines, partial, more := bufio.NewReader(s.In), "", true; more && ctx.Err() == nil; {
 		line, err := lines.ReadString('\n')
-		if s.InTerm && errors.Is(err, syscall.EIO) { // ksim is a background job; retry until the user types fg
+		if s.InIsTerminal && errors.Is(err, syscall.EIO) { // ksim is a background job; retry until the user types fg
 			time.Sleep(200 * time.Millisecond)
 			continue
 		}

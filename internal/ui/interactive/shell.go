@@ -12,33 +12,33 @@ import (
 	"ksim/internal/ui/prompt"
 )
 
-// Shell holds the options of `ksim shell`.
-type Shell struct {
+// ShellOptions holds the options of `ksim shell`.
+type ShellOptions struct {
 	sessionOptions
-	At               *time.Duration // nil means the start of the scenario
-	Transcript, Save cli.OutputFile
+	StartTime            *time.Duration // nil means the start of the scenario
+	Transcript, SaveFile cli.OutputFile
 }
 
 // Do opens the prompt of a cluster, or runs a script there.
-func (o *Shell) Do(s *cli.Streams, args []string) error {
-	in, err := o.LoadOne(scenarioOr(args, "sandbox"))
+func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
+	in, err := o.LoadOne(scenarioArgOrDefault(args, "sandbox"))
 	if err != nil {
 		return err
 	}
-	if err := o.Save.Check([]cli.Input{in}); err != nil {
+	if err := o.SaveFile.Check([]cli.ScenarioInput{in}); err != nil {
 		return err
 	}
-	if err := o.Transcript.Check([]cli.Input{in}); err != nil {
+	if err := o.Transcript.Check([]cli.ScenarioInput{in}); err != nil {
 		return err
 	}
-	s.WarnAboutOmitted(in.Scenario)
+	s.WarnAboutOmittedObjects(in.Scenario)
 	s.WarnAboutSettings(in.Scenario)
 	typed, err := o.readSession(s, "", in)
 	if err != nil {
 		return err
 	}
 	in.Moment.NonInteractive = typed != nil
-	in.Moment.At = ptr.Deref(o.At, in.Moment.At)
+	in.Moment.StartAt = ptr.Deref(o.StartTime, in.Moment.StartAt)
 	f, err := o.open(in, typed)
 	if err != nil {
 		return err
@@ -55,21 +55,21 @@ func (o *Shell) Do(s *cli.Streams, args []string) error {
 	}
 	status := 0
 	if typed == nil {
-		s.Note("%s", story.DescribeCluster(in.Spec))
-		s.Note("The cluster is ready. Type help for what to try first; Ctrl-D leaves.")
+		s.PrintNote("%s", story.DescribeCluster(in.Spec))
+		s.PrintNote("The cluster is ready. Type help for what to try first; Ctrl-D leaves.")
 		if err := p.RunInteractive(); err != nil {
 			return err
 		}
 	} else {
 		status = p.RunScript(typed.Lines())
 	}
-	if o.Save.Path != "" {
-		err := f.SaveOver(o.Save.Path)
+	if o.SaveFile.Path != "" {
+		err := f.SaveOverwriting(o.SaveFile.Path)
 		if err != nil {
 			return fmt.Errorf("--save: %v", err)
 		}
 		if in.Dump != nil { // the replay command also needs the cluster dump's files
-			s.Note("saved; to replay it: %s", f.ReplayCommand(o.Save.Path))
+			s.PrintNote("saved; to replay it: %s", f.ReplayCommand(o.SaveFile.Path))
 		}
 	}
 	if status != cli.ExitOK {

@@ -1,5 +1,5 @@
 // Package limits decides which commands run in a child process with memory and CPU time limits (see ksim help limits).
-// The limits themselves are applied by internal/host/fence.
+// The limits themselves are applied by internal/host/rlimit.
 package limits
 
 import (
@@ -13,19 +13,19 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ksim/internal/host/fence"
+	"ksim/internal/host/rlimit"
 	"ksim/internal/teach/grading"
 	"ksim/internal/ui/cli"
 )
 
 // ForCommand returns the limits of a command that reads files. It may use 1 GiB of memory plus 512 MiB per processor,
 // but at most three quarters of the installed memory.
-func ForCommand() fence.Limits {
+func ForCommand() rlimit.Limits {
 	memory := int64(1<<30 + runtime.GOMAXPROCS(0)*512<<20)
-	if installed := fence.TotalMemory(); installed > 0 {
+	if installed := rlimit.TotalMemory(); installed > 0 {
 		memory = min(memory, installed/4*3)
 	}
-	return fence.Limits{Memory: memory, Time: 10 * time.Minute}
+	return rlimit.Limits{Memory: memory, CPUTime: 10 * time.Minute}
 }
 
 // Enforce runs the command in a child process with resource limits if it reads files, because those may be untrusted.
@@ -34,23 +34,23 @@ func ForCommand() fence.Limits {
 func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
 	// grade limits its own workers, and the other commands run for as long as the user wants.
 	unlimited := []string{grading.WorkerCommand, "grade", "play", "serve", "test"}
-	if s.Stdout == nil || fence.IsChildOrDisabled() || slices.Contains(unlimited, c.Name()) {
+	if s.Stdout == nil || rlimit.ShouldRunInProcess() || slices.Contains(unlimited, c.Name()) {
 		return nil
 	}
-	files := filesOf(s, c, args)
+	files := commandInputFiles(s, c, args)
 	if len(files) == 0 {
 		return nil
 	}
 	limits := ForCommand()
 	if isLongRunning(c) {
-		limits.Time = 0
+		limits.CPUTime = 0
 	}
-	child, err := fence.Start(os.Args[1:], limits, fence.InheritStdio)
+	child, err := rlimit.Start(os.Args[1:], limits, rlimit.InheritStdio)
 	if err != nil { // on platforms without child processes, the command runs without limits
 		return nil
 	}
 	err = child.Wait()
-	var over *fence.LimitError
+	var over *rlimit.LimitError
 	if errors.As(err, &over) {
 		return fmt.Errorf("%s: ended, because %v. If the file is not to blame, see ksim help limits",
 			strings.Join(files, ", "), over)
@@ -58,16 +58,16 @@ func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	return cli.ExitStatus(child.Status())
+	return cli.ExitStatus(child.ExitStatus())
 }
 
-// filesOf returns the files that a command line names, and standard input if it is a script.
-func filesOf(s *cli.Streams, c *cobra.Command, args []string) (files []string) {
+// commandInputFiles returns the files that a command line names, and standard input if it is a script.
+func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (files []string) {
 	if slices.Contains([]string{"shell", "drill", "learn"}, c.Name()) && !c.Flags().Changed("session") {
-		if s.InTerm {
+		if s.InIsTerminal {
 			return nil
 		}
-		files = append(files, cli.StandardInput)
+		files = append(files, cli.StdinDisplayName)
 	}
 	words := slices.Clone(args)
 	for _, flag := range cli.ChangedFlags(c) {
@@ -75,7 +75,7 @@ func filesOf(s *cli.Streams, c *cobra.Command, args []string) (files []string) {
 		words = append(words, value)
 	}
 	for _, word := range words {
-		file := cli.ScenarioIn(word)
+		file := cli.ScenarioNameInArg(word)
 		if _, err := os.Stat(file); err == nil && cli.IsFile(file) {
 			files = append(files, file)
 		}

@@ -38,10 +38,10 @@ type Prompt struct {
 	Session    *session.Session
 	Transcript io.Writer // receives a copy of all input and output; may be nil
 
-	user    lineReader // reads the user's input; nil if the commands come from a script
-	status  int        // exit status of the latest command
-	aborted bool       // Ctrl-C was pressed while a command was reading from the terminal
-	warned  bool       // the user was warned that exiting the shell ends the drill
+	userInput       lineReader // reads the user's input; nil if the commands come from a script
+	lastExitStatus  int        // exit status of the latest command
+	aborted         bool       // Ctrl-C was pressed while a command was reading from the terminal
+	warnedAboutExit bool       // the user was warned that exiting the shell ends the drill
 }
 
 // lineReader reads the lines that a user types. It returns io.EOF for Ctrl-D and liner.ErrPromptAborted for Ctrl-C.
@@ -67,8 +67,8 @@ func (p *Prompt) RunInteractive() error {
 }
 
 func (p *Prompt) readEvalLoop(person lineReader) {
-	p.user = person
-	p.attach(p.readInput)
+	p.userInput = person
+	p.attachToSession(p.readInput)
 	for partial := ""; !p.Session.PromptClosed(); {
 		prompt := p.promptText()
 		if partial != "" {
@@ -80,7 +80,7 @@ func (p *Prompt) readEvalLoop(person lineReader) {
 			partial = ""
 			continue
 		case errors.Is(err, io.EOF) && partial != "":
-			p.Note("bash: syntax error: unexpected end of file")
+			p.PrintNote("bash: syntax error: unexpected end of file")
 			partial = ""
 			continue
 		case errors.Is(err, io.EOF) && p.Session.Shell().Nested(): // Ctrl-D exits the innermost shell
@@ -105,22 +105,22 @@ func (p *Prompt) readEvalLoop(person lineReader) {
 
 // RunScript runs the lines of a script and returns the exit status of the last command.
 func (p *Prompt) RunScript(script []runner.RecordedCommand) (status int) {
-	p.attach(nil)
+	p.attachToSession(nil)
 	for _, line := range script {
 		p.runLine(line)
 	}
 	if p.Session.Drill != nil { // add "done" automatically, so that the saved session is recognizably complete
-		p.Session.Enter(runner.RecordedCommand{Run: "done"}, nil)
+		p.Session.RunBlockingCommand(runner.RecordedCommand{Run: "done"}, nil)
 	}
-	return p.status
+	return p.lastExitStatus
 }
 
-func (p *Prompt) attach(typist func() (string, bool)) {
+func (p *Prompt) attachToSession(typist func() (string, bool)) {
 	if p.Transcript == nil {
 		p.Transcript = io.Discard
 	}
-	p.Session.Terminal = &shell.LiveIO{Stdout: p.teeTranscript(cli.RawWriter(p.Out, p.OutTerm)),
-		Stderr: p.teeTranscript(cli.RawWriter(p.Err, p.ErrTerm)), ReadLine: typist}
+	p.Session.Terminal = &shell.LiveIO{Stdout: p.teeTranscript(cli.RawWriter(p.Out, p.OutIsTerminal)),
+		Stderr: p.teeTranscript(cli.RawWriter(p.Err, p.ErrIsTerminal)), ReadLine: typist}
 }
 
 // teeTranscript returns a writer that writes to both w and the transcript.
@@ -133,12 +133,12 @@ func (p *Prompt) promptText() string {
 		clock = scenario.FormatClock(p.Session.Now().Truncate(time.Second)) + " of " + scenario.FormatClock(d.Played.TimeLimit())
 	}
 	machine, dir := p.Session.Shell().Location()
-	return printable.Line(fmt.Sprintf("%s root@%s:%s# ", clock, machine, dir))
+	return printable.EscapeLine(fmt.Sprintf("%s root@%s:%s# ", clock, machine, dir))
 }
 
 // readInput reads a line of standard input for the running command.
 func (p *Prompt) readInput() (line string, more bool) {
-	line, err := p.user.readLine("")
+	line, err := p.userInput.readLine("")
 	p.aborted = errors.Is(err, liner.ErrPromptAborted)
 	if err != nil {
 		return "", false
@@ -150,11 +150,11 @@ func (p *Prompt) readInput() (line string, more bool) {
 // confirmExit reports whether the user may exit the shell. The first time that this would end a drill, it prints a
 // warning and returns false.
 func (p *Prompt) confirmExit() bool {
-	if p.Session.Drill == nil || p.Session.Shell().Nested() || p.warned {
+	if p.Session.Drill == nil || p.Session.Shell().Nested() || p.warnedAboutExit {
 		return true
 	}
-	p.warned = true
-	p.Note("\nThat ends the drill, like done. To end it, press Ctrl-D again.")
+	p.warnedAboutExit = true
+	p.PrintNote("\nThat ends the drill, like done. To end it, press Ctrl-D again.")
 	return false
 }
 
@@ -165,7 +165,7 @@ func (p *Prompt) runLine(line runner.RecordedCommand) {
 	}
 	shown := p.promptText() + line.Run
 	fmt.Fprintln(p.Transcript, shown)
-	if p.user == nil && p.Session.Drill != nil {
+	if p.userInput == nil && p.Session.Drill != nil {
 		fmt.Fprintln(p.Out, shown)
 	}
 	if p.runBuiltin(line.Run) {
@@ -173,25 +173,25 @@ func (p *Prompt) runLine(line runner.RecordedCommand) {
 	}
 	interrupted, release := p.Interrupts.Claim()
 	defer release()
-	if p.user != nil {
-		typed, said := p.Session.ResolveEdit(p.Session.Now(), line.Run, files.Edit)
+	if p.userInput != nil {
+		typed, said := p.Session.RunEditorForCommand(p.Session.Now(), line.Run, files.Edit)
 		if typed == "" {
-			p.Note("%s", said)
+			p.PrintNote("%s", said)
 			return
 		}
 		line.Run = typed
 	}
-	tooLong := p.pace(line.Run)
-	p.Session.Enter(line, func() bool {
+	tooLong := p.throttleVirtualTime(line.Run)
+	p.Session.RunBlockingCommand(line, func() bool {
 		if interrupted() {
-			p.Note("") // start a new line after the ^C that the terminal echoes
+			p.PrintNote("") // start a new line after the ^C that the terminal echoes
 			return true
 		}
 		aborted := p.aborted
 		p.aborted = false
 		return aborted || tooLong()
 	})
-	p.status = p.Session.ExitStatus()
+	p.lastExitStatus = p.Session.ExitStatus()
 	if hint := p.Session.TakeOutput(); hint != "" {
 		story.WriteMarkdown(p.Out, p.Style("auto"), hint)
 	}
@@ -214,9 +214,9 @@ type builtin struct {
 
 var builtins = map[string]builtin{
 	"save": {`usage: save FILE     such as: save mine.yaml
-  write this session as a scenario that replays it`, false, (*Prompt).save},
+  write this session as a scenario that replays it`, false, (*Prompt).runSaveCommand},
 	"why": {`usage: why OBJECT [--at TIME] [-v]     such as: why node/worker-1 --at 3m
-  explain what has happened to an object, and why`, false, (*Prompt).why},
+  explain what has happened to an object, and why`, false, (*Prompt).runWhyCommand},
 	"undo": {`usage: undo
   go back to before the last command; redo does it again`, true, (*Prompt).undo},
 	"redo": {`usage: redo
@@ -232,10 +232,10 @@ func (p *Prompt) runBuiltin(command string) bool {
 	name := fields[0]
 	args := fields[1:]
 	command = strings.Join(fields, " ")
-	if name == "exit" && p.user != nil && !p.confirmExit() {
+	if name == "exit" && p.userInput != nil && !p.confirmExit() {
 		return true
 	}
-	p.warned = p.warned && name == "exit"
+	p.warnedAboutExit = p.warnedAboutExit && name == "exit"
 	text, answered := p.Session.AnswerDrillQuery(command)
 	own, known := builtins[name]
 	var err error
@@ -248,31 +248,31 @@ func (p *Prompt) runBuiltin(command string) bool {
 		text = helpText
 	case name == "help" && builtins[strings.Join(args, " ")].help != "":
 		text = builtins[args[0]].help + "\n"
-	case command == "clear" && p.user != nil && p.OutTerm:
+	case command == "clear" && p.userInput != nil && p.OutIsTerminal:
 		fmt.Fprint(cli.RawWriter(p.Out, false), "\x1b[H\x1b[2J\x1b[3J")
-	case !known || own.interactiveOnly && p.user == nil:
+	case !known || own.interactiveOnly && p.userInput == nil:
 		return false
 	default:
 		text, err = own.run(p, args)
 	}
 	fmt.Fprint(p.teeTranscript(p.Out), text)
-	switch p.status = cli.ExitOK; {
+	switch p.lastExitStatus = cli.ExitOK; {
 	case err == nil:
 	case errors.Is(err, errUsage):
-		p.Note("%s", own.help)
-		p.status = cli.ExitUsage
+		p.PrintNote("%s", own.help)
+		p.lastExitStatus = cli.ExitUsage
 	default:
-		p.Note("%s: %v", name, err)
-		p.status = cli.ExitFailed
+		p.PrintNote("%s: %v", name, err)
+		p.lastExitStatus = cli.ExitFailed
 	}
 	return true
 }
 
-func (p *Prompt) save(args []string) (string, error) {
+func (p *Prompt) runSaveCommand(args []string) (string, error) {
 	if len(args) != 1 || strings.HasPrefix(args[0], "-") {
 		return "", errUsage
 	}
-	if p.user == nil {
+	if p.userInput == nil {
 		return "", errors.New("works only for a person at the prompt: what is played from a file writes no files here " +
 			"(see ksim shell --save)")
 	}
@@ -283,8 +283,8 @@ func (p *Prompt) save(args []string) (string, error) {
 	return "saved; to replay it: " + replay + "\n", nil
 }
 
-// why explains what has happened to an object up to now.
-func (p *Prompt) why(args []string) (string, error) {
+// runWhyCommand explains what has happened to an object up to now.
+func (p *Prompt) runWhyCommand(args []string) (string, error) {
 	flags := pflag.NewFlagSet("why", pflag.ContinueOnError)
 	flags.Usage = func() {}
 	at, verbose := flags.Duration("at", p.Session.Now(), ""), flags.BoolP("verbose", "v", false, "")
@@ -316,27 +316,27 @@ func (p *Prompt) redo(args []string) (string, error) {
 }
 
 const (
-	// fullSpeedTime is how long a command runs at full speed, in addition to the durations in its arguments. A heuristic:
+	// unthrottledDuration is how long a command runs at full speed, in addition to the durations in its arguments. A heuristic:
 	// longer than most commands take, and a small part of a drill's time limit.
-	fullSpeedTime = time.Minute
-	// throttledSpeed is the multiple of real time at which a command runs after fullSpeedTime. A heuristic: ten minutes
+	unthrottledDuration = time.Minute
+	// throttledSpeed is the multiple of real time at which a command runs after unthrottledDuration. A heuristic: ten minutes
 	// pass in one.
 	throttledSpeed = 10
 	// scriptCommandTimeout is how long a script's command may run, in addition to the durations in its arguments.
 	scriptCommandTimeout = 12 * time.Hour
 )
 
-// pace throttles virtual time while a command runs, so that the user can follow and interrupt it. Otherwise a drain
+// throttleVirtualTime throttles virtual time while a command runs, so that the user can follow and interrupt it. Otherwise a drain
 // blocked by a PDB would use up a drill's time limit before anyone could press Ctrl-C. The returned function is called
 // after each event, and returns true if a script's command has timed out.
-func (p *Prompt) pace(command string) func() bool {
+func (p *Prompt) throttleVirtualTime(command string) func() bool {
 	named, began := sumDurations(command), p.Session.Now()
-	fast := fullSpeedTime + named // how long the command runs at full speed
+	fast := unthrottledDuration + named // how long the command runs at full speed
 	switch {
-	case p.user == nil:
+	case p.userInput == nil:
 		fast = scriptCommandTimeout + named
-	case !p.OutTerm || strings.HasPrefix(command, "wait "):
-		fast = story.Never
+	case !p.OutIsTerminal || strings.HasPrefix(command, "wait "):
+		fast = story.NeverTime
 	case session.IsWatch(command):
 		fast = 0
 	}
@@ -345,15 +345,15 @@ func (p *Prompt) pace(command string) func() bool {
 		more := p.Session.Now() - began - fast
 		if more < 0 {
 			return false
-		} else if p.user == nil {
-			p.Note("ended after %s, because a script cannot press Ctrl-C", fast)
-			fast = story.Never
+		} else if p.userInput == nil {
+			p.PrintNote("ended after %s, because a script cannot press Ctrl-C", fast)
+			fast = story.NeverTime
 			return true
 		}
 		if since.IsZero() {
 			since = time.Now()
 			if fast > 0 {
-				p.Note("still running after %s of the cluster's time; Ctrl-C stops it", scenario.FormatDuration(fast))
+				p.PrintNote("still running after %s of the cluster's time; Ctrl-C stops it", scenario.FormatDuration(fast))
 			}
 		}
 		if ahead := more/throttledSpeed - time.Since(since); ahead > time.Millisecond {

@@ -34,13 +34,13 @@ const (
 	drillScenario   = sandboxScenario + "timeLimit: 5m\ngrade: [{name: on, points: 1, finally: 'machines[\"worker-1\"].up'}]\n"
 )
 
-// typeLines types lines at an interactive prompt and returns the output. With drillScenario, the session is a drill.
-func typeLines(t *testing.T, sc string, lines ...string) (string, *Prompt) {
+// runPromptWithInput types lines at an interactive prompt and returns the output. With drillScenario, the session is a drill.
+func runPromptWithInput(t *testing.T, sc string, lines ...string) (string, *Prompt) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(sc)})
 	require.NoError(t, err)
 	options := session.Options{Seed: 1}
 	if sc == drillScenario {
-		options.Drill, options.ScenarioName = "drill", "small.yaml"
+		options.DrillSubcommand, options.ScenarioName = "drill", "small.yaml"
 	}
 	f, err := session.New(s, options)
 	require.NoError(t, err)
@@ -54,7 +54,7 @@ func typeLines(t *testing.T, sc string, lines ...string) (string, *Prompt) {
 }
 
 func TestCtrlDLeavesTheInnermostShell(t *testing.T) {
-	out, _ := typeLines(t, sandboxScenario, "ssh cp-1", "hostname", "sudo -i", "if true", "^D", "^D", "hostname", "^D",
+	out, _ := runPromptWithInput(t, sandboxScenario, "ssh cp-1", "hostname", "sudo -i", "if true", "^D", "^D", "hostname", "^D",
 		"hostname", "^D")
 	assert.Equal(t, "cp-1\nbash: syntax error: unexpected end of file\nlogout\ncp-1\n"+
 		"logout\nConnection to cp-1 closed.\nadmin\n\n", out)
@@ -70,21 +70,21 @@ func TestASavedSessionReplays(t *testing.T) {
 		require.NoError(t, err)
 		return result
 	}
-	out, p := typeLines(t, sandboxScenario, "cat > note", "first", "second", "^D", "vi note",
+	out, p := runPromptWithInput(t, sandboxScenario, "cat > note", "first", "second", "^D", "vi note",
 		"read -r word; cat note; echo $word", "hello", "^D")
 	assert.Equal(t, "1st\nsecond\nhello\n\n", out)
 	assert.Equal(t, "1st\nsecond\nhello\n", play(p).Steps[2].Stdout)
 
-	out, p = typeLines(t, sandboxScenario, "ssh cp-1", "echo first | tee note > other", "vi note", "exit",
+	out, p = runPromptWithInput(t, sandboxScenario, "ssh cp-1", "echo first | tee note > other", "vi note", "exit",
 		"fault crash worker-1", "sleep 60", "undo", "undo", "ssh -t cp-1 vi other", "ssh cp-1 cat note other", "^D")
 	assert.Equal(t, "logout\nConnection to cp-1 closed.\n"+
 		"undone: sleep 60\nundone: fault crash worker-1\n1st\n1st\n\n", out)
-	assert.Equal(t, p.Session.InteractiveRun.Report().Log.Digest(), play(p).Digest)
+	assert.Equal(t, p.Session.InteractiveRun.Report().FullTrace.Digest(), play(p).Digest)
 }
 
 // New users type help first, so it must fit on one screen and list the commands that are specific to ksim.
 func TestHelpAtThePromptFitsASmallTerminal(t *testing.T) {
-	out, _ := typeLines(t, sandboxScenario, "help", "^D")
+	out, _ := runPromptWithInput(t, sandboxScenario, "help", "^D")
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	assert.Less(t, len(lines), 24)
 	for _, line := range lines {
@@ -93,7 +93,7 @@ func TestHelpAtThePromptFitsASmallTerminal(t *testing.T) {
 	for _, command := range []string{"fault crash", "wait ", "why ", "save ", "undo ", "kubectl ", "ssh "} {
 		assert.Contains(t, out, "\n  "+command)
 	}
-	out, _ = typeLines(t, sandboxScenario, "help save", "help wait", "grep --help", "help all", "help nothing", "save --help", "^D")
+	out, _ = runPromptWithInput(t, sandboxScenario, "help save", "help wait", "grep --help", "help all", "help nothing", "save --help", "^D")
 	assert.Contains(t, out, "usage: save FILE")
 	assert.Contains(t, out, "Usage: wait TIME")
 	assert.Contains(t, out, "Usage: grep [-i]")
@@ -104,17 +104,17 @@ func TestHelpAtThePromptFitsASmallTerminal(t *testing.T) {
 
 // The first Ctrl-D in a drill only prints a warning, so that a slip does not end a long drill.
 func TestCtrlDEndsADrillTheSecondTime(t *testing.T) {
-	out, p := typeLines(t, drillScenario, "^D", "ssh cp-1", "^D", "hostname", "^D", "^D")
+	out, p := runPromptWithInput(t, drillScenario, "^D", "ssh cp-1", "^D", "hostname", "^D", "^D")
 	assert.Contains(t, string(p.Session.Save()), "- done\n", "who reads the session knows that it is whole")
 	assert.Equal(t, 2, strings.Count(out, "That ends the drill"))
 	assert.Contains(t, out, "Connection to cp-1 closed.\nadmin\n")
-	out, _ = typeLines(t, drillScenario, "ssh cp-1", "exit", "exit", "hostname", "exit", "exit")
+	out, _ = runPromptWithInput(t, drillScenario, "ssh cp-1", "exit", "exit", "hostname", "exit", "exit")
 	assert.Equal(t, 2, strings.Count(out, "That ends the drill"))
 }
 
 // The time limit ends a drill even in the middle of a command, and no more input is read.
 func TestTimeLimitEndsInteractiveDrill(t *testing.T) {
-	out, p := typeLines(t, drillScenario, "why node/worker-1", "sleep 280", "status", "sleep 60; echo late")
+	out, p := runPromptWithInput(t, drillScenario, "why node/worker-1", "sleep 280", "status", "sleep 60; echo late")
 	assert.Contains(t, out, "why does not work in a drill")
 	assert.Contains(t, out, "0:20 of 5:00 left")
 	assert.NotContains(t, out, "late")

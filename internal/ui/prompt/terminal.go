@@ -41,7 +41,7 @@ func newTerminal(s *session.Session) (*terminal, error) {
 			return "", nil, ""
 		}
 		for i, word := range words {
-			words[i] = printable.Line(word)
+			words[i] = printable.EscapeLine(word)
 		}
 		if len(words) == 1 && !strings.HasSuffix(words[0], "/") {
 			words[0] += " "

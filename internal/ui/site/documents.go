@@ -18,11 +18,12 @@ import (
 
 // document is a documentation file rendered as a page. The guide's documents are the chapters of the course.
 type document struct {
-	file           string // path relative to the docs directory
-	Path, Title    string // path and title of the document's page
-	markdown       string // the Markdown text after the title
-	initialMoment  string // the moment that a chapter's embedded terminal UI opens: that of its first "ksim shell" example
-	*scenarioGroup        // the lessons and drills of a chapter; nil for other documents
+	file        string // path relative to the docs directory
+	Path, Title string // path and title of the document's page
+	markdown    string // the Markdown text after the title
+	// the moment that a chapter's embedded terminal UI opens: that of its first "ksim shell" example
+	initialScenarioArg string
+	*scenarioGroup     // the lessons and drills of a chapter; nil for other documents
 }
 
 // loadDocuments returns the documents for a site with the whole library, starting with the chapters of the guide.
@@ -37,10 +38,10 @@ func loadDocuments() ([]*document, error) {
 		if err != nil {
 			return nil, err
 		}
-		d.initialMoment = defaultScenario
+		d.initialScenarioArg = defaultScenario
 		if shell := regexp.MustCompile("(?m)^ksim shell(?: (.+))?$").FindStringSubmatch(d.markdown); shell != nil {
 			part := commandPartsPattern.FindStringSubmatch(shell[0])
-			d.initialMoment = shellMoment(part[3], part[4])
+			d.initialScenarioArg = shellScenarioArg(part[3], part[4])
 		}
 		all = append(all, d)
 	}
@@ -70,8 +71,8 @@ func readDocument(file, folder string) (*document, error) {
 var (
 	commentPattern = regexp.MustCompile("(?m)^<!-- .* -->$") // matches the HTML comments that mark generated text
 	linkPattern    = regexp.MustCompile(`\[([^]]*)\]\(([^)#]*)(#[^)]*)?\)`)
-	// commandPattern matches a ksim command, either inline or as a code block of its own.
-	commandPattern      = regexp.MustCompile("`" + ksimCommandExpr + "`|(?m)^```\n" + ksimCommandExpr + "\n```$")
+	// ksimCommandPattern matches a ksim command, either inline or as a code block of its own.
+	ksimCommandPattern  = regexp.MustCompile("`" + ksimCommandExpr + "`|(?m)^```\n" + ksimCommandExpr + "\n```$")
 	commandPartsPattern = regexp.MustCompile(ksimCommandExpr)
 )
 
@@ -96,7 +97,7 @@ func (w *siteWriter) render(d *document) (template.HTML, error) {
 		}
 		return "[" + part[1] + "](../../" + to + part[3] + ")"
 	})
-	text = commandPattern.ReplaceAllStringFunc(text, func(text string) string {
+	text = ksimCommandPattern.ReplaceAllStringFunc(text, func(text string) string {
 		part := commandPartsPattern.FindStringSubmatch(text)
 		if to := w.commandLink(part[2], part[3], part[4], d.scenarioGroup != nil); to != "" {
 			return "[`" + part[1] + "`](" + to + ")"
@@ -109,7 +110,7 @@ func (w *siteWriter) render(d *document) (template.HTML, error) {
 	if err := reader.Convert([]byte(text), &out); err != nil {
 		return "", err
 	}
-	return template.HTML(accessibilityReplacer.Replace(out.String())), nil
+	return template.HTML(htmlAccessibilityReplacer.Replace(out.String())), nil
 }
 
 // copyImages adds a document's linked images to the site.
@@ -128,8 +129,8 @@ func (w *siteWriter) copyImages(d *document) error {
 	return nil
 }
 
-// accessibilityReplacer makes wide blocks scrollable on phones, and avoids empty table headers for screen readers.
-var accessibilityReplacer = strings.NewReplacer("<pre>", `<pre tabindex="0">`, "<table>", `<div class="wide" tabindex="0"><table>`,
+// htmlAccessibilityReplacer makes wide blocks scrollable on phones, and avoids empty table headers for screen readers.
+var htmlAccessibilityReplacer = strings.NewReplacer("<pre>", `<pre tabindex="0">`, "<table>", `<div class="wide" tabindex="0"><table>`,
 	"</table>", "</table></div>", "<th></th>", "<td></td>")
 
 // sitePathOf returns the site path of a file in the docs directory, or "" if it is not on the site.
@@ -148,8 +149,8 @@ func (w *siteWriter) sitePathOf(file string) string {
 	return ""
 }
 
-// shellMoment returns the moment that "ksim shell" opens for a scenario and an --at time.
-func shellMoment(scenario, at string) string {
+// shellScenarioArg returns the moment that "ksim shell" opens for a scenario and an --at time.
+func shellScenarioArg(scenario, at string) string {
 	return cmp.Or(scenario, "sandbox") + strings.TrimSuffix("@"+at, "@")
 }
 
@@ -164,7 +165,7 @@ func (w *siteWriter) commandLink(command, scenario, at string, cockpit bool) str
 	case w.builtEngine == nil || command != "shell" && command != "play":
 		return ""
 	}
-	to = "#" + shellMoment(scenario, at)
+	to = "#" + shellScenarioArg(scenario, at)
 	if !cockpit {
 		to = "../../lab/index.html" + to
 	}

@@ -15,8 +15,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// engine is ksim compiled for the browser (cmd/ksim-wasm), with the files that a web worker needs to start it.
-type engine struct {
+// wasmEngine is ksim compiled for the browser (cmd/ksim-wasm), with the files that a web worker needs to start it.
+type wasmEngine struct {
 	Path  string // the engine's folder in the site, named by content hash so that old pages keep their engine
 	MB    int
 	files map[string][]byte
@@ -24,19 +24,19 @@ type engine struct {
 
 // The engine files that are not embedded in this program. The worker decompresses the first one itself, so web servers
 // need no special configuration.
-const engineDataFile, wasmExecFile = "engine.data", "wasm_exec.js"
+const wasmEngineDataFile, wasmExecFile = "engine.data", "wasm_exec.js"
 
-// newEngine returns the engine installed next to this executable, as in a release, or builds it from source and
+// loadOrBuildEngine returns the engine installed next to this executable, as in a release, or builds it from source and
 // compresses it at the given gzip level. The error says why no engine is available.
-func newEngine(s *cli.Streams, level int) (*engine, error) {
+func loadOrBuildEngine(s *cli.Streams, level int) (*wasmEngine, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	packed, err := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", engineDataFile))
+	packed, err := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", wasmEngineDataFile))
 	starter, missing := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", wasmExecFile))
 	if errors.Join(err, missing) != nil {
-		if packed, starter, err = buildEngine(s, level); err != nil {
+		if packed, starter, err = buildWasmEngine(s, level); err != nil {
 			return nil, err
 		}
 	}
@@ -44,25 +44,25 @@ func newEngine(s *cli.Streams, level int) (*engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &engine{MB: (len(packed) + 500_000) / 1_000_000}
+	e := &wasmEngine{MB: (len(packed) + 500_000) / 1_000_000}
 	e.Path = fmt.Sprintf("engine/%x/", sha256.Sum256(packed))[:len("engine/")+8] + "/"
-	e.files = map[string][]byte{e.Path + engineDataFile: packed, e.Path + wasmExecFile: starter,
+	e.files = map[string][]byte{e.Path + wasmEngineDataFile: packed, e.Path + wasmExecFile: starter,
 		e.Path + "worker.js": worker}
 	return e, nil
 }
 
-// coldPackages lists packages in which a run spends little time. Disabling inlining in them makes the engine 1 MB
+// rarelyExecutedPackages lists packages in which a run spends little time. Disabling inlining in them makes the engine 1 MB
 // smaller.
-const coldPackages = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
+const rarelyExecutedPackages = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
 github.com/benhoyt/... github.com/google/... github.com/go-openapi/... github.com/coredns/... github.com/gogo/...
 github.com/antlr4-go/... github.com/fxamacker/... github.com/json-iterator/... google.golang.org/...
 k8s.io/kube-openapi/... mvdan.cc/... go.yaml.in/... crypto/tls crypto/x509 net/... golang.org/x/net/...
 cel.dev/cel-go/parser/... github.com/spf13/... github.com/olekukonko/... ksim/sim/raft/dbfile ksim/sim/gateway
 ksim/sim/api/discovery ksim/internal/report/pages`
 
-// buildEngine compiles the engine with Go in ksim's source tree: the directory where this program was built, or else
+// buildWasmEngine compiles the engine with Go in ksim's source tree: the directory where this program was built, or else
 // the current one.
-func buildEngine(s *cli.Streams, level int) (packed, starter []byte, err error) {
+func buildWasmEngine(s *cli.Streams, level int) (packed, starter []byte, err error) {
 	const source = "ksim/cmd/ksim-wasm"
 	_, here, _, _ := runtime.Caller(0) // the path is not absolute after go build -trimpath
 	here = filepath.Dir(here)
@@ -82,7 +82,7 @@ func buildEngine(s *cli.Streams, level int) (packed, starter []byte, err error) 
 	if _, found := ask("list", "-find", "-tags", "js", source); errors.Join(err, found) != nil {
 		return nil, nil, errors.New("it comes with a release, and Go can build it in the folder of ksim's source")
 	}
-	s.Note("building the engine; the first time, this takes a few minutes")
+	s.PrintNote("building the engine; the first time, this takes a few minutes")
 	folder, err := os.MkdirTemp("", "ksim-engine-*")
 	if err != nil {
 		return nil, nil, err
@@ -90,7 +90,7 @@ func buildEngine(s *cli.Streams, level int) (packed, starter []byte, err error) 
 	defer os.RemoveAll(folder)
 	file := filepath.Join(folder, "engine.wasm")
 	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
-	for pattern := range strings.FieldsSeq(coldPackages) {
+	for pattern := range strings.FieldsSeq(rarelyExecutedPackages) {
 		args = append(args, "-gcflags="+pattern+"=-l")
 	}
 	compile := command(append(args, source)...)

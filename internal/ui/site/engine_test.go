@@ -31,16 +31,16 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-var everyFlag = flag.Bool("every", false, "every scenario is played in the engine, not only five")
+var allScenariosFlag = flag.Bool("every", false, "every scenario is played in the engine, not only five")
 
-// testEngine returns the engine, compiled once for all tests.
-var testEngine = sync.OnceValues(func() (*engine, error) { return newEngine(&cli.Streams{Err: os.Stderr}, gzip.BestSpeed) })
+// sharedTestEngine returns the engine, compiled once for all tests.
+var sharedTestEngine = sync.OnceValues(func() (*wasmEngine, error) { return loadOrBuildEngine(&cli.Streams{Err: os.Stderr}, gzip.BestSpeed) })
 
 func TestTheEngineHasAtMost21MB(t *testing.T) {
-	thorough.Skip(t)
-	e, err := testEngine()
+	thorough.SkipUnlessFullSuite(t)
+	e, err := sharedTestEngine()
 	require.NoError(t, err)
-	wasm, err := gzip.NewReader(bytes.NewReader(e.files[e.Path+engineDataFile]))
+	wasm, err := gzip.NewReader(bytes.NewReader(e.files[e.Path+wasmEngineDataFile]))
 	require.NoError(t, err)
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed) // a real site compresses the engine at least as well
@@ -50,9 +50,9 @@ func TestTheEngineHasAtMost21MB(t *testing.T) {
 	assert.LessOrEqual(t, packed.Len(), 21_000_000)
 }
 
-// nodeHarness is a Node.js script that runs the worker as a browser would, and prints the digest of each named
+// nodeJSHarnessScript is a Node.js script that runs the worker as a browser would, and prints the digest of each named
 // scenario.
-const nodeHarness = `
+const nodeJSHarnessScript = `
 import fs from 'node:fs'
 import vm from 'node:vm'
 const {exit} = process, [,, folder, ...names] = process.argv, read = name => fs.readFileSync(folder + '/' + name)
@@ -74,21 +74,21 @@ vm.runInThisContext(String(read('worker.js')))
 
 // TestBrowserEngineMatchesNativeDigests compares the digests of WebAssembly runs with those of native runs.
 func TestBrowserEngineMatchesNativeDigests(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	node, err := exec.LookPath("node")
 	if err != nil {
 		t.Skip("Node.js is not installed: the engine is not tried")
 	}
-	e, err := testEngine()
+	e, err := sharedTestEngine()
 	require.NoError(t, err)
 	folder := t.TempDir()
 	for name, text := range e.files { // any order: each file is written independently
 		require.NoError(t, os.WriteFile(filepath.Join(folder, filepath.Base(name)), text, 0o644))
 	}
 	script := filepath.Join(folder, "run.mjs")
-	require.NoError(t, os.WriteFile(script, []byte(nodeHarness), 0o644))
+	require.NoError(t, os.WriteFile(script, []byte(nodeJSHarnessScript), 0o644))
 	names := []string{"node-failure", "quorum-loss", "expired-certificates", "no-space", "node-repair"}
-	if *everyFlag {
+	if *allScenariosFlag {
 		names = scenario.Builtins()
 	}
 	said, err := exec.Command(node, append([]string{script, folder}, names...)...).CombinedOutput()
@@ -106,8 +106,8 @@ func TestBrowserEngineMatchesNativeDigests(t *testing.T) {
 	}
 }
 
-// browserHelpers defines JavaScript functions for test scripts that act as a visitor.
-const browserHelpers = `<script>
+// browserHelperScript defines JavaScript functions for test scripts that act as a visitor.
+const browserHelperScript = `<script>
 const see = what => fetch('/seen', {method: 'POST', body: JSON.stringify(what)})
 const trouble = []
 addEventListener('error', event => trouble.push(event.message))
@@ -159,7 +159,7 @@ func runInBrowser(t *testing.T, pages map[string][]byte, path, script string) (s
 	page, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "#")
 	text := string(pages[page+"index.html"])
 	require.NotEmpty(t, text, page)
-	pages[page+"index.html"] = []byte(strings.Replace(text, "</html>", browserHelpers+"<script>"+script+"</script></html>", 1))
+	pages[page+"index.html"] = []byte(strings.Replace(text, "</html>", browserHelperScript+"<script>"+script+"</script></html>", 1))
 	defer func() { pages[page+"index.html"] = []byte(text) }()
 	profile, err := os.MkdirTemp("", "ksim")
 	require.NoError(t, err)
@@ -182,14 +182,14 @@ func runInBrowser(t *testing.T, pages map[string][]byte, path, script string) (s
 	return seen
 }
 
-// examSite returns a site with an engine and an exam, built once for all tests.
-var examSite = sync.OnceValues(func() (map[string][]byte, error) {
-	e, err := testEngine()
+// sharedExamSite returns a site with an engine and an exam, built once for all tests.
+var sharedExamSite = sync.OnceValues(func() (map[string][]byte, error) {
+	e, err := sharedTestEngine()
 	if err != nil {
 		return nil, err
 	}
 	work := cli.NewExecutor(&cli.Streams{Err: io.Discard, Out: io.Discard})
-	o := &Site{builtEngine: e}
+	o := &SiteOptions{builtEngine: e}
 	names, err := o.expandArgs([]string{"node-failure", examFile}, "")
 	if err != nil {
 		return nil, err
@@ -203,16 +203,16 @@ const examFile = "testdata/exam.yaml"
 // TestEveryPage opens each page of the library's site and of an exam's. It checks that none has an error or contacts
 // another host, and that all pass axe-core if AXE is the path of axe.min.js.
 func TestEveryPage(t *testing.T) {
-	thorough.Skip(t)
+	thorough.SkipUnlessFullSuite(t)
 	if os.Getenv("AXE") == "" {
 		t.Log("AXE is not set: the rules for accessible pages are not tried")
 	}
-	e, err := testEngine()
+	e, err := sharedTestEngine()
 	require.NoError(t, err)
 	work := cli.NewExecutor(&cli.Streams{Err: io.Discard, Out: io.Discard})
-	pages, err := (&Site{builtEngine: e}).build(work, scenario.Builtins())
+	pages, err := (&SiteOptions{builtEngine: e}).build(work, scenario.Builtins())
 	require.NoError(t, err)
-	ofExam, err := examSite()
+	ofExam, err := sharedExamSite()
 	require.NoError(t, err)
 	pages["exam/index.html"] = ofExam["exam/index.html"]
 	var paths []string
@@ -260,8 +260,8 @@ const visitPagesScript = `(async () => {
 // TestUploadedClusterStaysInBrowser gives the home page a real cluster dump. The page must report the effect of losing
 // a zone, and request nothing but the site's files.
 func TestUploadedClusterStaysInBrowser(t *testing.T) {
-	thorough.Skip(t)
-	pages, err := examSite()
+	thorough.SkipUnlessFullSuite(t)
+	pages, err := sharedExamSite()
 	require.NoError(t, err)
 	cluster, err := files.Read("../../../internal/scenario/dump/testdata/cluster.yaml.gz", files.MaxFileSize)
 	require.NoError(t, err)
@@ -289,8 +289,8 @@ func TestUploadedClusterStaysInBrowser(t *testing.T) {
 // TestExamInBrowser checks that commands typed in a drill reach the exam page, and that ksim grade accepts the
 // resulting file.
 func TestExamInBrowser(t *testing.T) {
-	thorough.Skip(t)
-	pages, err := examSite()
+	thorough.SkipUnlessFullSuite(t)
+	pages, err := sharedExamSite()
 	require.NoError(t, err)
 	seen := runInBrowser(t, pages, "/exam/", `(async () => {
   if (!location.search) return location.replace('?student=ann')
@@ -318,21 +318,21 @@ func TestExamInBrowser(t *testing.T) {
 	require.Len(t, seen, 2)
 	assert.Contains(t, seen[0], "90 of 90 minutes are left.")
 	assert.Contains(t, seen[0], "7 points ✓ done")
-	typed, err := drill.Read("ann.yaml", []byte(seen[1]))
+	typed, err := drill.ReadSession("ann.yaml", []byte(seen[1]))
 	require.NoError(t, err)
 	loaded, err := cli.LoadExam(examFile, false)
 	require.NoError(t, err)
 	result, err := loaded.Grade(typed, drill.Options{})
 	require.NoError(t, err)
-	assert.Equal(t, drill.SeedOf("ann", "week-7"), result.Seed)
+	assert.Equal(t, drill.SeedForStudent("ann", "week-7"), result.Seed)
 	assert.Equal(t, "not begun", result.Grade[0].Saw)
 	assert.Contains(t, result.Grade[1].Saw, "is not Ready")
 }
 
 // TestTerminalUIInBrowser opens a moment by its link, injects another fault, and then solves a drill for a grade.
 func TestTerminalUIInBrowser(t *testing.T) {
-	thorough.Skip(t)
-	pages, err := examSite()
+	thorough.SkipUnlessFullSuite(t)
+	pages, err := sharedExamSite()
 	require.NoError(t, err)
 	seen := runInBrowser(t, pages, "/lab/#node-failure@2:00", `(async () => {
   await start()

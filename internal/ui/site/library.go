@@ -27,21 +27,21 @@ type scenarioGroup struct {
 // libraryEntry is a scenario in the site's library.
 type libraryEntry struct {
 	*story.RunRecord
-	Level     string
-	Questions []session.Question
-	Params    scenario.Params // the parameters that a visitor may change
-	Task      string          // the drill's task; "" if the scenario is not a drill
-	Sealed    bool            // the scenario is sealed, so only its drill may be shown
-	Next      *libraryEntry   // the next lesson; nil for the last one, or if this is not a lesson
-	Chapter   *scenarioGroup  // the chapter that has this scenario as a lesson; nil if none does
-	Part      *scenarioGroup  // the chapter that has this scenario as a drill; nil if none does
-	Poster    screenPreview
-	arg       string            // the argument that named the scenario
-	Files     map[string]string // the files that the engine needs to run the scenario, by name; empty for a built-in one
+	Level       string
+	Questions   []session.Question
+	Params      scenario.Params // the parameters that a visitor may change
+	Task        string          // the drill's task; "" if the scenario is not a drill
+	Sealed      bool            // the scenario is sealed, so only its drill may be shown
+	Next        *libraryEntry   // the next lesson; nil for the last one, or if this is not a lesson
+	Chapter     *scenarioGroup  // the chapter that has this scenario as a lesson; nil if none does
+	Part        *scenarioGroup  // the chapter that has this scenario as a drill; nil if none does
+	Poster      screenPreview
+	scenarioArg string            // the argument that named the scenario
+	Files       map[string]string // the files that the engine needs to run the scenario, by name; empty for a built-in one
 }
 
 // buildLibrary groups the scenarios by theme. The user's own scenarios have no theme and keep their order.
-func buildLibrary(loaded []cli.Input, runs []*story.RunRecord) ([]*scenarioGroup, error) {
+func buildLibrary(loaded []cli.ScenarioInput, runs []*story.RunRecord) ([]*scenarioGroup, error) {
 	known := map[string]int{} // position of each built-in scenario, by name
 	all, err := scenario.Summaries()
 	if err != nil {
@@ -56,7 +56,7 @@ func buildLibrary(loaded []cli.Input, runs []*story.RunRecord) ([]*scenarioGroup
 		if slices.ContainsFunc(entries, func(e *libraryEntry) bool { return e.Name == in.Name }) {
 			return nil, fmt.Errorf("two scenarios are called %s; a page has the name of its scenario", in.Name)
 		}
-		questions, unfit := session.QuestionsOf(in.Scenario, runs[i])
+		questions, unfit := session.QuizQuestionsOf(in.Scenario, runs[i])
 		if len(unfit) > 0 {
 			return nil, fmt.Errorf("%s: %v", in.Word, errors.Join(unfit...))
 		}
@@ -68,10 +68,10 @@ func buildLibrary(loaded []cli.Input, runs []*story.RunRecord) ([]*scenarioGroup
 			return nil, err
 		}
 		entries = append(entries, &libraryEntry{RunRecord: runs[i], Level: in.Level, Questions: questions, Task: in.Task,
-			Sealed: in.Sealed(), Params: in.Params, Files: texts, arg: in.Word})
+			Sealed: in.IsHiddenFromLearner(), Params: in.Params, Files: texts, scenarioArg: in.Word})
 	}
 	var themes []*scenarioGroup
-	if slices.ContainsFunc(loaded, func(in cli.Input) bool { return in.File() != "" }) {
+	if slices.ContainsFunc(loaded, func(in cli.ScenarioInput) bool { return in.File() != "" }) {
 		return []*scenarioGroup{{Scenarios: entries}}, nil
 	}
 	slices.SortStableFunc(entries, func(a, b *libraryEntry) int { return place(a) - place(b) })
@@ -87,7 +87,7 @@ func buildLibrary(loaded []cli.Input, runs []*story.RunRecord) ([]*scenarioGroup
 }
 
 // readSourceFiles returns the contents of the files that a scenario was read from.
-func readSourceFiles(in *cli.Input) (map[string]string, error) {
+func readSourceFiles(in *cli.ScenarioInput) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, file := range in.Files {
 		name, err := filepath.Rel(filepath.Dir(in.File()), file)
@@ -107,13 +107,13 @@ func readSourceFiles(in *cli.Input) (map[string]string, error) {
 const defaultScenario = "playground"
 
 // screenPreview is the initial screen of the terminal UI, line by line. It is nil if the site has no engine.
-type screenPreview [][]cockpit.Span
+type screenPreview [][]cockpit.StyledText
 
 // renderPreviews renders the initial screen for each scenario or moment in words.
 func renderPreviews(work *cli.Executor, words []string) (map[string]screenPreview, error) {
 	drawn := make([]screenPreview, len(words))
-	err := work.Each(len(words), "pictures of the cockpit", func(i int) error {
-		s, err := (&cli.SessionOptions{}).OpenMoment(words[i])
+	err := work.ForEachParallel(len(words), "pictures of the cockpit", func(i int) error {
+		s, err := (&cli.SessionOptions{}).OpenAtArgumentTime(words[i])
 		if err != nil {
 			return err
 		}
@@ -156,7 +156,7 @@ func buildCourse(library []*scenarioGroup) (course []*scenarioGroup) {
 			lessons[e.Name], own.Lessons = e, append(own.Lessons, e.Name)
 		}
 	}
-	chapters := scenario.Course()
+	chapters := scenario.CourseChapters()
 	if len(library) > 0 && library[0].Name == "" {
 		chapters = []scenario.Chapter{own}
 	}
@@ -186,16 +186,16 @@ func buildCourse(library []*scenarioGroup) (course []*scenarioGroup) {
 	return course
 }
 
-// homeFailure is a set of machines that a visitor can power off on the home page, and the moment whose run shows the
+// homePageFailureDemo is a set of machines that a visitor can power off on the home page, and the moment whose run shows the
 // result.
-type homeFailure struct{ machines, moment string }
+type homePageFailureDemo struct{ machines, scenarioArg string }
 
-// homeFailures returns the failure of each playground machine and of each pair of machines.
-func homeFailures() (all []homeFailure) {
+// homePageFailureDemos returns the failure of each playground machine and of each pair of machines.
+func homePageFailureDemos() (all []homePageFailureDemo) {
 	machines := []string{"cp-1", "cp-2", "cp-3", "worker-1", "worker-2", "worker-3", "lb-1"}
 	add := func(off ...string) {
 		words := strings.Join(off, " ")
-		all = append(all, homeFailure{words, "playground@8:00?do=0:10 fault crash " + words})
+		all = append(all, homePageFailureDemo{words, "playground@8:00?do=0:10 fault crash " + words})
 	}
 	for i, one := range machines {
 		add(one)

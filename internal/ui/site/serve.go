@@ -27,15 +27,15 @@ func serve(s *cli.Streams, pages map[string][]byte) error {
 		open = []string{"xdg-open"}
 	}
 	if exec.Command(open[0], append(open[1:], address)...).Start() != nil { // probably not a desktop system
-		s.Note("no browser was found here; open the address in yours")
+		s.PrintNote("no browser was found here; open the address in yours")
 	}
-	server := &http.Server{Handler: localOnly(newSiteHandler(pages)), ReadHeaderTimeout: time.Minute}
+	server := &http.Server{Handler: requireLocalHost(newSiteHandler(pages)), ReadHeaderTimeout: time.Minute}
 	return cli.InternalError(server.Serve(listener))
 }
 
-// localOnly rejects requests whose Host is not the local machine. Otherwise another web page could read the site by
+// requireLocalHost rejects requests whose Host is not the local machine. Otherwise another web page could read the site by
 // pointing its own DNS name at 127.0.0.1.
-func localOnly(next http.Handler) http.Handler {
+func requireLocalHost(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := (&url.URL{Host: r.Host}).Hostname()
 		if !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback() {

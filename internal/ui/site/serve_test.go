@@ -12,7 +12,7 @@ func requestPage(host, path string) *httptest.ResponseRecorder {
 	pages := map[string][]byte{"index.html": []byte("home"), "docs/index.html": []byte("docs")}
 	request := httptest.NewRequest(http.MethodGet, "http://"+host+path, nil)
 	response := httptest.NewRecorder()
-	localOnly(newSiteHandler(pages)).ServeHTTP(response, request)
+	requireLocalHost(newSiteHandler(pages)).ServeHTTP(response, request)
 	return response
 }
 

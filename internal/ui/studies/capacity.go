@@ -27,32 +27,32 @@ type capacityRow struct {
 
 // addCapacities fills in the capacity section for the cases that have a capacity analysis, sorted by name.
 func (t *whatifReport) addCapacities() {
-	cases := slices.DeleteFunc(slices.Clone(t.Cases), func(c *whatif.Case) bool { return c.Capacity == nil })
-	slices.SortFunc(cases, func(a, b *whatif.Case) int { return strings.Compare(a.Lost, b.Lost) })
+	cases := slices.DeleteFunc(slices.Clone(t.Cases), func(c *whatif.DisruptionResult) bool { return c.Capacity == nil })
+	slices.SortFunc(cases, func(a, b *whatif.DisruptionResult) int { return strings.Compare(a.Lost, b.Lost) })
 	var each []*problemGroup // one entry per workload or PDB
 	for _, c := range cases {
 		k := c.Capacity
-		row := capacityRow{Lost: c.Name(), CPU: formatDemand(k.CPU), Memory: formatDemand(k.Memory) + "Gi", Pods: formatDemand(k.Pods),
-			NoRoom: "-", More: formatNodesNeeded(k), InTheWay: formatObstacles(k), Notes: t.capacityNotes(k)}
+		row := capacityRow{Lost: c.Name(), CPU: formatResourceUsage(k.CPU), Memory: formatResourceUsage(k.Memory) + "Gi", Pods: formatResourceUsage(k.Pods),
+			NoRoom: "-", More: formatNodesNeeded(k), InTheWay: formatSchedulingObstacles(k), Notes: t.capacityNotes(k)}
 		if k.NoRoom > 0 {
-			row.NoRoom, row.Run = layout.NoBreak(story.CountNoun(k.NoRoom, "pod")), k.Run
+			row.NoRoom, row.Run = layout.WithNonBreakingSpaces(story.FormatCountWithNoun(k.NoRoom, "pod")), k.Run
 		}
 		t.Capacity.Rows = append(t.Capacity.Rows, row)
 		for _, o := range k.Obstacles {
 			name := workloadLabel(o.Workload)
-			if o.Claim != "" {
-				name += " with the claim " + o.Claim
+			if o.PVCName != "" {
+				name += " with the claim " + o.PVCName
 			}
-			addToGroup(&each, o.Rule+o.Why+name, o.Rule+": "+o.Why, name, c.Name())
+			addToProblemGroup(&each, o.Rule+o.Why+name, o.Rule+": "+o.Why, name, c.Name())
 		}
 	}
 	for _, c := range cases {
 		for _, b := range c.Capacity.Budgets {
 			why := "budget: this PodDisruptionBudget allows no drain until the lost pods are back"
-			if b.Before {
+			if b.BlockedBeforeLoss {
 				why = "budget: this PodDisruptionBudget allows no drain, with or without the loss"
 			}
-			addToGroup(&each, why+b.Name, why, b.Name, c.Name())
+			addToProblemGroup(&each, why+b.Name, why, b.Name, c.Name())
 		}
 	}
 	slices.SortStableFunc(each, func(a, b *problemGroup) int {
@@ -63,28 +63,28 @@ func (t *whatifReport) addCapacities() {
 		if len(r.Cases) == len(cases) && len(cases) > 2 {
 			where = "every row"
 		}
-		addToGroup(&t.Capacity.Obstacles, r.Why+where, r.Why, r.Names[0], where)
+		addToProblemGroup(&t.Capacity.Obstacles, r.Why+where, r.Why, r.Names[0], where)
 	}
 }
 
-// formatDemand formats requested and remaining resources, as in 91/84. Small amounts keep one decimal.
-func formatDemand(a whatif.ResourceUsage) string {
+// formatResourceUsage formats requested and remaining resources, as in 91/84. Small amounts keep one decimal.
+func formatResourceUsage(a whatif.ResourceUsage) string {
 	scale := 1.0
-	if max(a.Requested, a.Left) < 100 {
+	if max(a.Requested, a.RemainingAllocatable) < 100 {
 		scale = 10
 	}
-	return fmt.Sprintf("%.10g/%.10g", math.Round(a.Requested*scale)/scale, math.Round(a.Left*scale)/scale)
+	return fmt.Sprintf("%.10g/%.10g", math.Round(a.Requested*scale)/scale, math.Round(a.RemainingAllocatable*scale)/scale)
 }
 
 // formatNodesNeeded says how many more nodes are needed, and in which zones.
 func formatNodesNeeded(k *whatif.Capacity) string {
 	var zones []string
-	for _, a := range k.Add {
+	for _, a := range k.NodesToAdd {
 		zones = appendUnique(zones, a.Zone)
 	}
-	text := fmt.Sprint(k.MoreNodes)
+	text := fmt.Sprint(k.ExtraNodesNeeded)
 	switch {
-	case slices.ContainsFunc(k.Obstacles, func(o whatif.Obstacle) bool { return o.Rule == "control plane" }):
+	case slices.ContainsFunc(k.Obstacles, func(o whatif.SchedulingObstacle) bool { return o.Rule == "control plane" }):
 		return "unknown"
 	case !k.IsMinimal:
 		text = "about " + text
@@ -96,22 +96,22 @@ func formatNodesNeeded(k *whatif.Capacity) string {
 	return text
 }
 
-// formatObstacles lists the scheduling rules and PDBs that more nodes would not overcome.
-func formatObstacles(k *whatif.Capacity) string {
+// formatSchedulingObstacles lists the scheduling rules and PDBs that more nodes would not overcome.
+func formatSchedulingObstacles(k *whatif.Capacity) string {
 	var rules []string
 	for _, o := range k.Obstacles {
-		rules = appendUnique(rules, layout.NoBreak(o.Rule))
+		rules = appendUnique(rules, layout.WithNonBreakingSpaces(o.Rule))
 	}
 	slices.Sort(rules)
 	if len(k.Budgets) > 0 {
-		rules = append(rules, layout.NoBreak(story.CountNoun(len(k.Budgets), "budget")))
+		rules = append(rules, layout.WithNonBreakingSpaces(story.FormatCountWithNoun(len(k.Budgets), "budget")))
 	}
 	return cmp.Or(strings.Join(rules, ", "), "-")
 }
 
-// formatAddition describes new nodes, as in "2 like worker-1 (large) in b".
-func formatAddition(a whatif.NodeAddition) string {
-	text := fmt.Sprintf("%d like %s", a.Nodes, shortenNodeName(a.CopyOf))
+// formatNodeAddition describes new nodes, as in "2 like worker-1 (large) in b".
+func formatNodeAddition(a whatif.NodeAddition) string {
+	text := fmt.Sprintf("%d like %s", a.Nodes, shortenNodeName(a.TemplateNode))
 	if a.Pool != "" {
 		text += " (" + a.Pool + ")"
 	}
@@ -125,18 +125,18 @@ func formatAddition(a whatif.NodeAddition) string {
 func (t *whatifReport) capacityNotes(k *whatif.Capacity) (all []string) {
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	var names, lacks, nodes []string
-	for _, w := range k.Waiting {
+	for _, w := range k.NoRoomReasons {
 		names, lacks = appendUnique(names, workloadLabel(w.Workload)), appendUnique(lacks, w.Rule)
 	}
 	enough := true
-	for _, a := range slices.Concat([]whatif.ResourceUsage{k.CPU, k.Memory, k.Pods}, k.Extended) {
-		enough = enough && a.Requested <= a.Left
-		if a.Name != "" && (a.Requested > a.Left || slices.Contains(lacks, a.Name)) {
-			say("Pods request %.15g %s, and the nodes that are left have %.15g.", a.Requested, a.Name, a.Left)
+	for _, a := range slices.Concat([]whatif.ResourceUsage{k.CPU, k.Memory, k.Pods}, k.ExtendedResources) {
+		enough = enough && a.Requested <= a.RemainingAllocatable
+		if a.Name != "" && (a.Requested > a.RemainingAllocatable || slices.Contains(lacks, a.Name)) {
+			say("Pods request %.15g %s, and the nodes that are left have %.15g.", a.Requested, a.Name, a.RemainingAllocatable)
 		}
 	}
-	if k.Preempted > 0 {
-		say("The scheduler preempts %s of lower priority.", story.CountNoun(k.Preempted, "pod"))
+	if k.PreemptedPods > 0 {
+		say("The scheduler preempts %s of lower priority.", story.FormatCountWithNoun(k.PreemptedPods, "pod"))
 	}
 	if k.NoRoom > 0 {
 		say("No room for %s (%s).", layout.JoinLimited(names, 3), strings.Join(lacks, ", "))
@@ -144,19 +144,19 @@ func (t *whatifReport) capacityNotes(k *whatif.Capacity) (all []string) {
 	if k.NoRoom > 0 && enough {
 		say("The totals are enough, but the free room is in small pieces or on nodes that these pods cannot use.")
 	}
-	if !enough && k.CPU.Stuck+k.Memory.Stuck > 0 {
+	if !enough && k.CPU.RequestedByStuckPods+k.Memory.RequestedByStuckPods > 0 {
 		say("Other obstacles hold back %s (%.1f CPUs, %.1fGi); without these obstacles you may need more nodes.",
-			story.CountNoun(k.Stuck, "pod"), k.CPU.Stuck, k.Memory.Stuck)
+			story.FormatCountWithNoun(k.StuckPods, "pod"), k.CPU.RequestedByStuckPods, k.Memory.RequestedByStuckPods)
 	}
-	if k.Settled > t.For.Seconds() && !k.Fits {
-		say("Counted after %s, when the cluster has replaced what it can.", formatSeconds(k.Settled))
+	if k.SecondsUntilStable > t.For.Seconds() && !k.AllPodsFit {
+		say("Counted after %s, when the cluster has replaced what it can.", formatSeconds(k.SecondsUntilStable))
 	}
-	if k.Pending > 0 {
+	if k.PodsPendingBefore > 0 {
 		say("The table leaves out %s that had no node before the loss, although such pods take room on new nodes.",
-			story.CountNoun(k.Pending, "pod"))
+			story.FormatCountWithNoun(k.PodsPendingBefore, "pod"))
 	}
-	for _, a := range k.Add {
-		nodes = append(nodes, formatAddition(a))
+	for _, a := range k.NodesToAdd {
+		nodes = append(nodes, formatNodeAddition(a))
 	}
 	switch {
 	case nodes != nil && k.IsMinimal:

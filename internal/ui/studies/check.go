@@ -18,52 +18,52 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Check holds the options of `ksim check`.
-type Check struct {
-	cli.Request
+// CheckOptions holds the options of `ksim check`.
+type CheckOptions struct {
+	cli.LoadOptions
 	Seeds  int
-	Output cli.Choice
+	Output cli.EnumFlagValue
 }
 
 // checkResult is the output of `ksim check -o json` for one scenario.
 type checkResult struct {
-	Scenario     string          `json:"scenario"`
-	File         string          `json:"file,omitempty"` // empty for a built-in scenario
-	Seeds        int             `json:"seeds"`
-	Verdict      string          `json:"verdict"`
-	Expectations int             `json:"expectations"`
-	Questions    int             `json:"questions"`
-	Solutions    int             `json:"solutions"`
-	Wrong        int             `json:"wrong"`
-	Faults       []proof.Finding `json:"faults"`
+	Scenario           string          `json:"scenario"`
+	File               string          `json:"file,omitempty"` // empty for a built-in scenario
+	Seeds              int             `json:"seeds"`
+	Verdict            string          `json:"verdict"`
+	Expectations       int             `json:"expectations"`
+	Questions          int             `json:"questions"`
+	SolutionCount      int             `json:"solutions"`
+	WrongSolutionCount int             `json:"wrong"`
+	Findings           []proof.Finding `json:"faults"`
 	// Warnings do not fail the check.
 	Warnings []source.Problem `json:"warnings"`
 }
 
 // Do runs the scenarios to test whether they teach what they claim, and reports where they do not.
-func (o *Check) Do(s *cli.Streams, words []string) error {
+func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	words, err := cli.ExpandExams(words)
 	if err != nil {
 		return err
 	}
 	for _, word := range words {
-		if cli.HasObjects(word) {
+		if cli.IsKubernetesObjectFile(word) {
 			return fmt.Errorf("%s:1:1: this file has Kubernetes objects; want a scenario (ksim run tests objects)",
 				word)
 		}
 	}
 	work := cli.NewExecutor(s)
-	o.AsWritten = true
-	loaded, err := o.LoadWhole(s, words...)
+	o.KeepAllSections = true
+	loaded, err := o.LoadIgnoringTime(s, words...)
 	if err != nil {
 		return err
 	}
-	cases := make([]proof.Case, len(loaded))
+	cases := make([]proof.ScenarioVerifier, len(loaded))
 	for i := range loaded {
 		in := &loaded[i]
 		in.Warnings = slices.Concat([]source.Problem{}, in.Warnings, in.SpoofableGradeWarnings())
 		cli.Warn(s.Err, in.Warnings)
-		cases[i] = proof.Case{Scenario: in.Scenario, Runs: make([]*proof.SeedRun, o.Seeds)}
+		cases[i] = proof.ScenarioVerifier{Scenario: in.Scenario, Runs: make([]*proof.SeedRun, o.Seeds)}
 	}
 	if err := runCases(work, cases); err != nil {
 		return cli.InternalError(err)
@@ -81,24 +81,24 @@ func (o *Check) Do(s *cli.Streams, words []string) error {
 			return err
 		}
 	}
-	if slices.ContainsFunc(all, func(c *checkResult) bool { return c.Verdict != runner.Pass }) {
+	if slices.ContainsFunc(all, func(c *checkResult) bool { return c.Verdict != runner.VerdictPass }) {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return nil
 }
 
 // runCases runs all scenarios with all their seeds in parallel.
-func runCases(work *cli.Executor, cases []proof.Case) error {
+func runCases(work *cli.Executor, cases []proof.ScenarioVerifier) error {
 	seeds := len(cases[0].Runs)
 	ended := make([]atomic.Int64, len(cases)) // number of finished runs with steps, per scenario
-	return work.Each(seeds*len(cases), "runs", func(i int) (err error) {
+	return work.ForEachParallel(seeds*len(cases), "runs", func(i int) (err error) {
 		c, n := &cases[i/seeds], i%seeds
 		seed := c.Scenario.DefaultSeed() + uint64(n)
 		c.Runs[n], err = proof.RunSeed(c.Scenario, seed, work.OnProgress)
 		// the last run of a scenario starts its control runs and tricks
 		if ended[i/seeds].Add(1) == int64(seeds) && err == nil && !slices.Contains(c.Runs, nil) {
 			if err = c.RunWithoutSteps(work.OnProgress); err == nil {
-				err = c.RunTricks(work.OnProgress)
+				err = c.TryCheats(work.OnProgress)
 			}
 		}
 		if err != nil {
@@ -108,30 +108,30 @@ func runCases(work *cli.Executor, cases []proof.Case) error {
 	})
 }
 
-func newCheckResult(c *proof.Case, in *cli.Input) *checkResult {
-	r := &checkResult{Scenario: in.Name, File: in.File(), Seeds: len(c.Runs), Verdict: runner.Pass,
-		Expectations: len(in.Expect), Questions: len(in.Questions), Solutions: len(in.Solutions),
-		Wrong: len(in.Scenario.Wrong), Faults: []proof.Finding{}, Warnings: in.Warnings}
-	for _, f := range c.Faults() {
+func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput) *checkResult {
+	r := &checkResult{Scenario: in.Name, File: in.File(), Seeds: len(c.Runs), Verdict: runner.VerdictPass,
+		Expectations: len(in.Expect), Questions: len(in.Questions), SolutionCount: len(in.Solutions),
+		WrongSolutionCount: len(in.Scenario.Wrong), Findings: []proof.Finding{}, Warnings: in.Warnings}
+	for _, f := range c.UnsupportedClaims() {
 		if f.Seed != 0 {
 			f.See = fmt.Sprintf("ksim %s %s --seed %d", f.Subcommand, printable.ShellQuote(in.Word), f.Seed)
 		}
-		r.Verdict, r.Faults = runner.Fail, append(r.Faults, f)
+		r.Verdict, r.Findings = runner.VerdictFail, append(r.Findings, f)
 	}
 	return r
 }
 
-// Shrink holds the options of `ksim shrink`.
-type Shrink struct {
-	cli.Request
+// ShrinkOptions holds the options of `ksim shrink`.
+type ShrinkOptions struct {
+	cli.LoadOptions
 	Output cli.OutputFile // where to write the result; standard output by default
 }
 
 // Do looks for the smallest scenario that still fails in the same way, and writes it.
-func (o *Shrink) Do(s *cli.Streams, words []string) error {
+func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	work := cli.NewExecutor(s)
-	o.AsWritten = true
-	loaded, err := o.LoadWhole(s, words...)
+	o.KeepAllSections = true
+	loaded, err := o.LoadIgnoringTime(s, words...)
 	if err != nil {
 		return err
 	}
@@ -140,10 +140,10 @@ func (o *Shrink) Do(s *cli.Streams, words []string) error {
 		return err
 	}
 	var tried atomic.Int64
-	stop := s.Progress(func() string { return fmt.Sprintf("%s: %d changes tried", in.Name, tried.Load()) })
+	stop := s.ShowProgress(func() string { return fmt.Sprintf("%s: %d changes tried", in.Name, tried.Load()) })
 	var small *shrink.Result
 	seed := in.Moment.Seed
-	err = cli.Safely(func() (err error) {
+	err = cli.CallRecoveringPanic(func() (err error) {
 		small, err = shrink.Minimize(in.Scenario, seed, func(n int) {
 			tried.Store(int64(n))
 			work.OnProgress(0)
@@ -151,20 +151,20 @@ func (o *Shrink) Do(s *cli.Streams, words []string) error {
 		return err
 	})
 	stop()
-	if errors.Is(err, shrink.ErrPasses) {
+	if errors.Is(err, shrink.ErrScenarioPasses) {
 		return fmt.Errorf("%s passes with seed %d; shrink wants a scenario that fails (ksim run "+
 			"%s --runs 50 looks for a seed)", in.Word, seed, printable.ShellQuote(in.Word))
 	}
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	before, after := small.Before, small.After
-	s.Note("%q still fails: %s", small.Fails, small.Detail)
-	s.Note("left: %d of %s, %d of %s, %s of %s", after.Steps, story.CountNoun(before.Steps, "step"), after.Machines,
-		story.CountNoun(before.Machines, "machine"), scenario.FormatClock(after.Length), scenario.FormatClock(before.Length))
+	before, after := small.OriginalSize, small.MinimizedSize
+	s.PrintNote("%q still fails: %s", small.FailingCheck, small.Detail)
+	s.PrintNote("left: %d of %s, %d of %s, %s of %s", after.Steps, story.FormatCountWithNoun(before.Steps, "step"), after.Machines,
+		story.FormatCountWithNoun(before.Machines, "machine"), scenario.FormatClock(after.Length), scenario.FormatClock(before.Length))
 	if o.Output.Path != "" {
 		return o.Output.Write(small.Text)
 	}
-	_, err = cli.RawWriter(s.Out, s.OutTerm).Write(small.Text)
+	_, err = cli.RawWriter(s.Out, s.OutIsTerminal).Write(small.Text)
 	return err
 }

@@ -35,9 +35,9 @@ type Decision struct {
 // baselineTopology appears in most decisions, so that they can share its runs.
 const baselineTopology = "stacked-3-two-balancers"
 
-// decisionSpecs lists the decisions. Simulating two simultaneous failures triples the runs and adds less than a minute
+// topologyDecisionSpecs lists the decisions. Simulating two simultaneous failures triples the runs and adds less than a minute
 // a year, so it is done only where the design depends on them.
-var decisionSpecs = []struct {
+var topologyDecisionSpecs = []struct {
 	name, question, topologies, set string
 	failures                        int
 }{
@@ -54,12 +54,12 @@ var decisionSpecs = []struct {
 		1},
 }
 
-// decisionBudget is the --budget of decisions. A heuristic: recording all of them takes less than ten minutes.
-const decisionBudget = 10 * time.Second
+// comparisonTimeBudget is the --budget of decisions. A heuristic: recording all of them takes less than ten minutes.
+const comparisonTimeBudget = 10 * time.Second
 
-// Decisions computes the decisions. It simulates only the runs that the recording lacks, and also returns a new
+// ComputeTopologyDecisions computes the decisions. It simulates only the runs that the recording lacks, and also returns a new
 // recording with exactly the runs that were needed.
-func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte, err error) {
+func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte, err error) {
 	known, used := newShardResults(), map[string]json.RawMessage{}
 	if recording != nil {
 		reader, err := gzip.NewReader(bytes.NewReader(recording))
@@ -74,8 +74,8 @@ func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte,
 			return nil, nil, err
 		}
 	}
-	for _, a := range decisionSpecs {
-		o := &TopologyCompare{Failures: a.failures, Budget: decisionBudget, Set: strings.Fields(a.set), Question: a.question}
+	for _, a := range topologyDecisionSpecs {
+		o := &TopologyCompare{MaxFailures: a.failures, TimeBudget: comparisonTimeBudget, Settings: strings.Fields(a.set), Question: a.question}
 		o.onResult = func(run string, seen *outage.Observation) error {
 			result, err := json.Marshal(seen)
 			if err != nil {
@@ -95,7 +95,7 @@ func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte,
 		}
 		all = append(all, Decision{a.name, d})
 	}
-	lines := []any{shardHeader{Ksim: "recorded", Command: []string{"topology", "compare"}}}
+	lines := []any{shardHeader{KsimVersion: "recorded", Command: []string{"topology", "compare"}}}
 	for _, run := range slices.Sorted(maps.Keys(used)) {
 		lines = append(lines, map[string]any{"run": run, "result": used[run]})
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // writeExperiment writes a scenario as an experiment for a real cluster, with the timeline that its runs predict.
-func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded []cli.Input) error {
+func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded []cli.ScenarioInput) error {
 	given := s.Command.Flags().Changed
 	for _, flag := range []string{"output", "html", "junit", "verbose"} {
 		if given(flag) {
@@ -29,7 +29,7 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	}
 	in := loaded[0]
 	cli.Warn(s.Err, in.Warnings)
-	runs := make([]*experiment.Recording, experiment.DefaultSeeds)
+	runs := make([]*experiment.Recording, experiment.DefaultSeedCount)
 	if given("runs") {
 		if o.Runs < 2 {
 			return fmt.Errorf("--runs: %d, but a tolerance needs at least 2 runs", o.Runs)
@@ -37,23 +37,23 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 		runs = make([]*experiment.Recording, o.Runs)
 	}
 	record := func(i int) (err error) {
-		runs[i], err = experiment.Record(in.Scenario, runner.Options{Seed: new(in.Moment.Seed + uint64(i)),
-			Until: *cmp.Or(o.Until, &in.Moment.At), Progress: work.OnProgress})
+		runs[i], err = experiment.RecordScenarioRun(in.Scenario, runner.Options{Seed: new(in.Moment.Seed + uint64(i)),
+			StopAt: *cmp.Or(o.Until, &in.Moment.StartAt), Progress: work.OnProgress})
 		return err
 	}
 	write := func(runs []*experiment.Recording) (string, error) {
-		timeline, err := experiment.Predict(in.Source, runs)
+		timeline, err := experiment.PredictTimeline(in.Source, runs)
 		if err != nil {
 			return "", fmt.Errorf("%s cannot be an experiment: %v", in.Word, err)
 		}
-		document, err := experiment.Write(runs, timeline)
+		document, err := experiment.RenderBashScript(runs, timeline)
 		if err != nil {
 			return "", fmt.Errorf("%s cannot be written for --experiment %s:\n%v", in.Word, o.Experiment, err)
 		}
 		return document, nil
 	}
 	err := record(0)
-	if errors.As(err, new(*runner.StuckError)) || errors.As(err, new(*runner.RefusedError)) {
+	if errors.As(err, new(*runner.ClusterNotReadyError)) || errors.As(err, new(*runner.ManifestsRejectedError)) {
 		return cli.StatusErrorf(cli.ExitFailed, "%s: %v", in.Word, err)
 	}
 	if err != nil {
@@ -62,34 +62,34 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	if _, err := write(runs[:1]); err != nil { // reject untranslatable scenarios before spending time on the other runs
 		return err
 	}
-	if err := work.Each(len(runs)-1, in.Name, func(i int) error { return record(i + 1) }); err != nil {
+	if err := work.ForEachParallel(len(runs)-1, in.Name, func(i int) error { return record(i + 1) }); err != nil {
 		return cli.InternalError(err)
 	}
 	document, err := write(runs)
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(cli.RawWriter(s.Out, s.OutTerm), document)
+	_, err = io.WriteString(cli.RawWriter(s.Out, s.OutIsTerminal), document)
 	return err
 }
 
-// Verify holds the options of `ksim verify`.
-type Verify struct {
+// VerifyOptions holds the options of `ksim verify`.
+type VerifyOptions struct {
 	Filename, Machine []string
 	Start             string
 	Until             *time.Duration
-	Output            cli.Choice
+	Output            cli.EnumFlagValue
 }
 
 // Do compares the observations from a real cluster with the expected timeline.
-func (o *Verify) Do(s *cli.Streams, words []string) error {
+func (o *VerifyOptions) Do(s *cli.Streams, words []string) error {
 	read := func(file string) ([]byte, error) {
 		if file == "-" {
 			return files.ReadText(s.In, files.MaxFileSize)
 		}
 		data, err := files.Read(file, files.MaxFileSize)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %s", file, files.Reason(err))
+			return nil, fmt.Errorf("%s: %s", file, files.ErrorTextWithoutPath(err))
 		}
 		return data, nil
 	}
@@ -141,24 +141,24 @@ func (o *Verify) Do(s *cli.Streams, words []string) error {
 	} else {
 		printVerdicts(layout.Page{Writer: s.Out, Width: s.Style("never").Width}, timeline, report)
 	}
-	if report.Verdict != runner.Pass {
+	if report.Verdict != runner.VerdictPass {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return nil
 }
 
 func printVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Report) {
-	if r.TimeZero.IsZero() {
-		page.Print("Time zero is not known: %s.", r.TimeZeroSource)
+	if r.FirstStepTime.IsZero() {
+		page.Print("Time zero is not known: %s.", r.FirstStepTimeSource)
 	} else {
-		page.Print("Time zero is %s, from %s.", r.TimeZero.UTC().Format("2006-01-02T15:04:05.0Z"), r.TimeZeroSource)
+		page.Print("Time zero is %s, from %s.", r.FirstStepTime.UTC().Format("2006-01-02T15:04:05.0Z"), r.FirstStepTimeSource)
 	}
 	for _, note := range r.Notes {
 		page.Print("%s", note)
 	}
 	headings := map[string]string{"": "Must not happen, except as expected above"}
 	for _, step := range t.Steps {
-		headings[step.ID] = strings.TrimSuffix("After "+step.ID+": "+step.Run, ": ")
+		headings[step.ID] = strings.TrimSuffix("After "+step.ID+": "+step.Command, ": ")
 	}
 	rows := [][]string{{"", "", "", "EXPECTED", "OBSERVED", "VERDICT"}}
 	counts := map[string]int{}
@@ -167,29 +167,29 @@ func printVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Repor
 		if i == 0 || row.Step != r.Entries[i-1].Step {
 			rows = append(rows, []string{headings[row.Step]})
 		}
-		rows = append(rows, []string{verdictSymbol(row), row.ID, describeRow(row), formatExpected(row), formatTenths(row.Observed), row.Verdict})
+		rows = append(rows, []string{verdictSymbol(row), row.ID, describeVerdictRow(row), formatExpectedTime(row), formatTenthsOfSecond(row.Observed), row.Verdict})
 		counts[row.Verdict]++
 		if row.Failed {
 			failed++
 		}
 	}
-	for i, row := range r.Unexpected {
+	for i, row := range r.UnexpectedEvents {
 		if i == 0 {
 			rows = append(rows, []string{"Not expected"})
 		}
-		when := formatTenths(row.Observed) + " after " + row.Step
-		rows = append(rows, []string{verdictSymbol(row), "", describeRow(row), "", when, row.Verdict})
+		when := formatTenthsOfSecond(row.Observed) + " after " + row.Step
+		rows = append(rows, []string{verdictSymbol(row), "", describeVerdictRow(row), "", when, row.Verdict})
 	}
 	fmt.Fprintln(page)
 	page.Table(rows)
-	printReasons(page, "Likely reasons", r.Entries, func(row experiment.Row) bool { return row.Failed })
-	printReasons(page, "Not checked", r.Entries, func(r experiment.Row) bool { return r.Verdict == experiment.NotChecked })
-	page.Print("\n%s: %d as expected, %d not, %d not checked.", strings.ToUpper(r.Verdict), counts[experiment.AsExpected],
-		failed, counts[experiment.NotChecked])
+	printVerdictReasons(page, "Likely reasons", r.Entries, func(row experiment.ReportRow) bool { return row.Failed })
+	printVerdictReasons(page, "Not checked", r.Entries, func(r experiment.ReportRow) bool { return r.Verdict == experiment.VerdictNotChecked })
+	page.Print("\n%s: %d as expected, %d not, %d not checked.", strings.ToUpper(r.Verdict), counts[experiment.VerdictAsExpected],
+		failed, counts[experiment.VerdictNotChecked])
 }
 
-// printReasons lists each reason once, with the entries that it applies to.
-func printReasons(page layout.Page, heading string, rows []experiment.Row, wanted func(experiment.Row) bool) {
+// printVerdictReasons lists each reason once, with the entries that it applies to.
+func printVerdictReasons(page layout.Page, heading string, rows []experiment.ReportRow, wanted func(experiment.ReportRow) bool) {
 	var reasons []string
 	entries := map[string][]string{}
 	for _, row := range rows {
@@ -210,38 +210,38 @@ func printReasons(page layout.Page, heading string, rows []experiment.Row, wante
 	}
 }
 
-func verdictSymbol(row experiment.Row) string {
+func verdictSymbol(row experiment.ReportRow) string {
 	switch {
 	case row.Failed:
 		return "✗"
-	case row.Verdict == experiment.AsExpected:
+	case row.Verdict == experiment.VerdictAsExpected:
 		return "✓"
 	}
 	return "·"
 }
 
-func describeRow(row experiment.Row) string {
+func describeVerdictRow(row experiment.ReportRow) string {
 	if row.Probe != "" {
-		return "probe " + row.Probe + ": " + row.Figure
+		return "probe " + row.Probe + ": " + row.Metric
 	}
-	return strings.TrimSpace(row.Event + " " + layout.NoBreak(strings.TrimPrefix(row.Of, "workload/")))
+	return strings.TrimSpace(row.Event + " " + layout.WithNonBreakingSpaces(strings.TrimPrefix(row.Subject, "workload/")))
 }
 
-func formatExpected(row experiment.Row) string {
+func formatExpectedTime(row experiment.ReportRow) string {
 	switch {
 	case row.Step == "":
 		return "never"
 	case row.Expected == nil:
 		return "any time"
 	}
-	text := formatTenths(row.Expected) + "±" + formatTenths(row.Tolerance)
-	if row.After != "" {
-		text = row.After + "+" + text
+	text := formatTenthsOfSecond(row.Expected) + "±" + formatTenthsOfSecond(row.Tolerance)
+	if row.AfterEntryID != "" {
+		text = row.AfterEntryID + "+" + text
 	}
 	return text
 }
 
-func formatTenths(s *runner.Seconds) string {
+func formatTenthsOfSecond(s *runner.Seconds) string {
 	if s == nil {
 		return ""
 	}

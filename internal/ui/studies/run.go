@@ -6,7 +6,7 @@
 //
 // Results never depend on how many cores or machines executed the runs. Shards distributes the runs across machines.
 //
-// Start reading at RunOptions.Do, then runAll.
+// Start reading at RunOptions.Do, then runSharded.
 package studies
 
 import (
@@ -42,10 +42,10 @@ func writeReport(page layout.Page, name string, data any) error {
 
 // RunOptions holds the options of `ksim run`.
 type RunOptions struct {
-	cli.Request
+	cli.LoadOptions
 	Runs          int
-	Output, Color cli.Choice
-	Experiment    cli.Choice
+	Output, Color cli.EnumFlagValue
+	Experiment    cli.EnumFlagValue
 	Until         *time.Duration // nil means the end of the scenario
 	HTML, JUnit   cli.OutputFile
 	Verbose       bool
@@ -67,7 +67,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	}
 	work := cli.NewExecutor(s)
 	o.SkipValidation = true
-	loaded, err := o.LoadPart(words...)
+	loaded, err := o.LoadUpToTime(words...)
 	if err != nil {
 		return err
 	}
@@ -83,9 +83,9 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	if o.HTML.Path != "" && filepath.Clean(o.HTML.Path) == filepath.Clean(o.JUnit.Path) {
 		return fmt.Errorf("--html and --junit: both write %s", o.HTML.Path)
 	}
-	var all []cli.Input
+	var all []cli.ScenarioInput
 	for i := range loaded {
-		loaded[i].Moment.At = ptr.Deref(o.Until, loaded[i].Moment.At)
+		loaded[i].Moment.StartAt = ptr.Deref(o.Until, loaded[i].Moment.StartAt)
 		in := loaded[i]
 		cli.Warn(s.Err, in.Warnings)
 		for range o.Runs {
@@ -104,11 +104,11 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		if len(group) == 0 {
 			continue
 		}
-		if err := in.CheckStarted(group...); err != nil {
+		if err := in.CheckRunsStarted(group...); err != nil {
 			return err
 		}
 		if len(group) == o.Runs {
-			failed = errors.Join(failed, compareWithUnchanged(work, in, group))
+			failed = errors.Join(failed, compareWithBaseline(work, in, group))
 		}
 		groups = append(groups, group)
 	}
@@ -116,7 +116,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		return cli.InternalError(failed)
 	}
 	unsaved := o.writeFiles(groups) // The report is printed even if a file cannot be written.
-	if err := o.write(s, groups, wall); err != nil {
+	if err := o.printReport(s, groups, wall); err != nil {
 		return err
 	}
 	if unsaved != nil {
@@ -131,22 +131,22 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-// compareWithUnchanged attaches a comparison with the unchanged scenario to the runs of a scenario with changed
+// compareWithBaseline attaches a comparison with the unchanged scenario to the runs of a scenario with changed
 // settings. An error means that ksim itself failed.
-func compareWithUnchanged(work *cli.Executor, in cli.Input, runs []*story.RunRecord) error {
-	if len(in.Overrides()) == 0 || in.FromObjects() || runs[0].Duration == 0 {
+func compareWithBaseline(work *cli.Executor, in cli.ScenarioInput, runs []*story.RunRecord) error {
+	if len(in.Overrides()) == 0 || in.IsFromKubernetesObjects() || runs[0].Duration == 0 {
 		return nil
 	}
 	baseline := story.Baseline{RunAll: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
-		inputs := slices.Repeat([]cli.Input{in}, len(all))
+		inputs := slices.Repeat([]cli.ScenarioInput{in}, len(all))
 		for i := range inputs {
 			inputs[i].Scenario, inputs[i].Moment.Seed = all[i], seeds[i]
 		}
 		return work.RunAll(inputs, runner.Options{OmitEvents: true})
 	}}
 	diff, err := baseline.Compare(in.Scenario, runs)
-	if errors.Is(err, story.ErrInvalidUnchanged) || errors.Is(err, story.ErrLargeUnchanged) {
-		work.Note("note: no comparison, because %v", err)
+	if errors.Is(err, story.ErrInvalidBaseline) || errors.Is(err, story.ErrBaselineTooLarge) {
+		work.PrintNote("note: no comparison, because %v", err)
 		return nil
 	}
 	for _, run := range runs {
@@ -176,21 +176,21 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord) error {
 	return o.JUnit.Write(report.Bytes())
 }
 
-// write prints the report. Each group has the runs of one scenario.
-func (o *RunOptions) write(s *cli.Streams, groups [][]*story.RunRecord, wall time.Duration) error {
+// printReport prints the report. Each group has the runs of one scenario.
+func (o *RunOptions) printReport(s *cli.Streams, groups [][]*story.RunRecord, wall time.Duration) error {
 	if o.Output == "film" {
-		var films []*pages.Film
+		var films []*pages.Playback
 		for _, run := range representativeRuns(groups) {
-			films = append(films, pages.NewFilm(run).AddStory(run))
+			films = append(films, pages.NewPlayback(run).AddTimelineText(run))
 		}
 		return cli.WriteDocuments(s.Out, "json", films)
 	}
 	if o.Output != "text" {
 		out := s.Out
 		if o.Output == "yaml" { // bypass sanitizing: YAML would not decode an escape such as \u202e as JSON does
-			out = cli.RawWriter(out, s.OutTerm)
+			out = cli.RawWriter(out, s.OutIsTerminal)
 		}
-		return cli.WriteDocuments(out, o.Output, o.documents(groups))
+		return cli.WriteDocuments(out, o.Output, o.outputDocuments(groups))
 	}
 	style := s.Style(o.Color)
 	style.FullOutput = o.Verbose
@@ -202,7 +202,7 @@ func (o *RunOptions) write(s *cli.Streams, groups [][]*story.RunRecord, wall tim
 			fmt.Fprintf(s.Out, "==> %s <==\n", g[0].Source)
 		}
 		if o.Runs > 1 {
-			story.WriteSpread(s.Out, g, wall, style)
+			story.WriteSeedStatistics(s.Out, g, wall, style)
 			continue
 		}
 		if o.Verbose {
@@ -216,14 +216,14 @@ func (o *RunOptions) write(s *cli.Streams, groups [][]*story.RunRecord, wall tim
 
 // multiRunDocument is the machine-readable output for several runs of one scenario.
 type multiRunDocument struct {
-	File     string            `json:"file,omitempty"` // set only if several scenarios were requested
-	Scenario string            `json:"scenario"`
-	Seed     uint64            `json:"seed"`
-	Runs     int               `json:"runs"`
-	Verdict  string            `json:"verdict"`
-	Passed   int               `json:"passed"`
-	Figures  []story.Statistic `json:"figures"`
-	Results  []*runner.Result  `json:"results"`
+	File       string            `json:"file,omitempty"` // set only if several scenarios were requested
+	Scenario   string            `json:"scenario"`
+	Seed       uint64            `json:"seed"`
+	Runs       int               `json:"runs"`
+	Verdict    string            `json:"verdict"`
+	Passed     int               `json:"passed"`
+	Statistics []story.Statistic `json:"figures"`
+	Results    []*runner.Result  `json:"results"`
 	settingChanges
 }
 
@@ -236,37 +236,37 @@ type singleRunDocument struct {
 
 // settingChanges is the part of an output document that describes changed settings.
 type settingChanges struct {
-	Changed    string      `json:"changed,omitempty"`
-	Remarks    []string    `json:"remarks,omitempty"`
-	Comparison *story.Diff `json:"comparison,omitempty"`
+	Description string              `json:"changed,omitempty"`
+	Remarks     []string            `json:"remarks,omitempty"`
+	Comparison  *story.BaselineDiff `json:"comparison,omitempty"`
 }
 
-// documents returns the machine-readable output. Several runs of a scenario form one document with statistics for every
+// outputDocuments returns the machine-readable output. Several runs of a scenario form one document with statistics for every
 // metric. With JSON lines, or one run per scenario, each run is its own document.
-func (o *RunOptions) documents(groups [][]*story.RunRecord) (all []any) {
+func (o *RunOptions) outputDocuments(groups [][]*story.RunRecord) (all []any) {
 	for _, g := range groups {
 		file := ""
 		if len(groups) > 1 {
 			file = g[0].File
 		}
-		changes := settingChanges{Changed: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
+		changes := settingChanges{Description: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
 		if o.Runs == 1 || o.Output == "jsonl" {
 			for _, run := range g {
 				all = append(all, singleRunDocument{File: file, Result: run.Result, settingChanges: changes})
 			}
 			continue
 		}
-		d := multiRunDocument{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: o.Runs, Verdict: runner.Pass,
-			Figures: story.Spread(g), settingChanges: changes}
+		d := multiRunDocument{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: o.Runs, Verdict: runner.VerdictPass,
+			Statistics: story.StatisticsAcrossSeeds(g), settingChanges: changes}
 		for _, run := range g {
 			d.Results = append(d.Results, run.Result)
 			switch {
 			case run.Unjudged:
-				d.Verdict = runner.Undecided
+				d.Verdict = runner.VerdictUndecided
 			case run.Passed:
 				d.Passed++
 			default:
-				d.Verdict = runner.Fail
+				d.Verdict = runner.VerdictFail
 			}
 		}
 		all = append(all, d)

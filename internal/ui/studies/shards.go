@@ -33,10 +33,10 @@ import (
 // Shards distributes the runs of a command across several machines. Each machine runs one shard and writes the results
 // as JSON lines. ksim merge then repeats the command, using those results instead of simulating.
 type Shards struct {
-	Shard         string // "i/n"; "" to do all runs on this machine
-	Results       string // the file for the shard's results; "" for standard output
-	KubernetesJob int    // number of pods in a Job that runs all shards; 0 for no Job
-	Image         string // container image for the Job's pods
+	Shard       string // "i/n"; "" to do all runs on this machine
+	ResultsFile string // the file for the shard's results; "" for standard output
+	JobPodCount int    // number of pods in a Job that runs all shards; 0 for no Job
+	Image       string // container image for the Job's pods
 
 	knownResults *shardResults // results of runs that do not need to be simulated
 	merging      bool
@@ -66,16 +66,16 @@ func commandWithoutShardFlags(c *cobra.Command) []string {
 // prepare sets up sharding for the runs. files are the files that the command reads. With --kubernetes-job, it prints
 // the Job instead and returns errOutputComplete.
 func (o *Shards) prepare(s *cli.Streams, files []string) error {
-	if o.Results != "" && o.Shard == "" {
+	if o.ResultsFile != "" && o.Shard == "" {
 		return errors.New("--results: want --shard, too")
 	}
-	if o.Image != "" && o.KubernetesJob == 0 {
+	if o.Image != "" && o.JobPodCount == 0 {
 		return errors.New("--image: want --kubernetes-job, too")
 	}
-	if o.KubernetesJob > maxShards {
-		return fmt.Errorf("--kubernetes-job: %d, want at most %d pods", o.KubernetesJob, maxShards)
+	if o.JobPodCount > maxShards {
+		return fmt.Errorf("--kubernetes-job: %d, want at most %d pods", o.JobPodCount, maxShards)
 	}
-	if o.KubernetesJob > 0 {
+	if o.JobPodCount > 0 {
 		if err := o.writeJob(s, files); err != nil {
 			return err
 		}
@@ -93,14 +93,14 @@ func (o *Shards) prepare(s *cli.Streams, files []string) error {
 	if slices.Contains(files, "/dev/stdin") {
 		return errors.New("--shard: want files, not standard input: ksim merge reads them again")
 	}
-	h := &shardHeader{Ksim: session.Version(), Command: commandWithoutShardFlags(s.Command), Files: map[string]string{}}
+	h := &shardHeader{KsimVersion: session.Version(), Command: commandWithoutShardFlags(s.Command), FileHashes: map[string]string{}}
 	for _, file := range files {
 		// hash the decompressed contents, because a Job's pods get gzipped files
 		from, err := cli.ReadFile(file, "a file that the command reads")
 		if err != nil {
 			return err
 		}
-		h.Files[file] = fmt.Sprintf("%x", sha256.Sum256(from.Data))
+		h.FileHashes[file] = fmt.Sprintf("%x", sha256.Sum256(from.Data))
 	}
 	if o.merging {
 		h.Command = o.knownResults.Command // ksim merge may use a different output format
@@ -109,9 +109,9 @@ func (o *Shards) prepare(s *cli.Streams, files []string) error {
 	return o.openOutput(s, h)
 }
 
-// runAll returns the result of each run. names are the commands that reproduce the runs. A shard executes only its own
+// runSharded returns the result of each run. names are the commands that reproduce the runs. A shard executes only its own
 // runs and then returns errOutputComplete, unless needed says that every shard needs all results to continue.
-func runAll[T any](w *cli.Executor, o *Shards, names []string, needed bool, simulate func(i int) (T, error)) ([]T, error) {
+func runSharded[T any](w *cli.Executor, o *Shards, names []string, needed bool, simulate func(i int) (T, error)) ([]T, error) {
 	found := make([]T, len(names))
 	var wanted []int
 	for i, name := range names {
@@ -125,9 +125,9 @@ func runAll[T any](w *cli.Executor, o *Shards, names []string, needed bool, simu
 		}
 	}
 	if o.merging && len(wanted) > 0 {
-		w.Note("%d of %d runs are not in the results; they are played now", len(wanted), len(names))
+		w.PrintNote("%d of %d runs are not in the results; they are played now", len(wanted), len(names))
 	}
-	if err := w.Each(len(wanted), "runs", func(k int) (err error) {
+	if err := w.ForEachParallel(len(wanted), "runs", func(k int) (err error) {
 		i := wanted[k]
 		if !o.writeLine(nil) { // writing has failed, so further runs would be wasted
 			return nil
@@ -141,7 +141,7 @@ func runAll[T any](w *cli.Executor, o *Shards, names []string, needed bool, simu
 		return nil, cli.InternalError(err)
 	}
 	if o.writeErr != nil {
-		return nil, fmt.Errorf("--shard: %s: %s", cmp.Or(o.Results, "standard output"), files.Reason(o.writeErr))
+		return nil, fmt.Errorf("--shard: %s: %s", cmp.Or(o.ResultsFile, "standard output"), files.ErrorTextWithoutPath(o.writeErr))
 	}
 	if o.count > 0 && !needed {
 		return nil, errOutputComplete
@@ -163,9 +163,9 @@ func (o *Shards) writeLine(line any) bool {
 // mergedResultsKey is the context key for the shard results that Merge passes to a command.
 type mergedResultsKey struct{}
 
-// Merge repeats the shards' command, using their results instead of simulating. A non-empty output overrides their
+// MergeShardResults repeats the shards' command, using their results instead of simulating. A non-empty output overrides their
 // output format.
-func Merge(root *cobra.Command, files []string, output string) error {
+func MergeShardResults(root *cobra.Command, files []string, output string) error {
 	all := newShardResults()
 	for _, name := range files {
 		from, err := cli.ReadFile(name, "a file that --shard has written")
@@ -213,9 +213,9 @@ func formatRunCommand(words, set []string) string {
 
 // shardHeader is the first line of a shard's results. It identifies the command that produced them.
 type shardHeader struct {
-	Ksim    string            `json:"ksim"` // the ksim version
-	Command []string          `json:"command"`
-	Files   map[string]string `json:"files,omitempty"` // SHA-256 of each file that the command reads
+	KsimVersion string            `json:"ksim"` // the ksim version
+	Command     []string          `json:"command"`
+	FileHashes  map[string]string `json:"files,omitempty"` // SHA-256 of each file that the command reads
 }
 
 // shardResults holds the results that shards have written, keyed by the command that reproduces each run.
@@ -229,16 +229,16 @@ func newShardResults() *shardResults { return &shardResults{runs: map[string]jso
 // checkHeader returns an error unless h describes the same ksim version, command and files as the results so far.
 func (r *shardResults) checkHeader(h *shardHeader, where string) error {
 	r.shardHeader = cmp.Or(r.shardHeader, h)
-	if h.Ksim != r.Ksim {
-		return fmt.Errorf("%s: ksim %s has written results, and ksim %s others", where, r.Ksim, h.Ksim)
+	if h.KsimVersion != r.KsimVersion {
+		return fmt.Errorf("%s: ksim %s has written results, and ksim %s others", where, r.KsimVersion, h.KsimVersion)
 	}
 	if !slices.Equal(h.Command, r.Command) {
 		return fmt.Errorf("%s: there are results of two commands: %s, and %s", where,
 			formatCommand(r.Command), formatCommand(h.Command))
 	}
-	if !maps.Equal(h.Files, r.Files) {
+	if !maps.Equal(h.FileHashes, r.FileHashes) {
 		return fmt.Errorf("%s: the files that the command reads have changed since: %s", where,
-			strings.Join(slices.Sorted(maps.Keys(h.Files)), ", "))
+			strings.Join(slices.Sorted(maps.Keys(h.FileHashes)), ", "))
 	}
 	return nil
 }
@@ -275,21 +275,21 @@ func (r *shardResults) read(name string, text []byte) (int, error) {
 
 // openOutput starts a shard's output. If the --results file already has results, it resumes after them.
 func (o *Shards) openOutput(s *cli.Streams, h *shardHeader) error {
-	o.out, o.knownResults = cli.RawWriter(s.Out, s.OutTerm), newShardResults()
-	if o.Results != "" {
-		text, err := files.Read(o.Results, files.MaxFileSize)
+	o.out, o.knownResults = cli.RawWriter(s.Out, s.OutIsTerminal), newShardResults()
+	if o.ResultsFile != "" {
+		text, err := files.Read(o.ResultsFile, files.MaxFileSize)
 		if err == nil && !bytes.HasPrefix([]byte(`{"ksim":`), text[:min(len(text), 8)]) {
 			err = errors.New("it is not empty, and has no results")
 		}
 		var file *os.File
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
-			file, err = os.OpenFile(o.Results, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+			file, err = os.OpenFile(o.ResultsFile, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 		}
 		if err != nil {
-			return fmt.Errorf("--results: %s: %s", o.Results, files.Reason(err))
+			return fmt.Errorf("--results: %s: %s", o.ResultsFile, files.ErrorTextWithoutPath(err))
 		}
 		o.out = file
-		complete, err := o.knownResults.read(o.Results, text)
+		complete, err := o.knownResults.read(o.ResultsFile, text)
 		if err != nil {
 			return err
 		}
@@ -300,7 +300,7 @@ func (o *Shards) openOutput(s *cli.Streams, h *shardHeader) error {
 	if o.knownResults.shardHeader == nil {
 		o.writeLine(h)
 	}
-	return o.knownResults.checkHeader(h, "--results: "+o.Results)
+	return o.knownResults.checkHeader(h, "--results: "+o.ResultsFile)
 }
 
 // jobTemplate defines an Indexed Job in which each pod runs one shard, and a ConfigMap with the files that the command
@@ -340,8 +340,8 @@ func (o *Shards) writeJob(s *cli.Streams, files []string) error {
 			"Run the shards with --shard where the files are", size>>10, maxConfigMapBytes>>10)
 	}
 	job := template.Must(template.New("job").Parse(jobTemplate))
-	return job.Execute(cli.RawWriter(s.Out, s.OutTerm), map[string]any{"Files": packed, "Pods": o.KubernetesJob,
-		"Image": cmp.Or(o.Image, "ksim"), "Args": jobArgs(commandWithoutShardFlags(s.Command), o.KubernetesJob)})
+	return job.Execute(cli.RawWriter(s.Out, s.OutIsTerminal), map[string]any{"Files": packed, "Pods": o.JobPodCount,
+		"Image": cmp.Or(o.Image, "ksim"), "Args": jobArgs(commandWithoutShardFlags(s.Command), o.JobPodCount)})
 }
 
 // jobArgs returns the command line of each pod. It escapes "$", so that the kubelet expands only

@@ -17,18 +17,18 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Sweep holds the options of `ksim sweep`. Each entry of Set may list several values.
-type Sweep struct {
-	cli.Request
+// SweepOptions holds the options of `ksim sweep`. Each entry of Set may list several values.
+type SweepOptions struct {
+	cli.LoadOptions
 	Shards
-	Output cli.Choice
+	Output cli.EnumFlagValue
 }
 
 // maxCombinations is the largest allowed number of value combinations. A heuristic: a larger table is unreadable.
 const maxCombinations = 100
 
-// combinations returns each combination of the values, as lists of name=value.
-func combinations(set []string) ([][]string, error) {
+// settingCombinations returns each combination of the values, as lists of name=value.
+func settingCombinations(set []string) ([][]string, error) {
 	all := [][]string{nil}
 	for _, text := range set {
 		name, list, ok := strings.Cut(text, "=")
@@ -58,8 +58,8 @@ func combinations(set []string) ([][]string, error) {
 }
 
 // Do runs the scenario with each combination of values, and compares the outcomes.
-func (o *Sweep) Do(s *cli.Streams, words []string) error {
-	all, err := combinations(o.Set)
+func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
+	all, err := settingCombinations(o.Set)
 	if err != nil {
 		return err
 	}
@@ -67,11 +67,11 @@ func (o *Sweep) Do(s *cli.Streams, words []string) error {
 		return errors.New("--set: want several values of a setting, as in --set workers=2,4,6")
 	}
 	work := cli.NewExecutor(s)
-	var inputs []cli.Input
+	var inputs []cli.ScenarioInput
 	var runs []string // the command that reproduces each run
 	for _, set := range all {
-		one := cli.Request{Set: set, Seed: o.Seed}
-		loaded, err := one.LoadWhole(s, words...)
+		one := cli.LoadOptions{Set: set, Seed: o.Seed}
+		loaded, err := one.LoadIgnoringTime(s, words...)
 		if err != nil {
 			return err
 		}
@@ -86,14 +86,14 @@ func (o *Sweep) Do(s *cli.Streams, words []string) error {
 	if err := o.prepare(s, inputs[0].Files); err != nil {
 		return err
 	}
-	columns, err := runAll(work, &o.Shards, runs, false, func(i int) (*sweepColumn, error) {
+	columns, err := runSharded(work, &o.Shards, runs, false, func(i int) (*sweepColumn, error) {
 		return runCombination(inputs[i].Scenario, inputs[i].Moment.Seed, work.OnProgress)
 	})
 	if err != nil {
 		return err
 	}
 	for i, c := range columns {
-		c.Set, c.Run = all[i], runs[i]
+		c.Settings, c.RunCommand = all[i], runs[i]
 	}
 	if o.Output == "json" {
 		return cli.WriteJSON(s.Out, columns)
@@ -104,15 +104,15 @@ func (o *Sweep) Do(s *cli.Streams, words []string) error {
 
 // sweepColumn holds the results of a scenario for one combination of values.
 type sweepColumn struct {
-	Set      []string                    `json:"set"` // the settings, as name=value
-	Run      string                      `json:"run"`
-	Figures  []sweepMetric               `json:"figures"`
-	Guidance []runner.GuidelineViolation `json:"guidance,omitempty"`
+	Settings            []string                    `json:"set"` // the settings, as name=value
+	RunCommand          string                      `json:"run"`
+	Metrics             []sweepMetric               `json:"figures"`
+	GuidelineViolations []runner.GuidelineViolation `json:"guidance,omitempty"`
 }
 
 type sweepMetric struct {
-	story.Outcome
-	Cost bool `json:"cost,omitempty"` // the metric was measured while nothing fails
+	story.RunMetric
+	MeasuredWithoutFaults bool `json:"cost,omitempty"` // the metric was measured while nothing fails
 }
 
 // runCombination runs a scenario, and then measures the cost of its settings without its steps.
@@ -133,43 +133,43 @@ func runCombination(s *scenario.Scenario, seed uint64, progress func(time.Durati
 	if err != nil {
 		return nil, err
 	}
-	c := &sweepColumn{Guidance: o.Guidance}
+	c := &sweepColumn{GuidelineViolations: o.Guidance}
 	for _, e := range o.Expectations {
 		until := story.Amount{Value: e.T.Seconds()}
-		if e.Verdict == runner.Fail {
-			until = story.Amount{None: "not by the end: " + e.Evidence()}
+		if e.Verdict == runner.VerdictFail {
+			until = story.Amount{MissingReason: "not by the end: " + e.Evidence()}
 		}
-		if e.IsMeasurement || e.Verdict == runner.Fail {
-			c.Figures = append(c.Figures, sweepMetric{story.Outcome{Name: e.Name, Unit: "time", Amount: until}, false})
+		if e.IsMeasurement || e.Verdict == runner.VerdictFail {
+			c.Metrics = append(c.Metrics, sweepMetric{story.RunMetric{Name: e.Name, Unit: "time", Amount: until}, false})
 		}
 	}
-	for _, f := range story.Outcomes(o) {
-		c.Figures = append(c.Figures, sweepMetric{f, false})
+	for _, f := range story.RunMetrics(o) {
+		c.Metrics = append(c.Metrics, sweepMetric{f, false})
 	}
-	if err := c.measureCosts(s, seed, progress); err != nil {
+	if err := c.measureSettingCosts(s, seed, progress); err != nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-// To measure costs, a cluster is observed for idleDuration without faults. In another run, a healthy worker is isolated
+// To measure costs, a cluster is observed for idleRunDuration without faults. In another run, a healthy worker is isolated
 // for 10, 20, 30, 40 and 50 seconds. A heuristic: these span the usual grace periods, and heartbeats are ten seconds
 // apart.
 const (
-	idleDuration    = 5 * time.Minute
-	isolationScript = "for length in 10 20 30 40 50; do\n" +
+	idleRunDuration        = 5 * time.Minute
+	networkIsolationScript = "for length in 10 20 30 40 50; do\n" +
 		"fault isolate WORKER; sleep $length; fault heal WORKER; sleep $((180 - length))\ndone"
 	isolationRunDuration = 16 * time.Minute
 )
 
-// measureCosts measures what a cluster's settings cost while nothing fails.
-func (c *sweepColumn) measureCosts(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) error {
+// measureSettingCosts measures what a cluster's settings cost while nothing fails.
+func (c *sweepColumn) measureSettingCosts(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) error {
 	idle := *s
 	idle.Vary = nil
 	idle.Expect = nil
 	idle.Traffic = nil
 	idle.Steps = nil
-	idle.Duration = ptr.To(idleDuration)
+	idle.Duration = ptr.To(idleRunDuration)
 	played, err := story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
@@ -178,18 +178,18 @@ func (c *sweepColumn) measureCosts(s *scenario.Scenario, seed uint64, progress f
 		return nil
 	}
 	add := func(name string, value float64) {
-		cost := story.Outcome{Name: name, Unit: "count", Amount: story.Amount{Value: value}}
-		c.Figures = append(c.Figures, sweepMetric{cost, true})
+		cost := story.RunMetric{Name: name, Unit: "count", Amount: story.Amount{Value: value}}
+		c.Metrics = append(c.Metrics, sweepMetric{cost, true})
 	}
 	count := func(run *story.RunRecord, counts func(story.Change) bool) (n float64) {
 		for _, change := range run.Changes {
-			if change.T > run.Start && counts(change) {
+			if change.Time > run.Start && counts(change) {
 				n++
 			}
 		}
 		return n
 	}
-	add("writes to etcd a minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/idleDuration.Minutes())
+	add("writes to etcd a minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/idleRunDuration.Minutes())
 	newLeader := func(c story.Change) bool { return c.Kind == story.LeaderChange && !c.Leaderless() }
 	add("changes of leaders in 5 minutes", count(played, newLeader))
 	if len(s.Spec.Workers) == 0 {
@@ -197,7 +197,7 @@ func (c *sweepColumn) measureCosts(s *scenario.Scenario, seed uint64, progress f
 	}
 	idle.Duration = ptr.To(isolationRunDuration)
 	idle.Steps = []scenario.Step{{Name: "a worker is cut off", At: ptr.To(time.Minute),
-		Run: strings.ReplaceAll(isolationScript, "WORKER", s.Spec.Workers[0].Name)}}
+		Run: strings.ReplaceAll(networkIsolationScript, "WORKER", s.Spec.Workers[0].Name)}}
 	played, err = story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
@@ -218,9 +218,9 @@ func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
 		}
 		rows = append(rows, cells)
 	}
-	for i, set := range columns[0].Set {
+	for i, set := range columns[0].Settings {
 		name, _, _ := strings.Cut(set, "=")
-		row(name[strings.LastIndexByte(name, '.')+1:], func(c *sweepColumn) string { return c.Set[i][len(name)+1:] })
+		row(name[strings.LastIndexByte(name, '.')+1:], func(c *sweepColumn) string { return c.Settings[i][len(name)+1:] })
 	}
 	for _, costs := range []bool{false, true} {
 		rows = append(rows, []string{""})
@@ -228,14 +228,14 @@ func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
 			rows = append(rows, []string{"WHILE NOTHING FAILS"})
 		}
 		for _, c := range columns {
-			for _, f := range c.Figures {
-				if f.Cost == costs && !slices.ContainsFunc(rows, func(row []string) bool { return row[0] == f.Name }) {
+			for _, f := range c.Metrics {
+				if f.MeasuredWithoutFaults == costs && !slices.ContainsFunc(rows, func(row []string) bool { return row[0] == f.Name }) {
 					row(f.Name, func(c *sweepColumn) string { return c.formatCell(f) })
 				}
 			}
 		}
 	}
-	rows = append(rows, guidanceRows(columns)...)
+	rows = append(rows, guidelineViolationRows(columns)...)
 	page.Print("%s: a run for each value", scenario)
 	const titles = 32
 	fit := max((page.Width-titles)/(widest+2), 1)
@@ -250,15 +250,15 @@ func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
 		page.Print("")
 		page.Table(part)
 	}
-	printGuidance(page, columns)
+	printGuidelineViolations(page, columns)
 	page.Print("\nFalse alarms: a working node became NotReady because its network was interrupted for 10, 20, 30, 40, 50 "+
-		"seconds.\n\nTo see the first of the runs:\n  %s", layout.NoBreak(columns[0].Run))
+		"seconds.\n\nTo see the first of the runs:\n  %s", layout.WithNonBreakingSpaces(columns[0].RunCommand))
 }
 
-// firstViolations returns the first violation of each published guidance topic, and the column in which it was found.
-func firstViolations(columns []*sweepColumn) (crossings []runner.GuidelineViolation, where []*sweepColumn) {
+// firstGuidelineViolations returns the first violation of each published guidance topic, and the column in which it was found.
+func firstGuidelineViolations(columns []*sweepColumn) (crossings []runner.GuidelineViolation, where []*sweepColumn) {
 	for _, c := range columns {
-		for _, g := range c.Guidance {
+		for _, g := range c.GuidelineViolations {
 			if !slices.ContainsFunc(crossings, func(known runner.GuidelineViolation) bool { return known.Topic == g.Topic }) {
 				crossings, where = append(crossings, g), append(where, c)
 			}
@@ -267,9 +267,9 @@ func firstViolations(columns []*sweepColumn) (crossings []runner.GuidelineViolat
 	return crossings, where
 }
 
-// guidanceRows returns a row for each guidance topic that any column violates.
-func guidanceRows(columns []*sweepColumn) (rows [][]string) {
-	crossings, _ := firstViolations(columns)
+// guidelineViolationRows returns a row for each guidance topic that any column violates.
+func guidelineViolationRows(columns []*sweepColumn) (rows [][]string) {
+	crossings, _ := firstGuidelineViolations(columns)
 	for _, crossed := range crossings {
 		if rows == nil {
 			rows = [][]string{{""}, {"PUBLISHED GUIDANCE"}}
@@ -277,7 +277,7 @@ func guidanceRows(columns []*sweepColumn) (rows [][]string) {
 		cells := []string{crossed.Topic}
 		for _, c := range columns {
 			cell := "met"
-			if slices.ContainsFunc(c.Guidance, func(g runner.GuidelineViolation) bool { return g.Topic == crossed.Topic }) {
+			if slices.ContainsFunc(c.GuidelineViolations, func(g runner.GuidelineViolation) bool { return g.Topic == crossed.Topic }) {
 				cell = "not met"
 			}
 			cells = append(cells, cell)
@@ -287,26 +287,26 @@ func guidanceRows(columns []*sweepColumn) (rows [][]string) {
 	return rows
 }
 
-// printGuidance explains each guidance topic for the first column that violates it.
-func printGuidance(page layout.Page, columns []*sweepColumn) {
-	crossings, where := firstViolations(columns)
+// printGuidelineViolations explains each guidance topic for the first column that violates it.
+func printGuidelineViolations(page layout.Page, columns []*sweepColumn) {
+	crossings, where := firstGuidelineViolations(columns)
 	for i, g := range crossings {
-		page.Print("\nWith %s: %s %s (%s)", strings.Join(where[i].Set, ", "), g.Says, g.Beyond, g.Source)
+		page.Print("\nWith %s: %s %s (%s)", strings.Join(where[i].Settings, ", "), g.Says, g.Beyond, g.Source)
 	}
 }
 
 // formatCell formats the column's value for the metric of a row.
 func (c *sweepColumn) formatCell(row sweepMetric) string {
-	i := slices.IndexFunc(c.Figures, func(f sweepMetric) bool { return f.Name == row.Name })
+	i := slices.IndexFunc(c.Metrics, func(f sweepMetric) bool { return f.Name == row.Name })
 	switch {
-	case i < 0 && (row.Cost || row.Unit == "time"):
+	case i < 0 && (row.MeasuredWithoutFaults || row.Unit == "time"):
 		return "-"
 	case i < 0:
 		return story.Amount{}.Text(row.Unit)
-	case strings.HasPrefix(c.Figures[i].None, "not by the end"):
+	case strings.HasPrefix(c.Metrics[i].MissingReason, "not by the end"):
 		return "never"
-	case c.Figures[i].None != "":
+	case c.Metrics[i].MissingReason != "":
 		return "-"
 	}
-	return c.Figures[i].Text(row.Unit)
+	return c.Metrics[i].Text(row.Unit)
 }

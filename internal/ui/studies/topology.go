@@ -19,13 +19,13 @@ import (
 
 // TopologyCompare holds the options of `ksim topology compare`.
 type TopologyCompare struct {
-	Failures int
-	Every    bool
-	Budget   time.Duration
-	Rates    string
-	Set      []string // each entry may list several values, as in Sweep
-	Question string
-	Output   cli.Choice
+	MaxFailures      int
+	AllCombinations  bool
+	TimeBudget       time.Duration
+	FailureRatesFile string
+	Settings         []string // each entry may list several values, as in Sweep
+	Question         string
+	Output           cli.EnumFlagValue
 	Shards
 
 	onResult func(run string, seen *outage.Observation) error // called with the result of each run; may be nil
@@ -33,29 +33,29 @@ type TopologyCompare struct {
 
 // The defaults of --failures and --budget.
 const (
-	DefaultFailures = 2
-	DefaultBudget   = 30 * time.Second
+	DefaultSimultaneousFailures = 2
+	DefaultTimeBudget           = 30 * time.Second
 )
 
-// maxFailures is the largest value of --failures. A heuristic: four failures stop the largest topology, which has seven
+// maxSimultaneousFailures is the largest value of --failures. A heuristic: four failures stop the largest topology, which has seven
 // etcd members. Each additional failure takes about five times as many runs.
-const maxFailures = 4
+const maxSimultaneousFailures = 4
 
 // eventsPerSecond converts the time in --budget to a number of simulation events, so that the output does not depend on
 // the machine. An estimate of what two idle cores simulate.
 const eventsPerSecond = 1_000_000
 
-// maxStates is the largest allowed number of failure combinations for a topology. A heuristic: summing that many takes
+// maxFailureCombinations is the largest allowed number of failure combinations for a topology. A heuristic: summing that many takes
 // a minute.
-const maxStates = 1_000_000
+const maxFailureCombinations = 1_000_000
 
 // Do simulates the failures of each topology, and compares what users lose.
 func (o *TopologyCompare) Do(s *cli.Streams, words []string) error {
-	if o.Failures < 1 || o.Failures > maxFailures {
-		return fmt.Errorf("--failures: %d, want 1 to %d", o.Failures, maxFailures)
+	if o.MaxFailures < 1 || o.MaxFailures > maxSimultaneousFailures {
+		return fmt.Errorf("--failures: %d, want 1 to %d", o.MaxFailures, maxSimultaneousFailures)
 	}
-	if o.Budget < 0 || o.Budget > 24*time.Hour {
-		return fmt.Errorf("--budget: %s, want 0s to 24h", o.Budget)
+	if o.TimeBudget < 0 || o.TimeBudget > 24*time.Hour {
+		return fmt.Errorf("--budget: %s, want 0s to 24h", o.TimeBudget)
 	}
 	d, err := o.compare(s, words, func(files []string) error { return o.prepare(s, files) })
 	if err != nil {
@@ -85,15 +85,15 @@ func (o *TopologyCompare) Do(s *cli.Streams, words []string) error {
 // it has read.
 func (o *TopologyCompare) compare(s *cli.Streams, words []string,
 	begin func(files []string) error) (*review.Document, error) {
-	rates, err := readRates(o.Rates)
+	rates, err := readFailureRates(o.FailureRatesFile)
 	if err != nil {
 		return nil, err
 	}
-	studies, err := o.studies(s, words, rates.Reboot.Takes)
+	studies, err := o.newOutageStudies(s, words, rates.Reboot.Takes)
 	if err != nil {
 		return nil, err
 	}
-	files := slices.DeleteFunc(slices.Concat(words, []string{o.Rates}), func(word string) bool {
+	files := slices.DeleteFunc(slices.Concat(words, []string{o.FailureRatesFile}), func(word string) bool {
 		return word == "" || scenario.IsTopology(word)
 	})
 	if err := begin(files); err != nil {
@@ -102,7 +102,7 @@ func (o *TopologyCompare) compare(s *cli.Streams, words []string,
 	if err := o.runStudies(cli.NewExecutor(s), studies, &rates); err != nil {
 		return nil, err
 	}
-	d := &review.Document{Review: outage.NewReview(studies, rates), Question: o.Question, Command: o.command(words),
+	d := &review.Document{Review: outage.NewReview(studies, rates), Question: o.Question, Command: o.commandLine(words),
 		Version: session.Version()}
 	for _, study := range studies {
 		d.Designs = append(d.Designs, study.Topology)
@@ -115,29 +115,29 @@ func (o *TopologyCompare) compare(s *cli.Streams, words []string,
 	return d, nil
 }
 
-// command returns the command line that reproduces the comparison.
-func (o *TopologyCompare) command(words []string) string {
+// commandLine returns the command line that reproduces the comparison.
+func (o *TopologyCompare) commandLine(words []string) string {
 	args := append([]string{"topology", "compare"}, words...)
-	for _, set := range o.Set {
+	for _, set := range o.Settings {
 		args = append(args, "--set", set)
 	}
-	if o.Rates != "" {
-		args = append(args, "--rates", o.Rates)
+	if o.FailureRatesFile != "" {
+		args = append(args, "--rates", o.FailureRatesFile)
 	}
-	if o.Failures != DefaultFailures {
-		args = append(args, "--failures", fmt.Sprint(o.Failures))
+	if o.MaxFailures != DefaultSimultaneousFailures {
+		args = append(args, "--failures", fmt.Sprint(o.MaxFailures))
 	}
-	if o.Budget != DefaultBudget {
-		args = append(args, "--budget", o.Budget.String())
+	if o.TimeBudget != DefaultTimeBudget {
+		args = append(args, "--budget", o.TimeBudget.String())
 	}
-	if o.Every {
+	if o.AllCombinations {
 		args = append(args, "--every")
 	}
 	return formatCommand(args)
 }
 
-// readRates reads the failure rates from a file. Without a file, it returns the defaults.
-func readRates(file string) (availability.Rates, error) {
+// readFailureRates reads the failure rates from a file. Without a file, it returns the defaults.
+func readFailureRates(file string) (availability.Rates, error) {
 	if file == "" {
 		return availability.ReadRates("", nil)
 	}
@@ -148,10 +148,10 @@ func readRates(file string) (availability.Rates, error) {
 	return availability.ReadRates(file, from.Data)
 }
 
-// variants returns each topology with each combination of the --set values. A variant is named after the values that
+// topologyVariants returns each topology with each combination of the --set values. A variant is named after the values that
 // differ.
-func (o *TopologyCompare) variants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
-	sets, err := combinations(o.Set)
+func (o *TopologyCompare) topologyVariants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
+	sets, err := settingCombinations(o.Settings)
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +172,7 @@ func (o *TopologyCompare) variants(s *cli.Streams, topologies []*scenario.Topolo
 				return nil, err
 			}
 			for _, p := range ignored {
-				s.Note("%s: warning: %s", t.Name, p.Message)
+				s.PrintNote("%s: warning: %s", t.Name, p.Message)
 			}
 			if len(topologies) > 1 || name == nil {
 				name = slices.Insert(name, 0, t.Name)
@@ -184,13 +184,13 @@ func (o *TopologyCompare) variants(s *cli.Streams, topologies []*scenario.Topolo
 	return all, nil
 }
 
-// studies returns a study of each topology.
-func (o *TopologyCompare) studies(s *cli.Streams, words []string, reboot time.Duration) (all []*outage.Study, err error) {
+// newOutageStudies returns a study of each topology.
+func (o *TopologyCompare) newOutageStudies(s *cli.Streams, words []string, reboot time.Duration) (all []*outage.Study, err error) {
 	topologies, err := cli.LoadTopologies(words)
 	if err != nil {
 		return nil, err
 	}
-	variants, err := o.variants(s, topologies)
+	variants, err := o.topologyVariants(s, topologies)
 	if err != nil {
 		return nil, err
 	}
@@ -198,11 +198,11 @@ func (o *TopologyCompare) studies(s *cli.Streams, words []string, reboot time.Du
 		if len(t.Spec.Workers) == 0 {
 			return nil, fmt.Errorf("%s: workers: 0, want 1 or more: the application has to run somewhere", t.Name)
 		}
-		study := outage.NewStudy(t, o.Failures, o.Every, reboot)
+		study := outage.NewStudy(t, o.MaxFailures, o.AllCombinations, reboot)
 		n := study.NumCombinations()
-		if n > maxStates {
+		if n > maxFailureCombinations {
 			return nil, fmt.Errorf("%s: --failures: %d, want less: %d parts can fail in %s combinations, and at most %s are "+
-				"compared", t.Name, o.Failures, len(study.Units), outage.FormatNumber(n), outage.FormatNumber(maxStates))
+				"compared", t.Name, o.MaxFailures, len(study.FailureUnits), outage.FormatNumber(n), outage.FormatNumber(maxFailureCombinations))
 		}
 		all = append(all, study)
 	}
@@ -218,23 +218,23 @@ func (o *TopologyCompare) runStudies(work *cli.Executor, studies []*outage.Study
 		}
 		return plays
 	}
-	budget := &outage.Budget{Events: uint64(o.Budget.Seconds() * eventsPerSecond)}
+	budget := &outage.ExtraRunBudget{RemainingSimEvents: uint64(o.TimeBudget.Seconds() * eventsPerSecond)}
 	for plays := next(); len(plays) > 0; plays = outage.ExtraRuns(studies, rates, budget) {
-		if err := o.runRound(work, plays, true); err != nil {
+		if err := o.runBatchInParallel(work, plays, true); err != nil {
 			return err
 		}
 	}
-	return o.runRound(work, next(), false)
+	return o.runBatchInParallel(work, next(), false)
 }
 
-// runRound executes runs in parallel. If needed is true, every shard executes all of them.
-func (o *TopologyCompare) runRound(work *cli.Executor, plays []outage.StudyRun, needed bool) error {
+// runBatchInParallel executes runs in parallel. If needed is true, every shard executes all of them.
+func (o *TopologyCompare) runBatchInParallel(work *cli.Executor, plays []outage.StudyRun, needed bool) error {
 	var names []string
 	for _, p := range plays {
 		names = append(names, p.Command())
 	}
-	seen, err := runAll(work, &o.Shards, names, needed, func(i int) (*outage.Observation, error) {
-		return plays[i].Observe(work.OnProgress)
+	seen, err := runSharded(work, &o.Shards, names, needed, func(i int) (*outage.Observation, error) {
+		return plays[i].Simulate(work.OnProgress)
 	})
 	if err != nil {
 		return err

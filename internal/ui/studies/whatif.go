@@ -23,11 +23,11 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Whatif holds the options of `ksim whatif`.
-type Whatif struct {
+// WhatifOptions holds the options of `ksim whatif`.
+type WhatifOptions struct {
 	Filename, Lose, Drain, Add, Require []string
 	For                                 time.Duration // how long to run after each loss, or how long each upgrade takes
-	Output                              cli.Choice
+	Output                              cli.EnumFlagValue
 	Save                                cli.OutputFile
 	Maintenance                         bool
 	Shards                              `text:"-"`
@@ -38,20 +38,20 @@ const DefaultObservationTime = 10 * time.Minute
 
 // whatifResult is the output of `ksim whatif -o json`.
 type whatifResult struct {
-	Objects     int            `json:"objects"`
-	NotModelled []string       `json:"notModelled"`
-	Cases       []*whatif.Case `json:"cases"`
-	Plan        *whatif.Plan   `json:"maintenance,omitempty"`
+	Objects     int                        `json:"objects"`
+	NotModelled []string                   `json:"notModelled"`
+	Cases       []*whatif.DisruptionResult `json:"cases"`
+	Plan        *whatif.MaintenancePlan    `json:"maintenance,omitempty"`
 }
 
 // Do fails parts of a copy of the cluster, each in a separate run, and reports the impact.
-func (o *Whatif) Do(s *cli.Streams, _ []string) error {
+func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	for i, file := range o.Filename {
 		if file == "-" {
 			o.Filename[i] = "/dev/stdin"
 		}
 	}
-	if err := o.Save.Check([]cli.Input{{Files: o.Filename}}); err != nil {
+	if err := o.Save.Check([]cli.ScenarioInput{{Files: o.Filename}}); err != nil {
 		return err
 	}
 	if err := o.validate(); err != nil {
@@ -66,7 +66,7 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 	if err != nil {
 		return err
 	}
-	events, left, err := o.events(d)
+	events, left, err := o.disruptionsToSimulate(d)
 	if err != nil {
 		return err
 	}
@@ -76,16 +76,16 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 	found := whatifResult{Objects: d.Objects, NotModelled: slices.Clone(d.NotModelled)}
 	if left > 0 {
 		found.NotModelled = append(found.NotModelled, fmt.Sprintf("not tried, as they have less to lose: %s; --lose and "+
-			"--drain try those that you name", story.CountNoun(left, "node")))
+			"--drain try those that you name", story.FormatCountWithNoun(left, "node")))
 	}
-	found.Cases, err = o.runEvents(work, d, events)
+	found.Cases, err = o.runDisruptions(work, d, events)
 	if err != nil {
 		return err
 	}
 	found.NotModelled = append(found.NotModelled, notReadyNotes(found.Cases)...)
 	var unsaved error
 	if o.Maintenance {
-		if err := work.Each(1, "simulating the whole plan", func(int) (err error) {
+		if err := work.ForEachParallel(1, "simulating the whole plan", func(int) (err error) {
 			found.Plan, err = whatif.PlanMaintenance(d, found.Cases, o.For, work.OnProgress)
 			return err
 		}); err != nil {
@@ -98,7 +98,7 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 			return err
 		}
 	} else {
-		t := whatifReport{Whatif: o, whatifResult: &found, Nodes: d.Nodes(), Pods: d.Pods}
+		t := whatifReport{WhatifOptions: o, whatifResult: &found, Nodes: d.Nodes(), Pods: d.Pods}
 		enlarged, err := d.WithAddedNodes(strings.Join(o.Add, ","))
 		if err != nil {
 			return err
@@ -115,11 +115,11 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 }
 
 // validate checks the flags.
-func (o *Whatif) validate() error {
+func (o *WhatifOptions) validate() error {
 	// Heuristics: a node that is gone for under a minute goes unnoticed, and a step may last at most an hour.
 	const shortestUpgrade, longestUpgrade, longest = 2 * time.Minute, 30 * time.Minute, scenario.MaxDuration - time.Hour
 	if len(o.Filename) == 0 {
-		return fmt.Errorf("-f is missing: want a file with %s", kubectlGet)
+		return fmt.Errorf("-f is missing: want a file with %s", dumpCommandHint)
 	}
 	if o.For <= 0 || o.For > longest {
 		return fmt.Errorf("--for: %s, want at most %s", o.For, scenario.FormatDuration(longest))
@@ -145,31 +145,31 @@ func (o *Whatif) validate() error {
 	return nil
 }
 
-const kubectlGet = "the output of kubectl get nodes,pods,deployments,... -A -o yaml"
+const dumpCommandHint = "the output of kubectl get nodes,pods,deployments,... -A -o yaml"
 
 // readDump loads the dump of the real cluster.
-func (o *Whatif) readDump() (*dump.Dump, error) {
+func (o *WhatifOptions) readDump() (*dump.Dump, error) {
 	var files []dump.File
 	for _, word := range o.Filename {
-		from, err := cli.ReadFile(word, kubectlGet)
+		from, err := cli.ReadFile(word, dumpCommandHint)
 		if err != nil {
 			return nil, err
 		}
 		files = append(files, dump.File{Name: from.Name, Data: from.Data})
 	}
-	d, err := dump.Read(files, dump.Options{Each: cli.ParallelFor})
+	d, err := dump.Read(files, dump.Options{ParallelFor: cli.ParallelFor})
 	if err != nil {
 		return nil, err
 	}
-	if err := d.Check(); err != nil {
+	if err := d.CheckClusterSpec(); err != nil {
 		return nil, err
 	}
 	return d, nil
 }
 
-// events returns the losses and drains to simulate: those that the user names, or else all relevant ones. left is the
+// disruptionsToSimulate returns the losses and drains to simulate: those that the user names, or else all relevant ones. left is the
 // number of nodes that are skipped.
-func (o *Whatif) events(d *dump.Dump) (list []whatif.Disruption, left int, err error) {
+func (o *WhatifOptions) disruptionsToSimulate(d *dump.Dump) (list []whatif.Disruption, left int, err error) {
 	for _, word := range o.Lose {
 		list = append(list, whatif.Disruption{Action: "lose", Target: word})
 	}
@@ -180,7 +180,7 @@ func (o *Whatif) events(d *dump.Dump) (list []whatif.Disruption, left int, err e
 		list = append(list, whatif.Disruption{Action: "drain", Target: word})
 	}
 	for _, e := range list {
-		_, err := d.Target(e.Target)
+		_, err := d.ResolveFaultTarget(e.Target)
 		if err != nil {
 			return nil, 0, fmt.Errorf("--%s: %v", e.Action, err)
 		}
@@ -200,18 +200,18 @@ func (o *Whatif) events(d *dump.Dump) (list []whatif.Disruption, left int, err e
 	return list, left, nil
 }
 
-// runEvents runs a copy of the cluster for each event, and returns the results, worst first.
-func (o *Whatif) runEvents(work *cli.Executor, d *dump.Dump, events []whatif.Disruption) ([]*whatif.Case, error) {
+// runDisruptions runs a copy of the cluster for each event, and returns the results, worst first.
+func (o *WhatifOptions) runDisruptions(work *cli.Executor, d *dump.Dump, events []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
 	var runs []string // the command that reproduces each run
 	for i := range events {
 		events[i].AddNodes = strings.Join(o.Add, ",")
-		runs = append(runs, o.command(events[i], o.For))
+		runs = append(runs, o.commandLine(events[i], o.For))
 	}
 	measured := o.Lose
 	if measured == nil {
-		measured = whatif.DecisiveLosses(d)
+		measured = whatif.WorstCaseFailureTargets(d)
 	}
-	cases, err := runAll(work, &o.Shards, runs, false, func(i int) (*whatif.Case, error) {
+	cases, err := runSharded(work, &o.Shards, runs, false, func(i int) (*whatif.DisruptionResult, error) {
 		e, play := events[i], whatif.Simulate
 		if e.Action == "lose" && slices.Contains(measured, e.Target) {
 			play = whatif.MeasureCapacity
@@ -222,21 +222,21 @@ func (o *Whatif) runEvents(work *cli.Executor, d *dump.Dump, events []whatif.Dis
 		}
 		c.Run = runs[i]
 		if c.Capacity != nil {
-			e.AddNodes = whatif.FormatAdditions(e.AddNodes, c.Capacity.Add)
-			settled := time.Duration(math.Ceil(c.Capacity.Settled/60)) * time.Minute
-			c.Capacity.Run = o.command(e, max(o.For, settled))
+			e.AddNodes = whatif.FormatNodeAdditions(e.AddNodes, c.Capacity.NodesToAdd)
+			settled := time.Duration(math.Ceil(c.Capacity.SecondsUntilStable/60)) * time.Minute
+			c.Capacity.Run = o.commandLine(e, max(o.For, settled))
 		}
 		return c, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	whatif.Sort(cases)
+	whatif.SortWorstFirst(cases)
 	return cases, nil
 }
 
-// command returns the command line that simulates an event and then continues for the given duration.
-func (o *Whatif) command(e whatif.Disruption, duration time.Duration) string {
+// commandLine returns the command line that simulates an event and then continues for the given duration.
+func (o *WhatifOptions) commandLine(e whatif.Disruption, duration time.Duration) string {
 	set := []string{e.Action + "=" + e.Target}
 	if e.AddNodes != "" {
 		set = append(set, "add="+e.AddNodes)
@@ -249,26 +249,26 @@ func (o *Whatif) command(e whatif.Disruption, duration time.Duration) string {
 
 // notReadyNotes describes the pods that are Ready in the real cluster but not in its copy. All runs start from the same
 // copy.
-func notReadyNotes(cases []*whatif.Case) []string {
-	if len(cases) == 0 || len(cases[0].NotReady) == 0 {
+func notReadyNotes(cases []*whatif.DisruptionResult) []string {
+	if len(cases) == 0 || len(cases[0].UnexpectedlyNotReadyPods) == 0 {
 		return nil
 	}
 	var names []string
-	for _, pod := range cases[0].NotReady {
+	for _, pod := range cases[0].UnexpectedlyNotReadyPods {
 		names = append(names, pod.Pod)
 	}
 	return []string{fmt.Sprintf("pods that are Ready in the real cluster (%s) do not become Ready in the copy, and so "+
-		"do not count. The first one: %s", layout.JoinLimited(names, 4), cases[0].NotReady[0].Why)}
+		"do not count. The first one: %s", layout.JoinLimited(names, 4), cases[0].UnexpectedlyNotReadyPods[0].Why)}
 }
 
-// requirement is a condition that every case has to meet.
-type requirement = condition.StructCondition[whatif.Case]
+// requiredCondition is a condition that every case has to meet.
+type requiredCondition = condition.StructCondition[whatif.DisruptionResult]
 
 // requirements parses the conditions of --require, and reports all their errors.
-func (o *Whatif) requirements() (all []*requirement, err error) {
+func (o *WhatifOptions) requirements() (all []*requiredCondition, err error) {
 	var wrong []error
 	for _, text := range o.Require {
-		r, issues := condition.CompileForStruct[whatif.Case](text)
+		r, issues := condition.CompileForStruct[whatif.DisruptionResult](text)
 		for _, issue := range issues {
 			wrong = append(wrong, fmt.Errorf("--require %s: %s", printable.ShellQuote(text), issue.Message))
 		}
@@ -282,8 +282,8 @@ func (o *Whatif) requirements() (all []*requirement, err error) {
 
 // checkRequirements reports the cases that do not meet the requirements, and returns ExitFailed if there are any. A
 // requirement on capacity applies only to cases with a capacity analysis, of which there must be at least one.
-func checkRequirements(s *cli.Streams, required []*requirement, cases []*whatif.Case) error {
-	met, measured := true, slices.ContainsFunc(cases, func(c *whatif.Case) bool { return c.Capacity != nil })
+func checkRequirements(s *cli.Streams, required []*requiredCondition, cases []*whatif.DisruptionResult) error {
+	met, measured := true, slices.ContainsFunc(cases, func(c *whatif.DisruptionResult) bool { return c.Capacity != nil })
 	for _, r := range required {
 		var broken []string
 		for _, c := range cases {
@@ -301,7 +301,7 @@ func checkRequirements(s *cli.Streams, required []*requirement, cases []*whatif.
 			}
 		}
 		if len(broken) > 0 {
-			s.Note("requirement not met with %s: %s", layout.JoinLimited(broken, 5), r)
+			s.PrintNote("requirement not met with %s: %s", layout.JoinLimited(broken, 5), r)
 			met = false
 		}
 	}
@@ -312,24 +312,24 @@ func checkRequirements(s *cli.Streams, required []*requirement, cases []*whatif.
 }
 
 // templateFuncs holds the functions available to all report templates.
-var templateFuncs = template.FuncMap{"count": story.CountNoun, "span": formatSeconds, "short": workloadLabel, "node": shortenNodeName, "exposed": formatExposed,
-	"some": layout.JoinLimited, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.NoBreak,
-	"hit": formatImpact, "seconds": time.Duration.Seconds, "called": (*whatif.Case).Name, "trim": strings.TrimPrefix,
+var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span": formatSeconds, "short": workloadLabel, "node": shortenNodeName, "exposed": formatWorkloadsAtRisk,
+	"some": layout.JoinLimited, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.WithNonBreakingSpaces,
+	"hit": formatImpact, "seconds": time.Duration.Seconds, "called": (*whatif.DisruptionResult).Name, "trim": strings.TrimPrefix,
 	"away": func(all []whatif.DegradedWorkload) int { // counts the workloads that never fully recover
 		return len(slices.DeleteFunc(slices.Clone(all), func(w whatif.DegradedWorkload) bool { return w.Recovers }))
 	}}
 
 // whatifReport is the data for the template whatif.txt.
 type whatifReport struct {
-	*Whatif
+	*WhatifOptions
 	*whatifResult
 	Nodes, Added, Pods int
 	Missing            []*problemGroup // why pods are still missing at the end, with the affected workloads and cases
 
 	// Results of node and zone failures.
-	Losses       []*whatif.Case
+	Losses       []*whatif.DisruptionResult
 	Harmless     []string // names of the cases that affect no workload
-	Pairs        []*whatif.Case
+	Pairs        []*whatif.DisruptionResult
 	Budgets      []*problemGroup // PDBs that block drains, with the affected nodes
 	Drains, Free int             // number of drains tried, and how many of them no PDB blocked
 	Capacity     capacityReport
@@ -345,8 +345,8 @@ type problemGroup struct {
 	Names, Cases []string
 }
 
-// addToGroup adds a name and a case to the problemGroup with the given key, creating it if necessary.
-func addToGroup(all *[]*problemGroup, key, why, name, of string) {
+// addToProblemGroup adds a name and a case to the problemGroup with the given key, creating it if necessary.
+func addToProblemGroup(all *[]*problemGroup, key, why, name, of string) {
 	i := slices.IndexFunc(*all, func(r *problemGroup) bool { return r.Key == key })
 	if i < 0 {
 		i, *all = len(*all), append(*all, &problemGroup{Key: key, Why: why})
@@ -364,24 +364,24 @@ func appendUnique(list []string, name string) []string {
 
 func (t *whatifReport) write(page layout.Page) error {
 	if t.Plan != nil {
-		t.addPlan()
+		t.addUpgradePlan()
 	} else {
-		t.addLosses()
+		t.addLossResults()
 	}
-	printable.Clean(t) // sanitize, so that a name from the dump cannot start a new line
+	printable.SanitizeAllStrings(t) // sanitize, so that a name from the dump cannot start a new line
 	return writeReport(page, "whatif", t)
 }
 
-func (t *whatifReport) addLosses() {
+func (t *whatifReport) addLossResults() {
 	only := len(t.Cases) == 1 // a single case gets a table of its own
 	for _, c := range t.Cases {
 		for _, b := range c.BlockedDrains {
-			addToGroup(&t.Budgets, b.Budget, b.Why, strings.TrimPrefix(c.Drained, "node/"), "")
+			addToProblemGroup(&t.Budgets, b.PDBName, b.Why, strings.TrimPrefix(c.DrainedNode, "node/"), "")
 		}
-		if c.Drained != "" {
+		if c.DrainedNode != "" {
 			t.Drains++
 		}
-		if c.Drained != "" && len(c.BlockedDrains) == 0 {
+		if c.DrainedNode != "" && len(c.BlockedDrains) == 0 {
 			t.Free++
 		}
 		switch {
@@ -393,7 +393,7 @@ func (t *whatifReport) addLosses() {
 			t.Losses = append(t.Losses, c)
 		}
 	}
-	t.addMissing(t.Cases)
+	t.addMissingPodReasons(t.Cases)
 	t.addCapacities()
 }
 
@@ -418,22 +418,22 @@ func formatImpact(workloads []whatif.DegradedWorkload, gone bool) string {
 
 var digitsPattern = regexp.MustCompile(`\d+`)
 
-// addMissing records why pods were not rescheduled, worst case first, using the reason of each workload's first pod.
+// addMissingPodReasons records why pods were not rescheduled, worst case first, using the reason of each workload's first pod.
 // Reasons that differ only in their numbers are merged.
-func (t *whatifReport) addMissing(cases []*whatif.Case) {
+func (t *whatifReport) addMissingPodReasons(cases []*whatif.DisruptionResult) {
 	for _, c := range cases {
 		for _, w := range c.Workloads {
 			if len(w.NotRescheduled) > 0 {
 				why, _, _ := strings.Cut(w.NotRescheduled[0].Why, " no new claims")
 				why, _, _ = strings.Cut(why, " preemption:")
-				addToGroup(&t.Missing, digitsPattern.ReplaceAllString(why, ""), why, workloadLabel(w.Name), c.Name())
+				addToProblemGroup(&t.Missing, digitsPattern.ReplaceAllString(why, ""), why, workloadLabel(w.Name), c.Name())
 			}
 		}
 	}
 }
 
-// addPlan summarizes the effects of upgrading all nodes.
-func (t *whatifReport) addPlan() {
+// addUpgradePlan summarizes the effects of upgrading all nodes.
+func (t *whatifReport) addUpgradePlan() {
 	for i, s := range t.Plan.Stages {
 		if len(s.Budgets) > 0 {
 			t.Blocked = append(t.Blocked, s.Node)
@@ -447,14 +447,14 @@ func (t *whatifReport) addPlan() {
 			t.Gone = append(t.Gone, workloadLabel(w.Name)+" ("+formatSeconds(w.Down)+")")
 		}
 	}
-	t.addMissing([]*whatif.Case{{Workloads: t.Plan.Workloads}})
+	t.addMissingPodReasons([]*whatif.DisruptionResult{{Workloads: t.Plan.Workloads}})
 }
 
-// formatExposed lists the workloads that have no spare replica during a stage, and for how long.
-func formatExposed(s whatif.Stage) string {
+// formatWorkloadsAtRisk lists the workloads that have no spare replica during a stage, and for how long.
+func formatWorkloadsAtRisk(s whatif.MaintenanceStage) string {
 	var all []string
-	for _, e := range s.Exposed {
-		all = append(all, layout.NoBreak(workloadLabel(e.Workload)+" for "+formatSeconds(e.To-e.From)))
+	for _, e := range s.RedundancyGaps {
+		all = append(all, layout.WithNonBreakingSpaces(workloadLabel(e.Workload)+" for "+formatSeconds(e.To-e.From)))
 	}
 	return cmp.Or(strings.Join(all, ", "), "-")
 }

@@ -16,14 +16,14 @@ import (
 // annotations, with metrics in their v2beta1 format.
 
 const (
-	annotationPrefix = "autoscaling.alpha.kubernetes.io/"
+	hpaAnnotationPrefix = "autoscaling.alpha.kubernetes.io/"
 
 	// A metric has a target and a current value. Older API versions use these words as field name prefixes.
-	target, current = "target", "current"
+	metricSideTarget, metricSideCurrent = "target", "current"
 )
 
-// behavior is the JSON content of the behavior annotation. It mirrors upstream's internal type, which has no JSON tags.
-type behavior struct{ ScaleUp, ScaleDown *scalingRules }
+// hpaBehavior is the JSON content of the behavior annotation. It mirrors upstream's internal type, which has no JSON tags.
+type hpaBehavior struct{ ScaleUp, ScaleDown *scalingRules }
 
 type scalingRules struct {
 	StabilizationWindowSeconds *int32
@@ -39,8 +39,8 @@ type scalingRules struct {
 // type.
 type metricValue struct{ legacyName, name, targetType string }
 
-// valuesOf returns the value fields of a metric source. The first field that is set determines the target type.
-func valuesOf(source, side string) []metricValue {
+// metricValueFields returns the value fields of a metric source. The first field that is set determines the target type.
+func metricValueFields(source, side string) []metricValue {
 	average := metricValue{side + "AverageValue", "averageValue", "AverageValue"}
 	whole := metricValue{side + "Value", "value", "Value"}
 	switch source {
@@ -55,8 +55,8 @@ func valuesOf(source, side string) []metricValue {
 	return []metricValue{{side + "AverageUtilization", "averageUtilization", "Utilization"}, average}
 }
 
-// eachSource calls do for the source of each metric in list, passing the legacy name of the source's selector field.
-func eachSource(list any, do func(m map[string]any, source, selector string)) {
+// forEachMetricSource calls do for the source of each metric in list, passing the legacy name of the source's selector field.
+func forEachMetricSource(list any, do func(m map[string]any, source, selector string)) {
 	forEachMap(list, func(metric map[string]any) {
 		for _, source := range [...]string{"resource", "containerResource", "pods", "object", "external"} {
 			if m, ok := metric[source].(map[string]any); ok {
@@ -68,20 +68,20 @@ func eachSource(list any, do func(m map[string]any, source, selector string)) {
 
 // metricsToV2 converts metrics from the v2beta1 format to v2.
 func metricsToV2(list any, side string) {
-	eachSource(list, func(m map[string]any, source, selector string) {
+	forEachMetricSource(list, func(m map[string]any, source, selector string) {
 		if source == "object" {
 			renameKey(m, "target", "describedObject")
 		}
 		if m["metricName"] != nil {
-			transfer(m, "metricName", ensureMap(m, "metric"), "name")
-			transfer(m, selector, ensureMap(m, "metric"), "selector")
+			moveMapEntry(m, "metricName", ensureMap(m, "metric"), "name")
+			moveMapEntry(m, selector, ensureMap(m, "metric"), "selector")
 		}
-		for _, v := range valuesOf(source, side) {
+		for _, v := range metricValueFields(source, side) {
 			if m[v.legacyName] == nil {
 				continue
 			}
-			transfer(m, v.legacyName, ensureMap(m, side), v.name)
-			if side == target {
+			moveMapEntry(m, v.legacyName, ensureMap(m, side), v.name)
+			if side == metricSideTarget {
 				setDefault(ensureMap(m, side), "type", v.targetType)
 			}
 		}
@@ -90,15 +90,15 @@ func metricsToV2(list any, side string) {
 
 // metricsToV2beta1 converts metrics from the v2 format to v2beta1.
 func metricsToV2beta1(list any, side string) {
-	eachSource(list, func(m map[string]any, source, selector string) {
+	forEachMetricSource(list, func(m map[string]any, source, selector string) {
 		values, metric := nestedMap(m, side), nestedMap(m, "metric")
 		delete(m, side)
 		delete(m, "metric")
 		renameKey(m, "describedObject", "target")
-		transfer(metric, "name", m, "metricName")
-		transfer(metric, "selector", m, selector)
-		for _, v := range valuesOf(source, side) {
-			transfer(values, v.name, m, v.legacyName)
+		moveMapEntry(metric, "name", m, "metricName")
+		moveMapEntry(metric, "selector", m, selector)
+		for _, v := range metricValueFields(source, side) {
+			moveMapEntry(values, v.name, m, v.legacyName)
 		}
 	})
 }
@@ -128,56 +128,56 @@ func hpaToStorage(apiVersion string, raw map[string]any) {
 				"resource": map[string]any{"name": "cpu", side + "AverageUtilization": percent}}}
 		}
 		others, _ := takeAnnotation(raw, "metrics").([]any)
-		setList(raw, "spec", "metrics", append(others, cpu(spec, target)...))
-		setList(raw, "status", "currentMetrics", cpu(status, current))
+		setNestedList(raw, "spec", "metrics", append(others, cpu(spec, metricSideTarget)...))
+		setNestedList(raw, "status", "currentMetrics", cpu(status, metricSideCurrent))
 		all, _ := takeAnnotation(raw, "current-metrics").([]any)
-		setList(raw, "status", "currentMetrics", all)
+		setNestedList(raw, "status", "currentMetrics", all)
 		conditions, _ := takeAnnotation(raw, "conditions").([]any)
-		setList(raw, "status", "conditions", conditions)
+		setNestedList(raw, "status", "conditions", conditions)
 	}
-	metricsToV2(nestedMap(raw, "spec")["metrics"], target)
-	metricsToV2(nestedMap(raw, "status")["currentMetrics"], current)
+	metricsToV2(nestedMap(raw, "spec")["metrics"], metricSideTarget)
+	metricsToV2(nestedMap(raw, "status")["currentMetrics"], metricSideCurrent)
 }
 
 func hpaFromStorage(apiVersion string, raw map[string]any) {
 	spec, status := nestedMap(raw, "spec"), nestedMap(raw, "status")
-	metricsToV2beta1(spec["metrics"], target)
-	metricsToV2beta1(status["currentMetrics"], current)
-	annotate(raw, "behavior", spec["behavior"], &behavior{})
+	metricsToV2beta1(spec["metrics"], metricSideTarget)
+	metricsToV2beta1(status["currentMetrics"], metricSideCurrent)
+	setJSONAnnotation(raw, "behavior", spec["behavior"], &hpaBehavior{})
 	delete(spec, "behavior")
 	if apiVersion != "autoscaling/v1" {
 		return
 	}
 	wanted, _ := spec["metrics"].([]any)
 	others := slices.DeleteFunc(wanted, func(metric any) bool {
-		percent := cpuUtilization(metric, target)
+		percent := cpuUtilization(metric, metricSideTarget)
 		if percent != nil {
 			setDefault(spec, "targetCPUUtilizationPercentage", percent)
 		}
 		return percent != nil
 	})
 	forEachMap(status["currentMetrics"], func(metric map[string]any) {
-		if percent := cpuUtilization(metric, current); percent != nil {
+		if percent := cpuUtilization(metric, metricSideCurrent); percent != nil {
 			status["currentCPUUtilizationPercentage"] = percent
 		}
 	})
-	annotate(raw, "metrics", others, &[]autoscalingv1.MetricSpec{})
-	annotate(raw, "current-metrics", status["currentMetrics"], &[]autoscalingv1.MetricStatus{})
-	annotate(raw, "conditions", status["conditions"], &[]autoscalingv1.HorizontalPodAutoscalerCondition{})
+	setJSONAnnotation(raw, "metrics", others, &[]autoscalingv1.MetricSpec{})
+	setJSONAnnotation(raw, "current-metrics", status["currentMetrics"], &[]autoscalingv1.MetricStatus{})
+	setJSONAnnotation(raw, "conditions", status["conditions"], &[]autoscalingv1.HorizontalPodAutoscalerCondition{})
 	delete(spec, "metrics")
 	delete(status, "currentMetrics")
 	delete(status, "conditions")
 }
 
-func setList(raw map[string]any, part, key string, list []any) {
+func setNestedList(raw map[string]any, part, key string, list []any) {
 	if len(list) > 0 {
 		ensureMap(raw, part)[key] = list
 	}
 }
 
-// annotate stores value as JSON in an annotation, using the field order of the Go type of as. An empty value removes
+// setJSONAnnotation stores value as JSON in an annotation, using the field order of the Go type of as. An empty value removes
 // the annotation.
-func annotate(raw map[string]any, name string, value, as any) {
+func setJSONAnnotation(raw map[string]any, name string, value, as any) {
 	takeAnnotation(raw, name)
 	if list, isList := value.([]any); value == nil || isList && len(list) == 0 {
 		return
@@ -186,14 +186,14 @@ func annotate(raw map[string]any, name string, value, as any) {
 	if json.Unmarshal(text, as) == nil {
 		text, _ = json.Marshal(as)
 	}
-	ensureMap(ensureMap(raw, "metadata"), "annotations")[annotationPrefix+name] = string(text)
+	ensureMap(ensureMap(raw, "metadata"), "annotations")[hpaAnnotationPrefix+name] = string(text)
 }
 
 // takeAnnotation removes an annotation and returns its parsed value. Like upstream, it ignores invalid JSON.
 func takeAnnotation(raw map[string]any, name string) (value any) {
 	annotations := nestedMap(nestedMap(raw, "metadata"), "annotations")
-	text, has := annotations[annotationPrefix+name].(string)
-	delete(annotations, annotationPrefix+name)
+	text, has := annotations[hpaAnnotationPrefix+name].(string)
+	delete(annotations, hpaAnnotationPrefix+name)
 	if has && len(annotations) == 0 {
 		delete(nestedMap(raw, "metadata"), "annotations")
 	}

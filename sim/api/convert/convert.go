@@ -33,7 +33,7 @@ func ToStorage(apiVersion, kind string, raw map[string]any) {
 	case !NeedsConversion(apiVersion, kind):
 	case kind == "Ingress":
 		renameKey(spec, "backend", "defaultBackend")
-		eachBackend(spec, backendToStorage)
+		forEachIngressBackend(spec, ingressBackendToStorage)
 	case kind == "HorizontalPodAutoscaler":
 		hpaToStorage(apiVersion, raw)
 	case kind == "EndpointSlice":
@@ -68,8 +68,8 @@ func nestedMap(m map[string]any, key string) map[string]any {
 	return inner
 }
 
-// transfer moves from[key], if it is set, to to[name].
-func transfer(from map[string]any, key string, to map[string]any, name string) {
+// moveMapEntry moves from[key], if it is set, to to[name].
+func moveMapEntry(from map[string]any, key string, to map[string]any, name string) {
 	if value := from[key]; value != nil {
 		to[name] = value
 	}
@@ -95,8 +95,8 @@ func forEachMap(list any, do func(map[string]any)) {
 	}
 }
 
-// eachBackend calls do for every backend of an Ingress (pkg/apis/networking/v1beta1/conversion.go).
-func eachBackend(spec map[string]any, do func(map[string]any)) {
+// forEachIngressBackend calls do for every backend of an Ingress (pkg/apis/networking/v1beta1/conversion.go).
+func forEachIngressBackend(spec map[string]any, do func(map[string]any)) {
 	if b := nestedMap(spec, "defaultBackend"); b != nil {
 		do(b)
 	}
@@ -109,7 +109,7 @@ func eachBackend(spec map[string]any, do func(map[string]any)) {
 	})
 }
 
-func backendToStorage(b map[string]any) {
+func ingressBackendToStorage(b map[string]any) {
 	name, named := b["serviceName"]
 	port, ported := b["servicePort"]
 	if !named && !ported {
@@ -170,8 +170,8 @@ func crdToStorage(spec map[string]any) {
 	validation, _ := spec["validation"].(map[string]any)
 	prunes := spec["preserveUnknownFields"] == false
 	forEachMap(versions, func(v map[string]any) {
-		inheritField(spec, v, "subresources")
-		inheritField(spec, v, "additionalPrinterColumns")
+		copySpecFieldToVersion(spec, v, "subresources")
+		copySpecFieldToVersion(spec, v, "additionalPrinterColumns")
 		if _, own := v["schema"]; !own {
 			v["schema"] = map[string]any{"openAPIV3Schema": validation["openAPIV3Schema"]}
 		}
@@ -188,7 +188,7 @@ func crdToStorage(spec map[string]any) {
 	}
 }
 
-func inheritField(spec, version map[string]any, key string) {
+func copySpecFieldToVersion(spec, version map[string]any, key string) {
 	if value, ok := spec[key]; ok && version[key] == nil {
 		version[key] = value
 	}

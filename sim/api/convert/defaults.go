@@ -15,17 +15,17 @@ func matchNoneSelector() map[string]any {
 	return map[string]any{"matchExpressions": []any{map[string]any{"key": matchNoneLabel, "operator": "Exists"}}}
 }
 
-// Defaults fills in omitted fields whose default in an older API version differs from that of the storage version.
-func Defaults(apiVersion, kind string, raw map[string]any) {
+// ApplyLegacyDefaults fills in omitted fields whose default in an older API version differs from that of the storage version.
+func ApplyLegacyDefaults(apiVersion, kind string, raw map[string]any) {
 	spec, _ := raw["spec"].(map[string]any)
 	switch apiVersion {
 	case "extensions/v1beta1", "apps/v1beta1":
 		if spec != nil {
-			defaultFromTemplate(raw, spec)
+			defaultLabelsFromTemplate(raw, spec)
 			defaultWorkload(apiVersion, kind, spec)
 		}
 	case "policy/v1beta1":
-		if s, ok := spec["selector"].(map[string]any); ok && kind == "PodDisruptionBudget" && isEmpty(s) {
+		if s, ok := spec["selector"].(map[string]any); ok && kind == "PodDisruptionBudget" && isEmptySelector(s) {
 			spec["selector"] = matchNoneSelector()
 		}
 	case "admissionregistration.k8s.io/v1beta1":
@@ -50,14 +50,14 @@ func setDefault(m map[string]any, key string, value any) {
 	}
 }
 
-func isEmpty(selector map[string]any) bool {
+func isEmptySelector(selector map[string]any) bool {
 	labels, _ := selector["matchLabels"].(map[string]any)
 	expressions, _ := selector["matchExpressions"].([]any)
 	return len(labels) == 0 && len(expressions) == 0
 }
 
-// defaultFromTemplate defaults a workload's labels and selector to the labels of its pod template.
-func defaultFromTemplate(raw, spec map[string]any) {
+// defaultLabelsFromTemplate defaults a workload's labels and selector to the labels of its pod template.
+func defaultLabelsFromTemplate(raw, spec map[string]any) {
 	template, _ := spec["template"].(map[string]any)
 	meta, _ := template["metadata"].(map[string]any)
 	labels, _ := meta["labels"].(map[string]any)

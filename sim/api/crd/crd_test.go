@@ -129,6 +129,6 @@ status: {conditions: [{type: Synced, status: "False"}, {type: Ready, status: "Tr
 		".status.nothing[0].here":                       nil,
 		"..size":                                        nil,
 	} {
-		assert.Equal(t, want, Lookup(object, path), path)
+		assert.Equal(t, want, EvaluateJSONPath(object, path), path)
 	}
 }

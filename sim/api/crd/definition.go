@@ -83,16 +83,16 @@ type Subresources struct {
 
 // Scale maps the fields of the scale subresource to paths in a custom resource.
 type Scale struct {
-	SpecReplicasPath   Path `json:"specReplicasPath"`
-	StatusReplicasPath Path `json:"statusReplicasPath"`
-	LabelSelectorPath  Path `json:"labelSelectorPath"`
+	SpecReplicasPath   FieldPath `json:"specReplicasPath"`
+	StatusReplicasPath FieldPath `json:"statusReplicasPath"`
+	LabelSelectorPath  FieldPath `json:"labelSelectorPath"`
 }
 
-// Path is a dotted field path such as .spec.replicas.
-type Path string
+// FieldPath is a dotted field path such as .spec.replicas.
+type FieldPath string
 
 // Fields splits the path into field names.
-func (p Path) Fields() []string { return strings.Split(strings.TrimPrefix(string(p), "."), ".") }
+func (p FieldPath) Fields() []string { return strings.Split(strings.TrimPrefix(string(p), "."), ".") }
 
 // Column is an additional printer column shown by kubectl get.
 type Column struct {

@@ -10,28 +10,28 @@ import (
 // filters that compare a field with a string, such as [?(@.type=="Ready")]. Leaves out: recursive descent, slices,
 // unions and other comparisons.
 
-var pathStep = regexp.MustCompile(`^(?:\.((?:\\.|[^.\[\]\\])+)|\['([^']*)'\]|\[(-?\d+|\*)\]|` +
+var jsonPathStepPattern = regexp.MustCompile(`^(?:\.((?:\\.|[^.\[\]\\])+)|\['([^']*)'\]|\[(-?\d+|\*)\]|` +
 	`\[\?\(@((?:\.(?:\\.|[^.\[\]\\=!<>() ])+)+)\s*==\s*["']([^"']*)["']\)\])`)
 
-// Lookup returns the values selected by a JSONPath expression, or nil if the expression is not supported.
-func Lookup(value any, path string) []any {
+// EvaluateJSONPath returns the values selected by a JSONPath expression, or nil if the expression is not supported.
+func EvaluateJSONPath(value any, path string) []any {
 	values := []any{value}
 	for path = strings.TrimSpace(path); path != "" && path != "."; {
-		m := pathStep.FindStringSubmatch(path)
+		m := jsonPathStepPattern.FindStringSubmatch(path)
 		if m == nil {
 			return nil
 		}
 		var next []any
 		for _, v := range values {
-			next = append(next, applyStep(v, m)...)
+			next = append(next, applyJSONPathStep(v, m)...)
 		}
 		values, path = next, path[len(m[0]):]
 	}
 	return values
 }
 
-// applyStep evaluates one JSONPath step on value. m holds the submatches of pathStep.
-func applyStep(value any, m []string) []any {
+// applyJSONPathStep evaluates one JSONPath step on value. m holds the submatches of jsonPathStepPattern.
+func applyJSONPathStep(value any, m []string) []any {
 	list, _ := value.([]any)
 	switch {
 	case m[1] != "" || m[2] != "":
@@ -52,7 +52,7 @@ func applyStep(value any, m []string) []any {
 	case m[4] != "":
 		var kept []any
 		for _, item := range list {
-			if found := Lookup(item, m[4]); len(found) == 1 && found[0] == m[5] {
+			if found := EvaluateJSONPath(item, m[4]); len(found) == 1 && found[0] == m[5] {
 				kept = append(kept, item)
 			}
 		}

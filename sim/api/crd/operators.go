@@ -6,12 +6,12 @@ import (
 )
 
 //go:embed operators.txt
-var operators string
+var knownOperatorsText string
 
-// OperatorOutput describes what the operator of a well-known CRD would create for the named object. It returns "" if
+// DescribeOperatorEffect describes what the operator of a well-known CRD would create for the named object. It returns "" if
 // ksim does not know the CRD, and "-" if ksim simulates its operator.
-func (d *Definition) OperatorOutput(object string) string {
-	for line := range strings.Lines(operators) {
+func (d *Definition) DescribeOperatorEffect(object string) string {
+	for line := range strings.Lines(knownOperatorsText) {
 		if name, what, _ := strings.Cut(line, " "); name == d.Name {
 			return strings.ReplaceAll(strings.TrimSpace(what), "NAME", object)
 		}

@@ -44,7 +44,7 @@ type Schema struct {
 	IntOrString           bool `json:"x-kubernetes-int-or-string"`
 
 	// The following fields are parsed but not enforced.
-	Rules        []any           `json:"x-kubernetes-validations"`
+	CELRules     []any           `json:"x-kubernetes-validations"`
 	Title        string          `json:"title"`
 	Description  string          `json:"description"`
 	Format       string          `json:"format"`
@@ -83,7 +83,7 @@ func (s *SchemaOrBool) UnmarshalJSON(text []byte) error {
 func (s *Schema) UnenforcedKeywords() []string {
 	found := map[string]bool{}
 	s.walk(func(s *Schema) {
-		found["x-kubernetes-validations"] = found["x-kubernetes-validations"] || len(s.Rules) > 0
+		found["x-kubernetes-validations"] = found["x-kubernetes-validations"] || len(s.CELRules) > 0
 		found["allOf"] = found["allOf"] || len(s.AllOf) > 0
 		found["anyOf"] = found["anyOf"] || len(s.AnyOf) > 0 && !s.IntOrString
 		found["oneOf"] = found["oneOf"] || len(s.OneOf) > 0
@@ -236,7 +236,7 @@ func (s *Schema) Validate(value any, at *field.Path) field.ErrorList {
 		return nil
 	}
 	name := at.String()
-	if kind := typeOf(value); !s.acceptsType(kind) {
+	if kind := jsonTypeOf(value); !s.acceptsType(kind) {
 		want := s.Type
 		if s.IntOrString {
 			want = "integer,string"
@@ -270,7 +270,7 @@ func toStrings(values []any) []string {
 	return texts
 }
 
-func typeOf(value any) string {
+func jsonTypeOf(value any) string {
 	switch value := value.(type) {
 	case nil:
 		return "null"
@@ -283,14 +283,14 @@ func typeOf(value any) string {
 	case []any:
 		return "array"
 	default:
-		if n, ok := numberOf(value); ok && n.IsInt() {
+		if n, ok := parseRational(value); ok && n.IsInt() {
 			return "integer"
 		}
 		return "number"
 	}
 }
 
-func numberOf(value any) (*big.Rat, bool) { return new(big.Rat).SetString(fmt.Sprint(value)) }
+func parseRational(value any) (*big.Rat, bool) { return new(big.Rat).SetString(fmt.Sprint(value)) }
 
 func (s *Schema) acceptsType(kind string) bool {
 	switch {
@@ -322,7 +322,7 @@ func (s *Schema) validateString(v string, at *field.Path) field.ErrorList {
 
 func (s *Schema) validateNumber(v any, at *field.Path) field.ErrorList {
 	var errs field.ErrorList
-	n, ok := numberOf(v)
+	n, ok := parseRational(v)
 	if !ok {
 		return nil
 	}
@@ -330,7 +330,7 @@ func (s *Schema) validateNumber(v any, at *field.Path) field.ErrorList {
 		if limit == nil {
 			return
 		}
-		l, ok := numberOf(*limit)
+		l, ok := parseRational(*limit)
 		if !ok {
 			return
 		}
@@ -394,10 +394,10 @@ func compareVersions(a, b string) int {
 	return strings.Compare(b, a)
 }
 
-var versionName = regexp.MustCompile(`^v(\d+)(?:(alpha|beta)(\d+))?$`)
+var versionNamePattern = regexp.MustCompile(`^v(\d+)(?:(alpha|beta)(\d+))?$`)
 
 func versionRank(name string) [3]int {
-	m := versionName.FindStringSubmatch(name)
+	m := versionNamePattern.FindStringSubmatch(name)
 	if m == nil {
 		return [3]int{}
 	}

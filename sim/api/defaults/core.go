@@ -79,8 +79,8 @@ func defaultNode(n *corev1.Node) {
 	if n.Status.Allocatable == nil && n.Status.Capacity != nil {
 		n.Status.Allocatable = n.Status.Capacity.DeepCopy()
 	}
-	roundUp(n.Status.Capacity)
-	roundUp(n.Status.Allocatable)
+	roundUpQuantities(n.Status.Capacity)
+	roundUpQuantities(n.Status.Allocatable)
 }
 
 func defaultSecret(s *corev1.Secret) {

@@ -50,12 +50,12 @@ func Set(obj runtime.Object) {
 	case *discoveryv1.EndpointSlice:
 		defaultEndpointSlice(o)
 	default:
-		setOtherKinds(obj)
+		defaultNonWorkloadKinds(obj)
 	}
 }
 
-// setOtherKinds fills in the defaults of the non-workload kinds that Set does not handle itself.
-func setOtherKinds(obj runtime.Object) {
+// defaultNonWorkloadKinds fills in the defaults of the non-workload kinds that Set does not handle itself.
+func defaultNonWorkloadKinds(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Service:
 		defaultService(o)

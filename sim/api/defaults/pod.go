@@ -70,10 +70,10 @@ func defaultPodSpec(s *corev1.PodSpec) {
 	for i := range s.EphemeralContainers {
 		defaultContainer((*corev1.Container)(&s.EphemeralContainers[i].EphemeralContainerCommon))
 	}
-	roundUp(s.Overhead)
+	roundUpQuantities(s.Overhead)
 	if s.Resources != nil {
-		roundUp(s.Resources.Limits)
-		roundUp(s.Resources.Requests)
+		roundUpQuantities(s.Resources.Limits)
+		roundUpQuantities(s.Resources.Requests)
 	}
 }
 
@@ -91,8 +91,8 @@ func defaultContainer(c *corev1.Container) {
 			setIfZero(&from.FieldRef.APIVersion, "v1")
 		}
 	}
-	roundUp(c.Resources.Limits)
-	roundUp(c.Resources.Requests)
+	roundUpQuantities(c.Resources.Limits)
+	roundUpQuantities(c.Resources.Requests)
 	for _, p := range [...]*corev1.Probe{c.LivenessProbe, c.ReadinessProbe, c.StartupProbe} {
 		if p != nil {
 			defaultProbe(p)
@@ -136,8 +136,8 @@ func defaultHTTPGet(a *corev1.HTTPGetAction) {
 	setIfZero(&a.Scheme, corev1.URISchemeHTTP)
 }
 
-// roundUp rounds each quantity up to milli precision.
-func roundUp(list corev1.ResourceList) {
+// roundUpQuantities rounds each quantity up to milli precision.
+func roundUpQuantities(list corev1.ResourceList) {
 	for name, quantity := range list { // any order: each quantity is rounded independently
 		if quantity.RoundUp(resource.Milli) {
 			continue

@@ -37,9 +37,9 @@ type Catalog struct {
 // Version is one version of an API group, with its resources.
 type Version struct {
 	schema.GroupVersion
-	Resources []Resource
-	Remote    bool // an APIService delegates this version to an aggregated API server
-	Stale     bool // the aggregated API server is unavailable
+	Resources    []Resource
+	IsAggregated bool // an APIService delegates this version to an aggregated API server
+	Stale        bool // the aggregated API server is unavailable
 
 	groupPriority, priority int
 }
@@ -48,9 +48,9 @@ type Version struct {
 type Resource struct {
 	metav1.APIResource
 	Subresources []metav1.APIResource // named without the resource prefix, such as "status"
-	// Stored is ksim's definition of the resource, which may use another version or group. It is nil for bindings and for
+	// Definition is ksim's definition of the resource, which may use another version or group. It is nil for bindings and for
 	// the resources of aggregated API servers.
-	Stored *api.Resource
+	Definition *api.Resource
 }
 
 // APIService describes an APIService object that delegates to an aggregated API server.
@@ -63,9 +63,9 @@ type APIService struct {
 // Priorities of the APIServices that an API server registers itself. Upstream uses different priorities for the
 // built-in versions, but they result in the same order as sorting by version name.
 const (
-	builtinPriority     = 15
-	customGroupPriority = 1000
-	customPriority      = 100
+	builtinVersionPriority = 15
+	customGroupPriority    = 1000
+	customVersionPriority  = 100
 )
 
 // groupPriorities maps API groups to their discovery priority (pkg/controlplane/apiserver/aggregator.go and
@@ -81,7 +81,7 @@ var groupPriorities = map[string]int{
 
 // The first minor releases with each discovery feature.
 const (
-	storageHashMinor             = 15 // discovery includes storageVersionHash
+	storageHashFirstMinor        = 15 // discovery includes storageVersionHash
 	evictionV1Minor              = 22
 	serviceDeleteCollectionMinor = 23 // Services support the deletecollection verb
 	singularNameMinor            = 27 // built-in resources have a singularName
@@ -90,15 +90,15 @@ const (
 // subresourceFirstMinor maps each subresource that older releases lack to the minor release that introduced it.
 var subresourceFirstMinor = map[string]int{"token": 12, "ephemeralcontainers": 23, "resize": 33}
 
-// Builtin returns the catalog of a release without any CustomResourceDefinitions or APIServices.
-func Builtin(release *api.Release) *Catalog {
+// BuiltinCatalog returns the catalog of a release without any CustomResourceDefinitions or APIServices.
+func BuiltinCatalog(release *api.Release) *Catalog {
 	c := &Catalog{Release: release}
 	core := schema.GroupVersion{Version: "v1"}
 	c.addBuiltin(core, Resource{APIResource: metav1.APIResource{Name: "bindings", Kind: "Binding", Namespaced: true,
 		Verbs: []string{"create"}}})
 	c.addBuiltin(core, Resource{APIResource: metav1.APIResource{Name: "componentstatuses", Kind: "ComponentStatus",
-		ShortNames: []string{"cs"}, Verbs: []string{"get", "list"}}, Stored: api.ComponentStatuses})
-	for _, stored := range slices.Concat(api.Resources(), api.Reviews()) {
+		ShortNames: []string{"cs"}, Verbs: []string{"get", "list"}}, Definition: api.ComponentStatuses})
+	for _, stored := range slices.Concat(api.Resources(), api.ReviewResources()) {
 		for _, name := range release.Versions(stored) {
 			gv := schema.FromAPIVersionAndKind(name, "").GroupVersion()
 			c.addBuiltin(gv, builtinResource(release, gv, stored))
@@ -114,7 +114,7 @@ func Builtin(release *api.Release) *Catalog {
 func (c *Catalog) addBuiltin(gv schema.GroupVersion, r Resource) {
 	v := c.Version(gv)
 	if v == nil {
-		v = &Version{GroupVersion: gv, groupPriority: groupPriorities[gv.Group], priority: builtinPriority}
+		v = &Version{GroupVersion: gv, groupPriority: groupPriorities[gv.Group], priority: builtinVersionPriority}
 		c.Versions = append(c.Versions, v)
 	}
 	if c.Release.Minor >= singularNameMinor {
@@ -128,7 +128,7 @@ func builtinResource(release *api.Release, gv schema.GroupVersion, stored *api.R
 	if gv.Group == "extensions" { // kubectl get all lists these kinds under their newer groups
 		r.Categories = nil
 	}
-	if stored.Review {
+	if stored.IsReviewKind {
 		r.Verbs = []string{"create"}
 		return r
 	}
@@ -136,7 +136,7 @@ func builtinResource(release *api.Release, gv schema.GroupVersion, stored *api.R
 	if stored == api.Namespaces || stored == api.Services && release.Minor < serviceDeleteCollectionMinor {
 		r.Verbs = slices.Delete(r.Verbs, 2, 3)
 	}
-	r.StorageVersionHash = storageVersionHash(release, schema.FromAPIVersionAndKind(release.DisplayVersion(stored), r.Kind))
+	r.StorageVersionHash = storageVersionHash(release, schema.FromAPIVersionAndKind(release.DisplayAPIVersion(stored), r.Kind))
 	for _, name := range slices.Sorted(slices.Values(stored.Subresources)) {
 		if release.Minor >= subresourceFirstMinor[name] {
 			r.Subresources = append(r.Subresources, subresourceEntry(release, gv, stored, name))
@@ -146,7 +146,7 @@ func builtinResource(release *api.Release, gv schema.GroupVersion, stored *api.R
 }
 
 func baseResource(stored *api.Resource) Resource {
-	return Resource{Stored: stored, APIResource: metav1.APIResource{Name: stored.Plural, Kind: stored.GVK.Kind,
+	return Resource{Definition: stored, APIResource: metav1.APIResource{Name: stored.Plural, Kind: stored.GVK.Kind,
 		Namespaced: stored.Namespaced, ShortNames: stored.ShortNames, Categories: stored.Categories}}
 }
 
@@ -206,7 +206,7 @@ func subresourceEntry(release *api.Release, gv schema.GroupVersion, parent *api.
 // storageVersionHash returns the hash that identifies a kind's storage version (apiserver
 // pkg/endpoints/discovery/storageversionhash.go).
 func storageVersionHash(release *api.Release, gvk schema.GroupVersionKind) string {
-	if release.Minor < storageHashMinor {
+	if release.Minor < storageHashFirstMinor {
 		return ""
 	}
 	sum := sha256.Sum256([]byte(gvk.Group + "/" + gvk.Version + "/" + gvk.Kind))
@@ -219,18 +219,18 @@ func (c *Catalog) WithExtensions(customs []*api.Resource, services []APIService)
 	all := &Catalog{Release: c.Release, Versions: slices.Clone(c.Versions)}
 	for _, s := range services {
 		if all.Version(s.GroupVersion) == nil {
-			all.Versions = append(all.Versions, remoteVersion(s))
+			all.Versions = append(all.Versions, versionFromAPIService(s))
 		}
 	}
 	for _, r := range customs {
 		gv := r.GVK.GroupVersion()
 		v := all.Version(gv)
 		if v == nil {
-			v = &Version{GroupVersion: gv, priority: customPriority,
+			v = &Version{GroupVersion: gv, priority: customVersionPriority,
 				groupPriority: cmp.Or(groupPriorities[gv.Group], customGroupPriority)}
 			all.Versions = append(all.Versions, v)
 		}
-		if !v.Remote && c.Version(gv) == nil {
+		if !v.IsAggregated && c.Version(gv) == nil {
 			v.Resources = append(v.Resources, customResource(c.Release, r))
 		}
 	}
@@ -256,10 +256,10 @@ func customResource(release *api.Release, stored *api.Resource) Resource {
 	return r
 }
 
-// remoteVersion returns the Version served by an APIService. The only aggregated resources that ksim knows are those of
+// versionFromAPIService returns the Version served by an APIService. The only aggregated resources that ksim knows are those of
 // the metrics server.
-func remoteVersion(s APIService) *Version {
-	v := &Version{GroupVersion: s.GroupVersion, Remote: true, Stale: !s.Available, groupPriority: s.GroupPriority,
+func versionFromAPIService(s APIService) *Version {
+	v := &Version{GroupVersion: s.GroupVersion, IsAggregated: true, Stale: !s.Available, groupPriority: s.GroupPriority,
 		priority: s.Priority}
 	if s.Available && s.String() == metrics.GroupVersion {
 		read := []string{"get", "list"}

@@ -22,19 +22,19 @@ const (
 	aggregatedGAMinor                                 = 30
 )
 
-const jsonType = "application/json"
+const jsonContentType = "application/json"
 
-// Target identifies a discovery document.
-type Target struct {
-	Core bool // the document is under /api rather than /apis
+// DocumentRef identifies a discovery document.
+type DocumentRef struct {
+	IsCoreGroup bool // the document is under /api rather than /apis
 	schema.GroupVersion
 }
 
-// Parse parses a URL path without a query string. ok is false if the path does not name a discovery document.
-func Parse(path string) (t Target, ok bool) {
+// ParseDocumentPath parses a URL path without a query string. ok is false if the path does not name a discovery document.
+func ParseDocumentPath(path string) (t DocumentRef, ok bool) {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
-	t.Core = parts[0] == "api"
-	if t.Core {
+	t.IsCoreGroup = parts[0] == "api"
+	if t.IsCoreGroup {
 		parts = slices.Insert(parts, 1, "")
 	} else if parts[0] != "apis" || slices.Contains(parts, "") {
 		return t, false
@@ -45,8 +45,8 @@ func Parse(path string) (t Target, ok bool) {
 	return t, ok
 }
 
-// Path returns the URL path of a group version, such as /api/v1 or /apis/apps/v1.
-func Path(gv schema.GroupVersion) string {
+// GroupVersionPath returns the URL path of a group version, such as /api/v1 or /apis/apps/v1.
+func GroupVersionPath(gv schema.GroupVersion) string {
 	if gv.Group == "" {
 		return "/api/" + gv.Version
 	}
@@ -55,9 +55,9 @@ func Path(gv schema.GroupVersion) string {
 
 // Serve returns a discovery document in the format selected by the Accept header. address is the server's own host and
 // port.
-func (c *Catalog) Serve(t Target, accept, address string) *api.Response {
+func (c *Catalog) Serve(t DocumentRef, accept, address string) *api.Response {
 	var doc any
-	contentType, form := jsonType, c.aggregatedVersion(accept)
+	contentType, form := jsonContentType, c.aggregatedVersion(accept)
 	switch v := c.Version(t.GroupVersion); {
 	case v != nil && v.Stale:
 		return &api.Response{Status: 503, Body: "service unavailable\n"}
@@ -72,9 +72,9 @@ func (c *Catalog) Serve(t Target, accept, address string) *api.Response {
 			}
 		}
 	case form != "":
-		doc = c.aggregatedList(t.Core, form)
+		doc = c.aggregatedList(t.IsCoreGroup, form)
 		contentType += ";g=apidiscovery.k8s.io;v=" + form + ";as=APIGroupDiscoveryList"
-	case t.Core:
+	case t.IsCoreGroup:
 		doc = metav1.APIVersions{TypeMeta: metav1.TypeMeta{Kind: "APIVersions"}, Versions: []string{"v1"},
 			ServerAddressByClientCIDRs: []metav1.ServerAddressByClientCIDR{{ClientCIDR: "0.0.0.0/0", ServerAddress: address}}}
 	default:
@@ -165,8 +165,8 @@ func (c *Catalog) aggregatedList(core bool, form string) apidiscoveryv2.APIGroup
 func (r *Resource) aggregatedEntry() apidiscoveryv2.APIResourceDiscovery {
 	kindOf := func(of *metav1.APIResource) *metav1.GroupVersionKind {
 		// upstream omits the version for built-in kinds only
-		if of.Version == "" && r.Stored != nil && r.Stored.Definition != nil {
-			return (*metav1.GroupVersionKind)(new(r.Stored.GVK))
+		if of.Version == "" && r.Definition != nil && r.Definition.Definition != nil {
+			return (*metav1.GroupVersionKind)(new(r.Definition.GVK))
 		}
 		return &metav1.GroupVersionKind{Group: of.Group, Version: of.Version, Kind: of.Kind}
 	}

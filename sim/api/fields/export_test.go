@@ -1,23 +1,23 @@
 package fields
 
-// Rows returns the support level of each field, keyed by Type.field.
-func Rows() map[string]string {
+// SupportLevelsByField returns the support level of each field, keyed by Type.field.
+func SupportLevelsByField() map[string]string {
 	all := map[string]string{}
-	for name, rows := range table {
+	for name, rows := range supportTable {
 		for field, r := range rows {
-			all[name+"."+field] = [...]string{"", "acts", "harmless", "warns"}[r.support]
+			all[name+"."+field] = [...]string{"", "acts", "harmless", "warns"}[r.level]
 		}
 	}
 	return all
 }
 
-// Reasons returns the explanation for each field that is not modeled, keyed by Type.field.
-func Reasons() map[string]string {
+// UnmodeledReasonsByField returns the explanation for each field that is not modeled, keyed by Type.field.
+func UnmodeledReasonsByField() map[string]string {
 	all := map[string]string{}
-	for name, rows := range table {
+	for name, rows := range supportTable {
 		for field, r := range rows {
-			if r.support != modeled {
-				all[name+"."+field] = r.reason
+			if r.level != supportModeled {
+				all[name+"."+field] = r.unmodeledReason
 			}
 		}
 	}

@@ -11,64 +11,64 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// Kind is the reason why a field has no effect.
-type Kind uint8
+// FindingKind is the reason why a field has no effect.
+type FindingKind uint8
 
 // Kinds of findings.
 const (
-	Unknown   Kind = iota + 1 // the field does not exist in this release's API
-	Dropped                   // the API server drops the field because its feature gate is off by default
-	Unmodeled                 // ksim ignores the field, although a real cluster would act on it
-	Unstored                  // the field is newer than the Go types that ksim is built with
+	KindUnknownField   FindingKind = iota + 1 // the field does not exist in this release's API
+	KindDroppedByGate                         // the API server drops the field because its feature gate is off by default
+	KindUnmodeled                             // ksim ignores the field, although a real cluster would act on it
+	KindNewerThanTypes                        // the field is newer than the Go types that ksim is built with
 )
 
 // Finding describes a field that is set but has no effect.
 type Finding struct {
 	Path    string // field path, such as spec.containers[0].lifecycle.stopSignal
-	Kind    Kind
+	Kind    FindingKind
 	Message string // explanation shown to the user after the path
 }
 
 // String returns the warning shown to the user.
 func (f *Finding) String() string { return f.Path + " " + f.Message }
 
-// Check returns a finding for each field set in obj that has no effect in the given minor release, in struct field
+// FindIneffective returns a finding for each field set in obj that has no effect in the given minor release, in struct field
 // order. obj must be as the user wrote it, before defaulting.
-func Check(obj runtime.Object, minor int) []Finding {
-	c := &checker{minor: minor}
+func FindIneffective(obj runtime.Object, minor int) []Finding {
+	c := &checker{releaseMinor: minor}
 	c.checkObject(obj)
 	return c.findings
 }
 
-// Drop clears the fields whose feature gate is off by default in the given release, as its API server does
+// DropDisabled clears the fields whose feature gate is off by default in the given release, as its API server does
 // (pkg/registry/*/strategy.go dropDisabledFields).
-func Drop(obj runtime.Object, minor int) {
-	c := &checker{minor: minor, drop: true}
+func DropDisabled(obj runtime.Object, minor int) {
+	c := &checker{releaseMinor: minor, dropDisabled: true}
 	c.checkObject(obj)
 }
 
-// Known reports whether a release's API has the field with the given JSON name. t is the struct that declares the
+// ExistsInRelease reports whether a release's API has the field with the given JSON name. t is the struct that declares the
 // field.
-func Known(t reflect.Type, name string, minor int) bool {
-	return table[t.Name()][name].addedMinor <= minor
+func ExistsInRelease(t reflect.Type, name string, minor int) bool {
+	return supportTable[t.Name()][name].addedMinor <= minor
 }
 
 type checker struct {
-	minor    int
-	drop     bool
-	findings []Finding
+	releaseMinor int
+	dropDisabled bool
+	findings     []Finding
 }
 
 func (c *checker) checkObject(obj runtime.Object) {
 	v := reflect.ValueOf(obj)
-	if v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.Struct && table[v.Elem().Type().Name()] != nil {
+	if v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.Struct && supportTable[v.Elem().Type().Name()] != nil {
 		c.checkStruct(v.Elem(), "")
 	}
 }
 
 // checkStruct checks the fields of the struct v at the given path.
 func (c *checker) checkStruct(v reflect.Value, path string) {
-	rows := table[v.Type().Name()]
+	rows := supportTable[v.Type().Name()]
 	for i := range v.NumField() {
 		name, inline, skip := jsonName(v.Type().Field(i))
 		switch {
@@ -107,35 +107,35 @@ func joinPath(path, name string) string {
 	return path + "." + name
 }
 
-func (c *checker) checkField(v reflect.Value, r row, path string) {
+func (c *checker) checkField(v reflect.Value, r fieldSupport, path string) {
 	if isUnset(v) {
 		return
 	}
-	r = rowInContext(r, v, path)
+	r = contextualFieldSupport(r, v, path)
 	switch {
-	case c.minor < r.addedMinor:
-		c.report(path, Unknown, "is unknown in %s: it came with %s", versionString(c.minor), versionString(r.addedMinor))
+	case c.releaseMinor < r.addedMinor:
+		c.report(path, KindUnknownField, "is unknown in %s: it came with %s", versionString(c.releaseMinor), versionString(r.addedMinor))
 		return
-	case c.minor < r.enabledMinor && c.drop:
+	case c.releaseMinor < r.enabledMinor && c.dropDisabled:
 		v.SetZero()
 		return
-	case c.minor < r.enabledMinor && r.enabledMinor == neverEnabled:
-		c.report(path, Dropped, "has no effect: no release has its feature on, and the API server drops it")
+	case c.releaseMinor < r.enabledMinor && r.enabledMinor == neverEnabledMinor:
+		c.report(path, KindDroppedByGate, "has no effect: no release has its feature on, and the API server drops it")
 		return
-	case c.minor < r.enabledMinor:
-		c.report(path, Dropped, "has no effect: its feature is on from %s, and the API server of %s drops it",
-			versionString(r.enabledMinor), versionString(c.minor))
+	case c.releaseMinor < r.enabledMinor:
+		c.report(path, KindDroppedByGate, "has no effect: its feature is on from %s, and the API server of %s drops it",
+			versionString(r.enabledMinor), versionString(c.releaseMinor))
 		return
-	case r.support == unmodeled && !c.drop && !isNoOpValue(v, r.noOpValues):
-		c.report(path, Unmodeled, "is not modelled: %s", r.reason)
+	case r.level == supportUnmodeled && !c.dropDisabled && !isNoOpValue(v, r.noOpValues):
+		c.report(path, KindUnmodeled, "is not modelled: %s", r.unmodeledReason)
 		return
-	case r.support == modeled:
+	case r.level == supportModeled:
 		c.checkChildren(v, path)
 	}
 }
 
-func (c *checker) report(path string, kind Kind, format string, args ...any) {
-	if !c.drop {
+func (c *checker) report(path string, kind FindingKind, format string, args ...any) {
+	if !c.dropDisabled {
 		c.findings = append(c.findings, Finding{path, kind, fmt.Sprintf(format, args...)})
 	}
 }
@@ -152,7 +152,7 @@ func (c *checker) checkChildren(v reflect.Value, path string) {
 			c.checkChildren(v.Index(i), path+"["+strconv.Itoa(i)+"]")
 		}
 	case reflect.Struct:
-		if table[v.Type().Name()] != nil {
+		if supportTable[v.Type().Name()] != nil {
 			c.checkStruct(v, path)
 		}
 	}
@@ -193,12 +193,12 @@ func isNoOpValue(v reflect.Value, values []string) bool {
 	return slices.Contains(values, text)
 }
 
-// rowInContext returns the row that applies to a field whose classification depends on its path and value.
-func rowInContext(r row, v reflect.Value, path string) row {
+// contextualFieldSupport returns the row that applies to a field whose classification depends on its path and value.
+func contextualFieldSupport(r fieldSupport, v reflect.Value, path string) fieldSupport {
 	if strings.HasSuffix(path, "].restartPolicy") {
 		always := v.Kind() == reflect.Pointer && v.Elem().String() == "Always"
 		if !always || !strings.Contains(path, "initContainers[") { // only the sidecar form of restartPolicy is modeled
-			return row{support: unmodeled, addedMinor: 28, enabledMinor: 35, reason: "the restart policy of the pod decides"}
+			return fieldSupport{level: supportUnmodeled, addedMinor: 28, enabledMinor: 35, unmodeledReason: "the restart policy of the pod decides"}
 		}
 	}
 	return r

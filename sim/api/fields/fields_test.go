@@ -19,7 +19,7 @@ import (
 
 // Every writable field of a modeled kind must have a table row, and every row must match a field.
 func TestEveryFieldIsClassified(t *testing.T) {
-	rows := fields.Rows()
+	rows := fields.SupportLevelsByField()
 	used := map[string]bool{}
 	seen := map[reflect.Type]bool{}
 	var walk func(rt reflect.Type)
@@ -63,7 +63,7 @@ func TestEveryFieldIsClassified(t *testing.T) {
 }
 
 func TestEveryUnmodeledFieldHasReason(t *testing.T) {
-	for key, why := range fields.Reasons() { // any order: each row is checked independently
+	for key, why := range fields.UnmodeledReasonsByField() { // any order: each row is checked independently
 		assert.NotEmpty(t, why, key)
 		assert.NotContains(t, why, "=", "%s: an option that is not one", key)
 	}
@@ -76,7 +76,7 @@ func parseObject(t *testing.T, obj runtime.Object, text string) runtime.Object {
 
 func findingMessages(obj runtime.Object, minor int) []string {
 	var list []string
-	for _, f := range fields.Check(obj, minor) {
+	for _, f := range fields.FindIneffective(obj, minor) {
 		list = append(list, f.String())
 	}
 	return list
@@ -112,8 +112,8 @@ func TestFieldsNewerThanGoTypesAreReported(t *testing.T) {
 	decode := func(minor int) (found []string) {
 		read, err := api.ReleaseOf(minor).Mapping(api.Deployments.GVK).Decode([]byte(text))
 		require.NoError(t, err)
-		assert.Len(t, read.Unknown, 2, "no release has a pod's scheduling or a volume's colour")
-		for _, f := range read.Findings {
+		assert.Len(t, read.StrictErrors, 2, "no release has a pod's scheduling or a volume's colour")
+		for _, f := range read.IneffectiveFields {
 			found = append(found, f.String())
 		}
 		return found
@@ -133,13 +133,13 @@ func TestFieldSupportDependsOnRelease(t *testing.T) {
 		findingMessages(set(), 21))
 	assert.Empty(t, findingMessages(set(), 22))
 	dropped := set()
-	fields.Drop(dropped, 21)
+	fields.DropDisabled(dropped, 21)
 	assert.Nil(t, dropped.(*appsv1.DaemonSet).Spec.UpdateStrategy.RollingUpdate.MaxSurge)
 	kept := set()
-	fields.Drop(kept, 22)
+	fields.DropDisabled(kept, 22)
 	assert.NotNil(t, kept.(*appsv1.DaemonSet).Spec.UpdateStrategy.RollingUpdate.MaxSurge)
 	sidecar := parseObject(t, &corev1.Pod{}, "spec: {initContainers: [{name: i, restartPolicy: Always}]}").(*corev1.Pod)
-	fields.Drop(sidecar, 28)
+	fields.DropDisabled(sidecar, 28)
 	assert.Nil(t, sidecar.Spec.InitContainers[0].RestartPolicy, "sidecars are on from v1.29")
 	stop := parseObject(t, &corev1.Pod{}, "spec: {containers: [{name: c, lifecycle: {stopSignal: SIGUSR1}}]}")
 	assert.Equal(t, []string{"spec.containers[0].lifecycle.stopSignal has no effect: no release has its feature on, and " +

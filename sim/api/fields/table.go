@@ -10,58 +10,59 @@ import (
 type supportLevel uint8
 
 const (
-	modeled supportLevel = iota + 1 // ksim acts on the field; its nested fields have their own rows
+	supportModeled supportLevel = iota + 1 // ksim acts on the field; its nested fields have their own rows
 	// irrelevant in a simulation, for example because containers run no code and images are not pulled
-	harmless
-	unmodeled // ksim ignores the field and warns, because a real cluster would behave differently
+	supportIrrelevant
+	supportUnmodeled // ksim ignores the field and warns, because a real cluster would behave differently
 )
 
-// neverEnabled is the placeholder release for a feature that no release enables by default.
-const neverEnabled = 1 << 30
+// neverEnabledMinor is the placeholder release for a feature that no release enables by default.
+const neverEnabledMinor = 1 << 30
 
-// row is the field table's entry for one field.
-type row struct {
-	support      supportLevel
-	addedMinor   int      // first minor release whose API has the field; 0 means all
-	enabledMinor int      // first minor release that accepts the field without a feature gate; 0 means the same as addedMinor
-	noOpValues   []string // values that match what ksim does anyway and need no warning
-	reason       string   // user-facing explanation of the behavior that is missing
+// fieldSupport is the field table's entry for one field.
+type fieldSupport struct {
+	level      supportLevel
+	addedMinor int // first minor release whose API has the field; 0 means all
+	// first minor release that accepts the field without a feature gate; 0 means the same as addedMinor
+	enabledMinor    int
+	noOpValues      []string // values that match what ksim does anyway and need no warning
+	unmodeledReason string   // user-facing explanation of the behavior that is missing
 }
 
 //go:embed table.txt
-var tableText string
+var supportTableText string
 
-// table maps a type name and a JSON field name to the field's row. The format is described in table.txt.
-var table = parseTable(tableText)
+// supportTable maps a type name and a JSON field name to the field's row. The format is described in table.txt.
+var supportTable = parseSupportTable(supportTableText)
 
-func parseTable(text string) map[string]map[string]row {
-	types := map[string]map[string]row{}
-	var current map[string]row
+func parseSupportTable(text string) map[string]map[string]fieldSupport {
+	types := map[string]map[string]fieldSupport{}
+	var current map[string]fieldSupport
 	for line := range strings.Lines(text) {
 		words := strings.Fields(line)
 		switch {
 		case len(words) == 0, line[0] == '#':
 		case line[0] != ' ':
-			current = map[string]row{}
+			current = map[string]fieldSupport{}
 			types[words[0]] = current
 		default:
-			current[words[0]] = parseRow(words[1:])
+			current[words[0]] = parseSupportRow(words[1:])
 		}
 	}
 	return types
 }
 
-func parseRow(words []string) row {
-	var r row
+func parseSupportRow(words []string) fieldSupport {
+	var r fieldSupport
 	for i, word := range words {
 		name, value, _ := strings.Cut(word, "=")
 		switch name {
 		case "acts":
-			r.support = modeled
+			r.level = supportModeled
 		case "harmless":
-			r.support = harmless
+			r.level = supportIrrelevant
 		case "warns":
-			r.support = unmodeled
+			r.level = supportUnmodeled
 		case "known":
 			r.addedMinor = parseMinor(value)
 		case "on":
@@ -69,7 +70,7 @@ func parseRow(words []string) row {
 		case "unless":
 			r.noOpValues = strings.Split(value, ",")
 		default:
-			r.reason = strings.Join(words[i:], " ")
+			r.unmodeledReason = strings.Join(words[i:], " ")
 			return r
 		}
 	}
@@ -78,7 +79,7 @@ func parseRow(words []string) row {
 
 func parseMinor(text string) int {
 	if text == "never" {
-		return neverEnabled
+		return neverEnabledMinor
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {

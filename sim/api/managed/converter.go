@@ -19,14 +19,14 @@ import (
 // converter implements the type and version conversions that the managedfields library needs for one kind. It assumes
 // that all versions of a custom resource have the same fields.
 type converter struct {
-	resource *api.Resource // the resource in the API version used by the writes
-	stored   *api.Resource
-	markers  markers.Table
-	schemas  map[string]typed.ParseableType // keyed by the result of layoutVersion
+	resource        *api.Resource // the resource in the API version used by the writes
+	storageResource *api.Resource
+	markers         markers.Table
+	schemas         map[string]typed.ParseableType // keyed by the result of fieldLayoutKey
 }
 
-// layoutVersion returns gv as a string if its field layout differs from that of the storage version, and "" otherwise.
-func (c *converter) layoutVersion(gv schema.GroupVersion) string {
+// fieldLayoutKey returns gv as a string if its field layout differs from that of the storage version, and "" otherwise.
+func (c *converter) fieldLayoutKey(gv schema.GroupVersion) string {
 	if gv.Empty() {
 		gv = c.resource.GVK.GroupVersion()
 	}
@@ -37,13 +37,13 @@ func (c *converter) layoutVersion(gv schema.GroupVersion) string {
 }
 
 func (c *converter) schemaOf(obj runtime.Object) typed.ParseableType {
-	shape := c.layoutVersion(obj.GetObjectKind().GroupVersionKind().GroupVersion())
+	shape := c.fieldLayoutKey(obj.GetObjectKind().GroupVersionKind().GroupVersion())
 	if _, made := c.schemas[shape]; !made {
 		r := c.resource
 		if shape != "" {
 			r = r.WithVersion(schema.FromAPIVersionAndKind(shape, "").GroupVersion())
-		} else if c.layoutVersion(schema.GroupVersion{}) != "" {
-			r = c.stored
+		} else if c.fieldLayoutKey(schema.GroupVersion{}) != "" {
+			r = c.storageResource
 		}
 		c.schemas[shape] = schemaOf(r, c.markers)
 	}
@@ -55,7 +55,7 @@ func (c *converter) ObjectToTyped(obj runtime.Object, options ...typed.Validatio
 	if u, ok := obj.(*unstructured.Unstructured); ok {
 		v, err := s.FromUnstructured(u.Object, options...)
 		if err != nil { // validate again in key order: the library's errors depend on map iteration order
-			_, err = typed.AsTyped(orderedValue{value.NewValueInterface(u.Object)}, s.Schema, s.TypeRef, options...)
+			_, err = typed.AsTyped(keyOrderedValue{value.NewValueInterface(u.Object)}, s.Schema, s.TypeRef, options...)
 		}
 		return v, err
 	}
@@ -73,7 +73,7 @@ func (c *converter) ConvertToVersion(obj runtime.Object, to runtime.GroupVersion
 		return obj, nil
 	}
 	obj = obj.DeepCopyObject()
-	if from, into := c.layoutVersion(is.GroupVersion()), c.layoutVersion(kind.GroupVersion()); from != into {
+	if from, into := c.fieldLayoutKey(is.GroupVersion()), c.fieldLayoutKey(kind.GroupVersion()); from != into {
 		raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
 		if err != nil {
 			return nil, err
@@ -104,23 +104,23 @@ func (c *converter) ConvertFieldLabel(schema.GroupVersionKind, string, string) (
 	return "", "", errors.ErrUnsupported
 }
 
-// orderedValue wraps a value so that its maps are validated in key order.
-type orderedValue struct{ value.Value }
+// keyOrderedValue wraps a value so that its maps are validated in key order.
+type keyOrderedValue struct{ value.Value }
 
 type orderedList struct{ value.List }
 
 type orderedMap struct{ value.Map }
 
-func (o orderedValue) AsListUsing(value.Allocator) value.List { return orderedList{o.AsList()} }
+func (o keyOrderedValue) AsListUsing(value.Allocator) value.List { return orderedList{o.AsList()} }
 
-func (o orderedValue) AsMapUsing(value.Allocator) value.Map { return orderedMap{o.AsMap()} }
+func (o keyOrderedValue) AsMapUsing(value.Allocator) value.Map { return orderedMap{o.AsMap()} }
 
 // Format prints the wrapped value, so that the wrapper does not appear in the library's error messages.
-func (o orderedValue) Format(f fmt.State, verb rune) {
+func (o keyOrderedValue) Format(f fmt.State, verb rune) {
 	fmt.Fprintf(f, fmt.FormatString(f, verb), o.Value)
 }
 
-func (l orderedList) AtUsing(_ value.Allocator, i int) value.Value { return orderedValue{l.At(i)} }
+func (l orderedList) AtUsing(_ value.Allocator, i int) value.Value { return keyOrderedValue{l.At(i)} }
 
 func (m orderedMap) IterateUsing(_ value.Allocator, visit func(string, value.Value) bool) bool {
 	var keys []string
@@ -130,7 +130,7 @@ func (m orderedMap) IterateUsing(_ value.Allocator, visit func(string, value.Val
 	})
 	slices.Sort(keys)
 	for _, key := range keys {
-		if v, _ := m.Get(key); !visit(key, orderedValue{v}) {
+		if v, _ := m.Get(key); !visit(key, keyOrderedValue{v}) {
 			return false
 		}
 	}

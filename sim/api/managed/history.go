@@ -14,10 +14,10 @@ import (
 	"ksim/sim/api"
 )
 
-// history holds the recorded writes from which the managedFields of an untracked object are computed.
-type history struct {
-	writes  []recordedWrite
-	cleared bool // a write has explicitly cleared the object's managedFields
+// writeHistory holds the recorded writes from which the managedFields of an untracked object are computed.
+type writeHistory struct {
+	writes               []recordedWrite
+	managedFieldsCleared bool // a write has explicitly cleared the object's managedFields
 }
 
 // recordedWrite is a write whose effect on managedFields has not been computed yet, together with the object it stored.
@@ -30,11 +30,11 @@ type recordedWrite struct {
 // newer writes then displace its older ones.
 const maxRecordedWrites = 100
 
-// Record adds a write to the history of an untracked object. It retains w and its objects.
-func (o *Owners) Record(w *Write, stored api.Object) {
+// RecordWrite adds a write to the history of an untracked object. It retains w and its objects.
+func (o *OwnershipTracker) RecordWrite(w *Write, stored api.Object) {
 	h := o.histories[stored.GetUID()]
 	if h == nil {
-		h = &history{}
+		h = &writeHistory{}
 		o.histories[stored.GetUID()] = h
 	}
 	h.writes = slices.DeleteFunc(h.writes, func(n recordedWrite) bool { // drop the writes that an etcd restore has undone
@@ -46,61 +46,63 @@ func (o *Owners) Record(w *Write, stored api.Object) {
 	}
 }
 
-// Clear records that a write has removed all of an object's managedFields. They stay empty until the next server-side
+// RecordFieldsCleared records that a write has removed all of an object's managedFields. They stay empty until the next server-side
 // apply.
-func (o *Owners) Clear(obj api.Object) { o.histories[obj.GetUID()] = &history{cleared: true} }
+func (o *OwnershipTracker) RecordFieldsCleared(obj api.Object) {
+	o.histories[obj.GetUID()] = &writeHistory{managedFieldsCleared: true}
+}
 
 // Forget discards the history of a deleted object.
-func (o *Owners) Forget(obj api.Object) { delete(o.histories, obj.GetUID()) }
+func (o *OwnershipTracker) Forget(obj api.Object) { delete(o.histories, obj.GetUID()) }
 
 // EntriesOf returns the managedFields of a stored object: its own if it is tracked, or else those computed from its
 // history.
-func (o *Owners) EntriesOf(r *api.Resource, obj api.Object) Entries {
+func (o *OwnershipTracker) EntriesOf(r *api.Resource, obj api.Object) Entries {
 	h := o.histories[obj.GetUID()]
 	if h == nil {
-		h = &history{}
+		h = &writeHistory{}
 	}
-	if own := obj.GetManagedFields(); len(own) > 0 || h.cleared {
+	if own := obj.GetManagedFields(); len(own) > 0 || h.managedFieldsCleared {
 		return own
 	}
-	past := replay{owners: o, resource: r, time: obj.GetCreationTimestamp()}
+	past := historyReplay{tracker: o, resource: r, time: obj.GetCreationTimestamp()}
 	for _, n := range h.writes {
 		if api.Revision(n.stored) > api.Revision(obj) {
 			break
 		}
 		if n.Old != nil {
-			past.catchUp(n.Old)
+			past.inferIntermediateWrites(n.Old)
 		}
 		past.entries = o.Update(n.Write, past.entries)
 		past.object = n.stored
 		past.time = n.Time
 	}
-	past.catchUp(obj)
+	past.inferIntermediateWrites(obj)
 	return past.entries
 }
 
-// replay holds the state of an object while its history is replayed.
-type replay struct {
-	owners   *Owners
+// historyReplay holds the state of an object while its history is replayed.
+type historyReplay struct {
+	tracker  *OwnershipTracker
 	resource *api.Resource
 	object   api.Object // nil before the object is created
 	entries  Entries
 	time     metav1.Time
 }
 
-// catchUp infers the writes by built-in components that lead to a later version of the object: a create, an update and
+// inferIntermediateWrites infers the writes by built-in components that lead to a later version of the object: a create, an update and
 // a status update, as needed.
-func (r *replay) catchUp(later api.Object) {
+func (r *historyReplay) inferIntermediateWrites(later api.Object) {
 	if r.object != nil && r.object.GetResourceVersion() == later.GetResourceVersion() {
 		return
 	}
 	wanted := withoutServerFields(later)
 	if r.object == nil {
-		r.write(creatorOf(r.resource, later), "", asCreated(r.resource, wanted))
+		r.write(creatorOf(r.resource, later), "", withoutPostCreateFields(r.resource, wanted))
 	} else {
 		r.object = withoutServerFields(r.object)
 	}
-	if latest := latestTime(later); r.time.Before(&latest) {
+	if latest := latestWriteTime(later); r.time.Before(&latest) {
 		r.time = latest
 	}
 	if !r.resource.HasSubresource("status") {
@@ -111,23 +113,23 @@ func (r *replay) catchUp(later api.Object) {
 	r.write(updaterOf(r.resource, later, "status"), "status", wanted)
 }
 
-func (r *replay) write(manager, subresource string, next api.Object) {
+func (r *historyReplay) write(manager, subresource string, next api.Object) {
 	if r.object != nil {
 		r.object.SetResourceVersion(next.GetResourceVersion())
 		r.object.SetGeneration(next.GetGeneration())
 	}
 	if !reflect.DeepEqual(r.object, next) {
-		r.entries = r.owners.Update(&Write{Resource: r.resource, Subresource: subresource, Manager: manager, Time: r.time,
+		r.entries = r.tracker.Update(&Write{Resource: r.resource, Subresource: subresource, Manager: manager, Time: r.time,
 			Old: r.object, New: next}, r.entries)
 	}
 	r.object = next
 }
 
 const (
-	apiServer         = "kube-apiserver"
-	controllerManager = "kube-controller-manager"
-	scheduler         = "kube-scheduler"
-	kubelet           = "kubelet"
+	apiServerManagerName  = "kube-apiserver"
+	controllerManagerName = "kube-controller-manager"
+	schedulerManagerName  = "kube-scheduler"
+	kubeletManagerName    = "kubelet"
 )
 
 // creatorOf returns the name of the component that typically creates obj.
@@ -138,11 +140,11 @@ func creatorOf(r *api.Resource, obj api.Object) string {
 		return "kubectl-client-side-apply"
 	case r == api.Nodes, r == api.CSINodes, r == api.CertificateSigningRequests,
 		obj.GetAnnotations()[corev1.MirrorPodAnnotationKey] != "":
-		return kubelet
+		return kubeletManagerName
 	case r == api.Namespaces, r == api.PriorityClasses, r == api.FlowSchemas, r == api.PriorityLevelConfigurations,
 		r == api.APIServices, r == api.IPAddresses, obj.GetLabels()["kubernetes.io/bootstrapping"] != "",
 		name == "kubernetes", name == "extension-apiserver-authentication":
-		return apiServer
+		return apiServerManagerName
 	case r == api.Events, r == api.Leases, r == api.Endpoints, r == api.PersistentVolumes, r == api.PersistentVolumeClaims,
 		r == api.VolumeAttachments, r == api.Pods, name == "kube-root-ca.crt", len(obj.GetOwnerReferences()) > 0:
 		return updaterOf(r, obj, "")
@@ -155,35 +157,35 @@ func updaterOf(r *api.Resource, obj api.Object, subresource string) string {
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		if subresource == "status" && o.Spec.NodeName == "" {
-			return scheduler
+			return schedulerManagerName
 		}
 		if subresource == "status" {
-			return kubelet
+			return kubeletManagerName
 		}
 	case *corev1.Node:
 		if subresource == "status" {
-			return kubelet
+			return kubeletManagerName
 		}
 	case *corev1.Event:
 		switch by := o.Source.Component + o.ReportingController; {
-		case strings.HasPrefix(by, kubelet):
-			return kubelet
+		case strings.HasPrefix(by, kubeletManagerName):
+			return kubeletManagerName
 		case strings.Contains(by, "scheduler"):
-			return scheduler
+			return schedulerManagerName
 		}
 	case *coordinationv1.Lease:
 		switch {
 		case o.Namespace == corev1.NamespaceNodeLease:
-			return kubelet
+			return kubeletManagerName
 		case strings.HasPrefix(o.Name, "apiserver-"):
-			return apiServer
+			return apiServerManagerName
 		}
 		return o.Name // a leader election Lease is named after its component
 	}
 	if r == api.CustomResourceDefinitions || r == api.APIServices || obj.GetName() == "kubernetes" {
-		return apiServer
+		return apiServerManagerName
 	}
-	return controllerManager
+	return controllerManagerName
 }
 
 // withoutServerFields returns a copy of obj without the fields that the API server sets itself, which have no manager.
@@ -232,8 +234,8 @@ func stripAdmittedFields(pod *corev1.Pod) {
 	})
 }
 
-// asCreated returns a copy of obj without the fields that are only set after creation.
-func asCreated(r *api.Resource, obj api.Object) api.Object {
+// withoutPostCreateFields returns a copy of obj without the fields that are only set after creation.
+func withoutPostCreateFields(r *api.Resource, obj api.Object) api.Object {
 	if !r.HasSubresource("status") {
 		return obj.DeepCopyObject().(api.Object)
 	}
@@ -269,9 +271,9 @@ func fieldOf(obj api.Object, name string) reflect.Value {
 	return reflect.ValueOf(obj).Elem().FieldByName(name)
 }
 
-// latestTime returns the latest write time recorded in obj: a Lease's renew time, or the newest timestamp in its
+// latestWriteTime returns the latest write time recorded in obj: a Lease's renew time, or the newest timestamp in its
 // conditions.
-func latestTime(obj api.Object) (latest metav1.Time) {
+func latestWriteTime(obj api.Object) (latest metav1.Time) {
 	if lease, ok := obj.(*coordinationv1.Lease); ok && lease.Spec.RenewTime != nil {
 		return metav1.Unix(lease.Spec.RenewTime.Unix(), 0)
 	}

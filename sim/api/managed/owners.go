@@ -31,22 +31,22 @@ import (
 // Entries is the managedFields list of an object.
 type Entries = []metav1.ManagedFieldsEntry
 
-// Owners computes field ownership for all objects of one simulation.
-type Owners struct {
+// OwnershipTracker computes field ownership for all objects of one simulation.
+type OwnershipTracker struct {
 	markers    markers.Table
 	converters map[schema.GroupVersionKind]*converter
-	histories  map[types.UID]*history
+	histories  map[types.UID]*writeHistory
 }
 
-// NewOwners returns an empty Owners for one simulation.
-func NewOwners() *Owners {
-	return &Owners{converters: map[schema.GroupVersionKind]*converter{}, histories: map[types.UID]*history{}}
+// NewOwnershipTracker returns an empty Owners for one simulation.
+func NewOwnershipTracker() *OwnershipTracker {
+	return &OwnershipTracker{converters: map[schema.GroupVersionKind]*converter{}, histories: map[types.UID]*writeHistory{}}
 }
 
 // Write describes one write to an object.
 type Write struct {
 	Resource    *api.Resource
-	View        *api.View // the client's API version; nil for the storage version
+	View        *api.VersionView // the client's API version; nil for the storage version
 	Subresource string
 	Manager     string
 	Time        metav1.Time
@@ -56,7 +56,7 @@ type Write struct {
 }
 
 // Update returns an object's managedFields after a write other than an apply. before holds the managedFields of w.Old.
-func (o *Owners) Update(w *Write, before Entries) Entries {
+func (o *OwnershipTracker) Update(w *Write, before Entries) Entries {
 	next := w.New.DeepCopyObject().(api.Object)
 	api.SetDefaults(next)
 	w.Resource.DefaultAndPrune(next)
@@ -75,7 +75,7 @@ func (o *Owners) Update(w *Write, before Entries) Entries {
 
 // Apply merges the unstructured w.New into the object or its Scale. The result carries the managedFields of the whole
 // object. It returns a StatusError for conflicts or a wrong kind, and a plain error if w.New does not match the schema.
-func (o *Owners) Apply(w *Write, before Entries, force bool) (api.Object, error) {
+func (o *OwnershipTracker) Apply(w *Write, before Entries, force bool) (api.Object, error) {
 	result, err := o.runFieldManager(w, before, nil, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
 		return m.Apply(live, w.New, w.Manager, force)
 	})
@@ -106,7 +106,7 @@ func isUnstructured(obj api.Object) bool {
 // bodyResource returns the resource that describes the request body.
 func (w *Write) bodyResource() *api.Resource {
 	if w.Scale != nil {
-		return api.Scales()
+		return api.ScaleSubresource()
 	}
 	if w.View != nil {
 		return w.View.Resource
@@ -124,7 +124,7 @@ func (w *Write) toClientVersion(obj api.Object) (api.Object, error) {
 
 // runFieldManager invokes call with a field manager and a copy of the old object. It may modify next, which is nil for
 // an apply.
-func (o *Owners) runFieldManager(w *Write, before Entries, next api.Object,
+func (o *OwnershipTracker) runFieldManager(w *Write, before Entries, next api.Object,
 	call func(*managedfields.FieldManager, api.Object) (runtime.Object, error)) (api.Object, error) {
 	live := w.bodyResource().New()
 	var scale *managedfields.ScaleHandler
@@ -139,7 +139,7 @@ func (o *Owners) runFieldManager(w *Write, before Entries, next api.Object,
 			return nil, err
 		}
 	}
-	clock := timeRanksOf(slices.Concat(before, w.New.GetManagedFields()))
+	clock := timestampOrderingOf(slices.Concat(before, w.New.GetManagedFields()))
 	if next != nil {
 		next.SetManagedFields(clock.encode(next.GetManagedFields()))
 	}
@@ -157,20 +157,20 @@ func (o *Owners) runFieldManager(w *Write, before Entries, next api.Object,
 	return result, err
 }
 
-func (o *Owners) fieldManager(w *Write, before Entries) *managedfields.FieldManager {
+func (o *OwnershipTracker) fieldManager(w *Write, before Entries) *managedfields.FieldManager {
 	r := w.bodyResource()
 	c := o.converters[r.GVK]
 	if c == nil || c.resource.Version != r.Version { // the CRD may have changed since the converter was cached
 		if o.markers == nil {
-			o.markers = markers.Read()
+			o.markers = markers.LoadTable()
 		}
-		c = &converter{resource: r, stored: w.Resource, markers: o.markers, schemas: map[string]typed.ParseableType{}}
+		c = &converter{resource: r, storageResource: w.Resource, markers: o.markers, schemas: map[string]typed.ParseableType{}}
 		o.converters[r.GVK] = c
 	}
 	version := r.GVK.GroupVersion()
 	filters := map[fieldpath.APIVersion]fieldpath.Filter{}
 	if w.Scale == nil {
-		for _, name := range versionsOf(r, before) {
+		for _, name := range involvedAPIVersions(r, before) {
 			filters[fieldpath.APIVersion(name)] = resetFieldsFilter(w.Resource, w.Subresource)
 		}
 	}
@@ -179,8 +179,8 @@ func (o *Owners) fieldManager(w *Write, before Entries) *managedfields.FieldMana
 	return m
 }
 
-// versionsOf returns the API versions involved in a write: its own and those of the existing managedFields entries.
-func versionsOf(r *api.Resource, before Entries) []string {
+// involvedAPIVersions returns the API versions involved in a write: its own and those of the existing managedFields entries.
+func involvedAPIVersions(r *api.Resource, before Entries) []string {
 	versions := []string{r.GVK.GroupVersion().String()}
 	for _, e := range before {
 		if !slices.Contains(versions, e.APIVersion) {
@@ -211,12 +211,12 @@ func resetFieldsFilter(r *api.Resource, subresource string) fieldpath.Filter {
 	}
 	set := fieldpath.NewSet()
 	for _, path := range reset {
-		set.Insert(pathOf(strings.Split(path, ".")))
+		set.Insert(fieldPathOf(strings.Split(path, ".")))
 	}
 	return fieldpath.NewExcludeSetFilter(set)
 }
 
-func pathOf(names []string) (path fieldpath.Path) {
+func fieldPathOf(names []string) (path fieldpath.Path) {
 	for _, name := range names {
 		path = append(path, fieldpath.PathElement{FieldName: &name})
 	}
@@ -224,7 +224,7 @@ func pathOf(names []string) (path fieldpath.Path) {
 }
 
 func scaleHandler(r *api.Resource, entries Entries) *managedfields.ScaleHandler {
-	replicas := pathOf(r.ReplicasPath())
+	replicas := fieldPathOf(r.ReplicasPath())
 	paths := managedfields.ResourcePathMappings{r.GVK.GroupVersion().String(): replicas}
 	for _, e := range entries {
 		paths[e.APIVersion] = replicas
@@ -232,12 +232,12 @@ func scaleHandler(r *api.Resource, entries Entries) *managedfields.ScaleHandler 
 	return managedfields.NewScaleHandler(entries, r.GVK.GroupVersion(), paths)
 }
 
-// timeRanks hides virtual time from the managedfields library, which stamps the updated entry with the wall clock and
+// timestampOrdering hides virtual time from the managedfields library, which stamps the updated entry with the wall clock and
 // then compares all timestamps. Each existing timestamp is replaced by its rank, as a second in 1970, so the wall clock
 // is always the latest.
-type timeRanks []int64
+type timestampOrdering []int64
 
-func timeRanksOf(entries Entries) (r timeRanks) {
+func timestampOrderingOf(entries Entries) (r timestampOrdering) {
 	for _, e := range entries {
 		r = append(r, entryUnixTime(e))
 	}
@@ -252,7 +252,7 @@ func entryUnixTime(e metav1.ManagedFieldsEntry) int64 {
 	return e.Time.Unix()
 }
 
-func (r timeRanks) encode(entries Entries) Entries {
+func (r timestampOrdering) encode(entries Entries) Entries {
 	hidden := slices.Clone(entries)
 	for i, e := range hidden {
 		if e.Time != nil {
@@ -263,7 +263,7 @@ func (r timeRanks) encode(entries Entries) Entries {
 }
 
 // restore reverses encode and sets the newly stamped entry's time to now. It sorts the entries as the library does.
-func (r timeRanks) restore(entries Entries, now metav1.Time) Entries {
+func (r timestampOrdering) restore(entries Entries, now metav1.Time) Entries {
 	for i, e := range entries {
 		if rank := entryUnixTime(e); rank > int64(len(r)) {
 			entries[i].Time = &now

@@ -63,7 +63,7 @@ type schemaBuilder struct {
 	types   []smd.TypeDef
 }
 
-func namedRef(name string) smd.TypeRef { return smd.TypeRef{NamedType: &name} }
+func namedTypeRef(name string) smd.TypeRef { return smd.TypeRef{NamedType: &name} }
 
 func scalarRef(s smd.Scalar) smd.TypeRef { return smd.TypeRef{Inlined: smd.Atom{Scalar: &s}} }
 
@@ -75,7 +75,7 @@ func listRef(items smd.TypeRef, listType string, keys []string) smd.TypeRef {
 	return smd.TypeRef{Inlined: smd.Atom{List: l}}
 }
 
-func relationship(mapType string) smd.ElementRelationship {
+func elementRelationshipOf(mapType string) smd.ElementRelationship {
 	if mapType == "atomic" {
 		return smd.Atomic
 	}
@@ -88,7 +88,7 @@ func (b *schemaBuilder) fromGoType(t reflect.Type, m markers.Markers) smd.TypeRe
 	case kind == reflect.Pointer:
 		return b.fromGoType(t.Elem(), m)
 	case t == reflect.TypeFor[runtime.RawExtension]() || t == reflect.TypeFor[metav1.FieldsV1]():
-		return namedRef(untypedAtomic)
+		return namedTypeRef(untypedAtomic)
 	case reflect.PointerTo(t).Implements(marshalerType): // custom JSON types such as times, quantities and IntOrString
 		return scalarRef(smd.Untyped)
 	case kind == reflect.String, kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
@@ -99,20 +99,20 @@ func (b *schemaBuilder) fromGoType(t reflect.Type, m markers.Markers) smd.TypeRe
 		return listRef(b.fromGoType(t.Elem(), markers.Markers{}), m.ListType, m.ListMapKeys)
 	case kind == reflect.Map:
 		return smd.TypeRef{Inlined: smd.Atom{Map: &smd.Map{ElementType: b.fromGoType(t.Elem(), markers.Markers{}),
-			ElementRelationship: relationship(m.MapType)}}}
+			ElementRelationship: elementRelationshipOf(m.MapType)}}}
 	case kind != reflect.Struct:
 		return scalarRef(smd.Numeric)
 	}
-	ref := namedRef(t.PkgPath() + "." + t.Name())
+	ref := namedTypeRef(t.PkgPath() + "." + t.Name())
 	if m.MapType != "" {
-		ref.ElementRelationship = new(relationship(m.MapType))
+		ref.ElementRelationship = new(elementRelationshipOf(m.MapType))
 	}
 	if !slices.ContainsFunc(b.types, func(d smd.TypeDef) bool { return d.Name == *ref.NamedType }) {
-		structure := &smd.Map{ElementRelationship: relationship(b.markers.OfType(t).MapType)}
+		structure := &smd.Map{ElementRelationship: elementRelationshipOf(b.markers.OfType(t).MapType)}
 		b.types = append(b.types, smd.TypeDef{Name: *ref.NamedType, Atom: smd.Atom{Map: structure}})
 		structure.Fields = b.fieldsOf(t)
 		if structure.Fields == nil {
-			structure.ElementType = namedRef(untypedDeduced)
+			structure.ElementType = namedTypeRef(untypedDeduced)
 		}
 	}
 	return ref
@@ -150,7 +150,7 @@ func (b *schemaBuilder) fromCRDRoot(s *crd.Schema) smd.TypeRef {
 // fromCRDSchema converts one node of a CRD schema. open is true if an ancestor preserves unknown fields.
 func (b *schemaBuilder) fromCRDSchema(s *crd.Schema, open bool) smd.TypeRef {
 	if s == nil {
-		return namedRef(untypedAtomic)
+		return namedTypeRef(untypedAtomic)
 	}
 	open = open || s.PreserveUnknownFields
 	switch s.Type {
@@ -168,13 +168,13 @@ func (b *schemaBuilder) fromCRDSchema(s *crd.Schema, open bool) smd.TypeRef {
 	case "object":
 		return smd.TypeRef{Inlined: smd.Atom{Map: b.mapOf(s, open)}}
 	}
-	anything := listRef(namedRef(untypedAtomic), "", nil)
+	anything := listRef(namedTypeRef(untypedAtomic), "", nil)
 	anything.Inlined.Scalar, anything.Inlined.Map = new(smd.Untyped), b.mapOf(s, open)
 	return anything
 }
 
 func (b *schemaBuilder) mapOf(s *crd.Schema, open bool) *smd.Map {
-	m := &smd.Map{ElementRelationship: relationship(s.MapType)}
+	m := &smd.Map{ElementRelationship: elementRelationshipOf(s.MapType)}
 	if s.EmbeddedResource {
 		m.Fields = b.fieldsOf(reflect.TypeFor[metav1.PartialObjectMetadata]())
 	}
@@ -190,7 +190,7 @@ func (b *schemaBuilder) mapOf(s *crd.Schema, open bool) *smd.Map {
 	case more != nil && more.Schema != nil:
 		m.ElementType = b.fromCRDSchema(more.Schema, open)
 	case more != nil && more.Allows, more == nil && (open || len(m.Fields) == 0):
-		m.ElementType = namedRef(untypedDeduced)
+		m.ElementType = namedTypeRef(untypedDeduced)
 	}
 	return m
 }

@@ -95,9 +95,9 @@ type ownedType struct {
 type ownedField struct {
 	index      int
 	name       string
-	key        string     // the merge key of a list whose items are owned individually
+	mergeKey   string     // the merge key of a list whose items are owned individually
 	required   bool       // the field is serialized even when empty
-	isSet      bool       // the field is a list of scalars that are owned individually
+	isSetList  bool       // the field is a list of scalars that are owned individually
 	structType *ownedType // the field's struct type, cached on first use
 }
 
@@ -170,7 +170,7 @@ func (c *SizeEstimator) structSize(f *ownedField, v reflect.Value) (size int) {
 	return size
 }
 
-const selfEntrySize = len(`".":{},`)
+const dotEntrySize = len(`".":{},`)
 
 // contentSize returns the length of the text between the braces of a field's entry.
 func (c *SizeEstimator) contentSize(f *ownedField, v reflect.Value) (size int) {
@@ -181,7 +181,7 @@ func (c *SizeEstimator) contentSize(f *ownedField, v reflect.Value) (size int) {
 		}
 		size = c.structSize(f, v.Elem())
 		if size > 0 {
-			size += selfEntrySize
+			size += dotEntrySize
 		}
 	case reflect.Struct:
 		return c.structSize(f, v)
@@ -190,22 +190,22 @@ func (c *SizeEstimator) contentSize(f *ownedField, v reflect.Value) (size int) {
 			size += len(`"f:":{},`) + key.Len()
 		}
 		if size > 0 {
-			size += selfEntrySize
+			size += dotEntrySize
 		}
 	case reflect.Slice:
 		for i := range v.Len() {
 			switch item := v.Index(i); {
-			case f.key != "" && item.Kind() == reflect.Struct:
-				size += len(`"k:{\"\":}":{},`) + len(f.key) + c.keySize(f.key, item)
+			case f.mergeKey != "" && item.Kind() == reflect.Struct:
+				size += len(`"k:{\"\":}":{},`) + len(f.mergeKey) + c.keySize(f.mergeKey, item)
 				if n := c.structSize(f, item); n > 0 {
-					size += selfEntrySize + n
+					size += dotEntrySize + n
 				}
-			case f.isSet && item.Kind() == reflect.String:
+			case f.isSetList && item.Kind() == reflect.String:
 				size += len(`"v:\"\"":{},`) + item.Len()
 			}
 		}
 		if size > 0 {
-			size += selfEntrySize
+			size += dotEntrySize
 		}
 	}
 	return size

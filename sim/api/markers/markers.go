@@ -31,8 +31,8 @@ type Markers struct {
 // Table maps names such as core/v1.PodSpec.containers to their markers.
 type Table map[string]Markers
 
-// Read parses the embedded marker table. Callers should cache the result.
-func Read() Table {
+// LoadTable parses the embedded marker table. Callers should cache the result.
+func LoadTable() Table {
 	table := Table{}
 	for line := range strings.Lines(markersText) {
 		var columns [5]string

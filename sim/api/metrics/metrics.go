@@ -61,8 +61,8 @@ type Query struct {
 	Labels, Fields  string // label and field selectors
 }
 
-// Parse parses a request path. ok is false if the path does not belong to the metrics API.
-func Parse(path string) (q Query, ok bool) {
+// ParseQuery parses a request path. ok is false if the path does not belong to the metrics API.
+func ParseQuery(path string) (q Query, ok bool) {
 	rest, ok := strings.CutPrefix(path, pathPrefix)
 	if !ok {
 		return q, false
@@ -153,29 +153,29 @@ func (q Query) Table(do func(*api.Request) (*api.Response, error)) (*metav1.Tabl
 // KubeletPath is the URL path at which a kubelet serves its Readings.
 const KubeletPath = "/metrics/resource"
 
-// Reading is a sample of the resource counters of a container or machine.
-type Reading struct {
+// UsageSample is a sample of the resource counters of a container or machine.
+type UsageSample struct {
 	Namespace, Pod, Container string
-	Started                   sim.Time
+	StartTime                 sim.Time
 	CPU                       time.Duration // cumulative CPU time since Started
 	Memory                    int64         // working set in bytes
 }
 
-// Readings is a kubelet's response to a resource metrics scrape.
-type Readings struct {
-	At         sim.Time
-	Date       time.Time // the sample time according to the node's clock
-	Node       Reading
-	Containers []Reading
+// NodeScrape is a kubelet's response to a resource metrics scrape.
+type NodeScrape struct {
+	ScrapeTime    sim.Time
+	NodeClockTime time.Time // the sample time according to the node's clock
+	Node          UsageSample
+	Containers    []UsageSample
 }
 
 // HTTPStatus returns status 200 and the readings in the Prometheus text format.
-func (r *Readings) HTTPStatus() (status int, body string) {
+func (r *NodeScrape) HTTPStatus() (status int, body string) {
 	var b strings.Builder
-	write := func(of, labels string, one Reading) {
+	write := func(of, labels string, one UsageSample) {
 		ms := one.CPU.Milliseconds()
-		fmt.Fprintf(&b, "%s_cpu_usage_seconds_total%s %d.%03d %d\n", of, labels, ms/1000, ms%1000, r.Date.UnixMilli())
-		fmt.Fprintf(&b, "%s_memory_working_set_bytes%s %d %d\n", of, labels, one.Memory, r.Date.UnixMilli())
+		fmt.Fprintf(&b, "%s_cpu_usage_seconds_total%s %d.%03d %d\n", of, labels, ms/1000, ms%1000, r.NodeClockTime.UnixMilli())
+		fmt.Fprintf(&b, "%s_memory_working_set_bytes%s %d %d\n", of, labels, one.Memory, r.NodeClockTime.UnixMilli())
 	}
 	for _, c := range r.Containers {
 		write("container", fmt.Sprintf("{container=%q,namespace=%q,pod=%q}", c.Container, c.Namespace, c.Pod), c)

@@ -16,9 +16,9 @@ import (
 // the VolumeAttributesClass scope, resource claims and the hugepages of pods.
 
 const (
-	countPrefix   = "count/"
-	requestPrefix = "requests."
-	classInfix    = ".storageclass.storage.k8s.io/"
+	countPrefix       = "count/"
+	requestPrefix     = "requests."
+	storageClassInfix = ".storageclass.storage.k8s.io/"
 )
 
 // legacyCountNames maps resources to the object count quota names that predate the count/ prefix.
@@ -35,9 +35,9 @@ var podResourceNames = []corev1.ResourceName{corev1.ResourcePods, corev1.Resourc
 	corev1.ResourceRequestsEphemeralStorage, corev1.ResourceLimitsCPU, corev1.ResourceLimitsMemory,
 	corev1.ResourceLimitsEphemeralStorage}
 
-// Tracks reports whether objects of resource r count toward the named hard limit of a quota (upstream's
+// TracksResource reports whether objects of resource r count toward the named hard limit of a quota (upstream's
 // MatchingResources).
-func Tracks(r *api.Resource, name corev1.ResourceName) bool {
+func TracksResource(r *api.Resource, name corev1.ResourceName) bool {
 	kind, text := r.GroupResource(), string(name)
 	if text == countPrefix+kind.String() || legacyCountNames[kind] == name {
 		return true
@@ -49,13 +49,13 @@ func Tracks(r *api.Resource, name corev1.ResourceName) bool {
 	case api.Services:
 		return name == corev1.ResourceServicesNodePorts || name == corev1.ResourceServicesLoadBalancers
 	case api.PersistentVolumeClaims:
-		return name == corev1.ResourceRequestsStorage || strings.Contains(text, classInfix)
+		return name == corev1.ResourceRequestsStorage || strings.Contains(text, storageClassInfix)
 	}
 	return false
 }
 
-// Matches reports whether a quota's scopes include an object.
-func Matches(q *corev1.ResourceQuota, obj api.Object) bool {
+// MatchesScopes reports whether a quota's scopes include an object.
+func MatchesScopes(q *corev1.ResourceQuota, obj api.Object) bool {
 	pod, ok := obj.(*corev1.Pod)
 	for _, scope := range q.Spec.Scopes {
 		if !ok || !inScope(pod, corev1.ScopedResourceSelectorRequirement{ScopeName: scope,
@@ -96,12 +96,12 @@ func inScope(pod *corev1.Pod, s corev1.ScopedResourceSelectorRequirement) bool {
 		}
 		return class != "" && slices.Contains(s.Values, class)
 	case corev1.ResourceQuotaScopeCrossNamespacePodAffinity:
-		return crossesNamespaces(pod.Spec.Affinity)
+		return hasCrossNamespaceAffinity(pod.Spec.Affinity)
 	}
 	return false
 }
 
-func crossesNamespaces(a *corev1.Affinity) bool {
+func hasCrossNamespaceAffinity(a *corev1.Affinity) bool {
 	if a == nil {
 		return false
 	}
@@ -136,7 +136,7 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 	case *corev1.Pod:
 		if IsCharged(o, now) {
 			use[corev1.ResourcePods] = one
-			addComputeUsage(use, Total(&o.Spec, Requests), Total(&o.Spec, Limits))
+			addComputeUsage(use, PodResourceTotal(&o.Spec, Requests), PodResourceTotal(&o.Spec, Limits))
 		}
 	case *corev1.Service:
 		ports := 0
@@ -151,14 +151,14 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 			use[corev1.ResourceServicesNodePorts] = *resource.NewQuantity(int64(ports), resource.DecimalSI)
 		}
 	case *corev1.PersistentVolumeClaim:
-		class := api.ClassNameOf(o)
+		class := api.StorageClassOfClaim(o)
 		if class != "" {
-			use[corev1.ResourceName(class+classInfix+string(corev1.ResourcePersistentVolumeClaims))] = one
+			use[corev1.ResourceName(class+storageClassInfix+string(corev1.ResourcePersistentVolumeClaims))] = one
 		}
 		if storage, has := o.Spec.Resources.Requests[corev1.ResourceStorage]; has {
 			use[corev1.ResourceRequestsStorage] = storage
 			if class != "" {
-				use[corev1.ResourceName(class+classInfix+string(corev1.ResourceRequestsStorage))] = storage
+				use[corev1.ResourceName(class+storageClassInfix+string(corev1.ResourceRequestsStorage))] = storage
 			}
 		}
 	}

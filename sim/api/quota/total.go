@@ -14,26 +14,26 @@ func Requests(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Req
 // Limits returns the resource limits of r. It is meant to be passed to Total.
 func Limits(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Limits }
 
-// Total returns a pod's effective requests or limits: the sum over its containers and sidecars, raised to the peak
+// PodResourceTotal returns a pod's effective requests or limits: the sum over its containers and sidecars, raised to the peak
 // needed by any init container, unless pod-level resources override it (component-helpers resource/helpers.go
 // PodRequests, PodLimits, v0.36). It omits pod overhead, which RuntimeClasses do not add in ksim.
-func Total(spec *corev1.PodSpec, selectList func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
+func PodResourceTotal(spec *corev1.PodSpec, selectList func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
 	sum := corev1.ResourceList{}
 	sidecars := corev1.ResourceList{}
 	least := corev1.ResourceList{}
 	for i := range spec.Containers {
-		Add(sum, selectList(&spec.Containers[i].Resources))
+		AddResources(sum, selectList(&spec.Containers[i].Resources))
 	}
 	for i := range spec.InitContainers {
 		c := &spec.InitContainers[i]
 		if c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
-			Add(sum, selectList(&c.Resources))
-			Add(sidecars, selectList(&c.Resources))
+			AddResources(sum, selectList(&c.Resources))
+			AddResources(sidecars, selectList(&c.Resources))
 			raiseToAtLeast(least, sidecars)
 			continue
 		}
 		now := maps.Clone(sidecars)
-		Add(now, selectList(&c.Resources))
+		AddResources(now, selectList(&c.Resources))
 		raiseToAtLeast(least, now)
 	}
 	raiseToAtLeast(sum, least)
@@ -43,8 +43,8 @@ func Total(spec *corev1.PodSpec, selectList func(*corev1.ResourceRequirements) c
 	return sum
 }
 
-// Add adds each quantity in more to the same resource in to.
-func Add(to, more corev1.ResourceList) {
+// AddResources adds each quantity in more to the same resource in to.
+func AddResources(to, more corev1.ResourceList) {
 	for name, value := range more { // any order: each resource is updated independently
 		q := to[name].DeepCopy()
 		q.Add(value)
@@ -60,11 +60,13 @@ func raiseToAtLeast(to, least corev1.ResourceList) {
 	}
 }
 
-// Names returns the sorted resource names of list.
-func Names(list corev1.ResourceList) []corev1.ResourceName { return slices.Sorted(maps.Keys(list)) }
+// SortedResourceNames returns the sorted resource names of list.
+func SortedResourceNames(list corev1.ResourceList) []corev1.ResourceName {
+	return slices.Sorted(maps.Keys(list))
+}
 
-// Format formats the named quantities as quota errors do, such as limits.cpu=1,pods=2.
-func Format(list corev1.ResourceList, names []corev1.ResourceName) string {
+// FormatResources formats the named quantities as quota errors do, such as limits.cpu=1,pods=2.
+func FormatResources(list corev1.ResourceList, names []corev1.ResourceName) string {
 	parts := make([]string, len(names))
 	for i, name := range names {
 		q := list[name]

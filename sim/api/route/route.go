@@ -101,7 +101,7 @@ func (r *Route) BoolParam(name string) bool {
 
 // Mapping returns the resource and API version named by the path, or nil if neither the release nor a custom resource
 // serves it.
-func (r *Route) Mapping(release *api.Release, custom []*api.Resource) *api.Mapping {
+func (r *Route) Mapping(release *api.Release, custom []*api.Resource) *api.KindMapping {
 	if r.Resource == "" {
 		return nil
 	}
@@ -133,7 +133,7 @@ func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, 
 		q.Path = "/" + strings.TrimPrefix(rest, "/")
 	}
 	if !r.isVerbAllowed(res) {
-		return nil, NotAllowed()
+		return nil, MethodNotAllowed()
 	}
 	if wrong := content.IsPathSegmentName(r.Name); len(wrong) > 0 {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("Name parameter invalid: %q: %s", r.Name, strings.Join(wrong, ", ")))
@@ -159,7 +159,7 @@ func (r *Route) isVerbAllowed(res *api.Resource) bool {
 	switch {
 	case res == api.ComponentStatuses:
 		return r.Verb == api.Get || r.Verb == api.List
-	case res.Review:
+	case res.IsReviewKind:
 		return r.Verb == api.Create
 	case res.Namespaced && r.Namespace == "":
 		return r.Verb == api.List || r.Verb == api.Watch
@@ -172,7 +172,7 @@ func NotFound() error {
 	return apierrors.NewGenericServerResponse(404, "", schema.GroupResource{}, "", "", 0, false)
 }
 
-// NotAllowed returns the 405 error for a method that a path does not support.
-func NotAllowed() error {
+// MethodNotAllowed returns the 405 error for a method that a path does not support.
+func MethodNotAllowed() error {
 	return apierrors.NewGenericServerResponse(405, "", schema.GroupResource{}, "", "", 0, false)
 }

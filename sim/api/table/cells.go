@@ -39,7 +39,7 @@ func accessModesCell(modes []corev1.PersistentVolumeAccessMode) string {
 	return strings.Join(list, ",")
 }
 
-func pointerCell[T ~string](p *T, absent string) string {
+func optionalStringCell[T ~string](p *T, absent string) string {
 	if p == nil {
 		return absent
 	}
@@ -61,8 +61,8 @@ func claimCells(obj api.Object, now time.Time) []string {
 		capacity, modes = storage.String(), accessModesCell(c.Status.AccessModes)
 	}
 	return []string{c.Name, phaseCell(c, c.Status.Phase), c.Spec.VolumeName, capacity, modes,
-		api.ClassNameOf(c), pointerCell(c.Spec.VolumeAttributesClassName, "<unset>"), age(c, now),
-		pointerCell(c.Spec.VolumeMode, "<unset>")}
+		api.StorageClassOfClaim(c), optionalStringCell(c.Spec.VolumeAttributesClassName, "<unset>"), age(c, now),
+		optionalStringCell(c.Spec.VolumeMode, "<unset>")}
 }
 
 func volumeCells(obj api.Object, now time.Time) []string {
@@ -73,9 +73,9 @@ func volumeCells(obj api.Object, now time.Time) []string {
 	}
 	storage := v.Spec.Capacity[corev1.ResourceStorage]
 	return []string{v.Name, storage.String(), accessModesCell(v.Spec.AccessModes),
-		string(v.Spec.PersistentVolumeReclaimPolicy), phaseCell(v, v.Status.Phase), claim, api.ClassOfVolume(v),
-		pointerCell(v.Spec.VolumeAttributesClassName, "<unset>"), v.Status.Reason, age(v, now),
-		pointerCell(v.Spec.VolumeMode, "<unset>")}
+		string(v.Spec.PersistentVolumeReclaimPolicy), phaseCell(v, v.Status.Phase), claim, api.StorageClassOfVolume(v),
+		optionalStringCell(v.Spec.VolumeAttributesClassName, "<unset>"), v.Status.Reason, age(v, now),
+		optionalStringCell(v.Spec.VolumeMode, "<unset>")}
 }
 
 func storageClassCells(obj api.Object, now time.Time) []string {
@@ -85,8 +85,8 @@ func storageClassCells(obj api.Object, now time.Time) []string {
 		name += " (default)"
 	}
 	expands := c.AllowVolumeExpansion != nil && *c.AllowVolumeExpansion
-	return []string{name, c.Provisioner, pointerCell(c.ReclaimPolicy, string(corev1.PersistentVolumeReclaimDelete)),
-		pointerCell(c.VolumeBindingMode, string(storagev1.VolumeBindingImmediate)), strconv.FormatBool(expands),
+	return []string{name, c.Provisioner, optionalStringCell(c.ReclaimPolicy, string(corev1.PersistentVolumeReclaimDelete)),
+		optionalStringCell(c.VolumeBindingMode, string(storagev1.VolumeBindingImmediate)), strconv.FormatBool(expands),
 		age(c, now)}
 }
 
@@ -185,7 +185,7 @@ func roleBindingCells(obj api.Object, now time.Time) []string {
 func priorityClassCells(obj api.Object, now time.Time) []string {
 	c := obj.(*schedulingv1.PriorityClass)
 	return []string{c.Name, formatInt32(c.Value), strconv.FormatBool(c.GlobalDefault), age(c, now),
-		pointerCell(c.PreemptionPolicy, "")}
+		optionalStringCell(c.PreemptionPolicy, "")}
 }
 
 func controllerRevisionCells(obj api.Object, now time.Time) []string {
@@ -231,7 +231,7 @@ func customTable(printerColumns []crd.Column, objects []api.Object, now time.Tim
 		row := metav1.TableRow{Cells: []any{obj.GetName()}, Object: runtime.RawExtension{Object: obj}}
 		for _, c := range printerColumns {
 			var cell any
-			if found := crd.Lookup(obj.(*unstructured.Unstructured).Object, c.JSONPath); len(found) > 0 {
+			if found := crd.EvaluateJSONPath(obj.(*unstructured.Unstructured).Object, c.JSONPath); len(found) > 0 {
 				cell = customCell(c.Type, found[0], now)
 			}
 			row.Cells = append(row.Cells, cell)

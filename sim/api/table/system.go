@@ -19,8 +19,8 @@ import (
 	"ksim/sim/api"
 )
 
-// systemTable returns the tables of administrative resources: storage drivers, policies, flow control and devices.
-func systemTable(res *api.Resource, minor int) table {
+// adminResourceTable returns the tables of administrative resources: storage drivers, policies, flow control and devices.
+func adminResourceTable(res *api.Resource, minor int) table {
 	switch res {
 	case api.PodTemplates:
 		return newTable("Name Containers Images Pod_Labels", podTemplateCells)
@@ -35,12 +35,12 @@ func systemTable(res *api.Resource, minor int) table {
 	case api.CSINodes:
 		return newTable("Name Drivers:int Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), strconv.Itoa(len(obj.(*storagev1.CSINode).Spec.Drivers)), age(obj, now)}
-		}).without(minor < 17, "Drivers")
+		}).withoutColumnsIf(minor < 17, "Drivers")
 	case api.CSIDrivers:
 		return newTable("Name AttachRequired:bool PodInfoOnMount:bool StorageCapacity:bool TokenRequests "+
 			"RequiresRepublish:bool Modes Age",
-			driverCells).without(minor < 19, "StorageCapacity").without(minor < 20, "TokenRequests", "RequiresRepublish").
-			without(minor < 17, "AttachRequired", "PodInfoOnMount", "Modes")
+			csiDriverCells).withoutColumnsIf(minor < 19, "StorageCapacity").withoutColumnsIf(minor < 20, "TokenRequests", "RequiresRepublish").
+			withoutColumnsIf(minor < 17, "AttachRequired", "PodInfoOnMount", "Modes")
 	}
 	return policyTable(res)
 }
@@ -78,7 +78,7 @@ func policyTable(res *api.Resource) table {
 			return []string{b.Name, b.Spec.PolicyName, param, age(obj, now)}
 		})
 	case api.ResourceClaims:
-		return newTable("Name State Age", claimStateCells)
+		return newTable("Name State Age", resourceClaimCells)
 	case api.ResourceSlices:
 		return newTable("Name Node Driver Pool Age", func(obj api.Object, now time.Time) []string {
 			s := obj.(*resourcev1.ResourceSlice)
@@ -142,7 +142,7 @@ func formatOptionalBool(value *bool, unset bool) string {
 	return strconv.FormatBool(*value)
 }
 
-func driverCells(obj api.Object, now time.Time) []string {
+func csiDriverCells(obj api.Object, now time.Time) []string {
 	d := obj.(*storagev1.CSIDriver)
 	var modes, audiences []string
 	for _, mode := range d.Spec.VolumeLifecycleModes {
@@ -194,7 +194,7 @@ func priorityLevelCells(obj api.Object, now time.Time) []string {
 	return []string{p.Name, string(p.Spec.Type), shares, queues, hand, length, age(obj, now)}
 }
 
-func claimStateCells(obj api.Object, now time.Time) []string {
+func resourceClaimCells(obj api.Object, now time.Time) []string {
 	c := obj.(*resourcev1.ResourceClaim)
 	var states []string
 	if c.DeletionTimestamp != nil {

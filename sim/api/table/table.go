@@ -33,7 +33,7 @@ type table struct {
 
 type column struct {
 	metav1.TableColumnDefinition
-	typed bool // numeric and boolean cells are sent with their JSON type rather than as strings
+	isNumberOrBool bool // numeric and boolean cells are sent with their JSON type rather than as strings
 }
 
 // newTable builds a table from a space-separated list of column names. Underscores stand for spaces, and columns
@@ -70,7 +70,7 @@ func stringColumn(name string) metav1.TableColumnDefinition {
 
 // value converts a cell to the value that is sent to the client.
 func (c *column) value(cell string) any {
-	if !c.typed {
+	if !c.isNumberOrBool {
 		return cell
 	}
 	if n, err := strconv.ParseInt(cell, 10, 64); err == nil {
@@ -125,7 +125,7 @@ func scaleCells(obj api.Object, now time.Time) []string {
 const workloadWideColumns = "|Containers Images Selector"
 
 func tableOf(res *api.Resource, minor int) table {
-	if old, has := oldTable(res, minor); has {
+	if old, has := legacyReleaseTable(res, minor); has {
 		return old
 	}
 	switch res {
@@ -133,7 +133,7 @@ func tableOf(res *api.Resource, minor int) table {
 		return newTable("Name Ready Status Restarts Age|IP Node Nominated_Node Readiness_Gates",
 			func(obj api.Object, now time.Time) []string {
 				return podCells(obj.(*corev1.Pod), now, minor)
-			}).without(minor < 13, "Readiness Gates")
+			}).withoutColumnsIf(minor < 13, "Readiness Gates")
 	case api.Nodes:
 		return newTable("Name Status Roles Age Version|Internal-IP External-IP OS-Image Kernel-Version Container-Runtime",
 			func(obj api.Object, now time.Time) []string { return nodeCells(obj, now, minor) })
@@ -162,7 +162,7 @@ func tableOf(res *api.Resource, minor int) table {
 	case api.Events:
 		return newTable("Last_Seen Type Reason Object|Subobject Source|Message|First_Seen Count# Name", eventCells)
 	}
-	return secondaryTable(res, minor)
+	return lessCommonResourceTable(res, minor)
 }
 
 func age(obj api.Object, now time.Time) string {
@@ -219,19 +219,19 @@ func nodeCells(obj api.Object, now time.Time, minor int) []string {
 		kernel += " (" + info.Architecture + ")"
 	}
 	return []string{node.Name, status, orNoneCell(strings.Join(roles, ",")), age(node, now), info.KubeletVersion,
-		orNoneCell(addresses[corev1.NodeInternalIP]), orNoneCell(addresses[corev1.NodeExternalIP]), unknownCell(info.OSImage),
-		kernel, unknownCell(info.ContainerRuntimeVersion)}
+		orNoneCell(addresses[corev1.NodeInternalIP]), orNoneCell(addresses[corev1.NodeExternalIP]), orUnknownCell(info.OSImage),
+		kernel, orUnknownCell(info.ContainerRuntimeVersion)}
 }
 
-func unknownCell(text string) string {
+func orUnknownCell(text string) string {
 	if text == "" {
 		return "<unknown>"
 	}
 	return text
 }
 
-// templateCells returns the CONTAINERS and IMAGES cells of a pod template.
-func templateCells(spec *corev1.PodSpec) (names, images string) {
+// containerAndImageCells returns the CONTAINERS and IMAGES cells of a pod template.
+func containerAndImageCells(spec *corev1.PodSpec) (names, images string) {
 	var n, i []string
 	for _, c := range spec.Containers {
 		n, i = append(n, c.Name), append(i, c.Image)
@@ -241,7 +241,7 @@ func templateCells(spec *corev1.PodSpec) (names, images string) {
 
 func deploymentCells(obj api.Object, now time.Time) []string {
 	d := obj.(*appsv1.Deployment)
-	names, images := templateCells(&d.Spec.Template.Spec)
+	names, images := containerAndImageCells(&d.Spec.Template.Spec)
 	return []string{
 		d.Name,
 		fmt.Sprintf("%d/%d", d.Status.ReadyReplicas, ptr.Deref(d.Spec.Replicas, 0)),
@@ -256,7 +256,7 @@ func deploymentCells(obj api.Object, now time.Time) []string {
 
 func replicaSetCells(obj api.Object, now time.Time) []string {
 	s := obj.(*appsv1.ReplicaSet)
-	names, images := templateCells(&s.Spec.Template.Spec)
+	names, images := containerAndImageCells(&s.Spec.Template.Spec)
 	return []string{
 		s.Name,
 		formatInt32(ptr.Deref(s.Spec.Replicas, 0)),
@@ -271,7 +271,7 @@ func replicaSetCells(obj api.Object, now time.Time) []string {
 
 func daemonSetCells(obj api.Object, now time.Time) []string {
 	d := obj.(*appsv1.DaemonSet)
-	names, images := templateCells(&d.Spec.Template.Spec)
+	names, images := containerAndImageCells(&d.Spec.Template.Spec)
 	return []string{d.Name, formatInt32(d.Status.DesiredNumberScheduled), formatInt32(d.Status.CurrentNumberScheduled),
 		formatInt32(d.Status.NumberReady), formatInt32(d.Status.UpdatedNumberScheduled), formatInt32(d.Status.NumberAvailable),
 		labels.FormatLabels(
@@ -281,7 +281,7 @@ func daemonSetCells(obj api.Object, now time.Time) []string {
 
 func statefulSetCells(obj api.Object, now time.Time) []string {
 	s := obj.(*appsv1.StatefulSet)
-	names, images := templateCells(&s.Spec.Template.Spec)
+	names, images := containerAndImageCells(&s.Spec.Template.Spec)
 	return []string{
 		s.Name,
 		fmt.Sprintf("%d/%d", s.Status.ReadyReplicas, ptr.Deref(s.Spec.Replicas, 0)),

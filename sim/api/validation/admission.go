@@ -16,15 +16,15 @@ import (
 
 // webhook holds the fields common to mutating and validating webhooks.
 type webhook struct {
-	name          string
-	client        *admissionv1.WebhookClientConfig
-	rules         []admissionv1.RuleWithOperations
-	failurePolicy *admissionv1.FailurePolicyType
-	matchPolicy   *admissionv1.MatchPolicyType
-	sideEffects   *admissionv1.SideEffectClass
-	timeout       *int32
-	versions      []string
-	selectors     [2]*metav1.LabelSelector // the namespace selector and the object selector
+	name                    string
+	client                  *admissionv1.WebhookClientConfig
+	rules                   []admissionv1.RuleWithOperations
+	failurePolicy           *admissionv1.FailurePolicyType
+	matchPolicy             *admissionv1.MatchPolicyType
+	sideEffects             *admissionv1.SideEffectClass
+	timeout                 *int32
+	admissionReviewVersions []string
+	selectors               [2]*metav1.LabelSelector // the namespace selector and the object selector
 }
 
 func (f *validator) validateWebhooks(obj runtime.Object) {
@@ -49,8 +49,8 @@ func (f *validator) validateWebhooks(obj runtime.Object) {
 
 func (f *validator) validateWebhook(w webhook, at *field.Path) {
 	f.add(validation.IsFullyQualifiedName(at.Child("name"), w.name)...)
-	if len(w.versions) == 0 {
-		f.required(at.Child("admissionReviewVersions"), "must specify one of v1, v1beta1")
+	if len(w.admissionReviewVersions) == 0 {
+		f.addRequired(at.Child("admissionReviewVersions"), "must specify one of v1, v1beta1")
 	}
 	for i := range w.rules {
 		f.validateWebhookRule(&w.rules[i], at.Child("rules").Index(i))
@@ -59,19 +59,19 @@ func (f *validator) validateWebhook(w webhook, at *field.Path) {
 	validateOptionalEnum(f, at.Child("matchPolicy"), w.matchPolicy, admissionv1.Equivalent, admissionv1.Exact)
 	none := []admissionv1.SideEffectClass{admissionv1.SideEffectClassNone, admissionv1.SideEffectClassNoneOnDryRun}
 	if w.sideEffects == nil {
-		f.required(at.Child("sideEffects"), fmt.Sprintf("must specify one of %s, %s", none[0], none[1]))
+		f.addRequired(at.Child("sideEffects"), fmt.Sprintf("must specify one of %s, %s", none[0], none[1]))
 	}
 	// v1beta1-only webhooks are treated as using the old API, which allows side effects
-	if !slices.Contains(w.versions, "v1beta1") || len(w.versions) > 1 {
+	if !slices.Contains(w.admissionReviewVersions, "v1beta1") || len(w.admissionReviewVersions) > 1 {
 		validateOptionalEnum(f, at.Child("sideEffects"), w.sideEffects, none...)
 	}
 	if w.timeout != nil && (*w.timeout > 30 || *w.timeout < 1) {
-		f.invalid(at.Child("timeoutSeconds"), *w.timeout, "the timeout value must be between 1 and 30 seconds")
+		f.addInvalid(at.Child("timeoutSeconds"), *w.timeout, "the timeout value must be between 1 and 30 seconds")
 	}
 	f.validateSelector(w.selectors[0], at.Child("namespaceSelector"))
 	f.validateSelector(w.selectors[1], at.Child("objectSelector"))
 	if (w.client.URL == nil) == (w.client.Service == nil) {
-		f.required(at.Child("clientConfig"), "exactly one of url or service is required")
+		f.addRequired(at.Child("clientConfig"), "exactly one of url or service is required")
 	}
 }
 
@@ -90,15 +90,15 @@ func (f *validator) validateWebhookRule(r *admissionv1.RuleWithOperations, at *f
 	f.validateWildcardList(at.Child("apiVersions"), r.APIVersions, "API versions")
 	for i, version := range r.APIVersions {
 		if version == "" {
-			f.required(at.Child("apiVersions").Index(i), "")
+			f.addRequired(at.Child("apiVersions").Index(i), "")
 		}
 	}
 	if len(r.Resources) == 0 {
-		f.required(at.Child("resources"), "")
+		f.addRequired(at.Child("resources"), "")
 	}
 	for i, resource := range r.Resources {
 		if resource == "" {
-			f.required(at.Child("resources").Index(i), "")
+			f.addRequired(at.Child("resources").Index(i), "")
 		}
 	}
 	validateOptionalEnum(f, at.Child("scope"), r.Scope, admissionv1.AllScopes, admissionv1.ClusterScope, admissionv1.NamespacedScope)
@@ -107,9 +107,9 @@ func (f *validator) validateWebhookRule(r *admissionv1.RuleWithOperations, at *f
 // validateWildcardList checks that list is not empty and that "*", if present, is its only item.
 func (f *validator) validateWildcardList(at *field.Path, list []string, what string) {
 	if len(list) == 0 {
-		f.required(at, "")
+		f.addRequired(at, "")
 	}
 	if len(list) > 1 && slices.Contains(list, "*") {
-		f.invalid(at, list, "if '*' is present, must not specify other "+what)
+		f.addInvalid(at, list, "if '*' is present, must not specify other "+what)
 	}
 }

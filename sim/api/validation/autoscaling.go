@@ -17,16 +17,16 @@ import (
 // validateHPASpec follows validateHorizontalPodAutoscalerSpec in pkg/apis/autoscaling/validation.
 func (f *validator) validateHPASpec(s *autoscalingv2.HorizontalPodAutoscalerSpec, at *field.Path) {
 	if s.MinReplicas != nil && *s.MinReplicas < 1 {
-		f.invalid(at.Child("minReplicas"), *s.MinReplicas, "must be greater than or equal to 1")
+		f.addInvalid(at.Child("minReplicas"), *s.MinReplicas, "must be greater than or equal to 1")
 	}
 	switch most := at.Child("maxReplicas"); {
 	case s.MaxReplicas == 0:
-		f.required(most, "must be set and greater than 0")
+		f.addRequired(most, "must be set and greater than 0")
 	case s.MaxReplicas < 0:
-		f.invalid(most, s.MaxReplicas, "must be greater than or equal to 1")
+		f.addInvalid(most, s.MaxReplicas, "must be greater than or equal to 1")
 	}
 	if s.MinReplicas != nil && s.MaxReplicas < *s.MinReplicas {
-		f.invalid(at.Child("maxReplicas"), s.MaxReplicas, "must be greater than or equal to `minReplicas`")
+		f.addInvalid(at.Child("maxReplicas"), s.MaxReplicas, "must be greater than or equal to `minReplicas`")
 	}
 	f.validateScaleTarget(&s.ScaleTargetRef, at.Child("scaleTargetRef"))
 	for i := range s.Metrics {
@@ -42,7 +42,7 @@ func (f *validator) validateScaleTarget(ref *autoscalingv2.CrossVersionObjectRef
 	f.validatePathSegment(at.Child("kind"), ref.Kind)
 	f.validatePathSegment(at.Child("name"), ref.Name)
 	if _, err := schema.ParseGroupVersion(ref.APIVersion); err != nil {
-		f.invalid(at.Child("apiVersion"), ref.APIVersion, err.Error())
+		f.addInvalid(at.Child("apiVersion"), ref.APIVersion, err.Error())
 	}
 }
 
@@ -62,23 +62,23 @@ func (f *validator) validateMetric(m *autoscalingv2.MetricSpec, at *field.Path) 
 		f.validateScaleTarget(&m.Object.DescribedObject, at.Child("describedObject"))
 		f.validateNamedMetric(m.Object.Metric.Name, &m.Object.Target, at)
 		if m.Object.Target.Value == nil && m.Object.Target.AverageValue == nil {
-			f.required(at.Child("target").Child("averageValue"), "must set either a target value or averageValue")
+			f.addRequired(at.Child("target").Child("averageValue"), "must set either a target value or averageValue")
 		}
 	})
 	add(m.External != nil, "external", func(at *field.Path) {
 		f.validateNamedMetric(m.External.Metric.Name, &m.External.Target, at)
-		f.validateExactlyOne(at.Child("target"), m.External.Target.Value != nil, m.External.Target.AverageValue != nil, externalTargetFields())
+		f.validateExactlyOne(at.Child("target"), m.External.Target.Value != nil, m.External.Target.AverageValue != nil, externalMetricTargetFields())
 	})
 	add(m.Pods != nil, "pods", func(at *field.Path) {
 		f.validateNamedMetric(m.Pods.Metric.Name, &m.Pods.Target, at)
 		if m.Pods.Target.AverageValue == nil {
-			f.required(at.Child("target").Child("averageValue"), "must specify a positive target averageValue")
+			f.addRequired(at.Child("target").Child("averageValue"), "must specify a positive target averageValue")
 		}
 	})
 	add(m.Resource != nil, "resource", func(at *field.Path) { f.validateResourceMetric(m.Resource.Name, &m.Resource.Target, at) })
 	add(m.ContainerResource != nil, "containerResource", func(at *field.Path) {
 		if m.ContainerResource.Container == "" {
-			f.required(at.Child("container"), "must specify a container")
+			f.addRequired(at.Child("container"), "must specify a container")
 		} else {
 			f.validateDNSLabel(at.Child("container"), m.ContainerResource.Container)
 		}
@@ -95,27 +95,27 @@ func (f *validator) validateMetricType(kind autoscalingv2.MetricSourceType, pres
 	wanted := ""
 	switch {
 	case kind == "":
-		f.required(at.Child("type"), "must specify a metric source type")
+		f.addRequired(at.Child("type"), "must specify a metric source type")
 		fallthrough
 	case !slices.Contains(types, kind):
 		f.add(field.NotSupported(at.Child("type"), kind, types))
 	default:
 		wanted = strings.ToLower(string(kind[:1])) + string(kind[1:])
 		if !slices.Contains(present, wanted) {
-			f.required(at.Child(wanted), "must populate information for the given metric source")
+			f.addRequired(at.Child(wanted), "must populate information for the given metric source")
 		}
 	}
 	for _, name := range present {
 		if name != wanted && len(present) > 1 {
-			f.forbidden(at.Child(name), "must populate the given metric source only")
+			f.addForbidden(at.Child(name), "must populate the given metric source only")
 		}
 	}
 }
 
 // exclusiveFields holds the names and error messages for two fields of which exactly one must be set.
-type exclusiveFields struct{ first, second, noneMessage, bothMessage string }
+type exclusiveFields struct{ firstName, secondName, noneMessage, bothMessage string }
 
-func externalTargetFields() exclusiveFields {
+func externalMetricTargetFields() exclusiveFields {
 	return exclusiveFields{"value", "averageValue", "must set either a target value for metric or a per-pod target",
 		"may not set both a target value for metric and a per-pod target"}
 }
@@ -125,15 +125,15 @@ func externalTargetFields() exclusiveFields {
 func (f *validator) validateExactlyOne(at *field.Path, first, second bool, fields exclusiveFields) {
 	switch {
 	case !first && !second:
-		f.required(at.Child(fields.second), fields.noneMessage)
+		f.addRequired(at.Child(fields.secondName), fields.noneMessage)
 	case first && second:
-		f.forbidden(at.Child(fields.first), fields.bothMessage)
+		f.addForbidden(at.Child(fields.firstName), fields.bothMessage)
 	}
 }
 
 func (f *validator) validateResourceMetric(name corev1.ResourceName, t *autoscalingv2.MetricTarget, at *field.Path) {
 	if name == "" {
-		f.required(at.Child("name"), "must specify a resource name")
+		f.addRequired(at.Child("name"), "must specify a resource name")
 	}
 	f.validateMetricTarget(t, at.Child("target"))
 	f.validateExactlyOne(at.Child("target"), t.AverageValue != nil, t.AverageUtilization != nil, exclusiveFields{"averageValue",
@@ -143,7 +143,7 @@ func (f *validator) validateResourceMetric(name corev1.ResourceName, t *autoscal
 
 func (f *validator) validateNamedMetric(name string, t *autoscalingv2.MetricTarget, at *field.Path) {
 	if name == "" {
-		f.required(at.Child("metric").Child("name"), "must specify a metric name")
+		f.addRequired(at.Child("metric").Child("name"), "must specify a metric name")
 	} else {
 		f.validatePathSegment(at.Child("metric").Child("name"), name)
 	}
@@ -153,20 +153,20 @@ func (f *validator) validateNamedMetric(name string, t *autoscalingv2.MetricTarg
 // validateMetricTarget follows the upstream function of the same name.
 func (f *validator) validateMetricTarget(t *autoscalingv2.MetricTarget, at *field.Path) {
 	if t.Type == "" {
-		f.required(at.Child("type"), "must specify a metric target type")
+		f.addRequired(at.Child("type"), "must specify a metric target type")
 	}
 	if t.Type != autoscalingv2.UtilizationMetricType && t.Type != autoscalingv2.ValueMetricType &&
 		t.Type != autoscalingv2.AverageValueMetricType {
-		f.invalid(at.Child("type"), t.Type, "must be either Utilization, Value, or AverageValue")
+		f.addInvalid(at.Child("type"), t.Type, "must be either Utilization, Value, or AverageValue")
 	}
 	if t.Value != nil && t.Value.Sign() != 1 {
-		f.invalid(at.Child("value"), t.Value, "must be positive")
+		f.addInvalid(at.Child("value"), t.Value, "must be positive")
 	}
 	if t.AverageValue != nil && t.AverageValue.Sign() != 1 {
-		f.invalid(at.Child("averageValue"), t.AverageValue, "must be positive")
+		f.addInvalid(at.Child("averageValue"), t.AverageValue, "must be positive")
 	}
 	if t.AverageUtilization != nil && *t.AverageUtilization < 1 {
-		f.invalid(at.Child("averageUtilization"), t.AverageUtilization, "must be greater than 0")
+		f.addInvalid(at.Child("averageUtilization"), t.AverageUtilization, "must be greater than 0")
 	}
 }
 
@@ -181,7 +181,7 @@ func (f *validator) validateScalingRules(r *autoscalingv2.HPAScalingRules, at *f
 	validateOptionalEnum(f, at.Child("selectPolicy"), r.SelectPolicy, autoscalingv2.DisabledPolicySelect,
 		autoscalingv2.MaxChangePolicySelect, autoscalingv2.MinChangePolicySelect)
 	if len(r.Policies) == 0 {
-		f.required(at.Child("policies"), "must specify at least one Policy")
+		f.addRequired(at.Child("policies"), "must specify at least one Policy")
 	}
 	for i, p := range r.Policies {
 		here := at.Child("policies").Index(i)
@@ -190,7 +190,7 @@ func (f *validator) validateScalingRules(r *autoscalingv2.HPAScalingRules, at *f
 			f.add(field.NotSupported(here.Child("type"), p.Type, types))
 		}
 		if p.Value <= 0 {
-			f.invalid(here.Child("value"), p.Value, "must be greater than zero")
+			f.addInvalid(here.Child("value"), p.Value, "must be greater than zero")
 		}
 		f.validateRange(here.Child("periodSeconds"), p.PeriodSeconds, 1, 1800)
 	}
@@ -200,10 +200,10 @@ func (f *validator) validateScalingRules(r *autoscalingv2.HPAScalingRules, at *f
 func (f *validator) validateRange(at *field.Path, value, least, most int32) {
 	switch {
 	case value < least && least == 0:
-		f.invalid(at, value, "must be greater than or equal to zero")
+		f.addInvalid(at, value, "must be greater than or equal to zero")
 	case value < least:
-		f.invalid(at, value, "must be greater than zero")
+		f.addInvalid(at, value, "must be greater than zero")
 	case value > most:
-		f.invalid(at, value, fmt.Sprintf("must be less than or equal to %d", most))
+		f.addInvalid(at, value, fmt.Sprintf("must be less than or equal to %d", most))
 	}
 }

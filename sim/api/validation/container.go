@@ -18,7 +18,7 @@ import (
 // validateContainers, v1.36).
 func (f *validator) validateContainers(spec *corev1.PodSpec, volumes map[string]bool, at *field.Path) {
 	if len(spec.Containers) == 0 {
-		f.required(at, "")
+		f.addRequired(at, "")
 		return
 	}
 	names := map[string]bool{}
@@ -53,16 +53,16 @@ func (f *validator) validateInitContainers(spec *corev1.PodSpec, volumes map[str
 		}
 		const sidecarsOnly = "may not be set for init containers without restartPolicy=Always"
 		if c.Lifecycle != nil {
-			f.forbidden(here.Child("lifecycle"), sidecarsOnly)
+			f.addForbidden(here.Child("lifecycle"), sidecarsOnly)
 		}
 		if c.LivenessProbe != nil {
-			f.forbidden(here.Child("livenessProbe"), sidecarsOnly)
+			f.addForbidden(here.Child("livenessProbe"), sidecarsOnly)
 		}
 		if c.ReadinessProbe != nil {
-			f.forbidden(here.Child("readinessProbe"), sidecarsOnly)
+			f.addForbidden(here.Child("readinessProbe"), sidecarsOnly)
 		}
 		if c.StartupProbe != nil {
-			f.forbidden(here.Child("startupProbe"), sidecarsOnly)
+			f.addForbidden(here.Child("startupProbe"), sidecarsOnly)
 		}
 	}
 }
@@ -87,16 +87,16 @@ func (f *validator) validateEphemeralContainers(spec, old *corev1.PodSpec) {
 			e.ReadinessProbe != nil, e.StartupProbe != nil, e.Lifecycle != nil}
 		for j, name := range []string{"ports", "resources", "livenessProbe", "readinessProbe", "startupProbe", "lifecycle"} {
 			if set[j] {
-				f.forbidden(here.Child(name), "cannot be set for an Ephemeral Container")
+				f.addForbidden(here.Child(name), "cannot be set for an Ephemeral Container")
 			}
 		}
 	}
 	for _, was := range old.EphemeralContainers {
 		i := slices.IndexFunc(spec.EphemeralContainers, func(e corev1.EphemeralContainer) bool { return e.Name == was.Name })
 		if i < 0 {
-			f.forbidden(at, fmt.Sprintf("existing ephemeral containers %q may not be removed\n", was.Name))
+			f.addForbidden(at, fmt.Sprintf("existing ephemeral containers %q may not be removed\n", was.Name))
 		} else if now := spec.EphemeralContainers[i]; !equality.Semantic.DeepEqual(was, now) {
-			f.forbidden(at, fmt.Sprintf("existing ephemeral containers %q may not be changed\n%v", was.Name,
+			f.addForbidden(at, fmt.Sprintf("existing ephemeral containers %q may not be changed\n%v", was.Name,
 				diff.Diff(was, now)))
 		}
 	}
@@ -105,12 +105,12 @@ func (f *validator) validateEphemeralContainers(spec, old *corev1.PodSpec) {
 // validateContainer validates the fields common to regular, init and ephemeral containers.
 func (f *validator) validateContainer(c *corev1.Container, volumes map[string]bool, at *field.Path) {
 	if c.Name == "" {
-		f.required(at.Child("name"), "")
+		f.addRequired(at.Child("name"), "")
 	} else {
 		f.validateDNSLabel(at.Child("name"), c.Name)
 	}
 	if c.Image == "" {
-		f.required(at.Child("image"), "")
+		f.addRequired(at.Child("image"), "")
 	}
 	validateEnum(f, at.Child("terminationMessagePolicy"), c.TerminationMessagePolicy,
 		corev1.TerminationMessageReadFile, corev1.TerminationMessageFallbackToLogsOnError)
@@ -125,7 +125,7 @@ func (f *validator) validateContainer(c *corev1.Container, volumes map[string]bo
 func (f *validator) validateContainerRestartPolicy(c *corev1.Container, at *field.Path) {
 	if c.RestartPolicy == nil {
 		if len(c.RestartPolicyRules) > 0 {
-			f.required(at.Child("restartPolicy"), "must specify restartPolicy when restart rules are used")
+			f.addRequired(at.Child("restartPolicy"), "must specify restartPolicy when restart rules are used")
 		}
 		return
 	}
@@ -139,18 +139,18 @@ func (f *validator) validatePorts(ports []corev1.ContainerPort, at *field.Path) 
 		here := at.Index(i)
 		if p.Name != "" {
 			if messages := validation.IsValidPortName(p.Name); len(messages) > 0 {
-				f.invalid(here.Child("name"), p.Name, messages...)
+				f.addInvalid(here.Child("name"), p.Name, messages...)
 			} else {
 				f.validateUnique(here.Child("name"), names, p.Name)
 			}
 		}
 		if p.ContainerPort == 0 {
-			f.required(here.Child("containerPort"), "")
+			f.addRequired(here.Child("containerPort"), "")
 		} else {
-			f.invalid(here.Child("containerPort"), p.ContainerPort, validation.IsValidPortNum(int(p.ContainerPort))...)
+			f.addInvalid(here.Child("containerPort"), p.ContainerPort, validation.IsValidPortNum(int(p.ContainerPort))...)
 		}
 		if p.HostPort != 0 {
-			f.invalid(here.Child("hostPort"), p.HostPort, validation.IsValidPortNum(int(p.HostPort))...)
+			f.addInvalid(here.Child("hostPort"), p.HostPort, validation.IsValidPortNum(int(p.HostPort))...)
 		}
 		f.validateProtocol(here.Child("protocol"), p.Protocol)
 	}
@@ -177,9 +177,9 @@ func (f *validator) validateEnv(vars []corev1.EnvVar, at *field.Path) {
 	for i, v := range vars {
 		here := at.Index(i)
 		if v.Name == "" {
-			f.required(here.Child("name"), "")
+			f.addRequired(here.Child("name"), "")
 		} else {
-			f.invalid(here.Child("name"), v.Name, validation.IsRelaxedEnvVarName(v.Name)...)
+			f.addInvalid(here.Child("name"), v.Name, validation.IsRelaxedEnvVarName(v.Name)...)
 		}
 		if v.ValueFrom != nil {
 			f.validateEnvSource(v, here.Child("valueFrom"))
@@ -192,13 +192,13 @@ func (f *validator) validateEnvSource(v corev1.EnvVar, at *field.Path) {
 	if s := v.ValueFrom.FieldRef; s != nil {
 		sources++
 		if s.FieldPath == "" {
-			f.required(at.Child("fieldRef").Child("fieldPath"), "")
+			f.addRequired(at.Child("fieldRef").Child("fieldPath"), "")
 		}
 	}
 	if s := v.ValueFrom.ResourceFieldRef; s != nil {
 		sources++
 		if s.Resource == "" {
-			f.required(at.Child("resourceFieldRef").Child("resource"), "")
+			f.addRequired(at.Child("resourceFieldRef").Child("resource"), "")
 		}
 	}
 	if s := v.ValueFrom.ConfigMapKeyRef; s != nil {
@@ -212,40 +212,40 @@ func (f *validator) validateEnvSource(v corev1.EnvVar, at *field.Path) {
 	switch {
 	case v.ValueFrom.FileKeyRef != nil:
 	case sources == 0:
-		f.invalid(at, "", "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, `secretKeyRef` "+
+		f.addInvalid(at, "", "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, `secretKeyRef` "+
 			"or `fileKeyRef`")
 	case v.Value != "":
-		f.invalid(at, "", "may not be specified when `value` is not empty")
+		f.addInvalid(at, "", "may not be specified when `value` is not empty")
 	case sources > 1:
-		f.invalid(at, "", "may not have more than one field specified at a time")
+		f.addInvalid(at, "", "may not have more than one field specified at a time")
 	}
 }
 
 func (f *validator) validateKeySelector(name, key string, at *field.Path) {
 	if name == "" {
-		f.required(at.Child("name"), "")
+		f.addRequired(at.Child("name"), "")
 	}
 	if key == "" {
-		f.required(at.Child("key"), "")
+		f.addRequired(at.Child("key"), "")
 		return
 	}
-	f.invalid(at.Child("key"), key, validation.IsConfigMapKey(key)...)
+	f.addInvalid(at.Child("key"), key, validation.IsConfigMapKey(key)...)
 }
 
 func (f *validator) validateEnvFrom(vars []corev1.EnvFromSource, at *field.Path) {
 	for i, v := range vars {
 		here := at.Index(i)
 		if v.ConfigMapRef != nil && v.ConfigMapRef.Name == "" {
-			f.required(here.Child("configMapRef").Child("name"), "")
+			f.addRequired(here.Child("configMapRef").Child("name"), "")
 		}
 		if v.SecretRef != nil && v.SecretRef.Name == "" {
-			f.required(here.Child("secretRef").Child("name"), "")
+			f.addRequired(here.Child("secretRef").Child("name"), "")
 		}
 		switch {
 		case v.ConfigMapRef == nil && v.SecretRef == nil:
-			f.invalid(at, "", "must specify one of: `configMapRef` or `secretRef`")
+			f.addInvalid(at, "", "must specify one of: `configMapRef` or `secretRef`")
 		case v.ConfigMapRef != nil && v.SecretRef != nil:
-			f.invalid(at, "", "may not have more than one field specified at a time")
+			f.addInvalid(at, "", "may not have more than one field specified at a time")
 		}
 	}
 }
@@ -255,20 +255,20 @@ func (f *validator) validateMounts(mounts []corev1.VolumeMount, volumes map[stri
 	for i, m := range mounts {
 		here := at.Index(i)
 		if m.Name == "" {
-			f.required(here.Child("name"), "")
+			f.addRequired(here.Child("name"), "")
 		}
 		if !volumes[m.Name] {
 			f.add(field.NotFound(here.Child("name"), m.Name))
 		}
 		if m.MountPath == "" {
-			f.required(here.Child("mountPath"), "")
+			f.addRequired(here.Child("mountPath"), "")
 		}
 		if paths[m.MountPath] {
-			f.invalid(here.Child("mountPath"), m.MountPath, "must be unique")
+			f.addInvalid(here.Child("mountPath"), m.MountPath, "must be unique")
 		}
 		paths[m.MountPath] = true
 		if m.SubPath != "" && m.SubPathExpr != "" {
-			f.invalid(here.Child("subPathExpr"), m.SubPathExpr, "subPathExpr and subPath are mutually exclusive")
+			f.addInvalid(here.Child("subPathExpr"), m.SubPathExpr, "subPathExpr and subPath are mutually exclusive")
 		}
 	}
 }
@@ -289,7 +289,7 @@ func (f *validator) validateLifecycleAndProbes(c *corev1.Container, grace *int64
 	if p := c.ReadinessProbe; p != nil {
 		f.validateProbe(p, at.Child("readinessProbe"))
 		if p.TerminationGracePeriodSeconds != nil {
-			f.invalid(at.Child("readinessProbe").Child("terminationGracePeriodSeconds"), p.TerminationGracePeriodSeconds,
+			f.addInvalid(at.Child("readinessProbe").Child("terminationGracePeriodSeconds"), p.TerminationGracePeriodSeconds,
 				"must not be set for readinessProbes")
 		}
 	}
@@ -301,7 +301,7 @@ func (f *validator) validateLifecycleAndProbes(c *corev1.Container, grace *int64
 
 func (f *validator) validateSuccessThreshold(p *corev1.Probe, at *field.Path) {
 	if p.SuccessThreshold != 1 {
-		f.invalid(at.Child("successThreshold"), p.SuccessThreshold, "must be 1")
+		f.addInvalid(at.Child("successThreshold"), p.SuccessThreshold, "must be 1")
 	}
 }
 
@@ -320,7 +320,7 @@ func (f *validator) validateProbe(p *corev1.Probe, at *field.Path) {
 	f.validateNonNegative(at.Child("successThreshold"), int64(p.SuccessThreshold))
 	f.validateNonNegative(at.Child("failureThreshold"), int64(p.FailureThreshold))
 	if p.TerminationGracePeriodSeconds != nil && *p.TerminationGracePeriodSeconds <= 0 {
-		f.invalid(at.Child("terminationGracePeriodSeconds"), *p.TerminationGracePeriodSeconds, "must be greater than 0")
+		f.addInvalid(at.Child("terminationGracePeriodSeconds"), *p.TerminationGracePeriodSeconds, "must be greater than 0")
 	}
 }
 
@@ -330,7 +330,7 @@ func (f *validator) validateHook(h *corev1.LifecycleHandler, grace *int64, at *f
 	n.validateHTTPGet(at, h.HTTPGet)
 	n.validateTCPSocket(at, h.TCPSocket)
 	if h.Sleep != nil && n.addHandler(at, "sleep") && grace != nil && (h.Sleep.Seconds < 0 || h.Sleep.Seconds > *grace) {
-		f.invalid(at.Child("sleep"), h.Sleep.Seconds,
+		f.addInvalid(at.Child("sleep"), h.Sleep.Seconds,
 			fmt.Sprintf("must be non-negative and less than terminationGracePeriodSeconds (%d)", *grace))
 	}
 	n.requireHandler(at)
@@ -345,20 +345,20 @@ type handlerValidator struct {
 func (n *handlerValidator) addHandler(at *field.Path, name string) bool {
 	n.count++
 	if n.count > 1 {
-		n.parent.forbidden(at.Child(name), "may not specify more than 1 handler type")
+		n.parent.addForbidden(at.Child(name), "may not specify more than 1 handler type")
 	}
 	return n.count == 1
 }
 
 func (n *handlerValidator) requireHandler(at *field.Path) {
 	if n.count == 0 {
-		n.parent.required(at, "must specify a handler type")
+		n.parent.addRequired(at, "must specify a handler type")
 	}
 }
 
 func (n *handlerValidator) validateExec(at *field.Path, a *corev1.ExecAction) {
 	if a != nil && n.addHandler(at, "exec") && len(a.Command) == 0 {
-		n.parent.required(at.Child("exec").Child("command"), "")
+		n.parent.addRequired(at.Child("exec").Child("command"), "")
 	}
 }
 
@@ -368,7 +368,7 @@ func (n *handlerValidator) validateHTTPGet(at *field.Path, a *corev1.HTTPGetActi
 	}
 	at = at.Child("httpGet")
 	if a.Path == "" {
-		n.parent.required(at.Child("path"), "")
+		n.parent.addRequired(at.Child("path"), "")
 	}
 	n.parent.validatePort(a.Port, at.Child("port"))
 	if a.Scheme != corev1.URISchemeHTTP && a.Scheme != corev1.URISchemeHTTPS {
@@ -376,7 +376,7 @@ func (n *handlerValidator) validateHTTPGet(at *field.Path, a *corev1.HTTPGetActi
 			[]corev1.URIScheme{corev1.URISchemeHTTP, corev1.URISchemeHTTPS}))
 	}
 	for _, h := range a.HTTPHeaders {
-		n.parent.invalid(at.Child("httpHeaders"), h.Name, validation.IsHTTPHeaderName(h.Name)...)
+		n.parent.addInvalid(at.Child("httpHeaders"), h.Name, validation.IsHTTPHeaderName(h.Name)...)
 	}
 }
 
@@ -389,10 +389,10 @@ func (n *handlerValidator) validateTCPSocket(at *field.Path, a *corev1.TCPSocket
 // validatePort validates a port number or name.
 func (f *validator) validatePort(p intstr.IntOrString, at *field.Path) {
 	if p.Type == intstr.Int {
-		f.invalid(at, p.IntValue(), validation.IsValidPortNum(p.IntValue())...)
+		f.addInvalid(at, p.IntValue(), validation.IsValidPortNum(p.IntValue())...)
 		return
 	}
-	f.invalid(at, p.StrVal, validation.IsValidPortName(p.StrVal)...)
+	f.addInvalid(at, p.StrVal, validation.IsValidPortName(p.StrVal)...)
 }
 
 // validateResources validates resource names and quantities, and checks that no request exceeds its limit.
@@ -407,11 +407,11 @@ func (f *validator) validateResources(r *corev1.ResourceRequirements, at *field.
 		limit, limited := r.Limits[name]
 		switch {
 		case !limited && !isOvercommitAllowed(name):
-			f.required(limits, "Limit must be set for non overcommitable resources")
+			f.addRequired(limits, "Limit must be set for non overcommitable resources")
 		case limited && request.Cmp(limit) != 0 && !isOvercommitAllowed(name):
-			f.invalid(requests, request.String(), fmt.Sprintf("must be equal to %s limit of %s", name, limit.String()))
+			f.addInvalid(requests, request.String(), fmt.Sprintf("must be equal to %s limit of %s", name, limit.String()))
 		case limited && request.Cmp(limit) > 0:
-			f.invalid(requests, request.String(),
+			f.addInvalid(requests, request.String(),
 				fmt.Sprintf("must be less than or equal to %s limit of %s", name, limit.String()))
 		}
 	}
@@ -427,20 +427,20 @@ func isOvercommitAllowed(name corev1.ResourceName) bool {
 func (f *validator) validateQuantity(name corev1.ResourceName, list corev1.ResourceList, at *field.Path) {
 	here := at.Key(string(name))
 	if wrong := validation.IsQualifiedName(string(name)); len(wrong) > 0 {
-		f.invalid(here, name, wrong...)
+		f.addInvalid(here, name, wrong...)
 	} else if !strings.Contains(string(name), "/") && !strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) {
 		switch name {
 		case corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage:
 		case corev1.ResourceStorage, corev1.ResourcePods:
-			f.invalid(here, name, "must be a standard resource for containers")
+			f.addInvalid(here, name, "must be a standard resource for containers")
 		default:
-			f.invalid(here, name, "must be a standard resource type or fully qualified",
+			f.addInvalid(here, name, "must be a standard resource type or fully qualified",
 				"must be a standard resource for containers")
 		}
 	}
 	if q := list[name]; q.Sign() < 0 {
-		f.invalid(here, q.String(), "must be greater than or equal to 0")
+		f.addInvalid(here, q.String(), "must be greater than or equal to 0")
 	} else if !isOvercommitAllowed(name) && q.MilliValue()%1000 != 0 {
-		f.invalid(here, q, "must be an integer")
+		f.addInvalid(here, q, "must be an integer")
 	}
 }

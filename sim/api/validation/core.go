@@ -20,20 +20,20 @@ func (f *validator) validateService(s *corev1.Service) {
 	at := specPath()
 	headless := s.Spec.ClusterIP == corev1.ClusterIPNone
 	if len(s.Spec.Ports) == 0 && !headless && s.Spec.Type != corev1.ServiceTypeExternalName {
-		f.required(at.Child("ports"), "")
+		f.addRequired(at.Child("ports"), "")
 	}
 	switch s.Spec.Type {
 	case corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort:
 		if headless {
-			f.invalid(at.Child("clusterIPs").Index(0), s.Spec.ClusterIP,
+			f.addInvalid(at.Child("clusterIPs").Index(0), s.Spec.ClusterIP,
 				"may not be set to 'None' for "+string(s.Spec.Type)+" services")
 		}
 	case corev1.ServiceTypeExternalName:
 		if len(s.Spec.ClusterIPs) > 0 {
-			f.forbidden(at.Child("clusterIPs"), "may not be set for ExternalName services")
+			f.addForbidden(at.Child("clusterIPs"), "may not be set for ExternalName services")
 		}
 		if name := strings.TrimSuffix(s.Spec.ExternalName, "."); name == "" {
-			f.required(at.Child("externalName"), "")
+			f.addRequired(at.Child("externalName"), "")
 		} else {
 			f.validateDNSSubdomain(at.Child("externalName"), name)
 		}
@@ -60,9 +60,9 @@ func (f *validator) validateServicePort(p *corev1.ServicePort, named bool, names
 		f.validateDNSLabel(at.Child("name"), p.Name)
 		f.validateUnique(at.Child("name"), names, p.Name)
 	} else if named {
-		f.required(at.Child("name"), "")
+		f.addRequired(at.Child("name"), "")
 	}
-	f.invalid(at.Child("port"), p.Port, validation.IsValidPortNum(int(p.Port))...)
+	f.addInvalid(at.Child("port"), p.Port, validation.IsValidPortNum(int(p.Port))...)
 	f.validateProtocol(at.Child("protocol"), p.Protocol)
 	f.validatePort(p.TargetPort, at.Child("targetPort"))
 	if p.AppProtocol != nil {
@@ -83,7 +83,7 @@ func (f *validator) validateUniqueServicePorts(s *corev1.Service) {
 			continue
 		}
 		if s.Spec.Type == corev1.ServiceTypeClusterIP {
-			f.forbidden(at.Index(i).Child("nodePort"), "may not be used when `type` is 'ClusterIP'")
+			f.addForbidden(at.Index(i).Child("nodePort"), "may not be used when `type` is 'ClusterIP'")
 		}
 		k := key{p.Protocol, p.NodePort}
 		if nodePorts[k] {
@@ -106,12 +106,12 @@ func (f *validator) validateClusterIPs(s *corev1.Service) {
 	}
 	at := specPath().Child("clusterIPs")
 	if s.Spec.ClusterIP != "" && len(s.Spec.ClusterIPs) > 0 && s.Spec.ClusterIPs[0] != s.Spec.ClusterIP {
-		f.invalid(at, s.Spec.ClusterIPs, "first value must match `clusterIP`")
+		f.addInvalid(at, s.Spec.ClusterIPs, "first value must match `clusterIP`")
 	}
 	for i, ip := range s.Spec.ClusterIPs {
 		if ip == corev1.ClusterIPNone && i == 0 {
 			if len(s.Spec.ClusterIPs) > 1 {
-				f.invalid(at.Index(i), ip, "'None' must be the first and only value")
+				f.addInvalid(at.Index(i), ip, "'None' must be the first and only value")
 			}
 			continue
 		}
@@ -122,7 +122,7 @@ func (f *validator) validateClusterIPs(s *corev1.Service) {
 // validateIP checks that ip is a valid IP address.
 func (f *validator) validateIP(at *field.Path, ip string) {
 	if _, err := netip.ParseAddr(ip); err != nil {
-		f.invalid(at, ip, "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)")
+		f.addInvalid(at, ip, "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)")
 	}
 }
 
@@ -131,7 +131,7 @@ func (f *validator) validateTrafficPolicies(s *corev1.Service) {
 	at := specPath().Child("externalTrafficPolicy")
 	if !nodePorts && !(s.Spec.Type == corev1.ServiceTypeClusterIP && len(s.Spec.ExternalIPs) > 0) {
 		if s.Spec.ExternalTrafficPolicy != "" {
-			f.invalid(at, s.Spec.ExternalTrafficPolicy, "may only be set for externally-accessible services")
+			f.addInvalid(at, s.Spec.ExternalTrafficPolicy, "may only be set for externally-accessible services")
 		}
 	} else {
 		validateEnum(f, at, s.Spec.ExternalTrafficPolicy,
@@ -147,9 +147,9 @@ func (f *validator) validateServiceUpdate(s, old *corev1.Service) {
 		at := specPath().Child("clusterIPs").Index(0)
 		switch {
 		case s.Spec.ClusterIP == "":
-			f.invalid(at, s.Spec.ClusterIPs, "primary clusterIP can not be unset")
+			f.addInvalid(at, s.Spec.ClusterIPs, "primary clusterIP can not be unset")
 		case s.Spec.ClusterIP != old.Spec.ClusterIP:
-			f.invalid(at, s.Spec.ClusterIPs, "may not change once set")
+			f.addInvalid(at, s.Spec.ClusterIPs, "may not change once set")
 		}
 	}
 	f.validateService(s)
@@ -160,7 +160,7 @@ func (f *validator) validateServiceUpdate(s, old *corev1.Service) {
 func (f *validator) validatePDB(b *policyv1.PodDisruptionBudget) {
 	at := specPath()
 	if b.Spec.MinAvailable != nil && b.Spec.MaxUnavailable != nil {
-		f.invalid(at, b.Spec, "minAvailable and maxUnavailable cannot be both set")
+		f.addInvalid(at, b.Spec, "minAvailable and maxUnavailable cannot be both set")
 	}
 	f.validateIntOrPercent(b.Spec.MinAvailable, at.Child("minAvailable"))
 	f.validateAtMost100Percent(b.Spec.MinAvailable, at.Child("minAvailable"))
@@ -173,10 +173,10 @@ func (f *validator) validatePDB(b *policyv1.PodDisruptionBudget) {
 
 func (f *validator) validateLease(s *coordinationv1.LeaseSpec) {
 	if d := s.LeaseDurationSeconds; d != nil && *d <= 0 {
-		f.invalid(specPath().Child("leaseDurationSeconds"), d, "must be greater than 0")
+		f.addInvalid(specPath().Child("leaseDurationSeconds"), d, "must be greater than 0")
 	}
 	if n := s.LeaseTransitions; n != nil && *n < 0 {
-		f.invalid(specPath().Child("leaseTransitions"), n, "must be greater than or equal to 0")
+		f.addInvalid(specPath().Child("leaseTransitions"), n, "must be greater than or equal to 0")
 	}
 }
 
@@ -193,7 +193,7 @@ func (f *validator) validateEndpointSlice(s *discoveryv1.EndpointSlice) {
 			f.validateUnique(at.Child("name"), names, *p.Name)
 		}
 		if p.Protocol == nil {
-			f.required(at.Child("protocol"), "")
+			f.addRequired(at.Child("protocol"), "")
 		} else {
 			f.validateProtocol(at.Child("protocol"), *p.Protocol)
 		}
@@ -204,7 +204,7 @@ func (f *validator) validateEndpointSlice(s *discoveryv1.EndpointSlice) {
 	}
 	for i := range s.Endpoints {
 		if len(s.Endpoints[i].Addresses) == 0 {
-			f.required(field.NewPath("endpoints").Index(i).Child("addresses"), "must contain at least 1 address")
+			f.addRequired(field.NewPath("endpoints").Index(i).Child("addresses"), "must contain at least 1 address")
 		}
 	}
 }
@@ -216,14 +216,14 @@ func (f *validator) validateConfigMap(c *corev1.ConfigMap) {
 	total := 0
 	for _, key := range slices.Sorted(maps.Keys(c.Data)) {
 		at := field.NewPath("data").Key(key)
-		f.invalid(at, key, validation.IsConfigMapKey(key)...)
+		f.addInvalid(at, key, validation.IsConfigMapKey(key)...)
 		if _, twice := c.BinaryData[key]; twice {
-			f.invalid(at, key, "duplicate of key present in binaryData")
+			f.addInvalid(at, key, "duplicate of key present in binaryData")
 		}
 		total += len(c.Data[key])
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.BinaryData)) {
-		f.invalid(field.NewPath("binaryData").Key(key), key, validation.IsConfigMapKey(key)...)
+		f.addInvalid(field.NewPath("binaryData").Key(key), key, validation.IsConfigMapKey(key)...)
 		total += len(c.BinaryData[key])
 	}
 	if total > maxSecretSize {
@@ -236,13 +236,13 @@ const immutableDataMessage = "field is immutable when `immutable` is set"
 func (f *validator) validateConfigMapUpdate(c, old *corev1.ConfigMap) {
 	if old.Immutable != nil && *old.Immutable {
 		if c.Immutable == nil || !*c.Immutable {
-			f.forbidden(field.NewPath("immutable"), immutableDataMessage)
+			f.addForbidden(field.NewPath("immutable"), immutableDataMessage)
 		}
 		if !maps.Equal(c.Data, old.Data) {
-			f.forbidden(field.NewPath("data"), immutableDataMessage)
+			f.addForbidden(field.NewPath("data"), immutableDataMessage)
 		}
 		if !maps.EqualFunc(c.BinaryData, old.BinaryData, bytes.Equal) {
-			f.forbidden(field.NewPath("binaryData"), immutableDataMessage)
+			f.addForbidden(field.NewPath("binaryData"), immutableDataMessage)
 		}
 	}
 	f.validateConfigMap(c)
@@ -252,7 +252,7 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 	at := field.NewPath("data")
 	total := 0
 	for _, key := range slices.Sorted(maps.Keys(s.Data)) {
-		f.invalid(at.Key(key), key, validation.IsConfigMapKey(key)...)
+		f.addInvalid(at.Key(key), key, validation.IsConfigMapKey(key)...)
 		total += len(s.Data[key])
 	}
 	if total > maxSecretSize {
@@ -262,7 +262,7 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 	switch s.Type {
 	case corev1.SecretTypeServiceAccountToken:
 		if s.Annotations[corev1.ServiceAccountNameKey] == "" {
-			f.required(field.NewPath("metadata").Child("annotations").Key(corev1.ServiceAccountNameKey), "")
+			f.addRequired(field.NewPath("metadata").Child("annotations").Key(corev1.ServiceAccountNameKey), "")
 		}
 	case corev1.SecretTypeDockercfg:
 		needed = []string{corev1.DockerConfigKey}
@@ -275,7 +275,7 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 	}
 	for _, key := range needed {
 		if _, has := s.Data[key]; !has {
-			f.required(at.Key(key), "")
+			f.addRequired(at.Key(key), "")
 		}
 	}
 }
@@ -284,10 +284,10 @@ func (f *validator) validateSecretUpdate(s, old *corev1.Secret) {
 	f.validateImmutable(field.NewPath("type"), s.Type, old.Type)
 	if old.Immutable != nil && *old.Immutable {
 		if s.Immutable == nil || !*s.Immutable {
-			f.forbidden(field.NewPath("immutable"), immutableDataMessage)
+			f.addForbidden(field.NewPath("immutable"), immutableDataMessage)
 		}
 		if !maps.EqualFunc(s.Data, old.Data, bytes.Equal) {
-			f.forbidden(field.NewPath("data"), immutableDataMessage)
+			f.addForbidden(field.NewPath("data"), immutableDataMessage)
 		}
 	}
 	f.validateSecret(s)
@@ -296,14 +296,14 @@ func (f *validator) validateSecretUpdate(s, old *corev1.Secret) {
 // validateEvent checks that an Event is in the namespace of its involved object, or in default if that object is
 // cluster-scoped (pkg/apis/core/validation/events.go).
 func (f *validator) validateEvent(e *corev1.Event) {
-	f.validateMeta(e, subdomainName)
+	f.validateMeta(e, validateSubdomainName)
 	about := e.InvolvedObject.Namespace
 	if about == "" {
 		about = corev1.NamespaceDefault
 	}
 	anywhere := !e.EventTime.IsZero() && e.InvolvedObject.Namespace != ""
 	if e.Namespace != about && e.Namespace != "kube-system" && !anywhere {
-		f.invalid(field.NewPath("involvedObject").Child("namespace"), e.InvolvedObject.Namespace,
+		f.addInvalid(field.NewPath("involvedObject").Child("namespace"), e.InvolvedObject.Namespace,
 			"does not match event.namespace")
 	}
 }
@@ -311,10 +311,10 @@ func (f *validator) validateEvent(e *corev1.Event) {
 func (f *validator) validateNodeUpdate(n, old *corev1.Node) {
 	f.validateTaints(n.Spec.Taints)
 	if len(old.Spec.PodCIDRs) > 0 && !slices.Equal(n.Spec.PodCIDRs, old.Spec.PodCIDRs) {
-		f.forbidden(specPath().Child("podCIDRs"), `node updates may not change podCIDR except from "" to valid`)
+		f.addForbidden(specPath().Child("podCIDRs"), `node updates may not change podCIDR except from "" to valid`)
 	}
 	if old.Spec.ProviderID != "" && n.Spec.ProviderID != old.Spec.ProviderID {
-		f.forbidden(specPath().Child("providerID"), `node updates may not change providerID except from "" to valid`)
+		f.addForbidden(specPath().Child("providerID"), `node updates may not change providerID except from "" to valid`)
 	}
 }
 
@@ -323,6 +323,6 @@ func (f *validator) validateBinding(b *corev1.Binding) {
 		f.add(field.NotSupported(field.NewPath("target").Child("kind"), b.Target.Kind, []string{"Node", "<empty>"}))
 	}
 	if b.Target.Name == "" {
-		f.required(field.NewPath("target").Child("name"), "")
+		f.addRequired(field.NewPath("target").Child("name"), "")
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// scheduleError returns the validation message for an invalid CronJob schedule, or "" if it is valid
+// cronScheduleError returns the validation message for an invalid CronJob schedule, or "" if it is valid
 // (pkg/apis/batch/validation/validation.go validateScheduleFormat, v1.36).
-func scheduleError(text string) string {
+func cronScheduleError(text string) string {
 	if strings.Contains(text, "TZ") {
 		return "cannot use TZ or CRON_TZ in schedule, use timeZone field instead"
 	}

@@ -12,18 +12,18 @@ import (
 // Models the validation of Events written as events.k8s.io/v1 (pkg/apis/core/validation/events.go, v1.36). Leaves out:
 // applying some of these rules to core Events that have an eventTime.
 
-// EventV1 validates an events.k8s.io/v1 Event after its conversion to the core type. old is nil for a create.
-func EventV1(e, old *corev1.Event) field.ErrorList {
+// ValidateEventV1 validates an events.k8s.io/v1 Event after its conversion to the core type. old is nil for a create.
+func ValidateEventV1(e, old *corev1.Event) field.ErrorList {
 	f := &validator{}
 	if !e.EventTime.IsZero() {
 		f.validateEventReporting(e)
 	}
 	if s := e.Series; s != nil && (old == nil || !reflect.DeepEqual(s, old.Series)) {
 		if s.Count < 2 {
-			f.invalid(field.NewPath("series.count"), "", "should be at least 2")
+			f.addInvalid(field.NewPath("series.count"), "", "should be at least 2")
 		}
 		if s.LastObservedTime.IsZero() {
-			f.required(field.NewPath("series.lastObservedTime"), "")
+			f.addRequired(field.NewPath("series.lastObservedTime"), "")
 		}
 	}
 	if old != nil {
@@ -31,14 +31,14 @@ func EventV1(e, old *corev1.Event) field.ErrorList {
 		return f.errs
 	}
 	if e.EventTime.IsZero() {
-		f.required(field.NewPath("eventTime"), "")
+		f.addRequired(field.NewPath("eventTime"), "")
 	}
 	if e.Type != corev1.EventTypeNormal && e.Type != corev1.EventTypeWarning {
-		f.invalid(field.NewPath("type"), "", "has invalid value: "+e.Type)
+		f.addInvalid(field.NewPath("type"), "", "has invalid value: "+e.Type)
 	}
 	unset := func(name string, is bool) {
 		if !is {
-			f.invalid(field.NewPath(name), "", "needs to be unset")
+			f.addInvalid(field.NewPath(name), "", "needs to be unset")
 		}
 	}
 	unset("firstTimestamp", e.FirstTimestamp.IsZero())
@@ -51,21 +51,21 @@ func EventV1(e, old *corev1.Event) field.ErrorList {
 // validateEventReporting validates an Event's reporting controller and instance, action, reason and message.
 func (f *validator) validateEventReporting(e *corev1.Event) {
 	if e.ReportingController == "" {
-		f.required(field.NewPath("reportingController"), "")
+		f.addRequired(field.NewPath("reportingController"), "")
 	}
 	for _, wrong := range validation.IsQualifiedName(e.ReportingController) {
-		f.invalid(field.NewPath("reportingController"), e.ReportingController, wrong)
+		f.addInvalid(field.NewPath("reportingController"), e.ReportingController, wrong)
 	}
 	for _, word := range [...][2]string{{"reportingInstance", e.ReportingInstance}, {"action", e.Action},
 		{"reason", e.Reason}} {
 		if word[1] == "" {
-			f.required(field.NewPath(word[0]), "")
+			f.addRequired(field.NewPath(word[0]), "")
 		} else if len(word[1]) > 128 {
-			f.invalid(field.NewPath(word[0]), "", "can have at most 128 characters")
+			f.addInvalid(field.NewPath(word[0]), "", "can have at most 128 characters")
 		}
 	}
 	if len(e.Message) > 1024 {
-		f.invalid(field.NewPath("message"), "", "can have at most 1024 characters")
+		f.addInvalid(field.NewPath("message"), "", "can have at most 1024 characters")
 	}
 }
 

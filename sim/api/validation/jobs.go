@@ -21,31 +21,31 @@ const maxIndexedParallelism = 100000
 // validateIndexedJob validates the Job fields that depend on the Indexed completion mode.
 func (f *validator) validateIndexedJob(s *batchv1.JobSpec, at *field.Path) {
 	if s.MaxFailedIndexes != nil && s.BackoffLimitPerIndex == nil {
-		f.required(at.Child("backoffLimitPerIndex"), "when maxFailedIndexes is specified")
+		f.addRequired(at.Child("backoffLimitPerIndex"), "when maxFailedIndexes is specified")
 	}
 	if s.CompletionMode == nil || *s.CompletionMode != batchv1.IndexedCompletion {
 		const why = "requires indexed completion mode"
 		if s.BackoffLimitPerIndex != nil {
-			f.invalid(at.Child("backoffLimitPerIndex"), *s.BackoffLimitPerIndex, why)
+			f.addInvalid(at.Child("backoffLimitPerIndex"), *s.BackoffLimitPerIndex, why)
 		}
 		if s.MaxFailedIndexes != nil {
-			f.invalid(at.Child("maxFailedIndexes"), *s.MaxFailedIndexes, why)
+			f.addInvalid(at.Child("maxFailedIndexes"), *s.MaxFailedIndexes, why)
 		}
 		if s.SuccessPolicy != nil {
-			f.invalid(at.Child("successPolicy"), *s.SuccessPolicy, why)
+			f.addInvalid(at.Child("successPolicy"), *s.SuccessPolicy, why)
 		}
 		return
 	}
 	if s.Parallelism != nil && *s.Parallelism > maxIndexedParallelism {
-		f.invalid(at.Child("parallelism"), *s.Parallelism, fmt.Sprintf(
+		f.addInvalid(at.Child("parallelism"), *s.Parallelism, fmt.Sprintf(
 			"must be less than or equal to %d when completion mode is Indexed", maxIndexedParallelism))
 	}
 	if s.Completions == nil {
-		f.required(at.Child("completions"), "when completion mode is Indexed")
+		f.addRequired(at.Child("completions"), "when completion mode is Indexed")
 		return
 	}
 	if s.MaxFailedIndexes != nil && *s.MaxFailedIndexes > *s.Completions {
-		f.invalid(at.Child("maxFailedIndexes"), *s.MaxFailedIndexes, "must be less than or equal to completions")
+		f.addInvalid(at.Child("maxFailedIndexes"), *s.MaxFailedIndexes, "must be less than or equal to completions")
 	}
 	if s.SuccessPolicy != nil {
 		f.validateSuccessPolicy(s.SuccessPolicy, int(*s.Completions), at.Child("successPolicy").Child("rules"))
@@ -60,24 +60,24 @@ func (f *validator) validateIndexedJobName(j *batchv1.Job) {
 	}
 	host := fmt.Sprintf("%s-%d", j.Name, *completions-1)
 	if len(utilvalidation.IsDNS1123Label(host)) > 0 {
-		f.invalid(field.NewPath("metadata", "name"), j.Name, "will not able to create pod with invalid DNS label: "+host)
+		f.addInvalid(field.NewPath("metadata", "name"), j.Name, "will not able to create pod with invalid DNS label: "+host)
 	}
 }
 
 func (f *validator) validateSuccessPolicy(policy *batchv1.SuccessPolicy, completions int, at *field.Path) {
 	if len(policy.Rules) == 0 {
-		f.required(at, "at least one rules must be specified when the successPolicy is specified")
+		f.addRequired(at, "at least one rules must be specified when the successPolicy is specified")
 	}
 	for i := range policy.Rules {
 		rule, at := &policy.Rules[i], at.Index(i)
 		total := completions
 		if rule.SucceededCount == nil && rule.SucceededIndexes == nil {
-			f.required(at, "at least one of succeededCount or succeededIndexes must be specified")
+			f.addRequired(at, "at least one of succeededCount or succeededIndexes must be specified")
 		}
 		if rule.SucceededIndexes != nil {
 			var err error
-			if total, err = countIndexes(*rule.SucceededIndexes, completions); err != nil {
-				f.invalid(at.Child("succeededIndexes"), *rule.SucceededIndexes, "error parsing succeededIndexes: "+err.Error())
+			if total, err = countCompletionIndexes(*rule.SucceededIndexes, completions); err != nil {
+				f.addInvalid(at.Child("succeededIndexes"), *rule.SucceededIndexes, "error parsing succeededIndexes: "+err.Error())
 			}
 		}
 		f.validateNonNegative32(at.Child("succeededCount"), rule.SucceededCount)
@@ -86,15 +86,15 @@ func (f *validator) validateSuccessPolicy(policy *batchv1.SuccessPolicy, complet
 			if rule.SucceededIndexes != nil {
 				of = "indexes in the specified succeededIndexes field"
 			}
-			f.invalid(at.Child("succeededCount"), *rule.SucceededCount,
+			f.addInvalid(at.Child("succeededCount"), *rule.SucceededCount,
 				fmt.Sprintf("must be less than or equal to %d (the number of %s)", total, of))
 		}
 	}
 }
 
-// countIndexes returns the number of indexes in a list such as "0,2-4". The indexes must be increasing and less than
+// countCompletionIndexes returns the number of indexes in a list such as "0,2-4". The indexes must be increasing and less than
 // end.
-func countIndexes(text string, end int) (total int, err error) {
+func countCompletionIndexes(text string, end int) (total int, err error) {
 	if text == "" {
 		return 0, nil
 	}
@@ -137,9 +137,9 @@ func (f *validator) validatePodFailurePolicy(s *batchv1.JobSpec, at *field.Path)
 		rule, at := &s.PodFailurePolicy.Rules[i], at.Index(i)
 		switch {
 		case rule.Action == "":
-			f.required(at.Child("action"), fmt.Sprintf("valid values: %q", actions))
+			f.addRequired(at.Child("action"), fmt.Sprintf("valid values: %q", actions))
 		case rule.Action == batchv1.PodFailurePolicyActionFailIndex && s.BackoffLimitPerIndex == nil:
-			f.invalid(at.Child("action"), rule.Action, "requires the backoffLimitPerIndex to be set")
+			f.addInvalid(at.Child("action"), rule.Action, "requires the backoffLimitPerIndex to be set")
 		default:
 			validateOptionalEnum(f, at.Child("action"), &rule.Action, actions...)
 		}
@@ -154,9 +154,9 @@ func (f *validator) validatePodFailurePolicy(s *batchv1.JobSpec, at *field.Path)
 		}
 		switch byCode, byCondition := rule.OnExitCodes != nil, len(rule.OnPodConditions) > 0; {
 		case byCode && byCondition:
-			f.invalid(at, field.OmitValueType{}, "specifying both OnExitCodes and OnPodConditions is not supported")
+			f.addInvalid(at, field.OmitValueType{}, "specifying both OnExitCodes and OnPodConditions is not supported")
 		case !byCode && !byCondition:
-			f.invalid(at, field.OmitValueType{}, "specifying one of OnExitCodes and OnPodConditions is required")
+			f.addInvalid(at, field.OmitValueType{}, "specifying one of OnExitCodes and OnPodConditions is required")
 		}
 	}
 }
@@ -166,29 +166,29 @@ func (f *validator) validateOnExitCodes(codes *batchv1.PodFailurePolicyOnExitCod
 	operators := []batchv1.PodFailurePolicyOnExitCodesOperator{batchv1.PodFailurePolicyOnExitCodesOpIn,
 		batchv1.PodFailurePolicyOnExitCodesOpNotIn}
 	if codes.Operator == "" {
-		f.required(at.Child("operator"), fmt.Sprintf("valid values: %q", operators))
+		f.addRequired(at.Child("operator"), fmt.Sprintf("valid values: %q", operators))
 	} else {
 		validateOptionalEnum(f, at.Child("operator"), &codes.Operator, operators...)
 	}
 	named := func(c corev1.Container) bool { return c.Name == *codes.ContainerName }
 	if codes.ContainerName != nil && !slices.ContainsFunc(pod.Containers, named) &&
 		!slices.ContainsFunc(pod.InitContainers, named) {
-		f.invalid(at.Child("containerName"), *codes.ContainerName,
+		f.addInvalid(at.Child("containerName"), *codes.ContainerName,
 			"must be one of the container or initContainer names in the pod template")
 	}
 	values := at.Child("values")
 	if len(codes.Values) == 0 {
-		f.invalid(values, codes.Values, "at least one value is required")
+		f.addInvalid(values, codes.Values, "at least one value is required")
 	}
 	for i, code := range codes.Values {
 		if codes.Operator == batchv1.PodFailurePolicyOnExitCodesOpIn && code == 0 {
-			f.invalid(values.Index(i), code, "must not be 0 for the In operator")
+			f.addInvalid(values.Index(i), code, "must not be 0 for the In operator")
 		}
 		if slices.Contains(codes.Values[:i], code) {
 			f.add(field.Duplicate(values.Index(i), code))
 		}
 	}
 	if !slices.IsSorted(codes.Values) {
-		f.invalid(values, codes.Values, "must be ordered")
+		f.addInvalid(values, codes.Values, "must be ordered")
 	}
 }

@@ -26,7 +26,7 @@ func TestMetadataFastPathMatchesLibrary(t *testing.T) {
 	}
 	for _, meta := range all {
 		event, f := &corev1.Event{ObjectMeta: meta}, &validator{}
-		f.validateMeta(event, subdomainName)
+		f.validateMeta(event, validateSubdomainName)
 		want := apivalidation.ValidateObjectMetaAccessor(event, true, apivalidation.NameIsDNSSubdomain,
 			field.NewPath("metadata"))
 		assert.Equal(t, want.ToAggregate(), f.errs.ToAggregate(), "%+v", meta)

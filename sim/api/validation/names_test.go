@@ -7,7 +7,7 @@ import (
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 )
 
-// The fast path in subdomainName must accept exactly the names that apimachinery accepts.
+// The fast path in validateSubdomainName must accept exactly the names that apimachinery accepts.
 func TestSubdomainNameMatchesLibrary(t *testing.T) {
 	names := []string{""}
 	for i := 0; len(names[i]) < 5; i++ {
@@ -16,6 +16,6 @@ func TestSubdomainNameMatchesLibrary(t *testing.T) {
 		}
 	}
 	for _, name := range names {
-		assert.Equal(t, apivalidation.NameIsDNSSubdomain(name, false), subdomainName(name, false), name)
+		assert.Equal(t, apivalidation.NameIsDNSSubdomain(name, false), validateSubdomainName(name, false), name)
 	}
 }

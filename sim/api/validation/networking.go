@@ -19,7 +19,7 @@ import (
 // validateIngress follows ValidateIngressSpec in pkg/apis/networking/validation.
 func (f *validator) validateIngress(s *networkingv1.IngressSpec, at *field.Path) {
 	if len(s.Rules) == 0 && s.DefaultBackend == nil {
-		f.invalid(at, s.Rules, "either `defaultBackend` or `rules` must be specified")
+		f.addInvalid(at, s.Rules, "either `defaultBackend` or `rules` must be specified")
 	}
 	if s.DefaultBackend != nil {
 		f.validateIngressBackend(s.DefaultBackend, at.Child("defaultBackend"))
@@ -27,7 +27,7 @@ func (f *validator) validateIngress(s *networkingv1.IngressSpec, at *field.Path)
 	for i := range s.Rules {
 		r, here := &s.Rules[i], at.Child("rules").Index(i)
 		if _, err := netip.ParseAddr(r.Host); err == nil {
-			f.invalid(here.Child("host"), r.Host, "must be a DNS name, not an IP address")
+			f.addInvalid(here.Child("host"), r.Host, "must be a DNS name, not an IP address")
 		}
 		if r.Host != "" {
 			f.validateIngressHost(here.Child("host"), r.Host)
@@ -37,7 +37,7 @@ func (f *validator) validateIngress(s *networkingv1.IngressSpec, at *field.Path)
 		}
 		paths := here.Child("http").Child("paths")
 		if len(r.HTTP.Paths) == 0 {
-			f.required(paths, "")
+			f.addRequired(paths, "")
 		}
 		for j := range r.HTTP.Paths {
 			f.validateIngressPath(&r.HTTP.Paths[j], paths.Index(j))
@@ -54,7 +54,7 @@ func (f *validator) validateIngress(s *networkingv1.IngressSpec, at *field.Path)
 // validateIngressHost validates a host name whose first label may be a wildcard.
 func (f *validator) validateIngressHost(at *field.Path, host string) {
 	if strings.Contains(host, "*") {
-		f.invalid(at, host, validation.IsWildcardDNS1123Subdomain(host)...)
+		f.addInvalid(at, host, validation.IsWildcardDNS1123Subdomain(host)...)
 	} else {
 		f.validateDNSSubdomain(at, host)
 	}
@@ -72,27 +72,27 @@ func (f *validator) validateIngressTLS(t *networkingv1.IngressTLS, at *field.Pat
 
 func (f *validator) validateIngressPath(p *networkingv1.HTTPIngressPath, at *field.Path) {
 	if p.PathType == nil {
-		f.required(at.Child("pathType"), "pathType must be specified")
+		f.addRequired(at.Child("pathType"), "pathType must be specified")
 		return
 	}
 	switch *p.PathType {
 	case networkingv1.PathTypeExact, networkingv1.PathTypePrefix:
 		if !strings.HasPrefix(p.Path, "/") {
-			f.invalid(at.Child("path"), p.Path, "must be an absolute path")
+			f.addInvalid(at.Child("path"), p.Path, "must be an absolute path")
 		}
 		for _, part := range [...]string{"//", "/./", "/../", "%2f", "%2F"} {
 			if strings.Contains(p.Path, part) {
-				f.invalid(at.Child("path"), p.Path, "must not contain '"+part+"'")
+				f.addInvalid(at.Child("path"), p.Path, "must not contain '"+part+"'")
 			}
 		}
 		for _, end := range [...]string{"/..", "/."} {
 			if strings.HasSuffix(p.Path, end) {
-				f.invalid(at.Child("path"), p.Path, "cannot end with '"+end+"'")
+				f.addInvalid(at.Child("path"), p.Path, "cannot end with '"+end+"'")
 			}
 		}
 	case networkingv1.PathTypeImplementationSpecific:
 		if p.Path != "" && !strings.HasPrefix(p.Path, "/") {
-			f.invalid(at.Child("path"), p.Path, "must be an absolute path")
+			f.addInvalid(at.Child("path"), p.Path, "must be an absolute path")
 		}
 	default:
 		f.add(field.NotSupported(at.Child("pathType"), *p.PathType, []networkingv1.PathType{
@@ -104,27 +104,27 @@ func (f *validator) validateIngressPath(p *networkingv1.HTTPIngressPath, at *fie
 func (f *validator) validateIngressBackend(b *networkingv1.IngressBackend, at *field.Path) {
 	switch {
 	case b.Resource != nil && b.Service != nil:
-		f.invalid(at, "", "cannot set both resource and service backends")
+		f.addInvalid(at, "", "cannot set both resource and service backends")
 	case b.Resource != nil:
 		f.validateObjectReference(b.Resource.APIGroup, b.Resource.Kind, b.Resource.Name, at.Child("resource"))
 	case b.Service == nil:
-		f.invalid(at, "", "resource or service backend is required")
+		f.addInvalid(at, "", "resource or service backend is required")
 	default:
 		port := b.Service.Port
 		if b.Service.Name == "" {
-			f.required(at.Child("service").Child("name"), "")
+			f.addRequired(at.Child("service").Child("name"), "")
 		} else {
 			f.validateDNSLabel(at.Child("service").Child("name"), b.Service.Name)
 		}
 		switch here := at.Child("service").Child("port"); {
 		case port.Name != "" && port.Number != 0:
-			f.invalid(at, "", "cannot set both port name & port number")
+			f.addInvalid(at, "", "cannot set both port name & port number")
 		case port.Name != "":
-			f.invalid(here.Child("name"), port.Name, validation.IsValidPortName(port.Name)...)
+			f.addInvalid(here.Child("name"), port.Name, validation.IsValidPortName(port.Name)...)
 		case port.Number != 0:
-			f.invalid(here.Child("number"), port.Number, validation.IsValidPortNum(int(port.Number))...)
+			f.addInvalid(here.Child("number"), port.Number, validation.IsValidPortNum(int(port.Number))...)
 		default:
-			f.required(at, "port name or number is required")
+			f.addRequired(at, "port name or number is required")
 		}
 	}
 }
@@ -141,16 +141,16 @@ func (f *validator) validateObjectReference(group *string, kind, name string, at
 // validatePathSegment validates a required name that is used as a URL path segment.
 func (f *validator) validatePathSegment(at *field.Path, name string) {
 	if name == "" {
-		f.required(at, "")
+		f.addRequired(at, "")
 	} else {
-		f.invalid(at, name, path.IsValidPathSegmentName(name)...)
+		f.addInvalid(at, name, path.IsValidPathSegmentName(name)...)
 	}
 }
 
 // validateIngressClass follows upstream's validateIngressClassSpec.
 func (f *validator) validateIngressClass(s *networkingv1.IngressClassSpec, at *field.Path) {
 	if s.Controller == "" {
-		f.required(at.Child("controller"), "")
+		f.addRequired(at.Child("controller"), "")
 	} else {
 		f.add(validation.IsDomainPrefixedPath(at.Child("controller"), s.Controller)...)
 	}
@@ -165,9 +165,9 @@ func (f *validator) validateIngressClass(s *networkingv1.IngressClassSpec, at *f
 	case scope != cluster && scope != namespaced:
 		validateEnum(f, here.Child("scope"), scope, cluster, namespaced)
 	case scope == cluster && p.Namespace != nil:
-		f.forbidden(here.Child("namespace"), "`parameters.scope` is set to 'Cluster'")
+		f.addForbidden(here.Child("namespace"), "`parameters.scope` is set to 'Cluster'")
 	case scope == namespaced && p.Namespace == nil:
-		f.required(here.Child("namespace"), "`parameters.scope` is set to 'Namespace'")
+		f.addRequired(here.Child("namespace"), "`parameters.scope` is set to 'Namespace'")
 	case scope == namespaced:
 		f.validateDNSLabel(here.Child("namespace"), *p.Namespace)
 	}
@@ -180,14 +180,14 @@ func (f *validator) validateNetworkPolicy(s *networkingv1.NetworkPolicySpec, at 
 		here := at.Child("ingress").Index(i)
 		f.validatePolicyPorts(s.Ingress[i].Ports, here.Child("ports"))
 		for j := range s.Ingress[i].From {
-			f.validatePeer(&s.Ingress[i].From[j], here.Child("from").Index(j))
+			f.validateNetworkPolicyPeer(&s.Ingress[i].From[j], here.Child("from").Index(j))
 		}
 	}
 	for i := range s.Egress {
 		here := at.Child("egress").Index(i)
 		f.validatePolicyPorts(s.Egress[i].Ports, here.Child("ports"))
 		for j := range s.Egress[i].To {
-			f.validatePeer(&s.Egress[i].To[j], here.Child("to").Index(j))
+			f.validateNetworkPolicyPeer(&s.Egress[i].To[j], here.Child("to").Index(j))
 		}
 	}
 	for i, t := range s.PolicyTypes {
@@ -198,14 +198,14 @@ func (f *validator) validateNetworkPolicy(s *networkingv1.NetworkPolicySpec, at 
 	}
 }
 
-func (f *validator) validatePeer(p *networkingv1.NetworkPolicyPeer, at *field.Path) {
+func (f *validator) validateNetworkPolicyPeer(p *networkingv1.NetworkPolicyPeer, at *field.Path) {
 	f.validateSelector(p.PodSelector, at.Child("podSelector"))
 	f.validateSelector(p.NamespaceSelector, at.Child("namespaceSelector"))
 	switch {
 	case p.PodSelector == nil && p.NamespaceSelector == nil && p.IPBlock == nil:
-		f.required(at, "must specify a peer")
+		f.addRequired(at, "must specify a peer")
 	case p.IPBlock != nil && (p.PodSelector != nil || p.NamespaceSelector != nil):
-		f.forbidden(at, "may not specify both ipBlock and another peer")
+		f.addForbidden(at, "may not specify both ipBlock and another peer")
 	case p.IPBlock != nil:
 		f.validateIPBlock(p.IPBlock, at.Child("ipBlock"))
 	}
@@ -214,20 +214,20 @@ func (f *validator) validatePeer(p *networkingv1.NetworkPolicyPeer, at *field.Pa
 // validateIPBlock follows upstream's ValidateIPBlock.
 func (f *validator) validateIPBlock(b *networkingv1.IPBlock, at *field.Path) {
 	if b.CIDR == "" {
-		f.required(at.Child("cidr"), "")
+		f.addRequired(at.Child("cidr"), "")
 		return
 	}
 	all, err := netip.ParsePrefix(b.CIDR)
 	if err != nil {
-		f.invalid(at.Child("cidr"), b.CIDR, invalidCIDRMessage)
+		f.addInvalid(at.Child("cidr"), b.CIDR, invalidCIDRMessage)
 		return
 	}
 	for i, except := range b.Except {
 		here := at.Child("except").Index(i)
 		if some, err := netip.ParsePrefix(except); err != nil {
-			f.invalid(here, except, invalidCIDRMessage)
+			f.addInvalid(here, except, invalidCIDRMessage)
 		} else if !all.Contains(some.Addr()) || some.Bits() <= all.Bits() {
-			f.invalid(here, except, "must be a strict subset of `cidr`")
+			f.addInvalid(here, except, "must be a strict subset of `cidr`")
 		}
 	}
 }
@@ -246,14 +246,14 @@ func (f *validator) validatePolicyPorts(ports []networkingv1.NetworkPolicyPort, 
 		switch end := port.EndPort; {
 		case end == nil:
 		case port.Port == nil:
-			f.invalid(last, *end, "may not be specified when `port` is not specified")
+			f.addInvalid(last, *end, "may not be specified when `port` is not specified")
 		case port.Port.Type == intstr.String:
-			f.invalid(last, *end, "may not be specified when `port` is non-numeric")
+			f.addInvalid(last, *end, "may not be specified when `port` is non-numeric")
 		default:
 			if *end < port.Port.IntVal {
-				f.invalid(last, *end, "must be greater than or equal to `port`")
+				f.addInvalid(last, *end, "must be greater than or equal to `port`")
 			}
-			f.invalid(last, *end, validation.IsValidPortNum(int(*end))...)
+			f.addInvalid(last, *end, validation.IsValidPortNum(int(*end))...)
 		}
 	}
 }

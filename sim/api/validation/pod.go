@@ -19,15 +19,15 @@ import (
 func (f *validator) validatePodCreate(p *corev1.Pod) {
 	f.validatePodMetadataAndSpec(p)
 	if len(p.Spec.EphemeralContainers) > 0 {
-		f.forbidden(specPath().Child("ephemeralContainers"), "cannot be set on create")
+		f.addForbidden(specPath().Child("ephemeralContainers"), "cannot be set on create")
 	}
 	if p.Spec.NodeName != "" && len(p.Spec.SchedulingGates) > 0 {
-		f.forbidden(specPath().Child("nodeName"), "cannot be set until all schedulingGates have been cleared")
+		f.addForbidden(specPath().Child("nodeName"), "cannot be set until all schedulingGates have been cleared")
 	}
 }
 
 func (f *validator) validatePodMetadataAndSpec(p *corev1.Pod) {
-	f.validateMeta(p, subdomainName)
+	f.validateMeta(p, validateSubdomainName)
 	f.validatePodAnnotations(p.Annotations, &p.Spec, field.NewPath("metadata", "annotations"))
 	f.validatePodSpec(&p.Spec, specPath(), true)
 	if p.Spec.ServiceAccountName != "" {
@@ -39,7 +39,7 @@ func (f *validator) validatePodMetadataAndSpec(p *corev1.Pod) {
 		}
 		for j, s := range v.Projected.Sources {
 			if s.ServiceAccountToken != nil {
-				f.forbidden(specPath().Child("volumes").Index(i).Child("projected").Child("sources").Index(j).
+				f.addForbidden(specPath().Child("volumes").Index(i).Child("projected").Child("sources").Index(j).
 					Child("serviceAccountToken"), "must not be specified when serviceAccountName is not set")
 			}
 		}
@@ -63,18 +63,18 @@ func (f *validator) validatePodAnnotations(annotations map[string]string, s *cor
 		case appArmor:
 			named := func(c corev1.Container) bool { return c.Name == name }
 			if !slices.ContainsFunc(s.Containers, named) && !slices.ContainsFunc(s.InitContainers, named) {
-				f.invalid(at.Key(key), name, "container not found")
+				f.addInvalid(at.Key(key), name, "container not found")
 			}
 			if !known && value != "" {
-				f.invalid(at.Key(key), value, "invalid AppArmor profile name: "+strconv.Quote(value))
+				f.addInvalid(at.Key(key), value, "invalid AppArmor profile name: "+strconv.Quote(value))
 			}
 		case key == corev1.SeccompPodAnnotationKey, strings.HasPrefix(key, corev1.SeccompContainerAnnotationKeyPrefix):
 			if !known && value != corev1.DeprecatedSeccompProfileDockerDefault {
-				f.invalid(at.Child(key), value, "must be a valid seccomp profile")
+				f.addInvalid(at.Child(key), value, "must be a valid seccomp profile")
 			}
 		case key == corev1.PodDeletionCost:
 			if _, err := strconv.ParseInt(value, 10, 32); err != nil {
-				f.invalid(at.Key(key), value, "must be a 32bit integer")
+				f.addInvalid(at.Key(key), value, "must be a 32bit integer")
 			}
 		}
 	}
@@ -87,14 +87,14 @@ func (f *validator) validatePodTemplate(t *corev1.PodTemplateSpec, at *field.Pat
 	f.validatePodAnnotations(t.Annotations, &t.Spec, at.Child("annotations"))
 	f.validatePodSpec(&t.Spec, at.Child("spec"), false)
 	if len(t.Spec.EphemeralContainers) > 0 {
-		f.forbidden(at.Child("spec").Child("ephemeralContainers"), "ephemeral containers not allowed in pod template")
+		f.addForbidden(at.Child("spec").Child("ephemeralContainers"), "ephemeral containers not allowed in pod template")
 	}
 }
 
 // validatePodSpec validates the spec of a pod or pod template.
 func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod bool) {
 	if s.TerminationGracePeriodSeconds == nil {
-		f.required(at.Child("terminationGracePeriodSeconds"), "")
+		f.addRequired(at.Child("terminationGracePeriodSeconds"), "")
 	}
 	volumes := f.validateVolumes(s.Volumes, at.Child("volumes"))
 	f.validateContainers(s, volumes, at.Child("containers"))
@@ -119,7 +119,7 @@ func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod boo
 	f.validateTopologySpread(s.TopologySpreadConstraints, at.Child("topologySpreadConstraints"))
 	f.validatePodNames(s, at)
 	if d := s.ActiveDeadlineSeconds; d != nil && (*d < 1 || *d > math.MaxInt32) {
-		f.invalid(at.Child("activeDeadlineSeconds"), *d, validation.InclusiveRangeError(1, math.MaxInt32))
+		f.addInvalid(at.Child("activeDeadlineSeconds"), *d, validation.InclusiveRangeError(1, math.MaxInt32))
 	}
 	f.validateTolerations(s.Tolerations, at.Child("tolerations"))
 	if s.PriorityClassName != "" {
@@ -150,7 +150,7 @@ func (f *validator) validateHostNetworkPorts(s *corev1.PodSpec, at *field.Path, 
 	for i := range s.Containers {
 		for j, p := range s.Containers[i].Ports {
 			if (isPod || p.HostPort != 0) && p.HostPort != p.ContainerPort {
-				f.invalid(at.Index(i).Child("ports").Index(j).Child("hostPort"), p.HostPort,
+				f.addInvalid(at.Index(i).Child("ports").Index(j).Child("hostPort"), p.HostPort,
 					"must match `containerPort` when `hostNetwork` is true")
 			}
 		}
@@ -169,7 +169,7 @@ func (f *validator) validateVolumes(volumes []corev1.Volume, at *field.Path) map
 		before := len(f.errs)
 		f.validateVolumeSource(&v.VolumeSource, here)
 		if v.Name == "" {
-			f.required(here.Child("name"), "")
+			f.addRequired(here.Child("name"), "")
 		} else {
 			f.validateDNSLabel(here.Child("name"), v.Name)
 		}
@@ -185,30 +185,30 @@ func (f *validator) validateVolumes(volumes []corev1.Volume, at *field.Path) map
 
 func (f *validator) validateVolumeSource(s *corev1.VolumeSource, at *field.Path) {
 	if s.EmptyDir != nil && s.EmptyDir.SizeLimit != nil && s.EmptyDir.SizeLimit.Sign() < 0 {
-		f.forbidden(at.Child("emptyDir").Child("sizeLimit"), "SizeLimit field must be a valid resource quantity")
+		f.addForbidden(at.Child("emptyDir").Child("sizeLimit"), "SizeLimit field must be a valid resource quantity")
 	}
 	if s.HostPath != nil && s.HostPath.Path == "" {
-		f.required(at.Child("hostPath").Child("path"), "")
+		f.addRequired(at.Child("hostPath").Child("path"), "")
 	}
 	if s.Secret != nil && s.Secret.SecretName == "" {
-		f.required(at.Child("secret").Child("secretName"), "")
+		f.addRequired(at.Child("secret").Child("secretName"), "")
 	}
 	if s.ConfigMap != nil && s.ConfigMap.Name == "" {
-		f.required(at.Child("configMap").Child("name"), "")
+		f.addRequired(at.Child("configMap").Child("name"), "")
 	}
 	if s.PersistentVolumeClaim != nil && s.PersistentVolumeClaim.ClaimName == "" {
-		f.required(at.Child("persistentVolumeClaim").Child("claimName"), "")
+		f.addRequired(at.Child("persistentVolumeClaim").Child("claimName"), "")
 	}
 	if s.NFS != nil {
 		if s.NFS.Server == "" {
-			f.required(at.Child("nfs").Child("server"), "")
+			f.addRequired(at.Child("nfs").Child("server"), "")
 		}
 		if s.NFS.Path == "" {
-			f.required(at.Child("nfs").Child("path"), "")
+			f.addRequired(at.Child("nfs").Child("path"), "")
 		}
 	}
 	if s.CSI != nil && s.CSI.Driver == "" {
-		f.required(at.Child("csi").Child("driver"), "")
+		f.addRequired(at.Child("csi").Child("driver"), "")
 	}
 }
 
@@ -244,7 +244,7 @@ func (f *validator) validatePodUpdate(p, old *corev1.Pod) {
 		f.validateGatedPodUpdate(munged, &old.Spec)
 	}
 	if !equality.Semantic.DeepEqual(*munged, old.Spec) {
-		f.forbidden(specPath(), fmt.Sprintf("pod updates may not change fields other than %s\n%v", updatablePodFields,
+		f.addForbidden(specPath(), fmt.Sprintf("pod updates may not change fields other than %s\n%v", updatablePodFields,
 			diff.Diff(old.Spec, *munged)))
 	}
 }
@@ -257,15 +257,15 @@ const updatablePodFields = "`spec.containers[*].image`,`spec.initContainers[*].i
 // that the lists cannot be compared.
 func (f *validator) validateContainerUpdates(list, old []corev1.Container, at *field.Path) bool {
 	if len(list) != len(old) {
-		f.forbidden(at, "pod updates may not add or remove containers")
+		f.addForbidden(at, "pod updates may not add or remove containers")
 		return false
 	}
 	for i := range list {
 		if list[i].Image == "" {
-			f.required(at.Index(i).Child("image"), "")
+			f.addRequired(at.Index(i).Child("image"), "")
 		}
 		if strings.TrimSpace(list[i].Image) != list[i].Image {
-			f.invalid(at.Index(i).Child("image"), list[i].Image, "must not have leading or trailing whitespace")
+			f.addInvalid(at.Index(i).Child("image"), list[i].Image, "must not have leading or trailing whitespace")
 		}
 	}
 	return true
@@ -275,12 +275,12 @@ func (f *validator) validateDeadlineUpdate(d, old *int64) bool {
 	at := specPath().Child("activeDeadlineSeconds")
 	switch {
 	case d == nil && old != nil:
-		f.invalid(at, d, "must not update from a positive integer to nil value")
+		f.addInvalid(at, d, "must not update from a positive integer to nil value")
 	case d != nil && (*d < 0 || *d > math.MaxInt32):
-		f.invalid(at, *d, validation.InclusiveRangeError(0, math.MaxInt32))
+		f.addInvalid(at, *d, validation.InclusiveRangeError(0, math.MaxInt32))
 		return false
 	case d != nil && old != nil && *old < *d:
-		f.invalid(at, *d, "must be less than or equal to previous value")
+		f.addInvalid(at, *d, "must be less than or equal to previous value")
 		return false
 	}
 	return true
@@ -295,7 +295,7 @@ func (f *validator) validateTolerationUpdate(list, old []corev1.Toleration) {
 			kept = kept || t == was
 		}
 		if !kept {
-			f.forbidden(specPath().Child("tolerations"),
+			f.addForbidden(specPath().Child("tolerations"),
 				"existing toleration can not be modified except its tolerationSeconds")
 			return
 		}
@@ -309,7 +309,7 @@ func (f *validator) validateSchedulingGateUpdate(list, old []corev1.PodSchedulin
 	}
 	for i, g := range list {
 		if !had[g.Name] {
-			f.forbidden(specPath().Child("schedulingGates").Index(i).Child("name"),
+			f.addForbidden(specPath().Child("schedulingGates").Index(i).Child("name"),
 				fmt.Sprintf("only deletion is allowed, but found new scheduling gate '%s'", g.Name))
 		}
 	}
@@ -320,7 +320,7 @@ func (f *validator) validateSchedulingGateUpdate(list, old []corev1.PodSchedulin
 func (f *validator) validateGatedPodUpdate(munged, old *corev1.PodSpec) {
 	for _, key := range slices.Sorted(maps.Keys(old.NodeSelector)) {
 		if value, kept := munged.NodeSelector[key]; !kept || value != old.NodeSelector[key] {
-			f.invalid(specPath().Child("nodeSelector"), munged.NodeSelector,
+			f.addInvalid(specPath().Child("nodeSelector"), munged.NodeSelector,
 				"only additions are allowed to nodeSelector (no mutations or deletions)")
 			break
 		}

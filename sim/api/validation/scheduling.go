@@ -23,20 +23,20 @@ func (f *validator) validateTolerations(list []corev1.Toleration, at *field.Path
 		if t.Key != "" {
 			f.validateLabelName(here.Child("key"), t.Key)
 		} else if t.Operator != corev1.TolerationOpExists {
-			f.invalid(here.Child("operator"), t.Operator,
+			f.addInvalid(here.Child("operator"), t.Operator,
 				"operator must be Exists when `key` is empty, which means \"match all values and all keys\"")
 		}
 		if t.TolerationSeconds != nil && t.Effect != corev1.TaintEffectNoExecute {
-			f.invalid(here.Child("effect"), t.Effect, "effect must be 'NoExecute' when `tolerationSeconds` is set")
+			f.addInvalid(here.Child("effect"), t.Effect, "effect must be 'NoExecute' when `tolerationSeconds` is set")
 		}
 		switch t.Operator {
 		case corev1.TolerationOpEqual, "":
 			if messages := validation.IsValidLabelValue(t.Value); len(messages) > 0 {
-				f.invalid(here.Child("operator"), t.Value, strings.Join(messages, ";"))
+				f.addInvalid(here.Child("operator"), t.Value, strings.Join(messages, ";"))
 			}
 		case corev1.TolerationOpExists:
 			if t.Value != "" {
-				f.invalid(here.Child("operator"), t.Value, "value must be empty when `operator` is 'Exists'")
+				f.addInvalid(here.Child("operator"), t.Value, "value must be empty when `operator` is 'Exists'")
 			}
 		default:
 			f.add(field.NotSupported(here.Child("operator"), t.Operator,
@@ -59,7 +59,7 @@ func (f *validator) validateTaints(taints []corev1.Taint) {
 		here := field.NewPath("metadata").Child("taints").Index(i)
 		f.validateLabelName(here.Child("key"), t.Key)
 		if messages := validation.IsValidLabelValue(t.Value); len(messages) > 0 {
-			f.invalid(here.Child("value"), t.Value, strings.Join(messages, ";"))
+			f.addInvalid(here.Child("value"), t.Value, strings.Join(messages, ";"))
 		}
 		f.validateTaintEffect(t.Effect, here.Child("effect"))
 		key := string(t.Effect) + " " + t.Key
@@ -81,7 +81,7 @@ func (f *validator) validateAffinity(a *corev1.Affinity, at *field.Path) {
 		if r := n.RequiredDuringSchedulingIgnoredDuringExecution; r != nil {
 			terms := here.Child("requiredDuringSchedulingIgnoredDuringExecution").Child("nodeSelectorTerms")
 			if len(r.NodeSelectorTerms) == 0 {
-				f.required(terms, "must have at least one node selector term")
+				f.addRequired(terms, "must have at least one node selector term")
 			}
 			for i := range r.NodeSelectorTerms {
 				f.validateNodeSelectorTerm(&r.NodeSelectorTerms[i], terms.Index(i))
@@ -106,7 +106,7 @@ func (f *validator) validateAffinity(a *corev1.Affinity, at *field.Path) {
 
 func (f *validator) validateWeight(weight int32, at *field.Path) {
 	if weight <= 0 || weight > 100 {
-		f.invalid(at, weight, "must be in the range 1-100")
+		f.addInvalid(at, weight, "must be in the range 1-100")
 	}
 }
 
@@ -116,30 +116,30 @@ func (f *validator) validateNodeSelectorTerm(t *corev1.NodeSelectorTerm, at *fie
 		switch r.Operator {
 		case corev1.NodeSelectorOpIn, corev1.NodeSelectorOpNotIn:
 			if len(r.Values) == 0 {
-				f.required(here.Child("values"), "must be specified when `operator` is 'In' or 'NotIn'")
+				f.addRequired(here.Child("values"), "must be specified when `operator` is 'In' or 'NotIn'")
 			}
 		case corev1.NodeSelectorOpExists, corev1.NodeSelectorOpDoesNotExist:
 			if len(r.Values) > 0 {
-				f.forbidden(here.Child("values"), "may not be specified when `operator` is 'Exists' or 'DoesNotExist'")
+				f.addForbidden(here.Child("values"), "may not be specified when `operator` is 'Exists' or 'DoesNotExist'")
 			}
 		case corev1.NodeSelectorOpGt, corev1.NodeSelectorOpLt:
 			if len(r.Values) != 1 {
-				f.required(here.Child("values"), "must be specified single value when `operator` is 'Lt' or 'Gt'")
+				f.addRequired(here.Child("values"), "must be specified single value when `operator` is 'Lt' or 'Gt'")
 			}
 		default:
-			f.invalid(here.Child("operator"), r.Operator, "not a valid selector operator")
+			f.addInvalid(here.Child("operator"), r.Operator, "not a valid selector operator")
 		}
 		f.validateLabelName(here.Child("key"), r.Key)
 	}
 	for i, r := range t.MatchFields {
 		here := at.Child("matchFields").Index(i)
 		if r.Operator != corev1.NodeSelectorOpIn && r.Operator != corev1.NodeSelectorOpNotIn {
-			f.invalid(here.Child("operator"), r.Operator, "not a valid selector operator")
+			f.addInvalid(here.Child("operator"), r.Operator, "not a valid selector operator")
 		} else if len(r.Values) != 1 {
-			f.required(here.Child("values"), "must be only one value when `operator` is 'In' or 'NotIn' for node field selector")
+			f.addRequired(here.Child("values"), "must be only one value when `operator` is 'In' or 'NotIn' for node field selector")
 		}
 		if r.Key != metav1.ObjectNameField {
-			f.invalid(here.Child("key"), r.Key, "not a valid field selector key")
+			f.addInvalid(here.Child("key"), r.Key, "not a valid field selector key")
 		}
 	}
 }
@@ -163,7 +163,7 @@ func (f *validator) validatePodAffinityTerm(t *corev1.PodAffinityTerm, at *field
 		f.validateDNSLabel(at.Child("namespace"), name)
 	}
 	if t.TopologyKey == "" {
-		f.required(at.Child("topologyKey"), "can not be empty")
+		f.addRequired(at.Child("topologyKey"), "can not be empty")
 	}
 	f.validateLabelName(at.Child("topologyKey"), t.TopologyKey)
 }
@@ -176,10 +176,10 @@ func (f *validator) validateTopologySpread(list []corev1.TopologySpreadConstrain
 	for i, c := range list {
 		here := at.Index(i)
 		if c.MaxSkew <= 0 {
-			f.invalid(here.Child("maxSkew"), int64(c.MaxSkew), "must be greater than 0")
+			f.addInvalid(here.Child("maxSkew"), int64(c.MaxSkew), "must be greater than 0")
 		}
 		if c.TopologyKey == "" {
-			f.required(here.Child("topologyKey"), "can not be empty")
+			f.addRequired(here.Child("topologyKey"), "can not be empty")
 		}
 		if c.WhenUnsatisfiable != corev1.DoNotSchedule && c.WhenUnsatisfiable != corev1.ScheduleAnyway {
 			f.add(field.NotSupported(here.Child("whenUnsatisfiable"), c.WhenUnsatisfiable,
@@ -194,10 +194,10 @@ func (f *validator) validateTopologySpread(list []corev1.TopologySpreadConstrain
 		}
 		if d := c.MinDomains; d != nil {
 			if *d <= 0 {
-				f.invalid(here.Child("minDomains"), int64(*d), "must be greater than 0")
+				f.addInvalid(here.Child("minDomains"), int64(*d), "must be greater than 0")
 			}
 			if c.WhenUnsatisfiable != corev1.DoNotSchedule {
-				f.invalid(here.Child("minDomains"), d, fmt.Sprintf("can only use minDomains if whenUnsatisfiable=%s, not %s",
+				f.addInvalid(here.Child("minDomains"), d, fmt.Sprintf("can only use minDomains if whenUnsatisfiable=%s, not %s",
 					corev1.DoNotSchedule, c.WhenUnsatisfiable))
 			}
 		}
@@ -217,17 +217,17 @@ func (f *validator) validatePriorityClass(c *schedulingv1.PriorityClass) {
 		known := map[string]int32{"system-cluster-critical": 2 * highestUserPriority,
 			"system-node-critical": 2*highestUserPriority + 1000}
 		if value, ok := known[c.Name]; !ok || c.Value != value || c.GlobalDefault {
-			f.forbidden(field.NewPath("metadata").Child("name"), "priority class names with 'system-' prefix are reserved for "+
-				"system use only. error: "+systemClassError(c, value, ok))
+			f.addForbidden(field.NewPath("metadata").Child("name"), "priority class names with 'system-' prefix are reserved for "+
+				"system use only. error: "+systemPriorityClassError(c, value, ok))
 		}
 	} else if c.Value > highestUserPriority {
-		f.forbidden(field.NewPath("value"),
+		f.addForbidden(field.NewPath("value"),
 			"maximum allowed value of a user defined priority is "+strconv.Itoa(highestUserPriority))
 	}
 	validateOptionalEnum(f, field.NewPath("preemptionPolicy"), c.PreemptionPolicy, corev1.PreemptLowerPriority, corev1.PreemptNever)
 }
 
-func systemClassError(c *schedulingv1.PriorityClass, value int32, known bool) string {
+func systemPriorityClassError(c *schedulingv1.PriorityClass, value int32, known bool) string {
 	switch {
 	case !known:
 		return fmt.Sprintf("%v is not a known system priority class", c.Name)
@@ -239,7 +239,7 @@ func systemClassError(c *schedulingv1.PriorityClass, value int32, known bool) st
 
 func (f *validator) validatePriorityClassUpdate(c, old *schedulingv1.PriorityClass) {
 	if c.Value != old.Value {
-		f.forbidden(field.NewPath("value"), "may not be changed in an update.")
+		f.addForbidden(field.NewPath("value"), "may not be changed in an update.")
 	}
 	f.validateImmutable(field.NewPath("preemptionPolicy"), c.PreemptionPolicy, old.PreemptionPolicy)
 }

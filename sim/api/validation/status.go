@@ -14,7 +14,7 @@ func (f *validator) validateStatusUpdate(obj, old runtime.Object) {
 	case *corev1.Pod:
 		was := old.(*corev1.Pod)
 		if o.Spec.NodeName != was.Spec.NodeName {
-			f.forbidden(at.Child("nodeName"), "may not be changed directly")
+			f.addForbidden(at.Child("nodeName"), "may not be changed directly")
 		}
 	case *appsv1.Deployment:
 		s := &o.Status
@@ -48,13 +48,13 @@ func (f *validator) validateStatusUpdate(obj, old runtime.Object) {
 func (f *validator) validateReplicaCount(at *field.Path, count, replicas int32) {
 	f.validateNonNegative(at, int64(count))
 	if count > replicas {
-		f.invalid(at, count, "cannot be greater than status.replicas")
+		f.addInvalid(at, count, "cannot be greater than status.replicas")
 	}
 }
 
 func (f *validator) validateAvailableReplicas(available, ready int32) {
 	if available > ready {
-		f.invalid(field.NewPath("status").Child("availableReplicas"), available, "cannot be greater than readyReplicas")
+		f.addInvalid(field.NewPath("status").Child("availableReplicas"), available, "cannot be greater than readyReplicas")
 	}
 }
 
@@ -64,6 +64,6 @@ func (f *validator) validateCollisionCount(count, old *int32) {
 		if count != nil {
 			value = *count
 		}
-		f.invalid(field.NewPath("status").Child("collisionCount"), value, "cannot be decremented")
+		f.addInvalid(field.NewPath("status").Child("collisionCount"), value, "cannot be decremented")
 	}
 }

@@ -76,19 +76,19 @@ func (f *validator) validateMiscKind(obj runtime.Object) {
 		}
 	case *nodev1.RuntimeClass:
 		if o.Handler == "" {
-			f.required(field.NewPath("handler"), "")
+			f.addRequired(field.NewPath("handler"), "")
 		} else {
 			f.validateDNSLabel(field.NewPath("handler"), o.Handler)
 		}
 	case *certificatesv1.CertificateSigningRequest:
 		if _, err := hardware.ParseCertificateRequest(o.Spec.Request); err != nil {
-			f.invalid(specPath().Child("request"), o.Spec.Request, err.Error())
+			f.addInvalid(specPath().Child("request"), o.Spec.Request, err.Error())
 		}
 		if len(o.Spec.Usages) == 0 {
-			f.required(specPath().Child("usages"), "")
+			f.addRequired(specPath().Child("usages"), "")
 		}
 		if !strings.Contains(o.Spec.SignerName, "/") {
-			f.invalid(specPath().Child("signerName"), o.Spec.SignerName,
+			f.addInvalid(specPath().Child("signerName"), o.Spec.SignerName,
 				"must be a fully qualified domain and path of the form 'example.com/signer-name'")
 		}
 	case *admissionv1.ValidatingWebhookConfiguration, *admissionv1.MutatingWebhookConfiguration:
@@ -103,23 +103,23 @@ func (f *validator) validatePolicyRules(rules []rbacv1.PolicyRule, namespaced bo
 	for i := range rules {
 		r, at := &rules[i], field.NewPath("rules").Index(i)
 		if len(r.Verbs) == 0 {
-			f.required(at.Child("verbs"), "verbs must contain at least one value")
+			f.addRequired(at.Child("verbs"), "verbs must contain at least one value")
 		}
 		if len(r.NonResourceURLs) > 0 {
 			if namespaced {
-				f.invalid(at.Child("nonResourceURLs"), r.NonResourceURLs, "namespaced rules cannot apply to non-resource URLs")
+				f.addInvalid(at.Child("nonResourceURLs"), r.NonResourceURLs, "namespaced rules cannot apply to non-resource URLs")
 			}
 			if len(r.APIGroups) > 0 || len(r.Resources) > 0 || len(r.ResourceNames) > 0 {
-				f.invalid(at.Child("nonResourceURLs"), r.NonResourceURLs,
+				f.addInvalid(at.Child("nonResourceURLs"), r.NonResourceURLs,
 					"rules cannot apply to both regular resources and non-resource URLs")
 			}
 			continue
 		}
 		if len(r.APIGroups) == 0 {
-			f.required(at.Child("apiGroups"), "resource rules must supply at least one api group")
+			f.addRequired(at.Child("apiGroups"), "resource rules must supply at least one api group")
 		}
 		if len(r.Resources) == 0 {
-			f.required(at.Child("resources"), "resource rules must supply at least one resource")
+			f.addRequired(at.Child("resources"), "resource rules must supply at least one resource")
 		}
 	}
 }
@@ -133,7 +133,7 @@ func (f *validator) validateRoleRef(ref rbacv1.RoleRef, kinds ...string) {
 		f.add(field.NotSupported(at.Child("kind"), ref.Kind, kinds))
 	}
 	if ref.Name == "" {
-		f.required(at.Child("name"), "")
+		f.addRequired(at.Child("name"), "")
 	}
 }
 
@@ -141,7 +141,7 @@ func (f *validator) validateSubjects(subjects []rbacv1.Subject, namespaced bool)
 	for i, s := range subjects {
 		at := field.NewPath("subjects").Index(i)
 		if s.Name == "" {
-			f.required(at.Child("name"), "")
+			f.addRequired(at.Child("name"), "")
 		}
 		switch s.Kind {
 		case rbacv1.ServiceAccountKind:
@@ -152,7 +152,7 @@ func (f *validator) validateSubjects(subjects []rbacv1.Subject, namespaced bool)
 				f.add(field.NotSupported(at.Child("apiGroup"), s.APIGroup, []string{""}))
 			}
 			if !namespaced && s.Namespace == "" {
-				f.required(at.Child("namespace"), "")
+				f.addRequired(at.Child("namespace"), "")
 			}
 		case rbacv1.UserKind, rbacv1.GroupKind:
 			if s.APIGroup != rbacv1.GroupName {
@@ -173,7 +173,7 @@ func supportedAccessModes() []corev1.PersistentVolumeAccessMode {
 
 func (f *validator) validateAccessModes(modes []corev1.PersistentVolumeAccessMode, detail string, at *field.Path) {
 	if len(modes) == 0 {
-		f.required(at, detail)
+		f.addRequired(at, detail)
 	}
 	for _, mode := range modes {
 		if !slices.Contains(supportedAccessModes(), mode) {
@@ -181,7 +181,7 @@ func (f *validator) validateAccessModes(modes []corev1.PersistentVolumeAccessMod
 		}
 	}
 	if len(modes) > 1 && slices.Contains(modes, corev1.ReadWriteOncePod) {
-		f.forbidden(at, "may not use ReadWriteOncePod with other access modes")
+		f.addForbidden(at, "may not use ReadWriteOncePod with other access modes")
 	}
 }
 
@@ -191,9 +191,9 @@ func (f *validator) validatePVCSpec(s *corev1.PersistentVolumeClaimSpec, at *fie
 	f.validateSelector(s.Selector, at.Child("selector"))
 	size := at.Child("resources").Key(string(corev1.ResourceStorage))
 	if storage, ok := s.Resources.Requests[corev1.ResourceStorage]; !ok {
-		f.required(size, "")
+		f.addRequired(size, "")
 	} else if storage.Sign() <= 0 {
-		f.invalid(size, storage.String(), "must be greater than zero")
+		f.addInvalid(size, storage.String(), "must be greater than zero")
 	}
 	if c := s.StorageClassName; c != nil && *c != "" {
 		f.validateDNSSubdomain(at.Child("storageClassName"), *c)
@@ -205,7 +205,7 @@ func (f *validator) validatePVCSpec(s *corev1.PersistentVolumeClaimSpec, at *fie
 func (f *validator) validatePVSpec(s *corev1.PersistentVolumeSpec, at *field.Path) {
 	f.validateAccessModes(s.AccessModes, "", at.Child("accessModes"))
 	if len(s.Capacity) == 0 {
-		f.required(at.Child("capacity"), "")
+		f.addRequired(at.Child("capacity"), "")
 	}
 	if _, ok := s.Capacity[corev1.ResourceStorage]; !ok || len(s.Capacity) > 1 {
 		f.add(field.NotSupported(at.Child("capacity"), s.Capacity, []corev1.ResourceName{corev1.ResourceStorage}))
@@ -213,10 +213,10 @@ func (f *validator) validatePVSpec(s *corev1.PersistentVolumeSpec, at *field.Pat
 	validateOptionalEnum(f, at.Child("persistentVolumeReclaimPolicy"), &s.PersistentVolumeReclaimPolicy,
 		corev1.PersistentVolumeReclaimDelete, corev1.PersistentVolumeReclaimRecycle, corev1.PersistentVolumeReclaimRetain)
 	if s.PersistentVolumeSource == (corev1.PersistentVolumeSource{}) {
-		f.required(at, "must specify a volume type")
+		f.addRequired(at, "must specify a volume type")
 	}
 	if s.Local != nil && s.NodeAffinity == nil {
-		f.required(at.Child("nodeAffinity"), "Local volume requires node affinity")
+		f.addRequired(at.Child("nodeAffinity"), "Local volume requires node affinity")
 	}
 	validateOptionalEnum(f, at.Child("volumeMode"), s.VolumeMode, corev1.PersistentVolumeBlock, corev1.PersistentVolumeFilesystem)
 }
@@ -230,10 +230,10 @@ func (f *validator) validateLimitRange(s *corev1.LimitRangeSpec, at *field.Path)
 		f.validateUnique(here.Child("type"), seen, string(limit.Type))
 		if limit.Type == corev1.LimitTypePod {
 			if len(limit.Default) > 0 {
-				f.forbidden(here.Child("default"), "may not be specified when `type` is 'Pod'")
+				f.addForbidden(here.Child("default"), "may not be specified when `type` is 'Pod'")
 			}
 			if len(limit.DefaultRequest) > 0 {
-				f.forbidden(here.Child("defaultRequest"), "may not be specified when `type` is 'Pod'")
+				f.addForbidden(here.Child("defaultRequest"), "may not be specified when `type` is 'Pod'")
 			}
 		}
 		bounds := [...]struct {
@@ -251,7 +251,7 @@ func (f *validator) validateLimitRange(s *corev1.LimitRangeSpec, at *field.Path)
 			for _, name := range slices.Sorted(maps.Keys(b.low)) {
 				low := b.low[name]
 				if high, ok := b.high[name]; ok && low.Cmp(high) > 0 {
-					f.invalid(here.Child(b.field).Key(string(name)), low.String(),
+					f.addInvalid(here.Child(b.field).Key(string(name)), low.String(),
 						fmt.Sprintf("%s value %s is greater than %s value %s", b.what, &low, b.than, &high))
 				}
 			}
@@ -261,7 +261,7 @@ func (f *validator) validateLimitRange(s *corev1.LimitRangeSpec, at *field.Path)
 
 func (f *validator) validateStorageClass(c *storagev1.StorageClass) {
 	if c.Provisioner == "" {
-		f.required(field.NewPath("provisioner"), "")
+		f.addRequired(field.NewPath("provisioner"), "")
 	} else {
 		f.validateQualifiedName(field.NewPath("provisioner"), strings.ToLower(c.Provisioner))
 	}
@@ -275,17 +275,17 @@ func (f *validator) validateStorageClass(c *storagev1.StorageClass) {
 func (f *validator) validateReplicationController(s *corev1.ReplicationControllerSpec, at *field.Path) {
 	f.validateNonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
 	if len(s.Selector) == 0 {
-		f.required(at.Child("selector"), "")
+		f.addRequired(at.Child("selector"), "")
 	}
 	f.validateReplicas(at.Child("replicas"), s.Replicas)
 	template := at.Child("template")
 	if s.Template == nil {
-		f.required(template, "")
+		f.addRequired(template, "")
 		return
 	}
 	for key, value := range s.Selector { // any order: any mismatching label yields the same error
 		if s.Template.Labels[key] != value {
-			f.invalid(template.Child("metadata").Child("labels"), s.Template.Labels,
+			f.addInvalid(template.Child("metadata").Child("labels"), s.Template.Labels,
 				"`selector` does not match template `labels`")
 			break
 		}
@@ -303,11 +303,11 @@ func (f *validator) validateOtherKindUpdate(obj, old runtime.Object) {
 	switch o := obj.(type) {
 	case *rbacv1.RoleBinding:
 		if was := old.(*rbacv1.RoleBinding); o.RoleRef != was.RoleRef {
-			f.invalid(field.NewPath("roleRef"), o.RoleRef, "cannot change roleRef")
+			f.addInvalid(field.NewPath("roleRef"), o.RoleRef, "cannot change roleRef")
 		}
 	case *rbacv1.ClusterRoleBinding:
 		if was := old.(*rbacv1.ClusterRoleBinding); o.RoleRef != was.RoleRef {
-			f.invalid(field.NewPath("roleRef"), o.RoleRef, "cannot change roleRef")
+			f.addInvalid(field.NewPath("roleRef"), o.RoleRef, "cannot change roleRef")
 		}
 	case *storagev1.StorageClass:
 		was := old.(*storagev1.StorageClass)
@@ -322,7 +322,7 @@ func (f *validator) validateOtherKindUpdate(obj, old runtime.Object) {
 	case *corev1.PersistentVolume:
 		if !equality.Semantic.DeepEqual(o.Spec.PersistentVolumeSource,
 			old.(*corev1.PersistentVolume).Spec.PersistentVolumeSource) {
-			f.forbidden(specPath().Child("persistentvolumesource"),
+			f.addForbidden(specPath().Child("persistentvolumesource"),
 				"spec.persistentvolumesource is immutable after creation")
 		}
 	case *corev1.PersistentVolumeClaim:
@@ -340,12 +340,12 @@ func (f *validator) validatePVCUpdate(c, old *corev1.PersistentVolumeClaim) {
 	was.Resources.Requests = c.Spec.Resources.Requests
 	was.VolumeAttributesClassName = c.Spec.VolumeAttributesClassName
 	if !equality.Semantic.DeepEqual(c.Spec, *was) {
-		f.forbidden(specPath(), "spec is immutable after creation except resources.requests and "+
+		f.addForbidden(specPath(), "spec is immutable after creation except resources.requests and "+
 			"volumeAttributesClassName for bound claims")
 	}
 	if size := c.Spec.Resources.Requests.Storage(); size.Cmp(*old.Spec.Resources.Requests.Storage()) < 0 &&
 		size.Cmp(*old.Status.Capacity.Storage()) <= 0 {
-		f.forbidden(specPath().Child("resources", "requests", "storage"), "field can not be less than status.capacity")
+		f.addForbidden(specPath().Child("resources", "requests", "storage"), "field can not be less than status.capacity")
 	}
 }
 
@@ -371,6 +371,6 @@ func (f *validator) validateOtherKindMeta(obj runtime.Object) {
 		*corev1.PodTemplate, *corev1.LimitRange, *corev1.ResourceQuota, *nodev1.RuntimeClass,
 		*certificatesv1.CertificateSigningRequest, *admissionv1.ValidatingWebhookConfiguration,
 		*admissionv1.MutatingWebhookConfiguration:
-		f.validateMeta(o.(metav1.Object), subdomainName)
+		f.validateMeta(o.(metav1.Object), validateSubdomainName)
 	}
 }

@@ -73,35 +73,36 @@ func Create(obj runtime.Object) (errs field.ErrorList, metaChecked bool) {
 	case *corev1.Pod:
 		f.validatePodCreate(o)
 	case *appsv1.Deployment:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validateDeploymentSpec(&o.Spec)
 	case *appsv1.ReplicaSet:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validateReplicaSetSpec(&o.Spec)
 	case *appsv1.StatefulSet:
-		f.validateMeta(o, labelName)
+		f.validateMeta(o, validateDNSLabelName)
 		f.validateStatefulSetSpec(&o.Spec)
 	case *appsv1.DaemonSet:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validateDaemonSetSpec(&o.Spec)
 	case *batchv1.Job:
 		f.validateJob(o)
 	case *policyv1.PodDisruptionBudget:
 		f.validatePDB(o)
 	case *corev1.Service:
-		f.validateMeta(o, labelName) // RelaxedServiceNameValidation is on since v1.36; earlier releases use NameIsDNS1035Label
+		// RelaxedServiceNameValidation is on since v1.36; earlier releases use NameIsDNS1035Label
+		f.validateMeta(o, validateDNSLabelName)
 		f.validateService(o)
 	case *corev1.Node:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validateTaints(o.Spec.Taints)
 	case *coordinationv1.Lease:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validateLease(&o.Spec)
 	case *discoveryv1.EndpointSlice:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validateEndpointSlice(o)
 	case *schedulingv1.PriorityClass:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validatePriorityClass(o)
 	default:
 		f.validateSimpleCreate(obj)
@@ -114,21 +115,21 @@ func Create(obj runtime.Object) (errs field.ErrorList, metaChecked bool) {
 func (f *validator) validateSimpleCreate(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Namespace:
-		f.validateMeta(o, labelName)
+		f.validateMeta(o, validateDNSLabelName)
 	case *corev1.ConfigMap:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validateConfigMap(o)
 	case *corev1.Secret:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validateSecret(o)
 	case *corev1.ServiceAccount:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 	case *corev1.Endpoints:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 	case *corev1.Event:
 		f.validateEvent(o)
 	case *appsv1.ControllerRevision:
-		f.validateMeta(o, subdomainName)
+		f.validateMeta(o, validateSubdomainName)
 		f.validateNonNegative(field.NewPath("revision"), o.Revision)
 	case *corev1.Binding:
 		f.validateBinding(o)
@@ -137,7 +138,7 @@ func (f *validator) validateSimpleCreate(obj runtime.Object) {
 		f.validateOtherKind(o)
 		const old = "kubernetes.io/ingress.class"
 		if class, set := o.Annotations[old]; set && o.Spec.IngressClassName != nil && class != *o.Spec.IngressClassName {
-			f.invalid(field.NewPath("annotations").Child(old), class, "must match `ingressClassName` when both are specified")
+			f.addInvalid(field.NewPath("annotations").Child(old), class, "must match `ingressClassName` when both are specified")
 		}
 	default:
 		f.validateOtherKindMeta(obj)
@@ -204,12 +205,12 @@ type validator struct {
 	metaChecked bool // the object's metadata has been validated
 }
 
-// labelName validates the names of kinds that must be DNS labels.
-var labelName = apivalidation.NameIsDNSLabel
+// validateDNSLabelName validates the names of kinds that must be DNS labels.
+var validateDNSLabelName = apivalidation.NameIsDNSLabel
 
-// subdomainName validates a DNS subdomain name. Because it runs for every pod and Event, it accepts clearly valid names
+// validateSubdomainName validates a DNS subdomain name. Because it runs for every pod and Event, it accepts clearly valid names
 // itself and passes only the rest to the library's regular expression.
-func subdomainName(name string, prefix bool) []string {
+func validateSubdomainName(name string, prefix bool) []string {
 	before := '.'
 	for _, c := range name {
 		letter := 'a' <= c && c <= 'z' || '0' <= c && c <= '9'
@@ -254,18 +255,18 @@ func hasOnlyNameAndNamespace(obj metav1.Object) bool {
 // isDNSLabel reports whether name is a valid DNS label.
 func isDNSLabel(name string) bool {
 	return len(name) <= validation.DNS1123LabelMaxLength && !strings.Contains(name, ".") &&
-		len(subdomainName(name, false)) == 0
+		len(validateSubdomainName(name, false)) == 0
 }
 
-// invalid adds an Invalid error for each message.
-func (f *validator) invalid(at *field.Path, value any, messages ...string) {
+// addInvalid adds an Invalid error for each message.
+func (f *validator) addInvalid(at *field.Path, value any, messages ...string) {
 	for _, message := range messages {
 		f.add(field.Invalid(at, value, message))
 	}
 }
 
-func (f *validator) required(at *field.Path, detail string)  { f.add(field.Required(at, detail)) }
-func (f *validator) forbidden(at *field.Path, detail string) { f.add(field.Forbidden(at, detail)) }
+func (f *validator) addRequired(at *field.Path, detail string)  { f.add(field.Required(at, detail)) }
+func (f *validator) addForbidden(at *field.Path, detail string) { f.add(field.Forbidden(at, detail)) }
 
 func (f *validator) validateNonNegative(at *field.Path, value int64) {
 	if value < 0 {
@@ -282,22 +283,22 @@ func (f *validator) validateNonNegative32(at *field.Path, value *int32) {
 
 func (f *validator) validateImmutable(at *field.Path, value, old any) {
 	if !equality.Semantic.DeepEqual(old, value) {
-		f.invalid(at, value, apivalidation.FieldImmutableErrorMsg)
+		f.addInvalid(at, value, apivalidation.FieldImmutableErrorMsg)
 	}
 }
 
 func (f *validator) validateDNSLabel(at *field.Path, value string) {
 	if !isDNSLabel(value) {
-		f.invalid(at, value, validation.IsDNS1123Label(value)...)
+		f.addInvalid(at, value, validation.IsDNS1123Label(value)...)
 	}
 }
 
 func (f *validator) validateDNSSubdomain(at *field.Path, value string) {
-	f.invalid(at, value, subdomainName(value, false)...)
+	f.addInvalid(at, value, validateSubdomainName(value, false)...)
 }
 
 func (f *validator) validateQualifiedName(at *field.Path, value string) {
-	f.invalid(at, value, validation.IsQualifiedName(value)...)
+	f.addInvalid(at, value, validation.IsQualifiedName(value)...)
 }
 
 func (f *validator) validateLabels(at *field.Path, labels map[string]string) {
@@ -317,7 +318,7 @@ func (f *validator) validateAnnotations(at *field.Path, annotations map[string]s
 func validateEnum[T ~string](f *validator, at *field.Path, value T, allowed ...T) {
 	switch {
 	case value == "":
-		f.required(at, "")
+		f.addRequired(at, "")
 	case !slices.Contains(allowed, value):
 		f.add(field.NotSupported(at, value, allowed))
 	}

@@ -30,7 +30,7 @@ func (f *validator) validateDeploymentSpec(s *appsv1.DeploymentSpec) {
 	if d := s.ProgressDeadlineSeconds; d != nil {
 		f.validateNonNegative32(at.Child("progressDeadlineSeconds"), d)
 		if *d <= s.MinReadySeconds {
-			f.invalid(at.Child("progressDeadlineSeconds"), d, "must be greater than minReadySeconds")
+			f.addInvalid(at.Child("progressDeadlineSeconds"), d, "must be greater than minReadySeconds")
 		}
 	}
 }
@@ -39,12 +39,12 @@ func (f *validator) validateDeploymentSpec(s *appsv1.DeploymentSpec) {
 func (f *validator) validateWorkloadSelector(s *metav1.LabelSelector, kind string) {
 	at := specPath().Child("selector")
 	if s == nil {
-		f.required(at, "")
+		f.addRequired(at, "")
 		return
 	}
 	f.validateSelector(s, at)
 	if len(s.MatchLabels)+len(s.MatchExpressions) == 0 {
-		f.invalid(at, s, "empty selector is invalid for "+kind)
+		f.addInvalid(at, s, "empty selector is invalid for "+kind)
 	}
 }
 
@@ -60,7 +60,7 @@ func (f *validator) validateWorkloadTemplate(t *corev1.PodTemplateSpec, s *metav
 			[]corev1.RestartPolicy{corev1.RestartPolicyAlways}))
 	}
 	if t.Spec.ActiveDeadlineSeconds != nil {
-		f.forbidden(at.Child("spec").Child("activeDeadlineSeconds"), "activeDeadlineSeconds in "+kind+" is not Supported")
+		f.addForbidden(at.Child("spec").Child("activeDeadlineSeconds"), "activeDeadlineSeconds in "+kind+" is not Supported")
 	}
 }
 
@@ -69,11 +69,11 @@ func (f *validator) validateWorkloadTemplate(t *corev1.PodTemplateSpec, s *metav
 func (f *validator) validateSelectorMatch(t *corev1.PodTemplateSpec, s *metav1.LabelSelector) bool {
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	if err != nil {
-		f.invalid(specPath().Child("selector"), s, "invalid label selector")
+		f.addInvalid(specPath().Child("selector"), s, "invalid label selector")
 		return false
 	}
 	if !selector.Empty() && !selector.Matches(labels.Set(t.Labels)) {
-		f.invalid(specPath().Child("template").Child("metadata").Child("labels"), t.Labels,
+		f.addInvalid(specPath().Child("template").Child("metadata").Child("labels"), t.Labels,
 			"`selector` does not match template `labels`")
 	}
 	return true
@@ -84,18 +84,18 @@ func (f *validator) validateDeploymentStrategy(s *appsv1.DeploymentStrategy, at 
 	switch s.Type {
 	case appsv1.RecreateDeploymentStrategyType:
 		if s.RollingUpdate != nil {
-			f.forbidden(rolling, "may not be specified when strategy `type` is 'Recreate'")
+			f.addForbidden(rolling, "may not be specified when strategy `type` is 'Recreate'")
 		}
 	case appsv1.RollingUpdateDeploymentStrategyType:
 		if s.RollingUpdate == nil {
-			f.required(rolling, "this should be defaulted and never be nil")
+			f.addRequired(rolling, "this should be defaulted and never be nil")
 			return
 		}
 		unavailable, surge := s.RollingUpdate.MaxUnavailable, s.RollingUpdate.MaxSurge
 		f.validateIntOrPercent(unavailable, rolling.Child("maxUnavailable"))
 		f.validateIntOrPercent(surge, rolling.Child("maxSurge"))
 		if intOrPercentValue(unavailable) == 0 && intOrPercentValue(surge) == 0 {
-			f.invalid(rolling.Child("maxUnavailable"), unavailable, "may not be 0 when `maxSurge` is 0")
+			f.addInvalid(rolling.Child("maxUnavailable"), unavailable, "may not be 0 when `maxSurge` is 0")
 		}
 		f.validateAtMost100Percent(unavailable, rolling.Child("maxUnavailable"))
 	default:
@@ -108,7 +108,7 @@ func (f *validator) validateIntOrPercent(v *intstr.IntOrString, at *field.Path) 
 	switch {
 	case v == nil:
 	case v.Type == intstr.String:
-		f.invalid(at, v, validation.IsValidPercent(v.StrVal)...)
+		f.addInvalid(at, v, validation.IsValidPercent(v.StrVal)...)
 	default:
 		f.validateNonNegative(at, int64(v.IntVal))
 	}
@@ -135,7 +135,7 @@ func intOrPercentValue(v *intstr.IntOrString) int {
 
 func (f *validator) validateAtMost100Percent(v *intstr.IntOrString, at *field.Path) {
 	if percent, ok := percentOf(v); ok && percent > 100 {
-		f.invalid(at, v, "must not be greater than 100%")
+		f.addInvalid(at, v, "must not be greater than 100%")
 	}
 }
 
@@ -151,11 +151,11 @@ func (f *validator) validateDaemonSetSpec(s *appsv1.DaemonSetSpec) {
 	f.validateSelector(s.Selector, at.Child("selector"))
 	if selector, err := metav1.LabelSelectorAsSelector(s.Selector); err == nil &&
 		!selector.Matches(labels.Set(s.Template.Labels)) {
-		f.invalid(at.Child("template").Child("metadata").Child("labels"), s.Template.Labels,
+		f.addInvalid(at.Child("template").Child("metadata").Child("labels"), s.Template.Labels,
 			"`selector` does not match template `labels`")
 	}
 	if s.Selector != nil && len(s.Selector.MatchLabels)+len(s.Selector.MatchExpressions) == 0 {
-		f.invalid(at.Child("selector"), s.Selector, "empty selector is invalid for daemonset")
+		f.addInvalid(at.Child("selector"), s.Selector, "empty selector is invalid for daemonset")
 	}
 	f.validatePodTemplate(&s.Template, at.Child("template"))
 	if s.Template.Spec.RestartPolicy != corev1.RestartPolicyAlways {
@@ -164,7 +164,7 @@ func (f *validator) validateDaemonSetSpec(s *appsv1.DaemonSetSpec) {
 			[]corev1.RestartPolicy{corev1.RestartPolicyAlways}))
 	}
 	if s.Template.Spec.ActiveDeadlineSeconds != nil {
-		f.forbidden(at.Child("template").Child("spec").Child("activeDeadlineSeconds"),
+		f.addForbidden(at.Child("template").Child("spec").Child("activeDeadlineSeconds"),
 			"activeDeadlineSeconds in DaemonSet is not Supported")
 	}
 	f.validateNonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
@@ -178,7 +178,7 @@ func (f *validator) validateDaemonSetStrategy(s *appsv1.DaemonSetUpdateStrategy,
 	case appsv1.OnDeleteDaemonSetStrategyType:
 	case appsv1.RollingUpdateDaemonSetStrategyType:
 		if s.RollingUpdate == nil {
-			f.required(rolling, "")
+			f.addRequired(rolling, "")
 			return
 		}
 		unavailable, surge := s.RollingUpdate.MaxUnavailable, s.RollingUpdate.MaxSurge
@@ -188,9 +188,9 @@ func (f *validator) validateDaemonSetStrategy(s *appsv1.DaemonSetUpdateStrategy,
 		f.validateAtMost100Percent(surge, rolling.Child("maxSurge"))
 		switch {
 		case intOrPercentValue(unavailable) != 0 && intOrPercentValue(surge) != 0:
-			f.invalid(rolling.Child("maxSurge"), surge, "may not be set when maxUnavailable is non-zero")
+			f.addInvalid(rolling.Child("maxSurge"), surge, "may not be set when maxUnavailable is non-zero")
 		case intOrPercentValue(unavailable) == 0 && intOrPercentValue(surge) == 0:
-			f.required(rolling.Child("maxUnavailable"), "cannot be 0 when maxSurge is 0")
+			f.addRequired(rolling.Child("maxUnavailable"), "cannot be 0 when maxSurge is 0")
 		}
 	default:
 		f.add(field.NotSupported(at, s.Type, []appsv1.DaemonSetUpdateStrategyType{
@@ -202,10 +202,10 @@ func (f *validator) validateStatefulSetSpec(s *appsv1.StatefulSetSpec) {
 	at := specPath()
 	switch s.PodManagementPolicy {
 	case "":
-		f.required(at.Child("podManagementPolicy"), "")
+		f.addRequired(at.Child("podManagementPolicy"), "")
 	case appsv1.OrderedReadyPodManagement, appsv1.ParallelPodManagement:
 	default:
-		f.invalid(at.Child("podManagementPolicy"), s.PodManagementPolicy, "must be 'OrderedReady' or 'Parallel'")
+		f.addInvalid(at.Child("podManagementPolicy"), s.PodManagementPolicy, "must be 'OrderedReady' or 'Parallel'")
 	}
 	f.validateStatefulSetStrategy(&s.UpdateStrategy, at.Child("updateStrategy"))
 	if r := s.PersistentVolumeClaimRetentionPolicy; r != nil {
@@ -240,10 +240,10 @@ func (f *validator) validateStatefulSetStrategy(s *appsv1.StatefulSetUpdateStrat
 	rolling := at.Child("rollingUpdate")
 	switch s.Type {
 	case "":
-		f.required(at, "")
+		f.addRequired(at, "")
 	case appsv1.OnDeleteStatefulSetStrategyType:
 		if s.RollingUpdate != nil {
-			f.invalid(rolling, s.RollingUpdate, "only allowed for updateStrategy 'RollingUpdate'")
+			f.addInvalid(rolling, s.RollingUpdate, "only allowed for updateStrategy 'RollingUpdate'")
 		}
 	case appsv1.RollingUpdateStatefulSetStrategyType:
 		if s.RollingUpdate == nil {
@@ -253,12 +253,12 @@ func (f *validator) validateStatefulSetStrategy(s *appsv1.StatefulSetUpdateStrat
 		if m := s.RollingUpdate.MaxUnavailable; m != nil {
 			f.validateIntOrPercent(m, rolling.Child("maxUnavailable"))
 			if intOrPercentValue(m) == 0 {
-				f.invalid(rolling.Child("maxUnavailable"), m, "cannot be 0")
+				f.addInvalid(rolling.Child("maxUnavailable"), m, "cannot be 0")
 			}
 			f.validateAtMost100Percent(m, rolling.Child("maxUnavailable"))
 		}
 	default:
-		f.invalid(at, s, "must be 'RollingUpdate' or 'OnDelete'")
+		f.addInvalid(at, s, "must be 'RollingUpdate' or 'OnDelete'")
 	}
 }
 
@@ -272,7 +272,7 @@ func (f *validator) validateStatefulSetUpdate(s, old *appsv1.StatefulSet) {
 	fixed.RevisionHistoryLimit = old.Spec.RevisionHistoryLimit
 	fixed.PersistentVolumeClaimRetentionPolicy = old.Spec.PersistentVolumeClaimRetentionPolicy
 	if !equality.Semantic.DeepEqual(fixed, old.Spec) {
-		f.forbidden(specPath(), "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', "+
+		f.addForbidden(specPath(), "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', "+
 			"'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' "+
 			"are forbidden")
 	}
@@ -280,18 +280,18 @@ func (f *validator) validateStatefulSetUpdate(s, old *appsv1.StatefulSet) {
 
 // validateJob validates a Job as pkg/apis/batch/validation/validation.go does in v1.36.
 func (f *validator) validateJob(j *batchv1.Job) {
-	f.validateMeta(j, subdomainName)
+	f.validateMeta(j, validateSubdomainName)
 	f.validateGeneratedSelector(j)
 	f.validateIndexedJobName(j)
 	f.validateJobSpec(&j.Spec, specPath())
 	if j.Spec.Selector == nil {
-		f.required(specPath().Child("selector"), "")
+		f.addRequired(specPath().Child("selector"), "")
 	} else {
 		f.validateSelector(j.Spec.Selector, specPath().Child("selector"))
 	}
 	if s, err := metav1.LabelSelectorAsSelector(j.Spec.Selector); err == nil &&
 		!s.Matches(labels.Set(j.Spec.Template.Labels)) {
-		f.invalid(specPath().Child("template").Child("metadata").Child("labels"), j.Spec.Template.Labels,
+		f.addInvalid(specPath().Child("template").Child("metadata").Child("labels"), j.Spec.Template.Labels,
 			"`selector` does not match template `labels`")
 	}
 }
@@ -306,15 +306,15 @@ func (f *validator) validateGeneratedSelector(j *batchv1.Job) {
 		{batchv1.ControllerUidLabel, string(j.UID)}, {batchv1.JobNameLabel, j.Name}} {
 		value, has := j.Spec.Template.Labels[l[0]]
 		if prefixed := strings.Contains(l[0], "/"); !has && !prefixed { // Jobs created before v1.27 lack the prefixed labels
-			f.required(at.Child("labels").Key(l[0]), fmt.Sprintf("must be '%s'", l[1]))
+			f.addRequired(at.Child("labels").Key(l[0]), fmt.Sprintf("must be '%s'", l[1]))
 		} else if has && value != l[1] {
-			f.invalid(at.Child("labels").Key(l[0]), j.Spec.Template.Labels, fmt.Sprintf("must be '%s'", l[1]))
+			f.addInvalid(at.Child("labels").Key(l[0]), j.Spec.Template.Labels, fmt.Sprintf("must be '%s'", l[1]))
 		}
 	}
 	expected := labels.Set{batchv1.ControllerUidLabel: string(j.UID), batchv1.JobNameLabel: j.Name,
 		"controller-uid": string(j.UID), "job-name": j.Name}
 	if s, err := metav1.LabelSelectorAsSelector(j.Spec.Selector); err == nil && !s.Matches(expected) {
-		f.invalid(specPath().Child("selector"), j.Spec.Selector, "`selector` not auto-generated")
+		f.addInvalid(specPath().Child("selector"), j.Spec.Selector, "`selector` not auto-generated")
 	}
 }
 
@@ -343,11 +343,11 @@ func (f *validator) validateJobSpec(s *batchv1.JobSpec, at *field.Path) {
 	policy := at.Child("template").Child("spec").Child("restartPolicy")
 	switch s.Template.Spec.RestartPolicy {
 	case corev1.RestartPolicyAlways, "":
-		f.required(policy, `valid values: "OnFailure", "Never"`)
+		f.addRequired(policy, `valid values: "OnFailure", "Never"`)
 	case corev1.RestartPolicyNever:
 	case corev1.RestartPolicyOnFailure:
 		if s.PodFailurePolicy != nil {
-			f.invalid(policy, s.Template.Spec.RestartPolicy, `only "Never" is supported when podFailurePolicy is specified`)
+			f.addInvalid(policy, s.Template.Spec.RestartPolicy, `only "Never" is supported when podFailurePolicy is specified`)
 		}
 	default:
 		f.add(field.NotSupported(policy, s.Template.Spec.RestartPolicy,
@@ -363,7 +363,7 @@ func (f *validator) validateJobUpdate(j, old *batchv1.Job) {
 		f.validateImmutable(at.Child("completions"), j.Spec.Completions, old.Spec.Completions)
 	} else if !equality.Semantic.DeepEqual(j.Spec.Completions, old.Spec.Completions) && j.Spec.Completions != nil &&
 		(j.Spec.Parallelism == nil || *j.Spec.Completions != *j.Spec.Parallelism) {
-		f.invalid(at.Child("completions"), j.Spec.Completions, "can only be modified in tandem with spec.parallelism")
+		f.addInvalid(at.Child("completions"), j.Spec.Completions, "can only be modified in tandem with spec.parallelism")
 	}
 	f.validateImmutable(at.Child("selector"), j.Spec.Selector, old.Spec.Selector)
 	template := &old.Spec.Template
@@ -386,14 +386,14 @@ func (f *validator) validateJobUpdate(j, old *batchv1.Job) {
 // validateCronJob validates a CronJob as pkg/apis/batch/validation/validation.go does in v1.36. The name must leave
 // room for the suffix of its Jobs' names.
 func (f *validator) validateCronJob(c *batchv1.CronJob) {
-	f.validateMeta(c, subdomainName)
+	f.validateMeta(c, validateSubdomainName)
 	if len(c.Name) > 52 { // the 63-character limit minus an 11-character Job name suffix
-		f.invalid(field.NewPath("metadata").Child("name"), c.Name, "must be no more than 52 characters")
+		f.addInvalid(field.NewPath("metadata").Child("name"), c.Name, "must be no more than 52 characters")
 	}
 	if c.Spec.Schedule == "" {
-		f.required(specPath().Child("schedule"), "")
-	} else if wrong := scheduleError(c.Spec.Schedule); wrong != "" {
-		f.invalid(specPath().Child("schedule"), c.Spec.Schedule, wrong)
+		f.addRequired(specPath().Child("schedule"), "")
+	} else if wrong := cronScheduleError(c.Spec.Schedule); wrong != "" {
+		f.addInvalid(specPath().Child("schedule"), c.Spec.Schedule, wrong)
 	}
 	validateOptionalEnum(f, specPath().Child("concurrencyPolicy"), &c.Spec.ConcurrencyPolicy, batchv1.AllowConcurrent,
 		batchv1.ForbidConcurrent, batchv1.ReplaceConcurrent)
@@ -410,8 +410,8 @@ func (f *validator) validateCronJob(c *batchv1.CronJob) {
 // limit.
 const MaxPods = 150_000
 
-// TooManyPods is the error detail for a workload that requests more than MaxPods.
-const TooManyPods = "ksim simulates at most 150000 pods, the most that Kubernetes supports (a real API server " +
+// TooManyPodsMessage is the error detail for a workload that requests more than MaxPods.
+const TooManyPodsMessage = "ksim simulates at most 150000 pods, the most that Kubernetes supports (a real API server " +
 	"would accept this value)"
 
 // validateReplicas validates a workload's optional replica count.
@@ -422,6 +422,6 @@ func (f *validator) validateReplicas(at *field.Path, count *int32) {
 
 func (f *validator) validatePodLimit(at *field.Path, count *int32) {
 	if count != nil && *count > MaxPods {
-		f.invalid(at, *count, TooManyPods)
+		f.addInvalid(at, *count, TooManyPodsMessage)
 	}
 }

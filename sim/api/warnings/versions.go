@@ -9,9 +9,9 @@ import (
 // Removed and Replacement in k8s.io/api and the aggregated APIs;
 // kubernetes.io/docs/reference/using-api/deprecation-guide). An empty kinds field means all kinds.
 var deprecatedVersions = [...]struct {
-	apiVersion, kinds   string
-	deprecated, removed int // minor releases; removed is 0 if the version is still served
-	replacement         string
+	apiVersion, kinds             string
+	deprecatedMinor, removedMinor int // minor releases; removed is 0 if the version is still served
+	replacement                   string
 }{
 	{"v1", "Endpoints", 33, 0, "discovery.k8s.io/v1 EndpointSlice"},
 	{"v1", "ComponentStatus", 19, 0, ""},
@@ -47,12 +47,12 @@ const deprecationWarningsMinor = 19
 func ForVersion(minor int, apiVersion, kind string) string {
 	for _, v := range deprecatedVersions {
 		if v.apiVersion != apiVersion || v.kinds != "" && !strings.Contains(" "+v.kinds+" ", " "+kind+" ") ||
-			minor < max(v.deprecated, deprecationWarningsMinor) {
+			minor < max(v.deprecatedMinor, deprecationWarningsMinor) {
 			continue
 		}
-		text := fmt.Sprintf("%s %s is deprecated in v1.%d+", apiVersion, kind, v.deprecated)
-		if v.removed > 0 {
-			text += fmt.Sprintf(", unavailable in v1.%d+", v.removed)
+		text := fmt.Sprintf("%s %s is deprecated in v1.%d+", apiVersion, kind, v.deprecatedMinor)
+		if v.removedMinor > 0 {
+			text += fmt.Sprintf(", unavailable in v1.%d+", v.removedMinor)
 		}
 		if v.replacement == "" {
 			return text

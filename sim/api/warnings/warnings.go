@@ -18,9 +18,9 @@ import (
 
 // The first minor releases with each group of warnings about pods and pod templates.
 const (
-	podWarningsMinor      = 22
-	portWarningsMinor     = 29 // warns about duplicate ports and rewords the duplicate env var warning
-	portNameWarningsMinor = 31 // warns about duplicate port names
+	podWarningsFirstMinor  = 22
+	portWarningsFirstMinor = 29 // warns about duplicate ports and rewords the duplicate env var warning
+	portNameWarningsMinor  = 31 // warns about duplicate port names
 )
 
 // ForObject returns the warnings that an API server of the given release sends when obj is created or its spec changes.
@@ -82,7 +82,7 @@ var deprecatedAnnotations = [...][2]string{
 }
 
 func podWarnings(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *field.Path) (all []string) {
-	if minor < podWarningsMinor {
+	if minor < podWarningsFirstMinor {
 		return nil
 	}
 	warn := func(where *field.Path, format string, args ...any) {
@@ -115,7 +115,7 @@ func podWarnings(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *f
 	eachContainer(spec, at.Child("spec"), func(c *corev1.Container, here *field.Path) {
 		warnContainer(minor, c, here, warn)
 	})
-	if minor >= portWarningsMinor {
+	if minor >= portWarningsFirstMinor {
 		warnPorts(minor, spec, at.Child("spec"), warn)
 	}
 	if g := spec.TerminationGracePeriodSeconds; g != nil && *g < 0 {
@@ -187,7 +187,7 @@ func warnContainer(minor int, c *corev1.Container, at *field.Path, warn warnFunc
 		}
 	}
 	hides := "hides previous definition of %q"
-	if minor >= portWarningsMinor {
+	if minor >= portWarningsFirstMinor {
 		hides += ", which may be dropped when using apply"
 	}
 	for i, e := range c.Env {

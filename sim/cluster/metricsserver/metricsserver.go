@@ -38,20 +38,20 @@ const (
 
 // Server is a running metrics server.
 type Server struct {
-	process    *hardware.Process
-	client     api.Client
-	kubelets   *hardware.Transport
-	nodes      *controlplane.Informer[*corev1.Node]
-	resolution time.Duration
-	last       map[string]*metrics.Readings // the previous scrape's readings, by node name
-	measured   map[api.Key]*metrics.Metrics // current metrics of pods and nodes; node keys have no namespace
+	process          *hardware.Process
+	client           api.Client
+	kubeletTransport *hardware.Transport
+	nodes            *controlplane.Informer[*corev1.Node]
+	resolution       time.Duration
+	previousScrape   map[string]*metrics.NodeScrape // the previous scrape's readings, by node name
+	currentMetrics   map[api.Key]*metrics.Metrics   // current metrics of pods and nodes; node keys have no namespace
 }
 
 // Start starts a metrics server in process p.
 func Start(p *hardware.Process, client api.Client, resolution time.Duration) *Server {
 	s := &Server{process: p, client: client, resolution: max(resolution, scrapeTimeout),
-		kubelets: hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: scrapeTimeout}),
-		nodes:    controlplane.NewInformer[*corev1.Node](client, controlplane.InformerConfig{Resource: api.Nodes})}
+		kubeletTransport: hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: scrapeTimeout}),
+		nodes:            controlplane.NewInformer[*corev1.Node](client, controlplane.InformerConfig{Resource: api.Nodes})}
 	s.nodes.OnSync(s.scrape)
 	s.nodes.Start()
 	return s
@@ -60,7 +60,7 @@ func Start(p *hardware.Process, client api.Client, resolution time.Duration) *Se
 // scrape queries all kubelets and stores their readings once the last one has responded or timed out.
 func (s *Server) scrape() {
 	s.process.Scope().After(s.resolution, "scrape", s.scrape)
-	batch, pending := map[string]*metrics.Readings{}, 0
+	batch, pending := map[string]*metrics.NodeScrape{}, 0
 	for _, node := range s.nodes.List() {
 		for _, a := range node.Status.Addresses {
 			if a.Type != corev1.NodeInternalIP {
@@ -69,13 +69,13 @@ func (s *Server) scrape() {
 			pending++
 			address := fmt.Sprintf("%s:%d", a.Address, node.Status.DaemonEndpoints.KubeletEndpoint.Port)
 			request := &api.Request{Verb: api.Get, Path: metrics.KubeletPath}
-			s.kubelets.Start(address, request, scrapeTimeout, func(answer any, _ error) {
-				if readings, ok := answer.(*metrics.Readings); ok {
+			s.kubeletTransport.Start(address, request, scrapeTimeout, func(answer any, _ error) {
+				if readings, ok := answer.(*metrics.NodeScrape); ok {
 					batch[node.Name] = readings
 				}
 				pending--
 				if pending == 0 {
-					s.store(batch)
+					s.storeScrape(batch)
 				}
 			})
 			break
@@ -83,33 +83,33 @@ func (s *Server) scrape() {
 	}
 }
 
-// store replaces all metrics with those of a new scrape. A node that did not respond, and its pods, get no metrics.
-func (s *Server) store(batch map[string]*metrics.Readings) {
-	s.measured = map[api.Key]*metrics.Metrics{}
+// storeScrape replaces all metrics with those of a new scrape. A node that did not respond, and its pods, get no metrics.
+func (s *Server) storeScrape(batch map[string]*metrics.NodeScrape) {
+	s.currentMetrics = map[api.Key]*metrics.Metrics{}
 	for _, node := range s.nodes.List() {
-		now, before := batch[node.Name], s.last[node.Name]
+		now, before := batch[node.Name], s.previousScrape[node.Name]
 		if now == nil {
 			continue
 		}
-		if before == nil || before.Node.Started != now.Node.Started {
-			before = &metrics.Readings{}
+		if before == nil || before.Node.StartTime != now.Node.StartTime {
+			before = &metrics.NodeScrape{}
 		} else {
-			window := now.At.Sub(before.At)
-			s.measured[api.Key{Name: node.Name}] = &metrics.Metrics{Timestamp: metav1.NewTime(now.Date),
-				Window: metav1.Duration{Duration: window.Round(time.Millisecond)}, Usage: usage(before.Node, now.Node, window)}
+			window := now.ScrapeTime.Sub(before.ScrapeTime)
+			s.currentMetrics[api.Key{Name: node.Name}] = &metrics.Metrics{Timestamp: metav1.NewTime(now.NodeClockTime),
+				Window: metav1.Duration{Duration: window.Round(time.Millisecond)}, Usage: usageBetweenSamples(before.Node, now.Node, window)}
 		}
 		s.storePods(before, now)
 	}
-	s.last = batch
+	s.previousScrape = batch
 }
 
 // storePods stores the metrics of each pod on a node whose containers all have two readings.
-func (s *Server) storePods(before, now *metrics.Readings) {
-	run := func(r metrics.Reading) metrics.Reading {
+func (s *Server) storePods(before, now *metrics.NodeScrape) {
+	run := func(r metrics.UsageSample) metrics.UsageSample {
 		r.CPU, r.Memory = 0, 0
 		return r
 	}
-	earlier := make(map[metrics.Reading]metrics.Reading, len(before.Containers))
+	earlier := make(map[metrics.UsageSample]metrics.UsageSample, len(before.Containers))
 	for _, r := range before.Containers {
 		earlier[run(r)] = r
 	}
@@ -117,9 +117,9 @@ func (s *Server) storePods(before, now *metrics.Readings) {
 	for _, r := range now.Containers {
 		key := api.Key{Namespace: r.Namespace, Name: r.Pod}
 		first, known := earlier[run(r)]
-		window := now.At.Sub(before.At)
-		if age := now.At.Sub(r.Started); age >= minFreshContainerAge && age < s.resolution {
-			first = metrics.Reading{}
+		window := now.ScrapeTime.Sub(before.ScrapeTime)
+		if age := now.ScrapeTime.Sub(r.StartTime); age >= minFreshContainerAge && age < s.resolution {
+			first = metrics.UsageSample{}
 			known = true
 			window = age
 		}
@@ -127,19 +127,19 @@ func (s *Server) storePods(before, now *metrics.Readings) {
 			incomplete = append(incomplete, key)
 			continue
 		}
-		if s.measured[key] == nil {
-			s.measured[key] = &metrics.Metrics{Timestamp: metav1.NewTime(now.Date),
+		if s.currentMetrics[key] == nil {
+			s.currentMetrics[key] = &metrics.Metrics{Timestamp: metav1.NewTime(now.NodeClockTime),
 				Window: metav1.Duration{Duration: window.Round(time.Millisecond)}}
 		}
-		m := s.measured[key]
-		m.Containers = append(m.Containers, metrics.Container{Name: r.Container, Usage: usage(first, r, window)})
+		m := s.currentMetrics[key]
+		m.Containers = append(m.Containers, metrics.Container{Name: r.Container, Usage: usageBetweenSamples(first, r, window)})
 	}
 	for _, key := range incomplete {
-		delete(s.measured, key)
+		delete(s.currentMetrics, key)
 	}
 }
 
-func usage(first, second metrics.Reading, window time.Duration) corev1.ResourceList {
+func usageBetweenSamples(first, second metrics.UsageSample, window time.Duration) corev1.ResourceList {
 	microCores := int64(second.CPU-first.CPU) * 1000 / max(window.Microseconds(), 1)
 	return corev1.ResourceList{corev1.ResourceCPU: *resource.NewScaledQuantity(microCores, resource.Micro),
 		corev1.ResourceMemory: *resource.NewQuantity(second.Memory, resource.BinarySI)}
@@ -148,7 +148,7 @@ func usage(first, second metrics.Reading, window time.Duration) corev1.ResourceL
 // Serve handles a request to the metrics API.
 func (s *Server) Serve(call *hardware.Call, q metrics.Query) {
 	s.process.Go("request", func(p *sim.Proc) {
-		answer, err := s.find(p, q)
+		answer, err := s.findMetrics(p, q)
 		if err != nil {
 			call.Fail(err)
 			return
@@ -158,8 +158,8 @@ func (s *Server) Serve(call *hardware.Call, q metrics.Query) {
 	})
 }
 
-// find returns the metrics selected by a query. Labels are read from the API server, where upstream uses informers.
-func (s *Server) find(p *sim.Proc, q metrics.Query) (any, error) {
+// findMetrics returns the metrics selected by a query. Labels are read from the API server, where upstream uses informers.
+func (s *Server) findMetrics(p *sim.Proc, q metrics.Query) (any, error) {
 	r := &api.Request{Verb: q.Verb(), Namespace: q.Namespace, Name: q.Name, ResourceVersion: "0",
 		Resource: map[string]*api.Resource{"pods": api.Pods, "nodes": api.Nodes}[q.Resource]}
 	if r.Resource == nil {
@@ -196,7 +196,7 @@ func (s *Server) find(p *sim.Proc, q metrics.Query) (any, error) {
 }
 
 func (s *Server) metricsFor(obj api.Object) (m metrics.Metrics, ok bool) {
-	found := s.measured[api.KeyOf(obj)]
+	found := s.currentMetrics[api.KeyOf(obj)]
 	if found == nil {
 		return m, false
 	}

@@ -16,16 +16,16 @@ const UsrBin = "/usr/bin/"
 
 // Binary is an executable file of a specific Kubernetes or etcd release.
 type Binary struct {
-	Name    string // program name, such as kube-apiserver
-	Release *api.Release
-	Etcd    string // version of an etcd program, such as 3.6.8; "" for Kubernetes programs
+	Name        string // program name, such as kube-apiserver
+	Release     *api.Release
+	EtcdVersion string // version of an etcd program, such as 3.6.8; "" for Kubernetes programs
 }
 
-// Packaged is an executable installed by a package. Its release is that of the currently installed package.
-type Packaged struct{ Name string }
+// PackagedExecutable is an executable installed by a package. Its release is that of the currently installed package.
+type PackagedExecutable struct{ Name string }
 
 // Size returns the approximate file size in bytes.
-func (Packaged) Size() int64 { return 80_000_000 }
+func (PackagedExecutable) Size() int64 { return 80_000_000 }
 
 // Size returns the approximate file size in bytes, based on kube-apiserver's 80 MB.
 func (b *Binary) Size() int64 { return 80_000_000 }
@@ -37,15 +37,15 @@ func (b *Binary) Program() string { return b.Name }
 func (b *Binary) Version() string {
 	switch {
 	case b.Name == "etcd":
-		return "etcd Version: " + b.Etcd
-	case b.Etcd != "":
-		return b.Name + " version: " + b.Etcd
+		return "etcd Version: " + b.EtcdVersion
+	case b.EtcdVersion != "":
+		return b.Name + " version: " + b.EtcdVersion
 	}
 	return "Kubernetes " + b.Release.Version()
 }
 
-// Components returns the programs of a release that can be downloaded individually.
-func Components() []string {
+// DownloadablePrograms returns the programs of a release that can be downloaded individually.
+func DownloadablePrograms() []string {
 	return []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet", "kubectl",
 		"kubeadm"}
 }
@@ -65,16 +65,16 @@ func EtcdMinors() []string {
 // BinaryAt returns the binary at a path on a machine, or nil if it is missing or not executable.
 func BinaryAt(m *hardware.Machine, path string) *Binary {
 	content, _ := m.Disk().Read(path) // a missing file yields nil content
-	if b, ok := content.(*Binary); ok && m.Disk().Executable(path) {
+	if b, ok := content.(*Binary); ok && m.Disk().IsExecutable(path) {
 		return b
 	}
 	return nil
 }
 
-// Unpack writes a packaged executable to the given path.
-func Unpack(m *hardware.Machine, path string) {
+// WritePackagedExecutable writes a packaged executable to the given path.
+func WritePackagedExecutable(m *hardware.Machine, path string) {
 	// a full disk would have failed an earlier write
-	_ = m.Disk().WriteSync(path, Packaged{path[strings.LastIndex(path, "/")+1:]})
+	_ = m.Disk().WriteSync(path, PackagedExecutable{path[strings.LastIndex(path, "/")+1:]})
 	m.Disk().SetExecutable(path, true)
 }
 
@@ -83,7 +83,7 @@ func InstallBinaries(m *hardware.Machine, r *api.Release, names ...string) {
 	for _, name := range names {
 		b := &Binary{Name: name, Release: r}
 		if name == "etcd" {
-			b.Etcd = r.EtcdVersion()
+			b.EtcdVersion = r.EtcdVersion()
 		}
 		_ = m.Disk().WriteSync(BinDir+name, b) // cannot fail: the disk of a new machine is empty
 		m.Disk().SetExecutable(BinDir+name, true)

@@ -12,8 +12,8 @@ import (
 // Models the dpkg database (dpkg 1.22, /var/lib/dpkg/status) for the Kubernetes packages. Leaves out: all other
 // packages, dependencies and configuration files.
 
-// StatusFile is the path of the dpkg database.
-const StatusFile = "/var/lib/dpkg/status"
+// DpkgStatusFile is the path of the dpkg database.
+const DpkgStatusFile = "/var/lib/dpkg/status"
 
 // Package is an installed package.
 type Package struct {
@@ -21,11 +21,11 @@ type Package struct {
 	Held          bool   // the package is pinned with apt-mark hold
 }
 
-// Names returns the names of the packages in the Kubernetes repositories.
-func Names() []string { return []string{"kubeadm", "kubectl", "kubelet"} }
+// KubernetesPackageNames returns the names of the packages in the Kubernetes repositories.
+func KubernetesPackageNames() []string { return []string{"kubeadm", "kubectl", "kubelet"} }
 
-func statusFileContent(list []Package) hardware.Content {
-	return &hardware.LazyText{Value: list, Text: func() []byte {
+func statusFileContent(list []Package) hardware.FileContent {
+	return &hardware.LazyFileText{SourceValue: list, Generate: func() []byte {
 		var b strings.Builder
 		for _, p := range list {
 			want := "install"
@@ -41,16 +41,16 @@ func statusFileContent(list []Package) hardware.Content {
 
 // Installed returns the packages listed in a machine's dpkg database.
 func Installed(m *hardware.Machine) []Package {
-	content, err := m.Disk().Read(StatusFile)
+	content, err := m.Disk().Read(DpkgStatusFile)
 	if err != nil {
 		return nil
 	}
-	if r, ok := content.(*hardware.LazyText); ok {
-		if list, ok := r.Value.([]Package); ok {
+	if r, ok := content.(*hardware.LazyFileText); ok {
+		if list, ok := r.SourceValue.([]Package); ok {
 			return slices.Clone(list)
 		}
 	}
-	data, _ := m.Disk().ReadFile(StatusFile) // cannot fail: the file was just read
+	data, _ := m.Disk().ReadFile(DpkgStatusFile) // cannot fail: the file was just read
 	var list []Package
 	for _, line := range strings.Split(string(data), "\n") { // the file was edited by hand, so parse its text
 		field, value, _ := strings.Cut(line, ": ")
@@ -67,14 +67,14 @@ func Installed(m *hardware.Machine) []Package {
 	return list
 }
 
-// Store durably writes a machine's dpkg database. It returns hardware.ErrNoSpace if the disk is full.
-func Store(m *hardware.Machine, list []Package) error {
-	return m.Disk().WriteSync(StatusFile, statusFileContent(slices.Clone(list)))
+// WriteDpkgStatus durably writes a machine's dpkg database. It returns hardware.ErrNoSpace if the disk is full.
+func WriteDpkgStatus(m *hardware.Machine, list []Package) error {
+	return m.Disk().WriteSync(DpkgStatusFile, statusFileContent(slices.Clone(list)))
 }
 
-// Release returns the release of the named program on a machine. A binary in BinDir takes precedence over the installed
+// InstalledRelease returns the release of the named program on a machine. A binary in BinDir takes precedence over the installed
 // package. It returns nil if neither exists.
-func Release(m *hardware.Machine, name string) *api.Release {
+func InstalledRelease(m *hardware.Machine, name string) *api.Release {
 	if b := BinaryAt(m, BinDir+name); b != nil && b.Name == name {
 		return b.Release
 	}

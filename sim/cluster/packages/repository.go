@@ -18,50 +18,50 @@ import (
 
 // Paths of apt's source list, keyring and package lists.
 const (
-	SourceFile = "/etc/apt/sources.list.d/kubernetes.list"
-	KeyFile    = "/etc/apt/keyrings/kubernetes-apt-keyring.gpg"
-	ListDir    = "/var/lib/apt/lists/"
+	AptSourceListFile = "/etc/apt/sources.list.d/kubernetes.list"
+	AptKeyringFile    = "/etc/apt/keyrings/kubernetes-apt-keyring.gpg"
+	AptListsDir       = "/var/lib/apt/lists/"
 )
 
-// Key is a placeholder for the public key that signs all pkgs.k8s.io repositories.
-const Key = "-----BEGIN PGP PUBLIC KEY BLOCK-----\nisv:kubernetes OBS Project\n-----END PGP PUBLIC KEY BLOCK-----\n"
+// RepositorySigningKey is a placeholder for the public key that signs all pkgs.k8s.io repositories.
+const RepositorySigningKey = "-----BEGIN PGP PUBLIC KEY BLOCK-----\nisv:kubernetes OBS Project\n-----END PGP PUBLIC KEY BLOCK-----\n"
 
 // Repository is a pkgs.k8s.io repository, identified by its minor release, or Legacy.
 type Repository int
 
-// Legacy is the old apt.kubernetes.io repository.
-const Legacy Repository = 0
+// LegacyRepository is the old apt.kubernetes.io repository.
+const LegacyRepository Repository = 0
 
-// firstPerMinorRepo is the oldest minor release available on pkgs.k8s.io.
-const firstPerMinorRepo = 24
+// oldestRepositoryMinor is the oldest minor release available on pkgs.k8s.io.
+const oldestRepositoryMinor = 24
 
 // lastLegacyPatch maps minor releases to the last patch published on apt.kubernetes.io before it was frozen.
 var lastLegacyPatch = map[int]int{25: 14, 26: 9, 27: 6, 28: 2}
 
 // RepositoryOf returns the repository from which a release was installed when it was current.
 func RepositoryOf(r *api.Release) Repository {
-	if r.Minor < 28 && Legacy.has(r) {
-		return Legacy
+	if r.Minor < 28 && LegacyRepository.hasRelease(r) {
+		return LegacyRepository
 	}
 	return Repository(r.Minor)
 }
 
-func (p Repository) has(r *api.Release) bool {
-	if p != Legacy {
+func (p Repository) hasRelease(r *api.Release) bool {
+	if p != LegacyRepository {
 		return r.Minor == int(p)
 	}
 	last, frozen := lastLegacyPatch[r.Minor]
-	return r.Minor <= firstPerMinorRepo || frozen && r.Patch <= last
+	return r.Minor <= oldestRepositoryMinor || frozen && r.Patch <= last
 }
 
 // Exists reports whether the repository exists on the package server.
 func (p Repository) Exists() bool {
-	return p == Legacy || p >= firstPerMinorRepo && p <= api.NewestMinor
+	return p == LegacyRepository || p >= oldestRepositoryMinor && p <= api.NewestMinor
 }
 
 // URL returns the address of the repository.
 func (p Repository) URL() string {
-	if p == Legacy {
+	if p == LegacyRepository {
 		return "https://apt.kubernetes.io"
 	}
 	return fmt.Sprintf("https://pkgs.k8s.io/core:/stable:/v1.%d/deb", p)
@@ -69,7 +69,7 @@ func (p Repository) URL() string {
 
 // Suite returns the repository's apt suite. The pkgs.k8s.io repositories have none.
 func (p Repository) Suite() string {
-	if p == Legacy {
+	if p == LegacyRepository {
 		return "kubernetes-xenial"
 	}
 	return ""
@@ -77,13 +77,13 @@ func (p Repository) Suite() string {
 
 // ListFile returns the file in which apt-get update stores the repository's package list.
 func (p Repository) ListFile() string {
-	return ListDir + strings.ReplaceAll(strings.TrimPrefix(p.URL(), "https://"), "/", "_") + "_Packages"
+	return AptListsDir + strings.ReplaceAll(strings.TrimPrefix(p.URL(), "https://"), "/", "_") + "_Packages"
 }
 
-// List returns the content of ListFile.
-func (p Repository) List() hardware.Content {
-	return &hardware.LazyText{Text: func() (text []byte) {
-		for _, name := range Names() {
+// PackageListContent returns the content of ListFile.
+func (p Repository) PackageListContent() hardware.FileContent {
+	return &hardware.LazyFileText{Generate: func() (text []byte) {
+		for _, name := range KubernetesPackageNames() {
 			for _, version := range p.Versions() {
 				text = fmt.Appendf(text, "Package: %s\nVersion: %s\nArchitecture: amd64\n\n", name, version)
 			}
@@ -95,7 +95,7 @@ func (p Repository) List() hardware.Content {
 // version returns the version of a release's packages in this repository.
 func (p Repository) version(r *api.Release) string {
 	revision := "-1.1"
-	if p == Legacy {
+	if p == LegacyRepository {
 		revision = "-00"
 	}
 	return strings.TrimPrefix(r.Version(), "v") + revision
@@ -106,7 +106,7 @@ func (p Repository) Versions() []string {
 	var list []string
 	for minor := api.NewestMinor; minor >= api.OldestMinor; minor-- {
 		for patch := api.ReleaseOf(minor).Patch; patch >= 0; patch-- {
-			if r, err := api.ParseRelease(fmt.Sprintf("1.%d.%d", minor, patch)); err == nil && p.has(r) {
+			if r, err := api.ParseRelease(fmt.Sprintf("1.%d.%d", minor, patch)); err == nil && p.hasRelease(r) {
 				list = append(list, p.version(r))
 			}
 		}
@@ -119,7 +119,7 @@ func (p Repository) Versions() []string {
 func (p Repository) Find(request string) (version string, ok bool) {
 	versions := p.Versions()
 	number, _, _ := strings.Cut(strings.TrimSuffix(request, "*"), "-")
-	if r, err := api.ParseRelease(number); err == nil && strings.Count(number, ".") == 2 && p.has(r) {
+	if r, err := api.ParseRelease(number); err == nil && strings.Count(number, ".") == 2 && p.hasRelease(r) {
 		versions = []string{p.version(r)}
 	}
 	for _, version := range versions {
@@ -130,30 +130,30 @@ func (p Repository) Find(request string) (version string, ok bool) {
 	return "", false
 }
 
-// Source is a deb line in one of a machine's apt source lists.
-type Source struct {
+// AptSource is a deb line in one of a machine's apt source lists.
+type AptSource struct {
 	Repository
-	Address  string // the repository URL as written in the file
-	Known    bool   // the URL is that of a Kubernetes repository
-	SignedBy string // path of the signing key, or "" if none is given
+	Address          string // the repository URL as written in the file
+	IsKubernetesRepo bool   // the URL is that of a Kubernetes repository
+	SignedBy         string // path of the signing key, or "" if none is given
 }
 
-// Sources returns the repositories in a machine's apt source lists.
-func Sources(m *hardware.Machine) []Source {
+// AptSources returns the repositories in a machine's apt source lists.
+func AptSources(m *hardware.Machine) []AptSource {
 	deb := regexp.MustCompile(`(?m)^\s*deb\s+(?:\[(?:[^\]]*signed-by=([^\s\]]+))?[^\]]*\]\s+)?(\S+)`)
 	separate := regexp.MustCompile(`^https://pkgs\.k8s\.io/core:/stable:/v1\.([1-9]\d?)/deb$`)
-	var list []Source
-	for _, file := range append([]string{"/etc/apt/sources.list"}, m.Disk().List(path.Dir(SourceFile))...) {
+	var list []AptSource
+	for _, file := range append([]string{"/etc/apt/sources.list"}, m.Disk().List(path.Dir(AptSourceListFile))...) {
 		if path.Ext(file) != ".list" {
 			continue
 		}
 		text, _ := m.Disk().ReadFile(file) // a missing file lists no sources
 		for _, line := range deb.FindAllStringSubmatch(string(text), -1) {
-			s := Source{Address: strings.TrimSuffix(line[2], "/"), SignedBy: line[1]}
-			s.Known = strings.HasSuffix(s.Address, "//apt.kubernetes.io")
+			s := AptSource{Address: strings.TrimSuffix(line[2], "/"), SignedBy: line[1]}
+			s.IsKubernetesRepo = strings.HasSuffix(s.Address, "//apt.kubernetes.io")
 			if minor := separate.FindStringSubmatch(s.Address); minor != nil {
 				_, err := fmt.Sscan(minor[1], &s.Repository)
-				s.Known = err == nil
+				s.IsKubernetesRepo = err == nil
 			}
 			list = append(list, s)
 		}
@@ -161,11 +161,11 @@ func Sources(m *hardware.Machine) []Source {
 	return list
 }
 
-// Available returns the configured repositories whose package lists apt has fetched, newest first.
-func Available(m *hardware.Machine) []Repository {
+// AvailableRepositories returns the configured repositories whose package lists apt has fetched, newest first.
+func AvailableRepositories(m *hardware.Machine) []Repository {
 	var list []Repository
-	for _, s := range Sources(m) {
-		if s.Known && m.Disk().Exists(s.ListFile()) {
+	for _, s := range AptSources(m) {
+		if s.IsKubernetesRepo && m.Disk().Exists(s.ListFile()) {
 			list = append(list, s.Repository)
 		}
 	}
@@ -182,13 +182,13 @@ func Install(m *hardware.Machine, r *api.Release, names ...string) {
 		list = append(list, Package{Name: name, Version: from.version(r)})
 	}
 	source, disk := "deb "+from.URL()+"/ "+from.Suite()+" main\n", m.Disk()
-	disk.MakeDir(path.Dir(KeyFile))
+	disk.MakeDir(path.Dir(AptKeyringFile))
 	// None of the writes can fail: the disk of a new machine is empty.
-	if from != Legacy {
-		source = "deb [signed-by=" + KeyFile + "] " + from.URL() + "/ /\n"
-		_ = disk.WriteFileSync(KeyFile, []byte(Key))
+	if from != LegacyRepository {
+		source = "deb [signed-by=" + AptKeyringFile + "] " + from.URL() + "/ /\n"
+		_ = disk.WriteFileSync(AptKeyringFile, []byte(RepositorySigningKey))
 	}
-	_ = disk.WriteFileSync(SourceFile, []byte(source))
-	_ = disk.WriteSync(from.ListFile(), from.List())
-	_ = Store(m, list)
+	_ = disk.WriteFileSync(AptSourceListFile, []byte(source))
+	_ = disk.WriteSync(from.ListFile(), from.PackageListContent())
+	_ = WriteDpkgStatus(m, list)
 }

@@ -10,58 +10,60 @@ type BalancerKind string
 
 // The kinds of load balancers.
 const (
-	// HAProxy; several instances share a virtual IP through keepalived, without a check script
-	HAProxy    BalancerKind = "haproxy"
-	KubeVIP    BalancerKind = "kube-vip"   // the control plane node that holds a Lease owns the virtual IP
-	Keepalived BalancerKind = "keepalived" // HAProxy and keepalived, with a script that checks HAProxy
-	PerNode    BalancerKind = "per-node"   // each node runs its own local proxy
-	DNS        BalancerKind = "dns"        // one DNS name resolves to all API servers
-	AWS        BalancerKind = "aws"
-	Azure      BalancerKind = "azure"
-	GCP        BalancerKind = "gcp"
+	// BalancerHAProxy; several instances share a virtual IP through keepalived, without a check script
+	BalancerHAProxy    BalancerKind = "haproxy"
+	BalancerKubeVIP    BalancerKind = "kube-vip"   // the control plane node that holds a Lease owns the virtual IP
+	BalancerKeepalived BalancerKind = "keepalived" // HAProxy and keepalived, with a script that checks HAProxy
+	BalancerPerNode    BalancerKind = "per-node"   // each node runs its own local proxy
+	BalancerDNS        BalancerKind = "dns"        // one DNS name resolves to all API servers
+	BalancerAWS        BalancerKind = "aws"
+	BalancerAzure      BalancerKind = "azure"
+	BalancerGCP        BalancerKind = "gcp"
 )
 
 // IsCloud reports whether k is a cloud load balancer, which has no machine and never fails.
-func (k BalancerKind) IsCloud() bool { return k == AWS || k == Azure || k == GCP }
+func (k BalancerKind) IsCloud() bool {
+	return k == BalancerAWS || k == BalancerAzure || k == BalancerGCP
+}
 
-// Hairpin is how a cloud load balancer treats a connection from one of its own control plane backends.
-type Hairpin string
+// HairpinMode is how a cloud load balancer treats a connection from one of its own control plane backends.
+type HairpinMode string
 
 // Hairpin modes. With any other value, a control plane node is treated like any other client.
 const (
-	HairpinFails  Hairpin = "fails"  // the connection hangs if it is routed back to the same node
-	HairpinItself Hairpin = "itself" // the connection always goes to the node's own API server
+	HairpinFails       HairpinMode = "fails"  // the connection hangs if it is routed back to the same node
+	HairpinToOwnServer HairpinMode = "itself" // the connection always goes to the node's own API server
 )
 
-// Placement selects the machines that run the load balancer.
-type Placement string
+// BalancerPlacement selects the machines that run the load balancer.
+type BalancerPlacement string
 
-// Load balancer placements. They apply only to HAProxy, Keepalived and KubeVIP.
+// Load balancer placements. They apply only to HAProxy, Keepalived and BalancerKubeVIP.
 const (
-	OnMachines      Placement = "machines" // dedicated machines named lb-1, lb-2 and so on
-	OnControlPlanes Placement = "control-planes"
+	BalancerOnDedicatedMachines BalancerPlacement = "machines" // dedicated machines named lb-1, lb-2 and so on
+	BalancerOnControlPlanes     BalancerPlacement = "control-planes"
 )
 
 // LoadBalancer describes the load balancer in front of the API servers.
 type LoadBalancer struct {
 	Kind        BalancerKind
-	Placement   Placement
-	Script      Script // the check script, for kind Keepalived
-	Lease       Lease  // leader election timing, for kind KubeVIP
-	Balance     bool   // kube-vip spreads connections across all API servers
-	Check       string // health check: /healthz, /readyz, /livez or tcp
+	Placement   BalancerPlacement
+	Script      KeepalivedCheckScript // the check script, for kind Keepalived
+	Lease       KubeVIPLeaseTiming    // leader election timing, for kind BalancerKubeVIP
+	Balance     bool                  // kube-vip spreads connections across all API servers
+	Check       string                // health check: /healthz, /readyz, /livez or tcp
 	Inter       time.Duration
 	Fall, Rise  int
 	Timeout     time.Duration // idle timeout of client and server connections
-	Count       int           // number of machines with OnMachines; 0 means 1
+	Count       int           // number of machines with BalancerOnDedicatedMachines; 0 means 1
 	NoPreempt   bool          // the virtual IP does not move back when the first machine recovers
 	AdvertInt   time.Duration // interval between keepalived's VRRP advertisements; 0 means 1s
 	Priority    int           // keepalived's priority on the first machine; 0 selects the default of FirstPriority
 	Zones       []string      // zones assigned round-robin to the load balancer machines; empty means no zone
-	Proxy       string        // the local proxy for kind PerNode: nginx, haproxy or k3s-agent
+	Proxy       string        // the local proxy for kind BalancerPerNode: nginx, haproxy or k3s-agent
 	FailTimeout time.Duration // how long nginx skips a server after a failed connection; 0 means nginx's default
 	TTL         time.Duration // TTL of the DNS record, for kind DNS
-	Hairpin     Hairpin       // hairpin mode of a cloud load balancer
+	Hairpin     HairpinMode   // hairpin mode of a cloud load balancer
 }
 
 // FirstPriority returns keepalived's priority on the first machine, which is the highest. The default is 100, or 101
@@ -70,20 +72,20 @@ func (lb *LoadBalancer) FirstPriority() int {
 	switch {
 	case lb.Priority > 0:
 		return lb.Priority
-	case lb.Kind == Keepalived:
+	case lb.Kind == BalancerKeepalived:
 		return 101
 	}
 	return 100
 }
 
-// Script holds the vrrp_script settings of keepalived's check script.
-type Script struct {
+// KeepalivedCheckScript holds the vrrp_script settings of keepalived's check script.
+type KeepalivedCheckScript struct {
 	Interval           time.Duration
 	Fall, Rise, Weight int
 }
 
-// Lease holds the timing of kube-vip's leader election.
-type Lease struct{ Duration, RenewDeadline, RetryPeriod time.Duration }
+// KubeVIPLeaseTiming holds the timing of kube-vip's leader election.
+type KubeVIPLeaseTiming struct{ Duration, RenewDeadline, RetryPeriod time.Duration }
 
 // APIPort is the port of the API servers.
 const APIPort = 6443
@@ -92,8 +94,8 @@ const APIPort = 6443
 // all addresses. 8443 is the conventional choice.
 const colocatedProxyPort = 8443
 
-// Balancer returns the kind of the cluster's load balancer, or "" if it has none.
-func (c *ClusterSpec) Balancer() BalancerKind {
+// LoadBalancerKind returns the kind of the cluster's load balancer, or "" if it has none.
+func (c *ClusterSpec) LoadBalancerKind() BalancerKind {
 	if c.LoadBalancer == nil {
 		return ""
 	}
@@ -103,7 +105,7 @@ func (c *ClusterSpec) Balancer() BalancerKind {
 // balancerMachines returns the dedicated load balancer machines.
 func (c *ClusterSpec) balancerMachines() (all []Machine) {
 	lb := c.LoadBalancer
-	if lb == nil || lb.Placement != OnMachines {
+	if lb == nil || lb.Placement != BalancerOnDedicatedMachines {
 		return nil
 	}
 	for i := range max(lb.Count, 1) {
@@ -116,14 +118,14 @@ func (c *ClusterSpec) balancerMachines() (all []Machine) {
 	return all
 }
 
-// HasVirtualIP reports whether the address SharedName can move between machines.
+// HasVirtualIP reports whether the address VirtualIPHostName can move between machines.
 func (c *ClusterSpec) HasVirtualIP() bool {
-	return c.LoadBalancer != nil && (c.LoadBalancer.Placement == OnControlPlanes || c.LoadBalancer.Count > 1)
+	return c.LoadBalancer != nil && (c.LoadBalancer.Placement == BalancerOnControlPlanes || c.LoadBalancer.Count > 1)
 }
 
-// CanHoldEndpoint reports whether a machine can own the address returned by Server.
-func (c *ClusterSpec) CanHoldEndpoint(m Machine) bool {
-	if lb := c.LoadBalancer; lb != nil && lb.Placement == OnControlPlanes {
+// CanOwnAPIAddress reports whether a machine can own the address returned by Server.
+func (c *ClusterSpec) CanOwnAPIAddress(m Machine) bool {
+	if lb := c.LoadBalancer; lb != nil && lb.Placement == BalancerOnControlPlanes {
 		return m.Role == RoleControlPlane
 	}
 	return m.Role == RoleLoadBalancer
@@ -134,7 +136,7 @@ func (c *ClusterSpec) CanHoldEndpoint(m Machine) bool {
 func (c *ClusterSpec) VirtualIPSpansZones() bool {
 	zones := map[string]bool{}
 	for _, m := range c.Machines() {
-		if c.CanHoldEndpoint(m) {
+		if c.CanOwnAPIAddress(m) {
 			zones[m.Zone] = true
 		}
 	}
@@ -146,9 +148,9 @@ func (c *ClusterSpec) BalancerProcesses(m Machine) []string {
 	switch {
 	case c.hasLocalProxy(m):
 		return []string{c.LoadBalancer.Proxy}
-	case !c.CanHoldEndpoint(m):
+	case !c.CanOwnAPIAddress(m):
 		return nil
-	case c.Balancer() == KubeVIP:
+	case c.LoadBalancerKind() == BalancerKubeVIP:
 		return []string{"kube-vip"}
 	case c.HasVirtualIP():
 		return []string{"haproxy", "keepalived"}
@@ -159,44 +161,48 @@ func (c *ClusterSpec) BalancerProcesses(m Machine) []string {
 // hasLocalProxy reports whether a machine reaches the API through its own local proxy. Control plane nodes do not need
 // one.
 func (c *ClusterSpec) hasLocalProxy(m Machine) bool {
-	return c.Balancer() == PerNode && (m.Role == RoleWorker || m.Role == RoleAdmin && c.AdminProxy)
+	return c.LoadBalancerKind() == BalancerPerNode && (m.Role == RoleWorker || m.Role == RoleAdmin && c.AdminProxy)
 }
 
-// Server returns the host name at which administrators reach the API: the load balancer, the shared address, or the
+// APIHost returns the host name at which administrators reach the API: the load balancer, the shared address, or the
 // first control plane node if no load balancer serves them.
-func (c *ClusterSpec) Server() string {
+func (c *ClusterSpec) APIHost() string {
 	switch {
-	case c.HasVirtualIP(), c.Balancer() == DNS, c.Balancer().IsCloud():
-		return SharedName
-	case c.LoadBalancer != nil && c.Balancer() != PerNode:
+	case c.HasVirtualIP(), c.LoadBalancerKind() == BalancerDNS, c.LoadBalancerKind().IsCloud():
+		return VirtualIPHostName
+	case c.LoadBalancer != nil && c.LoadBalancerKind() != BalancerPerNode:
 		return BalancerName
 	}
 	return c.FirstControlPlane()
 }
 
-// Port returns the port at which the host returned by Server serves the API.
-func (c *ClusterSpec) Port() int {
-	if lb := c.LoadBalancer; lb != nil && lb.Placement == OnControlPlanes && lb.Kind != KubeVIP {
+// APIEndpointPort returns the port at which the host returned by Server serves the API.
+func (c *ClusterSpec) APIEndpointPort() int {
+	if lb := c.LoadBalancer; lb != nil && lb.Placement == BalancerOnControlPlanes && lb.Kind != BalancerKubeVIP {
 		return colocatedProxyPort
 	}
 	return APIPort
 }
 
-// Endpoint returns the API's host and port, such as lb-1:6443. This is kubeadm's controlPlaneEndpoint.
-func (c *ClusterSpec) Endpoint() string { return fmt.Sprintf("%s:%d", c.Server(), c.Port()) }
+// ControlPlaneEndpoint returns the API's host and port, such as lb-1:6443. This is kubeadm's controlPlaneEndpoint.
+func (c *ClusterSpec) ControlPlaneEndpoint() string {
+	return fmt.Sprintf("%s:%d", c.APIHost(), c.APIEndpointPort())
+}
 
-// EndpointOf returns the host and port at which a machine's kubelet and kube-proxy reach the API. This is Endpoint,
+// APIEndpointFor returns the host and port at which a machine's kubelet and kube-proxy reach the API. This is Endpoint,
 // except with per-node proxies, where workers use their local proxy and control plane nodes their own API server.
-func (c *ClusterSpec) EndpointOf(m Machine) string {
+func (c *ClusterSpec) APIEndpointFor(m Machine) string {
 	switch {
 	case c.hasLocalProxy(m):
 		return fmt.Sprintf("127.0.0.1:%d", APIPort)
-	case c.Balancer() == PerNode && m.Role == RoleControlPlane:
+	case c.LoadBalancerKind() == BalancerPerNode && m.Role == RoleControlPlane:
 		return fmt.Sprintf("%s:%d", m.Name, APIPort)
 	}
-	return c.Endpoint()
+	return c.ControlPlaneEndpoint()
 }
 
-// ProxyEndpoint returns the API endpoint in the kube-proxy add-on's ConfigMap. With per-node proxies it is 127.0.0.1,
+// KubeProxyAPIEndpoint returns the API endpoint in the kube-proxy add-on's ConfigMap. With per-node proxies it is 127.0.0.1,
 // as in kubespray.
-func (c *ClusterSpec) ProxyEndpoint() string { return c.EndpointOf(Machine{Role: RoleWorker}) }
+func (c *ClusterSpec) KubeProxyAPIEndpoint() string {
+	return c.APIEndpointFor(Machine{Role: RoleWorker})
+}

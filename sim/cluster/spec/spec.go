@@ -8,30 +8,30 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Install is the method used to install and run the control plane.
-type Install string
+// InstallMethod is the method used to install and run the control plane.
+type InstallMethod string
 
 // Installation methods.
 const (
-	Kubeadm Install = "kubeadm" // static pods run by a kubelet; control plane machines are Nodes
-	Systemd Install = "systemd" // every component is a systemd service; control plane machines run no kubelet
+	InstallKubeadm InstallMethod = "kubeadm" // static pods run by a kubelet; control plane machines are Nodes
+	InstallSystemd InstallMethod = "systemd" // every component is a systemd service; control plane machines run no kubelet
 )
 
-// Topology describes where etcd runs relative to the control plane.
-type Topology string
+// EtcdTopology describes where etcd runs relative to the control plane.
+type EtcdTopology string
 
 // Control plane topologies.
 const (
-	Single   Topology = "single"   // one control plane node with a local etcd
-	Stacked  Topology = "stacked"  // several control plane nodes, each with an etcd member
-	External Topology = "external" // etcd runs on dedicated machines
+	TopologySingle   EtcdTopology = "single"   // one control plane node with a local etcd
+	TopologyStacked  EtcdTopology = "stacked"  // several control plane nodes, each with an etcd member
+	TopologyExternal EtcdTopology = "external" // etcd runs on dedicated machines
 )
 
 // ClusterSpec describes a whole cluster, with all defaults filled in.
 type ClusterSpec struct {
 	Kubernetes    string // the Kubernetes release, such as v1.36
-	Install       Install
-	Topology      Topology
+	Install       InstallMethod
+	Topology      EtcdTopology
 	ControlPlanes int
 	Etcd          int // number of etcd machines; 0 unless the topology is External
 	// custom machine names and zones by role; the defaults are cp-1, etcd-1 and so on
@@ -40,12 +40,12 @@ type ClusterSpec struct {
 	Zones        []string
 	Addons       bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
 	AdminProxy   bool          // the administrator's machine runs kube-proxy and can reach pods
-	Examiner     bool          // adds the hidden machine ExaminerName, from which the cluster's state is checked
+	Examiner     bool          // adds the hidden machine GradingMachineName, from which the cluster's state is checked
 	LoadBalancer *LoadBalancer // if nil, clients connect directly to the first control plane node
 	Network      Network
 	Fsync        time.Duration // median fsync latency
 	FsyncP99     time.Duration // 99th percentile of the fsync latency; 0 means that the latency is constant
-	Load         Load
+	Load         BackgroundEtcdLoad
 	Age          time.Duration     // age of the cluster's certificates when the machines power on
 	Flags        map[string][]Flag // extra flags by component, in scenario file order
 	StartLimit   int               // StartLimitBurst of the installed systemd units; 0 means systemd's default
@@ -87,8 +87,8 @@ type Network struct {
 	LossPerMillion                int64
 }
 
-// Load is the background write load on etcd, in addition to that of the simulated machines.
-type Load struct {
+// BackgroundEtcdLoad is the background write load on etcd, in addition to that of the simulated machines.
+type BackgroundEtcdLoad struct {
 	Nodes  int // total node count to generate load for; 0 means only the simulated nodes
 	Writes int // writes per second, in addition to node heartbeats
 }
@@ -99,7 +99,7 @@ type Flag struct{ Name, Value string }
 // Role is the purpose of a machine in the cluster.
 type Role string
 
-// Machine roles. A stacked control plane machine also has RoleEtcd; see Machine.Has.
+// Machine roles. A stacked control plane machine also has RoleEtcd; see Machine.HasRole.
 const (
 	RoleControlPlane Role = "control-plane"
 	RoleEtcd         Role = "etcd"
@@ -116,15 +116,15 @@ func Roles() []Role {
 // Admin is the name of the administrator's workstation, and BalancerName that of the first load balancer machine.
 // SharedName is the host name of the address shared by several load balancers.
 const (
-	Admin        = "admin"
-	BalancerName = "lb-1"
-	SharedName   = "lb"
+	AdminMachineName  = "admin"
+	BalancerName      = "lb-1"
+	VirtualIPHostName = "lb"
 )
 
-// ExaminerName is the name of the machine enabled by ClusterSpec.Examiner. It starts out like the administrator's
+// GradingMachineName is the name of the machine enabled by ClusterSpec.Examiner. It starts out like the administrator's
 // machine, but no other machine can reach it. Machines does not list it, and its name cannot collide with theirs, which
 // are lowercase.
-const ExaminerName = "Examiner"
+const GradingMachineName = "Examiner"
 
 // Machine describes one machine of the cluster.
 type Machine struct {
@@ -133,8 +133,8 @@ type Machine struct {
 	RunsEtcd   bool // the machine runs an etcd member
 }
 
-// Has reports whether the machine has the given role. A control plane machine with an etcd member has two roles.
-func (m Machine) Has(r Role) bool { return m.Role == r || r == RoleEtcd && m.RunsEtcd }
+// HasRole reports whether the machine has the given role. A control plane machine with an etcd member has two roles.
+func (m Machine) HasRole(r Role) bool { return m.Role == r || r == RoleEtcd && m.RunsEtcd }
 
 // Machines lists all machines in this order: control plane, etcd, workers, load balancers, administrator. Unless the
 // spec says otherwise, the first three groups are each assigned to zones round-robin and the last two have no zone.
@@ -142,9 +142,9 @@ func (c *ClusterSpec) Machines() []Machine {
 	var all []Machine
 	for i := 1; i <= c.ControlPlanes; i++ {
 		at := c.placementOf(RoleControlPlane, "cp", i)
-		all = append(all, Machine{Name: at.Name, Zone: at.Zone, Role: RoleControlPlane, RunsEtcd: c.Topology != External})
+		all = append(all, Machine{Name: at.Name, Zone: at.Zone, Role: RoleControlPlane, RunsEtcd: c.Topology != TopologyExternal})
 	}
-	if c.Topology == External {
+	if c.Topology == TopologyExternal {
 		for i := 1; i <= c.Etcd; i++ {
 			at := c.placementOf(RoleEtcd, "etcd", i)
 			all = append(all, Machine{Name: at.Name, Zone: at.Zone, Role: RoleEtcd, RunsEtcd: true})
@@ -153,12 +153,12 @@ func (c *ClusterSpec) Machines() []Machine {
 	for i, w := range c.Workers {
 		zone := w.Zone
 		if zone == "" {
-			zone = c.zone(i + 1)
+			zone = c.zoneForIndex(i + 1)
 		}
 		all = append(all, Machine{Name: w.Name, Zone: zone, Role: RoleWorker})
 	}
 	all = append(all, c.balancerMachines()...)
-	return append(all, Machine{Name: Admin, Role: RoleAdmin})
+	return append(all, Machine{Name: AdminMachineName, Role: RoleAdmin})
 }
 
 // placementOf returns the name and zone of the i-th machine of a role, counting from 1.
@@ -168,12 +168,12 @@ func (c *ClusterSpec) placementOf(role Role, prefix string, i int) MachinePlacem
 		at = c.Placements[role][i-1]
 	}
 	if at.Zone == "" {
-		at.Zone = c.zone(i)
+		at.Zone = c.zoneForIndex(i)
 	}
 	return at
 }
 
-func (c *ClusterSpec) zone(i int) string {
+func (c *ClusterSpec) zoneForIndex(i int) string {
 	if len(c.Zones) == 0 {
 		return ""
 	}
@@ -182,7 +182,7 @@ func (c *ClusterSpec) zone(i int) string {
 
 // NodeCount returns the number of machines that run a kubelet.
 func (c *ClusterSpec) NodeCount() int {
-	if c.Install == Kubeadm {
+	if c.Install == InstallKubeadm {
 		return len(c.Workers) + c.ControlPlanes
 	}
 	return len(c.Workers)
@@ -210,7 +210,7 @@ func (c *ClusterSpec) EtcdRoundTrip() (longest time.Duration) {
 // ServerProcesses returns the names of the processes on a machine that other components depend on.
 func (c *ClusterSpec) ServerProcesses(m Machine) []string {
 	var all []string
-	if m.Has(RoleEtcd) {
+	if m.HasRole(RoleEtcd) {
 		all = append(all, "etcd")
 	}
 	switch m.Role {

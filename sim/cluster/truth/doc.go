@@ -4,7 +4,7 @@
 // It models nothing itself. It declares what can be observed about machines, etcd, the control plane and API objects,
 // and how to detect changes. It offers no way to modify the cluster.
 //
-// An implementation of World must call Changes.Touch in the same kernel event that changes an input, so an observer
+// An implementation of World must call ChangeCounters.Increment in the same kernel event that changes an input, so an observer
 // that reads only after a touch misses nothing.
 //
 // Observers call it between kernel events. Start reading at World.

@@ -8,109 +8,109 @@ import (
 	"ksim/sim/hardware"
 )
 
-// World is the actual state of a cluster, which no component inside it can fully know. Returned values must not be
+// ActualClusterState is the actual state of a cluster, which no component inside it can fully know. Returned values must not be
 // modified and are valid only until the next kernel event.
-type World interface {
-	// Changes returns the change counters. It always returns the same pointer.
-	Changes() *Changes
+type ActualClusterState interface {
+	// ChangeCounters returns the change counters. It always returns the same pointer.
+	ChangeCounters() *ChangeCounters
 	// Objects returns all objects of a resource, sorted by key, as currently stored by the most up-to-date etcd member.
 	Objects(res *api.Resource) []api.Object
-	// Since returns the changes to Objects since a position that it returned earlier, and the current position. known is
+	// ObjectChangesSince returns the changes to Objects since a position that it returned earlier, and the current position. known is
 	// false if the position is 0, too old or from a discarded cache; the caller must then reread all objects.
-	Since(res *api.Resource, position uint64) (changes []Change, now uint64, known bool)
+	ObjectChangesSince(res *api.Resource, position uint64) (changes []ObjectChange, now uint64, known bool)
 	// Machines returns all machines in spec order. It omits their containers and processes, of which a large cluster has
 	// tens of thousands. The set of machines never changes.
 	Machines() []Machine
-	// Inspect returns a machine with its containers and processes, or the zero Machine if it does not exist.
-	Inspect(machine string) Machine
+	// InspectMachine returns a machine with its containers and processes, or the zero Machine if it does not exist.
+	InspectMachine(machine string) Machine
 	Etcd() Etcd
-	// Leaders returns, sorted, the machines on which a component currently believes that it is the leader.
-	Leaders(component string) []string
-	// Holder returns the machine named in a component's leader election lock, or "" if there is none.
-	Holder(component string) string
-	// Heartbeat returns when the API last confirmed a heartbeat from a node's kubelet, or 0 if it has not done so since
+	// ActingLeaders returns, sorted, the machines on which a component currently believes that it is the leader.
+	ActingLeaders(component string) []string
+	// LeaseHolder returns the machine named in a component's leader election lock, or "" if there is none.
+	LeaseHolder(component string) string
+	// LastNodeHeartbeat returns when the API last confirmed a heartbeat from a node's kubelet, or 0 if it has not done so since
 	// the kubelet started. While no API server is ready, it returns the current time if the kubelet is running.
-	Heartbeat(node string) sim.Time
+	LastNodeHeartbeat(node string) sim.Time
 	// APIReady returns, for each control plane machine, whether its API server answers /readyz with ok.
 	APIReady() []APIServerReadiness
 }
 
-// Change describes a change to one object. Old is nil for a creation and New is nil for a deletion.
-type Change struct{ Old, New api.Object }
+// ObjectChange describes a change to one object. Old is nil for a creation and New is nil for a deletion.
+type ObjectChange struct{ Old, New api.Object }
 
-// Input is a category of cluster state that a condition can depend on.
-type Input uint8
+// StateCategory is a category of cluster state that a condition can depend on.
+type StateCategory uint8
 
-// Observable inputs. Those up to OtherObjects correspond to API resources.
+// Observable inputs. Those up to CategoryOtherObjects correspond to API resources.
 const (
-	Pods Input = iota
-	Nodes
-	Deployments
-	ReplicaSets
-	StatefulSets
-	DaemonSets
-	Services
-	EndpointSlices
-	Endpoints
-	Leases
-	PodDisruptionBudgets
-	ConfigMaps
-	Events
-	OtherObjects // objects of all other resources
-	Machines     // the machines' power, zones, containers and processes
-	Power        // only the power state of machines
-	Faults       // the network, disk and clock faults of machines
-	EtcdState
-	EtcdLeader   // etcd's leader and lost writes; unlike EtcdState, it does not change on every write
-	LeadersState // which component instances believe that they are the leader
-	APIReadyState
-	Traffic   // results of user traffic probes, touched by the prober
-	NumInputs // the number of inputs
+	CategoryPods StateCategory = iota
+	CategoryNodes
+	CategoryDeployments
+	CategoryReplicaSets
+	CategoryStatefulSets
+	CategoryDaemonSets
+	CategoryServices
+	CategoryEndpointSlices
+	CategoryEndpoints
+	CategoryLeases
+	CategoryPDBs
+	CategoryConfigMaps
+	CategoryEvents
+	CategoryOtherObjects  // objects of all other resources
+	CategoryMachines      // the machines' power, zones, containers and processes
+	CategoryMachinePower  // only the power state of machines
+	CategoryMachineFaults // the network, disk and clock faults of machines
+	CategoryEtcdState
+	CategoryEtcdLeader       // etcd's leader and lost writes; unlike CategoryEtcdState, it does not change on every write
+	CategoryComponentLeaders // which component instances believe that they are the leader
+	CategoryAPIReadiness
+	CategoryUserTraffic // results of user traffic probes, touched by the prober
+	NumStateCategories  // the number of inputs
 )
 
-// InputOf returns the input for the resource with the given plural name.
-func InputOf(plural string) Input {
+// CategoryOfResource returns the input for the resource with the given plural name.
+func CategoryOfResource(plural string) StateCategory {
 	switch plural {
 	case "pods":
-		return Pods
+		return CategoryPods
 	case "nodes":
-		return Nodes
+		return CategoryNodes
 	case "deployments":
-		return Deployments
+		return CategoryDeployments
 	case "replicasets":
-		return ReplicaSets
+		return CategoryReplicaSets
 	case "statefulsets":
-		return StatefulSets
+		return CategoryStatefulSets
 	case "daemonsets":
-		return DaemonSets
+		return CategoryDaemonSets
 	case "services":
-		return Services
+		return CategoryServices
 	case "endpointslices":
-		return EndpointSlices
+		return CategoryEndpointSlices
 	case "endpoints":
-		return Endpoints
+		return CategoryEndpoints
 	case "leases":
-		return Leases
+		return CategoryLeases
 	case "poddisruptionbudgets":
-		return PodDisruptionBudgets
+		return CategoryPDBs
 	case "configmaps":
-		return ConfigMaps
+		return CategoryConfigMaps
 	case "events":
-		return Events
+		return CategoryEvents
 	}
-	return OtherObjects
+	return CategoryOtherObjects
 }
 
-// Changes counts how often each input has changed. Total is the sum, so one comparison shows whether anything changed.
-type Changes struct {
-	Total   uint64
-	ByInput [NumInputs]uint64
+// ChangeCounters counts how often each input has changed. Total is the sum, so one comparison shows whether anything changed.
+type ChangeCounters struct {
+	Total      uint64
+	ByCategory [NumStateCategories]uint64
 }
 
-// Touch records that an input has changed.
-func (c *Changes) Touch(i Input) {
+// Increment records that an input has changed.
+func (c *ChangeCounters) Increment(i StateCategory) {
 	c.Total++
-	c.ByInput[i]++
+	c.ByCategory[i]++
 }
 
 // Machine is the actual state of a machine.
@@ -126,8 +126,8 @@ type Machine struct {
 	Faults    hardware.Faults // the active faults of its network, disk, clock and services
 }
 
-// Victim is a machine affected by a persistent fault.
-type Victim struct {
+// FaultedMachine is a machine affected by a persistent fault.
+type FaultedMachine struct {
 	Machine string
 	Crashed bool // the machine lost power; otherwise the fault affects its network, disk or clock
 }
@@ -145,13 +145,13 @@ type Etcd struct {
 	Term       uint64
 	Quorum     bool // a majority of voting members is up and connected, whether or not there is a leader
 	Revision   int64
-	LostWrites int64    // acknowledged writes that no member has any longer, for example after a restore
-	ClusterID  string   // the etcd cluster ID in hexadecimal
-	Members    []Member // the members shown by etcdctl member list
+	LostWrites int64        // acknowledged writes that no member has any longer, for example after a restore
+	ClusterID  string       // the etcd cluster ID in hexadecimal
+	Members    []EtcdMember // the members shown by etcdctl member list
 }
 
-// Member is the actual state of an etcd member. By default, it has the same name as its machine.
-type Member struct {
+// EtcdMember is the actual state of an etcd member. By default, it has the same name as its machine.
+type EtcdMember struct {
 	Name, Machine         string // Machine is "" if the peer URL names no machine of the cluster
 	Up                    bool
 	Connected             bool   // the member is running and connected to a working quorum

@@ -32,10 +32,10 @@ func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 	case *corev1.Pod:
 		q.defaultResources(o)
 		q.admitServiceAccount(o)
-		if err := q.admitReferences(p, o); err != nil {
+		if err := q.checkPodReferencesExist(p, o); err != nil {
 			return err
 		}
-		if err := q.admitOptional(p, o); err != nil {
+		if err := q.runOptionalAdmissionPlugins(p, o); err != nil {
 			return err
 		}
 		if err := q.admitPriority(o); err != nil {
@@ -45,7 +45,7 @@ func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 			q.server.addTolerations(o)
 		}
 		if o.Spec.NodeName != "" {
-			o.Labels = q.withTopology(o.Labels, o.Spec.NodeName)
+			o.Labels = q.withNodeTopologyLabels(o.Labels, o.Spec.NodeName)
 		}
 	case *corev1.Node:
 		if q.server.release.TaintNodesByCondition && q.pluginEnabled("TaintNodesByCondition") {
@@ -54,16 +54,16 @@ func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 	case *schedulingv1.PriorityClass:
 		return q.checkSingleDefaultClass(o)
 	case *certificatesv1.CertificateSigningRequest:
-		q.setRequester(o)
+		q.setCSRRequester(o)
 	case *corev1.PersistentVolumeClaim:
-		if !api.HasClass(o) && q.pluginEnabled("DefaultStorageClass") {
+		if !api.HasStorageClass(o) && q.pluginEnabled("DefaultStorageClass") {
 			o.Spec.StorageClassName = q.defaultStorageClass()
 		}
-		q.addProtectionFinalizer(o, api.ClaimProtection)
+		q.addProtectionFinalizer(o, api.PVCProtectionFinalizer)
 	case *networkingv1.Ingress:
 		q.defaultIngressClass(o)
 	case *corev1.PersistentVolume:
-		q.addProtectionFinalizer(o, api.VolumeProtection)
+		q.addProtectionFinalizer(o, api.PVProtectionFinalizer)
 	case *corev1.Namespace:
 		if o.Labels == nil {
 			o.Labels = map[string]string{}
@@ -86,7 +86,7 @@ func (q *request) addProtectionFinalizer(obj api.Object, finalizer string) {
 func (q *request) admitUpdate(p *sim.Proc, obj, old api.Object) error {
 	switch o := obj.(type) {
 	case *corev1.Service:
-		return q.updateAllocations(p, o, old.(*corev1.Service))
+		return q.updateServiceAllocations(p, o, old.(*corev1.Service))
 	case *schedulingv1.PriorityClass:
 		return q.checkSingleDefaultClass(o)
 	case *corev1.Namespace:
@@ -122,8 +122,8 @@ func (q *request) admitResize(claim, old *corev1.PersistentVolumeClaim) error {
 	if old.Status.Phase != corev1.ClaimBound {
 		return q.forbidden("Only bound persistent volume claims can be expanded")
 	}
-	if v := classes.find("", api.ClassNameOf(claim)); v != nil {
-		if allowed := classes.object(v).(*storagev1.StorageClass).AllowVolumeExpansion; allowed != nil && *allowed {
+	if v := classes.getByName("", api.StorageClassOfClaim(claim)); v != nil {
+		if allowed := classes.decodeObject(v).(*storagev1.StorageClass).AllowVolumeExpansion; allowed != nil && *allowed {
 			return nil
 		}
 	}
@@ -169,13 +169,13 @@ func (q *request) admitNamespace(p *sim.Proc) error {
 func (q *request) getNamespace(p *sim.Proc) (*corev1.Namespace, error) {
 	g := q.server.registryOf(api.Namespaces)
 	if g.cache != nil {
-		if v := g.cache.find("", q.Namespace); v != nil {
-			return g.cache.object(v).(*corev1.Namespace), nil
+		if v := g.cache.getByName("", q.Namespace); v != nil {
+			return g.cache.decodeObject(v).(*corev1.Namespace), nil
 		}
 	}
 	live := *q
-	live.client = g.client
-	kv, err := live.read(p, api.Namespaces.AppendKey(nil, "", q.Namespace))
+	live.etcdClient = g.client
+	kv, err := live.readEtcdKey(p, api.Namespaces.AppendKey(nil, "", q.Namespace))
 	if err != nil {
 		return nil, err
 	}
@@ -211,16 +211,16 @@ func (q *request) admitServiceAccount(pod *corev1.Pod) {
 	}
 	if needed {
 		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: name,
-			VolumeSource: corev1.VolumeSource{Projected: q.server.tokenSource()}})
+			VolumeSource: corev1.VolumeSource{Projected: q.server.serviceAccountTokenProjection()}})
 	}
 }
 
-// tokenSource returns the projected volume source for the ServiceAccount token, CA certificate and namespace
+// serviceAccountTokenProjection returns the projected volume source for the ServiceAccount token, CA certificate and namespace
 // (serviceaccount/admission.go TokenVolumeSource). All pods can share it, because it is already defaulted and nested
 // pod fields are never modified in place.
-func (s *Server) tokenSource() *corev1.ProjectedVolumeSource {
-	if s.tokens == nil {
-		s.tokens = &corev1.ProjectedVolumeSource{
+func (s *Server) serviceAccountTokenProjection() *corev1.ProjectedVolumeSource {
+	if s.cachedTokenProjection == nil {
+		s.cachedTokenProjection = &corev1.ProjectedVolumeSource{
 			DefaultMode: ptr.To(corev1.ProjectedVolumeSourceDefaultMode),
 			Sources: []corev1.VolumeProjection{
 				{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{
@@ -232,22 +232,22 @@ func (s *Server) tokenSource() *corev1.ProjectedVolumeSource {
 					FieldRef: &corev1.ObjectFieldSelector{APIVersion: "v1", FieldPath: "metadata.namespace"}}}}},
 			}}
 	}
-	return s.tokens
+	return s.cachedTokenProjection
 }
 
 const (
 	// In this range of minor releases, the system PriorityClasses can be used only in kube-system (priority/admission.go
 	// in v1.11, v1.12, v1.16 and v1.17).
-	systemClassLimitFirstMinor, systemClassLimitLastMinor = 12, 16
-	// preemptionPolicySince is the first minor release with the NonPreemptingPriority feature gate on by default.
-	preemptionPolicySince = 19
+	priorityRestrictionFirstMinor, priorityRestrictionLastMinor = 12, 16
+	// preemptionPolicyFirstMinor is the first minor release with the NonPreemptingPriority feature gate on by default.
+	preemptionPolicyFirstMinor = 19
 )
 
 // admitPriority resolves a pod's PriorityClass name to its priority and preemption policy (priority/admission.go).
 func (q *request) admitPriority(pod *corev1.Pod) error {
 	value, policy := int32(0), corev1.PreemptLowerPriority
 	name, minor := pod.Spec.PriorityClassName, q.server.release.Minor
-	if systemClassLimitFirstMinor <= minor && minor <= systemClassLimitLastMinor && q.Namespace != metav1.NamespaceSystem &&
+	if priorityRestrictionFirstMinor <= minor && minor <= priorityRestrictionLastMinor && q.Namespace != metav1.NamespaceSystem &&
 		(name == systemNodeCritical || name == systemClusterCritical) {
 		return q.forbidden("pods with %v priorityClass is not permitted in %v namespace", name, q.Namespace)
 	}
@@ -266,7 +266,7 @@ func (q *request) admitPriority(pod *corev1.Pod) error {
 			"controller computed %d from the given PriorityClass name", *pod.Spec.Priority, value)
 	}
 	pod.Spec.Priority = &value
-	if minor < preemptionPolicySince {
+	if minor < preemptionPolicyFirstMinor {
 		return nil
 	}
 	if own := pod.Spec.PreemptionPolicy; own != nil && *own != policy {
@@ -309,7 +309,7 @@ func (q *request) priorityClass(name string) (*schedulingv1.PriorityClass, error
 	var found *schedulingv1.PriorityClass
 	if c := q.server.registryOf(api.PriorityClasses).cache; c != nil {
 		c.orderedKeys().Scan(func(key string) bool {
-			class := c.object(c.get(key)).(*schedulingv1.PriorityClass)
+			class := c.decodeObject(c.get(key)).(*schedulingv1.PriorityClass)
 			if name != "" && class.Name == name ||
 				name == "" && class.GlobalDefault && (found == nil || class.Value < found.Value) {
 				found = class
@@ -339,7 +339,7 @@ func (q *request) defaultStorageClass() (name *string) {
 	}
 	var newest *storagev1.StorageClass
 	c.orderedKeys().Scan(func(key string) bool {
-		class := c.object(c.get(key)).(*storagev1.StorageClass)
+		class := c.decodeObject(c.get(key)).(*storagev1.StorageClass)
 		if api.IsDefaultClass(class) && (newest == nil ||
 			newest.CreationTimestamp.Before(&class.CreationTimestamp)) {
 			newest, name = class, &class.Name
@@ -355,8 +355,8 @@ func (s *Server) addTolerations(pod *corev1.Pod) {
 	if s.kernel.Broken("default tolerations") {
 		return
 	}
-	seconds := map[string]int64{corev1.TaintNodeNotReady: s.options.notReadySeconds,
-		corev1.TaintNodeUnreachable: s.options.unreachableSeconds}
+	seconds := map[string]int64{corev1.TaintNodeNotReady: s.options.notReadyTolerationSeconds,
+		corev1.TaintNodeUnreachable: s.options.unreachableTolerationSeconds}
 	for _, key := range [...]string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable} {
 		tolerated := slices.ContainsFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool {
 			return (t.Key == key || t.Key == "") && (t.Effect == corev1.TaintEffectNoExecute || t.Effect == "")
@@ -383,20 +383,20 @@ func taintNotReady(node *corev1.Node) {
 // in v1.33, beta in v1.35).
 const podTopologyLabelsMinor = 35
 
-// withTopology returns labels plus the zone and region labels of the pod's node, without modifying the input
+// withNodeTopologyLabels returns labels plus the zone and region labels of the pod's node, without modifying the input
 // (podtopologylabels/admission.go).
-func (q *request) withTopology(labels map[string]string, node string) map[string]string {
+func (q *request) withNodeTopologyLabels(labels map[string]string, node string) map[string]string {
 	c := q.server.registryOf(api.Nodes).cache
 	if q.server.release.Minor < podTopologyLabelsMinor || c == nil {
 		return labels
 	}
-	v := c.find("", node)
+	v := c.getByName("", node)
 	if v == nil {
 		return labels
 	}
 	with, own := labels, false
 	for _, key := range [...]string{corev1.LabelTopologyZone, corev1.LabelTopologyRegion} {
-		value, ok := c.object(v).GetLabels()[key]
+		value, ok := c.decodeObject(v).GetLabels()[key]
 		if is, has := with[key]; !ok || has && is == value {
 			continue
 		}

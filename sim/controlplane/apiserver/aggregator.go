@@ -24,14 +24,14 @@ import (
 // proxyMetrics forwards a metrics API request to the metrics server.
 func (s *Server) proxyMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) {
 	unavailable := &api.Response{Status: 503, Body: "service unavailable\n"}
-	service, err := s.lookup(p, api.APIServices, "", metrics.APIService)
+	service, err := s.getFromCacheOrEtcd(p, api.APIServices, "", metrics.APIService)
 	if err == nil && service == nil {
 		call.Reply(&api.Response{Status: 404, Body: "404 page not found\n"})
 		return
 	}
 	address := ""
 	if err == nil {
-		address, _, _ = s.backendOf(p, service.(*unstructured.Unstructured))
+		address, _, _ = s.apiServiceBackendAddress(p, service.(*unstructured.Unstructured))
 	}
 	if address == "" {
 		call.Reply(unavailable)
@@ -50,9 +50,9 @@ func (s *Server) proxyMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) 
 	}
 }
 
-// backendOf returns the address of a ready endpoint of an APIService, or "" if there is none, and the reason and
+// apiServiceBackendAddress returns the address of a ready endpoint of an APIService, or "" if there is none, and the reason and
 // message for its Available condition.
-func (s *Server) backendOf(p *sim.Proc, apiService *unstructured.Unstructured) (address, reason, message string) {
+func (s *Server) apiServiceBackendAddress(p *sim.Proc, apiService *unstructured.Unstructured) (address, reason, message string) {
 	namespace, _, _ := unstructured.NestedString(apiService.Object, "spec", "service", "namespace")
 	name, _, _ := unstructured.NestedString(apiService.Object, "spec", "service", "name")
 	port, named, _ := unstructured.NestedInt64(apiService.Object, "spec", "service", "port")
@@ -63,7 +63,8 @@ func (s *Server) backendOf(p *sim.Proc, apiService *unstructured.Unstructured) (
 		return "", "Local", "Local APIServices are always available"
 	}
 	where := fmt.Sprintf("service/%s in %q", name, namespace)
-	service, _ := s.lookup(p, api.Services, namespace, name) // if etcd is unavailable, the Service is treated as missing
+	// if etcd is unavailable, the Service is treated as missing
+	service, _ := s.getFromCacheOrEtcd(p, api.Services, namespace, name)
 	if service == nil {
 		return "", "ServiceNotFound", where + " is not present"
 	}
@@ -79,11 +80,11 @@ func (s *Server) backendOf(p *sim.Proc, apiService *unstructured.Unstructured) (
 	return "", "ServicePortError", fmt.Sprintf("%s is not listening on port %d", where, port)
 }
 
-// addAvailability sets the Available condition of the APIServices in a response.
-func (s *Server) addAvailability(p *sim.Proc, resp *api.Response) {
+// setAPIServiceAvailability sets the Available condition of the APIServices in a response.
+func (s *Server) setAPIServiceAvailability(p *sim.Proc, resp *api.Response) {
 	with := func(obj api.Object) api.Object {
 		u := obj.(*unstructured.Unstructured).DeepCopy()
-		address, reason, message := s.backendOf(p, u)
+		address, reason, message := s.apiServiceBackendAddress(p, u)
 		status := corev1.ConditionFalse
 		if address != "" || strings.HasPrefix(reason, "Local") {
 			status = corev1.ConditionTrue

@@ -24,39 +24,39 @@ import (
 
 // This file connects the write path to package managed, whose documentation explains which objects are tracked.
 
-// applySince is the first minor release with server-side apply, and managedSince the first with managedFields on all
+// serverSideApplyMinor is the first minor release with server-side apply, and managedFieldsFirstMinor the first with managedFields on all
 // objects (pkg/features, ServerSideApply).
-const applySince, managedSince = 16, 18
+const serverSideApplyMinor, managedFieldsFirstMinor = 16, 18
 
-// ownership holds the effect of one write attempt on managedFields. It is nil for most writes by built-in components.
-type ownership struct {
+// fieldOwnership holds the effect of one write attempt on managedFields. It is nil for most writes by built-in components.
+type fieldOwnership struct {
 	managed.Write
-	tracked       bool // if false, the write is only recorded and the entries are computed on demand
-	before, after managed.Entries
+	tracked                     bool // if false, the write is only recorded and the entries are computed on demand
+	entriesBefore, entriesAfter managed.Entries
 }
 
-// ownershipOf starts tracking field ownership for a write. existing is the stored object, or nil for a create.
-func (q *request) ownershipOf(existing api.Object) *ownership {
+// trackFieldOwnership starts tracking field ownership for a write. existing is the stored object, or nil for a create.
+func (q *request) trackFieldOwnership(existing api.Object) *fieldOwnership {
 	tracked := q.isApply() || existing != nil && len(existing.GetManagedFields()) > 0
 	if !tracked {
-		if q.server.release.Minor < managedSince || !q.ManagedFields && !q.needsWriteRecord() {
+		if q.server.release.Minor < managedFieldsFirstMinor || !q.ManagedFields && !q.mustRecordFieldManager() {
 			return nil
 		}
 		tracked = q.ManagedFields || bytes.Contains(q.Patch, []byte("managedFields")) ||
 			q.Object != nil && q.Object.GetManagedFields() != nil
 	}
-	o := &ownership{tracked: tracked, Write: managed.Write{Resource: q.Resource, View: q.View,
+	o := &fieldOwnership{tracked: tracked, Write: managed.Write{Resource: q.Resource, View: q.VersionView,
 		Subresource: q.Subresource, Manager: q.fieldManagerName(), Time: q.server.now(), Old: existing}}
 	if tracked && existing != nil {
-		o.before = q.withManagedFields(existing).GetManagedFields()
+		o.entriesBefore = q.withManagedFields(existing).GetManagedFields()
 	}
 	return o
 }
 
-// needsWriteRecord reports whether the write is one of the few whose field manager cannot be inferred from the object
+// mustRecordFieldManager reports whether the write is one of the few whose field manager cannot be inferred from the object
 // later.
-func (q *request) needsWriteRecord() bool {
-	by := q.component()
+func (q *request) mustRecordFieldManager() bool {
+	by := q.requesterComponentName()
 	return by == "kubectl" || by == "curl" || q.FieldManager != "" || q.Subresource == "scale"
 }
 
@@ -65,17 +65,17 @@ func (q *request) isApply() bool { return q.PatchType == types.ApplyYAMLPatchTyp
 // fieldManagerName returns the client's manager name for managedFields.
 func (q *request) fieldManagerName() string {
 	const longest = 128 // FieldManagerMaxLength in apimachinery pkg/apis/meta/v1/validation
-	name := cmp.Or(q.FieldManager, q.component())
+	name := cmp.Or(q.FieldManager, q.requesterComponentName())
 	return name[:min(len(name), longest)]
 }
 
 // withManagedFields returns a stored object with its managedFields filled in.
 func (q *request) withManagedFields(obj api.Object) api.Object {
-	if q.server.release.Minor < managedSince || len(obj.GetManagedFields()) > 0 {
+	if q.server.release.Minor < managedFieldsFirstMinor || len(obj.GetManagedFields()) > 0 {
 		return obj
 	}
-	shown := api.Copy(obj)
-	shown.SetManagedFields(q.server.shared.owners.EntriesOf(q.Resource, obj))
+	shown := api.ShallowCopy(obj)
+	shown.SetManagedFields(q.server.sharedState.fieldOwners.EntriesOf(q.Resource, obj))
 	return shown
 }
 
@@ -95,7 +95,7 @@ func (q *request) addManagedFields(resp *api.Response) {
 
 // desiredWithOwnership returns the state that the client requests for an object, or for its Scale if scale is not nil,
 // and updates field ownership accordingly.
-func (q *request) desiredWithOwnership(o *ownership, existing api.Object, scale *autoscalingv1.Scale) (api.Object, error) {
+func (q *request) desiredWithOwnership(o *fieldOwnership, existing api.Object, scale *autoscalingv1.Scale) (api.Object, error) {
 	seen := existing
 	if scale != nil {
 		seen = scale
@@ -105,11 +105,11 @@ func (q *request) desiredWithOwnership(o *ownership, existing api.Object, scale 
 	}
 	o.Scale = scale
 	if q.isApply() {
-		return q.applyResult(o)
+		return q.objectAfterApply(o)
 	}
 	if o.tracked && scale == nil && q.Verb == api.Patch {
-		seen = api.Copy(existing)
-		seen.SetManagedFields(o.before)
+		seen = api.ShallowCopy(existing)
+		seen.SetManagedFields(o.entriesBefore)
 	}
 	next, err := q.desiredObject(seen)
 	if err != nil {
@@ -120,25 +120,25 @@ func (q *request) desiredWithOwnership(o *ownership, existing api.Object, scale 
 
 // updateOwnership computes field ownership for a write other than an apply and returns the object to continue with. A
 // tracked object has its new managedFields set.
-func (q *request) updateOwnership(o *ownership, wanted api.Object) api.Object {
+func (q *request) updateOwnership(o *fieldOwnership, wanted api.Object) api.Object {
 	copied := wanted.DeepCopyObject().(api.Object) // copy the object because admission mutates it
 	if !o.tracked {
 		o.New = copied
 		return wanted
 	}
 	o.New = wanted
-	o.after = q.server.shared.owners.Update(&o.Write, o.before)
-	copied.SetManagedFields(o.after)
+	o.entriesAfter = q.server.sharedState.fieldOwners.Update(&o.Write, o.entriesBefore)
+	copied.SetManagedFields(o.entriesAfter)
 	return copied
 }
 
-// finalize sets the managedFields of the object about to be stored. A write that would change only their timestamps
+// setManagedFields sets the managedFields of the object about to be stored. A write that would change only their timestamps
 // becomes a no-op (apiserver pkg/endpoints/handlers/fieldmanager/equality.go).
-func (o *ownership) finalize(next api.Object) {
+func (o *fieldOwnership) setManagedFields(next api.Object) {
 	if o == nil || !o.tracked {
 		return
 	}
-	same := slices.EqualFunc(o.before, o.after, func(a, b metav1.ManagedFieldsEntry) bool {
+	same := slices.EqualFunc(o.entriesBefore, o.entriesAfter, func(a, b metav1.ManagedFieldsEntry) bool {
 		return a.Manager == b.Manager && a.Operation == b.Operation && a.APIVersion == b.APIVersion &&
 			a.Subresource == b.Subresource && sameFields(a.FieldsV1, b.FieldsV1)
 	})
@@ -149,7 +149,7 @@ func (o *ownership) finalize(next api.Object) {
 			return
 		}
 	}
-	next.SetManagedFields(o.after)
+	next.SetManagedFields(o.entriesAfter)
 }
 
 // sameFields reports whether two field sets are equal, regardless of their JSON formatting.
@@ -160,13 +160,13 @@ func sameFields(a, b *metav1.FieldsV1) bool {
 }
 
 // recordOwnership saves the ownership information that a stored object does not carry itself.
-func (q *request) recordOwnership(o *ownership, stored api.Object) {
-	switch owners := q.server.shared.owners; {
+func (q *request) recordOwnership(o *fieldOwnership, stored api.Object) {
+	switch owners := q.server.sharedState.fieldOwners; {
 	case o == nil || q.DryRun || o.Old != nil && shouldDeleteDuringUpdate(o.Old, stored):
-	case o.tracked && len(o.after) == 0:
-		owners.Clear(stored)
+	case o.tracked && len(o.entriesAfter) == 0:
+		owners.RecordFieldsCleared(stored)
 	case !o.tracked && (o.Old == nil || o.Old.GetResourceVersion() != stored.GetResourceVersion()):
-		owners.Record(&o.Write, stored)
+		owners.RecordWrite(&o.Write, stored)
 	}
 }
 
@@ -177,29 +177,29 @@ func (q *request) applyPatch(p *sim.Proc) (*api.Response, error) {
 		if !apierrors.IsNotFound(err) {
 			return resp, err
 		}
-		if resp, err = q.createApplied(p); !apierrors.IsAlreadyExists(err) {
+		if resp, err = q.createFromApplyPatch(p); !apierrors.IsAlreadyExists(err) {
 			return resp, err
 		}
 	}
 }
 
-func (q *request) createApplied(p *sim.Proc) (*api.Response, error) {
-	o := q.ownershipOf(nil)
-	obj, err := q.applyResult(o)
+func (q *request) createFromApplyPatch(p *sim.Proc) (*api.Response, error) {
+	o := q.trackFieldOwnership(nil)
+	obj, err := q.objectAfterApply(o)
 	if err != nil {
 		return nil, err
 	}
 	if obj.GetUID() != "" {
-		return nil, q.conflict(fmt.Sprintf("uid mismatch: the provided object specified uid %s, and no existing object "+
+		return nil, q.conflictError(fmt.Sprintf("uid mismatch: the provided object specified uid %s, and no existing object "+
 			"was found", obj.GetUID()))
 	}
 	patch, create := q.Request, *q.Request
 	create.Verb = api.Create
 	create.Object = obj
 	create.Patch = nil
-	if who, held := subjectOf(&create); held && q.server.rbacEnabled {
-		if allowed, err := q.server.isAllowed(p, who, actionOf(&create)); !allowed {
-			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, actionOf(&create).forbiddenError(who.name, err))
+	if who, held := rbacSubjectOf(&create); held && q.server.rbacEnabled {
+		if allowed, err := q.server.isAllowed(p, who, rbacActionOf(&create)); !allowed {
+			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, rbacActionOf(&create).forbiddenError(who.name, err))
 		}
 	}
 	q.Request = &create
@@ -207,18 +207,18 @@ func (q *request) createApplied(p *sim.Proc) (*api.Response, error) {
 	return q.createWithOwnership(p, o, obj)
 }
 
-// applyResult returns the object or Scale that results from the request's apply patch.
-func (q *request) applyResult(o *ownership) (api.Object, error) {
+// objectAfterApply returns the object or Scale that results from the request's apply patch.
+func (q *request) objectAfterApply(o *fieldOwnership) (api.Object, error) {
 	patch := &unstructured.Unstructured{Object: map[string]any{}}
 	if err := yaml.Unmarshal(q.Patch, &patch.Object); err != nil {
 		return nil, apierrors.NewBadRequest("error decoding YAML: " + err.Error())
 	}
 	o.New = patch
-	next, err := q.server.shared.owners.Apply(&o.Write, o.before, q.Force)
+	next, err := q.server.sharedState.fieldOwners.Apply(&o.Write, o.entriesBefore, q.Force)
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	o.after = next.GetManagedFields()
+	o.entriesAfter = next.GetManagedFields()
 	if q.validatesFields() {
 		if err := yaml.UnmarshalStrict(q.Patch, &map[string]any{}); err != nil {
 			if q.FieldValidation == metav1.FieldValidationStrict {

@@ -16,19 +16,19 @@ import (
 const configMapYAML = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: c}\n"
 
 // patchConfigMap patches the ConfigMap "c" as an external client would.
-func (b *fixture) patchConfigMap(manager string, kind types.PatchType, patch string) (*api.Response, error) {
+func (b *serverFixture) patchConfigMap(manager string, kind types.PatchType, patch string) (*api.Response, error) {
 	return b.request(&api.Request{Verb: api.Patch, Resource: api.ConfigMaps, Namespace: "default", Name: "c",
 		Patch: []byte(patch), PatchType: kind, FieldManager: manager, FieldValidation: "Warn", ManagedFields: true})
 }
 
-func (b *fixture) mustPatchConfigMap(manager string, kind types.PatchType, patch string) api.Object {
+func (b *serverFixture) mustPatchConfigMap(manager string, kind types.PatchType, patch string) api.Object {
 	b.t.Helper()
 	resp, err := b.patchConfigMap(manager, kind, patch)
 	require.NoError(b.t, err)
 	return resp.Object
 }
 
-func managersOf(obj api.Object) (names []string) {
+func fieldManagerNames(obj api.Object) (names []string) {
 	for _, e := range obj.GetManagedFields() {
 		names = append(names, e.Manager)
 	}
@@ -40,7 +40,7 @@ func TestManagedFieldsUseVirtualTimeAndMergeOldest(t *testing.T) {
 	obj := b.mustPatchConfigMap("first", types.ApplyYAMLPatchType, configMapYAML+"data: {a: b}")
 	created := obj.GetCreationTimestamp()
 	assert.True(t, created.Equal(obj.GetManagedFields()[0].Time))
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	again := b.mustPatchConfigMap("first", types.ApplyYAMLPatchType, configMapYAML+"data: {a: b}")
 	assert.Equal(t, obj.GetResourceVersion(), again.GetResourceVersion())
 
@@ -48,10 +48,10 @@ func TestManagedFieldsUseVirtualTimeAndMergeOldest(t *testing.T) {
 		`"operation":"Update","apiVersion":"v1","time":"2999-01-01T00:00:00Z","fieldsType":"FieldsV1",`+
 		`"fieldsV1":{"f:data":{"f:a":{}}}}}]`)
 	for _, name := range "zyxwvutsrq" {
-		b.run(time.Second)
+		b.advanceBy(time.Second)
 		obj = b.mustPatchConfigMap(string(name), types.MergePatchType, fmt.Sprintf(`{"data":{"%c":""}}`, name))
 	}
-	assert.Equal(t, []string{"first", "ancient-changes", "x", "w", "v", "u", "t", "s", "r", "q", "late"}, managersOf(obj))
+	assert.Equal(t, []string{"first", "ancient-changes", "x", "w", "v", "u", "t", "s", "r", "q", "late"}, fieldManagerNames(obj))
 }
 
 func TestObjectIsTrackedOnlyOnceARealClientChangesIt(t *testing.T) {
@@ -61,18 +61,18 @@ func TestObjectIsTrackedOnlyOnceARealClientChangesIt(t *testing.T) {
 	made, err := b.request(&api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: "default", Object: c,
 		FieldManager: "maker"})
 	require.NoError(t, err)
-	assert.Empty(t, managersOf(made.Object))
+	assert.Empty(t, fieldManagerNames(made.Object))
 	same := b.mustPatchConfigMap("idle", types.MergePatchType, `{"data":{"a":"1"}}`)
-	assert.Equal(t, []string{"maker"}, managersOf(same))
+	assert.Equal(t, []string{"maker"}, fieldManagerNames(same))
 	assert.Equal(t, made.Object.GetResourceVersion(), same.GetResourceVersion())
 
 	b.mustPatchConfigMap("other", types.MergePatchType, `{"data":{"b":"2"}}`)
 	stored, err := b.get(api.ConfigMaps, "c")
 	require.NoError(t, err)
-	assert.Equal(t, []string{"maker", "other"}, managersOf(stored.Object))
+	assert.Equal(t, []string{"maker", "other"}, fieldManagerNames(stored.Object))
 
 	b.mustPatchConfigMap("other", types.MergePatchType, `{"metadata":{"managedFields":[{}]}}`)
-	assert.Empty(t, managersOf(b.mustPatchConfigMap("other", types.MergePatchType, `{"data":{"b":"3"}}`)))
+	assert.Empty(t, fieldManagerNames(b.mustPatchConfigMap("other", types.MergePatchType, `{"data":{"b":"3"}}`)))
 	_, err = b.patchConfigMap("other", types.ApplyYAMLPatchType, configMapYAML+"data: {a: b}")
 	assert.EqualError(t, err, `Apply failed with 1 conflict: conflict with "before-first-apply" using v1: .data.a`)
 }

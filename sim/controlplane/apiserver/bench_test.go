@@ -28,23 +28,23 @@ func BenchmarkLeaseRenewal(b *testing.B) {
 func BenchmarkLeaseRenewalThroughRaft(b *testing.B) {
 	pl := newHAFixture(b, 1)
 	pl.startServer(1)
-	pl.run(8 * time.Second)
+	pl.advanceBy(8 * time.Second)
 	pl.client = pl.clientOf("cp-1")
-	renewLeases(b, pl.fixture)
+	renewLeases(b, pl.serverFixture)
 }
 
-func renewLeases(b *testing.B, bench *fixture) {
+func renewLeases(b *testing.B, bench *serverFixture) {
 	resp, err := bench.create(&coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{Name: "worker-1", Namespace: corev1.NamespaceNodeLease},
 		Spec: coordinationv1.LeaseSpec{HolderIdentity: ptr.To("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),
 			RenewTime: ptr.To(metav1.NewMicroTime(time.Unix(0, 0)))}})
 	require.NoError(b, err)
 	w := bench.watch(&api.Request{Resource: api.Leases, ResourceVersion: "0"})
-	bench.run(time.Second)
+	bench.advanceBy(time.Second)
 	b.ReportAllocs()
 	b.ResetTimer()
 	done := false
-	bench.user.Go("kubelet", func(p *sim.Proc) {
+	bench.clientProcess.Go("kubelet", func(p *sim.Proc) {
 		lease := resp.Object.(*coordinationv1.Lease)
 		for range b.N {
 			lease = lease.DeepCopy()
@@ -56,7 +56,7 @@ func renewLeases(b *testing.B, bench *fixture) {
 		done = true
 	})
 	for !done {
-		if _, err := bench.k.Step(); err != nil {
+		if _, err := bench.kernel.Step(); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -66,7 +66,7 @@ func renewLeases(b *testing.B, bench *fixture) {
 func BenchmarkPodEventAmong5000Kubelets(b *testing.B) {
 	bench := newFixture(b).waitReady()
 	for i := range 5000 {
-		kubelet := controlplane.NewClient(bench.user, controlplane.ClientConfig{Server: "https://cp-1:6443"})
+		kubelet := controlplane.NewClient(bench.clientProcess, controlplane.ClientConfig{Server: "https://cp-1:6443"})
 		kubelet.Watch(&api.Request{Verb: api.Watch, Resource: api.Pods, ResourceVersion: "0",
 			FieldSelector: fields.ParseSelectorOrDie(fmt.Sprintf("spec.nodeName=worker-%d", i))},
 			func(api.WatchEvent) {}, func(error) {})
@@ -77,7 +77,7 @@ func BenchmarkPodEventAmong5000Kubelets(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	done := false
-	bench.user.Go("writer", func(p *sim.Proc) {
+	bench.clientProcess.Go("writer", func(p *sim.Proc) {
 		pod := resp.Object.(*corev1.Pod)
 		for i := range b.N {
 			pod = pod.DeepCopy()
@@ -88,7 +88,7 @@ func BenchmarkPodEventAmong5000Kubelets(b *testing.B) {
 		done = true
 	})
 	for !done {
-		if _, err := bench.k.Step(); err != nil {
+		if _, err := bench.kernel.Step(); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -101,7 +101,7 @@ func BenchmarkStatusPatch(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	done := false
-	bench.user.Go("kubelet", func(p *sim.Proc) {
+	bench.clientProcess.Go("kubelet", func(p *sim.Proc) {
 		for i := range b.N {
 			patch := fmt.Sprintf(`{"status":{"phase":"Running","podIP":"10.244.0.%d"}}`, i%200+1)
 			_, err := api.PatchObject[*corev1.Pod](p, bench.client, api.PatchOptions{Namespace: "default", Name: "web-1",
@@ -111,7 +111,7 @@ func BenchmarkStatusPatch(b *testing.B) {
 		done = true
 	})
 	for !done {
-		if _, err := bench.k.Step(); err != nil {
+		if _, err := bench.kernel.Step(); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -27,18 +27,18 @@ import (
 // restoring the rules of modified default roles.
 
 const (
-	bootstrapRetry = time.Second
-	// namespacesPeriod is how often the server checks that the system namespaces exist
+	bootstrapRetryDelay = time.Second
+	// systemNamespaceCheckPeriod is how often the server checks that the system namespaces exist
 	// (systemnamespaces/system_namespaces_controller.go).
-	namespacesPeriod = time.Minute
+	systemNamespaceCheckPeriod = time.Minute
 	// Duration and renewal interval of the API server's identity Lease (pkg/controlplane/apiserver/config.go
 	// IdentityLeaseDurationSeconds, IdentityLeaseRenewIntervalPeriod).
-	identitySeconds  = 3600
-	identityInterval = 10 * time.Second
-	identityJitter   = 40 // in thousandths of the interval (component-helpers apimachinery/lease/controller.go)
-	// identitySince is the first minor release with the APIServerIdentity feature gate on by default (pkg/features, beta
+	identityLeaseSeconds        = 3600
+	identityLeaseRenewInterval  = 10 * time.Second
+	identityLeaseJitterPermille = 40 // in thousandths of the interval (component-helpers apimachinery/lease/controller.go)
+	// identityLeaseFirstMinor is the first minor release with the APIServerIdentity feature gate on by default (pkg/features, beta
 	// in v1.26).
-	identitySince = 26
+	identityLeaseFirstMinor = 26
 )
 
 func targetPort(port int) intstr.IntOrString { return intstr.FromInt32(int32(port)) }
@@ -48,7 +48,7 @@ func (s *Server) kubernetesServiceIP() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return addressAt(prefix, 1), nil
+	return nthIPInPrefix(prefix, 1), nil
 }
 
 // Names of the system PriorityClasses (pkg/apis/scheduling/types.go).
@@ -91,7 +91,7 @@ func (s *Server) bootstrap(p *sim.Proc) {
 		s.ensureRoles(p)
 	}
 	s.rbacBootstrapped = true
-	s.doneHooks[hookPriorityClasses] = true
+	s.finishedPostStartHooks[priorityClassesHookName] = true
 }
 
 func (s *Server) systemNamespaces() []string {
@@ -106,15 +106,15 @@ func (s *Server) systemNamespaces() []string {
 // transactions would cost more to simulate than the rest of startup.
 func (s *Server) ensureRoles(p *sim.Proc) {
 	type key struct{}
-	set := s.kernel.Memo(key{}, func() any { return roles.Default(s.release.Minor) }).(roles.Set)
-	for _, r := range roles.Kinds {
+	set := s.kernel.Memoize(key{}, func() any { return roles.Default(s.release.Minor) }).(roles.ObjectsByResource)
+	for _, r := range roles.RBACResources {
 		c := s.registryOf(r).cache
 		if c != nil && len(c.objects) == 0 && s.createAll(p, r, set[r]) {
 			continue
 		}
 		for _, o := range set[r] {
 			// checking the cache directly avoids decoding the object
-			if c == nil || c.find(o.GetNamespace(), o.GetName()) == nil {
+			if c == nil || c.getByName(o.GetNamespace(), o.GetName()) == nil {
 				s.ensureExists(p, r, o)
 			}
 		}
@@ -128,8 +128,8 @@ func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) b
 	random := s.kernel.Rand(componentName + "/default roles")
 	for _, o := range objects {
 		made := o.DeepCopyObject().(api.Object)
-		how := api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Stream: random, SkipValidation: true,
-			ReservedUIDs: s.shared.reservedUIDs}
+		how := api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Random: random, SkipValidation: true,
+			ReservedUIDs: s.sharedState.reservedUIDs}
 		if err := api.BeforeCreate(r, made, how); err != nil {
 			return false
 		}
@@ -140,34 +140,34 @@ func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) b
 		key := r.AppendKey(nil, made.GetNamespace(), made.GetName())
 		txn.Compare = append(txn.Compare, raft.Compare{Result: raft.CompareEqual, Target: raft.CompareMod, Key: key})
 		txn.Success = append(txn.Success, raft.RequestOp{Put: &raft.PutRequest{Key: key, Value: value,
-			Unstored: int64(s.shared.managedSizes.Estimate(made, value, componentName))}})
+			Unstored: int64(s.sharedState.managedFieldsSizeEstimator.Estimate(made, value, componentName))}})
 	}
-	resp, err := s.registryOf(r).client.Txn(p, txn, mutatingTimeout)
+	resp, err := s.registryOf(r).client.Txn(p, txn, mutatingRequestTimeout)
 	return err == nil && resp.Succeeded
 }
 
 // ensureExists creates an object if it does not exist, retrying until it succeeds.
 func (s *Server) ensureExists(p *sim.Proc, r *api.Resource, obj api.Object) {
 	for {
-		is, err := s.lookup(p, r, obj.GetNamespace(), obj.GetName())
+		is, err := s.getFromCacheOrEtcd(p, r, obj.GetNamespace(), obj.GetName())
 		if err == nil && is != nil {
 			return
 		}
 		if err == nil {
 			body := obj.DeepCopyObject().(api.Object)
-			_, err = s.loopback(p, &api.Request{Verb: api.Create, Resource: r, Namespace: obj.GetNamespace(), Object: body})
+			_, err = s.doLoopbackRequest(p, &api.Request{Verb: api.Create, Resource: r, Namespace: obj.GetNamespace(), Object: body})
 		}
 		if err == nil || apierrors.IsAlreadyExists(err) {
 			return
 		}
-		p.Sleep(bootstrapRetry)
+		p.Sleep(bootstrapRetryDelay)
 	}
 }
 
 // runNamespaceController periodically recreates any deleted system namespace.
 func (s *Server) runNamespaceController(p *sim.Proc) {
 	for {
-		p.Sleep(namespacesPeriod)
+		p.Sleep(systemNamespaceCheckPeriod)
 		if c := s.registryOf(api.Namespaces).cache; c != nil && !c.ready {
 			continue
 		}
@@ -179,41 +179,41 @@ func (s *Server) runNamespaceController(p *sim.Proc) {
 
 // runIdentityLease periodically renews the Lease that identifies this API server to its peers.
 func (s *Server) runIdentityLease(p *sim.Proc) {
-	if s.release.Minor < identitySince {
+	if s.release.Minor < identityLeaseFirstMinor {
 		return
 	}
 	hash := sha256.Sum256([]byte(s.machineName))
 	name := "apiserver-" + strings.ToLower(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(hash[:16]))
 	holder := name + "_" + api.NewUUID(s.random)
 	for {
-		s.renewIdentity(p, name, holder)
-		p.Sleep(s.random.Jitter(identityInterval, identityJitter))
+		s.renewIdentityLease(p, name, holder)
+		p.Sleep(s.random.Jitter(identityLeaseRenewInterval, identityLeaseJitterPermille))
 	}
 }
 
-func (s *Server) renewIdentity(p *sim.Proc, name, holder string) {
+func (s *Server) renewIdentityLease(p *sim.Proc, name, holder string) {
 	now := metav1.NewMicroTime(s.process.Machine().Clock().Now())
-	is, err := s.lookup(p, api.Leases, metav1.NamespaceSystem, name)
+	is, err := s.getFromCacheOrEtcd(p, api.Leases, metav1.NamespaceSystem, name)
 	if err != nil {
 		return
 	}
 	r := &api.Request{Verb: api.Create, Resource: api.Leases, Namespace: metav1.NamespaceSystem, Name: name}
 	if is != nil {
-		lease := api.Copy(is).(*coordinationv1.Lease)
+		lease := api.ShallowCopy(is).(*coordinationv1.Lease)
 		lease.Spec.HolderIdentity, lease.Spec.RenewTime = &holder, &now
 		r.Verb, r.Object = api.Update, lease
 	} else {
 		r.Object = &coordinationv1.Lease{
 			ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem, Labels: map[string]string{
 				"apiserver.kubernetes.io/identity": "kube-apiserver", corev1.LabelHostname: s.machineName}},
-			Spec: coordinationv1.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: ptr.To[int32](identitySeconds),
+			Spec: coordinationv1.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: ptr.To[int32](identityLeaseSeconds),
 				RenewTime: &now}}
 	}
-	_, _ = s.loopback(p, r) // a failed renewal is retried in the next interval
+	_, _ = s.doLoopbackRequest(p, r) // a failed renewal is retried in the next interval
 }
 
-// holderChanged reports whether an update changes a Lease's holder.
-func holderChanged(obj, old api.Object) bool {
+// leaseHolderChanged reports whether an update changes a Lease's holder.
+func leaseHolderChanged(obj, old api.Object) bool {
 	a, b := obj.(*coordinationv1.Lease), old.(*coordinationv1.Lease)
 	return ptr.Deref(a.Spec.HolderIdentity, "") != ptr.Deref(b.Spec.HolderIdentity, "")
 }

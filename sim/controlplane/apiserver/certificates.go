@@ -10,13 +10,13 @@ import (
 // (pkg/registry/certificates/certificates/strategy.go, v1.36): the requester's identity and the timestamps of
 // conditions.
 
-// setRequester overwrites the requester fields of a CSR with the authenticated user.
-func (q *request) setRequester(r *certificatesv1.CertificateSigningRequest) {
+// setCSRRequester overwrites the requester fields of a CSR with the authenticated user.
+func (q *request) setCSRRequester(r *certificatesv1.CertificateSigningRequest) {
 	who := userOf(q.Request, q.server.release)
 	r.Spec.Username = who.Username
 	r.Spec.UID = who.UID
 	r.Spec.Groups = who.Groups
-	r.Spec.Extra = convertExtra[certificatesv1.ExtraValue](who.Extra)
+	r.Spec.Extra = convertUserExtra[certificatesv1.ExtraValue](who.Extra)
 }
 
 // defaultCSRConditionTimes fills in missing timestamps in a CSR's conditions.

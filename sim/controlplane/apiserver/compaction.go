@@ -34,7 +34,7 @@ func (s *Server) compactOnce(p *sim.Proc, client etcdClient, version, revision i
 		Compare: []raft.Compare{{Result: raft.CompareEqual, Target: raft.CompareVersion, Key: key, Number: version}},
 		Success: []raft.RequestOp{{Put: &raft.PutRequest{Key: key, Value: strconv.AppendInt(nil, revision, 10)}}},
 		Failure: []raft.RequestOp{{Range: &raft.RangeRequest{Key: key}}},
-	}, sim.Forever)
+	}, sim.NoTimeout)
 	if err != nil {
 		return version, revision
 	}
@@ -49,7 +49,7 @@ func (s *Server) compactOnce(p *sim.Proc, client etcdClient, version, revision i
 	if revision == 0 { // first round: there is no earlier revision to compact to
 		return version, now
 	}
-	if _, err := client.Compact(p, &raft.CompactionRequest{Revision: revision}, sim.Forever); err != nil {
+	if _, err := client.Compact(p, &raft.CompactionRequest{Revision: revision}, sim.NoTimeout); err != nil {
 		return version, revision
 	}
 	return version, now

@@ -36,12 +36,12 @@ func (q *request) proxyToKubelet(p *sim.Proc) (*api.Response, error) {
 	}
 	pod := obj.(*corev1.Pod)
 	container, query, _ := strings.Cut(q.Path, "?")
-	if container, err = q.containerOf(pod, container); err != nil {
+	if container, err = q.targetContainerName(pod, container); err != nil {
 		return nil, err
 	}
 	switch {
 	case pod.Spec.NodeName != "":
-	case q.Subresource == "log" && q.Streams:
+	case q.Subresource == "log" && q.IsStreaming:
 		return &api.Response{Status: 204}, nil
 	default:
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("pod %s does not have a host assigned", pod.Name))
@@ -57,12 +57,12 @@ func (q *request) proxyToKubelet(p *sim.Proc) (*api.Response, error) {
 		path += "?" + query
 	}
 	s := q.server
-	if s.kubelets == nil {
-		s.kubelets = hardware.NewTransport(s.process, hardware.TransportConfig{DialTimeout: kubeletDialTimeout,
-			ReadIdle: 30 * time.Second, PingTimeout: 15 * time.Second})
+	if s.kubeletTransport == nil {
+		s.kubeletTransport = hardware.NewTransport(s.process, hardware.TransportConfig{DialTimeout: kubeletDialTimeout,
+			ReadIdleTimeout: 30 * time.Second, PingTimeout: 15 * time.Second})
 	}
 	answer, err := q.callKubelet(p, address, path)
-	if err != nil && q.Streams && isConnectSubresource(q.Subresource) {
+	if err != nil && q.IsStreaming && isConnectSubresource(q.Subresource) {
 		return nil, proxyError(fmt.Sprintf("error dialing backend: %v", err))
 	}
 	if err != nil {
@@ -82,9 +82,9 @@ func (q *request) proxyToKubelet(p *sim.Proc) (*api.Response, error) {
 	return resp, nil
 }
 
-// containerOf returns the container that a request targets, defaulting to a pod's only container (upstream's
+// targetContainerName returns the container that a request targets, defaulting to a pod's only container (upstream's
 // validateContainer).
-func (q *request) containerOf(pod *corev1.Pod, name string) (string, error) {
+func (q *request) targetContainerName(pod *corev1.Pod, name string) (string, error) {
 	var names []string
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		names = append(names, c.Name)
@@ -107,25 +107,25 @@ func (q *request) containerOf(pod *corev1.Pod, name string) (string, error) {
 // callKubelet sends a request to a kubelet and returns its response, relaying stream messages in both directions until
 // then. --request-timeout applies to neither streams nor exec (upstream's BasicLongRunningRequestCheck).
 func (q *request) callKubelet(p *sim.Proc, address, path string) (any, error) {
-	ask := &api.Request{Verb: api.Get, Path: path, User: "kube-apiserver-kubelet-client", Streams: q.Streams}
+	ask := &api.Request{Verb: api.Get, Path: path, User: "kube-apiserver-kubelet-client", IsStreaming: q.IsStreaming}
 	switch {
-	case q.Streams:
+	case q.IsStreaming:
 	case q.Subresource == "exec":
-		return q.server.kubelets.Do(p, address, ask, 0)
+		return q.server.kubeletTransport.Do(p, address, ask, 0)
 	default:
-		return q.server.kubelets.Do(p, address, ask, q.deadline.Sub(p.Now()))
+		return q.server.kubeletTransport.Do(p, address, ask, q.deadline.Sub(p.Now()))
 	}
-	if q.call.Done() {
+	if q.clientCall.Done() {
 		return nil, sim.ErrCanceled
 	}
-	r, exchange := &streamRelay{q.call, sim.NewFuture[any]()}, &hardware.Exchange{}
-	q.server.kubelets.Begin(exchange, address, ask, r)
-	q.call.OnMessage(exchange.Send)
-	q.call.OnCancel(func() {
+	r, exchange := &streamRelay{q.clientCall, sim.NewFuture[any]()}, &hardware.ClientRequest{}
+	q.server.kubeletTransport.StartWithoutDeadline(exchange, address, ask, r)
+	q.clientCall.OnMessage(exchange.Send)
+	q.clientCall.OnCancel(func() {
 		exchange.Cancel()
-		r.Ended(nil, sim.ErrCanceled)
+		r.OnEnd(nil, sim.ErrCanceled)
 	})
-	return r.result.Await(p, sim.Forever)
+	return r.result.Await(p, sim.NoTimeout)
 }
 
 // streamRelay forwards a kubelet's stream messages to a client.
@@ -134,11 +134,11 @@ type streamRelay struct {
 	result *sim.Future[any]
 }
 
-// Message implements hardware.ResponseHandler.
-func (r *streamRelay) Message(msg any) { r.client.Send(msg) }
+// OnMessage implements hardware.ResponseHandler.
+func (r *streamRelay) OnMessage(msg any) { r.client.Send(msg) }
 
-// Ended implements hardware.ResponseHandler.
-func (r *streamRelay) Ended(answer any, err error) { r.result.Resolve(answer, err) }
+// OnEnd implements hardware.ResponseHandler.
+func (r *streamRelay) OnEnd(answer any, err error) { r.result.Resolve(answer, err) }
 
 // kubeletAddress returns the host and port of a node's kubelet, using the node's first InternalIP (upstream's
 // GetConnectionInfo).

@@ -34,7 +34,7 @@ func (q *request) deleteObject(p *sim.Proc) (*api.Response, error) {
 	if q.Resource == api.Namespaces {
 		return q.deleteNamespace(p)
 	}
-	obj, err := q.remove(p)
+	obj, err := q.deleteOrMarkTerminating(p)
 	if err != nil {
 		return nil, err
 	}
@@ -42,8 +42,8 @@ func (q *request) deleteObject(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Object: obj, Status: 200}, nil
 }
 
-// remove marks the object for deletion, or deletes it if no grace period or finalizer holds it.
-func (q *request) remove(p *sim.Proc) (api.Object, error) {
+// deleteOrMarkTerminating marks the object for deletion, or deletes it if no grace period or finalizer holds it.
+func (q *request) deleteOrMarkTerminating(p *sim.Proc) (api.Object, error) {
 	marked := false // this request marked the object with a zero grace period, so a second write must remove it
 	obj, err := q.guaranteedUpdate(p, "MarkedForDeletion", func(existing api.Object) (updateAction, error) {
 		if err := q.checkPreconditions(existing); err != nil {
@@ -59,7 +59,7 @@ func (q *request) remove(p *sim.Proc) (api.Object, error) {
 	version := obj.GetResourceVersion()
 	final, err := q.guaranteedUpdate(p, "Deleted", func(existing api.Object) (updateAction, error) {
 		if q.Preconditions != nil && q.Preconditions.ResourceVersion != nil && existing.GetResourceVersion() != version {
-			return updateAction{}, q.conflict(optimisticLockMessage)
+			return updateAction{}, q.conflictError(optimisticLockMessage)
 		}
 		return updateAction{object: existing, remove: true}, nil
 	})
@@ -79,14 +79,14 @@ func (q *request) planDeletion(existing api.Object) (c updateAction, removeNext 
 		if graceful || !changed || !hasFinalizers {
 			return q.planRepeatedDeletion(existing, hasFinalizers)
 		}
-		next := api.Copy(existing) // the latest request's propagation policy wins
+		next := api.ShallowCopy(existing) // the latest request's propagation policy wins
 		next.SetFinalizers(finalizers)
 		return updateAction{object: next}, false, nil
 	}
 	if !graceful && !hasFinalizers {
 		return updateAction{remove: true}, false, nil
 	}
-	next := api.Copy(existing)
+	next := api.ShallowCopy(existing)
 	if changed {
 		next.SetFinalizers(finalizers)
 	}
@@ -104,15 +104,15 @@ func (q *request) planRepeatedDeletion(existing api.Object, hasFinalizers bool) 
 	_, graceful := existing.(*corev1.Pod)
 	switch {
 	case !graceful || old == nil:
-		return updateAction{keep: hasFinalizers, remove: !hasFinalizers}, false, nil
+		return updateAction{keepExisting: hasFinalizers, remove: !hasFinalizers}, false, nil
 	case q.GracePeriodSeconds == nil || *q.GracePeriodSeconds >= *old:
 		if *old == 0 && !hasFinalizers {
 			return updateAction{remove: true}, false, nil
 		}
-		return updateAction{keep: true}, false, nil
+		return updateAction{keepExisting: true}, false, nil
 	}
 	grace := max(*q.GracePeriodSeconds, 0)
-	next := api.Copy(existing)
+	next := api.ShallowCopy(existing)
 	at := metav1.NewTime(existing.GetDeletionTimestamp().Add(time.Duration(grace-*old) * time.Second))
 	// the shorter grace period has already expired; do not set a deletionTimestamp in the past
 	if at.Time.Before(q.server.process.Machine().Clock().Now()) {
@@ -219,7 +219,7 @@ func (q *request) deleteNamespace(p *sim.Proc) (*api.Response, error) {
 			if len(ns.Spec.Finalizers) == 0 && len(finalizers) == 0 {
 				return updateAction{remove: true}, nil
 			}
-			return updateAction{keep: true}, nil
+			return updateAction{keepExisting: true}, nil
 		}
 		next := ns.DeepCopy()
 		now := q.server.now()
@@ -244,7 +244,7 @@ func (q *request) finalizeNamespace(p *sim.Proc) (*api.Response, error) {
 	}
 	obj, err := q.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		if v := body.ResourceVersion; v != "" && v != existing.GetResourceVersion() {
-			return updateAction{}, q.conflict(optimisticLockMessage)
+			return updateAction{}, q.conflictError(optimisticLockMessage)
 		}
 		next := existing.(*corev1.Namespace).DeepCopy()
 		next.Spec.Finalizers = body.Spec.Finalizers

@@ -24,13 +24,13 @@ const informerSyncTimeout = time.Second
 
 // discoveryState holds the data that the server needs for API discovery. Each part is created on first use.
 type discoveryState struct {
-	builtin                  *discovery.Catalog
-	definitions, apiServices *watchCache
+	builtinCatalog        *discovery.Catalog
+	crdCache, apiServices *watchCache
 }
 
-// whenListed starts an informer if necessary, and calls next once it has completed its initial list or
+// whenInformerSynced starts an informer if necessary, and calls next once it has completed its initial list or
 // informerSyncTimeout has passed.
-func (s *Server) whenListed(informer **watchCache, r *api.Resource, next func()) {
+func (s *Server) whenInformerSynced(informer **watchCache, r *api.Resource, next func()) {
 	if *informer == nil {
 		*informer = newWatchCache(s, r, s.newEtcdClient())
 		(*informer).run()
@@ -52,18 +52,18 @@ func (s *Server) whenListed(informer **watchCache, r *api.Resource, next func())
 
 // discover responds with the server's release and its custom resources.
 func (s *Server) discover(call *hardware.Call) {
-	s.whenListed(&s.catalog.definitions, api.CustomResourceDefinitions, func() {
+	s.whenInformerSynced(&s.discoveryState.crdCache, api.CustomResourceDefinitions, func() {
 		call.Reply(&api.Response{Status: 200, Release: s.release,
-			Custom: s.customResources(), Syncing: s.catalog.definitions.listRevision == 0})
+			CustomResources: s.customResources(), CRDsNotSynced: s.discoveryState.crdCache.listRevision == 0})
 	})
 }
 
 // customResources returns every served version of every established CRD.
 func (s *Server) customResources() []*api.Resource {
 	var all []*api.Resource
-	c := s.catalog.definitions
+	c := s.discoveryState.crdCache
 	for _, key := range sortedKeys(c.objects) {
-		known := s.parseEstablishedCRD(strings.TrimPrefix(key, c.resource.Prefix), c.get(key).kv)
+		known := s.parseEstablishedCRD(strings.TrimPrefix(key, c.resource.EtcdPrefix), c.get(key).keyValue)
 		for i := 0; known != nil && i < len(known.definition.Spec.Versions); i++ {
 			if r := known.resources[known.definition.Spec.Versions[i].Name]; r != nil {
 				all = append(all, r)
@@ -74,36 +74,36 @@ func (s *Server) customResources() []*api.Resource {
 }
 
 // serveDiscovery responds with a discovery document.
-func (s *Server) serveDiscovery(call *hardware.Call, r *api.Request, t discovery.Target) {
-	c := &s.catalog
-	if c.builtin == nil {
-		c.builtin = discovery.Builtin(s.release)
+func (s *Server) serveDiscovery(call *hardware.Call, r *api.Request, t discovery.DocumentRef) {
+	c := &s.discoveryState
+	if c.builtinCatalog == nil {
+		c.builtinCatalog = discovery.BuiltinCatalog(s.release)
 	}
 	address := s.options.advertiseAddress + ":" + strconv.Itoa(s.options.securePort)
-	if t.Core || c.builtin.Version(t.GroupVersion) != nil {
-		call.Reply(c.builtin.Serve(t, r.Accept, address))
+	if t.IsCoreGroup || c.builtinCatalog.Version(t.GroupVersion) != nil {
+		call.Reply(c.builtinCatalog.Serve(t, r.Accept, address))
 		return
 	}
-	s.whenListed(&c.definitions, api.CustomResourceDefinitions, func() {
-		s.whenListed(&c.apiServices, api.APIServices, func() {
+	s.whenInformerSynced(&c.crdCache, api.CustomResourceDefinitions, func() {
+		s.whenInformerSynced(&c.apiServices, api.APIServices, func() {
 			s.scope.GoInline("request", func(p *sim.Proc) {
-				call.Reply(c.builtin.WithExtensions(s.customResources(), s.remoteServices(p)).Serve(t, r.Accept, address))
+				call.Reply(c.builtinCatalog.WithExtensions(s.customResources(), s.aggregatedAPIServices(p)).Serve(t, r.Accept, address))
 			})
 		})
 	})
 }
 
-// remoteServices returns the APIServices that delegate to an aggregated API server.
-func (s *Server) remoteServices(p *sim.Proc) []discovery.APIService {
+// aggregatedAPIServices returns the APIServices that delegate to an aggregated API server.
+func (s *Server) aggregatedAPIServices(p *sim.Proc) []discovery.APIService {
 	var services []discovery.APIService
-	c := s.catalog.apiServices
+	c := s.discoveryState.apiServices
 	for _, key := range sortedKeys(c.objects) {
 		v := c.get(key)
 		if v == nil { // the APIService was deleted while an earlier iteration was blocked
 			continue
 		}
-		u := c.object(v).(*unstructured.Unstructured)
-		address, reason, _ := s.backendOf(p, u)
+		u := c.decodeObject(v).(*unstructured.Unstructured)
+		address, reason, _ := s.apiServiceBackendAddress(p, u)
 		if reason == "Local" {
 			continue
 		}

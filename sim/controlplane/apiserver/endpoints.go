@@ -21,11 +21,11 @@ import (
 // its own etcd key with a TTL, and the Service's endpoints are built from the existing keys.
 
 const (
-	masterLeasePrefix = "/registry/masterleases/"
-	peerLeasePrefix   = "/registry/peerserverleases/"
-	endpointInterval  = 10 * time.Second // DefaultEndpointReconcilerInterval in pkg/controlplane/apiserver/config.go
-	endpointTTL       = 15 * time.Second // upstream's DefaultEndpointReconcilerTTL
-	serviceName       = "kubernetes"
+	masterLeasePrefix         = "/registry/masterleases/"
+	peerLeasePrefix           = "/registry/peerserverleases/"
+	endpointReconcileInterval = 10 * time.Second // DefaultEndpointReconcilerInterval in pkg/controlplane/apiserver/config.go
+	endpointTTL               = 15 * time.Second // upstream's DefaultEndpointReconcilerTTL
+	kubernetesServiceName     = "kubernetes"
 )
 
 type endpointReconciler struct {
@@ -35,18 +35,18 @@ type endpointReconciler struct {
 	idle    sim.Signal
 }
 
-// run waits until the server is ready and then reconciles the endpoints once per endpointInterval.
+// run waits until the server is ready and then reconciles the endpoints once per endpointReconcileInterval.
 func (e *endpointReconciler) run(p *sim.Proc) {
 	s := e.server
 	if s.options.endpointReconciler == "none" {
 		return
 	}
-	for s.health(p, healthQuery{endpoint: "readyz"}).Status != 200 {
+	for s.runHealthChecks(p, healthQuery{endpoint: "readyz"}).Status != 200 {
 		p.Sleep(readyPollInterval)
 	}
 	for next := p.Now(); ; {
 		e.syncOnce(p)
-		next = max(next.Add(endpointInterval), p.Now())
+		next = max(next.Add(endpointReconcileInterval), p.Now())
 		p.Sleep(next.Sub(p.Now()))
 	}
 }
@@ -66,19 +66,19 @@ func (e *endpointReconciler) syncOnce(p *sim.Proc) {
 // runPeerLease periodically renews the etcd key through which other API servers find this one
 // (reconcilers/peer_endpoint_lease.go).
 func (s *Server) runPeerLease(p *sim.Proc) {
-	for s.release.Minor >= peersSince && !s.terminating {
+	for s.release.Minor >= peerDiscoveryFirstMinor && !s.terminating {
 		_ = s.renewLeaseKey(p, peerLeasePrefix+s.machineName) // a failure is retried in the next interval
-		p.Sleep(endpointInterval)
+		p.Sleep(endpointReconcileInterval)
 	}
 }
 
 // renewLeaseKey writes key with a new etcd lease. The value is an Endpoints object with the server's address.
 func (s *Server) renewLeaseKey(p *sim.Proc, key string) error {
-	if s.advertised == nil {
+	if s.encodedOwnEndpoints == nil {
 		value, err := api.Encode(&corev1.Endpoints{Subsets: []corev1.EndpointSubset{{
 			Addresses: []corev1.EndpointAddress{{IP: s.options.advertiseAddress}}}}})
 		sim.Assert(err == nil, "Endpoints cannot be encoded: %v", err)
-		s.advertised = value
+		s.encodedOwnEndpoints = value
 	}
 	within := s.options.requestTimeout
 	lease, err := s.etcd.LeaseGrant(p, &raft.LeaseGrantRequest{TTL: int64(endpointTTL / time.Second)}, within)
@@ -86,7 +86,7 @@ func (s *Server) renewLeaseKey(p *sim.Proc, key string) error {
 		return err
 	}
 	_, err = s.etcd.Txn(p, &raft.TxnRequest{Success: []raft.RequestOp{{Put: &raft.PutRequest{
-		Key: []byte(key), Value: s.advertised, Lease: lease.ID}}}}, within)
+		Key: []byte(key), Value: s.encodedOwnEndpoints, Lease: lease.ID}}}}, within)
 	return err
 }
 
@@ -98,9 +98,9 @@ func (e *endpointReconciler) addresses(p *sim.Proc) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.etcdCluster != resp.Header.ClusterID {
-		s.etcdCluster = resp.Header.ClusterID
-		s.view.markChanged()
+	if s.etcdClusterID != resp.Header.ClusterID {
+		s.etcdClusterID = resp.Header.ClusterID
+		s.observableState.markChanged()
 	}
 	ips := make([]string, 0, len(resp.Kvs))
 	for _, kv := range resp.Kvs {
@@ -114,7 +114,7 @@ func (e *endpointReconciler) addresses(p *sim.Proc) ([]string, error) {
 // since v1.28, when this server is shutting down.
 func (e *endpointReconciler) reconcile(p *sim.Proc) error {
 	ips, err := e.addresses(p)
-	if err != nil || len(ips) == 0 && !(e.stopped && e.server.release.LastEndpointRemoved) {
+	if err != nil || len(ips) == 0 && !(e.stopped && e.server.release.LastAPIServerEndpointRemoved) {
 		return err
 	}
 	if err := e.writeEndpoints(p, ips); err != nil {
@@ -128,14 +128,14 @@ func (e *endpointReconciler) reconcile(p *sim.Proc) error {
 
 func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) error {
 	s := e.server
-	is, err := s.lookup(p, api.Endpoints, metav1.NamespaceDefault, serviceName)
+	is, err := s.getFromCacheOrEtcd(p, api.Endpoints, metav1.NamespaceDefault, kubernetesServiceName)
 	old, _ := is.(*corev1.Endpoints)
 	if err != nil || old != nil && slices.Equal(endpointIPs(old), ips) {
 		return err
 	}
 	next := old.DeepCopy()
 	if old == nil {
-		next = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: serviceName, Namespace: metav1.NamespaceDefault,
+		next = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault,
 			Labels: map[string]string{discoveryv1.LabelSkipMirror: "true"}}}
 	}
 	next.Subsets = nil
@@ -162,7 +162,7 @@ func endpointIPs(e *corev1.Endpoints) []string {
 
 func (e *endpointReconciler) writeSlice(p *sim.Proc, ips []string) error {
 	s := e.server
-	is, err := s.lookup(p, api.EndpointSlices, metav1.NamespaceDefault, serviceName)
+	is, err := s.getFromCacheOrEtcd(p, api.EndpointSlices, metav1.NamespaceDefault, kubernetesServiceName)
 	old, _ := is.(*discoveryv1.EndpointSlice)
 	same := func(e discoveryv1.Endpoint, ip string) bool { return len(e.Addresses) == 1 && e.Addresses[0] == ip }
 	if err != nil || old != nil && slices.EqualFunc(old.Endpoints, ips, same) {
@@ -171,8 +171,8 @@ func (e *endpointReconciler) writeSlice(p *sim.Proc, ips []string) error {
 	next := old.DeepCopy()
 	if old == nil {
 		next = &discoveryv1.EndpointSlice{AddressType: discoveryv1.AddressTypeIPv4,
-			ObjectMeta: metav1.ObjectMeta{Name: serviceName, Namespace: metav1.NamespaceDefault,
-				Labels: map[string]string{discoveryv1.LabelServiceName: serviceName}},
+			ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault,
+				Labels: map[string]string{discoveryv1.LabelServiceName: kubernetesServiceName}},
 			Ports: []discoveryv1.EndpointPort{{Name: ptr.To("https"), Protocol: ptr.To(corev1.ProtocolTCP),
 				Port: ptr.To(int32(s.options.securePort))}}}
 	}
@@ -191,22 +191,22 @@ func (e *endpointReconciler) write(p *sim.Proc, r *api.Resource, next api.Object
 	if next.GetResourceVersion() != "" {
 		request.Verb, request.Name = api.Update, next.GetName()
 	}
-	if _, err := e.server.loopback(p, request); !apierrors.IsAlreadyExists(err) {
+	if _, err := e.server.doLoopbackRequest(p, request); !apierrors.IsAlreadyExists(err) {
 		return err
 	}
 	return nil
 }
 
-// lookup returns an object from the watch cache, or from etcd if there is no ready cache. It returns nil if the object
+// getFromCacheOrEtcd returns an object from the watch cache, or from etcd if there is no ready cache. It returns nil if the object
 // does not exist.
-func (s *Server) lookup(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error) {
+func (s *Server) getFromCacheOrEtcd(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error) {
 	if c := s.registryOf(r).cache; c != nil && c.ready {
-		if v := c.find(namespace, name); v != nil {
-			return c.object(v), nil
+		if v := c.getByName(namespace, name); v != nil {
+			return c.decodeObject(v), nil
 		}
 		return nil, nil
 	}
-	resp, err := s.loopback(p, &api.Request{Verb: api.Get, Resource: r, Namespace: namespace, Name: name})
+	resp, err := s.doLoopbackRequest(p, &api.Request{Verb: api.Get, Resource: r, Namespace: namespace, Name: name})
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
@@ -219,7 +219,7 @@ func (s *Server) lookup(p *sim.Proc, r *api.Resource, namespace, name string) (a
 // ensureService creates the kubernetes Service with the first IP of the Service range, if it is missing.
 func (e *endpointReconciler) ensureService(p *sim.Proc) error {
 	s := e.server
-	is, err := s.lookup(p, api.Services, metav1.NamespaceDefault, serviceName)
+	is, err := s.getFromCacheOrEtcd(p, api.Services, metav1.NamespaceDefault, kubernetesServiceName)
 	if err != nil || is != nil {
 		return err
 	}
@@ -227,9 +227,9 @@ func (e *endpointReconciler) ensureService(p *sim.Proc) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.loopback(p, &api.Request{Verb: api.Create, Resource: api.Services, Namespace: metav1.NamespaceDefault,
+	_, err = s.doLoopbackRequest(p, &api.Request{Verb: api.Create, Resource: api.Services, Namespace: metav1.NamespaceDefault,
 		Object: &corev1.Service{
-			ObjectMeta: metav1.ObjectMeta{Name: serviceName, Namespace: metav1.NamespaceDefault,
+			ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault,
 				Labels: map[string]string{"provider": "kubernetes", "component": "apiserver"}},
 			Spec: corev1.ServiceSpec{ClusterIP: address, Type: corev1.ServiceTypeClusterIP,
 				SessionAffinity: corev1.ServiceAffinityNone, IPFamilies: []corev1.IPFamily{corev1.IPv4Protocol},
@@ -247,7 +247,7 @@ func (e *endpointReconciler) removeSelf(p *sim.Proc) {
 	e.stopped = true
 	e.server.runShutdownHook(p, "leave endpoints", func(p *sim.Proc) {
 		for e.busy {
-			e.idle.Wait(p, sim.Forever)
+			e.idle.Wait(p, sim.NoTimeout)
 		}
 		if e.server.deleteLeaseKey(p, masterLeasePrefix+e.server.options.advertiseAddress) == nil {
 			_ = e.reconcile(p) // best effort: the server is exiting and cannot retry

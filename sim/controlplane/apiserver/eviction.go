@@ -20,9 +20,9 @@ import (
 // PodDisruptionBudget can reject.
 
 const (
-	// evictionTries and evictionPause mirror upstream's EvictionsRetry backoff.
-	evictionTries = 20
-	evictionPause = 500 * time.Millisecond
+	// evictionTries and evictionRetryDelay mirror upstream's EvictionsRetry backoff.
+	evictionTries      = 20
+	evictionRetryDelay = 500 * time.Millisecond
 	// maxDisruptedPods is the maximum number of evictions that the disruption controller has not yet confirmed
 	// (upstream's MaxDisruptedPodSize).
 	maxDisruptedPods       = 2000
@@ -72,7 +72,7 @@ func (e *evictionRequest) run(p *sim.Proc) error {
 			try == evictionTries-1 {
 			return err
 		}
-		p.Sleep(evictionPause)
+		p.Sleep(evictionRetryDelay)
 	}
 	pdb, err := e.findPDB(p)
 	if err != nil {
@@ -82,7 +82,7 @@ func (e *evictionRequest) run(p *sim.Proc) error {
 	if pdb != nil {
 		guarded = e.canEvictUnhealthy(pdb)
 		if !guarded {
-			if err := e.decrement(p, pdb); err != nil {
+			if err := e.decrementAllowedDisruptions(p, pdb); err != nil {
 				return err
 			}
 		}
@@ -126,7 +126,7 @@ func (e *evictionRequest) findPDB(p *sim.Proc) (*policyv1.PodDisruptionBudget, e
 	list := e.server.newRequest(&api.Request{Verb: api.List, Resource: api.PodDisruptionBudgets, Namespace: e.Namespace,
 		User: loopbackUser, UserAgent: e.UserAgent})
 	list.deadline = e.deadline
-	list.cause = e.cause
+	list.traceCause = e.traceCause
 	list.mutating = true
 	found, err := list.list(p)
 	if err != nil {
@@ -167,11 +167,11 @@ func (e *evictionRequest) canEvictUnhealthy(pdb *policyv1.PodDisruptionBudget) b
 	return pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy && pdb.Status.DesiredHealthy > 0
 }
 
-// decrement consumes one of the PDB's allowed disruptions, or returns an error if none is available.
-func (e *evictionRequest) decrement(p *sim.Proc, pdb *policyv1.PodDisruptionBudget) error {
+// decrementAllowedDisruptions consumes one of the PDB's allowed disruptions, or returns an error if none is available.
+func (e *evictionRequest) decrementAllowedDisruptions(p *sim.Proc, pdb *policyv1.PodDisruptionBudget) error {
 	q := e.server.newRequest(&api.Request{Verb: api.Update, Resource: api.PodDisruptionBudgets, Subresource: "status",
 		Namespace: pdb.Namespace, Name: pdb.Name, User: loopbackUser})
-	q.deadline, q.cause = e.deadline, e.cause
+	q.deadline, q.traceCause = e.deadline, e.traceCause
 	// This guaranteed update replaces upstream's conflict retry loop, which rereads the PDB each time.
 	_, err := q.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		old := existing.(*policyv1.PodDisruptionBudget)
@@ -187,7 +187,7 @@ func (e *evictionRequest) decrement(p *sim.Proc, pdb *policyv1.PodDisruptionBudg
 			next.Status.DisruptedPods = map[string]metav1.Time{}
 		}
 		next.Status.DisruptedPods[e.Name] = e.server.now()
-		return updateAction{object: next, keep: e.DryRun}, nil
+		return updateAction{object: next, keepExisting: e.DryRun}, nil
 	})
 	if apierrors.IsTooManyRequests(err) {
 		e.emitRefusal(pdb)
@@ -198,12 +198,12 @@ func (e *evictionRequest) decrement(p *sim.Proc, pdb *policyv1.PodDisruptionBudg
 // emitRefusal records a refused eviction in the trace. Clients retry repeatedly, so only a pod's first refusal is a
 // story-level event.
 func (e *evictionRequest) emitRefusal(pdb *policyv1.PodDisruptionBudget) {
-	event := sim.Event{Level: sim.Story, Reason: "EvictionRefused", Machine: e.Machine, Component: e.component(),
-		Object: api.EventName(e.pod), Related: api.EventName(pdb), Cause: e.cause,
+	event := sim.Event{Level: sim.LevelStory, Reason: "EvictionRefused", Machine: e.Machine, Component: e.requesterComponentName(),
+		Object: api.TraceObjectName(e.pod), Related: api.TraceObjectName(pdb), Cause: e.traceCause,
 		Details: sim.Details{Count: int64(pdb.Status.CurrentHealthy), Total: int64(pdb.Status.DesiredHealthy)}}
-	reported := e.server.shared.refusedEvictions
+	reported := e.server.sharedState.refusedEvictions
 	if reported[e.pod.UID] != 0 {
-		event.Level, event.Since = sim.Detail, reported[e.pod.UID]
+		event.Level, event.Since = sim.LevelDetail, reported[e.pod.UID]
 	}
 	if id := e.server.scope.Emit(event); reported[e.pod.UID] == 0 {
 		reported[e.pod.UID] = id
@@ -304,6 +304,6 @@ func (e *evictionRequest) delete(p *sim.Proc, guarded bool) error {
 			r.Preconditions = &metav1.Preconditions{UID: r.Preconditions.UID, ResourceVersion: &version}
 		}
 	}
-	_, err := del.remove(p)
+	_, err := del.deleteOrMarkTerminating(p)
 	return err
 }

@@ -20,26 +20,26 @@ import (
 
 // fakeEtcd is an in-memory store that behaves like a healthy etcd, for tests that do not exercise etcd itself.
 type fakeEtcd struct {
-	kernel    *sim.Kernel
-	revision  int64
-	compact   int64
-	keys      map[string]*raft.KeyValue
-	history   []raft.Event
-	watches   []*fakeWatch
-	leases    int64
-	frozen    bool // if set, no request gets a response, as when quorum is lost
-	requests  int
-	turnCalls []int // the arguments of all calls to AdvanceRoundRobin
+	kernel             *sim.Kernel
+	revision           int64
+	compactedRevision  int64
+	keys               map[string]*raft.KeyValue
+	history            []raft.Event
+	watches            []*fakeWatch
+	leases             int64
+	unresponsive       bool // if set, no request gets a response, as when quorum is lost
+	requests           int
+	roundRobinAdvances []int // the arguments of all calls to AdvanceRoundRobin
 }
 
 type fakeWatch struct {
-	client  *fakeClient
-	request *raft.WatchRequest
-	on      func(*raft.WatchResponse)
-	closed  bool
+	client     *fakeEtcdClient
+	request    *raft.WatchRequest
+	onResponse func(*raft.WatchResponse)
+	closed     bool
 }
 
-type fakeClient struct {
+type fakeEtcdClient struct {
 	etcd  *fakeEtcd
 	scope *sim.Scope
 }
@@ -50,12 +50,12 @@ func newFakeEtcd(k *sim.Kernel) *fakeEtcd {
 	return &fakeEtcd{kernel: k, revision: 1, keys: map[string]*raft.KeyValue{}}
 }
 
-func (e *fakeEtcd) connect(s *Server) etcdClient { return &fakeClient{e, s.scope} }
+func (e *fakeEtcd) connect(s *Server) etcdClient { return &fakeEtcdClient{e, s.scope} }
 
-// wait sleeps for the request latency, or until the timeout if the store is frozen.
-func (c *fakeClient) wait(p *sim.Proc, within time.Duration) error {
+// simulateLatency sleeps for the request latency, or until the timeout if the store is frozen.
+func (c *fakeEtcdClient) simulateLatency(p *sim.Proc, within time.Duration) error {
 	c.etcd.requests++
-	if c.etcd.frozen {
+	if c.etcd.unresponsive {
 		if within < 0 {
 			within = 100 * 365 * 24 * time.Hour
 		}
@@ -66,8 +66,8 @@ func (c *fakeClient) wait(p *sim.Proc, within time.Duration) error {
 	return nil
 }
 
-func (c *fakeClient) Range(p *sim.Proc, r *raft.RangeRequest, within time.Duration) (*raft.RangeResponse, error) {
-	if err := c.wait(p, within); err != nil {
+func (c *fakeEtcdClient) Range(p *sim.Proc, r *raft.RangeRequest, within time.Duration) (*raft.RangeResponse, error) {
+	if err := c.simulateLatency(p, within); err != nil {
 		return nil, err
 	}
 	return c.etcd.list(r), nil
@@ -99,8 +99,8 @@ func (e *fakeEtcd) inRange(key, end []byte) []string {
 	return keys
 }
 
-func (c *fakeClient) Txn(p *sim.Proc, r *raft.TxnRequest, within time.Duration) (*raft.TxnResponse, error) {
-	if err := c.wait(p, within); err != nil {
+func (c *fakeEtcdClient) Txn(p *sim.Proc, r *raft.TxnRequest, within time.Duration) (*raft.TxnResponse, error) {
+	if err := c.simulateLatency(p, within); err != nil {
 		return nil, err
 	}
 	e := c.etcd
@@ -180,41 +180,45 @@ func (w *fakeWatch) send(events ...raft.Event) {
 func (w *fakeWatch) respond(resp *raft.WatchResponse) {
 	w.client.scope.After(fakeLatency, "watch", func() {
 		if !w.closed {
-			w.on(resp)
+			w.onResponse(resp)
 		}
 	})
 }
 
-func (c *fakeClient) Turn(n int) { c.etcd.turnCalls = append(c.etcd.turnCalls, n) }
+func (c *fakeEtcdClient) AdvanceRoundRobin(n int) {
+	c.etcd.roundRobinAdvances = append(c.etcd.roundRobinAdvances, n)
+}
 
-func (c *fakeClient) WaitConnected(p *sim.Proc, within time.Duration) error { return c.wait(p, within) }
+func (c *fakeEtcdClient) WaitConnected(p *sim.Proc, within time.Duration) error {
+	return c.simulateLatency(p, within)
+}
 
-func (c *fakeClient) LeaseGrant(p *sim.Proc, r *raft.LeaseGrantRequest,
+func (c *fakeEtcdClient) LeaseGrant(p *sim.Proc, r *raft.LeaseGrantRequest,
 	within time.Duration) (*raft.LeaseGrantResponse, error) {
-	if err := c.wait(p, within); err != nil {
+	if err := c.simulateLatency(p, within); err != nil {
 		return nil, err
 	}
 	c.etcd.leases++
 	return &raft.LeaseGrantResponse{ID: c.etcd.leases, TTL: r.TTL}, nil
 }
 
-func (c *fakeClient) Compact(p *sim.Proc, r *raft.CompactionRequest,
+func (c *fakeEtcdClient) Compact(p *sim.Proc, r *raft.CompactionRequest,
 	within time.Duration) (*raft.CompactionResponse, error) {
-	if err := c.wait(p, within); err != nil {
+	if err := c.simulateLatency(p, within); err != nil {
 		return nil, err
 	}
-	c.etcd.compact = r.Revision
+	c.etcd.compactedRevision = r.Revision
 	return &raft.CompactionResponse{}, nil
 }
 
-func (c *fakeClient) Watch(r *raft.WatchRequest, on func(*raft.WatchResponse)) (cancel func()) {
-	w := &fakeWatch{client: c, request: r, on: on}
+func (c *fakeEtcdClient) Watch(r *raft.WatchRequest, on func(*raft.WatchResponse)) (cancel func()) {
+	w := &fakeWatch{client: c, request: r, onResponse: on}
 	c.etcd.watches = append(c.etcd.watches, w)
 	w.send(c.etcd.history...)
 	return func() { w.closed = true }
 }
 
-func (c *fakeClient) RequestProgress() {
+func (c *fakeEtcdClient) RequestProgress() {
 	for _, w := range c.etcd.watches {
 		if w.client == c {
 			w.respond(&raft.WatchResponse{Header: raft.ResponseHeader{Revision: c.etcd.revision}})
@@ -231,71 +235,71 @@ func (e *fakeEtcd) failWatches(compacted int64) {
 	}
 }
 
-// fixture is a test setup with one API server on cp-1, a fake etcd and a client on worker-1.
-type fixture struct {
-	t       testing.TB
-	k       *sim.Kernel
-	dc      *hardware.Datacenter
-	etcd    *fakeEtcd
-	shared  *Shared
-	server  *hardware.Process
-	user    *hardware.Process
-	client  api.Client
-	release *api.Release
+// serverFixture is a test setup with one API server on cp-1, a fake etcd and a client on worker-1.
+type serverFixture struct {
+	t             testing.TB
+	kernel        *sim.Kernel
+	datacenter    *hardware.Datacenter
+	etcd          *fakeEtcd
+	sharedState   *SharedState
+	server        *hardware.Process
+	clientProcess *hardware.Process
+	client        api.Client
+	release       *api.Release
 }
 
-func newFixture(t testing.TB, argv ...string) *fixture {
+func newFixture(t testing.TB, argv ...string) *serverFixture {
 	return newFixtureForRelease(t, api.DefaultMinor, argv...)
 }
 
-func newFixtureForRelease(t testing.TB, minor int, argv ...string) *fixture {
+func newFixtureForRelease(t testing.TB, minor int, argv ...string) *serverFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	b := &fixture{t: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond}),
-		etcd: newFakeEtcd(k), shared: NewShared(k), release: api.ReleaseOf(minor)}
-	b.shared.connect = b.etcd.connect
+	b := &serverFixture{t: t, kernel: k, datacenter: hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond}),
+		etcd: newFakeEtcd(k), sharedState: NewSharedState(k), release: api.ReleaseOf(minor)}
+	b.sharedState.newEtcdClient = b.etcd.connect
 	for _, name := range []string{"cp-1", "worker-1"} {
-		b.dc.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
+		b.datacenter.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
 	}
 	b.start(argv...)
-	b.user = b.dc.Machine("worker-1").Start("kubectl", func(*hardware.Process) {})
-	b.client = controlplane.NewClient(b.user, controlplane.ClientConfig{Server: "https://cp-1:6443",
+	b.clientProcess = b.datacenter.Machine("worker-1").StartProcess("kubectl", func(*hardware.Process) {})
+	b.client = controlplane.NewClient(b.clientProcess, controlplane.ClientConfig{Server: "https://cp-1:6443",
 		User: "kubernetes-admin", UserAgent: "kubectl/v1.36.0"})
 	return b
 }
 
 // start starts an API server on cp-1.
-func (b *fixture) start(argv ...string) {
+func (b *serverFixture) start(argv ...string) {
 	argv = append([]string{"--etcd-servers=https://127.0.0.1:2379", "--service-cluster-ip-range=10.96.0.0/12",
 		"--authorization-mode=Node,RBAC"}, argv...)
-	b.server = b.dc.Machine("cp-1").Start("kube-apiserver", func(p *hardware.Process) {
-		b.shared.start(p, b.release, argv)
+	b.server = b.datacenter.Machine("cp-1").StartProcess("kube-apiserver", func(p *hardware.Process) {
+		b.sharedState.start(p, b.release, argv)
 	})
 }
 
 // waitReady runs the simulation until the server has started, and requires that it is ready.
-func (b *fixture) waitReady() *fixture {
-	b.run(6 * time.Second)
-	require.True(b.t, b.server.View().(*View).Ready(), "the server is ready after six seconds")
+func (b *serverFixture) waitReady() *serverFixture {
+	b.advanceBy(6 * time.Second)
+	require.True(b.t, b.server.PublishedView().(*ObservableState).Ready(), "the server is ready after six seconds")
 	return b
 }
 
-// run advances the simulation by d.
-func (b *fixture) run(d time.Duration) {
+// advanceBy advances the simulation by d.
+func (b *serverFixture) advanceBy(d time.Duration) {
 	b.t.Helper()
-	require.NoError(b.t, b.k.RunUntil(b.k.Now().Add(d)))
+	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
 }
 
-// do runs body in the client's process and waits for it to finish.
-func (b *fixture) do(body func(p *sim.Proc)) {
+// runInClientProcess runs body in the client's process and waits for it to finish.
+func (b *serverFixture) runInClientProcess(body func(p *sim.Proc)) {
 	b.t.Helper()
 	done := false
-	b.user.Go("test", func(p *sim.Proc) {
+	b.clientProcess.Go("test", func(p *sim.Proc) {
 		body(p)
 		done = true
 	})
 	for range 300 {
-		b.run(time.Second)
+		b.advanceBy(time.Second)
 		if done {
 			return
 		}
@@ -304,42 +308,42 @@ func (b *fixture) do(body func(p *sim.Proc)) {
 }
 
 // request sends a request through the test client and waits for the response.
-func (b *fixture) request(r *api.Request) (resp *api.Response, err error) {
+func (b *serverFixture) request(r *api.Request) (resp *api.Response, err error) {
 	b.t.Helper()
-	b.do(func(p *sim.Proc) { resp, err = b.client.Do(p, r) })
+	b.runInClientProcess(func(p *sim.Proc) { resp, err = b.client.Do(p, r) })
 	return resp, err
 }
 
 // rawRequest sends a request without client-go's retries.
-func (b *fixture) rawRequest(r *api.Request) (resp *api.Response, err error) {
+func (b *serverFixture) rawRequest(r *api.Request) (resp *api.Response, err error) {
 	b.t.Helper()
 	r.User = "kubernetes-admin"
-	b.do(func(p *sim.Proc) {
+	b.runInClientProcess(func(p *sim.Proc) {
 		var answer any
-		answer, err = hardware.NewTransport(b.user, hardware.TransportConfig{}).Do(p, "cp-1:6443", r, 100*time.Second)
+		answer, err = hardware.NewTransport(b.clientProcess, hardware.TransportConfig{}).Do(p, "cp-1:6443", r, 100*time.Second)
 		resp, _ = answer.(*api.Response)
 	})
 	return resp, err
 }
 
-func (b *fixture) create(obj api.Object) (*api.Response, error) {
+func (b *serverFixture) create(obj api.Object) (*api.Response, error) {
 	b.t.Helper()
 	return b.request(&api.Request{Verb: api.Create, Resource: api.ResourceOf(obj), Namespace: obj.GetNamespace(),
 		Object: obj})
 }
 
-func (b *fixture) update(obj api.Object) (*api.Response, error) {
+func (b *serverFixture) update(obj api.Object) (*api.Response, error) {
 	b.t.Helper()
 	return b.request(&api.Request{Verb: api.Update, Resource: api.ResourceOf(obj), Namespace: obj.GetNamespace(),
 		Name: obj.GetName(), Object: obj})
 }
 
-func (b *fixture) get(r *api.Resource, name string) (*api.Response, error) {
+func (b *serverFixture) get(r *api.Resource, name string) (*api.Response, error) {
 	b.t.Helper()
 	return b.request(&api.Request{Verb: api.Get, Resource: r, Namespace: "default", Name: name})
 }
 
-func (b *fixture) bind(pod, node string) error {
+func (b *serverFixture) bindPod(pod, node string) error {
 	b.t.Helper()
 	_, err := b.request(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "binding", Namespace: "default",
 		Name: pod, Object: &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: pod, Namespace: "default"},
@@ -348,14 +352,14 @@ func (b *fixture) bind(pod, node string) error {
 }
 
 // watch opens a watch and records its events.
-func (b *fixture) watch(r *api.Request) *watchRecorder {
+func (b *serverFixture) watch(r *api.Request) *watchRecorder {
 	r.Verb = api.Watch
 	c := &watchRecorder{}
 	c.cancel = b.client.Watch(r, func(ev api.WatchEvent) { c.events = append(c.events, ev) },
 		func(err error) {
 			c.ended = true
 			c.err = err
-			c.endedAt = b.k.Now()
+			c.endedAt = b.kernel.Now()
 		})
 	return c
 }
@@ -365,11 +369,11 @@ type watchRecorder struct {
 	ended   bool
 	endedAt sim.Time
 	err     error
-	cancel  api.Cancel
+	cancel  api.CancelWatchFunc
 }
 
-// strings formats the recorded events, as in "ADDED web-1".
-func (c *watchRecorder) strings() []string {
+// formatEvents formats the recorded events, as in "ADDED web-1".
+func (c *watchRecorder) formatEvents() []string {
 	var all []string
 	for _, ev := range c.events {
 		name := ""

@@ -21,7 +21,7 @@ import (
 
 // Models label and field selectors (pkg/registry/*/strategy.go and pkg/apis/*/v1/conversion.go, v1.36).
 
-// selectorFilter holds the label and field requirements of a list or watch that its scopeKey does not cover.
+// selectorFilter holds the label and field requirements of a list or watch that its selectorScope does not cover.
 type selectorFilter struct {
 	labels labels.Selector // nil matches every object
 	fields []fieldRequirement
@@ -35,8 +35,8 @@ type fieldRequirement struct {
 
 // newFilter splits a request's selectors into a scope, for an exact namespace, name or node, and a filter for the rest.
 // It returns a 400 error for an unsupported field.
-func newFilter(r *api.Request) (f selectorFilter, scope scopeKey, err error) {
-	scope = scopeKey{namespace: r.Namespace, name: r.Name}
+func newFilter(r *api.Request) (f selectorFilter, scope selectorScope, err error) {
+	scope = selectorScope{namespace: r.Namespace, name: r.Name}
 	if r.LabelSelector != nil && !r.LabelSelector.Empty() {
 		f.labels = r.LabelSelector
 	}
@@ -44,7 +44,7 @@ func newFilter(r *api.Request) (f selectorFilter, scope scopeKey, err error) {
 		return f, scope, nil
 	}
 	for _, req := range r.FieldSelector.Requirements() {
-		if req.Operator != selection.NotEquals && narrowScope(&scope, r.Resource, req) {
+		if req.Operator != selection.NotEquals && narrowScopeByField(&scope, r.Resource, req) {
 			continue
 		}
 		value := fieldGetter(r.Resource, req.Field)
@@ -60,9 +60,9 @@ func newFilter(r *api.Request) (f selectorFilter, scope scopeKey, err error) {
 	return f, scope, nil
 }
 
-// narrowScope moves an equality requirement into the scope if the scope has a matching unset field. It reports whether
+// narrowScopeByField moves an equality requirement into the scope if the scope has a matching unset field. It reports whether
 // the scope now covers the requirement.
-func narrowScope(scope *scopeKey, r *api.Resource, req fields.Requirement) bool {
+func narrowScopeByField(scope *selectorScope, r *api.Resource, req fields.Requirement) bool {
 	var place *string
 	switch {
 	case req.Field == "metadata.name":
@@ -85,7 +85,7 @@ func (f *selectorFilter) empty() bool { return f.labels == nil && len(f.fields) 
 
 // matches reports whether an object version passes the filter.
 func (f *selectorFilter) matches(c *watchCache, v *objectVersion) bool {
-	return f.empty() || f.matchesObject(c.object(v))
+	return f.empty() || f.matchesObject(c.decodeObject(v))
 }
 
 func (f *selectorFilter) matchesObject(obj api.Object) bool {
@@ -163,7 +163,7 @@ func customFieldGetter(v *crd.Version, field string) func(api.Object) string {
 		return nil
 	}
 	return func(o api.Object) string {
-		if found := crd.Lookup(o.(*unstructured.Unstructured).Object, "."+field); len(found) > 0 && found[0] != nil {
+		if found := crd.EvaluateJSONPath(o.(*unstructured.Unstructured).Object, "."+field); len(found) > 0 && found[0] != nil {
 			return fmt.Sprint(found[0])
 		}
 		return ""
@@ -235,7 +235,7 @@ func eventFieldGetter(field string) func(api.Object) string {
 
 // splitKey returns the namespace and name encoded in a resource's etcd key.
 func splitKey(r *api.Resource, key string) (namespace, name string) {
-	rest := key[len(r.Prefix):]
+	rest := key[len(r.EtcdPrefix):]
 	if !r.Namespaced {
 		return "", rest
 	}

@@ -30,51 +30,51 @@ const etcdProbeKey = "/registry/health"
 // etcdCheck is one of the server's two etcd health checks, each with its own client. It performs a linearizable read at
 // most once per half of its timeout, and returns the last result in between.
 type etcdCheck struct {
-	name       string
-	server     *Server
-	client     etcdClient
-	timeout    time.Duration
-	nextReadAt sim.Time // earliest time of the next read
-	lastErr    error
-	lastAt     sim.Time    // start time of the read that produced lastErr
-	quiescent  bool        // the check is assumed to pass, so periodic callers may skip it until Resume
-	cause      sim.EventID // trace event that caused the last failure
+	name             string
+	server           *Server
+	client           etcdClient
+	timeout          time.Duration
+	nextReadAt       sim.Time // earliest time of the next read
+	lastErr          error
+	lastReadAt       sim.Time    // start time of the read that produced lastErr
+	skippedWhileIdle bool        // the check is assumed to pass, so periodic callers may skip it until Resume
+	failureCause     sim.EventID // trace event that caused the last failure
 }
 
 // Resume accounts for the checks that were skipped while the cluster was idle. Their number depends on all callers, so
 // the client's round-robin position among the etcd members is randomized.
 func (c *etcdCheck) Resume() {
 	now := c.server.kernel.Now()
-	if now.Sub(c.lastAt) > 2*c.timeout {
-		c.client.Turn(c.server.random.IntN(memberCountLCM))
+	if now.Sub(c.lastReadAt) > 2*c.timeout {
+		c.client.AdvanceRoundRobin(c.server.random.IntN(etcdRoundRobinModulus))
 	}
-	c.quiescent, c.lastAt = false, now
+	c.skippedWhileIdle, c.lastReadAt = false, now
 }
 
-// memberCountLCM is divisible by every realistic number of etcd members.
-const memberCountLCM = 2520
+// etcdRoundRobinModulus is divisible by every realistic number of etcd members.
+const etcdRoundRobinModulus = 2520
 
 func (c *etcdCheck) run(p *sim.Proc) error {
 	now := p.Now()
 	if now < c.nextReadAt {
 		if c.lastErr != nil {
-			p.Because(c.cause)
+			p.SetCause(c.failureCause)
 		}
 		return c.lastErr
 	}
 	c.nextReadAt = now.Add(c.timeout / 2)
 	_, err := c.client.Range(p, &raft.RangeRequest{Key: []byte(etcdProbeKey)}, c.timeout)
 	if err != nil {
-		err, c.cause = fmt.Errorf("error getting data from etcd: %w", err), p.Kernel().Cause()
+		err, c.failureCause = fmt.Errorf("error getting data from etcd: %w", err), p.Kernel().Cause()
 	}
-	if now >= c.lastAt {
-		if regular := now.Sub(c.lastAt) <= 2*c.timeout; regular && err == nil && !c.quiescent {
-			c.quiescent = true
-			c.server.process.Machine().Datacenter().OnWake(c)
+	if now >= c.lastReadAt {
+		if regular := now.Sub(c.lastReadAt) <= 2*c.timeout; regular && err == nil && !c.skippedWhileIdle {
+			c.skippedWhileIdle = true
+			c.server.process.Machine().Datacenter().ResumeCheckerOnWake(c)
 		}
-		c.lastErr, c.lastAt = err, now
+		c.lastErr, c.lastReadAt = err, now
 	}
-	c.server.view.markChanged()
+	c.server.observableState.markChanged()
 	return err
 }
 
@@ -87,7 +87,7 @@ var postStartHooks = []string{
 	"peer-endpoint-reconciler-controller", "start-cluster-authentication-info-controller",
 	"start-kube-apiserver-identity-lease-controller", "start-kube-apiserver-identity-lease-garbage-collector",
 	"storage-readiness", "start-legacy-token-tracking-controller", "start-service-ip-repair-controllers",
-	hookPriorityClasses, "priority-and-fairness-config-producer", "bootstrap-controller",
+	priorityClassesHookName, "priority-and-fairness-config-producer", "bootstrap-controller",
 	"start-kubernetes-service-cidr-controller", "start-kube-aggregator-informers",
 	"apiservice-status-local-available-controller", "apiservice-status-remote-available-controller",
 	"apiservice-registration-controller", "apiservice-discovery-controller", "kube-apiserver-autoregistration",
@@ -95,19 +95,19 @@ var postStartHooks = []string{
 }
 
 const (
-	hookPriorityClasses = "scheduling/bootstrap-system-priority-classes"
-	hookRoles           = "rbac/bootstrap-roles"
-	hookPrefix          = "poststarthook/"
+	priorityClassesHookName = "scheduling/bootstrap-system-priority-classes"
+	rbacRolesHookName       = "rbac/bootstrap-roles"
+	postStartHookPrefix     = "poststarthook/"
 	// autoregisterCheck is the health check that is listed after the autoregistration hook but is not a hook itself.
 	autoregisterCheck = "autoregister-completion"
 )
 
-// handlePath serves non-resource URLs: discovery, metrics, /version and the health endpoints.
-func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
+// serveNonResourceURL serves non-resource URLs: discovery, metrics, /version and the health endpoints.
+func (s *Server) serveNonResourceURL(call *hardware.Call, r *api.Request) {
 	path, query, _ := strings.Cut(r.Path, "?")
 	name, single, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	_, isMetrics := metrics.Parse(path)
-	document, isDiscovery := discovery.Parse(path)
+	_, isMetrics := metrics.ParseQuery(path)
+	document, isDiscovery := discovery.ParseDocumentPath(path)
 	switch {
 	case isDiscovery:
 		s.serveDiscovery(call, r, document)
@@ -115,10 +115,10 @@ func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
 		s.scope.GoInline("request", func(p *sim.Proc) { s.proxyMetrics(p, call, r) })
 	case path == "/version":
 		call.Reply(&api.Response{Status: 200, ContentType: "application/json", Body: s.versionJSON(), Release: s.release})
-	case path == "/metrics" && r.External:
+	case path == "/metrics" && r.FromRealClient:
 		call.Reply(s.metrics())
 	case name == "healthz" || s.release.LivezReadyz && (name == "livez" || name == "readyz"):
-		s.scope.GoInline("health", func(p *sim.Proc) { call.Reply(s.health(p, parseHealthQuery(name, single, query))) })
+		s.scope.GoInline("health", func(p *sim.Proc) { call.Reply(s.runHealthChecks(p, parseHealthQuery(name, single, query))) })
 	default:
 		call.Reply(&api.Response{Status: 404, Body: "404 page not found"})
 	}
@@ -126,14 +126,14 @@ func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
 
 // healthQuery is a parsed health check request.
 type healthQuery struct {
-	endpoint string // one of healthz, livez or readyz
-	single   string // the name of a single check, as in /livez/etcd
-	verbose  bool
-	excluded []string
+	endpoint        string // one of healthz, livez or readyz
+	singleCheckName string // the name of a single check, as in /livez/etcd
+	verbose         bool
+	excluded        []string
 }
 
 func parseHealthQuery(endpoint, single, query string) healthQuery {
-	q := healthQuery{endpoint: endpoint, single: single}
+	q := healthQuery{endpoint: endpoint, singleCheckName: single}
 	for query != "" {
 		var part string
 		part, query, _ = strings.Cut(query, "&")
@@ -149,12 +149,12 @@ func parseHealthQuery(endpoint, single, query string) healthQuery {
 
 // includes reports whether the query covers the named check.
 func (q *healthQuery) includes(check string) bool {
-	return (q.single == "" || q.single == check) && !slices.Contains(q.excluded, check)
+	return (q.singleCheckName == "" || q.singleCheckName == check) && !slices.Contains(q.excluded, check)
 }
 
-// health runs an endpoint's checks. The etcd checks run sequentially and take two seconds each without quorum. The
+// runHealthChecks runs an endpoint's checks. The etcd checks run sequentially and take two seconds each without quorum. The
 // detailed text is built only when it is needed.
-func (s *Server) health(p *sim.Proc, q healthQuery) *api.Response {
+func (s *Server) runHealthChecks(p *sim.Proc, q healthQuery) *api.Response {
 	var etcd, readiness error
 	if q.includes(s.etcdHealth.name) {
 		etcd = s.etcdHealth.run(p)
@@ -163,17 +163,17 @@ func (s *Server) health(p *sim.Proc, q healthQuery) *api.Response {
 		readiness = s.etcdReadiness.run(p)
 	}
 	if etcd != nil {
-		p.Because(s.etcdHealth.cause)
+		p.SetCause(s.etcdHealth.failureCause)
 	}
-	if etcd == nil && readiness == nil && s.hooksDone && !s.terminating && !q.verbose &&
+	if etcd == nil && readiness == nil && s.allHooksFinished && !s.terminating && !q.verbose &&
 		len(q.excluded) == 0 {
 		return &api.Response{Status: 200, Body: "ok"}
 	}
 	var text strings.Builder
 	failed, unknown := false, sets.New(q.excluded...)
-	for _, check := range s.checkResults(q.endpoint, etcd, readiness) {
+	for _, check := range s.healthCheckResults(q.endpoint, etcd, readiness) {
 		switch {
-		case q.single != "" && check.name != q.single:
+		case q.singleCheckName != "" && check.name != q.singleCheckName:
 			continue
 		case slices.Contains(q.excluded, check.name):
 			unknown.Delete(check.name)
@@ -207,23 +207,23 @@ type checkResult struct {
 	err  error
 }
 
-// checkResults returns an endpoint's checks in order, given the results of the two etcd checks.
-func (s *Server) checkResults(endpoint string, etcd, readiness error) []checkResult {
+// healthCheckResults returns an endpoint's checks in order, given the results of the two etcd checks.
+func (s *Server) healthCheckResults(endpoint string, etcd, readiness error) []checkResult {
 	list := []checkResult{{"ping", nil}, {"log", nil}}
 	if endpoint != "readyz" {
 		list = append(list, checkResult{"loopback-serving-certificate", nil})
 	}
 	list = append(list, checkResult{s.etcdHealth.name, etcd})
 	if endpoint == "readyz" {
-		list = append(list, checkResult{s.etcdReadiness.name, readiness}, checkResult{"informer-sync", s.informerSync()})
+		list = append(list, checkResult{s.etcdReadiness.name, readiness}, checkResult{"informer-sync", s.checkInformerSync()})
 	}
 	for _, hook := range postStartHooks {
-		if hook == hookPriorityClasses && endpoint == "readyz" && !s.rbacBootstrapped {
-			list = append(list, checkResult{hookPrefix + hookRoles, errUnfinished})
+		if hook == priorityClassesHookName && endpoint == "readyz" && !s.rbacBootstrapped {
+			list = append(list, checkResult{postStartHookPrefix + rbacRolesHookName, errHookUnfinished})
 		}
-		list = append(list, checkResult{hookPrefix + hook, s.hookState(hook)})
+		list = append(list, checkResult{postStartHookPrefix + hook, s.checkPostStartHook(hook)})
 		if hook == "kube-apiserver-autoregistration" {
-			list = append(list, checkResult{autoregisterCheck, s.hookState(hook)})
+			list = append(list, checkResult{autoregisterCheck, s.checkPostStartHook(hook)})
 		}
 	}
 	if endpoint == "readyz" {
@@ -236,23 +236,23 @@ func (s *Server) checkResults(endpoint string, etcd, readiness error) []checkRes
 	return list
 }
 
-func (s *Server) informerSync() error {
-	if s.unreadyCaches == 0 || s.hooksDone { // once synced, informers stay synced
+func (s *Server) checkInformerSync() error {
+	if s.unreadyCaches == 0 || s.allHooksFinished { // once synced, informers stay synced
 		return nil
 	}
 	return fmt.Errorf("%d informers not started yet", s.unreadyCaches)
 }
 
 var (
-	errUnfinished  = errors.New("not finished")
-	errTerminating = errors.New("process is shutting down")
+	errHookUnfinished = errors.New("not finished")
+	errTerminating    = errors.New("process is shutting down")
 )
 
-func (s *Server) hookState(hook string) error {
-	if s.hooksDone || s.doneHooks[hook] {
+func (s *Server) checkPostStartHook(hook string) error {
+	if s.allHooksFinished || s.finishedPostStartHooks[hook] {
 		return nil
 	}
-	return errUnfinished
+	return errHookUnfinished
 }
 
 // versionJSON returns the document served at /version.

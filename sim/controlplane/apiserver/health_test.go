@@ -13,7 +13,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-func (b *fixture) getPath(path string) *api.Response {
+func (b *serverFixture) getPath(path string) *api.Response {
 	b.t.Helper()
 	resp, err := b.request(&api.Request{Verb: api.Get, Path: path})
 	require.NoError(b.t, err)
@@ -37,20 +37,20 @@ func TestHealthOutputMatchesRealServer(t *testing.T) {
 func TestEtcdHealthCheckTimesOutAndIsRateLimited(t *testing.T) {
 	b := newFixture(t).waitReady()
 	b.getPath("/livez")
-	b.run(2 * time.Second)
-	b.etcd.frozen = true
-	began := b.k.Now()
+	b.advanceBy(2 * time.Second)
+	b.etcd.unresponsive = true
+	began := b.kernel.Now()
 	c := b.client
 	var first, second *api.Response
 	var firstTook, secondTook time.Duration
 	c.Start(&api.Request{Verb: api.Get, Path: "/livez"}, func(r *api.Response, _ error) {
-		first, firstTook = r, b.k.Now().Sub(began)
+		first, firstTook = r, b.kernel.Now().Sub(began)
 	})
-	b.run(500 * time.Millisecond)
+	b.advanceBy(500 * time.Millisecond)
 	c.Start(&api.Request{Verb: api.Get, Path: "/healthz"}, func(r *api.Response, _ error) {
-		second, secondTook = r, b.k.Now().Sub(began)-500*time.Millisecond
+		second, secondTook = r, b.kernel.Now().Sub(began)-500*time.Millisecond
 	})
-	b.run(3 * time.Second)
+	b.advanceBy(3 * time.Second)
 	assert.Equal(t, 500, first.Status)
 	assert.InDelta(t, 2, firstTook.Seconds(), 0.01)
 	assert.Contains(t, first.Body, "[-]etcd failed: reason withheld\n")
@@ -68,15 +68,15 @@ func TestVersionEndpointReportsRelease(t *testing.T) {
 
 func TestShutdownRemovesEndpointAndClosesWatches(t *testing.T) {
 	b := newFixture(t).waitReady()
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	w := b.watch(&api.Request{Resource: api.Pods, ResourceVersion: "0"})
-	b.run(time.Second)
-	require.NotNil(t, b.etcd.keys[masterLeasePrefix+b.dc.Machine("cp-1").IP()])
+	b.advanceBy(time.Second)
+	require.NotNil(t, b.etcd.keys[masterLeasePrefix+b.datacenter.Machine("cp-1").IP()])
 	var status *hardware.ExitStatus
-	b.server.Wait(b.k.Root(), func(s hardware.ExitStatus) { status = &s })
+	b.server.Wait(b.kernel.Root(), func(s hardware.ExitStatus) { status = &s })
 	b.server.Signal(hardware.SIGTERM)
-	b.run(time.Second)
-	assert.Nil(t, b.etcd.keys[masterLeasePrefix+b.dc.Machine("cp-1").IP()])
+	b.advanceBy(time.Second)
+	assert.Nil(t, b.etcd.keys[masterLeasePrefix+b.datacenter.Machine("cp-1").IP()])
 	require.True(t, w.ended)
 	require.NoError(t, w.err)
 	require.NotNil(t, status)
@@ -88,19 +88,19 @@ func TestShutdownRemovesEndpointAndClosesWatches(t *testing.T) {
 // period ended.
 func TestTerminationWithoutEtcdHangs(t *testing.T) {
 	b := newFixture(t).waitReady()
-	b.run(time.Second)
-	b.etcd.frozen = true
+	b.advanceBy(time.Second)
+	b.etcd.unresponsive = true
 	c := b.client
 	c.Start(&api.Request{Verb: api.List, Resource: api.Pods}, func(*api.Response, error) {})
 	var ended time.Duration
-	began := b.k.Now()
-	b.server.Wait(b.k.Root(), func(hardware.ExitStatus) { ended = b.k.Now().Sub(began) })
+	began := b.kernel.Now()
+	b.server.Wait(b.kernel.Root(), func(hardware.ExitStatus) { ended = b.kernel.Now().Sub(began) })
 	b.server.Signal(hardware.SIGTERM)
-	b.run(39 * time.Second)
+	b.advanceBy(39 * time.Second)
 	resp, err := b.rawRequest(&api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
 	require.NoError(t, err, "it still accepts")
 	assert.Equal(t, 200, resp.Status)
-	b.run(60 * time.Second)
+	b.advanceBy(60 * time.Second)
 	assert.InDelta(t, 60, ended.Seconds(), 1)
 }
 
@@ -110,18 +110,18 @@ func TestSkippedHealthChecksCountAsPerformed(t *testing.T) {
 	b := newFixture(t).waitReady()
 	for range 20 {
 		b.getPath("/readyz")
-		b.run(time.Second)
+		b.advanceBy(time.Second)
 	}
-	b.run(10 * time.Minute)
-	view, ok := b.server.View().(*View)
+	b.advanceBy(10 * time.Minute)
+	view, ok := b.server.PublishedView().(*ObservableState)
 	require.True(t, ok)
-	require.Less(t, view.Checked(), b.k.Now().Add(-9*time.Minute))
-	b.dc.Wake()
-	require.Equal(t, b.k.Now(), view.Checked())
+	require.Less(t, view.LastEtcdCheckTime(), b.kernel.Now().Add(-9*time.Minute))
+	b.datacenter.WakeCheckers()
+	require.Equal(t, b.kernel.Now(), view.LastEtcdCheckTime())
 	require.True(t, view.Ready())
-	require.Len(t, b.etcd.turnCalls, 2)
-	require.NotEqual(t, b.etcd.turnCalls[0], b.etcd.turnCalls[1])
+	require.Len(t, b.etcd.roundRobinAdvances, 2)
+	require.NotEqual(t, b.etcd.roundRobinAdvances[0], b.etcd.roundRobinAdvances[1])
 	b.getPath("/readyz")
-	b.dc.Wake()
-	require.Len(t, b.etcd.turnCalls, 2, "nothing was left out in between")
+	b.datacenter.WakeCheckers()
+	require.Len(t, b.etcd.roundRobinAdvances, 2, "nothing was left out in between")
 }

@@ -14,49 +14,50 @@ import (
 // are measured rather than modeled: /readyz succeeds 2.8 to 4.8s after the start, and requests are served after about
 // half of that.
 
-// Startup timing. The total time to readiness is random between startMin and startMax; the milestones are in
+// Startup timing. The total time to readiness is random between minStartupDuration and maxStartupDuration; the milestones are in
 // thousandths of it. Measured on three-node control planes: the port opens after 0.2s, the first responses come after
 // 1.4s of 2.9s, and requests get 403 until shortly before the end.
 const (
-	startMin, startMax                 = 2800 * time.Millisecond, 4750 * time.Millisecond
-	portOpenPermille                   = 60
-	serveMinPermille, serveMaxPermille = 420, 560
-	rolesMinPermille, rolesMaxPermille = 640, 920
+	minStartupDuration, maxStartupDuration               = 2800 * time.Millisecond, 4750 * time.Millisecond
+	portOpenStartupPermille                              = 60
+	servingStartupPermilleMin, servingStartupPermilleMax = 420, 560
+	rbacStartupPermilleMin, rbacStartupPermilleMax       = 640, 920
 	// shutdownHookTimeout limits each pre-shutdown hook to twice the endpoint interval (kubernetesservice/controller.go
 	// Stop).
-	shutdownHookTimeout  = 20 * time.Second
-	repairTimeout        = time.Minute // as in ipallocator/controller/repair.go and RunUntil in server.go
-	repairRetry          = time.Second
-	readyPollInterval    = 100 * time.Millisecond // as in Run in kubernetesservice/controller.go
-	exitFatal            = 255                    // the exit status of klog.Fatal
-	storageFactoryFailed = "command failed: error creating storage factory: context deadline exceeded"
-	repairFailed         = `PostStartHook "start-service-ip-repair-controllers" failed: ` +
+	shutdownHookTimeout         = 20 * time.Second
+	serviceIPRepairTimeout      = time.Minute // as in ipallocator/controller/repair.go and RunUntil in server.go
+	ipRepairRetryDelay          = time.Second
+	readyPollInterval           = 100 * time.Millisecond // as in Run in kubernetesservice/controller.go
+	exitFatal                   = 255                    // the exit status of klog.Fatal
+	storageFactoryFailedMessage = "command failed: error creating storage factory: context deadline exceeded"
+	ipRepairFailedMessage       = `PostStartHook "start-service-ip-repair-controllers" failed: ` +
 		"unable to perform initial IP and Port allocation check"
 )
 
 // run performs the server's startup sequence until it is ready.
 func (s *Server) run(p *sim.Proc) {
 	began := p.Now()
-	pace := s.random.Between(startMin, startMax)
+	pace := s.random.Between(minStartupDuration, maxStartupDuration)
 	untilMilestone := func(permille int64) time.Duration { // returns the time remaining until a startup milestone
 		return began.Add(pace * time.Duration(permille) / 1000).Sub(p.Now())
 	}
-	p.Sleep(untilMilestone(portOpenPermille))
+	p.Sleep(untilMilestone(portOpenStartupPermille))
 	if !s.listen() || !s.connectEtcd(p) {
 		return
 	}
 	connected := p.Now()
-	began += connected - began.Add(pace*portOpenPermille/1000) // time spent waiting for etcd does not count toward startup
+	// time spent waiting for etcd does not count toward startup
+	began += connected - began.Add(pace*portOpenStartupPermille/1000)
 	s.buildRegistries()
-	serve := serveMinPermille + s.random.Int64N(serveMaxPermille-serveMinPermille)
-	roles := rolesMinPermille + s.random.Int64N(rolesMaxPermille-rolesMinPermille)
+	serve := servingStartupPermilleMin + s.random.Int64N(servingStartupPermilleMax-servingStartupPermilleMin)
+	roles := rbacStartupPermilleMin + s.random.Int64N(rbacStartupPermilleMax-rbacStartupPermilleMin)
 	p.Sleep(untilMilestone(serve))
 	s.rbacEnabled = slices.Contains(s.options.authorizationMode, "RBAC")
 	s.rbacSynced = !s.rbacEnabled
 	s.readStaticTokens()
 	s.rbacBootstrapped = s.rbacSynced
 	s.serve()
-	s.finishHooks(postStartHooks, hookPriorityClasses, hookRepair, "bootstrap-controller", "apiservice-registration-controller",
+	s.markPostStartHooksDone(postStartHooks, priorityClassesHookName, serviceIPRepairHook, "bootstrap-controller", "apiservice-registration-controller",
 		"kube-apiserver-autoregistration")
 	s.scope.Go("repair", s.repairServiceIPs)
 	s.scope.Go("compactor", s.runCompactor)
@@ -65,23 +66,23 @@ func (s *Server) run(p *sim.Proc) {
 	s.bootstrap(p)
 	p.Sleep(untilMilestone(1000))
 	s.awaitCaches(p)
-	s.hooksDone = true
-	s.view.markChanged()
-	s.scope.Emit(sim.Event{Level: sim.Detail, Reason: "Serving", Object: "machine/" + s.machineName,
+	s.allHooksFinished = true
+	s.observableState.markChanged()
+	s.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "Serving", Object: "machine/" + s.machineName,
 		Message: "kube-apiserver on " + s.machineName + " has started up."})
-	s.scope.Go("kubernetes service", s.endpoints.run)
+	s.scope.Go("kubernetes service", s.endpointReconciler.run)
 	s.scope.Go("system namespaces", s.runNamespaceController)
 	s.scope.Go("identity", s.runIdentityLease)
 	s.scope.Go("peer lease", s.runPeerLease)
 }
 
-const hookRepair = "start-service-ip-repair-controllers"
+const serviceIPRepairHook = "start-service-ip-repair-controllers"
 
-// finishHooks marks all post-start hooks as done, except those named.
-func (s *Server) finishHooks(all []string, except ...string) {
+// markPostStartHooksDone marks all post-start hooks as done, except those named.
+func (s *Server) markPostStartHooksDone(all []string, except ...string) {
 	for _, hook := range all {
 		if !slices.Contains(except, hook) {
-			s.doneHooks[hook] = true
+			s.finishedPostStartHooks[hook] = true
 		}
 	}
 }
@@ -90,11 +91,11 @@ func (s *Server) finishHooks(all []string, except ...string) {
 // more than 20s. A member that has had no quorum since it started does not respond, and counts as not connected.
 func (s *Server) connectEtcd(p *sim.Proc) bool {
 	s.etcdHealth = &etcdCheck{name: "etcd", server: s, client: s.newEtcdClient(), timeout: s.options.etcdHealthTimeout,
-		lastErr: errUnfinished}
+		lastErr: errHookUnfinished}
 	s.etcdReadiness = &etcdCheck{name: "etcd-readiness", server: s, client: s.newEtcdClient(),
-		timeout: s.options.etcdReadyTimeout, lastErr: errUnfinished}
+		timeout: s.options.etcdReadyTimeout, lastErr: errHookUnfinished}
 	if s.etcdHealth.client.WaitConnected(p, etcdDialTimeout) != nil {
-		s.process.Exit(1, storageFactoryFailed)
+		s.process.Exit(1, storageFactoryFailedMessage)
 		return false
 	}
 	return true
@@ -102,21 +103,21 @@ func (s *Server) connectEtcd(p *sim.Proc) bool {
 
 // repairServiceIPs is the post-start hook that makes the process exit if it cannot read the Services within a minute.
 func (s *Server) repairServiceIPs(p *sim.Proc) {
-	deadline := p.Now().Add(repairTimeout)
+	deadline := p.Now().Add(serviceIPRepairTimeout)
 	client := s.registryOf(api.Services).client
 	for {
-		prefix := api.Services.Prefix
+		prefix := api.Services.EtcdPrefix
 		_, err := client.Range(p, &raft.RangeRequest{Key: []byte(prefix), RangeEnd: prefixEnd(prefix)},
 			deadline.Sub(p.Now()))
 		if err == nil {
-			s.doneHooks[hookRepair] = true
+			s.finishedPostStartHooks[serviceIPRepairHook] = true
 			return
 		}
 		if p.Now() >= deadline {
-			s.process.Exit(exitFatal, repairFailed)
+			s.process.Exit(exitFatal, ipRepairFailedMessage)
 			return
 		}
-		p.Sleep(min(repairRetry, deadline.Sub(p.Now())))
+		p.Sleep(min(ipRepairRetryDelay, deadline.Sub(p.Now())))
 	}
 }
 
@@ -126,7 +127,7 @@ func (s *Server) awaitRBACSync(p *sim.Proc) {
 		s.awaitCache(p, s.registryOf(r).cache)
 	}
 	s.rbacSynced = true
-	s.view.markChanged()
+	s.observableState.markChanged()
 }
 
 func (s *Server) awaitCaches(p *sim.Proc) {
@@ -141,7 +142,7 @@ func (s *Server) awaitCache(p *sim.Proc, c *watchCache) {
 	}
 	ready := sim.NewFuture[struct{}]()
 	c.onReady(func() { ready.Resolve(struct{}{}, nil) })
-	_, _ = ready.Await(p, sim.Forever) // cannot fail: the wait has no deadline
+	_, _ = ready.Await(p, sim.NoTimeout) // cannot fail: the wait has no deadline
 }
 
 // terminate handles SIGTERM. The pre-shutdown hooks run in sequence while the server keeps serving. It then stops
@@ -151,7 +152,7 @@ func (s *Server) terminate() {
 		return
 	}
 	s.terminating = true
-	s.view.markChanged()
+	s.observableState.markChanged()
 	s.scope.Go("shutdown", func(p *sim.Proc) {
 		began := p.Now()
 		s.preShutdown(p)
@@ -163,7 +164,7 @@ func (s *Server) terminate() {
 			c.watchers.closeAll()
 		}
 		for deadline := p.Now().Add(s.options.requestTimeout); s.inflight > 0 && p.Now() < deadline; {
-			s.idle.Wait(p, deadline.Sub(p.Now()))
+			s.idleSignal.Wait(p, deadline.Sub(p.Now()))
 		}
 		if s.http != nil {
 			s.http.Close()
@@ -172,9 +173,9 @@ func (s *Server) terminate() {
 	})
 }
 
-// peersSince is the first minor release whose API servers discover each other through etcd leases (pkg/features,
+// peerDiscoveryFirstMinor is the first minor release whose API servers discover each other through etcd leases (pkg/features,
 // UnknownVersionInteroperabilityProxy; its hook is enabled in v1.36).
-const peersSince = 36
+const peerDiscoveryFirstMinor = 36
 
 // preShutdown runs the pre-shutdown hooks. Without etcd, each one runs until its timeout, so together they exceed the
 // 30s after which the container is killed.
@@ -182,8 +183,8 @@ func (s *Server) preShutdown(p *sim.Proc) {
 	if s.etcd == nil {
 		return
 	}
-	s.endpoints.removeSelf(p)
-	if s.release.Minor >= peersSince {
+	s.endpointReconciler.removeSelf(p)
+	if s.release.Minor >= peerDiscoveryFirstMinor {
 		// Mirrors RemoveLease in pkg/controlplane/reconcilers/peer_endpoint_lease.go.
 		s.runShutdownHook(p, "leave peers", func(p *sim.Proc) { _ = s.deleteLeaseKey(p, peerLeasePrefix+s.machineName) })
 	}
@@ -199,7 +200,7 @@ func (s *Server) runShutdownHook(p *sim.Proc, name string, body func(p *sim.Proc
 		done.Resolve(struct{}{}, nil)
 	})
 	_, _ = done.Await(p, shutdownHookTimeout)
-	p.Because(why)
+	p.SetCause(why)
 }
 
 // deleteLeaseKey deletes an etcd key that advertises this server to others.

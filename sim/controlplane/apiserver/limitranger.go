@@ -64,7 +64,7 @@ func applyResourceDefaults(c *corev1.Container, limit *corev1.LimitRangeItem, ki
 	}{{&c.Resources.Requests, limit.DefaultRequest, " request for "},
 		{&c.Resources.Limits, limit.Default, " limit for "}} {
 		var set []string
-		for _, name := range quota.Names(half.from) {
+		for _, name := range quota.SortedResourceNames(half.from) {
 			if _, said := (*half.of)[name]; said {
 				continue
 			}
@@ -93,8 +93,8 @@ func (q *request) enforceLimits(obj api.Object) error {
 					errs = append(errs, limitViolations(&limit, c.Resources.Requests, c.Resources.Limits)...)
 				}
 			case corev1.LimitTypePod:
-				errs = append(errs, limitViolations(&limit, quota.Total(&o.Spec, quota.Requests),
-					quota.Total(&o.Spec, quota.Limits))...)
+				errs = append(errs, limitViolations(&limit, quota.PodResourceTotal(&o.Spec, quota.Requests),
+					quota.PodResourceTotal(&o.Spec, quota.Limits))...)
 			}
 		case *corev1.PersistentVolumeClaim:
 			if limit.Type == corev1.LimitTypePersistentVolumeClaim {
@@ -113,7 +113,7 @@ func limitViolations(limit *corev1.LimitRangeItem, requests, limits corev1.Resou
 	var errs []error
 	addError := func(words ...string) { errs = append(errs, errors.New(strings.Join(words, ""))) }
 	per := " per " + string(limit.Type) + " is "
-	for _, name := range quota.Names(limit.Min) {
+	for _, name := range quota.SortedResourceNames(limit.Min) {
 		least := limit.Min[name]
 		request := requests[name]
 		requested := hasResource(requests, name)
@@ -129,7 +129,7 @@ func limitViolations(limit *corev1.LimitRangeItem, requests, limits corev1.Resou
 			addError(what, ", but limit is ", most.String())
 		}
 	}
-	for _, name := range quota.Names(limit.Max) {
+	for _, name := range quota.SortedResourceNames(limit.Max) {
 		top := limit.Max[name]
 		request := requests[name]
 		requested := hasResource(requests, name)
@@ -148,7 +148,7 @@ func limitViolations(limit *corev1.LimitRangeItem, requests, limits corev1.Resou
 			addError(what, ", but request is ", request.String())
 		}
 	}
-	for _, name := range quota.Names(limit.MaxLimitRequestRatio) {
+	for _, name := range quota.SortedResourceNames(limit.MaxLimitRequestRatio) {
 		ratio := limit.MaxLimitRequestRatio[name]
 		request := requests[name]
 		most := limits[name]

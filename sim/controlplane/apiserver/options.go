@@ -11,40 +11,40 @@ import (
 // options holds the kube-apiserver flags that ksim models, with their v1.36 defaults (cmd/kube-apiserver/app/options,
 // pkg/kubeapiserver/options, apiserver pkg/server/options).
 type options struct {
-	etcdServers           []string
-	etcdCAFile            string
-	etcdCertFile          string
-	tlsCertFile           string
-	advertiseAddress      string
-	securePort            int
-	clientCAFile          string
-	tokenAuthFile         string
-	authorizationMode     []string
-	requestTimeout        time.Duration
-	minRequestTimeout     int
-	etcdHealthTimeout     time.Duration
-	etcdReadyTimeout      time.Duration
-	compactionInterval    time.Duration
-	eventTTL              time.Duration
-	leaseReuse            int64 // the value of --lease-reuse-duration-seconds
-	watchCache            bool
-	anonymousAuth         bool
-	shutdownDelay         time.Duration
-	watchTermination      time.Duration
-	livezGrace            time.Duration
-	notReadySeconds       int64
-	unreachableSeconds    int64
-	serviceCIDR           string
-	nodePortRange         string
-	endpointReconciler    string
-	enabledPlugins        []string
-	disabledPlugins       []string
-	enableGC              bool
-	aggregatorRouting     bool
-	serviceNodePort       int
-	storageInitTimeout    time.Duration
-	defaultWatchCacheSize int
-	issuers               []string
+	etcdServers                  []string
+	etcdCAFile                   string
+	etcdCertFile                 string
+	tlsCertFile                  string
+	advertiseAddress             string
+	securePort                   int
+	clientCAFile                 string
+	tokenAuthFile                string
+	authorizationMode            []string
+	requestTimeout               time.Duration
+	minRequestTimeout            int
+	etcdHealthTimeout            time.Duration
+	etcdReadyTimeout             time.Duration
+	compactionInterval           time.Duration
+	eventTTL                     time.Duration
+	leaseReuseSeconds            int64 // the value of --lease-reuse-duration-seconds
+	watchCache                   bool
+	anonymousAuth                bool
+	shutdownDelay                time.Duration
+	watchTerminationGracePeriod  time.Duration
+	livezGrace                   time.Duration
+	notReadyTolerationSeconds    int64
+	unreachableTolerationSeconds int64
+	serviceCIDR                  string
+	nodePortRange                string
+	endpointReconciler           string
+	enabledPlugins               []string
+	disabledPlugins              []string
+	enableGC                     bool
+	aggregatorRouting            bool
+	serviceNodePort              int
+	storageInitTimeout           time.Duration
+	defaultWatchCacheSize        int
+	serviceAccountIssuers        []string
 }
 
 // newFlags declares kube-apiserver's flags. Parsing them fills in o.
@@ -65,32 +65,32 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 	f.DurationVar(&o.etcdReadyTimeout, "etcd-readycheck-timeout", 2*time.Second, "")
 	f.DurationVar(&o.compactionInterval, "etcd-compaction-interval", 5*time.Minute, "")
 	f.DurationVar(&o.eventTTL, "event-ttl", time.Hour, "")
-	f.Int64Var(&o.leaseReuse, "lease-reuse-duration-seconds", 60, "")
+	f.Int64Var(&o.leaseReuseSeconds, "lease-reuse-duration-seconds", 60, "")
 	f.BoolVar(&o.anonymousAuth, "anonymous-auth", true, "")
 	f.BoolVar(&o.watchCache, "watch-cache", true, "")
 	f.IntVar(&o.defaultWatchCacheSize, "default-watch-cache-size", 100, "")
 	f.DurationVar(&o.shutdownDelay, "shutdown-delay-duration", 0, "")
-	f.DurationVar(&o.watchTermination, "shutdown-watch-termination-grace-period", 0, "")
+	f.DurationVar(&o.watchTerminationGracePeriod, "shutdown-watch-termination-grace-period", 0, "")
 	f.DurationVar(&o.livezGrace, "livez-grace-period", 0, "")
-	f.Int64Var(&o.notReadySeconds, "default-not-ready-toleration-seconds", 300, "")
-	f.Int64Var(&o.unreachableSeconds, "default-unreachable-toleration-seconds", 300, "")
+	f.Int64Var(&o.notReadyTolerationSeconds, "default-not-ready-toleration-seconds", 300, "")
+	f.Int64Var(&o.unreachableTolerationSeconds, "default-unreachable-toleration-seconds", 300, "")
 	f.StringVar(&o.serviceCIDR, "service-cluster-ip-range", "10.0.0.0/24", "")
 	f.StringVar(&o.nodePortRange, "service-node-port-range", "30000-32767", "")
 	f.StringVar(&o.endpointReconciler, "endpoint-reconciler-type", "lease", "")
 	f.IntVar(&o.serviceNodePort, "kubernetes-service-node-port", 0, "")
 	f.Var(pluginList{&o.enabledPlugins, unimplementedPlugins}, "enable-admission-plugins", "")
 	f.Var(pluginList{&o.disabledPlugins, alwaysOnPlugins}, "disable-admission-plugins", "")
-	f.Check(o.checkPlugins, "enable-admission-plugins", "disable-admission-plugins")
+	f.AddValidator(o.checkPlugins, "enable-admission-plugins", "disable-admission-plugins")
 	f.BoolVar(&o.enableGC, "enable-garbage-collector", true, "")
 	f.BoolVar(&o.aggregatorRouting, "enable-aggregator-routing", false, "")
-	f.StringArrayVar(&o.issuers, "service-account-issuer", nil, "")
+	f.StringArrayVar(&o.serviceAccountIssuers, "service-account-issuer", nil, "")
 	if minor >= 27 { // settable since v1.28 (apiserver pkg/server/options/server_run_options.go)
 		f.DurationVar(&o.storageInitTimeout, "storage-initialization-timeout", time.Minute, "")
 	}
-	f.Accept(acceptedFlags...)
-	f.AcceptSwitches(acceptedSwitches...)
+	f.DeclareIgnored(ignoredValueFlags...)
+	f.DeclareIgnoredBools(ignoredBoolFlags...)
 	if minor < 25 {
-		f.Accept("insecure-port", "insecure-bind-address", "master-service-namespace", "cloud-provider", "cloud-config",
+		f.DeclareIgnored("insecure-port", "insecure-bind-address", "master-service-namespace", "cloud-provider", "cloud-config",
 			"target-ram-mb", "service-account-api-audiences", "kubelet-https", "audit-dynamic-configuration", "apiserver-count")
 	}
 	return f
@@ -133,9 +133,9 @@ func (o *options) checkFiles(p *hardware.Process) error {
 	return nil
 }
 
-// acceptedFlags lists real flags that take a value and that ksim accepts but ignores, such as those for certificates,
+// ignoredValueFlags lists real flags that take a value and that ksim accepts but ignores, such as those for certificates,
 // auditing, tracing and tuning.
-var acceptedFlags = []string{
+var ignoredValueFlags = []string{
 	"admission-control", "admission-control-config-file", "api-audiences",
 	"audit-log-batch-buffer-size", "audit-log-batch-max-size", "audit-log-batch-max-wait", "audit-log-format",
 	"audit-log-maxage", "audit-log-maxbackup", "audit-log-maxsize", "audit-log-mode", "audit-log-path",
@@ -166,8 +166,8 @@ var acceptedFlags = []string{
 	"tracing-config-file", "v", "vmodule", "watch-cache-sizes",
 }
 
-// acceptedSwitches lists real boolean flags that ksim accepts but ignores.
-var acceptedSwitches = []string{
+// ignoredBoolFlags lists real boolean flags that ksim accepts but ignores.
+var ignoredBoolFlags = []string{
 	"aggregator-reject-forwarding-redirect", "allow-metric-labels-manifest", "allow-privileged",
 	"audit-log-batch-throttle-enable", "audit-log-compress", "audit-log-truncate-enabled",
 	"audit-webhook-batch-throttle-enable", "audit-webhook-truncate-enabled", "contention-profiling",

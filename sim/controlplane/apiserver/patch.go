@@ -39,7 +39,7 @@ func (q *request) checkPatch() error {
 	if q.Resource.Definition == nil {
 		accepted = append(accepted, string(types.StrategicMergePatchType))
 	}
-	if q.server.release.Minor >= applySince {
+	if q.server.release.Minor >= serverSideApplyMinor {
 		accepted = append(accepted, string(types.ApplyYAMLPatchType))
 	}
 	if !slices.Contains(accepted, string(q.PatchType)) {
@@ -70,10 +70,10 @@ func (q *request) patchedObject(existing api.Object) (next api.Object, err error
 	existing = q.Resource.InVersion(existing)
 	next = q.Resource.New()
 	if q.Subresource == "scale" {
-		next = api.Scales().New()
-	} else if q.View != nil {
-		next = q.View.New()
-		if existing, err = q.View.FromStorage(existing); err != nil {
+		next = api.ScaleSubresource().New()
+	} else if q.VersionView != nil {
+		next = q.VersionView.New()
+		if existing, err = q.VersionView.FromStorage(existing); err != nil {
 			return nil, apierrors.NewInternalError(err)
 		}
 	}
@@ -98,12 +98,12 @@ func recoverPatchPanic(err *error) {
 
 // finishPatch checks the name of a patched object and converts it to the storage version.
 func (q *request) finishPatch(next api.Object) (api.Object, error) {
-	if err := q.checkName(next); err != nil || q.View == nil || q.Subresource == "scale" {
+	if err := q.checkName(next); err != nil || q.VersionView == nil || q.Subresource == "scale" {
 		return next, err
 	}
-	read, err := q.View.ToStorage(next)
+	read, err := q.VersionView.ToStorage(next)
 	if err == nil && q.validatesFields() {
-		err = q.handleStrictErrors(read.Unknown, nil)
+		err = q.handleStrictErrors(read.StrictErrors, nil)
 	}
 	if err != nil {
 		return nil, invalidPatch(string(q.Patch), err)
@@ -132,9 +132,9 @@ func (q *request) checkName(obj api.Object) error {
 func (q *request) strategicMergePatch(existing, next api.Object) error {
 	u, untyped := next.(*unstructured.Unstructured)
 	was := existing.GetObjectKind().GroupVersionKind()
-	var lookup strategicpatch.LookupPatchMeta = metadataOnlyPatchMeta{top: true}
+	var lookup strategicpatch.LookupPatchMeta = metadataOnlyPatchMeta{isTopLevel: true}
 	if untyped {
-		existing = api.Copy(existing) // the patch library modifies an unstructured object's maps
+		existing = api.ShallowCopy(existing) // the patch library modifies an unstructured object's maps
 	} else {
 		lookup, _ = strategicpatch.NewPatchMetaFromStruct(next) // cannot fail: next is a struct
 	}
@@ -154,7 +154,7 @@ func (q *request) strategicMergePatch(existing, next api.Object) error {
 		mergepatch.ErrBadPatchFormatForSetElementOrderList, mergepatch.ErrUnsupportedStrategicMergePatchFormat:
 		return apierrors.NewBadRequest(err.Error())
 	case mergepatch.ErrNoListOfLists, mergepatch.ErrPatchContentNotMatchRetainKeys:
-		return unprocessable(err)
+		return unprocessableEntityError(err)
 	default:
 		return asStatus(err)
 	}
@@ -177,11 +177,11 @@ func (q *request) strategicMergePatch(existing, next api.Object) error {
 
 // metadataOnlyPatchMeta provides patch metadata for built-in kinds that have no Go type in ksim. Only the lists in
 // their metadata are merged.
-type metadataOnlyPatchMeta struct{ top bool }
+type metadataOnlyPatchMeta struct{ isTopLevel bool }
 
 func (m metadataOnlyPatchMeta) LookupPatchMetadataForStruct(key string) (strategicpatch.LookupPatchMeta,
 	strategicpatch.PatchMeta, error) {
-	if m.top && key == "metadata" {
+	if m.isTopLevel && key == "metadata" {
 		lookup, err := strategicpatch.NewPatchMetaFromStruct(metav1.ObjectMeta{})
 		return lookup, strategicpatch.PatchMeta{}, err
 	}
@@ -265,7 +265,7 @@ func (q *request) applyJSONPatch(document []byte) (patched []byte, strictErrs []
 			"The allowed maximum operations in a JSON patch is %d, got %d", maxPatchOperations, len(patch)))
 	}
 	if patched, err = api.ApplyJSONPatch(patch, document); err != nil {
-		return nil, nil, unprocessable(err)
+		return nil, nil, unprocessableEntityError(err)
 	}
 	return patched, strictErrs, nil
 }
@@ -304,7 +304,7 @@ func (q *request) addFieldWarnings(strictErrs ...error) {
 	}
 }
 
-func unprocessable(err error) error {
+func unprocessableEntityError(err error) error {
 	return apierrors.NewGenericServerResponse(422, "", schema.GroupResource{}, "", err.Error(), 0, false)
 }
 

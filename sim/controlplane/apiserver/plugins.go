@@ -76,8 +76,8 @@ func (o *options) checkPlugins() error {
 	return nil
 }
 
-// admitOptional runs the enabled off-by-default admission plugins on a new pod.
-func (q *request) admitOptional(p *sim.Proc, pod *corev1.Pod) error {
+// runOptionalAdmissionPlugins runs the enabled off-by-default admission plugins on a new pod.
+func (q *request) runOptionalAdmissionPlugins(p *sim.Proc, pod *corev1.Pod) error {
 	enabled := q.server.options.enabledPlugins
 	if slices.Contains(enabled, "AlwaysPullImages") {
 		for _, containers := range [...][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {

@@ -19,8 +19,8 @@ import (
 	"ksim/sim/api"
 )
 
-// bind assigns a pod to a node (pkg/registry/core/pod/storage/storage.go BindingREST, v1.36).
-func (q *request) bind(p *sim.Proc) (*api.Response, error) {
+// bindPod assigns a pod to a node (pkg/registry/core/pod/storage/storage.go BindingREST, v1.36).
+func (q *request) bindPod(p *sim.Proc) (*api.Response, error) {
 	binding, ok := q.Object.(*corev1.Binding)
 	if !ok {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("not a Binding object: %T", q.Object))
@@ -36,7 +36,7 @@ func (q *request) bind(p *sim.Proc) (*api.Response, error) {
 		old := existing.(*corev1.Pod)
 		switch {
 		case binding.UID != "" && binding.UID != old.UID:
-			return updateAction{}, q.conflict(uidMismatch(binding.UID, old.UID))
+			return updateAction{}, q.conflictError(uidMismatch(binding.UID, old.UID))
 		case old.DeletionTimestamp != nil:
 			return refuse("pod %s is being deleted, cannot be assigned to a host", old.Name)
 		case old.Spec.NodeName != "":
@@ -60,7 +60,7 @@ func (q *request) bind(p *sim.Proc) (*api.Response, error) {
 			}
 			pod.Annotations = annotations
 		}
-		pod.Labels = q.withTopology(pod.Labels, pod.Spec.NodeName)
+		pod.Labels = q.withNodeTopologyLabels(pod.Labels, pod.Spec.NodeName)
 		pod.Status.Conditions = append(make([]corev1.PodCondition, 0, len(pod.Status.Conditions)+1), pod.Status.Conditions...)
 		setPodCondition(pod, corev1.PodCondition{Type: corev1.PodScheduled, Status: corev1.ConditionTrue}, q.server.now())
 		return updateAction{object: pod}, nil
@@ -95,9 +95,9 @@ func (q *request) scaleOf(obj api.Object) (*autoscalingv1.Scale, error) {
 			ResourceVersion: obj.GetResourceVersion(), CreationTimestamp: obj.GetCreationTimestamp()},
 	}
 	if u, custom := obj.(*unstructured.Unstructured); custom {
-		return scale, q.customScale(u, scale)
+		return scale, q.fillCustomResourceScale(u, scale)
 	}
-	wanted, is, selector := scaleFields(obj)
+	wanted, is, selector := workloadScaleFields(obj)
 	if wanted == nil {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("%T has no scale", obj))
 	}
@@ -115,9 +115,9 @@ func (q *request) scaleOf(obj api.Object) (*autoscalingv1.Scale, error) {
 	return scale, nil
 }
 
-// customScale fills in the Scale of a custom resource (apiextensions-apiserver pkg/registry/customresource/etcd.go). A
+// fillCustomResourceScale fills in the Scale of a custom resource (apiextensions-apiserver pkg/registry/customresource/etcd.go). A
 // missing replicas field is an error for reads but not for writes.
-func (q *request) customScale(u *unstructured.Unstructured, scale *autoscalingv1.Scale) error {
+func (q *request) fillCustomResourceScale(u *unstructured.Unstructured, scale *autoscalingv1.Scale) error {
 	paths := q.Resource.Version.Subresources.Scale
 	wanted, found, err := unstructured.NestedInt64(u.Object, paths.SpecReplicasPath.Fields()...)
 	if err != nil {
@@ -134,7 +134,7 @@ func (q *request) customScale(u *unstructured.Unstructured, scale *autoscalingv1
 	return nil
 }
 
-func scaleFields(obj api.Object) (wanted **int32, is int32, selector *metav1.LabelSelector) {
+func workloadScaleFields(obj api.Object) (wanted **int32, is int32, selector *metav1.LabelSelector) {
 	switch o := obj.(type) {
 	case *appsv1.Deployment:
 		return &o.Spec.Replicas, o.Status.Replicas, o.Spec.Selector
@@ -153,33 +153,33 @@ func (q *request) updateScale(p *sim.Proc) (*api.Response, error) {
 	if _, ok := q.Object.(*autoscalingv1.Scale); !ok && q.Verb == api.Update {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("expected input object type to be Scale, but %T", q.Object))
 	}
-	var o *ownership
+	var o *fieldOwnership
 	stored, err := q.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		scale, err := q.scaleOf(existing)
 		if err != nil {
 			return updateAction{}, err
 		}
-		o = q.ownershipOf(existing)
+		o = q.trackFieldOwnership(existing)
 		wanted, err := q.desiredWithOwnership(o, existing, scale)
 		if err != nil {
 			return updateAction{}, err
 		}
 		if v := wanted.GetResourceVersion(); v != "" && v != existing.GetResourceVersion() {
-			return updateAction{}, q.conflict(optimisticLockMessage)
+			return updateAction{}, q.conflictError(optimisticLockMessage)
 		}
 		next, replicas := existing.DeepCopyObject().(api.Object), wanted.(*autoscalingv1.Scale).Spec.Replicas
 		if replicas < 0 {
-			return updateAction{}, api.Invalid(api.Scales(), q.Name,
+			return updateAction{}, api.NewInvalidError(api.ScaleSubresource(), q.Name,
 				validation.ValidateNonnegativeField(int64(replicas), field.NewPath("spec", "replicas")))
 		}
 		if u, custom := next.(*unstructured.Unstructured); !custom {
-			place, _, _ := scaleFields(next)
+			place, _, _ := workloadScaleFields(next)
 			*place = &replicas
 		} else if err := unstructured.SetNestedField(u.Object, int64(replicas), q.Resource.ReplicasPath()...); err != nil {
 			return updateAction{}, asStatus(err)
 		}
 		err = api.BeforeUpdate(q.Resource, next, existing, "")
-		o.finalize(next)
+		o.setManagedFields(next)
 		return updateAction{object: next}, err
 	})
 	if err != nil {

@@ -23,12 +23,12 @@ import (
 
 // The first minor releases that enable the RuntimeClass and PodSecurity plugins by default.
 const (
-	runtimeClassSince = 18
-	podSecuritySince  = 23
+	runtimeClassFirstMinor = 18
+	podSecurityFirstMinor  = 23
 )
 
-// admitReferences rejects a pod whose ServiceAccount or RuntimeClass does not exist.
-func (q *request) admitReferences(p *sim.Proc, pod *corev1.Pod) error {
+// checkPodReferencesExist rejects a pod whose ServiceAccount or RuntimeClass does not exist.
+func (q *request) checkPodReferencesExist(p *sim.Proc, pod *corev1.Pod) error {
 	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (q *request) admitReferences(p *sim.Proc, pod *corev1.Pod) error {
 			return err
 		}
 	}
-	if name := pod.Spec.RuntimeClassName; name != nil && q.server.release.Minor >= runtimeClassSince {
+	if name := pod.Spec.RuntimeClassName; name != nil && q.server.release.Minor >= runtimeClassFirstMinor {
 		exists, err := q.objectExists(p, api.RuntimeClasses, "", *name)
 		if err == nil && !exists {
 			err = q.forbidden("pod rejected: RuntimeClass %q not found", *name)
@@ -58,31 +58,31 @@ func (q *request) objectExists(p *sim.Proc, res *api.Resource, namespace, name s
 	if g == nil {
 		return false, nil
 	}
-	if g.cache != nil && g.cache.find(namespace, name) != nil {
+	if g.cache != nil && g.cache.getByName(namespace, name) != nil {
 		return true, nil
 	}
 	live := *q
-	live.client = g.client
-	kv, err := live.read(p, res.AppendKey(nil, namespace, name))
+	live.etcdClient = g.client
+	kv, err := live.readEtcdKey(p, res.AppendKey(nil, namespace, name))
 	return kv != nil, err
 }
 
 // podSecurityPolicy returns the Pod Security policy set by the labels of the request's namespace. ok is false if they
 // impose no restrictions.
 func (q *request) podSecurityPolicy(p *sim.Proc) (nsPolicy security.Policy, ok bool) {
-	if q.server.release.Minor < podSecuritySince || !q.pluginEnabled("PodSecurity") || q.Namespace == "" {
+	if q.server.release.Minor < podSecurityFirstMinor || !q.pluginEnabled("PodSecurity") || q.Namespace == "" {
 		return nsPolicy, false
 	}
 	ns, err := q.getNamespace(p)
 	if err != nil {
 		return nsPolicy, false
 	}
-	nsPolicy, _ = policyOf(ns.Labels) // invalid labels were reported when they were written
+	nsPolicy, _ = parsePodSecurityLabels(ns.Labels) // invalid labels were reported when they were written
 	return nsPolicy, nsPolicy != privilegedPolicy()
 }
 
-// policyOf parses the Pod Security labels of a namespace and returns any errors in them.
-func policyOf(labels map[string]string) (security.Policy, field.ErrorList) {
+// parsePodSecurityLabels parses the Pod Security labels of a namespace and returns any errors in them.
+func parsePodSecurityLabels(labels map[string]string) (security.Policy, field.ErrorList) {
 	return security.PolicyToEvaluate(labels, privilegedPolicy())
 }
 
@@ -94,13 +94,13 @@ func privilegedPolicy() security.Policy {
 // evaluatePodSecurity checks a pod against a Pod Security level.
 func (s *Server) evaluatePodSecurity(level security.LevelVersion, meta *metav1.ObjectMeta,
 	spec *corev1.PodSpec) policy.AggregateCheckResult {
-	if s.podChecks == nil {
+	if s.podSecurityEvaluator == nil {
 		own := security.MajorMinorVersion(1, s.release.Minor)
 		checks, err := policy.NewEvaluator(policy.DefaultChecks(), &own)
 		sim.Assert(err == nil, "the checks of the library are sound: %v", err)
-		s.podChecks = checks
+		s.podSecurityEvaluator = checks
 	}
-	return policy.AggregateCheckResults(s.podChecks.EvaluatePod(level, meta, spec))
+	return policy.AggregateCheckResults(s.podSecurityEvaluator.EvaluatePod(level, meta, spec))
 }
 
 // enforcePodSecurity rejects a pod that violates its namespace's enforce level.
@@ -160,13 +160,13 @@ func podSpecOf(obj api.Object) (*metav1.ObjectMeta, *corev1.PodSpec) {
 // admitPodSecurityLabels rejects invalid Pod Security labels on a Namespace, and warns about existing pods that violate
 // a stricter level. old is nil for a create.
 func (q *request) admitPodSecurityLabels(ns, old *corev1.Namespace) error {
-	if q.server.release.Minor < podSecuritySince || !q.pluginEnabled("PodSecurity") {
+	if q.server.release.Minor < podSecurityFirstMinor || !q.pluginEnabled("PodSecurity") {
 		return nil
 	}
-	now, errs := policyOf(ns.Labels)
+	now, errs := parsePodSecurityLabels(ns.Labels)
 	was := privilegedPolicy()
 	if old != nil {
-		before, oldErrs := policyOf(old.Labels)
+		before, oldErrs := parsePodSecurityLabels(old.Labels)
 		was = before
 		if errs != nil && oldErrs != nil {
 			return nil
@@ -193,7 +193,7 @@ func (s *Server) existingPodWarnings(namespace string, level security.LevelVersi
 	pods := map[string][]string{} // pod names by violation reason
 	var reasons []string
 	c.orderedKeys().Scan(func(key string) bool {
-		pod := c.object(c.get(key)).(*corev1.Pod)
+		pod := c.decodeObject(c.get(key)).(*corev1.Pod)
 		if pod.Namespace != namespace {
 			return true
 		}

@@ -21,7 +21,7 @@ import (
 // haFixture is a test setup with several machines that each run an etcd member and an API server, and a client on
 // another machine.
 type haFixture struct {
-	*fixture
+	*serverFixture
 	members map[string]*hardware.Process
 	servers map[string]*hardware.Process
 	exits   map[string]hardware.ExitStatus
@@ -32,25 +32,25 @@ func newHAFixture(t testing.TB, n int) *haFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
 	config := hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}
-	pl := &haFixture{fixture: &fixture{t: t, k: k, dc: hardware.New(k, config), release: api.ReleaseOf(api.DefaultMinor)},
+	pl := &haFixture{serverFixture: &serverFixture{t: t, kernel: k, datacenter: hardware.New(k, config), release: api.ReleaseOf(api.DefaultMinor)},
 		members: map[string]*hardware.Process{}, servers: map[string]*hardware.Process{},
 		exits: map[string]hardware.ExitStatus{}, exitsAt: map[string]sim.Time{}}
-	pl.shared = NewShared(k)
+	pl.sharedState = NewSharedState(k)
 	for i := range n {
-		pl.dc.AddMachine(hardware.MachineSpec{Name: fmt.Sprintf("cp-%d", i+1), Fsync: time.Millisecond}).PowerOn()
+		pl.datacenter.AddMachine(hardware.MachineSpec{Name: fmt.Sprintf("cp-%d", i+1), FsyncLatency: time.Millisecond}).PowerOn()
 	}
-	pl.dc.AddMachine(hardware.MachineSpec{Name: "admin"}).PowerOn()
-	pl.user = pl.dc.Machine("admin").Start("kubectl", func(*hardware.Process) {})
+	pl.datacenter.AddMachine(hardware.MachineSpec{Name: "admin"}).PowerOn()
+	pl.clientProcess = pl.datacenter.Machine("admin").StartProcess("kubectl", func(*hardware.Process) {})
 	for i := range n {
 		pl.startEtcd(i + 1)
 	}
-	pl.run(3 * time.Second)
+	pl.advanceBy(3 * time.Second)
 	return pl
 }
 
 func (pl *haFixture) machineNames() []string {
 	var names []string
-	for i := range len(pl.dc.Machines()) - 1 {
+	for i := range len(pl.datacenter.Machines()) - 1 {
 		names = append(names, fmt.Sprintf("cp-%d", i+1))
 	}
 	return names
@@ -66,29 +66,29 @@ func (pl *haFixture) startEtcd(i int) {
 		"--listen-peer-urls=https://" + name + ":2380", "--advertise-client-urls=https://" + name + ":2379",
 		"--listen-client-urls=https://127.0.0.1:2379,https://" + name + ":2379", "--data-dir=/var/lib/etcd",
 		"--initial-cluster=" + strings.Join(cluster, ",")}
-	pl.members[name] = pl.dc.Machine(name).Start("etcd", func(p *hardware.Process) { raft.Main(p, argv) })
+	pl.members[name] = pl.datacenter.Machine(name).StartProcess("etcd", func(p *hardware.Process) { raft.Main(p, argv) })
 }
 
 func (pl *haFixture) startServer(i int, argv ...string) *hardware.Process {
 	name := fmt.Sprintf("cp-%d", i)
 	argv = append([]string{"--etcd-servers=https://127.0.0.1:2379", "--service-cluster-ip-range=10.96.0.0/12"}, argv...)
-	p := pl.dc.Machine(name).Start("kube-apiserver", func(p *hardware.Process) {
-		pl.shared.Main(p, argv, pl.release.Version())
+	p := pl.datacenter.Machine(name).StartProcess("kube-apiserver", func(p *hardware.Process) {
+		pl.sharedState.Main(p, argv, pl.release.Version())
 	})
-	p.Wait(pl.k.Root(), func(s hardware.ExitStatus) { pl.exits[name], pl.exitsAt[name] = s, pl.k.Now() })
+	p.Wait(pl.kernel.Root(), func(s hardware.ExitStatus) { pl.exits[name], pl.exitsAt[name] = s, pl.kernel.Now() })
 	pl.servers[name] = p
 	return p
 }
 
 func (pl *haFixture) clientOf(name string) api.Client {
-	return controlplane.NewClient(pl.user, controlplane.ClientConfig{Server: "https://" + name + ":6443",
+	return controlplane.NewClient(pl.clientProcess, controlplane.ClientConfig{Server: "https://" + name + ":6443",
 		User: "kubernetes-admin", UserAgent: "kubectl/v1.36.0"})
 }
 
 // leader returns the machine of the etcd leader, or "".
 func (pl *haFixture) leader() string {
 	for _, name := range pl.machineNames() {
-		if s, ok := pl.members[name].View().(*raft.Server); ok && s.Role() == "leader" {
+		if s, ok := pl.members[name].PublishedView().(*raft.Server); ok && s.Role() == "leader" {
 			return name
 		}
 	}
@@ -116,9 +116,9 @@ type timedResult struct {
 }
 
 func (pl *haFixture) send(c api.Client, r *api.Request) *timedResult {
-	began, result := pl.k.Now(), &timedResult{}
+	began, result := pl.kernel.Now(), &timedResult{}
 	c.Start(r, func(resp *api.Response, err error) {
-		result.took = pl.k.Now().Sub(began)
+		result.took = pl.kernel.Now().Sub(began)
 		result.err = err
 		result.done = true
 		result.resp = resp
@@ -131,26 +131,26 @@ func TestThreeServersShareOneStore(t *testing.T) {
 	for i := range 3 {
 		pl.startServer(i + 1)
 	}
-	pl.run(8 * time.Second)
+	pl.advanceBy(8 * time.Second)
 	for _, name := range pl.machineNames() {
-		require.True(t, pl.servers[name].View().(*View).Ready(), name)
+		require.True(t, pl.servers[name].PublishedView().(*ObservableState).Ready(), name)
 	}
 	one, two := pl.clientOf("cp-1"), pl.clientOf("cp-2")
 	w := &watchRecorder{}
 	two.Watch(&api.Request{Verb: api.Watch, Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: "0"},
 		func(ev api.WatchEvent) { w.events = append(w.events, ev) }, func(error) {})
-	pl.run(time.Second)
+	pl.advanceBy(time.Second)
 	pl.client = one
 	resp, err := pl.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	require.Len(t, w.events, 1)
-	assert.Equal(t, pl.k.Trace().WriteOf(api.Revision(resp.Object)), w.events[0].Cause)
+	assert.Equal(t, pl.kernel.Trace().EventOfRevision(api.Revision(resp.Object)), w.events[0].Cause)
 	assert.NotZero(t, w.events[0].Cause)
 	ep := pl.send(two, &api.Request{Verb: api.Get, Resource: api.Endpoints, Namespace: "default", Name: "kubernetes"})
-	pl.run(12 * time.Second)
+	pl.advanceBy(12 * time.Second)
 	require.NoError(t, ep.err)
 	ep = pl.send(two, &api.Request{Verb: api.Get, Resource: api.Endpoints, Namespace: "default", Name: "kubernetes"})
-	pl.run(time.Second)
+	pl.advanceBy(time.Second)
 	assert.Len(t, endpointIPs(ep.resp.Object.(*corev1.Endpoints)), 3)
 }
 
@@ -161,7 +161,7 @@ func TestQuorumLossTimings(t *testing.T) {
 	for i := range 3 {
 		pl.startServer(i + 1)
 	}
-	pl.run(10 * time.Second)
+	pl.advanceBy(10 * time.Second)
 	survivor := pl.leader()
 	c := pl.clientOf(survivor)
 	warm := pl.send(c, &api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
@@ -171,28 +171,28 @@ func TestQuorumLossTimings(t *testing.T) {
 		func(err error) {
 			w.ended = true
 			w.err = err
-			w.endedAt = pl.k.Now()
+			w.endedAt = pl.kernel.Now()
 		})
-	pl.run(time.Second)
+	pl.advanceBy(time.Second)
 	require.NoError(t, warm.err)
-	t0 := pl.k.Now()
+	t0 := pl.kernel.Now()
 	pl.loseQuorum()
-	pl.run(300 * time.Millisecond)
+	pl.advanceBy(300 * time.Millisecond)
 	early := pl.send(c, &api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: "default",
 		Object: newConfigMap("a")})
 	get := pl.send(c, &api.Request{Verb: api.Get, Resource: api.Pods, Namespace: "default", Name: "bare"})
 	list := pl.send(c, &api.Request{Verb: api.List, Resource: api.Pods, Namespace: "default"})
 	livez := pl.send(c, &api.Request{Verb: api.Get, Path: "/livez"})
-	pl.run(15*time.Second - 300*time.Millisecond)
+	pl.advanceBy(15*time.Second - 300*time.Millisecond)
 	late := pl.send(c, &api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: "default",
 		Object: newConfigMap("b")})
 	cached := pl.send(c, &api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
 	streamed := pl.send(c, &api.Request{Verb: api.List, Resource: api.Pods, SendInitialEvents: true, TimeoutSeconds: 300})
-	pl.run(17 * time.Second)
+	pl.advanceBy(17 * time.Second)
 	still := pl.send(c, &api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
-	pl.run(3500 * time.Millisecond)
+	pl.advanceBy(3500 * time.Millisecond)
 	gone := pl.sendRaw(survivor, &api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
-	pl.run(60 * time.Second)
+	pl.advanceBy(60 * time.Second)
 
 	assert.EqualError(t, early.err, "etcdserver: request timed out")
 	assert.InDelta(t, 7.2, early.took.Seconds(), 0.5)
@@ -222,9 +222,9 @@ func TestQuorumLossTimings(t *testing.T) {
 // sendRaw sends a request to the named server without client-go's retries.
 func (pl *haFixture) sendRaw(name string, r *api.Request) *timedResult {
 	r.User = "kubernetes-admin"
-	began, result := pl.k.Now(), &timedResult{}
-	hardware.NewTransport(pl.user, hardware.TransportConfig{}).Start(name+":6443", r, 0, func(answer any, err error) {
-		result.took = pl.k.Now().Sub(began)
+	began, result := pl.kernel.Now(), &timedResult{}
+	hardware.NewTransport(pl.clientProcess, hardware.TransportConfig{}).Start(name+":6443", r, 0, func(answer any, err error) {
+		result.took = pl.kernel.Now().Sub(began)
 		result.err = err
 		result.done = true
 		result.resp, _ = answer.(*api.Response)
@@ -238,34 +238,34 @@ func TestServerWithoutAnyMemberExitsAfterTwentySeconds(t *testing.T) {
 	for _, name := range pl.machineNames() {
 		pl.members[name].Signal(hardware.SIGKILL)
 	}
-	pl.run(time.Second)
-	began := pl.k.Now()
+	pl.advanceBy(time.Second)
+	began := pl.kernel.Now()
 	pl.startServer(1)
-	pl.run(time.Second)
+	pl.advanceBy(time.Second)
 	waiting := pl.send(pl.clientOf("cp-1"), &api.Request{Verb: api.Get, Resource: api.Pods, Namespace: "default",
 		Name: "x"})
-	pl.run(30 * time.Second)
+	pl.advanceBy(30 * time.Second)
 	require.ErrorContains(t, waiting.err, "net/http: TLS handshake timeout", "the port is open, nobody shakes hands")
 	assert.InDelta(t, 10, waiting.took.Seconds(), 0.1)
-	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: storageFactoryFailed}, pl.exits["cp-1"])
+	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: storageFactoryFailedMessage}, pl.exits["cp-1"])
 	assert.InDelta(t, 20.5, pl.exitsAt["cp-1"].Sub(began).Seconds(), 0.7)
 }
 
 func TestServerThatStartsWithoutQuorumExitsAfterAMinute(t *testing.T) {
 	pl := newHAFixture(t, 3)
 	survivor := pl.loseQuorum()
-	pl.run(5 * time.Second)
-	began := pl.k.Now()
+	pl.advanceBy(5 * time.Second)
+	began := pl.kernel.Now()
 	var number int
 	_, err := fmt.Sscanf(survivor, "cp-%d", &number)
 	require.NoError(t, err)
 	pl.startServer(number)
-	pl.run(8 * time.Second)
+	pl.advanceBy(8 * time.Second)
 	livez := pl.send(pl.clientOf(survivor), &api.Request{Verb: api.Get, Path: "/livez"})
-	pl.run(62 * time.Second)
+	pl.advanceBy(62 * time.Second)
 	require.True(t, livez.done)
 	assert.Equal(t, 500, livez.resp.Status)
-	assert.Equal(t, hardware.ExitStatus{Code: 255, Reason: repairFailed}, pl.exits[survivor])
+	assert.Equal(t, hardware.ExitStatus{Code: 255, Reason: ipRepairFailedMessage}, pl.exits[survivor])
 	assert.InDelta(t, 62.5, pl.exitsAt[survivor].Sub(began).Seconds(), 2.5)
 }
 
@@ -276,25 +276,25 @@ func TestServerWithDeadLocalEtcdServesOnlyFromCache(t *testing.T) {
 	for i := range 3 {
 		pl.startServer(i + 1)
 	}
-	pl.run(10 * time.Second)
+	pl.advanceBy(10 * time.Second)
 	c := pl.clientOf("cp-2")
 	w := &watchRecorder{}
 	c.Watch(&api.Request{Verb: api.Watch, Resource: api.Pods, ResourceVersion: "0"}, func(api.WatchEvent) {},
 		func(err error) { w.ended = true })
-	pl.run(time.Second)
+	pl.advanceBy(time.Second)
 	pl.members["cp-2"].Signal(hardware.SIGKILL)
-	pl.run(time.Second)
+	pl.advanceBy(time.Second)
 	get := pl.send(c, &api.Request{Verb: api.Get, Resource: api.Pods, Namespace: "default", Name: "bare"})
 	write := pl.send(c, &api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: "default",
 		Object: newConfigMap("cm"), Timeout: 10 * time.Second})
 	livez := pl.send(c, &api.Request{Verb: api.Get, Path: "/livez"})
-	pl.run(70 * time.Second)
+	pl.advanceBy(70 * time.Second)
 	assert.Equal(t, 500, livez.resp.Status)
 	assert.InDelta(t, 2, livez.took.Seconds(), 0.5)
 	assert.InDelta(t, 10, write.took.Seconds(), 0.1, "%v", write.err)
 	assert.InDelta(t, 60, get.took.Seconds(), 0.5, "%v", get.err)
 	cached := pl.send(c, &api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
-	pl.run(time.Second)
+	pl.advanceBy(time.Second)
 	require.NoError(t, cached.err)
 	assert.False(t, w.ended, "open watches stay open and silent")
 }

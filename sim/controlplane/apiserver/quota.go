@@ -28,7 +28,7 @@ func (q *request) cachedInNamespace(r *api.Resource) []api.Object {
 		if !strings.HasPrefix(key, prefix) {
 			return false
 		}
-		found = append(found, c.object(c.get(key)))
+		found = append(found, c.decodeObject(c.get(key)))
 		return true
 	})
 	return found
@@ -51,13 +51,13 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 
 // chargeQuota adds an object's usage to one quota, or returns an error if that would exceed it.
 func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, obj, old api.Object) error {
-	if len(q.trackedResources(resourceQuota)) == 0 || !quota.Matches(resourceQuota, obj) {
+	if len(q.trackedResources(resourceQuota)) == 0 || !quota.MatchesScopes(resourceQuota, obj) {
 		return nil
 	}
 	usage := quota.Usage(q.Resource, obj, q.server.now().Time)
 	if old != nil {
 		before := quota.Usage(q.Resource, old, q.server.now().Time)
-		for _, name := range quota.Names(usage) {
+		for _, name := range quota.SortedResourceNames(usage) {
 			more := usage[name].DeepCopy()
 			more.Sub(before[name])
 			usage[name] = more
@@ -71,7 +71,7 @@ func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, 
 	}
 	statusUpdate := q.server.newRequest(&api.Request{Verb: api.Update, Resource: api.ResourceQuotas, Subresource: "status",
 		Namespace: resourceQuota.Namespace, Name: resourceQuota.Name, User: loopbackUser})
-	statusUpdate.deadline, statusUpdate.cause = q.deadline, q.cause
+	statusUpdate.deadline, statusUpdate.traceCause = q.deadline, q.traceCause
 	_, err := statusUpdate.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		next := existing.(*corev1.ResourceQuota).DeepCopy()
 		names := q.trackedResources(next)
@@ -85,7 +85,7 @@ func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, 
 				next.Status.Used[name] = used
 			}
 		}
-		return updateAction{object: next, keep: q.DryRun}, nil
+		return updateAction{object: next, keepExisting: q.DryRun}, nil
 	})
 	if api.IsNotFound(err) { // the quota was just deleted
 		return nil
@@ -96,8 +96,8 @@ func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, 
 // trackedResources returns the sorted names of the quota's hard limits that apply to the request's resource.
 func (q *request) trackedResources(resourceQuota *corev1.ResourceQuota) []corev1.ResourceName {
 	var names []corev1.ResourceName
-	for _, name := range quota.Names(resourceQuota.Status.Hard) {
-		if quota.Tracks(q.Resource, name) {
+	for _, name := range quota.SortedResourceNames(resourceQuota.Status.Hard) {
+		if quota.TracksResource(q.Resource, name) {
 			names = append(names, name)
 		}
 	}
@@ -127,6 +127,6 @@ func (q *request) checkQuota(r *corev1.ResourceQuota, obj api.Object, names []co
 	if len(over) == 0 {
 		return nil
 	}
-	return q.forbidden("exceeded quota: %s, requested: %s, used: %s, limited: %s", r.Name, quota.Format(usage, over),
-		quota.Format(r.Status.Used, over), quota.Format(r.Status.Hard, over))
+	return q.forbidden("exceeded quota: %s, requested: %s, used: %s, limited: %s", r.Name, quota.FormatResources(usage, over),
+		quota.FormatResources(r.Status.Used, over), quota.FormatResources(r.Status.Hard, over))
 }

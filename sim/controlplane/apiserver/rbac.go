@@ -19,8 +19,8 @@ import (
 // human and impersonated users. Leaves out: the system's own components, which are allowed everything, and the
 // prevention of privilege escalation.
 
-// subject is a user, with their groups, whose requests are authorized by RBAC.
-type subject struct {
+// rbacSubject is a user, with their groups, whose requests are authorized by RBAC.
+type rbacSubject struct {
 	name   string
 	groups []string
 }
@@ -34,19 +34,19 @@ const (
 	anonymousUser        = "system:anonymous"
 )
 
-// subjectOf returns the RBAC subject of a request. ok is false for system components and kubeadm's administrators,
+// rbacSubjectOf returns the RBAC subject of a request. ok is false for system components and kubeadm's administrators,
 // which ksim exempts from RBAC.
-func subjectOf(r *api.Request) (who subject, ok bool) {
+func rbacSubjectOf(r *api.Request) (who rbacSubject, ok bool) {
 	if r.Impersonate != nil {
 		return impersonatedSubject(r.Impersonate), true
 	}
 	if r.User == anonymousUser {
-		return subject{r.User, []string{"system:unauthenticated"}}, true
+		return rbacSubject{r.User, []string{"system:unauthenticated"}}, true
 	}
 	if r.User == "" || strings.HasPrefix(r.User, "system:") || strings.HasPrefix(r.User, "kubernetes-") {
 		return who, false
 	}
-	return subject{r.User, append(slices.Clone(r.Groups), authenticatedGroup)}, true
+	return rbacSubject{r.User, append(slices.Clone(r.Groups), authenticatedGroup)}, true
 }
 
 // adminLacksBinding reports whether kube-vip is using admin.conf before kubeadm init has created its
@@ -64,8 +64,8 @@ func (s *Server) adminLacksBinding(r *api.Request) bool {
 
 // impersonatedSubject returns the subject for an impersonation, including its implicit groups (apiserver
 // pkg/endpoints/filters/impersonation.go, v0.36).
-func impersonatedSubject(as *api.Impersonation) subject {
-	who := subject{as.User, slices.Clone(as.Groups)}
+func impersonatedSubject(as *api.Impersonation) rbacSubject {
+	who := rbacSubject{as.User, slices.Clone(as.Groups)}
 	if account, ok := strings.CutPrefix(as.User, serviceAccountPrefix); ok && len(as.Groups) == 0 {
 		namespace, _, _ := strings.Cut(account, ":")
 		who.groups = []string{"system:serviceaccounts", "system:serviceaccounts:" + namespace}
@@ -76,25 +76,25 @@ func impersonatedSubject(as *api.Impersonation) subject {
 	return who
 }
 
-// action holds the attributes of a request that are checked during authorization.
-type action struct {
+// rbacAction holds the attributes of a request that are checked during authorization.
+type rbacAction struct {
 	verb, group, resource, name string // resource includes the subresource, as in pods/log
 	namespace                   string // "" for a cluster-scoped request
 	path                        string // set only for a non-resource URL
 }
 
-func actionOf(r *api.Request) action {
-	if q, ok := metrics.Parse(r.Path); ok {
-		return action{verb: string(q.Verb()), group: metrics.Group, resource: q.Resource, name: q.Name,
+func rbacActionOf(r *api.Request) rbacAction {
+	if q, ok := metrics.ParseQuery(r.Path); ok {
+		return rbacAction{verb: string(q.Verb()), group: metrics.Group, resource: q.Resource, name: q.Name,
 			namespace: q.Namespace}
 	}
 	if r.Resource == nil {
 		path, _, _ := strings.Cut(r.Path, "?")
-		return action{verb: string(r.Verb), path: path}
+		return rbacAction{verb: string(r.Verb), path: path}
 	}
-	a := action{verb: string(r.Verb), group: r.Resource.GVK.Group, resource: r.Resource.Plural, name: r.Name}
-	if r.View != nil {
-		a.group = r.View.GVK.Group
+	a := rbacAction{verb: string(r.Verb), group: r.Resource.GVK.Group, resource: r.Resource.Plural, name: r.Name}
+	if r.VersionView != nil {
+		a.group = r.VersionView.GVK.Group
 	}
 	if r.Subresource != "" {
 		a.resource += "/" + r.Subresource
@@ -117,19 +117,19 @@ func actionOf(r *api.Request) action {
 
 // isAllowed reports whether RBAC allows the subject to perform an action. The error reports missing roles or an
 // unavailable etcd.
-func (s *Server) isAllowed(p *sim.Proc, who subject, a action) (bool, error) {
+func (s *Server) isAllowed(p *sim.Proc, who rbacSubject, a rbacAction) (bool, error) {
 	allowed, _, err := s.authorizeRBAC(p, who, a)
 	return allowed, err
 }
 
 // authorizeRBAC is like isAllowed, but also returns the reason why the action is allowed (upstream's
 // RBACAuthorizer.Authorize).
-func (s *Server) authorizeRBAC(p *sim.Proc, who subject, a action) (allowed bool, reason string, err error) {
+func (s *Server) authorizeRBAC(p *sim.Proc, who rbacSubject, a rbacAction) (allowed bool, reason string, err error) {
 	if slices.Contains(who.groups, mastersGroup) || slices.Contains(who.groups, adminsGroup) || isAllowedByDefault(a, who.isAuthenticated()) ||
 		slices.Contains(s.options.authorizationMode, "AlwaysAllow") {
 		return true, "", nil
 	}
-	err = s.visitRules(p, who, a.namespace, func(b *binding, rules []rbacv1.PolicyRule) (enough bool) {
+	err = s.visitRules(p, who, a.namespace, func(b *matchedRoleBinding, rules []rbacv1.PolicyRule) (enough bool) {
 		allowed = slices.ContainsFunc(rules, a.allowedBy)
 		if allowed {
 			reason = "RBAC: allowed by " + b.String()
@@ -143,52 +143,52 @@ func (s *Server) authorizeRBAC(p *sim.Proc, who subject, a action) (allowed bool
 }
 
 // isAuthenticated reports whether the subject is in the system:authenticated group.
-func (who subject) isAuthenticated() bool { return slices.Contains(who.groups, authenticatedGroup) }
+func (who rbacSubject) isAuthenticated() bool { return slices.Contains(who.groups, authenticatedGroup) }
 
-// binding is a RoleBinding or, if it has no namespace, a ClusterRoleBinding, together with the subject that matched.
-type binding struct {
+// matchedRoleBinding is a RoleBinding or, if it has no namespace, a ClusterRoleBinding, together with the subject that matched.
+type matchedRoleBinding struct {
 	name, namespace string
 	subjects        []rbacv1.Subject
 	role            rbacv1.RoleRef
-	subject         rbacv1.Subject
+	matchedSubject  rbacv1.Subject
 }
 
 // String describes the binding as access reviews do (rbac.go clusterRoleBindingDescriber, roleBindingDescriber,
 // describeSubject).
-func (b *binding) String() string {
+func (b *matchedRoleBinding) String() string {
 	kind := "ClusterRoleBinding"
 	name := b.name
-	subject := b.subject.Name
+	subject := b.matchedSubject.Name
 	if b.namespace != "" {
 		kind, name = "RoleBinding", b.name+"/"+b.namespace
 	}
-	if b.subject.Kind == rbacv1.ServiceAccountKind {
-		subject += "/" + cmp.Or(b.subject.Namespace, b.namespace)
+	if b.matchedSubject.Kind == rbacv1.ServiceAccountKind {
+		subject += "/" + cmp.Or(b.matchedSubject.Namespace, b.namespace)
 	}
-	return fmt.Sprintf("%s %q of %s %q to %s %q", kind, name, b.role.Kind, b.role.Name, b.subject.Kind, subject)
+	return fmt.Sprintf("%s %q of %s %q to %s %q", kind, name, b.role.Kind, b.role.Name, b.matchedSubject.Kind, subject)
 }
 
 // visitRules calls visit with the rules of each role bound to the subject, cluster-wide and in the namespace if one is
 // given, until visit returns true (upstream's VisitRulesFor). Errors are as for isAllowed.
-func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
-	visit func(*binding, []rbacv1.PolicyRule) bool) error {
-	var bindings []binding
-	everywhere, err := s.loopback(p, &api.Request{Verb: api.List, Resource: api.ClusterRoleBindings})
+func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
+	visit func(*matchedRoleBinding, []rbacv1.PolicyRule) bool) error {
+	var bindings []matchedRoleBinding
+	everywhere, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: api.ClusterRoleBindings})
 	if err != nil {
 		return err
 	}
 	for _, o := range everywhere.Items {
 		b := o.(*rbacv1.ClusterRoleBinding)
-		bindings = append(bindings, binding{name: b.Name, subjects: b.Subjects, role: b.RoleRef})
+		bindings = append(bindings, matchedRoleBinding{name: b.Name, subjects: b.Subjects, role: b.RoleRef})
 	}
 	if namespace != "" {
-		here, err := s.loopback(p, &api.Request{Verb: api.List, Resource: api.RoleBindings, Namespace: namespace})
+		here, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: api.RoleBindings, Namespace: namespace})
 		if err != nil {
 			return err
 		}
 		for _, o := range here.Items {
 			b := o.(*rbacv1.RoleBinding)
-			bindings = append(bindings, binding{name: b.Name, namespace: namespace, subjects: b.Subjects,
+			bindings = append(bindings, matchedRoleBinding{name: b.Name, namespace: namespace, subjects: b.Subjects,
 				role: b.RoleRef})
 		}
 	}
@@ -198,7 +198,7 @@ func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
 		if at < 0 {
 			continue
 		}
-		b.subject = b.subjects[at]
+		b.matchedSubject = b.subjects[at]
 		rules, err := s.rulesOf(p, b.role, b.namespace)
 		if err != nil {
 			missing = append(missing, err)
@@ -214,7 +214,7 @@ func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
 }
 
 // matches reports whether a binding's subject entry refers to this user (upstream's appliesToUser).
-func (who subject) matches(x rbacv1.Subject, namespace string) bool {
+func (who rbacSubject) matches(x rbacv1.Subject, namespace string) bool {
 	switch x.Kind {
 	case rbacv1.UserKind:
 		return x.Name == who.name
@@ -232,7 +232,7 @@ func (s *Server) rulesOf(p *sim.Proc, role rbacv1.RoleRef, namespace string) ([]
 	if role.Kind == "ClusterRole" {
 		resource, namespace = api.ClusterRoles, ""
 	}
-	object, err := s.lookup(p, resource, namespace, role.Name)
+	object, err := s.getFromCacheOrEtcd(p, resource, namespace, role.Name)
 	switch found := object.(type) {
 	case *rbacv1.Role:
 		return found.Rules, nil
@@ -246,7 +246,7 @@ func (s *Server) rulesOf(p *sim.Proc, role rbacv1.RoleRef, namespace string) ([]
 }
 
 // allowedBy reports whether a rule allows the action (pkg/apis/rbac/v1/evaluation_helpers.go).
-func (a action) allowedBy(rule rbacv1.PolicyRule) bool {
+func (a rbacAction) allowedBy(rule rbacv1.PolicyRule) bool {
 	has := func(list []string, one string) bool { return slices.Contains(list, "*") || slices.Contains(list, one) }
 	if !has(rule.Verbs, a.verb) {
 		return false
@@ -265,7 +265,7 @@ func (a action) allowedBy(rule rbacv1.PolicyRule) bool {
 
 // isAllowedByDefault reports whether the system:discovery, system:basic-user or system:public-info-viewer role allows
 // an action, to all users or to all authenticated ones.
-func isAllowedByDefault(a action, authenticated bool) bool {
+func isAllowedByDefault(a rbacAction, authenticated bool) bool {
 	if a.path == "" {
 		return authenticated && strings.HasPrefix(a.resource, "selfsubject") && strings.HasPrefix(a.group, "auth") &&
 			a.verb == string(api.Create)
@@ -278,7 +278,7 @@ func isAllowedByDefault(a action, authenticated bool) bool {
 
 // forbiddenError returns the error that explains why the action is forbidden (apiserver
 // pkg/endpoints/handlers/responsewriters/errors.go).
-func (a action) forbiddenError(user string, why error) error {
+func (a rbacAction) forbiddenError(user string, why error) error {
 	reason := ""
 	if why != nil {
 		reason = ": " + why.Error()

@@ -13,12 +13,12 @@ func TestPolicyRuleMatching(t *testing.T) {
 	rule := func(verbs, resources, names []string) rbacv1.PolicyRule {
 		return rbacv1.PolicyRule{Verbs: verbs, APIGroups: []string{""}, Resources: resources, ResourceNames: names}
 	}
-	getWeb := action{verb: "get", resource: "pods", name: "web"}
-	getLog := action{verb: "get", resource: "pods/log", name: "web"}
+	getWeb := rbacAction{verb: "get", resource: "pods", name: "web"}
+	getLog := rbacAction{verb: "get", resource: "pods/log", name: "web"}
 	for _, tt := range []struct {
 		what string
 		rule rbacv1.PolicyRule
-		a    action
+		a    rbacAction
 		want bool
 	}{
 		{"verb and resource", rule([]string{"get"}, []string{"pods"}, nil), getWeb, true},
@@ -28,9 +28,9 @@ func TestPolicyRuleMatching(t *testing.T) {
 		{"the object of that name", rule([]string{"*"}, []string{"*"}, []string{"web"}), getWeb, true},
 		{"an object of another name", rule([]string{"*"}, []string{"*"}, []string{"db"}), getWeb, false},
 		{"another API group", rule([]string{"*"}, []string{"*"}, nil),
-			action{verb: "get", group: "apps", resource: "deployments"}, false},
+			rbacAction{verb: "get", group: "apps", resource: "deployments"}, false},
 		{"paths below", rbacv1.PolicyRule{Verbs: []string{"get"}, NonResourceURLs: []string{"/logs/*"}},
-			action{verb: "get", path: "/logs/a"}, true},
+			rbacAction{verb: "get", path: "/logs/a"}, true},
 	} {
 		assert.Equal(t, tt.want, tt.a.allowedBy(tt.rule), tt.what)
 	}

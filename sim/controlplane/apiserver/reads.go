@@ -40,7 +40,7 @@ func (q *request) get(p *sim.Proc) (*api.Response, error) {
 // addTable adds a table to the response if the request asked for one.
 func (s *Server) addTable(r *api.Request, resp *api.Response) {
 	switch {
-	case !r.Table:
+	case !r.AsTable:
 	case resp.Object != nil:
 		resp.Table = s.table(r.Resource, []api.Object{resp.Object})
 	default:
@@ -60,21 +60,21 @@ func (q *request) getObject(p *sim.Proc) (api.Object, error) {
 			return nil, err
 		}
 		if !q.cache.ready && wanted > 0 && !q.server.release.ResilientWatchCacheInitialization {
-			if err := q.awaitReady(p); err != nil {
+			if err := q.awaitCacheReady(p); err != nil {
 				return nil, err
 			}
 		}
 		if q.cache.ready {
-			if err := q.awaitFresh(p, wanted, false); err != nil {
+			if err := q.awaitCacheRevision(p, wanted, false); err != nil {
 				return nil, err
 			}
-			if v := q.cache.find(q.Namespace, q.Name); v != nil {
-				return q.cache.object(v), nil
+			if v := q.cache.getByName(q.Namespace, q.Name); v != nil {
+				return q.cache.decodeObject(v), nil
 			}
 			return nil, q.notFound()
 		}
 	}
-	kv, err := q.read(p, q.Resource.AppendKey(nil, q.Namespace, q.Name))
+	kv, err := q.readEtcdKey(p, q.Resource.AppendKey(nil, q.Namespace, q.Name))
 	if err != nil {
 		return nil, err
 	}
@@ -82,8 +82,8 @@ func (q *request) getObject(p *sim.Proc) (api.Object, error) {
 		return nil, q.notFound()
 	}
 	if q.cache != nil {
-		if v := q.cache.get(kv.Name()); v != nil && v.kv == kv {
-			return q.cache.object(v), nil
+		if v := q.cache.get(kv.Name()); v != nil && v.keyValue == kv {
+			return q.cache.decodeObject(v), nil
 		}
 	}
 	return q.server.decode(q.Resource, kv), nil
@@ -101,26 +101,26 @@ func parseRevision(text string) (int64, error) {
 	return revision, nil
 }
 
-// awaitReady waits until the watch cache is ready or the request times out.
-func (q *request) awaitReady(p *sim.Proc) error {
+// awaitCacheReady waits until the watch cache is ready or the request times out.
+func (q *request) awaitCacheReady(p *sim.Proc) error {
 	ready := sim.NewFuture[struct{}]()
 	q.cache.onReady(func() { ready.Resolve(struct{}{}, nil) })
 	if _, err := ready.Await(p, q.timeLeft()); err != nil {
 		return q.timeoutError()
 	}
-	p.Because(q.cause)
+	p.SetCause(q.traceCause)
 	return nil
 }
 
-// awaitFresh waits until the watch cache has reached a revision.
-func (q *request) awaitFresh(p *sim.Proc, revision int64, force bool) error {
+// awaitCacheRevision waits until the watch cache has reached a revision.
+func (q *request) awaitCacheRevision(p *sim.Proc, revision int64, force bool) error {
 	if q.cache.revision >= revision {
 		return nil
 	}
 	fresh := sim.NewFuture[struct{}]()
-	q.cache.whenFresh(revision, force, func(err error) { fresh.Resolve(struct{}{}, err) })
-	_, err := fresh.Await(p, sim.Forever) // whenFresh times out on its own after three seconds
-	p.Because(q.cause)
+	q.cache.whenRevisionReached(revision, force, func(err error) { fresh.Resolve(struct{}{}, err) })
+	_, err := fresh.Await(p, sim.NoTimeout) // whenFresh times out on its own after three seconds
+	p.SetCause(q.traceCause)
 	return err
 }
 
@@ -143,17 +143,17 @@ func (q *request) list(p *sim.Proc) (*api.Response, error) {
 	case q.cache == nil, exact, q.Continue != "", consistent && !q.server.release.ConsistentListFromCache:
 		return q.listEtcd(p, wanted, exact)
 	case !q.cache.ready:
-		return q.listUnready(p, wanted)
+		return q.listWhileCacheUnready(p, wanted)
 	}
 	if consistent {
 		if wanted, err = q.currentRevision(p); err != nil {
 			return nil, err
 		}
 		if !q.cache.ready { // the cache became unready during the etcd call
-			return q.listUnready(p, wanted)
+			return q.listWhileCacheUnready(p, wanted)
 		}
 	}
-	if err := q.awaitFresh(p, wanted, q.server.release.ConsistentListFromCache); err != nil {
+	if err := q.awaitCacheRevision(p, wanted, q.server.release.ConsistentListFromCache); err != nil {
 		if consistent && !q.SendInitialEvents { // the cache did not catch up in time, so fall back to etcd
 			return q.listEtcd(p, 0, false)
 		}
@@ -162,8 +162,8 @@ func (q *request) list(p *sim.Proc) (*api.Response, error) {
 	return q.listCached()
 }
 
-// listUnready handles a list while the watch cache is not ready.
-func (q *request) listUnready(p *sim.Proc, wanted int64) (*api.Response, error) {
+// listWhileCacheUnready handles a list while the watch cache is not ready.
+func (q *request) listWhileCacheUnready(p *sim.Proc, wanted int64) (*api.Response, error) {
 	if q.server.release.ResilientWatchCacheInitialization {
 		if q.Limit > 0 && (q.LabelSelector == nil || q.LabelSelector.Empty()) &&
 			(q.FieldSelector == nil || q.FieldSelector.Empty()) {
@@ -174,7 +174,7 @@ func (q *request) listUnready(p *sim.Proc, wanted int64) (*api.Response, error) 
 	if wanted == 0 {
 		return q.listEtcd(p, 0, false)
 	}
-	if err := q.awaitReady(p); err != nil {
+	if err := q.awaitCacheReady(p); err != nil {
 		return nil, err
 	}
 	return q.list(p)
@@ -182,20 +182,20 @@ func (q *request) listUnready(p *sim.Proc, wanted int64) (*api.Response, error) 
 
 // currentRevision fetches etcd's current revision with a linearizable read (etcd3/store.go GetCurrentResourceVersion).
 func (q *request) currentRevision(p *sim.Proc) (int64, error) {
-	resp, err := q.client.Range(p, &raft.RangeRequest{Key: []byte(q.Resource.Prefix), CountOnly: true}, q.timeLeft())
+	resp, err := q.etcdClient.Range(p, &raft.RangeRequest{Key: []byte(q.Resource.EtcdPrefix), CountOnly: true}, q.timeLeft())
 	if err != nil {
 		return 0, q.etcdError(err)
 	}
-	p.Because(q.cause)
+	p.SetCause(q.traceCause)
 	return resp.Header.Revision, nil
 }
 
 // keyPrefix returns the etcd key prefix of the objects in scope.
-func (q *request) keyPrefix(scope scopeKey) string {
+func (q *request) keyPrefix(scope selectorScope) string {
 	if q.Resource.Namespaced && scope.namespace != "" {
-		return q.Resource.Prefix + scope.namespace + "/"
+		return q.Resource.EtcdPrefix + scope.namespace + "/"
 	}
-	return q.Resource.Prefix
+	return q.Resource.EtcdPrefix
 }
 
 // listCached serves a list from the watch cache, in key order.
@@ -205,19 +205,19 @@ func (q *request) listCached() (*api.Response, error) {
 		return nil, err
 	}
 	c := q.cache
-	l := &listBuilder{q: q, filter: f, revision: c.revision}
+	l := &listBuilder{request: q, filter: f, revision: c.revision}
 	if q.ResourceVersion != "0" { // the limit is ignored for resourceVersion 0
 		l.limit = q.Limit
 	}
 	prefix := q.keyPrefix(scope)
 	switch {
 	case scope.name != "" && (scope.namespace != "" || !q.Resource.Namespaced):
-		if v := c.find(scope.namespace, scope.name); v != nil {
-			l.add(v, c.object(v), scope)
+		if v := c.getByName(scope.namespace, scope.name); v != nil {
+			l.add(v, c.decodeObject(v), scope)
 		}
 	case scope.node != "" && c.byNode != nil:
 		for _, key := range sortedKeys(c.byNode[scope.node]) {
-			if v := c.get(key); strings.HasPrefix(key, prefix) && !l.add(v, c.object(v), scope) {
+			if v := c.get(key); strings.HasPrefix(key, prefix) && !l.add(v, c.decodeObject(v), scope) {
 				break
 			}
 		}
@@ -231,14 +231,14 @@ func (q *request) listCached() (*api.Response, error) {
 				return true
 			}
 			v := c.get(key)
-			return l.add(v, c.object(v), scope)
+			return l.add(v, c.decodeObject(v), scope)
 		})
 	}
 	return l.response(), nil
 }
 
 // selectsAll reports whether a list matches every object under its key prefix.
-func selectsAll(f *selectorFilter, scope *scopeKey) bool {
+func selectsAll(f *selectorFilter, scope *selectorScope) bool {
 	return f.empty() && scope.name == "" && scope.node == ""
 }
 
@@ -253,7 +253,7 @@ func sortedKeys(on map[string]*cacheEntry) []string {
 
 // listBuilder collects the items of a list response.
 type listBuilder struct {
-	q         *request
+	request   *request
 	filter    selectorFilter
 	limit     int64
 	revision  int64
@@ -263,8 +263,8 @@ type listBuilder struct {
 }
 
 // add appends an object if it matches the list's scope and filter. It returns false when iteration can stop.
-func (l *listBuilder) add(v *objectVersion, obj api.Object, scope scopeKey) bool {
-	if scope.name != "" && obj.GetName() != scope.name || scope.namespace != "" && l.q.Resource.Namespaced &&
+func (l *listBuilder) add(v *objectVersion, obj api.Object, scope selectorScope) bool {
+	if scope.name != "" && obj.GetName() != scope.name || scope.namespace != "" && l.request.Resource.Namespaced &&
 		obj.GetNamespace() != scope.namespace || !isOnNode(obj, scope.node) || !l.filter.matchesObject(obj) {
 		return true
 	}
@@ -273,7 +273,7 @@ func (l *listBuilder) add(v *objectVersion, obj api.Object, scope scopeKey) bool
 		return l.filter.empty() // with a selector, the remaining count is not reported, so stop here
 	}
 	l.items = append(l.items, obj)
-	l.lastKey = string(v.kv.Key)
+	l.lastKey = string(v.keyValue.Key)
 	return true
 }
 
@@ -317,11 +317,11 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 	if selectsAll(&f, &scope) {
 		r.Limit = q.Limit
 	}
-	resp, err := q.client.Range(p, r, q.timeLeft())
+	resp, err := q.etcdClient.Range(p, r, q.timeLeft())
 	if err != nil {
 		return nil, q.listError(err)
 	}
-	p.Because(q.cause)
+	p.SetCause(q.traceCause)
 	if !exact && wanted > resp.Header.Revision {
 		return nil, tooLargeRevisionError(wanted, resp.Header.Revision)
 	}
@@ -329,9 +329,9 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 	if r.Revision > 0 {
 		revision = r.Revision
 	}
-	l := &listBuilder{q: q, filter: f, limit: q.Limit, revision: revision, remaining: resp.Count - int64(len(resp.Kvs))}
+	l := &listBuilder{request: q, filter: f, limit: q.Limit, revision: revision, remaining: resp.Count - int64(len(resp.Kvs))}
 	for _, kv := range resp.Kvs {
-		if !l.add(&objectVersion{kv: kv}, q.server.decode(q.Resource, kv), scope) {
+		if !l.add(&objectVersion{keyValue: kv}, q.server.decode(q.Resource, kv), scope) {
 			break
 		}
 	}
@@ -392,11 +392,11 @@ func (q *request) watch(call *hardware.Call) {
 		call.Fail(err)
 		return
 	}
-	w := &watcher{call: call, scope: scope, filter: f, startRevision: wanted, bookmark: q.AllowWatchBookmarks, tableRequest: q.tableRequest()}
+	w := &watcher{clientCall: call, scope: scope, filter: f, startRevision: wanted, allowsBookmarks: q.AllowWatchBookmarks, tableRequest: q.tableRequest()}
 	switch {
 	case c == nil:
 		q.sendWatchHeaders()
-		q.watchDirectly(w, wanted)
+		q.watchEtcdDirectly(w, wanted)
 	case !c.ready && q.server.release.ResilientWatchCacheInitialization:
 		call.Fail(c.notReadyError())
 	case !c.ready:
@@ -423,7 +423,7 @@ func (q *request) startWatcher(w *watcher, from int64) {
 		w.cache = c
 		missed := func(ev *cacheEvent) {
 			if w.inScope(ev) {
-				q.server.kernel.Because(ev.cause)
+				q.server.kernel.SetCause(ev.cause)
 				w.deliver(ev)
 			}
 		}
@@ -431,8 +431,8 @@ func (q *request) startWatcher(w *watcher, from int64) {
 			missed = nil // nothing to replay, which is typical when a kubelet reopens its pod watch
 		}
 		if err := c.forEachEventSince(from, missed); err != nil {
-			w.call.Send(&api.WatchEvent{Type: api.Error, Err: err})
-			w.call.Reply(&api.Response{Status: 200})
+			w.clientCall.Send(&api.WatchEvent{Type: api.Error, Err: err})
+			w.clientCall.Reply(&api.Response{Status: 200})
 			return
 		}
 	}
@@ -452,10 +452,10 @@ func (q *request) sendCurrentState(w *watcher) {
 // inScope reports whether an event matches the watcher's namespace, name and node.
 func (w *watcher) inScope(ev *cacheEvent) bool {
 	s := w.scope
-	if s.node != "" && nodeOf(ev.current) != s.node && nodeOf(ev.previous) != s.node {
+	if s.node != "" && nodeNameOfPod(ev.current) != s.node && nodeNameOfPod(ev.previous) != s.node {
 		return false
 	}
-	names := ev.namesIn(w.cache.resource)
+	names := ev.objectNamesFor(w.cache.resource)
 	namespace, name := names.namespace, names.name
 	if s.namespace != "" && s.namespace != namespace && w.cache.resource.Namespaced {
 		return false

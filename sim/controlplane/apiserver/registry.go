@@ -30,14 +30,14 @@ const optimisticLockMessage = "the object has been modified; please apply your c
 const maxGenerateNameAttempts = 8
 
 func (q *request) createObject(p *sim.Proc) (*api.Response, error) {
-	o := q.ownershipOf(nil)
+	o := q.trackFieldOwnership(nil)
 	if o == nil {
 		return q.createWithOwnership(p, nil, q.Object)
 	}
 	return q.createWithOwnership(p, o, q.updateOwnership(o, q.Object))
 }
 
-func (q *request) createWithOwnership(p *sim.Proc, o *ownership, obj api.Object) (*api.Response, error) {
+func (q *request) createWithOwnership(p *sim.Proc, o *fieldOwnership, obj api.Object) (*api.Response, error) {
 	generate := obj.GetGenerateName()
 	if q.Resource.Namespaced && obj.GetNamespace() != "" && obj.GetNamespace() != q.Namespace {
 		return nil, apierrors.NewBadRequest(
@@ -58,7 +58,7 @@ func (q *request) createWithOwnership(p *sim.Proc, o *ownership, obj api.Object)
 			return nil, err
 		}
 		q.recordOwnership(o, stored)
-		if warning := q.unmodeledWarning(stored); warning != "" {
+		if warning := q.notSimulatedWarning(stored); warning != "" {
 			q.warnings = append(q.warnings, warning)
 		}
 		q.addWarnings(p, stored)
@@ -76,9 +76,9 @@ func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
 		return nil, err
 	}
 	err := api.BeforeCreate(q.Resource, obj, api.CreateOptions{Namespace: q.Namespace, Now: q.server.now(),
-		Minor: q.server.release.Minor, Stream: q.server.random, ReservedUIDs: q.server.shared.reservedUIDs})
+		ServerMinor: q.server.release.Minor, Random: q.server.random, ReservedUIDs: q.server.sharedState.reservedUIDs})
 	if err == nil {
-		err = q.validateClientVersion(obj, nil)
+		err = q.validateForAPIVersion(obj, nil)
 	}
 	if err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
 	if err := q.admitQuota(p, obj, nil); err != nil {
 		return nil, err
 	}
-	release, err := q.allocate(p, obj)
+	release, err := q.allocateServiceResources(p, obj)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (q *request) etcdLease(p *sim.Proc) (int64, error) {
 	if q.Resource != api.Events {
 		return 0, nil
 	}
-	lease, err := q.server.eventLeases.get(p, q)
+	lease, err := q.server.eventLeases.getLeaseID(p, q)
 	if err != nil {
 		return 0, q.etcdError(err)
 	}
@@ -143,13 +143,13 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 		version = q.Object.GetResourceVersion()
 	}
 	generation := int64(0)
-	var o *ownership
+	var o *fieldOwnership
 	stored, err := q.guaranteedUpdate(p, reason, func(existing api.Object) (updateAction, error) {
 		generation = existing.GetGeneration()
 		if q.Object != nil {
 			q.Object.SetResourceVersion(version) // restore the client's value, which a previous attempt may have overwritten
 		}
-		o = q.ownershipOf(existing)
+		o = q.trackFieldOwnership(existing)
 		next, err := q.desiredWithOwnership(o, existing, nil)
 		if err != nil {
 			return updateAction{}, err
@@ -157,7 +157,7 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 		if err := q.prepareUpdate(p, next, existing); err != nil {
 			return updateAction{}, err
 		}
-		o.finalize(next)
+		o.setManagedFields(next)
 		if shouldDeleteDuringUpdate(existing, next) {
 			return updateAction{object: next, remove: true}, nil
 		}
@@ -173,18 +173,18 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Object: stored, Status: 200}, nil
 }
 
-// unmodeledWarning returns a warning if a real cluster would act on the new object but ksim does not, and "" otherwise.
-func (q *request) unmodeledWarning(stored api.Object) string {
+// notSimulatedWarning returns a warning if a real cluster would act on the new object but ksim does not, and "" otherwise.
+func (q *request) notSimulatedWarning(stored api.Object) string {
 	if q.Resource == api.APIServices && stored.GetName() == metrics.APIService ||
-		q.External && q.Resource.Definition != nil { // the operator may itself be an external client
+		q.FromRealClient && q.Resource.Definition != nil { // the operator may itself be an external client
 		return ""
 	}
-	return cmp.Or(q.Resource.WarningOf(stored), warnings.MissingController(stored))
+	return cmp.Or(q.Resource.UnmodeledWarningFor(stored), warnings.MissingController(stored))
 }
 
 // addWarnings adds the deprecation, consistency and Pod Security warnings for a written object.
 func (q *request) addWarnings(p *sim.Proc, stored api.Object) {
-	if q.isUserFacing() && q.Subresource == "" {
+	if q.isFromExternalClient() && q.Subresource == "" {
 		q.warnings = append(q.warnings, warnings.ForObject(q.server.release, stored)...)
 		q.warnPodSecurity(p, stored)
 	}
@@ -214,17 +214,17 @@ func (q *request) desiredObject(existing api.Object) (api.Object, error) {
 func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	switch version := next.GetResourceVersion(); {
 	case version == "" || version == "0":
-		if q.Verb == api.Update && (!allowUnconditionalUpdate(q.Resource) || q.External && q.requiresResourceVersion()) {
+		if q.Verb == api.Update && (!allowUnconditionalUpdate(q.Resource) || q.FromRealClient && q.requiresResourceVersion()) {
 			kind := schema.GroupKind{Group: q.Resource.GVK.Group, Kind: q.Resource.Plural}
 			return apierrors.NewInvalid(kind, q.Name, missingResourceVersionError())
 		}
 		next.SetResourceVersion(existing.GetResourceVersion())
 	case version != existing.GetResourceVersion():
-		return q.conflict(optimisticLockMessage)
+		return q.conflictError(optimisticLockMessage)
 	}
 	// for a patch, validation catches a changed UID instead
 	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() {
-		return q.conflict(uidMismatch(next.GetUID(), existing.GetUID()))
+		return q.conflictError(uidMismatch(next.GetUID(), existing.GetUID()))
 	}
 	api.SetDefaults(next)
 	if q.Subresource == "" {
@@ -241,7 +241,7 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	if err := api.BeforeUpdate(q.Resource, next, existing, q.Subresource); err != nil {
 		return err
 	}
-	if err := q.validateClientVersion(next, existing); err != nil {
+	if err := q.validateForAPIVersion(next, existing); err != nil {
 		return err
 	}
 	if q.Resource == api.PersistentVolumeClaims && q.Subresource == "" && existing.GetDeletionTimestamp() == nil {
@@ -255,20 +255,20 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	return q.admitQuota(p, next, existing)
 }
 
-// validateClientVersion applies the validation rules that are specific to the client's API version. old is nil for a
+// validateForAPIVersion applies the validation rules that are specific to the client's API version. old is nil for a
 // create.
-func (q *request) validateClientVersion(obj, old api.Object) error {
-	if q.View == nil || q.Resource != api.Events || q.View.GVK.Version != "v1" {
+func (q *request) validateForAPIVersion(obj, old api.Object) error {
+	if q.VersionView == nil || q.Resource != api.Events || q.VersionView.GVK.Version != "v1" {
 		return nil
 	}
 	was, _ := old.(*corev1.Event)
-	if wrong := validation.EventV1(obj.(*corev1.Event), was); len(wrong) > 0 {
+	if wrong := validation.ValidateEventV1(obj.(*corev1.Event), was); len(wrong) > 0 {
 		return apierrors.NewInvalid(q.Resource.GVK.GroupKind(), obj.GetName(), wrong)
 	}
 	return nil
 }
 
-func (q *request) conflict(why string) error {
+func (q *request) conflictError(why string) error {
 	return apierrors.NewConflict(q.Resource.GroupResource(), q.Name, fmt.Errorf("%s", why))
 }
 
@@ -301,10 +301,10 @@ func (q *request) checkPreconditions(obj api.Object) error {
 		return nil
 	}
 	if uid := q.Preconditions.UID; uid != nil && *uid != obj.GetUID() {
-		return q.conflict(uidMismatch(*uid, obj.GetUID()))
+		return q.conflictError(uidMismatch(*uid, obj.GetUID()))
 	}
 	if version := q.Preconditions.ResourceVersion; version != nil && *version != obj.GetResourceVersion() {
-		return q.conflict(fmt.Sprintf("Precondition failed: ResourceVersion in precondition: %v, "+
+		return q.conflictError(fmt.Sprintf("Precondition failed: ResourceVersion in precondition: %v, "+
 			"ResourceVersion in object meta: %v", *version, obj.GetResourceVersion()))
 	}
 	return nil

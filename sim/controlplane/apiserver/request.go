@@ -19,9 +19,9 @@ import (
 	"ksim/sim/hardware"
 )
 
-// mutatingTimeout caps the timeout of writes below --request-timeout (apiserver pkg/endpoints/handlers/create.go
+// mutatingRequestTimeout caps the timeout of writes below --request-timeout (apiserver pkg/endpoints/handlers/create.go
 // requestTimeoutUpperBound, v0.36).
-const mutatingTimeout = 34 * time.Second
+const mutatingRequestTimeout = 34 * time.Second
 
 // handshakeTimeout is client-go's TLS handshake timeout (transport/cache.go, v0.36).
 const handshakeTimeout = 10 * time.Second
@@ -35,15 +35,15 @@ var errUnknownAuthority = errors.New("tls: failed to verify certificate: x509: c
 // request is the server-side state of an API request in progress.
 type request struct {
 	*api.Request
-	call         *hardware.Call // nil for the server's own loopback requests
+	clientCall   *hardware.Call // nil for the server's own loopback requests
 	server       *Server
 	cache        *watchCache // the resource's watch cache, or nil if it has none
-	client       etcdClient  // the resource's etcd client
+	etcdClient   etcdClient  // the resource's etcd client
 	deadline     sim.Time
 	mutating     bool
 	headersSent  bool // the client has been notified that its watch is open
 	warnings     []string
-	cause        sim.EventID // the request's trace cause, which is restored after each wait for etcd
+	traceCause   sim.EventID // the request's trace cause, which is restored after each wait for etcd
 	failureCause sim.EventID // the trace event that caused an etcd or webhook failure
 }
 
@@ -58,7 +58,7 @@ func (s *Server) handle(call *hardware.Call) {
 		call.Fail(apierrors.NewBadRequest("not a request of the Kubernetes API"))
 		return
 	}
-	if r.TrustedCA != "" && r.TrustedCA != controlplane.AnyAuthority && r.TrustedCA != s.authority {
+	if r.TrustedCA != "" && r.TrustedCA != controlplane.TrustAnyCA && r.TrustedCA != s.servingCertCAName {
 		call.Fail(errUnknownAuthority)
 		return
 	}
@@ -70,7 +70,7 @@ func (s *Server) handle(call *hardware.Call) {
 		call.Fail(apierrors.NewUnauthorized("Unauthorized"))
 		return
 	}
-	if r.Discover && r.Path == "" {
+	if r.IsDiscovery && r.Path == "" {
 		s.discover(call)
 		return
 	}
@@ -94,12 +94,12 @@ func (s *Server) handle(call *hardware.Call) {
 // authorizeAndDispatch authorizes an authenticated request and dispatches it if it is allowed.
 func (s *Server) authorizeAndDispatch(call *hardware.Call, r *api.Request) {
 	if s.rbacEnabled && s.adminLacksBinding(r) {
-		replyForbidden(call, r, actionOf(r).forbiddenError(r.User, nil))
+		replyForbidden(call, r, rbacActionOf(r).forbiddenError(r.User, nil))
 		return
 	}
-	if who, usesRBAC := subjectOf(r); usesRBAC && s.rbacEnabled {
+	if who, usesRBAC := rbacSubjectOf(r); usesRBAC && s.rbacEnabled {
 		s.scope.GoInline("authorize", func(p *sim.Proc) {
-			a := actionOf(r)
+			a := rbacActionOf(r)
 			if allowed, err := s.isAllowed(p, who, a); !allowed {
 				replyForbidden(call, r, a.forbiddenError(who.name, err))
 				return
@@ -118,10 +118,10 @@ func (s *Server) checkCertValidity(call *hardware.Call, r *api.Request) error {
 	if r.TrustedCA == "" { // loopback requests and probes do not verify certificates
 		return nil
 	}
-	if err := call.Handshake(func() error { return s.verifyServingCert(r.Machine) }); err != nil {
+	if err := call.TLSHandshake(func() error { return s.verifyServingCert(r.Machine) }); err != nil {
 		return fmt.Errorf("tls: failed to verify certificate: %w", err)
 	}
-	if now := s.process.Machine().Clock().Now(); r.CertExpiry != 0 && (now.Unix() > r.CertExpiry || s.ca.Check(now) != nil) {
+	if now := s.process.Machine().Clock().Now(); r.CertExpiry != 0 && (now.Unix() > r.CertExpiry || s.clientCACert.CheckValidityPeriod(now) != nil) {
 		return apierrors.NewUnauthorized("Unauthorized")
 	}
 	return nil
@@ -130,12 +130,12 @@ func (s *Server) checkCertValidity(call *hardware.Call, r *api.Request) error {
 // verifyServingCert returns the error with which a client on the given machine rejects the server's certificate, or
 // nil.
 func (s *Server) verifyServingCert(machine string) error {
-	client := s.process.Machine().Datacenter().Sender(machine)
+	client := s.process.Machine().Datacenter().MachineIncludingHidden(machine)
 	if client == nil {
 		return nil
 	}
 	now := client.Clock().Now()
-	if s.certificate.Check(now) == nil {
+	if s.certificate.CheckValidityPeriod(now) == nil {
 		return nil
 	}
 	// since v1.17 the server reloads its certificate every minute (apiserver pkg/server/dynamiccertificates)
@@ -143,7 +143,7 @@ func (s *Server) verifyServingCert(machine string) error {
 		s.readCertificate()
 	}
 	s.setCertExpired(s.certificate.Expired(now))
-	return s.certificate.Check(now)
+	return s.certificate.CheckValidityPeriod(now)
 }
 
 // setCertExpired records whether clients reject the server's certificate as expired.
@@ -153,10 +153,10 @@ func (s *Server) setCertExpired(expired bool) {
 	}
 	s.certExpired = expired
 	if expired {
-		s.scope.Emit(sim.Event{Level: sim.Story, Reason: "CertificateExpired", Object: "machine/" + s.machineName,
+		s.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "CertificateExpired", Object: "machine/" + s.machineName,
 			Message: "the certificate of the API server has expired: clients refuse to connect"})
 	}
-	s.process.Changed()
+	s.process.NotifyViewChanged()
 }
 
 // readCertificate loads the server's serving certificate from disk.
@@ -175,22 +175,22 @@ func replyForbidden(call *hardware.Call, r *api.Request, why error) {
 		call.Reply(&api.Response{Status: 403, Body: why.Error()})
 		return
 	}
-	call.Fail(apierrors.NewForbidden(r.Resource.GroupResource(), actionOf(r).name, why))
+	call.Fail(apierrors.NewForbidden(r.Resource.GroupResource(), rbacActionOf(r).name, why))
 }
 
 // dispatch routes an authorized request to its handler.
 func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
-	if r.Discover {
+	if r.IsDiscovery {
 		s.discover(call)
 		return
 	}
 	if r.Resource == nil {
-		s.handlePath(call, r)
+		s.serveNonResourceURL(call, r)
 		return
 	}
-	if r.Resource.Review {
+	if r.Resource.IsReviewKind {
 		s.scope.GoInline("request", func(p *sim.Proc) {
-			if answer, err := s.review(p, r); err != nil {
+			if answer, err := s.serveReviewRequest(p, r); err != nil {
 				call.Fail(err)
 			} else {
 				call.Reply(&api.Response{Status: 201, Object: answer, Release: s.release})
@@ -206,8 +206,8 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		call.Fail(apierrors.NewGenericServerResponse(404, string(r.Verb), r.Resource.GroupResource(), r.Name, "", 0, true))
 		return
 	}
-	if r.External && r.Resource.Definition != nil && s.options.watchCache {
-		s.whenCached(r.Resource, func() { s.serveResource(call, r) })
+	if r.FromRealClient && r.Resource.Definition != nil && s.options.watchCache {
+		s.whenWatchCacheSynced(r.Resource, func() { s.serveResource(call, r) })
 		return
 	}
 	s.serveResource(call, r)
@@ -216,7 +216,7 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 // serveResource handles a request for a stored resource.
 func (s *Server) serveResource(call *hardware.Call, r *api.Request) {
 	q := s.newRequest(r)
-	q.call = call
+	q.clientCall = call
 	if err := q.validateRequest(); err != nil {
 		call.Fail(err)
 		return
@@ -250,7 +250,7 @@ func (s *Server) deferUntilServing(call *hardware.Call) {
 
 func (s *Server) newRequest(r *api.Request) *request {
 	g := s.registryOf(r.Resource)
-	q := &request{Request: r, server: s, cache: g.cache, client: g.client, cause: s.kernel.Cause()}
+	q := &request{Request: r, server: s, cache: g.cache, etcdClient: g.client, traceCause: s.kernel.Cause()}
 	limit := s.options.requestTimeout
 	if r.SendInitialEvents { // a streaming list has the timeout of a watch
 		limit = time.Duration(cmp.Or(r.TimeoutSeconds, int64(s.options.minRequestTimeout))) * time.Second
@@ -258,7 +258,7 @@ func (s *Server) newRequest(r *api.Request) *request {
 	switch r.Verb {
 	case api.Create, api.Update, api.Patch, api.Delete, api.DeleteCollection:
 		q.mutating = true
-		limit = min(limit, mutatingTimeout)
+		limit = min(limit, mutatingRequestTimeout)
 	}
 	if r.Timeout > 0 { // client-go sends its timeout to the server as ?timeout=
 		limit = min(limit, r.Timeout)
@@ -268,12 +268,12 @@ func (s *Server) newRequest(r *api.Request) *request {
 }
 
 // Run handles a request that may need to block.
-func (q *request) Run(p *sim.Proc) { q.respond(q.do, p) }
+func (q *request) Run(p *sim.Proc) { q.respond(q.execute, p) }
 
 // respond runs a verb handler and sends its result to the client. It then releases the call, which must not be used
 // afterward.
 func (q *request) respond(verb func(*sim.Proc) (*api.Response, error), p *sim.Proc) {
-	countsAsInflight := !q.SendInitialEvents && !q.Streams // shutdown does not wait for watches and streams
+	countsAsInflight := !q.SendInitialEvents && !q.IsStreaming // shutdown does not wait for watches and streams
 	if countsAsInflight {
 		q.server.requestStarted()
 	}
@@ -282,8 +282,8 @@ func (q *request) respond(verb func(*sim.Proc) (*api.Response, error), p *sim.Pr
 		q.server.requestFinished()
 	}
 	if err != nil {
-		q.server.kernel.Because(cmp.Or(q.failureCause, q.cause))
-		q.call.Fail(err)
+		q.server.kernel.SetCause(cmp.Or(q.failureCause, q.traceCause))
+		q.clientCall.Fail(err)
 	} else {
 		if q.Resource == api.Endpoints {
 			if deprecated := warnings.ForVersion(q.server.release.Minor, "v1", "Endpoints"); deprecated != "" {
@@ -295,9 +295,9 @@ func (q *request) respond(verb func(*sim.Proc) (*api.Response, error), p *sim.Pr
 		}
 		resp.Warnings, resp.Release = q.warnings, q.server.release
 		q.server.addTable(q.Request, resp)
-		q.call.Reply(resp)
+		q.clientCall.Reply(resp)
 	}
-	q.call.Release()
+	q.clientCall.Recycle()
 }
 
 // validateRequest rejects a request with an unknown subresource, a missing namespace or body, or an invalid patch.
@@ -325,18 +325,18 @@ var servedSubresources = map[string]bool{"status": true, "binding": true, "evict
 	"approval": true, "resize": true, "ephemeralcontainers": true, "log": true, "exec": true, "attach": true,
 	"portforward": true, "token": true, "proxy": true}
 
-// do executes a request that may block.
-func (q *request) do(p *sim.Proc) (*api.Response, error) {
+// execute executes a request that may block.
+func (q *request) execute(p *sim.Proc) (*api.Response, error) {
 	if err := q.callWebhooks(p); err != nil {
 		return nil, err
 	}
-	if q.Resource.Rare {
-		return q.doRare(p)
+	if q.Resource.RarelyUsed {
+		return q.serveOnDemandResource(p)
 	}
-	return q.doVerb(p)
+	return q.dispatchVerb(p)
 }
 
-func (q *request) doVerb(p *sim.Proc) (*api.Response, error) {
+func (q *request) dispatchVerb(p *sim.Proc) (*api.Response, error) {
 	switch q.Verb {
 	case api.Get:
 		if q.Subresource == "log" || isConnectSubresource(q.Subresource) {
@@ -351,7 +351,7 @@ func (q *request) doVerb(p *sim.Proc) (*api.Response, error) {
 	case api.Create:
 		switch q.Subresource {
 		case "binding":
-			return q.bind(p)
+			return q.bindPod(p)
 		case "eviction":
 			return q.evict(p)
 		case "token":
@@ -369,7 +369,7 @@ func (q *request) doVerb(p *sim.Proc) (*api.Response, error) {
 		if q.isApply() && q.Subresource == "" {
 			return q.applyPatch(p)
 		}
-		if q.Verb == api.Update && q.Subresource == "" && q.External {
+		if q.Verb == api.Update && q.Subresource == "" && q.FromRealClient {
 			return q.put(p)
 		}
 		return q.updateObject(p)
@@ -381,8 +381,8 @@ func (q *request) doVerb(p *sim.Proc) (*api.Response, error) {
 	return nil, apierrors.NewMethodNotSupported(q.Resource.GroupResource(), string(q.Verb))
 }
 
-// component returns the requester's name for the trace, which is the program name in its User-Agent.
-func (q *request) component() string {
+// requesterComponentName returns the requester's name for the trace, which is the program name in its User-Agent.
+func (q *request) requesterComponentName() string {
 	name, _, _ := strings.Cut(q.UserAgent, "/")
 	if name == "" {
 		return componentName
@@ -395,22 +395,22 @@ func (q *request) traceLevel(obj, old api.Object) sim.Level {
 	switch q.Resource {
 	case api.Endpoints:
 		if old != nil && isLockRenewal(obj, old) {
-			return sim.Routine
+			return sim.LevelRoutine
 		}
 	case api.ConfigMaps:
-		if old != nil && q.component() == "probe" {
-			return sim.Routine
+		if old != nil && q.requesterComponentName() == "probe" {
+			return sim.LevelRoutine
 		}
 	case api.Leases:
-		if old != nil && !holderChanged(obj, old) {
-			return sim.Routine
+		if old != nil && !leaseHolderChanged(obj, old) {
+			return sim.LevelRoutine
 		}
 	case api.Nodes:
 		if q.Subresource == "status" && old != nil && isHeartbeatOnly(obj.(*corev1.Node), old.(*corev1.Node)) {
-			return sim.Routine
+			return sim.LevelRoutine
 		}
 	}
-	return sim.Detail
+	return sim.LevelDetail
 }
 
 // leaderAnnotation holds the leader election record on Endpoints and ConfigMap locks (client-go
@@ -465,5 +465,5 @@ func (s *Server) authorizeDuringStartup(r *api.Request) error {
 	if user == "" {
 		user = "system:anonymous"
 	}
-	return actionOf(r).forbiddenError(user, nil)
+	return rbacActionOf(r).forbiddenError(user, nil)
 }

@@ -24,8 +24,8 @@ import (
 // pkg/apis/authorization/validation, pkg/serviceaccount/{jwt,claims}.go, v1.36). Leaves out: token signatures,
 // bootstrap tokens, the Node authorizer, selectors, and certificate attributes other than names and groups.
 
-// review handles a review request and returns the object with its status filled in.
-func (s *Server) review(p *sim.Proc, r *api.Request) (api.Object, error) {
+// serveReviewRequest handles a review request and returns the object with its status filled in.
+func (s *Server) serveReviewRequest(p *sim.Proc, r *api.Request) (api.Object, error) {
 	code := 0
 	if !s.release.Serves(r.Resource) {
 		code = 404
@@ -69,18 +69,18 @@ func (s *Server) reviewAccess(p *sim.Proc, r *api.Request, answer api.Object) er
 		q := accessAttributes{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}
 		errs = q.validate()
 		if len(errs) == 0 {
-			who, usesRBAC := subjectOf(r)
+			who, usesRBAC := rbacSubjectOf(r)
 			o.Status = s.accessReviewStatus(p, who, usesRBAC, q)
 		}
 	case *authorizationv1.SubjectAccessReview:
 		q := accessAttributes{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}
-		errs = append(q.validate(), checkSubject(&o.Spec)...)
+		errs = append(q.validate(), validateAccessReviewSubject(&o.Spec)...)
 		if len(errs) == 0 {
-			o.Status = s.accessReviewStatus(p, subject{o.Spec.User, o.Spec.Groups}, true, q)
+			o.Status = s.accessReviewStatus(p, rbacSubject{o.Spec.User, o.Spec.Groups}, true, q)
 		}
 	case *authorizationv1.LocalSubjectAccessReview:
 		q, at := accessAttributes{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}, field.NewPath("spec")
-		errs = append(q.validate(), checkSubject(&o.Spec)...)
+		errs = append(q.validate(), validateAccessReviewSubject(&o.Spec)...)
 		if q.resource != nil && q.resource.Namespace != o.Namespace {
 			errs = append(errs, field.Invalid(at.Child("resourceAttributes", "namespace"), q.resource.Namespace,
 				"must match metadata.namespace"))
@@ -90,7 +90,7 @@ func (s *Server) reviewAccess(p *sim.Proc, r *api.Request, answer api.Object) er
 				"disallowed on this kind of request"))
 		}
 		if len(errs) == 0 {
-			o.Status = s.accessReviewStatus(p, subject{o.Spec.User, o.Spec.Groups}, true, q)
+			o.Status = s.accessReviewStatus(p, rbacSubject{o.Spec.User, o.Spec.Groups}, true, q)
 		}
 	}
 	if len(errs) > 0 {
@@ -112,7 +112,7 @@ func (q *accessAttributes) validate() field.ErrorList {
 	return nil
 }
 
-func checkSubject(s *authorizationv1.SubjectAccessReviewSpec) field.ErrorList {
+func validateAccessReviewSubject(s *authorizationv1.SubjectAccessReviewSpec) field.ErrorList {
 	if s.User == "" && len(s.Groups) == 0 {
 		return field.ErrorList{field.Invalid(field.NewPath("spec", "user"), s.User,
 			"at least one of user or group must be specified")}
@@ -121,16 +121,16 @@ func checkSubject(s *authorizationv1.SubjectAccessReviewSpec) field.ErrorList {
 }
 
 // accessReviewStatus evaluates an access review. usesRBAC is false for users who are allowed everything.
-func (s *Server) accessReviewStatus(p *sim.Proc, who subject, usesRBAC bool,
+func (s *Server) accessReviewStatus(p *sim.Proc, who rbacSubject, usesRBAC bool,
 	q accessAttributes) authorizationv1.SubjectAccessReviewStatus {
-	var a action
+	var a rbacAction
 	if at := q.resource; at != nil {
-		a = action{verb: at.Verb, group: at.Group, resource: at.Resource, name: at.Name, namespace: at.Namespace}
+		a = rbacAction{verb: at.Verb, group: at.Group, resource: at.Resource, name: at.Name, namespace: at.Namespace}
 		if at.Subresource != "" {
 			a.resource += "/" + at.Subresource
 		}
 	} else {
-		a = action{verb: strings.ToLower(q.path.Verb), path: q.path.Path}
+		a = rbacAction{verb: strings.ToLower(q.path.Verb), path: q.path.Path}
 	}
 	if !usesRBAC || !s.rbacEnabled {
 		return authorizationv1.SubjectAccessReviewStatus{Allowed: true}
@@ -145,7 +145,7 @@ func (s *Server) accessReviewStatus(p *sim.Proc, who subject, usesRBAC bool,
 // reviewRules lists the rules that apply to the request's user in a namespace.
 func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 	namespace string) (status authorizationv1.SubjectRulesReviewStatus) {
-	add := func(_ *binding, rules []rbacv1.PolicyRule) bool {
+	add := func(_ *matchedRoleBinding, rules []rbacv1.PolicyRule) bool {
 		for _, rule := range rules {
 			if len(rule.NonResourceURLs) > 0 {
 				status.NonResourceRules = append(status.NonResourceRules,
@@ -157,9 +157,9 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 		}
 		return false
 	}
-	who, held := subjectOf(r)
+	who, held := rbacSubjectOf(r)
 	if !held {
-		who = subject{r.User, []string{mastersGroup, authenticatedGroup}}
+		who = rbacSubject{r.User, []string{mastersGroup, authenticatedGroup}}
 	}
 	if !s.rbacEnabled { // without RBAC, everything is allowed (pkg/authorization/authorizerfactory/builtin.go)
 		all := []string{"*"}
@@ -173,10 +173,10 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 // userOf returns a request's user and groups. For kubeadm's users, the groups are those in the certificates that
 // kubeadm issues.
 func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
-	if who, held := subjectOf(r); held {
+	if who, held := rbacSubjectOf(r); held {
 		info := authenticationv1.UserInfo{Username: who.name, Groups: who.groups}
 		if r.Impersonate != nil {
-			info.UID, info.Extra = r.Impersonate.UID, convertExtra[authenticationv1.ExtraValue](r.Impersonate.Extra)
+			info.UID, info.Extra = r.Impersonate.UID, convertUserExtra[authenticationv1.ExtraValue](r.Impersonate.Extra)
 		}
 		return info
 	}
@@ -193,8 +193,8 @@ func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 	return info
 }
 
-// convertExtra converts a user's extra attributes between the equivalent types of different API groups.
-func convertExtra[To, From ~[]string](extra map[string]From) map[string]To {
+// convertUserExtra converts a user's extra attributes between the equivalent types of different API groups.
+func convertUserExtra[To, From ~[]string](extra map[string]From) map[string]To {
 	if len(extra) == 0 {
 		return nil
 	}
@@ -215,13 +215,13 @@ func (s *Server) authenticate(p *sim.Proc, r *api.Request) (*api.Request, error)
 	own := *r // copy the request, because the client may resend the original
 	r = &own
 	r.User = status.User.Username
-	who := subject{r.User, status.User.Groups}
+	who := rbacSubject{r.User, status.User.Groups}
 	if r.Impersonate == nil {
 		r.Impersonate = &api.Impersonation{User: who.name, Groups: who.groups, UID: status.User.UID,
-			Extra: convertExtra[[]string](status.User.Extra)}
+			Extra: convertUserExtra[[]string](status.User.Extra)}
 		return r, nil
 	}
-	a := action{verb: "impersonate", resource: "users", name: r.Impersonate.User}
+	a := rbacAction{verb: "impersonate", resource: "users", name: r.Impersonate.User}
 	if account, ok := strings.CutPrefix(r.Impersonate.User, serviceAccountPrefix); ok {
 		a.resource = "serviceaccounts"
 		a.namespace, a.name, _ = strings.Cut(account, ":")
@@ -260,18 +260,18 @@ func (s *Server) reviewToken(p *sim.Proc, spec *authenticationv1.TokenReviewSpec
 		return authenticationv1.TokenReviewStatus{}
 	}
 	body, err := base64.RawURLEncoding.DecodeString(parts[1])
-	if err != nil || json.Unmarshal(body, &claims) != nil || !slices.Contains(s.options.issuers, claims.Issuer) {
+	if err != nil || json.Unmarshal(body, &claims) != nil || !slices.Contains(s.options.serviceAccountIssuers, claims.Issuer) {
 		return authenticationv1.TokenReviewStatus{}
 	}
 	wanted := spec.Audiences
 	if len(wanted) == 0 {
-		wanted = s.options.issuers
+		wanted = s.options.serviceAccountIssuers
 	}
 	both := slices.DeleteFunc(slices.Clone(wanted), func(a string) bool { return !slices.Contains(claims.Audience, a) })
 	if len(both) == 0 {
 		err = fmt.Errorf("token audiences %q is invalid for the target audiences %q", claims.Audience, wanted)
 	} else {
-		err = s.checkClaims(p, &claims)
+		err = s.validateTokenClaims(p, &claims)
 	}
 	if err != nil {
 		return authenticationv1.TokenReviewStatus{Error: err.Error()}
@@ -303,14 +303,14 @@ func (s *Server) reviewToken(p *sim.Proc, spec *authenticationv1.TokenReviewSpec
 	return status
 }
 
-// checkClaims checks that a token has not expired and that its ServiceAccount and bound object still exist (claims.go
+// validateTokenClaims checks that a token has not expired and that its ServiceAccount and bound object still exist (claims.go
 // Validate).
-func (s *Server) checkClaims(p *sim.Proc, claims *tokenClaims) error {
+func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims) error {
 	if s.process.Machine().Clock().Now().Unix() > claims.Expiry {
 		return errors.New("service account token has expired")
 	}
 	own := &claims.Kubernetes
-	account, err := s.lookup(p, api.ServiceAccounts, own.Namespace, own.Account.Name)
+	account, err := s.getFromCacheOrEtcd(p, api.ServiceAccounts, own.Namespace, own.Account.Name)
 	switch {
 	case err != nil:
 		return err
@@ -326,7 +326,7 @@ func (s *Server) checkClaims(p *sim.Proc, claims *tokenClaims) error {
 		if bound.to == nil {
 			continue
 		}
-		object, err := s.lookup(p, bound.resource, own.Namespace, bound.to.Name)
+		object, err := s.getFromCacheOrEtcd(p, bound.resource, own.Namespace, bound.to.Name)
 		if err != nil || object == nil || object.GetUID() != bound.to.UID {
 			return errors.New("service account token has been invalidated")
 		}

@@ -29,44 +29,44 @@ const (
 
 // Server is one running kube-apiserver instance.
 type Server struct {
-	process     *hardware.Process
-	kernel      *sim.Kernel
-	scope       *sim.Scope
-	shared      *Shared
-	release     *api.Release
-	options     options
-	random      *sim.Stream
-	machineName string
-	authority   string           // the CA that signed the serving certificate
-	podChecks   policy.Evaluator // the Pod Security evaluator, created on first use
+	process              *hardware.Process
+	kernel               *sim.Kernel
+	scope                *sim.Scope
+	sharedState          *SharedState
+	release              *api.Release
+	options              options
+	random               *sim.RandomStream
+	machineName          string
+	servingCertCAName    string           // the CA that signed the serving certificate
+	podSecurityEvaluator policy.Evaluator // the Pod Security evaluator, created on first use
 
-	certificate, ca hardware.Certificate // the serving certificate and the client CA certificate
-	certExpired     bool                 // clients reject the serving certificate because it has expired
-	view            *View
-	advertised      []byte // the encoded Endpoints object that renewLeaseKey writes
+	certificate, clientCACert hardware.Certificate // the serving certificate and the client CA certificate
+	certExpired               bool                 // clients reject the serving certificate because it has expired
+	observableState           *ObservableState
+	encodedOwnEndpoints       []byte // the encoded Endpoints object that renewLeaseKey writes
 
 	http          *hardware.Server
 	serving       bool
 	deferredCalls []*hardware.Call // requests that arrived after the port opened but before serving began
 	inflight      int              // number of requests in progress, excluding watches
-	idle          sim.Signal
+	idleSignal    sim.Signal
 
-	etcd          etcdClient // client for non-resource keys, used for compaction and endpoint leases
-	etcdCluster   uint64     // ID of the etcd cluster that last responded
-	registries    map[*api.Resource]*registry
-	custom        crdState // state of CRDs and custom resources
-	catalog       discoveryState
-	caches        []*watchCache // all watch caches, in resource order
-	unreadyCaches int
-	eventLeases   eventLeases
-	tokens        *corev1.ProjectedVolumeSource // cached result of tokenSource
-	endpoints     endpointReconciler
-	webhooks      webhookClients
-	kubelets      *hardware.Transport // transport to kubelets, created on first use
+	etcd                  etcdClient // client for non-resource keys, used for compaction and endpoint leases
+	etcdClusterID         uint64     // ID of the etcd cluster that last responded
+	registries            map[*api.Resource]*registry
+	crdState              crdState // state of CRDs and custom resources
+	discoveryState        discoveryState
+	caches                []*watchCache // all watch caches, in resource order
+	unreadyCaches         int
+	eventLeases           eventLeaseManager
+	cachedTokenProjection *corev1.ProjectedVolumeSource // cached result of serviceAccountTokenProjection
+	endpointReconciler    endpointReconciler
+	webhooks              webhookClients
+	kubeletTransport      *hardware.Transport // transport to kubelets, created on first use
 
 	etcdHealth, etcdReadiness    *etcdCheck
-	doneHooks                    map[string]bool
-	hooksDone                    bool
+	finishedPostStartHooks       map[string]bool
+	allHooksFinished             bool
 	staticTokens                 map[string]authenticationv1.UserInfo // users from --token-auth-file, by token
 	rbacEnabled                  bool                                 // --authorization-mode includes RBAC
 	rbacSynced, rbacBootstrapped bool
@@ -79,47 +79,47 @@ type registry struct {
 	client etcdClient
 }
 
-// View is the API server state that observers can read. It is published as the process's view.
-type View struct {
-	server  *Server
-	changes uint64
+// ObservableState is the API server state that observers can read. It is published as the process's view.
+type ObservableState struct {
+	server      *Server
+	changeCount uint64
 }
 
 // Ready reports whether /readyz would return ok, based on the latest etcd checks.
-func (v *View) Ready() bool {
+func (v *ObservableState) Ready() bool {
 	s := v.server
-	return s.hooksDone && !s.terminating && s.etcdHealth.lastErr == nil && s.etcdReadiness.lastErr == nil
+	return s.allHooksFinished && !s.terminating && s.etcdHealth.lastErr == nil && s.etcdReadiness.lastErr == nil
 }
 
 // Started reports whether the server has finished starting and is not shutting down, which is all that /readyz requires
 // apart from etcd.
-func (v *View) Started() bool { return v.server.hooksDone && !v.server.terminating }
+func (v *ObservableState) Started() bool { return v.server.allHooksFinished && !v.server.terminating }
 
-// Checked returns when the latest etcd checks started. That can be long ago if nothing probes the server.
-func (v *View) Checked() sim.Time {
+// LastEtcdCheckTime returns when the latest etcd checks started. That can be long ago if nothing probes the server.
+func (v *ObservableState) LastEtcdCheckTime() sim.Time {
 	if !v.Started() { // the etcd checks may not have been created yet
 		return v.server.kernel.Now()
 	}
-	return min(v.server.etcdHealth.lastAt, v.server.etcdReadiness.lastAt)
+	return min(v.server.etcdHealth.lastReadAt, v.server.etcdReadiness.lastReadAt)
 }
 
-// Expired reports whether clients reject the server's certificate as expired.
-func (v *View) Expired() bool { return v.server.certExpired }
+// CertExpired reports whether clients reject the server's certificate as expired.
+func (v *ObservableState) CertExpired() bool { return v.server.certExpired }
 
-// EtcdCluster returns the ID of the etcd cluster that stores the server's data, or 0 before the first response.
-func (v *View) EtcdCluster() uint64 { return v.server.etcdCluster }
+// EtcdClusterID returns the ID of the etcd cluster that stores the server's data, or 0 before the first response.
+func (v *ObservableState) EtcdClusterID() uint64 { return v.server.etcdClusterID }
 
-// Changes returns a counter that increases whenever the view may have changed.
-func (v *View) Changes() uint64 { return v.changes }
+// ChangeCount returns a counter that increases whenever the view may have changed.
+func (v *ObservableState) ChangeCount() uint64 { return v.changeCount }
 
-func (v *View) markChanged() {
-	v.changes++
-	v.server.process.Changed()
+func (v *ObservableState) markChanged() {
+	v.changeCount++
+	v.server.process.NotifyViewChanged()
 }
 
 // Main runs the given version of kube-apiserver, such as v1.36.0, in process p. argv excludes the program name. The
 // process exits if ksim does not support the version.
-func (f *Shared) Main(p *hardware.Process, argv []string, version string) {
+func (f *SharedState) Main(p *hardware.Process, argv []string, version string) {
 	release, err := api.ParseRelease(version)
 	if err != nil {
 		p.Exit(1, err.Error())
@@ -129,9 +129,9 @@ func (f *Shared) Main(p *hardware.Process, argv []string, version string) {
 	f.start(p, release, argv)
 }
 
-func (f *Shared) start(p *hardware.Process, release *api.Release, argv []string) {
-	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), shared: f, release: release,
-		machineName: p.Machine().Name, registries: map[*api.Resource]*registry{}, doneHooks: map[string]bool{}}
+func (f *SharedState) start(p *hardware.Process, release *api.Release, argv []string) {
+	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), sharedState: f, release: release,
+		machineName: p.Machine().Name, registries: map[*api.Resource]*registry{}, finishedPostStartHooks: map[string]bool{}}
 	s.random = s.kernel.Rand(componentName + "/" + s.machineName)
 	flags := newFlags(&s.options, release.Minor)
 	if !flags.ParseOrExit(p, argv) {
@@ -149,18 +149,18 @@ func (f *Shared) start(p *hardware.Process, release *api.Release, argv []string)
 		s.options.advertiseAddress = p.Machine().IP()
 	}
 	ca, _ := p.ReadFile(s.options.clientCAFile) // without --client-ca-file, the cluster's original CA is assumed
-	s.authority = controlplane.AuthorityOf(ca)
-	s.ca, _ = hardware.ParseCertificate(ca) // an unparsable certificate has no dates and is treated as always valid
+	s.servingCertCAName = controlplane.CANameFromPEM(ca)
+	s.clientCACert, _ = hardware.ParseCertificate(ca) // an unparsable certificate has no dates and is treated as always valid
 	s.readCertificate()
-	s.view = &View{server: s}
-	s.eventLeases.server, s.endpoints.server = s, s
-	p.Publish(s.view)
-	p.OnTerm(s.terminate)
+	s.observableState = &ObservableState{server: s}
+	s.eventLeases.server, s.endpointReconciler.server = s, s
+	p.PublishView(s.observableState)
+	p.OnSIGTERM(s.terminate)
 	p.Go("main", s.run)
 }
 
 // newEtcdClient creates an etcd client. Each resource has its own, with separate connections and backoff.
-func (s *Server) newEtcdClient() etcdClient { return s.shared.connect(s) }
+func (s *Server) newEtcdClient() etcdClient { return s.sharedState.newEtcdClient(s) }
 
 // etcdEndpoints returns the etcd endpoints that the server can use.
 func (s *Server) etcdEndpoints() []string {
@@ -174,19 +174,19 @@ func (s *Server) etcdEndpoints() []string {
 func connectEtcd(s *Server) etcdClient {
 	client := raft.NewClient(s.process, raft.ClientConfig{Endpoints: s.etcdEndpoints(),
 		KeepAliveTime: etcdKeepAliveTime, KeepAliveTimeout: etcdKeepAliveTimeout,
-		OnDialFailed: func(endpoint string, err error) { s.process.Log(etcdUnreachable{endpoint, err}) }})
-	s.process.AddDependency(client.SilenceCause)
+		OnDialFailed: func(endpoint string, err error) { s.process.Log(etcdUnreachableLogEntry{endpoint, err}) }})
+	s.process.AddDependency(client.NoResponseCause)
 	return client
 }
 
-// etcdUnreachable is the message that gRPC logs when it cannot connect to an etcd member (grpc clientconn.go
+// etcdUnreachableLogEntry is the message that gRPC logs when it cannot connect to an etcd member (grpc clientconn.go
 // createTransport).
-type etcdUnreachable struct {
+type etcdUnreachableLogEntry struct {
 	endpoint string
 	err      error
 }
 
-func (u etcdUnreachable) String() string {
+func (u etcdUnreachableLogEntry) String() string {
 	return fmt.Sprintf("[core] grpc: addrConn.createTransport failed to connect to {Addr: %q}. Err: connection error: "+
 		"desc = %q", u.endpoint, u.err)
 }
@@ -194,12 +194,12 @@ func (u etcdUnreachable) String() string {
 // buildRegistries creates the storage of every commonly used resource and starts its watch cache.
 func (s *Server) buildRegistries() {
 	for _, r := range api.Resources() {
-		if r.Rare {
+		if r.RarelyUsed {
 			continue
 		}
 		g := &registry{client: s.newEtcdClient()}
 		s.registries[r] = g
-		if s.options.watchCache && r != api.Events { // Events are never cached; see directWatch
+		if s.options.watchCache && r != api.Events { // Events are never cached; see directEtcdWatch
 			g.cache = newWatchCache(s, r, g.client)
 			s.caches = append(s.caches, g.cache)
 			s.unreadyCaches++
@@ -211,10 +211,10 @@ func (s *Server) buildRegistries() {
 
 // registryOf returns the storage of a resource, or nil if the server does not serve it.
 func (s *Server) registryOf(r *api.Resource) *registry {
-	if g := s.registries[r]; g != nil || !r.Rare {
+	if g := s.registries[r]; g != nil || !r.RarelyUsed {
 		return g
 	}
-	return s.rareRegistry(r)
+	return s.createRegistryOnDemand(r)
 }
 
 // onCacheReady recounts the unready watch caches. Each cache calls it when it becomes ready.
@@ -225,7 +225,7 @@ func (s *Server) onCacheReady() {
 			s.unreadyCaches++
 		}
 	}
-	s.view.markChanged()
+	s.observableState.markChanged()
 }
 
 // listen opens the secure port. Connections are accepted from then on, but TLS handshakes wait until the server is
@@ -251,7 +251,7 @@ func (s *Server) serve() {
 			s.handle(call)
 		}
 	}
-	s.view.markChanged()
+	s.observableState.markChanged()
 }
 
 func (s *Server) requestStarted() { s.inflight++ }
@@ -259,16 +259,16 @@ func (s *Server) requestStarted() { s.inflight++ }
 func (s *Server) requestFinished() {
 	s.inflight--
 	if s.inflight == 0 {
-		s.idle.Broadcast()
+		s.idleSignal.Broadcast()
 	}
 }
 
-// loopback executes a request from the server to itself, as its built-in controllers do over the loopback connection.
-func (s *Server) loopback(p *sim.Proc, r *api.Request) (*api.Response, error) {
+// doLoopbackRequest executes a request from the server to itself, as its built-in controllers do over the loopback connection.
+func (s *Server) doLoopbackRequest(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	r.User, r.UserAgent = loopbackUser, componentName
 	q := s.newRequest(r)
 	if err := q.validateRequest(); err != nil {
 		return nil, err
 	}
-	return q.do(p)
+	return q.execute(p)
 }

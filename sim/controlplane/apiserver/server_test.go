@@ -29,19 +29,19 @@ func newConfigMap(name string) *corev1.ConfigMap {
 
 func TestServerIsReadyWithinItsMeasuredTime(t *testing.T) {
 	b := newFixture(t)
-	began := b.k.Now()
-	b.run(50 * time.Millisecond)
-	for !b.server.View().(*View).Ready() {
-		b.run(50 * time.Millisecond)
+	began := b.kernel.Now()
+	b.advanceBy(50 * time.Millisecond)
+	for !b.server.PublishedView().(*ObservableState).Ready() {
+		b.advanceBy(50 * time.Millisecond)
 	}
-	took := b.k.Now().Sub(began)
+	took := b.kernel.Now().Sub(began)
 	assert.GreaterOrEqual(t, took, 2700*time.Millisecond)
 	assert.LessOrEqual(t, took, 5*time.Second)
 }
 
 func TestSystemObjectsExistOnceReady(t *testing.T) {
 	b := newFixture(t).waitReady()
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	resp, err := b.request(&api.Request{Verb: api.List, Resource: api.Namespaces})
 	require.NoError(t, err)
 	var names []string
@@ -54,14 +54,14 @@ func TestSystemObjectsExistOnceReady(t *testing.T) {
 	assert.Equal(t, "10.96.0.1", resp.Object.(*corev1.Service).Spec.ClusterIP)
 	resp, err = b.get(api.Endpoints, "kubernetes")
 	require.NoError(t, err)
-	assert.Equal(t, b.dc.Machine("cp-1").IP(), resp.Object.(*corev1.Endpoints).Subsets[0].Addresses[0].IP)
+	assert.Equal(t, b.datacenter.Machine("cp-1").IP(), resp.Object.(*corev1.Endpoints).Subsets[0].Addresses[0].IP)
 }
 
 func TestComponentsAreForbiddenUntilRolesAreKnown(t *testing.T) {
 	b := newFixture(t)
 	var refused, held int
 	var texts []string
-	b.user.Go("kcm", func(p *sim.Proc) {
+	b.clientProcess.Go("kcm", func(p *sim.Proc) {
 		for {
 			_, err := b.client.Do(p, &api.Request{Verb: api.Get, Resource: api.ConfigMaps, Namespace: "kube-system",
 				Name: "extension-apiserver-authentication", User: "system:kube-controller-manager"})
@@ -78,7 +78,7 @@ func TestComponentsAreForbiddenUntilRolesAreKnown(t *testing.T) {
 			p.Sleep(100 * time.Millisecond)
 		}
 	})
-	b.run(6 * time.Second)
+	b.advanceBy(6 * time.Second)
 	assert.Positive(t, refused)
 	assert.Positive(t, held)
 	assert.Equal(t, `configmaps "extension-apiserver-authentication" is forbidden: User "system:kube-controller-manager" `+
@@ -100,7 +100,7 @@ func TestSystemMastersNeedNoRolesWhileTheServerStarts(t *testing.T) {
 	} {
 		b := newFixtureForRelease(t, test.minor)
 		forbidden, answered := false, false
-		b.user.Go("kubectl", func(p *sim.Proc) {
+		b.clientProcess.Go("kubectl", func(p *sim.Proc) {
 			for !answered {
 				_, err := b.client.Do(p, &api.Request{Verb: api.List, Resource: api.Namespaces, User: test.user})
 				forbidden = forbidden || apierrors.IsForbidden(err)
@@ -108,7 +108,7 @@ func TestSystemMastersNeedNoRolesWhileTheServerStarts(t *testing.T) {
 				p.Sleep(100 * time.Millisecond)
 			}
 		})
-		b.run(10 * time.Second)
+		b.advanceBy(10 * time.Second)
 		assert.True(t, answered, "v1.%d, %s", test.minor, test.user)
 		assert.Equal(t, test.forbidden, forbidden, "v1.%d, %s", test.minor, test.user)
 	}
@@ -117,8 +117,8 @@ func TestSystemMastersNeedNoRolesWhileTheServerStarts(t *testing.T) {
 func TestUnknownFlagExitsProcess(t *testing.T) {
 	b := newFixture(t, "--no-such-flag")
 	var status hardware.ExitStatus
-	b.server.Wait(b.k.Root(), func(s hardware.ExitStatus) { status = s })
-	b.run(time.Second)
+	b.server.Wait(b.kernel.Root(), func(s hardware.ExitStatus) { status = s })
+	b.advanceBy(time.Second)
 	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: "Error: unknown flag: --no-such-flag"}, status)
 }
 
@@ -183,7 +183,7 @@ func TestPodPriorityComesFromPriorityClass(t *testing.T) {
 		_, err := b.create(c)
 		require.NoError(t, err)
 	}
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	_, err := b.create(class("usual-too", 8, corev1.PreemptLowerPriority, true))
 	require.ErrorContains(t, err, "PriorityClass usual is already marked as default. Only one default can exist")
 
@@ -234,9 +234,9 @@ func TestTraceAttributesWriteToRequester(t *testing.T) {
 	b := newFixture(t).waitReady()
 	resp, err := b.create(newPod("web-1"))
 	require.NoError(t, err)
-	id := b.k.Trace().WriteOf(api.Revision(resp.Object))
+	id := b.kernel.Trace().EventOfRevision(api.Revision(resp.Object))
 	require.NotZero(t, id)
-	event := b.k.Trace().Event(id)
+	event := b.kernel.Trace().Event(id)
 	assert.Equal(t, "Created", event.Reason)
 	assert.Equal(t, "pod/default/web-1", event.Object)
 	assert.Equal(t, "kubectl", event.Component)
@@ -255,14 +255,14 @@ func TestGracePeriodAppliesOnlyToScheduledActivePods(t *testing.T) {
 	assert.Equal(t, int64(0), podGracePeriod(pod, seconds(5)), "finished")
 }
 
-func (b *fixture) createBoundPod(name, node string) {
+func (b *serverFixture) createBoundPod(name, node string) {
 	b.t.Helper()
 	_, err := b.create(newPod(name))
 	require.NoError(b.t, err)
-	require.NoError(b.t, b.bind(name, node))
+	require.NoError(b.t, b.bindPod(name, node))
 }
 
-func (b *fixture) deletePod(name string, grace *int64) error {
+func (b *serverFixture) deletePod(name string, grace *int64) error {
 	_, err := b.request(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: "default", Name: name,
 		GracePeriodSeconds: grace})
 	return err
@@ -302,10 +302,10 @@ func TestForcedDeletionIsSeenAsTwoChanges(t *testing.T) {
 	b := newFixture(t).waitReady()
 	b.createBoundPod("web-1", "worker-1")
 	w := b.watch(&api.Request{Resource: api.Pods, Namespace: "default"})
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	zero := int64(0)
 	require.NoError(t, b.deletePod("web-1", &zero))
-	assert.Equal(t, []string{"ADDED web-1", "MODIFIED web-1", "DELETED web-1"}, w.strings())
+	assert.Equal(t, []string{"ADDED web-1", "MODIFIED web-1", "DELETED web-1"}, w.formatEvents())
 }
 
 func TestFinalizerBlocksDeletionUntilRemoved(t *testing.T) {
@@ -329,7 +329,7 @@ func TestFinalizerBlocksDeletionUntilRemoved(t *testing.T) {
 func TestBindingOfABoundPodIsRefused(t *testing.T) {
 	b := newFixture(t).waitReady()
 	b.createBoundPod("web-1", "worker-1")
-	assert.EqualError(t, b.bind("web-1", "worker-2"), `Operation cannot be fulfilled on pods/binding "web-1": `+
+	assert.EqualError(t, b.bindPod("web-1", "worker-2"), `Operation cannot be fulfilled on pods/binding "web-1": `+
 		`pod web-1 is already assigned to node "worker-1"`)
 }
 

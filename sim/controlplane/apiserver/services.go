@@ -26,22 +26,22 @@ import (
 // etcd key, which since v1.33 is an IPAddress object. Leaves out: the allocation bitmap of earlier releases,
 // ServiceCIDR objects, IPv6 and dual-stack clusters, and the repair loops.
 
-// ipAddressObjectsSince is the first minor release that stores allocated cluster IPs as IPAddress objects (pkg/features
+// ipAddressObjectsMinor is the first minor release that stores allocated cluster IPs as IPAddress objects (pkg/features
 // MultiCIDRServiceAllocator: GA in v1.33).
-const ipAddressObjectsSince = 33
+const ipAddressObjectsMinor = 33
 
-// addressKey returns the etcd key that marks a cluster IP as allocated.
-func (s *Server) addressKey(address string) []byte {
-	if s.release.Minor < ipAddressObjectsSince {
+// clusterIPEtcdKey returns the etcd key that marks a cluster IP as allocated.
+func (s *Server) clusterIPEtcdKey(address string) []byte {
+	if s.release.Minor < ipAddressObjectsMinor {
 		return []byte("/registry/ranges/serviceips/" + address)
 	}
 	return []byte(api.IPAddresses.Key("", address))
 }
 
-// addressValue returns the encoded IPAddress object for an allocated IP
+// encodeIPAddressObject returns the encoded IPAddress object for an allocated IP
 // (pkg/registry/core/service/ipallocator/ipallocator.go). Its UID is derived from the address, since nothing refers to
 // it.
-func (q *request) addressValue(address string, svc *corev1.Service) []byte {
+func (q *request) encodeIPAddressObject(address string, svc *corev1.Service) []byte {
 	sum := sha256.Sum256([]byte(address))
 	ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: address, CreationTimestamp: q.server.now(),
 		UID: types.UID(fmt.Sprintf("%x-%x-4%x-8%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])),
@@ -59,13 +59,13 @@ const maxAllocateAttempts = 64
 
 func noop() {}
 
-// allocate assigns a new Service its cluster IP and node ports. Call release if the Service cannot be stored.
-func (q *request) allocate(p *sim.Proc, obj api.Object) (release func(), err error) {
+// allocateServiceResources assigns a new Service its cluster IP and node ports. Call release if the Service cannot be stored.
+func (q *request) allocateServiceResources(p *sim.Proc, obj api.Object) (release func(), err error) {
 	svc, ok := obj.(*corev1.Service)
 	if !ok {
 		return noop, nil
 	}
-	if err := q.checkFamilies(svc); err != nil {
+	if err := q.checkIPFamilies(svc); err != nil {
 		return noop, err
 	}
 	if err := q.allocateNodePorts(svc); err != nil {
@@ -76,16 +76,16 @@ func (q *request) allocate(p *sim.Proc, obj api.Object) (release func(), err err
 	}
 	if svc.Spec.ClusterIP == corev1.ClusterIPNone {
 		svc.Spec.ClusterIPs = []string{corev1.ClusterIPNone}
-		setFamilies(svc)
+		setIPFamilies(svc)
 		return noop, nil
 	}
-	address, err := q.allocateAddress(p, svc)
+	address, err := q.allocateClusterIP(p, svc)
 	if err != nil || q.DryRun {
 		return noop, err
 	}
 	svc.Spec.ClusterIP, svc.Spec.ClusterIPs = address, []string{address}
-	setFamilies(svc)
-	return func() { q.server.releaseAddress(address) }, nil
+	setIPFamilies(svc)
+	return func() { q.server.releaseClusterIP(address) }, nil
 }
 
 // invalidServiceField returns an Invalid error for a Service field whose value the cluster cannot provide.
@@ -93,9 +93,9 @@ func (q *request) invalidServiceField(svc *corev1.Service, at *field.Path, value
 	return apierrors.NewInvalid(q.Resource.GVK.GroupKind(), svc.Name, field.ErrorList{field.Invalid(at, value, why)})
 }
 
-// checkFamilies rejects a Service that requires IPv6, which simulated clusters lack (storage/alloc.go initIPFamilies).
+// checkIPFamilies rejects a Service that requires IPv6, which simulated clusters lack (storage/alloc.go initIPFamilies).
 // A headless Service without a selector may use any family.
-func (q *request) checkFamilies(svc *corev1.Service) error {
+func (q *request) checkIPFamilies(svc *corev1.Service) error {
 	s, at := &svc.Spec, field.NewPath("spec")
 	if s.Type == corev1.ServiceTypeExternalName || s.ClusterIP == corev1.ClusterIPNone && len(s.Selector) == 0 {
 		return nil
@@ -119,20 +119,20 @@ func (q *request) checkFamilies(svc *corev1.Service) error {
 	return nil
 }
 
-// outOfRangeReason returns why an IP is outside the Service IP range, or "" if it is inside.
-func (s *Server) outOfRangeReason(address string) string {
+// ipOutOfRangeReason returns why an IP is outside the Service IP range, or "" if it is inside.
+func (s *Server) ipOutOfRangeReason(address string) string {
 	prefix, err := netip.ParsePrefix(firstListItem(s.options.serviceCIDR))
 	ip, _ := netip.ParseAddr(address) // an invalid IP is in no range
 	switch {
 	case err != nil, prefix.Contains(ip) && ip != prefix.Masked().Addr() && prefix.Contains(ip.Next()):
 		return ""
-	case s.release.Minor >= ipAddressObjectsSince:
+	case s.release.Minor >= ipAddressObjectsMinor:
 		return "the provided network does not match the current range"
 	}
 	return fmt.Sprintf("the provided IP (%s) is not in the valid range. The range of valid IPs is %s", address, prefix)
 }
 
-func setFamilies(svc *corev1.Service) {
+func setIPFamilies(svc *corev1.Service) {
 	if len(svc.Spec.IPFamilies) == 0 {
 		svc.Spec.IPFamilies = []corev1.IPFamily{corev1.IPv4Protocol}
 	}
@@ -141,15 +141,15 @@ func setFamilies(svc *corev1.Service) {
 	}
 }
 
-// allocateAddress allocates the cluster IP that the Service requests, or a random one.
-func (q *request) allocateAddress(p *sim.Proc, svc *corev1.Service) (string, error) {
+// allocateClusterIP allocates the cluster IP that the Service requests, or a random one.
+func (q *request) allocateClusterIP(p *sim.Proc, svc *corev1.Service) (string, error) {
 	if wanted := svc.Spec.ClusterIP; wanted != "" {
-		why := q.server.outOfRangeReason(wanted)
+		why := q.server.ipOutOfRangeReason(wanted)
 		if why == "" && q.DryRun {
 			return wanted, nil
 		}
 		if why == "" {
-			if taken, err := q.tryAllocateAddress(p, wanted, svc); err != nil || taken {
+			if taken, err := q.tryAllocateClusterIP(p, wanted, svc); err != nil || taken {
 				return wanted, err
 			}
 			why = "provided IP is already allocated"
@@ -158,47 +158,47 @@ func (q *request) allocateAddress(p *sim.Proc, svc *corev1.Service) (string, err
 			"failed to allocate IP "+wanted+": "+why)
 	}
 	for range maxAllocateAttempts {
-		address, err := q.server.randomAddress()
+		address, err := q.server.randomClusterIP()
 		if err != nil {
 			return "", err
 		}
 		if q.DryRun {
 			return address, nil
 		}
-		if taken, err := q.tryAllocateAddress(p, address, svc); err != nil || taken {
+		if taken, err := q.tryAllocateClusterIP(p, address, svc); err != nil || taken {
 			return address, err
 		}
 	}
 	return "", apierrors.NewInternalError(fmt.Errorf("failed to allocate a serviceIP: range is full"))
 }
 
-// tryAllocateAddress creates the etcd key for an IP and reports whether the IP was free.
-func (q *request) tryAllocateAddress(p *sim.Proc, address string, svc *corev1.Service) (allocated bool, err error) {
-	key := q.server.addressKey(address)
-	resp, err := q.client.Txn(p, &raft.TxnRequest{
+// tryAllocateClusterIP creates the etcd key for an IP and reports whether the IP was free.
+func (q *request) tryAllocateClusterIP(p *sim.Proc, address string, svc *corev1.Service) (allocated bool, err error) {
+	key := q.server.clusterIPEtcdKey(address)
+	resp, err := q.etcdClient.Txn(p, &raft.TxnRequest{
 		Compare: []raft.Compare{{Result: raft.CompareEqual, Target: raft.CompareMod, Key: key}},
-		Success: []raft.RequestOp{{Put: &raft.PutRequest{Key: key, Value: q.addressValue(address, svc)}}},
+		Success: []raft.RequestOp{{Put: &raft.PutRequest{Key: key, Value: q.encodeIPAddressObject(address, svc)}}},
 	}, q.timeLeft())
 	if err != nil {
 		return false, q.etcdError(err)
 	}
-	p.Because(q.cause)
+	p.SetCause(q.traceCause)
 	return resp.Succeeded, nil
 }
 
-// releaseAddress frees an allocated IP asynchronously.
-func (s *Server) releaseAddress(address string) {
+// releaseClusterIP frees an allocated IP asynchronously.
+func (s *Server) releaseClusterIP(address string) {
 	client := s.registryOf(api.Services).client
 	s.scope.Go("release "+address, func(p *sim.Proc) {
-		key := s.addressKey(address)
+		key := s.clusterIPEtcdKey(address)
 		_, _ = client.Txn(p, &raft.TxnRequest{Success: []raft.RequestOp{{DeleteRange: &raft.DeleteRangeRequest{Key: key}}}},
 			s.options.requestTimeout) // on failure the IP leaks, as it does upstream until the repair loop runs
 	})
 }
 
-// randomAddress picks an IP from the upper part of the Service range. The lower part is reserved for user-chosen IPs
+// randomClusterIP picks an IP from the upper part of the Service range. The lower part is reserved for user-chosen IPs
 // (pkg/registry/core/service/ipallocator, offset min(max(16, size/16), 256)).
-func (s *Server) randomAddress() (string, error) {
+func (s *Server) randomClusterIP() (string, error) {
 	prefix, err := netip.ParsePrefix(firstListItem(s.options.serviceCIDR))
 	if err != nil || !prefix.Addr().Is4() {
 		return "", apierrors.NewInternalError(fmt.Errorf("the service IP range %q is not an IPv4 range", s.options.serviceCIDR))
@@ -208,11 +208,11 @@ func (s *Server) randomAddress() (string, error) {
 	if offset >= size-1 {
 		offset = 1
 	}
-	return addressAt(prefix, offset+s.random.Int64N(size-1-offset)), nil
+	return nthIPInPrefix(prefix, offset+s.random.Int64N(size-1-offset)), nil
 }
 
-// addressAt returns the n-th address of a prefix.
-func addressAt(prefix netip.Prefix, n int64) string {
+// nthIPInPrefix returns the n-th address of a prefix.
+func nthIPInPrefix(prefix netip.Prefix, n int64) string {
 	b := prefix.Masked().Addr().As4()
 	v := uint32(b[0])<<24 | uint32(b[1])<<16 | uint32(b[2])<<8 | uint32(b[3])
 	v += uint32(n)
@@ -271,7 +271,7 @@ func (s *Server) usedNodePorts(namespace, name string) map[int32]bool {
 		return used
 	}
 	c.orderedKeys().Scan(func(key string) bool {
-		svc := c.object(c.get(key)).(*corev1.Service)
+		svc := c.decodeObject(c.get(key)).(*corev1.Service)
 		if svc.Namespace != namespace || svc.Name != name {
 			for i := range svc.Spec.Ports {
 				used[svc.Spec.Ports[i].NodePort] = true
@@ -293,9 +293,9 @@ func parsePortRange(text string) (low, high int32, err error) {
 	return int32(a), int32(b), nil
 }
 
-// updateAllocations carries a Service's IPs and node ports over to its update, and allocates whatever its new type
+// updateServiceAllocations carries a Service's IPs and node ports over to its update, and allocates whatever its new type
 // needs.
-func (q *request) updateAllocations(p *sim.Proc, next, old *corev1.Service) error {
+func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Service) error {
 	if next.Spec.Type == corev1.ServiceTypeExternalName {
 		return nil
 	}
@@ -320,10 +320,10 @@ func (q *request) updateAllocations(p *sim.Proc, next, old *corev1.Service) erro
 		}
 	}
 	if old.Spec.Type == corev1.ServiceTypeExternalName && next.Spec.ClusterIP == "" {
-		_, err := q.allocate(p, next)
+		_, err := q.allocateServiceResources(p, next)
 		return err
 	}
-	if err := q.checkFamilies(next); err != nil {
+	if err := q.checkIPFamilies(next); err != nil {
 		return err
 	}
 	var had []int32
@@ -336,6 +336,6 @@ func (q *request) updateAllocations(p *sim.Proc, next, old *corev1.Service) erro
 // afterDelete releases the cluster IP of a deleted Service.
 func (q *request) afterDelete(obj api.Object) {
 	if svc, ok := obj.(*corev1.Service); ok && svc.Spec.ClusterIP != "" && svc.Spec.ClusterIP != corev1.ClusterIPNone {
-		q.server.releaseAddress(svc.Spec.ClusterIP)
+		q.server.releaseClusterIP(svc.Spec.ClusterIP)
 	}
 }

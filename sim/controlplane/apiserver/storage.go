@@ -24,7 +24,7 @@ type etcdClient interface {
 	LeaseGrant(p *sim.Proc, r *raft.LeaseGrantRequest, within time.Duration) (*raft.LeaseGrantResponse, error)
 	Compact(p *sim.Proc, r *raft.CompactionRequest, within time.Duration) (*raft.CompactionResponse, error)
 	// AdvanceRoundRobin advances the client's round-robin endpoint selection by n requests.
-	Turn(n int)
+	AdvanceRoundRobin(n int)
 	// WaitConnected waits for the first connection, up to the given timeout.
 	WaitConnected(p *sim.Proc, within time.Duration) error
 	// Watch opens a watch and calls on for each response. A Canceled response is the last one.
@@ -38,30 +38,30 @@ func (q *request) timeLeft() time.Duration {
 	return max(q.deadline.Sub(q.server.kernel.Now()), time.Nanosecond)
 }
 
-// read performs a linearizable read of one key. It returns nil if the key does not exist.
-func (q *request) read(p *sim.Proc, key []byte) (*raft.KeyValue, error) {
-	resp, err := q.client.Range(p, &raft.RangeRequest{Key: key}, q.timeLeft())
+// readEtcdKey performs a linearizable read of one key. It returns nil if the key does not exist.
+func (q *request) readEtcdKey(p *sim.Proc, key []byte) (*raft.KeyValue, error) {
+	resp, err := q.etcdClient.Range(p, &raft.RangeRequest{Key: key}, q.timeLeft())
 	if err != nil {
 		return nil, q.etcdError(err)
 	}
-	p.Because(q.cause)
+	p.SetCause(q.traceCause)
 	if len(resp.Kvs) == 0 {
 		return nil, nil
 	}
 	return resp.Kvs[0], nil
 }
 
-// keyWrite describes a put or delete of one etcd key.
-type keyWrite struct {
-	name              string // the etcd key as a string
-	key               []byte // the etcd key as bytes
-	value             []byte // nil for a delete
-	revision          int64  // the modification revision that the key must have
-	lease             int64
-	managedFieldsSize int64  // estimated size in bytes of the managedFields that are not stored
-	reason            string // trace reason, such as Created, Updated, Patched or Deleted
-	level             sim.Level
-	names             *objectNames
+// etcdKeyWrite describes a put or delete of one etcd key.
+type etcdKeyWrite struct {
+	keyString           string // the etcd key as a string
+	key                 []byte // the etcd key as bytes
+	value               []byte // nil for a delete
+	expectedModRevision int64  // the modification revision that the key must have
+	lease               int64
+	managedFieldsSize   int64  // estimated size in bytes of the managedFields that are not stored
+	traceReason         string // trace reason, such as Created, Updated, Patched or Deleted
+	traceLevel          sim.Level
+	objectNames         *objectNames
 }
 
 // writeTxn holds all parts of a single-key transaction in one allocation.
@@ -74,8 +74,8 @@ type writeTxn struct {
 	get     raft.RangeRequest
 }
 
-func (t *writeTxn) fill(w *keyWrite) *raft.TxnRequest {
-	t.compare[0] = raft.Compare{Result: raft.CompareEqual, Target: raft.CompareMod, Key: w.key, Number: w.revision}
+func (t *writeTxn) buildRequest(w *etcdKeyWrite) *raft.TxnRequest {
+	t.compare[0] = raft.Compare{Result: raft.CompareEqual, Target: raft.CompareMod, Key: w.key, Number: w.expectedModRevision}
 	if w.value != nil {
 		t.put = raft.PutRequest{Key: w.key, Value: w.value, Lease: w.lease, Unstored: w.managedFieldsSize}
 		t.success[0].Put = &t.put
@@ -88,24 +88,24 @@ func (t *writeTxn) fill(w *keyWrite) *raft.TxnRequest {
 	return &t.request
 }
 
-// commit puts or deletes a key if it is still at w.revision, where 0 means that it must not exist. If the key has
+// commitEtcdWrite puts or deletes a key if it is still at w.revision, where 0 means that it must not exist. If the key has
 // changed, ok is false and current is its new state, or nil if it is gone.
-func (q *request) commit(p *sim.Proc, w *keyWrite) (revision int64, current *raft.KeyValue, ok bool, err error) {
-	family := q.server.shared
+func (q *request) commitEtcdWrite(p *sim.Proc, w *etcdKeyWrite) (revision int64, current *raft.KeyValue, ok bool, err error) {
+	family := q.server.sharedState
 	in := family.writeFreeList.Get()
-	in.keyWrite, in.request = *w, q
-	family.addPending(in)
-	resp, err := q.client.Txn(p, in.txn.fill(w), q.timeLeft())
+	in.etcdKeyWrite, in.request = *w, q
+	family.addPendingWrite(in)
+	resp, err := q.etcdClient.Txn(p, in.txn.buildRequest(w), q.timeLeft())
 	if err != nil {
 		return 0, nil, false, q.etcdError(err) // the write stays pending because etcd may still commit it
 	}
 	defer family.writeFreeList.Put(in)
 	if resp.Succeeded {
-		p.Because(family.recordWrite(in, resp.Header.Revision))
+		p.SetCause(family.recordWrite(in, resp.Header.Revision))
 		return resp.Header.Revision, nil, true, nil
 	}
-	family.removePending(in)
-	p.Because(q.cause)
+	family.removePendingWrite(in)
+	p.SetCause(q.traceCause)
 	if kvs := resp.Responses[0].Range.Kvs; len(kvs) > 0 {
 		current = kvs[0]
 	}
@@ -113,17 +113,17 @@ func (q *request) commit(p *sim.Proc, w *keyWrite) (revision int64, current *raf
 }
 
 // traceEvent returns the trace event to emit once the write has committed.
-func (q *request) traceEvent(w *keyWrite) sim.Event {
-	e := sim.Event{Level: w.level, Reason: w.reason, Object: w.names.traceName, Component: q.component(), Cause: q.cause,
+func (q *request) traceEvent(w *etcdKeyWrite) sim.Event {
+	e := sim.Event{Level: w.traceLevel, Reason: w.traceReason, Object: w.objectNames.traceName, Component: q.requesterComponentName(), Cause: q.traceCause,
 		Machine: cmp.Or(q.Machine, q.server.machineName)}
 	e.Name = q.Subresource
-	if w.level != sim.Routine {
-		e.Message = subresourceNote(q.Subresource)
+	if w.traceLevel != sim.LevelRoutine {
+		e.Message = subresourceTraceNote(q.Subresource)
 	}
 	return e
 }
 
-func subresourceNote(subresource string) string {
+func subresourceTraceNote(subresource string) string {
 	switch subresource {
 	case "":
 		return ""
@@ -139,46 +139,46 @@ func subresourceNote(subresource string) string {
 	return "Its " + subresource + "."
 }
 
-// current returns the stored version of the request's object, or nil if there is none. It prefers the watch cache,
+// currentStoredVersion returns the stored version of the request's object, or nil if there is none. It prefers the watch cache,
 // whose staleness the transaction will detect, and falls back to etcd.
-func (q *request) current(p *sim.Proc) (v *objectVersion, cached bool, err error) {
+func (q *request) currentStoredVersion(p *sim.Proc) (v *objectVersion, cached bool, err error) {
 	if q.cache != nil && q.cache.ready {
-		if v := q.cache.find(q.Namespace, q.Name); v != nil {
+		if v := q.cache.getByName(q.Namespace, q.Name); v != nil {
 			return v, true, nil
 		}
 	}
-	kv, err := q.read(p, q.key())
+	kv, err := q.readEtcdKey(p, q.etcdKey())
 	if err != nil || kv == nil {
 		return nil, false, err
 	}
-	return &objectVersion{kv: kv}, false, nil
+	return &objectVersion{keyValue: kv}, false, nil
 }
 
-// key returns the etcd key of the request's object.
-func (q *request) key() []byte { return q.Resource.AppendKey(nil, q.Namespace, q.Name) }
+// etcdKey returns the etcd key of the request's object.
+func (q *request) etcdKey() []byte { return q.Resource.AppendKey(nil, q.Namespace, q.Name) }
 
-func (q *request) objectOf(v *objectVersion) api.Object {
+func (q *request) decodeVersion(v *objectVersion) api.Object {
 	if v.object == nil {
-		v.object = q.server.decode(q.Resource, v.kv)
+		v.object = q.server.decode(q.Resource, v.keyValue)
 	}
 	return v.object
 }
 
 // create stores a new object and returns it as stored. It returns an AlreadyExists error if the key is taken.
 func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, error) {
-	value, err := api.EncodeInto(q.server.shared.getBuffer(), obj)
+	value, err := api.EncodeInto(q.server.sharedState.getBuffer(), obj)
 	if err != nil {
 		return nil, apierrors.NewInternalError(err)
 	}
 	namespace, name := obj.GetNamespace(), obj.GetName()
-	w := keyWrite{name: q.Resource.Key(namespace, name), value: value, lease: lease, reason: "Created",
-		managedFieldsSize: q.managedSize(obj, value)}
-	w.key, w.names = []byte(w.name), namesOf(q.Resource, w.name)
+	w := etcdKeyWrite{keyString: q.Resource.Key(namespace, name), value: value, lease: lease, traceReason: "Created",
+		managedFieldsSize: q.estimateManagedFieldsSize(obj, value)}
+	w.key, w.objectNames = []byte(w.keyString), objectNamesFromKey(q.Resource, w.keyString)
 	if q.DryRun {
 		return obj, nil
 	}
-	w.level = q.traceLevel(obj, nil)
-	revision, current, ok, err := q.commit(p, &w)
+	w.traceLevel = q.traceLevel(obj, nil)
+	revision, current, ok, err := q.commitEtcdWrite(p, &w)
 	if err != nil {
 		return nil, err
 	}
@@ -190,30 +190,30 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 		return nil, exists
 	}
 	if q.Resource == api.Events { // skip decoding: Events are the most common creates, and their writers ignore the result
-		q.server.shared.putBuffer(value)
+		q.server.sharedState.putBuffer(value)
 		obj.SetResourceVersion(formatRevision(revision))
 		return obj, nil
 	}
-	return q.decodeWritten(value, revision, api.Stored{}), nil
+	return q.decodeWritten(value, revision, api.StoredObject{}), nil
 }
 
 // decodeWritten returns the object for a value that was just stored. The caller must not use value afterward.
-func (q *request) decodeWritten(value []byte, revision int64, before api.Stored) api.Object {
-	family := q.server.shared
+func (q *request) decodeWritten(value []byte, revision int64, before api.StoredObject) api.Object {
+	family := q.server.sharedState
 	// a watch event that overtook the response has already decoded it
 	if obj := family.codec.Cached(value, revision); obj != nil {
 		family.putBuffer(value)
 		return obj
 	}
-	return q.server.decodeAfter(q.Resource, value, revision, before)
+	return q.server.decodeReusingPrevious(q.Resource, value, revision, before)
 }
 
 // updateAction is the result of the callback passed to guaranteedUpdate.
 type updateAction struct {
-	object api.Object // the new state; with remove, the object to return, or nil for the last state
-	remove bool       // delete the key from etcd
-	keep   bool       // write nothing and return the existing object
-	lease  int64
+	object       api.Object // the new state; with remove, the object to return, or nil for the last state
+	remove       bool       // delete the key from etcd
+	keepExisting bool       // write nothing and return the existing object
+	lease        int64
 }
 
 // guaranteedUpdate applies fn to the stored object and retries on conflict, like upstream's GuaranteedUpdate. fn must
@@ -221,7 +221,7 @@ type updateAction struct {
 // version. The result is the stored object or, after a deletion, its last state, including an update that removed its
 // last finalizer.
 func (q *request) guaranteedUpdate(p *sim.Proc, reason string, fn func(existing api.Object) (updateAction, error)) (api.Object, error) {
-	v, cached, err := q.current(p)
+	v, cached, err := q.currentStoredVersion(p)
 	for {
 		if err != nil {
 			return nil, err
@@ -229,14 +229,14 @@ func (q *request) guaranteedUpdate(p *sim.Proc, reason string, fn func(existing 
 		if v == nil {
 			return nil, q.notFound()
 		}
-		existing := q.objectOf(v)
+		existing := q.decodeVersion(v)
 		next, err := fn(existing)
-		if err != nil || next.keep {
+		if err != nil || next.keepExisting {
 			if !cached {
 				return existing, err
 			}
 			// The cache may be stale, so confirm the decision against etcd.
-			v, cached, err = q.reread(p, v, err)
+			v, cached, err = q.recheckCachedVersion(p, v, err)
 			if err == errUnchanged {
 				return existing, nil
 			}
@@ -252,23 +252,23 @@ func (q *request) guaranteedUpdate(p *sim.Proc, reason string, fn func(existing 
 		if current == nil {
 			return nil, q.notFound()
 		}
-		v, cached = &objectVersion{kv: current}, false
+		v, cached = &objectVersion{keyValue: current}, false
 	}
 }
 
 var errUnchanged = errors.New("unchanged")
 
-// reread checks whether the cached version v is current after fn rejected it with refusal or, if refusal is nil, chose
+// recheckCachedVersion checks whether the cached version v is current after fn rejected it with refusal or, if refusal is nil, chose
 // to keep it. If v is stale, it returns the newer version. Otherwise it returns refusal, or errUnchanged.
-func (q *request) reread(p *sim.Proc, v *objectVersion, refusal error) (*objectVersion, bool, error) {
-	kv, err := q.read(p, q.key())
+func (q *request) recheckCachedVersion(p *sim.Proc, v *objectVersion, refusal error) (*objectVersion, bool, error) {
+	kv, err := q.readEtcdKey(p, q.etcdKey())
 	switch {
 	case err != nil:
 		return nil, false, err
 	case kv == nil:
 		return nil, false, q.notFound()
-	case kv.ModRevision != v.kv.ModRevision:
-		return &objectVersion{kv: kv}, false, nil
+	case kv.ModRevision != v.keyValue.ModRevision:
+		return &objectVersion{keyValue: kv}, false, nil
 	case refusal != nil:
 		return nil, false, refusal
 	}
@@ -279,28 +279,28 @@ func (q *request) reread(p *sim.Proc, v *objectVersion, refusal error) (*objectV
 // current is its new state.
 func (q *request) tryWrite(p *sim.Proc, reason string, v *objectVersion,
 	next updateAction) (result api.Object, current *raft.KeyValue, done bool, err error) {
-	existing := q.objectOf(v)
-	before := api.Stored{Object: existing}
-	w := keyWrite{name: v.kv.Name(), key: v.kv.Key, revision: v.kv.ModRevision, lease: next.lease, reason: reason,
-		names: v.namesIn(q.Resource)}
+	existing := q.decodeVersion(v)
+	before := api.StoredObject{Object: existing}
+	w := etcdKeyWrite{keyString: v.keyValue.Name(), key: v.keyValue.Key, expectedModRevision: v.keyValue.ModRevision, lease: next.lease, traceReason: reason,
+		objectNames: v.objectNamesFor(q.Resource)}
 	if !next.remove {
-		before.Value = v.kv.Value // read the value now, since v may be outdated after the write
-		value, err := api.EncodeInto(q.server.shared.getBuffer(), next.object)
+		before.Value = v.keyValue.Value // read the value now, since v may be outdated after the write
+		value, err := api.EncodeInto(q.server.sharedState.getBuffer(), next.object)
 		if err != nil {
 			return nil, nil, true, apierrors.NewInternalError(err)
 		}
-		if bytes.Equal(value, before.Value) && next.lease == v.kv.Lease {
-			q.server.shared.putBuffer(value)
+		if bytes.Equal(value, before.Value) && next.lease == v.keyValue.Lease {
+			q.server.sharedState.putBuffer(value)
 			return existing, nil, true, nil // no-op update: skip the write
 		}
 		w.value = value
-		w.managedFieldsSize = v.kv.Unstored() // a value of the same length is assumed to have the same fields
+		w.managedFieldsSize = v.keyValue.UnstoredValueBytes() // a value of the same length is assumed to have the same fields
 		if len(value) != len(before.Value) {
-			w.managedFieldsSize = q.managedSize(next.object, value)
+			w.managedFieldsSize = q.estimateManagedFieldsSize(next.object, value)
 		}
-		w.level = q.traceLevel(next.object, existing)
+		w.traceLevel = q.traceLevel(next.object, existing)
 	} else {
-		w.reason = "Deleted"
+		w.traceReason = "Deleted"
 		if next.object == nil {
 			next.object = existing
 		}
@@ -308,23 +308,23 @@ func (q *request) tryWrite(p *sim.Proc, reason string, v *objectVersion,
 	if q.DryRun {
 		return next.object, nil, true, nil
 	}
-	revision, current, ok, err := q.commit(p, &w)
+	revision, current, ok, err := q.commitEtcdWrite(p, &w)
 	if err != nil || !ok {
 		return nil, current, err != nil, err
 	}
 	if next.remove {
-		q.server.shared.owners.Forget(existing)
+		q.server.sharedState.fieldOwners.Forget(existing)
 		return next.object, nil, true, nil
 	}
 	return q.decodeWritten(w.value, revision, before), nil, true, nil
 }
 
-// managedSize estimates the size of the managedFields that ksim omits from the stored value.
-func (q *request) managedSize(obj api.Object, value []byte) int64 {
-	if q.server.release.Minor < managedSince {
+// estimateManagedFieldsSize estimates the size of the managedFields that ksim omits from the stored value.
+func (q *request) estimateManagedFieldsSize(obj api.Object, value []byte) int64 {
+	if q.server.release.Minor < managedFieldsFirstMinor {
 		return 0
 	}
-	return int64(q.server.shared.managedSizes.Estimate(obj, value, q.fieldManagerName()))
+	return int64(q.server.sharedState.managedFieldsSizeEstimator.Estimate(obj, value, q.fieldManagerName()))
 }
 
 func (q *request) notFound() error { return apierrors.NewNotFound(q.Resource.GroupResource(), q.Name) }
@@ -333,7 +333,7 @@ func (q *request) notFound() error { return apierrors.NewNotFound(q.Resource.Gro
 // with etcd's message (apiserver pkg/storage/etcd3/errors.go, pkg/endpoints/handlers/responsewriters/status.go).
 func (q *request) etcdError(err error) error {
 	q.failureCause = q.server.kernel.Cause()
-	if raft.CodeOf(err) == raft.DeadlineExceeded || errors.Is(err, sim.ErrTimeout) {
+	if raft.CodeOf(err) == raft.CodeDeadlineExceeded || errors.Is(err, sim.ErrTimeout) {
 		return q.timeoutError()
 	}
 	return asStatus(err)
@@ -354,12 +354,12 @@ func (q *request) timeoutError() error {
 
 // decode returns the shared, decoded object for a stored value.
 func (s *Server) decode(r *api.Resource, kv *raft.KeyValue) api.Object {
-	return s.decodeAfter(r, kv.Value, kv.ModRevision, api.Stored{})
+	return s.decodeReusingPrevious(r, kv.Value, kv.ModRevision, api.StoredObject{})
 }
 
-// decodeAfter is like decode, but shares unchanged fields with the object's previous version.
-func (s *Server) decodeAfter(r *api.Resource, value []byte, revision int64, before api.Stored) api.Object {
-	obj, err := s.shared.codec.DecodeAfter(r, value, revision, before)
+// decodeReusingPrevious is like decode, but shares unchanged fields with the object's previous version.
+func (s *Server) decodeReusingPrevious(r *api.Resource, value []byte, revision int64, before api.StoredObject) api.Object {
+	obj, err := s.sharedState.codec.DecodeIncremental(r, value, revision, before)
 	if err != nil {
 		sim.Assert(false, "the value of %s at revision %d cannot be decoded: %v", r, revision, err)
 	}

@@ -31,9 +31,9 @@ const (
 	signatureSize       = 256 // in bytes, matching kubeadm's RSA keys
 	// caCertPath is the file whose hash serves as the signing key ID, so that each cluster has a different one.
 	caCertPath = "/etc/kubernetes/pki/ca.crt"
-	// tokenIDSince and tokenNodeSince are the first minor releases whose tokens include an ID and their pod's node
+	// tokenIDFirstMinor and tokenNodeClaimMinor are the first minor releases whose tokens include an ID and their pod's node
 	// (pkg/features, beta).
-	tokenIDSince, tokenNodeSince = 30, 30
+	tokenIDFirstMinor, tokenNodeClaimMinor = 30, 30
 )
 
 // tokenClaims holds the JWT claims of a ServiceAccount token.
@@ -76,21 +76,21 @@ func (q *request) createToken(p *sim.Proc) (*api.Response, error) {
 	answer.ObjectMeta = metav1.ObjectMeta{Name: account.Name, Namespace: account.Namespace, UID: account.UID,
 		CreationTimestamp: metav1.NewTime(now.Truncate(time.Second))}
 	if len(answer.Spec.Audiences) == 0 {
-		answer.Spec.Audiences = q.server.options.issuers
+		answer.Spec.Audiences = q.server.options.serviceAccountIssuers
 	}
 	seconds := int64(defaultTokenSeconds)
 	if answer.Spec.ExpirationSeconds != nil {
 		seconds = *answer.Spec.ExpirationSeconds
 	}
 	answer.Spec.ExpirationSeconds = &seconds
-	if err := checkLifetime(seconds); err != nil {
+	if err := validateTokenLifetime(seconds); err != nil {
 		return nil, err
 	}
-	if len(q.server.options.issuers) == 0 {
+	if len(q.server.options.serviceAccountIssuers) == 0 {
 		return nil, apierrors.NewInternalError(errors.New("--service-account-issuer is a required flag"))
 	}
 	claims := tokenClaims{Audience: answer.Spec.Audiences, IssuedAt: now.Unix(), NotBefore: now.Unix(),
-		Expiry: now.Unix() + seconds, Issuer: q.server.options.issuers[0],
+		Expiry: now.Unix() + seconds, Issuer: q.server.options.serviceAccountIssuers[0],
 		Subject: "system:serviceaccount:" + account.Namespace + ":" + account.Name,
 		Kubernetes: privateClaims{Namespace: account.Namespace,
 			Account: tokenRef{Name: account.Name, UID: account.UID}}}
@@ -102,7 +102,7 @@ func (q *request) createToken(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Status: 201, Object: answer}, nil
 }
 
-func checkLifetime(seconds int64) error {
+func validateTokenLifetime(seconds int64) error {
 	why := ""
 	switch {
 	case seconds < minTokenSeconds:
@@ -154,7 +154,7 @@ func (q *request) bindToken(p *sim.Proc, claims *privateClaims, ref *authenticat
 				"serviceaccount name.", q.Name))
 		}
 		claims.Pod = named
-		if bound.Spec.NodeName != "" && q.server.release.Minor >= tokenNodeSince {
+		if bound.Spec.NodeName != "" && q.server.release.Minor >= tokenNodeClaimMinor {
 			node := q.server.newRequest(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: bound.Spec.NodeName})
 			claims.Node = &tokenRef{Name: bound.Spec.NodeName}
 			if obj, err := node.getObject(p); err == nil {
@@ -168,7 +168,7 @@ func (q *request) bindToken(p *sim.Proc, claims *privateClaims, ref *authenticat
 // signToken encodes claims as a JWT with a random signature.
 func (q *request) signToken(claims tokenClaims) string {
 	random := q.server.scope.Rand("tokens of " + q.server.machineName)
-	if q.server.release.Minor >= tokenIDSince {
+	if q.server.release.Minor >= tokenIDFirstMinor {
 		claims.ID = api.NewUUID(random)
 	}
 	body, err := json.Marshal(claims)

@@ -21,7 +21,7 @@ import (
 	"ksim/sim/api"
 )
 
-func (b *fixture) patch(r *api.Resource, name, sub string, kind types.PatchType, patch string) (*api.Response, error) {
+func (b *serverFixture) patch(r *api.Resource, name, sub string, kind types.PatchType, patch string) (*api.Response, error) {
 	b.t.Helper()
 	return b.request(&api.Request{Verb: api.Patch, Resource: r, Namespace: "default", Name: name, Subresource: sub,
 		Patch: []byte(patch), PatchType: kind})
@@ -137,7 +137,7 @@ func TestTerminatingNamespaceRejectsCreates(t *testing.T) {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop"}}
 	_, err := b.create(ns)
 	require.NoError(t, err)
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	remove := func(name string) (*api.Response, error) {
 		return b.request(&api.Request{Verb: api.Delete, Resource: api.Namespaces, Name: name})
 	}
@@ -145,7 +145,7 @@ func TestTerminatingNamespaceRejectsCreates(t *testing.T) {
 	require.NoError(t, err)
 	ending := resp.Object.(*corev1.Namespace)
 	assert.Equal(t, corev1.NamespaceTerminating, ending.Status.Phase)
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	cm := newConfigMap("cm")
 	cm.Namespace = "shop"
 	_, err = b.create(cm)
@@ -196,14 +196,14 @@ func TestServicesGetUniqueClusterIPs(t *testing.T) {
 		seen[svc.Spec.ClusterIP] = true
 		assert.GreaterOrEqual(t, svc.Spec.Ports[0].NodePort, int32(30000))
 	}
-	taken := b.countKeys(api.IPAddresses.Prefix)
+	taken := b.countKeys(api.IPAddresses.EtcdPrefix)
 	_, err := b.request(&api.Request{Verb: api.Delete, Resource: api.Services, Namespace: "default", Name: "a"})
 	require.NoError(t, err)
-	b.run(time.Second)
-	assert.Equal(t, taken-1, b.countKeys(api.IPAddresses.Prefix))
+	b.advanceBy(time.Second)
+	assert.Equal(t, taken-1, b.countKeys(api.IPAddresses.EtcdPrefix))
 }
 
-func (b *fixture) countKeys(prefix string) int {
+func (b *serverFixture) countKeys(prefix string) int {
 	return len(b.etcd.inRange([]byte(prefix), prefixEnd(prefix)))
 }
 
@@ -218,15 +218,15 @@ func TestEventsAreStoredForAnHour(t *testing.T) {
 
 func TestCompactionLagsByOneInterval(t *testing.T) {
 	b := newFixture(t).waitReady()
-	b.run(5*time.Minute + time.Second)
-	assert.Zero(t, b.etcd.compact, "the first time nothing is known of five minutes ago")
+	b.advanceBy(5*time.Minute + time.Second)
+	assert.Zero(t, b.etcd.compactedRevision, "the first time nothing is known of five minutes ago")
 	at := b.etcd.revision
-	b.run(5 * time.Minute)
-	assert.InDelta(t, at, b.etcd.compact, 5)
+	b.advanceBy(5 * time.Minute)
+	assert.InDelta(t, at, b.etcd.compactedRevision, 5)
 }
 
 // createPDB creates a PodDisruptionBudget for app=web with the given status.
-func (b *fixture) createPDB(name string, allowed, healthy, desired int32) {
+func (b *serverFixture) createPDB(name string, allowed, healthy, desired int32) {
 	b.t.Helper()
 	resp, err := b.create(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
 		Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: ptr.To(intstr.FromInt32(desired)),
@@ -241,19 +241,19 @@ func (b *fixture) createPDB(name string, allowed, healthy, desired int32) {
 }
 
 // createRunningPod creates a bound, running pod with the label app=web.
-func (b *fixture) createRunningPod(name, ready string) {
+func (b *serverFixture) createRunningPod(name, ready string) {
 	b.t.Helper()
 	pod := newPod(name)
 	pod.Labels = map[string]string{"app": "web"}
 	_, err := b.create(pod)
 	require.NoError(b.t, err)
-	require.NoError(b.t, b.bind(name, "worker-1"))
+	require.NoError(b.t, b.bindPod(name, "worker-1"))
 	_, err = b.patch(api.Pods, name, "status", types.MergePatchType,
 		`{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"`+ready+`"}]}}`)
 	require.NoError(b.t, err)
 }
 
-func (b *fixture) evict(name string) error {
+func (b *serverFixture) evict(name string) error {
 	b.t.Helper()
 	_, err := b.rawRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
 		Name: name, Object: &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"}}})
@@ -376,17 +376,17 @@ func TestShorterGraceNeverEndsInThePast(t *testing.T) {
 	b := newFixture(t).waitReady()
 	b.createBoundPod("web-1", "worker-1")
 	require.NoError(t, b.deletePod("web-1", ptr.To[int64](600)))
-	b.run(10 * time.Second)
+	b.advanceBy(10 * time.Second)
 	require.NoError(t, b.deletePod("web-1", ptr.To[int64](60)))
 	resp, err := b.get(api.Pods, "web-1")
 	require.NoError(t, err)
 	assert.EqualValues(t, 60, *resp.Object.GetDeletionGracePeriodSeconds())
-	b.run(20 * time.Second)
+	b.advanceBy(20 * time.Second)
 	require.NoError(t, b.deletePod("web-1", ptr.To[int64](5)))
 	resp, err = b.get(api.Pods, "web-1")
 	require.NoError(t, err)
 	assert.EqualValues(t, 1, *resp.Object.GetDeletionGracePeriodSeconds())
-	assert.WithinDuration(t, b.k.Wall(b.k.Now()), resp.Object.GetDeletionTimestamp().Time, 2*time.Second)
+	assert.WithinDuration(t, b.kernel.WallClockTime(b.kernel.Now()), resp.Object.GetDeletionTimestamp().Time, 2*time.Second)
 	require.NoError(t, b.deletePod("web-1", ptr.To[int64](0)))
 	_, err = b.get(api.Pods, "web-1")
 	assert.True(t, apierrors.IsNotFound(err))

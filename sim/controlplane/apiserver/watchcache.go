@@ -20,25 +20,25 @@ import (
 // slow watchers.
 
 const (
-	// blockTimeout is how long a request waits for the cache to reach a revision (watch_cache.go).
-	blockTimeout = 3 * time.Second
-	// progressPeriod is how often the cache requests a progress notification while requests are waiting
+	// cacheRevisionWaitTimeout is how long a request waits for the cache to reach a revision (watch_cache.go).
+	cacheRevisionWaitTimeout = 3 * time.Second
+	// watchProgressRequestPeriod is how often the cache requests a progress notification while requests are waiting
 	// (cacher/progress/watch_progress.go).
-	progressPeriod = 100 * time.Millisecond
+	watchProgressRequestPeriod = 100 * time.Millisecond
 	// eventFreshDuration is how long events should stay in the history window (cacher.go DefaultEventFreshDuration).
 	eventFreshDuration = 75 * time.Second
-	// windowMin and windowMax bound the number of events in the history window (watch_cache.go).
-	windowMin, windowMax = 100, 100 * 1024
-	// internalErrorRetry is how long a failing etcd watch is retried before the cache reinitializes (cacher.go
+	// minEventHistorySize and maxEventHistorySize bound the number of events in the history window (watch_cache.go).
+	minEventHistorySize, maxEventHistorySize = 100, 100 * 1024
+	// maxWatchRetryDuration is how long a failing etcd watch is retried before the cache reinitializes (cacher.go
 	// MaxInternalErrorRetryDuration). "no leader" errors usually clear within that time.
-	internalErrorRetry = 30 * time.Second
-	// internalErrorReset is the error-free period after which the retry window restarts (client-go reflector.go).
-	internalErrorReset = time.Minute
-	// retryPause is the delay between etcd watch retries. It is a heuristic that stands in for upstream's loop, which
+	maxWatchRetryDuration = 30 * time.Second
+	// watchRetryResetPeriod is the error-free period after which the retry window restarts (client-go reflector.go).
+	watchRetryResetPeriod = time.Minute
+	// etcdWatchRetryDelay is the delay between etcd watch retries. It is a heuristic that stands in for upstream's loop, which
 	// retries without a delay.
-	retryPause = 100 * time.Millisecond
-	// restartPause is how long a failed cache waits before it closes its watchers and relists (cacher.go).
-	restartPause = time.Second
+	etcdWatchRetryDelay = 100 * time.Millisecond
+	// cacheRestartDelay is how long a failed cache waits before it closes its watchers and relists (cacher.go).
+	cacheRestartDelay = time.Second
 )
 
 // watchCache is an API server's in-memory copy of one resource, from which it serves reads and watches.
@@ -47,26 +47,26 @@ type watchCache struct {
 	resource *api.Resource
 	client   etcdClient
 
-	ready         bool
-	notReadyAt    sim.Time // when the cache last became unready
-	revision      int64    // the cache is complete up to this revision
-	listRevision  int64    // revision of the last full list
-	dropped       bool     // events have been evicted from the window since the last list
-	objects       map[string]*cacheEntry
-	freeEntries   []cacheEntry // preallocated entries for new keys
-	order         keyOrder
-	byNode        map[string]map[string]*cacheEntry // pods indexed by spec.nodeName
-	nodeRevisions map[string]int64                  // revision of the latest pod event for each node
-	window        []cacheEvent                      // ring buffer of recent events
-	start, size   int
+	ready                       bool
+	notReadyAt                  sim.Time // when the cache last became unready
+	revision                    int64    // the cache is complete up to this revision
+	listRevision                int64    // revision of the last full list
+	historyTruncated            bool     // events have been evicted from the window since the last list
+	objects                     map[string]*cacheEntry
+	freeEntries                 []cacheEntry // preallocated entries for new keys
+	keyOrder                    sortedKeySet
+	byNode                      map[string]map[string]*cacheEntry // pods indexed by spec.nodeName
+	nodeRevisions               map[string]int64                  // revision of the latest pod event for each node
+	eventHistory                []cacheEvent                      // ring buffer of recent events
+	historyStart, historyLength int
 
-	firstError   sim.Time // start of the current run of etcd watch errors
-	lastError    sim.Time
-	failing      bool
-	waiters      []*revisionWaiter
-	progress     sim.Timer
-	readyWaiters []func()
-	watchers     watcherSet
+	firstErrorAt         sim.Time // start of the current run of etcd watch errors
+	lastErrorAt          sim.Time
+	failing              bool
+	waiters              []*revisionWaiter
+	progressRequestTimer sim.Timer
+	readyWaiters         []func()
+	watchers             watcherSet
 }
 
 type revisionWaiter struct {
@@ -92,8 +92,8 @@ func (c *watchCache) run() {
 }
 
 func (c *watchCache) listAndWatch(p *sim.Proc) {
-	prefix := c.resource.Prefix
-	resp, err := c.client.Range(p, &raft.RangeRequest{Key: []byte(prefix), RangeEnd: prefixEnd(prefix)}, sim.Forever)
+	prefix := c.resource.EtcdPrefix
+	resp, err := c.client.Range(p, &raft.RangeRequest{Key: []byte(prefix), RangeEnd: prefixEnd(prefix)}, sim.NoTimeout)
 	if err != nil {
 		c.restart()
 		return
@@ -108,7 +108,7 @@ func (c *watchCache) replace(kvs []*raft.KeyValue, revision int64) {
 		e.release()
 	}
 	c.objects = make(map[string]*cacheEntry, len(kvs))
-	c.order = keyOrder{}
+	c.keyOrder = sortedKeySet{}
 	c.nodeRevisions = map[string]int64{}
 	if c.byNode != nil {
 		c.byNode = map[string]map[string]*cacheEntry{}
@@ -116,16 +116,16 @@ func (c *watchCache) replace(kvs []*raft.KeyValue, revision int64) {
 	for _, kv := range kvs {
 		key := kv.Name()
 		e := c.newEntry()
-		v := c.server.shared.recentRevisions.version(c.resource, kv, nil)
+		v := c.server.sharedState.recentRevisions.objectVersionFor(c.resource, kv, nil)
 		e.set(v)
 		c.objects[key] = e
-		c.order.sorted.Insert(key)
+		c.keyOrder.sorted.Insert(key)
 		c.indexByNode(e, nil, v)
 	}
-	clear(c.window)
-	c.start = 0
-	c.size = 0
-	c.dropped = false
+	clear(c.eventHistory)
+	c.historyStart = 0
+	c.historyLength = 0
+	c.historyTruncated = false
 	c.listRevision, c.revision = revision, revision
 	c.failing = false
 	c.setReady()
@@ -152,7 +152,7 @@ func (c *watchCache) onReady(fn func()) {
 }
 
 func (c *watchCache) watch() {
-	prefix := c.resource.Prefix
+	prefix := c.resource.EtcdPrefix
 	c.client.Watch(&raft.WatchRequest{Key: []byte(prefix), RangeEnd: prefixEnd(prefix), StartRevision: c.revision + 1,
 		ProgressNotify: true, RequireLeader: true}, c.onResponse)
 }
@@ -179,12 +179,12 @@ func (c *watchCache) onResponse(resp *raft.WatchResponse) {
 func (c *watchCache) watchFailed(resp *raft.WatchResponse) {
 	now := c.server.kernel.Now()
 	if resp.CompactRevision == 0 {
-		if !c.failing || now.Sub(c.lastError) >= internalErrorReset {
-			c.failing, c.firstError = true, now
+		if !c.failing || now.Sub(c.lastErrorAt) >= watchRetryResetPeriod {
+			c.failing, c.firstErrorAt = true, now
 		}
-		c.lastError = now
-		if now.Sub(c.firstError) <= internalErrorRetry {
-			c.server.scope.After(retryPause, "etcd watch", c.watch)
+		c.lastErrorAt = now
+		if now.Sub(c.firstErrorAt) <= maxWatchRetryDuration {
+			c.server.scope.After(etcdWatchRetryDelay, "etcd watch", c.watch)
 			return
 		}
 		c.failing = false
@@ -196,18 +196,18 @@ func (c *watchCache) restart() {
 	if c.ready {
 		c.ready, c.notReadyAt = false, c.server.kernel.Now()
 	}
-	c.server.scope.After(restartPause, "cacher", c.run)
+	c.server.scope.After(cacheRestartDelay, "cacher", c.run)
 }
 
 // processEvent applies one etcd watch event to the cache.
 func (c *watchCache) processEvent(e *raft.Event) {
-	family, key := c.server.shared, e.Kv.Name()
+	family, key := c.server.sharedState, e.Kv.Name()
 	place := c.objects[key]
 	ev := cacheEvent{revision: e.Kv.ModRevision, at: c.server.kernel.Now()}
 	var from int64
 	if place != nil {
 		ev.previous = place.current
-		from = ev.previous.kv.ModRevision
+		from = ev.previous.keyValue.ModRevision
 	}
 	c.revision = max(c.revision, ev.revision)
 	if e.Type == raft.EventDelete {
@@ -216,40 +216,41 @@ func (c *watchCache) processEvent(e *raft.Event) {
 			return
 		}
 		delete(c.objects, key)
-		c.order.sorted.Delete(key)
+		c.keyOrder.sorted.Delete(key)
 	} else {
 		var known *objectNames
 		ev.cause, known = family.observeChange(key, e.Kv.Value, from, ev.revision)
 		if ev.previous != nil {
 			known = ev.previous.names
 		}
-		ev.current = family.recentRevisions.version(c.resource, e.Kv, known)
+		ev.current = family.recentRevisions.objectVersionFor(c.resource, e.Kv, known)
 		if place == nil {
 			place = c.newEntry()
 			c.objects[key] = place
-			c.order.insert(key, c)
+			c.keyOrder.insert(key, c)
 		}
 		if ev.previous != nil && ev.previous.object != nil {
-			c.objectAfter(ev.current, ev.previous) // decode eagerly: whoever read the previous version will read this one too
+			// decode eagerly: whoever read the previous version will read this one too
+			c.decodeReusingPrevious(ev.current, ev.previous)
 		}
 	}
 	c.indexByNode(place, ev.previous, ev.current)
-	c.append(ev)
+	c.appendToHistory(ev)
 	c.watchers.dispatch(&ev)
-	if c == c.server.catalog.definitions {
+	if c == c.server.discoveryState.crdCache {
 		c.server.onCRDChanged(&ev)
 	}
 	place.set(ev.current)
 }
 
-// keyOrder keeps a cache's keys sorted. New keys are sorted lazily, because most, especially those of Events, are
+// sortedKeySet keeps a cache's keys sorted. New keys are sorted lazily, because most, especially those of Events, are
 // deleted before anyone lists them.
-type keyOrder struct {
+type sortedKeySet struct {
 	sorted   btree.Set[string]
 	unsorted []string // keys not yet in sorted; may contain deleted keys and duplicates
 }
 
-func (o *keyOrder) insert(key string, c *watchCache) {
+func (o *sortedKeySet) insert(key string, c *watchCache) {
 	o.unsorted = append(o.unsorted, key)
 	if len(o.unsorted) > 1<<10+len(c.objects) {
 		c.orderedKeys()
@@ -258,60 +259,60 @@ func (o *keyOrder) insert(key string, c *watchCache) {
 
 // orderedKeys returns the cache's keys in sorted order.
 func (c *watchCache) orderedKeys() *btree.Set[string] {
-	for _, key := range c.order.unsorted {
+	for _, key := range c.keyOrder.unsorted {
 		if c.objects[key] != nil {
-			c.order.sorted.Insert(key)
+			c.keyOrder.sorted.Insert(key)
 		}
 	}
-	c.order.unsorted = nil
-	return &c.order.sorted
+	c.keyOrder.unsorted = nil
+	return &c.keyOrder.sorted
 }
 
-// append adds an event to the window. A full window doubles while its oldest event is still fresh, and halves when a
+// appendToHistory adds an event to the window. A full window doubles while its oldest event is still fresh, and halves when a
 // quarter would hold all fresh events (watch_cache.go resizeCacheLocked).
-func (c *watchCache) append(ev cacheEvent) {
-	if c.window == nil { // allocated lazily, since most resources never change
-		c.window = make([]cacheEvent, windowMin)
+func (c *watchCache) appendToHistory(ev cacheEvent) {
+	if c.eventHistory == nil { // allocated lazily, since most resources never change
+		c.eventHistory = make([]cacheEvent, minEventHistorySize)
 	}
-	capacity := len(c.window)
-	if c.size == capacity {
-		switch oldest := &c.window[c.start]; {
-		case ev.at.Sub(oldest.at) < eventFreshDuration && capacity < windowMax:
-			c.resize(capacity * 2)
-		case capacity > windowMin && ev.at.Sub(c.window[(c.start+c.size-capacity/4)%capacity].at) > eventFreshDuration:
-			c.resize(capacity / 2)
+	capacity := len(c.eventHistory)
+	if c.historyLength == capacity {
+		switch oldest := &c.eventHistory[c.historyStart]; {
+		case ev.at.Sub(oldest.at) < eventFreshDuration && capacity < maxEventHistorySize:
+			c.resizeHistory(capacity * 2)
+		case capacity > minEventHistorySize && ev.at.Sub(c.eventHistory[(c.historyStart+c.historyLength-capacity/4)%capacity].at) > eventFreshDuration:
+			c.resizeHistory(capacity / 2)
 		}
-		capacity = len(c.window)
+		capacity = len(c.eventHistory)
 	}
-	if c.size == capacity {
-		c.window[c.start] = cacheEvent{}
-		c.start = (c.start + 1) % capacity
-		c.size--
-		c.dropped = true
+	if c.historyLength == capacity {
+		c.eventHistory[c.historyStart] = cacheEvent{}
+		c.historyStart = (c.historyStart + 1) % capacity
+		c.historyLength--
+		c.historyTruncated = true
 	}
-	c.window[(c.start+c.size)%capacity] = ev
-	c.size++
+	c.eventHistory[(c.historyStart+c.historyLength)%capacity] = ev
+	c.historyLength++
 }
 
-func (c *watchCache) resize(capacity int) {
+func (c *watchCache) resizeHistory(capacity int) {
 	window := make([]cacheEvent, capacity)
-	for c.size > capacity {
-		c.start = (c.start + 1) % len(c.window)
-		c.size--
-		c.dropped = true
+	for c.historyLength > capacity {
+		c.historyStart = (c.historyStart + 1) % len(c.eventHistory)
+		c.historyLength--
+		c.historyTruncated = true
 	}
-	for i := range c.size {
-		window[i] = c.window[(c.start+i)%len(c.window)]
+	for i := range c.historyLength {
+		window[i] = c.eventHistory[(c.historyStart+i)%len(c.eventHistory)]
 	}
-	c.window, c.start = window, 0
+	c.eventHistory, c.historyStart = window, 0
 }
 
 // forEachEventSince calls fn, if it is not nil, for each event after the revision, oldest first. It returns a 410 error
 // if the window does not reach back that far.
 func (c *watchCache) forEachEventSince(revision int64, fn func(*cacheEvent)) error {
 	oldest := c.listRevision + 1
-	if c.dropped {
-		oldest = c.window[c.start].revision
+	if c.historyTruncated {
+		oldest = c.eventHistory[c.historyStart].revision
 	}
 	if revision < oldest-1 {
 		return apierrors.NewResourceExpired(fmt.Sprintf("too old resource version: %d (%d)", revision, oldest-1))
@@ -319,15 +320,17 @@ func (c *watchCache) forEachEventSince(revision int64, fn func(*cacheEvent)) err
 	if fn == nil {
 		return nil
 	}
-	from := sort.Search(c.size, func(i int) bool { return c.event(i).revision > revision })
-	for i := from; i < c.size; i++ {
-		fn(c.event(i))
+	from := sort.Search(c.historyLength, func(i int) bool { return c.historyEventAt(i).revision > revision })
+	for i := from; i < c.historyLength; i++ {
+		fn(c.historyEventAt(i))
 	}
 	return nil
 }
 
-// event returns the i-th oldest event in the window.
-func (c *watchCache) event(i int) *cacheEvent { return &c.window[(c.start+i)%len(c.window)] }
+// historyEventAt returns the i-th oldest event in the window.
+func (c *watchCache) historyEventAt(i int) *cacheEvent {
+	return &c.eventHistory[(c.historyStart+i)%len(c.eventHistory)]
+}
 
 // notReadyError returns the 429 error for a cache that is initializing or reinitializing (cacher/ready.go, util.go).
 func (c *watchCache) notReadyError() error {
@@ -348,20 +351,20 @@ func retryAfterUnready(down time.Duration) int {
 	return n
 }
 
-// whenFresh calls done once the cache has reached a revision, or with a "too large resource version" error after three
+// whenRevisionReached calls done once the cache has reached a revision, or with a "too large resource version" error after three
 // seconds. If force is set, it requests progress notifications from etcd, in case the resource is otherwise idle.
-func (c *watchCache) whenFresh(revision int64, force bool, done func(error)) {
+func (c *watchCache) whenRevisionReached(revision int64, force bool, done func(error)) {
 	if c.revision >= revision {
 		done(nil)
 		return
 	}
 	w := &revisionWaiter{revision: revision, done: done}
-	w.timer = c.server.scope.After(blockTimeout, "fresh", func() {
+	w.timer = c.server.scope.After(cacheRevisionWaitTimeout, "fresh", func() {
 		c.removeWaiter(w)
 		done(tooLargeRevisionError(revision, c.revision))
 	})
 	c.waiters = append(c.waiters, w)
-	if force && !c.progress.Pending() {
+	if force && !c.progressRequestTimer.Pending() {
 		c.requestProgress()
 	}
 }
@@ -371,7 +374,7 @@ func (c *watchCache) requestProgress() {
 		return
 	}
 	c.client.RequestProgress()
-	c.progress = c.server.scope.After(progressPeriod, "progress", c.requestProgress)
+	c.progressRequestTimer = c.server.scope.After(watchProgressRequestPeriod, "progress", c.requestProgress)
 }
 
 func (c *watchCache) removeWaiter(w *revisionWaiter) {
@@ -398,7 +401,7 @@ func (c *watchCache) notifyWaiters() {
 		w.done(nil)
 	}
 	if len(c.waiters) == 0 {
-		c.progress.Stop()
+		c.progressRequestTimer.Stop()
 	}
 }
 
@@ -406,7 +409,7 @@ func (c *watchCache) notifyWaiters() {
 // pkg/storage/errors.go).
 func tooLargeRevisionError(wanted, current int64) error {
 	err := apierrors.NewTimeoutError(fmt.Sprintf("Too large resource version: %d, current: %d", wanted, current), 1)
-	err.ErrStatus.Details.Causes = tooLargeCause()
+	err.ErrStatus.Details.Causes = revisionTooLargeCauses()
 	return err
 }
 

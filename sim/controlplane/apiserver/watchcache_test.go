@@ -17,7 +17,7 @@ import (
 	"ksim/sim/api"
 )
 
-func (b *fixture) changeConfigMap(name, value string) int64 {
+func (b *serverFixture) changeConfigMap(name, value string) int64 {
 	b.t.Helper()
 	cm := newConfigMap(name)
 	cm.Data["a"] = value
@@ -26,7 +26,7 @@ func (b *fixture) changeConfigMap(name, value string) int64 {
 	return api.Revision(resp.Object)
 }
 
-func revisions(events []api.WatchEvent) []int64 {
+func resourceVersionsOf(events []api.WatchEvent) []int64 {
 	var all []int64
 	for _, ev := range events {
 		all = append(all, api.Revision(ev.Object))
@@ -35,7 +35,7 @@ func revisions(events []api.WatchEvent) []int64 {
 }
 
 // withAndWithoutCache runs a test twice: with watch caches, and with reads going directly to etcd.
-func withAndWithoutCache(t *testing.T, test func(t *testing.T, b *fixture)) {
+func withAndWithoutCache(t *testing.T, test func(t *testing.T, b *serverFixture)) {
 	for _, cache := range []string{"true", "false"} {
 		t.Run("cache "+cache, func(t *testing.T) { test(t, newFixture(t, "--watch-cache="+cache).waitReady()) })
 	}
@@ -44,21 +44,21 @@ func withAndWithoutCache(t *testing.T, test func(t *testing.T, b *fixture)) {
 // This test and the following ones each check one guarantee of a watch.
 
 func TestWatchIsOrderedWithoutGaps(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
+	withAndWithoutCache(t, func(t *testing.T, b *serverFixture) {
 		_, err := b.create(newConfigMap("cm"))
 		require.NoError(t, err)
 		w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default"})
-		b.run(time.Second)
-		wanted := revisions(w.events)
+		b.advanceBy(time.Second)
+		wanted := resourceVersionsOf(w.events)
 		for i := range 20 {
 			wanted = append(wanted, b.changeConfigMap("cm", strconv.Itoa(i+2)))
 		}
-		assert.Equal(t, wanted, revisions(w.events))
+		assert.Equal(t, wanted, resourceVersionsOf(w.events))
 	})
 }
 
 func TestWatchIsResumableFromAnyRevisionOfItsWindow(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
+	withAndWithoutCache(t, func(t *testing.T, b *serverFixture) {
 		resp, err := b.create(newConfigMap("cm"))
 		require.NoError(t, err)
 		from := []int64{api.Revision(resp.Object)}
@@ -67,7 +67,7 @@ func TestWatchIsResumableFromAnyRevisionOfItsWindow(t *testing.T) {
 		}
 		for i, revision := range from {
 			w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: formatRevision(revision)})
-			b.run(time.Second)
+			b.advanceBy(time.Second)
 			assert.Len(t, w.events, len(from)-1-i, "from %d", revision)
 			w.cancel()
 		}
@@ -79,11 +79,11 @@ func TestWatchFromBeforeTheWindowGetsGone(t *testing.T) {
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	first := b.changeConfigMap("cm", "first")
-	for i := range windowMin + 10 { // write slowly, so that the history window does not grow
+	for i := range minEventHistorySize + 10 { // write slowly, so that the history window does not grow
 		b.changeConfigMap("cm", strconv.Itoa(i))
 	}
 	w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: formatRevision(first - 1)})
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	require.Len(t, w.events, 1)
 	require.Equal(t, api.Error, w.events[0].Type)
 	assert.True(t, apierrors.IsResourceExpired(w.events[0].Err), "%v", w.events[0].Err)
@@ -91,10 +91,10 @@ func TestWatchFromBeforeTheWindowGetsGone(t *testing.T) {
 }
 
 func TestWatchReportsObjectsEnteringAndLeavingSelector(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
+	withAndWithoutCache(t, func(t *testing.T, b *serverFixture) {
 		w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: "0",
 			LabelSelector: labels.SelectorFromSet(labels.Set{"app": "web"})})
-		b.run(time.Second)
+		b.advanceBy(time.Second)
 		cm := newConfigMap("cm")
 		resp, err := b.create(cm)
 		require.NoError(t, err)
@@ -105,32 +105,32 @@ func TestWatchReportsObjectsEnteringAndLeavingSelector(t *testing.T) {
 			resp, err = b.update(next)
 			require.NoError(t, err)
 		}
-		assert.Equal(t, []string{"ADDED cm", "MODIFIED cm", "DELETED cm"}, w.strings())
+		assert.Equal(t, []string{"ADDED cm", "MODIFIED cm", "DELETED cm"}, w.formatEvents())
 		assert.Equal(t, resp.Object.GetResourceVersion(), w.events[2].Object.GetResourceVersion())
 	})
 }
 
 func TestKubeletsWatchSeesOnlyPodsOfItsNode(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
+	withAndWithoutCache(t, func(t *testing.T, b *serverFixture) {
 		w := b.watch(&api.Request{Resource: api.Pods, ResourceVersion: "0",
 			FieldSelector: fields.ParseSelectorOrDie("spec.nodeName=worker-1")})
-		b.run(time.Second)
+		b.advanceBy(time.Second)
 		b.createBoundPod("web-1", "worker-1")
 		b.createBoundPod("web-2", "worker-2")
-		assert.Equal(t, []string{"ADDED web-1"}, w.strings())
+		assert.Equal(t, []string{"ADDED web-1"}, w.formatEvents())
 	})
 }
 
 func TestWatchWithoutRevisionBeginsWithTheState(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
+	withAndWithoutCache(t, func(t *testing.T, b *serverFixture) {
 		for _, name := range []string{"b", "a"} {
 			_, err := b.create(newConfigMap(name))
 			require.NoError(t, err)
 		}
 		w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default"})
-		b.run(time.Second)
+		b.advanceBy(time.Second)
 		b.changeConfigMap("a", "2")
-		assert.Equal(t, []string{"ADDED a", "ADDED b", "MODIFIED a"}, w.strings())
+		assert.Equal(t, []string{"ADDED a", "ADDED b", "MODIFIED a"}, w.formatEvents())
 	})
 }
 
@@ -138,21 +138,21 @@ func TestBookmarkReportsCurrentRevision(t *testing.T) {
 	b := newFixture(t).waitReady()
 	w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: "0",
 		AllowWatchBookmarks: true, FieldSelector: fields.ParseSelectorOrDie("metadata.name=other")})
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	revision := b.changeConfigMap("cm", "2")
-	b.run(2 * bookmarkPeriod)
-	require.Equal(t, []string{"BOOKMARK "}, w.strings())
+	b.advanceBy(2 * bookmarkPeriod)
+	require.Equal(t, []string{"BOOKMARK "}, w.formatEvents())
 	assert.Equal(t, revision, api.Revision(w.events[0].Object))
 }
 
 func TestWatchEndsAtClientOrDefaultTimeout(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
-		began := b.k.Now()
+	withAndWithoutCache(t, func(t *testing.T, b *serverFixture) {
+		began := b.kernel.Now()
 		short := b.watch(&api.Request{Resource: api.ConfigMaps, TimeoutSeconds: 300})
 		long := b.watch(&api.Request{Resource: api.ConfigMaps})
-		b.run(61 * time.Minute)
+		b.advanceBy(61 * time.Minute)
 		require.True(t, short.ended)
 		require.NoError(t, short.err)
 		assert.InDelta(t, 300, short.endedAt.Sub(began).Seconds(), 1)
@@ -176,13 +176,13 @@ func TestListWaitsThreeSecondsForARevision(t *testing.T) {
 	resp, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	wanted := api.Revision(resp.Object) + 1000
-	began := b.k.Now()
+	began := b.kernel.Now()
 	var took time.Duration
 	b.client.Start(&api.Request{Verb: api.List, Resource: api.ConfigMaps,
 		ResourceVersion:      formatRevision(wanted),
 		ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan, Timeout: 3500 * time.Millisecond},
-		func(_ *api.Response, e error) { took, err = b.k.Now().Sub(began), e })
-	b.run(5 * time.Second)
+		func(_ *api.Response, e error) { took, err = b.kernel.Now().Sub(began), e })
+	b.advanceBy(5 * time.Second)
 	require.Error(t, err) // the client retries until its timeout, because the response has Retry-After: 1
 	assert.InDelta(t, 3.5, took.Seconds(), 0.1)
 	assert.Contains(t, tooLargeRevisionError(wanted, 7).Error(), fmt.Sprintf("Too large resource version: %d, current: 7", wanted))
@@ -211,13 +211,13 @@ func TestListIsSortedAndPaginated(t *testing.T) {
 func TestLostEtcdWatchLeavesTheCacheReadyForHalfAMinute(t *testing.T) {
 	b := newFixture(t).waitReady()
 	w := b.watch(&api.Request{Resource: api.ConfigMaps, ResourceVersion: "0"})
-	b.run(time.Second)
-	began := b.k.Now()
-	b.etcd.frozen = true
+	b.advanceBy(time.Second)
+	began := b.kernel.Now()
+	b.etcd.unresponsive = true
 	fails := func() { b.etcd.failWatches(0) }
 	for range 400 { // every retried watch also fails with "no leader"
 		fails()
-		b.run(100 * time.Millisecond)
+		b.advanceBy(100 * time.Millisecond)
 	}
 	require.True(t, w.ended)
 	require.NoError(t, w.err, "a regular end")
@@ -229,8 +229,8 @@ func TestUnreadyCacheAnswersListsWith429AndSendsReadsToEtcd(t *testing.T) {
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	b.etcd.failWatches(5) // a compacted revision makes the caches relist
-	b.etcd.frozen = true
-	b.run(100 * time.Millisecond)
+	b.etcd.unresponsive = true
+	b.advanceBy(100 * time.Millisecond)
 	_, err = b.rawRequest(&api.Request{Verb: api.List, Resource: api.ConfigMaps, ResourceVersion: "0"})
 	require.True(t, apierrors.IsTooManyRequests(err), "%v", err)
 	assert.Equal(t, "storage is (re)initializing", err.Error())
@@ -244,7 +244,7 @@ func TestEventsAreNotCached(t *testing.T) {
 	b := newFixture(t).waitReady()
 	watched := func(r *api.Resource) (open int) {
 		for _, w := range b.etcd.watches {
-			if string(w.request.Key) == r.Prefix && !w.closed {
+			if string(w.request.Key) == r.EtcdPrefix && !w.closed {
 				open++
 			}
 		}
@@ -253,8 +253,8 @@ func TestEventsAreNotCached(t *testing.T) {
 	assert.Equal(t, 1, watched(api.ConfigMaps))
 	assert.Zero(t, watched(api.Events))
 	b.watch(&api.Request{Resource: api.Events, TimeoutSeconds: 60})
-	b.run(time.Second)
+	b.advanceBy(time.Second)
 	assert.Equal(t, 1, watched(api.Events))
-	b.run(time.Minute)
+	b.advanceBy(time.Minute)
 	assert.Zero(t, watched(api.Events), "the watch at etcd ends with the client's")
 }

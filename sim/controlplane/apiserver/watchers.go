@@ -13,18 +13,18 @@ import (
 // bookmarkPeriod is how often a watcher receives a bookmark (cacher.go defaultBookmarkFrequency).
 const bookmarkPeriod = time.Minute
 
-// tooLargeCause returns the status cause by which clients recognize the error (apimachinery pkg/apis/meta/v1
+// revisionTooLargeCauses returns the status cause by which clients recognize the error (apimachinery pkg/apis/meta/v1
 // CauseTypeResourceVersionTooLarge).
-func tooLargeCause() []metav1.StatusCause {
+func revisionTooLargeCauses() []metav1.StatusCause {
 	return []metav1.StatusCause{{Type: metav1.CauseTypeResourceVersionTooLarge, Message: "Too large resource version"}}
 }
 
-// scopeKey indexes watchers by namespace, name and node, so that an event is offered only to watchers that it can match
+// selectorScope indexes watchers by namespace, name and node, so that an event is offered only to watchers that it can match
 // (cacher.go indexedWatchers).
-type scopeKey struct{ namespace, name, node string }
+type selectorScope struct{ namespace, name, node string }
 
-// mask returns a three-bit mask of the key's fields that are set.
-func (k scopeKey) mask() int {
+// setFieldsBitmask returns a three-bit mask of the key's fields that are set.
+func (k selectorScope) setFieldsBitmask() int {
 	n := 0
 	for i, part := range [...]string{k.namespace, k.name, k.node} {
 		if part != "" {
@@ -36,36 +36,36 @@ func (k scopeKey) mask() int {
 
 // watcher is the server side of one client's watch.
 type watcher struct {
-	cache         *watchCache
-	call          *hardware.Call
-	scope         scopeKey
-	filter        selectorFilter
-	startRevision int64 // events up to and including this revision are skipped
-	sentRevision  int64 // revision of the last event or bookmark sent
-	bookmark      bool
-	closed        bool
-	timer         sim.Timer
-	tableRequest  *request // the watch request if it asked for tables; otherwise nil
+	cache           *watchCache
+	clientCall      *hardware.Call
+	scope           selectorScope
+	filter          selectorFilter
+	startRevision   int64 // events up to and including this revision are skipped
+	sentRevision    int64 // revision of the last event or bookmark sent
+	allowsBookmarks bool
+	closed          bool
+	timer           sim.Timer
+	tableRequest    *request // the watch request if it asked for tables; otherwise nil
 
-	group *watcherList
-	links [2]watcherLink // list links, indexed by inCache and inGroup
+	sameScopeWatchers *watcherList
+	listPointers      [2]watcherListPointers // list links, indexed by allWatchersListIndex and scopeWatchersListIndex
 }
 
 // watcherList is a doubly linked list of watchers, oldest first.
 type watcherList struct{ first, last *watcher }
 
-type watcherLink struct{ next, prev *watcher }
+type watcherListPointers struct{ next, prev *watcher }
 
-// Indexes into watcher.links: the list of all of a cache's watchers, and the list of the watcher's scope group.
+// Indexes into watcher.listPointers: the list of all of a cache's watchers, and the list of the watcher's scope group.
 const (
-	inCache = iota
-	inGroup
+	allWatchersListIndex = iota
+	scopeWatchersListIndex
 )
 
 func (l *watcherList) add(w *watcher, in int) {
-	w.links[in].prev = l.last
+	w.listPointers[in].prev = l.last
 	if l.last != nil {
-		l.last.links[in].next = w
+		l.last.listPointers[in].next = w
 	} else {
 		l.first = w
 	}
@@ -73,14 +73,14 @@ func (l *watcherList) add(w *watcher, in int) {
 }
 
 func (l *watcherList) remove(w *watcher, in int) {
-	at := w.links[in]
+	at := w.listPointers[in]
 	if at.prev != nil {
-		at.prev.links[in].next = at.next
+		at.prev.listPointers[in].next = at.next
 	} else {
 		l.first = at.next
 	}
 	if at.next != nil {
-		at.next.links[in].prev = at.prev
+		at.next.listPointers[in].prev = at.prev
 	} else {
 		l.last = at.prev
 	}
@@ -90,10 +90,10 @@ func (l *watcherList) remove(w *watcher, in int) {
 type watcherSet struct {
 	cache                *watchCache
 	all                  watcherList
-	groups               map[scopeKey]*watcherList
-	groupsByMask         [8]int // number of groups with each scopeKey mask
+	watchersByScope      map[selectorScope]*watcherList
+	scopeCountsByMask    [8]int // number of groups with each selectorScope mask
 	bookmarks            []scheduledBookmark
-	timer                sim.Timer
+	bookmarkTimer        sim.Timer
 	lastBookmark         *api.WatchEvent // the most recently built bookmark event, reused for the same revision
 	lastBookmarkRevision int64
 }
@@ -105,22 +105,22 @@ type scheduledBookmark struct {
 
 func (s *watcherSet) init(c *watchCache) {
 	s.cache = c
-	s.groups = map[scopeKey]*watcherList{}
+	s.watchersByScope = map[selectorScope]*watcherList{}
 }
 
 // add registers a watcher and schedules its timeout after lifetime.
 func (s *watcherSet) add(w *watcher, lifetime time.Duration) {
-	w.cache, w.group = s.cache, s.groups[w.scope]
-	if w.group == nil {
-		w.group = &watcherList{}
-		s.groups[w.scope] = w.group
-		s.groupsByMask[w.scope.mask()]++
+	w.cache, w.sameScopeWatchers = s.cache, s.watchersByScope[w.scope]
+	if w.sameScopeWatchers == nil {
+		w.sameScopeWatchers = &watcherList{}
+		s.watchersByScope[w.scope] = w.sameScopeWatchers
+		s.scopeCountsByMask[w.scope.setFieldsBitmask()]++
 	}
-	s.all.add(w, inCache)
-	w.group.add(w, inGroup)
-	w.call.OnCancel(func() { s.remove(w) })
-	w.timer = s.cache.server.scope.After(lifetime, "watch time-out", func() { s.end(w) })
-	if w.bookmark {
+	s.all.add(w, allWatchersListIndex)
+	w.sameScopeWatchers.add(w, scopeWatchersListIndex)
+	w.clientCall.OnCancel(func() { s.remove(w) })
+	w.timer = s.cache.server.scope.After(lifetime, "watch time-out", func() { s.closeWatcher(w) })
+	if w.allowsBookmarks {
 		s.scheduleBookmark(w)
 	}
 }
@@ -131,25 +131,25 @@ func (s *watcherSet) remove(w *watcher) {
 	}
 	w.closed = true
 	w.timer.Stop()
-	s.all.remove(w, inCache)
-	w.group.remove(w, inGroup)
-	if w.group.first == nil {
-		delete(s.groups, w.scope)
-		s.groupsByMask[w.scope.mask()]--
+	s.all.remove(w, allWatchersListIndex)
+	w.sameScopeWatchers.remove(w, scopeWatchersListIndex)
+	if w.sameScopeWatchers.first == nil {
+		delete(s.watchersByScope, w.scope)
+		s.scopeCountsByMask[w.scope.setFieldsBitmask()]--
 	}
 }
 
-// end closes a watch without an error.
-func (s *watcherSet) end(w *watcher) {
+// closeWatcher closes a watch without an error.
+func (s *watcherSet) closeWatcher(w *watcher) {
 	s.remove(w)
-	w.call.Reply(&api.Response{Status: 200})
+	w.clientCall.Reply(&api.Response{Status: 200})
 }
 
 // closeAll closes all watches, for example when the cache reinitializes.
 func (s *watcherSet) closeAll() {
 	for w := s.all.first; w != nil; {
-		next := w.links[inCache].next
-		s.end(w)
+		next := w.listPointers[allWatchersListIndex].next
+		s.closeWatcher(w)
 		w = next
 	}
 }
@@ -159,14 +159,14 @@ func (s *watcherSet) dispatch(ev *cacheEvent) {
 	if s.all.first == nil {
 		return
 	}
-	s.cache.server.kernel.Because(ev.cause)
-	s.deliver(scopeKey{}, ev)
-	names := ev.namesIn(s.cache.resource)
+	s.cache.server.kernel.SetCause(ev.cause)
+	s.deliver(selectorScope{}, ev)
+	names := ev.objectNamesFor(s.cache.resource)
 	namespace, name := names.namespace, names.name
-	s.deliver(scopeKey{namespace: namespace, name: name}, ev)
+	s.deliver(selectorScope{namespace: namespace, name: name}, ev)
 	if namespace != "" {
-		s.deliver(scopeKey{namespace: namespace}, ev)
-		s.deliver(scopeKey{name: name}, ev)
+		s.deliver(selectorScope{namespace: namespace}, ev)
+		s.deliver(selectorScope{name: name}, ev)
 	}
 	if s.cache.byNode != nil {
 		s.deliverByNode(namespace, ev)
@@ -175,28 +175,28 @@ func (s *watcherSet) dispatch(ev *cacheEvent) {
 
 // deliverByNode delivers a pod event to the watchers of the pod's old and new node.
 func (s *watcherSet) deliverByNode(namespace string, ev *cacheEvent) {
-	is, was := nodeOf(ev.current), nodeOf(ev.previous)
+	is, was := nodeNameOfPod(ev.current), nodeNameOfPod(ev.previous)
 	for _, node := range [...]string{is, was} {
 		if node == "" {
 			continue
 		}
-		s.deliver(scopeKey{node: node}, ev)
-		s.deliver(scopeKey{namespace: namespace, node: node}, ev)
+		s.deliver(selectorScope{node: node}, ev)
+		s.deliver(selectorScope{namespace: namespace, node: node}, ev)
 		if is == was {
 			return
 		}
 	}
 }
 
-func (s *watcherSet) deliver(key scopeKey, ev *cacheEvent) {
-	if s.groupsByMask[key.mask()] == 0 {
+func (s *watcherSet) deliver(key selectorScope, ev *cacheEvent) {
+	if s.scopeCountsByMask[key.setFieldsBitmask()] == 0 {
 		return
 	}
-	group := s.groups[key]
+	group := s.watchersByScope[key]
 	if group == nil {
 		return
 	}
-	for w := group.first; w != nil; w = w.links[inGroup].next {
+	for w := group.first; w != nil; w = w.listPointers[scopeWatchersListIndex].next {
 		w.deliver(ev)
 	}
 }
@@ -226,7 +226,7 @@ func (w *watcher) deliver(ev *cacheEvent) {
 // matches reports whether an object version passes the watcher's filter. The node is checked too, as the only part of
 // the scope that can change.
 func (w *watcher) matches(c *watchCache, v *objectVersion) bool {
-	return (w.scope.node == "" || nodeOf(v) == w.scope.node) && w.filter.matches(c, v)
+	return (w.scope.node == "" || nodeNameOfPod(v) == w.scope.node) && w.filter.matches(c, v)
 }
 
 // watchEvent returns the watch event for a change. It is built once and shared by the watchers of all API servers.
@@ -238,7 +238,7 @@ func (s *watcherSet) watchEvent(ev *cacheEvent, t api.EventType) *api.WatchEvent
 	case api.Deleted:
 		slot = 2
 	}
-	place := s.cache.server.shared.recentRevisions.eventSlot(ev, slot)
+	place := s.cache.server.sharedState.recentRevisions.sharedWatchEventPointer(ev, slot)
 	if *place != nil {
 		return *place
 	}
@@ -246,10 +246,10 @@ func (s *watcherSet) watchEvent(ev *cacheEvent, t api.EventType) *api.WatchEvent
 	if t == api.Deleted {
 		// A Deleted event carries the last state, with the revision of the deletion or of the change that made it stop
 		// matching.
-		m.Object = api.Copy(s.cache.object(ev.previous))
+		m.Object = api.ShallowCopy(s.cache.decodeObject(ev.previous))
 		m.Object.SetResourceVersion(formatRevision(ev.revision))
 	} else {
-		m.Object = s.cache.objectAfter(ev.current, ev.previous)
+		m.Object = s.cache.decodeReusingPrevious(ev.current, ev.previous)
 	}
 	*place = m
 	return m
@@ -259,8 +259,8 @@ func (s *watcherSet) scheduleBookmark(w *watcher) {
 	// Round to whole seconds so that one timer serves many watchers (cacher.go watcherBookmarkTimeBuckets).
 	at := (s.cache.server.kernel.Now().Add(bookmarkPeriod) / sim.Time(time.Second)) * sim.Time(time.Second)
 	s.bookmarks = append(s.bookmarks, scheduledBookmark{at, w})
-	if !s.timer.Pending() {
-		s.timer = s.cache.server.scope.At(at, "bookmarks", s.sendBookmarks)
+	if !s.bookmarkTimer.Pending() {
+		s.bookmarkTimer = s.cache.server.scope.At(at, "bookmarks", s.sendBookmarks)
 	}
 }
 
@@ -279,17 +279,17 @@ func (s *watcherSet) sendBookmarks() {
 			continue
 		}
 		if revision := s.cache.revision; revision > w.sentRevision && revision > w.startRevision {
-			w.send(s.bookmark(revision))
+			w.send(s.bookmarkEventFor(revision))
 			w.sentRevision = revision
 		}
 		s.scheduleBookmark(w)
 	}
-	if len(s.bookmarks) > 0 && !s.timer.Pending() {
-		s.timer = s.cache.server.scope.At(s.bookmarks[0].at, "bookmarks", s.sendBookmarks)
+	if len(s.bookmarks) > 0 && !s.bookmarkTimer.Pending() {
+		s.bookmarkTimer = s.cache.server.scope.At(s.bookmarks[0].at, "bookmarks", s.sendBookmarks)
 	}
 }
 
-func (s *watcherSet) bookmark(revision int64) *api.WatchEvent {
+func (s *watcherSet) bookmarkEventFor(revision int64) *api.WatchEvent {
 	if s.lastBookmark == nil || s.lastBookmarkRevision != revision {
 		object := s.cache.resource.New()
 		object.GetObjectKind().SetGroupVersionKind(s.cache.resource.GVK)
@@ -309,11 +309,11 @@ func (w *watcher) send(e *api.WatchEvent) {
 		}
 		own.Table, e = q.server.table(q.Resource, objects), &own
 	}
-	w.call.Send(e)
+	w.clientCall.Send(e)
 }
 
 func (q *request) tableRequest() *request {
-	if !q.Table {
+	if !q.AsTable {
 		return nil
 	}
 	return q

@@ -29,7 +29,7 @@ const webhookIdleTime = 90 * time.Second
 
 // webhookClients is an API server's pool of idle webhook connections.
 type webhookClients struct {
-	idle map[string][]idleConnection // idle connections by webhook URL
+	idleConnections map[string][]idleConnection // idle connections by webhook URL
 }
 
 type idleConnection struct {
@@ -50,13 +50,13 @@ func (q *request) callWebhook(p *sim.Proc, w *webhook) error {
 	}
 	s := q.server
 	within := min(time.Duration(ptr.Deref(w.TimeoutSeconds, 30))*time.Second, q.timeLeft())
-	p.Because(api.CauseOf(s.kernel, w.configuration))
-	err := s.postReview(p, w, within)
+	p.SetCause(api.TraceEventOfWrite(s.kernel, w.configuration))
+	err := s.postAdmissionReview(p, w, within)
 	if err != nil {
 		err = s.webhookCallError(w, within, err)
 	}
 	failed := s.reportWebhookState(w, err)
-	p.Because(q.cause)
+	p.SetCause(q.traceCause)
 	switch {
 	case err == nil:
 		return nil
@@ -101,13 +101,13 @@ func (s *Server) webhookCallError(w *webhook, within time.Duration, err error) e
 	return fmt.Errorf("failed calling webhook %q: failed to call webhook: Post %q: %w", w.Name, to, err)
 }
 
-// postReview sends an admission review to a webhook and waits for the response.
-func (s *Server) postReview(p *sim.Proc, w *webhook, within time.Duration) (err error) {
+// postAdmissionReview sends an admission review to a webhook and waits for the response.
+func (s *Server) postAdmissionReview(p *sim.Proc, w *webhook, within time.Duration) (err error) {
 	c, at := &s.webhooks, w.url()
-	if c.idle == nil {
-		c.idle = map[string][]idleConnection{}
+	if c.idleConnections == nil {
+		c.idleConnections = map[string][]idleConnection{}
 	}
-	idle := slices.DeleteFunc(c.idle[at], func(i idleConnection) bool {
+	idle := slices.DeleteFunc(c.idleConnections[at], func(i idleConnection) bool {
 		if p.Now().Sub(i.since) >= webhookIdleTime {
 			i.transport.Close()
 		}
@@ -117,7 +117,7 @@ func (s *Server) postReview(p *sim.Proc, w *webhook, within time.Duration) (err 
 	if n := len(idle); n > 0 {
 		use, idle = idle[n-1], idle[:n-1]
 	}
-	c.idle[at] = idle
+	c.idleConnections[at] = idle
 	if use.transport == nil {
 		if use.address, err = s.resolveWebhook(&w.ClientConfig); err != nil {
 			return err
@@ -129,7 +129,7 @@ func (s *Server) postReview(p *sim.Proc, w *webhook, within time.Duration) (err 
 		return err
 	}
 	use.since = p.Now()
-	c.idle[at] = append(c.idle[at], use)
+	c.idleConnections[at] = append(c.idleConnections[at], use)
 	return nil
 }
 
@@ -166,7 +166,7 @@ func (s *Server) resolveWebhook(config *admissionv1.WebhookClientConfig) (string
 func (s *Server) pickEndpoint(service *corev1.Service, port string) (string, error) {
 	var ready []string
 	if endpoints, found := s.getCached(api.Endpoints, service.Namespace, service.Name).(*corev1.Endpoints); found {
-		s.kernel.Because(api.CauseOf(s.kernel, endpoints))
+		s.kernel.SetCause(api.TraceEventOfWrite(s.kernel, endpoints))
 		for _, subset := range endpoints.Subsets {
 			at := slices.IndexFunc(subset.Ports, func(p corev1.EndpointPort) bool { return p.Name == port })
 			for i := 0; at >= 0 && i < len(subset.Addresses); i++ {
@@ -183,8 +183,8 @@ func (s *Server) pickEndpoint(service *corev1.Service, port string) (string, err
 // getCached returns an object from a watch cache, or nil if it is not cached.
 func (s *Server) getCached(r *api.Resource, namespace, name string) api.Object {
 	if c := s.registryOf(r).cache; c != nil {
-		if v := c.find(namespace, name); v != nil {
-			return c.object(v)
+		if v := c.getByName(namespace, name); v != nil {
+			return c.decodeObject(v)
 		}
 	}
 	return nil
@@ -193,8 +193,8 @@ func (s *Server) getCached(r *api.Resource, namespace, name string) api.Object {
 // reportWebhookState emits a trace event when calls to a webhook start to fail or recover. It returns the event of the
 // ongoing failure, or 0. The state is shared by all API servers, so each transition is reported once.
 func (s *Server) reportWebhookState(w *webhook, err error) sim.EventID {
-	failing := s.shared.failingWebhooks
-	event := sim.Event{Level: sim.Story, Object: api.EventName(w.configuration), Details: sim.Details{Name: w.Name}}
+	failing := s.sharedState.failingWebhooks
+	event := sim.Event{Level: sim.LevelStory, Object: api.TraceObjectName(w.configuration), Details: sim.Details{Name: w.Name}}
 	key := string(w.configuration.GetUID()) + "/" + w.Name
 	switch {
 	case err != nil && failing[key] == 0:
@@ -205,7 +205,7 @@ func (s *Server) reportWebhookState(w *webhook, err error) sim.EventID {
 		failing[key] = s.scope.Emit(event)
 	case err == nil && failing[key] != 0:
 		event.Reason, event.Message = "WebhookAnswers", "the webhook "+w.Name+" answers"
-		s.kernel.Because(s.kernel.Trace().RecoveryOf(failing[key]))
+		s.kernel.SetCause(s.kernel.Trace().RecoveryOf(failing[key]))
 		s.scope.Emit(event)
 		delete(failing, key)
 	}

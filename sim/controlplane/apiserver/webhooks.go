@@ -81,8 +81,8 @@ func (q *request) callValidatingWebhooks(p *sim.Proc, a admissionAttributes) err
 			}
 		})
 	}
-	_, _ = done.Await(p, sim.Forever) // no timeout is needed here, since each call has its own
-	p.Because(q.cause)
+	_, _ = done.Await(p, sim.NoTimeout) // no timeout is needed here, since each call has its own
+	p.SetCause(q.traceCause)
 	return first
 }
 
@@ -106,11 +106,11 @@ func (q *request) callWebhooks(p *sim.Proc) error {
 	}
 	if q.Verb == api.Delete && (q.server.cachedObjects(api.MutatingWebhookConfigurations) != nil ||
 		q.server.cachedObjects(api.ValidatingWebhookConfigurations) != nil) {
-		v, _, err := q.current(p)
+		v, _, err := q.currentStoredVersion(p)
 		if v == nil {
 			return err
 		}
-		a.old = q.objectOf(v)
+		a.old = q.decodeVersion(v)
 	}
 	if err := q.callMutatingWebhooks(p, a); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (q *request) callWebhooks(p *sim.Proc) error {
 func (s *Server) cachedObjects(r *api.Resource) (all []api.Object) {
 	if c := s.registryOf(r).cache; c != nil && len(c.objects) > 0 {
 		c.orderedKeys().Scan(func(key string) bool {
-			all = append(all, c.object(c.get(key)))
+			all = append(all, c.decodeObject(c.get(key)))
 			return true
 		})
 	}

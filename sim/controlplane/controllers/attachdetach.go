@@ -28,16 +28,16 @@ const maxWaitForUnmount = 6 * time.Minute
 // attachDetachController attaches volumes to the nodes whose pods need them and detaches them afterward.
 type attachDetachController struct {
 	*manager
-	claims            *controlplane.Informer[*corev1.PersistentVolumeClaim]
-	volumes           *controlplane.Informer[*corev1.PersistentVolume]
-	attachments       *controlplane.Informer[*storagev1.VolumeAttachment]
-	byVolume          *controlplane.Index[*storagev1.VolumeAttachment]
-	queue             *controlplane.WorkQueue[string] // names of PersistentVolumes to sync
-	events            *controlplane.Recorder
-	consumers         *controlplane.Index[*corev1.Pod] // pods that use claims, by namespace
-	detachRequestedAt map[string]sim.Time              // time at which each attachment became unneeded, by attachment name
+	claims              *controlplane.Informer[*corev1.PersistentVolumeClaim]
+	volumes             *controlplane.Informer[*corev1.PersistentVolume]
+	attachments         *controlplane.Informer[*storagev1.VolumeAttachment]
+	attachmentsByVolume *controlplane.Index[*storagev1.VolumeAttachment]
+	queue               *controlplane.WorkQueue[string] // names of PersistentVolumes to sync
+	events              *controlplane.EventRecorder
+	podsWithClaims      *controlplane.Index[*corev1.Pod] // pods that use claims, by namespace
+	detachRequestedAt   map[string]sim.Time              // time at which each attachment became unneeded, by attachment name
 	// the DetachWaits trace event of each attachment whose detach is delayed
-	detachWaitEvents map[string]sim.EventID
+	delayedDetachEventIDs map[string]sim.EventID
 	// by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
 	blockedPods map[string]sim.EventID
 }
@@ -48,29 +48,29 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		attachments: informerFor[*storagev1.VolumeAttachment](m, api.VolumeAttachments),
 		queue:       controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
 		events:      m.recorder("attachdetach-controller"), detachRequestedAt: map[string]sim.Time{},
-		blockedPods: map[string]sim.EventID{}, detachWaitEvents: map[string]sim.EventID{}}
-	c.consumers = m.pods.Index(func(pod *corev1.Pod) string {
+		blockedPods: map[string]sim.EventID{}, delayedDetachEventIDs: map[string]sim.EventID{}}
+	c.podsWithClaims = m.pods.AddIndex(func(pod *corev1.Pod) string {
 		if api.UsesClaim(pod, "") {
 			return pod.Namespace
 		}
 		return ""
 	})
-	c.byVolume = c.attachments.Index(func(a *storagev1.VolumeAttachment) string {
+	c.attachmentsByVolume = c.attachments.AddIndex(func(a *storagev1.VolumeAttachment) string {
 		if a.Spec.Source.PersistentVolumeName == nil {
 			return ""
 		}
 		return *a.Spec.Source.PersistentVolumeName
 	})
-	m.pods.Handle(controlplane.Handler[*corev1.Pod]{OnAdd: c.podChanged,
+	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{OnAdd: c.podChanged,
 		OnUpdate: func(_, pod *corev1.Pod) { c.podChanged(pod) },
 		OnDelete: func(pod *corev1.Pod, _ bool) {
 			delete(c.blockedPods, string(pod.UID))
 			c.podChanged(pod)
 		}})
-	c.claims.Handle(controlplane.Handler[*corev1.PersistentVolumeClaim]{
+	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
 		OnAdd:    c.claimChanged, // the claim's pods may already be in the cache
 		OnUpdate: func(_, claim *corev1.PersistentVolumeClaim) { c.claimChanged(claim) }})
-	c.attachments.Handle(controlplane.Handler[*storagev1.VolumeAttachment]{
+	c.attachments.AddHandler(controlplane.InformerHandler[*storagev1.VolumeAttachment]{
 		OnAdd: func(a *storagev1.VolumeAttachment) { c.attachmentChanged(a) },
 		OnUpdate: func(old, a *storagev1.VolumeAttachment) {
 			if !old.Status.Attached && a.Status.Attached {
@@ -79,10 +79,10 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		},
 		OnDelete: func(a *storagev1.VolumeAttachment, _ bool) {
 			delete(c.detachRequestedAt, a.Name)
-			delete(c.detachWaitEvents, a.Name)
+			delete(c.delayedDetachEventIDs, a.Name)
 			c.attachmentChanged(a)
 		}})
-	m.nodes.Handle(controlplane.Handler[*corev1.Node]{OnUpdate: func(old, node *corev1.Node) {
+	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{OnUpdate: func(old, node *corev1.Node) {
 		if len(c.detachRequestedAt) > 0 && (isNodeReady(old) != isNodeReady(node) || len(old.Spec.Taints) != len(node.Spec.Taints)) {
 			for i := range c.attachments.Len() {
 				if a := c.attachments.At(i); a.Spec.NodeName == node.Name {
@@ -107,7 +107,7 @@ func (c *attachDetachController) podChanged(pod *corev1.Pod) {
 	}
 	for i := range pod.Spec.Volumes {
 		if name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i]); name != "" {
-			if claim, ok := c.claims.Named(pod.Namespace, name); ok {
+			if claim, ok := c.claims.GetByName(pod.Namespace, name); ok {
 				c.claimChanged(claim)
 			}
 		}
@@ -132,16 +132,16 @@ func usesClaim(pod *corev1.Pod, claim string) bool {
 	running := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 		return c.State.Running != nil
 	})
-	return pod.Spec.NodeName != "" && !isTerminal(pod) && (pod.DeletionTimestamp == nil || running) &&
+	return pod.Spec.NodeName != "" && !isPodTerminal(pod) && (pod.DeletionTimestamp == nil || running) &&
 		api.UsesClaim(pod, claim)
 }
 
-// usersOf returns the pods that need volume v attached, sorted by name.
-func (c *attachDetachController) usersOf(v *corev1.PersistentVolume) []*corev1.Pod {
-	if v == nil || v.Spec.ClaimRef == nil || !api.Attachable(v) {
+// podsUsingVolume returns the pods that need volume v attached, sorted by name.
+func (c *attachDetachController) podsUsingVolume(v *corev1.PersistentVolume) []*corev1.Pod {
+	if v == nil || v.Spec.ClaimRef == nil || !api.VolumeNeedsAttach(v) {
 		return nil
 	}
-	users := slices.DeleteFunc(c.consumers.Get(v.Spec.ClaimRef.Namespace), func(pod *corev1.Pod) bool {
+	users := slices.DeleteFunc(c.podsWithClaims.Get(v.Spec.ClaimRef.Namespace), func(pod *corev1.Pod) bool {
 		return !usesClaim(pod, v.Spec.ClaimRef.Name)
 	})
 	slices.SortFunc(users, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) })
@@ -149,11 +149,11 @@ func (c *attachDetachController) usersOf(v *corev1.PersistentVolume) []*corev1.P
 }
 
 func (c *attachDetachController) sync(p *sim.Proc, name string) error {
-	v, _ := c.volumes.Named("", name)
-	users, cause := c.usersOf(v), c.kernel.Cause()
+	v, _ := c.volumes.GetByName("", name)
+	users, cause := c.podsUsingVolume(v), c.kernel.Cause()
 	var attachedNodes []string // nodes that the volume is attached to
 	detaching := false         // whether the volume is being detached from one of those nodes
-	for _, a := range c.byVolume.Get(name) {
+	for _, a := range c.attachmentsByVolume.Get(name) {
 		if a.DeletionTimestamp != nil {
 			detaching, attachedNodes = true, append(attachedNodes, a.Spec.NodeName)
 			continue
@@ -167,10 +167,10 @@ func (c *attachDetachController) sync(p *sim.Proc, name string) error {
 			attachedNodes = append(attachedNodes, a.Spec.NodeName)
 			continue
 		}
-		if c.detachWaitEvents[a.Name] != 0 { // attribute the following writes to the delayed detach
+		if c.delayedDetachEventIDs[a.Name] != 0 { // attribute the following writes to the delayed detach
 			cause = c.kernel.Cause()
 		}
-		p.Because(cause)
+		p.SetCause(cause)
 		if err := api.DeleteObject[*storagev1.VolumeAttachment](p, c.client, api.KeyOf(a),
 			api.DeleteOptions{}); err != nil && !api.IsNotFound(err) {
 			return err
@@ -187,7 +187,7 @@ func (c *attachDetachController) sync(p *sim.Proc, name string) error {
 			}
 			continue
 		}
-		p.Because(cause)
+		p.SetCause(cause)
 		if err := c.attach(p, pod, v); err != nil {
 			return err
 		}
@@ -213,27 +213,27 @@ func (c *attachDetachController) mayDetach(volume string, a *storagev1.VolumeAtt
 		since = c.kernel.Now()
 		c.detachRequestedAt[a.Name] = since
 	}
-	node, exists := c.nodes.Named("", a.Spec.NodeName)
+	node, exists := c.nodes.GetByName("", a.Spec.NodeName)
 	if exists && (isNodeReady(node) || slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 		return t.Key == corev1.TaintNodeOutOfService
 	})) || c.kernel.Broken("wait for unmount") {
 		return true
 	}
 	left := maxWaitForUnmount - c.kernel.Now().Sub(since)
-	event := sim.Event{Level: sim.Story, Object: "persistentvolume/" + volume, Related: nodeTraceName(a.Spec.NodeName),
+	event := sim.Event{Level: sim.LevelStory, Object: "persistentvolume/" + volume, Related: nodeTraceName(a.Spec.NodeName),
 		Wait: maxWaitForUnmount, Setting: "maxWaitForUnmountDuration"}
 	if left >= 0 {
 		event.Reason = "DetachWaits"
-		if c.detachWaitEvents[a.Name] == 0 {
-			c.detachWaitEvents[a.Name] = c.scope.Emit(event)
+		if c.delayedDetachEventIDs[a.Name] == 0 {
+			c.delayedDetachEventIDs[a.Name] = c.scope.Emit(event)
 		}
 		c.queue.AddAfter(volume, left+1)
 		return false
 	}
 	event.Reason = "ForceDetach"
-	event.Since = c.detachWaitEvents[a.Name]
-	event.Cause = c.detachWaitEvents[a.Name]
-	c.emit(event)
+	event.Since = c.delayedDetachEventIDs[a.Name]
+	event.Cause = c.delayedDetachEventIDs[a.Name]
+	c.emitTraceEvent(event)
 	return true
 }
 
@@ -257,14 +257,14 @@ func (c *attachDetachController) recordAttached(a *storagev1.VolumeAttachment) {
 	if a.Spec.Source.PersistentVolumeName == nil {
 		return
 	}
-	v, _ := c.volumes.Named("", *a.Spec.Source.PersistentVolumeName)
-	for _, pod := range c.usersOf(v) {
+	v, _ := c.volumes.GetByName("", *a.Spec.Source.PersistentVolumeName)
+	for _, pod := range c.podsUsingVolume(v) {
 		if pod.Spec.NodeName != a.Spec.NodeName {
 			continue
 		}
-		trace := sim.Event{Level: sim.Detail}
+		trace := sim.Event{Level: sim.LevelDetail}
 		if _, waited := c.blockedPods[string(pod.UID)]; waited {
-			trace.Level = sim.Story
+			trace.Level = sim.LevelStory
 		}
 		c.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Reason: "SuccessfulAttachVolume",
 			Message: fmt.Sprintf("AttachVolume.Attach succeeded for volume %q ", v.Name), Trace: trace})
@@ -274,21 +274,21 @@ func (c *attachDetachController) recordAttached(a *storagev1.VolumeAttachment) {
 // reportMultiAttachError records, once per pod, that the pod's volume is attached to another node.
 func (c *attachDetachController) reportMultiAttachError(p *sim.Proc, pod *corev1.Pod, v *corev1.PersistentVolume, users []*corev1.Pod) {
 	wait := sim.EventID(0) // trace event of the delayed detach from the old node
-	for _, a := range c.byVolume.Get(v.Name) {
-		wait = max(wait, c.detachWaitEvents[a.Name])
+	for _, a := range c.attachmentsByVolume.Get(v.Name) {
+		wait = max(wait, c.delayedDetachEventIDs[a.Name])
 	}
 	reported, known := c.blockedPods[string(pod.UID)]
 	c.blockedPods[string(pod.UID)] = wait
 	if known {
 		if reported != wait {
-			p.Because(wait)
-			c.scope.Emit(sim.Event{Level: sim.Detail, Reason: "VolumeWaits", Object: api.EventName(pod),
+			p.SetCause(wait)
+			c.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "VolumeWaits", Object: api.TraceObjectName(pod),
 				Related: "persistentvolume/" + v.Name, Setting: "maxWaitForUnmountDuration", Wait: maxWaitForUnmount,
 				Message: "waits for its volume, which is still attached to another node"})
 		}
 		return
 	}
-	p.Because(wait)
+	p.SetCause(wait)
 	var others []string
 	for _, other := range users {
 		if other.Spec.NodeName != pod.Spec.NodeName {
@@ -301,5 +301,5 @@ func (c *attachDetachController) reportMultiAttachError(p *sim.Proc, pod *corev1
 	}
 	c.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Type: corev1.EventTypeWarning,
 		Reason: "FailedAttachVolume", Message: fmt.Sprintf("Multi-Attach error for volume %q %s", v.Name, why),
-		Trace: sim.Event{Level: sim.Story}})
+		Trace: sim.Event{Level: sim.LevelStory}})
 }

@@ -27,7 +27,7 @@ type csiAttacher struct {
 func newCSIAttacher(m *manager) *csiAttacher {
 	c := &csiAttacher{manager: m, attachments: informerFor[*storagev1.VolumeAttachment](m, api.VolumeAttachments),
 		queue: controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits())}
-	c.attachments.Handle(controlplane.Handler[*storagev1.VolumeAttachment]{
+	c.attachments.AddHandler(controlplane.InformerHandler[*storagev1.VolumeAttachment]{
 		OnAdd:    func(a *storagev1.VolumeAttachment) { c.queue.Add(a.Name) },
 		OnUpdate: func(_, a *storagev1.VolumeAttachment) { c.queue.Add(a.Name) }})
 	return c
@@ -51,7 +51,7 @@ func attacherFinalizer(driver string) string {
 }
 
 func (c *csiAttacher) sync(p *sim.Proc, name string) error {
-	a, ok := c.attachments.Named("", name)
+	a, ok := c.attachments.GetByName("", name)
 	if !ok {
 		return nil
 	}

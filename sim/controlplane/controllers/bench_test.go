@@ -20,47 +20,49 @@ import (
 	"ksim/sim/hardware"
 )
 
-// fixture is a test setup with a controller manager, a fake API server, and fake kubelets that only renew their Leases.
-type fixture struct {
-	t           *testing.T
-	kernel      *sim.Kernel
-	server      *fakeapi.Server
-	dc          *hardware.Datacenter
-	release     *api.Release
-	options     *Options
-	kubelet     map[string]*sim.Scope
-	lastRenewal map[string]time.Duration
-	process     *hardware.Process
+// controllerFixture is a test setup with a controller manager, a fake API server, and fake kubelets that only renew their Leases.
+type controllerFixture struct {
+	t             *testing.T
+	kernel        *sim.Kernel
+	server        *fakeapi.Server
+	datacenter    *hardware.Datacenter
+	release       *api.Release
+	options       *Options
+	kubeletScopes map[string]*sim.Scope
+	lastRenewal   map[string]time.Duration
+	process       *hardware.Process
 }
 
-func newFixture(t *testing.T, seed uint64, version string) *fixture {
+func newFixture(t *testing.T, seed uint64, version string) *controllerFixture {
 	k := sim.New(seed)
-	k.Break(thorough.BrokenMechanism())
+	k.DisableMechanism(thorough.MechanismToDisable())
 	t.Cleanup(k.Close)
 	release, err := api.ParseRelease(version)
 	require.NoError(t, err)
-	b := &fixture{t: t, kernel: k, server: fakeapi.New(k), dc: hardware.New(k, hardware.NetworkConfig{}), release: release,
-		options: newOptions(release), kubelet: map[string]*sim.Scope{}, lastRenewal: map[string]time.Duration{}}
-	b.dc.AddMachine(hardware.MachineSpec{Name: "cp-1"}).PowerOn()
+	b := &controllerFixture{t: t, kernel: k, server: fakeapi.New(k), datacenter: hardware.New(k, hardware.NetworkConfig{}), release: release,
+		options: newOptions(release), kubeletScopes: map[string]*sim.Scope{}, lastRenewal: map[string]time.Duration{}}
+	b.datacenter.AddMachine(hardware.MachineSpec{Name: "cp-1"}).PowerOn()
 	return b
 }
 
 // start runs the controllers in a new process, killing the previous one if there is one.
-func (b *fixture) start() {
+func (b *controllerFixture) start() {
 	if b.process != nil {
 		b.process.Signal(hardware.SIGKILL)
 	}
-	b.process = b.dc.Machine("cp-1").Start("kube-controller-manager", func(p *hardware.Process) {
+	b.process = b.datacenter.Machine("cp-1").StartProcess("kube-controller-manager", func(p *hardware.Process) {
 		m := newManager(p, b.server.Client(p.Scope()), b.release, b.options)
 		p.Go("controllers", m.runControllers)
 	})
 }
 
-func (b *fixture) advanceTo(d time.Duration) { require.NoError(b.t, b.kernel.RunUntil(sim.Time(d))) }
+func (b *controllerFixture) advanceTo(d time.Duration) {
+	require.NoError(b.t, b.kernel.RunUntil(sim.Time(d)))
+}
 
 // addNode creates a Ready node whose kubelet renews its Lease every 10s.
-func (b *fixture) addNode(name, zone string) {
-	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
+func (b *controllerFixture) addNode(name, zone string) {
+	now := metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name),
 		Labels: map[string]string{}}}
 	if zone != "" {
@@ -75,23 +77,23 @@ func (b *fixture) addNode(name, zone string) {
 	node.Status.Conditions = append(node.Status.Conditions, corev1.NodeCondition{Type: corev1.NodeReady,
 		Status: corev1.ConditionTrue, LastHeartbeatTime: now, LastTransitionTime: now})
 	b.server.Put(node)
-	b.boot(name)
+	b.startKubelet(name)
 }
 
-// boot starts a node's kubelet, which posts a Ready status.
-func (b *fixture) boot(name string) {
-	if b.dc.Machine(name) == nil {
-		b.dc.AddMachine(hardware.MachineSpec{Name: name})
+// startKubelet starts a node's kubelet, which posts a Ready status.
+func (b *controllerFixture) startKubelet(name string) {
+	if b.datacenter.Machine(name) == nil {
+		b.datacenter.AddMachine(hardware.MachineSpec{Name: name})
 	}
-	b.dc.Machine(name).PowerOn()
-	b.dc.Machine(name).Start("kubelet", func(*hardware.Process) {})
+	b.datacenter.Machine(name).PowerOn()
+	b.datacenter.Machine(name).StartProcess("kubelet", func(*hardware.Process) {})
 	scope := b.kernel.Root().Child(name)
-	b.kubelet[name] = scope
+	b.kubeletScopes[name] = scope
 	scope.Go("kubelet", func(p *sim.Proc) {
-		b.postReady(name)
+		b.postNodeReadyStatus(name)
 		p.Sleep(p.Scope().Rand(name).Between(0, 10*time.Second))
 		for {
-			now := metav1.NewMicroTime(b.kernel.Wall(b.kernel.Now()))
+			now := metav1.NewMicroTime(b.kernel.WallClockTime(b.kernel.Now()))
 			b.lastRenewal[name] = p.Now().Duration()
 			b.server.Put(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-node-lease", Name: name},
 				Spec: coordinationv1.LeaseSpec{RenewTime: &now}})
@@ -100,9 +102,9 @@ func (b *fixture) boot(name string) {
 	})
 }
 
-func (b *fixture) postReady(name string) {
+func (b *controllerFixture) postNodeReadyStatus(name string) {
 	node := b.node(name).DeepCopy()
-	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
+	now := metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))
 	for i := range node.Status.Conditions {
 		c := &node.Status.Conditions[i]
 		c.LastHeartbeatTime = now
@@ -116,28 +118,28 @@ func (b *fixture) postReady(name string) {
 	b.server.Put(node)
 }
 
-// crash powers off the named nodes and returns the trace event of the last fault.
-func (b *fixture) crash(names ...string) sim.EventID {
+// crashNodes powers off the named nodes and returns the trace event of the last fault.
+func (b *controllerFixture) crashNodes(names ...string) sim.EventID {
 	var id sim.EventID
 	for _, name := range names {
-		id = b.kernel.Root().Emit(sim.Event{Level: sim.Fault, Reason: "Crash", Object: "machine/" + name})
-		b.kernel.Because(id)
-		b.dc.Machine(name).PowerOff()
-		b.kubelet[name].Kill("crash")
+		id = b.kernel.Root().Emit(sim.Event{Level: sim.LevelFault, Reason: "Crash", Object: "machine/" + name})
+		b.kernel.SetCause(id)
+		b.datacenter.Machine(name).PowerOff()
+		b.kubeletScopes[name].Kill("crash")
 	}
 	return id
 }
 
-func (b *fixture) node(name string) *corev1.Node {
+func (b *controllerFixture) node(name string) *corev1.Node {
 	return b.server.Get(api.Nodes, "", name).(*corev1.Node)
 }
 
-func (b *fixture) pod(name string) *corev1.Pod {
+func (b *controllerFixture) pod(name string) *corev1.Pod {
 	pod, _ := b.server.Get(api.Pods, "default", name).(*corev1.Pod)
 	return pod
 }
 
-func (b *fixture) pods() []*corev1.Pod {
+func (b *controllerFixture) pods() []*corev1.Pod {
 	var pods []*corev1.Pod
 	for _, obj := range b.server.List(api.Pods) {
 		pods = append(pods, obj.(*corev1.Pod))
@@ -150,10 +152,10 @@ func readyStatus(node *corev1.Node) corev1.ConditionStatus {
 }
 
 // addPod creates a Running, Ready pod that tolerates not-ready and unreachable nodes for 300s.
-func (b *fixture) addPod(name, node string) *corev1.Pod {
+func (b *controllerFixture) addPod(name, node string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec: corev1.PodSpec{NodeName: node, Tolerations: defaultTolerations()}}
-	b.makeReady(pod)
+	b.markPodReady(pod)
 	return b.server.Put(pod).(*corev1.Pod)
 }
 
@@ -167,30 +169,30 @@ func defaultTolerations() []corev1.Toleration {
 			TolerationSeconds: &five}}
 }
 
-func (b *fixture) makeReady(pod *corev1.Pod) {
+func (b *controllerFixture) markPodReady(pod *corev1.Pod) {
 	pod.Status.Phase = corev1.PodRunning
 	setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue,
-		LastTransitionTime: metav1.NewTime(b.kernel.Wall(b.kernel.Now()))})
+		LastTransitionTime: metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))})
 }
 
 // runNewPods acts as scheduler and kubelets. Every 500ms, it binds unscheduled pods to live nodes and makes them Ready,
 // and removes terminating pods from live nodes.
-func (b *fixture) runNewPods(nodes ...string) {
+func (b *controllerFixture) runNewPods(nodes ...string) {
 	n := 0
 	b.kernel.Root().Go("world", func(p *sim.Proc) {
 		for {
 			p.Sleep(500 * time.Millisecond)
 			for _, pod := range b.pods() {
-				alive := b.kubelet[pod.Spec.NodeName] != nil && b.kubelet[pod.Spec.NodeName].Alive()
+				alive := b.kubeletScopes[pod.Spec.NodeName] != nil && b.kubeletScopes[pod.Spec.NodeName].Alive()
 				switch {
 				case pod.DeletionTimestamp != nil && alive:
 					b.server.Remove(pod)
 				case pod.DeletionTimestamp == nil && pod.Spec.NodeName == "":
 					pod = pod.DeepCopy()
-					for n++; !b.kubelet[nodes[n%len(nodes)]].Alive(); n++ {
+					for n++; !b.kubeletScopes[nodes[n%len(nodes)]].Alive(); n++ {
 					}
 					pod.Spec.NodeName = nodes[n%len(nodes)]
-					b.makeReady(pod)
+					b.markPodReady(pod)
 					b.server.Put(pod)
 				}
 			}
@@ -198,7 +200,7 @@ func (b *fixture) runNewPods(nodes ...string) {
 	})
 }
 
-func (b *fixture) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet {
+func (b *controllerFixture) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet {
 	labels := map[string]string{"app": name}
 	return b.server.Put(&appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
 		Spec: appsv1.ReplicaSetSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
@@ -208,7 +210,7 @@ func (b *fixture) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet 
 
 // runUntil advances the simulation in steps of 10ms until cond returns true, and returns the simulation time. It fails
 // the test at limit.
-func (b *fixture) runUntil(limit time.Duration, what string, cond func() bool) time.Duration {
+func (b *controllerFixture) runUntil(limit time.Duration, what string, cond func() bool) time.Duration {
 	for !cond() {
 		next := b.kernel.Now().Duration() + 10*time.Millisecond
 		require.Less(b.t, next, limit, "%s never happened", what)
@@ -217,8 +219,8 @@ func (b *fixture) runUntil(limit time.Duration, what string, cond func() bool) t
 	return b.kernel.Now().Duration()
 }
 
-// events returns the trace events with the given reason, oldest first.
-func (b *fixture) events(reason string) []sim.Event {
+// traceEventsWithReason returns the trace events with the given reason, oldest first.
+func (b *controllerFixture) traceEventsWithReason(reason string) []sim.Event {
 	var found []sim.Event
 	for _, e := range b.kernel.Trace().Events() {
 		if e.Reason == reason {
@@ -229,8 +231,8 @@ func (b *fixture) events(reason string) []sim.Event {
 }
 
 // rootCause follows the causes of e back to a fault, or to the first event in the chain.
-func (b *fixture) rootCause(e sim.Event) sim.Event {
-	for e.Cause != 0 && e.Level != sim.Fault {
+func (b *controllerFixture) rootCause(e sim.Event) sim.Event {
+	for e.Cause != 0 && e.Level != sim.LevelFault {
 		e = b.kernel.Trace().Event(e.Cause)
 	}
 	return e

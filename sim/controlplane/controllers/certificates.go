@@ -24,11 +24,11 @@ var signerNames = []string{certificatesv1.KubeAPIServerClientSignerName,
 	"kubernetes.io/legacy-unknown"}
 
 const (
-	minCertDuration      = 10 * time.Minute // minimum validity of a certificate (signer.go duration)
-	csrDurationMinor     = 22               // first minor release with spec.expirationSeconds (CSRDuration, beta in v1.22)
-	csrCleanupInterval   = time.Hour        // interval between cleanups (cleaner.go pollingInterval)
-	decidedCSRExpiration = time.Hour        // retention of approved or denied CSRs (approvedExpiration, deniedExpiration)
-	pendingCSRExpiration = 24 * time.Hour   // retention of pending CSRs (pendingExpiration)
+	minCertDuration         = 10 * time.Minute // minimum validity of a certificate (signer.go duration)
+	csrExpirationFirstMinor = 22               // first minor release with spec.expirationSeconds (CSRDuration, beta in v1.22)
+	csrCleanupInterval      = time.Hour        // interval between cleanups (cleaner.go pollingInterval)
+	decidedCSRExpiration    = time.Hour        // retention of approved or denied CSRs (approvedExpiration, deniedExpiration)
+	pendingCSRExpiration    = 24 * time.Hour   // retention of pending CSRs (pendingExpiration)
 )
 
 // certificateSigner is the csrsigning controller, which issues certificates for approved CertificateSigningRequests.
@@ -43,7 +43,7 @@ func newCertificateSigner(m *manager) *certificateSigner {
 		queue:    controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
 		requests: informerFor[*certificatesv1.CertificateSigningRequest](m, api.CertificateSigningRequests)}
 	enqueue := func(r *certificatesv1.CertificateSigningRequest) { c.queue.Add(r.Name) }
-	c.requests.Handle(controlplane.Handler[*certificatesv1.CertificateSigningRequest]{OnAdd: enqueue,
+	c.requests.AddHandler(controlplane.InformerHandler[*certificatesv1.CertificateSigningRequest]{OnAdd: enqueue,
 		OnUpdate: func(_, r *certificatesv1.CertificateSigningRequest) { enqueue(r) }})
 	return c
 }
@@ -55,21 +55,21 @@ func (c *certificateSigner) run() {
 	c.whenSynced("csr-signing", func(*sim.Proc) { c.queue.RunRetrying("csr-signing", 5, 0, c.sync) }, c.requests)
 }
 
-func hasCondition(r *certificatesv1.CertificateSigningRequest, kind certificatesv1.RequestConditionType) bool {
+func hasCSRCondition(r *certificatesv1.CertificateSigningRequest, kind certificatesv1.RequestConditionType) bool {
 	return slices.ContainsFunc(r.Status.Conditions, func(c certificatesv1.CertificateSigningRequestCondition) bool {
 		return c.Type == kind
 	})
 }
 
 func (c *certificateSigner) sync(p *sim.Proc, name string) error {
-	r, exists := c.requests.Named("", name)
+	r, exists := c.requests.GetByName("", name)
 	if !exists || len(r.Status.Certificate) > 0 || !slices.Contains(signerNames, r.Spec.SignerName) ||
-		!hasCondition(r, certificatesv1.CertificateApproved) || hasCondition(r, certificatesv1.CertificateDenied) ||
-		hasCondition(r, certificatesv1.CertificateFailed) {
+		!hasCSRCondition(r, certificatesv1.CertificateApproved) || hasCSRCondition(r, certificatesv1.CertificateDenied) ||
+		hasCSRCondition(r, certificatesv1.CertificateFailed) {
 		return nil
 	}
 	next := r.DeepCopy()
-	if err := checkUsages(r); err != nil {
+	if err := checkKeyUsages(r); err != nil {
 		next.Status.Conditions = append(next.Status.Conditions, certificatesv1.CertificateSigningRequestCondition{
 			Type: certificatesv1.CertificateFailed, Status: corev1.ConditionTrue, Reason: "SignerValidationFailure",
 			Message: err.Error(), LastUpdateTime: c.now()})
@@ -87,8 +87,8 @@ func (c *certificateSigner) sync(p *sim.Proc, name string) error {
 			return fmt.Errorf("error reading CA cert file %q: %w", c.options.SigningCertFile, err)
 		}
 		next.Status.Certificate = hardware.Certificate{Subject: subject, Issuer: authority.Subject,
-			NotBefore: c.wallNow().Add(-5 * time.Minute), // backdated, as in signer.go
-			NotAfter:  c.wallNow().Add(c.certDuration(r)).Truncate(time.Second)}.PEM()
+			NotBefore: c.wallClockNow().Add(-5 * time.Minute), // backdated, as in signer.go
+			NotAfter:  c.wallClockNow().Add(c.certDuration(r)).Truncate(time.Second)}.PEM()
 	}
 	_, err := api.UpdateStatus(p, c.client, next)
 	return err
@@ -97,15 +97,15 @@ func (c *certificateSigner) sync(p *sim.Proc, name string) error {
 // certDuration returns the validity of the certificate for r: the requested duration, but at least minCertDuration and
 // at most the configured signing duration.
 func (c *certificateSigner) certDuration(r *certificatesv1.CertificateSigningRequest) time.Duration {
-	if r.Spec.ExpirationSeconds == nil || c.release.Minor < csrDurationMinor {
+	if r.Spec.ExpirationSeconds == nil || c.release.Minor < csrExpirationFirstMinor {
 		return c.options.SigningDuration
 	}
 	return min(max(time.Duration(*r.Spec.ExpirationSeconds)*time.Second, minCertDuration), c.options.SigningDuration)
 }
 
-// checkUsages returns an error if the signer does not allow the requested key usages (signer.go
+// checkKeyUsages returns an error if the signer does not allow the requested key usages (signer.go
 // validAPIServerClientUsages).
-func checkUsages(r *certificatesv1.CertificateSigningRequest) error {
+func checkKeyUsages(r *certificatesv1.CertificateSigningRequest) error {
 	if r.Spec.SignerName != certificatesv1.KubeAPIServerClientSignerName {
 		return nil
 	}
@@ -125,15 +125,15 @@ func checkUsages(r *certificatesv1.CertificateSigningRequest) error {
 // certificateCleaner is the csrcleaner controller, which deletes old CertificateSigningRequests.
 type certificateCleaner struct {
 	*manager
-	requests *controlplane.Informer[*certificatesv1.CertificateSigningRequest]
-	started  sim.Time
-	timer    sim.Timer
+	requests  *controlplane.Informer[*certificatesv1.CertificateSigningRequest]
+	startedAt sim.Time
+	timer     sim.Timer
 }
 
 func newCertificateCleaner(m *manager) *certificateCleaner {
-	c := &certificateCleaner{manager: m, started: m.kernel.Now(),
+	c := &certificateCleaner{manager: m, startedAt: m.kernel.Now(),
 		requests: informerFor[*certificatesv1.CertificateSigningRequest](m, api.CertificateSigningRequests)}
-	c.requests.Handle(controlplane.Handler[*certificatesv1.CertificateSigningRequest]{
+	c.requests.AddHandler(controlplane.InformerHandler[*certificatesv1.CertificateSigningRequest]{
 		OnAdd: func(*certificatesv1.CertificateSigningRequest) { c.scheduleCleanup() }})
 	return c
 }
@@ -145,8 +145,8 @@ func (c *certificateCleaner) scheduleCleanup() {
 	if c.timer.Pending() || c.requests.Len() == 0 {
 		return
 	}
-	periods := c.kernel.Now().Sub(c.started)/csrCleanupInterval + 1
-	c.timer = c.scope.At(c.started.Add(periods*csrCleanupInterval), "csr-cleaner", func() {
+	periods := c.kernel.Now().Sub(c.startedAt)/csrCleanupInterval + 1
+	c.timer = c.scope.At(c.startedAt.Add(periods*csrCleanupInterval), "csr-cleaner", func() {
 		c.scope.GoInline("csr-cleaner", func(p *sim.Proc) {
 			for _, r := range c.requests.List() {
 				if c.isExpired(r) {
@@ -162,7 +162,7 @@ func (c *certificateCleaner) scheduleCleanup() {
 // isExpired reports whether r should be deleted because it was approved or denied long ago, has been pending for too
 // long, or has an expired certificate.
 func (c *certificateCleaner) isExpired(r *certificatesv1.CertificateSigningRequest) bool {
-	now := c.wallNow()
+	now := c.wallClockNow()
 	if own, err := hardware.ParseCertificate(r.Status.Certificate); err == nil && now.After(own.NotAfter) {
 		return true
 	}

@@ -16,7 +16,7 @@ import (
 // Models kube-controller-manager's aggregation of ClusterRoles (pkg/controller/clusterroleaggregation, v1.36): a role
 // with an aggregationRule, such as admin, edit or view, gets the rules of all the roles that it selects.
 
-func newRoleAggregation(m *manager) controller {
+func newRoleAggregationController(m *manager) controller {
 	c := newSimpleController(m, "clusterrole-aggregation")
 	var aggregated []api.Key // roles that have, or once had, an aggregationRule
 	roles := c.watch(api.ClusterRoles, func(obj api.Object) {

@@ -30,11 +30,12 @@ type manager struct {
 	release *api.Release
 	options *Options
 
-	shared *sharedInformers
+	sharedInformers *sharedInformers
 
-	pods        *controlplane.Informer[*corev1.Pod]
-	podsByNode  *controlplane.Index[*corev1.Pod]
-	podsByOwner *controlplane.Index[*corev1.Pod] // pods by controller UID; orphans are indexed under orphansOf(namespace)
+	pods       *controlplane.Informer[*corev1.Pod]
+	podsByNode *controlplane.Index[*corev1.Pod]
+	// pods by controller UID; orphans are indexed under orphanIndexKey(namespace)
+	podsByOwner *controlplane.Index[*corev1.Pod]
 	nodes       *controlplane.Informer[*corev1.Node]
 	leases      *controlplane.Informer[*coordinationv1.Lease]
 	replicaSets *controlplane.Informer[*appsv1.ReplicaSet]
@@ -50,22 +51,24 @@ type sharedInformers struct {
 }
 
 type startableInformer interface {
-	controlplane.Syncer
+	controlplane.CacheSyncer
 	Start()
 }
 
-// View is the state that a kube-controller-manager exposes to observers (hardware.Process.View).
-type View struct {
+// ObservableState is the state that a kube-controller-manager exposes to observers (hardware.Process.View).
+type ObservableState struct {
 	Elector          *controlplane.LeaderElector // nil if leader election is disabled or has not started
 	ElectionDisabled bool                        // the controllers run without leader election
 }
 
 // IsLeader reports whether the process is running its controllers, either because it believes it is the leader or
 // because leader election is disabled.
-func (v *View) IsLeader() bool { return v.ElectionDisabled || v.Elector != nil && v.Elector.Leading() }
+func (v *ObservableState) IsLeader() bool {
+	return v.ElectionDisabled || v.Elector != nil && v.Elector.Leading()
+}
 
-// health is the check behind /healthz.
-func (v *View) health() error {
+// checkHealth is the check behind /healthz.
+func (v *ObservableState) checkHealth() error {
 	if v.Elector == nil {
 		return nil
 	}
@@ -98,28 +101,28 @@ func Main(p *hardware.Process, argv []string, version string) {
 		}
 	}
 	if err == nil && release.OnlyLeaseLocks {
-		err = options.LeaderElection.CheckLock()
+		err = options.LeaderElection.ValidateLockType()
 	}
 	if err != nil {
 		p.Exit(1, err.Error())
 		return
 	}
 	config.UserAgent = "kube-controller-manager/" + release.Version()
-	run := &View{}
+	run := &ObservableState{}
 	check := func() error { return nil }
-	if release.ElectionCheck {
-		check = run.health
+	if release.LeaderElectionHealthCheck {
+		check = run.checkHealth
 	}
 	health := controlplane.ListenHealth(p, options.SecurePort, check)
 	health.Listen(p, options.InsecurePort)
 	if !p.Alive() {
 		return
 	}
-	p.Publish(run)
+	p.PublishView(run)
 	p.Go("kube-controller-manager", func(proc *sim.Proc) {
 		client := controlplane.NewClient(p, config)
 		if options.AuthenticationKubeconfig != "" {
-			if err := controlplane.LookUpAuthentication(proc, client); err != nil {
+			if err := controlplane.ReadAuthenticationConfigMap(proc, client); err != nil {
 				p.Exit(1, err.Error())
 				return
 			}
@@ -137,13 +140,13 @@ func Main(p *hardware.Process, argv []string, version string) {
 
 // handleSIGTERM runs the controllers in a child scope, so that SIGTERM can stop them and release the lock before the
 // process exits.
-func (m *manager) handleSIGTERM(view *View) {
+func (m *manager) handleSIGTERM(view *ObservableState) {
 	m.scope = m.process.Scope().Child("controllers")
 	m.options.LeaderElection.ReleaseOnCancel = true
-	exit := func() { m.process.Exit(0, m.release.ManagerLostExit.Message) }
-	m.process.OnTerm(func() {
+	exit := func() { m.process.Exit(0, m.release.ManagerExitOnLockLoss.Message) }
+	m.process.OnSIGTERM(func() {
 		// a second signal exits immediately (apiserver pkg/server/signal.go)
-		m.process.OnTerm(func() { m.process.Exit(1, "second signal") })
+		m.process.OnSIGTERM(func() { m.process.Exit(1, "second signal") })
 		m.scope.Kill("SIGTERM")
 		if view.Elector == nil {
 			exit()
@@ -172,15 +175,15 @@ func clientConfig(p *hardware.Process, o *Options) (controlplane.ClientConfig, e
 
 // runWithLeaderElection acquires the lock and runs the controllers while it is held. The process exits if it loses the
 // lock.
-func runWithLeaderElection(p *sim.Proc, m *manager, view *View) {
+func runWithLeaderElection(p *sim.Proc, m *manager, view *ObservableState) {
 	election := &m.options.LeaderElection
 	if !election.Enabled {
 		view.ElectionDisabled = true
-		m.process.Changed()
+		m.process.NotifyViewChanged()
 		m.runControllers(p)
 		return
 	}
-	if err := election.CheckLock(); err != nil {
+	if err := election.ValidateLockType(); err != nil {
 		m.process.Exit(255, "error creating lock: "+err.Error()) // the exit status of klog.Fatalf
 		return
 	}
@@ -193,7 +196,7 @@ func runWithLeaderElection(p *sim.Proc, m *manager, view *View) {
 	}
 	view.Elector = elector
 	elector.Run(p, m.runControllers)
-	lost := m.release.ManagerLostExit
+	lost := m.release.ManagerExitOnLockLoss
 	if m.release.ManagerReleasesLock {
 		lost.Code = 0 // upstream's Run returns without an error
 	}
@@ -202,46 +205,46 @@ func runWithLeaderElection(p *sim.Proc, m *manager, view *View) {
 
 func newManager(p *hardware.Process, client api.Client, release *api.Release, options *Options) *manager {
 	m := &manager{process: p, kernel: p.Kernel(), scope: client.Scope(), client: client, release: release,
-		options: options, shared: &sharedInformers{client: client, byType: map[*api.Resource]any{}}}
+		options: options, sharedInformers: &sharedInformers{client: client, byType: map[*api.Resource]any{}}}
 	// since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
 	if release.Minor < 35 {
-		m.shared.client = controlplane.Throttled(client, options.RateLimit)
+		m.sharedInformers.client = controlplane.WithRateLimit(client, options.RateLimit)
 	}
 	m.pods = informerFor[*corev1.Pod](m, api.Pods)
-	m.podsByNode = m.pods.Index(func(pod *corev1.Pod) string { return pod.Spec.NodeName })
-	m.podsByOwner = m.pods.Index(ownerOrOrphan[*corev1.Pod])
+	m.podsByNode = m.pods.AddIndex(func(pod *corev1.Pod) string { return pod.Spec.NodeName })
+	m.podsByOwner = m.pods.AddIndex(ownerOrOrphanIndexKey[*corev1.Pod])
 	m.nodes = informerFor[*corev1.Node](m, api.Nodes)
 	m.leases = informerFor[*coordinationv1.Lease](m, api.Leases)
 	m.replicaSets = informerFor[*appsv1.ReplicaSet](m, api.ReplicaSets)
-	m.rsByOwner = m.replicaSets.Index(ownerOrOrphan[*appsv1.ReplicaSet])
+	m.rsByOwner = m.replicaSets.AddIndex(ownerOrOrphanIndexKey[*appsv1.ReplicaSet])
 	m.daemonSets = informerFor[*appsv1.DaemonSet](m, api.DaemonSets)
 	return m
 }
 
 // informerFor returns the shared informer for resource, creating it on first use.
 func informerFor[T api.Object](m *manager, resource *api.Resource) *controlplane.Informer[T] {
-	if inf, ok := m.shared.byType[resource].(*controlplane.Informer[T]); ok {
+	if inf, ok := m.sharedInformers.byType[resource].(*controlplane.Informer[T]); ok {
 		return inf
 	}
-	inf := controlplane.NewInformer[T](m.shared.client, controlplane.InformerConfig{Resource: resource})
-	m.shared.byType[resource] = inf
-	m.shared.inOrder = append(m.shared.inOrder, inf)
+	inf := controlplane.NewInformer[T](m.sharedInformers.client, controlplane.InformerConfig{Resource: resource})
+	m.sharedInformers.byType[resource] = inf
+	m.sharedInformers.inOrder = append(m.sharedInformers.inOrder, inf)
 	return inf
 }
 
-// withClient returns a copy of m with its own rate-limited client, for use by one controller. All of that controller's
+// withRateLimitedClient returns a copy of m with its own rate-limited client, for use by one controller. All of that controller's
 // requests, including Events, share the limit (ControllerContext.NewClient; each controller's Run calls
 // StartRecordingToSink with its own client).
-func (m *manager) withClient(limit controlplane.RateLimit) *manager {
+func (m *manager) withRateLimitedClient(limit controlplane.RateLimit) *manager {
 	own := *m
-	own.client = controlplane.Throttled(m.client, limit)
+	own.client = controlplane.WithRateLimit(m.client, limit)
 	return &own
 }
 
 // runControllers creates all controllers and starts them and their informers.
 func (m *manager) runControllers(p *sim.Proc) {
 	// Give the API server some time to come up before failing.
-	if err := controlplane.WaitForAPIServer(p, m.shared.client, 10*time.Second); err != nil {
+	if err := controlplane.WaitForAPIServer(p, m.sharedInformers.client, 10*time.Second); err != nil {
 		m.process.Exit(1, err.Error())
 		return
 	}
@@ -251,7 +254,7 @@ func (m *manager) runControllers(p *sim.Proc) {
 }
 
 // whenSynced runs fn in a new process once the informers have synced, as every upstream controller's Run does.
-func (m *manager) whenSynced(name string, fn func(p *sim.Proc), informers ...controlplane.Syncer) {
+func (m *manager) whenSynced(name string, fn func(p *sim.Proc), informers ...controlplane.CacheSyncer) {
 	if m.kernel.Broken(name) {
 		return
 	}
@@ -262,8 +265,8 @@ func (m *manager) whenSynced(name string, fn func(p *sim.Proc), informers ...con
 }
 
 // recorder returns an event recorder whose Events name component as their source.
-func (m *manager) recorder(component string) *controlplane.Recorder {
-	return controlplane.NewRecorder(m.client, component).WithHost("", m.process.Machine().Clock().Now)
+func (m *manager) recorder(component string) *controlplane.EventRecorder {
+	return controlplane.NewEventRecorder(m.client, component).WithHost("", m.process.Machine().Clock().Now)
 }
 
 // now returns the machine's wall clock time, truncated to seconds like API timestamps.
@@ -271,13 +274,15 @@ func (m *manager) now() metav1.Time {
 	return metav1.NewTime(m.process.Machine().Clock().Now().Truncate(time.Second))
 }
 
-// setCause makes the write that produced obj the current trace cause.
-func (m *manager) setCause(obj api.Object) { m.kernel.Because(api.CauseOf(m.kernel, obj)) }
+// setTraceCause makes the write that produced obj the current trace cause.
+func (m *manager) setTraceCause(obj api.Object) {
+	m.kernel.SetCause(api.TraceEventOfWrite(m.kernel, obj))
+}
 
-// emit emits a trace event and makes it the current cause.
-func (m *manager) emit(e sim.Event) sim.EventID {
+// emitTraceEvent emits a trace event and makes it the current cause.
+func (m *manager) emitTraceEvent(e sim.Event) sim.EventID {
 	id := m.scope.Emit(e)
-	m.kernel.Because(id)
+	m.kernel.SetCause(id)
 	return id
 }
 
@@ -290,8 +295,8 @@ func formatSeconds(d time.Duration) string {
 	return fmt.Sprintf("%d.%d s", tenths/10, tenths%10)
 }
 
-// plural formats a count with its noun, e.g. "1 pod" or "2 pods".
-func plural(n int, noun string) string {
+// formatCountWithNoun formats a count with its noun, e.g. "1 pod" or "2 pods".
+func formatCountWithNoun(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}

@@ -19,9 +19,9 @@ type missedSchedules struct {
 	count int64     // approximate number of missed times
 }
 
-// missedTimes returns the scheduled times that cj has missed. If deadline is true, times older than
+// findMissedSchedules returns the scheduled times that cj has missed. If deadline is true, times older than
 // startingDeadlineSeconds are ignored (mostRecentScheduleTime).
-func missedTimes(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule, deadline bool) (missedSchedules, error) {
+func findMissedSchedules(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule, deadline bool) (missedSchedules, error) {
 	m := missedSchedules{since: cj.CreationTimestamp.UTC()}
 	if cj.Status.LastScheduleTime != nil {
 		m.since = cj.Status.LastScheduleTime.UTC()
@@ -56,7 +56,7 @@ func missedTimes(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule, dea
 // untilNextSchedule returns the delay from now until cj must be synced for its next scheduled time
 // (nextScheduleTimeDuration).
 func untilNextSchedule(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule) time.Duration {
-	m, err := missedTimes(cj, now, schedule, false)
+	m, err := findMissedSchedules(cj, now, schedule, false)
 	from := m.last
 	switch {
 	case err != nil:

@@ -18,8 +18,8 @@ import (
 // pods' tolerations, adoption, backoff for failed pods, OnDelete, and RollingUpdate with maxUnavailable or maxSurge.
 
 const (
-	// daemonBurst limits the pod creations and deletions per sync (pkg/controller/daemon BurstReplicas).
-	daemonBurst = 250
+	// daemonSetBurstReplicas limits the pod creations and deletions per sync (pkg/controller/daemon BurstReplicas).
+	daemonSetBurstReplicas = 250
 	// The backoff for replacing failed daemon pods grows from 1s to 15 minutes (cmd/kube-controller-manager/app/apps.go
 	// failedPodsBackoff).
 	failedDaemonBackoff    = time.Second
@@ -29,26 +29,26 @@ const (
 // daemonSetController runs one pod of each DaemonSet on every eligible node.
 type daemonSetController struct {
 	*manager
-	control      *podControl
-	history      *revisionHistory
-	queue        *controlplane.WorkQueue[api.Key]
-	nodeQueue    *controlplane.WorkQueue[string]
-	expectations *controlplane.Expectations
-	failures     map[string]*podBackoff // backoff for failed pods, by DaemonSet UID, generation and node
+	podControl        *podControl
+	history           *revisionHistory
+	queue             *controlplane.WorkQueue[api.Key]
+	nodeQueue         *controlplane.WorkQueue[string]
+	expectations      *controlplane.Expectations
+	failedPodBackoffs map[string]*podBackoff // backoff for failed pods, by DaemonSet UID, generation and node
 }
 
 type podBackoff struct {
-	delay time.Duration
-	last  sim.Time
+	delay         time.Duration
+	lastFailureAt sim.Time
 }
 
 func newDaemonSetController(m *manager) *daemonSetController {
-	dsc := &daemonSetController{manager: m, control: newPodControl(m, "daemonset-controller"),
+	dsc := &daemonSetController{manager: m, podControl: newPodControl(m, "daemonset-controller"),
 		history:      newRevisionHistory(m),
 		queue:        controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		nodeQueue:    controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
-		expectations: controlplane.NewExpectations(m.kernel), failures: map[string]*podBackoff{}}
-	m.daemonSets.Handle(controlplane.Handler[*appsv1.DaemonSet]{
+		expectations: controlplane.NewExpectations(m.kernel), failedPodBackoffs: map[string]*podBackoff{}}
+	m.daemonSets.AddHandler(controlplane.InformerHandler[*appsv1.DaemonSet]{
 		OnAdd: func(ds *appsv1.DaemonSet) { dsc.queue.Add(api.KeyOf(ds)) },
 		OnUpdate: func(old, ds *appsv1.DaemonSet) {
 			if old.UID != ds.UID { // the DaemonSet was recreated with the same name
@@ -58,11 +58,11 @@ func newDaemonSetController(m *manager) *daemonSetController {
 		},
 		OnDelete: func(ds *appsv1.DaemonSet, _ bool) { dsc.queue.Add(api.KeyOf(ds)) },
 	})
-	m.nodes.Handle(controlplane.Handler[*corev1.Node]{
+	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnAdd:    dsc.addNode,
 		OnUpdate: dsc.updateNode,
 	})
-	m.pods.Handle(controlplane.Handler[*corev1.Pod]{
+	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd:    dsc.addPod,
 		OnUpdate: dsc.updatePod,
 		OnDelete: func(pod *corev1.Pod, _ bool) { dsc.deletePod(pod) },
@@ -110,7 +110,7 @@ func (dsc *daemonSetController) updateNode(old, node *corev1.Node) {
 
 // syncNode queues the DaemonSets affected by a new or changed node.
 func (dsc *daemonSetController) syncNode(_ *sim.Proc, name string) {
-	node, ok := dsc.nodes.Named("", name)
+	node, ok := dsc.nodes.GetByName("", name)
 	if !ok {
 		return
 	}
@@ -148,7 +148,7 @@ func (dsc *daemonSetController) addPod(pod *corev1.Pod) {
 // enqueueMatching queues the DaemonSets that might adopt an orphaned pod.
 func (dsc *daemonSetController) enqueueMatching(pod *corev1.Pod) {
 	for i := range dsc.daemonSets.Len() {
-		if ds := dsc.daemonSets.At(i); ds.Namespace == pod.Namespace && selects(ds.Spec.Selector, pod.Labels) {
+		if ds := dsc.daemonSets.At(i); ds.Namespace == pod.Namespace && selectorMatchesLabels(ds.Spec.Selector, pod.Labels) {
 			dsc.queue.Add(api.KeyOf(ds))
 		}
 	}
@@ -164,7 +164,7 @@ func (dsc *daemonSetController) updatePod(old, pod *corev1.Pod) {
 	}
 	ds := dsc.ownerOf(pod)
 	if ds == nil {
-		if controllerOf(pod) == nil && relabeledOrReleased(old, pod) {
+		if controllerOf(pod) == nil && mayHaveBecomeAdoptable(old, pod) {
 			dsc.enqueueMatching(pod)
 		}
 		return
@@ -241,14 +241,14 @@ func (dsc *daemonSetController) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	mine := func(pod *corev1.Pod) bool { return selects(ds.Spec.Selector, pod.Labels) }
+	mine := func(pod *corev1.Pod) bool { return selectorMatchesLabels(ds.Spec.Selector, pod.Labels) }
 	if _, err = dsc.claimPods(p, ds, mine); err != nil {
 		return err
 	}
 	if !dsc.expectations.Satisfied(key) {
 		return dsc.updateStatus(p, ds, hash, false)
 	}
-	err = dsc.manage(p, ds, hash)
+	err = dsc.createAndDeletePods(p, ds, hash)
 	if err == nil && ds.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType &&
 		dsc.expectations.Satisfied(key) {
 		err = dsc.rollingUpdate(p, ds, hash)
@@ -262,11 +262,11 @@ func (dsc *daemonSetController) sync(p *sim.Proc, key api.Key) error {
 	return err
 }
 
-// podsByTarget returns the DaemonSet's pods, grouped by the node that they are bound or pinned to.
-func (dsc *daemonSetController) podsByTarget(ds *appsv1.DaemonSet) map[string][]*corev1.Pod {
+// podsByTargetNode returns the DaemonSet's pods, grouped by the node that they are bound or pinned to.
+func (dsc *daemonSetController) podsByTargetNode(ds *appsv1.DaemonSet) map[string][]*corev1.Pod {
 	byNode := map[string][]*corev1.Pod{}
 	for _, pod := range dsc.podsByOwner.Get(string(ds.UID)) {
-		if isTerminal(pod) && pod.DeletionTimestamp != nil && dsc.release.DaemonSetIgnoresTerminal {
+		if isPodTerminal(pod) && pod.DeletionTimestamp != nil && dsc.release.DaemonSetIgnoresTerminal {
 			continue // the pod has terminated and is only awaiting removal
 		}
 		name := targetNode(pod)
@@ -294,9 +294,9 @@ func targetNode(pod *corev1.Pod) string {
 	return ""
 }
 
-// manage creates pods on nodes that need one and deletes pods from nodes that should have none.
-func (dsc *daemonSetController) manage(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
-	byNode := dsc.podsByTarget(ds)
+// createAndDeletePods creates pods on nodes that need one and deletes pods from nodes that should have none.
+func (dsc *daemonSetController) createAndDeletePods(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
+	byNode := dsc.podsByTargetNode(ds)
 	var needing []string
 	var victims []*corev1.Pod
 	for i := range dsc.nodes.Len() {
@@ -328,7 +328,7 @@ func (dsc *daemonSetController) manage(p *sim.Proc, ds *appsv1.DaemonSet, hash s
 			}
 		}
 	}
-	slices.SortFunc(victims, func(a, b *corev1.Pod) int { return boolFirst(a.Name < b.Name) })
+	slices.SortFunc(victims, func(a, b *corev1.Pod) int { return compareResultFromLess(a.Name < b.Name) })
 	return dsc.syncNodes(p, ds, victims, needing, hash)
 }
 
@@ -345,11 +345,11 @@ func (dsc *daemonSetController) excessPods(ds *appsv1.DaemonSet, node string, po
 				dsc.queue.AddAfter(api.KeyOf(ds), wait)
 				continue
 			}
-			dsc.control.record(ds, corev1.EventTypeWarning, "FailedDaemonPod", fmt.Sprintf(
+			dsc.podControl.recordEvent(ds, corev1.EventTypeWarning, "FailedDaemonPod", fmt.Sprintf(
 				"Found failed daemon pod %s/%s on node %s, will try to kill it", pod.Namespace, pod.Name, node), pod)
 			victims = append(victims, pod)
 		case pod.Status.Phase == corev1.PodSucceeded:
-			dsc.control.record(ds, corev1.EventTypeNormal, "SucceededDaemonPod", fmt.Sprintf(
+			dsc.podControl.recordEvent(ds, corev1.EventTypeNormal, "SucceededDaemonPod", fmt.Sprintf(
 				"Found succeeded daemon pod %s/%s on node %s, will try to delete it", pod.Namespace, pod.Name, node), pod)
 			victims = append(victims, pod)
 		default:
@@ -357,7 +357,7 @@ func (dsc *daemonSetController) excessPods(ds *appsv1.DaemonSet, node string, po
 		}
 	}
 	if len(running) > 1 {
-		slices.SortStableFunc(running, byScheduledThenAge)
+		slices.SortStableFunc(running, comparePodsScheduledThenAge)
 		if dsc.allowsSurge(ds) {
 			return append(victims, dsc.excessSurgePods(ds, running, hash)...), false
 		}
@@ -371,22 +371,22 @@ func (dsc *daemonSetController) excessPods(ds *appsv1.DaemonSet, node string, po
 func (dsc *daemonSetController) failedBackoff(ds *appsv1.DaemonSet, node string) time.Duration {
 	key := fmt.Sprintf("%s/%d/%s", ds.UID, ds.Status.ObservedGeneration, node)
 	now := dsc.kernel.Now()
-	b := dsc.failures[key]
+	b := dsc.failedPodBackoffs[key]
 	switch {
-	case b == nil || now.Sub(b.last) > 2*failedDaemonBackoffMax:
-		dsc.failures[key] = &podBackoff{failedDaemonBackoff, now}
+	case b == nil || now.Sub(b.lastFailureAt) > 2*failedDaemonBackoffMax:
+		dsc.failedPodBackoffs[key] = &podBackoff{failedDaemonBackoff, now}
 		return 0
-	case now < b.last.Add(b.delay):
+	case now < b.lastFailureAt.Add(b.delay):
 		return b.delay // the full delay rather than the remainder, as upstream does
 	}
-	b.delay, b.last = min(2*b.delay, failedDaemonBackoffMax), now
+	b.delay, b.lastFailureAt = min(2*b.delay, failedDaemonBackoffMax), now
 	return 0
 }
 
-// syncNodes deletes the victims and creates pods on the given nodes, up to daemonBurst of each.
+// syncNodes deletes the victims and creates pods on the given nodes, up to daemonSetBurstReplicas of each.
 func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, victims []*corev1.Pod,
 	needing []string, hash string) error {
-	victims, needing = victims[:min(len(victims), daemonBurst)], needing[:min(len(needing), daemonBurst)]
+	victims, needing = victims[:min(len(victims), daemonSetBurstReplicas)], needing[:min(len(needing), daemonSetBurstReplicas)]
 	if len(victims)+len(needing) == 0 {
 		return nil
 	}
@@ -397,8 +397,8 @@ func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, vic
 	}
 	dsc.expectations.Expect(key, len(needing), keys)
 	created, createErr := controlplane.SlowStartBatch(p, len(needing), func(p *sim.Proc, i int) error {
-		p.Because(cause)
-		err := dsc.control.create(p, dsc.podFor(ds, needing[i], hash), ds)
+		p.SetCause(cause)
+		err := dsc.podControl.create(p, dsc.newPodForNode(ds, needing[i], hash), ds)
 		if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 			return nil
 		}
@@ -407,9 +407,9 @@ func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, vic
 	for range len(needing) - created {
 		dsc.expectations.CreationObserved(key)
 	}
-	_, err := controlplane.Parallel(p, len(victims), func(p *sim.Proc, i int) error {
-		p.Because(cause)
-		err := dsc.control.delete(p, victims[i], ds)
+	_, err := controlplane.RunInParallel(p, len(victims), func(p *sim.Proc, i int) error {
+		p.SetCause(cause)
+		err := dsc.podControl.delete(p, victims[i], ds)
 		if err != nil {
 			dsc.expectations.DeletionObserved(key, keys[i])
 		}
@@ -424,10 +424,10 @@ func (dsc *daemonSetController) syncNodes(p *sim.Proc, ds *appsv1.DaemonSet, vic
 	return err
 }
 
-// podFor builds the daemon pod for node. The pod is pinned by node affinity and left to the scheduler, except in old
+// newPodForNode builds the daemon pod for node. The pod is pinned by node affinity and left to the scheduler, except in old
 // releases, where it is bound directly.
-func (dsc *daemonSetController) podFor(ds *appsv1.DaemonSet, node, hash string) *corev1.Pod {
-	pod := dsc.control.fromTemplate(&ds.Spec.Template, ds, ownerReference(ds))
+func (dsc *daemonSetController) newPodForNode(ds *appsv1.DaemonSet, node, hash string) *corev1.Pod {
+	pod := dsc.podControl.fromTemplate(&ds.Spec.Template, ds, ownerReference(ds))
 	if pod.Labels == nil {
 		pod.Labels = map[string]string{}
 	}

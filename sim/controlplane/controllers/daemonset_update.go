@@ -26,36 +26,36 @@ func (dsc *daemonSetController) maxSurge(ds *appsv1.DaemonSet, desired int32) in
 		!dsc.release.DaemonSetMaxSurge {
 		return 0
 	}
-	return scaledValue(update.MaxSurge, desired, true)
+	return resolveIntOrPercent(update.MaxSurge, desired, true)
 }
 
-// updateLimits returns the DaemonSet's maxSurge and maxUnavailable as absolute numbers.
-func (dsc *daemonSetController) updateLimits(ds *appsv1.DaemonSet, desired int32) (surge, unavailable int32) {
+// rollingUpdateLimits returns the DaemonSet's maxSurge and maxUnavailable as absolute numbers.
+func (dsc *daemonSetController) rollingUpdateLimits(ds *appsv1.DaemonSet, desired int32) (surge, unavailable int32) {
 	one := intOrPercent("1") // the default maxUnavailable (pkg/apis/apps/v1/defaults.go)
 	limit := &one
 	if update := ds.Spec.UpdateStrategy.RollingUpdate; update != nil && update.MaxUnavailable != nil {
 		limit = update.MaxUnavailable
 	}
-	surge, unavailable = dsc.maxSurge(ds, desired), scaledValue(limit, desired, true)
+	surge, unavailable = dsc.maxSurge(ds, desired), resolveIntOrPercent(limit, desired, true)
 	if desired > 0 && surge == 0 && unavailable == 0 {
 		unavailable = 1
 	}
 	return surge, unavailable
 }
 
-// byScheduledThenAge sorts scheduled pods before unscheduled ones, then older before newer
+// comparePodsScheduledThenAge sorts scheduled pods before unscheduled ones, then older before newer
 // (podByCreationTimestampAndPhase).
-func byScheduledThenAge(a, b *corev1.Pod) int {
+func comparePodsScheduledThenAge(a, b *corev1.Pod) int {
 	switch {
 	case (a.Spec.NodeName != "") != (b.Spec.NodeName != ""):
-		return boolFirst(a.Spec.NodeName != "")
+		return compareResultFromLess(a.Spec.NodeName != "")
 	case a.CreationTimestamp.Equal(&b.CreationTimestamp):
-		return boolFirst(a.Name < b.Name)
+		return compareResultFromLess(a.Name < b.Name)
 	}
-	return boolFirst(a.CreationTimestamp.Before(&b.CreationTimestamp))
+	return compareResultFromLess(a.CreationTimestamp.Before(&b.CreationTimestamp))
 }
 
-func hasHash(pod *corev1.Pod, hash string) bool {
+func hasRevisionHash(pod *corev1.Pod, hash string) bool {
 	return pod.Labels[appsv1.DefaultDaemonSetUniqueLabelKey] == hash
 }
 
@@ -65,7 +65,7 @@ func (dsc *daemonSetController) excessSurgePods(ds *appsv1.DaemonSet, running []
 	var fresh, old *corev1.Pod
 	var victims []*corev1.Pod
 	for _, pod := range running {
-		switch isNew := hasHash(pod, hash); {
+		switch isNew := hasRevisionHash(pod, hash); {
 		case isNew && fresh == nil:
 			fresh = pod
 		case !isNew && old == nil:
@@ -80,29 +80,29 @@ func (dsc *daemonSetController) excessSurgePods(ds *appsv1.DaemonSet, running []
 	return victims
 }
 
-// daemonNode is the state of one node during a DaemonSet's rolling update.
-type daemonNode struct {
+// daemonSetNodeState is the state of one node during a DaemonSet's rolling update.
+type daemonSetNodeState struct {
 	name           string
 	newPod, oldPod *corev1.Pod
 	shouldRun      bool // the node should run a daemon pod
-	hasExcess      bool // the node has more than one old pod or more than one new pod
+	hasExcessPods  bool // the node has more than one old pod or more than one new pod
 }
 
 // nodesForUpdate returns the nodes that have or should have a pod of the DaemonSet, and the number of nodes that
 // should.
-func (dsc *daemonSetController) nodesForUpdate(ds *appsv1.DaemonSet, hash string) (nodes []daemonNode, desired int32) {
-	byNode := dsc.podsByTarget(ds)
+func (dsc *daemonSetController) nodesForUpdate(ds *appsv1.DaemonSet, hash string) (nodes []daemonSetNodeState, desired int32) {
+	byNode := dsc.podsByTargetNode(ds)
 	add := func(name string, run bool) {
-		n := daemonNode{name: name, shouldRun: run}
+		n := daemonSetNodeState{name: name, shouldRun: run}
 		for _, pod := range byNode[name] {
 			if pod.DeletionTimestamp != nil {
 				continue
 			}
 			slot := &n.oldPod
-			if hasHash(pod, hash) {
+			if hasRevisionHash(pod, hash) {
 				slot = &n.newPod
 			}
-			n.hasExcess = n.hasExcess || *slot != nil
+			n.hasExcessPods = n.hasExcessPods || *slot != nil
 			*slot = pod
 		}
 		nodes = append(nodes, n)
@@ -122,7 +122,7 @@ func (dsc *daemonSetController) nodesForUpdate(ds *appsv1.DaemonSet, hash string
 	for name := range byNode { // any order: sorted below
 		gone = append(gone, name)
 	}
-	for _, name := range sorted(gone) {
+	for _, name := range sortedStrings(gone) {
 		add(name, false)
 	}
 	return nodes, desired
@@ -131,7 +131,7 @@ func (dsc *daemonSetController) nodesForUpdate(ds *appsv1.DaemonSet, hash string
 // rollingUpdate replaces outdated pods within the limits of maxSurge and maxUnavailable.
 func (dsc *daemonSetController) rollingUpdate(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
 	nodes, desired := dsc.nodesForUpdate(ds, hash)
-	surge, unavailable := dsc.updateLimits(ds, desired)
+	surge, unavailable := dsc.rollingUpdateLimits(ds, desired)
 	switch {
 	case surge == 0 && dsc.release.Minor <= 20:
 		return dsc.syncNodes(p, ds, dsc.oldPodsToDeleteLegacy(ds, nodes, unavailable), nil, hash)
@@ -145,12 +145,12 @@ func (dsc *daemonSetController) rollingUpdate(p *sim.Proc, ds *appsv1.DaemonSet,
 // oldPodsToDelete returns the old pods to delete now: all unavailable ones, and as many available ones as limit allows.
 // A node whose pod is missing or stuck terminating counts as unavailable. In v1.21 to v1.30, a node with an unavailable
 // old pod does not count, so those releases replace one pod too many.
-func (dsc *daemonSetController) oldPodsToDelete(ds *appsv1.DaemonSet, nodes []daemonNode, limit int32) []*corev1.Pod {
+func (dsc *daemonSetController) oldPodsToDelete(ds *appsv1.DaemonSet, nodes []daemonSetNodeState, limit int32) []*corev1.Pod {
 	unavailable, now := int32(0), dsc.now()
 	var broken, candidates []*corev1.Pod
 	for _, n := range nodes {
 		switch {
-		case n.hasExcess, (n.newPod == nil) == (n.oldPod == nil):
+		case n.hasExcessPods, (n.newPod == nil) == (n.oldPod == nil):
 			unavailable++
 		case n.newPod != nil:
 			if !isPodAvailable(n.newPod, ds.Spec.MinReadySeconds, now) {
@@ -172,7 +172,7 @@ func (dsc *daemonSetController) oldPodsToDelete(ds *appsv1.DaemonSet, nodes []da
 // oldPodsToDeleteLegacy is oldPodsToDelete for releases up to v1.20, which count only nodes that should have a pod. A
 // dead node whose taint the pod does not tolerate therefore does not block the update (rollingUpdate,
 // getUnavailableNumbers, v1.20).
-func (dsc *daemonSetController) oldPodsToDeleteLegacy(ds *appsv1.DaemonSet, nodes []daemonNode, limit int32) []*corev1.Pod {
+func (dsc *daemonSetController) oldPodsToDeleteLegacy(ds *appsv1.DaemonSet, nodes []daemonSetNodeState, limit int32) []*corev1.Pod {
 	isAvailable := func(pod *corev1.Pod) bool {
 		return pod != nil && isPodAvailable(pod, ds.Spec.MinReadySeconds, dsc.now())
 	}
@@ -199,7 +199,7 @@ func (dsc *daemonSetController) oldPodsToDeleteLegacy(ds *appsv1.DaemonSet, node
 
 // planSurge returns the old pods to delete now, because their replacement is available or they need none, and the nodes
 // that get a new pod alongside the old one.
-func (dsc *daemonSetController) planSurge(ds *appsv1.DaemonSet, nodes []daemonNode, desired,
+func (dsc *daemonSetController) planSurge(ds *appsv1.DaemonSet, nodes []daemonSetNodeState, desired,
 	limit int32) (victims []*corev1.Pod, needing []string) {
 	now := dsc.now()
 	isAvailable := func(pod *corev1.Pod) bool {
@@ -209,7 +209,7 @@ func (dsc *daemonSetController) planSurge(ds *appsv1.DaemonSet, nodes []daemonNo
 	var candidates []string
 	var misplaced []*corev1.Pod // old pods on nodes that should have none
 	for _, n := range nodes {
-		if n.hasExcess {
+		if n.hasExcessPods {
 			surging++
 			continue
 		}
@@ -252,13 +252,13 @@ func (dsc *daemonSetController) cleanupHistory(p *sim.Proc, ds *appsv1.DaemonSet
 	pods := dsc.podsByOwner.Get(string(ds.UID))
 	return dsc.history.truncate(p, old, ds.Spec.RevisionHistoryLimit, func(r *appsv1.ControllerRevision) bool {
 		return slices.ContainsFunc(pods, func(pod *corev1.Pod) bool {
-			return hasHash(pod, r.Labels[appsv1.DefaultDaemonSetUniqueLabelKey])
+			return hasRevisionHash(pod, r.Labels[appsv1.DefaultDaemonSetUniqueLabelKey])
 		})
 	})
 }
 
 func (dsc *daemonSetController) updateStatus(p *sim.Proc, ds *appsv1.DaemonSet, hash string, observed bool) error {
-	byNode := dsc.podsByTarget(ds)
+	byNode := dsc.podsByTargetNode(ds)
 	status := *ds.Status.DeepCopy()
 	status.DesiredNumberScheduled = 0
 	status.CurrentNumberScheduled = 0
@@ -278,7 +278,7 @@ func (dsc *daemonSetController) updateStatus(p *sim.Proc, ds *appsv1.DaemonSet, 
 				continue
 			}
 			status.CurrentNumberScheduled++
-			slices.SortStableFunc(pods, byScheduledThenAge)
+			slices.SortStableFunc(pods, comparePodsScheduledThenAge)
 			if isPodReady(pods[0]) {
 				status.NumberReady++
 				if isPodAvailable(pods[0], ds.Spec.MinReadySeconds, now) {

@@ -26,12 +26,12 @@ const deploymentMaxRetries = 15
 // deploymentController rolls out Deployments by creating and scaling ReplicaSets. It never modifies pods.
 type deploymentController struct {
 	*manager
-	deployments *controlplane.Informer[*appsv1.Deployment]
-	events      *controlplane.Recorder
-	queue       *controlplane.WorkQueue[api.Key]
-	comparisons map[types.UID]templateComparison // cached template comparisons, by ReplicaSet UID
-	draft       appsv1.ReplicaSet                // scratch ReplicaSet reused by draftOf
-	copies      sim.FreeList[appsv1.Deployment]
+	deployments          *controlplane.Informer[*appsv1.Deployment]
+	events               *controlplane.EventRecorder
+	queue                *controlplane.WorkQueue[api.Key]
+	templateComparisons  map[types.UID]templateComparison // cached template comparisons, by ReplicaSet UID
+	scratchReplicaSet    appsv1.ReplicaSet                // scratch ReplicaSet reused by scratchCopyOf
+	freeDeploymentCopies sim.FreeList[appsv1.Deployment]
 }
 
 // templateComparison caches whether a ReplicaSet has its Deployment's pod template. The comparison is expensive and its
@@ -44,23 +44,23 @@ type templateComparison struct {
 
 func newDeploymentController(m *manager) *deploymentController {
 	dc := &deploymentController{manager: m, deployments: informerFor[*appsv1.Deployment](m, api.Deployments),
-		events:      m.recorder("deployment-controller"),
-		queue:       controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		comparisons: map[types.UID]templateComparison{}}
-	dc.deployments.Handle(controlplane.Handler[*appsv1.Deployment]{
+		events:              m.recorder("deployment-controller"),
+		queue:               controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
+		templateComparisons: map[types.UID]templateComparison{}}
+	dc.deployments.AddHandler(controlplane.InformerHandler[*appsv1.Deployment]{
 		OnAdd:    func(d *appsv1.Deployment) { dc.queue.Add(api.KeyOf(d)) },
 		OnUpdate: func(_, d *appsv1.Deployment) { dc.queue.Add(api.KeyOf(d)) },
 		OnDelete: func(d *appsv1.Deployment, _ bool) { dc.queue.Add(api.KeyOf(d)) },
 	})
-	m.replicaSets.Handle(controlplane.Handler[*appsv1.ReplicaSet]{
+	m.replicaSets.AddHandler(controlplane.InformerHandler[*appsv1.ReplicaSet]{
 		OnAdd:    dc.replicaSetChanged,
 		OnUpdate: dc.updateReplicaSet,
 		OnDelete: func(rs *appsv1.ReplicaSet, _ bool) {
-			delete(dc.comparisons, rs.UID)
+			delete(dc.templateComparisons, rs.UID)
 			dc.enqueueOwner(rs)
 		},
 	})
-	m.pods.Handle(controlplane.Handler[*corev1.Pod]{OnDelete: func(pod *corev1.Pod, _ bool) { dc.podDeleted(pod) }})
+	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{OnDelete: func(pod *corev1.Pod, _ bool) { dc.podDeleted(pod) }})
 	return dc
 }
 
@@ -76,7 +76,7 @@ func (dc *deploymentController) replicaSetChanged(rs *appsv1.ReplicaSet) {
 		return
 	}
 	for i := range dc.deployments.Len() { // queue every Deployment that might adopt the orphan
-		if d := dc.deployments.At(i); d.Namespace == rs.Namespace && selects(d.Spec.Selector, rs.Labels) {
+		if d := dc.deployments.At(i); d.Namespace == rs.Namespace && selectorMatchesLabels(d.Spec.Selector, rs.Labels) {
 			dc.queue.Add(api.KeyOf(d))
 		}
 	}
@@ -107,7 +107,7 @@ func (dc *deploymentController) podDeleted(pod *corev1.Pod) {
 	if ref == nil || ref.Kind != "ReplicaSet" {
 		return
 	}
-	rs, ok := dc.replicaSets.Named(pod.Namespace, ref.Name)
+	rs, ok := dc.replicaSets.GetByName(pod.Namespace, ref.Name)
 	if !ok || rs.UID != ref.UID {
 		return
 	}
@@ -129,7 +129,7 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 		return nil
 	}
 	d := dc.shallowCopy(cached)
-	defer dc.copies.Put(d) // safe to recycle, because every write uses its own copy
+	defer dc.freeDeploymentCopies.Put(d) // safe to recycle, because every write uses its own copy
 	if selector := d.Spec.Selector; selector == nil || len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		dc.events.Record(controlplane.Event{Resource: api.Deployments, Object: d, Type: corev1.EventTypeWarning,
 			Reason:  "SelectingAll",
@@ -143,7 +143,7 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 	r := &rollout{deploymentController: dc, deployment: d, sets: sets}
 	switch {
 	case d.DeletionTimestamp != nil:
-		if err := r.findSets(p, false); err != nil {
+		if err := r.splitReplicaSets(p, false); err != nil {
 			return err
 		}
 		return r.writeStatus(p, r.calculateStatus())
@@ -170,32 +170,32 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 // that no longer match.
 func (dc *deploymentController) replicaSetsOf(p *sim.Proc, d *appsv1.Deployment) ([]*appsv1.ReplicaSet, error) {
 	sets := dc.rsByOwner.Get(string(d.UID))
-	for _, rs := range dc.rsByOwner.Get(orphansOf(d.Namespace)) {
-		if selects(d.Spec.Selector, rs.Labels) {
+	for _, rs := range dc.rsByOwner.Get(orphanIndexKey(d.Namespace)) {
+		if selectorMatchesLabels(d.Spec.Selector, rs.Labels) {
 			sets = append(sets, rs)
 		}
 	}
-	c := claimer[*appsv1.ReplicaSet]{manager: dc.manager, owner: d,
-		match: func(rs *appsv1.ReplicaSet) bool { return selects(d.Spec.Selector, rs.Labels) }}
-	owned, err := c.claim(p, sets)
+	c := controllerRefManager[*appsv1.ReplicaSet]{manager: dc.manager, owner: d,
+		matchesSelector: func(rs *appsv1.ReplicaSet) bool { return selectorMatchesLabels(d.Spec.Selector, rs.Labels) }}
+	owned, err := c.adoptAndRelease(p, sets)
 	if err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(owned, byCreation)
+	slices.SortStableFunc(owned, compareReplicaSetAge)
 	return owned, nil
 }
 
-// byCreation sorts ReplicaSets by age, oldest first, then by name.
-func byCreation(a, b *appsv1.ReplicaSet) int {
+// compareReplicaSetAge sorts ReplicaSets by age, oldest first, then by name.
+func compareReplicaSetAge(a, b *appsv1.ReplicaSet) int {
 	if a.CreationTimestamp.Equal(&b.CreationTimestamp) {
-		return boolFirst(a.Name < b.Name)
+		return compareResultFromLess(a.Name < b.Name)
 	}
-	return boolFirst(a.CreationTimestamp.Before(&b.CreationTimestamp))
+	return compareResultFromLess(a.CreationTimestamp.Before(&b.CreationTimestamp))
 }
 
 // hasTemplate reports whether rs has the Deployment's pod template, ignoring the pod-template-hash label.
 func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.ReplicaSet) bool {
-	c, ok := dc.comparisons[rs.UID]
+	c, ok := dc.templateComparisons[rs.UID]
 	if ok && c.owner == d.UID && c.deploymentGeneration == d.Generation && c.replicaSetGeneration == rs.Generation {
 		return c.equal
 	}
@@ -205,7 +205,7 @@ func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.Rep
 	}
 	c = templateComparison{deploymentGeneration: d.Generation, replicaSetGeneration: rs.Generation, owner: d.UID,
 		equal: equality.Semantic.DeepEqual(template, &d.Spec.Template)}
-	dc.comparisons[rs.UID] = c
+	dc.templateComparisons[rs.UID] = c
 	return c.equal
 }
 
@@ -213,20 +213,20 @@ func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.Rep
 type rollout struct {
 	*deploymentController
 	// shallow copy: only the status and top-level metadata may be modified; the rest is shared with the informer cache
-	deployment *appsv1.Deployment
-	sets       []*appsv1.ReplicaSet // the Deployment's ReplicaSets, oldest first
-	new        *appsv1.ReplicaSet   // the ReplicaSet with the current template, or nil if it does not exist yet
-	old        []*appsv1.ReplicaSet
+	deployment     *appsv1.Deployment
+	sets           []*appsv1.ReplicaSet // the Deployment's ReplicaSets, oldest first
+	newReplicaSet  *appsv1.ReplicaSet   // the ReplicaSet with the current template, or nil if it does not exist yet
+	oldReplicaSets []*appsv1.ReplicaSet
 
 	upToDate bool // the new ReplicaSet's annotations and the Deployment's revision are up to date
 }
 
 // allReplicaSets returns the old ReplicaSets followed by the new one.
 func (r *rollout) allReplicaSets() []*appsv1.ReplicaSet {
-	if r.new == nil {
-		return r.old
+	if r.newReplicaSet == nil {
+		return r.oldReplicaSets
 	}
-	return append(slices.Clone(r.old), r.new)
+	return append(slices.Clone(r.oldReplicaSets), r.newReplicaSet)
 }
 
 // activeReplicaSets returns the ReplicaSets whose spec.replicas is greater than zero.
@@ -240,7 +240,7 @@ func activeReplicaSets(sets []*appsv1.ReplicaSet) []*appsv1.ReplicaSet {
 	return found
 }
 
-func specReplicas(sets []*appsv1.ReplicaSet) (n int32) {
+func sumSpecReplicas(sets []*appsv1.ReplicaSet) (n int32) {
 	for _, rs := range sets {
 		n += replicasOf(rs.Spec.Replicas)
 	}
@@ -272,7 +272,7 @@ func (r *rollout) resolveFenceposts() (surge, unavailable int32) {
 			maxUnavailable = update.MaxUnavailable
 		}
 	}
-	surge, unavailable = scaledValue(maxSurge, r.replicas(), true), scaledValue(maxUnavailable, r.replicas(), false)
+	surge, unavailable = resolveIntOrPercent(maxSurge, r.replicas(), true), resolveIntOrPercent(maxUnavailable, r.replicas(), false)
 	if surge == 0 && unavailable == 0 {
 		unavailable = 1
 	}
@@ -285,7 +285,7 @@ func (r *rollout) checkPaused(p *sim.Proc) error {
 		return nil
 	}
 	c := deploymentCondition(&r.deployment.Status, appsv1.DeploymentProgressing)
-	if c != nil && c.Reason == reasonTimedOut {
+	if c != nil && c.Reason == reasonProgressDeadlineExceeded {
 		return nil
 	}
 	noted := c != nil && c.Reason == reasonPaused
@@ -305,7 +305,7 @@ func (r *rollout) checkPaused(p *sim.Proc) error {
 // shallowCopy returns a shallow copy of d with a deep copy of its status, which is all that the controller or a status
 // update modifies.
 func (dc *deploymentController) shallowCopy(d *appsv1.Deployment) *appsv1.Deployment {
-	copied := dc.copies.Get()
+	copied := dc.freeDeploymentCopies.Get()
 	*copied = *d
 	d.Status.DeepCopyInto(&copied.Status)
 	return copied
@@ -316,7 +316,7 @@ func (r *rollout) saveStatus(p *sim.Proc) error {
 	written := r.shallowCopy(r.deployment)
 	updated, err := api.UpdateStatus(p, r.client, written)
 	if err == nil {
-		r.copies.Put(written)
+		r.freeDeploymentCopies.Put(written)
 		r.deployment.ResourceVersion = updated.ResourceVersion
 	}
 	return err
@@ -324,7 +324,7 @@ func (r *rollout) saveStatus(p *sim.Proc) error {
 
 // isScalingEvent reports whether the Deployment's spec.replicas has changed since its ReplicaSets were last scaled.
 func (r *rollout) isScalingEvent(p *sim.Proc) (bool, error) {
-	if err := r.findSets(p, false); err != nil {
+	if err := r.splitReplicaSets(p, false); err != nil {
 		return false, err
 	}
 	for _, rs := range activeReplicaSets(r.allReplicaSets()) {
@@ -338,7 +338,7 @@ func (r *rollout) isScalingEvent(p *sim.Proc) (bool, error) {
 // syncScale scales a Deployment without advancing its rollout. It is used when the Deployment is paused or has been
 // scaled.
 func (r *rollout) syncScale(p *sim.Proc) error {
-	if err := r.findSets(p, false); err != nil {
+	if err := r.splitReplicaSets(p, false); err != nil {
 		return err
 	}
 	if err := r.scale(p); err != nil {
@@ -367,7 +367,7 @@ func (r *rollout) recordScaling(rs *appsv1.ReplicaSet, from, to int32) {
 	}
 	r.events.Record(controlplane.Event{Resource: api.Deployments, Object: r.deployment, Reason: "ScalingReplicaSet",
 		Message: message,
-		Trace: sim.Event{Level: sim.Story, Related: api.ResourceEventName(api.ReplicaSets, rs.Namespace, rs.Name),
+		Trace: sim.Event{Level: sim.LevelStory, Related: api.TraceNameForResource(api.ReplicaSets, rs.Namespace, rs.Name),
 			Details: sim.Details{Count: int64(to), Total: int64(from)}}})
 }
 

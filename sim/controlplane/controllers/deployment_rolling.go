@@ -19,23 +19,23 @@ import (
 
 // Reasons of Deployment conditions (util/deployment_util.go).
 const (
-	reasonTimedOut  = "ProgressDeadlineExceeded"
-	reasonPaused    = "DeploymentPaused"
-	reasonResumed   = "DeploymentResumed"
-	reasonAvailable = "NewReplicaSetAvailable"
+	reasonProgressDeadlineExceeded = "ProgressDeadlineExceeded"
+	reasonPaused                   = "DeploymentPaused"
+	reasonResumed                  = "DeploymentResumed"
+	reasonAvailable                = "NewReplicaSetAvailable"
 )
 
 // rolloutRolling replaces old pods with new ones within the limits of maxSurge and maxUnavailable.
 func (r *rollout) rolloutRolling(p *sim.Proc) error {
-	if err := r.findSets(p, true); err != nil {
+	if err := r.splitReplicaSets(p, true); err != nil {
 		return err
 	}
-	changed, err := r.reconcileNew(p)
+	changed, err := r.reconcileNewReplicaSet(p)
 	if err != nil {
 		return err
 	}
 	if !changed {
-		if changed, err = r.reconcileOld(p); err != nil {
+		if changed, err = r.reconcileOldReplicaSets(p); err != nil {
 			return err
 		}
 	}
@@ -47,28 +47,28 @@ func (r *rollout) rolloutRolling(p *sim.Proc) error {
 	return r.syncRolloutStatus(p)
 }
 
-func (r *rollout) reconcileNew(p *sim.Proc) (bool, error) {
-	size := *r.new.Spec.Replicas
+func (r *rollout) reconcileNewReplicaSet(p *sim.Proc) (bool, error) {
+	size := *r.newReplicaSet.Spec.Replicas
 	switch {
 	case size == r.replicas():
 		return false, nil
 	case size > r.replicas():
-		return r.scaleSet(p, r.new, r.replicas(), false)
+		return r.scaleReplicaSet(p, r.newReplicaSet, r.replicas(), false)
 	}
-	return r.scaleSet(p, r.new, r.newReplicas(r.old, size), false)
+	return r.scaleReplicaSet(p, r.newReplicaSet, r.newReplicas(r.oldReplicaSets, size), false)
 }
 
-// reconcileOld scales down the old ReplicaSets. Unhealthy replicas are removed first, because that does not reduce
+// reconcileOldReplicaSets scales down the old ReplicaSets. Unhealthy replicas are removed first, because that does not reduce
 // availability.
-func (r *rollout) reconcileOld(p *sim.Proc) (bool, error) {
-	old := activeReplicaSets(r.old)
+func (r *rollout) reconcileOldReplicaSets(p *sim.Proc) (bool, error) {
+	old := activeReplicaSets(r.oldReplicaSets)
 	if len(old) == 0 {
 		return false, nil
 	}
 	_, maxUnavailable := r.resolveFenceposts()
 	minAvailable := r.replicas() - maxUnavailable
-	newUnavailable := *r.new.Spec.Replicas - r.new.Status.AvailableReplicas
-	budget := specReplicas(r.allReplicaSets()) - minAvailable - newUnavailable
+	newUnavailable := *r.newReplicaSet.Spec.Replicas - r.newReplicaSet.Status.AvailableReplicas
+	budget := sumSpecReplicas(r.allReplicaSets()) - minAvailable - newUnavailable
 	if budget <= 0 {
 		return false, nil
 	}
@@ -81,18 +81,18 @@ func (r *rollout) reconcileOld(p *sim.Proc) (bool, error) {
 		case n < 0: // the status still counts pods that are being deleted; wait until it is up to date
 			return false, nil
 		}
-		if _, err := r.scaleSet(p, rs, *rs.Spec.Replicas-n, false); err != nil {
+		if _, err := r.scaleReplicaSet(p, rs, *rs.Spec.Replicas-n, false); err != nil {
 			return false, nil // as upstream, leave the retry to the next sync
 		}
 		cleaned += n
 	}
 	down, spare := int32(0), availableReplicas(r.allReplicaSets())-minAvailable
-	for _, rs := range activeReplicaSets(r.old) {
+	for _, rs := range activeReplicaSets(r.oldReplicaSets) {
 		if down >= spare {
 			break
 		}
 		n := min(*rs.Spec.Replicas, spare-down)
-		if _, err := r.scaleSet(p, rs, *rs.Spec.Replicas-n, false); err != nil {
+		if _, err := r.scaleReplicaSet(p, rs, *rs.Spec.Replicas-n, false); err != nil {
 			return false, nil // as upstream, leave the retry to the next sync
 		}
 		down += n
@@ -102,12 +102,12 @@ func (r *rollout) reconcileOld(p *sim.Proc) (bool, error) {
 
 // rolloutRecreate terminates all old pods before it creates new ones.
 func (r *rollout) rolloutRecreate(p *sim.Proc) error {
-	if err := r.findSets(p, false); err != nil {
+	if err := r.splitReplicaSets(p, false); err != nil {
 		return err
 	}
 	scaledDown := false
-	for _, rs := range activeReplicaSets(r.old) {
-		done, err := r.scaleSet(p, rs, 0, false)
+	for _, rs := range activeReplicaSets(r.oldReplicaSets) {
+		done, err := r.scaleReplicaSet(p, rs, 0, false)
 		if err != nil {
 			return err
 		}
@@ -116,12 +116,12 @@ func (r *rollout) rolloutRecreate(p *sim.Proc) error {
 	if scaledDown || r.oldPodsRunning() {
 		return r.syncRolloutStatus(p)
 	}
-	if r.new == nil {
-		if err := r.findSets(p, true); err != nil {
+	if r.newReplicaSet == nil {
+		if err := r.splitReplicaSets(p, true); err != nil {
 			return err
 		}
 	}
-	if _, err := r.scaleSet(p, r.new, r.replicas(), false); err != nil {
+	if _, err := r.scaleReplicaSet(p, r.newReplicaSet, r.replicas(), false); err != nil {
 		return err
 	}
 	if r.isComplete(&r.deployment.Status) {
@@ -135,12 +135,12 @@ func (r *rollout) rolloutRecreate(p *sim.Proc) error {
 // oldPodsRunning reports whether any pod of an old ReplicaSet may still be running, including pods that are stuck on a
 // dead node.
 func (r *rollout) oldPodsRunning() bool {
-	for _, rs := range r.old {
+	for _, rs := range r.oldReplicaSets {
 		if rs.Status.Replicas > 0 {
 			return true
 		}
 		for _, pod := range r.podsByOwner.Get(string(rs.UID)) {
-			if !isTerminal(pod) {
+			if !isPodTerminal(pod) {
 				return true
 			}
 		}
@@ -195,7 +195,7 @@ func (r *rollout) calculateStatus() *appsv1.DeploymentStatus {
 	all := r.allReplicaSets()
 	status := &appsv1.DeploymentStatus{ObservedGeneration: r.deployment.Generation, AvailableReplicas: availableReplicas(all),
 		CollisionCount: r.deployment.Status.CollisionCount, Conditions: slices.Clone(r.deployment.Status.Conditions)}
-	status.UnavailableReplicas = max(specReplicas(all)-status.AvailableReplicas, 0)
+	status.UnavailableReplicas = max(sumSpecReplicas(all)-status.AvailableReplicas, 0)
 	terminating, known := int32(0), true
 	for _, rs := range all {
 		status.Replicas += rs.Status.Replicas
@@ -206,8 +206,8 @@ func (r *rollout) calculateStatus() *appsv1.DeploymentStatus {
 			terminating += *rs.Status.TerminatingReplicas
 		}
 	}
-	if r.new != nil {
-		status.UpdatedReplicas = r.new.Status.Replicas
+	if r.newReplicaSet != nil {
+		status.UpdatedReplicas = r.newReplicaSet.Status.Replicas
 	}
 	if r.release.TerminatingReplicas && known {
 		status.TerminatingReplicas = &terminating
@@ -239,7 +239,7 @@ func (r *rollout) syncRolloutStatus(p *sim.Proc) error {
 	} else {
 		removeCondition(status, appsv1.DeploymentReplicaFailure)
 	}
-	if equalStatus(&r.deployment.Status, status) {
+	if equalDeploymentStatus(&r.deployment.Status, status) {
 		r.requeueStuck(status)
 		return nil
 	}
@@ -251,8 +251,8 @@ func (r *rollout) syncRolloutStatus(p *sim.Proc) error {
 // first, or nil if there is none.
 func (r *rollout) replicaFailure() *appsv1.ReplicaSetCondition {
 	all := r.allReplicaSets()
-	if r.new != nil {
-		all = append([]*appsv1.ReplicaSet{r.new}, r.old...)
+	if r.newReplicaSet != nil {
+		all = append([]*appsv1.ReplicaSet{r.newReplicaSet}, r.oldReplicaSets...)
 	}
 	for _, rs := range all {
 		for i := range rs.Status.Conditions {
@@ -264,7 +264,7 @@ func (r *rollout) replicaFailure() *appsv1.ReplicaSetCondition {
 	return nil
 }
 
-func equalStatus(a, b *appsv1.DeploymentStatus) bool {
+func equalDeploymentStatus(a, b *appsv1.DeploymentStatus) bool {
 	return a.ObservedGeneration == b.ObservedGeneration && a.Replicas == b.Replicas &&
 		a.UpdatedReplicas == b.UpdatedReplicas && a.ReadyReplicas == b.ReadyReplicas &&
 		a.AvailableReplicas == b.AvailableReplicas && a.UnavailableReplicas == b.UnavailableReplicas &&
@@ -274,8 +274,8 @@ func equalStatus(a, b *appsv1.DeploymentStatus) bool {
 
 func (r *rollout) setProgress(status *appsv1.DeploymentStatus, current *appsv1.DeploymentCondition) {
 	subject := fmt.Sprintf("Deployment %q", r.deployment.Name)
-	if r.new != nil {
-		subject = fmt.Sprintf("ReplicaSet %q", r.new.Name)
+	if r.newReplicaSet != nil {
+		subject = fmt.Sprintf("ReplicaSet %q", r.newReplicaSet.Name)
 	}
 	switch {
 	case r.isComplete(status):
@@ -291,7 +291,7 @@ func (r *rollout) setProgress(status *appsv1.DeploymentStatus, current *appsv1.D
 		removeCondition(status, appsv1.DeploymentProgressing)
 		status.Conditions = append(status.Conditions, c)
 	case r.timedOut(status):
-		r.setCondition(status, appsv1.DeploymentProgressing, corev1.ConditionFalse, reasonTimedOut,
+		r.setCondition(status, appsv1.DeploymentProgressing, corev1.ConditionFalse, reasonProgressDeadlineExceeded,
 			subject+" has timed out progressing.")
 	}
 }
@@ -308,7 +308,7 @@ func (r *rollout) timedOut(status *appsv1.DeploymentStatus) bool {
 	if c == nil || c.Reason == reasonAvailable {
 		return false
 	}
-	return c.Reason == reasonTimedOut || c.LastUpdateTime.Add(r.deadline()).Before(r.process.Machine().Clock().Now())
+	return c.Reason == reasonProgressDeadlineExceeded || c.LastUpdateTime.Add(r.deadline()).Before(r.process.Machine().Clock().Now())
 }
 
 func (r *rollout) deadline() time.Duration {
@@ -317,7 +317,7 @@ func (r *rollout) deadline() time.Duration {
 
 func (r *rollout) requeueStuck(status *appsv1.DeploymentStatus) {
 	c := deploymentCondition(&r.deployment.Status, appsv1.DeploymentProgressing)
-	if !r.hasProgressDeadline() || c == nil || r.isComplete(status) || c.Reason == reasonTimedOut {
+	if !r.hasProgressDeadline() || c == nil || r.isComplete(status) || c.Reason == reasonProgressDeadlineExceeded {
 		return
 	}
 	left := c.LastUpdateTime.Add(r.deadline()).Sub(r.process.Machine().Clock().Now())
@@ -330,7 +330,7 @@ func (r *rollout) requeueStuck(status *appsv1.DeploymentStatus) {
 
 // writeStatus writes the Deployment's status if it has changed.
 func (r *rollout) writeStatus(p *sim.Proc, status *appsv1.DeploymentStatus) error {
-	if equalStatus(&r.deployment.Status, status) {
+	if equalDeploymentStatus(&r.deployment.Status, status) {
 		return nil
 	}
 	r.deployment.Status = *status

@@ -36,9 +36,9 @@ var annotationsToSkip = [...]string{corev1.LastAppliedConfigAnnotation, revision
 
 func intOrPercent(text string) intstr.IntOrString { return intstr.Parse(text) }
 
-// scaledValue resolves an integer or a percentage of total, rounding up or down. It returns 0 if value is nil or
+// resolveIntOrPercent resolves an integer or a percentage of total, rounding up or down. It returns 0 if value is nil or
 // invalid.
-func scaledValue(value *intstr.IntOrString, total int32, roundUp bool) int32 {
+func resolveIntOrPercent(value *intstr.IntOrString, total int32, roundUp bool) int32 {
 	if value == nil {
 		return 0
 	}
@@ -69,44 +69,44 @@ func revisionOf(obj api.Object) int64 {
 	return n
 }
 
-// findSets splits the ReplicaSets into the new one and the old ones and updates the revision. If create is true, it
+// splitReplicaSets splits the ReplicaSets into the new one and the old ones and updates the revision. If create is true, it
 // creates a missing new ReplicaSet. Once the new ReplicaSet is up to date, further calls in the same sync do nothing.
-func (r *rollout) findSets(p *sim.Proc, create bool) error {
+func (r *rollout) splitReplicaSets(p *sim.Proc, create bool) error {
 	if r.upToDate {
 		return nil
 	}
-	r.new, r.old = nil, nil
+	r.newReplicaSet, r.oldReplicaSets = nil, nil
 	for _, rs := range r.sets {
-		if r.new == nil && r.hasTemplate(r.deployment, rs) {
-			r.new = rs // choose the oldest; in rare cases several match
+		if r.newReplicaSet == nil && r.hasTemplate(r.deployment, rs) {
+			r.newReplicaSet = rs // choose the oldest; in rare cases several match
 		} else {
-			r.old = append(r.old, rs)
+			r.oldReplicaSets = append(r.oldReplicaSets, rs)
 		}
 	}
 	revision := int64(0)
-	for _, rs := range r.old {
+	for _, rs := range r.oldReplicaSets {
 		revision = max(revision, revisionOf(rs))
 	}
 	revision++
 	switch {
-	case r.new != nil:
-		return r.refreshNew(p, revision)
+	case r.newReplicaSet != nil:
+		return r.syncNewReplicaSetRevision(p, revision)
 	case create:
-		return r.createNew(p, revision)
+		return r.createNewReplicaSet(p, revision)
 	}
 	return nil
 }
 
-// refreshNew updates the new ReplicaSet's annotations and the Deployment's revision.
-func (r *rollout) refreshNew(p *sim.Proc, revision int64) error {
-	rs := r.draftOf(r.new)
-	changed := r.annotate(rs, revision, true)
+// syncNewReplicaSetRevision updates the new ReplicaSet's annotations and the Deployment's revision.
+func (r *rollout) syncNewReplicaSetRevision(p *sim.Proc, revision int64) error {
+	rs := r.scratchCopyOf(r.newReplicaSet)
+	changed := r.annotateReplicaSet(rs, revision, true)
 	if changed || rs.Spec.MinReadySeconds != r.deployment.Spec.MinReadySeconds {
-		rs = withOwnAnnotations(rs)
+		rs = copyWithMutableAnnotations(rs)
 		rs.Spec.MinReadySeconds = r.deployment.Spec.MinReadySeconds
 		updated, err := api.UpdateObject(p, r.client, rs)
 		if err == nil {
-			r.replaceSet(updated)
+			r.replaceReplicaSet(updated)
 		}
 		return err
 	}
@@ -123,38 +123,38 @@ func (r *rollout) refreshNew(p *sim.Proc, revision int64) error {
 	return nil
 }
 
-// draftOf is like withOwnAnnotations but returns a reused scratch copy, for checking whether a write is needed. The
+// scratchCopyOf is like copyWithMutableAnnotations but returns a reused scratch copy, for checking whether a write is needed. The
 // copy is valid only until the next call or until the process blocks.
-func (dc *deploymentController) draftOf(rs *appsv1.ReplicaSet) *appsv1.ReplicaSet {
-	annotations := dc.draft.Annotations
+func (dc *deploymentController) scratchCopyOf(rs *appsv1.ReplicaSet) *appsv1.ReplicaSet {
+	annotations := dc.scratchReplicaSet.Annotations
 	if annotations == nil {
 		annotations = map[string]string{}
 	}
 	clear(annotations)
 	maps.Copy(annotations, rs.Annotations)
-	dc.draft = *rs
-	dc.draft.Annotations = annotations
-	return &dc.draft
+	dc.scratchReplicaSet = *rs
+	dc.scratchReplicaSet.Annotations = annotations
+	return &dc.scratchReplicaSet
 }
 
-// withOwnAnnotations returns a shallow copy of rs whose annotations and top-level spec fields can be modified.
-func withOwnAnnotations(rs *appsv1.ReplicaSet) *appsv1.ReplicaSet {
+// copyWithMutableAnnotations returns a shallow copy of rs whose annotations and top-level spec fields can be modified.
+func copyWithMutableAnnotations(rs *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	copied := *rs
 	copied.Annotations = maps.Clone(rs.Annotations)
 	return &copied
 }
 
-// replaceSet replaces the rollout's copy of a ReplicaSet with its updated version for the rest of the sync.
-func (r *rollout) replaceSet(updated *appsv1.ReplicaSet) {
-	for _, list := range [][]*appsv1.ReplicaSet{r.sets, r.old} {
+// replaceReplicaSet replaces the rollout's copy of a ReplicaSet with its updated version for the rest of the sync.
+func (r *rollout) replaceReplicaSet(updated *appsv1.ReplicaSet) {
+	for _, list := range [][]*appsv1.ReplicaSet{r.sets, r.oldReplicaSets} {
 		for i := range list {
 			if list[i].UID == updated.UID {
 				list[i] = updated
 			}
 		}
 	}
-	if r.new != nil && r.new.UID == updated.UID {
-		r.new = updated
+	if r.newReplicaSet != nil && r.newReplicaSet.UID == updated.UID {
+		r.newReplicaSet = updated
 	}
 }
 
@@ -175,9 +175,9 @@ func (r *rollout) setRevision(revision string) bool {
 	return true
 }
 
-// annotate copies the Deployment's annotations to a ReplicaSet and sets its revision. It reports whether anything
+// annotateReplicaSet copies the Deployment's annotations to a ReplicaSet and sets its revision. It reports whether anything
 // changed.
-func (r *rollout) annotate(rs *appsv1.ReplicaSet, revision int64, exists bool) (changed bool) {
+func (r *rollout) annotateReplicaSet(rs *appsv1.ReplicaSet, revision int64, exists bool) (changed bool) {
 	if rs.Annotations == nil {
 		rs.Annotations = map[string]string{}
 	}
@@ -222,21 +222,21 @@ func (r *rollout) annotateReplicas(rs *appsv1.ReplicaSet) (changed bool) {
 	return changed
 }
 
-// createNew creates the ReplicaSet for the Deployment's current template.
-func (r *rollout) createNew(p *sim.Proc, revision int64) error {
+// createNewReplicaSet creates the ReplicaSet for the Deployment's current template.
+func (r *rollout) createNewReplicaSet(p *sim.Proc, revision int64) error {
 	hash := api.ComputeHash(&r.deployment.Spec.Template, r.deployment.Status.CollisionCount)
 	template := *r.deployment.Spec.Template.DeepCopy()
-	template.Labels = withLabel(template.Labels, hash)
+	template.Labels = withTemplateHashLabel(template.Labels, hash)
 	selector := r.deployment.Spec.Selector.DeepCopy()
-	selector.MatchLabels = withLabel(selector.MatchLabels, hash)
+	selector.MatchLabels = withTemplateHashLabel(selector.MatchLabels, hash)
 	rs := &appsv1.ReplicaSet{
 		ObjectMeta: metav1.ObjectMeta{Namespace: r.deployment.Namespace, Name: r.deployment.Name + "-" + hash,
 			OwnerReferences: []metav1.OwnerReference{*ownerReference(r.deployment)}, Labels: template.Labels},
 		Spec: appsv1.ReplicaSetSpec{MinReadySeconds: r.deployment.Spec.MinReadySeconds, Selector: selector, Template: template},
 	}
-	count := r.newReplicas(r.old, 0)
+	count := r.newReplicas(r.oldReplicaSets, 0)
 	rs.Spec.Replicas = &count
-	r.annotate(rs, revision, false)
+	r.annotateReplicaSet(rs, revision, false)
 	created, err := api.CreateObject(p, r.client, rs)
 	switch {
 	case api.IsAlreadyExists(err):
@@ -253,10 +253,10 @@ func (r *rollout) createNew(p *sim.Proc, revision int64) error {
 			Reason: "ReplicaSetCreateError", Message: message})
 		return err
 	}
-	r.new = created
+	r.newReplicaSet = created
 	r.sets = append(r.sets, created)
 	if count > 0 {
-		r.setCause(created)
+		r.setTraceCause(created)
 		r.recordScaling(created, 0, count)
 	}
 	changed := r.setRevision(strconv.FormatInt(revision, 10))
@@ -274,12 +274,12 @@ func (r *rollout) createNew(p *sim.Proc, revision int64) error {
 // handleNameCollision handles an AlreadyExists error for the new ReplicaSet. Either the Deployment's own ReplicaSet was
 // not yet in the cache, or the template hash collided.
 func (r *rollout) handleNameCollision(p *sim.Proc, name string, failure error) error {
-	rs, ok := r.replicaSets.Named(r.deployment.Namespace, name)
+	rs, ok := r.replicaSets.GetByName(r.deployment.Namespace, name)
 	if !ok {
 		return failure
 	}
 	if controllerUID(rs) == string(r.deployment.UID) && r.hasTemplate(r.deployment, rs) {
-		r.new = rs
+		r.newReplicaSet = rs
 		return nil
 	}
 	count := int32(1)
@@ -291,7 +291,7 @@ func (r *rollout) handleNameCollision(p *sim.Proc, name string, failure error) e
 	return failure
 }
 
-func withLabel(set map[string]string, hash string) map[string]string {
+func withTemplateHashLabel(set map[string]string, hash string) map[string]string {
 	with := maps.Clone(set)
 	if with == nil {
 		with = map[string]string{}
@@ -306,48 +306,48 @@ func (r *rollout) newReplicas(old []*appsv1.ReplicaSet, current int32) int32 {
 		return r.replicas()
 	}
 	surge, _ := r.resolveFenceposts()
-	room := r.replicas() + surge - specReplicas(old) - current
+	room := r.replicas() + surge - sumSpecReplicas(old) - current
 	if room <= 0 {
 		return current
 	}
 	return current + min(room, r.replicas()-current)
 }
 
-// scaleSet scales a ReplicaSet to size and reports whether its size changed.
-func (r *rollout) scaleSet(p *sim.Proc, rs *appsv1.ReplicaSet, size int32, force bool) (bool, error) {
+// scaleReplicaSet scales a ReplicaSet to size and reports whether its size changed.
+func (r *rollout) scaleReplicaSet(p *sim.Proc, rs *appsv1.ReplicaSet, size int32, force bool) (bool, error) {
 	from := replicasOf(rs.Spec.Replicas)
 	if !force && from == size {
 		return false, nil
 	}
-	copied := r.draftOf(rs)
+	copied := r.scratchCopyOf(rs)
 	if annotated := r.annotateReplicas(copied); from == size && !annotated {
 		return false, nil
 	}
-	copied = withOwnAnnotations(copied)
+	copied = copyWithMutableAnnotations(copied)
 	copied.Spec.Replicas = &size
 	cause := r.kernel.Cause()
 	updated, err := api.UpdateObject(p, r.client, copied)
 	if err != nil {
 		return false, err
 	}
-	r.replaceSet(updated)
+	r.replaceReplicaSet(updated)
 	if from != size {
-		r.setCause(updated)
+		r.setTraceCause(updated)
 		r.recordScaling(updated, from, size)
 	}
-	r.kernel.Because(cause)
+	r.kernel.SetCause(cause)
 	return from != size, nil
 }
 
 // scale adjusts the ReplicaSets to the Deployment's replica count, proportionally if several are active.
 func (r *rollout) scale(p *sim.Proc) error {
 	if one := r.activeOrLatest(); one != nil {
-		_, err := r.scaleSet(p, one, r.replicas(), false)
+		_, err := r.scaleReplicaSet(p, one, r.replicas(), false)
 		return err
 	}
 	if r.isSaturated() {
-		for _, rs := range activeReplicaSets(r.old) {
-			if _, err := r.scaleSet(p, rs, 0, false); err != nil {
+		for _, rs := range activeReplicaSets(r.oldReplicaSets) {
+			if _, err := r.scaleReplicaSet(p, rs, 0, false); err != nil {
 				return err
 			}
 		}
@@ -361,9 +361,9 @@ func (r *rollout) scale(p *sim.Proc) error {
 	if surge, _ := r.resolveFenceposts(); r.replicas() > 0 {
 		allowed = r.replicas() + surge
 	}
-	sizes := r.proportionalSizes(sets, allowed-specReplicas(sets))
+	sizes := r.proportionalSizes(sets, allowed-sumSpecReplicas(sets))
 	for i, rs := range sets {
-		if _, err := r.scaleSet(p, rs, sizes[i], true); err != nil {
+		if _, err := r.scaleReplicaSet(p, rs, sizes[i], true); err != nil {
 			return err
 		}
 	}
@@ -378,9 +378,9 @@ func (r *rollout) proportionalSizes(sets []*appsv1.ReplicaSet, toAdd int32) []in
 			return int(y - x)
 		}
 		if toAdd > 0 {
-			return byCreation(b, a)
+			return compareReplicaSetAge(b, a)
 		}
-		return byCreation(a, b)
+		return compareReplicaSetAge(a, b)
 	})
 	sizes := make([]int32, len(sets))
 	added := int32(0)
@@ -426,10 +426,10 @@ func (r *rollout) proportionalShare(rs *appsv1.ReplicaSet) int32 {
 func (r *rollout) activeOrLatest() *appsv1.ReplicaSet {
 	switch sets := activeReplicaSets(r.allReplicaSets()); len(sets) {
 	case 0:
-		if r.new != nil || len(r.old) == 0 {
-			return r.new
+		if r.newReplicaSet != nil || len(r.oldReplicaSets) == 0 {
+			return r.newReplicaSet
 		}
-		return r.old[len(r.old)-1]
+		return r.oldReplicaSets[len(r.oldReplicaSets)-1]
 	case 1:
 		return sets[0]
 	}
@@ -438,12 +438,12 @@ func (r *rollout) activeOrLatest() *appsv1.ReplicaSet {
 
 // isSaturated reports whether the new ReplicaSet has all the desired replicas and all of them are available.
 func (r *rollout) isSaturated() bool {
-	if r.new == nil {
+	if r.newReplicaSet == nil {
 		return false
 	}
-	desired, ok := intAnnotation(r.new, desiredReplicasAnnotation)
-	return ok && *r.new.Spec.Replicas == r.replicas() && desired == r.replicas() &&
-		r.new.Status.AvailableReplicas == r.replicas()
+	desired, ok := intAnnotation(r.newReplicaSet, desiredReplicasAnnotation)
+	return ok && *r.newReplicaSet.Spec.Replicas == r.replicas() && desired == r.replicas() &&
+		r.newReplicaSet.Status.AvailableReplicas == r.replicas()
 }
 
 // cleanup deletes old ReplicaSets beyond the history limit.
@@ -452,7 +452,7 @@ func (r *rollout) cleanup(p *sim.Proc) error {
 	if r.deployment.Spec.RevisionHistoryLimit != nil {
 		limit = *r.deployment.Spec.RevisionHistoryLimit
 	}
-	old := slices.DeleteFunc(slices.Clone(r.old), func(rs *appsv1.ReplicaSet) bool { return rs.DeletionTimestamp != nil })
+	old := slices.DeleteFunc(slices.Clone(r.oldReplicaSets), func(rs *appsv1.ReplicaSet) bool { return rs.DeletionTimestamp != nil })
 	excess := len(old) - int(limit)
 	slices.SortStableFunc(old, func(a, b *appsv1.ReplicaSet) int { return int(revisionOf(a) - revisionOf(b)) })
 	for i := 0; i < excess; i++ {

@@ -35,14 +35,14 @@ const (
 // disruptionController maintains the status of PodDisruptionBudgets.
 type disruptionController struct {
 	*manager
-	pdbs            *controlplane.Informer[*policyv1.PodDisruptionBudget]
-	statefulSets    *controlplane.Informer[*appsv1.StatefulSet]
-	deployments     *controlplane.Informer[*appsv1.Deployment]
-	rcs             *controlplane.Informer[*corev1.ReplicationController]
-	podsByNamespace *controlplane.Index[*corev1.Pod]
-	queue           *controlplane.WorkQueue[api.Key]
-	stalePodQueue   *controlplane.WorkQueue[api.Key] // pods whose DisruptionTarget condition may become stale
-	events          *controlplane.Recorder
+	pdbs                   *controlplane.Informer[*policyv1.PodDisruptionBudget]
+	statefulSets           *controlplane.Informer[*appsv1.StatefulSet]
+	deployments            *controlplane.Informer[*appsv1.Deployment]
+	replicationControllers *controlplane.Informer[*corev1.ReplicationController]
+	podsByNamespace        *controlplane.Index[*corev1.Pod]
+	queue                  *controlplane.WorkQueue[api.Key]
+	stalePodQueue          *controlplane.WorkQueue[api.Key] // pods whose DisruptionTarget condition may become stale
+	events                 *controlplane.EventRecorder
 }
 
 func newDisruptionController(m *manager) *disruptionController {
@@ -50,16 +50,16 @@ func newDisruptionController(m *manager) *disruptionController {
 		api.PodDisruptionBudgets),
 		statefulSets: informerFor[*appsv1.StatefulSet](m, api.StatefulSets), deployments: informerFor[*appsv1.Deployment](m,
 			api.Deployments),
-		rcs:             informerFor[*corev1.ReplicationController](m, api.ReplicationControllers),
-		podsByNamespace: m.pods.Index(func(pod *corev1.Pod) string { return pod.Namespace }),
-		queue:           controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		stalePodQueue:   controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		events:          m.recorder("controllermanager")}
-	dc.pdbs.Handle(controlplane.Handler[*policyv1.PodDisruptionBudget]{
+		replicationControllers: informerFor[*corev1.ReplicationController](m, api.ReplicationControllers),
+		podsByNamespace:        m.pods.AddIndex(func(pod *corev1.Pod) string { return pod.Namespace }),
+		queue:                  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
+		stalePodQueue:          controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
+		events:                 m.recorder("controllermanager")}
+	dc.pdbs.AddHandler(controlplane.InformerHandler[*policyv1.PodDisruptionBudget]{
 		OnAdd:    func(b *policyv1.PodDisruptionBudget) { dc.queue.Add(api.KeyOf(b)) },
 		OnUpdate: func(_, b *policyv1.PodDisruptionBudget) { dc.queue.Add(api.KeyOf(b)) },
 	})
-	m.pods.Handle(controlplane.Handler[*corev1.Pod]{
+	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd: func(pod *corev1.Pod) {
 			dc.podChanged(pod)
 			dc.enqueueStaleCheck(pod)
@@ -79,8 +79,8 @@ func newDisruptionController(m *manager) *disruptionController {
 func (dc *disruptionController) run() {
 	dc.whenSynced("disruption", func(*sim.Proc) {
 		dc.queue.RunRetrying("disruption", 1, 0, dc.sync)
-		dc.stalePodQueue.RunRetrying("disruption-stale", 1, 0, dc.syncStale)
-	}, dc.pods, dc.pdbs, dc.replicaSets, dc.statefulSets, dc.deployments, dc.rcs)
+		dc.stalePodQueue.RunRetrying("disruption-stale", 1, 0, dc.syncStaleDisruptionCondition)
+	}, dc.pods, dc.pdbs, dc.replicaSets, dc.statefulSets, dc.deployments, dc.replicationControllers)
 }
 
 // podChanged queues the PDB that selects pod. As upstream, if several match, only the first is queued and the others
@@ -97,15 +97,15 @@ func (dc *disruptionController) podChanged(pod *corev1.Pod) {
 			dc.queue.Add(api.KeyOf(b))
 			continue
 		}
-		dc.record(pod, corev1.EventTypeWarning, "MultiplePodDisruptionBudgets", fmt.Sprintf(
+		dc.recordEvent(pod, corev1.EventTypeWarning, "MultiplePodDisruptionBudgets", fmt.Sprintf(
 			"Pod %q/%q matches multiple PodDisruptionBudgets.  Chose %q arbitrarily.", pod.Namespace, pod.Name, first.Name))
 		return
 	}
 }
 
-func (dc *disruptionController) record(obj api.Object, kind, reason, message string) {
+func (dc *disruptionController) recordEvent(obj api.Object, kind, reason, message string) {
 	dc.events.Record(controlplane.Event{Resource: api.ResourceOf(obj), Object: obj, Type: kind, Reason: reason,
-		Message: message, Trace: sim.Event{Level: sim.Detail}})
+		Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
 }
 
 // pdbSelects is like selects, except that an empty selector matches all pods (policy/v1).
@@ -113,7 +113,7 @@ func pdbSelects(selector *metav1.LabelSelector, pod *corev1.Pod) bool {
 	if selector != nil && len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		return true
 	}
-	return selects(selector, pod.Labels)
+	return selectorMatchesLabels(selector, pod.Labels)
 }
 
 func (dc *disruptionController) sync(p *sim.Proc, key api.Key) error {
@@ -142,16 +142,16 @@ func (dc *disruptionController) trySync(p *sim.Proc, budget *policyv1.PodDisrupt
 		}
 	}
 	if len(pods) == 0 {
-		dc.record(budget, corev1.EventTypeNormal, "NoPods", "No matching pods found")
+		dc.recordEvent(budget, corev1.EventTypeNormal, "NoPods", "No matching pods found")
 	}
 	expected, desired, unmanaged, err := dc.expectedPods(budget, pods)
 	if err != nil {
-		dc.record(budget, corev1.EventTypeWarning, "CalculateExpectedPodCountFailed",
+		dc.recordEvent(budget, corev1.EventTypeWarning, "CalculateExpectedPodCountFailed",
 			fmt.Sprintf("Failed to calculate the number of expected pods: %v", err))
 		return err
 	}
 	if unmanaged > 0 {
-		dc.record(budget, corev1.EventTypeWarning, "UnmanagedPods", fmt.Sprintf("Pods selected by this "+
+		dc.recordEvent(budget, corev1.EventTypeWarning, "UnmanagedPods", fmt.Sprintf("Pods selected by this "+
 			"PodDisruptionBudget (selector: %v) were found to be unmanaged. As a result, the status of the PDB cannot be "+
 			"calculated correctly, which may result in undefined behavior. To account for these pods please set "+
 			"\".spec.minAvailable\" field of the PDB to an integer value.", budget.Spec.Selector))
@@ -219,14 +219,14 @@ func (dc *disruptionController) expectedPods(budget *policyv1.PodDisruptionBudge
 	switch {
 	case spec.MaxUnavailable != nil:
 		expected, unmanaged, err = dc.expectedScale(pods)
-		return expected, max(expected-scaledValue(spec.MaxUnavailable, expected, true), 0), unmanaged, err
+		return expected, max(expected-resolveIntOrPercent(spec.MaxUnavailable, expected, true), 0), unmanaged, err
 	case spec.MinAvailable == nil:
 		return 0, 0, 0, nil
 	case spec.MinAvailable.Type == intstr.Int:
 		return int32(len(pods)), spec.MinAvailable.IntVal, 0, nil
 	}
 	expected, unmanaged, err = dc.expectedScale(pods)
-	return expected, scaledValue(spec.MinAvailable, expected, true), unmanaged, err
+	return expected, resolveIntOrPercent(spec.MinAvailable, expected, true), unmanaged, err
 }
 
 // expectedScale sums the desired replicas of the pods' controllers. For a ReplicaSet that belongs to a Deployment, the
@@ -264,7 +264,7 @@ func (dc *disruptionController) scaleOf(pod *corev1.Pod, ref *metav1.OwnerRefere
 	none := fmt.Errorf("found no controllers for pod %q", pod.Name)
 	switch ref.Kind {
 	case "ReplicaSet":
-		rs, ok := dc.replicaSets.Named(pod.Namespace, ref.Name)
+		rs, ok := dc.replicaSets.GetByName(pod.Namespace, ref.Name)
 		if !ok || rs.UID != ref.UID {
 			return "", 0, none
 		}
@@ -272,18 +272,18 @@ func (dc *disruptionController) scaleOf(pod *corev1.Pod, ref *metav1.OwnerRefere
 		if owner == nil || owner.Kind != "Deployment" {
 			return string(rs.UID), replicasOf(rs.Spec.Replicas), nil
 		}
-		if d, ok := dc.deployments.Named(pod.Namespace, owner.Name); ok && d.UID == owner.UID {
+		if d, ok := dc.deployments.GetByName(pod.Namespace, owner.Name); ok && d.UID == owner.UID {
 			return string(d.UID), replicasOf(d.Spec.Replicas), nil
 		}
 		// the Deployment is gone, so use the ReplicaSet's scale subresource
 		return string(rs.UID), replicasOf(rs.Spec.Replicas), nil
 	case "StatefulSet":
-		if set, ok := dc.statefulSets.Named(pod.Namespace, ref.Name); ok && set.UID == ref.UID {
+		if set, ok := dc.statefulSets.GetByName(pod.Namespace, ref.Name); ok && set.UID == ref.UID {
 			return string(set.UID), replicasOf(set.Spec.Replicas), nil
 		}
 		return "", 0, none
 	case "ReplicationController":
-		if rc, ok := dc.rcs.Named(pod.Namespace, ref.Name); ok && rc.UID == ref.UID {
+		if rc, ok := dc.replicationControllers.GetByName(pod.Namespace, ref.Name); ok && rc.UID == ref.UID {
 			return string(rc.UID), replicasOf(rc.Spec.Replicas), nil
 		}
 		return "", 0, none
@@ -310,7 +310,7 @@ func (dc *disruptionController) disruptedPods(budget *policyv1.PodDisruptionBudg
 		}
 		until := at.Add(disruptionTimeout).Sub(now)
 		if until < 0 {
-			dc.record(pod, corev1.EventTypeWarning, "NotDeleted", fmt.Sprintf(
+			dc.recordEvent(pod, corev1.EventTypeWarning, "NotDeleted", fmt.Sprintf(
 				"Pod was expected by PDB %s/%s to be deleted but it wasn't", budget.Namespace, budget.Namespace))
 			continue
 		}
@@ -348,15 +348,15 @@ func setDisruptionAllowed(budget *policyv1.PodDisruptionBudget, c metav1.Conditi
 
 // enqueueStaleCheck queues a pod with a DisruptionTarget condition for the time when the condition becomes stale.
 func (dc *disruptionController) enqueueStaleCheck(pod *corev1.Pod) {
-	if wait, marked := dc.untilStale(pod); marked {
+	if wait, marked := dc.timeUntilConditionStale(pod); marked {
 		dc.stalePodQueue.AddAfter(api.KeyOf(pod), wait)
 	}
 }
 
-// untilStale returns the time until the pod's DisruptionTarget condition becomes stale. marked is false if the pod has
+// timeUntilConditionStale returns the time until the pod's DisruptionTarget condition becomes stale. marked is false if the pod has
 // no such condition to reset.
-func (dc *disruptionController) untilStale(pod *corev1.Pod) (wait time.Duration, marked bool) {
-	if pod.DeletionTimestamp != nil || isTerminal(pod) || !dc.release.DisruptionTargetPodState {
+func (dc *disruptionController) timeUntilConditionStale(pod *corev1.Pod) (wait time.Duration, marked bool) {
+	if pod.DeletionTimestamp != nil || isPodTerminal(pod) || !dc.release.DisruptionTargetPodState {
 		return 0, false
 	}
 	c := podCondition(pod, corev1.DisruptionTarget)
@@ -366,20 +366,20 @@ func (dc *disruptionController) untilStale(pod *corev1.Pod) (wait time.Duration,
 	return max(c.LastTransitionTime.Add(stalePodDisruptionTimeout).Sub(dc.process.Machine().Clock().Now()), 0), true
 }
 
-// syncStale sets DisruptionTarget to False on a pod that was marked for disruption but never deleted.
-func (dc *disruptionController) syncStale(p *sim.Proc, key api.Key) error {
+// syncStaleDisruptionCondition sets DisruptionTarget to False on a pod that was marked for disruption but never deleted.
+func (dc *disruptionController) syncStaleDisruptionCondition(p *sim.Proc, key api.Key) error {
 	pod, ok := dc.pods.Get(key)
 	if !ok {
 		return nil
 	}
-	wait, marked := dc.untilStale(pod)
+	wait, marked := dc.timeUntilConditionStale(pod)
 	if wait > 0 {
 		dc.stalePodQueue.AddAfter(key, wait)
 	}
 	if wait > 0 || !marked {
 		return nil
 	}
-	copied := withOwnConditions(pod)
+	copied := copyWithMutableConditions(pod)
 	setPodCondition(copied, corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionFalse,
 		LastTransitionTime: dc.now()})
 	_, err := api.UpdateStatus(p, dc.client, copied)

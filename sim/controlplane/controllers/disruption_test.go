@@ -16,7 +16,7 @@ import (
 )
 
 // addPDB creates four ready pods, web-1 to web-4, and a PDB with minAvailable 3.
-func (b *fixture) addPDB(status policyv1.PodDisruptionBudgetStatus) {
+func (b *controllerFixture) addPDB(status policyv1.PodDisruptionBudgetStatus) {
 	labels := map[string]string{"app": "web"}
 	for i := range 4 {
 		pod := b.addPod(fmt.Sprintf("web-%d", i+1), "n1").DeepCopy()
@@ -30,7 +30,7 @@ func (b *fixture) addPDB(status policyv1.PodDisruptionBudgetStatus) {
 }
 
 // pdbCounts returns the currentHealthy and disruptionsAllowed counts of the named PDB.
-func (b *fixture) pdbCounts(name string) [2]int32 {
+func (b *controllerFixture) pdbCounts(name string) [2]int32 {
 	status := b.server.Get(api.PodDisruptionBudgets, "default", name).(*policyv1.PodDisruptionBudget).Status
 	return [2]int32{status.CurrentHealthy, status.DisruptionsAllowed}
 }
@@ -63,7 +63,7 @@ func TestPDBDoesNotCountTerminatingOrUnreadyPods(t *testing.T) {
 func TestFailedEvictionCountsAgainstPDBForTwoMinutes(t *testing.T) {
 	b := newFixture(t, 1, "v1.36")
 	b.addNodes(1)
-	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
+	now := metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))
 	b.addPDB(policyv1.PodDisruptionBudgetStatus{DisruptedPods: map[string]metav1.Time{"web-1": now}})
 	b.start()
 	b.advanceTo(119 * time.Second)
@@ -87,7 +87,7 @@ func TestPDBPercentagesReferToDesiredReplicas(t *testing.T) {
 		b.start()
 		b.advanceTo(10 * time.Second)
 		require.Equal(t, [2]int32{7, 3}, b.pdbCounts("web"), "%+v", spec)
-		b.server.Fail = func(r *api.Request) error {
+		b.server.FailRequest = func(r *api.Request) error {
 			if r.Verb == api.Create && r.Resource == api.Pods {
 				return errors.New("no more pods")
 			}

@@ -27,24 +27,24 @@ const endpointsManagedByLabel = "endpoints.kubernetes.io/managed-by"
 // endpointsController maintains the Endpoints of Services that have a selector.
 type endpointsController struct {
 	*manager
-	*servicePods
+	*servicePodTracker
 	endpoints *controlplane.Informer[*corev1.Endpoints]
 	queue     *serviceQueue
-	events    *controlplane.Recorder
-	versions  map[api.Key]endpointsVersions
+	events    *controlplane.EventRecorder
+	versions  map[api.Key]endpointsResourceVersions
 }
 
-// endpointsVersions tracks the resource versions of an Endpoints object.
-type endpointsVersions struct {
+// endpointsResourceVersions tracks the resource versions of an Endpoints object.
+type endpointsResourceVersions struct {
 	stale    string // version overwritten by the last write; a cache that still has it is stale
 	upToDate string // version that matched the pods at the last sync
 }
 
-func newEndpointsController(m *manager, sp *servicePods) *endpointsController {
-	c := &endpointsController{manager: m, servicePods: sp, events: m.recorder("endpoint-controller"),
-		endpoints: informerFor[*corev1.Endpoints](m, api.Endpoints), versions: map[api.Key]endpointsVersions{},
+func newEndpointsController(m *manager, sp *servicePodTracker) *endpointsController {
+	c := &endpointsController{manager: m, servicePodTracker: sp, events: m.recorder("endpoint-controller"),
+		endpoints: informerFor[*corev1.Endpoints](m, api.Endpoints), versions: map[api.Key]endpointsResourceVersions{},
 		queue: sp.newQueue(controlplane.DefaultRateLimits(), m.options.EndpointUpdatesBatchPeriod)}
-	c.endpoints.Handle(controlplane.Handler[*corev1.Endpoints]{
+	c.endpoints.AddHandler(controlplane.InformerHandler[*corev1.Endpoints]{
 		OnDelete: func(e *corev1.Endpoints, _ bool) { c.queue.Add(api.KeyOf(e)) },
 	})
 	return c
@@ -54,15 +54,15 @@ func (c *endpointsController) run() {
 	c.whenSynced("endpoint", func(*sim.Proc) {
 		c.queue.RunRetrying("endpoint", int(c.options.ConcurrentEndpointSyncs), endpointRetries, c.sync)
 		for i := range c.endpoints.Len() { // find Endpoints whose Service was deleted while the controller was not running
-			if e := c.endpoints.At(i); !isLock(e) {
+			if e := c.endpoints.At(i); !isLeaderElectionLock(e) {
 				c.queue.Add(api.KeyOf(e))
 			}
 		}
 	}, c.services, c.endpoints, c.pods)
 }
 
-// isLock reports whether e is a leader election lock (tools/leaderelection/resourcelock).
-func isLock(e *corev1.Endpoints) bool {
+// isLeaderElectionLock reports whether e is a leader election lock (tools/leaderelection/resourcelock).
+func isLeaderElectionLock(e *corev1.Endpoints) bool {
 	_, is := e.Annotations[controlplane.LeaderAnnotation]
 	return is
 }
@@ -93,25 +93,25 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 	var subsets []corev1.EndpointSubset
 	amended := false
 	if pods.Changed != nil && !over && current.ResourceVersion == c.versions[key].upToDate {
-		subsets, amended = endpointslice.Amend(c.release, service, pods, current.Subsets)
+		subsets, amended = endpointslice.UpdateSubsetsIncrementally(c.release, service, pods, current.Subsets)
 	}
 	if !amended {
 		if pods.Changed != nil {
 			pods.List = c.podsOf(service)
 		}
-		subsets = endpointslice.Subsets(c.release, service, pods.List)
+		subsets = endpointslice.ComputeSubsets(c.release, service, pods.List)
 	}
 	labels := c.labels(service)
 	if exists && !over && sameSubsets(current.Subsets, subsets) && labelsEqualIgnoringHeadless(current.Labels, labels) {
-		c.versions[key] = endpointsVersions{upToDate: current.ResourceVersion}
+		c.versions[key] = endpointsResourceVersions{upToDate: current.ResourceVersion}
 		c.queue.markSynced(service)
 		return nil
 	}
 	next := &corev1.Endpoints{ObjectMeta: *current.ObjectMeta.DeepCopy(), Subsets: subsets}
 	next.Labels, next.Annotations = labels, cloneStringMap(current.Annotations)
-	annotateTrigger(next.Annotations, trigger)
+	setTriggerTimeAnnotation(next.Annotations, trigger)
 	delete(next.Annotations, corev1.EndpointsOverCapacity)
-	if c.release.EndpointsTruncated && endpointslice.Truncate(next.Subsets) {
+	if c.release.EndpointsTruncated && endpointslice.TruncateSubsets(next.Subsets) {
 		next.Annotations[corev1.EndpointsOverCapacity] = "truncated"
 	}
 	return c.write(p, service, next, exists)
@@ -165,18 +165,18 @@ func (c *endpointsController) write(p *sim.Proc, service *corev1.Service, next *
 	}
 	written, err := send(p, c.client, next)
 	if err == nil {
-		c.versions[key] = endpointsVersions{upToDate: written.ResourceVersion}
+		c.versions[key] = endpointsResourceVersions{upToDate: written.ResourceVersion}
 		if exists && written.ResourceVersion != before { // an update of truncated Endpoints may be a no-op
-			c.versions[key] = endpointsVersions{stale: before, upToDate: written.ResourceVersion}
+			c.versions[key] = endpointsResourceVersions{stale: before, upToDate: written.ResourceVersion}
 		}
 		c.queue.markSynced(service)
 	}
 	if err == nil || apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 		return nil
 	}
-	c.kernel.Because(cause)
+	c.kernel.SetCause(cause)
 	c.events.Record(controlplane.Event{Resource: api.Endpoints, Object: &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{
 		Namespace: service.Namespace, Name: service.Name}}, Type: corev1.EventTypeWarning, Reason: reason,
-		Message: fmt.Sprintf(message, key, err), Trace: sim.Event{Level: sim.Detail}})
+		Message: fmt.Sprintf(message, key, err), Trace: sim.Event{Level: sim.LevelDetail}})
 	return err
 }

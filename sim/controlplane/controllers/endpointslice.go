@@ -24,11 +24,11 @@ import (
 const (
 	// Initial and maximum retry delay of an EndpointSlice sync (pkg/controller/endpointslice defaultSyncBackOff and
 	// maxSyncBackOff).
-	sliceBackoff    = time.Second
-	sliceBackoffMax = 1000 * time.Second
-	// sliceChangeDelay is the minimum delay before syncing a Service whose slice was changed by another client
+	endpointSliceBackoff    = time.Second
+	endpointSliceBackoffMax = 1000 * time.Second
+	// externalSliceChangeDelay is the minimum delay before syncing a Service whose slice was changed by another client
 	// (pkg/controller/endpointslice endpointSliceChangeMinSyncDelay).
-	sliceChangeDelay = time.Second
+	externalSliceChangeDelay = time.Second
 	// endpointRetries is how many times a failed sync of a Service is retried (maxRetries in
 	// pkg/controller/endpointslice, endpointslicemirroring and endpoint).
 	endpointRetries = 15
@@ -42,25 +42,25 @@ var errStaleSlices = errors.New("EndpointSlice informer cache is out of date")
 // endpointSliceController maintains the EndpointSlices of Services that have a selector.
 type endpointSliceController struct {
 	*manager
-	*servicePods
-	slices     *managedSlices
+	*servicePodTracker
+	slices     *managedEndpointSlices
 	queue      *serviceQueue
 	reconciler endpointslice.Reconciler
-	events     *controlplane.Recorder
+	events     *controlplane.EventRecorder
 }
 
-func newEndpointSliceController(m *manager, sp *servicePods) *endpointSliceController {
-	c := &endpointSliceController{manager: m, servicePods: sp, events: m.recorder("endpoint-slice-controller"),
-		reconciler: endpointslice.Reconciler{Release: m.release, Controller: sliceControllerName,
-			MaxPerSlice: int(m.options.MaxEndpointsPerSlice), Node: func(name string) *corev1.Node {
-				node, _ := m.nodes.Named("", name)
+func newEndpointSliceController(m *manager, sp *servicePodTracker) *endpointSliceController {
+	c := &endpointSliceController{manager: m, servicePodTracker: sp, events: m.recorder("endpoint-slice-controller"),
+		reconciler: endpointslice.Reconciler{Release: m.release, ControllerName: sliceControllerName,
+			MaxPerSlice: int(m.options.MaxEndpointsPerSlice), GetNode: func(name string) *corev1.Node {
+				node, _ := m.nodes.GetByName("", name)
 				return node
 			}}}
 	limits := controlplane.DefaultRateLimits()
-	limits.Base, limits.Max = sliceBackoff, sliceBackoffMax
+	limits.BaseDelay, limits.MaxDelay = endpointSliceBackoff, endpointSliceBackoffMax
 	c.queue = sp.newQueue(limits, m.options.EndpointSliceUpdatesBatchPeriod)
 	c.slices = newManagedSlices(m, sliceControllerName, func(service api.Key) {
-		c.queue.AddAfter(service, max(sliceChangeDelay, c.queue.batchPeriod))
+		c.queue.AddAfter(service, max(externalSliceChangeDelay, c.queue.batchPeriod))
 	})
 	return c
 }
@@ -87,15 +87,15 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 	}
 	pods, trigger := c.takeChanges(c.queue, service)
 	// another client changed the slices, so recompute them from all pods
-	if pods.Changed != nil && !c.slices.tracker.Wrote(existing) {
-		pods = endpointslice.Pods{List: c.podsOf(service)}
+	if pods.Changed != nil && !c.slices.tracker.HasNoExternalChanges(existing) {
+		pods = endpointslice.SelectedPods{List: c.podsOf(service)}
 	}
 	cause := c.kernel.Cause()
 	change, skipped := c.reconciler.Reconcile(service, pods, existing)
 	for _, list := range [][]*discoveryv1.EndpointSlice{change.Create, change.Update} {
 		for _, slice := range list {
 			slice.Annotations = cloneStringMap(slice.Annotations)
-			annotateTrigger(slice.Annotations, trigger)
+			setTriggerTimeAnnotation(slice.Annotations, trigger)
 		}
 	}
 	if service.DeletionTimestamp != nil {
@@ -105,31 +105,31 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 		err = skipped
 	}
 	if err != nil {
-		c.kernel.Because(cause)
+		c.kernel.SetCause(cause)
 		c.events.Record(controlplane.Event{Resource: api.Services, Object: service, Type: corev1.EventTypeWarning,
 			Reason: "FailedToUpdateEndpointSlices", Message: fmt.Sprintf("Error updating Endpoint Slices for Service %s: %v",
-				key, err), Trace: sim.Event{Level: sim.Detail}})
+				key, err), Trace: sim.Event{Level: sim.LevelDetail}})
 		return err
 	}
 	c.queue.markSynced(service)
 	return nil
 }
 
-// managedSlices caches and writes the EndpointSlices that one controller manages.
-type managedSlices struct {
+// managedEndpointSlices caches and writes the EndpointSlices that one controller manages.
+type managedEndpointSlices struct {
 	*manager
-	name      string
-	informer  *controlplane.Informer[*discoveryv1.EndpointSlice]
-	byService *controlplane.Index[*discoveryv1.EndpointSlice]
-	tracker   *endpointslice.Tracker
+	controllerName string
+	informer       *controlplane.Informer[*discoveryv1.EndpointSlice]
+	byService      *controlplane.Index[*discoveryv1.EndpointSlice]
+	tracker        *endpointslice.Tracker
 }
 
 // newManagedSlices returns the slices managed by the named controller. When another client modifies or deletes one,
 // changed is called with the key of its Service.
-func newManagedSlices(m *manager, name string, changed func(service api.Key)) *managedSlices {
-	own := &managedSlices{manager: m, name: name, tracker: endpointslice.NewTracker(),
+func newManagedSlices(m *manager, name string, changed func(service api.Key)) *managedEndpointSlices {
+	own := &managedEndpointSlices{manager: m, controllerName: name, tracker: endpointslice.NewTracker(),
 		informer: informerFor[*discoveryv1.EndpointSlice](m, api.EndpointSlices)}
-	own.byService = own.informer.Index(func(s *discoveryv1.EndpointSlice) string {
+	own.byService = own.informer.AddIndex(func(s *discoveryv1.EndpointSlice) string {
 		if !own.manages(s) {
 			return ""
 		}
@@ -140,7 +140,7 @@ func newManagedSlices(m *manager, name string, changed func(service api.Key)) *m
 			changed(service)
 		}
 	}
-	own.informer.Handle(controlplane.Handler[*discoveryv1.EndpointSlice]{
+	own.informer.AddHandler(controlplane.InformerHandler[*discoveryv1.EndpointSlice]{
 		OnAdd: func(s *discoveryv1.EndpointSlice) {
 			if own.manages(s) && own.tracker.ShouldSync(s) {
 				queue(s)
@@ -163,17 +163,17 @@ func newManagedSlices(m *manager, name string, changed func(service api.Key)) *m
 	return own
 }
 
-func (own *managedSlices) manages(s *discoveryv1.EndpointSlice) bool {
-	return s.Labels[discoveryv1.LabelManagedBy] == own.name
+func (own *managedEndpointSlices) manages(s *discoveryv1.EndpointSlice) bool {
+	return s.Labels[discoveryv1.LabelManagedBy] == own.controllerName
 }
 
 // forService returns a Service's slices, sorted by name and excluding those being deleted. It returns an error if the
 // cache has not yet seen the controller's own writes.
-func (own *managedSlices) forService(service api.Key) ([]*discoveryv1.EndpointSlice, error) {
+func (own *managedEndpointSlices) forService(service api.Key) ([]*discoveryv1.EndpointSlice, error) {
 	list := slices.DeleteFunc(own.byService.Get(service.String()), func(s *discoveryv1.EndpointSlice) bool {
 		return s.DeletionTimestamp != nil
 	})
-	if own.tracker.Stale(service, list) {
+	if own.tracker.IsCacheStale(service, list) {
 		return nil, errStaleSlices
 	}
 	slices.SortFunc(list, func(a, b *discoveryv1.EndpointSlice) int { return strings.Compare(a.Name, b.Name) })
@@ -181,10 +181,10 @@ func (own *managedSlices) forService(service api.Key) ([]*discoveryv1.EndpointSl
 }
 
 // write applies change one request at a time and stops at the first error. owner is used in error messages.
-func (own *managedSlices) write(p *sim.Proc, owner string, change endpointslice.Change) error {
+func (own *managedEndpointSlices) write(p *sim.Proc, owner string, change endpointslice.SliceChanges) error {
 	cause := own.kernel.Cause()
 	for _, slice := range change.Create {
-		p.Because(cause)
+		p.SetCause(cause)
 		created, err := api.CreateObject(p, own.client, slice)
 		if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 			return nil
@@ -195,7 +195,7 @@ func (own *managedSlices) write(p *sim.Proc, owner string, change endpointslice.
 		own.tracker.Update(created)
 	}
 	for _, slice := range change.Update {
-		p.Because(cause)
+		p.SetCause(cause)
 		name := slice.Name
 		updated, err := api.UpdateObject(p, own.client, slice)
 		if err != nil {
@@ -204,7 +204,7 @@ func (own *managedSlices) write(p *sim.Proc, owner string, change endpointslice.
 		own.tracker.Update(updated)
 	}
 	for _, slice := range change.Delete {
-		p.Because(cause)
+		p.SetCause(cause)
 		if err := api.DeleteObject[*discoveryv1.EndpointSlice](p, own.client, api.KeyOf(slice),
 			api.DeleteOptions{}); err != nil {
 			return fmt.Errorf("failed to delete %s EndpointSlice for %s: %w", slice.Name, owner, err)

@@ -18,7 +18,7 @@ import (
 const (
 	// Maximum retry delay and name of the mirroring controller (pkg/controller/endpointslicemirroring maxSyncBackOff and
 	// ControllerName).
-	mirroringBackoffMax     = 100 * sliceBackoff
+	mirroringBackoffMax     = 100 * endpointSliceBackoff
 	mirroringControllerName = "endpointslicemirroring-controller.k8s.io"
 )
 
@@ -27,18 +27,18 @@ type endpointSliceMirroring struct {
 	*manager
 	services  *controlplane.Informer[*corev1.Service]
 	endpoints *controlplane.Informer[*corev1.Endpoints]
-	slices    *managedSlices
+	slices    *managedEndpointSlices
 	queue     *controlplane.WorkQueue[api.Key]
-	events    *controlplane.Recorder
+	events    *controlplane.EventRecorder
 }
 
-func newEndpointSliceMirroring(m *manager, sp *servicePods) *endpointSliceMirroring {
+func newEndpointSliceMirroring(m *manager, sp *servicePodTracker) *endpointSliceMirroring {
 	limits := controlplane.DefaultRateLimits()
-	limits.Base, limits.Max = sliceBackoff, mirroringBackoffMax
+	limits.BaseDelay, limits.MaxDelay = endpointSliceBackoff, mirroringBackoffMax
 	c := &endpointSliceMirroring{manager: m, services: sp.services, events: m.recorder(
 		"endpoint-slice-mirroring-controller"), endpoints: informerFor[*corev1.Endpoints](m, api.Endpoints),
 		queue: controlplane.NewWorkQueue[api.Key](m.scope, limits)}
-	c.endpoints.Handle(controlplane.Handler[*corev1.Endpoints]{
+	c.endpoints.AddHandler(controlplane.InformerHandler[*corev1.Endpoints]{
 		OnAdd:    func(e *corev1.Endpoints) { c.endpointsChanged(e, e) },
 		OnUpdate: c.endpointsChanged,
 		OnDelete: func(e *corev1.Endpoints, _ bool) { c.endpointsChanged(e, e) },
@@ -48,7 +48,7 @@ func newEndpointSliceMirroring(m *manager, sp *servicePods) *endpointSliceMirror
 			c.queue.Add(api.KeyOf(s))
 		}
 	}
-	c.services.Handle(controlplane.Handler[*corev1.Service]{
+	c.services.AddHandler(controlplane.InformerHandler[*corev1.Service]{
 		OnAdd: queue,
 		OnUpdate: func(old, s *corev1.Service) {
 			if (len(old.Spec.Selector) == 0) != (len(s.Spec.Selector) == 0) {
@@ -77,7 +77,7 @@ func (c *endpointSliceMirroring) endpointsChanged(old, e *corev1.Endpoints) {
 
 // shouldMirror reports whether e is eligible for mirroring. It does not check whether the Service has a selector.
 func shouldMirror(e *corev1.Endpoints) bool {
-	return e.Labels[discoveryv1.LabelSkipMirror] != "true" && !isLock(e)
+	return e.Labels[discoveryv1.LabelSkipMirror] != "true" && !isLeaderElectionLock(e)
 }
 
 func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
@@ -89,7 +89,7 @@ func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
 		if err != nil {
 			return err
 		}
-		err = c.slices.write(p, "Endpoints "+key.String(), endpointslice.Change{Delete: existing})
+		err = c.slices.write(p, "Endpoints "+key.String(), endpointslice.SliceChanges{Delete: existing})
 		c.slices.tracker.DeleteService(key)
 		return err
 	}
@@ -97,20 +97,20 @@ func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	change, skipped := endpointslice.Mirror(endpoints, existing, mirroringControllerName,
+	change, skipped := endpointslice.MirrorEndpoints(endpoints, existing, mirroringControllerName,
 		int(c.options.MirroringMaxEndpointsPerSubset))
 	warn := func(reason, message string) {
 		c.events.Record(controlplane.Event{Resource: api.Endpoints, Object: endpoints, Type: corev1.EventTypeWarning,
-			Reason: reason, Message: message, Trace: sim.Event{Level: sim.Detail}})
+			Reason: reason, Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
 	}
 	if skipped.Invalid > 0 {
 		warn("InvalidIPAddress", fmt.Sprintf("Skipped %d invalid IP addresses when mirroring to EndpointSlices",
 			skipped.Invalid))
 	}
-	if skipped.TooMany > 0 {
+	if skipped.OverCapacity > 0 {
 		warn("TooManyAddressesToMirror", fmt.Sprintf("A max of %d addresses can be mirrored to EndpointSlices per "+
 			"Endpoints subset. %d addresses were skipped", c.options.MirroringMaxEndpointsPerSubset,
-			skipped.TooMany+skipped.Invalid))
+			skipped.OverCapacity+skipped.Invalid))
 	}
 	return c.slices.write(p, "Endpoints "+key.String(), change)
 }

@@ -16,10 +16,10 @@ import (
 // a volume with a claim template gets a claim that is owned by the pod and deleted with it.
 
 const (
-	// ephemeralVolumesMinor is the first minor release that enables the GenericEphemeralVolume feature gate by default.
-	ephemeralVolumesMinor = 21
-	// ephemeralVolumeSyncs is the number of pods synced concurrently (--concurrent-ephemeralvolume-syncs).
-	ephemeralVolumeSyncs = 5
+	// ephemeralVolumesFirstMinor is the first minor release that enables the GenericEphemeralVolume feature gate by default.
+	ephemeralVolumesFirstMinor = 21
+	// concurrentEphemeralVolumeSyncs is the number of pods synced concurrently (--concurrent-ephemeralvolume-syncs).
+	concurrentEphemeralVolumeSyncs = 5
 )
 
 // ephemeralVolumeController creates the PersistentVolumeClaims of generic ephemeral volumes.
@@ -27,7 +27,7 @@ type ephemeralVolumeController struct {
 	*manager
 	claims *controlplane.Informer[*corev1.PersistentVolumeClaim]
 	queue  *controlplane.WorkQueue[api.Key]
-	events *controlplane.Recorder
+	events *controlplane.EventRecorder
 }
 
 func newEphemeralVolumeController(m *manager) *ephemeralVolumeController {
@@ -35,14 +35,14 @@ func newEphemeralVolumeController(m *manager) *ephemeralVolumeController {
 		claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events: m.recorder("ephemeral_volume")}
-	m.pods.Handle(controlplane.Handler[*corev1.Pod]{OnAdd: c.enqueue})
-	c.claims.Handle(controlplane.Handler[*corev1.PersistentVolumeClaim]{
+	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{OnAdd: c.enqueue})
+	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
 		OnDelete: func(claim *corev1.PersistentVolumeClaim, _ bool) { // recreate a deleted claim if its pod still needs it
 			owner := controllerOf(claim)
 			if owner == nil || owner.Kind != "Pod" {
 				return
 			}
-			if pod, ok := c.pods.Named(claim.Namespace, owner.Name); ok && api.UsesClaim(pod, claim.Name) {
+			if pod, ok := c.pods.GetByName(claim.Namespace, owner.Name); ok && api.UsesClaim(pod, claim.Name) {
 				c.enqueue(pod)
 			}
 		},
@@ -52,7 +52,7 @@ func newEphemeralVolumeController(m *manager) *ephemeralVolumeController {
 
 func (c *ephemeralVolumeController) run() {
 	c.whenSynced("ephemeral-volume", func(*sim.Proc) {
-		c.queue.RunRetrying("ephemeral-volume", ephemeralVolumeSyncs, 0, c.sync)
+		c.queue.RunRetrying("ephemeral-volume", concurrentEphemeralVolumeSyncs, 0, c.sync)
 	}, c.pods, c.claims)
 }
 
@@ -77,11 +77,11 @@ func (c *ephemeralVolumeController) sync(p *sim.Proc, key api.Key) error {
 		if v.Ephemeral == nil || v.Ephemeral.VolumeClaimTemplate == nil {
 			continue
 		}
-		p.Because(cause)
+		p.SetCause(cause)
 		if err := c.createClaim(p, pod, v); err != nil {
 			c.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Type: corev1.EventTypeWarning,
 				Reason: "FailedBinding", Message: fmt.Sprintf("ephemeral volume %s: %v", v.Name, err),
-				Trace: sim.Event{Level: sim.Detail}})
+				Trace: sim.Event{Level: sim.LevelDetail}})
 			return err
 		}
 	}
@@ -92,7 +92,7 @@ func (c *ephemeralVolumeController) sync(p *sim.Proc, key api.Key) error {
 // name is not owned by the pod.
 func (c *ephemeralVolumeController) createClaim(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
 	name, _ := api.ClaimName(pod, v)
-	if claim, exists := c.claims.Named(pod.Namespace, name); exists {
+	if claim, exists := c.claims.GetByName(pod.Namespace, name); exists {
 		return api.CheckClaimOwner(pod, claim)
 	}
 	template := v.Ephemeral.VolumeClaimTemplate.DeepCopy()

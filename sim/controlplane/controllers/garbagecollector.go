@@ -22,7 +22,7 @@ import (
 type garbageCollector struct {
 	*manager
 	ownerGraph
-	recorder *controlplane.Recorder
+	recorder *controlplane.EventRecorder
 	monitors gcMonitors
 	toDelete *controlplane.WorkQueue[types.UID]
 	toOrphan *controlplane.WorkQueue[types.UID]
@@ -34,7 +34,7 @@ func newGarbageCollector(m *manager) *garbageCollector {
 	gc := &garbageCollector{manager: m, recorder: m.recorder("garbage-collector-controller"),
 		toDelete: controlplane.NewWorkQueue[types.UID](m.scope, controlplane.DefaultRateLimits()),
 		toOrphan: controlplane.NewWorkQueue[types.UID](m.scope, controlplane.DefaultRateLimits())}
-	gc.ownerGraph = ownerGraph{gc: gc, items: map[types.UID]*gcItem{}, absentOwners: map[ownerIdentity]sim.EventID{}}
+	gc.ownerGraph = ownerGraph{collector: gc, items: map[types.UID]*gcItem{}, absentOwners: map[ownerIdentity]sim.EventID{}}
 	gc.monitors.watchBuiltins(gc)
 	return gc
 }
@@ -45,11 +45,11 @@ func (gc *garbageCollector) run() {
 		controlplane.WaitForSync(p, gc.monitors.customInformers()...)
 		gc.toDelete.RunRetrying("gc-delete", int(gc.options.ConcurrentGCSyncs), 0, gc.attemptToDelete)
 		gc.toOrphan.RunRetrying("gc-orphan", int(gc.options.ConcurrentGCSyncs), 0, gc.attemptToOrphan)
-	}, gc.monitors.builtin...)
+	}, gc.monitors.builtinInformers...)
 }
 
-// fetch gets an object from the API server. It returns nil if the object does not exist or has a different UID.
-func (gc *garbageCollector) fetch(p *sim.Proc, resource *api.Resource, key api.Key, uid types.UID) (api.Object, error) {
+// fetchObject gets an object from the API server. It returns nil if the object does not exist or has a different UID.
+func (gc *garbageCollector) fetchObject(p *sim.Proc, resource *api.Resource, key api.Key, uid types.UID) (api.Object, error) {
 	answer, err := gc.client.Do(p, &api.Request{Verb: api.Get, Resource: resource, Namespace: key.Namespace,
 		Name: key.Name})
 	if api.IsNotFound(err) {
@@ -74,11 +74,11 @@ func (gc *garbageCollector) attemptToDelete(p *sim.Proc, uid types.UID) error {
 		return gc.verifyVirtualOwner(p, item)
 	}
 	cause := gc.kernel.Cause()
-	latest, err := gc.fetch(p, item.resource, item.key, uid)
+	latest, err := gc.fetchObject(p, item.resource, item.key, uid)
 	if err != nil {
 		return err
 	}
-	gc.kernel.Because(cause)
+	gc.kernel.SetCause(cause)
 	if latest == nil {
 		gc.removeItem(uid)
 		return nil
@@ -96,13 +96,13 @@ func (gc *garbageCollector) attemptToDelete(p *sim.Proc, uid types.UID) error {
 // verifyVirtualOwner checks whether an owner that no informer has reported exists. The check is retried until an
 // informer reports the owner or it is found to be absent, because informers can miss short-lived objects.
 func (gc *garbageCollector) verifyVirtualOwner(p *sim.Proc, item *gcItem) error {
-	resource, key, err := gc.locate(item.reference.kind, item.reference.key)
+	resource, key, err := gc.resolveOwnerResource(item.firstOwnerReference.kind, item.firstOwnerReference.key)
 	if err != nil {
 		return err
 	}
 	cause := gc.kernel.Cause()
-	latest, err := gc.fetch(p, resource, key, item.uid)
-	gc.kernel.Because(cause)
+	latest, err := gc.fetchObject(p, resource, key, item.uid)
+	gc.kernel.SetCause(cause)
 	switch {
 	case err != nil:
 		return err
@@ -115,13 +115,13 @@ func (gc *garbageCollector) verifyVirtualOwner(p *sim.Proc, item *gcItem) error 
 	return nil
 }
 
-// locate returns the resource for an owner's kind and the key under which to look the owner up. A namespaced owner is
+// resolveOwnerResource returns the resource for an owner's kind and the key under which to look the owner up. A namespaced owner is
 // in its dependent's namespace. For an unknown kind it returns upstream's restMappingError, since the kind may be
 // discovered later.
-func (gc *garbageCollector) locate(gvk schema.GroupVersionKind, key api.Key) (*api.Resource, api.Key, error) {
+func (gc *garbageCollector) resolveOwnerResource(gvk schema.GroupVersionKind, key api.Key) (*api.Resource, api.Key, error) {
 	mapping := gc.release.Mapping(gvk)
 	if mapping == nil {
-		mapping = gc.release.CustomMapping(gc.monitors.served, gvk)
+		mapping = gc.release.CustomMapping(gc.monitors.servedCustomResources, gvk)
 	}
 	if mapping == nil {
 		return nil, key, fmt.Errorf("unable to get REST mapping for %s/%s", gvk.GroupVersion(), gvk.Kind)
@@ -134,41 +134,41 @@ func (gc *garbageCollector) locate(gvk schema.GroupVersionKind, key api.Key) (*a
 
 // classifiedOwners is the result of resolving an object's owner references (classifyReferences).
 type classifiedOwners struct {
-	solid   []metav1.OwnerReference // owners that exist and are not in foreground deletion
-	waiting bool                    // some owner is waiting for its dependents to be deleted
-	invalid bool                    // a cluster-scoped object refers to a namespaced owner
+	existing              []metav1.OwnerReference // owners that exist and are not in foreground deletion
+	anyAwaitingDependents bool                    // some owner is waiting for its dependents to be deleted
+	hasInvalidReference   bool                    // a cluster-scoped object refers to a namespaced owner
 }
 
-func (gc *garbageCollector) classify(p *sim.Proc, item *gcItem, refs []metav1.OwnerReference) (classifiedOwners, error) {
+func (gc *garbageCollector) classifyOwnerReferences(p *sim.Proc, item *gcItem, refs []metav1.OwnerReference) (classifiedOwners, error) {
 	var found classifiedOwners
 	cause := gc.kernel.Cause()
 	for _, ref := range refs {
 		to := ownerIdentityOf(ref, item.key.Namespace)
 		if event, gone := gc.absentOwners[to]; gone {
-			gc.kernel.Because(event)
+			gc.kernel.SetCause(event)
 			continue
 		}
-		resource, key, err := gc.locate(to.kind, to.key)
+		resource, key, err := gc.resolveOwnerResource(to.kind, to.key)
 		if err != nil {
 			return found, err
 		}
 		if resource.Namespaced && key.Namespace == "" {
-			found.invalid = true
+			found.hasInvalidReference = true
 			return found, nil
 		}
-		owner, err := gc.fetch(p, resource, key, ref.UID)
-		gc.kernel.Because(cause)
+		owner, err := gc.fetchObject(p, resource, key, ref.UID)
+		gc.kernel.SetCause(cause)
 		switch {
 		case err != nil:
 			return found, err
 		case owner == nil:
 			gc.absentOwners[to] = cause
 		case owner.GetDeletionTimestamp() != nil && hasFinalizer(owner, metav1.FinalizerDeleteDependents):
-			found.waiting = true
-			cause = api.CauseOf(gc.kernel, owner)
-			gc.kernel.Because(cause)
+			found.anyAwaitingDependents = true
+			cause = api.TraceEventOfWrite(gc.kernel, owner)
+			gc.kernel.SetCause(cause)
 		default:
-			found.solid = append(found.solid, ref)
+			found.existing = append(found.existing, ref)
 		}
 	}
 	return found, nil
@@ -176,20 +176,20 @@ func (gc *garbageCollector) classify(p *sim.Proc, item *gcItem, refs []metav1.Ow
 
 func (gc *garbageCollector) deleteUnlessOwned(p *sim.Proc, item *gcItem, latest api.Object,
 	owners []metav1.OwnerReference) error {
-	found, err := gc.classify(p, item, owners)
-	if err != nil || found.invalid {
+	found, err := gc.classifyOwnerReferences(p, item, owners)
+	if err != nil || found.hasInvalidReference {
 		return err
 	}
 	policy := metav1.DeletePropagationBackground
 	switch {
-	case len(found.solid) > 0:
-		if len(found.solid) == len(owners) {
+	case len(found.existing) > 0:
+		if len(found.existing) == len(owners) {
 			return nil
 		}
 		copied := copyOf(latest)
-		copied.SetOwnerReferences(found.solid)
+		copied.SetOwnerReferences(found.existing)
 		return gc.update(p, item.resource, copied)
-	case found.waiting && len(item.dependents) > 0:
+	case found.anyAwaitingDependents && len(item.dependents) > 0:
 		policy = metav1.DeletePropagationForeground
 		if err := gc.breakCycle(p, item, latest); err != nil {
 			return err
@@ -199,7 +199,7 @@ func (gc *garbageCollector) deleteUnlessOwned(p *sim.Proc, item *gcItem, latest 
 	case hasFinalizer(latest, metav1.FinalizerDeleteDependents):
 		policy = metav1.DeletePropagationForeground
 	}
-	gc.emit(sim.Event{Level: sim.Detail, Reason: "GarbageCollected", Object: api.ResourceEventName(item.resource,
+	gc.emitTraceEvent(sim.Event{Level: sim.LevelDetail, Reason: "GarbageCollected", Object: api.TraceNameForResource(item.resource,
 		item.key.Namespace, item.key.Name), Message: "deleted: its owner " + owners[0].Kind + " " + owners[0].Name +
 		" is gone or being deleted"})
 	uid := item.uid
@@ -252,7 +252,7 @@ func (gc *garbageCollector) attemptToOrphan(p *sim.Proc, uid types.UID) error {
 	}
 	cause := gc.kernel.Cause()
 	for _, d := range slices.Clone(item.dependents) {
-		latest, err := gc.fetch(p, d.resource, d.key, d.uid)
+		latest, err := gc.fetchObject(p, d.resource, d.key, d.uid)
 		if err != nil {
 			return err
 		}
@@ -262,16 +262,16 @@ func (gc *garbageCollector) attemptToOrphan(p *sim.Proc, uid types.UID) error {
 		copied := copyOf(latest)
 		copied.SetOwnerReferences(slices.DeleteFunc(slices.Clone(copied.GetOwnerReferences()),
 			func(ref metav1.OwnerReference) bool { return ref.UID == uid }))
-		gc.kernel.Because(cause)
+		gc.kernel.SetCause(cause)
 		if err := gc.update(p, d.resource, copied); err != nil && !api.IsNotFound(err) {
 			return err
 		}
 	}
-	latest, err := gc.fetch(p, item.resource, item.key, uid)
+	latest, err := gc.fetchObject(p, item.resource, item.key, uid)
 	if err != nil || latest == nil {
 		return err
 	}
-	gc.kernel.Because(cause)
+	gc.kernel.SetCause(cause)
 	return gc.removeFinalizer(p, item, latest, metav1.FinalizerOrphanDependents)
 }
 

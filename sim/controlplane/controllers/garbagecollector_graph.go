@@ -30,22 +30,22 @@ func ownerIdentityOf(ref metav1.OwnerReference, namespace string) ownerIdentity 
 
 // gcItem is a node in the ownership graph. A virtual item is known only from another object's owner reference.
 type gcItem struct {
-	resource           *api.Resource // nil for a virtual item
-	key                api.Key
-	uid                types.UID
-	reference          ownerIdentity // for a virtual item, the first owner reference that named it
-	owners             []metav1.OwnerReference
-	dependents         []*gcItem // objects that this item owns, in the order they were observed
-	virtual            bool
-	deleting           bool // the object has a deletionTimestamp
-	deletingDependents bool // the object is in foreground deletion, waiting for its dependents
-	foreground         bool // the object had the foregroundDeletion finalizer when last observed
+	resource               *api.Resource // nil for a virtual item
+	key                    api.Key
+	uid                    types.UID
+	firstOwnerReference    ownerIdentity // for a virtual item, the first owner reference that named it
+	owners                 []metav1.OwnerReference
+	dependents             []*gcItem // objects that this item owns, in the order they were observed
+	virtual                bool
+	deleting               bool // the object has a deletionTimestamp
+	deletingDependents     bool // the object is in foreground deletion, waiting for its dependents
+	hasForegroundFinalizer bool // the object had the foregroundDeletion finalizer when last observed
 }
 
 // ownerGraph is the garbage collector's graph of owners and dependents.
 type ownerGraph struct {
-	gc    *garbageCollector
-	items map[types.UID]*gcItem
+	collector *garbageCollector
+	items     map[types.UID]*gcItem
 	// owners known not to exist (absentOwnerCache), with the trace event that removed them
 	absentOwners map[ownerIdentity]sim.EventID
 }
@@ -89,20 +89,20 @@ func (g *ownerGraph) observe(resource *api.Resource, obj api.Object) {
 	if obj.GetDeletionTimestamp() == nil {
 		return
 	}
-	if item.deleting && !g.gc.release.LateFinalizersNoticed {
+	if item.deleting && !g.collector.release.LateFinalizersNoticed {
 		return
 	}
-	had := item.foreground
-	item.deleting, item.foreground = true, hasFinalizer(obj, metav1.FinalizerDeleteDependents)
+	had := item.hasForegroundFinalizer
+	item.deleting, item.hasForegroundFinalizer = true, hasFinalizer(obj, metav1.FinalizerDeleteDependents)
 	if hasFinalizer(obj, metav1.FinalizerOrphanDependents) {
-		g.gc.toOrphan.Add(item.uid)
+		g.collector.toOrphan.Add(item.uid)
 	}
-	if item.foreground && !had {
+	if item.hasForegroundFinalizer && !had {
 		item.deletingDependents = true
 		for _, d := range item.dependents {
-			g.gc.toDelete.Add(d.uid)
+			g.collector.toDelete.Add(d.uid)
 		}
-		g.gc.toDelete.Add(item.uid)
+		g.collector.toDelete.Add(item.uid)
 	}
 }
 
@@ -130,7 +130,7 @@ func (g *ownerGraph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 		case now == nil:
 			g.unlink(owner, item)
 		case blocksOwnerDeletion(ref) && !blocksOwnerDeletion(*now) && owner.deletingDependents:
-			g.gc.toDelete.Add(owner.uid)
+			g.collector.toDelete.Add(owner.uid)
 		}
 	}
 	for _, ref := range owners {
@@ -141,18 +141,18 @@ func (g *ownerGraph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 		if owner == nil {
 			to := ownerIdentityOf(ref, item.key.Namespace)
 			if _, gone := g.absentOwners[to]; gone {
-				g.gc.toDelete.Add(item.uid)
+				g.collector.toDelete.Add(item.uid)
 				continue
 			}
-			owner = &gcItem{uid: ref.UID, virtual: true, reference: to}
+			owner = &gcItem{uid: ref.UID, virtual: true, firstOwnerReference: to}
 			g.items[ref.UID] = owner
-			g.gc.toDelete.Add(ref.UID)
+			g.collector.toDelete.Add(ref.UID)
 		}
 		owner.dependents = append(owner.dependents, item)
 		if !owner.virtual {
 			g.verifyOwnerRef(item, owner)
-		} else if owner.reference != ownerIdentityOf(ref, item.key.Namespace) {
-			g.gc.toDelete.Add(item.uid)
+		} else if owner.firstOwnerReference != ownerIdentityOf(ref, item.key.Namespace) {
+			g.collector.toDelete.Add(item.uid)
 		}
 	}
 }
@@ -165,17 +165,17 @@ func (g *ownerGraph) verifyOwnerRef(item, owner *gcItem) {
 		return
 	}
 	if owner.resource.Namespaced && owner.key.Namespace != item.key.Namespace {
-		g.gc.reportInvalidNamespace(item, *ref)
+		g.collector.reportInvalidNamespace(item, *ref)
 	} else if ref.Kind == owner.resource.GVK.Kind && ref.Name == owner.key.Name {
 		return
 	}
-	g.gc.toDelete.Add(item.uid)
+	g.collector.toDelete.Add(item.uid)
 }
 
 func (g *ownerGraph) unlink(owner, item *gcItem) {
 	owner.dependents = slices.DeleteFunc(owner.dependents, func(d *gcItem) bool { return d == item })
 	if owner.deletingDependents {
-		g.gc.toDelete.Add(owner.uid)
+		g.collector.toDelete.Add(owner.uid)
 	}
 }
 
@@ -194,12 +194,12 @@ func (g *ownerGraph) removeItem(uid types.UID) {
 		return
 	}
 	delete(g.items, uid)
-	cause := g.gc.kernel.Cause()
+	cause := g.collector.kernel.Cause()
 	for _, d := range item.dependents {
 		if ref := findOwner(d.owners, uid); ref != nil {
 			g.absentOwners[ownerIdentityOf(*ref, d.key.Namespace)] = cause
 		}
-		g.gc.toDelete.Add(d.uid)
+		g.collector.toDelete.Add(d.uid)
 	}
 	for _, ref := range item.owners {
 		if owner := g.items[ref.UID]; owner != nil {

@@ -23,48 +23,48 @@ const discoveryPeriod = 30 * time.Second
 
 // gcMonitors holds the informers that feed the garbage collector's ownership graph.
 type gcMonitors struct {
-	gc             *garbageCollector
-	builtin        []controlplane.Syncer
-	definitions    *controlplane.Informer[api.Object] // CustomResourceDefinitions; nil if the release has none
-	custom         []customMonitor                    // monitors of custom resources, in discovery order
-	served         []*api.Resource                    // custom resources found by the last discovery
-	firstDiscovery sim.Time                           // time of the first discovery
-	discoveryTimer sim.Timer
+	collector              *garbageCollector
+	builtinInformers       []controlplane.CacheSyncer
+	crdInformer            *controlplane.Informer[api.Object] // CustomResourceDefinitions; nil if the release has none
+	customResourceMonitors []customResourceMonitor            // monitors of custom resources, in discovery order
+	servedCustomResources  []*api.Resource                    // custom resources found by the last discovery
+	firstDiscovery         sim.Time                           // time of the first discovery
+	discoveryTimer         sim.Timer
 }
 
-type customMonitor struct {
+type customResourceMonitor struct {
 	resource *api.Resource
 	informer *controlplane.Informer[api.Object]
 }
 
 // untypedInformer is the part of an informer that a garbage collector monitor needs, independent of object type.
 type untypedInformer interface {
-	controlplane.Syncer
-	HandleAny(controlplane.Handler[api.Object])
+	controlplane.CacheSyncer
+	HandleAny(controlplane.InformerHandler[api.Object])
 }
 
 // watchBuiltins connects the graph to informers for all built-in resources of the release.
 func (m *gcMonitors) watchBuiltins(gc *garbageCollector) {
-	m.gc = gc
+	m.collector = gc
 	for _, resource := range gc.release.Resources() {
 		if resource == api.Events { // Events are ignored (DefaultIgnoredResources in graph_builder.go)
 			continue
 		}
-		shared, ok := gc.shared.byType[resource].(untypedInformer)
+		shared, ok := gc.sharedInformers.byType[resource].(untypedInformer)
 		if !ok {
 			shared = informerFor[api.Object](gc.manager, resource)
 		}
 		m.watch(resource, shared)
-		m.builtin = append(m.builtin, shared)
+		m.builtinInformers = append(m.builtinInformers, shared)
 		if resource == api.CustomResourceDefinitions {
-			m.definitions = shared.(*controlplane.Informer[api.Object])
+			m.crdInformer = shared.(*controlplane.Informer[api.Object])
 		}
 	}
 }
 
 func (m *gcMonitors) watch(resource *api.Resource, inf untypedInformer) {
-	gc := m.gc
-	handler := controlplane.Handler[api.Object]{
+	gc := m.collector
+	handler := controlplane.InformerHandler[api.Object]{
 		OnAdd:    func(obj api.Object) { gc.observe(resource, obj) },
 		OnUpdate: func(old, obj api.Object) { gc.handleUpdate(resource, old, obj) },
 		OnDelete: func(last api.Object, _ bool) { gc.removeItem(last.GetUID()) },
@@ -75,56 +75,56 @@ func (m *gcMonitors) watch(resource *api.Resource, inf untypedInformer) {
 // discover finds the current custom resources, and schedules another discovery whenever a CustomResourceDefinition
 // changes.
 func (m *gcMonitors) discover() {
-	if m.definitions == nil {
+	if m.crdInformer == nil {
 		return
 	}
-	m.firstDiscovery = m.gc.kernel.Now()
+	m.firstDiscovery = m.collector.kernel.Now()
 	m.sync()
 	later := func() {
 		if !m.discoveryTimer.Pending() {
-			periods := m.gc.kernel.Now().Sub(m.firstDiscovery)/discoveryPeriod + 1
-			m.discoveryTimer = m.gc.scope.At(m.firstDiscovery.Add(periods*discoveryPeriod), "discovery", m.sync)
+			periods := m.collector.kernel.Now().Sub(m.firstDiscovery)/discoveryPeriod + 1
+			m.discoveryTimer = m.collector.scope.At(m.firstDiscovery.Add(periods*discoveryPeriod), "discovery", m.sync)
 		}
 	}
-	m.definitions.Handle(controlplane.Handler[api.Object]{OnAdd: func(api.Object) { later() },
+	m.crdInformer.AddHandler(controlplane.InformerHandler[api.Object]{OnAdd: func(api.Object) { later() },
 		OnUpdate: func(_, _ api.Object) { later() },
 		OnDelete: func(api.Object, bool) { later() }})
 }
 
 // sync starts an informer for each new custom resource and stops the informers of removed ones (resyncMonitors).
 func (m *gcMonitors) sync() {
-	m.served = nil
-	kept := m.custom[:0:0]
-	for _, obj := range m.definitions.List() {
+	m.servedCustomResources = nil
+	kept := m.customResourceMonitors[:0:0]
+	for _, obj := range m.crdInformer.List() {
 		d, _, err := crd.Parse(obj.(*unstructured.Unstructured))
 		if err != nil || !d.IsConditionTrue(crd.Established) || d.PreferredVersion() == nil {
 			continue
 		}
 		resource := api.CustomResource(d, d.PreferredVersion())
-		m.served = append(m.served, resource)
-		at := slices.IndexFunc(m.custom, func(c customMonitor) bool {
-			return c.resource.Prefix == resource.Prefix && c.resource.GVK == resource.GVK
+		m.servedCustomResources = append(m.servedCustomResources, resource)
+		at := slices.IndexFunc(m.customResourceMonitors, func(c customResourceMonitor) bool {
+			return c.resource.EtcdPrefix == resource.EtcdPrefix && c.resource.GVK == resource.GVK
 		})
 		if at >= 0 {
-			kept = append(kept, m.custom[at])
-			m.custom = slices.Delete(m.custom, at, at+1)
+			kept = append(kept, m.customResourceMonitors[at])
+			m.customResourceMonitors = slices.Delete(m.customResourceMonitors, at, at+1)
 			continue
 		}
-		inf := controlplane.NewInformer[api.Object](m.gc.shared.client, controlplane.InformerConfig{Resource: resource})
+		inf := controlplane.NewInformer[api.Object](m.collector.sharedInformers.client, controlplane.InformerConfig{Resource: resource})
 		m.watch(resource, inf)
-		kept = append(kept, customMonitor{resource: resource, informer: inf})
+		kept = append(kept, customResourceMonitor{resource: resource, informer: inf})
 		inf.Start()
 	}
-	for _, c := range m.custom {
+	for _, c := range m.customResourceMonitors {
 		c.informer.Stop()
 	}
-	m.custom = kept
+	m.customResourceMonitors = kept
 }
 
 // customInformers returns the informers of custom resources.
-func (m *gcMonitors) customInformers() []controlplane.Syncer {
-	var all []controlplane.Syncer
-	for _, c := range m.custom {
+func (m *gcMonitors) customInformers() []controlplane.CacheSyncer {
+	var all []controlplane.CacheSyncer
+	for _, c := range m.customResourceMonitors {
 		all = append(all, c.informer)
 	}
 	return all

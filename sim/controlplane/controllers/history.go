@@ -40,8 +40,8 @@ type cachedRevision struct {
 func newRevisionHistory(m *manager) *revisionHistory {
 	h := &revisionHistory{manager: m, revisions: informerFor[*appsv1.ControllerRevision](m, api.ControllerRevisions),
 		cache: map[types.UID]cachedRevision{}, templates: map[types.UID]*corev1.PodTemplateSpec{}}
-	h.byOwner = h.revisions.Index(ownerOrOrphan[*appsv1.ControllerRevision])
-	h.revisions.Handle(controlplane.Handler[*appsv1.ControllerRevision]{
+	h.byOwner = h.revisions.AddIndex(ownerOrOrphanIndexKey[*appsv1.ControllerRevision])
+	h.revisions.AddHandler(controlplane.InformerHandler[*appsv1.ControllerRevision]{
 		OnDelete: func(r *appsv1.ControllerRevision, _ bool) { delete(h.templates, r.UID) },
 	})
 	return h
@@ -51,10 +51,10 @@ func newRevisionHistory(m *manager) *revisionHistory {
 func (h *revisionHistory) revisionsOf(p *sim.Proc, owner api.Object,
 	selector *metav1.LabelSelector) ([]*appsv1.ControllerRevision, error) {
 	found := h.byOwner.Get(string(owner.GetUID()))
-	if orphans := h.byOwner.Get(orphansOf(owner.GetNamespace())); len(orphans) > 0 {
-		c := claimer[*appsv1.ControllerRevision]{manager: h.manager, owner: owner,
-			match: func(r *appsv1.ControllerRevision) bool { return selects(selector, r.Labels) }}
-		adopted, err := c.claim(p, orphans)
+	if orphans := h.byOwner.Get(orphanIndexKey(owner.GetNamespace())); len(orphans) > 0 {
+		c := controllerRefManager[*appsv1.ControllerRevision]{manager: h.manager, owner: owner,
+			matchesSelector: func(r *appsv1.ControllerRevision) bool { return selectorMatchesLabels(selector, r.Labels) }}
+		adopted, err := c.adoptAndRelease(p, orphans)
 		if err != nil {
 			return nil, err
 		}
@@ -64,7 +64,7 @@ func (h *revisionHistory) revisionsOf(p *sim.Proc, owner api.Object,
 		if a.Revision != b.Revision {
 			return int(a.Revision - b.Revision)
 		}
-		return boolFirst(a.Name < b.Name)
+		return compareResultFromLess(a.Name < b.Name)
 	})
 	return found, nil
 }
@@ -74,7 +74,7 @@ func (h *revisionHistory) revisionsOf(p *sim.Proc, owner api.Object,
 func (h *revisionHistory) daemonSetRevision(p *sim.Proc, ds *appsv1.DaemonSet) (string, error) {
 	k, ok := h.cache[ds.UID]
 	if !ok || k.generation != ds.Generation {
-		data, err := api.RevisionData(&ds.Spec.Template)
+		data, err := api.ControllerRevisionData(&ds.Spec.Template)
 		if err != nil {
 			return "", fmt.Errorf("revision of %s: %w", api.KeyOf(ds), err)
 		}
@@ -86,7 +86,7 @@ func (h *revisionHistory) daemonSetRevision(p *sim.Proc, ds *appsv1.DaemonSet) (
 	if err != nil {
 		return "", err
 	}
-	_, err = h.ensure(p, ds, &ds.Spec.Template, revisions)
+	_, err = h.ensureLatestRevision(p, ds, &ds.Spec.Template, revisions)
 	return k.hash, err
 }
 
@@ -96,7 +96,7 @@ func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.Stateful
 	current, update *appsv1.ControllerRevision, err error) {
 	k, ok := h.cache[set.UID]
 	if !ok || k.generation != set.Generation {
-		data, err := api.RevisionData(&set.Spec.Template)
+		data, err := api.ControllerRevisionData(&set.Spec.Template)
 		if err != nil {
 			return nil, nil, nil, fmt.Errorf("revision of %s: %w", api.KeyOf(set), err)
 		}
@@ -111,7 +111,7 @@ func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.Stateful
 	if all, err = h.revisionsOf(p, set, set.Spec.Selector); err != nil {
 		return nil, nil, nil, err
 	}
-	if update, err = h.ensure(p, set, &set.Spec.Template, all); err != nil {
+	if update, err = h.ensureLatestRevision(p, set, &set.Spec.Template, all); err != nil {
 		return nil, nil, nil, err
 	}
 	current = update
@@ -123,8 +123,8 @@ func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.Stateful
 	return all, current, update, nil
 }
 
-// ensure makes the cached revision of owner its newest ControllerRevision, creating it if necessary.
-func (h *revisionHistory) ensure(p *sim.Proc, owner api.Object, template *corev1.PodTemplateSpec,
+// ensureLatestRevision makes the cached revision of owner its newest ControllerRevision, creating it if necessary.
+func (h *revisionHistory) ensureLatestRevision(p *sim.Proc, owner api.Object, template *corev1.PodTemplateSpec,
 	revisions []*appsv1.ControllerRevision) (*appsv1.ControllerRevision, error) {
 	k, newest := h.cache[owner.GetUID()], int64(0)
 	var found *appsv1.ControllerRevision

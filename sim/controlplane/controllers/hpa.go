@@ -28,7 +28,7 @@ import (
 type HPAOptions struct {
 	SyncPeriod, DownscaleStabilization       time.Duration
 	CPUInitialization, InitialReadinessDelay time.Duration
-	Tolerance                                perMillion
+	Tolerance                                fixedPointMicro
 	Workers                                  int
 }
 
@@ -52,15 +52,15 @@ type hpaController struct {
 	autoscalers listerInformer
 	podsByNS    *controlplane.Index[*corev1.Pod]
 	queue       *controlplane.WorkQueue[api.Key]
-	events      *controlplane.Recorder
+	events      *controlplane.EventRecorder
 	histories   map[api.Key]*scaleHistory
 }
 
 func newHPAController(m *manager, podsByNS *controlplane.Index[*corev1.Pod]) *hpaController {
-	c := &hpaController{manager: m, autoscalers: m.anyInformer(api.HorizontalPodAutoscalers), podsByNS: podsByNS,
+	c := &hpaController{manager: m, autoscalers: m.untypedInformerFor(api.HorizontalPodAutoscalers), podsByNS: podsByNS,
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events: m.recorder("horizontal-pod-autoscaler"), histories: map[api.Key]*scaleHistory{}}
-	c.autoscalers.HandleAny(controlplane.Handler[api.Object]{OnAdd: func(h api.Object) { c.enqueueAfterPeriod(api.KeyOf(h)) },
+	c.autoscalers.HandleAny(controlplane.InformerHandler[api.Object]{OnAdd: func(h api.Object) { c.enqueueAfterPeriod(api.KeyOf(h)) },
 		OnUpdate: func(_, _ api.Object) {}, // every HPA is already queued for its next period
 		OnDelete: func(h api.Object, _ bool) { delete(c.histories, api.KeyOf(h)) }})
 	return c
@@ -80,8 +80,8 @@ func (c *hpaController) run() {
 // hpaSync holds the state of one sync of a HorizontalPodAutoscaler.
 type hpaSync struct {
 	*hpaController
-	proc *sim.Proc
-	hpa  *hpa // a private copy whose status is updated during the sync
+	process *sim.Proc
+	hpa     *hpa // a private copy whose status is updated during the sync
 }
 
 func (c *hpaController) sync(p *sim.Proc, key api.Key) {
@@ -90,14 +90,14 @@ func (c *hpaController) sync(p *sim.Proc, key api.Key) {
 		return
 	}
 	defer c.enqueueAfterPeriod(key)
-	c.setCause(obj)
-	s := &hpaSync{hpaController: c, proc: p, hpa: obj.(*hpa).DeepCopy()}
+	c.setTraceCause(obj)
+	s := &hpaSync{hpaController: c, process: p, hpa: obj.(*hpa).DeepCopy()}
 	s.reconcile()
 	if equality.Semantic.DeepEqual(obj.(*hpa).Status, s.hpa.Status) {
 		return
 	}
 	if _, err := api.UpdateStatus(p, c.client, s.hpa); err != nil {
-		s.warn("FailedUpdateStatus", err.Error())
+		s.recordWarningEvent("FailedUpdateStatus", err.Error())
 	}
 }
 
@@ -105,7 +105,7 @@ func (c *hpaController) sync(p *sim.Proc, key api.Key) {
 func (s *hpaSync) reconcile() {
 	target, scale, err := s.getScale()
 	if err != nil {
-		s.warn("FailedGetScale", err.Error())
+		s.recordWarningEvent("FailedGetScale", err.Error())
 		s.setCondition(autoscalingv2.AbleToScale, false, "FailedGetScale",
 			"the HPA controller was unable to get the target's current scale: "+err.Error())
 		return
@@ -115,7 +115,7 @@ func (s *hpaSync) reconcile() {
 	status, current := &s.hpa.Status, scale.Spec.Replicas
 	history := s.histories[api.KeyOf(s.hpa)]
 	if history == nil {
-		history = &scaleHistory{recommendations: []timedCount{{s.kernel.Now(), current}}}
+		history = &scaleHistory{recommendations: []timestampedReplicaCount{{s.kernel.Now(), current}}}
 		s.histories[api.KeyOf(s.hpa)] = history
 	}
 	status.CurrentReplicas, status.CurrentMetrics = current, nil
@@ -126,9 +126,9 @@ func (s *hpaSync) reconcile() {
 	if desired != current {
 		next := scale.DeepCopy()
 		next.Spec.Replicas = desired
-		if _, err := s.client.Do(s.proc, &api.Request{Verb: api.Update, Resource: target, Subresource: "scale",
+		if _, err := s.client.Do(s.process, &api.Request{Verb: api.Update, Resource: target, Subresource: "scale",
 			Namespace: next.Namespace, Name: next.Name, Object: next}); err != nil {
-			s.warn("FailedRescale", fmt.Sprintf("New size: %d; reason: %s; error: %v", desired, why, err))
+			s.recordWarningEvent("FailedRescale", fmt.Sprintf("New size: %d; reason: %s; error: %v", desired, why, err))
 			s.setCondition(autoscalingv2.AbleToScale, false, "FailedUpdateScale",
 				"the HPA controller was unable to update the target scale: "+err.Error())
 			return
@@ -137,9 +137,9 @@ func (s *hpaSync) reconcile() {
 			fmt.Sprintf("the HPA controller was able to update the target scale to %d", desired))
 		s.events.Record(controlplane.Event{Resource: api.HorizontalPodAutoscalers, Object: s.hpa,
 			Reason: "SuccessfulRescale", Message: fmt.Sprintf("New size: %d; reason: %s", desired, why),
-			Trace: sim.Event{Level: sim.Story,
-				Message: fmt.Sprintf("scales %s from %d to %s: %s", next.Name, current, plural(int(desired), "replica"), why)}})
-		history.changes = append(history.changes, timedCount{s.kernel.Now(), desired - current})
+			Trace: sim.Event{Level: sim.LevelStory,
+				Message: fmt.Sprintf("scales %s from %d to %s: %s", next.Name, current, formatCountWithNoun(int(desired), "replica"), why)}})
+		history.changes = append(history.changes, timestampedReplicaCount{s.kernel.Now(), desired - current})
 		status.LastScaleTime = ptr.To(s.now())
 	}
 	status.DesiredReplicas = desired
@@ -154,7 +154,7 @@ func (s *hpaSync) getScale() (*api.Resource, *autoscalingv1.Scale, error) {
 		target.GVK.Group != group && (group != "extensions" || s.release.Minor >= 16) {
 		return nil, nil, fmt.Errorf("no matches for kind %q in group %q", ref.Kind, group)
 	}
-	resp, err := s.client.Do(s.proc, &api.Request{Verb: api.Get, Resource: target, Subresource: "scale",
+	resp, err := s.client.Do(s.process, &api.Request{Verb: api.Get, Resource: target, Subresource: "scale",
 		Namespace: s.hpa.Namespace, Name: ref.Name})
 	if api.IsNotFound(err) && target.HasSubresource("scale") {
 		err = fmt.Errorf("%s/scale.%s %q not found", target.Plural, group, ref.Name)
@@ -181,9 +181,9 @@ func (s *hpaSync) desiredReplicas(scale *autoscalingv1.Scale, history *scaleHist
 	case current < least:
 		return least, "Current number of replicas below Spec.MinReplicas", true
 	}
-	proposal, metric, err := s.propose(scale)
+	proposal, metric, err := s.computeReplicasForMetrics(scale)
 	if err != nil {
-		s.warn("FailedComputeMetricsReplicas", err.Error())
+		s.recordWarningEvent("FailedComputeMetricsReplicas", err.Error())
 		return 0, "", false
 	}
 	if proposal > current {
@@ -191,12 +191,12 @@ func (s *hpaSync) desiredReplicas(scale *autoscalingv1.Scale, history *scaleHist
 	} else if proposal < current {
 		why = "All metrics below target"
 	}
-	return s.limit(history, current, s.stabilize(history, current, proposal)), why, true
+	return s.clampReplicas(history, current, s.stabilize(history, current, proposal)), why, true
 }
 
-// propose returns the highest replica count that any metric calls for (computeReplicasForMetrics). A metric that cannot
+// computeReplicasForMetrics returns the highest replica count that any metric calls for (computeReplicasForMetrics). A metric that cannot
 // be read prevents scaling down.
-func (s *hpaSync) propose(scale *autoscalingv1.Scale) (replicas int32, metric string, err error) {
+func (s *hpaSync) computeReplicasForMetrics(scale *autoscalingv1.Scale) (replicas int32, metric string, err error) {
 	pods, err := s.podsOf(scale)
 	if err != nil {
 		return 0, "", err
@@ -207,7 +207,7 @@ func (s *hpaSync) propose(scale *autoscalingv1.Scale) (replicas int32, metric st
 	for i := range specs {
 		count, name, failure := s.replicasForMetric(&specs[i], scale, pods, &s.hpa.Status.CurrentMetrics[i])
 		if failure != nil {
-			s.warn(failure.reason, failure.err.Error())
+			s.recordWarningEvent(failure.reason, failure.err.Error())
 			failures = append(failures, failure)
 		} else if replicas == 0 || count > replicas {
 			replicas, metric = count, name
@@ -225,8 +225,8 @@ func (s *hpaSync) propose(scale *autoscalingv1.Scale) (replicas int32, metric st
 	return replicas, metric, nil
 }
 
-// ambiguousSelectorMinor is the first minor release that refuses to scale pods selected by more than one HPA.
-const ambiguousSelectorMinor = 26
+// hpaOverlapCheckMinor is the first minor release that refuses to scale pods selected by more than one HPA.
+const hpaOverlapCheckMinor = 26
 
 // podsOf returns the pods of the HPA's target, or an error if another HPA selects any of them
 // (validateAndParseSelector).
@@ -247,18 +247,18 @@ func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 			rivals = append(rivals, api.KeyOf(other).String())
 		}
 	})
-	if len(rivals) < 2 || s.release.Minor < ambiguousSelectorMinor {
+	if len(rivals) < 2 || s.release.Minor < hpaOverlapCheckMinor {
 		return pods, nil
 	}
 	err = fmt.Errorf("pods by selector %s are controlled by multiple HPAs: [%s]", selector, strings.Join(rivals, " "))
-	s.warn("AmbiguousSelector", err.Error())
+	s.recordWarningEvent("AmbiguousSelector", err.Error())
 	s.setCondition(autoscalingv2.ScalingActive, false, "AmbiguousSelector", err.Error())
 	return nil, err
 }
 
-func (s *hpaSync) warn(reason, message string) {
+func (s *hpaSync) recordWarningEvent(reason, message string) {
 	s.events.Record(controlplane.Event{Resource: api.HorizontalPodAutoscalers, Object: s.hpa,
-		Type: corev1.EventTypeWarning, Reason: reason, Message: message, Trace: sim.Event{Level: sim.Detail}})
+		Type: corev1.EventTypeWarning, Reason: reason, Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
 }
 
 // setCondition sets a status condition of the HPA.

@@ -17,23 +17,23 @@ import (
 
 // scaleHistory is the controller's in-memory state for one HPA. It is lost when the leader changes.
 type scaleHistory struct {
-	recommendations []timedCount // replica counts that the metrics recently called for
-	changes         []timedCount // recent changes of the replica count; negative for scaling down
+	recommendations []timestampedReplicaCount // replica counts that the metrics recently called for
+	changes         []timestampedReplicaCount // recent changes of the replica count; negative for scaling down
 	selector        labels.Selector
 }
 
-type timedCount struct {
+type timestampedReplicaCount struct {
 	at    sim.Time
 	count int32
 }
 
-// longestWindow is the maximum stabilization window or policy period that validation allows.
-const longestWindow = time.Hour
+// maxHPAStabilizationWindow is the maximum stabilization window or policy period that validation allows.
+const maxHPAStabilizationWindow = time.Hour
 
 func secondsToDuration(n int32) time.Duration { return time.Duration(n) * time.Second }
 
-// rules returns the scale-up and scale-down rules of spec.behavior, or zero values where they are unset.
-func (s *hpaSync) rules() (up, down autoscalingv2.HPAScalingRules) {
+// scalingRules returns the scale-up and scale-down rules of spec.behavior, or zero values where they are unset.
+func (s *hpaSync) scalingRules() (up, down autoscalingv2.HPAScalingRules) {
 	if b := s.hpa.Spec.Behavior; b != nil {
 		return ptr.Deref(b.ScaleUp, up), ptr.Deref(b.ScaleDown, down)
 	}
@@ -42,16 +42,16 @@ func (s *hpaSync) rules() (up, down autoscalingv2.HPAScalingRules) {
 
 // stabilize applies the stabilization windows to proposal and returns the resulting replica count.
 func (s *hpaSync) stabilize(history *scaleHistory, current, proposal int32) int32 {
-	up, down := s.rules()
+	up, down := s.scalingRules()
 	now := s.kernel.Now()
 	upWindow, downWindow := secondsToDuration(ptr.Deref(up.StabilizationWindowSeconds, 0)), s.options.HPA.DownscaleStabilization
 	if down.StabilizationWindowSeconds != nil {
 		downWindow = secondsToDuration(*down.StabilizationWindowSeconds)
 	}
-	older := func(d time.Duration) func(timedCount) bool {
-		return func(c timedCount) bool { return now.Sub(c.at) >= d }
+	older := func(d time.Duration) func(timestampedReplicaCount) bool {
+		return func(c timestampedReplicaCount) bool { return now.Sub(c.at) >= d }
 	}
-	history.changes = slices.DeleteFunc(history.changes, older(longestWindow))
+	history.changes = slices.DeleteFunc(history.changes, older(maxHPAStabilizationWindow))
 	history.recommendations = slices.DeleteFunc(history.recommendations, older(max(upWindow, downWindow)))
 	lowest, highest := proposal, proposal
 	for _, r := range history.recommendations {
@@ -62,7 +62,7 @@ func (s *hpaSync) stabilize(history *scaleHistory, current, proposal int32) int3
 			highest = max(highest, r.count)
 		}
 	}
-	history.recommendations = append(history.recommendations, timedCount{now, proposal})
+	history.recommendations = append(history.recommendations, timestampedReplicaCount{now, proposal})
 	stable := highest
 	if s.hpa.Spec.Behavior != nil {
 		stable = min(max(current, lowest), highest)
@@ -80,12 +80,12 @@ func (s *hpaSync) stabilize(history *scaleHistory, current, proposal int32) int3
 	return stable
 }
 
-// limit clamps wanted to minReplicas, maxReplicas and the allowed rate of change.
-func (s *hpaSync) limit(history *scaleHistory, current, wanted int32) int32 {
+// clampReplicas clamps wanted to minReplicas, maxReplicas and the allowed rate of change.
+func (s *hpaSync) clampReplicas(history *scaleHistory, current, wanted int32) int32 {
 	least, most := ptr.Deref(s.hpa.Spec.MinReplicas, 1), s.hpa.Spec.MaxReplicas
 	floor, ceiling := int32(0), max(2*current, 4) // the limits if spec.behavior is unset
 	if s.hpa.Spec.Behavior != nil {
-		up, down := s.rules()
+		up, down := s.scalingRules()
 		floor, ceiling = history.policyLimit(down, current, -1, s.kernel.Now()), history.policyLimit(up, current, 1, s.kernel.Now())
 	}
 	allowed := min(max(wanted, least, floor), most, ceiling)

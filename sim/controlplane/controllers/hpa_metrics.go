@@ -33,7 +33,7 @@ type metricError struct {
 func (s *hpaSync) replicasForMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1.Scale, pods []*corev1.Pod,
 	status *autoscalingv2.MetricStatus) (int32, string, *metricError) {
 	const noAdapter = "unable to fetch metrics from custom metrics API: no known available metric versions found"
-	g, kind := replicaCalculator{hpaSync: s, current: scale.Spec.Replicas}, "resource"
+	g, kind := replicaCalculator{hpaSync: s, currentReplicas: scale.Spec.Replicas}, "resource"
 	switch {
 	case spec.Resource != nil:
 		g.resource, g.target = spec.Resource.Name, spec.Resource.Target
@@ -83,10 +83,10 @@ func (s *hpaSync) replicasForMetric(spec *autoscalingv2.MetricSpec, scale *autos
 // replicaCalculator computes a replica count by comparing the pods' usage of a resource with a target.
 type replicaCalculator struct {
 	*hpaSync
-	resource  corev1.ResourceName
-	container string // container to measure; "" means all containers
-	target    autoscalingv2.MetricTarget
-	current   int32
+	resource        corev1.ResourceName
+	container       string // container to measure; "" means all containers
+	target          autoscalingv2.MetricTarget
+	currentReplicas int32
 }
 
 // podUsage is one pod's usage and request of a resource, in milli-units.
@@ -123,13 +123,13 @@ func (g *replicaCalculator) computeReplicas(ready, unready, missing []podUsage) 
 	}
 	ratio, _ = g.usageRatio(counted)
 	if g.withinTolerance(ratio) || ratio.Cmp(big.NewRat(1, 1)) != direction {
-		return g.current
+		return g.currentReplicas
 	}
 	total := ratio.Mul(ratio, big.NewRat(int64(len(counted)), 1))
 	ceiling := new(big.Int).Add(total.Num(), new(big.Int).Sub(total.Denom(), big.NewInt(1)))
 	replicas := int32(min(ceiling.Quo(ceiling, total.Denom()).Int64(), math.MaxInt32))
-	if len(counted) > len(ready) && cmp.Compare(replicas, g.current) == -direction {
-		return g.current
+	if len(counted) > len(ready) && cmp.Compare(replicas, g.currentReplicas) == -direction {
+		return g.currentReplicas
 	}
 	return replicas
 }
@@ -152,7 +152,7 @@ func (g *replicaCalculator) usageRatio(pods []podUsage) (*big.Rat, autoscalingv2
 
 // withinTolerance reports whether ratio is close enough to 1 that no scaling is needed.
 func (g *replicaCalculator) withinTolerance(ratio *big.Rat) bool {
-	rules, down := g.rules()
+	rules, down := g.scalingRules()
 	distance := new(big.Rat).Sub(ratio, big.NewRat(1, 1))
 	if distance.Sign() < 0 {
 		rules = down
@@ -168,7 +168,7 @@ func (g *replicaCalculator) withinTolerance(ratio *big.Rat) bool {
 // groupPods. Usage is set only for ready pods.
 func (g *replicaCalculator) groupPods(selector string, pods []*corev1.Pod) (ready, unready, missing []podUsage, err error) {
 	all, err := metrics.Query{Resource: "pods", Namespace: g.hpa.Namespace, Labels: selector}.Get(
-		func(r *api.Request) (*api.Response, error) { return g.client.Do(g.proc, r) })
+		func(r *api.Request) (*api.Response, error) { return g.client.Do(g.process, r) })
 	if err != nil {
 		err = fmt.Errorf("unable to fetch metrics from resource metrics API: %w", err)
 	} else if len(all) == 0 {
@@ -257,7 +257,7 @@ func (g *replicaCalculator) isWarmingUp(pod *corev1.Pod, m *metrics.Metrics) boo
 		return true
 	}
 	ready, started := &pod.Status.Conditions[at], pod.Status.StartTime
-	if started.Add(g.options.HPA.CPUInitialization).After(g.wallNow()) {
+	if started.Add(g.options.HPA.CPUInitialization).After(g.wallClockNow()) {
 		return ready.Status == corev1.ConditionFalse ||
 			m.Timestamp.Time.Before(ready.LastTransitionTime.Add(m.Window.Duration))
 	}

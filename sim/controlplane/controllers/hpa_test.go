@@ -30,7 +30,7 @@ func TestHPAIsConservativeForPodsWithoutMetrics(t *testing.T) {
 		{"and as idle on the way up", pods(3, 100), 0, 1, 6},
 	} {
 		m := &manager{options: &Options{HPA: HPAOptions{Tolerance: 100_000}}}
-		g := replicaCalculator{hpaSync: &hpaSync{hpaController: &hpaController{manager: m}, hpa: &hpa{}}, current: 4,
+		g := replicaCalculator{hpaSync: &hpaSync{hpaController: &hpaController{manager: m}, hpa: &hpa{}}, currentReplicas: 4,
 			target: autoscalingv2.MetricTarget{AverageUtilization: ptr.To[int32](50)}}
 		assert.Equal(t, c.want, g.computeReplicas(c.ready, pods(c.unready, 0), pods(c.missing, 0)), c.name)
 	}
@@ -44,7 +44,7 @@ func TestScalingPoliciesLimitEachPeriod(t *testing.T) {
 		{Type: autoscalingv2.PercentScalingPolicy, Value: 10, PeriodSeconds: 60}}}
 	h, start := &scaleHistory{}, sim.Time(0)
 	assert.Equal(t, int32(72), h.policyLimit(rules, 80, -1, start))
-	h.changes = []timedCount{{start, -8}}
+	h.changes = []timestampedReplicaCount{{start, -8}}
 	assert.Equal(t, int32(72), h.policyLimit(rules, 72, -1, start.Add(45*time.Second)))
 	assert.Equal(t, int32(64), h.policyLimit(rules, 72, -1, start.Add(time.Minute)))
 	rules.SelectPolicy = ptr.To(autoscalingv2.MinChangePolicySelect)

@@ -36,12 +36,12 @@ const (
 // jobController runs the pods of Jobs to completion.
 type jobController struct {
 	*manager
-	jobs    *controlplane.Informer[*batchv1.Job]
-	control *podControl
-	queue   *controlplane.WorkQueue[api.Key]
+	jobs       *controlplane.Informer[*batchv1.Job]
+	podControl *podControl
+	queue      *controlplane.WorkQueue[api.Key]
 	// pods that have a tracking finalizer but no running Job to remove it
-	orphans      *controlplane.WorkQueue[api.Key]
-	expectations *controlplane.Expectations
+	orphanPodQueue *controlplane.WorkQueue[api.Key]
+	expectations   *controlplane.Expectations
 	// by Job: UIDs of pods whose finalizer removal has not yet been observed
 	finalizerExpectations map[api.Key]map[string]bool
 	failures              map[api.Key]jobFailures
@@ -49,21 +49,21 @@ type jobController struct {
 
 // jobFailures records a Job's recent pod failures, from which its backoff is computed.
 type jobFailures struct {
-	count int // number of failures since the last success
-	last  time.Time
+	count         int // number of failures since the last success
+	lastFailureAt time.Time
 }
 
 func newJobController(m *manager) *jobController {
-	limits := controlplane.RateLimits{Base: jobAPIBackoff, Max: jobAPIBackoffMax}
+	limits := controlplane.RetryRateLimits{BaseDelay: jobAPIBackoff, MaxDelay: jobAPIBackoffMax}
 	if !m.release.JobFinalizers {
-		limits = controlplane.RateLimits{Base: jobBackoff, Max: legacyJobBackoffMax}
+		limits = controlplane.RetryRateLimits{BaseDelay: jobBackoff, MaxDelay: legacyJobBackoffMax}
 	}
-	jm := &jobController{manager: m, jobs: informerFor[*batchv1.Job](m, api.Jobs), control: newPodControl(m,
+	jm := &jobController{manager: m, jobs: informerFor[*batchv1.Job](m, api.Jobs), podControl: newPodControl(m,
 		"job-controller"), queue: controlplane.NewWorkQueue[api.Key](m.scope, limits),
-		orphans:      controlplane.NewWorkQueue[api.Key](m.scope, limits),
-		expectations: controlplane.NewExpectations(m.kernel), finalizerExpectations: map[api.Key]map[string]bool{},
+		orphanPodQueue: controlplane.NewWorkQueue[api.Key](m.scope, limits),
+		expectations:   controlplane.NewExpectations(m.kernel), finalizerExpectations: map[api.Key]map[string]bool{},
 		failures: map[api.Key]jobFailures{}}
-	jm.jobs.Handle(controlplane.Handler[*batchv1.Job]{
+	jm.jobs.AddHandler(controlplane.InformerHandler[*batchv1.Job]{
 		OnAdd: func(job *batchv1.Job) { jm.queue.Add(api.KeyOf(job)) },
 		OnUpdate: func(old, job *batchv1.Job) {
 			if !m.release.JobDeadlineRequeued {
@@ -71,7 +71,7 @@ func newJobController(m *manager) *jobController {
 			}
 			switch {
 			case jobFinished(job):
-				jm.releaseAll(job)
+				jm.enqueueFinalizerRemovals(job)
 			case job.Generation == old.Generation:
 				jm.enqueue(job)
 			default:
@@ -80,10 +80,10 @@ func newJobController(m *manager) *jobController {
 		},
 		OnDelete: func(job *batchv1.Job, _ bool) {
 			jm.queue.Add(api.KeyOf(job))
-			jm.releaseAll(job)
+			jm.enqueueFinalizerRemovals(job)
 		},
 	})
-	m.pods.Handle(controlplane.Handler[*corev1.Pod]{
+	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd:    jm.addPod,
 		OnUpdate: jm.updatePod,
 		OnDelete: func(pod *corev1.Pod, _ bool) { jm.deletePod(pod, true) },
@@ -94,7 +94,7 @@ func newJobController(m *manager) *jobController {
 func (jm *jobController) run() {
 	jm.whenSynced("job", func(*sim.Proc) {
 		workers := int(jm.options.ConcurrentJobSyncs)
-		jm.orphans.RunRetrying("job-orphan-pod", 1, 0, jm.syncOrphan)
+		jm.orphanPodQueue.RunRetrying("job-orphan-pod", 1, 0, jm.syncOrphan)
 		if jm.release.JobFinalizers {
 			jm.queue.RunRetrying("job", workers, 0, jm.sync)
 			return
@@ -135,7 +135,7 @@ func (jm *jobController) updatePod(old, pod *corev1.Pod) {
 		return
 	}
 	if before := jm.ownerOf(old); before != nil && controllerUID(old) != controllerUID(pod) {
-		jm.finalizerSeen(before, pod)
+		jm.observeFinalizerRemoval(before, pod)
 		jm.enqueue(before)
 	}
 	if controllerOf(pod) == nil {
@@ -146,7 +146,7 @@ func (jm *jobController) updatePod(old, pod *corev1.Pod) {
 	if job == nil {
 		return
 	}
-	jm.finalizerSeen(job, pod)
+	jm.observeFinalizerRemoval(job, pod)
 	if pod.Status.Phase == corev1.PodFailed && !jm.release.JobFinalizers {
 		jm.queue.AddAfter(api.KeyOf(job), jm.legacyBackoff(api.KeyOf(job)))
 		return
@@ -161,20 +161,20 @@ func (jm *jobController) deletePod(pod *corev1.Pod, final bool) {
 	case controllerOf(pod) == nil && !hasJobFinalizer(pod):
 	case job == nil || jobFinished(job):
 		if hasJobFinalizer(pod) {
-			jm.orphans.Add(api.KeyOf(pod))
+			jm.orphanPodQueue.Add(api.KeyOf(pod))
 		}
 	default:
 		jm.expectations.DeletionObserved(api.KeyOf(job), api.KeyOf(pod))
 		if final {
 			delete(jm.finalizerExpectations[api.KeyOf(job)], string(pod.UID))
 		}
-		jm.finalizerSeen(job, pod)
+		jm.observeFinalizerRemoval(job, pod)
 		jm.enqueue(job)
 	}
 }
 
-// finalizerSeen clears the expected finalizer removal of pod if the finalizer is gone.
-func (jm *jobController) finalizerSeen(job *batchv1.Job, pod *corev1.Pod) {
+// observeFinalizerRemoval clears the expected finalizer removal of pod if the finalizer is gone.
+func (jm *jobController) observeFinalizerRemoval(job *batchv1.Job, pod *corev1.Pod) {
 	if !hasJobFinalizer(pod) {
 		delete(jm.finalizerExpectations[api.KeyOf(job)], string(pod.UID))
 	}
@@ -183,23 +183,23 @@ func (jm *jobController) finalizerSeen(job *batchv1.Job, pod *corev1.Pod) {
 // orphanChanged queues an orphaned pod that has a Job tracking finalizer, and the Jobs that might adopt it.
 func (jm *jobController) orphanChanged(old, pod *corev1.Pod) {
 	if hasJobFinalizer(pod) {
-		jm.orphans.Add(api.KeyOf(pod))
+		jm.orphanPodQueue.Add(api.KeyOf(pod))
 	}
-	if !relabeledOrReleased(old, pod) || len(pod.Labels) == 0 {
+	if !mayHaveBecomeAdoptable(old, pod) || len(pod.Labels) == 0 {
 		return
 	}
 	for i := range jm.jobs.Len() {
-		if job := jm.jobs.At(i); job.Namespace == pod.Namespace && selects(job.Spec.Selector, pod.Labels) {
+		if job := jm.jobs.At(i); job.Namespace == pod.Namespace && selectorMatchesLabels(job.Spec.Selector, pod.Labels) {
 			jm.enqueue(job)
 		}
 	}
 }
 
-// releaseAll queues the pods of a finished or deleted Job for removal of their tracking finalizer.
-func (jm *jobController) releaseAll(job *batchv1.Job) {
-	for _, pod := range jm.candidates(job) {
-		if hasJobFinalizer(pod) && selects(job.Spec.Selector, pod.Labels) {
-			jm.orphans.Add(api.KeyOf(pod))
+// enqueueFinalizerRemovals queues the pods of a finished or deleted Job for removal of their tracking finalizer.
+func (jm *jobController) enqueueFinalizerRemovals(job *batchv1.Job) {
+	for _, pod := range jm.ownedOrAdoptablePods(job) {
+		if hasJobFinalizer(pod) && selectorMatchesLabels(job.Spec.Selector, pod.Labels) {
+			jm.orphanPodQueue.Add(api.KeyOf(pod))
 		}
 	}
 }
@@ -245,7 +245,7 @@ func (jm *jobController) removeFinalizer(p *sim.Proc, pod *corev1.Pod) error {
 		if err != nil {
 			return err
 		}
-		jm.kernel.Because(cause)
+		jm.kernel.SetCause(cause)
 	}
 	return nil
 }

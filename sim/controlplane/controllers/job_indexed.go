@@ -16,48 +16,48 @@ import (
 const (
 	// completionIndexEnv is the environment variable that holds a pod's completion index
 	// (pkg/controller/job/indexed_job_utils.go completionIndexEnvName).
-	completionIndexEnv = "JOB_COMPLETION_INDEX"
-	unknownIndex       = -1
-	// maxGeneratedName is the maximum length of a generated name without its random suffix (apiserver pkg/storage/names).
-	maxGeneratedName = 58
+	completionIndexEnv     = "JOB_COMPLETION_INDEX"
+	unknownCompletionIndex = -1
+	// maxGeneratedNameLength is the maximum length of a generated name without its random suffix (apiserver pkg/storage/names).
+	maxGeneratedNameLength = 58
 )
 
-// indexedSync holds the sync state specific to an Indexed Job. It is the zero value for other Jobs.
-type indexedSync struct {
-	prevSucceededIndexes indexSet // indexes that the Job's status already lists as completed
-	succeededIndexes     indexSet
-	failedIndexes        indexSet // failed indexes; used only with backoffLimitPerIndex
+// indexedJobSync holds the sync state specific to an Indexed Job. It is the zero value for other Jobs.
+type indexedJobSync struct {
+	prevSucceededIndexes completionIndexSet // indexes that the Job's status already lists as completed
+	succeededIndexes     completionIndexSet
+	failedIndexes        completionIndexSet // failed indexes; used only with backoffLimitPerIndex
 	// last failed pod of each index that awaits a replacement; used only with backoffLimitPerIndex
 	awaitingReplacement map[int]*corev1.Pod
 }
 
-func isIndexed(job *batchv1.Job) bool {
+func isIndexedJob(job *batchv1.Job) bool {
 	return job.Spec.CompletionMode != nil && *job.Spec.CompletionMode == batchv1.IndexedCompletion &&
 		job.Spec.Completions != nil
 }
 
 func (s *jobSync) hasBackoffLimitPerIndex() bool {
-	return isIndexed(s.job) && s.job.Spec.BackoffLimitPerIndex != nil && s.release.JobBackoffLimitPerIndex
+	return isIndexedJob(s.job) && s.job.Spec.BackoffLimitPerIndex != nil && s.release.JobBackoffLimitPerIndex
 }
 
-// completionIndex returns the completion index of a Job's pod, or unknownIndex if it is missing or out of range.
+// completionIndex returns the completion index of a Job's pod, or unknownCompletionIndex if it is missing or out of range.
 func completionIndex(job *batchv1.Job, pod *corev1.Pod) int {
 	i, err := strconv.Atoi(pod.Annotations[batchv1.JobCompletionIndexAnnotation])
 	if err != nil || i < 0 || i >= int(*job.Spec.Completions) {
-		return unknownIndex
+		return unknownCompletionIndex
 	}
 	return i
 }
 
-// isCountable reports whether pod can count toward the Job's status. A pod of an Indexed Job needs a valid index.
-func isCountable(job *batchv1.Job, pod *corev1.Pod) bool {
-	return !isIndexed(job) || completionIndex(job, pod) != unknownIndex
+// countsTowardJobStatus reports whether pod can count toward the Job's status. A pod of an Indexed Job needs a valid index.
+func countsTowardJobStatus(job *batchv1.Job, pod *corev1.Pod) bool {
+	return !isIndexedJob(job) || completionIndex(job, pod) != unknownCompletionIndex
 }
 
 func (s *jobSync) indexesOf(pods []*corev1.Pod, match func(*corev1.Pod) bool) []int {
 	var indexes []int
 	for _, pod := range pods {
-		if i := completionIndex(s.job, pod); i != unknownIndex && match(pod) {
+		if i := completionIndex(s.job, pod); i != unknownCompletionIndex && match(pod) {
 			indexes = append(indexes, i)
 		}
 	}
@@ -68,7 +68,7 @@ func (s *jobSync) indexesOf(pods []*corev1.Pod, match func(*corev1.Pod) bool) []
 func (s *jobSync) evaluateIndexes() {
 	completions := int(*s.job.Spec.Completions)
 	s.prevSucceededIndexes = parseIndexes(s.job.Status.CompletedIndexes, completions)
-	s.succeededIndexes = s.prevSucceededIndexes.with(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
+	s.succeededIndexes = s.prevSucceededIndexes.withIndexes(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
 		return pod.Status.Phase == corev1.PodSucceeded && (hasJobFinalizer(pod) || !s.release.JobFinalizers)
 	})...)
 	s.succeeded = int32(s.succeededIndexes.total())
@@ -86,12 +86,12 @@ func (s *jobSync) evaluateFailedIndexes(completions int) {
 	if s.job.Status.FailedIndexes != nil {
 		s.failedIndexes = parseIndexes(*s.job.Status.FailedIndexes, completions)
 	}
-	s.failedIndexes = s.failedIndexes.with(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
+	s.failedIndexes = s.failedIndexes.withIndexes(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
 		if !hasJobFinalizer(pod) || !s.isFailed(pod) {
 			return false
 		}
 		failure := s.matchFailurePolicy(pod)
-		return failure.failsIndex || failure.countsAsFailure && failuresOf(pod, batchv1.JobIndexFailureCountAnnotation) >=
+		return failure.failsIndex || failure.countsAsFailure && indexFailuresFromAnnotation(pod, batchv1.JobIndexFailureCountAnnotation) >=
 			int(*s.job.Spec.BackoffLimitPerIndex)
 	})...)
 	failed, limit := s.failedIndexes.total(), s.job.Spec.MaxFailedIndexes
@@ -106,8 +106,8 @@ func (s *jobSync) evaluateFailedIndexes(completions int) {
 	s.findAwaitingReplacement()
 }
 
-// failuresOf returns the number of earlier failures of the pod's index, as recorded in the given annotation.
-func failuresOf(pod *corev1.Pod, annotation string) int {
+// indexFailuresFromAnnotation returns the number of earlier failures of the pod's index, as recorded in the given annotation.
+func indexFailuresFromAnnotation(pod *corev1.Pod, annotation string) int {
 	n, err := strconv.Atoi(pod.Annotations[annotation])
 	if err != nil {
 		return 0
@@ -115,23 +115,23 @@ func failuresOf(pod *corev1.Pod, annotation string) int {
 	return max(n, 0)
 }
 
-func allFailuresOf(pod *corev1.Pod) int {
-	return failuresOf(pod, batchv1.JobIndexFailureCountAnnotation) +
-		failuresOf(pod, batchv1.JobIndexIgnoredFailureCountAnnotation)
+func totalIndexFailures(pod *corev1.Pod) int {
+	return indexFailuresFromAnnotation(pod, batchv1.JobIndexFailureCountAnnotation) +
+		indexFailuresFromAnnotation(pod, batchv1.JobIndexIgnoredFailureCountAnnotation)
 }
 
 // findAwaitingReplacement finds the last failed pod of each index that has no active pod. That pod keeps its finalizer
 // until a replacement has inherited its failure count.
 func (s *jobSync) findAwaitingReplacement() {
 	s.awaitingReplacement = map[int]*corev1.Pod{}
-	taken := s.succeededIndexes.with(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
+	taken := s.succeededIndexes.withIndexes(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
 	for _, pod := range s.pods {
 		i := completionIndex(s.job, pod)
-		if i == unknownIndex || !s.isTracked(pod) || !s.isFailed(pod) || taken.has(i) || s.failedIndexes.has(i) {
+		if i == unknownCompletionIndex || !s.hasTrackingFinalizer(pod) || !s.isFailed(pod) || taken.has(i) || s.failedIndexes.has(i) {
 			continue
 		}
-		if last := s.awaitingReplacement[i]; last == nil || allFailuresOf(last) <= allFailuresOf(pod) &&
-			!finishedAt(pod).Before(finishedAt(last)) {
+		if last := s.awaitingReplacement[i]; last == nil || totalIndexFailures(last) <= totalIndexFailures(pod) &&
+			!podFinishTime(pod).Before(podFinishTime(last)) {
 			s.awaitingReplacement[i] = pod
 		}
 	}
@@ -162,13 +162,13 @@ func (s *jobSync) matchSuccessPolicy(completions int) string {
 // nextIndexes returns up to n indexes for which to create pods now. If all of them are in backoff, it returns the
 // shortest remaining wait instead.
 func (s *jobSync) nextIndexes(n int) (indexes []int, wait time.Duration) {
-	taken := s.succeededIndexes.with(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
+	taken := s.succeededIndexes.withIndexes(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
 	if s.onlyReplacesFailedPods() {
-		taken = taken.with(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
-			return pod.DeletionTimestamp != nil && !isTerminal(pod)
+		taken = taken.withIndexes(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
+			return pod.DeletionTimestamp != nil && !isPodTerminal(pod)
 		})...)
 	}
-	indexes = append(taken, s.failedIndexes...).with().missing(n, int(*s.job.Spec.Completions))
+	indexes = append(taken, s.failedIndexes...).withIndexes().missing(n, int(*s.job.Spec.Completions))
 	if !s.hasBackoffLimitPerIndex() {
 		return indexes, 0
 	}
@@ -177,7 +177,7 @@ func (s *jobSync) nextIndexes(n int) (indexes []int, wait time.Duration) {
 		if last == nil {
 			return false
 		}
-		left := jobFailures{count: allFailuresOf(last) + 1, last: finishedAt(last)}.remaining(s.wallNow())
+		left := jobFailures{count: totalIndexFailures(last) + 1, lastFailureAt: podFinishTime(last)}.remainingBackoff(s.wallClockNow())
 		if left > 0 && (wait == 0 || left < wait) {
 			wait = left
 		}
@@ -200,7 +200,7 @@ func (s *jobSync) assignIndex(pod *corev1.Pod, i int) {
 		pod.Labels[batchv1.JobCompletionIndexAnnotation] = index
 	}
 	pod.Spec.Hostname = s.job.Name + "-" + index
-	pod.GenerateName = s.job.Name[:min(len(s.job.Name), maxGeneratedName-len(index)-2)] + "-" + index + "-"
+	pod.GenerateName = s.job.Name[:min(len(s.job.Name), maxGeneratedNameLength-len(index)-2)] + "-" + index + "-"
 	for _, list := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for c := range list {
 			if !slices.ContainsFunc(list[c].Env, func(e corev1.EnvVar) bool { return e.Name == completionIndexEnv }) {
@@ -215,8 +215,8 @@ func (s *jobSync) assignIndex(pod *corev1.Pod, i int) {
 	}
 	failures, ignored := 0, 0
 	if last := s.awaitingReplacement[i]; last != nil {
-		failures = failuresOf(last, batchv1.JobIndexFailureCountAnnotation)
-		ignored = failuresOf(last, batchv1.JobIndexIgnoredFailureCountAnnotation)
+		failures = indexFailuresFromAnnotation(last, batchv1.JobIndexFailureCountAnnotation)
+		ignored = indexFailuresFromAnnotation(last, batchv1.JobIndexIgnoredFailureCountAnnotation)
 		if s.matchFailurePolicy(last).countsAsFailure {
 			failures++
 		} else {
@@ -229,8 +229,8 @@ func (s *jobSync) assignIndex(pod *corev1.Pod, i int) {
 	}
 }
 
-// splitDuplicates splits the active pods into those with an invalid or duplicate index, and the rest.
-func (s *jobSync) splitDuplicates(order *podDeletionOrder) (surplus, left []*corev1.Pod) {
+// splitDuplicateIndexPods splits the active pods into those with an invalid or duplicate index, and the rest.
+func (s *jobSync) splitDuplicateIndexPods(order *podDeletionOrder) (surplus, left []*corev1.Pod) {
 	byIndex := map[int][]*corev1.Pod{}
 	for _, pod := range s.activePods {
 		i := completionIndex(s.job, pod)
@@ -238,7 +238,7 @@ func (s *jobSync) splitDuplicates(order *podDeletionOrder) (surplus, left []*cor
 	}
 	for _, pod := range s.activePods {
 		i := completionIndex(s.job, pod)
-		if same := byIndex[i]; i != unknownIndex && pod == slices.MaxFunc(same, order.compare) {
+		if same := byIndex[i]; i != unknownCompletionIndex && pod == slices.MaxFunc(same, order.compare) {
 			left = append(left, pod)
 		} else {
 			surplus = append(surplus, pod)

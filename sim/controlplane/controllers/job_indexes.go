@@ -12,12 +12,12 @@ import (
 // indexRange is an inclusive range of completion indexes.
 type indexRange struct{ first, last int }
 
-// indexSet is a set of completion indexes, stored as sorted, non-adjacent ranges.
-type indexSet []indexRange
+// completionIndexSet is a set of completion indexes, stored as sorted, non-adjacent ranges.
+type completionIndexSet []indexRange
 
 // parseIndexes parses a set such as "0,2-5,9". It ignores malformed parts and indexes that are not below completions.
-func parseIndexes(text string, completions int) indexSet {
-	var set indexSet
+func parseIndexes(text string, completions int) completionIndexSet {
+	var set completionIndexSet
 	for part := range strings.SplitSeq(text, ",") {
 		from, to, ranged := strings.Cut(part, "-")
 		first, err := strconv.Atoi(from)
@@ -29,17 +29,17 @@ func parseIndexes(text string, completions int) indexSet {
 			set = append(set, indexRange{first, min(last, completions-1)})
 		}
 	}
-	return set.with()
+	return set.withIndexes()
 }
 
-// with returns a copy of the set with the given indexes added.
-func (s indexSet) with(indexes ...int) indexSet {
+// withIndexes returns a copy of the set with the given indexes added.
+func (s completionIndexSet) withIndexes(indexes ...int) completionIndexSet {
 	ranges := slices.Clone(s)
 	for _, i := range indexes {
 		ranges = append(ranges, indexRange{i, i})
 	}
 	slices.SortFunc(ranges, func(a, b indexRange) int { return a.first - b.first })
-	var merged indexSet
+	var merged completionIndexSet
 	for _, r := range ranges {
 		if n := len(merged); n > 0 && r.first <= merged[n-1].last+1 {
 			merged[n-1].last = max(merged[n-1].last, r.last)
@@ -50,7 +50,7 @@ func (s indexSet) with(indexes ...int) indexSet {
 	return merged
 }
 
-func (s indexSet) total() int {
+func (s completionIndexSet) total() int {
 	n := 0
 	for _, r := range s {
 		n += r.last - r.first + 1
@@ -58,7 +58,7 @@ func (s indexSet) total() int {
 	return n
 }
 
-func (s indexSet) has(i int) bool {
+func (s completionIndexSet) has(i int) bool {
 	_, found := slices.BinarySearchFunc(s, i, func(r indexRange, i int) int {
 		switch {
 		case r.last < i:
@@ -72,7 +72,7 @@ func (s indexSet) has(i int) bool {
 }
 
 // countCommon returns the number of indexes that are in both sets.
-func (s indexSet) countCommon(other indexSet) int {
+func (s completionIndexSet) countCommon(other completionIndexSet) int {
 	n := 0
 	for _, a := range s {
 		for _, b := range other {
@@ -83,7 +83,7 @@ func (s indexSet) countCommon(other indexSet) int {
 }
 
 // missing returns the first n indexes below completions that are not in the set.
-func (s indexSet) missing(n, completions int) []int {
+func (s completionIndexSet) missing(n, completions int) []int {
 	found, next := make([]int, 0, n), 0
 	take := func(until int) {
 		for ; next < until && len(found) < n; next++ {
@@ -98,7 +98,7 @@ func (s indexSet) missing(n, completions int) []int {
 	return found
 }
 
-func (s indexSet) String() string {
+func (s completionIndexSet) String() string {
 	parts := make([]string, len(s))
 	for i, r := range s {
 		parts[i] = strconv.Itoa(r.first)

@@ -26,7 +26,7 @@ type jobSync struct {
 	expectationsSatisfied      bool // all earlier pod creations and deletions have been observed
 	finishedCondition          *batchv1.JobCondition
 	backoff                    jobFailures
-	indexedSync
+	indexedJobSync
 }
 
 func (jm *jobController) sync(p *sim.Proc, key api.Key) error {
@@ -51,7 +51,7 @@ func (jm *jobController) sync(p *sim.Proc, key api.Key) error {
 		s.job.Status.StartTime = &now
 	}
 	s.finishedCondition = s.checkFinished()
-	if isIndexed(s.job) {
+	if isIndexedJob(s.job) {
 		s.evaluateIndexes()
 	}
 	suspension, manageErr := false, error(nil)
@@ -60,7 +60,7 @@ func (jm *jobController) sync(p *sim.Proc, key api.Key) error {
 	} else {
 		managed := s.expectationsSatisfied && s.job.DeletionTimestamp == nil
 		if managed {
-			manageErr = s.manage(p)
+			manageErr = s.createOrDeletePods(p)
 		}
 		if s.isComplete() {
 			s.finishedCondition = s.successCondition()
@@ -77,13 +77,13 @@ func (jm *jobController) sync(p *sim.Proc, key api.Key) error {
 
 // loadPods claims the Job's pods and counts them by state.
 func (s *jobSync) loadPods(p *sim.Proc) error {
-	c := claimer[*corev1.Pod]{manager: s.manager, owner: s.job, finalizer: batchv1.JobTrackingFinalizer,
-		match: func(pod *corev1.Pod) bool { return selects(s.job.Spec.Selector, pod.Labels) }}
+	c := controllerRefManager[*corev1.Pod]{manager: s.manager, owner: s.job, finalizer: batchv1.JobTrackingFinalizer,
+		matchesSelector: func(pod *corev1.Pod) bool { return selectorMatchesLabels(s.job.Spec.Selector, pod.Labels) }}
 	var err error
-	if s.pods, err = c.claim(p, s.candidates(s.job)); err != nil {
+	if s.pods, err = c.adoptAndRelease(p, s.ownedOrAdoptablePods(s.job)); err != nil {
 		return err
 	}
-	s.activePods = filterActive(s.pods)
+	s.activePods = filterActivePods(s.pods)
 	s.active = int32(len(s.activePods))
 	for _, pod := range s.activePods {
 		if isPodReady(pod) {
@@ -91,7 +91,7 @@ func (s *jobSync) loadPods(p *sim.Proc) error {
 		}
 	}
 	for _, pod := range s.pods {
-		if pod.DeletionTimestamp != nil && !isTerminal(pod) {
+		if pod.DeletionTimestamp != nil && !isPodTerminal(pod) {
 			s.terminating++
 		}
 	}
@@ -109,7 +109,7 @@ func (s *jobSync) loadPods(p *sim.Proc) error {
 			s.failed++
 		}
 	}
-	s.backoff = s.failures[s.key].with(succeeded, failed)
+	s.backoff = s.failures[s.key].withFinishedPods(succeeded, failed)
 	return nil
 }
 
@@ -117,15 +117,15 @@ func (s *jobSync) loadPods(p *sim.Proc) error {
 func (s *jobSync) uncountedPods(match func(*corev1.Pod) bool) []*corev1.Pod {
 	var found []*corev1.Pod
 	for _, pod := range s.pods {
-		if s.isTracked(pod) && isCountable(s.job, pod) && match(pod) {
+		if s.hasTrackingFinalizer(pod) && countsTowardJobStatus(s.job, pod) && match(pod) {
 			found = append(found, pod)
 		}
 	}
 	return found
 }
 
-// isTracked reports whether pod still has a tracking finalizer that is not already being removed.
-func (s *jobSync) isTracked(pod *corev1.Pod) bool {
+// hasTrackingFinalizer reports whether pod still has a tracking finalizer that is not already being removed.
+func (s *jobSync) hasTrackingFinalizer(pod *corev1.Pod) bool {
 	return hasJobFinalizer(pod) && !s.finalizerExpectations[s.key][string(pod.UID)]
 }
 
@@ -167,7 +167,7 @@ func (s *jobSync) checkFinished() *batchv1.JobCondition {
 	case deadline == nil || jobSuspended(s.job) || s.job.Status.StartTime == nil:
 		return nil
 	}
-	left := s.job.Status.StartTime.Add(time.Duration(*deadline) * time.Second).Sub(s.wallNow())
+	left := s.job.Status.StartTime.Add(time.Duration(*deadline) * time.Second).Sub(s.wallClockNow())
 	if left <= 0 {
 		return s.failureCondition("DeadlineExceeded", "Job was active longer than specified deadline")
 	}
@@ -212,12 +212,12 @@ func (s *jobSync) isComplete() bool {
 // deleteActive deletes the active pods of a Job that is finishing.
 func (s *jobSync) deleteActive(p *sim.Proc) error {
 	cause, deletedReady := s.kernel.Cause(), int32(0)
-	deleted, err := controlplane.Parallel(p, len(s.activePods), func(p *sim.Proc, i int) error {
-		p.Because(cause)
+	deleted, err := controlplane.RunInParallel(p, len(s.activePods), func(p *sim.Proc, i int) error {
+		p.SetCause(cause)
 		if isPodReady(s.activePods[i]) {
 			deletedReady++
 		}
-		if err := s.control.delete(p, s.activePods[i], s.job); !api.IsNotFound(err) {
+		if err := s.podControl.delete(p, s.activePods[i], s.job); !api.IsNotFound(err) {
 			return err
 		}
 		return nil
@@ -236,8 +236,8 @@ func (s *jobSync) markTerminating(pods, ready int32) {
 	s.terminating += pods
 }
 
-// manage creates or deletes pods to reach the desired number of active pods.
-func (s *jobSync) manage(p *sim.Proc) error {
+// createOrDeletePods creates or deletes pods to reach the desired number of active pods.
+func (s *jobSync) createOrDeletePods(p *sim.Proc) error {
 	wanted := replicasOf(s.job.Spec.Parallelism)
 	switch {
 	case jobSuspended(s.job):
@@ -260,9 +260,9 @@ func (s *jobSync) manage(p *sim.Proc) error {
 	missing = min(missing, burstReplicas)
 	wait, indexes := time.Duration(0), []int(nil)
 	if !s.hasBackoffLimitPerIndex() {
-		wait = s.backoff.remaining(s.wallNow())
+		wait = s.backoff.remainingBackoff(s.wallClockNow())
 	}
-	if isIndexed(s.job) && wait == 0 {
+	if isIndexedJob(s.job) && wait == 0 {
 		indexes, wait = s.nextIndexes(missing)
 		missing = len(indexes)
 	}
@@ -276,11 +276,11 @@ func (s *jobSync) manage(p *sim.Proc) error {
 
 // podsToRemove returns the active pods to delete: all pods with a duplicate index, and more if needed to reach excess.
 func (s *jobSync) podsToRemove(excess int) []*corev1.Pod {
-	order := podDeletionOrder{now: s.wallNow(), rank: map[string]int{}}
+	order := podDeletionOrder{now: s.wallClockNow(), relatedPodsPerNode: map[string]int{}}
 	var victims []*corev1.Pod
 	left := s.activePods
-	if isIndexed(s.job) {
-		victims, left = s.splitDuplicates(&order)
+	if isIndexedJob(s.job) {
+		victims, left = s.splitDuplicateIndexPods(&order)
 	}
 	if excess > len(victims) {
 		left = slices.Clone(left)
@@ -295,15 +295,15 @@ func (s *jobSync) createPods(p *sim.Proc, count int, indexes []int) error {
 	cause := s.kernel.Cause()
 	s.expectations.ExpectCreations(s.key, count)
 	created, err := controlplane.SlowStartBatch(p, count, func(p *sim.Proc, i int) error {
-		p.Because(cause)
-		pod := s.control.fromTemplate(&s.job.Spec.Template, s.job, ownerReference(s.job))
+		p.SetCause(cause)
+		pod := s.podControl.fromTemplate(&s.job.Spec.Template, s.job, ownerReference(s.job))
 		if indexes != nil {
 			s.assignIndex(pod, indexes[i])
 		}
 		if s.release.JobFinalizers && !hasJobFinalizer(pod) {
 			pod.Finalizers = append(pod.Finalizers, batchv1.JobTrackingFinalizer)
 		}
-		err := s.control.create(p, pod, s.job)
+		err := s.podControl.create(p, pod, s.job)
 		if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 			return nil
 		}
@@ -327,12 +327,12 @@ func (s *jobSync) deletePods(p *sim.Proc, pods []*corev1.Pod) error {
 	}
 	cause, ready := s.kernel.Cause(), int32(0)
 	s.expectations.ExpectDeletions(s.key, keys)
-	deleted, err := controlplane.Parallel(p, len(pods), func(p *sim.Proc, i int) error {
-		p.Because(cause)
+	deleted, err := controlplane.RunInParallel(p, len(pods), func(p *sim.Proc, i int) error {
+		p.SetCause(cause)
 		err := s.removeFinalizer(p, pods[i])
 		if err == nil {
-			p.Because(cause)
-			err = s.control.delete(p, pods[i], s.job)
+			p.SetCause(cause)
+			err = s.podControl.delete(p, pods[i], s.job)
 		}
 		if isPodReady(pods[i]) {
 			ready++
@@ -356,14 +356,14 @@ func (s *jobSync) updateSuspendedCondition() bool {
 	case jobSuspended(s.job) && (c == nil || c.Status != corev1.ConditionTrue):
 		s.setCondition(batchv1.JobCondition{Type: batchv1.JobSuspended, Status: corev1.ConditionTrue, Reason: "JobSuspended",
 			Message: "Job suspended", LastProbeTime: now, LastTransitionTime: now})
-		s.control.record(s.job, corev1.EventTypeNormal, "Suspended", "Job suspended", nil)
+		s.podControl.recordEvent(s.job, corev1.EventTypeNormal, "Suspended", "Job suspended", nil)
 		if s.release.JobSuspendResetsStart {
 			s.job.Status.StartTime = nil
 		}
 	case !jobSuspended(s.job) && c != nil && c.Status == corev1.ConditionTrue:
 		s.setCondition(batchv1.JobCondition{Type: batchv1.JobSuspended, Status: corev1.ConditionFalse, Reason: "JobResumed",
 			Message: "Job resumed", LastProbeTime: now, LastTransitionTime: now})
-		s.control.record(s.job, corev1.EventTypeNormal, "Resumed", "Job resumed", nil)
+		s.podControl.recordEvent(s.job, corev1.EventTypeNormal, "Resumed", "Job resumed", nil)
 		s.job.Status.StartTime = &now
 	default:
 		return false

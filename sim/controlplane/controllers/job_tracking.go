@@ -41,15 +41,15 @@ func (s *jobSync) updateStatusCounts() bool {
 func (s *jobSync) trackStatus(p *sim.Proc, changed bool) error {
 	held := map[types.UID]bool{} // UIDs of pods that still have the tracking finalizer
 	for _, pod := range s.pods {
-		if s.isTracked(pod) {
+		if s.hasTrackingFinalizer(pod) {
 			held[pod.UID] = true
 		}
 	}
-	if s.moveCounted(held) {
+	if s.moveUncountedToCounters(held) {
 		changed = true
 	}
 	release, more, full := s.addUncountedPods()
-	if isIndexed(s.job) && s.updateStatusIndexes() {
+	if isIndexedJob(s.job) && s.updateStatusIndexes() {
 		changed = true
 	}
 	if s.addInterimCondition() || more {
@@ -64,10 +64,10 @@ func (s *jobSync) trackStatus(p *sim.Proc, changed bool) error {
 	if err := s.removeFinalizers(p, release, held); err != nil {
 		return err
 	}
-	if s.moveCounted(held) {
+	if s.moveUncountedToCounters(held) {
 		changed = true
 	}
-	done := !full && s.enactFinished()
+	done := !full && s.setFinishedCondition()
 	if !done && !changed {
 		return nil
 	}
@@ -80,8 +80,8 @@ func (s *jobSync) trackStatus(p *sim.Proc, changed bool) error {
 	return nil
 }
 
-// moveCounted moves pods without a finalizer from status.uncountedTerminatedPods to the succeeded and failed counters.
-func (s *jobSync) moveCounted(held map[types.UID]bool) (moved bool) {
+// moveUncountedToCounters moves pods without a finalizer from status.uncountedTerminatedPods to the succeeded and failed counters.
+func (s *jobSync) moveUncountedToCounters(held map[types.UID]bool) (moved bool) {
 	u := s.job.Status.UncountedTerminatedPods
 	for _, l := range []struct {
 		uids  *[]types.UID
@@ -102,15 +102,15 @@ func (s *jobSync) addUncountedPods() (release []*corev1.Pod, changed, full bool)
 	success := s.finishedCondition != nil && (s.finishedCondition.Type == batchv1.JobSuccessCriteriaMet)
 	for _, pod := range s.pods {
 		failed := s.isFailed(pod)
-		if !s.isTracked(pod) || s.job.DeletionTimestamp == nil && s.finishedCondition == nil &&
+		if !s.hasTrackingFinalizer(pod) || s.job.DeletionTimestamp == nil && s.finishedCondition == nil &&
 			pod.Status.Phase != corev1.PodSucceeded && (!failed || s.waitsForReplacement(pod)) {
 			continue
 		}
 		release = append(release, pod)
 		switch {
-		case !isCountable(s.job, pod):
+		case !countsTowardJobStatus(s.job, pod):
 		// a successful pod of an Indexed Job is tracked by its index
-		case isIndexed(s.job) && pod.Status.Phase == corev1.PodSucceeded:
+		case isIndexedJob(s.job) && pod.Status.Phase == corev1.PodSucceeded:
 			changed = changed || !s.prevSucceededIndexes.has(completionIndex(s.job, pod))
 		case pod.Status.Phase == corev1.PodSucceeded && !slices.Contains(u.Failed, pod.UID):
 			if !slices.Contains(u.Succeeded, pod.UID) {
@@ -155,9 +155,9 @@ func (s *jobSync) addInterimCondition() bool {
 	return false
 }
 
-// enactFinished sets the Job's terminal condition and reports whether it did. It waits while pods are uncounted or, in
+// setFinishedCondition sets the Job's terminal condition and reports whether it did. It waits while pods are uncounted or, in
 // newer releases, still terminating.
-func (s *jobSync) enactFinished() bool {
+func (s *jobSync) setFinishedCondition() bool {
 	u := s.job.Status.UncountedTerminatedPods
 	if s.finishedCondition == nil || len(u.Succeeded)+len(u.Failed) > 0 || s.release.JobAwaitsPodTermination && s.terminating > 0 {
 		return false
@@ -172,13 +172,13 @@ func (s *jobSync) enactFinished() bool {
 func (s *jobSync) recordFinished() {
 	if s.finishedCondition.Type == batchv1.JobComplete {
 		if s.job.Spec.Completions != nil && s.job.Status.Succeeded > *s.job.Spec.Completions {
-			s.control.record(s.job, corev1.EventTypeWarning, "TooManySucceededPods",
+			s.podControl.recordEvent(s.job, corev1.EventTypeWarning, "TooManySucceededPods",
 				"Too many succeeded pods running after completion count reached", nil)
 		}
-		s.control.record(s.job, corev1.EventTypeNormal, "Completed", "Job completed", nil)
+		s.podControl.recordEvent(s.job, corev1.EventTypeNormal, "Completed", "Job completed", nil)
 		return
 	}
-	s.control.record(s.job, corev1.EventTypeWarning, s.finishedCondition.Reason, s.finishedCondition.Message, nil)
+	s.podControl.recordEvent(s.job, corev1.EventTypeWarning, s.finishedCondition.Reason, s.finishedCondition.Message, nil)
 }
 
 // saveStatus writes the Job's status and continues with the object from the response.
@@ -204,8 +204,8 @@ func (s *jobSync) removeFinalizers(p *sim.Proc, pods []*corev1.Pod, held map[typ
 	for _, pod := range pods {
 		removing[string(pod.UID)] = true
 	}
-	_, err := controlplane.Parallel(p, len(pods), func(p *sim.Proc, i int) error {
-		p.Because(cause)
+	_, err := controlplane.RunInParallel(p, len(pods), func(p *sim.Proc, i int) error {
+		p.SetCause(cause)
 		err := s.removeFinalizer(p, pods[i])
 		if err != nil {
 			delete(removing, string(pods[i].UID))
@@ -215,7 +215,7 @@ func (s *jobSync) removeFinalizers(p *sim.Proc, pods []*corev1.Pod, held map[typ
 		return nil
 	})
 	if err != nil {
-		if s.moveCounted(held) {
+		if s.moveUncountedToCounters(held) {
 			_ = s.saveStatus(p) // best effort: the earlier error is the one to return
 		}
 		return fmt.Errorf("tracking status: %w", err)
@@ -254,18 +254,18 @@ func (s *jobSync) failurePolicy() *batchv1.PodFailurePolicy {
 	return s.job.Spec.PodFailurePolicy
 }
 
-// podFailure is the result of matching a failed pod against a Job's pod failure policy.
-type podFailure struct {
+// podFailurePolicyResult is the result of matching a failed pod against a Job's pod failure policy.
+type podFailurePolicyResult struct {
 	failJobMessage  string // message with which the Job fails, or "" if it does not fail
 	failsIndex      bool
 	countsAsFailure bool
 }
 
 // matchFailurePolicy applies the first rule of the pod failure policy that matches a failed pod.
-func (s *jobSync) matchFailurePolicy(pod *corev1.Pod) podFailure {
+func (s *jobSync) matchFailurePolicy(pod *corev1.Pod) podFailurePolicyResult {
 	policy := s.failurePolicy()
 	if policy == nil {
-		return podFailure{countsAsFailure: true}
+		return podFailurePolicyResult{countsAsFailure: true}
 	}
 	for i := range policy.Rules {
 		rule := &policy.Rules[i]
@@ -286,16 +286,16 @@ func (s *jobSync) matchFailurePolicy(pod *corev1.Pod) podFailure {
 		}
 		switch rule.Action {
 		case batchv1.PodFailurePolicyActionIgnore:
-			return podFailure{}
+			return podFailurePolicyResult{}
 		case batchv1.PodFailurePolicyActionFailJob:
-			return podFailure{failJobMessage: fmt.Sprintf("%s matching %s rule at index %d", what, rule.Action, i), countsAsFailure: true}
+			return podFailurePolicyResult{failJobMessage: fmt.Sprintf("%s matching %s rule at index %d", what, rule.Action, i), countsAsFailure: true}
 		case batchv1.PodFailurePolicyActionFailIndex:
-			return podFailure{failsIndex: s.hasBackoffLimitPerIndex(), countsAsFailure: true}
+			return podFailurePolicyResult{failsIndex: s.hasBackoffLimitPerIndex(), countsAsFailure: true}
 		case batchv1.PodFailurePolicyActionCount:
-			return podFailure{countsAsFailure: true}
+			return podFailurePolicyResult{countsAsFailure: true}
 		}
 	}
-	return podFailure{countsAsFailure: true}
+	return podFailurePolicyResult{countsAsFailure: true}
 }
 
 func matchExitCodes(pod *corev1.Pod, want *batchv1.PodFailurePolicyOnExitCodesRequirement) *corev1.ContainerStatus {
@@ -325,11 +325,11 @@ func matchPodConditions(pod *corev1.Pod, want []batchv1.PodFailurePolicyOnPodCon
 	return nil
 }
 
-// with returns f updated for newly succeeded and failed pods. A success resets the failures that came before it.
-func (f jobFailures) with(succeeded, failed []*corev1.Pod) jobFailures {
+// withFinishedPods returns f updated for newly succeeded and failed pods. A success resets the failures that came before it.
+func (f jobFailures) withFinishedPods(succeeded, failed []*corev1.Pod) jobFailures {
 	lastSuccess := time.Time{}
 	for _, pod := range succeeded {
-		if at := finishedAt(pod); at.After(lastSuccess) {
+		if at := podFinishTime(pod); at.After(lastSuccess) {
 			lastSuccess = at
 		}
 	}
@@ -337,21 +337,21 @@ func (f jobFailures) with(succeeded, failed []*corev1.Pod) jobFailures {
 		f = jobFailures{}
 	}
 	for _, pod := range failed {
-		at := finishedAt(pod)
+		at := podFinishTime(pod)
 		if len(succeeded) > 0 && !at.After(lastSuccess) {
 			continue
 		}
 		f.count++
-		if at.After(f.last) || f.count == 1 {
-			f.last = at
+		if at.After(f.lastFailureAt) || f.count == 1 {
+			f.lastFailureAt = at
 		}
 	}
 	return f
 }
 
-// remaining returns the backoff left before the next pod may be created. The backoff is 10s from the last failure and
+// remainingBackoff returns the backoff left before the next pod may be created. The backoff is 10s from the last failure and
 // doubles with each failure.
-func (f jobFailures) remaining(now time.Time) time.Duration {
+func (f jobFailures) remainingBackoff(now time.Time) time.Duration {
 	if f.count == 0 {
 		return 0
 	}
@@ -359,12 +359,12 @@ func (f jobFailures) remaining(now time.Time) time.Duration {
 	if f.count <= 10 {
 		delay = min(jobBackoff<<(f.count-1), jobBackoffMax)
 	}
-	return max(f.last.Add(delay).Sub(now), 0)
+	return max(f.lastFailureAt.Add(delay).Sub(now), 0)
 }
 
-// finishedAt returns when a pod finished. That is when its last container terminated, if all have. Otherwise it falls
+// podFinishTime returns when a pod finished. That is when its last container terminated, if all have. Otherwise it falls
 // back to when the pod became unready, was deleted or was created, in that order.
-func finishedAt(pod *corev1.Pod) time.Time {
+func podFinishTime(pod *corev1.Pod) time.Time {
 	last, all := time.Time{}, true
 	for i := range pod.Status.ContainerStatuses {
 		t := pod.Status.ContainerStatuses[i].State.Terminated

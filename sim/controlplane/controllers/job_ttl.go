@@ -29,7 +29,7 @@ func newTTLAfterFinished(m *manager) *ttlAfterFinished {
 			tc.queue.Add(api.KeyOf(job))
 		}
 	}
-	tc.jobs.Handle(controlplane.Handler[*batchv1.Job]{OnAdd: enqueue,
+	tc.jobs.AddHandler(controlplane.InformerHandler[*batchv1.Job]{OnAdd: enqueue,
 		OnUpdate: func(_, job *batchv1.Job) { enqueue(job) }})
 	return tc
 }
@@ -52,7 +52,7 @@ func (tc *ttlAfterFinished) sync(p *sim.Proc, key api.Key) error {
 	if err != nil || tc.notExpired(fresh) {
 		return err
 	}
-	tc.setCause(fresh)
+	tc.setTraceCause(fresh)
 	foreground := metav1.DeletePropagationForeground
 	return api.DeleteObject[*batchv1.Job](p, tc.client, key, api.DeleteOptions{PropagationPolicy: &foreground,
 		Preconditions: &metav1.Preconditions{UID: &fresh.UID}})

@@ -20,9 +20,9 @@ const (
 	// namespaceDeletionGrace is the delay before a terminating namespace is processed (pkg/controller/namespace
 	// namespaceDeletionGracePeriod).
 	namespaceDeletionGrace = 5 * time.Second
-	// finalizerEstimate is the assumed time until an object's finalizers are removed (pkg/controller/namespace/deletion
+	// estimatedFinalizerDuration is the assumed time until an object's finalizers are removed (pkg/controller/namespace/deletion
 	// finalizerEstimateSeconds).
-	finalizerEstimate = 15 * time.Second
+	estimatedFinalizerDuration = 15 * time.Second
 )
 
 // namespaceController deletes the contents of terminating namespaces.
@@ -34,9 +34,9 @@ type namespaceController struct {
 
 func newNamespaceController(m *manager) *namespaceController {
 	nm := &namespaceController{manager: m, namespaces: informerFor[*corev1.Namespace](m, api.Namespaces),
-		queue: controlplane.NewWorkQueue[string](m.scope, controlplane.RateLimits{Base: 5 * time.Millisecond,
-			Max: 60 * time.Second})}
-	nm.namespaces.Handle(controlplane.Handler[*corev1.Namespace]{
+		queue: controlplane.NewWorkQueue[string](m.scope, controlplane.RetryRateLimits{BaseDelay: 5 * time.Millisecond,
+			MaxDelay: 60 * time.Second})}
+	nm.namespaces.AddHandler(controlplane.InformerHandler[*corev1.Namespace]{
 		OnAdd:    nm.enqueue,
 		OnUpdate: func(_, ns *corev1.Namespace) { nm.enqueue(ns) },
 	})
@@ -70,7 +70,7 @@ func newServiceAccountController(m *manager) controller {
 	})
 	c.sync = func(p *sim.Proc, key api.Key) error {
 		ns, ok := namespaces.Get(key)
-		if _, has := accounts.Named(key.Name, "default"); !ok || has || ns.DeletionTimestamp != nil {
+		if _, has := accounts.GetByName(key.Name, "default"); !ok || has || ns.DeletionTimestamp != nil {
 			return nil
 		}
 		account := &corev1.ServiceAccount{}
@@ -85,10 +85,10 @@ func newServiceAccountController(m *manager) controller {
 
 // contentRemainingError reports that a namespace still contains objects, with an estimate of how long their deletion
 // will take.
-type contentRemainingError struct{ estimate time.Duration }
+type contentRemainingError struct{ estimatedDeletionTime time.Duration }
 
 func (e *contentRemainingError) Error() string {
-	return fmt.Sprintf("some content remains, estimate %s", e.estimate)
+	return fmt.Sprintf("some content remains, estimate %s", e.estimatedDeletionTime)
 }
 
 func (nm *namespaceController) sync(p *sim.Proc, name string) {
@@ -98,7 +98,7 @@ func (nm *namespaceController) sync(p *sim.Proc, name string) {
 	case err == nil:
 		nm.queue.Forget(name)
 	case errors.As(err, &left):
-		nm.queue.AddAfter(name, left.estimate/2+time.Second)
+		nm.queue.AddAfter(name, left.estimatedDeletionTime/2+time.Second)
 	default:
 		nm.queue.AddRateLimited(name)
 	}

@@ -17,17 +17,17 @@ import (
 // first since v1.33, and its finalizer is removed when nothing is left. Resources are processed in a fixed order,
 // whereas upstream iterates over a map.
 
-// remainingContent describes what is left in a namespace after a deletion pass.
-type remainingContent struct {
-	estimate   time.Duration  // how long pods may take to terminate; 0 if their grace period is over
-	objects    map[string]int // number of remaining objects, by "resource.group"
-	finalizers map[string]int
-	failures   []string
+// remainingNamespaceContent describes what is left in a namespace after a deletion pass.
+type remainingNamespaceContent struct {
+	estimatedDeletionTime time.Duration  // how long pods may take to terminate; 0 if their grace period is over
+	objects               map[string]int // number of remaining objects, by "resource.group"
+	finalizers            map[string]int
+	failures              []string
 }
 
 // deleteNamespace deletes everything in a terminating namespace and removes its finalizer when nothing is left.
 func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
-	if _, ok := nm.namespaces.Named("", name); !ok {
+	if _, ok := nm.namespaces.GetByName("", name); !ok {
 		return nil
 	}
 	ns, err := api.GetObject[*corev1.Namespace](p, nm.client, "", name)
@@ -37,8 +37,8 @@ func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 	if err != nil {
 		return err
 	}
-	nm.setCause(ns)
-	left := &remainingContent{objects: map[string]int{}, finalizers: map[string]int{}}
+	nm.setTraceCause(ns)
+	left := &remainingNamespaceContent{objects: map[string]int{}, finalizers: map[string]int{}}
 	podsFirst := nm.deleteContent(p, ns, left)
 	if ns, err = nm.updateConditions(p, ns, left, podsFirst); err != nil {
 		return err
@@ -46,12 +46,12 @@ func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 	switch {
 	case len(left.failures) > 0:
 		return errors.New(strings.Join(left.failures, ", "))
-	case left.estimate > 0:
-		return &contentRemainingError{left.estimate}
+	case left.estimatedDeletionTime > 0:
+		return &contentRemainingError{left.estimatedDeletionTime}
 	}
 	copied := ns.DeepCopy()
 	copied.Spec.Finalizers = nil
-	nm.setCause(ns)
+	nm.setTraceCause(ns)
 	_, err = nm.client.Do(p, &api.Request{Verb: api.Update, Resource: api.Namespaces, Subresource: "finalize", Name: name,
 		Object: copied})
 	return err
@@ -59,7 +59,7 @@ func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 
 // deleteContent deletes the objects in a namespace. It reports whether it stopped after the pods because some of them
 // remain.
-func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, left *remainingContent) (podsFirst bool) {
+func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, left *remainingNamespaceContent) (podsFirst bool) {
 	cause := nm.kernel.Cause()
 	ordered := nm.release.OrderedNamespaceDeletion
 	if ordered {
@@ -68,21 +68,21 @@ func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, 
 			return true
 		}
 	}
-	resources, err := nm.discover(p)
+	resources, err := nm.discoverNamespacedResources(p)
 	if err != nil { // delete the known resources even if discovery failed
 		left.failures = append(left.failures, err.Error())
 	}
 	for _, resource := range resources {
 		if !ordered || resource != api.Pods {
-			nm.kernel.Because(cause)
+			nm.kernel.SetCause(cause)
 			nm.deleteAll(p, ns, resource, left)
 		}
 	}
 	return false
 }
 
-// discover returns all namespaced resources, both built-in and custom.
-func (nm *namespaceController) discover(p *sim.Proc) ([]*api.Resource, error) {
+// discoverNamespacedResources returns all namespaced resources, both built-in and custom.
+func (nm *namespaceController) discoverNamespacedResources(p *sim.Proc) ([]*api.Resource, error) {
 	var all []*api.Resource
 	for _, resource := range api.Resources() {
 		if resource.Namespaced && nm.release.Serves(resource) {
@@ -99,22 +99,22 @@ func (nm *namespaceController) discover(p *sim.Proc) ([]*api.Resource, error) {
 }
 
 // deleteAll deletes all objects of one resource in a namespace and records in left what remains.
-func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, resource *api.Resource, left *remainingContent) {
+func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, resource *api.Resource, left *remainingNamespaceContent) {
 	cause := nm.kernel.Cause()
-	items, err := nm.contents(p, ns, resource)
-	estimate := nm.estimate(ns, items)
+	items, err := nm.listObjects(p, ns, resource)
+	estimate := nm.estimatePodTermination(ns, items)
 	for _, obj := range items {
 		if obj.GetDeletionTimestamp() != nil || err != nil {
 			continue
 		}
-		nm.kernel.Because(cause)
+		nm.kernel.SetCause(cause)
 		_, err = nm.client.Do(p, &api.Request{Verb: api.Delete, Resource: resource, Namespace: ns.Name, Name: obj.GetName()})
 		if api.IsNotFound(err) {
 			err = nil
 		}
 	}
 	if err == nil && len(items) > 0 {
-		items, err = nm.contents(p, ns, resource)
+		items, err = nm.listObjects(p, ns, resource)
 	}
 	if err != nil {
 		left.failures = append(left.failures, err.Error())
@@ -134,7 +134,7 @@ func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, reso
 	switch {
 	case estimate > 0:
 	case finalizers:
-		estimate = finalizerEstimate
+		estimate = estimatedFinalizerDuration
 	default:
 		failure := fmt.Sprintf("unexpected items still remain in namespace: %s for gvr: %s/%s, Resource=%s", ns.Name,
 			resource.GVK.Group, resource.GVK.Version, resource.Plural)
@@ -143,10 +143,10 @@ func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, reso
 		}
 		left.failures = append(left.failures, failure)
 	}
-	left.estimate = max(left.estimate, estimate)
+	left.estimatedDeletionTime = max(left.estimatedDeletionTime, estimate)
 }
 
-func (nm *namespaceController) contents(p *sim.Proc, ns *corev1.Namespace, r *api.Resource) ([]api.Object, error) {
+func (nm *namespaceController) listObjects(p *sim.Proc, ns *corev1.Namespace, r *api.Resource) ([]api.Object, error) {
 	list, err := nm.client.Do(p, &api.Request{Verb: api.List, Resource: r, Namespace: ns.Name})
 	if err != nil {
 		return nil, err
@@ -154,13 +154,13 @@ func (nm *namespaceController) contents(p *sim.Proc, ns *corev1.Namespace, r *ap
 	return list.Items, nil
 }
 
-// estimate returns how long the pods among objects may take to terminate, or 0 if that time has passed since the
+// estimatePodTermination returns how long the pods among objects may take to terminate, or 0 if that time has passed since the
 // namespace was deleted.
-func (nm *namespaceController) estimate(ns *corev1.Namespace, objects []api.Object) time.Duration {
+func (nm *namespaceController) estimatePodTermination(ns *corev1.Namespace, objects []api.Object) time.Duration {
 	longest := time.Duration(0)
 	for _, obj := range objects {
 		pod, ok := obj.(*corev1.Pod)
-		if ok && !isTerminal(pod) && pod.Spec.TerminationGracePeriodSeconds != nil {
+		if ok && !isPodTerminal(pod) && pod.Spec.TerminationGracePeriodSeconds != nil {
 			longest = max(longest, time.Duration(*pod.Spec.TerminationGracePeriodSeconds)*time.Second)
 		}
 	}
@@ -172,7 +172,7 @@ func (nm *namespaceController) estimate(ns *corev1.Namespace, objects []api.Obje
 
 // updateConditions updates the namespace's deletion conditions (status_condition_utils.go). Remaining content is not
 // reported while the controller is waiting for pods.
-func (nm *namespaceController) updateConditions(p *sim.Proc, ns *corev1.Namespace, left *remainingContent,
+func (nm *namespaceController) updateConditions(p *sim.Proc, ns *corev1.Namespace, left *remainingNamespaceContent,
 	podsFirst bool) (*corev1.Namespace, error) {
 	if !nm.release.NamespaceConditions {
 		return ns, nil

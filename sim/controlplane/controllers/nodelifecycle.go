@@ -23,8 +23,8 @@ import (
 const (
 	// Retry count and delay for updating a node's health (nodelifecycle/scheduler NodeHealthUpdateRetry and
 	// retrySleepTime).
-	healthUpdateTries = 5
-	healthUpdateRetry = 20 * time.Millisecond
+	healthUpdateTries      = 5
+	healthUpdateRetryDelay = 20 * time.Millisecond
 	// Number of workers for node and pod updates (nodelifecycle nodeUpdateWorkerSize and podUpdateWorkerSize).
 	nodeWorkers = 8
 	podWorkers  = 4
@@ -37,43 +37,43 @@ const (
 // nodeLifecycleController monitors node heartbeats, and taints unhealthy nodes or evicts their pods.
 type nodeLifecycleController struct {
 	*manager
-	events           *controlplane.Recorder
-	health           map[string]*nodeHealth
-	healthByPosition []*nodeHealth // entries of health, cached by the node's position in the informer's store
-	zones            []*zone
-	zonesByKey       map[string]*zone
-	nodeQueue        *controlplane.WorkQueue[string]
-	podQueue         *controlplane.WorkQueue[api.Key]
-	registered       int             // number of nodes registered with the controller
-	nodesToRetry     map[string]bool // nodes on which some pods could not be marked not ready
-	generation       int             // number of the current monitoring pass, used to detect deleted nodes
-	tainting         taintingPass
-	evictByTimeout   bool // evict after --pod-eviction-timeout instead of by taints
+	events              *controlplane.EventRecorder
+	health              map[string]*nodeHealth
+	healthByStoreIndex  []*nodeHealth // entries of health, cached by the node's position in the informer's store
+	zones               []*zone
+	zonesByKey          map[string]*zone
+	nodeQueue           *controlplane.WorkQueue[string]
+	podQueue            *controlplane.WorkQueue[api.Key]
+	registeredNodeCount int             // number of nodes registered with the controller
+	nodesToRetry        map[string]bool // nodes on which some pods could not be marked not ready
+	monitorPassNumber   int             // number of the current monitoring pass, used to detect deleted nodes
+	taintingPass        taintingPass
+	evictByTimeout      bool // evict after --pod-eviction-timeout instead of by taints
 }
 
 // nodeHealth is the controller's record of a node. It is kept even after the node is deleted. Timeouts use the
 // controller's own clock; timestamps from the kubelet are compared only with each other.
 type nodeHealth struct {
-	name            string
-	node            *corev1.Node // the Node object as last inspected
-	excluded        bool         // the node is excluded from disruption checks
-	zone            *zone        // nil if the node is not registered
-	observed        bool         // the node has been inspected at least once
-	probeTime       sim.Time     // when a new heartbeat was last observed
-	readyTransition sim.Time
-	ready           readyCondition // saved Ready condition of the last observed status
-	hasReady        bool
-	lease           *coordinationv1.Lease // the Lease as last inspected
+	name                   string
+	node                   *corev1.Node // the Node object as last inspected
+	excludedFromDisruption bool         // the node is excluded from disruption checks
+	zone                   *zone        // nil if the node is not registered
+	observed               bool         // the node has been inspected at least once
+	probeTime              sim.Time     // when a new heartbeat was last observed
+	readyTransition        sim.Time
+	ready                  readyCondition // saved Ready condition of the last observed status
+	hasReady               bool
+	lease                  *coordinationv1.Lease // the Lease as last inspected
 	// renewTime of the last Lease accepted as a heartbeat; zero if none since the last status update
-	renewTime          time.Time
-	deletionEvent      sim.EventID // trace event of the Node's deletion
-	leaseWentBackward  bool        // the Lease's renewTime is older than the last accepted one
-	heartbeat          sim.EventID // trace event of the last heartbeat's write
-	notReadyEvent      sim.EventID // the NodeNotReady trace event, if this controller has emitted one
-	queuedBy           sim.EventID // trace event that caused the node to be queued for eviction
-	queuedAt           sim.Time
-	evicted            bool // the node's pods were deleted after --pod-eviction-timeout
-	lastSeenGeneration int
+	renewTime            time.Time
+	deletionEvent        sim.EventID // trace event of the Node's deletion
+	leaseWentBackward    bool        // the Lease's renewTime is older than the last accepted one
+	lastHeartbeatEventID sim.EventID // trace event of the last heartbeat's write
+	notReadyEvent        sim.EventID // the NodeNotReady trace event, if this controller has emitted one
+	evictionCause        sim.EventID // trace event that caused the node to be queued for eviction
+	evictionQueuedAt     sim.Time
+	evicted              bool // the node's pods were deleted after --pod-eviction-timeout
+	lastSeenGeneration   int
 }
 
 // readyCondition holds the fields of a node's Ready condition that the controller compares.
@@ -91,12 +91,12 @@ func newNodeLifecycleController(m *manager) *nodeLifecycleController {
 	nc.evictByTimeout = !m.release.TaintBasedEvictions && !m.kernel.Broken("eviction timeout") ||
 		m.release.PodEvictionTimeoutFlag && !m.options.EnableTaintManager
 	if m.release.TaintNodesByCondition {
-		m.nodes.Handle(controlplane.Handler[*corev1.Node]{
+		m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 			OnAdd:    nc.enqueueNode,
 			OnUpdate: func(_, node *corev1.Node) { nc.enqueueNode(node) },
 		})
 	}
-	m.nodes.Handle(controlplane.Handler[*corev1.Node]{
+	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnDelete: func(node *corev1.Node, _ bool) {
 			delete(nc.nodesToRetry, node.Name)
 			if h := nc.health[node.Name]; h != nil {
@@ -105,7 +105,7 @@ func newNodeLifecycleController(m *manager) *nodeLifecycleController {
 		},
 	})
 	if m.release.HandlesLateBoundPods {
-		m.pods.Handle(controlplane.Handler[*corev1.Pod]{
+		m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 			OnAdd:    func(pod *corev1.Pod) { nc.podUpdated(nil, pod) },
 			OnUpdate: nc.podUpdated,
 		})
@@ -117,7 +117,7 @@ func (nc *nodeLifecycleController) run() {
 	nc.whenSynced("nodelifecycle", func(p *sim.Proc) {
 		nc.nodeQueue.Run("node-taints", nodeWorkers, nc.doNoScheduleTaintingPass)
 		nc.podQueue.RunRetrying("node-pods", podWorkers, 0, nc.processPod)
-		nc.tainting.start(nc)
+		nc.taintingPass.start(nc)
 		for {
 			nc.monitorNodeHealth(p)
 			p.Sleep(nc.options.NodeMonitorPeriod + monitorPassDuration)
@@ -128,21 +128,21 @@ func (nc *nodeLifecycleController) run() {
 // monitorNodeHealth runs one monitoring pass over all nodes. Healthy, unchanged nodes cost only a few comparisons.
 func (nc *nodeLifecycleController) monitorNodeHealth(p *sim.Proc) {
 	tick := nc.kernel.Cause()
-	nc.generation++
+	nc.monitorPassNumber++
 	added := 0
 	for i := range nc.nodes.Len() {
-		if nc.classify(i) {
+		if nc.updateNodeZone(i) {
 			added++
 		}
 	}
-	if nc.registered+added != nc.nodes.Len() {
-		nc.forgetDeleted()
+	if nc.registeredNodeCount+added != nc.nodes.Len() {
+		nc.forgetDeletedNodes()
 	}
 	if added > 0 {
-		nc.registerAdded(p)
+		nc.registerAddedNodes(p)
 	}
 	for _, z := range nc.zones {
-		z.reset()
+		z.resetNodeCounts()
 	}
 	var work []*nodeHealth
 	for i := range nc.nodes.Len() {
@@ -152,14 +152,14 @@ func (nc *nodeLifecycleController) monitorNodeHealth(p *sim.Proc) {
 			continue // the node appeared during registration; the next pass handles it
 		}
 		if h.node == node && nc.needsNoUpdate(h) {
-			h.zone.count(h.excluded, true)
+			h.zone.countNode(h.excludedFromDisruption, true)
 			continue
 		}
-		h.node, h.excluded = node, nc.isExcludedFromDisruption(node)
+		h.node, h.excludedFromDisruption = node, nc.isExcludedFromDisruption(node)
 		work = append(work, h)
 	}
 	nc.inParallel(p, work, nc.updateNode)
-	nc.kernel.Because(tick)
+	nc.kernel.SetCause(tick)
 	nc.handleDisruption(p)
 }
 
@@ -167,12 +167,12 @@ func (nc *nodeLifecycleController) monitorNodeHealth(p *sim.Proc) {
 func (nc *nodeLifecycleController) inParallel(p *sim.Proc, work []*nodeHealth, fn func(*sim.Proc, *nodeHealth)) {
 	cause := nc.kernel.Cause()
 	next := 0
-	_, _ = controlplane.Parallel(p, min(nodeWorkers, len(work)), func(p *sim.Proc,
+	_, _ = controlplane.RunInParallel(p, min(nodeWorkers, len(work)), func(p *sim.Proc,
 		_ int) error { // the workers never return an error
 		for next < len(work) {
 			h := work[next]
 			next++
-			p.Because(cause)
+			p.SetCause(cause)
 			fn(p, h)
 		}
 		return nil
@@ -194,23 +194,23 @@ func (nc *nodeLifecycleController) needsNoUpdate(h *nodeHealth) bool {
 // map lookup.
 func (nc *nodeLifecycleController) healthOf(i int) *nodeHealth {
 	name := nc.nodes.At(i).Name
-	if i >= len(nc.healthByPosition) {
-		nc.healthByPosition = append(nc.healthByPosition, make([]*nodeHealth, nc.nodes.Len()-i)...)
+	if i >= len(nc.healthByStoreIndex) {
+		nc.healthByStoreIndex = append(nc.healthByStoreIndex, make([]*nodeHealth, nc.nodes.Len()-i)...)
 	}
-	if nc.healthByPosition[i] == nil || nc.healthByPosition[i].name != name {
-		nc.healthByPosition[i] = nc.health[name]
+	if nc.healthByStoreIndex[i] == nil || nc.healthByStoreIndex[i].name != name {
+		nc.healthByStoreIndex[i] = nc.health[name]
 	}
-	return nc.healthByPosition[i]
+	return nc.healthByStoreIndex[i]
 }
 
-// classify updates the zone of the i-th node and reports whether the node is new to the controller.
-func (nc *nodeLifecycleController) classify(i int) (added bool) {
+// updateNodeZone updates the zone of the i-th node and reports whether the node is new to the controller.
+func (nc *nodeLifecycleController) updateNodeZone(i int) (added bool) {
 	node, h := nc.nodes.At(i), nc.healthOf(i)
 	if h == nil {
 		h = &nodeHealth{name: node.Name}
 		nc.health[node.Name] = h
 	}
-	h.lastSeenGeneration = nc.generation
+	h.lastSeenGeneration = nc.monitorPassNumber
 	if h.zone == nil {
 		return true
 	}
@@ -222,9 +222,9 @@ func (nc *nodeLifecycleController) classify(i int) (added bool) {
 	return false
 }
 
-// registerAdded registers new nodes. This removes their NoExecute taints, even those added by a previous leader, so the
+// registerAddedNodes registers new nodes. This removes their NoExecute taints, even those added by a previous leader, so the
 // tolerationSeconds of their pods start over.
-func (nc *nodeLifecycleController) registerAdded(p *sim.Proc) {
+func (nc *nodeLifecycleController) registerAddedNodes(p *sim.Proc) {
 	for i := 0; i < nc.nodes.Len(); i++ {
 		node := nc.nodes.At(i)
 		h := nc.health[node.Name]
@@ -232,8 +232,8 @@ func (nc *nodeLifecycleController) registerAdded(p *sim.Proc) {
 			continue
 		}
 		h.zone = nc.zoneNamed(zoneKey(node))
-		nc.registered++
-		nc.recordNode(node.Name, "RegisteredNode", fmt.Sprintf("Node %s event: Registered Node %s in Controller",
+		nc.registeredNodeCount++
+		nc.recordNodeEvent(node.Name, "RegisteredNode", fmt.Sprintf("Node %s event: Registered Node %s in Controller",
 			node.Name, node.Name))
 		if nc.evictByTimeout {
 			nc.cancelPodEviction(h)
@@ -243,23 +243,23 @@ func (nc *nodeLifecycleController) registerAdded(p *sim.Proc) {
 	}
 }
 
-// forgetDeleted unregisters deleted nodes. As upstream, their health records are kept, so a node recreated with the
+// forgetDeletedNodes unregisters deleted nodes. As upstream, their health records are kept, so a node recreated with the
 // same name inherits the old record.
-func (nc *nodeLifecycleController) forgetDeleted() {
+func (nc *nodeLifecycleController) forgetDeletedNodes() {
 	var gone []string
 	for name, h := range nc.health { // any order: sorted below
-		if h.zone != nil && h.lastSeenGeneration != nc.generation {
+		if h.zone != nil && h.lastSeenGeneration != nc.monitorPassNumber {
 			gone = append(gone, name)
 		}
 	}
-	for _, name := range sorted(gone) {
+	for _, name := range sortedStrings(gone) {
 		h := nc.health[name]
-		nc.kernel.Because(h.deletionEvent)
-		nc.recordNode(name, "RemovingNode", fmt.Sprintf("Node %s event: Removing Node %s from Controller", name, name))
+		nc.kernel.SetCause(h.deletionEvent)
+		nc.recordNodeEvent(name, "RemovingNode", fmt.Sprintf("Node %s event: Removing Node %s from Controller", name, name))
 		h.zone = nil
-		h.queuedBy = 0
+		h.evictionCause = 0
 		h.evicted = false
-		nc.registered--
+		nc.registeredNodeCount--
 	}
 }
 
@@ -281,16 +281,16 @@ func (nc *nodeLifecycleController) updateNode(p *sim.Proc, h *nodeHealth) {
 			return // skip the node; none of its pods are evicted in this pass
 		}
 		node = fresh
-		p.Sleep(healthUpdateRetry)
-		nc.kernel.Because(cause)
+		p.Sleep(healthUpdateRetryDelay)
+		nc.kernel.SetCause(cause)
 	}
-	h.zone.count(nc.isExcludedFromDisruption(node), current != nil && current.Status == corev1.ConditionTrue)
+	h.zone.countNode(nc.isExcludedFromDisruption(node), current != nil && current.Status == corev1.ConditionTrue)
 	if current == nil {
 		delete(nc.nodesToRetry, h.name)
 		return
 	}
 	decisive := current
-	if nc.release.TaintOneTickLate {
+	if nc.release.TaintsOnNextPass {
 		decisive = observed
 	}
 	if nc.evictByTimeout {
@@ -334,23 +334,23 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 	}
 	copied := *node // a shallow copy suffices, because only the status is written
 	copied.Status.Conditions = slices.Clone(node.Status.Conditions)
-	setUnknown(&copied, nc.now())
+	setNodeConditionsUnknown(&copied, nc.now())
 	current = nodeCondition(&copied, corev1.NodeReady)
 	cause := nc.kernel.Cause()
-	nc.kernel.Because(nc.missedHeartbeatCause(h))
+	nc.kernel.SetCause(nc.missedHeartbeatCause(h))
 	updated, err := api.UpdateStatus(p, nc.client, &copied)
 	if err != nil {
-		nc.kernel.Because(cause)
+		nc.kernel.SetCause(cause)
 		return observed, current, err
 	}
 	h.node = node
-	h.ready = readyOf(current)
+	h.ready = toReadyCondition(current)
 	h.hasReady = true
 	h.readyTransition, h.renewTime = nc.kernel.Now(), time.Time{}
 	if h.lease != nil && h.lease.Spec.RenewTime != nil {
 		h.renewTime = h.lease.Spec.RenewTime.Time
 	}
-	nc.setCause(updated)
+	nc.setTraceCause(updated)
 	return observed, current, nil
 }
 
@@ -364,7 +364,7 @@ func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Nod
 	switch {
 	case current == nil && first:
 		h.probeTime = nc.toSimTime(node.CreationTimestamp.Time)
-		h.readyTransition, h.heartbeat = h.probeTime, api.CauseOf(nc.kernel, node)
+		h.readyTransition, h.lastHeartbeatEventID = h.probeTime, api.TraceEventOfWrite(nc.kernel, node)
 		return false
 	case current == nil || had && current.LastHeartbeatTime.Time.Equal(h.ready.heartbeat):
 		return false
@@ -372,8 +372,8 @@ func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Nod
 		h.readyTransition = now
 	}
 	h.probeTime = now
-	h.heartbeat = api.CauseOf(nc.kernel, node)
-	h.ready = readyOf(current)
+	h.lastHeartbeatEventID = api.TraceEventOfWrite(nc.kernel, node)
+	h.ready = toReadyCondition(current)
 	if !nc.observeLease(h) {
 		h.lease, h.renewTime = nil, time.Time{}
 	}
@@ -385,13 +385,13 @@ func (nc *nodeLifecycleController) toSimTime(t time.Time) sim.Time {
 	return nc.kernel.Now().Add(-nc.process.Machine().Clock().Now().Sub(t))
 }
 
-func readyOf(c *corev1.NodeCondition) readyCondition {
+func toReadyCondition(c *corev1.NodeCondition) readyCondition {
 	return readyCondition{c.Status, c.LastHeartbeatTime.Time, c.LastTransitionTime.Time}
 }
 
 // observeLease records a heartbeat if the node's Lease has a newer renewTime, and reports whether it did.
 func (nc *nodeLifecycleController) observeLease(h *nodeHealth) bool {
-	lease, ok := nc.leases.Named(corev1.NamespaceNodeLease, h.name)
+	lease, ok := nc.leases.GetByName(corev1.NamespaceNodeLease, h.name)
 	if !ok || lease == h.lease {
 		return false
 	}
@@ -401,7 +401,7 @@ func (nc *nodeLifecycleController) observeLease(h *nodeHealth) bool {
 		return false
 	}
 	h.renewTime = lease.Spec.RenewTime.Time
-	h.probeTime, h.heartbeat = nc.kernel.Now(), api.CauseOf(nc.kernel, lease)
+	h.probeTime, h.lastHeartbeatEventID = nc.kernel.Now(), api.TraceEventOfWrite(nc.kernel, lease)
 	return true
 }
 
@@ -410,25 +410,25 @@ func (nc *nodeLifecycleController) observeLease(h *nodeHealth) bool {
 func (nc *nodeLifecycleController) missedHeartbeatCause(h *nodeHealth) sim.EventID {
 	m := nc.process.Machine().Datacenter().Machine(h.name)
 	if m == nil {
-		return h.heartbeat
+		return h.lastHeartbeatEventID
 	}
 	since := h.probeTime
-	if h.heartbeat != 0 {
-		since = nc.kernel.Trace().Event(h.heartbeat).T
+	if h.lastHeartbeatEventID != 0 {
+		since = nc.kernel.Trace().Event(h.lastHeartbeatEventID).T
 	}
 	if h.leaseWentBackward {
-		return cmp.Or(m.Clock().SetBy(), h.heartbeat)
+		return cmp.Or(m.Clock().LastJumpCause(), h.lastHeartbeatEventID)
 	}
-	return cmp.Or(m.DowntimeCause("kubelet", since), nc.process.BlockedCause(since), h.heartbeat)
+	return cmp.Or(m.DowntimeCause("kubelet", since), nc.process.BlockedCause(since), h.lastHeartbeatEventID)
 }
 
 // recordNotReady records a NodeNotReady Event and a trace event with its cause.
 func (nc *nodeLifecycleController) recordNotReady(h *nodeHealth, current *corev1.NodeCondition) {
 	message := fmt.Sprintf("Node %s status is now: NodeNotReady", h.name)
-	trace := sim.Event{Level: sim.Story, Object: nodeTraceName(h.name), Details: sim.Details{How: "Reported"}}
+	trace := sim.Event{Level: sim.LevelStory, Object: nodeTraceName(h.name), Details: sim.Details{How: "Reported"}}
 	if current.Status == corev1.ConditionUnknown {
 		trace.Cause = nc.missedHeartbeatCause(h)
-		trace.Since = h.heartbeat
+		trace.Since = h.lastHeartbeatEventID
 		trace.Wait = nc.options.NodeMonitorGracePeriod
 		trace.Setting = "node-monitor-grace-period"
 		trace.How = ""
@@ -436,18 +436,18 @@ func (nc *nodeLifecycleController) recordNotReady(h *nodeHealth, current *corev1
 			trace.How = "OlderHeartbeats"
 		}
 	} else if h.node != nil {
-		trace.Cause = api.CauseOf(nc.kernel, h.node)
+		trace.Cause = api.TraceEventOfWrite(nc.kernel, h.node)
 	}
 	h.notReadyEvent = nc.events.Record(controlplane.Event{Resource: api.Nodes, Object: nodeReference(h.name, h.node),
 		Reason: "NodeNotReady", Message: message, Trace: trace})
-	nc.kernel.Because(h.notReadyEvent)
+	nc.kernel.SetCause(h.notReadyEvent)
 }
 
-// recordNode records an Event about a node, with a Detail-level trace event.
-func (nc *nodeLifecycleController) recordNode(name, reason, message string) {
-	node, _ := nc.nodes.Named("", name)
+// recordNodeEvent records an Event about a node, with a Detail-level trace event.
+func (nc *nodeLifecycleController) recordNodeEvent(name, reason, message string) {
+	node, _ := nc.nodes.GetByName("", name)
 	nc.events.Record(controlplane.Event{Resource: api.Nodes, Object: nodeReference(name, node), Reason: reason,
-		Message: message, Trace: sim.Event{Level: sim.Detail}})
+		Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
 }
 
 // markPodsNotReady sets the Ready condition of pods on a lost node to False and leaves the rest of their status
@@ -461,11 +461,11 @@ func (nc *nodeLifecycleController) markPodsNotReady(p *sim.Proc, pods []*corev1.
 		if pod.Spec.NodeName != node || ready == nil || ready.Status == corev1.ConditionFalse {
 			continue
 		}
-		copied := withOwnConditions(pod)
+		copied := copyWithMutableConditions(pod)
 		condition := *ready
 		condition.Status, condition.LastTransitionTime = corev1.ConditionFalse, nc.now()
 		setPodCondition(copied, condition)
-		nc.kernel.Because(cause)
+		nc.kernel.SetCause(cause)
 		if _, err := api.UpdateStatus(p, nc.client, copied); err != nil {
 			if api.IsNotFound(err) {
 				continue
@@ -477,20 +477,20 @@ func (nc *nodeLifecycleController) markPodsNotReady(p *sim.Proc, pods []*corev1.
 		if nc.release.NodeNotReadyPodEvents {
 			nc.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Type: corev1.EventTypeWarning,
 				Reason: "NodeNotReady", Message: "Node is not ready",
-				Trace: sim.Event{Level: sim.Detail, Related: nodeTraceName(node), Cause: cause}})
+				Trace: sim.Event{Level: sim.LevelDetail, Related: nodeTraceName(node), Cause: cause}})
 		}
 	}
-	nc.kernel.Because(cause)
+	nc.kernel.SetCause(cause)
 	if marked > 0 {
-		nc.scope.Emit(sim.Event{Level: sim.Story, Reason: "PodsMarkedNotReady", Object: nodeTraceName(node),
+		nc.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "PodsMarkedNotReady", Object: nodeTraceName(node),
 			Message: fmt.Sprintf("%s on %s no longer counted as ready; phase and containers still read Running",
-				plural(marked, "pod"), node), Details: sim.Details{Count: int64(marked)}})
+				formatCountWithNoun(marked, "pod"), node), Details: sim.Details{Count: int64(marked)}})
 	}
 	return all
 }
 
-// setUnknown sets the four conditions that the kubelet reports to Unknown.
-func setUnknown(node *corev1.Node, now metav1.Time) {
+// setNodeConditionsUnknown sets the four conditions that the kubelet reports to Unknown.
+func setNodeConditionsUnknown(node *corev1.Node, now metav1.Time) {
 	for _, kind := range [...]corev1.NodeConditionType{corev1.NodeReady, corev1.NodeMemoryPressure,
 		corev1.NodeDiskPressure,
 		corev1.NodePIDPressure} {

@@ -21,10 +21,10 @@ func TestLeaseCountsAgainAfterStatusUpdate(t *testing.T) {
 	b.addNodes(4)
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.kubelet["n1"].Kill("crash")
+	b.kubeletScopes["n1"].Kill("crash")
 	b.advanceTo(37 * time.Second) // the controller has seen the last Lease renewal by now
 	node := b.node("n1").DeepCopy()
-	stamp := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
+	stamp := metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))
 	for i := range node.Status.Conditions {
 		node.Status.Conditions[i].LastHeartbeatTime = stamp
 	}
@@ -41,12 +41,12 @@ func TestRecreatedNodeInheritsOldHealthRecord(t *testing.T) {
 	b.addNodes(4)
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.kubelet["n1"].Kill("crash")
+	b.kubeletScopes["n1"].Kill("crash")
 	b.advanceTo(36 * time.Second)
 	b.server.Remove(b.node("n1"))
 	b.advanceTo(3 * time.Minute)
-	require.Len(t, b.events("RemovingNode"), 1)
-	stamp := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
+	require.Len(t, b.traceEventsWithReason("RemovingNode"), 1)
+	stamp := metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))
 	add := func(name string) {
 		b.server.Put(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("new-" + name),
 			CreationTimestamp: stamp}})
@@ -69,7 +69,7 @@ func TestTaintsAreAppended(t *testing.T) {
 	b.server.Put(node)
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.crash("n1")
+	b.crashNodes("n1")
 	b.advanceTo(3 * time.Minute)
 	var got []string
 	for _, taint := range b.node("n1").Spec.Taints {
@@ -106,7 +106,7 @@ func TestTaintRemovedFromLostNodeIsRestored(t *testing.T) {
 		b.addNodes(4)
 		b.start()
 		b.advanceTo(30 * time.Second)
-		b.crash("n1")
+		b.crashNodes("n1")
 		b.advanceTo(3 * time.Minute)
 		node := b.node("n1").DeepCopy()
 		require.Len(t, node.Spec.Taints, 2)
@@ -125,7 +125,7 @@ func TestStaleDisruptionTargetIsReset(t *testing.T) {
 	b.advanceTo(10 * time.Second)
 	pod := b.addPod("bare", "n1").DeepCopy()
 	setPodCondition(pod, corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue,
-		Reason: "EvictionByEvictionAPI", LastTransitionTime: metav1.NewTime(b.kernel.Wall(b.kernel.Now()))})
+		Reason: "EvictionByEvictionAPI", LastTransitionTime: metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))})
 	b.server.Put(pod)
 	target := func() corev1.ConditionStatus { return podCondition(b.pod("bare"), corev1.DisruptionTarget).Status }
 	b.advanceTo(128 * time.Second)
@@ -171,9 +171,9 @@ func TestRolloutWaitsForTheStatusOfAScaledDownSet(t *testing.T) {
 	}
 	four := int32(4)
 	r := &rollout{deploymentController: &deploymentController{manager: &manager{release: b.release}},
-		deployment: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &four}},
-		new:        set(2, 2), old: []*appsv1.ReplicaSet{set(3, 4)}}
-	changed, err := r.reconcileOld(nil) // a nil process is safe, because no write is expected
+		deployment:    &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &four}},
+		newReplicaSet: set(2, 2), oldReplicaSets: []*appsv1.ReplicaSet{set(3, 4)}}
+	changed, err := r.reconcileOldReplicaSets(nil) // a nil process is safe, because no write is expected
 	assert.False(t, changed)
 	assert.NoError(t, err)
 }

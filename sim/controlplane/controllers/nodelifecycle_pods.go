@@ -33,13 +33,13 @@ func (nc *nodeLifecycleController) processPod(p *sim.Proc, key api.Key) error {
 	if h == nil {
 		return nil
 	}
-	if _, exists := nc.nodes.Named("", h.name); !exists {
+	if _, exists := nc.nodes.GetByName("", h.name); !exists {
 		return fmt.Errorf("failed to read node %s", h.name)
 	}
 	if !h.hasReady || h.ready.status == corev1.ConditionTrue {
 		return nil
 	}
-	if nc.evictByTimeout && h.zone != nil && nc.timedOut(h, h.ready.status) {
+	if nc.evictByTimeout && h.zone != nil && nc.podEvictionTimeoutElapsed(h, h.ready.status) {
 		if !nc.evictPods(p, h, []*corev1.Pod{pod}) {
 			return fmt.Errorf("unable to process pod %s eviction from node %s", key, h.name)
 		}
@@ -50,9 +50,9 @@ func (nc *nodeLifecycleController) processPod(p *sim.Proc, key api.Key) error {
 	return nil
 }
 
-// timedOut reports whether a node with the given Ready status has been unhealthy for longer than
+// podEvictionTimeoutElapsed reports whether a node with the given Ready status has been unhealthy for longer than
 // --pod-eviction-timeout.
-func (nc *nodeLifecycleController) timedOut(h *nodeHealth, ready corev1.ConditionStatus) bool {
+func (nc *nodeLifecycleController) podEvictionTimeoutElapsed(h *nodeHealth, ready corev1.ConditionStatus) bool {
 	since := h.probeTime // for Unknown, count from the last heartbeat
 	if ready == corev1.ConditionFalse {
 		since = h.readyTransition
@@ -66,14 +66,14 @@ func (nc *nodeLifecycleController) processTimeoutEviction(p *sim.Proc, h *nodeHe
 	switch {
 	case ready == corev1.ConditionTrue:
 		nc.cancelPodEviction(h)
-	case nc.timedOut(h, ready):
+	case nc.podEvictionTimeoutElapsed(h, ready):
 		nc.evictPods(p, h, nc.podsByNode.Get(h.name))
 	}
 }
 
 func (nc *nodeLifecycleController) cancelPodEviction(h *nodeHealth) {
 	h.zone.queue.remove(h.name)
-	h.queuedBy, h.evicted = 0, false
+	h.evictionCause, h.evicted = 0, false
 }
 
 // evictPods queues a node for eviction. If the node has already been evicted, the given pods are deleted immediately
@@ -82,7 +82,7 @@ func (nc *nodeLifecycleController) evictPods(p *sim.Proc, h *nodeHealth, pods []
 	if h.evicted && nc.release.HandlesLateBoundPods {
 		return nc.deletePods(p, h, pods)
 	}
-	nc.kernel.Because(nc.missedHeartbeatCause(h))
+	nc.kernel.SetCause(nc.missedHeartbeatCause(h))
 	nc.enqueueForEviction(h)
 	return true
 }
@@ -91,14 +91,14 @@ func (nc *nodeLifecycleController) evictPods(p *sim.Proc, h *nodeHealth, pods []
 // not be marked or deleted.
 func (nc *nodeLifecycleController) deletePods(p *sim.Proc, h *nodeHealth, pods []*corev1.Pod) bool {
 	if len(pods) > 0 {
-		nc.recordNode(h.name, "DeletingAllPods", fmt.Sprintf("Node %s event: Deleting all Pods from Node %s.", h.name,
+		nc.recordNodeEvent(h.name, "DeletingAllPods", fmt.Sprintf("Node %s event: Deleting all Pods from Node %s.", h.name,
 			h.name))
 	}
 	cause, all := nc.missedHeartbeatCause(h), true
 	for _, pod := range pods {
-		nc.kernel.Because(cause)
+		nc.kernel.SetCause(cause)
 		if pod.Status.Reason != "NodeLost" {
-			copied := withOwnConditions(pod)
+			copied := copyWithMutableConditions(pod)
 			copied.Status.Reason = "NodeLost"
 			copied.Status.Message = fmt.Sprintf("Node %s which was running pod %s is unresponsive", h.name, pod.Name)
 			if _, err := api.UpdateStatus(p, nc.client, copied); api.IsConflict(err) {
@@ -111,9 +111,9 @@ func (nc *nodeLifecycleController) deletePods(p *sim.Proc, h *nodeHealth, pods [
 		}
 		id := nc.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Reason: "NodeControllerEviction",
 			Message: fmt.Sprintf("Marking for deletion Pod %s from Node %s", pod.Name, h.name),
-			Trace: sim.Event{Level: sim.Story, Related: nodeTraceName(h.name), Since: h.heartbeat,
+			Trace: sim.Event{Level: sim.LevelStory, Related: nodeTraceName(h.name), Since: h.lastHeartbeatEventID,
 				Wait: nc.options.PodEvictionTimeout, Setting: "pod-eviction-timeout", Cause: cause}})
-		nc.kernel.Because(id)
+		nc.kernel.SetCause(id)
 		if err := api.DeleteObject[*corev1.Pod](p, nc.client, api.KeyOf(pod), api.DeleteOptions{}); err != nil &&
 			!api.IsNotFound(err) {
 			return false
@@ -125,7 +125,7 @@ func (nc *nodeLifecycleController) deletePods(p *sim.Proc, h *nodeHealth, pods [
 // isDaemonPod reports whether a DaemonSet selects the pod (DaemonSetLister.GetPodDaemonSets).
 func (nc *nodeLifecycleController) isDaemonPod(pod *corev1.Pod) bool {
 	for i := range nc.daemonSets.Len() {
-		if ds := nc.daemonSets.At(i); ds.Namespace == pod.Namespace && selects(ds.Spec.Selector, pod.Labels) {
+		if ds := nc.daemonSets.At(i); ds.Namespace == pod.Namespace && selectorMatchesLabels(ds.Spec.Selector, pod.Labels) {
 			return true
 		}
 	}

@@ -13,11 +13,11 @@ import (
 // Models tainting by the node lifecycle controller (pkg/controller/nodelifecycle doNoScheduleTaintingPass,
 // doNoExecuteTaintingPass, processTaintBaseEviction, v1.36).
 
-// noExecutePeriod is the interval at which the zones' eviction queues are processed (nodelifecycle/scheduler
+// noExecuteTaintingPeriod is the interval at which the zones' eviction queues are processed (nodelifecycle/scheduler
 // NodeEvictionPeriod).
-const noExecutePeriod = 100 * time.Millisecond
+const noExecuteTaintingPeriod = 100 * time.Millisecond
 
-var noExecuteKeys = [...]string{corev1.TaintNodeUnreachable, corev1.TaintNodeNotReady}
+var noExecuteTaintKeys = [...]string{corev1.TaintNodeUnreachable, corev1.TaintNodeNotReady}
 
 // conditionTaint returns the key of the NoSchedule taint for a node condition, or "" if there is none
 // (nodeConditionToTaintKeyStatusMap).
@@ -45,8 +45,8 @@ var conditionTaints = [...]string{corev1.TaintNodeNotReady, corev1.TaintNodeUnre
 	corev1.TaintNodeDiskPressure, corev1.TaintNodeNetworkUnavailable, corev1.TaintNodePIDPressure,
 	corev1.TaintNodeUnschedulable}
 
-// noScheduleDiff returns the NoSchedule taints to add to and remove from node so that they match its conditions.
-func noScheduleDiff(node *corev1.Node) (add, remove []string) {
+// noScheduleTaintDiff returns the NoSchedule taints to add to and remove from node so that they match its conditions.
+func noScheduleTaintDiff(node *corev1.Node) (add, remove []string) {
 	var wanted []string
 	for i := range node.Status.Conditions {
 		if key := conditionTaint(&node.Status.Conditions[i]); key != "" {
@@ -72,22 +72,22 @@ func noScheduleDiff(node *corev1.Node) (add, remove []string) {
 
 // enqueueNode queues a node whose NoSchedule taints do not match its conditions.
 func (nc *nodeLifecycleController) enqueueNode(node *corev1.Node) {
-	if add, remove := noScheduleDiff(node); len(add)+len(remove) > 0 {
+	if add, remove := noScheduleTaintDiff(node); len(add)+len(remove) > 0 {
 		nc.nodeQueue.Add(node.Name)
 	}
 }
 
 func (nc *nodeLifecycleController) doNoScheduleTaintingPass(p *sim.Proc, name string) {
-	node, ok := nc.nodes.Named("", name)
+	node, ok := nc.nodes.GetByName("", name)
 	if !ok {
 		return
 	}
-	add, remove := noScheduleDiff(node)
+	add, remove := noScheduleTaintDiff(node)
 	if len(add)+len(remove) == 0 {
 		return
 	}
 	if nc.swapTaints(p, node, corev1.TaintEffectNoSchedule, add, remove) {
-		nc.emitTaintChanges(sim.Event{Level: sim.Detail, Object: nodeTraceName(name)}, corev1.TaintEffectNoSchedule, add, remove)
+		nc.emitTaintChanges(sim.Event{Level: sim.LevelDetail, Object: nodeTraceName(name)}, corev1.TaintEffectNoSchedule, add, remove)
 	}
 }
 
@@ -115,18 +115,18 @@ func (nc *nodeLifecycleController) processTaintBaseEviction(p *sim.Proc, h *node
 		nc.markNodeAsReachable(p, node, "NodeReady")
 	case hasTaint(node, opposite, corev1.TaintEffectNoExecute):
 		if nc.swapTaints(p, node, corev1.TaintEffectNoExecute, []string{wanted}, []string{opposite}) {
-			nc.emitTaintChanges(sim.Event{Level: sim.Story, Object: nodeTraceName(h.name)}, corev1.TaintEffectNoExecute,
+			nc.emitTaintChanges(sim.Event{Level: sim.LevelStory, Object: nodeTraceName(h.name)}, corev1.TaintEffectNoExecute,
 				[]string{wanted}, []string{opposite})
 		}
 	default:
-		if !hasTaint(node, wanted, corev1.TaintEffectNoExecute) && nc.release.TaintRestored {
+		if !hasTaint(node, wanted, corev1.TaintEffectNoExecute) && nc.release.ReaddsRemovedTaint {
 			h.zone.queue.remove(h.name)
 		}
 		switch { // if no case applies, this pass found the heartbeat missing and is already the cause
 		case h.notReadyEvent != 0:
-			nc.kernel.Because(h.notReadyEvent)
+			nc.kernel.SetCause(h.notReadyEvent)
 		case ready == corev1.ConditionFalse:
-			nc.setCause(node) // the kubelet itself reported NotReady
+			nc.setTraceCause(node) // the kubelet itself reported NotReady
 		}
 		nc.enqueueForEviction(h)
 	}
@@ -148,58 +148,60 @@ func (nc *nodeLifecycleController) enqueueForEviction(h *nodeHealth) {
 	if !h.zone.queue.add(h.name, nc.kernel.Now()) {
 		return
 	}
-	if h.queuedBy == 0 {
-		h.queuedBy, h.queuedAt = nc.kernel.Cause(), nc.kernel.Now()
+	if h.evictionCause == 0 {
+		h.evictionCause, h.evictionQueuedAt = nc.kernel.Cause(), nc.kernel.Now()
 	}
-	nc.tainting.schedule()
+	nc.taintingPass.schedule()
 }
 
 // markNodeAsReachable removes both NoExecute taints from a node and removes the node from the eviction queue. why
 // becomes the How field of the TaintRemoved trace event.
 func (nc *nodeLifecycleController) markNodeAsReachable(p *sim.Proc, node *corev1.Node, why string) {
 	var remove []string
-	for _, key := range noExecuteKeys {
+	for _, key := range noExecuteTaintKeys {
 		if hasTaint(node, key, corev1.TaintEffectNoExecute) {
 			remove = append(remove, key)
 		}
 	}
 	for _, key := range remove {
-		nc.setCause(node)
+		nc.setTraceCause(node)
 		if !nc.removeTaints(p, node, corev1.TaintEffectNoExecute, []string{key}) {
 			return // the next pass retries
 		}
-		nc.scope.Emit(sim.Event{Level: sim.Story, Reason: "TaintRemoved", Object: nodeTraceName(node.Name),
+		nc.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "TaintRemoved", Object: nodeTraceName(node.Name),
 			Message: "taint " + key + ":NoExecute removed", Details: sim.Details{How: why, Name: key + ":NoExecute"}})
 	}
 	if h := nc.health[node.Name]; h != nil && h.zone != nil {
 		h.zone.queue.remove(node.Name)
-		h.queuedBy = 0
+		h.evictionCause = 0
 	}
 }
 
 // taintingPass processes the zones' eviction queues every 100ms. Passes that would have nothing to do are skipped.
 type taintingPass struct {
-	nc          *nodeLifecycleController
-	phase       sim.Time
+	controller  *nodeLifecycleController
+	firstTickAt sim.Time
 	timer       sim.Timer
 	scheduledAt sim.Time
 	running     bool
 }
 
-func (t *taintingPass) start(nc *nodeLifecycleController) { t.nc, t.phase = nc, nc.kernel.Now() }
+func (t *taintingPass) start(nc *nodeLifecycleController) {
+	t.controller, t.firstTickAt = nc, nc.kernel.Now()
+}
 
 // schedule sets the timer for the next pass that has work to do.
 func (t *taintingPass) schedule() {
-	if t.nc == nil || t.running {
+	if t.controller == nil || t.running {
 		return
 	}
-	now := t.nc.kernel.Now()
+	now := t.controller.kernel.Now()
 	at := sim.Time(-1)
-	for _, z := range t.nc.zones {
-		if len(z.queue.order) == 0 || z.limiter.rate <= 0 {
+	for _, z := range t.controller.zones {
+		if len(z.queue.pendingNodes) == 0 || z.limiter.rate <= 0 {
 			continue
 		}
-		if due := max(now, z.limiter.nextTokenAt, z.queue.order[0].processAt); at < 0 || due < at {
+		if due := max(now, z.limiter.nextTokenAt, z.queue.pendingNodes[0].processAt); at < 0 || due < at {
 			at = due
 		}
 	}
@@ -207,14 +209,14 @@ func (t *taintingPass) schedule() {
 		return
 	}
 	t.timer.Stop()
-	period := sim.Time(noExecutePeriod)
-	at = t.phase + (at-t.phase+period-1)/period*period
+	period := sim.Time(noExecuteTaintingPeriod)
+	at = t.firstTickAt + (at-t.firstTickAt+period-1)/period*period
 	t.scheduledAt = at
-	t.timer = t.nc.scope.At(at, "NoExecute pass", func() {
+	t.timer = t.controller.scope.At(at, "NoExecute pass", func() {
 		t.running = true
-		t.nc.scope.Go("noexecute-taints", func(p *sim.Proc) {
-			t.nc.doNoExecuteTaintingPass(p)
-			t.running, t.phase = false, p.Now()
+		t.controller.scope.Go("noexecute-taints", func(p *sim.Proc) {
+			t.controller.doNoExecuteTaintingPass(p)
+			t.running, t.firstTickAt = false, p.Now()
 			t.schedule()
 		})
 	})
@@ -223,14 +225,14 @@ func (t *taintingPass) schedule() {
 // doNoExecuteTaintingPass taints the nodes at the head of each zone's queue, subject to the zone's rate limit.
 func (nc *nodeLifecycleController) doNoExecuteTaintingPass(p *sim.Proc) {
 	for _, z := range slices.Clone(nc.zones) {
-		for len(z.queue.order) > 0 {
-			first := z.queue.order[0]
+		for len(z.queue.pendingNodes) > 0 {
+			first := z.queue.pendingNodes[0]
 			if !z.limiter.tryAccept(p.Now()) || p.Now() < first.processAt {
 				break
 			}
 			if nc.evictFromQueue(p, first.name) {
-				z.queue.done(first.name)
-			} else if len(z.queue.order) > 0 && z.queue.order[0].name == first.name {
+				z.queue.markProcessed(first.name)
+			} else if len(z.queue.pendingNodes) > 0 && z.queue.pendingNodes[0].name == first.name {
 				z.queue.retryLater(p.Now() + 1)
 			}
 		}
@@ -240,7 +242,7 @@ func (nc *nodeLifecycleController) doNoExecuteTaintingPass(p *sim.Proc) {
 // evictFromQueue taints one node or, with timeout-based eviction, deletes its pods. It returns false if it must be
 // retried.
 func (nc *nodeLifecycleController) evictFromQueue(p *sim.Proc, name string) bool {
-	node, ok := nc.nodes.Named("", name)
+	node, ok := nc.nodes.GetByName("", name)
 	h := nc.health[name]
 	if !ok || h == nil {
 		return true
@@ -257,17 +259,17 @@ func (nc *nodeLifecycleController) evictFromQueue(p *sim.Proc, name string) bool
 	if wanted == "" {
 		return true // the node has become Ready again
 	}
-	nc.kernel.Because(h.queuedBy)
+	nc.kernel.SetCause(h.evictionCause)
 	if !nc.swapTaints(p, node, corev1.TaintEffectNoExecute, []string{wanted}, []string{opposite}) {
 		return false
 	}
-	e := sim.Event{Level: sim.Story, Object: nodeTraceName(name)}
-	if waited := p.Now().Sub(h.queuedAt); waited > time.Second {
-		e.Since = h.queuedBy
+	e := sim.Event{Level: sim.LevelStory, Object: nodeTraceName(name)}
+	if waited := p.Now().Sub(h.evictionQueuedAt); waited > time.Second {
+		e.Since = h.evictionCause
 		e.Wait = waited
 		e.Setting = "node-eviction-rate"
 	}
-	h.queuedBy = 0
+	h.evictionCause = 0
 	nc.emitTaintChanges(e, corev1.TaintEffectNoExecute, []string{wanted}, nil)
 	return true
 }

@@ -24,7 +24,7 @@ func TestNodeBecomesUnknownOneGracePeriodAfterLastHeartbeat(t *testing.T) {
 		}
 		b.start()
 		b.advanceTo(40*time.Second + time.Duration(seed)*300*time.Millisecond)
-		b.crash("n1")
+		b.crashNodes("n1")
 		at := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
 		since := at - b.lastRenewal["n1"]
 		assert.True(t, since >= 50*time.Second && since <= 55200*time.Millisecond, "seed %d: %s", seed, since)
@@ -53,7 +53,7 @@ func TestDeadNodesPodsAreDeletedFiveMinutesAfterTheTaint(t *testing.T) {
 	b.server.Put(forever)
 	b.start()
 	b.advanceTo(30 * time.Second)
-	fault := b.crash("n1")
+	fault := b.crashNodes("n1")
 	unknown := b.runUntil(2*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
 	b.advanceTo(unknown + 250*time.Millisecond)
 	assert.True(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoSchedule))
@@ -72,12 +72,12 @@ func TestDeadNodesPodsAreDeletedFiveMinutesAfterTheTaint(t *testing.T) {
 	assert.Equal(t, "DeletionByTaintManager", podCondition(b.pod("bare"), corev1.DisruptionTarget).Reason)
 	assert.Nil(t, b.pod("agent").DeletionTimestamp)
 
-	notReady := b.events("NodeNotReady")[0]
+	notReady := b.traceEventsWithReason("NodeNotReady")[0]
 	assert.Equal(t, "node/n1", notReady.Object)
 	assert.Equal(t, fault, notReady.Cause)
 	assert.Equal(t, "node-monitor-grace-period", notReady.Setting)
 	assert.Equal(t, "lease/kube-node-lease/n1", b.kernel.Trace().Event(notReady.Since).Object)
-	eviction := b.events("TaintManagerEviction")[0]
+	eviction := b.traceEventsWithReason("TaintManagerEviction")[0]
 	assert.Equal(t, "pod/default/bare", eviction.Object)
 	assert.Equal(t, 300*time.Second, eviction.Wait)
 	assert.Equal(t, "tolerationSeconds", eviction.Setting)
@@ -93,16 +93,16 @@ func TestNodeThatReturnsKeepsItsPods(t *testing.T) {
 	b.addPod("bare", "n1")
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.crash("n1")
+	b.crashNodes("n1")
 	b.advanceTo(150 * time.Second)
 	require.True(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute))
-	b.boot("n1")
+	b.startKubelet("n1")
 	b.advanceTo(150*time.Second + 20*time.Millisecond)
 	assert.False(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoSchedule),
 		"NoSchedule goes at once")
 	b.advanceTo(155100 * time.Millisecond)
 	assert.Empty(t, b.node("n1").Spec.Taints, "NoExecute goes at the next tick")
-	cancelled := b.events("TaintManagerEviction")
+	cancelled := b.traceEventsWithReason("TaintManagerEviction")
 	require.Len(t, cancelled, 1)
 	assert.Equal(t, "Cancelling deletion of Pod default/bare", cancelled[0].Message)
 	b.advanceTo(10 * time.Minute)
@@ -121,7 +121,7 @@ func TestOlderReleasesTaintOneTickLater(t *testing.T) {
 		}
 		b.start()
 		b.advanceTo(30 * time.Second)
-		b.crash("n1")
+		b.crashNodes("n1")
 		unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
 		tainted := b.runUntil(3*time.Minute, "taint", func() bool {
 			return hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute)
@@ -142,7 +142,7 @@ func TestPodEvictionTimeoutCountsFromTheLastHeartbeat(t *testing.T) {
 	b.addPod("bare", "n1")
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.crash("n1")
+	b.crashNodes("n1")
 	deleted := b.runUntil(10*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
 	since := deleted - b.lastRenewal["n1"]
 	assert.True(t, since >= 300*time.Second && since <= 311*time.Second, "%s", since)
@@ -158,10 +158,10 @@ func TestOneNodeIsTaintedEveryTenSeconds(t *testing.T) {
 	}
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.crash(numberedNames("n", 6)...) // half of the nodes, which is below the disruption threshold
+	b.crashNodes(numberedNames("n", 6)...) // half of the nodes, which is below the disruption threshold
 	var at []time.Duration
 	b.kernel.Observe(func(e sim.Event) {
-		if e.Reason == "TaintAdded" && e.Level == sim.Story {
+		if e.Reason == "TaintAdded" && e.Level == sim.LevelStory {
 			at = append(at, e.T.Duration())
 		}
 	})
@@ -181,9 +181,9 @@ func TestPartialDisruptionStopsNewTaintsOnly(t *testing.T) {
 	}
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.crash("n1")
+	b.crashNodes("n1")
 	b.advanceTo(45 * time.Second)
-	b.crash("n2", "n3", "n4")
+	b.crashNodes("n2", "n3", "n4")
 	b.advanceTo(5 * time.Minute)
 	var tainted []string
 	for _, name := range numberedNames("n", 6) {
@@ -207,7 +207,7 @@ func TestAllNodesLostStopsEvictions(t *testing.T) {
 	b.addPod("bare", "n1")
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.crash("n1", "n2", "n3")
+	b.crashNodes("n1", "n2", "n3")
 	b.advanceTo(10 * time.Minute)
 	for _, name := range numberedNames("n", 3) {
 		assert.False(t, hasTaint(b.node(name), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute), name)
@@ -215,8 +215,8 @@ func TestAllNodesLostStopsEvictions(t *testing.T) {
 	}
 	assert.Nil(t, b.pod("bare").DeletionTimestamp)
 	assert.False(t, isPodReady(b.pod("bare")), "pods are marked not ready all the same")
-	require.Len(t, b.events("FullDisruption"), 1)
-	b.boot("n2")
+	require.Len(t, b.traceEventsWithReason("FullDisruption"), 1)
+	b.startKubelet("n2")
 	b.advanceTo(11 * time.Minute)
 	assert.Equal(t, corev1.ConditionTrue, readyStatus(b.node("n2")))
 }
@@ -231,11 +231,11 @@ func TestControllerRestartResetsEvictionTimers(t *testing.T) {
 	b.addPod("bare", "n1")
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.crash("n1")
+	b.crashNodes("n1")
 	b.advanceTo(4 * time.Minute)
 	b.start()
 	b.advanceTo(4*time.Minute + time.Second)
-	require.NotEmpty(t, b.events("TaintRemoved"))
+	require.NotEmpty(t, b.traceEventsWithReason("TaintRemoved"))
 	deleted := b.runUntil(20*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
 	assert.InDelta(t, (9 * time.Minute).Seconds(), deleted.Seconds(), 5)
 }
@@ -247,7 +247,7 @@ func TestNewControllerGivesEveryNodeAFreshGracePeriod(t *testing.T) {
 		b.addNode(name, "")
 	}
 	b.advanceTo(30 * time.Second)
-	b.crash("n1")
+	b.crashNodes("n1")
 	b.advanceTo(10 * time.Minute)
 	b.start()
 	at := b.runUntil(15*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
@@ -259,10 +259,10 @@ func TestZoneStates(t *testing.T) {
 		ready, notReady int
 		want            zoneState
 	}{
-		{3, 0, stateNormal}, {2, 1, stateNormal}, {1, 2, stateNormal}, {0, 1, stateFullDisruption}, {0, 3,
-			stateFullDisruption},
-		{1, 3, statePartialDisruption}, {3, 3, stateNormal}, {3, 4, statePartialDisruption}, {9, 11, statePartialDisruption},
-		{0, 0, stateNormal},
+		{3, 0, zoneStateNormal}, {2, 1, zoneStateNormal}, {1, 2, zoneStateNormal}, {0, 1, zoneStateFullDisruption}, {0, 3,
+			zoneStateFullDisruption},
+		{1, 3, zoneStatePartialDisruption}, {3, 3, zoneStateNormal}, {3, 4, zoneStatePartialDisruption}, {9, 11, zoneStatePartialDisruption},
+		{0, 0, zoneStateNormal},
 	} {
 		assert.Equal(t, c.want, computeZoneState(c.ready, c.notReady, 550_000), "%d ready, %d not", c.ready, c.notReady)
 	}
@@ -273,9 +273,9 @@ func TestZoneStates(t *testing.T) {
 func TestLargeZonesEvictTenTimesSlower(t *testing.T) {
 	b := newFixture(t, 10, "v1.36")
 	nc := &nodeLifecycleController{manager: &manager{options: b.options, kernel: b.kernel}}
-	for size, want := range map[int]perMillion{50: 0, 51: 10_000} { // any order: the cases are independent
+	for size, want := range map[int]fixedPointMicro{50: 0, 51: 10_000} { // any order: the cases are independent
 		z := &zone{ready: 5, notReady: size - 5, limiter: newEvictionLimiter(100_000)}
-		nc.setLimiter(z, statePartialDisruption)
+		nc.setLimiter(z, zoneStatePartialDisruption)
 		assert.Equal(t, want, z.limiter.rate)
 	}
 	l := newEvictionLimiter(10_000)
@@ -288,18 +288,19 @@ func TestLargeZonesEvictTenTimesSlower(t *testing.T) {
 func TestSwappedLimiterStaysEmpty(t *testing.T) {
 	l := newEvictionLimiter(100_000)
 	require.True(t, l.tryAccept(0))
-	l.swap(sim.Time(time.Second), 10_000)
+	l.setRate(sim.Time(time.Second), 10_000)
 	assert.False(t, l.tryAccept(sim.Time(2*time.Second)))
 	full := newEvictionLimiter(100_000)
-	full.swap(0, 10_000)
+	full.setRate(0, 10_000)
 	assert.True(t, full.tryAccept(0))
 }
 
 func TestEvictionRateOfOneIsNotRestoredFromZero(t *testing.T) {
-	for rate, back := range map[perMillion]bool{1_000_000: false, 900_000: true} { // any order: the cases are independent
+	// any order: the cases are independent
+	for rate, back := range map[fixedPointMicro]bool{1_000_000: false, 900_000: true} {
 		l := newEvictionLimiter(rate)
-		l.swap(0, 0)
-		l.swap(0, rate)
+		l.setRate(0, 0)
+		l.setRate(0, rate)
 		assert.Equal(t, back, l.tryAccept(sim.Time(time.Hour)), "%s/s", &rate)
 	}
 }

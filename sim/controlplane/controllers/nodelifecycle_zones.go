@@ -19,10 +19,10 @@ import (
 type zoneState string
 
 const (
-	stateInitial           zoneState = "Initial"
-	stateNormal            zoneState = "Normal"
-	stateFullDisruption    zoneState = "FullDisruption"
-	statePartialDisruption zoneState = "PartialDisruption"
+	zoneStateInitial           zoneState = "Initial"
+	zoneStateNormal            zoneState = "Normal"
+	zoneStateFullDisruption    zoneState = "FullDisruption"
+	zoneStatePartialDisruption zoneState = "PartialDisruption"
 )
 
 // zone is a failure domain: nodes with the same region and zone labels.
@@ -34,10 +34,10 @@ type zone struct {
 	limiter         evictionLimiter
 }
 
-func (z *zone) reset() { z.ready, z.notReady = 0, 0 }
+func (z *zone) resetNodeCounts() { z.ready, z.notReady = 0, 0 }
 
-// count adds a node to the zone's ready or notReady count, unless it is excluded from disruption checks.
-func (z *zone) count(excluded, ready bool) {
+// countNode adds a node to the zone's ready or notReady count, unless it is excluded from disruption checks.
+func (z *zone) countNode(excluded, ready bool) {
 	switch {
 	case excluded:
 	case ready:
@@ -65,14 +65,14 @@ func isMasterName(name string) bool {
 
 // computeZoneState returns the state of a zone with the given numbers of ready and not ready nodes. threshold is
 // --unhealthy-zone-threshold.
-func computeZoneState(ready, notReady int, threshold perMillion) zoneState {
+func computeZoneState(ready, notReady int, threshold fixedPointMicro) zoneState {
 	switch {
 	case ready == 0 && notReady > 0:
-		return stateFullDisruption
+		return zoneStateFullDisruption
 	case notReady > 2 && int64(notReady)*1_000_000 >= int64(threshold)*int64(ready+notReady):
-		return statePartialDisruption
+		return zoneStatePartialDisruption
 	}
-	return stateNormal
+	return zoneStateNormal
 }
 
 // zoneKey returns the key of a node's zone (component-helpers node/topology GetZoneKey).
@@ -96,7 +96,7 @@ func zoneKey(node *corev1.Node) string {
 func (nc *nodeLifecycleController) zoneNamed(key string) *zone {
 	z := nc.zonesByKey[key]
 	if z == nil {
-		z = &zone{key: key, state: stateInitial, limiter: newEvictionLimiter(nc.options.NodeEvictionRate)}
+		z = &zone{key: key, state: zoneStateInitial, limiter: newEvictionLimiter(nc.options.NodeEvictionRate)}
 		nc.zonesByKey[key] = z
 		nc.zones = append(nc.zones, z)
 	}
@@ -109,13 +109,13 @@ func (nc *nodeLifecycleController) handleDisruption(p *sim.Proc) {
 	allAre, allWere := true, true
 	for _, z := range nc.zones {
 		if z.ready+z.notReady == 0 { // no node was counted, so treat the zone as new
-			z.state = stateInitial
+			z.state = zoneStateInitial
 			continue
 		}
-		if nc.currentZoneState(z) != stateFullDisruption || nc.kernel.Broken("full disruption") {
+		if nc.currentZoneState(z) != zoneStateFullDisruption || nc.kernel.Broken("full disruption") {
 			allAre = false
 		}
-		if z.state != stateFullDisruption {
+		if z.state != zoneStateFullDisruption {
 			allWere = false
 		}
 	}
@@ -134,13 +134,13 @@ func (nc *nodeLifecycleController) handleDisruption(p *sim.Proc) {
 			}
 		}
 	}
-	nc.tainting.schedule()
+	nc.taintingPass.schedule()
 }
 
 func (nc *nodeLifecycleController) currentZoneState(z *zone) zoneState {
 	state := computeZoneState(z.ready, z.notReady, nc.options.UnhealthyZoneThreshold)
-	if state == statePartialDisruption && nc.kernel.Broken("partial disruption") {
-		return stateNormal
+	if state == zoneStatePartialDisruption && nc.kernel.Broken("partial disruption") {
+		return zoneStateNormal
 	}
 	return state
 }
@@ -152,11 +152,11 @@ func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
 	if !nc.evictByTimeout {
 		message += ", and no node keeps a NoExecute taint"
 	}
-	nc.emit(sim.Event{Level: sim.Story, Reason: "FullDisruption", Object: "controller/node-lifecycle-controller",
+	nc.emitTraceEvent(sim.Event{Level: sim.LevelStory, Reason: "FullDisruption", Object: "controller/node-lifecycle-controller",
 		Message: message})
 	cause := nc.kernel.Cause()
 	for _, node := range nc.nodes.List() {
-		nc.kernel.Because(cause)
+		nc.kernel.SetCause(cause)
 		if h := nc.health[node.Name]; h != nil && h.zone != nil {
 			if nc.evictByTimeout {
 				nc.cancelPodEviction(h)
@@ -166,15 +166,15 @@ func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
 		}
 	}
 	for _, z := range nc.zones {
-		z.limiter.swap(nc.kernel.Now(), 0)
-		z.state = stateFullDisruption
+		z.limiter.setRate(nc.kernel.Now(), 0)
+		z.state = zoneStateFullDisruption
 	}
 }
 
 // leaveMasterDisruption gives every node a full new grace period, because no heartbeats could be received during the
 // disruption.
 func (nc *nodeLifecycleController) leaveMasterDisruption() {
-	nc.emit(sim.Event{Level: sim.Story, Reason: "FullDisruptionEnded", Object: "controller/node-lifecycle-controller",
+	nc.emitTraceEvent(sim.Event{Level: sim.LevelStory, Reason: "FullDisruptionEnded", Object: "controller/node-lifecycle-controller",
 		Message: "some nodes are Ready again: every node gets a fresh grace period",
 		Wait:    nc.options.NodeMonitorGracePeriod, Setting: "node-monitor-grace-period"})
 	now := nc.kernel.Now()
@@ -193,34 +193,34 @@ func (nc *nodeLifecycleController) leaveMasterDisruption() {
 func (nc *nodeLifecycleController) setLimiter(z *zone, state zoneState) {
 	now := nc.kernel.Now()
 	switch state {
-	case stateNormal, stateFullDisruption:
-		z.limiter.swap(now, nc.options.NodeEvictionRate)
-	case statePartialDisruption:
-		rate := perMillion(0)
+	case zoneStateNormal, zoneStateFullDisruption:
+		z.limiter.setRate(now, nc.options.NodeEvictionRate)
+	case zoneStatePartialDisruption:
+		rate := fixedPointMicro(0)
 		if z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold) {
 			rate = nc.options.SecondaryNodeEvictionRate
 		}
-		z.limiter.swap(now, rate)
+		z.limiter.setRate(now, rate)
 	}
 }
 
 func (nc *nodeLifecycleController) emitZoneState(z *zone, state zoneState) {
-	if z.state == stateInitial && state == stateNormal {
+	if z.state == zoneStateInitial && state == zoneStateNormal {
 		return
 	}
 	what := map[zoneState]string{
-		stateNormal:         "taints and evictions go on as usual",
-		stateFullDisruption: "evictions go on, since other zones have Ready nodes",
-		statePartialDisruption: fmt.Sprintf("too many for a zone of up to %d, so no further node is tainted NoExecute",
+		zoneStateNormal:         "taints and evictions go on as usual",
+		zoneStateFullDisruption: "evictions go on, since other zones have Ready nodes",
+		zoneStatePartialDisruption: fmt.Sprintf("too many for a zone of up to %d, so no further node is tainted NoExecute",
 			nc.options.LargeClusterSizeThreshold),
 	}[state]
-	if state == statePartialDisruption && z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold) {
+	if state == zoneStatePartialDisruption && z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold) {
 		what = fmt.Sprintf("further nodes are tainted at %s/s (secondary-node-eviction-rate)",
 			&nc.options.SecondaryNodeEvictionRate)
 	}
-	level := sim.Story
-	if z.state == stateFullDisruption && state == stateNormal { // both states have the same eviction rate
-		level = sim.Detail
+	level := sim.LevelStory
+	if z.state == zoneStateFullDisruption && state == zoneStateNormal { // both states have the same eviction rate
+		level = sim.LevelDetail
 	}
 	nc.scope.Emit(sim.Event{Level: level, Reason: "ZoneStateChanged", Object: "controller/node-lifecycle-controller",
 		Setting: "unhealthy-zone-threshold", Message: z.describeNotReady() + ": " + what,
@@ -257,8 +257,8 @@ func (z *zone) name() string {
 // evictionQueue is the ordered queue of nodes waiting to be tainted. A processed node is remembered until it is
 // removed, so that it is not processed twice (UniqueQueue with RemoveFromQueue and Remove).
 type evictionQueue struct {
-	order []queuedNode
-	known map[string]bool
+	pendingNodes []queuedNode
+	knownNodes   map[string]bool
 }
 
 type queuedNode struct {
@@ -266,47 +266,47 @@ type queuedNode struct {
 	processAt sim.Time
 }
 
-func (q *evictionQueue) has(name string) bool { return q.known[name] }
+func (q *evictionQueue) has(name string) bool { return q.knownNodes[name] }
 
 func (q *evictionQueue) add(name string, now sim.Time) bool {
-	if q.known[name] {
+	if q.knownNodes[name] {
 		return false
 	}
-	if q.known == nil {
-		q.known = map[string]bool{}
+	if q.knownNodes == nil {
+		q.knownNodes = map[string]bool{}
 	}
-	q.known[name] = true
-	q.order = append(q.order, queuedNode{name, now})
+	q.knownNodes[name] = true
+	q.pendingNodes = append(q.pendingNodes, queuedNode{name, now})
 	return true
 }
 
-// done takes a node off the queue but remembers it, so that it cannot be added again.
-func (q *evictionQueue) done(name string) {
-	q.order = slices.DeleteFunc(q.order, func(n queuedNode) bool { return n.name == name })
+// markProcessed takes a node off the queue but remembers it, so that it cannot be added again.
+func (q *evictionQueue) markProcessed(name string) {
+	q.pendingNodes = slices.DeleteFunc(q.pendingNodes, func(n queuedNode) bool { return n.name == name })
 }
 
 func (q *evictionQueue) remove(name string) bool {
-	if !q.known[name] {
+	if !q.knownNodes[name] {
 		return false
 	}
-	delete(q.known, name)
-	q.done(name)
+	delete(q.knownNodes, name)
+	q.markProcessed(name)
 	return true
 }
 
 // retryLater reschedules the node at the head of the queue for the given time.
 func (q *evictionQueue) retryLater(at sim.Time) {
-	q.order[0].processAt = at
-	slices.SortStableFunc(q.order, func(a, b queuedNode) int { return int(min(max(a.processAt-b.processAt, -1), 1)) })
+	q.pendingNodes[0].processAt = at
+	slices.SortStableFunc(q.pendingNodes, func(a, b queuedNode) int { return int(min(max(a.processAt-b.processAt, -1), 1)) })
 }
 
 // evictionLimiter is a token bucket with a burst of 1 (EvictionRateLimiterBurst).
 type evictionLimiter struct {
-	rate        perMillion // tokens per 1,000,000s; 0 allows nothing
-	nextTokenAt sim.Time   // when the next token becomes available
+	rate        fixedPointMicro // tokens per 1,000,000s; 0 allows nothing
+	nextTokenAt sim.Time        // when the next token becomes available
 }
 
-func newEvictionLimiter(rate perMillion) evictionLimiter { return evictionLimiter{rate: rate} }
+func newEvictionLimiter(rate fixedPointMicro) evictionLimiter { return evictionLimiter{rate: rate} }
 
 func (l *evictionLimiter) interval() time.Duration {
 	return time.Duration(int64(time.Second) * 1000 / int64(l.rate) * 1000)
@@ -320,14 +320,14 @@ func (l *evictionLimiter) tryAccept(now sim.Time) bool {
 	return true
 }
 
-// neverQPS is the rate that upstream's limiter reports when it is set to 0 (client-go flowcontrol
+// disabledLimiterReportedQPS is the rate that upstream's limiter reports when it is set to 0 (client-go flowcontrol
 // fakeNeverRateLimiter). A change from 0 to 1 per second therefore looks like no change, so --node-eviction-rate=1 is
 // not restored after a disruption.
-const neverQPS perMillion = 1_000_000
+const disabledLimiterReportedQPS fixedPointMicro = 1_000_000
 
-// swap changes the limiter's rate. An empty bucket stays empty.
-func (l *evictionLimiter) swap(now sim.Time, rate perMillion) {
-	if l.rate == rate || l.rate <= 0 && rate == neverQPS {
+// setRate changes the limiter's rate. An empty bucket stays empty.
+func (l *evictionLimiter) setRate(now sim.Time, rate fixedPointMicro) {
+	if l.rate == rate || l.rate <= 0 && rate == disabledLimiterReportedQPS {
 		return
 	}
 	empty := !l.tryAccept(now)
@@ -337,4 +337,4 @@ func (l *evictionLimiter) swap(now sim.Time, rate perMillion) {
 	}
 }
 
-func sorted(names []string) []string { slices.Sort(names); return names }
+func sortedStrings(names []string) []string { slices.Sort(names); return names }

@@ -26,10 +26,10 @@ type Options struct {
 	NodeMonitorPeriod         time.Duration
 	NodeMonitorGracePeriod    time.Duration
 	NodeStartupGracePeriod    time.Duration
-	NodeEvictionRate          perMillion // nodes per 1,000,000s
-	SecondaryNodeEvictionRate perMillion
+	NodeEvictionRate          fixedPointMicro // nodes per 1,000,000s
+	SecondaryNodeEvictionRate fixedPointMicro
 	LargeClusterSizeThreshold int32
-	UnhealthyZoneThreshold    perMillion
+	UnhealthyZoneThreshold    fixedPointMicro
 	PodEvictionTimeout        time.Duration
 	EnableTaintManager        bool
 
@@ -57,21 +57,21 @@ type Options struct {
 	MirroringMaxEndpointsPerSubset  int32
 }
 
-// perMillion is a fixed-point number with six decimal places. For example, --node-eviction-rate=0.1 is stored as
+// fixedPointMicro is a fixed-point number with six decimal places. For example, --node-eviction-rate=0.1 is stored as
 // 100,000.
-type perMillion int64
+type fixedPointMicro int64
 
-func (v *perMillion) String() string { return big.NewRat(int64(*v), 1_000_000).FloatString(6) }
-func (v *perMillion) Type() string   { return "float32" }
+func (v *fixedPointMicro) String() string { return big.NewRat(int64(*v), 1_000_000).FloatString(6) }
+func (v *fixedPointMicro) Type() string   { return "float32" }
 
 // Set parses a decimal number.
-func (v *perMillion) Set(text string) error {
+func (v *fixedPointMicro) Set(text string) error {
 	number, ok := new(big.Rat).SetString(text)
 	if !ok {
 		return fmt.Errorf("strconv.ParseFloat: parsing %q: invalid syntax", text)
 	}
 	number.Mul(number, big.NewRat(1_000_000, 1))
-	*v = perMillion(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
+	*v = fixedPointMicro(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
 	return nil
 }
 
@@ -156,19 +156,19 @@ func (o *Options) flags(release *api.Release) *controlplane.Flags {
 	f.DurationVar(&o.MirroringUpdatesBatchPeriod, "mirroring-endpointslice-updates-batch-period", 0, "")
 	o.HPA.bind(f)
 	f.Var(newFeatureGates(release), "feature-gates", "")
-	acceptOtherFlags(f, release)
+	declareIgnoredFlags(f, release)
 	return f
 }
 
-// acceptOtherFlags declares the kube-controller-manager flags that have no effect in ksim (from --help in v1.36, plus
+// declareIgnoredFlags declares the kube-controller-manager flags that have no effect in ksim (from --help in v1.36, plus
 // those of older releases).
-func acceptOtherFlags(f *controlplane.Flags, release *api.Release) {
-	f.AcceptSwitches("allocate-node-cidrs", "configure-cloud-routes", "contention-profiling", "profiling",
+func declareIgnoredFlags(f *controlplane.Flags, release *api.Release) {
+	f.DeclareIgnoredBools("allocate-node-cidrs", "configure-cloud-routes", "contention-profiling", "profiling",
 		"disable-attach-detach-reconcile-sync", "disable-force-detach-on-timeout", "enable-dynamic-provisioning",
 		"enable-garbage-collector", "enable-hostpath-provisioner", "enable-leader-migration", "logtostderr",
 		"permit-address-sharing", "permit-port-sharing", "use-service-account-credentials",
 		"authentication-skip-lookup", "authentication-tolerate-lookup-failure", "allow-untagged-cloud")
-	f.Accept("allow-metric-labels", "attach-detach-reconcile-sync-period", "authentication-token-webhook-cache-ttl",
+	f.DeclareIgnored("allow-metric-labels", "attach-detach-reconcile-sync-period", "authentication-token-webhook-cache-ttl",
 		"authorization-always-allow-paths", "authorization-kubeconfig", "authorization-webhook-cache-authorized-ttl",
 		"authorization-webhook-cache-unauthorized-ttl", "bind-address", "cert-dir", "cidr-allocator-type",
 		"cloud-config", "cloud-provider", "cluster-cidr", "cluster-name",
@@ -196,7 +196,7 @@ func acceptOtherFlags(f *controlplane.Flags, release *api.Release) {
 		"unsupported-kube-api-over-localhost", "version", "vmodule", "controller-shutdown-timeout")
 	f.CountP("v", "v", "")
 	if release.HasFlag("kube-controller-manager", "address") {
-		f.Accept("address")
+		f.DeclareIgnored("address")
 	}
 }
 

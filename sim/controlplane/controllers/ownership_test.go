@@ -67,11 +67,11 @@ func TestDeletedOwnerAdoptsNothing(t *testing.T) {
 			b.server.Remove(owner)
 			b.server.Put(now)
 			orphan := b.addPod("orphan", "n1")
-			claim := claimer[*corev1.Pod]{owner: owner, match: func(*corev1.Pod) bool { return true }}
-			b.dc.Machine("cp-1").Start("kube-controller-manager", func(p *hardware.Process) {
+			claim := controllerRefManager[*corev1.Pod]{owner: owner, matchesSelector: func(*corev1.Pod) bool { return true }}
+			b.datacenter.Machine("cp-1").StartProcess("kube-controller-manager", func(p *hardware.Process) {
 				claim.manager = newManager(p, b.server.Client(p.Scope()), b.release, b.options)
 				p.Go("claim", func(p *sim.Proc) {
-					claimed, err := claim.claim(p, []*corev1.Pod{orphan})
+					claimed, err := claim.adoptAndRelease(p, []*corev1.Pod{orphan})
 					assert.Equal(t, c.adopted, len(claimed) == 1)
 					if c.why != "" {
 						assert.ErrorContains(t, err, c.why)
@@ -93,8 +93,8 @@ func TestEvictionTimerDoesNotApplyToRecreatedPod(t *testing.T) {
 	b.addPod("db-0", "n1")
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.crash("n1")
-	b.runUntil(2*time.Minute, "the timer of db-0", func() bool { return len(b.events("EvictionScheduled")) == 1 })
+	b.crashNodes("n1")
+	b.runUntil(2*time.Minute, "the timer of db-0", func() bool { return len(b.traceEventsWithReason("EvictionScheduled")) == 1 })
 	b.server.Remove(b.pod("db-0"))
 	b.addPod("db-0", "n2")
 	b.advanceTo(10 * time.Minute)

@@ -16,19 +16,19 @@ import (
 // podControl creates and deletes pods for a controller (pkg/controller RealPodControl).
 type podControl struct {
 	*manager
-	events   *controlplane.Recorder
-	freePods sim.FreeList[corev1.Pod] // recycled pod objects from completed create requests
+	events      *controlplane.EventRecorder
+	podFreeList sim.FreeList[corev1.Pod] // recycled pod objects from completed create requests
 }
 
 func newPodControl(m *manager, component string) *podControl {
 	return &podControl{manager: m, events: m.recorder(component)}
 }
 
-// record records an Event about a pod's owner.
-func (c *podControl) record(owner api.Object, kind, reason, message string, related *corev1.Pod) {
-	trace := sim.Event{Level: sim.Story}
+// recordEvent records an Event about a pod's owner.
+func (c *podControl) recordEvent(owner api.Object, kind, reason, message string, related *corev1.Pod) {
+	trace := sim.Event{Level: sim.LevelStory}
 	if related != nil {
-		trace.Related = api.ResourceEventName(api.Pods, related.Namespace, related.Name)
+		trace.Related = api.TraceNameForResource(api.Pods, related.Namespace, related.Name)
 	}
 	c.events.Record(controlplane.Event{Resource: api.ResourceOf(owner), Object: owner, Type: kind, Reason: reason,
 		Message: message, Trace: trace})
@@ -37,7 +37,7 @@ func (c *podControl) record(owner api.Object, kind, reason, message string, rela
 // fromTemplate builds a pod from a template, with a name generated from the owner's.
 func (c *podControl) fromTemplate(template *corev1.PodTemplateSpec, owner api.Object,
 	ref *metav1.OwnerReference) *corev1.Pod {
-	pod := c.freePods.Get()
+	pod := c.podFreeList.Get()
 	pod.ObjectMeta = metav1.ObjectMeta{Namespace: owner.GetNamespace(), GenerateName: owner.GetName() + "-",
 		Labels: maps.Clone(template.Labels), Annotations: maps.Clone(template.Annotations),
 		Finalizers: slices.Clone(template.Finalizers)}
@@ -53,13 +53,13 @@ func (c *podControl) create(p *sim.Proc, pod *corev1.Pod, owner api.Object) erro
 	created, err := api.CreateObject(p, c.client, pod)
 	if err != nil {
 		if !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
-			c.record(owner, corev1.EventTypeWarning, "FailedCreate", "Error creating: "+err.Error(), nil)
+			c.recordEvent(owner, corev1.EventTypeWarning, "FailedCreate", "Error creating: "+err.Error(), nil)
 		}
 		return err
 	}
-	c.freePods.Put(pod)
-	c.setCause(created)
-	c.record(owner, corev1.EventTypeNormal, "SuccessfulCreate", "Created pod: "+created.Name, created)
+	c.podFreeList.Put(pod)
+	c.setTraceCause(created)
+	c.recordEvent(owner, corev1.EventTypeNormal, "SuccessfulCreate", "Created pod: "+created.Name, created)
 	return nil
 }
 
@@ -67,10 +67,10 @@ func (c *podControl) delete(p *sim.Proc, pod *corev1.Pod, owner api.Object) erro
 	err := api.DeleteObject[*corev1.Pod](p, c.client, api.KeyOf(pod), api.DeleteOptions{})
 	if err != nil {
 		if !api.IsNotFound(err) {
-			c.record(owner, corev1.EventTypeWarning, "FailedDelete", "Error deleting: "+err.Error(), pod)
+			c.recordEvent(owner, corev1.EventTypeWarning, "FailedDelete", "Error deleting: "+err.Error(), pod)
 		}
 		return err
 	}
-	c.record(owner, corev1.EventTypeNormal, "SuccessfulDelete", "Deleted pod: "+pod.Name, pod)
+	c.recordEvent(owner, corev1.EventTypeNormal, "SuccessfulDelete", "Deleted pod: "+pod.Name, pod)
 	return nil
 }

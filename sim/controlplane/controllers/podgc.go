@@ -25,13 +25,13 @@ const (
 // podGC is the controller that force-deletes terminated, orphaned and stuck pods.
 type podGC struct {
 	*manager
-	quarantine             map[string]sim.Time // end of the quarantine for each missing node that still has pods
+	quarantineEndByNode    map[string]sim.Time // end of the quarantine for each missing node that still has pods
 	unscheduledTerminating int                 // number of terminating pods that were never scheduled
 }
 
 func newPodGC(m *manager) *podGC {
-	gcc := &podGC{manager: m, quarantine: map[string]sim.Time{}}
-	m.pods.Tally(func(pod *corev1.Pod, sign int) {
+	gcc := &podGC{manager: m, quarantineEndByNode: map[string]sim.Time{}}
+	m.pods.AddCountingCallback(func(pod *corev1.Pod, sign int) {
 		if isUnscheduledTerminating(pod) {
 			gcc.unscheduledTerminating += sign
 		}
@@ -54,7 +54,7 @@ func (gcc *podGC) run() {
 			gcc.gcOrphaned(p)
 			gcc.gcUnscheduledTerminating(p)
 			p.Sleep(podGCPeriod)
-			gcc.kernel.Because(tick)
+			gcc.kernel.SetCause(tick)
 		}
 	}, gcc.pods, gcc.nodes)
 }
@@ -67,7 +67,7 @@ func (gcc *podGC) gcTerminated(p *sim.Proc) {
 	}
 	var ended []*corev1.Pod
 	for i := range gcc.pods.Len() {
-		if pod := gcc.pods.At(i); isTerminal(pod) {
+		if pod := gcc.pods.At(i); isPodTerminal(pod) {
 			ended = append(ended, pod)
 		}
 	}
@@ -75,14 +75,14 @@ func (gcc *podGC) gcTerminated(p *sim.Proc) {
 		evictedA, evictedB := a.Status.Reason == "Evicted", b.Status.Reason == "Evicted"
 		switch {
 		case evictedA != evictedB:
-			return boolFirst(evictedA)
+			return compareResultFromLess(evictedA)
 		case !a.CreationTimestamp.Equal(&b.CreationTimestamp):
-			return boolFirst(a.CreationTimestamp.Before(&b.CreationTimestamp))
+			return compareResultFromLess(a.CreationTimestamp.Before(&b.CreationTimestamp))
 		}
-		return boolFirst(a.Name < b.Name)
+		return compareResultFromLess(a.Name < b.Name)
 	})
 	for i := 0; i < len(ended)-threshold; i++ {
-		gcc.setCause(ended[i])
+		gcc.setTraceCause(ended[i])
 		gcc.markFailedAndDelete(p, ended[i], "",
 			"it had terminated, and there were too many such pods (terminated-pod-gc-threshold)")
 	}
@@ -99,7 +99,7 @@ func (gcc *podGC) gcTerminating(p *sim.Proc) {
 		}
 		for _, pod := range gcc.podsByNode.Get(node.Name) {
 			if pod.DeletionTimestamp != nil {
-				gcc.setCause(node)
+				gcc.setTraceCause(node)
 				gcc.markFailedAndDelete(p, pod, "", fmt.Sprintf("it was terminating on %s, which is out of service", node.Name))
 			}
 		}
@@ -109,32 +109,32 @@ func (gcc *podGC) gcTerminating(p *sim.Proc) {
 // gcOrphaned deletes the pods of deleted nodes, once a node has been missing for the quarantine period and the API
 // server confirms it.
 func (gcc *podGC) gcOrphaned(p *sim.Proc) {
-	missing := gcc.podsByNode.Values(func(node string) bool { _, exists := gcc.nodes.Named("", node); return !exists })
+	missing := gcc.podsByNode.Values(func(node string) bool { _, exists := gcc.nodes.GetByName("", node); return !exists })
 	if !gcc.release.PodGCQuarantine {
 		gcc.gcOrphanedLegacy(p, missing)
 		return
 	}
 	for _, name := range missing {
-		if _, known := gcc.quarantine[name]; !known {
-			gcc.quarantine[name] = p.Now().Add(podGCQuarantine)
+		if _, known := gcc.quarantineEndByNode[name]; !known {
+			gcc.quarantineEndByNode[name] = p.Now().Add(podGCQuarantine)
 		}
 	}
-	for name, q := range gcc.quarantine { // any order: each expired quarantine is removed independently
+	for name, q := range gcc.quarantineEndByNode { // any order: each expired quarantine is removed independently
 		if p.Now() >= q && !slices.Contains(missing, name) {
-			delete(gcc.quarantine, name)
+			delete(gcc.quarantineEndByNode, name)
 		}
 	}
 	for _, name := range missing {
-		q := gcc.quarantine[name]
+		q := gcc.quarantineEndByNode[name]
 		if p.Now() < q {
 			continue
 		}
-		delete(gcc.quarantine, name)
+		delete(gcc.quarantineEndByNode, name)
 		if _, err := api.GetObject[*corev1.Node](p, gcc.client, "", name); !api.IsNotFound(err) {
 			continue
 		}
 		for _, pod := range gcc.podsByNode.Get(name) {
-			gcc.kernel.Because(gcc.deletionOf(name, pod))
+			gcc.kernel.SetCause(gcc.nodeDeletionEvent(name, pod))
 			gcc.markFailedAndDelete(p, pod, "PodGC: node no longer exists",
 				fmt.Sprintf("its node %s no longer exists, and was missing for %s", name, formatSeconds(podGCQuarantine)))
 		}
@@ -155,22 +155,22 @@ func (gcc *podGC) gcOrphanedLegacy(p *sim.Proc, missing []string) {
 			continue
 		}
 		for _, pod := range gcc.podsByNode.Get(name) {
-			gcc.kernel.Because(gcc.deletionOf(name, pod))
+			gcc.kernel.SetCause(gcc.nodeDeletionEvent(name, pod))
 			gcc.markFailedAndDelete(p, pod, "", fmt.Sprintf("its node %s no longer exists", name))
 		}
 	}
 }
 
-// deletionOf returns the last trace event of a deleted node, which is its deletion. It falls back to the pod's last
+// nodeDeletionEvent returns the last trace event of a deleted node, which is its deletion. It falls back to the pod's last
 // write.
-func (gcc *podGC) deletionOf(node string, pod *corev1.Pod) sim.EventID {
+func (gcc *podGC) nodeDeletionEvent(node string, pod *corev1.Pod) sim.EventID {
 	trace, object := gcc.kernel.Trace(), nodeTraceName(node)
 	for id := sim.EventID(trace.Len()); id > 0; id-- {
 		if trace.Event(id).Object == object {
 			return id
 		}
 	}
-	return api.CauseOf(gcc.kernel, pod)
+	return api.TraceEventOfWrite(gcc.kernel, pod)
 }
 
 // gcUnscheduledTerminating deletes terminating pods that were never scheduled, because no kubelet will finish their
@@ -186,17 +186,17 @@ func (gcc *podGC) gcUnscheduledTerminating(p *sim.Proc) {
 		}
 	}
 	for _, pod := range found {
-		gcc.setCause(pod)
+		gcc.setTraceCause(pod)
 		gcc.markFailedAndDelete(p, pod, "", "it was terminating and had never been scheduled")
 	}
 }
 
 // markFailedAndDelete sets the phase of a non-terminal pod to Failed and deletes the pod with a grace period of zero.
 func (gcc *podGC) markFailedAndDelete(p *sim.Proc, pod *corev1.Pod, condition, why string) {
-	name := api.ResourceEventName(api.Pods, pod.Namespace, pod.Name)
-	id := gcc.emit(sim.Event{Level: sim.Story, Reason: "DeletionByPodGC", Object: name,
+	name := api.TraceNameForResource(api.Pods, pod.Namespace, pod.Name)
+	id := gcc.emitTraceEvent(sim.Event{Level: sim.LevelStory, Reason: "DeletionByPodGC", Object: name,
 		Message: "deleted without grace: " + why})
-	if !isTerminal(pod) && gcc.release.PodGCMarksFailed {
+	if !isPodTerminal(pod) && gcc.release.PodGCMarksFailed {
 		reason := ""
 		if condition != "" {
 			reason = "DeletionByPodGC"
@@ -205,7 +205,7 @@ func (gcc *podGC) markFailedAndDelete(p *sim.Proc, pod *corev1.Pod, condition, w
 			return // the next collection retries
 		}
 	}
-	gcc.kernel.Because(id)
+	gcc.kernel.SetCause(id)
 	zero := int64(0)
 	err := api.DeleteObject[*corev1.Pod](p, gcc.client, api.KeyOf(pod), api.DeleteOptions{GracePeriodSeconds: &zero})
 	_ = err // the next collection retries

@@ -32,35 +32,35 @@ func ownerOf[T api.Object](owners *controlplane.Informer[T], kind string, obj ap
 	if ref == nil || ref.Kind != kind {
 		return none
 	}
-	if owner, ok := owners.Named(obj.GetNamespace(), ref.Name); ok && owner.GetUID() == ref.UID {
+	if owner, ok := owners.GetByName(obj.GetNamespace(), ref.Name); ok && owner.GetUID() == ref.UID {
 		return owner
 	}
 	return none
 }
 
-// ownerOrOrphan is an index function. It returns the UID of obj's controller, or orphansOf(namespace) if obj has none.
-func ownerOrOrphan[T api.Object](obj T) string {
+// ownerOrOrphanIndexKey is an index function. It returns the UID of obj's controller, or orphanIndexKey(namespace) if obj has none.
+func ownerOrOrphanIndexKey[T api.Object](obj T) string {
 	if ref := controllerOf(obj); ref != nil {
 		return string(ref.UID)
 	}
-	return orphansOf(obj.GetNamespace())
+	return orphanIndexKey(obj.GetNamespace())
 }
 
-// relabeledOrReleased reports whether an orphaned pod may have become adoptable because it is new, its labels changed,
+// mayHaveBecomeAdoptable reports whether an orphaned pod may have become adoptable because it is new, its labels changed,
 // or it lost its controller.
-func relabeledOrReleased(old, orphan *corev1.Pod) bool {
+func mayHaveBecomeAdoptable(old, orphan *corev1.Pod) bool {
 	return old == nil || controllerOf(old) != nil || !api.SameLabels(old.Labels, orphan.Labels)
 }
 
-// orphansOf returns the index value under which ownerOrOrphan files the objects of a namespace that have no controller.
-func orphansOf(namespace string) string { return "orphans/" + namespace }
+// orphanIndexKey returns the index value under which ownerOrOrphanIndexKey files the objects of a namespace that have no controller.
+func orphanIndexKey(namespace string) string { return "orphans/" + namespace }
 
-// isActive reports whether a pod counts as a replica, meaning that it has not terminated and is not being deleted.
-func isActive(pod *corev1.Pod) bool {
+// isPodActive reports whether a pod counts as a replica, meaning that it has not terminated and is not being deleted.
+func isPodActive(pod *corev1.Pod) bool {
 	return pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed && pod.DeletionTimestamp == nil
 }
 
-func isTerminal(pod *corev1.Pod) bool {
+func isPodTerminal(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
@@ -111,8 +111,8 @@ func setPodCondition(pod *corev1.Pod, condition corev1.PodCondition) bool {
 	return true
 }
 
-// withOwnConditions returns a shallow copy of pod whose status conditions can be modified.
-func withOwnConditions(pod *corev1.Pod) *corev1.Pod {
+// copyWithMutableConditions returns a shallow copy of pod whose status conditions can be modified.
+func copyWithMutableConditions(pod *corev1.Pod) *corev1.Pod {
 	copied := *pod
 	copied.Status.Conditions = slices.Clone(pod.Status.Conditions)
 	return &copied

@@ -14,9 +14,9 @@ import (
 // v11): they create volumes only while one of their pods is ready. Leaves out: their storage; cloud provisioners and
 // provisioners with unknown names are assumed to be running.
 
-// installedProvisioners maps each known provisioner to a substring of its image name, taken from the project's
+// provisionerImageSubstrings maps each known provisioner to a substring of its image name, taken from the project's
 // manifests.
-var installedProvisioners = map[string]string{
+var provisionerImageSubstrings = map[string]string{
 	"rancher.io/local-path":                       "local-path-provisioner",
 	"k8s.io/minikube-hostpath":                    "storage-provisioner",
 	"microk8s.io/hostpath":                        "hostpath-provisioner",
@@ -28,7 +28,7 @@ var installedProvisioners = map[string]string{
 
 // isProvisionerRunning reports whether the named provisioner can create volumes now.
 func (c *volumeController) isProvisionerRunning(name string) bool {
-	image, installed := installedProvisioners[name]
+	image, installed := provisionerImageSubstrings[name]
 	return !installed || slices.ContainsFunc(c.pods.List(), func(pod *corev1.Pod) bool {
 		return isPodReady(pod) && slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
 			return strings.Contains(c.Image, image)

@@ -22,9 +22,9 @@ type receivedRequest struct {
 }
 
 // recordRequests returns a growing log of the controllers' resource requests, excluding lists and watches.
-func (b *fixture) recordRequests() *[]receivedRequest {
+func (b *controllerFixture) recordRequests() *[]receivedRequest {
 	all := &[]receivedRequest{}
-	b.server.Fail = func(r *api.Request) error {
+	b.server.FailRequest = func(r *api.Request) error {
 		if r.Verb != api.List && r.Verb != api.Watch && r.Path == "" {
 			*all = append(*all, receivedRequest{b.kernel.Now().Duration(), r})
 		}
@@ -43,7 +43,7 @@ func countRequests(all []receivedRequest, until time.Duration, match func(*api.R
 	return n
 }
 
-func isCreateOf(resource *api.Resource) func(*api.Request) bool {
+func createRequestMatcher(resource *api.Resource) func(*api.Request) bool {
 	return func(r *api.Request) bool { return r.Verb == api.Create && r.Resource == resource }
 }
 
@@ -56,14 +56,14 @@ func TestReplicaSetControllerIsRateLimited(t *testing.T) {
 	b.start()
 	b.advanceTo(time.Minute)
 	require.Len(t, b.pods(), 200)
-	require.Len(t, b.events("SuccessfulCreate"), 200)
+	require.Len(t, b.traceEventsWithReason("SuccessfulCreate"), 200)
 	began := (*all)[0].at
 	for second := range 25 {
 		passed := time.Duration(second) * time.Second
 		sent := countRequests(*all, began+passed+20*time.Millisecond, func(*api.Request) bool { return true })
 		assert.LessOrEqual(t, sent, 30+20*second+1, "after %s", passed)
 	}
-	pods := func(after time.Duration) int { return countRequests(*all, began+after, isCreateOf(api.Pods)) }
+	pods := func(after time.Duration) int { return countRequests(*all, began+after, createRequestMatcher(api.Pods)) }
 	assert.InDelta(t, 30, pods(250*time.Millisecond), 3)
 	assert.InDelta(t, 78, pods(5*time.Second)-pods(time.Second), 3, "nearly all tokens of four seconds")
 }
@@ -93,7 +93,7 @@ func TestMarkingPodsOfALostNodeIsRateLimited(t *testing.T) {
 	}
 	b.start()
 	b.advanceTo(30 * time.Second)
-	b.crash("n1")
+	b.crashNodes("n1")
 	lost := b.runUntil(2*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
 	marked := func() int {
 		n := 0

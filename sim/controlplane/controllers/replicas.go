@@ -19,13 +19,13 @@ import (
 // replicaManager maintains the desired number of pods for the owners of one kind.
 type replicaManager struct {
 	*manager
-	control      *podControl
+	podControl   *podControl
 	queue        *controlplane.WorkQueue[api.Key]
 	expectations *controlplane.Expectations
-	// resolve returns the owner that ref refers to, or false if it is of another kind or no longer exists.
-	resolve func(namespace string, ref *metav1.OwnerReference) (replicaOwner, bool)
-	// enqueueAdopters queues the owners that might adopt an orphaned pod.
-	enqueueAdopters func(orphan *corev1.Pod)
+	// resolveOwnerRef returns the owner that ref refers to, or false if it is of another kind or no longer exists.
+	resolveOwnerRef func(namespace string, ref *metav1.OwnerReference) (replicaOwner, bool)
+	// enqueueOwnersForOrphan queues the owners that might adopt an orphaned pod.
+	enqueueOwnersForOrphan func(orphan *corev1.Pod)
 }
 
 type replicaOwner struct {
@@ -34,7 +34,7 @@ type replicaOwner struct {
 }
 
 func newReplicaManager(m *manager, component string) *replicaManager {
-	return &replicaManager{manager: m, control: newPodControl(m, component),
+	return &replicaManager{manager: m, podControl: newPodControl(m, component),
 		queue:        controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		expectations: controlplane.NewExpectations(m.kernel)}
 }
@@ -48,7 +48,7 @@ func (r *replicaManager) ownerUpdated(old, owner api.Object) {
 }
 
 func (r *replicaManager) watchPods() {
-	r.pods.Handle(controlplane.Handler[*corev1.Pod]{
+	r.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd: r.addPod, OnUpdate: r.updatePod,
 		OnDelete: func(pod *corev1.Pod, _ bool) { r.deletePod(pod) },
 	})
@@ -60,7 +60,7 @@ func (r *replicaManager) addPod(pod *corev1.Pod) {
 		return
 	}
 	if ref := controllerOf(pod); ref != nil {
-		if owner, ok := r.resolve(pod.Namespace, ref); ok {
+		if owner, ok := r.resolveOwnerRef(pod.Namespace, ref); ok {
 			r.expectations.CreationObserved(owner.key)
 			r.queue.Add(owner.key)
 		}
@@ -81,12 +81,12 @@ func (r *replicaManager) updatePod(old, pod *corev1.Pod) {
 	ref, before := controllerOf(pod), controllerOf(old)
 	moved := controllerUID(pod) != controllerUID(old)
 	if moved && before != nil {
-		if owner, ok := r.resolve(old.Namespace, before); ok {
+		if owner, ok := r.resolveOwnerRef(old.Namespace, before); ok {
 			r.queue.Add(owner.key)
 		}
 	}
 	if ref != nil {
-		owner, ok := r.resolve(pod.Namespace, ref)
+		owner, ok := r.resolveOwnerRef(pod.Namespace, ref)
 		if !ok {
 			return
 		}
@@ -102,7 +102,7 @@ func (r *replicaManager) updatePod(old, pod *corev1.Pod) {
 }
 
 func (r *replicaManager) deletePod(pod *corev1.Pod) {
-	if owner, ok := r.resolve(pod.Namespace, controllerOf(pod)); ok {
+	if owner, ok := r.resolveOwnerRef(pod.Namespace, controllerOf(pod)); ok {
 		r.expectations.DeletionObserved(owner.key, api.KeyOf(pod))
 		r.queue.Add(owner.key)
 	}
@@ -110,7 +110,7 @@ func (r *replicaManager) deletePod(pod *corev1.Pod) {
 
 func (r *replicaManager) enqueueMatching(pod *corev1.Pod) {
 	if len(pod.Labels) > 0 {
-		r.enqueueAdopters(pod)
+		r.enqueueOwnersForOrphan(pod)
 	}
 }
 
@@ -123,8 +123,8 @@ func (r *replicaManager) createReplicas(p *sim.Proc, missing int, owner api.Obje
 	count := min(missing, burstReplicas)
 	r.expectations.ExpectCreations(key, count)
 	created, err := controlplane.SlowStartBatch(p, count, func(p *sim.Proc, _ int) error {
-		p.Because(cause)
-		err := r.control.create(p, r.control.fromTemplate(template, owner, ref), owner)
+		p.SetCause(cause)
+		err := r.podControl.create(p, r.podControl.fromTemplate(template, owner, ref), owner)
 		if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 			return nil
 		}
@@ -144,9 +144,9 @@ func (r *replicaManager) deleteReplicas(p *sim.Proc, victims []*corev1.Pod, owne
 		keys[i] = api.KeyOf(pod)
 	}
 	r.expectations.ExpectDeletions(key, keys)
-	_, err := controlplane.Parallel(p, len(victims), func(p *sim.Proc, i int) error {
-		p.Because(cause)
-		err := r.control.delete(p, victims[i], owner)
+	_, err := controlplane.RunInParallel(p, len(victims), func(p *sim.Proc, i int) error {
+		p.SetCause(cause)
+		err := r.podControl.delete(p, victims[i], owner)
 		if err != nil {
 			r.expectations.DeletionObserved(key, keys[i])
 		}
@@ -168,11 +168,11 @@ func (r *replicaManager) podsToDelete(active, related []*corev1.Pod, excess int)
 	onNode := map[string]int{}
 	for _, pod := range related {
 		// ranking by node was added in v1.17 (v1.16, v1.17 pkg/controller/controller_utils.go)
-		if isActive(pod) && r.release.Minor >= 17 {
+		if isPodActive(pod) && r.release.Minor >= 17 {
 			onNode[pod.Spec.NodeName]++
 		}
 	}
-	order := podDeletionOrder{now: r.wallNow(), rank: onNode, logarithmic: r.release.LogarithmicScaleDown,
+	order := podDeletionOrder{now: r.wallClockNow(), relatedPodsPerNode: onNode, useLogarithmicAge: r.release.LogarithmicScaleDown,
 		useDeletionCost: r.release.PodDeletionCost}
 	slices.SortStableFunc(active, order.compare)
 	return active[:count]

@@ -29,38 +29,38 @@ const (
 // replicaSetController maintains the desired number of pods for each ReplicaSet.
 type replicaSetController struct {
 	*replicaManager
-	tallies    map[types.UID]*podTally
-	freeCopies sim.FreeList[appsv1.ReplicaSet] // recycled copies from completed status updates
+	podCounters        map[types.UID]*incrementalPodCounter
+	replicaSetFreeList sim.FreeList[appsv1.ReplicaSet] // recycled copies from completed status updates
 }
 
 func newReplicaSetController(m *manager) *replicaSetController {
 	rsc := &replicaSetController{replicaManager: newReplicaManager(m, "replicaset-controller"),
-		tallies: map[types.UID]*podTally{}}
-	rsc.resolve = func(namespace string, ref *metav1.OwnerReference) (replicaOwner, bool) {
+		podCounters: map[types.UID]*incrementalPodCounter{}}
+	rsc.resolveOwnerRef = func(namespace string, ref *metav1.OwnerReference) (replicaOwner, bool) {
 		if ref == nil || ref.Kind != "ReplicaSet" {
 			return replicaOwner{}, false
 		}
-		rs, ok := rsc.replicaSets.Named(namespace, ref.Name)
+		rs, ok := rsc.replicaSets.GetByName(namespace, ref.Name)
 		if !ok || rs.UID != ref.UID {
 			return replicaOwner{}, false
 		}
 		return replicaOwner{api.KeyOf(rs), rs.Spec.MinReadySeconds}, true
 	}
-	rsc.enqueueAdopters = func(pod *corev1.Pod) {
+	rsc.enqueueOwnersForOrphan = func(pod *corev1.Pod) {
 		for i := range rsc.replicaSets.Len() {
 			rs := rsc.replicaSets.At(i)
-			if rs.Namespace == pod.Namespace && selects(rs.Spec.Selector, pod.Labels) {
+			if rs.Namespace == pod.Namespace && selectorMatchesLabels(rs.Spec.Selector, pod.Labels) {
 				rsc.queue.Add(api.KeyOf(rs))
 			}
 		}
 	}
-	m.pods.Tally(rsc.tallyPod)
-	m.replicaSets.Handle(controlplane.Handler[*appsv1.ReplicaSet]{
+	m.pods.AddCountingCallback(rsc.updatePodCounter)
+	m.replicaSets.AddHandler(controlplane.InformerHandler[*appsv1.ReplicaSet]{
 		OnAdd:    func(rs *appsv1.ReplicaSet) { rsc.queue.Add(api.KeyOf(rs)) },
 		OnUpdate: func(old, rs *appsv1.ReplicaSet) { rsc.ownerUpdated(old, rs) },
 		OnDelete: func(rs *appsv1.ReplicaSet, _ bool) {
 			rsc.expectations.Delete(api.KeyOf(rs))
-			delete(rsc.tallies, rs.UID)
+			delete(rsc.podCounters, rs.UID)
 			rsc.queue.Add(api.KeyOf(rs))
 		},
 	})
@@ -74,8 +74,8 @@ func (rsc *replicaSetController) run() {
 	}, rsc.pods, rsc.replicaSets)
 }
 
-// selects reports whether selector matches the label set. An invalid or empty selector matches nothing.
-func selects(selector *metav1.LabelSelector, set map[string]string) bool {
+// selectorMatchesLabels reports whether selector matches the label set. An invalid or empty selector matches nothing.
+func selectorMatchesLabels(selector *metav1.LabelSelector, set map[string]string) bool {
 	if selector == nil || len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		return false
 	}
@@ -94,17 +94,17 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 	}
 	satisfied := rsc.expectations.Satisfied(key) && rs.DeletionTimestamp == nil &&
 		!(rs.Status.Replicas > 0 && rsc.kernel.Broken("replacement"))
-	count, settled := rsc.talliedCount(rs)
+	count, settled := rsc.cachedPodCount(rs)
 	var manageErr error
 	missing := int(replicasOf(rs.Spec.Replicas)) - count.active
 	switch {
 	case settled && missing > 0 && satisfied: // fast path: scaling up needs only the count, not the pods
 		manageErr = rsc.createReplicas(p, missing, rs, &rs.Spec.Template)
 	case !settled || satisfied && missing < 0:
-		owned := rsc.candidates(rs)
-		c := claimer[*corev1.Pod]{manager: rsc.manager, owner: rs,
-			match: func(pod *corev1.Pod) bool { return selects(rs.Spec.Selector, pod.Labels) }}
-		active, err := c.claim(p, filterActive(owned))
+		owned := rsc.ownedOrAdoptablePods(rs)
+		c := controllerRefManager[*corev1.Pod]{manager: rsc.manager, owner: rs,
+			matchesSelector: func(pod *corev1.Pod) bool { return selectorMatchesLabels(rs.Spec.Selector, pod.Labels) }}
+		active, err := c.adoptAndRelease(p, filterActivePods(owned))
 		if err != nil {
 			return err
 		}
@@ -131,10 +131,10 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 	return nil
 }
 
-func filterActive(pods []*corev1.Pod) []*corev1.Pod {
+func filterActivePods(pods []*corev1.Pod) []*corev1.Pod {
 	active := make([]*corev1.Pod, 0, len(pods))
 	for _, pod := range pods {
-		if isActive(pod) {
+		if isPodActive(pod) {
 			active = append(active, pod)
 		}
 	}
@@ -193,12 +193,12 @@ func (rsc *replicaSetController) updateStatus(p *sim.Proc, rs *appsv1.ReplicaSet
 	}
 	status.ObservedGeneration = rs.Generation
 	for try := 0; ; try++ {
-		copied := rsc.freeCopies.Get()
+		copied := rsc.replicaSetFreeList.Get()
 		*copied = *rs // a shallow copy suffices, because only the status is written
 		copied.Status = status
 		_, err := api.UpdateStatus(p, rsc.client, copied)
 		if err == nil {
-			rsc.freeCopies.Put(copied)
+			rsc.replicaSetFreeList.Put(copied)
 		}
 		if err == nil || try >= statusUpdateRetries {
 			return err

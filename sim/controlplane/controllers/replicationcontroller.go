@@ -24,24 +24,24 @@ type replicationController struct {
 func newReplicationController(m *manager) *replicationController {
 	rm := &replicationController{replicaManager: newReplicaManager(m, "replication-controller"),
 		controllers: informerFor[*corev1.ReplicationController](m, api.ReplicationControllers)}
-	rm.resolve = func(namespace string, ref *metav1.OwnerReference) (replicaOwner, bool) {
+	rm.resolveOwnerRef = func(namespace string, ref *metav1.OwnerReference) (replicaOwner, bool) {
 		if ref == nil || ref.Kind != "ReplicationController" {
 			return replicaOwner{}, false
 		}
-		rc, ok := rm.controllers.Named(namespace, ref.Name)
+		rc, ok := rm.controllers.GetByName(namespace, ref.Name)
 		if !ok || rc.UID != ref.UID {
 			return replicaOwner{}, false
 		}
 		return replicaOwner{api.KeyOf(rc), rc.Spec.MinReadySeconds}, true
 	}
-	rm.enqueueAdopters = func(pod *corev1.Pod) {
+	rm.enqueueOwnersForOrphan = func(pod *corev1.Pod) {
 		for i := range rm.controllers.Len() {
-			if rc := rm.controllers.At(i); rc.Namespace == pod.Namespace && ownsByLabels(rc, pod) {
+			if rc := rm.controllers.At(i); rc.Namespace == pod.Namespace && rcSelectsPod(rc, pod) {
 				rm.queue.Add(api.KeyOf(rc))
 			}
 		}
 	}
-	rm.controllers.Handle(controlplane.Handler[*corev1.ReplicationController]{
+	rm.controllers.AddHandler(controlplane.InformerHandler[*corev1.ReplicationController]{
 		OnAdd:    func(rc *corev1.ReplicationController) { rm.queue.Add(api.KeyOf(rc)) },
 		OnUpdate: func(old, rc *corev1.ReplicationController) { rm.ownerUpdated(old, rc) },
 		OnDelete: func(rc *corev1.ReplicationController, _ bool) { rm.queue.Add(api.KeyOf(rc)) },
@@ -50,7 +50,7 @@ func newReplicationController(m *manager) *replicationController {
 	return rm
 }
 
-func ownsByLabels(rc *corev1.ReplicationController, pod *corev1.Pod) bool {
+func rcSelectsPod(rc *corev1.ReplicationController, pod *corev1.Pod) bool {
 	return len(rc.Spec.Selector) > 0 && api.HasLabels(pod.Labels, rc.Spec.Selector)
 }
 
@@ -67,11 +67,11 @@ func (rm *replicationController) sync(p *sim.Proc, key api.Key) error {
 		return nil
 	}
 	satisfied := rm.expectations.Satisfied(key)
-	owned, err := rm.claimPods(p, rc, func(pod *corev1.Pod) bool { return ownsByLabels(rc, pod) })
+	owned, err := rm.claimPods(p, rc, func(pod *corev1.Pod) bool { return rcSelectsPod(rc, pod) })
 	if err != nil {
 		return err
 	}
-	active := filterActive(owned)
+	active := filterActivePods(owned)
 	var manageErr error
 	if missing := int(replicasOf(rc.Spec.Replicas)) - len(active); satisfied && rc.DeletionTimestamp == nil {
 		if missing > 0 {

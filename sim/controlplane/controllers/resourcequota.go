@@ -21,12 +21,12 @@ import (
 // resourceQuotaController keeps the usage in each ResourceQuota's status up to date.
 type resourceQuotaController struct {
 	*manager
-	quotas    *controlplane.Informer[*corev1.ResourceQuota]
-	byNS      *controlplane.Index[*corev1.ResourceQuota]
-	informers map[*api.Resource]listerInformer // informers of the resources that some quota counts
-	queue     *controlplane.WorkQueue[api.Key]
-	started   sim.Time
-	resync    sim.Timer
+	quotas            *controlplane.Informer[*corev1.ResourceQuota]
+	quotasByNamespace *controlplane.Index[*corev1.ResourceQuota]
+	informers         map[*api.Resource]listerInformer // informers of the resources that some quota counts
+	queue             *controlplane.WorkQueue[api.Key]
+	startedAt         sim.Time
+	resync            sim.Timer
 }
 
 // listerInformer is an informer of any object type whose cache can be read.
@@ -38,11 +38,11 @@ type listerInformer interface {
 }
 
 func newResourceQuotaController(m *manager) *resourceQuotaController {
-	rq := &resourceQuotaController{manager: m, informers: map[*api.Resource]listerInformer{}, started: m.kernel.Now(),
+	rq := &resourceQuotaController{manager: m, informers: map[*api.Resource]listerInformer{}, startedAt: m.kernel.Now(),
 		quotas: informerFor[*corev1.ResourceQuota](m, api.ResourceQuotas),
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
-	rq.byNS = rq.quotas.Index(func(q *corev1.ResourceQuota) string { return q.Namespace })
-	rq.quotas.Handle(controlplane.Handler[*corev1.ResourceQuota]{
+	rq.quotasByNamespace = rq.quotas.AddIndex(func(q *corev1.ResourceQuota) string { return q.Namespace })
+	rq.quotas.AddHandler(controlplane.InformerHandler[*corev1.ResourceQuota]{
 		OnAdd: func(q *corev1.ResourceQuota) {
 			rq.queue.Add(api.KeyOf(q))
 			rq.scheduleResync()
@@ -67,8 +67,8 @@ func (rq *resourceQuotaController) scheduleResync() {
 	if period <= 0 || rq.resync.Pending() || rq.quotas.Len() == 0 {
 		return
 	}
-	periods := rq.kernel.Now().Sub(rq.started)/period + 1
-	rq.resync = rq.scope.At(rq.started.Add(periods*period), "resource quota resync", func() {
+	periods := rq.kernel.Now().Sub(rq.startedAt)/period + 1
+	rq.resync = rq.scope.At(rq.startedAt.Add(periods*period), "resource quota resync", func() {
 		for _, q := range rq.quotas.List() {
 			rq.queue.Add(api.KeyOf(q))
 		}
@@ -82,13 +82,13 @@ func (rq *resourceQuotaController) informerOf(r *api.Resource) listerInformer {
 	if inf, known := rq.informers[r]; known {
 		return inf
 	}
-	inf, shared := rq.shared.byType[r].(listerInformer)
+	inf, shared := rq.sharedInformers.byType[r].(listerInformer)
 	if !shared {
 		inf = informerFor[api.Object](rq.manager, r)
 		inf.Start()
 	}
 	rq.informers[r] = inf
-	inf.HandleAny(controlplane.Handler[api.Object]{
+	inf.HandleAny(controlplane.InformerHandler[api.Object]{
 		OnAdd: func(api.Object) {},
 		OnUpdate: func(old, obj api.Object) {
 			if mayReduceUsage(old, obj, rq.now().Time) {
@@ -117,12 +117,12 @@ func mayReduceUsage(old, obj api.Object, now time.Time) bool {
 
 // replenish queues the quotas in namespace that count resource r.
 func (rq *resourceQuotaController) replenish(r *api.Resource, namespace string) {
-	if rq.byNS.Len(namespace) == 0 {
+	if rq.quotasByNamespace.Len(namespace) == 0 {
 		return
 	}
-	for _, q := range rq.byNS.Get(namespace) {
-		for _, name := range quota.Names(q.Status.Hard) {
-			if quota.Tracks(r, name) {
+	for _, q := range rq.quotasByNamespace.Get(namespace) {
+		for _, name := range quota.SortedResourceNames(q.Status.Hard) {
+			if quota.TracksResource(r, name) {
 				rq.queue.Add(api.KeyOf(q))
 				break
 			}
@@ -139,8 +139,8 @@ func (rq *resourceQuotaController) sync(p *sim.Proc, key api.Key) error {
 	used := corev1.ResourceList{}
 	for _, r := range rq.release.Resources() {
 		var names []corev1.ResourceName
-		for _, name := range quota.Names(q.Spec.Hard) {
-			if r.Namespaced && quota.Tracks(r, name) {
+		for _, name := range quota.SortedResourceNames(q.Spec.Hard) {
+			if r.Namespaced && quota.TracksResource(r, name) {
 				names = append(names, name)
 			}
 		}
@@ -150,7 +150,7 @@ func (rq *resourceQuotaController) sync(p *sim.Proc, key api.Key) error {
 			rq.sumUsage(q, r, inf, names, used)
 		}
 	}
-	p.Because(cause)
+	p.SetCause(cause)
 	if equality.Semantic.DeepEqual(q.Spec.Hard, q.Status.Hard) && equality.Semantic.DeepEqual(used, q.Status.Used) {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (rq *resourceQuotaController) sumUsage(q *corev1.ResourceQuota, r *api.Reso
 	}
 	now := rq.now().Time
 	inf.EachAny(func(obj api.Object) {
-		if obj.GetNamespace() != q.Namespace || !quota.Matches(q, obj) {
+		if obj.GetNamespace() != q.Namespace || !quota.MatchesScopes(q, obj) {
 			return
 		}
 		usage := quota.Usage(r, obj, now)

@@ -19,8 +19,8 @@ const (
 		"distributions of Kubernetes clusters."
 	// rootCAFile is the path that kubeadm passes as --root-ca-file.
 	rootCAFile = "/etc/kubernetes/pki/ca.crt"
-	// rootCAMinor is the first minor release that enables the RootCAConfigMap feature gate by default.
-	rootCAMinor = 20
+	// rootCAPublisherMinor is the first minor release that enables the RootCAConfigMap feature gate by default.
+	rootCAPublisherMinor = 20
 )
 
 // rootCAPublisher creates the kube-root-ca.crt ConfigMap in every namespace.
@@ -35,10 +35,10 @@ func newRootCAPublisher(m *manager) *rootCAPublisher {
 	c := &rootCAPublisher{manager: m, namespaces: informerFor[*corev1.Namespace](m, api.Namespaces),
 		configMaps: informerFor[*corev1.ConfigMap](m, api.ConfigMaps),
 		queue:      controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits())}
-	c.namespaces.Handle(controlplane.Handler[*corev1.Namespace]{
+	c.namespaces.AddHandler(controlplane.InformerHandler[*corev1.Namespace]{
 		OnAdd: func(ns *corev1.Namespace) { c.queue.Add(ns.Name) },
 	})
-	c.configMaps.Handle(controlplane.Handler[*corev1.ConfigMap]{
+	c.configMaps.AddHandler(controlplane.InformerHandler[*corev1.ConfigMap]{
 		OnDelete: func(cm *corev1.ConfigMap, _ bool) {
 			if cm.Name == rootCAName {
 				c.queue.Add(cm.Namespace)
@@ -55,8 +55,8 @@ func (c *rootCAPublisher) run() {
 }
 
 func (c *rootCAPublisher) sync(p *sim.Proc, namespace string) error {
-	ns, ok := c.namespaces.Named("", namespace)
-	if _, has := c.configMaps.Named(namespace, rootCAName); !ok || has || ns.DeletionTimestamp != nil {
+	ns, ok := c.namespaces.GetByName("", namespace)
+	if _, has := c.configMaps.GetByName(namespace, rootCAName); !ok || has || ns.DeletionTimestamp != nil {
 		return nil
 	}
 	certificate, err := c.process.ReadFile(rootCAFile)

@@ -18,8 +18,8 @@ import (
 // v0.36). Unlike upstream, both controllers share one pod handler, and trigger times are kept only for pods that have
 // changed.
 
-// servicePods maps pod changes to the Services that select them. The Endpoints and EndpointSlice controllers share it.
-type servicePods struct {
+// servicePodTracker maps pod changes to the Services that select them. The Endpoints and EndpointSlice controllers share it.
+type servicePodTracker struct {
 	*manager
 	services     *controlplane.Informer[*corev1.Service]
 	servicesByNS *controlplane.Index[*corev1.Service]
@@ -31,25 +31,26 @@ type servicePods struct {
 type serviceQueue struct {
 	*controlplane.WorkQueue[api.Key]
 	batchPeriod time.Duration // how long pod changes are batched before a sync
-	states      map[api.Key]*serviceState
+	states      map[api.Key]*serviceSyncState
 }
 
-// serviceState tracks what has changed for a Service since its last sync.
-type serviceState struct {
-	synced  *corev1.Service      // the Service as of its last successful sync; nil if the last sync did not complete
-	changed map[string]time.Time // pods changed since the last sync, with their previous Ready transition time
+// serviceSyncState tracks what has changed for a Service since its last sync.
+type serviceSyncState struct {
+	// the Service as of its last successful sync; nil if the last sync did not complete
+	lastSyncedService *corev1.Service
+	changedPods       map[string]time.Time // pods changed since the last sync, with their previous Ready transition time
 }
 
-func newServicePods(m *manager) *servicePods {
-	sp := &servicePods{manager: m, services: informerFor[*corev1.Service](m, api.Services)}
-	sp.servicesByNS = sp.services.Index(func(s *corev1.Service) string {
+func newServicePodTracker(m *manager) *servicePodTracker {
+	sp := &servicePodTracker{manager: m, services: informerFor[*corev1.Service](m, api.Services)}
+	sp.servicesByNS = sp.services.AddIndex(func(s *corev1.Service) string {
 		if len(s.Spec.Selector) == 0 {
 			return ""
 		}
 		return s.Namespace
 	})
-	sp.podsByNS = m.pods.Index(func(pod *corev1.Pod) string { return pod.Namespace })
-	m.pods.Handle(controlplane.Handler[*corev1.Pod]{
+	sp.podsByNS = m.pods.AddIndex(func(pod *corev1.Pod) string { return pod.Namespace })
+	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd:    func(pod *corev1.Pod) { sp.podChanged(nil, pod) },
 		OnUpdate: sp.podChanged,
 		OnDelete: func(pod *corev1.Pod, _ bool) { sp.podChanged(pod, nil) },
@@ -59,11 +60,11 @@ func newServicePods(m *manager) *servicePods {
 
 // newQueue returns a queue for one controller. A Service is added to it whenever the Service or one of its pods
 // changes.
-func (sp *servicePods) newQueue(limits controlplane.RateLimits, batch time.Duration) *serviceQueue {
+func (sp *servicePodTracker) newQueue(limits controlplane.RetryRateLimits, batch time.Duration) *serviceQueue {
 	q := &serviceQueue{WorkQueue: controlplane.NewWorkQueue[api.Key](sp.scope, limits), batchPeriod: batch,
-		states: map[api.Key]*serviceState{}}
+		states: map[api.Key]*serviceSyncState{}}
 	sp.queues = append(sp.queues, q)
-	sp.services.Handle(controlplane.Handler[*corev1.Service]{
+	sp.services.AddHandler(controlplane.InformerHandler[*corev1.Service]{
 		OnAdd:    func(s *corev1.Service) { q.Add(api.KeyOf(s)) },
 		OnUpdate: func(_, s *corev1.Service) { q.Add(api.KeyOf(s)) },
 		OnDelete: func(s *corev1.Service, _ bool) { q.Add(api.KeyOf(s)) },
@@ -78,7 +79,7 @@ func endpointChanged(old, pod *corev1.Pod) bool {
 }
 
 // podChanged queues the Services affected by a pod change. old is nil for a new pod, and pod is nil for a deleted one.
-func (sp *servicePods) podChanged(old, pod *corev1.Pod) {
+func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 	changed := endpointChanged(old, pod)
 	before := readyTransitionTime(old)
 	after := readyTransitionTime(pod)
@@ -94,8 +95,8 @@ func (sp *servicePods) podChanged(old, pod *corev1.Pod) {
 		key := api.KeyOf(service)
 		for _, q := range sp.queues {
 			if state := q.states[key]; state != nil {
-				if _, noted := state.changed[name]; !noted {
-					state.changed[name] = before
+				if _, noted := state.changedPods[name]; !noted {
+					state.changedPods[name] = before
 				}
 			}
 			if changed || was != is {
@@ -122,17 +123,17 @@ func selectsPod(service *corev1.Service, pod *corev1.Pod) bool {
 // takeChanges returns the pods that a sync of service must examine, and starts collecting changes for the next sync.
 // trigger is the time for the last-change-trigger-time annotation: the earliest unsynced readiness change, zero if
 // there is none, or the creation time of a Service that was never synced.
-func (sp *servicePods) takeChanges(q *serviceQueue, service *corev1.Service) (pods endpointslice.Pods, trigger time.Time) {
+func (sp *servicePodTracker) takeChanges(q *serviceQueue, service *corev1.Service) (pods endpointslice.SelectedPods, trigger time.Time) {
 	key := api.KeyOf(service)
 	state := q.states[key]
 	if state == nil {
-		q.states[key] = &serviceState{changed: map[string]time.Time{}}
-		return endpointslice.Pods{List: sp.podsOf(service)}, service.CreationTimestamp.Time
+		q.states[key] = &serviceSyncState{changedPods: map[string]time.Time{}}
+		return endpointslice.SelectedPods{List: sp.podsOf(service)}, service.CreationTimestamp.Time
 	}
-	changed, whole := state.changed, state.synced != service
-	state.changed, state.synced = map[string]time.Time{}, nil
+	changed, whole := state.changedPods, state.lastSyncedService != service
+	state.changedPods, state.lastSyncedService = map[string]time.Time{}, nil
 	for name, before := range changed { // any order: the earliest time is kept and the pods are sorted below
-		pod, ok := sp.pods.Named(key.Namespace, name)
+		pod, ok := sp.pods.GetByName(key.Namespace, name)
 		if !ok || !selectsPod(service, pod) {
 			continue
 		}
@@ -153,12 +154,12 @@ func (sp *servicePods) takeChanges(q *serviceQueue, service *corev1.Service) (po
 // markSynced records that the endpoints of service reflect the pods returned by the last takeChanges.
 func (q *serviceQueue) markSynced(service *corev1.Service) {
 	if state := q.states[api.KeyOf(service)]; state != nil {
-		state.synced = service
+		state.lastSyncedService = service
 	}
 }
 
 // podsOf returns the pods that a Service selects, sorted by name.
-func (sp *servicePods) podsOf(service *corev1.Service) []*corev1.Pod {
+func (sp *servicePodTracker) podsOf(service *corev1.Service) []*corev1.Pod {
 	pods := slices.DeleteFunc(sp.podsByNS.Get(service.Namespace), func(pod *corev1.Pod) bool {
 		return !selectsPod(service, pod)
 	})
@@ -170,9 +171,9 @@ func sortByName(pods []*corev1.Pod) {
 	slices.SortFunc(pods, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// annotateTrigger sets the last-change-trigger-time annotation, or removes it if at is zero. It modifies annotations in
+// setTriggerTimeAnnotation sets the last-change-trigger-time annotation, or removes it if at is zero. It modifies annotations in
 // place.
-func annotateTrigger(annotations map[string]string, at time.Time) {
+func setTriggerTimeAnnotation(annotations map[string]string, at time.Time) {
 	if at.IsZero() {
 		delete(annotations, corev1.EndpointsLastChangeTriggerTime)
 		return

@@ -20,24 +20,24 @@ import (
 // statefulSetController manages the pods and claims of StatefulSets.
 type statefulSetController struct {
 	*manager
-	sets    *controlplane.Informer[*appsv1.StatefulSet]
-	claims  *controlplane.Informer[*corev1.PersistentVolumeClaim]
-	control *podControl
-	history *revisionHistory
-	queue   *controlplane.WorkQueue[api.Key]
+	sets       *controlplane.Informer[*appsv1.StatefulSet]
+	claims     *controlplane.Informer[*corev1.PersistentVolumeClaim]
+	podControl *podControl
+	history    *revisionHistory
+	queue      *controlplane.WorkQueue[api.Key]
 }
 
 func newStatefulSetController(m *manager) *statefulSetController {
 	ssc := &statefulSetController{manager: m, claims: informerFor[*corev1.PersistentVolumeClaim](m,
 		api.PersistentVolumeClaims), sets: informerFor[*appsv1.StatefulSet](m, api.StatefulSets),
-		control: newPodControl(m, "statefulset-controller"), history: newRevisionHistory(m),
+		podControl: newPodControl(m, "statefulset-controller"), history: newRevisionHistory(m),
 		queue: controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
-	ssc.sets.Handle(controlplane.Handler[*appsv1.StatefulSet]{
+	ssc.sets.AddHandler(controlplane.InformerHandler[*appsv1.StatefulSet]{
 		OnAdd:    func(set *appsv1.StatefulSet) { ssc.queue.Add(api.KeyOf(set)) },
 		OnUpdate: func(_, set *appsv1.StatefulSet) { ssc.queue.Add(api.KeyOf(set)) },
 		OnDelete: func(set *appsv1.StatefulSet, _ bool) { ssc.queue.Add(api.KeyOf(set)) },
 	})
-	m.pods.Handle(controlplane.Handler[*corev1.Pod]{
+	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd:    func(pod *corev1.Pod) { ssc.podChanged(nil, pod) },
 		OnUpdate: ssc.podChanged,
 		OnDelete: func(pod *corev1.Pod, _ bool) { ssc.podChanged(pod, pod) },
@@ -73,9 +73,9 @@ func (ssc *statefulSetController) podChanged(old, pod *corev1.Pod) {
 		}
 		return
 	}
-	if old != pod && relabeledOrReleased(old, pod) {
+	if old != pod && mayHaveBecomeAdoptable(old, pod) {
 		for i := range ssc.sets.Len() { // queue every StatefulSet that might adopt the orphan
-			if set := ssc.sets.At(i); set.Namespace == pod.Namespace && selects(set.Spec.Selector, pod.Labels) {
+			if set := ssc.sets.At(i); set.Namespace == pod.Namespace && selectorMatchesLabels(set.Spec.Selector, pod.Labels) {
 				ssc.queue.Add(api.KeyOf(set))
 			}
 		}
@@ -91,10 +91,10 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	s := &statefulSetSync{statefulSetController: ssc, set: set, update: update, current: current}
+	s := &statefulSetSync{statefulSetController: ssc, set: set, updateRevision: update, currentRevision: current}
 	s.pods, err = ssc.claimPods(p, set, func(pod *corev1.Pod) bool {
 		name, _ := splitOrdinal(pod.Name)
-		return selects(set.Spec.Selector, pod.Labels) && name == set.Name
+		return selectorMatchesLabels(set.Spec.Selector, pod.Labels) && name == set.Name
 	})
 	if err != nil {
 		return err
@@ -124,13 +124,14 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 // statefulSetSync holds the state of one sync of a StatefulSet.
 type statefulSetSync struct {
 	*statefulSetController
-	set              *appsv1.StatefulSet
-	current, update  *appsv1.ControllerRevision
-	replicas         []*corev1.Pod // pods indexed by ordinal minus the start ordinal; nil where a pod is missing
-	condemned        []*corev1.Pod // pods outside the desired ordinal range, highest ordinal first
-	pods             []*corev1.Pod
-	updating         int32 // number of pods deleted for the rolling update
-	ready, available int32
+	set                             *appsv1.StatefulSet
+	currentRevision, updateRevision *appsv1.ControllerRevision
+	// pods indexed by ordinal minus the start ordinal; nil where a pod is missing
+	replicas             []*corev1.Pod
+	condemned            []*corev1.Pod // pods outside the desired ordinal range, highest ordinal first
+	pods                 []*corev1.Pod
+	podsDeletedForUpdate int32 // number of pods deleted for the rolling update
+	ready, available     int32
 }
 
 // run takes the next steps toward the StatefulSet's desired state and writes its status.
@@ -177,8 +178,8 @@ func (s *statefulSetSync) startOrdinal() int {
 
 // updateStatus computes the StatefulSet's status from pods and writes it if it has changed. It skips nil pods.
 func (s *statefulSetSync) updateStatus(p *sim.Proc, pods []*corev1.Pod) error {
-	status := appsv1.StatefulSetStatus{ObservedGeneration: s.set.Generation, CurrentRevision: s.current.Name,
-		UpdateRevision: s.update.Name, CollisionCount: new(int32), Conditions: s.set.Status.Conditions}
+	status := appsv1.StatefulSetStatus{ObservedGeneration: s.set.Generation, CurrentRevision: s.currentRevision.Name,
+		UpdateRevision: s.updateRevision.Name, CollisionCount: new(int32), Conditions: s.set.Status.Conditions}
 	if s.set.Status.CollisionCount != nil {
 		*status.CollisionCount = *s.set.Status.CollisionCount
 	}
@@ -194,16 +195,16 @@ func (s *statefulSetSync) updateStatus(p *sim.Proc, pods []*corev1.Pod) error {
 			}
 		}
 		if pod.DeletionTimestamp == nil {
-			if pod.Labels[appsv1.StatefulSetRevisionLabel] == s.current.Name {
+			if pod.Labels[appsv1.StatefulSetRevisionLabel] == s.currentRevision.Name {
 				status.CurrentReplicas++
 			}
-			if pod.Labels[appsv1.StatefulSetRevisionLabel] == s.update.Name {
+			if pod.Labels[appsv1.StatefulSetRevisionLabel] == s.updateRevision.Name {
 				status.UpdatedReplicas++
 			}
 		}
 	}
 	s.ready, s.available = status.ReadyReplicas, status.AvailableReplicas
-	status.CurrentReplicas -= s.updating
+	status.CurrentReplicas -= s.podsDeletedForUpdate
 	s.completeUpdate(&status)
 	old := &s.set.Status
 	if old.ObservedGeneration >= status.ObservedGeneration && old.Replicas == status.Replicas &&

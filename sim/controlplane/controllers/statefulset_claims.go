@@ -29,7 +29,7 @@ func (s *statefulSetSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 	for i := range s.set.Spec.VolumeClaimTemplates {
 		template := &s.set.Spec.VolumeClaimTemplates[i]
 		name := statefulClaimName(template, pod.Name)
-		claim, exists := s.claims.Named(s.set.Namespace, name)
+		claim, exists := s.claims.GetByName(s.set.Namespace, name)
 		if exists {
 			if claim.DeletionTimestamp != nil {
 				return fmt.Errorf("pvc %s is being deleted", name)
@@ -44,16 +44,16 @@ func (s *statefulSetSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 				made.Labels[key] = value
 			}
 		}
-		p.Because(cause)
+		p.SetCause(cause)
 		if _, err := api.CreateObject(p, s.client, made); err != nil && !api.IsAlreadyExists(err) {
-			s.control.record(s.set, corev1.EventTypeWarning, "FailedCreate", fmt.Sprintf(
+			s.podControl.recordEvent(s.set, corev1.EventTypeWarning, "FailedCreate", fmt.Sprintf(
 				"create Claim %s for Pod %s in StatefulSet %s failed error: %s", name, pod.Name, s.set.Name, err), nil)
 			return err
 		}
-		s.control.record(s.set, corev1.EventTypeNormal, "SuccessfulCreate", fmt.Sprintf(
+		s.podControl.recordEvent(s.set, corev1.EventTypeNormal, "SuccessfulCreate", fmt.Sprintf(
 			"create Claim %s Pod %s in StatefulSet %s success", name, pod.Name, s.set.Name), nil)
 	}
-	p.Because(cause)
+	p.SetCause(cause)
 	return nil
 }
 
@@ -82,7 +82,7 @@ func (s *statefulSetSync) updateClaimOwners(p *sim.Proc, pod *corev1.Pod) error 
 	}
 	owners := s.claimOwners(pod)
 	for i := range s.set.Spec.VolumeClaimTemplates {
-		claim, exists := s.claims.Named(s.set.Namespace, statefulClaimName(&s.set.Spec.VolumeClaimTemplates[i], pod.Name))
+		claim, exists := s.claims.GetByName(s.set.Namespace, statefulClaimName(&s.set.Spec.VolumeClaimTemplates[i], pod.Name))
 		if !exists || slices.EqualFunc(claim.OwnerReferences, owners, func(a, b metav1.OwnerReference) bool {
 			return a.UID == b.UID
 		}) {

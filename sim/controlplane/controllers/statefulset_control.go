@@ -54,13 +54,13 @@ func (s *statefulSetSync) isUnhealthy(pod *corev1.Pod) bool {
 func (s *statefulSetSync) reconcilePods(p *sim.Proc) error {
 	monotonic := s.set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
 	firstUnavailable := s.firstUnavailable()
-	wait, err := s.forAll(p, len(s.replicas), monotonic, func(p *sim.Proc, i int) (bool, error) {
+	wait, err := s.forEachPodIndex(p, len(s.replicas), monotonic, func(p *sim.Proc, i int) (bool, error) {
 		return s.processReplica(p, i, monotonic)
 	})
 	if wait || err != nil {
 		return err
 	}
-	wait, err = s.forAll(p, len(s.condemned), monotonic, func(p *sim.Proc, i int) (bool, error) {
+	wait, err = s.forEachPodIndex(p, len(s.condemned), monotonic, func(p *sim.Proc, i int) (bool, error) {
 		return s.processCondemned(p, s.condemned[i], firstUnavailable, monotonic)
 	})
 	if wait || err != nil || s.set.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
@@ -69,9 +69,9 @@ func (s *statefulSetSync) reconcilePods(p *sim.Proc) error {
 	return s.rollingUpdate(p)
 }
 
-// forAll calls fn for each index from 0 to n-1. If monotonic is true, it goes in order and stops when fn asks to wait.
+// forEachPodIndex calls fn for each index from 0 to n-1. If monotonic is true, it goes in order and stops when fn asks to wait.
 // Otherwise it uses slow-start batches.
-func (s *statefulSetSync) forAll(p *sim.Proc, n int, monotonic bool,
+func (s *statefulSetSync) forEachPodIndex(p *sim.Proc, n int, monotonic bool,
 	fn func(p *sim.Proc, i int) (wait bool, err error)) (bool, error) {
 	if monotonic || !s.release.StatefulSetParallelBatches {
 		for i := range n {
@@ -83,7 +83,7 @@ func (s *statefulSetSync) forAll(p *sim.Proc, n int, monotonic bool,
 	}
 	cause := s.kernel.Cause()
 	_, err := controlplane.SlowStartBatch(p, n, func(p *sim.Proc, i int) error {
-		p.Because(cause)
+		p.SetCause(cause)
 		_, err := fn(p, i)
 		return err
 	})
@@ -161,7 +161,7 @@ func (s *statefulSetSync) recreate(p *sim.Proc, pod *corev1.Pod) (wait bool, err
 		reason = "RecreatingTerminatedPod"
 		ended = "terminated"
 	}
-	s.control.record(s.set, kind, reason, fmt.Sprintf("StatefulSet %s/%s is recreating %s Pod %s", s.set.Namespace,
+	s.podControl.recordEvent(s.set, kind, reason, fmt.Sprintf("StatefulSet %s/%s is recreating %s Pod %s", s.set.Namespace,
 		s.set.Name, ended, pod.Name), pod)
 	return false, s.deletePod(p, pod)
 }
@@ -183,23 +183,23 @@ func (s *statefulSetSync) processCondemned(p *sim.Proc, pod, firstUnavailable *c
 // createPod creates the pod with ordinal n. It uses the current revision below the partition, and the update revision
 // otherwise.
 func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
-	revision := s.update
+	revision := s.updateRevision
 	if rolling := s.set.Spec.UpdateStrategy.RollingUpdate; rolling != nil {
 		if rolling.Partition != nil && n < s.startOrdinal()+int(*rolling.Partition) {
-			revision = s.current
+			revision = s.currentRevision
 		}
 	} else if s.set.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType &&
 		n < s.startOrdinal()+int(s.set.Status.CurrentReplicas) {
-		revision = s.current
+		revision = s.currentRevision
 	}
 	template := &s.set.Spec.Template
-	if revision != s.update {
+	if revision != s.updateRevision {
 		var err error
 		if template, err = s.history.template(revision); err != nil {
 			return nil, err
 		}
 	}
-	pod := s.control.fromTemplate(template, s.set, ownerReference(s.set))
+	pod := s.podControl.fromTemplate(template, s.set, ownerReference(s.set))
 	pod.Name = fmt.Sprintf("%s-%d", s.set.Name, n)
 	s.setIdentityLabels(pod)
 	pod.Labels[appsv1.StatefulSetRevisionLabel] = revision.Name
@@ -218,13 +218,13 @@ func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
 	created, err := api.CreateObject(p, s.client, pod)
 	if err != nil {
 		if !api.IsAlreadyExists(err) {
-			s.control.record(s.set, corev1.EventTypeWarning, "FailedCreate", fmt.Sprintf(
+			s.podControl.recordEvent(s.set, corev1.EventTypeWarning, "FailedCreate", fmt.Sprintf(
 				"Create Pod %s in StatefulSet %s failed error: %v", name, s.set.Name, err), nil)
 		}
 		return nil, err
 	}
-	s.setCause(created)
-	s.control.record(s.set, corev1.EventTypeNormal, "SuccessfulCreate", fmt.Sprintf(
+	s.setTraceCause(created)
+	s.podControl.recordEvent(s.set, corev1.EventTypeNormal, "SuccessfulCreate", fmt.Sprintf(
 		"Create Pod %s in StatefulSet %s successful", name, s.set.Name), created)
 	return created, nil
 }
@@ -247,11 +247,11 @@ func (s *statefulSetSync) deletePod(p *sim.Proc, pod *corev1.Pod) error {
 		if api.IsNotFound(err) {
 			return nil
 		}
-		s.control.record(s.set, corev1.EventTypeWarning, "FailedDelete", fmt.Sprintf(
+		s.podControl.recordEvent(s.set, corev1.EventTypeWarning, "FailedDelete", fmt.Sprintf(
 			"Delete Pod %s in StatefulSet %s failed error: %v", pod.Name, s.set.Name, err), pod)
 		return err
 	}
-	s.control.record(s.set, corev1.EventTypeNormal, "SuccessfulDelete", fmt.Sprintf(
+	s.podControl.recordEvent(s.set, corev1.EventTypeNormal, "SuccessfulDelete", fmt.Sprintf(
 		"Delete Pod %s in StatefulSet %s successful", pod.Name, s.set.Name), pod)
 	return nil
 }
@@ -266,7 +266,7 @@ func (s *statefulSetSync) rollingUpdate(p *sim.Proc) error {
 	}
 	if s.release.StatefulSetMaxUnavailable {
 		if rolling != nil && rolling.MaxUnavailable != nil {
-			room = max(int(scaledValue(rolling.MaxUnavailable, int32(len(s.replicas)), false)), 1)
+			room = max(int(resolveIntOrPercent(rolling.MaxUnavailable, int32(len(s.replicas)), false)), 1)
 		}
 		for _, pod := range s.replicas {
 			if s.isUnavailable(pod) {
@@ -276,11 +276,11 @@ func (s *statefulSetSync) rollingUpdate(p *sim.Proc) error {
 	}
 	for n := len(s.replicas) - 1; n >= partition && room > 0; n-- {
 		pod := s.replicas[n]
-		if pod != nil && pod.Labels[appsv1.StatefulSetRevisionLabel] != s.update.Name && pod.DeletionTimestamp == nil {
+		if pod != nil && pod.Labels[appsv1.StatefulSetRevisionLabel] != s.updateRevision.Name && pod.DeletionTimestamp == nil {
 			if err := s.deletePod(p, pod); err != nil {
 				return err
 			}
-			s.updating++
+			s.podsDeletedForUpdate++
 			room--
 		} else if !s.release.StatefulSetMaxUnavailable && s.isUnhealthy(pod) {
 			return nil

@@ -15,7 +15,7 @@ import (
 
 // newStatefulSetFixture starts the controllers with a three-replica StatefulSet named db. Its pods become ready only
 // through setReady.
-func newStatefulSetFixture(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *fixture {
+func newStatefulSetFixture(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *controllerFixture {
 	b := newFixture(t, 1, "v1.36")
 	labels, replicas := map[string]string{"app": "db"}, int32(3)
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db", Generation: 1},
@@ -26,33 +26,35 @@ func newStatefulSetFixture(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *fi
 	edit(&set.Spec)
 	b.server.Put(set)
 	b.start()
-	b.settle()
+	b.letControllersReact()
 	return b
 }
 
-func (b *fixture) settle() { b.advanceTo(b.kernel.Now().Duration() + 5*time.Second) }
+func (b *controllerFixture) letControllersReact() {
+	b.advanceTo(b.kernel.Now().Duration() + 5*time.Second)
+}
 
 // setReady sets the Ready condition of the named pods and lets the controllers react.
-func (b *fixture) setReady(status corev1.ConditionStatus, names ...string) {
+func (b *controllerFixture) setReady(status corev1.ConditionStatus, names ...string) {
 	for _, name := range names {
 		pod := b.pod(name).DeepCopy()
 		pod.Status.Phase = corev1.PodRunning
 		setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: status})
 		b.server.Put(pod)
 	}
-	b.settle()
+	b.letControllersReact()
 }
 
-func (b *fixture) updateStatefulSet(edit func(*appsv1.StatefulSetSpec)) {
+func (b *controllerFixture) updateStatefulSet(edit func(*appsv1.StatefulSetSpec)) {
 	set := b.server.Get(api.StatefulSets, "default", "db").(*appsv1.StatefulSet).DeepCopy()
 	edit(&set.Spec)
 	set.Generation++
 	b.server.Put(set)
-	b.settle()
+	b.letControllersReact()
 }
 
 // podImages returns a space-separated list of "pod=image" for all pods.
-func (b *fixture) podImages() string {
+func (b *controllerFixture) podImages() string {
 	var all []string
 	for _, pod := range b.pods() {
 		all = append(all, pod.Name+"="+pod.Spec.Containers[0].Image)

@@ -21,17 +21,17 @@ import (
 
 const (
 	// Number of attempts to delete a pod and the delay between them, as in pkg/controller/tainteviction.
-	podDeleteTries = 5
-	podDeleteRetry = 10 * time.Millisecond
+	podDeleteTries      = 5
+	podDeleteRetryDelay = 10 * time.Millisecond
 )
 
 // taintEvictionController deletes pods that do not, or no longer, tolerate their node's NoExecute taints.
 type taintEvictionController struct {
 	*manager
-	events  *controlplane.Recorder
-	tainted map[string][]corev1.Taint // NoExecute taints, by node name
-	work    map[api.Key]*timedEviction
-	running bool
+	events             *controlplane.EventRecorder
+	taintsByNode       map[string][]corev1.Taint // NoExecute taints, by node name
+	scheduledEvictions map[api.Key]*timedEviction
+	running            bool
 }
 
 // timedEviction is a pod deletion that is scheduled, in progress or completed.
@@ -55,14 +55,14 @@ func newTaintEvictionController(m *manager) *taintEvictionController {
 	if !m.release.SeparateTaintEviction {
 		component = "taint-controller"
 	}
-	tc := &taintEvictionController{manager: m, events: m.recorder(component), tainted: map[string][]corev1.Taint{},
-		work: map[api.Key]*timedEviction{}}
-	m.nodes.Handle(controlplane.Handler[*corev1.Node]{
+	tc := &taintEvictionController{manager: m, events: m.recorder(component), taintsByNode: map[string][]corev1.Taint{},
+		scheduledEvictions: map[api.Key]*timedEviction{}}
+	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnAdd:    func(node *corev1.Node) { tc.nodeUpdated(nil, node) },
 		OnUpdate: tc.nodeUpdated,
-		OnDelete: func(node *corev1.Node, _ bool) { delete(tc.tainted, node.Name) },
+		OnDelete: func(node *corev1.Node, _ bool) { delete(tc.taintsByNode, node.Name) },
 	})
-	m.pods.Handle(controlplane.Handler[*corev1.Pod]{
+	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd:    func(pod *corev1.Pod) { tc.podUpdated(nil, pod) },
 		OnUpdate: tc.podUpdated,
 		OnDelete: func(pod *corev1.Pod, _ bool) { tc.cancel(pod) },
@@ -78,7 +78,7 @@ func (tc *taintEvictionController) run() {
 		tc.running = true
 		for i := range tc.nodes.Len() {
 			node := tc.nodes.At(i)
-			tc.setCause(node)
+			tc.setTraceCause(node)
 			tc.nodeUpdated(nil, node)
 		}
 	}, tc.pods, tc.nodes)
@@ -110,13 +110,13 @@ func (tc *taintEvictionController) nodeUpdated(old, node *corev1.Node) {
 	}
 	pods := tc.podsByNode.Get(node.Name)
 	if len(taints) == 0 {
-		delete(tc.tainted, node.Name)
+		delete(tc.taintsByNode, node.Name)
 		for _, pod := range pods {
 			tc.cancel(pod)
 		}
 		return
 	}
-	tc.tainted[node.Name] = taints
+	tc.taintsByNode[node.Name] = taints
 	for _, pod := range pods {
 		tc.processPodOnNode(pod, taints)
 	}
@@ -126,7 +126,7 @@ func (tc *taintEvictionController) podUpdated(old, pod *corev1.Pod) {
 	if !tc.running || pod.Spec.NodeName == "" {
 		return
 	}
-	taints := tc.tainted[pod.Spec.NodeName]
+	taints := tc.taintsByNode[pod.Spec.NodeName]
 	if len(taints) == 0 {
 		return
 	}
@@ -165,7 +165,7 @@ func minTolerationTime(used []*corev1.Toleration) time.Duration {
 // processPodOnNode schedules or cancels the eviction of a pod on a tainted node.
 func (tc *taintEvictionController) processPodOnNode(pod *corev1.Pod, taints []corev1.Taint) {
 	now := tc.kernel.Now()
-	e := evictionInfo{pod: pod, node: pod.Spec.NodeName, taintEvent: tc.taintWrite(pod.Spec.NodeName), taintKey: taints[0].Key}
+	e := evictionInfo{pod: pod, node: pod.Spec.NodeName, taintEvent: tc.taintWriteEventID(pod.Spec.NodeName), taintKey: taints[0].Key}
 	used, all := matchingTolerations(taints, pod.Spec.Tolerations)
 	if !all {
 		tc.cancel(pod)
@@ -181,7 +181,7 @@ func (tc *taintEvictionController) processPodOnNode(pod *corev1.Pod, taints []co
 	}
 	e.toleratedFor = wait
 	start := now
-	if scheduled := tc.work[api.KeyOf(pod)]; scheduled != nil && !scheduled.fired {
+	if scheduled := tc.scheduledEvictions[api.KeyOf(pod)]; scheduled != nil && !scheduled.fired {
 		start = scheduled.createdAt
 		if start.Add(wait) < now.Add(wait) {
 			return
@@ -191,9 +191,9 @@ func (tc *taintEvictionController) processPodOnNode(pod *corev1.Pod, taints []co
 	tc.scheduleEviction(e, start, wait)
 }
 
-func (tc *taintEvictionController) taintWrite(name string) sim.EventID {
-	if node, ok := tc.nodes.Named("", name); ok {
-		return api.CauseOf(tc.kernel, node)
+func (tc *taintEvictionController) taintWriteEventID(name string) sim.EventID {
+	if node, ok := tc.nodes.GetByName("", name); ok {
+		return api.TraceEventOfWrite(tc.kernel, node)
 	}
 	return tc.kernel.Cause()
 }
@@ -201,17 +201,17 @@ func (tc *taintEvictionController) taintWrite(name string) sim.EventID {
 // scheduleEviction starts the timer for a pod's deletion, unless the pod already has one.
 func (tc *taintEvictionController) scheduleEviction(e evictionInfo, createdAt sim.Time, wait time.Duration) {
 	key := api.KeyOf(e.pod)
-	if tc.work[key] != nil {
+	if tc.scheduledEvictions[key] != nil {
 		return
 	}
 	work := &timedEviction{createdAt: createdAt, fired: wait <= 0}
-	tc.work[key] = work
+	tc.scheduledEvictions[key] = work
 	fire := func() {
 		work.fired = true
 		tc.scope.Go("taint-eviction", func(p *sim.Proc) {
 			deleted := tc.deletePod(p, e)
-			if tc.work[key] == work && !(deleted && tc.release.DeletesTaintedPodsOnce) {
-				delete(tc.work, key)
+			if tc.scheduledEvictions[key] == work && !(deleted && tc.release.DeletesTaintedPodsOnce) {
+				delete(tc.scheduledEvictions, key)
 			}
 		})
 	}
@@ -219,10 +219,10 @@ func (tc *taintEvictionController) scheduleEviction(e evictionInfo, createdAt si
 		fire()
 		return
 	}
-	tc.kernel.Because(e.taintEvent)
+	tc.kernel.SetCause(e.taintEvent)
 	const setting = "tolerationSeconds"
-	tc.scope.Emit(sim.Event{Level: sim.Detail, Reason: "EvictionScheduled", Related: nodeTraceName(e.node),
-		Object: api.ResourceEventName(api.Pods, key.Namespace, key.Name), Wait: wait, Setting: setting,
+	tc.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "EvictionScheduled", Related: nodeTraceName(e.node),
+		Object: api.TraceNameForResource(api.Pods, key.Namespace, key.Name), Wait: wait, Setting: setting,
 		Details: sim.Details{Name: e.taintKey}})
 	work.timer = tc.scope.After(wait, setting, fire)
 }
@@ -230,18 +230,18 @@ func (tc *taintEvictionController) scheduleEviction(e evictionInfo, createdAt si
 // cancel cancels a pod's scheduled eviction, and records an Event if it had not fired yet.
 func (tc *taintEvictionController) cancel(pod *corev1.Pod) {
 	key := api.KeyOf(pod)
-	work := tc.work[key]
+	work := tc.scheduledEvictions[key]
 	if work == nil {
 		return
 	}
-	delete(tc.work, key)
+	delete(tc.scheduledEvictions, key)
 	if work.fired {
 		return
 	}
 	work.timer.Stop()
 	tc.events.Record(controlplane.Event{Resource: api.Pods, Object: podRefWithoutUID(pod), Reason: "TaintManagerEviction",
 		Message: fmt.Sprintf("Cancelling deletion of Pod %s", key),
-		Trace: sim.Event{Level: sim.Story, Related: nodeTraceName(pod.Spec.NodeName),
+		Trace: sim.Event{Level: sim.LevelStory, Related: nodeTraceName(pod.Spec.NodeName),
 			Details: sim.Details{How: "Cancelled"}}})
 }
 
@@ -258,22 +258,22 @@ func (tc *taintEvictionController) deletePod(p *sim.Proc, e evictionInfo) (delet
 	}
 	key := api.KeyOf(e.pod)
 	message := fmt.Sprintf("Marking for deletion Pod %s", key)
-	trace := sim.Event{Level: sim.Story, Related: nodeTraceName(e.node), Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
+	trace := sim.Event{Level: sim.LevelStory, Related: nodeTraceName(e.node), Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
 	if e.toleratedFor > 0 {
 		trace.Since = e.taintEvent
 		trace.Wait = e.toleratedFor
 		trace.Setting = "tolerationSeconds"
 	}
 	if pod, ok := tc.pods.Get(key); ok && pod.DeletionTimestamp != nil { // the pod is already being deleted
-		trace = sim.Event{Level: sim.Detail, Related: trace.Related, Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
+		trace = sim.Event{Level: sim.LevelDetail, Related: trace.Related, Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
 	}
 	id := tc.events.Record(controlplane.Event{Resource: api.Pods, Object: podRefWithoutUID(e.pod), Reason: "TaintManagerEviction",
 		Message: message, Trace: trace})
 	for try := range podDeleteTries {
 		if try > 0 {
-			p.Sleep(podDeleteRetry)
+			p.Sleep(podDeleteRetryDelay)
 		}
-		p.Because(id)
+		p.SetCause(id)
 		if tc.addConditionAndDelete(p, key) == nil {
 			return true
 		}
@@ -288,12 +288,12 @@ func (tc *taintEvictionController) addConditionAndDelete(p *sim.Proc, key api.Ke
 		if err != nil {
 			return err
 		}
-		p.Because(cause)
+		p.SetCause(cause)
 		if err := tc.markDisrupted(p, pod, "DeletionByTaintManager", "Taint manager: deleting due to NoExecute taint",
 			""); err != nil {
 			return err
 		}
-		p.Because(cause)
+		p.SetCause(cause)
 	}
 	return api.DeleteObject[*corev1.Pod](p, tc.client, key, api.DeleteOptions{})
 }
@@ -303,7 +303,7 @@ func (tc *taintEvictionController) addConditionAndDelete(p *sim.Proc, key api.Ke
 func (m *manager) markDisrupted(p *sim.Proc, pod *corev1.Pod, reason, message string, phase corev1.PodPhase) error {
 	cause, uid := m.kernel.Cause(), pod.UID
 	for {
-		copied, changed := withOwnConditions(pod), false
+		copied, changed := copyWithMutableConditions(pod), false
 		if reason != "" {
 			condition := corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: reason,
 				Message: message, LastTransitionTime: m.now()}
@@ -328,6 +328,6 @@ func (m *manager) markDisrupted(p *sim.Proc, pod *corev1.Pod, reason, message st
 		if pod.UID != uid {
 			return fmt.Errorf("pod %s was replaced", api.KeyOf(pod))
 		}
-		m.kernel.Because(cause)
+		m.kernel.SetCause(cause)
 	}
 }

@@ -72,12 +72,12 @@ func (m *manager) changeTaints(p *sim.Proc, name string, change func([]corev1.Ta
 			p.Sleep(m.scope.Rand(m.scope.Path()+"/taints").Jitter(taintBackoff, 1000))
 			version = ""
 		}
-		m.kernel.Because(cause)
-		node, err := api.GetVersion[*corev1.Node](p, m.client, api.Key{Name: name}, version)
+		m.kernel.SetCause(cause)
+		node, err := api.GetAtResourceVersion[*corev1.Node](p, m.client, api.Key{Name: name}, version)
 		if err != nil {
 			return false
 		}
-		m.kernel.Because(cause)
+		m.kernel.SetCause(cause)
 		taints, changed := change(node.Spec.Taints)
 		if !changed {
 			return true

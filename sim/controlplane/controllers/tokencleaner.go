@@ -29,7 +29,7 @@ func newTokenCleaner(m *manager) *tokenCleaner {
 			c.queue.Add(api.KeyOf(s))
 		}
 	}
-	c.secrets.Handle(controlplane.Handler[*corev1.Secret]{OnAdd: enqueue,
+	c.secrets.AddHandler(controlplane.InformerHandler[*corev1.Secret]{OnAdd: enqueue,
 		OnUpdate: func(_, s *corev1.Secret) { enqueue(s) }})
 	return c
 }

@@ -22,7 +22,7 @@ import (
 // comes from the TokenRequest API, is bound to the Secret and is valid for a century. Leaves out: the Secret that each
 // ServiceAccount got automatically up to v1.23.
 
-const centurySeconds = int64(100 * 365 * 24 * time.Hour / time.Second)
+const secondsPerCentury = int64(100 * 365 * 24 * time.Hour / time.Second)
 
 func newTokensController(m *manager) controller {
 	c := newSimpleController(m, "serviceaccount-token")
@@ -58,15 +58,15 @@ func newTokensController(m *manager) controller {
 		case err != nil || len(s.Data[corev1.ServiceAccountTokenKey]) > 0:
 			return err
 		}
-		return c.fillToken(p, s.DeepCopy(), account)
+		return c.populateTokenSecret(p, s.DeepCopy(), account)
 	}
 	return c
 }
 
-func (m *manager) fillToken(p *sim.Proc, s *corev1.Secret, account *corev1.ServiceAccount) error {
+func (m *manager) populateTokenSecret(p *sim.Proc, s *corev1.Secret, account *corev1.ServiceAccount) error {
 	resp, err := m.client.Do(p, &api.Request{Verb: api.Create, Resource: api.ServiceAccounts, Subresource: "token",
 		Namespace: s.Namespace, Name: account.Name, Object: &authenticationv1.TokenRequest{
-			Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: ptr.To(centurySeconds),
+			Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: ptr.To(secondsPerCentury),
 				BoundObjectRef: &authenticationv1.BoundObjectReference{APIVersion: "v1", Kind: "Secret", Name: s.Name}}}})
 	if err != nil {
 		return err

@@ -29,8 +29,8 @@ const (
 	annBindCompleted     = "pv.kubernetes.io/bind-completed"
 )
 
-// pvResync is the interval at which unbound claims are retried (--pvclaimbinder-sync-period, v1.36).
-const pvResync = 15 * time.Second
+// pvResyncPeriod is the interval at which unbound claims are retried (--pvclaimbinder-sync-period, v1.36).
+const pvResyncPeriod = 15 * time.Second
 
 // volumeController binds PersistentVolumeClaims to PersistentVolumes and provisions new volumes.
 type volumeController struct {
@@ -39,7 +39,7 @@ type volumeController struct {
 	volumes *controlplane.Informer[*corev1.PersistentVolume]
 	classes *controlplane.Informer[*storagev1.StorageClass]
 	queue   *controlplane.WorkQueue[api.Key] // keys of claims and volumes; a volume's key has no namespace
-	events  *controlplane.Recorder
+	events  *controlplane.EventRecorder
 }
 
 func newVolumeController(m *manager) *volumeController {
@@ -48,7 +48,7 @@ func newVolumeController(m *manager) *volumeController {
 		classes: informerFor[*storagev1.StorageClass](m, api.StorageClasses),
 		queue:   controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events:  m.recorder("persistentvolume-controller")}
-	c.claims.Handle(controlplane.Handler[*corev1.PersistentVolumeClaim]{
+	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
 		OnAdd:    func(claim *corev1.PersistentVolumeClaim) { c.queue.Add(api.KeyOf(claim)) },
 		OnUpdate: func(_, claim *corev1.PersistentVolumeClaim) { c.queue.Add(api.KeyOf(claim)) },
 		OnDelete: func(claim *corev1.PersistentVolumeClaim, _ bool) {
@@ -57,7 +57,7 @@ func newVolumeController(m *manager) *volumeController {
 			}
 		},
 	})
-	c.volumes.Handle(controlplane.Handler[*corev1.PersistentVolume]{
+	c.volumes.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolume]{
 		OnAdd:    func(v *corev1.PersistentVolume) { c.volumeChanged(v) },
 		OnUpdate: func(_, v *corev1.PersistentVolume) { c.volumeChanged(v) },
 		OnDelete: func(v *corev1.PersistentVolume, _ bool) { c.volumeChanged(v) },
@@ -93,13 +93,13 @@ func (c *volumeController) volumeChanged(v *corev1.PersistentVolume) {
 // syncVolume updates a volume's phase. If its claim is gone, the volume is released, and deleted if its reclaim policy
 // says so.
 func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
-	v, ok := c.volumes.Named("", name)
+	v, ok := c.volumes.GetByName("", name)
 	if !ok {
 		return nil
 	}
 	phase := corev1.VolumeAvailable
 	if ref := v.Spec.ClaimRef; ref != nil && ref.UID != "" {
-		claim, exists := c.claims.Named(ref.Namespace, ref.Name)
+		claim, exists := c.claims.GetByName(ref.Namespace, ref.Name)
 		switch {
 		case !exists || claim.UID != ref.UID:
 			phase = corev1.VolumeReleased
@@ -142,13 +142,13 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	}
 	class := c.classOf(claim)
 	_, selected := claim.Annotations[annSelectedNode]
-	v := api.FindVolume(claim, c.volumes.List(), nil)
+	v := api.FindMatchingVolume(claim, c.volumes.List(), nil)
 	waits := class != nil && class.VolumeBindingMode != nil &&
 		*class.VolumeBindingMode == storagev1.VolumeBindingWaitForFirstConsumer && !selected
 	if v != nil && (!waits || v.Spec.ClaimRef != nil) {
 		return c.bind(p, claim, v)
 	}
-	if !api.HasClass(claim) && c.release.Minor >= 26 { // RetroactiveDefaultStorageClass is on by default since v1.26
+	if !api.HasStorageClass(claim) && c.release.Minor >= 26 { // RetroactiveDefaultStorageClass is on by default since v1.26
 		if name := c.defaultClass(); name != "" {
 			copied := claim.DeepCopy()
 			copied.Spec.StorageClassName = &name
@@ -160,12 +160,12 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	case waits:
 		c.recordEvent(claim, corev1.EventTypeNormal, "WaitForFirstConsumer",
 			"waiting for first consumer to be created before binding")
-	case api.ClassNameOf(claim) == "":
+	case api.StorageClassOfClaim(claim) == "":
 		c.recordEvent(claim, corev1.EventTypeNormal, "FailedBinding",
 			"no persistent volumes available for this claim and no storage class is set")
 	case class == nil:
 		c.recordEvent(claim, corev1.EventTypeWarning, "ProvisioningFailed",
-			fmt.Sprintf("storageclass.storage.k8s.io %q not found", api.ClassNameOf(claim)))
+			fmt.Sprintf("storageclass.storage.k8s.io %q not found", api.StorageClassOfClaim(claim)))
 	case class.Provisioner == api.NoProvisioner:
 		c.recordEvent(claim, corev1.EventTypeWarning, "ProvisioningFailed", "no volume plugin matched name: "+api.NoProvisioner)
 	case !c.isProvisionerRunning(class.Provisioner):
@@ -177,13 +177,13 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 		}
 		return c.bind(p, claim, v)
 	}
-	c.queue.AddAfter(key, pvResync)
+	c.queue.AddAfter(key, pvResyncPeriod)
 	return nil
 }
 
 // syncPreboundClaim binds a claim to the volume named in its spec, or records an Event that explains why it cannot.
 func (c *volumeController) syncPreboundClaim(p *sim.Proc, claim *corev1.PersistentVolumeClaim) error {
-	v, exists := c.volumes.Named("", claim.Spec.VolumeName)
+	v, exists := c.volumes.GetByName("", claim.Spec.VolumeName)
 	if !exists {
 		return nil
 	}
@@ -198,7 +198,7 @@ func (c *volumeController) syncPreboundClaim(p *sim.Proc, claim *corev1.Persiste
 		c.recordEvent(claim, corev1.EventTypeWarning, "FailedBinding",
 			fmt.Sprintf("volume %q already bound to a different claim.", v.Name))
 	}
-	c.queue.AddAfter(api.KeyOf(claim), pvResync)
+	c.queue.AddAfter(api.KeyOf(claim), pvResyncPeriod)
 	return nil
 }
 
@@ -213,7 +213,7 @@ func volumeMismatch(claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVol
 		return fmt.Sprintf("the volume is marked for deletion %q", v.Name)
 	case v.Spec.Capacity.Storage().Cmp(*claim.Spec.Resources.Requests.Storage()) < 0:
 		return "requested PV is too small"
-	case v.Spec.StorageClassName != api.ClassNameOf(claim):
+	case v.Spec.StorageClassName != api.StorageClassOfClaim(claim):
 		return "storageClassName does not match"
 	case block(v.Spec.VolumeMode) != block(claim.Spec.VolumeMode):
 		return "incompatible volumeMode"
@@ -229,7 +229,7 @@ func (c *volumeController) syncBoundClaim(p *sim.Proc, claim *corev1.PersistentV
 		return c.markLost(p, claim, "ClaimLost",
 			"Bound claim has lost reference to PersistentVolume. Data on the volume is lost!")
 	}
-	v, exists := c.volumes.Named("", claim.Spec.VolumeName)
+	v, exists := c.volumes.GetByName("", claim.Spec.VolumeName)
 	switch {
 	case !exists:
 		return c.markLost(p, claim, "ClaimLost", "Bound claim has lost its PersistentVolume. Data on the volume is lost!")
@@ -257,11 +257,11 @@ func (c *volumeController) defaultClass() string {
 
 func (c *volumeController) recordEvent(claim *corev1.PersistentVolumeClaim, kind, reason, message string) {
 	c.events.Record(controlplane.Event{Resource: api.PersistentVolumeClaims, Object: claim, Type: kind, Reason: reason,
-		Message: message, Trace: sim.Event{Level: sim.Detail}})
+		Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
 }
 
 func (c *volumeController) classOf(claim *corev1.PersistentVolumeClaim) *storagev1.StorageClass {
-	class, _ := c.classes.Named("", api.ClassNameOf(claim))
+	class, _ := c.classes.GetByName("", api.StorageClassOfClaim(claim))
 	return class
 }
 

@@ -31,7 +31,7 @@ func newVolumeExpander(m *manager) controller {
 		}
 		v := getCached[*corev1.PersistentVolume](volumes, "", claim.Spec.VolumeName)
 		events.Record(controlplane.Event{Resource: api.PersistentVolumeClaims, Object: claim, Reason: "ExternalExpanding",
-			Message: "waiting for an external controller to expand this PVC", Trace: sim.Event{Level: sim.Detail}})
+			Message: "waiting for an external controller to expand this PVC", Trace: sim.Event{Level: sim.LevelDetail}})
 		if v == nil || v.Spec.CSI == nil {
 			return nil
 		}

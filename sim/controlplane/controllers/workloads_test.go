@@ -24,7 +24,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-func (b *fixture) addNodes(n int) []string {
+func (b *controllerFixture) addNodes(n int) []string {
 	all := numberedNames("n", n)
 	for _, name := range all {
 		b.addNode(name, "")
@@ -48,14 +48,14 @@ func TestReplicaSetReplacesAPodWhenItIsMarkedForDeletion(t *testing.T) {
 	thirty := int64(30)
 	tolerant.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists, TolerationSeconds: &thirty}}
 	b.server.Put(tolerant)
-	b.crash("n1")
+	b.crashNodes("n1")
 	lost := b.runUntil(3*time.Minute, "NotReady", func() bool { return !isPodReady(b.pod(name)) })
 	b.advanceTo(lost + 29*time.Second)
 	require.Equal(t, 4, len(b.pods()), "nothing was made while the pod only was not ready")
 	deleted := b.runUntil(3*time.Minute, "deletion", func() bool { return b.pod(name).DeletionTimestamp != nil })
 	b.advanceTo(deleted + 100*time.Millisecond)
 	require.Equal(t, 5, len(b.pods()))
-	created := b.events("SuccessfulCreate")
+	created := b.traceEventsWithReason("SuccessfulCreate")
 	assert.Equal(t, "machine/n1", b.rootCause(created[len(created)-1]).Object)
 	assert.Contains(t, created[len(created)-1].Message, "Created pod: web-")
 	b.advanceTo(10 * time.Minute)
@@ -65,7 +65,7 @@ func TestReplicaSetReplacesAPodWhenItIsMarkedForDeletion(t *testing.T) {
 // Pods are deleted in this order: unscheduled, Pending, not ready, lower deletion cost, on a crowded node, recently
 // ready, restarted, newer.
 func TestPodDeletionOrder(t *testing.T) {
-	now := sim.New(1).Wall(sim.Time(1000 * time.Second))
+	now := sim.New(1).WallClockTime(sim.Time(1000 * time.Second))
 	pod := func(name, node string, phase corev1.PodPhase, readyFor time.Duration) *corev1.Pod {
 		p := newTestPod(name, node, phase)
 		if readyFor > 0 {
@@ -86,7 +86,7 @@ func TestPodDeletionOrder(t *testing.T) {
 	restarted.Status.ContainerStatuses = []corev1.ContainerStatus{{RestartCount: 3}}
 	old := pod("old", "n2", corev1.PodRunning, 400*time.Second)
 	pods := []*corev1.Pod{old, restarted, young, crowded, cheap, notReady, pending, unassigned}
-	order := podDeletionOrder{now: now, rank: map[string]int{"n2": 1, "n3": 2}, logarithmic: true, useDeletionCost: true}
+	order := podDeletionOrder{now: now, relatedPodsPerNode: map[string]int{"n2": 1, "n3": 2}, useLogarithmicAge: true, useDeletionCost: true}
 	slices.SortStableFunc(pods, order.compare)
 	assert.Equal(t, "unassigned pending not-ready cheap crowded young restarted old", podNames(pods))
 
@@ -94,7 +94,7 @@ func TestPodDeletionOrder(t *testing.T) {
 	a, c := pod("a", "n2", corev1.PodRunning, 300*time.Second), pod("c", "n2", corev1.PodRunning, 400*time.Second)
 	a.UID, c.UID = "2", "1"
 	assert.Positive(t, order.compare(a, c))
-	order.logarithmic = false
+	order.useLogarithmicAge = false
 	assert.Negative(t, order.compare(a, c))
 }
 
@@ -104,7 +104,7 @@ func newTestPod(name, node string, phase corev1.PodPhase) *corev1.Pod {
 		Status: corev1.PodStatus{Phase: phase}}
 }
 
-func (b *fixture) addDeployment(name string, replicas int32, strategy appsv1.DeploymentStrategyType) *appsv1.Deployment {
+func (b *controllerFixture) addDeployment(name string, replicas int32, strategy appsv1.DeploymentStrategyType) *appsv1.Deployment {
 	labels := map[string]string{"app": name}
 	deadline := int32(600)
 	return b.server.Put(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
@@ -114,11 +114,11 @@ func (b *fixture) addDeployment(name string, replicas int32, strategy appsv1.Dep
 				Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "web:1"}}}}}}).(*appsv1.Deployment)
 }
 
-func (b *fixture) deployment(name string) *appsv1.Deployment {
+func (b *controllerFixture) deployment(name string) *appsv1.Deployment {
 	return b.server.Get(api.Deployments, "default", name).(*appsv1.Deployment)
 }
 
-func (b *fixture) updateDeployment(d *appsv1.Deployment, edit func(*appsv1.Deployment)) {
+func (b *controllerFixture) updateDeployment(d *appsv1.Deployment, edit func(*appsv1.Deployment)) {
 	d = d.DeepCopy()
 	edit(d)
 	d.Generation++
@@ -141,7 +141,7 @@ func TestRollingUpdateKeepsWithinSurgeAndUnavailability(t *testing.T) {
 		b.advanceTo(b.kernel.Now().Duration() + 50*time.Millisecond)
 		alive, available := 0, 0
 		for _, pod := range b.pods() {
-			if isActive(pod) {
+			if isPodActive(pod) {
 				alive++
 				if isPodReady(pod) {
 					available++
@@ -158,7 +158,7 @@ func TestRollingUpdateKeepsWithinSurgeAndUnavailability(t *testing.T) {
 	assert.Equal(t, "2", d.Annotations[revisionAnnotation])
 	assert.Equal(t, reasonAvailable, deploymentCondition(&d.Status, appsv1.DeploymentProgressing).Reason)
 	assert.Len(t, b.server.List(api.ReplicaSets), 2)
-	first := b.events("ScalingReplicaSet")[0]
+	first := b.traceEventsWithReason("ScalingReplicaSet")[0]
 	assert.Regexp(t, `^Scaled up replica set web-\w+ from 0 to 4$`, first.Message)
 }
 
@@ -186,7 +186,7 @@ func TestRecreateWaitsForAPodOnADeadNode(t *testing.T) {
 	b.runNewPods(nodes...)
 	b.start()
 	b.advanceTo(20 * time.Second)
-	b.crash("n1")
+	b.crashNodes("n1")
 	b.updateDeployment(b.deployment("web"), func(d *appsv1.Deployment) { d.Spec.Template.Spec.Containers[0].Image = "web:2" })
 	b.advanceTo(2 * time.Minute)
 	require.Equal(t, 1, len(b.pods()))
@@ -232,7 +232,7 @@ func TestProportionalScaling(t *testing.T) {
 	assert.Equal(t, []int32{15, 10}, sizes)
 }
 
-func (b *fixture) addDaemonSet() {
+func (b *controllerFixture) addDaemonSet() {
 	labels := map[string]string{"app": "agent"}
 	b.server.Put(&appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "agent", Generation: 1},
 		Spec: appsv1.DaemonSetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels},
@@ -252,14 +252,14 @@ func TestDaemonSetPodStaysOnADeadNode(t *testing.T) {
 		return b.server.Get(api.DaemonSets, "default", "agent").(*appsv1.DaemonSet).Status
 	}
 	require.EqualValues(t, 4, status().DesiredNumberScheduled)
-	b.crash("n1")
+	b.crashNodes("n1")
 	b.advanceTo(8 * time.Minute)
 	assert.EqualValues(t, 3, status().DesiredNumberScheduled)
 	assert.EqualValues(t, 1, status().NumberMisscheduled)
 	for _, pod := range b.pods() {
 		assert.Nil(t, pod.DeletionTimestamp)
 	}
-	b.boot("n1")
+	b.startKubelet("n1")
 	b.advanceTo(9 * time.Minute)
 	assert.EqualValues(t, 4, status().DesiredNumberScheduled)
 }
@@ -278,7 +278,7 @@ func TestStatefulSetWaitsForTheOldPodToBeGone(t *testing.T) {
 	require.Equal(t, "db-0 db-1 db-2", podNames(b.pods()))
 	at := b.pod("db-1").Spec.NodeName
 	uid := b.pod("db-1").UID
-	b.crash(at)
+	b.crashNodes(at)
 	b.advanceTo(90 * time.Second) // the pod has no tolerations, so it is deleted as soon as the node is tainted
 	require.NotNil(t, b.pod("db-1").DeletionTimestamp)
 	b.advanceTo(5 * time.Minute)
@@ -287,7 +287,7 @@ func TestStatefulSetWaitsForTheOldPodToBeGone(t *testing.T) {
 	b.advanceTo(5*time.Minute + 5*time.Second)
 	require.NotNil(t, b.pod("db-1"))
 	assert.NotEqual(t, uid, b.pod("db-1").UID)
-	created := b.events("SuccessfulCreate")
+	created := b.traceEventsWithReason("SuccessfulCreate")
 	assert.Equal(t, "Create Pod db-1 in StatefulSet db successful", created[len(created)-1].Message)
 }
 
@@ -322,7 +322,7 @@ func TestLostNodeUpdatesEndpointSliceAndPDB(t *testing.T) {
 		return b.server.List(api.EndpointSlices)[0].(*discoveryv1.EndpointSlice)
 	}
 	require.Len(t, slice().Endpoints, 4)
-	b.crash("n1")
+	b.crashNodes("n1")
 	unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
 	b.advanceTo(unknown + 2*time.Second)
 	assert.EqualValues(t, 0, budget().DisruptionsAllowed)
@@ -402,10 +402,11 @@ func TestNamespaceIsEmptiedBeforeFinalization(t *testing.T) {
 	b.advanceTo(20 * time.Second)
 	require.NotNil(t, b.server.Get(api.ServiceAccounts, "default", "default"))
 	ns := b.server.Get(api.Namespaces, "", "default").(*corev1.Namespace).DeepCopy()
-	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
+	now := metav1.NewTime(b.kernel.WallClockTime(b.kernel.Now()))
 	ns.DeletionTimestamp, ns.Status.Phase = &now, corev1.NamespaceTerminating
 	b.server.Put(ns)
-	b.server.Fail = func(r *api.Request) error { // emulate admission, which rejects creations in a terminating namespace
+	// emulate admission, which rejects creations in a terminating namespace
+	b.server.FailRequest = func(r *api.Request) error {
 		if r.Verb != api.Create || r.Resource == api.Events {
 			return nil
 		}
@@ -425,7 +426,7 @@ func TestRemovedFlagsAreRejected(t *testing.T) {
 		"v1.36": "Error: unknown flag: --pod-eviction-timeout", "v1.20": ""} {
 		b := newFixture(t, 14, version)
 		why := "still running"
-		p := b.dc.Machine("cp-1").Start("kube-controller-manager", func(p *hardware.Process) {
+		p := b.datacenter.Machine("cp-1").StartProcess("kube-controller-manager", func(p *hardware.Process) {
 			Main(p, []string{"--master=https://cp-1:6443", "--pod-eviction-timeout=1m"}, version)
 		})
 		p.Wait(b.kernel.Root(), func(s hardware.ExitStatus) { why = fmt.Sprint(s.Code, " ", s.Reason) })
@@ -446,10 +447,10 @@ func TestTallyChecksEachPodsLabels(t *testing.T) {
 	own, more := map[string]string{"app": "web"}, map[string]string{"app": "web", "hash": "a"}
 	rs := &appsv1.ReplicaSet{Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: own},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: more}}}}
-	tally := podTally{rs: rs}
+	tally := incrementalPodCounter{replicaSet: rs}
 	for _, labels := range []map[string]string{more, more, own, nil, {"app": "db"}, nil, more} {
 		tally.add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: labels}}, 1)
 	}
 	assert.Equal(t, podCount{active: 4, fullyLabeled: 3}, tally.podCount)
-	assert.Equal(t, 3, tally.mismatched)
+	assert.Equal(t, 3, tally.selectorMismatchCount)
 }

@@ -26,9 +26,9 @@ func BenchmarkSchedule(b *testing.B) {
 			for i := range 50 {
 				rs := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("app-%d", i)}}
 				rs.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": rs.Name}}
-				w.put(rs)
+				w.putObject(rs)
 			}
-			w.run(time.Second)
+			w.runFor(time.Second)
 			for i := range nodes {
 				w.sched.cache.AddNode(makeNode(fmt.Sprintf("worker-%d", i), string(rune('a'+i%3))))
 			}
@@ -65,13 +65,13 @@ func BenchmarkCluster(b *testing.B) {
 		options.RateLimit.QPS = -1 // disable the rate limit
 		w := newFixtureWithOptions(b, 1, options, 36)
 		for i := range 1000 {
-			w.put(makeNode(fmt.Sprintf("worker-%d", i), string(rune('a'+i%3))))
+			w.putObject(makeNode(fmt.Sprintf("worker-%d", i), string(rune('a'+i%3))))
 		}
 		for i := range 10_000 {
-			w.put(makePod(fmt.Sprintf("web-%d", i), 10))
+			w.putObject(makePod(fmt.Sprintf("web-%d", i), 10))
 		}
-		w.run(30 * time.Second)
-		require.Len(b, w.bound, 10_000)
+		w.runFor(30 * time.Second)
+		require.Len(b, w.completedBindings, 10_000)
 		w.kernel.Close()
 	}
 	b.ReportMetric(float64(b.N)*10_000/b.Elapsed().Seconds(), "pods/s")

@@ -30,11 +30,11 @@ func (s *Scheduler) bind(info *queue.QueuedPodInfo, node string) {
 			return
 		}
 		s.freeBindRequests.Put(b)
-		s.kernel.Because(cause)
+		s.kernel.SetCause(cause)
 		s.recorder.Record(podEvent{pod: pod, eventType: corev1.EventTypeNormal, reason: "Scheduled", action: "Binding",
 			note: "Successfully assigned " + pod.Namespace + "/" + pod.Name + " to " + node,
-			trace: sim.Event{Level: sim.Story, Related: "node/" + node, Since: info.Since, Wait: info.Wait,
-				Setting: info.Setting}})
+			traceEvent: sim.Event{Level: sim.LevelStory, Related: "node/" + node, Since: info.WaitStartEvent, Wait: info.WaitDuration,
+				Setting: info.WaitSettingName}})
 	})
 }
 
@@ -49,15 +49,15 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 	freed := info.Pod.DeepCopy()
 	freed.Spec.NodeName = node
 	s.cache.ForgetPod(info.Pod.UID)
-	s.requeueOnChange(assignedPodDelete(freed))
+	s.requeueOnChange(assignedPodDeleteChange(freed))
 	f := schedulingFailure{reason: corev1.PodReasonSchedulerError, nominatedNode: new(string),
 		message: fmt.Sprintf("running Bind plugin %q: %s", "DefaultBinder", err)}
 	switch { // messages as of v1.13.0, v1.19.0 and v1.25.0
-	case s.features.Minor < 14:
+	case s.features.MinorVersion < 14:
 		f.reason, f.message = "BindingRejected", "Binding rejected: "+err.Error()
-	case s.features.Minor < 20:
+	case s.features.MinorVersion < 20:
 		f.message = "Binding rejected: " + err.Error()
-	case s.features.Minor < 26:
+	case s.features.MinorVersion < 26:
 		f.message = "binding rejected: " + f.message
 	}
 	s.scope.Go("binding failure", func(p *sim.Proc) { s.handleSchedulingFailure(p, info, f) })
@@ -78,26 +78,26 @@ const noteLengthLimit = 1024
 // handleSchedulingFailure requeues the pod, records a FailedScheduling Event and waits for the pod's status update. The
 // failure is reported even if the pod has been bound in the meantime.
 func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodInfo, f schedulingFailure) {
-	pod, known := s.lookup(info.Pod)
+	pod, known := s.latestPodFromInformer(info.Pod)
 	switch {
 	case known && pod.UID != info.Pod.UID:
 		s.queue.Done(info.Pod.UID)
 		if !known || pod.UID == info.Pod.UID { // report the failure even if the pod was deleted or bound elsewhere
-			s.kernel.Because(s.recordFailure(info.Pod, info, &f))
+			s.kernel.SetCause(s.recordFailedScheduling(info.Pod, info, &f))
 			s.updatePodStatus(p, info.Pod, f)
 			delete(s.lastFailureMessage, info.Pod.UID)
 		}
 		return
 	case !known || isAssigned(pod):
 		s.queue.Done(info.Pod.UID)
-		s.kernel.Because(s.recordFailure(info.Pod, info, &f))
+		s.kernel.SetCause(s.recordFailedScheduling(info.Pod, info, &f))
 		s.updatePodStatus(p, info.Pod, f)
 		return
 	}
 	info.PodInfo = s.cache.PodInfo(pod)
 	info.UnschedulablePlugins = f.plugins
-	info.LastFailure = s.recordFailure(pod, info, &f)
-	s.kernel.Because(info.LastFailure)
+	info.LastFailure = s.recordFailedScheduling(pod, info, &f)
+	s.kernel.SetCause(info.LastFailure)
 	nominated := pod.Status.NominatedNodeName
 	if f.nominatedNode != nil {
 		nominated = *f.nominatedNode
@@ -112,14 +112,14 @@ func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodIn
 }
 
 const (
-	getBackoffInitial = 100 * time.Millisecond // initialGetBackoff in pkg/scheduler/factory.go, v1.18
-	getBackoffMax     = time.Minute            // maximalGetBackoff in the same file
+	initialPodGetBackoff = 100 * time.Millisecond // initialGetBackoff in pkg/scheduler/factory.go, v1.18
+	maxPodGetBackoff     = time.Minute            // maximalGetBackoff in the same file
 )
 
 // requeueFromServer requeues the pod once the API server confirms that it still exists and is unscheduled
 // (pkg/scheduler/factory.go MakeDefaultErrorFunc, v1.18). It retries indefinitely.
 func (s *Scheduler) requeueFromServer(p *sim.Proc, info *queue.QueuedPodInfo) {
-	for wait := getBackoffInitial; ; {
+	for wait := initialPodGetBackoff; ; {
 		answer, err := s.client.Do(p, &api.Request{Verb: api.Get, Resource: api.Pods, Namespace: info.Pod.Namespace,
 			Name: info.Pod.Name})
 		switch {
@@ -135,17 +135,17 @@ func (s *Scheduler) requeueFromServer(p *sim.Proc, info *queue.QueuedPodInfo) {
 			s.queue.Done(info.Pod.UID)
 			return
 		}
-		wait = min(2*wait, getBackoffMax)
+		wait = min(2*wait, maxPodGetBackoff)
 		p.Sleep(wait)
 	}
 }
 
-// recordFailure records a FailedScheduling Event. Its trace event has Story level only if the pod's message has
+// recordFailedScheduling records a FailedScheduling Event. Its trace event has Story level only if the pod's message has
 // changed.
-func (s *Scheduler) recordFailure(pod *corev1.Pod, info *queue.QueuedPodInfo, f *schedulingFailure) sim.EventID {
-	level, message := sim.Detail, f.message
+func (s *Scheduler) recordFailedScheduling(pod *corev1.Pod, info *queue.QueuedPodInfo, f *schedulingFailure) sim.EventID {
+	level, message := sim.LevelDetail, f.message
 	if s.lastFailureMessage[pod.UID] != message && !hasScheduledMessage(pod, message) {
-		level = sim.Story
+		level = sim.LevelStory
 	}
 	s.lastFailureMessage[pod.UID] = message
 	note := message
@@ -154,7 +154,7 @@ func (s *Scheduler) recordFailure(pod *corev1.Pod, info *queue.QueuedPodInfo, f 
 	}
 	return s.recorder.Record(podEvent{pod: pod, eventType: corev1.EventTypeWarning, reason: "FailedScheduling",
 		action: "Scheduling", note: note,
-		trace: sim.Event{Level: level, Since: info.Since, Wait: info.Wait, Setting: info.Setting,
+		traceEvent: sim.Event{Level: level, Since: info.WaitStartEvent, Wait: info.WaitDuration, Setting: info.WaitSettingName,
 			Details: sim.Details{Name: f.fitMessage}}})
 }
 
@@ -191,7 +191,7 @@ type podConditionPatch struct {
 func (s *Scheduler) updatePodStatus(p *sim.Proc, pod *corev1.Pod, f schedulingFailure) {
 	var patch podStatusPatch
 	c := podConditionPatch{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: f.reason, Message: f.message}
-	if s.setCondition(pod, &c) {
+	if s.setConditionTimes(pod, &c) {
 		patch.Status.Conditions = []podConditionPatch{c}
 	}
 	if f.nominatedNode != nil && *f.nominatedNode != pod.Status.NominatedNodeName {
@@ -202,11 +202,11 @@ func (s *Scheduler) updatePodStatus(p *sim.Proc, pod *corev1.Pod, f schedulingFa
 	}
 }
 
-// setCondition fills in the times of c as podutil.UpdatePodCondition does. It returns false if the pod already has the
+// setConditionTimes fills in the times of c as podutil.UpdatePodCondition does. It returns false if the pod already has the
 // condition.
-func (s *Scheduler) setCondition(pod *corev1.Pod, c *podConditionPatch) bool {
+func (s *Scheduler) setConditionTimes(pod *corev1.Pod, c *podConditionPatch) bool {
 	c.LastTransitionTime = metav1.NewTime(s.now().Truncate(time.Second))
-	if s.features.Minor >= 34 { // PodObservedGenerationTracking is beta and on by default since v1.34
+	if s.features.MinorVersion >= 34 { // PodObservedGenerationTracking is beta and on by default since v1.34
 		c.ObservedGeneration = pod.Generation
 	}
 	for i := range pod.Status.Conditions {

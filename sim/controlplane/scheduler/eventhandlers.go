@@ -16,71 +16,71 @@ import (
 
 func (s *Scheduler) addEventHandlers() {
 	inf := &s.informers
-	inf.nodes.Handle(controlplane.Handler[*corev1.Node]{OnAdd: s.addNodeToCache, OnUpdate: s.updateNodeInCache,
+	inf.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{OnAdd: s.addNodeToCache, OnUpdate: s.updateNodeInCache,
 		OnDelete: func(node *corev1.Node, _ bool) { s.deleteNodeFromCache(node) }})
-	inf.pods.Handle(controlplane.Handler[*corev1.Pod]{OnAdd: s.addPod, OnUpdate: s.updatePod,
+	inf.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{OnAdd: s.addPod, OnUpdate: s.updatePod,
 		OnDelete: func(pod *corev1.Pod, _ bool) { s.deletePod(pod) }})
-	inf.claims.Handle(controlplane.Handler[*corev1.PersistentVolumeClaim]{
+	inf.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
 		OnAdd: func(claim *corev1.PersistentVolumeClaim) {
-			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.PersistentVolumeClaim, fwk.Add), NewPVC: claim})
+			s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.PersistentVolumeClaim, fwk.Add), NewPVC: claim})
 		},
 		OnUpdate: func(_, claim *corev1.PersistentVolumeClaim) {
-			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.PersistentVolumeClaim, fwk.Update), NewPVC: claim})
+			s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.PersistentVolumeClaim, fwk.Update), NewPVC: claim})
 		}})
-	inf.classes.Handle(controlplane.Handler[*storagev1.StorageClass]{
+	inf.storageClasses.AddHandler(controlplane.InformerHandler[*storagev1.StorageClass]{
 		OnAdd: func(*storagev1.StorageClass) {
-			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.StorageClass, fwk.Add)})
+			s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.StorageClass, fwk.Add)})
 		}})
-	inf.volumes.Handle(controlplane.Handler[*corev1.PersistentVolume]{
+	inf.volumes.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolume]{
 		OnAdd: func(*corev1.PersistentVolume) {
-			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.PersistentVolume, fwk.Add)})
+			s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.PersistentVolume, fwk.Add)})
 		},
 		OnUpdate: func(_, _ *corev1.PersistentVolume) {
-			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.PersistentVolume, fwk.Update)})
+			s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.PersistentVolume, fwk.Update)})
 		}})
-	if !s.features.EventsPerPlugin { // Service changes mattered to the ServiceAffinity predicate
-		changed := func() { s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.Service, fwk.Update)}) }
-		inf.services.Handle(controlplane.Handler[*corev1.Service]{OnAdd: func(*corev1.Service) { changed() },
+	if !s.features.RequeueOnlyOnPluginEvents { // Service changes mattered to the ServiceAffinity predicate
+		changed := func() { s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.Service, fwk.Update)}) }
+		inf.services.AddHandler(controlplane.InformerHandler[*corev1.Service]{OnAdd: func(*corev1.Service) { changed() },
 			OnUpdate: func(_, _ *corev1.Service) { changed() }, OnDelete: func(*corev1.Service, bool) { changed() }})
 	}
 }
 
-func clusterEvent(resource fwk.EventResource, action fwk.ActionType) fwk.ClusterEvent {
+func newClusterEvent(resource fwk.EventResource, action fwk.ActionType) fwk.ClusterEvent {
 	return fwk.ClusterEvent{Resource: resource, Action: action}
 }
 
-func (s *Scheduler) requeueOnChange(change fwk.Change) {
-	if !s.queue.Idle() {
+func (s *Scheduler) requeueOnChange(change fwk.ClusterChange) {
+	if !s.queue.CanIgnoreClusterEvents() {
 		s.queue.MoveAllToActiveOrBackoffQueue(change, nil)
 	}
 }
 
 func (s *Scheduler) addNodeToCache(node *corev1.Node) {
 	s.cache.AddNode(node)
-	if !s.queue.Idle() {
-		s.queue.MoveAllToActiveOrBackoffQueue(fwk.Change{Event: clusterEvent(fwk.Node, fwk.Add), NewNode: node},
+	if !s.queue.CanIgnoreClusterEvents() {
+		s.queue.MoveAllToActiveOrBackoffQueue(fwk.ClusterChange{Event: newClusterEvent(fwk.Node, fwk.Add), NewNode: node},
 			s.preCheckForNode(node.Name))
 	}
 }
 
 func (s *Scheduler) updateNodeInCache(old, node *corev1.Node) {
 	s.cache.AddNode(node)
-	if s.queue.Idle() {
+	if s.queue.CanIgnoreClusterEvents() {
 		return
 	}
 	if !s.features.Backoff { // up to v1.13, any node update requeues pods, even a heartbeat
-		s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.Node, fwk.Update), OldNode: old, NewNode: node})
+		s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.Node, fwk.Update), OldNode: old, NewNode: node})
 		return
 	}
 	for _, happened := range fwk.NodeSchedulingPropertiesChange(old, node) {
-		s.queue.MoveAllToActiveOrBackoffQueue(fwk.Change{Event: happened, OldNode: old, NewNode: node},
+		s.queue.MoveAllToActiveOrBackoffQueue(fwk.ClusterChange{Event: happened, OldNode: old, NewNode: node},
 			s.preCheckForNode(node.Name))
 	}
 }
 
 func (s *Scheduler) deleteNodeFromCache(node *corev1.Node) {
 	if s.features.RequeueOnNodeDelete {
-		s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.Node, fwk.Delete), OldNode: node})
+		s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.Node, fwk.Delete), OldNode: node})
 	}
 	s.cache.RemoveNode(node)
 }
@@ -88,7 +88,7 @@ func (s *Scheduler) deleteNodeFromCache(node *corev1.Node) {
 // preCheckForNode returns a check that limits a node event to the pods that could run on the node. It returns nil in
 // releases that use queueing hints instead.
 func (s *Scheduler) preCheckForNode(name string) queue.PreEnqueueCheck {
-	if s.features.QueueingHints || !s.features.EventsPerPlugin {
+	if s.features.QueueingHints || !s.features.RequeueOnlyOnPluginEvents {
 		return nil
 	}
 	node := s.cache.Node(name)
@@ -135,7 +135,7 @@ func (s *Scheduler) updatePod(old, pod *corev1.Pod) {
 // as an update. Since v1.35, the scheduler mistakes this for a pod that changed nodes, and exits. Earlier releases exit
 // only if both pods have a node, except for v1.19 to v1.23, which compare UIDs.
 func (s *Scheduler) replacePod(old, pod *corev1.Pod) {
-	minor := s.features.Minor
+	minor := s.features.MinorVersion
 	if isAssigned(old) && old.Spec.NodeName != pod.Spec.NodeName &&
 		(minor >= 35 || isAssigned(pod) && (minor < 19 || minor > 23)) {
 		status := 1
@@ -155,23 +155,23 @@ func (s *Scheduler) deletePod(pod *corev1.Pod) {
 	switch {
 	case isAssigned(pod):
 		s.cache.RemovePod(pod.UID)
-		s.requeueOnChange(assignedPodDelete(pod))
+		s.requeueOnChange(assignedPodDeleteChange(pod))
 	case isResponsibleFor(pod):
 		s.queue.Delete(pod.UID)
 		if s.cache.IsAssumed(pod.UID) {
 			s.forgetDeletedPod(pod)
 		} else if pod.Status.NominatedNodeName != "" && s.features.RequeueOnNominationLoss { // the space reserved by the nomination is free for other pods again
-			s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDelete(pod), lowerOrEqualPriority(pod))
+			s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDeleteChange(pod), lowerOrEqualPriorityCheck(pod))
 		}
 	}
 }
 
-func assignedPodDelete(pod *corev1.Pod) fwk.Change {
-	return fwk.Change{Event: clusterEvent(fwk.AssignedPod, fwk.Delete), OldPod: pod}
+func assignedPodDeleteChange(pod *corev1.Pod) fwk.ClusterChange {
+	return fwk.ClusterChange{Event: newClusterEvent(fwk.AssignedPod, fwk.Delete), OldPod: pod}
 }
 
-func lowerOrEqualPriority(than *corev1.Pod) queue.PreEnqueueCheck {
-	return func(pod *fwk.PodInfo) bool { return fwk.Priority(pod.Pod) <= fwk.Priority(than) }
+func lowerOrEqualPriorityCheck(than *corev1.Pod) queue.PreEnqueueCheck {
+	return func(pod *fwk.PodInfo) bool { return fwk.PodPriority(pod.Pod) <= fwk.PodPriority(than) }
 }
 
 // forgetDeletedPod releases the assumed place of a pod that is deleted while its binding is in flight. Up to v1.34, the
@@ -183,17 +183,17 @@ func (s *Scheduler) forgetDeletedPod(pod *corev1.Pod) {
 	freed := pod.DeepCopy()
 	freed.Spec.NodeName = s.cache.AssumedNode(pod.UID)
 	s.cache.ForgetPod(pod.UID)
-	s.requeueOnChange(assignedPodDelete(freed))
+	s.requeueOnChange(assignedPodDeleteChange(freed))
 }
 
 func (s *Scheduler) addAssignedPodToCache(pod *corev1.Pod) {
 	delete(s.lastFailureMessage, pod.UID)
 	s.cache.AddPod(pod)
-	s.notifyAssignedPodChange(fwk.Change{Event: clusterEvent(fwk.AssignedPod, fwk.Add), NewPod: pod})
+	s.notifyAssignedPodChange(fwk.ClusterChange{Event: newClusterEvent(fwk.AssignedPod, fwk.Add), NewPod: pod})
 }
 
-func (s *Scheduler) notifyAssignedPodChange(change fwk.Change) {
-	if s.queue.Idle() {
+func (s *Scheduler) notifyAssignedPodChange(change fwk.ClusterChange) {
+	if s.queue.CanIgnoreClusterEvents() {
 		return
 	}
 	if s.features.QueueingHints {
@@ -201,7 +201,7 @@ func (s *Scheduler) notifyAssignedPodChange(change fwk.Change) {
 		return
 	}
 	var labels map[string]string
-	if namespace, ok := s.informers.namespaces.Named("", change.NewPod.Namespace); ok {
+	if namespace, ok := s.informers.namespaces.GetByName("", change.NewPod.Namespace); ok {
 		labels = namespace.Labels
 	}
 	s.queue.AssignedPodAdded(change, labels)
@@ -209,11 +209,11 @@ func (s *Scheduler) notifyAssignedPodChange(change fwk.Change) {
 
 func (s *Scheduler) updateAssignedPodInCache(old, pod *corev1.Pod) {
 	s.cache.UpdatePod(pod)
-	if s.queue.Idle() {
+	if s.queue.CanIgnoreClusterEvents() {
 		return
 	}
 	for _, happened := range fwk.PodSchedulingPropertiesChange(old, pod) {
-		s.notifyAssignedPodChange(fwk.Change{Event: happened, OldPod: old, NewPod: pod})
+		s.notifyAssignedPodChange(fwk.ClusterChange{Event: happened, OldPod: old, NewPod: pod})
 	}
 }
 
@@ -230,11 +230,11 @@ func (s *Scheduler) updatePodInSchedulingQueue(old, pod *corev1.Pod) {
 	s.queue.Update(old, s.cache.PodInfo(pod))
 	was := old.Status.NominatedNodeName
 	if was != "" && was != pod.Status.NominatedNodeName && s.features.RequeueOnNominationLoss {
-		s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDelete(old), lowerOrEqualPriority(old))
+		s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDeleteChange(old), lowerOrEqualPriorityCheck(old))
 	}
 }
 
-// lookup returns the current version of pod from the informer's cache.
-func (s *Scheduler) lookup(pod *corev1.Pod) (*corev1.Pod, bool) {
+// latestPodFromInformer returns the current version of pod from the informer's cache.
+func (s *Scheduler) latestPodFromInformer(pod *corev1.Pod) (*corev1.Pod, bool) {
 	return s.informers.pods.Get(api.KeyOf(pod))
 }

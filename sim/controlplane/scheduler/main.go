@@ -27,24 +27,26 @@ const insecurePort = 10251
 
 type flags struct {
 	Options
-	kubeconfig, master, authentication, config string
-	port                                       int
-	insecurePort                               int // --port in releases that have it; 0 disables it
-	leaderElection                             controlplane.LeaderElectionConfig
+	kubeconfig, masterURL, authenticationKubeconfig, configFile string
+	port                                                        int
+	insecurePort                                                int // --port in releases that have it; 0 disables it
+	leaderElection                                              controlplane.LeaderElectionConfig
 }
 
-// View is the state that a kube-scheduler exposes to observers (hardware.Process.View).
-type View struct {
+// ProcessView is the state that a kube-scheduler exposes to observers (hardware.Process.View).
+type ProcessView struct {
 	Elector   *controlplane.LeaderElector
 	Scheduler *Scheduler
 }
 
 // IsLeader reports whether the process is scheduling pods, either because it believes it is the leader or because
 // leader election is disabled.
-func (v *View) IsLeader() bool { return v.Elector == nil || v.Elector.Leading() }
+func (v *ProcessView) IsLeader() bool { return v.Elector == nil || v.Elector.Leading() }
 
-// Pending returns the number of pods in the active, backoff and unschedulable queues.
-func (v *View) Pending() (active, backoff, unschedulable int) { return v.Scheduler.queue.Len() }
+// PendingPodCounts returns the number of pods in the active, backoff and unschedulable queues.
+func (v *ProcessView) PendingPodCounts() (active, backoff, unschedulable int) {
+	return v.Scheduler.queue.Len()
+}
 
 // Flags returns the names of a release's kube-scheduler flags: those that are modeled, and those that are accepted but
 // ignored.
@@ -56,7 +58,7 @@ func newFlags(release *api.Release) *flags {
 	f := &flags{Options: defaultOptions(fwk.FeaturesOf(release)), port: securePort,
 		leaderElection: controlplane.DefaultLeaderElection("kube-scheduler", release)}
 	f.leaderElection.ReleaseOnCancel = release.SchedulerHandlesSIGTERM
-	f.leaderElection.Reporter = defaultSchedulerName
+	f.leaderElection.EventSourceComponent = defaultSchedulerName
 	return f
 }
 
@@ -64,9 +66,9 @@ func newFlags(release *api.Release) *flags {
 func (f *flags) flagSet(release *api.Release) *controlplane.Flags {
 	set := controlplane.NewFlags("kube-scheduler")
 	set.StringVar(&f.kubeconfig, "kubeconfig", "", "")
-	set.StringVar(&f.master, "master", "", "")
-	set.StringVar(&f.authentication, "authentication-kubeconfig", "", "")
-	set.StringVar(&f.config, "config", "", "")
+	set.StringVar(&f.masterURL, "master", "", "")
+	set.StringVar(&f.authenticationKubeconfig, "authentication-kubeconfig", "", "")
+	set.StringVar(&f.configFile, "config", "", "")
 	set.IntVar(&f.port, "secure-port", f.port, "")
 	if release.HasFlag("kube-scheduler", "port") {
 		set.IntVar(&f.insecurePort, "port", insecurePort, "")
@@ -82,9 +84,9 @@ func (f *flags) flagSet(release *api.Release) *controlplane.Flags {
 		set.StringVar(&f.leaderElection.Name, "lock-object-name", f.leaderElection.Name, "")
 		set.StringVar(&f.leaderElection.Namespace, "lock-object-namespace", f.leaderElection.Namespace, "")
 	}
-	set.AcceptSwitches("authentication-skip-lookup", "authentication-tolerate-lookup-failure", "contention-profiling",
+	set.DeclareIgnoredBools("authentication-skip-lookup", "authentication-tolerate-lookup-failure", "contention-profiling",
 		"profiling", "permit-address-sharing", "permit-port-sharing", "disable-http2-serving")
-	set.Accept("allow-metric-labels", "allow-metric-labels-manifest", "authentication-token-webhook-cache-ttl",
+	set.DeclareIgnored("allow-metric-labels", "allow-metric-labels-manifest", "authentication-token-webhook-cache-ttl",
 		"authorization-always-allow-paths", "authorization-kubeconfig", "authorization-webhook-cache-authorized-ttl",
 		"authorization-webhook-cache-unauthorized-ttl", "bind-address", "cert-dir", "client-ca-file", "disabled-metrics",
 		"emulated-version", "feature-gates", "http2-max-streams-per-connection", "kube-api-content-type",
@@ -95,12 +97,12 @@ func (f *flags) flagSet(release *api.Release) *controlplane.Flags {
 		"tls-curve-preferences", "tls-min-version", "tls-private-key-file", "tls-sni-cert-key", "v", "vmodule",
 		"write-config-to")
 	if release.HasFlag("kube-scheduler", "address") {
-		set.Accept("address")
+		set.DeclareIgnored("address")
 	}
 	if release.Minor < 26 { // klog flags, and flags for the insecure port and scheduling policies
-		set.AcceptSwitches("logtostderr", "alsologtostderr", "add-dir-header", "skip-headers", "skip-log-headers",
+		set.DeclareIgnoredBools("logtostderr", "alsologtostderr", "add-dir-header", "skip-headers", "skip-log-headers",
 			"one-output", "use-legacy-policy-config")
-		set.Accept("algorithm-provider", "policy-config-file", "policy-configmap",
+		set.DeclareIgnored("algorithm-provider", "policy-config-file", "policy-configmap",
 			"policy-configmap-namespace", "scheduler-name", "hard-pod-affinity-symmetric-weight", "log-backtrace-at",
 			"log-dir", "log-file", "log-file-max-size", "stderrthreshold", "experimental-logging-sanitization")
 	}
@@ -118,12 +120,12 @@ func Main(p *hardware.Process, argv []string, version string) {
 	if !f.flagSet(release).ParseOrExit(p, argv) {
 		return
 	}
-	config, err := f.complete(p)
+	config, err := f.loadClientConfig(p)
 	if err == nil {
 		err = f.RateLimit.Check()
 	}
 	if err == nil {
-		err = f.checkElection()
+		err = f.validateLeaderElection()
 	}
 	if err != nil {
 		p.Exit(1, err.Error())
@@ -137,39 +139,40 @@ func Main(p *hardware.Process, argv []string, version string) {
 	}
 	client := controlplane.NewClient(p, config)
 	f.Host, f.Exit = p.Machine().Name, p.Exit
-	view := &View{Scheduler: New(client, release, f.Options, p.Machine().Clock().Now)}
+	view := &ProcessView{Scheduler: New(client, release, f.Options, p.Machine().Clock().Now)}
 	if f.leaderElection.Enabled {
 		if view.Elector, err = controlplane.NewLeaderElector(p, client, f.leaderElection); err != nil {
 			p.Exit(1, "couldn't create leader elector: "+err.Error())
 			return
 		}
 	}
-	p.Publish(view)
+	p.PublishView(view)
 	run := p.Scope().Child("run")
 	if release.SchedulerHandlesSIGTERM {
-		p.OnTerm(func() {
-			p.OnTerm(func() { p.Exit(1, "second signal") }) // a second signal exits immediately (apiserver pkg/server/signal.go)
-			terminate(p, run, view)
+		p.OnSIGTERM(func() {
+			// a second signal exits immediately (apiserver pkg/server/signal.go)
+			p.OnSIGTERM(func() { p.Exit(1, "second signal") })
+			handleSIGTERM(p, run, view)
 		})
 	}
 	run.Go("kube-scheduler", func(proc *sim.Proc) {
-		if f.authentication != "" {
+		if f.authenticationKubeconfig != "" {
 			// a failed lookup is tolerated; callers are then treated as anonymous
-			_ = controlplane.LookUpAuthentication(proc, client)
+			_ = controlplane.ReadAuthenticationConfigMap(proc, client)
 		}
 		health.Serve()
 		view.Scheduler.Start(proc) // sync the caches before leader election starts
 		if view.Elector == nil {
-			p.Changed()
+			p.NotifyViewChanged()
 			view.Scheduler.Run(proc)
 		}
 		view.Elector.Run(proc, view.Scheduler.Run)
-		p.Exit(release.SchedulerLostExit.Code, release.SchedulerLostExit.Message)
+		p.Exit(release.SchedulerExitOnLockLoss.Code, release.SchedulerExitOnLockLoss.Message)
 	})
 }
 
-// checkElection validates the leader election settings before startup.
-func (f *flags) checkElection() error {
+// validateLeaderElection validates the leader election settings before startup.
+func (f *flags) validateLeaderElection() error {
 	c := &f.leaderElection
 	path := field.NewPath("leaderElection")
 	var all field.ErrorList
@@ -177,7 +180,7 @@ func (f *flags) checkElection() error {
 		all = append(all, field.Invalid(path.Child("leaseDuration"), metav1.Duration{Duration: c.RenewDeadline},
 			"must be greater than `RenewDeadline`"))
 	}
-	err := c.CheckLock()
+	err := c.ValidateLockType()
 	if err != nil && c.OnlyLeaseLocks {
 		all = append(all, field.Invalid(path.Child("resourceLock"), c.ResourceLock, err.Error()))
 	}
@@ -190,9 +193,9 @@ func (f *flags) checkElection() error {
 	return nil
 }
 
-// terminate handles SIGTERM. A leader stops scheduling and releases its lock before it exits, so that a standby need
+// handleSIGTERM handles SIGTERM. A leader stops scheduling and releases its lock before it exits, so that a standby need
 // not wait for the Lease to expire.
-func terminate(p *hardware.Process, run *sim.Scope, view *View) {
+func handleSIGTERM(p *hardware.Process, run *sim.Scope, view *ProcessView) {
 	run.Kill("SIGTERM")
 	if view.Elector == nil {
 		p.Exit(1, "finished without leader elect")
@@ -220,15 +223,15 @@ type configuration struct {
 	PodMaxBackoffSeconds     *int64 `json:"podMaxBackoffSeconds"`
 }
 
-// complete reads the configuration and kubeconfig files named by the flags and returns the client configuration.
-func (f *flags) complete(p *hardware.Process) (controlplane.ClientConfig, error) {
+// loadClientConfig reads the configuration and kubeconfig files named by the flags and returns the client configuration.
+func (f *flags) loadClientConfig(p *hardware.Process) (controlplane.ClientConfig, error) {
 	config := controlplane.ClientConfig{User: "system:kube-scheduler"}
-	if f.config != "" {
+	if f.configFile != "" {
 		if err := f.readConfiguration(p); err != nil {
 			return config, err
 		}
 	}
-	if f.kubeconfig == "" && f.master == "" {
+	if f.kubeconfig == "" && f.masterURL == "" {
 		return config, controlplane.ErrNoConfiguration
 	}
 	if f.kubeconfig != "" {
@@ -237,21 +240,21 @@ func (f *flags) complete(p *hardware.Process) (controlplane.ClientConfig, error)
 			return config, err
 		}
 	}
-	if f.master != "" {
-		config.Server = f.master
+	if f.masterURL != "" {
+		config.Server = f.masterURL
 	}
 	return config, nil
 }
 
 func (f *flags) readConfiguration(p *hardware.Process) error {
-	text, err := p.ReadFile(f.config)
+	text, err := p.ReadFile(f.configFile)
 	if err != nil {
 		return err
 	}
 	var c configuration
 	// The real program rejects unknown fields. ksim also rejects real fields that it does not model.
 	if err := yaml.UnmarshalStrict(text, &c); err != nil {
-		return fmt.Errorf("%s: %w", f.config, err)
+		return fmt.Errorf("%s: %w", f.configFile, err)
 	}
 	if c.Kind != "KubeSchedulerConfiguration" || !strings.HasPrefix(c.APIVersion, "kubescheduler.config.k8s.io/") {
 		return fmt.Errorf("couldn't decode as KubeSchedulerConfiguration, got %s: %s", c.APIVersion, c.Kind)
@@ -281,7 +284,7 @@ func (f *flags) readConfiguration(p *hardware.Process) error {
 			continue
 		}
 		if *d.to, err = time.ParseDuration(d.text); err != nil {
-			return fmt.Errorf("%s: %w", f.config, err)
+			return fmt.Errorf("%s: %w", f.configFile, err)
 		}
 	}
 	return nil

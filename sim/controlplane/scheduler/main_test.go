@@ -19,30 +19,30 @@ import (
 // processFixture is a test datacenter with one API server and machines that run kube-scheduler as a process.
 type processFixture struct {
 	*fixture
-	dc  *hardware.Datacenter
-	api *hardware.Process
+	datacenter       *hardware.Datacenter
+	apiServerProcess *hardware.Process
 }
 
 func newProcessFixture(t *testing.T, seed uint64, schedulers ...string) *processFixture {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
 	c := &processFixture{fixture: &fixture{t: t, kernel: k, server: fakeapi.New(k)},
-		dc: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond})}
-	lb := c.dc.AddMachine(hardware.MachineSpec{Name: "lb-1"})
+		datacenter: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond})}
+	lb := c.datacenter.AddMachine(hardware.MachineSpec{Name: "lb-1"})
 	lb.PowerOn()
-	c.api = lb.Start("kube-apiserver", c.serve)
+	c.apiServerProcess = lb.StartProcess("kube-apiserver", c.serveFakeAPI)
 	for _, name := range schedulers {
-		m := c.dc.AddMachine(hardware.MachineSpec{Name: name})
+		m := c.datacenter.AddMachine(hardware.MachineSpec{Name: name})
 		m.PowerOn()
 		m.Disk().WriteFileSync("/etc/kubernetes/scheduler.conf",
 			controlplane.Kubeconfig("https://lb-1:6443", "system:kube-scheduler"))
 	}
-	c.put(makeNode("worker-1", "a"))
+	c.putObject(makeNode("worker-1", "a"))
 	return c
 }
 
-// serve serves the fake API server over the simulated network.
-func (c *processFixture) serve(p *hardware.Process) {
+// serveFakeAPI serves the fake API server over the simulated network.
+func (c *processFixture) serveFakeAPI(p *hardware.Process) {
 	client := &bindingClient{c.server.Client(p.Scope()), c.fixture}
 	_, err := p.Serve(6443, func(call *hardware.Call) {
 		r := call.Request.(*api.Request)
@@ -67,15 +67,15 @@ func (c *processFixture) serve(p *hardware.Process) {
 	require.NoError(c.t, err)
 }
 
-func (c *processFixture) start(machine, version string, args ...string) (p *hardware.Process, ended *hardware.ExitStatus) {
+func (c *processFixture) startScheduler(machine, version string, args ...string) (p *hardware.Process, ended *hardware.ExitStatus) {
 	argv := append([]string{"--kubeconfig=/etc/kubernetes/scheduler.conf", "--leader-elect=true"}, args...)
-	p = c.dc.Machine(machine).Start("kube-scheduler", func(p *hardware.Process) { Main(p, argv, version) })
+	p = c.datacenter.Machine(machine).StartProcess("kube-scheduler", func(p *hardware.Process) { Main(p, argv, version) })
 	ended = &hardware.ExitStatus{Code: -100}
 	p.Wait(c.kernel.Root(), func(s hardware.ExitStatus) { *ended = s })
 	return p, ended
 }
 
-func (c *processFixture) holder() string {
+func (c *processFixture) leaseHolder() string {
 	lease, ok := c.server.Get(api.Leases, "kube-system", "kube-scheduler").(*coordinationv1.Lease)
 	if !ok || lease.Spec.HolderIdentity == nil {
 		return ""
@@ -84,76 +84,76 @@ func (c *processFixture) holder() string {
 }
 
 func isLeading(p *hardware.Process) bool {
-	view, ok := p.View().(*View)
+	view, ok := p.PublishedView().(*ProcessView)
 	return ok && view.IsLeader()
 }
 
 func TestSIGTERMReleasesLease(t *testing.T) {
 	c := newProcessFixture(t, 1, "cp-1", "cp-2")
-	first, ended := c.start("cp-1", "v1.36")
-	c.run(5 * time.Second)
-	second, _ := c.start("cp-2", "v1.36")
-	c.run(10 * time.Second)
+	first, ended := c.startScheduler("cp-1", "v1.36")
+	c.runFor(5 * time.Second)
+	second, _ := c.startScheduler("cp-2", "v1.36")
+	c.runFor(10 * time.Second)
 	require.True(t, isLeading(first))
 	require.False(t, isLeading(second))
 	first.Signal(hardware.SIGTERM)
-	c.run(100 * time.Millisecond)
+	c.runFor(100 * time.Millisecond)
 	assert.Equal(t, 0, ended.Code)
-	assert.Empty(t, c.holder(), "released")
-	c.run(4400 * time.Millisecond)
+	assert.Empty(t, c.leaseHolder(), "released")
+	c.runFor(4400 * time.Millisecond)
 	assert.True(t, isLeading(second), "at its next look, at most 4.4 s later")
-	c.put(makePod("web-1", 100))
-	c.run(time.Second)
+	c.putObject(makePod("web-1", 100))
+	c.runFor(time.Second)
 	assert.Equal(t, "worker-1", c.nodeOf("web-1"))
 }
 
 func TestSIGTERMBeforeV122KeepsTheLease(t *testing.T) {
 	c := newProcessFixture(t, 1, "cp-1")
-	p, ended := c.start("cp-1", "v1.21")
-	c.run(5 * time.Second)
+	p, ended := c.startScheduler("cp-1", "v1.21")
+	c.runFor(5 * time.Second)
 	p.Signal(hardware.SIGTERM)
-	c.run(time.Second)
+	c.runFor(time.Second)
 	assert.Equal(t, 143, ended.Code, "it does not handle the signal")
-	assert.NotEmpty(t, c.holder())
+	assert.NotEmpty(t, c.leaseHolder())
 }
 
 // A second signal exits immediately (apiserver pkg/server/signal.go).
 func TestSecondSIGTERMAbortsLeaseRelease(t *testing.T) {
 	c := newProcessFixture(t, 1, "cp-1")
-	p, ended := c.start("cp-1", "v1.36")
-	c.run(5 * time.Second)
-	c.server.Hang = func(*api.Request) bool { return true }
+	p, ended := c.startScheduler("cp-1", "v1.36")
+	c.runFor(5 * time.Second)
+	c.server.ShouldHang = func(*api.Request) bool { return true }
 	p.Signal(hardware.SIGTERM)
-	c.run(time.Second)
+	c.runFor(time.Second)
 	require.True(t, p.Alive(), "it tries to release for 5 s")
 	p.Signal(hardware.SIGTERM)
-	c.run(time.Second)
+	c.runFor(time.Second)
 	assert.Equal(t, 1, ended.Code)
 }
 
 // Without leader election, Run returns an error after the scheduler stops (v1.36 cmd/kube-scheduler/app/server.go).
 func TestSIGTERMWithoutLeaderElectionIsAnError(t *testing.T) {
 	c := newProcessFixture(t, 1, "cp-1")
-	p, ended := c.start("cp-1", "v1.36", "--leader-elect=false")
-	c.run(5 * time.Second)
+	p, ended := c.startScheduler("cp-1", "v1.36", "--leader-elect=false")
+	c.runFor(5 * time.Second)
 	require.True(t, isLeading(p))
 	p.Signal(hardware.SIGTERM)
-	c.run(time.Second)
+	c.runFor(time.Second)
 	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: "finished without leader elect"}, *ended)
 }
 
 func TestStandbyWaitsForKilledSchedulersLeaseToExpire(t *testing.T) {
 	c := newProcessFixture(t, 1, "cp-1", "cp-2")
-	first, _ := c.start("cp-1", "v1.36")
-	c.run(5 * time.Second)
-	second, _ := c.start("cp-2", "v1.36")
-	c.run(10 * time.Second)
+	first, _ := c.startScheduler("cp-1", "v1.36")
+	c.runFor(5 * time.Second)
+	second, _ := c.startScheduler("cp-2", "v1.36")
+	c.runFor(10 * time.Second)
 	first.Signal(hardware.SIGKILL)
-	c.put(makePod("web-1", 100))
-	c.run(12 * time.Second)
+	c.putObject(makePod("web-1", 100))
+	c.runFor(12 * time.Second)
 	require.False(t, isLeading(second))
 	require.Empty(t, c.nodeOf("web-1"))
-	c.run(12 * time.Second)
+	c.runFor(12 * time.Second)
 	assert.True(t, isLeading(second))
 	assert.Equal(t, "worker-1", c.nodeOf("web-1"), "what was created meanwhile is scheduled at once")
 	var scheduled sim.Event
@@ -183,13 +183,13 @@ func (c *processFixture) findCause(id sim.EventID, reason string) sim.EventID {
 // status 1.
 func TestLosingLeaseExitsWithStatusOne(t *testing.T) {
 	c := newProcessFixture(t, 1, "cp-1")
-	p, ended := c.start("cp-1", "v1.36")
-	c.run(5 * time.Second)
+	p, ended := c.startScheduler("cp-1", "v1.36")
+	c.runFor(5 * time.Second)
 	require.True(t, isLeading(p))
-	c.server.Hang = func(*api.Request) bool { return true }
-	c.run(9 * time.Second)
+	c.server.ShouldHang = func(*api.Request) bool { return true }
+	c.runFor(9 * time.Second)
 	require.True(t, p.Alive())
-	c.run(10 * time.Second)
+	c.runFor(10 * time.Second)
 	assert.Equal(t, 1, ended.Code)
 	assert.Equal(t, "Leaderelection lost", ended.Reason)
 }
@@ -197,11 +197,11 @@ func TestLosingLeaseExitsWithStatusOne(t *testing.T) {
 // Caches are synced before leader election starts, so a scheduler that cannot list never becomes leader.
 func TestCachesSyncBeforeLeaderElection(t *testing.T) {
 	c := newProcessFixture(t, 1, "cp-1")
-	c.server.Hang = func(r *api.Request) bool { return r.Verb == api.List && r.Resource == api.StorageClasses }
-	p, _ := c.start("cp-1", "v1.36")
-	c.run(time.Minute)
+	c.server.ShouldHang = func(r *api.Request) bool { return r.Verb == api.List && r.Resource == api.StorageClasses }
+	p, _ := c.startScheduler("cp-1", "v1.36")
+	c.runFor(time.Minute)
 	assert.False(t, isLeading(p))
-	assert.Empty(t, c.holder())
+	assert.Empty(t, c.leaseHolder())
 }
 
 func TestSchedulerFlags(t *testing.T) {
@@ -216,8 +216,8 @@ func TestSchedulerFlags(t *testing.T) {
 		{"v1.36", "--config=/none", "open /none: "},
 	} {
 		c := newProcessFixture(t, 1, "cp-1")
-		_, ended := c.start("cp-1", tc.version, tc.flag)
-		c.run(time.Second)
+		_, ended := c.startScheduler("cp-1", tc.version, tc.flag)
+		c.runFor(time.Second)
 		assert.Equal(t, 1, ended.Code, tc.flag)
 		assert.Contains(t, ended.Reason, tc.why)
 	}
@@ -228,37 +228,37 @@ func TestSchedulerFlags(t *testing.T) {
 
 func TestConfigurationFile(t *testing.T) {
 	c := newProcessFixture(t, 1, "cp-1")
-	require.NoError(t, c.dc.Machine("cp-1").Disk().WriteFileSync("/etc/kubernetes/scheduler.yaml", []byte(`
+	require.NoError(t, c.datacenter.Machine("cp-1").Disk().WriteFileSync("/etc/kubernetes/scheduler.yaml", []byte(`
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
 clientConnection: {kubeconfig: /etc/kubernetes/scheduler.conf}
 leaderElection: {leaderElect: false}
 podMaxBackoffSeconds: 3
 `)))
-	p := c.dc.Machine("cp-1").Start("kube-scheduler", func(p *hardware.Process) {
+	p := c.datacenter.Machine("cp-1").StartProcess("kube-scheduler", func(p *hardware.Process) {
 		Main(p, []string{"--config=/etc/kubernetes/scheduler.yaml"}, "v1.36")
 	})
-	c.put(makePod("web-1", 100))
-	c.run(2 * time.Second)
+	c.putObject(makePod("web-1", 100))
+	c.runFor(2 * time.Second)
 	assert.Equal(t, "worker-1", c.nodeOf("web-1"))
-	assert.Empty(t, c.holder())
-	assert.Equal(t, 3*time.Second, p.View().(*View).Scheduler.options.PodMaxBackoff)
+	assert.Empty(t, c.leaseHolder())
+	assert.Equal(t, 3*time.Second, p.PublishedView().(*ProcessView).Scheduler.options.PodMaxBackoff)
 }
 
 // The scheduler's Events use the events.k8s.io form: they have a reporting instance instead of a source, and repeats
 // form a series.
 func TestEventObjects(t *testing.T) {
 	c := newProcessFixture(t, 1, "cp-1")
-	c.start("cp-1", "v1.36")
-	c.run(5 * time.Second)
-	c.put(makePod("web-1", 100))
-	c.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
-	c.run(time.Second)
+	c.startScheduler("cp-1", "v1.36")
+	c.runFor(5 * time.Second)
+	c.putObject(makePod("web-1", 100))
+	c.putObject(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
+	c.runFor(time.Second)
 	for range 3 {
-		c.update(makeNode("worker-1", "a", tainted("x", corev1.TaintEffectPreferNoSchedule)))
-		c.run(12 * time.Second)
-		c.update(makeNode("worker-1", "a"))
-		c.run(12 * time.Second)
+		c.updateObject(makeNode("worker-1", "a", withTaint("x", corev1.TaintEffectPreferNoSchedule)))
+		c.runFor(12 * time.Second)
+		c.updateObject(makeNode("worker-1", "a"))
+		c.runFor(12 * time.Second)
 	}
 	kinds := map[string]int{}
 	for _, obj := range c.server.List(api.Events) {

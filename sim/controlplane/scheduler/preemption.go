@@ -26,7 +26,7 @@ func (s *Scheduler) preempt(p *sim.Proc, pod *fwk.PodInfo, result *fwk.PostFilte
 		}
 	}
 	if !s.features.AsyncPreemption {
-		_, err := controlplane.Parallel(p, len(victims), func(p *sim.Proc, i int) error {
+		_, err := controlplane.RunInParallel(p, len(victims), func(p *sim.Proc, i int) error {
 			return s.preemptPod(p, pod.Pod, victims[i], result.NominatedNodeName)
 		})
 		if err == nil {
@@ -37,7 +37,7 @@ func (s *Scheduler) preempt(p *sim.Proc, pod *fwk.PodInfo, result *fwk.PostFilte
 	if len(victims) == 0 {
 		return nil
 	}
-	s.preempting[pod.Pod.UID] = &preemption{}
+	s.preemptionsByPod[pod.Pod.UID] = &preemption{}
 	s.scope.Go("preemption", func(p *sim.Proc) { s.prepareCandidateAsync(p, pod.Pod, victims, result.NominatedNodeName) })
 	return nil
 }
@@ -47,14 +47,14 @@ func (s *Scheduler) preempt(p *sim.Proc, pod *fwk.PodInfo, result *fwk.PostFilte
 func (s *Scheduler) prepareCandidateAsync(p *sim.Proc, pod *corev1.Pod, victims []*corev1.Pod, node string) {
 	s.clearLowerNominations(p, pod, node)
 	last := len(victims) - 1
-	_, err := controlplane.Parallel(p, last, func(p *sim.Proc, i int) error {
+	_, err := controlplane.RunInParallel(p, last, func(p *sim.Proc, i int) error {
 		return s.preemptPod(p, pod, victims[i], node)
 	})
 	if err == nil {
-		s.preempting[pod.UID].lastVictim = victims[last]
+		s.preemptionsByPod[pod.UID].lastVictim = victims[last]
 		err = s.preemptPod(p, pod, victims[last], node)
 	}
-	delete(s.preempting, pod.UID)
+	delete(s.preemptionsByPod, pod.UID)
 	if err != nil {
 		s.queue.Activate(pod.UID)
 	}
@@ -62,14 +62,14 @@ func (s *Scheduler) prepareCandidateAsync(p *sim.Proc, pod *corev1.Pod, victims 
 
 // isRunningPreemption reports whether the pod still has victims that are waiting to be deleted.
 func (s *Scheduler) isRunningPreemption(pod *corev1.Pod) bool {
-	underway := s.preempting[pod.UID]
+	underway := s.preemptionsByPod[pod.UID]
 	if underway == nil {
 		return false
 	}
 	if underway.lastVictim == nil {
 		return true
 	}
-	victim, known := s.lookup(underway.lastVictim)
+	victim, known := s.latestPodFromInformer(underway.lastVictim)
 	return known && victim.DeletionTimestamp == nil
 }
 
@@ -79,12 +79,12 @@ func (s *Scheduler) preemptPod(p *sim.Proc, pod, victim *corev1.Pod, node string
 		c := podConditionPatch{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue,
 			Reason:  corev1.PodReasonPreemptionByScheduler,
 			Message: defaultSchedulerName + ": preempting to accommodate a higher priority pod"}
-		if s.features.Minor < 27 { // reason and message as of v1.26.0
+		if s.features.MinorVersion < 27 { // reason and message as of v1.26.0
 			c.Reason = "PreemptionByKubeScheduler"
 			c.Message = fmt.Sprintf("Kube-scheduler: preempting to accommodate a higher priority pod: %s/%s",
 				pod.Namespace, pod.Name)
 		}
-		if s.setCondition(victim, &c) {
+		if s.setConditionTimes(victim, &c) {
 			var patch podStatusPatch
 			patch.Status.Conditions = []podConditionPatch{c}
 			if err := s.patchStatus(p, victim, &patch); err != nil {
@@ -98,9 +98,9 @@ func (s *Scheduler) preemptPod(p *sim.Proc, pod, victim *corev1.Pod, node string
 		return ignoreNotFound(err)
 	}
 	s.recorder.Record(podEvent{pod: victim, eventType: corev1.EventTypeNormal, reason: "Preempted", action: "Preempting",
-		related: pod, note: s.preemptedMessage(pod, node), trace: sim.Event{Level: sim.Story, Related: api.EventName(pod),
+		relatedPod: pod, note: s.preemptedMessage(pod, node), traceEvent: sim.Event{Level: sim.LevelStory, Related: api.TraceObjectName(pod),
 			Message: fmt.Sprintf("Preempted by %s/%s (priority %d) on node %s", pod.Namespace, pod.Name,
-				fwk.Priority(pod), node)}})
+				fwk.PodPriority(pod), node)}})
 	return nil
 }
 
@@ -115,11 +115,11 @@ func ignoreNotFound(err error) error {
 // later.
 func (s *Scheduler) preemptedMessage(pod *corev1.Pod, node string) string {
 	switch {
-	case s.features.Minor >= 29:
+	case s.features.MinorVersion >= 29:
 		return fmt.Sprintf("Preempted by pod %s on node %s", pod.UID, node)
-	case s.features.Minor >= 27:
+	case s.features.MinorVersion >= 27:
 		return fmt.Sprintf("Preempted by a pod on node %s", node)
-	case s.features.Minor < 16:
+	case s.features.MinorVersion < 16:
 		return fmt.Sprintf("by %s/%s on node %s", pod.Namespace, pod.Name, node)
 	}
 	return fmt.Sprintf("Preempted by %s/%s on node %s", pod.Namespace, pod.Name, node)
@@ -128,7 +128,7 @@ func (s *Scheduler) preemptedMessage(pod *corev1.Pod, node string) string {
 // clearLowerNominations clears the nominations of lower-priority pods for node, because they may no longer fit.
 func (s *Scheduler) clearLowerNominations(p *sim.Proc, pod *corev1.Pod, node string) {
 	for _, other := range append([]*fwk.PodInfo(nil), s.queue.NominatedPodsForNode(node)...) {
-		if fwk.Priority(other.Pod) >= fwk.Priority(pod) || other.Pod.Status.NominatedNodeName == "" {
+		if fwk.PodPriority(other.Pod) >= fwk.PodPriority(pod) || other.Pod.Status.NominatedNodeName == "" {
 			continue
 		}
 		var patch podStatusPatch

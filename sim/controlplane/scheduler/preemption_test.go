@@ -27,20 +27,20 @@ func TestPreemptionMakesRoom(t *testing.T) {
 	for _, minor := range []int{20, 28, 31, 36} {
 		t.Run(fmt.Sprintf("v1.%d", minor), func(t *testing.T) {
 			w := newFixture(t, 1, minor)
-			w.put(makeNode("worker-1", "a"))
-			w.put(makeNode("worker-2", "b"))
-			w.put(makePod("low-1", 3000, onNode("worker-1"), withPriority(10)))
-			w.put(makePod("low-2", 3000, onNode("worker-2"), withPriority(5)))
-			w.run(time.Second)
-			w.put(makePod("high", 3000, withPriority(100)))
-			w.run(3 * time.Second)
+			w.putObject(makeNode("worker-1", "a"))
+			w.putObject(makeNode("worker-2", "b"))
+			w.putObject(makePod("low-1", 3000, withNodeName("worker-1"), withPriority(10)))
+			w.putObject(makePod("low-2", 3000, withNodeName("worker-2"), withPriority(5)))
+			w.runFor(time.Second)
+			w.putObject(makePod("high", 3000, withPriority(100)))
+			w.runFor(3 * time.Second)
 			assert.Equal(t, []string{"pod/default/low-2"}, w.eventsOf("Preempted"), "the least important victim")
 			require.NotNil(t, w.pod("low-2").DeletionTimestamp)
 			assert.Equal(t, "worker-2", w.pod("high").Status.NominatedNodeName)
-			w.put(makePod("rival", 3000, withPriority(50))) // this pod must not take the space being freed
-			w.run(time.Second)
+			w.putObject(makePod("rival", 3000, withPriority(50))) // this pod must not take the space being freed
+			w.runFor(time.Second)
 			w.server.Remove(w.pod("low-2"))
-			w.run(12 * time.Second)
+			w.runFor(12 * time.Second)
 			assert.Equal(t, "worker-2", w.nodeOf("high"))
 			assert.Equal(t, "", w.nodeOf("rival"))
 			assert.Equal(t, []string{"pod/default/low-2", "pod/default/low-1"}, w.eventsOf("Preempted"),
@@ -53,28 +53,28 @@ func TestPreemptionMakesRoom(t *testing.T) {
 func TestNoFurtherPreemptionWhileVictimTerminates(t *testing.T) {
 	for _, minor := range []int{20, 28, 36} {
 		w := newFixture(t, 1, minor)
-		w.put(makeNode("worker-1", "a"))
-		w.put(makeNode("worker-2", "b"))
-		w.put(makePod("low-1", 3000, onNode("worker-1"), withPriority(5)))
-		w.put(makePod("low-2", 3000, onNode("worker-2"), withPriority(5)))
-		w.run(time.Second)
-		w.put(makePod("high", 3000, withPriority(100)))
-		w.run(3 * time.Second)
+		w.putObject(makeNode("worker-1", "a"))
+		w.putObject(makeNode("worker-2", "b"))
+		w.putObject(makePod("low-1", 3000, withNodeName("worker-1"), withPriority(5)))
+		w.putObject(makePod("low-2", 3000, withNodeName("worker-2"), withPriority(5)))
+		w.runFor(time.Second)
+		w.putObject(makePod("high", 3000, withPriority(100)))
+		w.runFor(3 * time.Second)
 		require.Len(t, w.eventsOf("Preempted"), 1)
-		w.put(makePod("cheapest", 3000, onNode("worker-3"), withPriority(1)))
-		w.put(makeNode("worker-3", "c"))
-		w.run(15 * time.Second)
+		w.putObject(makePod("cheapest", 3000, withNodeName("worker-3"), withPriority(1)))
+		w.putObject(makeNode("worker-3", "c"))
+		w.runFor(15 * time.Second)
 		assert.Len(t, w.eventsOf("Preempted"), 1, "v1.%d", minor)
 	}
 }
 
 func TestPreemptionNever(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.put(makeNode("worker-1", "a"))
-	w.put(makePod("low", 3000, onNode("worker-1")))
+	w.putObject(makeNode("worker-1", "a"))
+	w.putObject(makePod("low", 3000, withNodeName("worker-1")))
 	never := corev1.PreemptNever
-	w.put(makePod("high", 3000, withPriority(100), func(p *corev1.Pod) { p.Spec.PreemptionPolicy = &never }))
-	w.run(2 * time.Second)
+	w.putObject(makePod("high", 3000, withPriority(100), func(p *corev1.Pod) { p.Spec.PreemptionPolicy = &never }))
+	w.runFor(2 * time.Second)
 	assert.Equal(t, "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, "+
 		"preemption: not eligible due to preemptionPolicy=Never.", w.scheduledMessage("high"))
 	assert.Empty(t, w.eventsOf("Preempted"))
@@ -98,32 +98,32 @@ func TestPreemptionChoosesTheNode(t *testing.T) {
 		want string
 	}{
 		{"fewest budgets broken, whatever the priority", []*corev1.Pod{
-			makePod("a", 3000, onNode("worker-1"), withPriority(1), guarded), makePod("b", 3000, onNode("worker-2"), withPriority(50))}, "worker-2"},
+			makePod("a", 3000, withNodeName("worker-1"), withPriority(1), guarded), makePod("b", 3000, withNodeName("worker-2"), withPriority(50))}, "worker-2"},
 		{"lowest highest priority", []*corev1.Pod{
-			makePod("a", 1500, onNode("worker-1"), withPriority(9)), makePod("a2", 1500, onNode("worker-1"), withPriority(1)),
-			makePod("b", 1500, onNode("worker-2"), withPriority(8)), makePod("b2", 1500, onNode("worker-2"), withPriority(8))}, "worker-2"},
+			makePod("a", 1500, withNodeName("worker-1"), withPriority(9)), makePod("a2", 1500, withNodeName("worker-1"), withPriority(1)),
+			makePod("b", 1500, withNodeName("worker-2"), withPriority(8)), makePod("b2", 1500, withNodeName("worker-2"), withPriority(8))}, "worker-2"},
 		{"lowest sum of priorities", []*corev1.Pod{
-			makePod("a", 2000, onNode("worker-1"), withPriority(8)), makePod("a2", 2000, onNode("worker-1"), withPriority(7)),
-			makePod("b", 2000, onNode("worker-2"), withPriority(8)), makePod("b2", 2000, onNode("worker-2"), withPriority(6))}, "worker-2"},
+			makePod("a", 2000, withNodeName("worker-1"), withPriority(8)), makePod("a2", 2000, withNodeName("worker-1"), withPriority(7)),
+			makePod("b", 2000, withNodeName("worker-2"), withPriority(8)), makePod("b2", 2000, withNodeName("worker-2"), withPriority(6))}, "worker-2"},
 		{"fewest victims", []*corev1.Pod{
-			makePod("a", 1500, onNode("worker-1"), withPriority(8)), makePod("a2", 1500, onNode("worker-1"), withPriority(8)),
-			makePod("b", 3000, onNode("worker-2"), withPriority(8))}, "worker-2"},
+			makePod("a", 1500, withNodeName("worker-1"), withPriority(8)), makePod("a2", 1500, withNodeName("worker-1"), withPriority(8)),
+			makePod("b", 3000, withNodeName("worker-2"), withPriority(8))}, "worker-2"},
 		{"latest start", []*corev1.Pod{
-			makePod("a", 3000, onNode("worker-1"), withPriority(8), started(10)),
-			makePod("b", 3000, onNode("worker-2"), withPriority(8), started(20))}, "worker-2"},
+			makePod("a", 3000, withNodeName("worker-1"), withPriority(8), started(10)),
+			makePod("b", 3000, withNodeName("worker-2"), withPriority(8), started(20))}, "worker-2"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			for seed := range uint64(5) { // the first candidate node is chosen at random
 				w := newFixture(t, seed, 36)
-				w.put(budget.DeepCopy())
-				w.put(makeNode("worker-1", "a"))
-				w.put(makeNode("worker-2", "b"))
+				w.putObject(budget.DeepCopy())
+				w.putObject(makeNode("worker-1", "a"))
+				w.putObject(makeNode("worker-2", "b"))
 				for _, p := range tc.pods {
-					w.put(p.DeepCopy())
+					w.putObject(p.DeepCopy())
 				}
-				w.run(time.Second)
-				w.put(makePod("high", 3500, withPriority(100)))
-				w.run(time.Second)
+				w.runFor(time.Second)
+				w.putObject(makePod("high", 3500, withPriority(100)))
+				w.runFor(time.Second)
 				assert.Equal(t, tc.want, w.pod("high").Status.NominatedNodeName, "seed %d", seed)
 			}
 		})
@@ -138,15 +138,15 @@ func TestPDBViolatingVictimRanksNodeUpToV131(t *testing.T) {
 	// any order: each release runs in its own simulation
 	for minor, want := range map[int]string{31: "worker-1", 32: "worker-2"} {
 		w := newFixture(t, 1, minor)
-		w.put(budget.DeepCopy())
-		w.put(makeNode("worker-1", "a"))
-		w.put(makeNode("worker-2", "b"))
-		w.put(makePod("a", 1500, onNode("worker-1"), withPriority(1), guarded))
-		w.put(makePod("a2", 1500, onNode("worker-1"), withPriority(50)))
-		w.put(makePod("b", 3000, onNode("worker-2"), withPriority(10), guarded))
-		w.run(time.Second)
-		w.put(makePod("high", 3500, withPriority(100)))
-		w.run(time.Second)
+		w.putObject(budget.DeepCopy())
+		w.putObject(makeNode("worker-1", "a"))
+		w.putObject(makeNode("worker-2", "b"))
+		w.putObject(makePod("a", 1500, withNodeName("worker-1"), withPriority(1), guarded))
+		w.putObject(makePod("a2", 1500, withNodeName("worker-1"), withPriority(50)))
+		w.putObject(makePod("b", 3000, withNodeName("worker-2"), withPriority(10), guarded))
+		w.runFor(time.Second)
+		w.putObject(makePod("high", 3500, withPriority(100)))
+		w.runFor(time.Second)
 		assert.Equal(t, want, w.pod("high").Status.NominatedNodeName, "v1.%d", minor)
 	}
 }
@@ -154,12 +154,12 @@ func TestPDBViolatingVictimRanksNodeUpToV131(t *testing.T) {
 // Preemption spares as many pods as possible, starting with the highest priority.
 func TestPreemptionSparesHigherPriorityPods(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.put(makeNode("worker-1", "a"))
+	w.putObject(makeNode("worker-1", "a"))
 	for _, p := range []int32{1, 5, 9} {
-		w.put(makePod(fmt.Sprintf("prio-%d", p), 1000, onNode("worker-1"), withPriority(p)))
+		w.putObject(makePod(fmt.Sprintf("prio-%d", p), 1000, withNodeName("worker-1"), withPriority(p)))
 	}
-	w.run(time.Second)
-	w.put(makePod("high", 2000, withPriority(100)))
-	w.run(time.Second)
+	w.runFor(time.Second)
+	w.putObject(makePod("high", 2000, withPriority(100)))
+	w.runFor(time.Second)
 	assert.Equal(t, []string{"pod/default/prio-1"}, w.eventsOf("Preempted"))
 }

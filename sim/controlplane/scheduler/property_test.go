@@ -21,27 +21,27 @@ func TestNeverBindsToNodeThatFailsAFilter(t *testing.T) {
 		minor := rapid.SampledFrom([]int{20, 24, 31, 32, 36}).Draw(r, "minor")
 		w := newFixture(t, rapid.Uint64().Draw(r, "seed"), minor)
 		defer w.kernel.Close()
-		m := &stateMachine{fixture: w, pods: 0}
+		m := &stateMachine{fixture: w, podCount: 0}
 		w.onBind = func(name string) { m.checkBinding(r, name) }
 		r.Repeat(map[string]func(*rapid.T){
 			"node":   m.changeNode,
 			"pod":    m.addPod,
 			"delete": m.deletePod,
 			"wait": func(r *rapid.T) {
-				w.run(time.Duration(rapid.IntRange(1, 5000).Draw(r, "milliseconds")) * time.Millisecond)
+				w.runFor(time.Duration(rapid.IntRange(1, 5000).Draw(r, "milliseconds")) * time.Millisecond)
 			},
 			"": m.checkCache,
 		})
-		w.run(10 * time.Second)
+		w.runFor(10 * time.Second)
 		m.checkCache(r)
-		w.run(7 * time.Minute) // let the periodic flush retry any pod that missed an event
+		w.runFor(7 * time.Minute) // let the periodic flush retry any pod that missed an event
 		m.checkNoSchedulablePodIsPending(r)
 	})
 }
 
 type stateMachine struct {
-	fixture *fixture
-	pods    int
+	fixture  *fixture
+	podCount int
 }
 
 func (m *stateMachine) changeNode(r *rapid.T) {
@@ -49,21 +49,21 @@ func (m *stateMachine) changeNode(r *rapid.T) {
 	n := makeNode(name, rapid.SampledFrom([]string{"a", "b"}).Draw(r, "zone"))
 	switch rapid.IntRange(0, 3).Draw(r, "state") {
 	case 1:
-		cordoned(n)
+		markCordoned(n)
 	case 2:
-		tainted("example.com/broken", corev1.TaintEffectNoExecute)(n)
+		withTaint("example.com/broken", corev1.TaintEffectNoExecute)(n)
 	case 3:
 		if old := m.fixture.server.Get(api.Nodes, "", name); old != nil {
 			m.fixture.server.Remove(old)
 		}
 		return
 	}
-	m.fixture.put(n)
+	m.fixture.putObject(n)
 }
 
 func (m *stateMachine) addPod(r *rapid.T) {
-	m.pods++
-	p := makePod(fmt.Sprintf("web-%d", m.pods), rapid.SampledFrom([]int64{0, 500, 1500, 3500}).Draw(r, "cpu"))
+	m.podCount++
+	p := makePod(fmt.Sprintf("web-%d", m.podCount), rapid.SampledFrom([]int64{0, 500, 1500, 3500}).Draw(r, "cpu"))
 	switch rapid.IntRange(0, 4).Draw(r, "wish") {
 	case 1:
 		p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
@@ -78,14 +78,14 @@ func (m *stateMachine) addPod(r *rapid.T) {
 	case 4:
 		p.Spec.NodeSelector = map[string]string{corev1.LabelTopologyZone: "a"}
 	}
-	m.fixture.put(p)
+	m.fixture.putObject(p)
 }
 
 func (m *stateMachine) deletePod(r *rapid.T) {
-	if m.pods == 0 {
+	if m.podCount == 0 {
 		return
 	}
-	name := fmt.Sprintf("web-%d", rapid.IntRange(1, m.pods).Draw(r, "pod"))
+	name := fmt.Sprintf("web-%d", rapid.IntRange(1, m.podCount).Draw(r, "pod"))
 	if p := m.fixture.pod(name); p != nil {
 		m.fixture.server.Remove(p)
 	}
@@ -94,7 +94,7 @@ func (m *stateMachine) deletePod(r *rapid.T) {
 // checkBinding verifies a scheduling decision at the moment it is made.
 func (m *stateMachine) checkBinding(r *rapid.T, name string) {
 	s := m.fixture.sched
-	p, _ := s.informers.pods.Named("default", name)
+	p, _ := s.informers.pods.GetByName("default", name)
 	on := s.cache.Node(s.cache.AssumedNode(p.UID))
 	require.NotNil(r, on, "%s goes to a node that is not known", name)
 	require.LessOrEqual(r, on.Requested.MilliCPU, on.Allocatable.MilliCPU, "%s does not fit on %s", name, on.Name())
@@ -117,7 +117,7 @@ func (m *stateMachine) checkCache(r *rapid.T) {
 			milliCPU += p.Requests.MilliCPU
 		}
 		require.Equal(r, milliCPU, n.Requested.MilliCPU, "%s", n.Name())
-		require.Equal(r, len(n.Pods), int(counted[n.Slot]), "the table of %s", n.Name())
+		require.Equal(r, len(n.Pods), int(counted[n.CacheSlotIndex]), "the table of %s", n.Name())
 	}
 }
 

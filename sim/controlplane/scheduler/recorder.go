@@ -21,40 +21,40 @@ import (
 // refreshing a series every 30 minutes.
 
 const (
-	seriesFinish   = 6 * time.Minute // a series ends after this long without a repeat (finishTime)
-	recordTries    = 12              // maximum attempts per Event (maxTriesPerEvent)
-	recordRetry    = 10 * time.Second
-	recordRetryMax = 12500 * time.Millisecond // recordRetry plus a wait.Jitter of 25%
+	eventSeriesTimeout    = 6 * time.Minute // a series ends after this long without a repeat (finishTime)
+	maxEventWriteAttempts = 12              // maximum attempts per Event (maxTriesPerEvent)
+	eventRetryDelay       = 10 * time.Second
+	maxEventRetryDelay    = 12500 * time.Millisecond // recordRetry plus a wait.Jitter of 25%
 )
 
 // podEvent is an Event that the scheduler records about a pod.
 type podEvent struct {
-	pod       *corev1.Pod
-	eventType string // corev1.EventTypeNormal or corev1.EventTypeWarning
-	reason    string
-	action    string
-	note      string
-	related   *corev1.Pod
-	trace     sim.Event // the trace event; Record fills in Reason, Object and an empty Message
+	pod        *corev1.Pod
+	eventType  string // corev1.EventTypeNormal or corev1.EventTypeWarning
+	reason     string
+	action     string
+	note       string
+	relatedPod *corev1.Pod
+	traceEvent sim.Event // the trace event; Record fills in Reason, Object and an empty Message
 }
 
 // eventRecorder writes Kubernetes Events and trace events. It never blocks.
 type eventRecorder struct {
-	client   api.Client
-	kernel   *sim.Kernel
-	random   *sim.Stream
-	instance string
-	now      func() time.Time
-	started  time.Time
-	legacy   *controlplane.Recorder // the core/v1 recorder, used before v1.19
+	client            api.Client
+	kernel            *sim.Kernel
+	random            *sim.RandomStream
+	reportingInstance string
+	now               func() time.Time
+	started           time.Time
+	legacyRecorder    *controlplane.EventRecorder // the core/v1 recorder, used before v1.19
 
-	cache map[recordKey]*corev1.Event
-	order []recordKey // the keys of cache, oldest first
+	cache          map[eventCacheKey]*corev1.Event
+	cacheKeysByAge []eventCacheKey // the keys of cache, oldest first
 
-	writes sim.FreeList[eventWrite]
+	freeEventWrites sim.FreeList[eventWrite]
 }
 
-type recordKey struct {
+type eventCacheKey struct {
 	uid                   types.UID
 	resourceVersion       string
 	kind, reason, related string
@@ -62,10 +62,10 @@ type recordKey struct {
 
 func newEventRecorder(s *Scheduler, client api.Client) *eventRecorder {
 	r := &eventRecorder{client: client, kernel: s.kernel, random: s.scope.Rand(s.scope.Path() + "/events"),
-		instance: defaultSchedulerName + "-" + s.options.Host, now: s.now,
-		started: s.now(), cache: map[recordKey]*corev1.Event{}}
-	if s.features.Minor < 19 {
-		r.legacy = controlplane.NewRecorder(client, defaultSchedulerName).WithHost("", s.now)
+		reportingInstance: defaultSchedulerName + "-" + s.options.Host, now: s.now,
+		started: s.now(), cache: map[eventCacheKey]*corev1.Event{}}
+	if s.features.MinorVersion < 19 {
+		r.legacyRecorder = controlplane.NewEventRecorder(client, defaultSchedulerName).WithHost("", s.now)
 	}
 	return r
 }
@@ -73,35 +73,35 @@ func newEventRecorder(s *Scheduler, client api.Client) *eventRecorder {
 // Record emits the trace event, sends the Kubernetes Event and returns the trace event's ID. It does not change the
 // current cause.
 func (r *eventRecorder) Record(e podEvent) sim.EventID {
-	if r.legacy != nil {
-		return r.legacy.Record(controlplane.Event{Resource: api.Pods, Object: e.pod, Type: e.eventType, Reason: e.reason,
-			Message: e.note, Trace: e.trace})
+	if r.legacyRecorder != nil {
+		return r.legacyRecorder.Record(controlplane.Event{Resource: api.Pods, Object: e.pod, Type: e.eventType, Reason: e.reason,
+			Message: e.note, Trace: e.traceEvent})
 	}
-	e.trace.Reason, e.trace.Object = e.reason, api.ResourceEventName(api.Pods, e.pod.Namespace, e.pod.Name)
-	if e.trace.Message == "" {
-		e.trace.Message = e.note
+	e.traceEvent.Reason, e.traceEvent.Object = e.reason, api.TraceNameForResource(api.Pods, e.pod.Namespace, e.pod.Name)
+	if e.traceEvent.Message == "" {
+		e.traceEvent.Message = e.note
 	}
-	id := r.client.Scope().Emit(e.trace)
+	id := r.client.Scope().Emit(e.traceEvent)
 	before := r.kernel.Cause()
-	r.kernel.Because(id)
+	r.kernel.SetCause(id)
 	r.recordToSink(&e)
-	r.kernel.Because(before)
+	r.kernel.SetCause(before)
 	return id
 }
 
 func (r *eventRecorder) recordToSink(e *podEvent) {
 	now := r.now()
 	r.finishSeries(now)
-	key := recordKey{uid: e.pod.UID, resourceVersion: e.pod.ResourceVersion, kind: e.eventType, reason: e.reason}
-	if e.related != nil {
-		key.related = string(e.related.UID)
+	key := eventCacheKey{uid: e.pod.UID, resourceVersion: e.pod.ResourceVersion, kind: e.eventType, reason: e.reason}
+	if e.relatedPod != nil {
+		key.related = string(e.relatedPod.UID)
 	}
 	known := r.cache[key]
-	if known == nil || r.isFinished(known, now) {
+	if known == nil || r.isSeriesFinished(known, now) {
 		event := r.newEvent(e, now)
 		r.cache[key] = event
-		r.order = append(r.order, key)
-		r.create(event, 0)
+		r.cacheKeysByAge = append(r.cacheKeysByAge, key)
+		r.sendCreateRequest(event, 0)
 		return
 	}
 	if known.Series != nil {
@@ -119,10 +119,10 @@ func (r *eventRecorder) newEvent(e *podEvent, now time.Time) *corev1.Event {
 			Name: e.pod.Name + "." + strconv.FormatInt(now.UnixNano(), 16)},
 		EventTime: metav1.NewMicroTime(now), InvolvedObject: podReference(e.pod),
 		Type: e.eventType, Reason: e.reason, Action: e.action, Message: e.note,
-		ReportingController: defaultSchedulerName, ReportingInstance: r.instance,
+		ReportingController: defaultSchedulerName, ReportingInstance: r.reportingInstance,
 	}
-	if e.related != nil {
-		related := podReference(e.related)
+	if e.relatedPod != nil {
+		related := podReference(e.relatedPod)
 		event.Related = &related
 	}
 	return event
@@ -136,61 +136,61 @@ func podReference(pod *corev1.Pod) corev1.ObjectReference {
 func (r *eventRecorder) sendSeries(event *corev1.Event) {
 	patch := fmt.Appendf(nil, `{"series":{"count":%d,"lastObservedTime":%q}}`, event.Series.Count,
 		event.Series.LastObservedTime.UTC().Format(metav1.RFC3339Micro))
-	w := r.writes.Get()
-	w.event, w.request = event, api.Request{Verb: api.Patch, Resource: api.Events, Namespace: event.Namespace,
+	w := r.freeEventWrites.Get()
+	w.cachedEvent, w.request = event, api.Request{Verb: api.Patch, Resource: api.Events, Namespace: event.Namespace,
 		Name: event.Name, PatchType: types.StrategicMergePatchType, Patch: patch}
 	r.send(w)
 }
 
-// isFinished reports whether event had not been repeated for 6 minutes at upstream's last cleanup, which runs every 6
+// isSeriesFinished reports whether event had not been repeated for 6 minutes at upstream's last cleanup, which runs every 6
 // minutes.
-func (r *eventRecorder) isFinished(event *corev1.Event, now time.Time) bool {
+func (r *eventRecorder) isSeriesFinished(event *corev1.Event, now time.Time) bool {
 	last := event.EventTime.Time
 	if event.Series != nil {
 		last = event.Series.LastObservedTime.Time
 	}
-	looked := r.started.Add(now.Sub(r.started).Truncate(seriesFinish))
-	return looked.Sub(last) > seriesFinish
+	looked := r.started.Add(now.Sub(r.started).Truncate(eventSeriesTimeout))
+	return looked.Sub(last) > eventSeriesTimeout
 }
 
 // finishSeries evicts finished Events from the cache, oldest first, and writes the final count of each series. It runs
 // whenever a new Event is recorded.
 func (r *eventRecorder) finishSeries(now time.Time) {
-	for len(r.order) > 0 {
-		event := r.cache[r.order[0]]
+	for len(r.cacheKeysByAge) > 0 {
+		event := r.cache[r.cacheKeysByAge[0]]
 		if event != nil {
-			if !r.isFinished(event, now) {
+			if !r.isSeriesFinished(event, now) {
 				return
 			}
 			if event.Series != nil && event.Series.Count > 2 {
 				r.sendSeries(event)
 			}
-			delete(r.cache, r.order[0])
+			delete(r.cache, r.cacheKeysByAge[0])
 		}
-		r.order[0] = recordKey{}
-		r.order = r.order[1:]
+		r.cacheKeysByAge[0] = eventCacheKey{}
+		r.cacheKeysByAge = r.cacheKeysByAge[1:]
 	}
 }
 
 // eventWrite holds an Event and its request in a single allocation, which is reused after a successful response.
 type eventWrite struct {
-	event   *corev1.Event // the cached Event
-	object  corev1.Event  // the copy sent in a create request
-	request api.Request
-	tries   int
+	cachedEvent *corev1.Event // the cached Event
+	sentCopy    corev1.Event  // the copy sent in a create request
+	request     api.Request
+	tries       int
 }
 
-// create sends a request to create a snapshot of event.
-func (r *eventRecorder) create(event *corev1.Event, tries int) {
-	w := r.writes.Get()
-	w.event, w.tries = event, tries
-	w.object = *event
+// sendCreateRequest sends a request to create a snapshot of event.
+func (r *eventRecorder) sendCreateRequest(event *corev1.Event, tries int) {
+	w := r.freeEventWrites.Get()
+	w.cachedEvent, w.tries = event, tries
+	w.sentCopy = *event
 	if event.Series != nil { // copy the series, because the cached one keeps changing
 		series := *event.Series
-		w.object.Series = &series
+		w.sentCopy.Series = &series
 	}
 	w.request = api.Request{Verb: api.Create, Resource: api.Events, Namespace: event.Namespace, Name: event.Name,
-		Object: &w.object}
+		Object: &w.sentCopy}
 	r.send(w)
 }
 
@@ -204,15 +204,15 @@ func (r *eventRecorder) handleResult(w *eventWrite, err error) {
 	var status apierrors.APIStatus
 	switch {
 	case err == nil:
-		r.writes.Put(w)
+		r.freeEventWrites.Put(w)
 	case w.request.Verb == api.Patch && apierrors.IsNotFound(err):
-		r.create(w.event, w.tries-1)
-	case errors.As(err, &status), w.tries >= recordTries: // drop the Event: it was rejected or is out of retries
+		r.sendCreateRequest(w.cachedEvent, w.tries-1)
+	case errors.As(err, &status), w.tries >= maxEventWriteAttempts: // drop the Event: it was rejected or is out of retries
 	default:
 		again := *w // copy the request, because a server may still reference it
 		if w.request.Object != nil {
-			again.request.Object = &again.object
+			again.request.Object = &again.sentCopy
 		}
-		r.client.Scope().After(r.random.Between(recordRetry, recordRetryMax), "event", func() { r.send(&again) })
+		r.client.Scope().After(r.random.Between(eventRetryDelay, maxEventRetryDelay), "event", func() { r.send(&again) })
 	}
 }

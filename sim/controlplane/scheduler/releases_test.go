@@ -14,8 +14,8 @@ import (
 	"ksim/sim/api"
 )
 
-// pinnedTo pins a pod to node by node affinity, as the DaemonSet controller does.
-func pinnedTo(node string) func(*corev1.Pod) {
+// withNodeAffinityTo pins a pod to node by node affinity, as the DaemonSet controller does.
+func withNodeAffinityTo(node string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		p.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
 			RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{
@@ -28,7 +28,7 @@ func pinnedTo(node string) func(*corev1.Pod) {
 func TestFailedSchedulingMessageByRelease(t *testing.T) {
 	const cp = "{node-role.kubernetes.io/control-plane: }"
 	big := makePod("big", 3000, withPriority(7))
-	agent := makePod("agent", 3000, pinnedTo("worker-1"))
+	agent := makePod("agent", 3000, withNodeAffinityTo("worker-1"))
 	nowhere := makePod("nowhere", 3000, withNodeSelector("nobody", "here"))
 	for _, tc := range []struct {
 		minor int
@@ -58,13 +58,13 @@ func TestFailedSchedulingMessageByRelease(t *testing.T) {
 			"5 Preemption is not helpful for scheduling."},
 	} {
 		w := newFixture(t, 1, tc.minor)
-		w.addRecordedCluster()
+		w.addReferenceClusterNodes()
 		for i := range 4 {
-			w.put(makePod(fmt.Sprintf("there-%d", i), 2000, onNode(fmt.Sprintf("worker-%d", i+1)), withPriority(7)))
+			w.putObject(makePod(fmt.Sprintf("there-%d", i), 2000, withNodeName(fmt.Sprintf("worker-%d", i+1)), withPriority(7)))
 		}
 		p := tc.pod.DeepCopy()
-		w.put(p)
-		w.run(5 * time.Second)
+		w.putObject(p)
+		w.runFor(5 * time.Second)
 		assert.Equal(t, tc.want, w.scheduledMessage(p.Name), "v1.%d", tc.minor)
 	}
 }
@@ -79,11 +79,11 @@ func TestPreemptedMessageByRelease(t *testing.T) {
 		36: {"Preempted by pod uid-4 on node worker-1", "PreemptionByScheduler"},
 	} {
 		w := newFixture(t, 1, minor)
-		w.put(makeNode("worker-1", "a"))
-		w.put(makePod("low", 3000, onNode("worker-1")))
-		w.run(time.Second)
-		w.put(makePod("high", 3000, withPriority(100)))
-		w.run(2 * time.Second)
+		w.putObject(makeNode("worker-1", "a"))
+		w.putObject(makePod("low", 3000, withNodeName("worker-1")))
+		w.runFor(time.Second)
+		w.putObject(makePod("high", 3000, withPriority(100)))
+		w.runFor(2 * time.Second)
 		assert.Equal(t, []string{want.text}, w.eventMessages("Preempted"), "v1.%d", minor)
 		reason := ""
 		for _, c := range w.pod("low").Status.Conditions {
@@ -113,10 +113,10 @@ func TestBindingFailureMessageByRelease(t *testing.T) {
 		26: {"SchedulerError", `running Bind plugin "DefaultBinder": no`},
 	} {
 		w := newFixture(t, 1, minor)
-		w.put(makeNode("worker-1", "a"))
+		w.putObject(makeNode("worker-1", "a"))
 		w.bindError = func(string) error { return errors.New("no") }
-		w.put(makePod("web-1", 100))
-		w.run(500 * time.Millisecond)
+		w.putObject(makePod("web-1", 100))
+		w.runFor(500 * time.Millisecond)
 		assert.Equal(t, want.message, w.scheduledMessage("web-1"), "v1.%d", minor)
 		assert.Equal(t, want.reason, w.pod("web-1").Status.Conditions[0].Reason, "v1.%d", minor)
 	}
@@ -127,25 +127,25 @@ func TestBindingFailureMessageByRelease(t *testing.T) {
 func TestHeartbeatsRequeuePodsUpToV113(t *testing.T) {
 	attempts := func(minor int) int {
 		w := newFixture(t, 1, minor)
-		w.put(makeNode("worker-1", "a"))
-		w.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
+		w.putObject(makeNode("worker-1", "a"))
+		w.putObject(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
 		for i := range 5 {
-			w.run(10 * time.Second)
-			w.put(makeNode("worker-1", "a", func(n *corev1.Node) {
+			w.runFor(10 * time.Second)
+			w.putObject(makeNode("worker-1", "a", func(n *corev1.Node) {
 				n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue,
 					LastHeartbeatTime: metav1.Unix(int64(i), 0)}}
 			}))
 		}
-		w.run(5 * time.Second)
+		w.runFor(5 * time.Second)
 		return w.countRetries("nowhere")
 	}
 	assert.Equal(t, 5, attempts(13))
 	assert.Equal(t, 1, attempts(14), "the condition is new once")
 
 	quiet := newFixture(t, 1, 13)
-	quiet.put(makeNode("worker-1", "a"))
-	quiet.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
-	quiet.run(20 * time.Minute)
+	quiet.putObject(makeNode("worker-1", "a"))
+	quiet.putObject(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
+	quiet.runFor(20 * time.Minute)
 	assert.Zero(t, quiet.countRetries("nowhere"), "no flush")
 }
 
@@ -164,7 +164,7 @@ func (w *fixture) countRetries(name string) (n int) {
 func TestBindingErrorsAreRetriedWithoutEventSinceV128(t *testing.T) {
 	retried := func(minor int) bool {
 		w := newFixture(t, 1, minor)
-		w.put(makeNode("worker-1", "a"))
+		w.putObject(makeNode("worker-1", "a"))
 		failures := 0
 		w.bindError = func(string) error {
 			failures++
@@ -173,8 +173,8 @@ func TestBindingErrorsAreRetriedWithoutEventSinceV128(t *testing.T) {
 			}
 			return nil
 		}
-		w.put(makePod("web-1", 100))
-		w.run(40 * time.Second)
+		w.putObject(makePod("web-1", 100))
+		w.runFor(40 * time.Second)
 		return w.nodeOf("web-1") == "worker-1"
 	}
 	for _, minor := range []int{11, 13, 28, 33, 36} {
@@ -190,18 +190,18 @@ func TestAssignedPodRequeuesSpreadRejectedPodsSinceV131(t *testing.T) {
 		woken bool
 	}{{30, false}, {31, true}, {32, true}} {
 		w := newFixture(t, 1, tc.minor)
-		w.put(makeNode("worker-1", "a"))
-		w.put(makeNode("worker-2", "b", cordoned))
-		w.put(makePod("there", 100, onNode("worker-1")))
-		w.put(makePod("web-1", 100, func(p *corev1.Pod) {
+		w.putObject(makeNode("worker-1", "a"))
+		w.putObject(makeNode("worker-2", "b", markCordoned))
+		w.putObject(makePod("there", 100, withNodeName("worker-1")))
+		w.putObject(makePod("web-1", 100, func(p *corev1.Pod) {
 			p.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{MaxSkew: 1,
 				TopologyKey: corev1.LabelHostname, WhenUnsatisfiable: corev1.DoNotSchedule,
 				LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}}
 		}))
-		w.run(15 * time.Second)
+		w.runFor(15 * time.Second)
 		require.Empty(t, w.nodeOf("web-1"))
-		w.put(makePod("forced", 100, onNode("worker-2")))
-		w.run(15 * time.Second)
+		w.putObject(makePod("forced", 100, withNodeName("worker-2")))
+		w.runFor(15 * time.Second)
 		assert.Equal(t, tc.woken, w.nodeOf("web-1") == "worker-1", "v1.%d", tc.minor)
 	}
 }
@@ -211,16 +211,16 @@ func TestTiesAreBrokenRoundRobinUpToV115(t *testing.T) {
 	order := func(minor int) []string {
 		w := newFixture(t, 1, minor)
 		for _, name := range []string{"a", "b", "c", "d"} {
-			w.put(makeNode(name, ""))
+			w.putObject(makeNode(name, ""))
 		}
-		w.run(time.Second)
+		w.runFor(time.Second)
 		for i := range 4 {
-			w.put(makePod(fmt.Sprintf("p-%d", i), 0))
-			w.run(time.Second)
+			w.putObject(makePod(fmt.Sprintf("p-%d", i), 0))
+			w.runFor(time.Second)
 			w.server.Remove(w.pod(fmt.Sprintf("p-%d", i)))
-			w.run(time.Second)
+			w.runFor(time.Second)
 		}
-		return w.bound
+		return w.completedBindings
 	}
 	assert.Equal(t, []string{"p-0 d", "p-1 c", "p-2 b", "p-3 a"}, order(11))
 	turns := order(15)

@@ -26,7 +26,7 @@ var errNoNodesAvailable = errors.New("no nodes available to schedule pods")
 // scheduleOne runs the scheduling cycle for one pod. It returns once the decision is made; binding continues
 // asynchronously.
 func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
-	s.setAttemptCause(p, info)
+	s.setAttemptTraceCause(p, info)
 	pod := info.Pod
 	if pod.DeletionTimestamp != nil {
 		s.recorder.Record(podEvent{pod: pod, eventType: corev1.EventTypeWarning, reason: "FailedScheduling", action: "Scheduling",
@@ -57,18 +57,18 @@ func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
 	}
 }
 
-// setAttemptCause sets the trace cause of a scheduling attempt. For a pod that was queued before this scheduler became
+// setAttemptTraceCause sets the trace cause of a scheduling attempt. For a pod that was queued before this scheduler became
 // leader, the cause is the leader election.
-func (s *Scheduler) setAttemptCause(p *sim.Proc, info *queue.QueuedPodInfo) {
-	if info.Attempts == 1 && info.Timestamp < s.leadingSince && s.leadingCause != 0 {
+func (s *Scheduler) setAttemptTraceCause(p *sim.Proc, info *queue.QueuedPodInfo) {
+	if info.Attempts == 1 && info.Timestamp < s.leadingSince && s.becameLeaderTraceEvent != 0 {
 		since := info.Timestamp
-		if info.Cause != 0 {
-			since = s.kernel.Trace().Event(info.Cause).T
+		if info.AttemptTraceCause != 0 {
+			since = s.kernel.Trace().Event(info.AttemptTraceCause).T
 		}
-		info.Since, info.Wait = info.Cause, p.Now().Sub(since)
-		info.Cause = s.leadingCause
+		info.WaitStartEvent, info.WaitDuration = info.AttemptTraceCause, p.Now().Sub(since)
+		info.AttemptTraceCause = s.becameLeaderTraceEvent
 	}
-	p.Because(info.Cause)
+	p.SetCause(info.AttemptTraceCause)
 }
 
 // postFilter tries preemption for a pod that fits on no node, and reports the scheduling failure.
@@ -76,17 +76,17 @@ func (s *Scheduler) postFilter(p *sim.Proc, state *fwk.CycleState, info *queue.Q
 	nodes := len(s.cache.Nodes())
 	result, status := s.framework.RunPostFilterPlugins(state, info.PodInfo, d.NodeToStatus)
 	f := schedulingFailure{reason: corev1.PodReasonUnschedulable, plugins: d.UnschedulablePlugins}
-	f.fitMessage = d.FitMessage(nodes, s.features)
+	f.fitMessage = d.FitErrorMessage(nodes, s.features)
 	if status != nil {
 		d.PostFilterMsg = joinReasons(status.Reasons)
 	}
-	f.message = d.FitMessage(nodes, s.features)
+	f.message = d.FitErrorMessage(nodes, s.features)
 	if result != nil {
 		f.nominatedNode = &result.NominatedNodeName
 		if result.NominatedNodeName != "" {
 			if err := s.preempt(p, info.PodInfo, result); err != nil {
 				f.nominatedNode, d.PostFilterMsg = nil, err.Error()
-				f.message = d.FitMessage(nodes, s.features)
+				f.message = d.FitErrorMessage(nodes, s.features)
 			}
 		}
 	}
@@ -124,14 +124,14 @@ func (s *Scheduler) schedulePod(state *fwk.CycleState, info *queue.QueuedPodInfo
 func (s *Scheduler) findNodesThatFitPod(state *fwk.CycleState, pod *fwk.PodInfo, d *fwk.Diagnosis) (
 	[]*fwk.NodeInfo, error) {
 	all := s.cache.Nodes()
-	s.statuses.Reset(all)
-	d.NodeToStatus = &s.statuses
+	s.lastFilterStatuses.Reset(all)
+	d.NodeToStatus = &s.lastFilterStatuses
 	names, by, status := s.framework.RunPreFilterPlugins(state, pod)
 	if status != nil {
 		if !status.Rejected() {
 			return nil, status.Err
 		}
-		s.statuses.SetAbsent(status)
+		s.lastFilterStatuses.SetAbsentNodesStatus(status)
 		d.PreFilterMsg = joinReasons(status.Reasons)
 		d.AddPluginStatus(status)
 		return nil, nil
@@ -151,21 +151,21 @@ func (s *Scheduler) findNodesThatFitPod(state *fwk.CycleState, pod *fwk.PodInfo,
 			}
 		}
 		d.UnschedulablePlugins = append(d.UnschedulablePlugins, by...)
-		if s.features.PreFilterNamesReported {
-			s.statuses.SetAbsent(fwk.NewStatus(fwk.UnschedulableAndUnresolvable, "",
+		if s.features.ReportPreFilterExclusions {
+			s.lastFilterStatuses.SetAbsentNodesStatus(fwk.NewStatus(fwk.UnschedulableAndUnresolvable, "",
 				fmt.Sprintf("node(s) didn't satisfy plugin(s) %v", by)))
 		} else {
-			s.statuses.SetAbsent(unreportedStatus)
+			s.lastFilterStatuses.SetAbsentNodesStatus(preFilterExcludedStatus)
 		}
 	}
 	feasible := s.findNodesThatPassFilters(state, pod, d, nodes)
-	s.nextStartNodeIndex = (s.nextStartNodeIndex + len(feasible) + s.statuses.Len()) % len(all)
+	s.nextStartNodeIndex = (s.nextStartNodeIndex + len(feasible) + s.lastFilterStatuses.Len()) % len(all)
 	return feasible, nil
 }
 
-// unreportedStatus is the status of nodes that PreFilter excluded, in releases that report no reason for them.
+// preFilterExcludedStatus is the status of nodes that PreFilter excluded, in releases that report no reason for them.
 // Preemption still considers those nodes.
-var unreportedStatus = fwk.NewStatus(fwk.Unschedulable, "")
+var preFilterExcludedStatus = fwk.NewStatus(fwk.Unschedulable, "")
 
 // findNodesThatPassFilters filters nodes until it has found enough feasible ones. Upstream uses 16 workers, which
 // affects only the order of the results.
@@ -176,7 +176,7 @@ func (s *Scheduler) findNodesThatPassFilters(state *fwk.CycleState, pod *fwk.Pod
 		filter = s.framework.RunFilterPlugins
 	}
 	enough := s.numFeasibleNodesToFind(len(nodes))
-	s.feasible = s.feasible[:0]
+	s.feasibleNodes = s.feasibleNodes[:0]
 	start := s.nextStartNodeIndex % max(len(nodes), 1)
 	for i := range nodes {
 		i += start
@@ -185,16 +185,16 @@ func (s *Scheduler) findNodesThatPassFilters(state *fwk.CycleState, pod *fwk.Pod
 		}
 		node := nodes[i]
 		if status := filter(state, pod, node); status != nil {
-			s.statuses.Set(node.Order, status)
+			s.lastFilterStatuses.Set(node.NodeListIndex, status)
 			d.AddPluginStatus(status)
 			continue
 		}
-		s.feasible = append(s.feasible, node)
-		if len(s.feasible) == enough {
+		s.feasibleNodes = append(s.feasibleNodes, node)
+		if len(s.feasibleNodes) == enough {
 			break
 		}
 	}
-	return s.feasible
+	return s.feasibleNodes
 }
 
 // numFeasibleNodesToFind returns how many feasible nodes to find. Below 100 nodes, that is all of them. Otherwise it is
@@ -205,7 +205,7 @@ func (s *Scheduler) numFeasibleNodesToFind(nodes int) int {
 	}
 	percentage := s.options.PercentageOfNodesToScore
 	if percentage == 0 {
-		percentage = s.features.NodesPercentage
+		percentage = s.features.PercentageOfNodesToScore
 	}
 	if percentage == 0 {
 		percentage = max(50-nodes/125, minFeasibleNodesPercentageToFind)
@@ -215,8 +215,8 @@ func (s *Scheduler) numFeasibleNodesToFind(nodes int) int {
 
 // selectHost returns the node with the highest score, breaking ties uniformly at random.
 func (s *Scheduler) selectHost(nodes []*fwk.NodeInfo, scores []int64) *fwk.NodeInfo {
-	if s.features.RoundRobin {
-		return s.selectNextHost(nodes, scores)
+	if s.features.RoundRobinTieBreak {
+		return s.selectHostRoundRobin(nodes, scores)
 	}
 	best, ties := 0, 1
 	for i := 1; i < len(nodes); i++ {
@@ -233,8 +233,8 @@ func (s *Scheduler) selectHost(nodes []*fwk.NodeInfo, scores []int64) *fwk.NodeI
 	return nodes[best]
 }
 
-// selectNextHost is selectHost for releases that break ties round-robin.
-func (s *Scheduler) selectNextHost(nodes []*fwk.NodeInfo, scores []int64) *fwk.NodeInfo {
+// selectHostRoundRobin is selectHost for releases that break ties round-robin.
+func (s *Scheduler) selectHostRoundRobin(nodes []*fwk.NodeInfo, scores []int64) *fwk.NodeInfo {
 	best := slices.Max(scores)
 	var ties []*fwk.NodeInfo
 	for i, score := range scores {
@@ -242,7 +242,7 @@ func (s *Scheduler) selectNextHost(nodes []*fwk.NodeInfo, scores []int64) *fwk.N
 			ties = append(ties, nodes[i])
 		}
 	}
-	if s.features.Minor < 12 { // v1.11 sorts tied nodes by name in descending order
+	if s.features.MinorVersion < 12 { // v1.11 sorts tied nodes by name in descending order
 		slices.SortFunc(ties, func(a, b *fwk.NodeInfo) int { return strings.Compare(b.Name(), a.Name()) })
 	}
 	s.lastNodeIndex++

@@ -54,7 +54,7 @@ type Scheduler struct {
 	kernel   *sim.Kernel
 	features *fwk.Features
 	options  Options
-	random   *sim.Stream
+	random   *sim.RandomStream
 	recorder *eventRecorder
 	now      func() time.Time // reads the machine's wall clock
 
@@ -65,14 +65,14 @@ type Scheduler struct {
 
 	nextStartNodeIndex int
 	lastNodeIndex      int
-	statuses           fwk.NodeToStatus // filter results of the last cycle
-	feasible           []*fwk.NodeInfo
+	lastFilterStatuses fwk.NodeToStatus // filter results of the last cycle
+	feasibleNodes      []*fwk.NodeInfo
 	freeBindRequests   sim.FreeList[bindRequest]
 
-	preempting         map[types.UID]*preemption
-	lastFailureMessage map[types.UID]string // the last FailedScheduling message traced for each pod
-	leadingSince       sim.Time
-	leadingCause       sim.EventID
+	preemptionsByPod       map[types.UID]*preemption
+	lastFailureMessage     map[types.UID]string // the last FailedScheduling message traced for each pod
+	leadingSince           sim.Time
+	becameLeaderTraceEvent sim.EventID
 }
 
 type informers struct {
@@ -85,7 +85,7 @@ type informers struct {
 	statefulSets           *controlplane.Informer[*appsv1.StatefulSet]
 	pdbs                   *controlplane.Informer[*policyv1.PodDisruptionBudget]
 	claims                 *controlplane.Informer[*corev1.PersistentVolumeClaim]
-	classes                *controlplane.Informer[*storagev1.StorageClass]
+	storageClasses         *controlplane.Informer[*storagev1.StorageClass]
 	volumes                *controlplane.Informer[*corev1.PersistentVolume]
 
 	servicesByNamespace *controlplane.Index[*corev1.Service]
@@ -96,26 +96,26 @@ type informers struct {
 // separate client (cmd/kube-scheduler/app/options/options.go createClients, v1.36).
 func New(client api.Client, release *api.Release, options Options, now func() time.Time) *Scheduler {
 	scope := client.Scope()
-	s := &Scheduler{client: controlplane.Throttled(client, options.RateLimit), scope: scope, kernel: scope.Kernel(),
+	s := &Scheduler{client: controlplane.WithRateLimit(client, options.RateLimit), scope: scope, kernel: scope.Kernel(),
 		features: fwk.FeaturesOf(release), options: options, random: scope.Rand(scope.Path() + "/scheduling"), now: now,
-		preempting: map[types.UID]*preemption{}, lastFailureMessage: map[types.UID]string{}}
-	s.recorder = newEventRecorder(s, controlplane.Throttled(client, options.RateLimit))
+		preemptionsByPod: map[types.UID]*preemption{}, lastFailureMessage: map[types.UID]string{}}
+	s.recorder = newEventRecorder(s, controlplane.WithRateLimit(client, options.RateLimit))
 	s.cache = cache.New(s.features)
 	s.newInformers(client)
 	s.framework = fwk.New(s.cache, s.listers())
-	s.framework.Use(slices.DeleteFunc(plugins.Default(s.framework, s.features), func(p fwk.WeightedPlugin) bool {
+	s.framework.RegisterPlugins(slices.DeleteFunc(plugins.DefaultPlugins(s.framework, s.features), func(p fwk.WeightedPlugin) bool {
 		return s.kernel.Broken(p.Plugin.Name())
 	})...)
 	s.queue = queue.New(queue.Config{Scope: scope, Features: s.features, PodInitialBackoff: options.PodInitialBackoff,
 		PodMaxBackoff: options.PodMaxBackoff, PodMaxInUnschedulablePods: options.PodMaxInUnschedulablePods,
-		PreEnqueue: s.framework.PreEnqueuePlugins(), EnqueueExtensions: s.framework.EnqueueExtensions()})
+		PreEnqueuePlugins: s.framework.PreEnqueuePlugins(), EnqueueExtensions: s.framework.EnqueueExtensions()})
 	s.addEventHandlers()
 	return s
 }
 
 func (s *Scheduler) newInformers(client api.Client) {
 	// since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
-	if s.features.Minor < 35 {
+	if s.features.MinorVersion < 35 {
 		client = s.client
 	}
 	inf := &s.informers
@@ -126,13 +126,13 @@ func (s *Scheduler) newInformers(client api.Client) {
 	inf.nodes = newInformer[*corev1.Node](client, api.Nodes)
 	inf.namespaces = newInformer[*corev1.Namespace](client, api.Namespaces)
 	inf.services = newInformer[*corev1.Service](client, api.Services)
-	inf.servicesByNamespace = inf.services.Index(func(service *corev1.Service) string { return service.Namespace })
+	inf.servicesByNamespace = inf.services.AddIndex(func(service *corev1.Service) string { return service.Namespace })
 	inf.replicationControllers = newInformer[*corev1.ReplicationController](client, api.ReplicationControllers)
 	inf.replicaSets = newInformer[*appsv1.ReplicaSet](client, api.ReplicaSets)
 	inf.statefulSets = newInformer[*appsv1.StatefulSet](client, api.StatefulSets)
 	inf.pdbs = newInformer[*policyv1.PodDisruptionBudget](client, api.PodDisruptionBudgets)
 	inf.claims = newInformer[*corev1.PersistentVolumeClaim](client, api.PersistentVolumeClaims)
-	inf.classes = newInformer[*storagev1.StorageClass](client, api.StorageClasses)
+	inf.storageClasses = newInformer[*storagev1.StorageClass](client, api.StorageClasses)
 	inf.volumes = newInformer[*corev1.PersistentVolume](client, api.PersistentVolumes)
 }
 
@@ -152,61 +152,61 @@ func (s *Scheduler) Start(p *sim.Proc) {
 	inf.statefulSets.Start()
 	inf.pdbs.Start()
 	inf.claims.Start()
-	inf.classes.Start()
+	inf.storageClasses.Start()
 	inf.volumes.Start()
 	controlplane.WaitForSync(p, inf.nodes, inf.pods, inf.namespaces, inf.services, inf.replicationControllers, inf.replicaSets,
-		inf.statefulSets, inf.pdbs, inf.claims, inf.classes, inf.volumes)
+		inf.statefulSets, inf.pdbs, inf.claims, inf.storageClasses, inf.volumes)
 }
 
 // Run schedules pods one at a time and never returns. The trace attributes the wait of already queued pods to this
 // scheduler becoming leader.
 func (s *Scheduler) Run(p *sim.Proc) {
-	s.leadingSince, s.leadingCause = p.Now(), s.kernel.Cause()
+	s.leadingSince, s.becameLeaderTraceEvent = p.Now(), s.kernel.Cause()
 	s.queue.Run()
 	for {
 		s.scheduleOne(p, s.queue.Pop(p))
-		p.Sleep(cycleTime)
+		p.Sleep(schedulingCycleDuration)
 	}
 }
 
-// cycleTime is an estimate of the duration of one scheduling cycle; not measured. It allows hundreds of pods per
+// schedulingCycleDuration is an estimate of the duration of one scheduling cycle; not measured. It allows hundreds of pods per
 // second, like a real scheduler.
-const cycleTime = time.Millisecond
+const schedulingCycleDuration = time.Millisecond
 
 // listers returns the functions through which plugins access the informers, the queue and the clock.
 func (s *Scheduler) listers() *fwk.Listers {
 	inf := &s.informers
 	return &fwk.Listers{
 		Services:              inf.servicesByNamespace.Get,
-		ReplicationController: getterFor(inf.replicationControllers),
-		ReplicaSet:            getterFor(inf.replicaSets),
-		StatefulSet:           getterFor(inf.statefulSets),
+		ReplicationController: informerGetFunc(inf.replicationControllers),
+		ReplicaSet:            informerGetFunc(inf.replicaSets),
+		StatefulSet:           informerGetFunc(inf.statefulSets),
 		Namespaces:            inf.namespaces.List,
 		Namespace: func(name string) *corev1.Namespace {
-			namespace, _ := inf.namespaces.Named("", name)
+			namespace, _ := inf.namespaces.GetByName("", name)
 			return namespace
 		},
 		PodDisruptionBudgets:  inf.pdbs.List,
-		PersistentVolumeClaim: getterFor(inf.claims),
+		PersistentVolumeClaim: informerGetFunc(inf.claims),
 		PersistentVolumes:     inf.volumes.List,
 		PersistentVolume: func(name string) *corev1.PersistentVolume {
-			volume, _ := inf.volumes.Named("", name)
+			volume, _ := inf.volumes.GetByName("", name)
 			return volume
 		},
 		StorageClass: func(name string) *storagev1.StorageClass {
-			class, _ := inf.classes.Named("", name)
+			class, _ := inf.storageClasses.GetByName("", name)
 			return class
 		},
 		NominatedPodsOnNode: func(node string) []*fwk.PodInfo { return s.queue.NominatedPodsForNode(node) },
-		Preempting:          s.isRunningPreemption,
-		RandomBelow:         s.random.IntN,
+		IsPreempting:        s.isRunningPreemption,
+		RandomIntBelow:      s.random.IntN,
 		Now:                 func() int64 { return s.now().UnixNano() },
 	}
 }
 
-func getterFor[T api.Object](inf *controlplane.Informer[T]) func(namespace, name string) T {
+func informerGetFunc[T api.Object](inf *controlplane.Informer[T]) func(namespace, name string) T {
 	return func(namespace, name string) T {
-		object, _ := inf.Named(namespace, name)
+		object, _ := inf.GetByName(namespace, name)
 		return object
 	}
 }

@@ -29,9 +29,9 @@ type fixture struct {
 	// bindError, if set, is called before each binding and can fail it.
 	bindError func(pod string) error
 	// onBind, if set, is called before each binding is sent.
-	onBind func(pod string)
-	bound  []string // completed bindings as "pod node", in order
-	uid    int
+	onBind            func(pod string)
+	completedBindings []string // completed bindings as "pod node", in order
+	uidCounter        int
 }
 
 // bindingClient wraps a fake API client to add the binding subresource.
@@ -72,10 +72,10 @@ func (w *fixture) bind(namespace, name, node string) error {
 	}
 	pod := old.DeepCopy()
 	pod.Spec.NodeName = node
-	start := metav1.NewTime(w.kernel.Wall(w.kernel.Now()))
+	start := metav1.NewTime(w.kernel.WallClockTime(w.kernel.Now()))
 	pod.Status.StartTime = &start
 	w.server.Put(pod)
-	w.bound = append(w.bound, name+" "+node)
+	w.completedBindings = append(w.completedBindings, name+" "+node)
 	return nil
 }
 
@@ -87,28 +87,28 @@ func newFixtureWithOptions(t testing.TB, seed uint64, options Options, minor int
 	w := &fixture{t: t, kernel: sim.New(seed)}
 	t.Cleanup(w.kernel.Close)
 	w.server = fakeapi.New(w.kernel)
-	scope := w.kernel.Root().Child("kube-scheduler").Label("cp-1", "kube-scheduler")
+	scope := w.kernel.Root().Child("kube-scheduler").SetTraceLabels("cp-1", "kube-scheduler")
 	w.sched = New(&bindingClient{w.server.Client(scope), w}, api.ReleaseOf(minor), options, func() time.Time {
-		return w.kernel.Wall(w.kernel.Now())
+		return w.kernel.WallClockTime(w.kernel.Now())
 	})
 	scope.Go("kube-scheduler", func(p *sim.Proc) {
 		w.sched.Start(p)
 		w.sched.Run(p)
 	})
-	w.put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "default",
+	w.putObject(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "default",
 		Labels: map[string]string{"kubernetes.io/metadata.name": "default"}}})
 	return w
 }
 
-func (w *fixture) put(obj api.Object) {
+func (w *fixture) putObject(obj api.Object) {
 	if obj.GetUID() == "" {
-		w.uid++
-		obj.SetUID(types.UID(fmt.Sprintf("uid-%d", w.uid)))
+		w.uidCounter++
+		obj.SetUID(types.UID(fmt.Sprintf("uid-%d", w.uidCounter)))
 	}
 	w.server.Put(obj)
 }
 
-func (w *fixture) run(d time.Duration) {
+func (w *fixture) runFor(d time.Duration) {
 	w.t.Helper()
 	require.NoError(w.t, w.kernel.RunUntil(w.kernel.Now().Add(d)))
 }
@@ -125,15 +125,15 @@ func makeNode(name, zone string, change ...func(*corev1.Node)) *corev1.Node {
 	return n
 }
 
-func tainted(key string, effect corev1.TaintEffect) func(*corev1.Node) {
+func withTaint(key string, effect corev1.TaintEffect) func(*corev1.Node) {
 	return func(n *corev1.Node) { n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: key, Effect: effect}) }
 }
 
-func controlPlane(n *corev1.Node) {
-	tainted("node-role.kubernetes.io/control-plane", corev1.TaintEffectNoSchedule)(n)
+func markAsControlPlane(n *corev1.Node) {
+	withTaint("node-role.kubernetes.io/control-plane", corev1.TaintEffectNoSchedule)(n)
 }
 
-func cordoned(n *corev1.Node) { n.Spec.Unschedulable = true }
+func markCordoned(n *corev1.Node) { n.Spec.Unschedulable = true }
 
 // makePod returns a pod with the label app=web that requests milliCPU.
 func makePod(name string, milliCPU int64, change ...func(*corev1.Pod)) *corev1.Pod {
@@ -155,7 +155,9 @@ func makePod(name string, milliCPU int64, change ...func(*corev1.Pod)) *corev1.P
 
 func withPriority(n int32) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.Priority = &n } }
 
-func onNode(node string) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.NodeName = node } }
+func withNodeName(node string) func(*corev1.Pod) {
+	return func(p *corev1.Pod) { p.Spec.NodeName = node }
+}
 
 func withNodeSelector(key, value string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{key: value} }
@@ -193,14 +195,14 @@ func (w *fixture) failureTimes(name string) (at []float64) {
 	return at
 }
 
-func (w *fixture) update(obj api.Object) { w.server.Put(obj) }
+func (w *fixture) updateObject(obj api.Object) { w.server.Put(obj) }
 
-// addRecordedCluster creates the nodes of the cluster on which the expected messages were recorded: cp-1 and worker-1
+// addReferenceClusterNodes creates the nodes of the cluster on which the expected messages were recorded: cp-1 and worker-1
 // to worker-4, in zones a, b and c.
-func (w *fixture) addRecordedCluster() {
-	w.put(makeNode("cp-1", "a", controlPlane))
+func (w *fixture) addReferenceClusterNodes() {
+	w.putObject(makeNode("cp-1", "a", markAsControlPlane))
 	for i, zone := range []string{"a", "b", "c", "b"} {
-		w.put(makeNode(fmt.Sprintf("worker-%d", i+1), zone))
+		w.putObject(makeNode(fmt.Sprintf("worker-%d", i+1), zone))
 	}
 }
 
@@ -234,15 +236,15 @@ func TestFailedSchedulingMessageMatchesRealScheduler(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			w := newFixture(t, 1, tc.minor)
-			w.addRecordedCluster()
+			w.addReferenceClusterNodes()
 			if tc.cordon {
-				w.put(makeNode("worker-2", "b", cordoned))
+				w.putObject(makeNode("worker-2", "b", markCordoned))
 			}
 			for i := range 4 {
-				w.put(makePod(fmt.Sprintf("there-%d", i), 2000, onNode(fmt.Sprintf("worker-%d", i+1))))
+				w.putObject(makePod(fmt.Sprintf("there-%d", i), 2000, withNodeName(fmt.Sprintf("worker-%d", i+1))))
 			}
-			w.put(tc.pod)
-			w.run(5 * time.Second)
+			w.putObject(tc.pod)
+			w.runFor(5 * time.Second)
 			assert.Equal(t, tc.want, w.scheduledMessage(tc.pod.Name))
 		})
 	}
@@ -250,11 +252,11 @@ func TestFailedSchedulingMessageMatchesRealScheduler(t *testing.T) {
 
 func TestNoNodesAvailable(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.put(makePod("web-1", 100))
-	w.run(5 * time.Second)
+	w.putObject(makePod("web-1", 100))
+	w.runFor(5 * time.Second)
 	assert.Equal(t, "no nodes available to schedule pods", w.scheduledMessage("web-1"))
-	w.put(makeNode("worker-1", "a"))
-	w.run(11 * time.Second)
+	w.putObject(makeNode("worker-1", "a"))
+	w.runFor(11 * time.Second)
 	assert.Equal(t, "worker-1", w.nodeOf("web-1"))
 }
 
@@ -263,15 +265,15 @@ func TestNoNodesAvailable(t *testing.T) {
 func TestReplicasSpreadOverNodes(t *testing.T) {
 	for seed := range uint64(20) {
 		w := newFixture(t, seed, 36)
-		w.addRecordedCluster()
+		w.addReferenceClusterNodes()
 		service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
 		service.Spec.Selector = map[string]string{"app": "web"}
-		w.put(service)
-		w.run(time.Second)
+		w.putObject(service)
+		w.runFor(time.Second)
 		for i := range 4 {
-			w.put(makePod(fmt.Sprintf("web-%d", i), 250))
+			w.putObject(makePod(fmt.Sprintf("web-%d", i), 250))
 		}
-		w.run(time.Second)
+		w.runFor(time.Second)
 		used := map[string]int{}
 		for i := range 4 {
 			used[w.nodeOf(fmt.Sprintf("web-%d", i))]++
@@ -284,36 +286,36 @@ func TestReplicasSpreadOverNodes(t *testing.T) {
 // A replacement pod goes to the node and zone with the fewest pods of the same workload.
 func TestReplacementGoesToNodeWithFewestReplicas(t *testing.T) {
 	w := newFixture(t, 3, 36)
-	w.addRecordedCluster()
+	w.addReferenceClusterNodes()
 	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
 	service.Spec.Selector = map[string]string{"app": "web"}
-	w.put(service)
+	w.putObject(service)
 	for i, n := range []string{"worker-1", "worker-2", "worker-4"} {
-		w.put(makePod(fmt.Sprintf("web-%d", i), 250, onNode(n)))
+		w.putObject(makePod(fmt.Sprintf("web-%d", i), 250, withNodeName(n)))
 	}
-	w.put(makePod("web-3", 250))
-	w.run(time.Second)
+	w.putObject(makePod("web-3", 250))
+	w.runFor(time.Second)
 	assert.Equal(t, "worker-3", w.nodeOf("web-3"), "the only node and zone without one")
 }
 
 func TestOnlyLeaderSchedules(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.addRecordedCluster()
+	w.addReferenceClusterNodes()
 	other := w.kernel.Root().Child("standby")
 	standby := New(&bindingClient{w.server.Client(other), w}, api.ReleaseOf(36), newFlags(api.ReleaseOf(36)).Options,
-		func() time.Time { return w.kernel.Wall(w.kernel.Now()) })
+		func() time.Time { return w.kernel.WallClockTime(w.kernel.Now()) })
 	other.Go("standby", standby.Start)
-	w.put(makePod("web-1", 100))
-	w.run(time.Second)
-	assert.Len(t, w.bound, 1)
+	w.putObject(makePod("web-1", 100))
+	w.runFor(time.Second)
+	assert.Len(t, w.completedBindings, 1)
 	assert.False(t, standby.queue.Has(w.pod("web-1").UID), "a pod that another has bound leaves the queue")
 }
 
 func TestScheduledEventNamesPodAndNode(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.addRecordedCluster()
-	w.put(makePod("web-1", 100))
-	w.run(time.Second)
+	w.addReferenceClusterNodes()
+	w.putObject(makePod("web-1", 100))
+	w.runFor(time.Second)
 	var events []sim.Event
 	for _, e := range w.kernel.Trace().Events() {
 		if e.Reason == "Scheduled" {
@@ -321,7 +323,7 @@ func TestScheduledEventNamesPodAndNode(t *testing.T) {
 		}
 	}
 	require.Len(t, events, 1)
-	assert.Equal(t, sim.Story, events[0].Level)
+	assert.Equal(t, sim.LevelStory, events[0].Level)
 	assert.Equal(t, "pod/default/web-1", events[0].Object)
 	assert.Equal(t, "node/"+w.nodeOf("web-1"), events[0].Related)
 	assert.Equal(t, "Successfully assigned default/web-1 to "+w.nodeOf("web-1"), events[0].Message)
@@ -329,7 +331,7 @@ func TestScheduledEventNamesPodAndNode(t *testing.T) {
 
 func TestBindingFailureReleasesResourcesAndRetries(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.put(makeNode("worker-1", "a"))
+	w.putObject(makeNode("worker-1", "a"))
 	fails := 2
 	w.bindError = func(string) error {
 		fails--
@@ -338,8 +340,8 @@ func TestBindingFailureReleasesResourcesAndRetries(t *testing.T) {
 		}
 		return nil
 	}
-	w.put(makePod("web-1", 3000))
-	w.run(15 * time.Second)
+	w.putObject(makePod("web-1", 3000))
+	w.runFor(15 * time.Second)
 	assert.Equal(t, "worker-1", w.nodeOf("web-1"))
 	failed := w.failureTimes("web-1")
 	require.Len(t, failed, 2)
@@ -349,27 +351,27 @@ func TestBindingFailureReleasesResourcesAndRetries(t *testing.T) {
 
 func TestDeletingAssumedPodReleasesResources(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.put(makeNode("worker-1", "a"))
+	w.putObject(makeNode("worker-1", "a"))
 	w.server.Latency = 500 * time.Millisecond
-	w.run(5 * time.Second)
-	w.put(makePod("web-1", 3000))
-	w.run(600 * time.Millisecond)
+	w.runFor(5 * time.Second)
+	w.putObject(makePod("web-1", 3000))
+	w.runFor(600 * time.Millisecond)
 	p := w.pod("web-1")
 	require.True(t, w.sched.cache.IsAssumed(p.UID))
 	w.server.Remove(p)
-	w.run(2 * time.Second)
+	w.runFor(2 * time.Second)
 	assert.Zero(t, w.sched.cache.Node("worker-1").Requested.MilliCPU)
 }
 
 func TestSameSeedSameBindings(t *testing.T) {
 	once := func() string {
 		w := newFixture(t, 7, 36)
-		w.addRecordedCluster()
+		w.addReferenceClusterNodes()
 		for i := range 40 {
-			w.put(makePod(fmt.Sprintf("web-%d", i), 300))
+			w.putObject(makePod(fmt.Sprintf("web-%d", i), 300))
 		}
-		w.run(time.Minute)
-		return strings.Join(w.bound, "\n") + w.kernel.Trace().Digest()
+		w.runFor(time.Minute)
+		return strings.Join(w.completedBindings, "\n") + w.kernel.Trace().Digest()
 	}
 	assert.Equal(t, once(), once())
 }
@@ -377,12 +379,12 @@ func TestSameSeedSameBindings(t *testing.T) {
 func TestThrottlingPacesBindings(t *testing.T) {
 	w := newFixture(t, 1, 36)
 	for i := range 30 {
-		w.put(makeNode(fmt.Sprintf("worker-%d", i), "a"))
+		w.putObject(makeNode(fmt.Sprintf("worker-%d", i), "a"))
 	}
 	for i := range 400 {
-		w.put(makePod(fmt.Sprintf("web-%d", i), 10))
+		w.putObject(makePod(fmt.Sprintf("web-%d", i), 10))
 	}
-	w.run(3 * time.Second)
+	w.runFor(3 * time.Second)
 	// Expect a burst of 100, then 50 bindings per second (--kube-api-qps, --kube-api-burst).
-	assert.InDelta(t, 100+3*50, len(w.bound), 10)
+	assert.InDelta(t, 100+3*50, len(w.completedBindings), 10)
 }

@@ -22,8 +22,8 @@ const (
 	annBoundByController = "pv.kubernetes.io/bound-by-controller"
 	// Poll interval and timeout for volume binding (volumebinding BindPodVolumes; apis/config/v1 defaults.go
 	// VolumeBindingArgs.BindTimeoutSeconds).
-	volumeBindingPoll    = time.Second
-	volumeBindingTimeout = 10 * time.Minute
+	volumeBindingPollInterval = time.Second
+	volumeBindingTimeout      = 10 * time.Minute
 )
 
 // unboundClaims returns the claims of a pod that have no volume yet.
@@ -31,7 +31,7 @@ func (s *Scheduler) unboundClaims(pod *corev1.Pod) []*corev1.PersistentVolumeCla
 	var unbound []*corev1.PersistentVolumeClaim
 	for i := range pod.Spec.Volumes {
 		if name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i]); name != "" {
-			claim, ok := s.informers.claims.Named(pod.Namespace, name)
+			claim, ok := s.informers.claims.GetByName(pod.Namespace, name)
 			if ok && claim.Spec.VolumeName == "" {
 				unbound = append(unbound, claim)
 			}
@@ -59,11 +59,11 @@ func (s *Scheduler) preBind(info *queue.QueuedPodInfo, node string) {
 // reserveVolume reserves an available volume that node can reach for claim, and reports whether it found one. The
 // volume controller completes the binding (volume.GetBindVolumeToClaim).
 func (s *Scheduler) reserveVolume(p *sim.Proc, claim *corev1.PersistentVolumeClaim, node string) (bool, error) {
-	at, ok := s.informers.nodes.Named("", node)
+	at, ok := s.informers.nodes.GetByName("", node)
 	if !ok {
 		return false, nil
 	}
-	free := api.FindVolume(claim, s.informers.volumes.List(), func(v *corev1.PersistentVolume) bool {
+	free := api.FindMatchingVolume(claim, s.informers.volumes.List(), func(v *corev1.PersistentVolume) bool {
 		return fwk.CanAccessVolume(at, v)
 	})
 	if free == nil {
@@ -87,7 +87,7 @@ func (s *Scheduler) bindVolumes(p *sim.Proc, pod *corev1.Pod, claims []*corev1.P
 	node string) error {
 	cause, began := s.kernel.Cause(), p.Now()
 	for _, claim := range claims {
-		p.Because(cause)
+		p.SetCause(cause)
 		if reserved, err := s.reserveVolume(p, claim, node); reserved || err != nil {
 			if err != nil {
 				return err
@@ -107,8 +107,8 @@ func (s *Scheduler) bindVolumes(p *sim.Proc, pod *corev1.Pod, claims []*corev1.P
 		if p.Now().Sub(began) > volumeBindingTimeout {
 			return errors.New("binding volumes: timed out waiting for the condition")
 		}
-		p.Sleep(volumeBindingPoll)
+		p.Sleep(volumeBindingPollInterval)
 	}
-	p.Because(cause)
+	p.SetCause(cause)
 	return nil
 }

@@ -18,12 +18,12 @@ import (
 func TestPodIsRetriedWhenNodeIsUncordoned(t *testing.T) {
 	for _, minor := range []int{20, 31, 36} {
 		w := newFixture(t, 1, minor)
-		w.put(makeNode("worker-1", "a", cordoned))
-		w.put(makePod("web-1", 100))
-		w.run(20 * time.Second)
+		w.putObject(makeNode("worker-1", "a", markCordoned))
+		w.putObject(makePod("web-1", 100))
+		w.runFor(20 * time.Second)
 		require.Empty(t, w.nodeOf("web-1"))
-		w.update(makeNode("worker-1", "a"))
-		w.run(3 * time.Second)
+		w.updateObject(makeNode("worker-1", "a"))
+		w.runFor(3 * time.Second)
 		assert.Equal(t, "worker-1", w.nodeOf("web-1"), "v1.%d", minor)
 	}
 }
@@ -31,12 +31,12 @@ func TestPodIsRetriedWhenNodeIsUncordoned(t *testing.T) {
 func TestPodIsRetriedWhenTaintIsRemoved(t *testing.T) {
 	for _, minor := range []int{20, 31, 36} {
 		w := newFixture(t, 1, minor)
-		w.put(makeNode("worker-1", "a", tainted("node.kubernetes.io/unreachable", corev1.TaintEffectNoSchedule)))
-		w.put(makePod("web-1", 100))
-		w.run(20 * time.Second)
+		w.putObject(makeNode("worker-1", "a", withTaint("node.kubernetes.io/unreachable", corev1.TaintEffectNoSchedule)))
+		w.putObject(makePod("web-1", 100))
+		w.runFor(20 * time.Second)
 		require.Empty(t, w.nodeOf("web-1"))
-		w.update(makeNode("worker-1", "a"))
-		w.run(3 * time.Second)
+		w.updateObject(makeNode("worker-1", "a"))
+		w.runFor(3 * time.Second)
 		assert.Equal(t, "worker-1", w.nodeOf("web-1"), "v1.%d", minor)
 	}
 }
@@ -44,13 +44,13 @@ func TestPodIsRetriedWhenTaintIsRemoved(t *testing.T) {
 func TestPodIsRetriedWhenAnotherPodIsDeleted(t *testing.T) {
 	for _, minor := range []int{20, 31, 36} {
 		w := newFixture(t, 1, minor)
-		w.put(makeNode("worker-1", "a"))
-		w.put(makePod("big", 3500, onNode("worker-1")))
-		w.put(makePod("web-1", 1000))
-		w.run(20 * time.Second)
+		w.putObject(makeNode("worker-1", "a"))
+		w.putObject(makePod("big", 3500, withNodeName("worker-1")))
+		w.putObject(makePod("web-1", 1000))
+		w.runFor(20 * time.Second)
 		require.Empty(t, w.nodeOf("web-1"))
 		w.server.Remove(w.pod("big"))
-		w.run(3 * time.Second)
+		w.runFor(3 * time.Second)
 		assert.Equal(t, "worker-1", w.nodeOf("web-1"), "v1.%d", minor)
 	}
 }
@@ -59,53 +59,53 @@ func TestPodIsRetriedWhenAnotherPodIsDeleted(t *testing.T) {
 // real v1.36 cluster, where a pod that could never fit got a FailedScheduling Event for every taint added or removed.
 func TestAnyTaintChangeRequeuesPodRejectedByNodeAffinity(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.addRecordedCluster()
-	w.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
-	w.run(60 * time.Second)
+	w.addReferenceClusterNodes()
+	w.putObject(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
+	w.runFor(60 * time.Second)
 	require.Len(t, w.failureTimes("nowhere"), 1)
-	w.update(makeNode("worker-3", "c", tainted("dedicated", corev1.TaintEffectNoSchedule)))
-	w.run(2 * time.Second)
+	w.updateObject(makeNode("worker-3", "c", withTaint("dedicated", corev1.TaintEffectNoSchedule)))
+	w.runFor(2 * time.Second)
 	require.Len(t, w.failureTimes("nowhere"), 2)
 	assert.Contains(t, w.scheduledMessage("nowhere"), "2 node(s) had untolerated taint(s), 3 node(s) didn't match")
-	w.update(makeNode("worker-3", "c"))
-	w.run(5 * time.Second)
+	w.updateObject(makeNode("worker-3", "c"))
+	w.runFor(5 * time.Second)
 	assert.Len(t, w.failureTimes("nowhere"), 3)
 }
 
 func TestQueueingHintsIgnoreIrrelevantChanges(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.put(makeNode("worker-1", "a"))
-	w.put(makePod("there", 3500, onNode("worker-1")))
-	w.put(makePod("web-1", 1000))
-	w.run(20 * time.Second)
+	w.putObject(makeNode("worker-1", "a"))
+	w.putObject(makePod("there", 3500, withNodeName("worker-1")))
+	w.putObject(makePod("web-1", 1000))
+	w.runFor(20 * time.Second)
 	require.Len(t, w.failureTimes("web-1"), 1)
 	labelled := makeNode("worker-1", "a")
 	labelled.Labels["disk"] = "ssd"
-	w.update(labelled) // a label change cannot help a pod that needs more CPU
-	w.run(20 * time.Second)
+	w.updateObject(labelled) // a label change cannot help a pod that needs more CPU
+	w.runFor(20 * time.Second)
 	assert.Len(t, w.failureTimes("web-1"), 1)
 	smaller := makeNode("worker-1", "a")
 	smaller.Status.Allocatable[corev1.ResourcePods] = labelled.Status.Allocatable[corev1.ResourceCPU]
-	w.update(smaller)
-	w.run(20 * time.Second)
+	w.updateObject(smaller)
+	w.runFor(20 * time.Second)
 	assert.Len(t, w.failureTimes("web-1"), 1)
 }
 
 func TestPodAffinityIsSatisfiedByLaterPod(t *testing.T) {
 	for _, minor := range []int{31, 36} {
 		w := newFixture(t, 1, minor)
-		w.put(makeNode("worker-1", "a"))
-		w.put(makePod("follower", 100, func(p *corev1.Pod) {
+		w.putObject(makeNode("worker-1", "a"))
+		w.putObject(makePod("follower", 100, func(p *corev1.Pod) {
 			p.Labels = map[string]string{"app": "follower"}
 			p.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{
 				RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
 					LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}},
 					TopologyKey:   corev1.LabelHostname}}}}
 		}))
-		w.run(20 * time.Second)
+		w.runFor(20 * time.Second)
 		require.Contains(t, w.scheduledMessage("follower"), "1 node(s) didn't match pod affinity rules")
-		w.put(makePod("web-1", 100))
-		w.run(15 * time.Second)
+		w.putObject(makePod("web-1", 100))
+		w.runFor(15 * time.Second)
 		assert.Equal(t, "worker-1", w.nodeOf("follower"), "v1.%d", minor)
 	}
 }
@@ -118,10 +118,10 @@ func TestFlushOfUnschedulablePods(t *testing.T) {
 		next  float64
 	}{{20, 60}, {23, 60}, {24, 300}, {36, 300}} {
 		w := newFixture(t, 1, tc.minor)
-		w.addRecordedCluster()
-		w.run(10 * time.Second)
-		w.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
-		w.run(11 * time.Minute)
+		w.addReferenceClusterNodes()
+		w.runFor(10 * time.Second)
+		w.putObject(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
+		w.runFor(11 * time.Minute)
 		at := w.failureTimes("nowhere")
 		require.GreaterOrEqual(t, len(at), 2, "v1.%d", tc.minor)
 		assert.InDelta(t, 10, at[0], 0.1)
@@ -137,17 +137,17 @@ func TestFlushOfUnschedulablePods(t *testing.T) {
 // the backoff queue early.
 func TestBackoffDoublesToTenSeconds(t *testing.T) {
 	w := newFixture(t, 1, 31)
-	w.put(makeNode("worker-1", "a"))
-	w.put(makePod("there", 3500, onNode("worker-1")))
-	w.put(makePod("web-1", 1000))
+	w.putObject(makeNode("worker-1", "a"))
+	w.putObject(makePod("there", 3500, withNodeName("worker-1")))
+	w.putObject(makePod("web-1", 1000))
 	stop := w.kernel.Now().Add(60 * time.Second)
 	n := 0
 	for w.kernel.Now() < stop { // delete another pod every 100ms to trigger requeues
 		name := "passing"
-		w.put(makePod(name, 1, onNode("worker-1")))
-		w.run(50 * time.Millisecond)
+		w.putObject(makePod(name, 1, withNodeName("worker-1")))
+		w.runFor(50 * time.Millisecond)
 		w.server.Remove(w.pod(name))
-		w.run(50 * time.Millisecond)
+		w.runFor(50 * time.Millisecond)
 		n++
 	}
 	at := w.failureTimes("web-1")
@@ -162,52 +162,52 @@ func TestBackoffDoublesToTenSeconds(t *testing.T) {
 // Since v1.33, an idle scheduler pops pods from the backoff queue early.
 func TestIdleSchedulerDoesNotWaitForBackoffs(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.put(makeNode("worker-1", "a"))
-	w.put(makePod("there", 3500, onNode("worker-1")))
-	w.put(makePod("passing", 1, onNode("worker-1")))
-	w.run(time.Second)
-	w.put(makePod("web-1", 1000))
-	w.run(100 * time.Millisecond)
+	w.putObject(makeNode("worker-1", "a"))
+	w.putObject(makePod("there", 3500, withNodeName("worker-1")))
+	w.putObject(makePod("passing", 1, withNodeName("worker-1")))
+	w.runFor(time.Second)
+	w.putObject(makePod("web-1", 1000))
+	w.runFor(100 * time.Millisecond)
 	w.server.Remove(w.pod("passing"))
-	w.run(100 * time.Millisecond)
+	w.runFor(100 * time.Millisecond)
 	assert.Len(t, w.failureTimes("web-1"), 2)
 }
 
 func TestGatedPodWaitsForItsGates(t *testing.T) {
 	for _, minor := range []int{31, 36} {
 		w := newFixture(t, 1, minor)
-		w.addRecordedCluster()
-		w.put(makePod("gated", 100, func(p *corev1.Pod) {
+		w.addReferenceClusterNodes()
+		w.putObject(makePod("gated", 100, func(p *corev1.Pod) {
 			p.Spec.SchedulingGates = []corev1.PodSchedulingGate{{Name: "example.com/wait"}}
 		}))
-		w.run(20 * time.Minute)
+		w.runFor(20 * time.Minute)
 		require.Empty(t, w.nodeOf("gated"))
 		require.Empty(t, w.failureTimes("gated"))
 		free := w.pod("gated").DeepCopy()
 		free.Spec.SchedulingGates = nil
-		w.update(free)
-		w.run(time.Second)
+		w.updateObject(free)
+		w.runFor(time.Second)
 		assert.NotEmpty(t, w.nodeOf("gated"), "v1.%d", minor)
 	}
 }
 
 func TestUnboundClaimKeepsAPodPending(t *testing.T) {
 	w := newFixture(t, 1, 36)
-	w.addRecordedCluster()
-	w.put(makePod("db-0", 100, func(p *corev1.Pod) {
+	w.addReferenceClusterNodes()
+	w.putObject(makePod("db-0", 100, func(p *corev1.Pod) {
 		p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{
 			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-db-0"}}}}
 	}))
-	w.run(time.Second)
+	w.runFor(time.Second)
 	assert.Equal(t, `0/5 nodes are available: persistentvolumeclaim "data-db-0" not found. no new claims to deallocate, `+
 		`preemption: 0/5 nodes are available: 5 Preemption is not helpful for scheduling.`, w.scheduledMessage("db-0"))
 	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data-db-0"}}
-	w.put(claim)
-	w.run(12 * time.Second)
+	w.putObject(claim)
+	w.runFor(12 * time.Second)
 	assert.Contains(t, w.scheduledMessage("db-0"), "0/5 nodes are available: pod has unbound immediate PersistentVolumeClaims.")
 	bound := w.server.Get(api.PersistentVolumeClaims, "default", "data-db-0").(*corev1.PersistentVolumeClaim).DeepCopy()
 	bound.Spec.VolumeName, bound.Status.Phase = "pv-1", corev1.ClaimBound
-	w.update(bound)
-	w.run(12 * time.Second)
+	w.updateObject(bound)
+	w.runFor(12 * time.Second)
 	assert.NotEmpty(t, w.nodeOf("db-0"))
 }

@@ -37,14 +37,14 @@ type connection struct {
 func Protocol(release *api.Release, apiServers bool) gateway.Protocol {
 	return func(c *gateway.Connection) gateway.Handler {
 		x := &connection{Connection: c, release: release, hasAPIServers: apiServers}
-		x.member = raft.NewDirectConn(c.Conn, c.AwaitGreeting(), c.Lost)
+		x.member = raft.NewDirectConn(c.SimulatedConn, c.DelayHandshake(), c.NotifyLost)
 		return x.handle
 	}
 }
 
 func (c *connection) handle(p *sim.Proc, call *gateway.Call) error {
 	if c.member.Draining() && c.activeCalls == 0 { // after a GOAWAY, a client reconnects
-		c.Lost(hardware.ErrClosed)
+		c.NotifyLost(hardware.ErrClosed)
 		return nil
 	}
 	c.activeCalls++
@@ -52,10 +52,10 @@ func (c *connection) handle(p *sim.Proc, call *gateway.Call) error {
 	if !strings.HasPrefix(call.Header.Get("Content-Type"), "application/grpc") {
 		return c.serveHTTP(p, call)
 	}
-	r := &rpc{Call: call, member: c.member, release: c.release, hasAPIServers: c.hasAPIServers, metadata: metadataOf(call.Header)}
+	r := &grpcCall{Call: call, member: c.member, release: c.release, hasAPIServers: c.hasAPIServers, metadata: grpcMetadataFromHeader(call.Header)}
 	err := r.serve(p)
 	r.sendHeader()
-	call.Trailer = trailerOf(err)
+	call.Trailer = grpcTrailerForError(err)
 	return nil
 }
 
@@ -82,8 +82,8 @@ func (c *connection) serveHTTP(p *sim.Proc, call *gateway.Call) error {
 	return nil
 }
 
-// rpc is one gRPC call.
-type rpc struct {
+// grpcCall is one gRPC call.
+type grpcCall struct {
 	*gateway.Call
 	member        *raft.DirectConn
 	release       *api.Release
@@ -92,37 +92,37 @@ type rpc struct {
 	headerSent    bool // the response header has been sent
 }
 
-func (r *rpc) serve(p *sim.Proc) error {
+func (r *grpcCall) serve(p *sim.Proc) error {
 	name := strings.TrimPrefix(r.URL, "/etcdserverpb.")
 	if err := r.checkMethod(name); err != nil {
 		return err
 	}
 	switch name {
 	case "Watch/Watch":
-		return r.stream(p, (&watchStream{rpc: r}).serve)
+		return r.serveStream(p, (&watchStream{grpcCall: r}).serve)
 	case "Lease/LeaseKeepAlive":
-		return r.stream(p, r.keepAlive)
+		return r.serveStream(p, r.serveLeaseKeepAlive)
 	}
 	if strings.HasPrefix(name, "Auth/") {
-		return unimplemented("ksim does not model etcd's users and roles (%s); use only the client certificate", name)
+		return unimplementedError("ksim does not model etcd's users and roles (%s); use only the client certificate", name)
 	}
 	message := newRequest(name)
 	if message == nil {
-		return unimplemented("ksim does not model %s", r.URL)
+		return unimplementedError("ksim does not model %s", r.URL)
 	}
 	if ok, err := r.receive(p, message); err != nil {
 		return err
 	} else if !ok {
-		return &raft.Error{Code: raft.Internal, Text: "cardinality violation: received no request message"}
+		return &raft.Error{Code: raft.CodeInternal, Text: "cardinality violation: received no request message"}
 	}
-	request := memberRequest(message)
+	request := toMemberRequest(message)
 	if r.hasAPIServers {
-		if err := checkValues(api.CodecOf(p.Kernel()), request); err != nil {
+		if err := checkValuesDecodable(api.CodecOf(p.Kernel()), request); err != nil {
 			return err
 		}
 	}
-	if change := describeChange(request); change != "" {
-		r.RecordChange(change)
+	if change := describeMutation(request); change != "" {
+		r.TraceMutatingRequest(change)
 	}
 	response, err := r.member.Do(p, r.metadata, request)
 	if err == nil && r.HasPeer() {
@@ -132,17 +132,17 @@ func (r *rpc) serve(p *sim.Proc) error {
 }
 
 // receive waits for the client's next message and decodes it. ok is false once the client has finished sending.
-func (r *rpc) receive(p *sim.Proc, into proto.Message) (ok bool, err error) {
-	data, ok := r.Next(p)
+func (r *grpcCall) receive(p *sim.Proc, into proto.Message) (ok bool, err error) {
+	data, ok := r.NextBodyChunk(p)
 	if limit := r.member.MaxMessageBytes(); len(data) > limit {
-		return false, &raft.Error{Code: raft.ResourceExhausted,
+		return false, &raft.Error{Code: raft.CodeResourceExhausted,
 			Text: fmt.Sprintf("grpc: received message larger than max (%d vs. %d)", len(data), limit)}
 	}
 	return ok, decodeRequest([]byte(data), into)
 }
 
 // send sends one response message to the client.
-func (r *rpc) send(message proto.Message) {
+func (r *grpcCall) send(message proto.Message) {
 	if !r.HasPeer() {
 		return
 	}
@@ -152,33 +152,33 @@ func (r *rpc) send(message proto.Message) {
 	r.Write(data)
 }
 
-func (r *rpc) sendHeader() {
+func (r *grpcCall) sendHeader() {
 	if !r.headerSent {
 		r.headerSent = true
 		r.WriteHeader(200, gateway.Header{"Content-Type": {"application/grpc"}})
 	}
 }
 
-// stream runs serve until it returns or the member ends the stream.
-func (r *rpc) stream(p *sim.Proc, serve func(*sim.Proc) error) error {
+// serveStream runs serve until it returns or the member ends the stream.
+func (r *grpcCall) serveStream(p *sim.Proc, serve func(*sim.Proc) error) error {
 	end := sim.NewFuture[bool]()
 	defer r.member.Cancel(r.member.Start(raft.Metadata{RequireLeader: r.metadata.RequireLeader}, &raft.StreamRequest{},
 		func(_ any, err error, _ bool) { end.Resolve(true, err) }))
 	r.metadata.RequireLeader = false // the requirement applies to the stream, not to each message
 	p.Scope().Go("stream", func(p *sim.Proc) { end.Resolve(true, serve(p)) })
-	_, err := end.Await(p, sim.Forever)
+	_, err := end.Await(p, sim.NoTimeout)
 	return err
 }
 
-// keepAlive serves a LeaseKeepAlive stream, renewing a lease for each request message.
-func (r *rpc) keepAlive(p *sim.Proc) error {
+// serveLeaseKeepAlive serves a LeaseKeepAlive stream, renewing a lease for each request message.
+func (r *grpcCall) serveLeaseKeepAlive(p *sim.Proc) error {
 	for {
 		request := &pb.LeaseKeepAliveRequest{}
-		r.Waiting = gateway.NotWaiting
+		r.WaitKind = gateway.NotWaiting
 		if ok, err := r.receive(p, request); !ok || err != nil {
 			return err
 		}
-		r.Waiting = gateway.WaitForResponse
+		r.WaitKind = gateway.WaitForResponse
 		response, err := r.member.Do(p, r.metadata, &raft.LeaseKeepAliveRequest{ID: request.ID})
 		if err != nil {
 			return err
@@ -187,17 +187,17 @@ func (r *rpc) keepAlive(p *sim.Proc) error {
 	}
 }
 
-// metadataOf extracts the client's require-leader setting from the request header (api/v3rpc/rpctypes/md.go).
-func metadataOf(h gateway.Header) raft.Metadata {
+// grpcMetadataFromHeader extracts the client's require-leader setting from the request header (api/v3rpc/rpctypes/md.go).
+func grpcMetadataFromHeader(h gateway.Header) raft.Metadata {
 	return raft.Metadata{RequireLeader: h.Get("Hasleader") == "true"}
 }
 
-func unimplemented(format string, args ...any) error {
-	return &raft.Error{Code: raft.Unimplemented, Text: fmt.Sprintf(format, args...)}
+func unimplementedError(format string, args ...any) error {
+	return &raft.Error{Code: raft.CodeUnimplemented, Text: fmt.Sprintf(format, args...)}
 }
 
-// trailerOf returns the gRPC trailer for err: the status code and the percent-encoded message.
-func trailerOf(err error) gateway.Header {
+// grpcTrailerForError returns the gRPC trailer for err: the status code and the percent-encoded message.
+func grpcTrailerForError(err error) gateway.Header {
 	if err == nil {
 		return gateway.Header{"Grpc-Status": {"0"}}
 	}
@@ -213,9 +213,9 @@ func trailerOf(err error) gateway.Header {
 			escaped.WriteByte(b)
 		}
 	}
-	codes := map[raft.Code]string{raft.Canceled: "1", raft.Unknown: "2", raft.InvalidArgument: "3",
-		raft.DeadlineExceeded: "4", raft.NotFound: "5", raft.ResourceExhausted: "8",
-		raft.FailedPrecondition: "9", raft.OutOfRange: "11", raft.Unimplemented: "12", raft.Internal: "13",
-		raft.Unavailable: "14", raft.DataLoss: "15"}
+	codes := map[raft.Code]string{raft.CodeCanceled: "1", raft.CodeUnknown: "2", raft.CodeInvalidArgument: "3",
+		raft.CodeDeadlineExceeded: "4", raft.CodeNotFound: "5", raft.CodeResourceExhausted: "8",
+		raft.CodeFailedPrecondition: "9", raft.CodeOutOfRange: "11", raft.CodeUnimplemented: "12", raft.CodeInternal: "13",
+		raft.CodeUnavailable: "14", raft.CodeDataLoss: "15"}
 	return gateway.Header{"Grpc-Status": {codes[raft.CodeOf(err)]}, "Grpc-Message": {escaped.String()}}
 }

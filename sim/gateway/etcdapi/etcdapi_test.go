@@ -20,9 +20,9 @@ import (
 
 // The tests in internal/live/serve run the real etcdctl. The tests here cover requests that etcdctl does not send.
 
-// msg encodes a protobuf message from pairs of field number and value. A value is an int or a string, which may be a
+// encodeProtoFields encodes a protobuf message from pairs of field number and value. A value is an int or a string, which may be a
 // nested message.
-func msg(pairs ...any) string {
+func encodeProtoFields(pairs ...any) string {
 	var b []byte
 	for i := 0; i < len(pairs); i += 2 {
 		number := protowire.Number(pairs[i].(int))
@@ -37,13 +37,13 @@ func msg(pairs ...any) string {
 
 // fixture is a three-member etcd cluster with a client connected to the first member.
 type fixture struct {
-	t         *testing.T
-	kernel    *sim.Kernel
-	machines  []*hardware.Machine
-	members   []*hardware.Process
-	clients   *gateway.Clients
-	connected int                 // number of Connected notifications received
-	responses []*recordedResponse // indexed by call number minus 1
+	t              *testing.T
+	kernel         *sim.Kernel
+	machines       []*hardware.Machine
+	members        []*hardware.Process
+	clients        *gateway.Clients
+	connectedCount int                 // number of Connected notifications received
+	responses      []*recordedResponse // indexed by call number minus 1
 }
 
 type recordedResponse struct {
@@ -58,24 +58,24 @@ func newFixture(t *testing.T, running int) *fixture {
 	t.Cleanup(r.kernel.Close)
 	dc := hardware.New(r.kernel, hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: time.Millisecond})
 	for _, name := range []string{"m0", "m1", "m2", "admin"} {
-		r.machines = append(r.machines, dc.AddMachine(hardware.MachineSpec{Name: name, Fsync: time.Millisecond}))
+		r.machines = append(r.machines, dc.AddMachine(hardware.MachineSpec{Name: name, FsyncLatency: time.Millisecond}))
 		r.machines[len(r.machines)-1].PowerOn()
 	}
-	r.run(time.Second)
+	r.runFor(time.Second)
 	for range running {
 		r.startMember()
 	}
-	r.run(3 * time.Second)
+	r.runFor(3 * time.Second)
 	r.clients = gateway.New(r.machines[3],
-		map[string]gateway.Protocol{gateway.Etcd: Protocol(api.ReleaseOf(api.DefaultMinor), true)})
+		map[string]gateway.Protocol{gateway.EtcdAPI: Protocol(api.ReleaseOf(api.DefaultMinor), true)})
 	r.clients.Peer = r
-	r.receive(&gateway.Message{Action: gateway.Connect, API: gateway.Etcd, Address: "m0:2379"})
+	r.deliverClientMessage(&gateway.Message{Action: gateway.ActionConnect, API: gateway.EtcdAPI, Address: "m0:2379"})
 	return r
 }
 
 func (r *fixture) startMember() {
 	m := r.machines[len(r.members)]
-	r.members = append(r.members, m.Start("etcd", func(p *hardware.Process) {
+	r.members = append(r.members, m.StartProcess("etcd", func(p *hardware.Process) {
 		raft.Main(p, strings.Fields(strings.ReplaceAll("--name=NAME --data-dir=/etcd --max-request-bytes=100000 "+
 			"--listen-peer-urls=https://0.0.0.0:2380 --listen-client-urls=https://0.0.0.0:2379 "+
 			"--advertise-client-urls=https://NAME:2379 --initial-advertise-peer-urls=https://NAME:2380 "+
@@ -83,9 +83,9 @@ func (r *fixture) startMember() {
 	}))
 }
 
-func (r *fixture) Connected(int, error)                     { r.connected++ }
-func (r *fixture) Lost(int, error)                          { r.connected = 0 }
-func (r *fixture) Head(_, call, code int, _ gateway.Header) { r.responses[call-1].code = code }
+func (r *fixture) Connected(int, error)                            { r.connectedCount++ }
+func (r *fixture) ConnectionLost(int, error)                       { r.connectedCount = 0 }
+func (r *fixture) WriteHeader(_, call, code int, _ gateway.Header) { r.responses[call-1].code = code }
 
 func (r *fixture) Write(_, call int, data []byte) {
 	if number, _, n := protowire.ConsumeField(data); number == 1 && n > 0 {
@@ -94,31 +94,31 @@ func (r *fixture) Write(_, call int, data []byte) {
 	r.responses[call-1].messages = append(r.responses[call-1].messages, string(data))
 }
 
-func (r *fixture) End(_, call int, trailer gateway.Header, _ error) {
+func (r *fixture) EndResponse(_, call int, trailer gateway.Header, _ error) {
 	r.responses[call-1].status = strings.TrimSpace(trailer.Get("Grpc-Status") + " " + trailer.Get("Grpc-Message"))
 }
 
-func (r *fixture) run(d time.Duration) {
+func (r *fixture) runFor(d time.Duration) {
 	require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d)))
 }
 
-func (r *fixture) receive(m *gateway.Message) {
+func (r *fixture) deliverClientMessage(m *gateway.Message) {
 	m.Connection = 1
 	r.machines[3].Scope().After(0, "client", func() { r.clients.Receive(m) })
-	r.run(20 * time.Millisecond)
+	r.runFor(20 * time.Millisecond)
 }
 
 func (r *fixture) request(m *gateway.Message) *recordedResponse {
 	a := &recordedResponse{call: len(r.responses) + 1}
 	r.responses = append(r.responses, a)
-	m.Action = gateway.Request
+	m.Action = gateway.ActionRequest
 	m.Call = a.call
-	r.receive(m)
+	r.deliverClientMessage(m)
 	return a
 }
 
-// open starts a call. metadata holds alternating names and values.
-func (r *fixture) open(method string, metadata ...string) *recordedResponse {
+// startCall starts a call. metadata holds alternating names and values.
+func (r *fixture) startCall(method string, metadata ...string) *recordedResponse {
 	header := gateway.Header{"Content-Type": {"application/grpc"}}
 	for i := 0; i < len(metadata); i += 2 {
 		header[metadata[i]] = metadata[i+1 : i+2]
@@ -128,7 +128,7 @@ func (r *fixture) open(method string, metadata ...string) *recordedResponse {
 
 // send sends a message on a call and returns the messages received since the last takeMessages.
 func (r *fixture) send(to *recordedResponse, message string) []string {
-	r.receive(&gateway.Message{Action: gateway.Send, Call: to.call, Body: message})
+	r.deliverClientMessage(&gateway.Message{Action: gateway.ActionSend, Call: to.call, Body: message})
 	return to.takeMessages()
 }
 
@@ -138,9 +138,9 @@ func (a *recordedResponse) takeMessages() (messages []string) {
 }
 
 func (r *fixture) call(method, message string, metadata ...string) *recordedResponse {
-	a := r.open(method, metadata...)
-	r.receive(&gateway.Message{Action: gateway.Send, Call: a.call, Body: message})
-	r.run(150 * time.Millisecond)
+	a := r.startCall(method, metadata...)
+	r.deliverClientMessage(&gateway.Message{Action: gateway.ActionSend, Call: a.call, Body: message})
+	r.runFor(150 * time.Millisecond)
 	return a
 }
 
@@ -152,83 +152,83 @@ func (r *fixture) mustCall(method, message string, metadata ...string) string {
 	return a.messages[0]
 }
 
-func (r *fixture) waitState() string {
-	forAnswer, forChange := r.clients.Waiting()
+func (r *fixture) describeClientWait() string {
+	forAnswer, forChange := r.clients.AnyWaiting()
 	return fmt.Sprint(forAnswer, forChange)
 }
 
 func TestNestedTransactionReportsRevisionOfEachOperation(t *testing.T) {
 	r := newFixture(t, 3)
-	r.mustCall("KV/Put", msg(1, "a", 2, "x"))
-	get, put := msg(1, msg(1, "a")), msg(2, msg(1, "a", 2, "y"))
-	allAtVersion1 := msg(3, "a", 4, 1, 64, "z")
-	got := r.mustCall("KV/Txn", msg(2, get, 2, msg(4, msg(1, allAtVersion1, 2, put)), 2, get))
-	assert.Equal(t, msg(2, 1,
-		3, msg(1, msg(1, msg(3, 2), 2, msg(1, "a", 2, 2, 3, 2, 4, 1, 5, "x"), 4, 1)),
-		3, msg(4, msg(1, "", 2, 1, 3, msg(2, msg(1, msg(3, 3))))),
-		3, msg(1, msg(1, msg(3, 3), 2, msg(1, "a", 2, 2, 3, 3, 4, 2, 5, "y"), 4, 1))), got)
+	r.mustCall("KV/Put", encodeProtoFields(1, "a", 2, "x"))
+	get, put := encodeProtoFields(1, encodeProtoFields(1, "a")), encodeProtoFields(2, encodeProtoFields(1, "a", 2, "y"))
+	allAtVersion1 := encodeProtoFields(3, "a", 4, 1, 64, "z")
+	got := r.mustCall("KV/Txn", encodeProtoFields(2, get, 2, encodeProtoFields(4, encodeProtoFields(1, allAtVersion1, 2, put)), 2, get))
+	assert.Equal(t, encodeProtoFields(2, 1,
+		3, encodeProtoFields(1, encodeProtoFields(1, encodeProtoFields(3, 2), 2, encodeProtoFields(1, "a", 2, 2, 3, 2, 4, 1, 5, "x"), 4, 1)),
+		3, encodeProtoFields(4, encodeProtoFields(1, "", 2, 1, 3, encodeProtoFields(2, encodeProtoFields(1, encodeProtoFields(3, 3))))),
+		3, encodeProtoFields(1, encodeProtoFields(1, encodeProtoFields(3, 3), 2, encodeProtoFields(1, "a", 2, 2, 3, 3, 4, 2, 5, "y"), 4, 1))), got)
 }
 
 func TestOneStreamCarriesSeveralWatches(t *testing.T) {
 	r := newFixture(t, 3)
-	s := r.open("Watch/Watch")
-	create := func(fields ...any) []string { return r.send(s, msg(1, msg(fields...))) }
-	refused := func(reason string) []string { return []string{msg(2, -1, 3, 1, 4, 1, 6, reason)} }
-	assert.Equal(t, []string{msg(2, 1, 3, 1)}, create(1, "a", 2, "b", 5, "\x01", 7, 1), "its own ID, no deletions")
-	assert.Equal(t, "false false", r.waitState())
-	assert.Equal(t, []string{msg(3, 1)}, create(1, "a", 5, 0, 6, 1), "no puts, with previous values")
-	assert.Equal(t, "false true", r.waitState())
-	assert.Equal(t, []string{msg(2, 2, 3, 1)}, create(1, "other"), "ID 1 is taken")
+	s := r.startCall("Watch/Watch")
+	create := func(fields ...any) []string { return r.send(s, encodeProtoFields(1, encodeProtoFields(fields...))) }
+	refused := func(reason string) []string { return []string{encodeProtoFields(2, -1, 3, 1, 4, 1, 6, reason)} }
+	assert.Equal(t, []string{encodeProtoFields(2, 1, 3, 1)}, create(1, "a", 2, "b", 5, "\x01", 7, 1), "its own ID, no deletions")
+	assert.Equal(t, "false false", r.describeClientWait())
+	assert.Equal(t, []string{encodeProtoFields(3, 1)}, create(1, "a", 5, 0, 6, 1), "no puts, with previous values")
+	assert.Equal(t, "false true", r.describeClientWait())
+	assert.Equal(t, []string{encodeProtoFields(2, 2, 3, 1)}, create(1, "other"), "ID 1 is taken")
 	assert.Equal(t, refused("mvcc: duplicate watch ID provided on the WatchStream"), create(1, "a", 7, 2))
 	assert.Equal(t, refused("mvcc: watcher range is empty"), create(1, "b", 2, "a"))
 
-	kv := msg(1, "a", 2, 2, 3, 2, 4, 1, 5, "x")
-	r.mustCall("KV/Put", msg(1, "a", 2, "x"))
-	r.mustCall("KV/DeleteRange", msg(1, "a"))
-	assert.Equal(t, []string{msg(2, 1, 11, msg(2, kv)), msg(11, msg(1, 1, 2, msg(1, "a", 3, 3), 3, kv))}, s.takeMessages())
-	assert.Equal(t, []string{msg(2, -1)}, r.send(s, msg(3, "")), "one progress report for all")
-	assert.Equal(t, []string{msg(2, 1, 4, 1)}, r.send(s, msg(2, msg(1, 1))))
-	r.mustCall("KV/Put", msg(1, "a", 2, "y"))
+	kv := encodeProtoFields(1, "a", 2, 2, 3, 2, 4, 1, 5, "x")
+	r.mustCall("KV/Put", encodeProtoFields(1, "a", 2, "x"))
+	r.mustCall("KV/DeleteRange", encodeProtoFields(1, "a"))
+	assert.Equal(t, []string{encodeProtoFields(2, 1, 11, encodeProtoFields(2, kv)), encodeProtoFields(11, encodeProtoFields(1, 1, 2, encodeProtoFields(1, "a", 3, 3), 3, kv))}, s.takeMessages())
+	assert.Equal(t, []string{encodeProtoFields(2, -1)}, r.send(s, encodeProtoFields(3, "")), "one progress report for all")
+	assert.Equal(t, []string{encodeProtoFields(2, 1, 4, 1)}, r.send(s, encodeProtoFields(2, encodeProtoFields(1, 1))))
+	r.mustCall("KV/Put", encodeProtoFields(1, "a", 2, "y"))
 	assert.Empty(t, s.takeMessages())
 
-	r.mustCall("KV/Compact", msg(1, 4))
+	r.mustCall("KV/Compact", encodeProtoFields(1, 4))
 	create(1, "a", 3, 2)
-	assert.Equal(t, "true false", r.waitState(), "time must pass until the past has been sent")
-	r.run(time.Second)
-	assert.Equal(t, []string{msg(2, 3, 4, 1, 5, 4)}, s.takeMessages())
-	assert.Empty(t, r.send(s, msg(3, "")), "no progress while a watch is behind")
+	assert.Equal(t, "true false", r.describeClientWait(), "time must pass until the past has been sent")
+	r.runFor(time.Second)
+	assert.Equal(t, []string{encodeProtoFields(2, 3, 4, 1, 5, 4)}, s.takeMessages())
+	assert.Empty(t, r.send(s, encodeProtoFields(3, "")), "no progress while a watch is behind")
 
-	member := r.members[0].View().(*raft.Server)
+	member := r.members[0].PublishedView().(*raft.Server)
 	assert.Equal(t, 2, member.Watchers())
-	r.receive(&gateway.Message{Action: gateway.Cancel, Call: s.call})
+	r.deliverClientMessage(&gateway.Message{Action: gateway.ActionCancel, Call: s.call})
 	assert.Zero(t, member.Watchers())
 }
 
 func TestLargeWatchResponseIsFragmented(t *testing.T) {
 	r := newFixture(t, 3)
 	for range 8 {
-		r.mustCall("KV/Put", msg(1, "a", 2, strings.Repeat("x", 90_000)))
+		r.mustCall("KV/Put", encodeProtoFields(1, "a", 2, strings.Repeat("x", 90_000)))
 	}
-	s := r.open("Watch/Watch")
-	r.send(s, msg(1, msg(1, "a", 3, 1, 8, 1)))
-	r.run(time.Second)
+	s := r.startCall("Watch/Watch")
+	r.send(s, encodeProtoFields(1, encodeProtoFields(1, "a", 3, 1, 8, 1)))
+	r.runFor(time.Second)
 	require.Len(t, s.messages, 2)
 	for i, events := range []int{6, 2} {
 		assert.Equal(t, events, len(s.messages[i])/90_000)
-		assert.Equal(t, i == 0, strings.HasPrefix(s.messages[i], msg(7, 1)))
+		assert.Equal(t, i == 0, strings.HasPrefix(s.messages[i], encodeProtoFields(7, 1)))
 	}
 }
 
 func TestRequireLeaderCallsFailWithoutLeader(t *testing.T) {
 	r := newFixture(t, 3)
 	const noLeader = "14 etcdserver: no leader"
-	watch, keepAlive := r.open("Watch/Watch", "Hasleader", "true"), r.open("Lease/LeaseKeepAlive", "Hasleader", "true")
-	patient := r.open("Watch/Watch")
+	watch, keepAlive := r.startCall("Watch/Watch", "Hasleader", "true"), r.startCall("Lease/LeaseKeepAlive", "Hasleader", "true")
+	patient := r.startCall("Watch/Watch")
 	r.members[1].Signal(hardware.SIGKILL)
 	r.members[2].Signal(hardware.SIGKILL)
-	r.run(6 * time.Second)
+	r.runFor(6 * time.Second)
 	assert.Equal(t, []string{noLeader, noLeader, ""}, []string{watch.status, keepAlive.status, patient.status})
-	serializable := msg(1, "a", 7, 1)
+	serializable := encodeProtoFields(1, "a", 7, 1)
 	assert.Equal(t, noLeader, r.call("KV/Range", serializable, "Hasleader", "true").status)
 	r.mustCall("KV/Range", serializable)
 	health := r.request(&gateway.Message{Method: "GET", URL: "/health"})
@@ -238,18 +238,18 @@ func TestRequireLeaderCallsFailWithoutLeader(t *testing.T) {
 
 func TestHandshakeWaitsUntilTheMemberServes(t *testing.T) {
 	r := newFixture(t, 1)
-	r.run(5 * time.Second)
-	assert.Zero(t, r.connected)
-	assert.Equal(t, "true false", r.waitState())
+	r.runFor(5 * time.Second)
+	assert.Zero(t, r.connectedCount)
+	assert.Equal(t, "true false", r.describeClientWait())
 	r.startMember()
-	r.run(10 * time.Second)
-	assert.Equal(t, 1, r.connected)
+	r.runFor(10 * time.Second)
+	assert.Equal(t, 1, r.connectedCount)
 	for number := 2; number <= 20; number++ { // the member's greeting may arrive before or after the dial completes
-		r.clients.Receive(&gateway.Message{Action: gateway.Connect, Connection: number, API: gateway.Etcd,
+		r.clients.Receive(&gateway.Message{Action: gateway.ActionConnect, Connection: number, API: gateway.EtcdAPI,
 			Address: "m0:2379"})
 	}
-	r.run(time.Second)
-	assert.Equal(t, 20, r.connected)
+	r.runFor(time.Second)
+	assert.Equal(t, 20, r.connectedCount)
 }
 
 func TestRejectedRequestsReportTheReason(t *testing.T) {
@@ -259,13 +259,13 @@ func TestRejectedRequestsReportTheReason(t *testing.T) {
 		{"Auth/AuthEnable", "",
 			"12 ksim does not model etcd's users and roles (Auth/AuthEnable); use only the client certificate"},
 		{"KV/RangeStream", "", "12 unknown method RangeStream for service etcdserverpb.KV"},
-		{"KV/Range", msg(1, "a", 5, 256), "3 etcdserver: invalid sort option"},
-		{"KV/Range", msg(1, "truncated")[:4],
+		{"KV/Range", encodeProtoFields(1, "a", 5, 256), "3 etcdserver: invalid sort option"},
+		{"KV/Range", encodeProtoFields(1, "truncated")[:4],
 			"13 grpc: error unmarshalling request: proto: cannot parse invalid wire-format data"},
-		{"KV/Put", msg(1, "a", 2, strings.Repeat("x", 200_000)), "3 etcdserver: request is too large"},
+		{"KV/Put", encodeProtoFields(1, "a", 2, strings.Repeat("x", 200_000)), "3 etcdserver: request is too large"},
 		{"KV/Put", strings.Repeat("x", 700_000), "8 grpc: received message larger than max (700000 vs. 624288)"},
-		{"Maintenance/Downgrade", msg(1, 1, 2, "3.5"), "12 ksim does not model enabling a downgrade"},
-		{"Maintenance/Downgrade", msg(2, "3.4"), "3 etcdserver: invalid downgrade target version"},
+		{"Maintenance/Downgrade", encodeProtoFields(1, 1, 2, "3.5"), "12 ksim does not model enabling a downgrade"},
+		{"Maintenance/Downgrade", encodeProtoFields(2, "3.4"), "3 etcdserver: invalid downgrade target version"},
 	} {
 		assert.Equal(t, c[2], r.call(c[0], c[1]).status)
 	}
@@ -274,12 +274,12 @@ func TestRejectedRequestsReportTheReason(t *testing.T) {
 func TestCorruptAlarmStopsWrites(t *testing.T) {
 	r := newFixture(t, 3)
 	for range 2 {
-		assert.Equal(t, msg(2, msg(1, 5, 2, 2)), r.mustCall("Maintenance/Alarm", msg(1, 1, 2, 5, 3, 2)))
+		assert.Equal(t, encodeProtoFields(2, encodeProtoFields(1, 5, 2, 2)), r.mustCall("Maintenance/Alarm", encodeProtoFields(1, 1, 2, 5, 3, 2)))
 	}
-	assert.Equal(t, "15 etcdserver: corrupt cluster", r.call("KV/DeleteRange", msg(1, "a")).status)
-	r.mustCall("KV/Range", msg(1, "a"))
-	r.mustCall("Maintenance/Alarm", msg(1, 2, 2, 5, 3, 2))
-	r.mustCall("KV/DeleteRange", msg(1, "a"))
+	assert.Equal(t, "15 etcdserver: corrupt cluster", r.call("KV/DeleteRange", encodeProtoFields(1, "a")).status)
+	r.mustCall("KV/Range", encodeProtoFields(1, "a"))
+	r.mustCall("Maintenance/Alarm", encodeProtoFields(1, 2, 2, 5, 3, 2))
+	r.mustCall("KV/DeleteRange", encodeProtoFields(1, "a"))
 }
 
 // randomMessage returns a random protobuf message. It uses few distinct keys and numbers, so that many requests are
@@ -289,9 +289,9 @@ func randomMessage(random *rand.Rand, depth int) (message string) {
 		values := []any{0, 1, 2, 3, -1, 1 << 62, "", "a", "b", "\x00", "https://m9:2380"}
 		value := values[random.IntN(len(values))]
 		if depth > 0 && random.IntN(2) == 0 {
-			value = msg(1, "a") + randomMessage(random, depth-1)
+			value = encodeProtoFields(1, "a") + randomMessage(random, depth-1)
 		}
-		message += msg(1+random.IntN(1+random.IntN(8)), value)
+		message += encodeProtoFields(1+random.IntN(1+random.IntN(8)), value)
 	}
 	return message
 }
@@ -307,9 +307,9 @@ func TestRandomRequestsDoNotCrashOrDependOnPeer(t *testing.T) {
 			r.clients.Peer = nil
 		}
 		for range 2000 {
-			a := r.open(methods[random.IntN(len(methods))])
+			a := r.startCall(methods[random.IntN(len(methods))])
 			r.send(a, randomMessage(random, 2))
-			r.receive(&gateway.Message{Action: gateway.Cancel, Call: a.call})
+			r.deliverClientMessage(&gateway.Message{Action: gateway.ActionCancel, Call: a.call})
 		}
 		for _, member := range r.members {
 			assert.True(t, member.Alive())
@@ -322,8 +322,8 @@ func TestRandomRequestsDoNotCrashOrDependOnPeer(t *testing.T) {
 func TestAValueThatAPIServersCannotReadIsRefused(t *testing.T) {
 	r := newFixture(t, 3)
 	const refusal = "12 ksim does not show API servers with an object that they cannot read"
-	put := msg(1, "/registry/pods/default/web", 2, "garbage")
+	put := encodeProtoFields(1, "/registry/pods/default/web", 2, "garbage")
 	assert.Contains(t, r.call("KV/Put", put).status, refusal)
-	assert.Contains(t, r.call("KV/Txn", msg(2, msg(4, msg(3, msg(2, put))))).status, refusal)
-	r.mustCall("KV/Put", msg(1, "/mine/pods/default/web", 2, "garbage"))
+	assert.Contains(t, r.call("KV/Txn", encodeProtoFields(2, encodeProtoFields(4, encodeProtoFields(3, encodeProtoFields(2, put))))).status, refusal)
+	r.mustCall("KV/Put", encodeProtoFields(1, "/mine/pods/default/web", 2, "garbage"))
 }

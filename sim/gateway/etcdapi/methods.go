@@ -12,7 +12,7 @@ import (
 )
 
 // checkMethod returns an error if the method is newer than the member's etcd version.
-func (r *rpc) checkMethod(method string) error {
+func (r *grpcCall) checkMethod(method string) error {
 	minor := 0
 	switch method {
 	case "Maintenance/HashKV", "Maintenance/MoveLeader", "Lease/LeaseLeases":
@@ -28,25 +28,25 @@ func (r *rpc) checkMethod(method string) error {
 		return nil
 	}
 	service, name, _ := strings.Cut(method, "/")
-	return unimplemented("unknown method %s for service etcdserverpb.%s", name, service)
+	return unimplementedError("unknown method %s for service etcdserverpb.%s", name, service)
 }
 
-// checkValues rejects a request that could store a value that the simulated API servers cannot decode or would reject.
-func checkValues(codec *api.Codec, request any) error {
+// checkValuesDecodable rejects a request that could store a value that the simulated API servers cannot decode or would reject.
+func checkValuesDecodable(codec *api.Codec, request any) error {
 	switch r := request.(type) {
 	case *raft.PutRequest:
 		if r == nil || r.IgnoreValue {
 			return nil
 		}
-		if err := codec.Admit(string(r.Key), r.Value); err != nil {
-			return unimplemented("%v", err)
+		if err := codec.ValidateDirectWrite(string(r.Key), r.Value); err != nil {
+			return unimplementedError("%v", err)
 		}
 	case *raft.TxnRequest:
 		if r == nil {
 			return nil
 		}
 		for _, op := range slices.Concat(r.Success, r.Failure) {
-			if err := cmp.Or(checkValues(codec, op.Put), checkValues(codec, op.Txn)); err != nil {
+			if err := cmp.Or(checkValuesDecodable(codec, op.Put), checkValuesDecodable(codec, op.Txn)); err != nil {
 				return err
 			}
 		}
@@ -54,8 +54,8 @@ func checkValues(codec *api.Codec, request any) error {
 	return nil
 }
 
-// describeChange returns a short description of what a request modifies, or "" if it is read-only.
-func describeChange(request any) string {
+// describeMutation returns a short description of what a request modifies, or "" if it is read-only.
+func describeMutation(request any) string {
 	switch r := request.(type) {
 	case *raft.PutRequest:
 		return "put " + printableKey(r.Key)
@@ -95,9 +95,9 @@ func describeFirstWrite(r *raft.TxnRequest) string {
 	for _, op := range slices.Concat(r.Success, r.Failure) {
 		switch {
 		case op.Put != nil:
-			return "txn " + describeChange(op.Put)
+			return "txn " + describeMutation(op.Put)
 		case op.DeleteRange != nil:
-			return "txn " + describeChange(op.DeleteRange)
+			return "txn " + describeMutation(op.DeleteRange)
 		case op.Txn != nil:
 			if change := describeFirstWrite(op.Txn); change != "" {
 				return change

@@ -70,7 +70,7 @@ const maxMessageDepth = 1000
 func decodeRequest(data []byte, into proto.Message) error {
 	if err := (proto.UnmarshalOptions{RecursionLimit: maxMessageDepth}).Unmarshal(data, into); err != nil {
 		// The library varies its error texts from build to build, which would make runs differ.
-		return &raft.Error{Code: raft.Internal, Text: "grpc: error unmarshalling request: proto: cannot parse invalid wire-format data"}
+		return &raft.Error{Code: raft.CodeInternal, Text: "grpc: error unmarshalling request: proto: cannot parse invalid wire-format data"}
 	}
 	return checkEnums(into.ProtoReflect())
 }
@@ -106,23 +106,23 @@ func checkEnumValue(field protoreflect.FieldDescriptor, value protoreflect.Value
 	case field.Enum() == nil || field.Enum().Values().ByNumber(value.Enum()) != nil:
 		return nil
 	case field.Name() == "sort_order" || field.Name() == "sort_target":
-		return &raft.Error{Code: raft.InvalidArgument, Text: "etcdserver: invalid sort option"}
+		return &raft.Error{Code: raft.CodeInvalidArgument, Text: "etcdserver: invalid sort option"}
 	}
-	return &raft.Error{Code: raft.InvalidArgument,
+	return &raft.Error{Code: raft.CodeInvalidArgument,
 		Text: fmt.Sprintf("ksim knows no value %d of the enum %s", value.Enum(), field.Enum().FullName())}
 }
 
-// memberRequest converts a message from newRequest to the request that a simulated member accepts.
-func memberRequest(message proto.Message) any {
+// toMemberRequest converts a message from newRequest to the request that a simulated member accepts.
+func toMemberRequest(message proto.Message) any {
 	switch m := message.(type) {
 	case *pb.RangeRequest:
-		return rangeRequest(m)
+		return rangeRequestFromProto(m)
 	case *pb.PutRequest:
-		return putRequest(m)
+		return putRequestFromProto(m)
 	case *pb.DeleteRangeRequest:
-		return deleteRangeRequest(m)
+		return deleteRangeRequestFromProto(m)
 	case *pb.TxnRequest:
-		return txnRequest(m)
+		return txnRequestFromProto(m)
 	case *pb.CompactionRequest:
 		return &raft.CompactionRequest{Revision: m.Revision, Physical: m.Physical}
 	case *pb.LeaseGrantRequest:
@@ -163,7 +163,7 @@ func memberRequest(message proto.Message) any {
 	panic(fmt.Sprintf("etcdapi: no conversion for the request %T", message))
 }
 
-func rangeRequest(m *pb.RangeRequest) *raft.RangeRequest {
+func rangeRequestFromProto(m *pb.RangeRequest) *raft.RangeRequest {
 	return &raft.RangeRequest{
 		Key:               m.Key,
 		RangeEnd:          m.RangeEnd,
@@ -181,17 +181,17 @@ func rangeRequest(m *pb.RangeRequest) *raft.RangeRequest {
 	}
 }
 
-func putRequest(m *pb.PutRequest) *raft.PutRequest {
+func putRequestFromProto(m *pb.PutRequest) *raft.PutRequest {
 	return &raft.PutRequest{Key: m.Key, Value: m.Value, Lease: m.Lease, PrevKv: m.PrevKv, IgnoreValue: m.IgnoreValue,
 		IgnoreLease: m.IgnoreLease}
 }
 
-func deleteRangeRequest(m *pb.DeleteRangeRequest) *raft.DeleteRangeRequest {
+func deleteRangeRequestFromProto(m *pb.DeleteRangeRequest) *raft.DeleteRangeRequest {
 	return &raft.DeleteRangeRequest{Key: m.Key, RangeEnd: m.RangeEnd, PrevKv: m.PrevKv}
 }
 
-func txnRequest(m *pb.TxnRequest) *raft.TxnRequest {
-	txn := &raft.TxnRequest{Success: convertAll(m.Success, requestOp), Failure: convertAll(m.Failure, requestOp)}
+func txnRequestFromProto(m *pb.TxnRequest) *raft.TxnRequest {
+	txn := &raft.TxnRequest{Success: convertAll(m.Success, requestOpFromProto), Failure: convertAll(m.Failure, requestOpFromProto)}
 	for _, c := range m.Compare {
 		txn.Compare = append(txn.Compare, raft.Compare{
 			Result:   raft.CompareResult(c.Result),
@@ -205,16 +205,16 @@ func txnRequest(m *pb.TxnRequest) *raft.TxnRequest {
 	return txn
 }
 
-func requestOp(m *pb.RequestOp) (op raft.RequestOp) {
+func requestOpFromProto(m *pb.RequestOp) (op raft.RequestOp) {
 	switch r := m.Request.(type) {
 	case *pb.RequestOp_RequestRange:
-		op.Range = rangeRequest(r.RequestRange)
+		op.Range = rangeRequestFromProto(r.RequestRange)
 	case *pb.RequestOp_RequestPut:
-		op.Put = putRequest(r.RequestPut)
+		op.Put = putRequestFromProto(r.RequestPut)
 	case *pb.RequestOp_RequestDeleteRange:
-		op.DeleteRange = deleteRangeRequest(r.RequestDeleteRange)
+		op.DeleteRange = deleteRangeRequestFromProto(r.RequestDeleteRange)
 	case *pb.RequestOp_RequestTxn:
-		op.Txn = txnRequest(r.RequestTxn)
+		op.Txn = txnRequestFromProto(r.RequestTxn)
 	}
 	return op
 }

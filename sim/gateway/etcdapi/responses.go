@@ -12,16 +12,16 @@ import (
 )
 
 // respond sends a simulated member's response to the client.
-func (r *rpc) respond(response any) {
+func (r *grpcCall) respond(response any) {
 	if snapshot, ok := response.(*raft.SnapshotResponse); ok {
 		r.sendSnapshot(snapshot)
 		return
 	}
-	r.send(r.responseMessage(response))
+	r.send(r.responseToProto(response))
 }
 
-// responseMessage converts a simulated member's response to the protobuf message that etcd sends.
-func (r *rpc) responseMessage(response any) proto.Message {
+// responseToProto converts a simulated member's response to the protobuf message that etcd sends.
+func (r *grpcCall) responseToProto(response any) proto.Message {
 	switch m := response.(type) {
 	case *raft.RangeResponse:
 		return rangeResponse(m, m.Header)
@@ -50,12 +50,12 @@ func (r *rpc) responseMessage(response any) proto.Message {
 		leases := convertAll(m.IDs, func(id int64) *pb.LeaseStatus { return &pb.LeaseStatus{ID: id} })
 		return &pb.LeaseLeasesResponse{Header: responseHeader(m.Header), Leases: leases}
 	case *raft.MemberListResponse:
-		return &pb.MemberListResponse{Header: clusterHeader(m.Header), Members: convertAll(m.Members, r.memberMessage)}
+		return &pb.MemberListResponse{Header: clusterServiceHeader(m.Header), Members: convertAll(m.Members, r.memberToProto)}
 	case *raft.MemberAddResponse:
-		return &pb.MemberAddResponse{Header: clusterHeader(m.Header), Member: r.memberMessage(m.Member),
-			Members: convertAll(m.Members, r.memberMessage)}
+		return &pb.MemberAddResponse{Header: clusterServiceHeader(m.Header), Member: r.memberToProto(m.Member),
+			Members: convertAll(m.Members, r.memberToProto)}
 	case *raft.MemberChangeResponse: // the responses to remove, update and promote have the same fields
-		return &pb.MemberUpdateResponse{Header: clusterHeader(m.Header), Members: convertAll(m.Members, r.memberMessage)}
+		return &pb.MemberUpdateResponse{Header: clusterServiceHeader(m.Header), Members: convertAll(m.Members, r.memberToProto)}
 	case *raft.AlarmResponse:
 		alarms := convertAll(m.Alarms, func(a raft.AlarmMember) *pb.AlarmMember {
 			return &pb.AlarmMember{MemberID: a.MemberID, Alarm: pb.AlarmType(a.Alarm)}
@@ -85,13 +85,13 @@ func responseHeader(h raft.ResponseHeader) *pb.ResponseHeader {
 	return &pb.ResponseHeader{ClusterId: h.ClusterID, MemberId: h.MemberID, Revision: h.Revision, RaftTerm: h.RaftTerm}
 }
 
-// clusterHeader returns the header of a response of the Cluster service, which does not know the store's revision.
-func clusterHeader(h raft.ResponseHeader) *pb.ResponseHeader {
+// clusterServiceHeader returns the header of a response of the Cluster service, which does not know the store's revision.
+func clusterServiceHeader(h raft.ResponseHeader) *pb.ResponseHeader {
 	h.Revision = 0
 	return responseHeader(h)
 }
 
-func keyValue(kv *raft.KeyValue) *mvccpb.KeyValue {
+func keyValueToProto(kv *raft.KeyValue) *mvccpb.KeyValue {
 	if kv == nil {
 		return nil
 	}
@@ -100,15 +100,15 @@ func keyValue(kv *raft.KeyValue) *mvccpb.KeyValue {
 }
 
 func rangeResponse(m *raft.RangeResponse, h raft.ResponseHeader) *pb.RangeResponse {
-	return &pb.RangeResponse{Header: responseHeader(h), Kvs: convertAll(m.Kvs, keyValue), More: m.More, Count: m.Count}
+	return &pb.RangeResponse{Header: responseHeader(h), Kvs: convertAll(m.Kvs, keyValueToProto), More: m.More, Count: m.Count}
 }
 
 func putResponse(m *raft.PutResponse, h raft.ResponseHeader) *pb.PutResponse {
-	return &pb.PutResponse{Header: responseHeader(h), PrevKv: keyValue(m.PrevKv)}
+	return &pb.PutResponse{Header: responseHeader(h), PrevKv: keyValueToProto(m.PrevKv)}
 }
 
 func deleteRangeResponse(m *raft.DeleteRangeResponse, h raft.ResponseHeader) *pb.DeleteRangeResponse {
-	return &pb.DeleteRangeResponse{Header: responseHeader(h), Deleted: m.Deleted, PrevKvs: convertAll(m.PrevKvs, keyValue)}
+	return &pb.DeleteRangeResponse{Header: responseHeader(h), Deleted: m.Deleted, PrevKvs: convertAll(m.PrevKvs, keyValueToProto)}
 }
 
 // containsWrite reports whether a transaction, or one nested in it, changed a key.
@@ -145,14 +145,14 @@ func txnResponse(txn *raft.TxnResponse, revision *int64, final int64) *pb.TxnRes
 	return message
 }
 
-// memberMessage converts a member, replacing its client URLs with those that a real client can reach.
-func (r *rpc) memberMessage(m raft.Member) *pb.Member {
-	return &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: convertAll(m.ClientURLs, r.RealURL),
+// memberToProto converts a member, replacing its client URLs with those that a real client can reach.
+func (r *grpcCall) memberToProto(m raft.Member) *pb.Member {
+	return &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: convertAll(m.ClientURLs, r.ToExternalURL),
 		IsLearner: m.IsLearner}
 }
 
 // statusResponse converts a member's status. It omits the fields that are newer than the member's etcd release.
-func (r *rpc) statusResponse(m *raft.StatusResponse) *pb.StatusResponse {
+func (r *grpcCall) statusResponse(m *raft.StatusResponse) *pb.StatusResponse {
 	status := &pb.StatusResponse{Header: responseHeader(m.Header), Version: m.Version, DbSize: m.DBSize,
 		Leader: m.Leader, RaftIndex: m.RaftIndex, RaftTerm: m.RaftTerm, IsLearner: m.IsLearner}
 	if r.member.HasMinorVersion(4) {
@@ -168,10 +168,10 @@ func (r *rpc) statusResponse(m *raft.StatusResponse) *pb.StatusResponse {
 	return status
 }
 
-// watchMessage converts a simulated member's watch response for the watch with the given ID.
-func watchMessage(id int64, m *raft.WatchResponse) *pb.WatchResponse {
+// watchResponseToProto converts a simulated member's watch response for the watch with the given ID.
+func watchResponseToProto(id int64, m *raft.WatchResponse) *pb.WatchResponse {
 	events := convertAll(m.Events, func(e raft.Event) *mvccpb.Event {
-		return &mvccpb.Event{Type: mvccpb.Event_EventType(e.Type), Kv: keyValue(e.Kv), PrevKv: keyValue(e.PrevKv)}
+		return &mvccpb.Event{Type: mvccpb.Event_EventType(e.Type), Kv: keyValueToProto(e.Kv), PrevKv: keyValueToProto(e.PrevKv)}
 	})
 	return &pb.WatchResponse{Header: responseHeader(m.Header), WatchId: id, Created: m.Created, Canceled: m.Canceled,
 		CompactRevision: m.CompactRevision, CancelReason: m.CancelReason, Events: events}

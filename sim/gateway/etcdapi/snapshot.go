@@ -21,7 +21,7 @@ import (
 const snapshotChunkSize = 32 << 10
 
 // sendSnapshot streams the database file in chunks, followed by its SHA-256.
-func (r *rpc) sendSnapshot(m *raft.SnapshotResponse) {
+func (r *grpcCall) sendSnapshot(m *raft.SnapshotResponse) {
 	version := ""
 	if r.member.HasMinorVersion(6) {
 		version = m.Content.Version()
@@ -41,7 +41,7 @@ func (r *rpc) sendSnapshot(m *raft.SnapshotResponse) {
 func storageVersionConverter(release *api.Release) func(value []byte) []byte {
 	older := map[runtime.TypeMeta]string{}
 	for _, r := range release.Resources() {
-		stored, known := r.GVK.GroupVersion().String(), release.DisplayVersion(r)
+		stored, known := r.GVK.GroupVersion().String(), release.DisplayAPIVersion(r)
 		if r == api.EndpointSlices { // the two EndpointSlice versions differ only in field names
 			known = release.Versions(r)[0]
 		}

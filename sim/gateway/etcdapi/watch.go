@@ -18,36 +18,36 @@ const invalidWatchID = -1
 //
 // Models etcd's serverWatchStream (server/etcdserver/api/v3rpc/watch.go and storage/mvcc/watcher.go, v3.6).
 type watchStream struct {
-	*rpc
-	watches []*watch
-	nextID  int64
-	pending int // number of requests in progress plus watches still catching up on past events
+	*grpcCall
+	watches          []*watch
+	nextID           int64
+	pendingResponses int // number of requests in progress plus watches still catching up on past events
 }
 
 // watch is one watch in a stream. If a compaction ends it, it keeps its ID until the client cancels it.
 type watch struct {
-	id     int64
-	call   uint64 // ID of the call to the member that serves this watch
-	oneKey bool
+	id           int64
+	memberCallID uint64 // ID of the call to the member that serves this watch
+	isSingleKey  bool
 }
 
 func (s *watchStream) serve(p *sim.Proc) error {
 	defer func() {
 		for _, w := range s.watches {
-			s.member.Cancel(w.call)
+			s.member.Cancel(w.memberCallID)
 		}
 	}()
-	for s.addPending(0); ; s.addPending(-1) {
+	for s.addPendingResponses(0); ; s.addPendingResponses(-1) {
 		var request pb.WatchRequest
 		ok, err := s.receive(p, &request)
 		if err != nil {
 			return err
 		}
 		if !ok { // watches continue after the client closes its side of the stream
-			_, err := sim.NewFuture[bool]().Await(p, sim.Forever)
+			_, err := sim.NewFuture[bool]().Await(p, sim.NoTimeout)
 			return err
 		}
-		s.addPending(1)
+		s.addPendingResponses(1)
 		switch {
 		case request.GetCreateRequest() != nil:
 			err = s.create(p, request.GetCreateRequest())
@@ -62,16 +62,16 @@ func (s *watchStream) serve(p *sim.Proc) error {
 	}
 }
 
-// addPending adjusts the number of outstanding responses and updates what the client is waiting for.
-func (s *watchStream) addPending(more int) {
-	s.pending += more
+// addPendingResponses adjusts the number of outstanding responses and updates what the client is waiting for.
+func (s *watchStream) addPendingResponses(more int) {
+	s.pendingResponses += more
 	switch {
-	case s.pending > 0:
-		s.Waiting = gateway.WaitForResponse
-	case slices.ContainsFunc(s.watches, func(w *watch) bool { return w.oneKey }):
-		s.Waiting = gateway.WaitForChange
+	case s.pendingResponses > 0:
+		s.WaitKind = gateway.WaitForResponse
+	case slices.ContainsFunc(s.watches, func(w *watch) bool { return w.isSingleKey }):
+		s.WaitKind = gateway.WaitForChange
 	default:
-		s.Waiting = gateway.NotWaiting
+		s.WaitKind = gateway.NotWaiting
 	}
 }
 
@@ -93,14 +93,14 @@ func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
 		NoDelete:       slices.Contains(r.Filters, pb.WatchCreateRequest_NODELETE),
 		PrevKv:         r.PrevKv,
 	}
-	w := &watch{id: r.WatchId, oneKey: len(r.RangeEnd) == 0}
+	w := &watch{id: r.WatchId, isSingleKey: len(r.RangeEnd) == 0}
 	created := sim.NewFuture[bool]()
-	w.call = s.member.Start(s.metadata, request, func(response any, err error, more bool) {
+	w.memberCallID = s.member.Start(s.metadata, request, func(response any, err error, more bool) {
 		if !more {
 			created.Resolve(false, err)
 			return
 		}
-		m := watchMessage(w.id, response.(*raft.WatchResponse))
+		m := watchResponseToProto(w.id, response.(*raft.WatchResponse))
 		switch {
 		case m.Created && m.Canceled:
 			m.WatchId = invalidWatchID
@@ -110,23 +110,23 @@ func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
 		case m.CompactRevision != 0:
 			m.Header.Revision = 0
 			m.CancelReason = ""
-			w.oneKey = false
-			s.addPending(0)
+			w.isSingleKey = false
+			s.addPendingResponses(0)
 		}
 		s.sendEvents(m, r.Fragment)
 	})
 	defer func() {
 		if !created.Done() { // the stream ended before the watch was created
-			s.member.Cancel(w.call)
+			s.member.Cancel(w.memberCallID)
 		}
 	}()
-	open, err := created.Await(p, sim.Forever)
+	open, err := created.Await(p, sim.NoTimeout)
 	if err != nil {
 		return s.reject(p, raft.FormatStatus(err))
 	}
 	if open && r.StartRevision > 0 {
-		s.addPending(1)
-		p.Scope().After(raft.WatchSyncInterval, "watch sync", func() { s.addPending(-1) })
+		s.addPendingResponses(1)
+		p.Scope().After(raft.WatchSyncInterval, "watch sync", func() { s.addPendingResponses(-1) })
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (s *watchStream) cancel(p *sim.Proc, id int64) error {
 	if i < 0 {
 		return nil
 	}
-	s.member.Cancel(s.watches[i].call)
+	s.member.Cancel(s.watches[i].memberCallID)
 	s.watches = slices.Delete(s.watches, i, i+1)
 	return s.sendWithHeader(p, id, raft.WatchResponse{Canceled: true})
 }
@@ -185,7 +185,7 @@ func (s *watchStream) sendWithHeader(p *sim.Proc, id int64, response raft.WatchR
 	state, err := s.member.Do(p, raft.Metadata{}, &raft.WatchStateRequest{})
 	if err == nil {
 		response.Header = state.(*raft.WatchStateResponse).Header
-		s.send(watchMessage(id, &response))
+		s.send(watchResponseToProto(id, &response))
 	}
 	return err
 }
@@ -195,15 +195,15 @@ func (s *watchStream) sendWithHeader(p *sim.Proc, id int64, response raft.WatchR
 func (s *watchStream) sendProgress(p *sim.Proc) error {
 	request := &raft.WatchStateRequest{}
 	for _, w := range s.watches {
-		request.Watches = append(request.Watches, w.call)
+		request.Watches = append(request.Watches, w.memberCallID)
 	}
 	done := sim.NewFuture[bool]()
 	defer s.member.Cancel(s.member.Start(raft.Metadata{}, request, func(response any, err error, _ bool) {
 		if state, ok := response.(*raft.WatchStateResponse); ok && state.Progress {
-			s.send(watchMessage(invalidWatchID, &raft.WatchResponse{Header: state.Header}))
+			s.send(watchResponseToProto(invalidWatchID, &raft.WatchResponse{Header: state.Header}))
 		}
 		done.Resolve(true, err)
 	}))
-	_, err := done.Await(p, sim.Forever)
+	_, err := done.Await(p, sim.NoTimeout)
 	return err
 }

@@ -30,7 +30,7 @@ import (
 const maxBodyBytes = 3 << 20
 
 // readBody decodes the request body into x.request.
-func (x *exchange) readBody() error {
+func (x *httpExchange) readBody() error {
 	if len(x.call.Body) > maxBodyBytes {
 		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d", maxBodyBytes))
 	}
@@ -46,19 +46,19 @@ func (x *exchange) readBody() error {
 }
 
 // contentType returns the body's media type without its parameters.
-func (x *exchange) contentType() string {
+func (x *httpExchange) contentType() string {
 	media, _, _ := strings.Cut(x.call.Header.Get("Content-Type"), ";")
 	return strings.TrimSpace(media)
 }
 
-func unsupportedMedia(accepted ...string) error {
+func unsupportedMediaTypeError(accepted ...string) error {
 	return newStatusError(415, metav1.StatusReasonUnsupportedMediaType,
 		"the body of the request was in an unknown format - accepted media types include: "+strings.Join(accepted, ", "))
 }
 
 // bodyAsJSON converts the body to JSON. duplicateKeys reports duplicate keys in a YAML body. A protobuf body is decoded
 // into wire, and is unsupported if wire is nil.
-func (x *exchange) bodyAsJSON(wire protoDecodable) (text []byte, duplicateKeys, err error) {
+func (x *httpExchange) bodyAsJSON(wire protoDecodable) (text []byte, duplicateKeys, err error) {
 	body := []byte(x.call.Body)
 	switch media := cmp.Or(x.contentType(), mediaJSON); {
 	case media == mediaJSON:
@@ -69,13 +69,13 @@ func (x *exchange) bodyAsJSON(wire protoDecodable) (text []byte, duplicateKeys, 
 			text, err = yaml.YAMLToJSON(body)
 		}
 	case wire == nil:
-		return nil, nil, unsupportedMedia(mediaJSON, mediaYAML)
+		return nil, nil, unsupportedMediaTypeError(mediaJSON, mediaYAML)
 	case media == mediaProtobuf:
-		if err = decodeEnvelope(body, wire); err == nil {
+		if err = decodeProtobufEnvelope(body, wire); err == nil {
 			text, err = json.Marshal(wire)
 		}
 	default:
-		return nil, nil, unsupportedMedia(mediaJSON, mediaYAML, mediaProtobuf)
+		return nil, nil, unsupportedMediaTypeError(mediaJSON, mediaYAML, mediaProtobuf)
 	}
 	if err != nil {
 		return nil, nil, apierrors.NewBadRequest(err.Error())
@@ -83,8 +83,8 @@ func (x *exchange) bodyAsJSON(wire protoDecodable) (text []byte, duplicateKeys, 
 	return text, duplicateKeys, nil
 }
 
-// decodeEnvelope decodes an object and its kind from a Kubernetes protobuf envelope.
-func decodeEnvelope(body []byte, into protoDecodable) error {
+// decodeProtobufEnvelope decodes an object and its kind from a Kubernetes protobuf envelope.
+func decodeProtobufEnvelope(body []byte, into protoDecodable) error {
 	rest, ok := bytes.CutPrefix(body, []byte(protobufMagic))
 	if !ok {
 		return errors.New("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
@@ -98,9 +98,9 @@ func decodeEnvelope(body []byte, into protoDecodable) error {
 	return err
 }
 
-func (x *exchange) readObject() error {
+func (x *httpExchange) readObject() error {
 	var wire protoDecodable = x.newProtoObject()
-	if x.mapping.GVK == api.CustomResourceDefinitions.GVK {
+	if x.resourceMapping.GVK == api.CustomResourceDefinitions.GVK {
 		wire = &apiextensionsv1.CustomResourceDefinition{}
 	}
 	text, duplicateKeys, err := x.bodyAsJSON(wire)
@@ -112,12 +112,12 @@ func (x *exchange) readObject() error {
 	}
 	read, err := x.decodeToStorageVersion(text)
 	if err != nil {
-		return x.cannotHandleError(err.Error())
+		return x.undecodableBodyError(err.Error())
 	}
 	if duplicateKeys != nil {
 		// the first line of the error is a heading
 		for _, line := range slices.Backward(strings.Split(duplicateKeys.Error(), "\n")[1:]) {
-			read.Unknown = slices.Insert(read.Unknown, 0, errors.New(strings.TrimSpace(line)))
+			read.StrictErrors = slices.Insert(read.StrictErrors, 0, errors.New(strings.TrimSpace(line)))
 		}
 	}
 	if err := x.checkFields(read); err != nil {
@@ -128,7 +128,7 @@ func (x *exchange) readObject() error {
 	case r.Verb == api.Update && obj.GetName() == "":
 		return apierrors.NewBadRequest(fmt.Sprintf(
 			"the name of the object (%s based on URL) was undeterminable: name must be provided", r.Name))
-	case r.Verb == api.Create && r.Subresource == "" && !r.DryRun && !r.Resource.Review && version != "" && version != "0":
+	case r.Verb == api.Create && r.Subresource == "" && !r.DryRun && !r.Resource.IsReviewKind && version != "" && version != "0":
 		return newStatusError(500, "", "resourceVersion should not be set on objects to be created")
 	}
 	r.Object, r.Name = obj, cmp.Or(r.Name, obj.GetName())
@@ -136,7 +136,7 @@ func (x *exchange) readObject() error {
 }
 
 // checkKind rejects an object whose kind or apiVersion does not match the URL.
-func (x *exchange) checkKind(text []byte) error {
+func (x *httpExchange) checkKind(text []byte) error {
 	var named metav1.TypeMeta
 	if err := json.Unmarshal(text, &named); err != nil {
 		return apierrors.NewBadRequest("the object provided is unrecognized (must be of type " + x.kind().Kind +
@@ -154,7 +154,7 @@ func (x *exchange) checkKind(text []byte) error {
 	return nil
 }
 
-func (x *exchange) cannotHandleError(why string) error {
+func (x *httpExchange) undecodableBodyError(why string) error {
 	kind := x.kind()
 	return apierrors.NewBadRequest(fmt.Sprintf("%s in version %q cannot be handled as a %s: %s", kind.Kind, kind.Version,
 		kind.Kind, why))
@@ -162,30 +162,30 @@ func (x *exchange) cannotHandleError(why string) error {
 
 // checkFields handles unknown and duplicate fields according to fieldValidation, and warns about fields that ksim
 // cannot store.
-func (x *exchange) checkFields(read *api.Decoded) error {
+func (x *httpExchange) checkFields(read *api.DecodeResult) error {
 	var problems []string
-	for _, problem := range read.Unknown {
+	for _, problem := range read.StrictErrors {
 		problems = append(problems, problem.Error())
 	}
-	for _, f := range read.Findings {
+	for _, f := range read.IneffectiveFields {
 		switch {
-		case f.Kind == fields.Unknown && x.contentType() != mediaProtobuf:
+		case f.Kind == fields.KindUnknownField && x.contentType() != mediaProtobuf:
 			problems = append(problems, fmt.Sprintf("unknown field %q", f.Path))
-		case f.Kind == fields.Unstored:
-			x.warn(f.String())
+		case f.Kind == fields.KindNewerThanTypes:
+			x.addWarnings(f.String())
 		}
 	}
 	switch mode := x.request.FieldValidation; {
 	case mode == metav1.FieldValidationStrict && len(problems) > 0:
-		return x.cannotHandleError("strict decoding error: " + strings.Join(problems, ", "))
+		return x.undecodableBodyError("strict decoding error: " + strings.Join(problems, ", "))
 	case mode == metav1.FieldValidationWarn:
-		x.warn(problems...)
+		x.addWarnings(problems...)
 	}
 	return nil
 }
 
 // readDeleteOptions reads the DeleteOptions from the body, or from the query if there is no body.
-func (x *exchange) readDeleteOptions() error {
+func (x *httpExchange) readDeleteOptions() error {
 	var o metav1.DeleteOptions
 	var decodeErr error
 	if x.call.Body == "" {

@@ -29,9 +29,9 @@ const (
 
 // The meta.k8s.io kinds that a client can request in place of the objects themselves.
 const (
-	asTable        = "Table"
-	asMetadata     = "PartialObjectMetadata"
-	asMetadataList = "PartialObjectMetadataList"
+	kindTable               = "Table"
+	kindPartialMetadata     = "PartialObjectMetadata"
+	kindPartialMetadataList = "PartialObjectMetadataList"
 )
 
 // protoDecodable is an object that can be decoded from protobuf.
@@ -48,9 +48,9 @@ type protoObject interface {
 
 // responseFormat is one clause of an Accept header: a media type and an optional conversion.
 type responseFormat struct {
-	media              string
-	as, group, version string // the requested meta.k8s.io kind, if any; empty for the objects themselves
-	quality            int    // the q parameter, in thousandths
+	mediaType                     string
+	convertToKind, group, version string // the requested meta.k8s.io kind, if any; empty for the objects themselves
+	quality                       int    // the q parameter, in thousandths
 }
 
 // typeMeta returns the TypeMeta of a meta.k8s.io kind in the version that the client requested.
@@ -59,15 +59,15 @@ func (f *responseFormat) typeMeta(kind string) metav1.TypeMeta {
 }
 
 // acceptedFormats returns the formats in the Accept header, most preferred first.
-func (x *exchange) acceptedFormats() []responseFormat {
+func (x *httpExchange) acceptedFormats() []responseFormat {
 	var list []responseFormat
 	for clause := range strings.SplitSeq(cmp.Or(strings.Join(x.call.Header["Accept"], ","), "*/*"), ",") {
 		parts := strings.Split(clause, ";")
-		f := responseFormat{media: strings.TrimSpace(parts[0]), quality: 1000}
+		f := responseFormat{mediaType: strings.TrimSpace(parts[0]), quality: 1000}
 		for _, parameter := range parts[1:] {
 			switch name, value, _ := strings.Cut(strings.TrimSpace(parameter), "="); name {
 			case "as":
-				f.as = value
+				f.convertToKind = value
 			case "g":
 				f.group = value
 			case "v":
@@ -77,8 +77,8 @@ func (x *exchange) acceptedFormats() []responseFormat {
 				f.quality, _ = strconv.Atoi(whole + (fraction + "000")[:3]) // an invalid quality value sorts last
 			}
 		}
-		if f.media == "*/*" || f.media == "application/*" {
-			f.media, f.quality = mediaJSON, f.quality-1
+		if f.mediaType == "*/*" || f.mediaType == "application/*" {
+			f.mediaType, f.quality = mediaJSON, f.quality-1
 		}
 		list = append(list, f)
 	}
@@ -86,8 +86,8 @@ func (x *exchange) acceptedFormats() []responseFormat {
 	return list
 }
 
-// negotiate selects the response format for a resource request.
-func (x *exchange) negotiate() error {
+// negotiateResponseFormat selects the response format for a resource request.
+func (x *httpExchange) negotiateResponseFormat() error {
 	all := x.acceptedFormats()
 	i := slices.IndexFunc(all, x.supportsFormat)
 	if i < 0 {
@@ -95,19 +95,19 @@ func (x *exchange) negotiate() error {
 		if x.newProtoObject() != nil {
 			offered += ", " + mediaProtobuf
 		}
-		return notAcceptable("only the following media types are accepted: " + offered)
+		return notAcceptableError("only the following media types are accepted: " + offered)
 	}
 	x.format = all[i]
-	x.request.Table = x.format.as == asTable
+	x.request.AsTable = x.format.convertToKind == kindTable
 	many := x.request.Verb == api.List || x.request.Verb == api.DeleteCollection
 	switch include := metav1.IncludeObjectPolicy(x.route.Query.Get("includeObject")); {
-	case x.format.as == asMetadata && many:
-		return notAcceptable(fmt.Sprintf("you requested PartialObjectMetadata, but the requested object is a list (%sList)",
+	case x.format.convertToKind == kindPartialMetadata && many:
+		return notAcceptableError(fmt.Sprintf("you requested PartialObjectMetadata, but the requested object is a list (%sList)",
 			x.kind().Kind))
-	case x.format.as == asMetadataList && !many:
-		return notAcceptable(fmt.Sprintf(
+	case x.format.convertToKind == kindPartialMetadataList && !many:
+		return notAcceptableError(fmt.Sprintf(
 			"you requested PartialObjectMetadataList, but the requested object is not a list (%s)", x.kind().Kind))
-	case x.format.as == asTable && !slices.Contains([]metav1.IncludeObjectPolicy{"", metav1.IncludeNone,
+	case x.format.convertToKind == kindTable && !slices.Contains([]metav1.IncludeObjectPolicy{"", metav1.IncludeNone,
 		metav1.IncludeMetadata, metav1.IncludeObject}, include):
 		return apierrors.NewBadRequest(fmt.Sprintf("Unable to convert to Table as requested: includeObject: "+
 			"Invalid value: %q: must be 'Metadata', 'Object', 'None', or empty", include))
@@ -116,29 +116,29 @@ func (x *exchange) negotiate() error {
 }
 
 // supportsFormat reports whether the server can respond in format f.
-func (x *exchange) supportsFormat(f responseFormat) bool {
-	text := f.media == mediaJSON || f.media == mediaYAML
+func (x *httpExchange) supportsFormat(f responseFormat) bool {
+	text := f.mediaType == mediaJSON || f.mediaType == mediaYAML
 	switch {
-	case !text && f.media != mediaProtobuf:
+	case !text && f.mediaType != mediaProtobuf:
 		return false
-	case f.as == "":
+	case f.convertToKind == "":
 		return text || x.newProtoObject() != nil
 	case f.group != metav1.GroupName || f.version != "v1beta1" && (f.version != "v1" || x.release.Minor < 15):
 		return false
-	case f.as == asTable:
-		return text && !x.mapping.Resource.Review && (x.kind() == x.mapping.GVK || x.route.Subresource == "scale")
+	case f.convertToKind == kindTable:
+		return text && !x.resourceMapping.Resource.IsReviewKind && (x.kind() == x.resourceMapping.GVK || x.route.Subresource == "scale")
 	}
-	return f.as == asMetadata || f.as == asMetadataList
+	return f.convertToKind == kindPartialMetadata || f.convertToKind == kindPartialMetadataList
 }
 
-func notAcceptable(message string) error {
+func notAcceptableError(message string) error {
 	return newStatusError(406, metav1.StatusReasonNotAcceptable, message)
 }
 
 // encode encodes obj, whose kind must be set, in the response's media type.
-func (x *exchange) encode(obj runtime.Object) ([]byte, error) {
-	if x.format.media != mediaProtobuf {
-		return x.encodeText(obj)
+func (x *httpExchange) encode(obj runtime.Object) ([]byte, error) {
+	if x.format.mediaType != mediaProtobuf {
+		return x.encodeJSONOrYAML(obj)
 	}
 	m, ok := obj.(protoObject)
 	if !ok {
@@ -149,19 +149,19 @@ func (x *exchange) encode(obj runtime.Object) ([]byte, error) {
 		return nil, err
 	}
 	apiVersion, kind := obj.GetObjectKind().GroupVersionKind().ToAPIVersionAndKind()
-	return encodeEnvelope(metav1.TypeMeta{APIVersion: apiVersion, Kind: kind}, raw)
+	return encodeProtobufEnvelope(metav1.TypeMeta{APIVersion: apiVersion, Kind: kind}, raw)
 }
 
-// encodeEnvelope wraps a protobuf message in the Kubernetes envelope that identifies its kind.
-func encodeEnvelope(kind metav1.TypeMeta, raw []byte) ([]byte, error) {
+// encodeProtobufEnvelope wraps a protobuf message in the Kubernetes envelope that identifies its kind.
+func encodeProtobufEnvelope(kind metav1.TypeMeta, raw []byte) ([]byte, error) {
 	envelope := runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: kind.APIVersion, Kind: kind.Kind}, Raw: raw}
 	data, err := envelope.Marshal()
 	return append([]byte(protobufMagic), data...), err
 }
 
-// encodeText encodes a value as YAML if the client requested it, and otherwise as JSON.
-func (x *exchange) encodeText(value any) ([]byte, error) {
-	if x.format.media == mediaYAML {
+// encodeJSONOrYAML encodes a value as YAML if the client requested it, and otherwise as JSON.
+func (x *httpExchange) encodeJSONOrYAML(value any) ([]byte, error) {
+	if x.format.mediaType == mediaYAML {
 		return yaml.Marshal(value)
 	}
 	var text bytes.Buffer
@@ -174,12 +174,12 @@ func (x *exchange) encodeText(value any) ([]byte, error) {
 }
 
 // wantsPretty reports whether to indent JSON, which happens if the client requests it or is curl, wget or a browser.
-func (x *exchange) wantsPretty() bool {
+func (x *httpExchange) wantsPretty() bool {
 	switch {
 	case x.route == nil || x.route.Verb == api.Watch:
 		return false
 	case x.route.Query.Has("pretty"):
 		return x.route.BoolParam("pretty")
 	}
-	return slices.Contains([]string{"curl", "Wget", "Mozilla"}, x.call.Client())
+	return slices.Contains([]string{"curl", "Wget", "Mozilla"}, x.call.ClientProgramName())
 }

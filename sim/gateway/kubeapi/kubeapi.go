@@ -35,63 +35,63 @@ import (
 // connection is a real client's connection. It stays attached to one API server process for its whole lifetime.
 type connection struct {
 	*gateway.Connection
-	registry  *containerd.Registry
-	transport *hardware.Transport
-	release   *api.Release // the API server's release; nil until its first discovery response
+	imageRegistry *containerd.ImageRegistry
+	transport     *hardware.Transport
+	release       *api.Release // the API server's release; nil until its first discovery response
 }
 
-// exchange holds the state of one HTTP request and its response.
-type exchange struct {
+// httpExchange holds the state of one HTTP request and its response.
+type httpExchange struct {
 	*connection
-	p          *sim.Proc
-	call       *gateway.Call
-	route      *route.Route
-	mapping    *api.Mapping   // the resource in the URL's API version; nil for a non-resource path
-	request    *api.Request   // the parsed request; nil for a non-resource path
-	format     responseFormat // the negotiated response format
-	warnings   []string       // warnings to send in the response header
-	headerSent bool           // the response header has been sent
+	proc            *sim.Proc
+	call            *gateway.Call
+	route           *route.Route
+	resourceMapping *api.KindMapping // the resource in the URL's API version; nil for a non-resource path
+	request         *api.Request     // the parsed request; nil for a non-resource path
+	format          responseFormat   // the negotiated response format
+	warnings        []string         // warnings to send in the response header
+	headerSent      bool             // the response header has been sent
 }
 
 // Protocol returns the gateway protocol for the Kubernetes API. Responses include warnings about images that are not in
 // registry.
-func Protocol(registry *containerd.Registry) gateway.Protocol {
+func Protocol(registry *containerd.ImageRegistry) gateway.Protocol {
 	return func(c *gateway.Connection) gateway.Handler { return newHandler(c, registry) }
 }
 
 // newHandler returns a handler that serves the Kubernetes API on one connection.
-func newHandler(c *gateway.Connection, registry *containerd.Registry) gateway.Handler {
-	conn := &connection{Connection: c, registry: registry,
-		transport: hardware.NewTransport(c.Process, hardware.TransportConfig{OnLost: c.Lost})}
-	conn.transport.Adopt(c.Address, c.Conn)
+func newHandler(c *gateway.Connection, registry *containerd.ImageRegistry) gateway.Handler {
+	conn := &connection{Connection: c, imageRegistry: registry,
+		transport: hardware.NewTransport(c.ClientProcess, hardware.TransportConfig{OnConnectionLost: c.NotifyLost})}
+	conn.transport.AdoptConn(c.Address, c.SimulatedConn)
 	return func(p *sim.Proc, call *gateway.Call) error {
-		x := &exchange{connection: conn, p: p, call: call, format: responseFormat{media: mediaJSON}}
+		x := &httpExchange{connection: conn, proc: p, call: call, format: responseFormat{mediaType: mediaJSON}}
 		err := x.serve()
 		if err == nil || x.headerSent || hardware.IsConnectionError(err) {
 			return err
 		}
-		return x.writeError(x.withRequestGroup(err))
+		return x.writeError(x.rewriteErrorGroup(err))
 	}
 }
 
 // serve handles the call. An error returned before the response header is sent is reported to the client as a Status.
-func (x *exchange) serve() (err error) {
+func (x *httpExchange) serve() (err error) {
 	if x.route, err = route.Parse(x.call.Method, x.call.URL); err != nil {
 		return err
 	}
 	if x.route.Resource == "" {
-		return x.servePath()
+		return x.serveNonResourcePath()
 	}
-	if err := x.resolve(); err != nil {
+	if err := x.resolveResource(); err != nil {
 		return err
 	}
-	if x.mapping == nil {
-		return x.servePath()
+	if x.resourceMapping == nil {
+		return x.serveNonResourcePath()
 	}
-	if x.request, err = x.route.Request(x.release, x.mapping.Resource); err != nil {
+	if x.request, err = x.route.Request(x.release, x.resourceMapping.Resource); err != nil {
 		return err
 	}
-	if err := route.UseVersion(x.request, x.mapping); err != nil {
+	if err := route.SetRequestVersion(x.request, x.resourceMapping); err != nil {
 		return err
 	}
 	x.warnIfDeprecated()
@@ -101,7 +101,7 @@ func (x *exchange) serve() (err error) {
 	case "proxy":
 		return x.forwardText(x.request)
 	}
-	if err := x.negotiate(); err != nil {
+	if err := x.negotiateResponseFormat(); err != nil {
 		return err
 	}
 	if x.request.Verb == api.Watch {
@@ -110,45 +110,45 @@ func (x *exchange) serve() (err error) {
 	if err := x.readBody(); err != nil {
 		return err
 	}
-	x.recordChange()
-	x.request.ManagedFields = x.format.as != asTable || x.call.Method != "GET"
-	resp, err := x.do(x.request)
+	x.traceMutatingRequest()
+	x.request.ManagedFields = x.format.convertToKind != kindTable || x.call.Method != "GET"
+	resp, err := x.sendToAPIServer(x.request)
 	if err != nil {
 		return err
 	}
 	if x.request.Verb == api.Create && resp.Object != nil {
-		x.warn(x.registry.Warnings(resp.Object)...)
+		x.addWarnings(x.imageRegistry.SimulationWarningsFor(resp.Object)...)
 	}
 	return x.writeResponse(resp)
 }
 
-// resolve looks up the resource that the URL refers to. The server's release is fetched only once, but custom resources
+// resolveResource looks up the resource that the URL refers to. The server's release is fetched only once, but custom resources
 // can change and are fetched every time.
-func (x *exchange) resolve() error {
+func (x *httpExchange) resolveResource() error {
 	if r := x.route; r.GroupResource() == (schema.GroupResource{Resource: "bindings"}) && r.Name == "" {
 		r.Resource, r.Subresource = "pods", "binding" // the pod's name is in the body
 	}
 	if x.release != nil {
-		x.mapping = x.route.Mapping(x.release, nil)
-		if x.mapping != nil {
+		x.resourceMapping = x.route.Mapping(x.release, nil)
+		if x.resourceMapping != nil {
 			return nil
 		}
 	}
-	served, err := x.discover("")
+	served, err := x.fetchDiscovery("")
 	if err != nil {
 		return err
 	}
-	x.mapping = x.route.Mapping(x.release, served.Custom)
-	if x.mapping == nil && served.Syncing && strings.Contains(x.route.Group, ".") {
+	x.resourceMapping = x.route.Mapping(x.release, served.CustomResources)
+	if x.resourceMapping == nil && served.CRDsNotSynced && strings.Contains(x.route.Group, ".") {
 		return apierrors.NewServiceUnavailable("the server has not read the definitions of custom resources yet")
 	}
 	return nil
 }
 
-// discover requests the server's release and custom resources. If path is not empty, the server first authorizes a GET
+// fetchDiscovery requests the server's release and custom resources. If path is not empty, the server first authorizes a GET
 // of that path.
-func (x *exchange) discover(path string) (*api.Response, error) {
-	resp, err := x.do(&api.Request{Verb: api.Get, Path: path, Discover: true})
+func (x *httpExchange) fetchDiscovery(path string) (*api.Response, error) {
+	resp, err := x.sendToAPIServer(&api.Request{Verb: api.Get, Path: path, IsDiscovery: true})
 	if err == nil {
 		x.release = resp.Release
 	}
@@ -157,11 +157,11 @@ func (x *exchange) discover(path string) (*api.Response, error) {
 
 // setCredentials sets the identity of a request: the client's bearer token if it sent one, and otherwise the
 // administrator in the machine's kubeconfig.
-func (x *exchange) setCredentials(r *api.Request) error {
-	config, err := controlplane.ReadKubeconfig(x.Process, program.Home+"/.kube/config")
+func (x *httpExchange) setCredentials(r *api.Request) error {
+	config, err := controlplane.ReadKubeconfig(x.ClientProcess, program.HomeDir+"/.kube/config")
 	if err != nil {
 		return apierrors.NewUnauthorized(fmt.Sprintf("ksim takes you for the administrator of %s, but: %v",
-			x.Process.Machine().Name, err))
+			x.ClientProcess.Machine().Name, err))
 	}
 	header := x.call.Header
 	r.User = config.User
@@ -175,11 +175,11 @@ func (x *exchange) setCredentials(r *api.Request) error {
 		r.CertExpiry = 0
 	}
 	r.TrustedCA = config.Authority
-	r.Machine = x.Process.Machine().Name
-	r.External = true
+	r.Machine = x.ClientProcess.Machine().Name
+	r.FromRealClient = true
 	r.UserAgent = header.Get("User-Agent")
 	if r.UserAgent == "" {
-		r.UserAgent = x.call.Client()
+		r.UserAgent = x.call.ClientProgramName()
 	}
 	r.Impersonate, err = parseImpersonation(header)
 	return err
@@ -204,23 +204,23 @@ func parseImpersonation(header gateway.Header) (*api.Impersonation, error) {
 	return nil, nil
 }
 
-// do sends a request to the API server and waits for the response. It collects the response's warnings.
-func (x *exchange) do(r *api.Request) (*api.Response, error) {
+// sendToAPIServer sends a request to the API server and waits for the response. It collects the response's warnings.
+func (x *httpExchange) sendToAPIServer(r *api.Request) (*api.Response, error) {
 	if err := x.setCredentials(r); err != nil {
 		return nil, err
 	}
 	answered := sim.NewFuture[any]()
-	defer x.transport.Start(x.Address, r, sim.Forever, answered.Resolve).Cancel()
-	answer, err := answered.Await(x.p, sim.Forever)
+	defer x.transport.Start(x.Address, r, sim.NoTimeout, answered.Resolve).Cancel()
+	answer, err := answered.Await(x.proc, sim.NoTimeout)
 	if err != nil {
 		return nil, err
 	}
 	resp, ok := answer.(*api.Response)
 	// a load balancer forwarded the request to something other than an API server
-	if !ok || r.Discover && resp.Release == nil && r.Path == "" {
+	if !ok || r.IsDiscovery && resp.Release == nil && r.Path == "" {
 		return nil, apierrors.NewServiceUnavailable(x.Address + " is not an API server")
 	}
-	x.warn(resp.Warnings...)
+	x.addWarnings(resp.Warnings...)
 	if r.Resource == nil && resp.Status == 403 {
 		return nil, apierrors.NewForbidden(x.route.GroupResource(), x.route.Name,
 			errors.New(strings.TrimPrefix(resp.Body, "forbidden: ")))
@@ -228,32 +228,32 @@ func (x *exchange) do(r *api.Request) (*api.Response, error) {
 	return resp, nil
 }
 
-// recordChange emits a trace event for a mutating request and makes it the cause of what follows.
-func (x *exchange) recordChange() {
+// traceMutatingRequest emits a trace event for a mutating request and makes it the cause of what follows.
+func (x *httpExchange) traceMutatingRequest() {
 	r := x.request
-	if r.Verb == api.Get || r.Verb == api.List || r.DryRun || r.Resource.Review {
+	if r.Verb == api.Get || r.Verb == api.List || r.DryRun || r.Resource.IsReviewKind {
 		return
 	}
 	name := r.Name
 	if name == "" && r.Object != nil {
 		name = r.Object.GetGenerateName()
 	}
-	text := string(r.Verb) + " " + strings.TrimSuffix(api.ResourceEventName(r.Resource, r.Namespace, name), "/")
+	text := string(r.Verb) + " " + strings.TrimSuffix(api.TraceNameForResource(r.Resource, r.Namespace, name), "/")
 	if r.Subresource != "" {
 		text += " (" + r.Subresource + ")"
 	}
-	x.call.RecordChange(text)
+	x.call.TraceMutatingRequest(text)
 }
 
 // warnIfDeprecated adds a warning if the request uses a deprecated API version.
-func (x *exchange) warnIfDeprecated() {
-	gvk := x.mapping.GVK
-	switch v := x.mapping.Resource.Version; {
+func (x *httpExchange) warnIfDeprecated() {
+	gvk := x.resourceMapping.GVK
+	switch v := x.resourceMapping.Resource.Version; {
 	case v == nil:
-		x.warn(warnings.ForVersion(x.release.Minor, gvk.GroupVersion().String(), gvk.Kind))
+		x.addWarnings(warnings.ForVersion(x.release.Minor, gvk.GroupVersion().String(), gvk.Kind))
 	case v.Deprecated && v.DeprecationWarning != nil:
-		x.warn(*v.DeprecationWarning)
+		x.addWarnings(*v.DeprecationWarning)
 	case v.Deprecated:
-		x.warn(fmt.Sprintf("%s %s is deprecated", gvk.GroupVersion(), gvk.Kind))
+		x.addWarnings(fmt.Sprintf("%s %s is deprecated", gvk.GroupVersion(), gvk.Kind))
 	}
 }

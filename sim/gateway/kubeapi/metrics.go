@@ -22,8 +22,8 @@ import (
 // mediaMetrics is the media type of the Prometheus text format.
 const mediaMetrics = "text/plain; version=0.0.4; charset=utf-8"
 
-func (x *exchange) serveMetrics() error {
-	resp, err := x.do(&api.Request{Verb: api.Get, Path: "/metrics"})
+func (x *httpExchange) serveMetrics() error {
+	resp, err := x.sendToAPIServer(&api.Request{Verb: api.Get, Path: "/metrics"})
 	if err != nil {
 		return err
 	}

@@ -12,13 +12,13 @@ import (
 	"ksim/sim/gateway/kubeapi/openapi"
 )
 
-// servePath serves non-resource paths: health, version, discovery, OpenAPI and metrics.
-func (x *exchange) servePath() error {
+// serveNonResourcePath serves non-resource paths: health, version, discovery, OpenAPI and metrics.
+func (x *httpExchange) serveNonResourcePath() error {
 	if x.route.Method != "GET" && x.route.Method != "HEAD" {
 		if x.route.Resource != "" {
 			return route.NotFound()
 		}
-		return route.NotAllowed()
+		return route.MethodNotAllowed()
 	}
 	path := strings.TrimSuffix(x.route.Path, "/")
 	if strings.HasPrefix(path, "/openapi/") {
@@ -30,24 +30,24 @@ func (x *exchange) servePath() error {
 	if _, query, has := strings.Cut(x.route.URL, "?"); has {
 		path += "?" + query
 	}
-	if q, ok := metrics.Parse(path); ok && q.Resource != "" && x.acceptedFormats()[0].as == asTable {
+	if q, ok := metrics.ParseQuery(path); ok && q.Resource != "" && x.acceptedFormats()[0].convertToKind == kindTable {
 		return x.serveMetricsTable(q)
 	}
 	return x.forwardText(&api.Request{Verb: api.Get, Path: path, Accept: strings.Join(x.call.Header["Accept"], ",")})
 }
 
 // serveMetricsTable serves the tables for kubectl get podmetrics and kubectl get nodemetrics.
-func (x *exchange) serveMetricsTable(q metrics.Query) error {
-	t, err := q.Table(x.do)
+func (x *httpExchange) serveMetricsTable(q metrics.Query) error {
+	t, err := q.Table(x.sendToAPIServer)
 	if err != nil {
 		return err
 	}
 	x.format = x.acceptedFormats()[0]
-	x.format.media = mediaJSON
-	if t, err = x.table(t, metav1.ListMeta{}); err != nil {
+	x.format.mediaType = mediaJSON
+	if t, err = x.completeTable(t, metav1.ListMeta{}); err != nil {
 		return err
 	}
-	body, err := x.encodeText(t)
+	body, err := x.encodeJSONOrYAML(t)
 	if err == nil {
 		x.send(200, mediaJSON, body)
 	}
@@ -55,8 +55,8 @@ func (x *exchange) serveMetricsTable(q metrics.Query) error {
 }
 
 // forwardText sends a request whose response is text and relays that text to the client.
-func (x *exchange) forwardText(r *api.Request) error {
-	resp, err := x.do(r)
+func (x *httpExchange) forwardText(r *api.Request) error {
+	resp, err := x.sendToAPIServer(r)
 	if err != nil {
 		return err
 	}
@@ -77,30 +77,30 @@ func (x *exchange) forwardText(r *api.Request) error {
 const mediaOpenAPIProtobuf = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 
 // serveOpenAPI responds with an OpenAPI document for the resources that the server serves.
-func (x *exchange) serveOpenAPI(path string) error {
-	served, err := x.discover(path)
+func (x *httpExchange) serveOpenAPI(path string) error {
+	served, err := x.fetchDiscovery(path)
 	if err != nil || !x.call.HasPeer() {
 		return err
 	}
 	media := ""
 	for _, f := range x.acceptedFormats() {
-		name := strings.Replace(f.media, "@", ".", 1)
+		name := strings.Replace(f.mediaType, "@", ".", 1)
 		if media == "" && (name == mediaJSON || name == mediaOpenAPIProtobuf && path == "/openapi/v2") {
 			media = name
 		}
 	}
 	var body []byte
-	documents := openapi.ForRelease(x.p.Kernel(), x.release)
+	documents := openapi.ForRelease(x.proc.Kernel(), x.release)
 	switch below, v3 := strings.CutPrefix(path, "/openapi/v3"); {
 	case media == "":
-		return notAcceptable("ksim serves OpenAPI as " + mediaJSON + ", and version 2 also as " + mediaOpenAPIProtobuf)
+		return notAcceptableError("ksim serves OpenAPI as " + mediaJSON + ", and version 2 also as " + mediaOpenAPIProtobuf)
 	case path == "/openapi/v2":
-		body, err = documents.V2(served.Custom, media != mediaJSON)
-	case !v3 || x.release.Minor < openapi.V3MinMinor:
+		body, err = documents.V2(served.CustomResources, media != mediaJSON)
+	case !v3 || x.release.Minor < openapi.FirstReleaseWithV3:
 	case below == "":
-		body, err = documents.Index(served.Custom)
+		body, err = documents.V3Index(served.CustomResources)
 	default:
-		body, err = documents.V3(served.Custom, below)
+		body, err = documents.V3(served.CustomResources, below)
 	}
 	if err != nil {
 		return apierrors.NewInternalError(err)

@@ -7,19 +7,19 @@ import (
 )
 
 // serveStream serves the log, exec, attach and portforward subresources of a pod.
-func (x *exchange) serveStream() error {
+func (x *httpExchange) serveStream() error {
 	r := x.request
 	if err := x.setCredentials(r); err != nil {
 		return err
 	}
 	if r.Subresource == "exec" || r.Subresource == "attach" { // commands typed into the session may modify anything
-		x.call.RecordChange(r.Subresource + " " + api.ResourceEventName(r.Resource, r.Namespace, r.Name))
+		x.call.TraceMutatingRequest(r.Subresource + " " + api.TraceNameForResource(r.Resource, r.Namespace, r.Name))
 	}
-	stream := &streams.Stream{Proc: x.p, Call: x.call, Pod: r.Name, Query: x.route.Query, WriteHeader: x.writeHeader,
-		Open: func(path string, on func(any), ended func(error)) *hardware.Exchange {
+	stream := &streams.Stream{Proc: x.proc, Call: x.call, Pod: r.Name, Query: x.route.Query, WriteHeader: x.writeHeader,
+		OpenUpstream: func(path string, on func(any), ended func(error)) *hardware.ClientRequest {
 			r.Verb = api.Get
 			r.Path = path
-			r.Streams = true
+			r.IsStreaming = true
 			return x.transport.Stream(x.Address, r, on, ended)
 		}}
 	return stream.Serve(r.Subresource)

@@ -22,17 +22,17 @@ import (
 // conversion webhooks, protobuf for beta versions, and the Scale types of beta versions, for which autoscaling/v1 is
 // returned.
 
-// withRequestGroup rewrites an error about an object to name the URL's API group instead of the storage version's
+// rewriteErrorGroup rewrites an error about an object to name the URL's API group instead of the storage version's
 // group.
-func (x *exchange) withRequestGroup(err error) error {
+func (x *httpExchange) rewriteErrorGroup(err error) error {
 	statusErr, ok := errors.AsType[*apierrors.StatusError](err)
-	if !ok || x.request == nil || x.request.View == nil || statusErr.ErrStatus.Details == nil {
+	if !ok || x.request == nil || x.request.VersionView == nil || statusErr.ErrStatus.Details == nil {
 		return err
 	}
 	status := statusErr.ErrStatus.DeepCopy()
 	d := status.Details
 	rest, named := strings.CutPrefix(status.Message, schema.GroupKind{Group: d.Group, Kind: d.Kind}.String()+" ")
-	if !named || d.Group != x.mapping.Resource.GVK.Group || d.Kind != x.route.Resource {
+	if !named || d.Group != x.resourceMapping.Resource.GVK.Group || d.Kind != x.route.Resource {
 		return err
 	}
 	d.Group, status.Message = x.route.Group, x.route.GroupResource().String()+" "+rest
@@ -41,24 +41,24 @@ func (x *exchange) withRequestGroup(err error) error {
 
 // subresourceObject returns an empty object and its kind if the subresource has its own kind. Otherwise it returns nil
 // and the resource's kind.
-func (x *exchange) subresourceObject() (api.Object, schema.GroupVersionKind) {
+func (x *httpExchange) subresourceObject() (api.Object, schema.GroupVersionKind) {
 	if obj, gvk := discovery.SubresourceKind(x.route.Subresource); obj != nil {
 		return obj, gvk
 	}
-	return nil, x.mapping.GVK
+	return nil, x.resourceMapping.GVK
 }
 
 // kind returns the kind of the objects at the request's URL.
-func (x *exchange) kind() schema.GroupVersionKind {
+func (x *httpExchange) kind() schema.GroupVersionKind {
 	_, gvk := x.subresourceObject()
 	return gvk
 }
 
 // newProtoObject returns an empty protobuf-capable object of the URL's kind and version, or nil if there is no such
 // type.
-func (x *exchange) newProtoObject() protoObject {
+func (x *httpExchange) newProtoObject() protoObject {
 	obj, _ := x.subresourceObject()
-	switch gvk, res := x.mapping.GVK, x.mapping.Resource; {
+	switch gvk, res := x.resourceMapping.GVK, x.resourceMapping.Resource; {
 	case obj != nil:
 	case gvk == res.GVK:
 		obj = res.New()
@@ -71,13 +71,13 @@ func (x *exchange) newProtoObject() protoObject {
 
 // toRequestVersion converts a stored object to the URL's API version and sets its kind. The caller may modify the
 // result's top-level fields. If newProtoObject returns an object, the result has the same type.
-func (x *exchange) toRequestVersion(obj api.Object) (api.Object, error) {
-	if x.mapping == nil { // the object comes from an aggregated API server
+func (x *httpExchange) toRequestVersion(obj api.Object) (api.Object, error) {
+	if x.resourceMapping == nil { // the object comes from an aggregated API server
 		return obj, nil
 	}
-	switch u, untyped := x.mapping.Resource.InVersion(obj).(*unstructured.Unstructured); {
-	case x.request.View != nil && x.kind() == x.mapping.GVK:
-		return x.request.View.FromStorage(obj)
+	switch u, untyped := x.resourceMapping.Resource.InVersion(obj).(*unstructured.Unstructured); {
+	case x.request.VersionView != nil && x.kind() == x.resourceMapping.GVK:
+		return x.request.VersionView.FromStorage(obj)
 	case untyped:
 		obj = &unstructured.Unstructured{Object: maps.Clone(u.Object)}
 	default:
@@ -90,12 +90,12 @@ func (x *exchange) toRequestVersion(obj api.Object) (api.Object, error) {
 }
 
 // decodeToStorageVersion decodes a JSON object in the URL's API version and converts it to the storage version.
-func (x *exchange) decodeToStorageVersion(text []byte) (*api.Decoded, error) {
+func (x *httpExchange) decodeToStorageVersion(text []byte) (*api.DecodeResult, error) {
 	if obj, _ := x.subresourceObject(); obj != nil {
 		unknown, err := kjson.UnmarshalStrict(text, obj)
-		return &api.Decoded{Object: obj, Unknown: unknown}, err
+		return &api.DecodeResult{Object: obj, StrictErrors: unknown}, err
 	}
-	if view := x.request.View; view != nil && x.newProtoObject() != nil {
+	if view := x.request.VersionView; view != nil && x.newProtoObject() != nil {
 		obj := view.New()
 		unknown, err := kjson.UnmarshalStrict(text, obj)
 		if err != nil {
@@ -103,20 +103,20 @@ func (x *exchange) decodeToStorageVersion(text []byte) (*api.Decoded, error) {
 		}
 		read, err := view.ToStorage(obj)
 		if err == nil {
-			read.Unknown = unknown
+			read.StrictErrors = unknown
 		}
 		return read, err
 	}
-	if res := x.mapping.Resource; res.Definition == nil && x.newProtoObject() == nil {
+	if res := x.resourceMapping.Resource; res.Definition == nil && x.newProtoObject() == nil {
 		var raw map[string]any
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(text, &raw); err != nil {
 			return nil, err
 		}
 		if raw != nil { // take apiVersion and kind from the URL, since the body may omit them
-			raw["apiVersion"], raw["kind"] = x.mapping.GVK.ToAPIVersionAndKind()
-			x.mapping.Convert(raw)
+			raw["apiVersion"], raw["kind"] = x.resourceMapping.GVK.ToAPIVersionAndKind()
+			x.resourceMapping.Convert(raw)
 		}
 		text, _ = json.Marshal(raw) // cannot fail: raw was decoded from JSON
 	}
-	return x.mapping.Decode(text)
+	return x.resourceMapping.Decode(text)
 }

@@ -18,29 +18,29 @@ import (
 
 // watch streams the events of one watch request to the client.
 type watch struct {
-	*exchange
-	feed        *streams.Feed // nil unless the client uses a WebSocket
-	ended       *sim.Future[struct{}]
-	columnsSent bool // a table with column definitions has already been sent
+	*httpExchange
+	webSocketSender  *streams.SendOnlyWebSocket // nil unless the client uses a WebSocket
+	ended            *sim.Future[struct{}]
+	tableColumnsSent bool // a table with column definitions has already been sent
 }
 
 // serveWatch streams events until the server ends the watch.
-func (x *exchange) serveWatch() error {
-	if x.format.media == mediaYAML {
-		x.format.media = mediaJSON
-		return notAcceptable("only the following media types are accepted: application/json, " +
+func (x *httpExchange) serveWatch() error {
+	if x.format.mediaType == mediaYAML {
+		x.format.mediaType = mediaJSON
+		return notAcceptableError("only the following media types are accepted: application/json, " +
 			"application/json;stream=watch, " + mediaProtobuf + ", " + mediaProtobuf + ";stream=watch")
 	}
-	feed, err := (&streams.Stream{Proc: x.p, Call: x.call, WriteHeader: x.writeHeader}).Feed()
+	feed, err := (&streams.Stream{Proc: x.proc, Call: x.call, WriteHeader: x.writeHeader}).NegotiateSendOnlyWebSocket()
 	if err != nil {
 		return err
 	}
 	if err := x.setCredentials(x.request); err != nil {
 		return err
 	}
-	w := &watch{exchange: x, feed: feed, ended: sim.NewFuture[struct{}]()}
+	w := &watch{httpExchange: x, webSocketSender: feed, ended: sim.NewFuture[struct{}]()}
 	defer x.transport.Stream(x.Address, x.request, w.receive, w.end).Cancel()
-	if _, err = w.ended.Await(x.p, sim.Forever); err == nil {
+	if _, err = w.ended.Await(x.proc, sim.NoTimeout); err == nil {
 		feed.Close()
 	}
 	return err
@@ -51,13 +51,13 @@ func (w *watch) end(err error) { w.ended.Resolve(struct{}{}, err) }
 func (w *watch) receive(message any) {
 	switch m := message.(type) {
 	case *api.Response:
-		media := w.format.media
+		media := w.format.mediaType
 		if media == mediaProtobuf {
 			media += ";stream=watch"
 		}
-		w.call.Waiting = w.waitKind()
-		if w.feed != nil {
-			w.feed.Begin(w.end)
+		w.call.WaitKind = w.waitKind()
+		if w.webSocketSender != nil {
+			w.webSocketSender.Upgrade(w.end)
 		} else {
 			w.writeHeader(m.Status, gateway.Header{"Content-Type": {media}})
 		}
@@ -69,9 +69,9 @@ func (w *watch) receive(message any) {
 		if err != nil {
 			data, _ = w.encodeEvent(&api.WatchEvent{Type: api.Error, Err: err}) // cannot fail: the event holds a Status
 		}
-		switch text := w.format.media != mediaProtobuf; {
-		case w.feed != nil:
-			w.feed.Send(data, text)
+		switch text := w.format.mediaType != mediaProtobuf; {
+		case w.webSocketSender != nil:
+			w.webSocketSender.Send(data, text)
 		case text:
 			w.call.Write(data)
 		default:
@@ -103,25 +103,25 @@ func (w *watch) encodeEvent(e *api.WatchEvent) ([]byte, error) {
 		return nil, err
 	}
 	event := metav1.WatchEvent{Type: string(e.Type), Object: runtime.RawExtension{Raw: raw}}
-	if w.format.media != mediaProtobuf {
-		return w.encodeText(&event)
+	if w.format.mediaType != mediaProtobuf {
+		return w.encodeJSONOrYAML(&event)
 	}
 	return event.Marshal()
 }
 
 func (w *watch) eventObject(e *api.WatchEvent) (runtime.Object, error) {
 	if e.Type == api.Error {
-		return statusOf(e.Err), nil
+		return errorToStatus(e.Err), nil
 	}
 	if t := e.Table; t != nil {
 		if e.Type == api.Bookmark { // a bookmark's row has metadata and empty cells
 			t.Rows = []metav1.TableRow{{Cells: slices.Repeat([]any{""}, len(t.ColumnDefinitions)),
 				Object: runtime.RawExtension{Object: e.Object}}}
 		}
-		if w.columnsSent {
+		if w.tableColumnsSent {
 			t.ColumnDefinitions = nil
 		}
-		w.columnsSent = true
+		w.tableColumnsSent = true
 	}
 	return w.transformObject(e.Object, e.Table)
 }

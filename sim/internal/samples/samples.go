@@ -4,7 +4,7 @@
 // It does not compute exact probabilities for tiny samples. It uses the asymptotic distribution with Stephens'
 // correction, which is accurate for effective sizes of four or more.
 //
-// Start reading at TwoSampleKS.
+// Start reading at TwoSampleKSPValue.
 package samples
 
 import (
@@ -16,9 +16,9 @@ import (
 // Sample is an unordered set of measurements.
 type Sample []float64 // float: used only by tests, never in a simulation
 
-// TwoSampleKS returns the p-value of the two-sample Kolmogorov-Smirnov test: the probability that two samples from the
+// TwoSampleKSPValue returns the p-value of the two-sample Kolmogorov-Smirnov test: the probability that two samples from the
 // same distribution differ at least as much as a and b. A small value suggests different distributions.
-func TwoSampleKS(a, b Sample) float64 { // float: used only by tests, never in a simulation
+func TwoSampleKSPValue(a, b Sample) float64 { // float: used only by tests, never in a simulation
 	a, b = a.sorted(), b.sorted()
 	distance := 0.0
 	for _, x := range append(slices.Clone(a), b...) {
@@ -28,9 +28,9 @@ func TwoSampleKS(a, b Sample) float64 { // float: used only by tests, never in a
 	return pValue(distance, 1/(1/toFloat(n)+1/toFloat(m)))
 }
 
-// OneSampleKS is like TwoSampleKS but compares a sample with a known distribution, given by its cumulative distribution
+// OneSampleKSPValue is like TwoSampleKSPValue but compares a sample with a known distribution, given by its cumulative distribution
 // function.
-func OneSampleKS(a Sample, cdf func(x float64) float64) float64 { // float: used only by tests, never in a simulation
+func OneSampleKSPValue(a Sample, cdf func(x float64) float64) float64 { // float: used only by tests, never in a simulation
 	a = a.sorted()
 	distance := 0.0
 	for i, x := range a {

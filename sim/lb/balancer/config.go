@@ -9,18 +9,18 @@ import (
 
 // Config holds the settings of haproxy.cfg. The other load balancers are described with the same fields.
 type Config struct {
-	Port           int
-	Local          bool // listen only on 127.0.0.1
-	LeastConn      bool // pick the server with the fewest connections instead of using round robin
-	ConnectTimeout time.Duration
-	IdleTimeout    time.Duration // applies to both the client and the server side
-	CheckTimeout   time.Duration
-	Retries        int
-	Redispatch     bool
-	CheckPath      string        // HTTP health check path; "" for a plain TCP check
-	Inter          time.Duration // health check interval; 0 disables checks
-	Fall, Rise     int
-	Servers        []ServerConfig
+	Port                                 int
+	LoopbackOnly                         bool // listen only on 127.0.0.1
+	LeastConn                            bool // pick the server with the fewest connections instead of using round robin
+	ConnectTimeout                       time.Duration
+	IdleTimeout                          time.Duration // applies to both the client and the server side
+	CheckTimeout                         time.Duration
+	Retries                              int
+	Redispatch                           bool
+	CheckPath                            string        // HTTP health check path; "" for a plain TCP check
+	CheckInterval                        time.Duration // health check interval; 0 disables checks
+	UnhealthyThreshold, HealthyThreshold int
+	Servers                              []ServerConfig
 }
 
 // ServerConfig is one server line of the configuration.
@@ -29,13 +29,13 @@ type ServerConfig struct {
 	FailTimeout   time.Duration // nginx's fail_timeout; 0 selects nginx's default
 }
 
-// Text renders the configuration as the haproxy.cfg of a kubeadm cluster's load balancer (kubernetes/kubeadm
+// HAProxyText renders the configuration as the haproxy.cfg of a kubeadm cluster's load balancer (kubernetes/kubeadm
 // docs/ha-considerations.md).
-func (c *Config) Text() string {
+func (c *Config) HAProxyText() string {
 	var b strings.Builder
 	bind, balance := "*", "roundrobin"
-	if c.Local {
-		bind = loopback
+	if c.LoopbackOnly {
+		bind = loopbackIP
 	}
 	if c.LeastConn {
 		balance = "leastconn"
@@ -50,8 +50,8 @@ func (c *Config) Text() string {
 		fmt.Fprintf(&b, "    option httpchk GET %s\n    http-check expect status 200\n", c.CheckPath)
 		check = "check check-ssl verify none"
 	}
-	fmt.Fprintf(&b, "    balance %s\n    default-server inter %s fall %d rise %d\n", balance, formatDuration(c.Inter),
-		c.Fall, c.Rise)
+	fmt.Fprintf(&b, "    balance %s\n    default-server inter %s fall %d rise %d\n", balance, formatDuration(c.CheckInterval),
+		c.UnhealthyThreshold, c.HealthyThreshold)
 	for _, s := range c.Servers {
 		fmt.Fprintf(&b, "    server %s %s %s\n", s.Name, s.Address, check)
 	}
@@ -72,7 +72,7 @@ func formatDuration(d time.Duration) string {
 
 // Parse parses haproxy.cfg. It applies HAProxy's defaults: retries 3, inter 2s, fall 3, rise 2.
 func Parse(text string) (*Config, error) {
-	c := &Config{Retries: 3, Inter: 2 * time.Second, Fall: 3, Rise: 2}
+	c := &Config{Retries: 3, CheckInterval: 2 * time.Second, UnhealthyThreshold: 3, HealthyThreshold: 2}
 	for i, line := range strings.Split(text, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		words := strings.Fields(line)
@@ -130,11 +130,11 @@ func (c *Config) parseLine(words []string) (err error) {
 		for i := 1; i+1 < len(words) && err == nil; i += 2 {
 			switch words[i] {
 			case "inter":
-				c.Inter, err = parseDuration(words[i+1])
+				c.CheckInterval, err = parseDuration(words[i+1])
 			case "fall":
-				c.Fall, err = strconv.Atoi(words[i+1])
+				c.UnhealthyThreshold, err = strconv.Atoi(words[i+1])
 			case "rise":
-				c.Rise, err = strconv.Atoi(words[i+1])
+				c.HealthyThreshold, err = strconv.Atoi(words[i+1])
 			}
 		}
 	case "server":
@@ -146,11 +146,11 @@ func (c *Config) parseLine(words []string) (err error) {
 	return err
 }
 
-const loopback = "127.0.0.1"
+const loopbackIP = "127.0.0.1"
 
 // parseBind sets the listen address from PORT or ADDRESS:PORT.
 func (c *Config) parseBind(address string) (err error) {
-	c.Local = strings.HasPrefix(address, loopback+":")
+	c.LoopbackOnly = strings.HasPrefix(address, loopbackIP+":")
 	c.Port, err = strconv.Atoi(address[strings.LastIndex(address, ":")+1:])
 	return err
 }

@@ -7,13 +7,13 @@ import (
 	"ksim/sim/hardware"
 )
 
-// HAProxyPath is the configuration file named on the HAProxy service's command line.
-const HAProxyPath = "/etc/haproxy/haproxy.cfg"
+// HAProxyConfigPath is the configuration file named on the HAProxy service's command line.
+const HAProxyConfigPath = "/etc/haproxy/haproxy.cfg"
 
-// HAProxy runs haproxy -f FILE. It listens, health-checks its servers and proxies connections. It exits with status 1
+// RunHAProxy runs haproxy -f FILE. It listens, health-checks its servers and proxies connections. It exits with status 1
 // if the configuration is invalid or the port is in use.
-func HAProxy(p *hardware.Process, argv []string) {
-	path := HAProxyPath
+func RunHAProxy(p *hardware.Process, argv []string) {
+	path := HAProxyConfigPath
 	for i := 0; i+1 < len(argv); i++ {
 		if argv[i] == "-f" {
 			path = argv[i+1]
@@ -36,6 +36,6 @@ func HAProxy(p *hardware.Process, argv []string) {
 	}
 	for i, s := range b.servers {
 		// Checks are spread over the interval (configuration manual, "spread-checks" and server start).
-		p.Scope().After(config.Inter*time.Duration(i)/time.Duration(len(b.servers)), "check", s.startCheck)
+		p.Scope().After(config.CheckInterval*time.Duration(i)/time.Duration(len(b.servers)), "check", s.startCheck)
 	}
 }

@@ -13,8 +13,8 @@ import (
 
 // fixture is a load balancer in front of two servers that respond to each request with their own name.
 type fixture struct {
-	k            *sim.Kernel
-	dc           *hardware.Datacenter
+	kernel       *sim.Kernel
+	datacenter   *hardware.Datacenter
 	servers      [2]*hardware.Process
 	client       *hardware.Process
 	balancer     *hardware.Process
@@ -25,27 +25,27 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	s := &fixture{k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond}), healthy: [2]bool{true, true}}
+	s := &fixture{kernel: k, datacenter: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond}), healthy: [2]bool{true, true}}
 	for _, name := range []string{"cp-1", "cp-2", "lb-1", "admin"} {
-		s.dc.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
+		s.datacenter.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
 	}
 	s.startServer(0)
 	s.startServer(1)
 	config := &Config{Port: 6443, ConnectTimeout: 5 * time.Second, IdleTimeout: time.Hour, CheckTimeout: 10 * time.Second,
-		Retries: 1, Redispatch: true, CheckPath: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
+		Retries: 1, Redispatch: true, CheckPath: "/healthz", CheckInterval: 2 * time.Second, UnhealthyThreshold: 3, HealthyThreshold: 2,
 		Servers: []ServerConfig{{Name: "cp-1", Address: "cp-1:6443"}, {Name: "cp-2", Address: "cp-2:6443"}}}
-	require.NoError(t, s.dc.Machine("lb-1").Disk().WriteFile(HAProxyPath, []byte(config.Text())))
-	s.balancer = s.dc.Machine("lb-1").Start("haproxy", func(p *hardware.Process) {
-		HAProxy(p, []string{"-f", HAProxyPath})
+	require.NoError(t, s.datacenter.Machine("lb-1").Disk().WriteFile(HAProxyConfigPath, []byte(config.HAProxyText())))
+	s.balancer = s.datacenter.Machine("lb-1").StartProcess("haproxy", func(p *hardware.Process) {
+		RunHAProxy(p, []string{"-f", HAProxyConfigPath})
 	})
-	s.client = s.dc.Machine("admin").Start("client", func(*hardware.Process) {})
+	s.client = s.datacenter.Machine("admin").StartProcess("client", func(*hardware.Process) {})
 	s.runUntil(t, time.Second)
 	return s
 }
 
 func (s *fixture) startServer(i int) {
 	name := []string{"cp-1", "cp-2"}[i]
-	s.servers[i] = s.dc.Machine(name).Start("kube-apiserver", func(p *hardware.Process) {
+	s.servers[i] = s.datacenter.Machine(name).StartProcess("kube-apiserver", func(p *hardware.Process) {
 		_, err := p.Serve(6443, func(c *hardware.Call) {
 			if r, ok := c.Request.(*api.Request); ok && r.Path == "/healthz" {
 				if i == 0 && s.checkResults != "" {
@@ -63,19 +63,19 @@ func (s *fixture) startServer(i int) {
 }
 
 func (s *fixture) runUntil(t *testing.T, at time.Duration) {
-	require.NoError(t, s.k.RunUntil(sim.Time(at)))
+	require.NoError(t, s.kernel.RunUntil(sim.Time(at)))
 }
 
 // requestResult is the result of one request and how long it took.
 type requestResult struct {
-	from string
-	err  error
-	took time.Duration
-	done bool
+	serverName string
+	err        error
+	took       time.Duration
+	done       bool
 }
 
 func (s *fixture) request() *requestResult {
-	return startRequest(s.k, hardware.NewTransport(s.client, hardware.TransportConfig{}))
+	return startRequest(s.kernel, hardware.NewTransport(s.client, hardware.TransportConfig{}))
 }
 
 func startRequest(k *sim.Kernel, t *hardware.Transport) *requestResult {
@@ -85,16 +85,16 @@ func startRequest(k *sim.Kernel, t *hardware.Transport) *requestResult {
 		a.took = k.Now().Sub(began)
 		a.done = true
 		if r, ok := resp.(*api.Response); ok {
-			a.from = r.Body
+			a.serverName = r.Body
 		}
 	})
 	return a
 }
 
-// transitions returns HAProxy's server up and down events so far, as text.
-func (s *fixture) transitions() []string {
+// serverUpDownEvents returns HAProxy's server up and down events so far, as text.
+func (s *fixture) serverUpDownEvents() []string {
 	var all []string
-	for _, e := range s.k.Trace().Events() {
+	for _, e := range s.kernel.Trace().Events() {
 		if e.Component == "haproxy" {
 			all = append(all, e.T.String()+" "+e.Reason+" "+e.Object)
 		}
@@ -103,7 +103,7 @@ func (s *fixture) transitions() []string {
 }
 
 func TestNginxConfigRoundTripsAndRejectsUnmodeledParameters(t *testing.T) {
-	want := &Config{Port: 6443, Local: true, LeastConn: true, ConnectTimeout: time.Second, IdleTimeout: 10 * time.Minute,
+	want := &Config{Port: 6443, LoopbackOnly: true, LeastConn: true, ConnectTimeout: time.Second, IdleTimeout: 10 * time.Minute,
 		Servers: []ServerConfig{{Address: "10.0.0.11:6443"}, {Address: "10.0.0.12:6443", FailTimeout: 30 * time.Second}}}
 	got, err := parseNginx([]byte(want.NginxText()))
 	require.NoError(t, err)
@@ -115,24 +115,24 @@ func TestNginxConfigRoundTripsAndRejectsUnmodeledParameters(t *testing.T) {
 // useLocalProxy replaces HAProxy with a node-local proxy and moves the client to that machine.
 func (s *fixture) useLocalProxy(t *testing.T, main func(*hardware.Process, []string), path string, text func(*Config) string) {
 	s.balancer.Exit(0, "replaced")
-	m := s.dc.Machine("lb-1")
+	m := s.datacenter.Machine("lb-1")
 	config := &Config{Port: 6443, ConnectTimeout: time.Second, IdleTimeout: time.Hour,
 		Servers: []ServerConfig{{Address: "cp-1:6443"}, {Address: "cp-2:6443"}}}
 	require.NoError(t, m.Disk().WriteFile(path, []byte(text(config))))
-	m.Start("proxy", func(p *hardware.Process) { main(p, nil) })
-	s.client = m.Start("client", func(*hardware.Process) {})
+	m.StartProcess("proxy", func(p *hardware.Process) { main(p, nil) })
+	s.client = m.StartProcess("client", func(*hardware.Process) {})
 	s.runUntil(t, 2*time.Second)
 }
 
 func TestNginxSkipsADeadServerForTenSeconds(t *testing.T) {
 	s := newFixture(t)
-	s.useLocalProxy(t, Nginx, NginxPath, (*Config).NginxText)
-	s.dc.Machine("cp-1").PowerOff()
+	s.useLocalProxy(t, RunNginx, NginxConfigPath, (*Config).NginxText)
+	s.datacenter.Machine("cp-1").PowerOff()
 	var slow []int
 	for second := 2; second < 28; second += 2 {
 		a := s.request()
 		s.runUntil(t, time.Duration(second+2)*time.Second)
-		require.Equal(t, "cp-2", a.from)
+		require.Equal(t, "cp-2", a.serverName)
 		if a.took.Round(100*time.Millisecond) == time.Second {
 			slow = append(slow, second)
 		}
@@ -142,15 +142,15 @@ func TestNginxSkipsADeadServerForTenSeconds(t *testing.T) {
 
 func TestK3sClosesConnectionsAMinuteAfterItsServerWentSilent(t *testing.T) {
 	s := newFixture(t)
-	s.useLocalProxy(t, K3s, K3sPath, (*Config).K3sText)
-	patient := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdle: time.Hour})
-	first, second := startRequest(s.k, patient), s.request()
+	s.useLocalProxy(t, RunK3sBalancer, K3sServerListPath, (*Config).K3sText)
+	patient := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdleTimeout: time.Hour})
+	first, second := startRequest(s.kernel, patient), s.request()
 	s.runUntil(t, 3*time.Second)
-	require.Equal(t, first.from, second.from, "all connections go to one server")
-	s.dc.Machine(first.from).PowerOff()
-	stuck, fresh := startRequest(s.k, patient), s.request()
+	require.Equal(t, first.serverName, second.serverName, "all connections go to one server")
+	s.datacenter.Machine(first.serverName).PowerOff()
+	stuck, fresh := startRequest(s.kernel, patient), s.request()
 	s.runUntil(t, 70*time.Second)
-	require.NotEqual(t, first.from, fresh.from)
+	require.NotEqual(t, first.serverName, fresh.serverName)
 	require.Equal(t, 10*time.Second, fresh.took.Round(time.Second))
 	require.Error(t, stuck.err)
 	require.InDelta(t, 57.5, stuck.took.Seconds(), 2.5)
@@ -159,9 +159,9 @@ func TestK3sClosesConnectionsAMinuteAfterItsServerWentSilent(t *testing.T) {
 func TestConfigRoundTrip(t *testing.T) {
 	want := &Config{Port: 6443, ConnectTimeout: 5 * time.Second, IdleTimeout: 35 * time.Second,
 		CheckTimeout: 10 * time.Second,
-		Retries:      1, Redispatch: true, CheckPath: "/readyz", Inter: 1500 * time.Millisecond, Fall: 4, Rise: 1,
+		Retries:      1, Redispatch: true, CheckPath: "/readyz", CheckInterval: 1500 * time.Millisecond, UnhealthyThreshold: 4, HealthyThreshold: 1,
 		Servers: []ServerConfig{{Name: "cp-1", Address: "10.0.0.11:6443"}}}
-	got, err := Parse(want.Text())
+	got, err := Parse(want.HAProxyText())
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 	_, err = Parse("frontend x\n    bind *:6443\n    timeout client soon\n")
@@ -175,7 +175,7 @@ func TestNewConnectionsGoRoundRobin(t *testing.T) {
 		a := s.request()
 		s.runUntil(t, time.Second+time.Duration(i+1)*20*time.Millisecond)
 		require.NoError(t, a.err)
-		got = append(got, a.from)
+		got = append(got, a.serverName)
 	}
 	require.Equal(t, []string{"cp-1", "cp-2", "cp-1", "cp-2"}, got)
 }
@@ -185,13 +185,13 @@ func TestOnlyConsecutiveChecksChangeServerState(t *testing.T) {
 	s := newFixture(t)
 	s.checkResults = "--+--+" + "---" + "+-+-" + "++"
 	left := map[string]int{} // number of check results remaining at each transition
-	s.k.Observe(func(e sim.Event) {
+	s.kernel.Observe(func(e sim.Event) {
 		if e.Component == "haproxy" {
 			left[e.Reason] = len(s.checkResults)
 		}
 	})
 	for at := 2; s.checkResults != ""; at++ {
-		s.servers[0].Wake() // otherwise checks of a healthy server would be skipped
+		s.servers[0].WakeCheckers() // otherwise checks of a healthy server would be skipped
 		s.runUntil(t, time.Duration(at)*time.Second)
 	}
 	s.runUntil(t, 2*time.Minute)
@@ -201,16 +201,16 @@ func TestOnlyConsecutiveChecksChangeServerState(t *testing.T) {
 func TestExistingConnectionStaysOnDownServer(t *testing.T) {
 	s := newFixture(t)
 	kept := hardware.NewTransport(s.client, hardware.TransportConfig{})
-	first := startRequest(s.k, kept)
+	first := startRequest(s.kernel, kept)
 	s.runUntil(t, 2*time.Second)
-	require.Equal(t, "cp-1", first.from)
+	require.Equal(t, "cp-1", first.serverName)
 	s.healthy[0] = false
 	s.runUntil(t, 20*time.Second)
-	require.Contains(t, s.transitions()[0], "ServerDown server/apiserver/cp-1")
-	again, fresh := startRequest(s.k, kept), s.request()
+	require.Contains(t, s.serverUpDownEvents()[0], "ServerDown server/apiserver/cp-1")
+	again, fresh := startRequest(s.kernel, kept), s.request()
 	s.runUntil(t, 21*time.Second)
-	require.Equal(t, "cp-1", again.from, "DOWN does not touch a connection that is there")
-	require.Equal(t, "cp-2", fresh.from)
+	require.Equal(t, "cp-1", again.serverName, "DOWN does not touch a connection that is there")
+	require.Equal(t, "cp-2", fresh.serverName)
 }
 
 func TestRedispatchIsImmediateOnRefusalAndDelayedOnTimeout(t *testing.T) {
@@ -218,14 +218,14 @@ func TestRedispatchIsImmediateOnRefusalAndDelayedOnTimeout(t *testing.T) {
 	s.servers[0].Signal(hardware.SIGKILL)
 	refused := s.request()
 	s.runUntil(t, 1500*time.Millisecond)
-	require.Equal(t, "cp-2", refused.from)
+	require.Equal(t, "cp-2", refused.serverName)
 	require.Less(t, refused.took, 20*time.Millisecond)
 
 	s = newFixture(t)
-	s.dc.Machine("cp-1").PowerOff()
+	s.datacenter.Machine("cp-1").PowerOff()
 	silent := s.request()
 	s.runUntil(t, 10*time.Second)
-	require.Equal(t, "cp-2", silent.from)
+	require.Equal(t, "cp-2", silent.serverName)
 	require.InDelta(t, 5.0, silent.took.Seconds(), 0.05)
 }
 
@@ -236,20 +236,20 @@ func TestServerIsDownAfterThreeFailedChecksAndUpAfterTwoGoodOnes(t *testing.T) {
 	s.runUntil(t, 10*time.Second)
 	s.servers[0].Signal(hardware.SIGKILL)
 	s.runUntil(t, 20*time.Second)
-	require.Len(t, s.transitions(), 1)
-	down := s.k.Trace().Event(1).T.Duration() - 10*time.Second
+	require.Len(t, s.serverUpDownEvents(), 1)
+	down := s.kernel.Trace().Event(1).T.Duration() - 10*time.Second
 	require.True(t, down >= 4*time.Second && down <= 6*time.Second, "DOWN after %s", down)
 	s.startServer(0)
 	s.runUntil(t, 30*time.Second)
-	require.Len(t, s.transitions(), 2)
-	up := s.k.Trace().Event(2).T.Duration() - 20*time.Second
+	require.Len(t, s.serverUpDownEvents(), 2)
+	up := s.kernel.Trace().Event(2).T.Duration() - 20*time.Second
 	require.True(t, up >= 2*time.Second && up <= 4100*time.Millisecond, "UP after %s", up)
 
 	s = newFixture(t)
 	s.runUntil(t, 10*time.Second)
-	s.dc.Machine("cp-1").PowerOff()
+	s.datacenter.Machine("cp-1").PowerOff()
 	s.runUntil(t, 30*time.Second)
-	silent := s.k.Trace().Event(1).T.Duration() - 10*time.Second
+	silent := s.kernel.Trace().Event(1).T.Duration() - 10*time.Second
 	require.True(t, silent >= 10*time.Second && silent <= 12100*time.Millisecond, "DOWN after %s", silent)
 }
 
@@ -260,21 +260,21 @@ func TestQuiescedChecksKeepTheirSchedule(t *testing.T) {
 		for next := 5 * time.Second; next < at; next += 5 * time.Second {
 			s.runUntil(t, next)
 			if stirred {
-				s.balancer.Wake()
+				s.balancer.WakeCheckers()
 			}
 		}
 		s.runUntil(t, at)
-		steps = s.k.Steps()
+		steps = s.kernel.Steps()
 		fail(s)
 		s.runUntil(t, at+time.Minute)
-		require.Len(t, s.transitions(), 1)
-		return s.k.Trace().Event(1).T.Duration() - at, steps
+		require.Len(t, s.serverUpDownEvents(), 1)
+		return s.kernel.Trace().Event(1).T.Duration() - at, steps
 	}
 	for i := range 20 {
 		at := 2*time.Minute + time.Duration(i)*111*time.Millisecond
 		for name, fail := range map[string]func(s *fixture){
 			"refused": func(s *fixture) { s.servers[0].Signal(hardware.SIGKILL) },
-			"silent":  func(s *fixture) { s.dc.Machine("cp-1").PowerOff() },
+			"silent":  func(s *fixture) { s.datacenter.Machine("cp-1").PowerOff() },
 		} {
 			left, few := down(at, false, fail)
 			made, many := down(at, true, fail)
@@ -298,9 +298,9 @@ func TestWithoutAnyServerConnectionsAreClosedAtOnce(t *testing.T) {
 
 func TestIdleConnectionIsClosedAfterItsTimeout(t *testing.T) {
 	s := newFixture(t)
-	s.dc.Machine("lb-1").Disk().Remove("/none")
-	kept := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdle: 24 * time.Hour})
-	startRequest(s.k, kept)
+	s.datacenter.Machine("lb-1").Disk().Remove("/none")
+	kept := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdleTimeout: 24 * time.Hour})
+	startRequest(s.kernel, kept)
 	s.runUntil(t, 59*time.Minute)
 	require.True(t, kept.Connected("lb-1:6443"))
 	s.runUntil(t, 62*time.Minute)
@@ -310,11 +310,11 @@ func TestIdleConnectionIsClosedAfterItsTimeout(t *testing.T) {
 func TestConnectionOfAClientThatPingsIsNeverIdle(t *testing.T) {
 	s := newFixture(t)
 	kept := hardware.NewTransport(s.client, hardware.TransportConfig{})
-	startRequest(s.k, kept)
+	startRequest(s.kernel, kept)
 	s.runUntil(t, 3*time.Hour)
 	require.True(t, kept.Connected("lb-1:6443"))
-	slow := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdle: 70 * time.Minute})
-	startRequest(s.k, slow)
+	slow := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdleTimeout: 70 * time.Minute})
+	startRequest(s.kernel, slow)
 	s.runUntil(t, 5*time.Hour)
 	require.False(t, slow.Connected("lb-1:6443"), "its pings come too late")
 	require.True(t, kept.Connected("lb-1:6443"))
@@ -323,7 +323,7 @@ func TestConnectionOfAClientThatPingsIsNeverIdle(t *testing.T) {
 func TestServerExitClosesClientConnections(t *testing.T) {
 	s := newFixture(t)
 	kept := hardware.NewTransport(s.client, hardware.TransportConfig{})
-	startRequest(s.k, kept)
+	startRequest(s.kernel, kept)
 	s.runUntil(t, 2*time.Second)
 	s.servers[0].Signal(hardware.SIGKILL)
 	s.runUntil(t, 2100*time.Millisecond)

@@ -15,8 +15,8 @@ import (
 // to a server when its tunnel breaks. Leaves out: discovering servers from the Endpoints of the kubernetes Service, the
 // delay of up to a second before the agent checks a tunnel, and the fact that the k3s kubelet runs in the same process.
 
-// K3sPath is the file in which the k3s agent stores its server list.
-const K3sPath = "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json"
+// K3sServerListPath is the file in which the k3s agent stores its server list.
+const K3sServerListPath = "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json"
 
 const (
 	k3sDialTimeout     = 10 * time.Second // k3s's defaultDialer timeout
@@ -25,11 +25,11 @@ const (
 	tunnelPingTimeout  = time.Minute      // remotedialer's PingWaitDuration
 )
 
-type k3sFile struct{ ServerAddresses []string }
+type k3sServerListFile struct{ ServerAddresses []string }
 
 // K3sText renders the server list in the k3s agent's file format.
 func (c *Config) K3sText() string {
-	var file k3sFile
+	var file k3sServerListFile
 	for _, s := range c.Servers {
 		file.ServerAddresses = append(file.ServerAddresses, s.Address)
 	}
@@ -38,21 +38,21 @@ func (c *Config) K3sText() string {
 }
 
 func parseK3s(text []byte) (*Config, error) {
-	var file k3sFile
+	var file k3sServerListFile
 	if err := json.Unmarshal(text, &file); err != nil {
-		return nil, fmt.Errorf("%s: %w", K3sPath, err)
+		return nil, fmt.Errorf("%s: %w", K3sServerListPath, err)
 	}
-	c := &Config{Port: 6443, Local: true, ConnectTimeout: k3sDialTimeout}
+	c := &Config{Port: 6443, LoopbackOnly: true, ConnectTimeout: k3sDialTimeout}
 	for _, address := range file.ServerAddresses {
 		c.Servers = append(c.Servers, ServerConfig{Address: address})
 	}
 	return c, nil
 }
 
-// K3s runs the k3s agent's load balancer. It exits with status 1 if the file is invalid or the port is in use.
-func K3s(p *hardware.Process, _ []string) {
-	b, err := startLocal(p, K3sPath, parseK3s, policy{sticky: true, failsOpen: true, detection: "TunnelBroken",
-		onDown: func(s *server) { p.ResetTo(s.machine()) }})
+// RunK3sBalancer runs the k3s agent's load balancer. It exits with status 1 if the file is invalid or the port is in use.
+func RunK3sBalancer(p *hardware.Process, _ []string) {
+	b, err := startNodeLocalProxy(p, K3sServerListPath, parseK3s, policy{stickToOneServer: true, failsOpen: true, failureDetectionName: "TunnelBroken",
+		onServerDown: func(s *server) { p.ResetConnsTo(s.machine()) }})
 	if err != nil {
 		p.Exit(1, "Error: "+err.Error())
 		return
@@ -78,8 +78,8 @@ func (s *server) maintainTunnel() {
 		}
 		s.process().Scope().After(k3sRedialDelay, "tunnel", s.maintainTunnel)
 	}
-	t := hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: 2 * time.Minute, ReadIdle: tunnelPingInterval,
-		PingTimeout: tunnelPingTimeout - tunnelPingInterval, OnLost: broken})
+	t := hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: 2 * time.Minute, ReadIdleTimeout: tunnelPingInterval,
+		PingTimeout: tunnelPingTimeout - tunnelPingInterval, OnConnectionLost: broken})
 	t.Start(s.address, &api.Request{Verb: api.Get, Path: "/version", UserAgent: "k3s"}, 0, func(_ any, err error) {
 		switch {
 		case !t.Connected(s.address):

@@ -14,8 +14,8 @@ import (
 // connection, a server is skipped for its fail_timeout. Leaves out: other server parameters, HTTP, and multiple worker
 // processes. kubespray runs nginx as a static pod; ksim runs it as a service.
 
-// NginxPath is nginx's configuration file.
-const NginxPath = "/etc/nginx/nginx.conf"
+// NginxConfigPath is nginx's configuration file.
+const NginxConfigPath = "/etc/nginx/nginx.conf"
 
 // DefaultFailTimeout is nginx's default for fail_timeout. max_fails is always 1.
 const DefaultFailTimeout = 10 * time.Second
@@ -32,7 +32,7 @@ func (c *Config) NginxText() string {
 		fmt.Fprintf(&b, "    server %s%s;\n", s.Address, parameter)
 	}
 	fmt.Fprintf(&b, "  }\n\n  server {\n    listen %s:%d;\n    proxy_pass kube_apiserver;\n    proxy_timeout %s;\n"+
-		"    proxy_connect_timeout %s;\n  }\n}\n", loopback, c.Port, formatDuration(c.IdleTimeout), formatDuration(c.ConnectTimeout))
+		"    proxy_connect_timeout %s;\n  }\n}\n", loopbackIP, c.Port, formatDuration(c.IdleTimeout), formatDuration(c.ConnectTimeout))
 	return b.String()
 }
 
@@ -46,11 +46,11 @@ func parseNginx(text []byte) (*Config, error) {
 			continue
 		}
 		if err := c.parseNginxDirective(line); err != nil {
-			return nil, fmt.Errorf("%w in %s:%d", err, NginxPath, i+1)
+			return nil, fmt.Errorf("%w in %s:%d", err, NginxConfigPath, i+1)
 		}
 	}
 	if c.Port == 0 {
-		return nil, errors.New(`no "listen" is defined for server in ` + NginxPath)
+		return nil, errors.New(`no "listen" is defined for server in ` + NginxConfigPath)
 	}
 	return c, nil
 }
@@ -101,17 +101,17 @@ func (c *Config) addServerWithFailTimeout(address, timeout string) error {
 	return nil
 }
 
-// Nginx runs nginx. It exits with status 1 if the configuration is invalid or the port is in use.
-func Nginx(p *hardware.Process, _ []string) {
-	nginxPolicy := policy{failTimeout: DefaultFailTimeout, detection: "ConnectionFailed"}
-	if _, err := startLocal(p, NginxPath, parseNginx, nginxPolicy); err != nil {
+// RunNginx runs nginx. It exits with status 1 if the configuration is invalid or the port is in use.
+func RunNginx(p *hardware.Process, _ []string) {
+	nginxPolicy := policy{failTimeout: DefaultFailTimeout, failureDetectionName: "ConnectionFailed"}
+	if _, err := startNodeLocalProxy(p, NginxConfigPath, parseNginx, nginxPolicy); err != nil {
 		p.Exit(1, "nginx: [emerg] "+err.Error())
 	}
 }
 
-// startLocal starts a node-local proxy. Its configuration lists servers by address only, and each connection tries
+// startNodeLocalProxy starts a node-local proxy. Its configuration lists servers by address only, and each connection tries
 // every server before failing.
-func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, error), lbPolicy policy) (*balancer, error) {
+func startNodeLocalProxy(p *hardware.Process, path string, parse func([]byte) (*Config, error), lbPolicy policy) (*balancer, error) {
 	text, err := p.Machine().Disk().ReadFile(path)
 	if err != nil {
 		return nil, err

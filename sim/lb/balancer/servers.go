@@ -13,37 +13,38 @@ import (
 
 // policy describes how a load balancer's behavior differs from HAProxy's.
 type policy struct {
-	sticky          bool          // new connections go to the same server until it fails
-	failTimeout     time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
-	fixedRateChecks bool          // the check interval is measured from the start of the previous check, not its end
-	failsOpen       bool          // if no server is up, all servers receive connections
-	onDown          func(*server) // called when a server goes down, to close its connections; if nil, they stay open
-	detection       string        // how a failure is detected, for trace events; "" means health checks
+	stickToOneServer     bool          // new connections go to the same server until it fails
+	failTimeout          time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
+	fixedRateChecks      bool          // the check interval is measured from the start of the previous check, not its end
+	failsOpen            bool          // if no server is up, all servers receive connections
+	onServerDown         func(*server) // called when a server goes down, to close its connections; if nil, they stay open
+	failureDetectionName string        // how a failure is detected, for trace events; "" means health checks
 }
 
 // balancer is a running load balancer.
 type balancer struct {
 	policy
-	process *hardware.Process
-	config  *Config
-	servers []*server
-	next    int // index at which the search for a server starts
+	process         *hardware.Process
+	config          *Config
+	servers         []*server
+	nextServerIndex int // index at which the search for a server starts
 }
 
 // server is one backend server and the state of its health check.
 type server struct {
-	balancer       *balancer
-	name           string
-	address        string
-	up             bool
-	sessions       int
-	failTimeout    time.Duration // how long the server is skipped after a failed connection, if the policy skips servers
-	retryAt        sim.Time      // when a skipped server is tried again
-	lastTransition sim.EventID   // trace event of the most recent change between up and down
-	streak         int           // number of consecutive checks whose result disagrees with up
-	check          *hardware.Transport
-	checkStarted   sim.Time // when the most recent check started
-	checkEnded     sim.Time
+	balancer *balancer
+	name     string
+	address  string
+	up       bool
+	sessions int
+	// how long the server is skipped after a failed connection, if the policy skips servers
+	failTimeout          time.Duration
+	retryAt              sim.Time    // when a skipped server is tried again
+	lastTransition       sim.EventID // trace event of the most recent change between up and down
+	contraryCheckStreak  int         // number of consecutive checks whose result disagrees with up
+	healthCheckTransport *hardware.Transport
+	checkStarted         sim.Time // when the most recent check started
+	checkEnded           sim.Time
 }
 
 func newBalancer(p *hardware.Process, config *Config, policy policy) *balancer {
@@ -53,8 +54,8 @@ func newBalancer(p *hardware.Process, config *Config, policy policy) *balancer {
 		b.servers = append(b.servers, &server{balancer: b, name: s.Name, address: s.Address, up: true,
 			failTimeout: cmp.Or(s.FailTimeout, policy.failTimeout)})
 	}
-	p.Publish(b)
-	p.AddDependency(b.silenceCause)
+	p.PublishView(b)
+	p.AddDependency(b.noResponseCause)
 	return b
 }
 
@@ -71,7 +72,7 @@ func (s *server) machine() *hardware.Machine {
 func (s *server) startCheck() {
 	s.checkStarted = s.process().Scope().Now()
 	config := s.balancer.config
-	connect := min(config.ConnectTimeout, config.Inter)
+	connect := min(config.ConnectTimeout, config.CheckInterval)
 	if config.CheckPath == "" {
 		s.process().Dial(s.address, connect, func(c *hardware.Conn, err error) {
 			if err == nil {
@@ -81,9 +82,9 @@ func (s *server) startCheck() {
 		})
 		return
 	}
-	s.check = hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: connect})
+	s.healthCheckTransport = hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: connect})
 	request := &api.Request{Verb: api.Get, Path: config.CheckPath, UserAgent: "haproxy"}
-	s.check.Start(s.address, request, config.CheckTimeout, func(resp any, err error) {
+	s.healthCheckTransport.Start(s.address, request, config.CheckTimeout, func(resp any, err error) {
 		if answer, ok := resp.(hardware.HTTPResponse); err == nil && ok {
 			if status, _ := answer.HTTPStatus(); status != 200 {
 				err = fmt.Errorf("layer 7 wrong status, code %d", status)
@@ -96,37 +97,37 @@ func (s *server) startCheck() {
 // finishCheck records a health check's result and schedules the next check.
 func (s *server) finishCheck(err error) {
 	b := s.balancer
-	if s.check != nil {
-		s.check.Close()
-		s.check = nil
+	if s.healthCheckTransport != nil {
+		s.healthCheckTransport.Close()
+		s.healthCheckTransport = nil
 	}
 	s.checkEnded = b.process.Scope().Now()
 	agrees := (err == nil) == s.up || b.process.Kernel().Broken("balancer check")
 	if agrees {
-		s.streak = 0
+		s.contraryCheckStreak = 0
 	}
-	if agrees && s.up && b.process.Machine().Datacenter().Quiesce(s) {
+	if agrees && s.up && b.process.Machine().Datacenter().TryQuiesceChecker(s) {
 		return
 	}
 	b.process.Scope().After(s.nextCheckDelay(), "check", s.startCheck)
 	if agrees {
 		return
 	}
-	s.streak++
+	s.contraryCheckStreak++
 	switch {
-	case s.up && s.streak >= b.config.Fall:
-		s.setHealth(err, fmt.Sprintf("fall %d", b.config.Fall))
-	case !s.up && s.streak >= b.config.Rise:
-		s.setHealth(nil, fmt.Sprintf("rise %d", b.config.Rise))
+	case s.up && s.contraryCheckStreak >= b.config.UnhealthyThreshold:
+		s.setHealth(err, fmt.Sprintf("fall %d", b.config.UnhealthyThreshold))
+	case !s.up && s.contraryCheckStreak >= b.config.HealthyThreshold:
+		s.setHealth(nil, fmt.Sprintf("rise %d", b.config.HealthyThreshold))
 	}
 }
 
 // nextCheckDelay returns the time from the end of the last check to the start of the next.
 func (s *server) nextCheckDelay() time.Duration {
 	if s.balancer.fixedRateChecks {
-		return max(s.balancer.config.Inter-s.checkEnded.Sub(s.checkStarted), 0)
+		return max(s.balancer.config.CheckInterval-s.checkEnded.Sub(s.checkStarted), 0)
 	}
-	return s.balancer.config.Inter
+	return s.balancer.config.CheckInterval
 }
 
 // Resume restarts the health checks on the schedule they would have kept without quiescing.
@@ -139,13 +140,13 @@ func (s *server) Resume() {
 // setHealth marks the server down if err is not nil, and up otherwise. It emits a trace event.
 func (s *server) setHealth(err error, setting string) {
 	b := s.balancer
-	s.up, s.streak = err == nil, 0
-	left := b.countUp()
-	e := sim.Event{Level: sim.Story, Reason: "ServerDown", Object: "server/apiserver/" + s.name, Setting: setting,
+	s.up, s.contraryCheckStreak = err == nil, 0
+	left := b.countUpServers()
+	e := sim.Event{Level: sim.LevelStory, Reason: "ServerDown", Object: "server/apiserver/" + s.name, Setting: setting,
 		Message: fmt.Sprintf("Server apiserver/%s is DOWN, reason: %v; %d of %d servers are left for new connections",
 			s.name, err, left, len(b.servers)),
-		Details: sim.Details{How: b.detection, Count: int64(left), Total: int64(len(b.servers))}}
-	if b.config.Local {
+		Details: sim.Details{How: b.failureDetectionName, Count: int64(left), Total: int64(len(b.servers))}}
+	if b.config.LoopbackOnly {
 		e.Name = "proxies"
 	}
 	if s.up {
@@ -158,13 +159,13 @@ func (s *server) setHealth(err error, setting string) {
 			s.name, err)
 	}
 	s.lastTransition = b.process.Scope().Emit(e)
-	if !s.up && left > 0 && b.onDown != nil {
-		b.process.Kernel().Because(s.lastTransition)
-		b.onDown(s)
+	if !s.up && left > 0 && b.onServerDown != nil {
+		b.process.Kernel().SetCause(s.lastTransition)
+		b.onServerDown(s)
 	}
 }
 
-func (b *balancer) countUp() int {
+func (b *balancer) countUpServers() int {
 	n := 0
 	for _, s := range b.servers {
 		if s.up {
@@ -174,11 +175,11 @@ func (b *balancer) countUp() int {
 	return n
 }
 
-// silenceCause returns the trace event that may explain why a server has not responded since the given time.
-func (b *balancer) silenceCause(since sim.Time) sim.EventID {
+// noResponseCause returns the trace event that may explain why a server has not responded since the given time.
+func (b *balancer) noResponseCause(since sim.Time) sim.EventID {
 	for _, s := range b.servers {
 		if m := s.machine(); m != nil {
-			if id := b.process.SilenceCause(m, "kube-apiserver", since); id != 0 {
+			if id := b.process.NoResponseCause(m, "kube-apiserver", since); id != 0 {
 				return id
 			}
 		}
@@ -196,12 +197,12 @@ func (b *balancer) lastTransitionEvent() sim.EventID {
 	return last
 }
 
-// pick selects the server for a new connection, choosing avoid only if there is no alternative. It returns nil if no
+// pickServer selects the server for a new connection, choosing avoid only if there is no alternative. It returns nil if no
 // server is usable.
-func (b *balancer) pick(avoid *server) *server {
+func (b *balancer) pickServer(avoid *server) *server {
 	var best *server
 	for i := range b.servers {
-		s := b.servers[(b.next+i)%len(b.servers)]
+		s := b.servers[(b.nextServerIndex+i)%len(b.servers)]
 		if s != avoid && s.usable() && (best == nil || b.config.LeastConn && s.sessions < best.sessions) {
 			best = s
 		}
@@ -212,9 +213,9 @@ func (b *balancer) pick(avoid *server) *server {
 		}
 		return nil
 	}
-	b.next = slices.Index(b.servers, best)
-	if !b.sticky {
-		b.next++
+	b.nextServerIndex = slices.Index(b.servers, best)
+	if !b.stickToOneServer {
+		b.nextServerIndex++
 	}
 	best.retryAt = b.process.Scope().Now().Add(best.failTimeout)
 	return best
@@ -223,5 +224,5 @@ func (b *balancer) pick(avoid *server) *server {
 // usable reports whether the server may get a new connection.
 func (s *server) usable() bool {
 	b := s.balancer
-	return s.up || b.failsOpen && b.countUp() == 0 || b.failTimeout > 0 && b.process.Scope().Now() >= s.retryAt
+	return s.up || b.failsOpen && b.countUpServers() == 0 || b.failTimeout > 0 && b.process.Scope().Now() >= s.retryAt
 }

@@ -7,16 +7,16 @@ import (
 
 // proxySession is one client connection and the server connection that it is joined to.
 type proxySession struct {
-	balancer *balancer
-	client   *hardware.Conn
-	server   *hardware.Conn
-	backend  *server // the server whose session count includes this session; nil if none
-	tries    int
-	idle     sim.Timer
+	balancer  *balancer
+	client    *hardware.Conn
+	server    *hardware.Conn
+	backend   *server // the server whose session count includes this session; nil if none
+	tries     int
+	idleTimer sim.Timer
 }
 
 func (b *balancer) accept(client *hardware.Conn) {
-	if b.config.Local && client.Remote() != b.process.Machine().Name {
+	if b.config.LoopbackOnly && client.RemoteName() != b.process.Machine().Name {
 		client.Abort()
 		return
 	}
@@ -27,16 +27,16 @@ func (b *balancer) accept(client *hardware.Conn) {
 		}
 		s.end()
 	})
-	s.connect(b.pick(nil))
+	s.connect(b.pickServer(nil))
 }
 
 // connect dials a server and retries on failure, on a different server if redispatch is enabled. If no server is
 // available, the client's connection is closed.
 func (s *proxySession) connect(to *server) {
 	b := s.balancer
-	s.assignTo(to)
+	s.assignToServer(to)
 	if to == nil {
-		b.process.Kernel().Because(b.lastTransitionEvent())
+		b.process.Kernel().SetCause(b.lastTransitionEvent())
 		s.client.Close()
 		return
 	}
@@ -49,19 +49,19 @@ func (s *proxySession) connect(to *server) {
 				conn.Close()
 			}
 		case err == nil:
-			s.join(conn)
+			s.joinServerConn(conn)
 		case s.tries > b.config.Retries:
 			s.client.Close()
 			s.end()
 		case b.config.Redispatch:
-			s.connect(b.pick(to))
+			s.connect(b.pickServer(to))
 		default:
 			s.connect(to)
 		}
 	})
 }
 
-func (s *proxySession) join(conn *hardware.Conn) {
+func (s *proxySession) joinServerConn(conn *hardware.Conn) {
 	s.server = conn
 	conn.OnClose(func(error) {
 		s.client.Close()
@@ -70,7 +70,7 @@ func (s *proxySession) join(conn *hardware.Conn) {
 	conn.Forward(s.client)
 	s.client.Forward(conn) // also forwards data that the client has already sent
 	if s.balancer.config.IdleTimeout > 0 {
-		s.idle = s.balancer.process.Scope().AfterRun(s.balancer.config.IdleTimeout, "timeout client", s)
+		s.idleTimer = s.balancer.process.Scope().ScheduleRunnerAfter(s.balancer.config.IdleTimeout, "timeout client", s)
 	}
 }
 
@@ -78,9 +78,9 @@ func (s *proxySession) join(conn *hardware.Conn) {
 // than being reset for every message.
 func (s *proxySession) Run() {
 	scope, timeout := s.balancer.process.Scope(), s.balancer.config.IdleTimeout
-	last := max(s.client.Received(), s.server.Received())
+	last := max(s.client.LastReceivedAt(), s.server.LastReceivedAt())
 	if silent := scope.Now().Sub(last); silent < timeout {
-		s.idle = scope.AfterRun(timeout-silent, "timeout client", s)
+		s.idleTimer = scope.ScheduleRunnerAfter(timeout-silent, "timeout client", s)
 		return
 	}
 	s.client.Close()
@@ -88,8 +88,8 @@ func (s *proxySession) Run() {
 	s.end()
 }
 
-// assignTo moves the session to the given server's connection count; nil removes it from all counts.
-func (s *proxySession) assignTo(to *server) {
+// assignToServer moves the session to the given server's connection count; nil removes it from all counts.
+func (s *proxySession) assignToServer(to *server) {
 	if s.backend != nil {
 		s.backend.sessions--
 	}
@@ -100,6 +100,6 @@ func (s *proxySession) assignTo(to *server) {
 }
 
 func (s *proxySession) end() {
-	s.idle.Stop()
-	s.assignTo(nil)
+	s.idleTimer.Stop()
+	s.assignToServer(nil)
 }

@@ -14,13 +14,13 @@ const ConfigPath = "/etc/keepalived/keepalived.conf"
 // Config holds the settings of the single VRRP instance in keepalived.conf.
 type Config struct {
 	Name                 string // the instance name, such as VI_1
-	Master               bool   // "state MASTER": marks the intended initial holder of the VIP and disables nopreempt
+	StartAsMaster        bool   // "state MASTER": marks the intended initial holder of the VIP and disables nopreempt
 	Interface            string
 	RouterID             int // virtual_router_id; instances with the same ID share a VIP
 	Priority             int // the instance with the highest priority holds the VIP
-	AdvertInt            time.Duration
+	AdvertInterval       time.Duration
 	NoPreempt            bool   // the VIP does not move back when a higher-priority instance returns
-	Address              string // the VIP with its prefix length, such as 10.0.0.10/24
+	VirtualIP            string // the VIP with its prefix length, such as 10.0.0.10/24
 	HigherPrioSendAdvert bool   // higher_prio_send_advert: a master advertises once more before yielding to a higher priority
 	Scripts              []Script
 }
@@ -28,7 +28,7 @@ type Config struct {
 // Text renders the configuration in the form used by the kubeadm guides (kubernetes/kubeadm docs/ha-considerations.md).
 func (c *Config) Text() string {
 	state, preempt := "BACKUP", ""
-	if c.Master {
+	if c.StartAsMaster {
 		state = "MASTER"
 	}
 	if c.NoPreempt {
@@ -36,7 +36,7 @@ func (c *Config) Text() string {
 	}
 	var scripts, tracks string
 	for _, s := range c.Scripts {
-		scripts, tracks = scripts+s.text(), tracks+"    track_script {\n        "+s.Name+"\n    }\n"
+		scripts, tracks = scripts+s.configBlockText(), tracks+"    track_script {\n        "+s.Name+"\n    }\n"
 	}
 	return scripts + fmt.Sprintf(`vrrp_instance %s {
     state %s
@@ -48,13 +48,13 @@ func (c *Config) Text() string {
         %s
     }
 %s}
-`, c.Name, state, c.Interface, c.RouterID, c.Priority, c.AdvertInt/time.Second, preempt, c.Address, tracks)
+`, c.Name, state, c.Interface, c.RouterID, c.Priority, c.AdvertInterval/time.Second, preempt, c.VirtualIP, tracks)
 }
 
 // Parse parses keepalived.conf and also returns warnings about the settings that keepalived ignores. It applies
 // keepalived's defaults: priority 100, advert_int 1. It returns an error if there is no instance or no VIP.
 func Parse(text string) (c *Config, warnings []string, err error) {
-	c = &Config{Priority: 100, AdvertInt: time.Second}
+	c = &Config{Priority: 100, AdvertInterval: time.Second}
 	var blocks []string
 	var scripts []Script
 	var tracks [][]string
@@ -78,18 +78,18 @@ func Parse(text string) (c *Config, warnings []string, err error) {
 				c.Name = words[1]
 			}
 			if words[0] == "vrrp_script" {
-				scripts = append(scripts, Script{Name: words[1], Interval: time.Second, Fall: 1, Rise: 1})
+				scripts = append(scripts, Script{Name: words[1], Interval: time.Second, FailureThreshold: 1, SuccessThreshold: 1})
 			}
 		case words[0] == "}" && len(blocks) > 0:
 			blocks = blocks[:len(blocks)-1]
 		case within == "global_defs" && words[0] == "vrrp_higher_prio_send_advert":
 			c.HigherPrioSendAdvert = words[len(words)-1] != "false"
 		case within == "vrrp_instance virtual_ipaddress":
-			c.Address = words[0]
+			c.VirtualIP = words[0]
 		case within == "vrrp_instance":
-			warn(c.set(words))
+			warn(c.parseSetting(words))
 		case within == "vrrp_script":
-			warn(scripts[len(scripts)-1].set(words))
+			warn(scripts[len(scripts)-1].parseSetting(words))
 		case within == "vrrp_instance track_script":
 			tracks = append(tracks, words)
 		}
@@ -100,9 +100,9 @@ func Parse(text string) (c *Config, warnings []string, err error) {
 	switch {
 	case c.Name == "":
 		return nil, warnings, fmt.Errorf("no vrrp_instance in %s", ConfigPath)
-	case c.Address == "":
+	case c.VirtualIP == "":
 		return nil, warnings, fmt.Errorf("(%s) No VIP specified; at least one is required", c.Name)
-	case c.NoPreempt && c.Master:
+	case c.NoPreempt && c.StartAsMaster:
 		c.NoPreempt = false
 		warnings = append(warnings, fmt.Sprintf("(%s) Warning - nopreempt will not work with initial state MASTER - "+
 			"clearing", c.Name))
@@ -118,14 +118,14 @@ func (c *Config) parseTrackScript(scripts []Script, words []string) (warning str
 	}
 	s := scripts[i]
 	if len(words) > 1 {
-		warning = s.set(words[1:])
+		warning = s.parseSetting(words[1:])
 	}
 	c.Scripts = append(c.Scripts, s)
 	return warning
 }
 
-// set parses one instance setting. For an invalid value it returns a warning and keeps the default.
-func (c *Config) set(words []string) (warning string) {
+// parseSetting parses one instance setting. For an invalid value it returns a warning and keeps the default.
+func (c *Config) parseSetting(words []string) (warning string) {
 	value := strings.Join(words[1:], " ")
 	number := func(least, most int, to func(int)) {
 		n, err := strconv.Atoi(value)
@@ -137,7 +137,7 @@ func (c *Config) set(words []string) (warning string) {
 	}
 	switch words[0] {
 	case "state":
-		c.Master = value == "MASTER"
+		c.StartAsMaster = value == "MASTER"
 	case "interface":
 		c.Interface = value
 	case "virtual_router_id":
@@ -145,7 +145,7 @@ func (c *Config) set(words []string) (warning string) {
 	case "priority":
 		number(1, 255, func(n int) { c.Priority = n })
 	case "advert_int":
-		number(1, 255, func(n int) { c.AdvertInt = time.Duration(n) * time.Second })
+		number(1, 255, func(n int) { c.AdvertInterval = time.Duration(n) * time.Second })
 	case "nopreempt":
 		c.NoPreempt = true
 	case "higher_prio_send_advert":

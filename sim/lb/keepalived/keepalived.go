@@ -18,35 +18,35 @@ const (
 	startupDelay = 100 * time.Millisecond
 	// garpMasterDelay is how long a new master waits before repeating its gratuitous ARP (garp_master_delay, 5 s).
 	garpMasterDelay = 5 * time.Second
-	// advertTolerance is how late an advertisement may be and still count as timely when trace events are classified. The
+	// lateAdvertTolerance is how late an advertisement may be and still count as timely when trace events are classified. The
 	// value is a heuristic.
-	advertTolerance = 100 * time.Millisecond
+	lateAdvertTolerance = 100 * time.Millisecond
 )
 
-// advert is a VRRP advertisement. Priority 0 means that the sender is stopping and releasing the VIP.
-type advert struct {
-	router, priority int
-	cause            sim.EventID // for the trace: the script failure that lowered the sender's priority
+// vrrpAdvert is a VRRP advertisement. Priority 0 means that the sender is stopping and releasing the VIP.
+type vrrpAdvert struct {
+	virtualRouterID, priority int
+	lowPriorityCause          sim.EventID // for the trace: the script failure that lowered the sender's priority
 }
 
-// instance is a running keepalived.
-type instance struct {
-	config             *Config
-	process            *hardware.Process
-	address            string // the VIP without its prefix length
-	master             bool
-	becameMasterAt     sim.Time          // when the instance most recently became master
-	timer              sim.Timer         // for a master, the next advertisement; for a backup, the master-down timeout
-	lastAdvertAt       sim.Time          // when the last advertisement that reset the timer arrived
-	lastSender         *hardware.Machine // the sender of the most recent advertisement; nil if there was none
-	lowerAdvertAt      sim.Time          // when the last lower-priority advertisement arrived
-	lowerPriorityCause sim.EventID       // the trace event that lowered that sender's priority; 0 if it is as configured
-	masterResigned     bool              // the last sender released the VIP
+// vrrpInstance is a running keepalived.
+type vrrpInstance struct {
+	config                *Config
+	process               *hardware.Process
+	virtualIP             string // the VIP without its prefix length
+	isMaster              bool
+	becameMasterAt        sim.Time          // when the instance most recently became master
+	timer                 sim.Timer         // for a master, the next advertisement; for a backup, the master-down timeout
+	lastAdvertAt          sim.Time          // when the last advertisement that reset the timer arrived
+	lastAdvertSender      *hardware.Machine // the sender of the most recent advertisement; nil if there was none
+	lowerPriorityAdvertAt sim.Time          // when the last lower-priority advertisement arrived
+	lowerPriorityCause    sim.EventID       // the trace event that lowered that sender's priority; 0 if it is as configured
+	masterResigned        bool              // the last sender released the VIP
 
-	shell    Shell
-	scripts  []*trackedScript
-	priority int  // effective priority, including script weights
-	fault    bool // a script without a weight is failing or has not run yet
+	shell        Shell
+	scripts      []*trackedScript
+	priority     int  // effective priority, including script weights
+	inFaultState bool // a script without a weight is failing or has not run yet
 }
 
 // Main runs keepalived. It exits with status 1 if the configuration is missing or has no valid instance.
@@ -56,21 +56,21 @@ func Main(p *hardware.Process, shell Shell) {
 		p.Exit(1, fmt.Sprintf("Unable to find configuration file %s", ConfigPath))
 		return
 	}
-	p.Log(literalLine("Starting Keepalived v2.2.7 (01/16,2022)"))
+	p.Log(preformattedLogLine("Starting Keepalived v2.2.7 (01/16,2022)"))
 	config, complaints, err := Parse(string(text))
 	for _, complaint := range complaints {
-		p.Log(literalLine(complaint))
+		p.Log(preformattedLogLine(complaint))
 	}
 	if err != nil {
 		p.Exit(1, err.Error())
 		return
 	}
-	i := &instance{config: config, process: p, shell: shell, priority: config.Priority}
-	if i.address, err = registerVIP(p.Machine(), config.Address); err != nil {
+	i := &vrrpInstance{config: config, process: p, shell: shell, priority: config.Priority}
+	if i.virtualIP, err = registerVIP(p.Machine(), config.VirtualIP); err != nil {
 		p.Exit(1, fmt.Sprintf("(%s) %v", config.Name, err))
 		return
 	}
-	p.OnTerm(i.stop)
+	p.OnSIGTERM(i.stop)
 	p.Scope().After(startupDelay, "start", i.start)
 }
 
@@ -85,79 +85,83 @@ func registerVIP(m *hardware.Machine, text string) (string, error) {
 	if owner := dc.Machine(address); owner != nil {
 		return "", fmt.Errorf("%s is the address of %s", address, owner.Name)
 	}
-	dc.AddAddress(address, address)
+	dc.AddFloatingIP(address, address)
 	return address, nil
 }
 
 // start starts the instance as a backup, regardless of the configured state, and removes any leftover VIP.
-func (i *instance) start() {
-	i.process.Machine().DropAddress(i.address)
-	i.process.Join(vrrpGroup, i.onAdvert)
+func (i *vrrpInstance) start() {
+	i.process.Machine().DropFloatingIP(i.virtualIP)
+	i.process.JoinMulticastGroup(vrrpGroup, i.onAdvert)
 	for _, s := range i.config.Scripts {
 		t := &trackedScript{Script: s, instance: i}
 		i.scripts = append(i.scripts, t)
 		t.run()
 	}
-	_, i.fault = i.effectivePriority()
-	if !i.fault {
+	_, i.inFaultState = i.effectivePriority()
+	if !i.inFaultState {
 		i.log("Entering BACKUP STATE (init)")
 		i.awaitMaster(nil, i.masterDownInterval())
 	}
 }
 
-// skew returns the VRRP skew time, which makes lower-priority instances wait longer (RFC 3768, 6.1).
-func (i *instance) skew() time.Duration { return time.Duration(256-i.priority) * time.Second / 256 }
+// skewTime returns the VRRP skew time, which makes lower-priority instances wait longer (RFC 3768, 6.1).
+func (i *vrrpInstance) skewTime() time.Duration {
+	return time.Duration(256-i.priority) * time.Second / 256
+}
 
 // masterDownInterval returns how long a backup waits for an advertisement before it takes the VIP.
-func (i *instance) masterDownInterval() time.Duration { return 3*i.config.AdvertInt + i.skew() }
+func (i *vrrpInstance) masterDownInterval() time.Duration {
+	return 3*i.config.AdvertInterval + i.skewTime()
+}
 
 // resetTimer replaces the instance's timer with one that calls then after d.
-func (i *instance) resetTimer(d time.Duration, then func()) {
+func (i *vrrpInstance) resetTimer(d time.Duration, then func()) {
 	i.timer.Stop()
 	i.timer = i.process.Scope().After(d, "VRRP", then)
 }
 
-// advert returns the instance's current advertisement.
-func (i *instance) advert() advert {
-	a := advert{router: i.config.RouterID, priority: i.priority}
+// currentAdvert returns the instance's current advertisement.
+func (i *vrrpInstance) currentAdvert() vrrpAdvert {
+	a := vrrpAdvert{virtualRouterID: i.config.RouterID, priority: i.priority}
 	for _, t := range i.scripts {
 		if !t.passing {
-			a.cause = t.lastTransition
+			a.lowPriorityCause = t.lastTransition
 		}
 	}
 	return a
 }
 
 // advertise sends an advertisement now and every advert_int thereafter.
-func (i *instance) advertise() {
-	i.process.Multicast(vrrpGroup, i.advert())
-	i.resetTimer(i.config.AdvertInt, i.advertise)
+func (i *vrrpInstance) advertise() {
+	i.process.Multicast(vrrpGroup, i.currentAdvert())
+	i.resetTimer(i.config.AdvertInterval, i.advertise)
 }
 
-// takeOver makes the instance the master and assigns the VIP to its machine.
-func (i *instance) takeOver() {
+// becomeMaster makes the instance the master and assigns the VIP to its machine.
+func (i *vrrpInstance) becomeMaster() {
 	if i.process.Kernel().Broken("address takeover") {
 		return
 	}
-	i.master, i.becameMasterAt = true, i.process.Scope().Now()
+	i.isMaster, i.becameMasterAt = true, i.process.Scope().Now()
 	i.log("Entering MASTER STATE")
 	i.emitBecameMaster()
-	i.process.Machine().TakeAddress(i.address)
+	i.process.Machine().TakeFloatingIP(i.virtualIP)
 	i.process.Scope().After(garpMasterDelay, "garp_master_delay", func() {
-		if i.master {
-			i.process.Machine().TakeAddress(i.address)
+		if i.isMaster {
+			i.process.Machine().TakeFloatingIP(i.virtualIP)
 		}
 	})
 	i.advertise()
 }
 
 // onAdvert handles an advertisement from another instance (RFC 3768, 6.4.2 and 6.4.3).
-func (i *instance) onAdvert(from *hardware.Machine, datagram any) {
-	a, ok := datagram.(advert)
-	if !ok || a.router != i.config.RouterID || i.fault {
+func (i *vrrpInstance) onAdvert(from *hardware.Machine, datagram any) {
+	a, ok := datagram.(vrrpAdvert)
+	if !ok || a.virtualRouterID != i.config.RouterID || i.inFaultState {
 		return
 	}
-	if i.master {
+	if i.isMaster {
 		i.onAdvertAsMaster(from, a)
 		return
 	}
@@ -165,28 +169,28 @@ func (i *instance) onAdvert(from *hardware.Machine, datagram any) {
 	switch {
 	case a.priority == 0:
 		i.log("Backup received priority 0 advertisement")
-		i.awaitMaster(from, i.skew())
+		i.awaitMaster(from, i.skewTime())
 		i.masterResigned = true
 	case a.priority >= own || i.config.NoPreempt:
 		i.awaitMaster(from, i.masterDownInterval())
 	default:
-		i.lastSender = from
-		i.lowerAdvertAt = i.process.Scope().Now()
-		i.lowerPriorityCause = a.cause
+		i.lastAdvertSender = from
+		i.lowerPriorityAdvertAt = i.process.Scope().Now()
+		i.lowerPriorityCause = a.lowPriorityCause
 		i.log("received lower priority (%d) advert from %s - discarding", a.priority, from.IP())
 	}
 }
 
 // awaitMaster makes a backup take over unless the next advertisement arrives within timeout.
-func (i *instance) awaitMaster(from *hardware.Machine, timeout time.Duration) {
-	i.lastSender = from
+func (i *vrrpInstance) awaitMaster(from *hardware.Machine, timeout time.Duration) {
+	i.lastAdvertSender = from
 	i.lastAdvertAt = i.process.Scope().Now()
 	i.masterResigned = false
-	i.resetTimer(timeout, i.takeOver)
+	i.resetTimer(timeout, i.becomeMaster)
 }
 
 // onAdvertAsMaster decides which of two masters keeps the VIP.
-func (i *instance) onAdvertAsMaster(from *hardware.Machine, a advert) {
+func (i *vrrpInstance) onAdvertAsMaster(from *hardware.Machine, a vrrpAdvert) {
 	own := i.priority
 	switch {
 	case a.priority == 0:
@@ -194,17 +198,17 @@ func (i *instance) onAdvertAsMaster(from *hardware.Machine, a advert) {
 	case a.priority > own || a.priority == own && hasHigherIP(from, i.process.Machine()):
 		i.log("Master received advert from %s with higher priority %d, ours %d", from.IP(), a.priority, own)
 		if i.config.HigherPrioSendAdvert {
-			i.process.Multicast(vrrpGroup, i.advert())
+			i.process.Multicast(vrrpGroup, i.currentAdvert())
 		}
 		i.log("Entering BACKUP STATE")
-		i.master = false
+		i.isMaster = false
 		i.emitBecameBackup(from)
-		i.process.Machine().DropAddress(i.address)
+		i.process.Machine().DropFloatingIP(i.virtualIP)
 		i.awaitMaster(from, i.masterDownInterval())
 	default:
 		i.log("Received advert from %s with lower priority %d, ours %d, forcing new election", from.IP(), a.priority, own)
 		i.advertise()
-		i.process.Machine().TakeAddress(i.address)
+		i.process.Machine().TakeFloatingIP(i.virtualIP)
 	}
 }
 
@@ -216,24 +220,24 @@ func hasHigherIP(a, b *hardware.Machine) bool {
 }
 
 // stop handles SIGTERM.
-func (i *instance) stop() {
-	i.process.Log(literalLine("Stopping"))
+func (i *vrrpInstance) stop() {
+	i.process.Log(preformattedLogLine("Stopping"))
 	i.resign()
 	i.process.Exit(0, "stopped")
 }
 
 // resign makes a master release the VIP and notify the other instances.
-func (i *instance) resign() {
-	if i.master {
-		i.master = false
+func (i *vrrpInstance) resign() {
+	if i.isMaster {
+		i.isMaster = false
 		i.log("sent 0 priority")
-		i.process.Multicast(vrrpGroup, advert{router: i.config.RouterID})
+		i.process.Multicast(vrrpGroup, vrrpAdvert{virtualRouterID: i.config.RouterID})
 		i.log("removing VIPs.")
-		i.process.Machine().DropAddress(i.address)
+		i.process.Machine().DropFloatingIP(i.virtualIP)
 	}
 }
 
-func (i *instance) log(format string, args ...any) {
+func (i *vrrpInstance) log(format string, args ...any) {
 	i.process.Log(&instanceLogLine{i.config.Name, format, args})
 }
 
@@ -247,7 +251,7 @@ func (l *instanceLogLine) String() string {
 	return "(" + l.instance + ") " + fmt.Sprintf(l.format, l.args...)
 }
 
-// literalLine is a log line that is already formatted.
-type literalLine string
+// preformattedLogLine is a log line that is already formatted.
+type preformattedLogLine string
 
-func (s literalLine) String() string { return string(s) }
+func (s preformattedLogLine) String() string { return string(s) }

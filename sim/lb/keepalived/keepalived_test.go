@@ -16,18 +16,18 @@ import (
 // holds one long-lived connection on which it sends a byte every 0.5 s.
 type fixture struct {
 	*testing.T
-	k           *sim.Kernel
-	dc          *hardware.Datacenter
-	lb          [2]*hardware.Machine
-	client      *hardware.Process
-	actionTime  sim.Time   // when the most recent action was applied
-	failedDials []sim.Time // start times of the dials that failed
-	owners      []ownerChange
-	resets      []sim.Time // times at which the long-lived connection was reset
+	kernel           *sim.Kernel
+	datacenter       *hardware.Datacenter
+	balancerMachines [2]*hardware.Machine
+	client           *hardware.Process
+	actionTime       sim.Time   // when the most recent action was applied
+	failedDials      []sim.Time // start times of the dials that failed
+	vipOwnerHistory  []vipOwnerChange
+	connResetTimes   []sim.Time // times at which the long-lived connection was reset
 }
 
-// ownerChange records which machines hold the VIP from a given time on.
-type ownerChange struct {
+// vipOwnerChange records which machines hold the VIP from a given time on.
+type vipOwnerChange struct {
 	at   sim.Time
 	name string
 }
@@ -35,22 +35,22 @@ type ownerChange struct {
 func newFixture(t *testing.T, seed uint64, noPreempt bool) *fixture {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
-	p := &fixture{T: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 200 * time.Microsecond})}
-	p.dc.AddAddress("lb", "10.0.0.10")
-	for i := range p.lb {
-		m := p.dc.AddMachine(hardware.MachineSpec{Name: fmt.Sprintf("lb-%d", i+1)})
-		config := &Config{Name: "VI_1", Master: i == 0 && !noPreempt, Interface: "eth0", RouterID: 51,
-			Priority: 100 - 10*i, AdvertInt: time.Second, NoPreempt: noPreempt, Address: "10.0.0.10/24"}
+	p := &fixture{T: t, kernel: k, datacenter: hardware.New(k, hardware.NetworkConfig{Latency: 200 * time.Microsecond})}
+	p.datacenter.AddFloatingIP("lb", "10.0.0.10")
+	for i := range p.balancerMachines {
+		m := p.datacenter.AddMachine(hardware.MachineSpec{Name: fmt.Sprintf("lb-%d", i+1)})
+		config := &Config{Name: "VI_1", StartAsMaster: i == 0 && !noPreempt, Interface: "eth0", RouterID: 51,
+			Priority: 100 - 10*i, AdvertInterval: time.Second, NoPreempt: noPreempt, VirtualIP: "10.0.0.10/24"}
 		require.NoError(t, m.Disk().WriteFileSync(ConfigPath, []byte(config.Text())))
 		m.OnBoot(func() { p.startServices(m) })
-		p.lb[i] = m
+		p.balancerMachines[i] = m
 		m.PowerOn()
 	}
-	admin := p.dc.AddMachine(hardware.MachineSpec{Name: "admin"})
+	admin := p.datacenter.AddMachine(hardware.MachineSpec{Name: "admin"})
 	admin.PowerOn()
-	p.client = admin.Start("client", func(*hardware.Process) {})
+	p.client = admin.StartProcess("client", func(*hardware.Process) {})
 	p.runUntil(10 * time.Second)
-	require.Equal(t, "lb-1", p.owners[len(p.owners)-1].name)
+	require.Equal(t, "lb-1", p.vipOwnerHistory[len(p.vipOwnerHistory)-1].name)
 	p.dialRepeatedly()
 	p.holdConnection()
 	phase := 11*time.Second + k.Rand("phase").Between(0, time.Second)
@@ -60,16 +60,16 @@ func newFixture(t *testing.T, seed uint64, noPreempt bool) *fixture {
 
 // startServices starts the processes that run on a load balancer machine.
 func (p *fixture) startServices(m *hardware.Machine) {
-	m.Start("haproxy", func(process *hardware.Process) {
+	m.StartProcess("haproxy", func(process *hardware.Process) {
 		_, err := process.Listen(6443, func(c *hardware.Conn) { c.OnMessage(func(any) {}) })
 		require.NoError(p, err)
 	})
-	m.Start("keepalived", func(process *hardware.Process) { Main(process, nil) })
+	m.StartProcess("keepalived", func(process *hardware.Process) { Main(process, nil) })
 }
 
 // dialRepeatedly opens a new connection every 50 ms.
 func (p *fixture) dialRepeatedly() {
-	began := p.k.Now()
+	began := p.kernel.Now()
 	p.client.Dial("lb:6443", 100*time.Millisecond, func(c *hardware.Conn, err error) {
 		if err != nil {
 			p.failedDials = append(p.failedDials, began)
@@ -86,7 +86,7 @@ func (p *fixture) holdConnection() {
 		require.NoError(p, err)
 		c.OnClose(func(err error) {
 			require.ErrorIs(p, err, hardware.ErrReset)
-			p.resets = append(p.resets, p.k.Now())
+			p.connResetTimes = append(p.connResetTimes, p.kernel.Now())
 			p.holdConnection()
 		})
 		var send func()
@@ -102,33 +102,33 @@ func (p *fixture) holdConnection() {
 
 // runUntil runs the simulation until the given time and records changes in who holds the VIP.
 func (p *fixture) runUntil(at time.Duration) {
-	for p.k.Now() < sim.Time(at) {
-		require.NoError(p, p.k.RunUntil(min(p.k.Now().Add(time.Millisecond), sim.Time(at))))
+	for p.kernel.Now() < sim.Time(at) {
+		require.NoError(p, p.kernel.RunUntil(min(p.kernel.Now().Add(time.Millisecond), sim.Time(at))))
 		var names []string
-		for _, m := range p.lb {
-			if m.HasAddress("lb") {
+		for _, m := range p.balancerMachines {
+			if m.HasFloatingIP("lb") {
 				names = append(names, m.Name)
 			}
 		}
 		name := strings.Join(names, " ")
-		if len(p.owners) == 0 || p.owners[len(p.owners)-1].name != name {
-			p.owners = append(p.owners, ownerChange{p.k.Now(), name})
+		if len(p.vipOwnerHistory) == 0 || p.vipOwnerHistory[len(p.vipOwnerHistory)-1].name != name {
+			p.vipOwnerHistory = append(p.vipOwnerHistory, vipOwnerChange{p.kernel.Now(), name})
 		}
 	}
 }
 
 // applyAndWait clears earlier observations, applies an action and runs for 20 s.
 func (p *fixture) applyAndWait(what func()) {
-	p.actionTime = p.k.Now()
+	p.actionTime = p.kernel.Now()
 	p.failedDials = nil
-	p.owners = nil
-	p.resets = nil
+	p.vipOwnerHistory = nil
+	p.connResetTimes = nil
 	what()
-	p.runUntil(p.k.Now().Duration() + 20*time.Second)
+	p.runUntil(p.kernel.Now().Duration() + 20*time.Second)
 }
 
-func (p *fixture) process(lb int) *hardware.Process {
-	for _, process := range p.lb[lb].Processes() {
+func (p *fixture) keepalivedProcess(lb int) *hardware.Process {
+	for _, process := range p.balancerMachines[lb].Processes() {
 		if process.Name == "keepalived" {
 			return process
 		}
@@ -151,7 +151,7 @@ func (w secondsRange) requireContains(t *testing.T, what string, got float64) {
 // mechanism: the last advertisement is sent 0 to 1 s before a machine goes silent, the client sends every 0.5 s, and
 // TCP retransmits after 0.2, 0.4, 0.8, 1.6, 3.2 and 6.4 s. The measurements fall within these bounds.
 func TestAddressMovesAsMeasured(t *testing.T) {
-	off := func(p *fixture) { p.lb[0].PowerOff() }
+	off := func(p *fixture) { p.balancerMachines[0].PowerOff() }
 	for name, c := range map[string]struct {
 		before, happens func(p *fixture)
 		fail            bool // new connections fail until the other machine has the VIP
@@ -161,12 +161,12 @@ func TestAddressMovesAsMeasured(t *testing.T) {
 		// Measured: dials fail from 0.03 to 3.3 s; takeover at 3.44 to 3.47 s; reset at 3.7 and 6.0 s.
 		"lb-1 loses power": {nil, off, true, "lb-2", secondsRange{2.64, 3.66}, secondsRange{2.64, 6.9}},
 		// Measured: no dial fails; takeover at 3.70 to 3.76 s; reset at 3.8 and 4.1 s.
-		"lb-1 comes back": {off, func(p *fixture) { p.lb[0].PowerOn() }, false, "lb-1", secondsRange{3.70, 3.76}, secondsRange{3.70, 4.26}},
+		"lb-1 comes back": {off, func(p *fixture) { p.balancerMachines[0].PowerOn() }, false, "lb-1", secondsRange{3.70, 3.76}, secondsRange{3.70, 4.26}},
 		// Measured: dials fail for 0.5 to 0.7 s; takeover at 0.67 to 0.85 s; reset at 0.8 and 1.0 s.
-		"keepalived is stopped": {nil, func(p *fixture) { p.process(0).Signal(hardware.SIGTERM) }, true, "lb-2",
+		"keepalived is stopped": {nil, func(p *fixture) { p.keepalivedProcess(0).Signal(hardware.SIGTERM) }, true, "lb-2",
 			secondsRange{0.64, 0.85}, secondsRange{0.64, 1.31}},
 		// Measured: no dial fails; takeover at 3.31 to 3.34 s; reset at 3.5 and 3.7 s.
-		"keepalived is killed": {nil, func(p *fixture) { p.process(0).Signal(hardware.SIGKILL) }, false, "lb-1 lb-2",
+		"keepalived is killed": {nil, func(p *fixture) { p.keepalivedProcess(0).Signal(hardware.SIGKILL) }, false, "lb-1 lb-2",
 			secondsRange{2.64, 3.66}, secondsRange{2.64, 4.16}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -176,11 +176,11 @@ func TestAddressMovesAsMeasured(t *testing.T) {
 					p.applyAndWait(func() { c.before(p) })
 				}
 				p.applyAndWait(func() { c.happens(p) })
-				last := p.owners[len(p.owners)-1]
+				last := p.vipOwnerHistory[len(p.vipOwnerHistory)-1]
 				require.Equal(t, c.owner, last.name)
 				c.taken.requireContains(t, "taken", p.secondsSinceAction(last.at))
-				require.Len(t, p.resets, 1)
-				c.reset.requireContains(t, "reset", p.secondsSinceAction(p.resets[0]))
+				require.Len(t, p.connResetTimes, 1)
+				c.reset.requireContains(t, "reset", p.secondsSinceAction(p.connResetTimes[0]))
 				require.Equal(t, c.fail, len(p.failedDials) > 0)
 				if c.fail {
 					require.InDelta(t, p.secondsSinceAction(last.at), p.secondsSinceAction(p.failedDials[len(p.failedDials)-1]), 0.1)
@@ -199,23 +199,23 @@ func TestBothHaveTheAddressWhileTheirLinkIsCut(t *testing.T) {
 		for seed := range uint64(5) {
 			p := newFixture(t, seed, false)
 			if answers {
-				config, err := p.lb[1].Disk().ReadFile(ConfigPath)
+				config, err := p.balancerMachines[1].Disk().ReadFile(ConfigPath)
 				require.NoError(t, err)
-				require.NoError(t, p.lb[1].Disk().WriteFileSync(ConfigPath,
+				require.NoError(t, p.balancerMachines[1].Disk().WriteFileSync(ConfigPath,
 					append([]byte("global_defs {\nvrrp_higher_prio_send_advert\n}\n"), config...)))
-				p.applyAndWait(p.lb[1].PowerOff)
-				p.applyAndWait(p.lb[1].PowerOn)
+				p.applyAndWait(p.balancerMachines[1].PowerOff)
+				p.applyAndWait(p.balancerMachines[1].PowerOn)
 			}
 			p.applyAndWait(func() {
-				p.dc.Cut(p.lb[0], p.lb[1], false)
-				p.dc.Cut(p.lb[1], p.lb[0], false)
+				p.datacenter.CutLink(p.balancerMachines[0], p.balancerMachines[1], false)
+				p.datacenter.CutLink(p.balancerMachines[1], p.balancerMachines[0], false)
 			})
-			require.Equal(t, "lb-1 lb-2", p.owners[len(p.owners)-1].name)
-			require.Len(t, p.resets, 1, "the client was told of lb-2 last")
-			p.applyAndWait(func() { p.dc.Heal() })
+			require.Equal(t, "lb-1 lb-2", p.vipOwnerHistory[len(p.vipOwnerHistory)-1].name)
+			require.Len(t, p.connResetTimes, 1, "the client was told of lb-2 last")
+			p.applyAndWait(func() { p.datacenter.HealNetwork() })
 			p.runUntil(p.actionTime.Duration() + time.Minute)
-			require.Equal(t, "lb-1", p.owners[len(p.owners)-1].name)
-			require.Len(t, p.resets, 1)
+			require.Equal(t, "lb-1", p.vipOwnerHistory[len(p.vipOwnerHistory)-1].name)
+			require.Len(t, p.connResetTimes, 1)
 			if n := len(p.failedDials); n > 1 {
 				secondsRange{23, 54}.requireContains(t, "back", p.secondsSinceAction(p.failedDials[n-1]))
 				lost++
@@ -233,33 +233,33 @@ func TestBothHaveTheAddressWhileTheirLinkIsCut(t *testing.T) {
 // IP address remains master (RFC 3768, 6.4.3).
 func TestHigherIPWinsBetweenEqualPriorityMasters(t *testing.T) {
 	p := newFixture(t, 1, false)
-	for i, m := range p.lb {
-		config := &Config{Name: "VI_1", Interface: "eth0", RouterID: 51, Priority: 100, AdvertInt: time.Second,
-			Address: "10.0.0.10/24"}
+	for i, m := range p.balancerMachines {
+		config := &Config{Name: "VI_1", Interface: "eth0", RouterID: 51, Priority: 100, AdvertInterval: time.Second,
+			VirtualIP: "10.0.0.10/24"}
 		require.NoError(t, m.Disk().WriteFileSync(ConfigPath, []byte(config.Text())))
-		p.process(i).Signal(hardware.SIGKILL)
-		m.Start("keepalived", func(process *hardware.Process) { Main(process, nil) })
+		p.keepalivedProcess(i).Signal(hardware.SIGKILL)
+		m.StartProcess("keepalived", func(process *hardware.Process) { Main(process, nil) })
 	}
 	p.runUntil(20 * time.Second)
-	p.dc.Cut(p.lb[0], p.lb[1], false)
-	p.dc.Cut(p.lb[1], p.lb[0], false)
+	p.datacenter.CutLink(p.balancerMachines[0], p.balancerMachines[1], false)
+	p.datacenter.CutLink(p.balancerMachines[1], p.balancerMachines[0], false)
 	p.runUntil(30 * time.Second)
-	p.dc.Heal()
+	p.datacenter.HealNetwork()
 	p.runUntil(40 * time.Second)
-	require.Equal(t, "lb-2", p.owners[len(p.owners)-1].name)
+	require.Equal(t, "lb-2", p.vipOwnerHistory[len(p.vipOwnerHistory)-1].name)
 }
 
 func TestWithNopreemptTheAddressStays(t *testing.T) {
 	p := newFixture(t, 1, true)
-	p.applyAndWait(p.lb[0].PowerOff)
-	p.applyAndWait(p.lb[0].PowerOn)
-	require.Equal(t, []ownerChange{{p.actionTime + sim.Time(time.Millisecond), "lb-2"}}, p.owners)
-	require.Empty(t, p.resets)
+	p.applyAndWait(p.balancerMachines[0].PowerOff)
+	p.applyAndWait(p.balancerMachines[0].PowerOn)
+	require.Equal(t, []vipOwnerChange{{p.actionTime + sim.Time(time.Millisecond), "lb-2"}}, p.vipOwnerHistory)
+	require.Empty(t, p.connResetTimes)
 }
 
 func TestConfigRoundTrip(t *testing.T) {
-	want := &Config{Name: "VI_1", Interface: "eth0", RouterID: 51, Priority: 90, AdvertInt: 2 * time.Second,
-		NoPreempt: true, Address: "10.0.0.10/24"}
+	want := &Config{Name: "VI_1", Interface: "eth0", RouterID: 51, Priority: 90, AdvertInterval: 2 * time.Second,
+		NoPreempt: true, VirtualIP: "10.0.0.10/24"}
 	got, complaints, err := Parse(want.Text())
 	require.NoError(t, err)
 	require.Empty(t, complaints)

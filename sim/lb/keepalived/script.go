@@ -15,9 +15,9 @@ import (
 
 // Script is a vrrp_script that the instance tracks.
 type Script struct {
-	Name, Command     string
-	Interval, Timeout time.Duration // a Timeout of 0 means the same as Interval
-	Fall, Rise        int
+	Name, Command                      string
+	Interval, Timeout                  time.Duration // a Timeout of 0 means the same as Interval
+	FailureThreshold, SuccessThreshold int
 	// Weight is added to the priority: a negative weight while the script fails, a positive one while it succeeds. With
 	// weight 0, the instance enters the FAULT state while the script fails.
 	Weight int
@@ -27,18 +27,18 @@ type Script struct {
 type Shell interface {
 	// Run runs a command to completion and returns its exit status.
 	Run(proc *sim.Proc, command string) int
-	// Steady reports whether the command is known to give the same result while the cluster is idle.
-	Steady(command string) bool
+	// HasStableResult reports whether the command is known to give the same result while the cluster is idle.
+	HasStableResult(command string) bool
 }
 
-// text renders the script's block in keepalived.conf.
-func (s *Script) text() string {
+// configBlockText renders the script's block in keepalived.conf.
+func (s *Script) configBlockText() string {
 	return fmt.Sprintf("vrrp_script %s {\n    script %q\n    interval %d\n    weight %d\n    fall %d\n    rise %d\n}\n\n",
-		s.Name, s.Command, s.Interval/time.Second, s.Weight, s.Fall, s.Rise)
+		s.Name, s.Command, s.Interval/time.Second, s.Weight, s.FailureThreshold, s.SuccessThreshold)
 }
 
-// set parses one script setting. For an invalid value it returns a warning and keeps the default.
-func (s *Script) set(words []string) (warning string) {
+// parseSetting parses one script setting. For an invalid value it returns a warning and keeps the default.
+func (s *Script) parseSetting(words []string) (warning string) {
 	value := strings.Join(words[1:], " ")
 	n, err := strconv.Atoi(value)
 	valid := err == nil && n > 0
@@ -52,9 +52,9 @@ func (s *Script) set(words []string) (warning string) {
 	case key == "timeout" && valid:
 		s.Timeout = time.Duration(n) * time.Second
 	case key == "fall" && valid:
-		s.Fall = n
+		s.FailureThreshold = n
 	case key == "rise" && valid:
-		s.Rise = n
+		s.SuccessThreshold = n
 	case key == "user":
 	default:
 		return fmt.Sprintf("(%s): vrrp script %s value '%s' invalid or not modelled by ksim - ignoring", s.Name, key, value)
@@ -65,13 +65,13 @@ func (s *Script) set(words []string) (warning string) {
 // trackedScript is a script together with the results of its runs.
 type trackedScript struct {
 	Script
-	instance       *instance
-	hasRun         bool
-	passing        bool
-	streak         int // number of consecutive runs whose result disagrees with passing
-	status         int // exit status of the most recent run
-	quiesced       bool
-	lastTransition sim.EventID
+	instance             *vrrpInstance
+	hasRun               bool
+	passing              bool
+	contraryResultStreak int // number of consecutive runs whose result disagrees with passing
+	lastExitStatus       int // exit status of the most recent run
+	quiesced             bool
+	lastTransition       sim.EventID
 }
 
 // statusTimedOut is the pseudo exit status of a script that was killed by its timeout.
@@ -81,7 +81,7 @@ const statusTimedOut = -1
 func (t *trackedScript) run() {
 	i := t.instance
 	scope := i.process.Scope()
-	if !t.quiesced || !i.shell.Steady(t.Command) {
+	if !t.quiesced || !i.shell.HasStableResult(t.Command) {
 		running := scope.Child(t.Name)
 		finish := func(status int) {
 			running.Kill("the script has ended")
@@ -105,27 +105,27 @@ func (t *trackedScript) recordResult(status int) {
 	i := t.instance
 	good := status == 0
 	first := !t.hasRun
-	if status != t.status && status != statusTimedOut {
-		i.process.Log(literalLine(fmt.Sprintf("Script `%s` now returning %d", t.Name, status)))
+	if status != t.lastExitStatus && status != statusTimedOut {
+		i.process.Log(preformattedLogLine(fmt.Sprintf("Script `%s` now returning %d", t.Name, status)))
 	}
-	t.hasRun, t.status = true, status
-	t.streak++
+	t.hasRun, t.lastExitStatus = true, status
+	t.contraryResultStreak++
 	if !first && (good == t.passing || i.process.Kernel().Broken("check script")) {
-		t.streak = 0
-		t.quiesced = t.quiesced || good && i.process.Machine().Datacenter().Quiesce(t)
+		t.contraryResultStreak = 0
+		t.quiesced = t.quiesced || good && i.process.Machine().Datacenter().TryQuiesceChecker(t)
 		return
 	}
-	needed := t.Fall
+	needed := t.FailureThreshold
 	if good {
-		needed = t.Rise
+		needed = t.SuccessThreshold
 	}
-	if !first && t.streak < needed {
+	if !first && t.contraryResultStreak < needed {
 		return
 	}
-	t.passing, t.streak = good, 0
+	t.passing, t.contraryResultStreak = good, 0
 	outcome := cmp.Or(map[int]string{0: "succeeded", statusTimedOut: "timed_out"}[status],
 		fmt.Sprintf("failed (exited with status %d)", status))
-	i.process.Log(literalLine(fmt.Sprintf("VRRP_Script(%s) %s", t.Name, outcome)))
+	i.process.Log(preformattedLogLine(fmt.Sprintf("VRRP_Script(%s) %s", t.Name, outcome)))
 	priority, _ := i.effectivePriority()
 	if !first || !good {
 		t.emitTransition(priority, first)
@@ -135,7 +135,7 @@ func (t *trackedScript) recordResult(status int) {
 
 // effectivePriority returns the priority after applying script weights, and whether a script puts the instance in the
 // FAULT state.
-func (i *instance) effectivePriority() (priority int, fault bool) {
+func (i *vrrpInstance) effectivePriority() (priority int, fault bool) {
 	priority = i.config.Priority
 	for _, t := range i.scripts {
 		switch {
@@ -150,13 +150,13 @@ func (i *instance) effectivePriority() (priority int, fault bool) {
 
 // applyScriptResults updates the instance's priority and state from its scripts. A master whose priority drops keeps
 // the VIP until another machine takes it.
-func (i *instance) applyScriptResults() {
+func (i *vrrpInstance) applyScriptResults() {
 	priority, fault := i.effectivePriority()
 	if priority != i.priority {
 		i.log("Changing effective priority from %d to %d", i.priority, priority)
 		i.priority = priority
 	}
-	switch was := i.fault; {
+	switch was := i.inFaultState; {
 	case fault && !was:
 		i.log("Entering FAULT STATE")
 		i.timer.Stop()
@@ -165,18 +165,18 @@ func (i *instance) applyScriptResults() {
 		i.log("Entering BACKUP STATE")
 		i.awaitMaster(nil, i.masterDownInterval())
 	}
-	i.fault = fault
+	i.inFaultState = fault
 }
 
 // emitTransition emits a trace event for a change in the script's result and makes it the cause of what follows.
 func (t *trackedScript) emitTransition(priority int, first bool) {
 	p := t.instance.process
-	e := sim.Event{Level: sim.Story, Reason: "CheckScriptFailed", Object: "machine/" + p.Machine().Name,
-		Message: "keepalived's check script fails", Setting: fmt.Sprintf("fall %d", t.Fall)}
+	e := sim.Event{Level: sim.LevelStory, Reason: "CheckScriptFailed", Object: "machine/" + p.Machine().Name,
+		Message: "keepalived's check script fails", Setting: fmt.Sprintf("fall %d", t.FailureThreshold)}
 	switch {
 	case t.passing:
 		e.Reason, e.Message = "CheckScriptPassed", "keepalived's check script succeeds again"
-		e.Setting, e.Cause = fmt.Sprintf("rise %d", t.Rise), p.Kernel().Trace().RecoveryOf(t.lastTransition)
+		e.Setting, e.Cause = fmt.Sprintf("rise %d", t.SuccessThreshold), p.Kernel().Trace().RecoveryOf(t.lastTransition)
 	case first:
 		e.Setting = ""
 	}
@@ -187,5 +187,5 @@ func (t *trackedScript) emitTransition(priority int, first bool) {
 		e.Message += ", so the machine may not have the shared address"
 	}
 	t.lastTransition = p.Scope().Emit(e)
-	p.Kernel().Because(t.lastTransition)
+	p.Kernel().SetCause(t.lastTransition)
 }

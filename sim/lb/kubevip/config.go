@@ -20,12 +20,12 @@ import (
 )
 
 const (
-	// Name is the name of the kube-vip program, image and pod.
-	Name = "kube-vip"
-	// Kubeconfig is the file from which kube-vip reads its credentials.
-	Kubeconfig = "/etc/kubernetes/admin.conf"
+	// ProgramName is the name of the kube-vip program, image and pod.
+	ProgramName = "kube-vip"
+	// KubeconfigPath is the file from which kube-vip reads its credentials.
+	KubeconfigPath = "/etc/kubernetes/admin.conf"
 
-	image = "ghcr.io/kube-vip/kube-vip:v1.2.3"
+	containerImage = "ghcr.io/kube-vip/kube-vip:v1.2.3"
 	// clientGoRelease is the Kubernetes release of the client-go that this kube-vip version is built with (see its
 	// go.mod).
 	clientGoRelease = "v1.36"
@@ -37,23 +37,23 @@ const (
 
 // Config holds the settings from the environment variables of kube-vip's container.
 type Config struct {
-	Address  string
-	Port     int
-	Election controlplane.LeaderElectionConfig
-	Balance  bool // lb_enable: balance connections across the API servers
+	VirtualIP           string
+	Port                int
+	Election            controlplane.LeaderElectionConfig
+	EnableLoadBalancing bool // lb_enable: balance connections across the API servers
 
-	forwarding    string // lb_fwdmethod: the IPVS forwarding method
-	server        string // kubernetes_addr: overrides the API server address
-	announceEvery time.Duration
-	checkEvery    time.Duration
+	ipvsForwardingMethod  string // lb_fwdmethod: the IPVS forwarding method
+	apiServerOverride     string // kubernetes_addr: overrides the API server address
+	gratuitousARPInterval time.Duration
+	healthCheckInterval   time.Duration
 }
 
-// Defaults returns kube-vip's own defaults (cmd/kube-vip.go, pkg/kubevip/config_environment.go).
-func Defaults() *Config {
+// DefaultConfig returns kube-vip's own defaults (cmd/kube-vip.go, pkg/kubevip/config_environment.go).
+func DefaultConfig() *Config {
 	release, err := api.ParseRelease(clientGoRelease)
 	sim.Assert(err == nil, "kube-vip's client-go: %v", err)
-	c := &Config{Port: 6443, Election: controlplane.DefaultLeaderElection("plndr-cp-lock", release), forwarding: "local",
-		announceEvery: 3 * time.Second, checkEvery: 5 * time.Second}
+	c := &Config{Port: 6443, Election: controlplane.DefaultLeaderElection("plndr-cp-lock", release), ipvsForwardingMethod: "local",
+		gratuitousARPInterval: 3 * time.Second, healthCheckInterval: 5 * time.Second}
 	c.Election.ReleaseOnCancel = true
 	c.Election.RequestTimeout = requestTimeout
 	c.Election.NoEvents = true
@@ -72,22 +72,22 @@ func (c *Config) Manifest() []byte {
 		{Name: "vip_leasename", Value: c.Election.Name},
 		{Name: "vip_leaseduration", Value: seconds(c.Election.LeaseDuration)},
 		{Name: "vip_renewdeadline", Value: seconds(c.Election.RenewDeadline)},
-		{Name: "vip_retryperiod", Value: seconds(c.Election.RetryPeriod)}, {Name: "address", Value: c.Address}}
-	if c.Balance {
+		{Name: "vip_retryperiod", Value: seconds(c.Election.RetryPeriod)}, {Name: "address", Value: c.VirtualIP}}
+	if c.EnableLoadBalancing {
 		env = append(env, corev1.EnvVar{Name: "lb_enable", Value: "true"}, corev1.EnvVar{Name: "lb_port", Value: port},
 			corev1.EnvVar{Name: "lb_fwdmethod", Value: "masquerade"})
 	}
 	text, err := yaml.Marshal(&corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{Name: Name, Namespace: metav1.NamespaceSystem},
+		ObjectMeta: metav1.ObjectMeta{Name: ProgramName, Namespace: metav1.NamespaceSystem},
 		Spec: corev1.PodSpec{HostNetwork: true,
 			HostAliases: []corev1.HostAlias{{IP: "127.0.0.1", Hostnames: []string{localAPIHost}}},
-			Containers: []corev1.Container{{Name: Name, Image: image, ImagePullPolicy: corev1.PullIfNotPresent,
+			Containers: []corev1.Container{{Name: ProgramName, Image: containerImage, ImagePullPolicy: corev1.PullIfNotPresent,
 				Args: []string{"manager"}, Env: env,
 				SecurityContext: &corev1.SecurityContext{Capabilities: &corev1.Capabilities{
 					Add: []corev1.Capability{"NET_ADMIN", "NET_RAW"}, Drop: []corev1.Capability{"ALL"}}},
-				VolumeMounts: []corev1.VolumeMount{{Name: "kubeconfig", MountPath: Kubeconfig}}}},
+				VolumeMounts: []corev1.VolumeMount{{Name: "kubeconfig", MountPath: KubeconfigPath}}}},
 			Volumes: []corev1.Volume{{Name: "kubeconfig",
-				VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: Kubeconfig}}}}}})
+				VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: KubeconfigPath}}}}}})
 	sim.Assert(err == nil, "a pod has a form in YAML: %v", err)
 	return text
 }
@@ -95,9 +95,9 @@ func (c *Config) Manifest() []byte {
 // parseEnv parses the container's environment variables and also returns the names that ksim ignores. It returns an
 // error for a value that kube-vip rejects or a mode that is not modeled.
 func parseEnv(variables map[string]string) (c *Config, ignored []string, err error) {
-	c = Defaults()
+	c = DefaultConfig()
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
-		known, err := c.set(name, variables[name])
+		known, err := c.applyEnvVariable(name, variables[name])
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", name, err)
 		}
@@ -108,14 +108,14 @@ func parseEnv(variables map[string]string) (c *Config, ignored []string, err err
 	if arp, _ := strconv.ParseBool(variables["vip_arp"]); !arp {
 		return nil, nil, errors.New("kube-vip without vip_arp=true is not modelled by ksim")
 	}
-	if _, err := netip.ParseAddr(c.Address); err != nil {
-		return nil, nil, fmt.Errorf("could not parse address '%s'", c.Address)
+	if _, err := netip.ParseAddr(c.VirtualIP); err != nil {
+		return nil, nil, fmt.Errorf("could not parse address '%s'", c.VirtualIP)
 	}
-	return c, ignored, c.Election.CheckTimes()
+	return c, ignored, c.Election.ValidateDurations()
 }
 
-// set applies one environment variable and reports whether ksim knows it.
-func (c *Config) set(name, value string) (known bool, err error) {
+// applyEnvVariable applies one environment variable and reports whether ksim knows it.
+func (c *Config) applyEnvVariable(name, value string) (known bool, err error) {
 	length := func(to *time.Duration, unit time.Duration) {
 		var n int64
 		if n, err = strconv.ParseInt(value, 10, 32); err == nil && n < 1 {
@@ -125,11 +125,11 @@ func (c *Config) set(name, value string) (known bool, err error) {
 	}
 	switch name {
 	case "address", "vip_address":
-		c.Address = value
+		c.VirtualIP = value
 	case "port":
 		c.Port, err = strconv.Atoi(value)
 	case "kubernetes_addr":
-		c.server = value
+		c.apiServerOverride = value
 	case "vip_nodename":
 		c.Election.Identity = value
 	case "cp_namespace":
@@ -143,13 +143,13 @@ func (c *Config) set(name, value string) (known bool, err error) {
 	case "vip_retryperiod":
 		length(&c.Election.RetryPeriod, time.Second)
 	case "vip_arpRate":
-		length(&c.announceEvery, time.Millisecond)
+		length(&c.gratuitousARPInterval, time.Millisecond)
 	case "backend_health_check_interval":
-		length(&c.checkEvery, time.Second)
+		length(&c.healthCheckInterval, time.Second)
 	case "lb_enable":
-		c.Balance, err = strconv.ParseBool(value)
+		c.EnableLoadBalancing, err = strconv.ParseBool(value)
 	case "lb_fwdmethod":
-		c.forwarding = strings.ToLower(value)
+		c.ipvsForwardingMethod = strings.ToLower(value)
 	case "vip_interface":
 		if value != "eth0" && value != "" {
 			err = fmt.Errorf("%s is not valid interface, reason: get %[1]s failed, error: Link not found", value)

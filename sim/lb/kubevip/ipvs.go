@@ -26,28 +26,28 @@ type backend struct {
 // virtualServer distributes connections to the VIP across the API servers.
 type virtualServer struct {
 	*instance
-	nodes    *controlplane.Informer[*corev1.Node]
-	backends []*backend
-	clients  map[string]api.Client // API clients, by server address
-	next     int
+	nodes            *controlplane.Informer[*corev1.Node]
+	backends         []*backend
+	clients          map[string]api.Client // API clients, by server address
+	nextBackendIndex int
 }
 
-// balance watches the control plane nodes and health-checks their API servers until kube-vip shuts down. The default
+// runLoadBalancer watches the control plane nodes and health-checks their API servers until kube-vip shuts down. The default
 // forwarding method, "local", sends every connection to the node's own API server.
-func (i *instance) balance(proc *sim.Proc) {
+func (i *instance) runLoadBalancer(proc *sim.Proc) {
 	controlPlanes, _ := labels.Parse("node-role.kubernetes.io/control-plane") // cannot fail: the selector is a constant
 	v := &virtualServer{instance: i, clients: map[string]api.Client{}, nodes: controlplane.NewInformer[*corev1.Node](
 		i.client, controlplane.InformerConfig{Resource: api.Nodes, Labels: controlPlanes})}
-	v.nodes.Handle(controlplane.Handler[*corev1.Node]{OnAdd: v.syncNode,
+	v.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{OnAdd: v.syncNode,
 		OnUpdate: func(_, node *corev1.Node) { v.syncNode(node) },
-		OnDelete: func(node *corev1.Node, _ bool) { v.remove(node.Name) }})
+		OnDelete: func(node *corev1.Node, _ bool) { v.removeBackend(node.Name) }})
 	v.nodes.Start()
 	for {
-		proc.Sleep(i.config.checkEvery - proc.Now().Sub(i.leaderSince)%i.config.checkEvery)
+		proc.Sleep(i.config.healthCheckInterval - proc.Now().Sub(i.leaderSince)%i.config.healthCheckInterval)
 		for _, b := range slices.Clone(v.backends) {
-			v.check(proc, b)
-			if !b.healthy && i.config.forwarding == "local" && b.ip == i.process.Machine().IP() {
-				i.running.After(0, "shutdown", func() { i.shutDown("no local backends available, restarting kube-vip") })
+			v.checkBackendHealth(proc, b)
+			if !b.healthy && i.config.ipvsForwardingMethod == "local" && b.ip == i.process.Machine().IP() {
+				i.runScope.After(0, "shutdown", func() { i.shutDown("no local backends available, restarting kube-vip") })
 			}
 		}
 	}
@@ -63,32 +63,34 @@ func (v *virtualServer) syncNode(node *corev1.Node) {
 	})
 	switch {
 	case !ready || internal < 0:
-		v.remove(node.Name)
+		v.removeBackend(node.Name)
 	case !slices.ContainsFunc(v.backends, func(b *backend) bool { return b.node == node.Name }):
 		b := &backend{node: node.Name, ip: node.Status.Addresses[internal].Address}
 		v.backends = append(v.backends, b)
-		v.running.Go("check", func(proc *sim.Proc) { v.check(proc, b) })
+		v.runScope.Go("check", func(proc *sim.Proc) { v.checkBackendHealth(proc, b) })
 	}
 }
 
-func (v *virtualServer) remove(node string) {
+func (v *virtualServer) removeBackend(node string) {
 	v.backends = slices.DeleteFunc(v.backends, func(b *backend) bool { return b.node == node })
 }
 
-func (v *virtualServer) address(b *backend) string { return fmt.Sprintf("%s:%d", b.ip, v.config.Port) }
+func (v *virtualServer) backendAddress(b *backend) string {
+	return fmt.Sprintf("%s:%d", b.ip, v.config.Port)
+}
 
-// check requests an API server's /version, which succeeds even if etcd is down.
-func (v *virtualServer) check(proc *sim.Proc, b *backend) {
-	address := v.address(b)
+// checkBackendHealth requests an API server's /version, which succeeds even if etcd is down.
+func (v *virtualServer) checkBackendHealth(proc *sim.Proc, b *backend) {
+	address := v.backendAddress(b)
 	if v.clients[address] == nil {
-		v.clients[address] = v.clientOf(address)
+		v.clients[address] = v.clientForAddress(address)
 	}
 	_, err := v.clients[address].Do(proc, &api.Request{Verb: api.Get, Path: "/version", Timeout: requestTimeout})
 	switch was := b.healthy; {
 	case err == nil && !was:
 		v.log("INFO backend added address=%s port=%d", b.ip, v.config.Port)
-		if v.config.forwarding != "local" {
-			v.process.Divert(v.config.Address, v.config.Port, v.accept)
+		if v.config.ipvsForwardingMethod != "local" {
+			v.process.InterceptFloatingIPPort(v.config.VirtualIP, v.config.Port, v.accept)
 		}
 	case err != nil && was:
 		v.log("INFO healthCheck failed - removing backend address=%s port=%d", b.ip, v.config.Port)
@@ -99,16 +101,16 @@ func (v *virtualServer) check(proc *sim.Proc, b *backend) {
 // accept proxies a connection to the next healthy API server. Like IPVS, it does not retry on another one.
 func (v *virtualServer) accept(client *hardware.Conn) {
 	for range v.backends {
-		v.next = (v.next + 1) % len(v.backends)
-		if b := v.backends[v.next]; b.healthy {
-			v.process.Dial(v.address(b), sim.Forever, func(server *hardware.Conn, err error) { join(client, server, err) })
+		v.nextBackendIndex = (v.nextBackendIndex + 1) % len(v.backends)
+		if b := v.backends[v.nextBackendIndex]; b.healthy {
+			v.process.Dial(v.backendAddress(b), sim.NoTimeout, func(server *hardware.Conn, err error) { joinConnections(client, server, err) })
 			return
 		}
 	}
 	client.Close()
 }
 
-func join(client, server *hardware.Conn, err error) {
+func joinConnections(client, server *hardware.Conn, err error) {
 	switch {
 	case err != nil:
 		client.Close()

@@ -16,20 +16,20 @@ import (
 
 // instance is a running kube-vip.
 type instance struct {
-	config      *Config
-	process     *hardware.Process
-	identity    controlplane.ClientConfig
-	client      api.Client
-	elector     *controlplane.LeaderElector
-	running     *sim.Scope // scope of everything that stops when kube-vip shuts down
-	leaderSince sim.Time   // when the instance took the VIP
+	config       *Config
+	process      *hardware.Process
+	clientConfig controlplane.ClientConfig
+	client       api.Client
+	elector      *controlplane.LeaderElector
+	runScope     *sim.Scope // scope of everything that stops when kube-vip shuts down
+	leaderSince  sim.Time   // when the instance took the VIP
 }
 
 // Main runs "kube-vip manager" with its container's environment variables. It exits with status 0 after losing the
 // Lease, and with status 1 if the configuration is invalid.
 func Main(p *hardware.Process, variables map[string]string) {
-	i := &instance{process: p, running: p.Scope().Child("manager")}
-	i.log("INFO kube-vip.io version=%s", image[strings.LastIndex(image, ":")+1:])
+	i := &instance{process: p, runScope: p.Scope().Child("manager")}
+	i.log("INFO kube-vip.io version=%s", containerImage[strings.LastIndex(containerImage, ":")+1:])
 	if err := i.configure(variables); err != nil {
 		i.log("ERROR %v", err)
 		p.Exit(1, err.Error())
@@ -38,9 +38,9 @@ func Main(p *hardware.Process, variables map[string]string) {
 	election := &i.config.Election
 	i.log("INFO cluster membership namespace=%s lock=%s id=%s", election.Namespace, election.Name, election.Identity)
 	i.dropVIP("drops the shared address, which the kube-vip before it has left behind")
-	p.OnTerm(func() { i.shutDown("Received kube-vip termination, signaling shutdown") })
-	i.running.Go("election", func(proc *sim.Proc) {
-		i.elector.Run(proc, i.lead)
+	p.OnSIGTERM(func() { i.shutDown("Received kube-vip termination, signaling shutdown") })
+	i.runScope.Go("election", func(proc *sim.Proc) {
+		i.elector.Run(proc, i.takeVIPAsLeader)
 		i.log("INFO This node is becoming a follower within the cluster")
 		i.dropVIP("drops the shared address: kube-vip has lost the Lease, and restarts")
 		i.log("ERROR lost leadership, restarting kube-vip")
@@ -59,29 +59,29 @@ func (i *instance) configure(variables map[string]string) error {
 		i.log("WARN the variable %s is not modelled by ksim", name)
 	}
 	dc := p.Machine().Datacenter()
-	if owner := dc.Machine(config.Address); owner != nil {
-		return fmt.Errorf("%s is the address of %s", config.Address, owner.Name)
+	if owner := dc.Machine(config.VirtualIP); owner != nil {
+		return fmt.Errorf("%s is the address of %s", config.VirtualIP, owner.Name)
 	}
-	dc.AddAddress(config.Address, config.Address)
+	dc.AddFloatingIP(config.VirtualIP, config.VirtualIP)
 	config.Election.Identity = cmp.Or(config.Election.Identity, p.Machine().Name)
-	if i.identity, err = controlplane.ReadKubeconfig(p, Kubeconfig); err != nil {
-		return fmt.Errorf("could not create k8s REST config from external file: %q: %w", Kubeconfig, err)
+	if i.clientConfig, err = controlplane.ReadKubeconfig(p, KubeconfigPath); err != nil {
+		return fmt.Errorf("could not create k8s REST config from external file: %q: %w", KubeconfigPath, err)
 	}
-	i.config, i.identity.UserAgent = config, Name
-	i.client = i.clientOf(cmp.Or(config.server, fmt.Sprintf("%s:%d", i.lookUp(localAPIHost), config.Port)))
+	i.config, i.clientConfig.UserAgent = config, ProgramName
+	i.client = i.clientForAddress(cmp.Or(config.apiServerOverride, fmt.Sprintf("%s:%d", i.lookupHostsFile(localAPIHost), config.Port)))
 	i.elector, err = controlplane.NewLeaderElector(p, loggingClient{i.client, i}, config.Election)
 	return err
 }
 
-// clientOf returns a client for the API server at address, ignoring the server in the kubeconfig.
-func (i *instance) clientOf(address string) api.Client {
-	config := i.identity
+// clientForAddress returns a client for the API server at address, ignoring the server in the kubeconfig.
+func (i *instance) clientForAddress(address string) api.Client {
+	config := i.clientConfig
 	config.Server = "https://" + strings.TrimPrefix(address, "https://")
 	return controlplane.NewClient(i.process, config)
 }
 
-// lookUp returns the address for name in the container's /etc/hosts, or name itself if there is no entry.
-func (i *instance) lookUp(name string) string {
+// lookupHostsFile returns the address for name in the container's /etc/hosts, or name itself if there is no entry.
+func (i *instance) lookupHostsFile(name string) string {
 	hosts, _ := i.process.ReadFile("/etc/hosts") // if the file is missing, the name stays unresolved
 	for line := range strings.Lines(string(hosts)) {
 		if words := strings.Fields(line); slices.Index(words, name) > 0 && !strings.HasPrefix(line, "#") {
@@ -91,56 +91,56 @@ func (i *instance) lookUp(name string) string {
 	return name
 }
 
-// lead takes the VIP after the instance has won the leader election.
-func (i *instance) lead(proc *sim.Proc) {
+// takeVIPAsLeader takes the VIP after the instance has won the leader election.
+func (i *instance) takeVIPAsLeader(proc *sim.Proc) {
 	m := i.process.Machine()
 	i.log("INFO New leader leader=%s", i.elector.Identity)
-	i.emit("AddressTaken", "takes the shared address")
-	m.TakeAddress(i.config.Address)
+	i.emitTraceEvent("AddressTaken", "takes the shared address")
+	m.TakeFloatingIP(i.config.VirtualIP)
 	i.leaderSince = proc.Now()
 	i.Resume()
-	if i.config.Balance {
-		i.balance(proc)
+	if i.config.EnableLoadBalancing {
+		i.runLoadBalancer(proc)
 	}
 }
 
-// announce repeats the gratuitous ARP for the VIP. The repetitions are skipped while the cluster is idle.
-func (i *instance) announce() {
+// repeatGratuitousARP repeats the gratuitous ARP for the VIP. The repetitions are skipped while the cluster is idle.
+func (i *instance) repeatGratuitousARP() {
 	m := i.process.Machine()
-	m.Announce(i.config.Address)
-	if !m.Datacenter().Quiesce(i) {
+	m.SendGratuitousARP(i.config.VirtualIP)
+	if !m.Datacenter().TryQuiesceChecker(i) {
 		i.Resume()
 	}
 }
 
 // Resume schedules the next gratuitous ARP on the original schedule.
 func (i *instance) Resume() {
-	every := i.config.announceEvery
-	i.running.After(every-i.running.Now().Sub(i.leaderSince)%every, "gratuitous ARP", i.announce)
+	every := i.config.gratuitousARPInterval
+	i.runScope.After(every-i.runScope.Now().Sub(i.leaderSince)%every, "gratuitous ARP", i.repeatGratuitousARP)
 }
 
 // dropVIP removes the VIP from the machine if it is assigned there.
 func (i *instance) dropVIP(message string) {
-	if m := i.process.Machine(); m.HasAddress(i.config.Address) {
-		i.log("INFO deleted address IP=%s interface=eth0", i.config.Address)
-		i.emit("AddressDropped", message)
-		m.DropAddress(i.config.Address)
+	if m := i.process.Machine(); m.HasFloatingIP(i.config.VirtualIP) {
+		i.log("INFO deleted address IP=%s interface=eth0", i.config.VirtualIP)
+		i.emitTraceEvent("AddressDropped", message)
+		m.DropFloatingIP(i.config.VirtualIP)
 	}
 }
 
 // shutDown releases the VIP and the Lease, so that another instance does not have to wait for the Lease to expire.
 func (i *instance) shutDown(why string) {
 	i.log("INFO %s", why)
-	i.process.OnTerm(func() {})
-	i.running.Kill("shutdown")
+	i.process.OnSIGTERM(func() {})
+	i.runScope.Kill("shutdown")
 	i.dropVIP("drops the shared address: kube-vip shuts down")
 	i.elector.Stop(func() { i.process.Exit(0, "stopped") })
 }
 
-// emit emits a trace event for taking or dropping the VIP and makes it the cause of what follows.
-func (i *instance) emit(reason, message string) {
+// emitTraceEvent emits a trace event for taking or dropping the VIP and makes it the cause of what follows.
+func (i *instance) emitTraceEvent(reason, message string) {
 	p := i.process
-	p.Kernel().Because(p.Scope().Emit(sim.Event{Level: sim.Story, Reason: reason, Object: "machine/" + p.Machine().Name,
+	p.Kernel().SetCause(p.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: reason, Object: "machine/" + p.Machine().Name,
 		Message: message}))
 }
 
@@ -166,9 +166,9 @@ func (c loggingClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 // log writes a line in the format of Go's log/slog.
 func (i *instance) log(format string, args ...any) {
 	now := i.process.Machine().Clock().Now().UTC()
-	i.process.Log(literalLine(now.Format("2006/01/02 15:04:05 ") + fmt.Sprintf(format, args...)))
+	i.process.Log(preformattedLogLine(now.Format("2006/01/02 15:04:05 ") + fmt.Sprintf(format, args...)))
 }
 
-type literalLine string
+type preformattedLogLine string
 
-func (l literalLine) String() string { return string(l) }
+func (l preformattedLogLine) String() string { return string(l) }

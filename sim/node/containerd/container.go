@@ -18,28 +18,28 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// State is the lifecycle state of a container.
-type State uint8
+// ContainerState is the lifecycle state of a container.
+type ContainerState uint8
 
 // The states of a container.
 const (
-	Created State = iota
-	Running
-	Exited
+	ContainerCreated ContainerState = iota
+	ContainerRunning
+	ContainerExited
 )
 
-// Config describes a container to create.
-type Config struct {
-	PodUID    types.UID
-	Namespace string
-	Pod       string
-	SandboxID string
-	Name      string
-	Attempt   int // the restart count: how many times the container was started before
-	Image     string
-	Argv      []string // the command and its arguments
-	ArgsOnly  bool     // Argv holds only arguments, because the pod spec has no command
-	Dir       string   // the working directory; "" means the root directory
+// ContainerConfig describes a container to create.
+type ContainerConfig struct {
+	PodUID     types.UID
+	Namespace  string
+	Pod        string
+	SandboxID  string
+	Name       string
+	Attempt    int // the restart count: how many times the container was started before
+	Image      string
+	Argv       []string // the command and its arguments
+	ArgsOnly   bool     // Argv holds only arguments, because the pod spec has no command
+	WorkingDir string   // the working directory; "" means the root directory
 	// Env returns the container's environment variables. It is nil if there are none.
 	Env       func() map[string]string
 	Stdin     bool // clients may write to the container's stdin
@@ -50,7 +50,7 @@ type Config struct {
 	WriteKubeletFiles func(hostPath func(string) string)
 	// Ports and UDPPorts are the ports declared in the container's spec. ProbedPorts are the ports that its probes use.
 	Ports, UDPPorts, ProbedPorts []int
-	Behavior                     Behavior
+	Behavior                     ContainerBehavior
 	// RunsToCompletion is set for init containers and Job containers, which must exit even if ksim cannot simulate their
 	// command.
 	RunsToCompletion bool
@@ -58,13 +58,13 @@ type Config struct {
 	ServiceAccount string
 	// HostNetwork allows the container to run a simulated Program, which runs as a process of the machine.
 	HostNetwork bool
-	// Hash is the hash of the container's spec, which the kubelet uses to detect changes.
-	Hash string
-	// MessageFile is the path of the termination message file. With MessageFromLog, a failed container that leaves it
+	// SpecHash is the hash of the container's spec, which the kubelet uses to detect changes.
+	SpecHash string
+	// TerminationMessagePath is the path of the termination message file. With TerminationMessageFromLog, a failed container that leaves it
 	// empty reports the end of its log instead.
-	MessageFile    string
-	MessageFromLog bool
-	User           program.User
+	TerminationMessagePath    string
+	TerminationMessageFromLog bool
+	User                      program.User
 	// SharesProcessNamespace is set if the container can see the processes of the pod's other containers.
 	SharesProcessNamespace bool
 	// Mounts are the host directories that are mounted in the container.
@@ -75,28 +75,28 @@ type Config struct {
 
 // Container is one run of a container. Its exported fields are read-only.
 type Container struct {
-	Config
-	ID         string
-	StatusID   string // the ID as it appears in the pod's status: containerd://ID
-	State      State
-	CreatedAt  time.Time
-	StartedAt  time.Time
-	FinishedAt time.Time
-	Started    sim.Time
-	Finished   sim.Time
-	ExitCode   int
-	Reason     string // the termination reason, such as Completed, Error, Unknown or StartError
-	Message    string // the start error or the termination message
-	Log        []LogLine
-	Stopping   bool // SIGTERM has been sent
-	ExitEvent  sim.EventID
+	ContainerConfig
+	ID              string
+	PodStatusID     string // the ID as it appears in the pod's status: containerd://ID
+	State           ContainerState
+	CreatedAt       time.Time
+	StartedAt       time.Time
+	FinishedAt      time.Time
+	StartedSimTime  sim.Time
+	FinishedSimTime sim.Time
+	ExitCode        int
+	Reason          string // the termination reason, such as Completed, Error, Unknown or StartError
+	Message         string // the start error or the termination message
+	Log             []LogLine
+	Stopping        bool // SIGTERM has been sent
+	ExitTraceEvent  sim.EventID
 
 	runtime *Runtime
 	process *hardware.Process // the simulated component, such as kube-apiserver; nil for other containers
 	// the process that runs the container's command in the simulated userland; nil if there is none
-	shell    *hardware.Process
-	serving  bool // the container's command has started a long-running server
-	unpacked bool // the image's files have been written to disk
+	shellProcess  *hardware.Process
+	serving       bool // the container's command has started a long-running server
+	imageUnpacked bool // the image's files have been written to disk
 	// exec probe commands that have already succeeded without depending on any external state
 	passedProbes []string
 	stdin        *program.Pipe // the stdin of the shell process
@@ -107,24 +107,25 @@ type Container struct {
 	pod          *podRecord
 	server       *hardware.Server // nil until the first client connects
 	sockets      *hardware.Sockets
-	meter        usageMeter
-	// an optional request handler that overrides the default responses; see RunCompanion
-	customHandler     func(*hardware.Call) bool
-	image             images.Image
-	servedEndpoints   *serverSpec // what the container serves; nil until first needed
-	cachedResponse    responseCache
-	installedPackages bool               // a package manager has run, so the container is assumed to have every program
-	checkers          []hardware.Checker // health checks to resume when the container's files are unpacked
+	cpuMeter     cpuUsageMeter
+	// an optional request handler that overrides the default responses; see RunHelperProcess
+	customHandler   func(*hardware.Call) bool
+	image           images.Image
+	servedEndpoints *serverSpec // what the container serves; nil until first needed
+	cachedResponse  responseCache
+	// a package manager has run, so the container is assumed to have every program
+	installedPackages      bool
+	quiescedHealthCheckers []hardware.PeriodicChecker // health checks to resume when the container's files are unpacked
 }
 
-const statusPrefix = "containerd://"
+const containerIDPrefix = "containerd://"
 
 // LogLine is a line of a container's log.
 type LogLine = logs.Line
 
 // HasImage reports whether an image is present on the machine. Images are present by default, unless they are missing
 // from the registry or the behavior specifies a pull time.
-func (r *Runtime) HasImage(image string, b Behavior) bool {
+func (r *Runtime) HasImage(image string, b ContainerBehavior) bool {
 	return !b.failsToPull(image) && !r.imageMissing(image) && (b.PullTime == 0 || r.images[image])
 }
 
@@ -132,21 +133,21 @@ func (r *Runtime) imageMissing(image string) bool {
 	return r.options.IsImageMissing != nil && r.options.IsImageMissing(image)
 }
 
-// ErrPull returns the error for pulling an image that does not exist.
-func ErrPull(image string) error {
+// ImagePullError returns the error for pulling an image that does not exist.
+func ImagePullError(image string) error {
 	return fmt.Errorf("rpc error: code = NotFound desc = failed to pull and unpack image %q: "+
 		"failed to resolve reference %q: %s: not found", image, image, image)
 }
 
 // PullImage pulls an image and returns how long the pull took.
-func (r *Runtime) PullImage(p *sim.Proc, image string, b Behavior) (time.Duration, error) {
+func (r *Runtime) PullImage(p *sim.Proc, image string, b ContainerBehavior) (time.Duration, error) {
 	took := b.PullTime
 	if took == 0 || r.images[image] {
-		took = r.randomLatency(r.options.Timing.Pull)
+		took = r.randomLatency(r.options.Latencies.Pull)
 	}
-	err := r.invokeWithTimeout(p, took, sim.Forever, func() error {
+	err := r.invokeWithTimeout(p, took, sim.NoTimeout, func() error {
 		if b.failsToPull(image) || r.imageMissing(image) {
-			return ErrPull(image)
+			return ImagePullError(image)
 		}
 		if r.machine.Disk().Full() {
 			return fmt.Errorf("rpc error: code = Unknown desc = failed to pull and unpack image %q: "+
@@ -159,9 +160,9 @@ func (r *Runtime) PullImage(p *sim.Proc, image string, b Behavior) (time.Duratio
 }
 
 // CreateContainer creates a container in a sandbox and returns it.
-func (r *Runtime) CreateContainer(p *sim.Proc, config Config) (*Container, error) {
-	c := &Container{Config: config, runtime: r, image: images.Find(config.Image, nil)}
-	err := r.invoke(p, r.randomLatency(r.options.Timing.Create), func() error {
+func (r *Runtime) CreateContainer(p *sim.Proc, config ContainerConfig) (*Container, error) {
+	c := &Container{ContainerConfig: config, runtime: r, image: images.Find(config.Image, nil)}
+	err := r.invokeCRICall(p, r.randomLatency(r.options.Latencies.Create), func() error {
 		pod := r.pods[config.PodUID]
 		s := pod.sandbox(config.SandboxID)
 		switch {
@@ -170,8 +171,8 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config Config) (*Container, error
 		case r.machine.Disk().Full():
 			return errors.New("rpc error: code = Unknown desc = failed to reserve container name: no space left on device")
 		}
-		c.StatusID = r.newID(statusPrefix)
-		c.ID = c.StatusID[len(statusPrefix):]
+		c.PodStatusID = r.newID(containerIDPrefix)
+		c.ID = c.PodStatusID[len(containerIDPrefix):]
 		c.CreatedAt = r.machine.Clock().Now()
 		c.pod = pod
 		pod.containers = append([]*Container{c}, pod.containers...)
@@ -188,11 +189,11 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config Config) (*Container, error
 func (r *Runtime) StartContainer(p *sim.Proc, c *Container) error {
 	took := c.Behavior.StartTime
 	if took == 0 {
-		took = r.randomLatency(r.options.Timing.Start)
+		took = r.randomLatency(r.options.Latencies.Start)
 	}
-	return r.invoke(p, took, func() error {
+	return r.invokeCRICall(p, took, func() error {
 		s := r.pods[c.PodUID].sandbox(c.SandboxID)
-		if s == nil || !s.Ready || c.State != Created {
+		if s == nil || !s.Ready || c.State != ContainerCreated {
 			return fmt.Errorf("rpc error: code = Unknown desc = failed to start container %q: sandbox is not running", c.ID)
 		}
 		if err := r.lookPath(c); err != nil {
@@ -219,64 +220,64 @@ func (r *Runtime) lookPath(c *Container) error {
 
 // markStartFailed marks a container that could not be started as exited (internal/cri/server/container_start.go, v2.1).
 func (r *Runtime) markStartFailed(c *Container, err error) {
-	c.State = Exited
+	c.State = ContainerExited
 	c.StartedAt = time.Unix(0, 0)
 	c.FinishedAt = r.machine.Clock().Now()
-	c.Finished = r.kernel.Now()
+	c.FinishedSimTime = r.kernel.Now()
 	c.ExitCode = 128
 	c.Reason = "StartError"
 	c.Message = err.Error()
-	c.ExitEvent = r.kernel.Cause()
-	r.notify(c.PodUID)
+	c.ExitTraceEvent = r.kernel.Cause()
+	r.notifySubscribers(c.PodUID)
 }
 
 func (r *Runtime) start(c *Container) {
-	c.State = Running
+	c.State = ContainerRunning
 	c.StartedAt = r.machine.Clock().Now()
-	c.Started = r.kernel.Now()
+	c.StartedSimTime = r.kernel.Now()
 	boot := r.machine.Scope()
-	if r.boot != boot {
-		r.boot = boot
+	if r.bootScope != boot {
+		r.bootScope = boot
 		boot.OnKill(r.onPowerLoss)
 	}
-	c.scope = boot.Child(c.Name).Label(r.machine.Name, "containerd")
-	c.scope.Emit(sim.Event{Level: sim.Detail, Reason: "ContainerStarted", Object: c.podRef(), Message: c.Name})
+	c.scope = boot.Child(c.Name).SetTraceLabels(r.machine.Name, "containerd")
+	c.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "ContainerStarted", Object: c.podRef(), Message: c.Name})
 	c.openLog()
-	c.limitMemory()
-	switch name, program := r.program(c); {
+	c.scheduleOOMKill()
+	switch name, program := r.simulatedProgramFor(c); {
 	case program != nil:
-		c.process = r.machine.StartInit(name, func(p *hardware.Process) { program(p, c.Argv[min(1, len(c.Argv)):]) })
-		c.process.Contain(rootDir+c.ID, c.Mounts)
+		c.process = r.machine.StartContainerInit(name, func(p *hardware.Process) { program(p, c.Argv[min(1, len(c.Argv)):]) })
+		c.process.SetContainerRoot(containerRootDir+c.ID, c.Mounts)
 		c.process.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
 	case c.Behavior.HasRunTime:
 		c.scope.After(c.Behavior.RunTime, "ContainerDied", func() { r.recordExit(c, c.Behavior.ExitCode, "") })
 	case c.simulatedCommand() != nil:
 		c.runMain(c.simulatedCommand())
 	default:
-		if r.options.OnUnsimulated != nil {
-			r.options.OnUnsimulated(c)
+		if r.options.OnUnsimulatedProgram != nil {
+			r.options.OnUnsimulatedProgram(c)
 		}
 		if c.RunsToCompletion {
 			c.scope.After(UnsimulatedRunTime, "ContainerDied", func() { r.recordExit(c, 0, "") })
 		}
 	}
-	if c.State == Running {
-		r.notify(c.PodUID)
+	if c.State == ContainerRunning {
+		r.notifySubscribers(c.PodUID)
 	}
 }
 
-// rootDir is the host directory that holds each container's files outside of volumes. They are deleted with the
+// containerRootDir is the host directory that holds each container's files outside of volumes. They are deleted with the
 // container.
-const rootDir = "/run/containerd/io.containerd.runtime.v2.task/k8s.io/"
+const containerRootDir = "/run/containerd/io.containerd.runtime.v2.task/k8s.io/"
 
 // onPowerLoss marks all running containers as exited when the machine loses power.
 func (r *Runtime) onPowerLoss() {
 	for _, pod := range r.podOrder {
 		for _, c := range pod.containers {
-			if c.State == Running {
+			if c.State == ContainerRunning {
 				c.lostPower = true
-				c.State = Exited
-				c.Finished = r.kernel.Now()
+				c.State = ContainerExited
+				c.FinishedSimTime = r.kernel.Now()
 				c.closeSockets()
 				r.markChanged()
 			}
@@ -284,30 +285,30 @@ func (r *Runtime) onPowerLoss() {
 	}
 }
 
-// program returns the simulated component that the container runs, or nil if it is not one.
-func (r *Runtime) program(c *Container) (name string, program Program) {
-	if !c.HostNetwork || r.options.Programs == nil {
+// simulatedProgramFor returns the simulated component that the container runs, or nil if it is not one.
+func (r *Runtime) simulatedProgramFor(c *Container) (name string, program Program) {
+	if !c.HostNetwork || r.options.LookupProgram == nil {
 		return "", nil
 	}
 	name = imageName(c.Image)
-	if r.options.Entrypoint != nil {
-		program = r.options.Entrypoint(name, c)
+	if r.options.LookupEntrypoint != nil {
+		program = r.options.LookupEntrypoint(name, c)
 		if program != nil {
 			return name, program
 		}
 	}
 	name = r.programName(c)
-	return name, r.options.Programs(name, c.Image)
+	return name, r.options.LookupProgram(name, c.Image)
 }
 
-// Program returns the name of the program that the container runs.
-func (c *Container) Program() string { return c.runtime.programName(c) }
+// ProgramName returns the name of the program that the container runs.
+func (c *Container) ProgramName() string { return c.runtime.programName(c) }
 
-// Machine returns the name of the machine that the container runs on.
-func (c *Container) Machine() string { return c.runtime.machine.Name }
+// MachineName returns the name of the machine that the container runs on.
+func (c *Container) MachineName() string { return c.runtime.machine.Name }
 
-// After calls do after the duration d, unless the container exits first.
-func (c *Container) After(d time.Duration, do func()) { c.scope.After(d, "program", do) }
+// AfterUnlessExited calls do after the duration d, unless the container exits first.
+func (c *Container) AfterUnlessExited(d time.Duration, do func()) { c.scope.After(d, "program", do) }
 
 func (r *Runtime) programName(c *Container) string {
 	if len(c.Argv) > 0 {
@@ -330,8 +331,8 @@ func (r *Runtime) kill(c *Container, code int, why string) {
 	switch {
 	case c.process != nil:
 		c.process.Signal(hardware.SIGKILL)
-	case c.shell != nil:
-		c.shell.Signal(hardware.SIGKILL)
+	case c.shellProcess != nil:
+		c.shellProcess.Signal(hardware.SIGKILL)
 	default:
 		r.recordExit(c, code, why)
 	}
@@ -339,12 +340,12 @@ func (r *Runtime) kill(c *Container, code int, why string) {
 
 // recordExit records a container's exit and notifies everything that waits for it.
 func (r *Runtime) recordExit(c *Container, code int, reason string) {
-	if c.State != Running {
+	if c.State != ContainerRunning {
 		return
 	}
-	c.State = Exited
+	c.State = ContainerExited
 	c.FinishedAt = r.machine.Clock().Now()
-	c.Finished = r.kernel.Now()
+	c.FinishedSimTime = r.kernel.Now()
 	c.ExitCode = code
 	c.Reason, c.Message = "Completed", c.terminationMessage()
 	if code != 0 {
@@ -353,18 +354,18 @@ func (r *Runtime) recordExit(c *Container, code int, reason string) {
 	if reason != "" {
 		c.Reason = reason
 	}
-	event := sim.Event{Level: sim.Story, Reason: "ContainerDied", Object: c.podRef(), Related: "machine/" + r.machine.Name}
+	event := sim.Event{Level: sim.LevelStory, Reason: "ContainerDied", Object: c.podRef(), Related: "machine/" + r.machine.Name}
 	if c.Stopping || code == 0 {
-		event.Level = sim.Detail
+		event.Level = sim.LevelDetail
 	}
 	event.Message = fmt.Sprintf("container %s exited with status %d (%s) after %s", c.Name, code, c.Reason,
-		c.Finished.Sub(c.Started).Round(10*time.Millisecond))
+		c.FinishedSimTime.Sub(c.StartedSimTime).Round(10*time.Millisecond))
 	event.Name, event.Count = c.Name, int64(code)
 	if c.Reason != "Error" {
 		event.How = c.Reason
 	}
-	c.ExitEvent = c.scope.Emit(event)
-	r.kernel.Because(c.ExitEvent)
+	c.ExitTraceEvent = c.scope.Emit(event)
+	r.kernel.SetCause(c.ExitTraceEvent)
 	c.closeSockets()
 	c.scope.Kill("exited")
 	waiters := c.exitWaiters
@@ -373,7 +374,7 @@ func (r *Runtime) recordExit(c *Container, code int, reason string) {
 	for _, f := range waiters {
 		f.Resolve(struct{}{}, nil)
 	}
-	r.notify(c.PodUID)
+	r.notifySubscribers(c.PodUID)
 }
 
 func (c *Container) podRef() string { return "pod/" + c.Namespace + "/" + c.Pod }
@@ -384,7 +385,7 @@ func (r *Runtime) StopContainer(p *sim.Proc, c *Container, timeout time.Duration
 	if r.daemon == nil {
 		return ErrUnavailable
 	}
-	if c.State != Running {
+	if c.State != ContainerRunning {
 		return nil
 	}
 	done := r.beginCall(nil)
@@ -400,7 +401,7 @@ func (r *Runtime) StopContainer(p *sim.Proc, c *Container, timeout time.Duration
 		r.finishCall(done, nil)
 	})
 	r.terminate(c)
-	return r.await(p, done, timeout+requestTimeout)
+	return r.awaitCRICall(p, done, timeout+requestTimeout)
 }
 
 // terminate delivers SIGTERM.
@@ -417,13 +418,13 @@ func (r *Runtime) terminate(c *Container) {
 	after := c.Behavior.StopTime
 	switch {
 	case c.Behavior.HasStopTime:
-	case c.shell != nil && !c.serving:
-		c.shell.Signal(hardware.SIGTERM)
+	case c.shellProcess != nil && !c.serving:
+		c.shellProcess.Signal(hardware.SIGTERM)
 		return
 	default:
-		after = r.randomLatency(r.options.Timing.Stop)
+		after = r.randomLatency(r.options.Latencies.Stop)
 	}
-	if after == Never {
+	if after == InfiniteDuration {
 		return
 	}
 	c.scope.After(after, "ContainerDied", func() { r.recordExit(c, 0, "") })
@@ -431,8 +432,8 @@ func (r *Runtime) terminate(c *Container) {
 
 // RemoveContainer deletes a container, killing it first if it is still running.
 func (r *Runtime) RemoveContainer(p *sim.Proc, c *Container) error {
-	return r.invoke(p, time.Millisecond, func() error {
-		if c.State == Running {
+	return r.invokeCRICall(p, time.Millisecond, func() error {
+		if c.State == ContainerRunning {
 			r.kill(c, 137, "")
 		}
 		c.remove()
@@ -443,7 +444,7 @@ func (r *Runtime) RemoveContainer(p *sim.Proc, c *Container) error {
 
 // remove removes a container from its pod and deletes its files and log.
 func (c *Container) remove() {
-	c.runtime.machine.Disk().Remove(rootDir + c.ID)
+	c.runtime.machine.Disk().Remove(containerRootDir + c.ID)
 	if i := slices.Index(c.pod.containers, c); i >= 0 {
 		// copy the slice, because callers may still be iterating over the old one
 		c.pod.containers = append(c.pod.containers[:i:i], c.pod.containers[i+1:]...)

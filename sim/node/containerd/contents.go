@@ -18,8 +18,10 @@ import (
 // image is assumed to have every program, and an empty copy of every file that its commands read. Leaves out: the
 // behavior of an image's programs, except for basic shell utilities, network tools and a few canned responses.
 
-// ContentsKnown reports whether the image table or an annotation describes the container's contents.
-func (c *Container) ContentsKnown() bool { return c.image.Entry != nil || c.Behavior.Serves != nil }
+// ImageContentsKnown reports whether the image table or an annotation describes the container's contents.
+func (c *Container) ImageContentsKnown() bool {
+	return c.image.Entry != nil || c.Behavior.ServedContents != nil
+}
 
 // imageFiles returns the paths of the container's files, excluding those on volumes.
 func (c *Container) imageFiles() (files []string) {
@@ -29,59 +31,60 @@ func (c *Container) imageFiles() (files []string) {
 	for _, e := range c.image.Layers() {
 		files = append(files, e.Files...)
 	}
-	if s := c.Behavior.Serves; s != nil {
+	if s := c.Behavior.ServedContents; s != nil {
 		files = append(files, s.Files...)
 	}
 	return files
 }
 
-// devices lists the device files that every container shares with the host.
-var devices = []string{"/dev/null", "/dev/zero", "/dev/random", "/dev/urandom", "/dev/stdin", "/dev/stdout",
+// sharedDeviceFiles lists the device files that every container shares with the host.
+var sharedDeviceFiles = []string{"/dev/null", "/dev/zero", "/dev/random", "/dev/urandom", "/dev/stdin", "/dev/stdout",
 	"/dev/stderr"}
 
 // hostPath maps a path in the container to its location on the machine's disk.
 func (c *Container) hostPath(file string) string {
-	if slices.Contains(devices, file) {
+	if slices.Contains(sharedDeviceFiles, file) {
 		return file
 	}
-	return cmp.Or(hardware.HostPath(rootDir+c.ID, c.Mounts, file), "/")
+	return cmp.Or(hardware.HostPath(containerRootDir+c.ID, c.Mounts, file), "/")
 }
 
-// onVolume reports whether a path in the container is on a volume.
-func (c *Container) onVolume(file string) bool {
-	return !strings.HasPrefix(c.hostPath(file), rootDir+c.ID)
+// isPathOnVolume reports whether a path in the container is on a volume.
+func (c *Container) isPathOnVolume(file string) bool {
+	return !strings.HasPrefix(c.hostPath(file), containerRootDir+c.ID)
 }
 
-// touchesVolume reports whether a volume is mounted at, above or below a directory.
-func (c *Container) touchesVolume(dir string) bool {
+// overlapsVolumeMount reports whether a volume is mounted at, above or below a directory.
+func (c *Container) overlapsVolumeMount(dir string) bool {
 	return slices.ContainsFunc(c.Mounts, func(m hardware.Mount) bool {
 		return strings.HasPrefix(m.Path+"/", dir+"/") || strings.HasPrefix(dir, path.Clean(m.Path)+"/")
 	})
 }
 
-// unpack writes the container's files to the machine's disk. Most containers never need them, so this is deferred until
+// unpackImageFiles writes the container's files to the machine's disk. Most containers never need them, so this is deferred until
 // a command runs in the container or it serves files from a volume.
-func (c *Container) unpack() {
-	if c.unpacked {
+func (c *Container) unpackImageFiles() {
+	if c.imageUnpacked {
 		return
 	}
-	c.unpacked = true
+	c.imageUnpacked = true
 	disk := c.runtime.machine.Disk()
-	for _, dir := range append(strings.Fields("/bin /dev /etc /home /proc /root /sys /tmp /usr /var"), c.Dir) {
+	for _, dir := range append(strings.Fields("/bin /dev /etc /home /proc /root /sys /tmp /usr /var"), c.WorkingDir) {
 		disk.MakeDir(c.hostPath(dir))
 	}
 	for _, m := range c.Mounts {
-		if !disk.Exists(m.Host) {
-			disk.MakeDir(m.Host)
+		if !disk.Exists(m.HostPath) {
+			disk.MakeDir(m.HostPath)
 		}
-		if at := rootDir + c.ID + path.Clean(m.Path); disk.IsDir(m.Host) { // create the mount point so that ls shows it
+		// create the mount point so that ls shows it
+		if at := containerRootDir + c.ID + path.Clean(m.Path); disk.IsDir(m.HostPath) {
 			disk.MakeDir(at)
 		} else {
 			_ = disk.WriteFile(at, nil) // on a full disk, the mount point is simply not listed
 		}
 	}
 	for _, name := range c.imageFiles() {
-		if !c.onVolume(name) {
+		if !c.isPathOnVolume(name) {
 			// on a full disk, the file is simply missing
 			_ = disk.WriteFile(c.hostPath(name), []byte(c.expandPlaceholders(c.image.FileText(name), "")))
 		}
@@ -89,10 +92,10 @@ func (c *Container) unpack() {
 	if c.WriteKubeletFiles != nil {
 		c.WriteKubeletFiles(c.hostPath)
 	}
-	for _, checker := range c.checkers {
+	for _, checker := range c.quiescedHealthCheckers {
 		checker.Resume()
 	}
-	c.checkers = nil
+	c.quiescedHealthCheckers = nil
 }
 
 // terminationMessage returns the content of an exited container's termination message file. If that is empty, the
@@ -100,11 +103,12 @@ func (c *Container) unpack() {
 // pkg/kubelet/kuberuntime/kuberuntime_container.go, v1.36).
 func (c *Container) terminationMessage() string {
 	const mostBytes, mostLines = 4096, 80
-	if !c.unpacked {
+	if !c.imageUnpacked {
 		return ""
 	}
-	text, _ := c.runtime.machine.Disk().ReadFile(c.hostPath(c.MessageFile)) // most containers do not write this file
-	if len(text) == 0 && c.ExitCode != 0 && c.MessageFromLog {
+	// most containers do not write this file
+	text, _ := c.runtime.machine.Disk().ReadFile(c.hostPath(c.TerminationMessagePath))
+	if len(text) == 0 && c.ExitCode != 0 && c.TerminationMessageFromLog {
 		for _, line := range c.Log[max(len(c.Log)-mostLines, 0):] {
 			text = append(text, line.Text+"\n"...)
 		}
@@ -112,20 +116,20 @@ func (c *Container) terminationMessage() string {
 	return string(text[max(len(text)-mostBytes, 0):])
 }
 
-// Unpacked reports whether the container's files are on disk, in which case updates to its volumes are observable.
-func (c *Container) Unpacked() bool { return c.unpacked }
+// ImageUnpacked reports whether the container's files are on disk, in which case updates to its volumes are observable.
+func (c *Container) ImageUnpacked() bool { return c.imageUnpacked }
 
-// fileReaders are programs that fail if an operand does not exist. fileCopiers do so too, except for their last
+// fileReaders are programs that fail if an operand does not exist. fileCopyingCommands do so too, except for their last
 // operand, which is the destination.
 var (
-	fileReaders = []string{"cat", "chmod", "chown", "head", "tail", "sed", "source", "."}
-	fileCopiers = []string{"cp", "mv", "ln", "install"}
+	fileReadingCommands = []string{"cat", "chmod", "chown", "head", "tail", "sed", "source", "."}
+	fileCopyingCommands = []string{"cp", "mv", "ln", "install"}
 )
 
-// withImageFiles wraps a program so that the files it reads are created on demand if the image's contents are unknown.
-func (c *Container) withImageFiles(p *program.Program) *program.Program {
-	copies := slices.Contains(fileCopiers, p.Name)
-	if !copies && !slices.Contains(fileReaders, p.Name) || c.ContentsKnown() {
+// withOnDemandImageFiles wraps a program so that the files it reads are created on demand if the image's contents are unknown.
+func (c *Container) withOnDemandImageFiles(p *program.Program) *program.Program {
+	copies := slices.Contains(fileCopyingCommands, p.Name)
+	if !copies && !slices.Contains(fileReadingCommands, p.Name) || c.ImageContentsKnown() {
 		return p
 	}
 	found := *p
@@ -138,7 +142,7 @@ func (c *Container) withImageFiles(p *program.Program) *program.Program {
 			return strings.HasPrefix(word, "-") && strings.ContainsAny(word, "rRa")
 		})
 		for _, name := range operands {
-			c.createPlaceholder(name, copies && recursive)
+			c.createPlaceholderFile(name, copies && recursive)
 		}
 		return p.Run(call)
 	}
@@ -148,14 +152,14 @@ func (c *Container) withImageFiles(p *program.Program) *program.Program {
 // emptyImageDirs lists the directories in which images contain no files.
 var emptyImageDirs = []string{"/tmp/", "/run/", "/var/run/", "/proc/", "/dev/"}
 
-// createPlaceholder creates an empty file or directory at name, if nothing exists there and an image could plausibly
+// createPlaceholderFile creates an empty file or directory at name, if nothing exists there and an image could plausibly
 // contain that path.
-func (c *Container) createPlaceholder(name string, dir bool) {
+func (c *Container) createPlaceholderFile(name string, dir bool) {
 	disk, at := c.runtime.machine.Disk(), c.hostPath(path.Clean(name))
 	written := func(of string) bool { return strings.HasPrefix(name, of) }
 	switch {
 	case !strings.HasPrefix(name, "/"), slices.ContainsFunc(emptyImageDirs, written), disk.Exists(at), disk.IsDir(at):
-	case c.onVolume(name): // a volume contains only what has been written to it
+	case c.isPathOnVolume(name): // a volume contains only what has been written to it
 	case dir:
 		disk.MakeDir(at)
 	default:
@@ -166,24 +170,24 @@ func (c *Container) createPlaceholder(name string, dir bool) {
 // containerOnlyPrograms lists the programs that are implemented specifically for containers.
 var containerOnlyPrograms = []string{"chroot", "ps"}
 
-// isSimulated reports whether ksim implements the named program for containers.
-func (c *Container) isSimulated(name string) bool {
+// isProgramSimulated reports whether ksim implements the named program for containers.
+func (c *Container) isProgramSimulated(name string) bool {
 	name = path.Base(name)
-	return userland.Find(c.runtime.kernel, name) != nil || slices.Contains(NetworkTools(), name) || slices.Contains(containerOnlyPrograms, name)
+	return userland.FindProgram(c.runtime.kernel, name) != nil || slices.Contains(NetworkToolNames(), name) || slices.Contains(containerOnlyPrograms, name)
 }
 
-// CanSimulate reports whether ksim can run a command in the container: it must be a script, or a program that the
+// CanSimulateCommand reports whether ksim can run a command in the container: it must be a script, or a program that the
 // container has and ksim implements.
-func (c *Container) CanSimulate(argv []string) bool {
-	return c.isSimulated(argv[0]) && c.hasProgram(argv[0]) || c.isScript(argv[0])
+func (c *Container) CanSimulateCommand(argv []string) bool {
+	return c.isProgramSimulated(argv[0]) && c.hasProgram(argv[0]) || c.isScript(argv[0])
 }
 
 // isScript reports whether a path refers to a shell script on a volume or written by a command.
 func (c *Container) isScript(name string) bool {
-	if !path.IsAbs(name) || !c.unpacked && !c.onVolume(name) {
+	if !path.IsAbs(name) || !c.imageUnpacked && !c.isPathOnVolume(name) {
 		return false
 	}
-	c.unpack()
+	c.unpackImageFiles()
 	text, _ := c.runtime.machine.Disk().ReadFile(c.hostPath(name)) // a missing file is not a script
 	first, _, _ := strings.Cut(string(text), "\n")
 	return strings.HasPrefix(first, "#!") && slices.ContainsFunc(strings.Fields(first), isShell)
@@ -191,15 +195,15 @@ func (c *Container) isScript(name string) bool {
 
 // hasProgram reports whether the container has a program. It returns true if the container's contents are unknown.
 func (c *Container) hasProgram(name string) bool {
-	utility := userland.Find(c.runtime.kernel, path.Base(name)) != nil || isShell(name) && c.image.Entry == nil
-	switch described := c.Behavior.Serves; {
-	case !c.ContentsKnown(), c.installedPackages, described != nil && images.ContainsProgram(described.Programs, name):
+	utility := userland.FindProgram(c.runtime.kernel, path.Base(name)) != nil || isShell(name) && c.image.Entry == nil
+	switch described := c.Behavior.ServedContents; {
+	case !c.ImageContentsKnown(), c.installedPackages, described != nil && images.ContainsProgram(described.Programs, name):
 		return true
-	case !images.InBinDir(name) && (c.onVolume(path.Join("/", c.Dir, name)) || c.onVolume(name) ||
+	case !images.InBinDir(name) && (c.isPathOnVolume(path.Join("/", c.WorkingDir, name)) || c.isPathOnVolume(name) ||
 		c.runtime.machine.Disk().Exists(c.hostPath(name))):
 		return true
 	case c.image.Entry == nil: // an annotation need not list the container's own command or the common tools
-		return utility || slices.Contains(NetworkTools(), path.Base(name)) || len(c.Argv) > 0 && c.Argv[0] == name
+		return utility || slices.Contains(NetworkToolNames(), path.Base(name)) || len(c.Argv) > 0 && c.Argv[0] == name
 	}
 	return c.image.HasProgram(name, utility)
 }
@@ -219,16 +223,16 @@ type execNotFoundError struct{ name, reason string }
 
 func (e *execNotFoundError) Error() string { return `exec: "` + e.name + `": ` + e.reason }
 
-// isBuiltin reports whether name is a shell builtin, which is available even if the image has no such program.
-func isBuiltin(name string) bool {
+// isShellBuiltin reports whether name is a shell builtin, which is available even if the image has no such program.
+func isShellBuiltin(name string) bool {
 	return slices.Contains([]string{"echo", "printf", "cd", "pwd", "exit", "true", "false"}, name) ||
 		slices.ContainsFunc(bash.Builtins(), func(p *program.Program) bool { return p.Name == name })
 }
 
-// find returns the container's program with the given name, or nil if it has none. If ksim does not implement the
+// findProgram returns the container's program with the given name, or nil if it has none. If ksim does not implement the
 // program, replacement runs in its place.
-func (c *Container) find(name string, replacement func(*program.Call) int) *program.Program {
-	if !c.hasProgram(name) && !isBuiltin(name) {
+func (c *Container) findProgram(name string, replacement func(*program.Call) int) *program.Program {
+	if !c.hasProgram(name) && !isShellBuiltin(name) {
 		return nil
 	}
 	if c.isScript(name) {
@@ -242,33 +246,35 @@ func (c *Container) find(name string, replacement func(*program.Call) int) *prog
 	}
 	switch tools := c.runtime.tools(); {
 	case base == "ps":
-		return &program.Program{Name: base, Run: c.ps}
+		return &program.Program{Name: base, Run: c.runPSCommand}
 	case base == "mount":
 		return &program.Program{Name: base, Run: c.listMounts}
 	case base == "chroot":
 		return &program.Program{Name: base, Run: c.chroot}
 	case isShell(base) && base != "bash":
-		return userland.Find(c.runtime.kernel, "sh")
-	case userland.Find(c.runtime.kernel, base) != nil:
-		return c.withImageFiles(userland.Find(c.runtime.kernel, base))
+		return userland.FindProgram(c.runtime.kernel, "sh")
+	case userland.FindProgram(c.runtime.kernel, base) != nil:
+		return c.withOnDemandImageFiles(userland.FindProgram(c.runtime.kernel, base))
 	case tools.Find != nil && tools.Find(base) != nil:
 		return tools.Find(base)
 	}
 	return &program.Program{Name: name, Run: replacement}
 }
 
-// Find returns the program for an exec or probe command, or nil if the container has no program with that name.
-func (c *Container) Find(name string) *program.Program { return c.find(name, c.runClientStub) }
+// FindProgram returns the program for an exec or probe command, or nil if the container has no program with that name.
+func (c *Container) FindProgram(name string) *program.Program {
+	return c.findProgram(name, c.runClientStub)
+}
 
-// findForMainCommand is like Find, but for programs started by the container's main command.
-func (c *Container) findForMainCommand(name string) *program.Program {
-	found := c.find(name, c.runUnsimulated)
+// findMainCommandProgram is like Find, but for programs started by the container's main command.
+func (c *Container) findMainCommandProgram(name string) *program.Program {
+	found := c.findProgram(name, c.runUnsimulated)
 	if name != "nc" || found == nil {
 		return found
 	}
 	return &program.Program{Name: name, Run: func(call *program.Call) int {
 		if isNetcatListener(call.Args) {
-			return c.serve(call)
+			return c.runCommandAsServer(call)
 		}
 		return found.Run(call)
 	}}
@@ -285,10 +291,10 @@ func isNetcatListener(argv []string) bool {
 // pg_isready. It succeeds unless the server is unresponsive.
 func (c *Container) runClientStub(call *program.Call) int {
 	name, last := path.Base(call.Args[0]), strings.ToLower(call.Args[len(call.Args)-1])
-	if c.State == Running && !c.IsLiveAt(call.Proc.Now()) {
+	if c.State == ContainerRunning && !c.IsLiveAt(call.Proc.Now()) {
 		return 1
 	}
-	if text := images.Text("$ "+name+" "+last) + images.Text("$ "+name); text != "" {
+	if text := images.EmbeddedText("$ "+name+" "+last) + images.EmbeddedText("$ "+name); text != "" {
 		call.Printf("%s", c.expandPlaceholders(text, ""))
 		return 0
 	}
@@ -310,8 +316,8 @@ func (c *Container) recordPackageInstall(argv []string) bool {
 // runUnsimulated stands in for an unimplemented program in the container's main command. In a container that runs to
 // completion, it exits after a fixed time. Otherwise it acts as a server, unless the image table lists it as a tool.
 func (c *Container) runUnsimulated(call *program.Call) int {
-	if c.runtime.options.OnUnsimulated != nil {
-		c.runtime.options.OnUnsimulated(c)
+	if c.runtime.options.OnUnsimulatedProgram != nil {
+		c.runtime.options.OnUnsimulatedProgram(c)
 	}
 	name := call.Args[0]
 	switch {
@@ -325,16 +331,16 @@ func (c *Container) runUnsimulated(call *program.Call) int {
 		}):
 		return c.runClientStub(call)
 	}
-	return c.serve(call)
+	return c.runCommandAsServer(call)
 }
 
-// serve turns a command in the container's script into its server, which runs until the container is stopped.
-func (c *Container) serve(call *program.Call) int {
+// runCommandAsServer turns a command in the container's script into its server, which runs until the container is stopped.
+func (c *Container) runCommandAsServer(call *program.Call) int {
 	c.serving = true
 	c.servedEndpoints = c.serverSpecFor(call.Args)
 	c.cachedResponse = responseCache{}
-	c.runtime.notify(c.PodUID)
-	_, _ = sim.NewFuture[bool]().Await(call.Proc, sim.Forever) // block until the process is killed
+	c.runtime.notifySubscribers(c.PodUID)
+	_, _ = sim.NewFuture[bool]().Await(call.Proc, sim.NoTimeout) // block until the process is killed
 	return 0
 }
 

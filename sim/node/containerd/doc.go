@@ -12,5 +12,5 @@
 // CRI calls take virtual time and must be made from a simulated process. Containers themselves are driven by callbacks
 // in the machine's scopes.
 //
-// Start reading at Runtime and Runtime.StartContainer, then userland.go, offer.go and contents.go.
+// Start reading at Runtime and Runtime.StartContainer, then userland.go, server_spec.go and contents.go.
 package containerd

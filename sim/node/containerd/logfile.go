@@ -18,11 +18,11 @@ const podLogsDir = "/var/log/pods/"
 type logFile struct{ container *Container }
 
 // Size returns the length of the log file in bytes.
-func (f logFile) Size() int64 { return f.Now().Size() }
+func (f logFile) Size() int64 { return f.Snapshot().Size() }
 
-// Now returns the file's current content. Each line has a timestamp, the stream, a tag (F for a full line, P for a
+// Snapshot returns the file's current content. Each line has a timestamp, the stream, a tag (F for a full line, P for a
 // partial one) and the text.
-func (f logFile) Now() hardware.Content {
+func (f logFile) Snapshot() hardware.FileContent {
 	stream := "stdout"
 	if f.container.process != nil { // Kubernetes components log to stderr
 		stream = "stderr"
@@ -35,7 +35,7 @@ func (f logFile) Now() hardware.Content {
 		}
 		text = fmt.Appendf(text, "%s %s %s %s\n", line.At.UTC().Format(time.RFC3339Nano), stream, tag, line.Text)
 	}
-	return hardware.Bytes(text)
+	return hardware.FileBytes(text)
 }
 
 // logDir returns the log directory of the container's pod.
@@ -43,8 +43,8 @@ func (c *Container) logDir() string {
 	return podLogsDir + c.Namespace + "_" + c.Pod + "_" + string(c.PodUID)
 }
 
-// logLink returns the path of the kubelet's legacy symlink to the container's log.
-func (c *Container) logLink() string {
+// logSymlinkPath returns the path of the kubelet's legacy symlink to the container's log.
+func (c *Container) logSymlinkPath() string {
 	return "/var/log/containers/" + c.Pod + "_" + c.Namespace + "_" + c.Name + "-" + c.ID + ".log"
 }
 
@@ -52,13 +52,13 @@ func (c *Container) openLog() {
 	disk := c.runtime.machine.Disk()
 	// on a full disk, the log file is not created
 	_ = disk.WriteSync(fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt), logFile{c})
-	_ = disk.WriteSync(c.logLink(), logFile{c})
+	_ = disk.WriteSync(c.logSymlinkPath(), logFile{c})
 }
 
 // removeLog deletes a container's log, and the pod's log directory if no containers remain.
 func (c *Container) removeLog() {
 	disk := c.runtime.machine.Disk()
-	disk.Remove(c.logLink())
+	disk.Remove(c.logSymlinkPath())
 	disk.Remove(fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt))
 	if len(c.pod.containers) == 0 {
 		disk.Remove(c.logDir())
@@ -67,16 +67,16 @@ func (c *Container) removeLog() {
 
 // LogChunk is one kubelet response for a followed log. The client sends back Run and Seen to get the next chunk.
 type LogChunk struct {
-	Run   string // the ID of the container that wrote the log
-	Seen  int    // the number of log lines delivered so far
-	Text  string
-	Ended bool // the log is complete
+	ContainerID    string // the ID of the container that wrote the log
+	LinesDelivered int    // the number of log lines delivered so far
+	Text           string
+	Ended          bool // the log is complete
 }
 
 // WaitForLog blocks until the log has more than seen lines, the container exits, or timeout expires.
 func (c *Container) WaitForLog(p *sim.Proc, seen int, timeout time.Duration) {
 	const pollInterval = time.Second // poll, because simulated components log without waking readers
-	for began := p.Now(); c.State == Running && len(c.LogLines()) <= seen && p.Now().Sub(began) < timeout; {
+	for began := p.Now(); c.State == ContainerRunning && len(c.LogLines()) <= seen && p.Now().Sub(began) < timeout; {
 		more := sim.NewFuture[struct{}]()
 		c.logWaiters = append(c.logWaiters, more)
 		_, _ = more.Await(p, pollInterval) // the loop checks again after a wakeup or a timeout

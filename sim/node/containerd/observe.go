@@ -17,13 +17,13 @@ type ContainerSummary struct {
 	Restarts             int
 }
 
-// Containers iterates over the machine's containers, in the order in which their pods were first started.
-func (r *Runtime) Containers() iter.Seq[ContainerSummary] {
+// ContainerSummaries iterates over the machine's containers, in the order in which their pods were first started.
+func (r *Runtime) ContainerSummaries() iter.Seq[ContainerSummary] {
 	return func(yield func(ContainerSummary) bool) {
 		for _, pod := range r.podOrder {
 			for i, c := range pod.containers { // the containers are ordered newest first
 				again := slices.ContainsFunc(pod.containers[:i], func(newer *Container) bool { return newer.Name == c.Name })
-				if !again && !yield(ContainerSummary{c.Pod, c.Namespace, c.Name, c.State == Running, c.Attempt}) {
+				if !again && !yield(ContainerSummary{c.Pod, c.Namespace, c.Name, c.State == ContainerRunning, c.Attempt}) {
 					return
 				}
 			}
@@ -31,8 +31,8 @@ func (r *Runtime) Containers() iter.Seq[ContainerSummary] {
 	}
 }
 
-// All returns every container that the runtime knows, newest first within each pod. It backs crictl and kubectl logs.
-func (r *Runtime) All() []*Container {
+// AllContainers returns every container that the runtime knows, newest first within each pod. It backs crictl and kubectl logs.
+func (r *Runtime) AllContainers() []*Container {
 	var all []*Container
 	for _, pod := range r.podOrder {
 		all = append(all, pod.containers...)
@@ -49,9 +49,9 @@ func (r *Runtime) Sandboxes() []*Sandbox {
 	return all
 }
 
-// Find returns the newest container with the given name in a pod, or nil if there is none. An empty name matches any
+// FindContainer returns the newest container with the given name in a pod, or nil if there is none. An empty name matches any
 // container.
-func (r *Runtime) Find(namespace, pod, name string) *Container {
+func (r *Runtime) FindContainer(namespace, pod, name string) *Container {
 	for _, record := range r.podOrder {
 		for _, c := range record.containers {
 			if c.Namespace == namespace && c.Pod == pod && (name == "" || c.Name == name) {
@@ -62,12 +62,12 @@ func (r *Runtime) Find(namespace, pod, name string) *Container {
 	return nil
 }
 
-// Crash kills a pod's running containers as an injected fault, and reports whether any were running.
-func (r *Runtime) Crash(namespace, pod string) bool {
+// CrashPod kills a pod's running containers as an injected fault, and reports whether any were running.
+func (r *Runtime) CrashPod(namespace, pod string) bool {
 	found := false
 	for _, record := range r.podOrder {
 		for _, c := range record.containers {
-			if c.Namespace == namespace && c.Pod == pod && c.State == Running {
+			if c.Namespace == namespace && c.Pod == pod && c.State == ContainerRunning {
 				r.kill(c, 137, "")
 				found = true
 			}
@@ -78,20 +78,20 @@ func (r *Runtime) Crash(namespace, pod string) bool {
 
 // IsReadyAt reports whether the container's server would pass a readiness probe at time t.
 func (c *Container) IsReadyAt(t sim.Time) bool {
-	return c.State == Running && t.Sub(c.Started) >= c.Behavior.ReadyAfter
+	return c.State == ContainerRunning && t.Sub(c.StartedSimTime) >= c.Behavior.ReadyAfter
 }
 
 // IsLiveAt reports whether the container's server would pass a liveness probe at time t.
 func (c *Container) IsLiveAt(t sim.Time) bool {
-	up := t.Sub(c.Started)
-	return c.State == Running && up >= c.Behavior.ReadyAfter && (c.Behavior.UnhealthyAfter == 0 || up < c.Behavior.UnhealthyAfter)
+	up := t.Sub(c.StartedSimTime)
+	return c.State == ContainerRunning && up >= c.Behavior.ReadyAfter && (c.Behavior.UnhealthyAfter == 0 || up < c.Behavior.UnhealthyAfter)
 }
 
-// NextChange returns the first time after t at which the result of IsReadyAt or IsLiveAt may change by itself. ok is
+// NextProbeResultChange returns the first time after t at which the result of IsReadyAt or IsLiveAt may change by itself. ok is
 // false if there is no such time.
-func (c *Container) NextChange(t sim.Time) (at sim.Time, ok bool) {
-	for _, d := range []time.Duration{c.Behavior.ReadyAfter, c.Behavior.UnhealthyAfter, c.serverSpec().entry.UnhealthyAfter} {
-		if when := c.Started.Add(d); d > 0 && when > t && (!ok || when < at) {
+func (c *Container) NextProbeResultChange(t sim.Time) (at sim.Time, ok bool) {
+	for _, d := range []time.Duration{c.Behavior.ReadyAfter, c.Behavior.UnhealthyAfter, c.serverSpec().imageEntry.UnhealthyAfter} {
+		if when := c.StartedSimTime.Add(d); d > 0 && when > t && (!ok || when < at) {
 			at, ok = when, true
 		}
 	}
@@ -107,9 +107,9 @@ func (c *Container) LogLines() []LogLine {
 		c.writeStartupLog()
 		return c.Log
 	}
-	to := c.Finished
+	to := c.FinishedSimTime
 	if to == 0 {
 		to = c.runtime.machine.Datacenter().Kernel().Now()
 	}
-	return logs.ForComponent(c.runtime.machine, c.process.Name, c.Started, to)
+	return logs.ForComponent(c.runtime.machine, c.process.Name, c.StartedSimTime, to)
 }

@@ -10,50 +10,50 @@ import (
 	"ksim/sim/node/containerd/images"
 )
 
-// Registry records what a cluster knows about its images. All runtimes in the cluster share it. The zero Registry is
+// ImageRegistry records what a cluster knows about its images. All runtimes in the cluster share it. The zero Registry is
 // empty and ready to use.
-type Registry struct {
-	// annotations maps an image name to the behavior annotations that the image has run with. "" stands for a pod without
+type ImageRegistry struct {
+	// behaviorsByImage maps an image name to the behavior annotations that the image has run with. "" stands for a pod without
 	// an annotation.
-	annotations map[string][]string
-	frozen      bool
-	warned      map[string]bool // the image repositories that the user has already been warned about
+	behaviorsByImage   map[string][]string
+	behaviorsFrozen    bool
+	warnedRepositories map[string]bool // the image repositories that the user has already been warned about
 }
 
-// Freeze makes images keep the behavior that they have had so far, regardless of the annotations on later pods.
+// FreezeImageBehaviors makes images keep the behavior that they have had so far, regardless of the annotations on later pods.
 //
 // An annotation describes a program that ksim does not run. In a real cluster, editing an annotation cannot change how
 // long a program takes to start or which images a registry lacks, so drills freeze the registry.
-func (r *Registry) Freeze() { r.frozen = true }
+func (r *ImageRegistry) FreezeImageBehaviors() { r.behaviorsFrozen = true }
 
-// FirstWarning records a warning about an image, and reports whether it is the first one for that image.
-func (r *Registry) FirstWarning(image string) bool {
+// MarkImageWarned records a warning about an image, and reports whether it is the first one for that image.
+func (r *ImageRegistry) MarkImageWarned(image string) bool {
 	name := images.Find(image, nil).Repository
-	if r.warned[name] {
+	if r.warnedRepositories[name] {
 		return false
 	}
-	if r.warned == nil {
-		r.warned = map[string]bool{}
+	if r.warnedRepositories == nil {
+		r.warnedRepositories = map[string]bool{}
 	}
-	r.warned[name] = true
+	r.warnedRepositories[name] = true
 	return true
 }
 
-// Behavior returns the behavior of one of a pod's containers, or an error if its annotation is invalid.
-func (r *Runtime) Behavior(pod *corev1.Pod, c *corev1.Container) (Behavior, error) {
+// ContainerBehavior returns the behavior of one of a pod's containers, or an error if its annotation is invalid.
+func (r *Runtime) ContainerBehavior(pod *corev1.Pod, c *corev1.Container) (ContainerBehavior, error) {
 	text := pod.Annotations[AnnotationPrefix+c.Name]
 	if pod.Namespace == metav1.NamespaceSystem { // pods in kube-system are exempt from Freeze
 		return BehaviorOf(pod.Annotations, c.Name)
 	}
 	registry := r.options.Registry
 	name := path.Base(images.Find(c.Image, nil).Repository)
-	switch texts := registry.annotations[name]; {
+	switch texts := registry.behaviorsByImage[name]; {
 	case slices.Contains(texts, text):
-	case !registry.frozen:
-		if registry.annotations == nil {
-			registry.annotations = map[string][]string{}
+	case !registry.behaviorsFrozen:
+		if registry.behaviorsByImage == nil {
+			registry.behaviorsByImage = map[string][]string{}
 		}
-		registry.annotations[name] = append(texts, text)
+		registry.behaviorsByImage[name] = append(texts, text)
 	case len(texts) > 0:
 		return BehaviorOf(map[string]string{AnnotationPrefix + c.Name: texts[0]}, c.Name)
 	}

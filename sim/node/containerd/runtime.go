@@ -23,25 +23,25 @@ import (
 // process of the machine, and the container exits when that process does. argv excludes the program name.
 type Program func(p *hardware.Process, argv []string)
 
-// Timing holds the latencies of CRI calls. Each latency is drawn uniformly from its range.
-type Timing struct {
+// CRILatencies holds the latencies of CRI calls. Each latency is drawn uniformly from its range.
+type CRILatencies struct {
 	Sandbox, Create, Start, Stop, Pull DurationRange
 }
 
-// Tools provides the programs, such as curl, that containers have in addition to the basic shell utilities.
-type Tools struct {
-	Find       func(name string) *program.Program // looks up a tool, returning nil for an unknown name; may itself be nil
-	FindOnHost func(name string) *program.Program // looks up a program of the host, for chroot
-	Host       program.Host                       // the tools' interface to the cluster
+// ContainerTools provides the programs, such as curl, that containers have in addition to the basic shell utilities.
+type ContainerTools struct {
+	Find          func(name string) *program.Program // looks up a tool, returning nil for an unknown name; may itself be nil
+	FindOnHost    func(name string) *program.Program // looks up a program of the host, for chroot
+	ClusterAccess program.Host                       // the tools' interface to the cluster
 }
 
 // DurationRange is a range of durations from Min to Max.
 type DurationRange struct{ Min, Max time.Duration }
 
-// DefaultTiming returns latencies that match the runtime of the recorded kubelets (truth/kubelet: a start takes 0.05s).
+// DefaultCRILatencies returns latencies that match the runtime of the recorded kubelets (truth/kubelet: a start takes 0.05s).
 // A real runtime with a network plugin takes a few tenths of a second to create a sandbox.
-func DefaultTiming() Timing {
-	return Timing{
+func DefaultCRILatencies() CRILatencies {
+	return CRILatencies{
 		Sandbox: DurationRange{8 * time.Millisecond, 20 * time.Millisecond},
 		Create:  DurationRange{2 * time.Millisecond, 6 * time.Millisecond},
 		Start:   DurationRange{45 * time.Millisecond, 60 * time.Millisecond},
@@ -54,22 +54,22 @@ func DefaultTiming() Timing {
 
 // Options configure a Runtime.
 type Options struct {
-	// Programs looks up the simulated component that a container runs, by the base name of its command or image. It
+	// LookupProgram looks up the simulated component that a container runs, by the base name of its command or image. It
 	// returns nil for any other program.
-	Programs func(name, image string) Program
-	// Entrypoint is like Programs, but for components that are started with arguments only and read the container's
+	LookupProgram func(name, image string) Program
+	// LookupEntrypoint is like Programs, but for components that are started with arguments only and read the container's
 	// environment. name is the image's base name.
-	Entrypoint func(name string, c *Container) Program
+	LookupEntrypoint func(name string, c *Container) Program
 	// Registry is shared by all runtimes in a cluster. If it is nil, the runtime creates its own.
-	Registry *Registry
+	Registry *ImageRegistry
 	// IsImageMissing reports whether an image is absent from every registry. If it is nil, all images exist.
 	IsImageMissing func(image string) bool
-	Tools          *Tools // additional programs for containers; may be nil
-	// OnUnsimulated, if not nil, is called when a container starts a program that ksim does not simulate.
-	OnUnsimulated func(*Container)
-	PodCIDR       string // the address range for this machine's pods, such as 10.244.1.0/24
-	Timing        Timing // the zero value means DefaultTiming
-	OnChange      func() // called whenever the runtime's observable state changes
+	Tools          *ContainerTools // additional programs for containers; may be nil
+	// OnUnsimulatedProgram, if not nil, is called when a container starts a program that ksim does not simulate.
+	OnUnsimulatedProgram func(*Container)
+	PodCIDR              string       // the address range for this machine's pods, such as 10.244.1.0/24
+	Latencies            CRILatencies // the zero value means DefaultCRILatencies
+	OnChange             func()       // called whenever the runtime's observable state changes
 }
 
 // Errors returned by CRI calls, worded as the kubelet's gRPC client reports them.
@@ -93,32 +93,32 @@ const Version = "2.2.1"
 // Runtime holds a machine's containers and the containerd daemon that manages them. Create one per machine, before the
 // machine boots.
 type Runtime struct {
-	machine          *hardware.Machine
-	kernel           *sim.Kernel
-	random           *sim.Stream
-	options          Options
-	prefix           netip.Prefix
-	readings         *metrics.Readings // the most recent usage readings; nil until they are first requested
-	nextAddr         int
-	addressesWrapped bool // address allocation has wrapped around the pod CIDR at least once
-	serial           uint64
+	machine             *hardware.Machine
+	kernel              *sim.Kernel
+	random              *sim.RandomStream
+	options             Options
+	podCIDR             netip.Prefix
+	usageReadings       *metrics.NodeScrape // the most recent usage readings; nil until they are first requested
+	nextPodIPIndex      int
+	podIPsWrappedAround bool // address allocation has wrapped around the pod CIDR at least once
+	idCounter           uint64
 
-	daemon         *hardware.Process // the containerd process; nil if it is not running
-	stateChangedAt sim.Time          // when the daemon last became ready or exited
-	exitCause      sim.EventID       // the event that caused the daemon's last exit
-	pending        []*criCall
-	bootID         string     // the ID of the boot that the known containers belong to
-	boot           *sim.Scope // the boot scope whose termination signals a power loss
-	pods           map[types.UID]*podRecord
-	podOrder       []*podRecord // the pods, ordered by the creation of their first sandbox
-	images         map[string]bool
-	subscriptions  []*subscription
-	changes        uint64
+	daemon          *hardware.Process // the containerd process; nil if it is not running
+	stateChangedAt  sim.Time          // when the daemon last became ready or exited
+	exitCause       sim.EventID       // the event that caused the daemon's last exit
+	pendingCRICalls []*criCall
+	bootID          string     // the ID of the boot that the known containers belong to
+	bootScope       *sim.Scope // the boot scope whose termination signals a power loss
+	pods            map[types.UID]*podRecord
+	podOrder        []*podRecord // the pods, ordered by the creation of their first sandbox
+	images          map[string]bool
+	subscriptions   []*podChangeSubscription
+	changeCount     uint64
 }
 
-// stateFile represents containerd's metadata store. If it is missing from the disk, the runtime forgets all earlier
+// metadataStorePath represents containerd's metadata store. If it is missing from the disk, the runtime forgets all earlier
 // containers.
-const stateFile = "/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db"
+const metadataStorePath = "/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db"
 
 // podRecord holds the sandboxes and containers of one pod.
 type podRecord struct {
@@ -127,19 +127,19 @@ type podRecord struct {
 	containers []*Container
 }
 
-type subscription struct {
-	scope *sim.Scope
-	fn    func(uid types.UID)
+type podChangeSubscription struct {
+	scope       *sim.Scope
+	onPodChange func(uid types.UID)
 }
 
 // New creates the container runtime for a machine.
 func New(m *hardware.Machine, options Options) *Runtime {
 	k := m.Datacenter().Kernel()
-	if options.Timing == (Timing{}) {
-		options.Timing = DefaultTiming()
+	if options.Latencies == (CRILatencies{}) {
+		options.Latencies = DefaultCRILatencies()
 	}
 	if options.Registry == nil {
-		options.Registry = &Registry{}
+		options.Registry = &ImageRegistry{}
 	}
 	r := &Runtime{machine: m, kernel: k, random: k.Rand("containerd/" + m.Name), options: options,
 		pods: map[types.UID]*podRecord{}, images: map[string]bool{}}
@@ -148,13 +148,13 @@ func New(m *hardware.Machine, options Options) *Runtime {
 	}
 	prefix, err := netip.ParsePrefix(options.PodCIDR)
 	sim.Assert(err == nil, "pod CIDR %q: %v", options.PodCIDR, err)
-	r.prefix = prefix.Masked()
-	m.Route(prefix, r.socket)
+	r.podCIDR = prefix.Masked()
+	m.AddSubnetRoute(prefix, r.socket)
 	return r
 }
 
 // PodCIDR returns the address range for the machine's pods, such as 10.244.1.0/24.
-func (r *Runtime) PodCIDR() string { return r.prefix.String() }
+func (r *Runtime) PodCIDR() string { return r.podCIDR.String() }
 
 // Main is the main function of the containerd daemon.
 func (r *Runtime) Main(p *hardware.Process, _ []string) {
@@ -168,10 +168,10 @@ func (r *Runtime) Main(p *hardware.Process, _ []string) {
 			r.daemon = nil
 			r.stateChangedAt = r.kernel.Now()
 			r.exitCause = r.kernel.Cause()
-			r.failPending()
+			r.failPendingCalls()
 		}
 	})
-	p.OnTerm(func() { p.Exit(0, "terminated") })
+	p.OnSIGTERM(func() { p.Exit(0, "terminated") })
 }
 
 // Up reports whether the daemon is responsive, and the time since which it has been up or down.
@@ -194,18 +194,19 @@ func (r *Runtime) DownCause() sim.EventID {
 
 // Version makes the CRI Version call, which checks that the daemon responds.
 func (r *Runtime) Version(p *sim.Proc) error {
-	return r.invoke(p, time.Millisecond, func() error { return nil })
+	return r.invokeCRICall(p, time.Millisecond, func() error { return nil })
 }
 
 // recoverState reloads the runtime's state when the daemon starts. After a reboot, all earlier containers are marked as
 // exited (containerd's internal/cri/server/restart.go).
 func (r *Runtime) recoverState() {
 	disk := r.machine.Disk()
-	if !disk.Exists(stateFile) {
+	if !disk.Exists(metadataStorePath) {
 		r.pods = map[types.UID]*podRecord{}
 		r.podOrder = nil
 		r.images = map[string]bool{}
-		_ = disk.WriteFileSync(stateFile, []byte("bolt")) // on a full disk, the state is simply reset again at the next start
+		// on a full disk, the state is simply reset again at the next start
+		_ = disk.WriteFileSync(metadataStorePath, []byte("bolt"))
 		r.markChanged()
 	}
 	if r.bootID == r.machine.BootID() {
@@ -217,8 +218,8 @@ func (r *Runtime) recoverState() {
 			s.Ready, s.IP = false, ""
 		}
 		for _, c := range pod.containers {
-			if c.State == Running || c.lostPower {
-				c.State = Exited
+			if c.State == ContainerRunning || c.lostPower {
+				c.State = ContainerExited
 				c.ExitCode = 255
 				c.Reason = "Unknown"
 				c.FinishedAt, c.lostPower = r.machine.Clock().Now(), false
@@ -229,7 +230,7 @@ func (r *Runtime) recoverState() {
 }
 
 func (r *Runtime) markChanged() {
-	r.changes++
+	r.changeCount++
 	if r.options.OnChange != nil {
 		r.options.OnChange()
 	}
@@ -239,7 +240,7 @@ func (r *Runtime) markChanged() {
 // killed. Pollers use it to compute what their next poll would find. fn must only schedule work, because it is also
 // called while s is frozen.
 func (r *Runtime) Subscribe(s *sim.Scope, fn func(uid types.UID)) {
-	sub := &subscription{s, fn}
+	sub := &podChangeSubscription{s, fn}
 	r.subscriptions = append(r.subscriptions, sub)
 	s.OnKill(func() {
 		for i, other := range r.subscriptions {
@@ -251,10 +252,10 @@ func (r *Runtime) Subscribe(s *sim.Scope, fn func(uid types.UID)) {
 	})
 }
 
-func (r *Runtime) notify(uid types.UID) {
+func (r *Runtime) notifySubscribers(uid types.UID) {
 	r.markChanged()
 	for _, sub := range r.subscriptions {
-		sub.fn(uid)
+		sub.onPodChange(uid)
 	}
 }
 
@@ -269,8 +270,8 @@ type criCall struct {
 // 2m: the default of the kubelet's runtimeRequestTimeout (pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36).
 const requestTimeout = 2 * time.Minute
 
-// invoke makes a CRI call that runs work in the daemon after latency d, and waits for its result.
-func (r *Runtime) invoke(p *sim.Proc, d time.Duration, work func() error) error {
+// invokeCRICall makes a CRI call that runs work in the daemon after latency d, and waits for its result.
+func (r *Runtime) invokeCRICall(p *sim.Proc, d time.Duration, work func() error) error {
 	return r.invokeWithTimeout(p, d, requestTimeout, work)
 }
 
@@ -279,8 +280,8 @@ func (r *Runtime) invokeWithTimeout(p *sim.Proc, d, within time.Duration, work f
 		return ErrUnavailable
 	}
 	c := r.beginCall(work)
-	r.daemon.Scope().AfterRun(d, "cri", c)
-	return r.await(p, c, within)
+	r.daemon.Scope().ScheduleRunnerAfter(d, "cri", c)
+	return r.awaitCRICall(p, c, within)
 }
 
 // Run performs the call's work in the daemon, unless the caller was canceled.
@@ -292,18 +293,18 @@ func (c *criCall) Run() {
 
 func (r *Runtime) beginCall(work func() error) *criCall {
 	c := &criCall{runtime: r, work: work}
-	r.pending = append(r.pending, c)
+	r.pendingCRICalls = append(r.pendingCRICalls, c)
 	return c
 }
 
 func (r *Runtime) finishCall(c *criCall, err error) {
-	if i := slices.Index(r.pending, c); i >= 0 {
-		r.pending = slices.Delete(r.pending, i, i+1)
+	if i := slices.Index(r.pendingCRICalls, c); i >= 0 {
+		r.pendingCRICalls = slices.Delete(r.pendingCRICalls, i, i+1)
 	}
 	c.done.ResolveInline(struct{}{}, err)
 }
 
-func (r *Runtime) await(p *sim.Proc, c *criCall, within time.Duration) error {
+func (r *Runtime) awaitCRICall(p *sim.Proc, c *criCall, within time.Duration) error {
 	_, err := c.done.Await(p, within)
 	switch {
 	case errors.Is(err, sim.ErrTimeout):
@@ -317,9 +318,9 @@ func (r *Runtime) await(p *sim.Proc, c *criCall, within time.Duration) error {
 	return err
 }
 
-func (r *Runtime) failPending() {
-	pending := r.pending
-	r.pending = nil
+func (r *Runtime) failPendingCalls() {
+	pending := r.pendingCRICalls
+	r.pendingCRICalls = nil
 	for _, c := range pending {
 		c.done.Resolve(struct{}{}, ErrEOF)
 	}
@@ -329,30 +330,30 @@ func (r *Runtime) randomLatency(s DurationRange) time.Duration { return r.random
 
 // newID returns prefix followed by a unique ID of 64 hexadecimal digits.
 func (r *Runtime) newID(prefix string) string {
-	r.serial++
+	r.idCounter++
 	var sum [32]byte
-	for i, part := range [...]uint64{r.random.Uint64(), r.random.Uint64(), r.random.Uint64(), r.serial} {
+	for i, part := range [...]uint64{r.random.Uint64(), r.random.Uint64(), r.random.Uint64(), r.idCounter} {
 		binary.BigEndian.PutUint64(sum[8*i:], part)
 	}
-	var text [len(statusPrefix) + 64]byte
+	var text [len(containerIDPrefix) + 64]byte
 	return string(hex.AppendEncode(append(text[:0], prefix...), sum[:]))
 }
 
 // allocateIP returns the next free pod address, or "" if there is none. Like the host-local IPAM plugin, it allocates
 // round-robin.
 func (r *Runtime) allocateIP() string {
-	size := 1 << (r.prefix.Addr().BitLen() - r.prefix.Bits())
+	size := 1 << (r.podCIDR.Addr().BitLen() - r.podCIDR.Bits())
 	for range size {
-		r.nextAddr = (r.nextAddr + 1) % size
-		if r.nextAddr < 2 || r.nextAddr == size-1 {
-			r.addressesWrapped = r.addressesWrapped || r.nextAddr == 0
+		r.nextPodIPIndex = (r.nextPodIPIndex + 1) % size
+		if r.nextPodIPIndex < 2 || r.nextPodIPIndex == size-1 {
+			r.podIPsWrappedAround = r.podIPsWrappedAround || r.nextPodIPIndex == 0
 			continue
 		}
-		b := r.prefix.Addr().As4()
+		b := r.podCIDR.Addr().As4()
 		n := uint32(b[0])<<24 | uint32(b[1])<<16 | uint32(b[2])<<8 | uint32(b[3])
-		n += uint32(r.nextAddr)
+		n += uint32(r.nextPodIPIndex)
 		ip := netip.AddrFrom4([4]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}).String()
-		if !r.addressesWrapped || !r.isIPInUse(ip) {
+		if !r.podIPsWrappedAround || !r.isIPInUse(ip) {
 			return ip
 		}
 	}
@@ -370,5 +371,5 @@ func (r *Runtime) isIPInUse(ip string) bool {
 	return false
 }
 
-// Changes returns a counter that increases whenever the runtime's observable state changes.
-func (r *Runtime) Changes() uint64 { return r.changes }
+// ChangeCount returns a counter that increases whenever the runtime's observable state changes.
+func (r *Runtime) ChangeCount() uint64 { return r.changeCount }

@@ -28,24 +28,24 @@ func newFixture(t *testing.T) *fixture {
 	b.machine = hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "m"})
 	b.runtime = New(b.machine, Options{PodCIDR: "10.244.3.0/24"})
 	b.machine.OnBoot(func() {
-		b.daemon = b.machine.Start("containerd", func(p *hardware.Process) { b.runtime.Main(p, nil) })
+		b.daemon = b.machine.StartProcess("containerd", func(p *hardware.Process) { b.runtime.Main(p, nil) })
 	})
 	b.machine.PowerOn()
-	b.run(time.Second)
+	b.runFor(time.Second)
 	return b
 }
 
-func (b *fixture) run(d time.Duration) {
+func (b *fixture) runFor(d time.Duration) {
 	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
 }
 
-// call runs body as a process on the machine.
-func (b *fixture) call(body func(p *sim.Proc)) { b.machine.Scope().Go("caller", body) }
+// runOnMachine runs body as a process on the machine.
+func (b *fixture) runOnMachine(body func(p *sim.Proc)) { b.machine.Scope().Go("caller", body) }
 
-// start creates and starts a container in a new sandbox, and returns it.
-func (b *fixture) start(config Config) *Container {
+// startContainer creates and starts a container in a new sandbox, and returns it.
+func (b *fixture) startContainer(config ContainerConfig) *Container {
 	var started *Container
-	b.call(func(p *sim.Proc) {
+	b.runOnMachine(func(p *sim.Proc) {
 		s, err := b.runtime.RunPodSandbox(p, Sandbox{PodUID: "u", Namespace: "default", Name: "p"})
 		require.NoError(b.t, err)
 		config.PodUID = "u"
@@ -57,26 +57,26 @@ func (b *fixture) start(config Config) *Container {
 		require.NoError(b.t, err)
 		require.NoError(b.t, b.runtime.StartContainer(p, started))
 	})
-	b.run(100 * time.Millisecond)
+	b.runFor(100 * time.Millisecond)
 	return started
 }
 
-func (b *fixture) stop(c *Container, timeout time.Duration) (took time.Duration, err error) {
-	b.call(func(p *sim.Proc) {
+func (b *fixture) stopContainer(c *Container, timeout time.Duration) (took time.Duration, err error) {
+	b.runOnMachine(func(p *sim.Proc) {
 		began := p.Now()
 		err = b.runtime.StopContainer(p, c, timeout)
 		took = p.Now().Sub(began)
 	})
-	b.run(timeout + time.Second)
+	b.runFor(timeout + time.Second)
 	return took, err
 }
 
 func TestServerEndsSoonAfterSIGTERM(t *testing.T) {
 	b := newFixture(t)
-	c := b.start(Config{})
-	assert.Equal(t, Running, c.State)
-	assert.True(t, c.Accepts(b.kernel.Now()))
-	took, err := b.stop(c, 30*time.Second)
+	c := b.startContainer(ContainerConfig{})
+	assert.Equal(t, ContainerRunning, c.State)
+	assert.True(t, c.AcceptsConnectionsAt(b.kernel.Now()))
+	took, err := b.stopContainer(c, 30*time.Second)
 	require.NoError(t, err)
 	assert.Less(t, took, time.Second)
 	assert.Equal(t, 0, c.ExitCode)
@@ -85,8 +85,8 @@ func TestServerEndsSoonAfterSIGTERM(t *testing.T) {
 
 func TestShellIgnoresSIGTERMUntilItIsKilled(t *testing.T) {
 	b := newFixture(t)
-	c := b.start(Config{Argv: []string{"sh", "-c", "echo here; sleep 3600"}})
-	took, err := b.stop(c, 10*time.Second)
+	c := b.startContainer(ContainerConfig{Argv: []string{"sh", "-c", "echo here; sleep 3600"}})
+	took, err := b.stopContainer(c, 10*time.Second)
 	require.NoError(t, err)
 	assert.Equal(t, 10*time.Second, took)
 	assert.Equal(t, 137, c.ExitCode)
@@ -96,22 +96,22 @@ func TestShellIgnoresSIGTERMUntilItIsKilled(t *testing.T) {
 
 func TestContainersOutliveTheDaemonButNotTheMachine(t *testing.T) {
 	b := newFixture(t)
-	c := b.start(Config{})
+	c := b.startContainer(ContainerConfig{})
 	b.daemon.Exit(137, "fault")
-	b.call(func(p *sim.Proc) {
+	b.runOnMachine(func(p *sim.Proc) {
 		_, err := b.runtime.RunPodSandbox(p, Sandbox{PodUID: "v"})
 		assert.ErrorIs(t, err, ErrUnavailable)
 	})
-	b.run(time.Second)
-	assert.Equal(t, Running, c.State)
+	b.runFor(time.Second)
+	assert.Equal(t, ContainerRunning, c.State)
 	b.machine.PowerOff()
-	assert.False(t, slices.Collect(b.runtime.Containers())[0].Running)
+	assert.False(t, slices.Collect(b.runtime.ContainerSummaries())[0].Running)
 	b.machine.PowerOn()
-	b.run(time.Second)
-	assert.Equal(t, Exited, c.State)
+	b.runFor(time.Second)
+	assert.Equal(t, ContainerExited, c.State)
 	assert.Equal(t, 255, c.ExitCode)
 	assert.Equal(t, "Unknown", c.Reason)
-	status, err := b.runtime.Status("u")
+	status, err := b.runtime.PodStatus("u")
 	require.NoError(t, err)
 	assert.False(t, status.Sandboxes[0].Ready)
 }
@@ -119,27 +119,27 @@ func TestContainersOutliveTheDaemonButNotTheMachine(t *testing.T) {
 func TestInFlightCallFailsWhenDaemonExits(t *testing.T) {
 	b := newFixture(t)
 	var err error
-	b.call(func(p *sim.Proc) { _, err = b.runtime.PullImage(p, "image", Behavior{PullTime: time.Minute}) })
-	b.run(time.Second)
+	b.runOnMachine(func(p *sim.Proc) { _, err = b.runtime.PullImage(p, "image", ContainerBehavior{PullTime: time.Minute}) })
+	b.runFor(time.Second)
 	b.daemon.Exit(137, "fault")
-	b.run(time.Second)
+	b.runFor(time.Second)
 	assert.ErrorIs(t, err, ErrEOF)
 }
 
 func TestLostDiskForgetsContainers(t *testing.T) {
 	b := newFixture(t)
-	b.start(Config{})
+	b.startContainer(ContainerConfig{})
 	b.machine.PowerOff()
 	b.machine.Disk().Wipe()
 	b.machine.PowerOn()
-	b.run(time.Second)
-	assert.Empty(t, slices.Collect(b.runtime.Containers()))
+	b.runFor(time.Second)
+	assert.Empty(t, slices.Collect(b.runtime.ContainerSummaries()))
 }
 
 func TestPodIPsAreAllocatedRoundRobinWithoutDuplicates(t *testing.T) {
 	b := newFixture(t)
 	seen := map[string]bool{}
-	b.call(func(p *sim.Proc) {
+	b.runOnMachine(func(p *sim.Proc) {
 		stays, err := b.runtime.RunPodSandbox(p, Sandbox{PodUID: "stays"})
 		require.NoError(t, err)
 		require.Equal(t, "10.244.3.2", stays.IP)
@@ -151,7 +151,7 @@ func TestPodIPsAreAllocatedRoundRobinWithoutDuplicates(t *testing.T) {
 			require.NoError(t, b.runtime.RemovePodSandbox(p, s.ID))
 		}
 	})
-	b.run(time.Minute)
+	b.runFor(time.Minute)
 	assert.Len(t, seen, 252)
 	assert.NotContains(t, seen, "10.244.3.2")
 }

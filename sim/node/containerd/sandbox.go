@@ -33,7 +33,7 @@ func ErrNoSandbox(id string) error {
 // RunPodSandbox creates and starts a sandbox. Only the identity, network and annotation fields of want are used.
 func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 	s := &want
-	err := r.invoke(p, r.randomLatency(r.options.Timing.Sandbox), func() error {
+	err := r.invokeCRICall(p, r.randomLatency(r.options.Latencies.Sandbox), func() error {
 		if r.machine.Disk().Full() {
 			return fmt.Errorf("rpc error: code = Unknown desc = failed to reserve sandbox name: no space left on device")
 		}
@@ -54,7 +54,7 @@ func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 			r.podOrder = append(r.podOrder, pod)
 		}
 		pod.sandboxes = append([]*Sandbox{s}, pod.sandboxes...)
-		r.notify(s.PodUID)
+		r.notifySubscribers(s.PodUID)
 		return nil
 	})
 	if err != nil {
@@ -66,25 +66,25 @@ func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 // StopPodSandbox kills the sandbox's running containers and releases its IP address. Stopping a sandbox that does not
 // exist succeeds.
 func (r *Runtime) StopPodSandbox(p *sim.Proc, id string) error {
-	return r.invoke(p, time.Millisecond, func() error {
+	return r.invokeCRICall(p, time.Millisecond, func() error {
 		s, pod := r.sandbox(id)
 		if s == nil || !s.Ready {
 			return nil
 		}
 		for _, c := range pod.containers {
-			if c.SandboxID == id && c.State == Running {
+			if c.SandboxID == id && c.State == ContainerRunning {
 				r.kill(c, 137, "Error")
 			}
 		}
 		s.Ready, s.IP = false, ""
-		r.notify(s.PodUID)
+		r.notifySubscribers(s.PodUID)
 		return nil
 	})
 }
 
 // RemovePodSandbox deletes a stopped sandbox and its containers.
 func (r *Runtime) RemovePodSandbox(p *sim.Proc, id string) error {
-	return r.invoke(p, time.Millisecond, func() error {
+	return r.invokeCRICall(p, time.Millisecond, func() error {
 		s, pod := r.sandbox(id)
 		if s == nil {
 			return nil
@@ -101,15 +101,15 @@ func (r *Runtime) RemovePodSandbox(p *sim.Proc, id string) error {
 			}
 		}
 		if len(pod.sandboxes) == 0 {
-			r.forget(pod)
+			r.forgetPod(pod)
 		}
 		r.markChanged()
 		return nil
 	})
 }
 
-// PodAt returns the UID of the pod with the given IP address, or "" if there is none.
-func (r *Runtime) PodAt(address string) types.UID {
+// PodUIDForIP returns the UID of the pod with the given IP address, or "" if there is none.
+func (r *Runtime) PodUIDForIP(address string) types.UID {
 	for _, pod := range r.podOrder {
 		for _, s := range pod.sandboxes {
 			if s.Ready && s.IP == address {
@@ -120,7 +120,7 @@ func (r *Runtime) PodAt(address string) types.UID {
 	return ""
 }
 
-func (r *Runtime) forget(pod *podRecord) {
+func (r *Runtime) forgetPod(pod *podRecord) {
 	delete(r.pods, pod.uid)
 	for i, other := range r.podOrder {
 		if other == pod {
@@ -158,9 +158,9 @@ type PodStatus struct {
 	Containers []*Container
 }
 
-// Status returns a pod's sandboxes and containers, or ErrUnavailable if the daemon is down. It takes no virtual time,
+// PodStatus returns a pod's sandboxes and containers, or ErrUnavailable if the daemon is down. It takes no virtual time,
 // because the real call returns within a millisecond.
-func (r *Runtime) Status(uid types.UID) (PodStatus, error) {
+func (r *Runtime) PodStatus(uid types.UID) (PodStatus, error) {
 	if r.daemon == nil {
 		return PodStatus{}, ErrUnavailable
 	}

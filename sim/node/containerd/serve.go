@@ -12,11 +12,11 @@ import (
 // IsServer reports whether the container runs a server. A container that runs a simulated command does not listen,
 // unless its behavior says when it becomes ready or unhealthy.
 func (c *Container) IsServer() bool {
-	return c.shell == nil || c.serving || c.Behavior.ReadyAfter > 0 || c.Behavior.UnhealthyAfter > 0
+	return c.shellProcess == nil || c.serving || c.Behavior.ReadyAfter > 0 || c.Behavior.UnhealthyAfter > 0
 }
 
-// Accepts reports whether the container accepts connections at time t, which requires it to be ready and still running.
-func (c *Container) Accepts(t sim.Time) bool { return c.IsServer() && c.IsReadyAt(t) }
+// AcceptsConnectionsAt reports whether the container accepts connections at time t, which requires it to be ready and still running.
+func (c *Container) AcceptsConnectionsAt(t sim.Time) bool { return c.IsServer() && c.IsReadyAt(t) }
 
 // findListener returns the container in a sandbox that accepts connections on a port, or nil. With the host network,
 // the container must be known to use that port, because all other ports belong to the machine. If nothing listens, the
@@ -27,12 +27,12 @@ func (r *Runtime) findListener(s *Sandbox, pod *podRecord, port int) *Container 
 	for _, c := range pod.containers { // the containers are ordered newest first
 		switch {
 		case c.SandboxID != s.ID || c.process != nil:
-		case !c.Accepts(now):
+		case !c.AcceptsConnectionsAt(now):
 			if found == nil {
-				r.kernel.Because(c.ExitEvent)
+				r.kernel.SetCause(c.ExitTraceEvent)
 			}
 		default:
-			if listens, named := c.serverSpec().listensOn(port&^hardware.UDP, port&hardware.UDP != 0); named {
+			if listens, named := c.serverSpec().listensOn(port&^hardware.UDPPortFlag, port&hardware.UDPPortFlag != 0); named {
 				return c
 			} else if listens && !s.HostNetwork {
 				found = c
@@ -42,9 +42,9 @@ func (r *Runtime) findListener(s *Sandbox, pod *podRecord, port int) *Container 
 	return found
 }
 
-// ServerAt returns the container that a probe of c reaches on a port: c itself or another container in its pod. It
+// ContainerServingPort returns the container that a probe of c reaches on a port: c itself or another container in its pod. It
 // returns nil if nothing listens there.
-func (c *Container) ServerAt(port int) *Container {
+func (c *Container) ContainerServingPort(port int) *Container {
 	if listens, _ := c.serverSpec().listensOn(port, false); c.process != nil || listens && c.IsServer() {
 		return c
 	}
@@ -94,17 +94,17 @@ func (c *Container) socket() hardware.Socket {
 
 // handleRequest responds to a request. If the container hangs, the request gets no response.
 func (c *Container) handleRequest(call *hardware.Call) {
-	if c.IsLiveAt(c.runtime.kernel.Now()) && !c.deferRequest(call) {
+	if c.IsLiveAt(c.runtime.kernel.Now()) && !c.delayRequestForCPU(call) {
 		c.reply(call)
 	}
 }
 
-// pageFor returns the response to a request of any protocol.
-func (c *Container) pageFor(request any) *Page {
+// responseFor returns the response to a request of any protocol.
+func (c *Container) responseFor(request any) *HTTPPage {
 	if get, ok := request.(hardware.HTTPGet); ok {
-		return c.Get(get.HTTPPath())
+		return c.ServeGET(get.HTTPPath())
 	}
-	return &Page{Status: 200}
+	return &HTTPPage{Status: 200}
 }
 
 // closeSockets resets the connections of a container that has exited.

@@ -13,10 +13,10 @@ import (
 
 // request sends a request to a port on the pod's IP address with a two-second timeout, and returns the resulting error.
 func (b *fixture) request(port string) error {
-	status, err := b.runtime.Status("u")
+	status, err := b.runtime.PodStatus("u")
 	require.NoError(b.t, err)
 	outcome := error(hardware.ErrConnectionLost)
-	client := b.machine.Start("client", func(p *hardware.Process) {
+	client := b.machine.StartProcess("client", func(p *hardware.Process) {
 		t := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: 2 * time.Second})
 		t.Start(status.Sandboxes[0].IP+":"+port, "hello", 2*time.Second, func(resp any, err error) {
 			outcome = err
@@ -26,16 +26,16 @@ func (b *fixture) request(port string) error {
 			}
 		})
 	})
-	b.run(2500 * time.Millisecond)
+	b.runFor(2500 * time.Millisecond)
 	client.Exit(0, "done")
 	return outcome
 }
 
 func TestServerListensOnItsPortsOnceItIsReady(t *testing.T) {
 	b := newFixture(t)
-	b.start(Config{Ports: []int{80, 8080}, Behavior: Behavior{ReadyAfter: 4 * time.Second}})
+	b.startContainer(ContainerConfig{Ports: []int{80, 8080}, Behavior: ContainerBehavior{ReadyAfter: 4 * time.Second}})
 	require.ErrorIs(t, b.request("80"), hardware.ErrRefused, "it runs, and is not ready yet")
-	b.run(2 * time.Second)
+	b.runFor(2 * time.Second)
 	require.NoError(t, b.request("80"))
 	require.NoError(t, b.request("8080"))
 	require.ErrorIs(t, b.request("443"), hardware.ErrRefused)
@@ -43,7 +43,7 @@ func TestServerListensOnItsPortsOnceItIsReady(t *testing.T) {
 
 func TestServerWithoutDeclaredPortsListensOnAny(t *testing.T) {
 	b := newFixture(t)
-	b.start(Config{})
+	b.startContainer(ContainerConfig{})
 	require.NoError(t, b.request("80"))
 	require.NoError(t, b.request("9090"))
 }
@@ -51,8 +51,8 @@ func TestServerWithoutDeclaredPortsListensOnAny(t *testing.T) {
 // Otherwise, a host-network server would answer in place of an API server that is down.
 func TestHostNetworkServerListensOnlyOnDeclaredPorts(t *testing.T) {
 	b := newFixture(t)
-	b.start(Config{})
-	status, err := b.runtime.Status("u")
+	b.startContainer(ContainerConfig{})
+	status, err := b.runtime.PodStatus("u")
 	require.NoError(t, err)
 	status.Sandboxes[0].HostNetwork, status.Sandboxes[0].IP = true, ""
 	s, known := b.runtime.socket("", 6443)
@@ -65,38 +65,38 @@ func TestHostNetworkServerListensOnlyOnDeclaredPorts(t *testing.T) {
 
 func TestServerThatHangsAcceptsAndDoesNotAnswer(t *testing.T) {
 	b := newFixture(t)
-	b.start(Config{Behavior: Behavior{UnhealthyAfter: 3 * time.Second}})
+	b.startContainer(ContainerConfig{Behavior: ContainerBehavior{UnhealthyAfter: 3 * time.Second}})
 	require.NoError(t, b.request("80"))
-	b.run(time.Second)
+	b.runFor(time.Second)
 	require.ErrorIs(t, b.request("80"), sim.ErrTimeout)
 }
 
 func TestServerServesUntilItHasStopped(t *testing.T) {
 	b := newFixture(t)
-	c := b.start(Config{Behavior: Behavior{StopTime: 4 * time.Second, HasStopTime: true}})
+	c := b.startContainer(ContainerConfig{Behavior: ContainerBehavior{StopTime: 4 * time.Second, HasStopTime: true}})
 	b.machine.Scope().After(0, "SIGTERM", func() { b.runtime.terminate(c) })
 	require.NoError(t, b.request("80"))
 	require.True(t, c.Stopping)
-	b.run(2 * time.Second)
+	b.runFor(2 * time.Second)
 	require.ErrorIs(t, b.request("80"), hardware.ErrRefused, "its sandbox is still there")
 }
 
 func TestSimulatedCommandDoesNotListen(t *testing.T) {
 	b := newFixture(t)
-	b.start(Config{Argv: []string{"sleep", "3600"}})
+	b.startContainer(ContainerConfig{Argv: []string{"sleep", "3600"}})
 	require.ErrorIs(t, b.request("80"), hardware.ErrRefused)
 }
 
 func TestInFlightRequestIsResetWhenContainerDies(t *testing.T) {
 	b := newFixture(t)
-	b.start(Config{Behavior: Behavior{UnhealthyAfter: time.Millisecond}})
-	b.machine.Scope().After(time.Second, "crash", func() { b.runtime.Crash("default", "p") })
+	b.startContainer(ContainerConfig{Behavior: ContainerBehavior{UnhealthyAfter: time.Millisecond}})
+	b.machine.Scope().After(time.Second, "crash", func() { b.runtime.CrashPod("default", "p") })
 	require.ErrorIs(t, b.request("80"), hardware.ErrReset)
 }
 
 func TestPodIPsAreGoneAfterReboot(t *testing.T) {
 	b := newFixture(t)
-	b.start(Config{})
+	b.startContainer(ContainerConfig{})
 	require.NoError(t, b.request("80"))
 	b.machine.PowerOff()
 	b.machine.PowerOn()
@@ -106,15 +106,15 @@ func TestPodIPsAreGoneAfterReboot(t *testing.T) {
 		_, known = b.runtime.socket("", 80)
 		assert.True(t, known)
 	})
-	b.run(time.Second)
+	b.runFor(time.Second)
 }
 
 func TestCachedResponsesDoNotAllocate(t *testing.T) {
 	b := newFixture(t)
-	c := b.start(Config{Image: "nginx"})
-	assert.Equal(t, 404, c.Get("/healthz").Status)
-	assert.Zero(t, testing.AllocsPerRun(10, func() { c.Get("/healthz") }))
-	c.unpack()
+	c := b.startContainer(ContainerConfig{Image: "nginx"})
+	assert.Equal(t, 404, c.ServeGET("/healthz").Status)
+	assert.Zero(t, testing.AllocsPerRun(10, func() { c.ServeGET("/healthz") }))
+	c.unpackImageFiles()
 	require.NoError(t, b.machine.Disk().WriteFile(c.hostPath("/usr/share/nginx/html/healthz"), []byte("ok")))
-	assert.Equal(t, "ok", c.Get("/healthz").Body)
+	assert.Equal(t, "ok", c.ServeGET("/healthz").Body)
 }

@@ -18,10 +18,10 @@ const maxLoggedRequests = 10_000
 // writeStartupLog writes the first lines of a server's log. It runs when the log is first needed, because most logs are
 // never read.
 func (c *Container) writeStartupLog() {
-	if len(c.Log) > 0 || c.shell != nil || c.image.Entry == nil || c.Started == 0 {
+	if len(c.Log) > 0 || c.shellProcess != nil || c.image.Entry == nil || c.StartedSimTime == 0 {
 		return
 	}
-	text := strings.ReplaceAll(images.Text("log "+c.image.Name), "{date}", c.StartedAt.UTC().Format("2006/01/02 15:04:05"))
+	text := strings.ReplaceAll(images.EmbeddedText("log "+c.image.Name), "{date}", c.StartedAt.UTC().Format("2006/01/02 15:04:05"))
 	for line := range strings.Lines(c.expandPlaceholders(text, "")) {
 		c.Log = append(c.Log, LogLine{At: c.StartedAt, Text: strings.TrimSuffix(line, "\n")})
 	}
@@ -29,11 +29,11 @@ func (c *Container) writeStartupLog() {
 
 // reply responds to a request and writes an access log line.
 func (c *Container) reply(call *hardware.Call) {
-	page := c.pageFor(call.Request)
+	page := c.responseFor(call.Request)
 	r, ok := call.Request.(*api.Request)
 	if ok && c.image.Entry != nil && len(c.Log) < maxLoggedRequests &&
 		(strings.HasPrefix(r.UserAgent, "curl") || strings.HasPrefix(r.UserAgent, "Wget")) {
-		if text := images.Text("access " + c.image.Name); text != "" {
+		if text := images.EmbeddedText("access " + c.image.Name); text != "" {
 			c.writeStartupLog()
 			_, _ = (&logWriter{container: c}).Write([]byte(strings.NewReplacer("{client}", call.RemoteIP(),
 				"{time}", c.runtime.machine.Clock().Now().UTC().Format("02/Jan/2006:15:04:05 -0700"), "{path}", r.Path,

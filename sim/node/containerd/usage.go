@@ -22,15 +22,15 @@ import (
 // baseline, a cost per request, a full core for a loop that never sleeps, and the load that the stress program is asked
 // to generate. Leaves out: competition between containers for a machine's CPU or memory.
 
-// Load is a program's resource usage. In an annotation, a zero field means the image's default.
-type Load struct {
+// ResourceUsage is a program's resource usage. In an annotation, a zero field means the image's default.
+type ResourceUsage struct {
 	MilliCPU      int64         // constant CPU usage, in millicores
 	Memory        int64         // memory usage, in bytes
 	CPUPerRequest time.Duration // CPU time per request; a response takes at least this long
 }
 
-// set parses the value of the annotation key cpu, memory or request.
-func (l *Load) set(key, value string) (err error) {
+// parseSetting parses the value of the annotation key cpu, memory or request.
+func (l *ResourceUsage) parseSetting(key, value string) (err error) {
 	if key == "request" {
 		l.CPUPerRequest, err = parseBehaviorDuration(value, "")
 		return err
@@ -48,57 +48,58 @@ func (l *Load) set(key, value string) (err error) {
 }
 
 const (
-	mebi     = 1 << 20
+	mebibyte = 1 << 20
 	maxCores = 1024
-	// defaultRequestCost is the CPU time per request if a server's Load specifies none. An estimate for nginx with a new
+	// defaultCPUPerRequest is the CPU time per request if a server's Load specifies none. An estimate for nginx with a new
 	// connection; not measured.
-	defaultRequestCost = 200 * time.Microsecond
-	// quotaPeriod is the period over which a CPU limit is enforced (the kubelet's cpuCFSQuotaPeriod).
-	quotaPeriod = 100 * time.Millisecond
+	defaultCPUPerRequest = 200 * time.Microsecond
+	// cpuQuotaPeriod is the period over which a CPU limit is enforced (the kubelet's cpuCFSQuotaPeriod).
+	cpuQuotaPeriod = 100 * time.Millisecond
 	// timeToOOM is how long a program takes to reach its memory limit. An estimate; not measured.
 	timeToOOM = 300 * time.Millisecond
 )
 
-// imageLoads holds the resource usage of idle programs. The values are estimates, close to what kubectl top shows in a
+// idleUsageByImage holds the resource usage of idle programs. The values are estimates, close to what kubectl top shows in a
 // small cluster. hpa-example computes a million square roots in PHP for each request.
-var imageLoads = map[string]Load{
-	"kube-apiserver": {40, 260 * mebi, 0}, "etcd": {20, 50 * mebi, 0}, "kube-controller-manager": {12, 50 * mebi, 0},
-	"kube-scheduler": {5, 20 * mebi, 0}, "kube-proxy": {1, 15 * mebi, 0}, "coredns": {2, 14 * mebi, 0},
-	"metrics-server": {3, 18 * mebi, 0}, "nginx": {0, 3 * mebi, 0}, "pause": {0, mebi / 4, 0},
-	"hpa-example": {1, 10 * mebi, 100 * time.Millisecond},
+var idleUsageByImage = map[string]ResourceUsage{
+	"kube-apiserver": {40, 260 * mebibyte, 0}, "etcd": {20, 50 * mebibyte, 0}, "kube-controller-manager": {12, 50 * mebibyte, 0},
+	"kube-scheduler": {5, 20 * mebibyte, 0}, "kube-proxy": {1, 15 * mebibyte, 0}, "coredns": {2, 14 * mebibyte, 0},
+	"metrics-server": {3, 18 * mebibyte, 0}, "nginx": {0, 3 * mebibyte, 0}, "pause": {0, mebibyte / 4, 0},
+	"hpa-example": {1, 10 * mebibyte, 100 * time.Millisecond},
 }
 
-// usageMeter tracks a container's CPU usage.
-type usageMeter struct {
-	requestCost       time.Duration     // CPU time per request
-	requestCPU        time.Duration     // total CPU time spent on requests
-	busyUntil         sim.Time          // when the container will have finished all queued requests
-	period            int64             // the index of the quota period that contains busyUntil
-	usedInPeriod      time.Duration     // CPU time used in that quota period by busyUntil
-	scripts           []*program.Budget // the execution budgets of the running scripts
-	loopCPU           time.Duration     // CPU time used by busy loops up to loopsCountedUntil
-	loopsCountedUntil sim.Time
-	reportedCPU       time.Duration // the part of the container's CPU time that was already added to the machine's counter
+// cpuUsageMeter tracks a container's CPU usage.
+type cpuUsageMeter struct {
+	requestCost           time.Duration         // CPU time per request
+	requestCPU            time.Duration         // total CPU time spent on requests
+	busyUntil             sim.Time              // when the container will have finished all queued requests
+	quotaPeriodIndex      int64                 // the index of the quota period that contains busyUntil
+	usedInPeriod          time.Duration         // CPU time used in that quota period by busyUntil
+	scriptBudgets         []*program.WorkBudget // the execution budgets of the running scripts
+	busyLoopCPU           time.Duration         // CPU time used by busy loops up to busyLoopsCountedUntil
+	busyLoopsCountedUntil sim.Time
+	// the part of the container's CPU time that was already added to the machine's counter
+	reportedCPU time.Duration
 }
 
-// load returns the container's resource usage, taken from its annotation or else from the defaults for its command or
+// resourceUsage returns the container's resource usage, taken from its annotation or else from the defaults for its command or
 // image.
-func (c *Container) load() Load {
-	usual, known := imageLoads[path.Base(c.image.Repository)]
+func (c *Container) resourceUsage() ResourceUsage {
+	usual, known := idleUsageByImage[path.Base(c.image.Repository)]
 	switch {
-	case c.shell != nil && !c.serving:
-		usual = Load{Memory: mebi / 2}
+	case c.shellProcess != nil && !c.serving:
+		usual = ResourceUsage{Memory: mebibyte / 2}
 	case !known:
-		usual = Load{MilliCPU: 1, Memory: 10 * mebi}
+		usual = ResourceUsage{MilliCPU: 1, Memory: 10 * mebibyte}
 	}
-	own := c.configuredLoad()
-	return Load{cmp.Or(own.MilliCPU, usual.MilliCPU), cmp.Or(own.Memory, usual.Memory),
+	own := c.configuredUsage()
+	return ResourceUsage{cmp.Or(own.MilliCPU, usual.MilliCPU), cmp.Or(own.Memory, usual.Memory),
 		cmp.Or(own.CPUPerRequest, usual.CPUPerRequest)}
 }
 
-// configuredLoad returns the usage that is set explicitly, by the container's annotation or by the flags of stress.
-func (c *Container) configuredLoad() Load {
-	own := c.Behavior.Load
+// configuredUsage returns the usage that is set explicitly, by the container's annotation or by the flags of stress.
+func (c *Container) configuredUsage() ResourceUsage {
+	own := c.Behavior.ResourceUsage
 	words := c.Argv
 	if script, found := inlineScript(words); found {
 		words = strings.Fields(script)
@@ -108,7 +109,7 @@ func (c *Container) configuredLoad() Load {
 		return own
 	}
 	var cores, hogs, total int64
-	each, hangs := int64(256*mebi), false
+	each, hangs := int64(256*mebibyte), false
 	for i, word := range words {
 		flag, value, joined := strings.Cut(strings.TrimLeft(word, "-"), "=")
 		if !joined && i+1 < len(words) {
@@ -121,21 +122,21 @@ func (c *Container) configuredLoad() Load {
 		case "m", "vm":
 			hogs = int64(number)
 		case "vm-bytes":
-			each = stressBytes(value)
+			each = parseStressSize(value)
 		case "vm-hang":
 			hangs = true
 		case "mem-total":
-			total = stressBytes(value)
+			total = parseStressSize(value)
 		}
 	}
 	if !hangs {
 		cores += hogs
 	}
-	return Load{cmp.Or(own.MilliCPU, cores*1000), cmp.Or(own.Memory, total+hogs*each), own.CPUPerRequest}
+	return ResourceUsage{cmp.Or(own.MilliCPU, cores*1000), cmp.Or(own.Memory, total+hogs*each), own.CPUPerRequest}
 }
 
-// stressBytes parses a size argument of stress, such as 150M. Units are powers of 1024.
-func stressBytes(text string) int64 {
+// parseStressSize parses a size argument of stress, such as 150M. Units are powers of 1024.
+func parseStressSize(text string) int64 {
 	text = strings.TrimRight(strings.ToUpper(text), "IB")
 	if strings.ContainsAny(text, "KMG") {
 		text += "i"
@@ -144,42 +145,42 @@ func stressBytes(text string) int64 {
 	return min(amount.Value(), 1<<50)
 }
 
-// limitMemory schedules an OOM kill if the container is configured to use more memory than its limit.
-func (c *Container) limitMemory() {
-	if limit, has := c.Limits[corev1.ResourceMemory]; has && !limit.IsZero() && c.configuredLoad().Memory > limit.Value() {
+// scheduleOOMKill schedules an OOM kill if the container is configured to use more memory than its limit.
+func (c *Container) scheduleOOMKill() {
+	if limit, has := c.Limits[corev1.ResourceMemory]; has && !limit.IsZero() && c.configuredUsage().Memory > limit.Value() {
 		c.scope.After(timeToOOM, "ContainerDied", func() { c.runtime.recordExit(c, 137, "OOMKilled") })
 	}
 }
 
-// deferRequest accounts for a request's CPU time. It returns true if it takes over the request, which is then answered
+// delayRequestForCPU accounts for a request's CPU time. It returns true if it takes over the request, which is then answered
 // once the container has had that CPU time. Such requests are served one at a time, and are throttled until the next
 // period when the quota is used up.
-func (c *Container) deferRequest(call *hardware.Call) bool {
-	m := &c.meter
+func (c *Container) delayRequestForCPU(call *hardware.Call) bool {
+	m := &c.cpuMeter
 	if c.customHandler != nil && c.customHandler(call) {
 		return true
 	}
 	if m.requestCPU == 0 {
-		m.requestCost = c.load().CPUPerRequest
+		m.requestCost = c.resourceUsage().CPUPerRequest
 	}
 	cost := m.requestCost
 	if cost == 0 {
-		m.requestCPU += defaultRequestCost
+		m.requestCPU += defaultCPUPerRequest
 		return false
 	}
-	now, quota := c.runtime.kernel.Now(), quotaPeriod
+	now, quota := c.runtime.kernel.Now(), cpuQuotaPeriod
 	if limit := c.Limits.Cpu().MilliValue(); limit > 0 && limit < 1000 {
-		quota = max(quotaPeriod*time.Duration(limit)/1000, time.Millisecond)
+		quota = max(cpuQuotaPeriod*time.Duration(limit)/1000, time.Millisecond)
 	}
-	at := max(now, m.busyUntil).Sub(c.Started)
-	if at-now.Sub(c.Started) > maxBacklog {
+	at := max(now, m.busyUntil).Sub(c.StartedSimTime)
+	if at-now.Sub(c.StartedSimTime) > maxRequestBacklog {
 		return true // the backlog is full, so the request gets no response
 	}
-	for left := min(cost, maxBacklog); left > 0; {
-		if period := int64(at / quotaPeriod); period != m.period {
-			m.period, m.usedInPeriod = period, 0
+	for left := min(cost, maxRequestBacklog); left > 0; {
+		if period := int64(at / cpuQuotaPeriod); period != m.quotaPeriodIndex {
+			m.quotaPeriodIndex, m.usedInPeriod = period, 0
 		}
-		end := time.Duration(m.period+1) * quotaPeriod
+		end := time.Duration(m.quotaPeriodIndex+1) * cpuQuotaPeriod
 		run := min(left, quota-m.usedInPeriod, end-at)
 		at = at + run
 		left = left - run
@@ -188,7 +189,7 @@ func (c *Container) deferRequest(call *hardware.Call) bool {
 			at = end
 		}
 	}
-	m.busyUntil = c.Started.Add(at)
+	m.busyUntil = c.StartedSimTime.Add(at)
 	c.scope.At(m.busyUntil, "answer", func() {
 		m.requestCPU += cost
 		c.reply(call)
@@ -196,93 +197,93 @@ func (c *Container) deferRequest(call *hardware.Call) bool {
 	return true
 }
 
-// maxBacklog is the most work that a server queues. A heuristic that stands for the backlog of its listening socket.
-const maxBacklog = time.Minute
+// maxRequestBacklog is the most work that a server queues. A heuristic that stands for the backlog of its listening socket.
+const maxRequestBacklog = time.Minute
 
-// meterScript allows a script in the container to loop forever, and counts such loops as CPU usage while its process
+// trackScriptCPU allows a script in the container to loop forever, and counts such loops as CPU usage while its process
 // lives.
-func (c *Container) meterScript(p *hardware.Process, b *program.Budget) {
-	b.SpinWhenExceeded, c.meter.scripts = true, append(c.meter.scripts, b)
+func (c *Container) trackScriptCPU(p *hardware.Process, b *program.WorkBudget) {
+	b.BusyLoopWhenExceeded, c.cpuMeter.scriptBudgets = true, append(c.cpuMeter.scriptBudgets, b)
 	p.Scope().OnKill(func() {
-		c.meter.scripts = slices.DeleteFunc(c.meter.scripts, func(other *program.Budget) bool { return other == b })
+		c.cpuMeter.scriptBudgets = slices.DeleteFunc(c.cpuMeter.scriptBudgets, func(other *program.WorkBudget) bool { return other == b })
 	})
 }
 
-// countLoops adds the CPU time of busy loops since the last reading: one core per loop, capped at milliCores in total.
+// addBusyLoopCPU adds the CPU time of busy loops since the last reading: one core per loop, capped at milliCores in total.
 // Loops that have ended in the meantime are not counted.
-func (m *usageMeter) countLoops(now sim.Time, milliCores int64) {
+func (m *cpuUsageMeter) addBusyLoopCPU(now sim.Time, milliCores int64) {
 	var used time.Duration
 	since := now
-	for _, b := range m.scripts {
-		if b.SpinStart != 0 {
-			from := max(b.SpinStart, m.loopsCountedUntil)
+	for _, b := range m.scriptBudgets {
+		if b.BusyLoopStart != 0 {
+			from := max(b.BusyLoopStart, m.busyLoopsCountedUntil)
 			used, since = used+now.Sub(from), min(since, from)
 		}
 	}
-	m.loopCPU, m.loopsCountedUntil = m.loopCPU+min(used, now.Sub(since)/1000*time.Duration(milliCores)), now
+	m.busyLoopCPU, m.busyLoopsCountedUntil = m.busyLoopCPU+min(used, now.Sub(since)/1000*time.Duration(milliCores)), now
 }
 
-// reading returns the container's usage counters on a machine whose CPU capacity is milliCores.
-func (c *Container) reading(milliCores int64) metrics.Reading {
-	now, load := c.runtime.kernel.Now(), c.load()
+// usageReading returns the container's usage counters on a machine whose CPU capacity is milliCores.
+func (c *Container) usageReading(milliCores int64) metrics.UsageSample {
+	now, load := c.runtime.kernel.Now(), c.resourceUsage()
 	if limit := c.Limits.Cpu().MilliValue(); limit > 0 {
 		milliCores = min(milliCores, limit)
 	}
 	steady := min(load.MilliCPU, milliCores)
-	cpu := c.meter.requestCPU + now.Sub(c.Started)/1000*time.Duration(steady)
-	c.meter.countLoops(now, milliCores-steady)
-	cpu += c.meter.loopCPU
+	cpu := c.cpuMeter.requestCPU + now.Sub(c.StartedSimTime)/1000*time.Duration(steady)
+	c.cpuMeter.addBusyLoopCPU(now, milliCores-steady)
+	cpu += c.cpuMeter.busyLoopCPU
 	if limit := c.Limits.Memory().Value(); limit > 0 {
 		load.Memory = min(load.Memory, limit)
 	}
-	return metrics.Reading{Namespace: c.Namespace, Pod: c.Pod, Container: c.Name, Started: c.Started, CPU: cpu,
+	return metrics.UsageSample{Namespace: c.Namespace, Pod: c.Pod, Container: c.Name, StartTime: c.StartedSimTime, CPU: cpu,
 		Memory: load.Memory}
 }
 
-// systemLoad is a node's resource usage outside of containers. An estimate for an idle Linux host with a kubelet and
+// systemResourceUsage is a node's resource usage outside of containers. An estimate for an idle Linux host with a kubelet and
 // containerd; not measured.
-var systemLoad = Load{MilliCPU: 30, Memory: 450 * mebi}
+var systemResourceUsage = ResourceUsage{MilliCPU: 30, Memory: 450 * mebibyte}
 
 // MemoryUsed returns the bytes of memory used by the machine and its running containers.
 func (r *Runtime) MemoryUsed() int64 {
-	memory := systemLoad.Memory
+	memory := systemResourceUsage.Memory
 	if r == nil { // the machine has no container runtime
 		return memory
 	}
-	for _, c := range r.All() {
-		if c.State == Running {
-			memory += c.reading(0).Memory
+	for _, c := range r.AllContainers() {
+		if c.State == ContainerRunning {
+			memory += c.usageReading(0).Memory
 		}
 	}
 	return memory
 }
 
-// Readings returns the usage counters of all running containers and of the machine, whose capacity is given. The
+// UsageReadings returns the usage counters of all running containers and of the machine, whose capacity is given. The
 // machine's counter starts at the first call, and each call adds the containers' usage since the previous one.
-func (r *Runtime) Readings(capacity corev1.ResourceList) *metrics.Readings {
+func (r *Runtime) UsageReadings(capacity corev1.ResourceList) *metrics.NodeScrape {
 	now, cores := r.kernel.Now(), capacity.Cpu().MilliValue()
-	last := cmp.Or(r.readings, &metrics.Readings{At: now, Node: metrics.Reading{Started: now}})
-	next := &metrics.Readings{At: now, Date: r.machine.Clock().Now(), Node: last.Node}
-	passed := now.Sub(last.At) / 1000
-	used, memory := passed*time.Duration(systemLoad.MilliCPU), systemLoad.Memory
-	for _, c := range r.All() {
-		if c.State == Running {
-			one := c.reading(cores)
-			used = used + one.CPU - c.meter.reportedCPU
+	last := cmp.Or(r.usageReadings, &metrics.NodeScrape{ScrapeTime: now, Node: metrics.UsageSample{StartTime: now}})
+	next := &metrics.NodeScrape{ScrapeTime: now, NodeClockTime: r.machine.Clock().Now(), Node: last.Node}
+	passed := now.Sub(last.ScrapeTime) / 1000
+	used, memory := passed*time.Duration(systemResourceUsage.MilliCPU), systemResourceUsage.Memory
+	for _, c := range r.AllContainers() {
+		if c.State == ContainerRunning {
+			one := c.usageReading(cores)
+			used = used + one.CPU - c.cpuMeter.reportedCPU
 			memory = memory + one.Memory
-			c.meter.reportedCPU = one.CPU
+			c.cpuMeter.reportedCPU = one.CPU
 			next.Containers = append(next.Containers, one)
 		}
 	}
 	next.Node.CPU += min(used, passed*time.Duration(cores))
 	next.Node.Memory = min(memory, capacity.Memory().Value())
-	r.readings = next
+	r.usageReadings = next
 	return next
 }
 
-// RunCompanion runs a process on the machine for as long as the container runs, to simulate part of the container's
+// RunHelperProcess runs a process on the machine for as long as the container runs, to simulate part of the container's
 // program. main returns a handler that sees each request first, and returns false to leave it to the default handling.
-func (c *Container) RunCompanion(main func(*hardware.Process) (answer func(*hardware.Call) bool)) {
-	p := c.runtime.machine.Start(c.Program(), func(p *hardware.Process) { c.customHandler = main(p) })
+func (c *Container) RunHelperProcess(main func(*hardware.Process) (answer func(*hardware.Call) bool)) {
+	p := c.runtime.machine.StartProcess(c.ProgramName(), func(p *hardware.Process) { c.customHandler = main(p) })
 	c.scope.OnKill(func() { p.Signal(hardware.SIGKILL) })
 }

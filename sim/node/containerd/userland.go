@@ -27,10 +27,10 @@ func isShell(name string) bool {
 // simulatedCommand returns the command that the simulated userland runs in the container. It returns nil if ksim does
 // not simulate the container's program, as is the case for most images.
 func (c *Container) simulatedCommand() []string {
-	if len(c.Argv) == 0 && c.image.Entry != nil && c.image.Shell {
+	if len(c.Argv) == 0 && c.image.Entry != nil && c.image.HasShell {
 		return []string{"sh"}
 	}
-	if len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || !c.CanSimulate(c.Argv) {
+	if len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || !c.CanSimulateCommand(c.Argv) {
 		return nil
 	}
 	return c.Argv
@@ -48,22 +48,22 @@ func (c *Container) runMain(argv []string) {
 	default:
 		c.stdin = &program.Pipe{}
 	}
-	c.shell = r.machine.StartInit(path.Base(argv[0]), func(p *hardware.Process) {
-		p.OnTerm(func() {}) // the kernel does not deliver unhandled signals to a container's PID 1
+	c.shellProcess = r.machine.StartContainerInit(path.Base(argv[0]), func(p *hardware.Process) {
+		p.OnSIGTERM(func() {}) // the kernel does not deliver unhandled signals to a container's PID 1
 		p.Go(p.Name, func(proc *sim.Proc) {
-			shell := c.newShell(p, c.findForMainCommand)
-			c.meterScript(p, shell.Budget)
+			shell := c.newShell(p, c.findMainCommandProgram)
+			c.trackScriptCPU(p, shell.Budget)
 			status := c.run(proc, shell, argv, program.Streams{Stdin: c.stdin, Stdout: log, Stderr: log})
 			log.flush()
 			p.Exit(status, "")
 		})
 	})
-	c.shell.Contain(rootDir+c.ID, c.Mounts)
-	c.shell.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
+	c.shellProcess.SetContainerRoot(containerRootDir+c.ID, c.Mounts)
+	c.shellProcess.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
 }
 
-// Input returns the container's stdin. It returns nil if the container has none or ksim does not simulate its program.
-func (c *Container) Input() *program.Pipe {
+// StdinPipe returns the container's stdin. It returns nil if the container has none or ksim does not simulate its program.
+func (c *Container) StdinPipe() *program.Pipe {
 	if !c.Stdin {
 		return nil
 	}
@@ -72,7 +72,7 @@ func (c *Container) Input() *program.Pipe {
 
 // WriteAndCloseStdin writes text to the container's stdin and then closes it.
 func (c *Container) WriteAndCloseStdin(text string) {
-	if input := c.Input(); input != nil {
+	if input := c.StdinPipe(); input != nil {
 		_, _ = input.Write([]byte(text)) // the container may not be reading its stdin
 		input.CloseWrite()
 	}
@@ -80,8 +80,8 @@ func (c *Container) WriteAndCloseStdin(text string) {
 
 // Interrupt simulates Ctrl-C at the container's terminal, which terminates its script.
 func (c *Container) Interrupt() {
-	if c.shell != nil && c.shell.Alive() {
-		c.shell.Exit(program.ExitInterrupted, "interrupted")
+	if c.shellProcess != nil && c.shellProcess.Alive() {
+		c.shellProcess.Exit(program.ExitInterrupted, "interrupted")
 	}
 }
 
@@ -95,11 +95,11 @@ func (c *Container) newShell(p *hardware.Process, find func(string) *program.Pro
 // run runs a command to completion and returns its exit status.
 func (c *Container) run(proc *sim.Proc, shell *bash.Shell, argv []string, streams program.Streams) int {
 	argv = slices.Clone(argv)
-	if name := path.Base(argv[0]); c.isSimulated(name) && !c.isScript(argv[0]) {
+	if name := path.Base(argv[0]); c.isProgramSimulated(name) && !c.isScript(argv[0]) {
 		argv[0] = name
 	}
 	if _, isScript := inlineScript(argv); !isScript || !isShell(argv[0]) {
-		return shell.Replace(proc, argv, streams)
+		return shell.ExecAsMainProgram(proc, argv, streams)
 	}
 	invocation := bash.ParseInvocation(argv[1:])
 	if status := shell.SetOptions(invocation.Options, streams); status != 0 {
@@ -124,7 +124,7 @@ func inlineScript(argv []string) (script string, found bool) {
 		return "", false
 	}
 	invocation := bash.ParseInvocation(argv[1:])
-	if !invocation.Command || len(invocation.Operands) == 0 {
+	if !invocation.HasCommandFlag || len(invocation.Operands) == 0 {
 		return "", false
 	}
 	return invocation.Operands[0], true
@@ -132,25 +132,25 @@ func inlineScript(argv []string) (script string, found bool) {
 
 // Environment returns the initial environment of a new process in the container.
 func (c *Container) Environment() *program.Environment {
-	c.unpack()
-	env := program.NewEnvironment(c.runtime.tools().Host, c.runtime.machine)
+	c.unpackImageFiles()
+	env := program.NewEnvironment(c.runtime.tools().ClusterAccess, c.runtime.machine)
 	env.HostPath = c.hostPath
-	env.Dir = path.Join("/", c.Dir)
+	env.Dir = path.Join("/", c.WorkingDir)
 	env.BusyBox = c.image.UsesBusyBox()
-	env.Address, env.User = c.podIP(), c.User
+	env.PodIP, env.User = c.podIP(), c.User
 	clear(env.Vars)
 	if c.Env != nil {
 		for name, value := range c.Env() { // any order: each variable is set independently
-			env.Set(name, value)
+			env.ExportVar(name, value)
 		}
 	}
-	env.Assign("PWD", env.Dir)
+	env.AssignVar("PWD", env.Dir)
 	return env
 }
 
-func (r *Runtime) tools() Tools {
+func (r *Runtime) tools() ContainerTools {
 	if r.options.Tools == nil {
-		return Tools{}
+		return ContainerTools{}
 	}
 	return *r.options.Tools
 }
@@ -199,14 +199,14 @@ type ExecResult struct {
 
 // Spawn starts an additional process in the container. The process is killed when the container exits.
 func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Process {
-	process := c.runtime.machine.Start(path.Base(argv[0]), func(process *hardware.Process) {
+	process := c.runtime.machine.StartProcess(path.Base(argv[0]), func(process *hardware.Process) {
 		process.Go(process.Name, func(proc *sim.Proc) {
-			shell := c.newShell(process, c.Find)
-			c.meterScript(process, shell.Budget)
+			shell := c.newShell(process, c.FindProgram)
+			c.trackScriptCPU(process, shell.Budget)
 			process.Exit(c.run(proc, shell, argv, streams), "")
 		})
 	})
-	process.Contain(rootDir+c.ID, c.Mounts)
+	process.SetContainerRoot(containerRootDir+c.ID, c.Mounts)
 	process.Scope().OnKill(c.scope.OnKill(func() { process.Signal(hardware.SIGKILL) }))
 	return process
 }
@@ -230,7 +230,7 @@ func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, timeout time.
 func (c *Container) ExecProbe(p *sim.Proc, argv []string, timeout time.Duration) (e ExecResult, ok bool) {
 	e, ok = c.Exec(p, argv, "", timeout)
 	switch command := strings.Join(argv, " "); {
-	case !ok || !c.isUnknownServer() || isSelfContained(argv):
+	case !ok || !c.runsUnmodeledServer() || isIndependentOfServers(argv):
 	case e.Status == 0:
 		c.passedProbes = append(c.passedProbes, command)
 	case !slices.Contains(c.passedProbes, command) && c.IsLiveAt(p.Now()):
@@ -239,17 +239,17 @@ func (c *Container) ExecProbe(p *sim.Proc, argv []string, timeout time.Duration)
 	return e, ok
 }
 
-// isSelfContained reports whether a command's result cannot depend on a server, because it mentions no file and no
+// isIndependentOfServers reports whether a command's result cannot depend on a server, because it mentions no file and no
 // program that could contact one.
-func isSelfContained(argv []string) bool {
+func isIndependentOfServers(argv []string) bool {
 	text := strings.Join(argv[1:], " ")
 	asks := func(tool string) bool { return path.Base(argv[0]) == tool || strings.Contains(text, tool+" ") }
-	return UnsimulatedPrograms(argv) == "" && !strings.ContainsAny(text, "/$") && !slices.ContainsFunc(NetworkTools(), asks)
+	return UnsimulatedPrograms(argv) == "" && !strings.ContainsAny(text, "/$") && !slices.ContainsFunc(NetworkToolNames(), asks)
 }
 
-// isUnknownServer reports whether the container runs a server whose contents ksim does not know.
-func (c *Container) isUnknownServer() bool {
-	return c.IsServer() && !c.ContentsKnown()
+// runsUnmodeledServer reports whether the container runs a server whose contents ksim does not know.
+func (c *Container) runsUnmodeledServer() bool {
+	return c.IsServer() && !c.ImageContentsKnown()
 }
 
 // chroot runs a command or a shell with the machine's files and programs. No other root directory is supported.
@@ -263,9 +263,9 @@ func (c *Container) chroot(call *program.Call) int {
 	case call.Env.Path(call.Args[1]) != "/" || tools.FindOnHost == nil:
 		return call.Failf(1, "chroot: only a volume with the machine's / is modelled by ksim as a new root")
 	}
-	env, argv := program.NewEnvironment(tools.Host, c.runtime.machine), slices.Clone(call.Args[2:])
+	env, argv := program.NewEnvironment(tools.ClusterAccess, c.runtime.machine), slices.Clone(call.Args[2:])
 	env.Dir = "/"
-	env.Depth = call.Env.Depth
+	env.NestingDepth = call.Env.NestingDepth
 	env.Budget = call.Env.Budget
 	if len(argv) == 0 {
 		argv = []string{"sh"}
@@ -274,15 +274,15 @@ func (c *Container) chroot(call *program.Call) int {
 		argv[0] = path.Base(argv[0])
 	}
 	if len(argv) == 1 && isShell(argv[0]) && call.Stdin.IsTerminal() {
-		call.Login = &program.Login{Env: env, Find: tools.FindOnHost, IsAlive: func() bool { return c.State == Running }}
+		call.NestedLogin = &program.Login{Env: env, FindProgram: tools.FindOnHost, IsAlive: func() bool { return c.State == ContainerRunning }}
 		return 0
 	}
 	return bash.New(env, tools.FindOnHost).Execute(call.Proc, env, argv, call.Streams)
 }
 
-// ps lists the container's main process, those of the containers that share its process namespace, and itself. It
+// runPSCommand lists the container's main process, those of the containers that share its process namespace, and itself. It
 // ignores flags and omits child processes.
-func (c *Container) ps(call *program.Call) int {
+func (c *Container) runPSCommand(call *program.Call) int {
 	call.Printf("PID   USER     TIME  COMMAND\n")
 	pid := 1
 	show := func(of *Container, command string) {
@@ -294,8 +294,8 @@ func (c *Container) ps(call *program.Call) int {
 		pid += 6
 	}
 	for _, other := range slices.Backward(c.pod.containers) {
-		if other.State == Running && (other == c || c.SharesProcessNamespace) {
-			show(other, cmp.Or(program.JoinArgs(other.simulatedCommand()), program.JoinArgs(other.Argv), other.Program()))
+		if other.State == ContainerRunning && (other == c || c.SharesProcessNamespace) {
+			show(other, cmp.Or(program.JoinArgs(other.simulatedCommand()), program.JoinArgs(other.Argv), other.ProgramName()))
 		}
 	}
 	show(c, program.JoinArgs(call.Args))

@@ -22,11 +22,11 @@ func activeDeadline(pod *corev1.Pod, status *corev1.PodStatus) (at time.Time, ok
 
 // failIfPastDeadline marks the status as Failed if the pod has exceeded its active deadline, and reports whether it
 // did. Up to v1.12, the rest of the status is cleared.
-func (c *statusBuilder) failIfPastDeadline(s *corev1.PodStatus) bool {
-	if at, ok := activeDeadline(c.pod, c.old); ok && !c.kl.machine.Clock().Now().Before(at) {
+func (c *podStatusBuilder) failIfPastDeadline(s *corev1.PodStatus) bool {
+	if at, ok := activeDeadline(c.pod, c.oldStatus); ok && !c.kubelet.machine.Clock().Now().Before(at) {
 		const message = "Pod was active on the node longer than the specified deadline"
-		c.kl.record(c.pod, corev1.EventTypeNormal, "DeadlineExceeded", message, sim.Event{Level: traceLevelFor(c.pod)})
-		if c.kl.options.Release.Minor <= 12 {
+		c.kubelet.recordPodEvent(c.pod, corev1.EventTypeNormal, "DeadlineExceeded", message, sim.Event{Level: traceLevelFor(c.pod)})
+		if c.kubelet.options.Release.Minor <= 12 {
 			*s = corev1.PodStatus{}
 		}
 		s.Phase = corev1.PodFailed
@@ -39,16 +39,16 @@ func (c *statusBuilder) failIfPastDeadline(s *corev1.PodStatus) bool {
 
 // scheduleDeadlineSync schedules a sync for the sync loop's first tick after the pod's active deadline.
 func (w *podWorker) scheduleDeadlineSync(pod *corev1.Pod) {
-	at, ok := activeDeadline(pod, w.kl.status.get(w.uid))
+	at, ok := activeDeadline(pod, w.kubelet.status.get(w.uid))
 	if !ok {
 		return
 	}
-	kl := w.kl
+	kl := w.kubelet
 	w.deadlineTimer.Stop()
 	left := max(at.Sub(kl.machine.Clock().Now()), 0)
-	w.deadlineTimer = kl.scope.At(nextTick(kl.loopStart, kl.kernel.Now().Add(left), syncTickerPeriod), "active deadline", func() {
+	w.deadlineTimer = kl.scope.At(nextTick(kl.syncLoopStartTime, kl.kernel.Now().Add(left), syncTickerPeriod), "active deadline", func() {
 		if pod := w.desiredPod(); pod != nil && !w.terminating {
-			kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
+			kl.workers.update(updatePodOptions{kind: syncPodPeriodic, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 		}
 	})
 }

@@ -15,46 +15,46 @@ import (
 // Models the kubelet's pod admission (pkg/kubelet/lifecycle/predicate.go, v1.36): node pressure, operating system,
 // resources, node affinity, host ports and NoExecute taints. Leaves out: the topology and device managers, and sysctls.
 
-// rejection is the reason and message with which admission rejects a pod.
-type rejection struct{ reason, message string }
+// admissionRejection is the reason and message with which admission rejects a pod.
+type admissionRejection struct{ reason, message string }
 
 // admit decides whether to admit a pod that is new to this kubelet. If rejected is nil, the pod may run once the
 // returned shortages have been resolved by preemption.
-func (kl *Kubelet) admit(pod *corev1.Pod) (rejected *rejection, shortages []shortage) {
+func (kl *Kubelet) admit(pod *corev1.Pod) (rejected *admissionRejection, shortages []resourceShortage) {
 	if kl.shutdown.active && kl.options.Release.Minor < 22 {
-		return &rejection{"Shutdown", "Node is in progress of shutting down, not admitting any new pods"}, nil
+		return &admissionRejection{"Shutdown", "Node is in progress of shutting down, not admitting any new pods"}, nil
 	}
 	if kl.shutdown.active {
-		return &rejection{"NodeShutdown", "Pod was rejected as the node is shutting down."}, nil
+		return &admissionRejection{"NodeShutdown", "Pod was rejected as the node is shutting down."}, nil
 	}
 	if !isCritical(pod) && kl.eviction.diskPressure() {
-		return &rejection{evictedReason, "The node had condition: [DiskPressure]. "}, nil
+		return &admissionRejection{evictedReason, "The node had condition: [DiskPressure]. "}, nil
 	}
-	if os := pod.Labels[corev1.LabelOSStable]; os != "" && os != string(kl.os()) && kl.options.Release.Minor >= 23 {
-		return &rejection{"PodOSSelectorNodeLabelDoesNotMatch",
+	if os := pod.Labels[corev1.LabelOSStable]; os != "" && os != string(kl.operatingSystem()) && kl.options.Release.Minor >= 23 {
+		return &admissionRejection{"PodOSSelectorNodeLabelDoesNotMatch",
 			"Failed to admit pod as the `kubernetes.io/os` label doesn't match node label"}, nil
 	}
-	if pod.Spec.OS != nil && pod.Spec.OS.Name != kl.os() {
-		return &rejection{"PodOSNotSupported", "Failed to admit pod as the OS field doesn't match node OS"}, nil
+	if pod.Spec.OS != nil && pod.Spec.OS.Name != kl.operatingSystem() {
+		return &admissionRejection{"PodOSNotSupported", "Failed to admit pod as the OS field doesn't match node OS"}, nil
 	}
-	node := kl.node.cached()
+	node := kl.node.nodeFromCache()
 	if node == nil {
 		node = kl.node.initialNode()
 	}
-	others := activePods{kl: kl, exclude: pod}
-	shortages = kl.findShortages(pod, &others, node)
+	others := activePods{kubelet: kl, exclude: pod}
+	shortages = kl.findResourceShortages(pod, &others, node)
 	if len(shortages) > 0 && !isCritical(pod) {
 		return shortages[0].rejection(), nil
 	}
 	return kl.checkPlacement(pod, &others, node), shortages
 }
 
-// os returns the machine's operating system, as compared against a pod's OS requirements.
-func (kl *Kubelet) os() corev1.OSName { return cmp.Or(kl.options.OS, corev1.Linux) }
+// operatingSystem returns the machine's operating system, as compared against a pod's OS requirements.
+func (kl *Kubelet) operatingSystem() corev1.OSName { return cmp.Or(kl.options.OS, corev1.Linux) }
 
 // predicateFailed builds the rejection for a failed predicate. Up to v1.30 it omits the description, and up to v1.17 it
 // uses the old scheduler predicate name (pkg/kubelet/lifecycle/predicate.go).
-func (kl *Kubelet) predicateFailed(name, old, description string) *rejection {
+func (kl *Kubelet) predicateFailed(name, old, description string) *admissionRejection {
 	minor := kl.options.Release.Minor
 	if minor <= 17 {
 		name = old
@@ -63,12 +63,12 @@ func (kl *Kubelet) predicateFailed(name, old, description string) *rejection {
 	if minor >= 31 {
 		message += ": " + description
 	}
-	return &rejection{name, message}
+	return &admissionRejection{name, message}
 }
 
 // checkPlacement checks a pod's node affinity, host ports and tolerations. It returns nil if the pod may run on the
 // node, given enough resources.
-func (kl *Kubelet) checkPlacement(pod *corev1.Pod, others *activePods, node *corev1.Node) *rejection {
+func (kl *Kubelet) checkPlacement(pod *corev1.Pod, others *activePods, node *corev1.Node) *admissionRejection {
 	if !api.MatchesNode(&pod.Spec, node) {
 		return kl.predicateFailed("NodeAffinity", "MatchNodeSelector", "node(s) didn't match Pod's node affinity/selector")
 	}
@@ -76,7 +76,7 @@ func (kl *Kubelet) checkPlacement(pod *corev1.Pod, others *activePods, node *cor
 		return kl.predicateFailed("NodePorts", "PodFitsHostPorts",
 			"node(s) didn't have free ports for the requested pod ports")
 	}
-	if isStatic(pod) || kl.options.Release.Minor < 24 {
+	if isStaticPod(pod) || kl.options.Release.Minor < 24 {
 		return nil // taints are not checked
 	}
 	for i := range node.Spec.Taints {
@@ -91,7 +91,7 @@ func (kl *Kubelet) checkPlacement(pod *corev1.Pod, others *activePods, node *cor
 // activePods lazily lists the pods that use the node's resources (GetActivePods), excluding terminated pods and the pod
 // being admitted.
 type activePods struct {
-	kl      *Kubelet
+	kubelet *Kubelet
 	exclude *corev1.Pod
 	listed  bool
 	pods    []*corev1.Pod
@@ -102,15 +102,15 @@ func (a *activePods) list() []*corev1.Pod {
 		return a.pods
 	}
 	a.listed = true
-	for _, known := range a.kl.podManager.order {
+	for _, known := range a.kubelet.podManager.podsInArrivalOrder {
 		pod := known.pod
 		if pod.UID == a.exclude.UID || isTerminalPhase(pod.Status.Phase) {
 			continue
 		}
-		if w := a.kl.workers.get(pod.UID); w == nil || w.terminated {
+		if w := a.kubelet.workers.get(pod.UID); w == nil || w.terminated {
 			continue
 		}
-		if s := a.kl.status.get(pod.UID); s != nil && isTerminalPhase(s.Phase) {
+		if s := a.kubelet.status.get(pod.UID); s != nil && isTerminalPhase(s.Phase) {
 			continue
 		}
 		a.pods = append(a.pods, pod)
@@ -118,18 +118,18 @@ func (a *activePods) list() []*corev1.Pod {
 	return a.pods
 }
 
-// findShortages returns the resources of which the pod requests more than is free (the scheduler's NodeResourcesFit
+// findResourceShortages returns the resources of which the pod requests more than is free (the scheduler's NodeResourcesFit
 // plugin, with the kubelet's wording). Extended resources that the node lacks entirely are ignored
 // (removeMissingExtendedResources).
-func (kl *Kubelet) findShortages(pod *corev1.Pod, others *activePods, node *corev1.Node) (list []shortage) {
+func (kl *Kubelet) findResourceShortages(pod *corev1.Pod, others *activePods, node *corev1.Node) (list []resourceShortage) {
 	capacity := node.Status.Allocatable
 	if capacity == nil {
 		capacity = kl.node.capacity
 	}
 	limit := capacity.Pods().Value()
 	// the pod being admitted may already be among the known pods
-	if int64(len(kl.podManager.order)) >= limit && int64(len(others.list())+1) > limit {
-		list = append(list, shortage{corev1.ResourcePods, 1, int64(len(others.list())), limit})
+	if int64(len(kl.podManager.podsInArrivalOrder)) >= limit && int64(len(others.list())+1) > limit {
+		list = append(list, resourceShortage{corev1.ResourcePods, 1, int64(len(others.list())), limit})
 	}
 	for _, name := range requestedResources(pod) {
 		limit, known := capacity[name]
@@ -145,7 +145,7 @@ func (kl *Kubelet) findShortages(pod *corev1.Pod, others *activePods, node *core
 			has = limit.MilliValue()
 		}
 		if used+wanted > has {
-			list = append(list, shortage{name, wanted, used, has})
+			list = append(list, resourceShortage{name, wanted, used, has})
 		}
 	}
 	return list

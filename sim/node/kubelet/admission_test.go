@@ -32,13 +32,13 @@ func TestPodsThatDoNotFitAreRefused(t *testing.T) {
 			"Pod was rejected: Failed to admit pod as the OS field doesn't match node OS"},
 	}
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	for _, test := range tests {
 		pod := testPod(test.name, "", "")
 		test.change(pod)
 		at := b.kernel.Now()
-		b.put(pod)
-		b.run(100 * time.Millisecond)
+		b.putPod(pod)
+		b.runFor(100 * time.Millisecond)
 		got := b.pod(test.name).Status
 		assert.Equal(t, corev1.PodFailed, got.Phase, test.name)
 		assert.Equal(t, test.reason, got.Reason)
@@ -48,19 +48,19 @@ func TestPodsThatDoNotFitAreRefused(t *testing.T) {
 	}
 	pod := testPod("gpu", "", "")
 	asks("example.com/gpu", "1")(pod)
-	b.put(pod)
-	b.run(2 * time.Second)
+	b.putPod(pod)
+	b.runFor(2 * time.Second)
 	assert.Equal(t, corev1.PodRunning, b.pod("gpu").Status.Phase, "an unknown extended resource is admitted")
 }
 
 func TestSecondPodWithTheSameHostPortIsRefused(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	for _, name := range []string{"one", "two"} {
 		pod := testPod(name, "", "")
 		pod.Spec.Containers[0].Ports = []corev1.ContainerPort{{HostPort: 80, ContainerPort: 80}}
-		b.put(pod)
-		b.run(time.Second)
+		b.putPod(pod)
+		b.runFor(time.Second)
 	}
 	assert.Equal(t, corev1.PodRunning, b.pod("one").Status.Phase)
 	assert.Equal(t, "NodePorts", b.pod("two").Status.Reason)
@@ -68,17 +68,17 @@ func TestSecondPodWithTheSameHostPortIsRefused(t *testing.T) {
 
 func TestNoExecuteTaintIsNotTolerated(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	node := b.node().DeepCopy()
 	node.Spec.Taints = []corev1.Taint{{Key: "k", Effect: corev1.TaintEffectNoExecute},
 		{Key: "s", Effect: corev1.TaintEffectNoSchedule}}
 	b.server.put(node, nil)
-	b.run(time.Second)
-	b.put(testPod("refused", "", ""))
+	b.runFor(time.Second)
+	b.putPod(testPod("refused", "", ""))
 	tolerant := testPod("tolerant", "", "")
 	tolerant.Spec.Tolerations = []corev1.Toleration{{Key: "k", Operator: corev1.TolerationOpExists}}
-	b.put(tolerant)
-	b.run(2 * time.Second)
+	b.putPod(tolerant)
+	b.runFor(2 * time.Second)
 	assert.Equal(t, "TaintToleration", b.pod("refused").Status.Reason)
 	assert.Equal(t, corev1.PodRunning, b.pod("tolerant").Status.Phase)
 }

@@ -47,8 +47,8 @@ func (b *backoff) delay(key string) time.Duration {
 	return 0
 }
 
-// next doubles the key's backoff, or resets it to the initial value if the entry has expired (Next).
-func (b *backoff) next(key string, event, now sim.Time) {
+// increaseDelay doubles the key's backoff, or resets it to the initial value if the entry has expired (Next).
+func (b *backoff) increaseDelay(key string, event, now sim.Time) {
 	e := b.unexpiredEntry(key, event)
 	if e == nil {
 		b.entries[key] = &backoffEntry{b.initial, now}

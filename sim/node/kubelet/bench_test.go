@@ -19,16 +19,16 @@ import (
 
 // fixture is a test cluster: a minimal API server, and one machine that runs containerd and a kubelet.
 type fixture struct {
-	t          testing.TB
-	kernel     *sim.Kernel
-	dc         *hardware.Datacenter
-	server     *testServer
-	apiMachine *hardware.Machine
-	machine    *hardware.Machine
-	runtime    *containerd.Runtime
-	kubelet    *hardware.Process
-	release    *api.Release
-	args       []string
+	t           testing.TB
+	kernel      *sim.Kernel
+	datacenter  *hardware.Datacenter
+	server      *testServer
+	apiMachine  *hardware.Machine
+	machine     *hardware.Machine
+	runtime     *containerd.Runtime
+	kubelet     *hardware.Process
+	release     *api.Release
+	kubeletArgs []string
 }
 
 const testNode = "worker-1"
@@ -37,11 +37,11 @@ func newFixture(t testing.TB, seed uint64) *fixture {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
 	b := &fixture{t: t, kernel: k, release: api.ReleaseOf(36)}
-	b.dc = hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})
-	b.apiMachine = b.dc.AddMachine(hardware.MachineSpec{Name: "cp-1"})
-	b.machine = b.dc.AddMachine(hardware.MachineSpec{Name: testNode, Zone: "a"})
+	b.datacenter = hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})
+	b.apiMachine = b.datacenter.AddMachine(hardware.MachineSpec{Name: "cp-1"})
+	b.machine = b.datacenter.AddMachine(hardware.MachineSpec{Name: testNode, Zone: "a"})
 	b.server = newTestServer(k)
-	b.args = []string{"--kubeconfig=/etc/kubernetes/kubelet.conf", "--pod-manifest-path=/etc/kubernetes/manifests"}
+	b.kubeletArgs = []string{"--kubeconfig=/etc/kubernetes/kubelet.conf", "--pod-manifest-path=/etc/kubernetes/manifests"}
 	b.runtime = containerd.New(b.machine, containerd.Options{PodCIDR: "10.244.1.0/24"})
 	kubeconfig := controlplane.Kubeconfig("https://cp-1:6443", "system:node:"+testNode)
 	require.NoError(t, b.machine.Disk().WriteFileSync("/etc/kubernetes/kubelet.conf", kubeconfig))
@@ -55,24 +55,24 @@ func newFixture(t testing.TB, seed uint64) *fixture {
 	return b
 }
 
-func (b *fixture) startServer() { b.apiMachine.Start("kube-apiserver", b.server.main) }
+func (b *fixture) startServer() { b.apiMachine.StartProcess("kube-apiserver", b.server.main) }
 
 func (b *fixture) startContainerd() {
-	b.machine.Start("containerd", func(p *hardware.Process) { b.runtime.Main(p, nil) })
+	b.machine.StartProcess("containerd", func(p *hardware.Process) { b.runtime.Main(p, nil) })
 }
 
 func (b *fixture) startKubelet() {
-	b.kubelet = b.machine.Start("kubelet", func(p *hardware.Process) {
-		Main(p, b.args, Options{Runtime: b.runtime, Release: b.release})
+	b.kubelet = b.machine.StartProcess("kubelet", func(p *hardware.Process) {
+		Main(p, b.kubeletArgs, Options{Runtime: b.runtime, Release: b.release})
 	})
 }
 
-func (b *fixture) run(d time.Duration) {
+func (b *fixture) runFor(d time.Duration) {
 	b.t.Helper()
 	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
 }
 
-func secondsOf(n int64) time.Duration { return time.Duration(n) * time.Second }
+func secondsToDuration(n int64) time.Duration { return time.Duration(n) * time.Second }
 
 // testPod returns a pod bound to the test node. It has one container, c, with the given command and behavior
 // annotation.
@@ -94,7 +94,7 @@ func testPod(name, command, behavior string) *corev1.Pod {
 	return pod
 }
 
-func (b *fixture) put(pod *corev1.Pod) *corev1.Pod { return b.server.put(pod, nil).(*corev1.Pod) }
+func (b *fixture) putPod(pod *corev1.Pod) *corev1.Pod { return b.server.put(pod, nil).(*corev1.Pod) }
 
 func (b *fixture) pod(name string) *corev1.Pod {
 	pod, _ := b.server.objectsOf(api.Pods)[api.Key{Namespace: "default", Name: name}].(*corev1.Pod)
@@ -143,7 +143,7 @@ func describePod(pod *corev1.Pod) string {
 	}
 	for _, list := range [][]corev1.ContainerStatus{pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses} {
 		for _, s := range list {
-			fmt.Fprintf(&b, " %s#%d:%s", s.Name, s.RestartCount, stateText(s.State))
+			fmt.Fprintf(&b, " %s#%d:%s", s.Name, s.RestartCount, formatContainerState(s.State))
 		}
 	}
 	if pod.DeletionTimestamp != nil {
@@ -152,7 +152,7 @@ func describePod(pod *corev1.Pod) string {
 	return b.String()
 }
 
-func stateText(s corev1.ContainerState) string {
+func formatContainerState(s corev1.ContainerState) string {
 	switch {
 	case s.Running != nil:
 		return "running"

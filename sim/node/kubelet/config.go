@@ -56,11 +56,11 @@ type config struct {
 	maxPods               int64
 	shutdownGrace         time.Duration
 	shutdownGraceCritical time.Duration
-	crashLoopMax          time.Duration
-	apiLimit              requestLimit
-	eventLimit            requestLimit
-	registerTaintTexts    []string
-	labelText             string
+	maxCrashLoopBackoff   time.Duration
+	apiRateLimit          requestLimit
+	eventRateLimit        requestLimit
+	registerTaintsFlag    []string
+	nodeLabelsFlag        string
 	strictDecodeErr       error // the strict decoding error for unknown fields in the configuration file
 	thresholdsErr         error // the validation error for the eviction thresholds
 }
@@ -76,9 +76,9 @@ func defaultConfig(release *api.Release) config {
 		syncFrequency:         time.Minute,
 		fileCheckFrequency:    20 * time.Second,
 		maxPods:               110,
-		crashLoopMax:          5 * time.Minute, // MaxCrashLoopBackOff, pkg/kubelet/kubelet.go
-		apiLimit:              defaultLimit(release.Minor),
-		eventLimit:            defaultLimit(release.Minor),
+		maxCrashLoopBackoff:   5 * time.Minute, // MaxCrashLoopBackOff, pkg/kubelet/kubelet.go
+		apiRateLimit:          defaultRequestLimit(release.Minor),
+		eventRateLimit:        defaultRequestLimit(release.Minor),
 	}
 }
 
@@ -93,18 +93,18 @@ func (c *config) flags(minor int) *controlplane.Flags {
 	f.StringVar(&c.clientCAFile, "client-ca-file", c.clientCAFile, "")
 	f.StringVar(&c.runtimeEndpoint, "container-runtime-endpoint", c.runtimeEndpoint, "")
 	f.StringVar(&c.imageEndpoint, "image-service-endpoint", c.imageEndpoint, "")
-	f.StringVar(&c.labelText, "node-labels", c.labelText, "")
-	f.StringSliceVar(&c.registerTaintTexts, "register-with-taints", nil, "")
+	f.StringVar(&c.nodeLabelsFlag, "node-labels", c.nodeLabelsFlag, "")
+	f.StringSliceVar(&c.registerTaintsFlag, "register-with-taints", nil, "")
 	f.BoolVar(&c.registerNode, "register-node", c.registerNode, "")
 	f.DurationVar(&c.statusUpdateFrequency, "node-status-update-frequency", c.statusUpdateFrequency, "")
 	f.DurationVar(&c.syncFrequency, "sync-frequency", c.syncFrequency, "")
 	f.DurationVar(&c.fileCheckFrequency, "file-check-frequency", c.fileCheckFrequency, "")
 	f.Int64Var(&c.maxPods, "max-pods", c.maxPods, "")
-	f.Int32Var(&c.apiLimit.qps, "kube-api-qps", c.apiLimit.qps, "")
-	f.Int32Var(&c.apiLimit.burst, "kube-api-burst", c.apiLimit.burst, "")
-	f.Int32Var(&c.eventLimit.qps, "event-qps", c.eventLimit.qps, "")
-	f.Int32Var(&c.eventLimit.burst, "event-burst", c.eventLimit.burst, "")
-	f.Accept("address", "anonymous-auth", "authentication-token-webhook", "authorization-mode", "bootstrap-kubeconfig",
+	f.Int32Var(&c.apiRateLimit.qps, "kube-api-qps", c.apiRateLimit.qps, "")
+	f.Int32Var(&c.apiRateLimit.burst, "kube-api-burst", c.apiRateLimit.burst, "")
+	f.Int32Var(&c.eventRateLimit.qps, "event-qps", c.eventRateLimit.qps, "")
+	f.Int32Var(&c.eventRateLimit.burst, "event-burst", c.eventRateLimit.burst, "")
+	f.DeclareIgnored("address", "anonymous-auth", "authentication-token-webhook", "authorization-mode", "bootstrap-kubeconfig",
 		"cert-dir", "cgroup-driver", "cgroup-root", "cgroups-per-qos", "cloud-provider", "cluster-dns",
 		"cluster-domain", "cpu-manager-policy", "enforce-node-allocatable",
 		"eviction-hard", "eviction-soft", "eviction-minimum-reclaim", "fail-swap-on", "feature-gates",
@@ -117,9 +117,9 @@ func (c *config) flags(minor int) *controlplane.Flags {
 		"system-cgroups", "system-reserved", "tls-cert-file", "tls-private-key-file", "topology-manager-policy", "v",
 		"vmodule", "volume-plugin-dir")
 	if minor < 27 { // removed along with the remnants of dockershim (cmd/kubelet/app/options/container_runtime.go)
-		f.Accept("container-runtime", "pod-infra-container-image", "network-plugin", "cni-bin-dir", "cni-conf-dir")
+		f.DeclareIgnored("container-runtime", "pod-infra-container-image", "network-plugin", "cni-bin-dir", "cni-conf-dir")
 	} else if minor < 36 {
-		f.Accept("pod-infra-container-image")
+		f.DeclareIgnored("pod-infra-container-image")
 	}
 	return f
 }
@@ -130,21 +130,22 @@ func FlagSet(minor int) *controlplane.Flags {
 	return c.flags(minor)
 }
 
-// configMemo is the kernel memo key for the cache of parsed configurations. Most kubelets in a cluster have the same
+// configCacheKey is the kernel memo key for the cache of parsed configurations. Most kubelets in a cluster have the same
 // flags and file, so these are parsed only once.
-type configMemo struct{}
+type configCacheKey struct{}
 
 type cachedConfig struct {
-	minor      int    // the release's minor version; compared by value because each machine has its own copy of the release
-	file, text string // the path and content of the configuration file
-	config     config
+	// the release's minor version; compared by value because each machine has its own copy of the release
+	minorVersion      int
+	file, fileContent string // the path and content of the configuration file
+	config            config
 }
 
-// configOf returns the configuration of a kubelet that is started with the given arguments.
-func configOf(p *hardware.Process, argv []string, release *api.Release) (config, error) {
+// loadConfig returns the configuration of a kubelet that is started with the given arguments.
+func loadConfig(p *hardware.Process, argv []string, release *api.Release) (config, error) {
 	key := strings.Join(argv, "\x00")
-	known := p.Kernel().Memo(configMemo{}, func() any { return map[string]*cachedConfig{} }).(map[string]*cachedConfig)
-	if have := known[key]; have != nil && have.minor == release.Minor && have.matchesDisk(p) {
+	known := p.Kernel().Memoize(configCacheKey{}, func() any { return map[string]*cachedConfig{} }).(map[string]*cachedConfig)
+	if have := known[key]; have != nil && have.minorVersion == release.Minor && have.matchesDisk(p) {
 		return have.config.withMachineDefaults(p), nil
 	}
 	c := defaultConfig(release)
@@ -162,7 +163,7 @@ func (r *cachedConfig) matchesDisk(p *hardware.Process) bool {
 		return true
 	}
 	text, err := p.Machine().Disk().ReadFile(r.file)
-	return err == nil && string(text) == r.text
+	return err == nil && string(text) == r.fileContent
 }
 
 // withMachineDefaults fills in the defaults that depend on the machine, such as the node name.
@@ -217,12 +218,12 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 		c.statusReportFrequency = c.statusUpdateFrequency
 	}
 	c.labels = map[string]string{}
-	for _, pair := range strings.Split(c.labelText, ",") {
+	for _, pair := range strings.Split(c.nodeLabelsFlag, ",") {
 		if key, value, _ := strings.Cut(pair, "="); key != "" {
 			c.labels[key] = value
 		}
 	}
-	for _, text := range c.registerTaintTexts {
+	for _, text := range c.registerTaintsFlag {
 		taint, err := parseTaint(text)
 		if err != nil {
 			return err
@@ -246,8 +247,8 @@ func parseTaint(text string) (corev1.Taint, error) {
 	return corev1.Taint{}, fmt.Errorf("invalid taint effect: %s", effect)
 }
 
-// Capacity returns a machine's capacity: the given resources, plus defaults for the others.
-func Capacity(given corev1.ResourceList) corev1.ResourceList {
+// CapacityWithDefaults returns a machine's capacity: the given resources, plus defaults for the others.
+func CapacityWithDefaults(given corev1.ResourceList) corev1.ResourceList {
 	return (&Options{Capacity: given}).capacity(0)
 }
 
@@ -286,29 +287,29 @@ func (c *config) readFile(p *hardware.Process) error {
 	if file.RegisterNode != nil {
 		c.registerNode = *file.RegisterNode
 	}
-	c.apiLimit.applyConfig(file.KubeAPIQPS, file.KubeAPIBurst)
-	c.eventLimit.applyConfig(file.EventRecordQPS, file.EventBurst)
+	c.apiRateLimit.applyConfig(file.KubeAPIQPS, file.KubeAPIBurst)
+	c.eventRateLimit.applyConfig(file.EventRecordQPS, file.EventBurst)
 	if file.NodeLeaseDurationSeconds > 0 {
 		c.leaseDuration = time.Duration(file.NodeLeaseDurationSeconds) * time.Second
 	}
 	if longest := file.CrashLoopBackOff.MaxContainerRestartPeriod; longest != nil {
-		override(&c.crashLoopMax, *longest)
+		overrideIfPositive(&c.maxCrashLoopBackoff, *longest)
 	}
-	if override(&c.statusUpdateFrequency, file.NodeStatusUpdateFrequency) {
+	if overrideIfPositive(&c.statusUpdateFrequency, file.NodeStatusUpdateFrequency) {
 		// if only the update frequency is set, it is also the report frequency
 		c.statusReportFrequency = c.statusUpdateFrequency
 	}
-	override(&c.statusReportFrequency, file.NodeStatusReportFrequency)
-	override(&c.syncFrequency, file.SyncFrequency)
-	override(&c.fileCheckFrequency, file.FileCheckFrequency)
-	override(&c.shutdownGrace, file.ShutdownGracePeriod)
-	override(&c.shutdownGraceCritical, file.ShutdownGracePeriodCriticalPods)
+	overrideIfPositive(&c.statusReportFrequency, file.NodeStatusReportFrequency)
+	overrideIfPositive(&c.syncFrequency, file.SyncFrequency)
+	overrideIfPositive(&c.fileCheckFrequency, file.FileCheckFrequency)
+	overrideIfPositive(&c.shutdownGrace, file.ShutdownGracePeriod)
+	overrideIfPositive(&c.shutdownGraceCritical, file.ShutdownGracePeriodCriticalPods)
 	c.thresholdsErr = configfile.CheckThresholds(file)
 	return nil
 }
 
-// override sets *to if from is positive, and reports whether it did.
-func override(to *time.Duration, from metav1.Duration) bool {
+// overrideIfPositive sets *to if from is positive, and reports whether it did.
+func overrideIfPositive(to *time.Duration, from metav1.Duration) bool {
 	if from.Duration > 0 {
 		*to = from.Duration
 	}

@@ -37,7 +37,7 @@ func TestKubeletExitsOnInvalidConfigFile(t *testing.T) {
 		"": `kubelet config file "/config" was empty`,
 	} {
 		p := processWithConfig(t, text)
-		_, err := configOf(p, []string{"--config=/config"}, api.ReleaseOf(36))
+		_, err := loadConfig(p, []string{"--config=/config"}, api.ReleaseOf(36))
 		if want == "" {
 			assert.NoError(t, err, text)
 			continue
@@ -48,12 +48,12 @@ func TestKubeletExitsOnInvalidConfigFile(t *testing.T) {
 }
 
 func TestKubeletToleratesUnknownConfigFields(t *testing.T) {
-	c, err := configOf(processWithConfig(t, packages.KubeletConfig+"maxPod: 7\nmaxPods: 8\n"), []string{"--config=/config"},
+	c, err := loadConfig(processWithConfig(t, packages.KubeletConfig+"maxPod: 7\nmaxPods: 8\n"), []string{"--config=/config"},
 		api.ReleaseOf(36))
 	require.NoError(t, err)
 	assert.EqualError(t, c.strictDecodeErr, `strict decoding error: unknown field "maxPod"`)
 	assert.Equal(t, int64(8), c.maxPods)
-	c, err = configOf(processWithConfig(t, packages.KubeletConfig+"memorySwap: {swap: no}\n"), []string{"--config=/config"},
+	c, err = loadConfig(processWithConfig(t, packages.KubeletConfig+"memorySwap: {swap: no}\n"), []string{"--config=/config"},
 		api.ReleaseOf(36))
 	require.NoError(t, err)
 	assert.EqualError(t, c.strictDecodeErr, `strict decoding error: unknown field "memorySwap.swap"`)
@@ -70,7 +70,7 @@ func TestKubeletExitsOnInvalidEvictionThresholds(t *testing.T) {
 		"evictionSoft: {memory.available: 5Mi}": "failed to create kubelet: grace period must be specified for the soft " +
 			"eviction threshold memory.available",
 	} {
-		_, err := configOf(processWithConfig(t, packages.KubeletConfig+text+"\n"), []string{"--config=/config"}, api.ReleaseOf(36))
+		_, err := loadConfig(processWithConfig(t, packages.KubeletConfig+text+"\n"), []string{"--config=/config"}, api.ReleaseOf(36))
 		if want == "" {
 			assert.NoError(t, err, text)
 			continue
@@ -95,7 +95,7 @@ func TestKubeletExitsOnWrongRuntimeEndpoint(t *testing.T) {
 		"http:///run/containerd/containerd.sock": `protocol "http" not supported`,
 	} {
 		p := processWithConfig(t, packages.KubeletConfig+"containerRuntimeEndpoint: "+strconv.Quote(endpoint)+"\n")
-		c, err := configOf(p, []string{"--config=/config"}, api.ReleaseOf(36))
+		c, err := loadConfig(p, []string{"--config=/config"}, api.ReleaseOf(36))
 		require.NoError(t, err)
 		err = c.checkEndpoints()
 		if want == "" {
@@ -105,9 +105,9 @@ func TestKubeletExitsOnWrongRuntimeEndpoint(t *testing.T) {
 		assert.EqualError(t, err, want)
 	}
 	b := newFixture(t, 1)
-	b.args = append(b.args, "--container-runtime-endpoint=unix:///run/nope.sock")
+	b.kubeletArgs = append(b.kubeletArgs, "--container-runtime-endpoint=unix:///run/nope.sock")
 	b.startKubelet()
-	b.run(time.Second)
+	b.runFor(time.Second)
 	assert.False(t, b.kubelet.Alive())
 	words := b.machine.ExitErrors("kubelet")
 	require.NotEmpty(t, words)
@@ -122,5 +122,5 @@ func processWithConfig(t *testing.T, text string) *hardware.Process {
 	m := hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "a"})
 	require.NoError(t, m.Disk().WriteFileSync("/config", []byte(text)))
 	m.PowerOn()
-	return m.Start("kubelet", func(*hardware.Process) {})
+	return m.StartProcess("kubelet", func(*hardware.Process) {})
 }

@@ -22,10 +22,10 @@ import (
 func (kl *Kubelet) syncContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 	status containerd.PodStatus) (done int, err error) {
 	a := kl.computeActions(pod, &status)
-	a.exited = exitedRuns(&status)
+	a.lastExitedContainers = lastExitedContainers(&status)
 	if a.createSandbox && a.sandboxChanged {
-		kl.record(pod, corev1.EventTypeNormal, "SandboxChanged", "Pod sandbox changed, it will be killed and re-created.",
-			sim.Event{Level: sim.Detail})
+		kl.recordPodEvent(pod, corev1.EventTypeNormal, "SandboxChanged", "Pod sandbox changed, it will be killed and re-created.",
+			sim.Event{Level: sim.LevelDetail})
 	}
 	if a.killPod {
 		if len(status.Sandboxes) > 0 {
@@ -41,23 +41,23 @@ func (kl *Kubelet) syncContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 		}
 		done++
 	}
-	sandbox, err := kl.sandboxFor(p, pod, &a, status.Sandboxes)
+	sandbox, err := kl.ensureSandbox(p, pod, &a, status.Sandboxes)
 	if err != nil || sandbox == nil {
 		return done, err
 	}
 	if a.createSandbox {
 		done++
 	}
-	started, err := kl.startAll(p, w, pod, sandbox, &a)
+	started, err := kl.startContainers(p, w, pod, sandbox, &a)
 	return done + started, err
 }
 
-// exitedRuns returns the newest exited run of each container, by name. It is called before anything is killed, so the
+// lastExitedContainers returns the newest exited run of each container, by name. It is called before anything is killed, so the
 // backoff for a container that the kubelet kills is based on the previous run's exit.
-func exitedRuns(status *containerd.PodStatus) map[string]*containerd.Container {
+func lastExitedContainers(status *containerd.PodStatus) map[string]*containerd.Container {
 	var runs map[string]*containerd.Container
 	for _, c := range status.Containers {
-		if c.State == containerd.Exited && runs[c.Name] == nil {
+		if c.State == containerd.ContainerExited && runs[c.Name] == nil {
 			if runs == nil {
 				runs = map[string]*containerd.Container{}
 			}
@@ -67,8 +67,8 @@ func exitedRuns(status *containerd.PodStatus) map[string]*containerd.Container {
 	return runs
 }
 
-// sandboxFor creates the pod's sandbox or returns the existing one. It returns nil if the pod should have no sandbox.
-func (kl *Kubelet) sandboxFor(p *sim.Proc, pod *corev1.Pod, a *podActions,
+// ensureSandbox creates the pod's sandbox or returns the existing one. It returns nil if the pod should have no sandbox.
+func (kl *Kubelet) ensureSandbox(p *sim.Proc, pod *corev1.Pod, a *podActions,
 	before []*containerd.Sandbox) (*containerd.Sandbox, error) {
 	if !a.createSandbox {
 		if len(before) > 0 && before[0].Ready {
@@ -76,10 +76,10 @@ func (kl *Kubelet) sandboxFor(p *sim.Proc, pod *corev1.Pod, a *podActions,
 		}
 		return nil, nil
 	}
-	sandbox, err := kl.createSandbox(p, pod, a.attempt)
+	sandbox, err := kl.createSandbox(p, pod, a.sandboxAttempt)
 	if err != nil {
-		kl.record(pod, corev1.EventTypeWarning, "FailedCreatePodSandBox", "Failed to create pod sandbox: "+err.Error(),
-			sim.Event{Level: sim.Detail})
+		kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedCreatePodSandBox", "Failed to create pod sandbox: "+err.Error(),
+			sim.Event{Level: sim.LevelDetail})
 		return nil, fmt.Errorf("failed to %q for %q with CreatePodSandboxError: %w", "CreatePodSandbox", pod.Name, err)
 	}
 	kl.status.setReadyToStart(pod)
@@ -87,14 +87,14 @@ func (kl *Kubelet) sandboxFor(p *sim.Proc, pod *corev1.Pod, a *podActions,
 	return sandbox, nil
 }
 
-// startAll starts the containers listed in the actions, and returns how many started. Only a failure to start an init
+// startContainers starts the containers listed in the actions, and returns how many started. Only a failure to start an init
 // container blocks the containers after it.
-func (kl *Kubelet) startAll(p *sim.Proc, w *podWorker, pod *corev1.Pod, sandbox *containerd.Sandbox,
+func (kl *Kubelet) startContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod, sandbox *containerd.Sandbox,
 	a *podActions) (done int, failed error) {
 	begin := func(spec *corev1.Container) bool {
-		err := kl.startContainer(p, w, &startSpec{pod, spec, sandbox, a.exited[spec.Name]})
+		err := kl.startContainer(p, w, &containerStartSpec{pod, spec, sandbox, a.lastExitedContainers[spec.Name]})
 		if err != nil {
-			failed = firstExpiry(failed, err)
+			failed = earliestBackoffError(failed, err)
 			return false
 		}
 		done++
@@ -114,16 +114,16 @@ func (kl *Kubelet) startAll(p *sim.Proc, w *podWorker, pod *corev1.Pod, sandbox 
 	return done, failed
 }
 
-// startSpec holds what is needed to start one container.
-type startSpec struct {
+// containerStartSpec holds what is needed to start one container.
+type containerStartSpec struct {
 	pod        *corev1.Pod
 	spec       *corev1.Container
 	sandbox    *containerd.Sandbox
 	lastExited *containerd.Container // the container's last exited run; nil if there is none
 }
 
-// firstExpiry returns whichever error's backoff expires first (kubecontainer.MinBackoffExpiration).
-func firstExpiry(a, b error) error {
+// earliestBackoffError returns whichever error's backoff expires first (kubecontainer.MinBackoffExpiration).
+func earliestBackoffError(a, b error) error {
 	if a == nil {
 		return b
 	}
@@ -151,8 +151,8 @@ func (kl *Kubelet) dropOldSandboxes(p *sim.Proc, before []*containerd.Sandbox) {
 
 // startContainer starts one container. If that fails, for example because of a backoff or an image pull error, the
 // failure becomes the container's waiting reason.
-func (kl *Kubelet) startContainer(p *sim.Proc, w *podWorker, o *startSpec) error {
-	code, err := kl.tryStart(p, w, o)
+func (kl *Kubelet) startContainer(p *sim.Proc, w *podWorker, o *containerStartSpec) error {
+	code, err := kl.tryStartContainer(p, w, o)
 	if err == nil {
 		delete(w.waitingReasons, o.spec.Name)
 		return nil
@@ -166,22 +166,22 @@ func (kl *Kubelet) startContainer(p *sim.Proc, w *podWorker, o *startSpec) error
 
 // recordStartFailure records an Event for a container that could not be created or started.
 func (kl *Kubelet) recordStartFailure(in containerRef, err error) {
-	kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", "Error: "+err.Error(), sim.Event{Level: traceLevelFor(in.pod),
+	kl.recordContainerEvent(in, corev1.EventTypeWarning, "Failed", "Error: "+err.Error(), sim.Event{Level: traceLevelFor(in.pod),
 		Message: "container " + in.container + " cannot start: " + err.Error()})
 }
 
-func (kl *Kubelet) tryStart(p *sim.Proc, w *podWorker, o *startSpec) (code string, err error) {
+func (kl *Kubelet) tryStartContainer(p *sim.Proc, w *podWorker, o *containerStartSpec) (code string, err error) {
 	pod, spec := o.pod, o.spec
-	status, err := kl.runtime.Status(w.uid)
+	status, err := kl.runtime.PodStatus(w.uid)
 	if err != nil {
 		return "RunContainerError", err
 	}
-	last := latestRun(&status, spec.Name)
+	last := newestContainerInstance(&status, spec.Name)
 	in := containerRef{pod, spec.Name}
-	if err := kl.crashBackoff(pod, spec, o.lastExited); err != nil {
+	if err := kl.checkCrashLoopBackoff(pod, spec, o.lastExited); err != nil {
 		return "CrashLoopBackOff", err
 	}
-	behavior, err := kl.runtime.Behavior(pod, spec)
+	behavior, err := kl.runtime.ContainerBehavior(pod, spec)
 	if err != nil {
 		return "CreateContainerConfigError", err
 	}
@@ -196,38 +196,38 @@ func (kl *Kubelet) tryStart(p *sim.Proc, w *podWorker, o *startSpec) (code strin
 	if last != nil {
 		attempt = last.Attempt + 1
 	}
-	c, err := kl.runtime.CreateContainer(p, kl.configOf(o, attempt, behavior))
+	c, err := kl.runtime.CreateContainer(p, kl.generateContainerConfig(o, attempt, behavior))
 	if err != nil {
 		kl.recordStartFailure(in, err)
 		return "CreateContainerError", err
 	}
-	kl.recordForContainer(in, corev1.EventTypeNormal, "Created", kl.lifecycleMessage("created", spec.Name), sim.Event{Level: sim.Detail})
+	kl.recordContainerEvent(in, corev1.EventTypeNormal, "Created", kl.containerEventMessage("created", spec.Name), sim.Event{Level: sim.LevelDetail})
 	if err := kl.runtime.StartContainer(p, c); err != nil {
 		kl.recordStartFailure(in, err)
-		kl.dropOldRuns(p, w.uid, spec.Name)
+		kl.removeOldExitedContainers(p, w.uid, spec.Name)
 		return "RunContainerError", err
 	}
-	kl.recordStarted(pod, spec, c)
-	kl.dropOldRuns(p, w.uid, spec.Name)
-	return "PostStartHookError", kl.postStart(p, pod, spec, c)
+	kl.recordContainerStarted(pod, spec, c)
+	kl.removeOldExitedContainers(p, w.uid, spec.Name)
+	return "PostStartHookError", kl.runPostStartHook(p, pod, spec, c)
 }
 
-// configOf builds the runtime configuration for a container (generateContainerConfig).
-func (kl *Kubelet) configOf(o *startSpec, attempt int, behavior containerd.Behavior) containerd.Config {
+// generateContainerConfig builds the runtime configuration for a container (generateContainerConfig).
+func (kl *Kubelet) generateContainerConfig(o *containerStartSpec, attempt int, behavior containerd.ContainerBehavior) containerd.ContainerConfig {
 	pod := o.pod
 	spec := o.spec
 	sandbox := o.sandbox
 	worker := kl.workers.get(pod.UID) // capture the worker rather than the pod object, which soon goes stale
 	variables := worker.environ(o)
-	config := containerd.Config{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
-		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: argvOf(spec, variables), ArgsOnly: len(spec.Command) == 0,
-		Dir: spec.WorkingDir, Env: variables, Behavior: behavior,
+	config := containerd.ContainerConfig{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
+		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: expandCommandAndArgs(spec, variables), ArgsOnly: len(spec.Command) == 0,
+		WorkingDir: spec.WorkingDir, Env: variables, Behavior: behavior,
 		Stdin: spec.Stdin, StdinOnce: spec.StdinOnce, TTY: spec.TTY,
 		RunsToCompletion: containerd.RunsToCompletion(pod, spec.Name), ServiceAccount: pod.Spec.ServiceAccountName, HostNetwork: pod.Spec.HostNetwork,
-		Hash: kl.containerHash(spec), Mounts: kl.mountsOf(pod, spec), Limits: spec.Resources.Limits,
-		MessageFile:    spec.TerminationMessagePath,
-		MessageFromLog: spec.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError,
-		User:           userOf(pod, spec), SharesProcessNamespace: sharesProcessNamespace(pod, spec.Name),
+		SpecHash: kl.containerHash(spec), Mounts: kl.containerMounts(pod, spec), Limits: spec.Resources.Limits,
+		TerminationMessagePath:    spec.TerminationMessagePath,
+		TerminationMessageFromLog: spec.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError,
+		User:                      containerUserAndGroups(pod, spec), SharesProcessNamespace: sharesProcessNamespace(pod, spec.Name),
 		WriteKubeletFiles: func(hostPath func(string) string) { kl.writeContainerFiles(worker.pod, sandbox, hostPath) }}
 	for i := range spec.Ports {
 		switch port := &spec.Ports[i]; port.Protocol {
@@ -245,19 +245,19 @@ func (kl *Kubelet) configOf(o *startSpec, attempt int, behavior containerd.Behav
 	return config
 }
 
-// recordStarted records the Started Event. Only restarts are shown in the timeline.
-func (kl *Kubelet) recordStarted(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) {
-	trace := sim.Event{Level: sim.Detail, Related: "node/" + kl.config.nodeName}
+// recordContainerStarted records the Started Event. Only restarts are shown in the timeline.
+func (kl *Kubelet) recordContainerStarted(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) {
+	trace := sim.Event{Level: sim.LevelDetail, Related: "node/" + kl.config.nodeName}
 	trace.Message = "container " + spec.Name + " started"
 	if c.Attempt > 0 {
 		trace.Level = traceLevelFor(pod)
 		trace.Message = fmt.Sprintf("container %s started again, restart %d", spec.Name, c.Attempt)
 	}
-	kl.recordForContainer(containerRef{pod, spec.Name}, corev1.EventTypeNormal, "Started", kl.lifecycleMessage("started", spec.Name), trace)
+	kl.recordContainerEvent(containerRef{pod, spec.Name}, corev1.EventTypeNormal, "Started", kl.containerEventMessage("started", spec.Name), trace)
 }
 
-// lifecycleMessage returns the message of a Created or Started Event, as worded in the kubelet's release.
-func (kl *Kubelet) lifecycleMessage(what, name string) string {
+// containerEventMessage returns the message of a Created or Started Event, as worded in the kubelet's release.
+func (kl *Kubelet) containerEventMessage(what, name string) string {
 	switch minor := kl.options.Release.Minor; {
 	case minor >= 35:
 		return "Container " + what
@@ -269,15 +269,15 @@ func (kl *Kubelet) lifecycleMessage(what, name string) string {
 	return "Started container " + name
 }
 
-// dropOldRuns removes all exited runs of a container except the newest (pod_container_deletor.go, containersToKeep 1).
-func (kl *Kubelet) dropOldRuns(p *sim.Proc, uid types.UID, name string) {
-	status, err := kl.runtime.Status(uid)
+// removeOldExitedContainers removes all exited runs of a container except the newest (pod_container_deletor.go, containersToKeep 1).
+func (kl *Kubelet) removeOldExitedContainers(p *sim.Proc, uid types.UID, name string) {
+	status, err := kl.runtime.PodStatus(uid)
 	if err != nil {
 		return
 	}
 	dead := 0
 	for _, c := range append([]*containerd.Container(nil), status.Containers...) {
-		if c.Name != name || c.State != containerd.Exited {
+		if c.Name != name || c.State != containerd.ContainerExited {
 			continue
 		}
 		dead++
@@ -287,24 +287,24 @@ func (kl *Kubelet) dropOldRuns(p *sim.Proc, uid types.UID, name string) {
 	}
 }
 
-// crashBackoff returns an error if a recently exited container must wait before it restarts (doBackOff).
-func (kl *Kubelet) crashBackoff(pod *corev1.Pod, spec *corev1.Container, last *containerd.Container) error {
-	if last == nil || last.State != containerd.Exited {
+// checkCrashLoopBackoff returns an error if a recently exited container must wait before it restarts (doBackOff).
+func (kl *Kubelet) checkCrashLoopBackoff(pod *corev1.Pod, spec *corev1.Container, last *containerd.Container) error {
+	if last == nil || last.State != containerd.ContainerExited {
 		return nil
 	}
 	// the key includes the image, so changing the image resets the backoff
 	key, now := spec.Name+"/"+spec.Image+"/"+string(pod.UID), kl.kernel.Now()
-	if kl.restartBackoff.remaining(key, last.Finished, now) > 0 {
+	if kl.restartBackoff.remaining(key, last.FinishedSimTime, now) > 0 {
 		wait := kl.restartBackoff.delay(key)
-		kl.recordForContainer(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
+		kl.recordContainerEvent(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
 			fmt.Sprintf("Back-off restarting failed container %s in pod %s", spec.Name, formatPod(pod)),
-			sim.Event{Level: sim.Detail, Message: fmt.Sprintf("waits %s since the exit before it starts container %s again",
+			sim.Event{Level: sim.LevelDetail, Message: fmt.Sprintf("waits %s since the exit before it starts container %s again",
 				wait, spec.Name)})
-		return &backoffError{until: last.Finished.Add(wait),
+		return &backoffError{until: last.FinishedSimTime.Add(wait),
 			message: fmt.Sprintf("back-off %s restarting failed container=%s pod=%s",
 				wait, spec.Name, formatPod(pod))}
 	}
-	kl.restartBackoff.next(key, last.Finished, now)
+	kl.restartBackoff.increaseDelay(key, last.FinishedSimTime, now)
 	return nil
 }
 
@@ -323,12 +323,12 @@ func (kl *Kubelet) checkImageName(image string) error {
 // ensureImage pulls the container's image if its pull policy requires that (pkg/kubelet/images/image_manager.go
 // EnsureImageExists).
 func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container,
-	b containerd.Behavior) (string, error) {
+	b containerd.ContainerBehavior) (string, error) {
 	in := containerRef{pod, spec.Name}
 	if err := kl.checkImageName(spec.Image); err != nil {
 		err = fmt.Errorf("Failed to apply default image tag %q: couldn't parse image name %[1]q: %w", spec.Image, err)
-		kl.recordForContainer(in, corev1.EventTypeWarning, "InspectFailed", err.Error(), sim.Event{Level: traceLevelFor(pod)})
-		kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", "Error: InvalidImageName", sim.Event{Level: sim.Detail})
+		kl.recordContainerEvent(in, corev1.EventTypeWarning, "InspectFailed", err.Error(), sim.Event{Level: traceLevelFor(pod)})
+		kl.recordContainerEvent(in, corev1.EventTypeWarning, "Failed", "Error: InvalidImageName", sim.Event{Level: sim.LevelDetail})
 		return "InvalidImageName", err
 	}
 	present := kl.runtime.HasImage(spec.Image, b)
@@ -338,38 +338,38 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 			access = " and can be accessed by the pod"
 		}
 		message := "Container image " + strconv.Quote(spec.Image) + " already present on machine" + access
-		kl.recordForContainer(in, corev1.EventTypeNormal, "Pulled", message, sim.Event{Level: sim.Detail})
+		kl.recordContainerEvent(in, corev1.EventTypeNormal, "Pulled", message, sim.Event{Level: sim.LevelDetail})
 		return "", nil
 	}
 	if spec.ImagePullPolicy == corev1.PullNever {
 		message := fmt.Sprintf("Container image %q is not present with pull policy of Never", spec.Image)
-		kl.recordForContainer(in, corev1.EventTypeWarning, "ErrImageNeverPull", message, sim.Event{Level: sim.Detail})
+		kl.recordContainerEvent(in, corev1.EventTypeWarning, "ErrImageNeverPull", message, sim.Event{Level: sim.LevelDetail})
 		return "ErrImageNeverPull", errors.New(message)
 	}
 	key := spec.Image + "/" + string(pod.UID)
 	entry := kl.pullBackoff.entries[key]
 	if entry != nil && kl.kernel.Now().Sub(entry.updated) < entry.delay {
 		message := fmt.Sprintf("Back-off pulling image %q", spec.Image)
-		kl.recordForContainer(in, corev1.EventTypeNormal, "BackOff", message, sim.Event{Level: sim.Detail})
-		kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", "Error: ImagePullBackOff", sim.Event{Level: sim.Detail})
-		return "ImagePullBackOff", fmt.Errorf("%s: ErrImagePull: %w", message, containerd.ErrPull(spec.Image))
+		kl.recordContainerEvent(in, corev1.EventTypeNormal, "BackOff", message, sim.Event{Level: sim.LevelDetail})
+		kl.recordContainerEvent(in, corev1.EventTypeWarning, "Failed", "Error: ImagePullBackOff", sim.Event{Level: sim.LevelDetail})
+		return "ImagePullBackOff", fmt.Errorf("%s: ErrImagePull: %w", message, containerd.ImagePullError(spec.Image))
 	}
 	quoted := strconv.Quote(spec.Image)
-	kl.recordForContainer(in, corev1.EventTypeNormal, "Pulling", "Pulling image "+quoted,
-		sim.Event{Level: sim.Detail})
+	kl.recordContainerEvent(in, corev1.EventTypeNormal, "Pulling", "Pulling image "+quoted,
+		sim.Event{Level: sim.LevelDetail})
 	took, err := kl.runtime.PullImage(p, spec.Image, b)
 	if err != nil {
-		kl.pullBackoff.next(key, kl.kernel.Now(), kl.kernel.Now())
+		kl.pullBackoff.increaseDelay(key, kl.kernel.Now(), kl.kernel.Now())
 		trace := sim.Event{Level: traceLevelFor(pod)}
 		if p.Canceled() { // the pull was canceled because the pod is terminating
-			trace.Level = sim.Detail
+			trace.Level = sim.LevelDetail
 		}
-		kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", fmt.Sprintf("Failed to pull image %q: %v", spec.Image, err), trace)
-		kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", "Error: ErrImagePull", sim.Event{Level: sim.Detail})
+		kl.recordContainerEvent(in, corev1.EventTypeWarning, "Failed", fmt.Sprintf("Failed to pull image %q: %v", spec.Image, err), trace)
+		kl.recordContainerEvent(in, corev1.EventTypeWarning, "Failed", "Error: ErrImagePull", sim.Event{Level: sim.LevelDetail})
 		return "ErrImagePull", err
 	}
 	span := took.Round(time.Millisecond).String()
-	kl.recordForContainer(in, corev1.EventTypeNormal, "Pulled", "Successfully pulled image "+quoted+" in "+span+" ("+span+
-		" including waiting). Image size: 1000000 bytes.", sim.Event{Level: sim.Detail})
+	kl.recordContainerEvent(in, corev1.EventTypeNormal, "Pulled", "Successfully pulled image "+quoted+" in "+span+" ("+span+
+		" including waiting). Image size: 1000000 bytes.", sim.Event{Level: sim.LevelDetail})
 	return "", nil
 }

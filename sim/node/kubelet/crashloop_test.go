@@ -35,9 +35,9 @@ func TestCrashLoopWaitsAsRecorded(t *testing.T) {
 	windows := [][2]float64{{0.06, 1.1}, {10, 15.1}, {20, 30.1}, {40, 60.1}, {80, 91.1}, {160, 182}, {300, 332}}
 	for seed := range uint64(6) {
 		b := newFixture(t, seed)
-		b.run(5 * time.Second)
-		b.put(testPod("crash", "sleep 1; exit 1", ""))
-		b.run(16 * time.Minute)
+		b.runFor(5 * time.Second)
+		b.putPod(testPod("crash", "sleep 1; exit 1", ""))
+		b.runFor(16 * time.Minute)
 		delays := b.restartDelays("pod/default/crash")
 		require.GreaterOrEqual(t, len(delays), len(windows))
 		for i, w := range windows {
@@ -50,9 +50,9 @@ func TestCrashLoopWaitsAsRecorded(t *testing.T) {
 func TestOldReleasesRestartOnWorkerRetryPeriod(t *testing.T) {
 	b := newFixture(t, 1)
 	b.release = api.ReleaseOf(31)
-	b.run(5 * time.Second)
-	b.put(testPod("crash", "exit 1", ""))
-	b.run(4 * time.Minute)
+	b.runFor(5 * time.Second)
+	b.putPod(testPod("crash", "exit 1", ""))
+	b.runFor(4 * time.Minute)
 	delays := b.restartDelays("pod/default/crash")
 	require.Greater(t, len(delays), 3)
 	assert.Greater(t, delays[1], 10.0)
@@ -64,9 +64,9 @@ func TestOldReleasesRestartOnWorkerRetryPeriod(t *testing.T) {
 // at 10s.
 func TestBackOffResetsAfterTenMinutesOfRunning(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
-	b.put(testPod("reset", "", "runs=620s exits=1"))
-	b.run(45 * time.Minute)
+	b.runFor(5 * time.Second)
+	b.putPod(testPod("reset", "", "runs=620s exits=1"))
+	b.runFor(45 * time.Minute)
 	delays := b.restartDelays("pod/default/reset")
 	require.GreaterOrEqual(t, len(delays), 3)
 	for _, d := range delays {
@@ -77,10 +77,10 @@ func TestBackOffResetsAfterTenMinutesOfRunning(t *testing.T) {
 // Recorded in truth/kubelet 01: pull attempts at 0, 11, 39, 89 and 180 seconds.
 func TestFailedPullsBackOffExponentially(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
-	b.put(testPod("nosuch", "", "pulls=fail"))
+	b.runFor(5 * time.Second)
+	b.putPod(testPod("nosuch", "", "pulls=fail"))
 	began := b.kernel.Now()
-	b.run(4 * time.Minute)
+	b.runFor(4 * time.Minute)
 	var tries []float64
 	for _, e := range b.kernel.Trace().Events() {
 		if e.Reason == "Pulling" {

@@ -21,7 +21,7 @@ func unstartedEphemeralContainers(pod *corev1.Pod, status *containerd.PodStatus)
 	for i := range pod.Spec.EphemeralContainers {
 		spec := ephemeralContainer(pod, i)
 		old := findContainerStatus(pod.Status.EphemeralContainerStatuses, spec.Name)
-		if latestRun(status, spec.Name) == nil && (old == nil || old.ContainerID == "") {
+		if newestContainerInstance(status, spec.Name) == nil && (old == nil || old.ContainerID == "") {
 			list = append(list, spec)
 		}
 	}
@@ -29,10 +29,10 @@ func unstartedEphemeralContainers(pod *corev1.Pod, status *containerd.PodStatus)
 }
 
 // ephemeralStatuses returns the statuses of the pod's ephemeral containers.
-func (c *statusBuilder) ephemeralStatuses() []corev1.ContainerStatus {
+func (c *podStatusBuilder) ephemeralStatuses() []corev1.ContainerStatus {
 	var specs []corev1.Container
 	for i := range c.pod.Spec.EphemeralContainers {
 		specs = append(specs, *ephemeralContainer(c.pod, i))
 	}
-	return c.appendContainerStatuses(specs, c.old.EphemeralContainerStatuses, false)
+	return c.appendContainerStatuses(specs, c.oldStatus.EphemeralContainerStatuses, false)
 }

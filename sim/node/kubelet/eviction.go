@@ -18,72 +18,72 @@ import (
 // memory and PID pressure, local storage limits, and space freed by removing images.
 
 const (
-	evictionPeriod     = 10 * time.Second // evictionMonitoringPeriod (pkg/kubelet/kubelet.go)
-	pressureTransition = 5 * time.Minute  // evictionPressureTransitionPeriod (apis/config/v1beta1/defaults.go)
-	podCleanupPoll     = 1250 * time.Millisecond
-	podCleanupTimeout  = 30 * time.Second
-	killPodTimeout     = 10 * time.Second // the minimum timeout in killPodNow
-	evictedReason      = "Evicted"
+	evictionPeriod           = 10 * time.Second // evictionMonitoringPeriod (pkg/kubelet/kubelet.go)
+	pressureTransitionPeriod = 5 * time.Minute  // evictionPressureTransitionPeriod (apis/config/v1beta1/defaults.go)
+	podCleanupPollInterval   = 1250 * time.Millisecond
+	podCleanupTimeout        = 30 * time.Second
+	killPodTimeout           = 10 * time.Second // the minimum timeout in killPodNow
+	evictedReason            = "Evicted"
 )
 
-// containerUsage is the disk usage of a container that writes nothing. An estimate; not measured.
-const containerUsage = "24Ki"
+// idleContainerDiskUsage is the disk usage of a container that writes nothing. An estimate; not measured.
+const idleContainerDiskUsage = "24Ki"
 
 // evictionManager monitors the disk and evicts pods while it is full.
 type evictionManager struct {
-	kl               *Kubelet
+	kubelet          *Kubelet
 	lastObservedFull sim.Time    // when the disk was last observed to be full; 0 if never
-	cause            sim.EventID // the event that filled the disk or freed space on it
+	diskChangeEvent  sim.EventID // the event that filled the disk or freed space on it
 	reclaiming       bool
 }
 
 // diskPressure reports whether the node has the DiskPressure condition, and starts evictions if the disk is full.
 func (m *evictionManager) diskPressure() bool {
-	now := m.kl.kernel.Now()
-	full, since, cause := m.kl.machine.Disk().FullSince()
-	m.cause = cause
+	now := m.kubelet.kernel.Now()
+	full, since, cause := m.kubelet.machine.Disk().FullSince()
+	m.diskChangeEvent = cause
 	if full {
-		if tick := lastTick(m.kl.loopStart, now, evictionPeriod); tick >= since {
+		if tick := lastTick(m.kubelet.syncLoopStartTime, now, evictionPeriod); tick >= since {
 			m.lastObservedFull = tick
 			if !m.reclaiming {
 				m.reclaiming = true
-				m.kl.scope.Go("eviction manager", m.reclaim)
+				m.kubelet.scope.Go("eviction manager", m.reclaim)
 			}
 		}
 	}
-	return m.lastObservedFull != 0 && now.Sub(m.lastObservedFull) < pressureTransition
+	return m.lastObservedFull != 0 && now.Sub(m.lastObservedFull) < pressureTransitionPeriod
 }
 
 // reclaim evicts pods for as long as the disk is full (synchronize, waitForPodsCleanup).
 func (m *evictionManager) reclaim(p *sim.Proc) {
-	for m.kl.machine.Disk().Full() {
+	for m.kubelet.machine.Disk().Full() {
 		m.lastObservedFull = p.Now()
-		p.Because(m.cause)
-		m.kl.recordNode(corev1.EventTypeWarning, "EvictionThresholdMet", "Attempting to reclaim ephemeral-storage",
-			sim.Event{Level: sim.Detail})
-		w := m.victim()
+		p.SetCause(m.diskChangeEvent)
+		m.kubelet.recordNodeEvent(corev1.EventTypeWarning, "EvictionThresholdMet", "Attempting to reclaim ephemeral-storage",
+			sim.Event{Level: sim.LevelDetail})
+		w := m.nextPodToEvict()
 		if w == nil {
 			p.Sleep(evictionPeriod)
 			continue
 		}
 		m.evict(p, w)
 		for began := p.Now(); !w.finished && p.Now().Sub(began) < podCleanupTimeout; {
-			p.Sleep(podCleanupPoll)
+			p.Sleep(podCleanupPollInterval)
 		}
 	}
 	m.reclaiming = false
 }
 
-// victim returns the next pod to evict (rankDiskPressureFunc): pods that exceed their requests come first, then those
+// nextPodToEvict returns the next pod to evict (rankDiskPressureFunc): pods that exceed their requests come first, then those
 // with the lowest priority.
-func (m *evictionManager) victim() *podWorker {
+func (m *evictionManager) nextPodToEvict() *podWorker {
 	exceeds := func(pod *corev1.Pod) bool {
-		asked, usage := podRequest(pod, corev1.ResourceEphemeralStorage), resource.MustParse(containerUsage)
+		asked, usage := podRequest(pod, corev1.ResourceEphemeralStorage), resource.MustParse(idleContainerDiskUsage)
 		return usage.Cmp(asked) > 0
 	}
 	var first *podWorker
-	for _, known := range m.kl.podManager.order {
-		w := m.kl.workers.get(known.pod.UID)
+	for _, known := range m.kubelet.podManager.podsInArrivalOrder {
+		w := m.kubelet.workers.get(known.pod.UID)
 		if w == nil || w.terminating || isCritical(known.pod) {
 			continue
 		}
@@ -103,20 +103,20 @@ func priorityOf(pod *corev1.Pod) int32 {
 }
 
 func (m *evictionManager) evict(p *sim.Proc, w *podWorker) {
-	capacity := m.kl.node.capacity[corev1.ResourceEphemeralStorage]
+	capacity := m.kubelet.node.capacity[corev1.ResourceEphemeralStorage]
 	message := fmt.Sprintf("The node was low on resource: ephemeral-storage. Threshold quantity: %s, available: 0. ",
 		resource.NewQuantity(capacity.Value()/10, resource.BinarySI))
 	for i := range w.pod.Spec.Containers {
 		c := &w.pod.Spec.Containers[i]
 		if asked, usage := c.Resources.Requests[corev1.ResourceEphemeralStorage],
-			resource.MustParse(containerUsage); usage.Cmp(asked) > 0 {
+			resource.MustParse(idleContainerDiskUsage); usage.Cmp(asked) > 0 {
 			message += fmt.Sprintf("Container %s was using %s, request is %s, has larger consumption of ephemeral-storage. ",
-				c.Name, containerUsage, asked.String())
+				c.Name, idleContainerDiskUsage, asked.String())
 		}
 	}
-	m.kl.record(w.pod, corev1.EventTypeWarning, evictedReason, message, sim.Event{Level: traceLevelFor(w.pod)})
+	m.kubelet.recordPodEvent(w.pod, corev1.EventTypeWarning, evictedReason, message, sim.Event{Level: traceLevelFor(w.pod)})
 	one := int64(1)
-	m.kl.killNow(p, w, &one, m.kl.disruptedStatusFunc(evictedReason, message, message))
+	m.kubelet.killPodNow(p, w, &one, m.kubelet.disruptedStatusFunc(evictedReason, message, message))
 }
 
 // disruptedStatusFunc returns the status override for a pod that the kubelet itself terminates. Up to v1.21 the rest of
@@ -145,9 +145,9 @@ func (kl *Kubelet) isStatusFinal(status *corev1.PodStatus) bool {
 		(kl.options.Release.Minor < 17 || !slices.ContainsFunc(status.ContainerStatuses, runs))
 }
 
-// killNow kills a pod and waits for its containers to exit, for at most 1.5 times the grace period. If grace is nil,
+// killPodNow kills a pod and waits for its containers to exit, for at most 1.5 times the grace period. If grace is nil,
 // the pod's own grace period applies (killPodNow).
-func (kl *Kubelet) killNow(p *sim.Proc, w *podWorker, grace *int64, status func(*corev1.PodStatus)) {
+func (kl *Kubelet) killPodNow(p *sim.Proc, w *podWorker, grace *int64, status func(*corev1.PodStatus)) {
 	seconds := grace
 	if seconds == nil {
 		seconds = w.pod.Spec.TerminationGracePeriodSeconds
@@ -156,7 +156,7 @@ func (kl *Kubelet) killNow(p *sim.Proc, w *podWorker, grace *int64, status func(
 	if seconds != nil {
 		timeout = max(timeout, time.Duration(*seconds)*time.Second*3/2)
 	}
-	kl.workers.update(updateOptions{kind: syncKill, pod: w.pod, graceOverride: grace, statusFn: status})
+	kl.workers.update(updatePodOptions{kind: syncPodKill, pod: w.pod, graceOverride: grace, statusFn: status})
 	for began := p.Now(); !w.terminated && p.Now().Sub(began) < timeout; {
 		p.Sleep(min(100*time.Millisecond, timeout-p.Now().Sub(began)))
 	}

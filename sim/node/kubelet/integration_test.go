@@ -22,7 +22,7 @@ import (
 func TestKubeletRunsAControlPlane(t *testing.T) {
 	k := sim.New(1)
 	defer k.Close()
-	c, err := cluster.New(k, &spec.ClusterSpec{Kubernetes: "v1.36", Install: spec.Kubeadm, Topology: spec.Single,
+	c, err := cluster.New(k, &spec.ClusterSpec{Kubernetes: "v1.36", Install: spec.InstallKubeadm, Topology: spec.TopologySingle,
 		ControlPlanes: 1, Workers: []spec.Worker{{Name: "worker-1"}}, Fsync: time.Millisecond,
 		Network: spec.Network{Latency: 500 * time.Microsecond}})
 	require.NoError(t, err)
@@ -64,7 +64,7 @@ func TestKubeletRunsAControlPlane(t *testing.T) {
 
 func createObject(t *testing.T, c *cluster.Cluster, object api.Object) {
 	failed, done := error(nil), false
-	c.Machine(spec.Admin).Start("kubectl", func(p *hardware.Process) {
+	c.Machine(spec.AdminMachineName).StartProcess("kubectl", func(p *hardware.Process) {
 		client := c.Client(p, controlplane.ClientConfig{Server: "https://cp-1:6443", User: "kubernetes-admin",
 			UserAgent: "kubectl/v1.36.0"})
 		client.Start(&api.Request{Verb: api.Create, Resource: api.ResourceOf(object), Namespace: object.GetNamespace(),

@@ -21,7 +21,7 @@ import (
 func (kl *Kubelet) killPod(p *sim.Proc, pod *corev1.Pod, status containerd.PodStatus, override *int64) error {
 	var kills []containerKill
 	for _, c := range status.Containers {
-		if c.State == containerd.Running {
+		if c.State == containerd.ContainerRunning {
 			kills = append(kills, containerKill{container: c, spec: containerSpec(pod, c.Name)})
 		}
 	}
@@ -64,13 +64,13 @@ func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containe
 	case 1:
 		return kl.killContainer(p, pod, &kills[0], override, nil)
 	}
-	main, sidecars := 0, sidecarsOf(pod, kills)
+	main, sidecars := 0, sidecarsInKillOrder(pod, kills)
 	for i := range kills {
 		if !slices.Contains(sidecars, &kills[i]) {
 			main++
 		}
 	}
-	turn := &terminationOrdering{remaining: len(kills), mainRemaining: main, sidecars: sidecars}
+	turn := &terminationOrdering{remaining: len(kills), mainContainersLeft: main, sidecars: sidecars}
 	killers := make([]*sim.Proc, len(kills))
 	for i := range kills {
 		killers[i] = kl.scope.Go("kill container", func(p *sim.Proc) {
@@ -79,7 +79,7 @@ func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containe
 		})
 	}
 	for turn.remaining > 0 {
-		turn.wait(p, sim.Forever)
+		turn.wait(p, sim.NoTimeout)
 		if p.Canceled() {
 			for _, killer := range killers {
 				killer.Cancel()
@@ -90,8 +90,8 @@ func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containe
 	return turn.firstErr
 }
 
-// sidecarsOf returns the sidecars among the containers to kill, in reverse spec order.
-func sidecarsOf(pod *corev1.Pod, kills []containerKill) (list []*containerKill) {
+// sidecarsInKillOrder returns the sidecars among the containers to kill, in reverse spec order.
+func sidecarsInKillOrder(pod *corev1.Pod, kills []containerKill) (list []*containerKill) {
 	if pod == nil {
 		return nil
 	}
@@ -107,11 +107,11 @@ func sidecarsOf(pod *corev1.Pod, kills []containerKill) (list []*containerKill) 
 
 // terminationOrdering coordinates the order in which a pod's containers stop, like the upstream type of the same name.
 type terminationOrdering struct {
-	remaining     int
-	mainRemaining int              // the number of main containers that have not exited yet
-	sidecars      []*containerKill // the sidecars that have not exited yet, in termination order
-	waiters       []*sim.Future[struct{}]
-	firstErr      error
+	remaining          int
+	mainContainersLeft int              // the number of main containers that have not exited yet
+	sidecars           []*containerKill // the sidecars that have not exited yet, in termination order
+	waiters            []*sim.Future[struct{}]
+	firstErr           error
 }
 
 func (t *terminationOrdering) containerTerminated(kill *containerKill, err error) {
@@ -122,7 +122,7 @@ func (t *terminationOrdering) containerTerminated(kill *containerKill, err error
 	if i := slices.Index(t.sidecars, kill); i >= 0 {
 		t.sidecars = slices.Delete(slices.Clone(t.sidecars), i, i+1)
 	} else {
-		t.mainRemaining--
+		t.mainContainersLeft--
 	}
 	waiting := t.waiters
 	t.waiters = nil
@@ -142,7 +142,7 @@ func (t *terminationOrdering) wait(p *sim.Proc, timeout time.Duration) {
 // to whole seconds.
 func (t *terminationOrdering) waitForTurn(p *sim.Proc, kill *containerKill, timeout time.Duration) time.Duration {
 	began := p.Now()
-	for !p.Canceled() && slices.Contains(t.sidecars, kill) && (t.mainRemaining > 0 || t.sidecars[0] != kill) {
+	for !p.Canceled() && slices.Contains(t.sidecars, kill) && (t.mainContainersLeft > 0 || t.sidecars[0] != kill) {
 		left := timeout - p.Now().Sub(began)
 		if left <= 0 {
 			break
@@ -163,18 +163,18 @@ func (kl *Kubelet) killContainer(p *sim.Proc, pod *corev1.Pod, kill *containerKi
 		if message == "" {
 			message = "Stopping container " + kill.container.Name
 		}
-		trace := sim.Event{Level: sim.Detail}
+		trace := sim.Event{Level: sim.LevelDetail}
 		if kill.message != "" {
-			trace.Level = sim.Story
+			trace.Level = sim.LevelStory
 		}
-		kl.kernel.Because(kl.recordForContainer(containerRef{pod, kill.container.Name}, corev1.EventTypeNormal, "Killing", message, trace))
+		kl.kernel.SetCause(kl.recordContainerEvent(containerRef{pod, kill.container.Name}, corev1.EventTypeNormal, "Killing", message, trace))
 	}
 	if override != nil {
 		grace = *override
 	}
 	left := time.Duration(grace) * time.Second
 	if kill.spec != nil && kill.spec.Lifecycle != nil && kill.spec.Lifecycle.PreStop != nil && left > 0 {
-		left -= kl.preStop(p, pod, kill, left)
+		left -= kl.runPreStopHook(p, pod, kill, left)
 	}
 	if turn != nil && left > 0 {
 		left -= turn.waitForTurn(p, kill, left)
@@ -187,16 +187,16 @@ func (kl *Kubelet) gracePeriod(pod *corev1.Pod, kill *containerKill) int64 {
 	switch {
 	case pod.DeletionGracePeriodSeconds != nil:
 		return *pod.DeletionGracePeriodSeconds
-	case kill.grace != nil:
-		return *kill.grace
+	case kill.gracePeriodOverride != nil:
+		return *kill.gracePeriodOverride
 	case pod.Spec.TerminationGracePeriodSeconds != nil:
 		return *pod.Spec.TerminationGracePeriodSeconds
 	}
 	return minimumGracePeriod
 }
 
-// preStop runs the preStop hook for at most the grace period, and returns the time it took, truncated to whole seconds.
-func (kl *Kubelet) preStop(p *sim.Proc, pod *corev1.Pod, kill *containerKill, grace time.Duration) time.Duration {
+// runPreStopHook runs the preStop hook for at most the grace period, and returns the time it took, truncated to whole seconds.
+func (kl *Kubelet) runPreStopHook(p *sim.Proc, pod *corev1.Pod, kill *containerKill, grace time.Duration) time.Duration {
 	began := p.Now()
 	if status, output := runHook(p, kill.spec.Lifecycle.PreStop, kill.container, grace); status != 0 {
 		kl.recordHookFailure(pod, "PreStop", kill.spec.Lifecycle.PreStop, status, output)
@@ -211,7 +211,7 @@ func (kl *Kubelet) recordHookFailure(pod *corev1.Pod, which string, hook *corev1
 	if kl.options.Release.Minor < 26 {
 		message = hookError(pod, hook, status, output)
 	}
-	kl.record(pod, corev1.EventTypeWarning, "Failed"+which+"Hook", message, sim.Event{Level: sim.Detail})
+	kl.recordPodEvent(pod, corev1.EventTypeWarning, "Failed"+which+"Hook", message, sim.Event{Level: sim.LevelDetail})
 }
 
 func hookError(pod *corev1.Pod, hook *corev1.LifecycleHandler, status int, output string) string {
@@ -219,13 +219,13 @@ func hookError(pod *corev1.Pod, hook *corev1.LifecycleHandler, status int, outpu
 		"message: %q", hook.Exec.Command, formatPod(pod), strings.Join(hook.Exec.Command, " "), status, output)
 }
 
-// postStart runs the postStart hook and kills the container if it fails. There is no timeout: a hanging hook ends only
+// runPostStartHook runs the postStart hook and kills the container if it fails. There is no timeout: a hanging hook ends only
 // with its container.
-func (kl *Kubelet) postStart(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) error {
+func (kl *Kubelet) runPostStartHook(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) error {
 	if spec.Lifecycle == nil || spec.Lifecycle.PostStart == nil {
 		return nil
 	}
-	status, output := runHook(p, spec.Lifecycle.PostStart, c, sim.Forever)
+	status, output := runHook(p, spec.Lifecycle.PostStart, c, sim.NoTimeout)
 	if status == 0 {
 		return nil
 	}

@@ -21,13 +21,13 @@ import (
 // resource managers, in-place resize, and memory and PID pressure.
 
 const (
-	relistPeriod       = time.Second      // genericPlegRelistPeriod (pkg/kubelet/kubelet.go)
-	syncTickerPeriod   = time.Second      // syncLoop (pkg/kubelet/kubelet.go)
-	housekeepingPeriod = 2 * time.Second  // pkg/kubelet/kubelet.go
-	backOffPeriod      = 10 * time.Second // pkg/kubelet/kubelet.go
-	statusSyncPeriod   = 10 * time.Second // pkg/kubelet/status/status_manager.go
-	sourceWaitPeriod   = time.Second      // WaitForAPIServerSyncPeriod (pkg/kubelet/config/apiserver.go)
-	minimumGracePeriod = 2                // in seconds (kuberuntime_manager.go minimumGracePeriodInSeconds)
+	relistPeriod            = time.Second      // genericPlegRelistPeriod (pkg/kubelet/kubelet.go)
+	syncTickerPeriod        = time.Second      // syncLoop (pkg/kubelet/kubelet.go)
+	housekeepingPeriod      = 2 * time.Second  // pkg/kubelet/kubelet.go
+	backOffPeriod           = 10 * time.Second // pkg/kubelet/kubelet.go
+	statusSyncPeriod        = 10 * time.Second // pkg/kubelet/status/status_manager.go
+	apiServerSyncWaitPeriod = time.Second      // WaitForAPIServerSyncPeriod (pkg/kubelet/config/apiserver.go)
+	minimumGracePeriod      = 2                // in seconds (kuberuntime_manager.go minimumGracePeriodInSeconds)
 )
 
 // Kubelet holds the state of one kubelet process, from its start to its exit.
@@ -36,12 +36,12 @@ type Kubelet struct {
 	machine *hardware.Machine
 	kernel  *sim.Kernel
 	scope   *sim.Scope
-	random  *sim.Stream
+	random  *sim.RandomStream
 	config  config
 	options Options
 	client  api.Client
 	runtime *containerd.Runtime
-	events  *controlplane.Recorder
+	events  *controlplane.EventRecorder
 	// The client for Lease and Node status updates, which has no rate limit.
 	heartbeatClient api.Client
 
@@ -49,37 +49,37 @@ type Kubelet struct {
 	services *controlplane.Informer[*corev1.Service]
 	pods     *controlplane.Informer[*corev1.Pod]
 
-	startedAt  sim.Time // when Main was called
-	startedBy  sim.EventID
-	loopStart  sim.Time // the time of the first tick of the sync loop's tickers and of PLEG
-	running    bool     // the sync loop has started
-	podManager podManager
-	workers    podWorkers
-	resyncs    resyncQueue
-	status     statusManager
+	startedAt         sim.Time // when Main was called
+	startTraceEvent   sim.EventID
+	syncLoopStartTime sim.Time // the time of the first tick of the sync loop's tickers and of PLEG
+	running           bool     // the sync loop has started
+	podManager        podManager
+	workers           podWorkers
+	podResyncQueue    resyncQueue
+	status            statusManager
 	// The last image name that passed validation, cached to avoid parsing it again.
-	lastValidImage    string
-	probes            proberManager
-	node              nodeStatus
-	health            runtimeHealth
-	eviction          evictionManager
-	lease             leaseController
-	staticPods        fileSource
-	apiReady          bool // the API server pod source has synced
-	fileReady         bool
-	housekeepingTimer sim.Timer
-	restartBackoff    backoff // the restart backoff for containers
-	pullBackoff       backoff // the backoff for image pulls
-	sources           map[sourceKey]*cachedSource
-	claimDirs         map[api.Key]string // the host directory of each PersistentVolumeClaim's volume
-	relists           relistQueue
-	shutdown          nodeShutdown
-	hostIPs           []corev1.HostIP // the hostIPs value shared by all pod statuses on this node
+	lastValidImage       string
+	probes               proberManager
+	node                 nodeStatusUpdater
+	runtimeHealth        runtimeHealth
+	eviction             evictionManager
+	lease                leaseController
+	staticPods           fileSource
+	apiSourceReady       bool // the API server pod source has synced
+	fileSourceReady      bool
+	housekeepingTimer    sim.Timer
+	restartBackoff       backoff // the restart backoff for containers
+	pullBackoff          backoff // the backoff for image pulls
+	configMapSecretCache map[configMapOrSecretKey]*cachedConfigMapOrSecret
+	pvcHostDirs          map[api.Key]string // the host directory of each PersistentVolumeClaim's volume
+	plegRelistQueue      relistQueue
+	shutdown             nodeShutdown
+	hostIPs              []corev1.HostIP // the hostIPs value shared by all pod statuses on this node
 }
 
 // Main is the kubelet's main function. The process exits with status 1 if its flags or files are invalid.
 func Main(p *hardware.Process, argv []string, options Options) {
-	config, err := configOf(p, argv, options.Release)
+	config, err := loadConfig(p, argv, options.Release)
 	if config.strictDecodeErr != nil {
 		controlplane.LogError(p, "Using lenient decoding as strict decoding failed", config.strictDecodeErr)
 	}
@@ -92,13 +92,13 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	}
 	kl := &Kubelet{process: p, machine: p.Machine(), kernel: p.Kernel(), scope: p.Scope(), options: options,
 		runtime: options.Runtime, random: p.Kernel().Rand("kubelet/" + p.Machine().Name), config: config,
-		sources: map[sourceKey]*cachedSource{}}
-	if err := kl.connect(); err != nil {
+		configMapSecretCache: map[configMapOrSecretKey]*cachedConfigMapOrSecret{}}
+	if err := kl.connectToAPIServer(); err != nil {
 		p.Exit(1, "failed to run Kubelet: "+err.Error())
 		return
 	}
-	kl.startedAt, kl.startedBy = kl.kernel.Now(), kl.kernel.Cause()
-	kl.restartBackoff = newBackoff(backOffPeriod, kl.config.crashLoopMax, kl.crashResetAfter())
+	kl.startedAt, kl.startTraceEvent = kl.kernel.Now(), kl.kernel.Cause()
+	kl.restartBackoff = newBackoff(backOffPeriod, kl.config.maxCrashLoopBackoff, kl.crashBackoffResetPeriod())
 	kl.pullBackoff = newBackoff(backOffPeriod, 5*time.Minute, 10*time.Minute)
 	kl.hostIPs = []corev1.HostIP{{IP: kl.hostIP()}}
 	kl.podManager.init()
@@ -108,12 +108,12 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	kl.node.init(kl)
 	kl.lease.init(kl)
 	kl.staticPods.init(kl)
-	kl.resyncs.kl = kl
-	kl.resyncs.random = kl.random
-	kl.eviction.kl = kl
+	kl.podResyncQueue.kubelet = kl
+	kl.podResyncQueue.random = kl.random
+	kl.eviction.kubelet = kl
 	kl.scope.OnKill(func() { kl.rand() }) // sync the random stream, which the next kubelet on this machine continues
-	p.OnTerm(func() { p.Exit(0, "terminated") })
-	p.Publish(kl)
+	p.OnSIGTERM(func() { p.Exit(0, "terminated") })
+	p.PublishView(kl)
 	// Measured: the kubelet's initialization takes a third of a second (truth/kubelet 05a, 06b).
 	kl.scope.After(kl.random.Between(310*time.Millisecond, 370*time.Millisecond), "kubelet run", kl.runWithRuntime)
 }
@@ -130,16 +130,16 @@ func (kl *Kubelet) runWithRuntime() {
 	}
 	kl.scope.Go("validate runtime", func(p *sim.Proc) {
 		if err := kl.runtime.Version(p); err != nil {
-			kl.process.Exit(1, "failed to run Kubelet: "+invalidEndpoint("runtime", kl.config.runtimeEndpoint, err).Error())
+			kl.process.Exit(1, "failed to run Kubelet: "+invalidEndpointError("runtime", kl.config.runtimeEndpoint, err).Error())
 			return
 		}
 		kl.run()
 	})
 }
 
-func (kl *Kubelet) connect() error {
+func (kl *Kubelet) connectToAPIServer() error {
 	if kl.options.Client != nil {
-		return kl.useClient(kl.options.Client(kl.process))
+		return kl.initAPIClients(kl.options.Client(kl.process))
 	}
 	config, err := controlplane.ReadKubeconfig(kl.process, kl.config.kubeconfig)
 	if err != nil {
@@ -147,24 +147,24 @@ func (kl *Kubelet) connect() error {
 	}
 	// with an expired certificate, the node would have to join again
 	if config.Expires != 0 && kl.machine.Clock().Now().Unix() > config.Expires {
-		return errNoBootstrap
+		return errNoBootstrapKubeconfig
 	}
 	config.UserAgent = "kubelet/" + kl.options.Release.Version()
-	return kl.useClient(controlplane.NewClient(kl.process, config))
+	return kl.initAPIClients(controlplane.NewClient(kl.process, config))
 }
 
-// errNoBootstrap is the fatal error of a kubelet whose certificate expired while it was not running to renew it
+// errNoBootstrapKubeconfig is the fatal error of a kubelet whose certificate expired while it was not running to renew it
 // (cmd/kubelet/app/server.go buildKubeletClientConfig).
-var errNoBootstrap = errors.New("unable to load bootstrap kubeconfig: stat /etc/kubernetes/bootstrap-kubelet.conf: " +
+var errNoBootstrapKubeconfig = errors.New("unable to load bootstrap kubeconfig: stat /etc/kubernetes/bootstrap-kubelet.conf: " +
 	"no such file or directory")
 
-// crashResetAfter returns how long a container must run for its restart backoff to reset: twice the maximum backoff
+// crashBackoffResetPeriod returns how long a container must run for its restart backoff to reset: twice the maximum backoff
 // (client-go flowcontrol hasExpired), or a fixed 10 minutes from v1.32 on (pkg/kubelet/kubelet.go).
-func (kl *Kubelet) crashResetAfter() time.Duration {
+func (kl *Kubelet) crashBackoffResetPeriod() time.Duration {
 	if kl.options.Release.Minor >= 32 {
 		return 10 * time.Minute
 	}
-	return 2 * kl.config.crashLoopMax
+	return 2 * kl.config.maxCrashLoopBackoff
 }
 
 // run starts all of the kubelet's background loops, like upstream's Kubelet.Run.
@@ -176,12 +176,12 @@ func (kl *Kubelet) run() {
 	kl.nodes.Start()
 	kl.services = controlplane.NewInformer[*corev1.Service](kl.client, controlplane.InformerConfig{Resource: api.Services})
 	kl.services.Start()
-	kl.scope.After(sourceWaitPeriod, "api source", kl.waitForNode)
-	kl.recordNode(corev1.EventTypeNormal, "Starting", "Starting kubelet.", sim.Event{Level: sim.Detail})
-	kl.recordNode(corev1.EventTypeNormal, "NodeAllocatableEnforced", "Updated Node Allocatable limit across pods",
-		sim.Event{Level: sim.Detail})
-	kl.loopStart = kl.kernel.Now()
-	kl.health.start(kl)
+	kl.scope.After(apiServerSyncWaitPeriod, "api source", kl.waitForNode)
+	kl.recordNodeEvent(corev1.EventTypeNormal, "Starting", "Starting kubelet.", sim.Event{Level: sim.LevelDetail})
+	kl.recordNodeEvent(corev1.EventTypeNormal, "NodeAllocatableEnforced", "Updated Node Allocatable limit across pods",
+		sim.Event{Level: sim.LevelDetail})
+	kl.syncLoopStartTime = kl.kernel.Now()
+	kl.runtimeHealth.start(kl)
 	kl.running = true
 	kl.runtime.Subscribe(kl.scope, kl.runtimeChanged)
 	kl.staticPods.start()
@@ -201,7 +201,7 @@ func (kl *Kubelet) waitForNode() {
 	if !kl.nodes.HasSynced() {
 		// Continue at the first once-per-second check after the list arrives.
 		kl.nodes.OnSync(func() {
-			kl.scope.At(nextTick(kl.loopStart, kl.kernel.Now(), sourceWaitPeriod), "api source", kl.watchPods)
+			kl.scope.At(nextTick(kl.syncLoopStartTime, kl.kernel.Now(), apiServerSyncWaitPeriod), "api source", kl.watchPods)
 		})
 		return
 	}
@@ -211,7 +211,7 @@ func (kl *Kubelet) waitForNode() {
 func (kl *Kubelet) watchPods() {
 	kl.pods = controlplane.NewInformer[*corev1.Pod](kl.client, controlplane.InformerConfig{Resource: api.Pods,
 		Fields: fields.OneTermEqualSelector("spec.nodeName", kl.config.nodeName)})
-	kl.pods.Handle(controlplane.Handler[*corev1.Pod]{
+	kl.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd:    kl.podAdded,
 		OnUpdate: kl.podUpdated,
 		OnDelete: func(pod *corev1.Pod, _ bool) { kl.podRemoved(pod) },
@@ -219,14 +219,14 @@ func (kl *Kubelet) watchPods() {
 		OnUnchanged: kl.status.onPodObserved,
 	})
 	kl.pods.OnSync(func() {
-		kl.apiReady = true
+		kl.apiSourceReady = true
 		kl.scheduleHousekeeping()
 	})
 	kl.pods.Start()
 }
 
 // sourcesReady reports whether all pod sources have synced. Nothing is cleaned up before then.
-func (kl *Kubelet) sourcesReady() bool { return kl.apiReady && kl.fileReady }
+func (kl *Kubelet) sourcesReady() bool { return kl.apiSourceReady && kl.fileSourceReady }
 
 // nextTick returns the first tick at or after t of a ticker that starts at phase.
 func nextTick(phase, t sim.Time, period time.Duration) sim.Time {
@@ -254,9 +254,9 @@ func (kl *Kubelet) now() metav1.Time {
 	return metav1.NewTime(kl.machine.Clock().Now().Truncate(time.Second))
 }
 
-// record records an Event about a pod.
-func (kl *Kubelet) record(pod *corev1.Pod, kind, reason, message string, trace sim.Event) sim.EventID {
-	return kl.recordForContainer(containerRef{pod, ""}, kind, reason, message, trace)
+// recordPodEvent records an Event about a pod.
+func (kl *Kubelet) recordPodEvent(pod *corev1.Pod, kind, reason, message string, trace sim.Event) sim.EventID {
+	return kl.recordContainerEvent(containerRef{pod, ""}, kind, reason, message, trace)
 }
 
 // containerRef identifies a container in a pod, or the pod itself if container is "".
@@ -265,14 +265,14 @@ type containerRef struct {
 	container string
 }
 
-// recordForContainer records an Event about a container.
-func (kl *Kubelet) recordForContainer(c containerRef, kind, reason, message string, trace sim.Event) sim.EventID {
+// recordContainerEvent records an Event about a container.
+func (kl *Kubelet) recordContainerEvent(c containerRef, kind, reason, message string, trace sim.Event) sim.EventID {
 	return kl.events.Record(controlplane.Event{Resource: api.Pods, Object: c.pod, Container: c.container, Type: kind,
 		Reason: reason, Message: message, Trace: trace})
 }
 
-func (kl *Kubelet) recordNode(kind, reason, message string, trace sim.Event) sim.EventID {
-	node := kl.node.cached()
+func (kl *Kubelet) recordNodeEvent(kind, reason, message string, trace sim.Event) sim.EventID {
+	node := kl.node.nodeFromCache()
 	if node == nil {
 		node = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: kl.config.nodeName, UID: types.UID(kl.config.nodeName)}}
 	}
@@ -284,23 +284,23 @@ func (kl *Kubelet) recordNode(kind, reason, message string, trace sim.Event) sim
 // traceLevelFor returns the trace level for a pod's events. Pods in kube-system are reported only as detail.
 func traceLevelFor(pod *corev1.Pod) sim.Level {
 	if pod.Namespace == metav1.NamespaceSystem {
-		return sim.Detail
+		return sim.LevelDetail
 	}
-	return sim.Story
+	return sim.LevelStory
 }
 
 func podEventName(pod *corev1.Pod) string {
 	return "pod/" + pod.Namespace + "/" + pod.Name
 }
 
-func fullName(namespace, name string) string { return name + "_" + namespace }
+func podFullName(namespace, name string) string { return name + "_" + namespace }
 
-func isStatic(pod *corev1.Pod) bool {
+func isStaticPod(pod *corev1.Pod) bool {
 	source := pod.Annotations[configSourceAnnotation]
 	return source != "" && source != apiSource
 }
 
-func isMirror(pod *corev1.Pod) bool {
+func isMirrorPod(pod *corev1.Pod) bool {
 	_, ok := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	return ok
 }

@@ -16,9 +16,9 @@ import (
 // requestLimit is a client rate limit: --kube-api-qps and --kube-api-burst, or --event-qps and --event-burst.
 type requestLimit struct{ qps, burst int32 }
 
-// defaultLimit returns the default rate limit for both API requests and Events: 50 QPS with a burst of 100, or 5 and 10
+// defaultRequestLimit returns the default rate limit for both API requests and Events: 50 QPS with a burst of 100, or 5 and 10
 // before v1.27 (pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36 and v1.26).
-func defaultLimit(minor int) requestLimit {
+func defaultRequestLimit(minor int) requestLimit {
 	if minor < 27 {
 		return requestLimit{5, 10}
 	}
@@ -35,8 +35,8 @@ func (l *requestLimit) applyConfig(qps *int32, burst int32) {
 	}
 }
 
-func (l requestLimit) limit() controlplane.RateLimit {
-	return controlplane.RateLimit{QPS: controlplane.PerThousand(l.qps) * 1000, Burst: int(l.burst)}
+func (l requestLimit) toRateLimit() controlplane.RateLimit {
+	return controlplane.RateLimit{QPS: controlplane.FixedPointMilli(l.qps) * 1000, Burst: int(l.burst)}
 }
 
 // validate rejects the same invalid values as the real kubelet (pkg/kubelet/apis/config/validation/validation.go,
@@ -47,8 +47,8 @@ func (c *config) validate() error {
 		number      int32
 		field, flag string
 	}{
-		{c.eventLimit.burst, "eventBurst", "event-burst"}, {c.eventLimit.qps, "eventRecordQPS", "event-qps"},
-		{c.apiLimit.burst, "kubeAPIBurst", "kube-api-burst"}, {c.apiLimit.qps, "kubeAPIQPS", "kube-api-qps"},
+		{c.eventRateLimit.burst, "eventBurst", "event-burst"}, {c.eventRateLimit.qps, "eventRecordQPS", "event-qps"},
+		{c.apiRateLimit.burst, "kubeAPIBurst", "kube-api-burst"}, {c.apiRateLimit.qps, "kubeAPIQPS", "kube-api-qps"},
 	} {
 		if value.number < 0 {
 			bad = append(bad, fmt.Sprintf("invalid configuration: %s (--%s) %d must not be a negative number", value.field,
@@ -67,14 +67,14 @@ func (c *config) validate() error {
 	return errors.New("failed to validate kubelet configuration, error: [" + strings.Join(bad, ", ") + "]")
 }
 
-// useClient derives the kubelet's three clients from client. They share its connection.
-func (kl *Kubelet) useClient(client api.Client) error {
-	limit := kl.config.apiLimit.limit()
+// initAPIClients derives the kubelet's three clients from client. They share its connection.
+func (kl *Kubelet) initAPIClients(client api.Client) error {
+	limit := kl.config.apiRateLimit.toRateLimit()
 	if err := limit.Check(); err != nil {
 		return fmt.Errorf("failed to initialize kubelet client: %w", err)
 	}
-	kl.heartbeatClient, kl.client = client, controlplane.Throttled(client, limit)
-	kl.events = controlplane.NewRecorder(controlplane.Throttled(client, kl.config.eventLimit.limit()), "kubelet").
+	kl.heartbeatClient, kl.client = client, controlplane.WithRateLimit(client, limit)
+	kl.events = controlplane.NewEventRecorder(controlplane.WithRateLimit(client, kl.config.eventRateLimit.toRateLimit()), "kubelet").
 		WithHost(kl.config.nodeName, kl.machine.Clock().Now)
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 // file.
 func TestRateLimitsComeFromReleaseFileAndFlags(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	write := func(text string) {
 		require.NoError(t, b.machine.Disk().WriteFileSync("/var/lib/kubelet/config.yaml", []byte(text)))
 	}
@@ -43,20 +43,20 @@ func TestRateLimitsComeFromReleaseFileAndFlags(t *testing.T) {
 			args = append(args, "--config=/var/lib/kubelet/config.yaml")
 		}
 		done := false
-		b.machine.Start("test", func(p *hardware.Process) {
+		b.machine.StartProcess("test", func(p *hardware.Process) {
 			for range 2 { // the second call is served from the cache
-				c, err := configOf(p, args, api.ReleaseOf(tt.minor))
+				c, err := loadConfig(p, args, api.ReleaseOf(tt.minor))
 				if tt.failure != "" {
 					assert.EqualError(t, err, tt.failure)
 					continue
 				}
 				require.NoError(t, err)
-				assert.Equal(t, tt.api, c.apiLimit, "%v", tt)
-				assert.Equal(t, tt.events, c.eventLimit, "%v", tt)
+				assert.Equal(t, tt.api, c.apiRateLimit, "%v", tt)
+				assert.Equal(t, tt.events, c.eventRateLimit, "%v", tt)
 			}
 			done = true
 		})
-		b.run(time.Second)
+		b.runFor(time.Second)
 		assert.True(t, done)
 	}
 }
@@ -65,7 +65,7 @@ func TestRateLimitsComeFromReleaseFileAndFlags(t *testing.T) {
 // frequency to the update frequency.
 func TestZeroDurationsOfTheFileAreDefaults(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	for _, tt := range []struct {
 		file           string
 		args           []string
@@ -81,23 +81,23 @@ func TestZeroDurationsOfTheFileAreDefaults(t *testing.T) {
 	} {
 		require.NoError(t, b.machine.Disk().WriteFileSync("/c.yaml", []byte(
 			"apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"+tt.file)))
-		b.machine.Start("test", func(p *hardware.Process) {
-			c, err := configOf(p, append(tt.args, "--config=/c.yaml"), api.ReleaseOf(tt.minor))
+		b.machine.StartProcess("test", func(p *hardware.Process) {
+			c, err := loadConfig(p, append(tt.args, "--config=/c.yaml"), api.ReleaseOf(tt.minor))
 			require.NoError(t, err)
 			assert.Equal(t, []time.Duration{tt.update, tt.report, time.Minute},
 				[]time.Duration{c.statusUpdateFrequency, c.statusReportFrequency, c.syncFrequency}, "%v", tt)
 		})
-		b.run(time.Second)
+		b.runFor(time.Second)
 	}
 }
 
 // With an update frequency of zero, the real kubelet keeps a CPU busy but posts no more statuses than usual.
 func TestZeroUpdateFrequencyPostsNoExtraStatuses(t *testing.T) {
 	b := newFixture(t, 1)
-	b.args = append(b.args, "--node-status-update-frequency=0s")
-	b.run(30 * time.Second)
+	b.kubeletArgs = append(b.kubeletArgs, "--node-status-update-frequency=0s")
+	b.runFor(30 * time.Second)
 	steps, writes := b.kernel.Steps(), len(b.server.writes)
-	b.run(10 * time.Second)
+	b.runFor(10 * time.Second)
 	assert.LessOrEqual(t, len(b.server.writes)-writes, 2, "its lease")
 	assert.Less(t, b.kernel.Steps()-steps, uint64(10000))
 }
@@ -106,16 +106,16 @@ func TestZeroUpdateFrequencyPostsNoExtraStatuses(t *testing.T) {
 // release.
 func TestConfigurationIsReadOnce(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	var read []config
-	b.machine.Start("test", func(p *hardware.Process) {
+	b.machine.StartProcess("test", func(p *hardware.Process) {
 		for range 2 {
-			c, err := configOf(p, []string{"--node-labels=a=b"}, api.ReleaseOf(36))
+			c, err := loadConfig(p, []string{"--node-labels=a=b"}, api.ReleaseOf(36))
 			require.NoError(t, err)
 			read = append(read, c)
 		}
 	})
-	b.run(time.Second)
+	b.runFor(time.Second)
 	require.Len(t, read, 2)
 	read[0].labels["a"] = "changed"
 	assert.Equal(t, "changed", read[1].labels["a"], "the same map")
@@ -124,13 +124,13 @@ func TestConfigurationIsReadOnce(t *testing.T) {
 // Pod statuses and Events are throttled by separate rate limiters, and Lease renewals are not throttled.
 func TestLeasesDoNotWaitForTheRateLimit(t *testing.T) {
 	b := newFixture(t, 1)
-	b.args = append(b.args, "--kube-api-qps=1", "--kube-api-burst=1", "--event-qps=1", "--event-burst=2")
-	b.run(time.Minute)
+	b.kubeletArgs = append(b.kubeletArgs, "--kube-api-qps=1", "--kube-api-burst=1", "--event-qps=1", "--event-burst=2")
+	b.runFor(time.Minute)
 	began := b.kernel.Now()
 	for i := range 10 {
-		b.put(testPod(fmt.Sprintf("pod-%d", i), "", ""))
+		b.putPod(testPod(fmt.Sprintf("pod-%d", i), "", ""))
 	}
-	b.run(45 * time.Second)
+	b.runFor(45 * time.Second)
 	times := map[*api.Resource][]sim.Time{}
 	for _, w := range b.server.writes {
 		if w.at > began && w.request != nil {

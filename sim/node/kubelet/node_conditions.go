@@ -17,33 +17,33 @@ import (
 // properties. Leaves out: the image list, and memory and PID pressure.
 
 // notReadyMessage returns why the node is not ready, or "" if it is ready.
-func (n *nodeStatus) notReadyMessage() string {
-	problems := n.kl.health.runtimeErrors()
+func (n *nodeStatusUpdater) notReadyMessage() string {
+	problems := n.kubelet.runtimeHealth.runtimeErrors()
 	if n.storageError != "" {
 		problems = append(problems, n.storageError)
 	}
-	if n.kl.shutdown.active {
+	if n.kubelet.shutdown.active {
 		problems = append(problems, "node is shutting down")
 	}
-	return aggregate(problems)
+	return joinErrorMessages(problems)
 }
 
 // pressureCondition is a node pressure condition together with the reason of the Event that announces it.
 type pressureCondition struct {
-	kind                   corev1.NodeConditionType
-	status                 corev1.ConditionStatus
-	reason, message, event string
+	kind                         corev1.NodeConditionType
+	status                       corev1.ConditionStatus
+	reason, message, eventReason string
 }
 
 // compute derives the new status from the current Node, and reports whether anything other than heartbeat times changed
 // (nodeStatusHasChanged).
-func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.NodeStatus, bool) {
+func (n *nodeStatusUpdater) compute(current *corev1.Node, problem string) (*corev1.NodeStatus, bool) {
 	status := new(corev1.NodeStatus)
 	*status = current.Status // a shallow copy suffices: all fields except the conditions are replaced rather than modified
 	status.Conditions = append(make([]corev1.NodeCondition, 0, max(4, len(current.Status.Conditions))),
 		current.Status.Conditions...)
 	changed := n.setMachineInfo(status)
-	now := n.kl.now()
+	now := n.kubelet.now()
 	pressures := [...]pressureCondition{
 		{corev1.NodeMemoryPressure, corev1.ConditionFalse, "KubeletHasSufficientMemory",
 			"kubelet has sufficient memory available", "NodeHasSufficientMemory"},
@@ -60,7 +60,7 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 		set := n.setCondition(status, now, corev1.NodeCondition{Type: c.kind, Status: c.status, Reason: c.reason,
 			Message: c.message})
 		if (set || !n.reported) && n.registered {
-			n.recordStatus(c.event)
+			n.recordStatusEvent(c.eventReason)
 		}
 		changed = changed || set
 	}
@@ -71,7 +71,7 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 		ready.Reason = "KubeletNotReady"
 		ready.Message = problem
 	}
-	was, since := conditionOfStatus(status, corev1.NodeReady), now
+	was, since := conditionStatusIn(status, corev1.NodeReady), now
 	for i := range status.Conditions {
 		if status.Conditions[i].Type == corev1.NodeReady {
 			since = status.Conditions[i].LastTransitionTime
@@ -80,7 +80,7 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 	if n.setCondition(status, now, ready) {
 		changed = true
 		if was != "" && was != ready.Status {
-			n.recordReady(ready, now.Sub(since.Time), api.CauseOf(n.kl.kernel, current))
+			n.recordReadyChange(ready, now.Sub(since.Time), api.TraceEventOfWrite(n.kubelet.kernel, current))
 		}
 	}
 	if now := current.Spec.Unschedulable; now != n.cordoned { // as in upstream's recordNodeSchedulableEvent
@@ -89,32 +89,32 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 		if now {
 			reason = "NodeNotSchedulable"
 		}
-		n.recordStatus(reason)
+		n.recordStatusEvent(reason)
 	}
 	return status, changed
 }
 
-// recordReady records a change of the node's Ready condition. after is how long the old value lasted, and seen is the
+// recordReadyChange records a change of the node's Ready condition. after is how long the old value lasted, and seen is the
 // write through which the kubelet learned of it.
-func (n *nodeStatus) recordReady(ready corev1.NodeCondition, after time.Duration, seen sim.EventID) {
-	event := sim.Event{Level: sim.Story, Message: ready.Message, Details: sim.Details{How: "Reported"}}
+func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, after time.Duration, seen sim.EventID) {
+	event := sim.Event{Level: sim.LevelStory, Message: ready.Message, Details: sim.Details{How: "Reported"}}
 	reason := "NodeReady"
 	if ready.Status != corev1.ConditionTrue {
 		reason = "NodeNotReady"
 	} else {
-		event.Cause = cmp.Or(n.kl.process.RecoveryCause(n.kl.kernel.Now().Add(-max(after, 0))), seen)
+		event.Cause = cmp.Or(n.kubelet.process.RecoveryCause(n.kubelet.kernel.Now().Add(-max(after, 0))), seen)
 	}
-	n.kl.kernel.Because(n.kl.recordNode(corev1.EventTypeNormal, reason,
-		"Node "+n.kl.config.nodeName+" status is now: "+reason, event)) // this Event becomes the cause of the status write
+	n.kubelet.kernel.SetCause(n.kubelet.recordNodeEvent(corev1.EventTypeNormal, reason,
+		"Node "+n.kubelet.config.nodeName+" status is now: "+reason, event)) // this Event becomes the cause of the status write
 }
 
-func (n *nodeStatus) recordStatus(event string) {
-	n.kl.recordNode(corev1.EventTypeNormal, event, "Node "+n.kl.config.nodeName+" status is now: "+event,
-		sim.Event{Level: sim.Detail})
+func (n *nodeStatusUpdater) recordStatusEvent(event string) {
+	n.kubelet.recordNodeEvent(corev1.EventTypeNormal, event, "Node "+n.kubelet.config.nodeName+" status is now: "+event,
+		sim.Event{Level: sim.LevelDetail})
 }
 
 // setCondition sets a node condition, and reports whether anything other than its heartbeat time changed.
-func (n *nodeStatus) setCondition(status *corev1.NodeStatus, now metav1.Time, want corev1.NodeCondition) bool {
+func (n *nodeStatusUpdater) setCondition(status *corev1.NodeStatus, now metav1.Time, want corev1.NodeCondition) bool {
 	want.LastHeartbeatTime, want.LastTransitionTime = now, now
 	for i := range status.Conditions {
 		have := &status.Conditions[i]
@@ -132,11 +132,11 @@ func (n *nodeStatus) setCondition(status *corev1.NodeStatus, now metav1.Time, wa
 	return true
 }
 
-func conditionOf(node *corev1.Node, kind corev1.NodeConditionType) corev1.ConditionStatus {
-	return conditionOfStatus(&node.Status, kind)
+func nodeConditionStatus(node *corev1.Node, kind corev1.NodeConditionType) corev1.ConditionStatus {
+	return conditionStatusIn(&node.Status, kind)
 }
 
-func conditionOfStatus(status *corev1.NodeStatus, kind corev1.NodeConditionType) corev1.ConditionStatus {
+func conditionStatusIn(status *corev1.NodeStatus, kind corev1.NodeConditionType) corev1.ConditionStatus {
 	if c := nodeCondition(status, kind); c != nil {
 		return c.Status
 	}
@@ -145,15 +145,15 @@ func conditionOfStatus(status *corev1.NodeStatus, kind corev1.NodeConditionType)
 
 // setMachineInfo sets the machine's addresses, capacity, boot ID and versions, and reports whether they changed. It
 // records an Event after a reboot.
-func (n *nodeStatus) setMachineInfo(status *corev1.NodeStatus) (changed bool) {
-	if old := status.NodeInfo.BootID; old != "" && old != n.info.BootID && !n.rebooted {
+func (n *nodeStatusUpdater) setMachineInfo(status *corev1.NodeStatus) (changed bool) {
+	if old := status.NodeInfo.BootID; old != "" && old != n.systemInfo.BootID && !n.rebooted {
 		n.rebooted = true
-		n.kl.recordNode(corev1.EventTypeWarning, "Rebooted",
-			fmt.Sprintf("Node %s has been rebooted, boot id: %s", n.kl.config.nodeName, n.info.BootID),
-			sim.Event{Level: sim.Detail})
+		n.kubelet.recordNodeEvent(corev1.EventTypeWarning, "Rebooted",
+			fmt.Sprintf("Node %s has been rebooted, boot id: %s", n.kubelet.config.nodeName, n.systemInfo.BootID),
+			sim.Event{Level: sim.LevelDetail})
 	}
-	if status.NodeInfo != n.info {
-		status.NodeInfo, changed = n.info, true
+	if status.NodeInfo != n.systemInfo {
+		status.NodeInfo, changed = n.systemInfo, true
 	}
 	if !slices.Equal(status.Addresses, n.addresses[:]) {
 		status.Addresses, changed = slices.Clone(n.addresses[:]), true

@@ -17,11 +17,11 @@ import (
 // observable.
 
 const (
-	leaseRenewFraction = 4                      // renewInterval = 0.25 x duration (pkg/kubelet/kubelet.go)
-	leaseRenewJitter   = 40                     // in thousandths: upstream's jitterFactor is 0.04
-	maxUpdateRetries   = 5                      // from upstream's lease/controller.go
-	leaseBackoffInit   = 100 * time.Millisecond // the initial backoff, which is doubled before the first wait
-	leaseBackoffMax    = 7 * time.Second        // upstream's maxBackoff
+	leaseRenewFraction  = 4                      // renewInterval = 0.25 x duration (pkg/kubelet/kubelet.go)
+	leaseRenewJitter    = 40                     // in thousandths: upstream's jitterFactor is 0.04
+	maxUpdateRetries    = 5                      // from upstream's lease/controller.go
+	leaseBackoffInitial = 100 * time.Millisecond // the initial backoff, which is doubled before the first wait
+	leaseBackoffMax     = 7 * time.Second        // upstream's maxBackoff
 	// Upstream uses min(nodeStatusUpdateFrequency, lease duration) (cmd/kubelet/app/server.go).
 	heartbeatTimeout    = 10 * time.Second
 	nodeLeaseNamespace  = corev1.NamespaceNodeLease
@@ -30,27 +30,27 @@ const (
 
 // leaseController periodically renews the node's Lease.
 type leaseController struct {
-	kl          *Kubelet
-	random      *sim.Stream
+	kubelet     *Kubelet
+	random      *sim.RandomStream
 	latest      *coordinationv1.Lease
 	lastRenewed sim.Time // when the API server last confirmed a renewal
 	tries       int
 	backoff     time.Duration
 	timeout     time.Duration
 
-	fallBackToEnsure bool // whether to fall back to ensure if the in-flight update keeps failing
-	updateCallback   func(*api.Response, error)
+	recreateOnFailure bool // whether to fall back to ensure if the in-flight update keeps failing
+	updateCallback    func(*api.Response, error)
 }
 
-// renewal holds a Lease update in a single allocation, because renewals are half of an idle cluster's work.
-type renewal struct {
+// leaseRenewal holds a Lease update in a single allocation, because renewals are half of an idle cluster's work.
+type leaseRenewal struct {
 	lease     coordinationv1.Lease
 	renewTime metav1.MicroTime
 	request   api.Request
 }
 
 func (c *leaseController) init(kl *Kubelet) {
-	c.kl, c.random = kl, kl.kernel.Rand("kubelet/lease/"+kl.machine.Name)
+	c.kubelet, c.random = kl, kl.kernel.Rand("kubelet/lease/"+kl.machine.Name)
 	c.timeout = min(heartbeatTimeout, kl.config.leaseDuration)
 	c.updateCallback = c.onUpdateResponse
 }
@@ -64,45 +64,45 @@ func (c *leaseController) Run() {
 		c.update(true)
 		return
 	}
-	c.backoff = leaseBackoffInit
-	c.ensure()
+	c.backoff = leaseBackoffInitial
+	c.ensureLease()
 }
 
 func (c *leaseController) scheduleNext() {
-	interval := c.kl.config.leaseDuration / leaseRenewFraction
-	c.kl.scope.AfterRun(c.random.Jitter(interval, leaseRenewJitter), leaseControllerName, c)
+	interval := c.kubelet.config.leaseDuration / leaseRenewFraction
+	c.kubelet.scope.ScheduleRunnerAfter(c.random.Jitter(interval, leaseRenewJitter), leaseControllerName, c)
 }
 
 // update writes a new renewTime to the last known Lease. If fallBackToEnsure is set, five failed attempts are followed
 // by ensure.
 func (c *leaseController) update(fallBackToEnsure bool) {
-	r := &renewal{}
-	r.lease, r.renewTime = *c.latest, metav1.NewMicroTime(c.kl.machine.Clock().Now().Truncate(time.Microsecond))
+	r := &leaseRenewal{}
+	r.lease, r.renewTime = *c.latest, metav1.NewMicroTime(c.kubelet.machine.Clock().Now().Truncate(time.Microsecond))
 	r.lease.Spec.RenewTime = &r.renewTime
 	r.request = api.Request{Verb: api.Update, Resource: api.Leases, Namespace: nodeLeaseNamespace, Name: c.latest.Name,
 		Object: &r.lease, Timeout: c.timeout}
-	c.fallBackToEnsure = fallBackToEnsure
-	c.kl.heartbeatClient.Start(&r.request, c.updateCallback)
+	c.recreateOnFailure = fallBackToEnsure
+	c.kubelet.heartbeatClient.Start(&r.request, c.updateCallback)
 }
 
 func (c *leaseController) onUpdateResponse(answer *api.Response, err error) {
-	fallBackToEnsure := c.fallBackToEnsure
+	fallBackToEnsure := c.recreateOnFailure
 	if err == nil {
 		c.onWritten(answer)
 		return
 	}
-	c.kl.process.RecordFailure()
-	c.kl.logError("Failed to update lease", err)
+	c.kubelet.process.RecordFailure()
+	c.kubelet.logError("Failed to update lease", err)
 	c.tries++
 	switch {
 	case c.tries < maxUpdateRetries && api.IsConflict(err):
-		c.reread(fallBackToEnsure)
+		c.refetchAfterConflict(fallBackToEnsure)
 	case c.tries < maxUpdateRetries:
-		c.kl.heartbeatFailed(c.tries - 1)
+		c.kubelet.heartbeatFailed(c.tries - 1)
 		c.update(fallBackToEnsure)
 	case fallBackToEnsure:
-		c.backoff = leaseBackoffInit
-		c.ensure()
+		c.backoff = leaseBackoffInitial
+		c.ensureLease()
 	default:
 		c.scheduleNext()
 	}
@@ -111,7 +111,7 @@ func (c *leaseController) onUpdateResponse(answer *api.Response, err error) {
 // heartbeatFailed closes the kubelet's connections from the second consecutive failure on, in releases that do so,
 // because the server behind them may have died silently (onRepeatedHeartbeatFailure).
 func (kl *Kubelet) heartbeatFailed(try int) {
-	if try > 0 && kl.options.Release.ClosesConnections {
+	if try > 0 && kl.options.Release.ReconnectsOnHeartbeatFailure {
 		controlplane.CloseConnections(kl.heartbeatClient)
 	}
 }
@@ -123,8 +123,8 @@ func (kl *Kubelet) Heartbeat() sim.Time { return max(kl.lease.lastRenewed, kl.no
 // NodeName returns the name of the Node that the kubelet reports for.
 func (kl *Kubelet) NodeName() string { return kl.config.nodeName }
 
-// reread fetches the Lease after an update conflict, and retries the update.
-func (c *leaseController) reread(fallBackToEnsure bool) {
+// refetchAfterConflict fetches the Lease after an update conflict, and retries the update.
+func (c *leaseController) refetchAfterConflict(fallBackToEnsure bool) {
 	c.get(func(lease *coordinationv1.Lease, err error) {
 		if err == nil {
 			c.latest = lease
@@ -134,8 +134,8 @@ func (c *leaseController) reread(fallBackToEnsure bool) {
 }
 
 func (c *leaseController) get(done func(*coordinationv1.Lease, error)) {
-	c.kl.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Leases, Namespace: nodeLeaseNamespace,
-		Name: c.kl.config.nodeName, Timeout: c.timeout}, func(answer *api.Response, err error) {
+	c.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Leases, Namespace: nodeLeaseNamespace,
+		Name: c.kubelet.config.nodeName, Timeout: c.timeout}, func(answer *api.Response, err error) {
 		if err != nil {
 			done(nil, err)
 			return
@@ -144,8 +144,8 @@ func (c *leaseController) get(done func(*coordinationv1.Lease, error)) {
 	})
 }
 
-// ensure gets or creates the Lease, retrying with exponential backoff.
-func (c *leaseController) ensure() {
+// ensureLease gets or creates the Lease, retrying with exponential backoff.
+func (c *leaseController) ensureLease() {
 	c.get(func(lease *coordinationv1.Lease, err error) {
 		switch {
 		case err == nil:
@@ -154,43 +154,43 @@ func (c *leaseController) ensure() {
 		case api.IsNotFound(err):
 			c.create()
 		default:
-			c.ensureLater(err)
+			c.retryEnsureLease(err)
 		}
 	})
 }
 
-func (c *leaseController) ensureLater(err error) {
-	c.kl.process.RecordFailure()
+func (c *leaseController) retryEnsureLease(err error) {
+	c.kubelet.process.RecordFailure()
 	c.backoff = min(2*c.backoff, leaseBackoffMax)
-	c.kl.logError("Failed to ensure lease exists, will retry", err, "interval", c.backoff.String())
-	c.kl.scope.After(c.backoff, "ensure lease", c.ensure)
+	c.kubelet.logError("Failed to ensure lease exists, will retry", err, "interval", c.backoff.String())
+	c.kubelet.scope.After(c.backoff, "ensure lease", c.ensureLease)
 }
 
 // create creates the Lease with the Node as its owner. If the Node cannot be read, creation is left to the next sync
 // (pkg/kubelet/util/nodelease.go).
 func (c *leaseController) create() {
-	c.kl.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: c.kl.config.nodeName, Timeout: c.timeout},
+	c.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: c.kubelet.config.nodeName, Timeout: c.timeout},
 		func(answer *api.Response, err error) {
 			if err != nil {
 				c.scheduleNext()
 				return
 			}
-			c.createFor(answer.Object.(*corev1.Node))
+			c.createForNode(answer.Object.(*corev1.Node))
 		})
 }
 
-func (c *leaseController) createFor(node *corev1.Node) {
-	seconds := int32(c.kl.config.leaseDuration / time.Second)
-	renewed := metav1.NewMicroTime(c.kl.machine.Clock().Now().Truncate(time.Microsecond))
+func (c *leaseController) createForNode(node *corev1.Node) {
+	seconds := int32(c.kubelet.config.leaseDuration / time.Second)
+	renewed := metav1.NewMicroTime(c.kubelet.machine.Clock().Now().Truncate(time.Microsecond))
 	lease := &coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{Name: node.Name, Namespace: nodeLeaseNamespace,
 			OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}}},
 		Spec: coordinationv1.LeaseSpec{HolderIdentity: &node.Name, LeaseDurationSeconds: &seconds, RenewTime: &renewed},
 	}
-	c.kl.heartbeatClient.Start(&api.Request{Verb: api.Create, Resource: api.Leases, Namespace: nodeLeaseNamespace,
+	c.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Create, Resource: api.Leases, Namespace: nodeLeaseNamespace,
 		Name: lease.Name, Object: lease, Timeout: c.timeout}, func(answer *api.Response, err error) {
 		if err != nil {
-			c.ensureLater(err)
+			c.retryEnsureLease(err)
 			return
 		}
 		c.onWritten(answer)
@@ -198,6 +198,6 @@ func (c *leaseController) createFor(node *corev1.Node) {
 }
 
 func (c *leaseController) onWritten(answer *api.Response) {
-	c.latest, c.lastRenewed = answer.Object.(*coordinationv1.Lease), c.kl.kernel.Now()
+	c.latest, c.lastRenewed = answer.Object.(*coordinationv1.Lease), c.kubelet.kernel.Now()
 	c.scheduleNext()
 }

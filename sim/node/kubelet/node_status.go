@@ -36,10 +36,10 @@ const (
 
 var errTooManyRetries = errors.New("update node status exceeds retry count")
 
-// nodeStatus registers the Node and posts its status.
-type nodeStatus struct {
-	kl                 *Kubelet
-	random             *sim.Stream
+// nodeStatusUpdater registers the Node and posts its status.
+type nodeStatusUpdater struct {
+	kubelet            *Kubelet
+	random             *sim.RandomStream
 	registered         bool
 	cachedNode         *corev1.Node // the Node as last seen by the watch
 	nodeSeen           bool         // the watch has delivered the Node at least once
@@ -59,23 +59,23 @@ type nodeStatus struct {
 	backoff            time.Duration
 
 	// Values that are fixed while the kubelet runs. They are compared with the Node's and copied into updates.
-	info                  corev1.NodeSystemInfo
+	systemInfo            corev1.NodeSystemInfo
 	addresses             [2]corev1.NodeAddress
 	capacity, allocatable corev1.ResourceList
 }
 
-func (n *nodeStatus) init(kl *Kubelet) {
-	n.kl, n.random = kl, kl.kernel.Rand("kubelet/node/"+kl.machine.Name)
-	n.info = corev1.NodeSystemInfo{
+func (n *nodeStatusUpdater) init(kl *Kubelet) {
+	n.kubelet, n.random = kl, kl.kernel.Rand("kubelet/node/"+kl.machine.Name)
+	n.systemInfo = corev1.NodeSystemInfo{
 		MachineID: machineID(kl.machine), BootID: kl.machine.BootID(),
 		KernelVersion: hardware.KernelVersion, OSImage: osImage(kl.machine),
 		ContainerRuntimeVersion: "containerd://" + containerd.Version,
 		KubeletVersion:          kl.options.Release.Version(), OperatingSystem: "linux", Architecture: "amd64",
 	}
-	id := n.info.MachineID
-	n.info.SystemUUID = id[:8] + "-" + id[8:12] + "-" + id[12:16] + "-" + id[16:20] + "-" + id[20:]
+	id := n.systemInfo.MachineID
+	n.systemInfo.SystemUUID = id[:8] + "-" + id[8:12] + "-" + id[12:16] + "-" + id[16:20] + "-" + id[20:]
 	if kl.options.Release.Minor < 33 { // kubeProxyVersion was removed in v1.33 (pkg/kubelet/nodestatus/setters.go)
-		n.info.KubeProxyVersion = n.info.KubeletVersion
+		n.systemInfo.KubeProxyVersion = n.systemInfo.KubeletVersion
 	}
 	n.addresses = [2]corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: kl.hostIP()},
 		{Type: corev1.NodeHostName, Address: kl.config.nodeName}}
@@ -124,28 +124,28 @@ func allocatable(capacity corev1.ResourceList) corev1.ResourceList {
 	return list
 }
 
-func (n *nodeStatus) start() {
-	if n.kl.config.registerNode {
+func (n *nodeStatusUpdater) start() {
+	if n.kubelet.config.registerNode {
 		n.backoff = registerBackoffInit * time.Millisecond
-		n.kl.scope.After(n.backoff, "register node", n.register) // upstream also sleeps before the first attempt
+		n.kubelet.scope.After(n.backoff, "register node", n.register) // upstream also sleeps before the first attempt
 		return
 	}
 	n.registered = true
 	n.Run()
 }
 
-// cached returns the Node from the kubelet's watch, or nil if there is none.
-func (n *nodeStatus) cached() *corev1.Node { return n.cachedNode }
+// nodeFromCache returns the Node from the kubelet's watch, or nil if there is none.
+func (n *nodeStatusUpdater) nodeFromCache() *corev1.Node { return n.cachedNode }
 
 // watch registers the informer handlers that track the Node.
-func (n *nodeStatus) watch(nodes *controlplane.Informer[*corev1.Node]) {
-	nodes.Handle(controlplane.Handler[*corev1.Node]{
+func (n *nodeStatusUpdater) watch(nodes *controlplane.Informer[*corev1.Node]) {
+	nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnAdd: func(node *corev1.Node) {
 			n.cachedNode = node
-			if !n.nodeSeen && n.kl.options.Release.Minor >= 33 {
+			if !n.nodeSeen && n.kubelet.options.Release.Minor >= 33 {
 				n.nodeSeen = true
-				due := nextTick(n.kl.loopStart, n.kl.kernel.Now(), fastStatusPoll)
-				n.kl.scope.At(due, "static pods", func() { n.kl.scope.Go("static pods", n.kl.createMirrorPods) })
+				due := nextTick(n.kubelet.syncLoopStartTime, n.kubelet.kernel.Now(), fastStatusPoll)
+				n.kubelet.scope.At(due, "static pods", func() { n.kubelet.scope.Go("static pods", n.kubelet.createMirrorPods) })
 			}
 		},
 		OnUpdate: func(_, node *corev1.Node) { n.cachedNode = node },
@@ -154,13 +154,13 @@ func (n *nodeStatus) watch(nodes *controlplane.Informer[*corev1.Node]) {
 }
 
 // register creates the Node or reconciles the existing one, retrying until it succeeds (registerWithAPIServer).
-func (n *nodeStatus) register() {
+func (n *nodeStatusUpdater) register() {
 	node := n.initialNode()
-	n.kl.client.Start(&api.Request{Verb: api.Create, Resource: api.Nodes, Name: node.Name, Object: node},
+	n.kubelet.client.Start(&api.Request{Verb: api.Create, Resource: api.Nodes, Name: node.Name, Object: node},
 		func(answer *api.Response, err error) {
 			switch {
 			case err == nil:
-				n.kl.scope.Emit(sim.Event{Level: sim.Story, Reason: "RegisteredNode", Object: "node/" + n.kl.config.nodeName,
+				n.kubelet.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "RegisteredNode", Object: "node/" + n.kubelet.config.nodeName,
 					Message: "the kubelet registered its node"})
 				n.waitForCSINode()
 				n.onRegistered()
@@ -172,27 +172,27 @@ func (n *nodeStatus) register() {
 		})
 }
 
-// noCSINode is the message that briefly keeps a new node NotReady: its CSINode can be created only after the Node
+// csiNodeNotReadyMessage is the message that briefly keeps a new node NotReady: its CSINode can be created only after the Node
 // exists.
-const noCSINode = "CSINode is not yet initialized"
+const csiNodeNotReadyMessage = "CSINode is not yet initialized"
 
 // waitForCSINode keeps the node NotReady until the CSINode is created. Upstream retries that with its own backoff,
 // which took 0.26s (truth/kubelet 07); the spread around that value is an estimate.
-func (n *nodeStatus) waitForCSINode() {
-	n.storageError = noCSINode
+func (n *nodeStatusUpdater) waitForCSINode() {
+	n.storageError = csiNodeNotReadyMessage
 	takes := n.random.Between(100*time.Millisecond, 300*time.Millisecond)
-	n.kl.scope.After(takes, "CSINode", func() { n.storageError = "" })
+	n.kubelet.scope.After(takes, "CSINode", func() { n.storageError = "" })
 }
 
-func (n *nodeStatus) registerLater(err error) {
-	n.kl.logError("Unable to register node with API server", err, "node", n.kl.config.nodeName)
+func (n *nodeStatusUpdater) registerLater(err error) {
+	n.kubelet.logError("Unable to register node with API server", err, "node", n.kubelet.config.nodeName)
 	n.backoff = min(2*n.backoff, registerBackoffMax)
-	n.kl.scope.After(n.backoff, "register node", n.register)
+	n.kubelet.scope.After(n.backoff, "register node", n.register)
 }
 
 // reconcileExisting updates the labels of an existing Node with the same name (tryRegisterWithAPIServer).
-func (n *nodeStatus) reconcileExisting() {
-	n.kl.client.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName},
+func (n *nodeStatusUpdater) reconcileExisting() {
+	n.kubelet.client.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kubelet.config.nodeName},
 		func(answer *api.Response, err error) {
 			if err != nil {
 				n.registerLater(err)
@@ -214,7 +214,7 @@ func (n *nodeStatus) reconcileExisting() {
 				n.onRegistered()
 				return
 			}
-			n.kl.client.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Name: node.Name, Object: node},
+			n.kubelet.client.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Name: node.Name, Object: node},
 				func(_ *api.Response, err error) {
 					if err != nil {
 						n.registerLater(err)
@@ -226,7 +226,7 @@ func (n *nodeStatus) reconcileExisting() {
 }
 
 // onRegistered posts the status immediately after registration, and again as soon as the node becomes ready.
-func (n *nodeStatus) onRegistered() {
+func (n *nodeStatusUpdater) onRegistered() {
 	n.registered = true
 	n.Run()
 	n.fastStatusUpdate()
@@ -234,21 +234,21 @@ func (n *nodeStatus) onRegistered() {
 
 // fastStatusUpdate posts the status as soon as the node is ready, instead of up to 10 seconds later
 // (fastStatusUpdateOnce).
-func (n *nodeStatus) fastStatusUpdate() {
-	if n.ready == corev1.ConditionTrue || n.kl.kernel.Now().Sub(n.kl.loopStart) > nodeReadyGracePeriod {
+func (n *nodeStatusUpdater) fastStatusUpdate() {
+	if n.ready == corev1.ConditionTrue || n.kubelet.kernel.Now().Sub(n.kubelet.syncLoopStartTime) > nodeReadyGracePeriod {
 		return
 	}
-	if node := n.cached(); node != nil && conditionOf(node, corev1.NodeReady) == corev1.ConditionTrue {
+	if node := n.nodeFromCache(); node != nil && nodeConditionStatus(node, corev1.NodeReady) == corev1.ConditionTrue {
 		return
 	}
 	if n.notReadyMessage() == "" && !n.updateInFlight {
 		n.update()
 	}
-	n.kl.scope.After(fastStatusPoll, "fast node status", n.fastStatusUpdate)
+	n.kubelet.scope.After(fastStatusPoll, "fast node status", n.fastStatusUpdate)
 }
 
 // Run performs the periodic status update (syncNodeStatus). It runs 10 seconds after the previous one finished.
-func (n *nodeStatus) Run() {
+func (n *nodeStatusUpdater) Run() {
 	if n.updateInFlight {
 		n.periodicUpdateDue = true
 		return
@@ -258,12 +258,12 @@ func (n *nodeStatus) Run() {
 }
 
 // finishUpdate completes a status update and schedules the next periodic one.
-func (n *nodeStatus) finishUpdate() {
+func (n *nodeStatusUpdater) finishUpdate() {
 	n.updateInFlight = false
 	if n.isPeriodicUpdate {
 		n.isPeriodicUpdate = false
-		pause := max(n.kl.config.statusUpdateFrequency, nodeStatusComputeTime)
-		n.kl.scope.AfterRun(n.random.Jitter(pause, nodeStatusJitter), "node status", n)
+		pause := max(n.kubelet.config.statusUpdateFrequency, nodeStatusComputeTime)
+		n.kubelet.scope.ScheduleRunnerAfter(n.random.Jitter(pause, nodeStatusJitter), "node status", n)
 	}
 	if n.periodicUpdateDue {
 		n.periodicUpdateDue = false
@@ -272,65 +272,65 @@ func (n *nodeStatus) finishUpdate() {
 }
 
 // update brings the Node's status up to date. A hanging runtime blocks it (nodestatus.VersionInfo).
-func (n *nodeStatus) update() {
+func (n *nodeStatusUpdater) update() {
 	n.updateInFlight = true
-	if up, _ := n.kl.runtime.Up(); up {
+	if up, _ := n.kubelet.runtime.Up(); up {
 		n.setRuntimeVersion(containerd.Version)
-		n.firstAttempt()
+		n.updateFromCachedNode()
 		return
 	}
-	n.kl.scope.Go("node status", func(p *sim.Proc) {
-		if n.kl.runtime.Version(p) != nil {
+	n.kubelet.scope.Go("node status", func(p *sim.Proc) {
+		if n.kubelet.runtime.Version(p) != nil {
 			n.setRuntimeVersion("Unknown")
 		}
-		n.firstAttempt()
+		n.updateFromCachedNode()
 	})
 }
 
-func (n *nodeStatus) setRuntimeVersion(version string) {
-	if text := "containerd://" + version; n.info.ContainerRuntimeVersion != text {
-		n.info.ContainerRuntimeVersion, n.lastChecked = text, nil
+func (n *nodeStatusUpdater) setRuntimeVersion(version string) {
+	if text := "containerd://" + version; n.systemInfo.ContainerRuntimeVersion != text {
+		n.systemInfo.ContainerRuntimeVersion, n.lastChecked = text, nil
 	}
 }
 
-// firstAttempt tries the update against the cached Node. Later attempts read the Node from the API server.
-func (n *nodeStatus) firstAttempt() {
-	if node := n.cached(); node != nil {
+// updateFromCachedNode tries the update against the cached Node. Later attempts read the Node from the API server.
+func (n *nodeStatusUpdater) updateFromCachedNode() {
+	if node := n.nodeFromCache(); node != nil {
 		n.tryUpdate(node, 0)
 		return
 	}
 	n.retry(1)
 }
 
-func (n *nodeStatus) onAttemptFailed(try int, err error) {
-	n.kl.logError("Error updating node status, will retry", err)
-	n.kl.heartbeatFailed(try)
+func (n *nodeStatusUpdater) onAttemptFailed(try int, err error) {
+	n.kubelet.logError("Error updating node status, will retry", err)
+	n.kubelet.heartbeatFailed(try)
 	n.retry(try + 1)
 }
 
-func (n *nodeStatus) retry(try int) {
+func (n *nodeStatusUpdater) retry(try int) {
 	if try >= nodeStatusUpdateRetry {
-		n.kl.logError("Unable to update node status", errTooManyRetries)
+		n.kubelet.logError("Unable to update node status", errTooManyRetries)
 		n.finishUpdate()
 		return
 	}
-	n.kl.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName,
+	n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kubelet.config.nodeName,
 		Timeout: heartbeatTimeout},
 		func(answer *api.Response, err error) {
 			if err != nil {
-				n.onAttemptFailed(try, fmt.Errorf("error getting node %q: %w", n.kl.config.nodeName, err))
+				n.onAttemptFailed(try, fmt.Errorf("error getting node %q: %w", n.kubelet.config.nodeName, err))
 				return
 			}
 			n.tryUpdate(answer.Object.(*corev1.Node), try)
 		})
 }
 
-func (n *nodeStatus) tryUpdate(current *corev1.Node, try int) {
-	if full := n.kl.eviction.diskPressure(); full != n.hasDiskPressure {
+func (n *nodeStatusUpdater) tryUpdate(current *corev1.Node, try int) {
+	if full := n.kubelet.eviction.diskPressure(); full != n.hasDiskPressure {
 		n.hasDiskPressure, n.lastChecked = full, nil
-		n.kl.kernel.Because(n.kl.eviction.cause)
+		n.kubelet.kernel.SetCause(n.kubelet.eviction.diskChangeEvent)
 	}
-	due := !n.reported || n.kl.kernel.Now().Sub(n.lastReport) >= n.kl.config.statusReportFrequency+n.reportJitter
+	due := !n.reported || n.kubelet.kernel.Now().Sub(n.lastReport) >= n.kubelet.config.statusReportFrequency+n.reportJitter
 	problem := n.notReadyMessage()
 	if current == n.lastChecked && problem == n.lastCheckedMessage && !due {
 		n.finishUpdate()
@@ -344,40 +344,40 @@ func (n *nodeStatus) tryUpdate(current *corev1.Node, try int) {
 	}
 	node := *current
 	node.Status = *status
-	n.kl.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
+	n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
 		Object: &node, Timeout: heartbeatTimeout}, func(answer *api.Response, err error) {
-		n.onWriteResponse(&statusWrite{current, status, try, changed}, answer, err)
+		n.onWriteResponse(&nodeStatusWrite{current, status, try, changed}, answer, err)
 	})
 }
 
-// statusWrite is an attempted status update, with the version of the Node that it was computed from.
-type statusWrite struct {
-	base    *corev1.Node
-	status  *corev1.NodeStatus
-	attempt int
-	changed bool
+// nodeStatusWrite is an attempted status update, with the version of the Node that it was computed from.
+type nodeStatusWrite struct {
+	baseNode *corev1.Node
+	status   *corev1.NodeStatus
+	attempt  int
+	changed  bool
 }
 
 // onWriteResponse handles the response to a status write. The real kubelet sends a patch, so a conflict is handled by
 // reading the Node again and applying the same difference to it.
-func (n *nodeStatus) onWriteResponse(w *statusWrite, answer *api.Response, err error) {
+func (n *nodeStatusUpdater) onWriteResponse(w *nodeStatusWrite, answer *api.Response, err error) {
 	switch {
 	case err == nil:
 		n.onPosted(answer.Object.(*corev1.Node), w.changed)
 	case api.IsConflict(err):
-		n.kl.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName,
+		n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kubelet.config.nodeName,
 			Timeout: heartbeatTimeout}, func(answer *api.Response, err error) {
 			if err != nil {
 				n.onAttemptFailed(w.attempt, err)
 				return
 			}
 			node := *answer.Object.(*corev1.Node)
-			node.Status = *applyStatusPatch(&node.Status, &w.base.Status, w.status)
-			n.kl.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
+			node.Status = *applyStatusPatch(&node.Status, &w.baseNode.Status, w.status)
+			n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
 				Object: &node, Timeout: heartbeatTimeout}, func(answer *api.Response, err error) { n.onWriteResponse(w, answer, err) })
 		})
 	default:
-		n.onAttemptFailed(w.attempt, fmt.Errorf("failed to patch status for node %q: %w", n.kl.config.nodeName, err))
+		n.onAttemptFailed(w.attempt, fmt.Errorf("failed to patch status for node %q: %w", n.kubelet.config.nodeName, err))
 	}
 }
 
@@ -400,18 +400,18 @@ func applyStatusPatch(now, was, want *corev1.NodeStatus) *corev1.NodeStatus {
 	return status
 }
 
-func (n *nodeStatus) onPosted(node *corev1.Node, changed bool) {
+func (n *nodeStatusUpdater) onPosted(node *corev1.Node, changed bool) {
 	first := !n.reported
 	n.reported = true
-	n.lastReport = n.kl.kernel.Now()
+	n.lastReport = n.kubelet.kernel.Now()
 	n.reportJitter = 0
 	if changed || first {
 		// Jitter of -50% to +50% of the report frequency (calculateDelay, pkg/kubelet/kubelet.go).
-		n.reportJitter = n.random.Between(-n.kl.config.statusReportFrequency/2, n.kl.config.statusReportFrequency/2)
+		n.reportJitter = n.random.Between(-n.kubelet.config.statusReportFrequency/2, n.kubelet.config.statusReportFrequency/2)
 	}
-	ready := conditionOf(node, corev1.NodeReady)
+	ready := nodeConditionStatus(node, corev1.NodeReady)
 	if ready == corev1.ConditionTrue && n.ready != ready {
-		n.kl.scope.Emit(sim.Event{Level: sim.Detail, Reason: "KubeletReady", Object: "node/" + node.Name,
+		n.kubelet.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "KubeletReady", Object: "node/" + node.Name,
 			Message: "kubelet is posting ready status"})
 	}
 	n.ready = ready
@@ -419,16 +419,16 @@ func (n *nodeStatus) onPosted(node *corev1.Node, changed bool) {
 }
 
 // initialNode returns the Node object that the kubelet registers, like the upstream function of the same name.
-func (n *nodeStatus) initialNode() *corev1.Node {
-	name := n.kl.config.nodeName
+func (n *nodeStatusUpdater) initialNode() *corev1.Node {
+	name := n.kubelet.config.nodeName
 	labels := map[string]string{
 		corev1.LabelHostname: name, corev1.LabelOSStable: "linux", corev1.LabelArchStable: "amd64",
 		"beta.kubernetes.io/os": "linux", "beta.kubernetes.io/arch": "amd64",
 	}
-	if zone := n.kl.machine.Zone; zone != "" {
+	if zone := n.kubelet.machine.Zone; zone != "" {
 		labels[corev1.LabelTopologyZone] = zone
 	}
-	for key, value := range n.kl.config.labels { // any order: the entries are copied into another map
+	for key, value := range n.kubelet.config.labels { // any order: the entries are copied into another map
 		labels[key] = value
 	}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels,
@@ -437,12 +437,12 @@ func (n *nodeStatus) initialNode() *corev1.Node {
 			// Nothing in ksim reads it.
 			corev1.ObjectTTLAnnotationKey: "0"}},
 		// Here the pod CIDR comes from the machine. In a real cluster that allocates node CIDRs, a controller writes it.
-		Spec: corev1.NodeSpec{PodCIDR: n.kl.runtime.PodCIDR(), Taints: append([]corev1.Taint(nil), n.kl.config.taints...)}}
-	if n.kl.options.Release.Minor >= 16 {
+		Spec: corev1.NodeSpec{PodCIDR: n.kubelet.runtime.PodCIDR(), Taints: append([]corev1.Taint(nil), n.kubelet.config.taints...)}}
+	if n.kubelet.options.Release.Minor >= 16 {
 		node.Spec.PodCIDRs = []string{node.Spec.PodCIDR}
 	}
 	// The first status is computed before the kubelet has created its CSINode.
-	status, _ := n.compute(node, noCSINode)
+	status, _ := n.compute(node, csiNodeNotReadyMessage)
 	node.Status = *status
 	return node
 }

@@ -14,14 +14,14 @@ import (
 	"ksim/sim/api"
 )
 
-// expectedState is one expected entry in a pod's history: a time window in seconds and the pod's description.
-type expectedState struct {
-	from, to float64
-	text     string
+// expectedPodState is one expected entry in a pod's history: a time window in seconds and the pod's description.
+type expectedPodState struct {
+	earliestSeconds, latestSeconds float64
+	text                           string
 }
 
 // requireHistory compares a pod's history with the states recorded from a real kubelet.
-func (b *fixture) requireHistory(name string, since sim.Time, want ...expectedState) {
+func (b *fixture) requireHistory(name string, since sim.Time, want ...expectedPodState) {
 	b.t.Helper()
 	got := b.podHistory(name, since)
 	all := strings.Join(got, "\n")
@@ -31,8 +31,8 @@ func (b *fixture) requireHistory(name string, since sim.Time, want ...expectedSt
 		t, err := time.ParseDuration(at + "s")
 		require.NoError(b.t, err)
 		assert.Equal(b.t, w.text, text, all)
-		assert.GreaterOrEqual(b.t, t.Seconds(), w.from, all)
-		assert.LessOrEqual(b.t, t.Seconds(), w.to, all)
+		assert.GreaterOrEqual(b.t, t.Seconds(), w.earliestSeconds, all)
+		assert.LessOrEqual(b.t, t.Seconds(), w.latestSeconds, all)
 	}
 }
 
@@ -46,36 +46,36 @@ const (
 // Recorded in truth/kubelet 01: from binding to Ready takes 0.45s if the image is present, and 1.8s with a 1s pull.
 func TestPodIsReadyHalfASecondAfterItWasBound(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	at := b.kernel.Now()
-	b.put(testPod("a", "", ""))
-	b.put(testPod("pull", "", "pulls=1s"))
-	b.run(5 * time.Second)
-	b.requireHistory("a", at, expectedState{0, 0, "Pending"}, expectedState{0, 0.05, stateCreating}, expectedState{0.3, 0.35, stateSandboxReady},
-		expectedState{0.36, 0.5, stateReady + "c#0:running"})
-	b.requireHistory("pull", at, expectedState{0, 0, "Pending"}, expectedState{0, 0.05, stateCreating}, expectedState{0.3, 0.35, stateSandboxReady},
-		expectedState{1.36, 1.9, stateReady + "c#0:running"})
+	b.putPod(testPod("a", "", ""))
+	b.putPod(testPod("pull", "", "pulls=1s"))
+	b.runFor(5 * time.Second)
+	b.requireHistory("a", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.05, stateCreating}, expectedPodState{0.3, 0.35, stateSandboxReady},
+		expectedPodState{0.36, 0.5, stateReady + "c#0:running"})
+	b.requireHistory("pull", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.05, stateCreating}, expectedPodState{0.3, 0.35, stateSandboxReady},
+		expectedPodState{1.36, 1.9, stateReady + "c#0:running"})
 	assert.Equal(t, []string{"Pulling", "Pulled", "Created", "Started"}, b.eventReasons("pod/default/pull"))
 	assert.NotEmpty(t, b.pod("a").Status.PodIP)
 }
 
 func TestInitContainersRunInOrderBeforeTheOthers(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	pod := testPod("two", "", "")
 	first := pod.Spec.Containers[0]
 	first.Name, first.Command = "i", []string{"sleep", "2"}
 	pod.Spec.InitContainers = []corev1.Container{first}
 	at := b.kernel.Now()
-	b.put(pod)
-	b.run(10 * time.Second)
+	b.putPod(pod)
+	b.runFor(10 * time.Second)
 	ready := "PodReadyToStartContainers "
-	b.requireHistory("two", at, expectedState{0, 0, "Pending"},
-		expectedState{0, 0.05, "Pending PodScheduled i#0:PodInitializing c#0:PodInitializing"},
-		expectedState{0.3, 0.35, "Pending " + ready + "PodScheduled i#0:PodInitializing c#0:PodInitializing"},
-		expectedState{0.36, 0.5, "Pending " + ready + "PodScheduled i#0:running c#0:PodInitializing"},
-		expectedState{2.36, 3.5, "Pending " + ready + "Initialized PodScheduled i#0:exited-0-Completed c#0:PodInitializing"},
-		expectedState{2.4, 3.6,
+	b.requireHistory("two", at, expectedPodState{0, 0, "Pending"},
+		expectedPodState{0, 0.05, "Pending PodScheduled i#0:PodInitializing c#0:PodInitializing"},
+		expectedPodState{0.3, 0.35, "Pending " + ready + "PodScheduled i#0:PodInitializing c#0:PodInitializing"},
+		expectedPodState{0.36, 0.5, "Pending " + ready + "PodScheduled i#0:running c#0:PodInitializing"},
+		expectedPodState{2.36, 3.5, "Pending " + ready + "Initialized PodScheduled i#0:exited-0-Completed c#0:PodInitializing"},
+		expectedPodState{2.4, 3.6,
 			"Running " + ready + "Initialized Ready ContainersReady PodScheduled i#0:exited-0-Completed c#0:running"})
 }
 
@@ -83,48 +83,48 @@ func TestInitContainersRunInOrderBeforeTheOthers(t *testing.T) {
 // deleted within a second after that.
 func TestPodIsDeletedWithinASecondOfLastContainerExit(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
-	b.put(testPod("stop2", "", "stops=2s"))
-	b.put(testPod("ignore", "sleep 3600", ""))
-	b.put(testPod("grace1", "", "stops=never"))
-	b.put(testPod("force", "", "stops=never"))
-	b.run(10 * time.Second)
+	b.runFor(5 * time.Second)
+	b.putPod(testPod("stop2", "", "stops=2s"))
+	b.putPod(testPod("ignore", "sleep 3600", ""))
+	b.putPod(testPod("grace1", "", "stops=never"))
+	b.putPod(testPod("force", "", "stops=never"))
+	b.runFor(10 * time.Second)
 	at := b.kernel.Now()
 	one, zero := int64(1), int64(0)
 	b.server.delete(b.pod("stop2"), nil, nil)
 	b.server.delete(b.pod("ignore"), nil, nil)
 	b.server.delete(b.pod("grace1"), &one, nil)
 	b.server.delete(b.pod("force"), &zero, nil)
-	b.run(40 * time.Second)
-	b.requireHistory("stop2", at, expectedState{0, 0, stateReady + "c#0:running deleting(30)"},
-		expectedState{2, 2.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(30)"},
-		expectedState{2.1, 3.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(0)"}, expectedState{2.1, 3.1, "gone"})
-	b.requireHistory("ignore", at, expectedState{0, 0, stateReady + "c#0:running deleting(30)"},
-		expectedState{30, 30.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(30)"},
-		expectedState{30, 31.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, expectedState{30, 31.1, "gone"})
-	b.requireHistory("grace1", at, expectedState{0, 0, stateReady + "c#0:running deleting(1)"},
-		expectedState{2, 2.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(1)"},
-		expectedState{2, 3.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, expectedState{2, 3.1, "gone"})
-	for c := range b.runtime.Containers() {
+	b.runFor(40 * time.Second)
+	b.requireHistory("stop2", at, expectedPodState{0, 0, stateReady + "c#0:running deleting(30)"},
+		expectedPodState{2, 2.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(30)"},
+		expectedPodState{2.1, 3.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(0)"}, expectedPodState{2.1, 3.1, "gone"})
+	b.requireHistory("ignore", at, expectedPodState{0, 0, stateReady + "c#0:running deleting(30)"},
+		expectedPodState{30, 30.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(30)"},
+		expectedPodState{30, 31.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, expectedPodState{30, 31.1, "gone"})
+	b.requireHistory("grace1", at, expectedPodState{0, 0, stateReady + "c#0:running deleting(1)"},
+		expectedPodState{2, 2.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(1)"},
+		expectedPodState{2, 3.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, expectedPodState{2, 3.1, "gone"})
+	for c := range b.runtime.ContainerSummaries() {
 		assert.False(t, c.Running, c.Pod)
 	}
-	assert.Empty(t, slices.Collect(b.runtime.Containers()), "what is deleted is removed from the machine")
+	assert.Empty(t, slices.Collect(b.runtime.ContainerSummaries()), "what is deleted is removed from the machine")
 }
 
 // Recorded in truth/kubelet 12b: a preStop hook uses up part of the grace period.
 func TestPreStopHookRunsInsideTheGracePeriod(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	pod := testPod("hook", "", "stops=never")
 	grace := int64(10)
 	pod.Spec.TerminationGracePeriodSeconds = &grace
 	pod.Spec.Containers[0].Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{
 		Exec: &corev1.ExecAction{Command: []string{"sleep", "4"}}}}
-	b.put(pod)
-	b.run(5 * time.Second)
+	b.putPod(pod)
+	b.runFor(5 * time.Second)
 	at := b.kernel.Now()
 	b.server.delete(b.pod("hook"), nil, nil)
-	b.run(20 * time.Second)
+	b.runFor(20 * time.Second)
 	c := b.podHistory("hook", at)
 	require.Len(t, c, 4)
 	assert.Regexp(t, `^10\.0\d Failed`, c[1])
@@ -133,7 +133,7 @@ func TestPreStopHookRunsInsideTheGracePeriod(t *testing.T) {
 // Recorded in truth/kubelet 01b: renewals are 10s apart, plus up to 4% jitter.
 func TestLeaseIsRenewedEveryTenSecondsWithJitter(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(30 * time.Minute)
+	b.runFor(30 * time.Minute)
 	times := b.leaseWriteTimes(0)
 	require.Greater(t, len(times), 170)
 	sum := 0.0
@@ -149,9 +149,9 @@ func TestLeaseIsRenewedEveryTenSecondsWithJitter(t *testing.T) {
 // Recorded in truth/kubelet 01b: an unchanged status is posted every 305 to 306 seconds.
 func TestUnchangedStatusIsPostedEveryFiveMinutes(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(time.Minute)
-	assert.Equal(t, corev1.ConditionTrue, conditionOf(b.node(), corev1.NodeReady))
-	b.run(30 * time.Minute)
+	b.runFor(time.Minute)
+	assert.Equal(t, corev1.ConditionTrue, nodeConditionStatus(b.node(), corev1.NodeReady))
+	b.runFor(30 * time.Minute)
 	var posts []float64
 	for _, w := range b.server.writes {
 		if w.request.Resource == api.Nodes && w.request.Subresource == "status" {
@@ -168,17 +168,17 @@ func TestUnchangedStatusIsPostedEveryFiveMinutes(t *testing.T) {
 
 func TestCompletedPodPhaseFollowsRestartPolicy(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	never := testPod("never", "sleep 1; exit 1", "")
 	never.Spec.RestartPolicy = corev1.RestartPolicyNever
-	b.put(never)
+	b.putPod(never)
 	onFailure := testPod("onfailure", "sleep 1", "")
 	onFailure.Spec.RestartPolicy = corev1.RestartPolicyOnFailure
-	b.put(onFailure)
+	b.putPod(onFailure)
 	at := b.kernel.Now()
-	b.run(10 * time.Second)
-	b.requireHistory("never", at, expectedState{0, 0, "Pending"}, expectedState{0, 0.1, stateCreating}, expectedState{0.3, 0.4, stateSandboxReady},
-		expectedState{0.36, 0.5, stateReady + "c#0:running"}, expectedState{1.4, 2.5, stateNotReady + "c#0:exited-1-Error"},
-		expectedState{1.4, 3.5, "Failed Initialized PodScheduled c#0:exited-1-Error"})
+	b.runFor(10 * time.Second)
+	b.requireHistory("never", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.1, stateCreating}, expectedPodState{0.3, 0.4, stateSandboxReady},
+		expectedPodState{0.36, 0.5, stateReady + "c#0:running"}, expectedPodState{1.4, 2.5, stateNotReady + "c#0:exited-1-Error"},
+		expectedPodState{1.4, 3.5, "Failed Initialized PodScheduled c#0:exited-1-Error"})
 	assert.Equal(t, corev1.PodSucceeded, b.pod("onfailure").Status.Phase)
 }

@@ -19,7 +19,7 @@ import (
 // ones refused.
 func (b *fixture) stopAPIServerFor(d time.Duration) {
 	b.server.process.Exit(137, "fault")
-	b.run(d)
+	b.runFor(d)
 	b.startServer()
 }
 
@@ -51,7 +51,7 @@ func (b *fixture) secondsUntilReady(t sim.Time) (node, pod float64) {
 		}
 		switch obj := w.object.(type) {
 		case *corev1.Node:
-			if node == 0 && conditionOf(obj, corev1.NodeReady) == corev1.ConditionTrue {
+			if node == 0 && nodeConditionStatus(obj, corev1.NodeReady) == corev1.ConditionTrue {
 				node = w.at.Sub(t).Seconds()
 			}
 		case *corev1.Pod:
@@ -65,9 +65,9 @@ func (b *fixture) secondsUntilReady(t sim.Time) (node, pod float64) {
 
 func newFixtureWithPod(t *testing.T, seed uint64) *fixture {
 	b := newFixture(t, seed)
-	b.run(5 * time.Second)
-	b.put(testPod("a", "", ""))
-	b.run(time.Minute + time.Duration(seed)*1700*time.Millisecond)
+	b.runFor(5 * time.Second)
+	b.putPod(testPod("a", "", ""))
+	b.runFor(time.Minute + time.Duration(seed)*1700*time.Millisecond)
 	return b
 }
 
@@ -77,7 +77,7 @@ func TestShortAPIOutageOnlyDelaysLeaseRenewal(t *testing.T) {
 		b := newFixtureWithPod(t, seed)
 		b.stopAPIServerFor(30 * time.Second)
 		healed := b.kernel.Now()
-		b.run(20 * time.Second)
+		b.runFor(20 * time.Second)
 		leases := b.leaseWriteTimes(healed)
 		require.NotEmpty(t, leases)
 		assert.LessOrEqual(t, leases[0], 7.1)
@@ -91,15 +91,15 @@ func TestShortAPIOutageOnlyDelaysLeaseRenewal(t *testing.T) {
 func TestNodeBecomesReadyAfterKubeletSeesUnknown(t *testing.T) {
 	for seed := range uint64(12) {
 		b := newFixtureWithPod(t, seed)
-		b.put(testPod("crash", "", "runs=80s exits=1"))
-		b.run(10 * time.Second)
+		b.putPod(testPod("crash", "", "runs=80s exits=1"))
+		b.runFor(10 * time.Second)
 		b.server.process.Exit(137, "fault")
-		b.run(50 * time.Second)
+		b.runFor(50 * time.Second)
 		b.markNodeUnknown()
-		b.run(130 * time.Second)
+		b.runFor(130 * time.Second)
 		b.startServer()
 		healed := b.kernel.Now()
-		b.run(2 * time.Minute)
+		b.runFor(2 * time.Minute)
 		assert.LessOrEqual(t, b.leaseWriteTimes(healed)[0], 7.1)
 		node, pod := b.secondsUntilReady(healed)
 		require.NotZero(t, node)
@@ -112,27 +112,27 @@ func TestNodeBecomesReadyAfterKubeletSeesUnknown(t *testing.T) {
 
 // Recovery times in seconds after a 100s API server outage, recorded in truth/kubelet 03d.
 var (
-	recordedLease = samples.Sample{0.91, 2.2, 1.54, 5.17, 6.41, 0.42, 6.71, 3.35}
-	recordedReady = samples.Sample{31.18, 31.79, 49.44, 41.15, 24.79, 35.98, 11.48, 14.72}
+	recordedLeaseRecoverySeconds = samples.Sample{0.91, 2.2, 1.54, 5.17, 6.41, 0.42, 6.71, 3.35}
+	recordedReadyRecoverySeconds = samples.Sample{31.18, 31.79, 49.44, 41.15, 24.79, 35.98, 11.48, 14.72}
 )
 
 func TestOutageRecoveryTimesMatchRecordings(t *testing.T) {
 	var leases, ready samples.Sample
 	for seed := range uint64(200) {
 		b := newFixture(t, seed)
-		b.run(3*time.Minute + time.Duration(seed)*1700*time.Millisecond)
+		b.runFor(3*time.Minute + time.Duration(seed)*1700*time.Millisecond)
 		b.server.process.Exit(137, "fault")
-		b.run(47 * time.Second)
+		b.runFor(47 * time.Second)
 		b.markNodeUnknown()
-		b.run(53 * time.Second)
+		b.runFor(53 * time.Second)
 		b.startServer()
 		healed := b.kernel.Now()
-		b.run(75 * time.Second)
+		b.runFor(75 * time.Second)
 		node, _ := b.secondsUntilReady(healed)
 		leases, ready = append(leases, b.leaseWriteTimes(healed)[0]), append(ready, node)
 	}
-	assert.Greater(t, samples.TwoSampleKS(leases, recordedLease), 0.05, "median %.1f", leases.Quantile(0.5))
-	assert.Greater(t, samples.TwoSampleKS(ready, recordedReady), 0.05, "median %.1f", ready.Quantile(0.5))
+	assert.Greater(t, samples.TwoSampleKSPValue(leases, recordedLeaseRecoverySeconds), 0.05, "median %.1f", leases.Quantile(0.5))
+	assert.Greater(t, samples.TwoSampleKSPValue(ready, recordedReadyRecoverySeconds), 0.05, "median %.1f", ready.Quantile(0.5))
 }
 
 // Recorded in truth/kubelet 03b and 03d (n5): a periodic status report patches only what the kubelet knows to have
@@ -141,12 +141,12 @@ func TestDueStatusDoesNotMakeTheNodeReady(t *testing.T) {
 	for seed := range uint64(8) {
 		b := newFixtureWithPod(t, seed)
 		b.kubelet.Signal(hardware.SIGSTOP)
-		b.run(time.Minute)
+		b.runFor(time.Minute)
 		b.markNodeUnknown()
-		b.run(9 * time.Minute)
+		b.runFor(9 * time.Minute)
 		b.kubelet.Signal(hardware.SIGCONT)
 		thawed := b.kernel.Now()
-		b.run(30 * time.Second)
+		b.runFor(30 * time.Second)
 		node, _ := b.secondsUntilReady(thawed)
 		assert.True(t, node > 9.9 && node < 10.6, "%v", node)
 	}
@@ -155,11 +155,11 @@ func TestDueStatusDoesNotMakeTheNodeReady(t *testing.T) {
 // Recorded in truth/kubelet 04a: packets held up by a network partition are delivered when it heals.
 func TestLeaseRecoversImmediatelyAfterShortPartition(t *testing.T) {
 	b := newFixtureWithPod(t, 3)
-	b.dc.Isolate(b.machine)
-	b.run(30 * time.Second)
-	b.dc.Heal()
+	b.datacenter.Isolate(b.machine)
+	b.runFor(30 * time.Second)
+	b.datacenter.HealNetwork()
 	healed := b.kernel.Now()
-	b.run(20 * time.Second)
+	b.runFor(20 * time.Second)
 	assert.LessOrEqual(t, b.leaseWriteTimes(healed)[0], 1.1)
 }
 
@@ -167,22 +167,22 @@ func TestLeaseRecoversImmediatelyAfterShortPartition(t *testing.T) {
 // exit. A graceful deletion that is seen late still gets its full grace period.
 func TestDeletionsDuringOutageAreAppliedAfterward(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
-	b.put(testPod("forced", "", "stops=never"))
+	b.putPod(testPod("forced", "", "stops=never"))
 	graceful := testPod("graceful", "", "stops=never")
 	grace := int64(20)
 	graceful.Spec.TerminationGracePeriodSeconds = &grace
-	b.put(graceful)
-	b.run(10 * time.Second)
+	b.putPod(graceful)
+	b.runFor(10 * time.Second)
 	b.server.process.Exit(137, "fault")
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	zero := int64(0)
 	b.server.delete(b.pod("forced"), &zero, nil)
 	b.server.delete(b.pod("graceful"), nil, nil)
-	b.run(85 * time.Second)
-	require.NotNil(t, b.runtime.Find("default", "forced", "c"))
+	b.runFor(85 * time.Second)
+	require.NotNil(t, b.runtime.FindContainer("default", "forced", "c"))
 	b.startServer()
 	healed := b.kernel.Now()
-	b.run(90 * time.Second)
+	b.runFor(90 * time.Second)
 	var exits []float64
 	var told sim.Time
 	for _, e := range b.kernel.Trace().Events() {
@@ -205,12 +205,12 @@ func TestDeletedNodeComesBackOnlyWithANewKubelet(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
 	b.server.deleteNow(b.node(), &api.Request{})
 	b.server.deleteNow(b.server.objectsOf(api.Leases)[api.Key{Namespace: nodeLeaseNamespace, Name: testNode}], &api.Request{})
-	b.run(4 * time.Minute)
+	b.runFor(4 * time.Minute)
 	assert.Nil(t, b.node())
 	b.kubelet.Exit(137, "fault")
 	b.startKubelet()
 	restarted := b.kernel.Now()
-	b.run(30 * time.Second)
+	b.runFor(30 * time.Second)
 	require.NotNil(t, b.node())
 	node, _ := b.secondsUntilReady(restarted)
 	assert.LessOrEqual(t, node, 1.0)

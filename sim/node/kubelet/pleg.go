@@ -30,7 +30,7 @@ func (kl *Kubelet) runtimeChanged(uid types.UID) {
 		w.dirty = true
 		w.wake()
 	}
-	r := &kl.relists
+	r := &kl.plegRelistQueue
 	for _, waiting := range r.pending {
 		if waiting == uid {
 			return
@@ -38,14 +38,14 @@ func (kl *Kubelet) runtimeChanged(uid types.UID) {
 	}
 	r.pending = append(r.pending, uid)
 	if !r.timer.Pending() {
-		due := nextTick(kl.loopStart, kl.kernel.Now().Add(time.Nanosecond), relistPeriod)
+		due := nextTick(kl.syncLoopStartTime, kl.kernel.Now().Add(time.Nanosecond), relistPeriod)
 		r.timer = kl.scope.At(due, "PLEG", kl.relist)
 	}
 }
 
 // relist is PLEG's periodic poll, which processes the pending changes.
 func (kl *Kubelet) relist() {
-	r := &kl.relists
+	r := &kl.plegRelistQueue
 	if up, _ := kl.runtime.Up(); !up {
 		r.timer = kl.scope.After(relistPeriod, "PLEG", kl.relist)
 		return
@@ -66,7 +66,7 @@ func (kl *Kubelet) relist() {
 func (kl *Kubelet) relistPod(w *podWorker) {
 	w.relisted = true
 	kl.dispatchPLEGEvents(w)
-	r := &kl.relists // remove the pod from the queue, because the next relist would find nothing new
+	r := &kl.plegRelistQueue // remove the pod from the queue, because the next relist would find nothing new
 	if i := slices.Index(r.pending, w.uid); i >= 0 && r.timer.Pending() {
 		r.pending = slices.Delete(r.pending, i, i+1)
 		if len(r.pending) == 0 {
@@ -76,52 +76,52 @@ func (kl *Kubelet) relistPod(w *podWorker) {
 }
 
 func (kl *Kubelet) dispatchPLEGEvents(w *podWorker) {
-	if w.runtimeChanges == w.seenChanges {
+	if w.runtimeChanges == w.changesSeenByPLEG {
 		return
 	}
-	events := w.runtimeChanges - w.seenChanges
-	w.seenChanges = w.runtimeChanges
+	events := w.runtimeChanges - w.changesSeenByPLEG
+	w.changesSeenByPLEG = w.runtimeChanges
 	pod := w.desiredPod()
 	if pod == nil {
 		return
 	}
-	if exit := kl.lastExit(w.uid); exit != 0 {
-		kl.kernel.Because(exit)
+	if exit := kl.lastContainerExitEvent(w.uid); exit != 0 {
+		kl.kernel.SetCause(exit)
 	}
-	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
+	kl.workers.update(updatePodOptions{kind: syncPodPeriodic, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 	if events > 1 {
 		// Each PLEG event triggers its own sync. The second one finds the worker busy, and waits for the relist after the
 		// first.
 		kl.scope.After(time.Millisecond, "PLEG", func() {
 			if current := kl.podManager.get(w.uid); current != nil && kl.workers.get(w.uid) == w && !w.terminating {
-				kl.workers.update(updateOptions{kind: syncSync, pod: current, mirror: kl.podManager.mirrorOf(current)})
+				kl.workers.update(updatePodOptions{kind: syncPodPeriodic, pod: current, mirror: kl.podManager.mirrorOf(current)})
 			}
 		})
 	}
 }
 
-// lastExit returns the exit event of a pod's newest container, or 0 if that container has not exited.
-func (kl *Kubelet) lastExit(uid types.UID) sim.EventID {
-	status, err := kl.runtime.Status(uid)
-	if err != nil || len(status.Containers) == 0 || status.Containers[0].State != containerd.Exited {
+// lastContainerExitEvent returns the exit event of a pod's newest container, or 0 if that container has not exited.
+func (kl *Kubelet) lastContainerExitEvent(uid types.UID) sim.EventID {
+	status, err := kl.runtime.PodStatus(uid)
+	if err != nil || len(status.Containers) == 0 || status.Containers[0].State != containerd.ContainerExited {
 		return 0
 	}
-	return status.Containers[0].ExitEvent
+	return status.Containers[0].ExitTraceEvent
 }
 
-// newerStatus waits until PLEG has relisted the pod since the worker's last sync, and returns the pod's runtime status
+// waitForNewerStatus waits until PLEG has relisted the pod since the worker's last sync, and returns the pod's runtime status
 // (podCache.GetNewerThan).
-func (kl *Kubelet) newerStatus(p *sim.Proc, w *podWorker) (containerd.PodStatus, error) {
+func (kl *Kubelet) waitForNewerStatus(p *sim.Proc, w *podWorker) (containerd.PodStatus, error) {
 	for !p.Canceled() {
 		now := p.Now()
 		up, since := kl.runtime.Up()
-		kl.health.refresh()
-		seen := lastTick(kl.loopStart, now, relistPeriod)
-		looked := w.relisted || !w.synced && now >= kl.loopStart || w.synced && seen > w.lastSync && seen >= since
-		if up && looked && now >= kl.health.loopResumesAt {
-			return kl.runtime.Status(w.uid)
+		kl.runtimeHealth.refresh()
+		seen := lastTick(kl.syncLoopStartTime, now, relistPeriod)
+		looked := w.relisted || !w.synced && now >= kl.syncLoopStartTime || w.synced && seen > w.lastSync && seen >= since
+		if up && looked && now >= kl.runtimeHealth.loopResumesAt {
+			return kl.runtime.PodStatus(w.uid)
 		}
-		p.Sleep(nextTick(kl.loopStart, now.Add(time.Nanosecond), relistPeriod).Sub(now))
+		p.Sleep(nextTick(kl.syncLoopStartTime, now.Add(time.Nanosecond), relistPeriod).Sub(now))
 	}
 	return containerd.PodStatus{}, sim.ErrCanceled
 }
@@ -131,7 +131,7 @@ func (kl *Kubelet) scheduleHousekeeping() {
 	if kl.housekeepingTimer.Pending() || !kl.running {
 		return
 	}
-	due := nextTick(kl.loopStart, kl.kernel.Now().Add(time.Nanosecond), housekeepingPeriod)
+	due := nextTick(kl.syncLoopStartTime, kl.kernel.Now().Add(time.Nanosecond), housekeepingPeriod)
 	kl.housekeepingTimer = kl.scope.At(due, "housekeeping", kl.housekeeping)
 }
 
@@ -141,7 +141,7 @@ func (kl *Kubelet) housekeeping() {
 		return // housekeeping is scheduled again when a source becomes ready
 	}
 	again := false
-	for _, w := range append([]*podWorker(nil), kl.workers.order...) {
+	for _, w := range append([]*podWorker(nil), kl.workers.inCreationOrder...) {
 		pod := w.desiredPod()
 		orphan := pod == nil
 		if !orphan && !w.restartRequested {
@@ -153,14 +153,14 @@ func (kl *Kubelet) housekeeping() {
 				kl.restartBackoff.forgetPod(w.uid)
 			}
 			if !orphan && w.restartRequested {
-				kl.workers.update(updateOptions{kind: syncCreate, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
+				kl.workers.update(updatePodOptions{kind: syncPodCreate, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 			}
 			continue
 		}
 		again = true
 	}
 	kl.deleteOrphanedMirrors()
-	kl.killOrphans()
+	kl.killOrphanedPods()
 	if again {
 		kl.scheduleHousekeeping()
 	}
@@ -183,20 +183,20 @@ func (kl *Kubelet) removeTerminatedWorker(w *podWorker, orphan bool) bool {
 		return true
 	case !w.terminating:
 		w.terminating = true
-		w.grace = w.effectiveGrace(&updateOptions{pod: w.pod})
+		w.gracePeriodSeconds = w.effectiveGrace(&updatePodOptions{pod: w.pod})
 	}
-	if w.pending == nil && w.hasActiveUpdate && !w.working {
-		again := w.active
-		again.graceOverride, again.cause = &w.grace, kl.kernel.Cause()
-		w.pending = &again
+	if w.pendingUpdate == nil && w.hasActiveUpdate && !w.working {
+		again := w.activeUpdate
+		again.graceOverride, again.cause = &w.gracePeriodSeconds, kl.kernel.Cause()
+		w.pendingUpdate = &again
 		w.ensureRunning()
 	}
 	return false
 }
 
-// killOrphans kills the containers of pods that have no worker, with a one-second grace period. That includes running
+// killOrphanedPods kills the containers of pods that have no worker, with a one-second grace period. That includes running
 // pods that a restarted kubelet has rejected, except in v1.22 to v1.26, where their containers keep running.
-func (kl *Kubelet) killOrphans() {
+func (kl *Kubelet) killOrphanedPods() {
 	minor := kl.options.Release.Minor
 	keepsRejected := 22 <= minor && minor <= 26
 	pods, err := kl.runtime.Pods()
@@ -210,11 +210,11 @@ func (kl *Kubelet) killOrphans() {
 			continue
 		}
 		if !isRunningInRuntime(pod) {
-			kl.scope.Go("garbage collection", func(p *sim.Proc) { kl.removeAll(p, pod.UID) })
+			kl.scope.Go("garbage collection", func(p *sim.Proc) { kl.removePodFromRuntime(p, pod.UID) })
 			continue
 		}
 		one := int64(1)
-		kl.workers.update(updateOptions{kind: syncKill, orphan: pod, graceOverride: &one})
+		kl.workers.update(updatePodOptions{kind: syncPodKill, orphanRuntimeStatus: pod, graceOverride: &one})
 	}
 }
 
@@ -225,7 +225,7 @@ func isRunningInRuntime(pod *containerd.PodStatus) bool {
 		}
 	}
 	for _, c := range pod.Containers {
-		if c.State == containerd.Running {
+		if c.State == containerd.ContainerRunning {
 			return true
 		}
 	}
@@ -235,16 +235,16 @@ func isRunningInRuntime(pod *containerd.PodStatus) bool {
 // deleteOrphanedMirrors deletes the mirror pods whose static pod no longer exists.
 func (kl *Kubelet) deleteOrphanedMirrors() {
 	for _, mirror := range kl.podManager.orphanedMirrors() {
-		if kl.nameIsTerminating(fullName(mirror.Namespace, mirror.Name)) {
+		if kl.isPodNameTerminating(podFullName(mirror.Namespace, mirror.Name)) {
 			kl.scheduleHousekeeping()
 			continue
 		}
-		kl.deleteMirrorNow(mirror)
+		kl.deleteMirrorPodNow(mirror)
 	}
 }
 
-func (kl *Kubelet) nameIsTerminating(name string) bool {
-	for _, w := range kl.workers.order {
+func (kl *Kubelet) isPodNameTerminating(name string) bool {
+	for _, w := range kl.workers.inCreationOrder {
 		if w.fullName == name && w.terminating && !w.terminated {
 			return true
 		}
@@ -252,7 +252,7 @@ func (kl *Kubelet) nameIsTerminating(name string) bool {
 	return false
 }
 
-func (kl *Kubelet) deleteMirrorNow(mirror *corev1.Pod) {
+func (kl *Kubelet) deleteMirrorPodNow(mirror *corev1.Pod) {
 	kl.client.Start(deleteMirrorRequest(mirror), func(_ *api.Response, err error) {
 		if err != nil && !api.IsNotFound(err) && !api.IsConflict(err) {
 			kl.scheduleHousekeeping()

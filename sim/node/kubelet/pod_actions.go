@@ -19,24 +19,25 @@ type podActions struct {
 	killPod           bool // stop the sandbox and all containers in it
 	createSandbox     bool // create a new sandbox
 	sandboxChanged    bool // the new sandbox replaces an earlier one
-	attempt           int
+	sandboxAttempt    int
 	initToStart       []*corev1.Container // init containers and sidecars to start, in order
 	ephemeralToStart  []*corev1.Container // ephemeral containers to start
 	containersToStart []*corev1.Container // containers to start, in order
 	containersToKill  []containerKill
-	exited            map[string]*containerd.Container // the newest exited run of each container, before anything was killed
+	// the newest exited run of each container, before anything was killed
+	lastExitedContainers map[string]*containerd.Container
 }
 
 // containerKill describes a running container that must be killed, and why.
 type containerKill struct {
-	container *containerd.Container
-	spec      *corev1.Container
-	message   string
-	grace     *int64 // the grace period of the failed probe; nil if it has none
+	container           *containerd.Container
+	spec                *corev1.Container
+	message             string
+	gracePeriodOverride *int64 // the grace period of the failed probe; nil if it has none
 }
 
-// latestRun returns the newest run of the named container, or nil if it has never run.
-func latestRun(status *containerd.PodStatus, name string) *containerd.Container {
+// newestContainerInstance returns the newest run of the named container, or nil if it has never run.
+func newestContainerInstance(status *containerd.PodStatus, name string) *containerd.Container {
 	for _, c := range status.Containers {
 		if c.Name == name {
 			return c
@@ -105,10 +106,10 @@ func shouldRestart(pod *corev1.Pod, spec *corev1.Container, c *containerd.Contai
 	switch {
 	case pod.DeletionTimestamp != nil:
 		return false
-	case c == nil || c.State == containerd.Created:
+	case c == nil || c.State == containerd.ContainerCreated:
 		return true
 	}
-	return c.State != containerd.Running && restartsAfterExit(pod, spec, c.ExitCode)
+	return c.State != containerd.ContainerRunning && restartsAfterExit(pod, spec, c.ExitCode)
 }
 
 // containerHash returns a value that changes whenever a running container must be replaced. It covers the name and
@@ -117,10 +118,10 @@ func (kl *Kubelet) containerHash(c *corev1.Container) string {
 	return c.Name + "\x00" + c.Image
 }
 
-// sameHash reports whether a run's hash matches the container's current spec.
-func sameHash(run *containerd.Container, c *corev1.Container) bool {
-	return len(run.Hash) == len(c.Name)+1+len(c.Image) && strings.HasPrefix(run.Hash, c.Name) &&
-		run.Hash[len(c.Name)] == 0 && strings.HasSuffix(run.Hash, c.Image)
+// containerHashMatches reports whether a run's hash matches the container's current spec.
+func containerHashMatches(run *containerd.Container, c *corev1.Container) bool {
+	return len(run.SpecHash) == len(c.Name)+1+len(c.Image) && strings.HasPrefix(run.SpecHash, c.Name) &&
+		run.SpecHash[len(c.Name)] == 0 && strings.HasSuffix(run.SpecHash, c.Image)
 }
 
 func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus) podActions {
@@ -129,20 +130,20 @@ func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus)
 		a.createSandbox, a.killPod = true, true
 		a.sandboxChanged = len(status.Sandboxes) > 0
 		if a.sandboxChanged {
-			a.attempt = status.Sandboxes[0].Attempt + 1
+			a.sandboxAttempt = status.Sandboxes[0].Attempt + 1
 		}
 		kl.actionsForNewSandbox(pod, status, &a)
 		return a
 	}
 	a.ephemeralToStart = unstartedEphemeralContainers(pod, status)
-	if !kl.initActions(pod, status, &a) {
+	if !kl.computeInitContainerActions(pod, status, &a) {
 		return a
 	}
 	kept := 0
 	for i := range pod.Spec.Containers {
 		spec := &pod.Spec.Containers[i]
-		c := latestRun(status, spec.Name)
-		if c == nil || c.State != containerd.Running {
+		c := newestContainerInstance(status, spec.Name)
+		if c == nil || c.State != containerd.ContainerRunning {
 			switch {
 			case c != nil && kl.kernel.Broken("container restart"):
 				kept++
@@ -157,7 +158,7 @@ func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus)
 			continue
 		}
 		a.containersToKill = append(a.containersToKill, kill)
-		if restartsWhenKilled(pod, spec) || !sameHash(c, spec) {
+		if restartsWhenKilled(pod, spec) || !containerHashMatches(c, spec) {
 			kill.message += ", will be restarted"
 			a.containersToKill[len(a.containersToKill)-1] = kill
 			a.containersToStart = append(a.containersToStart, spec)
@@ -172,14 +173,14 @@ func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus)
 // actionsForNewSandbox decides which containers to start in a new sandbox. No sandbox is created if all containers have
 // finished and none should restart.
 func (kl *Kubelet) actionsForNewSandbox(pod *corev1.Pod, status *containerd.PodStatus, a *podActions) {
-	if !canRestartContainers(pod) && a.attempt != 0 && len(status.Containers) != 0 {
+	if !canRestartContainers(pod) && a.sandboxAttempt != 0 && len(status.Containers) != 0 {
 		a.createSandbox = false
 		return
 	}
 	for i := range pod.Spec.Containers {
 		spec := &pod.Spec.Containers[i]
-		c := latestRun(status, spec.Name)
-		if c != nil && c.State == containerd.Exited && c.ExitCode == 0 && staysCompleted(pod, spec) {
+		c := newestContainerInstance(status, spec.Name)
+		if c != nil && c.State == containerd.ContainerExited && c.ExitCode == 0 && containerStaysCompleted(pod, spec) {
 			continue
 		}
 		a.containersToStart = append(a.containersToStart, spec)
@@ -193,26 +194,26 @@ func (kl *Kubelet) actionsForNewSandbox(pod *corev1.Pod, status *containerd.PodS
 	}
 }
 
-// staysCompleted reports whether a container that has succeeded stays finished even if its sandbox is recreated.
-func staysCompleted(pod *corev1.Pod, spec *corev1.Container) bool {
+// containerStaysCompleted reports whether a container that has succeeded stays finished even if its sandbox is recreated.
+func containerStaysCompleted(pod *corev1.Pod, spec *corev1.Container) bool {
 	if spec.RestartPolicy != nil {
 		return *spec.RestartPolicy == corev1.ContainerRestartPolicyOnFailure
 	}
 	return pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
 }
 
-// initActions computes the actions for init containers, and reports whether the main containers may start. It scans
+// computeInitContainerActions computes the actions for init containers, and reports whether the main containers may start. It scans
 // from last to first, because early runs may have been garbage collected. Runs in an earlier sandbox are ignored.
-func (kl *Kubelet) initActions(pod *corev1.Pod, status *containerd.PodStatus, a *podActions) bool {
+func (kl *Kubelet) computeInitContainerActions(pod *corev1.Pod, status *containerd.PodStatus, a *podActions) bool {
 	specs := pod.Spec.InitContainers
 	if len(specs) == 0 {
 		return true
 	}
-	initialized := anyActive(pod, status)
+	initialized := anyMainContainerActive(pod, status)
 	later := initialized // whether a later container has already started
 	for i := len(specs) - 1; i >= 0; i-- {
 		spec := &specs[i]
-		c := latestRun(status, spec.Name)
+		c := newestContainerInstance(status, spec.Name)
 		if c == nil || c.SandboxID != status.Sandboxes[0].ID {
 			if later && isSidecar(spec) {
 				a.initToStart = append(a.initToStart, spec)
@@ -222,7 +223,7 @@ func (kl *Kubelet) initActions(pod *corev1.Pod, status *containerd.PodStatus, a 
 		if later && !isSidecar(spec) {
 			continue
 		}
-		ready, failed := kl.initAction(pod, spec, c, a)
+		ready, failed := kl.computeInitContainerAction(pod, spec, c, a)
 		switch {
 		case failed:
 			a.killPod, a.initToStart = true, nil
@@ -241,28 +242,28 @@ func (kl *Kubelet) initActions(pod *corev1.Pod, status *containerd.PodStatus, a 
 	return initialized
 }
 
-// anyActive reports whether any main container is created or running, which implies that the pod was initialized.
-func anyActive(pod *corev1.Pod, status *containerd.PodStatus) bool {
+// anyMainContainerActive reports whether any main container is created or running, which implies that the pod was initialized.
+func anyMainContainerActive(pod *corev1.Pod, status *containerd.PodStatus) bool {
 	for i := range pod.Spec.Containers {
-		if c := latestRun(status, pod.Spec.Containers[i].Name); c != nil && c.State != containerd.Exited {
+		if c := newestContainerInstance(status, pod.Spec.Containers[i].Name); c != nil && c.State != containerd.ContainerExited {
 			return true
 		}
 	}
 	return false
 }
 
-// initAction computes the action for the latest run of one init container. ready means that the next container may
+// computeInitContainerAction computes the action for the latest run of one init container. ready means that the next container may
 // start, and failed means that this one has failed permanently.
-func (kl *Kubelet) initAction(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container,
+func (kl *Kubelet) computeInitContainerAction(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container,
 	a *podActions) (ready, failed bool) {
 	sidecar := isSidecar(spec)
 	switch {
-	case c.State == containerd.Created, c.State == containerd.Exited && sidecar:
+	case c.State == containerd.ContainerCreated, c.State == containerd.ContainerExited && sidecar:
 		a.initToStart = append(a.initToStart, spec)
 		return false, false
-	case c.State == containerd.Running && !sidecar:
+	case c.State == containerd.ContainerRunning && !sidecar:
 		return false, false
-	case c.State == containerd.Exited:
+	case c.State == containerd.ContainerExited:
 		if c.ExitCode != 0 && shouldRestart(pod, spec, c) {
 			a.initToStart = append(a.initToStart, spec)
 		}
@@ -281,17 +282,17 @@ func (kl *Kubelet) initAction(pod *corev1.Pod, spec *corev1.Container, c *contai
 func (kl *Kubelet) reasonToKill(spec *corev1.Container, c *containerd.Container) (kill containerKill, must bool) {
 	kill = containerKill{container: c, spec: spec}
 	switch {
-	case !sameHash(c, spec):
+	case !containerHashMatches(c, spec):
 		kill.message = fmt.Sprintf("Container %s definition changed", spec.Name)
-	case kl.probes.hasFailed(c.StatusID, liveness):
+	case kl.probes.hasFailed(c.PodStatusID, probeLiveness):
 		kill.message = fmt.Sprintf("Container %s failed liveness probe", spec.Name)
 		if spec.LivenessProbe != nil {
-			kill.grace = spec.LivenessProbe.TerminationGracePeriodSeconds
+			kill.gracePeriodOverride = spec.LivenessProbe.TerminationGracePeriodSeconds
 		}
-	case kl.probes.hasFailed(c.StatusID, startup):
+	case kl.probes.hasFailed(c.PodStatusID, probeStartup):
 		kill.message = fmt.Sprintf("Container %s failed startup probe", spec.Name)
 		if spec.StartupProbe != nil {
-			kill.grace = spec.StartupProbe.TerminationGracePeriodSeconds
+			kill.gracePeriodOverride = spec.StartupProbe.TerminationGracePeriodSeconds
 		}
 	default:
 		return kill, false

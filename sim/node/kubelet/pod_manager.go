@@ -26,23 +26,23 @@ const (
 
 // podManager holds the desired pods from all sources.
 type podManager struct {
-	byUID   map[types.UID]*knownPod
-	order   []*knownPod            // the pods in order of arrival
-	mirrors map[string]*corev1.Pod // mirror pods by full name
-	statics map[string]*corev1.Pod // static pods by full name
+	byUID              map[types.UID]*knownPod
+	podsInArrivalOrder []*knownPod            // the pods in order of arrival
+	mirrorPods         map[string]*corev1.Pod // mirror pods by full name
+	staticPods         map[string]*corev1.Pod // static pods by full name
 }
 
 // knownPod holds the latest version of a desired pod. It is updated in place, so holders of the pointer see changes.
 type knownPod struct{ pod *corev1.Pod } // pod is nil once its source has removed it
 
 func (m *podManager) init() {
-	m.byUID, m.mirrors = map[types.UID]*knownPod{}, map[string]*corev1.Pod{}
-	m.statics = map[string]*corev1.Pod{}
+	m.byUID, m.mirrorPods = map[types.UID]*knownPod{}, map[string]*corev1.Pod{}
+	m.staticPods = map[string]*corev1.Pod{}
 }
 
 func (m *podManager) set(pod *corev1.Pod) {
-	if isMirror(pod) {
-		m.mirrors[fullName(pod.Namespace, pod.Name)] = pod
+	if isMirrorPod(pod) {
+		m.mirrorPods[podFullName(pod.Namespace, pod.Name)] = pod
 		return
 	}
 	if k := m.byUID[pod.UID]; k != nil {
@@ -50,18 +50,18 @@ func (m *podManager) set(pod *corev1.Pod) {
 	} else {
 		k = &knownPod{pod}
 		m.byUID[pod.UID] = k
-		m.order = append(m.order, k)
+		m.podsInArrivalOrder = append(m.podsInArrivalOrder, k)
 	}
-	if isStatic(pod) {
-		m.statics[fullName(pod.Namespace, pod.Name)] = pod
+	if isStaticPod(pod) {
+		m.staticPods[podFullName(pod.Namespace, pod.Name)] = pod
 	}
 }
 
 func (m *podManager) remove(pod *corev1.Pod) {
-	name := fullName(pod.Namespace, pod.Name)
-	if isMirror(pod) {
-		if have := m.mirrors[name]; have != nil && have.UID == pod.UID {
-			delete(m.mirrors, name)
+	name := podFullName(pod.Namespace, pod.Name)
+	if isMirrorPod(pod) {
+		if have := m.mirrorPods[name]; have != nil && have.UID == pod.UID {
+			delete(m.mirrorPods, name)
 		}
 		return
 	}
@@ -71,10 +71,10 @@ func (m *podManager) remove(pod *corev1.Pod) {
 	}
 	delete(m.byUID, pod.UID)
 	k.pod = nil
-	i := slices.Index(m.order, k)
-	m.order = slices.Delete(m.order, i, i+1)
-	if have := m.statics[name]; have != nil && have.UID == pod.UID {
-		delete(m.statics, name)
+	i := slices.Index(m.podsInArrivalOrder, k)
+	m.podsInArrivalOrder = slices.Delete(m.podsInArrivalOrder, i, i+1)
+	if have := m.staticPods[name]; have != nil && have.UID == pod.UID {
+		delete(m.staticPods, name)
 	}
 }
 
@@ -87,16 +87,16 @@ func (m *podManager) get(uid types.UID) *corev1.Pod {
 
 // mirrorOf returns the mirror pod of a static pod, or nil if there is none.
 func (m *podManager) mirrorOf(pod *corev1.Pod) *corev1.Pod {
-	if !isStatic(pod) {
+	if !isStaticPod(pod) {
 		return nil
 	}
-	return m.mirrors[fullName(pod.Namespace, pod.Name)]
+	return m.mirrorPods[podFullName(pod.Namespace, pod.Name)]
 }
 
 // all returns the pods in order of arrival.
 func (m *podManager) all() []*corev1.Pod {
-	list := make([]*corev1.Pod, 0, len(m.order))
-	for _, k := range m.order {
+	list := make([]*corev1.Pod, 0, len(m.podsInArrivalOrder))
+	for _, k := range m.podsInArrivalOrder {
 		list = append(list, k.pod)
 	}
 	return list
@@ -105,23 +105,23 @@ func (m *podManager) all() []*corev1.Pod {
 // orphanedMirrors returns the mirror pods that have no static pod, sorted by name.
 func (m *podManager) orphanedMirrors() []*corev1.Pod {
 	var names []string
-	for name := range m.mirrors { // any order: the names are sorted below
-		if m.statics[name] == nil {
+	for name := range m.mirrorPods { // any order: the names are sorted below
+		if m.staticPods[name] == nil {
 			names = append(names, name)
 		}
 	}
 	sort.Strings(names)
 	list := make([]*corev1.Pod, len(names))
 	for i, name := range names {
-		list[i] = m.mirrors[name]
+		list[i] = m.mirrorPods[name]
 	}
 	return list
 }
 
 // podAdded handles a new pod from the API server (HandlePodAdditions).
 func (kl *Kubelet) podAdded(pod *corev1.Pod) {
-	if isMirror(pod) {
-		kl.mirrorChanged(pod, false)
+	if isMirrorPod(pod) {
+		kl.mirrorPodChanged(pod, false)
 		kl.status.onPodObserved(pod) // the status that was posted to the previous mirror pod was deleted with it
 		return
 	}
@@ -135,20 +135,20 @@ func (kl *Kubelet) addPod(pod *corev1.Pod) {
 	if pod.DeletionTimestamp == nil && !isTerminalPhase(pod.Status.Phase) && (w == nil || !w.terminating) {
 		switch refused, lacks := kl.admit(pod); {
 		case refused != nil:
-			kl.reject(pod, refused)
+			kl.rejectPod(pod, refused)
 			return
 		case len(lacks) > 0:
 			kl.preemptAndAdmit(pod, lacks)
 			return
 		}
 	}
-	kl.dispatchAdmitted(pod)
+	kl.dispatchAdmittedPod(pod)
 }
 
-// dispatchAdmitted hands an admitted pod to its worker. Up to v1.24, its probes are added at this point, so they affect
+// dispatchAdmittedPod hands an admitted pod to its worker. Up to v1.24, its probes are added at this point, so they affect
 // even the first status.
-func (kl *Kubelet) dispatchAdmitted(pod *corev1.Pod) {
-	kl.workers.update(updateOptions{kind: syncCreate, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
+func (kl *Kubelet) dispatchAdmittedPod(pod *corev1.Pod) {
+	kl.workers.update(updatePodOptions{kind: syncPodCreate, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 	if w := kl.workers.get(pod.UID); w != nil && !w.terminating && kl.options.Release.ProbesAddedBeforeSync {
 		kl.probes.add(w, pod)
 	}
@@ -162,9 +162,9 @@ func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 		kl.podAdded(pod)
 		return
 	}
-	if isMirror(pod) {
+	if isMirrorPod(pod) {
 		if podsDifferSemantically(old, pod) {
-			kl.mirrorChanged(pod, false)
+			kl.mirrorPodChanged(pod, false)
 		} else {
 			kl.podManager.set(pod)
 		}
@@ -173,10 +173,10 @@ func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 	}
 	kl.podManager.set(pod)
 	if podsDifferSemantically(old, pod) {
-		kl.workers.update(updateOptions{kind: syncUpdate, pod: pod})
+		kl.workers.update(updatePodOptions{kind: syncPodUpdate, pod: pod})
 	} else if w := kl.workers.get(pod.UID); w != nil {
-		w.refresh(pod)
-		kl.status.refresh(pod)
+		w.refreshPod(pod)
+		kl.status.refreshPod(pod)
 	}
 	kl.status.onPodObserved(pod)
 }
@@ -194,8 +194,8 @@ func podsDifferSemantically(a, b *corev1.Pod) bool {
 
 // podRemoved handles a pod that was deleted from the API server by killing its containers (HandlePodRemoves).
 func (kl *Kubelet) podRemoved(pod *corev1.Pod) {
-	if isMirror(pod) {
-		kl.mirrorChanged(pod, true)
+	if isMirrorPod(pod) {
+		kl.mirrorPodChanged(pod, true)
 		return
 	}
 	kl.removePod(pod)
@@ -206,32 +206,32 @@ func (kl *Kubelet) removePod(pod *corev1.Pod) {
 		w.wake()
 	}
 	kl.podManager.remove(pod)
-	kl.forgetSources(pod)
+	kl.releaseConfigMapsAndSecrets(pod)
 	if kl.sourcesReady() {
-		kl.workers.update(updateOptions{kind: syncKill, pod: pod})
+		kl.workers.update(updatePodOptions{kind: syncPodKill, pod: pod})
 	}
 	kl.scheduleHousekeeping()
 }
 
-// mirrorChanged notifies a static pod's worker that its mirror pod was added, updated or deleted. A deleted mirror pod
+// mirrorPodChanged notifies a static pod's worker that its mirror pod was added, updated or deleted. A deleted mirror pod
 // is passed on in its last state, which is why a force-deleted one is recreated only at the pod's next sync.
-func (kl *Kubelet) mirrorChanged(mirror *corev1.Pod, gone bool) {
+func (kl *Kubelet) mirrorPodChanged(mirror *corev1.Pod, gone bool) {
 	if gone {
 		kl.podManager.remove(mirror)
 	} else {
 		kl.podManager.set(mirror)
 	}
-	static := kl.podManager.statics[fullName(mirror.Namespace, mirror.Name)]
+	static := kl.podManager.staticPods[podFullName(mirror.Namespace, mirror.Name)]
 	if static == nil {
 		kl.scheduleHousekeeping()
 		return
 	}
-	kl.workers.update(updateOptions{kind: syncUpdate, pod: static, mirror: mirror})
+	kl.workers.update(updatePodOptions{kind: syncPodUpdate, pod: static, mirror: mirror})
 }
 
-// reject marks a pod that failed admission as Failed (rejectPod).
-func (kl *Kubelet) reject(pod *corev1.Pod, rejected *rejection) {
-	kl.record(pod, corev1.EventTypeWarning, rejected.reason, rejected.message, sim.Event{Level: traceLevelFor(pod)})
+// rejectPod marks a pod that failed admission as Failed (rejectPod).
+func (kl *Kubelet) rejectPod(pod *corev1.Pod, rejected *admissionRejection) {
+	kl.recordPodEvent(pod, corev1.EventTypeWarning, rejected.reason, rejected.message, sim.Event{Level: traceLevelFor(pod)})
 	message := "Pod was rejected: " + rejected.message
 	if kl.options.Release.Minor < 26 {
 		message = "Pod " + rejected.message

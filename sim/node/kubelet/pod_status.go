@@ -31,15 +31,15 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 	if s.QOSClass == "" {
 		s.QOSClass = qosOf(pod)
 	}
-	if !isStatic(pod) && kl.options.Release.Minor >= 34 { // PodObservedGenerationTracking is beta since v1.34
+	if !isStaticPod(pod) && kl.options.Release.Minor >= 34 { // PodObservedGenerationTracking is beta since v1.34
 		s.ObservedGeneration = pod.Generation
 	}
-	c := statusBuilder{kl: kl, w: w, pod: pod, runtime: &status, old: old, terminal: terminal}
+	c := podStatusBuilder{kubelet: kl, worker: w, pod: pod, runtimeStatus: &status, oldStatus: old, terminal: terminal}
 	s.InitContainerStatuses = c.appendContainerStatuses(pod.Spec.InitContainers, old.InitContainerStatuses, true)
 	s.ContainerStatuses = c.appendContainerStatuses(pod.Spec.Containers, old.ContainerStatuses, false)
 	s.EphemeralContainerStatuses = c.ephemeralStatuses()
 	s.Phase = c.phase(s)
-	c.keepPhase(s)
+	c.preserveTerminalPhase(s)
 	if c.failIfPastDeadline(s) && !kl.options.Release.KilledPodsKeepStatus {
 		return s // older releases post this status without conditions
 	}
@@ -61,29 +61,29 @@ func copyStatus(status *corev1.PodStatus) *corev1.PodStatus {
 	return &s
 }
 
-// statusBuilder holds the inputs for computing one pod status.
-type statusBuilder struct {
-	kl       *Kubelet
-	w        *podWorker
-	pod      *corev1.Pod
-	runtime  *containerd.PodStatus
-	old      *corev1.PodStatus
-	terminal bool
+// podStatusBuilder holds the inputs for computing one pod status.
+type podStatusBuilder struct {
+	kubelet       *Kubelet
+	worker        *podWorker
+	pod           *corev1.Pod
+	runtimeStatus *containerd.PodStatus
+	oldStatus     *corev1.PodStatus
+	terminal      bool
 }
 
-// keepPhase keeps a terminal pod from becoming active again, and preserves the reason of an unchanged phase. Up to
+// preserveTerminalPhase keeps a terminal pod from becoming active again, and preserves the reason of an unchanged phase. Up to
 // v1.21 only a terminal phase keeps its reason, so NodeLost is cleared when the node returns. From v1.27 on, a pod that
 // the kubelet terminated gets its phase from its exit codes, and is Succeeded if they are 0.
-func (c *statusBuilder) keepPhase(s *corev1.PodStatus) {
+func (c *podStatusBuilder) preserveTerminalPhase(s *corev1.PodStatus) {
 	switch {
-	case isTerminalPhase(s.Phase) && (c.kl.options.Release.Minor >= 27 || !isTerminalPhase(c.old.Phase)):
-	case isTerminalPhase(c.old.Phase):
-		s.Phase = c.old.Phase
+	case isTerminalPhase(s.Phase) && (c.kubelet.options.Release.Minor >= 27 || !isTerminalPhase(c.oldStatus.Phase)):
+	case isTerminalPhase(c.oldStatus.Phase):
+		s.Phase = c.oldStatus.Phase
 	case isTerminalPhase(c.pod.Status.Phase):
 		s.Phase = c.pod.Status.Phase
 	}
-	if s.Phase == c.old.Phase && (c.kl.options.Release.Minor >= 22 || isTerminalPhase(s.Phase)) {
-		s.Reason, s.Message = c.old.Reason, c.old.Message
+	if s.Phase == c.oldStatus.Phase && (c.kubelet.options.Release.Minor >= 22 || isTerminalPhase(s.Phase)) {
+		s.Reason, s.Message = c.oldStatus.Reason, c.oldStatus.Message
 		if s.Reason == "" {
 			s.Reason = c.pod.Status.Reason
 		}
@@ -93,28 +93,28 @@ func (c *statusBuilder) keepPhase(s *corev1.PodStatus) {
 	}
 }
 
-func (c *statusBuilder) setAddresses(s *corev1.PodStatus) {
-	ip := c.kl.hostIPs[0].IP
-	s.HostIP, s.HostIPs = ip, c.kl.hostIPs
+func (c *podStatusBuilder) setAddresses(s *corev1.PodStatus) {
+	ip := c.kubelet.hostIPs[0].IP
+	s.HostIP, s.HostIPs = ip, c.kubelet.hostIPs
 	switch {
 	case c.pod.Spec.HostNetwork:
 		s.PodIP = ip
-	case len(c.runtime.Sandboxes) > 0 && c.runtime.Sandboxes[0].Ready:
-		s.PodIP = c.runtime.Sandboxes[0].IP
+	case len(c.runtimeStatus.Sandboxes) > 0 && c.runtimeStatus.Sandboxes[0].Ready:
+		s.PodIP = c.runtimeStatus.Sandboxes[0].IP
 	default:
-		s.PodIP = c.old.PodIP // a terminated pod keeps its last IP address
+		s.PodIP = c.oldStatus.PodIP // a terminated pod keeps its last IP address
 	}
 	switch {
 	case s.PodIP == "":
-	case len(c.old.PodIPs) == 1 && c.old.PodIPs[0].IP == s.PodIP:
-		s.PodIPs = c.old.PodIPs
+	case len(c.oldStatus.PodIPs) == 1 && c.oldStatus.PodIPs[0].IP == s.PodIP:
+		s.PodIPs = c.oldStatus.PodIPs
 	default:
 		s.PodIPs = []corev1.PodIP{{IP: s.PodIP}}
 	}
 }
 
 // appendContainerStatuses returns the statuses of the init containers or of the regular ones, in the order of the spec.
-func (c *statusBuilder) appendContainerStatuses(specs []corev1.Container, old []corev1.ContainerStatus,
+func (c *podStatusBuilder) appendContainerStatuses(specs []corev1.Container, old []corev1.ContainerStatus,
 	isInit bool) (list []corev1.ContainerStatus) {
 	for i := range specs {
 		list = append(list, corev1.ContainerStatus{Name: specs[i].Name, Image: specs[i].Image})
@@ -133,10 +133,10 @@ func findContainerStatus(list []corev1.ContainerStatus, name string) *corev1.Con
 }
 
 // fillContainerStatus fills in one container's status. old is its previous status, or nil.
-func (c *statusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus,
+func (c *podStatusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus,
 	isInit bool) {
 	var newest, before *containerd.Container
-	for _, run := range c.runtime.Containers {
+	for _, run := range c.runtimeStatus.Containers {
 		if run.Name != spec.Name {
 			continue
 		}
@@ -148,20 +148,20 @@ func (c *statusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *cor
 		}
 	}
 	if newest == nil {
-		c.fillStatusWithoutRun(s, old)
+		c.fillMissingContainerStatus(s, old)
 	} else {
 		var state, last *corev1.ContainerState // the previous states, which are reused if unchanged
 		if old != nil {
 			state, last = &old.State, &old.LastTerminationState
 		}
-		s.ContainerID = newest.StatusID
+		s.ContainerID = newest.PodStatusID
 		s.RestartCount = int32(newest.Attempt)
 		s.ImageID = "sha256:" + spec.Image
 		s.State = c.containerState(newest, state)
 		if old != nil && old.ContainerID == s.ContainerID {
 			s.Started = old.Started
 		}
-		if before != nil && before.State == containerd.Exited {
+		if before != nil && before.State == containerd.ContainerExited {
 			s.LastTerminationState = c.containerState(before, last)
 		} else if old != nil && old.State.Terminated != nil && old.ContainerID != s.ContainerID {
 			s.LastTerminationState = corev1.ContainerState{Terminated: old.State.Terminated}
@@ -177,8 +177,8 @@ func (c *statusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *cor
 
 // setRuntimeDetails sets the container's user and volume mounts (from v1.31) and its resources (from v1.33). These are
 // the releases that enable the feature gates by default.
-func (c *statusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus) {
-	minor := c.kl.options.Release.Minor
+func (c *podStatusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus) {
+	minor := c.kubelet.options.Release.Minor
 	if minor < 31 {
 		return
 	}
@@ -202,8 +202,8 @@ func (c *statusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *corev
 	}
 }
 
-// fillStatusWithoutRun fills in the status of a container that the runtime has no record of.
-func (c *statusBuilder) fillStatusWithoutRun(s, old *corev1.ContainerStatus) {
+// fillMissingContainerStatus fills in the status of a container that the runtime has no record of.
+func (c *podStatusBuilder) fillMissingContainerStatus(s, old *corev1.ContainerStatus) {
 	code := "ContainerCreating"
 	if len(c.pod.Spec.InitContainers) > 0 {
 		code = "PodInitializing"
@@ -232,39 +232,39 @@ func (c *statusBuilder) fillStatusWithoutRun(s, old *corev1.ContainerStatus) {
 
 // setWaitingReason shows the reason of the last failed start attempt in the status of a container that should be
 // running.
-func (c *statusBuilder) setWaitingReason(spec *corev1.Container, newest *containerd.Container,
+func (c *podStatusBuilder) setWaitingReason(spec *corev1.Container, newest *containerd.Container,
 	s *corev1.ContainerStatus, isInit bool) {
-	if c.terminal || c.w == nil || newest != nil && newest.State == containerd.Running {
+	if c.terminal || c.worker == nil || newest != nil && newest.State == containerd.ContainerRunning {
 		return
 	}
-	if isInit && newest != nil && newest.State == containerd.Exited && newest.ExitCode == 0 {
+	if isInit && newest != nil && newest.State == containerd.ContainerExited && newest.ExitCode == 0 {
 		return
 	}
-	why, ok := c.w.waitingReasons[spec.Name]
+	why, ok := c.worker.waitingReasons[spec.Name]
 	if !ok || !shouldRestart(c.pod, spec, newest) {
 		return
 	}
-	if newest != nil && newest.State == containerd.Exited {
+	if newest != nil && newest.State == containerd.ContainerExited {
 		s.LastTerminationState = c.containerState(newest, &s.State)
 	}
 	s.State = waitingState(nil, why.code, why.message)
 }
 
 // containerState converts a run to its API state. If was is not nil and describes the same state, its memory is reused.
-func (c *statusBuilder) containerState(run *containerd.Container, was *corev1.ContainerState) corev1.ContainerState {
+func (c *podStatusBuilder) containerState(run *containerd.Container, was *corev1.ContainerState) corev1.ContainerState {
 	if was == nil {
 		was = &corev1.ContainerState{}
 	}
 	switch run.State {
-	case containerd.Running:
+	case containerd.ContainerRunning:
 		began := truncateToSecond(run.StartedAt)
 		if was.Running != nil && was.Running.StartedAt.Equal(&began) {
 			return corev1.ContainerState{Running: was.Running}
 		}
 		return corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: began}}
-	case containerd.Exited:
+	case containerd.ContainerExited:
 		now := corev1.ContainerStateTerminated{ExitCode: int32(run.ExitCode), Reason: run.Reason, Message: run.Message,
-			StartedAt: truncateToSecond(run.StartedAt), FinishedAt: truncateToSecond(run.FinishedAt), ContainerID: run.StatusID}
+			StartedAt: truncateToSecond(run.StartedAt), FinishedAt: truncateToSecond(run.FinishedAt), ContainerID: run.PodStatusID}
 		if was.Terminated != nil && *was.Terminated == now {
 			return corev1.ContainerState{Terminated: was.Terminated}
 		}
@@ -284,8 +284,8 @@ func waitingState(was *corev1.ContainerState, code, message string) corev1.Conta
 func truncateToSecond(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }
 
 // phase computes the pod's phase (getPhase).
-func (c *statusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
-	pending, running, failed := c.initPhase(s)
+func (c *podStatusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
+	pending, running, failed := c.initContainersPhase(s)
 	if failed {
 		return corev1.PodFailed
 	}
@@ -317,7 +317,7 @@ func (c *statusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
 		return corev1.PodPending
 	case running:
 		return corev1.PodRunning
-	case c.terminal && !isStatic(c.pod) && c.kl.options.Release.DeletedPodsAreTerminal:
+	case c.terminal && !isStaticPod(c.pod) && c.kubelet.options.Release.DeletedPodsAreTerminal:
 	case stopped != final:
 		return corev1.PodRunning
 	}
@@ -327,8 +327,8 @@ func (c *statusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
 	return corev1.PodFailed
 }
 
-// initPhase reports how init containers and sidecars affect the pod's phase.
-func (c *statusBuilder) initPhase(s *corev1.PodStatus) (pending, running, failed bool) {
+// initContainersPhase reports how init containers and sidecars affect the pod's phase.
+func (c *podStatusBuilder) initContainersPhase(s *corev1.PodStatus) (pending, running, failed bool) {
 	begun := false
 	if len(c.pod.Spec.InitContainers) > 0 {
 		begun = c.anyContainerStarted()
@@ -364,17 +364,17 @@ func isKubeletCondition(kind corev1.PodConditionType) bool {
 }
 
 // conditions returns the pod's conditions in the order in which the kubelet does.
-func (c *statusBuilder) conditions(s *corev1.PodStatus) []corev1.PodCondition {
-	list := make([]corev1.PodCondition, 0, len(c.old.Conditions))
+func (c *podStatusBuilder) conditions(s *corev1.PodStatus) []corev1.PodCondition {
+	list := make([]corev1.PodCondition, 0, len(c.oldStatus.Conditions))
 	for i := range c.pod.Status.Conditions {
 		if other := &c.pod.Status.Conditions[i]; !isKubeletCondition(other.Type) {
 			list = append(list, *other)
 		}
 	}
-	list = replaceCondition(list, findCondition(c.old.Conditions, corev1.DisruptionTarget))
+	list = replaceCondition(list, findCondition(c.oldStatus.Conditions, corev1.DisruptionTarget))
 	generation := s.ObservedGeneration
-	if c.kl.options.Release.PodReadyToStartContainers {
-		ready := len(c.runtime.Sandboxes) > 0 && c.runtime.Sandboxes[0].Ready
+	if c.kubelet.options.Release.PodReadyToStartContainers {
+		ready := len(c.runtimeStatus.Sandboxes) > 0 && c.runtimeStatus.Sandboxes[0].Ready
 		list = append(list, newPodCondition(corev1.PodReadyToStartContainers, generation, ready, "", ""))
 	}
 	initialized, code, message := c.initialized(s)
@@ -419,7 +419,7 @@ func newPodCondition(kind corev1.PodConditionType, generation int64, is bool, co
 	return c
 }
 
-func (c *statusBuilder) initialized(s *corev1.PodStatus) (is bool, code, message string) {
+func (c *podStatusBuilder) initialized(s *corev1.PodStatus) (is bool, code, message string) {
 	var missing []string
 	for i := range s.InitContainerStatuses {
 		status := &s.InitContainerStatuses[i]
@@ -443,30 +443,30 @@ func (c *statusBuilder) initialized(s *corev1.PodStatus) (is bool, code, message
 
 // wasInitialized reports whether a main container is running or has exited, which implies initialization. From v1.36 on
 // (RestartAllContainersOnContainerExits), a pod that was once initialized stays initialized.
-func (c *statusBuilder) wasInitialized(s *corev1.PodStatus) bool {
+func (c *podStatusBuilder) wasInitialized(s *corev1.PodStatus) bool {
 	for i := range s.ContainerStatuses {
 		if state := &s.ContainerStatuses[i].State; state.Running != nil || state.Terminated != nil {
 			return true
 		}
 	}
-	return c.kl.options.Release.Minor >= 36 && slices.ContainsFunc(c.old.Conditions, func(c corev1.PodCondition) bool {
+	return c.kubelet.options.Release.Minor >= 36 && slices.ContainsFunc(c.oldStatus.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodInitialized && c.Status == corev1.ConditionTrue
 	})
 }
 
 // anyContainerStarted reports whether a main container has run in the current sandbox, which implies that the pod was
 // initialized.
-func (c *statusBuilder) anyContainerStarted() bool {
+func (c *podStatusBuilder) anyContainerStarted() bool {
 	for i := range c.pod.Spec.Containers {
-		run := latestRun(c.runtime, c.pod.Spec.Containers[i].Name)
-		if run != nil && len(c.runtime.Sandboxes) > 0 && run.SandboxID == c.runtime.Sandboxes[0].ID {
+		run := newestContainerInstance(c.runtimeStatus, c.pod.Spec.Containers[i].Name)
+		if run != nil && len(c.runtimeStatus.Sandboxes) > 0 && run.SandboxID == c.runtimeStatus.Sandboxes[0].ID {
 			return true
 		}
 	}
 	return false
 }
 
-func (c *statusBuilder) containersReady(s *corev1.PodStatus) (ready bool, code, message string) {
+func (c *podStatusBuilder) containersReady(s *corev1.PodStatus) (ready bool, code, message string) {
 	switch s.Phase {
 	case corev1.PodSucceeded:
 		return false, "PodCompleted", ""
@@ -491,7 +491,7 @@ func (c *statusBuilder) containersReady(s *corev1.PodStatus) (ready bool, code, 
 	return true, "", ""
 }
 
-func (c *statusBuilder) readinessGates() (ready bool, code, message string) {
+func (c *podStatusBuilder) readinessGates() (ready bool, code, message string) {
 	var missing []string
 	for _, gate := range c.pod.Spec.ReadinessGates {
 		switch have := findCondition(c.pod.Status.Conditions, gate.ConditionType); {

@@ -18,7 +18,7 @@ import (
 
 // syncPod reconciles a pod's containers with its spec. terminal reports that the pod has reached a terminal phase.
 // relist reports that something changed, so PLEG should relist the pod immediately.
-func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updateOptions, status containerd.PodStatus) (terminal,
+func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updatePodOptions, status containerd.PodStatus) (terminal,
 	relist bool,
 	err error) {
 	pod := o.pod
@@ -30,7 +30,7 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updateOptions, status c
 	kl.status.set(pod, apiStatus)
 	w.scheduleDeadlineSync(pod)
 	if w.static {
-		kl.reconcileMirror(p, pod, o.mirror)
+		kl.reconcileMirrorPod(p, pod, o.mirror)
 		if w.terminating {
 			return false, false, nil
 		}
@@ -40,7 +40,7 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updateOptions, status c
 	}
 	w.refreshesVolumes = needsVolumeRefresh(pod, status)
 	if w.refreshesVolumes {
-		kl.refreshFiles(pod)
+		kl.refreshVolumeFiles(pod)
 	}
 	if !kl.options.Release.ProbesAddedBeforeSync {
 		kl.probes.add(w, pod)
@@ -50,7 +50,7 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updateOptions, status c
 }
 
 // syncTerminatingPod stops a pod's containers and records their final status.
-func (kl *Kubelet) syncTerminatingPod(p *sim.Proc, w *podWorker, o *updateOptions, status containerd.PodStatus,
+func (kl *Kubelet) syncTerminatingPod(p *sim.Proc, w *podWorker, o *updatePodOptions, status containerd.PodStatus,
 	statusFns []func(*corev1.PodStatus)) error {
 	pod := o.pod
 	apiStatus := kl.generateStatus(w, pod, status, false)
@@ -60,12 +60,12 @@ func (kl *Kubelet) syncTerminatingPod(p *sim.Proc, w *podWorker, o *updateOption
 	kl.status.set(pod, apiStatus)
 	kl.probes.stopLivenessAndStartup(w.uid)
 	if err := kl.killPod(p, pod, status, o.graceOverride); err != nil {
-		kl.record(pod, corev1.EventTypeWarning, "FailedKillPod", "error killing pod: "+err.Error(),
-			sim.Event{Level: sim.Detail})
+		kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedKillPod", "error killing pod: "+err.Error(),
+			sim.Event{Level: sim.LevelDetail})
 		return fmt.Errorf("error killing terminating pod: %w", err)
 	}
 	kl.probes.remove(w.uid)
-	stopped, err := kl.runtime.Status(w.uid)
+	stopped, err := kl.runtime.PodStatus(w.uid)
 	if err != nil {
 		return fmt.Errorf("unable to read pod status prior to final pod termination: %w", err)
 	}
@@ -77,7 +77,7 @@ func (kl *Kubelet) syncTerminatingPod(p *sim.Proc, w *podWorker, o *updateOption
 // pod's own up to v1.21.
 func (kl *Kubelet) syncTerminatingRuntimePod(p *sim.Proc, orphan *containerd.PodStatus) error {
 	grace := int64(1)
-	status, err := kl.runtime.Status(orphan.UID)
+	status, err := kl.runtime.PodStatus(orphan.UID)
 	if err != nil {
 		return err
 	}
@@ -89,26 +89,26 @@ func (kl *Kubelet) syncTerminatingRuntimePod(p *sim.Proc, orphan *containerd.Pod
 	if err := kl.killPod(p, nil, status, &grace); err != nil {
 		return err
 	}
-	kl.removeAll(p, orphan.UID)
+	kl.removePodFromRuntime(p, orphan.UID)
 	return nil
 }
 
 // syncTerminatedPod cleans up a pod whose containers have exited.
 func (kl *Kubelet) syncTerminatedPod(p *sim.Proc, w *podWorker, pod *corev1.Pod, status containerd.PodStatus) error {
 	kl.status.set(pod, kl.generateStatus(w, pod, status, true))
-	w.mounted = false
-	kl.removeFiles(pod)
+	w.volumesMounted = false
+	kl.removeVolumeFiles(pod)
 	kl.status.terminate(pod)
 	if known := kl.podManager.get(w.uid); known == nil || known.DeletionTimestamp != nil {
-		kl.removeAll(p, w.uid)
+		kl.removePodFromRuntime(p, w.uid)
 	}
 	return nil
 }
 
-// removeAll removes a terminated pod's containers and sandboxes from the runtime. The real container GC removes the
+// removePodFromRuntime removes a terminated pod's containers and sandboxes from the runtime. The real container GC removes the
 // sandboxes about 30 seconds later, but the difference is not observable.
-func (kl *Kubelet) removeAll(p *sim.Proc, uid types.UID) {
-	status, err := kl.runtime.Status(uid)
+func (kl *Kubelet) removePodFromRuntime(p *sim.Proc, uid types.UID) {
+	status, err := kl.runtime.PodStatus(uid)
 	if err != nil {
 		return
 	}
@@ -129,7 +129,7 @@ const (
 // waitForMount waits for a pod's volumes, checking at the start and then every 300ms. If their sources exist, they are
 // mounted by the second check (the volume manager's WaitForAttachAndMount).
 func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) error {
-	if w.mounted || len(pod.Spec.Volumes) == 0 {
+	if w.volumesMounted || len(pod.Spec.Volumes) == 0 {
 		return nil
 	}
 	began := p.Now()
@@ -147,19 +147,19 @@ func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) erro
 			volume, err = kl.writeConfigMapVolumes(pod)
 		}
 		if err == nil {
-			w.mounted = true
+			w.volumesMounted = true
 			return nil
 		}
-		if !errors.Is(err, errNotAttached) {
-			kl.record(pod, corev1.EventTypeWarning, "FailedMount",
-				fmt.Sprintf("MountVolume.SetUp failed for volume %q : %v", volume, err), sim.Event{Level: sim.Detail})
+		if !errors.Is(err, errVolumeNotAttached) {
+			kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedMount",
+				fmt.Sprintf("MountVolume.SetUp failed for volume %q : %v", volume, err), sim.Event{Level: sim.LevelDetail})
 		}
 		next, retry = p.Now().Add(retry), min(2*retry, mountRetryMax)
 		if p.Now().Sub(began) > mountTimeout {
 			err = fmt.Errorf("unmounted volumes=[%s], unattached volumes=[], failed to process volumes=[]: "+
 				"context deadline exceeded", volume)
-			kl.record(pod, corev1.EventTypeWarning, "FailedMount", "Unable to attach or mount volumes: "+err.Error(),
-				sim.Event{Level: sim.Detail})
+			kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedMount", "Unable to attach or mount volumes: "+err.Error(),
+				sim.Event{Level: sim.LevelDetail})
 			return err
 		}
 	}

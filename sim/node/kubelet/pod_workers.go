@@ -15,71 +15,71 @@ import (
 // terminating, terminated), the queue of upcoming syncs, and static pods that wait for a predecessor with the same
 // name.
 
-// syncKind is the reason for a pod sync (kubetypes.SyncPodType).
-type syncKind uint8
+// syncPodType is the reason for a pod sync (kubetypes.SyncPodType).
+type syncPodType uint8
 
 const (
-	syncCreate syncKind = iota
-	syncUpdate
-	syncSync
-	syncKill
+	syncPodCreate syncPodType = iota
+	syncPodUpdate
+	syncPodPeriodic
+	syncPodKill
 )
 
-// updateOptions is a request to a pod worker (UpdatePodOptions).
-type updateOptions struct {
-	kind          syncKind
-	pod           *corev1.Pod
-	mirror        *corev1.Pod
-	orphan        *containerd.PodStatus // the runtime status of a pod that only the runtime knows
-	graceOverride *int64                // overrides the termination grace period, in seconds
-	statusFn      func(*corev1.PodStatus)
-	cause         sim.EventID
+// updatePodOptions is a request to a pod worker (UpdatePodOptions).
+type updatePodOptions struct {
+	kind                syncPodType
+	pod                 *corev1.Pod
+	mirror              *corev1.Pod
+	orphanRuntimeStatus *containerd.PodStatus // the runtime status of a pod that only the runtime knows
+	graceOverride       *int64                // overrides the termination grace period, in seconds
+	statusFn            func(*corev1.PodStatus)
+	cause               sim.EventID
 }
 
 // podWorkers holds the workers of all pods.
 type podWorkers struct {
-	kl                *Kubelet
+	kubelet           *Kubelet
 	byUID             map[types.UID]*podWorker
-	order             []*podWorker // the workers in order of creation
+	inCreationOrder   []*podWorker // the workers in order of creation
 	waitingStaticPods map[string][]types.UID
 	startedStaticPods map[string]types.UID // the UIDs of the started static pods, by full name
 }
 
 // podWorker drives the lifecycle of one pod.
 type podWorker struct {
-	kl       *Kubelet
-	uid      types.UID
-	fullName string      // the pod's full name; set only for static pods
-	pod      *corev1.Pod // the latest version of the pod that the worker has received
-	known    *knownPod   // the pod's entry in the pod manager
-	static   bool
+	kubelet         *Kubelet
+	uid             types.UID
+	fullName        string      // the pod's full name; set only for static pods
+	pod             *corev1.Pod // the latest version of the pod that the worker has received
+	podManagerEntry *knownPod   // the pod's entry in the pod manager
+	static          bool
 
-	pending           *updateOptions
-	active            updateOptions // the most recent update that the worker has processed
-	hasActiveUpdate   bool          // active has been set
-	working           bool
-	proc              *sim.Proc // the process that is running the worker loop; nil when idle
-	started           bool
-	terminating       bool
-	terminated        bool
-	finished          bool
-	observedInRuntime bool // the pod was observed in the runtime
-	restartRequested  bool // the pod was added again while terminating, and must restart afterward
-	grace             int64
-	statusFns         []func(*corev1.PodStatus)
+	pendingUpdate      *updatePodOptions
+	activeUpdate       updatePodOptions // the most recent update that the worker has processed
+	hasActiveUpdate    bool             // active has been set
+	working            bool
+	proc               *sim.Proc // the process that is running the worker loop; nil when idle
+	started            bool
+	terminating        bool
+	terminated         bool
+	finished           bool
+	observedInRuntime  bool // the pod was observed in the runtime
+	restartRequested   bool // the pod was added again while terminating, and must restart afterward
+	gracePeriodSeconds int64
+	statusFns          []func(*corev1.PodStatus)
 
-	synced         bool     // the pod has been synced at least once
-	lastSync       sim.Time // when the last sync finished
-	relisted       bool     // PLEG has relisted this pod on request since the last sync
-	timer          sim.Timer
-	deadlineTimer  sim.Timer       // fires when the pod's activeDeadlineSeconds expires
-	inResyncQueue  bool            // the worker is parked in the kubelet's resyncQueue
-	loopFunc       func(*sim.Proc) // the loop method value, cached to avoid an allocation
-	dirty          bool            // something has changed since the last sync, or that sync failed
-	runtimeChanges int             // the number of container changes that the runtime has reported
-	seenChanges    int             // the number of container changes that PLEG has processed
+	synced            bool     // the pod has been synced at least once
+	lastSync          sim.Time // when the last sync finished
+	relisted          bool     // PLEG has relisted this pod on request since the last sync
+	timer             sim.Timer
+	deadlineTimer     sim.Timer       // fires when the pod's activeDeadlineSeconds expires
+	inResyncQueue     bool            // the worker is parked in the kubelet's resyncQueue
+	loopFunc          func(*sim.Proc) // the loop method value, cached to avoid an allocation
+	dirty             bool            // something has changed since the last sync, or that sync failed
+	runtimeChanges    int             // the number of container changes that the runtime has reported
+	changesSeenByPLEG int             // the number of container changes that PLEG has processed
 
-	mounted          bool
+	volumesMounted   bool
 	refreshesVolumes bool                     // a container has used files from API volumes, so each sync refreshes them
 	waitingReasons   map[string]waitingReason // why each container failed to start (reasonCache)
 }
@@ -88,7 +88,7 @@ type podWorker struct {
 type waitingReason struct{ code, message string }
 
 func (ws *podWorkers) init(kl *Kubelet) {
-	ws.kl, ws.byUID = kl, map[types.UID]*podWorker{}
+	ws.kubelet, ws.byUID = kl, map[types.UID]*podWorker{}
 	ws.waitingStaticPods, ws.startedStaticPods = map[string][]types.UID{}, map[string]types.UID{}
 }
 
@@ -100,33 +100,34 @@ func (ws *podWorkers) couldHaveRunningContainers(uid types.UID) bool {
 	if w := ws.byUID[uid]; w != nil {
 		return !w.terminated
 	}
-	return !ws.kl.sourcesReady()
+	return !ws.kubelet.sourcesReady()
 }
 
 // update delivers a change to a pod's worker, creating the worker if necessary (UpdatePod).
-func (ws *podWorkers) update(o updateOptions) {
-	o.cause = ws.kl.kernel.Cause()
+func (ws *podWorkers) update(o updatePodOptions) {
+	o.cause = ws.kubelet.kernel.Cause()
 	uid := o.podUID()
 	w, known := ws.byUID[uid]
 	if !known {
 		if o.pod != nil && o.pod.DeletionTimestamp == nil {
-			o.cause = max(o.cause, ws.kl.startedBy) // for a pod that is older than this kubelet, the cause is the kubelet's start
+			// for a pod that is older than this kubelet, the cause is the kubelet's start
+			o.cause = max(o.cause, ws.kubelet.startTraceEvent)
 		}
 		w = ws.add(uid, &o)
 	}
-	runtimeOnly := o.orphan != nil && o.pod == nil
+	runtimeOnly := o.orphanRuntimeStatus != nil && o.pod == nil
 	if runtimeOnly {
 		w.observedInRuntime = true
 		switch {
-		case w.pending != nil && w.pending.pod != nil:
-			o.pod, o.orphan = w.pending.pod, nil
-		case w.active.pod != nil:
-			o.pod, o.orphan = w.active.pod, nil
+		case w.pendingUpdate != nil && w.pendingUpdate.pod != nil:
+			o.pod, o.orphanRuntimeStatus = w.pendingUpdate.pod, nil
+		case w.activeUpdate.pod != nil:
+			o.pod, o.orphanRuntimeStatus = w.activeUpdate.pod, nil
 		}
 	}
-	if known && w.terminating && o.kind == syncCreate {
+	if known && w.terminating && o.kind == syncPodCreate {
 		w.restartRequested = true
-		ws.kl.scheduleHousekeeping()
+		ws.kubelet.scheduleHousekeeping()
 		return
 	}
 	if w.finished {
@@ -148,14 +149,14 @@ func (ws *podWorkers) update(o updateOptions) {
 			w.statusFns = append(w.statusFns, o.statusFn)
 		}
 		grace := w.effectiveGrace(&o)
-		interrupts = interrupts || w.grace != 0 && grace != w.grace
-		w.grace, o.graceOverride = grace, &w.grace
+		interrupts = interrupts || w.gracePeriodSeconds != 0 && grace != w.gracePeriodSeconds
+		w.gracePeriodSeconds, o.graceOverride = grace, &w.gracePeriodSeconds
 	default:
 		o.graceOverride = nil
 	}
 	w.dirty = true
-	w.pending = &o
-	if interrupts && w.working && w.interruptible() && !ws.kl.kernel.Broken("interrupted sync") {
+	w.pendingUpdate = &o
+	if interrupts && w.working && w.interruptible() && !ws.kubelet.kernel.Broken("interrupted sync") {
 		w.proc.Cancel() // cancel the current sync: its work, such as an image pull, is no longer needed
 		return
 	}
@@ -165,59 +166,59 @@ func (ws *podWorkers) update(o updateOptions) {
 // interruptible reports whether deleting the pod cancels the worker's current sync. Releases before v1.22 did not
 // cancel it, but confirmed the deletion of a pod without containers without waiting for the worker.
 func (w *podWorker) interruptible() bool {
-	if minor := w.kl.options.Release.Minor; minor >= 22 {
+	if minor := w.kubelet.options.Release.Minor; minor >= 22 {
 		return minor >= 26
 	}
-	status, err := w.kl.runtime.Status(w.uid)
+	status, err := w.kubelet.runtime.PodStatus(w.uid)
 	return err == nil && len(status.Containers) == 0
 }
 
-func (o *updateOptions) podUID() types.UID {
+func (o *updatePodOptions) podUID() types.UID {
 	if o.pod != nil {
 		return o.pod.UID
 	}
-	return o.orphan.UID
+	return o.orphanRuntimeStatus.UID
 }
 
-func (ws *podWorkers) add(uid types.UID, o *updateOptions) *podWorker {
-	w := &podWorker{kl: ws.kl, uid: uid, pod: o.pod}
+func (ws *podWorkers) add(uid types.UID, o *updatePodOptions) *podWorker {
+	w := &podWorker{kubelet: ws.kubelet, uid: uid, pod: o.pod}
 	if o.pod != nil {
-		if isTerminalPhase(o.pod.Status.Phase) && ws.kl.isStoppedInRuntime(uid) {
+		if isTerminalPhase(o.pod.Status.Phase) && ws.kubelet.isStoppedInRuntime(uid) {
 			w.terminating, w.terminated = true, true
 		}
-		if isStatic(o.pod) {
-			w.static, w.fullName = true, fullName(o.pod.Namespace, o.pod.Name)
+		if isStaticPod(o.pod) {
+			w.static, w.fullName = true, podFullName(o.pod.Namespace, o.pod.Name)
 			ws.waitingStaticPods[w.fullName] = append(ws.waitingStaticPods[w.fullName], uid)
 		}
 	}
 	ws.byUID[uid] = w
-	ws.order = append(ws.order, w)
+	ws.inCreationOrder = append(ws.inCreationOrder, w)
 	return w
 }
 
 func (kl *Kubelet) isStoppedInRuntime(uid types.UID) bool {
-	status, err := kl.runtime.Status(uid)
+	status, err := kl.runtime.PodStatus(uid)
 	if err != nil {
 		return false
 	}
 	for _, c := range status.Containers {
-		if c.State == containerd.Running {
+		if c.State == containerd.ContainerRunning {
 			return false
 		}
 	}
 	return len(status.Sandboxes) == 0 || !status.Sandboxes[0].Ready
 }
 
-func (w *podWorker) decideTermination(o *updateOptions, runtimeOnly bool) {
+func (w *podWorker) decideTermination(o *updatePodOptions, runtimeOnly bool) {
 	switch {
-	case runtimeOnly, o.pod.DeletionTimestamp != nil, isTerminalPhase(o.pod.Status.Phase), o.kind == syncKill:
+	case runtimeOnly, o.pod.DeletionTimestamp != nil, isTerminalPhase(o.pod.Status.Phase), o.kind == syncPodKill:
 		w.terminating = true
 	}
 }
 
 // effectiveGrace returns the shortest grace period that has been requested, in seconds (calculateEffectiveGracePeriod).
-func (w *podWorker) effectiveGrace(o *updateOptions) int64 {
-	grace, overridden := w.grace, false
+func (w *podWorker) effectiveGrace(o *updatePodOptions) int64 {
+	grace, overridden := w.gracePeriodSeconds, false
 	shorten := func(seconds *int64) {
 		if seconds != nil && (grace == 0 || *seconds < grace) {
 			grace, overridden = *seconds, true
@@ -233,15 +234,15 @@ func (w *podWorker) effectiveGrace(o *updateOptions) int64 {
 	return max(grace, 1)
 }
 
-// refresh replaces the worker's pod with a version that differs only in status. Keeping the older version alive would
+// refreshPod replaces the worker's pod with a version that differs only in status. Keeping the older version alive would
 // cost one extra object per pod in the cluster.
-func (w *podWorker) refresh(pod *corev1.Pod) {
+func (w *podWorker) refreshPod(pod *corev1.Pod) {
 	w.pod = pod
-	if w.active.pod != nil {
-		w.active.pod = pod
+	if w.activeUpdate.pod != nil {
+		w.activeUpdate.pod = pod
 	}
-	if w.pending != nil && w.pending.pod != nil {
-		w.pending.pod = pod
+	if w.pendingUpdate != nil && w.pendingUpdate.pod != nil {
+		w.pendingUpdate.pod = pod
 	}
 }
 
@@ -251,80 +252,80 @@ func (w *podWorker) ensureRunning() {
 		return
 	}
 	w.working = true
-	w.unqueue()
+	w.cancelQueuedSync()
 	if w.loopFunc == nil {
 		w.loopFunc = w.loop
 	}
-	w.proc = w.kl.scope.Go("pod worker", w.loopFunc)
+	w.proc = w.kubelet.scope.Go("pod worker", w.loopFunc)
 }
 
 // loop processes updates until none is pending (podWorkerLoop). If its process was canceled, it starts a new one for
 // the remaining work.
 func (w *podWorker) loop(p *sim.Proc) {
 	more := true
-	for more && !p.Canceled() && w.pending != nil && w.kl.workers.byUID[w.uid] == w {
+	for more && !p.Canceled() && w.pendingUpdate != nil && w.kubelet.workers.byUID[w.uid] == w {
 		more = w.processPending(p)
 	}
 	w.working, w.proc = false, nil
-	if p.Canceled() && w.pending != nil && w.kl.workers.byUID[w.uid] == w {
+	if p.Canceled() && w.pendingUpdate != nil && w.kubelet.workers.byUID[w.uid] == w {
 		w.ensureRunning()
 	}
 }
 
 // processPending processes the pending update. It returns false if the worker cannot continue for now.
 func (w *podWorker) processPending(p *sim.Proc) bool {
-	ws := &w.kl.workers
-	o := w.pending
-	w.pending = nil
-	p.Because(o.cause)
-	if !w.started && o.orphan == nil {
+	ws := &w.kubelet.workers
+	o := w.pendingUpdate
+	w.pendingUpdate = nil
+	p.SetCause(o.cause)
+	if !w.started && o.orphanRuntimeStatus == nil {
 		can, ever := ws.allowStart(w, o)
 		if !ever {
 			w.cleanupUnstarted()
 			return false
 		}
 		if !can {
-			w.pending = o
+			w.pendingUpdate = o
 			return false
 		}
 		w.started = true
 	}
 	w.mergeLastUpdate(o)
-	err, phaseTransition := w.process(p, o)
+	err, phaseTransition := w.processUpdate(p, o)
 	if w.finished {
 		return false
 	}
-	w.complete(phaseTransition, err)
+	w.completeWork(phaseTransition, err)
 	return true
 }
 
 // mergeLastUpdate saves the latest pod and mirror pod for later updates that only ask for a kill, like the upstream
 // method of the same name.
-func (w *podWorker) mergeLastUpdate(o *updateOptions) {
+func (w *podWorker) mergeLastUpdate(o *updatePodOptions) {
 	w.hasActiveUpdate = true
 	if o.pod != nil {
-		w.pod, w.active.pod = o.pod, o.pod
+		w.pod, w.activeUpdate.pod = o.pod, o.pod
 	}
 	if o.mirror != nil {
-		w.active.mirror = o.mirror
+		w.activeUpdate.mirror = o.mirror
 	}
-	w.active.graceOverride = o.graceOverride
-	if o.orphan != nil {
-		w.active.orphan = o.orphan
+	w.activeUpdate.graceOverride = o.graceOverride
+	if o.orphanRuntimeStatus != nil {
+		w.activeUpdate.orphanRuntimeStatus = o.orphanRuntimeStatus
 	}
 }
 
-func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTransition bool) {
-	kl := w.kl
-	if o.orphan != nil {
-		if err = kl.syncTerminatingRuntimePod(p, o.orphan); err == nil {
+func (w *podWorker) processUpdate(p *sim.Proc, o *updatePodOptions) (err error, phaseTransition bool) {
+	kl := w.kubelet
+	if o.orphanRuntimeStatus != nil {
+		if err = kl.syncTerminatingRuntimePod(p, o.orphanRuntimeStatus); err == nil {
 			w.terminated, w.finished = true, true
 			kl.scheduleHousekeeping()
 		}
 		return err, false
 	}
 	w.dirty = false
-	status, err := kl.newerStatus(p, w)
+	status, err := kl.waitForNewerStatus(p, w)
 	if err != nil {
 		return err, false
 	}
@@ -332,7 +333,7 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 	case w.terminated:
 		if err = kl.syncTerminatedPod(p, w, o.pod, status); err == nil {
 			w.finished = true
-			kl.workers.release(w)
+			kl.workers.startNextStaticPod(w)
 			kl.scheduleHousekeeping()
 		}
 	case w.terminating:
@@ -348,7 +349,7 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 		w.relisted = false
 		if terminal {
 			w.terminating, phaseTransition = true, true
-			w.grace = w.effectiveGrace(&updateOptions{pod: o.pod})
+			w.gracePeriodSeconds = w.effectiveGrace(&updatePodOptions{pod: o.pod})
 		}
 		if relist && err == nil {
 			kl.relistPod(w)
@@ -361,16 +362,16 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 	return err, phaseTransition
 }
 
-// complete queues the pod's next sync (completeWork).
-func (w *podWorker) complete(phaseTransition bool, err error) {
-	kl := w.kl
+// completeWork queues the pod's next sync (completeWork).
+func (w *podWorker) completeWork(phaseTransition bool, err error) {
+	kl := w.kubelet
 	w.dirty = w.dirty || err != nil
 	switch {
 	case phaseTransition: // proceed to the next lifecycle state immediately (requeueLastPodUpdate)
-		if w.pending == nil {
-			again := w.active
-			again.graceOverride, again.cause = &w.grace, kl.kernel.Cause()
-			w.pending = &again
+		if w.pendingUpdate == nil {
+			again := w.activeUpdate
+			again.graceOverride, again.cause = &w.gracePeriodSeconds, kl.kernel.Cause()
+			w.pendingUpdate = &again
 		}
 	case err == nil:
 		w.enqueue(kl.rand().Jitter(kl.config.syncFrequency, 500))
@@ -390,19 +391,19 @@ func (kl *Kubelet) retryAfter(err error) time.Duration {
 
 // desiredPod returns the pod as its source currently defines it, or nil if no source has it.
 func (w *podWorker) desiredPod() *corev1.Pod {
-	if w.known == nil || w.known.pod == nil {
-		w.known = w.kl.podManager.byUID[w.uid]
-		if w.known == nil {
+	if w.podManagerEntry == nil || w.podManagerEntry.pod == nil {
+		w.podManagerEntry = w.kubelet.podManager.byUID[w.uid]
+		if w.podManagerEntry == nil {
 			return nil
 		}
 	}
-	return w.known.pod
+	return w.podManagerEntry.pod
 }
 
 // Run handles the worker's due entry in the work queue. If nothing has changed since the last sync, it only queues the
 // next one, because every input of a sync notifies the worker when it changes.
 func (w *podWorker) Run() {
-	kl := w.kl
+	kl := w.kubelet
 	pod := w.desiredPod()
 	if pod == nil {
 		pod = w.pod
@@ -415,16 +416,16 @@ func (w *podWorker) Run() {
 		return
 	}
 	mirror := kl.podManager.mirrorOf(pod)
-	if w.pending != nil {
+	if w.pendingUpdate != nil {
 		w.ensureRunning()
 		return
 	}
-	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: mirror})
+	kl.workers.update(updatePodOptions{kind: syncPodPeriodic, pod: pod, mirror: mirror})
 }
 
 // allowStart reports whether a pod can start now, and whether it can ever start. A static pod must wait until no other
 // pod with its name is running (allowPodStart).
-func (ws *podWorkers) allowStart(w *podWorker, o *updateOptions) (canStart, canEverStart bool) {
+func (ws *podWorkers) allowStart(w *podWorker, o *updatePodOptions) (canStart, canEverStart bool) {
 	if o.pod == nil {
 		return false, false
 	}
@@ -435,7 +436,7 @@ func (ws *podWorkers) allowStart(w *podWorker, o *updateOptions) (canStart, canE
 		return false, false
 	}
 	if !ws.allowStaticStart(w) {
-		w.enqueue(ws.kl.rand().Jitter(backOffPeriod, 500))
+		w.enqueue(ws.kubelet.rand().Jitter(backOffPeriod, 500))
 		return false, true
 	}
 	return true, true
@@ -471,12 +472,12 @@ func (w *podWorker) cleanupUnstarted() {
 	w.terminating = true
 	w.terminated = true
 	w.finished = true
-	w.kl.workers.release(w)
-	w.kl.scheduleHousekeeping()
+	w.kubelet.workers.startNextStaticPod(w)
+	w.kubelet.scheduleHousekeeping()
 }
 
-// release allows the next static pod with the same name to start.
-func (ws *podWorkers) release(w *podWorker) {
+// startNextStaticPod allows the next static pod with the same name to start.
+func (ws *podWorkers) startNextStaticPod(w *podWorker) {
 	if ws.startedStaticPods[w.fullName] == w.uid {
 		delete(ws.startedStaticPods, w.fullName)
 	}
@@ -484,12 +485,12 @@ func (ws *podWorkers) release(w *podWorker) {
 
 // forget removes a finished worker (the last step of removeTerminatedWorker).
 func (ws *podWorkers) forget(w *podWorker) {
-	ws.release(w)
-	w.unqueue()
+	ws.startNextStaticPod(w)
+	w.cancelQueuedSync()
 	delete(ws.byUID, w.uid)
-	for i, other := range ws.order {
+	for i, other := range ws.inCreationOrder {
 		if other == w {
-			ws.order = append(ws.order[:i:i], ws.order[i+1:]...)
+			ws.inCreationOrder = append(ws.inCreationOrder[:i:i], ws.inCreationOrder[i+1:]...)
 			return
 		}
 	}

@@ -13,23 +13,23 @@ import (
 // lacks only resources is admitted once other pods have been killed. Leaves out: blocking the admission of all other
 // pods in the meantime.
 
-// shortage describes a resource of which the node has too little for a pod (InsufficientResourceError).
-type shortage struct {
+// resourceShortage describes a resource of which the node has too little for a pod (InsufficientResourceError).
+type resourceShortage struct {
 	name                      corev1.ResourceName
 	requested, used, capacity int64
 }
 
-func (s *shortage) rejection() *rejection {
-	return &rejection{"OutOf" + string(s.name), fmt.Sprintf(
+func (s *resourceShortage) rejection() *admissionRejection {
+	return &admissionRejection{"OutOf" + string(s.name), fmt.Sprintf(
 		"Node didn't have enough resource: %s, requested: %d, used: %d, capacity: %d",
 		s.name, s.requested, s.used, s.capacity)}
 }
 
 // preemptAndAdmit kills other pods to free resources for a critical pod, and then admits it.
-func (kl *Kubelet) preemptAndAdmit(pod *corev1.Pod, shortages []shortage) {
+func (kl *Kubelet) preemptAndAdmit(pod *corev1.Pod, shortages []resourceShortage) {
 	victims, missing := kl.selectVictims(pod, shortages)
 	if missing != "" {
-		kl.reject(pod, &rejection{"UnexpectedAdmissionError", "Unexpected error while attempting to recover from admission " +
+		kl.rejectPod(pod, &admissionRejection{"UnexpectedAdmissionError", "Unexpected error while attempting to recover from admission " +
 			"failure: preemption: error finding a set of pods to preempt: no set of running pods found to reclaim resources: " +
 			missing})
 		return
@@ -37,26 +37,26 @@ func (kl *Kubelet) preemptAndAdmit(pod *corev1.Pod, shortages []shortage) {
 	kl.scope.Go("preemption", func(p *sim.Proc) {
 		const message = "Preempted in order to admit critical pod"
 		for _, w := range victims {
-			kl.record(w.pod, corev1.EventTypeWarning, "Preempting", message, sim.Event{Level: traceLevelFor(w.pod)})
-			kl.killNow(p, w, nil, kl.disruptedStatusFunc("Preempting", message,
+			kl.recordPodEvent(w.pod, corev1.EventTypeWarning, "Preempting", message, sim.Event{Level: traceLevelFor(w.pod)})
+			kl.killPodNow(p, w, nil, kl.disruptedStatusFunc("Preempting", message,
 				"Pod was preempted by Kubelet to accommodate a critical pod."))
 		}
 		if kl.podManager.get(pod.UID) != nil {
-			kl.dispatchAdmitted(pod)
+			kl.dispatchAdmittedPod(pod)
 		}
 	})
 }
 
 // selectVictims chooses as few pods as possible to preempt, preferring BestEffort over Burstable over Guaranteed pods.
 // If even all candidates would not free enough, missing describes the remaining shortage.
-func (kl *Kubelet) selectVictims(pod *corev1.Pod, shortages []shortage) (victims []*podWorker, missing string) {
+func (kl *Kubelet) selectVictims(pod *corev1.Pod, shortages []resourceShortage) (victims []*podWorker, missing string) {
 	needs := make([]admissionRequirement, len(shortages))
 	for i, s := range shortages {
 		needs[i] = admissionRequirement{s.name, s.requested - (s.capacity - s.used)}
 	}
 	classes := map[corev1.PodQOSClass][]*podWorker{}
 	var all []*podWorker
-	for _, known := range kl.podManager.order {
+	for _, known := range kl.podManager.podsInArrivalOrder {
 		w := kl.workers.get(known.pod.UID)
 		if w == nil || w.terminated || !preemptable(pod, known.pod) {
 			continue
@@ -64,7 +64,7 @@ func (kl *Kubelet) selectVictims(pod *corev1.Pod, shortages []shortage) (victims
 		all = append(all, w)
 		classes[qosOf(known.pod)] = append(classes[qosOf(known.pod)], w)
 	}
-	if left := subtract(needs, all); len(left) > 0 {
+	if left := requirementsAfterPreempting(needs, all); len(left) > 0 {
 		missing = "["
 		for _, n := range left {
 			missing += fmt.Sprintf("(res: %s, q: %d), ", n.name, n.quantity)
@@ -74,9 +74,9 @@ func (kl *Kubelet) selectVictims(pod *corev1.Pod, shortages []shortage) (victims
 	bestEffort := classes[corev1.PodQOSBestEffort]
 	burstable := classes[corev1.PodQOSBurstable]
 	guaranteed := classes[corev1.PodQOSGuaranteed]
-	guaranteed = selectByDistance(guaranteed, subtract(subtract(needs, bestEffort), burstable))
-	burstable = selectByDistance(burstable, subtract(subtract(needs, bestEffort), guaranteed))
-	bestEffort = selectByDistance(bestEffort, subtract(subtract(needs, burstable), guaranteed))
+	guaranteed = selectVictimsByDistance(guaranteed, requirementsAfterPreempting(requirementsAfterPreempting(needs, bestEffort), burstable))
+	burstable = selectVictimsByDistance(burstable, requirementsAfterPreempting(requirementsAfterPreempting(needs, bestEffort), guaranteed))
+	bestEffort = selectVictimsByDistance(bestEffort, requirementsAfterPreempting(requirementsAfterPreempting(needs, burstable), guaranteed))
 	return slices.Concat(bestEffort, burstable, guaranteed), ""
 }
 
@@ -94,8 +94,8 @@ type admissionRequirement struct {
 	quantity int64
 }
 
-// subtract returns the requirements that remain after the given pods are removed.
-func subtract(needs []admissionRequirement, pods []*podWorker) (left []admissionRequirement) {
+// requirementsAfterPreempting returns the requirements that remain after the given pods are removed.
+func requirementsAfterPreempting(needs []admissionRequirement, pods []*podWorker) (left []admissionRequirement) {
 	for _, n := range needs {
 		for _, w := range pods {
 			n.quantity -= requestedAmount(w.pod, n.name)
@@ -107,28 +107,28 @@ func subtract(needs []admissionRequirement, pods []*podWorker) (left []admission
 	return left
 }
 
-// selectByDistance picks pods until all requirements are met. Each step takes the pod that leaves the least to free,
+// selectVictimsByDistance picks pods until all requirements are met. Each step takes the pod that leaves the least to free,
 // and the smaller pod in a tie (getPodsToPreemptByDistance).
-func selectByDistance(pods []*podWorker, needs []admissionRequirement) (chosen []*podWorker) {
+func selectVictimsByDistance(pods []*podWorker, needs []admissionRequirement) (chosen []*podWorker) {
 	pods = slices.Clone(pods)
 	for len(needs) > 0 && len(pods) > 0 {
 		best := 0
 		for i := range pods {
-			a, b := distance(pods[i].pod, needs), distance(pods[best].pod, needs)
+			a, b := preemptionDistance(pods[i].pod, needs), preemptionDistance(pods[best].pod, needs)
 			if a < b || a == b && hasSmallerRequest(pods[i].pod, pods[best].pod) {
 				best = i
 			}
 		}
-		needs = subtract(needs, pods[best:best+1])
+		needs = requirementsAfterPreempting(needs, pods[best:best+1])
 		chosen = append(chosen, pods[best])
 		pods = slices.Delete(pods, best, best+1)
 	}
 	return chosen
 }
 
-// distance returns the sum of the squared fractions of each requirement that would remain after removing pod. The
+// preemptionDistance returns the sum of the squared fractions of each requirement that would remain after removing pod. The
 // fractions are in millionths.
-func distance(pod *corev1.Pod, needs []admissionRequirement) (sum int64) {
+func preemptionDistance(pod *corev1.Pod, needs []admissionRequirement) (sum int64) {
 	for _, n := range needs {
 		if left := n.quantity - requestedAmount(pod, n.name); left > 0 {
 			part := left / max(n.quantity/1_000_000, 1)

@@ -21,31 +21,31 @@ import (
 // probeTransport sends HTTP probes to simulated components. The real prober opens a connection for each probe; this one
 // reuses a connection, which detects failures just as early.
 type probeTransport struct {
-	kl        *Kubelet
+	kubelet   *Kubelet
 	transport *hardware.Transport
 }
 
-func (t *probeTransport) init(kl *Kubelet) { t.kl = kl }
+func (t *probeTransport) init(kl *Kubelet) { t.kubelet = kl }
 
 func (t *probeTransport) get() *hardware.Transport {
 	if t.transport == nil {
-		t.transport = hardware.NewTransport(t.kl.process, hardware.TransportConfig{})
+		t.transport = hardware.NewTransport(t.kubelet.process, hardware.TransportConfig{})
 	}
 	return t.transport
 }
 
 // probe runs one probe against the container and handles the result.
 func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
-	kl := w.kl
-	run := kl.runOf(w.uid, s.ContainerID)
+	kl := w.kubelet
+	run := kl.containerByStatusID(w.uid, s.ContainerID)
 	if run == nil {
 		w.schedule(kl.kernel.Now())
 		return
 	}
 	// a probe of an unknown named port is an error, and its result is discarded
 	if name := portName(w.spec); name != "" && w.port(pod) == 0 {
-		kl.recordForContainer(containerRef{pod, w.name}, corev1.EventTypeWarning, "Unhealthy", fmt.Sprintf("%s probe errored and resulted in "+
-			"unknown state: strconv.Atoi: parsing %q: invalid syntax", w.kind, name), sim.Event{Level: sim.Detail})
+		kl.recordContainerEvent(containerRef{pod, w.name}, corev1.EventTypeWarning, "Unhealthy", fmt.Sprintf("%s probe errored and resulted in "+
+			"unknown state: strconv.Atoi: parsing %q: invalid syntax", w.kind, name), sim.Event{Level: sim.LevelDetail})
 		w.schedule(kl.kernel.Now())
 		return
 	}
@@ -53,7 +53,7 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 		w.sendHTTPProbe(pod, run)
 		return
 	}
-	if w.spec.Exec != nil && run.CanSimulate(w.spec.Exec.Command) {
+	if w.spec.Exec != nil && run.CanSimulateCommand(w.spec.Exec.Command) {
 		w.runExecProbe(pod, run)
 		return
 	}
@@ -62,14 +62,14 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 	w.scheduleNextProbe(run, result)
 }
 
-// runOf returns the container run with the given status ID in a pod, or nil.
-func (kl *Kubelet) runOf(uid types.UID, id string) *containerd.Container {
-	status, err := kl.runtime.Status(uid)
+// containerByStatusID returns the container run with the given status ID in a pod, or nil.
+func (kl *Kubelet) containerByStatusID(uid types.UID, id string) *containerd.Container {
+	status, err := kl.runtime.PodStatus(uid)
 	if err != nil {
 		return nil
 	}
 	for _, c := range status.Containers {
-		if c.StatusID == id {
+		if c.PodStatusID == id {
 			return c
 		}
 	}
@@ -81,37 +81,37 @@ func (w *probeWorker) scheduleNextProbe(run *containerd.Container, result probeR
 	if w.stopped || w.onHold {
 		return
 	}
-	now := w.kl.kernel.Now()
-	settled := result == success && w.kl.probes.results[w.kind][w.containerID] == success
+	now := w.kubelet.kernel.Now()
+	settled := result == probeSuccess && w.kubelet.probes.results[w.kind][w.containerID] == probeSuccess
 	if settled && run != nil && run.Process() != nil && w.spec.HTTPGet != nil && w.quiesce() {
 		return
 	}
-	if !settled || run == nil || !w.isStable(run) {
+	if !settled || run == nil || !w.willKeepSucceeding(run) {
 		w.schedule(now)
 		return
 	}
-	if change, ok := run.NextChange(now); ok {
+	if change, ok := run.NextProbeResultChange(now); ok {
 		w.schedule(change - 1)
 	}
 }
 
-// isStable reports whether a successful probe will keep succeeding until the container's next change or a call to
+// willKeepSucceeding reports whether a successful probe will keep succeeding until the container's next change or a call to
 // Resume.
-func (w *probeWorker) isStable(run *containerd.Container) bool {
+func (w *probeWorker) willKeepSucceeding(run *containerd.Container) bool {
 	switch {
 	case run.Process() != nil:
 		return false
 	case w.spec.Exec != nil:
-		return !run.CanSimulate(w.spec.Exec.Command)
+		return !run.CanSimulateCommand(w.spec.Exec.Command)
 	}
 	pod := w.pod()
-	return pod != nil && run.ServerAt(w.port(pod)) == run && (w.spec.HTTPGet == nil || run.HasStableResponses(w))
+	return pod != nil && run.ContainerServingPort(w.port(pod)) == run && (w.spec.HTTPGet == nil || run.HasStableResponses(w))
 }
 
 // quiesce tries to suspend the probing of a healthy component until Resume is called, and reports whether it is
 // suspended.
 func (w *probeWorker) quiesce() bool {
-	w.quiesced = w.quiesced || w.kl.machine.Datacenter().Quiesce(w)
+	w.quiesced = w.quiesced || w.kubelet.machine.Datacenter().TryQuiesceChecker(w)
 	return w.quiesced
 }
 
@@ -120,21 +120,21 @@ func (w *probeWorker) Resume() {
 	rested := w.quiesced
 	w.quiesced = false
 	if !w.probing && (!w.timer.Pending() || !rested) {
-		w.schedule(w.kl.kernel.Now())
+		w.schedule(w.kubelet.kernel.Now())
 	}
 }
 
 // runExecProbe runs the probe's command in the container.
 func (w *probeWorker) runExecProbe(pod *corev1.Pod, run *containerd.Container) {
 	w.probing = true
-	w.kl.process.Go("probe", func(p *sim.Proc) {
+	w.kubelet.process.Go("probe", func(p *sim.Proc) {
 		e, ended := run.ExecProbe(p, w.spec.Exec.Command, w.timeout())
-		result, message := success, ""
+		result, message := probeSuccess, ""
 		switch {
 		case !ended:
-			result, message = failure, fmt.Sprintf("command timed out: %q timed out after %s", w.spec.Exec.Command, w.timeout())
+			result, message = probeFailure, fmt.Sprintf("command timed out: %q timed out after %s", w.spec.Exec.Command, w.timeout())
 		case e.Status != 0:
-			result, message = failure, e.Stdout+e.Stderr
+			result, message = probeFailure, e.Stdout+e.Stderr
 		}
 		w.probing = false
 		w.handleResult(pod, result, message)
@@ -146,56 +146,56 @@ func (w *probeWorker) runExecProbe(pod *corev1.Pod, run *containerd.Container) {
 func (w *probeWorker) computeResult(pod *corev1.Pod, run *containerd.Container) (probeResult, string) {
 	if w.spec.Exec != nil {
 		if err := run.CheckExecutable(w.spec.Exec.Command[0]); err != nil {
-			return failure, fmt.Sprintf("OCI runtime exec failed: exec failed: unable to start container process: %v: unknown",
+			return probeFailure, fmt.Sprintf("OCI runtime exec failed: exec failed: unable to start container process: %v: unknown",
 				err)
 		}
-		if !w.serverPasses(run) {
-			return failure, "not ok"
+		if !w.serverPassesProbe(run) {
+			return probeFailure, "not ok"
 		}
-		return success, ""
+		return probeSuccess, ""
 	}
 	port := w.port(pod)
 	address := fmt.Sprintf("%s:%d", w.podIP(), port)
-	server := run.ServerAt(port)
+	server := run.ContainerServingPort(port)
 	switch refused := "dial tcp " + address + ": connect: connection refused"; {
-	case w.spec.GRPC != nil && (server == nil || !server.SupportsProtocol("grpc") || !w.serverPasses(server)):
-		return failure, fmt.Sprintf("timeout: failed to connect service %q within %s: context deadline exceeded", address,
+	case w.spec.GRPC != nil && (server == nil || !server.SupportsProtocol("grpc") || !w.serverPassesProbe(server)):
+		return probeFailure, fmt.Sprintf("timeout: failed to connect service %q within %s: context deadline exceeded", address,
 			w.timeout())
 	case w.spec.HTTPGet != nil && server == nil:
-		return failure, fmt.Sprintf("Get %q: %s", w.url(address), refused)
+		return probeFailure, fmt.Sprintf("Get %q: %s", w.url(address), refused)
 	case w.spec.HTTPGet != nil:
 		return w.httpResult(server, address)
-	case server == nil || !w.serverPasses(server):
-		return failure, refused
+	case server == nil || !w.serverPassesProbe(server):
+		return probeFailure, refused
 	}
-	return success, ""
+	return probeSuccess, ""
 }
 
-// serverPasses reports whether a server currently passes this kind of probe.
-func (w *probeWorker) serverPasses(server *containerd.Container) bool {
-	if w.kind == readiness {
-		return server.IsReadyAt(w.kl.kernel.Now())
+// serverPassesProbe reports whether a server currently passes this kind of probe.
+func (w *probeWorker) serverPassesProbe(server *containerd.Container) bool {
+	if w.kind == probeReadiness {
+		return server.IsReadyAt(w.kubelet.kernel.Now())
 	}
-	return server.IsLiveAt(w.kl.kernel.Now())
+	return server.IsLiveAt(w.kubelet.kernel.Now())
 }
 
 // httpResult returns the result of an HTTP probe that reaches a server.
 func (w *probeWorker) httpResult(server *containerd.Container, address string) (probeResult, string) {
-	switch status := server.Get(w.spec.HTTPGet.Path).Status; {
-	case !w.serverPasses(server):
-		return failure, "HTTP probe failed with statuscode: 503"
+	switch status := server.ServeGET(w.spec.HTTPGet.Path).Status; {
+	case !w.serverPassesProbe(server):
+		return probeFailure, "HTTP probe failed with statuscode: 503"
 	case status == 0:
-		return failure, fmt.Sprintf("Get %q: EOF", w.url(address))
+		return probeFailure, fmt.Sprintf("Get %q: EOF", w.url(address))
 	case w.spec.HTTPGet.Scheme == corev1.URISchemeHTTPS && !server.SupportsProtocol("https"):
-		return failure, fmt.Sprintf("Get %q: http: server gave HTTP response to HTTPS client", w.url(address))
+		return probeFailure, fmt.Sprintf("Get %q: http: server gave HTTP response to HTTPS client", w.url(address))
 	case status >= statusBadRequest:
-		return failure, fmt.Sprintf("HTTP probe failed with statuscode: %d", status)
+		return probeFailure, fmt.Sprintf("HTTP probe failed with statuscode: %d", status)
 	}
-	return success, ""
+	return probeSuccess, ""
 }
 
 func (w *probeWorker) podIP() string {
-	if status := w.kl.status.get(w.uid); status != nil {
+	if status := w.kubelet.status.get(w.uid); status != nil {
 		return status.PodIP
 	}
 	return ""
@@ -267,7 +267,7 @@ func (w *probeWorker) address(pod *corev1.Pod) string {
 // sendHTTPProbe sends the probe to a simulated component. If a tick passes while it is in flight, the next probe runs
 // immediately.
 func (w *probeWorker) sendHTTPProbe(pod *corev1.Pod, run *containerd.Container) {
-	kl := w.kl
+	kl := w.kubelet
 	address := w.address(pod)
 	begun := kl.kernel.Now()
 	w.probing = true
@@ -282,9 +282,9 @@ func (w *probeWorker) sendHTTPProbe(pod *corev1.Pod, run *containerd.Container) 
 		if w.stopped || w.onHold {
 			return
 		}
-		if tick := nextTick(w.tickBase, begun.Add(time.Nanosecond), w.period()); tick < kl.kernel.Now() {
+		if tick := nextTick(w.tickerStartTime, begun.Add(time.Nanosecond), w.period()); tick < kl.kernel.Now() {
 			w.timer.Stop()
-			w.timer = kl.scope.AfterRun(0, "probe", w)
+			w.timer = kl.scope.ScheduleRunnerAfter(0, "probe", w)
 			return
 		}
 		w.scheduleNextProbe(run, result)
@@ -301,14 +301,14 @@ func (w *probeWorker) interpretResponse(answer any, err error, address string) (
 	}
 	switch {
 	case errors.Is(err, sim.ErrTimeout):
-		return failure,
+		return probeFailure,
 			fmt.Sprintf("Get %q: context deadline exceeded (Client.Timeout exceeded while awaiting headers)", w.url(address))
 	case err != nil:
-		return failure, fmt.Sprintf("Get %q: %v", w.url(address), err)
+		return probeFailure, fmt.Sprintf("Get %q: %v", w.url(address), err)
 	case !ok:
-		return failure, fmt.Sprintf("Get %q: malformed HTTP response", w.url(address))
+		return probeFailure, fmt.Sprintf("Get %q: malformed HTTP response", w.url(address))
 	case status != 0 && (status < 200 || status >= 400):
-		return failure, fmt.Sprintf("HTTP probe failed with statuscode: %d", status)
+		return probeFailure, fmt.Sprintf("HTTP probe failed with statuscode: %d", status)
 	}
-	return success, ""
+	return probeSuccess, ""
 }

@@ -20,9 +20,9 @@ import (
 type probeType uint8
 
 const (
-	liveness probeType = iota
-	readiness
-	startup
+	probeLiveness probeType = iota
+	probeReadiness
+	probeStartup
 )
 
 func (t probeType) String() string { return [...]string{"Liveness", "Readiness", "Startup"}[t] }
@@ -30,14 +30,14 @@ func (t probeType) String() string { return [...]string{"Liveness", "Readiness",
 type probeResult uint8
 
 const (
-	unknown probeResult = iota
-	success
-	failure
+	probeUnknown probeResult = iota
+	probeSuccess
+	probeFailure
 )
 
 // proberManager holds the probe workers and the current probe results of each container.
 type proberManager struct {
-	kl        *Kubelet
+	kubelet   *Kubelet
 	byPod     map[types.UID][]*probeWorker
 	results   [3]map[string]probeResult // the current results, indexed by probe type and container ID
 	transport probeTransport
@@ -47,27 +47,27 @@ type proberManager struct {
 
 // probeWorker runs one probe of one container.
 type probeWorker struct {
-	kl          *Kubelet
-	uid         types.UID
-	kind        probeType
-	name        string // the container's name
-	isInit      bool   // the container is an init container
-	spec        *corev1.Probe
-	tickBase    sim.Time // the time of one tick, from which all other ticks are derived
-	containerID string   // the ID of the container run being probed
-	lastResult  probeResult
-	resultRun   int // how many consecutive probes have returned lastResult
-	onHold      bool
-	stopped     bool
-	probing     bool
-	quiesced    bool
-	target      string       // the cached host:port of a simulated component
-	request     *api.Request // the HTTP request, reused for every probe
-	timer       sim.Timer
+	kubelet            *Kubelet
+	uid                types.UID
+	kind               probeType
+	name               string // the container's name
+	isInitContainer    bool   // the container is an init container
+	spec               *corev1.Probe
+	tickerStartTime    sim.Time // the time of one tick, from which all other ticks are derived
+	containerID        string   // the ID of the container run being probed
+	lastResult         probeResult
+	consecutiveResults int // how many consecutive probes have returned lastResult
+	onHold             bool
+	stopped            bool
+	probing            bool
+	quiesced           bool
+	target             string       // the cached host:port of a simulated component
+	request            *api.Request // the HTTP request, reused for every probe
+	timer              sim.Timer
 }
 
 func (m *proberManager) init(kl *Kubelet) {
-	m.kl, m.byPod = kl, map[types.UID][]*probeWorker{}
+	m.kubelet, m.byPod = kl, map[types.UID][]*probeWorker{}
 	for i := range m.results {
 		m.results[i] = map[string]probeResult{}
 	}
@@ -88,19 +88,19 @@ func (m *proberManager) add(w *podWorker, pod *corev1.Pod) {
 }
 
 func (m *proberManager) addContainer(w *podWorker, c *corev1.Container, isInit bool) {
-	specs := [...]*corev1.Probe{liveness: c.LivenessProbe, readiness: c.ReadinessProbe, startup: c.StartupProbe}
+	specs := [...]*corev1.Probe{probeLiveness: c.LivenessProbe, probeReadiness: c.ReadinessProbe, probeStartup: c.StartupProbe}
 	for kind, spec := range specs {
 		kind := probeType(kind)
-		if spec == nil || kind == startup && !m.kl.options.Release.StartupProbes || m.worker(w.uid, c.Name, kind) != nil {
+		if spec == nil || kind == probeStartup && !m.kubelet.options.Release.StartupProbes || m.worker(w.uid, c.Name, kind) != nil {
 			continue
 		}
-		worker := &probeWorker{kl: m.kl, uid: w.uid, kind: kind, name: c.Name, isInit: isInit, spec: spec}
+		worker := &probeWorker{kubelet: m.kubelet, uid: w.uid, kind: kind, name: c.Name, isInitContainer: isInit, spec: spec}
 		m.byPod[w.uid] = append(m.byPod[w.uid], worker)
-		worker.tickBase = m.kl.kernel.Now()
-		if period := worker.period(); period > m.kl.kernel.Now().Sub(m.kl.startedAt) {
-			worker.tickBase = worker.tickBase.Add(m.kl.rand().Between(0, period))
+		worker.tickerStartTime = m.kubelet.kernel.Now()
+		if period := worker.period(); period > m.kubelet.kernel.Now().Sub(m.kubelet.startedAt) {
+			worker.tickerStartTime = worker.tickerStartTime.Add(m.kubelet.rand().Between(0, period))
 		}
-		worker.timer = m.kl.scope.AtRun(worker.tickBase, "probe", worker)
+		worker.timer = m.kubelet.scope.ScheduleRunnerAt(worker.tickerStartTime, "probe", worker)
 	}
 }
 
@@ -116,7 +116,7 @@ func (m *proberManager) worker(uid types.UID, name string, kind probeType) *prob
 // stopLivenessAndStartup stops the liveness and startup probes of a terminating pod.
 func (m *proberManager) stopLivenessAndStartup(uid types.UID) {
 	for _, w := range append([]*probeWorker(nil), m.byPod[uid]...) {
-		if w.kind != readiness {
+		if w.kind != probeReadiness {
 			w.stop()
 		}
 	}
@@ -132,7 +132,7 @@ func (m *proberManager) remove(uid types.UID) {
 func (w *probeWorker) stop() {
 	w.stopped = true
 	w.timer.Stop()
-	m := &w.kl.probes
+	m := &w.kubelet.probes
 	if w.containerID != "" {
 		delete(m.results[w.kind], w.containerID)
 	}
@@ -152,27 +152,27 @@ func (w *probeWorker) stop() {
 // hasFailed reports whether the current result of a container's probe is a failure. id is the container ID from the
 // pod's status.
 func (m *proberManager) hasFailed(id string, kind probeType) bool {
-	return m.results[kind][id] == failure
+	return m.results[kind][id] == probeFailure
 }
 
 // sidecarStarted reports whether a sidecar has passed its startup probe, so that the next container may start.
 func (m *proberManager) sidecarStarted(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) bool {
-	if m.worker(pod.UID, spec.Name, startup) == nil {
+	if m.worker(pod.UID, spec.Name, probeStartup) == nil {
 		return true
 	}
-	return m.results[startup][c.StatusID] == success
+	return m.results[probeStartup][c.PodStatusID] == probeSuccess
 }
 
 // setReadiness sets Started and Ready for all containers in a status (UpdatePodStatus). A readiness probe that has not
 // succeeded yet is triggered immediately.
 func (m *proberManager) setReadiness(pod *corev1.Pod, status *corev1.PodStatus) {
 	for i := range status.ContainerStatuses {
-		m.setContainer(pod, &status.ContainerStatuses[i])
+		m.setContainerReadiness(pod, &status.ContainerStatuses[i])
 	}
 	for i := range status.InitContainerStatuses {
 		s := &status.InitContainerStatuses[i]
 		if isSidecar(&pod.Spec.InitContainers[i]) {
-			m.setContainer(pod, s)
+			m.setContainerReadiness(pod, s)
 			continue
 		}
 		begun := s.State.Running != nil
@@ -181,23 +181,23 @@ func (m *proberManager) setReadiness(pod *corev1.Pod, status *corev1.PodStatus) 
 	}
 }
 
-func (m *proberManager) setContainer(pod *corev1.Pod, s *corev1.ContainerStatus) {
+func (m *proberManager) setContainerReadiness(pod *corev1.Pod, s *corev1.ContainerStatus) {
 	begun := m.containerStarted(pod, s)
 	s.Started = new(begun)
-	if s.State.Running == nil || !begun && m.kl.options.Release.ReadyAwaitsStartup {
+	if s.State.Running == nil || !begun && m.kubelet.options.Release.ReadinessWaitsForStartup {
 		return
 	}
-	result, known := m.results[readiness][s.ContainerID]
-	if known && result == success {
+	result, known := m.results[probeReadiness][s.ContainerID]
+	if known && result == probeSuccess {
 		s.Ready = true
 		return
 	}
-	worker := m.worker(pod.UID, s.Name, readiness)
+	worker := m.worker(pod.UID, s.Name, probeReadiness)
 	s.Ready = worker == nil
 	if worker != nil {
 		worker.trigger()
 	}
-	m.keepReady(pod, s, known, worker != nil || hasReadinessProbe(pod, s.Name))
+	m.keepReadyAfterRestart(pod, s, known, worker != nil || hasReadinessProbe(pod, s.Name))
 }
 
 func hasReadinessProbe(pod *corev1.Pod, name string) bool {
@@ -205,10 +205,10 @@ func hasReadinessProbe(pod *corev1.Pod, name string) bool {
 	return spec != nil && spec.ReadinessProbe != nil
 }
 
-// keepReady preserves the readiness that the API server shows for a container that predates this kubelet, until the
+// keepReadyAfterRestart preserves the readiness that the API server shows for a container that predates this kubelet, until the
 // container has been probed (setReadyStateOnKubeletRestart, from v1.35).
-func (m *proberManager) keepReady(pod *corev1.Pod, s *corev1.ContainerStatus, known, probed bool) {
-	if m.kl.options.Release.Minor < 35 || !m.startedBeforeKubelet(s) {
+func (m *proberManager) keepReadyAfterRestart(pod *corev1.Pod, s *corev1.ContainerStatus, known, probed bool) {
+	if m.kubelet.options.Release.Minor < 35 || !m.startedBeforeKubelet(s) {
 		return
 	}
 	if !known {
@@ -226,31 +226,31 @@ func (m *proberManager) keepReady(pod *corev1.Pod, s *corev1.ContainerStatus, kn
 }
 
 // 10s: upstream's kubeletRestartGracePeriod (pkg/kubelet/prober/prober_manager.go).
-const restartGrace = 10 * time.Second
+const kubeletRestartGracePeriod = 10 * time.Second
 
 func (m *proberManager) startedBeforeKubelet(s *corev1.ContainerStatus) bool {
-	began := m.kl.machine.Clock().Now().Add(-m.kl.kernel.Now().Sub(m.kl.startedAt))
-	return s.State.Running != nil && s.State.Running.StartedAt.Time.Before(began.Add(-restartGrace))
+	began := m.kubelet.machine.Clock().Now().Add(-m.kubelet.kernel.Now().Sub(m.kubelet.startedAt))
+	return s.State.Running != nil && s.State.Running.StartedAt.Time.Before(began.Add(-kubeletRestartGracePeriod))
 }
 
 func (m *proberManager) containerStarted(pod *corev1.Pod, s *corev1.ContainerStatus) bool {
 	if s.State.Running == nil {
 		return false
 	}
-	if result, ok := m.results[startup][s.ContainerID]; ok {
-		return result == success
+	if result, ok := m.results[probeStartup][s.ContainerID]; ok {
+		return result == probeSuccess
 	}
-	if m.kl.options.Release.Minor >= 35 && s.Started != nil && *s.Started {
+	if m.kubelet.options.Release.Minor >= 35 && s.Started != nil && *s.Started {
 		return true
 	}
-	return m.worker(pod.UID, s.Name, startup) == nil
+	return m.worker(pod.UID, s.Name, probeStartup) == nil
 }
 
 // statusChanged wakes a pod's probe workers that are waiting for a container status change.
 func (m *proberManager) statusChanged(uid types.UID) {
 	for _, w := range m.byPod[uid] {
 		if !w.timer.Pending() && !w.probing {
-			w.schedule(m.kl.kernel.Now())
+			w.schedule(m.kubelet.kernel.Now())
 		}
 	}
 }
@@ -282,17 +282,17 @@ func (w *probeWorker) schedule(t sim.Time) {
 		return
 	}
 	w.timer.Stop()
-	w.timer = w.kl.scope.AtRun(nextTick(w.tickBase, t.Add(time.Nanosecond), w.period()), "probe", w)
+	w.timer = w.kubelet.scope.ScheduleRunnerAt(nextTick(w.tickerStartTime, t.Add(time.Nanosecond), w.period()), "probe", w)
 }
 
 // trigger runs the probe immediately and restarts its ticker (manualTriggerCh).
 func (w *probeWorker) trigger() {
-	if w.stopped || w.probing || w.kl.kernel.Now() < w.tickBase {
+	if w.stopped || w.probing || w.kubelet.kernel.Now() < w.tickerStartTime {
 		return
 	}
-	w.tickBase = w.kl.kernel.Now().Add(manualTriggerDelay)
+	w.tickerStartTime = w.kubelet.kernel.Now().Add(manualTriggerDelay)
 	w.timer.Stop()
-	w.timer = w.kl.scope.AtRun(w.tickBase, "probe", w)
+	w.timer = w.kubelet.scope.ScheduleRunnerAt(w.tickerStartTime, "probe", w)
 }
 
 // manualTriggerDelay is the delay before a triggered probe runs, because upstream runs it on a different goroutine than
@@ -301,7 +301,7 @@ const manualTriggerDelay = time.Millisecond
 
 // Run handles one tick of the probe worker (doProbe).
 func (w *probeWorker) Run() {
-	kl, now := w.kl, w.kl.kernel.Now()
+	kl, now := w.kubelet, w.kubelet.kernel.Now()
 	if w.stopped {
 		return
 	}
@@ -321,23 +321,23 @@ func (w *probeWorker) Run() {
 	if s == nil || s.ContainerID == "" {
 		return
 	}
-	if w.containerID != s.ContainerID && w.adopt(s) {
+	if w.containerID != s.ContainerID && w.switchToNewContainer(s) {
 		w.timer.Stop() // delay the probe briefly, so that the changed status is posted first
-		w.timer = kl.scope.AtRun(now.Add(manualTriggerDelay), "probe", w)
+		w.timer = kl.scope.ScheduleRunnerAt(now.Add(manualTriggerDelay), "probe", w)
 		return
 	}
 	if w.onHold {
 		return
 	}
 	if s.State.Running == nil {
-		w.setResult(failure)
-		if s.State.Terminated != nil && pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !w.isInit {
+		w.setResult(probeFailure)
+		if s.State.Terminated != nil && pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !w.isInitContainer {
 			w.stop()
 		}
 		return
 	}
-	if pod.DeletionTimestamp != nil && w.kind != readiness {
-		w.setResult(success)
+	if pod.DeletionTimestamp != nil && w.kind != probeReadiness {
+		w.setResult(probeSuccess)
 		w.stop()
 		return
 	}
@@ -348,35 +348,35 @@ func (w *probeWorker) Run() {
 			return
 		}
 	}
-	if begun := s.Started != nil && *s.Started; begun == (w.kind == startup) {
+	if begun := s.Started != nil && *s.Started; begun == (w.kind == probeStartup) {
 		return
 	}
 	w.probe(pod, s)
 }
 
 func (w *probeWorker) pod() *corev1.Pod {
-	if pw := w.kl.workers.get(w.uid); pw != nil {
+	if pw := w.kubelet.workers.get(w.uid); pw != nil {
 		return pw.pod
 	}
 	return nil
 }
 
-// adopt switches the worker to a new run of the container. A container that predates this kubelet loses its Ready or
+// switchToNewContainer switches the worker to a new run of the container. A container that predates this kubelet loses its Ready or
 // Started state until it has been probed; adopt returns true in that case.
-func (w *probeWorker) adopt(s *corev1.ContainerStatus) (withdrawn bool) {
-	m := &w.kl.probes
+func (w *probeWorker) switchToNewContainer(s *corev1.ContainerStatus) (withdrawn bool) {
+	m := &w.kubelet.probes
 	if w.containerID != "" {
 		delete(m.results[w.kind], w.containerID)
 	}
 	w.containerID, w.onHold = s.ContainerID, false
-	if m.kl.options.Release.Minor >= 35 && m.startedBeforeKubelet(s) {
-		if w.isInit && w.kind == startup && s.Started != nil && *s.Started {
-			m.results[w.kind][w.containerID] = success // the containers after a sidecar depend on this result
+	if m.kubelet.options.Release.Minor >= 35 && m.startedBeforeKubelet(s) {
+		if w.isInitContainer && w.kind == probeStartup && s.Started != nil && *s.Started {
+			m.results[w.kind][w.containerID] = probeSuccess // the containers after a sidecar depend on this result
 		}
 		return false
 	}
-	first := [...]probeResult{liveness: success, readiness: failure, startup: unknown}[w.kind]
-	if w.kind == readiness && s.Ready || w.kind == startup && s.Started != nil && *s.Started {
+	first := [...]probeResult{probeLiveness: probeSuccess, probeReadiness: probeFailure, probeStartup: probeUnknown}[w.kind]
+	if w.kind == probeReadiness && s.Ready || w.kind == probeStartup && s.Started != nil && *s.Started {
 		w.setResult(first)
 		return true
 	}
@@ -389,54 +389,54 @@ func (w *probeWorker) handleResult(pod *corev1.Pod, result probeResult, message 
 	if w.stopped {
 		return
 	}
-	if result == failure {
-		trace := sim.Event{Level: sim.Detail, Details: sim.Details{How: w.kind.String(), Name: w.name}}
+	if result == probeFailure {
+		trace := sim.Event{Level: sim.LevelDetail, Details: sim.Details{How: w.kind.String(), Name: w.name}}
 		if result != w.lastResult {
 			trace.Level = traceLevelFor(pod)
 		}
-		w.kl.kernel.Because(w.kl.recordForContainer(containerRef{pod, w.name}, corev1.EventTypeWarning, "Unhealthy",
+		w.kubelet.kernel.SetCause(w.kubelet.recordContainerEvent(containerRef{pod, w.name}, corev1.EventTypeWarning, "Unhealthy",
 			w.kind.String()+" probe failed: "+message, trace))
 	}
 	if w.lastResult == result {
-		w.resultRun++
+		w.consecutiveResults++
 	} else {
-		w.lastResult, w.resultRun = result, 1
+		w.lastResult, w.consecutiveResults = result, 1
 	}
-	if result == failure && w.resultRun < thresholdOrDefault(w.spec.FailureThreshold, 3) ||
-		result == success && w.resultRun < thresholdOrDefault(w.spec.SuccessThreshold, 1) && !w.kl.kernel.Broken("success threshold") {
+	if result == probeFailure && w.consecutiveResults < thresholdOrDefault(w.spec.FailureThreshold, 3) ||
+		result == probeSuccess && w.consecutiveResults < thresholdOrDefault(w.spec.SuccessThreshold, 1) && !w.kubelet.kernel.Broken("success threshold") {
 		return
 	}
 	w.setResult(result)
-	if w.kind == liveness && result == failure || w.kind == startup {
-		w.onHold, w.resultRun = true, 0
+	if w.kind == probeLiveness && result == probeFailure || w.kind == probeStartup {
+		w.onHold, w.consecutiveResults = true, 0
 	}
 }
 
 // setResult stores the probe's current result and notifies the sync loop if it changed.
 func (w *probeWorker) setResult(result probeResult) {
-	m := &w.kl.probes
+	m := &w.kubelet.probes
 	if old, ok := m.results[w.kind][w.containerID]; ok && old == result {
 		return
 	}
 	m.results[w.kind][w.containerID] = result
-	kl := w.kl
+	kl := w.kubelet
 	pw := kl.workers.get(w.uid)
 	pod := kl.podManager.get(w.uid)
 	if pw == nil || pod == nil {
 		return
 	}
 	switch {
-	case w.kind == liveness && result != failure:
+	case w.kind == probeLiveness && result != probeFailure:
 		return
-	case w.kind == readiness:
-		kl.status.setContainerReadiness(pod, w.containerID, result == success)
-	case w.kind == startup:
-		kl.status.setContainerStartup(pod, w.containerID, result == success)
+	case w.kind == probeReadiness:
+		kl.status.setContainerReadiness(pod, w.containerID, result == probeSuccess)
+	case w.kind == probeStartup:
+		kl.status.setContainerStartup(pod, w.containerID, result == probeSuccess)
 		if !kl.options.Release.StartupProbeSyncsPod { // the next periodic sync picks up the result, within 60 to 90 seconds
 			pw.dirty = true
 			pw.wake()
 			return
 		}
 	}
-	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
+	kl.workers.update(updatePodOptions{kind: syncPodPeriodic, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 }

@@ -36,12 +36,12 @@ func (b *fixture) eventTimes(object, reason string, since sim.Time) []float64 {
 // 50.4s and 60.4s. The container is then killed, and restarts as soon as it exits.
 func TestLivenessProbeThatFailsThreeTimesRestartsTheContainer(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(15 * time.Second)
+	b.runFor(15 * time.Second)
 	pod := testPod("live", "", "healthy=31s stops=2s")
 	pod.Spec.Containers[0].LivenessProbe = httpProbe(10, 3)
 	at := b.kernel.Now()
-	b.put(pod)
-	b.run(66 * time.Second)
+	b.putPod(pod)
+	b.runFor(66 * time.Second)
 	unhealthy := b.eventTimes("pod/default/live", "Unhealthy", at)
 	require.Len(t, unhealthy, 3)
 	for i, want := range []float64{40.33, 50.33, 60.33} {
@@ -59,12 +59,12 @@ func TestLivenessProbeThatFailsThreeTimesRestartsTheContainer(t *testing.T) {
 // Recorded in truth/kubelet 10 (liveign, http): the backoff is measured from the previous container's exit.
 func TestLivenessKillBackOffCountsFromPreviousExit(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(15 * time.Second)
+	b.runFor(15 * time.Second)
 	pod := testPod("live", "", "healthy=1ms stops=10s")
 	pod.Spec.Containers[0].LivenessProbe = httpProbe(5, 1)
 	at := b.kernel.Now()
-	b.put(pod)
-	b.run(3 * time.Minute)
+	b.putPod(pod)
+	b.runFor(3 * time.Minute)
 	started := b.eventTimes("pod/default/live", "Started", at)
 	require.GreaterOrEqual(t, len(started), 5)
 	for i := 1; i < 4; i++ {
@@ -75,26 +75,26 @@ func TestLivenessKillBackOffCountsFromPreviousExit(t *testing.T) {
 
 func TestReadinessFollowsItsProbe(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(15 * time.Second)
+	b.runFor(15 * time.Second)
 	pod := testPod("ready", "", "ready=25s")
 	pod.Spec.Containers[0].ReadinessProbe = httpProbe(10, 3)
 	at := b.kernel.Now()
-	b.put(pod)
-	b.run(60 * time.Second)
-	b.requireHistory("ready", at, expectedState{0, 0, "Pending"}, expectedState{0, 0.05, stateCreating}, expectedState{0.3, 0.35, stateSandboxReady},
-		expectedState{0.36, 0.5, stateNotReady + "c#0:running"}, expectedState{25, 36, stateReady + "c#0:running"})
+	b.putPod(pod)
+	b.runFor(60 * time.Second)
+	b.requireHistory("ready", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.05, stateCreating}, expectedPodState{0.3, 0.35, stateSandboxReady},
+		expectedPodState{0.36, 0.5, stateNotReady + "c#0:running"}, expectedPodState{25, 36, stateReady + "c#0:running"})
 }
 
 func TestStartupProbeDelaysOtherProbes(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(15 * time.Second)
+	b.runFor(15 * time.Second)
 	pod := testPod("slow", "", "ready=33s")
 	pod.Spec.Containers[0].StartupProbe = httpProbe(5, 10)
 	pod.Spec.Containers[0].LivenessProbe = httpProbe(5, 1)
 	pod.Spec.Containers[0].ReadinessProbe = httpProbe(10, 3)
 	at := b.kernel.Now()
-	b.put(pod)
-	b.run(60 * time.Second)
+	b.putPod(pod)
+	b.runFor(60 * time.Second)
 	assert.Empty(t, b.eventTimes("pod/default/slow", "Killing", at))
 	assert.Len(t, b.eventTimes("pod/default/slow", "Unhealthy", at), 6)
 	life := b.podHistory("slow", at)
@@ -108,8 +108,8 @@ type probedProgram struct {
 	onProbe func() (healthy bool) // if set, decides the result of each health check
 }
 
-// podOf starts a kubelet whose containers all run p, and returns a pod to run on it.
-func (b *fixture) podOf(p *probedProgram) *corev1.Pod {
+// podRunningProgram starts a kubelet whose containers all run p, and returns a pod to run on it.
+func (b *fixture) podRunningProgram(p *probedProgram) *corev1.Pod {
 	main := func(process *hardware.Process, _ []string) {
 		p.process = process
 		_, err := process.Serve(8080, func(c *hardware.Call) {
@@ -125,8 +125,8 @@ func (b *fixture) podOf(p *probedProgram) *corev1.Pod {
 		require.NoError(b.t, err)
 	}
 	b.runtime = containerd.New(b.machine, containerd.Options{
-		Programs: func(string, string) containerd.Program { return main }})
-	b.run(15 * time.Second)
+		LookupProgram: func(string, string) containerd.Program { return main }})
+	b.runFor(15 * time.Second)
 	pod := testPod("program", "", "")
 	pod.Spec.HostNetwork = true
 	return pod
@@ -135,23 +135,23 @@ func (b *fixture) podOf(p *probedProgram) *corev1.Pod {
 // startFailing makes the program respond with HTTP 500 from now on.
 func (p *probedProgram) startFailing() {
 	p.healthy = false
-	p.process.Wake()
+	p.process.WakeCheckers()
 }
 
 // A simulated component is probed over the machine's network, and HTTP 500 counts as a failure.
 func TestSimulatedComponentsAreProbedOverHTTP(t *testing.T) {
 	b := newFixture(t, 1)
 	p := &probedProgram{healthy: true}
-	pod := b.podOf(p)
+	pod := b.podRunningProgram(p)
 	pod.Spec.Containers[0].LivenessProbe = httpProbe(10, 8)
 	pod.Spec.Containers[0].ReadinessProbe = httpProbe(1, 3)
 	at := b.kernel.Now()
-	b.put(pod)
-	b.run(30 * time.Second)
+	b.putPod(pod)
+	b.runFor(30 * time.Second)
 	assert.Regexp(t, `^0\.\d+ `+stateReady, b.podHistory("program", at)[4])
 	p.startFailing()
 	at = b.kernel.Now()
-	b.run(100 * time.Second)
+	b.runFor(100 * time.Second)
 	life := b.podHistory("program", at)
 	assert.Regexp(t, `^[23]\.\d+ `+stateNotReady, life[0])
 	killing := b.eventTimes("pod/default/program", "Killing", at)
@@ -176,13 +176,13 @@ func TestProbeThresholdsCountConsecutiveResults(t *testing.T) {
 		ready.WriteByte(mark)
 		return answers[min(n, len(answers)-1)] == '+'
 	}
-	pod := b.podOf(p)
+	pod := b.podRunningProgram(p)
 	pod.Spec.Containers[0].ReadinessProbe = httpProbe(10, 3)
 	pod.Spec.Containers[0].ReadinessProbe.SuccessThreshold = 3
-	b.put(pod)
+	b.putPod(pod)
 	for ready.Len() < len(answers)+1 {
-		b.run(5 * time.Second)
-		p.process.Wake() // otherwise, probes of a healthy program are skipped
+		b.runFor(5 * time.Second)
+		p.process.WakeCheckers() // otherwise, probes of a healthy program are skipped
 	}
 	assert.Equal(t, "------"+"++++++"+"+--"+"+", ready.String(), "the API hears of a change after the next answer")
 }
@@ -193,18 +193,18 @@ func TestSkippedProbesDoNotChangeDetectionTime(t *testing.T) {
 	unreadyAfter := func(at time.Duration, stirred bool) (after float64, steps uint64) {
 		b := newFixture(t, 1)
 		p := &probedProgram{healthy: true}
-		pod := b.podOf(p)
+		pod := b.podRunningProgram(p)
 		pod.Spec.Containers[0].ReadinessProbe = httpProbe(4, 3)
-		b.put(pod)
+		b.putPod(pod)
 		for rest := at; rest > 0; rest -= 5 * time.Second {
-			b.run(min(rest, 5*time.Second))
+			b.runFor(min(rest, 5*time.Second))
 			if stirred {
-				p.process.Wake()
+				p.process.WakeCheckers()
 			}
 		}
 		began := b.kernel.Now()
 		p.startFailing()
-		b.run(time.Minute)
+		b.runFor(time.Minute)
 		failed := b.eventTimes("pod/default/program", "Unhealthy", began)
 		require.NotEmpty(t, failed)
 		return failed[0], b.kernel.Steps()
@@ -221,16 +221,16 @@ func TestSkippedProbesDoNotChangeDetectionTime(t *testing.T) {
 // Probes whose result cannot change are skipped, so an hour of a probed pod costs only a few events.
 func TestProbesOfAHealthyServerCostNothing(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(15 * time.Second)
-	b.run(time.Hour)
+	b.runFor(15 * time.Second)
+	b.runFor(time.Hour)
 	idle := b.kernel.Steps()
-	b.run(time.Hour)
+	b.runFor(time.Hour)
 	idle = b.kernel.Steps() - idle
 	pod := testPod("app", "", "")
 	pod.Spec.Containers[0].LivenessProbe, pod.Spec.Containers[0].ReadinessProbe = httpProbe(1, 3), httpProbe(1, 3)
-	b.put(pod)
-	b.run(time.Minute)
+	b.putPod(pod)
+	b.runFor(time.Minute)
 	steps := b.kernel.Steps()
-	b.run(time.Hour)
+	b.runFor(time.Hour)
 	assert.Less(t, b.kernel.Steps()-steps, idle+200)
 }

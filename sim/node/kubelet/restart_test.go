@@ -33,18 +33,18 @@ func withReadiness(pod *corev1.Pod) *corev1.Pod {
 // restarts crashed containers after 1.7s. No status flaps.
 func TestRestartedKubeletFindsItsContainers(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
-	b.put(testPod("crash", "", "runs=40s exits=1"))
-	b.put(withReadiness(testPod("probed", "", "")))
-	b.run(35 * time.Second)
+	b.putPod(testPod("crash", "", "runs=40s exits=1"))
+	b.putPod(withReadiness(testPod("probed", "", "")))
+	b.runFor(35 * time.Second)
 	b.kubelet.Exit(137, "fault")
-	b.run(10 * time.Second)
+	b.runFor(10 * time.Second)
 	b.startKubelet()
 	at := b.kernel.Now()
-	b.run(30 * time.Second)
+	b.runFor(30 * time.Second)
 	assert.InDelta(t, 0.4, b.leaseWriteTimes(at)[0], 0.1)
 	assert.Zero(t, b.podWriteCount("a", at), "a healthy pod's status is not posted")
 	assert.Zero(t, b.podWriteCount("probed", at), "a probed pod does not flap")
-	b.requireHistory("crash", at, expectedState{1.3, 1.5, stateNotReady + "c#0:exited-1-Error"}, expectedState{1.6, 1.85, stateReady + "c#1:running"})
+	b.requireHistory("crash", at, expectedPodState{1.3, 1.5, stateNotReady + "c#0:exited-1-Error"}, expectedPodState{1.6, 1.85, stateReady + "c#1:running"})
 	assert.Zero(t, b.pod("a").Status.ContainerStatuses[0].RestartCount)
 }
 
@@ -52,16 +52,16 @@ func TestRestartedKubeletFindsItsContainers(t *testing.T) {
 // again.
 func TestRestartedKubeletRestartsGracePeriod(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(5 * time.Second)
-	b.put(testPod("slow", "", "stops=never"))
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
+	b.putPod(testPod("slow", "", "stops=never"))
+	b.runFor(5 * time.Second)
 	b.server.delete(b.pod("slow"), nil, nil)
-	b.run(20 * time.Second)
+	b.runFor(20 * time.Second)
 	b.kubelet.Exit(137, "fault")
 	b.startKubelet()
 	at := b.kernel.Now()
-	b.run(35 * time.Second)
-	_, ends := b.runsOf("pod/default/slow", at)
+	b.runFor(35 * time.Second)
+	_, ends := b.containerStartsAndExits("pod/default/slow", at)
 	require.Len(t, ends, 1)
 	assert.InDelta(t, 31.3, ends[0], 0.5)
 }
@@ -70,22 +70,22 @@ func TestRestartedKubeletRestartsGracePeriod(t *testing.T) {
 func TestRestartedKubeletWithoutAPIManagesOnlyStaticPods(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
 	require.NoError(t, b.machine.Disk().WriteFileSync(manifestFile, []byte(staticManifest)))
-	b.put(testPod("crash", "", "runs=20s exits=1"))
-	b.run(15 * time.Second)
+	b.putPod(testPod("crash", "", "runs=20s exits=1"))
+	b.runFor(15 * time.Second)
 	b.server.process.Exit(137, "fault")
 	b.kubelet.Exit(137, "fault")
-	b.run(10 * time.Second)
-	b.runtime.Crash("default", "st-"+testNode)
+	b.runFor(10 * time.Second)
+	b.runtime.CrashPod("default", "st-"+testNode)
 	b.startKubelet()
-	b.run(70 * time.Second)
-	require.NotNil(t, b.runtime.Find("default", "st-"+testNode, "c"))
-	assert.Equal(t, 1, b.runtime.Find("default", "st-"+testNode, "c").Attempt)
-	assert.Zero(t, b.runtime.Find("default", "crash", "c").Attempt, "pods of the API are not looked at")
+	b.runFor(70 * time.Second)
+	require.NotNil(t, b.runtime.FindContainer("default", "st-"+testNode, "c"))
+	assert.Equal(t, 1, b.runtime.FindContainer("default", "st-"+testNode, "c").Attempt)
+	assert.Zero(t, b.runtime.FindContainer("default", "crash", "c").Attempt, "pods of the API are not looked at")
 	b.startServer()
 	at := b.kernel.Now()
-	b.run(90 * time.Second)
+	b.runFor(90 * time.Second)
 	assert.LessOrEqual(t, b.leaseWriteTimes(at)[0], 7.1)
-	assert.Positive(t, b.runtime.Find("default", "crash", "c").Attempt)
+	assert.Positive(t, b.runtime.FindContainer("default", "crash", "c").Attempt)
 	assert.Positive(t, b.pod("crash").Status.ContainerStatuses[0].RestartCount)
 }
 
@@ -95,21 +95,21 @@ func TestRebootRunsTheSamePodsAgain(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
 	never := testPod("never", "", "")
 	never.Spec.RestartPolicy = corev1.RestartPolicyNever
-	b.put(never)
+	b.putPod(never)
 	initial := testPod("init", "", "")
 	first := initial.Spec.Containers[0]
 	first.Name, first.Command = "i", []string{"sleep", "1"}
 	initial.Spec.InitContainers = []corev1.Container{first}
-	b.put(initial)
-	b.run(30 * time.Second)
+	b.putPod(initial)
+	b.runFor(30 * time.Second)
 	address := b.pod("a").Status.PodIP
 	b.machine.PowerOff()
-	b.run(40 * time.Second)
+	b.runFor(40 * time.Second)
 	b.markNodeUnknown()
-	b.run(20 * time.Second)
+	b.runFor(20 * time.Second)
 	b.machine.PowerOn()
 	at := b.kernel.Now()
-	b.run(30 * time.Second)
+	b.runFor(30 * time.Second)
 	a := b.pod("a")
 	assert.Equal(t, int32(1), a.Status.ContainerStatuses[0].RestartCount)
 	last := a.Status.ContainerStatuses[0].LastTerminationState.Terminated
@@ -136,12 +136,12 @@ func TestContainersOutliveContainerd(t *testing.T) {
 			break
 		}
 	}
-	assert.True(t, slices.Collect(b.runtime.Containers())[0].Running)
-	b.put(testPod("late", "", ""))
-	b.run(5 * time.Second)
+	assert.True(t, slices.Collect(b.runtime.ContainerSummaries())[0].Running)
+	b.putPod(testPod("late", "", ""))
+	b.runFor(5 * time.Second)
 	assert.Equal(t, corev1.PodPending, b.pod("late").Status.Phase)
 	b.startContainerd()
-	b.run(20 * time.Second)
+	b.runFor(20 * time.Second)
 	assert.Equal(t, corev1.PodRunning, b.pod("late").Status.Phase)
 	assert.Zero(t, b.pod("a").Status.ContainerStatuses[0].RestartCount)
 }
@@ -151,6 +151,6 @@ func TestPodsLeftOverFromARestoredEtcdAreKilled(t *testing.T) {
 	b.kubelet.Exit(137, "fault")
 	b.server.deleteNow(b.pod("a"), nil)
 	b.startKubelet()
-	b.run(20 * time.Second)
-	assert.Empty(t, slices.Collect(b.runtime.Containers()))
+	b.runFor(20 * time.Second)
+	assert.Empty(t, slices.Collect(b.runtime.ContainerSummaries()))
 }

@@ -11,33 +11,33 @@ import (
 // no kernel events. Each skipped sync would have drawn a random delay. These draws are replayed before anyone else uses
 // the random stream, and when a parked worker gets work.
 type resyncQueue struct {
-	kl      *Kubelet
-	random  *sim.Stream   // the kubelet's random stream
-	entries []resyncEntry // unordered; there are only a few dozen entries
-	next    sim.Time      // no entry is due before this time
-	serial  uint64
+	kubelet            *Kubelet
+	random             *sim.RandomStream // the kubelet's random stream
+	entries            []resyncEntry     // unordered; there are only a few dozen entries
+	earliestDue        sim.Time          // no entry is due before this time
+	lastSequenceNumber uint64
 }
 
 // resyncEntry is a worker's place in the resync queue. Ties are broken by insertion order, as in the kernel.
 type resyncEntry struct {
-	due    sim.Time
-	serial uint64
-	worker *podWorker
+	due            sim.Time
+	sequenceNumber uint64
+	worker         *podWorker
 }
 
 // rand returns the kubelet's random stream, after replaying the draws of all skipped resyncs that are due.
-func (kl *Kubelet) rand() *sim.Stream {
-	kl.resyncs.catchUp(resyncEntry{due: kl.kernel.Now(), serial: ^uint64(0)})
+func (kl *Kubelet) rand() *sim.RandomStream {
+	kl.podResyncQueue.replaySkippedResyncs(resyncEntry{due: kl.kernel.Now(), sequenceNumber: ^uint64(0)})
 	return kl.random
 }
 
 // add parks a worker whose next sync is due at the given time. The worker must not already be in the queue.
 func (r *resyncQueue) add(w *podWorker, due sim.Time) {
-	r.serial++
-	if len(r.entries) == 0 || due < r.next {
-		r.next = due
+	r.lastSequenceNumber++
+	if len(r.entries) == 0 || due < r.earliestDue {
+		r.earliestDue = due
 	}
-	r.entries = append(r.entries, resyncEntry{due, r.serial, w})
+	r.entries = append(r.entries, resyncEntry{due, r.lastSequenceNumber, w})
 	w.inResyncQueue = true
 }
 
@@ -52,9 +52,9 @@ func (r *resyncQueue) remove(w *podWorker) sim.Time {
 	return due
 }
 
-// catchUp replays all skipped resyncs that are ordered before the given entry.
-func (r *resyncQueue) catchUp(before resyncEntry) {
-	for len(r.entries) > 0 && r.next <= before.due {
+// replaySkippedResyncs replays all skipped resyncs that are ordered before the given entry.
+func (r *resyncQueue) replaySkippedResyncs(before resyncEntry) {
+	for len(r.entries) > 0 && r.earliestDue <= before.due {
 		first := &r.entries[0]
 		for i := range r.entries {
 			if e := &r.entries[i]; e.before(first) {
@@ -62,46 +62,46 @@ func (r *resyncQueue) catchUp(before resyncEntry) {
 			}
 		}
 		if !first.before(&before) {
-			r.next = first.due
+			r.earliestDue = first.due
 			return
 		}
-		r.serial++
-		first.due, first.serial = first.worker.tickAfter(first.due, r.random.Jitter(r.kl.config.syncFrequency, 500)), r.serial
+		r.lastSequenceNumber++
+		first.due, first.sequenceNumber = first.worker.syncTickAfter(first.due, r.random.Jitter(r.kubelet.config.syncFrequency, 500)), r.lastSequenceNumber
 	}
 }
 
 func (a *resyncEntry) before(b *resyncEntry) bool {
-	return a.due < b.due || a.due == b.due && a.serial < b.serial
+	return a.due < b.due || a.due == b.due && a.sequenceNumber < b.sequenceNumber
 }
 
-// tickAfter returns the first sync loop tick at least d after t. Pods that no source has any more are handled by
+// syncTickAfter returns the first sync loop tick at least d after t. Pods that no source has any more are handled by
 // housekeeping, so its ticks are used instead.
-func (w *podWorker) tickAfter(t sim.Time, d time.Duration) sim.Time {
+func (w *podWorker) syncTickAfter(t sim.Time, d time.Duration) sim.Time {
 	period := syncTickerPeriod
 	if w.desiredPod() == nil {
 		period = housekeepingPeriod
 	}
-	return nextTick(w.kl.loopStart, t.Add(max(d, time.Nanosecond)), period)
+	return nextTick(w.kubelet.syncLoopStartTime, t.Add(max(d, time.Nanosecond)), period)
 }
 
 // idle reports whether a sync would find nothing to do.
 func (w *podWorker) idle() bool {
-	return !w.dirty && !w.static && w.synced && !w.terminating && w.pending == nil && !w.refreshesVolumes
+	return !w.dirty && !w.static && w.synced && !w.terminating && w.pendingUpdate == nil && !w.refreshesVolumes
 }
 
 // enqueue schedules a sync for the first sync loop tick after delay d.
 func (w *podWorker) enqueue(d time.Duration) {
-	w.unqueue()
-	due := w.tickAfter(w.kl.kernel.Now(), d)
+	w.cancelQueuedSync()
+	due := w.syncTickAfter(w.kubelet.kernel.Now(), d)
 	if w.idle() && w.desiredPod() != nil {
-		w.kl.resyncs.add(w, due)
+		w.kubelet.podResyncQueue.add(w, due)
 		return
 	}
-	w.timer = w.kl.scope.AtRun(due, "pod sync", w)
+	w.timer = w.kubelet.scope.ScheduleRunnerAt(due, "pod sync", w)
 }
 
-// unqueue removes the worker from the work queue.
-func (w *podWorker) unqueue() {
+// cancelQueuedSync removes the worker from the work queue.
+func (w *podWorker) cancelQueuedSync() {
 	w.wake()
 	w.timer.Stop()
 }
@@ -111,6 +111,6 @@ func (w *podWorker) wake() {
 	if !w.inResyncQueue {
 		return
 	}
-	w.kl.rand() // replay the skipped resyncs first
-	w.timer = w.kl.scope.AtRun(w.kl.resyncs.remove(w), "pod sync", w)
+	w.kubelet.rand() // replay the skipped resyncs first
+	w.timer = w.kubelet.scope.ScheduleRunnerAt(w.kubelet.podResyncQueue.remove(w), "pod sync", w)
 }

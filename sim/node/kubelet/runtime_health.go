@@ -16,16 +16,16 @@ import (
 // Leaves out: a runtime that responds but reports that it or its network is not ready.
 
 const (
-	runtimeUpPeriod    = 5 * time.Second  // the period of upstream's updateRuntimeUp
-	runtimeDownAfter   = 30 * time.Second // maxWaitForContainerRuntime (pkg/kubelet/kubelet.go)
-	plegUnhealthyAfter = 3 * time.Minute  // genericPlegRelistThreshold (pkg/kubelet/kubelet.go)
-	loopBackoffInitial = 100 * time.Millisecond
-	loopBackoffMax     = 5 * time.Second // the maximum backoff in upstream's syncLoop
+	runtimeCheckPeriod     = 5 * time.Second  // the period of upstream's updateRuntimeUp
+	runtimeDownAfter       = 30 * time.Second // maxWaitForContainerRuntime (pkg/kubelet/kubelet.go)
+	plegUnhealthyAfter     = 3 * time.Minute  // genericPlegRelistThreshold (pkg/kubelet/kubelet.go)
+	syncLoopBackoffInitial = 100 * time.Millisecond
+	syncLoopBackoffMax     = 5 * time.Second // the maximum backoff in upstream's syncLoop
 )
 
 // runtimeHealth is the kubelet's view of the runtime's health (runtimeState).
 type runtimeHealth struct {
-	kl            *Kubelet
+	kubelet       *Kubelet
 	lastSynced    sim.Time // when the runtime last responded to updateRuntimeUp
 	lastRelisted  sim.Time // when the runtime last responded to a PLEG relist
 	wasDown       bool     // the runtime was down at the last refresh
@@ -33,17 +33,17 @@ type runtimeHealth struct {
 }
 
 func (h *runtimeHealth) start(kl *Kubelet) {
-	h.kl = kl
-	h.lastSynced = kl.loopStart
-	h.lastRelisted = kl.loopStart
+	h.kubelet = kl
+	h.lastSynced = kl.syncLoopStartTime
+	h.lastRelisted = kl.syncLoopStartTime
 }
 
 // refresh computes the results of the periodic health checks since its last call.
 func (h *runtimeHealth) refresh() {
-	up, since := h.kl.runtime.Up()
+	up, since := h.kubelet.runtime.Up()
 	before, gap := h.lastSynced, h.wasDown || since > h.lastSynced
 	h.wasDown = !up
-	h.lastSynced = h.lastResponse(h.lastSynced, runtimeUpPeriod, up, since)
+	h.lastSynced = h.lastResponse(h.lastSynced, runtimeCheckPeriod, up, since)
 	h.lastRelisted = h.lastResponse(h.lastRelisted, relistPeriod, up, since)
 	if up && gap && h.lastSynced.Sub(before) >= runtimeDownAfter {
 		h.loopResumesAt = h.loopResumeTime(before.Add(runtimeDownAfter))
@@ -53,7 +53,7 @@ func (h *runtimeHealth) refresh() {
 // loopResumeTime returns when a sync loop that paused at pausedAt notices that the runtime is up again. The loop checks
 // with exponential backoff.
 func (h *runtimeHealth) loopResumeTime(pausedAt sim.Time) sim.Time {
-	for pause := loopBackoffInitial; pausedAt < h.lastSynced; pause = min(2*pause, loopBackoffMax) {
+	for pause := syncLoopBackoffInitial; pausedAt < h.lastSynced; pause = min(2*pause, syncLoopBackoffMax) {
 		pausedAt = pausedAt.Add(pause)
 	}
 	return pausedAt
@@ -62,9 +62,9 @@ func (h *runtimeHealth) loopResumeTime(pausedAt sim.Time) sim.Time {
 // lastResponse returns when the runtime last responded to a check with the given period.
 func (h *runtimeHealth) lastResponse(known sim.Time, period time.Duration, up bool, since sim.Time) sim.Time {
 	if !up {
-		return max(known, lastTick(h.kl.loopStart, since, period))
+		return max(known, lastTick(h.kubelet.syncLoopStartTime, since, period))
 	}
-	if tick := lastTick(h.kl.loopStart, h.kl.kernel.Now(), period); tick >= since {
+	if tick := lastTick(h.kubelet.syncLoopStartTime, h.kubelet.kernel.Now(), period); tick >= since {
 		return tick
 	}
 	return known
@@ -75,7 +75,7 @@ func (h *runtimeHealth) lastResponse(known sim.Time, period time.Duration, up bo
 func (h *runtimeHealth) runtimeErrors() []string {
 	h.refresh()
 	var list []string
-	now := h.kl.kernel.Now()
+	now := h.kubelet.kernel.Now()
 	if now.Sub(h.lastSynced) >= runtimeDownAfter {
 		list = append(list, "container runtime is down")
 	}
@@ -84,13 +84,13 @@ func (h *runtimeHealth) runtimeErrors() []string {
 			plegUnhealthyAfter))
 	}
 	if len(list) > 0 {
-		h.kl.kernel.Because(h.kl.runtime.DownCause())
+		h.kubelet.kernel.SetCause(h.kubelet.runtime.DownCause())
 	}
 	return list
 }
 
-// aggregate joins several error messages into one (apimachinery util/errors Aggregate).
-func aggregate(problems []string) string {
+// joinErrorMessages joins several error messages into one (apimachinery util/errors Aggregate).
+func joinErrorMessages(problems []string) string {
 	if len(problems) > 1 {
 		return "[" + strings.Join(problems, ", ") + "]"
 	}
@@ -125,10 +125,10 @@ func checkEndpoint(service, endpoint string) error {
 	case strings.TrimPrefix(u.Path, "/var") == runtimeSocket: // /var/run is a symlink to /run
 		return nil
 	}
-	return invalidEndpoint(service, endpoint, fmt.Errorf("rpc error: code = Unavailable desc = connection error: "+
+	return invalidEndpointError(service, endpoint, fmt.Errorf("rpc error: code = Unavailable desc = connection error: "+
 		`desc = "transport: Error while dialing: dial unix %s: connect: no such file or directory"`, u.Path))
 }
 
-func invalidEndpoint(service, endpoint string, err error) error {
+func invalidEndpointError(service, endpoint string, err error) error {
 	return fmt.Errorf("validate service connection: validate CRI v1 %s API for endpoint %q: %w", service, endpoint, err)
 }

@@ -45,10 +45,10 @@ func (kl *Kubelet) serve() {
 		case err != nil:
 			call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		case r.Path == metrics.KubeletPath:
-			call.Reply(kl.runtime.Readings(kl.node.capacity))
+			call.Reply(kl.runtime.UsageReadings(kl.node.capacity))
 		case parts[0] == "healthz":
 			call.Reply(&api.Response{Status: statusOK, Body: "ok"})
-		case r.Streams && len(parts) == 4:
+		case r.IsStreaming && len(parts) == 4:
 			kl.openStream(call, parts[0], parts[1:], options)
 		case parts[0] == "containerLogs" && len(parts) == 4:
 			kl.logs(call, parts[1:], options)
@@ -78,13 +78,13 @@ func (kl *Kubelet) serveHealth() {
 
 // logs responds with a container's log. target holds the namespace, pod name and container name.
 func (kl *Kubelet) logs(call *hardware.Call, target []string, options url.Values) {
-	run, err := kl.findRun(target, options.Get("previous") == "true")
+	run, err := kl.findContainerForLogs(target, options.Get("previous") == "true")
 	if err != nil {
 		call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		return
 	}
 	if options.Get("follow") != "true" {
-		call.Reply(&api.Response{Status: statusOK, Body: logText(run, options, kl.machine.Clock().Now())})
+		call.Reply(&api.Response{Status: statusOK, Body: selectContainerLog(run, options, kl.machine.Clock().Now())})
 		return
 	}
 	kl.process.Go("log", func(p *sim.Proc) { kl.followLog(p, call, run, options) })
@@ -94,23 +94,23 @@ func (kl *Kubelet) logs(call *hardware.Call, target []string, options url.Values
 func (kl *Kubelet) followLog(p *sim.Proc, call *hardware.Call, run *containerd.Container, options url.Values) {
 	// respond with an empty chunk after this long, because some connections time out when idle
 	const within = 30 * time.Second
-	part := containerd.LogChunk{Run: run.ID, Ended: true}
+	part := containerd.LogChunk{ContainerID: run.ID, Ended: true}
 	// otherwise, the followed run has been replaced and its log has ended
 	if before := options.Get("run"); before == "" || before == run.ID {
 		if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
 			run.WaitForLog(p, seen, within)
 		}
-		part.Text, part.Seen = logText(run, options, kl.machine.Clock().Now()), len(run.LogLines())
-		part.Ended = run.State != containerd.Running
+		part.Text, part.LinesDelivered = selectContainerLog(run, options, kl.machine.Clock().Now()), len(run.LogLines())
+		part.Ended = run.State != containerd.ContainerRunning
 	}
 	text, _ := json.Marshal(part) // marshaling strings and numbers cannot fail
 	call.Reply(&api.Response{Status: statusOK, Body: string(text)})
 }
 
-// findRun returns the newest run of a container or, if previous is set, the one before it (validateContainerLogStatus).
-func (kl *Kubelet) findRun(target []string, previous bool) (*containerd.Container, error) {
+// findContainerForLogs returns the newest run of a container or, if previous is set, the one before it (validateContainerLogStatus).
+func (kl *Kubelet) findContainerForLogs(target []string, previous bool) (*containerd.Container, error) {
 	var runs []*containerd.Container // the container's runs, newest first
-	for _, c := range kl.runtime.All() {
+	for _, c := range kl.runtime.AllContainers() {
 		if c.Namespace == target[0] && c.Pod == target[1] && c.Name == target[2] {
 			runs = append(runs, c)
 		}
@@ -146,8 +146,8 @@ func (kl *Kubelet) waitingMessage(target []string) string {
 	return "ContainerCreating"
 }
 
-// logText returns the part of a container's log that the request options select (pkg/kubelet/kuberuntime/logs).
-func logText(run *containerd.Container, options url.Values, now time.Time) string {
+// selectContainerLog returns the part of a container's log that the request options select (pkg/kubelet/kuberuntime/logs).
+func selectContainerLog(run *containerd.Container, options url.Values, now time.Time) string {
 	lines := run.LogLines()
 	if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
 		lines = lines[min(seen, len(lines)):]
@@ -182,11 +182,11 @@ func logText(run *containerd.Container, options url.Values, now time.Time) strin
 	return text
 }
 
-// findRunning returns the container for an exec or attach request. If it is not running, findRunning sends an error
+// findRunningContainer returns the container for an exec or attach request. If it is not running, findRunningContainer sends an error
 // response and returns nil.
-func (kl *Kubelet) findRunning(call *hardware.Call, action string, target []string) *containerd.Container {
-	run, err := kl.findRun(target, false)
-	if err == nil && run.State == containerd.Running {
+func (kl *Kubelet) findRunningContainer(call *hardware.Call, action string, target []string) *containerd.Container {
+	run, err := kl.findContainerForLogs(target, false)
+	if err == nil && run.State == containerd.ContainerRunning {
 		return run
 	}
 	why := fmt.Sprintf("container not found (%q)", target[2])
@@ -199,7 +199,7 @@ func (kl *Kubelet) findRunning(call *hardware.Call, action string, target []stri
 
 // attach writes the request's input to the container's stdin.
 func (kl *Kubelet) attach(call *hardware.Call, target []string, options url.Values) {
-	run := kl.findRunning(call, "attach", target)
+	run := kl.findRunningContainer(call, "attach", target)
 	if run == nil {
 		return
 	}
@@ -216,7 +216,7 @@ const execFailedPrefix = "Internal error occurred: error executing command in co
 
 // exec runs a command in a container and responds when it has exited.
 func (kl *Kubelet) exec(call *hardware.Call, target, command []string, stdin string) {
-	run := kl.findRunning(call, "exec", target)
+	run := kl.findRunningContainer(call, "exec", target)
 	if run == nil {
 		return
 	}
@@ -225,7 +225,7 @@ func (kl *Kubelet) exec(call *hardware.Call, target, command []string, stdin str
 		return
 	}
 	kl.process.Go("exec", func(p *sim.Proc) {
-		e, _ := run.Exec(p, command, stdin, sim.Forever)
+		e, _ := run.Exec(p, command, stdin, sim.NoTimeout)
 		text, _ := json.Marshal(e) // marshaling strings and numbers cannot fail
 		call.Reply(&api.Response{Status: statusOK, Body: string(text)})
 	})
@@ -242,7 +242,7 @@ func (kl *Kubelet) portForward(call *hardware.Call, target []string, options url
 	case id == "":
 		call.Reply(&api.Response{Status: statusOK, Body: sandbox.ID})
 	default:
-		kl.getPage(sandbox, options.Get("port"), options.Get("path"), func(page *containerd.Page, err error) {
+		kl.getFromSandboxPort(sandbox, options.Get("port"), options.Get("path"), func(page *containerd.HTTPPage, err error) {
 			if err != nil {
 				call.Reply(&api.Response{Status: statusInternalError, Body: err.Error()})
 				return
@@ -263,18 +263,18 @@ func (kl *Kubelet) findSandbox(target []string, id string) (*containerd.Sandbox,
 	return nil, containerd.ErrNoSandbox(id)
 }
 
-// getPage sends a GET request to a port of a sandbox.
-func (kl *Kubelet) getPage(sandbox *containerd.Sandbox, port, path string, done func(*containerd.Page, error)) {
+// getFromSandboxPort sends a GET request to a port of a sandbox.
+func (kl *Kubelet) getFromSandboxPort(sandbox *containerd.Sandbox, port, path string, done func(*containerd.HTTPPage, error)) {
 	transport := hardware.NewTransport(kl.process, hardware.TransportConfig{})
 	request := &api.Request{Verb: api.Get, Path: path, User: "system:anonymous"}
-	transport.Start(sandbox.IP+":"+port, request, sim.Forever, func(answer any, err error) {
+	transport.Start(sandbox.IP+":"+port, request, sim.NoTimeout, func(answer any, err error) {
 		transport.Close()
 		switch found := answer.(type) {
-		case *containerd.Page:
+		case *containerd.HTTPPage:
 			done(found, nil)
 		case hardware.HTTPResponse:
 			status, body := found.HTTPStatus()
-			done(&containerd.Page{Status: status, Body: body}, nil)
+			done(&containerd.HTTPPage{Status: status, Body: body}, nil)
 		default:
 			done(nil, errNotForwarded(sandbox, port, err))
 		}

@@ -149,7 +149,7 @@ func (s *testServer) delete(old api.Object, grace *int64, r *api.Request) {
 		seconds = 0
 	}
 	next := pod.DeepCopy()
-	at := metav1.NewTime(s.now().Add(secondsOf(seconds)))
+	at := metav1.NewTime(s.now().Add(secondsToDuration(seconds)))
 	next.DeletionTimestamp, next.DeletionGracePeriodSeconds = &at, &seconds
 	if pod.DeletionTimestamp == nil {
 		next.Generation++
@@ -188,7 +188,7 @@ func (s *testServer) put(obj api.Object, r *api.Request) api.Object {
 	if old == nil {
 		kind = api.Added
 	}
-	s.kernel.Trace().RecordWrite(s.revision, s.kernel.Root().Emit(sim.Event{Reason: "Write", Object: api.EventName(obj)}))
+	s.kernel.Trace().RecordEtcdWrite(s.revision, s.kernel.Root().Emit(sim.Event{Reason: "Write", Object: api.TraceObjectName(obj)}))
 	s.notifyWatches(testChange{res, s.revision, api.WatchEvent{Type: kind, Object: obj}, old})
 	s.writes = append(s.writes, s.newWrite(r, obj))
 	return obj
@@ -204,7 +204,7 @@ func (s *testServer) newWrite(r *api.Request, obj api.Object) testWrite {
 	return w
 }
 
-func (s *testServer) now() metav1.Time { return metav1.NewTime(s.kernel.Wall(s.kernel.Now())) }
+func (s *testServer) now() metav1.Time { return metav1.NewTime(s.kernel.WallClockTime(s.kernel.Now())) }
 
 func (s *testServer) list(r *api.Request) []api.Object {
 	var items []api.Object

@@ -13,11 +13,11 @@ import (
 
 // nodeShutdown terminates the pods during a clean shutdown of the machine.
 type nodeShutdown struct {
-	kl     *Kubelet
-	active bool
+	kubelet *Kubelet
+	active  bool
 }
 
-func (s *nodeShutdown) init(kl *Kubelet) { s.kl = kl }
+func (s *nodeShutdown) init(kl *Kubelet) { s.kubelet = kl }
 
 // ShutdownGracePeriod returns how long a clean shutdown of the machine is delayed to terminate pods. 0 means no delay.
 func (kl *Kubelet) ShutdownGracePeriod() time.Duration { return kl.config.shutdownGrace }
@@ -43,12 +43,12 @@ func (kl *Kubelet) Shutdown(done func()) {
 // like the upstream method of the same name.
 func (s *nodeShutdown) killPods(p *sim.Proc, critical bool, gracePeriod time.Duration) {
 	reason, message := "Terminated", "Pod was terminated in response to imminent node shutdown."
-	if s.kl.options.Release.Minor < 22 {
+	if s.kubelet.options.Release.Minor < 22 {
 		reason, message = "Shutdown", "Node is shutting, evicting pods"
 	}
 	var waiting []*podWorker
-	for _, pod := range s.kl.podManager.all() {
-		w := s.kl.workers.get(pod.UID)
+	for _, pod := range s.kubelet.podManager.all() {
+		w := s.kubelet.workers.get(pod.UID)
 		if w == nil || w.terminated || (priorityOf(pod) >= systemCriticalPriority) != critical {
 			continue
 		}
@@ -57,8 +57,8 @@ func (s *nodeShutdown) killPods(p *sim.Proc, critical bool, gracePeriod time.Dur
 		if own := pod.Spec.TerminationGracePeriodSeconds; own != nil {
 			grace = min(grace, *own)
 		}
-		s.kl.scope.Go("node shutdown", func(p *sim.Proc) {
-			s.kl.killNow(p, w, &grace, s.kl.disruptedStatusFunc(reason, message, message))
+		s.kubelet.scope.Go("node shutdown", func(p *sim.Proc) {
+			s.kubelet.killPodNow(p, w, &grace, s.kubelet.disruptedStatusFunc(reason, message, message))
 		})
 	}
 	deadline := p.Now().Add(gracePeriod)
@@ -75,5 +75,5 @@ const systemCriticalPriority = 2_000_000_000
 // isCritical reports whether a pod is a static pod, a mirror pod or has system-critical priority
 // (kubetypes.IsCriticalPod).
 func isCritical(pod *corev1.Pod) bool {
-	return isStatic(pod) || isMirror(pod) || priorityOf(pod) >= systemCriticalPriority
+	return isStaticPod(pod) || isMirrorPod(pod) || priorityOf(pod) >= systemCriticalPriority
 }

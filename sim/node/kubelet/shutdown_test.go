@@ -13,22 +13,22 @@ import (
 // DisruptionTarget condition.
 func TestGracefulShutdownTerminatesPodsFirst(t *testing.T) {
 	b := newFixture(t, 1)
-	b.args = append(b.args, "--config=/var/lib/kubelet/config.yaml")
+	b.kubeletArgs = append(b.kubeletArgs, "--config=/var/lib/kubelet/config.yaml")
 	require.NoError(t, b.machine.Disk().WriteFileSync("/var/lib/kubelet/config.yaml",
 		[]byte("apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"+
 			"shutdownGracePeriod: 30s\nshutdownGracePeriodCriticalPods: 10s\n")))
-	b.run(5 * time.Second)
-	b.put(testPod("a", "", "stops=3s"))
-	b.put(testPod("shell", "trap 'exit 1' TERM; sleep 3600 & wait", ""))
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
+	b.putPod(testPod("a", "", "stops=3s"))
+	b.putPod(testPod("shell", "trap 'exit 1' TERM; sleep 3600 & wait", ""))
+	b.runFor(5 * time.Second)
 	done := false
 	at := b.kernel.Now()
-	b.kubelet.View().(*Kubelet).Shutdown(func() { done = true })
-	b.run(2 * time.Second)
-	assert.Equal(t, corev1.ConditionFalse, conditionOf(b.node(), corev1.NodeReady))
+	b.kubelet.PublishedView().(*Kubelet).Shutdown(func() { done = true })
+	b.runFor(2 * time.Second)
+	assert.Equal(t, corev1.ConditionFalse, nodeConditionStatus(b.node(), corev1.NodeReady))
 	assert.False(t, done)
-	b.put(testPod("late", "", ""))
-	b.run(3 * time.Second)
+	b.putPod(testPod("late", "", ""))
+	b.runFor(3 * time.Second)
 	assert.True(t, done)
 	assert.Equal(t, corev1.PodSucceeded, b.pod("a").Status.Phase, b.podHistory("a", at))
 	assert.Equal(t, corev1.PodFailed, b.pod("shell").Status.Phase, b.podHistory("shell", at))
@@ -44,6 +44,6 @@ func TestGracefulShutdownTerminatesPodsFirst(t *testing.T) {
 func TestShutdownIsNotHeldUpUnlessConfigured(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
 	done := false
-	b.kubelet.View().(*Kubelet).Shutdown(func() { done = true })
+	b.kubelet.PublishedView().(*Kubelet).Shutdown(func() { done = true })
 	assert.True(t, done)
 }

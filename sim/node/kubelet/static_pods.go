@@ -26,35 +26,35 @@ import (
 
 // fileSource reads static pods from the manifest directory.
 type fileSource struct {
-	kl    *Kubelet
-	dir   string
-	pods  map[string]*corev1.Pod // static pods by full name
-	files map[string]string      // the full name of the pod in each manifest file
-	order []string               // full names in order of arrival
-	timer sim.Timer
+	kubelet         *Kubelet
+	dir             string
+	pods            map[string]*corev1.Pod // static pods by full name
+	files           map[string]string      // the full name of the pod in each manifest file
+	podNamesInOrder []string               // full names in order of arrival
+	timer           sim.Timer
 }
 
 func (f *fileSource) init(kl *Kubelet) {
-	f.kl, f.dir = kl, kl.config.staticPodPath
+	f.kubelet, f.dir = kl, kl.config.staticPodPath
 	f.pods, f.files = map[string]*corev1.Pod{}, map[string]string{}
 }
 
 func (f *fileSource) start() {
 	if f.dir == "" {
-		f.kl.fileReady = true
+		f.kubelet.fileSourceReady = true
 		return
 	}
-	f.kl.machine.Disk().Watch(f.dir, f.kl.scope, f.onFileEvent)
+	f.kubelet.machine.Disk().Watch(f.dir, f.kubelet.scope, f.onFileEvent)
 	f.readAll()
-	f.kl.fileReady = true
-	f.kl.scheduleHousekeeping()
+	f.kubelet.fileSourceReady = true
+	f.kubelet.scheduleHousekeeping()
 }
 
 // readAll rereads the whole manifest directory. Pods whose files are missing or unreadable are removed.
 func (f *fileSource) readAll() {
 	pods, files := map[string]*corev1.Pod{}, map[string]string{}
 	var order []string
-	for _, file := range f.kl.machine.Disk().List(f.dir) {
+	for _, file := range f.kubelet.machine.Disk().List(f.dir) {
 		if !path.IsAbs(file) {
 			file = path.Join(f.dir, file)
 		}
@@ -69,7 +69,7 @@ func (f *fileSource) readAll() {
 		if pod == nil {
 			continue
 		}
-		name := fullName(pod.Namespace, pod.Name)
+		name := podFullName(pod.Namespace, pod.Name)
 		if pods[name] == nil {
 			order = append(order, name)
 		}
@@ -84,11 +84,11 @@ func (f *fileSource) onFileEvent(file string) {
 	if path.Dir(file) != path.Clean(f.dir) || strings.HasPrefix(path.Base(file), ".") {
 		return
 	}
-	pods, order := map[string]*corev1.Pod{}, append([]string(nil), f.order...)
+	pods, order := map[string]*corev1.Pod{}, append([]string(nil), f.podNamesInOrder...)
 	for name, pod := range f.pods { // any order: the entries are copied into another map
 		pods[name] = pod
 	}
-	if !f.kl.machine.Disk().Exists(file) {
+	if !f.kubelet.machine.Disk().Exists(file) {
 		delete(pods, f.files[file])
 		delete(f.files, file)
 		f.replacePods(pods, order)
@@ -97,16 +97,16 @@ func (f *fileSource) onFileEvent(file string) {
 	pod, err := f.parse(file)
 	if err != nil {
 		f.reportInvalidManifest(file, err)
-		due := nextTick(f.kl.loopStart, f.kl.kernel.Now()+1, f.kl.config.fileCheckFrequency)
+		due := nextTick(f.kubelet.syncLoopStartTime, f.kubelet.kernel.Now()+1, f.kubelet.config.fileCheckFrequency)
 		if !f.timer.Pending() {
-			f.timer = f.kl.scope.At(due, "read manifests", f.readAll)
+			f.timer = f.kubelet.scope.At(due, "read manifests", f.readAll)
 		}
 		return
 	}
 	if pod == nil {
 		return
 	}
-	name := fullName(pod.Namespace, pod.Name)
+	name := podFullName(pod.Namespace, pod.Name)
 	if pods[name] == nil {
 		order = append(order, name)
 	}
@@ -115,18 +115,18 @@ func (f *fileSource) onFileEvent(file string) {
 }
 
 func (f *fileSource) reportInvalidManifest(file string, err error) {
-	f.kl.scope.Emit(sim.Event{Level: sim.Story, Reason: "InvalidManifest", Object: "node/" + f.kl.config.nodeName,
+	f.kubelet.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "InvalidManifest", Object: "node/" + f.kubelet.config.nodeName,
 		Message: "can't process manifest file " + file + ": " + err.Error()})
 }
 
 // replacePods replaces the set of static pods and sends the difference to the sync loop: removals first, then
 // additions.
 func (f *fileSource) replacePods(pods map[string]*corev1.Pod, order []string) {
-	was, before := f.pods, f.order
-	f.pods, f.order = pods, nil
+	was, before := f.pods, f.podNamesInOrder
+	f.pods, f.podNamesInOrder = pods, nil
 	for _, name := range before {
 		if pod := was[name]; pod != nil && (pods[name] == nil || pods[name].UID != pod.UID) {
-			f.kl.removePod(pod)
+			f.kubelet.removePod(pod)
 		}
 	}
 	for _, name := range order {
@@ -134,9 +134,9 @@ func (f *fileSource) replacePods(pods map[string]*corev1.Pod, order []string) {
 		if pod == nil {
 			continue
 		}
-		f.order = append(f.order, name)
+		f.podNamesInOrder = append(f.podNamesInOrder, name)
 		if old := was[name]; old == nil || old.UID != pod.UID {
-			f.kl.addPod(pod)
+			f.kubelet.addPod(pod)
 		} else {
 			pods[name] = old
 		}
@@ -162,7 +162,7 @@ func (f *fileSource) parse(file string) (*corev1.Pod, error) {
 	if wrong, _ := validation.Create(pod); len(wrong) > 0 {
 		return nil, fmt.Errorf("invalid pod: %v", wrong)
 	}
-	if needs := referencedAPIObjects(pod); needs != "" && f.kl.options.Release.Minor >= 34 {
+	if needs := referencedAPIObjects(pod); needs != "" && f.kubelet.options.Release.Minor >= 34 {
 		return nil, errors.New("static pods may not reference " + needs)
 	}
 	return pod, nil
@@ -170,16 +170,16 @@ func (f *fileSource) parse(file string) (*corev1.Pod, error) {
 
 // decode reads a manifest file. rendered is true if the file is unchanged since the installer wrote it.
 func (f *fileSource) decode(file string) (pod *corev1.Pod, rendered bool, err error) {
-	content, err := f.kl.machine.Disk().Read(file)
+	content, err := f.kubelet.machine.Disk().Read(file)
 	if err != nil {
 		return nil, false, err
 	}
-	if r, ok := content.(*hardware.LazyText); ok {
-		if pod, ok := r.Value.(*corev1.Pod); ok {
+	if r, ok := content.(*hardware.LazyFileText); ok {
+		if pod, ok := r.SourceValue.(*corev1.Pod); ok {
 			return pod.DeepCopy(), true, nil
 		}
 	}
-	text, err := f.kl.machine.Disk().ReadFile(file)
+	text, err := f.kubelet.machine.Disk().ReadFile(file)
 	if err != nil {
 		return nil, false, err
 	}
@@ -238,7 +238,7 @@ func referencedAPIObjects(pod *corev1.Pod) string {
 
 // applyDefaults applies the kubelet's static pod defaults (upstream's applyDefaults) and the API's defaults.
 func (f *fileSource) applyDefaults(pod *corev1.Pod, file string) {
-	node := f.kl.config.nodeName
+	node := f.kubelet.config.nodeName
 	if pod.UID == "" {
 		text, err := pod.Marshal()
 		sim.Assert(err == nil, "a pod can be encoded: %v", err)
@@ -255,7 +255,7 @@ func (f *fileSource) applyDefaults(pod *corev1.Pod, file string) {
 	}
 	pod.Annotations[configHashAnnotation] = string(pod.UID)
 	pod.Annotations[configSourceAnnotation] = fileSourceName
-	pod.Annotations[configSeenAnnotation] = f.kl.machine.Clock().Now().UTC().Format("2006-01-02T15:04:05.000000000Z")
+	pod.Annotations[configSeenAnnotation] = f.kubelet.machine.Clock().Now().UTC().Format("2006-01-02T15:04:05.000000000Z")
 	pod.Spec.NodeName = node
 	pod.Spec.Tolerations = append(pod.Spec.Tolerations,
 		corev1.Toleration{Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute})
@@ -263,8 +263,8 @@ func (f *fileSource) applyDefaults(pod *corev1.Pod, file string) {
 	pod.Status = corev1.PodStatus{Phase: corev1.PodPending}
 }
 
-// reconcileMirror ensures that a static pod has a mirror pod that matches it (tryReconcileMirrorPods).
-func (kl *Kubelet) reconcileMirror(p *sim.Proc, pod, mirror *corev1.Pod) {
+// reconcileMirrorPod ensures that a static pod has a mirror pod that matches it (tryReconcileMirrorPods).
+func (kl *Kubelet) reconcileMirrorPod(p *sim.Proc, pod, mirror *corev1.Pod) {
 	deleted := false
 	if mirror != nil && (mirror.DeletionTimestamp != nil || !isMirrorOf(mirror, pod)) {
 		_, err := kl.client.Do(p, deleteMirrorRequest(mirror))
@@ -273,7 +273,7 @@ func (kl *Kubelet) reconcileMirror(p *sim.Proc, pod, mirror *corev1.Pod) {
 	if mirror != nil && !deleted {
 		return
 	}
-	node := kl.node.cached()
+	node := kl.node.nodeFromCache()
 	if node == nil || node.DeletionTimestamp != nil {
 		return
 	}
@@ -286,8 +286,8 @@ func (kl *Kubelet) reconcileMirror(p *sim.Proc, pod, mirror *corev1.Pod) {
 // used from v1.33 on (fastStaticPodsRegistration).
 func (kl *Kubelet) createMirrorPods(p *sim.Proc) {
 	for _, pod := range kl.podManager.all() {
-		if isStatic(pod) {
-			kl.reconcileMirror(p, pod, kl.podManager.mirrorOf(pod))
+		if isStaticPod(pod) {
+			kl.reconcileMirrorPod(p, pod, kl.podManager.mirrorOf(pod))
 		}
 	}
 }

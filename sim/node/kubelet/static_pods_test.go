@@ -33,8 +33,8 @@ func (b *fixture) writeManifest(text string) sim.Time {
 	return b.kernel.Now()
 }
 
-// runsOf returns the start and exit times of a pod's containers, in seconds after since.
-func (b *fixture) runsOf(object string, since sim.Time) (starts, ends []float64) {
+// containerStartsAndExits returns the start and exit times of a pod's containers, in seconds after since.
+func (b *fixture) containerStartsAndExits(object string, since sim.Time) (starts, ends []float64) {
 	for _, e := range b.kernel.Trace().Events() {
 		if e.T < since || e.Object != object {
 			continue
@@ -54,11 +54,11 @@ const staticPod = "st-" + testNode
 // The expected times were recorded in truth/kubelet 08b.
 func TestStaticPodFollowsItsManifest(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(10 * time.Second)
+	b.runFor(10 * time.Second)
 	object := "pod/default/" + staticPod
 	at := b.writeManifest(staticManifest)
-	b.run(12 * time.Second)
-	starts, _ := b.runsOf(object, at)
+	b.runFor(12 * time.Second)
+	starts, _ := b.containerStartsAndExits(object, at)
 	require.Len(t, starts, 1)
 	assert.InDelta(t, 0.07, starts[0], 0.03)
 	mirror := b.pod(staticPod)
@@ -67,8 +67,8 @@ func TestStaticPodFollowsItsManifest(t *testing.T) {
 	assert.NotEmpty(t, mirror.Annotations[corev1.MirrorPodAnnotationKey])
 
 	at = b.writeManifest(strings.Replace(staticManifest, "app:1", "app:2", 1))
-	b.run(30 * time.Second)
-	starts, ends := b.runsOf(object, at)
+	b.runFor(30 * time.Second)
+	starts, ends := b.containerStartsAndExits(object, at)
 	require.Len(t, ends, 1)
 	assert.InDelta(t, 2, ends[0], 0.1)
 	require.Len(t, starts, 1)
@@ -79,8 +79,8 @@ func TestStaticPodFollowsItsManifest(t *testing.T) {
 
 	b.machine.Disk().Remove(manifestFile)
 	at = b.kernel.Now()
-	b.run(10 * time.Second)
-	_, ends = b.runsOf(object, at)
+	b.runFor(10 * time.Second)
+	_, ends = b.containerStartsAndExits(object, at)
 	require.Len(t, ends, 1)
 	assert.InDelta(t, 2, ends[0], 0.1)
 	assert.Nil(t, b.pod(staticPod))
@@ -88,15 +88,15 @@ func TestStaticPodFollowsItsManifest(t *testing.T) {
 
 func TestManifestMovedAwayAndBackRestartsThePod(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(10 * time.Second)
+	b.runFor(10 * time.Second)
 	b.writeManifest(staticManifest)
-	b.run(15 * time.Second)
+	b.runFor(15 * time.Second)
 	b.machine.Disk().Remove(manifestFile)
 	at := b.kernel.Now()
-	b.run(500 * time.Millisecond)
+	b.runFor(500 * time.Millisecond)
 	b.writeManifest(staticManifest)
-	b.run(20 * time.Second)
-	starts, ends := b.runsOf("pod/default/"+staticPod, at)
+	b.runFor(20 * time.Second)
+	starts, ends := b.containerStartsAndExits("pod/default/"+staticPod, at)
 	require.Len(t, ends, 1)
 	require.Len(t, starts, 1)
 	assert.InDelta(t, 3.7, starts[0], 1.2)
@@ -105,12 +105,12 @@ func TestManifestMovedAwayAndBackRestartsThePod(t *testing.T) {
 
 func TestUnreadableManifestStopsThePodAtTheNextFullRead(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(10 * time.Second)
+	b.runFor(10 * time.Second)
 	b.writeManifest(staticManifest)
-	b.run(15 * time.Second)
+	b.runFor(15 * time.Second)
 	at := b.writeManifest("apiVersion: v1\nkind: Pod\n  broken")
-	b.run(30 * time.Second)
-	_, ends := b.runsOf("pod/default/"+staticPod, at)
+	b.runFor(30 * time.Second)
+	_, ends := b.containerStartsAndExits("pod/default/"+staticPod, at)
 	require.Len(t, ends, 1)
 	assert.LessOrEqual(t, ends[0], 22.2)
 	assert.Nil(t, b.pod(staticPod))
@@ -120,23 +120,23 @@ func TestUnreadableManifestStopsThePodAtTheNextFullRead(t *testing.T) {
 // force-deleted.
 func TestDeletedMirrorPodComesBackAndItsContainerNeverStops(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(10 * time.Second)
+	b.runFor(10 * time.Second)
 	b.writeManifest(staticManifest)
-	b.run(15 * time.Second)
+	b.runFor(15 * time.Second)
 	at := b.kernel.Now()
 	old := b.pod(staticPod)
 	b.server.delete(old, nil, nil)
-	b.run(time.Second)
+	b.runFor(time.Second)
 	require.NotNil(t, b.pod(staticPod))
 	assert.NotEqual(t, old.UID, b.pod(staticPod).UID)
-	b.run(15 * time.Second)
+	b.runFor(15 * time.Second)
 	zero := int64(0)
 	b.server.delete(b.pod(staticPod), &zero, nil)
-	b.run(5 * time.Second)
+	b.runFor(5 * time.Second)
 	assert.Nil(t, b.pod(staticPod))
-	b.run(90 * time.Second)
+	b.runFor(90 * time.Second)
 	assert.NotNil(t, b.pod(staticPod))
-	_, ends := b.runsOf("pod/default/"+staticPod, at)
+	_, ends := b.containerStartsAndExits("pod/default/"+staticPod, at)
 	assert.Empty(t, ends)
 }
 
@@ -144,17 +144,17 @@ func TestDeletedMirrorPodComesBackAndItsContainerNeverStops(t *testing.T) {
 // pod's status, even though that status no longer changes.
 func TestRecreatedMirrorPodGetsTheStatus(t *testing.T) {
 	b := newFixture(t, 1)
-	b.run(10 * time.Second)
+	b.runFor(10 * time.Second)
 	b.writeManifest(staticManifest)
-	b.run(15 * time.Second)
+	b.runFor(15 * time.Second)
 	zero, old := int64(0), b.pod(staticPod)
 	again := old.DeepCopy()
 	again.UID = ""
 	again.ResourceVersion = ""
 	again.Status = corev1.PodStatus{Phase: corev1.PodPending}
 	b.server.delete(old, &zero, nil)
-	b.put(again)
-	b.run(12 * time.Second)
+	b.putPod(again)
+	b.runFor(12 * time.Second)
 	assert.NotEqual(t, old.UID, b.pod(staticPod).UID)
 	assert.Equal(t, corev1.PodRunning, b.pod(staticPod).Status.Phase)
 }
@@ -163,12 +163,12 @@ func TestStaticPodRunsASimulatedProgram(t *testing.T) {
 	b := newFixture(t, 1)
 	started := 0
 	b.runtime = containerd.New(b.machine, containerd.Options{
-		Programs: func(string, string) containerd.Program { return crashingProgram(&started) }})
+		LookupProgram: func(string, string) containerd.Program { return crashingProgram(&started) }})
 	text := strings.Replace(staticManifest, "spec:", "spec:\n  hostNetwork: true", 1)
 	text = strings.Replace(text, "    image:", "    command: [kube-scheduler, --leader-elect=true]\n    image:", 1)
-	b.run(10 * time.Second)
+	b.runFor(10 * time.Second)
 	b.writeManifest(text)
-	b.run(30 * time.Second)
+	b.runFor(30 * time.Second)
 	assert.Equal(t, 3, started, "at once, at once again, then after a back-off")
 	assert.Equal(t, int32(2), b.pod(staticPod).Status.ContainerStatuses[0].RestartCount)
 }

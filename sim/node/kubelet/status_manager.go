@@ -18,13 +18,13 @@ import (
 
 // statusManager caches pod statuses and posts them to the API server.
 type statusManager struct {
-	kl             *Kubelet
+	kubelet        *Kubelet
 	byUID          map[types.UID]*podStatus
 	pending        []*podStatus // statuses waiting to be posted, in the order in which they changed
 	batchRemaining int          // how many pending statuses to post now; the rest wait for the next change or tick
 	isFullSync     bool         // the current batch belongs to the periodic full sync
 	timer          sim.Timer
-	poster         statusPoster
+	statusPoster   statusPoster
 }
 
 // podStatus is the latest status of a pod, with its version (versionedPodStatus).
@@ -33,24 +33,24 @@ type podStatus struct {
 	pod                    *corev1.Pod
 	status                 *corev1.PodStatus
 	version, postedVersion int
-	postedTo               types.UID // the UID of the API object that received the status; the mirror pod's for a static pod
+	postedToUID            types.UID // the UID of the API object that received the status; the mirror pod's for a static pod
 	revision               string    // that object's resourceVersion after the write
 	finished               bool
 	queued                 bool
 	needsReconcile         bool
-	cause                  sim.EventID
+	causeEvent             sim.EventID
 }
 
-// share saves memory by pointing to the status in the kubelet's copy of the API object, if the two are equal.
-func (s *podStatus) share(pod *corev1.Pod) {
+// shareMemoryWithPod saves memory by pointing to the status in the kubelet's copy of the API object, if the two are equal.
+func (s *podStatus) shareMemoryWithPod(pod *corev1.Pod) {
 	api := &pod.Status
-	if len(s.status.Conditions) == len(api.Conditions) && sameStatus(s.status, api) && sameTimes(s.status, api) {
+	if len(s.status.Conditions) == len(api.Conditions) && sameStatus(s.status, api) && sameTransitionTimes(s.status, api) {
 		s.status = api
 	}
 }
 
-// sameTimes compares the conditions' transition times, which sameStatus ignores.
-func sameTimes(a, b *corev1.PodStatus) bool {
+// sameTransitionTimes compares the conditions' transition times, which sameStatus ignores.
+func sameTransitionTimes(a, b *corev1.PodStatus) bool {
 	for i := range a.Conditions {
 		x, y := &a.Conditions[i], &b.Conditions[i]
 		if x.Type != y.Type || !x.LastTransitionTime.Equal(&y.LastTransitionTime) {
@@ -61,8 +61,8 @@ func sameTimes(a, b *corev1.PodStatus) bool {
 }
 
 func (m *statusManager) init(kl *Kubelet) {
-	m.kl, m.byUID = kl, map[types.UID]*podStatus{}
-	m.poster.init(m)
+	m.kubelet, m.byUID = kl, map[types.UID]*podStatus{}
+	m.statusPoster.init(m)
 }
 
 // get returns the latest status of a pod, or nil if there is none. The caller must not modify it.
@@ -81,39 +81,39 @@ func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finish
 	old := &pod.Status
 	if s != nil {
 		old = s.status
-	} else if mirror := m.kl.podManager.mirrorOf(pod); mirror != nil {
+	} else if mirror := m.kubelet.podManager.mirrorOf(pod); mirror != nil {
 		old = &mirror.Status
 	}
 	m.setTimestamps(status, old)
 	if s != nil && !finished && sameStatus(s.status, status) {
-		s.pod = m.newest(pod)
+		s.pod = m.latestPod(pod)
 		return
 	}
 	if s == nil {
 		s = &podStatus{uid: pod.UID}
 		m.byUID[pod.UID] = s
 	}
-	s.pod = m.newest(pod)
+	s.pod = m.latestPod(pod)
 	s.status = status
-	s.cause = m.kl.kernel.Cause()
+	s.causeEvent = m.kubelet.kernel.Cause()
 	s.version++
 	s.finished = s.finished || finished
 	m.queue(s)
 	m.postPending()
-	m.kl.probes.statusChanged(s.uid)
+	m.kubelet.probes.statusChanged(s.uid)
 }
 
-// newest returns the pod manager's current version of a pod. The caller may hold an older version, which should not be
+// latestPod returns the pod manager's current version of a pod. The caller may hold an older version, which should not be
 // kept alive.
-func (m *statusManager) newest(pod *corev1.Pod) *corev1.Pod {
-	if now := m.kl.podManager.get(pod.UID); now != nil {
+func (m *statusManager) latestPod(pod *corev1.Pod) *corev1.Pod {
+	if now := m.kubelet.podManager.get(pod.UID); now != nil {
 		return now
 	}
 	return pod
 }
 
-// refresh replaces the stored pod with a version that differs only in status.
-func (m *statusManager) refresh(pod *corev1.Pod) {
+// refreshPod replaces the stored pod with a version that differs only in status.
+func (m *statusManager) refreshPod(pod *corev1.Pod) {
 	if s := m.byUID[pod.UID]; s != nil {
 		s.pod = pod
 	}
@@ -121,7 +121,7 @@ func (m *statusManager) refresh(pod *corev1.Pod) {
 
 // setTimestamps sets the conditions' transition times and the pod's start time.
 func (m *statusManager) setTimestamps(status, old *corev1.PodStatus) {
-	now := m.kl.now()
+	now := m.kubelet.now()
 	for i := range status.Conditions {
 		c := &status.Conditions[i]
 		if !isKubeletCondition(c.Type) && c.Type != corev1.DisruptionTarget {
@@ -146,7 +146,7 @@ func (m *statusManager) setTimestamps(status, old *corev1.PodStatus) {
 // setReadyToStart sets the PodReadyToStartContainers condition as soon as the sandbox exists.
 func (m *statusManager) setReadyToStart(pod *corev1.Pod) {
 	s := m.byUID[pod.UID]
-	if s == nil || !m.kl.options.Release.PodReadyToStartContainers {
+	if s == nil || !m.kubelet.options.Release.PodReadyToStartContainers {
 		return
 	}
 	status := copyStatus(s.status)
@@ -160,15 +160,15 @@ func (m *statusManager) setReadyToStart(pod *corev1.Pod) {
 
 // setContainerReadiness updates a container's readiness as soon as its probe result changes (SetContainerReadiness).
 func (m *statusManager) setContainerReadiness(pod *corev1.Pod, id string, ready bool) {
-	m.setContainer(pod, id, func(c *corev1.ContainerStatus) { c.Ready = ready })
+	m.updateContainerStatus(pod, id, func(c *corev1.ContainerStatus) { c.Ready = ready })
 }
 
 // setContainerStartup updates a container's Started field when its startup probe result changes (SetContainerStartup).
 func (m *statusManager) setContainerStartup(pod *corev1.Pod, id string, started bool) {
-	m.setContainer(pod, id, func(c *corev1.ContainerStatus) { c.Started = new(started) })
+	m.updateContainerStatus(pod, id, func(c *corev1.ContainerStatus) { c.Started = new(started) })
 }
 
-func (m *statusManager) setContainer(pod *corev1.Pod, id string, set func(*corev1.ContainerStatus)) {
+func (m *statusManager) updateContainerStatus(pod *corev1.Pod, id string, set func(*corev1.ContainerStatus)) {
 	s := m.byUID[pod.UID]
 	if s == nil {
 		return
@@ -181,7 +181,7 @@ func (m *statusManager) setContainer(pod *corev1.Pod, id string, set func(*corev
 			}
 		}
 	}
-	maker := statusBuilder{kl: m.kl, pod: pod, old: s.status}
+	maker := podStatusBuilder{kubelet: m.kubelet, pod: pod, oldStatus: s.status}
 	ready, code, message := maker.containersReady(status)
 	for i := range status.Conditions {
 		c := &status.Conditions[i]
@@ -219,7 +219,7 @@ func (m *statusManager) terminate(pod *corev1.Pod) {
 	}
 	status := copyStatus(old)
 	// in these releases, waiting containers also get ContainerStatusUnknown
-	unknown := m.kl.options.Release.KilledPodsKeepStatus && wasInitialized(pod)
+	unknown := m.kubelet.options.Release.KilledPodsKeepStatus && wasInitialized(pod)
 	for i := range status.ContainerStatuses {
 		c := &status.ContainerStatuses[i]
 		if c.State.Terminated == nil && (unknown || pod.DeletionTimestamp != nil && c.State.Waiting == nil) {
@@ -228,7 +228,7 @@ func (m *statusManager) terminate(pod *corev1.Pod) {
 			c.Ready = false
 		}
 	}
-	if m.kl.options.Release.DeletedPodsAreTerminal && !isStatic(pod) && !isTerminalPhase(status.Phase) {
+	if m.kubelet.options.Release.DeletedPodsAreTerminal && !isStaticPod(pod) && !isTerminalPhase(status.Phase) {
 		status.Phase = corev1.PodFailed
 	}
 	m.update(pod, status, true)
@@ -278,7 +278,7 @@ func (m *statusManager) dequeue(s *podStatus) {
 // postPending starts posting all pending statuses now.
 func (m *statusManager) postPending() {
 	m.batchRemaining = len(m.pending)
-	m.poster.wake()
+	m.statusPoster.wake()
 }
 
 // scheduleFullSync schedules the next full sync, which runs on a 10-second ticker.
@@ -286,8 +286,8 @@ func (m *statusManager) scheduleFullSync() {
 	if m.timer.Pending() {
 		return
 	}
-	due := nextTick(m.kl.loopStart, m.kl.kernel.Now()+1, statusSyncPeriod)
-	m.timer = m.kl.scope.At(due, "status sync", func() {
+	due := nextTick(m.kubelet.syncLoopStartTime, m.kubelet.kernel.Now()+1, statusSyncPeriod)
+	m.timer = m.kubelet.scope.At(due, "status sync", func() {
 		m.isFullSync = true
 		m.postPending()
 	})
@@ -296,16 +296,16 @@ func (m *statusManager) scheduleFullSync() {
 // canBeDeleted reports whether the kubelet may now delete a pod's object: the pod is marked for deletion, and its
 // containers have exited and been cleaned up. From v1.27 on, its phase must also be terminal (upstream's canBeDeleted).
 func (m *statusManager) canBeDeleted(pod *corev1.Pod, s *podStatus) bool {
-	return pod != nil && pod.DeletionTimestamp != nil && !isMirror(pod) && s.finished &&
-		(isTerminalPhase(pod.Status.Phase) || !m.kl.options.Release.DeletedPodsAreTerminal)
+	return pod != nil && pod.DeletionTimestamp != nil && !isMirrorPod(pod) && s.finished &&
+		(isTerminalPhase(pod.Status.Phase) || !m.kubelet.options.Release.DeletedPodsAreTerminal)
 }
 
 // onPodObserved compares a pod's status in the API with the kubelet's own. The next full sync reconciles any
 // difference, and deletes the pod if it has finished terminating.
 func (m *statusManager) onPodObserved(pod *corev1.Pod) {
 	uid := pod.UID
-	if isMirror(pod) {
-		static := m.kl.podManager.statics[fullName(pod.Namespace, pod.Name)]
+	if isMirrorPod(pod) {
+		static := m.kubelet.podManager.staticPods[podFullName(pod.Namespace, pod.Name)]
 		if static == nil {
 			return
 		}
@@ -315,14 +315,14 @@ func (m *statusManager) onPodObserved(pod *corev1.Pod) {
 	if s == nil {
 		return
 	}
-	s.share(pod)
+	s.shareMemoryWithPod(pod)
 	if s.queued {
 		return
 	}
 	differs := s.revision != pod.ResourceVersion && !sameStatus(m.mergeStatus(s, pod), &pod.Status)
-	if differs || m.canBeDeleted(pod, s) && m.poster.status != s {
+	if differs || m.canBeDeleted(pod, s) && m.statusPoster.status != s {
 		s.needsReconcile = differs
-		s.cause = m.kl.kernel.Cause()
+		s.causeEvent = m.kubelet.kernel.Cause()
 		m.queue(s)
 		m.scheduleFullSync()
 	}
@@ -334,20 +334,20 @@ const lateDeletionThreshold = 30 * time.Second
 
 // reportLateDeletion emits a trace event for a pod whose deletion waited for this kubelet well beyond its grace period.
 func (m *statusManager) reportLateDeletion(pod *corev1.Pod) {
-	late := m.kl.machine.Clock().Now().Sub(pod.DeletionTimestamp.Time)
+	late := m.kubelet.machine.Clock().Now().Sub(pod.DeletionTimestamp.Time)
 	if late < lateDeletionThreshold {
 		return
 	}
-	m.kl.scope.Emit(sim.Event{Level: traceLevelFor(pod), Reason: "PodGone", Object: podEventName(pod),
-		Related: "node/" + m.kl.config.nodeName, Wait: late,
+	m.kubelet.scope.Emit(sim.Event{Level: traceLevelFor(pod), Reason: "PodGone", Object: podEventName(pod),
+		Related: "node/" + m.kubelet.config.nodeName, Wait: late,
 		Message: "the deleted pod is finally removed: only its kubelet could confirm that it ended"})
 }
 
 // translateUID returns the UID under which the kubelet tracks an API pod: the static pod's UID for a mirror pod, and
 // the pod's own otherwise.
 func (m *statusManager) translateUID(pod *corev1.Pod) types.UID {
-	if isMirror(pod) {
-		if static := m.kl.podManager.statics[fullName(pod.Namespace, pod.Name)]; static != nil {
+	if isMirrorPod(pod) {
+		if static := m.kubelet.podManager.staticPods[podFullName(pod.Namespace, pod.Name)]; static != nil {
 			return static.UID
 		}
 	}
@@ -370,7 +370,7 @@ func (m *statusManager) mergeStatus(s *podStatus, current *corev1.Pod) *corev1.P
 		}
 	}
 	ends := !isTerminalPhase(current.Status.Phase) && isTerminalPhase(merged.Phase)
-	runs := ends && m.kl.options.Release.TerminalAfterContainersStop && m.kl.workers.couldHaveRunningContainers(s.uid)
+	runs := ends && m.kubelet.options.Release.TerminalAfterContainersStop && m.kubelet.workers.couldHaveRunningContainers(s.uid)
 	if ends && !runs { // DisruptionTarget is posted only once the pod has actually stopped
 		list = m.mergeDisruptionTarget(list, s.status, &current.Status)
 	}
@@ -396,7 +396,7 @@ func (m *statusManager) mergeDisruptionTarget(list []corev1.PodCondition, ours, 
 	}
 	target := *have
 	if old := findCondition(api.Conditions, target.Type); old == nil || old.Status != target.Status {
-		target.LastTransitionTime = m.kl.now()
+		target.LastTransitionTime = m.kubelet.now()
 	}
 	return replaceCondition(list, &target)
 }
@@ -412,7 +412,7 @@ func (m *statusManager) markNotReady(status *corev1.PodStatus) {
 		if (c.Type == corev1.PodReady || c.Type == corev1.ContainersReady) && c.Status == corev1.ConditionTrue {
 			c.Status = corev1.ConditionFalse
 			c.Reason = code
-			c.LastTransitionTime = m.kl.now()
+			c.LastTransitionTime = m.kubelet.now()
 		}
 	}
 }
@@ -429,9 +429,9 @@ func sameStatus(a, b *corev1.PodStatus) bool {
 			return false
 		}
 	}
-	return sameContainers(a.ContainerStatuses, b.ContainerStatuses) &&
-		sameContainers(a.InitContainerStatuses, b.InitContainerStatuses) &&
-		sameContainers(a.EphemeralContainerStatuses, b.EphemeralContainerStatuses)
+	return sameContainerStatuses(a.ContainerStatuses, b.ContainerStatuses) &&
+		sameContainerStatuses(a.InitContainerStatuses, b.InitContainerStatuses) &&
+		sameContainerStatuses(a.EphemeralContainerStatuses, b.EphemeralContainerStatuses)
 }
 
 func sameCondition(c *corev1.PodCondition, list []corev1.PodCondition) bool {
@@ -444,24 +444,24 @@ func sameCondition(c *corev1.PodCondition, list []corev1.PodCondition) bool {
 	return false
 }
 
-func sameContainers(a, b []corev1.ContainerStatus) bool {
+func sameContainerStatuses(a, b []corev1.ContainerStatus) bool {
 	if len(a) != len(b) {
 		return false
 	}
 	for i := range a {
 		x, y := &a[i], &b[i]
 		if x.Name != y.Name || x.ContainerID != y.ContainerID || x.Ready != y.Ready || x.RestartCount != y.RestartCount ||
-			(x.Started != nil && *x.Started) != (y.Started != nil && *y.Started) || !sameState(&x.State, &y.State) ||
-			!sameState(&x.LastTerminationState, &y.LastTerminationState) {
+			(x.Started != nil && *x.Started) != (y.Started != nil && *y.Started) || !sameContainerState(&x.State, &y.State) ||
+			!sameContainerState(&x.LastTerminationState, &y.LastTerminationState) {
 			return false
 		}
 	}
 	return true
 }
 
-// sameState compares two container states. It checks pointer identity first, because successive statuses share
+// sameContainerState compares two container states. It checks pointer identity first, because successive statuses share
 // unchanged parts.
-func sameState(a, b *corev1.ContainerState) bool {
+func sameContainerState(a, b *corev1.ContainerState) bool {
 	if a.Waiting != b.Waiting && (a.Waiting == nil || b.Waiting == nil || *a.Waiting != *b.Waiting) {
 		return false
 	}

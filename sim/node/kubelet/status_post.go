@@ -10,12 +10,12 @@ import (
 // statusPoster is the status manager's worker loop. It posts statuses one at a time, each with a get, an update and,
 // for a terminated pod, a delete.
 type statusPoster struct {
-	m        *statusManager
-	running  bool // the poster is running or scheduled to run
-	status   *podStatus
-	sent     podStatus // a snapshot of status from when posting began; it is written even if status has changed since
-	tries    int
-	deleting *corev1.Pod // the pod whose delete request is in flight
+	manager         *statusManager
+	running         bool // the poster is running or scheduled to run
+	status          *podStatus
+	statusBeingSent podStatus // a snapshot of status from when posting began; it is written even if status has changed since
+	tries           int
+	podBeingDeleted *corev1.Pod // the pod whose delete request is in flight
 
 	// The verb of the last request, and its response.
 	lastVerb   api.Verb
@@ -25,7 +25,7 @@ type statusPoster struct {
 }
 
 func (w *statusPoster) init(m *statusManager) {
-	w.m, w.running = m, true // prevents posting until start is called
+	w.manager, w.running = m, true // prevents posting until start is called
 	w.onResponse = func(answer *api.Response, err error) {
 		w.response, w.err = answer, err
 		w.Run()
@@ -34,19 +34,19 @@ func (w *statusPoster) init(m *statusManager) {
 
 func (w *statusPoster) send(r *api.Request) {
 	w.lastVerb = r.Verb
-	w.m.kl.client.Start(r, w.onResponse)
+	w.manager.kubelet.client.Start(r, w.onResponse)
 }
 
 func (m *statusManager) start() {
-	m.poster.running = false
-	m.poster.wake()
+	m.statusPoster.running = false
+	m.statusPoster.wake()
 }
 
 // wake schedules the poster to process pending statuses, unless it is already running.
 func (w *statusPoster) wake() {
 	if !w.running {
 		w.running = true
-		w.m.kl.scope.AfterRun(0, "status manager", w)
+		w.manager.kubelet.scope.ScheduleRunnerAfter(0, "status manager", w)
 	}
 }
 
@@ -60,24 +60,24 @@ func (w *statusPoster) Run() {
 	w.err = nil
 	switch asked {
 	case api.Get:
-		w.afterGet(answer, err)
+		w.onGetResponse(answer, err)
 	case api.Update:
-		w.afterWrite(answer, err)
+		w.onUpdateResponse(answer, err)
 	case api.Delete:
-		w.afterDelete(err)
+		w.onDeleteResponse(err)
 	default:
-		w.next()
+		w.postRestOfBatch()
 	}
 }
 
-// next posts the remaining statuses of the current batch (syncBatch).
-func (w *statusPoster) next() {
-	m := w.m
+// postRestOfBatch posts the remaining statuses of the current batch (syncBatch).
+func (w *statusPoster) postRestOfBatch() {
+	m := w.manager
 	for m.batchRemaining > 0 && len(m.pending) > 0 {
 		m.batchRemaining--
 		s := m.pending[0]
 		m.dequeue(s)
-		m.kl.kernel.Because(s.cause)
+		m.kubelet.kernel.SetCause(s.causeEvent)
 		if w.begin(s) {
 			return // finish continues with the batch
 		}
@@ -91,35 +91,35 @@ func (w *statusPoster) next() {
 // may still need the full sync, because it differs from the API's or the following delete failed (needsUpdate).
 func (w *statusPoster) begin(s *podStatus) bool {
 	target := s.uid
-	if isStatic(s.pod) {
-		mirror := w.m.kl.podManager.mirrorOf(s.pod)
+	if isStaticPod(s.pod) {
+		mirror := w.manager.kubelet.podManager.mirrorOf(s.pod)
 		if mirror == nil {
 			w.requeue(s)
 			return false
 		}
 		target = mirror.UID
 	}
-	if s.postedTo == target && s.postedVersion >= s.version {
-		if !s.needsReconcile && !w.m.canBeDeleted(w.m.kl.podManager.get(s.uid), s) {
+	if s.postedToUID == target && s.postedVersion >= s.version {
+		if !s.needsReconcile && !w.manager.canBeDeleted(w.manager.kubelet.podManager.get(s.uid), s) {
 			return false
 		}
-		if !w.m.isFullSync {
+		if !w.manager.isFullSync {
 			w.requeue(s)
 			return false
 		}
 	}
 	w.status = s
-	w.sent = *s
+	w.statusBeingSent = *s
 	w.tries = 0
-	w.get()
+	w.getPod()
 	return true
 }
 
 // requeue defers a status to the next full sync.
 func (w *statusPoster) requeue(s *podStatus) {
-	if w.m.byUID[s.uid] == s {
-		w.m.queue(s)
-		w.m.scheduleFullSync()
+	if w.manager.byUID[s.uid] == s {
+		w.manager.queue(s)
+		w.manager.scheduleFullSync()
 	}
 }
 
@@ -129,36 +129,36 @@ func (w *statusPoster) finish(done bool) {
 		w.requeue(w.status)
 	}
 	w.status = nil
-	w.sent = podStatus{}
-	w.deleting = nil
-	w.next()
+	w.statusBeingSent = podStatus{}
+	w.podBeingDeleted = nil
+	w.postRestOfBatch()
 }
 
-// get sends the request that reads the current pod.
-func (w *statusPoster) get() {
+// getPod sends the request that reads the current pod.
+func (w *statusPoster) getPod() {
 	pod := w.status.pod
 	w.send(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
 }
 
-// afterGet merges the status into the pod that was read, and writes the result if it differs.
-func (w *statusPoster) afterGet(answer *api.Response, err error) {
+// onGetResponse merges the status into the pod that was read, and writes the result if it differs.
+func (w *statusPoster) onGetResponse(answer *api.Response, err error) {
 	if err != nil {
 		if !api.IsNotFound(err) {
 			pod := w.status.pod
-			w.m.kl.logError("Failed to get status for pod", err, "podUID", string(pod.UID), "pod", pod.Namespace+"/"+pod.Name)
+			w.manager.kubelet.logError("Failed to get status for pod", err, "podUID", string(pod.UID), "pod", pod.Namespace+"/"+pod.Name)
 		}
 		w.finish(api.IsNotFound(err))
 		return
 	}
-	m := w.m
-	s := &w.sent
+	m := w.manager
+	s := &w.statusBeingSent
 	current := answer.Object.(*corev1.Pod)
 	if m.translateUID(current) != s.uid {
 		delete(m.byUID, s.uid) // the pod was deleted and recreated
 		w.finish(true)
 		return
 	}
-	m.kl.kernel.Because(s.cause)
+	m.kubelet.kernel.SetCause(s.causeEvent)
 	merged := m.mergeStatus(s, current)
 	if sameStatus(merged, &current.Status) && sameConditionCount(merged, &current.Status) {
 		w.afterPosted(current)
@@ -170,15 +170,15 @@ func (w *statusPoster) afterGet(answer *api.Response, err error) {
 		Name: pod.Name, Object: pod})
 }
 
-// afterWrite handles the update's response, and reads the pod again after a conflict.
-func (w *statusPoster) afterWrite(answer *api.Response, err error) {
+// onUpdateResponse handles the update's response, and reads the pod again after a conflict.
+func (w *statusPoster) onUpdateResponse(answer *api.Response, err error) {
 	switch {
 	case err == nil:
 		w.afterPosted(answer.Object.(*corev1.Pod))
 	case api.IsConflict(err):
 		w.tries++
 		if w.tries < nodeStatusUpdateRetry {
-			w.get()
+			w.getPod()
 			return
 		}
 		w.finish(false)
@@ -190,26 +190,26 @@ func (w *statusPoster) afterWrite(answer *api.Response, err error) {
 // afterPosted records a successful post, and deletes the pod if it has finished terminating.
 func (w *statusPoster) afterPosted(current *corev1.Pod) {
 	s := w.status
-	s.postedVersion = w.sent.version
-	s.postedTo = current.UID
+	s.postedVersion = w.statusBeingSent.version
+	s.postedToUID = current.UID
 	s.revision = current.ResourceVersion
 	s.needsReconcile = false
-	if !w.m.canBeDeleted(current, &w.sent) {
+	if !w.manager.canBeDeleted(current, &w.statusBeingSent) {
 		w.finish(true)
 		return
 	}
-	w.deleting = current
+	w.podBeingDeleted = current
 	zero := int64(0)
 	w.send(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: current.Namespace,
 		Name: current.Name, GracePeriodSeconds: &zero, Preconditions: &metav1.Preconditions{UID: &current.UID}})
 }
 
-func (w *statusPoster) afterDelete(err error) {
+func (w *statusPoster) onDeleteResponse(err error) {
 	if err != nil {
 		w.finish(api.IsNotFound(err))
 		return
 	}
-	w.m.reportLateDeletion(w.deleting)
-	w.m.forget(w.status.uid)
+	w.manager.reportLateDeletion(w.podBeingDeleted)
+	w.manager.forget(w.status.uid)
 	w.finish(true)
 }

@@ -32,12 +32,12 @@ type StreamOutput struct {
 // StreamInput carries a client's data for a command's stdin.
 type StreamInput struct {
 	Data []byte
-	End  bool
+	EOF  bool
 }
 
 // StreamIdle tells the client that no output is pending: the command is waiting for input, or the log has no new lines.
 type StreamIdle struct {
-	Inputs int // the number of StreamInput messages that the kubelet has received
+	InputsReceived int // the number of StreamInput messages that the kubelet has received
 }
 
 // StreamExit reports how a command exited.
@@ -46,18 +46,18 @@ type StreamExit struct {
 	Error  string // why the command could not start; "" if it ran
 }
 
-// ForwardRequest asks the kubelet to send a GET to a port of the sandbox. Without a path, it only tests the connection.
-type ForwardRequest struct {
+// PortForwardRequest asks the kubelet to send a GET to a port of the sandbox. Without a path, it only tests the connection.
+type PortForwardRequest struct {
 	Connection int // a connection ID chosen by the client
 	Port       int
 	Path       string
 }
 
-// ForwardResponse is the response to a ForwardRequest.
-type ForwardResponse struct {
-	Connection int
-	Page       *containerd.Page // nil if the request had no path or failed
-	Err        error
+// PortForwardResponse is the response to a PortForwardRequest.
+type PortForwardResponse struct {
+	Connection   int
+	HTTPResponse *containerd.HTTPPage // nil if the request had no path or failed
+	Err          error
 }
 
 // stream is the kubelet's end of a stream.
@@ -75,7 +75,7 @@ func (kl *Kubelet) openStream(call *hardware.Call, action string, target []strin
 	s := &stream{call: call, options: options}
 	switch action {
 	case "containerLogs":
-		if run, err := kl.findRun(target, s.boolOption("previous")); err != nil {
+		if run, err := kl.findContainerForLogs(target, s.boolOption("previous")); err != nil {
 			call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		} else {
 			s.open(kl, StreamOpened{}, func(p *sim.Proc) { s.sendLog(p, run, kl.machine.Clock().Now()) })
@@ -84,14 +84,14 @@ func (kl *Kubelet) openStream(call *hardware.Call, action string, target []strin
 		if sandbox, err := kl.findSandbox(target, ""); err != nil {
 			call.Reply(&api.Response{Status: statusNotFound, Body: fmt.Sprintf("pod not found (%q)", target[1]+"_"+target[0])})
 		} else {
-			s.open(kl, StreamOpened{Sandbox: sandbox.ID}, func(p *sim.Proc) { s.forward(p, kl, target, sandbox.ID) })
+			s.open(kl, StreamOpened{Sandbox: sandbox.ID}, func(p *sim.Proc) { s.servePortForward(p, kl, target, sandbox.ID) })
 		}
 	case "attach":
-		if run := kl.findRunning(call, action, target); run != nil {
+		if run := kl.findRunningContainer(call, action, target); run != nil {
 			s.open(kl, StreamOpened{}, func(p *sim.Proc) { s.attach(p, run) })
 		}
 	default:
-		if run := kl.findRunning(call, action, target); run != nil {
+		if run := kl.findRunningContainer(call, action, target); run != nil {
 			s.open(kl, StreamOpened{}, func(p *sim.Proc) { s.exec(p, run) })
 		}
 	}
@@ -149,10 +149,10 @@ type streamWriter struct {
 	stderr bool
 }
 
-// Write implements io.Writer. It returns program.ErrPipe once the stream has ended.
+// Write implements io.Writer. It returns program.ErrBrokenPipe once the stream has ended.
 func (o streamWriter) Write(b []byte) (int, error) {
 	if !o.stream.scope.Alive() {
-		return 0, program.ErrPipe
+		return 0, program.ErrBrokenPipe
 	}
 	o.stream.write(o.stderr, string(b))
 	return len(b), nil
@@ -166,12 +166,12 @@ func (terminalWriter) Terminal() {}
 
 // forwardInput copies the client's input to a pipe. If closes is set, the pipe is closed when the input ends.
 func (s *stream) forwardInput(pipe *program.Pipe, closes bool) {
-	pipe.OnWait = s.sendIdle
+	pipe.OnReaderBlocked = s.sendIdle
 	s.call.OnMessage(func(message any) {
 		input, _ := message.(StreamInput)
 		s.inputCount++
 		_, _ = pipe.Write(input.Data) // the command may not be reading its stdin
-		if input.End && closes {
+		if input.EOF && closes {
 			pipe.CloseWrite()
 		}
 	})
@@ -182,10 +182,10 @@ func (s *stream) sendLog(p *sim.Proc, run *containerd.Container, now time.Time) 
 	left, err := strconv.Atoi(s.options.Get("limitBytes"))
 	limited := err == nil
 	for first := true; ; first = false {
-		text, seen := logText(run, s.options, now), len(run.LogLines())
+		text, seen := selectContainerLog(run, s.options, now), len(run.LogLines())
 		s.write(false, text)
 		left -= len(text)
-		if !s.boolOption("follow") || run.State != containerd.Running || limited && left <= 0 {
+		if !s.boolOption("follow") || run.State != containerd.ContainerRunning || limited && left <= 0 {
 			return
 		}
 		if first && !s.boolOption("attached") {
@@ -202,11 +202,12 @@ func (s *stream) sendLog(p *sim.Proc, run *containerd.Container, now time.Time) 
 
 // attach connects the client to a container's main process until that process exits.
 func (s *stream) attach(p *sim.Proc, run *containerd.Container) {
-	if input := run.Input(); input != nil && s.boolOption("stdin") {
+	if input := run.StdinPipe(); input != nil && s.boolOption("stdin") {
 		s.forwardInput(input, run.StdinOnce)
-		input.OnWait = func() { s.scope.After(0, "idle", s.sendIdle) } // send StreamIdle only after the pending log output
+		// send StreamIdle only after the pending log output
+		input.OnReaderBlocked = func() { s.scope.After(0, "idle", s.sendIdle) }
 		s.scope.OnKill(func() {
-			input.OnWait = nil
+			input.OnReaderBlocked = nil
 			if run.StdinOnce {
 				input.CloseWrite()
 			}
@@ -245,37 +246,37 @@ func (s *stream) exec(p *sim.Proc, run *containerd.Container) {
 	}
 	s.scope.OnKill(func() { process.Signal(hardware.SIGKILL) })
 	process.Wait(s.scope, func(status hardware.ExitStatus) { done.Resolve(status.Code, nil) })
-	status, _ := done.Await(p, sim.Forever) // cannot fail: there is no deadline
+	status, _ := done.Await(p, sim.NoTimeout) // cannot fail: there is no deadline
 	s.send(StreamExit{Status: status})
 }
 
-// forward serves ForwardRequests until the client disconnects.
-func (s *stream) forward(p *sim.Proc, kl *Kubelet, target []string, id string) {
+// servePortForward serves ForwardRequests until the client disconnects.
+func (s *stream) servePortForward(p *sim.Proc, kl *Kubelet, target []string, id string) {
 	s.call.OnMessage(func(message any) {
-		asked, _ := message.(ForwardRequest)
-		answer := func(page *containerd.Page, err error) { s.send(ForwardResponse{asked.Connection, page, err}) }
+		asked, _ := message.(PortForwardRequest)
+		answer := func(page *containerd.HTTPPage, err error) { s.send(PortForwardResponse{asked.Connection, page, err}) }
 		switch sandbox, err := kl.findSandbox(target, id); {
 		case err != nil:
 			answer(nil, err)
 		case asked.Path == "":
-			kl.tryPort(sandbox, asked.Port, func(err error) { answer(nil, err) })
+			kl.checkSandboxPort(sandbox, asked.Port, func(err error) { answer(nil, err) })
 		default:
-			kl.getPage(sandbox, strconv.Itoa(asked.Port), asked.Path, answer)
+			kl.getFromSandboxPort(sandbox, strconv.Itoa(asked.Port), asked.Path, answer)
 		}
 	})
-	_, _ = sim.NewFuture[bool]().Await(p, sim.Forever)
+	_, _ = sim.NewFuture[bool]().Await(p, sim.NoTimeout)
 }
 
-// tryPort checks that a sandbox port accepts connections and speaks a protocol that ksim can simulate.
-func (kl *Kubelet) tryPort(sandbox *containerd.Sandbox, port int, done func(error)) {
-	kl.process.Dial(sandbox.IP+":"+strconv.Itoa(port), sim.Forever, func(conn *hardware.Conn, err error) {
+// checkSandboxPort checks that a sandbox port accepts connections and speaks a protocol that ksim can simulate.
+func (kl *Kubelet) checkSandboxPort(sandbox *containerd.Sandbox, port int, done func(error)) {
+	kl.process.Dial(sandbox.IP+":"+strconv.Itoa(port), sim.NoTimeout, func(conn *hardware.Conn, err error) {
 		if err != nil {
 			done(errNotForwarded(sandbox, strconv.Itoa(port), err))
 			return
 		}
 		conn.Close()
-		if run := kl.runtime.Find(sandbox.Namespace, sandbox.Name, ""); run != nil {
-			if server := run.ServerAt(port); server != nil && !server.SupportsProtocol("http") {
+		if run := kl.runtime.FindContainer(sandbox.Namespace, sandbox.Name, ""); run != nil {
+			if server := run.ContainerServingPort(port); server != nil && !server.SupportsProtocol("http") {
 				err = fmt.Errorf("ksim does not run %s: port %d accepts connections, but its protocol is not modelled",
 					server.Image, port)
 			}

@@ -47,18 +47,18 @@ func volumeDir(pod *corev1.Pod, v *corev1.Volume) string {
 	return "/var/lib/kubelet/pods/" + string(pod.UID) + "/volumes/kubernetes.io~" + plugin + "/" + v.Name
 }
 
-// recordClaimDir records the host directory of a claim's volume.
-func (kl *Kubelet) recordClaimDir(claim api.Key, volume *corev1.PersistentVolume) {
-	if kl.claimDirs == nil {
-		kl.claimDirs = map[api.Key]string{}
+// recordPVCHostDir records the host directory of a claim's volume.
+func (kl *Kubelet) recordPVCHostDir(claim api.Key, volume *corev1.PersistentVolume) {
+	if kl.pvcHostDirs == nil {
+		kl.pvcHostDirs = map[api.Key]string{}
 	}
 	switch source := &volume.Spec; {
 	case source.HostPath != nil:
-		kl.claimDirs[claim] = path.Clean(source.HostPath.Path)
+		kl.pvcHostDirs[claim] = path.Clean(source.HostPath.Path)
 	case source.Local != nil:
-		kl.claimDirs[claim] = path.Clean(source.Local.Path)
+		kl.pvcHostDirs[claim] = path.Clean(source.Local.Path)
 	default:
-		kl.claimDirs[claim] = kl.mountDisk(volume)
+		kl.pvcHostDirs[claim] = kl.mountDisk(volume)
 	}
 }
 
@@ -69,14 +69,14 @@ func (kl *Kubelet) mountDisk(volume *corev1.PersistentVolume) string {
 	return dir
 }
 
-// isAPIVolume reports whether the kubelet writes a volume's files from API objects.
-func isAPIVolume(v *corev1.Volume) bool {
+// isAPIBackedVolume reports whether the kubelet writes a volume's files from API objects.
+func isAPIBackedVolume(v *corev1.Volume) bool {
 	return v.ConfigMap != nil || v.Secret != nil || v.DownwardAPI != nil || v.Projected != nil
 }
 
-// mountsOf returns a container's host mounts (makeMounts). A subPath mount of an API volume gets a copy of the files,
+// containerMounts returns a container's host mounts (makeMounts). A subPath mount of an API volume gets a copy of the files,
 // so it does not see later updates.
-func (kl *Kubelet) mountsOf(pod *corev1.Pod, spec *corev1.Container) (mounts []hardware.Mount) {
+func (kl *Kubelet) containerMounts(pod *corev1.Pod, spec *corev1.Container) (mounts []hardware.Mount) {
 	for i := range spec.VolumeMounts {
 		at := &spec.VolumeMounts[i]
 		for j := range pod.Spec.Volumes {
@@ -86,18 +86,18 @@ func (kl *Kubelet) mountsOf(pod *corev1.Pod, spec *corev1.Container) (mounts []h
 			}
 			host := volumeDir(pod, v)
 			if claim, _ := api.ClaimName(pod, v); claim != "" {
-				host = kl.claimDirs[api.Key{Namespace: pod.Namespace, Name: claim}]
+				host = kl.pvcHostDirs[api.Key{Namespace: pod.Namespace, Name: claim}]
 			}
 			switch {
 			case host == "":
 				continue
-			case at.SubPath != "" && isAPIVolume(v):
+			case at.SubPath != "" && isAPIBackedVolume(v):
 				host = fmt.Sprintf("%s/volume-subpaths/%s/%s/%d", podDir(pod), v.Name, spec.Name, i)
 				_ = kl.writeVolume(pod, v, at.SubPath, host) // on a full disk, the file is simply missing
 			case at.SubPath != "" || v.HostPath != nil:
 				host = path.Join(host, at.SubPath)
 			}
-			mounts = append(mounts, hardware.Mount{Path: at.MountPath, Host: host})
+			mounts = append(mounts, hardware.Mount{Path: at.MountPath, HostPath: host})
 		}
 	}
 	return mounts
@@ -130,8 +130,8 @@ func (files volumeFiles) addKeys(data map[string]string, items []corev1.KeyToPat
 	}
 }
 
-// filesOf returns the files of a volume that is built from API objects.
-func (kl *Kubelet) filesOf(pod *corev1.Pod, v *corev1.Volume) volumeFiles {
+// projectVolumeFiles returns the files of a volume that is built from API objects.
+func (kl *Kubelet) projectVolumeFiles(pod *corev1.Pod, v *corev1.Volume) volumeFiles {
 	files := volumeFiles{}
 	addFields := func(items []corev1.DownwardAPIVolumeFile, mode *int32) {
 		for _, item := range items {
@@ -145,9 +145,9 @@ func (kl *Kubelet) filesOf(pod *corev1.Pod, v *corev1.Volume) volumeFiles {
 	}
 	switch {
 	case v.ConfigMap != nil:
-		files.addKeys(kl.sourceData(sourceKey{false, pod.Namespace, v.ConfigMap.Name}), v.ConfigMap.Items, v.ConfigMap.DefaultMode)
+		files.addKeys(kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, v.ConfigMap.Name}), v.ConfigMap.Items, v.ConfigMap.DefaultMode)
 	case v.Secret != nil:
-		files.addKeys(kl.sourceData(sourceKey{true, pod.Namespace, v.Secret.SecretName}), v.Secret.Items, v.Secret.DefaultMode)
+		files.addKeys(kl.configMapOrSecretData(configMapOrSecretKey{true, pod.Namespace, v.Secret.SecretName}), v.Secret.Items, v.Secret.DefaultMode)
 	case v.DownwardAPI != nil:
 		addFields(v.DownwardAPI.Items, v.DownwardAPI.DefaultMode)
 	case v.Projected != nil:
@@ -158,21 +158,21 @@ func (kl *Kubelet) filesOf(pod *corev1.Pod, v *corev1.Volume) volumeFiles {
 				text, _ := kl.machine.Disk().ReadFile("/etc/kubernetes/pki/ca.crt")
 				files.addKeys(map[string]string{"ca.crt": string(text)}, s.ConfigMap.Items, mode)
 			case s.ConfigMap != nil:
-				files.addKeys(kl.sourceData(sourceKey{false, pod.Namespace, s.ConfigMap.Name}), s.ConfigMap.Items, mode)
+				files.addKeys(kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, s.ConfigMap.Name}), s.ConfigMap.Items, mode)
 			case s.Secret != nil:
-				files.addKeys(kl.sourceData(sourceKey{true, pod.Namespace, s.Secret.Name}), s.Secret.Items, mode)
+				files.addKeys(kl.configMapOrSecretData(configMapOrSecretKey{true, pod.Namespace, s.Secret.Name}), s.Secret.Items, mode)
 			case s.DownwardAPI != nil:
 				addFields(s.DownwardAPI.Items, mode)
 			case s.ServiceAccountToken != nil:
-				files.add(s.ServiceAccountToken.Path, tokenOf(pod), nil, mode)
+				files.add(s.ServiceAccountToken.Path, fakeServiceAccountToken(pod), nil, mode)
 			}
 		}
 	}
 	return files
 }
 
-// tokenOf returns a fake token that identifies a pod's ServiceAccount.
-func tokenOf(pod *corev1.Pod) string {
+// fakeServiceAccountToken returns a fake token that identifies a pod's ServiceAccount.
+func fakeServiceAccountToken(pod *corev1.Pod) string {
 	encode := func(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }
 	return encode(`{"alg":"RS256"}`) + "." + encode(`{"iss":"https://kubernetes.default.svc.cluster.local",`+
 		`"sub":"system:serviceaccount:`+pod.Namespace+":"+pod.Spec.ServiceAccountName+`"}`) + "." + encode(string(pod.UID))
@@ -181,7 +181,7 @@ func tokenOf(pod *corev1.Pod) string {
 // writeVolume updates a volume's files in dir, or only those under subPath. It fails if the disk is full.
 func (kl *Kubelet) writeVolume(pod *corev1.Pod, v *corev1.Volume, subPath, dir string) error {
 	disk := kl.machine.Disk()
-	files := kl.filesOf(pod, v)
+	files := kl.projectVolumeFiles(pod, v)
 	stale := kl.machine.Disk().List(dir)
 	prefix := strings.TrimSuffix(path.Clean("/"+subPath), "/") + "/"
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -221,7 +221,7 @@ func (kl *Kubelet) writeConfigMapVolumes(pod *corev1.Pod) (volume string, err er
 // writeVolumes writes all of a pod's volumes that are built from API objects.
 func (kl *Kubelet) writeVolumes(pod *corev1.Pod) {
 	for i := range pod.Spec.Volumes {
-		if v := &pod.Spec.Volumes[i]; isAPIVolume(v) {
+		if v := &pod.Spec.Volumes[i]; isAPIBackedVolume(v) {
 			_ = kl.writeVolume(pod, v, "", volumeDir(pod, v)) // on a full disk, the files keep their old content
 		}
 	}
@@ -249,7 +249,7 @@ func (kl *Kubelet) writeContainerFiles(pod *corev1.Pod, sandbox *containerd.Sand
 // hasCustomAPIVolumes reports whether a pod has an API volume other than its ServiceAccount token volume.
 func hasCustomAPIVolumes(pod *corev1.Pod) bool {
 	for i := range pod.Spec.Volumes {
-		if v := &pod.Spec.Volumes[i]; isAPIVolume(v) && !strings.HasPrefix(v.Name, "kube-api-access-") {
+		if v := &pod.Spec.Volumes[i]; isAPIBackedVolume(v) && !strings.HasPrefix(v.Name, "kube-api-access-") {
 			return true
 		}
 	}
@@ -260,15 +260,15 @@ func hasCustomAPIVolumes(pod *corev1.Pod) bool {
 // unknown images are skipped until a command runs in them.
 func needsVolumeRefresh(pod *corev1.Pod, status containerd.PodStatus) bool {
 	return hasCustomAPIVolumes(pod) && slices.ContainsFunc(status.Containers, func(c *containerd.Container) bool {
-		return c.Unpacked() || c.ContentsKnown() && pod.Namespace != metav1.NamespaceSystem
+		return c.ImageUnpacked() || c.ImageContentsKnown() && pod.Namespace != metav1.NamespaceSystem
 	})
 }
 
-// refreshFiles fetches a pod's ConfigMaps and Secrets again and rewrites its volumes. It runs in the background,
+// refreshVolumeFiles fetches a pod's ConfigMaps and Secrets again and rewrites its volumes. It runs in the background,
 // because the real kubelet uses watches and its pod worker never waits for them.
-func (kl *Kubelet) refreshFiles(pod *corev1.Pod) {
+func (kl *Kubelet) refreshVolumeFiles(pod *corev1.Pod) {
 	kl.scope.Go("volumes", func(p *sim.Proc) {
-		for _, held := range kl.sources { // any order: each cache entry is marked independently
+		for _, held := range kl.configMapSecretCache { // any order: each cache entry is marked independently
 			if slices.Contains(held.pods, pod.UID) {
 				held.stale = true
 			}
@@ -276,14 +276,14 @@ func (kl *Kubelet) refreshFiles(pod *corev1.Pod) {
 		for i := range pod.Spec.Volumes {
 			_ = kl.checkVolumeObjects(p, pod, &pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
 		}
-		if w := kl.workers.get(pod.UID); w != nil && w.mounted {
+		if w := kl.workers.get(pod.UID); w != nil && w.volumesMounted {
 			kl.writeVolumes(pod)
 		}
 	})
 }
 
-// removeFiles deletes the contents of the volumes that share a pod's lifetime.
-func (kl *Kubelet) removeFiles(pod *corev1.Pod) {
+// removeVolumeFiles deletes the contents of the volumes that share a pod's lifetime.
+func (kl *Kubelet) removeVolumeFiles(pod *corev1.Pod) {
 	dir := podDir(pod)
 	if len(kl.machine.Disk().List(dir)) > 0 || slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 		return v.EmptyDir != nil

@@ -19,8 +19,8 @@ const serviceAccountUser = "system:serviceaccount:kube-system:kube-proxy"
 
 // settings holds the effective values from the flags and the configuration file.
 type settings struct {
-	kubeconfig string
-	minSync    time.Duration
+	kubeconfig    string
+	minSyncPeriod time.Duration
 }
 
 // configuration is the subset of KubeProxyConfiguration that ksim reads.
@@ -50,7 +50,7 @@ func (s *settings) readFile(p *hardware.Process, path string) error {
 	}
 	s.kubeconfig = c.ClientConnection.Kubeconfig
 	if c.IPTables.MinSyncPeriod.Duration > 0 { // 0 means the default
-		s.minSync = c.IPTables.MinSyncPeriod.Duration
+		s.minSyncPeriod = c.IPTables.MinSyncPeriod.Duration
 	}
 	return nil
 }

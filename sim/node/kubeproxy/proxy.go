@@ -19,9 +19,9 @@ const (
 	syncDuration = 40 * time.Millisecond
 	// 10256: the default of --healthz-port.
 	healthPort = 10256
-	// staleAfter is how long an update may be pending before /healthz fails: twice the sync period of 30s
+	// unhealthySyncDelay is how long an update may be pending before /healthz fails: twice the sync period of 30s
 	// (pkg/proxy/healthcheck/proxy_health.go).
-	staleAfter = time.Minute
+	unhealthySyncDelay = time.Minute
 )
 
 // Options specify the rule table and the Kubernetes release of a proxy.
@@ -31,35 +31,35 @@ type Options struct {
 }
 
 type proxy struct {
-	options         Options
-	scope           *sim.Scope
-	minSync         time.Duration // the minimum time from the end of one sync to the start of the next
-	services        *controlplane.Informer[*corev1.Service]
-	slices          *controlplane.Informer[*discoveryv1.EndpointSlice] // nil in releases that use Endpoints
-	byService       *controlplane.Index[*discoveryv1.EndpointSlice]
-	endpoints       *controlplane.Informer[*corev1.Endpoints]
-	syncTimer       sim.Timer
-	syncRequestedAt sim.Time // when the pending sync was requested
-	lastSyncEnd     sim.Time // when the last sync finished
-	bucketFullAt    sim.Time // when the burst token bucket will be full again, in releases that have one
-	hasWritten      bool     // this process has written the rules at least once
-	ruleCache       ruleCache
+	options           Options
+	scope             *sim.Scope
+	minSyncPeriod     time.Duration // the minimum time from the end of one sync to the start of the next
+	services          *controlplane.Informer[*corev1.Service]
+	slices            *controlplane.Informer[*discoveryv1.EndpointSlice] // nil in releases that use Endpoints
+	slicesByService   *controlplane.Index[*discoveryv1.EndpointSlice]
+	endpoints         *controlplane.Informer[*corev1.Endpoints]
+	syncTimer         sim.Timer
+	syncRequestedAt   sim.Time // when the pending sync was requested
+	lastSyncEnd       sim.Time // when the last sync finished
+	tokenBucketFullAt sim.Time // when the burst token bucket will be full again, in releases that have one
+	hasWrittenRules   bool     // this process has written the rules at least once
+	ruleCache         ruleCache
 }
 
 // Main runs kube-proxy. argv excludes the program name. The process exits with status 1 if its flags are invalid, its
 // kubeconfig is missing or its health port is in use.
 func Main(p *hardware.Process, argv []string, options Options) {
 	// All machines share one flag set, because declaring the flags costs more than parsing them.
-	f := p.Kernel().Memo(flagMemo{}, func() any { return FlagSet() }).(*controlplane.Flags)
+	f := p.Kernel().Memoize(flagCacheKey{}, func() any { return FlagSet() }).(*controlplane.Flags)
 	_ = f.Lookup("kubeconfig").Value.Set("")           // setting a string flag cannot fail
 	_ = f.Lookup("config").Value.Set("")               // setting a string flag cannot fail
 	_ = f.Lookup(minSyncFlag).Value.Set(unsetDuration) // cannot fail: the value is a valid duration
 	if !f.ParseOrExit(p, argv) {
 		return
 	}
-	settings := settings{kubeconfig: f.Lookup("kubeconfig").Value.String(), minSync: options.Release.ProxyMinSyncPeriod}
+	settings := settings{kubeconfig: f.Lookup("kubeconfig").Value.String(), minSyncPeriod: options.Release.ProxyMinSyncPeriod}
 	if given := f.Lookup(minSyncFlag).Value.String(); given != unsetDuration {
-		settings.minSync, _ = time.ParseDuration(given) // cannot fail: the text was formatted from a duration
+		settings.minSyncPeriod, _ = time.ParseDuration(given) // cannot fail: the text was formatted from a duration
 	}
 	if path := f.Lookup("config").Value.String(); path != "" {
 		if err := settings.readFile(p, path); err != nil {
@@ -77,7 +77,7 @@ func Main(p *hardware.Process, argv []string, options Options) {
 		config.User = serviceAccountUser
 	}
 	x := &proxy{options: options, scope: p.Scope(),
-		minSync: settings.minSync, ruleCache: p.Kernel().Memo(ruleMemo{}, func() any { return ruleCache{} }).(ruleCache)}
+		minSyncPeriod: settings.minSyncPeriod, ruleCache: p.Kernel().Memoize(ruleCacheKey{}, func() any { return ruleCache{} }).(ruleCache)}
 	health := controlplane.ListenHealth(p, healthPort, x.health)
 	if !p.Alive() {
 		return
@@ -85,23 +85,23 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	health.Serve()
 	client := controlplane.NewClient(p, config)
 	x.services = controlplane.NewInformer[*corev1.Service](client, controlplane.InformerConfig{Resource: api.Services})
-	watch(x, x.services)
+	syncOnInformerChange(x, x.services)
 	if options.Release.EndpointSliceProxying {
 		x.slices = controlplane.NewInformer[*discoveryv1.EndpointSlice](client,
 			controlplane.InformerConfig{Resource: api.EndpointSlices})
-		x.byService = x.slices.Index(func(s *discoveryv1.EndpointSlice) string {
+		x.slicesByService = x.slices.AddIndex(func(s *discoveryv1.EndpointSlice) string {
 			return s.Namespace + "/" + s.Labels[discoveryv1.LabelServiceName]
 		})
-		watch(x, x.slices)
+		syncOnInformerChange(x, x.slices)
 		return
 	}
 	x.endpoints = controlplane.NewInformer[*corev1.Endpoints](client, controlplane.InformerConfig{Resource: api.Endpoints})
-	watch(x, x.endpoints)
+	syncOnInformerChange(x, x.endpoints)
 }
 
 type (
-	flagMemo struct{}
-	ruleMemo struct{}
+	flagCacheKey struct{}
+	ruleCacheKey struct{}
 )
 
 const (
@@ -115,7 +115,7 @@ func FlagSet() *controlplane.Flags {
 	f.String("kubeconfig", "", "")
 	f.String("config", "", "")
 	f.Duration(minSyncFlag, 0, "")
-	f.Accept("bind-address", "cluster-cidr", "config-sync-period", "conntrack-max-per-core",
+	f.DeclareIgnored("bind-address", "cluster-cidr", "config-sync-period", "conntrack-max-per-core",
 		"conntrack-min", "conntrack-tcp-timeout-close-wait", "conntrack-tcp-timeout-established", "detect-local-mode",
 		"feature-gates", "healthz-bind-address", "hostname-override", "iptables-sync-period",
 		"ipvs-min-sync-period", "ipvs-scheduler", "ipvs-sync-period", "kube-api-burst", "kube-api-qps", "log-dir",
@@ -124,9 +124,9 @@ func FlagSet() *controlplane.Flags {
 	return f
 }
 
-// watch starts an informer that requests a sync on every change.
-func watch[T api.Object](x *proxy, informer *controlplane.Informer[T]) {
-	informer.Handle(controlplane.Handler[T]{
+// syncOnInformerChange starts an informer that requests a sync on every change.
+func syncOnInformerChange[T api.Object](x *proxy, informer *controlplane.Informer[T]) {
+	informer.AddHandler(controlplane.InformerHandler[T]{
 		OnAdd:    func(T) { x.requestSync() },
 		OnUpdate: func(_, _ T) { x.requestSync() },
 		OnDelete: func(T, bool) { x.requestSync() },
@@ -154,21 +154,21 @@ func (x *proxy) requestSync() {
 	x.syncTimer = x.scope.After(max(0, x.nextSyncAllowed().Sub(now)), "syncProxyRules", x.syncProxyRules)
 }
 
-// nextSyncAllowed returns when the next sync may start, which is minSync after the end of the previous one. Up to v1.33
-// it may start immediately if a token is left in a bucket of two, which regains one token per minSync
+// nextSyncAllowed returns when the next sync may start, which is minSyncPeriod after the end of the previous one. Up to v1.33
+// it may start immediately if a token is left in a bucket of two, which regains one token per minSyncPeriod
 // (pkg/util/async/bounded_frequency_runner.go).
 func (x *proxy) nextSyncAllowed() sim.Time {
 	switch {
-	case !x.hasWritten:
+	case !x.hasWrittenRules:
 		return 0
-	case x.options.Release.ProxySyncBurst && x.bucketFullAt <= x.scope.Now().Add(x.minSync):
+	case x.options.Release.ProxySyncBurst && x.tokenBucketFullAt <= x.scope.Now().Add(x.minSyncPeriod):
 		return x.lastSyncEnd
 	}
-	return x.lastSyncEnd.Add(x.minSync)
+	return x.lastSyncEnd.Add(x.minSyncPeriod)
 }
 
 func (x *proxy) health() error {
-	if x.syncTimer.Pending() && x.scope.Now().Sub(x.syncRequestedAt) > staleAfter {
+	if x.syncTimer.Pending() && x.scope.Now().Sub(x.syncRequestedAt) > unhealthySyncDelay {
 		return errors.New("the rules are not up to date")
 	}
 	return nil
@@ -182,8 +182,8 @@ func (x *proxy) syncProxyRules() {
 			continue
 		}
 		var endpoints []*discoveryv1.EndpointSlice
-		if x.byService != nil {
-			endpoints = x.byService.Get(service.Namespace + "/" + service.Name)
+		if x.slicesByService != nil {
+			endpoints = x.slicesByService.Get(service.Namespace + "/" + service.Name)
 		}
 		for i := range service.Spec.Ports {
 			rule := x.rule(service, &service.Spec.Ports[i], endpoints)
@@ -196,7 +196,7 @@ func (x *proxy) syncProxyRules() {
 // beginSync records that a sync starts now, and returns when it will finish.
 func (x *proxy) beginSync() sim.Time {
 	now := x.scope.Now()
-	x.bucketFullAt = max(x.bucketFullAt, now).Add(x.minSync)
-	x.lastSyncEnd, x.hasWritten = now.Add(syncDuration), true
+	x.tokenBucketFullAt = max(x.tokenBucketFullAt, now).Add(x.minSyncPeriod)
+	x.lastSyncEnd, x.hasWrittenRules = now.Add(syncDuration), true
 	return x.lastSyncEnd
 }

@@ -23,7 +23,7 @@ func newProxy(t *testing.T, minor int) (*proxy, *hardware.Machine) {
 	m := hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "n1"})
 	release := api.ReleaseOf(minor)
 	x := &proxy{options: Options{Table: NewTable(m), Release: release}, ruleCache: ruleCache{},
-		minSync: release.ProxyMinSyncPeriod}
+		minSyncPeriod: release.ProxyMinSyncPeriod}
 	m.PowerOn()
 	x.scope = m.Scope()
 	require.NoError(t, k.RunUntil(sim.Time(time.Second)))
@@ -70,7 +70,7 @@ type testEndpoint struct {
 	ready, serving, terminating bool
 }
 
-func sliceOf(ends ...testEndpoint) []*discoveryv1.EndpointSlice {
+func newEndpointSlices(ends ...testEndpoint) []*discoveryv1.EndpointSlice {
 	name, port := "", int32(8080)
 	s := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "7"},
 		Ports: []discoveryv1.EndpointPort{{Name: &name, Port: &port}}}
@@ -86,12 +86,12 @@ func sliceOf(ends ...testEndpoint) []*discoveryv1.EndpointSlice {
 // sampleConnections installs a Service's rule on a machine and opens 3000 connections. It returns the count per
 // endpoint and the last verdict.
 func sampleConnections(t *testing.T, minor int, s *corev1.Service, slices []*discoveryv1.EndpointSlice) (map[string]int,
-	hardware.Verdict) {
+	hardware.PacketVerdict) {
 	x, m := newProxy(t, minor)
 	rule := x.rule(s, &s.Spec.Ports[0], slices)
 	x.options.Table.write(map[string]Rule{rule.ClusterIP: rule}, x.scope.Now())
 	assert.EqualValues(t, 7, rule.Revision)
-	met, last := map[string]int{}, hardware.Passed
+	met, last := map[string]int{}, hardware.VerdictPassed
 	for range 3000 {
 		var to string
 		to, last = x.options.Table.Translate("10.96.0.9", 80)
@@ -102,9 +102,9 @@ func sampleConnections(t *testing.T, minor int, s *corev1.Service, slices []*dis
 }
 
 func TestConnectionsAreSpreadRandomlyOverEndpoints(t *testing.T) {
-	met, verdict := sampleConnections(t, 36, newService(nil), sliceOf(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false},
+	met, verdict := sampleConnections(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false},
 		testEndpoint{"n3", true, true, false}, testEndpoint{"n3", false, false, false}))
-	require.Equal(t, hardware.Translated, verdict)
+	require.Equal(t, hardware.VerdictTranslated, verdict)
 	require.Len(t, met, 3)
 	for to, n := range met {
 		assert.InDelta(t, 1000, n, 100, to)
@@ -112,40 +112,40 @@ func TestConnectionsAreSpreadRandomlyOverEndpoints(t *testing.T) {
 }
 
 func TestServiceWithoutEndpointsRejects(t *testing.T) {
-	_, verdict := sampleConnections(t, 36, newService(nil), sliceOf(testEndpoint{"n1", false, false, false}))
-	assert.Equal(t, hardware.Rejected, verdict)
+	_, verdict := sampleConnections(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", false, false, false}))
+	assert.Equal(t, hardware.VerdictRejected, verdict)
 }
 
 func TestTerminatingEndpointsAreUsedAsLastResort(t *testing.T) {
-	ends := sliceOf(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", false, false, true})
+	ends := newEndpointSlices(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", false, false, true})
 	met, _ := sampleConnections(t, 26, newService(nil), ends)
 	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, met)
 	_, verdict := sampleConnections(t, 25, newService(nil), ends)
-	assert.Equal(t, hardware.Rejected, verdict, "ProxyTerminatingEndpoints is on from v1.26")
-	met, _ = sampleConnections(t, 36, newService(nil), sliceOf(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", true, true, false}))
+	assert.Equal(t, hardware.VerdictRejected, verdict, "ProxyTerminatingEndpoints is on from v1.26")
+	met, _ = sampleConnections(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", true, true, false}))
 	assert.Equal(t, map[string]int{"10.244.0.3:8080": 3000}, met)
 }
 
 func TestLocalPolicyUsesOnlyLocalEndpointsOrDrops(t *testing.T) {
 	local := corev1.ServiceInternalTrafficPolicyLocal
 	s := newService(func(s *corev1.ServiceSpec) { s.InternalTrafficPolicy = &local })
-	met, _ := sampleConnections(t, 36, s, sliceOf(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
+	met, _ := sampleConnections(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
 	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, met)
-	_, verdict := sampleConnections(t, 36, s, sliceOf(testEndpoint{"n2", true, true, false}))
-	assert.Equal(t, hardware.Dropped, verdict)
-	_, verdict = sampleConnections(t, 36, s, sliceOf(testEndpoint{"n2", false, false, false}))
-	assert.Equal(t, hardware.Rejected, verdict, "without any endpoint it is as every other Service")
+	_, verdict := sampleConnections(t, 36, s, newEndpointSlices(testEndpoint{"n2", true, true, false}))
+	assert.Equal(t, hardware.VerdictDropped, verdict)
+	_, verdict = sampleConnections(t, 36, s, newEndpointSlices(testEndpoint{"n2", false, false, false}))
+	assert.Equal(t, hardware.VerdictRejected, verdict, "without any endpoint it is as every other Service")
 }
 
 func TestSessionAffinityLastsUntilTimeout(t *testing.T) {
 	s := newService(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP })
-	met, _ := sampleConnections(t, 36, s, sliceOf(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
+	met, _ := sampleConnections(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
 	assert.Len(t, met, 1, "3 h are the default")
 	seconds := int32(2)
 	s.Spec.SessionAffinityConfig = &corev1.SessionAffinityConfig{
 		ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: &seconds}}
 	x, m := newProxy(t, 36)
-	rule := x.rule(s, &s.Spec.Ports[0], sliceOf(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
+	rule := x.rule(s, &s.Spec.Ports[0], newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
 	x.options.Table.write(map[string]Rule{rule.ClusterIP: rule}, x.scope.Now())
 	changes := 0
 	was, _ := x.options.Table.Translate("10.96.0.9", 80)

@@ -25,12 +25,12 @@ type Rule struct {
 	Endpoints []string // the endpoints as address:port, sorted
 	Revision  int64    // the highest resourceVersion among the objects that the rule was built from
 	// how long a client sticks to an endpoint after its last connection; 0 disables session affinity
-	Affinity      time.Duration
-	InternalLocal []LocalEndpoint // the endpoints with their nodes if internalTrafficPolicy is Local; nil otherwise
-	// NodePort is the port on which every node accepts connections for this Service port, or 0. ExternalLocal lists the
+	SessionAffinityTimeout time.Duration
+	InternalLocalEndpoints []LocalEndpoint // the endpoints with their nodes if internalTrafficPolicy is Local; nil otherwise
+	// NodePort is the port on which every node accepts connections for this Service port, or 0. ExternalLocalEndpoints lists the
 	// endpoints with their nodes if externalTrafficPolicy is Local, and is nil if it is Cluster.
-	NodePort      int
-	ExternalLocal []LocalEndpoint
+	NodePort               int
+	ExternalLocalEndpoints []LocalEndpoint
 }
 
 // LocalEndpoint is an endpoint together with its node, for a Service whose traffic policy is Local.
@@ -86,9 +86,9 @@ func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
 	}
 	rule.NodePort = int(port.NodePort)
 	if service.Spec.SessionAffinity == corev1.ServiceAffinityClientIP {
-		rule.Affinity = time.Duration(corev1.DefaultClientIPServiceAffinitySeconds) * time.Second
+		rule.SessionAffinityTimeout = time.Duration(corev1.DefaultClientIPServiceAffinitySeconds) * time.Second
 		if c := service.Spec.SessionAffinityConfig; c != nil && c.ClientIP != nil && c.ClientIP.TimeoutSeconds != nil {
-			rule.Affinity = time.Duration(*c.ClientIP.TimeoutSeconds) * time.Second
+			rule.SessionAffinityTimeout = time.Duration(*c.ClientIP.TimeoutSeconds) * time.Second
 		}
 	}
 	if x.endpoints != nil {
@@ -100,10 +100,10 @@ func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
 	outside := rule.NodePort != 0 && service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
 	local := x.addBackends(&rule, endpoints, port.Name, inside || outside)
 	if inside {
-		rule.InternalLocal = local
+		rule.InternalLocalEndpoints = local
 	}
 	if outside {
-		rule.ExternalLocal = local
+		rule.ExternalLocalEndpoints = local
 	}
 	x.ruleCache[name] = &cachedRule{service, endpoints, rule}
 	return rule
@@ -116,7 +116,7 @@ func (x *proxy) addBackends(rule *Rule, endpoints []*discoveryv1.EndpointSlice, 
 	local := []LocalEndpoint{}
 	for _, slice := range endpoints {
 		rule.Revision = max(rule.Revision, api.Revision(slice))
-		number, ok := portOf(slice.Ports, port)
+		number, ok := findEndpointPort(slice.Ports, port)
 		if !ok {
 			continue
 		}
@@ -150,7 +150,7 @@ func (x *proxy) addBackends(rule *Rule, endpoints []*discoveryv1.EndpointSlice, 
 	return local
 }
 
-func portOf(ports []discoveryv1.EndpointPort, name string) (number int32, ok bool) {
+func findEndpointPort(ports []discoveryv1.EndpointPort, name string) (number int32, ok bool) {
 	for _, p := range ports {
 		if p.Port != nil && (p.Name == nil && name == "" || p.Name != nil && *p.Name == name) {
 			return *p.Port, true
@@ -161,7 +161,7 @@ func portOf(ports []discoveryv1.EndpointPort, name string) (number int32, ok boo
 
 // addLegacyBackends adds endpoints from the Endpoints object, as releases before EndpointSlices do.
 func (x *proxy) addLegacyBackends(rule *Rule, service *corev1.Service, port string) {
-	endpoints, ok := x.endpoints.Named(service.Namespace, service.Name)
+	endpoints, ok := x.endpoints.GetByName(service.Namespace, service.Name)
 	if !ok {
 		return
 	}

@@ -65,8 +65,8 @@ func (t *Table) renderRule(r Rule, nat bool, add func(chain, format string, args
 	ip, port, _ := strings.Cut(r.ClusterIP[cut:], ":")
 	const match = `-d %s/32 -p %s -m comment --comment "%s %s" -m %[2]s --dport %[5]s -j %s`
 	endpoints, service := r.Endpoints, chainName("SVC", r.Name+protocol)
-	if r.InternalLocal != nil {
-		endpoints, service = endpointsOnNode(r.InternalLocal, t.machine.Name), chainName("SVL", r.Name+protocol)
+	if r.InternalLocalEndpoints != nil {
+		endpoints, service = endpointsOnNode(r.InternalLocalEndpoints, t.machine.Name), chainName("SVL", r.Name+protocol)
 	}
 	switch {
 	case !nat && len(r.Endpoints) == 0:

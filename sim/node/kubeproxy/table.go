@@ -16,15 +16,16 @@ import (
 // Table holds the Service rules in a machine's kernel, which route packets for Service ports. Create one per machine.
 // It is cleared on every boot.
 type Table struct {
-	machine      *hardware.Machine
-	kernel       *sim.Kernel
-	random       *sim.Stream // created on first use
-	rules        map[string]Rule
-	nodePorts    map[int]string // maps a node port to the key of its rule
-	lastSync     sim.Time
-	pendingRules map[string]Rule // the rules being written, which take effect at pendingAt; nil if there are none
-	pendingAt    sim.Time
-	affinity     map[string]affinityEntry // session affinity state, by cluster IP
+	machine   *hardware.Machine
+	kernel    *sim.Kernel
+	random    *sim.RandomStream // created on first use
+	rules     map[string]Rule
+	nodePorts map[int]string // maps a node port to the key of its rule
+	lastSync  sim.Time
+	// the rules being written, which take effect at pendingRulesActiveAt; nil if there are none
+	pendingRules         map[string]Rule
+	pendingRulesActiveAt sim.Time
+	affinity             map[string]affinityEntry // session affinity state, by cluster IP
 }
 
 // affinityEntry records the endpoint and time of the machine's last connection to a Service.
@@ -43,23 +44,23 @@ func NewTable(m *hardware.Machine) *Table {
 		t.pendingRules = nil
 		t.affinity = nil
 	})
-	m.Translate(t.Translate)
-	m.TranslateUDP(t.translateUDP)
-	m.TranslateInbound(t.translateNodePort)
+	m.SetOutboundPacketFilter(t.Translate)
+	m.SetUDPPacketFilter(t.translateUDP)
+	m.SetInboundPacketFilter(t.translateNodePort)
 	return t
 }
 
 // write schedules the rules to be replaced at the given time. Like iptables-restore, it commits them atomically.
 func (t *Table) write(rules map[string]Rule, at sim.Time) {
 	t.commitPending()
-	t.pendingRules, t.pendingAt = rules, at
+	t.pendingRules, t.pendingRulesActiveAt = rules, at
 }
 
 // commitPending activates the pending rules if their write has finished.
 func (t *Table) commitPending() {
-	if t.pendingRules != nil && t.kernel.Now() >= t.pendingAt {
+	if t.pendingRules != nil && t.kernel.Now() >= t.pendingRulesActiveAt {
 		t.rules = t.pendingRules
-		t.lastSync = t.pendingAt
+		t.lastSync = t.pendingRulesActiveAt
 		t.pendingRules = nil
 		t.nodePorts = nil
 		for address, rule := range t.rules { // any order: each node port belongs to exactly one Service
@@ -94,61 +95,61 @@ func (t *Table) LastSync() sim.Time {
 
 // Translate applies the rules to a new connection that starts on this machine or enters the cluster through it. The
 // write that the rule was built from becomes the cause of subsequent events.
-func (t *Table) Translate(host string, port int) (to string, verdict hardware.Verdict) {
+func (t *Table) Translate(host string, port int) (to string, verdict hardware.PacketVerdict) {
 	address := host + ":" + strconv.Itoa(port)
 	rule, ok := t.Lookup(address)
 	if !ok {
-		return "", hardware.Passed
+		return "", hardware.VerdictPassed
 	}
-	t.kernel.Because(t.kernel.Trace().WriteOf(rule.Revision))
+	t.kernel.SetCause(t.kernel.Trace().EventOfRevision(rule.Revision))
 	endpoints := rule.Endpoints
-	if len(endpoints) > 0 && rule.InternalLocal != nil {
-		endpoints = endpointsOnNode(rule.InternalLocal, t.machine.Name)
+	if len(endpoints) > 0 && rule.InternalLocalEndpoints != nil {
+		endpoints = endpointsOnNode(rule.InternalLocalEndpoints, t.machine.Name)
 		if len(endpoints) == 0 {
-			return "", hardware.Dropped
+			return "", hardware.VerdictDropped
 		}
 	}
 	if len(endpoints) == 0 {
-		return "", hardware.Rejected
+		return "", hardware.VerdictRejected
 	}
-	return t.pick(&rule, endpoints), hardware.Translated
+	return t.pickEndpoint(&rule, endpoints), hardware.VerdictTranslated
 }
 
 // translateUDP is like Translate, but for datagrams. A flow keeps its endpoint as long as the rule contains it.
-func (t *Table) translateUDP(host string, port int, flow string) (to string, verdict hardware.Verdict) {
+func (t *Table) translateUDP(host string, port int, flow string) (to string, verdict hardware.PacketVerdict) {
 	if rule, _ := t.Lookup("UDP/" + host + ":" + strconv.Itoa(port)); slices.Contains(rule.Endpoints, flow) {
-		return flow, hardware.Translated
+		return flow, hardware.VerdictTranslated
 	}
 	return t.Translate("UDP/"+host, port)
 }
 
 // translateNodePort applies the rules to an incoming connection to one of the machine's ports.
-func (t *Table) translateNodePort(port int) (to string, verdict hardware.Verdict) {
+func (t *Table) translateNodePort(port int) (to string, verdict hardware.PacketVerdict) {
 	t.commitPending()
 	address, ok := t.nodePorts[port]
 	if !ok {
-		return "", hardware.Passed
+		return "", hardware.VerdictPassed
 	}
 	rule := t.rules[address]
-	t.kernel.Because(t.kernel.Trace().WriteOf(rule.Revision))
+	t.kernel.SetCause(t.kernel.Trace().EventOfRevision(rule.Revision))
 	endpoints := rule.Endpoints
 	if len(endpoints) == 0 {
-		return "", hardware.Rejected
+		return "", hardware.VerdictRejected
 	}
-	if rule.ExternalLocal != nil {
-		endpoints = endpointsOnNode(rule.ExternalLocal, t.machine.Name)
+	if rule.ExternalLocalEndpoints != nil {
+		endpoints = endpointsOnNode(rule.ExternalLocalEndpoints, t.machine.Name)
 		if len(endpoints) == 0 {
-			return "", hardware.Dropped
+			return "", hardware.VerdictDropped
 		}
 	}
-	return t.pick(&rule, endpoints), hardware.Translated
+	return t.pickEndpoint(&rule, endpoints), hardware.VerdictTranslated
 }
 
-// pick chooses an endpoint: the previous one while session affinity lasts, and otherwise a random one.
-func (t *Table) pick(rule *Rule, endpoints []string) string {
+// pickEndpoint chooses an endpoint: the previous one while session affinity lasts, and otherwise a random one.
+func (t *Table) pickEndpoint(rule *Rule, endpoints []string) string {
 	now := t.kernel.Now()
-	if rule.Affinity > 0 {
-		if c, ok := t.affinity[rule.ClusterIP]; ok && now.Sub(c.lastUsed) < rule.Affinity &&
+	if rule.SessionAffinityTimeout > 0 {
+		if c, ok := t.affinity[rule.ClusterIP]; ok && now.Sub(c.lastUsed) < rule.SessionAffinityTimeout &&
 			slices.Contains(endpoints, c.endpoint) {
 			t.affinity[rule.ClusterIP] = affinityEntry{c.endpoint, now}
 			return c.endpoint
@@ -158,7 +159,7 @@ func (t *Table) pick(rule *Rule, endpoints []string) string {
 		t.random = t.kernel.Rand("netfilter/" + t.machine.Name)
 	}
 	endpoint := endpoints[t.random.IntN(len(endpoints))]
-	if rule.Affinity > 0 {
+	if rule.SessionAffinityTimeout > 0 {
 		if t.affinity == nil {
 			t.affinity = map[string]affinityEntry{}
 		}

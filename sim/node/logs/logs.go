@@ -31,9 +31,9 @@ func ForComponent(m *hardware.Machine, component string, from, to sim.Time) []Li
 	var lines []Line
 	outputs := m.Logs(component)
 	for i := range outputs {
-		if o := &outputs[i]; o.T >= from && o.T <= to {
+		if o := &outputs[i]; o.SimTime >= from && o.SimTime <= to {
 			if text := o.Line.String(); text != "" {
-				lines = append(lines, Line{o.At, o.PID, text, false})
+				lines = append(lines, Line{o.WallTime, o.PID, text, false})
 			}
 		}
 	}
@@ -42,7 +42,7 @@ func ForComponent(m *hardware.Machine, component string, from, to sim.Time) []Li
 	}
 	k := m.Datacenter().Kernel()
 	for _, e := range k.Trace().Events() {
-		if e.T < from || e.T > to || e.Machine != m.Name || e.Component != component || e.Level == sim.Routine {
+		if e.T < from || e.T > to || e.Machine != m.Name || e.Component != component || e.Level == sim.LevelRoutine {
 			continue
 		}
 		kind, name, _ := strings.Cut(e.Object, "/")
@@ -56,12 +56,12 @@ func ForComponent(m *hardware.Machine, component string, from, to sim.Time) []Li
 		case "Its status.": // the trace message of a status write
 			message = e.Reason + " status of " + kind
 		}
-		lines = append(lines, Line{k.Wall(e.T), 0, fmt.Sprintf("%q %s=%q", message, kind, name), false})
+		lines = append(lines, Line{k.WallClockTime(e.T), 0, fmt.Sprintf("%q %s=%q", message, kind, name), false})
 	}
 	ends := m.ExitErrors(component)
 	for i := range ends {
-		if o := &ends[i]; o.T >= from && o.T <= to {
-			lines = append(lines, Line{k.Wall(o.T), o.PID, formatFatalError(o.Line.String()), false})
+		if o := &ends[i]; o.SimTime >= from && o.SimTime <= to {
+			lines = append(lines, Line{k.WallClockTime(o.SimTime), o.PID, formatFatalError(o.Line.String()), false})
 		}
 	}
 	slices.SortStableFunc(lines, func(a, b Line) int { return a.At.Compare(b.At) })

@@ -22,11 +22,11 @@ const (
 
 // journalEntry is a journal record that is formatted only when it is read.
 type journalEntry struct {
-	at          time.Time
-	event       journalEvent
-	unit        string
-	description string
-	pid, n      int
+	at                      time.Time
+	event                   journalEvent
+	unit                    string
+	description             string
+	pid, exitCodeOrRestarts int
 }
 
 // JournalLine is a journal line written by systemd itself.
@@ -75,15 +75,15 @@ func (e *journalEntry) text() string {
 	case eventDeactivated:
 		return unit + ": Deactivated successfully."
 	case eventExited:
-		return unit + ": Main process exited, " + ExitText(e.n)
+		return unit + ": Main process exited, " + ExitText(e.exitCodeOrRestarts)
 	case eventRestartScheduled:
-		return fmt.Sprintf("%s: Scheduled restart job, restart counter is at %d.", unit, e.n)
+		return fmt.Sprintf("%s: Scheduled restart job, restart counter is at %d.", unit, e.exitCodeOrRestarts)
 	}
-	return unit + ": Failed with result '" + Result(e.n) + "'."
+	return unit + ": Failed with result '" + ExitResultName(e.exitCodeOrRestarts) + "'."
 }
 
-// Result returns systemd's result name for a nonzero exit status: "signal" for 129 to 159, and "exit-code" otherwise.
-func Result(code int) string {
+// ExitResultName returns systemd's result name for a nonzero exit status: "signal" for 129 to 159, and "exit-code" otherwise.
+func ExitResultName(code int) string {
 	if code > 128 && code < 160 {
 		return "signal"
 	}
@@ -103,7 +103,7 @@ func ExitText(code int) string {
 		return "code=killed, status=9/KILL"
 	case 143:
 		return "code=killed, status=15/TERM"
-	case exitExec:
+	case exitCodeExecFailed:
 		return "code=exited, status=203/EXEC"
 	}
 	return fmt.Sprintf("code=exited, status=%d/n/a", code)

@@ -13,10 +13,10 @@ import (
 	"ksim/sim/hardware"
 )
 
-// UnitDir is the directory for unit files. Packages install their drop-ins in packageDir.
+// UnitDir is the directory for unit files. Packages install their drop-ins in packageUnitDir.
 const (
-	UnitDir    = "/etc/systemd/system"
-	packageDir = "/usr/lib/systemd/system"
+	UnitDir        = "/etc/systemd/system"
+	packageUnitDir = "/usr/lib/systemd/system"
 )
 
 // Program is the main function of an executable. argv excludes the program name.
@@ -28,23 +28,23 @@ type ExecutableResolver func(path string) (Program, error)
 
 // Manager is the service manager of one machine.
 type Manager struct {
-	machine          *hardware.Machine
-	programs         ExecutableResolver
-	loaded           map[string]*service
-	order            []string // service names in the order in which they were loaded
-	enabled          map[string]bool
-	initiallyEnabled []string // the services that were enabled at the first boot
-	onChange         func()   // called when a service's process starts or exits
-	shuttingDown     bool
-	inhibitor        *inhibitorLock
-	journal          []journalEntry
+	machine           *hardware.Machine
+	resolveExecutable ExecutableResolver
+	loaded            map[string]*service
+	loadOrder         []string // service names in the order in which they were loaded
+	enabled           map[string]bool
+	initiallyEnabled  []string // the services that were enabled at the first boot
+	onChange          func()   // called when a service's process starts or exits
+	shuttingDown      bool
+	inhibitor         *inhibitorLock
+	journal           []journalEntry
 }
 
 // inhibitorLock is a process's lock that delays shutdown (systemd-inhibit(1), mode delay).
 type inhibitorLock struct {
-	process  *hardware.Process
-	maxDelay time.Duration
-	prepare  func(done func())
+	process            *hardware.Process
+	maxDelay           time.Duration
+	prepareForShutdown func(done func())
 }
 
 // State is the ActiveState of a service.
@@ -52,34 +52,34 @@ type State string
 
 // The values of State.
 const (
-	Active       State = "active"
-	Activating   State = "activating" // the service is waiting to be restarted
-	Deactivating State = "deactivating"
-	Inactive     State = "inactive"
-	Failed       State = "failed"
+	StateActive       State = "active"
+	StateActivating   State = "activating" // the service is waiting to be restarted
+	StateDeactivating State = "deactivating"
+	StateInactive     State = "inactive"
+	StateFailed       State = "failed"
 )
 
 type service struct {
-	name         string
-	file         *unitFile
-	state        State
-	process      *hardware.Process
-	pid          int // the PID of the most recent process
-	argv         []string
-	executable   hardware.Content // the content of the executable that the process runs
-	restartTimer sim.Timer
-	starts       []sim.Time // the start times within the start limit interval
-	restarts     int
-	status       hardware.ExitStatus
-	since        sim.Time // when the current state was entered; 0 if unchanged since power-on
-	shouldRun    bool     // false if an administrator stopped the service
-	onStop       []func()
+	name             string
+	file             *unitFile
+	state            State
+	process          *hardware.Process
+	pid              int // the PID of the most recent process
+	argv             []string
+	executable       hardware.FileContent // the content of the executable that the process runs
+	restartTimer     sim.Timer
+	recentStartTimes []sim.Time // the start times within the start limit interval
+	restarts         int
+	status           hardware.ExitStatus
+	stateChangedAt   sim.Time // when the current state was entered; 0 if unchanged since power-on
+	shouldRun        bool     // false if an administrator stopped the service
+	onStop           []func()
 }
 
 // Install creates a machine's service manager, which starts the enabled services at every boot. changed is called when
 // a service's process starts or exits.
 func Install(m *hardware.Machine, programs ExecutableResolver, changed func()) *Manager {
-	s := &Manager{machine: m, programs: programs, onChange: changed,
+	s := &Manager{machine: m, resolveExecutable: programs, onChange: changed,
 		loaded: map[string]*service{}, enabled: map[string]bool{}}
 	m.OnBoot(s.boot)
 	m.OnShutdown(s.shutdown)
@@ -91,7 +91,7 @@ func (s *Manager) Machine() *hardware.Machine { return s.machine }
 
 // Enable makes a service start at every boot. It fails if the unit file is missing or invalid.
 func (s *Manager) Enable(name string) error {
-	if _, err := s.read(name); err != nil {
+	if _, err := s.readUnitFile(name); err != nil {
 		return err
 	}
 	s.enabled[name] = true
@@ -120,7 +120,7 @@ func (s *Manager) boot() {
 	if s.initiallyEnabled == nil {
 		s.initiallyEnabled = slices.Sorted(maps.Keys(s.enabled))
 	}
-	s.loaded, s.order = map[string]*service{}, nil
+	s.loaded, s.loadOrder = map[string]*service{}, nil
 	for _, p := range s.machine.Disk().List(UnitDir) {
 		if name, isService := strings.CutSuffix(path.Base(p), ".service"); isService && s.enabled[name] {
 			_ = s.Start(name) // as on a real machine, a service with a broken unit file simply does not start
@@ -128,13 +128,13 @@ func (s *Manager) boot() {
 	}
 }
 
-// read loads and parses a service's unit file.
-func (s *Manager) read(name string) (*unitFile, error) {
+// readUnitFile loads and parses a service's unit file.
+func (s *Manager) readUnitFile(name string) (*unitFile, error) {
 	text, err := s.unitText(name)
 	if err != nil {
 		return nil, err
 	}
-	known := s.machine.Datacenter().Kernel().Memo(unitMemo{}, func() any { return map[string]*unitFile{} }).(map[string]*unitFile)
+	known := s.machine.Datacenter().Kernel().Memoize(unitCacheKey{}, func() any { return map[string]*unitFile{} }).(map[string]*unitFile)
 	if f := known[string(text)]; f != nil {
 		return f, nil
 	}
@@ -166,7 +166,7 @@ func (s *Manager) unitText(name string) ([]byte, error) {
 func (s *Manager) DropIns(name string) []string {
 	disk := s.machine.Disk()
 	files := disk.List(UnitDir + "/" + name + ".service.d")
-	for _, file := range disk.List(packageDir + "/" + name + ".service.d") {
+	for _, file := range disk.List(packageUnitDir + "/" + name + ".service.d") {
 		if !slices.ContainsFunc(files, func(own string) bool { return path.Base(own) == path.Base(file) }) {
 			files = append(files, file)
 		}
@@ -176,29 +176,29 @@ func (s *Manager) DropIns(name string) []string {
 	return files
 }
 
-// unitMemo is the kernel memo key for the cache of parsed unit files, indexed by their text. Hundreds of machines have
+// unitCacheKey is the kernel memo key for the cache of parsed unit files, indexed by their text. Hundreds of machines have
 // the same files, and parsed files are read-only.
-type unitMemo struct{}
+type unitCacheKey struct{}
 
 // service returns the named service, loading its unit file if necessary.
 func (s *Manager) service(name string) (*service, error) {
 	if u := s.loaded[name]; u != nil {
 		return u, nil
 	}
-	f, err := s.read(name)
+	f, err := s.readUnitFile(name)
 	if err != nil {
 		return nil, err
 	}
-	u := &service{name: name, file: f, state: Inactive}
+	u := &service{name: name, file: f, state: StateInactive}
 	s.loaded[name] = u
-	s.order = append(s.order, name)
+	s.loadOrder = append(s.loadOrder, name)
 	return u, nil
 }
 
 // DaemonReload rereads the unit files of all loaded services.
 func (s *Manager) DaemonReload() {
-	for _, name := range s.order {
-		if f, err := s.read(name); err == nil {
+	for _, name := range s.loadOrder {
+		if f, err := s.readUnitFile(name); err == nil {
 			s.loaded[name].file = f
 		}
 	}
@@ -211,10 +211,10 @@ func (s *Manager) Start(name string) error {
 		return err
 	}
 	u.shouldRun = true
-	if u.state == Active || u.state == Deactivating {
+	if u.state == StateActive || u.state == StateDeactivating {
 		return nil
 	}
-	u.starts = nil
+	u.recentStartTimes = nil
 	s.run(u)
 	return nil
 }
@@ -229,7 +229,7 @@ func (s *Manager) Stop(name string, done func()) error {
 	u.shouldRun = false
 	u.restartTimer.Stop()
 	if u.process == nil {
-		s.setState(u, Inactive)
+		s.setState(u, StateInactive)
 		if done != nil {
 			s.machine.Scope().After(0, "stopped", done)
 		}
@@ -238,10 +238,10 @@ func (s *Manager) Stop(name string, done func()) error {
 	if done != nil {
 		u.onStop = append(u.onStop, done)
 	}
-	if u.state == Deactivating {
+	if u.state == StateDeactivating {
 		return nil
 	}
-	s.setState(u, Deactivating)
+	s.setState(u, StateDeactivating)
 	s.logEvent(eventStopping, u, 0)
 	process := u.process
 	process.Signal(hardware.SIGTERM)
@@ -261,41 +261,41 @@ func (s *Manager) Restart(name string, done func()) error {
 
 // Services returns the names of all loaded services, sorted.
 func (s *Manager) Services() []string {
-	names := append([]string(nil), s.order...)
+	names := append([]string(nil), s.loadOrder...)
 	sort.Strings(names)
 	return names
 }
 
 func (s *Manager) setState(u *service, state State) {
-	u.state, u.since = state, s.machine.Scope().Now()
+	u.state, u.stateChangedAt = state, s.machine.Scope().Now()
 }
 
-// exitExec is EXIT_EXEC (systemd.exec(5)), the exit status for a program that could not be executed.
-const exitExec = 203
+// exitCodeExecFailed is EXIT_EXEC (systemd.exec(5)), the exit status for a program that could not be executed.
+const exitCodeExecFailed = 203
 
 // run starts the service's process, unless the start limit has been reached.
 func (s *Manager) run(u *service) {
 	scope := s.machine.Scope()
 	if u.file.startLimitInterval > 0 {
-		recent := u.starts[:0]
-		for _, t := range u.starts {
+		recent := u.recentStartTimes[:0]
+		for _, t := range u.recentStartTimes {
 			if scope.Now().Sub(t) < u.file.startLimitInterval {
 				recent = append(recent, t)
 			}
 		}
-		u.starts = recent
-		if len(u.starts) >= u.file.startLimitBurst {
-			s.setState(u, Failed)
-			scope.Emit(sim.Event{Level: sim.Story, Component: "systemd", Reason: "StartLimitHit",
+		u.recentStartTimes = recent
+		if len(u.recentStartTimes) >= u.file.startLimitBurst {
+			s.setState(u, StateFailed)
+			scope.Emit(sim.Event{Level: sim.LevelStory, Component: "systemd", Reason: "StartLimitHit",
 				Object: "service/" + s.machine.Name + "/" + u.name,
-				Message: fmt.Sprintf("%s.service: started %d times within %s; systemd stops restarting it", u.name, len(u.starts),
+				Message: fmt.Sprintf("%s.service: started %d times within %s; systemd stops restarting it", u.name, len(u.recentStartTimes),
 					u.file.startLimitInterval), Setting: "StartLimitBurst"})
 			return
 		}
-		u.starts = append(u.starts, scope.Now())
+		u.recentStartTimes = append(u.recentStartTimes, scope.Now())
 	}
 	argv := s.expandCommand(u.file)
-	program, err := s.programs(argv[0])
+	program, err := s.resolveExecutable(argv[0])
 	u.argv, u.executable = argv, s.readExecutable(argv[0])
 	if err != nil {
 		program = func(p *hardware.Process, _ []string) {
@@ -306,11 +306,11 @@ func (s *Manager) run(u *service) {
 			}
 			line.event, line.description = eventSpawnFailed, argv[0]+": "+err.Error()
 			s.journal = append(s.journal, line)
-			p.Exit(exitExec, "EXEC: "+err.Error())
+			p.Exit(exitCodeExecFailed, "EXEC: "+err.Error())
 		}
 	}
-	s.setState(u, Active)
-	p := s.machine.Start(path.Base(argv[0]), func(p *hardware.Process) { program(p, argv[1:]) })
+	s.setState(u, StateActive)
+	p := s.machine.StartProcess(path.Base(argv[0]), func(p *hardware.Process) { program(p, argv[1:]) })
 	u.process, u.pid = p, p.PID
 	s.onChange()
 	s.logEvent(eventStarted, u, 0)
@@ -321,8 +321,8 @@ func (s *Manager) run(u *service) {
 func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	u.process, u.status = nil, status
 	s.onChange()
-	if u.state == Deactivating || !u.shouldRun || s.shuttingDown {
-		s.setState(u, Inactive)
+	if u.state == StateDeactivating || !u.shouldRun || s.shuttingDown {
+		s.setState(u, StateInactive)
 		s.logEvent(eventDeactivated, u, 0)
 		s.logEvent(eventStopped, u, 0)
 		waiting := u.onStop
@@ -338,20 +338,20 @@ func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	} else {
 		s.logEvent(eventExited, u, status.Code)
 		s.logEvent(eventFailed, u, status.Code)
-		s.machine.Scope().Emit(sim.Event{Level: sim.Story, Component: "systemd", Reason: "ServiceExited",
+		s.machine.Scope().Emit(sim.Event{Level: sim.LevelStory, Component: "systemd", Reason: "ServiceExited",
 			Object: "service/" + s.machine.Name + "/" + u.name,
 			Message: fmt.Sprintf("%s.service: main process exited with status %d: %s", u.name, status.Code,
 				firstLine(status.Reason))})
 	}
 	if u.file.restart != "always" && (u.file.restart != "on-failure" || clean) {
 		if clean {
-			s.setState(u, Inactive)
+			s.setState(u, StateInactive)
 		} else {
-			s.setState(u, Failed)
+			s.setState(u, StateFailed)
 		}
 		return
 	}
-	s.setState(u, Activating)
+	s.setState(u, StateActivating)
 	u.restarts++
 	u.restartTimer = s.machine.Scope().After(u.file.restartAfter, "RestartSec", func() {
 		s.logEvent(eventRestartScheduled, u, u.restarts)
@@ -387,11 +387,11 @@ func (s *Manager) shutdown(done func()) {
 			}
 		}
 		s.machine.Scope().After(d.maxDelay, "InhibitDelayMaxSec", once)
-		d.prepare(func() { s.machine.Scope().After(inhibitorReleaseDelay, "logind", once) })
+		d.prepareForShutdown(func() { s.machine.Scope().After(inhibitorReleaseDelay, "logind", once) })
 		return
 	}
 	s.shuttingDown = true
-	for _, name := range s.order {
+	for _, name := range s.loadOrder {
 		s.loaded[name].restartTimer.Stop()
 	}
 	scope := s.machine.Scope()

@@ -47,7 +47,7 @@ func TestServiceStartsAtBootAndIsRestarted(t *testing.T) {
 	require.Equal(t, []string{"0:00.001 [--a=1 --b]", "0:15.002 [--a=1 --b]"}, *starts)
 	status, err := s.Status("job")
 	require.NoError(t, err)
-	require.Equal(t, Activating, status.State)
+	require.Equal(t, StateActivating, status.State)
 	require.Equal(t, 1, status.Exit.Code)
 	last := k.Trace().Event(sim.EventID(k.Trace().Len()))
 	require.Equal(t, "ServiceExited", last.Reason)
@@ -74,7 +74,7 @@ func TestServiceThatDoesNotStopIsKilledAfterItsTimeout(t *testing.T) {
 		restartAlwaysUnit + "TimeoutStopSec=5\n": 6 * time.Second} {
 		k, s, _ := newMachine(t, unit, 0)
 		runUntil(t, k, time.Second)
-		s.Machine().Processes()[0].OnTerm(func() {}) // ignore SIGTERM
+		s.Machine().Processes()[0].OnSIGTERM(func() {}) // ignore SIGTERM
 		stopped := sim.Time(0)
 		require.NoError(t, s.Stop("job", func() { stopped = k.Now() }))
 		runUntil(t, k, 10*time.Minute)
@@ -101,7 +101,7 @@ func TestServiceThatKeepsFailingHitsTheStartLimit(t *testing.T) {
 	require.Len(t, *starts, 5)
 	status, err := s.Status("job")
 	require.NoError(t, err)
-	require.Equal(t, Failed, status.State)
+	require.Equal(t, StateFailed, status.State)
 }
 
 func TestOnFailureDoesNotRestartAfterCleanExit(t *testing.T) {
@@ -118,7 +118,7 @@ func TestServiceWithoutProgramIsTriedAgain(t *testing.T) {
 	require.Empty(t, *starts)
 	status, err := s.Status("job")
 	require.NoError(t, err)
-	require.Equal(t, exitExec, status.Exit.Code)
+	require.Equal(t, exitCodeExecFailed, status.Exit.Code)
 	require.Equal(t, 1, status.Restarts)
 	for i, want := range []string{"Unable to locate executable '/opt/job': no such file or directory",
 		"Failed at step EXEC spawning /opt/job: no such file or directory",
@@ -136,7 +136,7 @@ func TestShutdownWaitsAtMost90SecondsForProcesses(t *testing.T) {
 	k, s, _ := newMachine(t, restartAlwaysUnit, 0)
 	runUntil(t, k, time.Second)
 	off := sim.Time(0)
-	s.Machine().Processes()[0].OnTerm(func() {}) // ignore SIGTERM
+	s.Machine().Processes()[0].OnSIGTERM(func() {}) // ignore SIGTERM
 	s.Machine().Shutdown(func() { off = k.Now() })
 	runUntil(t, k, 10*time.Minute)
 	require.Equal(t, sim.Time(91*time.Second), off)

@@ -28,14 +28,14 @@ func (s *Manager) Status(name string) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
-	now, err := s.read(name)
+	now, err := s.readUnitFile(name)
 	return Status{Name: name, Description: u.file.description, State: u.state, Enabled: s.enabled[name],
-		Process: u.process, PID: u.pid, Argv: u.argv, Exit: u.status, Restarts: u.restarts, Since: u.since,
+		Process: u.process, PID: u.pid, Argv: u.argv, Exit: u.status, Restarts: u.restarts, Since: u.stateChangedAt,
 		NeedsReload: err != nil || now != u.file}, nil
 }
 
 // readExecutable returns the content of the file at path, or nil if there is none.
-func (s *Manager) readExecutable(path string) hardware.Content {
+func (s *Manager) readExecutable(path string) hardware.FileContent {
 	content, _ := s.machine.Disk().Read(path) // content is nil if the file does not exist
 	return content
 }

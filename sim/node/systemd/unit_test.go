@@ -10,7 +10,7 @@ import (
 func TestPackageDropInSetsCommandAndEnvironment(t *testing.T) {
 	k, s, starts := newMachine(t, "[Service]\nExecStart=/usr/bin/job\n", 0)
 	runUntil(t, k, time.Second)
-	dir := packageDir + "/job.service.d/"
+	dir := packageUnitDir + "/job.service.d/"
 	require.NoError(t, s.Machine().Disk().WriteFile(dir+"10.conf", []byte("[Service]\n"+
 		"Environment=\"A=--a=1 --b\" 'C=--c'\nExecStart=\nExecStart=/usr/bin/job $A $C $NONE --d\n")))
 	s.DaemonReload()

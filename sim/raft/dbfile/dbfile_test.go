@@ -26,8 +26,8 @@ func newTestDatabase(keys int) *raft.Database {
 	})
 }
 
-func readChanges(file []byte) (all []Change, err error) {
-	err = Read(bytes.NewReader(file), int64(len(file)), func(c Change) error {
+func readChanges(file []byte) (all []KeyVersion, err error) {
+	err = Read(bytes.NewReader(file), int64(len(file)), func(c KeyVersion) error {
 		all = append(all, c)
 		return nil
 	})
@@ -115,7 +115,7 @@ func TestFileContainsOnlyUncompactedVersions(t *testing.T) {
 		txn.End()
 	}
 	require.NoError(t, store.Compact(7))
-	all, err := readChanges(writePages(map[string][]record{"key": keyRecords(store.Snapshot(), bytes.Clone)}))
+	all, err := readChanges(writePages(map[string][]nodeEntry{"key": keyBucketRecords(store.Snapshot(), bytes.Clone)}))
 	require.NoError(t, err)
 	var found []string
 	for _, c := range all {
@@ -134,10 +134,10 @@ func TestErrorsDescribeTheDamage(t *testing.T) {
 		return file
 	}
 	branch := 0
-	for decode[pageHeader](bare[branch*pageSize:]).Type != branchPage {
+	for decodeLittleEndian[pageHeader](bare[branch*pageSize:]).Type != branchPage {
 		branch++
 	}
-	garbled := record{key: revisionKey(2, 0), value: []byte{0x0a, 5, 'a'}}
+	garbled := nodeEntry{key: revisionKey(2, 0), value: []byte{0x0a, 5, 'a'}}
 	child := branch*pageSize + pageHeaderSize + 8
 	for want, file := range map[string][]byte{
 		"cut off: the file has 10 of its":   whole[:10*pageSize+5],
@@ -147,8 +147,8 @@ func TestErrorsDescribeTheDamage(t *testing.T) {
 		"refers to page 65535":              changed(bare, child, 0xff, 0xff),
 		"deeper than in any real tree":      changed(bare, child, byte(branch)),
 		"out of order":                      changed(bare, child, bare[child+elementSize]),
-		`it has no bucket "key"`:            writePages(map[string][]record{"other": nil}),
-		"revision 2 cannot be read":         writePages(map[string][]record{"key": {garbled}}),
+		`it has no bucket "key"`:            writePages(map[string][]nodeEntry{"other": nil}),
+		"revision 2 cannot be read":         writePages(map[string][]nodeEntry{"key": {garbled}}),
 		"lies outside its place":            changed(bare, len(bare)-pageSize+pageHeaderSize+8, 0xff, 0xff),
 		"uses some pages more than once":    fileWithSharedLeaf(),
 		fmt.Sprint(branch, " has a wrong "): changed(bare, branch*pageSize+12, 0xff, 0xff, 0xff, 0xff),
@@ -160,9 +160,9 @@ func TestErrorsDescribeTheDamage(t *testing.T) {
 
 // fileWithSharedLeaf returns a file whose branch page refers to the same empty leaf 100 times.
 func fileWithSharedLeaf() []byte {
-	file := writePages(map[string][]record{"a": nil, "key": nil}) // the buckets' leaves are pages 3 and 4
+	file := writePages(map[string][]nodeEntry{"a": nil, "key": nil}) // the buckets' leaves are pages 3 and 4
 	w := &pageWriter{slices.Clone(file[:4*pageSize])}
-	w.writeNode(branchPage, slices.Repeat([]record{{child: 3}}, 100))
+	w.writeNode(branchPage, slices.Repeat([]nodeEntry{{child: 3}}, 100))
 	return append(w.file, file[5*pageSize:]...)
 }
 

@@ -29,7 +29,7 @@ type fileHeader struct {
 	Magic, Version, PageSize, Flags uint32
 	Root, Sequence                  uint64
 	Freelist                        uint64
-	Pages                           uint64 // number of pages, used or free; the file may be longer
+	PageCount                       uint64 // number of pages, used or free; the file may be longer
 	Transaction                     uint64
 	Checksum                        uint64 // FNV-1a hash of the preceding fields
 }
@@ -44,9 +44,9 @@ type (
 )
 
 const (
-	magic         = 0xED0CDAED
-	formatVersion = 2
-	pageSize      = 4096 // page size of the files that this package writes
+	bboltMagicNumber = 0xED0CDAED
+	formatVersion    = 2
+	pageSize         = 4096 // page size of the files that this package writes
 
 	pageHeaderSize, fileHeaderSize = 16, 64
 	elementSize                    = 16
@@ -56,52 +56,52 @@ const (
 	bucketLeafFlag                                 = 0x01 // marks a leaf element that holds a bucket
 )
 
-// record is an entry in a node: a key and value in a leaf, or a child and its first key in a branch.
-type record struct {
+// nodeEntry is an entry in a node: a key and value in a leaf, or a child and its first key in a branch.
+type nodeEntry struct {
 	key, value []byte
 	flags      uint32
 	child      uint64
 }
 
-func (r *record) size() int { return elementSize + len(r.key) + len(r.value) }
+func (r *nodeEntry) size() int { return elementSize + len(r.key) + len(r.value) }
 
-// encode appends the little-endian encoding of a fixed-size struct to b.
-func encode(b []byte, value any) []byte {
+// appendLittleEndian appends the little-endian encoding of a fixed-size struct to b.
+func appendLittleEndian(b []byte, value any) []byte {
 	b, _ = binary.Append(b, binary.LittleEndian, value) // cannot fail: all fields have a fixed size
 	return b
 }
 
-// decode decodes a little-endian, fixed-size struct. It returns the zero value if b is too short.
-func decode[T any](b []byte) (value T) {
+// decodeLittleEndian decodes a little-endian, fixed-size struct. It returns the zero value if b is too short.
+func decodeLittleEndian[T any](b []byte) (value T) {
 	_, _ = binary.Decode(b, binary.LittleEndian, &value) // on error, value stays zero
 	return value
 }
 
 func (h fileHeader) checksum() uint64 {
 	sum := fnv.New64a()
-	_, _ = sum.Write(encode(nil, h)[:fileHeaderSize-8]) // writing to a hash cannot fail
+	_, _ = sum.Write(appendLittleEndian(nil, h)[:fileHeaderSize-8]) // writing to a hash cannot fail
 	return sum.Sum64()
 }
 
 // writePages returns a bbolt file that contains the given buckets. It sorts their records in place.
-func writePages(buckets map[string][]record) []byte {
+func writePages(buckets map[string][]nodeEntry) []byte {
 	const freelist = 2 // the freelist page follows the two headers and is empty
 	w := &pageWriter{make([]byte, freelist*pageSize)}
 	w.writeNode(freelistPage, nil)
-	var roots []record
+	var roots []nodeEntry
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
 		records := buckets[name]
-		slices.SortFunc(records, func(a, b record) int { return bytes.Compare(a.key, b.key) })
+		slices.SortFunc(records, func(a, b nodeEntry) int { return bytes.Compare(a.key, b.key) })
 		root := [2]uint64{w.writeTree(leafPage, records)}
-		roots = append(roots, record{key: []byte(name), value: encode(nil, root), flags: bucketLeafFlag})
+		roots = append(roots, nodeEntry{key: []byte(name), value: appendLittleEndian(nil, root), flags: bucketLeafFlag})
 	}
-	header := fileHeader{Magic: magic, Version: formatVersion, PageSize: pageSize, Freelist: freelist}
+	header := fileHeader{Magic: bboltMagicNumber, Version: formatVersion, PageSize: pageSize, Freelist: freelist}
 	header.Root = w.writeTree(leafPage, roots)
-	header.Pages = w.nextPageID()
+	header.PageCount = w.nextPageID()
 	for id := range uint64(2) {
 		header.Transaction = id + 1
 		header.Checksum = header.checksum()
-		copy(w.file[id*pageSize:], encode(encode(nil, pageHeader{ID: id, Type: headerPage}), header))
+		copy(w.file[id*pageSize:], appendLittleEndian(appendLittleEndian(nil, pageHeader{ID: id, Type: headerPage}), header))
 	}
 	return w.file
 }
@@ -112,13 +112,13 @@ type pageWriter struct{ file []byte }
 func (w *pageWriter) nextPageID() uint64 { return uint64(len(w.file) / pageSize) }
 
 // writeTree writes one level of a tree and all levels above it, and returns the root's page ID.
-func (w *pageWriter) writeTree(level uint16, records []record) uint64 {
+func (w *pageWriter) writeTree(level uint16, records []nodeEntry) uint64 {
 	const minRecords = 2 // bbolt requires at least this many records in a non-root node
-	var children []record
+	var children []nodeEntry
 	first, size := 0, pageHeaderSize
 	for i := range records {
 		if size+records[i].size() > pageSize && i-first >= minRecords && len(records)-i >= minRecords {
-			children = append(children, record{key: records[first].key, child: w.writeNode(level, records[first:i])})
+			children = append(children, nodeEntry{key: records[first].key, child: w.writeNode(level, records[first:i])})
 			first, size = i, pageHeaderSize
 		}
 		size += records[i].size()
@@ -127,23 +127,23 @@ func (w *pageWriter) writeTree(level uint16, records []record) uint64 {
 	if children == nil {
 		return last
 	}
-	return w.writeTree(branchPage, append(children, record{key: records[first].key, child: last}))
+	return w.writeTree(branchPage, append(children, nodeEntry{key: records[first].key, child: last}))
 }
 
 // writeNode writes a node and returns its page ID.
-func (w *pageWriter) writeNode(level uint16, records []record) uint64 {
+func (w *pageWriter) writeNode(level uint16, records []nodeEntry) uint64 {
 	id, size := w.nextPageID(), pageHeaderSize
 	for i := range records {
 		size += records[i].size()
 	}
 	pages := (size + pageSize - 1) / pageSize
-	w.file = encode(w.file, pageHeader{id, level, uint16(len(records)), uint32(pages - 1)})
+	w.file = appendLittleEndian(w.file, pageHeader{id, level, uint16(len(records)), uint32(pages - 1)})
 	offset := len(records) * elementSize
 	for _, r := range records {
 		if level == branchPage {
-			w.file = encode(w.file, branchElement{uint32(offset), uint32(len(r.key)), r.child})
+			w.file = appendLittleEndian(w.file, branchElement{uint32(offset), uint32(len(r.key)), r.child})
 		} else {
-			w.file = encode(w.file, leafElement{r.flags, uint32(offset), uint32(len(r.key)), uint32(len(r.value))})
+			w.file = appendLittleEndian(w.file, leafElement{r.flags, uint32(offset), uint32(len(r.key)), uint32(len(r.value))})
 		}
 		offset += len(r.key) + len(r.value) - elementSize
 	}
@@ -177,8 +177,8 @@ func openPages(file io.ReaderAt, size int64) (*pageReader, error) {
 		if _, err := file.ReadAt(b, at+pageHeaderSize); err != nil {
 			break
 		}
-		h := decode[fileHeader](b)
-		valid := h.Magic == magic && h.Version == formatVersion && h.Checksum == h.checksum() &&
+		h := decodeLittleEndian[fileHeader](b)
+		valid := h.Magic == bboltMagicNumber && h.Version == formatVersion && h.Checksum == h.checksum() &&
 			h.PageSize >= minPageSize && h.PageSize <= maxPageSize && (at == 0 || at == int64(h.PageSize))
 		if valid && (r.header.Magic == 0 || h.PageSize == r.header.PageSize && h.Transaction > r.header.Transaction) {
 			r.header = h
@@ -187,10 +187,10 @@ func openPages(file io.ReaderAt, size int64) (*pageReader, error) {
 	if r.header.Magic == 0 {
 		return nil, damagedError("it has no valid header")
 	}
-	if has := uint64(size) / uint64(r.header.PageSize); has < r.header.Pages {
-		return nil, fmt.Errorf("the etcd snapshot is cut off: the file has %d of its %d pages", has, r.header.Pages)
+	if has := uint64(size) / uint64(r.header.PageSize); has < r.header.PageCount {
+		return nil, fmt.Errorf("the etcd snapshot is cut off: the file has %d of its %d pages", has, r.header.PageCount)
 	}
-	r.pageBudget = r.header.Pages
+	r.pageBudget = r.header.PageCount
 	return r, nil
 }
 
@@ -201,9 +201,9 @@ func damagedError(format string, args ...any) error {
 var errNoBucket = errors.New("the file is a bbolt database, but not an etcd snapshot: it has no bucket")
 
 // walkBucket calls fn for each record in a bucket, in key order.
-func (r *pageReader) walkBucket(name string, fn func(record) error) error {
+func (r *pageReader) walkBucket(name string, fn func(nodeEntry) error) error {
 	var bucket []byte
-	err := r.walkTree(r.header.Root, 0, func(found record) error {
+	err := r.walkTree(r.header.Root, 0, func(found nodeEntry) error {
 		if found.flags&bucketLeafFlag != 0 && string(found.key) == name {
 			bucket = found.value
 		}
@@ -214,15 +214,15 @@ func (r *pageReader) walkBucket(name string, fn func(record) error) error {
 		return err
 	case len(bucket) < bucketSize:
 		return fmt.Errorf("%w %q", errNoBucket, name)
-	case decode[uint64](bucket) != 0:
-		return r.walkTree(decode[uint64](bucket), 0, fn)
+	case decodeLittleEndian[uint64](bucket) != 0:
+		return r.walkTree(decodeLittleEndian[uint64](bucket), 0, fn)
 	}
 	_, err = visitNode(bucket[bucketSize:], r.header.Root, fn) // a small bucket is stored inline in its own record
 	return err
 }
 
 // walkTree calls fn for each record in the leaves under a node.
-func (r *pageReader) walkTree(id uint64, depth int, fn func(record) error) error {
+func (r *pageReader) walkTree(id uint64, depth int, fn func(nodeEntry) error) error {
 	if depth > maxTreeDepth {
 		return damagedError("page %d lies deeper than in any real tree", id)
 	}
@@ -240,17 +240,17 @@ func (r *pageReader) walkTree(id uint64, depth int, fn func(record) error) error
 // readNode reads the pages of a node.
 func (r *pageReader) readNode(id uint64) ([]byte, error) {
 	size := uint64(r.header.PageSize)
-	if id >= r.header.Pages {
-		return nil, damagedError("it refers to page %d, and has %d pages", id, r.header.Pages)
+	if id >= r.header.PageCount {
+		return nil, damagedError("it refers to page %d, and has %d pages", id, r.header.PageCount)
 	}
 	node := make([]byte, size)
 	if _, err := r.file.ReadAt(node, int64(id*size)); err != nil {
 		return nil, err
 	}
-	h := decode[pageHeader](node)
+	h := decodeLittleEndian[pageHeader](node)
 	pages := uint64(h.Overflow) + 1
 	switch {
-	case h.ID != id, id+pages > r.header.Pages, pages*size > maxNodeSize:
+	case h.ID != id, id+pages > r.header.PageCount, pages*size > maxNodeSize:
 		return nil, damagedError("page %d has a wrong header", id)
 	case pages > r.pageBudget:
 		return nil, damagedError("it uses some pages more than once")
@@ -266,8 +266,8 @@ func (r *pageReader) readNode(id uint64) ([]byte, error) {
 }
 
 // visitNode calls fn for each record if the node is a leaf, and returns its children if it is a branch.
-func visitNode(node []byte, id uint64, fn func(record) error) (children []uint64, err error) {
-	h := decode[pageHeader](node)
+func visitNode(node []byte, id uint64, fn func(nodeEntry) error) (children []uint64, err error) {
+	h := decodeLittleEndian[pageHeader](node)
 	// the lowest offset at which the next key may start, since records must not overlap
 	free := uint64(pageHeaderSize + int(h.Count)*elementSize)
 	if h.Type != branchPage && h.Type != leafPage || free > uint64(len(node)) {
@@ -276,10 +276,10 @@ func visitNode(node []byte, id uint64, fn func(record) error) (children []uint64
 	for i := range uint64(h.Count) {
 		at := pageHeaderSize + i*elementSize
 		if h.Type == branchPage {
-			children = append(children, decode[branchElement](node[at:]).Child)
+			children = append(children, decodeLittleEndian[branchElement](node[at:]).Child)
 			continue
 		}
-		e := decode[leafElement](node[at:])
+		e := decodeLittleEndian[leafElement](node[at:])
 		key := at + uint64(e.Offset)
 		value := key + uint64(e.KeySize)
 		end := value + uint64(e.ValueSize)
@@ -287,7 +287,7 @@ func visitNode(node []byte, id uint64, fn func(record) error) (children []uint64
 			return nil, damagedError("a record of page %d lies outside its place", id)
 		}
 		free = end
-		if err := fn(record{key: node[key:value], value: node[value:end], flags: e.Flags}); err != nil {
+		if err := fn(nodeEntry{key: node[key:value], value: node[value:end], flags: e.Flags}); err != nil {
 			return nil, err
 		}
 	}

@@ -15,11 +15,11 @@ import (
 func IsDatabase(file io.ReaderAt) bool {
 	var b [4]byte
 	n, _ := file.ReadAt(b[:], pageHeaderSize) // a short read means that the file is not a database
-	return n == len(b) && binary.LittleEndian.Uint32(b[:]) == magic
+	return n == len(b) && binary.LittleEndian.Uint32(b[:]) == bboltMagicNumber
 }
 
-// Change is one version of a key, or its deletion.
-type Change struct {
+// KeyVersion is one version of a key, or its deletion.
+type KeyVersion struct {
 	Key, Value []byte
 	Revision   int64
 	Deleted    bool
@@ -28,7 +28,7 @@ type Change struct {
 // Read calls fn for each key version in a file, oldest first, and stops at the first error from fn. The file is a saved
 // snapshot or a copy of member/snap/db, which has no trailing hash. Read returns an error if the file is truncated or
 // damaged.
-func Read(file io.ReaderAt, size int64, fn func(Change) error) error {
+func Read(file io.ReaderAt, size int64, fn func(KeyVersion) error) error {
 	pages, err := openPages(file, size)
 	if err != nil {
 		return err
@@ -37,13 +37,13 @@ func Read(file io.ReaderAt, size int64, fn func(Change) error) error {
 		return err
 	}
 	var before []byte
-	return pages.walkBucket("key", func(r record) error {
-		deleted := len(r.key) == revisionSize+1 && r.key[revisionSize] == tombstone
+	return pages.walkBucket("key", func(r nodeEntry) error {
+		deleted := len(r.key) == revisionSize+1 && r.key[revisionSize] == tombstoneMarker
 		if len(r.key) != revisionSize && !deleted || bytes.Compare(r.key, before) <= 0 {
 			return damagedError("its revisions are out of order")
 		}
 		before = r.key
-		c := Change{Revision: int64(binary.BigEndian.Uint64(r.key)), Deleted: deleted}
+		c := KeyVersion{Revision: int64(binary.BigEndian.Uint64(r.key)), Deleted: deleted}
 		switch {
 		case len(r.value) == 0: // etcdutl snapshot restore --bump-revision writes an empty record
 			return nil
@@ -62,7 +62,7 @@ func AuthEnabled(file io.ReaderAt, size int64) (bool, error) {
 		return false, err
 	}
 	enabled := false
-	err = pages.walkBucket("auth", func(r record) error {
+	err = pages.walkBucket("auth", func(r nodeEntry) error {
 		if string(r.key) == "authEnabled" {
 			enabled = bytes.Equal(r.value, []byte{1})
 		}
@@ -99,7 +99,7 @@ func checkHash(file io.ReaderAt, size int64) error {
 }
 
 // decode sets the key and value from an encoded mvccpb.KeyValue and reports whether b was valid.
-func (c *Change) decode(b []byte) bool {
+func (c *KeyVersion) decode(b []byte) bool {
 	for len(b) > 0 {
 		field, kind, n := protowire.ConsumeTag(b)
 		if n < 0 || kind != protowire.BytesType && kind != protowire.VarintType {

@@ -34,16 +34,16 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 		convert = func(value []byte) []byte { return value }
 	}
 	c := db.Contents()
-	buckets := map[string][]record{
-		"key":  keyRecords(c.Store, convert),
-		"meta": metaRecords(c, db.Version()),
-		"auth": {namedRecord("authRevision", bigEndian(1))}, // the revision of an unmodified auth store
+	buckets := map[string][]nodeEntry{
+		"key":  keyBucketRecords(c.Store, convert),
+		"meta": metaBucketRecords(c, db.Version()),
+		"auth": {newKeyValueRecord("authRevision", bigEndian(1))}, // the revision of an unmodified auth store
 	}
 	for _, name := range []string{"alarm", "authRoles", "authUsers", "cluster", "lease", "members", "members_removed"} {
 		buckets[name] = nil
 	}
 	put := func(bucket string, key, value []byte) {
-		buckets[bucket] = append(buckets[bucket], record{key: key, value: value})
+		buckets[bucket] = append(buckets[bucket], nodeEntry{key: key, value: value})
 	}
 	for _, a := range c.Alarms {
 		put("alarm", protoMessage{}.appendInt(1, int64(a.MemberID)).appendInt(2, int64(a.Alarm)), nil)
@@ -58,7 +58,7 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 		put("members", strconv.AppendUint(nil, m.ID, 16),
 			asJSON(storedMember{m.ID, m.PeerURLs, m.IsLearner, m.Name, m.ClientURLs}))
 	}
-	for _, id := range c.Removed {
+	for _, id := range c.RemovedMemberIDs {
 		put("members_removed", strconv.AppendUint(nil, id, 16), []byte("removed"))
 	}
 	file := writePages(buckets)
@@ -78,8 +78,8 @@ type storedMember struct {
 // A version's bbolt key is its revision, an underscore and its index within the transaction. A deletion's key has an
 // additional tombstone marker.
 const (
-	revisionSize = 8 + 1 + 8
-	tombstone    = 't'
+	revisionSize    = 8 + 1 + 8
+	tombstoneMarker = 't'
 )
 
 func revisionKey(main, sub int64) []byte {
@@ -96,8 +96,8 @@ const (
 	fieldLease
 )
 
-// keyRecords returns the records of the "key" bucket.
-func keyRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (records []record) {
+// keyBucketRecords returns the records of the "key" bucket.
+func keyBucketRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (records []nodeEntry) {
 	var main, sub int64
 	store.Each(func(kv *mvcc.KeyValue) {
 		sub++
@@ -106,35 +106,37 @@ func keyRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (records []re
 		}
 		key, value := revisionKey(main, sub), protoMessage{}.appendBytes(fieldKey, kv.Key)
 		if kv.Version == 0 {
-			key = append(key, tombstone)
+			key = append(key, tombstoneMarker)
 		} else {
 			value = value.appendInt(fieldCreateRevision, kv.CreateRevision).appendInt(fieldModRevision, kv.ModRevision).
 				appendInt(fieldVersion, kv.Version).appendBytes(fieldValue, convert(kv.Value)).appendInt(fieldLease, kv.Lease)
 		}
-		records = append(records, record{key: key, value: value})
+		records = append(records, nodeEntry{key: key, value: value})
 	})
 	return records
 }
 
-// metaRecords returns the records of the "meta" bucket for the given etcd version.
-func metaRecords(c *raft.Contents, version string) []record {
-	records := []record{namedRecord("consistent_index", bigEndian(c.Index))}
+// metaBucketRecords returns the records of the "meta" bucket for the given etcd version.
+func metaBucketRecords(c *raft.DatabaseContents, version string) []nodeEntry {
+	records := []nodeEntry{newKeyValueRecord("consistent_index", bigEndian(c.Index))}
 	if compacted := c.Store.CompactRevision(); compacted > 0 {
 		at := revisionKey(compacted, 0)
-		records = append(records, namedRecord("scheduledCompactRev", at), namedRecord("finishedCompactRev", at))
+		records = append(records, newKeyValueRecord("scheduledCompactRev", at), newKeyValueRecord("finishedCompactRev", at))
 	}
 	if version >= "3.5" {
 		// etcd v3.6 writes auto_leave even if it is false.
 		confState := &raftpb.ConfState{Voters: c.ConfState.GetVoters(), Learners: c.ConfState.GetLearners(), AutoLeave: new(false)}
-		records = append(records, namedRecord("term", bigEndian(c.Term)), namedRecord("confState", asJSON(confState)))
+		records = append(records, newKeyValueRecord("term", bigEndian(c.Term)), newKeyValueRecord("confState", asJSON(confState)))
 	}
 	if version >= "3.6" {
-		records = append(records, namedRecord("storageVersion", []byte(version)))
+		records = append(records, newKeyValueRecord("storageVersion", []byte(version)))
 	}
 	return records
 }
 
-func namedRecord(key string, value []byte) record { return record{key: []byte(key), value: value} }
+func newKeyValueRecord(key string, value []byte) nodeEntry {
+	return nodeEntry{key: []byte(key), value: value}
+}
 
 func bigEndian(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 

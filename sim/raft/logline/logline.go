@@ -22,21 +22,21 @@ import (
 // Line is one line of a member's log. Fields holds alternating names and values; a value is a string, number, bool,
 // string slice or duration.
 type Line struct {
-	At      time.Time
-	Minor   int    // the minor etcd version, such as 6 for v3.6
-	Journal bool   // the member runs under systemd, whose journal adds the time and program name
-	Level   string // "info", "warn", "error", "panic" or "fatal"
-	Caller  string // source file and line in etcd v3.6
-	Message string
-	Fields  []any
+	At               time.Time
+	EtcdMinorVersion int    // the minor etcd version, such as 6 for v3.6
+	UnderSystemd     bool   // the member runs under systemd, whose journal adds the time and program name
+	Level            string // "info", "warn", "error", "panic" or "fatal"
+	Caller           string // source file and line in etcd v3.6
+	Message          string
+	Fields           []any
 }
 
-// ID formats a member or cluster ID as etcd does.
-func ID(id uint64) string { return strconv.FormatUint(id, 16) }
+// FormatID formats a member or cluster ID as etcd does.
+func FormatID(id uint64) string { return strconv.FormatUint(id, 16) }
 
 // String formats the line for the member's etcd version. It returns "" if that version had no such line.
 func (l *Line) String() string {
-	if l.Minor < 5 {
+	if l.EtcdMinorVersion < 5 {
 		return l.formatCapnslog()
 	}
 	return l.formatZap()
@@ -57,7 +57,7 @@ func (l *Line) formatZap() string {
 	caller, fromRaft := l.Caller, l.fromRaft()
 	if fromRaft {
 		pair("logger", "raft")
-		if l.Minor < 6 {
+		if l.EtcdMinorVersion < 6 {
 			caller = "etcdserver/zap_raft.go:77"
 		}
 	}
@@ -87,7 +87,7 @@ func encodeJSON(value any) string {
 // active.
 func (l *Line) formatCapnslog() string {
 	if l.fromRaft() {
-		if l.Minor == 4 { // in v3.4 the raft library had its own logger
+		if l.EtcdMinorVersion == 4 { // in v3.4 the raft library had its own logger
 			return fmt.Sprintf("raft%s %s: %s", l.At.UTC().Format("2006/01/02 15:04:05"), strings.ToUpper(l.Level), l.Message)
 		}
 		// this message was added with joint configurations in v3.4
@@ -112,7 +112,7 @@ func (l *Line) formatCapnslog() string {
 }
 
 func (l *Line) withCapnslogPrefix(level, unit, text string) string {
-	if l.Journal {
+	if l.UnderSystemd {
 		return text
 	}
 	letter := strings.ToUpper(level[:1])

@@ -41,7 +41,7 @@ func TestFileSizeMatchesEtcd(t *testing.T) {
 			check("24 large", 1822720, 1740800)
 		}
 	}
-	s.Touch() // simulate the write caused by the alarm
+	s.MarkDirty() // simulate the write caused by the alarm
 	s.Commit()
 	check("28 large", 2027520, 1900544)
 	s.Defragment()
@@ -68,7 +68,7 @@ func TestLargeValuesAreCopied(t *testing.T) {
 		s.Commit()
 		require.Equal(t, measured, [...]int64{s.Size(), s.SizeInUse()})
 	}
-	s.Touch()
+	s.MarkDirty()
 	s.Commit()
 	require.Equal(t, [...]int64{1224704, 618496}, [...]int64{s.Size(), s.SizeInUse()})
 }

@@ -8,31 +8,31 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// change records that kv replaced prev, which is nil for a new key. If kv.Version is 0, the key was deleted.
-type change struct {
+// keyChange records that kv replaced prev, which is nil for a new key. If kv.Version is 0, the key was deleted.
+type keyChange struct {
 	kv   *KeyValue
 	prev *KeyValue
 }
 
-func (c *change) revision() int64 { return c.kv.ModRevision }
-func (c *change) isDelete() bool  { return c.kv.Version == 0 }
+func (c *keyChange) revision() int64 { return c.kv.ModRevision }
+func (c *keyChange) isDelete() bool  { return c.kv.Version == 0 }
 
 // freedBytes returns how many bytes of the database become unused when the change is compacted.
-func (c *change) freedBytes() (size int64) {
+func (c *keyChange) freedBytes() (size int64) {
 	if c.prev != nil {
-		size = leafShare(elementSize(c.prev))
+		size = leafBytesPerVersion(elementSize(c.prev))
 	}
 	if c.isDelete() {
-		size += leafShare(elementSize(c.kv))
+		size += leafBytesPerVersion(elementSize(c.kv))
 	}
 	return size
 }
 
 // event returns the watch event for the change, with the previous version of the key if withPrev is set.
-func (c *change) event(withPrev bool) Event {
+func (c *keyChange) event(withPrev bool) Event {
 	e := Event{Kv: c.kv}
 	if c.isDelete() {
-		e.Type = Delete
+		e.Type = EventDelete
 	}
 	if withPrev {
 		e.PrevKv = c.prev
@@ -40,54 +40,54 @@ func (c *change) event(withPrev bool) Event {
 	return e
 }
 
-// tree maps each existing key to its latest version.
-type tree = btree.Map[string, *KeyValue]
+// keyIndexTree maps each existing key to its latest version.
+type keyIndexTree = btree.Map[string, *KeyValue]
 
 // treeDegree is the degree of the B-tree, as in etcd's own index (server/storage/mvcc/index.go, v3.6).
 const treeDegree = 32
 
 // history holds the content of a store: the latest version of every key, and all changes since the last compaction.
 type history struct {
-	latest  *tree
-	changes []change // in revision order; append-only, so that snapshots can share the slice
-	shared  *SharedHistory
+	latestVersions *keyIndexTree
+	changes        []keyChange // in revision order; append-only, so that snapshots can share the slice
+	shared         *SharedHistory
 }
 
 func newHistory(shared *SharedHistory) *history {
-	return &history{latest: btree.NewMap[string, *KeyValue](treeDegree), shared: shared}
+	return &history{latestVersions: btree.NewMap[string, *KeyValue](treeDegree), shared: shared}
 }
 
 // clone returns an independent copy of the history. It takes constant time, because both parts are copied on write.
 func (h *history) clone() *history {
-	return &history{latest: h.latest.Copy(), changes: slices.Clip(h.changes), shared: h.shared}
+	return &history{latestVersions: h.latestVersions.Copy(), changes: slices.Clip(h.changes), shared: h.shared}
 }
 
 // add appends the change from prev to kv, and returns the stored version, which is equal to kv.
 func (h *history) add(kv KeyValue, prev *KeyValue) *KeyValue {
 	stored := h.shared.intern(&kv, prev)
-	h.changes = append(h.changes, change{stored, prev})
+	h.changes = append(h.changes, keyChange{stored, prev})
 	if stored.Version == 0 {
-		h.latest.Delete(stored.Name())
+		h.latestVersions.Delete(stored.Name())
 	} else {
-		h.latest.Set(stored.Name(), stored)
+		h.latestVersions.Set(stored.Name(), stored)
 	}
 	return stored
 }
 
 // get returns the latest version of a key, or nil if the key does not exist.
 func (h *history) get(key string) *KeyValue {
-	kv, _ := h.latest.Get(key)
+	kv, _ := h.latestVersions.Get(key)
 	return kv
 }
 
 // changesFrom returns the changes of the given revision and all later ones. The caller must not modify them.
-func (h *history) changesFrom(revision int64) []change {
+func (h *history) changesFrom(revision int64) []keyChange {
 	first := sort.Search(len(h.changes), func(i int) bool { return h.changes[i].revision() >= revision })
 	return h.changes[first:]
 }
 
 // each calls fn for each change of the given revision and all later ones, in order.
-func (h *history) each(revision int64, fn func(*change)) {
+func (h *history) each(revision int64, fn func(*keyChange)) {
 	changes := h.changesFrom(revision)
 	for i := range changes {
 		fn(&changes[i])
@@ -110,26 +110,26 @@ func (h *history) compact(revision int64) (freed int64, dropped int) {
 // nearly the same time, so each can reuse what the fastest one has allocated. No information passes between stores: a
 // store only gets back a value that is equal to the one it computed itself.
 type SharedHistory struct {
-	recent [recentRevisions]recentChange // indexed by revision modulo recentRevisions
+	recent [sharedRevisionWindow]recentChange // indexed by revision modulo sharedRevisionWindow
 }
 
 // recentChange is the last change that a store made at some revision, with its cached watch events.
 type recentChange struct {
-	change            change
+	change            keyChange
 	eventsWithoutPrev []Event
 	eventsWithPrev    []Event
 }
 
-// recentRevisions is how far a member may lag and still share versions. A heuristic: large clusters write a few hundred
+// sharedRevisionWindow is how far a member may lag and still share versions. A heuristic: large clusters write a few hundred
 // revisions per second, and healthy members are less than a second apart.
-const recentRevisions = 256
+const sharedRevisionWindow = 256
 
 // NewSharedHistory returns an empty Versions for the members of one simulation.
 func NewSharedHistory() *SharedHistory { return &SharedHistory{} }
 
 // intern returns a version equal to kv: the one that another store has recently created, or else a new one.
 func (v *SharedHistory) intern(kv, prev *KeyValue) *KeyValue {
-	recent := &v.recent[kv.ModRevision%recentRevisions]
+	recent := &v.recent[kv.ModRevision%sharedRevisionWindow]
 	if sameVersion(recent.change.kv, kv) {
 		return recent.change.kv
 	}
@@ -137,13 +137,13 @@ func (v *SharedHistory) intern(kv, prev *KeyValue) *KeyValue {
 	if kv.Version == 1 { // All versions share the key, so it must not keep the buffer of the first request alive.
 		stored.Key = bytes.Clone(kv.Key)
 	}
-	*recent = recentChange{change: change{stored, prev}}
+	*recent = recentChange{change: keyChange{stored, prev}}
 	return stored
 }
 
 // events returns the watch events for a transaction with the single change c. All watchers share the slice.
-func (v *SharedHistory) events(c *change, withPrev bool) []Event {
-	recent := &v.recent[c.revision()%recentRevisions]
+func (v *SharedHistory) events(c *keyChange, withPrev bool) []Event {
+	recent := &v.recent[c.revision()%sharedRevisionWindow]
 	if recent.change != *c {
 		*recent = recentChange{change: *c}
 	}
@@ -160,6 +160,6 @@ func (v *SharedHistory) events(c *change, withPrev bool) []Event {
 // sameVersion reports whether a and b are both non-nil and equal.
 func sameVersion(a, b *KeyValue) bool {
 	return a != nil && b != nil && a.ModRevision == b.ModRevision && a.CreateRevision == b.CreateRevision &&
-		a.Version == b.Version && a.Lease == b.Lease && a.unstored == b.unstored && bytes.Equal(a.Key, b.Key) &&
+		a.Version == b.Version && a.Lease == b.Lease && a.unstoredValueBytes == b.unstoredValueBytes && bytes.Equal(a.Key, b.Key) &&
 		bytes.Equal(a.Value, b.Value)
 }

@@ -10,10 +10,10 @@ import (
 
 // logEntry is one operation that the stores under test apply.
 type logEntry struct {
-	key     string
-	value   string // "" deletes the key
-	wide    bool   // first delete the key and all keys after it
-	compact bool   // instead of writing, compact all but the last two revisions
+	key          string
+	value        string // "" deletes the key
+	deletesRange bool   // first delete the key and all keys after it
+	compact      bool   // instead of writing, compact all but the last two revisions
 }
 
 func (e logEntry) apply(s *Store) {
@@ -23,7 +23,7 @@ func (e logEntry) apply(s *Store) {
 	}
 	txn := s.Write()
 	switch {
-	case e.wide:
+	case e.deletesRange:
 		txn.DeleteRange([]byte(e.key), []byte{0})
 		txn.Put([]byte(e.key), []byte(e.value), 0)
 	case e.value == "":
@@ -36,15 +36,15 @@ func (e logEntry) apply(s *Store) {
 
 // replica pairs a store that shares its history with an unshared twin, for comparison.
 type replica struct {
-	store, twin *Store
-	log         []logEntry
-	applied     int
+	store, unsharedStore *Store
+	log                  []logEntry
+	applied              int
 }
 
-// watchTranscript returns all events that a new watcher receives when it starts after the last compaction.
-func watchTranscript(s *Store) (text []string) {
-	w := s.Watch(WatchOptions{Key: []byte{0}, End: []byte{0}, Start: s.CompactRevision() + 1, PrevKV: true,
-		Compacted: func(int64) {}, Deliver: func(events []Event) {
+// formatWatchEvents returns all events that a new watcher receives when it starts after the last compaction.
+func formatWatchEvents(s *Store) (text []string) {
+	w := s.Watch(WatchOptions{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: s.CompactRevision() + 1, PrevKV: true,
+		OnCompacted: func(int64) {}, Deliver: func(events []Event) {
 			for _, e := range events {
 				was := "nothing"
 				if e.PrevKv != nil {
@@ -53,7 +53,7 @@ func watchTranscript(s *Store) (text []string) {
 				text = append(text, fmt.Sprint(e.Type, formatKV(e.Kv), was))
 			}
 		}})
-	s.Sync()
+	s.SyncWatchers()
 	s.Unwatch(w)
 	return text
 }
@@ -62,8 +62,8 @@ func formatKV(kv *KeyValue) string {
 	return fmt.Sprintf("%s=%s %d %d %d %d", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 }
 
-// readTranscript returns the results of Len, Get, Range and Each on the latest revision.
-func readTranscript(s *Store) (text []string) {
+// formatReadResults returns the results of Len, Get, Range and Each on the latest revision.
+func formatReadResults(s *Store) (text []string) {
 	text = append(text, fmt.Sprint(s.Len()))
 	for _, key := range testKeys {
 		if kv := s.Get([]byte(key)); kv != nil {
@@ -83,19 +83,19 @@ func readTranscript(s *Store) (text []string) {
 }
 
 func (r *replica) check(t require.TestingT) {
-	require.Equal(t, r.twin.Revision(), r.store.Revision())
-	require.Equal(t, r.twin.CompactRevision(), r.store.CompactRevision())
-	require.Equal(t, r.twin.SizeInUse(), r.store.SizeInUse())
-	for at := max(r.twin.CompactRevision(), 1); at <= r.twin.Revision(); at++ {
-		want, _, err := r.twin.HashKV(at)
+	require.Equal(t, r.unsharedStore.Revision(), r.store.Revision())
+	require.Equal(t, r.unsharedStore.CompactRevision(), r.store.CompactRevision())
+	require.Equal(t, r.unsharedStore.SizeInUse(), r.store.SizeInUse())
+	for at := max(r.unsharedStore.CompactRevision(), 1); at <= r.unsharedStore.Revision(); at++ {
+		want, _, err := r.unsharedStore.HashKV(at)
 		require.NoError(t, err)
 		got, _, err := r.store.HashKV(at)
 		require.NoError(t, err)
 		require.Equal(t, want, got, "at %d", at)
 	}
-	require.Equal(t, watchTranscript(r.twin), watchTranscript(r.store))
-	require.Equal(t, readTranscript(r.twin), readTranscript(r.store))
-	require.Equal(t, r.twin.Snapshot().Versions(), r.store.Snapshot().Versions())
+	require.Equal(t, formatWatchEvents(r.unsharedStore), formatWatchEvents(r.store))
+	require.Equal(t, formatReadResults(r.unsharedStore), formatReadResults(r.store))
+	require.Equal(t, r.unsharedStore.Snapshot().Versions(), r.store.Snapshot().Versions())
 }
 
 // Stores that share a history behave exactly like unshared stores, even when they lag, restore from a snapshot or
@@ -105,7 +105,7 @@ func TestSharedHistoriesDoNotMix(t *testing.T) {
 		shared := NewSharedHistory()
 		members := make([]*replica, 3)
 		for i := range members {
-			members[i] = &replica{store: NewShared(shared), twin: New()}
+			members[i] = &replica{store: NewShared(shared), unsharedStore: New()}
 		}
 		type saved struct {
 			store, twin *Snapshot
@@ -135,7 +135,7 @@ func TestSharedHistoriesDoNotMix(t *testing.T) {
 				r := pick(t)
 				for n := rapid.IntRange(1, 8).Draw(t, "entries"); n > 0 && r.applied < len(r.log); n-- {
 					r.log[r.applied].apply(r.store)
-					r.log[r.applied].apply(r.twin)
+					r.log[r.applied].apply(r.unsharedStore)
 					r.applied++
 				}
 				for _, other := range members {
@@ -144,7 +144,7 @@ func TestSharedHistoriesDoNotMix(t *testing.T) {
 			},
 			"save": func(t *rapid.T) {
 				r := pick(t)
-				snapshots = append(snapshots, saved{r.store.Snapshot(), r.twin.Snapshot(), r.applied, r.log})
+				snapshots = append(snapshots, saved{r.store.Snapshot(), r.unsharedStore.Snapshot(), r.applied, r.log})
 			},
 			"restore": func(t *rapid.T) {
 				if len(snapshots) == 0 {
@@ -152,7 +152,7 @@ func TestSharedHistoriesDoNotMix(t *testing.T) {
 				}
 				r, from := pick(t), rapid.SampledFrom(snapshots).Draw(t, "snapshot")
 				r.store.Restore(from.store)
-				r.twin.Restore(from.twin)
+				r.unsharedStore.Restore(from.twin)
 				r.applied, r.log = from.applied, from.log
 				r.check(t)
 			},

@@ -5,27 +5,27 @@ import "sort"
 // Lease is a time-to-live that keys can be attached to. The store knows only the granted TTL; the leader decides when a
 // lease expires.
 type Lease struct {
-	ID   int64
-	TTL  int64  // the granted TTL, in seconds
-	used bool   // a key has been attached at some point
-	low  string // the lowest key ever attached
-	high string // the highest key ever attached
+	ID         int64
+	TTL        int64  // the granted TTL, in seconds
+	everHadKey bool   // a key has been attached at some point
+	lowestKey  string // the lowest key ever attached
+	highestKey string // the highest key ever attached
 }
 
 // LeaseKeys returns the keys attached to a lease, sorted. It scans the range between the lowest and highest key ever
 // attached instead of keeping a list, because Kubernetes attaches tens of thousands of Events to leases and needs the
 // keys only on expiry.
 func (s *Store) LeaseKeys(l *Lease) (keys []string) {
-	if !l.used {
+	if !l.everHadKey {
 		return nil
 	}
-	if l.low == l.high {
-		if kv := s.history.get(l.low); kv != nil && kv.Lease == l.ID {
-			keys = append(keys, l.low)
+	if l.lowestKey == l.highestKey {
+		if kv := s.history.get(l.lowestKey); kv != nil && kv.Lease == l.ID {
+			keys = append(keys, l.lowestKey)
 		}
 		return keys
 	}
-	s.history.rangeAt(span{l.low, l.high + "\x00"}, 0).each(func(kv *KeyValue) bool {
+	s.history.rangeAt(keyRange{l.lowestKey, l.highestKey + "\x00"}, 0).each(func(kv *KeyValue) bool {
 		if kv.Lease == l.ID {
 			keys = append(keys, kv.Name())
 		}
@@ -76,11 +76,11 @@ func (l *leases) attach(id int64, key string) {
 	lease := l.byID[id]
 	switch {
 	case lease == nil:
-	case !lease.used:
-		lease.used = true
-		lease.low = key
-		lease.high = key
+	case !lease.everHadKey:
+		lease.everHadKey = true
+		lease.lowestKey = key
+		lease.highestKey = key
 	default:
-		lease.low, lease.high = min(lease.low, key), max(lease.high, key)
+		lease.lowestKey, lease.highestKey = min(lease.lowestKey, key), max(lease.highestKey, key)
 	}
 }

@@ -3,7 +3,7 @@ package mvcc
 // EachChangeSince calls fn, in order, for each change after the given revision; complete is false if some of them were
 // compacted. A deletion has Version 0. It is for observers.
 func (s *Store) EachChangeSince(revision int64, fn func(*KeyValue)) (complete bool) {
-	s.history.each(revision+1, func(c *change) { fn(c.kv) })
+	s.history.each(revision+1, func(c *keyChange) { fn(c.kv) })
 	return revision >= s.compacted
 }
 

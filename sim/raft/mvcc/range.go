@@ -7,49 +7,49 @@ import (
 
 // rangeView is a key range as it was at some revision: the latest versions, with all later changes undone.
 type rangeView struct {
-	span
-	latest *tree
-	undone map[string]pastKey // the keys in the range that have changed since the revision
+	keyRange
+	latest               *keyIndexTree
+	changedSinceRevision map[string]pastKeyState // the keys in the range that have changed since the revision
 }
 
-// pastKey is the earlier state of a key that has changed since.
-type pastKey struct {
+// pastKeyState is the earlier state of a key that has changed since.
+type pastKeyState struct {
 	kv        *KeyValue // nil if the key did not exist
 	existsNow bool
 }
 
 // rangeAt returns a view of a key range at a revision. Revision 0 means the latest.
-func (h *history) rangeAt(keys span, revision int64) rangeView {
-	v := rangeView{span: keys, latest: h.latest}
+func (h *history) rangeAt(keys keyRange, revision int64) rangeView {
+	v := rangeView{keyRange: keys, latest: h.latestVersions}
 	if revision > 0 {
-		v.undone = map[string]pastKey{}
+		v.changedSinceRevision = map[string]pastKeyState{}
 		h.each(revision+1, v.undo)
 	}
 	return v
 }
 
 // undo removes a later change from the view. It must be called for all later changes, oldest first.
-func (v rangeView) undo(c *change) {
+func (v rangeView) undo(c *keyChange) {
 	key := c.kv.Name()
 	if !v.contains(key) {
 		return
 	}
-	past, seen := v.undone[key]
+	past, seen := v.changedSinceRevision[key]
 	if !seen {
 		past.kv = c.prev
 	}
 	past.existsNow = !c.isDelete()
-	v.undone[key] = past
+	v.changedSinceRevision[key] = past
 }
 
 // count returns the number of keys in the view, without visiting those that have not changed.
 func (v rangeView) count() int {
 	n := v.latest.Len()
 	if v.end != "" {
-		n = v.rank(v.end)
+		n = v.countKeysBefore(v.end)
 	}
-	n = max(n-v.rank(v.start), 0)
-	for _, past := range v.undone { // any order: only a sum is computed
+	n = max(n-v.countKeysBefore(v.start), 0)
+	for _, past := range v.changedSinceRevision { // any order: only a sum is computed
 		switch {
 		case past.kv != nil && !past.existsNow:
 			n++
@@ -60,8 +60,8 @@ func (v rangeView) count() int {
 	return n
 }
 
-// rank returns how many existing keys sort before key.
-func (v rangeView) rank(key string) int {
+// countKeysBefore returns how many existing keys sort before key.
+func (v rangeView) countKeysBefore(key string) int {
 	return sort.Search(v.latest.Len(), func(i int) bool {
 		k, _, _ := v.latest.GetAt(i)
 		return k >= key
@@ -70,8 +70,8 @@ func (v rangeView) rank(key string) int {
 
 // each calls fn for each key of the view in order, until fn returns false.
 func (v rangeView) each(fn func(*KeyValue) bool) {
-	var deleted []string              // keys of the view that no longer exist
-	for key, past := range v.undone { // any order: the keys are sorted below
+	var deleted []string                            // keys of the view that no longer exist
+	for key, past := range v.changedSinceRevision { // any order: the keys are sorted below
 		if past.kv != nil && !past.existsNow {
 			deleted = append(deleted, key)
 		}
@@ -80,7 +80,7 @@ func (v rangeView) each(fn func(*KeyValue) bool) {
 	more := true
 	visitDeletedBefore := func(key string) {
 		for ; more && len(deleted) > 0 && (key == "" || deleted[0] < key); deleted = deleted[1:] {
-			more = fn(v.undone[deleted[0]].kv)
+			more = fn(v.changedSinceRevision[deleted[0]].kv)
 		}
 	}
 	v.latest.Ascend(v.start, func(key string, kv *KeyValue) bool {
@@ -88,7 +88,7 @@ func (v rangeView) each(fn func(*KeyValue) bool) {
 			return false
 		}
 		visitDeletedBefore(key)
-		if past, changed := v.undone[key]; changed {
+		if past, changed := v.changedSinceRevision[key]; changed {
 			kv = past.kv
 		}
 		if more && kv != nil {

@@ -31,12 +31,12 @@ func (p *Snapshot) Size() int64 { return p.size.file.totalPages * filePageSize }
 func (p *Snapshot) Revision() int64 { return p.revision }
 
 // Len returns the number of keys in the snapshot.
-func (p *Snapshot) Len() int { return p.history.latest.Len() }
+func (p *Snapshot) Len() int { return p.history.latestVersions.Len() }
 
 // Versions returns the number of key versions in the snapshot, which is what etcdutl reports as total keys.
 func (p *Snapshot) Versions() int {
-	n := p.history.latest.Len()
-	p.history.each(0, func(c *change) {
+	n := p.history.latestVersions.Len()
+	p.history.each(0, func(c *keyChange) {
 		if c.prev != nil {
 			n++
 		}
@@ -65,7 +65,7 @@ func (p *Snapshot) Each(fn func(*KeyValue)) {
 			fn(kv)
 		}
 	}
-	s.history.each(p.compacted, func(c *change) { fn(c.kv) })
+	s.history.each(p.compacted, func(c *keyChange) { fn(c.kv) })
 }
 
 // Store returns a new store with the content of the snapshot.
@@ -79,7 +79,7 @@ func (p *Snapshot) Store() *Store {
 // next Sync.
 func (s *Store) Restore(p *Snapshot) {
 	s.load(p)
-	s.hub.desync()
+	s.watchHub.markAllUnsynced()
 }
 
 func (s *Store) load(p *Snapshot) {
@@ -102,9 +102,9 @@ func (s *Store) load(p *Snapshot) {
 	}
 }
 
-// Bumped returns a copy of the snapshot with its revision increased by the given amount, and optionally with all
+// WithBumpedRevision returns a copy of the snapshot with its revision increased by the given amount, and optionally with all
 // earlier revisions marked as compacted, like etcdutl snapshot restore --bump-revision --mark-compacted.
-func (p *Snapshot) Bumped(by int64, markCompacted bool) *Snapshot {
+func (p *Snapshot) WithBumpedRevision(by int64, markCompacted bool) *Snapshot {
 	bumped := *p
 	bumped.history = p.history.clone()
 	bumped.revision += by

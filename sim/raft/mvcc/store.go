@@ -19,15 +19,15 @@ var ErrFutureRev = errors.New("mvcc: required revision is a future revision")
 // etcd keeps all versions in one index instead. Separating them keeps the tree small, makes snapshots cheap (the tree
 // is copy-on-write and the history is append-only), and reduces compaction to truncating the history.
 type Store struct {
-	history *history // the changes at or after the compaction revision
-	pending []change // the changes of the transaction in progress
+	history *history    // the changes at or after the compaction revision
+	pending []keyChange // the changes of the transaction in progress
 	// result of the last Get, cleared on any change; a transaction usually compares a key and then puts it
 	lastLookup *KeyValue
 	revision   int64
 	compacted  int64 // revision of the most recent compaction; 0 if there was none
 	size       sizeTracker
 	leases     leases
-	hub        watchHub
+	watchHub   watchHub
 	writing    bool
 	txn        Txn // the transaction in progress
 }
@@ -39,8 +39,8 @@ func New() *Store { return NewShared(NewSharedHistory()) }
 func NewShared(versions *SharedHistory) *Store {
 	s := &Store{revision: 1, history: newHistory(versions), size: sizeTracker{file: newFileModel()}}
 	s.leases.byID = map[int64]*Lease{}
-	s.hub.store = s
-	s.hub.exact = map[string]*watcherGroup{}
+	s.watchHub.store = s
+	s.watchHub.singleKeyGroups = map[string]*watcherGroup{}
 	return s
 }
 
@@ -52,7 +52,7 @@ func (s *Store) CompactRevision() int64 { return s.compacted }
 
 // Len returns the number of keys.
 func (s *Store) Len() int {
-	return s.history.latest.Len()
+	return s.history.latestVersions.Len()
 }
 
 // Get returns the latest version of a key, or nil if there is none.
@@ -65,7 +65,7 @@ func (s *Store) Get(key []byte) *KeyValue {
 
 // Each calls fn for the newest version of each key with the prefix, in order, until fn returns false.
 func (s *Store) Each(prefix string, fn func(*KeyValue) bool) {
-	s.history.rangeAt(span{prefix, prefixEnd(prefix)}, 0).each(fn)
+	s.history.rangeAt(keyRange{prefix, prefixEnd(prefix)}, 0).each(fn)
 }
 
 // RangeOptions selects the revision and limits the result of a range read.
@@ -101,7 +101,7 @@ func (s *Store) Range(key, end []byte, o RangeOptions) (kvs []*KeyValue, count i
 		}
 		return []*KeyValue{kv}, 1, nil
 	}
-	within := span{unsafeString(key), spanEnd(end)}
+	within := keyRange{unsafeString(key), toKeyRangeEnd(end)}
 	if len(end) == 0 {
 		within.end = within.start + "\x00"
 	}
@@ -161,13 +161,13 @@ func (s *Store) HashKV(revision int64) (hash uint32, at int64, err error) {
 	return hash, revision, nil
 }
 
-// span is the key range [start, end). An empty end means that the range is unbounded.
-type span struct{ start, end string }
+// keyRange is the key range [start, end). An empty end means that the range is unbounded.
+type keyRange struct{ start, end string }
 
-func (r span) contains(key string) bool { return key >= r.start && (r.end == "" || key < r.end) }
+func (r keyRange) contains(key string) bool { return key >= r.start && (r.end == "" || key < r.end) }
 
-// spanEnd converts a request's range end to a span's. etcd uses "\x00" for an unbounded range.
-func spanEnd(end []byte) string {
+// toKeyRangeEnd converts a request's range end to a span's. etcd uses "\x00" for an unbounded range.
+func toKeyRangeEnd(end []byte) string {
 	if len(end) == 1 && end[0] == 0 {
 		return ""
 	}

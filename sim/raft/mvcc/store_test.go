@@ -57,13 +57,13 @@ func TestStoreMatchesReferenceModel(t *testing.T) {
 		var last int64
 		late := false // the watcher was told that its start revision is compacted
 		watch := func(start int64) *Watcher {
-			return s.Watch(WatchOptions{Key: []byte("a"), End: []byte("b"), Start: start, PrevKV: true,
-				Compacted: func(int64) { late = true },
+			return s.Watch(WatchOptions{Key: []byte("a"), RangeEnd: []byte("b"), StartRevision: start, PrevKV: true,
+				OnCompacted: func(int64) { late = true },
 				Deliver: func(events []Event) {
 					for _, e := range events {
 						require.GreaterOrEqual(t, e.Kv.ModRevision, last)
 						last = e.Kv.ModRevision
-						if e.Type == Delete {
+						if e.Type == EventDelete {
 							delete(seen, string(e.Kv.Key))
 						} else {
 							seen[string(e.Kv.Key)] = *e.Kv
@@ -117,7 +117,7 @@ func TestStoreMatchesReferenceModel(t *testing.T) {
 				}
 			},
 			"rewatch": func(*rapid.T) {
-				next := w.next
+				next := w.nextRevision
 				s.Unwatch(w)
 				if late { // relist and watch from there, as a reflector does
 					clear(seen)
@@ -128,7 +128,7 @@ func TestStoreMatchesReferenceModel(t *testing.T) {
 				}
 				w = watch(next)
 			},
-			"sync":     func(*rapid.T) { s.Sync() },
+			"sync":     func(*rapid.T) { s.SyncWatchers() },
 			"snapshot": func(*rapid.T) { snapshots = append(snapshots, s.Snapshot()) },
 			"restart":  func(*rapid.T) { s.Restore(s.Snapshot()) },
 			"": func(t *rapid.T) {
@@ -198,20 +198,20 @@ func TestWatchFromPastRevisionGetsHistoryThenNewEvents(t *testing.T) {
 	var got []string
 	var compacted int64
 	watch := func(start int64) {
-		s.Watch(WatchOptions{Key: []byte("p/"), End: []byte("p0"), Start: start,
-			Deliver:   func(events []Event) { got = append(got, string(events[0].Kv.Key), fmt.Sprint(len(events))) },
-			Compacted: func(at int64) { compacted = at }})
+		s.Watch(WatchOptions{Key: []byte("p/"), RangeEnd: []byte("p0"), StartRevision: start,
+			Deliver:     func(events []Event) { got = append(got, string(events[0].Kv.Key), fmt.Sprint(len(events))) },
+			OnCompacted: func(at int64) { compacted = at }})
 	}
 	watch(4)
 	put("q")
 	put("p/x")
 	assert.Empty(t, got, "not synced yet")
-	s.Sync()
+	s.SyncWatchers()
 	put("p/y")
 	assert.Equal(t, []string{"p/2", "4", "p/y", "1"}, got)
 	require.NoError(t, s.Compact(6))
 	watch(5)
-	s.Sync()
+	s.SyncWatchers()
 	assert.EqualValues(t, 6, compacted)
 	assert.Equal(t, 1, s.Watchers())
 }
@@ -220,9 +220,9 @@ func TestIntervalsFindExactlyTheSpansThatContainAKey(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var tree intervalIndex
 		text := rapid.StringOfN(rapid.RuneFrom([]rune("abc")), 0, 3, -1)
-		spans := map[span]bool{}
+		spans := map[keyRange]bool{}
 		for range rapid.IntRange(0, 20).Draw(t, "spans") {
-			s := span{text.Draw(t, "start"), text.Draw(t, "end")}
+			s := keyRange{text.Draw(t, "start"), text.Draw(t, "end")}
 			if s.end != "" && s.end <= s.start {
 				continue
 			}
@@ -230,15 +230,15 @@ func TestIntervalsFindExactlyTheSpansThatContainAKey(t *testing.T) {
 			spans[s] = true
 		}
 		key := text.Draw(t, "key")
-		want := map[span]bool{}
+		want := map[keyRange]bool{}
 		for s := range spans {
 			if s.contains(key) {
 				want[s] = true
 			}
 		}
-		got := map[span]bool{}
-		for _, g := range tree.stab(key) {
-			got[g.span] = true
+		got := map[keyRange]bool{}
+		for _, g := range tree.groupsContaining(key) {
+			got[g.keyRange] = true
 		}
 		require.Equal(t, want, got)
 	})
@@ -266,7 +266,7 @@ func BenchmarkPutWithManyWatchers(b *testing.B) {
 	s := New()
 	for i := range 200 {
 		prefix := fmt.Sprintf("/registry/%02d/", i/3)
-		s.Watch(WatchOptions{Key: []byte(prefix), End: []byte(prefixEnd(prefix)), PrevKV: true, Deliver: func([]Event) {}})
+		s.Watch(WatchOptions{Key: []byte(prefix), RangeEnd: []byte(prefixEnd(prefix)), PrevKV: true, Deliver: func([]Event) {}})
 	}
 	value := make([]byte, 500)
 	keys := make([][]byte, 10000)

@@ -44,13 +44,13 @@ func (t *Txn) Range(key, end []byte, o RangeOptions) ([]*KeyValue, int64, error)
 // Put writes a key and returns its previous version, or nil if there was none. The store retains key and value, so the
 // caller must not modify them.
 func (t *Txn) Put(key, value []byte, lease int64) (prev *KeyValue) {
-	return t.PutPadded(key, value, 0, lease)
+	return t.PutWithUnstoredBytes(key, value, 0, lease)
 }
 
-// PutPadded is like Put, but the database size grows as if the value had unstored additional bytes.
-func (t *Txn) PutPadded(key, value []byte, unstored, lease int64) (prev *KeyValue) {
+// PutWithUnstoredBytes is like Put, but the database size grows as if the value had unstored additional bytes.
+func (t *Txn) PutWithUnstoredBytes(key, value []byte, unstored, lease int64) (prev *KeyValue) {
 	s := t.store
-	next := KeyValue{Key: key, Value: value, ModRevision: s.revision + 1, Lease: lease, unstored: unstored}
+	next := KeyValue{Key: key, Value: value, ModRevision: s.revision + 1, Lease: lease, unstoredValueBytes: unstored}
 	prev = s.Get(key)
 	if prev != nil {
 		next.Key = prev.Key // all versions and the tree share one copy of the key
@@ -58,18 +58,18 @@ func (t *Txn) PutPadded(key, value []byte, unstored, lease int64) (prev *KeyValu
 	} else {
 		next.CreateRevision, next.Version = next.ModRevision, 1
 	}
-	kv := s.record(next, prev)
+	kv := s.recordChange(next, prev)
 	if lease != 0 && (prev == nil || prev.Lease != lease) {
 		s.leases.attach(lease, unsafeString(kv.Key))
 	}
 	return prev
 }
 
-// record adds a change to the history and returns its version.
-func (s *Store) record(next KeyValue, prev *KeyValue) *KeyValue {
+// recordChange adds a change to the history and returns its version.
+func (s *Store) recordChange(next KeyValue, prev *KeyValue) *KeyValue {
 	kv := s.history.add(next, prev)
 	s.lastLookup = nil
-	s.pending = append(s.pending, change{kv, prev})
+	s.pending = append(s.pending, keyChange{kv, prev})
 	s.size.add(kv)
 	return kv
 }
@@ -79,7 +79,7 @@ func (t *Txn) DeleteRange(key, end []byte) (deleted []*KeyValue) {
 	s := t.store
 	deleted, _, _ = s.Range(key, end, RangeOptions{})
 	for _, prev := range deleted {
-		s.record(KeyValue{Key: prev.Key, ModRevision: s.revision + 1}, prev)
+		s.recordChange(KeyValue{Key: prev.Key, ModRevision: s.revision + 1}, prev)
 	}
 	return deleted
 }
@@ -92,7 +92,7 @@ func (t *Txn) End() {
 		return
 	}
 	s.revision++
-	s.hub.notify(s.pending)
+	s.watchHub.notify(s.pending)
 	clear(s.pending)
 	s.pending = s.pending[:0]
 }

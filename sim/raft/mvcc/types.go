@@ -9,7 +9,7 @@ type KeyValue struct {
 	Version        int64
 	Lease          int64
 
-	unstored int64 // bytes that count toward the size but are not stored; see Txn.PutPadded
+	unstoredValueBytes int64 // bytes that count toward the size but are not stored; see Txn.PutWithUnstoredBytes
 }
 
 // WithValue returns a copy of kv that has the given value.
@@ -18,8 +18,8 @@ func (kv KeyValue) WithValue(value []byte) *KeyValue {
 	return &kv
 }
 
-// Unstored returns how many additional bytes of the value count toward the database size without being stored.
-func (kv *KeyValue) Unstored() int64 { return kv.unstored }
+// UnstoredValueBytes returns how many additional bytes of the value count toward the database size without being stored.
+func (kv *KeyValue) UnstoredValueBytes() int64 { return kv.unstoredValueBytes }
 
 // Name returns the key as a string, without copying it.
 func (kv *KeyValue) Name() string { return unsafeString(kv.Key) }
@@ -29,13 +29,13 @@ type EventType uint8
 
 // The types of events.
 const (
-	Put EventType = iota
-	Delete
+	EventPut EventType = iota
+	EventDelete
 )
 
 // String returns etcd's name for the event type.
 func (t EventType) String() string {
-	if t == Delete {
+	if t == EventDelete {
 		return "DELETE"
 	}
 	return "PUT"
@@ -49,4 +49,4 @@ type Event struct {
 }
 
 // IsCreate reports whether the event created the key.
-func (e *Event) IsCreate() bool { return e.Type == Put && e.Kv.CreateRevision == e.Kv.ModRevision }
+func (e *Event) IsCreate() bool { return e.Type == EventPut && e.Kv.CreateRevision == e.Kv.ModRevision }

@@ -20,7 +20,7 @@ import (
 type Cluster interface {
 	Kernel() *sim.Kernel
 	Spec() *spec.ClusterSpec
-	World() truth.World
+	World() truth.ActualClusterState
 	// Machine returns the named machine, or nil if it does not exist.
 	Machine(name string) *hardware.Machine
 	Faults() Faults
@@ -38,25 +38,25 @@ type MachineServices interface {
 	// Containerd returns the container runtime of a machine, nil where none is installed.
 	Containerd(machine string) *containerd.Runtime
 	// Registry returns the image registry that the container runtimes pull from.
-	Registry() *containerd.Registry
-	// Rules returns the rules that kube-proxy has programmed on a machine, or nil if the machine has no kube-proxy.
-	Rules(machine string) *kubeproxy.Table
+	Registry() *containerd.ImageRegistry
+	// KubeProxyRules returns the rules that kube-proxy has programmed on a machine, or nil if the machine has no kube-proxy.
+	KubeProxyRules(machine string) *kubeproxy.Table
 	// Capacity returns the CPU, memory and disk capacity of the named machine, which must exist.
 	Capacity(machine string) corev1.ResourceList
 }
 
-// Awaiter is implemented by a Cluster that can evaluate conditions against its true state.
-type Awaiter interface {
+// ConditionWaiter is implemented by a Cluster that can evaluate conditions against its true state.
+type ConditionWaiter interface {
 	// Await blocks process p until a CEL condition, written as in scenarios, holds. It returns an error if the condition
 	// is invalid.
 	Await(p *sim.Proc, condition string) error
 }
 
-// Supervisor is implemented by a Cluster that restricts which faults its shells may inject, and that tracks background
+// ShellSupervisor is implemented by a Cluster that restricts which faults its shells may inject, and that tracks background
 // jobs so that they do not outlive their shell.
-type Supervisor interface {
-	// Allows reports whether the given verb of the fault command is permitted.
-	Allows(fault string) bool
+type ShellSupervisor interface {
+	// AllowsFault reports whether the given verb of the fault command is permitted.
+	AllowsFault(fault string) bool
 	// Started is called whenever a shell starts a background job.
 	Started(job *hardware.Process)
 }
@@ -70,11 +70,11 @@ type Faults interface {
 	Start(machine string) error // powers the machine on
 	Reboot(machine string, away time.Duration) error
 	FinishReboots() // ends all reboots in progress by starting their machines now
-	// EndTime returns when the last reboot or pause ends, or a time in the past if none is in progress.
-	EndTime() sim.Time
+	// LastFaultEndTime returns when the last reboot or pause ends, or a time in the past if none is in progress.
+	LastFaultEndTime() sim.Time
 	// Victims maps each moving target, such as etcd/leader, to the machines that faults have hit under that name. The
 	// fault command updates the map.
-	Victims() map[string][]truth.Victim
+	Victims() map[string][]truth.FaultedMachine
 
 	Kill(component, machine string) error // sends SIGKILL to the component's process
 	KillPod(namespace, name string) error // crashes the pod's containers
@@ -89,7 +89,7 @@ type Faults interface {
 	DropLink(a, b string, perMillion int64) error
 
 	// Inject causes a fault that only changes the hardware of one machine, which may be powered off.
-	Inject(machine string, fault hardware.Injection) error
+	Inject(machine string, fault hardware.FaultInjection) error
 	LoseDisk(machine string) error
 	SkewClock(machine string, d time.Duration) error
 

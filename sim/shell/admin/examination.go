@@ -10,22 +10,22 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Examination is the view of a cluster used by the shells that grade an examinee's work. These shells always run ksim's
+// ExamGradingView is the view of a cluster used by the shells that grade an examinee's work. These shells always run ksim's
 // built-in programs, even if a file of the same name exists on the machine, and they ignore the namespace of the
 // kubeconfig context.
-type Examination struct {
+type ExamGradingView struct {
 	Cluster
-	Awaiter
+	ConditionWaiter
 	// ExaminerMachine is the examiner's own machine, which the examinee cannot access.
 	ExaminerMachine *hardware.Machine
-	// Scripts holds the script files on the cluster's machines as they were before the examinee could change them, keyed
+	// OriginalScripts holds the script files on the cluster's machines as they were before the examinee could change them, keyed
 	// by machine and path.
-	Scripts map[string]map[string]program.Script
+	OriginalScripts map[string]map[string]program.Script
 }
 
 // Machine returns the named machine, which may be the examiner's own.
-func (e *Examination) Machine(name string) *hardware.Machine {
-	if name == spec.ExaminerName {
+func (e *ExamGradingView) Machine(name string) *hardware.Machine {
+	if name == spec.GradingMachineName {
 		return e.ExaminerMachine
 	}
 	return e.Cluster.Machine(name)
@@ -34,9 +34,9 @@ func (e *Examination) Machine(name string) *hardware.Machine {
 // Client creates an API client. On the examiner's machine, its credentials are always valid: if the cluster's CA is
 // replaced, the examiner gets new ones like any administrator. A server whose clock is outside the CA's validity period
 // still rejects the examiner, as it rejects every certificate.
-func (e *Examination) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
+func (e *ExamGradingView) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
 	if p.Machine() == e.ExaminerMachine {
-		config.Authority, config.Expires = controlplane.AnyAuthority, math.MaxInt64
+		config.Authority, config.Expires = controlplane.TrustAnyCA, math.MaxInt64
 	}
 	return e.Cluster.Client(p, config)
 }

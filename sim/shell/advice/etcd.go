@@ -16,10 +16,10 @@ import (
 // EtcdCall is an invocation of etcdctl, etcdutl or etcd. Its methods suggest a command line that corrects all known
 // mistakes at once, so that a single suggestion is enough.
 type EtcdCall struct {
-	Cluster Cluster
-	Env     *program.Environment
-	Args    []string // Args[0] is the program
-	Minor   int      // the minor version of etcd, such as 6 for v3.6
+	Cluster          Cluster
+	Env              *program.Environment
+	Args             []string // Args[0] is the program
+	EtcdMinorVersion int      // the minor version of etcd, such as 6 for v3.6
 }
 
 // certificateFlags pairs each TLS flag of etcdctl with the etcd flag that names a suitable file. In both kubeadm and
@@ -30,7 +30,7 @@ func certificateFlags() [][2]string {
 
 // etcdctlCommand returns the command prefix that runs etcdctl with the v3 API, which is the default since v3.4.
 func (e EtcdCall) etcdctlCommand() string {
-	if e.Minor < 4 || e.Minor < 6 && e.Env.Lookup("ETCDCTL_API") == "2" {
+	if e.EtcdMinorVersion < 4 || e.EtcdMinorVersion < 6 && e.Env.Lookup("ETCDCTL_API") == "2" {
 		return "ETCDCTL_API=3 etcdctl"
 	}
 	return "etcdctl"
@@ -62,9 +62,9 @@ func cutFlag(args []string, name string) (value string, rest []string) {
 	return value, rest
 }
 
-// serverFlag returns the value of a flag in the unit or manifest of etcd on a machine, or "".
-func serverFlag(m *hardware.Machine, name string) string {
-	text, err := m.Disk().ReadFile(definitionFile(m, "etcd"))
+// etcdServerFlagValue returns the value of a flag in the unit or manifest of etcd on a machine, or "".
+func etcdServerFlagValue(m *hardware.Machine, name string) string {
+	text, err := m.Disk().ReadFile(unitOrManifestFile(m, "etcd"))
 	if err != nil {
 		return ""
 	}
@@ -79,7 +79,7 @@ func serverFlag(m *hardware.Machine, name string) string {
 // certificate and key file.
 func (e EtcdCall) LacksCertificates() bool {
 	host := findHost(e.Cluster, e.Env.Machine, "etcd")
-	if host == nil || serverFlag(host, "trusted-ca-file") == "" {
+	if host == nil || etcdServerFlagValue(host, "trusted-ca-file") == "" {
 		return false
 	}
 	for _, names := range certificateFlags() {
@@ -99,9 +99,9 @@ func (e EtcdCall) LacksCertificates() bool {
 
 func envVarForFlag(flag string) string { return "ETCDCTL_" + strings.ToUpper(flag) }
 
-// Client returns advice for an etcdctl command that contacts a member and has failed for the given reason. renamed maps
+// AdviseOnClientError returns advice for an etcdctl command that contacts a member and has failed for the given reason. renamed maps
 // mistyped flags to the intended ones.
-func (e EtcdCall) Client(reason string, renamed map[string]string) program.Advice {
+func (e EtcdCall) AdviseOnClientError(reason string, renamed map[string]string) program.Advice {
 	args := e.arguments()
 	for i, arg := range args {
 		flag, _, _ := strings.Cut(arg, "=")
@@ -138,7 +138,7 @@ func (e EtcdCall) Client(reason string, renamed map[string]string) program.Advic
 		host = findHost(e.Cluster, e.Env.Machine, "etcd")
 		for _, names := range certificateFlags() {
 			_, args = cutFlag(args, names[0])
-			set(names[0], serverFlag(host, names[1]))
+			set(names[0], etcdServerFlagValue(host, names[1]))
 		}
 	}
 	command := program.CommandLine(variables) + " " + e.etcdctlCommand() + " " + program.CommandLine(append(flags, args...))
@@ -156,9 +156,9 @@ func (e EtcdCall) SnapshotVerb() string {
 	return args[at+1]
 }
 
-// Snapshot returns advice for a failed "snapshot restore" or "snapshot status". The advice is empty if the failure has
+// AdviseOnSnapshotError returns advice for a failed "snapshot restore" or "snapshot status". The advice is empty if the failure has
 // no known cause.
-func (e EtcdCall) Snapshot() program.Advice {
+func (e EtcdCall) AdviseOnSnapshotError() program.Advice {
 	verb := e.SnapshotVerb()
 	tool, toolReason := e.snapshotTool(verb)
 	args := e.arguments()
@@ -169,16 +169,16 @@ func (e EtcdCall) Snapshot() program.Advice {
 	}
 	var membershipReason, commentReason string
 	if verb == "restore" {
-		args, membershipReason = e.correctMembership(args)
+		args, membershipReason = e.fixMembershipFlags(args)
 	}
 	if len(e.arguments()) < len(e.Args)-1 {
 		commentReason = "a comment cannot follow a backslash"
 	}
-	file, args := cutOperand(args)
+	file, args := cutFirstPositionalArg(args)
 	if file == "" {
 		return program.Advice{Reason: toolReason}
 	}
-	file, fileReason := e.correctFile(file)
+	file, fileReason := e.guessIntendedFile(file)
 
 	reasons := slices.DeleteFunc([]string{toolReason, commentReason, membershipReason, fileReason},
 		func(reason string) bool { return reason == "" })
@@ -195,28 +195,28 @@ func (e EtcdCall) Snapshot() program.Advice {
 // different program, reason explains why that fails.
 func (e EtcdCall) snapshotTool(verb string) (tool, reason string) {
 	tool = "etcdutl"
-	if e.Minor < 5 {
+	if e.EtcdMinorVersion < 5 {
 		tool = e.etcdctlCommand()
 	}
 	api, _ := e.Env.Getenv("ETCDCTL_API")
 	switch called := path.Base(e.Args[0]); {
 	case called == "etcd":
 		reason = "etcd is the server, which has no snapshot command"
-	case called == "etcdutl" && e.Minor < 5:
+	case called == "etcdutl" && e.EtcdMinorVersion < 5:
 		reason = "etcdutl came with etcd v3.5"
-	case called == "etcdctl" && e.Minor >= 6:
+	case called == "etcdctl" && e.EtcdMinorVersion >= 6:
 		reason = fmt.Sprintf("since etcd v3.6 only etcdutl has snapshot %s", verb)
-	case called == "etcdctl" && (api == "2" || api == "" && e.Minor < 4):
-		reason = NeedsAPI3
+	case called == "etcdctl" && (api == "2" || api == "" && e.EtcdMinorVersion < 4):
+		reason = ReasonNeedsEtcdctlAPI3
 	}
 	return tool, reason
 }
 
-// NeedsAPI3 is the reason given when an old etcdctl rejects a v3 command because it defaults to the v2 API.
-const NeedsAPI3 = "this etcdctl uses the v2 API unless ETCDCTL_API=3 is set"
+// ReasonNeedsEtcdctlAPI3 is the reason given when an old etcdctl rejects a v3 command because it defaults to the v2 API.
+const ReasonNeedsEtcdctlAPI3 = "this etcdctl uses the v2 API unless ETCDCTL_API=3 is set"
 
-// cutOperand removes the first argument that is neither a flag nor a flag's value.
-func cutOperand(args []string) (operand string, rest []string) {
+// cutFirstPositionalArg removes the first argument that is neither a flag nor a flag's value.
+func cutFirstPositionalArg(args []string) (operand string, rest []string) {
 	switches := []string{"--skip-hash-check", "--mark-compacted", "--debug"}
 	for i := 0; i < len(args); i++ {
 		if !strings.HasPrefix(args[i], "-") {
@@ -229,14 +229,14 @@ func cutOperand(args []string) (operand string, rest []string) {
 	return "", args
 }
 
-// correctFile returns the file that was probably meant, and a reason if the named one does not exist.
-func (e EtcdCall) correctFile(file string) (intended, reason string) {
+// guessIntendedFile returns the file that was probably meant, and a reason if the named one does not exist.
+func (e EtcdCall) guessIntendedFile(file string) (intended, reason string) {
 	disk := e.Env.Machine.Disk()
 	if disk.Exists(e.Env.Path(file)) {
 		return file, ""
 	}
 	dir := path.Dir(e.Env.Path(file))
-	snapshots := slices.DeleteFunc(disk.Entries(dir), func(name string) bool {
+	snapshots := slices.DeleteFunc(disk.DirEntries(dir), func(name string) bool {
 		content, _ := disk.Read(path.Join(dir, name)) // ignore the error: a directory is not a snapshot
 		_, isSnapshot := content.(*raft.Database)
 		return !isSnapshot
@@ -248,10 +248,10 @@ func (e EtcdCall) correctFile(file string) (intended, reason string) {
 	return path.Join(path.Dir(file), nearest), fmt.Sprintf("the saved file is called %q", nearest)
 }
 
-// correctMembership replaces missing or inconsistent membership flags of a restore with those of the current cluster.
+// fixMembershipFlags replaces missing or inconsistent membership flags of a restore with those of the current cluster.
 // It returns a reason if the given flags were inconsistent. Without these flags, a restore creates a single-member
 // cluster, which is correct only if the original had one member.
-func (e EtcdCall) correctMembership(args []string) (corrected []string, reason string) {
+func (e EtcdCall) fixMembershipFlags(args []string) (corrected []string, reason string) {
 	name, rest := cutFlag(args, "name")
 	initialCluster, rest := cutFlag(rest, "initial-cluster")
 	peerURLs, rest := cutFlag(rest, "initial-advertise-peer-urls")

@@ -11,11 +11,11 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// MissingVersion returns advice for a version that apt could not find for the first of the named packages. The
+// ForMissingPackageVersion returns advice for a version that apt could not find for the first of the named packages. The
 // suggested command installs all of them.
-func MissingVersion(m *hardware.Machine, version string, names []string) program.Advice {
+func ForMissingPackageVersion(m *hardware.Machine, version string, names []string) program.Advice {
 	list := program.Advice{
-		Reason:  fmt.Sprintf("the repository in %s has no version %s", packages.SourceFile, version),
+		Reason:  fmt.Sprintf("the repository in %s has no version %s", packages.AptSourceListFile, version),
 		Command: "apt-cache madison " + names[0],
 	}
 	number, _, _ := strings.Cut(version, "-")
@@ -23,8 +23,8 @@ func MissingVersion(m *hardware.Machine, version string, names []string) program
 	if err != nil {
 		return list
 	}
-	installed := packages.Release(m, names[0])
-	if _, offered := offeredVersion(packages.Available(m), wanted); offered {
+	installed := packages.InstalledRelease(m, names[0])
+	if _, offered := availablePackageVersion(packages.AvailableRepositories(m), wanted); offered {
 		return program.Advice{
 			Reason:  "apt needs the package's exact version, including the revision after the dash",
 			Command: installCommand(m, wanted, names),
@@ -44,9 +44,9 @@ func MissingVersion(m *hardware.Machine, version string, names []string) program
 	return list
 }
 
-// VersionCompleted returns a note that ksim appended the package revision to versions that a real apt would not find.
+// ForAppendedPackageRevision returns a note that ksim appended the package revision to versions that a real apt would not find.
 // requests holds the completed package requests; upgrade is true for apt-get upgrade.
-func VersionCompleted(requests []string, upgrade bool) program.Advice {
+func ForAppendedPackageRevision(requests []string, upgrade bool) program.Advice {
 	reason := "a real apt would refuse this, because it needs the revision after the dash"
 	if upgrade {
 		reason += ", and with it, upgrade would take all other packages to their newest release"
@@ -54,8 +54,8 @@ func VersionCompleted(requests []string, upgrade bool) program.Advice {
 	return program.Advice{Reason: reason, Command: "apt-get install -y " + program.CommandLine(requests)}
 }
 
-// offeredVersion returns the package version of a release in the first repository that has it.
-func offeredVersion(repositories []packages.Repository, release *api.Release) (version string, found bool) {
+// availablePackageVersion returns the package version of a release in the first repository that has it.
+func availablePackageVersion(repositories []packages.Repository, release *api.Release) (version string, found bool) {
 	for _, repository := range repositories {
 		if version, found := repository.Find(strings.TrimPrefix(release.Version(), "v") + "-*"); found {
 			return version, true
@@ -69,11 +69,11 @@ func offeredVersion(repositories []packages.Repository, release *api.Release) (v
 // URL.
 func installCommand(m *hardware.Machine, release *api.Release, names []string) string {
 	prefix := ""
-	version, found := offeredVersion(packages.Available(m), release)
+	version, found := availablePackageVersion(packages.AvailableRepositories(m), release)
 	if !found {
 		repository := packages.Repository(release.Minor)
 		prefix = switchRepository(m, repository)
-		version, found = offeredVersion([]packages.Repository{repository}, release)
+		version, found = availablePackageVersion([]packages.Repository{repository}, release)
 		if prefix == "" || !found {
 			return ""
 		}
@@ -82,7 +82,7 @@ func installCommand(m *hardware.Machine, release *api.Release, names []string) s
 	for _, p := range packages.Installed(m) {
 		if slices.Contains(names, p.Name) {
 			held = held || p.Held
-			downgrade = downgrade || isNewer(packages.Release(m, p.Name), release)
+			downgrade = downgrade || isNewer(packages.InstalledRelease(m, p.Name), release)
 		}
 	}
 	command := prefix + "apt-get install -y"
@@ -105,14 +105,14 @@ func switchRepository(m *hardware.Machine, to packages.Repository) string {
 	if !to.Exists() {
 		return ""
 	}
-	sources := packages.Sources(m)
-	if slices.ContainsFunc(sources, func(s packages.Source) bool { return s.Repository == to }) {
+	sources := packages.AptSources(m)
+	if slices.ContainsFunc(sources, func(s packages.AptSource) bool { return s.Repository == to }) {
 		return update
 	}
-	text, _ := m.Disk().ReadFile(packages.SourceFile) // treat a missing file as an empty source list
+	text, _ := m.Disk().ReadFile(packages.AptSourceListFile) // treat a missing file as an empty source list
 	for _, s := range sources {
-		if s.Repository != packages.Legacy && strings.Contains(string(text), s.Address) {
-			return fmt.Sprintf("sed -i s/v1.%d/v1.%d/ %s && %s", s.Repository, to, packages.SourceFile, update)
+		if s.Repository != packages.LegacyRepository && strings.Contains(string(text), s.Address) {
+			return fmt.Sprintf("sed -i s/v1.%d/v1.%d/ %s && %s", s.Repository, to, packages.AptSourceListFile, update)
 		}
 	}
 	return ""
@@ -123,9 +123,9 @@ func isNewer(a, b *api.Release) bool {
 	return a != nil && (a.Minor > b.Minor || a.Minor == b.Minor && a.Patch > b.Patch)
 }
 
-// UpgradedTooMuch returns advice for an "apt-get upgrade PACKAGE=VERSION" that moved other packages to a later minor
+// ForUnintendedPackageUpgrade returns advice for an "apt-get upgrade PACKAGE=VERSION" that moved other packages to a later minor
 // release than the requested one. before lists those packages with their previous versions.
-func UpgradedTooMuch(before []packages.Package) program.Advice {
+func ForUnintendedPackageUpgrade(before []packages.Package) program.Advice {
 	var names, versions []string
 	for _, p := range before {
 		names = append(names, p.Name)
@@ -138,8 +138,8 @@ func UpgradedTooMuch(before []packages.Package) program.Advice {
 	}
 }
 
-// RefusedUpgrade returns advice for a "kubeadm upgrade apply TARGET" that the version skew policy rejected.
-func RefusedUpgrade(m *hardware.Machine, cluster, kubeadm, target *api.Release) program.Advice {
+// ForRefusedKubeadmUpgrade returns advice for a "kubeadm upgrade apply TARGET" that the version skew policy rejected.
+func ForRefusedKubeadmUpgrade(m *hardware.Machine, cluster, kubeadm, target *api.Release) program.Advice {
 	const apply = "kubeadm upgrade apply "
 	if !isNewer(target, cluster) {
 		a := program.Advice{Reason: "the cluster already runs " + cluster.Version(), Command: "kubeadm upgrade plan"}

@@ -26,18 +26,18 @@ func controlPlaneComponents() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 }
 
-// parkingDir is where the advice moves a manifest in order to stop its static pod.
-const parkingDir = "/etc/kubernetes"
+// disabledManifestDir is where the advice moves a manifest in order to stop its static pod.
+const disabledManifestDir = "/etc/kubernetes"
 
 func unitFile(name string) string { return path.Join(systemd.UnitDir, name+".service") }
 
 func manifestFile(name string) string { return path.Join(phases.ManifestDir, name+".yaml") }
 
-// definitionFile returns the unit file or static pod manifest of a component on a machine, or "" if it has neither. It
+// unitOrManifestFile returns the unit file or static pod manifest of a component on a machine, or "" if it has neither. It
 // also finds a manifest that has been moved to one of the usual places to stop the pod.
-func definitionFile(m *hardware.Machine, component string) string {
+func unitOrManifestFile(m *hardware.Machine, component string) string {
 	candidates := []string{unitFile(component), manifestFile(component)}
-	for _, dir := range []string{parkingDir, program.Home, "/tmp"} {
+	for _, dir := range []string{disabledManifestDir, program.HomeDir, "/tmp"} {
 		candidates = append(candidates, path.Join(dir, component+".yaml"))
 	}
 	for _, file := range candidates {
@@ -51,12 +51,12 @@ func definitionFile(m *hardware.Machine, component string) string {
 // findHost returns a machine on which the component is installed: the local machine if possible, otherwise the first
 // running one. It returns nil if there is none.
 func findHost(cluster Cluster, here *hardware.Machine, component string) *hardware.Machine {
-	if definitionFile(here, component) != "" {
+	if unitOrManifestFile(here, component) != "" {
 		return here
 	}
 	for _, described := range cluster.Spec().Machines() {
 		m := cluster.Machine(described.Name)
-		if m != nil && m.Up() && definitionFile(m, component) != "" {
+		if m != nil && m.Up() && unitOrManifestFile(m, component) != "" {
 			return m
 		}
 	}
@@ -71,10 +71,10 @@ func commandOnHost(host, here *hardware.Machine, command string) string {
 	return program.CommandLine([]string{"ssh", host.Name, command})
 }
 
-// MissingUnit returns advice for "systemctl VERB UNIT" when the machine has no such unit. The name may be mistyped, or
+// ForMissingSystemdUnit returns advice for "systemctl VERB UNIT" when the machine has no such unit. The name may be mistyped, or
 // may refer to a static pod or to a component on another machine.
-func MissingUnit(cluster Cluster, here *hardware.Machine, verb, unit string) program.Advice {
-	name := intendedUnit(here, unit)
+func ForMissingSystemdUnit(cluster Cluster, here *hardware.Machine, verb, unit string) program.Advice {
+	name := guessIntendedUnit(here, unit)
 	if name == "" {
 		return program.Advice{}
 	}
@@ -89,7 +89,7 @@ func MissingUnit(cluster Cluster, here *hardware.Machine, verb, unit string) pro
 	if name == unit {
 		a.Reason = fmt.Sprintf("%s is a unit of %s, not of %s", name, host.Name, here.Name)
 	}
-	if file := definitionFile(host, name); file != unitFile(name) {
+	if file := unitOrManifestFile(host, name); file != unitFile(name) {
 		a.Reason = fmt.Sprintf("%s is a static pod on %s, not a systemd unit, and runs while its manifest is in %s",
 			name, host.Name, path.Dir(manifestFile(name)))
 		a.Command = staticPodCommand(verb, name, file)
@@ -98,10 +98,10 @@ func MissingUnit(cluster Cluster, here *hardware.Machine, verb, unit string) pro
 	return a
 }
 
-// intendedUnit returns the control plane component or local unit that a name most likely means, or "".
-func intendedUnit(m *hardware.Machine, typed string) string {
+// guessIntendedUnit returns the control plane component or local unit that a name most likely means, or "".
+func guessIntendedUnit(m *hardware.Machine, typed string) string {
 	names := controlPlaneComponents()
-	for _, file := range m.Disk().Entries(systemd.UnitDir) {
+	for _, file := range m.Disk().DirEntries(systemd.UnitDir) {
 		if name, isService := strings.CutSuffix(file, ".service"); isService {
 			names = append(names, name)
 		}
@@ -121,7 +121,7 @@ func staticPodCommand(verb, name, manifest string) string {
 	switch verb {
 	case "stop", "disable":
 		if !parked {
-			return fmt.Sprintf("mv %s %s/", manifest, parkingDir)
+			return fmt.Sprintf("mv %s %s/", manifest, disabledManifestDir)
 		}
 	case "start", "enable":
 		if parked {
@@ -146,7 +146,7 @@ func CommandNotFound(cluster Cluster, here *hardware.Machine, args []string) pro
 	if !isUnit {
 		return program.Advice{}
 	}
-	name := intendedUnit(here, unit)
+	name := guessIntendedUnit(here, unit)
 	if name == "" {
 		return program.Advice{}
 	}
@@ -154,7 +154,7 @@ func CommandNotFound(cluster Cluster, here *hardware.Machine, args []string) pro
 	if host == nil {
 		return program.Advice{}
 	}
-	file := definitionFile(host, name)
+	file := unitOrManifestFile(host, name)
 	command := "cat " + file
 	if len(args) > 1 {
 		command = program.CommandLine([]string{"grep", "-e", args[1], file})

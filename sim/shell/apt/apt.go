@@ -67,9 +67,9 @@ func aptGet(c *call) int {
 	}
 	switch words[0] {
 	case "update":
-		return update(c)
+		return aptGetUpdate(c)
 	case "install", "upgrade":
-		return (&transaction{call: c, upgrade: words[0] == "upgrade", yes: yes, allowHeld: changeHeld, allowDowngrades: downgrades,
+		return (&transaction{call: c, upgrade: words[0] == "upgrade", assumeYes: yes, allowHeld: changeHeld, allowDowngrades: downgrades,
 			reinstall: reinstall}).run(words[1:])
 	case "list":
 		for _, p := range packages.Installed(c.Env.Machine) {
@@ -83,28 +83,28 @@ func aptGet(c *call) int {
 // transaction is one run of apt-get install or apt-get upgrade.
 type transaction struct {
 	*call
-	upgrade, yes, allowHeld, allowDowngrades, reinstall bool
+	upgrade, assumeYes, allowHeld, allowDowngrades, reinstall bool
 
 	requested                   []string // the Kubernetes packages named on the command line
 	installed                   []packages.Package
-	wanted                      []packages.Package
+	packagesToInstall           []packages.Package
 	upgraded, added, downgraded []string
-	heldChanged                 []string // held packages that would change
+	changedHeldPackages         []string // held packages that would change
 }
 
 func (g *transaction) run(requests []string) int {
 	g.installed = packages.Installed(g.Env.Machine)
 	for _, request := range requests {
-		if name, _, _ := strings.Cut(request, "="); slices.Contains(packages.Names(), name) {
+		if name, _, _ := strings.Cut(request, "="); slices.Contains(packages.KubernetesPackageNames(), name) {
 			g.requested = append(g.requested, name)
 		}
 	}
 	// Real apt does not find a version without its package revision. Course notes and scenario files often omit it and
 	// intend to change only the named packages, so ksim does that and prints the command that a real machine would need.
-	requests, completed := g.completeVersions(requests)
+	requests, completed := g.appendPackageRevisions(requests)
 	var others []packages.Package
 	if completed {
-		defer g.Advise(advice.VersionCompleted(requests, g.upgrade))
+		defer g.PrintAdvice(advice.ForAppendedPackageRevision(requests, g.upgrade))
 	} else {
 		others = g.otherUpgrades()
 	}
@@ -113,12 +113,12 @@ func (g *transaction) run(requests []string) int {
 	}
 	g.Printf("Reading package lists... Done\nBuilding dependency tree... Done\nReading state information... Done\n")
 	for _, request := range requests {
-		if status := g.plan(request); status != 0 {
+		if status := g.addPackageRequest(request); status != 0 {
 			return status
 		}
 	}
 	g.printSection("The following NEW packages will be installed:", g.added)
-	g.printSection("The following held packages will be changed:", g.heldChanged)
+	g.printSection("The following held packages will be changed:", g.changedHeldPackages)
 	g.printSection("The following packages will be upgraded:", g.upgraded)
 	g.printSection("The following packages will be DOWNGRADED:", g.downgraded)
 	g.Printf("%d upgraded, %d newly installed, ", len(g.upgraded), len(g.added))
@@ -127,28 +127,28 @@ func (g *transaction) run(requests []string) int {
 	}
 	g.Printf("0 to remove and 0 not upgraded.\n")
 	switch {
-	case len(g.heldChanged) > 0 && !g.allowHeld && g.yes:
+	case len(g.changedHeldPackages) > 0 && !g.allowHeld && g.assumeYes:
 		return g.Failf(exitFailed, "E: Held packages were changed and -y was used without --allow-change-held-packages.")
-	case len(g.downgraded) > 0 && g.yes && !g.allowDowngrades:
+	case len(g.downgraded) > 0 && g.assumeYes && !g.allowDowngrades:
 		return g.Failf(exitFailed, "E: Packages were downgraded and -y was used without --allow-downgrades.")
-	case len(g.wanted) == 0:
+	case len(g.packagesToInstall) == 0:
 		return 0
-	case (len(g.heldChanged) > 0 && !g.allowHeld || len(g.downgraded) > 0) && !g.yes && !g.confirm():
+	case (len(g.changedHeldPackages) > 0 && !g.allowHeld || len(g.downgraded) > 0) && !g.assumeYes && !g.confirm():
 		return g.Failf(1, "Abort.")
 	}
 	status := g.install()
-	if status == 0 && g.overshoots(others) {
-		g.Advise(advice.UpgradedTooMuch(others))
+	if status == 0 && g.exceedsRequestedMinor(others) {
+		g.PrintAdvice(advice.ForUnintendedPackageUpgrade(others))
 	}
 	return status
 }
 
-// completeVersions appends the package revision to each request such as kubeadm=1.13.0, if the repository has that
+// appendPackageRevisions appends the package revision to each request such as kubeadm=1.13.0, if the repository has that
 // release. It reports whether it changed any request.
-func (g *transaction) completeVersions(requests []string) (result []string, completed bool) {
+func (g *transaction) appendPackageRevisions(requests []string) (result []string, completed bool) {
 	for _, request := range requests {
 		name, version, _ := strings.Cut(request, "=")
-		if slices.Contains(packages.Names(), name) && version != "" && !strings.ContainsAny(version, "-*") {
+		if slices.Contains(packages.KubernetesPackageNames(), name) && version != "" && !strings.ContainsAny(version, "-*") {
 			if full := findVersion(g.Env.Machine, name, version+"-*"); full != "" {
 				request, completed = name+"="+full, true
 			}
@@ -173,12 +173,12 @@ func (g *transaction) otherUpgrades() []packages.Package {
 	return others
 }
 
-// overshoots reports whether the other packages ended up at a later minor release than the first requested package.
-func (g *transaction) overshoots(others []packages.Package) bool {
+// exceedsRequestedMinor reports whether the other packages ended up at a later minor release than the first requested package.
+func (g *transaction) exceedsRequestedMinor(others []packages.Package) bool {
 	if len(others) == 0 || len(g.requested) == 0 || g.findInstalled(g.requested[0]) == nil {
 		return false
 	}
-	return releaseOf(g.findInstalled(others[0].Name).Version).Minor > releaseOf(g.findInstalled(g.requested[0]).Version).Minor
+	return releaseOfPackageVersion(g.findInstalled(others[0].Name).Version).Minor > releaseOfPackageVersion(g.findInstalled(g.requested[0]).Version).Minor
 }
 
 // confirm asks the user whether to continue.
@@ -205,16 +205,16 @@ func (g *transaction) findInstalled(name string) *packages.Package {
 // preinstalledPackages are Ubuntu packages that guides install, but whose programs every simulated machine already has.
 var preinstalledPackages = []string{"apt-transport-https", "ca-certificates", "curl", "etcd-client", "gnupg", "gpg", "jq", "wget"}
 
-// plan adds one package request to the transaction. It returns a nonzero exit status if the request cannot be
+// addPackageRequest adds one package request to the transaction. It returns a nonzero exit status if the request cannot be
 // satisfied.
-func (g *transaction) plan(request string) int {
+func (g *transaction) addPackageRequest(request string) int {
 	name, version, given := strings.Cut(request, "=")
 	found := candidateVersion(g.Env.Machine, name)
 	switch {
 	case slices.Contains(preinstalledPackages, name):
 		g.Printf("%s is already the newest version.\n", name)
 		return 0
-	case !slices.Contains(packages.Names(), name):
+	case !slices.Contains(packages.KubernetesPackageNames(), name):
 		return g.Failf(exitFailed, "E: Unable to locate package %s (ksim has only kubeadm, kubelet and kubectl)", name)
 	case found == "":
 		return g.Failf(exitFailed, "E: Unable to locate package %s", name)
@@ -226,7 +226,7 @@ func (g *transaction) plan(request string) int {
 			"This may mean that the package is missing, has been obsoleted, or\n"+
 			"is only available from another source\n\n", name)
 		g.Failf(0, "E: Version '%s' for '%s' was not found", version, name)
-		g.Advise(advice.MissingVersion(g.Env.Machine, version, g.requested))
+		g.PrintAdvice(advice.ForMissingPackageVersion(g.Env.Machine, version, g.requested))
 		return exitFailed
 	}
 	now := g.findInstalled(name)
@@ -239,24 +239,24 @@ func (g *transaction) plan(request string) int {
 	case now.Version == found:
 		g.Printf("%s is already the newest version (%s).\n", name, found)
 		return 0
-	case isOlder(found, now.Version):
+	case isOlderVersion(found, now.Version):
 		g.downgraded = append(g.downgraded, name)
 	default:
 		g.upgraded = append(g.upgraded, name)
 	}
 	if now != nil && now.Held {
-		g.heldChanged = append(g.heldChanged, name)
+		g.changedHeldPackages = append(g.changedHeldPackages, name)
 	}
-	g.wanted = append(g.wanted, packages.Package{Name: name, Version: found, Held: now != nil && now.Held})
+	g.packagesToInstall = append(g.packagesToInstall, packages.Package{Name: name, Version: found, Held: now != nil && now.Held})
 	return 0
 }
 
-func isOlder(a, b string) bool {
-	x, y := releaseOf(a), releaseOf(b)
+func isOlderVersion(a, b string) bool {
+	x, y := releaseOfPackageVersion(a), releaseOfPackageVersion(b)
 	return x.Minor < y.Minor || x.Minor == y.Minor && x.Patch < y.Patch
 }
 
-func releaseOf(version string) *api.Release {
+func releaseOfPackageVersion(version string) *api.Release {
 	number, _, _ := strings.Cut(version, "-")
 	r, err := api.ParseRelease(number)
 	if err != nil {
@@ -267,8 +267,8 @@ func releaseOf(version string) *api.Release {
 
 func (g *transaction) install() int {
 	g.Proc.Sleep(downloadTime)
-	g.Printf("Fetched %d packages\n", len(g.wanted))
-	for _, p := range g.wanted {
+	g.Printf("Fetched %d packages\n", len(g.packagesToInstall))
+	for _, p := range g.packagesToInstall {
 		if now := g.findInstalled(p.Name); now != nil {
 			g.Printf("Preparing to unpack .../%s_%s_amd64.deb ...\nUnpacking %s (%s) over (%s) ...\n", p.Name, p.Version, p.Name,
 				p.Version, now.Version)
@@ -279,11 +279,11 @@ func (g *transaction) install() int {
 		}
 	}
 	g.Proc.Sleep(setupTime)
-	if packages.Store(g.Env.Machine, g.installed) != nil {
+	if packages.WriteDpkgStatus(g.Env.Machine, g.installed) != nil {
 		return g.Failf(exitFailed, "E: You don't have enough free space in /var/cache/apt/archives/.")
 	}
-	for _, p := range g.wanted {
-		packages.Unpack(g.Env.Machine, packages.UsrBin+p.Name)
+	for _, p := range g.packagesToInstall {
+		packages.WritePackagedExecutable(g.Env.Machine, packages.UsrBin+p.Name)
 		g.Printf("Setting up %s (%s) ...\n", p.Name, p.Version)
 	}
 	return 0
@@ -322,7 +322,7 @@ func aptMark(c *call) int {
 		}
 		list[i].Held = verb == "hold"
 	}
-	if packages.Store(c.Env.Machine, list) != nil {
+	if packages.WriteDpkgStatus(c.Env.Machine, list) != nil {
 		return c.Failf(exitFailed, "E: Executing dpkg failed. No space left on device?")
 	}
 	return 0

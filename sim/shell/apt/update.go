@@ -11,14 +11,14 @@ import (
 	"ksim/sim/hardware"
 )
 
-// update downloads the package lists of the machine's repositories, and removes the lists of repositories that are no
+// aptGetUpdate downloads the package lists of the machine's repositories, and removes the lists of repositories that are no
 // longer configured.
-func update(c *call) int {
+func aptGetUpdate(c *call) int {
 	c.Proc.Sleep(updateTime)
 	disk := c.Env.Machine.Disk()
 	var named, failed []string
-	for i, s := range packages.Sources(c.Env.Machine) {
-		if !s.Known {
+	for i, s := range packages.AptSources(c.Env.Machine) {
+		if !s.IsKubernetesRepo {
 			c.Failf(0, "W: The repository '%s' is not modelled by ksim, which has only those of Kubernetes", s.Address)
 			continue
 		}
@@ -30,7 +30,7 @@ func update(c *call) int {
 			c.Printf("Err:%d %s InRelease\n  403  Forbidden\n", i+1, place)
 			failed = append(failed, fmt.Sprintf("E: Failed to fetch %s/InRelease  403  Forbidden\n"+
 				"E: The repository '%s InRelease' is not signed.", s.URL(), place))
-		case s.Repository != packages.Legacy && string(key) != packages.Key:
+		case s.Repository != packages.LegacyRepository && string(key) != packages.RepositorySigningKey:
 			const why = "The following signatures couldn't be verified because the public key is not available: " +
 				"NO_PUBKEY 234654DA9A296436"
 			c.Printf("Err:%d %s InRelease\n  %s\n", i+1, place, why)
@@ -38,7 +38,7 @@ func update(c *call) int {
 				"E: The repository '%[1]s InRelease' is not signed.", place, why))
 		case disk.Exists(s.ListFile()):
 			c.Printf("Hit:%d %s InRelease\n", i+1, place)
-		case disk.WriteSync(s.ListFile(), s.List()) != nil:
+		case disk.WriteSync(s.ListFile(), s.PackageListContent()) != nil:
 			failed = append(failed, "E: Write error - write (28: No space left on device)")
 		default:
 			c.Printf("Get:%d %s InRelease\n", i+1, place)
@@ -48,7 +48,7 @@ func update(c *call) int {
 	if len(failed) > 0 {
 		return c.Failf(exitFailed, "%s", strings.Join(failed, "\n"))
 	}
-	for _, file := range disk.List(packages.ListDir) {
+	for _, file := range disk.List(packages.AptListsDir) {
 		if !slices.Contains(named, file) {
 			disk.Remove(file)
 		}
@@ -70,9 +70,9 @@ func installedVersion(m *hardware.Machine, name string) string {
 // returns "" for an unknown package.
 func candidateVersion(m *hardware.Machine, name string) string {
 	newest := installedVersion(m, name)
-	for _, repository := range packages.Available(m) {
+	for _, repository := range packages.AvailableRepositories(m) {
 		offered := repository.Versions()[0]
-		if slices.Contains(packages.Names(), name) && (newest == "" || isOlder(newest, offered)) {
+		if slices.Contains(packages.KubernetesPackageNames(), name) && (newest == "" || isOlderVersion(newest, offered)) {
 			newest = offered
 		}
 	}
@@ -82,7 +82,7 @@ func candidateVersion(m *hardware.Machine, name string) string {
 // findVersion returns the package version that matches a version request, or "" if the machine's repositories have
 // none.
 func findVersion(m *hardware.Machine, name, request string) string {
-	for _, repository := range packages.Available(m) {
+	for _, repository := range packages.AvailableRepositories(m) {
 		if version, ok := repository.Find(request); ok {
 			return version
 		}
@@ -108,17 +108,17 @@ func aptCache(c *call) int {
 		case c.Args[1] == "policy":
 			c.Printf("%s:\n  Installed: %s\n  Candidate: %s\n", name, installed, newest)
 		default:
-			madison(c, name)
+			aptCacheMadison(c, name)
 		}
 	}
 	return 0
 }
 
-// madison lists the versions of a package in the machine's repositories.
-func madison(c *call, name string) {
-	for _, repository := range packages.Available(c.Env.Machine) {
+// aptCacheMadison lists the versions of a package in the machine's repositories.
+func aptCacheMadison(c *call, name string) {
+	for _, repository := range packages.AvailableRepositories(c.Env.Machine) {
 		part := ""
-		if repository == packages.Legacy {
+		if repository == packages.LegacyRepository {
 			part = repository.Suite() + "/main amd64"
 		}
 		for _, version := range repository.Versions() {

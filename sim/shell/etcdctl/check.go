@@ -14,14 +14,14 @@ import (
 // throughput and latency. It measures the simulated disks and network, in virtual time. Leaves out: check datascale,
 // and the progress bar before it reaches 100%.
 
-// workload is a load level of check perf.
-type workload struct{ perSecond, clients int }
+// perfWorkload is a load level of check perf.
+type perfWorkload struct{ writesPerSecond, clients int }
 
-var workloads = map[string]workload{"s": {150, 50}, "small": {150, 50}, "m": {1000, 200}, "medium": {1000, 200},
+var perfWorkloads = map[string]perfWorkload{"s": {150, 50}, "small": {150, 50}, "m": {1000, 200}, "medium": {1000, 200},
 	"l": {8000, 500}, "large": {8000, 500}, "xl": {15000, 1000}, "xLarge": {15000, 1000}}
 
-// checkDuration is how long check perf generates load.
-const checkDuration = time.Minute
+// perfCheckDuration is how long check perf generates load.
+const perfCheckDuration = time.Minute
 
 func (c *invocation) checkCommand() *command {
 	check := &command{Use: "check <subcommand>", Short: "commands for checking properties of the etcd cluster"}
@@ -32,12 +32,12 @@ func (c *invocation) checkCommand() *command {
 	prefix := perf.Flags().String("prefix", "/etcdctl-check-perf/", "The prefix for writing the performance check's keys.")
 	compact := perf.Flags().Bool("auto-compact", false, "Compact storage with last revision after test is finished.")
 	defrag := perf.Flags().Bool("auto-defrag", false, "Defragment storage after test is finished.")
-	perf.Run = c.run(func(cmd *command, _ []string) error {
-		w, known := workloads[*load]
+	perf.Run = c.wrapCobraRun(func(cmd *command, _ []string) error {
+		w, known := perfWorkloads[*load]
 		if !known {
-			return exitf(exitBadFeature, "unknown load option %v", *load)
+			return exitErrorf(exitBadFeature, "unknown load option %v", *load)
 		}
-		run := &perfRun{invocation: c, workload: w, prefix: *prefix, writes: sim.NewQueue[[]byte](c.proc.Kernel())}
+		run := &perfRun{invocation: c, perfWorkload: w, prefix: *prefix, writes: sim.NewQueue[[]byte](c.proc.Kernel())}
 		if err := run.prepare(cmd); err != nil {
 			return err
 		}
@@ -50,8 +50,8 @@ func (c *invocation) checkCommand() *command {
 	scale := &command{Use: "datascale [options]",
 		Short: "Check the memory usage of holding data for different workloads on a given server endpoint.",
 		Long: "If no endpoint is provided, localhost will be used. If multiple endpoints are provided, first endpoint " +
-			"will be used.", Run: c.run(func(cmd *command, _ []string) error {
-			return exitf(exitError, "%s is not modelled by ksim: members here have no memory that could be measured",
+			"will be used.", Run: c.wrapCobraRun(func(cmd *command, _ []string) error {
+			return exitErrorf(exitError, "%s is not modelled by ksim: members here have no memory that could be measured",
 				cmd.CommandPath())
 		})}
 	scale.Flags().String("load", "s",
@@ -66,12 +66,12 @@ func (c *invocation) checkCommand() *command {
 // perfRun is the state of one run of check perf.
 type perfRun struct {
 	*invocation
-	workload
+	perfWorkload
 	prefix        string
 	spec          *clientSpec
 	clients       []*raft.Client
 	writes        *sim.Queue[[]byte] // keys waiting to be written by a client; a nil key stops one client
-	dequeued      sim.Signal         // signaled when a client takes a key from the queue
+	keyDequeued   sim.Signal         // signaled when a client takes a key from the queue
 	activeClients int                // number of clients still running
 	latencies     []time.Duration
 	errorCounts   map[string]int
@@ -82,10 +82,10 @@ type perfRun struct {
 // prepare creates the clients, each with its own connections, and checks that the key prefix is unused.
 func (r *perfRun) prepare(cmd *command) error {
 	var err error
-	if r.spec, err = r.configure(cmd); err != nil {
+	if r.spec, err = r.buildClientSpec(cmd); err != nil {
 		return err
 	}
-	for range r.workload.clients {
+	for range r.perfWorkload.clients {
 		client, err := r.connectAll(r.spec)
 		if err != nil {
 			return err
@@ -94,17 +94,17 @@ func (r *perfRun) prepare(cmd *command) error {
 	}
 	key := []byte(r.prefix)
 	request := &raft.RangeRequest{Key: key, RangeEnd: prefixEnd(key), Limit: 1}
-	left, err := r.clients[0].Range(r.proc, request, checkDuration)
+	left, err := r.clients[0].Range(r.proc, request, perfCheckDuration)
 	switch {
 	case err != nil:
 		return err
 	case len(left.Kvs) > 0:
-		return exitf(exitInvalidInput, "prefix %q has keys. Delete with 'etcdctl del --prefix %s' first", r.prefix, r.prefix)
+		return exitErrorf(exitInvalidInput, "prefix %q has keys. Delete with 'etcdctl del --prefix %s' first", r.prefix, r.prefix)
 	}
 	return nil
 }
 
-// measure issues writes for checkDuration. Slow clients apply backpressure to later writes.
+// measure issues writes for perfCheckDuration. Slow clients apply backpressure to later writes.
 func (r *perfRun) measure() {
 	began, random := r.proc.Now(), r.proc.Kernel().Rand("etcdctl check perf")
 	r.errorCounts, r.activeClients = map[string]int{}, len(r.clients)
@@ -118,11 +118,11 @@ func (r *perfRun) measure() {
 			}
 		})
 	}
-	each := time.Second / time.Duration(r.perSecond)
-	for next := began; next.Sub(began) < checkDuration; next = max(next.Add(each), r.proc.Now()) {
+	each := time.Second / time.Duration(r.writesPerSecond)
+	for next := began; next.Sub(began) < perfCheckDuration; next = max(next.Add(each), r.proc.Now()) {
 		r.proc.Sleep(next.Sub(r.proc.Now()))
 		for r.writes.Len() >= len(r.clients) {
-			r.dequeued.Wait(r.proc, sim.Forever)
+			r.keyDequeued.Wait(r.proc, sim.NoTimeout)
 		}
 		key := make([]byte, 256)
 		binary.PutVarint(key, random.Int64N(math.MaxInt64))
@@ -131,15 +131,15 @@ func (r *perfRun) measure() {
 	for range r.clients {
 		r.writes.Put(nil)
 	}
-	_, _ = done.Await(r.proc, sim.Forever)
+	_, _ = done.Await(r.proc, sim.NoTimeout)
 	r.elapsed = r.proc.Now().Sub(began)
 }
 
 // write runs one client, which writes keys from the queue until it receives nil.
 func (r *perfRun) write(p *sim.Proc, client *raft.Client) {
 	for {
-		key, _ := r.writes.Get(p, sim.Forever)
-		r.dequeued.Broadcast()
+		key, _ := r.writes.Get(p, sim.NoTimeout)
+		r.keyDequeued.Broadcast()
 		if key == nil {
 			return
 		}
@@ -204,7 +204,7 @@ func (r *perfRun) report() error {
 		}
 	}
 	rate := int(time.Duration(len(r.latencies)) * time.Second / r.elapsed)
-	say(10*rate > 9*r.perSecond, "PASS: Throughput is %d writes/s\n", "FAIL: Throughput too low: %d writes/s\n", rate+1)
+	say(10*rate > 9*r.writesPerSecond, "PASS: Throughput is %d writes/s\n", "FAIL: Throughput too low: %d writes/s\n", rate+1)
 	slowest, deviation := latencyStats(r.latencies)
 	say(slowest <= 0.5, "PASS: Slowest request took %fs\n", "Slowest request took too long: %fs\n", slowest)
 	say(deviation <= 0.1, "PASS: Stddev is %fs\n", "Stddev too high: %fs\n", deviation)

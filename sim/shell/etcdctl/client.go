@@ -28,7 +28,7 @@ type globalFlags struct {
 	dialTimeout, commandTimeout     time.Duration
 	keepAliveTime, keepAliveTimeout time.Duration
 	insecure, skipVerify            bool
-	cert, key, ca                   string
+	cert, key, caCertFile           string
 	user, password, discovery       string
 }
 
@@ -54,7 +54,7 @@ func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
 		"option should be enabled only for testing purposes)")
 	f.StringVar(&g.cert, "cert", "", "identify secure client using this TLS certificate file")
 	f.StringVar(&g.key, "key", "", "identify secure client using this TLS key file")
-	f.StringVar(&g.ca, "cacert", "", "verify certificates of TLS-enabled secure servers using this CA bundle")
+	f.StringVar(&g.caCertFile, "cacert", "", "verify certificates of TLS-enabled secure servers using this CA bundle")
 	f.StringVar(&g.user, "user", "", "username[:password] for authentication (prompt if password is not supplied)")
 	f.StringVar(&g.password, "password", "", "password for authentication (if this option is used, --user option "+
 		"shouldn't include password)")
@@ -86,7 +86,7 @@ func (c *invocation) applyEnvVars(cmd *command) error {
 			c.log("fatal", "", "flags/flag.go:86", "conflicting environment variable is shadowed by corresponding "+
 				"command-line flag (either unset environment variable or disable flag))", "environment-variable", name)
 			return &statusError{exitError, nil}
-		case name == "ETCDCTL_API" && c.minor < 6:
+		case name == "ETCDCTL_API" && c.etcdMinorVersion < 6:
 		case (name == "ETCDCTL_WATCH_KEY" || name == "ETCDCTL_WATCH_RANGE_END") && cmd.Name() == "watch":
 		default:
 			value, _ := c.Env.Getenv(name)
@@ -104,13 +104,13 @@ type clientSpec struct {
 	logger      string
 }
 
-// configure builds the client configuration from flags and environment variables, like etcdctl's clientConfigFromCmd
+// buildClientSpec builds the client configuration from flags and environment variables, like etcdctl's clientConfigFromCmd
 // and NewClientConfig.
-func (c *invocation) configure(cmd *command) (*clientSpec, error) {
+func (c *invocation) buildClientSpec(cmd *command) (*clientSpec, error) {
 	if err := c.applyEnvVars(cmd); err != nil {
 		return nil, err
 	}
-	g := &c.global
+	g := &c.globalFlags
 	if g.debug {
 		cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) {
 			c.Failf(0, "ETCDCTL_%s=%v", strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_")), f.Value)
@@ -118,26 +118,26 @@ func (c *invocation) configure(cmd *command) (*clientSpec, error) {
 	}
 	for _, f := range [...]string{"cert", "key", "cacert"} {
 		if flag := cmd.Flags().Lookup(f); flag.Changed && flag.Value.String() == "" {
-			return nil, exitf(exitBadArgs, "empty string is passed to --%s option", f)
+			return nil, exitErrorf(exitBadArgs, "empty string is passed to --%s option", f)
 		}
 	}
 	switch {
 	case g.discovery != "":
-		return nil, exitf(exitError, "--discovery-srv is not modelled by ksim")
+		return nil, exitErrorf(exitError, "--discovery-srv is not modelled by ksim")
 	case g.user != "":
-		return nil, exitf(exitError, "--user is not modelled by ksim: use only --cacert, --cert and --key")
+		return nil, exitErrorf(exitError, "--user is not modelled by ksim: use only --cacert, --cert and --key")
 	case g.password != "":
-		return nil, exitf(exitError, "--password is not modelled by ksim: use only --cacert, --cert and --key")
+		return nil, exitErrorf(exitError, "--password is not modelled by ksim: use only --cacert, --cert and --key")
 	case !slices.Contains([]string{"simple", "fields", "json", "protobuf", "table"}, g.output):
-		return nil, exitf(exitBadFeature, "unsupported output format")
+		return nil, exitErrorf(exitBadFeature, "unsupported output format")
 	}
 	s := &clientSpec{logger: "etcd-client"}
 	for _, e := range g.endpoints {
 		s.endpoints = append(s.endpoints, strings.TrimSpace(e))
 	}
 	if err := c.readCertificates(s); err != nil {
-		if c.adviceCall().LacksCertificates() {
-			c.advice = c.adviceCall().Client("etcd's own flags say where its certificates are", nil)
+		if c.toAdviceEtcdCall().LacksCertificates() {
+			c.advice = c.toAdviceEtcdCall().AdviseOnClientError("etcd's own flags say where its certificates are", nil)
 		}
 		return nil, &statusError{exitBadArgs, err}
 	}
@@ -146,8 +146,8 @@ func (c *invocation) configure(cmd *command) (*clientSpec, error) {
 
 // readCertificates loads the files given by --cacert, --cert and --key.
 func (c *invocation) readCertificates(s *clientSpec) error {
-	g, to := &c.global, &s.credentials
-	to.TLS = g.cert != "" || g.key != "" || g.ca != "" || !g.insecure || g.skipVerify
+	g, to := &c.globalFlags, &s.credentials
+	to.TLS = g.cert != "" || g.key != "" || g.caCertFile != "" || !g.insecure || g.skipVerify
 	to.SkipVerify = g.skipVerify
 	if g.cert != "" || g.key != "" {
 		if g.cert == "" || g.key == "" {
@@ -163,23 +163,23 @@ func (c *invocation) readCertificates(s *clientSpec) error {
 			return err
 		case !strings.Contains(string(key), "PRIVATE KEY"):
 			return errors.New("tls: failed to find any PEM data in key input")
-		case string(key) != string(hardware.PrivateKey(own.Subject)):
+		case string(key) != string(hardware.PrivateKeyPEM(own.Subject)):
 			return errors.New("tls: private key does not match public key")
 		}
 		to.SignedBy = own.Issuer
 	}
-	if g.ca != "" {
-		ca, err := c.readCertificate(g.ca)
+	if g.caCertFile != "" {
+		ca, err := c.readCertificate(g.caCertFile)
 		if err != nil && !errors.Is(err, hardware.ErrNoCertificate) { // a file without a certificate yields an empty CA pool
 			return err
 		}
 		to.CA = ca.Subject
 	}
 	// the examiner's certificates are always valid, as they are for the Kubernetes API
-	if c.Env.IsGrading() && !admin.IsGradingOnClusterMachine(c.Env) {
+	if c.Env.IsGradingExam() && !admin.IsGradingOnClusterMachine(c.Env) {
 		for _, authority := range [...]*string{&to.CA, &to.SignedBy} {
-			if *authority == pki.EtcdAuthority {
-				*authority = raft.AnyAuthority
+			if *authority == pki.EtcdCASubjectName {
+				*authority = raft.AnyCertAuthority
 			}
 		}
 	}
@@ -212,22 +212,22 @@ func (c *invocation) dial(s *clientSpec, endpoints ...string) *raft.Client {
 		}
 	}
 	first := strings.Join(endpoints[:min(1, len(endpoints))], "")
-	return raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, KeepAliveTime: c.global.keepAliveTime,
-		KeepAliveTimeout: c.global.keepAliveTimeout, Credentials: &credentials,
-		OnAttemptFailed: func(a raft.Attempt) { c.logAttempt(s, first, a) },
-		StrictURLs:      c.hasStrictURLs(), OnDialFailed: c.connectionFailed})
+	return raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, KeepAliveTime: c.globalFlags.keepAliveTime,
+		KeepAliveTimeout: c.globalFlags.keepAliveTimeout, Credentials: &credentials,
+		OnAttemptFailed: func(a raft.FailedAttempt) { c.logAttempt(s, first, a) },
+		StrictURLs:      c.rejectsBracketedIPv4(), OnDialFailed: c.connectionFailed})
 }
 
-// hasStrictURLs reports whether this release was built with Go 1.24.8 or later, whose URL parser refuses brackets
+// rejectsBracketedIPv4 reports whether this release was built with Go 1.24.8 or later, whose URL parser refuses brackets
 // around an IPv4 address (.go-version of etcd v3.5.24 and v3.6.6).
-func (c *invocation) hasStrictURLs() bool {
+func (c *invocation) rejectsBracketedIPv4() bool {
 	patch, _ := strconv.Atoi(c.version[strings.LastIndex(c.version, ".")+1:]) // cannot fail: all versions have the form 3.N.P
-	return c.minor > 6 || c.minor == 6 && patch >= 6 || c.minor == 5 && patch >= 24
+	return c.etcdMinorVersion > 6 || c.etcdMinorVersion == 6 && patch >= 6 || c.etcdMinorVersion == 5 && patch >= 24
 }
 
 // connect creates a client from the command's flags.
 func (c *invocation) connect(cmd *command) (*raft.Client, error) {
-	s, err := c.configure(cmd)
+	s, err := c.buildClientSpec(cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -242,10 +242,10 @@ func (c *invocation) connectAll(s *clientSpec) (*raft.Client, error) {
 
 // waitConnected waits for a connection, as clientv3.New did up to v3.3. For later versions it returns immediately.
 func (c *invocation) waitConnected(p *sim.Proc, client *raft.Client) error {
-	if c.minor >= 4 {
+	if c.etcdMinorVersion >= 4 {
 		return nil
 	}
-	if err := client.WaitConnected(p, c.global.dialTimeout); err != nil {
+	if err := client.WaitConnected(p, c.globalFlags.dialTimeout); err != nil {
 		if refused := client.DialError(); refused != nil {
 			err = refused
 		}
@@ -273,4 +273,4 @@ func sendRequest[R any](c *invocation, client *raft.Client, request any, timeout
 }
 
 // noTimeout is the timeout of requests to which --command-timeout does not apply.
-const noTimeout = time.Duration(sim.Forever)
+const noTimeout = time.Duration(sim.NoTimeout)

@@ -19,15 +19,15 @@ func (c *invocation) endpointCommand() *command {
 	cluster := cmd.PersistentFlags().Bool("cluster", false, "use all endpoints from the cluster member list")
 	hash := &command{Use: "hashkv", Short: "Prints the KV history hash for each endpoint in --endpoints"}
 	revision := hash.PersistentFlags().Int64("rev", 0, "maximum revision to hash (default: latest revision)")
-	hash.Run = c.run(func(cmd *command, _ []string) error { return c.endpointHash(cmd, *cluster, *revision) })
+	hash.Run = c.wrapCobraRun(func(cmd *command, _ []string) error { return c.endpointHash(cmd, *cluster, *revision) })
 	cmd.AddCommand(hash,
 		&command{Use: "health", Short: "Checks the healthiness of endpoints specified in `--endpoints` flag",
-			Run: c.run(func(cmd *command, _ []string) error { return c.endpointHealth(cmd, *cluster) })},
+			Run: c.wrapCobraRun(func(cmd *command, _ []string) error { return c.endpointHealth(cmd, *cluster) })},
 		&command{Use: "status", Short: "Prints out the status of endpoints specified in `--endpoints` flag",
 			Long: `When --write-out is set to simple, this command prints out comma-separated status lists for each endpoint.
 The items in the lists are endpoint, ID, version, db size, is leader, is learner, raft term, raft index, ` +
 				"raft applied index, errors.\n",
-			Run: c.run(func(cmd *command, _ []string) error { return c.endpointStatus(cmd, *cluster) })})
+			Run: c.wrapCobraRun(func(cmd *command, _ []string) error { return c.endpointStatus(cmd, *cluster) })})
 	return cmd
 }
 
@@ -39,8 +39,8 @@ func (c *invocation) endpoints(s *clientSpec, cluster bool) ([]string, error) {
 	}
 	client := c.dial(s, s.endpoints...)
 	defer client.Close()
-	r, err := sendRequest[*raft.MemberListResponse](c, client, &raft.MemberListRequest{Linearizable: c.minor >= 5},
-		c.global.commandTimeout)
+	r, err := sendRequest[*raft.MemberListResponse](c, client, &raft.MemberListRequest{Linearizable: c.etcdMinorVersion >= 5},
+		c.globalFlags.commandTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("failed to fetch endpoints from etcd cluster member list: %w", err)
 	}
@@ -55,7 +55,7 @@ func (c *invocation) endpoints(s *clientSpec, cluster bool) ([]string, error) {
 // error; setupErr means that the endpoints could not be determined.
 func forEachEndpoint[R any](c *invocation, cmd *command, cluster bool, request any,
 	handle func(endpoint string, answer R, took time.Duration, err error)) (lastErr error, setupErr error) {
-	s, err := c.configure(cmd)
+	s, err := c.buildClientSpec(cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func forEachEndpoint[R any](c *invocation, cmd *command, cluster bool, request a
 	for _, endpoint := range endpoints {
 		client := c.dial(s, endpoint)
 		began := c.proc.Now()
-		r, err := sendRequest[R](c, client, request, c.global.commandTimeout)
+		r, err := sendRequest[R](c, client, request, c.globalFlags.commandTimeout)
 		client.Close()
 		if err != nil {
 			lastErr = err
@@ -77,7 +77,7 @@ func forEachEndpoint[R any](c *invocation, cmd *command, cluster bool, request a
 }
 
 func (c *invocation) endpointStatus(cmd *command, cluster bool) error {
-	list := &statusList{minor: c.minor}
+	list := &endpointStatusList{etcdMinorVersion: c.etcdMinorVersion}
 	last, err := forEachEndpoint(c, cmd, cluster, &raft.StatusRequest{},
 		func(endpoint string, r *raft.StatusResponse, _ time.Duration, err error) {
 			if err != nil {
@@ -96,7 +96,7 @@ func (c *invocation) endpointStatus(cmd *command, cluster bool) error {
 }
 
 func (c *invocation) endpointHash(cmd *command, cluster bool, revision int64) error {
-	var list hashList
+	var list endpointHashList
 	last, err := forEachEndpoint(c, cmd, cluster, &raft.HashKVRequest{Revision: revision},
 		func(endpoint string, r *raft.HashKVResponse, _ time.Duration, err error) {
 			if err != nil {
@@ -117,7 +117,7 @@ func (c *invocation) endpointHash(cmd *command, cluster bool, revision int64) er
 // endpointHealth checks all endpoints concurrently by reading a key and listing alarms. Results are printed in order of
 // arrival.
 func (c *invocation) endpointHealth(cmd *command, cluster bool) error {
-	s, err := c.configure(cmd)
+	s, err := c.buildClientSpec(cmd)
 	if err != nil {
 		return err
 	}
@@ -130,10 +130,10 @@ func (c *invocation) endpointHealth(cmd *command, cluster bool) error {
 	for _, endpoint := range endpoints {
 		c.process.Go("health", func(p *sim.Proc) { answers.Put(c.healthOf(p, s, endpoint)) })
 	}
-	var list healthList
+	var list endpointHealthList
 	sick := false
 	for range endpoints {
-		h, _ := answers.Get(c.proc, sim.Forever)
+		h, _ := answers.Get(c.proc, sim.NoTimeout)
 		list = append(list, h)
 		sick = sick || h.Error != ""
 	}
@@ -141,7 +141,7 @@ func (c *invocation) endpointHealth(cmd *command, cluster bool) error {
 		return err
 	}
 	if sick {
-		return exitf(exitError, "unhealthy cluster")
+		return exitErrorf(exitError, "unhealthy cluster")
 	}
 	return nil
 }
@@ -149,14 +149,14 @@ func (c *invocation) endpointHealth(cmd *command, cluster bool) error {
 func (c *invocation) healthOf(p *sim.Proc, s *clientSpec, endpoint string) endpointHealthResult {
 	client := c.dial(s, endpoint)
 	// the old clients among kubeadm's etcd versions; v3.3.15 already has the v3.4 client
-	if c.minor < 3 || c.version == "3.3.10" {
+	if c.etcdMinorVersion < 3 || c.version == "3.3.10" {
 		if err := c.waitConnected(p, client); err != nil {
 			return endpointHealthResult{Endpoint: endpoint, Error: err.Error(), unreachable: true}
 		}
 	}
 	began := p.Now()
-	deadline := began.Add(c.global.commandTimeout)
-	_, err := client.Range(p, &raft.RangeRequest{Key: []byte("health")}, c.global.commandTimeout)
+	deadline := began.Add(c.globalFlags.commandTimeout)
+	_, err := client.Range(p, &raft.RangeRequest{Key: []byte("health")}, c.globalFlags.commandTimeout)
 	h := endpointHealthResult{Endpoint: endpoint, Took: p.Now().Sub(began).String()}
 	if err != nil {
 		h.Error = err.Error()
@@ -186,30 +186,30 @@ type (
 
 		unreachable bool
 	}
-	healthList         []endpointHealthResult
+	endpointHealthList []endpointHealthResult
 	endpointHashResult struct {
 		endpoint string
 		*raft.HashKVResponse
 	}
-	hashList             []endpointHashResult
+	endpointHashList     []endpointHashResult
 	endpointStatusResult struct {
 		endpoint string
 		*raft.StatusResponse
 	}
-	statusList struct {
-		all   []endpointStatusResult
-		minor int
+	endpointStatusList struct {
+		all              []endpointStatusResult
+		etcdMinorVersion int
 	}
 )
 
-func (list healthList) table() (header []string, rows [][]string) {
+func (list endpointHealthList) table() (header []string, rows [][]string) {
 	for _, h := range list {
 		rows = append(rows, []string{h.Endpoint, strconv.FormatBool(h.Health), h.Took, h.Error})
 	}
 	return []string{"endpoint", "health", "took", "error"}, rows
 }
 
-func (list healthList) printSimple(c *invocation) {
+func (list endpointHealthList) printSimple(c *invocation) {
 	for _, h := range list {
 		switch {
 		case h.Error == "":
@@ -222,37 +222,37 @@ func (list healthList) printSimple(c *invocation) {
 	}
 }
 
-func (list healthList) printFields(c *invocation) {
+func (list endpointHealthList) printFields(c *invocation) {
 	for _, h := range list {
 		c.Printf("\"Endpoint\" : %q\n\"Health\" : %t\n\"Took\" : %s\n\"Error\" : %s\n\n", h.Endpoint, h.Health, h.Took,
 			h.Error)
 	}
 }
 
-func (list healthList) jsonValue() any { return list }
+func (list endpointHealthList) jsonValue() any { return list }
 
-func (list hashList) table() (header []string, rows [][]string) {
+func (list endpointHashList) table() (header []string, rows [][]string) {
 	for _, h := range list {
 		rows = append(rows, []string{h.endpoint, fmt.Sprint(h.Hash), fmt.Sprint(h.HashRevision)})
 	}
 	return []string{"endpoint", "hash", "hash_revision"}, rows
 }
 
-func (list hashList) printSimple(c *invocation) { c.printRows(list) }
+func (list endpointHashList) printSimple(c *invocation) { c.printRows(list) }
 
-func (list hashList) printFields(c *invocation) {
+func (list endpointHashList) printFields(c *invocation) {
 	for _, h := range list {
-		c.printHeaderFields(headerOf(h.Header))
+		c.printHeaderFields(toHeaderJSON(h.Header))
 		c.Printf("\"Endpoint\" : %q\n\"Hash\" : %d\n\"HashRevision\" : %d\n\n", h.endpoint, h.Hash, h.HashRevision)
 	}
 }
 
-func (list hashList) jsonValue() any {
+func (list endpointHashList) jsonValue() any {
 	type answer struct {
-		Header          header `json:"header,omitempty"`
-		Hash            uint32 `json:"hash,omitempty"`
-		CompactRevision int64  `json:"compact_revision,omitempty"`
-		HashRevision    int64  `json:"hash_revision,omitempty"`
+		Header          responseHeaderJSON `json:"header,omitempty"`
+		Hash            uint32             `json:"hash,omitempty"`
+		CompactRevision int64              `json:"compact_revision,omitempty"`
+		HashRevision    int64              `json:"hash_revision,omitempty"`
 	}
 	type entry struct {
 		Endpoint string
@@ -260,15 +260,15 @@ func (list hashList) jsonValue() any {
 	}
 	var all []entry
 	for _, h := range list {
-		all = append(all, entry{h.endpoint, answer{headerOf(h.Header), h.Hash, h.CompactRevision, h.HashRevision}})
+		all = append(all, entry{h.endpoint, answer{toHeaderJSON(h.Header), h.Hash, h.CompactRevision, h.HashRevision}})
 	}
 	return all
 }
 
-func (list *statusList) table() (header []string, rows [][]string) {
+func (list *endpointStatusList) table() (header []string, rows [][]string) {
 	columns := func(s *endpointStatusResult) (row [][2]string) {
 		add := func(since int, name string, value any) {
-			if list.minor >= since {
+			if list.etcdMinorVersion >= since {
 				row = append(row, [2]string{name, fmt.Sprint(value)})
 			}
 		}
@@ -304,46 +304,46 @@ func (list *statusList) table() (header []string, rows [][]string) {
 	return header, rows
 }
 
-func (list *statusList) printSimple(c *invocation) { c.printRows(list) }
+func (list *endpointStatusList) printSimple(c *invocation) { c.printRows(list) }
 
-func (list *statusList) printFields(c *invocation) {
+func (list *endpointStatusList) printFields(c *invocation) {
 	for _, s := range list.all {
-		c.printHeaderFields(headerOf(s.Header))
+		c.printHeaderFields(toHeaderJSON(s.Header))
 		c.Printf("\"Version\" : %q\n", s.Version)
-		if list.minor >= 6 {
+		if list.etcdMinorVersion >= 6 {
 			c.Printf("\"StorageVersion\" : %q\n", s.StorageVersion)
 		}
 		c.Printf("\"DBSize\" : %d\n", s.DBSize)
-		if list.minor >= 6 {
+		if list.etcdMinorVersion >= 6 {
 			c.Printf("\"DBSizeInUse\" : %d\n\"DBSizeQuota\" : %d\n", s.DBSizeInUse, s.DBSizeQuota)
 		}
 		c.Printf("\"Leader\" : %d\n\"IsLearner\" : %t\n\"RaftIndex\" : %d\n", s.Leader, s.IsLearner, s.RaftIndex)
-		if list.minor < 6 {
+		if list.etcdMinorVersion < 6 {
 			c.Printf("\"RaftTerm\" : %d\n", s.RaftTerm)
 		}
 		c.Printf("\"RaftAppliedIndex\" : %d\n\"Errors\" : %v\n\"Endpoint\" : %q\n", s.RaftAppliedIndex, s.Errors, s.endpoint)
-		if list.minor >= 6 {
+		if list.etcdMinorVersion >= 6 {
 			c.Printf("\"DowngradeTargetVersion\" : %q\n\"DowngradeEnabled\" : %t\n", "", false)
 		}
 		c.Printf("\n")
 	}
 }
 
-func (list *statusList) jsonValue() any {
+func (list *endpointStatusList) jsonValue() any {
 	type answer struct {
-		Header         header    `json:"header,omitempty"`
-		Version        string    `json:"version,omitempty"`
-		DBSize         int64     `json:"dbSize,omitempty"`
-		Leader         uint64    `json:"leader,omitempty"`
-		RaftIndex      uint64    `json:"raftIndex,omitempty"`
-		RaftTerm       uint64    `json:"raftTerm,omitempty"`
-		RaftApplied    uint64    `json:"raftAppliedIndex,omitempty"`
-		Errors         []string  `json:"errors,omitempty"`
-		DBSizeInUse    int64     `json:"dbSizeInUse,omitempty"`
-		IsLearner      bool      `json:"isLearner,omitempty"`
-		StorageVersion string    `json:"storageVersion,omitempty"`
-		DBSizeQuota    int64     `json:"dbSizeQuota,omitempty"`
-		Downgrade      *struct{} `json:"downgradeInfo,omitempty"`
+		Header         responseHeaderJSON `json:"header,omitempty"`
+		Version        string             `json:"version,omitempty"`
+		DBSize         int64              `json:"dbSize,omitempty"`
+		Leader         uint64             `json:"leader,omitempty"`
+		RaftIndex      uint64             `json:"raftIndex,omitempty"`
+		RaftTerm       uint64             `json:"raftTerm,omitempty"`
+		RaftApplied    uint64             `json:"raftAppliedIndex,omitempty"`
+		Errors         []string           `json:"errors,omitempty"`
+		DBSizeInUse    int64              `json:"dbSizeInUse,omitempty"`
+		IsLearner      bool               `json:"isLearner,omitempty"`
+		StorageVersion string             `json:"storageVersion,omitempty"`
+		DBSizeQuota    int64              `json:"dbSizeQuota,omitempty"`
+		Downgrade      *struct{}          `json:"downgradeInfo,omitempty"`
 	}
 	type entry struct {
 		Endpoint string
@@ -351,9 +351,9 @@ func (list *statusList) jsonValue() any {
 	}
 	var all []entry
 	for _, s := range list.all {
-		a := answer{headerOf(s.Header), s.Version, s.DBSize, s.Leader, s.RaftIndex, s.RaftTerm, s.RaftAppliedIndex,
+		a := answer{toHeaderJSON(s.Header), s.Version, s.DBSize, s.Leader, s.RaftIndex, s.RaftTerm, s.RaftAppliedIndex,
 			s.Errors, s.DBSizeInUse, s.IsLearner, "", 0, nil}
-		if list.minor >= 6 {
+		if list.etcdMinorVersion >= 6 {
 			a.StorageVersion = s.StorageVersion
 			a.DBSizeQuota = s.DBSizeQuota
 			a.Downgrade = &struct{}{}

@@ -24,15 +24,15 @@ import (
 // invocation is the state of one run of etcdctl, etcdutl or etcd.
 type invocation struct {
 	*program.Call
-	proc    *sim.Proc // the Proc of the program's own process, not the shell's
-	process *hardware.Process
-	version string // the etcd version, such as 3.6.8
-	minor   int    // the minor part of version, such as 6
-	global  globalFlags
-	status  int
+	proc             *sim.Proc // the Proc of the program's own process, not the shell's
+	process          *hardware.Process
+	version          string // the etcd version, such as 3.6.8
+	etcdMinorVersion int    // the minor part of version, such as 6
+	globalFlags      globalFlags
+	status           int
 
 	advice         program.Advice // advice to print when the program exits
-	advised        bool           // the advice has been printed
+	advicePrinted  bool           // the advice has been printed
 	handshakeError error          // the error of the last connection that a member accepted but refused to serve
 	waitsForever   bool           // the command waits for a connection without a timeout
 }
@@ -55,7 +55,7 @@ type statusError struct {
 
 func (e *statusError) Error() string { return fmt.Sprint(e.err) }
 
-func exitf(status int, format string, args ...any) error {
+func exitErrorf(status int, format string, args ...any) error {
 	return &statusError{status, fmt.Errorf(format, args...)}
 }
 
@@ -67,23 +67,23 @@ const startupDelay = 40 * time.Millisecond
 func Programs() []*program.Program {
 	return []*program.Program{
 		{Name: "etcdctl", Usage: "etcdctl COMMAND ...", Help: "talk to the members of etcd",
-			Run: func(c *program.Call) int { return start(c, "etcdctl", (*invocation).etcdctl) }},
+			Run: func(c *program.Call) int { return startInvocation(c, "etcdctl", (*invocation).runEtcdctl) }},
 		{Name: "etcdutl", Usage: "etcdutl COMMAND ...", Help: "work on etcd's files, offline; from etcd v3.5 on",
-			Run: func(c *program.Call) int { return start(c, "etcdutl", (*invocation).etcdutl) }},
+			Run: func(c *program.Call) int { return startInvocation(c, "etcdutl", (*invocation).runEtcdutl) }},
 		{Name: "etcd", Usage: "etcd [FLAGS]", Help: "run an etcd member in the foreground",
-			Run: func(c *program.Call) int { return start(c, "etcd", (*invocation).etcd) }},
+			Run: func(c *program.Call) int { return startInvocation(c, "etcd", (*invocation).runEtcdServer) }},
 	}
 }
 
-func start(call *program.Call, name string, run func(*invocation) int) int {
-	release, err := api.ParseRelease(admin.Of(call.Env).Spec().Kubernetes)
+func startInvocation(call *program.Call, name string, run func(*invocation) int) int {
+	release, err := api.ParseRelease(admin.ClusterOf(call.Env).Spec().Kubernetes)
 	sim.Assert(err == nil, "a cluster of no release: %v", err)
 	c := &invocation{Call: call, version: release.EtcdVersion()}
 	if b := packages.BinaryAt(call.Env.Machine, packages.BinDir+name); b != nil && b.Name == name {
-		c.version = b.Etcd
+		c.version = b.EtcdVersion
 	}
-	c.minor, _ = strconv.Atoi(strings.Split(c.version, ".")[1]) // cannot fail: all versions have the form 3.N.P
-	if name == "etcdutl" && c.minor < 5 {
+	c.etcdMinorVersion, _ = strconv.Atoi(strings.Split(c.version, ".")[1]) // cannot fail: all versions have the form 3.N.P
+	if name == "etcdutl" && c.etcdMinorVersion < 5 {
 		call.Failf(0, "bash: etcdutl: command not found")
 		c.adviseAtExit(program.ExitNotFound)
 		return program.ExitNotFound
@@ -97,13 +97,13 @@ func start(call *program.Call, name string, run func(*invocation) int) int {
 	})
 }
 
-// etcdctl runs the etcdctl program. Up to v3.5, ETCDCTL_API selects the API version.
-func (c *invocation) etcdctl() int {
+// runEtcdctl runs the etcdctl program. Up to v3.5, ETCDCTL_API selects the API version.
+func (c *invocation) runEtcdctl() int {
 	version, set := c.Env.Getenv("ETCDCTL_API")
-	if c.minor < 6 && (version == "2" || !set && c.minor < 4) {
+	if c.etcdMinorVersion < 6 && (version == "2" || !set && c.etcdMinorVersion < 4) {
 		return c.runV2API()
 	}
-	if c.minor < 6 && set && version != "3" && version != "" {
+	if c.etcdMinorVersion < 6 && set && version != "3" && version != "" {
 		return c.Failf(exitError, "unsupported API version: %s", version)
 	}
 	return c.execute(c.rootCommand())
@@ -113,7 +113,7 @@ func (c *invocation) etcdctl() int {
 func (c *invocation) rootCommand() *command {
 	root := &command{Use: "etcdctl", Short: "A simple command line client for etcd3.",
 		SuggestFor: []string{"etcdctl"}}
-	c.global.define(root.PersistentFlags(), c.minor)
+	c.globalFlags.define(root.PersistentFlags(), c.etcdMinorVersion)
 	root.AddCommand(c.getCommand(), c.putCommand(), c.delCommand(), c.txnCommand(), c.compactionCommand(),
 		c.alarmCommand(), c.defragCommand(), c.endpointCommand(), c.moveLeaderCommand(), c.watchCommand(),
 		c.versionCommand("etcdctl"), c.leaseCommand(), c.memberCommand(), c.snapshotCommand(),
@@ -124,10 +124,11 @@ func (c *invocation) rootCommand() *command {
 	return root
 }
 
-// Complete returns completion candidates for an etcdctl command line, given the preceding words and the partial word
+// CompleteCommandLine returns completion candidates for an etcdctl command line, given the preceding words and the partial word
 // prefix.
-func Complete(before []string, prefix string) []string {
-	c := &invocation{Call: &program.Call{}, minor: 6} // use the newest release, which has the most commands and flags
+func CompleteCommandLine(before []string, prefix string) []string {
+	// use the newest release, which has the most commands and flags
+	c := &invocation{Call: &program.Call{}, etcdMinorVersion: 6}
 	cmd, _, err := c.rootCommand().Find(before)
 	if err != nil {
 		return nil
@@ -154,7 +155,7 @@ func (c *invocation) runV2API() int {
 		c.Printf("etcdctl version: %s\nAPI version: 2\n", c.version)
 		return 0
 	}
-	c.advice = c.adviceCall().Client(advice.NeedsAPI3, nil)
+	c.advice = c.toAdviceEtcdCall().AdviseOnClientError(advice.ReasonNeedsEtcdctlAPI3, nil)
 	for _, arg := range c.Args[1:] {
 		if !strings.HasPrefix(arg, "-") {
 			if arg == "snapshot" || arg == "endpoint" || arg == "del" || arg == "put" {
@@ -177,15 +178,15 @@ func (c *invocation) execute(root *command) int {
 	if err == nil {
 		return c.status
 	}
-	if c.minor < 5 { // these releases print the error a second time, after the usage
+	if c.etcdMinorVersion < 5 { // these releases print the error a second time, after the usage
 		c.reportError(err)
 	}
 	c.adviseOnUnknownFlag(cmd, err)
 	return exitError
 }
 
-// run adapts a function that returns an error to a cobra Run function that sets the exit status.
-func (c *invocation) run(fn func(cmd *command, args []string) error) func(*command, []string) {
+// wrapCobraRun adapts a function that returns an error to a cobra Run function that sets the exit status.
+func (c *invocation) wrapCobraRun(fn func(cmd *command, args []string) error) func(*command, []string) {
 	return func(cmd *command, args []string) { c.reportError(fn(cmd, args)) }
 }
 
@@ -201,7 +202,7 @@ func (c *invocation) reportError(err error) {
 	}
 	switch {
 	case err == nil:
-	case c.minor < 3:
+	case c.etcdMinorVersion < 3:
 		c.Failf(0, "Error:  %v", err) // releases before v3.3 print two spaces after "Error:"
 	default:
 		c.Failf(0, "Error: %v", err)
@@ -214,7 +215,7 @@ func (c *invocation) versionCommand(program string) *command {
 	}}
 }
 
-func (c *invocation) apiVersion() string { return fmt.Sprintf("3.%d", c.minor) }
+func (c *invocation) apiVersion() string { return fmt.Sprintf("3.%d", c.etcdMinorVersion) }
 
 // addPrefixAliases lets commands be abbreviated to any unambiguous prefix. It replaces cobra.EnablePrefixMatching,
 // which is a process-wide setting.

@@ -20,15 +20,15 @@ import (
 // Models etcdutl (go.etcd.io/etcd/etcdutl/v3: etcdutl/*_command.go, snapshot/v3_snapshot.go, v3.6). Leaves out:
 // migrate, shell completion.
 
-func (c *invocation) etcdutl() int {
+func (c *invocation) runEtcdutl() int {
 	root := &command{Use: "etcdutl", Short: "An administrative command line tool for etcd3.",
 		SuggestFor: []string{"etcdutl"}}
-	root.PersistentFlags().StringVarP(&c.global.output, "write-out", "w", "simple",
+	root.PersistentFlags().StringVarP(&c.globalFlags.output, "write-out", "w", "simple",
 		"set the output format (fields, json, protobuf, simple, table)")
 	snapshot := &command{Use: "snapshot <subcommand>", Short: "Manages etcd node snapshots"}
 	snapshot.AddCommand(c.restoreCommand(), c.statusCommand())
 	root.AddCommand(snapshot, c.offlineDefragCommand(), c.versionCommand("etcdutl"))
-	if c.minor >= 6 {
+	if c.etcdMinorVersion >= 6 {
 		root.AddCommand(c.hashKVCommand())
 	}
 	c.addUnmodeledEtcdutlCommands(root)
@@ -47,12 +47,12 @@ func (c *invocation) etcdutl() int {
 // addUnmodeledEtcdutlCommands adds stubs for the etcdutl commands that are not modeled. They appear in the help and
 // fail when run.
 func (c *invocation) addUnmodeledEtcdutlCommands(root *command) {
-	refuse := c.run(func(cmd *command, _ []string) error {
-		return exitf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
+	refuse := c.wrapCobraRun(func(cmd *command, _ []string) error {
+		return exitErrorf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
 	})
 	root.AddCommand(&command{Use: "completion [bash|zsh|fish|powershell]", Short: "Generate completion script",
 		DisableFlagsInUseLine: true, Run: refuse})
-	if c.minor < 6 {
+	if c.etcdMinorVersion < 6 {
 		return
 	}
 	migrate := &command{Use: "migrate",
@@ -69,18 +69,18 @@ func (c *invocation) statusCommand() *command {
 	return &command{Use: "status <filename>", Short: "Gets backend snapshot status of a given file", Long: `When ` +
 		`--write-out is set to simple, this command prints out comma-separated status lists for each endpoint.
 The items in the lists are hash, revision, total keys, total size.
-`, Run: c.run(func(_ *command, args []string) error {
+`, Run: c.wrapCobraRun(func(_ *command, args []string) error {
 		if len(args) != 1 {
-			return exitf(exitBadArgs, "snapshot status requires exactly one argument")
+			return exitErrorf(exitBadArgs, "snapshot status requires exactly one argument")
 		}
 		db, err := c.openDatabase(args[0], "stat")
 		if err != nil {
 			return err
 		}
-		s := &snapshotStatus{Hash: db.Hash(), Revision: db.Revision(), TotalKey: db.Records(), TotalSize: db.PagesSize(),
-			minor: c.minor}
-		if c.minor >= 6 {
-			s.TotalKey, s.Version = db.Keys(), db.Version()
+		s := &snapshotStatus{Hash: db.Hash(), Revision: db.Revision(), TotalKey: db.RecordCount(), TotalSize: db.PagesSize(),
+			etcdMinorVersion: c.etcdMinorVersion}
+		if c.etcdMinorVersion >= 6 {
+			s.TotalKey, s.Version = db.KeyCount(), db.Version()
 		}
 		return c.printResult(s)
 	})}
@@ -88,19 +88,19 @@ The items in the lists are hash, revision, total keys, total size.
 
 // snapshotStatus is the result of snapshot status.
 type snapshotStatus struct {
-	Hash      uint32 `json:"hash"`
-	Revision  int64  `json:"revision"`
-	TotalKey  int    `json:"totalKey"`
-	TotalSize int64  `json:"totalSize"`
-	Version   string `json:"version"`
-	minor     int
+	Hash             uint32 `json:"hash"`
+	Revision         int64  `json:"revision"`
+	TotalKey         int    `json:"totalKey"`
+	TotalSize        int64  `json:"totalSize"`
+	Version          string `json:"version"`
+	etcdMinorVersion int
 }
 
 func (s *snapshotStatus) table() (header []string, rows [][]string) {
 	header = []string{"hash", "revision", "total keys", "total size", "version"}
 	row := []string{fmt.Sprintf("%x", s.Hash), fmt.Sprint(s.Revision), fmt.Sprint(s.TotalKey),
 		humanize.Bytes(uint64(s.TotalSize)), s.Version}
-	if s.minor < 6 {
+	if s.etcdMinorVersion < 6 {
 		return header[:4], [][]string{row[:4]}
 	}
 	return header, [][]string{row}
@@ -111,13 +111,13 @@ func (s *snapshotStatus) printSimple(c *invocation) { c.printRows(s) }
 func (s *snapshotStatus) printFields(c *invocation) {
 	c.Printf("\"Hash\" : %d\n\"Revision\" : %d\n\"Keys\" : %d\n\"Size\" : %d\n", s.Hash, s.Revision, s.TotalKey,
 		s.TotalSize)
-	if s.minor >= 6 {
+	if s.etcdMinorVersion >= 6 {
 		c.Printf("\"Version\" : %s\n", s.Version)
 	}
 }
 
 func (s *snapshotStatus) jsonValue() any {
-	if s.minor >= 6 {
+	if s.etcdMinorVersion >= 6 {
 		return s
 	}
 	return struct {
@@ -146,7 +146,7 @@ func (c *invocation) restoreCommand() *command {
 	f.StringVar(&r.Name, "name", "default", "Human-readable name for this member")
 	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false,
 		"Ignore snapshot integrity hash value (required if copied from data directory)")
-	if c.minor >= 5 {
+	if c.etcdMinorVersion >= 5 {
 		f.Uint64("initial-memory-map-size", defaultMmapSize, "Initial memory map size of the database in bytes. It uses the default "+
 			"value if not defined or defined to 0")
 		f.Int64Var(&r.BumpRevision, "bump-revision", 0, "How much to increase the latest revision after restore")
@@ -154,12 +154,12 @@ func (c *invocation) restoreCommand() *command {
 		f.BoolVar(&r.MarkCompacted, "mark-compacted", false, "Mark the latest revision after restore as the point of "+
 			"scheduled compaction (required if --bump-revision > 0, disallowed otherwise)")
 	}
-	cmd.Run = c.run(func(_ *command, args []string) error {
+	cmd.Run = c.wrapCobraRun(func(_ *command, args []string) error {
 		if len(args) != 1 {
-			return exitf(exitBadArgs, "snapshot restore requires exactly one argument")
+			return exitErrorf(exitBadArgs, "snapshot restore requires exactly one argument")
 		}
 		if r.MarkCompacted != (r.BumpRevision > 0) {
-			return exitf(exitBadArgs, "--mark-compacted required if --revision-bump > 0")
+			return exitErrorf(exitBadArgs, "--mark-compacted required if --revision-bump > 0")
 		}
 		if r.DataDir == "" {
 			r.DataDir = r.Name + ".etcd"
@@ -169,7 +169,7 @@ func (c *invocation) restoreCommand() *command {
 			r.InitialClusterToken = "etcd-cluster"
 		}
 		err := c.restore(args[0], r)
-		if err == nil || c.minor >= 4 {
+		if err == nil || c.etcdMinorVersion >= 4 {
 			return err
 		}
 		// Up to v3.3, the exit status distinguishes invalid flags from invalid files.
@@ -205,11 +205,11 @@ func (c *invocation) restore(name string, config raft.RestoreConfig) error {
 	if err := r.Run(file); err != nil {
 		return err
 	}
-	c.proc.Sleep(time.Duration(file.Size()) * time.Second / copyBandwidth)
+	c.proc.Sleep(time.Duration(file.Size()) * time.Second / restoreBytesPerSecond)
 	db := config.DataDir + "/member/snap/db"
 	c.logDBOpened(db, defaultMmapSize)
 	trimmer := "schema/membership.go"
-	if c.minor < 6 {
+	if c.etcdMinorVersion < 6 {
 		trimmer = "membership/store.go"
 	}
 	c.logInfo(trimmer+":138", "Trimming membership information from the backend...", "")
@@ -233,9 +233,9 @@ func (c *invocation) restore(name string, config raft.RestoreConfig) error {
 	return nil
 }
 
-// copyBandwidth is the rate at which a restore copies and hashes data, in bytes per second. An estimate for an ordinary
+// restoreBytesPerSecond is the rate at which a restore copies and hashes data, in bytes per second. An estimate for an ordinary
 // disk; not measured.
-const copyBandwidth = 200 << 20
+const restoreBytesPerSecond = 200 << 20
 
 // unsignedValue wraps a flag value to reject negative numbers.
 type unsignedValue struct{ flagValue }
@@ -257,7 +257,7 @@ func (u *unsignedValue) Set(text string) error {
 
 // logInfo writes an info line in etcdutl's human-readable log format. fields is a JSON object, or "".
 func (c *invocation) logInfo(caller, message, fields string) {
-	if c.minor < 5 { // before v3.5, use etcdctl's JSON log format; before v3.4 nothing is logged
+	if c.etcdMinorVersion < 5 { // before v3.5, use etcdctl's JSON log format; before v3.4 nothing is logged
 		var more map[string]any
 		_ = json.Unmarshal([]byte(fields), &more) // ignore the error: fields may be empty
 		pairs := make([]any, 0, 2*len(more))
@@ -276,7 +276,7 @@ func (c *invocation) logInfo(caller, message, fields string) {
 
 // logDBOpened writes the lines that bbolt logs when it opens a file.
 func (c *invocation) logDBOpened(db string, size int64) {
-	if c.minor < 6 {
+	if c.etcdMinorVersion < 6 {
 		return
 	}
 	c.logDBOpening("backend/backend.go:203", db, size)
@@ -293,13 +293,13 @@ func (c *invocation) hashKVCommand() *command {
 	cmd := &command{Use: "hashkv <filename>", Short: "Prints the KV history hash of a given file",
 		Args: exactlyOneArg}
 	revision := cmd.Flags().Int64("rev", 0, "maximum revision to hash (default: latest revision)")
-	cmd.Run = c.run(func(_ *command, args []string) error {
+	cmd.Run = c.wrapCobraRun(func(_ *command, args []string) error {
 		db, err := c.openDatabase(args[0], "stat")
 		if err != nil {
 			return err
 		}
 		hash, err := db.HashKV(*revision)
-		if errors.Is(err, raft.ErrLeased) {
+		if errors.Is(err, raft.ErrKeyHasLease) {
 			c.Failf(0, "panic: %v\n\ngoroutine 1 [running]:", err)
 			return &statusError{2, nil}
 		}
@@ -337,7 +337,7 @@ func (c *invocation) offlineDefragCommand() *command {
 	cmd := &command{Use: "defrag", Short: "Defragments the storage of the etcd"}
 	dir := cmd.Flags().String("data-dir", "", "Required. Defragments a data directory not in use by etcd.")
 	_ = cmd.MarkFlagRequired("data-dir") // cannot fail: the flag is defined above
-	cmd.Run = c.run(func(*command, []string) error {
+	cmd.Run = c.wrapCobraRun(func(*command, []string) error {
 		if err := c.defragFile(*dir); err != nil {
 			return fmt.Errorf("Failed to defragment etcd data[%s] (%w)", *dir, err)
 		}
@@ -373,7 +373,7 @@ func (c *invocation) defragFile(dir string) error {
 	c.logInfo("backend/backend.go:522", "defragmenting", fmt.Sprintf(`{"path": %q, %s}`, file, before))
 	c.logDBOpening("backend/backend.go:574", file, defaultMmapSize)
 	smaller := db.Defragmented()
-	c.proc.Sleep(time.Duration(smaller.Size()) * time.Second / copyBandwidth)
+	c.proc.Sleep(time.Duration(smaller.Size()) * time.Second / restoreBytesPerSecond)
 	if err := c.Env.Machine.Disk().Write(full, smaller); err != nil {
 		return err
 	}

@@ -15,8 +15,8 @@ import (
 
 // Models get, put, del and compaction (ctlv3/command/{get,put,del,compaction}_command.go, v3.6).
 
-// operation is a get, put or del, which can be used as a command or as a line of a transaction.
-type operation struct {
+// kvOperation is a get, put or del, which can be used as a command or as a line of a transaction.
+type kvOperation struct {
 	command *command
 	request func(args []string) (raft.RequestOp, error)
 }
@@ -26,12 +26,12 @@ type operation struct {
 func parseKeyRange(args []string, prefix, fromKey bool) (key, end []byte, err error) {
 	key = []byte(args[0])
 	if prefix && fromKey {
-		return nil, nil, exitf(exitBadArgs,
+		return nil, nil, exitErrorf(exitBadArgs,
 			"`--prefix` and `--from-key` cannot be set at the same time, choose one")
 	}
 	if len(args) > 1 {
 		if prefix || fromKey {
-			return nil, nil, exitf(exitBadArgs,
+			return nil, nil, exitErrorf(exitBadArgs,
 				"too many arguments, only accept one argument when `--prefix` or `--from-key` is set")
 		}
 		return key, []byte(args[1]), nil
@@ -65,7 +65,7 @@ type getFlags struct {
 	consistency, order, sortBy            string
 }
 
-func getOperation() (operation, *getFlags) {
+func getOperation() (kvOperation, *getFlags) {
 	cmd := &command{Use: "get [options] <key> [range_end]", Short: "Gets the key or a range of keys"}
 	g := &getFlags{}
 	r := &raft.RangeRequest{}
@@ -85,21 +85,21 @@ func getOperation() (operation, *getFlags) {
 	f.Int64Var(&r.MaxCreateRevision, "max-create-rev", 0, "Maximum create revision")
 	f.Int64Var(&r.MinModRevision, "min-mod-rev", 0, "Minimum modification revision")
 	f.Int64Var(&r.MaxModRevision, "max-mod-rev", 0, "Maximum modification revision")
-	return operation{cmd, func(args []string) (raft.RequestOp, error) {
-		return raft.RequestOp{Range: r}, g.complete(r, args)
+	return kvOperation{cmd, func(args []string) (raft.RequestOp, error) {
+		return raft.RequestOp{Range: r}, g.fillRangeRequest(r, args)
 	}}, g
 }
 
-// complete fills in the range request from the flags and arguments, like etcdctl's getGetOp.
-func (g *getFlags) complete(r *raft.RangeRequest, args []string) (err error) {
+// fillRangeRequest fills in the range request from the flags and arguments, like etcdctl's getGetOp.
+func (g *getFlags) fillRangeRequest(r *raft.RangeRequest, args []string) (err error) {
 	if len(args) == 0 {
-		return exitf(exitBadArgs, "get command needs one argument as key and an optional argument as range_end")
+		return exitErrorf(exitBadArgs, "get command needs one argument as key and an optional argument as range_end")
 	}
 	if r.Key, r.RangeEnd, err = parseKeyRange(args, g.prefix, g.fromKey); err != nil {
 		return err
 	}
 	if r.KeysOnly && g.countOnly {
-		return exitf(exitBadArgs, "`--keys-only` and `--count-only` cannot be set at the same time, choose one")
+		return exitErrorf(exitBadArgs, "`--keys-only` and `--count-only` cannot be set at the same time, choose one")
 	}
 	if r.Serializable, err = isSerializable(g.consistency); err != nil {
 		return err
@@ -107,56 +107,56 @@ func (g *getFlags) complete(r *raft.RangeRequest, args []string) (err error) {
 	// in the order of the raft.SortOrder constants
 	order := slices.Index([]string{"", "ASCEND", "DESCEND"}, strings.ToUpper(g.order))
 	if order < 0 {
-		return exitf(exitBadFeature, "bad sort order %v", g.order)
+		return exitErrorf(exitBadFeature, "bad sort order %v", g.order)
 	}
 	target := 0
 	if g.sortBy != "" { // the list below follows the order of the raft.SortTarget constants
 		target = slices.Index([]string{"KEY", "VERSION", "CREATE", "MODIFY", "VALUE"}, strings.ToUpper(g.sortBy))
 	}
 	if target < 0 {
-		return exitf(exitBadFeature, "bad sort target %v", g.sortBy)
+		return exitErrorf(exitBadFeature, "bad sort target %v", g.sortBy)
 	}
 	r.SortOrder, r.SortTarget = raft.SortOrder(order), raft.SortTarget(target)
 	r.CountOnly = g.countOnly
 	switch {
 	case r.MaxCreateRevision > 0 && r.MinCreateRevision > r.MaxCreateRevision:
-		return exitf(exitBadFeature, "getMinCreateRev(=%v) > getMaxCreateRev(=%v)", r.MinCreateRevision,
+		return exitErrorf(exitBadFeature, "getMinCreateRev(=%v) > getMaxCreateRev(=%v)", r.MinCreateRevision,
 			r.MaxCreateRevision)
 	case r.MaxModRevision > 0 && r.MinModRevision > r.MaxModRevision:
-		return exitf(exitBadFeature, "getMinModRev(=%v) > getMaxModRev(=%v)", r.MinModRevision, r.MaxModRevision)
+		return exitErrorf(exitBadFeature, "getMinModRev(=%v) > getMaxModRev(=%v)", r.MinModRevision, r.MaxModRevision)
 	}
 	return nil
 }
 
 func isSerializable(consistency string) (bool, error) {
 	if consistency != "s" && consistency != "l" {
-		return false, exitf(exitBadFeature, "unknown consistency flag %q", consistency)
+		return false, exitErrorf(exitBadFeature, "unknown consistency flag %q", consistency)
 	}
 	return consistency == "s", nil
 }
 
 func (c *invocation) getCommand() *command {
 	get, flags := getOperation()
-	get.command.Run = c.run(func(cmd *command, args []string) error {
+	get.command.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		op, err := get.request(args)
 		if err != nil {
 			return err
 		}
-		r, err := connectAndSend[*raft.RangeResponse](c, cmd, op.Range, c.global.commandTimeout)
+		r, err := connectAndSend[*raft.RangeResponse](c, cmd, op.Range, c.globalFlags.commandTimeout)
 		switch {
 		case err != nil:
 			return err
-		case flags.countOnly && c.global.output != "fields":
-			return exitf(exitBadArgs, "--count-only is only for `--write-out=fields`")
-		case flags.valueOnly && c.global.output != "simple":
-			return exitf(exitBadArgs, "print-value-only is only for `--write-out=simple`")
+		case flags.countOnly && c.globalFlags.output != "fields":
+			return exitErrorf(exitBadArgs, "--count-only is only for `--write-out=fields`")
+		case flags.valueOnly && c.globalFlags.output != "simple":
+			return exitErrorf(exitBadArgs, "print-value-only is only for `--write-out=simple`")
 		}
 		return c.printResult(&getResult{r, flags.valueOnly})
 	})
 	return get.command
 }
 
-func (c *invocation) putOperation() operation {
+func (c *invocation) putOperation() kvOperation {
 	cmd := &command{Use: "put [options] <key> <value> (<value> can also be given from stdin)",
 		Short: "Puts the given key into the store", Long: `
 Puts the given key into the store.
@@ -182,9 +182,9 @@ will store the content of the file to <key>.
 	f.BoolVar(&r.PrevKv, "prev-kv", false, "return the previous key-value pair before modification")
 	f.BoolVar(&r.IgnoreValue, "ignore-value", false, "updates the key using its current value")
 	f.BoolVar(&r.IgnoreLease, "ignore-lease", false, "updates the key using its current lease")
-	return operation{cmd, func(args []string) (op raft.RequestOp, err error) {
+	return kvOperation{cmd, func(args []string) (op raft.RequestOp, err error) {
 		if len(args) > 1 && r.IgnoreValue {
-			return op, exitf(exitBadArgs, "put command needs only 1 argument when 'ignore-value' is set")
+			return op, exitErrorf(exitBadArgs, "put command needs only 1 argument when 'ignore-value' is set")
 		}
 		switch {
 		case len(args) > 1:
@@ -194,14 +194,14 @@ will store the content of the file to <key>.
 			r.Value = []byte(c.Stdin.ReadAll(c.proc))
 		}
 		if len(args) == 0 || len(args) == 1 && !r.IgnoreValue && len(r.Value) == 0 {
-			return op, exitf(exitBadArgs, "put command needs 1 argument and input from stdin or 2 arguments")
+			return op, exitErrorf(exitBadArgs, "put command needs 1 argument and input from stdin or 2 arguments")
 		}
 		r.Key = []byte(args[0])
 		if r.Lease, err = strconv.ParseInt(*lease, 16, 64); err != nil {
-			return op, exitf(exitBadArgs, "bad lease ID (%w), expecting ID in Hex", err)
+			return op, exitErrorf(exitBadArgs, "bad lease ID (%w), expecting ID in Hex", err)
 		}
 		if err := c.checkDecodable(args[0], r.Value); err != nil && !r.IgnoreValue {
-			return op, exitf(exitError, "%w", err)
+			return op, exitErrorf(exitError, "%w", err)
 		}
 		return raft.RequestOp{Put: r}, nil
 	}}
@@ -209,20 +209,20 @@ will store the content of the file to <key>.
 
 // checkDecodable returns an error if API servers could not decode the value at the given key.
 func (c *invocation) checkDecodable(key string, value []byte) error {
-	if admin.Of(c.Env).Spec().ControlPlanes == 0 { // a standalone etcd cluster has no API servers
+	if admin.ClusterOf(c.Env).Spec().ControlPlanes == 0 { // a standalone etcd cluster has no API servers
 		return nil
 	}
-	return api.CodecOf(c.proc.Kernel()).Admit(key, value)
+	return api.CodecOf(c.proc.Kernel()).ValidateDirectWrite(key, value)
 }
 
 func (c *invocation) putCommand() *command {
 	put := c.putOperation()
-	put.command.Run = c.run(func(cmd *command, args []string) error {
+	put.command.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		op, err := put.request(args)
 		if err != nil {
 			return err
 		}
-		r, err := connectAndSend[*raft.PutResponse](c, cmd, op.Put, c.global.commandTimeout)
+		r, err := connectAndSend[*raft.PutResponse](c, cmd, op.Put, c.globalFlags.commandTimeout)
 		if err != nil {
 			return err
 		}
@@ -231,17 +231,17 @@ func (c *invocation) putCommand() *command {
 	return put.command
 }
 
-func (c *invocation) delOperation() operation {
+func (c *invocation) delOperation() kvOperation {
 	cmd := &command{Use: "del [options] <key> [range_end]",
 		Short: "Removes the specified key or range of keys [key, range_end)"}
 	r, f := &raft.DeleteRangeRequest{}, cmd.Flags()
 	prefix := f.Bool("prefix", false, "delete keys with matching prefix")
 	f.BoolVar(&r.PrevKv, "prev-kv", false, "return deleted key-value pairs")
 	fromKey := f.Bool("from-key", false, "delete keys that are greater than or equal to the given key using byte compare")
-	whole := addRangeFlag(f, c.minor)
-	return operation{cmd, func(args []string) (op raft.RequestOp, err error) {
+	whole := addRangeFlag(f, c.etcdMinorVersion)
+	return kvOperation{cmd, func(args []string) (op raft.RequestOp, err error) {
 		if len(args) == 0 || len(args) > 2 {
-			return op, exitf(exitBadArgs, "del command needs one argument as key and an optional argument as range_end")
+			return op, exitErrorf(exitBadArgs, "del command needs one argument as key and an optional argument as range_end")
 		}
 		if r.Key, r.RangeEnd, err = parseKeyRange(args, *prefix, *fromKey); err != nil {
 			return op, err
@@ -266,12 +266,12 @@ func addRangeFlag(f *pflag.FlagSet, minor int) *bool {
 
 func (c *invocation) delCommand() *command {
 	del := c.delOperation()
-	del.command.Run = c.run(func(cmd *command, args []string) error {
+	del.command.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		op, err := del.request(args)
 		if err != nil {
 			return err
 		}
-		r, err := connectAndSend[*raft.DeleteRangeResponse](c, cmd, op.DeleteRange, c.global.commandTimeout)
+		r, err := connectAndSend[*raft.DeleteRangeResponse](c, cmd, op.DeleteRange, c.globalFlags.commandTimeout)
 		if err != nil {
 			return err
 		}
@@ -284,16 +284,16 @@ func (c *invocation) compactionCommand() *command {
 	cmd := &command{Use: "compaction [options] <revision>", Short: "Compacts the event history in etcd"}
 	physical := cmd.Flags().Bool("physical", false,
 		"'true' to wait for compaction to physically remove all old revisions")
-	cmd.Run = c.run(func(cmd *command, args []string) error {
+	cmd.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		if len(args) != 1 {
-			return exitf(exitBadArgs, "compaction command needs 1 argument")
+			return exitErrorf(exitBadArgs, "compaction command needs 1 argument")
 		}
 		revision, err := strconv.ParseInt(args[0], 10, 64)
 		if err != nil {
 			return err
 		}
 		request := &raft.CompactionRequest{Revision: revision, Physical: *physical}
-		if _, err := connectAndSend[*raft.CompactionResponse](c, cmd, request, c.global.commandTimeout); err != nil {
+		if _, err := connectAndSend[*raft.CompactionResponse](c, cmd, request, c.globalFlags.commandTimeout); err != nil {
 			return err
 		}
 		c.Printf("compacted revision %d\n", revision)
@@ -319,7 +319,7 @@ func (r *getResult) printSimple(c *invocation) {
 }
 
 func (r *getResult) printFields(c *invocation) {
-	c.printHeaderFields(headerOf(r.Header))
+	c.printHeaderFields(toHeaderJSON(r.Header))
 	for _, kv := range r.Kvs {
 		c.printKVFields("", kv)
 	}
@@ -328,11 +328,11 @@ func (r *getResult) printFields(c *invocation) {
 
 func (r *getResult) jsonValue() any {
 	return struct {
-		Header header      `json:"header,omitempty"`
-		Kvs    []*keyValue `json:"kvs,omitempty"`
-		More   bool        `json:"more,omitempty"`
-		Count  int64       `json:"count,omitempty"`
-	}{headerOf(r.Header), toKeyValuesJSON(r.Kvs), r.More, r.Count}
+		Header responseHeaderJSON `json:"header,omitempty"`
+		Kvs    []*keyValueJSON    `json:"kvs,omitempty"`
+		More   bool               `json:"more,omitempty"`
+		Count  int64              `json:"count,omitempty"`
+	}{toHeaderJSON(r.Header), toKeyValuesJSON(r.Kvs), r.More, r.Count}
 }
 
 func (r *putResult) printSimple(c *invocation) {
@@ -343,7 +343,7 @@ func (r *putResult) printSimple(c *invocation) {
 }
 
 func (r *putResult) printFields(c *invocation) {
-	c.printHeaderFields(headerOf(r.Header))
+	c.printHeaderFields(toHeaderJSON(r.Header))
 	if r.PrevKv != nil {
 		c.printKVFields("Prev", r.PrevKv)
 	}
@@ -351,9 +351,9 @@ func (r *putResult) printFields(c *invocation) {
 
 func (r *putResult) jsonValue() any {
 	return struct {
-		Header header    `json:"header,omitempty"`
-		PrevKv *keyValue `json:"prev_kv,omitempty"`
-	}{headerOf(r.Header), toKeyValueJSON(r.PrevKv)}
+		Header responseHeaderJSON `json:"header,omitempty"`
+		PrevKv *keyValueJSON      `json:"prev_kv,omitempty"`
+	}{toHeaderJSON(r.Header), toKeyValueJSON(r.PrevKv)}
 }
 
 func (r *deleteResult) printSimple(c *invocation) {
@@ -364,7 +364,7 @@ func (r *deleteResult) printSimple(c *invocation) {
 }
 
 func (r *deleteResult) printFields(c *invocation) {
-	c.printHeaderFields(headerOf(r.Header))
+	c.printHeaderFields(toHeaderJSON(r.Header))
 	c.Printf("\"Deleted\" : %d\n", r.Deleted)
 	for _, kv := range r.PrevKvs {
 		c.printKVFields("Prev", kv)
@@ -373,8 +373,8 @@ func (r *deleteResult) printFields(c *invocation) {
 
 func (r *deleteResult) jsonValue() any {
 	return struct {
-		Header  header      `json:"header,omitempty"`
-		Deleted int64       `json:"deleted,omitempty"`
-		PrevKvs []*keyValue `json:"prev_kvs,omitempty"`
-	}{headerOf(r.Header), r.Deleted, toKeyValuesJSON(r.PrevKvs)}
+		Header  responseHeaderJSON `json:"header,omitempty"`
+		Deleted int64              `json:"deleted,omitempty"`
+		PrevKvs []*keyValueJSON    `json:"prev_kvs,omitempty"`
+	}{toHeaderJSON(r.Header), r.Deleted, toKeyValuesJSON(r.PrevKvs)}
 }

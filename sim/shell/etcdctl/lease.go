@@ -14,39 +14,39 @@ func (c *invocation) leaseCommand() *command {
 	lease := &command{Use: "lease <subcommand>", Short: "Lease related commands"}
 	ttl := &command{Use: "timetolive <leaseID> [options]", Short: "Get lease information"}
 	keys := ttl.Flags().Bool("keys", false, "Get keys attached to this lease")
-	ttl.Run = c.run(func(cmd *command, args []string) error { return c.leaseTimeToLive(cmd, args, *keys) })
+	ttl.Run = c.wrapCobraRun(func(cmd *command, args []string) error { return c.leaseTimeToLive(cmd, args, *keys) })
 	alive := &command{Use: "keep-alive [options] <leaseID>", Short: "Keeps leases alive (renew)"}
 	once := alive.Flags().Bool("once", false,
 		"Resets the keep-alive time to its original value and cobrautl.Exits immediately")
-	alive.Run = c.run(func(cmd *command, args []string) error { return c.leaseKeepAlive(cmd, args, *once) })
+	alive.Run = c.wrapCobraRun(func(cmd *command, args []string) error { return c.leaseKeepAlive(cmd, args, *once) })
 	lease.AddCommand(
-		&command{Use: "grant <ttl>", Short: "Creates leases", Run: c.run(c.leaseGrant)},
-		&command{Use: "revoke <leaseID>", Short: "Revokes leases", Run: c.run(c.leaseRevoke)},
-		&command{Use: "list", Short: "List all active leases", Run: c.run(c.leaseList)}, ttl, alive)
+		&command{Use: "grant <ttl>", Short: "Creates leases", Run: c.wrapCobraRun(c.leaseGrant)},
+		&command{Use: "revoke <leaseID>", Short: "Revokes leases", Run: c.wrapCobraRun(c.leaseRevoke)},
+		&command{Use: "list", Short: "List all active leases", Run: c.wrapCobraRun(c.leaseList)}, ttl, alive)
 	return lease
 }
 
 func parseLeaseID(arg string) (int64, error) {
 	id, err := strconv.ParseInt(arg, 16, 64)
 	if err != nil {
-		return 0, exitf(exitBadArgs, "bad lease ID arg (%w), expecting ID in Hex", err)
+		return 0, exitErrorf(exitBadArgs, "bad lease ID arg (%w), expecting ID in Hex", err)
 	}
 	return id, nil
 }
 
 func (c *invocation) leaseGrant(cmd *command, args []string) error {
 	if len(args) != 1 {
-		return exitf(exitBadArgs, "lease grant command needs TTL argument")
+		return exitErrorf(exitBadArgs, "lease grant command needs TTL argument")
 	}
 	ttl, err := strconv.ParseInt(args[0], 10, 64)
 	if err != nil {
-		return exitf(exitBadArgs, "bad TTL (%w)", err)
+		return exitErrorf(exitBadArgs, "bad TTL (%w)", err)
 	}
 	client, err := c.connect(cmd)
 	if err != nil {
 		return err
 	}
-	r, err := sendRequest[*raft.LeaseGrantResponse](c, client, &raft.LeaseGrantRequest{TTL: ttl}, c.global.commandTimeout)
+	r, err := sendRequest[*raft.LeaseGrantResponse](c, client, &raft.LeaseGrantRequest{TTL: ttl}, c.globalFlags.commandTimeout)
 	if err != nil {
 		return fmt.Errorf("failed to grant lease (%w)", err)
 	}
@@ -55,7 +55,7 @@ func (c *invocation) leaseGrant(cmd *command, args []string) error {
 
 func (c *invocation) leaseRevoke(cmd *command, args []string) error {
 	if len(args) != 1 {
-		return exitf(exitBadArgs, "lease revoke command needs 1 argument")
+		return exitErrorf(exitBadArgs, "lease revoke command needs 1 argument")
 	}
 	id, err := parseLeaseID(args[0])
 	if err != nil {
@@ -65,7 +65,7 @@ func (c *invocation) leaseRevoke(cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	r, err := sendRequest[*raft.LeaseRevokeResponse](c, client, &raft.LeaseRevokeRequest{ID: id}, c.global.commandTimeout)
+	r, err := sendRequest[*raft.LeaseRevokeResponse](c, client, &raft.LeaseRevokeRequest{ID: id}, c.globalFlags.commandTimeout)
 	if err != nil {
 		return fmt.Errorf("failed to revoke lease (%w)", err)
 	}
@@ -74,7 +74,7 @@ func (c *invocation) leaseRevoke(cmd *command, args []string) error {
 
 func (c *invocation) leaseTimeToLive(cmd *command, args []string, keys bool) error {
 	if len(args) != 1 {
-		return exitf(exitBadArgs, "lease timetolive command needs lease ID as argument")
+		return exitErrorf(exitBadArgs, "lease timetolive command needs lease ID as argument")
 	}
 	client, err := c.connect(cmd)
 	if err != nil {
@@ -107,7 +107,7 @@ func (c *invocation) leaseList(cmd *command, _ []string) error {
 // leaseKeepAlive renews a lease once, or repeatedly at a third of its TTL until it expires or is revoked.
 func (c *invocation) leaseKeepAlive(cmd *command, args []string, once bool) error {
 	if len(args) != 1 {
-		return exitf(exitBadArgs, "lease keep-alive command needs lease ID as argument")
+		return exitErrorf(exitBadArgs, "lease keep-alive command needs lease ID as argument")
 	}
 	id, err := parseLeaseID(args[0])
 	if err != nil {
@@ -125,7 +125,7 @@ func (c *invocation) leaseKeepAlive(cmd *command, args []string, once bool) erro
 		case r.TTL <= 0 && once:
 			return &statusError{exitBadConnection, raft.ErrLeaseNotFound}
 		case r.TTL <= 0:
-			if c.global.output == "simple" {
+			if c.globalFlags.output == "simple" {
 				c.Printf("lease %016x expired or revoked.\n", id)
 			}
 			return nil
@@ -156,7 +156,7 @@ type (
 
 // printLeaseID prints a lease ID in the fields format.
 func (c *invocation) printLeaseID(id int64) {
-	if c.global.hex {
+	if c.globalFlags.hex {
 		c.Printf("\"ID\" : %016x\n", id)
 		return
 	}
@@ -168,26 +168,26 @@ func (r *leaseGrantResult) printSimple(c *invocation) {
 }
 
 func (r *leaseGrantResult) printFields(c *invocation) {
-	c.printHeaderFields(headerOf(r.Header))
+	c.printHeaderFields(toHeaderJSON(r.Header))
 	c.printLeaseID(r.ID)
 	c.Printf("\"TTL\" : %d\n", r.TTL)
 }
 
 func (r *leaseGrantResult) jsonValue() any {
 	return struct {
-		header
+		responseHeaderJSON
 		ID    int64
 		TTL   int64
 		Error string
-	}{headerOf(r.Header), r.ID, r.TTL, ""}
+	}{toHeaderJSON(r.Header), r.ID, r.TTL, ""}
 }
 
 func (r *leaseRevokeResult) printSimple(c *invocation) { c.Printf("lease %016x revoked\n", r.id) }
-func (r *leaseRevokeResult) printFields(c *invocation) { c.printHeaderFields(headerOf(r.Header)) }
+func (r *leaseRevokeResult) printFields(c *invocation) { c.printHeaderFields(toHeaderJSON(r.Header)) }
 func (r *leaseRevokeResult) jsonValue() any {
 	return struct {
-		Header header `json:"header,omitempty"`
-	}{headerOf(r.Header)}
+		Header responseHeaderJSON `json:"header,omitempty"`
+	}{toHeaderJSON(r.Header)}
 }
 
 func (r *leaseTTLResult) printSimple(c *invocation) {
@@ -203,7 +203,7 @@ func (r *leaseTTLResult) printSimple(c *invocation) {
 }
 
 func (r *leaseTTLResult) printFields(c *invocation) {
-	c.printHeaderFields(headerOf(r.Header))
+	c.printHeaderFields(toHeaderJSON(r.Header))
 	c.printLeaseID(r.ID)
 	c.Printf("\"TTL\" : %d\n\"GrantedTTL\" : %d\n", r.TTL, r.GrantedTTL)
 	for _, key := range r.Keys {
@@ -213,12 +213,12 @@ func (r *leaseTTLResult) printFields(c *invocation) {
 
 func (r *leaseTTLResult) jsonValue() any {
 	return struct {
-		header
+		responseHeaderJSON
 		ID         int64    `json:"id"`
 		TTL        int64    `json:"ttl"`
 		GrantedTTL int64    `json:"granted-ttl"`
 		Keys       [][]byte `json:"keys"`
-	}{headerOf(r.Header), r.ID, r.TTL, r.GrantedTTL, r.Keys}
+	}{toHeaderJSON(r.Header), r.ID, r.TTL, r.GrantedTTL, r.Keys}
 }
 
 func (r *leaseListResult) printSimple(c *invocation) {
@@ -229,7 +229,7 @@ func (r *leaseListResult) printSimple(c *invocation) {
 }
 
 func (r *leaseListResult) printFields(c *invocation) {
-	c.printHeaderFields(headerOf(r.Header))
+	c.printHeaderFields(toHeaderJSON(r.Header))
 	for _, id := range r.IDs {
 		c.printLeaseID(id)
 	}
@@ -244,9 +244,9 @@ func (r *leaseListResult) jsonValue() any {
 		list = append(list, lease{id})
 	}
 	return struct {
-		header
+		responseHeaderJSON
 		Leases []lease `json:"leases"`
-	}{headerOf(r.Header), list}
+	}{toHeaderJSON(r.Header), list}
 }
 
 func (r *leaseKeepAliveResult) printSimple(c *invocation) {
@@ -254,15 +254,15 @@ func (r *leaseKeepAliveResult) printSimple(c *invocation) {
 }
 
 func (r *leaseKeepAliveResult) printFields(c *invocation) {
-	c.printHeaderFields(headerOf(r.Header))
+	c.printHeaderFields(toHeaderJSON(r.Header))
 	c.printLeaseID(r.ID)
 	c.Printf("\"TTL\" : %d\n", r.TTL)
 }
 
 func (r *leaseKeepAliveResult) jsonValue() any {
 	return struct {
-		header
+		responseHeaderJSON
 		ID  int64
 		TTL int64
-	}{headerOf(r.Header), r.ID, r.TTL}
+	}{toHeaderJSON(r.Header), r.ID, r.TTL}
 }

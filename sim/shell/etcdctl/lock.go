@@ -16,11 +16,11 @@ import (
 // are deleted only when the TTL expires.
 type leaseSession struct {
 	*invocation
-	client  *raft.Client
-	lease   int64
-	key     string // the key with which this session waits for or holds the lock; "" if none
-	expired *sim.Future[bool]
-	held    bool
+	client    *raft.Client
+	lease     int64
+	key       string // the key with which this session waits for or holds the lock; "" if none
+	expired   *sim.Future[bool]
+	holdsLock bool
 }
 
 // newSession grants a lease with a TTL in seconds and starts keeping it alive.
@@ -44,7 +44,7 @@ func (c *invocation) newSession(cmd *command, ttl int) (*leaseSession, error) {
 			}
 		}
 	})
-	c.process.OnTerm(func() { c.process.Go("leave", s.releaseAndExit) })
+	c.process.OnSIGTERM(func() { c.process.Go("leave", s.releaseAndExit) })
 	return s, nil
 }
 
@@ -54,7 +54,7 @@ func (s *leaseSession) releaseAndExit(p *sim.Proc) {
 	status := 0
 	if s.key != "" {
 		_, err := s.client.DeleteRange(p, &raft.DeleteRangeRequest{Key: []byte(s.key)}, noTimeout)
-		if err == nil && !s.held {
+		if err == nil && !s.holdsLock {
 			err = errors.New("context canceled")
 		}
 		if err != nil {
@@ -92,7 +92,7 @@ func (s *leaseSession) acquire(prefix, value string) (revision int64, err error)
 			return 0, err
 		}
 		if len(older.Kvs) == 0 {
-			s.held = true
+			s.holdsLock = true
 			return revision, nil
 		}
 		request := raft.WatchRequest{Key: older.Kvs[0].Key, StartRevision: older.Header.Revision, NoPut: true}
@@ -110,14 +110,14 @@ func (s *leaseSession) waitForEvent(request raft.WatchRequest) (revision int64, 
 			first.Resolve(r.Header.Revision, r.Err)
 		}
 	})
-	revision, err = first.Await(s.proc, sim.Forever)
+	revision, err = first.Await(s.proc, sim.NoTimeout)
 	cancel()
 	return revision, err
 }
 
-// hold prints the session's key and blocks until the lease expires. If the key is already gone, it returns an error
+// holdUntilLeaseExpires prints the session's key and blocks until the lease expires. If the key is already gone, it returns an error
 // with the text lost.
-func (s *leaseSession) hold(lost string) error {
+func (s *leaseSession) holdUntilLeaseExpires(lost string) error {
 	own, err := s.client.Range(s.proc, &raft.RangeRequest{Key: []byte(s.key)}, noTimeout)
 	if err != nil {
 		return err
@@ -128,16 +128,16 @@ func (s *leaseSession) hold(lost string) error {
 	if err := s.invocation.printResult(&getResult{RangeResponse: own}); err != nil {
 		return err
 	}
-	_, _ = s.expired.Await(s.proc, sim.Forever)
+	_, _ = s.expired.Await(s.proc, sim.NoTimeout)
 	return nil
 }
 
 func (c *invocation) lockCommand() *command {
 	cmd := &command{Use: "lock <lockname> [exec-command arg1 arg2 ...]", Short: "Acquires a named lock"}
 	ttl := cmd.Flags().Int("ttl", 10, "timeout for session")
-	cmd.Run = c.run(func(cmd *command, args []string) error {
+	cmd.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		if len(args) == 0 {
-			return exitf(exitBadArgs, "lock takes a lock name argument and an optional command to execute")
+			return exitErrorf(exitBadArgs, "lock takes a lock name argument and an optional command to execute")
 		}
 		s, err := c.newSession(cmd, *ttl)
 		if err != nil {
@@ -150,7 +150,7 @@ func (c *invocation) lockCommand() *command {
 		if len(args) > 1 {
 			return s.runWithLock(args[1:], revision)
 		}
-		if err := s.hold("lock lost on init"); err != nil {
+		if err := s.holdUntilLeaseExpires("lock lost on init"); err != nil {
 			return err
 		}
 		return errors.New("session expired")
@@ -161,27 +161,27 @@ func (c *invocation) lockCommand() *command {
 // runWithLock runs a command while the lock is held, releases the lock, and propagates the command's exit status.
 func (s *leaseSession) runWithLock(command []string, revision int64) error {
 	env := s.Env.Clone()
-	env.Set("ETCD_LOCK_KEY", s.key)
-	env.Set("ETCD_LOCK_REV", fmt.Sprint(revision))
+	env.ExportVar("ETCD_LOCK_KEY", s.key)
+	env.ExportVar("ETCD_LOCK_REV", fmt.Sprint(revision))
 	status := s.Exec(s.proc, env, command, s.Streams)
 	_, err := s.client.DeleteRange(s.proc, &raft.DeleteRangeRequest{Key: []byte(s.key)}, noTimeout)
 	if status == 0 {
 		return err
 	}
-	return exitf(status, "exit status %d", status)
+	return exitErrorf(status, "exit status %d", status)
 }
 
 func (c *invocation) electCommand() *command {
 	cmd := &command{Use: "elect <election-name> [proposal]", Short: "Observes and participates in leader election"}
 	listen := cmd.Flags().BoolP("listen", "l", false, "observation mode")
-	cmd.Run = c.run(func(cmd *command, args []string) error {
+	cmd.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		switch {
 		case len(args) != 1 && len(args) != 2:
-			return exitf(exitBadArgs, "elect takes one election name argument and an optional proposal argument")
+			return exitErrorf(exitBadArgs, "elect takes one election name argument and an optional proposal argument")
 		case len(args) == 1 && !*listen:
-			return exitf(exitBadArgs, "no proposal argument but -l not set")
+			return exitErrorf(exitBadArgs, "no proposal argument but -l not set")
 		case len(args) == 2 && *listen:
-			return exitf(exitBadArgs, "proposal given but -l is set")
+			return exitErrorf(exitBadArgs, "proposal given but -l is set")
 		}
 		const ttl = 60 // the default session TTL of etcd's concurrency package (defaultSessionTTL)
 		s, err := c.newSession(cmd, ttl)
@@ -189,12 +189,12 @@ func (c *invocation) electCommand() *command {
 			return err
 		}
 		if *listen {
-			return s.observe(args[0] + "/")
+			return s.observeElection(args[0] + "/")
 		}
 		if _, err := s.acquire(args[0]+"/", args[1]); err != nil {
 			return err
 		}
-		if err := s.hold("elect: session expired"); err != nil {
+		if err := s.holdUntilLeaseExpires("elect: session expired"); err != nil {
 			return err
 		}
 		return errors.New("elect: session expired")
@@ -202,8 +202,8 @@ func (c *invocation) electCommand() *command {
 	return cmd
 }
 
-// observe prints the current leader and each subsequent one.
-func (s *leaseSession) observe(prefix string) error {
+// observeElection prints the current leader and each subsequent one.
+func (s *leaseSession) observeElection(prefix string) error {
 	for {
 		leader, err := s.findByCreateRevision(prefix, 0)
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 
 // log writes a zap JSON log line to standard error. fields alternates between names and values.
 func (c *invocation) log(level, logger, caller, message string, fields ...any) {
-	if c.minor < 4 { // clientv3 did not log before v3.4
+	if c.etcdMinorVersion < 4 { // clientv3 did not log before v3.4
 		return
 	}
 	pairs := []any{"level", level, "ts", c.Env.Machine.Clock().Now().UTC().Format("2006-01-02T15:04:05.000000Z")}
@@ -39,14 +39,14 @@ func (c *invocation) log(level, logger, caller, message string, fields ...any) {
 
 // sourceLocation formats file:line for a log message, using line for v3.6 and later, and before for earlier releases.
 func (c *invocation) sourceLocation(file string, line, before int) string {
-	if c.minor < 6 {
+	if c.etcdMinorVersion < 6 {
 		line = before
 	}
 	return fmt.Sprintf("%s:%d", file, line)
 }
 
 // logAttempt logs a failed request attempt, which may be retried.
-func (c *invocation) logAttempt(s *clientSpec, first string, a raft.Attempt) {
+func (c *invocation) logAttempt(s *clientSpec, first string, a raft.FailedAttempt) {
 	if _, stream := a.Request.(*raft.SnapshotRequest); stream && a.Member != "" { // the caller reports snapshot stream errors
 		return
 	}
@@ -55,15 +55,15 @@ func (c *invocation) logAttempt(s *clientSpec, first string, a raft.Attempt) {
 		address = first
 	}
 	line, module := 62, "v3@v"+c.version
-	if c.minor >= 6 {
+	if c.etcdMinorVersion >= 6 {
 		line = 68
 	}
 	target := fmt.Sprintf("etcd-endpoints://%#x/%s", c.fakePointer(), address)
-	if c.minor < 5 {
+	if c.etcdMinorVersion < 5 {
 		module, target = "clientv3", "endpoint://client/"+address
 	}
 	fields := []any{"target", target}
-	if c.minor >= 6 {
+	if c.etcdMinorVersion >= 6 {
 		fields = append(fields, "peer", c.formatPeer(s, a.Member), "method", grpcMethod(a.Request))
 	}
 	fields = append(fields, "attempt", a.Number, "error", raft.FormatStatus(a.Err))

@@ -19,13 +19,13 @@ func (c *invocation) memberCommand() *command {
 	add := &command{Use: "add <memberName> [options]", Short: "Adds a member into the cluster"}
 	newURLs := add.Flags().String("peer-urls", "", fmt.Sprintf(peerURLs, "new"))
 	learner := add.Flags().Bool("learner", false, "indicates if the new member is raft learner")
-	add.Run = c.run(func(cmd *command, args []string) error { return c.memberAdd(cmd, args, *newURLs, *learner) })
+	add.Run = c.wrapCobraRun(func(cmd *command, args []string) error { return c.memberAdd(cmd, args, *newURLs, *learner) })
 	update := &command{Use: "update <memberID> [options]", Short: "Updates a member in the cluster"}
 	urls := update.Flags().String("peer-urls", "", fmt.Sprintf(peerURLs, "updated"))
-	update.Run = c.run(func(cmd *command, args []string) error {
+	update.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		return c.memberChange(cmd, args, "Member %16x updated in cluster %16x\n", func(id uint64) (any, error) {
 			if *urls == "" {
-				return nil, exitf(exitBadArgs, "member peer urls not provided")
+				return nil, exitErrorf(exitBadArgs, "member peer urls not provided")
 			}
 			list, err := parseURLs(*urls)
 			return &raft.MemberUpdateRequest{ID: id, PeerURLs: list}, err
@@ -36,17 +36,17 @@ func (c *invocation) memberCommand() *command {
 The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.
 `}
 	consistency := "l"
-	if c.minor >= 6 {
+	if c.etcdMinorVersion >= 6 {
 		list.Flags().StringVar(&consistency, "consistency", "l", "Linearizable(l) or Serializable(s)")
 	}
-	list.Run = c.run(func(cmd *command, _ []string) error {
+	list.Run = c.wrapCobraRun(func(cmd *command, _ []string) error {
 		local, err := isSerializable(consistency)
 		if err != nil {
 			return err
 		}
 		// Listing members is linearizable since v3.5 (v3rpc/member.go).
-		request := &raft.MemberListRequest{Linearizable: !local && c.minor >= 5}
-		r, err := connectAndSend[*raft.MemberListResponse](c, cmd, request, c.global.commandTimeout)
+		request := &raft.MemberListRequest{Linearizable: !local && c.etcdMinorVersion >= 5}
+		r, err := connectAndSend[*raft.MemberListResponse](c, cmd, request, c.globalFlags.commandTimeout)
 		if err != nil {
 			return err
 		}
@@ -54,13 +54,13 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
 	})
 	member.AddCommand(add, update, list,
 		&command{Use: "remove <memberID>", Short: "Removes a member from the cluster",
-			Run: c.run(func(cmd *command, args []string) error {
+			Run: c.wrapCobraRun(func(cmd *command, args []string) error {
 				return c.memberChange(cmd, args, "Member %16x removed from cluster %16x\n",
 					func(id uint64) (any, error) { return &raft.MemberRemoveRequest{ID: id}, nil })
 			})},
 		&command{Use: "promote <memberID>", Short: "Promotes a non-voting member in the cluster",
 			Long: "Promotes a non-voting learner member to a voting one in the cluster.\n",
-			Run: c.run(func(cmd *command, args []string) error {
+			Run: c.wrapCobraRun(func(cmd *command, args []string) error {
 				return c.memberChange(cmd, args, "Member %16x promoted in cluster %16x\n",
 					func(id uint64) (any, error) { return &raft.MemberPromoteRequest{ID: id}, nil })
 			})})
@@ -89,7 +89,7 @@ func parseURLs(list string) ([]string, error) {
 func (c *invocation) memberAdd(cmd *command, args []string, peerURLs string, learner bool) error {
 	switch {
 	case len(args) < 1:
-		return exitf(exitBadArgs, "member name not provided")
+		return exitErrorf(exitBadArgs, "member name not provided")
 	case len(args) > 1:
 		text := "too many arguments"
 		for _, arg := range args {
@@ -99,18 +99,18 @@ func (c *invocation) memberAdd(cmd *command, args []string, peerURLs string, lea
 		}
 		return &statusError{exitBadArgs, errors.New(text)}
 	case peerURLs == "":
-		return exitf(exitBadArgs, "member peer urls not provided")
+		return exitErrorf(exitBadArgs, "member peer urls not provided")
 	}
 	urls, err := parseURLs(peerURLs)
 	if err != nil {
 		return err
 	}
 	request := &raft.MemberAddRequest{PeerURLs: urls, IsLearner: learner}
-	r, err := connectAndSend[*raft.MemberAddResponse](c, cmd, request, c.global.commandTimeout)
+	r, err := connectAndSend[*raft.MemberAddResponse](c, cmd, request, c.globalFlags.commandTimeout)
 	if err != nil {
 		return err
 	}
-	if err := c.printResult((*memberAddResult)(r)); err != nil || c.global.output != "simple" {
+	if err := c.printResult((*memberAddResult)(r)); err != nil || c.globalFlags.output != "simple" {
 		return err
 	}
 	var cluster []string
@@ -132,17 +132,17 @@ func (c *invocation) memberAdd(cmd *command, args []string, peerURLs string, lea
 func (c *invocation) memberChange(cmd *command, args []string, done string,
 	request func(id uint64) (any, error)) error {
 	if len(args) != 1 {
-		return exitf(exitBadArgs, "member ID is not provided")
+		return exitErrorf(exitBadArgs, "member ID is not provided")
 	}
 	id, err := strconv.ParseUint(args[0], 16, 64)
 	if err != nil {
-		return exitf(exitBadArgs, "bad member ID arg (%w), expecting ID in Hex", err)
+		return exitErrorf(exitBadArgs, "bad member ID arg (%w), expecting ID in Hex", err)
 	}
 	about, err := request(id)
 	if err != nil {
 		return err
 	}
-	r, err := connectAndSend[*raft.MemberChangeResponse](c, cmd, about, c.global.commandTimeout)
+	r, err := connectAndSend[*raft.MemberChangeResponse](c, cmd, about, c.globalFlags.commandTimeout)
 	if err != nil {
 		return err
 	}
@@ -208,9 +208,9 @@ func (r *memberListResult) printFields(c *invocation) {
 
 // membersResponseJSON is the JSON form of MemberListResponse and of the responses to membership changes.
 type membersResponseJSON struct {
-	Header  header       `json:"header,omitempty"`
-	Member  *memberJSON  `json:"member,omitempty"`
-	Members []memberJSON `json:"members,omitempty"`
+	Header  responseHeaderJSON `json:"header,omitempty"`
+	Member  *memberJSON        `json:"member,omitempty"`
+	Members []memberJSON       `json:"members,omitempty"`
 }
 
 func (r *memberListResult) jsonValue() any {
@@ -249,7 +249,7 @@ func (r *memberAddResult) printSimple(c *invocation) {
 }
 
 func (r *memberAddResult) printFields(c *invocation) {
-	c.reportError(exitf(exitBadFeature, "fields not supported as output format"))
+	c.reportError(exitErrorf(exitBadFeature, "fields not supported as output format"))
 }
 
 func (r *memberAddResult) jsonValue() any {
@@ -262,7 +262,7 @@ func (r *memberChangeResult) printSimple(c *invocation) {
 }
 
 func (r *memberChangeResult) printFields(c *invocation) {
-	c.reportError(exitf(exitBadFeature, "fields not supported as output format"))
+	c.reportError(exitErrorf(exitBadFeature, "fields not supported as output format"))
 }
 
 func (r *memberChangeResult) jsonValue() any {

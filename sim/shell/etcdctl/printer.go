@@ -14,8 +14,8 @@ import (
 // Models the output formats of etcdctl (ctlv3/command/printer*.go, v3.6): each response type defines its own formats.
 // Leaves out: protobuf.
 
-// result is a response that can be printed in the simple, fields and json formats.
-type result interface {
+// printableResult is a response that can be printed in the simple, fields and json formats.
+type printableResult interface {
 	printSimple(c *invocation)
 	printFields(c *invocation)
 	jsonValue() any
@@ -27,14 +27,14 @@ type tableResult interface {
 }
 
 // printResult prints a response in the format selected by --write-out.
-func (c *invocation) printResult(r result) error {
-	switch c.global.output {
+func (c *invocation) printResult(r printableResult) error {
+	switch c.globalFlags.output {
 	case "simple":
 		r.printSimple(c)
 	case "fields":
 		r.printFields(c)
 	case "json":
-		if m, ok := r.(*memberListResult); ok && c.global.hex {
+		if m, ok := r.(*memberListResult); ok && c.globalFlags.hex {
 			c.printJSON(m.hexJSON())
 			return nil
 		}
@@ -46,7 +46,7 @@ func (c *invocation) printResult(r result) error {
 		}
 		fallthrough
 	default:
-		return exitf(exitBadFeature, "%s not supported as output format", c.global.output)
+		return exitErrorf(exitBadFeature, "%s not supported as output format", c.globalFlags.output)
 	}
 	return nil
 }
@@ -76,34 +76,34 @@ func (c *invocation) printRows(t tableResult) {
 	}
 }
 
-// header is the JSON form of pb.ResponseHeader.
-type header struct {
+// responseHeaderJSON is the JSON form of pb.ResponseHeader.
+type responseHeaderJSON struct {
 	ClusterID uint64 `json:"cluster_id,omitempty"`
 	MemberID  uint64 `json:"member_id,omitempty"`
 	Revision  int64  `json:"revision,omitempty"`
 	RaftTerm  uint64 `json:"raft_term,omitempty"`
 }
 
-func headerOf(h raft.ResponseHeader) header {
-	return header{h.ClusterID, h.MemberID, h.Revision, h.RaftTerm}
+func toHeaderJSON(h raft.ResponseHeader) responseHeaderJSON {
+	return responseHeaderJSON{h.ClusterID, h.MemberID, h.Revision, h.RaftTerm}
 }
 
 // memberHeader returns the header of a member response, which has no revision (v3rpc/member.go).
-func memberHeader(h raft.ResponseHeader) header {
+func memberHeader(h raft.ResponseHeader) responseHeaderJSON {
 	h.Revision = 0
-	return headerOf(h)
+	return toHeaderJSON(h)
 }
 
 // printID prints an ID in the fields format.
 func (c *invocation) printID(name string, id uint64) {
-	if c.global.hex {
+	if c.globalFlags.hex {
 		c.Printf("%q : %x\n", name, id)
 		return
 	}
 	c.Printf("%q : %d\n", name, id)
 }
 
-func (c *invocation) printHeaderFields(h header) {
+func (c *invocation) printHeaderFields(h responseHeaderJSON) {
 	c.printID("ClusterID", h.ClusterID)
 	c.printID("MemberID", h.MemberID)
 	if h.Revision > 0 {
@@ -112,8 +112,8 @@ func (c *invocation) printHeaderFields(h header) {
 	c.Printf("\"RaftTerm\" : %d\n", h.RaftTerm)
 }
 
-// keyValue is the JSON form of mvccpb.KeyValue.
-type keyValue struct {
+// keyValueJSON is the JSON form of mvccpb.KeyValue.
+type keyValueJSON struct {
 	Key            []byte `json:"key,omitempty"`
 	CreateRevision int64  `json:"create_revision,omitempty"`
 	ModRevision    int64  `json:"mod_revision,omitempty"`
@@ -122,15 +122,15 @@ type keyValue struct {
 	Lease          int64  `json:"lease,omitempty"`
 }
 
-func toKeyValueJSON(kv *raft.KeyValue) *keyValue {
+func toKeyValueJSON(kv *raft.KeyValue) *keyValueJSON {
 	if kv == nil {
 		return nil
 	}
-	return &keyValue{kv.Key, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Value, kv.Lease}
+	return &keyValueJSON{kv.Key, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Value, kv.Lease}
 }
 
-func toKeyValuesJSON(kvs []*raft.KeyValue) []*keyValue {
-	list := make([]*keyValue, 0, len(kvs))
+func toKeyValuesJSON(kvs []*raft.KeyValue) []*keyValueJSON {
+	list := make([]*keyValueJSON, 0, len(kvs))
 	for _, kv := range kvs {
 		list = append(list, toKeyValueJSON(kv))
 	}
@@ -139,7 +139,7 @@ func toKeyValuesJSON(kvs []*raft.KeyValue) []*keyValue {
 
 func (c *invocation) printKV(kv *raft.KeyValue, valueOnly bool) {
 	key, value := string(kv.Key), string(kv.Value)
-	if c.global.hex {
+	if c.globalFlags.hex {
 		key, value = hexEscape(kv.Key), hexEscape(kv.Value)
 	}
 	if !valueOnly {
@@ -158,7 +158,7 @@ func hexEscape(b []byte) string {
 
 func (c *invocation) printKVFields(prefix string, kv *raft.KeyValue) {
 	lease := fmt.Sprint(kv.Lease)
-	if c.global.hex {
+	if c.globalFlags.hex {
 		lease = fmt.Sprintf("%016x", kv.Lease)
 	}
 	c.Printf("\"%[1]sKey\" : %[2]q\n\"%[1]sCreateRevision\" : %[3]d\n\"%[1]sModRevision\" : %[4]d\n"+

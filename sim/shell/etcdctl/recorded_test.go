@@ -14,62 +14,54 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 	"github.com/stretchr/testify/require"
+
+	"ksim/internal/knowndiff"
 )
 
 // To see the differences, run: go test ./sim/shell/etcdctl -v -run Recorded -recorded 100-136
-var showRange = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
-
-// minMatching is the number of recorded outputs that are known to match. It must never decrease.
-const minMatching = 263
+var recordedRangeFlag = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
 
 // The recordings come from running etcdctl and etcdutl v3.6 through a wide range of operations against three members
 // with TLS. The simulated programs must produce the same output and exit statuses, apart from IDs, times, sizes and
 // versions.
 func TestRecordedCommandsMatchRealOutput(t *testing.T) {
 	r := newTestCluster(t)
-	equal, all := 0, 0
 	var differ, others []string
-	for _, c := range recordings(t) {
-		if before := setupBefore[c.number]; before != nil {
+	for _, c := range loadRecordedCommands(t) {
+		if before := setupByCommandNumber[c.number]; before != nil {
 			before(r)
 		}
 		began := r.kernel.Now()
 		stdout, stderr, exit := r.runCommand(c.command)
 		took := r.kernel.Now().Sub(began).Seconds()
-		if strconv.Itoa(exit) != c.exit || took > c.seconds*1.3+0.5 || took < c.seconds*0.7-0.5 {
+		if strconv.Itoa(exit) != c.exitStatus || took > c.seconds*1.3+0.5 || took < c.seconds*0.7-0.5 {
 			others = append(others, fmt.Sprintf("%s: %s: exit %d after %.1f s, recorded: %s after %.1f s", c.file,
-				c.command, exit, took, c.exit, c.seconds))
+				c.command, exit, took, c.exitStatus, c.seconds))
 		}
 		if c.output == "" {
-			if inRange(c.number) {
+			if isRecordingSelected(c.number) {
 				t.Logf("%s\n%s%s", c.command, stdout, stderr)
 			}
 			continue
 		}
-		all++
-		said := normalize(c.command, stdout, stderr, strconv.Itoa(exit))
+		said := normalizeOutput(c.command, stdout, stderr, strconv.Itoa(exit))
 		if said == c.output {
-			equal++
 			continue
 		}
 		differ = append(differ, c.file+": "+c.command)
-		if inRange(c.number) {
+		if isRecordingSelected(c.number) {
 			t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.output), "simulated", []byte(said)))
 		}
 	}
-	t.Logf("%d of %d recorded outputs are equal, %d %%", equal, all, 100*equal/all)
 	require.Empty(t, others, "all end as the real ones did, and as fast, those whose outputs were not kept as well")
-	if *showRange != "" {
-		t.Logf("these differ:\n%s", strings.Join(differ, "\n"))
-	}
-	require.GreaterOrEqual(t, equal, minMatching, "more were equal before; -recorded all shows them")
+	knowndiff.Check(t, "testdata/recorded.differences", differ)
 }
 
-func inRange(n int) bool {
-	if *showRange == "all" {
+func isRecordingSelected(n int) bool {
+	if *recordedRangeFlag == "all" {
 		return true
 	}
-	from, to, isRange := strings.Cut(*showRange, "-")
+	from, to, isRange := strings.Cut(*recordedRangeFlag, "-")
 	first, err := strconv.Atoi(from)
 	last, lastErr := strconv.Atoi(to)
 	if !isRange || lastErr != nil {
@@ -82,11 +74,11 @@ type recordedCommand struct {
 	number        int
 	file, command string
 	seconds       float64 // the recorded duration in seconds
-	exit          string
+	exitStatus    string
 	output        string // the normalized output and exit status; "" if the output was not recorded
 }
 
-func recordings(t *testing.T) []recordedCommand {
+func loadRecordedCommands(t *testing.T) []recordedCommand {
 	const dir = "testdata/recorded"
 	index, err := os.ReadFile(filepath.Join(dir, "index.tsv"))
 	require.NoError(t, err)
@@ -97,20 +89,20 @@ func recordings(t *testing.T) []recordedCommand {
 		require.NoError(t, err)
 		took, err := strconv.ParseFloat(columns[1], 64)
 		require.NoError(t, err)
-		c := recordedCommand{number: number, file: columns[0], command: columns[3], seconds: took, exit: columns[2]}
+		c := recordedCommand{number: number, file: columns[0], command: columns[3], seconds: took, exitStatus: columns[2]}
 		if text, err := os.ReadFile(filepath.Join(dir, c.file)); err == nil {
 			_, output, _ := strings.Cut(string(text), "\n")
 			output, exit, _ := strings.Cut(output, "--- exit ")
 			stdout, stderr, _ := strings.Cut(output, "--- stderr\n")
-			c.output = normalize(c.command, stdout, stderr, strings.TrimSpace(exit))
+			c.output = normalizeOutput(c.command, stdout, stderr, strings.TrimSpace(exit))
 		}
 		all = append(all, c)
 	}
 	return all
 }
 
-// normalizers replace the parts of the output that vary between clusters. They are applied in order.
-var normalizers = []struct {
+// outputNormalizers replace the parts of the output that vary between clusters. They are applied in order.
+var outputNormalizers = []struct {
 	what *regexp.Regexp
 	by   string
 }{
@@ -139,11 +131,11 @@ var normalizers = []struct {
 	{regexp.MustCompile(`(?m)[ \t]+$`), ""},
 }
 
-// normalize makes a command's output comparable across clusters.
-func normalize(command, stdout, stderr, exit string) string {
+// normalizeOutput makes a command's output comparable across clusters.
+func normalizeOutput(command, stdout, stderr, exit string) string {
 	// drop ksim's advice, which the real programs do not print
 	stderr = regexp.MustCompile(`(?m)^ksim: .*\n`).ReplaceAllString(stderr, "")
-	for _, d := range normalizers {
+	for _, d := range outputNormalizers {
 		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
 	}
 	if regexp.MustCompile(`member list|--cluster|endpoint health`).MatchString(command) {
@@ -158,8 +150,8 @@ func sortLines(text string) string {
 	return strings.Join(lines, "")
 }
 
-// setupBefore maps a command's number to the steps that the recording script performed before it.
-var setupBefore = map[int]func(*testCluster){
+// setupByCommandNumber maps a command's number to the steps that the recording script performed before it.
+var setupByCommandNumber = map[int]func(*testCluster){
 	1: func(r *testCluster) { r.makeLeader(1) },
 	37: func(r *testCluster) {
 		r.mustRun("for i in 1 2 3 4; do etcdctl put /registry/pods/default/p$i v$i; done")
@@ -171,14 +163,14 @@ var setupBefore = map[int]func(*testCluster){
 	187: func(r *testCluster) { r.session.Dir = "/gone" },
 	188: func(r *testCluster) { r.session.Dir = workDir },
 	189: func(r *testCluster) { r.writeCorruptFiles() },
-	194: func(r *testCluster) { r.write("rest2/x", "x") },
+	194: func(r *testCluster) { r.writeFile("rest2/x", "x") },
 	195: func(r *testCluster) { r.session.Dir = workDir },
 	221: func(r *testCluster) { r.start(4, "existing"); r.sleep(2 * time.Second) },
 	234: func(r *testCluster) { r.kill(4) },
 	240: func(r *testCluster) { r.makeLeader(1) },
-	244: func(r *testCluster) { r.start(3, "existing"); r.sleep(8 * time.Second); r.removeUnstarted() },
+	244: func(r *testCluster) { r.start(3, "existing"); r.sleep(8 * time.Second); r.removeUnstartedMembers() },
 	248: func(r *testCluster) { r.makeLeader(2) },
 	293: func(r *testCluster) { r.start(2, "existing"); r.sleep(3 * time.Second); r.makeLeader(1) },
-	300: func(r *testCluster) { r.startSmallMember() },
-	435: func(r *testCluster) { r.startPlainMember("a", 27431) },
+	300: func(r *testCluster) { r.startSmallQuotaMember() },
+	435: func(r *testCluster) { r.startMemberWithoutTLS("a", 27431) },
 }

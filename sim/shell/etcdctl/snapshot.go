@@ -38,14 +38,14 @@ const snapshotExample = `  # Save snapshot to a given file
 func (c *invocation) snapshotCommand() *command {
 	cmd := &command{Use: "snapshot <subcommand>", Short: "Manages etcd node snapshots"}
 	save := &command{Use: "save <filename>", Short: "Stores an etcd node backend snapshot to a given file",
-		Run: c.run(c.snapshotSave)}
+		Run: c.wrapCobraRun(c.snapshotSave)}
 	cmd.AddCommand(save)
-	if c.minor >= 6 {
+	if c.etcdMinorVersion >= 6 {
 		cmd.Example, save.Example = snapshotExample, snapshotExample
 		return cmd
 	}
 	status, restore := c.statusCommand(), c.restoreCommand()
-	if c.minor == 5 {
+	if c.etcdMinorVersion == 5 {
 		status.Short = "[deprecated] " + status.Short
 		for _, old := range [...]*command{status, restore} {
 			run := old.Run
@@ -61,26 +61,26 @@ func (c *invocation) snapshotCommand() *command {
 
 func (c *invocation) snapshotSave(cmd *command, args []string) error {
 	if len(args) != 1 {
-		if c.minor < 6 {
-			return exitf(exitBadArgs, "snapshot save expects one argument")
+		if c.etcdMinorVersion < 6 {
+			return exitErrorf(exitBadArgs, "snapshot save expects one argument")
 		}
-		return exitf(exitBadArgs, "snapshot save expects one argument <filename>")
+		return exitErrorf(exitBadArgs, "snapshot save expects one argument <filename>")
 	}
-	s, err := c.configure(cmd)
+	s, err := c.buildClientSpec(cmd)
 	if err != nil {
 		return err
 	}
 	within := noTimeout
 	if cmd.Flags().Changed("command-timeout") {
-		within = c.global.commandTimeout
+		within = c.globalFlags.commandTimeout
 	}
-	c.waitsForever = within == noTimeout && c.minor >= 4
+	c.waitsForever = within == noTimeout && c.etcdMinorVersion >= 4
 	version, err := c.saveSnapshot(s, args[0], within)
 	var unconnected *statusError
-	if errors.As(err, &unconnected) && c.minor < 4 {
-		if c.minor < 3 && c.handshakeError != nil && !s.credentials.TLS {
+	if errors.As(err, &unconnected) && c.etcdMinorVersion < 4 {
+		if c.etcdMinorVersion < 3 && c.handshakeError != nil && !s.credentials.TLS {
 			// The v3.2 client considers itself connected as soon as the port is open.
-			return exitf(exitInterrupted, "rpc error: code = Unavailable desc = transport is closing")
+			return exitErrorf(exitInterrupted, "rpc error: code = Unavailable desc = transport is closing")
 		}
 		return unconnected
 	}
@@ -88,7 +88,7 @@ func (c *invocation) snapshotSave(cmd *command, args []string) error {
 		return &statusError{exitInterrupted, err}
 	}
 	c.Printf("Snapshot saved at %s\n", args[0])
-	if c.minor >= 6 {
+	if c.etcdMinorVersion >= 6 {
 		c.Printf("Server version %s\n", version)
 	}
 	return nil
@@ -135,7 +135,7 @@ func (c *invocation) receiveSnapshot(client *raft.Client, s *clientSpec, name st
 	c.syncFile(part)
 	fields := []any{"endpoint", s.endpoints[0], "size", humanize.Bytes(uint64(r.Content.Size())), "took",
 		c.proc.Now().Sub(began).String()}
-	if c.minor >= 6 {
+	if c.etcdMinorVersion >= 6 {
 		fields = append(fields, "etcd-version", r.Content.Version())
 	}
 	c.log("info", "", c.sourceLocation("snapshot/v3_snapshot.go", 111, 88), "fetched snapshot", fields...)
@@ -154,7 +154,7 @@ const snapshotBandwidth = 100 << 20
 func (c *invocation) syncFile(file string) {
 	done := sim.NewFuture[bool]()
 	c.Env.Machine.Disk().Sync(file, c.process.Scope(), func(err error) { done.Resolve(true, err) })
-	_, _ = done.Await(c.proc, sim.Forever) // cannot fail: the file was just written
+	_, _ = done.Await(c.proc, sim.NoTimeout) // cannot fail: the file was just written
 }
 
 // openDatabase reads a database file. verb ("open" or "stat") is the operation named in the error for a missing file.

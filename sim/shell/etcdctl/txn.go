@@ -39,9 +39,9 @@ put key2 "some extra key"
 
 Refer to https://github.com/etcd-io/etcd/blob/main/etcdctl/README.md#txn-options.`}
 	interactive := cmd.Flags().BoolP("interactive", "i", false, "Input transaction in interactive mode")
-	cmd.Run = c.run(func(cmd *command, args []string) error {
+	cmd.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		if len(args) != 0 {
-			return exitf(exitBadArgs, "txn command does not accept argument")
+			return exitErrorf(exitBadArgs, "txn command does not accept argument")
 		}
 		client, err := c.connect(cmd)
 		if err != nil {
@@ -105,12 +105,12 @@ func (c *invocation) readTxn(interactive bool) (*raft.TxnRequest, error) {
 }
 
 func (c *invocation) parseOperation(line string) (op raft.RequestOp, err error) {
-	args := argify(line)
+	args := splitShellWords(line)
 	if len(args) < 2 {
 		return op, fmt.Errorf("invalid txn compare request: %s", line)
 	}
 	get, _ := getOperation()
-	for _, o := range [...]operation{get, c.putOperation(), c.delOperation()} {
+	for _, o := range [...]kvOperation{get, c.putOperation(), c.delOperation()} {
 		if o.command.Name() != args[0] {
 			continue
 		}
@@ -121,8 +121,8 @@ func (c *invocation) parseOperation(line string) (op raft.RequestOp, err error) 
 	return op, fmt.Errorf("invalid txn request: %s", line)
 }
 
-// argify splits a line as a shell would.
-func argify(line string) []string {
+// splitShellWords splits a line as a shell would.
+func splitShellWords(line string) []string {
 	args := regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*[^'"\s]?`).FindAllString(line, -1)
 	for i, arg := range args {
 		switch arg[0] {
@@ -180,7 +180,7 @@ type txnResult raft.TxnResponse
 
 // opResult returns the result of the transaction's i-th operation, whose header contains only the revision
 // (etcdserver/txn/txn.go).
-func (r *txnResult) opResult(i int) result {
+func (r *txnResult) opResult(i int) printableResult {
 	op, header := &r.Responses[i], raft.ResponseHeader{Revision: r.Header.Revision}
 	switch {
 	case op.Range != nil:
@@ -212,7 +212,7 @@ func (r *txnResult) printSimple(c *invocation) {
 }
 
 func (r *txnResult) printFields(c *invocation) {
-	c.printHeaderFields(headerOf(r.Header))
+	c.printHeaderFields(toHeaderJSON(r.Header))
 	c.Printf("\"Succeeded\" : %t\n", r.Succeeded)
 	for i := range r.Responses {
 		r.opResult(i).printFields(c)
@@ -237,8 +237,8 @@ func (r *txnResult) jsonValue() any {
 		list = append(list, response{map[string]any{name: r.opResult(i).jsonValue()}})
 	}
 	return struct {
-		Header    header     `json:"header,omitempty"`
-		Succeeded bool       `json:"succeeded,omitempty"`
-		Responses []response `json:"responses,omitempty"`
-	}{headerOf(r.Header), r.Succeeded, list}
+		Header    responseHeaderJSON `json:"header,omitempty"`
+		Succeeded bool               `json:"succeeded,omitempty"`
+		Responses []response         `json:"responses,omitempty"`
+	}{toHeaderJSON(r.Header), r.Succeeded, list}
 }

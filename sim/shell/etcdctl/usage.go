@@ -107,8 +107,8 @@ func (c *invocation) addUnmodeledCommands(root *command) {
 		return withHelpFlags(&command{Use: use, Short: short,
 			// report that the command is not modeled, rather than an unknown flag
 			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
-			Run: c.run(func(cmd *command, _ []string) error {
-				return exitf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
+			Run: c.wrapCobraRun(func(cmd *command, _ []string) error {
+				return exitErrorf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
 			})})
 	}
 	group := func(use, short string, commands ...*command) *command {
@@ -121,7 +121,7 @@ func (c *invocation) addUnmodeledCommands(root *command) {
 	auth := group("auth <enable or disable>", "Enable or disable authentication",
 		refuse("enable", "Enables authentication"),
 		refuse("disable", "Disables authentication"))
-	if c.minor >= 5 {
+	if c.etcdMinorVersion >= 5 {
 		auth.AddCommand(refuse("status", "Returns authentication status"))
 	}
 	root.AddCommand(auth,
@@ -140,7 +140,7 @@ func (c *invocation) addUnmodeledCommands(root *command) {
 			refuse("grant-permission", "Grants a key to a role"),
 			refuse("list", "Lists all roles"),
 			refuse("revoke-permission", "Revokes a key from a role")))
-	if c.minor >= 5 {
+	if c.etcdMinorVersion >= 5 {
 		root.AddCommand(refuse("completion [bash|zsh|fish|powershell]", "Generate completion script"),
 			group("downgrade <TARGET_VERSION>", "Downgrade related commands",
 				refuse("validate <TARGET_VERSION>", "Validate downgrade capability before starting downgrade"),

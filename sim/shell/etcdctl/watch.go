@@ -29,11 +29,11 @@ func (c *invocation) watchCommand() *command {
 	f.Int64Var(&w.StartRevision, "rev", 0, "Revision to start watching")
 	f.BoolVar(&w.PrevKv, "prev-kv", false, "get the previous key-value pair before the event happens")
 	f.BoolVar(&w.ProgressNotify, "progress-notify", false, "get periodic watch progress notification from server")
-	cmd.Run = c.run(func(cmd *command, args []string) error {
+	cmd.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		if *interactive {
-			return exitf(exitError, "etcdctl watch --interactive is not modelled by ksim")
+			return exitErrorf(exitError, "etcdctl watch --interactive is not modelled by ksim")
 		}
-		if err := c.watchRange(w, args); err != nil {
+		if err := c.setWatchKeyRange(w, args); err != nil {
 			return &statusError{exitBadArgs, err}
 		}
 		client, err := c.connect(cmd)
@@ -47,8 +47,8 @@ func (c *invocation) watchCommand() *command {
 
 var errBadArgsNum = errors.New("bad number of arguments")
 
-// watchRange sets the watched key range from the arguments or the ETCDCTL_WATCH_* variables.
-func (c *invocation) watchRange(w *watchFlags, args []string) error {
+// setWatchKeyRange sets the watched key range from the arguments or the ETCDCTL_WATCH_* variables.
+func (c *invocation) setWatchKeyRange(w *watchFlags, args []string) error {
 	if i := slices.Index(c.Args, "--"); i == len(c.Args)-1 {
 		return errors.New("bad number of arguments (found separator --, but no commands)")
 	} else if i >= 0 {
@@ -94,7 +94,7 @@ func (c *invocation) watch(client *raft.Client, w *watchFlags) error {
 		responses.Put(&kept)
 	})
 	for {
-		r, _ := responses.Get(c.proc, sim.Forever)
+		r, _ := responses.Get(c.proc, sim.NoTimeout)
 		if r.Created && !r.Canceled {
 			continue
 		}
@@ -113,7 +113,7 @@ func (c *invocation) watch(client *raft.Client, w *watchFlags) error {
 			}
 		}
 		if r.Canceled {
-			return exitf(exitInterrupted, "watch is canceled by the server")
+			return exitErrorf(exitInterrupted, "watch is canceled by the server")
 		}
 	}
 }
@@ -124,10 +124,10 @@ func (c *invocation) execForEvent(command []string, r *raft.WatchResponse, e *ra
 		return nil
 	}
 	env := c.Env.Clone()
-	env.Set("ETCD_WATCH_REVISION", fmt.Sprint(r.Header.Revision))
-	env.Set("ETCD_WATCH_EVENT_TYPE", fmt.Sprintf("%q", eventName(e)))
-	env.Set("ETCD_WATCH_KEY", fmt.Sprintf("%q", e.Kv.Key))
-	env.Set("ETCD_WATCH_VALUE", fmt.Sprintf("%q", e.Kv.Value))
+	env.ExportVar("ETCD_WATCH_REVISION", fmt.Sprint(r.Header.Revision))
+	env.ExportVar("ETCD_WATCH_EVENT_TYPE", fmt.Sprintf("%q", eventName(e)))
+	env.ExportVar("ETCD_WATCH_KEY", fmt.Sprintf("%q", e.Kv.Key))
+	env.ExportVar("ETCD_WATCH_VALUE", fmt.Sprintf("%q", e.Kv.Value))
 	if status := c.Exec(c.proc, env, command, c.Streams); status != 0 {
 		c.Failf(0, "command %q error (exit status %d)", command, status)
 		return &statusError{exitError, nil}
@@ -157,7 +157,7 @@ func (r *watchResult) printSimple(c *invocation) {
 }
 
 func (r *watchResult) printFields(c *invocation) {
-	c.printHeaderFields(headerOf(r.Header))
+	c.printHeaderFields(toHeaderJSON(r.Header))
 	for i := range r.Events {
 		e := &r.Events[i]
 		c.Printf("\"Type\" : %s\n", eventName(e))
@@ -170,9 +170,9 @@ func (r *watchResult) printFields(c *invocation) {
 
 func (r *watchResult) jsonValue() any {
 	type event struct {
-		Type   int       `json:"type,omitempty"`
-		Kv     *keyValue `json:"kv,omitempty"`
-		PrevKv *keyValue `json:"prev_kv,omitempty"`
+		Type   int           `json:"type,omitempty"`
+		Kv     *keyValueJSON `json:"kv,omitempty"`
+		PrevKv *keyValueJSON `json:"prev_kv,omitempty"`
 	}
 	var events []event
 	for i := range r.Events {
@@ -184,10 +184,10 @@ func (r *watchResult) jsonValue() any {
 		events = append(events, event{kind, toKeyValueJSON(e.Kv), toKeyValueJSON(e.PrevKv)})
 	}
 	return struct {
-		Header          header
+		Header          responseHeaderJSON
 		Events          []event
 		CompactRevision int64
 		Canceled        bool
 		Created         bool
-	}{headerOf(r.Header), events, r.CompactRevision, r.Canceled, r.Created}
+	}{toHeaderJSON(r.Header), events, r.CompactRevision, r.Canceled, r.Created}
 }

@@ -16,7 +16,7 @@ type archive struct{ members []archiveMember }
 
 type archiveMember struct {
 	path       string
-	content    hardware.Content // nil for a directory
+	content    hardware.FileContent // nil for a directory
 	executable bool
 }
 
@@ -33,7 +33,7 @@ func (a *archive) Size() int64 {
 
 // Models tar (GNU tar 1.35) creating, listing and unpacking archives. An archive written to a pipe has the real tar
 // format. Leaves out: owners, links, timestamps, and permissions other than execute.
-func tar(c *call) int {
+func tar(c *programCall) int {
 	const trouble = 2
 	args := append([]string(nil), c.Args[1:]...)
 	if len(args) > 0 && !strings.HasPrefix(args[0], "-") { // old-style options without a dash, as in: tar xzf FILE
@@ -54,20 +54,20 @@ func tar(c *call) int {
 	case err != nil:
 		return c.Failf(trouble, "tar: %v (or not modelled by ksim)", err)
 	case *create && !*extract && !*list:
-		return pack(c, f.Args(), *dir, func(made *archive) error { return made.store(c, *file, *verbose, *zipped) })
+		return createArchive(c, f.Args(), *dir, func(made *archive) error { return made.writeToFile(c, *file, *verbose, *zipped) })
 	case *create || *extract == *list:
 		return c.Failf(trouble, "tar: You must specify one of the '-Acdtrux', '--delete' or '--test-label' options\n"+
 			"Try 'tar --help' or 'tar --usage' for more information.")
 	}
-	var content hardware.Content
+	var content hardware.FileContent
 	if *file == "-" {
-		content = hardware.Bytes(c.Stdin.ReadAll(c.Proc))
+		content = hardware.FileBytes(c.Stdin.ReadAll(c.Proc))
 	} else if content, err = c.Env.Machine.Disk().Read(c.Env.Path(*file)); err != nil {
 		return c.Failf(trouble, "tar (child): %s: Cannot open: No such file or directory\ntar (child): Error is not "+
 			"recoverable: exiting now\ntar: Child returned status 2\ntar: Error is not recoverable: exiting now", *file)
 	}
 	a, ok := content.(*archive)
-	if data, plain := content.(hardware.Bytes); plain {
+	if data, plain := content.(hardware.FileBytes); plain {
 		if a, err = decodeArchive(data); errors.Is(err, errNotModeled) {
 			return c.Failf(trouble, "tar: %v", err)
 		}
@@ -100,8 +100,8 @@ func tar(c *call) int {
 	})
 }
 
-// pack creates an archive of the named files and directories, and passes it to store.
-func pack(c *call, names []string, dir string, store func(*archive) error) int {
+// createArchive creates an archive of the named files and directories, and passes it to store.
+func createArchive(c *programCall, names []string, dir string, store func(*archive) error) int {
 	const trouble = 2
 	if len(names) == 0 {
 		return c.Failf(trouble, "tar: Cowardly refusing to create an empty archive\n"+
@@ -133,7 +133,7 @@ func pack(c *call, names []string, dir string, store func(*archive) error) int {
 				continue // skip unreadable files, such as a log that is being written
 			}
 			member := archiveMember{strings.TrimPrefix(path.Clean(name), "/") + strings.TrimPrefix(at, full), content,
-				disk.Executable(at)}
+				disk.IsExecutable(at)}
 			made.members = append(made.members, member)
 		}
 	}
@@ -146,8 +146,8 @@ func pack(c *call, names []string, dir string, store func(*archive) error) int {
 	return status
 }
 
-// store writes the archive to a file, or to standard output if file is "-".
-func (a *archive) store(c *call, file string, verbose, zipped bool) error {
+// writeToFile writes the archive to a file, or to standard output if file is "-".
+func (a *archive) writeToFile(c *programCall, file string, verbose, zipped bool) error {
 	names := c.Stdout
 	if file == "-" {
 		names = c.Stderr
@@ -167,7 +167,7 @@ func (a *archive) store(c *call, file string, verbose, zipped bool) error {
 }
 
 // forEachMember calls do for each wanted member, or for all members if wanted is empty. It returns tar's exit status.
-func (a *archive) forEachMember(c *call, wanted []string, do func(archiveMember) error) int {
+func (a *archive) forEachMember(c *programCall, wanted []string, do func(archiveMember) error) int {
 	found := map[string]bool{}
 	for _, m := range a.members {
 		take := len(wanted) == 0
@@ -193,7 +193,7 @@ func (a *archive) forEachMember(c *call, wanted []string, do func(archiveMember)
 
 // extractFile replaces the named file with content, or creates a directory if content is nil. It returns
 // hardware.ErrNoSpace if the disk is full.
-func extractFile(c *call, name string, content hardware.Content, executable bool) error {
+func extractFile(c *programCall, name string, content hardware.FileContent, executable bool) error {
 	disk, full := c.Env.Machine.Disk(), c.Env.Path(name)
 	if content == nil {
 		disk.MakeDir(full)

@@ -24,7 +24,7 @@ func (a *archive) encode(to io.Writer, zipped bool, now time.Time) error {
 	var all bytes.Buffer // writes to a buffer cannot fail, so their errors are ignored below
 	w := ustar.NewWriter(&all)
 	for _, m := range a.members {
-		data, ok := hardware.BytesOf(m.content)
+		data, ok := hardware.FileBytesOf(m.content)
 		if !ok {
 			return fmt.Errorf("%s: the bytes of this file are %w", m.path, errNotModeled)
 		}
@@ -70,7 +70,7 @@ func decodeArchive(data []byte) (*archive, error) {
 			return nil, fmt.Errorf("archives of more than %d MiB are %w", maxArchiveSize>>20, errNotModeled)
 		case header.Typeflag == ustar.TypeReg:
 			content, err := io.ReadAll(r)
-			m.content = hardware.Bytes(content)
+			m.content = hardware.FileBytes(content)
 			if err != nil {
 				return nil, err
 			}

@@ -16,26 +16,26 @@ import (
 
 // curlRun holds the options and exit status of one curl invocation.
 type curlRun struct {
-	*call
-	follow, silent, fail, showErrors, insecure, verbose *bool
-	head, include                                       *bool
-	remoteNames                                         *int
-	output, writeOut, caCert, cert, method              *string
-	connectTimeout, maxTime                             *string // timeouts in seconds
-	headers                                             *[]string
-	status                                              int
+	*programCall
+	followRedirects, silent, failOnHTTPError, showErrors, insecure, verbose *bool
+	headOnly, includeHeaders                                                *bool
+	remoteNames                                                             *int
+	output, writeOut, caCert, cert, method                                  *string
+	connectTimeout, maxTime                                                 *string // timeouts in seconds
+	headers                                                                 *[]string
+	exitStatus                                                              int
 }
 
-func curl(c *call) int {
+func curl(c *programCall) int {
 	f := pflag.NewFlagSet("curl", pflag.ContinueOnError)
-	x := &curlRun{call: c}
-	x.follow = f.BoolP("location", "L", false, "")
+	x := &curlRun{programCall: c}
+	x.followRedirects = f.BoolP("location", "L", false, "")
 	x.silent = f.BoolP("silent", "s", false, "")
-	x.fail = f.BoolP("fail", "f", false, "")
+	x.failOnHTTPError = f.BoolP("fail", "f", false, "")
 	x.showErrors, x.insecure = f.BoolP("show-error", "S", false, ""), f.BoolP("insecure", "k", false, "")
 	x.verbose = f.BoolP("verbose", "v", false, "")
-	x.head = f.BoolP("head", "I", false, "")
-	x.include = f.BoolP("include", "i", false, "")
+	x.headOnly = f.BoolP("head", "I", false, "")
+	x.includeHeaders = f.BoolP("include", "i", false, "")
 	x.remoteNames, x.output = f.CountP("remote-name", "O", ""), f.StringP("output", "o", "", "")
 	x.writeOut, x.method = f.StringP("write-out", "w", "", ""), f.StringP("request", "X", "GET", "")
 	x.caCert, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
@@ -69,33 +69,33 @@ func curl(c *call) int {
 		if i < *x.remoteNames {
 			to = path.Base(u.Path)
 		}
-		if at, inside := resolveInternal(c, u); inside {
-			x.getInternal(u, at, to)
+		if at, inside := resolveClusterAddress(c, u); inside {
+			x.getFromCluster(u, at, to)
 		} else {
-			x.getExternal(address, to)
+			x.getFromInternet(address, to)
 		}
 	}
-	return x.status
+	return x.exitStatus
 }
 
 // reportError prints a curl error message for a URL and sets the exit status to code.
 func (x *curlRun) reportError(code int, format string, args ...any) {
-	x.status = code
+	x.exitStatus = code
 	if !*x.silent || *x.showErrors {
 		x.Failf(0, "curl: (%d) %s", code, fmt.Sprintf(format, args...))
 	}
 }
 
-// getInternal requests a URL from a server in the simulated cluster.
-func (x *curlRun) getInternal(u *url.URL, address, to string) {
-	a := httpRequest{call: x.call, url: u, address: address, insecure: *x.insecure, cert: *x.cert, userAgent: "curl/8.5.0"}
+// getFromCluster requests a URL from a server in the simulated cluster.
+func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
+	a := httpRequest{programCall: x.programCall, url: u, address: address, insecure: *x.insecure, cert: *x.cert, userAgent: "curl/8.5.0"}
 	var parseErr error
 	a.connectTimeout, parseErr = time.ParseDuration(*x.connectTimeout + "s")
 	if parseErr == nil {
 		a.timeout, parseErr = time.ParseDuration(*x.maxTime + "s")
 	}
 	if parseErr != nil {
-		x.status = x.Failf(2, "curl: option -m: expected a proper numerical parameter")
+		x.exitStatus = x.Failf(2, "curl: option -m: expected a proper numerical parameter")
 		return
 	}
 	if *x.caCert != "" {
@@ -126,18 +126,18 @@ func (x *curlRun) getInternal(u *url.URL, address, to string) {
 		return
 	}
 	body := r.body
-	if *x.head || *x.method == "HEAD" {
+	if *x.headOnly || *x.method == "HEAD" {
 		body = ""
 	}
-	if *x.include || *x.head {
+	if *x.includeHeaders || *x.headOnly {
 		body = r.header(x.Env.Machine.Clock().Now()) + body
 	}
-	if *x.fail && r.status >= 400 {
+	if *x.failOnHTTPError && r.status >= 400 {
 		x.reportError(22, "The requested URL returned error: %d", r.status)
 		body = ""
 	}
-	r.warnUnknownImage(x.call)
-	x.writeBody(hardware.Bytes(body), to, took)
+	r.warnUnknownImage(x.programCall)
+	x.writeBody(hardware.FileBytes(body), to, took)
 	x.printWriteOut(r, u, took)
 }
 
@@ -177,16 +177,16 @@ func (x *curlRun) printWriteOut(r httpResponse, u *url.URL, took time.Duration) 
 	x.Printf("%s", strings.NewReplacer(`\n`, "\n", `\t`, "\t", "%{http_code}", fmt.Sprintf("%03d", r.status),
 		"%{response_code}", fmt.Sprintf("%03d", r.status), "%{time_total}", seconds, "%{time_connect}", seconds,
 		"%{time_starttransfer}", seconds, "%{size_download}", fmt.Sprint(len(r.body)), "%{url_effective}", u.String(),
-		"%{remote_ip}", u.Hostname(), "%{content_type}", r.contentType, "%{exitcode}", fmt.Sprint(x.status)).Replace(*x.writeOut))
+		"%{remote_ip}", u.Hostname(), "%{content_type}", r.contentType, "%{exitcode}", fmt.Sprint(x.exitStatus)).Replace(*x.writeOut))
 }
 
-// getExternal downloads a URL from the simulated internet.
-func (x *curlRun) getExternal(address, to string) {
-	a, took, err := download(x.call, address, *x.follow)
+// getFromInternet downloads a URL from the simulated internet.
+func (x *curlRun) getFromInternet(address, to string) {
+	a, took, err := download(x.programCall, address, *x.followRedirects)
 	switch {
 	case err != nil:
 		x.reportError(6, "Could not resolve host: %v", err)
-	case *x.fail && a.status >= 400:
+	case *x.failOnHTTPError && a.status >= 400:
 		x.reportError(22, "The requested URL returned error: %d", a.status)
 	default:
 		x.writeBody(a.content, to, took)
@@ -195,11 +195,11 @@ func (x *curlRun) getExternal(address, to string) {
 }
 
 // writeBody writes a response body to a file or to standard output.
-func (x *curlRun) writeBody(content hardware.Content, to string, took time.Duration) {
+func (x *curlRun) writeBody(content hardware.FileContent, to string, took time.Duration) {
 	if to == "" || to == "-" {
-		text, ok := content.(hardware.Bytes)
+		text, ok := content.(hardware.FileBytes)
 		if !ok {
-			x.status = x.Failf(23, "Warning: Binary output can mess up your terminal. Use \"--output -\" to tell curl to "+
+			x.exitStatus = x.Failf(23, "Warning: Binary output can mess up your terminal. Use \"--output -\" to tell curl to "+
 				"output it to \nWarning: your terminal anyway, or consider \"--output <FILE>\" to save to a file.")
 			return
 		}
@@ -211,7 +211,7 @@ func (x *curlRun) writeBody(content hardware.Content, to string, took time.Durat
 	}
 	switch full := x.Env.Path(to); {
 	case full == "/dev/null":
-	case x.Env.IsTextBusy(full):
+	case x.Env.IsExecutableInUse(full):
 		x.Failf(0, "Warning: Failed to open the file %s: Text file busy", to)
 		x.reportError(23, "Failure writing output to destination")
 	case !x.Env.IsDir(path.Dir(full)) || x.Env.Machine.Disk().Write(full, content) != nil:

@@ -23,7 +23,7 @@ const recordTTL = 30 * time.Second
 func (r *resolver) findWithRetries(name string, attempts int) (found dnsAnswer, ok bool) {
 	r.attempts = 1
 	for range attempts {
-		found, err := r.find(name)
+		found, err := r.resolveName(name)
 		if err == nil {
 			return found, true
 		}
@@ -46,12 +46,12 @@ func (r *resolver) findWithRetries(name string, attempts int) (found dnsAnswer, 
 // useServer makes the resolver query the server with the given name or address. It returns false if the name cannot be
 // resolved.
 func (r *resolver) useServer(name string) bool {
-	address, err := Resolve(r.call, name)
+	address, err := Resolve(r.programCall, name)
 	r.servers = []string{address}
 	return err == nil
 }
 
-func nslookup(c *call) int {
+func nslookup(c *programCall) int {
 	r := newResolver(c)
 	var words []string
 	for _, word := range c.Args[1:] {
@@ -73,7 +73,7 @@ func nslookup(c *call) int {
 	}
 	name, separator := words[0], "#"
 	if _, err := netip.ParseAddr(name); err == nil {
-		name = reverseName(name) + "."
+		name = reverseDNSName(name) + "."
 	}
 	var found dnsAnswer
 	var err error
@@ -82,7 +82,7 @@ func nslookup(c *call) int {
 		separator = ":"
 		r.attempts = 2
 		r.timeout = r.timeout / 2
-		if found, err = r.find(name); errors.Is(err, hardware.ErrRefused) {
+		if found, err = r.resolveName(name); errors.Is(err, hardware.ErrRefused) {
 			c.Failf(0, "nslookup: write to '%s': Connection refused", r.servers[0])
 			c.Proc.Sleep(2 * r.timeout)
 		}
@@ -100,7 +100,7 @@ func nslookup(c *call) int {
 }
 
 // printRecord writes an answer as nslookup does, and returns its exit status.
-func printRecord(c *call, asked string, found dnsAnswer) int {
+func printRecord(c *programCall, asked string, found dnsAnswer) int {
 	switch {
 	case found.name == "":
 		c.Printf("** server can't find %s: NXDOMAIN\n\n", asked)
@@ -120,9 +120,9 @@ func printRecord(c *call, asked string, found dnsAnswer) int {
 // digRun holds the options of one dig invocation.
 type digRun struct {
 	*resolver
-	name                  string
-	tries                 int
-	short, plain, reverse bool // plain is set by +noall and prints only the answer records
+	name                        string
+	tries                       int
+	short, answersOnly, reverse bool // plain is set by +noall and prints only the answer records
 }
 
 // parse parses dig's arguments. It returns the first unknown argument, or "" if all are valid.
@@ -135,7 +135,7 @@ func (d *digRun) parse(args []string) string {
 		case "+short":
 			d.short = true
 		case "+noall":
-			d.plain = true
+			d.answersOnly = true
 		case "+search":
 			d.search = search
 		case "+tcp", "+vc":
@@ -166,7 +166,7 @@ func (d *digRun) parse(args []string) string {
 	return ""
 }
 
-func dig(c *call) int {
+func dig(c *programCall) int {
 	const noReply = 9
 	d := &digRun{resolver: newResolver(c), tries: 3}
 	d.tcp = false
@@ -177,7 +177,7 @@ func dig(c *call) int {
 	}
 	kind, aliasKind := "A", "CNAME"
 	if d.reverse {
-		d.name = reverseName(d.name) + "."
+		d.name = reverseDNSName(d.name) + "."
 		kind = "PTR"
 		aliasKind = "PTR"
 	}
@@ -204,7 +204,7 @@ func dig(c *call) int {
 		protocol = "TCP"
 	}
 	text, status := strings.Join(answers, ""), "NXDOMAIN"
-	if d.short || d.plain {
+	if d.short || d.answersOnly {
 		c.Printf("%s", text)
 		return 0
 	}

@@ -26,34 +26,34 @@ import (
 
 // Errors returned by Resolve, with the wording of getaddrinfo.
 var (
-	errNoName  = errors.New("Name or service not known")
-	errNoReply = errors.New("Temporary failure in name resolution")
+	errNameNotFound = errors.New("Name or service not known")
+	errNoDNSReply   = errors.New("Temporary failure in name resolution")
 )
 
 const (
-	defaultClusterDNS = "10.96.0.10" // the address at which pods expect the cluster DNS
-	siteDNS           = "10.0.0.1"   // the name server in machines' resolv.conf; it resolves machine names and never fails
+	defaultClusterDNS    = "10.96.0.10" // the address at which pods expect the cluster DNS
+	datacenterDNSAddress = "10.0.0.1"   // the name server in machines' resolv.conf; it resolves machine names and never fails
 )
 
 // isClusterDNS reports whether a name server address is assumed to belong to the cluster.
 func isClusterDNS(server string) bool {
 	ip, _ := netip.ParseAddr(server) // an invalid address is not private
-	return ip.IsPrivate() && server != siteDNS
+	return ip.IsPrivate() && server != datacenterDNSAddress
 }
 
 // resolver is a DNS stub resolver configured from /etc/resolv.conf, with the defaults of resolv.conf(5).
 type resolver struct {
-	*call
+	*programCall
 	servers, search []string
 	ndots, attempts int
 	timeout         time.Duration // timeout of a single attempt
 	tcp             bool
-	musl            bool
+	usesMuslLibc    bool
 	cnamesFollowed  int // number of CNAMEs followed so far
 }
 
-func newResolver(c *call) *resolver {
-	r := &resolver{call: c, ndots: 1, attempts: 2, timeout: 5 * time.Second}
+func newResolver(c *programCall) *resolver {
+	r := &resolver{programCall: c, ndots: 1, attempts: 2, timeout: 5 * time.Second}
 	for line := range strings.Lines(r.readConfigFile("/etc/resolv.conf")) {
 		switch words := strings.Fields(line); {
 		case len(words) < 2:
@@ -66,10 +66,10 @@ func newResolver(c *call) *resolver {
 		}
 	}
 	if r.servers == nil {
-		r.servers = []string{siteDNS}
+		r.servers = []string{datacenterDNSAddress}
 	}
-	r.musl = strings.Contains(r.readConfigFile("/etc/os-release"), "ID=alpine")
-	if r.musl { // musl splits the timeout among all attempts
+	r.usesMuslLibc = strings.Contains(r.readConfigFile("/etc/os-release"), "ID=alpine")
+	if r.usesMuslLibc { // musl splits the timeout among all attempts
 		r.timeout, r.tcp = r.timeout/time.Duration(r.attempts), false
 	}
 	return r
@@ -98,13 +98,13 @@ func (r *resolver) setOptions(options []string) {
 
 // Resolve returns the address of a host name for a program in a container. Outside containers it returns the name
 // unchanged, because the simulated network accepts machine names.
-func Resolve(c *call, name string) (string, error) {
+func Resolve(c *programCall, name string) (string, error) {
 	switch _, notAddress := netip.ParseAddr(name); {
 	case c.Env.HostPath == nil:
 		return name, nil
 	case name == "localhost" || strings.HasPrefix(name, "127.") || name == "0.0.0.0":
 		// loopback is the pod's own address, or the machine's for a host network pod
-		return cmp.Or(c.Env.Address, "127.0.0.1"), nil
+		return cmp.Or(c.Env.PodIP, "127.0.0.1"), nil
 	case notAddress == nil:
 		return name, nil
 	}
@@ -114,24 +114,25 @@ func Resolve(c *call, name string) (string, error) {
 			return words[0], nil
 		}
 	}
-	found, err := r.find(name)
-	if errors.Is(err, hardware.ErrDialTimeout) && !r.musl && len(r.candidates(name)) > 1 {
-		found, err = r.find(name + ".") // after a timeout, glibc skips the remaining search domains and queries the name itself
+	found, err := r.resolveName(name)
+	if errors.Is(err, hardware.ErrDialTimeout) && !r.usesMuslLibc && len(r.candidateNames(name)) > 1 {
+		// after a timeout, glibc skips the remaining search domains and queries the name itself
+		found, err = r.resolveName(name + ".")
 		if found.addresses == nil {
-			err = errNoReply
+			err = errNoDNSReply
 		}
 	}
 	switch {
 	case err != nil:
-		return "", errNoReply
+		return "", errNoDNSReply
 	case found.addresses == nil:
-		return "", errNoName
+		return "", errNameNotFound
 	}
 	return found.addresses[0], nil
 }
 
-// candidates returns the fully qualified names to query for name, in order.
-func (r *resolver) candidates(name string) (list []string) {
+// candidateNames returns the fully qualified names to query for name, in order.
+func (r *resolver) candidateNames(name string) (list []string) {
 	if absolute, ok := strings.CutSuffix(name, "."); ok {
 		return []string{absolute}
 	}
@@ -153,9 +154,9 @@ type dnsAnswer struct {
 	ttl       time.Duration // 0 means the cluster DNS default, recordTTL
 }
 
-// find queries the candidates for name until one exists. It returns the same errors as query.
-func (r *resolver) find(name string) (dnsAnswer, error) {
-	for _, full := range r.candidates(name) {
+// resolveName queries the candidates for name until one exists. It returns the same errors as query.
+func (r *resolver) resolveName(name string) (dnsAnswer, error) {
+	for _, full := range r.candidateNames(name) {
 		server, err := r.query()
 		if err != nil {
 			return dnsAnswer{}, err
@@ -189,9 +190,9 @@ func (r *resolver) query() (server string, err error) {
 func (r *resolver) send(proc *sim.Proc, socket *hardware.UDPSocket, server string) error {
 	p := socket.Process
 	switch {
-	case !r.isSimulated(server): // such a server always responds, unless a NetworkPolicy blocks the query
+	case !r.usesSimulatedNetwork(server): // such a server always responds, unless a NetworkPolicy blocks the query
 		if !r.tcp {
-			p.Protocol = "UDP"
+			p.TransportProtocol = "UDP"
 		}
 		if passes, _ := p.FlowAllowed(hardware.Flow{Destination: server, Port: 53}); !passes {
 			proc.Sleep(r.timeout)
@@ -203,19 +204,19 @@ func (r *resolver) send(proc *sim.Proc, socket *hardware.UDPSocket, server strin
 	}
 	connected := sim.NewFuture[*hardware.Conn]()
 	p.Dial(socket.Address, r.timeout, connected.Resolve)
-	conn, err := connected.Await(proc, sim.Forever)
+	conn, err := connected.Await(proc, sim.NoTimeout)
 	if err == nil {
 		conn.Close()
 	}
 	return err
 }
 
-// isSimulated reports whether queries to server go through the simulated network.
-func (r *resolver) isSimulated(server string) bool {
+// usesSimulatedNetwork reports whether queries to server go through the simulated network.
+func (r *resolver) usesSimulatedNetwork(server string) bool {
 	if server != defaultClusterDNS {
 		return isClusterDNS(server)
 	}
-	world := admin.Of(r.Env).World()
+	world := admin.ClusterOf(r.Env).World()
 	return slices.ContainsFunc(slices.Concat(world.Objects(api.Services), world.Objects(api.Deployments)),
 		func(o api.Object) bool {
 			s, isService := o.(*corev1.Service)
@@ -226,11 +227,11 @@ func (r *resolver) isSimulated(server string) bool {
 // lookUp returns a server's answer for a fully qualified name. Only the cluster's DNS servers resolve the cluster
 // domain.
 func (r *resolver) lookUp(server, full string) dnsAnswer {
-	found, cluster := dnsAnswer{name: full}, admin.Of(r.Env)
+	found, cluster := dnsAnswer{name: full}, admin.ClusterOf(r.Env)
 	if m := cluster.Machine(full); m != nil && m.Name == full {
 		found.addresses = []string{m.IP()}
 	}
-	if site := r.Env.Machine.Datacenter().Resolve(full); len(site.Addresses) > 0 {
+	if site := r.Env.Machine.Datacenter().ResolveDNS(full); len(site.Addresses) > 0 {
 		found.addresses, found.ttl = site.Addresses, site.TTL
 	}
 	if !isClusterDNS(server) {
@@ -249,10 +250,10 @@ func (r *resolver) lookUp(server, full string) dnsAnswer {
 		}
 		name := s.Name + "." + s.Namespace + ".svc.cluster.local"
 		switch host, below := strings.CutSuffix(full, "."+name); {
-		case full == reverseName(s.Spec.ClusterIP):
+		case full == reverseDNSName(s.Spec.ClusterIP):
 			found.alias = name
 		case below:
-			found.addresses = r.endpoints(s, host)
+			found.addresses = r.serviceAddresses(s, host)
 		case full != name:
 		case s.Spec.Type == corev1.ServiceTypeExternalName:
 			found.alias = strings.TrimSuffix(s.Spec.ExternalName, ".")
@@ -261,7 +262,7 @@ func (r *resolver) lookUp(server, full string) dnsAnswer {
 				found.addresses = r.lookUp(server, found.alias).addresses
 			}
 		case s.Spec.ClusterIP == corev1.ClusterIPNone:
-			found.addresses = r.endpoints(s, "")
+			found.addresses = r.serviceAddresses(s, "")
 		default:
 			found.addresses = []string{s.Spec.ClusterIP}
 		}
@@ -269,16 +270,16 @@ func (r *resolver) lookUp(server, full string) dnsAnswer {
 	return found
 }
 
-// reverseName returns the in-addr.arpa name for a reverse lookup of ip.
-func reverseName(ip string) string {
+// reverseDNSName returns the in-addr.arpa name for a reverse lookup of ip.
+func reverseDNSName(ip string) string {
 	parts := strings.Split(ip, ".")
 	slices.Reverse(parts)
 	return strings.Join(parts, ".") + ".in-addr.arpa"
 }
 
-// endpoints returns the ready addresses of a Service. If host is not empty, only that host's addresses are returned.
-func (r *resolver) endpoints(s *corev1.Service, host string) (addresses []string) {
-	for _, object := range admin.Of(r.Env).World().Objects(api.EndpointSlices) {
+// serviceAddresses returns the ready addresses of a Service. If host is not empty, only that host's addresses are returned.
+func (r *resolver) serviceAddresses(s *corev1.Service, host string) (addresses []string) {
+	for _, object := range admin.ClusterOf(r.Env).World().Objects(api.EndpointSlices) {
 		slice, ok := object.(*discoveryv1.EndpointSlice)
 		if !ok || slice.Namespace != s.Namespace || slice.Labels[discoveryv1.LabelServiceName] != s.Name {
 			continue

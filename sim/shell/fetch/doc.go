@@ -5,5 +5,5 @@
 // releases and a few manifests are published. A download saves whatever the URL serves, whether a binary, an archive or
 // an error page, and the file is not executable until its mode is changed.
 //
-// Start reading at Programs, then fetchPublished.
+// Start reading at Programs, then fetchReleaseURL.
 package fetch

@@ -15,14 +15,14 @@ import (
 // Models curl (8) and wget (1.21) downloading published releases, and tar and sha256sum as far as those files need
 // them. Leaves out: the rest of the internet.
 
-type call = program.Call
+type programCall = program.Call
 
 // Programs returns the commands, in the order in which help lists them.
 func Programs() []*program.Program {
 	return []*program.Program{
 		{Name: "curl", Usage: "curl [-s] [-k] [-L] [-i] [-O] [-m SECONDS] URL...",
 			Help: "send a request to a pod, a Service or an API server; download the binaries of a release", Run: curl},
-		{Name: "wget", Usage: "wget URL...", Help: "the same", Run: func(c *call) int {
+		{Name: "wget", Usage: "wget URL...", Help: "the same", Run: func(c *programCall) int {
 			if c.Env.BusyBox {
 				return busyboxWget(c)
 			}
@@ -51,14 +51,14 @@ func parseURL(address string) (*url.URL, error) {
 
 // download fetches a URL from the simulated internet, following redirects if follow is true, and sleeps for the
 // transfer time. It returns an error if the host is unknown.
-func download(c *call, address string, follow bool) (a siteResponse, took time.Duration, err error) {
+func download(c *programCall, address string, follow bool) (a internetResponse, took time.Duration, err error) {
 	for range 10 {
 		parsed, err := parseURL(address)
 		if err != nil {
 			return a, 0, err
 		}
 		var known bool
-		a, known = fetchPublished(parsed)
+		a, known = fetchReleaseURL(parsed)
 		if !known {
 			return a, 0, errors.New(parsed.Hostname())
 		}
@@ -73,7 +73,7 @@ func download(c *call, address string, follow bool) (a siteResponse, took time.D
 	return a, took, nil
 }
 
-func sha256sum(c *call) int {
+func sha256sum(c *programCall) int {
 	f := pflag.NewFlagSet("sha256sum", pflag.ContinueOnError)
 	check := f.BoolP("check", "c", false, "")
 	if err := f.Parse(c.Args[1:]); err != nil {
@@ -85,11 +85,11 @@ func sha256sum(c *call) int {
 			c.Failf(0, "sha256sum: %s: No such file or directory", name)
 			return ""
 		}
-		if _, made := content.(*hardware.LazyText); made {
+		if _, made := content.(*hardware.LazyFileText); made {
 			text, _ := c.Env.Machine.Disk().ReadFile(c.Env.Path(name)) // cannot fail: the file was just read
-			content = hardware.Bytes(text)
+			content = hardware.FileBytes(text)
 		}
-		return digest(content)
+		return sha256Digest(content)
 	}
 	status := 0
 	if !*check {

@@ -15,14 +15,14 @@ import (
 // Models nsupdate (BIND 9.18) for the site DNS's A records other than machine names: update add, update delete and
 // send. Leaves out: keys, prerequisites, other record types, and creating new names.
 
-// pendingUpdate holds the DNS changes that nsupdate has not sent yet.
-type pendingUpdate struct {
-	*call
+// pendingDNSUpdate holds the DNS changes that nsupdate has not sent yet.
+type pendingDNSUpdate struct {
+	*programCall
 	name   string
 	record hardware.DNSRecord
 }
 
-func nsupdate(c *call) int {
+func nsupdate(c *programCall) int {
 	if len(c.Args) > 2 || len(c.Args) == 2 && strings.HasPrefix(c.Args[1], "-") {
 		return c.Failf(1, "nsupdate: options are not modelled by ksim; usage: nsupdate [FILE]")
 	}
@@ -30,7 +30,7 @@ func nsupdate(c *call) int {
 	if !ok {
 		return 1
 	}
-	u := &pendingUpdate{call: c}
+	u := &pendingDNSUpdate{programCall: c}
 	for line := range strings.Lines(text) {
 		words := strings.Fields(strings.TrimPrefix(strings.TrimSpace(line), "update "))
 		switch {
@@ -38,7 +38,7 @@ func nsupdate(c *call) int {
 			u.send()
 		case words[0][0] == ';':
 		default:
-			if err := u.update(words); err != nil {
+			if err := u.stageChange(words); err != nil {
 				return c.Failf(1, "nsupdate: %s: %v", strings.TrimSpace(line), err)
 			}
 		}
@@ -47,15 +47,15 @@ func nsupdate(c *call) int {
 	return 0
 }
 
-// update parses and stages "add NAME TTL [IN] A ADDRESS" or "delete NAME [TTL] [IN] [A [ADDRESS]]".
-func (u *pendingUpdate) update(words []string) error {
+// stageChange parses and stages "add NAME TTL [IN] A ADDRESS" or "delete NAME [TTL] [IN] [A [ADDRESS]]".
+func (u *pendingDNSUpdate) stageChange(words []string) error {
 	usage := fmt.Errorf("ksim knows only: update add NAME TTL A ADDRESS, update delete NAME [A [ADDRESS]], send")
 	adds := words[0] == "add"
 	if len(words) < 2 || !adds && words[0] != "delete" && words[0] != "del" {
 		return usage
 	}
 	if name := strings.TrimSuffix(words[1], "."); name != u.name {
-		record, known := u.Env.Machine.Datacenter().Record(name)
+		record, known := u.Env.Machine.Datacenter().DNSRecord(name)
 		if !known {
 			return fmt.Errorf("only the name of the load balancer can be changed, with loadBalancer: {kind: dns}")
 		}
@@ -84,7 +84,7 @@ func (u *pendingUpdate) update(words []string) error {
 }
 
 // send applies the pending changes to the site DNS.
-func (u *pendingUpdate) send() {
+func (u *pendingDNSUpdate) send() {
 	if u.name == "" {
 		return
 	}
@@ -92,9 +92,9 @@ func (u *pendingUpdate) send() {
 	if len(u.record.Addresses) > 0 {
 		has = strings.Join(u.record.Addresses, ", ")
 	}
-	u.Proc.Scope().Emit(sim.Event{Level: sim.Story, Reason: "RecordChanged", Object: "record/" + u.name,
+	u.Proc.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "RecordChanged", Object: "record/" + u.name,
 		Machine: u.Env.Machine.Name, Component: "nsupdate",
 		Message: fmt.Sprintf("the name %s now has %s; clients get the old answer until its TTL ends", u.name, has)})
-	dc.SetRecord(u.name, u.record)
+	dc.SetDNSRecord(u.name, u.record)
 	u.name = ""
 }

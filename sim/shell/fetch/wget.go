@@ -13,7 +13,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-func wget(c *call) int {
+func wget(c *programCall) int {
 	f := pflag.NewFlagSet("wget", pflag.ContinueOnError)
 	quiet, newer := f.BoolP("quiet", "q", false, ""), f.BoolP("timestamping", "N", false, "")
 	https := f.Bool("https-only", false, "")
@@ -45,9 +45,9 @@ func wget(c *call) int {
 		if err != nil {
 			return c.Failf(1, "wget: bad address '%s'", address)
 		}
-		if at, inside := resolveInternal(c, u); inside {
-			w := wgetRequest{logf: logf, output: *output, dir: *dir, tries: *tries, spider: *spider}
-			w.httpRequest = httpRequest{call: c, url: u, address: at, timeout: time.Duration(*limit) * time.Second, insecure: *unchecked,
+		if at, inside := resolveClusterAddress(c, u); inside {
+			w := wgetRequest{logf: logf, output: *output, dir: *dir, tries: *tries, checkExistenceOnly: *spider}
+			w.httpRequest = httpRequest{programCall: c, url: u, address: at, timeout: time.Duration(*limit) * time.Second, insecure: *unchecked,
 				userAgent: "Wget/1.21.4"}
 			logf("--%s--  %s", now, w.displayURL())
 			status = max(status, w.run())
@@ -75,7 +75,7 @@ func wget(c *call) int {
 		}
 		size := a.content.Size()
 		logf("HTTP request sent, awaiting response... 200 OK\nLength: %d\nSaving to: ‘%s’\n", size, to)
-		if c.Env.IsTextBusy(c.Env.Path(to)) {
+		if c.Env.IsExecutableInUse(c.Env.Path(to)) {
 			return c.Failf(3, "%s: Text file busy", to)
 		}
 		if c.Env.Machine.Disk().Write(c.Env.Path(to), a.content) != nil {
@@ -89,10 +89,10 @@ func wget(c *call) int {
 // wgetRequest is a wget request to a server in the simulated cluster.
 type wgetRequest struct {
 	httpRequest
-	logf        func(format string, args ...any)
-	output, dir string
-	tries       int // the maximum number of attempts; 0 means unlimited
-	spider      bool
+	logf               func(format string, args ...any)
+	output, dir        string
+	tries              int // the maximum number of attempts; 0 means unlimited
+	checkExistenceOnly bool
 }
 
 // run sends the request, retrying as wget does, and returns the exit status.
@@ -143,8 +143,8 @@ func (w *wgetRequest) save(r httpResponse) int {
 		kind = " [" + strings.Split(r.contentType, ";")[0] + "]"
 	}
 	w.logf("HTTP request sent, awaiting response... 200 OK\nLength: %d%s", len(r.body), kind)
-	r.warnUnknownImage(w.call)
-	if w.spider {
+	r.warnUnknownImage(w.programCall)
+	if w.checkExistenceOnly {
 		w.logf("Remote file exists.\n")
 		return 0
 	}

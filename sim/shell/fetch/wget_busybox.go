@@ -15,7 +15,7 @@ import (
 
 // busyboxWget implements BusyBox's wget (1.36, networking/wget.c), which makes one attempt and exits with status 1 on
 // any error.
-func busyboxWget(c *call) int {
+func busyboxWget(c *programCall) int {
 	f := pflag.NewFlagSet("wget", pflag.ContinueOnError)
 	quiet, spider := f.BoolP("quiet", "q", false, ""), f.Bool("spider", false, "")
 	headers := f.BoolP("server-response", "S", false, "")
@@ -31,14 +31,14 @@ func busyboxWget(c *call) int {
 	if err != nil {
 		return c.Failf(1, "wget: bad address '%s'", f.Arg(0))
 	}
-	at, inside := resolveInternal(c, u)
+	at, inside := resolveClusterAddress(c, u)
 	if !inside {
 		if _, _, err := download(c, f.Arg(0), true); err != nil {
 			return c.Failf(1, "wget: bad address '%s'", u.Host)
 		}
 		return wget(c) // downloads from the internet reuse the GNU implementation
 	}
-	a := httpRequest{call: c, url: u, address: at, timeout: time.Duration(*limit) * time.Second, insecure: true, userAgent: "Wget"}
+	a := httpRequest{programCall: c, url: u, address: at, timeout: time.Duration(*limit) * time.Second, insecure: true, userAgent: "Wget"}
 	logf := func(format string, args ...any) {
 		if !*quiet {
 			c.Failf(0, format, args...)
@@ -72,11 +72,11 @@ func busyboxWget(c *call) int {
 		logf("remote file exists")
 		return 0
 	}
-	return busyboxSave(c, r.body, *output, path.Join(*dir, path.Base("/"+u.Path)), logf)
+	return saveBusyboxWgetBody(c, r.body, *output, path.Join(*dir, path.Base("/"+u.Path)), logf)
 }
 
-// busyboxSave writes a response body to the file named with -O ("-" is standard output), or else to the new file to.
-func busyboxSave(c *call, text, named, to string, logf func(string, ...any)) int {
+// saveBusyboxWgetBody writes a response body to the file named with -O ("-" is standard output), or else to the new file to.
+func saveBusyboxWgetBody(c *programCall, text, named, to string, logf func(string, ...any)) int {
 	if path.Base(to) == "/" || path.Base(to) == "." {
 		to = path.Join(path.Dir(to), "index.html")
 	}

@@ -23,13 +23,13 @@ import (
 
 // crictlRun is the state of one crictl invocation.
 type crictlRun struct {
-	*call
+	*programCall
 	runtime *containerd.Runtime
 	flags   *pflag.FlagSet
 }
 
-func crictl(c *call) int {
-	k := &crictlRun{call: c, runtime: admin.Of(c.Env).Containerd(c.Env.Machine.Name),
+func crictl(c *programCall) int {
+	k := &crictlRun{programCall: c, runtime: admin.ClusterOf(c.Env).Containerd(c.Env.Machine.Name),
 		flags: pflag.NewFlagSet("crictl", pflag.ContinueOnError)}
 	args := c.Args[1:]
 	for len(args) > 1 && (args[0] == "-r" || args[0] == "--runtime-endpoint" || strings.HasPrefix(args[0], "--runtime-")) {
@@ -98,9 +98,9 @@ func (k *crictlRun) stringFlag(name string) string {
 
 func shortID(id string) string { return id[:min(13, len(id))] }
 
-// matches reports whether value matches the regular expression in the given flag. An invalid expression matches nothing
+// matchesFilterFlag reports whether value matches the regular expression in the given flag. An invalid expression matches nothing
 // (matchesRegex in cri-tools cmd/crictl/util.go).
-func (k *crictlRun) matches(flag, value string) bool {
+func (k *crictlRun) matchesFilterFlag(flag, value string) bool {
 	found, err := regexp.MatchString(k.stringFlag(flag), value)
 	return err == nil && found
 }
@@ -111,7 +111,7 @@ func imageID(name string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-var stateNames = [...]string{containerd.Created: "Created", containerd.Running: "Running", containerd.Exited: "Exited"}
+var containerStateNames = [...]string{containerd.ContainerCreated: "Created", containerd.ContainerRunning: "Running", containerd.ContainerExited: "Exited"}
 
 // printTable prints a table as crictl does (cmd/crictl/display.go).
 func (k *crictlRun) printTable(rows [][]string) int {
@@ -125,14 +125,14 @@ func (k *crictlRun) printTable(rows [][]string) int {
 
 func (k *crictlRun) ps() int {
 	rows := [][]string{{"CONTAINER", "IMAGE", "CREATED", "STATE", "NAME", "ATTEMPT", "POD ID", "POD", "NAMESPACE"}}
-	list := k.runtime.All()
+	list := k.runtime.AllContainers()
 	slices.SortStableFunc(list, func(a, b *containerd.Container) int { return b.CreatedAt.Compare(a.CreatedAt) })
 	for _, c := range list {
-		state := stateNames[c.State]
+		state := containerStateNames[c.State]
 		switch wanted := k.stringFlag("state"); {
-		case !k.boolFlag("all") && wanted == "" && c.State != containerd.Running,
+		case !k.boolFlag("all") && wanted == "" && c.State != containerd.ContainerRunning,
 			wanted != "" && !strings.EqualFold(wanted, state),
-			!k.matches("name", c.Name),
+			!k.matchesFilterFlag("name", c.Name),
 			!strings.HasPrefix(c.SandboxID, k.stringFlag("pod")):
 			continue
 		}
@@ -159,7 +159,7 @@ func (k *crictlRun) pods() int {
 			state = "Ready"
 		}
 		switch {
-		case !k.matches("name", s.Name), !k.matches("namespace", s.Namespace),
+		case !k.matchesFilterFlag("name", s.Name), !k.matchesFilterFlag("namespace", s.Namespace),
 			k.stringFlag("state") != "" && !strings.EqualFold(k.stringFlag("state"), state):
 			continue
 		}
@@ -179,7 +179,7 @@ func (k *crictlRun) pods() int {
 func (k *crictlRun) images() int {
 	rows := [][]string{{"IMAGE", "TAG", "IMAGE ID"}}
 	var seen []string
-	for _, c := range k.runtime.All() {
+	for _, c := range k.runtime.AllContainers() {
 		if slices.Contains(seen, c.Image) {
 			continue
 		}
@@ -202,10 +202,10 @@ func (k *crictlRun) forEachContainer(what string, do func(c *containerd.Containe
 	}
 	status := 0
 	for _, id := range k.flags.Args() {
-		i := slices.IndexFunc(k.runtime.All(), func(c *containerd.Container) bool { return strings.HasPrefix(c.ID, id) })
+		i := slices.IndexFunc(k.runtime.AllContainers(), func(c *containerd.Container) bool { return strings.HasPrefix(c.ID, id) })
 		err := fmt.Errorf("rpc error: code = NotFound desc = an error occurred when try to find container %q: not found", id)
 		if i >= 0 {
-			err = do(k.runtime.All()[i])
+			err = do(k.runtime.AllContainers()[i])
 		}
 		if err != nil {
 			status = k.Failf(1, "FATA[0000] %s the container %q: %v", what, id, err)
@@ -227,12 +227,12 @@ func (k *crictlRun) stop() int {
 
 func (k *crictlRun) remove() int {
 	return k.forEachContainer("removing", func(c *containerd.Container) error {
-		if force, _ := k.flags.GetBool("force"); force && c.State == containerd.Running {
+		if force, _ := k.flags.GetBool("force"); force && c.State == containerd.ContainerRunning {
 			if err := k.runtime.StopContainer(k.Proc, c, 0); err != nil {
 				return err
 			}
 		}
-		if c.State == containerd.Running {
+		if c.State == containerd.ContainerRunning {
 			return fmt.Errorf("container %q is running, please stop it first", c.ID)
 		}
 		err := k.runtime.RemoveContainer(k.Proc, c)
@@ -257,7 +257,7 @@ func (k *crictlRun) logs() int {
 			}
 		}
 		print(time.Time{}, tail)
-		for seen := k.Env.Machine.Clock().Now(); k.boolFlag("follow") && c.State == containerd.Running; {
+		for seen := k.Env.Machine.Clock().Now(); k.boolFlag("follow") && c.State == containerd.ContainerRunning; {
 			k.Proc.Sleep(time.Second)
 			now := k.Env.Machine.Clock().Now()
 			print(seen, -1)
@@ -273,9 +273,9 @@ func (k *crictlRun) exec() int {
 	if len(args) < 2 {
 		return k.Failf(1, "FATA[0000] execing command in container: non-empty container id and command are required")
 	}
-	list := k.runtime.All()
+	list := k.runtime.AllContainers()
 	at := slices.IndexFunc(list, func(c *containerd.Container) bool { return strings.HasPrefix(c.ID, args[0]) })
-	if at < 0 || list[at].State != containerd.Running {
+	if at < 0 || list[at].State != containerd.ContainerRunning {
 		return k.Failf(1, "FATA[0000] execing command in container: rpc error: code = NotFound desc = an error occurred "+
 			"when try to find container %q: not found", args[0])
 	}
@@ -288,7 +288,7 @@ func (k *crictlRun) exec() int {
 	if k.boolFlag("interactive") && !k.Stdin.IsTerminal() {
 		stdin = k.Stdin.ReadAll(k.Proc)
 	}
-	e, _ := list[at].Exec(k.Proc, args[1:], stdin, sim.Forever)
+	e, _ := list[at].Exec(k.Proc, args[1:], stdin, sim.NoTimeout)
 	k.Printf("%s", e.Stdout)
 	fmt.Fprint(k.Stderr, e.Stderr)
 	if e.Status != 0 {
@@ -320,12 +320,12 @@ func (k *crictlRun) removePod() int {
 	status := 0
 	for _, id := range k.flags.Args() {
 		found := false
-		for _, c := range slices.Clone(k.runtime.All()) {
+		for _, c := range slices.Clone(k.runtime.AllContainers()) {
 			if !strings.HasPrefix(c.SandboxID, id) {
 				continue
 			}
 			found = true
-			if c.State == containerd.Running {
+			if c.State == containerd.ContainerRunning {
 				_ = k.runtime.StopContainer(k.Proc, c, 0) // ignore the error for a container that has just exited
 			}
 		}
@@ -346,7 +346,7 @@ func (k *crictlRun) inspect() int {
 	type object = map[string]any
 	return k.forEachContainer("getting the status of", func(c *containerd.Container) error {
 		status := object{"id": c.ID, "metadata": object{"name": c.Name, "attempt": c.Attempt},
-			"state":     "CONTAINER_" + strings.ToUpper(stateNames[c.State]),
+			"state":     "CONTAINER_" + strings.ToUpper(containerStateNames[c.State]),
 			"createdAt": c.CreatedAt.UTC().Format(time.RFC3339Nano), "image": object{"image": c.Image},
 			"imageRef": "sha256:" + imageID(c.Image), "exitCode": c.ExitCode, "reason": c.Reason,
 			"labels": object{"io.kubernetes.container.name": c.Name, "io.kubernetes.pod.name": c.Pod,
@@ -358,7 +358,7 @@ func (k *crictlRun) inspect() int {
 			status["finishedAt"] = c.FinishedAt.UTC().Format(time.RFC3339Nano)
 		}
 		info := object{"sandboxID": c.SandboxID, "config": object{"command": c.Argv}}
-		if p := c.Process(); p != nil && c.State == containerd.Running {
+		if p := c.Process(); p != nil && c.State == containerd.ContainerRunning {
 			info["pid"] = p.PID
 		}
 		text, err := json.MarshalIndent(object{"status": status, "info": info}, "", "  ")

@@ -9,9 +9,9 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// etcd runs an etcd member in the foreground until it is terminated, logging to standard error.
-func etcd(c *call) int {
-	release, err := api.ParseRelease(admin.Of(c.Env).Spec().Kubernetes)
+// runEtcd runs an etcd member in the foreground until it is terminated, logging to standard error.
+func runEtcd(c *programCall) int {
+	release, err := api.ParseRelease(admin.ClusterOf(c.Env).Spec().Kubernetes)
 	if err != nil {
 		return c.Failf(1, "etcd: %v", err) // unreachable: the cluster was created with this release
 	}
@@ -22,7 +22,7 @@ func etcd(c *call) int {
 	return c.RunAsProcess("etcd", func(p *hardware.Process, proc *sim.Proc) int {
 		raft.MainWithLogSink(p, append([]string{"--ksim-version=" + release.EtcdVersion()}, c.Args[1:]...),
 			func(line *logline.Line) { c.Failf(0, "%s", line) })
-		code, _ := sim.NewFuture[int]().Await(proc, sim.Forever) // block until the process exits or is killed
+		code, _ := sim.NewFuture[int]().Await(proc, sim.NoTimeout) // block until the process exits or is killed
 		return code
 	})
 }

@@ -21,14 +21,14 @@ func hostPrograms() []*program.Program {
 	return []*program.Program{
 		{Name: "uptime", Usage: "uptime [-s] [-p]", Help: "how long this machine has been running", Run: uptime},
 		{Name: "ps", Usage: "ps aux | ps -ef", Help: "the processes of this machine", Run: ps},
-		{Name: "ss", Usage: "ss -l [-t] [-n] [-p]", Help: "list the ports on which programs listen", Run: ss},
-		{Name: "nc", Usage: "nc -z [-v] [-w SECONDS] HOST PORT...", Help: "test whether a port accepts connections", Run: nc},
-		{Name: "etcd", Usage: "etcd [--data-dir DIR] ...", Help: "run a member by hand", Run: etcd},
-		{Name: "ip", Usage: "ip [-br] address [del ADDRESS dev eth0]", Help: "the addresses of this machine", Run: ip},
+		{Name: "ss", Usage: "ss -l [-t] [-n] [-p]", Help: "list the ports on which programs listen", Run: runSSCommand},
+		{Name: "nc", Usage: "nc -z [-v] [-w SECONDS] HOST PORT...", Help: "test whether a port accepts connections", Run: runNetcat},
+		{Name: "etcd", Usage: "etcd [--data-dir DIR] ...", Help: "run a member by hand", Run: runEtcd},
+		{Name: "ip", Usage: "ip [-br] address [del ADDRESS dev eth0]", Help: "the addresses of this machine", Run: runIPCommand},
 	}
 }
 
-func uptime(c *call) int {
+func uptime(c *programCall) int {
 	m := c.Env.Machine
 	up, now := c.Proc.Now().Sub(m.BootTime()), m.Clock().Now().UTC()
 	hours, minutes := int(up.Hours()), int(up.Minutes())%60
@@ -69,16 +69,16 @@ func pluralize(n int, what string) string {
 }
 
 // argvOf returns the command line and start time of a process, taken from its systemd unit or container.
-func argvOf(c *call, p *hardware.Process) (argv []string, since time.Time) {
-	if init := admin.Of(c.Env).Systemd(c.Env.Machine.Name); init != nil {
+func argvOf(c *programCall, p *hardware.Process) (argv []string, since time.Time) {
+	if init := admin.ClusterOf(c.Env).Systemd(c.Env.Machine.Name); init != nil {
 		for _, unit := range init.Services() {
-			if status, err := init.Status(unit); err == nil && status.Process == p && status.State == systemd.Active {
-				return status.Argv, c.Env.Machine.Datacenter().Kernel().Wall(status.Since)
+			if status, err := init.Status(unit); err == nil && status.Process == p && status.State == systemd.StateActive {
+				return status.Argv, c.Env.Machine.Datacenter().Kernel().WallClockTime(status.Since)
 			}
 		}
 	}
-	if runtime := admin.Of(c.Env).Containerd(c.Env.Machine.Name); runtime != nil {
-		for _, run := range runtime.All() {
+	if runtime := admin.ClusterOf(c.Env).Containerd(c.Env.Machine.Name); runtime != nil {
+		for _, run := range runtime.AllContainers() {
 			if run.Process() == p {
 				return run.Argv, run.StartedAt
 			}
@@ -87,7 +87,7 @@ func argvOf(c *call, p *hardware.Process) (argv []string, since time.Time) {
 	return []string{p.Name}, c.Env.Machine.Clock().Now()
 }
 
-func ps(c *call) int {
+func ps(c *programCall) int {
 	layout := "%-8s %7d  0.0  0.0      0     0 ?        Ss   %s   0:00 %s\n"
 	switch strings.TrimLeft(program.JoinArgs(c.Args[1:]), "-") {
 	case "aux", "auxw", "auxww":
@@ -105,14 +105,14 @@ func ps(c *call) int {
 	return 0
 }
 
-func ss(c *call) int {
+func runSSCommand(c *programCall) int {
 	options := strings.ReplaceAll(program.JoinArgs(c.Args[1:]), " -", "")
 	if strings.Trim(options, "-ltnpu4") != "" || !strings.Contains(options, "l") {
 		return c.Failf(1, "ss %s is not modelled by ksim; there is ss -ltnp", program.JoinArgs(c.Args[1:]))
 	}
 	const layout = "%-6s %-6s %-6s %20s %20s %s\n"
 	c.Printf(layout, "State", "Recv-Q", "Send-Q", "Local Address:Port", "Peer Address:Port", "Process")
-	listening := c.Env.Machine.Listening()
+	listening := c.Env.Machine.ListenersByPort()
 	for _, port := range slices.Sorted(maps.Keys(listening)) {
 		who := ""
 		if p := listening[port]; strings.Contains(options, "p") {
@@ -123,10 +123,10 @@ func ss(c *call) int {
 	return 0
 }
 
-// deleteAddress removes a virtual IP address that a killed keepalived or kube-vip has left behind.
-func deleteAddress(c *call, prefix, device string) int {
+// deleteIPAddress removes a virtual IP address that a killed keepalived or kube-vip has left behind.
+func deleteIPAddress(c *programCall, prefix, device string) int {
 	m := c.Env.Machine
-	_, shared := m.Addresses()
+	_, shared := m.FloatingIPs()
 	switch address, _, _ := strings.Cut(prefix, "/"); {
 	case device != "eth0":
 		return c.Failf(1, "Cannot find device %q", device)
@@ -135,23 +135,23 @@ func deleteAddress(c *call, prefix, device string) int {
 	case !slices.Contains(shared, address):
 		return c.Failf(2, "RTNETLINK answers: Cannot assign requested address")
 	default:
-		m.DropAddress(address)
+		m.DropFloatingIP(address)
 		return 0
 	}
 }
 
-func ip(c *call) int {
+func runIPCommand(c *programCall) int {
 	words := slices.DeleteFunc(slices.Clone(c.Args[1:]), func(arg string) bool { return arg == "-4" || arg == "-br" })
 	if len(words) == 5 && strings.HasPrefix("address", words[0]) && strings.HasPrefix("delete", words[1]) &&
 		words[3] == "dev" {
-		return deleteAddress(c, words[2], words[4])
+		return deleteIPAddress(c, words[2], words[4])
 	}
 	shows := len(words) == 1 || len(words) == 2 && words[1] == "show"
 	if !shows || !strings.HasPrefix("address", words[0]) {
 		return c.Failf(1, "ip %s is not modelled by ksim; there is ip address", program.JoinArgs(c.Args[1:]))
 	}
 	address := c.Env.Machine.IP()
-	_, shared := c.Env.Machine.Addresses()
+	_, shared := c.Env.Machine.FloatingIPs()
 	if slices.Contains(c.Args, "-br") {
 		for _, other := range shared {
 			address += "/24 " + other

@@ -29,7 +29,7 @@ func InfoPrograms() []*program.Program {
 		{Name: "ping", Usage: "ping [-c N] [-W SECONDS] [-w SECONDS] [-i SECONDS] [-q] HOST",
 			Help: "test whether a machine or a pod answers", Run: ping},
 		{Name: "df", Usage: "df [-h] [FILE...]", Help: "show how full the disk is", Run: df},
-		{Name: "free", Usage: "free [-h] [-m] [-g]", Help: "show how much memory is used", Run: free},
+		{Name: "free", Usage: "free [-h] [-m] [-g]", Help: "show how much memory is used", Run: runFreeCommand},
 		{Name: "nproc", Usage: "nproc", Help: "the number of processors", Run: nproc},
 		{Name: "swapoff", Usage: "swapoff -a", Help: "switch swap off; machines have none here", Run: swapoff},
 		{Name: "dmesg", Usage: "dmesg [-T]", Help: "the kernel's log: the boot, and kills for lack of memory",
@@ -42,7 +42,7 @@ func InfoPrograms() []*program.Program {
 }
 
 // parseFlags parses the command's flags. On failure it prints an error and returns false.
-func parseFlags(c *call, f *pflag.FlagSet) bool {
+func parseFlags(c *programCall, f *pflag.FlagSet) bool {
 	err := f.Parse(c.Args[1:])
 	if err != nil {
 		c.Failf(1, "%s: %v (or not modelled by ksim)", c.Args[0], err)
@@ -65,7 +65,7 @@ func humanSize(kib int64) string {
 	return fmt.Sprintf("%d%c", (tenths+9)/10, units[0])
 }
 
-func df(c *call) int {
+func df(c *programCall) int {
 	f := pflag.NewFlagSet("df", pflag.ContinueOnError)
 	human := f.BoolP("human-readable", "h", false, "")
 	f.BoolP("kibibytes", "k", false, "")
@@ -73,10 +73,10 @@ func df(c *call) int {
 	if !parseFlags(c, f) {
 		return 1
 	}
-	disk, capacity := c.Env.Machine.Disk(), admin.Of(c.Env).Capacity(c.Env.Machine.Name)
+	disk, capacity := c.Env.Machine.Disk(), admin.ClusterOf(c.Env).Capacity(c.Env.Machine.Name)
 	size := max(capacity.StorageEphemeral().Value()>>10, 1)
-	used := min(disk.Used()>>10, size)
-	if disk.Available() < 4096 { // with less than one block free, report the disk as full
+	used := min(disk.UsedBytes()>>10, size)
+	if disk.AvailableBytes() < 4096 { // with less than one block free, report the disk as full
 		used = size
 	}
 	layout := "%-14s %10s %9s %9s %4s %s\n"
@@ -110,7 +110,7 @@ func df(c *call) int {
 	return status
 }
 
-func free(c *call) int {
+func runFreeCommand(c *programCall) int {
 	f := pflag.NewFlagSet("free", pflag.ContinueOnError)
 	human := f.BoolP("human", "h", false, "")
 	mebi := f.BoolP("mebi", "m", false, "")
@@ -119,9 +119,9 @@ func free(c *call) int {
 	if !parseFlags(c, f) {
 		return 1
 	}
-	capacity := admin.Of(c.Env).Capacity(c.Env.Machine.Name)
+	capacity := admin.ClusterOf(c.Env).Capacity(c.Env.Machine.Name)
 	total := capacity.Memory().Value() >> 10
-	used := min(admin.Of(c.Env).Containerd(c.Env.Machine.Name).MemoryUsed()>>10, total)
+	used := min(admin.ClusterOf(c.Env).Containerd(c.Env.Machine.Name).MemoryUsed()>>10, total)
 	number := func(kib int64) string {
 		switch {
 		case *human && kib == 0:
@@ -141,23 +141,23 @@ func free(c *call) int {
 	return 0
 }
 
-func nproc(c *call) int {
+func nproc(c *programCall) int {
 	if len(c.Args) > 1 && c.Args[1] != "--all" {
 		return c.Failf(1, "nproc: %s is not modelled by ksim", c.Args[1])
 	}
-	capacity := admin.Of(c.Env).Capacity(c.Env.Machine.Name)
+	capacity := admin.ClusterOf(c.Env).Capacity(c.Env.Machine.Name)
 	c.Printf("%d\n", capacity.Cpu().Value())
 	return 0
 }
 
-func swapoff(c *call) int {
+func swapoff(c *programCall) int {
 	if words := program.JoinArgs(c.Args[1:]); words != "-a" && words != "--all" {
 		return c.Failf(1, "swapoff: only swapoff -a is modelled by ksim; machines have no swap")
 	}
 	return 0
 }
 
-func dmesg(c *call) int {
+func dmesg(c *programCall) int {
 	f := pflag.NewFlagSet("dmesg", pflag.ContinueOnError)
 	clock := f.BoolP("ctime", "T", false, "")
 	if !parseFlags(c, f) {
@@ -173,20 +173,20 @@ func dmesg(c *call) int {
 		c.Printf("[%s] %s\n", stamp, text)
 	}
 	say(m.BootTime(), "Linux version "+hardware.KernelVersion)
-	if runtime := admin.Of(c.Env).Containerd(m.Name); runtime != nil {
-		all := runtime.All() // OOM messages of removed containers are not retained
-		slices.SortStableFunc(all, func(a, b *containerd.Container) int { return cmp.Compare(a.Finished, b.Finished) })
+	if runtime := admin.ClusterOf(c.Env).Containerd(m.Name); runtime != nil {
+		all := runtime.AllContainers() // OOM messages of removed containers are not retained
+		slices.SortStableFunc(all, func(a, b *containerd.Container) int { return cmp.Compare(a.FinishedSimTime, b.FinishedSimTime) })
 		for _, killed := range all {
-			if killed.Reason == "OOMKilled" && killed.Finished >= m.BootTime() {
+			if killed.Reason == "OOMKilled" && killed.FinishedSimTime >= m.BootTime() {
 				name := append(slices.Clone(killed.Argv), killed.Name)[0]
-				say(killed.Finished, "Memory cgroup out of memory: Killed process ("+path.Base(name)+")")
+				say(killed.FinishedSimTime, "Memory cgroup out of memory: Killed process ("+path.Base(name)+")")
 			}
 		}
 	}
 	return c.Failf(0, "ksim: the kernel's other messages are not modelled; see journalctl")
 }
 
-func hostnamectl(c *call) int {
+func hostnamectl(c *programCall) int {
 	m := c.Env.Machine
 	switch words := program.JoinArgs(c.Args[1:]); words {
 	case "hostname", "--static":
@@ -208,14 +208,14 @@ func hostnamectl(c *call) int {
 	return 0
 }
 
-func crontab(c *call) int {
+func crontab(c *programCall) int {
 	if words := program.JoinArgs(c.Args[1:]); words == "-l" || words == "-r" {
 		return c.Failf(1, "no crontab for root")
 	}
 	return c.Failf(1, "crontab: cron is not modelled by ksim; use a CronJob, or a loop with sleep in the background")
 }
 
-func iptablesSave(c *call) int {
+func iptablesSave(c *programCall) int {
 	f := pflag.NewFlagSet("iptables-save", pflag.ContinueOnError)
 	only := f.StringP("table", "t", "", "")
 	if !parseFlags(c, f) {
@@ -227,7 +227,7 @@ func iptablesSave(c *call) int {
 	} else if *only != "" {
 		return c.Failf(1, "iptables-save: the table %s is not modelled by ksim; there are filter and nat", *only)
 	}
-	rules := admin.Of(c.Env).Rules(c.Env.Machine.Name)
+	rules := admin.ClusterOf(c.Env).KubeProxyRules(c.Env.Machine.Name)
 	if rules == nil { // without kube-proxy, no tables exist
 		return 0
 	}

@@ -19,10 +19,10 @@ func itoa(n int) string { return strconv.Itoa(n) }
 
 // journalEntry is one line of the systemd journal.
 type journalEntry struct {
-	at     time.Time
-	order  int    // sort key among entries with the same timestamp
-	source string // the logging process, such as systemd[1]
-	text   string
+	at      time.Time
+	sortKey int    // sort key among entries with the same timestamp
+	source  string // the logging process, such as systemd[1]
+	text    string
 }
 
 // formatShort formats the entry in journalctl's default output format.
@@ -30,9 +30,9 @@ func (l *journalEntry) formatShort(machine string) string {
 	return l.at.UTC().Format("Jan 02 15:04:05") + " " + machine + " " + l.source + ": " + l.text
 }
 
-// journal returns the log entries of systemd and of the given units, oldest first. If units is empty, it includes all
+// journalEntries returns the log entries of systemd and of the given units, oldest first. If units is empty, it includes all
 // units.
-func (r *unitCommand) journal(units []string) []journalEntry {
+func (r *systemdCommand) journalEntries(units []string) []journalEntry {
 	var lines []journalEntry
 	notes := r.systemd.Journal()
 	if len(units) == 0 {
@@ -59,19 +59,19 @@ func (r *unitCommand) journal(units []string) []journalEntry {
 		for _, l := range logs.ForComponent(r.Env.Machine, unit, 0, r.Proc.Now()) {
 			order := len(notes)
 			if l.PID == 0 {
-				l.PID = pidAt(notes, unit, l.At)
+				l.PID = unitPIDAtTime(notes, unit, l.At)
 			} else if end, ended := ends[l.PID]; ended {
 				order = end - 1 // a process's output precedes the entry for its exit
 			}
 			lines = append(lines, journalEntry{l.At, order, unit + "[" + itoa(l.PID) + "]", l.Text})
 		}
 	}
-	slices.SortStableFunc(lines, func(a, b journalEntry) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.order, b.order)) })
+	slices.SortStableFunc(lines, func(a, b journalEntry) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.sortKey, b.sortKey)) })
 	return lines
 }
 
-// pidAt returns the PID that a unit had at the given time.
-func pidAt(notes []systemd.JournalLine, unit string, at time.Time) int {
+// unitPIDAtTime returns the PID that a unit had at the given time.
+func unitPIDAtTime(notes []systemd.JournalLine, unit string, at time.Time) int {
 	pid := 0
 	for _, n := range notes {
 		if n.Unit == unit && !n.At.After(at) {
@@ -81,7 +81,7 @@ func pidAt(notes []systemd.JournalLine, unit string, at time.Time) int {
 	return pid
 }
 
-func journalctl(c *call) int {
+func journalctl(c *programCall) int {
 	flags := pflag.NewFlagSet("journalctl", pflag.ContinueOnError)
 	units := flags.StringArrayP("unit", "u", nil, "")
 	count := flags.StringP("lines", "n", "", "")
@@ -98,7 +98,7 @@ func journalctl(c *call) int {
 		}
 		return c.Failf(1, "journalctl: %v", err)
 	}
-	r := unitCommand{call: c, systemd: admin.Of(c.Env).Systemd(c.Env.Machine.Name)}
+	r := systemdCommand{programCall: c, systemd: admin.ClusterOf(c.Env).Systemd(c.Env.Machine.Name)}
 	now := c.Env.Machine.Clock().Now()
 	from, ok := parseTimestamp(*since, now)
 	to, okTo := parseTimestamp(*until, now)
@@ -113,7 +113,7 @@ func journalctl(c *call) int {
 	for i, unit := range *units {
 		(*units)[i] = strings.TrimSuffix(unit, ".service")
 	}
-	lines := slices.DeleteFunc(r.journal(*units), func(l journalEntry) bool {
+	lines := slices.DeleteFunc(r.journalEntries(*units), func(l journalEntry) bool {
 		return l.at.Before(from) || !to.IsZero() && l.at.After(to)
 	})
 	n, err := strconv.Atoi(*count)
@@ -139,7 +139,7 @@ func journalctl(c *call) int {
 	return 0
 }
 
-func (r *unitCommand) printEntries(lines []journalEntry, output string) {
+func (r *systemdCommand) printEntries(lines []journalEntry, output string) {
 	for i := range lines {
 		if output == "cat" {
 			r.Printf("%s\n", lines[i].text)
@@ -150,11 +150,11 @@ func (r *unitCommand) printEntries(lines []journalEntry, output string) {
 }
 
 // followJournal prints new entries until the command is terminated or the reader of its output exits.
-func (r *unitCommand) followJournal(units []string, output string, seen time.Time) {
+func (r *systemdCommand) followJournal(units []string, output string, seen time.Time) {
 	for !r.ReaderClosed() {
 		r.Proc.Sleep(time.Second)
 		now := r.Env.Machine.Clock().Now()
-		r.printEntries(slices.DeleteFunc(r.journal(units), func(l journalEntry) bool { return !l.at.After(seen) }), output)
+		r.printEntries(slices.DeleteFunc(r.journalEntries(units), func(l journalEntry) bool { return !l.at.After(seen) }), output)
 		seen = now
 	}
 }

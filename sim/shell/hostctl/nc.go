@@ -12,9 +12,9 @@ import (
 	"ksim/sim/shell/fetch"
 )
 
-// nc probes ports like OpenBSD's netcat (1.226) and BusyBox's. Sending and receiving data is not modeled, and only a
+// runNetcat probes ports like OpenBSD's netcat (1.226) and BusyBox's. Sending and receiving data is not modeled, and only a
 // container's main command can listen.
-func nc(c *call) int {
+func runNetcat(c *programCall) int {
 	f := pflag.NewFlagSet("nc", pflag.ContinueOnError)
 	only, verbose := f.BoolP("zero", "z", false, ""), f.BoolP("verbose", "v", false, "")
 	f.BoolP("numeric", "n", false, "")
@@ -66,7 +66,7 @@ func nc(c *call) int {
 
 // probeUDP sends a datagram. Only a refusal is an error, because nc cannot distinguish a silent server from a lost
 // datagram.
-func probeUDP(c *call, address string, within time.Duration) (err error) {
+func probeUDP(c *programCall, address string, within time.Duration) (err error) {
 	c.RunAsProcess("nc", func(p *hardware.Process, proc *sim.Proc) int {
 		err = (&hardware.UDPSocket{Process: p, Address: address}).RoundTrip(proc, max(within, time.Second))
 		return 0
@@ -81,7 +81,7 @@ func probeUDP(c *call, address string, within time.Duration) (err error) {
 const synTimeout = 131 * time.Second
 
 // probeTCP opens a connection and closes it immediately. It returns the dial error, if any.
-func probeTCP(c *call, address string, within time.Duration) error {
+func probeTCP(c *programCall, address string, within time.Duration) error {
 	if within == 0 {
 		within = synTimeout
 	}
@@ -95,7 +95,7 @@ func probeTCP(c *call, address string, within time.Duration) error {
 			}
 			done.Resolve(true, nil)
 		})
-		_, _ = done.Await(proc, sim.Forever) // cannot fail: there is no deadline
+		_, _ = done.Await(proc, sim.NoTimeout) // cannot fail: there is no deadline
 		return 0
 	})
 	return failed

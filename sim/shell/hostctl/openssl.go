@@ -12,7 +12,7 @@ import (
 // Models openssl x509 (OpenSSL 3.0) on the certificates that ksim writes: subject, issuer and validity dates. Leaves
 // out: all other certificate fields.
 
-func openssl(c *call) int {
+func openssl(c *programCall) int {
 	command := ""
 	if len(c.Args) > 1 {
 		command = c.Args[1]
@@ -21,11 +21,11 @@ func openssl(c *call) int {
 	case command == "genrsa" || command == "genpkey":
 		return genrsa(c)
 	case command == "req":
-		return sslRequest(c)
+		return opensslReq(c)
 	case command != "x509":
 		return c.Failf(1, "openssl: ksim has openssl x509, req, genrsa and genpkey")
 	case slices.Contains(c.Args, "-req"):
-		return signRequest(c)
+		return signCertificateRequest(c)
 	}
 	var shown []string
 	file := ""
@@ -75,7 +75,7 @@ func openssl(c *call) int {
 	return status
 }
 
-func showCertificate(c *call, found hardware.Certificate, shown []string) {
+func showCertificate(c *programCall, found hardware.Certificate, shown []string) {
 	name := func(of string) string {
 		return "CN = " + strings.NewReplacer("serialNumber=", "serialNumber = ", "O=", "O = ").Replace(of)
 	}

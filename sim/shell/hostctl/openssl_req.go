@@ -24,7 +24,7 @@ var sslOptions = map[string][2]string{
 
 // parseSSLArgs parses the options of an openssl command; genrsa also accepts a key size in bits. On failure it prints
 // an error and returns false.
-func parseSSLArgs(c *call, command string) (given map[string]string, ok bool) {
+func parseSSLArgs(c *programCall, command string) (given map[string]string, ok bool) {
 	given = map[string]string{}
 	for args := c.Args[2:]; len(args) > 0; args = args[1:] {
 		known := sslOptions[command]
@@ -43,8 +43,8 @@ func parseSSLArgs(c *call, command string) (given map[string]string, ok bool) {
 	return given, true
 }
 
-// sslWrite writes a command's result to the -out file, or to standard output if to is empty.
-func sslWrite(c *call, to string, text []byte) int {
+// writeOpenSSLOutput writes a command's result to the -out file, or to standard output if to is empty.
+func writeOpenSSLOutput(c *programCall, to string, text []byte) int {
 	if to == "" {
 		c.Printf("%s", text)
 		return 0
@@ -55,27 +55,27 @@ func sslWrite(c *call, to string, text []byte) int {
 	return 0
 }
 
-// newKey returns a random private key that is not yet tied to any subject.
-func newKey(c *call) []byte {
+// newPrivateKey returns a random private key that is not yet tied to any subject.
+func newPrivateKey(c *programCall) []byte {
 	random := c.Proc.Kernel().Rand("openssl")
-	return hardware.PrivateKey(strconv.FormatUint(random.Uint64(), 36))
+	return hardware.PrivateKeyPEM(strconv.FormatUint(random.Uint64(), 36))
 }
 
-func genrsa(c *call) int {
+func genrsa(c *programCall) int {
 	given, ok := parseSSLArgs(c, c.Args[1])
 	if !ok {
 		return 1
 	}
-	return sslWrite(c, given["-out"], newKey(c))
+	return writeOpenSSLOutput(c, given["-out"], newPrivateKey(c))
 }
 
-func sslRequest(c *call) int {
+func opensslReq(c *programCall) int {
 	given, ok := parseSSLArgs(c, "req")
 	if !ok {
 		return 1
 	}
 	if given["-new"] == "" && given["-newkey"] == "" {
-		return showRequest(c, given)
+		return showCertificateRequest(c, given)
 	}
 	subject, err := parseSubject(given["-subj"])
 	if err != "" {
@@ -85,10 +85,10 @@ func sslRequest(c *call) int {
 		if !c.Env.Machine.Disk().Exists(c.Env.Path(key)) {
 			return c.Failf(1, "Could not open file or uri for loading private key from %s: No such file or directory", key)
 		}
-	} else if status := sslWrite(c, cmp.Or(given["-keyout"], "privkey.pem"), newKey(c)); status != 0 {
+	} else if status := writeOpenSSLOutput(c, cmp.Or(given["-keyout"], "privkey.pem"), newPrivateKey(c)); status != 0 {
 		return status
 	}
-	return sslWrite(c, given["-out"], hardware.CertificateRequest(subject))
+	return writeOpenSSLOutput(c, given["-out"], hardware.CertificateRequestPEM(subject))
 }
 
 // parseSubject parses a subject such as /CN=alice/O=dev. On failure it returns an error message.
@@ -110,11 +110,11 @@ func parseSubject(text string) (subject, message string) {
 			groups = append(groups, value)
 		}
 	}
-	return hardware.Subject(name, groups), ""
+	return hardware.CertificateSubject(name, groups), ""
 }
 
-func showRequest(c *call, given map[string]string) int {
-	text, status := sslRead(c, given["-in"], "certificate request")
+func showCertificateRequest(c *programCall, given map[string]string) int {
+	text, status := readOpenSSLInput(c, given["-in"], "certificate request")
 	if status != 0 {
 		return status
 	}
@@ -135,7 +135,7 @@ func showRequest(c *call, given map[string]string) int {
 	return 0
 }
 
-func sslRead(c *call, file, what string) (text []byte, status int) {
+func readOpenSSLInput(c *programCall, file, what string) (text []byte, status int) {
 	if file == "" {
 		return []byte(c.Stdin.ReadAll(c.Proc)), 0
 	}
@@ -146,13 +146,13 @@ func sslRead(c *call, file, what string) (text []byte, status int) {
 	return text, 0
 }
 
-// signRequest implements openssl x509 -req, which signs a certificate request with a CA.
-func signRequest(c *call) int {
+// signCertificateRequest implements openssl x509 -req, which signs a certificate request with a CA.
+func signCertificateRequest(c *programCall) int {
 	given, ok := parseSSLArgs(c, "x509")
 	if !ok {
 		return 1
 	}
-	text, status := sslRead(c, given["-in"], "certificate request")
+	text, status := readOpenSSLInput(c, given["-in"], "certificate request")
 	if status != 0 {
 		return status
 	}
@@ -160,7 +160,7 @@ func signRequest(c *call) int {
 	if err != nil {
 		return c.Failf(1, "Unable to load X509 request")
 	}
-	text, status = sslRead(c, given["-CA"], "CA certificate")
+	text, status = readOpenSSLInput(c, given["-CA"], "CA certificate")
 	if status != 0 {
 		return status
 	}
@@ -169,7 +169,7 @@ func signRequest(c *call) int {
 		return c.Failf(1, "Could not read CA certificate from %s", given["-CA"])
 	}
 	if given["-CAkey"] != "" {
-		_, status = sslRead(c, given["-CAkey"], "CA private key")
+		_, status = readOpenSSLInput(c, given["-CAkey"], "CA private key")
 		if status != 0 {
 			return status
 		}
@@ -181,5 +181,5 @@ func signRequest(c *call) int {
 	c.Failf(0, "Certificate request self-signature ok\nsubject=CN = %s", strings.ReplaceAll(subject, "O=", "O = "))
 	made := hardware.Certificate{Subject: subject, Issuer: authority.Subject, NotBefore: c.Env.Machine.Clock().Now(),
 		NotAfter: c.Env.Machine.Clock().Now().Add(time.Duration(days) * 24 * time.Hour)}
-	return sslWrite(c, given["-out"], made.PEM())
+	return writeOpenSSLOutput(c, given["-out"], made.PEM())
 }

@@ -17,13 +17,13 @@ import (
 
 // pingRun is the state of one ping invocation.
 type pingRun struct {
-	*call
+	*programCall
 	quiet        bool
 	sent, errors int
 	roundTrips   []time.Duration
 }
 
-func ping(c *call) int {
+func ping(c *programCall) int {
 	f := pflag.NewFlagSet("ping", pflag.ContinueOnError)
 	count, quiet := f.IntP("count", "c", 0, ""), f.BoolP("quiet", "q", false, "")
 	every, linger := f.StringP("interval", "i", "1", ""), f.StringP("timeout", "W", "10", "")
@@ -51,7 +51,7 @@ func ping(c *call) int {
 	case err != nil:
 		return c.Failf(2, "ping: %s: %v", f.Arg(0), err)
 	}
-	p, began := &pingRun{call: c, quiet: *quiet}, c.Proc.Now()
+	p, began := &pingRun{programCall: c, quiet: *quiet}, c.Proc.Now()
 	var lasted time.Duration
 	for (*count == 0 || p.sent < *count) && !c.ReaderClosed() {
 		due := began.Add(time.Duration(p.sent) * interval)
@@ -72,7 +72,7 @@ func ping(c *call) int {
 
 // sendEcho sends one echo request and waits for the reply, if any. It returns false if the host is unknown.
 func (p *pingRun) sendEcho(host, address string) bool {
-	ip, takes, err := p.Env.Machine.Echo(address)
+	ip, takes, err := p.Env.Machine.Ping(address)
 	if errors.Is(err, hardware.ErrNoSuchHost) {
 		return false
 	}

@@ -8,27 +8,27 @@ import (
 	"ksim/sim/node/systemd"
 )
 
-// statusLines is the number of journal lines that systemctl status shows.
-const statusLines = 10
+// statusJournalLines is the number of journal lines that systemctl status shows.
+const statusJournalLines = 10
 
-func (r *unitCommand) status() int {
+func (r *systemdCommand) status() int {
 	status, err := r.systemd.Status(r.unit)
 	if err != nil {
 		return r.Failf(exitNoSuchUnit, "Unit %s.service could not be found.", r.unit)
 	}
 	r.warnIfNeedsReload()
-	active, sub := stateNamesOf(status.State)
-	mark := map[systemd.State]string{systemd.Active: "●", systemd.Failed: "×", systemd.Activating: "●"}[status.State]
+	active, sub := systemdStateNames(status.State)
+	mark := map[systemd.State]string{systemd.StateActive: "●", systemd.StateFailed: "×", systemd.StateActivating: "●"}[status.State]
 	if mark == "" {
 		mark = "○"
 	}
 	result := ""
-	if status.Exit.Code != 0 && status.State != systemd.Active && status.State != systemd.Inactive {
-		result = " (Result: " + systemd.Result(status.Exit.Code) + ")"
+	if status.Exit.Code != 0 && status.State != systemd.StateActive && status.State != systemd.StateInactive {
+		result = " (Result: " + systemd.ExitResultName(status.Exit.Code) + ")"
 	}
 	r.Printf("%s %s.service - %s\n", mark, r.unit, status.Description)
 	r.Printf("     Loaded: loaded (%s/%s.service; %s; preset: enabled)\n", systemd.UnitDir, r.unit,
-		enabledText(status.Enabled))
+		formatEnabledState(status.Enabled))
 	for i, file := range r.systemd.DropIns(r.unit) {
 		if i == 0 {
 			r.Printf("    Drop-In: %s\n", path.Dir(file))
@@ -37,7 +37,7 @@ func (r *unitCommand) status() int {
 	}
 	r.Printf("     Active: %s (%s)%s", active, sub, result)
 	if status.Since > 0 {
-		since := r.Env.Machine.Datacenter().Kernel().Wall(status.Since)
+		since := r.Env.Machine.Datacenter().Kernel().WallClockTime(status.Since)
 		r.Printf(" since %s; %s", formatTimestamp(since), formatAgo(r.Env.Machine.Clock().Now().Sub(since)))
 	}
 	r.Printf("\n")
@@ -53,13 +53,13 @@ func (r *unitCommand) status() int {
 			r.Printf("   Main PID: %d (%s)\n", status.PID, systemd.ExitText(status.Exit.Code))
 		}
 	}
-	if lines := r.journal([]string{r.unit}); len(lines) > 0 {
+	if lines := r.journalEntries([]string{r.unit}); len(lines) > 0 {
 		r.Printf("\n")
-		for _, line := range lines[max(len(lines)-statusLines, 0):] {
+		for _, line := range lines[max(len(lines)-statusJournalLines, 0):] {
 			r.Printf("%s\n", line.formatShort(r.Env.Machine.Name))
 		}
 	}
-	if status.State != systemd.Active {
+	if status.State != systemd.StateActive {
 		return exitInactive
 	}
 	return 0

@@ -15,7 +15,7 @@ import (
 // Models systemctl, service and journalctl (systemd 255). Leaves out: units other than services, dependencies, masks,
 // targets, and start-up notification (a Type=notify service counts as started once its process runs).
 
-type call = program.Call
+type programCall = program.Call
 
 // Programs returns the commands, in the order in which help lists them.
 func Programs() []*program.Program {
@@ -23,7 +23,7 @@ func Programs() []*program.Program {
 		{Name: "systemctl", Usage: "systemctl start|stop|restart|enable|disable|status|cat|... SERVICE...",
 			Help: "control the services of this machine", Run: systemctl},
 		{Name: "service", Usage: "service NAME start|stop|restart|status", Help: "the older form of systemctl",
-			Run: service},
+			Run: runServiceCommand},
 		{Name: "journalctl", Usage: "journalctl [-u SERVICE] [-n N] [--since TIME] [-f]",
 			Help: "show the logs of services", Run: journalctl},
 		{Name: "crictl", Usage: "crictl ps|pods|logs|inspect|stop|rm|images ...", Help: "control this machine's containers",
@@ -42,7 +42,7 @@ const (
 	exitNotInstalled = 5
 )
 
-func service(c *call) int {
+func runServiceCommand(c *programCall) int {
 	if len(c.Args) != 3 {
 		return c.Failf(1, "Usage: service < option > | --status-all | [ service_name [ command | --full-restart ] ]")
 	}
@@ -51,24 +51,24 @@ func service(c *call) int {
 	return systemctl(&inner)
 }
 
-// unitCommand is an invocation of systemctl or journalctl, with the unit that it currently operates on.
-type unitCommand struct {
-	*call
-	systemd *systemd.Manager
-	unit    string
-	now     bool // --now was given
-	failed  bool // --failed was given
+// systemdCommand is an invocation of systemctl or journalctl, with the unit that it currently operates on.
+type systemdCommand struct {
+	*programCall
+	systemd       *systemd.Manager
+	unit          string
+	hasNowFlag    bool // --now was given
+	hasFailedFlag bool // --failed was given
 }
 
-func systemctl(c *call) int {
+func systemctl(c *programCall) int {
 	var words []string
-	r := unitCommand{call: c, systemd: admin.Of(c.Env).Systemd(c.Env.Machine.Name)}
+	r := systemdCommand{programCall: c, systemd: admin.ClusterOf(c.Env).Systemd(c.Env.Machine.Name)}
 	for _, arg := range c.Args[1:] {
 		switch {
 		case arg == "--now":
-			r.now = true
+			r.hasNowFlag = true
 		case arg == "--failed" || arg == "--state=failed":
-			r.failed = true
+			r.hasFailedFlag = true
 		case arg == "--no-pager" || arg == "-l" || arg == "--full" || arg == "-q" || arg == "--quiet" || arg == "--all" ||
 			strings.HasPrefix(arg, "--type=service") || strings.HasPrefix(arg, "--state="):
 		case strings.HasPrefix(arg, "-"):
@@ -83,7 +83,7 @@ func systemctl(c *call) int {
 	verb, units := words[0], words[1:]
 	switch verb {
 	case "daemon-reload":
-		c.Proc.Sleep(reloadTime)
+		c.Proc.Sleep(daemonReloadDuration)
 		r.systemd.DaemonReload()
 		return 0
 	case "list-units":
@@ -95,11 +95,11 @@ func systemctl(c *call) int {
 	case "poweroff", "halt":
 		return poweroff(c)
 	}
-	do := map[string]func(*unitCommand) int{"start": (*unitCommand).start, "stop": (*unitCommand).stop,
-		"restart": (*unitCommand).restart, "try-restart": (*unitCommand).restart, "reload-or-restart": (*unitCommand).restart,
-		"reload": (*unitCommand).reload, "enable": (*unitCommand).enable, "disable": (*unitCommand).disable,
-		"status": (*unitCommand).status, "is-active": (*unitCommand).isActive, "is-enabled": (*unitCommand).isEnabled,
-		"is-failed": (*unitCommand).isFailed, "cat": (*unitCommand).cat, "show": (*unitCommand).show}[verb]
+	do := map[string]func(*systemdCommand) int{"start": (*systemdCommand).start, "stop": (*systemdCommand).stop,
+		"restart": (*systemdCommand).restart, "try-restart": (*systemdCommand).restart, "reload-or-restart": (*systemdCommand).restart,
+		"reload": (*systemdCommand).reload, "enable": (*systemdCommand).enable, "disable": (*systemdCommand).disable,
+		"status": (*systemdCommand).status, "is-active": (*systemdCommand).isActive, "is-enabled": (*systemdCommand).isEnabled,
+		"is-failed": (*systemdCommand).isFailed, "cat": (*systemdCommand).cat, "show": (*systemdCommand).show}[verb]
 	switch {
 	case do == nil:
 		return c.Failf(1, "Unknown command verb '%s' (or not modelled by ksim).", verb)
@@ -111,30 +111,30 @@ func systemctl(c *call) int {
 	for _, r.unit = range units {
 		status = max(status, do(&r))
 		if first.Reason == "" {
-			first = r.advice(verb)
+			first = r.unknownUnitAdvice(verb)
 		}
 	}
-	c.Advise(first)
+	c.PrintAdvice(first)
 	return status
 }
 
-// advice returns a suggestion if the unit does not exist. The verbs is-active, is-enabled, is-failed and show get none,
+// unknownUnitAdvice returns a suggestion if the unit does not exist. The verbs is-active, is-enabled, is-failed and show get none,
 // because scripts use them to test for a unit.
-func (r *unitCommand) advice(verb string) program.Advice {
+func (r *systemdCommand) unknownUnitAdvice(verb string) program.Advice {
 	if _, err := r.systemd.Status(r.unit); err == nil || strings.HasPrefix(verb, "is-") || verb == "show" {
 		return program.Advice{}
 	}
 	if r.Env.Machine.Disk().Exists(systemd.UnitDir + "/" + r.unit + ".service") {
 		return program.Advice{}
 	}
-	return advice.MissingUnit(admin.Of(r.Env), r.Env.Machine, verb, r.unit)
+	return advice.ForMissingSystemdUnit(admin.ClusterOf(r.Env), r.Env.Machine, verb, r.unit)
 }
 
-// reloadTime is how long systemctl daemon-reload takes. An estimate; not measured.
-const reloadTime = 200 * time.Millisecond
+// daemonReloadDuration is how long systemctl daemon-reload takes. An estimate; not measured.
+const daemonReloadDuration = 200 * time.Millisecond
 
 // reportResult prints systemctl's message for a failed verb and returns the exit status, which is 0 if err is nil.
-func (r *unitCommand) reportResult(verb string, err error) int {
+func (r *systemdCommand) reportResult(verb string, err error) int {
 	if err == nil {
 		return 0
 	}
@@ -146,41 +146,41 @@ func (r *unitCommand) reportResult(verb string, err error) int {
 }
 
 // warnIfNeedsReload prints a warning if the unit file has changed since the last daemon-reload.
-func (r *unitCommand) warnIfNeedsReload() {
+func (r *systemdCommand) warnIfNeedsReload() {
 	if status, err := r.systemd.Status(r.unit); err == nil && status.NeedsReload {
 		r.Failf(0, "Warning: The unit file, source configuration file or drop-ins of %s.service changed on disk. "+
 			"Run 'systemctl daemon-reload' to reload units.", r.unit)
 	}
 }
 
-func (r *unitCommand) start() int {
+func (r *systemdCommand) start() int {
 	r.warnIfNeedsReload()
 	err := r.systemd.Start(r.unit)
 	r.Proc.Sleep(time.Millisecond)
 	return r.reportResult("start", err)
 }
 
-func (r *unitCommand) stop() int {
+func (r *systemdCommand) stop() int {
 	r.warnIfNeedsReload()
 	stopped := sim.NewFuture[struct{}]()
 	if r.systemd.Stop(r.unit, func() { stopped.Resolve(struct{}{}, nil) }) != nil {
 		return r.Failf(exitNotInstalled, "Failed to stop %s.service: Unit %s.service not loaded.", r.unit, r.unit)
 	}
-	_, _ = stopped.Await(r.Proc, sim.Forever) // cannot fail: there is no deadline
+	_, _ = stopped.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
 	return 0
 }
 
-func (r *unitCommand) restart() int {
+func (r *systemdCommand) restart() int {
 	r.warnIfNeedsReload()
 	restarted := sim.NewFuture[struct{}]()
 	if err := r.systemd.Restart(r.unit, func() { restarted.Resolve(struct{}{}, nil) }); err != nil {
 		return r.reportResult("restart", err)
 	}
-	_, _ = restarted.Await(r.Proc, sim.Forever) // cannot fail: there is no deadline
+	_, _ = restarted.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
 	return 0
 }
 
-func (r *unitCommand) reload() int {
+func (r *systemdCommand) reload() int {
 	if _, err := r.systemd.Status(r.unit); err != nil {
 		return r.reportResult("reload", err)
 	}
@@ -188,81 +188,81 @@ func (r *unitCommand) reload() int {
 		r.unit)
 }
 
-const wantsDir = "/etc/systemd/system/multi-user.target.wants/"
+const systemdWantsDir = "/etc/systemd/system/multi-user.target.wants/"
 
-func (r *unitCommand) enable() int {
+func (r *systemdCommand) enable() int {
 	was := r.systemd.Enabled(r.unit)
 	if err := r.systemd.Enable(r.unit); err != nil {
 		return r.Failf(1, "Failed to enable unit: Unit file %s.service does not exist.", r.unit)
 	}
 	if !was {
-		r.Failf(0, "Created symlink %s%s.service → %s/%s.service.", wantsDir, r.unit, systemd.UnitDir, r.unit)
+		r.Failf(0, "Created symlink %s%s.service → %s/%s.service.", systemdWantsDir, r.unit, systemd.UnitDir, r.unit)
 	}
-	if r.now {
+	if r.hasNowFlag {
 		return r.start()
 	}
 	return 0
 }
 
-func (r *unitCommand) disable() int {
+func (r *systemdCommand) disable() int {
 	if _, err := r.systemd.Status(r.unit); err != nil {
 		return r.Failf(1, "Failed to disable unit: Unit file %s.service does not exist.", r.unit)
 	}
 	if r.systemd.Enabled(r.unit) {
 		r.systemd.Disable(r.unit)
-		r.Failf(0, "Removed \"%s%s.service\".", wantsDir, r.unit)
+		r.Failf(0, "Removed \"%s%s.service\".", systemdWantsDir, r.unit)
 	}
-	if r.now {
+	if r.hasNowFlag {
 		return r.stop()
 	}
 	return 0
 }
 
-func (r *unitCommand) isActive() int {
+func (r *systemdCommand) isActive() int {
 	status, err := r.systemd.Status(r.unit)
 	if err != nil {
 		r.Printf("inactive\n")
 		return exitNoSuchUnit
 	}
 	r.Printf("%s\n", status.State)
-	if status.State != systemd.Active {
+	if status.State != systemd.StateActive {
 		return exitInactive
 	}
 	return 0
 }
 
-func (r *unitCommand) isFailed() int {
+func (r *systemdCommand) isFailed() int {
 	status, err := r.systemd.Status(r.unit)
 	if err != nil {
-		status.State = systemd.Inactive
+		status.State = systemd.StateInactive
 	}
 	r.Printf("%s\n", status.State)
-	if status.State != systemd.Failed {
+	if status.State != systemd.StateFailed {
 		return 1
 	}
 	return 0
 }
 
-func (r *unitCommand) isEnabled() int {
+func (r *systemdCommand) isEnabled() int {
 	if _, err := r.systemd.Status(r.unit); err != nil {
 		r.Printf("not-found\n")
 		return exitNoSuchUnit
 	}
-	r.Printf("%s\n", enabledText(r.systemd.Enabled(r.unit)))
+	r.Printf("%s\n", formatEnabledState(r.systemd.Enabled(r.unit)))
 	if !r.systemd.Enabled(r.unit) {
 		return 1
 	}
 	return 0
 }
 
-func enabledText(is bool) string {
+func formatEnabledState(is bool) string {
 	if is {
 		return "enabled"
 	}
 	return "disabled"
 }
 
-func (r *unitCommand) cat() int {
+func (r *systemdCommand) cat() int {
 	disk := r.Env.Machine.Disk()
 	path := systemd.UnitDir + "/" + r.unit + ".service"
 	text, err := disk.ReadFile(path)
@@ -280,9 +280,9 @@ func (r *unitCommand) cat() int {
 }
 
 // show prints a service's properties, like systemctl show.
-func (r *unitCommand) show() int {
+func (r *systemdCommand) show() int {
 	status, err := r.systemd.Status(r.unit)
-	active, sub := stateNamesOf(status.State)
+	active, sub := systemdStateNames(status.State)
 	load := "loaded"
 	if err != nil {
 		load = "not-found"
@@ -299,56 +299,56 @@ func (r *unitCommand) show() int {
 	}
 	r.Printf("Id=%s.service\nDescription=%s\nLoadState=%s\nActiveState=%s\nSubState=%s\nUnitFileState=%s\nMainPID=%d\n"+
 		"NRestarts=%d\nExecMainStatus=%d\nNeedDaemonReload=%s\n", r.unit, status.Description, load, active, sub,
-		enabledText(status.Enabled), pid, status.Restarts, status.Exit.Code,
+		formatEnabledState(status.Enabled), pid, status.Restarts, status.Exit.Code,
 		needsReload)
 	return 0
 }
 
-// stateNamesOf returns systemd's ActiveState and SubState for a state.
-func stateNamesOf(state systemd.State) (active, sub string) {
+// systemdStateNames returns systemd's ActiveState and SubState for a state.
+func systemdStateNames(state systemd.State) (active, sub string) {
 	switch state {
-	case systemd.Active:
+	case systemd.StateActive:
 		return "active", "running"
-	case systemd.Activating:
+	case systemd.StateActivating:
 		return "activating", "auto-restart"
-	case systemd.Deactivating:
+	case systemd.StateDeactivating:
 		return "deactivating", "stop-sigterm"
-	case systemd.Failed:
+	case systemd.StateFailed:
 		return "failed", "failed"
 	}
 	return "inactive", "dead"
 }
 
-func (r *unitCommand) listUnits() int {
+func (r *systemdCommand) listUnits() int {
 	rows := [][]string{{"UNIT", "LOAD", "ACTIVE", "SUB", "DESCRIPTION"}}
 	for _, name := range r.systemd.Services() {
 		status, err := r.systemd.Status(name)
 		if err != nil {
 			continue
 		}
-		if active, sub := stateNamesOf(status.State); active != "inactive" && (!r.failed || active == "failed") {
+		if active, sub := systemdStateNames(status.State); active != "inactive" && (!r.hasFailedFlag || active == "failed") {
 			rows = append(rows, []string{name + ".service", "loaded", active, sub, status.Description})
 		}
 	}
-	printColumns(r.call, rows)
+	printColumns(r.programCall, rows)
 	r.Printf("\n%d loaded units listed.\n", len(rows)-1)
 	return 0
 }
 
-func (r *unitCommand) listUnitFiles() int {
+func (r *systemdCommand) listUnitFiles() int {
 	rows := [][]string{{"UNIT FILE", "STATE", "PRESET"}}
-	for _, file := range r.Env.Machine.Disk().Entries(systemd.UnitDir) {
+	for _, file := range r.Env.Machine.Disk().DirEntries(systemd.UnitDir) {
 		if name, ok := strings.CutSuffix(file, ".service"); ok {
-			rows = append(rows, []string{file, enabledText(r.systemd.Enabled(name)), "enabled"})
+			rows = append(rows, []string{file, formatEnabledState(r.systemd.Enabled(name)), "enabled"})
 		}
 	}
-	printColumns(r.call, rows)
+	printColumns(r.programCall, rows)
 	r.Printf("\n%d unit files listed.\n", len(rows)-1)
 	return 0
 }
 
 // printColumns prints rows in columns that are one space wider than their widest cell.
-func printColumns(c *call, rows [][]string) {
+func printColumns(c *programCall, rows [][]string) {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
@@ -364,8 +364,8 @@ func printColumns(c *call, rows [][]string) {
 	}
 }
 
-func reboot(c *call) int {
-	if err := admin.Of(c.Env).Faults().Reboot(c.Env.Machine.Name, rebootTime); err != nil {
+func reboot(c *programCall) int {
+	if err := admin.ClusterOf(c.Env).Faults().Reboot(c.Env.Machine.Name, rebootTime); err != nil {
 		return c.Failf(1, "Failed to reboot: %v", err)
 	}
 	return 0
@@ -375,7 +375,7 @@ func reboot(c *call) int {
 // measured.
 const rebootTime = 10 * time.Second
 
-func poweroff(c *call) int {
+func poweroff(c *programCall) int {
 	c.Env.Machine.Shutdown(func() {})
 	return 0
 }

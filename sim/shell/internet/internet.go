@@ -9,7 +9,7 @@ import (
 )
 
 //go:embed *.yaml
-var files embed.FS
+var embeddedManifests embed.FS
 
 // manifestURLs maps each embedded manifest to a regular expression for its URLs.
 var manifestURLs = [...]struct{ file, url string }{
@@ -23,7 +23,7 @@ var manifestURLs = [...]struct{ file, url string }{
 func Manifest(url string) (text []byte, ok bool) {
 	for _, place := range manifestURLs {
 		if strings.HasPrefix(url, "http") && regexp.MustCompile(`^https?://(`+place.url+`)$`).MatchString(url) {
-			text, err := files.ReadFile(place.file)
+			text, err := embeddedManifests.ReadFile(place.file)
 			return text, err == nil
 		}
 	}

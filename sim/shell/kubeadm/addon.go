@@ -34,7 +34,7 @@ func addonFlags(f *pflag.FlagSet) {
 
 // initPhase implements kubeadm init phase, which runs a single phase.
 func (r *invocation) initPhase() error {
-	if r.version.Minor < initPhasesSince {
+	if r.version.Minor < firstMinorWithInitPhases {
 		return fmt.Errorf("kubeadm %s has no init phases yet: it is  kubeadm alpha phase", r.version.MinorVersion())
 	}
 	if len(r.operands) == 0 {
@@ -85,7 +85,7 @@ func (r *invocation) addonPhase() error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
-	install := r.installer(kubernetes)
+	install := r.newAddonInstaller(kubernetes)
 	port, _ := r.flags.GetInt32("apiserver-bind-port") // cannot fail: the flag is always defined
 	address := r.stringFlag("apiserver-advertise-address")
 	if address == "" {
@@ -111,18 +111,18 @@ func (r *invocation) addonPhase() error {
 	return nil
 }
 
-// installer returns an add-on installer for the given Kubernetes release that behaves like this kubeadm version.
-func (r *invocation) installer(kubernetes *api.Release) *addons.Installer {
+// newAddonInstaller returns an add-on installer for the given Kubernetes release that behaves like this kubeadm version.
+func (r *invocation) newAddonInstaller(kubernetes *api.Release) *addons.Installer {
 	return &addons.Installer{Proc: r.proc, Client: r.client, Printf: r.Printf,
 		Warnf: func(format string, args ...any) { r.warn("dns.go:205", format, args...) },
-		Config: addons.Config{Kubeadm: r.version, Kubernetes: kubernetes, Registry: r.stringFlag("image-repository"),
+		Config: addons.Config{KubeadmRelease: r.version, KubernetesRelease: kubernetes, Registry: r.stringFlag("image-repository"),
 			Endpoint: r.proxyEndpoint(), PodSubnet: r.stringFlag("pod-network-cidr"), ServiceSubnet: r.stringFlag("service-cidr"),
 			DNSDomain: r.stringFlag("service-dns-domain")}}
 }
 
 // proxyEndpoint returns the URL at which kube-proxy reaches the API server.
 func (r *invocation) proxyEndpoint() string {
-	return "https://" + admin.Of(r.Env).Spec().ProxyEndpoint()
+	return "https://" + admin.ClusterOf(r.Env).Spec().KubeProxyAPIEndpoint()
 }
 
 // addonNames lists the add-ons in upgrade order. Each name is also that of the add-on's phase and ConfigMap.
@@ -131,20 +131,20 @@ var addonNames = [...]string{"coredns", "kube-proxy"}
 // upgradeAddons upgrades CoreDNS and kube-proxy. Since v1.28, this happens only on the last control plane node to be
 // upgraded.
 func (u *upgrade) upgradeAddons() error {
-	install := u.installer(u.target)
-	install.Upgrade = true
+	install := u.newAddonInstaller(u.target)
+	install.IsUpgrade = true
 	for i, name := range addonNames {
 		_, err := u.getObject(api.ConfigMaps, metav1.NamespaceSystem, name)
 		missing := api.IsNotFound(err)
-		if missing && u.version.Minor > upgradePhasesSince {
+		if missing && u.version.Minor > firstMinorWithUpgradePhases {
 			u.Printf("[upgrade/addon] Skipping the addon/%s phase. The addon is disabled.\n", name)
 			continue
 		}
-		if u.version.AddonsAfterControlPlane && (i == 0 || u.version.Minor >= upgradePhasesSince) {
+		if u.version.AddonsAfterControlPlane && (i == 0 || u.version.Minor >= firstMinorWithUpgradePhases) {
 			switch others, err := u.unupgradedControlPlanes(); {
 			case err != nil:
 				return fmt.Errorf("failed to determine whether all the control plane instances have been upgraded: %w", err)
-			case len(others) > 0 && u.version.Minor >= upgradePhasesSince:
+			case len(others) > 0 && u.version.Minor >= firstMinorWithUpgradePhases:
 				u.Printf("[upgrade/addon] Skipping upgrade of addons because control plane instances %v have not been upgraded\n",
 					others)
 				continue
@@ -171,7 +171,7 @@ func (u *upgrade) reportMissingAddon(name string) {
 	const then = "deployed for this cluster. Note that once 'kubeadm upgrade apply' supports phases you will have to " +
 		"skip the %s upgrade manually"
 	switch {
-	case u.version.Minor < 19 || u.version.Minor == upgradePhasesSince:
+	case u.version.Minor < 19 || u.version.Minor == firstMinorWithUpgradePhases:
 		u.Failf(0, "ksim: kubeadm %s would install %s now; here a cluster without add-ons stays without them until "+
 			"somebody installs them", u.version.MinorVersion(), name)
 	case name == "kube-proxy":
@@ -189,7 +189,7 @@ func (u *upgrade) reportMissingAddon(name string) {
 
 // checkDNS verifies that the CoreDNS configuration can be migrated, like RunCoreDNSMigrationCheck.
 func (u *upgrade) checkDNS() error {
-	unsupported, migrate := u.installer(u.target).CheckMigration()
+	unsupported, migrate := u.newAddonInstaller(u.target).CheckCorefileMigration()
 	return u.reportChecks([]checkResult{{"CoreDNSUnsupportedPlugins", unsupported}, {"CoreDNSMigration", migrate}})
 }
 
@@ -206,9 +206,9 @@ func (u *upgrade) unupgradedControlPlanes() (others []string, err error) {
 			images[p.Spec.NodeName] = p.Spec.Containers[0].Image
 		}
 	}
-	own = images[u.node]
+	own = images[u.nodeName]
 	if own == "" {
-		return nil, fmt.Errorf("cannot find kube-apiserver image for current control plane instance %s", u.node)
+		return nil, fmt.Errorf("cannot find kube-apiserver image for current control plane instance %s", u.nodeName)
 	}
 	for node, image := range images { // any order: the result is sorted below
 		if image != own {

@@ -69,11 +69,11 @@ func (c *credential) renew(r *invocation) error {
 	if err != nil {
 		return err
 	}
-	return r.Env.Machine.Disk().Write(path, controlplane.KubeconfigWith(config.Server, config.User, id))
+	return r.Env.Machine.Disk().Write(path, controlplane.KubeconfigWithCertificates(config.Server, config.User, id))
 }
 
-// certs implements kubeadm certs, which older releases call kubeadm alpha certs.
-func (r *invocation) certs() error {
+// runCertsCommand implements kubeadm certs, which older releases call kubeadm alpha certs.
+func (r *invocation) runCertsCommand() error {
 	if r.version.Minor < 20 && r.Args[1] == "certs" {
 		return errors.New("unknown command \"certs\" for \"kubeadm\"")
 	}
@@ -89,7 +89,7 @@ func (r *invocation) certs() error {
 		return r.checkExpiration()
 	case "renew":
 		if len(r.operands) == 2 {
-			return r.renew(r.operands[1])
+			return r.renewCertificate(r.operands[1])
 		}
 		return errors.New("missing subcommand; \"kubeadm certs renew\" is not meant to be run on its own")
 	}
@@ -97,12 +97,12 @@ func (r *invocation) certs() error {
 		r.operands[0])
 }
 
-// alphaCerts implements kubeadm alpha certs, the name of kubeadm certs up to v1.19.
-func (r *invocation) alphaCerts() error {
+// runAlphaCertsCommand implements kubeadm alpha certs, the name of kubeadm certs up to v1.19.
+func (r *invocation) runAlphaCertsCommand() error {
 	if r.version.Minor < 15 || r.version.Minor > 19 {
 		return errors.New("ksim has kubeadm alpha certs from v1.15 to v1.19; since then it is  kubeadm certs")
 	}
-	return r.certs()
+	return r.runCertsCommand()
 }
 
 // logReadingConfig prints the message that the cluster's configuration is being read (util/config/cluster.go).
@@ -113,7 +113,7 @@ func (r *invocation) logReadingConfig(tag string) {
 		return
 	}
 	r.Printf("[%s] Reading configuration from the cluster...\n[%[1]s] FYI: You can look at this config file with '%s'\n",
-		tag, configCommand)
+		tag, viewConfigCommand)
 }
 
 // loadConfigOrDefaults reads the cluster's configuration and logs that it does so. If the API server is unreachable, it
@@ -182,8 +182,8 @@ func (r *invocation) checkExpiration() error {
 	return w.Flush()
 }
 
-// renew renews the named certificate, or all of them if name is "all".
-func (r *invocation) renew(name string) error {
+// renewCertificate renews the named certificate, or all of them if name is "all".
+func (r *invocation) renewCertificate(name string) error {
 	list := r.credentials()
 	if name != "all" {
 		list = slices.DeleteFunc(list, func(c credential) bool { return c.name != name })

@@ -29,7 +29,7 @@ func (r *invocation) readConfig() (*config.File, error) {
 	var mixed error
 	r.flags.Visit(func(f *pflag.Flag) {
 		if !slices.Contains(flagsAllowedWithConfig, f.Name) && mixed == nil {
-			mixed = &statusError{exitError, errors.New("can not mix '--config' with arguments [" + f.Name + "]")}
+			mixed = &statusError{exitCodeError, errors.New("can not mix '--config' with arguments [" + f.Name + "]")}
 		}
 	})
 	if mixed != nil {
@@ -55,7 +55,7 @@ func (r *invocation) readConfigFile(path string, strict bool) (*config.File, err
 }
 
 // configureInit applies the --config file to a kubeadm init.
-func (r *invocation) configureInit(i *initialization) error {
+func (r *invocation) configureInit(i *initRun) error {
 	file, err := r.readConfig()
 	if err != nil || file == nil {
 		return err
@@ -141,7 +141,7 @@ func (r *invocation) configureUpgrade(command string) error {
 		if r.configOverride.KubernetesVersion == "" && len(r.operands) == 1 {
 			r.configOverride.KubernetesVersion = r.operands[0]
 		}
-		r.configOverride.Complete(r.version)
+		r.configOverride.SetDefaults(r.version)
 		return nil
 	}
 	if file.Upgrade == nil {
@@ -165,26 +165,26 @@ func (r *invocation) configureUpgrade(command string) error {
 	return nil
 }
 
-// printDefaults implements kubeadm config print init-defaults and join-defaults.
-func (r *invocation) printDefaults() error {
+// printDefaultConfig implements kubeadm config print init-defaults and join-defaults.
+func (r *invocation) printDefaultConfig() error {
 	if len(r.operands) != 1 {
 		return errors.New("missing subcommand; \"kubeadm config print\" is not meant to be run on its own")
 	}
-	if strings.HasPrefix(config.Version(r.version), "v1alpha") {
+	if strings.HasPrefix(config.APIVersionFor(r.version), "v1alpha") {
 		return errors.New("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
 	}
 	switch r.operands[0] {
 	case "init-defaults":
-		i := &config.Init{LocalAPIEndpoint: config.Endpoint{AdvertiseAddress: "1.2.3.4"},
+		i := &config.InitConfiguration{LocalAPIEndpoint: config.Endpoint{AdvertiseAddress: "1.2.3.4"},
 			NodeRegistration: config.NodeRegistration{Name: "node"}}
-		i.Complete(r.version)
-		r.Printf("%s---\n%s", config.YAML(i), config.YAML(config.Default(r.version, api.ReleaseOf(r.version.Minor))))
+		i.SetDefaults(r.version)
+		r.Printf("%s---\n%s", config.FormatYAML(i), config.FormatYAML(config.DefaultClusterConfiguration(r.version, api.ReleaseOf(r.version.Minor))))
 	case "join-defaults":
-		j := &config.Join{Discovery: config.Discovery{BootstrapToken: &config.BootstrapToken{Token: config.PlaceholderToken,
+		j := &config.JoinConfiguration{Discovery: config.Discovery{BootstrapToken: &config.BootstrapToken{Token: config.PlaceholderToken,
 			APIServerEndpoint: "kube-apiserver:6443", UnsafeSkipCAVerification: true}},
-			NodeRegistration: config.NodeRegistration{Name: r.node}}
-		j.Complete(r.version)
-		r.Printf("%s", config.YAML(j))
+			NodeRegistration: config.NodeRegistration{Name: r.nodeName}}
+		j.SetDefaults(r.version)
+		r.Printf("%s", config.FormatYAML(j))
 	default:
 		return fmt.Errorf("ksim prints init-defaults and join-defaults, not %s", r.operands[0])
 	}
@@ -216,18 +216,18 @@ func (r *invocation) migrateConfig() error {
 	if file.Init != nil || file.Cluster != nil {
 		i, c := file.Init, file.Cluster
 		if i == nil {
-			i = &config.Init{}
+			i = &config.InitConfiguration{}
 		}
 		if c == nil {
 			c = &config.ClusterConfiguration{KubernetesVersion: r.version.Version()}
 		}
-		i.Complete(r.version)
-		c.Complete(r.version)
-		documents = append(documents, config.YAML(i), config.YAML(c))
+		i.SetDefaults(r.version)
+		c.SetDefaults(r.version)
+		documents = append(documents, config.FormatYAML(i), config.FormatYAML(c))
 	}
 	if file.Join != nil {
-		file.Join.Complete(r.version)
-		documents = append(documents, config.YAML(file.Join))
+		file.Join.SetDefaults(r.version)
+		documents = append(documents, config.FormatYAML(file.Join))
 	}
 	text := strings.Join(documents, "---\n")
 	if to := r.stringFlag("new-config"); to != "" {

@@ -30,28 +30,28 @@ func (r *invocation) prepareControlPlane(n *phases.Node) (err error) {
 		return errors.New("ksim runs control planes only on the control-plane machines of a cluster made with kubeadm")
 	}
 	if n.Cluster, err = r.clusterConfiguration(); err != nil {
-		return r.wrapPhaseSince("preflight", joinPhasesSince, err)
+		return r.wrapPhaseErrorSince("preflight", firstMinorWithJoinPhases, err)
 	}
 	disk := r.Env.Machine.Disk()
 	if key := r.stringFlag("certificate-key"); key != "" {
 		if err := r.downloadCerts(n.Cluster, key); err != nil {
-			return r.wrapPhaseSince("control-plane-prepare/download-certs", joinPhasesSince, err)
+			return r.wrapPhaseErrorSince("control-plane-prepare/download-certs", firstMinorWithJoinPhases, err)
 		}
 	} else if !disk.Exists(pki.Dir + "ca.crt") {
-		return r.wrapPhaseSince("preflight", joinPhasesSince, errors.New("\n\nOne or more conditions for hosting a new control plane "+
+		return r.wrapPhaseErrorSince("preflight", firstMinorWithJoinPhases, errors.New("\n\nOne or more conditions for hosting a new control plane "+
 			"instance is not satisfied.\n\n[failure loading certificate for CA: couldn't load the certificate file "+
 			"/etc/kubernetes/pki/ca.crt: open /etc/kubernetes/pki/ca.crt: no such file or directory]"))
 	}
 	r.Printf("[certs] Using certificateDir folder \"/etc/kubernetes/pki\"\n")
 	if err := n.WriteCertificates(""); err != nil {
-		return r.wrapPhaseSince("control-plane-prepare/certs", joinPhasesSince, err)
+		return r.wrapPhaseErrorSince("control-plane-prepare/certs", firstMinorWithJoinPhases, err)
 	}
 	r.Printf("[kubeconfig] Generating kubeconfig files\n[kubeconfig] Using kubeconfig folder \"/etc/kubernetes\"\n")
 	if err := n.WriteKubeconfigs(""); err != nil {
 		return err
 	}
 	r.Printf("[control-plane] Using manifest folder \"/etc/kubernetes/manifests\"\n")
-	for _, pod := range n.ControlPlane() {
+	for _, pod := range n.ControlPlanePods() {
 		r.Printf("[control-plane] Creating static Pod manifest for %q\n", pod.Component)
 		if err := disk.Write(pod.Path(), pod.Manifest()); err != nil {
 			return err
@@ -63,7 +63,7 @@ func (r *invocation) prepareControlPlane(n *phases.Node) (err error) {
 	}
 	r.Printf("[check-etcd] Checking that the etcd cluster is healthy\n")
 	if err := r.checkEtcd(); err != nil {
-		return r.wrapPhaseSince("check-etcd", joinPhasesSince, err)
+		return r.wrapPhaseErrorSince("check-etcd", firstMinorWithJoinPhases, err)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (r *invocation) etcdClient() (*etcd.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return client, client.Sync()
+	return client, client.SyncEndpoints()
 }
 
 // etcdDiscoveryTimeout is how long kubeadm waits to find etcd's pods (EtcdAPICall in constants.go, v1.36).
@@ -133,17 +133,17 @@ func (r *invocation) joinEtcd(n *phases.Node) error {
 	if n.Cluster.Etcd.External != nil {
 		return nil
 	}
-	if err := r.addMember(n); err != nil {
+	if err := r.addEtcdMember(n); err != nil {
 		phase := "control-plane-join/etcd"
 		if r.version.KubeletLocalAPIServer {
 			phase = "etcd-join"
 		}
-		return r.wrapPhaseSince(phase, joinPhasesSince, fmt.Errorf("error creating local etcd static pod manifest file: %w", err))
+		return r.wrapPhaseErrorSince(phase, firstMinorWithJoinPhases, fmt.Errorf("error creating local etcd static pod manifest file: %w", err))
 	}
 	return nil
 }
 
-func (r *invocation) addMember(n *phases.Node) error {
+func (r *invocation) addEtcdMember(n *phases.Node) error {
 	learner, said := n.Cluster.FeatureGates["EtcdLearnerMode"]
 	if !said {
 		learner = r.version.EtcdLearnerJoin
@@ -152,8 +152,8 @@ func (r *invocation) addMember(n *phases.Node) error {
 	if err != nil {
 		return err
 	}
-	peer := phases.PeerURL(r.node)
-	members, err := client.Add(r.node, peer, learner)
+	peer := phases.PeerURL(r.nodeName)
+	members, err := client.AddMember(r.nodeName, peer, learner)
 	if err != nil {
 		return err
 	}
@@ -163,17 +163,17 @@ func (r *invocation) addMember(n *phases.Node) error {
 	for _, m := range members {
 		all = append(all, m.Name+"="+m.PeerURLs[0])
 	}
-	pod := n.JoinedEtcd(all)
+	pod := n.JoiningEtcdPod(all)
 	if err := r.Env.Machine.Disk().Write(pod.Path(), pod.Manifest()); err != nil {
 		return err
 	}
 	if learner {
-		if err := client.Promote(peer); err != nil {
+		if err := client.PromoteLearner(peer); err != nil {
 			return err
 		}
 	}
 	r.Printf("[etcd] Waiting for the new etcd member to join the cluster. This can take up to 40s\n")
-	client.Endpoints = append(client.Endpoints, phases.ClientURL(r.node))
+	client.Endpoints = append(client.Endpoints, phases.ClientURL(r.nodeName))
 	return client.WaitAvailable(8, 5*time.Second)
 }
 
@@ -183,7 +183,7 @@ func (r *invocation) markControlPlane(n *phases.Node) error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
-	if err := r.markNode(); err != nil {
+	if err := r.markNodeAsControlPlane(); err != nil {
 		return err
 	}
 	text := controlPlaneJoinedMessage
@@ -194,10 +194,10 @@ func (r *invocation) markControlPlane(n *phases.Node) error {
 	return nil
 }
 
-// markNode applies this release's control plane labels and taints to the machine's Node.
-func (r *invocation) markNode() error {
-	r.logMarking()
-	return r.patchNode(r.node, types.StrategicMergePatchType, json.RawMessage(r.localNode().MarkControlPlanePatch()))
+// markNodeAsControlPlane applies this release's control plane labels and taints to the machine's Node.
+func (r *invocation) markNodeAsControlPlane() error {
+	r.logControlPlaneMarking()
+	return r.patchNode(r.nodeName, types.StrategicMergePatchType, json.RawMessage(r.localNode().MarkControlPlanePatch()))
 }
 
 // patchNode patches a Node, retrying for up to a minute (apiclient.PatchNode).
@@ -215,20 +215,20 @@ func (r *invocation) patchNode(name string, kind types.PatchType, change any) er
 }
 
 // markControlPlanePhase implements the mark-control-plane phase.
-func (i *initialization) markControlPlanePhase() error {
+func (i *initRun) markControlPlanePhase() error {
 	if i.dryRun {
-		i.logMarking()
+		i.logControlPlaneMarking()
 		return nil
 	}
-	return i.markNode()
+	return i.markNodeAsControlPlane()
 }
 
-// logMarking prints the labels and taints that the node is about to get.
-func (r *invocation) logMarking() {
+// logControlPlaneMarking prints the labels and taints that the node is about to get.
+func (r *invocation) logControlPlaneMarking() {
 	tag := "mark-control-plane"
 	role := "control-plane"
 	labels := r.localNode().Labels()
-	if r.version.Minor < initPhasesSince {
+	if r.version.Minor < firstMinorWithInitPhases {
 		tag, role = "markmaster", "master"
 	}
 	var labelText string
@@ -245,7 +245,7 @@ func (r *invocation) logMarking() {
 		taints = append(taints, key+":NoSchedule")
 	}
 	r.Printf("[%s] Marking the node %s as %s by adding the label%s\n[%[1]s] Marking the node %[2]s as %[3]s by adding "+
-		"the taints %[5]v\n", tag, r.node, role, labelText, taints)
+		"the taints %[5]v\n", tag, r.nodeName, role, labelText, taints)
 }
 
 // leaveEtcd removes this machine's member from etcd, unless it is the last one. Up to v1.18, kubeadm tries for 50s to
@@ -260,8 +260,8 @@ func (r *invocation) leaveEtcd() error {
 		return err
 	}
 	for _, m := range members {
-		if m.PeerURLs[0] == phases.PeerURL(r.node) {
-			return client.Remove(m.ID)
+		if m.PeerURLs[0] == phases.PeerURL(r.nodeName) {
+			return client.RemoveMember(m.ID)
 		}
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 func (r *invocation) showManifests(pods []*phases.StaticPod) {
 	for _, pod := range pods {
 		r.Printf("[dryrun] Would write file %q with content:\n", pod.Path())
-		for line := range strings.Lines(string(pod.Manifest().Text())) {
+		for line := range strings.Lines(string(pod.Manifest().Generate())) {
 			r.Printf("\t%s", line)
 		}
 	}
@@ -37,14 +37,14 @@ func (r *invocation) dryRunJoin(control bool) error {
 		if err != nil {
 			return err
 		}
-		r.showManifests(r.phaseNode(cluster, r.version).Pods())
+		r.showManifests(r.nodeForPhases(cluster, r.version).StaticPods())
 	}
 	r.Printf("[kubelet-start] Would stop the kubelet\n[kubelet-start] Writing kubelet configuration to file %q\n"+
 		"[kubelet-start] Would start the kubelet\n[kubelet-wait] Would wait for the kubelet to be bootstrapped\n",
 		kubeletConfigFile)
 	if control {
 		r.Printf("[control-plane-join] Would ensure that %q directory is present\n[control-plane-join] Would mark node %s "+
-			"as a control-plane\n", etcdDataDir, r.node)
+			"as a control-plane\n", etcdDataDir, r.nodeName)
 	}
 	return nil
 }
@@ -56,7 +56,7 @@ func (u *upgrade) dryRunStaticPods() error {
 		return err
 	}
 	u.Printf("[dryrun] Would upgrade your static Pod-hosted control plane to version %q\n", u.target.Version())
-	u.showManifests(u.phaseNode(cluster, u.target).Pods())
+	u.showManifests(u.nodeForPhases(cluster, u.target).StaticPods())
 	return nil
 }
 

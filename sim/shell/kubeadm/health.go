@@ -59,7 +59,7 @@ func (u *upgrade) checkHealth() error {
 		manifests.err = fmt.Errorf("manifest files not found: %v", missing)
 	}
 	err = u.reportChecks(append(checks, manifests))
-	if err != nil && u.version.Minor < upgradePhasesSince {
+	if err != nil && u.version.Minor < firstMinorWithUpgradePhases {
 		return fmt.Errorf("[upgrade/health] FATAL: %w", err)
 	}
 	return err

@@ -18,8 +18,8 @@ import (
 // order and messages, on a machine that has containerd and the kubelet. Leaves out: external CAs, patches, and the
 // different wording of v1.11.
 
-// initialization is the state of one run of kubeadm init, or of one of its phases.
-type initialization struct {
+// initRun is the state of one run of kubeadm init, or of one of its phases.
+type initRun struct {
 	*invocation
 	release *api.Release                 // the Kubernetes release of the new cluster
 	cluster *config.ClusterConfiguration // the new cluster's configuration
@@ -32,15 +32,15 @@ type initialization struct {
 // phase is a step of kubeadm init. Its name is the one used by --skip-phases.
 type phase struct {
 	name string
-	run  func(*initialization) error
+	run  func(*initRun) error
 }
 
 // initPhases returns the phases of kubeadm init for a minor release, in order.
 func initPhases(minor int) []phase {
-	kubelet := phase{"kubelet-start", (*initialization).startKubelet}
-	certificates := []phase{{"certs", (*initialization).certsPhase}, {"kubeconfig", (*initialization).kubeconfigPhase}}
-	components, etcd := phase{"control-plane", (*initialization).controlPlanePhase}, phase{"etcd", (*initialization).etcdPhase}
-	list := []phase{{"preflight", (*initialization).preflight}}
+	kubelet := phase{"kubelet-start", (*initRun).startKubelet}
+	certificates := []phase{{"certs", (*initRun).certsPhase}, {"kubeconfig", (*initRun).kubeconfigPhase}}
+	components, etcd := phase{"control-plane", (*initRun).controlPlanePhase}, phase{"etcd", (*initRun).etcdPhase}
+	list := []phase{{"preflight", (*initRun).preflight}}
 	switch {
 	case minor < 19:
 		list = append(append(append(list, kubelet), certificates...), components, etcd)
@@ -49,22 +49,22 @@ func initPhases(minor int) []phase {
 	default:
 		list = append(append(list, certificates...), etcd, components, kubelet)
 	}
-	list = append(list, phase{"wait-control-plane", (*initialization).waitControlPlanePhase},
-		phase{"upload-config", (*initialization).uploadConfigPhase})
+	list = append(list, phase{"wait-control-plane", (*initRun).waitControlPlanePhase},
+		phase{"upload-config", (*initRun).uploadConfigPhase})
 	if minor >= 14 {
-		list = append(list, phase{"upload-certs", (*initialization).uploadCertsPhase})
+		list = append(list, phase{"upload-certs", (*initRun).uploadCertsPhase})
 	}
-	list = append(list, phase{"mark-control-plane", (*initialization).markControlPlanePhase},
-		phase{"bootstrap-token", (*initialization).bootstrapTokenPhase})
+	list = append(list, phase{"mark-control-plane", (*initRun).markControlPlanePhase},
+		phase{"bootstrap-token", (*initRun).bootstrapTokenPhase})
 	if minor >= 17 {
-		list = append(list, phase{"kubelet-finalize", (*initialization).finalizeKubelet})
+		list = append(list, phase{"kubelet-finalize", (*initRun).finalizeKubelet})
 	}
-	return append(list, phase{"addon", (*initialization).installAddons},
-		phase{"show-join-command", (*initialization).showJoinCommandPhase})
+	return append(list, phase{"addon", (*initRun).installAddons},
+		phase{"show-join-command", (*initRun).showJoinCommandPhase})
 }
 
-// initialize implements kubeadm init.
-func (r *invocation) initialize() error {
+// runInit implements kubeadm init.
+func (r *invocation) runInit() error {
 	if len(r.operands) > 0 {
 		return fmt.Errorf("unknown command %q for \"kubeadm init\"", r.operands[0])
 	}
@@ -72,7 +72,7 @@ func (r *invocation) initialize() error {
 	if err != nil {
 		return err
 	}
-	if admin.Of(r.Env).Spec().Topology == spec.External && i.cluster.Etcd.External == nil {
+	if admin.ClusterOf(r.Env).Spec().Topology == spec.TopologyExternal && i.cluster.Etcd.External == nil {
 		return errors.New("ksim runs no etcd on this machine: name the cluster's external etcd in --config")
 	}
 	skipped, _ := r.flags.GetStringSlice("skip-phases") // cannot fail: the flag is always defined
@@ -100,7 +100,7 @@ func (r *invocation) initialize() error {
 			if errors.As(err, &known) && r.version.Minor < 13 {
 				return err
 			}
-			return wrapPhase(p.name, err)
+			return wrapPhaseError(p.name, err)
 		}
 	}
 	return nil
@@ -151,13 +151,13 @@ func (r *invocation) runSinglePhase(name string, parts []string) error {
 		return fmt.Errorf("ksim runs all of this phase (kubeadm init phase %s all)%s", name, subphaseHint(subphasesOf(name)))
 	}
 	if err := phases[at].run(i); err != nil {
-		return wrapPhase(name, err)
+		return wrapPhaseError(name, err)
 	}
 	return nil
 }
 
-// wrapPhase prefixes an error with the name of the phase that failed (cmd/phases/workflow/runner.go).
-func wrapPhase(name string, err error) error {
+// wrapPhaseError prefixes an error with the name of the phase that failed (cmd/phases/workflow/runner.go).
+func wrapPhaseError(name string, err error) error {
 	var known *statusError
 	if errors.As(err, &known) { // as upstream, wrapping drops the error's specific exit status
 		err = known.error
@@ -165,21 +165,21 @@ func wrapPhase(name string, err error) error {
 	return fmt.Errorf("error execution phase %s: %w", name, err)
 }
 
-// wrapPhaseSince is like wrapPhase, but leaves err unchanged before the minor release in which the command gained
+// wrapPhaseErrorSince is like wrapPhaseError, but leaves err unchanged before the minor release in which the command gained
 // phases.
-func (r *invocation) wrapPhaseSince(phase string, since int, err error) error {
+func (r *invocation) wrapPhaseErrorSince(phase string, since int, err error) error {
 	if err == nil || r.version.Minor < since {
 		return err
 	}
-	return wrapPhase(phase, err)
+	return wrapPhaseError(phase, err)
 }
 
 // newInitialization builds the state of kubeadm init from the flags and the configuration file.
-func (r *invocation) newInitialization() (*initialization, error) {
+func (r *invocation) newInitialization() (*initRun, error) {
 	if !r.mayBeControlPlane() {
 		return nil, errors.New("ksim runs kubeadm init only on the control-plane machines of a cluster made with kubeadm")
 	}
-	i := &initialization{invocation: r, dryRun: r.boolFlag("dry-run"), cluster: &config.ClusterConfiguration{}, token: r.stringFlag("token"),
+	i := &initRun{invocation: r, dryRun: r.boolFlag("dry-run"), cluster: &config.ClusterConfiguration{}, token: r.stringFlag("token"),
 		certificateKey: r.stringFlag("certificate-key")}
 	if err := r.configureInit(i); err != nil {
 		return nil, err
@@ -200,7 +200,7 @@ func (r *invocation) newInitialization() (*initialization, error) {
 		i.cluster.ControlPlaneEndpoint = endpoint + ":6443"
 	}
 	i.cluster.KubernetesVersion = i.release.Version()
-	i.cluster.Complete(r.version)
+	i.cluster.SetDefaults(r.version)
 	if i.token == "" {
 		i.token = r.localNode().NewToken()
 	} else if !validToken(i.token) {
@@ -210,7 +210,7 @@ func (r *invocation) newInitialization() (*initialization, error) {
 }
 
 // chooseRelease selects the release given by --kubernetes-version, or else the newest that this kubeadm can install.
-func (i *initialization) chooseRelease() error {
+func (i *initRun) chooseRelease() error {
 	given := i.cluster.KubernetesVersion
 	if given == "" || strings.HasPrefix(given, "stable") {
 		i.release = i.version
@@ -232,7 +232,7 @@ func (i *initialization) chooseRelease() error {
 }
 
 // advertiseAddress returns the address of this machine's API server.
-func (i *initialization) advertiseAddress() string {
+func (i *initRun) advertiseAddress() string {
 	if given := i.stringFlag("apiserver-advertise-address"); given != "" {
 		return given
 	}
@@ -240,7 +240,7 @@ func (i *initialization) advertiseAddress() string {
 }
 
 // serverURL returns the API server URL for the kubeconfig files of administrators and nodes.
-func (i *initialization) serverURL() string {
+func (i *initRun) serverURL() string {
 	if i.cluster.ControlPlaneEndpoint != "" {
 		return "https://" + i.cluster.ControlPlaneEndpoint
 	}
@@ -248,10 +248,10 @@ func (i *initialization) serverURL() string {
 }
 
 // waitControlPlanePhase implements the wait-control-plane phase.
-func (i *initialization) waitControlPlanePhase() error {
+func (i *initRun) waitControlPlanePhase() error {
 	const dir = "/etc/kubernetes/manifests"
 	if i.dryRun {
-		return i.showFiles()
+		return i.printDryRunManifests()
 	}
 	began := i.proc.Now()
 	elapsed := func() time.Duration { return i.proc.Now().Sub(began).Round(time.Microsecond) }
@@ -279,7 +279,7 @@ func (i *initialization) waitControlPlanePhase() error {
 	if err != nil {
 		return err
 	}
-	if err := i.restartProxy(admin.Server, admin.Authority); err != nil {
+	if err := i.restartKubeProxy(admin.Server, admin.Authority); err != nil {
 		return err
 	}
 	return i.waitForComponents(elapsed)
@@ -287,7 +287,7 @@ func (i *initialization) waitControlPlanePhase() error {
 
 // waitForComponents waits until the API server is healthy and, since v1.33, the controller manager and scheduler as
 // well.
-func (i *initialization) waitForComponents(elapsed func() time.Duration) error {
+func (i *initRun) waitForComponents(elapsed func() time.Duration) error {
 	healthy := func() bool {
 		_, err := i.client.Do(i.proc, &api.Request{Verb: api.Get, Path: "/healthz", Timeout: requestTimeout})
 		return err == nil
@@ -328,7 +328,7 @@ func (i *initialization) waitForComponents(elapsed func() time.Duration) error {
 
 // reportUnhealthy prints troubleshooting hints and returns the error for a component that did not start
 // (apiclient.PrintControlPlaneErrorHelpScreen).
-func (i *initialization) reportUnhealthy(component string, after time.Duration) error {
+func (i *initRun) reportUnhealthy(component string, after time.Duration) error {
 	if i.version.Minor >= 33 {
 		i.Printf("[control-plane-check] %s is not healthy after %v\n", component, after)
 	}
@@ -344,7 +344,7 @@ func (i *initialization) reportUnhealthy(component string, after time.Duration) 
 
 // isPortInUse reports whether a process on the machine listens on the port, by trying to bind it.
 func (r *invocation) isPortInUse(port int) bool {
-	listener, err := r.process.Listen(port, func(*hardwareConn) {})
+	listener, err := r.process.Listen(port, func(*simulatedConn) {})
 	if err != nil {
 		return true
 	}

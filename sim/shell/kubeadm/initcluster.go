@@ -22,7 +22,7 @@ import (
 // v1.36): its configuration, the encrypted CA certificates, bootstrap tokens and the cluster-info ConfigMap.
 
 // uploadConfigPhase implements the upload-config phase.
-func (i *initialization) uploadConfigPhase() error {
+func (i *initRun) uploadConfigPhase() error {
 	i.logStoringConfig()
 	if i.dryRun {
 		return nil
@@ -70,7 +70,7 @@ func (r *invocation) clusterConfiguration() (*config.ClusterConfiguration, error
 		return nil, errors.New("unexpected error when reading kubeadm-config ConfigMap: ClusterConfiguration key value " +
 			"pair missing")
 	}
-	stored, err := config.ParseStored(text)
+	stored, err := config.ParseClusterConfiguration(text)
 	if err == nil {
 		r.certValidity = phases.CertValidity(stored)
 	}
@@ -78,7 +78,7 @@ func (r *invocation) clusterConfiguration() (*config.ClusterConfiguration, error
 }
 
 // uploadCertsPhase implements the upload-certs phase.
-func (i *initialization) uploadCertsPhase() error {
+func (i *initRun) uploadCertsPhase() error {
 	if !i.boolFlag("upload-certs") && !i.boolFlag("experimental-upload-certs") {
 		flag := "upload-certs"
 		if i.version.Minor < 16 {
@@ -124,7 +124,7 @@ func (r *invocation) uploadCerts(cluster *config.ClusterConfiguration, key strin
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "kubeadm-certs", Namespace: metav1.NamespaceSystem,
 		OwnerReferences: []metav1.OwnerReference{*ref}},
 		Data: map[string][]byte{}}
-	for _, file := range phases.SharedFiles(cluster) {
+	for _, file := range phases.SharedCertFiles(cluster) {
 		text, err := r.Env.Machine.Disk().ReadFile(file.Path)
 		if err != nil {
 			return fmt.Errorf("error uploading certs: open %s: %w", file.Path, err)
@@ -143,7 +143,7 @@ func (r *invocation) uploadCerts(cluster *config.ClusterConfiguration, key strin
 // token expires (createShortLivedBootstrapToken in phases/copycerts).
 func (r *invocation) createShortLivedToken() (*corev1.Secret, error) {
 	const term = 2 * time.Hour // kubeadm's constants.DefaultCertTokenDuration
-	return api.CreateObject(r.proc, r.client, r.localNode().BareTokenSecret(r.localNode().NewToken(), term,
+	return api.CreateObject(r.proc, r.client, r.localNode().TokenSecretWithoutUsages(r.localNode().NewToken(), term,
 		"Proxy for managing TTL for the kubeadm-certs secret"))
 }
 
@@ -181,7 +181,7 @@ func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key str
 	if r.version.Minor >= 20 {
 		r.Printf("[download-certs] Saving the certificates to the folder: \"/etc/kubernetes/pki\"\n")
 	}
-	for _, file := range phases.SharedFiles(cluster) {
+	for _, file := range phases.SharedCertFiles(cluster) {
 		sealed := secret.Data[file.Name]
 		if len(sealed) < box.NonceSize() {
 			return fmt.Errorf("error downloading certs: the Secret does not include the required certificate or key - name: "+
@@ -191,7 +191,7 @@ func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key str
 		if err != nil {
 			return fmt.Errorf("error downloading certs: error decoding secret data with provided key: %w", err)
 		}
-		if err := r.Env.Machine.Disk().Write(file.Path, hardware.Bytes(text)); err != nil {
+		if err := r.Env.Machine.Disk().Write(file.Path, hardware.FileBytes(text)); err != nil {
 			return err
 		}
 	}
@@ -199,7 +199,7 @@ func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key str
 }
 
 // bootstrapTokenPhase implements the bootstrap-token phase.
-func (i *initialization) bootstrapTokenPhase() error {
+func (i *initRun) bootstrapTokenPhase() error {
 	tag, first := "bootstrap-token", "Configured"
 	if i.version.Minor < 14 {
 		tag = "bootstraptoken"
@@ -207,8 +207,8 @@ func (i *initialization) bootstrapTokenPhase() error {
 	if i.version.Minor < 24 {
 		first = "configured"
 	}
-	i.printVersioned("[bootstraptoken] using token: %s", "[bootstrap-token] Using token: %s", i.token)
-	if i.version.Minor >= initPhasesSince {
+	i.printMessageForRelease("[bootstraptoken] using token: %s", "[bootstrap-token] Using token: %s", i.token)
+	if i.version.Minor >= firstMinorWithInitPhases {
 		i.Printf("[bootstrap-token] Configuring bootstrap tokens, cluster-info ConfigMap, RBAC Roles\n")
 	}
 	if i.version.Minor >= 18 {
@@ -248,5 +248,5 @@ func (r *invocation) discoverCA() hardware.Certificate {
 	if info, ok := object.(*corev1.ConfigMap); ok {
 		text = info.Data["kubeconfig"]
 	}
-	return controlplane.ReadClusterInfo([]byte(text))
+	return controlplane.ReadClusterInfoCA([]byte(text))
 }

@@ -12,20 +12,20 @@ import (
 	"ksim/sim/shell/kubeadm/addons"
 )
 
-type hardwareConn = hardware.Conn
+type simulatedConn = hardware.Conn
 
-// initPhasesSince is the first minor release in which kubeadm init consists of phases.
-const initPhasesSince = phases.PhasedInitMinor
+// firstMinorWithInitPhases is the first minor release in which kubeadm init consists of phases.
+const firstMinorWithInitPhases = phases.InitPhasesFirstMinor
 
-// printVersioned prints the message old in releases before initPhasesSince, and the message now in later ones.
-func (r *invocation) printVersioned(old, now string, args ...any) {
+// printMessageForRelease prints the message old in releases before firstMinorWithInitPhases, and the message now in later ones.
+func (r *invocation) printMessageForRelease(old, now string, args ...any) {
 	r.localNode().Print(old, now, args...)
 }
 
 // firstNode returns this machine as the first node of the new cluster.
-func (i *initialization) firstNode() *phases.Node {
-	n := i.phaseNode(i.cluster, i.release)
-	n.Server = i.serverURL()
+func (i *initRun) firstNode() *phases.Node {
+	n := i.nodeForPhases(i.cluster, i.release)
+	n.APIServerURL = i.serverURL()
 	n.Address = i.advertiseAddress()
 	n.IsInit = true
 	n.DryRun = i.dryRun
@@ -33,8 +33,8 @@ func (i *initialization) firstNode() *phases.Node {
 }
 
 // certsPhase implements the certs phase.
-func (i *initialization) certsPhase() error {
-	if i.version.Minor >= initPhasesSince {
+func (i *initRun) certsPhase() error {
+	if i.version.Minor >= firstMinorWithInitPhases {
 		i.Printf("[certs] Using certificateDir folder %q\n", i.outputDir(strings.TrimSuffix(pki.Dir, "/")))
 	}
 	serial, _, _ := strings.Cut(i.localNode().NewToken(), ".") // a random serial distinguishes these CAs from earlier ones
@@ -42,23 +42,23 @@ func (i *initialization) certsPhase() error {
 }
 
 // kubeconfigPhase implements the kubeconfig phase.
-func (i *initialization) kubeconfigPhase() error {
-	if i.version.Minor >= initPhasesSince && i.subphase == "" {
+func (i *initRun) kubeconfigPhase() error {
+	if i.version.Minor >= firstMinorWithInitPhases && i.subphase == "" {
 		i.Printf("[kubeconfig] Using kubeconfig folder %q\n", i.outputDir("/etc/kubernetes"))
 	}
 	return i.firstNode().WriteKubeconfigs(i.subphase)
 }
 
 // controlPlanePhase implements the control-plane phase.
-func (i *initialization) controlPlanePhase() error {
-	if i.version.Minor >= initPhasesSince && i.subphase == "" {
+func (i *initRun) controlPlanePhase() error {
+	if i.version.Minor >= firstMinorWithInitPhases && i.subphase == "" {
 		i.Printf("[control-plane] Using manifest folder %q\n", i.outputDir("/etc/kubernetes/manifests"))
 	}
-	for _, pod := range i.firstNode().ControlPlane() {
+	for _, pod := range i.firstNode().ControlPlanePods() {
 		if i.subphase != "" && pod.Component != "kube-"+i.subphase {
 			continue
 		}
-		i.printVersioned("[controlplane] wrote Static Pod manifest for component %s to \"/etc/kubernetes/manifests/%[1]s.yaml\"",
+		i.printMessageForRelease("[controlplane] wrote Static Pod manifest for component %s to \"/etc/kubernetes/manifests/%[1]s.yaml\"",
 			"[control-plane] Creating static Pod manifest for %q", pod.Component)
 		if err := i.writeManifest(pod); err != nil {
 			return err
@@ -68,20 +68,20 @@ func (i *initialization) controlPlanePhase() error {
 }
 
 // etcdPhase implements the etcd phase.
-func (i *initialization) etcdPhase() error {
+func (i *initRun) etcdPhase() error {
 	if i.cluster.Etcd.External != nil {
 		return nil
 	}
 	file := ""
-	if i.version.Minor < initPhasesSince {
+	if i.version.Minor < firstMinorWithInitPhases {
 		file = "/etcd.yaml"
 	}
-	i.printVersioned("[etcd] Wrote Static Pod manifest for a local etcd instance to %q", "[etcd] Creating static Pod manifest for "+
+	i.printMessageForRelease("[etcd] Wrote Static Pod manifest for a local etcd instance to %q", "[etcd] Creating static Pod manifest for "+
 		"local etcd in %q", i.outputDir("/etc/kubernetes/manifests")+file)
-	return i.writeManifest(i.firstNode().Etcd(nil, ""))
+	return i.writeManifest(i.firstNode().EtcdPod(nil, ""))
 }
 
-func (i *initialization) writeManifest(pod *phases.StaticPod) error {
+func (i *initRun) writeManifest(pod *phases.StaticPod) error {
 	if i.dryRun {
 		return nil
 	}
@@ -89,14 +89,14 @@ func (i *initialization) writeManifest(pod *phases.StaticPod) error {
 }
 
 // startKubelet implements the kubelet-start phase.
-func (i *initialization) startKubelet() error {
+func (i *initRun) startKubelet() error {
 	if i.dryRun {
 		i.Printf("[kubelet-start] Writing kubelet configuration to file %q\n", kubeletConfigFile)
 		return nil
 	}
-	i.printVersioned("[kubelet] Writing kubelet environment file with flags to file %q", "[kubelet-start] Writing kubelet "+
+	i.printMessageForRelease("[kubelet] Writing kubelet environment file with flags to file %q", "[kubelet-start] Writing kubelet "+
 		"environment file with flags to file %q", "/var/lib/kubelet/kubeadm-flags.env")
-	i.printVersioned("[kubelet] Writing kubelet configuration to file %q", "[kubelet-start] Writing kubelet configuration to file %q",
+	i.printMessageForRelease("[kubelet] Writing kubelet configuration to file %q", "[kubelet-start] Writing kubelet configuration to file %q",
 		kubeletConfigFile)
 	if err := i.firstNode().WriteKubeletFiles(); err != nil {
 		return err
@@ -105,12 +105,12 @@ func (i *initialization) startKubelet() error {
 	if i.version.Minor < 17 {
 		now = "[kubelet-start] Activating the kubelet service"
 	}
-	i.printVersioned("[preflight] Activating the kubelet service", now)
-	return admin.Of(i.Env).Systemd(i.node).Restart("kubelet", nil)
+	i.printMessageForRelease("[preflight] Activating the kubelet service", now)
+	return admin.ClusterOf(i.Env).Systemd(i.nodeName).Restart("kubelet", nil)
 }
 
 // finalizeKubelet implements the kubelet-finalize phase.
-func (i *initialization) finalizeKubelet() error {
+func (i *initRun) finalizeKubelet() error {
 	if i.dryRun {
 		i.Printf("[kubelet-finalize] Would update %q to point to a rotatable kubelet client certificate and key\n",
 			kubeletConf)
@@ -125,14 +125,14 @@ func (i *initialization) finalizeKubelet() error {
 }
 
 // installAddons implements the addon phase.
-func (i *initialization) installAddons() error {
+func (i *initRun) installAddons() error {
 	skipped, _ := i.flags.GetStringSlice("skip-phases") // cannot fail: the flag is always defined
 	if i.dryRun {
 		i.Printf("[dryrun] Would apply the add-ons CoreDNS and kube-proxy\n")
 		return nil
 	}
-	install := i.installer(i.release)
-	install.Config = addons.Config{Kubeadm: i.version, Kubernetes: i.release, Registry: i.cluster.ImageRepository,
+	install := i.newAddonInstaller(i.release)
+	install.Config = addons.Config{KubeadmRelease: i.version, KubernetesRelease: i.release, Registry: i.cluster.ImageRepository,
 		Endpoint: i.serverURL(), PodSubnet: i.cluster.Networking.PodSubnet, ServiceSubnet: i.cluster.Networking.ServiceSubnet,
 		DNSDomain: i.cluster.Networking.DNSDomain}
 	if !slices.Contains(skipped, "addon/coredns") {
@@ -147,19 +147,19 @@ func (i *initialization) installAddons() error {
 }
 
 // outputDir returns real, or a temporary directory in a dry run.
-func (i *initialization) outputDir(real string) string {
+func (i *initRun) outputDir(real string) string {
 	if i.dryRun {
 		return "/etc/kubernetes/tmp/kubeadm-init-dryrun" + fmt.Sprint(i.process.PID)
 	}
 	return real
 }
 
-// showFiles prints the manifests that a dry run would have written (dryrunutil.PrintDryRunFiles).
-func (i *initialization) showFiles() error {
+// printDryRunManifests prints the manifests that a dry run would have written (dryrunutil.PrintDryRunFiles).
+func (i *initRun) printDryRunManifests() error {
 	dir := i.outputDir("")
 	i.Printf("[dryrun] Wrote certificates, kubeconfig files and control plane manifests to the %q directory\n[dryrun] "+
 		"The certificates or kubeconfig files would not be printed due to their sensitive nature\n[dryrun] Please examine "+
 		"the %q directory for details about what would be written\n", dir, dir)
-	i.showManifests(i.firstNode().Pods())
+	i.showManifests(i.firstNode().StaticPods())
 	return nil
 }

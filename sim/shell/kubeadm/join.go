@@ -30,8 +30,8 @@ Run 'kubectl get nodes' on the control-plane to see this node join the cluster.
 
 // The first minor releases in which kubeadm join and kubeadm reset consist of phases.
 const (
-	joinPhasesSince  = 14
-	resetPhasesSince = 17
+	firstMinorWithJoinPhases  = 14
+	firstMinorWithResetPhases = 17
 )
 
 // checkDiscovery validates the arguments that tell kubeadm join how to discover the cluster.
@@ -39,10 +39,10 @@ func (r *invocation) checkDiscovery() error {
 	hashes, _ := r.flags.GetStringSlice("discovery-token-ca-cert-hash") // cannot fail: the flag is always defined
 	switch {
 	case len(r.operands) != 1 || r.stringFlag("token") == "":
-		return &statusError{exitValidation, errors.New("discovery: Invalid value: \"\": bootstrapToken or " +
+		return &statusError{exitCodeValidation, errors.New("discovery: Invalid value: \"\": bootstrapToken or " +
 			"file must be set")}
 	case len(hashes) == 0 && !r.boolFlag("discovery-token-unsafe-skip-ca-verification"):
-		return &statusError{exitValidation, errors.New("discovery.bootstrapToken: Invalid value: \"\": using " +
+		return &statusError{exitCodeValidation, errors.New("discovery.bootstrapToken: Invalid value: \"\": using " +
 			"token-based discovery without caCertHashes can be unsafe. Set unsafeSkipCAVerification as true in your kubeadm " +
 			"config file or pass --discovery-token-unsafe-skip-ca-verification flag to continue")}
 	}
@@ -64,7 +64,7 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 	server = "https://" + r.operands[0]
 	user := "system:bootstrap:" + r.stringFlag("token")[:min(6, len(r.stringFlag("token")))]
 	client := controlplane.ClientConfig{Server: server, User: user, UserAgent: "kubeadm/" + r.version.Version()}
-	r.client = admin.Of(r.Env).Client(r.process, client)
+	r.client = admin.ClusterOf(r.Env).Client(r.process, client)
 	if err := r.checkToken(r.stringFlag("token")); err != nil {
 		return "", authority, err
 	}
@@ -77,7 +77,7 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 	// Fetch cluster-info again, this time verifying the server's certificate (retrieveValidatedConfigInfo in
 	// discovery/token).
 	client.Authority = authority.Subject
-	r.client = admin.Of(r.Env).Client(r.process, client)
+	r.client = admin.ClusterOf(r.Env).Client(r.process, client)
 	if !r.pollUntil(discoveryTimeout, discoveryRetryInterval, func() bool {
 		_, err = r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo)
 		return err == nil || api.IsNotFound(err)
@@ -109,7 +109,7 @@ func (r *invocation) join() error {
 	}
 	server, authority, err := r.discoverCluster()
 	if err != nil {
-		return r.wrapPhaseSince("preflight", joinPhasesSince, err)
+		return r.wrapPhaseErrorSince("preflight", firstMinorWithJoinPhases, err)
 	}
 	r.logReadingConfig("preflight")
 	control := r.joinsControlPlane()
@@ -117,7 +117,7 @@ func (r *invocation) join() error {
 		return r.dryRunJoin(control)
 	}
 	n := r.localNode()
-	n.Server = server
+	n.APIServerURL = server
 	if control {
 		if err := r.prepareControlPlane(n); err != nil {
 			return err
@@ -126,12 +126,12 @@ func (r *invocation) join() error {
 	if err := cmp.Or(n.WriteKubeletFiles(), n.WriteKubeletCredentials(authority)); err != nil {
 		return err
 	}
-	if err := r.restartProxy(server, authority.Subject); err != nil {
+	if err := r.restartKubeProxy(server, authority.Subject); err != nil {
 		return err
 	}
 	r.Printf("[kubelet-start] Writing kubelet configuration to file %q\n[kubelet-start] Starting the "+
 		"kubelet\n", kubeletConfigFile)
-	if err := admin.Of(r.Env).Systemd(r.node).Restart("kubelet", nil); err != nil {
+	if err := admin.ClusterOf(r.Env).Systemd(r.nodeName).Restart("kubelet", nil); err != nil {
 		return err
 	}
 	// A kubelet that uses its local API server cannot register until the local etcd member has joined
@@ -144,14 +144,14 @@ func (r *invocation) join() error {
 	}
 	r.Printf("[kubelet-start] Waiting for the kubelet to perform the TLS Bootstrap\n")
 	if !r.pollUntil(4*time.Minute, time.Second, func() bool { // upstream constants KubernetesAPICall and TLSBootstrapTimeout
-		_, err := r.getObject(api.Nodes, "", r.node)
+		_, err := r.getObject(api.Nodes, "", r.nodeName)
 		return err == nil
 	}) {
 		phase := "kubelet-start"
 		if local {
 			phase = "kubelet-wait-bootstrap"
 		}
-		return r.wrapPhaseSince(phase, joinPhasesSince, errors.New("timed out waiting for the condition"))
+		return r.wrapPhaseErrorSince(phase, firstMinorWithJoinPhases, errors.New("timed out waiting for the condition"))
 	}
 	if control && !local {
 		if err := r.joinEtcd(n); err != nil {
@@ -165,18 +165,18 @@ func (r *invocation) join() error {
 	return nil
 }
 
-// restartProxy points kube-proxy at the newly joined cluster if it runs as a systemd service. The kube-proxy DaemonSet
+// restartKubeProxy points kube-proxy at the newly joined cluster if it runs as a systemd service. The kube-proxy DaemonSet
 // that kubeadm installs has its own kubeconfig.
-func (r *invocation) restartProxy(server, authority string) error {
-	if admin.Of(r.Env).Spec().Addons {
+func (r *invocation) restartKubeProxy(server, authority string) error {
+	if admin.ClusterOf(r.Env).Spec().Addons {
 		return nil
 	}
 	n := r.localNode()
-	n.Server = server
+	n.APIServerURL = server
 	if err := n.WriteProxyKubeconfig(authority); err != nil {
 		return err
 	}
-	return admin.Of(r.Env).Systemd(r.node).Restart("kube-proxy", nil)
+	return admin.ClusterOf(r.Env).Systemd(r.nodeName).Restart("kube-proxy", nil)
 }
 
 const manualCleanupMessage = `
@@ -200,7 +200,7 @@ func (r *invocation) reset() error {
 			r.warn("preflight.go:56", warning)
 		}
 		if err := r.confirm("[reset] Are you sure you want to proceed?"); err != nil {
-			return r.wrapPhaseSince("preflight", resetPhasesSince, err)
+			return r.wrapPhaseErrorSince("preflight", firstMinorWithResetPhases, err)
 		}
 	}
 	r.Printf("[preflight] Running pre-flight checks\n")
@@ -214,11 +214,11 @@ func (r *invocation) reset() error {
 	r.resetEtcd(cluster)
 	r.Printf("[reset] Stopping the kubelet service\n")
 	stopped := sim.NewFuture[struct{}]()
-	if admin.Of(r.Env).Systemd(r.node).Stop("kubelet", func() { stopped.Resolve(struct{}{}, nil) }) == nil {
-		_, _ = stopped.Await(r.proc, sim.Forever) // cannot fail: there is no deadline
+	if admin.ClusterOf(r.Env).Systemd(r.nodeName).Stop("kubelet", func() { stopped.Resolve(struct{}{}, nil) }) == nil {
+		_, _ = stopped.Await(r.proc, sim.NoTimeout) // cannot fail: there is no deadline
 	}
 	r.Printf("[reset] Unmounting mounted directories in \"/var/lib/kubelet\"\n")
-	if err := removeContainers(r.proc, admin.Of(r.Env).Containerd(r.node)); err != nil {
+	if err := removeContainers(r.proc, admin.ClusterOf(r.Env).Containerd(r.nodeName)); err != nil {
 		r.Failf(0, "[reset] Failed to remove containers: %v", err)
 	}
 	r.Printf("[reset] Deleting contents of directories: %v\n", dirs)
@@ -243,7 +243,7 @@ func (r *invocation) readConfigForReset() *config.ClusterConfiguration {
 	r.logReadingConfig("reset")
 	cluster, err := r.clusterConfiguration()
 	if err == nil { // kubeadm also needs the Node, so the etcd member of a deleted Node is not removed
-		if _, err = r.getObject(api.Nodes, "", r.node); err != nil {
+		if _, err = r.getObject(api.Nodes, "", r.nodeName); err != nil {
 			err = fmt.Errorf("failed to get node registration: failed to get corresponding node: %w", err)
 		}
 	}

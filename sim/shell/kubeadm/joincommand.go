@@ -54,7 +54,7 @@ and service account keys on each node and then running the following as root:
 `
 
 // showJoinCommandPhase implements the show-join-command phase.
-func (i *initialization) showJoinCommandPhase() error {
+func (i *initRun) showJoinCommandPhase() error {
 	if i.dryRun {
 		i.Printf("[dryrun] Finished dry-running successfully. Above are the resources that would be created\n")
 		return nil

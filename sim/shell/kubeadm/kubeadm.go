@@ -30,12 +30,12 @@ import (
 func Program() *program.Program {
 	return &program.Program{Name: "kubeadm", Usage: "kubeadm init|join|reset|upgrade|token|certs|config|version ...",
 		Help: "create and upgrade the cluster, join and reset nodes", Run: func(c *program.Call) int {
-			version := packages.Release(c.Env.Machine, "kubeadm")
+			version := packages.InstalledRelease(c.Env.Machine, "kubeadm")
 			if version == nil {
 				return c.Failf(127, "bash: kubeadm: command not found")
 			}
 			return c.RunAsProcess("kubeadm", func(p *hardware.Process, proc *sim.Proc) int {
-				return (&invocation{Call: c, proc: proc, process: p, version: version, node: c.Env.Machine.Name}).main()
+				return (&invocation{Call: c, proc: proc, process: p, version: version, nodeName: c.Env.Machine.Name}).main()
 			})
 		}}
 }
@@ -48,28 +48,28 @@ type invocation struct {
 	subphase     string       // the subphase to run, or "" for all
 	version      *api.Release // kubeadm's own version
 	client       api.Client
-	node         string
+	nodeName     string
 	flags        *pflag.FlagSet
-	operands     []string     // the positional arguments
-	certValidity pki.Validity // certificate validity periods from the cluster's configuration
+	operands     []string            // the positional arguments
+	certValidity pki.ValidityPeriods // certificate validity periods from the cluster's configuration
 	// the --config of an upgrade, which replaces the cluster's stored configuration
 	configOverride *config.ClusterConfiguration
 	advice         program.Advice // advice to print after the error message
 }
 
-// phaseNode returns this machine as a phases.Node. cluster is nil on a worker.
-func (r *invocation) phaseNode(cluster *config.ClusterConfiguration, release *api.Release) *phases.Node {
-	return &phases.Node{Machine: r.Env.Machine, Kubeadm: r.version, Release: release, Cluster: cluster, Out: r.Stdout}
+// nodeForPhases returns this machine as a phases.Node. cluster is nil on a worker.
+func (r *invocation) nodeForPhases(cluster *config.ClusterConfiguration, release *api.Release) *phases.Node {
+	return &phases.Node{Machine: r.Env.Machine, KubeadmRelease: r.version, Release: release, Cluster: cluster, Out: r.Stdout}
 }
 
 // localNode returns this machine as a phases.Node without a cluster configuration.
-func (r *invocation) localNode() *phases.Node { return r.phaseNode(nil, r.version) }
+func (r *invocation) localNode() *phases.Node { return r.nodeForPhases(nil, r.version) }
 
 // mayBeControlPlane reports whether the cluster spec defines this machine as a kubeadm control plane.
 func (r *invocation) mayBeControlPlane() bool {
-	s := admin.Of(r.Env).Spec()
-	return s.Install == spec.Kubeadm && slices.ContainsFunc(s.Machines(), func(m spec.Machine) bool {
-		return m.Name == r.node && m.Role == spec.RoleControlPlane
+	s := admin.ClusterOf(r.Env).Spec()
+	return s.Install == spec.InstallKubeadm && slices.ContainsFunc(s.Machines(), func(m spec.Machine) bool {
+		return m.Name == r.nodeName && m.Role == spec.RoleControlPlane
 	})
 }
 
@@ -81,18 +81,18 @@ type statusError struct {
 
 // Exit statuses for general, preflight and validation errors. Since v1.34, all errors exit with 1.
 const (
-	exitError      = 1
-	exitPreflight  = 2
-	exitValidation = 3
+	exitCodeError      = 1
+	exitCodePreflight  = 2
+	exitCodeValidation = 3
 )
 
 func (r *invocation) main() int {
 	verbs := map[string]func() error{"version": r.printVersion, "token create": r.createToken, "token list": r.listTokens,
 		"upgrade plan": r.upgradePlan, "upgrade apply": r.upgradeApply, "upgrade node": r.upgradeNode,
-		"init": r.initialize, "join": r.join, "reset": r.reset,
-		"init phase": r.initPhase, "alpha phase": r.alphaPhase, "config images": r.configImages,
-		"certs": r.certs, "alpha certs": r.alphaCerts,
-		"config print": r.printDefaults, "config validate": r.validateConfig, "config migrate": r.migrateConfig}
+		"init": r.runInit, "join": r.join, "reset": r.reset,
+		"init phase": r.initPhase, "alpha phase": r.alphaPhase, "config images": r.runConfigImages,
+		"certs": r.runCertsCommand, "alpha certs": r.runAlphaCertsCommand,
+		"config print": r.printDefaultConfig, "config validate": r.validateConfig, "config migrate": r.migrateConfig}
 	words := r.Args[1:]
 	for n := min(2, len(words)); n > 0; n-- {
 		name := strings.Join(words[:n], " ")
@@ -105,13 +105,13 @@ func (r *invocation) main() int {
 			err = do()
 		}
 		status := r.reportError(err)
-		r.Advise(r.advice)
+		r.PrintAdvice(r.advice)
 		return status
 	}
 	if len(words) == 0 || words[0] == "--help" || words[0] == "help" {
 		return r.Failf(0, "kubeadm: %s", commandList)
 	}
-	return r.Failf(exitError, "kubeadm %s is not modelled by ksim; there are: %s", strings.Join(words[:min(2,
+	return r.Failf(exitCodeError, "kubeadm %s is not modelled by ksim; there are: %s", strings.Join(words[:min(2,
 		len(words))], " "), commandList)
 }
 
@@ -124,7 +124,7 @@ func (r *invocation) reportError(err error) int {
 	if err == nil {
 		return 0
 	}
-	status := exitError
+	status := exitCodeError
 	prefix := ""
 	hint := ""
 	var known *statusError
@@ -132,7 +132,7 @@ func (r *invocation) reportError(err error) int {
 		status = known.status
 	}
 	if r.version.Minor >= 34 {
-		status, prefix = exitError, "error: "
+		status, prefix = exitCodeError, "error: "
 	}
 	if r.version.Minor >= 16 {
 		hint = "\nTo see the stack trace of this error execute with --v=5 or higher"
@@ -212,7 +212,7 @@ func (r *invocation) connect(path string) error {
 		return fmt.Errorf("couldn't create a Kubernetes client from file %q: %w", path, err)
 	}
 	config.UserAgent = "kubeadm/" + r.version.Version()
-	r.client = admin.Of(r.Env).Client(r.process, config)
+	r.client = admin.ClusterOf(r.Env).Client(r.process, config)
 	return nil
 }
 

@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// sourceLine is the line number of a log statement in kubeadm's source, starting with a given minor release.
-type sourceLine struct{ minor, number int }
+// logSourceLine is the line number of a log statement in kubeadm's source, starting with a given minor release.
+type logSourceLine struct{ sinceMinor, number int }
 
-// sourceLines holds the line numbers of kubeadm's log statements in each .0 release. The key is the file name, followed
+// logSourceLines holds the line numbers of kubeadm's log statements in each .0 release. The key is the file name, followed
 // by a message name if the file has several (cmd/kubeadm/app: util/version.go, util/config, phases/upgrade).
-var sourceLines = map[string][]sourceLine{
+var logSourceLines = map[string][]logSourceLine{
 	"version.go": {{13, 237}, {14, 240}, {15, 248}, {16, 251}, {18, 252}, {20, 251}, {21, 254}, {22, 255}, {25, 256},
 		{31, 261}, {34, 260}},
 	"compute.go": {{30, 93}, {35, 91}},
@@ -27,7 +27,7 @@ var sourceLines = map[string][]sourceLine{
 // warn logs a warning in klog format.
 func (r *invocation) warn(place, format string, args ...any) { r.klog('W', place, format, args...) }
 
-// klog writes a log line in klog format. place is either a key of sourceLines or a literal file:line.
+// klog writes a log line in klog format. place is either a key of logSourceLines or a literal file:line.
 func (r *invocation) klog(severity rune, place, format string, args ...any) {
 	r.Failf(0, "%c%s %7d %s] %s", severity, r.Env.Machine.Clock().Now().UTC().Format("0102 15:04:05.000000"),
 		r.process.PID, r.sourceLocation(place), fmt.Sprintf(format, args...))
@@ -35,14 +35,14 @@ func (r *invocation) klog(severity rune, place, format string, args ...any) {
 
 // sourceLocation returns the file:line of a log statement in this kubeadm release.
 func (r *invocation) sourceLocation(place string) string {
-	known := sourceLines[place]
+	known := logSourceLines[place]
 	if known == nil {
 		return place
 	}
 	file, _, _ := strings.Cut(place, "/")
 	number := known[0].number
 	for _, l := range known {
-		if r.version.Minor >= l.minor {
+		if r.version.Minor >= l.sinceMinor {
 			number = l.number
 		}
 	}

@@ -55,7 +55,7 @@ func (r *invocation) upgradeNode() error {
 		return err
 	}
 	tag := "upgrade/config"
-	if r.version.Minor >= upgradePhasesSince {
+	if r.version.Minor >= firstMinorWithUpgradePhases {
 		tag = "upgrade"
 	}
 	r.Printf("[%s] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n", tag)
@@ -65,7 +65,7 @@ func (r *invocation) upgradeNode() error {
 		return err
 	}
 	preflight, phase := "upgrade/preflight", "upgrade/control-plane"
-	if r.version.Minor < upgradePhasesSince {
+	if r.version.Minor < firstMinorWithUpgradePhases {
 		preflight, phase = "preflight", "upgrade"
 	}
 	if r.version.Minor >= 19 { // upgrade node has a preflight phase since v1.19 (cmd/phases/upgrade/node/preflight.go)
@@ -86,7 +86,7 @@ func (r *invocation) upgradeNode() error {
 	if err := u.writeKubeletConfig(); err != nil || r.boolFlag("dry-run") {
 		return err
 	}
-	if r.version.Minor < upgradePhasesSince {
+	if r.version.Minor < firstMinorWithUpgradePhases {
 		r.Printf("[upgrade] The configuration for this node was successfully updated!\n[upgrade] Now you should go ahead " +
 			"and upgrade the kubelet package using your package manager.\n")
 		return nil
@@ -106,7 +106,7 @@ func (r *invocation) upgradeControlPlane() error {
 		return err
 	}
 	r.Printf("[upgrade] Reading configuration from the cluster...\n[upgrade] FYI: You can look at this config file with "+
-		"'%s'\n", configCommand)
+		"'%s'\n", viewConfigCommand)
 	target, err := r.configuredRelease()
 	if err != nil {
 		return fmt.Errorf("unable to fetch the kubeadm-config ConfigMap: %w", err)
@@ -119,7 +119,7 @@ func (u *upgrade) upgradeInstance() error {
 	if u.boolFlag("dry-run") {
 		return u.dryRunStaticPods()
 	}
-	if u.version.Minor < upgradePhasesSince {
+	if u.version.Minor < firstMinorWithUpgradePhases {
 		u.Printf("[upgrade] Upgrading your Static Pod-hosted control plane instance to version %q...\n", u.target.Version())
 	}
 	if err := u.upgradeStaticPods(); err != nil {
@@ -127,8 +127,8 @@ func (u *upgrade) upgradeInstance() error {
 		if u.version.Minor < 15 {
 			return err
 		}
-		return wrapPhase("control-plane", err)
-	} else if u.version.Minor >= upgradePhasesSince {
+		return wrapPhaseError("control-plane", err)
+	} else if u.version.Minor >= firstMinorWithUpgradePhases {
 		return nil
 	}
 	if u.version.AddonsAfterControlPlane {
@@ -199,7 +199,7 @@ func (r *invocation) upgradeNodeConfig() error {
 }
 
 func (r *invocation) writeFile(path, text string) error {
-	if err := r.Env.Machine.Disk().Write(path, hardware.Bytes(text)); err != nil {
+	if err := r.Env.Machine.Disk().Write(path, hardware.FileBytes(text)); err != nil {
 		return fmt.Errorf("failed to write %q: %w", path, err)
 	}
 	return nil
@@ -227,7 +227,7 @@ func (u *upgrade) writeKubeletConfig() error {
 		return err
 	}
 	u.Printf("[kubelet-start] Writing kubelet configuration to file %q\n", kubeletConfigFile)
-	if u.version.Minor >= upgradePhasesSince {
+	if u.version.Minor >= firstMinorWithUpgradePhases {
 		u.Printf("[upgrade/kubelet-config] The kubelet configuration for this node was successfully upgraded!\n")
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 // patch of the cluster's release, would change (cmd/upgrade/plan.go, phases/upgrade/compute.go).
 func (r *invocation) upgradePlan() error {
 	u := &upgrade{r, r.version}
-	if r.version.Minor < upgradePhasesSince {
+	if r.version.Minor < firstMinorWithUpgradePhases {
 		r.Printf("[preflight] Running pre-flight checks.\n[upgrade] Making sure the cluster is healthy:\n")
 	} else {
 		r.Printf("[preflight] Running pre-flight checks.\n[upgrade/config] Reading configuration from the " +
@@ -25,10 +25,10 @@ func (r *invocation) upgradePlan() error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
-	if err := r.checkClusterSupported(r.configTag()); err != nil {
+	if err := r.checkClusterSupported(r.configLogPrefix()); err != nil {
 		return err
 	}
-	if r.version.Minor >= upgradePhasesSince {
+	if r.version.Minor >= firstMinorWithUpgradePhases {
 		r.Printf("[upgrade] Running cluster health checks\n")
 	}
 	if err := u.checkHealth(); err != nil {
@@ -102,9 +102,9 @@ func (u *upgrade) currentVersion() (now *api.Release, shown string, err error) {
 	return now, strings.TrimPrefix(now.Version(), "v"), nil
 }
 
-// perNodePlanSince is the first minor release whose upgrade plan lists each node. Earlier ones print one line per
+// firstMinorWithNodePlan is the first minor release whose upgrade plan lists each node. Earlier ones print one line per
 // version.
-const perNodePlanSince = 31
+const firstMinorWithNodePlan = 31
 
 // printAvailableUpgrade prints each component's current and target version.
 func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
@@ -112,7 +112,7 @@ func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 	if err != nil {
 		return err
 	}
-	dns, err := u.installer(u.target).DeployedDNSVersion() // an empty version is printed as an empty cell
+	dns, err := u.newAddonInstaller(u.target).DeployedDNSVersion() // an empty version is printed as an empty cell
 	if err != nil {
 		return fmt.Errorf("[upgrade/versions] FATAL: %w", err)
 	}
@@ -124,7 +124,7 @@ func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 	if now.Minor == u.target.Minor {
 		what = fmt.Sprintf("version in the v1.%d series", now.Minor)
 	}
-	if u.version.Minor < perNodePlanSince {
+	if u.version.Minor < firstMinorWithNodePlan {
 		u.printSummaryPlan(w, now, nodes, what, dns)
 	} else {
 		fmt.Fprintln(w, "COMPONENT\tNODE\tCURRENT\tTARGET")
@@ -154,14 +154,14 @@ func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 	}
 	_ = w.Flush() // write errors on the shell's streams can be ignored
 	u.Printf("\nYou can now apply the upgrade by executing the following command:\n\n\tkubeadm upgrade apply "+
-		"%s\n\n%s\n\n", to, separator)
+		"%s\n\n%s\n\n", to, planSeparatorLine)
 	if u.version.Minor >= 19 {
 		u.printComponentConfigs(w)
 	}
 	return nil
 }
 
-const separator = "_____________________________________________________________________"
+const planSeparatorLine = "_____________________________________________________________________"
 
 // printComponentConfigs prints the table showing that the component configs need no manual upgrade.
 func (u *upgrade) printComponentConfigs(w *tabwriter.Writer) {
@@ -173,7 +173,7 @@ func (u *upgrade) printComponentConfigs(w *tabwriter.Writer) {
 	fmt.Fprintln(w, "API GROUP\tCURRENT VERSION\tPREFERRED VERSION\tMANUAL UPGRADE REQUIRED")
 	fmt.Fprintln(w, "kubeproxy.config.k8s.io\tv1alpha1\tv1alpha1\tno\nkubelet.config.k8s.io\tv1beta1\tv1beta1\tno")
 	_ = w.Flush() // write errors on the shell's streams can be ignored
-	u.Printf("%s\n\n", separator)
+	u.Printf("%s\n\n", planSeparatorLine)
 }
 
 // printSummaryPlan prints the upgrade plan of older releases, which counts kubelets by version instead of listing

@@ -19,13 +19,13 @@ type checkResult struct {
 }
 
 // preflight implements the preflight phase.
-func (i *initialization) preflight() error {
-	i.printVersioned("[preflight] running pre-flight checks", "[preflight] Running pre-flight checks")
+func (i *initRun) preflight() error {
+	i.printMessageForRelease("[preflight] running pre-flight checks", "[preflight] Running pre-flight checks")
 	if err := i.reportChecks(i.runPreflightChecks()); err != nil {
 		return err
 	}
 	tag := "preflight"
-	if i.version.Minor < initPhasesSince {
+	if i.version.Minor < firstMinorWithInitPhases {
 		tag = "preflight/images"
 	}
 	if i.dryRun {
@@ -39,12 +39,12 @@ func (i *initialization) preflight() error {
 	i.Printf("[%s] Pulling images required for setting up a Kubernetes cluster\n[%[1]s] This might take a minute or two, "+
 		"depending on the speed of your internet connection\n[%[1]s] You can also perform this action %sbeforehand using "+
 		"'kubeadm config images pull'\n", tag, preposition)
-	i.proc.Sleep(pullTime)
+	i.proc.Sleep(imagePullDuration)
 	return nil
 }
 
 // runPreflightChecks runs the checks for the first control plane node and returns their results in order.
-func (i *initialization) runPreflightChecks() []checkResult {
+func (i *initRun) runPreflightChecks() []checkResult {
 	ports, disk := []int{6443, 10259, 10257}, i.Env.Machine.Disk()
 	if i.version.InsecureManagerPorts {
 		ports = []int{6443, 10251, 10252}
@@ -63,7 +63,7 @@ func (i *initialization) runPreflightChecks() []checkResult {
 		list = append(list, checkFileAvailable(disk, manifestDir+component+".yaml"))
 	}
 	version := checkResult{name: "KubeletVersion"}
-	if kubelet := packages.Release(i.Env.Machine, "kubelet"); kubelet != nil && kubelet.Minor > i.release.Minor {
+	if kubelet := packages.InstalledRelease(i.Env.Machine, "kubelet"); kubelet != nil && kubelet.Minor > i.release.Minor {
 		version.err = fmt.Errorf("the kubelet version is higher than the control plane version. This is not a supported "+
 			"version skew and may lead to a malfunctional cluster. Kubelet version: %q Control plane version: %q",
 			strings.TrimPrefix(kubelet.Version(), "v"), strings.TrimPrefix(i.release.Version(), "v"))
@@ -73,7 +73,7 @@ func (i *initialization) runPreflightChecks() []checkResult {
 	port(2379)
 	port(2380)
 	data := checkResult{name: pathCheckName("DirAvailable", etcdDataDir)}
-	if len(disk.Entries(etcdDataDir)) > 0 {
+	if len(disk.DirEntries(etcdDataDir)) > 0 {
 		data.err = fmt.Errorf("%s is not empty", etcdDataDir)
 	}
 	return append(list, data)
@@ -119,7 +119,7 @@ func (r *invocation) reportChecks(checks []checkResult) error {
 		"make a check non-fatal with `--ignore-preflight-errors=...`", fatal.String())
 	if r.version.Minor >= 34 { // since v1.34, the failures are printed separately from the final error
 		r.Failf(0, "%s", message)
-		return &statusError{exitError, errPreflight}
+		return &statusError{exitCodeError, errPreflight}
 	}
-	return &statusError{exitPreflight, fmt.Errorf("%s", message)}
+	return &statusError{exitCodePreflight, fmt.Errorf("%s", message)}
 }

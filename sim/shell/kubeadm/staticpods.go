@@ -34,7 +34,7 @@ var controlPlaneComponents = []string{apiServer, "kube-controller-manager", "kub
 // manifests are restored.
 func (u *upgrade) upgradeStaticPods() error {
 	to := u.target.Version()
-	if u.version.Minor >= upgradePhasesSince {
+	if u.version.Minor >= firstMinorWithUpgradePhases {
 		u.Printf("[upgrade/control-plane] Upgrading your static Pod-hosted control plane to version %q (timeout: "+
 			"5m0s)...\n", to)
 	}
@@ -43,21 +43,21 @@ func (u *upgrade) upgradeStaticPods() error {
 		return err
 	}
 	s := u.newManifestUpgrader()
-	if s.hashes, err = s.waitForHashes(controlPlaneComponents...); err != nil {
+	if s.oldManifestHashes, err = s.waitForHashes(controlPlaneComponents...); err != nil {
 		return err
 	}
-	pods := u.phaseNode(cluster, u.target).Pods()
-	s.stacked = len(pods) > 0 && pods[0].Component == etcdName
+	pods := u.nodeForPhases(cluster, u.target).StaticPods()
+	s.hasStackedEtcd = len(pods) > 0 && pods[0].Component == etcdName
 	var members *etcd.Client
-	if s.stacked {
+	if s.hasStackedEtcd {
 		if members, err = u.etcdClient(); err != nil {
 			return fmt.Errorf("failed to create etcd client: %w", err)
 		}
 	}
 	write := func() error {
-		u.Printf("[upgrade/staticpods] Writing new Static Pod manifests to %q\n", s.temp)
+		u.Printf("[upgrade/staticpods] Writing new Static Pod manifests to %q\n", s.newManifestDir)
 		for _, pod := range pods {
-			if u.Env.Machine.Disk().Write(s.temp+"/"+pod.Component+".yaml", pod.Manifest()) != nil {
+			if u.Env.Machine.Disk().Write(s.newManifestDir+"/"+pod.Component+".yaml", pod.Manifest()) != nil {
 				return errors.New("error creating init static pod manifest files: no space left on device")
 			}
 		}
@@ -68,7 +68,7 @@ func (u *upgrade) upgradeStaticPods() error {
 	}
 	for _, pod := range pods {
 		if pod.Component == apiServer {
-			s.serverChanges = u.version.Minor >= restartsEtcdSince && !s.isManifestUnchanged(pod)
+			s.apiServerManifestChanges = u.version.Minor >= firstMinorRestartingEtcd && !s.isManifestUnchanged(pod)
 		}
 	}
 	for _, pod := range pods {
@@ -82,35 +82,37 @@ func (u *upgrade) upgradeStaticPods() error {
 			return err
 		}
 	}
-	u.Env.Machine.Disk().Remove(s.temp) // the backup directories are kept
-	if u.version.Minor >= upgradePhasesSince {
+	u.Env.Machine.Disk().Remove(s.newManifestDir) // the backup directories are kept
+	if u.version.Minor >= firstMinorWithUpgradePhases {
 		u.Printf("[upgrade/control-plane] The control plane instance for this node was successfully upgraded!\n")
 	}
 	return nil
 }
 
-// restartsEtcdSince is the first minor release that restarts etcd even if its manifest is unchanged, because its
+// firstMinorRestartingEtcd is the first minor release that restarts etcd even if its manifest is unchanged, because its
 // certificates are renewed along with the API server's.
-const restartsEtcdSince = 31
+const firstMinorRestartingEtcd = 31
 
 // manifestUpgrader replaces the static pod manifests during an upgrade and can roll them back.
 type manifestUpgrader struct {
 	*upgrade
 	// directories for the new manifests, the old manifests and the etcd data backup
-	temp, backup, etcdBackup string
-	hashes                   map[string]string // the hash of each component's manifest before the upgrade
-	moved                    []string          // the components whose old manifest has been moved to the backup directory
-	serverChanges            bool              // the upgrade changes the API server's manifest
-	stacked                  bool              // etcd runs on this machine; kubeadm has no CA for an external etcd
+	newManifestDir, backupDir, etcdBackup string
+	oldManifestHashes                     map[string]string // the hash of each component's manifest before the upgrade
+	// the components whose old manifest has been moved to the backup directory
+	backedUpComponents       []string
+	apiServerManifestChanges bool // the upgrade changes the API server's manifest
+	// etcd runs on this machine; kubeadm has no CA for an external etcd
+	hasStackedEtcd bool
 }
 
 // newManifestUpgrader creates the working directories of an upgrade (NewKubeStaticPodPathManagerUsingTempDirs).
 func (u *upgrade) newManifestUpgrader() *manifestUpgrader {
 	const dir = "/etc/kubernetes/tmp/kubeadm-"
 	stamp := u.Env.Machine.Clock().Now().UTC().Format("2006-01-02-15-04-05")
-	s := &manifestUpgrader{upgrade: u, temp: dir + "upgraded-manifests" + strings.ReplaceAll(stamp, "-", "")[4:],
-		backup: dir + "backup-manifests-" + stamp, etcdBackup: dir + "backup-etcd-" + stamp}
-	for _, made := range []string{s.temp, s.backup, s.etcdBackup} {
+	s := &manifestUpgrader{upgrade: u, newManifestDir: dir + "upgraded-manifests" + strings.ReplaceAll(stamp, "-", "")[4:],
+		backupDir: dir + "backup-manifests-" + stamp, etcdBackup: dir + "backup-etcd-" + stamp}
+	for _, made := range []string{s.newManifestDir, s.backupDir, s.etcdBackup} {
 		u.Env.Machine.Disk().MakeDir(made)
 	}
 	return s
@@ -119,7 +121,7 @@ func (u *upgrade) newManifestUpgrader() *manifestUpgrader {
 // isManifestUnchanged reports whether the manifest on disk already equals the pod's new one.
 func (s *manifestUpgrader) isManifestUnchanged(pod *phases.StaticPod) bool {
 	current, _ := s.Env.Machine.Disk().ReadFile(pod.Path())
-	return string(current) == string(pod.Manifest().Text())
+	return string(current) == string(pod.Manifest().Generate())
 }
 
 // upgradeComponent upgrades one static pod, like kubeadm's function of the same name.
@@ -129,37 +131,37 @@ func (s *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 	disk := s.Env.Machine.Disk()
 	s.Printf("[upgrade/staticpods] Preparing for %q upgrade\n", name)
 	equal := s.isManifestUnchanged(pod)
-	if equal && !(name == etcdName && s.serverChanges) {
+	if equal && !(name == etcdName && s.apiServerManifestChanges) {
 		s.Printf("[upgrade/staticpods] Current and new manifests of %s are equal, skipping upgrade\n", name)
 		return nil
 	}
 	if err := s.renewCertificates(name); err != nil {
 		return s.rollback(name, err)
 	}
-	old := s.backup + "/" + name + ".yaml"
+	old := s.backupDir + "/" + name + ".yaml"
 	switch movingMessage := "[upgrade/staticpods] Moving new manifest to %q and backing up old manifest to %q\n"; {
 	case equal:
 		s.Printf("[upgrade/staticpods] Restarting the %s static pod and backing up its manifest to %q\n", name, old)
-	case s.version.Minor < perNodePlanSince:
+	case s.version.Minor < firstMinorWithNodePlan:
 		s.Printf("[upgrade/staticpods] Moved new manifest to %q and backed up old manifest to %q\n", path, old)
 	default:
 		s.Printf(movingMessage, path, old)
 	}
-	s.proc.Scope().Emit(sim.Event{Level: sim.Story, Reason: "Upgrading", Machine: s.Env.Machine.Name, Component: "kubeadm",
+	s.proc.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "Upgrading", Machine: s.Env.Machine.Name, Component: "kubeadm",
 		Object: "pod/kube-system/" + name + "-" + s.Env.Machine.Name, Message: "kubeadm replaces " + name,
 		Details: sim.Details{Name: name}})
 	if err := disk.Rename(path, old); err != nil {
 		return s.rollback(name, err)
 	}
-	s.moved = append(s.moved, name)
+	s.backedUpComponents = append(s.backedUpComponents, name)
 	if equal { // give the kubelet time to notice that the manifest was removed
 		s.proc.Sleep(time.Second)
 	}
-	if err := disk.Rename(s.temp+"/"+name+".yaml", path); err != nil {
+	if err := disk.Rename(s.newManifestDir+"/"+name+".yaml", path); err != nil {
 		return s.rollback(name, err)
 	}
 	wait := "This can take up to 5m0s"
-	if s.version.Minor < perNodePlanSince {
+	if s.version.Minor < firstMinorWithNodePlan {
 		wait = "This might take a minute or longer depending on the component/version gap (timeout 5m0s)"
 	}
 	s.Printf("[upgrade/staticpods] Waiting for the kubelet to restart the component\n[upgrade/staticpods] %s\n", wait)
@@ -192,18 +194,18 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 		s.Printf("[upgrade/etcd] Non fatal issue encountered during upgrade: the desired etcd version %q is older than the "+
 			"currently installed %q. Skipping etcd upgrade\n", s.target.Etcd, installed)
 		return nil
-	case order == 0 && s.version.Minor < comparesEtcdManifestsSince:
+	case order == 0 && s.version.Minor < firstMinorComparingEtcdManifests:
 		return nil
 	}
 	hashes, err := s.waitForHashes(etcdName)
 	if err != nil {
 		return err
 	}
-	s.hashes[etcdName] = hashes[etcdName]
+	s.oldManifestHashes[etcdName] = hashes[etcdName]
 	if err := s.upgradeComponent(pod); err != nil {
 		s.Printf("[upgrade/etcd] Failed to upgrade etcd: %v\n", err)
 		if lost := s.waitForPreviousEtcd(members); lost != nil {
-			s.restoreData()
+			s.restoreEtcdData()
 			if lost := s.waitForPreviousEtcd(members); lost != nil {
 				return s.etcdRollbackError(lost)
 			}
@@ -219,7 +221,7 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 	s.Printf("[upgrade/etcd] Waiting for etcd to become available\n")
 	if err := renewed.WaitAvailable(etcdHealthRetries, etcdHealthRetryInterval); err != nil {
 		s.Printf("[upgrade/etcd] Failed to healthcheck etcd: %v\n", err)
-		s.restoreData()
+		s.restoreEtcdData()
 		s.Printf("[upgrade/etcd] Rolling back etcd manifest\n")
 		_ = s.rollback(etcdName, err) // rollback only wraps the error that it is given
 		if lost := s.waitForPreviousEtcd(members); lost != nil {
@@ -233,9 +235,9 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 
 const (
 	etcdName = "etcd"
-	// comparesEtcdManifestsSince is the first minor release that upgrades etcd when its manifest changes but its version
+	// firstMinorComparingEtcdManifests is the first minor release that upgrades etcd when its manifest changes but its version
 	// does not.
-	comparesEtcdManifestsSince = 20
+	firstMinorComparingEtcdManifests = 20
 	// The number of etcd health checks after an upgrade and the delay between them (retries and retryInterval upstream).
 	etcdHealthRetries       = 10
 	etcdHealthRetryInterval = 15 * time.Second
@@ -271,9 +273,9 @@ func (s *manifestUpgrader) waitForPreviousEtcd(members *etcd.Client) error {
 	return err
 }
 
-// restoreData copies the etcd data backup back, like rollbackEtcdData. Because `cp -r` is given an existing directory,
+// restoreEtcdData copies the etcd data backup back, like rollbackEtcdData. Because `cp -r` is given an existing directory,
 // the copy ends up in a subdirectory and has no effect on etcd.
-func (s *manifestUpgrader) restoreData() {
+func (s *manifestUpgrader) restoreEtcdData() {
 	s.Printf("[upgrade/etcd] Rolling back etcd data\n")
 	_, name := path.Split(s.etcdBackup)
 	if disk := s.Env.Machine.Disk(); disk.CopyDir(disk, s.etcdBackup, etcdDataDir+"/"+name) == nil {
@@ -293,7 +295,7 @@ func (s *manifestUpgrader) renewCertificates(component string) error {
 	}
 	all := s.credentials()
 	for _, name := range componentCertificates[component] {
-		if name == "apiserver-etcd-client" && !s.stacked {
+		if name == "apiserver-etcd-client" && !s.hasStackedEtcd {
 			continue
 		}
 		s.Printf("[upgrade/staticpods] Renewing %s certificate\n", name)
@@ -307,9 +309,9 @@ func (s *manifestUpgrader) renewCertificates(component string) error {
 
 // mirrorPodHash returns the manifest hash recorded on a component's mirror pod.
 func (s *manifestUpgrader) mirrorPodHash(component string) (string, error) {
-	pod, err := s.getObject(api.Pods, metav1.NamespaceSystem, component+"-"+s.node)
+	pod, err := s.getObject(api.Pods, metav1.NamespaceSystem, component+"-"+s.nodeName)
 	if err != nil {
-		return "", fmt.Errorf("failed to obtain static Pod hash for component %s on Node %s: %w", component, s.node, err)
+		return "", fmt.Errorf("failed to obtain static Pod hash for component %s on Node %s: %w", component, s.nodeName, err)
 	}
 	return pod.GetAnnotations()[configHashAnnotation], nil
 }
@@ -336,11 +338,11 @@ func (s *manifestUpgrader) waitForHashChange(component string) error {
 	if s.pollUntil(manifestTimeout, apiRetryInterval, func() bool {
 		var now string
 		now, err = s.mirrorPodHash(component)
-		return err == nil && now != s.hashes[component]
+		return err == nil && now != s.oldManifestHashes[component]
 	}) || err != nil {
 		return err
 	}
-	return fmt.Errorf("static Pod hash for component %s on Node %s did not change after %v: %w", component, s.node,
+	return fmt.Errorf("static Pod hash for component %s on Node %s did not change after %v: %w", component, s.nodeName,
 		manifestTimeout, errWaitTimeout)
 }
 
@@ -372,10 +374,10 @@ func (s *manifestUpgrader) waitForPodsRunning(component string) error {
 // rollback restores the old manifests after a component has failed. etcd's manifest is restored only if etcd itself
 // failed (rollbackOldManifests).
 func (s *manifestUpgrader) rollback(failed string, err error) error {
-	for _, name := range s.moved {
+	for _, name := range s.backedUpComponents {
 		if name != etcdName || failed == etcdName {
 			// cannot fail: the manifest was moved to the backup earlier
-			_ = s.Env.Machine.Disk().Rename(s.backup+"/"+name+".yaml", manifestDir+name+".yaml")
+			_ = s.Env.Machine.Disk().Rename(s.backupDir+"/"+name+".yaml", manifestDir+name+".yaml")
 		}
 	}
 	return fmt.Errorf("couldn't upgrade control plane. kubeadm has tried to recover everything into the earlier state. "+

@@ -92,13 +92,13 @@ func (r *invocation) listTokens() error {
 			}
 		}
 		fmt.Fprintf(w, "%s.%s\t%s\t%s\t%s\t%s\t%s\n", s.Data["token-id"], s.Data["token-secret"], ttl, expires,
-			orNone(strings.Join(usages, ",")), orNone(string(s.Data["description"])),
-			orNone(string(s.Data["auth-extra-groups"])))
+			textOrNone(strings.Join(usages, ",")), textOrNone(string(s.Data["description"])),
+			textOrNone(string(s.Data["auth-extra-groups"])))
 	}
 	return w.Flush()
 }
 
-func orNone(text string) string { return cmp.Or(text, "<none>") }
+func textOrNone(text string) string { return cmp.Or(text, "<none>") }
 
 // checkToken verifies that a bootstrap token exists in the cluster. It does not check expiry: the controller manager
 // deletes expired tokens, so the joining machine's clock is irrelevant.

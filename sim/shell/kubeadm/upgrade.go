@@ -20,9 +20,9 @@ import (
 // v1.36; the wording changes with v1.32): checks, the version policy, upgrading etcd and then each static pod in turn,
 // and rollback. Leaves out: patches.
 
-// upgradePhasesSince is the first minor release whose upgrade commands consist of phases, which also changed their
+// firstMinorWithUpgradePhases is the first minor release whose upgrade commands consist of phases, which also changed their
 // messages.
-const upgradePhasesSince = 32
+const firstMinorWithUpgradePhases = 32
 
 // upgrade is an upgrade of this machine's control plane or node to a target release.
 type upgrade struct {
@@ -35,7 +35,7 @@ func (r *invocation) upgradeApply() error {
 		return err
 	}
 	if len(r.operands) != 1 {
-		return &statusError{exitValidation, errors.New("missing one or more required arguments. Required arguments: [version]")}
+		return &statusError{exitCodeValidation, errors.New("missing one or more required arguments. Required arguments: [version]")}
 	}
 	target, err := parseFullVersion(r.operands[0])
 	if err != nil {
@@ -45,7 +45,7 @@ func (r *invocation) upgradeApply() error {
 	if err := u.prepare(); err != nil {
 		return err
 	}
-	if r.version.Minor < upgradePhasesSince {
+	if r.version.Minor < firstMinorWithUpgradePhases {
 		r.Printf("[upgrade/apply] Upgrading your Static Pod-hosted control plane to version %q...\n", target.Version())
 	}
 	if r.boolFlag("dry-run") {
@@ -58,10 +58,10 @@ func (r *invocation) upgradeApply() error {
 		u.dryRunPostUpgrade()
 		return nil
 	}
-	if err := u.upgradeStaticPods(); err != nil && r.version.Minor < upgradePhasesSince {
+	if err := u.upgradeStaticPods(); err != nil && r.version.Minor < firstMinorWithUpgradePhases {
 		return fmt.Errorf("[upgrade/apply] FATAL: %w", err)
 	} else if err != nil {
-		return wrapPhase("control-plane", fmt.Errorf("couldn't complete the static pod upgrade: %w", err))
+		return wrapPhaseError("control-plane", fmt.Errorf("couldn't complete the static pod upgrade: %w", err))
 	}
 	if err := u.migrateRoleLabels(); err != nil {
 		return err
@@ -69,7 +69,7 @@ func (r *invocation) upgradeApply() error {
 	if err := u.postUpgrade(); err != nil {
 		return err
 	}
-	if r.version.Minor < upgradePhasesSince {
+	if r.version.Minor < firstMinorWithUpgradePhases {
 		r.Printf("\n[upgrade/successful] SUCCESS! Your cluster was upgraded to %q. Enjoy!\n\n[upgrade/kubelet] Now that "+
 			"your "+
 			"control plane is upgraded, please proceed with upgrading your kubelets if you haven't already done so.\n",
@@ -93,9 +93,9 @@ func parseFullVersion(text string) (*api.Release, error) {
 // prepare performs the steps before the first change: connecting, checking health and version policy, asking for
 // confirmation and pulling images.
 func (u *upgrade) prepare() error {
-	old, tag := u.version.Minor < upgradePhasesSince, "upgrade"
+	old, tag := u.version.Minor < firstMinorWithUpgradePhases, "upgrade"
 	if old {
-		tag = u.configTag()
+		tag = u.configLogPrefix()
 		u.Printf("[preflight] Running pre-flight checks.\n")
 		u.Printf("[upgrade] Making sure the cluster is healthy:\n")
 	}
@@ -105,7 +105,7 @@ func (u *upgrade) prepare() error {
 	if old {
 		u.Printf("[upgrade/config] Making sure the configuration is correct:\n[upgrade/config] Reading configuration "+
 			"from the "+
-			"cluster...\n[upgrade/config] FYI: You can look at this config file with '%s'\n", configCommand)
+			"cluster...\n[upgrade/config] FYI: You can look at this config file with '%s'\n", viewConfigCommand)
 	} else {
 		u.Printf("[upgrade] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n" +
 			"[upgrade] Use 'kubeadm init phase upload-config kubeadm --config your-config-file' to re-upload it.\n")
@@ -119,7 +119,7 @@ func (u *upgrade) prepare() error {
 	if err := u.checkHealth(); err != nil {
 		return err
 	}
-	if err := u.enforcePolicy(); err != nil {
+	if err := u.enforceVersionSkewPolicy(); err != nil {
 		return err
 	}
 	question := "[upgrade] Are you sure you want to proceed?"
@@ -156,19 +156,19 @@ func (r *invocation) checkClusterSupported(tag string) error {
 	return nil
 }
 
-// configTag returns the tag that prefixes configuration errors (enforceRequirements in cmd/upgrade/common.go).
-func (r *invocation) configTag() string {
+// configLogPrefix returns the tag that prefixes configuration errors (enforceRequirements in cmd/upgrade/common.go).
+func (r *invocation) configLogPrefix() string {
 	if r.version.Minor < 30 {
 		return "upgrade/config"
 	}
 	return "upgrade/init config"
 }
 
-const configCommand = "kubectl -n kube-system get cm kubeadm-config -o yaml"
+const viewConfigCommand = "kubectl -n kube-system get cm kubeadm-config -o yaml"
 
-// pullTime is how long it takes to pull the control plane images. An estimate for about 150 MB over a fast connection;
+// imagePullDuration is how long it takes to pull the control plane images. An estimate for about 150 MB over a fast connection;
 // not measured.
-const pullTime = 15 * time.Second
+const imagePullDuration = 15 * time.Second
 
 func (u *upgrade) pullImages() {
 	if u.boolFlag("dry-run") {
@@ -179,21 +179,21 @@ func (u *upgrade) pullImages() {
 		u.Printf("[upgrade/prepull] Will prepull images for components %v\n", slices.Concat(controlPlaneComponents, []string{"etcd"}))
 	} else {
 		tag := "upgrade/preflight"
-		if u.version.Minor < upgradePhasesSince {
+		if u.version.Minor < firstMinorWithUpgradePhases {
 			tag = "upgrade/prepull"
 		}
 		u.Printf("[%s] Pulling images required for setting up a Kubernetes cluster\n[%s] This might take a minute or two, "+
 			"depending on the speed of your internet connection\n[%s] You can also perform this action beforehand using "+
 			"'kubeadm config images pull'\n", tag, tag, tag)
 	}
-	u.proc.Sleep(pullTime)
+	u.proc.Sleep(imagePullDuration)
 	if u.version.Minor < 15 {
 		u.Printf("[upgrade/prepull] Successfully prepulled the images for all the control plane components\n")
 	}
 }
 
-// configImages implements kubeadm config images list and pull.
-func (r *invocation) configImages() error {
+// runConfigImages implements kubeadm config images list and pull.
+func (r *invocation) runConfigImages() error {
 	release := r.version
 	if given := r.stringFlag("kubernetes-version"); given != "" {
 		var err error
@@ -204,7 +204,7 @@ func (r *invocation) configImages() error {
 	if len(r.operands) != 1 || r.operands[0] != "list" && r.operands[0] != "pull" {
 		return errors.New("missing subcommand; \"kubeadm config images\" is not meant to be run on its own")
 	}
-	registry := addons.RegistryOf(release)
+	registry := addons.DefaultImageRegistry(release)
 	for _, image := range []string{registry + "/kube-apiserver:" + release.Version(),
 		registry + "/kube-controller-manager:" + release.Version(), registry + "/kube-scheduler:" + release.Version(),
 		registry + "/kube-proxy:" + release.Version(), addons.DNSImage(registry, release),
@@ -213,7 +213,7 @@ func (r *invocation) configImages() error {
 			r.Printf("%s\n", image)
 			continue
 		}
-		r.proc.Sleep(pullTime / 7)
+		r.proc.Sleep(imagePullDuration / 7)
 		r.Printf("[config/images] Pulled %s\n", image)
 	}
 	return nil
@@ -239,10 +239,10 @@ func (r *invocation) clusterVersion() (*api.Release, error) {
 	return api.ParseRelease(found[1])
 }
 
-// enforcePolicy checks the version skew policy, like EnforceVersionPolicies (phases/upgrade/policy.go).
-func (u *upgrade) enforcePolicy() error {
+// enforceVersionSkewPolicy checks the version skew policy, like EnforceVersionPolicies (phases/upgrade/policy.go).
+func (u *upgrade) enforceVersionSkewPolicy() error {
 	what := "[upgrade/preflight] You have chosen to upgrade"
-	if u.version.Minor < upgradePhasesSince {
+	if u.version.Minor < firstMinorWithUpgradePhases {
 		what = "[upgrade/version] You have chosen to change"
 	}
 	to := u.target.Version()
@@ -290,7 +290,7 @@ func (u *upgrade) enforcePolicy() error {
 	}
 	err = u.reportPolicyViolations(mandatory, skippable)
 	if err != nil {
-		u.advice = advice.RefusedUpgrade(u.Env.Machine, now, u.version, u.target)
+		u.advice = advice.ForRefusedKubeadmUpgrade(u.Env.Machine, now, u.version, u.target)
 	}
 	return err
 }
@@ -298,7 +298,7 @@ func (u *upgrade) enforcePolicy() error {
 // reportPolicyViolations returns an error for mandatory violations, and for skippable ones unless --force is set.
 func (u *upgrade) reportPolicyViolations(mandatory, skippable []string) error {
 	argument, prefix := "the version argument", ""
-	if u.version.Minor < upgradePhasesSince {
+	if u.version.Minor < firstMinorWithUpgradePhases {
 		argument, prefix = "the --version argument", "[upgrade/version] FATAL: "
 	}
 	list := func(errs []string) string { return "\t- " + strings.Join(errs, "\n\t- ") + "\n" }
@@ -337,15 +337,15 @@ func (u *upgrade) tooOldKubelets() []string {
 
 // postUpgrade performs the steps that follow the upgrade of this machine's control plane.
 func (u *upgrade) postUpgrade() error {
-	old := u.version.Minor < upgradePhasesSince
+	old := u.version.Minor < firstMinorWithUpgradePhases
 	cluster, err := u.clusterConfiguration()
 	if err != nil {
 		return err
 	}
 	u.logStoringConfig()
 	cluster.KubernetesVersion = u.target.Version()
-	cluster.Complete(u.version)
-	if err := u.uploadConfiguration(u.phaseNode(cluster, u.target)); err != nil {
+	cluster.SetDefaults(u.version)
+	if err := u.uploadConfiguration(u.nodeForPhases(cluster, u.target)); err != nil {
 		return err
 	}
 	if !old {

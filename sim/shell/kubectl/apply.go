@@ -28,17 +28,17 @@ const lastAppliedAnnotation = corev1.LastAppliedConfigAnnotation
 // applier is the state of one kubectl apply.
 type applier struct {
 	*kubectl
-	dry     dryRun
-	applied []api.Object
+	dryRunMode dryRun
+	applied    []api.Object
 }
 
 func runApply(k *kubectl, args []string) error {
 	if len(args) > 0 {
-		return helpf("apply", "Unexpected args: %v", args)
+		return usageErrorWithHelpf("apply", "Unexpected args: %v", args)
 	}
 	a := &applier{kubectl: k}
 	var err error
-	if a.dry, err = k.dryRun(); err != nil {
+	if a.dryRunMode, err = k.dryRun(); err != nil {
 		return err
 	}
 	if !k.hasFlag("filename") && !k.hasFlag("kustomize") {
@@ -47,7 +47,7 @@ func runApply(k *kubectl, args []string) error {
 	if err := a.validate(); err != nil {
 		return err
 	}
-	list, problems := k.documents()
+	list, problems := k.readManifestDocuments()
 	if len(problems) > 1 { // kubectl reports all file errors as one entry next to the per-object errors
 		problems = []error{utilerrors.NewAggregate(problems)}
 	}
@@ -55,7 +55,7 @@ func runApply(k *kubectl, args []string) error {
 		return err
 	}
 	if a.printsObjects() {
-		printer, err := k.format().Printer()
+		printer, err := k.outputFormat().Printer()
 		if err != nil {
 			return err
 		}
@@ -74,11 +74,11 @@ func (a *applier) validate() error {
 	switch {
 	case a.boolFlag("force-conflicts") && !server:
 		return errors.New("--force-conflicts only works with --server-side")
-	case a.dry == dryClient && server:
+	case a.dryRunMode == dryRunClient && server:
 		return errors.New("--dry-run=client doesn't work with --server-side (did you mean --dry-run=server instead?)")
 	case server && force:
 		return errors.New("--force cannot be used with --server-side")
-	case a.dry == dryServer && force:
+	case a.dryRunMode == dryRunServer && force:
 		return errors.New("--dry-run=server cannot be used with --force")
 	case a.boolFlag("all") && a.hasFlag("selector"):
 		return errors.New("cannot set --all and --selector at the same time")
@@ -105,24 +105,24 @@ func (a *applier) recordApplied(obj api.Object, what string) error {
 	if a.printsObjects() {
 		return nil
 	}
-	return a.printResult(obj, what, a.dry)
+	return a.printResult(obj, what, a.dryRunMode)
 }
 
 // apply creates an object or patches the existing one.
-func (a *applier) apply(d *document) error {
+func (a *applier) apply(d *manifestDocument) error {
 	if d.object.GetName() == "" && d.object.GetGenerateName() != "" {
 		return fmt.Errorf("from %s: cannot use generate name with apply", d.object.GetGenerateName())
 	}
 	if a.boolFlag("server-side") {
 		return a.applyOnServer(d)
 	}
-	if err := d.prepareWithAnnotation(); err != nil {
+	if err := d.encodeWithLastApplied(); err != nil {
 		return err
 	}
 	at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
 	err := a.loadObject(at)
 	if api.IsNotFound(err) {
-		made, err := a.createObject(at.resource, d.object, a.dry)
+		made, err := a.createObject(at.resource, d.object, a.dryRunMode)
 		if err != nil {
 			return addSourceToError("creating", d.file, err)
 		}
@@ -150,8 +150,8 @@ func (a *applier) apply(d *document) error {
 }
 
 // applyOnServer performs a server-side apply, in which the API server merges the object and tracks field ownership.
-func (a *applier) applyOnServer(d *document) error {
-	obj, err := a.sendApply(d, d.raw, a.serverSideManager())
+func (a *applier) applyOnServer(d *manifestDocument) error {
+	obj, err := a.sendApply(d, d.raw, a.serverSideFieldManager())
 	if apierrors.IsUnsupportedMediaType(err) {
 		return fmt.Errorf("Server-side apply not available on the server: (%v)", err)
 	}
@@ -172,7 +172,7 @@ func (a *applier) applyOnServer(d *document) error {
 	return a.recordApplied(obj, "serverside-applied")
 }
 
-func (a *applier) serverSideManager() string {
+func (a *applier) serverSideFieldManager() string {
 	if a.flags.Changed("field-manager") {
 		return a.stringFlag("field-manager")
 	}
@@ -180,34 +180,34 @@ func (a *applier) serverSideManager() string {
 }
 
 // sendApply sends content as a server-side apply patch for the document's object.
-func (a *applier) sendApply(d *document, content map[string]any, manager string) (api.Object, error) {
+func (a *applier) sendApply(d *manifestDocument, content map[string]any, manager string) (api.Object, error) {
 	text, err := marshalUnescaped(content)
 	if err != nil {
 		return nil, err
 	}
 	return a.sendPatch(d, &api.Request{Patch: text, PatchType: types.ApplyYAMLPatchType, FieldManager: manager,
-		Force: a.boolFlag("force-conflicts") && manager != lastAppliedManager})
+		Force: a.boolFlag("force-conflicts") && manager != lastAppliedFieldManager})
 }
 
-func (a *applier) sendPatch(d *document, r *api.Request) (api.Object, error) {
+func (a *applier) sendPatch(d *manifestDocument, r *api.Request) (api.Object, error) {
 	r.Verb = api.Patch
 	r.Resource = d.mapping.Resource
-	r.DryRun = a.dry == dryServer
+	r.DryRun = a.dryRunMode == dryRunServer
 	r.Namespace, r.Name = d.object.GetNamespace(), d.object.GetName()
-	resp, err := a.do(r)
+	resp, err := a.sendRequest(r)
 	if err != nil {
 		return nil, err
 	}
 	return resp.Object, nil
 }
 
-// lastAppliedManager is the field manager that owns the client-side apply annotation, which is preserved so that users
+// lastAppliedFieldManager is the field manager that owns the client-side apply annotation, which is preserved so that users
 // can switch back.
-const lastAppliedManager = "kubectl-last-applied"
+const lastAppliedFieldManager = "kubectl-last-applied"
 
 // migrateToServerSide takes ownership of the fields set by client-side apply and applies again, which removes the
 // fields that the document no longer has (saveLastApplyAnnotationIfNecessary and migrateToSSAIfNecessary, since v1.26).
-func (a *applier) migrateToServerSide(d *document, obj api.Object) (_ api.Object, err error) {
+func (a *applier) migrateToServerSide(d *manifestDocument, obj api.Object) (_ api.Object, err error) {
 	annotation := fieldpath.NewSet(fieldpath.MakePathOrDie("metadata", "annotations", lastAppliedAnnotation))
 	ownersBy := func(operation metav1.ManagedFieldsOperationType) sets.Set[string] {
 		names := sets.New[string]()
@@ -216,12 +216,12 @@ func (a *applier) migrateToServerSide(d *document, obj api.Object) (_ api.Object
 		}
 		return names
 	}
-	manager := a.serverSideManager()
+	manager := a.serverSideFieldManager()
 	if manager == "kubectl" && len(ownersBy(metav1.ManagedFieldsOperationApply)) == 0 {
 		meta := map[string]any{"name": obj.GetName(),
 			"annotations": map[string]any{lastAppliedAnnotation: obj.GetAnnotations()[lastAppliedAnnotation]}}
 		only := map[string]any{"apiVersion": d.raw["apiVersion"], "kind": d.raw["kind"], "metadata": meta}
-		if obj, err = a.sendApply(d, only, lastAppliedManager); err != nil {
+		if obj, err = a.sendApply(d, only, lastAppliedFieldManager); err != nil {
 			return nil, err
 		}
 	}
@@ -260,22 +260,22 @@ See https://kubernetes.io/docs/reference/using-api/server-side-apply/#conflicts`
 
 // Retry parameters for a patch that fails with a conflict (pkg/cmd/apply/patcher.go).
 const (
-	maxPatchRetries   = 5
-	triesBeforePause  = 1
-	pauseBetweenTries = time.Second
+	maxPatchRetries         = 5
+	patchTriesBeforeBackoff = 1
+	patchRetryDelay         = time.Second
 )
 
 // patchWithRetry patches an existing object, retrying on conflicts. With --force, an object that cannot be patched is
 // recreated.
-func (a *applier) patchWithRetry(at *resourceInfo, d *document) (next api.Object, unchanged bool, err error) {
+func (a *applier) patchWithRetry(at *resourceInfo, d *manifestDocument) (next api.Object, unchanged bool, err error) {
 	var patch []byte
 	for try := 0; ; try++ {
 		next, patch, err = a.patchOnce(at, d)
 		if !apierrors.IsConflict(err) || try == maxPatchRetries {
 			break
 		}
-		if try >= triesBeforePause {
-			a.proc.Sleep(pauseBetweenTries)
+		if try >= patchTriesBeforeBackoff {
+			a.proc.Sleep(patchRetryDelay)
 		}
 		at.object = nil
 		if err := a.loadObject(at); err != nil {
@@ -292,27 +292,27 @@ func (a *applier) patchWithRetry(at *resourceInfo, d *document) (next api.Object
 	return next, string(patch) == "{}", nil
 }
 
-func (a *applier) patchOnce(at *resourceInfo, d *document) (api.Object, []byte, error) {
+func (a *applier) patchOnce(at *resourceInfo, d *manifestDocument) (api.Object, []byte, error) {
 	current := mustMarshal(a.toUnstructured(at.object).Object)
-	patch, kind, err := threeWayPatch(at.resource, []byte(at.object.GetAnnotations()[lastAppliedAnnotation]), d.modified, current)
+	patch, kind, err := threeWayPatch(at.resource, []byte(at.object.GetAnnotations()[lastAppliedAnnotation]), d.desiredJSON, current)
 	switch {
 	case err != nil:
 		return nil, nil, err
 	case string(patch) == "{}":
 		return at.object, patch, nil
-	case a.dry == dryClient:
+	case a.dryRunMode == dryRunClient:
 		next, err := patchLocally(at, kind, patch)
 		return next, patch, err
 	}
-	next, err := a.patch(at, kind, patch, a.dry)
+	next, err := a.patch(at, kind, patch, a.dryRunMode)
 	return next, patch, err
 }
 
 // deleteAndCreate deletes an object that cannot be patched, waits until it is gone and creates the desired one.
-func (a *applier) deleteAndCreate(at *resourceInfo, d *document) (api.Object, error) {
+func (a *applier) deleteAndCreate(at *resourceInfo, d *manifestDocument) (api.Object, error) {
 	grace, _ := a.flags.GetInt("grace-period")   // cannot fail: the command defines this flag
 	timeout, _ := a.flags.GetDuration("timeout") // cannot fail: the command defines this flag
-	x := &deleter{kubectl: a.kubectl, grace: int64(grace)}
+	x := &deleter{kubectl: a.kubectl, gracePeriodSeconds: int64(grace)}
 	if err := x.delete(at); err != nil {
 		return nil, err
 	}
@@ -320,12 +320,12 @@ func (a *applier) deleteAndCreate(at *resourceInfo, d *document) (api.Object, er
 		return nil, err
 	}
 	original := at.object.DeepCopyObject().(api.Object)
-	made, err := a.createObject(at.resource, d.object, dryNone)
+	made, err := a.createObject(at.resource, d.object, dryRunNone)
 	if err != nil { // try to restore the original object
 		original.SetResourceVersion("")
 		original.SetDeletionTimestamp(nil)
 		original.SetDeletionGracePeriodSeconds(nil)
-		if _, failed := a.createObject(at.resource, original, dryNone); failed != nil {
+		if _, failed := a.createObject(at.resource, original, dryRunNone); failed != nil {
 			return nil, fmt.Errorf("An error occurred force-replacing the existing object with the newly provided one:\n\n%w."+
 				"\n\nAdditionally, an error occurred attempting to restore the original object:\n\n%v", err, failed)
 		}

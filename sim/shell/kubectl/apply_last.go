@@ -18,7 +18,7 @@ import (
 // pkg/cmd/util/editor/editoptions.go, v0.36). Leaves out: the same features as for kubectl edit.
 
 func runViewLastApplied(k *kubectl, args []string) error {
-	found, err := k.readAll(args, true)
+	found, err := k.fetchSelectedObjects(args, true)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func runViewLastApplied(k *kubectl, args []string) error {
 		case "yaml":
 			shown, err = yaml.JSONToYAML([]byte(text))
 		default:
-			return helpf(k.verb, "Unexpected -o output mode: %s, the flag 'output' must be one of yaml|json", k.stringFlag("output"))
+			return usageErrorWithHelpf(k.verb, "Unexpected -o output mode: %s, the flag 'output' must be one of yaml|json", k.stringFlag("output"))
 		}
 		if err != nil {
 			return err
@@ -63,7 +63,7 @@ func runSetLastApplied(k *kubectl, _ []string) error {
 	if !k.hasFlag("filename") {
 		return errors.New(missingResourceMessage)
 	}
-	list, problems := k.documents()
+	list, problems := k.readManifestDocuments()
 	if err := utilerrors.NewAggregate(problems); err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func runSetLastApplied(k *kubectl, _ []string) error {
 		}
 	}
 	for _, c := range changes {
-		if dry != dryClient {
+		if dry != dryRunClient {
 			if c.at.object, err = k.patch(c.at, types.MergePatchType, lastAppliedPatch(c.config), dry); err != nil {
 				return err
 			}
@@ -111,13 +111,13 @@ func lastAppliedPatch(config string) []byte {
 	return mustMarshal(map[string]any{"metadata": map[string]any{"annotations": map[string]string{lastAppliedAnnotation: config}}})
 }
 
-const lastAppliedHeader = `# Please edit the 'last-applied-configuration' annotations below.
+const editLastAppliedHeader = `# Please edit the 'last-applied-configuration' annotations below.
 # Lines beginning with a '#' will be ignored, and an empty file will abort the edit.
 #
 `
 
 func runEditLastApplied(k *kubectl, args []string) error {
-	found, err := k.readAll(args, true)
+	found, err := k.fetchSelectedObjects(args, true)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func runEditLastApplied(k *kubectl, args []string) error {
 	if len(applied) > 1 {
 		shown = k.objectOrList(applied, false).(*unstructured.UnstructuredList).UnstructuredContent()
 	}
-	return k.editObjects(lastAppliedHeader, shown, k.saveLastApplied)
+	return k.editObjects(editLastAppliedHeader, shown, k.saveLastApplied)
 }
 
 // saveLastApplied stores edited configurations in the last-applied annotations of their objects.
@@ -159,10 +159,10 @@ func (k *kubectl) saveLastApplied(text string) error {
 			return err
 		}
 		at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName()}
-		if _, err := k.patch(at, types.MergePatchType, lastAppliedPatch(string(config)), dryNone); err != nil {
+		if _, err := k.patch(at, types.MergePatchType, lastAppliedPatch(string(config)), dryRunNone); err != nil {
 			return err
 		}
-		if err := k.printResult(d.object, "edited", dryNone); err != nil {
+		if err := k.printResult(d.object, "edited", dryRunNone); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,7 @@ import (
 
 func runAttach(k *kubectl, args []string) error {
 	if len(args) == 0 {
-		return helpf("attach", "at least 1 argument is required for attach")
+		return usageErrorWithHelpf("attach", "at least 1 argument is required for attach")
 	}
 	pods, err := k.podsNamed(args[0], false)
 	if err != nil {
@@ -42,7 +42,7 @@ func (k *kubectl) attach(pod *corev1.Pod, container, then string) error {
 	if err != nil {
 		return err
 	}
-	if k.interactive() && waitsForCommands(pod, container) && k.enterContainer(pod, container, then) {
+	if k.interactive() && runsInteractiveShell(pod, container) && k.enterContainer(pod, container, then) {
 		if !k.boolFlag("quiet") {
 			k.Failf(0, "If you don't see a command prompt, try pressing enter.")
 		}
@@ -53,9 +53,9 @@ func (k *kubectl) attach(pod *corev1.Pod, container, then string) error {
 		input = k.Stdin.ReadAll(k.proc)
 	}
 	// ignore errors: if the container has exited, its log is still shown
-	_, _ = k.containerRequest(pod, "attach", container, url.Values{"stdin": {input}})
+	_, _ = k.callPodSubresource(pod, "attach", container, url.Values{"stdin": {input}})
 	if k.boolFlag("tty") {
-		k.process.OnTerm(func() { k.process.Go("interrupt", func(p *sim.Proc) { k.interrupt(p, pod, container) }) })
+		k.process.OnSIGTERM(func() { k.process.Go("interrupt", func(p *sim.Proc) { k.forwardInterrupt(p, pod, container) }) })
 	}
 	shown := &logStream{kubectl: k, pod: pod, container: container}
 	if err := shown.printNext(url.Values{}); err != nil {
@@ -70,9 +70,9 @@ func (k *kubectl) interactive() bool {
 	return k.boolFlag("stdin") && k.Stdin.IsTerminal() && (k.Stdin != nil || k.boolFlag("tty"))
 }
 
-// interrupt forwards Ctrl-C to the container and deletes a pod created with --rm. It prints nothing, because the prompt
+// forwardInterrupt forwards Ctrl-C to the container and deletes a pod created with --rm. It prints nothing, because the prompt
 // has already returned.
-func (k *kubectl) interrupt(p *sim.Proc, pod *corev1.Pod, container string) {
+func (k *kubectl) forwardInterrupt(p *sim.Proc, pod *corev1.Pod, container string) {
 	k.Stdout, k.Stderr = io.Discard, io.Discard
 	if k.verb == "run" && k.boolFlag("rm") {
 		k.client.Start(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name},
@@ -85,7 +85,7 @@ func (k *kubectl) interrupt(p *sim.Proc, pod *corev1.Pod, container string) {
 
 // refreshPod fetches the current state of a pod.
 func (k *kubectl) refreshPod(pod *corev1.Pod) (*corev1.Pod, error) {
-	resp, err := k.do(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
+	resp, err := k.sendRequest(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +96,8 @@ func (k *kubectl) refreshPod(pod *corev1.Pod) (*corev1.Pod, error) {
 
 // runningContainer returns the pod's named container from its node's runtime, or nil if it is not running.
 func (k *kubectl) runningContainer(pod *corev1.Pod, container string) *containerd.Container {
-	if runtime := admin.Of(k.Env).Containerd(pod.Spec.NodeName); runtime != nil {
-		if run := runtime.Find(pod.Namespace, pod.Name, container); run != nil && run.State == containerd.Running {
+	if runtime := admin.ClusterOf(k.Env).Containerd(pod.Spec.NodeName); runtime != nil {
+		if run := runtime.FindContainer(pod.Namespace, pod.Name, container); run != nil && run.State == containerd.ContainerRunning {
 			return run
 		}
 	}
@@ -111,16 +111,16 @@ func (k *kubectl) enterContainer(pod *corev1.Pod, container, then string) bool {
 	if run == nil {
 		return false
 	}
-	k.Login = &program.Login{Env: run.Environment(), Find: run.Find, FollowUpCommand: then,
-		IsAlive: func() bool { return run.State == containerd.Running }}
+	k.NestedLogin = &program.Login{Env: run.Environment(), FindProgram: run.FindProgram, FollowUpCommand: then,
+		IsAlive: func() bool { return run.State == containerd.ContainerRunning }}
 	if then != "" { // on exit, send EOF to the container's own shell
-		k.Login.OnExit = func() { run.WriteAndCloseStdin("") }
+		k.NestedLogin.OnExit = func() { run.WriteAndCloseStdin("") }
 	}
 	return true
 }
 
-// waitsForCommands reports whether the container runs a shell that reads commands from stdin.
-func waitsForCommands(pod *corev1.Pod, container string) bool {
+// runsInteractiveShell reports whether the container runs a shell that reads commands from stdin.
+func runsInteractiveShell(pod *corev1.Pod, container string) bool {
 	all := allContainers(pod)
 	at := slices.IndexFunc(all, func(c corev1.Container) bool { return c.Name == container })
 	if at < 0 {
@@ -140,7 +140,7 @@ func (k *kubectl) waitForContainerStart(pod *corev1.Pod, container string) (*cor
 	const within, pause = time.Minute, 200 * time.Millisecond // the timeout is the default of --pod-running-timeout
 	for deadline := k.proc.Now().Add(within); k.proc.Now() < deadline; k.proc.Sleep(pause) {
 		now, err := k.refreshPod(pod)
-		if err != nil || hasStarted(now, container) || now.Status.Phase == corev1.PodSucceeded ||
+		if err != nil || hasContainerStarted(now, container) || now.Status.Phase == corev1.PodSucceeded ||
 			now.Status.Phase == corev1.PodFailed {
 			return now, err
 		}
@@ -148,8 +148,8 @@ func (k *kubectl) waitForContainerStart(pod *corev1.Pod, container string) (*cor
 	return nil, errors.New("timed out waiting for the condition")
 }
 
-// hasStarted reports whether a container is running or has run.
-func hasStarted(pod *corev1.Pod, container string) bool {
+// hasContainerStarted reports whether a container is running or has run.
+func hasContainerStarted(pod *corev1.Pod, container string) bool {
 	all := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses,
 		pod.Status.EphemeralContainerStatuses)
 	return slices.ContainsFunc(all, func(s corev1.ContainerStatus) bool {

@@ -20,9 +20,9 @@ import (
 
 func runWhoAmI(k *kubectl, args []string) error {
 	if len(args) > 0 {
-		return helpf("auth whoami", "unexpected arguments: %v", args)
+		return usageErrorWithHelpf("auth whoami", "unexpected arguments: %v", args)
 	}
-	review, err := createReview(k, &authenticationv1.SelfSubjectReview{})
+	review, err := submitAuthReview(k, &authenticationv1.SelfSubjectReview{})
 	switch {
 	case api.IsNotFound(err):
 		return errors.New("the selfsubjectreviews API is not enabled in the cluster\n" +
@@ -32,7 +32,7 @@ func runWhoAmI(k *kubectl, args []string) error {
 	case err != nil:
 		return err
 	case k.hasFlag("output"):
-		return k.printResult(review, "", dryNone)
+		return k.printResult(review, "", dryRunNone)
 	}
 	w, user := output.NewTabWriter(k.Stdout), &review.Status.UserInfo
 	defer w.Flush()
@@ -46,9 +46,9 @@ func runWhoAmI(k *kubectl, args []string) error {
 	return nil
 }
 
-// createReview submits a review object, such as a SelfSubjectAccessReview, and returns the API server's result.
-func createReview[T api.Object](k *kubectl, question T) (answer T, err error) {
-	resp, err := k.do(&api.Request{Verb: api.Create, Resource: api.ResourceOf(question), Object: question})
+// submitAuthReview submits a review object, such as a SelfSubjectAccessReview, and returns the API server's result.
+func submitAuthReview[T api.Object](k *kubectl, question T) (answer T, err error) {
+	resp, err := k.sendRequest(&api.Request{Verb: api.Create, Resource: api.ResourceOf(question), Object: question})
 	if err != nil {
 		return answer, err
 	}
@@ -59,19 +59,19 @@ func createReview[T api.Object](k *kubectl, question T) (answer T, err error) {
 // is denied.
 func runCanI(k *kubectl, args []string) error {
 	if k.boolFlag("list") {
-		return k.listRules(args)
+		return k.listPermissions(args)
 	}
 	if len(args) != 2 {
-		return usagef("you must specify two arguments: verb resource or verb resource/resourceName.\n" +
+		return usageErrorf("you must specify two arguments: verb resource or verb resource/resourceName.\n" +
 			"See 'kubectl auth can-i -h' for help and examples.")
 	}
 	review := &authorizationv1.SelfSubjectAccessReview{}
 	url := strings.HasPrefix(args[1], "/")
 	switch {
 	case url && k.hasFlag("subresource"):
-		return usagef("--subresource can not be used with NonResourceURL")
+		return usageErrorf("--subresource can not be used with NonResourceURL")
 	case k.boolFlag("no-headers"):
-		return usagef("--no-headers cannot be set without --list specified")
+		return usageErrorf("--no-headers cannot be set without --list specified")
 	}
 	if !slices.Contains(knownVerbs(url), args[0]) {
 		k.Failf(0, "Warning: verb '%s' is not a known verb\n", args[0])
@@ -81,7 +81,7 @@ func runCanI(k *kubectl, args []string) error {
 	} else {
 		review.Spec.ResourceAttributes = k.resourceAttributes(args[0], args[1])
 	}
-	answer, err := createReview(k, review)
+	answer, err := submitAuthReview(k, review)
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func runCanI(k *kubectl, args []string) error {
 		if answer.Status.Reason != "" {
 			word += " - " + answer.Status.Reason
 		}
-		k.status = 1
+		k.exitStatus = 1
 	}
 	if !k.boolFlag("quiet") {
 		k.Printf("%s\n", word)
@@ -108,16 +108,16 @@ func knownVerbs(paths bool) []string {
 		"impersonate", "*", "approve", "sign", "escalate", "attest"}
 }
 
-// listRules implements can-i --list, which prints the user's permissions in a namespace with one line per resource
+// listPermissions implements can-i --list, which prints the user's permissions in a namespace with one line per resource
 // (printStatus in cani.go, component-helpers auth/rbac/validation/policy_compact.go).
-func (k *kubectl) listRules(args []string) error {
+func (k *kubectl) listPermissions(args []string) error {
 	if len(args) > 0 {
-		return usagef("list option must be specified with no arguments")
+		return usageErrorf("list option must be specified with no arguments")
 	}
 	if k.boolFlag("quiet") || k.boolFlag("all-namespaces") || k.hasFlag("subresource") {
-		return usagef("list option can't be specified with neither quiet, all-namespaces nor subresource options")
+		return usageErrorf("list option can't be specified with neither quiet, all-namespaces nor subresource options")
 	}
-	answer, err := createReview(k, &authorizationv1.SelfSubjectRulesReview{
+	answer, err := submitAuthReview(k, &authorizationv1.SelfSubjectRulesReview{
 		Spec: authorizationv1.SelfSubjectRulesReviewSpec{Namespace: k.namespace}})
 	if err != nil {
 		return err
@@ -144,7 +144,7 @@ func (k *kubectl) listRules(args []string) error {
 	if !k.boolFlag("no-headers") {
 		fmt.Fprintln(w, "Resources\tNon-Resource URLs\tResource Names\tVerbs")
 	}
-	for _, r := range compactRules(rules) {
+	for _, r := range compactPolicyRules(rules) {
 		what := ""
 		if len(r.Resources) > 0 {
 			what = describe.ResourceWithGroup(r.Resources[0], r.APIGroups[0])
@@ -154,8 +154,8 @@ func (k *kubectl) listRules(args []string) error {
 	return nil
 }
 
-// compactRules merges the verbs of rules for the same resource, and sorts the rules by their text as kubectl does.
-func compactRules(rules []rbacv1.PolicyRule) []rbacv1.PolicyRule {
+// compactPolicyRules merges the verbs of rules for the same resource, and sorts the rules by their text as kubectl does.
+func compactPolicyRules(rules []rbacv1.PolicyRule) []rbacv1.PolicyRule {
 	var all []rbacv1.PolicyRule
 	for _, r := range rules {
 		at := slices.IndexFunc(all, func(o rbacv1.PolicyRule) bool {

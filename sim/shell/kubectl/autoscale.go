@@ -36,7 +36,7 @@ func runAutoscale(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	visited, err := k.visit(args, false, func(at *resourceInfo) error {
+	visited, err := k.visitSelectedObjects(args, false, func(at *resourceInfo) error {
 		if !slices.Contains(at.resource.Subresources, "scale") {
 			return fmt.Errorf("cannot autoscale a %s: could not find scale subresource for %s in discovery information",
 				at.resource.GVK.Kind, at.resource.GVK.GroupVersion().WithResource(at.resource.Plural))
@@ -46,7 +46,7 @@ func runAutoscale(k *kubectl, args []string) error {
 		if scaler.Name == "" {
 			scaler.Name = at.name
 		}
-		if dry != dryClient || k.flags.Changed("namespace") {
+		if dry != dryRunClient || k.flags.Changed("namespace") {
 			scaler.Namespace = k.namespace
 		}
 		scaler.Spec.ScaleTargetRef = autoscalingv2.CrossVersionObjectReference{Kind: at.resource.GVK.Kind, Name: at.name,
@@ -61,7 +61,7 @@ func runAutoscale(k *kubectl, args []string) error {
 			return err
 		}
 		done := "autoscaled"
-		if dry == dryClient {
+		if dry == dryRunClient {
 			done = "created"
 		}
 		return k.printResult(made, done, dry)

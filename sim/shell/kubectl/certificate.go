@@ -36,14 +36,14 @@ func (k *kubectl) setCSRConditions(names []string, done string, verdict certific
 	var found []*resourceInfo
 	if len(names) == 0 {
 		var err error
-		if found, err = k.infosFromFiles(); err != nil {
+		if found, err = k.resourceInfosFromFiles(); err != nil {
 			return err
 		}
 	}
 	for _, name := range names {
 		found = append(found, &resourceInfo{resource: api.CertificateSigningRequests, name: name})
 	}
-	count, err := k.visitInfos(found, func(at *resourceInfo) error {
+	count, err := k.visitResourceInfos(found, func(at *resourceInfo) error {
 		if at.resource != api.CertificateSigningRequests {
 			return fmt.Errorf("can only handle CertificateSigningRequest.certificates.k8s.io objects, got %s",
 				at.resource.GVK.GroupKind())
@@ -51,7 +51,7 @@ func (k *kubectl) setCSRConditions(names []string, done string, verdict certific
 		if err := k.setCSRCondition(at, verdict, opposite); err != nil {
 			return err
 		}
-		return k.printResult(at.object, done, dryNone)
+		return k.printResult(at.object, done, dryRunNone)
 	})
 	if count == 0 && err == nil {
 		k.Printf("No resources found\n")
@@ -79,7 +79,7 @@ func (k *kubectl) setCSRCondition(at *resourceInfo, verdict certificatesv1.Certi
 			verdict.Status, verdict.LastUpdateTime = corev1.ConditionTrue, metav1.NewTime(k.Env.Machine.Clock().Now())
 			request.Status.Conditions = append(request.Status.Conditions, verdict)
 		}
-		_, err := k.do(&api.Request{Verb: api.Update, Resource: at.resource, Subresource: "approval", Name: at.name,
+		_, err := k.sendRequest(&api.Request{Verb: api.Update, Resource: at.resource, Subresource: "approval", Name: at.name,
 			Object: request})
 		if !apierrors.IsConflict(err) || try == maxCSRRetries {
 			return err

@@ -13,7 +13,7 @@ type commandFunc func(k *kubectl, args []string) error
 // commands returns the modeled kubectl commands by name. If a command's subcommands are not listed, it receives their
 // names as arguments.
 func commands() map[string]commandFunc {
-	all := plainCommands()
+	all := regularCommandFuncs()
 	for name, run := range configCommands() { // any order: each iteration sets a different map key
 		all["config "+name] = func(k *kubectl, args []string) error {
 			c, err := k.readConfig()
@@ -23,14 +23,14 @@ func commands() map[string]commandFunc {
 			return run(k, c, args)
 		}
 	}
-	for name, m := range generators() { // any order: each iteration sets a different map key
+	for name, m := range createGenerators() { // any order: each iteration sets a different map key
 		all["create "+name] = m.run
 	}
 	return all
 }
 
-// plainCommands returns all commands except the subcommands of config and the generators of create.
-func plainCommands() map[string]commandFunc {
+// regularCommandFuncs returns all commands except the subcommands of config and the generators of create.
+func regularCommandFuncs() map[string]commandFunc {
 	return map[string]commandFunc{
 		"annotate":                func(k *kubectl, args []string) error { return k.runLabelOrAnnotate(args, "annotation") },
 		"api-resources":           runAPIResources,
@@ -40,21 +40,21 @@ func plainCommands() map[string]commandFunc {
 		"apply set-last-applied":  runSetLastApplied,
 		"apply view-last-applied": runViewLastApplied,
 		"attach":                  runAttach,
-		"auth":                    needsSubcommand,
+		"auth":                    runParentCommand,
 		"auth can-i":              runCanI,
 		"auth whoami":             runWhoAmI,
 		"autoscale":               runAutoscale,
-		"certificate":             needsSubcommand,
+		"certificate":             runParentCommand,
 		"certificate approve":     runCertificateApprove,
 		"certificate deny":        runCertificateDeny,
 		"cluster-info":            runClusterInfo,
-		"cluster-info dump":       runDump,
-		"config":                  needsSubcommand,
+		"cluster-info dump":       runClusterInfoDump,
+		"config":                  runParentCommand,
 		"cordon":                  func(k *kubectl, args []string) error { return k.runCordon("cordon", args) },
 		"cp":                      runCp,
 		"create":                  runCreate,
-		"create secret":           needsSubcommand,
-		"create service":          needsSubcommand,
+		"create secret":           runParentCommand,
+		"create service":          runParentCommand,
 		"create token":            runCreateToken,
 		"debug":                   runDebug,
 		"delete":                  runDelete,
@@ -76,13 +76,13 @@ func plainCommands() map[string]commandFunc {
 		"rollout":                 runRollout,
 		"run":                     runRun,
 		"scale":                   runScale,
-		"set":                     needsSubcommand,
-		"set env":                 setSubcommand((*setter).env),
-		"set image":               setSubcommand((*setter).image),
-		"set resources":           setSubcommand((*setter).resources),
-		"set selector":            setSubcommand((*setter).selector),
-		"set serviceaccount":      setSubcommand((*setter).serviceAccount),
-		"set subject":             setSubcommand((*setter).subject),
+		"set":                     runParentCommand,
+		"set env":                 setSubcommand((*setCommand).env),
+		"set image":               setSubcommand((*setCommand).image),
+		"set resources":           setSubcommand((*setCommand).resources),
+		"set selector":            setSubcommand((*setCommand).selector),
+		"set serviceaccount":      setSubcommand((*setCommand).serviceAccount),
+		"set subject":             setSubcommand((*setCommand).subject),
 		"taint":                   runTaint,
 		"top":                     runTop,
 		"uncordon":                func(k *kubectl, args []string) error { return k.runCordon("uncordon", args) },
@@ -97,9 +97,9 @@ func Verbs() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name, " ") })
 }
 
-// implementationOf returns the function that implements a command, and the subcommand names to pass to it as arguments.
+// commandFuncFor returns the function that implements a command, and the subcommand names to pass to it as arguments.
 // run is nil if the command is not modeled.
-func implementationOf(command *usage.Command) (run commandFunc, words []string) {
+func commandFuncFor(command *usage.Command) (run commandFunc, words []string) {
 	all, name := commands(), strings.Fields(command.Path)[1:]
 	for i := len(name); i > 0; i-- {
 		if run := all[strings.Join(name[:i], " ")]; run != nil {

@@ -12,9 +12,9 @@ import (
 // Models shell completion (pkg/util/completion and each command's ValidArgs, v0.36): subcommands first, then types,
 // names and flags. Leaves out: flag values other than namespaces.
 
-// completionTypes maps a command path prefix to the resource types that the command accepts. A leading "/" marks a
+// completionResourceTypes maps a command path prefix to the resource types that the command accepts. A leading "/" marks a
 // command that takes names of that type directly.
-var completionTypes = [...][2]string{
+var completionResourceTypes = [...][2]string{
 	{"kubectl rollout pause", "deployment"},
 	{"kubectl rollout resume", "deployment"},
 	{"kubectl rollout", "deployment daemonset statefulset"},
@@ -74,9 +74,9 @@ func parsePartialCommandLine(all usage.Commands, words []string) partialCommandL
 	return line
 }
 
-// Complete returns completion candidates for a kubectl command line, given the preceding words and the partial word
+// CompleteCommandLine returns completion candidates for a kubectl command line, given the preceding words and the partial word
 // prefix.
-func Complete(cluster admin.Cluster, before []string, prefix string) []string {
+func CompleteCommandLine(cluster admin.Cluster, before []string, prefix string) []string {
 	all := usage.LoadCommands()
 	line := parsePartialCommandLine(all, before)
 	command := line.command
@@ -94,11 +94,11 @@ func Complete(cluster admin.Cluster, before []string, prefix string) []string {
 	case len(subs) > 0 && len(args) == 0:
 		return subs
 	}
-	i := slices.IndexFunc(completionTypes[:], func(t [2]string) bool { return strings.HasPrefix(command.Path+" ", t[0]+" ") })
+	i := slices.IndexFunc(completionResourceTypes[:], func(t [2]string) bool { return strings.HasPrefix(command.Path+" ", t[0]+" ") })
 	if i < 0 {
 		return nil
 	}
-	kind, isNamed := strings.CutPrefix(completionTypes[i][1], "/")
+	kind, isNamed := strings.CutPrefix(completionResourceTypes[i][1], "/")
 	if typed, _, slash := strings.Cut(prefix, "/"); slash {
 		names := objectNames(cluster, resourceByName(typed), namespace)
 		for i := range names {
@@ -108,9 +108,9 @@ func Complete(cluster admin.Cluster, before []string, prefix string) []string {
 	}
 	switch {
 	case isNamed:
-		return withoutWords(objectNames(cluster, resourceByName(kind), namespace), args)
+		return withoutTypedWords(objectNames(cluster, resourceByName(kind), namespace), args)
 	case len(args) > 0:
-		return withoutWords(objectNames(cluster, resourceByName(args[0]), namespace), args[1:])
+		return withoutTypedWords(objectNames(cluster, resourceByName(args[0]), namespace), args[1:])
 	case kind != "":
 		return strings.Fields(kind)
 	}
@@ -122,7 +122,7 @@ func Complete(cluster admin.Cluster, before []string, prefix string) []string {
 	return kinds
 }
 
-func withoutWords(words, taken []string) []string {
+func withoutTypedWords(words, taken []string) []string {
 	return slices.DeleteFunc(words, func(w string) bool { return slices.Contains(taken, w) })
 }
 

@@ -31,10 +31,10 @@ func configCommands() map[string]func(*kubectl, *kubeconfig, []string) error {
 			}
 			return nil
 		},
-		"use-context": useContext, "rename-context": renameContext, "set": setProperty, "unset": unsetProperty,
+		"use-context": useContext, "rename-context": renameContext, "set": setConfigProperty, "unset": unsetConfigProperty,
 		"set-context": setContext, "set-cluster": setCluster, "set-credentials": setCredentials,
-		"delete-context": deleteConfig("context"), "delete-cluster": deleteConfig("cluster"),
-		"delete-user": deleteConfig("user"),
+		"delete-context": deleteConfigEntryCommand("context"), "delete-cluster": deleteConfigEntryCommand("cluster"),
+		"delete-user": deleteConfigEntryCommand("user"),
 	}
 }
 
@@ -46,29 +46,29 @@ func currentContext(k *kubectl, c *kubeconfig, _ []string) error {
 	return nil
 }
 
-// secretFields maps the fields that are redacted in config view to their placeholders (client-go
+// redactedKubeconfigFields maps the fields that are redacted in config view to their placeholders (client-go
 // tools/clientcmd/api/helpers.go).
-var secretFields = map[string]string{"token": "REDACTED", "password": "REDACTED", "client-key-data": "DATA+OMITTED",
+var redactedKubeconfigFields = map[string]string{"token": "REDACTED", "password": "REDACTED", "client-key-data": "DATA+OMITTED",
 	"client-certificate-data": "DATA+OMITTED", "certificate-authority-data": "DATA+OMITTED"}
 
 func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 	if len(args) > 0 {
-		return helpf("config view", "unexpected arguments: %v", args)
+		return usageErrorWithHelpf("config view", "unexpected arguments: %v", args)
 	}
 	if k.boolFlag("minify") {
 		current := c.context(c.CurrentContext)
 		switch {
 		case c.CurrentContext == "":
-			return usagef("current-context must exist in order to minify")
+			return usageErrorf("current-context must exist in order to minify")
 		case current == nil:
-			return usagef("cannot locate context %s", c.CurrentContext)
+			return usageErrorf("cannot locate context %s", c.CurrentContext)
 		}
 		c.Contexts = []configContext{*current}
 		c.Clusters = slices.DeleteFunc(c.Clusters, func(x configCluster) bool { return x.Name != current.Context.Cluster })
 		c.Users = slices.DeleteFunc(c.Users, func(x configUser) bool { return x.Name != current.Context.User })
 	}
 	hide := func(fields map[string]any) {
-		for name, instead := range secretFields { // any order: each field is redacted independently
+		for name, instead := range redactedKubeconfigFields { // any order: each field is redacted independently
 			if _, ok := fields[name]; ok && !k.boolFlag("raw") {
 				fields[name] = instead
 			}
@@ -80,7 +80,7 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 	for i := range c.Users {
 		hide(c.Users[i].User)
 	}
-	format := k.format()
+	format := k.outputFormat()
 	if format.Name == "" {
 		format.Name = "yaml"
 	}
@@ -89,7 +89,7 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 		return err
 	}
 	content := toJSONMap(c.toManifest())
-	if k.clientMinor() < omitsTimestampsSince { // older releases also print the empty preferences
+	if k.clientMinor() < firstMinorOmittingNullTimestamps { // older releases also print the empty preferences
 		content["preferences"] = map[string]any{}
 	}
 	return printer.PrintObj(&unstructured.Unstructured{Object: content}, k.Stdout)
@@ -97,7 +97,7 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 
 func listContexts(k *kubectl, c *kubeconfig, names []string) error {
 	if format := k.stringFlag("output"); format != "" && format != "name" {
-		return usagef("--output %v is not available in kubectl config get-contexts; resetting to default output format",
+		return usageErrorf("--output %v is not available in kubectl config get-contexts; resetting to default output format",
 			format)
 	}
 	w := output.NewTabWriter(k.Stdout)
@@ -121,7 +121,7 @@ func listContexts(k *kubectl, c *kubeconfig, names []string) error {
 	w.Flush()
 	for _, name := range names {
 		if c.context(name) == nil {
-			return usagef("context %s not found", name)
+			return usageErrorf("context %s not found", name)
 		}
 	}
 	return nil

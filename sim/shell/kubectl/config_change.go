@@ -118,7 +118,7 @@ func setCluster(k *kubectl, c *kubeconfig, args []string) error {
 		delete(fields, "tls-server-name")
 	}
 	for _, flag := range [...]string{"server", "tls-server-name", "proxy-url"} {
-		k.setField(fields, flag)
+		k.setConfigFieldFromFlag(fields, flag)
 	}
 	if k.boolFlag("insecure-skip-tls-verify") {
 		fields["insecure-skip-tls-verify"] = true
@@ -128,22 +128,22 @@ func setCluster(k *kubectl, c *kubeconfig, args []string) error {
 	if k.hasFlag("certificate-authority") {
 		delete(fields, "insecure-skip-tls-verify")
 	}
-	if err := k.setFile(fields, "certificate-authority"); err != nil {
+	if err := k.setConfigFileFromFlag(fields, "certificate-authority"); err != nil {
 		return err
 	}
 	k.Printf("Cluster %q set.\n", args[0])
 	return k.writeConfig(c)
 }
 
-// setField copies a flag's value to the kubeconfig field of the same name, if the flag was given.
-func (k *kubectl) setField(fields map[string]any, flag string) {
+// setConfigFieldFromFlag copies a flag's value to the kubeconfig field of the same name, if the flag was given.
+func (k *kubectl) setConfigFieldFromFlag(fields map[string]any, flag string) {
 	if k.flags.Changed(flag) {
 		fields[flag] = k.stringFlag(flag)
 	}
 }
 
-// setFile stores the file path given by a flag or, with --embed-certs, the file's content.
-func (k *kubectl) setFile(fields map[string]any, flag string) error {
+// setConfigFileFromFlag stores the file path given by a flag or, with --embed-certs, the file's content.
+func (k *kubectl) setConfigFileFromFlag(fields map[string]any, flag string) error {
 	if !k.hasFlag(flag) {
 		return nil
 	}
@@ -188,10 +188,10 @@ func setCredentials(k *kubectl, c *kubeconfig, args []string) error {
 		delete(fields, "token")
 	}
 	for _, flag := range [...]string{"token", "username", "password"} {
-		k.setField(fields, flag)
+		k.setConfigFieldFromFlag(fields, flag)
 	}
 	for _, flag := range [...]string{"client-certificate", "client-key"} {
-		if err := k.setFile(fields, flag); err != nil {
+		if err := k.setConfigFileFromFlag(fields, flag); err != nil {
 			return err
 		}
 	}
@@ -199,12 +199,12 @@ func setCredentials(k *kubectl, c *kubeconfig, args []string) error {
 	return k.writeConfig(c)
 }
 
-// deleteConfig returns the command that deletes a context, cluster or user.
-func deleteConfig(what string) func(*kubectl, *kubeconfig, []string) error {
+// deleteConfigEntryCommand returns the command that deletes a context, cluster or user.
+func deleteConfigEntryCommand(what string) func(*kubectl, *kubeconfig, []string) error {
 	return func(k *kubectl, c *kubeconfig, args []string) error {
 		switch {
 		case len(args) != 1 && what == "user":
-			return helpf("config delete-user", "user to delete is required")
+			return usageErrorWithHelpf("config delete-user", "user to delete is required")
 		case len(args) != 1:
 			k.printHelp()
 			return nil
@@ -230,7 +230,7 @@ func deleteConfig(what string) func(*kubectl, *kubeconfig, []string) error {
 	}
 }
 
-func setProperty(k *kubectl, c *kubeconfig, args []string) error {
+func setConfigProperty(k *kubectl, c *kubeconfig, args []string) error {
 	switch {
 	case len(args) != 2:
 		return k.unexpectedArgs(args)
@@ -246,7 +246,7 @@ func setProperty(k *kubectl, c *kubeconfig, args []string) error {
 	return k.writeConfig(c)
 }
 
-func unsetProperty(k *kubectl, c *kubeconfig, args []string) error {
+func unsetConfigProperty(k *kubectl, c *kubeconfig, args []string) error {
 	if len(args) != 1 {
 		return k.unexpectedArgs(args)
 	}
@@ -297,7 +297,7 @@ func (c *kubeconfig) setByPath(property, value string, raw bool) error {
 	if kind == "clusters" {
 		fields = c.ensureCluster
 	}
-	return changeField(fields(name), field, value, raw)
+	return setKubeconfigField(fields(name), field, value, raw)
 }
 
 // isConfigField reports whether entries of the given kind (clusters, contexts or users) have a settable field of that
@@ -310,7 +310,7 @@ func isConfigField(kind, field string) bool {
 	return slices.Contains(strings.Fields(fields[kind]), field)
 }
 
-func changeField(fields map[string]any, field, value string, raw bool) error {
+func setKubeconfigField(fields map[string]any, field, value string, raw bool) error {
 	switch {
 	case value == "":
 		delete(fields, field)

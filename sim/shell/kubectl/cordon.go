@@ -28,10 +28,10 @@ func (k *kubectl) runCordon(verb string, args []string) error {
 // cordonOptions validates the arguments shared by cordon, uncordon and drain, and returns the dry-run mode.
 func (k *kubectl) cordonOptions(verb string, args []string) (dryRun, error) {
 	if len(args) == 0 && !k.flags.Changed("selector") {
-		return dryNone, helpf(verb, "USAGE: %s NODE [flags]", verb)
+		return dryRunNone, usageErrorWithHelpf(verb, "USAGE: %s NODE [flags]", verb)
 	}
 	if len(args) > 0 && k.stringFlag("selector") != "" {
-		return dryNone, helpf(verb, "error: cannot specify both a node name and a --selector option")
+		return dryRunNone, usageErrorWithHelpf(verb, "error: cannot specify both a node name and a --selector option")
 	}
 	return k.dryRun()
 }
@@ -64,7 +64,7 @@ func (k *kubectl) selectNodes(names []string) ([]*corev1.Node, error) {
 		}
 	}
 	for _, name := range names {
-		resp, err := k.do(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: name})
+		resp, err := k.sendRequest(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: name})
 		if err != nil {
 			return nil, err
 		}
@@ -82,16 +82,16 @@ func (k *kubectl) cordon(verb string, nodes []*corev1.Node, dry dryRun) {
 	}
 	for _, node := range nodes {
 		if node.Spec.Unschedulable == wanted {
-			k.Printf("node/%s already %sed%s\n", node.Name, verb, dry.suffix())
+			k.Printf("node/%s already %sed%s\n", node.Name, verb, dry.messageSuffix())
 			continue
 		}
-		if dry != dryClient {
-			if _, err := k.do(&api.Request{Verb: api.Patch, Resource: api.Nodes, Name: node.Name, Patch: []byte(patch),
-				PatchType: types.StrategicMergePatchType, DryRun: dry == dryServer}); err != nil {
+		if dry != dryRunClient {
+			if _, err := k.sendRequest(&api.Request{Verb: api.Patch, Resource: api.Nodes, Name: node.Name, Patch: []byte(patch),
+				PatchType: types.StrategicMergePatchType, DryRun: dry == dryRunServer}); err != nil {
 				k.Failf(1, "error: unable to %s node %q: %v", verb, node.Name, err)
 				continue
 			}
 		}
-		k.Printf("node/%s %sed%s\n", node.Name, verb, dry.suffix())
+		k.Printf("node/%s %sed%s\n", node.Name, verb, dry.messageSuffix())
 	}
 }

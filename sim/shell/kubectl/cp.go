@@ -99,9 +99,9 @@ func (k *kubectl) copyToPod(from string, to fileSpec) error {
 	switch {
 	case gnu == "":
 	case there.BusyBox:
-		k.status = k.Failf(1, "tar: %s", busybox)
+		k.exitStatus = k.Failf(1, "tar: %s", busybox)
 	default:
-		k.status = k.Failf(2, "tar: %s", gnu)
+		k.exitStatus = k.Failf(2, "tar: %s", gnu)
 	}
 	k.printExitCode()
 	return nil
@@ -145,10 +145,10 @@ func copyTree(source *program.Environment, from string, target *program.Environm
 		if err := out.Write(target.Path(to), content); err != nil {
 			return err
 		}
-		out.SetExecutable(target.Path(to), in.Executable(source.Path(from)))
+		out.SetExecutable(target.Path(to), in.IsExecutable(source.Path(from)))
 		return nil
 	}
-	entries := in.Entries(source.Path(from))
+	entries := in.DirEntries(source.Path(from))
 	out.MakeDir(target.Path(to))
 	for _, name := range entries {
 		if err := copyTree(source, path.Join(from, name), target, path.Join(to, name)); err != nil {

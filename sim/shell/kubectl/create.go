@@ -18,7 +18,7 @@ import (
 func runCreate(k *kubectl, args []string) error {
 	switch {
 	case len(args) > 0:
-		return helpf("create", "Unexpected args: %v", args)
+		return usageErrorWithHelpf("create", "Unexpected args: %v", args)
 	case k.hasFlag("edit"):
 		return errors.New("kubectl create --edit is not modelled by ksim")
 	}
@@ -31,10 +31,10 @@ func runCreate(k *kubectl, args []string) error {
 	case k.hasFlag("raw"):
 		return k.postRaw(k.stringFlag("raw"))
 	}
-	list, problems := k.documents()
-	return k.forEachDocument(list, problems, func(d *document) error {
+	list, problems := k.readManifestDocuments()
+	return k.forEachDocument(list, problems, func(d *manifestDocument) error {
 		if k.boolFlag("save-config") {
-			if err := d.prepareWithAnnotation(); err != nil {
+			if err := d.encodeWithLastApplied(); err != nil {
 				return addSourceToError("creating", d.file, err)
 			}
 		}
@@ -48,27 +48,27 @@ func runCreate(k *kubectl, args []string) error {
 
 // createObject creates an object through the API. In a client dry run it returns the object without sending it.
 func (k *kubectl) createObject(res *api.Resource, obj api.Object, dry dryRun) (api.Object, error) {
-	k.record(obj)
-	if dry == dryClient {
+	k.recordChangeCause(obj)
+	if dry == dryRunClient {
 		return obj, nil
 	}
-	resp, err := k.do(&api.Request{Verb: api.Create, Resource: res, Namespace: obj.GetNamespace(), Name: obj.GetName(),
-		Object: obj, DryRun: dry == dryServer, FieldManager: k.fieldManager()})
+	resp, err := k.sendRequest(&api.Request{Verb: api.Create, Resource: res, Namespace: obj.GetNamespace(), Name: obj.GetName(),
+		Object: obj, DryRun: dry == dryRunServer, FieldManager: k.fieldManager()})
 	if err != nil {
 		return nil, err
 	}
 	return resp.Object, nil
 }
 
-// generator is a subcommand of create that builds an object from a name and flags.
-type generator struct {
+// createGenerator is a subcommand of create that builds an object from a name and flags.
+type createGenerator struct {
 	build       func(k *kubectl, name string, command []string) (api.Object, error)
 	errorPrefix string // text to put before the server's error message; may be empty
 }
 
-// generators returns the generator subcommands of create by name.
-func generators() map[string]generator {
-	all := map[string]generator{
+// createGenerators returns the generator subcommands of create by name.
+func createGenerators() map[string]createGenerator {
+	all := map[string]createGenerator{
 		"clusterrole":            {newClusterRole, ""},
 		"clusterrolebinding":     {newClusterRoleBinding, "failed to create clusterrolebinding: "},
 		"configmap":              {newConfigMap, "failed to create configmap: "},
@@ -89,20 +89,20 @@ func generators() map[string]generator {
 	}
 	for _, kind := range [...]corev1.ServiceType{corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort,
 		corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeExternalName} {
-		all["service "+strings.ToLower(string(kind))] = generator{
+		all["service "+strings.ToLower(string(kind))] = createGenerator{
 			func(k *kubectl, name string, _ []string) (api.Object, error) { return k.newService(name, kind) },
 			fmt.Sprintf("failed to create %s service: ", kind)}
 	}
 	return all
 }
 
-func (m generator) run(k *kubectl, args []string) error {
+func (m createGenerator) run(k *kubectl, args []string) error {
 	given := k.flags.ArgsLenAtDash()
 	if given < 0 {
 		given = len(args)
 	}
 	if given != 1 {
-		return helpf(k.verb, "exactly one NAME is required, got %d", given)
+		return usageErrorWithHelpf(k.verb, "exactly one NAME is required, got %d", given)
 	}
 	dry, err := k.dryRun()
 	if err != nil {
@@ -122,7 +122,7 @@ func (m generator) run(k *kubectl, args []string) error {
 // createAndPrint creates an object and prints the result.
 func (k *kubectl) createAndPrint(obj api.Object, errorPrefix string, dry dryRun) error {
 	res := api.ResourceOf(obj)
-	if res.Namespaced && (dry != dryClient || k.flags.Changed("namespace")) {
+	if res.Namespaced && (dry != dryRunClient || k.flags.Changed("namespace")) {
 		obj.SetNamespace(k.namespace)
 	}
 	if k.boolFlag("save-config") {
@@ -147,7 +147,7 @@ func requireFlag(k *kubectl, flag string) error {
 
 // postRaw implements create --raw, which posts a file to a path and prints the response (pkg/rawhttp).
 func (k *kubectl) postRaw(path string) error {
-	files, err := k.files()
+	files, err := k.inputFiles()
 	switch {
 	case err != nil:
 		return err
@@ -171,7 +171,7 @@ func (k *kubectl) postRaw(path string) error {
 		return err
 	}
 	if r.Resource == nil {
-		return errNotServed
+		return errResourceNotServed
 	}
 	if r.Subresource == "eviction" {
 		eviction := &policyv1.Eviction{}
@@ -186,7 +186,7 @@ func (k *kubectl) postRaw(path string) error {
 		}
 		r.Object, r.Name = documents[0].object, documents[0].object.GetName()
 	}
-	resp, err := k.do(r)
+	resp, err := k.sendRequest(r)
 	if err != nil {
 		return err
 	}
@@ -194,6 +194,6 @@ func (k *kubectl) postRaw(path string) error {
 		k.Printf("%s\n", `{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Success","code":201}`)
 		return nil
 	}
-	k.Printf("%s\n", mustMarshal(k.contentFor(r, resp.Object)))
+	k.Printf("%s\n", mustMarshal(k.contentInRequestedVersion(r, resp.Object)))
 	return nil
 }

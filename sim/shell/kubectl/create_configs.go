@@ -42,7 +42,7 @@ func newQuota(k *kubectl, _ string, _ []string) (api.Object, error) {
 
 func newConfigMap(k *kubectl, name string, _ []string) (api.Object, error) {
 	m := &corev1.ConfigMap{}
-	err := k.eachKey(func(key string, value []byte) error {
+	err := k.forEachDataEntry(func(key string, value []byte) error {
 		if wrong := validation.IsConfigMapKey(key); len(wrong) > 0 {
 			return fmt.Errorf("%q is not a valid key name for a ConfigMap: %s", key, strings.Join(wrong, ","))
 		}
@@ -72,7 +72,7 @@ func newConfigMap(k *kubectl, name string, _ []string) (api.Object, error) {
 
 func newSecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 	s := &corev1.Secret{Type: corev1.SecretType(k.stringFlag("type"))}
-	err := k.eachKey(func(key string, value []byte) error {
+	err := k.forEachDataEntry(func(key string, value []byte) error {
 		if wrong := validation.IsConfigMapKey(key); len(wrong) > 0 {
 			return fmt.Errorf("%q is not valid key name for a Secret %s", key, strings.Join(wrong, ";"))
 		}
@@ -121,8 +121,8 @@ func newRegistrySecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 		Data: map[string][]byte{corev1.DockerConfigJsonKey: text}}, err
 }
 
-// eachKey calls add for every key and value from --from-file, --from-literal and --from-env-file.
-func (k *kubectl) eachKey(add func(key string, value []byte) error) error {
+// forEachDataEntry calls add for every key and value from --from-file, --from-literal and --from-env-file.
+func (k *kubectl) forEachDataEntry(add func(key string, value []byte) error) error {
 	files, _ := k.flags.GetStringSlice("from-file")        // cannot fail: the command defines this flag
 	literals, _ := k.flags.GetStringArray("from-literal")  // cannot fail: the command defines this flag
 	envFiles, _ := k.flags.GetStringSlice("from-env-file") // cannot fail: the command defines this flag
@@ -169,7 +169,7 @@ func (k *kubectl) addFromFile(source string, add func(string, []byte) error) err
 		if named {
 			return errors.New("cannot give a key name for a directory path")
 		}
-		for _, name := range disk.Entries(at) {
+		for _, name := range disk.DirEntries(at) {
 			data, err := disk.ReadFile(path.Join(at, name))
 			if err != nil { // skip subdirectories
 				continue

@@ -74,11 +74,11 @@ func (k *kubectl) policyRules() ([]rbacv1.PolicyRule, error) {
 		plain, sub, _ := strings.Cut(word, "/")
 		group := ""
 		if plain != "*" {
-			res, err := k.resourceOfRule(plain)
+			res, err := k.resourceForPolicyRule(plain)
 			if err != nil {
 				return nil, err
 			}
-			if err := checkSpecialVerbs(verbs, res); err != nil {
+			if err := checkSpecialRBACVerbs(verbs, res); err != nil {
 				return nil, err
 			}
 			plain, group = res.Plural, res.GVK.Group
@@ -99,19 +99,19 @@ func (k *kubectl) policyRules() ([]rbacv1.PolicyRule, error) {
 	return rules, nil
 }
 
-// resourceOfRule is like resourceOf, but its error also names the API group that was searched.
-func (k *kubectl) resourceOfRule(word string) (*api.Resource, error) {
+// resourceForPolicyRule is like resourceOf, but its error also names the API group that was searched.
+func (k *kubectl) resourceForPolicyRule(word string) (*api.Resource, error) {
 	res, err := k.resourceOf(word)
 	plain, group, _ := strings.Cut(strings.ToLower(word), ".")
-	if err != nil && group != "" && err.Error() == noSuchType(plain).Error() {
-		return nil, usagef("%w in group %q", err, group)
+	if err != nil && group != "" && err.Error() == unknownResourceTypeError(plain).Error() {
+		return nil, usageErrorf("%w in group %q", err, group)
 	}
 	return res, err
 }
 
-// checkSpecialVerbs rejects verbs such as bind or impersonate on resources that do not support them (specialVerbs in
+// checkSpecialRBACVerbs rejects verbs such as bind or impersonate on resources that do not support them (specialVerbs in
 // create_role.go).
-func checkSpecialVerbs(verbs []string, res *api.Resource) error {
+func checkSpecialRBACVerbs(verbs []string, res *api.Resource) error {
 	roles := []*api.Resource{api.Roles, api.ClusterRoles}
 	for _, verb := range verbs {
 		can, special := map[string][]*api.Resource{"use": {api.PodSecurityPolicies}, "bind": roles, "escalate": roles,
@@ -132,7 +132,7 @@ func newRoleBinding(k *kubectl, _ string, _ []string) (api.Object, error) {
 	if role == "" {
 		kind = "ClusterRole"
 	}
-	subjects, err := k.subjects()
+	subjects, err := k.subjectsFromFlags()
 	return &rbacv1.RoleBinding{Subjects: subjects,
 		RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: kind, Name: role + clusterRole}}, err
 }
@@ -141,13 +141,13 @@ func newClusterRoleBinding(k *kubectl, _ string, _ []string) (api.Object, error)
 	if err := requireFlag(k, "clusterrole"); err != nil {
 		return nil, err
 	}
-	subjects, err := k.subjects()
+	subjects, err := k.subjectsFromFlags()
 	return &rbacv1.ClusterRoleBinding{Subjects: subjects, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName,
 		Kind: "ClusterRole", Name: k.stringFlag("clusterrole")}}, err
 }
 
-// subjects returns the binding subjects given by --user, --group and --serviceaccount.
-func (k *kubectl) subjects() ([]rbacv1.Subject, error) {
+// subjectsFromFlags returns the binding subjects given by --user, --group and --serviceaccount.
+func (k *kubectl) subjectsFromFlags() ([]rbacv1.Subject, error) {
 	var subjects []rbacv1.Subject
 	for _, kind := range [...]string{rbacv1.UserKind, rbacv1.GroupKind} {
 		names, _ := k.flags.GetStringArray(strings.ToLower(kind)) // cannot fail: the command defines this flag

@@ -16,11 +16,11 @@ import (
 
 func runCreateToken(k *kubectl, args []string) error {
 	if len(args) != 1 {
-		return helpf(k.verb, "exactly one NAME is required, got %d", len(args))
+		return usageErrorWithHelpf(k.verb, "exactly one NAME is required, got %d", len(args))
 	}
 	duration, _ := k.flags.GetDuration("duration")     // cannot fail: the command defines this flag
 	audiences, _ := k.flags.GetStringArray("audience") // cannot fail: the command defines this flag
-	if err := k.checkToken(duration, audiences); err != nil {
+	if err := k.validateTokenFlags(duration, audiences); err != nil {
 		return err
 	}
 	request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{Audiences: audiences}}
@@ -32,7 +32,7 @@ func runCreateToken(k *kubectl, args []string) error {
 		request.Spec.BoundObjectRef = &authenticationv1.BoundObjectReference{Kind: kind, APIVersion: "v1",
 			Name: k.stringFlag("bound-object-name"), UID: types.UID(k.stringFlag("bound-object-uid"))}
 	}
-	resp, err := k.do(&api.Request{Verb: api.Create, Resource: api.ServiceAccounts, Subresource: "token",
+	resp, err := k.sendRequest(&api.Request{Verb: api.Create, Resource: api.ServiceAccounts, Subresource: "token",
 		Namespace: k.namespace, Name: args[0], Object: request})
 	if err != nil {
 		return fmt.Errorf("failed to create token: %v", err)
@@ -43,10 +43,10 @@ func runCreateToken(k *kubectl, args []string) error {
 		return nil
 	}
 	answer.SetGroupVersionKind(authenticationv1.SchemeGroupVersion.WithKind("TokenRequest"))
-	return k.printResult(answer, "created", dryNone)
+	return k.printResult(answer, "created", dryRunNone)
 }
 
-func (k *kubectl) checkToken(duration time.Duration, audiences []string) error {
+func (k *kubectl) validateTokenFlags(duration time.Duration, audiences []string) error {
 	kind, name := k.stringFlag("bound-object-kind"), k.stringFlag("bound-object-name")
 	switch {
 	case duration < 0:

@@ -75,7 +75,7 @@ func newJob(k *kubectl, name string, command []string) (api.Object, error) {
 	case from != "" && len(command) > 0:
 		return nil, errors.New("cannot specify --from and command")
 	case from != "":
-		return k.jobFrom(from)
+		return k.jobFromCronJob(from)
 	}
 	job := &batchv1.Job{}
 	job.Spec.Template.Spec = podSpecFor(name, image, command, corev1.RestartPolicyNever)
@@ -87,9 +87,9 @@ func podSpecFor(name, image string, command []string, restart corev1.RestartPoli
 		Containers: []corev1.Container{{Name: name, Image: image, Command: command}}}
 }
 
-// jobFrom builds a Job from the template of the named CronJob.
-func (k *kubectl) jobFrom(from string) (api.Object, error) {
-	found, err := k.readAll([]string{from}, false)
+// jobFromCronJob builds a Job from the template of the named CronJob.
+func (k *kubectl) jobFromCronJob(from string) (api.Object, error) {
+	found, err := k.fetchSelectedObjects([]string{from}, false)
 	switch {
 	case err != nil:
 		return nil, err

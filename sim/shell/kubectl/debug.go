@@ -194,7 +194,7 @@ func (d *debugger) addEphemeralContainer(pod *corev1.Pod) (string, error) {
 	// cannot fail: the value is plain data
 	patch, _ := json.Marshal(object{"spec": object{"ephemeralContainers": []any{added},
 		"$setElementOrder/ephemeralContainers": order}})
-	_, err := d.do(&api.Request{Verb: api.Patch, Resource: api.Pods, Subresource: "ephemeralcontainers",
+	_, err := d.sendRequest(&api.Request{Verb: api.Patch, Resource: api.Pods, Subresource: "ephemeralcontainers",
 		Namespace: pod.Namespace, Name: pod.Name, Patch: patch, PatchType: types.StrategicMergePatchType})
 	if served := d.serverRelease(); api.IsNotFound(err) && served != nil && served.Minor < 23 {
 		err = errors.New(`ephemeral containers are disabled for this cluster (error from server: "the server could not ` +
@@ -232,18 +232,18 @@ func (d *debugger) createPodCopy(original *corev1.Pod) (pod *corev1.Pod, name st
 	if at >= 0 {
 		name = spec.Containers[at].Name
 		d.configureContainer(&spec.Containers[at], false)
-		d.stripCopy(pod, original)
+		d.stripPodCopy(pod, original)
 	}
-	if _, err = d.createObject(api.Pods, pod, dryNone); err == nil && d.boolFlag("replace") {
-		_, err = d.do(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: pod.Namespace, Name: original.Name,
+	if _, err = d.createObject(api.Pods, pod, dryRunNone); err == nil && d.boolFlag("replace") {
+		_, err = d.sendRequest(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: pod.Namespace, Name: original.Name,
 			GracePeriodSeconds: ptr.To[int64](0)})
 	}
 	return pod, name, err
 }
 
-// stripCopy removes the labels, annotations, probes and init containers that the profile and the --keep-* flags do not
+// stripPodCopy removes the labels, annotations, probes and init containers that the profile and the --keep-* flags do not
 // keep.
-func (d *debugger) stripCopy(pod, original *corev1.Pod) {
+func (d *debugger) stripPodCopy(pod, original *corev1.Pod) {
 	if d.profile == "legacy" {
 		return
 	}
@@ -286,6 +286,6 @@ func (d *debugger) createNodeDebugPod(node *corev1.Node) (*corev1.Pod, string, e
 		c.VolumeMounts = []corev1.VolumeMount{{Name: "host-root", MountPath: "/host"}}
 	}
 	pod.Spec.Containers = []corev1.Container{c}
-	_, err := d.createObject(api.Pods, pod, dryNone)
+	_, err := d.createObject(api.Pods, pod, dryRunNone)
 	return pod, c.Name, err
 }

@@ -17,21 +17,21 @@ import (
 // deleter is the state of one kubectl delete.
 type deleter struct {
 	*kubectl
-	dry    dryRun
-	grace  int64 // the grace period in seconds; negative means each object's default
-	policy metav1.DeletionPropagation
+	dryRunMode         dryRun
+	gracePeriodSeconds int64 // the grace period in seconds; negative means each object's default
+	cascadePolicy      metav1.DeletionPropagation
 }
 
 func runDelete(k *kubectl, args []string) error {
 	d := &deleter{kubectl: k}
 	var err error
-	if err = d.readGrace(); err != nil {
+	if err = d.readGracePeriod(); err != nil {
 		return err
 	}
-	if d.dry, err = k.dryRun(); err != nil {
+	if d.dryRunMode, err = k.dryRun(); err != nil {
 		return err
 	}
-	if d.policy, err = k.propagationPolicy(); err != nil {
+	if d.cascadePolicy, err = k.propagationPolicy(); err != nil {
 		return err
 	}
 	found, err := k.selectObjects(args, false)
@@ -65,27 +65,27 @@ func runDelete(k *kubectl, args []string) error {
 	case len(found) == 0:
 		k.Printf("No resources found\n")
 	}
-	if !k.boolFlag("wait") || d.dry != dryNone {
+	if !k.boolFlag("wait") || d.dryRunMode != dryRunNone {
 		return nil
 	}
 	return d.waitForAll(gone)
 }
 
-// readGrace sets the grace period from --grace-period, --now and --force. Without --force, 0 is raised to 1.
-func (d *deleter) readGrace() error {
+// readGracePeriod sets the grace period from --grace-period, --now and --force. Without --force, 0 is raised to 1.
+func (d *deleter) readGracePeriod() error {
 	grace, _ := d.flags.GetInt("grace-period") // cannot fail: the command defines this flag
-	d.grace = int64(grace)
+	d.gracePeriodSeconds = int64(grace)
 	if d.boolFlag("now") {
-		if d.grace != -1 {
+		if d.gracePeriodSeconds != -1 {
 			return errors.New("--now and --grace-period cannot be specified together")
 		}
-		d.grace = 1
+		d.gracePeriodSeconds = 1
 	}
 	switch {
-	case d.grace == 0 && !d.boolFlag("force"):
-		d.grace = 1
-	case d.grace < 0 && d.boolFlag("force"):
-		d.grace = 0
+	case d.gracePeriodSeconds == 0 && !d.boolFlag("force"):
+		d.gracePeriodSeconds = 1
+	case d.gracePeriodSeconds < 0 && d.boolFlag("force"):
+		d.gracePeriodSeconds = 0
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func (d *deleter) validate() error {
 		return errors.New("cannot set --all and --selector at the same time")
 	case d.boolFlag("all") && d.hasFlag("field-selector"):
 		return errors.New("cannot set --all and --field-selector at the same time")
-	case d.grace > 0 && d.boolFlag("force"):
+	case d.gracePeriodSeconds > 0 && d.boolFlag("force"):
 		return errors.New("--force and --grace-period greater than 0 cannot be specified together")
 	case d.boolFlag("force"):
 		d.warn("Immediate deletion does not wait for confirmation that the running resource has been terminated. The " +
@@ -139,19 +139,19 @@ func (k *kubectl) propagationPolicy() (metav1.DeletionPropagation, error) {
 
 // delete sends the delete request and records the returned object, whose UID is needed for waiting.
 func (d *deleter) delete(at *resourceInfo) error {
-	if d.dry == dryClient {
+	if d.dryRunMode == dryRunClient {
 		d.printDeleted(at)
 		return nil
 	}
 	r := &api.Request{Verb: api.Delete, Resource: at.resource, Namespace: at.namespace, Name: at.name,
-		DryRun: d.dry == dryServer}
-	if d.policy != "" {
-		r.PropagationPolicy = &d.policy
+		DryRun: d.dryRunMode == dryRunServer}
+	if d.cascadePolicy != "" {
+		r.PropagationPolicy = &d.cascadePolicy
 	}
-	if d.grace >= 0 {
-		r.GracePeriodSeconds = &d.grace
+	if d.gracePeriodSeconds >= 0 {
+		r.GracePeriodSeconds = &d.gracePeriodSeconds
 	}
-	resp, err := d.do(r)
+	resp, err := d.sendRequest(r)
 	if err != nil {
 		return addSourceToError("deleting", at.file, err)
 	}
@@ -168,13 +168,13 @@ func (d *deleter) printDeleted(at *resourceInfo) {
 		return
 	}
 	done := "deleted"
-	if d.grace == 0 {
+	if d.gracePeriodSeconds == 0 {
 		done = "force deleted"
 	}
 	if at.resource.Namespaced && d.clientRelease().DeletePrintsNamespace {
 		done += " from " + at.namespace + " namespace"
 	}
-	d.Printf("%s %q %s%s\n", typeName(at.resource), at.name, done, d.dry.suffix())
+	d.Printf("%s %q %s%s\n", typeName(at.resource), at.name, done, d.dryRunMode.messageSuffix())
 }
 
 // waitForAll waits until each object is gone or has been replaced by another of the same name. All objects share one

@@ -19,7 +19,7 @@ type describeReader struct{ *kubectl }
 
 // Find implements describe.Reader.
 func (l describeReader) Find(res *api.Resource, namespace, name string) (api.Object, error) {
-	resp, err := l.do(&api.Request{Verb: api.Get, Resource: res, Namespace: namespace, Name: name})
+	resp, err := l.sendRequest(&api.Request{Verb: api.Get, Resource: res, Namespace: namespace, Name: name})
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func (l describeReader) Search(res *api.Resource, namespace string, byLabel labe
 	if res == api.Events && namespace == "" {
 		namespace = metav1.NamespaceDefault // events of cluster-scoped objects are stored in the default namespace
 	}
-	resp, err := l.do(&api.Request{Verb: api.List, Resource: res, Namespace: namespace, LabelSelector: byLabel,
+	resp, err := l.sendRequest(&api.Request{Verb: api.List, Resource: res, Namespace: namespace, LabelSelector: byLabel,
 		FieldSelector: byField})
 	if err != nil {
 		return nil, err
@@ -42,7 +42,7 @@ func (l describeReader) Search(res *api.Resource, namespace string, byLabel labe
 
 func runDescribe(k *kubectl, args []string) error {
 	if len(args) == 0 && k.flags.Lookup("filename").Value.String() == "[]" {
-		return usagef("You must specify the type of resource to describe. %s\n", suggestResources)
+		return usageErrorf("You must specify the type of resource to describe. %s\n", apiResourcesHint)
 	}
 	asked, err := k.requestedTargets(args)
 	if err != nil && len(asked) == 0 {
@@ -102,7 +102,7 @@ func (k *kubectl) describeMatching(t resourceTarget, missing error) error {
 func (k *kubectl) describeAll(objects []api.Object, events bool) error {
 	for i, obj := range objects {
 		text, err := describe.Object(obj, describeReader{k},
-			describe.Options{Now: k.Env.Machine.Clock().Now(), Minor: k.clientMinor(), Events: events})
+			describe.Options{Now: k.Env.Machine.Clock().Now(), KubectlMinorVersion: k.clientMinor(), ShowEvents: events})
 		if err != nil {
 			return err
 		}

@@ -22,12 +22,12 @@ func runDiff(k *kubectl, args []string) error {
 	if err == nil || errors.As(err, &exit) {
 		return err
 	}
-	return &exitError{2, finalMessage(err)} // errors exit with 2, because 1 means that there are differences
+	return &exitError{2, fatalErrorMessage(err)} // errors exit with 2, because 1 means that there are differences
 }
 
 func showDiff(k *kubectl, args []string) error {
 	if len(args) > 0 {
-		return helpf("diff", "Unexpected args: %v", args)
+		return usageErrorWithHelpf("diff", "Unexpected args: %v", args)
 	}
 	if !k.hasFlag("filename") && !k.hasFlag("kustomize") {
 		return errors.New("must specify one of -f and -k")
@@ -38,7 +38,7 @@ func showDiff(k *kubectl, args []string) error {
 	if k.boolFlag("force-conflicts") && !k.boolFlag("server-side") {
 		return errors.New("--force-conflicts only works with --server-side")
 	}
-	list, problems := k.documents()
+	list, problems := k.readManifestDocuments()
 	if len(problems) > 0 {
 		return problems[0]
 	}
@@ -64,20 +64,20 @@ func showDiff(k *kubectl, args []string) error {
 }
 
 // dryRunApply returns an object before and after a dry-run apply. before is nil if the object does not exist.
-func (k *kubectl) dryRunApply(d *document) (before, after api.Object, err error) {
-	if err := d.prepareWithoutAnnotation(); err != nil {
+func (k *kubectl) dryRunApply(d *manifestDocument) (before, after api.Object, err error) {
+	if err := d.encodeWithoutLastApplied(); err != nil {
 		return nil, nil, err
 	}
-	a := &applier{kubectl: k, dry: dryServer}
+	a := &applier{kubectl: k, dryRunMode: dryRunServer}
 	at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
 	if err := k.loadObject(at); api.IsNotFound(err) {
-		after, err = k.createObject(at.resource, d.object, dryServer)
+		after, err = k.createObject(at.resource, d.object, dryRunServer)
 		return nil, after, err
 	} else if err != nil {
 		return nil, nil, err
 	}
 	if k.boolFlag("server-side") {
-		after, err = a.sendApply(d, d.raw, a.serverSideManager())
+		after, err = a.sendApply(d, d.raw, a.serverSideFieldManager())
 	} else {
 		after, _, err = a.patchOnce(at, d)
 	}

@@ -21,12 +21,12 @@ import (
 // servedResource is a resource as reported by API discovery.
 type servedResource struct {
 	metav1.APIResource
-	gv schema.GroupVersion
+	groupVersion schema.GroupVersion
 }
 
-// catalog returns the API versions and resources that the server serves.
-func (k *kubectl) catalog() (*discovery.Catalog, error) {
-	if _, err := k.do(&api.Request{Verb: api.Get, Path: "/version"}); err != nil {
+// discoveryCatalog returns the API versions and resources that the server serves.
+func (k *kubectl) discoveryCatalog() (*discovery.Catalog, error) {
+	if _, err := k.sendRequest(&api.Request{Verb: api.Get, Path: "/version"}); err != nil {
 		return nil, err
 	}
 	preferred, err := k.customResources()
@@ -41,14 +41,14 @@ func (k *kubectl) catalog() (*discovery.Catalog, error) {
 			}
 		}
 	}
-	builtin := discovery.Builtin(k.serverRelease())
+	builtin := discovery.BuiltinCatalog(k.serverRelease())
 	services, err := k.aggregatedServices(builtin.WithExtensions(custom, nil))
 	return builtin.WithExtensions(custom, services), err
 }
 
 // aggregatedServices returns the versions that the server lists but known lacks, which are those served by APIServices.
 func (k *kubectl) aggregatedServices(known *discovery.Catalog) (services []discovery.APIService, err error) {
-	resp, err := k.do(&api.Request{Verb: api.Get, Path: "/apis"})
+	resp, err := k.sendRequest(&api.Request{Verb: api.Get, Path: "/apis"})
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func (k *kubectl) aggregatedServices(known *discovery.Catalog) (services []disco
 			if known.Version(gv) != nil {
 				continue
 			}
-			if resp, err = k.do(&api.Request{Verb: api.Get, Path: discovery.Path(gv)}); err != nil {
+			if resp, err = k.sendRequest(&api.Request{Verb: api.Get, Path: discovery.GroupVersionPath(gv)}); err != nil {
 				return nil, err
 			}
 			services = append(services, discovery.APIService{GroupVersion: gv, Priority: -i, Available: resp.Status == 200})
@@ -84,7 +84,7 @@ func (k *kubectl) incompleteDiscoveryError(c *discovery.Catalog) error {
 	if reasons == nil {
 		return nil
 	}
-	return usagef("unable to retrieve the complete list of server APIs: %s", strings.Join(reasons, ", "))
+	return usageErrorf("unable to retrieve the complete list of server APIs: %s", strings.Join(reasons, ", "))
 }
 
 // preferredResources returns each resource in its preferred version, sorted by group and name.
@@ -96,7 +96,7 @@ func preferredResources(c *discovery.Catalog) []servedResource {
 		}
 	}
 	order := func(a, b servedResource) int {
-		return cmp.Or(cmp.Compare(a.gv.Group, b.gv.Group), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(a.groupVersion.Group, b.groupVersion.Group), cmp.Compare(a.Name, b.Name))
 	}
 	slices.SortStableFunc(all, order)
 	return slices.CompactFunc(all, func(a, b servedResource) bool { return order(a, b) == 0 })
@@ -106,17 +106,17 @@ func runAPIResources(k *kubectl, args []string) error {
 	format, sortBy := k.stringFlag("output"), k.stringFlag("sort-by")
 	switch {
 	case len(args) > 0:
-		return helpf("api-resources", "unexpected arguments: %v", args)
+		return usageErrorWithHelpf("api-resources", "unexpected arguments: %v", args)
 	case sortBy != "" && sortBy != "name" && sortBy != "kind":
-		return usagef("--sort-by accepts only name or kind")
+		return usageErrorf("--sort-by accepts only name or kind")
 	case format != "" && format != "wide" && format != "name":
-		return usagef("--output %v is not available", format)
+		return usageErrorf("--output %v is not available", format)
 	}
-	c, err := k.catalog()
+	c, err := k.discoveryCatalog()
 	if err != nil {
 		return err
 	}
-	all := slices.DeleteFunc(preferredResources(c), func(s servedResource) bool { return !k.wantsResource(&s) })
+	all := slices.DeleteFunc(preferredResources(c), func(s servedResource) bool { return !k.matchesAPIResourceFlags(&s) })
 	switch sortBy {
 	case "name":
 		slices.SortStableFunc(all, func(a, b servedResource) int { return strings.Compare(a.Name, b.Name) })
@@ -138,23 +138,23 @@ func runAPIResources(k *kubectl, args []string) error {
 	return k.incompleteDiscoveryError(c)
 }
 
-func (k *kubectl) wantsResource(s *servedResource) bool {
+func (k *kubectl) matchesAPIResourceFlags(s *servedResource) bool {
 	verbs, _ := k.flags.GetStringSlice("verbs")           // cannot fail: the command defines this flag
 	categories, _ := k.flags.GetStringSlice("categories") // cannot fail: the command defines this flag
 	lacks := func(wanted, have []string) bool {
 		return slices.ContainsFunc(wanted, func(w string) bool { return !slices.Contains(have, w) })
 	}
-	return (!k.flags.Changed("api-group") || s.gv.Group == k.stringFlag("api-group")) &&
+	return (!k.flags.Changed("api-group") || s.groupVersion.Group == k.stringFlag("api-group")) &&
 		(!k.flags.Changed("namespaced") || s.Namespaced == k.boolFlag("namespaced")) &&
 		!lacks(verbs, s.Verbs) && !lacks(categories, s.Categories)
 }
 
 func printResource(w io.Writer, s *servedResource, format string) {
 	if format == "name" {
-		fmt.Fprintln(w, strings.TrimSuffix(s.Name+"."+s.gv.Group, "."))
+		fmt.Fprintln(w, strings.TrimSuffix(s.Name+"."+s.groupVersion.Group, "."))
 		return
 	}
-	fmt.Fprintf(w, "%s\t%s\t%s\t%v\t%s", s.Name, strings.Join(s.ShortNames, ","), s.gv, s.Namespaced, s.Kind)
+	fmt.Fprintf(w, "%s\t%s\t%s\t%v\t%s", s.Name, strings.Join(s.ShortNames, ","), s.groupVersion, s.Namespaced, s.Kind)
 	if format == "wide" {
 		fmt.Fprintf(w, "\t%s\t%s", strings.Join(s.Verbs, ","), strings.Join(s.Categories, ","))
 	}
@@ -163,9 +163,9 @@ func printResource(w io.Writer, s *servedResource, format string) {
 
 func runAPIVersions(k *kubectl, args []string) error {
 	if len(args) > 0 {
-		return helpf("api-versions", "unexpected arguments: %v", args)
+		return usageErrorWithHelpf("api-versions", "unexpected arguments: %v", args)
 	}
-	c, err := k.catalog()
+	c, err := k.discoveryCatalog()
 	if err != nil {
 		return err
 	}

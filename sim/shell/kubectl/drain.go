@@ -24,14 +24,14 @@ import (
 type drainer struct {
 	*kubectl
 	*api.Release
-	dry              dryRun
-	deleteLocalData  bool
-	podSelector      labels.Selector
-	grace            *int64        // the grace period in seconds; nil means each pod's default
-	timeout          time.Duration // the value of --timeout; 0 means none
-	skipAfter        time.Duration // the value of --skip-wait-for-delete-timeout; 0 means never skip
-	lastPodOperation *string       // "evicted" or "deleted", whichever was last printed for a pod; initially ""
-	missingFlags     []string      // the flags whose absence made drain refuse a pod
+	dryRunMode         dryRun
+	deleteLocalData    bool
+	podSelector        labels.Selector
+	gracePeriodSeconds *int64        // the grace period in seconds; nil means each pod's default
+	timeout            time.Duration // the value of --timeout; 0 means none
+	skipWaitTimeout    time.Duration // the value of --skip-wait-for-delete-timeout; 0 means never skip
+	lastPodOperation   *string       // "evicted" or "deleted", whichever was last printed for a pod; initially ""
+	missingFlags       []string      // the flags whose absence made drain refuse a pod
 }
 
 func runDrain(k *kubectl, args []string) error {
@@ -39,7 +39,7 @@ func runDrain(k *kubectl, args []string) error {
 		lastPodOperation: new(string)}
 	d.readFlags()
 	var err error
-	if d.dry, err = k.cordonOptions("drain", args); err != nil {
+	if d.dryRunMode, err = k.cordonOptions("drain", args); err != nil {
 		return err
 	}
 	if d.podSelector, err = labels.Parse(k.stringFlag("pod-selector")); err != nil {
@@ -50,17 +50,17 @@ func runDrain(k *kubectl, args []string) error {
 		return err
 	}
 	if !k.proc.Kernel().Broken("cordon before drain") {
-		k.cordon("cordon", nodes, d.dry)
+		k.cordon("cordon", nodes, d.dryRunMode)
 	}
 	err = d.drain(nodes)
 	if len(d.missingFlags) > 0 {
-		k.advice = d.flagAdvice()
+		k.advice = d.missingFlagAdvice()
 	}
 	return err
 }
 
-// flagAdvice returns the command with the missing flags added, and explains their consequences.
-func (d *drainer) flagAdvice() program.Advice {
+// missingFlagAdvice returns the command with the missing flags added, and explains their consequences.
+func (d *drainer) missingFlagAdvice() program.Advice {
 	var effects []string
 	for _, flag := range d.missingFlags {
 		switch flag {
@@ -84,11 +84,11 @@ func (d *drainer) readFlags() {
 	grace, _ := d.flags.GetInt("grace-period") // cannot fail: the command defines this flag
 	if grace >= 0 && !d.proc.Kernel().Broken("grace period of a drain") {
 		seconds := int64(grace)
-		d.grace = &seconds
+		d.gracePeriodSeconds = &seconds
 	}
 	d.timeout, _ = d.flags.GetDuration("timeout")             // cannot fail: the command defines this flag
 	skip, _ := d.flags.GetInt("skip-wait-for-delete-timeout") // cannot fail: the command defines this flag
-	d.skipAfter = time.Duration(max(skip, 0)) * time.Second
+	d.skipWaitTimeout = time.Duration(max(skip, 0)) * time.Second
 }
 
 // drain drains the nodes one at a time.
@@ -103,7 +103,7 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 			if d.Minor <= 22 && *d.lastPodOperation != "" {
 				done = *d.lastPodOperation
 			}
-			d.Printf("node/%s %s%s\n", node.Name, done, d.dry.suffix())
+			d.Printf("node/%s %s%s\n", node.Name, done, d.dryRunMode.messageSuffix())
 			continue
 		}
 		if !d.DrainContinuesOnError {
@@ -148,7 +148,7 @@ func (d *drainer) printPendingNodes(names []string) {
 
 // drainNode removes the pods of a node. If any pod is refused, it removes none (deleteOrEvictPodsSimple).
 func (d *drainer) drainNode(node string) error {
-	if d.dry == dryClient && d.Minor < firstDryRunStrategy {
+	if d.dryRunMode == dryRunClient && d.Minor < firstMinorWithDryRunModes {
 		return nil
 	}
 	found, err := d.classifyPods(node)
@@ -163,7 +163,7 @@ func (d *drainer) drainNode(node string) error {
 		d.Failf(0, "%s: %s", prefix, warnings)
 	}
 	pods := found.podsToRemove()
-	if d.dry == dryClient {
+	if d.dryRunMode == dryRunClient {
 		for _, pod := range pods {
 			d.Printf("evicting pod %s/%s (dry run)\n", pod.Namespace, pod.Name)
 		}
@@ -198,13 +198,13 @@ func (d *drainer) printPendingPods(node string, err error) {
 }
 
 // classifyPods lists the pods of a node with the filters' verdict on each. It returns an error if any pod is refused.
-func (d *drainer) classifyPods(node string) (podVerdicts, error) {
-	resp, err := d.do(&api.Request{Verb: api.List, Resource: api.Pods, LabelSelector: d.podSelector,
+func (d *drainer) classifyPods(node string) (podDrainVerdicts, error) {
+	resp, err := d.sendRequest(&api.Request{Verb: api.List, Resource: api.Pods, LabelSelector: d.podSelector,
 		FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node)})
 	if err != nil {
 		return nil, err
 	}
-	var found podVerdicts
+	var found podDrainVerdicts
 	for _, item := range resp.Items {
 		found = append(found, d.applyFilters(item.(*corev1.Pod)))
 	}

@@ -12,8 +12,8 @@ import (
 
 // Models which pods kubectl drain removes (pkg/drain/filters.go, v0.36, with the messages of releases since v1.11).
 
-// podVerdict is the drain filters' decision about one pod.
-type podVerdict struct {
+// podDrainVerdict is the drain filters' decision about one pod.
+type podDrainVerdict struct {
 	pod      *corev1.Pod
 	name     string // the pod's name as shown in messages
 	remove   bool
@@ -21,14 +21,14 @@ type podVerdict struct {
 	warnings []string
 }
 
-func (j *podVerdict) refuse(why string) { j.remove, j.refusal = false, why }
+func (j *podDrainVerdict) refuse(why string) { j.remove, j.refusal = false, why }
 
-func (j *podVerdict) warn(text string) { j.warnings = append(j.warnings, text) }
+func (j *podDrainVerdict) warn(text string) { j.warnings = append(j.warnings, text) }
 
-type podVerdicts []podVerdict
+type podDrainVerdicts []podDrainVerdict
 
 // podsToRemove returns the pods that are to be evicted or deleted.
-func (list podVerdicts) podsToRemove() []*corev1.Pod {
+func (list podDrainVerdicts) podsToRemove() []*corev1.Pod {
 	var pods []*corev1.Pod
 	for _, j := range list {
 		if j.remove {
@@ -38,8 +38,8 @@ func (list podVerdicts) podsToRemove() []*corev1.Pod {
 	return pods
 }
 
-func (list podVerdicts) refusals() []string {
-	return list.groupByMessage(func(j *podVerdict) []string {
+func (list podDrainVerdicts) refusals() []string {
+	return list.groupByMessage(func(j *podDrainVerdict) []string {
 		if j.refusal == "" {
 			return nil
 		}
@@ -47,13 +47,13 @@ func (list podVerdicts) refusals() []string {
 	})
 }
 
-func (list podVerdicts) warnings() []string {
-	return list.groupByMessage(func(j *podVerdict) []string { return j.warnings })
+func (list podDrainVerdicts) warnings() []string {
+	return list.groupByMessage(func(j *podDrainVerdict) []string { return j.warnings })
 }
 
 // groupByMessage groups pods by message, formatted as "TEXT: POD, POD". The real kubectl prints the messages in random
 // map order.
-func (list podVerdicts) groupByMessage(messagesOf func(*podVerdict) []string) []string {
+func (list podDrainVerdicts) groupByMessage(messagesOf func(*podDrainVerdict) []string) []string {
 	var texts []string
 	pods := map[string][]string{}
 	for i := range list {
@@ -72,12 +72,12 @@ func (list podVerdicts) groupByMessage(messagesOf func(*podVerdict) []string) []
 
 // applyFilters runs the drain filters in order until one keeps the pod. Since v1.14, only the last filter's warning is
 // retained.
-func (d *drainer) applyFilters(pod *corev1.Pod) podVerdict {
-	j := podVerdict{pod: pod, name: pod.Namespace + "/" + pod.Name, remove: true}
+func (d *drainer) applyFilters(pod *corev1.Pod) podDrainVerdict {
+	j := podDrainVerdict{pod: pod, name: pod.Namespace + "/" + pod.Name, remove: true}
 	if d.Minor < 14 {
 		j.name = pod.Name
 	}
-	filters := [...]func(*corev1.Pod, *podVerdict){d.skipDeletedFilter, d.daemonSetFilter, mirrorPodFilter, d.localStorageFilter, d.unreplicatedFilter}
+	filters := [...]func(*corev1.Pod, *podDrainVerdict){d.skipDeletedFilter, d.daemonSetFilter, mirrorPodFilter, d.localStorageFilter, d.unreplicatedFilter}
 	for _, filter := range filters {
 		if d.Minor >= 14 {
 			j.warnings = nil
@@ -89,12 +89,12 @@ func (d *drainer) applyFilters(pod *corev1.Pod) podVerdict {
 	}
 	if j.refusal != "" {
 		// kubectl names only one missing flag per pod, but the advice needs all of them.
-		d.unreplicatedFilter(pod, &podVerdict{})
+		d.unreplicatedFilter(pod, &podDrainVerdict{})
 	}
 	return j
 }
 
-func (d *drainer) skipDeletedFilter(pod *corev1.Pod, j *podVerdict) {
+func (d *drainer) skipDeletedFilter(pod *corev1.Pod, j *podDrainVerdict) {
 	if d.shouldSkip(pod) {
 		j.remove = false
 	}
@@ -102,59 +102,59 @@ func (d *drainer) skipDeletedFilter(pod *corev1.Pod, j *podVerdict) {
 
 // shouldSkip reports whether a pod has been terminating for longer than --skip-wait-for-delete-timeout.
 func (d *drainer) shouldSkip(pod *corev1.Pod) bool {
-	if d.skipAfter == 0 || pod.DeletionTimestamp == nil {
+	if d.skipWaitTimeout == 0 || pod.DeletionTimestamp == nil {
 		return false
 	}
 	since := d.Env.Machine.Clock().Now().Sub(pod.DeletionTimestamp.Time)
-	return since.Truncate(1e9) > d.skipAfter // kubectl compares whole seconds
+	return since.Truncate(1e9) > d.skipWaitTimeout // kubectl compares whole seconds
 }
 
-func (d *drainer) daemonSetFilter(pod *corev1.Pod, j *podVerdict) {
+func (d *drainer) daemonSetFilter(pod *corev1.Pod, j *podDrainVerdict) {
 	owner := metav1.GetControllerOf(pod)
 	if owner == nil || owner.Kind != "DaemonSet" || d.Minor >= 24 && owner.APIVersion != "apps/v1" || isPodFinished(pod) {
 		return
 	}
-	_, err := d.do(&api.Request{Verb: api.Get, Resource: api.DaemonSets, Namespace: pod.Namespace, Name: owner.Name})
+	_, err := d.sendRequest(&api.Request{Verb: api.Get, Resource: api.DaemonSets, Namespace: pod.Namespace, Name: owner.Name})
 	switch {
 	case api.IsNotFound(err) && d.boolFlag("force"):
 		j.warn(err.Error())
 	case err != nil:
 		j.refuse(err.Error())
 	case !d.boolFlag("ignore-daemonsets"):
-		d.refuseWithout("--ignore-daemonsets", j, d.adaptCapitalization("DaemonSet-managed Pods"), "ignore")
+		d.refuseForMissingFlag("--ignore-daemonsets", j, d.useLegacyCapitalization("DaemonSet-managed Pods"), "ignore")
 	default:
 		j.remove = false
-		j.warn(d.adaptCapitalization("ignoring DaemonSet-managed Pods"))
+		j.warn(d.useLegacyCapitalization("ignoring DaemonSet-managed Pods"))
 	}
 }
 
-func mirrorPodFilter(pod *corev1.Pod, j *podVerdict) {
+func mirrorPodFilter(pod *corev1.Pod, j *podDrainVerdict) {
 	if _, found := pod.Annotations[corev1.MirrorPodAnnotationKey]; found {
 		j.remove = false
 	}
 }
 
-func (d *drainer) localStorageFilter(pod *corev1.Pod, j *podVerdict) {
+func (d *drainer) localStorageFilter(pod *corev1.Pod, j *podDrainVerdict) {
 	local := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil })
 	switch {
 	case !local || isPodFinished(pod):
 	case d.deleteLocalData:
-		j.warn(d.adaptCapitalization("deleting Pods with local storage"))
+		j.warn(d.useLegacyCapitalization("deleting Pods with local storage"))
 	case d.DeleteEmptyDirData:
-		d.refuseWithout("--delete-emptydir-data", j, "Pods with local storage", "override")
+		d.refuseForMissingFlag("--delete-emptydir-data", j, "Pods with local storage", "override")
 	default:
-		d.refuseWithout("--delete-local-data", j, d.adaptCapitalization("Pods with local storage"), "override")
+		d.refuseForMissingFlag("--delete-local-data", j, d.useLegacyCapitalization("Pods with local storage"), "override")
 	}
 }
 
-func (d *drainer) unreplicatedFilter(pod *corev1.Pod, j *podVerdict) {
+func (d *drainer) unreplicatedFilter(pod *corev1.Pod, j *podDrainVerdict) {
 	if metav1.GetControllerOf(pod) != nil || isPodFinished(pod) || d.proc.Kernel().Broken("drain refusal") {
 		return
 	}
 	if d.boolFlag("force") {
 		text := "deleting Pods that declare no controller"
 		if d.Minor < 24 {
-			text = d.adaptCapitalization("deleting Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
+			text = d.useLegacyCapitalization("deleting Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
 		}
 		j.warn(text)
 		return
@@ -168,22 +168,22 @@ func (d *drainer) unreplicatedFilter(pod *corev1.Pod, j *podVerdict) {
 	case d.Minor >= 24:
 		text = "Pods declare no controller"
 	default:
-		text = d.adaptCapitalization("Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
+		text = d.useLegacyCapitalization("Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
 	}
-	d.refuseWithout("--force", j, text, "override")
+	d.refuseForMissingFlag("--force", j, text, "override")
 }
 
-// refuseWithout refuses a pod because a flag is missing, and records the flag for the advice.
-func (d *drainer) refuseWithout(flag string, j *podVerdict, pods, verb string) {
+// refuseForMissingFlag refuses a pod because a flag is missing, and records the flag for the advice.
+func (d *drainer) refuseForMissingFlag(flag string, j *podDrainVerdict, pods, verb string) {
 	j.refuse(pods + " (use " + flag + " to " + verb + ")")
 	if !slices.Contains(d.missingFlags, flag) {
 		d.missingFlags = append(d.missingFlags, flag)
 	}
 }
 
-// adaptCapitalization rewrites a message with the capitalization that kubectl used up to v1.13, if this release is that
+// useLegacyCapitalization rewrites a message with the capitalization that kubectl used up to v1.13, if this release is that
 // old.
-func (d *drainer) adaptCapitalization(text string) string {
+func (d *drainer) useLegacyCapitalization(text string) string {
 	if d.Minor >= 14 {
 		return text
 	}

@@ -11,49 +11,49 @@ import (
 type dryRun int
 
 const (
-	dryNone   dryRun = iota
-	dryClient        // no mutating request is sent
-	dryServer        // the server processes the request but does not persist the result
+	dryRunNone   dryRun = iota
+	dryRunClient        // no mutating request is sent
+	dryRunServer        // the server processes the request but does not persist the result
 )
 
-// dryUnset is the value that --dry-run takes when it is given without one.
-const dryUnset = "unchanged"
+// dryRunBareFlagValue is the value that --dry-run takes when it is given without one.
+const dryRunBareFlagValue = "unchanged"
 
-// firstDryRunStrategy is the first minor release in which --dry-run takes client, server or none (see kubectl v0.17 and
+// firstMinorWithDryRunModes is the first minor release in which --dry-run takes client, server or none (see kubectl v0.17 and
 // v0.18).
-const firstDryRunStrategy = 18
+const firstMinorWithDryRunModes = 18
 
 // dryRun parses the --dry-run flag.
 func (k *kubectl) dryRun() (dryRun, error) {
 	value := k.stringFlag("dry-run")
 	yes, err := strconv.ParseBool(value)
-	old := k.clientMinor() < firstDryRunStrategy
+	old := k.clientMinor() < firstMinorWithDryRunModes
 	switch {
 	case value == "none" && !k.flags.Changed("dry-run"), err == nil && !yes && old:
-		return dryNone, nil
-	case old && (err == nil || value == dryUnset):
-		return dryClient, nil
+		return dryRunNone, nil
+	case old && (err == nil || value == dryRunBareFlagValue):
+		return dryRunClient, nil
 	case old:
-		return dryNone, usagef("invalid argument %q for \"--dry-run\" flag: %v", value, err)
-	case value == dryUnset:
+		return dryRunNone, usageErrorf("invalid argument %q for \"--dry-run\" flag: %v", value, err)
+	case value == dryRunBareFlagValue:
 		k.warnLog(719, "--dry-run is deprecated and can be replaced with --dry-run=client.")
-		return dryClient, nil
+		return dryRunClient, nil
 	case err == nil && yes:
 		k.warnLog(733, "--dry-run="+value+" is deprecated (boolean value) and can be replaced with --dry-run=client.")
-		return dryClient, nil
+		return dryRunClient, nil
 	case err == nil:
 		k.warnLog(736, "--dry-run="+value+" is deprecated (boolean value) and can be replaced with --dry-run=none.")
-		return dryNone, nil
+		return dryRunNone, nil
 	}
 	switch value {
 	case "client":
-		return dryClient, nil
+		return dryRunClient, nil
 	case "server":
-		return dryServer, nil
+		return dryRunServer, nil
 	case "none":
-		return dryNone, nil
+		return dryRunNone, nil
 	}
-	return dryNone, usagef("Invalid dry-run value (%v). Must be \"none\", \"server\", or \"client\".", value)
+	return dryRunNone, usageErrorf("Invalid dry-run value (%v). Must be \"none\", \"server\", or \"client\".", value)
 }
 
 // warnLog logs a warning in klog format, attributed to the given line of helpers.go.
@@ -61,12 +61,12 @@ func (k *kubectl) warnLog(line int, message string) {
 	k.klog("W", fmt.Sprintf("helpers.go:%d", line), message)
 }
 
-// suffix returns the text that is appended to result messages in this dry-run mode.
-func (d dryRun) suffix() string {
+// messageSuffix returns the text that is appended to result messages in this dry-run mode.
+func (d dryRun) messageSuffix() string {
 	switch d {
-	case dryClient:
+	case dryRunClient:
 		return " (dry run)"
-	case dryServer:
+	case dryRunServer:
 		return " (server dry run)"
 	}
 	return ""

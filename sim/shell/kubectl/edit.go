@@ -21,7 +21,7 @@ const editHeader = `# Please edit the object below. Lines beginning with a '#' w
 `
 
 func runEdit(k *kubectl, args []string) error {
-	found, err := k.readAll(args, true)
+	found, err := k.fetchSelectedObjects(args, true)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func runEdit(k *kubectl, args []string) error {
 	}
 	objects := make([]api.Object, len(found))
 	for i, at := range found { // the editor does not show managedFields
-		at.object = api.Copy(at.object)
+		at.object = api.ShallowCopy(at.object)
 		at.object.SetManagedFields(nil)
 		objects[i] = at.object
 	}
@@ -62,7 +62,7 @@ func (k *kubectl) editObjects(header string, shown map[string]any, save func(tex
 		k.Failf(0, "Edit cancelled, saved file was empty.")
 	default:
 		if err := save(string(text)); err != nil {
-			k.Failf(1, "%s\nA copy of your changes has been stored to %q", strings.TrimSuffix(finalMessage(err), "\n"), file)
+			k.Failf(1, "%s\nA copy of your changes has been stored to %q", strings.TrimSuffix(fatalErrorMessage(err), "\n"), file)
 			return errors.New("Edit cancelled, no valid changes were saved.")
 		}
 	}
@@ -115,7 +115,7 @@ func (k *kubectl) saveEdited(found []*resourceInfo, text string) error {
 		case at == nil:
 			return errors.New("At least one of apiVersion, kind and name was changed")
 		}
-		k.recordIn(d)
+		k.recordChangeCauseInDocument(d)
 		current := mustMarshal(k.toUnstructured(at.object).Object)
 		patch, kind, err := threeWayPatch(at.resource, current, mustMarshal(d.raw), current)
 		if err != nil {
@@ -124,11 +124,11 @@ func (k *kubectl) saveEdited(found []*resourceInfo, text string) error {
 		if string(patch) == "{}" {
 			continue
 		}
-		sent, err := k.patch(at, kind, patch, dryNone)
+		sent, err := k.patch(at, kind, patch, dryRunNone)
 		if err != nil {
 			return err
 		}
-		if err := k.printResult(sent, "edited", dryNone); err != nil {
+		if err := k.printResult(sent, "edited", dryRunNone); err != nil {
 			return err
 		}
 	}

@@ -17,8 +17,8 @@ import (
 // Models the error messages of kubectl (pkg/cmd/util/helpers.go, v0.36). Leaves out: errors about the contents of a
 // kubeconfig.
 
-// errSilent makes kubectl exit with status 1 without printing anything further (cmdutil.ErrExit).
-var errSilent = errors.New("exit")
+// errSilentExit makes kubectl exit with status 1 without printing anything further (cmdutil.ErrExit).
+var errSilentExit = errors.New("exit")
 
 // exitError makes kubectl exit with a specific status and message.
 type exitError struct {
@@ -28,11 +28,11 @@ type exitError struct {
 
 func (e *exitError) Error() string { return e.message }
 
-// usagef returns an error that is printed with the prefix "error: ".
-func usagef(format string, args ...any) error { return fmt.Errorf(format, args...) }
+// usageErrorf returns an error that is printed with the prefix "error: ".
+func usageErrorf(format string, args ...any) error { return fmt.Errorf(format, args...) }
 
-// helpf returns a usage error that refers to the help of command, such as "drain" or "create service clusterip".
-func helpf(command, format string, args ...any) error {
+// usageErrorWithHelpf returns a usage error that refers to the help of command, such as "drain" or "create service clusterip".
+func usageErrorWithHelpf(command, format string, args ...any) error {
 	return fmt.Errorf("%s\nSee 'kubectl %s -h' for help and examples", fmt.Sprintf(format, args...), command)
 }
 
@@ -49,7 +49,7 @@ func (e *connectionError) Unwrap() error { return e.err }
 func (k *kubectl) reportError(err error) int {
 	var exit *exitError
 	switch {
-	case err == errSilent:
+	case err == errSilentExit:
 		return 1
 	case errors.As(err, &exit):
 		if exit.message != "" {
@@ -57,23 +57,23 @@ func (k *kubectl) reportError(err error) int {
 		}
 		return exit.status
 	}
-	return k.Failf(1, "%s", strings.TrimSuffix(finalMessage(err), "\n"))
+	return k.Failf(1, "%s", strings.TrimSuffix(fatalErrorMessage(err), "\n"))
 }
 
-// finalMessage formats a fatal error as kubectl prints it.
-func finalMessage(err error) string {
+// fatalErrorMessage formats a fatal error as kubectl prints it.
+func fatalErrorMessage(err error) string {
 	aggregate, several := err.(utilerrors.Aggregate)
 	if several && len(aggregate.Errors()) == 1 {
 		err = aggregate.Errors()[0]
 		aggregate, several = err.(utilerrors.Aggregate)
 	}
 	if status, ok := err.(*apierrors.StatusError); ok && status.ErrStatus.Reason == metav1.StatusReasonInvalid {
-		return invalidMessage(&status.ErrStatus)
+		return invalidStatusMessage(&status.ErrStatus)
 	}
 	if several {
 		return multipleErrorsMessage(aggregate.Errors())
 	}
-	if text, known := standardMessage(err); known {
+	if text, known := standardErrorMessage(err); known {
 		return text
 	}
 	if text := err.Error(); strings.HasPrefix(text, "error: ") {
@@ -86,22 +86,22 @@ func finalMessage(err error) string {
 func multipleErrorsMessage(list []error) string {
 	var lines []string
 	for _, err := range list {
-		lines = append(lines, messageOf(err))
+		lines = append(lines, messageForError(err))
 	}
 	return strings.Join(lines, "\n")
 }
 
-// messageOf formats one error of an aggregate (messageForError).
-func messageOf(err error) string {
-	if text, known := standardMessage(err); known {
+// messageForError formats one error of an aggregate (messageForError).
+func messageForError(err error) string {
+	if text, known := standardErrorMessage(err); known {
 		return text
 	}
 	return err.Error()
 }
 
-// standardMessage formats API status errors and connection errors (StandardErrorMessage). known is false for any other
+// standardErrorMessage formats API status errors and connection errors (StandardErrorMessage). known is false for any other
 // error.
-func standardMessage(err error) (text string, known bool) {
+func standardErrorMessage(err error) (text string, known bool) {
 	switch err := err.(type) {
 	case *apierrors.StatusError:
 		switch reason := err.ErrStatus.Reason; reason {
@@ -131,8 +131,8 @@ func standardMessage(err error) (text string, known bool) {
 	return "", false
 }
 
-// invalidMessage formats an Invalid status with its validation errors.
-func invalidMessage(s *metav1.Status) string {
+// invalidStatusMessage formats an Invalid status with its validation errors.
+func invalidStatusMessage(s *metav1.Status) string {
 	if s.Details == nil {
 		if s.Message == "" {
 			return "The request is invalid"

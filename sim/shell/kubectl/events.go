@@ -24,21 +24,21 @@ func runEvents(k *kubectl, _ []string) error {
 	types, _ := k.flags.GetStringSlice("types") // cannot fail: the command defines this flag
 	for _, t := range types {
 		if !strings.EqualFold(t, corev1.EventTypeNormal) && !strings.EqualFold(t, corev1.EventTypeWarning) {
-			return usagef("valid --types are Normal or Warning")
+			return usageErrorf("valid --types are Normal or Warning")
 		}
 	}
 	wanted := func(e *corev1.Event) bool {
 		return len(types) == 0 || slices.ContainsFunc(types, func(t string) bool { return strings.EqualFold(t, e.Type) })
 	}
-	about, err := k.eventsFor(k.stringFlag("for"))
+	about, err := k.eventSelectorFor(k.stringFlag("for"))
 	if err != nil {
 		return err
 	}
-	r := &api.Request{Verb: api.List, Resource: api.Events, Namespace: k.scopeOf(api.Events), FieldSelector: about}
+	r := &api.Request{Verb: api.List, Resource: api.Events, Namespace: k.namespaceToList(api.Events), FieldSelector: about}
 	if k.boolFlag("watch") {
 		return k.watchEvents(r, wanted)
 	}
-	resp, err := k.do(r)
+	resp, err := k.sendRequest(r)
 	if err != nil {
 		return k.enhanceListError(err, api.Events)
 	}
@@ -56,9 +56,9 @@ func runEvents(k *kubectl, _ []string) error {
 		}
 		return nil
 	}
-	slices.SortStableFunc(found, func(a, b api.Object) int { return LastSeen(a).Compare(LastSeen(b)) })
+	slices.SortStableFunc(found, func(a, b api.Object) int { return EventLastSeen(a).Compare(EventLastSeen(b)) })
 	if k.stringFlag("output") != "" {
-		printer, err := k.format().Printer()
+		printer, err := k.outputFormat().Printer()
 		if err != nil {
 			return err
 		}
@@ -73,29 +73,29 @@ func runEvents(k *kubectl, _ []string) error {
 	return nil
 }
 
-// eventsFor returns a field selector for the events of TYPE/NAME, or nil if object is "".
-func (k *kubectl) eventsFor(object string) (fields.Selector, error) {
+// eventSelectorFor returns a field selector for the events of TYPE/NAME, or nil if object is "".
+func (k *kubectl) eventSelectorFor(object string) (fields.Selector, error) {
 	if object == "" {
 		return nil, nil
 	}
 	kind, name, named := strings.Cut(object, "/")
 	if !named {
-		return nil, usagef("--for must be in resource/name form")
+		return nil, usageErrorf("--for must be in resource/name form")
 	}
 	if strings.Contains(name, "/") {
-		return nil, usagef("arguments in resource/name form may not have more than one slash")
+		return nil, usageErrorf("arguments in resource/name form may not have more than one slash")
 	}
 	res, err := k.resourceOf(kind)
 	if err != nil {
 		return nil, err
 	}
-	gvk := schema.FromAPIVersionAndKind(k.serverRelease().DisplayVersion(res), res.GVK.Kind)
+	gvk := schema.FromAPIVersionAndKind(k.serverRelease().DisplayAPIVersion(res), res.GVK.Kind)
 	return fields.Set{"involvedObject.kind": gvk.Kind, "involvedObject.apiVersion": gvk.GroupVersion().String(),
 		"involvedObject.name": name}.AsSelector(), nil
 }
 
-// LastSeen returns when an event was last seen.
-func LastSeen(obj api.Object) time.Time {
+// EventLastSeen returns when an event was last seen.
+func EventLastSeen(obj api.Object) time.Time {
 	switch e := obj.(*corev1.Event); {
 	case e.Series != nil:
 		return e.Series.LastObservedTime.Time
@@ -149,7 +149,7 @@ func (k *kubectl) watchEvents(r *api.Request, wanted func(*corev1.Event) bool) e
 	r.Verb = api.Watch
 	cancel := k.client.Watch(r, func(e api.WatchEvent) { events.Put(&e) }, func(error) { events.Put(nil) })
 	defer cancel()
-	out := &closeDetectingWriter{to: k.Stdout}
+	out := &closeDetectingWriter{out: k.Stdout}
 	w := output.NewTabWriter(out)
 	headed := false
 	for !out.closed {
@@ -168,6 +168,6 @@ func (k *kubectl) watchEvents(r *api.Request, wanted func(*corev1.Event) bool) e
 		k.printEventRow(w, event.Object.(*corev1.Event))
 		w.Flush()
 	}
-	k.status = exitPipe
+	k.exitStatus = exitCodeBrokenPipe
 	return nil
 }

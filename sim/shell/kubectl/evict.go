@@ -26,8 +26,8 @@ const (
 	podPollInterval = time.Second
 )
 
-// withProc returns a copy of the drainer that runs in the simulated goroutine p.
-func (d *drainer) withProc(p *sim.Proc) *drainer {
+// copyForGoroutine returns a copy of the drainer that runs in the simulated goroutine p.
+func (d *drainer) copyForGoroutine(p *sim.Proc) *drainer {
 	there, k := *d, *d.kubectl
 	there.kubectl, k.proc = &k, p
 	return &there
@@ -46,13 +46,13 @@ func (d *drainer) evictPods(pods []*corev1.Pod) error {
 	deadline := d.deadline()
 	results := sim.NewQueue[error](d.proc.Kernel())
 	start := func(pod *corev1.Pod) {
-		d.process.Go("evict "+pod.Name, func(p *sim.Proc) { results.Put(d.withProc(p).evictPod(pod, deadline)) })
+		d.process.Go("evict "+pod.Name, func(p *sim.Proc) { results.Put(d.copyForGoroutine(p).evictPod(pod, deadline)) })
 	}
 	start(pods[len(pods)-1]) // Go's scheduler runs the most recently started goroutine first
 	for _, pod := range pods[:len(pods)-1] {
 		start(pod)
 	}
-	within := sim.Forever
+	within := sim.NoTimeout
 	if d.Minor < 17 { // before v1.17, the timeout was enforced here and not in the goroutines
 		within = deadline.Sub(d.proc.Now())
 	}
@@ -84,7 +84,7 @@ func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 			d.Minor >= 20
 		switch {
 		case err == nil, terminating && pod.DeletionTimestamp != nil:
-			if d.dry == dryServer {
+			if d.dryRunMode == dryRunServer {
 				return nil
 			}
 			return d.waitForEviction(pod, deadline)
@@ -112,7 +112,7 @@ func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 func (d *drainer) printEvicting(pod *corev1.Pod) {
 	switch {
 	case d.Minor >= 18:
-		d.Printf("evicting pod %s/%s%s\n", pod.Namespace, pod.Name, d.dry.suffix())
+		d.Printf("evicting pod %s/%s%s\n", pod.Namespace, pod.Name, d.dryRunMode.messageSuffix())
 	case d.Minor >= 14:
 		d.Printf("evicting pod %q\n", pod.Name)
 	}
@@ -128,14 +128,14 @@ func (d *drainer) podReference(pod *corev1.Pod) string {
 
 func (d *drainer) sendEviction(pod *corev1.Pod) error {
 	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name, Namespace: pod.Namespace},
-		DeleteOptions: &metav1.DeleteOptions{GracePeriodSeconds: d.grace}}
-	_, err := d.do(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: pod.Namespace,
-		Name: pod.Name, Object: eviction, DryRun: d.dry == dryServer})
+		DeleteOptions: &metav1.DeleteOptions{GracePeriodSeconds: d.gracePeriodSeconds}}
+	_, err := d.sendRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: pod.Namespace,
+		Name: pod.Name, Object: eviction, DryRun: d.dryRunMode == dryRunServer})
 	return err
 }
 
 func (d *drainer) getPod(pod *corev1.Pod) (*corev1.Pod, error) {
-	resp, err := d.do(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
+	resp, err := d.sendRequest(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
 	if err != nil {
 		return nil, err
 	}
@@ -157,8 +157,8 @@ func (d *drainer) waitForEviction(pod *corev1.Pod, deadline sim.Time) error {
 // deletePods deletes pods directly, bypassing PodDisruptionBudgets.
 func (d *drainer) deletePods(pods []*corev1.Pod) error {
 	for _, pod := range pods {
-		_, err := d.do(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name,
-			GracePeriodSeconds: d.grace, DryRun: d.dry == dryServer})
+		_, err := d.sendRequest(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name,
+			GracePeriodSeconds: d.gracePeriodSeconds, DryRun: d.dryRunMode == dryRunServer})
 		if err != nil && !apierrors.IsNotFound(err) {
 			return err
 		}
@@ -174,16 +174,16 @@ func (d *drainer) waitForPodsGone(pods []*corev1.Pod, deadline sim.Time, done, f
 			now, err := d.getPod(pod)
 			switch {
 			case api.IsNotFound(err), err == nil && now.UID != pod.UID:
-				d.Printf("pod/%s %s%s\n", pod.Name, done, d.dry.suffix())
+				d.Printf("pod/%s %s%s\n", pod.Name, done, d.dryRunMode.messageSuffix())
 				*d.lastPodOperation = done
 			case err != nil:
 				if d.Minor >= 29 {
-					d.Printf("pod/%s %s%s\n", pod.Name, failed, d.dry.suffix())
+					d.Printf("pod/%s %s%s\n", pod.Name, failed, d.dryRunMode.messageSuffix())
 				}
 				return err
 			case d.shouldSkip(now):
 				d.Printf("pod %q has DeletionTimestamp older than %v seconds, skipping\n", pod.Name,
-					int(d.skipAfter/time.Second))
+					int(d.skipWaitTimeout/time.Second))
 			default:
 				pending = append(pending, pod)
 			}

@@ -19,11 +19,11 @@ func runExec(k *kubectl, args []string) error {
 	command := args[min(len(args), max(dash, 1)):]
 	switch {
 	case len(args) == 0 || dash == 0:
-		return usagef("pod, type/name or --filename must be specified")
+		return usageErrorf("pod, type/name or --filename must be specified")
 	case len(command) == 0:
-		return usagef("you must specify at least one command for the container")
+		return usageErrorf("you must specify at least one command for the container")
 	case dash < 0 && k.clientMinor() >= 31:
-		return usagef("exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead\n" +
+		return usageErrorf("exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead\n" +
 			"See 'kubectl exec -h' for help and examples")
 	case dash < 0 && k.clientMinor() >= 18 && !k.boolFlag("quiet"):
 		again := ""
@@ -39,7 +39,7 @@ func runExec(k *kubectl, args []string) error {
 	}
 	options := url.Values{"command": command}
 	if k.interactive() && len(command) == 1 && isShell(command[0]) {
-		if _, err := k.containerRequest(pod, "exec", container, options); err != nil {
+		if _, err := k.callPodSubresource(pod, "exec", container, options); err != nil {
 			return err
 		}
 		k.enterContainer(pod, container, "")
@@ -54,7 +54,7 @@ func runExec(k *kubectl, args []string) error {
 	}
 	k.Printf("%s", ended.Stdout)
 	fmt.Fprint(k.Stderr, ended.Stderr)
-	k.status = ended.Status
+	k.exitStatus = ended.Status
 	k.printExitCode()
 	return nil
 }
@@ -67,7 +67,7 @@ func (k *kubectl) execTarget(name string) (*corev1.Pod, string, error) {
 	}
 	pod := pods[0]
 	if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
-		return nil, "", usagef("cannot exec into a container in a completed pod; current phase is %s", pod.Status.Phase)
+		return nil, "", usageErrorf("cannot exec into a container in a completed pod; current phase is %s", pod.Status.Phase)
 	}
 	container, err := k.chooseContainer(pod, k.stringFlag("container"))
 	return pod, container, err
@@ -75,7 +75,7 @@ func (k *kubectl) execTarget(name string) (*corev1.Pod, string, error) {
 
 // execInContainer runs a command in a container and waits for it to finish.
 func (k *kubectl) execInContainer(pod *corev1.Pod, container string, options url.Values) (e containerd.ExecResult, err error) {
-	text, err := k.containerRequest(pod, "exec", container, options)
+	text, err := k.callPodSubresource(pod, "exec", container, options)
 	// this error arrives over the exec stream, not as an API status
 	if err != nil && strings.HasPrefix(err.Error(), "Internal error occurred") {
 		err = errors.New(err.Error())
@@ -88,7 +88,7 @@ func (k *kubectl) execInContainer(pod *corev1.Pod, container string, options url
 }
 
 func (k *kubectl) printExitCode() {
-	if k.status != 0 {
-		k.Failf(0, "command terminated with exit code %d", k.status)
+	if k.exitStatus != 0 {
+		k.Failf(0, "command terminated with exit code %d", k.exitStatus)
 	}
 }

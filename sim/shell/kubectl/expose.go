@@ -26,7 +26,7 @@ func runExpose(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = k.visitInfos(found, func(at *resourceInfo) error {
+	_, err = k.visitResourceInfos(found, func(at *resourceInfo) error {
 		switch at.resource {
 		case api.Services, api.Pods, api.Deployments, api.ReplicaSets, api.ReplicationControllers:
 		default:
@@ -40,7 +40,7 @@ func runExpose(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		if dry != dryClient || k.flags.Changed("namespace") {
+		if dry != dryRunClient || k.flags.Changed("namespace") {
 			obj.SetNamespace(k.namespace)
 		}
 		made, err := k.createObject(api.Services, obj, dry)
@@ -67,7 +67,7 @@ func (k *kubectl) applyOverrides(obj api.Object) (api.Object, error) {
 	if k.stringFlag("overrides") == "" {
 		return obj, nil
 	}
-	kind, known := patchKinds()[k.stringFlag("override-type")]
+	kind, known := patchTypesByName()[k.stringFlag("override-type")]
 	if !known {
 		return nil, fmt.Errorf("invalid override type: %v", k.stringFlag("override-type"))
 	}

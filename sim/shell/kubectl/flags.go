@@ -28,32 +28,32 @@ import (
 
 // versionedFlag describes a flag that differs between kubectl releases.
 type versionedFlag struct {
-	verb, name   string // an empty verb means all commands
-	kind         string // the flag's type, if the flag no longer exists in v0.36
-	since, until int    // the range of minor releases that have the flag; until is 0 if it was never removed
-	deprecated   int    // the first minor release that prints the deprecation notice
-	notice       string
+	verb, name             string // an empty verb means all commands
+	valueType              string // the flag's type, if the flag no longer exists in v0.36
+	firstMinor, untilMinor int    // the range of minor releases that have the flag; until is 0 if it was never removed
+	deprecated             int    // the first minor release that prints the deprecation notice
+	deprecationNotice      string
 }
 
-const noEffectNotice = "has no effect and will be removed in the future."
+const noEffectDeprecationNotice = "has no effect and will be removed in the future."
 
 var versionedFlags = [...]versionedFlag{
-	{name: "record", deprecated: 22, notice: "--record will be removed in the future"},
-	{verb: "autoscale", name: "cpu-percent", deprecated: 35, notice: "Use --cpu with percentage or " +
+	{name: "record", deprecated: 22, deprecationNotice: "--record will be removed in the future"},
+	{verb: "autoscale", name: "cpu-percent", deprecated: 35, deprecationNotice: "Use --cpu with percentage or " +
 		"resource quantity format (e.g., '70%' for utilization or '500m' for milliCPU)."},
-	{verb: "autoscale", name: "cpu", since: 35},
-	{verb: "autoscale", name: "memory", since: 35},
-	{verb: "drain", name: "chunk-size", since: 22},
-	{verb: "drain", name: "delete-emptydir-data", since: 20},
-	{verb: "drain", name: "delete-local-data", kind: "bool", until: 30, deprecated: 20,
-		notice: "This option is deprecated and will be deleted. Use --delete-emptydir-data."},
-	{verb: "drain", name: "disable-eviction", since: 18},
-	{verb: "drain", name: "ignore-errors", kind: "bool", since: 21, until: 22},
-	{verb: "drain", name: "skip-wait-for-delete-timeout", since: 18},
-	{verb: "version", name: "short", kind: "bool", until: 27, deprecated: 24,
-		notice: "and will be removed in the future. The --short output will become the default."},
-	{verb: "run", name: "replicas", kind: "int32", until: 20, deprecated: 18, notice: noEffectNotice},
-	{verb: "run", name: "generator", kind: "string", until: 20, deprecated: 18, notice: noEffectNotice},
+	{verb: "autoscale", name: "cpu", firstMinor: 35},
+	{verb: "autoscale", name: "memory", firstMinor: 35},
+	{verb: "drain", name: "chunk-size", firstMinor: 22},
+	{verb: "drain", name: "delete-emptydir-data", firstMinor: 20},
+	{verb: "drain", name: "delete-local-data", valueType: "bool", untilMinor: 30, deprecated: 20,
+		deprecationNotice: "This option is deprecated and will be deleted. Use --delete-emptydir-data."},
+	{verb: "drain", name: "disable-eviction", firstMinor: 18},
+	{verb: "drain", name: "ignore-errors", valueType: "bool", firstMinor: 21, untilMinor: 22},
+	{verb: "drain", name: "skip-wait-for-delete-timeout", firstMinor: 18},
+	{verb: "version", name: "short", valueType: "bool", untilMinor: 27, deprecated: 24,
+		deprecationNotice: "and will be removed in the future. The --short output will become the default."},
+	{verb: "run", name: "replicas", valueType: "int32", untilMinor: 20, deprecated: 18, deprecationNotice: noEffectDeprecationNotice},
+	{verb: "run", name: "generator", valueType: "string", untilMinor: 20, deprecated: 18, deprecationNotice: noEffectDeprecationNotice},
 }
 
 // findVersionedFlag returns the release information of a flag. differs is false if the flag is the same in all
@@ -72,8 +72,8 @@ func findVersionedFlag(verb, flag string) (of versionedFlag, differs bool) {
 func (k *kubectl) addFlags(root *usage.Command) {
 	flags := k.command.Flags()
 	for _, of := range versionedFlags {
-		if of.kind != "" && of.verb == k.verb {
-			flags = append(flags, usage.Flag{Name: of.name, Type: of.kind})
+		if of.valueType != "" && of.verb == k.verb {
+			flags = append(flags, usage.Flag{Name: of.name, Type: of.valueType})
 		}
 	}
 	unmodelled := strings.Fields(unmodeledFlags[k.verb])
@@ -83,10 +83,10 @@ func (k *kubectl) addFlags(root *usage.Command) {
 		case slices.Contains(unmodelled, flag.Name), k.flags.Lookup(flag.Name) != nil:
 		case !differs:
 			addFlag(k.flags, flag)
-		case k.clientMinor() >= of.since && (of.until == 0 || k.clientMinor() <= of.until):
+		case k.clientMinor() >= of.firstMinor && (of.untilMinor == 0 || k.clientMinor() <= of.untilMinor):
 			added := addFlag(k.flags, flag)
 			if k.clientMinor() >= of.deprecated {
-				added.Deprecated = of.notice
+				added.Deprecated = of.deprecationNotice
 			}
 		}
 	}
@@ -158,7 +158,7 @@ func (k *kubectl) connect() error {
 	if err := k.loadIdentity(file, &at); err != nil {
 		return err
 	}
-	as := k.inCluster(&at)
+	as := k.applyInClusterConfig(&at)
 	if admin.IsGradingOnClusterMachine(k.Env) && k.stringFlag("context") == "" {
 		at.namespace = metav1.NamespaceDefault
 	}
@@ -196,11 +196,11 @@ func (k *kubectl) connect() error {
 		return fmt.Errorf("requesting uid, groups or user-extra for %s without impersonating a user", at.user)
 	}
 	if k.boolFlag("insecure-skip-tls-verify") {
-		at.authority = ""
+		at.certificateAuthority = ""
 	}
 	k.server, k.user = at.server, at.user
-	k.client = admin.Of(k.Env).Client(k.process, controlplane.ClientConfig{Server: at.server, User: at.user,
-		Groups: at.groups, Token: at.token, UserAgent: "kubectl/" + k.clientRelease().Version(), Authority: at.authority, As: as,
+	k.client = admin.ClusterOf(k.Env).Client(k.process, controlplane.ClientConfig{Server: at.server, User: at.user,
+		Groups: at.groups, Token: at.token, UserAgent: "kubectl/" + k.clientRelease().Version(), Authority: at.certificateAuthority, As: as,
 		Expires: controlplane.CertificateExpiry(at.certificate)})
 	return nil
 }
@@ -220,7 +220,7 @@ func (k *kubectl) loadIdentity(config *kubeconfig, at *resolvedContext) error {
 		at.certificate = text
 	}
 	if own, err := hardware.ParseCertificate(at.certificate); err == nil {
-		at.user, at.groups = own.Owner()
+		at.user, at.groups = own.NameAndOrganizations()
 	}
 	return nil
 }
@@ -265,14 +265,14 @@ func parseTimeout(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// do sends a request and waits for the response.
-func (k *kubectl) do(r *api.Request) (*api.Response, error) {
+// sendRequest sends a request and waits for the response.
+func (k *kubectl) sendRequest(r *api.Request) (*api.Response, error) {
 	if r.Resource != nil && r.Resource.Namespaced && r.Namespace == "" && r.Verb != api.List {
 		r.Namespace = k.namespace
 	}
 	r.Timeout, r.ManagedFields = k.timeout, k.printsManagedFields()
-	if m := k.versionOf(r.Resource); m != nil && r.Subresource == "" {
-		if err := route.UseVersion(r, m); err != nil {
+	if m := k.requestedVersionOf(r.Resource); m != nil && r.Subresource == "" {
+		if err := route.SetRequestVersion(r, m); err != nil {
 			return nil, err
 		}
 	}
@@ -281,7 +281,7 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 		r = &api.Request{Verb: api.Get, Path: "/version", Timeout: k.timeout}
 	}
 	resp, err := k.client.Do(k.proc, r)
-	k.recordDiscovery(err)
+	k.simulateDiscovery(err)
 	if err == nil && resp.Release != nil {
 		k.setServerRelease(resp.Release)
 	}
@@ -295,7 +295,7 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 	if err == nil {
 		k.warn(resp.Warnings...)
 		if asked.Verb == api.Create {
-			k.warn(admin.Of(k.Env).Registry().Warnings(asked.Object)...)
+			k.warn(admin.ClusterOf(k.Env).Registry().SimulationWarningsFor(asked.Object)...)
 		}
 	}
 	return resp, err

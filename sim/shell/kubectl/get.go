@@ -16,9 +16,9 @@ import (
 
 // Models kubectl get (pkg/cmd/get/get.go, v0.36). Leaves out: kustomizations.
 
-// format returns the output format selected by the flags.
-func (k *kubectl) format() *output.Format {
-	return &output.Format{Name: k.stringFlag("output"), Template: k.stringFlag("template"), Minor: k.clientMinor(),
+// outputFormat returns the output format selected by the flags.
+func (k *kubectl) outputFormat() *output.Format {
+	return &output.Format{Name: k.stringFlag("output"), Template: k.stringFlag("template"), KubectlMinorVersion: k.clientMinor(),
 		AllowMissingKeys: k.boolFlag("allow-missing-template-keys"), ShowManagedFields: k.boolFlag("show-managed-fields"),
 		ReadFile: func(path string) ([]byte, error) {
 			data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(path))
@@ -41,15 +41,15 @@ func (k *kubectl) printsManagedFields() bool {
 // getter is the state of one kubectl get.
 type getter struct {
 	*kubectl
-	format  *output.Format
-	options output.Table
-	sortBy  string
-	single  bool // a single object was requested by name
+	format                *output.Format
+	options               output.Table
+	sortBy                string
+	singleObjectRequested bool // a single object was requested by name
 }
 
 func runGet(k *kubectl, args []string) error {
-	g := &getter{kubectl: k, format: k.format(), sortBy: k.stringFlag("sort-by")}
-	g.format.IsGet, g.format.NoHeaders = true, k.boolFlag("no-headers")
+	g := &getter{kubectl: k, format: k.outputFormat(), sortBy: k.stringFlag("sort-by")}
+	g.format.IsGetCommand, g.format.NoHeaders = true, k.boolFlag("no-headers")
 	labels, _ := k.flags.GetStringSlice("label-columns") // cannot fail: the command defines this flag
 	g.options = output.Table{NoHeaders: k.boolFlag("no-headers"), Wide: g.format.Name == "wide",
 		ShowLabels: k.boolFlag("show-labels"), Labels: labels}
@@ -66,7 +66,7 @@ func runGet(k *kubectl, args []string) error {
 	if k.boolFlag("watch") || k.boolFlag("watch-only") {
 		return g.watch(asked)
 	}
-	g.single = len(asked) == 1 && asked[0].name != ""
+	g.singleObjectRequested = len(asked) == 1 && asked[0].name != ""
 	var found []fetchResult
 	var problems []error
 	if err != nil { // some of the files could not be read
@@ -91,29 +91,29 @@ func runGet(k *kubectl, args []string) error {
 func (g *getter) validate(args []string) error {
 	switch {
 	case g.stringFlag("raw") != "" && len(args) > 0:
-		return usagef("arguments may not be passed when --raw is specified")
+		return usageErrorf("arguments may not be passed when --raw is specified")
 	case g.stringFlag("raw") != "" && (g.boolFlag("watch") || g.boolFlag("watch-only") || g.stringFlag("selector") != ""):
-		return usagef("--raw may not be specified with other flags that filter the server request or alter the output")
+		return usageErrorf("--raw may not be specified with other flags that filter the server request or alter the output")
 	case g.stringFlag("raw") != "":
 		return nil
 	case len(args) == 0 && g.flags.Lookup("filename").Value.String() == "[]":
-		g.Failf(1, "You must specify the type of resource to get. %s\n", suggestResources)
-		return helpf("get", "Required resource not specified.\nUse \"kubectl explain <resource>\" for a "+
+		g.Failf(1, "You must specify the type of resource to get. %s\n", apiResourcesHint)
+		return usageErrorWithHelpf("get", "Required resource not specified.\nUse \"kubectl explain <resource>\" for a "+
 			"detailed description of that resource (e.g. kubectl explain pods).")
 	case g.boolFlag("show-labels") && !g.format.IsTable():
-		return usagef("--show-labels option cannot be used with %s printer", g.format.Name)
+		return usageErrorf("--show-labels option cannot be used with %s printer", g.format.Name)
 	case g.boolFlag("output-watch-events") && !g.boolFlag("watch") && !g.boolFlag("watch-only"):
-		return usagef("--output-watch-events option can only be used with --watch or --watch-only")
+		return usageErrorf("--output-watch-events option can only be used with --watch or --watch-only")
 	}
 	return nil
 }
 
-const suggestResources = "Use \"kubectl api-resources\" for a complete list of supported resources."
+const apiResourcesHint = "Use \"kubectl api-resources\" for a complete list of supported resources."
 
 // requestedTargets returns the targets named by the arguments or files (cli-runtime pkg/resource/builder.go).
 func (k *kubectl) requestedTargets(args []string) ([]resourceTarget, error) {
 	if k.flags.Lookup("filename").Value.String() != "[]" {
-		documents, problems := k.documents()
+		documents, problems := k.readManifestDocuments()
 		var list []resourceTarget
 		for i := range documents {
 			k.defaultNamespace(&documents[i])
@@ -129,9 +129,9 @@ func (k *kubectl) requestedTargets(args []string) ([]resourceTarget, error) {
 	filtered := k.stringFlag("selector") != "" || k.flags.Lookup("field-selector") != nil && k.stringFlag("field-selector") != ""
 	switch named := len(list) > 0 && list[0].name != ""; {
 	case named && filtered:
-		return nil, usagef("name cannot be provided when a selector is specified")
+		return nil, usageErrorf("name cannot be provided when a selector is specified")
 	case named && k.boolFlag("all-namespaces"):
-		return nil, usagef("a resource cannot be retrieved by name across all namespaces")
+		return nil, usageErrorf("a resource cannot be retrieved by name across all namespaces")
 	}
 	return list, nil
 }
@@ -140,12 +140,12 @@ func (k *kubectl) requestedTargets(args []string) ([]resourceTarget, error) {
 func (g *getter) printTables(found []fetchResult, problems []error) error {
 	// with several tables, kubectl looks for the sort field in the tables instead of their rows
 	if g.sortBy != "" && len(found) > 1 {
-		return usagef("couldn't find any field with path %q in the list of objects", "{."+strings.Trim(g.sortBy, "{.}")+"}")
+		return usageErrorf("couldn't find any field with path %q in the list of objects", "{."+strings.Trim(g.sortBy, "{.}")+"}")
 	}
 	for _, f := range found {
 		g.options.WithKind = g.options.WithKind || f.resource != found[0].resource
 	}
-	out := &separatorWriter{to: g.Stdout}
+	out := &separatorWriter{out: g.Stdout}
 	w := output.NewTabWriter(out)
 	var printer output.Printer
 	var last *api.Resource
@@ -155,7 +155,7 @@ func (g *getter) printTables(found []fetchResult, problems []error) error {
 		if f.resource != last {
 			w.Flush()
 			w.SetRememberedWidths(nil)
-			out.separate = last != nil && !g.options.NoHeaders && out.written > 0
+			out.needsBlankLine = last != nil && !g.options.NoHeaders && out.written > 0
 			printer, last = g.tablePrinter(f.resource), f.resource
 		}
 		if t := g.sortedTable(f); t != nil {
@@ -188,15 +188,15 @@ func (g *getter) tablePrinter(res *api.Resource) output.Printer {
 func (g *getter) sortedTable(f fetchResult) *metav1.Table {
 	if g.sortBy != "" && len(f.objects) > 1 {
 		var err error
-		if f.table.Rows, err = sortLikeObjects(g, f.objects, f.table.Rows); err != nil {
+		if f.table.Rows, err = sortByObjectOrder(g, f.objects, f.table.Rows); err != nil {
 			return nil
 		}
 	}
 	return f.table
 }
 
-// sortLikeObjects sorts list, which has one entry per object, in the order that --sort-by gives the objects.
-func sortLikeObjects[T any](g *getter, objects []api.Object, list []T) ([]T, error) {
+// sortByObjectOrder sorts list, which has one entry per object, in the order that --sort-by gives the objects.
+func sortByObjectOrder[T any](g *getter, objects []api.Object, list []T) ([]T, error) {
 	contents := make([]map[string]any, len(objects))
 	for i, obj := range objects {
 		contents[i] = g.toUnstructured(obj).Object
@@ -214,7 +214,7 @@ func sortLikeObjects[T any](g *getter, objects []api.Object, list []T) ([]T, err
 
 // printObjects prints the results in a machine-readable format, as a single object or a List.
 func (g *getter) printObjects(found []fetchResult, problems []error) error {
-	if g.single && len(problems) > 0 {
+	if g.singleObjectRequested && len(problems) > 0 {
 		return problems[0]
 	}
 	var objects []api.Object
@@ -228,12 +228,12 @@ func (g *getter) printObjects(found []fetchResult, problems []error) error {
 	if err != nil {
 		return err
 	}
-	if g.sortBy != "" && !g.single && len(objects) > 0 {
-		if objects, err = sortLikeObjects(g, objects, objects); err != nil {
+	if g.sortBy != "" && !g.singleObjectRequested && len(objects) > 0 {
+		if objects, err = sortByObjectOrder(g, objects, objects); err != nil {
 			return err
 		}
 	}
-	if err := printer.PrintObj(g.objectOrList(objects, g.single), g.Stdout); err != nil {
+	if err := printer.PrintObj(g.objectOrList(objects, g.singleObjectRequested), g.Stdout); err != nil {
 		problems = append(problems, err)
 	}
 	return utilerrors.NewAggregate(problems)
@@ -254,16 +254,16 @@ func (k *kubectl) objectOrList(objects []api.Object, single bool) runtime.Object
 
 // separatorWriter counts the bytes written and, when separate is set, inserts a blank line before the next write.
 type separatorWriter struct {
-	to       io.Writer
-	written  int
-	separate bool
+	out            io.Writer
+	written        int
+	needsBlankLine bool
 }
 
 func (c *separatorWriter) Write(p []byte) (int, error) {
-	if c.separate && len(p) > 0 {
-		fmt.Fprintln(c.to)
-		c.separate = false
+	if c.needsBlankLine && len(p) > 0 {
+		fmt.Fprintln(c.out)
+		c.needsBlankLine = false
 	}
 	c.written += len(p)
-	return c.to.Write(p)
+	return c.out.Write(p)
 }

@@ -24,7 +24,7 @@ func (k *kubectl) runUnmodeled(all usage.Commands, args []string) int {
 	asked := slices.Contains(args, "-h") || slices.Contains(args, "--help")
 	switch {
 	case k.command == all.Root() && word >= 0:
-		return k.Failf(1, "error: unknown command %q for \"kubectl\"%s", args[word], suggestions(all, args[word]))
+		return k.Failf(1, "error: unknown command %q for \"kubectl\"%s", args[word], didYouMeanText(all, args[word]))
 	case k.command == all.Root():
 		k.addFlags(all.Root())
 		if err := k.flags.Parse(args); err != nil {
@@ -33,7 +33,7 @@ func (k *kubectl) runUnmodeled(all usage.Commands, args []string) int {
 	case k.command.Path == "kubectl help":
 		k.command, _ = all.Find(args)
 	case k.command.Path != "kubectl options" && !asked:
-		return k.Failf(1, "error: %s is not modelled by ksim%s", k.command.Path, alternativeFor(k.command.Path))
+		return k.Failf(1, "error: %s is not modelled by ksim%s", k.command.Path, unmodeledCommandHint(k.command.Path))
 	}
 	k.printHelp()
 	return 0
@@ -48,28 +48,28 @@ func (k *kubectl) reportFlagError(err error) int {
 		if _, differs := findVersionedFlag(k.verb, missing.GetSpecifiedName()); flag != nil && !differs {
 			return k.Failf(1, "error: --%s of %s is not modelled by ksim", flag.Name, k.command.Path)
 		}
-		if name := missing.GetSpecifiedName(); k.command.GainsFlag(name, k.clientMinor()) {
+		if name := missing.GetSpecifiedName(); k.command.FlagAddedByRelease(name, k.clientMinor()) {
 			return k.Failf(1, "error: --%s of %s is not modelled by ksim", name, k.command.Path)
 		}
 	}
 	return k.Failf(1, "error: %v\nSee '%s --help' for usage.", adaptFlagError(err), k.command.Path)
 }
 
-// needsSubcommand implements a command that only groups subcommands (cmdutil.DefaultSubCommandRun).
-func needsSubcommand(k *kubectl, args []string) error {
+// runParentCommand implements a command that only groups subcommands (cmdutil.DefaultSubCommandRun).
+func runParentCommand(k *kubectl, args []string) error {
 	switch typed := strings.Join(args, " "); {
 	case typed != "" && strings.HasSuffix(k.verb, " "+args[0]):
-		return usagef("%s is not modelled by ksim", k.command.Path)
+		return usageErrorf("%s is not modelled by ksim", k.command.Path)
 	case typed != "":
-		return helpf(k.verb, "unknown command %q", typed)
+		return usageErrorWithHelpf(k.verb, "unknown command %q", typed)
 	}
 	io.WriteString(k.Stderr, k.command.Help())
-	return errSilent
+	return errSilentExit
 }
 
-// suggestions returns cobra's "Did you mean this?" text, which lists the commands within edit distance 2 of typed or
+// didYouMeanText returns cobra's "Did you mean this?" text, which lists the commands within edit distance 2 of typed or
 // starting with it.
-func suggestions(all usage.Commands, typed string) string {
+func didYouMeanText(all usage.Commands, typed string) string {
 	text := ""
 	for line := range strings.Lines(all.Root().Help()) { // list suggestions in the order of the help text
 		words := strings.Fields(line)
@@ -77,7 +77,7 @@ func suggestions(all usage.Commands, typed string) string {
 			continue
 		}
 		if verb := words[0]; editDistance(typed, verb) <= 2 || strings.HasPrefix(verb, strings.ToLower(typed)) ||
-			slices.Contains(suggestFor(verb), strings.ToLower(typed)) {
+			slices.Contains(suggestionTriggerWords(verb), strings.ToLower(typed)) {
 			text += "\n\t" + verb
 		}
 	}
@@ -87,8 +87,8 @@ func suggestions(all usage.Commands, typed string) string {
 	return "\n\nDid you mean this?" + text
 }
 
-// suggestFor returns the words for which a command is suggested (SuggestFor in pkg/cmd).
-func suggestFor(verb string) []string {
+// suggestionTriggerWords returns the words for which a command is suggested (SuggestFor in pkg/cmd).
+func suggestionTriggerWords(verb string) []string {
 	return map[string][]string{"delete": {"rm"}, "get": {"list", "ps"}, "scale": {"resize"}}[verb]
 }
 
@@ -115,8 +115,8 @@ func editDistance(a, b string) int {
 	return row[len(b)]
 }
 
-// alternativeFor returns a hint on what to use instead of an unmodeled command, or "".
-func alternativeFor(path string) string {
+// unmodeledCommandHint returns a hint on what to use instead of an unmodeled command, or "".
+func unmodeledCommandHint(path string) string {
 	return map[string]string{
 		"kubectl completion": ": the prompt already completes commands when you press Tab",
 		"kubectl kustomize":  ": build the kustomization elsewhere and use -f",

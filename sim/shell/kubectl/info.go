@@ -27,9 +27,9 @@ func runVersion(k *kubectl, args []string) error {
 	format := k.stringFlag("output")
 	switch {
 	case len(args) > 0:
-		return usagef("extra arguments: %v", args)
+		return usageErrorf("extra arguments: %v", args)
 	case format != "" && format != "yaml" && format != "json":
-		return usagef("--output must be 'yaml' or 'json'")
+		return usageErrorf("--output must be 'yaml' or 'json'")
 	}
 	all := versionReport{ClientVersion: k.clientVersion(), KustomizeVersion: kustomizeVersion(k.clientMinor())}
 	var failure error
@@ -87,7 +87,7 @@ func (k *kubectl) clientVersion() *version.Info {
 }
 
 func (k *kubectl) serverVersion() (*version.Info, error) {
-	resp, err := k.do(&api.Request{Verb: api.Get, Path: "/version"})
+	resp, err := k.sendRequest(&api.Request{Verb: api.Get, Path: "/version"})
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func runClusterInfo(k *kubectl, _ []string) error {
 	if namespace == "" {
 		namespace = metav1.NamespaceSystem
 	}
-	resp, err := k.do(&api.Request{Verb: api.List, Resource: api.Services, Namespace: namespace,
+	resp, err := k.sendRequest(&api.Request{Verb: api.List, Resource: api.Services, Namespace: namespace,
 		LabelSelector: labels.SelectorFromSet(labels.Set{"kubernetes.io/cluster-service": "true"})})
 	if err == nil {
 		title := "Kubernetes control plane"
@@ -141,15 +141,15 @@ func runClusterInfo(k *kubectl, _ []string) error {
 		}
 		k.Printf("%s is running at %s\n", title, k.server)
 		for _, obj := range resp.Items {
-			k.Printf("%s\n", k.serviceLine(obj.(*corev1.Service)))
+			k.Printf("%s\n", k.clusterInfoServiceLine(obj.(*corev1.Service)))
 		}
 	}
 	k.Printf("\nTo further debug and diagnose cluster problems, use 'kubectl cluster-info dump'.\n")
 	return err
 }
 
-// serviceLine returns the cluster-info line with the API server proxy URL of a cluster service.
-func (k *kubectl) serviceLine(s *corev1.Service) string {
+// clusterInfoServiceLine returns the cluster-info line with the API server proxy URL of a cluster service.
+func (k *kubectl) clusterInfoServiceLine(s *corev1.Service) string {
 	name, shown := s.Name, s.Labels["kubernetes.io/name"]
 	if len(s.Spec.Ports) > 0 {
 		port := s.Spec.Ports[0]

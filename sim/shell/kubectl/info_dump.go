@@ -19,8 +19,8 @@ import (
 
 // Models kubectl cluster-info dump (pkg/cmd/clusterinfo/clusterinfo_dump.go, v0.36).
 
-// dumper is the state of one kubectl cluster-info dump.
-type dumper struct {
+// clusterInfoDumper is the state of one kubectl cluster-info dump.
+type clusterInfoDumper struct {
 	*kubectl
 	printer   output.Printer
 	directory string // the output directory, or "" for standard output
@@ -37,9 +37,9 @@ type typedList struct {
 // DeepCopyObject implements runtime.Object. It does not copy, because printers never modify the list.
 func (l *typedList) DeepCopyObject() runtime.Object { return l }
 
-func runDump(k *kubectl, _ []string) error {
-	format := k.format()
-	d := &dumper{kubectl: k, extension: ".txt"}
+func runClusterInfoDump(k *kubectl, _ []string) error {
+	format := k.outputFormat()
+	d := &clusterInfoDumper{kubectl: k, extension: ".txt"}
 	if format.Name == "" && format.Template == "" {
 		format.Name = "json"
 	}
@@ -72,7 +72,7 @@ func runDump(k *kubectl, _ []string) error {
 	return nil
 }
 
-func (d *dumper) namespaces() ([]string, error) {
+func (d *clusterInfoDumper) namespaces() ([]string, error) {
 	if !d.boolFlag("all-namespaces") {
 		named, _ := d.flags.GetStringSlice("namespaces") // cannot fail: the command defines this flag
 		if len(named) == 0 {
@@ -80,7 +80,7 @@ func (d *dumper) namespaces() ([]string, error) {
 		}
 		return named, nil
 	}
-	resp, err := d.do(&api.Request{Verb: api.List, Resource: api.Namespaces})
+	resp, err := d.sendRequest(&api.Request{Verb: api.List, Resource: api.Namespaces})
 	if err != nil {
 		return nil, err
 	}
@@ -92,8 +92,8 @@ func (d *dumper) namespaces() ([]string, error) {
 }
 
 // dumpList writes all objects of a resource to the given file and returns them.
-func (d *dumper) dumpList(res *api.Resource, namespace, file string) ([]api.Object, error) {
-	resp, err := d.do(&api.Request{Verb: api.List, Resource: res, Namespace: namespace})
+func (d *clusterInfoDumper) dumpList(res *api.Resource, namespace, file string) ([]api.Object, error) {
+	resp, err := d.sendRequest(&api.Request{Verb: api.List, Resource: res, Namespace: namespace})
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func (d *dumper) dumpList(res *api.Resource, namespace, file string) ([]api.Obje
 	return resp.Items, d.writeOutput(path.Join(namespace, file)+d.extension, text.Bytes())
 }
 
-func (d *dumper) writeOutput(file string, text []byte) error {
+func (d *clusterInfoDumper) writeOutput(file string, text []byte) error {
 	if d.directory == "" {
 		_, err := d.Stdout.Write(text)
 		return err
@@ -120,7 +120,7 @@ func (d *dumper) writeOutput(file string, text []byte) error {
 }
 
 // dumpNamespace writes the objects in a namespace and the logs of its containers.
-func (d *dumper) dumpNamespace(name string) error {
+func (d *clusterInfoDumper) dumpNamespace(name string) error {
 	for _, part := range [...]struct {
 		res  *api.Resource
 		file string
@@ -146,9 +146,9 @@ func (d *dumper) dumpNamespace(name string) error {
 	return nil
 }
 
-func (d *dumper) dumpLog(w io.Writer, pod *corev1.Pod, container string) {
+func (d *clusterInfoDumper) dumpLog(w io.Writer, pod *corev1.Pod, container string) {
 	fmt.Fprintf(w, "==== START logs for container %s of pod %s/%s ====\n", container, pod.Namespace, pod.Name)
-	if text, err := d.containerRequest(pod, "log", container, url.Values{}); err != nil {
+	if text, err := d.callPodSubresource(pod, "log", container, url.Values{}); err != nil {
 		fmt.Fprintf(w, "Request log error: %v\n", err)
 	} else {
 		io.WriteString(w, text)

@@ -26,7 +26,7 @@ type kubeconfig struct {
 	CurrentContext string          `json:"current-context"`
 	Users          []configUser    `json:"users"`
 	path           string
-	parts          []*kubeconfig // the individual files, if $KUBECONFIG lists several
+	sourceFiles    []*kubeconfig // the individual files, if $KUBECONFIG lists several
 }
 
 type configCluster struct {
@@ -57,7 +57,7 @@ func (k *kubectl) readConfig() (*kubeconfig, error) {
 	names := strings.FieldsFunc(k.Env.Lookup("KUBECONFIG"), func(r rune) bool { return r == ':' })
 	switch len(names) {
 	case 0:
-		return k.readConfigFile(program.Home+"/.kube/config", false)
+		return k.readConfigFile(program.HomeDir+"/.kube/config", false)
 	case 1:
 		return k.readConfigFile(names[0], false)
 	}
@@ -96,20 +96,20 @@ func (k *kubectl) readConfigFile(path string, must bool) (*kubeconfig, error) {
 // merge adds another file to the merged kubeconfig. For duplicate entries the first file wins, and new entries are
 // written to the first file.
 func (c *kubeconfig) merge(part *kubeconfig) {
-	if len(c.parts) == 0 {
+	if len(c.sourceFiles) == 0 {
 		c.path = part.path
 	}
-	c.parts = append(c.parts, part)
+	c.sourceFiles = append(c.sourceFiles, part)
 	if c.CurrentContext == "" {
 		c.CurrentContext = part.CurrentContext
 	}
-	c.Clusters = appendMissing(c.Clusters, part.Clusters, func(e configCluster) string { return e.Name })
-	c.Contexts = appendMissing(c.Contexts, part.Contexts, func(e configContext) string { return e.Name })
-	c.Users = appendMissing(c.Users, part.Users, func(e configUser) string { return e.Name })
+	c.Clusters = appendMissingEntries(c.Clusters, part.Clusters, func(e configCluster) string { return e.Name })
+	c.Contexts = appendMissingEntries(c.Contexts, part.Contexts, func(e configContext) string { return e.Name })
+	c.Users = appendMissingEntries(c.Users, part.Users, func(e configUser) string { return e.Name })
 }
 
-// appendMissing appends the entries of from whose names do not occur in to.
-func appendMissing[T any](to, from []T, name func(T) string) []T {
+// appendMissingEntries appends the entries of from whose names do not occur in to.
+func appendMissingEntries[T any](to, from []T, name func(T) string) []T {
 	for _, entry := range from {
 		if !slices.ContainsFunc(to, func(e T) bool { return name(e) == name(entry) }) {
 			to = append(to, entry)
@@ -118,16 +118,16 @@ func appendMissing[T any](to, from []T, name func(T) string) []T {
 	return to
 }
 
-// entriesForFile returns the entries to write back to one file of a merged kubeconfig: those it already has and, for
+// kubeconfigEntriesForFile returns the entries to write back to one file of a merged kubeconfig: those it already has and, for
 // the first file, any new ones.
-func entriesForFile[T any](all []T, c *kubeconfig, part *kubeconfig, entries func(*kubeconfig) []T, name func(T) string) []T {
+func kubeconfigEntriesForFile[T any](all []T, c *kubeconfig, part *kubeconfig, entries func(*kubeconfig) []T, name func(T) string) []T {
 	var own []T
 	for _, entry := range all {
 		has := func(p *kubeconfig) bool {
 			return slices.ContainsFunc(entries(p), func(e T) bool { return name(e) == name(entry) })
 		}
-		first := slices.IndexFunc(c.parts, has)
-		if first >= 0 && c.parts[first] == part || first < 0 && part.path == c.path {
+		first := slices.IndexFunc(c.sourceFiles, has)
+		if first >= 0 && c.sourceFiles[first] == part || first < 0 && part.path == c.path {
 			own = append(own, entry)
 		} else if has(part) { // the entry is shadowed by an earlier file's, so keep it unchanged
 			at := slices.IndexFunc(entries(part), func(e T) bool { return name(e) == name(entry) })
@@ -139,9 +139,9 @@ func entriesForFile[T any](all []T, c *kubeconfig, part *kubeconfig, entries fun
 
 // resolvedContext holds the server, credentials and namespace that a kubeconfig context selects.
 type resolvedContext struct {
-	server, user, namespace, authority string
-	groups                             []string // the user's groups, from the client certificate
-	certificateFile                    string
+	server, user, namespace, certificateAuthority string
+	groups                                        []string // the user's groups, from the client certificate
+	certificateFile                               string
 	// the user's bearer token; "" if there is none or a certificate takes precedence
 	token       string
 	certificate []byte // the client certificate in PEM; nil stands for the cluster's original one
@@ -194,7 +194,7 @@ func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, er
 			at.server, _ = candidate.Cluster["server"].(string)
 			data, _ := candidate.Cluster["certificate-authority-data"].(string)
 			pem, _ := base64.StdEncoding.DecodeString(data) // missing or invalid data stands for the cluster's original CA
-			at.authority = controlplane.AuthorityOf(pem)
+			at.certificateAuthority = controlplane.CANameFromPEM(pem)
 			return at, c.checkUser(named)
 		}
 	}
@@ -204,10 +204,10 @@ func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, er
 	return at, c.checkUser(named)
 }
 
-// inCluster applies the in-cluster configuration if kubectl runs in a pod without a kubeconfig (inClusterClientConfig
+// applyInClusterConfig applies the in-cluster configuration if kubectl runs in a pod without a kubeconfig (inClusterClientConfig
 // in clientcmd). It targets the kubernetes Service and returns the identity of the pod's ServiceAccount, or nil if it
 // does not apply. Simulated pod tokens are unsigned, so the token's subject is trusted.
-func (k *kubectl) inCluster(at *resolvedContext) *api.Impersonation {
+func (k *kubectl) applyInClusterConfig(at *resolvedContext) *api.Impersonation {
 	read := func(name string) string {
 		text, _ := k.Env.Machine.Disk().ReadFile(k.Env.Path("/var/run/secrets/kubernetes.io/serviceaccount/" + name))
 		return string(text) // empty if the pod does not mount its token
@@ -225,7 +225,7 @@ func (k *kubectl) inCluster(at *resolvedContext) *api.Impersonation {
 		return nil
 	}
 	at.server, at.user = "https://"+host+":"+k.Env.Lookup("KUBERNETES_SERVICE_PORT"), claims.Subject
-	at.authority = controlplane.AnyAuthority
+	at.certificateAuthority = controlplane.TrustAnyCA
 	at.namespace = cmp.Or(k.Env.Lookup("POD_NAMESPACE"), read("namespace"), at.namespace)
 	return &api.Impersonation{User: claims.Subject}
 }
@@ -239,7 +239,7 @@ func (c *kubeconfig) checkUser(named string) error {
 	if named == "" || slices.ContainsFunc(c.Users, func(u configUser) bool { return u.Name == named }) {
 		return nil
 	}
-	return usagef("auth info %q does not exist", named)
+	return usageErrorf("auth info %q does not exist", named)
 }
 
 func (c *kubeconfig) context(name string) *configContext {
@@ -253,18 +253,18 @@ func (c *kubeconfig) context(name string) *configContext {
 
 // writeConfig saves a kubeconfig. For a merged one, it writes each entry to the file it came from.
 func (k *kubectl) writeConfig(c *kubeconfig) error {
-	current := slices.IndexFunc(c.parts, func(p *kubeconfig) bool { return p.CurrentContext != "" })
+	current := slices.IndexFunc(c.sourceFiles, func(p *kubeconfig) bool { return p.CurrentContext != "" })
 	var changed []*kubeconfig
-	for i, part := range c.parts {
+	for i, part := range c.sourceFiles {
 		next := &kubeconfig{path: part.path, CurrentContext: part.CurrentContext}
 		if i == max(current, 0) {
 			next.CurrentContext = c.CurrentContext
 		}
-		next.Clusters = entriesForFile(c.Clusters, c, part, func(p *kubeconfig) []configCluster { return p.Clusters },
+		next.Clusters = kubeconfigEntriesForFile(c.Clusters, c, part, func(p *kubeconfig) []configCluster { return p.Clusters },
 			func(e configCluster) string { return e.Name })
-		next.Contexts = entriesForFile(c.Contexts, c, part, func(p *kubeconfig) []configContext { return p.Contexts },
+		next.Contexts = kubeconfigEntriesForFile(c.Contexts, c, part, func(p *kubeconfig) []configContext { return p.Contexts },
 			func(e configContext) string { return e.Name })
-		next.Users = entriesForFile(c.Users, c, part, func(p *kubeconfig) []configUser { return p.Users },
+		next.Users = kubeconfigEntriesForFile(c.Users, c, part, func(p *kubeconfig) []configUser { return p.Users },
 			func(e configUser) string { return e.Name })
 		changed = append(changed, next)
 	}
@@ -273,7 +273,7 @@ func (k *kubectl) writeConfig(c *kubeconfig) error {
 			return err
 		}
 	}
-	if len(c.parts) > 0 {
+	if len(c.sourceFiles) > 0 {
 		return nil
 	}
 	text, err := yaml.Marshal(c.toManifest())

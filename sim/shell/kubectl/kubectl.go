@@ -30,19 +30,19 @@ type kubectl struct {
 	command            *usage.Command
 	verb               string // the command path without "kubectl", such as "create deployment"
 	namespace          string
-	timeout            time.Duration   // the value of --request-timeout; 0 means none
-	tlsError           error           // if not nil, the TLS error with which every request fails
-	advice             program.Advice  // advice to print after the error message
-	status             int             // the exit status if the command returns no error
-	knownClientRelease *api.Release    // kubectl's own release; use clientRelease to read it
-	knownServerRelease *api.Release    // the server's release; use serverRelease to read it
-	recordedCommand    string          // with --record, the command line to store as the change cause
-	crdResources       []*api.Resource // the resources defined by CustomResourceDefinitions, once fetched
-	requestedVersions  []*api.Mapping  // the API versions that the arguments name explicitly
+	timeout            time.Duration      // the value of --request-timeout; 0 means none
+	tlsError           error              // if not nil, the TLS error with which every request fails
+	advice             program.Advice     // advice to print after the error message
+	exitStatus         int                // the exit status if the command returns no error
+	knownClientRelease *api.Release       // kubectl's own release; use clientRelease to read it
+	knownServerRelease *api.Release       // the server's release; use serverRelease to read it
+	recordedCommand    string             // with --record, the command line to store as the change cause
+	crdResources       []*api.Resource    // the resources defined by CustomResourceDefinitions, once fetched
+	requestedVersions  []*api.KindMapping // the API versions that the arguments name explicitly
 	crdsFetched        bool
 	usesDiscovery      bool // the command has looked up a resource type, which requires discovery
 	discoveryDone      bool // the outcome of discovery has been recorded
-	warned             map[string]bool
+	printedWarnings    map[string]bool
 }
 
 // Program returns the kubectl command.
@@ -57,21 +57,21 @@ func Program() *program.Program {
 	}
 }
 
-// Check validates a kubectl command line before it runs, reporting unknown and unmodeled commands. args[0] is the
+// CheckCommandLine validates a kubectl command line before it runs, reporting unknown and unmodeled commands. args[0] is the
 // program name.
-func Check(args []string) []program.Issue {
+func CheckCommandLine(args []string) []program.ArgumentIssue {
 	all := usage.LoadCommands()
 	i := all.FirstOperand(all.Root(), args[1:]) + 1
 	if i == 0 || args[i] == "help" || args[i] == "options" || slices.Contains(Verbs(), args[i]) {
 		return nil
 	}
 	if all.Subcommand(all.Root(), args[i]) != nil {
-		return []program.Issue{
-			{Arg: i, Message: fmt.Sprintf("kubectl %s is not modelled; there are: %s", args[i], strings.Join(Verbs(), ", "))},
+		return []program.ArgumentIssue{
+			{ArgIndex: i, Message: fmt.Sprintf("kubectl %s is not modelled; there are: %s", args[i], strings.Join(Verbs(), ", "))},
 		}
 	}
-	return []program.Issue{
-		{Arg: i, Message: fmt.Sprintf("unknown command %q for \"kubectl\"%s; there are: %s", args[i],
+	return []program.ArgumentIssue{
+		{ArgIndex: i, Message: fmt.Sprintf("unknown command %q for \"kubectl\"%s; there are: %s", args[i],
 			program.DidYouMean(args[i], Verbs()), strings.Join(Verbs(), ", "))},
 	}
 }
@@ -86,7 +86,7 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 	all := usage.LoadCommands()
 	var args []string
 	k.command, args = all.Find(c.Args[1:])
-	run, words := implementationOf(k.command)
+	run, words := commandFuncFor(k.command)
 	if run == nil {
 		return k.runUnmodeled(all, args)
 	}
@@ -112,8 +112,8 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 		err = run(k, append(words, k.flags.Args()...))
 	}
 	if err != nil {
-		k.status = k.reportError(err)
+		k.exitStatus = k.reportError(err)
 	}
-	k.Advise(k.advice)
-	return k.status
+	k.PrintAdvice(k.advice)
+	return k.exitStatus
 }

@@ -17,23 +17,23 @@ import (
 
 // Models kubectl label and annotate (pkg/cmd/label/label.go, pkg/cmd/annotate/annotate.go, v0.36).
 
-// tagger is the state of one kubectl label or kubectl annotate.
-type tagger struct {
+// labelOrAnnotationEditor is the state of one kubectl label or kubectl annotate.
+type labelOrAnnotationEditor struct {
 	*kubectl
-	what    string // "label" or "annotation"
-	dry     dryRun
-	set     map[string]string
-	removed []string
-	single  bool
+	metadataKind          string // "label" or "annotation"
+	dryRunMode            dryRun
+	pairsToSet            map[string]string
+	keysToRemove          []string
+	singleObjectRequested bool
 }
 
 func (k *kubectl) runLabelOrAnnotate(args []string, what string) error {
-	t := &tagger{kubectl: k, what: what, set: map[string]string{}}
+	t := &labelOrAnnotationEditor{kubectl: k, metadataKind: what, pairsToSet: map[string]string{}}
 	var err error
-	if t.dry, err = k.dryRun(); err != nil {
+	if t.dryRunMode, err = k.dryRun(); err != nil {
 		return err
 	}
-	resources, pairs, err := splitResourcesAndPairs(args, what)
+	resources, pairs, err := splitResourceAndKeyArgs(args, what)
 	if err == nil {
 		err = t.parsePairs(pairs)
 	}
@@ -44,48 +44,48 @@ func (k *kubectl) runLabelOrAnnotate(args []string, what string) error {
 		return err
 	}
 	files, _ := t.flags.GetStringSlice("filename") // cannot fail: the command defines this flag
-	t.single = len(resources) == 2 || len(files) == 1 || len(resources) == 1 && strings.Contains(resources[0], "/")
-	if !t.single && k.hasFlag("resource-version") {
+	t.singleObjectRequested = len(resources) == 2 || len(files) == 1 || len(resources) == 1 && strings.Contains(resources[0], "/")
+	if !t.singleObjectRequested && k.hasFlag("resource-version") {
 		return errors.New("--resource-version may only be used with a single resource")
 	}
-	_, err = k.visit(resources, false, t.update)
+	_, err = k.visitSelectedObjects(resources, false, t.update)
 	return err
 }
 
 // parsePairs parses the KEY=VALUE and KEY- arguments.
-func (t *tagger) parsePairs(pairs []string) error {
+func (t *labelOrAnnotationEditor) parsePairs(pairs []string) error {
 	for _, pair := range pairs {
 		key, value, sets := strings.Cut(pair, "=")
 		switch {
 		case !sets:
-			t.removed = append(t.removed, strings.TrimSuffix(pair, "-"))
+			t.keysToRemove = append(t.keysToRemove, strings.TrimSuffix(pair, "-"))
 			continue
-		case t.what == "label" && strings.Contains(value, "="):
+		case t.metadataKind == "label" && strings.Contains(value, "="):
 			return fmt.Errorf("invalid label spec: %v", pair)
-		case t.what == "label":
+		case t.metadataKind == "label":
 			if wrong := validation.IsValidLabelValue(value); len(wrong) > 0 {
 				return fmt.Errorf("invalid label value: %q: %s", pair, strings.Join(wrong, ";"))
 			}
 		}
-		t.set[key] = value
+		t.pairsToSet[key] = value
 	}
 	var both []string
-	for _, key := range t.removed {
-		if _, found := t.set[key]; found {
+	for _, key := range t.keysToRemove {
+		if _, found := t.pairsToSet[key]; found {
 			both = append(both, key)
 		}
 	}
 	switch {
 	case len(both) == 0:
 		return nil
-	case t.what == "label":
+	case t.metadataKind == "label":
 		return errors.New("can not both modify and remove a label in the same command")
 	}
 	return fmt.Errorf("can not both modify and remove the following annotation(s) in the same command: %s",
 		strings.Join(both, ", "))
 }
 
-func (t *tagger) validate(resources []string) error {
+func (t *labelOrAnnotationEditor) validate(resources []string) error {
 	switch files := t.hasFlag("filename"); {
 	case t.boolFlag("list") && t.hasFlag("output"):
 		return errors.New("--list and --output may not be specified together")
@@ -93,7 +93,7 @@ func (t *tagger) validate(resources []string) error {
 		return errors.New("cannot set --all and --selector at the same time")
 	case t.boolFlag("all") && t.hasFlag("field-selector"):
 		return errors.New("cannot set --all and --field-selector at the same time")
-	case t.boolFlag("local") && t.dry == dryServer:
+	case t.boolFlag("local") && t.dryRunMode == dryRunServer:
 		return errors.New("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
 	case t.boolFlag("local") && len(resources) > 0:
 		return errors.New("can only use local files by -f pod.yaml or --filename=pod.json when --local=true is set")
@@ -101,17 +101,17 @@ func (t *tagger) validate(resources []string) error {
 		return errors.New("one or more files must be specified as -f pod.yaml or --filename=pod.json")
 	case len(resources) == 0 && !files:
 		return errors.New("one or more resources must be specified as <resource> <name> or <resource>/<name>")
-	case len(t.set) == 0 && len(t.removed) == 0 && !t.boolFlag("list"):
-		return fmt.Errorf("at least one %s update is required", t.what)
+	case len(t.pairsToSet) == 0 && len(t.keysToRemove) == 0 && !t.boolFlag("list"):
+		return fmt.Errorf("at least one %s update is required", t.metadataKind)
 	}
 	return nil
 }
 
 // update sets and removes the labels or annotations of one object.
-func (t *tagger) update(at *resourceInfo) error {
+func (t *labelOrAnnotationEditor) update(at *resourceInfo) error {
 	next := at.object.DeepCopyObject().(api.Object)
 	now := maps.Clone(next.GetLabels())
-	if t.what == "annotation" {
+	if t.metadataKind == "annotation" {
 		now = maps.Clone(next.GetAnnotations())
 	}
 	if t.boolFlag("list") {
@@ -127,32 +127,32 @@ func (t *tagger) update(at *resourceInfo) error {
 		now = map[string]string{}
 	}
 	added, gone := false, false
-	for key, value := range t.set { // any order: each key is set independently
+	for key, value := range t.pairsToSet { // any order: each key is set independently
 		old, found := now[key]
 		added = added || !found || old != value
 		now[key] = value
 	}
-	for _, key := range t.removed {
+	for _, key := range t.keysToRemove {
 		_, found := now[key]
 		gone = gone || found
-		if !found && t.what == "label" && t.dry != dryClient && !t.boolFlag("local") {
+		if !found && t.metadataKind == "label" && t.dryRunMode != dryRunClient && !t.boolFlag("local") {
 			t.Printf("label %q not found.\n", key)
 		}
 		delete(now, key)
 	}
-	if t.what == "label" {
+	if t.metadataKind == "label" {
 		next.SetLabels(now)
 	} else {
 		next.SetAnnotations(now)
 	}
-	t.record(next)
-	return t.send(at, next, t.operation(added, gone))
+	t.recordChangeCause(next)
+	return t.sendPatch(at, next, t.resultVerb(added, gone))
 }
 
-// operation returns the word to print for an updated object, such as "labeled".
-func (t *tagger) operation(added, gone bool) string {
+// resultVerb returns the word to print for an updated object, such as "labeled".
+func (t *labelOrAnnotationEditor) resultVerb(added, gone bool) string {
 	switch {
-	case t.what == "annotation":
+	case t.metadataKind == "annotation":
 		return "annotated"
 	case added && gone:
 		return "modified"
@@ -164,9 +164,9 @@ func (t *tagger) operation(added, gone bool) string {
 	return "not labeled"
 }
 
-func (t *tagger) send(at *resourceInfo, next api.Object, done string) error {
-	if t.dry == dryClient || t.boolFlag("local") || done == "not labeled" {
-		return t.printResult(next, done, t.dry)
+func (t *labelOrAnnotationEditor) sendPatch(at *resourceInfo, next api.Object, done string) error {
+	if t.dryRunMode == dryRunClient || t.boolFlag("local") || done == "not labeled" {
+		return t.printResult(next, done, t.dryRunMode)
 	}
 	if version := t.stringFlag("resource-version"); version != "" {
 		next.SetResourceVersion(version)
@@ -175,37 +175,37 @@ func (t *tagger) send(at *resourceInfo, next api.Object, done string) error {
 	if err != nil {
 		return err
 	}
-	sent, err := t.patch(at, types.MergePatchType, patch, t.dry)
+	sent, err := t.patch(at, types.MergePatchType, patch, t.dryRunMode)
 	if err != nil {
 		return err
 	}
-	return t.printResult(sent, done, t.dry)
+	return t.printResult(sent, done, t.dryRunMode)
 }
 
 // refuseOverwriting returns an error if a key already has a different value.
-func (t *tagger) refuseOverwriting(now map[string]string) error {
+func (t *labelOrAnnotationEditor) refuseOverwriting(now map[string]string) error {
 	var problems []error
 	var texts []string
-	for _, key := range slices.Sorted(maps.Keys(t.set)) {
+	for _, key := range slices.Sorted(maps.Keys(t.pairsToSet)) {
 		value, found := now[key]
-		if !found || value == t.set[key] || t.what == "annotation" && key == changeCause {
+		if !found || value == t.pairsToSet[key] || t.metadataKind == "annotation" && key == changeCause {
 			continue
 		}
 		problems = append(problems, fmt.Errorf("'%s' already has a value (%s), and --overwrite is false", key, value))
 		texts = append(texts, fmt.Sprintf("'%s' already has a value (%s)", key, value))
 	}
-	if t.what == "annotation" && len(texts) > 0 {
+	if t.metadataKind == "annotation" && len(texts) > 0 {
 		return fmt.Errorf("--overwrite is false but found the following declared annotation(s): %s",
 			strings.Join(texts, "; "))
 	}
 	return utilerrors.NewAggregate(problems)
 }
 
-func (t *tagger) printPairs(at *resourceInfo, now map[string]string) {
+func (t *labelOrAnnotationEditor) printPairs(at *resourceInfo, now map[string]string) {
 	indent := ""
-	if !t.single {
+	if !t.singleObjectRequested {
 		indent = " "
-		t.Printf("Listing %ss for %s.%s/%s:\n", t.what, at.resource.GVK.Kind, at.resource.GVK.Group, at.name)
+		t.Printf("Listing %ss for %s.%s/%s:\n", t.metadataKind, at.resource.GVK.Kind, at.resource.GVK.Group, at.name)
 	}
 	for _, key := range slices.Sorted(maps.Keys(now)) { // the real kubectl prints these in random map order
 		t.Printf("%s%s=%s\n", indent, key, now[key])
@@ -215,9 +215,9 @@ func (t *tagger) printPairs(at *resourceInfo, now map[string]string) {
 // changeCause is the annotation that rollout history shows as CHANGE-CAUSE.
 const changeCause = "kubernetes.io/change-cause"
 
-// record stores the command line in the object's change-cause annotation if --record is set (cli-runtime
+// recordChangeCause stores the command line in the object's change-cause annotation if --record is set (cli-runtime
 // pkg/genericclioptions/record_flags.go, v0.36).
-func (k *kubectl) record(obj api.Object) {
+func (k *kubectl) recordChangeCause(obj api.Object) {
 	if k.recordedCommand == "" {
 		return
 	}
@@ -229,17 +229,17 @@ func (k *kubectl) record(obj api.Object) {
 	obj.SetAnnotations(annotations)
 }
 
-// recordIn is like record, for an object read from a file.
-func (k *kubectl) recordIn(d *document) {
+// recordChangeCauseInDocument is like record, for an object read from a file.
+func (k *kubectl) recordChangeCauseInDocument(d *manifestDocument) {
 	if k.recordedCommand != "" {
-		k.record(d.object)
+		k.recordChangeCause(d.object)
 		ensureAnnotations(d.raw)[changeCause] = k.recordedCommand
 	}
 }
 
-// recordAfter is like record, but patches an object that has already been changed. Errors are ignored.
-func (k *kubectl) recordAfter(at *resourceInfo, dry dryRun) {
-	if k.recordedCommand != "" && dry == dryNone {
+// patchChangeCause is like record, but patches an object that has already been changed. Errors are ignored.
+func (k *kubectl) patchChangeCause(at *resourceInfo, dry dryRun) {
+	if k.recordedCommand != "" && dry == dryRunNone {
 		patch := mustMarshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{changeCause: k.recordedCommand}}})
 		_, _ = k.patch(at, types.MergePatchType, patch, dry)
 	}

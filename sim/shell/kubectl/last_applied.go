@@ -10,29 +10,29 @@ import (
 
 // Models the last-applied-configuration annotation (pkg/util/apply.go, v0.36).
 
-// prepareWithAnnotation stores the document in its own last-applied annotation and sets modified to the result.
-func (d *document) prepareWithAnnotation() error {
-	raw, config, err := d.annotated()
+// encodeWithLastApplied stores the document in its own last-applied annotation and sets modified to the result.
+func (d *manifestDocument) encodeWithLastApplied() error {
+	raw, config, err := d.copyWithLastApplied()
 	if err != nil {
 		return err
 	}
-	if d.modified, err = marshalUnescaped(raw); err != nil {
+	if d.desiredJSON, err = marshalUnescaped(raw); err != nil {
 		return err
 	}
 	setLastApplied(d.object, config)
 	return nil
 }
 
-// prepareWithoutAnnotation sets modified to the document without a last-applied annotation, so that a patch leaves the
+// encodeWithoutLastApplied sets modified to the document without a last-applied annotation, so that a patch leaves the
 // annotation unchanged.
-func (d *document) prepareWithoutAnnotation() error {
-	_, config, err := d.annotated()
-	d.modified = []byte(config)
+func (d *manifestDocument) encodeWithoutLastApplied() error {
+	_, config, err := d.copyWithLastApplied()
+	d.desiredJSON = []byte(config)
 	return err
 }
 
-// annotated returns a copy of the document with the last-applied annotation set, and the annotation's value.
-func (d *document) annotated() (raw map[string]any, config string, err error) {
+// copyWithLastApplied returns a copy of the document with the last-applied annotation set, and the annotation's value.
+func (d *manifestDocument) copyWithLastApplied() (raw map[string]any, config string, err error) {
 	text, err := marshalUnescaped(d.raw)
 	if err != nil {
 		return nil, "", err
@@ -40,12 +40,12 @@ func (d *document) annotated() (raw map[string]any, config string, err error) {
 	if err := json.Unmarshal(text, &raw); err != nil {
 		return nil, "", err
 	}
-	config, err = annotate(raw)
+	config, err = addLastAppliedAnnotation(raw)
 	return raw, config, err
 }
 
-// annotate stores an object's own JSON in its last-applied annotation and returns that JSON.
-func annotate(raw map[string]any) (config string, err error) {
+// addLastAppliedAnnotation stores an object's own JSON in its last-applied annotation and returns that JSON.
+func addLastAppliedAnnotation(raw map[string]any) (config string, err error) {
 	annotations := ensureAnnotations(raw)
 	delete(annotations, lastAppliedAnnotation)
 	text, err := marshalUnescaped(raw)

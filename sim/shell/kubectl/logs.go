@@ -25,19 +25,19 @@ func runLogs(k *kubectl, args []string) error {
 	selector := k.stringFlag("selector")
 	switch {
 	case len(args) == 0 && selector == "", len(args) > 2:
-		return helpf("logs", "%s", logsUsage)
+		return usageErrorWithHelpf("logs", "%s", logsUsage)
 	case len(args) == 1 && selector != "":
-		return helpf("logs", "only a selector (-l) or a POD name is allowed")
+		return usageErrorWithHelpf("logs", "only a selector (-l) or a POD name is allowed")
 	case len(args) == 2 && k.flags.Changed("container"):
-		return usagef("only one of -c or an inline [CONTAINER] arg is allowed")
+		return usageErrorf("only one of -c or an inline [CONTAINER] arg is allowed")
 	case k.boolFlag("all-containers") && (k.flags.Changed("container") || len(args) == 2):
-		return usagef("--all-containers=true should not be specified with container name %s", k.stringFlag("container"))
+		return usageErrorf("--all-containers=true should not be specified with container name %s", k.stringFlag("container"))
 	}
 	container := k.stringFlag("container")
 	if len(args) == 2 {
 		container = args[1]
 	}
-	pods, err := k.logPods(args, selector)
+	pods, err := k.podsForLogs(args, selector)
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func runLogs(k *kubectl, args []string) error {
 			"--max-log-requests to increase the limit", len(streams), most)
 	}
 	for _, s := range streams {
-		if err := k.ignoreIfRequested(s.printInitial()); err != nil {
+		if err := k.applyIgnoreErrorsFlag(s.printInitial()); err != nil {
 			return err
 		}
 	}
@@ -69,8 +69,8 @@ func runLogs(k *kubectl, args []string) error {
 	return k.followLogs(streams)
 }
 
-// ignoreIfRequested prints err and returns nil if --ignore-errors is set. Otherwise it returns err.
-func (k *kubectl) ignoreIfRequested(err error) error {
+// applyIgnoreErrorsFlag prints err and returns nil if --ignore-errors is set. Otherwise it returns err.
+func (k *kubectl) applyIgnoreErrorsFlag(err error) error {
 	if err == nil || !k.boolFlag("ignore-errors") {
 		return err
 	}
@@ -78,8 +78,8 @@ func (k *kubectl) ignoreIfRequested(err error) error {
 	return nil
 }
 
-// logPods returns the pods whose logs were requested.
-func (k *kubectl) logPods(args []string, selector string) ([]*corev1.Pod, error) {
+// podsForLogs returns the pods whose logs were requested.
+func (k *kubectl) podsForLogs(args []string, selector string) ([]*corev1.Pod, error) {
 	if selector != "" {
 		byLabel, _, err := k.selectors()
 		if err != nil {
@@ -112,7 +112,7 @@ func (k *kubectl) objectNamed(name string) (api.Object, error) {
 		}
 		t = list[0]
 	}
-	resp, err := k.do(&api.Request{Verb: api.Get, Resource: t.resource, Name: t.name})
+	resp, err := k.sendRequest(&api.Request{Verb: api.Get, Resource: t.resource, Name: t.name})
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func (k *kubectl) objectNamed(name string) (api.Object, error) {
 func (k *kubectl) podsNamed(name string, all bool) ([]*corev1.Pod, error) {
 	obj, err := k.objectNamed(name)
 	if api.IsNotFound(err) && k.verb == "logs" {
-		return nil, usagef("error from server (NotFound): %w in namespace %q", err, k.namespace)
+		return nil, usageErrorf("error from server (NotFound): %w in namespace %q", err, k.namespace)
 	}
 	if err != nil {
 		return nil, err
@@ -152,17 +152,17 @@ func (k *kubectl) podsFor(obj api.Object) ([]*corev1.Pod, error) {
 			what = "get the logs from"
 		}
 		kind := "*" + content.GroupVersionKind().Version + "." + content.GetKind()
-		return nil, usagef("cannot %s %s: selector for %s not implemented", what, kind, kind)
+		return nil, usageErrorf("cannot %s %s: selector for %s not implemented", what, kind, kind)
 	}
 	found, err := k.list(api.Pods, selector, nil)
 	if err != nil {
 		return nil, err
 	}
 	if len(found) == 0 {
-		return nil, usagef("timed out waiting for the condition")
+		return nil, usageErrorf("timed out waiting for the condition")
 	}
 	pods := podsOf(found)
-	slices.SortStableFunc(pods, byLogging)
+	slices.SortStableFunc(pods, comparePodsForLogs)
 	return pods, nil
 }
 
@@ -183,9 +183,9 @@ func selectorOf(content map[string]any) labels.Selector {
 	return labels.SelectorFromSet(set)
 }
 
-// byLogging orders pods by how likely they are to have logs: running, ready and older pods first (ByLogging in
+// comparePodsForLogs orders pods by how likely they are to have logs: running, ready and older pods first (ByLogging in
 // pkg/util/podutils).
-func byLogging(a, b *corev1.Pod) int {
+func comparePodsForLogs(a, b *corev1.Pod) int {
 	rank := func(pod *corev1.Pod) int {
 		rank := map[corev1.PodPhase]int{corev1.PodPending: 4, corev1.PodUnknown: 2}[pod.Status.Phase]
 		for _, c := range pod.Status.Conditions {
@@ -240,7 +240,7 @@ func (k *kubectl) chooseContainer(pod *corev1.Pod, name string) (string, error) 
 		}
 	}
 	if !slices.Contains(containerNames(pod), name) {
-		return "", usagef("container %s is not valid for pod %s out of: %s", name, pod.Name, strings.Join(all, ", "))
+		return "", usageErrorf("container %s is not valid for pod %s out of: %s", name, pod.Name, strings.Join(all, ", "))
 	}
 	return name, nil
 }
@@ -288,10 +288,10 @@ func (k *kubectl) logOptions() (url.Values, error) {
 	return options, nil
 }
 
-// containerRequest calls a pod subresource such as log or exec, which the API server proxies to the kubelet, and
+// callPodSubresource calls a pod subresource such as log or exec, which the API server proxies to the kubelet, and
 // returns the response body.
-func (k *kubectl) containerRequest(pod *corev1.Pod, action, name string, options url.Values) (string, error) {
-	resp, err := k.do(&api.Request{Verb: api.Get, Resource: api.Pods, Subresource: action, Namespace: pod.Namespace,
+func (k *kubectl) callPodSubresource(pod *corev1.Pod, action, name string, options url.Values) (string, error) {
+	resp, err := k.sendRequest(&api.Request{Verb: api.Get, Resource: api.Pods, Subresource: action, Namespace: pod.Namespace,
 		Name: pod.Name, Path: name + "?" + options.Encode()})
 	if err != nil {
 		return "", err

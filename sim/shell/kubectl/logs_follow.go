@@ -22,7 +22,7 @@ type logStream struct {
 	*kubectl
 	pod       *corev1.Pod
 	container string
-	last      containerd.LogChunk
+	lastChunk containerd.LogChunk
 }
 
 // printInitial prints the part of the log that the flags select.
@@ -34,7 +34,7 @@ func (s *logStream) printInitial() error {
 	if s.boolFlag("follow") {
 		return s.printNext(options)
 	}
-	text, err := s.containerRequest(s.pod, "log", s.container, options)
+	text, err := s.callPodSubresource(s.pod, "log", s.container, options)
 	s.write(text)
 	return err
 }
@@ -42,13 +42,13 @@ func (s *logStream) printInitial() error {
 // printNext waits for the next part of the log and prints it.
 func (s *logStream) printNext(options url.Values) error {
 	options.Set("follow", "true")
-	text, err := s.containerRequest(s.pod, "log", s.container, options)
+	text, err := s.callPodSubresource(s.pod, "log", s.container, options)
 	if err != nil {
 		return err
 	}
-	s.last = containerd.LogChunk{}
-	err = json.Unmarshal([]byte(text), &s.last)
-	s.write(s.last.Text)
+	s.lastChunk = containerd.LogChunk{}
+	err = json.Unmarshal([]byte(text), &s.lastChunk)
+	s.write(s.lastChunk.Text)
 	return err
 }
 
@@ -64,8 +64,8 @@ func (s *logStream) write(text string) {
 
 // follow prints new log output until the container exits, the output is closed or the deadline passes.
 func (s *logStream) follow(out *closeDetectingWriter, deadline sim.Time) error {
-	for !s.last.Ended && !out.closed && s.proc.Now() < deadline {
-		options := url.Values{"run": {s.last.Run}, "seen": {strconv.Itoa(s.last.Seen)}}
+	for !s.lastChunk.Ended && !out.closed && s.proc.Now() < deadline {
+		options := url.Values{"run": {s.lastChunk.ContainerID}, "seen": {strconv.Itoa(s.lastChunk.LinesDelivered)}}
 		if s.boolFlag("timestamps") {
 			options.Set("timestamps", "true")
 		}
@@ -73,7 +73,7 @@ func (s *logStream) follow(out *closeDetectingWriter, deadline sim.Time) error {
 		if api.IsNotFound(err) { // the pod was deleted between two requests, which ends the log
 			return nil
 		}
-		if err = s.ignoreIfRequested(err); err != nil {
+		if err = s.applyIgnoreErrorsFlag(err); err != nil {
 			return err
 		}
 	}
@@ -84,7 +84,7 @@ func (s *logStream) follow(out *closeDetectingWriter, deadline sim.Time) error {
 // response.
 func (k *kubectl) followLogs(streams []*logStream) error {
 	deadline := min(k.deadlineAfter(k.timeout), k.proc.Now().Add(kubeletWriteTimeout))
-	out := &closeDetectingWriter{to: k.Stdout}
+	out := &closeDetectingWriter{out: k.Stdout}
 	k.Stdout = out
 	ended := make([]*sim.Future[struct{}], len(streams))
 	for i, s := range streams {
@@ -96,12 +96,12 @@ func (k *kubectl) followLogs(streams []*logStream) error {
 		})
 	}
 	for _, f := range ended {
-		if _, err := f.Await(k.proc, sim.Forever); err != nil {
+		if _, err := f.Await(k.proc, sim.NoTimeout); err != nil {
 			return err
 		}
 	}
 	if out.closed {
-		return &exitError{status: exitPipe}
+		return &exitError{status: exitCodeBrokenPipe}
 	}
 	return nil
 }

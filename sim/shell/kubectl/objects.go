@@ -66,7 +66,7 @@ func (k *kubectl) fetchTarget(t resourceTarget, table bool) (fetchResult, error)
 	if t.resource.GVK.Group == metrics.Group {
 		return k.fetchMetrics(t)
 	}
-	r := &api.Request{Verb: api.Get, Resource: t.resource, Namespace: t.namespace, Name: t.name, Table: table}
+	r := &api.Request{Verb: api.Get, Resource: t.resource, Namespace: t.namespace, Name: t.name, AsTable: table}
 	var err error
 	if t.name == "" {
 		if r.LabelSelector, r.FieldSelector, err = k.selectors(); err != nil {
@@ -77,7 +77,7 @@ func (k *kubectl) fetchTarget(t resourceTarget, table bool) (fetchResult, error)
 	if k.flags.Lookup("subresource") != nil {
 		r.Subresource = k.stringFlag("subresource")
 	}
-	resp, err := k.do(r)
+	resp, err := k.sendRequest(r)
 	if err != nil {
 		return fetchResult{}, err
 	}
@@ -93,14 +93,14 @@ func (k *kubectl) list(res *api.Resource, byLabel labels.Selector, byField field
 // listChunks lists objects, in pages if the command has --chunk-size (FollowContinue in cli-runtime
 // pkg/resource/helper.go).
 func (k *kubectl) listChunks(r *api.Request) (fetchResult, error) {
-	r.Verb, r.Namespace = api.List, k.scopeOf(r.Resource)
+	r.Verb, r.Namespace = api.List, k.namespaceToList(r.Resource)
 	if k.flags.Lookup("chunk-size") != nil {
 		r.Limit, _ = k.flags.GetInt64("chunk-size") // cannot fail: the flag was just looked up
 	}
 	all := fetchResult{resource: r.Resource}
 	for {
 		chunk := *r
-		resp, err := k.do(&chunk)
+		resp, err := k.sendRequest(&chunk)
 		if err != nil {
 			return fetchResult{}, k.enhanceListError(err, r.Resource)
 		}
@@ -117,8 +117,8 @@ func (k *kubectl) listChunks(r *api.Request) (fetchResult, error) {
 	}
 }
 
-// scopeOf returns the namespace to list or watch for a resource.
-func (k *kubectl) scopeOf(res *api.Resource) string {
+// namespaceToList returns the namespace to list or watch for a resource.
+func (k *kubectl) namespaceToList(res *api.Resource) string {
 	if !res.Namespaced || k.flags.Lookup("all-namespaces") != nil && k.boolFlag("all-namespaces") {
 		return metav1.NamespaceAll
 	}
@@ -133,7 +133,7 @@ func (k *kubectl) enhanceListError(err error, res *api.Resource) error {
 		return err
 	}
 	enhanced := *status
-	gv := schema.FromAPIVersionAndKind(k.serverRelease().DisplayVersion(res), "")
+	gv := schema.FromAPIVersionAndKind(k.serverRelease().DisplayAPIVersion(res), "")
 	subject := gv.Group + "/" + gv.Version + ", Resource=" + res.Plural
 	byField := ""
 	if k.flags.Lookup("field-selector") != nil {
@@ -152,13 +152,13 @@ func (k *kubectl) enhanceListError(err error, res *api.Resource) error {
 func (k *kubectl) withServedVersion(obj api.Object) api.Object {
 	shown := obj.DeepCopyObject().(api.Object)
 	if res := api.ResourceOf(obj); res != nil {
-		shown.GetObjectKind().SetGroupVersionKind(schema.FromAPIVersionAndKind(k.serverRelease().DisplayVersion(res), res.GVK.Kind))
+		shown.GetObjectKind().SetGroupVersionKind(schema.FromAPIVersionAndKind(k.serverRelease().DisplayAPIVersion(res), res.GVK.Kind))
 	}
 	return shown
 }
 
-// omitsTimestampsSince is the first minor release that omits an unset creationTimestamp instead of printing null.
-const omitsTimestampsSince = 34
+// firstMinorOmittingNullTimestamps is the first minor release that omits an unset creationTimestamp instead of printing null.
+const firstMinorOmittingNullTimestamps = 34
 
 // toUnstructured converts an object to the form that the server returns, in the version that the user named or else the
 // release's default.
@@ -167,10 +167,10 @@ func (k *kubectl) toUnstructured(obj api.Object) *unstructured.Unstructured {
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(mustMarshal(k.withServedVersion(obj)), &content.Object); err != nil {
 		panic(err) // cannot fail: the input was just encoded as JSON
 	}
-	if _, written := obj.(*unstructured.Unstructured); !written && k.clientMinor() < omitsTimestampsSince {
-		nullTimestamps(content.Object)
+	if _, written := obj.(*unstructured.Unstructured); !written && k.clientMinor() < firstMinorOmittingNullTimestamps {
+		setMissingTimestampsNull(content.Object)
 	}
-	if m := k.versionOf(api.ResourceOf(obj)); m != nil && m.View() != nil {
+	if m := k.requestedVersionOf(api.ResourceOf(obj)); m != nil && m.View() != nil {
 		convertToVersion(content.Object, m.GVK)
 	}
 	return content
@@ -182,8 +182,8 @@ func convertToVersion(content map[string]any, gvk schema.GroupVersionKind) {
 	convert.FromStorage(gvk.GroupVersion().String(), gvk.Kind, content)
 }
 
-// nullTimestamps sets each missing creationTimestamp to null, in the metadata of an object and of its templates.
-func nullTimestamps(fields map[string]any) {
+// setMissingTimestampsNull sets each missing creationTimestamp to null, in the metadata of an object and of its templates.
+func setMissingTimestampsNull(fields map[string]any) {
 	for name, value := range fields { // any order: each field is handled independently
 		inner, ok := value.(map[string]any)
 		if !ok {
@@ -192,7 +192,7 @@ func nullTimestamps(fields map[string]any) {
 		if _, set := inner["creationTimestamp"]; name == "metadata" && !set {
 			inner["creationTimestamp"] = nil
 		}
-		nullTimestamps(inner)
+		setMissingTimestampsNull(inner)
 	}
 }
 

@@ -26,16 +26,16 @@ func runPatch(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	visited, err := k.visit(args, false, func(at *resourceInfo) error {
-		if k.boolFlag("local") || dry == dryClient {
+	visited, err := k.visitSelectedObjects(args, false, func(at *resourceInfo) error {
+		if k.boolFlag("local") || dry == dryRunClient {
 			next, err := patchLocally(at, kind, patch)
 			if err != nil {
 				return err
 			}
-			return k.printResult(next, patchedText(at.object, next), dry)
+			return k.printResult(next, patchResultMessage(at.object, next), dry)
 		}
-		resp, err := k.do(&api.Request{Verb: api.Patch, Resource: at.resource, Subresource: k.stringFlag("subresource"),
-			Namespace: at.namespace, Name: at.name, Patch: patch, PatchType: kind, DryRun: dry == dryServer,
+		resp, err := k.sendRequest(&api.Request{Verb: api.Patch, Resource: at.resource, Subresource: k.stringFlag("subresource"),
+			Namespace: at.namespace, Name: at.name, Patch: patch, PatchType: kind, DryRun: dry == dryRunServer,
 			FieldManager: k.fieldManager(), FieldValidation: "Warn"})
 		if apierrors.IsUnsupportedMediaType(err) {
 			return fmt.Errorf("%s is not supported by %s: %w", kind, at.resource.GVK, err)
@@ -43,8 +43,8 @@ func runPatch(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		k.recordAfter(at, dry)
-		return k.printResult(resp.Object, patchedText(at.object, resp.Object), dry)
+		k.patchChangeCause(at, dry)
+		return k.printResult(resp.Object, patchResultMessage(at.object, resp.Object), dry)
 	})
 	if err == nil && visited == 0 {
 		return errors.New("no objects passed to patch")
@@ -52,7 +52,7 @@ func runPatch(k *kubectl, args []string) error {
 	return err
 }
 
-func patchedText(before, after api.Object) string {
+func patchResultMessage(before, after api.Object) string {
 	if bytes.Equal(encodeJSON(before), encodeJSON(after)) {
 		return "patched (no change)"
 	}
@@ -62,7 +62,7 @@ func patchedText(before, after api.Object) string {
 // readPatch validates the flags and returns the patch type and the patch as JSON.
 func (k *kubectl) readPatch(args []string, dry dryRun) (types.PatchType, []byte, error) {
 	text, file := k.stringFlag("patch"), k.stringFlag("patch-file")
-	kind, known := patchKinds()[strings.ToLower(k.stringFlag("type"))]
+	kind, known := patchTypesByName()[strings.ToLower(k.stringFlag("type"))]
 	switch {
 	case text != "" && file != "":
 		return "", nil, errors.New("cannot specify --patch and --patch-file together")
@@ -70,7 +70,7 @@ func (k *kubectl) readPatch(args []string, dry dryRun) (types.PatchType, []byte,
 		return "", nil, errors.New("must specify --patch or --patch-file containing the contents of the patch")
 	case k.boolFlag("local") && len(args) > 0:
 		return "", nil, errors.New("cannot specify --local and server resources")
-	case k.boolFlag("local") && dry == dryServer:
+	case k.boolFlag("local") && dry == dryRunServer:
 		return "", nil, errors.New("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
 	case !known:
 		return "", nil, fmt.Errorf("--type must be one of [json merge strategic], not %q", k.stringFlag("type"))
@@ -112,8 +112,8 @@ func patchLocally(at *resourceInfo, kind types.PatchType, patch []byte) (api.Obj
 	return decodeAs(obj, next)
 }
 
-// patchKinds maps the patch type names used in flags to their types.
-func patchKinds() map[string]types.PatchType {
+// patchTypesByName maps the patch type names used in flags to their types.
+func patchTypesByName() map[string]types.PatchType {
 	return map[string]types.PatchType{"json": types.JSONPatchType, "merge": types.MergePatchType,
 		"strategic": types.StrategicMergePatchType}
 }

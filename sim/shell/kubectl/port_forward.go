@@ -25,15 +25,15 @@ import (
 // portForwarder is the state of one kubectl port-forward.
 type portForwarder struct {
 	*kubectl
-	pod          *corev1.Pod
-	sandbox      string // the ID of the pod's sandbox in the container runtime
-	loopbackOnly bool   // the ports listen only on the loopback address
-	lost         *sim.Future[struct{}]
+	pod            *corev1.Pod
+	sandbox        string // the ID of the pod's sandbox in the container runtime
+	loopbackOnly   bool   // the ports listen only on the loopback address
+	connectionLost *sim.Future[struct{}]
 }
 
 func runPortForward(k *kubectl, args []string) error {
 	if len(args) < 2 {
-		return helpf("port-forward", "TYPE/NAME and list of ports are required for port-forward")
+		return usageErrorWithHelpf("port-forward", "TYPE/NAME and list of ports are required for port-forward")
 	}
 	obj, err := k.objectNamed(args[0])
 	if err != nil {
@@ -43,7 +43,7 @@ func runPortForward(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	f := &portForwarder{kubectl: k, pod: pods[0], lost: sim.NewFuture[struct{}]()}
+	f := &portForwarder{kubectl: k, pod: pods[0], connectionLost: sim.NewFuture[struct{}]()}
 	var ports [][2]int
 	for _, arg := range args[1:] {
 		local, remote, err := forwardedPorts(arg, obj, f.pod)
@@ -55,7 +55,7 @@ func runPortForward(k *kubectl, args []string) error {
 	if f.pod.Status.Phase != corev1.PodRunning {
 		return fmt.Errorf("unable to forward port because pod is not running. Current status=%v", f.pod.Status.Phase)
 	}
-	if f.sandbox, err = k.containerRequest(f.pod, "portforward", "", nil); err != nil {
+	if f.sandbox, err = k.callPodSubresource(f.pod, "portforward", "", nil); err != nil {
 		return fmt.Errorf("error upgrading connection: %v", err)
 	}
 	listening := false
@@ -66,7 +66,7 @@ func runPortForward(k *kubectl, args []string) error {
 		return fmt.Errorf("unable to listen on any of the requested ports: %s",
 			strings.NewReplacer("[[", "[{", "]]", "}]", "] [", "} {").Replace(fmt.Sprint(ports)))
 	}
-	_, _ = f.lost.Await(k.proc, sim.Forever) // cannot fail: there is no deadline
+	_, _ = f.connectionLost.Await(k.proc, sim.NoTimeout) // cannot fail: there is no deadline
 	return errors.New("lost connection to pod")
 }
 
@@ -161,7 +161,7 @@ func (f *portForwarder) listen(local, remote int) bool {
 	}
 	f.loopbackOnly = !slices.ContainsFunc(addresses, func(a string) bool { return a != "127.0.0.1" && a != "[::1]" })
 	_, err := f.process.Listen(local, func(conn *hardware.Conn) {
-		if f.loopbackOnly && conn.Remote() != f.Env.Machine.Name {
+		if f.loopbackOnly && conn.RemoteName() != f.Env.Machine.Name {
 			conn.Abort()
 			return
 		}
@@ -190,7 +190,7 @@ func (f *portForwarder) forward(p *sim.Proc, conn *hardware.Conn, call *hardware
 	}
 	resp, err := f.client.Do(p, &api.Request{Verb: api.Get, Resource: api.Pods, Subresource: "portforward",
 		Namespace: f.pod.Namespace, Name: f.pod.Name, Path: "?" + options.Encode()})
-	if page := (&containerd.Page{}); err == nil && json.Unmarshal([]byte(resp.Body), page) == nil {
+	if page := (&containerd.HTTPPage{}); err == nil && json.Unmarshal([]byte(resp.Body), page) == nil {
 		call.Reply(page)
 		return
 	}
@@ -206,6 +206,6 @@ func (f *portForwarder) forward(p *sim.Proc, conn *hardware.Conn, call *hardware
 	f.Failf(0, "E%s %7d portforward.go:424] %s", f.Env.Machine.Clock().Now().UTC().Format("0102 15:04:05.000000"),
 		f.process.PID, text)
 	if f.clientMinor() >= 23 {
-		f.lost.Resolve(struct{}{}, nil)
+		f.connectionLost.Resolve(struct{}{}, nil)
 	}
 }

@@ -22,7 +22,7 @@ func runProxy(k *kubectl, _ []string) error {
 	address := k.stringFlag("address")
 	server := hardware.NewServer(k.proxyRequest)
 	if _, err := k.process.Listen(port, func(conn *hardware.Conn) {
-		if address == "127.0.0.1" && conn.Remote() != k.Env.Machine.Name {
+		if address == "127.0.0.1" && conn.RemoteName() != k.Env.Machine.Name {
 			conn.Abort()
 			return
 		}
@@ -31,17 +31,17 @@ func runProxy(k *kubectl, _ []string) error {
 		return fmt.Errorf("listen tcp %s:%d: bind: address already in use", address, port)
 	}
 	k.Printf("Starting to serve on %s:%d\n", address, port)
-	_, _ = sim.NewFuture[struct{}]().Await(k.proc, sim.Forever) // block until the process is terminated
+	_, _ = sim.NewFuture[struct{}]().Await(k.proc, sim.NoTimeout) // block until the process is terminated
 	return nil
 }
 
-// rejectedPaths is the default of --reject-paths.
-var rejectedPaths = regexp.MustCompile(`^/api/.*/pods/.*/(exec|attach)`)
+// proxyRejectedPaths is the default of --reject-paths.
+var proxyRejectedPaths = regexp.MustCompile(`^/api/.*/pods/.*/(exec|attach)`)
 
 // proxyRequest forwards a request to the API server with kubectl's own credentials.
 func (k *kubectl) proxyRequest(call *hardware.Call) {
 	asked, ok := call.Request.(*api.Request)
-	if !ok || rejectedPaths.MatchString(controlplane.RequestPath(asked)) {
+	if !ok || proxyRejectedPaths.MatchString(controlplane.RequestPath(asked)) {
 		call.Reply(&api.Response{Status: 403, Body: "Forbidden\n"})
 		return
 	}

@@ -32,7 +32,7 @@ func (a *applier) prune() error {
 			return fmt.Errorf("invalid GroupVersionKind format: %v, please follow <group/version/kind>", text)
 		}
 		group := strings.TrimPrefix(parts[0], "core")
-		mapping, err := a.mapping(schema.GroupVersionKind{Group: group, Version: parts[1], Kind: parts[2]})
+		mapping, err := a.restMapping(schema.GroupVersionKind{Group: group, Version: parts[1], Kind: parts[2]})
 		if err != nil || mapping == nil {
 			return fmt.Errorf("no matches for kind %q in version %q", parts[2], strings.TrimPrefix(group+"/"+parts[1], "/"))
 		}
@@ -66,7 +66,7 @@ func (a *applier) pruneResource(res *api.Resource, namespaces []string, kept map
 		namespaces = []string{""}
 	}
 	for _, namespace := range namespaces {
-		resp, err := a.do(&api.Request{Verb: api.List, Resource: res, Namespace: namespace, LabelSelector: byLabel})
+		resp, err := a.sendRequest(&api.Request{Verb: api.List, Resource: res, Namespace: namespace, LabelSelector: byLabel})
 		if err != nil {
 			return fmt.Errorf("error pruning objects: %w", err)
 		}
@@ -74,14 +74,14 @@ func (a *applier) pruneResource(res *api.Resource, namespaces []string, kept map
 			if _, applied := obj.GetAnnotations()[lastAppliedAnnotation]; !applied || kept[string(obj.GetUID())] {
 				continue
 			}
-			if a.dry != dryClient {
-				x := &deleter{kubectl: a.kubectl, dry: a.dry, grace: -1}
+			if a.dryRunMode != dryRunClient {
+				x := &deleter{kubectl: a.kubectl, dryRunMode: a.dryRunMode, gracePeriodSeconds: -1}
 				at := &resourceInfo{resource: res, namespace: obj.GetNamespace(), name: obj.GetName()}
 				if err := x.delete(at); err != nil {
 					return fmt.Errorf("error pruning objects: %w", err)
 				}
 			}
-			if err := a.printResult(obj, "pruned", a.dry); err != nil {
+			if err := a.printResult(obj, "pruned", a.dryRunMode); err != nil {
 				return err
 			}
 		}

@@ -18,14 +18,14 @@ import (
 func (k *kubectl) getRaw(path string) error {
 	for _, absent := range [...]string{"/metrics", "/openapi", "/debug", "/logs"} {
 		if strings.HasPrefix(path, absent) {
-			return usagef("%s is not modelled by ksim", absent)
+			return usageErrorf("%s is not modelled by ksim", absent)
 		}
 	}
 	r, err := k.requestForPath("GET", path)
 	if err != nil {
 		return err
 	}
-	resp, err := k.do(r)
+	resp, err := k.sendRequest(r)
 	switch {
 	case err != nil:
 		return err
@@ -57,11 +57,11 @@ func (k *kubectl) responseBody(r *api.Request, resp *api.Response) []byte {
 	case r.Resource == nil, r.Verb == api.Get && resp.Object == nil: // a non-object response, such as a log or a proxied page
 		return []byte(resp.Body)
 	case r.Verb == api.Get:
-		return append(mustMarshal(k.contentFor(r, resp.Object)), '\n')
+		return append(mustMarshal(k.contentInRequestedVersion(r, resp.Object)), '\n')
 	default:
 		var items []map[string]any
 		for _, obj := range resp.Items {
-			content := k.contentFor(r, obj)
+			content := k.contentInRequestedVersion(r, obj)
 			delete(content, "apiVersion")
 			delete(content, "kind")
 			items = append(items, content)
@@ -74,19 +74,19 @@ func (k *kubectl) responseBody(r *api.Request, resp *api.Response) []byte {
 			metadata["remainingItemCount"] = *resp.RemainingItems
 		}
 		gvk := r.Resource.GVK
-		if r.View != nil {
-			gvk = r.View.GVK
+		if r.VersionView != nil {
+			gvk = r.VersionView.GVK
 		}
 		return append(mustMarshal(map[string]any{"kind": gvk.Kind + "List", "apiVersion": gvk.GroupVersion().String(),
 			"metadata": metadata, "items": items}), '\n')
 	}
 }
 
-// contentFor returns an object's content in the API version of the request's URL.
-func (k *kubectl) contentFor(r *api.Request, obj api.Object) map[string]any {
+// contentInRequestedVersion returns an object's content in the API version of the request's URL.
+func (k *kubectl) contentInRequestedVersion(r *api.Request, obj api.Object) map[string]any {
 	content := k.toUnstructured(obj).Object
-	if r.View != nil && r.Subresource != "scale" {
-		convertToVersion(content, r.View.GVK)
+	if r.VersionView != nil && r.Subresource != "scale" {
+		convertToVersion(content, r.VersionView.GVK)
 	}
 	return content
 }
@@ -109,5 +109,5 @@ func (k *kubectl) requestForPath(method, path string) (*api.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r, route.UseVersion(r, m)
+	return r, route.SetRequestVersion(r, m)
 }

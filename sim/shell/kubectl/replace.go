@@ -23,22 +23,22 @@ func runReplace(k *kubectl, _ []string) error {
 		return errors.New("--grace-period must have --force specified")
 	case k.flags.Changed("timeout") && !force:
 		return errors.New("--timeout must have --force specified")
-	case force && dry != dryNone:
+	case force && dry != dryRunNone:
 		return errors.New("--dry-run can not be used when --force is set")
 	}
-	list, problems := k.documents()
+	list, problems := k.readManifestDocuments()
 	if force {
 		return k.replaceByForce(list, problems, grace)
 	}
-	return k.forEachDocument(list, problems, func(d *document) error {
-		if err := k.saveApplied(d); err != nil {
+	return k.forEachDocument(list, problems, func(d *manifestDocument) error {
+		if err := k.updateLastAppliedAnnotation(d); err != nil {
 			return err
 		}
-		if dry == dryClient {
+		if dry == dryRunClient {
 			return k.printResult(d.object, "replaced", dry)
 		}
-		resp, err := k.do(&api.Request{Verb: api.Update, Resource: d.mapping.Resource, Subresource: k.stringFlag("subresource"),
-			Namespace: d.object.GetNamespace(), Name: d.object.GetName(), Object: d.object, DryRun: dry == dryServer,
+		resp, err := k.sendRequest(&api.Request{Verb: api.Update, Resource: d.mapping.Resource, Subresource: k.stringFlag("subresource"),
+			Namespace: d.object.GetNamespace(), Name: d.object.GetName(), Object: d.object, DryRun: dry == dryRunServer,
 			FieldManager: k.fieldManager()})
 		if err != nil {
 			return addSourceToError("replacing", d.file, err)
@@ -48,7 +48,7 @@ func runReplace(k *kubectl, _ []string) error {
 }
 
 // replaceByForce deletes all objects, waits until they are gone, and recreates them.
-func (k *kubectl) replaceByForce(list []document, problems []error, grace int) error {
+func (k *kubectl) replaceByForce(list []manifestDocument, problems []error, grace int) error {
 	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	if timeout == 0 {
 		timeout = 5 * time.Minute
@@ -56,7 +56,7 @@ func (k *kubectl) replaceByForce(list []document, problems []error, grace int) e
 	if grace == 0 {
 		grace = 1 // 0 is raised to 1, as in kubectl delete without --force
 	}
-	x := &deleter{kubectl: k, grace: int64(grace)}
+	x := &deleter{kubectl: k, gracePeriodSeconds: int64(grace)}
 	var old []*resourceInfo
 	for i := range list {
 		d := &list[i]
@@ -72,22 +72,22 @@ func (k *kubectl) replaceByForce(list []document, problems []error, grace int) e
 			return err
 		}
 	}
-	return k.forEachDocument(list, problems, func(d *document) error {
-		if err := k.saveApplied(d); err != nil {
+	return k.forEachDocument(list, problems, func(d *manifestDocument) error {
+		if err := k.updateLastAppliedAnnotation(d); err != nil {
 			return err
 		}
-		made, err := k.createObject(d.mapping.Resource, d.object, dryNone)
+		made, err := k.createObject(d.mapping.Resource, d.object, dryRunNone)
 		if err != nil {
 			return err
 		}
-		return k.printResult(made, "replaced", dryNone)
+		return k.printResult(made, "replaced", dryRunNone)
 	})
 }
 
-// saveApplied updates the last-applied annotation if --save-config is set or the object already has one.
-func (k *kubectl) saveApplied(d *document) error {
+// updateLastAppliedAnnotation updates the last-applied annotation if --save-config is set or the object already has one.
+func (k *kubectl) updateLastAppliedAnnotation(d *manifestDocument) error {
 	if k.boolFlag("save-config") || d.object.GetAnnotations()[lastAppliedAnnotation] != "" {
-		return addSourceToError("replacing", d.file, d.prepareWithAnnotation())
+		return addSourceToError("replacing", d.file, d.encodeWithLastApplied())
 	}
 	return nil
 }

@@ -23,11 +23,11 @@ func runRollout(k *kubectl, args []string) error {
 		"undo": rolloutUndo, "pause": rolloutPause, "resume": rolloutResume, "restart": rolloutRestart}
 	if len(args) == 0 {
 		k.printHelp()
-		return errSilent
+		return errSilentExit
 	}
 	run := commands[args[0]]
 	if run == nil {
-		return needsSubcommand(k, args)
+		return runParentCommand(k, args)
 	}
 	if len(args) == 1 && !k.hasFlag("filename") {
 		return errors.New("required resource not specified")
@@ -39,7 +39,7 @@ func runRollout(k *kubectl, args []string) error {
 }
 
 func rolloutPause(k *kubectl, args []string) error {
-	return k.rolloutChange(args, "paused", func(obj api.Object) error {
+	return k.applyRolloutChange(args, "paused", func(obj api.Object) error {
 		d, ok := obj.(*appsv1.Deployment)
 		switch {
 		case !ok:
@@ -53,7 +53,7 @@ func rolloutPause(k *kubectl, args []string) error {
 }
 
 func rolloutResume(k *kubectl, args []string) error {
-	return k.rolloutChange(args, "resumed", func(obj api.Object) error {
+	return k.applyRolloutChange(args, "resumed", func(obj api.Object) error {
 		d, ok := obj.(*appsv1.Deployment)
 		switch {
 		case !ok:
@@ -70,7 +70,7 @@ const restartedAtAnnotation = "kubectl.kubernetes.io/restartedAt"
 
 func rolloutRestart(k *kubectl, args []string) error {
 	now := k.Env.Machine.Clock().Now().UTC().Format(time.RFC3339)
-	return k.rolloutChange(args, "restarted", func(obj api.Object) error {
+	return k.applyRolloutChange(args, "restarted", func(obj api.Object) error {
 		var template *corev1.PodTemplateSpec
 		switch obj := obj.(type) {
 		case *appsv1.Deployment:
@@ -93,9 +93,9 @@ func rolloutRestart(k *kubectl, args []string) error {
 	})
 }
 
-// rolloutChange applies change to each selected object and prints the result.
-func (k *kubectl) rolloutChange(args []string, done string, change func(api.Object) error) error {
-	found, err := k.readAll(args, true)
+// applyRolloutChange applies change to each selected object and prints the result.
+func (k *kubectl) applyRolloutChange(args []string, done string, change func(api.Object) error) error {
+	found, err := k.fetchSelectedObjects(args, true)
 	var problems []error
 	if err != nil {
 		problems = append(problems, err)
@@ -105,14 +105,14 @@ func (k *kubectl) rolloutChange(args []string, done string, change func(api.Obje
 		return nil
 	}
 	for _, at := range found {
-		if err := k.rolloutOne(at, done, change); err != nil {
+		if err := k.applyRolloutChangeTo(at, done, change); err != nil {
 			problems = append(problems, err)
 		}
 	}
 	return utilerrors.NewAggregate(problems)
 }
 
-func (k *kubectl) rolloutOne(at *resourceInfo, done string, change func(api.Object) error) error {
+func (k *kubectl) applyRolloutChangeTo(at *resourceInfo, done string, change func(api.Object) error) error {
 	next := at.object.DeepCopyObject().(api.Object)
 	if err := change(next); err != nil {
 		return fmt.Errorf("error: %s %q %w", resourceName(at.resource), at.name, err)
@@ -125,20 +125,20 @@ func (k *kubectl) rolloutOne(at *resourceInfo, done string, change func(api.Obje
 		return fmt.Errorf("failed to create patch for %v: if restart has already been triggered within the past second, "+
 			"please wait before attempting to trigger another", at.name)
 	}
-	sent, err := k.patch(at, types.StrategicMergePatchType, patch, dryNone)
+	sent, err := k.patch(at, types.StrategicMergePatchType, patch, dryRunNone)
 	if err != nil {
 		return fmt.Errorf("failed to patch: %w", err)
 	}
-	return k.printResult(sent, done, dryNone)
+	return k.printResult(sent, done, dryRunNone)
 }
 
-// readAll fetches all objects that the arguments, files or selectors refer to. The error covers those that could not be
+// fetchSelectedObjects fetches all objects that the arguments, files or selectors refer to. The error covers those that could not be
 // fetched.
-func (k *kubectl) readAll(args []string, byType bool) ([]*resourceInfo, error) {
+func (k *kubectl) fetchSelectedObjects(args []string, byType bool) ([]*resourceInfo, error) {
 	found, err := k.selectObjects(args, byType)
 	if err != nil && len(found) == 0 {
 		return nil, err
 	}
-	_, failed := k.visitInfos(found, func(*resourceInfo) error { return nil })
+	_, failed := k.visitResourceInfos(found, func(*resourceInfo) error { return nil })
 	return slices.DeleteFunc(found, func(at *resourceInfo) bool { return at.object == nil }), aggregateErrors(err, failed)
 }

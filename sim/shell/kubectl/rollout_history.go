@@ -26,10 +26,10 @@ import (
 
 // revision is one entry in a workload's rollout history.
 type revision struct {
-	number   int64
-	cause    string
-	template *corev1.PodTemplateSpec
-	object   api.Object // the ReplicaSet or ControllerRevision that stores the revision
+	number      int64
+	changeCause string
+	template    *corev1.PodTemplateSpec
+	object      api.Object // the ReplicaSet or ControllerRevision that stores the revision
 }
 
 const revisionAnnotation = "deployment.kubernetes.io/revision"
@@ -49,7 +49,7 @@ func (k *kubectl) revisions(at *resourceInfo) ([]revision, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp, err := k.do(&api.Request{Verb: api.List, Resource: held, Namespace: at.namespace, LabelSelector: byLabel})
+	resp, err := k.sendRequest(&api.Request{Verb: api.List, Resource: held, Namespace: at.namespace, LabelSelector: byLabel})
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func (k *kubectl) revisions(at *resourceInfo) ([]revision, error) {
 		if !metav1.IsControlledBy(item, at.object) {
 			continue
 		}
-		r := revision{cause: item.GetAnnotations()[changeCause], object: item}
+		r := revision{changeCause: item.GetAnnotations()[changeCause], object: item}
 		switch item := item.(type) {
 		case *appsv1.ReplicaSet:
 			if r.number, err = revisionOf(item); err != nil {
@@ -66,7 +66,7 @@ func (k *kubectl) revisions(at *resourceInfo) ([]revision, error) {
 			}
 			r.template = &item.Spec.Template
 		case *appsv1.ControllerRevision:
-			if r.template, err = templateAt(at.object, item); err != nil {
+			if r.template, err = podTemplateAtRevision(at.object, item); err != nil {
 				return nil, fmt.Errorf("unable to parse history %s", item.Name)
 			}
 			r.number = item.Revision
@@ -91,8 +91,8 @@ func podSelectorOf(obj api.Object) *metav1.LabelSelector {
 	return nil
 }
 
-// templateAt returns the pod template that a DaemonSet or StatefulSet had at the given revision.
-func templateAt(obj api.Object, r *appsv1.ControllerRevision) (*corev1.PodTemplateSpec, error) {
+// podTemplateAtRevision returns the pod template that a DaemonSet or StatefulSet had at the given revision.
+func podTemplateAtRevision(obj api.Object, r *appsv1.ControllerRevision) (*corev1.PodTemplateSpec, error) {
 	text, err := strategicpatch.StrategicMergePatch(encodeJSON(obj), r.Data.Raw, obj)
 	if err != nil {
 		return nil, err
@@ -101,11 +101,11 @@ func templateAt(obj api.Object, r *appsv1.ControllerRevision) (*corev1.PodTempla
 	if err != nil {
 		return nil, err
 	}
-	return templateOf(then), nil
+	return podTemplateOf(then), nil
 }
 
-// templateOf returns a workload's pod template, or nil if it has none.
-func templateOf(obj api.Object) *corev1.PodTemplateSpec {
+// podTemplateOf returns a workload's pod template, or nil if it has none.
+func podTemplateOf(obj api.Object) *corev1.PodTemplateSpec {
 	switch obj := obj.(type) {
 	case *appsv1.Deployment:
 		return &obj.Spec.Template
@@ -119,14 +119,14 @@ func templateOf(obj api.Object) *corev1.PodTemplateSpec {
 	return nil
 }
 
-func hasHistory(at *resourceInfo) bool {
+func hasRolloutHistory(at *resourceInfo) bool {
 	return at.resource == api.Deployments || at.resource == api.DaemonSets || at.resource == api.StatefulSets
 }
 
 func rolloutHistory(k *kubectl, args []string) error {
 	number, _ := k.flags.GetInt64("revision") // cannot fail: the command defines this flag
-	_, err := k.visit(args, true, func(at *resourceInfo) error {
-		if !hasHistory(at) {
+	_, err := k.visitSelectedObjects(args, true, func(at *resourceInfo) error {
+		if !hasRolloutHistory(at) {
 			return fmt.Errorf("no history viewer has been implemented for %q", at.resource.GVK.GroupKind())
 		}
 		all, err := k.revisions(at)
@@ -141,9 +141,9 @@ func rolloutHistory(k *kubectl, args []string) error {
 			return k.printRevisions(all, number)
 		case number > 0:
 			return k.printResult(at.object, fmt.Sprintf("with revision #%d\n%s", number,
-				describe.Template(all[chosen].templateForHistory(), k.clientMinor())), dryNone)
+				describe.PodTemplate(all[chosen].templateForHistory(), k.clientMinor())), dryRunNone)
 		}
-		return k.printResult(at.object, "\n"+revisionTable(all), dryNone)
+		return k.printResult(at.object, "\n"+revisionTable(all), dryRunNone)
 	})
 	return err
 }
@@ -151,17 +151,17 @@ func rolloutHistory(k *kubectl, args []string) error {
 // templateForHistory returns the template as rollout history shows it. For a ReplicaSet, the change cause is added as
 // an annotation (DeploymentHistoryViewer).
 func (r *revision) templateForHistory() *corev1.PodTemplateSpec {
-	if _, ofDeployment := r.object.(*appsv1.ReplicaSet); !ofDeployment || r.cause == "" {
+	if _, ofDeployment := r.object.(*appsv1.ReplicaSet); !ofDeployment || r.changeCause == "" {
 		return r.template
 	}
 	t := r.template.DeepCopy()
-	metav1.SetMetaDataAnnotation(&t.ObjectMeta, changeCause, r.cause)
+	metav1.SetMetaDataAnnotation(&t.ObjectMeta, changeCause, r.changeCause)
 	return t
 }
 
 // printRevisions prints the given revision, or all if number is 0, in the format selected by -o.
 func (k *kubectl) printRevisions(all []revision, number int64) error {
-	printer, err := k.format().Printer()
+	printer, err := k.outputFormat().Printer()
 	for _, r := range all {
 		if err == nil && (number == 0 || r.number == number) {
 			err = printer.PrintObj(k.toUnstructured(r.object), k.Stdout)
@@ -178,7 +178,7 @@ func revisionTable(all []revision) string {
 	w := tabwriter.NewWriter(&text, 0, 8, 2, ' ', 0) // the settings of tabbedString in kubectl's history.go
 	fmt.Fprintf(w, "REVISION\tCHANGE-CAUSE\n")
 	for _, r := range all {
-		cause := r.cause
+		cause := r.changeCause
 		if cause == "" {
 			cause = "<none>"
 		}
@@ -194,13 +194,13 @@ func rolloutUndo(k *kubectl, args []string) error {
 		return err
 	}
 	to, _ := k.flags.GetInt64("to-revision") // cannot fail: the command defines this flag
-	_, err = k.visit(args, true, func(at *resourceInfo) error {
+	_, err = k.visitSelectedObjects(args, true, func(at *resourceInfo) error {
 		if _, applied := at.object.GetAnnotations()[lastAppliedAnnotation]; applied && k.clientMinor() >= 36 {
 			k.Failf(0, "Warning: resource %s/%s was previously managed with 'kubectl apply'. Rolling back will not update the "+
 				"%s annotation, which may cause unexpected behavior on future 'kubectl apply' operations. Consider using 'kubectl "+
 				"apply' with your previous configuration file instead.", at.resource.Plural, at.name, lastAppliedAnnotation)
 		}
-		if !hasHistory(at) {
+		if !hasRolloutHistory(at) {
 			return fmt.Errorf("no rollbacker has been implemented for %q", at.resource.GVK.GroupKind())
 		}
 		done, err := k.rollBack(at, to, dry)
@@ -232,19 +232,19 @@ func (k *kubectl) rollBack(at *resourceInfo, to int64, dry dryRun) (done string,
 	}
 	r := &all[i]
 	switch {
-	case dry == dryClient && isDeployment:
-		return describe.Template(r.template, k.clientMinor()), nil
-	case dry == dryClient:
-		return "will roll back to " + describe.Template(r.template, k.clientMinor()), nil
+	case dry == dryRunClient && isDeployment:
+		return describe.PodTemplate(r.template, k.clientMinor()), nil
+	case dry == dryRunClient:
+		return "will roll back to " + describe.PodTemplate(r.template, k.clientMinor()), nil
 	case isDeployment && d.Spec.Paused:
 		return "", errors.New("you cannot rollback a paused deployment; resume it first with 'kubectl rollout resume' and " +
 			"try again")
-	case sameTemplate(r.template, templateOf(at.object)):
+	case sameTemplate(r.template, podTemplateOf(at.object)):
 		return fmt.Sprintf("skipped rollback (current template already matches revision %d)", to), nil
 	}
 	kind, patch := types.StrategicMergePatchType, []byte(nil)
 	if isDeployment {
-		kind, patch = types.JSONPatchType, deploymentPatch(d, r)
+		kind, patch = types.JSONPatchType, deploymentRollbackPatch(d, r)
 	} else {
 		patch = r.object.(*appsv1.ControllerRevision).Data.Raw
 	}
@@ -256,19 +256,19 @@ func (k *kubectl) rollBack(at *resourceInfo, to int64, dry dryRun) (done string,
 
 // sameTemplate reports whether two pod templates are equal, ignoring the pod-template-hash label.
 func sameTemplate(a, b *corev1.PodTemplateSpec) bool {
-	a, b = withoutHash(a), withoutHash(b)
+	a, b = withoutPodTemplateHash(a), withoutPodTemplateHash(b)
 	return apiequality.Semantic.DeepEqual(a, b)
 }
 
-func withoutHash(t *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
+func withoutPodTemplateHash(t *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 	t = t.DeepCopy()
 	delete(t.Labels, appsv1.DefaultDeploymentUniqueLabelKey)
 	return t
 }
 
-// deploymentPatch returns a patch that restores a revision's template and annotations. The annotations managed by the
+// deploymentRollbackPatch returns a patch that restores a revision's template and annotations. The annotations managed by the
 // controller and by apply are preserved.
-func deploymentPatch(d *appsv1.Deployment, r *revision) []byte {
+func deploymentRollbackPatch(d *appsv1.Deployment, r *revision) []byte {
 	annotations := map[string]string{}
 	kept := []string{lastAppliedAnnotation, revisionAnnotation, "deployment.kubernetes.io/revision-history",
 		"deployment.kubernetes.io/desired-replicas", "deployment.kubernetes.io/max-replicas", appsv1.DeprecatedRollbackTo}
@@ -280,7 +280,7 @@ func deploymentPatch(d *appsv1.Deployment, r *revision) []byte {
 		}
 	}
 	patch, err := json.Marshal([]map[string]any{
-		{"op": "replace", "path": "/spec/template", "value": withoutHash(r.template)},
+		{"op": "replace", "path": "/spec/template", "value": withoutPodTemplateHash(r.template)},
 		{"op": "replace", "path": "/metadata/annotations", "value": annotations},
 	})
 	if err != nil {

@@ -15,13 +15,13 @@ import (
 func rolloutStatus(k *kubectl, args []string) error {
 	revision, _ := k.flags.GetInt64("revision")  // cannot fail: the command defines this flag
 	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
-	visited, err := k.visit(args, true, func(at *resourceInfo) error {
+	visited, err := k.visitSelectedObjects(args, true, func(at *resourceInfo) error {
 		switch at.resource {
 		case api.Deployments, api.DaemonSets, api.StatefulSets:
 		default:
 			return fmt.Errorf("no status viewer has been implemented for %v", at.resource.GVK.GroupKind())
 		}
-		f := objectWait{kubectl: k, object: at, deadline: k.deadlineAfter(timeout), onEvent: func(e api.WatchEvent) (bool, error) {
+		f := objectConditionWaiter{kubectl: k, object: at, deadline: k.deadlineAfter(timeout), onEvent: func(e api.WatchEvent) (bool, error) {
 			if e.Type == api.Deleted {
 				return true, errors.New("object has been deleted")
 			}
@@ -83,14 +83,14 @@ func deploymentState(d *appsv1.Deployment, revision int64) (string, bool, error)
 	return fmt.Sprintf("deployment %q successfully rolled out\n", d.Name), true, nil
 }
 
-var errOnlyRolling = errors.New("rollout status is only available for RollingUpdate strategy type")
+var errRollingUpdateOnly = errors.New("rollout status is only available for RollingUpdate strategy type")
 
 func daemonSetState(d *appsv1.DaemonSet) (string, bool, error) {
 	s := &d.Status
 	waiting := fmt.Sprintf("Waiting for daemon set %q rollout to finish: ", d.Name)
 	switch {
 	case d.Spec.UpdateStrategy.Type != appsv1.RollingUpdateDaemonSetStrategyType:
-		return "", true, errOnlyRolling
+		return "", true, errRollingUpdateOnly
 	case d.Generation > s.ObservedGeneration:
 		return "Waiting for daemon set spec update to be observed...\n", false, nil
 	case s.UpdatedNumberScheduled < s.DesiredNumberScheduled:
@@ -108,7 +108,7 @@ func statefulSetState(set *appsv1.StatefulSet) (string, bool, error) {
 	strategy := &set.Spec.UpdateStrategy
 	switch {
 	case strategy.Type != appsv1.RollingUpdateStatefulSetStrategyType:
-		return "", true, errOnlyRolling
+		return "", true, errRollingUpdateOnly
 	case s.ObservedGeneration == 0 || set.Generation > s.ObservedGeneration:
 		return "Waiting for statefulset spec update to be observed...\n", false, nil
 	case set.Spec.Replicas != nil && s.ReadyReplicas < *set.Spec.Replicas:

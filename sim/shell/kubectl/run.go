@@ -27,7 +27,7 @@ func runRun(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := k.checkRun(args); err != nil {
+	if err := k.validateRunFlags(args); err != nil {
 		return err
 	}
 	pod, err := k.podToRun(args[0], args[1:])
@@ -36,7 +36,7 @@ func runRun(k *kubectl, args []string) error {
 	}
 	var obj api.Object = pod
 	if k.clientRelease().RunCreatesDeployments {
-		obj = k.workloadFor(pod)
+		obj = k.legacyRunWorkload(pod)
 	}
 	if obj, err = k.applyOverrides(obj); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 	if k.boolFlag("rm") {
 		then = fmt.Sprintf("kubectl delete pod %s -n %s", pod.Name, pod.Namespace)
 	}
-	if err := k.attach(pod, pod.Spec.Containers[0].Name, then); err != nil || k.Login != nil {
+	if err := k.attach(pod, pod.Spec.Containers[0].Name, then); err != nil || k.NestedLogin != nil {
 		return err
 	}
 	if pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !k.boolFlag("leave-stdin-open") {
@@ -108,7 +108,7 @@ func (k *kubectl) waitForPodExit(pod *corev1.Pod) (err error) {
 	return errors.New("timed out waiting for the condition")
 }
 
-func (k *kubectl) checkRun(args []string) error {
+func (k *kubectl) validateRunFlags(args []string) error {
 	restart := corev1.RestartPolicy(k.stringFlag("restart"))
 	pull := corev1.PullPolicy(k.stringFlag("image-pull-policy"))
 	dry, err := k.dryRun()
@@ -119,26 +119,26 @@ func (k *kubectl) checkRun(args []string) error {
 	case !k.flags.Changed("image"):
 		return requireFlag(k, "image")
 	case len(args) == 0 || k.flags.ArgsLenAtDash() == 0:
-		return helpf("run", "NAME is required for run")
+		return usageErrorWithHelpf("run", "NAME is required for run")
 	case k.stringFlag("image") == "":
 		return errors.New("--image is required")
 	case !imageref.ReferenceRegexp.MatchString(k.stringFlag("image")):
 		return fmt.Errorf("Invalid image name %q: %w", k.stringFlag("image"), imageref.ErrReferenceInvalidFormat)
 	case k.boolFlag("tty") && !k.boolFlag("stdin"):
-		return helpf("run", "-i/--stdin is required for containers with -t/--tty=true")
+		return usageErrorWithHelpf("run", "-i/--stdin is required for containers with -t/--tty=true")
 	case k.boolFlag("expose") && k.stringFlag("port") == "":
-		return helpf("run", "--port must be set when exposing a service")
+		return usageErrorWithHelpf("run", "--port must be set when exposing a service")
 	case restart != corev1.RestartPolicyAlways && restart != corev1.RestartPolicyNever &&
 		restart != corev1.RestartPolicyOnFailure:
-		return helpf("run", "invalid restart policy: %s", restart)
+		return usageErrorWithHelpf("run", "invalid restart policy: %s", restart)
 	case k.boolFlag("rm") && !k.boolFlag("attach") && !k.boolFlag("stdin"):
-		return helpf("run", "--rm should only be used for attached containers")
+		return usageErrorWithHelpf("run", "--rm should only be used for attached containers")
 	case k.clientRelease().RunCreatesDeployments && k.hasFlag("generator") && k.stringFlag("generator") != "run-pod/v1":
 		return fmt.Errorf("--generator=%s is not modelled by ksim: leave it out, or say run-pod/v1", k.stringFlag("generator"))
 	case pull != "" && pull != corev1.PullAlways && pull != corev1.PullIfNotPresent && pull != corev1.PullNever:
-		return helpf("run", "invalid image pull policy: %s", pull)
-	case dry != dryNone && (k.boolFlag("attach") || k.boolFlag("stdin")):
-		return helpf("run", "--dry-run=[server|client] can't be used with attached containers options (--attach, --stdin, "+
+		return usageErrorWithHelpf("run", "invalid image pull policy: %s", pull)
+	case dry != dryRunNone && (k.boolFlag("attach") || k.boolFlag("stdin")):
+		return usageErrorWithHelpf("run", "--dry-run=[server|client] can't be used with attached containers options (--attach, --stdin, "+
 			"or --tty)")
 	}
 	return nil
@@ -194,9 +194,9 @@ func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
 	return pod, nil
 }
 
-// workloadFor returns the object that kubectl run created up to v1.17: a Deployment, a Job with --restart=OnFailure, or
+// legacyRunWorkload returns the object that kubectl run created up to v1.17: a Deployment, a Job with --restart=OnFailure, or
 // the pod itself with --restart=Never.
-func (k *kubectl) workloadFor(pod *corev1.Pod) api.Object {
+func (k *kubectl) legacyRunWorkload(pod *corev1.Pod) api.Object {
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels}, Spec: pod.Spec}
 	meta := metav1.ObjectMeta{Name: pod.Name, Labels: pod.Labels}
 	if k.stringFlag("generator") == "run-pod/v1" {

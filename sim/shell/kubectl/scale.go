@@ -33,7 +33,7 @@ func runScale(k *kubectl, args []string) error {
 	case expected < -1:
 		return errors.New("The --current-replicas must specify an integer of -1 or greater")
 	}
-	found, notFound := k.readAll(args, false)
+	found, notFound := k.fetchSelectedObjects(args, false)
 	switch {
 	case len(found) > 1 && k.hasFlag("resource-version"):
 		return errors.New("cannot use --resource-version with multiple resources")
@@ -50,14 +50,14 @@ func runScale(k *kubectl, args []string) error {
 	return notFound
 }
 
-var errNotServed = &exitError{1, "Error from server (NotFound): the server could not find the requested resource"}
+var errResourceNotServed = &exitError{1, "Error from server (NotFound): the server could not find the requested resource"}
 
 func (k *kubectl) scale(at *resourceInfo, replicas, expected int, dry dryRun) error {
-	if dry == dryClient {
+	if dry == dryRunClient {
 		return k.printResult(at.object, "scaled", dry)
 	}
 	if !slices.Contains(at.resource.Subresources, "scale") {
-		return errNotServed
+		return errResourceNotServed
 	}
 	if now := replicasOf(at.resource, at.object); expected >= 0 && now != int32(expected) {
 		return fmt.Errorf("Expected replicas to be %d, was %d", expected, now)
@@ -65,14 +65,14 @@ func (k *kubectl) scale(at *resourceInfo, replicas, expected int, dry dryRun) er
 	if version := k.stringFlag("resource-version"); version != "" && version != at.object.GetResourceVersion() {
 		return fmt.Errorf("Expected resource version to be %s, was %s", version, at.object.GetResourceVersion())
 	}
-	if _, err := k.do(&api.Request{Verb: api.Patch, Resource: at.resource, Subresource: "scale", Namespace: at.namespace,
+	if _, err := k.sendRequest(&api.Request{Verb: api.Patch, Resource: at.resource, Subresource: "scale", Namespace: at.namespace,
 		Name: at.name, Patch: fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas), PatchType: types.MergePatchType,
-		DryRun: dry == dryServer}); err != nil {
+		DryRun: dry == dryRunServer}); err != nil {
 		return err
 	}
-	k.recordAfter(at, dry)
+	k.patchChangeCause(at, dry)
 	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
-	if timeout != 0 && dry == dryNone {
+	if timeout != 0 && dry == dryRunNone {
 		if err := k.awaitReplicas(at, int32(replicas), k.deadlineAfter(timeout)); err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func (k *kubectl) scale(at *resourceInfo, replicas, expected int, dry dryRun) er
 
 // awaitReplicas waits until the object's status reports the given number of replicas.
 func (k *kubectl) awaitReplicas(at *resourceInfo, replicas int32, deadline sim.Time) error {
-	f := objectWait{kubectl: k, object: at, deadline: deadline, onEvent: func(e api.WatchEvent) (bool, error) {
+	f := objectConditionWaiter{kubectl: k, object: at, deadline: deadline, onEvent: func(e api.WatchEvent) (bool, error) {
 		if e.Type == api.Deleted {
 			return false, nil
 		}

@@ -20,40 +20,40 @@ import (
 
 // Models kubectl set image, resources, serviceaccount (pkg/cmd/set, v0.36).
 
-// setter is the state of one kubectl set.
-type setter struct {
+// setCommand is the state of one kubectl set.
+type setCommand struct {
 	*kubectl
-	dry      dryRun
-	found    []*resourceInfo
-	problems []error
+	dryRunMode dryRun
+	targets    []*resourceInfo
+	errs       []error
 }
 
 // setSubcommand adapts a setter method to a command function.
-func setSubcommand(change func(s *setter, args []string) error) commandFunc {
+func setSubcommand(change func(s *setCommand, args []string) error) commandFunc {
 	return func(k *kubectl, args []string) error {
 		dry, err := k.dryRun()
 		if err != nil {
 			return err
 		}
-		return change(&setter{kubectl: k, dry: dry}, args)
+		return change(&setCommand{kubectl: k, dryRunMode: dry}, args)
 	}
 }
 
-var errLocal = errors.New("error: you must specify resources by --filename when --local is set.\n" +
+var errLocalNeedsFilename = errors.New("error: you must specify resources by --filename when --local is set.\n" +
 	"Example resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'")
 
 // loadTargets fetches the objects to change.
-func (s *setter) loadTargets(resources []string) error {
+func (s *setCommand) loadTargets(resources []string) error {
 	if s.boolFlag("local") && len(resources) > 0 {
-		return errLocal
+		return errLocalNeedsFilename
 	}
 	var err error
-	s.found, err = s.readAll(resources, false)
+	s.targets, err = s.fetchSelectedObjects(resources, false)
 	return err
 }
 
-func (s *setter) image(args []string) error {
-	resources, pairs, err := splitResourcesAndPairs(args, "image")
+func (s *setCommand) image(args []string) error {
+	resources, pairs, err := splitResourceAndKeyArgs(args, "image")
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (s *setter) image(args []string) error {
 				c.Image, found = image, true
 			}
 			if !found {
-				s.problems = append(s.problems, fmt.Errorf("error: unable to find container named %q", name))
+				s.errs = append(s.errs, fmt.Errorf("error: unable to find container named %q", name))
 			}
 		}
 		return nil
@@ -105,7 +105,7 @@ func containersOf(spec *corev1.PodSpec, pattern string) []*corev1.Container {
 	return matching
 }
 
-func (s *setter) resources(args []string) error {
+func (s *setCommand) resources(args []string) error {
 	if err := s.loadTargets(args); err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (s *setter) resources(args []string) error {
 			c.Resources.Requests = mergeResourceLists(c.Resources.Requests, requests)
 		}
 		if len(containers) == 0 {
-			s.problems = append(s.problems, fmt.Errorf("error: unable to find container named %s", s.stringFlag("containers")))
+			s.errs = append(s.errs, fmt.Errorf("error: unable to find container named %s", s.stringFlag("containers")))
 		}
 		return nil
 	})
@@ -170,7 +170,7 @@ func parseResourceList(text string) (corev1.ResourceList, error) {
 	return list, nil
 }
 
-func (s *setter) serviceAccount(args []string) error {
+func (s *setCommand) serviceAccount(args []string) error {
 	if len(args) == 0 {
 		return errors.New("serviceaccount is required")
 	}
@@ -185,8 +185,8 @@ func (s *setter) serviceAccount(args []string) error {
 }
 
 // updatePodSpecs applies change to the pod spec of each selected object and sends the patches.
-func (s *setter) updatePodSpecs(done, what string, change func(api.Object, *corev1.PodSpec) error) error {
-	for _, at := range s.found {
+func (s *setCommand) updatePodSpecs(done, what string, change func(api.Object, *corev1.PodSpec) error) error {
+	for _, at := range s.targets {
 		next := at.object.DeepCopyObject().(api.Object)
 		spec := podSpecOf(next)
 		err := fmt.Errorf("the object is not a pod or does not have a pod template: %T", next)
@@ -194,35 +194,35 @@ func (s *setter) updatePodSpecs(done, what string, change func(api.Object, *core
 			err = change(next, spec)
 		}
 		if err != nil {
-			s.problems = append(s.problems, fmt.Errorf("error: %s/%s\n %w", typeName(at.resource), at.name, err))
+			s.errs = append(s.errs, fmt.Errorf("error: %s/%s\n %w", typeName(at.resource), at.name, err))
 			continue
 		}
-		if err := s.send(at, next, done, what); err != nil {
-			s.problems = append(s.problems, err)
+		if err := s.sendPatch(at, next, done, what); err != nil {
+			s.errs = append(s.errs, err)
 		}
 	}
-	return utilerrors.NewAggregate(s.problems)
+	return utilerrors.NewAggregate(s.errs)
 }
 
-// send patches a changed object. what describes the change in error messages. If it is "", errors are returned as is
+// sendPatch patches a changed object. what describes the change in error messages. If it is "", errors are returned as is
 // and the patch is sent even if it is empty.
-func (s *setter) send(at *resourceInfo, next api.Object, done, what string) error {
-	s.record(next)
+func (s *setCommand) sendPatch(at *resourceInfo, next api.Object, done, what string) error {
+	s.recordChangeCause(next)
 	patch, err := strategicpatch.CreateTwoWayMergePatch(encodeJSON(at.object), encodeJSON(next), next)
 	if err != nil || what != "" && bytes.Equal(patch, []byte("{}")) {
 		return err
 	}
-	if s.boolFlag("local") || s.dry == dryClient {
-		return s.printResult(next, done, s.dry)
+	if s.boolFlag("local") || s.dryRunMode == dryRunClient {
+		return s.printResult(next, done, s.dryRunMode)
 	}
-	sent, err := s.patch(at, types.StrategicMergePatchType, patch, s.dry)
+	sent, err := s.patch(at, types.StrategicMergePatchType, patch, s.dryRunMode)
 	if err != nil && what != "" {
 		return fmt.Errorf("failed to patch %s %w", what, err)
 	}
 	if err != nil {
 		return err
 	}
-	return s.printResult(sent, done, s.dry)
+	return s.printResult(sent, done, s.dryRunMode)
 }
 
 // podSpecOf returns the spec of a pod or of an object's pod template, or nil if there is none.
@@ -240,7 +240,7 @@ func podSpecOf(obj api.Object) *corev1.PodSpec {
 		}
 		return nil
 	}
-	if template := templateOf(obj); template != nil {
+	if template := podTemplateOf(obj); template != nil {
 		return &template.Spec
 	}
 	return nil

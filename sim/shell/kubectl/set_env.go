@@ -15,7 +15,7 @@ import (
 
 // Models kubectl set env (pkg/cmd/set/set_env.go, env/env_parse.go, v0.36). Leaves out: --resolve.
 
-func (s *setter) env(args []string) error {
+func (s *setCommand) env(args []string) error {
 	resources, pairs := args, []string(nil)
 	if i := slices.IndexFunc(args, isEnvArgument); i >= 0 {
 		resources, pairs = args[:i], args[i:]
@@ -38,7 +38,7 @@ func (s *setter) env(args []string) error {
 		return errors.New("when specifying --keys, a configmap or secret must be provided with --from")
 	}
 	if s.hasFlag("from") {
-		found, err := s.readAll([]string{s.stringFlag("from")}, s.boolFlag("all"))
+		found, err := s.fetchSelectedObjects([]string{s.stringFlag("from")}, s.boolFlag("all"))
 		if err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func (s *setter) env(args []string) error {
 		return err
 	}
 	if s.boolFlag("list") {
-		s.dry = dryClient // --list must not modify anything
+		s.dryRunMode = dryRunClient // --list must not modify anything
 	}
 	return s.updatePodSpecs("env updated", "env update to pod template:", func(obj api.Object, spec *corev1.PodSpec) error {
 		return s.setEnv(obj, spec, vars, removed)
@@ -69,7 +69,7 @@ func isEnvArgument(arg string) bool {
 }
 
 // parseEnv parses NAME=VALUE and NAME- arguments.
-func (s *setter) parseEnv(pairs []string) (vars []corev1.EnvVar, removed []string, err error) {
+func (s *setCommand) parseEnv(pairs []string) (vars []corev1.EnvVar, removed []string, err error) {
 	for _, pair := range pairs {
 		name, value, sets := strings.Cut(pair, "=")
 		switch {
@@ -92,7 +92,7 @@ func (s *setter) parseEnv(pairs []string) (vars []corev1.EnvVar, removed []strin
 }
 
 // envFrom returns an environment variable that references each key of a ConfigMap or Secret.
-func (s *setter) envFrom(obj api.Object) ([]corev1.EnvVar, error) {
+func (s *setCommand) envFrom(obj api.Object) ([]corev1.EnvVar, error) {
 	wanted, _ := s.flags.GetStringSlice("keys") // cannot fail: the command defines this flag
 	ref := corev1.LocalObjectReference{Name: obj.GetName()}
 	var keys []string
@@ -120,7 +120,7 @@ func (s *setter) envFrom(obj api.Object) ([]corev1.EnvVar, error) {
 	return vars, nil
 }
 
-func (s *setter) setEnv(obj api.Object, spec *corev1.PodSpec, vars []corev1.EnvVar, removed []string) error {
+func (s *setCommand) setEnv(obj api.Object, spec *corev1.PodSpec, vars []corev1.EnvVar, removed []string) error {
 	containers := containersOf(spec, s.stringFlag("containers"))
 	if len(containers) == 0 {
 		s.Failf(0, "Warning: %s/%s does not have any containers matching %q", api.ResourceOf(obj).GVK.Kind, obj.GetName(),
@@ -164,7 +164,7 @@ func updatedEnv(old, vars []corev1.EnvVar, removed []string) []corev1.EnvVar {
 	return next
 }
 
-func (s *setter) listEnv(obj api.Object, c *corev1.Container) {
+func (s *setCommand) listEnv(obj api.Object, c *corev1.Container) {
 	s.Printf("# %s %s, container %s\n", api.ResourceOf(obj).GVK.Kind, obj.GetName(), c.Name)
 	for _, v := range c.Env {
 		switch from := v.ValueFrom; {

@@ -17,7 +17,7 @@ import (
 
 // Models kubectl set selector and subject (pkg/cmd/set/set_selector.go, set_subject.go, v0.36).
 
-func (s *setter) selector(args []string) error {
+func (s *setCommand) selector(args []string) error {
 	if len(args) == 0 {
 		return errors.New("one selector is required")
 	}
@@ -28,7 +28,7 @@ func (s *setter) selector(args []string) error {
 	if err := s.loadTargets(args[:len(args)-1]); err != nil {
 		return err
 	}
-	for _, at := range s.found {
+	for _, at := range s.targets {
 		service, ok := at.object.DeepCopyObject().(*corev1.Service)
 		switch {
 		case !ok:
@@ -42,19 +42,19 @@ func (s *setter) selector(args []string) error {
 			at.object.SetResourceVersion("")
 			service.ResourceVersion = version
 		}
-		if err := s.send(at, service, "selector updated", ""); err != nil {
+		if err := s.sendPatch(at, service, "selector updated", ""); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *setter) subject(args []string) error {
+func (s *setCommand) subject(args []string) error {
 	if err := s.loadTargets(args); err != nil {
 		return err
 	}
 	switch {
-	case s.boolFlag("local") && s.dry == dryServer:
+	case s.boolFlag("local") && s.dryRunMode == dryRunServer:
 		return errors.New("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
 	case s.boolFlag("all") && s.hasFlag("selector"):
 		return errors.New("cannot set --all and --selector at the same time")
@@ -65,11 +65,11 @@ func (s *setter) subject(args []string) error {
 	if err != nil {
 		return err
 	}
-	for _, at := range s.found {
+	for _, at := range s.targets {
 		next := at.object.DeepCopyObject().(api.Object)
 		list := subjectsOf(next)
 		if list == nil {
-			s.problems = append(s.problems, fmt.Errorf("error: %s/%s setting subjects is only supported for "+
+			s.errs = append(s.errs, fmt.Errorf("error: %s/%s setting subjects is only supported for "+
 				"RoleBinding/ClusterRoleBinding\n", at.resource.Plural, at.name))
 			continue
 		}
@@ -78,11 +78,11 @@ func (s *setter) subject(args []string) error {
 				*list = append(*list, subject)
 			}
 		}
-		if err := s.send(at, next, "subjects updated", "subjects to rolebinding:"); err != nil {
-			s.problems = append(s.problems, err)
+		if err := s.sendPatch(at, next, "subjects updated", "subjects to rolebinding:"); err != nil {
+			s.errs = append(s.errs, err)
 		}
 	}
-	return utilerrors.NewAggregate(s.problems)
+	return utilerrors.NewAggregate(s.errs)
 }
 
 // subjectsToAdd returns the subjects given by the flags, sorted and without duplicates. A ServiceAccount without a
@@ -97,7 +97,7 @@ func (k *kubectl) subjectsToAdd() ([]rbacv1.Subject, error) {
 	if err := k.flags.Lookup("serviceaccount").Value.(pflag.SliceValue).Replace(accounts); err != nil {
 		return nil, err
 	}
-	subjects, err := k.subjects()
+	subjects, err := k.subjectsFromFlags()
 	order := []string{rbacv1.UserKind, rbacv1.GroupKind, rbacv1.ServiceAccountKind}
 	slices.SortStableFunc(subjects, func(a, b rbacv1.Subject) int {
 		if a.Kind != b.Kind {

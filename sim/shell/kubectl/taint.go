@@ -47,13 +47,13 @@ func runTaint(k *kubectl, args []string) error {
 	}
 	t, err := parseTaints(specs)
 	if err != nil {
-		return helpf("taint", "%v", err)
+		return usageErrorWithHelpf("taint", "%v", err)
 	}
 	t.overwrite = k.boolFlag("overwrite")
 	if err := k.checkTaint(resources, t); err != nil {
 		return err
 	}
-	_, err = k.visit(resources, false, func(at *resourceInfo) error {
+	_, err = k.visitSelectedObjects(resources, false, func(at *resourceInfo) error {
 		node := at.object.(*corev1.Node)
 		next := node.DeepCopy()
 		done, err := t.apply(next)
@@ -62,7 +62,7 @@ func runTaint(k *kubectl, args []string) error {
 		}
 		patch, err := strategicpatch.CreateTwoWayMergePatch(encodeJSON(node), encodeJSON(next), next)
 		var sent api.Object = next
-		if err == nil && dry != dryClient {
+		if err == nil && dry != dryRunClient {
 			sent, err = k.patch(at, types.StrategicMergePatchType, patch, dry)
 		}
 		if err != nil {

@@ -20,11 +20,11 @@ import (
 
 func runTop(k *kubectl, args []string) error {
 	if len(args) == 0 {
-		return needsSubcommand(k, args)
+		return runParentCommand(k, args)
 	}
 	sortBy := k.stringFlag("sort-by")
 	if sortBy != "" && sortBy != "cpu" && sortBy != "memory" {
-		return usagef("--sort-by accepts only cpu or memory")
+		return usageErrorf("--sort-by accepts only cpu or memory")
 	}
 	top := k.topPods
 	kind := "pod"
@@ -36,13 +36,13 @@ func runTop(k *kubectl, args []string) error {
 		selector = "--selector"
 	case "pod", "pods", "po":
 	default:
-		return needsSubcommand(k, args)
+		return runParentCommand(k, args)
 	}
 	switch {
 	case len(args) > 2:
-		return helpf("top "+kind, "%s [NAME | -l label]", kind)
+		return usageErrorWithHelpf("top "+kind, "%s [NAME | -l label]", kind)
 	case len(args) == 2 && k.hasFlag("selector"):
-		return usagef("only one of NAME or %s can be provided", selector)
+		return usageErrorf("only one of NAME or %s can be provided", selector)
 	}
 	return top(strings.Join(args[1:], ""))
 }
@@ -52,12 +52,12 @@ func runTop(k *kubectl, args []string) error {
 func (k *kubectl) queryMetrics(q metrics.Query) ([]metrics.Metrics, error) {
 	absent := false
 	found, err := q.Get(func(r *api.Request) (*api.Response, error) {
-		resp, err := k.do(r)
+		resp, err := k.sendRequest(r)
 		absent = err == nil && (resp.Status == 404 || resp.Status == 503)
 		return resp, err
 	})
 	if absent {
-		return nil, usagef("Metrics API not available")
+		return nil, usageErrorf("Metrics API not available")
 	}
 	return found, err
 }
@@ -134,13 +134,13 @@ func (k *kubectl) topNodes(name string) error {
 }
 
 func (k *kubectl) topPods(name string) error {
-	found, err := k.queryMetrics(metrics.Query{Resource: "pods", Namespace: k.scopeOf(api.Pods), Name: name,
+	found, err := k.queryMetrics(metrics.Query{Resource: "pods", Namespace: k.namespaceToList(api.Pods), Name: name,
 		Labels: k.stringFlag("selector"), Fields: k.stringFlag("field-selector")})
 	if err != nil {
 		return err
 	}
 	if len(found) == 0 {
-		return k.noPodMetrics()
+		return k.reportMissingPodMetrics()
 	}
 	head := "NAME"
 	if k.boolFlag("containers") {
@@ -187,8 +187,8 @@ func (k *kubectl) topPods(name string) error {
 	return nil
 }
 
-// noPodMetrics reports why the metrics API returned no pods (verifyEmptyMetrics).
-func (k *kubectl) noPodMetrics() error {
+// reportMissingPodMetrics reports why the metrics API returned no pods (verifyEmptyMetrics).
+func (k *kubectl) reportMissingPodMetrics() error {
 	byLabel, byField, err := k.selectors()
 	if err != nil {
 		return err
@@ -217,7 +217,7 @@ func (k *kubectl) metricsResource(plain, group string) *api.Resource {
 		if !named || k.verb != "get" {
 			continue
 		}
-		if resp, err := k.do(&api.Request{Verb: api.Get, Path: "/apis/" + metrics.Group}); err == nil && resp.Status == 200 {
+		if resp, err := k.sendRequest(&api.Request{Verb: api.Get, Path: "/apis/" + metrics.Group}); err == nil && resp.Status == 200 {
 			return &api.Resource{GVK: gvk, Plural: of.Plural, Namespaced: of.Namespaced}
 		}
 	}
@@ -226,8 +226,8 @@ func (k *kubectl) metricsResource(plain, group string) *api.Resource {
 
 // fetchMetrics implements fetchTarget for resources of the metrics API.
 func (k *kubectl) fetchMetrics(t resourceTarget) (fetchResult, error) {
-	table, err := metrics.Query{Resource: t.resource.Plural, Namespace: k.scopeOf(t.resource), Name: t.name,
-		Labels: k.stringFlag("selector"), Fields: k.stringFlag("field-selector")}.Table(k.do)
+	table, err := metrics.Query{Resource: t.resource.Plural, Namespace: k.namespaceToList(t.resource), Name: t.name,
+		Labels: k.stringFlag("selector"), Fields: k.stringFlag("field-selector")}.Table(k.sendRequest)
 	found := fetchResult{resource: t.resource, table: table}
 	for i := 0; err == nil && i < len(table.Rows); i++ {
 		found.objects = append(found.objects, table.Rows[i].Object.Object.(api.Object))

@@ -20,7 +20,7 @@ import (
 // behavior follows clientRelease.
 func (k *kubectl) serverRelease() *api.Release {
 	if k.knownServerRelease == nil {
-		k.knownServerRelease = k.cachedRelease()
+		k.knownServerRelease = k.cachedServerRelease()
 	}
 	if k.knownServerRelease == nil {
 		k.knownServerRelease = k.initialRelease()
@@ -30,7 +30,7 @@ func (k *kubectl) serverRelease() *api.Release {
 
 // initialRelease returns the release with which the cluster was created.
 func (k *kubectl) initialRelease() *api.Release {
-	release, err := api.ParseRelease(admin.Of(k.Env).Spec().Kubernetes)
+	release, err := api.ParseRelease(admin.ClusterOf(k.Env).Spec().Kubernetes)
 	if err != nil {
 		panic(err) // cannot fail: the cluster was created with this release
 	}
@@ -41,12 +41,12 @@ func (k *kubectl) initialRelease() *api.Release {
 // changed.
 func (k *kubectl) refreshDiscovery() bool {
 	before := k.serverRelease().Minor
-	_, err := k.do(&api.Request{Verb: api.Get, Path: "/version"})
+	_, err := k.sendRequest(&api.Request{Verb: api.Get, Path: "/version"})
 	return err == nil && k.serverRelease().Minor != before
 }
 
-// IsVersionedName reports whether a program name, such as kubectl-1.32, selects a specific kubectl release.
-func IsVersionedName(name string) bool {
+// IsVersionedProgramName reports whether a program name, such as kubectl-1.32, selects a specific kubectl release.
+func IsVersionedProgramName(name string) bool {
 	version, found := strings.CutPrefix(name, "kubectl-")
 	_, err := api.ParseRelease(version)
 	return found && err == nil
@@ -58,7 +58,7 @@ func (k *kubectl) clientRelease() *api.Release {
 		version, _ := strings.CutPrefix(k.Args[0], "kubectl-")
 		if named, err := api.ParseRelease(version); err == nil {
 			k.knownClientRelease = named
-		} else if k.knownClientRelease = packages.Release(k.Env.Machine, "kubectl"); k.knownClientRelease == nil {
+		} else if k.knownClientRelease = packages.InstalledRelease(k.Env.Machine, "kubectl"); k.knownClientRelease == nil {
 			k.knownClientRelease = k.initialRelease()
 		}
 	}
@@ -79,8 +79,8 @@ func (k *kubectl) customResources() ([]*api.Resource, error) {
 	return k.crdResources, nil
 }
 
-// mapping returns the server's mapping for a group, version and kind, or nil if the server does not serve it.
-func (k *kubectl) mapping(gvk schema.GroupVersionKind) (*api.Mapping, error) {
+// restMapping returns the server's mapping for a group, version and kind, or nil if the server does not serve it.
+func (k *kubectl) restMapping(gvk schema.GroupVersionKind) (*api.KindMapping, error) {
 	if m := k.serverRelease().Mapping(gvk); m != nil {
 		return m, nil
 	}
@@ -127,7 +127,7 @@ func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 	if k.refreshDiscovery() {
 		return k.resourceOf(word)
 	}
-	return nil, noSuchType(plain)
+	return nil, unknownResourceTypeError(plain)
 }
 
 // resourceInVersion resolves a built-in resource name qualified with a version or another group, such as
@@ -148,25 +148,27 @@ func (k *kubectl) resourceInVersion(plain, group string) *api.Resource {
 	return nil
 }
 
-// versionOf returns the version of a resource that the user named explicitly, or nil.
-func (k *kubectl) versionOf(res *api.Resource) *api.Mapping {
-	if i := slices.IndexFunc(k.requestedVersions, func(m *api.Mapping) bool { return m.Resource == res }); i >= 0 {
+// requestedVersionOf returns the version of a resource that the user named explicitly, or nil.
+func (k *kubectl) requestedVersionOf(res *api.Resource) *api.KindMapping {
+	if i := slices.IndexFunc(k.requestedVersions, func(m *api.KindMapping) bool { return m.Resource == res }); i >= 0 {
 		return k.requestedVersions[i]
 	}
 	return nil
 }
 
-// noSuchType returns the error for an unknown resource type (cli-runtime pkg/resource/builder.go).
-func noSuchType(word string) error { return usagef("the server doesn't have a resource type %q", word) }
+// unknownResourceTypeError returns the error for an unknown resource type (cli-runtime pkg/resource/builder.go).
+func unknownResourceTypeError(word string) error {
+	return usageErrorf("the server doesn't have a resource type %q", word)
+}
 
-// resourcesIn returns the resources in a category such as "all". The result is empty if the name is not a category.
-func (k *kubectl) resourcesIn(category string) ([]*api.Resource, error) {
+// resourcesInCategory returns the resources in a category such as "all". The result is empty if the name is not a category.
+func (k *kubectl) resourcesInCategory(category string) ([]*api.Resource, error) {
 	k.usesDiscovery = true
 	var in []*api.Resource
 	if category == "all" && k.proc.Kernel().Broken("category all") {
 		return api.Resources(), nil
 	}
-	for _, res := range api.ResourcesIn(category) {
+	for _, res := range api.ResourcesInCategory(category) {
 		if k.serverRelease().Serves(res) {
 			in = append(in, res)
 		}
@@ -205,7 +207,7 @@ func (k *kubectl) parseTargets(args []string) ([]resourceTarget, error) {
 		for _, a := range args {
 			kind, name, ok := strings.Cut(a, "/")
 			if !ok {
-				return nil, usagef("there is no need to specify a resource type as a separate argument when passing arguments in " +
+				return nil, usageErrorf("there is no need to specify a resource type as a separate argument when passing arguments in " +
 					"resource/name form (e.g. 'kubectl get resource/<resource_name>' instead of 'kubectl get " +
 					"resource resource/<resource_name>'")
 			}
@@ -219,7 +221,7 @@ func (k *kubectl) parseTargets(args []string) ([]resourceTarget, error) {
 	}
 	var resources []*api.Resource
 	for _, kind := range strings.Split(args[0], ",") {
-		in, err := k.resourcesIn(kind)
+		in, err := k.resourcesInCategory(kind)
 		if err != nil {
 			return nil, err
 		}

@@ -23,14 +23,16 @@ const relistDelay = 800 * time.Millisecond
 // noDeadline is a deadline that is never reached.
 const noDeadline = sim.Time(math.MaxInt64)
 
-// objectWait waits until one object satisfies a condition, using list and watch.
-type objectWait struct {
+// objectConditionWaiter waits until one object satisfies a condition, using list and watch.
+type objectConditionWaiter struct {
 	*kubectl
 	object   *resourceInfo
 	deadline sim.Time
-	onAbsent func() (done bool, err error)            // if not nil, called when the first list does not contain the object
-	onEvent  func(event api.WatchEvent) (bool, error) // called for each change; returning true or an error ends the wait
-	version  string                                   // the last resourceVersion seen
+	// if not nil, called when the first list does not contain the object
+	onAbsent func() (done bool, err error)
+	// called for each change; returning true or an error ends the wait
+	onEvent             func(event api.WatchEvent) (bool, error)
+	lastResourceVersion string // the last resourceVersion seen
 }
 
 // deadlineAfter converts a timeout to a deadline. A timeout of 0 means no deadline.
@@ -42,16 +44,16 @@ func (k *kubectl) deadlineAfter(timeout time.Duration) sim.Time {
 }
 
 // run lists and watches the object until onEvent or onAbsent ends the wait, or the deadline passes.
-func (f *objectWait) run() error {
+func (f *objectConditionWaiter) run() error {
 	for first := true; ; first = false {
 		limited := *f.kubectl
 		if f.deadline != noDeadline {
 			limited.timeout = max(f.deadline.Sub(f.proc.Now()), 1)
 		}
-		resp, err := limited.do(&api.Request{Verb: api.List, Resource: f.object.resource, Namespace: f.object.namespace,
+		resp, err := limited.sendRequest(&api.Request{Verb: api.List, Resource: f.object.resource, Namespace: f.object.namespace,
 			FieldSelector: fields.OneTermEqualSelector("metadata.name", f.object.name)})
 		if api.IsNotFound(err) { // the resource type is no longer served, so the object is gone
-			if done, err := f.processList(nil, f.version == ""); done || err != nil {
+			if done, err := f.processList(nil, f.lastResourceVersion == ""); done || err != nil {
 				return err
 			}
 		}
@@ -71,35 +73,35 @@ func (f *objectWait) run() error {
 }
 
 // processList delivers an event if a list result differs from the last state seen.
-func (f *objectWait) processList(items []api.Object, first bool) (done bool, err error) {
+func (f *objectConditionWaiter) processList(items []api.Object, first bool) (done bool, err error) {
 	switch {
-	case len(items) > 0 && items[0].GetResourceVersion() != f.version:
+	case len(items) > 0 && items[0].GetResourceVersion() != f.lastResourceVersion:
 		return f.deliver(api.WatchEvent{Type: api.Added, Object: items[0]})
 	case len(items) == 0 && first && f.onAbsent != nil:
 		return f.onAbsent()
-	case len(items) == 0 && f.version != "":
+	case len(items) == 0 && f.lastResourceVersion != "":
 		return f.deliver(api.WatchEvent{Type: api.Deleted})
 	}
 	return false, nil
 }
 
-func (f *objectWait) deliver(event api.WatchEvent) (done bool, err error) {
-	f.version = ""
+func (f *objectConditionWaiter) deliver(event api.WatchEvent) (done bool, err error) {
+	f.lastResourceVersion = ""
 	if event.Type != api.Deleted {
-		f.version = event.Object.GetResourceVersion()
+		f.lastResourceVersion = event.Object.GetResourceVersion()
 	}
 	return f.onEvent(event)
 }
 
 // watch delivers the object's events from the given resourceVersion until the watch ends.
-func (f *objectWait) watch(from string) (done bool, err error) {
+func (f *objectConditionWaiter) watch(from string) (done bool, err error) {
 	events := sim.NewQueue[*api.WatchEvent](f.proc.Kernel())
 	cancel := f.client.Watch(&api.Request{Verb: api.Watch, Resource: f.object.resource, Namespace: f.object.namespace,
 		ResourceVersion: from, FieldSelector: fields.OneTermEqualSelector("metadata.name", f.object.name)},
 		func(e api.WatchEvent) { events.Put(&e) }, func(error) { events.Put(nil) })
 	defer cancel()
 	for {
-		wait := sim.Forever
+		wait := sim.NoTimeout
 		if f.deadline != noDeadline {
 			wait = max(f.deadline.Sub(f.proc.Now()), 0)
 		}

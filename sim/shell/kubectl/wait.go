@@ -19,16 +19,16 @@ import (
 // maxWaitTime is the timeout that kubectl uses for an unlimited wait: one week.
 const maxWaitTime = 7 * 24 * time.Hour
 
-// multipleForSince is the first minor release in which --for may be repeated.
-const multipleForSince = 36
+// firstMinorWithRepeatedFor is the first minor release in which --for may be repeated.
+const firstMinorWithRepeatedFor = 36
 
 // waiter is the state of one kubectl wait.
 type waiter struct {
 	*kubectl
-	timeout   time.Duration
-	deadline  sim.Time
-	checks    []waitCheck
-	forValues []string
+	timeout       time.Duration
+	deadline      sim.Time
+	checks        []waitCheck
+	forFlagValues []string
 }
 
 // waitCheck is one parsed --for value: deletion, creation, or a condition on the object's state.
@@ -39,8 +39,8 @@ type waitCheck struct {
 
 func runWait(k *kubectl, args []string) error {
 	w := &waiter{kubectl: k}
-	w.forValues, _ = k.flags.GetStringArray("for") // cannot fail: the command defines this flag
-	w.timeout, _ = k.flags.GetDuration("timeout")  // cannot fail: the command defines this flag
+	w.forFlagValues, _ = k.flags.GetStringArray("for") // cannot fail: the command defines this flag
+	w.timeout, _ = k.flags.GetDuration("timeout")      // cannot fail: the command defines this flag
 	if err := w.parseConditions(); err != nil {
 		return err
 	}
@@ -48,19 +48,19 @@ func runWait(k *kubectl, args []string) error {
 		w.timeout = maxWaitTime
 	}
 	w.deadline = k.proc.Now().Add(w.timeout)
-	if w.waitsFor("create") {
+	if w.hasCheckOfKind("create") {
 		if err := w.awaitCreation(args); err != nil {
 			return err
 		}
 	}
 	visited, err := w.visitAll(args)
-	if err == nil && visited == 0 && !w.waitsFor("delete") {
+	if err == nil && visited == 0 && !w.hasCheckOfKind("delete") {
 		return errors.New("no matching resources found")
 	}
 	return err
 }
 
-func (w *waiter) waitsFor(kind string) bool {
+func (w *waiter) hasCheckOfKind(kind string) bool {
 	return slices.ContainsFunc(w.checks, func(c waitCheck) bool { return c.kind == kind })
 }
 
@@ -70,14 +70,14 @@ func (w *waiter) visitAll(args []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if w.waitsFor("delete") {
+	if w.hasCheckOfKind("delete") {
 		found = slices.DeleteFunc(found, func(at *resourceInfo) bool { return api.IsNotFound(w.loadObject(at)) })
 	}
-	return w.visitInfos(found, w.wait)
+	return w.visitResourceInfos(found, w.wait)
 }
 
 func (w *waiter) parseConditions() error {
-	for _, text := range w.forValues {
+	for _, text := range w.forFlagValues {
 		var check waitCheck
 		var err error
 		name, isCondition := strings.CutPrefix(text, "condition=")
@@ -86,9 +86,9 @@ func (w *waiter) parseConditions() error {
 		case lower == "delete", lower == "create":
 			check.kind = lower
 		case isCondition:
-			check = conditionCheck(name)
+			check = parseConditionCheck(name)
 		case isPath:
-			check, err = pathCheck(path)
+			check, err = parseJSONPathCheck(path)
 		default:
 			return fmt.Errorf("unrecognized condition: %q", text)
 		}
@@ -97,17 +97,17 @@ func (w *waiter) parseConditions() error {
 		}
 		w.checks = append(w.checks, check)
 	}
-	if len(w.checks) == 0 && w.clientMinor() < multipleForSince {
+	if len(w.checks) == 0 && w.clientMinor() < firstMinorWithRepeatedFor {
 		return errors.New("unrecognized condition: \"\"")
 	}
 	if len(w.checks) == 0 {
-		return fmt.Errorf("unrecognized condition: %q", w.forValues)
+		return fmt.Errorf("unrecognized condition: %q", w.forFlagValues)
 	}
 	return nil
 }
 
-// conditionCheck parses the NAME or NAME=VALUE of --for=condition.
-func conditionCheck(text string) waitCheck {
+// parseConditionCheck parses the NAME or NAME=VALUE of --for=condition.
+func parseConditionCheck(text string) waitCheck {
 	name, value, given := strings.Cut(text, "=")
 	if !given {
 		value = "true"
@@ -134,8 +134,8 @@ func conditionCheck(text string) waitCheck {
 	}}
 }
 
-// pathCheck parses the {PATH} or {PATH}=VALUE of --for=jsonpath. A == is part of the path.
-func pathCheck(text string) (waitCheck, error) {
+// parseJSONPathCheck parses the {PATH} or {PATH}=VALUE of --for=jsonpath. A == is part of the path.
+func parseJSONPathCheck(text string) (waitCheck, error) {
 	const mark = "\x00"
 	parts := strings.Split(strings.ReplaceAll(text, "==", mark), "=")
 	for i := range parts {
@@ -153,7 +153,7 @@ func pathCheck(text string) (waitCheck, error) {
 				"--for=jsonpath='{.status.readyReplicas}'=3")
 		}
 	}
-	matches, err := output.Matcher(parts[0], wanted)
+	matches, err := output.JSONPathMatcher(parts[0], wanted)
 	return waitCheck{kind: "state", isMet: func(obj *unstructured.Unstructured) (bool, error) {
 		return matches(obj.Object)
 	}}, err
@@ -162,7 +162,7 @@ func pathCheck(text string) (waitCheck, error) {
 // awaitCreation polls twice a second until a matching object exists.
 func (w *waiter) awaitCreation(args []string) error {
 	for {
-		visited, err := w.visit(args, false, func(*resourceInfo) error { return nil })
+		visited, err := w.visitSelectedObjects(args, false, func(*resourceInfo) error { return nil })
 		switch {
 		case err != nil && !api.IsNotFound(err):
 			return err
@@ -188,15 +188,15 @@ func (w *waiter) wait(at *resourceInfo) error {
 			obj, err = w.awaitState(at, check)
 		}
 		if errors.Is(err, errTimedOut) {
-			if at.resource.Definition != nil && at.object != nil && at.resource.WarningOf(at.object) != "" {
-				w.warn(at.resource.WarningOf(at.object))
+			if at.resource.Definition != nil && at.object != nil && at.resource.UnmodeledWarningFor(at.object) != "" {
+				w.warn(at.resource.UnmodeledWarningFor(at.object))
 			}
 			return fmt.Errorf("%w on %s/%s", errTimedOut, at.resource.Plural, at.name)
 		}
 		if err != nil {
 			return err
 		}
-		if err := w.printResult(obj, "condition met", dryNone); err != nil {
+		if err := w.printResult(obj, "condition met", dryRunNone); err != nil {
 			return err
 		}
 	}
@@ -212,7 +212,7 @@ func (w *waiter) awaitState(at *resourceInfo, check waitCheck) (api.Object, erro
 		return at.object, err
 	}
 	state := at.object
-	f := objectWait{kubectl: w.kubectl, object: at, deadline: w.deadline,
+	f := objectConditionWaiter{kubectl: w.kubectl, object: at, deadline: w.deadline,
 		onAbsent: func() (bool, error) { return true, w.notFoundError(at) },
 		onEvent: func(e api.WatchEvent) (bool, error) {
 			if e.Type == api.Deleted {
@@ -243,7 +243,7 @@ func (w *waiter) awaitDeletion(at *resourceInfo) error {
 
 // awaitGone waits until an object is gone or has been replaced by another of the same name.
 func (k *kubectl) awaitGone(at *resourceInfo, deadline sim.Time) error {
-	f := objectWait{kubectl: k, object: at, deadline: deadline, onAbsent: func() (bool, error) { return true, nil },
+	f := objectConditionWaiter{kubectl: k, object: at, deadline: deadline, onAbsent: func() (bool, error) { return true, nil },
 		onEvent: func(e api.WatchEvent) (bool, error) {
 			return e.Type == api.Deleted || at.object != nil && e.Object.GetUID() != at.object.GetUID(), nil
 		}}

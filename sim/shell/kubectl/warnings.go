@@ -7,19 +7,19 @@ import (
 // warn prints API server warnings, each only once (Deduplicate in client-go rest/warnings.go).
 func (k *kubectl) warn(list ...string) {
 	for _, warning := range list {
-		if !k.warned[warning] {
+		if !k.printedWarnings[warning] {
 			k.Failf(0, "Warning: %s", warning)
 		}
-		if k.warned == nil {
-			k.warned = map[string]bool{}
+		if k.printedWarnings == nil {
+			k.printedWarnings = map[string]bool{}
 		}
-		k.warned[warning] = true
+		k.printedWarnings[warning] = true
 	}
 }
 
-// warnOfVersion prints a warning if a manifest uses a deprecated API version. Real API servers send this warning; in
+// warnIfDeprecatedAPI prints a warning if a manifest uses a deprecated API version. Real API servers send this warning; in
 // ksim only kubectl sees the original version, because it converts the object.
-func (k *kubectl) warnOfVersion(d *document) {
+func (k *kubectl) warnIfDeprecatedAPI(d *manifestDocument) {
 	gvk := d.mapping.GVK
 	if release := k.serverRelease(); release != nil && gvk.Version != "v1" {
 		if deprecated := warnings.ForVersion(release.Minor, gvk.GroupVersion().String(), gvk.Kind); deprecated != "" {

@@ -21,31 +21,31 @@ import (
 // watcher prints objects as they change.
 type watcher struct {
 	*getter
-	printer output.Printer
-	out     *closeDetectingWriter
-	tabs    *tabwriter.Writer           // remembers column widths across flushes
-	events  *sim.Queue[*api.WatchEvent] // a nil event marks the end of the watch
+	printer   output.Printer
+	out       *closeDetectingWriter
+	tabWriter *tabwriter.Writer           // remembers column widths across flushes
+	events    *sim.Queue[*api.WatchEvent] // a nil event marks the end of the watch
 }
 
 // closeDetectingWriter records when a write fails, which means that the output's reader has exited.
 type closeDetectingWriter struct {
-	to     interface{ Write([]byte) (int, error) }
+	out    interface{ Write([]byte) (int, error) }
 	closed bool
 }
 
 func (u *closeDetectingWriter) Write(p []byte) (int, error) {
-	n, err := u.to.Write(p)
+	n, err := u.out.Write(p)
 	u.closed = u.closed || err != nil
 	return n, err
 }
 
-// exitPipe is the exit status of a program terminated by SIGPIPE.
-const exitPipe = 141
+// exitCodeBrokenPipe is the exit status of a program terminated by SIGPIPE.
+const exitCodeBrokenPipe = 141
 
 func (g *getter) watch(asked []resourceTarget) error {
 	for _, t := range asked {
 		if t.resource != asked[0].resource {
-			return usagef("you may only specify a single resource type")
+			return usageErrorf("you may only specify a single resource type")
 		}
 	}
 	t := asked[0]
@@ -61,12 +61,12 @@ func (g *getter) watch(asked []resourceTarget) error {
 		byField = fields.OneTermEqualSelector("metadata.name", t.name)
 	}
 	if len(asked) > 1 {
-		return usagef("watch is only supported on individual resources and resource collections - more than 1 resource " +
+		return usageErrorf("watch is only supported on individual resources and resource collections - more than 1 resource " +
 			"was found")
 	}
 	w := &watcher{getter: g, events: sim.NewQueue[*api.WatchEvent](g.proc.Kernel()),
-		out: &closeDetectingWriter{to: g.Stdout}}
-	w.tabs = output.NewTabWriter(w.out)
+		out: &closeDetectingWriter{out: g.Stdout}}
+	w.tabWriter = output.NewTabWriter(w.out)
 	if w.printer, err = g.watchPrinter(t.resource); err != nil {
 		return err
 	}
@@ -77,8 +77,8 @@ func (g *getter) watch(asked []resourceTarget) error {
 		}
 		return err
 	}
-	cancel := g.client.Watch(&api.Request{Verb: api.Watch, Resource: t.resource, Namespace: g.scopeOf(t.resource),
-		LabelSelector: byLabel, FieldSelector: byField, ResourceVersion: from, Table: g.format.IsTable()},
+	cancel := g.client.Watch(&api.Request{Verb: api.Watch, Resource: t.resource, Namespace: g.namespaceToList(t.resource),
+		LabelSelector: byLabel, FieldSelector: byField, ResourceVersion: from, AsTable: g.format.IsTable()},
 		func(e api.WatchEvent) { w.events.Put(&e) }, func(error) { w.events.Put(nil) })
 	defer cancel()
 	return w.follow(began)
@@ -101,8 +101,8 @@ func (w *watcher) printInitial(t resourceTarget) (from string, err error) {
 		from = found.objects[0].GetResourceVersion()
 	} else {
 		byLabel, byField, _ := w.selectors() // cannot fail: the selectors were validated earlier
-		resp, err := w.do(&api.Request{Verb: api.List, Resource: t.resource, Namespace: w.scopeOf(t.resource),
-			LabelSelector: byLabel, FieldSelector: byField, Table: w.format.IsTable()})
+		resp, err := w.sendRequest(&api.Request{Verb: api.List, Resource: t.resource, Namespace: w.namespaceToList(t.resource),
+			LabelSelector: byLabel, FieldSelector: byField, AsTable: w.format.IsTable()})
 		if err != nil {
 			return "", w.enhanceListError(err, t.resource)
 		}
@@ -134,15 +134,15 @@ func (w *watcher) print(e *api.WatchEvent) error {
 	if w.boolFlag("output-watch-events") {
 		shown = &metav1.WatchEvent{Type: string(e.Type), Object: runtime.RawExtension{Object: shown}}
 	}
-	err := w.printer.PrintObj(shown, w.tabs)
-	w.tabs.Flush()
+	err := w.printer.PrintObj(shown, w.tabWriter)
+	w.tabWriter.Flush()
 	return err
 }
 
 // remainingTimeout returns what is left of --request-timeout for a request that started at began.
 func (k *kubectl) remainingTimeout(began sim.Time) time.Duration {
 	if k.timeout == 0 {
-		return sim.Forever
+		return sim.NoTimeout
 	}
 	return max(k.timeout-k.proc.Now().Sub(began), 0)
 }
@@ -163,6 +163,6 @@ func (w *watcher) follow(began sim.Time) error {
 			return event.Err
 		}
 	}
-	w.status = exitPipe
+	w.exitStatus = exitCodeBrokenPipe
 	return nil
 }

@@ -26,7 +26,7 @@ func findBuiltin(args []string) builtinFunc {
 	case "shift":
 		return (*runner).shift
 	case "set":
-		return (*runner).set
+		return (*runner).setBuiltin
 	case "shopt":
 		return (*runner).shopt
 	case "unset":
@@ -38,7 +38,7 @@ func findBuiltin(args []string) builtinFunc {
 	case "eval":
 		return func(r *runner, args []string, io program.Streams) int {
 			r.eval(strings.Join(args[1:], " "), io)
-			return r.Status
+			return r.LastExitStatus
 		}
 	case "source", ".":
 		return (*runner).source
@@ -47,7 +47,7 @@ func findBuiltin(args []string) builtinFunc {
 	case "command", "type":
 		return (*runner).typeOrCommand
 	case "hash":
-		return (*runner).hash
+		return (*runner).hashBuiltin
 	case "trap":
 		return (*runner).trap
 	case "alias", "unalias":
@@ -143,8 +143,8 @@ func (r *runner) breakOrContinue(args []string, io program.Streams) int {
 		return 0
 	}
 	r.loopsToExit = min(n, r.loopDepth)
-	r.continuing = args[0] == "continue"
-	if r.continuing {
+	r.continuingLoop = args[0] == "continue"
+	if r.continuingLoop {
 		r.loopsToExit--
 	}
 	return 0
@@ -155,7 +155,7 @@ func (r *runner) returnBuiltin(args []string, io program.Streams) int {
 		r.fail(io, 1, "return: can only `return' from a function or sourced script")
 		return 1
 	}
-	status, ok := r.numericArgument(args, r.Status, io)
+	status, ok := r.numericArgument(args, r.LastExitStatus, io)
 	r.returning = true
 	if ok {
 		return status & 255
@@ -201,9 +201,9 @@ func (r *runner) eval(text string, io program.Streams) {
 		return
 	}
 	if len(file.Stmts) == 0 {
-		r.Status = 0
+		r.LastExitStatus = 0
 	}
-	r.statements(file.Stmts, io)
+	r.runStatements(file.Stmts, io)
 }
 
 func (r *runner) source(args []string, io program.Streams) int {
@@ -227,15 +227,15 @@ func (r *runner) source(args []string, io program.Streams) int {
 	r.eval(string(data), io)
 	r.sourceDepth--
 	r.params, r.returning = params, false
-	return r.Status
+	return r.LastExitStatus
 }
 
 // RunScript runs text as a complete script, including its EXIT trap, and returns the exit status.
 func (s *Shell) RunScript(p *sim.Proc, text string, io program.Streams) int {
-	r := &runner{Shell: s, proc: p, cause: p.Kernel().Cause()}
+	r := &runner{Shell: s, proc: p, causeEventID: p.Kernel().Cause()}
 	r.eval(text, io)
 	s.RunExitTrap(p, io)
-	return s.Status
+	return s.LastExitStatus
 }
 
 func (r *runner) history(args []string, io program.Streams) int {
@@ -265,7 +265,7 @@ func (r *runner) exec(args []string, io program.Streams) int {
 	r.runProgram(args[1:], io)
 	r.MainProcess = nil
 	r.exiting = true
-	return r.Status
+	return r.LastExitStatus
 }
 
 // typeOrCommand implements the type and command builtins.
@@ -276,7 +276,7 @@ func (r *runner) typeOrCommand(args []string, io program.Streams) int {
 			return run(r, names, io)
 		}
 		r.runProgram(names, io)
-		return r.Status
+		return r.LastExitStatus
 	}
 	if short && len(names) > 0 {
 		short, names = names[0] == "-v", names[1:]
@@ -292,7 +292,7 @@ func (r *runner) typeOrCommand(args []string, io program.Streams) int {
 		case word && what == "":
 			status = 1
 		case word:
-			fmt.Fprintln(io.Stdout, typeKeyword(what))
+			fmt.Fprintln(io.Stdout, typeBuiltinCategory(what))
 		case what == "":
 			status = 1
 			if !short {
@@ -307,9 +307,9 @@ func (r *runner) typeOrCommand(args []string, io program.Streams) int {
 	return status
 }
 
-// typeKeyword converts a command description to the word that type -t prints: alias, keyword, function, builtin or
+// typeBuiltinCategory converts a command description to the word that type -t prints: alias, keyword, function, builtin or
 // file.
-func typeKeyword(what string) string {
+func typeBuiltinCategory(what string) string {
 	for _, word := range [...]string{"alias", "keyword", "function", "builtin"} {
 		if strings.Contains(what, word) && !strings.HasPrefix(what, "/") {
 			return word
@@ -330,7 +330,7 @@ func (r *runner) describeCommand(name string) (what, text string) {
 	case slices.Contains([]string{"cd", "echo", "exit", "export", "pwd", "printf", "true", "false"}, name),
 		findBuiltin([]string{name}) != nil:
 		return "a shell builtin", name
-	case r.Find(name) != nil:
+	case r.FindProgram(name) != nil:
 		return path, path
 	}
 	return "", ""
@@ -399,8 +399,8 @@ func (r *runner) alias(args []string, io program.Streams) int {
 	return status
 }
 
-// hash checks that the named commands exist. The shell does not cache locations, so -r is a no-op.
-func (r *runner) hash(args []string, io program.Streams) (status int) {
+// hashBuiltin checks that the named commands exist. The shell does not cache locations, so -r is a no-op.
+func (r *runner) hashBuiltin(args []string, io program.Streams) (status int) {
 	for _, name := range args[1:] {
 		if what, _ := r.describeCommand(name); what == "" && name != "-r" {
 			r.fail(io, 1, "hash: %s: not found", name)

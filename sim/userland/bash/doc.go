@@ -10,5 +10,5 @@
 // The library's own interpreter (mvdan.cc/sh/v3/interp) is not used, because it runs pipelines and input redirections
 // as goroutines connected by host pipes. Only its syntax, expand and pattern packages are used.
 //
-// Start reading at Shell.Run, then runner.statement.
+// Start reading at Shell.Run, then runner.runStatement.
 package bash

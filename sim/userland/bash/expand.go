@@ -29,10 +29,10 @@ func (r *runner) reportExpansionError(io program.Streams, err error) {
 
 // expandFields expands words into arguments. On failure it prints an error and returns false.
 func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]string, bool) {
-	if !r.charge(program.Memory, r.estimateExpansionSize(words...), io) {
+	if !r.chargeBudget(program.WorkMemory, r.estimateExpansionSize(words...), io) {
 		return nil, false
 	}
-	list, err := expand.Fields(r.expandConfig(io), words...)
+	list, err := expand.Fields(r.wordExpansionConfig(io), words...)
 	if err != nil {
 		r.reportExpansionError(io, err)
 		return nil, false
@@ -41,25 +41,25 @@ func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]stri
 	for _, field := range list {
 		size += len(field)
 	}
-	return list, r.charge(program.Memory, size, io)
+	return list, r.chargeBudget(program.WorkMemory, size, io)
 }
 
 // expandLiteral expands a word into a single string, without field splitting.
 func (r *runner) expandLiteral(word *syntax.Word, io program.Streams) (string, bool) {
-	if !r.charge(program.Memory, r.estimateExpansionSize(word), io) {
+	if !r.chargeBudget(program.WorkMemory, r.estimateExpansionSize(word), io) {
 		return "", false
 	}
-	text, err := expand.Literal(r.expandConfig(io), word)
+	text, err := expand.Literal(r.wordExpansionConfig(io), word)
 	if err != nil {
 		r.reportExpansionError(io, err)
 		return "", false
 	}
-	return text, r.charge(program.Memory, len(text), io)
+	return text, r.chargeBudget(program.WorkMemory, len(text), io)
 }
 
 // matchesPattern reports whether text matches a glob pattern in case or [[.
 func (r *runner) matchesPattern(word *syntax.Word, text string, io program.Streams) bool {
-	pat, err := expand.Pattern(r.expandConfig(io), word)
+	pat, err := expand.Pattern(r.wordExpansionConfig(io), word)
 	if err != nil {
 		r.reportExpansionError(io, err)
 		return false
@@ -76,21 +76,21 @@ func (r *runner) evalArithmetic(io program.Streams, list ...syntax.ArithmExpr) b
 	result := 0
 	for _, expr := range list {
 		var err error
-		if result, err = expand.Arithm(r.expandConfig(io), expr); err != nil {
+		if result, err = expand.Arithm(r.wordExpansionConfig(io), expr); err != nil {
 			r.reportExpansionError(io, err)
 			return false
 		}
 	}
 	if result == 0 {
-		r.Status = 1
+		r.LastExitStatus = 1
 	} else {
-		r.Status = 0
+		r.LastExitStatus = 0
 	}
 	return result != 0
 }
 
-// let implements the let builtin. Each argument is an arithmetic expression, optionally quoted.
-func (r *runner) let(cmd *syntax.LetClause, io program.Streams) {
+// letBuiltin implements the let builtin. Each argument is an arithmetic expression, optionally quoted.
+func (r *runner) letBuiltin(cmd *syntax.LetClause, io program.Streams) {
 	list := make([]syntax.ArithmExpr, len(cmd.Exprs))
 	for i, expr := range cmd.Exprs {
 		list[i] = expr
@@ -114,9 +114,9 @@ func (r *runner) let(cmd *syntax.LetClause, io program.Streams) {
 	r.evalArithmetic(io, list...)
 }
 
-// expandConfig returns the configuration for word expansion, backed by the shell's variables, the machine's files and
+// wordExpansionConfig returns the configuration for word expansion, backed by the shell's variables, the machine's files and
 // subshells for $(...).
-func (r *runner) expandConfig(streams program.Streams) *expand.Config {
+func (r *runner) wordExpansionConfig(streams program.Streams) *expand.Config {
 	c := &expand.Config{
 		Env:      environ{r},
 		NoUnset:  r.options.nounset,
@@ -126,14 +126,14 @@ func (r *runner) expandConfig(streams program.Streams) *expand.Config {
 		CmdSubst: func(w io.Writer, sub *syntax.CmdSubst) error {
 			out := &program.Pipe{}
 			inner := r.subshell(r.proc)
-			inner.statements(sub.Stmts, program.Streams{Stdin: streams.Stdin, Stdout: out, Stderr: streams.Stderr})
+			inner.runStatements(sub.Stmts, program.Streams{Stdin: streams.Stdin, Stdout: out, Stderr: streams.Stderr})
 			inner.RunExitTrap(r.proc, program.Streams{Stdout: out, Stderr: streams.Stderr})
 			out.CloseWrite()
-			r.Status, r.substitutionSetStatus = inner.Status, true
+			r.LastExitStatus, r.statusSetBySubstitution = inner.LastExitStatus, true
 			_, err := io.WriteString(w, out.ReadAll(r.proc))
 			return err
 		},
-		ProcSubst: func(sub *syntax.ProcSubst) (string, error) { return r.substituteFile(sub, streams) },
+		ProcSubst: func(sub *syntax.ProcSubst) (string, error) { return r.runProcessSubstitution(sub, streams) },
 	}
 	if !r.options.noglob {
 		c.ReadDir2 = r.readDir
@@ -141,15 +141,15 @@ func (r *runner) expandConfig(streams program.Streams) *expand.Config {
 	return c
 }
 
-// substituteFile implements <(...) by running the commands to completion and storing their output in a file. Concurrent
+// runProcessSubstitution implements <(...) by running the commands to completion and storing their output in a file. Concurrent
 // execution and >(...) are not modeled.
-func (r *runner) substituteFile(sub *syntax.ProcSubst, streams program.Streams) (string, error) {
+func (r *runner) runProcessSubstitution(sub *syntax.ProcSubst, streams program.Streams) (string, error) {
 	if sub.Op != syntax.CmdIn {
 		return "", fmt.Errorf("%s...) is not modelled by ksim", sub.Op)
 	}
 	out := &program.Pipe{}
 	inner := r.subshell(r.proc)
-	inner.statements(sub.Stmts, program.Streams{Stdout: out, Stderr: streams.Stderr})
+	inner.runStatements(sub.Stmts, program.Streams{Stdout: out, Stderr: streams.Stderr})
 	out.CloseWrite()
 	disk := r.Machine.Disk()
 	for n := 63; n > 0; n-- {
@@ -176,7 +176,7 @@ func (r *runner) readDir(dir string) ([]fs.DirEntry, error) {
 		return nil, hardware.ErrNotExist
 	}
 	var entries []fs.DirEntry
-	for _, name := range disk.Entries(dir) {
+	for _, name := range disk.DirEntries(dir) {
 		entries = append(entries, dirEntry{name, disk.IsDir(r.Path(dir + "/" + name))})
 	}
 	return entries, nil
@@ -211,7 +211,7 @@ func intVariable(n int) expand.Variable { return stringVariable(strconv.Itoa(n))
 func (e environ) Get(name string) expand.Variable {
 	switch name {
 	case "?":
-		return intVariable(e.Status)
+		return intVariable(e.LastExitStatus)
 	case "#":
 		return intVariable(len(e.params))
 	case "@", "*":
@@ -240,9 +240,9 @@ func (e environ) Get(name string) expand.Variable {
 		}
 		return v
 	case "-":
-		return stringVariable(e.options.flags())
+		return stringVariable(e.options.enabledLetters())
 	}
-	if table, values := strings.CutSuffix(name, valuesSuffix); values {
+	if table, values := strings.CutSuffix(name, arrayValuesSuffix); values {
 		return expand.Variable{Set: true, Kind: expand.Indexed, List: slices.Sorted(maps.Values(e.Vars[table].Map))}
 	}
 	if n, err := strconv.Atoi(name); err == nil {
@@ -272,8 +272,8 @@ func (e environ) Set(name string, v expand.Variable) error {
 	return nil
 }
 
-// tooLarge is a size that exceeds every budget. Size estimates are capped at this value.
-const tooLarge = 1 << 40
+// overBudgetSize is a size that exceeds every budget. Size estimates are capped at this value.
+const overBudgetSize = 1 << 40
 
 // estimateExpansionSize estimates the size in bytes of the expansions that can multiply their input: {1..9}{a,b} and
 // ${x//a/b}. It must be checked beforehand, because an expansion cannot be interrupted. Other expansions are no larger
@@ -282,7 +282,7 @@ func (r *runner) estimateExpansionSize(words ...*syntax.Word) int {
 	size := r.estimateReplacementSize(words...)
 	for _, word := range words {
 		if word != nil {
-			size = min(size+braceExpansionSize(word), tooLarge)
+			size = min(size+braceExpansionSize(word), overBudgetSize)
 		}
 	}
 	return size
@@ -306,19 +306,19 @@ func (r *runner) estimateReplacementSize(words ...*syntax.Word) int {
 			}
 			read += r.variableLength(exp.Param.Value)
 			if exp.Repl != nil {
-				size = min(size+r.variableLength(exp.Param.Value)*max(r.wordLength(exp.Repl.With), 1), tooLarge)
+				size = min(size+r.variableLength(exp.Param.Value)*max(r.wordLength(exp.Repl.With), 1), overBudgetSize)
 			}
 			return true
 		})
 	}
 	// an exceeded budget is reported when the caller charges the size
-	r.Budget.Spend(r.proc, program.Steps, read/bytesPerStep)
-	return min(size, tooLarge)
+	r.Budget.Spend(r.proc, program.WorkSteps, read/bytesPerBudgetStep)
+	return min(size, overBudgetSize)
 }
 
-// bytesPerStep is how many bytes of a variable can be read or copied in the time of one step. An estimate; not
+// bytesPerBudgetStep is how many bytes of a variable can be read or copied in the time of one step. An estimate; not
 // measured.
-const bytesPerStep = 10_000
+const bytesPerBudgetStep = 10_000
 
 func (r *runner) variableLength(name string) int {
 	v := environ{r}.Get(name)
@@ -364,12 +364,12 @@ func braceExpansionSize(word *syntax.Word) int {
 	if !split {
 		return 0
 	}
-	count := countBraces(&copied)
-	return min(count, tooLarge>>8) * max(int(word.End().Offset()-word.Pos().Offset())/2, 1)
+	count := countBraceExpansions(&copied)
+	return min(count, overBudgetSize>>8) * max(int(word.End().Offset()-word.Pos().Offset())/2, 1)
 }
 
-// countBraces returns the number of words that brace expansion produces from word.
-func countBraces(word *syntax.Word) int {
+// countBraceExpansions returns the number of words that brace expansion produces from word.
+func countBraceExpansions(word *syntax.Word) int {
 	count := 1
 	for _, part := range word.Parts {
 		exp, ok := part.(*syntax.BraceExp)
@@ -378,7 +378,7 @@ func countBraces(word *syntax.Word) int {
 		}
 		n := 0
 		for _, element := range exp.Elems {
-			n = min(n+countBraces(element), tooLarge>>8)
+			n = min(n+countBraceExpansions(element), overBudgetSize>>8)
 		}
 		if exp.Sequence && len(exp.Elems) > 1 {
 			from, errFrom := strconv.Atoi(exp.Elems[0].Lit())
@@ -388,7 +388,7 @@ func countBraces(word *syntax.Word) int {
 				n = max(from-to, to-from) + 1
 			}
 		}
-		count = min(count*max(n, 1), tooLarge>>8)
+		count = min(count*max(n, 1), overBudgetSize>>8)
 	}
 	return count
 }

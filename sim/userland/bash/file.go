@@ -14,13 +14,13 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 	name, disk := args[0], r.Machine.Disk()
 	path := r.Path(name)
 	if !strings.Contains(name, "/") {
-		if r.IsGrading() && r.Find(name) != nil {
+		if r.IsGradingExam() && r.FindProgram(name) != nil {
 			return false
 		}
 		path = program.LocalBin + name
 	}
 	content, _ := disk.Read(path)
-	runs := disk.Executable(path)
+	runs := disk.IsExecutable(path)
 	if script, kept := r.Environment.OriginalScript(path); kept {
 		content, runs = script.Text, script.Executable
 	}
@@ -28,15 +28,15 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 		return false
 	}
 	switch file := content.(type) {
-	case hardware.Bytes:
+	case hardware.FileBytes:
 		if !strings.HasPrefix(string(file), "#!") && strings.ContainsAny(string(file), "<\x00") {
 			return false // probably an HTML page that was downloaded instead of the program
 		}
-		shell := New(r.Clone(), r.Find).WithParams(name, args[1:])
-		shell.TakeOverProcess()
-		r.Status = shell.SetOptions(ShebangOptions(string(file)), io)
-		if r.Status == 0 {
-			r.Status = shell.RunScript(r.proc, string(file), io)
+		shell := New(r.Clone(), r.FindProgram).WithParams(name, args[1:])
+		shell.AttachMainProcess()
+		r.LastExitStatus = shell.SetOptions(ShebangOptions(string(file)), io)
+		if r.LastExitStatus == 0 {
+			r.LastExitStatus = shell.RunScript(r.proc, string(file), io)
 		}
 		return true
 	case program.Binary:
@@ -50,10 +50,10 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 func (r *runner) runBinaryFile(file program.Binary, args []string, io program.Streams) bool {
 	if len(args) == 2 && args[1] == "--version" {
 		fmt.Fprintln(io.Stdout, file.Version())
-		r.Status = 0
+		r.LastExitStatus = 0
 		return true
 	}
-	if r.Find(file.Program()) != nil {
+	if r.FindProgram(file.Program()) != nil {
 		if !strings.Contains(args[0], "/") {
 			return false // run the built-in program, which inspects the installed file itself
 		}

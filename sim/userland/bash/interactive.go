@@ -15,10 +15,10 @@ import (
 
 // runInteractive runs the nested shell that a program has opened until it exits, and returns its exit status.
 func (r *runner) runInteractive(login *program.Login, name string, io program.Streams) int {
-	shell, tty := New(login.Env, r.Find), io.Stdin.TTY()
+	shell, tty := New(login.Env, r.FindProgram), io.Stdin.TTY()
 	shell.Interactive, shell.name = true, name
-	if login.Find != nil {
-		shell.Find = login.Find
+	if login.FindProgram != nil {
+		shell.FindProgram = login.FindProgram
 	}
 	outer := tty.Interrupt
 	defer func() { tty.Interrupt = outer }()
@@ -32,16 +32,16 @@ func (r *runner) runInteractive(login *program.Login, name string, io program.St
 			shell.readAndRunCommand(p, io)
 			done.Resolve(true, nil)
 		})
-		if finished, _ := done.Await(r.proc, sim.Forever); !finished { // cannot fail: there is no deadline
-			shell.Status = program.ExitInterrupted
+		if finished, _ := done.Await(r.proc, sim.NoTimeout); !finished { // cannot fail: there is no deadline
+			shell.LastExitStatus = program.ExitInterrupted
 			fmt.Fprintln(io.Stderr)
 		}
 		command.Kill("the command has ended")
-		tty.Reopen()
-		*shell.Budget = program.Budget{SpinWhenExceeded: shell.Budget.SpinWhenExceeded}
+		tty.ClearEOF()
+		*shell.Budget = program.WorkBudget{BusyLoopWhenExceeded: shell.Budget.BusyLoopWhenExceeded}
 	}
 	shell.RunExitTrap(r.proc, io)
-	return shell.Status
+	return shell.LastExitStatus
 }
 
 // readAndRunCommand shows the prompt, reads one command and runs it.
@@ -58,10 +58,10 @@ func (s *Shell) readAndRunCommand(p *sim.Proc, io program.Streams) {
 		text += line
 		file, err := Parse(text, s.Vars)
 		switch {
-		case strings.HasSuffix(text, "\\\n") || Incomplete(err):
+		case strings.HasSuffix(text, "\\\n") || IsIncompleteInput(err):
 			continue
 		case err != nil:
-			s.Status = program.ExitUsage
+			s.LastExitStatus = program.ExitUsage
 			fmt.Fprintf(io.Stderr, "%s: %v\n", s.name, err)
 		case len(file.Stmts) > 0:
 			s.History = append(s.History, strings.TrimSuffix(text, "\n"))
@@ -77,7 +77,7 @@ func (s *Shell) prompt() string {
 	if s.User.UID != 0 {
 		sign = "$ "
 	}
-	if rest, ok := strings.CutPrefix(dir+"/", program.Home+"/"); ok {
+	if rest, ok := strings.CutPrefix(dir+"/", program.HomeDir+"/"); ok {
 		dir = path.Join("~", rest)
 	}
 	switch {

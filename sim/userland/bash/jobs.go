@@ -15,23 +15,23 @@ import (
 
 // job is a background command. It runs as a process of the machine and outlives the script that started it.
 type job struct {
-	number   int
-	text     string
-	process  *hardware.Process
-	done     *sim.Future[int]
-	status   int
-	reported bool // the job's termination has been reported
+	number       int
+	commandLine  string
+	process      *hardware.Process
+	done         *sim.Future[int]
+	status       int
+	exitReported bool // the job's termination has been reported
 }
 
 // startJob runs a statement as a background job.
 func (r *runner) startJob(stmt *syntax.Stmt, io program.Streams) {
 	foreground := *stmt
 	foreground.Background = false
-	j := &job{number: 1, text: formatStatement(&foreground), done: sim.NewFuture[int]()}
+	j := &job{number: 1, commandLine: formatStatement(&foreground), done: sim.NewFuture[int]()}
 	for _, other := range r.jobs {
 		j.number = max(j.number, other.number+1)
 	}
-	if !r.charge(program.Processes, 1, io) {
+	if !r.chargeBudget(program.WorkProcesses, 1, io) {
 		return
 	}
 	io.Stdin = program.TextPipe("") // a background job reads from /dev/null
@@ -41,10 +41,10 @@ func (r *runner) startJob(stmt *syntax.Stmt, io program.Streams) {
 		return
 	}
 	foreground.Redirs = nil
-	release := io.Hold()
+	release := io.HoldOpen()
 	inner := r.subshell(nil)
-	inner.Depth = 0
-	j.process = r.Machine.Start("bash", func(process *hardware.Process) {
+	inner.NestingDepth = 0
+	j.process = r.Machine.StartProcess("bash", func(process *hardware.Process) {
 		process.Go("job", func(p *sim.Proc) {
 			inner.proc = p
 			inner.AttachProcess(process)
@@ -52,7 +52,7 @@ func (r *runner) startJob(stmt *syntax.Stmt, io program.Streams) {
 		})
 	})
 	if r.Host != nil {
-		r.Host.Started(j.process)
+		r.Host.OnJobStarted(j.process)
 	}
 	j.process.Wait(r.Machine.Scope(), func(status hardware.ExitStatus) {
 		j.status = status.Code
@@ -64,7 +64,7 @@ func (r *runner) startJob(stmt *syntax.Stmt, io program.Streams) {
 	})
 	r.jobs = append(r.jobs, j)
 	r.lastJobPID = j.process.PID
-	r.Status = 0
+	r.LastExitStatus = 0
 	if r.Interactive {
 		fmt.Fprintf(prompt.Stderr, "[%d] %d\n", j.number, j.process.PID)
 	}
@@ -95,12 +95,12 @@ func (j *job) statusLine(mark string, withPID bool) string {
 		state, end = "Stopped", ""
 	}
 	if withPID {
-		return fmt.Sprintf("[%d]%-1s %5d %-23s %s%s\n", j.number, mark, j.process.PID, state, j.text, end)
+		return fmt.Sprintf("[%d]%-1s %5d %-23s %s%s\n", j.number, mark, j.process.PID, state, j.commandLine, end)
 	}
-	return fmt.Sprintf("[%d]%-1s  %-23s %s%s\n", j.number, mark, state, j.text, end)
+	return fmt.Sprintf("[%d]%-1s  %-23s %s%s\n", j.number, mark, state, j.commandLine, end)
 }
 
-func (r *runner) jobMark(j *job) string {
+func (r *runner) currentJobMarker(j *job) string {
 	switch i := slices.Index(r.jobs, j); i {
 	case len(r.jobs) - 1:
 		return "+"
@@ -118,13 +118,13 @@ func (s *Shell) ReportFinishedJobs(io program.Streams) {
 	r := &runner{Shell: s}
 	for _, j := range slices.Clone(s.jobs) {
 		if j.done.Done() {
-			if !j.reported {
-				fmt.Fprint(io.Stderr, j.statusLine(r.jobMark(j), false))
+			if !j.exitReported {
+				fmt.Fprint(io.Stderr, j.statusLine(r.currentJobMarker(j), false))
 			}
-			j.reported = true
+			j.exitReported = true
 		}
 	}
-	s.jobs = slices.DeleteFunc(s.jobs, func(j *job) bool { return j.reported })
+	s.jobs = slices.DeleteFunc(s.jobs, func(j *job) bool { return j.exitReported })
 }
 
 func (r *runner) listJobs(args []string, io program.Streams) int {
@@ -144,7 +144,7 @@ func (r *runner) listJobs(args []string, io program.Streams) int {
 		case pids:
 			fmt.Fprintln(io.Stdout, j.process.PID)
 		default:
-			fmt.Fprint(io.Stdout, j.statusLine(r.jobMark(j), long))
+			fmt.Fprint(io.Stdout, j.statusLine(r.currentJobMarker(j), long))
 		}
 	}
 	r.jobs = slices.DeleteFunc(r.jobs, func(j *job) bool { return j.done.Done() })
@@ -165,7 +165,7 @@ func (r *runner) findJob(name string) *job {
 			return j
 		case isJob && err == nil && j.number == number, !isJob && err == nil && j.process.PID == number:
 			return j
-		case isJob && err != nil && spec != "-" && strings.HasPrefix(j.text, spec):
+		case isJob && err != nil && spec != "-" && strings.HasPrefix(j.commandLine, spec):
 			return j
 		}
 	}
@@ -177,12 +177,12 @@ func (r *runner) findJob(name string) *job {
 func (r *runner) wait(args []string, io program.Streams) int {
 	args = args[1:]
 	if len(args) > 0 && args[0] == "-n" {
-		return r.waitNext(args[1:])
+		return r.waitForNextJob(args[1:])
 	}
 	if len(args) == 0 {
 		for _, j := range slices.Clone(r.jobs) {
 			r.waitForJob(j)
-			if r.traps.pending {
+			if r.traps.sigtermPending {
 				return 143
 			}
 		}
@@ -202,39 +202,39 @@ func (r *runner) wait(args []string, io program.Streams) int {
 			continue
 		}
 		status = r.waitForJob(j)
-		j.reported = j.done.Done()
+		j.exitReported = j.done.Done()
 	}
 	return status
 }
 
-// waitNext implements wait -n: it waits for the next of the named jobs, or of all jobs, to end. A job that has ended
+// waitForNextJob implements wait -n: it waits for the next of the named jobs, or of all jobs, to end. A job that has ended
 // but was not yet reported counts as the next.
-func (r *runner) waitNext(names []string) int {
+func (r *runner) waitForNextJob(names []string) int {
 	next, some := sim.NewFuture[int](), false
 	for _, j := range r.jobs {
-		if j.reported || len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return r.findJob(name) == j }) {
+		if j.exitReported || len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return r.findJob(name) == j }) {
 			continue
 		}
 		some = true
 		j.done.Then(r.proc.Scope(), func(status int, _ error) {
 			if !next.Done() {
-				j.reported = true
+				j.exitReported = true
 				next.Resolve(status, nil)
-				r.traps.changed.Broadcast()
+				r.traps.changeSignal.Broadcast()
 			}
 		})
 	}
 	if !some {
 		return program.ExitNotFound
 	}
-	for !next.Done() && !r.traps.pending {
-		r.traps.changed.Wait(r.proc, sim.Forever)
+	for !next.Done() && !r.traps.sigtermPending {
+		r.traps.changeSignal.Wait(r.proc, sim.NoTimeout)
 	}
 	if !next.Done() {
 		next.Resolve(143, nil) // interrupted by SIGTERM
 	}
-	status, _ := next.Await(r.proc, sim.Forever) // cannot fail: the future is already resolved
-	r.jobs = slices.DeleteFunc(r.jobs, func(j *job) bool { return j.reported })
+	status, _ := next.Await(r.proc, sim.NoTimeout) // cannot fail: the future is already resolved
+	r.jobs = slices.DeleteFunc(r.jobs, func(j *job) bool { return j.exitReported })
 	return status
 }
 
@@ -254,12 +254,12 @@ func (r *runner) resumeJob(args []string, io program.Streams) int {
 	}
 	j.process.Signal(hardware.SIGCONT)
 	if args[0] == "bg" {
-		fmt.Fprintf(io.Stdout, "[%d]%s %s &\n", j.number, r.jobMark(j), j.text)
+		fmt.Fprintf(io.Stdout, "[%d]%s %s &\n", j.number, r.currentJobMarker(j), j.commandLine)
 		return 0
 	}
-	fmt.Fprintln(io.Stdout, j.text)
+	fmt.Fprintln(io.Stdout, j.commandLine)
 	keep := r.proc.Scope().OnKill(func() { j.process.Signal(hardware.SIGKILL) })
-	status, _ := j.done.Await(r.proc, sim.Forever) // cannot fail: there is no deadline
+	status, _ := j.done.Await(r.proc, sim.NoTimeout) // cannot fail: there is no deadline
 	keep()
 	r.jobs = slices.DeleteFunc(r.jobs, func(other *job) bool { return other == j })
 	return status
@@ -335,17 +335,17 @@ func (r *runner) findProcess(name string) *hardware.Process {
 
 // traps holds a shell's signal handling state.
 type traps struct {
-	onTerm  string // the command to run on SIGTERM, or "" for none
-	pending bool   // SIGTERM has been received but not yet handled
-	changed sim.Signal
+	sigtermCommand string // the command to run on SIGTERM, or "" for none
+	sigtermPending bool   // SIGTERM has been received but not yet handled
+	changeSignal   sim.Signal
 }
 
 // AttachProcess makes the shell the main program of p, so that it can trap the SIGTERM sent to p. Without a trap, the
 // signal's behavior is unchanged.
 func (s *Shell) AttachProcess(p *hardware.Process) { s.process = p }
 
-// TakeOverProcess makes the shell the main program of the MainProcess of its environment, if there is one.
-func (s *Shell) TakeOverProcess() {
+// AttachMainProcess makes the shell the main program of the MainProcess of its environment, if there is one.
+func (s *Shell) AttachMainProcess() {
 	s.process = s.MainProcess
 	s.MainProcess = nil
 }
@@ -361,36 +361,36 @@ func (s *Shell) setSignalTrap(name, action string) bool {
 	}
 	if action == "-" {
 		if !s.process.IsInit() {
-			s.process.OnTerm(nil)
+			s.process.OnSIGTERM(nil)
 			return true
 		}
 		action = "" // a container's PID 1 ignores signals for which it has no handler
 	}
-	s.traps.onTerm = action
-	s.process.OnTerm(func() {
-		s.traps.pending = s.traps.onTerm != ""
-		s.traps.changed.Broadcast()
+	s.traps.sigtermCommand = action
+	s.process.OnSIGTERM(func() {
+		s.traps.sigtermPending = s.traps.sigtermCommand != ""
+		s.traps.changeSignal.Broadcast()
 	})
 	return true
 }
 
 // runPendingTrap runs the SIGTERM trap if the signal has been received.
 func (r *runner) runPendingTrap(io program.Streams) {
-	if r.traps.pending {
-		r.traps.pending = false
-		status := r.Status
-		r.eval(r.traps.onTerm, io)
+	if r.traps.sigtermPending {
+		r.traps.sigtermPending = false
+		status := r.LastExitStatus
+		r.eval(r.traps.sigtermCommand, io)
 		if !r.exiting {
-			r.Status = status
+			r.LastExitStatus = status
 		}
 	}
 }
 
 // waitForJob blocks until the job ends and returns its exit status. If a trapped SIGTERM arrives first, it returns 143.
 func (r *runner) waitForJob(j *job) int {
-	j.done.Then(r.proc.Scope(), func(int, error) { r.traps.changed.Broadcast() })
-	for !j.done.Done() && !r.traps.pending {
-		r.traps.changed.Wait(r.proc, sim.Forever)
+	j.done.Then(r.proc.Scope(), func(int, error) { r.traps.changeSignal.Broadcast() })
+	for !j.done.Done() && !r.traps.sigtermPending {
+		r.traps.changeSignal.Wait(r.proc, sim.NoTimeout)
 	}
 	if !j.done.Done() {
 		return 143

@@ -22,10 +22,10 @@ func (r *runner) runFor(cmd *syntax.ForClause, io program.Streams) {
 		}
 	}
 	if len(words) == 0 {
-		r.Status = 0
+		r.LastExitStatus = 0
 	}
 	for _, word := range words {
-		r.Assign(loop.Name.Value, word)
+		r.AssignVar(loop.Name.Value, word)
 		if !r.runIteration(cmd.Do, io) {
 			return
 		}
@@ -40,7 +40,7 @@ func (r *runner) runArithmeticFor(loop *syntax.CStyleLoop, body []*syntax.Stmt, 
 	status := 0
 	for loop.Cond == nil || r.evalArithmetic(io, loop.Cond) {
 		goesOn := r.runIteration(body, io)
-		status = r.Status
+		status = r.LastExitStatus
 		if !goesOn {
 			return
 		}
@@ -48,34 +48,34 @@ func (r *runner) runArithmeticFor(loop *syntax.CStyleLoop, body []*syntax.Stmt, 
 			r.evalArithmetic(io, loop.Post)
 		}
 	}
-	r.Status = status
+	r.LastExitStatus = status
 }
 
 // runWhile executes a while or until loop.
 func (r *runner) runWhile(cmd *syntax.WhileClause, io program.Streams) {
 	status := 0
-	for r.condition(cmd.Cond, io) != cmd.Until && !r.exiting && !r.returning {
+	for r.evalCondition(cmd.Cond, io) != cmd.Until && !r.exiting && !r.returning {
 		goesOn := r.runIteration(cmd.Do, io)
-		status = r.Status
+		status = r.LastExitStatus
 		if !goesOn {
 			return
 		}
 	}
 	if !r.exiting && !r.returning {
-		r.Status = status
+		r.LastExitStatus = status
 	}
 }
 
 // runIteration runs a loop body once and reports whether the loop should continue.
 func (r *runner) runIteration(body []*syntax.Stmt, io program.Streams) bool {
 	r.loopDepth++
-	r.statements(body, io)
+	r.runStatements(body, io)
 	r.loopDepth--
 	if r.loopsToExit > 0 {
 		r.loopsToExit--
 		return false
 	}
-	r.continuing = false
+	r.continuingLoop = false
 	if io.Piped() {
 		r.proc.Sleep(0) // yield so that the reader of the pipe can run
 	}

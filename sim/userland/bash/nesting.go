@@ -11,8 +11,8 @@ import (
 // Limits on the complexity of a script. The parser recurses for each level, so without them a short script could
 // exhaust memory. A heuristic: the values are far above what a person would write.
 const (
-	maxNested = 1000   // maximum number of open brackets, or of consecutive prefix operators and keywords
-	maxJoined = 10_000 // maximum number of commands or terms joined by operators on one line
+	maxSyntaxNesting   = 1000   // maximum number of open brackets, or of consecutive prefix operators and keywords
+	maxChainedCommands = 10_000 // maximum number of commands or terms joined by operators on one line
 )
 
 // checkNesting returns a syntax.ParseError if the script is nested too deeply.
@@ -22,13 +22,13 @@ func checkNesting(text string) error {
 		return nil
 	}
 	return syntax.ParseError{Pos: syntax.NewPos(uint(at), uint(strings.Count(text[:at], "\n")+1), 1),
-		Text: fmt.Sprintf("nested more than %d levels deep", maxNested)}
+		Text: fmt.Sprintf("nested more than %d levels deep", maxSyntaxNesting)}
 }
 
 // findExcessiveNesting returns the offset at which a script is nested deeply enough to make the parser use excessive
 // memory. It ignores quoting, so it may overestimate the depth.
 func findExcessiveNesting(text string) (at int, deep bool) {
-	if len(text) < maxNested {
+	if len(text) < maxSyntaxNesting {
 		return 0, false
 	}
 	open := 0
@@ -50,12 +50,12 @@ func findExcessiveNesting(text string) (at int, deep bool) {
 				joined = 0
 			}
 		}
-		if open > maxNested || joined > maxJoined || row > maxNested {
+		if open > maxSyntaxNesting || joined > maxChainedCommands || row > maxSyntaxNesting {
 			return i, true
 		}
 		switch c {
 		case ' ', '\t', '\n':
-			if word < i && !slices.Contains(commandPrefixes[:], text[word:i]) {
+			if word < i && !slices.Contains(commandPrefixKeywords[:], text[word:i]) {
 				row = 0
 			}
 			word = i + 1
@@ -71,5 +71,5 @@ func findExcessiveNesting(text string) (at int, deep bool) {
 	return 0, false
 }
 
-// commandPrefixes are the keywords and operators that must be followed by another command or term.
-var commandPrefixes = [...]string{"if", "while", "until", "time", "coproc", "function", "!", "{", "-", "+", "~"}
+// commandPrefixKeywords are the keywords and operators that must be followed by another command or term.
+var commandPrefixKeywords = [...]string{"if", "while", "until", "time", "coproc", "function", "!", "{", "-", "+", "~"}

@@ -35,8 +35,8 @@ func (o *options) lookup(name string) *bool {
 	return nil
 }
 
-// flags returns the value of $-, the letters of the enabled options.
-func (o *options) flags() string {
+// enabledLetters returns the value of $-, the letters of the enabled options.
+func (o *options) enabledLetters() string {
 	all := ""
 	for _, letter := range []string{"e", "f", "u", "x"} {
 		if *o.lookup(letter) {
@@ -46,15 +46,15 @@ func (o *options) flags() string {
 	return all
 }
 
-const setUsage = "set [-efux] [-o errexit|noglob|nounset|pipefail|xtrace] [--] [arg ...]"
+const setBuiltinUsage = "set [-efux] [-o errexit|noglob|nounset|pipefail|xtrace] [--] [arg ...]"
 
 // Invocation is the command line of a shell (bash(1), OPTIONS).
 type Invocation struct {
-	Command  bool     // -c: the first operand is the script
-	Stdin    bool     // -s: the script is read from standard input, and all operands are its arguments
-	Login    bool     // -l or --login
-	Options  []string // options to pass to the set builtin, such as -e and -o pipefail
-	Operands []string
+	HasCommandFlag bool     // -c: the first operand is the script
+	Stdin          bool     // -s: the script is read from standard input, and all operands are its arguments
+	Login          bool     // -l or --login
+	Options        []string // options to pass to the set builtin, such as -e and -o pipefail
+	Operands       []string
 }
 
 // ignoredOptions are accepted but have no effect, because ksim's shell reads no startup files and has no line editing.
@@ -77,21 +77,21 @@ func ParseInvocation(args []string) Invocation {
 		case strings.HasPrefix(option, "--"):
 			in.Options = append(in.Options, option)
 		default:
-			args = in.addLetters(option, args)
+			args = in.addShortOptions(option, args)
 		}
 	}
 	in.Operands = args
 	return in
 }
 
-// addLetters parses a group of options such as -euo. Each o consumes the next argument; the remaining arguments are
+// addShortOptions parses a group of options such as -euo. Each o consumes the next argument; the remaining arguments are
 // returned.
-func (in *Invocation) addLetters(group string, args []string) []string {
+func (in *Invocation) addShortOptions(group string, args []string) []string {
 	sign := group[:1]
 	for _, letter := range group[1:] {
 		switch {
 		case letter == 'c':
-			in.Command = true
+			in.HasCommandFlag = true
 		case letter == 's':
 			in.Stdin = true
 		case letter == 'l':
@@ -127,10 +127,10 @@ func (s *Shell) SetOptions(options []string, io program.Streams) int {
 		return 0
 	}
 	r := &runner{Shell: s}
-	return r.set(append([]string{"set"}, options...), io)
+	return r.setBuiltin(append([]string{"set"}, options...), io)
 }
 
-func (r *runner) set(args []string, io program.Streams) int {
+func (r *runner) setBuiltin(args []string, io program.Streams) int {
 	if len(args) == 1 {
 		for _, name := range slices.Sorted(maps.Keys(r.Vars)) {
 			if v := r.Vars[name]; v.Set {
@@ -157,7 +157,7 @@ func (r *runner) set(args []string, io program.Streams) int {
 			}
 			option := r.options.lookup(name)
 			if option == nil {
-				return r.reportInvalidOption(io, "set", arg[:1]+name, setUsage)
+				return r.reportInvalidOption(io, "set", arg[:1]+name, setBuiltinUsage)
 			}
 			*option = arg[0] == '-'
 		}
@@ -211,20 +211,20 @@ func (r *runner) read(args []string, io program.Streams) int {
 		more, whole = strings.CutSuffix(io.Stdin.ReadLine(r.proc), "\n")
 		text = strings.TrimSuffix(text, `\`) + more
 	}
-	config := r.expandConfig(io)
+	config := r.wordExpansionConfig(io)
 	switch {
 	case array != "":
 		r.Vars[array] = expand.Variable{Set: true, Kind: expand.Indexed,
 			List: append([]string{}, expand.ReadFields(config, text, -1, raw)...)}
 	case len(names) == 0:
-		r.Assign("REPLY", text)
+		r.AssignVar("REPLY", text)
 	default:
 		fields := expand.ReadFields(config, text, len(names), raw)
 		for i, name := range names {
 			if i < len(fields) {
-				r.Assign(name, fields[i])
+				r.AssignVar(name, fields[i])
 			} else {
-				r.Assign(name, "")
+				r.AssignVar(name, "")
 			}
 		}
 	}

@@ -25,14 +25,14 @@ func Parse(text string, vars map[string]expand.Variable) (*syntax.File, error) {
 			parseErr.Pos = langErr.Pos
 		}
 		from, to := findSubscript(text, int(parseErr.Pos.Offset()))
-		if from < 0 || repairs == maxNested {
+		if from < 0 || repairs == maxSyntaxNesting {
 			return nil, first
 		}
 		text = text[:from] + `"` + text[from:to] + `"` + text[to:]
 		file, err = parse(text)
 	}
 	tables := associativeArrayPredicate(file, vars)
-	if quoted := quoteKeys(text, file, tables); quoted != text {
+	if quoted := quoteAssociativeArrayKeys(text, file, tables); quoted != text {
 		if file, err = parse(quoted); err != nil {
 			return nil, err
 		}
@@ -86,8 +86,8 @@ func associativeArrayPredicate(file *syntax.File, vars map[string]expand.Variabl
 	return func(name string) bool { return declared[name] || vars[name].Kind == expand.Associative }
 }
 
-// quoteKeys quotes the subscripts of associative arrays that the parser has read as arithmetic expressions.
-func quoteKeys(text string, file *syntax.File, isTable func(name string) bool) string {
+// quoteAssociativeArrayKeys quotes the subscripts of associative arrays that the parser has read as arithmetic expressions.
+func quoteAssociativeArrayKeys(text string, file *syntax.File, isTable func(name string) bool) string {
 	var places [][2]uint
 	note := func(name *syntax.Lit, index syntax.ArithmExpr) {
 		if _, isWord := index.(*syntax.Word); index != nil && !isWord && name != nil && isTable(name.Value) {
@@ -116,8 +116,8 @@ func quoteKeys(text string, file *syntax.File, isTable func(name string) bool) s
 	return text
 }
 
-// valuesSuffix, appended to the name of an associative array, refers to the array's values as an indexed array.
-const valuesSuffix = "[values]"
+// arrayValuesSuffix, appended to the name of an associative array, refers to the array's values as an indexed array.
+const arrayValuesSuffix = "[values]"
 
 // rewriteLengthExpansions makes ${#m[@]} count the values of the associative array m, because the expand package only
 // supports the length of indexed arrays.
@@ -128,15 +128,15 @@ func rewriteLengthExpansions(file *syntax.File, isTable func(name string) bool) 
 			return true
 		}
 		if index, isWord := exp.Index.(*syntax.Word); isWord && (index.Lit() == "@" || index.Lit() == "*") {
-			exp.Param.Value += valuesSuffix
+			exp.Param.Value += arrayValuesSuffix
 		}
 		return true
 	})
 }
 
-// Incomplete reports whether a parse error could be resolved by more input. Unlike syntax.IsIncomplete, it also
+// IsIncompleteInput reports whether a parse error could be resolved by more input. Unlike syntax.IsIncomplete, it also
 // recognizes an unclosed here-document with a quoted delimiter.
-func Incomplete(err error) bool {
+func IsIncompleteInput(err error) bool {
 	var parseErr syntax.ParseError
 	return syntax.IsIncomplete(err) || errors.As(err, &parseErr) && strings.HasPrefix(parseErr.Text, "unclosed here-document")
 }

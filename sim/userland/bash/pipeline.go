@@ -11,7 +11,7 @@ import (
 func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 	stages, both := flattenPipeline(cmd)
 	last := len(stages) - 1
-	if !r.charge(program.Processes, last, io) {
+	if !r.chargeBudget(program.WorkProcesses, last, io) {
 		return
 	}
 	ends := make([]*sim.Future[int], last)
@@ -25,7 +25,7 @@ func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 			streams.Stderr = out
 		}
 		r.proc.Scope().Go("pipe", func(p *sim.Proc) {
-			p.Because(cause)
+			p.SetCause(cause)
 			status := r.subshell(p).runToExit(side, streams)
 			if i > 0 {
 				in.CloseRead()
@@ -41,13 +41,13 @@ func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 	status := r.subshell(p).runToExit(stages[last], program.Streams{Stdin: from, Stdout: io.Stdout, Stderr: io.Stderr})
 	from.CloseRead()
 	for _, done := range ends {
-		before, _ := done.Await(p, sim.Forever) // cannot fail: there is no deadline
+		before, _ := done.Await(p, sim.NoTimeout) // cannot fail: there is no deadline
 		statuses = append(statuses, before)
 	}
 	r.pipeStatus = append(statuses, status)
-	r.Status = status
-	for i := last; i >= 0 && r.Status == 0 && r.options.pipefail; i-- {
-		r.Status = r.pipeStatus[i]
+	r.LastExitStatus = status
+	for i := last; i >= 0 && r.LastExitStatus == 0 && r.options.pipefail; i-- {
+		r.LastExitStatus = r.pipeStatus[i]
 	}
 }
 

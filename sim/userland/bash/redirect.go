@@ -17,30 +17,30 @@ import (
 // outputFile is the target of an output redirection. Writes are buffered until the end of the current virtual instant
 // or of the command. Unlike in bash, > does not truncate the file before the command reads it.
 type outputFile struct {
-	machine  *hardware.Machine
-	path     string
-	written  []byte // the file's content after the last flush
-	buffered []byte // data not yet flushed to the file
-	opened   bool   // the file has been created or truncated, or already existed for appending
-	timer    sim.Timer
-	err      error
+	machine        *hardware.Machine
+	path           string
+	flushedContent []byte // the file's content after the last flush
+	buffered       []byte // data not yet flushed to the file
+	opened         bool   // the file has been created or truncated, or already existed for appending
+	flushTimer     sim.Timer
+	err            error
 }
 
 // Write implements io.Writer. A full disk is reported when the file is closed.
 func (f *outputFile) Write(b []byte) (int, error) {
 	f.buffered = append(f.buffered, b...)
-	if !f.timer.Pending() {
-		f.timer = f.machine.Scope().After(0, "write", f.flush)
+	if !f.flushTimer.Pending() {
+		f.flushTimer = f.machine.Scope().After(0, "write", f.flush)
 	}
 	return len(b), nil
 }
 
 // Put replaces the file's content, including any output that other commands have written to it.
-func (f *outputFile) Put(content hardware.Content) {
-	f.timer.Stop()
+func (f *outputFile) Put(content hardware.FileContent) {
+	f.flushTimer.Stop()
 	f.opened = true
 	f.buffered = nil
-	f.written = nil
+	f.flushedContent = nil
 	if err := f.machine.Disk().Write(f.path, content); err != nil && f.err == nil {
 		f.err = err
 	}
@@ -53,26 +53,26 @@ func (f *outputFile) flush() {
 	case f.opened && err != nil:
 		f.buffered = nil // the file has been removed, so discard the output
 		return
-	case f.opened && (len(now) != len(f.written) || len(now) > 0 && &now[0] != &f.written[0]):
-		f.written = slices.Clip(now) // another writer has modified the file
+	case f.opened && (len(now) != len(f.flushedContent) || len(now) > 0 && &now[0] != &f.flushedContent[0]):
+		f.flushedContent = slices.Clip(now) // another writer has modified the file
 	}
-	if int64(len(f.buffered)) > disk.Available() { // check first, to avoid building content that would not fit
+	if int64(len(f.buffered)) > disk.AvailableBytes() { // check first, to avoid building content that would not fit
 		f.buffered, f.err = nil, hardware.ErrNoSpace
 		return
 	}
-	f.written = append(f.written, f.buffered...)
+	f.flushedContent = append(f.flushedContent, f.buffered...)
 	write := disk.Write
 	if f.opened {
 		write = disk.Append
 	}
 	f.opened, f.buffered = true, nil
-	if err := write(f.path, hardware.Bytes(f.written)); err != nil && f.err == nil {
+	if err := write(f.path, hardware.FileBytes(f.flushedContent)); err != nil && f.err == nil {
 		f.err = err
 	}
 }
 
 func (f *outputFile) close() error {
-	if f.timer.Stop() || !f.opened {
+	if f.flushTimer.Stop() || !f.opened {
 		f.flush()
 	}
 	return f.err
@@ -116,7 +116,7 @@ func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (pro
 				streams = redirectOutputs(streams, to, number != "2", number == "2" || all)
 			}
 		case syntax.DplOut:
-			streams, ok = r.duplicate(streams, number, word)
+			streams, ok = r.duplicateDescriptor(streams, number, word)
 		default:
 			streams.Stdin, ok = r.openInput(redir, word, streams)
 		}
@@ -137,8 +137,8 @@ func redirectOutputs(s program.Streams, to io.Writer, out, errs bool) program.St
 	return s
 }
 
-// duplicate implements the redirections 2>&1, >&2 and 2>&-.
-func (r *runner) duplicate(s program.Streams, number, word string) (program.Streams, bool) {
+// duplicateDescriptor implements the redirections 2>&1, >&2 and 2>&-.
+func (r *runner) duplicateDescriptor(s program.Streams, number, word string) (program.Streams, bool) {
 	to := map[string]io.Writer{"1": s.Stdout, "2": s.Stderr, "-": io.Discard}[word]
 	if to == nil {
 		r.fail(s, 1, "%s: Bad file descriptor", word)
@@ -155,7 +155,7 @@ func (r *runner) openInput(redir *syntax.Redirect, word string, streams program.
 		if path == "/dev/null" {
 			return program.TextPipe(""), true
 		}
-		if device := r.Device(path, r.proc); device != nil {
+		if device := r.OpenDevice(path, r.proc); device != nil {
 			return device, true
 		}
 		data, err := r.Machine.Disk().ReadFile(path)
@@ -166,10 +166,10 @@ func (r *runner) openInput(redir *syntax.Redirect, word string, streams program.
 		}
 		return program.TextPipe(string(data)), err == nil
 	case syntax.Hdoc, syntax.DashHdoc:
-		if redir.Hdoc != nil && !r.charge(program.Memory, r.estimateReplacementSize(redir.Hdoc), streams) {
+		if redir.Hdoc != nil && !r.chargeBudget(program.WorkMemory, r.estimateReplacementSize(redir.Hdoc), streams) {
 			return nil, false
 		}
-		text, err := expand.Document(r.expandConfig(streams), redir.Hdoc)
+		text, err := expand.Document(r.wordExpansionConfig(streams), redir.Hdoc)
 		if isQuotedDelimiter(redir.Word) && redir.Hdoc != nil {
 			text = redir.Hdoc.Lit()
 		}

@@ -16,77 +16,79 @@ import (
 // runner is the interpreter state of a Shell while it executes statements.
 type runner struct {
 	*Shell
-	proc  *sim.Proc
-	cause sim.EventID // the trace event of the scenario step or command that started the shell
+	proc         *sim.Proc
+	causeEventID sim.EventID // the trace event of the scenario step or command that started the shell
 	// number of enclosing conditions; inside one, a failure does not trigger set -e
 	conditionDepth int
 	exiting        bool // the shell is exiting
 	// only the current command is aborted, for exceeding a limit; the shell stays open
-	keepShell             bool
-	returning             bool                       // the current function or sourced file is returning
-	loopDepth             int                        // number of enclosing loops
-	loopsToExit           int                        // number of loops that a break or continue still has to exit
-	continuing            bool                       // a continue is in progress
-	locals                []map[string]savedVariable // for each active function call, the variables that its locals shadow
-	sourceDepth           int                        // number of files currently being sourced
-	substitutionFiles     []string                   // temporary files created for <(...)
-	substitutionSetStatus bool                       // a $(...) has set the exit status during the current command
+	abortCommandOnly        bool
+	returning               bool                       // the current function or sourced file is returning
+	loopDepth               int                        // number of enclosing loops
+	loopsToExit             int                        // number of loops that a break or continue still has to exit
+	continuingLoop          bool                       // a continue is in progress
+	locals                  []map[string]savedVariable // for each active function call, the variables that its locals shadow
+	sourceDepth             int                        // number of files currently being sourced
+	substitutionFiles       []string                   // temporary files created for <(...)
+	statusSetBySubstitution bool                       // a $(...) has set the exit status during the current command
 }
 
-// stopped reports whether an exit, return, break or continue is skipping the remaining statements.
-func (r *runner) stopped() bool { return r.exiting || r.returning || r.loopsToExit > 0 || r.continuing }
+// isSkippingStatements reports whether an exit, return, break or continue is skipping the remaining statements.
+func (r *runner) isSkippingStatements() bool {
+	return r.exiting || r.returning || r.loopsToExit > 0 || r.continuingLoop
+}
 
-func (r *runner) statements(list []*syntax.Stmt, io program.Streams) {
+func (r *runner) runStatements(list []*syntax.Stmt, io program.Streams) {
 	for _, stmt := range list {
-		if r.stopped() {
+		if r.isSkippingStatements() {
 			return
 		}
-		r.statement(stmt, io)
+		r.runStatement(stmt, io)
 	}
 }
 
 func (r *runner) fail(io program.Streams, status int, format string, args ...any) {
 	r.PrintError(io.Stderr, "bash: "+format, args...)
-	r.Status = status
+	r.LastExitStatus = status
 }
 
 // maxDepth limits the nesting of commands. Real bash has no limit and crashes with a stack overflow. A heuristic: the
 // value is far above what scripts need.
 const maxDepth = 1000
 
-// stepsPerCommand is the budget cost of one shell command, in awk steps. A heuristic: a command takes ten times as long
+// budgetStepsPerCommand is the budget cost of one shell command, in awk steps. A heuristic: a command takes ten times as long
 // as a step, but is charged less so that scripts can do more.
-const stepsPerCommand = 3
+const budgetStepsPerCommand = 3
 
-// charge charges work to the shell's budget. If the budget is exceeded, it prints an error, aborts the current command
+// chargeBudget charges work to the shell's budget. If the budget is exceeded, it prints an error, aborts the current command
 // and returns false.
-func (r *runner) charge(kind program.WorkKind, n int, io program.Streams) bool {
+func (r *runner) chargeBudget(kind program.WorkKind, n int, io program.Streams) bool {
 	if r.Budget.Spend(r.proc, kind, n) {
 		return true
 	}
-	r.Status = 1
-	if r.Budget.Killed() {
-		r.Status = program.ExitKilled
+	r.LastExitStatus = 1
+	if r.Budget.OOMKilled() {
+		r.LastExitStatus = program.ExitKilled
 	}
 	if what := r.Budget.TakeError(); what != "" {
-		r.fail(io, r.Status, "%s", what)
+		r.fail(io, r.LastExitStatus, "%s", what)
 	}
-	r.exiting, r.keepShell = true, true
+	r.exiting, r.abortCommandOnly = true, true
 	return false
 }
 
-func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
-	r.Depth++
-	defer func() { r.Depth-- }()
-	if !r.charge(program.Steps, stepsPerCommand, io) {
+func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
+	r.NestingDepth++
+	defer func() { r.NestingDepth-- }()
+	if !r.chargeBudget(program.WorkSteps, budgetStepsPerCommand, io) {
 		return
 	}
-	if r.Depth > maxDepth {
+	if r.NestingDepth > maxDepth {
 		r.fail(io, 1, "maximum nesting level exceeded (%d)", maxDepth)
-		r.exiting, r.keepShell = true, true
+		r.exiting, r.abortCommandOnly = true, true
 		return
 	}
-	if what := Unsupported(stmt); what != "" {
+	if what := UnsupportedFeatureMessage(stmt); what != "" {
 		r.fail(io, program.ExitUsage, "%s", what)
 		return
 	}
@@ -97,35 +99,35 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 	unredirected := io
 	io, files, ok := r.redirect(stmt.Redirs, io)
 	if ok {
-		r.command(stmt.Cmd, io)
+		r.runCommand(stmt.Cmd, io)
 	}
 	for _, f := range files {
 		switch err := f.close(); {
 		case errors.Is(err, hardware.ErrNoSpace):
-			r.Status = 1
+			r.LastExitStatus = 1
 			fmt.Fprintf(io.Stderr, "%s: write error: No space left on device\n", errorPrefix(stmt.Cmd))
 		case err != nil:
 			r.fail(io, 1, "%s: %v", f.path, err)
 		}
 	}
-	if !r.stopped() {
+	if !r.isSkippingStatements() {
 		r.runPendingTrap(unredirected) // run traps before set -e acts on the status of an interrupted wait
 	}
 	if stmt.Negated {
-		if r.Status == 0 {
-			r.Status = 1
+		if r.LastExitStatus == 0 {
+			r.LastExitStatus = 1
 		} else {
-			r.Status = 0
+			r.LastExitStatus = 0
 		}
 		return
 	}
-	if r.Status != 0 && r.conditionDepth == 0 && !r.stopped() && !isAndOrList(stmt.Cmd) {
+	if r.LastExitStatus != 0 && r.conditionDepth == 0 && !r.isSkippingStatements() && !isAndOrList(stmt.Cmd) {
 		if r.onError != "" {
-			status := r.Status
+			status := r.LastExitStatus
 			r.conditionDepth++
 			r.eval(r.onError, io)
 			r.conditionDepth--
-			r.Status = status
+			r.LastExitStatus = status
 		}
 		r.exiting = r.exiting || r.options.errexit
 	}
@@ -150,21 +152,21 @@ func isAndOrList(cmd syntax.Command) bool {
 	return ok && (binary.Op == syntax.AndStmt || binary.Op == syntax.OrStmt)
 }
 
-func (r *runner) command(cmd syntax.Command, io program.Streams) {
+func (r *runner) runCommand(cmd syntax.Command, io program.Streams) {
 	switch cmd := cmd.(type) {
 	case nil:
-		r.Status = 0
+		r.LastExitStatus = 0
 	case *syntax.CallExpr:
-		r.call(cmd, io)
+		r.runCallExpr(cmd, io)
 	case *syntax.BinaryCmd:
 		r.runBinaryCmd(cmd, io)
 	case *syntax.Block:
-		r.statements(cmd.Stmts, io)
+		r.runStatements(cmd.Stmts, io)
 	case *syntax.Subshell:
 		inner := r.subshell(r.proc)
-		inner.statements(cmd.Stmts, io)
+		inner.runStatements(cmd.Stmts, io)
 		inner.RunExitTrap(r.proc, io)
-		r.Status = inner.Status
+		r.LastExitStatus = inner.LastExitStatus
 	case *syntax.DeclClause:
 		r.declare(cmd, io)
 	case *syntax.IfClause:
@@ -180,20 +182,20 @@ func (r *runner) command(cmd syntax.Command, io program.Streams) {
 			r.functions = map[string]*syntax.Stmt{}
 		}
 		r.functions[cmd.Name.Value] = cmd.Body
-		r.Status = 0
+		r.LastExitStatus = 0
 	case *syntax.TestClause:
-		r.Status = r.test(cmd.X, io)
+		r.LastExitStatus = r.runTestClause(cmd.X, io)
 	case *syntax.ArithmCmd:
 		r.evalArithmetic(io, cmd.X)
 	case *syntax.LetClause:
-		r.let(cmd, io)
+		r.letBuiltin(cmd, io)
 	case *syntax.TimeClause:
 		r.runTimed(cmd, io)
 	}
 }
 
-// Unsupported returns an error message if a statement uses a shell feature that is not modeled, and "" otherwise.
-func Unsupported(stmt *syntax.Stmt) string {
+// UnsupportedFeatureMessage returns an error message if a statement uses a shell feature that is not modeled, and "" otherwise.
+func UnsupportedFeatureMessage(stmt *syntax.Stmt) string {
 	if stmt.Coprocess || stmt.Disown {
 		return "coprocesses are not modelled by ksim"
 	}
@@ -218,33 +220,33 @@ func (r *runner) runBinaryCmd(cmd *syntax.BinaryCmd, io program.Streams) {
 		return
 	}
 	r.conditionDepth++
-	r.statement(cmd.X, io)
+	r.runStatement(cmd.X, io)
 	r.conditionDepth--
-	if (r.Status == 0) == (cmd.Op == syntax.AndStmt) && !r.stopped() {
-		r.statement(cmd.Y, io)
+	if (r.LastExitStatus == 0) == (cmd.Op == syntax.AndStmt) && !r.isSkippingStatements() {
+		r.runStatement(cmd.Y, io)
 	}
 }
 
-// condition runs the condition of an if, while or until, and reports whether it succeeded.
-func (r *runner) condition(list []*syntax.Stmt, io program.Streams) bool {
+// evalCondition runs the condition of an if, while or until, and reports whether it succeeded.
+func (r *runner) evalCondition(list []*syntax.Stmt, io program.Streams) bool {
 	r.conditionDepth++
-	r.statements(list, io)
+	r.runStatements(list, io)
 	r.conditionDepth--
-	return r.Status == 0
+	return r.LastExitStatus == 0
 }
 
 func (r *runner) runIf(cmd *syntax.IfClause, io program.Streams) {
 	for ; cmd != nil; cmd = cmd.Else {
-		if len(cmd.Cond) > 0 && !r.condition(cmd.Cond, io) {
-			if r.stopped() {
+		if len(cmd.Cond) > 0 && !r.evalCondition(cmd.Cond, io) {
+			if r.isSkippingStatements() {
 				return
 			}
 			continue
 		}
-		r.statements(cmd.Then, io)
+		r.runStatements(cmd.Then, io)
 		return
 	}
-	r.Status = 0
+	r.LastExitStatus = 0
 }
 
 func (r *runner) runCase(cmd *syntax.CaseClause, io program.Streams) {
@@ -252,8 +254,8 @@ func (r *runner) runCase(cmd *syntax.CaseClause, io program.Streams) {
 	if !ok {
 		return
 	}
-	before := r.Status
-	r.Status = 0
+	before := r.LastExitStatus
+	r.LastExitStatus = 0
 	falls := false // the previous item fell through with ;&
 	for _, item := range cmd.Items {
 		matches := falls
@@ -264,13 +266,13 @@ func (r *runner) runCase(cmd *syntax.CaseClause, io program.Streams) {
 			continue
 		}
 		if !falls {
-			r.Status = before
+			r.LastExitStatus = before
 		}
 		if len(item.Stmts) == 0 {
-			r.Status = 0
+			r.LastExitStatus = 0
 		}
-		r.statements(item.Stmts, io)
-		if item.Op == syntax.Break || r.stopped() {
+		r.runStatements(item.Stmts, io)
+		if item.Op == syntax.Break || r.isSkippingStatements() {
 			return
 		}
 		falls = item.Op == syntax.Fallthrough
@@ -280,7 +282,7 @@ func (r *runner) runCase(cmd *syntax.CaseClause, io program.Streams) {
 func (r *runner) runTimed(cmd *syntax.TimeClause, io program.Streams) {
 	began := r.proc.Now()
 	if cmd.Stmt != nil {
-		r.statement(cmd.Stmt, io)
+		r.runStatement(cmd.Stmt, io)
 	}
 	length := r.proc.Now().Sub(began)
 	format := "\nreal\t%dm%d.%03ds\nuser\t0m0.000s\nsys\t0m0.000s\n"
@@ -293,10 +295,10 @@ func (r *runner) runTimed(cmd *syntax.TimeClause, io program.Streams) {
 		length%time.Second/time.Millisecond)
 }
 
-func (r *runner) call(cmd *syntax.CallExpr, io program.Streams) {
+func (r *runner) runCallExpr(cmd *syntax.CallExpr, io program.Streams) {
 	opened := len(r.substitutionFiles)
 	defer r.removeSubstitutionFiles(opened)
-	r.substitutionSetStatus = false
+	r.statusSetBySubstitution = false
 	words, ok := r.expandAlias(cmd.Args, io)
 	if !ok {
 		return
@@ -307,12 +309,12 @@ func (r *runner) call(cmd *syntax.CallExpr, io program.Streams) {
 	}
 	if len(args) == 0 {
 		for _, a := range cmd.Assigns {
-			if !r.assign(a, io, attributes{}) {
+			if !r.assign(a, io, variableAttributes{}) {
 				return
 			}
 		}
-		if !r.substitutionSetStatus { // otherwise keep the status of the last $(...)
-			r.Status = 0
+		if !r.statusSetBySubstitution { // otherwise keep the status of the last $(...)
+			r.LastExitStatus = 0
 		}
 		return
 	}
@@ -320,12 +322,12 @@ func (r *runner) call(cmd *syntax.CallExpr, io program.Streams) {
 		outer := map[string]savedVariable{}
 		for _, a := range cmd.Assigns {
 			r.saveVariable(outer, a.Name.Value)
-			r.assign(a, io, attributes{exported: true})
+			r.assign(a, io, variableAttributes{exported: true})
 		}
 		defer r.restoreVariables(outer)
 	}
 	if r.options.xtrace {
-		r.trace(args, io)
+		r.printXtrace(args, io)
 	}
 	r.execute(args, io)
 }
@@ -347,8 +349,8 @@ func (r *runner) expandAlias(words []*syntax.Word, io program.Streams) ([]*synta
 	return append(first, words[1:]...), true
 }
 
-// trace prints a command before it runs, for set -x.
-func (r *runner) trace(args []string, io program.Streams) {
+// printXtrace prints a command before it runs, for set -x.
+func (r *runner) printXtrace(args []string, io program.Streams) {
 	fmt.Fprintf(io.Stderr, "+ %s\n", program.CommandLine(args))
 }
 
@@ -359,7 +361,7 @@ func (r *runner) execute(args []string, io program.Streams) {
 		return
 	}
 	if run := findBuiltin(args); run != nil {
-		r.Status = run(r, args, io)
+		r.LastExitStatus = run(r, args, io)
 		return
 	}
 	r.runProgram(args, io)
@@ -374,7 +376,7 @@ func (r *runner) callFunction(body *syntax.Stmt, args []string, io program.Strea
 	}
 	r.params, r.loopDepth = args[1:], 0
 	r.locals = append(r.locals, map[string]savedVariable{})
-	r.statement(body, io)
+	r.runStatement(body, io)
 	last := len(r.locals) - 1
 	r.restoreVariables(r.locals[last])
 	r.params = params
@@ -388,23 +390,23 @@ type sigpipe struct{}
 
 // runProgram runs a command that is neither a function nor an interpreter builtin.
 func (r *runner) runProgram(args []string, io program.Streams) {
-	if r.IsGrading() {
-		if name := program.ProgramAt(args[0]); r.Find(name) != nil {
+	if r.IsGradingExam() {
+		if name := program.NameFromBinPath(args[0]); r.FindProgram(name) != nil {
 			args = append([]string{name}, args[1:]...)
 		}
 	}
 	if r.tryRunFile(args, io) {
 		return
 	}
-	command := r.Find(args[0])
+	command := r.FindProgram(args[0])
 	if command == nil || command.Run == nil {
-		r.notFound(args, io)
+		r.reportCommandNotFound(args, io)
 		return
 	}
 	defer func() {
 		if v := recover(); v == (sigpipe{}) {
-			r.Status = program.ExitPipe
-			if r.charge(program.Steps, 0, io) { // otherwise the write failed because of the budget, not a broken pipe
+			r.LastExitStatus = program.ExitBrokenPipe
+			if r.chargeBudget(program.WorkSteps, 0, io) { // otherwise the write failed because of the budget, not a broken pipe
 				// echo and printf are builtins, so SIGPIPE terminates the shell itself
 				r.exiting = r.exiting || args[0] == "echo" || args[0] == "printf"
 			}
@@ -413,55 +415,56 @@ func (r *runner) runProgram(args []string, io program.Streams) {
 		}
 	}()
 	cause := r.traceCommand(args)
-	c := &program.Call{Env: r.Environment, Proc: r.proc, Args: args, Cause: cause, Find: r.Find,
+	c := &program.Call{Env: r.Environment, Proc: r.proc, Args: args, CauseEventID: cause, FindProgram: r.FindProgram,
 		Exec: func(p *sim.Proc, env *program.Environment, args []string, s program.Streams) int {
-			p.Because(cause)
+			p.SetCause(cause)
 			return r.Execute(p, env, args, s)
 		},
 		Streams: io.OnBrokenPipe(func() { panic(sigpipe{}) }).WithWriteLimit(func(n int) bool {
-			return r.Budget.Spend(r.proc, program.Bytes, n)
+			return r.Budget.Spend(r.proc, program.WorkBytesWritten, n)
 		})}
-	r.Status = command.Run(c)
-	r.charge(program.Steps, 0, io) // report an exceeded budget here, since a separate process such as kubectl does not
-	r.exiting = r.exiting || c.Exit
-	if c.Login != nil && io.Stdin.TTY() != nil {
-		r.Status = r.runInteractive(c.Login, args[0], io)
-	} else if c.Login != nil {
-		r.Login = c.Login
+	r.LastExitStatus = command.Run(c)
+	// report an exceeded budget here, since a separate process such as kubectl does not
+	r.chargeBudget(program.WorkSteps, 0, io)
+	r.exiting = r.exiting || c.ExitShell
+	if c.NestedLogin != nil && io.Stdin.TTY() != nil {
+		r.LastExitStatus = r.runInteractive(c.NestedLogin, args[0], io)
+	} else if c.NestedLogin != nil {
+		r.NestedLogin = c.NestedLogin
 	}
 }
 
 // traceCommand records a command in the trace and makes it the cause of subsequent events. Commands that a scenario
 // runs to set up its cluster are not recorded, because no user typed them; they keep the existing cause.
 func (r *runner) traceCommand(args []string) (cause sim.EventID) {
-	r.proc.Because(r.cause)
-	if r.cause != 0 && r.proc.Kernel().Trace().Event(r.cause).Level != sim.Fault {
-		return r.cause
+	r.proc.SetCause(r.causeEventID)
+	if r.causeEventID != 0 && r.proc.Kernel().Trace().Event(r.causeEventID).Level != sim.LevelFault {
+		return r.causeEventID
 	}
-	cause = r.Budget.Trace(func() sim.EventID {
+	cause = r.Budget.TraceCommand(func() sim.EventID {
 		text := program.CommandLine(args)
-		return r.proc.Scope().Emit(sim.Event{Level: sim.Fault, Reason: "Command", Object: "command/" + args[0],
+		return r.proc.Scope().Emit(sim.Event{Level: sim.LevelFault, Reason: "Command", Object: "command/" + args[0],
 			Machine: r.Machine.Name, Component: "shell", Message: text, Details: sim.Details{Name: text}})
 	})
-	r.proc.Because(cause)
+	r.proc.SetCause(cause)
 	return cause
 }
 
-func (r *runner) notFound(args []string, io program.Streams) {
+func (r *runner) reportCommandNotFound(args []string, io program.Streams) {
 	name := args[0]
 	switch path := r.Path(name); {
 	case strings.HasPrefix(name, "--"):
 		r.fail(io, program.ExitNotFound, "%s: command not found", name)
-		io.Advise(program.Advice{Reason: "these flags belong to the line above, but a backslash continues a line only " +
+		io.PrintAdvice(program.Advice{Reason: "these flags belong to the line above, but a backslash continues a line only " +
 			"as its last character; type the command again with nothing after each backslash, not even a comment"})
 	case !strings.Contains(name, "/"):
 		r.fail(io, program.ExitNotFound, "%s: command not found", name)
 		if r.Host != nil {
-			io.Advise(r.Host.CommandNotFound(r.Machine, args))
+			io.PrintAdvice(r.Host.CommandNotFound(r.Machine, args))
 		}
 	case r.IsDir(path):
 		r.fail(io, program.ExitNotExecutable, "%s: Is a directory", name)
-	case r.Machine.Disk().Executable(path):
+	case r.Machine.Disk().IsExecutable(path):
 		r.fail(io, program.ExitNotExecutable, "%s: cannot execute binary file: Exec format error", name)
 	case r.Machine.Disk().Exists(path):
 		r.fail(io, program.ExitNotExecutable, "%s: Permission denied", name)

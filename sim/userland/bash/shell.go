@@ -17,11 +17,11 @@ import (
 // Shell is the state that a bash instance keeps between commands.
 type Shell struct {
 	*program.Environment
-	// Find returns the named program, or nil if there is none.
-	Find func(name string) *program.Program
-	// Login is set when a program, such as ssh without a command, has opened a nested shell in which subsequent commands
+	// FindProgram returns the named program, or nil if there is none.
+	FindProgram func(name string) *program.Program
+	// NestedLogin is set when a program, such as ssh without a command, has opened a nested shell in which subsequent commands
 	// must run.
-	Login *program.Login
+	NestedLogin *program.Login
 	// Exited is set by exit, and by a failure under set -e.
 	Exited bool
 	// Interactive is true if a user types into the shell. Only interactive shells report job status.
@@ -47,7 +47,7 @@ type Shell struct {
 
 // New returns a shell that runs in env and looks up programs with find.
 func New(env *program.Environment, find func(name string) *program.Program) *Shell {
-	return &Shell{Environment: env, Find: find, name: "bash", traps: &traps{}}
+	return &Shell{Environment: env, FindProgram: find, name: "bash", traps: &traps{}}
 }
 
 // WithParams sets $0 and the positional parameters, and returns the shell.
@@ -70,20 +70,20 @@ func (s *Shell) Run(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	if s.startTime == 0 {
 		s.startTime = p.Now()
 	}
-	r := &runner{Shell: s, proc: p, cause: p.Kernel().Cause()}
-	r.statements(list, io)
-	s.Exited = s.Exited || r.exiting && !r.keepShell
+	r := &runner{Shell: s, proc: p, causeEventID: p.Kernel().Cause()}
+	r.runStatements(list, io)
+	s.Exited = s.Exited || r.exiting && !r.abortCommandOnly
 }
 
 // RunExitTrap runs the shell's EXIT trap, if one is set.
 func (s *Shell) RunExitTrap(p *sim.Proc, io program.Streams) {
 	if text := s.onExit; text != "" {
-		status := s.Status
+		status := s.LastExitStatus
 		s.onExit = ""
-		r := &runner{Shell: s, proc: p, cause: p.Kernel().Cause()}
+		r := &runner{Shell: s, proc: p, causeEventID: p.Kernel().Cause()}
 		r.eval(text, io)
 		if !r.exiting {
-			s.Status = status
+			s.LastExitStatus = status
 		}
 	}
 }
@@ -91,19 +91,19 @@ func (s *Shell) RunExitTrap(p *sim.Proc, io program.Streams) {
 // Execute runs a command in env on behalf of another program and returns its exit status. Shell functions and
 // shell-only builtins are not available.
 func (s *Shell) Execute(p *sim.Proc, env *program.Environment, args []string, io program.Streams) int {
-	inner := New(env, s.Find)
-	r := &runner{Shell: inner, proc: p, cause: p.Kernel().Cause()}
+	inner := New(env, s.FindProgram)
+	r := &runner{Shell: inner, proc: p, causeEventID: p.Kernel().Cause()}
 	if slices.Contains([]string{"test", "[", "kill"}, args[0]) { // these builtins also exist as standalone programs
 		r.execute(args, io)
 	} else {
 		r.runProgram(args, io)
 	}
-	s.Login = inner.Login
-	return env.Status
+	s.NestedLogin = inner.NestedLogin
+	return env.LastExitStatus
 }
 
-// Replace runs a command as the main program of the shell's process, like exec.
-func (s *Shell) Replace(p *sim.Proc, args []string, io program.Streams) int {
+// ExecAsMainProgram runs a command as the main program of the shell's process, like exec.
+func (s *Shell) ExecAsMainProgram(p *sim.Proc, args []string, io program.Streams) int {
 	s.MainProcess = s.process
 	return s.Execute(p, s.Environment, args, io)
 }
@@ -119,7 +119,7 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 	inner.Interactive = false
 	inner.traps = &traps{}
 	inner.process = nil
-	sub := &runner{Shell: &inner, proc: p, cause: r.cause, conditionDepth: r.conditionDepth}
+	sub := &runner{Shell: &inner, proc: p, causeEventID: r.causeEventID, conditionDepth: r.conditionDepth}
 	if len(r.locals) > 0 { // the subshell is still inside a function, but has its own copy of the variables
 		sub.locals = []map[string]savedVariable{{}}
 	}
@@ -128,7 +128,7 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 
 // runToExit runs a statement as the entire body of a subshell, including the EXIT trap, and returns the exit status.
 func (r *runner) runToExit(stmt *syntax.Stmt, io program.Streams) int {
-	r.statement(stmt, io)
+	r.runStatement(stmt, io)
 	r.RunExitTrap(r.proc, io)
-	return r.Status
+	return r.LastExitStatus
 }

@@ -13,15 +13,15 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// test implements [[ ]] and returns its exit status.
-func (r *runner) test(expr syntax.TestExpr, io program.Streams) int {
+// runTestClause implements [[ ]] and returns its exit status.
+func (r *runner) runTestClause(expr syntax.TestExpr, io program.Streams) int {
 	holds, problem := r.evalTestExpr(expr, io)
 	switch {
 	case problem != "":
 		r.fail(io, program.ExitUsage, "[[: %s", problem)
 		return program.ExitUsage
 	case r.exiting:
-		return r.Status
+		return r.LastExitStatus
 	}
 	if !holds {
 		return 1
@@ -67,7 +67,7 @@ func (r *runner) evalTestExpr(expr syntax.TestExpr, io program.Streams) (holds b
 		if slices.Contains(numericOperators, x.Op.String()) { // in [[, numeric operands are arithmetic expressions
 			left, right = r.evalNumericOperand(left, io), r.evalNumericOperand(right, io)
 		}
-		return r.compare(left, x.Op.String(), right)
+		return r.evalBinaryTest(left, x.Op.String(), right)
 	}
 	return false, "syntax error"
 }
@@ -82,7 +82,7 @@ func (r *runner) evalNumericOperand(operand string, io program.Streams) string {
 		}
 		return operand
 	}
-	if n, err := expand.Arithm(r.expandConfig(io), expr); err == nil {
+	if n, err := expand.Arithm(r.wordExpansionConfig(io), expr); err == nil {
 		return strconv.Itoa(n)
 	}
 	return operand
@@ -110,8 +110,8 @@ func (r *runner) testBuiltin(args []string, io program.Streams) int {
 		rest = rest[:len(rest)-1]
 	}
 	holds, problem := r.evalTestArgs(rest)
-	if !r.charge(program.Steps, 0, io) {
-		return r.Status
+	if !r.chargeBudget(program.WorkSteps, 0, io) {
+		return r.LastExitStatus
 	}
 	if problem != "" {
 		r.fail(io, program.ExitUsage, "%s: %s", name, problem)
@@ -127,10 +127,10 @@ func (r *runner) testBuiltin(args []string, io program.Streams) int {
 // than -a.
 func (r *runner) evalTestArgs(args []string) (holds bool, problem string) {
 	// A heuristic: the cost of scanning all arguments at each recursion level.
-	if !r.Budget.Spend(r.proc, program.Steps, len(args)/50) {
+	if !r.Budget.Spend(r.proc, program.WorkSteps, len(args)/50) {
 		return false, ""
 	}
-	if len(args) > 3 || len(args) == 3 && args[0] != "!" && !isBinary(args[1]) {
+	if len(args) > 3 || len(args) == 3 && args[0] != "!" && !isBinaryTestOperator(args[1]) {
 		for _, join := range []string{"-o", "-a"} {
 			if i := slices.Index(args, join); i > 0 && i < len(args)-1 {
 				left, wrong := r.evalTestArgs(args[:i])
@@ -147,8 +147,8 @@ func (r *runner) evalTestArgs(args []string) (holds bool, problem string) {
 		return false, ""
 	case len(args) == 1:
 		return args[0] != "", ""
-	case len(args) == 3 && isBinary(args[1]):
-		return r.compare(args[0], args[1], args[2])
+	case len(args) == 3 && isBinaryTestOperator(args[1]):
+		return r.evalBinaryTest(args[0], args[1], args[2])
 	case args[0] == "!":
 		holds, problem = r.evalTestArgs(args[1:])
 		return !holds, problem
@@ -165,7 +165,7 @@ func (r *runner) evalTestArgs(args []string) (holds bool, problem string) {
 // numericOperators are the integer comparison operators of test.
 var numericOperators = []string{"-eq", "-ne", "-lt", "-le", "-gt", "-ge"}
 
-func isBinary(op string) bool {
+func isBinaryTestOperator(op string) bool {
 	return slices.Contains(numericOperators, op) || slices.Contains([]string{"=", "==", "!=", "<", ">", "-nt", "-ot"}, op)
 }
 
@@ -190,7 +190,7 @@ func (r *runner) evalUnaryTest(op, operand string) (holds bool, problem string) 
 	return false, op + ": unary operator expected"
 }
 
-func (r *runner) compare(left, op, right string) (holds bool, problem string) {
+func (r *runner) evalBinaryTest(left, op, right string) (holds bool, problem string) {
 	switch op {
 	case "=", "==":
 		return left == right, ""
@@ -207,7 +207,7 @@ func (r *runner) compare(left, op, right string) (holds bool, problem string) {
 		disk := r.Machine.Disk()
 		newer := r.Path(left)
 		older := r.Path(right)
-		return disk.Exists(newer) && (!disk.Exists(older) || disk.Modified(newer) > disk.Modified(older)), ""
+		return disk.Exists(newer) && (!disk.Exists(older) || disk.ModTime(newer) > disk.ModTime(older)), ""
 	}
 	if !slices.Contains(numericOperators, op) {
 		return false, op + ": binary operator expected"

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// attributes are the variable attributes set by declare, export, local and readonly.
-type attributes struct{ exported, readonly, associative, local, unexport bool }
+// variableAttributes are the variable attributes set by declare, export, local and readonly.
+type variableAttributes struct{ exported, readonly, associative, local, unexport bool }
 
 // savedVariable is the previous state of a variable that is shadowed by a function's local or by a per-command
 // assignment.
@@ -43,7 +43,7 @@ func (r *runner) restoreVariables(from map[string]savedVariable) {
 func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 	variant := cmd.Variant.Value
 	inFunction := len(r.locals) > 0
-	attr := attributes{exported: variant == "export", readonly: variant == "readonly",
+	attr := variableAttributes{exported: variant == "export", readonly: variant == "readonly",
 		local: variant == "local" || (variant == "declare" || variant == "typeset") && inFunction}
 	if variant == "local" && !inFunction {
 		r.fail(io, 1, "local: can only be used in a function")
@@ -75,14 +75,14 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 		r.listVariables(attr, io)
 	}
 	if failed {
-		r.Status = 1
+		r.LastExitStatus = 1
 	} else {
-		r.Status = 0
+		r.LastExitStatus = 0
 	}
 }
 
 // parseOptions applies an option word such as -x or -ra. It returns false if an option is unknown.
-func (a *attributes) parseOptions(word string) bool {
+func (a *variableAttributes) parseOptions(word string) bool {
 	if len(word) < 2 || word[0] != '-' {
 		return false
 	}
@@ -107,7 +107,7 @@ func (a *attributes) parseOptions(word string) bool {
 }
 
 // listVariables prints variables like declare -p.
-func (r *runner) listVariables(attr attributes, io program.Streams) {
+func (r *runner) listVariables(attr variableAttributes, io program.Streams) {
 	for _, name := range slices.Sorted(maps.Keys(r.Vars)) {
 		v := r.Vars[name]
 		if !v.Set || attr.exported && !v.Exported || attr.readonly && !v.ReadOnly {
@@ -122,7 +122,7 @@ func (r *runner) listVariables(attr attributes, io program.Streams) {
 }
 
 // assign sets a variable's value, an array element, or attributes. On failure it prints an error and returns false.
-func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) bool {
+func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttributes) bool {
 	name := a.Name.Value
 	if r.Vars[name].ReadOnly && !a.Naked {
 		r.fail(io, 1, "%s: readonly variable", name)
@@ -154,7 +154,7 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) b
 		v.List = nil
 		v.Map = nil
 	}
-	if !ok || !r.charge(program.Steps, copyCost(v, a), io) {
+	if !ok || !r.chargeBudget(program.WorkSteps, variableCopyCost(v, a), io) {
 		return false
 	}
 	if attr.local {
@@ -166,13 +166,13 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) b
 	return true
 }
 
-// copyCost returns the number of steps charged for copying a variable, which happens on every append or element
+// variableCopyCost returns the number of steps charged for copying a variable, which happens on every append or element
 // assignment. An estimate of the simulator's own copying time; not measured.
-func copyCost(v expand.Variable, a *syntax.Assign) int {
+func variableCopyCost(v expand.Variable, a *syntax.Assign) int {
 	if !a.Append && a.Index == nil {
 		return 0
 	}
-	return len(v.Str)/bytesPerStep + len(v.List)/200 + len(v.Map)/50
+	return len(v.Str)/bytesPerBudgetStep + len(v.List)/200 + len(v.Map)/50
 }
 
 // assignArray implements NAME=(...) and NAME+=(...).
@@ -203,7 +203,7 @@ func (r *runner) assignArray(v expand.Variable, a *syntax.Assign, table bool, io
 			return v, false
 		}
 		for _, word := range words {
-			next = setElement(next, nextIndex(next), word)
+			next = setArrayElement(next, nextArrayIndex(next), word)
 		}
 	}
 	return next, true
@@ -232,9 +232,9 @@ func (r *runner) assignElement(v expand.Variable, a *syntax.Assign, io program.S
 		v.Map[key] = value
 		return v, ok
 	}
-	index, err := expand.Arithm(r.expandConfig(io), a.Index)
+	index, err := expand.Arithm(r.wordExpansionConfig(io), a.Index)
 	if err == nil && index < 0 {
-		index += nextIndex(v)
+		index += nextArrayIndex(v)
 	}
 	if err != nil || index < 0 {
 		r.fail(io, 1, "bad array subscript")
@@ -247,19 +247,19 @@ func (r *runner) assignElement(v expand.Variable, a *syntax.Assign, io program.S
 	v.Kind = expand.Indexed
 	v.List = slices.Clone(v.List)
 	v.Indexes = slices.Clone(v.Indexes)
-	return setElement(v, index, value), true
+	return setArrayElement(v, index, value), true
 }
 
-// nextIndex returns the index after an array's last element.
-func nextIndex(v expand.Variable) int {
+// nextArrayIndex returns the index after an array's last element.
+func nextArrayIndex(v expand.Variable) int {
 	if len(v.Indexes) > 0 {
 		return v.Indexes[len(v.Indexes)-1] + 1
 	}
 	return len(v.List)
 }
 
-// setElement sets an element of an indexed array in place. The array's storage must not be shared.
-func setElement(v expand.Variable, index int, value string) expand.Variable {
+// setArrayElement sets an element of an indexed array in place. The array's storage must not be shared.
+func setArrayElement(v expand.Variable, index int, value string) expand.Variable {
 	if v.Indexes == nil && index > len(v.List) { // the array becomes sparse, so it needs explicit indexes
 		v.Indexes = make([]int, len(v.List))
 		for i := range v.Indexes {

@@ -14,37 +14,37 @@ import (
 // awkUnsupportedPattern matches awk features that would reach outside the simulation.
 var awkUnsupportedPattern = regexp.MustCompile(`\b(FILENAME|system|srand\(\s*\))`)
 
-func awk(c *call) int {
-	o := newOptions(c)
+func awk(c *programCall) int {
+	o := newCommandFlags(c)
 	o.SetInterspersed(false)
 	separator, file := o.StringP("field-separator", "F", "", ""), o.StringP("file", "f", "", "")
 	assigned := o.StringArrayP("assign", "v", nil, "")
-	args, ok := o.parse(exitTrouble)
+	args, ok := o.parse(exitCodeSeriousError)
 	if !ok {
-		return exitTrouble
+		return exitCodeSeriousError
 	}
 	var text string
 	switch {
 	case *file != "":
 		text, ok = c.ReadFile(*file)
 		if !ok {
-			return exitTrouble
+			return exitCodeSeriousError
 		}
 	case len(args) == 0:
-		return c.Failf(exitTrouble, "usage: awk [-F fs][-v var=value][prog | -f progfile][file ...]")
+		return c.Failf(exitCodeSeriousError, "usage: awk [-F fs][-v var=value][prog | -f progfile][file ...]")
 	default:
 		text, args = args[0], args[1:]
 	}
 	program, err := parser.ParseProgram([]byte(text), nil)
 	if err != nil {
-		return c.Failf(exitTrouble, "awk: %v", err)
+		return c.Failf(exitCodeSeriousError, "awk: %v", err)
 	}
 	unsupported := awkUnsupportedPattern.FindString(text)
 	if unsupported == "" && len(args) > 1 && strings.Contains(text, "FNR") {
 		unsupported = "FNR with several files"
 	}
 	if unsupported != "" {
-		return c.Failf(exitTrouble, "awk: %s is not modelled by ksim", unsupported)
+		return c.Failf(exitCodeSeriousError, "awk: %s is not modelled by ksim", unsupported)
 	}
 	vars := []string{}
 	if *separator != "" {
@@ -73,10 +73,10 @@ func awk(c *call) int {
 		if _, why, limited := strings.Cut(message, "can't "); limited {
 			message = strings.Split(why, " due to ")[0] + ": not modelled by ksim"
 		}
-		return c.Failf(exitTrouble, "awk: %s", message)
+		return c.Failf(exitCodeSeriousError, "awk: %s", message)
 	}
 	if !ok {
-		return exitTrouble
+		return exitCodeSeriousError
 	}
 	return status
 }

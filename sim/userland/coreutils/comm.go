@@ -9,9 +9,9 @@ import (
 )
 
 // comm prints three columns: lines only in the first file, lines only in the second, and lines in both.
-func comm(c *call) int {
-	o := newOptions(c)
-	hidden := [3]*bool{o.flag("1", "first"), o.flag("2", "second"), o.flag("3", "both")}
+func comm(c *programCall) int {
+	o := newCommandFlags(c)
+	hidden := [3]*bool{o.defineBool("1", "first"), o.defineBool("2", "second"), o.defineBool("3", "both")}
 	names, ok := o.parse(1)
 	if !ok {
 		return 1
@@ -62,18 +62,18 @@ func comm(c *call) int {
 	return c.Failf(1, "comm: input is not in sorted order")
 }
 
-// runStrings implements the strings command (binutils 2.42).
-func runStrings(c *call) int {
-	o := newOptions(c)
+// runStringsCommand implements the strings command (binutils 2.42).
+func runStringsCommand(c *programCall) int {
+	o := newCommandFlags(c)
 	least := o.IntP("bytes", "n", 4, "")
-	o.flag("a", "all")
+	o.defineBool("a", "all")
 	names, ok := o.parse(1)
 	if !ok {
 		return 1
 	}
 	for _, name := range names {
 		switch content, _ := c.Env.Machine.Disk().Read(c.Env.Path(name)); content.(type) {
-		case nil, hardware.Bytes, *hardware.LazyText:
+		case nil, hardware.FileBytes, *hardware.LazyFileText:
 		default:
 			return c.Failf(1, "strings: the bytes of %s are not modelled by ksim: it is a program or a database", name)
 		}
@@ -90,7 +90,7 @@ func runStrings(c *call) int {
 	return 0
 }
 
-func uname(c *call) int {
+func uname(c *programCall) int {
 	name := c.Env.Machine.Name
 	if c.Env.HostPath != nil { // a container has its own host name but shares the machine's kernel
 		name = c.Env.Lookup("HOSTNAME")
@@ -99,10 +99,10 @@ func uname(c *call) int {
 		{"r", "kernel-release", hardware.KernelVersion}, {"v", "kernel-version", "#91-Ubuntu SMP PREEMPT_DYNAMIC"},
 		{"m", "machine", "x86_64"}, {"p", "processor", "x86_64"}, {"i", "hardware-platform", "x86_64"},
 		{"o", "operating-system", "GNU/Linux"}}
-	o := newOptions(c)
-	all := o.flag("a", "all")
+	o := newCommandFlags(c)
+	all := o.defineBool("a", "all")
 	for _, fact := range facts {
-		o.flag(fact[0], fact[1])
+		o.defineBool(fact[0], fact[1])
 	}
 	extra, ok := o.parse(1)
 	if !ok {

@@ -13,7 +13,7 @@ import (
 // out: owners and all permissions except execute (every user is root), links, setting file timestamps, and the 4 KiB
 // buffering of output to a pipe (commands always behave like grep --line-buffered or sed -u).
 
-type call = program.Call
+type programCall = program.Call
 
 // Programs returns the commands, in the order in which help lists them.
 func Programs() []*program.Program {
@@ -27,7 +27,7 @@ func Programs() []*program.Program {
 		{Name: "mkdir", Usage: "mkdir [-p] DIR...", Help: "create directories", Run: mkdir},
 		{Name: "rmdir", Usage: "rmdir DIR...", Help: "remove empty directories", Run: rmdir},
 		{Name: "touch", Usage: "touch FILE...", Help: "create files, or update their time", Run: touch},
-		{Name: "install", Usage: "install [-m MODE] FILE... TO", Help: "copy files and set their mode", Run: install},
+		{Name: "install", Usage: "install [-m MODE] FILE... TO", Help: "copy files and set their mode", Run: runInstallCommand},
 		{Name: "mktemp", Usage: "mktemp [-d] [-u] [-p DIR] [-t] [TEMPLATE]",
 			Help: "create a file with a unique name", Run: mktemp},
 		{Name: "dd", Usage: "dd [if=FILE] [of=FILE] [bs=N] [count=N] [skip=N]", Help: "copy blocks", Run: dd},
@@ -54,7 +54,7 @@ func Programs() []*program.Program {
 		{Name: "sort", Usage: "sort [-n] [-r] [-u] [-h] [-k N] [-t C] [FILE...]", Help: "sort lines", Run: sortLines},
 		{Name: "uniq", Usage: "uniq [-c] [-d] [FILE]", Help: "remove repeated lines", Run: uniq},
 		{Name: "comm", Usage: "comm [-1] [-2] [-3] FILE FILE", Help: "compare two sorted files", Run: comm},
-		{Name: "strings", Usage: "strings [-n N] [FILE...]", Help: "the readable text in binary data", Run: runStrings},
+		{Name: "strings", Usage: "strings [-n N] [FILE...]", Help: "the readable text in binary data", Run: runStringsCommand},
 		{Name: "uname", Usage: "uname [-a] [-s] [-n] [-r] [-m]", Help: "the kernel and the processor", Run: uname},
 		{Name: "cut", Usage: "cut -d C -f LIST [FILE...]", Help: "select fields of each line", Run: cut},
 		{Name: "tr", Usage: "tr [-d] [-s] SET [SET]", Help: "replace characters", Run: tr},
@@ -77,24 +77,24 @@ func Programs() []*program.Program {
 	}
 }
 
-// options is the flag set of one command invocation. An undefined flag is reported as not modeled.
-type options struct {
+// commandFlags is the flag set of one command invocation. An undefined flag is reported as not modeled.
+type commandFlags struct {
 	*pflag.FlagSet
-	call *call
+	call *programCall
 }
 
-func newOptions(c *call) options {
+func newCommandFlags(c *programCall) commandFlags {
 	flags := pflag.NewFlagSet(c.Args[0], pflag.ContinueOnError)
 	flags.SortFlags = false
-	return options{flags, c}
+	return commandFlags{flags, c}
 }
 
-// flag defines a boolean flag with a one-letter and a long name.
-func (o options) flag(letter, name string) *bool { return o.BoolP(name, letter, false, "") }
+// defineBool defines a boolean flag with a one-letter and a long name.
+func (o commandFlags) defineBool(letter, name string) *bool { return o.BoolP(name, letter, false, "") }
 
 // parse parses the flags and returns the positional arguments. On failure it prints an error and returns false; status
 // is the exit status for that case.
-func (o options) parse(status int) (args []string, ok bool) {
+func (o commandFlags) parse(status int) (args []string, ok bool) {
 	err := o.Parse(o.call.Args[1:])
 	if err == nil {
 		return o.Args(), true
@@ -112,7 +112,7 @@ func (o options) parse(status int) (args []string, ok bool) {
 	return nil, false
 }
 
-func printLines(c *call, list []string) {
+func printLines(c *programCall, list []string) {
 	for _, line := range list {
 		c.Printf("%s\n", line)
 	}

@@ -10,7 +10,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-const manifest = `spec:
+const sampleManifest = `spec:
   containers:
   - command:
     - etcd
@@ -42,11 +42,11 @@ func TestSedEditsAsGNUSedDoes(t *testing.T) {
 	} {
 		list, err := parseSed(script, false)
 		require.NoError(t, err, script)
-		assert.Equal(t, want, runSed(&call{}, list, "banana\ncherry\n", false), script)
+		assert.Equal(t, want, runSed(&programCall{}, list, "banana\ncherry\n", false), script)
 	}
 	list, err := parseSed(`/--(data-dir)=/{s#(=/var/lib/)etcd$#\1etcd-from-backup#;p}`, true)
 	require.NoError(t, err)
-	assert.Equal(t, "    - --data-dir=/var/lib/etcd-from-backup\n", runSed(&call{}, list, manifest, true))
+	assert.Equal(t, "    - --data-dir=/var/lib/etcd-from-backup\n", runSed(&programCall{}, list, sampleManifest, true))
 }
 
 func TestSedReportsScriptErrors(t *testing.T) {
@@ -63,10 +63,10 @@ func TestSedReportsScriptErrors(t *testing.T) {
 	}
 }
 
-// run executes a command that does not access files and returns its combined output and exit status.
-func run(stdin string, args ...string) (out string, status int) {
+// runTestCommand executes a command that does not access files and returns its combined output and exit status.
+func runTestCommand(stdin string, args ...string) (out string, status int) {
 	var stdout, stderr bytes.Buffer
-	c := &call{Args: args, Env: &program.Environment{Budget: &program.Budget{}}}
+	c := &programCall{Args: args, Env: &program.Environment{Budget: &program.WorkBudget{}}}
 	c.Stdin = program.TextPipe(stdin)
 	c.Stdout = &stdout
 	c.Stderr = &stderr
@@ -99,7 +99,7 @@ func TestTextCommandsMatchRealPrograms(t *testing.T) {
 		{[]string{"grep", "-vE", "(a|b)"}, "a\nb\nd\n", "d\n", 0},
 		{[]string{"grep", "-q", "x"}, "a\n", "", 1},
 		{[]string{"grep", "--data-dir"}, "a\n", "grep: the option --data-dir is not modelled by ksim\n", 2},
-		{[]string{"grep", "--", "--data-dir"}, manifest, "    - --data-dir=/var/lib/etcd\n", 0},
+		{[]string{"grep", "--", "--data-dir"}, sampleManifest, "    - --data-dir=/var/lib/etcd\n", 0},
 		{[]string{"awk", "{print $2, $NF}"}, "a b c\nd e\n", "b c\ne e\n", 0},
 		{[]string{"awk", "-F:", `/x/ {print $1 "-" NR}`}, "a:b\nx:c\n", "x-2\n", 0},
 		{[]string{"awk", "NR>1"}, "a\nb\nc\n", "b\nc\n", 0},
@@ -107,7 +107,7 @@ func TestTextCommandsMatchRealPrograms(t *testing.T) {
 		{[]string{"awk", "$2 ~ /^P/ {print}"}, "a Running\nb Pending\n", "b Pending\n", 0},
 		{[]string{"wc", "-l"}, "a\nb\n", "2\n", 0},
 	} {
-		out, status := run(test.stdin, test.args...)
+		out, status := runTestCommand(test.stdin, test.args...)
 		assert.Equal(t, test.want, out, test.args)
 		assert.Equal(t, test.status, status, test.args)
 	}

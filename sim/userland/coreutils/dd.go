@@ -10,7 +10,7 @@ import (
 )
 
 // dd copies blocks (dd(1), coreutils 9.4). Data conversions and flags unrelated to syncing are not modeled.
-func dd(c *call) int {
+func dd(c *programCall) int {
 	from := ""
 	to := ""
 	size := int64(512)
@@ -46,7 +46,7 @@ func dd(c *call) int {
 	}
 	input := c.Stdin
 	if from != "" {
-		input = c.Env.Device(c.Env.Path(from), c.Proc)
+		input = c.Env.OpenDevice(c.Env.Path(from), c.Proc)
 		if input == nil {
 			if !c.Env.Machine.Disk().Exists(c.Env.Path(from)) && from != "/dev/null" {
 				return c.Failf(1, "dd: failed to open '%s': No such file or directory", from)
@@ -129,9 +129,9 @@ func parseSize(text string) (int64, error) {
 }
 
 // syncFiles implements sync, which flushes cached writes to disk (sync(1), coreutils 9.4).
-func syncFiles(c *call) int {
-	o := newOptions(c)
-	data, system := o.flag("d", "data"), o.flag("f", "file-system")
+func syncFiles(c *programCall) int {
+	o := newCommandFlags(c)
+	data, system := o.defineBool("d", "data"), o.defineBool("f", "file-system")
 	files, ok := o.parse(1)
 	switch {
 	case !ok:
@@ -153,16 +153,16 @@ func syncFiles(c *call) int {
 	}
 	if *system && status == 0 || len(files) == 0 {
 		done := sim.NewFuture[bool]()
-		disk.SyncSystem(c.Proc.Scope(), func() { done.Resolve(true, nil) })
-		_, _ = done.Await(c.Proc, sim.Forever) // cannot fail: there is no deadline
+		disk.SyncAllWithLatency(c.Proc.Scope(), func() { done.Resolve(true, nil) })
+		_, _ = done.Await(c.Proc, sim.NoTimeout) // cannot fail: there is no deadline
 	}
 	return status
 }
 
 // syncFile blocks until a file has been flushed to disk. It returns an error if the file does not exist.
-func syncFile(c *call, name string) error {
+func syncFile(c *programCall, name string) error {
 	done := sim.NewFuture[bool]()
 	c.Env.Machine.Disk().Sync(c.Env.Path(name), c.Proc.Scope(), func(err error) { done.Resolve(true, err) })
-	_, err := done.Await(c.Proc, sim.Forever)
+	_, err := done.Await(c.Proc, sim.NoTimeout)
 	return err
 }

@@ -14,26 +14,26 @@ import (
 
 // diffRun holds the options of one diff invocation.
 type diffRun struct {
-	*call
-	unified, brief, recursive, newFile *bool
-	ignoreSpace, ignoreCase            *bool
+	*programCall
+	unified, brief, recursive, treatAbsentAsEmpty *bool
+	ignoreSpace, ignoreCase                       *bool
 }
 
-func diff(c *call) int {
-	o := newOptions(c)
-	d := diffRun{call: c, unified: o.flag("u", "unified"), brief: o.flag("q", "brief"),
-		recursive: o.flag("r", "recursive"), newFile: o.flag("N", "new-file"), ignoreSpace: o.flag("w", "ignore-all-space"),
-		ignoreCase: o.flag("i", "ignore-case")}
+func diff(c *programCall) int {
+	o := newCommandFlags(c)
+	d := diffRun{programCall: c, unified: o.defineBool("u", "unified"), brief: o.defineBool("q", "brief"),
+		recursive: o.defineBool("r", "recursive"), treatAbsentAsEmpty: o.defineBool("N", "new-file"), ignoreSpace: o.defineBool("w", "ignore-all-space"),
+		ignoreCase: o.defineBool("i", "ignore-case")}
 	o.String("color", "", "") // ignored: output is never colored
 	o.Lookup("color").NoOptDefVal = "auto"
-	names, ok := o.parse(exitTrouble)
+	names, ok := o.parse(exitCodeSeriousError)
 	switch {
 	case !ok:
-		return exitTrouble
+		return exitCodeSeriousError
 	case len(names) < 2:
-		return c.Failf(exitTrouble, "diff: missing operand after '%s'", c.Args[len(c.Args)-1])
+		return c.Failf(exitCodeSeriousError, "diff: missing operand after '%s'", c.Args[len(c.Args)-1])
 	case len(names) > 2:
-		return c.Failf(exitTrouble, "diff: extra operand '%s'", names[2])
+		return c.Failf(exitCodeSeriousError, "diff: extra operand '%s'", names[2])
 	}
 	a, b := names[0], names[1]
 	dirA, dirB := c.Env.IsDir(c.Env.Path(a)), c.Env.IsDir(c.Env.Path(b))
@@ -51,17 +51,17 @@ func diff(c *call) int {
 // compareDirs compares the entries of two directories and returns the exit status.
 func (d *diffRun) compareDirs(a, b string) int {
 	disk := d.Env.Machine.Disk()
-	before, after := disk.Entries(d.Env.Path(a)), disk.Entries(d.Env.Path(b))
+	before, after := disk.DirEntries(d.Env.Path(a)), disk.DirEntries(d.Env.Path(b))
 	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, after))))
 	status := 0
 	for _, name := range names {
 		from, to := path.Join(a, name), path.Join(b, name)
 		isDir := d.Env.IsDir(d.Env.Path(from)) || d.Env.IsDir(d.Env.Path(to))
 		switch {
-		case !slices.Contains(before, name) && !*d.newFile:
+		case !slices.Contains(before, name) && !*d.treatAbsentAsEmpty:
 			d.Printf("Only in %s: %s\n", b, name)
 			status = max(status, 1)
-		case !slices.Contains(after, name) && !*d.newFile:
+		case !slices.Contains(after, name) && !*d.treatAbsentAsEmpty:
 			d.Printf("Only in %s: %s\n", a, name)
 			status = max(status, 1)
 		case isDir && *d.recursive:
@@ -83,7 +83,7 @@ func (d *diffRun) compareDirs(a, b string) int {
 
 // readLines returns the lines of a file, including their newlines.
 func (d *diffRun) readLines(name string) (lines []string, ok bool) {
-	if *d.newFile && !d.Env.Machine.Disk().Exists(d.Env.Path(name)) {
+	if *d.treatAbsentAsEmpty && !d.Env.Machine.Disk().Exists(d.Env.Path(name)) {
 		return nil, true
 	}
 	text, ok := d.ReadInputs([]string{name})
@@ -101,7 +101,7 @@ func (d *diffRun) compareFiles(a, b, head string) int {
 	before, okA := d.readLines(a)
 	after, okB := d.readLines(b)
 	if !okA || !okB {
-		return exitTrouble
+		return exitCodeSeriousError
 	}
 	key := func(lines []string) []string {
 		keys := slices.Clone(lines)
@@ -116,7 +116,7 @@ func (d *diffRun) compareFiles(a, b, head string) int {
 		}
 		return keys
 	}
-	keysA, keysB := diffKeys(key(before), key(after))
+	keysA, keysB := diffComparisonKeys(key(before), key(after))
 	m := difflib.NewMatcherWithJunk(keysA, keysB, false, nil)
 	if !slices.ContainsFunc(m.GetOpCodes(), func(op difflib.OpCode) bool { return op.Tag != 'e' }) {
 		return 0
@@ -128,34 +128,34 @@ func (d *diffRun) compareFiles(a, b, head string) int {
 	d.Printf("%s", head)
 	if !*d.unified {
 		for _, op := range m.GetOpCodes() {
-			d.printNormal(op, before, after)
+			d.printNormalFormat(op, before, after)
 		}
 		return 1
 	}
 	d.Printf("--- %s\t%s\n+++ %s\t%s\n", a, d.modTime(a), b, d.modTime(b))
 	for _, group := range m.GetGroupedOpCodes(3) {
 		first, last := group[0], group[len(group)-1]
-		d.Printf("@@ -%s +%s @@\n", unifiedRange(first.I1, last.I2), unifiedRange(first.J1, last.J2))
+		d.Printf("@@ -%s +%s @@\n", formatUnifiedDiffRange(first.I1, last.I2), formatUnifiedDiffRange(first.J1, last.J2))
 		for _, op := range group {
 			if op.Tag == 'e' {
-				d.printMarked(" ", before[op.I1:op.I2])
+				d.printLinesWithPrefix(" ", before[op.I1:op.I2])
 				continue
 			}
-			d.printMarked("-", before[op.I1:op.I2])
-			d.printMarked("+", after[op.J1:op.J2])
+			d.printLinesWithPrefix("-", before[op.I1:op.I2])
+			d.printLinesWithPrefix("+", after[op.J1:op.J2])
 		}
 	}
 	return 1
 }
 
-// maxEqualPairs limits the number of pairs of equal lines that diff examines. An estimate of one second of work; not
+// maxDiffLinePairs limits the number of pairs of equal lines that diff examines. An estimate of one second of work; not
 // measured.
-const maxEqualPairs = 10_000_000
+const maxDiffLinePairs = 10_000_000
 
-// diffKeys returns comparison keys for the lines of two files. The lines of the common prefix and suffix get unique
+// diffComparisonKeys returns comparison keys for the lines of two files. The lines of the common prefix and suffix get unique
 // keys, which makes them cheap to match. If the middle part has too many equal lines, all of it is treated as changed,
 // as with diff --speed-large-files.
-func diffKeys(a, b []string) ([]string, []string) {
+func diffComparisonKeys(a, b []string) ([]string, []string) {
 	from, most := 0, min(len(a), len(b))
 	for from < most && a[from] == b[from] {
 		from++
@@ -179,7 +179,7 @@ func diffKeys(a, b []string) ([]string, []string) {
 				named[i] = fmt.Sprint("begin ", i)
 			case i >= len(lines)-same:
 				named[i] = fmt.Sprint("end ", len(lines)-i)
-			case pairs > maxEqualPairs:
+			case pairs > maxDiffLinePairs:
 				named[i] = fmt.Sprint(between, i)
 			default:
 				named[i] = "line " + named[i]
@@ -190,7 +190,7 @@ func diffKeys(a, b []string) ([]string, []string) {
 	return name(a, "before "), name(b, "after ")
 }
 
-func (d *diffRun) printMarked(mark string, list []string) {
+func (d *diffRun) printLinesWithPrefix(mark string, list []string) {
 	for _, line := range list {
 		d.Printf("%s%s", mark, line)
 	}
@@ -198,11 +198,11 @@ func (d *diffRun) printMarked(mark string, list []string) {
 
 // modTime returns a file's modification time as diff -u prints it.
 func (d *diffRun) modTime(name string) string {
-	at := d.Env.Machine.Datacenter().Kernel().Wall(d.Env.Machine.Disk().Modified(d.Env.Path(name)))
+	at := d.Env.Machine.Datacenter().Kernel().WallClockTime(d.Env.Machine.Disk().ModTime(d.Env.Path(name)))
 	return at.UTC().Format("2006-01-02 15:04:05.000000000 -0700")
 }
 
-func unifiedRange(from, to int) string {
+func formatUnifiedDiffRange(from, to int) string {
 	switch to - from {
 	case 0:
 		return fmt.Sprintf("%d,0", from)
@@ -212,8 +212,8 @@ func unifiedRange(from, to int) string {
 	return fmt.Sprintf("%d,%d", from+1, to-from)
 }
 
-// printNormal prints one change in diff's default format.
-func (d *diffRun) printNormal(op difflib.OpCode, before, after []string) {
+// printNormalFormat prints one change in diff's default format.
+func (d *diffRun) printNormalFormat(op difflib.OpCode, before, after []string) {
 	span := func(from, to int) string {
 		if to-from <= 1 {
 			return fmt.Sprint(max(from+1, to))
@@ -230,9 +230,9 @@ func (d *diffRun) printNormal(op difflib.OpCode, before, after []string) {
 	default:
 		d.Printf("%sc%s\n", span(op.I1, op.I2), span(op.J1, op.J2))
 	}
-	d.printMarked("< ", before[op.I1:op.I2])
+	d.printLinesWithPrefix("< ", before[op.I1:op.I2])
 	if op.Tag == 'r' {
 		d.Printf("---\n")
 	}
-	d.printMarked("> ", after[op.J1:op.J2])
+	d.printLinesWithPrefix("> ", after[op.J1:op.J2])
 }

@@ -6,11 +6,11 @@ import (
 )
 
 // withSubdirs returns the directories, each followed recursively by its subdirectories.
-func withSubdirs(c *call, dirs []string) (all []string) {
+func withSubdirs(c *programCall, dirs []string) (all []string) {
 	for _, dir := range dirs {
 		all = append(all, dir)
 		var below []string
-		for _, name := range c.Env.Machine.Disk().Entries(c.Env.Path(dir)) {
+		for _, name := range c.Env.Machine.Disk().DirEntries(c.Env.Path(dir)) {
 			if inner := path.Join(dir, name); c.Env.IsDir(c.Env.Path(inner)) {
 				below = append(below, inner)
 			}
@@ -22,16 +22,16 @@ func withSubdirs(c *call, dirs []string) (all []string) {
 
 // duRun holds the options of one du invocation.
 type duRun struct {
-	*call
+	*programCall
 	all, summarize, human bool
 }
 
-func du(c *call) int {
-	o := newOptions(c)
-	every := o.flag("a", "all")
-	sum := o.flag("s", "summarize")
-	human := o.flag("h", "human-readable")
-	o.flag("c", "total")
+func du(c *programCall) int {
+	o := newCommandFlags(c)
+	every := o.defineBool("a", "all")
+	sum := o.defineBool("s", "summarize")
+	human := o.defineBool("h", "human-readable")
+	o.defineBool("c", "total")
 	names, ok := o.parse(1)
 	if !ok {
 		return 1
@@ -48,7 +48,7 @@ func du(c *call) int {
 			status = c.Failf(1, "du: cannot access '%s': No such file or directory", name)
 			continue
 		}
-		u.measure(name, true)
+		u.measureDiskUsage(name, true)
 	}
 	return status
 }
@@ -56,14 +56,14 @@ func du(c *call) int {
 // blockSizeKiB is the file system's allocation unit.
 const blockSizeKiB = 4
 
-// measure returns the disk usage of a file or directory in KiB, and prints the lines that the options call for.
-func (u *duRun) measure(name string, top bool) (kib int64) {
+// measureDiskUsage returns the disk usage of a file or directory in KiB, and prints the lines that the options call for.
+func (u *duRun) measureDiskUsage(name string, top bool) (kib int64) {
 	disk, full := u.Env.Machine.Disk(), u.Env.Path(name)
 	dir := u.Env.IsDir(full)
 	if dir {
 		kib = blockSizeKiB
-		for _, entry := range disk.Entries(full) {
-			kib += u.measure(path.Join(name, entry), false)
+		for _, entry := range disk.DirEntries(full) {
+			kib += u.measureDiskUsage(path.Join(name, entry), false)
 		}
 	} else {
 		kib = (disk.Size(full) + blockSizeKiB<<10 - 1) / (blockSizeKiB << 10) * blockSizeKiB

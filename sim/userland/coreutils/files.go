@@ -9,23 +9,23 @@ import (
 	"ksim/sim/hardware"
 )
 
-// exitTrouble is the exit status that ls, grep and others use for serious errors.
-const exitTrouble = 2
+// exitCodeSeriousError is the exit status that ls, grep and others use for serious errors.
+const exitCodeSeriousError = 2
 
-func ls(c *call) int {
-	o := newOptions(c)
-	long := o.flag("l", "long")
-	all := o.flag("a", "all")
-	almost := o.flag("A", "almost-all")
-	byTime := o.flag("t", "time")
-	reverse := o.flag("r", "reverse")
-	itself := o.flag("d", "directory")
-	o.flag("1", "one")
-	o.flag("h", "human-readable")
-	recursive := o.flag("R", "recursive")
-	names, ok := o.parse(exitTrouble)
+func ls(c *programCall) int {
+	o := newCommandFlags(c)
+	long := o.defineBool("l", "long")
+	all := o.defineBool("a", "all")
+	almost := o.defineBool("A", "almost-all")
+	byTime := o.defineBool("t", "time")
+	reverse := o.defineBool("r", "reverse")
+	itself := o.defineBool("d", "directory")
+	o.defineBool("1", "one")
+	o.defineBool("h", "human-readable")
+	recursive := o.defineBool("R", "recursive")
+	names, ok := o.parse(exitCodeSeriousError)
 	if !ok {
-		return exitTrouble
+		return exitCodeSeriousError
 	}
 	if len(names) == 0 {
 		names = []string{"."}
@@ -39,15 +39,15 @@ func ls(c *call) int {
 		case c.Env.Machine.Disk().Exists(full) || c.Env.IsDir(full):
 			files = append(files, name)
 		default:
-			status = c.Failf(exitTrouble, "ls: cannot access '%s': No such file or directory", name)
+			status = c.Failf(exitCodeSeriousError, "ls: cannot access '%s': No such file or directory", name)
 		}
 	}
 	show := func(dir string, names []string) {
 		disk := c.Env.Machine.Disk()
-		at := func(name string) string { return resolveIn(c, dir, name) }
+		at := func(name string) string { return resolvePathInDir(c, dir, name) }
 		if *byTime {
 			slices.SortStableFunc(names, func(a, b string) int {
-				return int(disk.Modified(at(b)) - disk.Modified(at(a)))
+				return int(disk.ModTime(at(b)) - disk.ModTime(at(a)))
 			})
 		}
 		if *reverse {
@@ -76,7 +76,7 @@ func ls(c *call) int {
 			c.Printf("%s%s:\n", separator, dir)
 		}
 		full := c.Env.Path(dir)
-		entries := c.Env.Machine.Disk().Entries(full)
+		entries := c.Env.Machine.Disk().DirEntries(full)
 		if !*all && !*almost {
 			entries = slices.DeleteFunc(entries, func(name string) bool { return strings.HasPrefix(name, ".") })
 		}
@@ -91,8 +91,8 @@ func ls(c *call) int {
 	return status
 }
 
-// resolveIn returns the full path of name, which is either absolute or relative to dir.
-func resolveIn(c *call, dir, name string) string {
+// resolvePathInDir returns the full path of name, which is either absolute or relative to dir.
+func resolvePathInDir(c *programCall, dir, name string) string {
 	if path.IsAbs(name) || strings.HasPrefix(name, "~") {
 		return c.Env.Path(name)
 	}
@@ -100,23 +100,23 @@ func resolveIn(c *call, dir, name string) string {
 }
 
 // longListing returns the mode, link count, owner, size and date of a file as ls -l prints them.
-func longListing(c *call, full string) string {
+func longListing(c *programCall, full string) string {
 	disk := c.Env.Machine.Disk()
 	mode, size := "-rw-r--r-- 1", disk.Size(full)
 	switch {
 	case c.Env.IsDir(full):
 		mode, size = "drwxr-xr-x 2", 4096
-	case disk.Executable(full):
+	case disk.IsExecutable(full):
 		mode = "-rwxr-xr-x 1"
 	}
-	at := c.Env.Machine.Datacenter().Kernel().Wall(disk.Modified(full)).Format("Jan _2 15:04")
+	at := c.Env.Machine.Datacenter().Kernel().WallClockTime(disk.ModTime(full)).Format("Jan _2 15:04")
 	return mode + " root root " + strings.Repeat(" ", max(0, 7-len(strconv.FormatInt(size, 10)))) +
 		strconv.FormatInt(size, 10) + " " + at
 }
 
 // destinationPath returns the path at which cp or mv creates a file: inside to if that is a directory, otherwise to
 // itself.
-func destinationPath(c *call, from, to string) string {
+func destinationPath(c *programCall, from, to string) string {
 	full := c.Env.Path(to)
 	if c.Env.IsDir(full) {
 		return path.Join(full, path.Base(c.Env.Path(from)))
@@ -125,7 +125,7 @@ func destinationPath(c *call, from, to string) string {
 }
 
 // parseCopyArgs parses the arguments of cp and mv and validates the destination.
-func parseCopyArgs(c *call, o options) (from []string, to string, ok bool) {
+func parseCopyArgs(c *programCall, o commandFlags) (from []string, to string, ok bool) {
 	args, ok := o.parse(1)
 	switch {
 	case !ok:
@@ -154,17 +154,17 @@ func parseCopyArgs(c *call, o options) (from []string, to string, ok bool) {
 	return from, to, true
 }
 
-func cp(c *call) int {
-	o := newOptions(c)
-	recursive := o.flag("r", "recursive")
+func cp(c *programCall) int {
+	o := newCommandFlags(c)
+	recursive := o.defineBool("r", "recursive")
 	o.BoolVarP(recursive, "Recursive", "R", false, "")
 	o.BoolVarP(recursive, "archive", "a", false, "")
-	o.flag("p", "preserve")
-	o.flag("f", "force")
-	o.flag("L", "dereference") // ignored: links are not modeled
-	o.flag("P", "no-dereference")
-	keep, update := o.flag("n", "no-clobber"), o.flag("u", "update")
-	ask, verbose := o.flag("i", "interactive"), o.flag("v", "verbose")
+	o.defineBool("p", "preserve")
+	o.defineBool("f", "force")
+	o.defineBool("L", "dereference") // ignored: links are not modeled
+	o.defineBool("P", "no-dereference")
+	keep, update := o.defineBool("n", "no-clobber"), o.defineBool("u", "update")
+	ask, verbose := o.defineBool("i", "interactive"), o.defineBool("v", "verbose")
 	from, to, ok := parseCopyArgs(c, o)
 	if !ok {
 		return 1
@@ -176,12 +176,12 @@ func cp(c *call) int {
 			c.Printf("'%s' -> '%s'\n", name, into)
 		}
 		content, err := disk.Read(full)
-		if err == nil && disk.Exists(into) && (*keep || *update && disk.Modified(into) >= disk.Modified(full)) ||
+		if err == nil && disk.Exists(into) && (*keep || *update && disk.ModTime(into) >= disk.ModTime(full)) ||
 			*ask && disk.Exists(into) && !confirmOverwrite(c, into) {
 			continue
 		}
 		switch {
-		case err == nil && c.Env.IsTextBusy(into):
+		case err == nil && c.Env.IsExecutableInUse(into):
 			status = c.Failf(1, "cp: cannot create regular file '%s': Text file busy", into)
 		case err == nil:
 			there := disk.Exists(into)
@@ -189,7 +189,7 @@ func cp(c *call) int {
 				status = c.Failf(1, "cp: error writing '%s': No space left on device", to)
 			}
 			if !there {
-				disk.SetExecutable(into, disk.Executable(full))
+				disk.SetExecutable(into, disk.IsExecutable(full))
 			}
 		case !c.Env.IsDir(full):
 			status = c.Failf(1, "cp: cannot stat '%s': No such file or directory", name)
@@ -207,15 +207,15 @@ func cp(c *call) int {
 }
 
 // confirmOverwrite asks the user whether a file may be replaced.
-func confirmOverwrite(c *call, path string) bool {
+func confirmOverwrite(c *programCall, path string) bool {
 	answer := c.Confirm(c.Proc, c.Stderr, "cp: overwrite '"+path+"'? ")
 	return strings.HasPrefix(strings.ToLower(answer), "y")
 }
 
-func mv(c *call) int {
-	o := newOptions(c)
-	o.flag("f", "force")
-	verbose := o.flag("v", "verbose")
+func mv(c *programCall) int {
+	o := newCommandFlags(c)
+	o.defineBool("f", "force")
+	verbose := o.defineBool("v", "verbose")
 	from, to, ok := parseCopyArgs(c, o)
 	if !ok {
 		return 1
@@ -236,11 +236,11 @@ func mv(c *call) int {
 	return status
 }
 
-func rm(c *call) int {
-	o := newOptions(c)
-	recursive, force := o.flag("r", "recursive"), o.flag("f", "force")
+func rm(c *programCall) int {
+	o := newCommandFlags(c)
+	recursive, force := o.defineBool("r", "recursive"), o.defineBool("f", "force")
 	o.BoolVarP(recursive, "Recursive", "R", false, "")
-	verbose := o.flag("v", "verbose")
+	verbose := o.defineBool("v", "verbose")
 	o.Bool("preserve-root", true, "")
 	unsafe := o.Bool("no-preserve-root", false, "")
 	names, ok := o.parse(1)
@@ -279,9 +279,9 @@ func rm(c *call) int {
 	return status
 }
 
-func mkdir(c *call) int {
-	o := newOptions(c)
-	parents := o.flag("p", "parents")
+func mkdir(c *programCall) int {
+	o := newCommandFlags(c)
+	parents := o.defineBool("p", "parents")
 	o.StringP("mode", "m", "", "") // ignored: directory modes are not modeled
 	names, ok := o.parse(1)
 	if !ok {
@@ -305,8 +305,8 @@ func mkdir(c *call) int {
 	return status
 }
 
-func rmdir(c *call) int {
-	names, ok := newOptions(c).parse(1)
+func rmdir(c *programCall) int {
+	names, ok := newCommandFlags(c).parse(1)
 	if !ok {
 		return 1
 	}
@@ -316,7 +316,7 @@ func rmdir(c *call) int {
 		switch {
 		case !c.Env.IsDir(full):
 			status = c.Failf(1, "rmdir: failed to remove '%s': No such file or directory", name)
-		case len(disk.Entries(full)) > 0:
+		case len(disk.DirEntries(full)) > 0:
 			status = c.Failf(1, "rmdir: failed to remove '%s': Directory not empty", name)
 		default:
 			disk.Remove(full)
@@ -325,8 +325,8 @@ func rmdir(c *call) int {
 	return status
 }
 
-func touch(c *call) int {
-	names, ok := newOptions(c).parse(1)
+func touch(c *programCall) int {
+	names, ok := newCommandFlags(c).parse(1)
 	if !ok {
 		return 1
 	}
@@ -338,7 +338,7 @@ func touch(c *call) int {
 		}
 		content, err := disk.Read(full)
 		if err != nil {
-			content = hardware.Bytes(nil)
+			content = hardware.FileBytes(nil)
 		}
 		if !c.Env.IsDir(path.Dir(full)) {
 			status = c.Failf(1, "touch: cannot touch '%s': No such file or directory", name)

@@ -10,45 +10,45 @@ import (
 
 // findQuery holds the parsed arguments of find.
 type findQuery struct {
-	roots      []string
-	name       string // the -name pattern; "" matches any name
-	ignoreCase bool
-	kind       string // the -type argument: "f", "d", or "" for any type
-	maxDepth   int
-	remove     bool
-	path       string
-	minDepth   int
-	ages       []numericTest // the -mtime and -mmin tests, such as -mtime +7
-	sizes      []numericTest // the -size tests, with units in bytes
+	roots         []string
+	name          string // the -name pattern; "" matches any name
+	ignoreCase    bool
+	fileType      string // the -type argument: "f", "d", or "" for any type
+	maxDepth      int
+	deleteMatches bool
+	path          string
+	minDepth      int
+	ageTests      []findNumericPredicate // the -mtime and -mmin tests, such as -mtime +7
+	sizeTests     []findNumericPredicate // the -size tests, with units in bytes
 }
 
-// numericTest is a numeric argument of find: +N (more than), -N (less than) or N (exactly) of a unit.
-type numericTest struct {
-	sign byte // '+', '-', or 0 for an exact match
-	n    int64
-	unit int64
+// findNumericPredicate is a numeric argument of find: +N (more than), -N (less than) or N (exactly) of a unit.
+type findNumericPredicate struct {
+	sign   byte // '+', '-', or 0 for an exact match
+	amount int64
+	unit   int64
 }
 
-func parseNumericTest(text string, unit int64) (c numericTest, ok bool) {
+func parseFindNumericPredicate(text string, unit int64) (c findNumericPredicate, ok bool) {
 	if text != "" && (text[0] == '+' || text[0] == '-') {
 		c.sign, text = text[0], text[1:]
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
-	c.n, c.unit = n, unit
+	c.amount, c.unit = n, unit
 	return c, err == nil
 }
 
-func (c numericTest) matches(value int64) bool {
+func (c findNumericPredicate) matches(value int64) bool {
 	switch c.sign {
 	case '+':
-		return value > c.n
+		return value > c.amount
 	case '-':
-		return value < c.n
+		return value < c.amount
 	}
-	return value == c.n
+	return value == c.amount
 }
 
-func find(c *call) int {
+func find(c *programCall) int {
 	s := findQuery{maxDepth: 1 << 30}
 	args := c.Args[1:]
 	for len(args) > 0 && !strings.HasPrefix(args[0], "-") {
@@ -61,13 +61,13 @@ func find(c *call) int {
 		switch test := args[0]; test {
 		case "-print":
 		case "-delete":
-			s.remove = true
+			s.deleteMatches = true
 		case "-name", "-iname", "-type", "-maxdepth", "-mindepth", "-mtime", "-mmin", "-size", "-path":
 			if len(args) == 1 {
 				return c.Failf(1, "find: missing argument to `%s'", test)
 			}
 			args = args[1:]
-			if !s.addTest(test, args[0]) {
+			if !s.addPredicate(test, args[0]) {
 				return c.Failf(1, "find: invalid argument `%s' to `%s'", args[0], test)
 			}
 		default:
@@ -85,10 +85,10 @@ func find(c *call) int {
 	return status
 }
 
-func (s *findQuery) addTest(test, value string) bool {
+func (s *findQuery) addPredicate(test, value string) bool {
 	switch test {
 	case "-type":
-		s.kind = value
+		s.fileType = value
 		return value == "f" || value == "d"
 	case "-maxdepth", "-mindepth":
 		n, err := strconv.Atoi(value)
@@ -99,8 +99,8 @@ func (s *findQuery) addTest(test, value string) bool {
 		}
 		return err == nil && n >= 0
 	case "-mtime", "-mmin":
-		c, ok := parseNumericTest(value, int64(map[string]time.Duration{"-mtime": 24 * time.Hour, "-mmin": time.Minute}[test]))
-		s.ages = append(s.ages, c)
+		c, ok := parseFindNumericPredicate(value, int64(map[string]time.Duration{"-mtime": 24 * time.Hour, "-mmin": time.Minute}[test]))
+		s.ageTests = append(s.ageTests, c)
 		return ok
 	case "-size":
 		unit := int64(512)
@@ -108,8 +108,8 @@ func (s *findQuery) addTest(test, value string) bool {
 			unit = map[byte]int64{'c': 1, 'w': 2, 'b': 512, 'k': 1 << 10, 'M': 1 << 20, 'G': 1 << 30}[value[i]]
 			value = value[:i]
 		}
-		c, ok := parseNumericTest(value, unit)
-		s.sizes = append(s.sizes, c)
+		c, ok := parseFindNumericPredicate(value, unit)
+		s.sizeTests = append(s.sizeTests, c)
 		return ok
 	case "-path":
 		s.path = value
@@ -121,31 +121,31 @@ func (s *findQuery) addTest(test, value string) bool {
 	return err == nil
 }
 
-func (s *findQuery) walk(c *call, name string, depth int) {
+func (s *findQuery) walk(c *programCall, name string, depth int) {
 	disk, full := c.Env.Machine.Disk(), c.Env.Path(name)
 	isDir := c.Env.IsDir(full)
-	if !s.remove && depth >= s.minDepth {
+	if !s.deleteMatches && depth >= s.minDepth {
 		s.visit(c, name, isDir)
 	}
 	if isDir && depth < s.maxDepth {
-		for _, entry := range slices.Clone(disk.Entries(full)) {
+		for _, entry := range slices.Clone(disk.DirEntries(full)) {
 			s.walk(c, strings.TrimSuffix(name, "/")+"/"+entry, depth+1)
 		}
 	}
-	if s.remove && depth >= s.minDepth {
+	if s.deleteMatches && depth >= s.minDepth {
 		s.visit(c, name, isDir)
 	}
 }
 
 // matchesAgeAndSize reports whether a file passes the age and size tests. Like find, it rounds ages down and sizes up.
-func (s *findQuery) matchesAgeAndSize(c *call, full string, isDir bool) bool {
+func (s *findQuery) matchesAgeAndSize(c *programCall, full string, isDir bool) bool {
 	disk := c.Env.Machine.Disk()
-	for _, age := range s.ages {
-		if !age.matches(int64(c.Proc.Now().Sub(disk.Modified(full))) / age.unit) {
+	for _, age := range s.ageTests {
+		if !age.matches(int64(c.Proc.Now().Sub(disk.ModTime(full))) / age.unit) {
 			return false
 		}
 	}
-	for _, size := range s.sizes {
+	for _, size := range s.sizeTests {
 		bytes := disk.Size(full)
 		if isDir {
 			bytes = 4096
@@ -157,7 +157,7 @@ func (s *findQuery) matchesAgeAndSize(c *call, full string, isDir bool) bool {
 	return true
 }
 
-func (s *findQuery) visit(c *call, name string, isDir bool) {
+func (s *findQuery) visit(c *programCall, name string, isDir bool) {
 	pattern, base := s.name, path.Base(name)
 	if s.ignoreCase {
 		pattern, base = strings.ToLower(pattern), strings.ToLower(base)
@@ -165,7 +165,7 @@ func (s *findQuery) visit(c *call, name string, isDir bool) {
 	if matches, _ := path.Match(pattern, base); s.name != "" && !matches {
 		return
 	}
-	if s.kind == "f" && isDir || s.kind == "d" && !isDir || !s.matchesAgeAndSize(c, c.Env.Path(name), isDir) {
+	if s.fileType == "f" && isDir || s.fileType == "d" && !isDir || !s.matchesAgeAndSize(c, c.Env.Path(name), isDir) {
 		return
 	}
 	if s.path != "" {
@@ -174,7 +174,7 @@ func (s *findQuery) visit(c *call, name string, isDir bool) {
 			return
 		}
 	}
-	if s.remove {
+	if s.deleteMatches {
 		c.Env.Machine.Disk().Remove(c.Env.Path(name))
 		return
 	}

@@ -11,8 +11,8 @@ import (
 
 // grepRun holds the options and state of one grep invocation.
 type grepRun struct {
-	*call
-	re                                              *regexp.Regexp
+	*programCall
+	pattern                                         *regexp.Regexp
 	invert, count, quiet, onlyMatching, lineNumbers bool
 	filesWithMatches, filesWithoutMatch, silent     bool
 	afterContext, beforeContext, maxCount           int
@@ -21,21 +21,21 @@ type grepRun struct {
 
 // legacyGrep implements egrep and fgrep, which are wrappers around grep. Like the Debian and Ubuntu versions, they omit
 // the obsolescence warning that GNU added in grep 3.8.
-func legacyGrep(c *call) int {
+func legacyGrep(c *programCall) int {
 	c.Args = slices.Concat([]string{"grep", "-" + strings.ToUpper(c.Args[0][:1])}, c.Args[1:])
 	return grep(c)
 }
 
-func grep(c *call) int {
-	g, o := &grepRun{call: c}, newOptions(c)
-	ignore := o.flag("i", "ignore-case")
-	fixed := o.flag("F", "fixed-strings")
-	extended := o.flag("E", "extended-regexp")
-	perl, basic := o.flag("P", "perl-regexp"), o.flag("G", "basic-regexp")
-	word, line := o.flag("w", "word-regexp"), o.flag("x", "line-regexp")
-	recursive, noNames := o.flag("r", "recursive"), o.flag("h", "no-filename")
+func grep(c *programCall) int {
+	g, o := &grepRun{programCall: c}, newCommandFlags(c)
+	ignore := o.defineBool("i", "ignore-case")
+	fixed := o.defineBool("F", "fixed-strings")
+	extended := o.defineBool("E", "extended-regexp")
+	perl, basic := o.defineBool("P", "perl-regexp"), o.defineBool("G", "basic-regexp")
+	word, line := o.defineBool("w", "word-regexp"), o.defineBool("x", "line-regexp")
+	recursive, noNames := o.defineBool("r", "recursive"), o.defineBool("h", "no-filename")
 	o.BoolVarP(recursive, "dereference-recursive", "R", false, "")
-	withNames := o.flag("H", "with-filename")
+	withNames := o.defineBool("H", "with-filename")
 	for _, f := range []struct {
 		at           *bool
 		letter, name string
@@ -52,24 +52,24 @@ func grep(c *call) int {
 	o.IntVarP(&g.maxCount, "max-count", "m", 0, "")
 	around, patterns := o.IntP("context", "C", 0, ""), o.StringArrayP("regexp", "e", nil, "")
 	files := o.StringArrayP("file", "f", nil, "")
-	args, ok := o.parse(exitTrouble)
+	args, ok := o.parse(exitCodeSeriousError)
 	if !ok {
-		return exitTrouble
+		return exitCodeSeriousError
 	}
 	if len(*files) > 0 {
 		text, ok := c.ReadInputs(*files)
 		if !ok {
-			return exitTrouble
+			return exitCodeSeriousError
 		}
 		*patterns = append(*patterns, program.SplitLines(text)...)
 	} else if len(*patterns) == 0 {
 		if len(args) == 0 {
-			return c.Failf(exitTrouble, "Usage: grep [OPTION]... PATTERNS [FILE]...\n"+
+			return c.Failf(exitCodeSeriousError, "Usage: grep [OPTION]... PATTERNS [FILE]...\n"+
 				"Try 'grep --help' for more information.")
 		}
 		*patterns, args = args[:1], args[1:]
 	}
-	pattern := anyOf(*patterns, *fixed, (*extended || *perl) && !*basic)
+	pattern := regexpMatchingAny(*patterns, *fixed, (*extended || *perl) && !*basic)
 	if *word {
 		pattern = `\b` + pattern + `\b`
 	}
@@ -80,8 +80,8 @@ func grep(c *call) int {
 		pattern = "(?i)" + pattern
 	}
 	var err error
-	if g.re, err = regexp.Compile(pattern); err != nil {
-		return c.Failf(exitTrouble, "grep: %s: %v", strings.Join(*patterns, "|"), err)
+	if g.pattern, err = regexp.Compile(pattern); err != nil {
+		return c.Failf(exitCodeSeriousError, "grep: %s: %v", strings.Join(*patterns, "|"), err)
 	}
 	g.afterContext, g.beforeContext = max(g.afterContext, *around), max(g.beforeContext, *around)
 	if *recursive {
@@ -90,8 +90,8 @@ func grep(c *call) int {
 	return g.run(args, (len(args) > 1 || *recursive || *withNames) && !*noNames)
 }
 
-// anyOf returns a regular expression that matches any of the patterns, or never matches if there are none.
-func anyOf(patterns []string, fixed, extended bool) string {
+// regexpMatchingAny returns a regular expression that matches any of the patterns, or never matches if there are none.
+func regexpMatchingAny(patterns []string, fixed, extended bool) string {
 	if len(patterns) == 0 {
 		return `[^\s\S]`
 	}
@@ -133,12 +133,12 @@ func (g *grepRun) run(files []string, named bool) int {
 		from := g.Stdin
 		if name != "-" {
 			if full := g.Env.Path(name); g.silent && !g.Env.Machine.Disk().Exists(full) {
-				status = exitTrouble
+				status = exitCodeSeriousError
 				continue
 			}
 			text, ok := g.ReadFile(name)
 			if !ok {
-				status = exitTrouble
+				status = exitCodeSeriousError
 				continue
 			}
 			from = program.TextPipe(text)
@@ -180,7 +180,7 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 		}
 		n++
 		line = strings.TrimSuffix(line, "\n")
-		if g.re.MatchString(line) == g.invert || g.maxCount > 0 && matches == g.maxCount {
+		if g.pattern.MatchString(line) == g.invert || g.maxCount > 0 && matches == g.maxCount {
 			if after > 0 {
 				after--
 				show(n, line, "-")
@@ -201,7 +201,7 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 		case g.count:
 			continue
 		case g.onlyMatching:
-			for _, found := range g.re.FindAllString(line, -1) {
+			for _, found := range g.pattern.FindAllString(line, -1) {
 				show(n, found, ":")
 			}
 			continue

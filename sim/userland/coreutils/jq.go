@@ -26,30 +26,30 @@ const jqTimePrelude = "def now: $__now; def localtime: gmtime; def strflocaltime
 
 // jqRun holds the options and state of one jq invocation.
 type jqRun struct {
-	*call
-	raw, join, compact, tab, slurp, rawInput, nullInput, exitStatus *bool
-	indent                                                          *int
-	code                                                            *gojq.Code
-	values                                                          []any
-	status                                                          int
+	*programCall
+	raw, joinOutput, compact, indentWithTabs, slurp, rawInput, nullInput, exitStatus *bool
+	indent                                                                           *int
+	compiledFilter                                                                   *gojq.Code
+	variableValues                                                                   []any
+	status                                                                           int
 	// the most recent output value, which determines the status for -e
 	lastResult any
 	hasResult  bool
 }
 
-func jq(c *call) int {
-	f, o := &jqRun{call: c}, newOptions(c)
-	f.raw = o.flag("r", "raw-output")
-	f.join = o.flag("j", "join-output")
-	f.compact = o.flag("c", "compact-output")
-	f.slurp = o.flag("s", "slurp")
-	f.rawInput = o.flag("R", "raw-input")
-	f.nullInput = o.flag("n", "null-input")
-	f.exitStatus = o.flag("e", "exit-status")
-	f.tab = o.Bool("tab", false, "")
+func jq(c *programCall) int {
+	f, o := &jqRun{programCall: c}, newCommandFlags(c)
+	f.raw = o.defineBool("r", "raw-output")
+	f.joinOutput = o.defineBool("j", "join-output")
+	f.compact = o.defineBool("c", "compact-output")
+	f.slurp = o.defineBool("s", "slurp")
+	f.rawInput = o.defineBool("R", "raw-input")
+	f.nullInput = o.defineBool("n", "null-input")
+	f.exitStatus = o.defineBool("e", "exit-status")
+	f.indentWithTabs = o.Bool("tab", false, "")
 	f.indent = o.Int("indent", 2, "")
-	o.flag("S", "sort-keys")
-	o.flag("M", "monochrome-output")
+	o.defineBool("S", "sort-keys")
+	o.defineBool("M", "monochrome-output")
 	o.Bool("unbuffered", false, "")
 	names, args, ok := f.extractVariables()
 	if !ok {
@@ -63,13 +63,13 @@ func jq(c *call) int {
 	if *f.indent < -1 || *f.indent > 7 {
 		return c.Failf(jqExitUsage, "jq: --indent takes a number between -1 and 7")
 	}
-	*f.tab = *f.tab || *f.indent == -1 // --indent -1 selects tabs (JV_PRINT_INDENT_FLAGS in jq's jv.h)
+	*f.indentWithTabs = *f.indentWithTabs || *f.indent == -1 // --indent -1 selects tabs (JV_PRINT_INDENT_FLAGS in jq's jv.h)
 	if len(args) == 0 {
 		return c.Failf(jqExitUsage, "Usage:\tjq [OPTIONS] FILTER [FILES...]")
 	}
 	query, err := gojq.Parse(jqTimePrelude + args[0])
 	if err == nil {
-		f.code, err = gojq.Compile(query, gojq.WithVariables(names), gojq.WithEnvironLoader(func() []string {
+		f.compiledFilter, err = gojq.Compile(query, gojq.WithVariables(names), gojq.WithEnvironLoader(func() []string {
 			var list []string
 			for _, name := range c.Env.ExportedNames() {
 				list = append(list, name+"="+c.Env.Lookup(name))
@@ -103,7 +103,7 @@ func jq(c *call) int {
 // extractVariables removes --arg NAME VALUE and --argjson NAME VALUE from the arguments and records the variables.
 func (f *jqRun) extractVariables() (names, rest []string, ok bool) {
 	now := f.Env.Machine.Clock().Now()
-	names, f.values = []string{"$__now"}, []any{int(now.Unix())}
+	names, f.variableValues = []string{"$__now"}, []any{int(now.Unix())}
 	args := f.Args[1:]
 	for i := 0; i < len(args); i++ {
 		if args[i] != "--arg" && args[i] != "--argjson" {
@@ -121,7 +121,7 @@ func (f *jqRun) extractVariables() (names, rest []string, ok bool) {
 				return nil, nil, false
 			}
 		}
-		names, f.values = append(names, "$"+args[i+1]), append(f.values, value)
+		names, f.variableValues = append(names, "$"+args[i+1]), append(f.variableValues, value)
 		i += 2
 	}
 	return names, rest, true
@@ -170,7 +170,7 @@ func (f *jqRun) run(input io.Reader) {
 
 // apply runs the filter on one value and prints the results.
 func (f *jqRun) apply(value any) {
-	results := f.code.RunWithContext(&instructionLimiter{f.call, maxJqInstructions}, value, f.values...)
+	results := f.compiledFilter.RunWithContext(&instructionLimiter{f.programCall, maxJqInstructions}, value, f.variableValues...)
 	for {
 		result, more := results.Next()
 		if !more {
@@ -192,17 +192,17 @@ func (f *jqRun) apply(value any) {
 
 func (f *jqRun) write(result any) {
 	end := "\n"
-	if *f.join {
+	if *f.joinOutput {
 		end = ""
 	}
-	if text, isText := result.(string); isText && (*f.raw || *f.join) {
+	if text, isText := result.(string); isText && (*f.raw || *f.joinOutput) {
 		f.Printf("%s%s", text, end)
 		return
 	}
 	text, err := gojq.Marshal(result)
-	if err == nil && !*f.compact && !*f.join {
+	if err == nil && !*f.compact && !*f.joinOutput {
 		indent := "\t"
-		if !*f.tab {
+		if !*f.indentWithTabs {
 			indent = strings.Repeat(" ", *f.indent)
 		}
 		var b bytes.Buffer

@@ -19,9 +19,9 @@ import (
 
 // seq prints a sequence of integers.
 
-func seq(c *call) int {
-	o := newOptions(c)
-	separator, wide := o.StringP("separator", "s", "\n", ""), o.flag("w", "equal-width")
+func seq(c *programCall) int {
+	o := newCommandFlags(c)
+	separator, wide := o.StringP("separator", "s", "\n", ""), o.defineBool("w", "equal-width")
 	args := slices.Clone(c.Args[1:])
 	var options []string
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") && strings.Trim(args[0], "-0123456789") != "" {
@@ -83,13 +83,13 @@ func seq(c *call) int {
 	return 0
 }
 
-func yes(c *call) int {
+func yes(c *programCall) int {
 	text := "y"
 	if len(c.Args) > 1 {
 		text = program.JoinArgs(c.Args[1:])
 	}
-	if !c.Piped() && c.Env.Budget.SpinWhenExceeded { // in a container, yes is commonly used to generate CPU load
-		c.Env.Budget.Spin(c.Proc)
+	if !c.Piped() && c.Env.Budget.BusyLoopWhenExceeded { // in a container, yes is commonly used to generate CPU load
+		c.Env.Budget.BusyLoopUntilKilled(c.Proc)
 	}
 	if !c.Piped() {
 		return c.Failf(1, "yes: without a pipe it would never end")
@@ -100,7 +100,7 @@ func yes(c *call) int {
 	}
 }
 
-func basename(c *call) int {
+func basename(c *programCall) int {
 	args := c.Args[1:]
 	if len(args) == 0 || len(args) > 2 {
 		return c.Failf(1, "%s: missing operand, or an extra one", c.Args[0])
@@ -118,15 +118,15 @@ func basename(c *call) int {
 }
 
 // expr evaluates a single integer operation or comparison.
-func expr(c *call) int {
+func expr(c *programCall) int {
 	args := c.Args[1:]
 	if len(args) != 3 {
-		return c.Failf(exitTrouble, "expr: only  expr A + B  and its kin are modelled by ksim; use $((...))")
+		return c.Failf(exitCodeSeriousError, "expr: only  expr A + B  and its kin are modelled by ksim; use $((...))")
 	}
 	a, errA := strconv.Atoi(args[0])
 	b, errB := strconv.Atoi(args[2])
 	if errA != nil || errB != nil {
-		return c.Failf(exitTrouble, "expr: non-integer argument")
+		return c.Failf(exitCodeSeriousError, "expr: non-integer argument")
 	}
 	result := 0
 	switch args[1] {
@@ -138,36 +138,36 @@ func expr(c *call) int {
 		result = a * b
 	case "/", "%":
 		if b == 0 {
-			return c.Failf(exitTrouble, "expr: division by zero")
+			return c.Failf(exitCodeSeriousError, "expr: division by zero")
 		}
 		result = a / b
 		if args[1] == "%" {
 			result = a % b
 		}
 	case "<":
-		result = oneIf(a < b)
+		result = boolToInt(a < b)
 	case ">":
-		result = oneIf(a > b)
+		result = boolToInt(a > b)
 	case "=":
-		result = oneIf(a == b)
+		result = boolToInt(a == b)
 	default:
-		return c.Failf(exitTrouble, "expr: syntax error: unexpected argument '%s'", args[1])
+		return c.Failf(exitCodeSeriousError, "expr: syntax error: unexpected argument '%s'", args[1])
 	}
 	c.Printf("%d\n", result)
-	return oneIf(result == 0)
+	return boolToInt(result == 0)
 }
 
-// oneIf returns 1 if condition is true and 0 otherwise, which is how expr prints a comparison.
-func oneIf(condition bool) int {
+// boolToInt returns 1 if condition is true and 0 otherwise, which is how expr prints a comparison.
+func boolToInt(condition bool) int {
 	if condition {
 		return 1
 	}
 	return 0
 }
 
-func runBase64(c *call) int {
-	o := newOptions(c)
-	decode, wrap := o.flag("d", "decode"), o.IntP("wrap", "w", 76, "")
+func runBase64(c *programCall) int {
+	o := newCommandFlags(c)
+	decode, wrap := o.defineBool("d", "decode"), o.IntP("wrap", "w", 76, "")
 	files, ok := o.parse(1)
 	if !ok {
 		return 1
@@ -199,9 +199,9 @@ func runBase64(c *call) int {
 }
 
 // checksum implements sha256sum and md5sum, including their -c option.
-func checksum(c *call) int {
-	o := newOptions(c)
-	check := o.flag("c", "check")
+func checksum(c *programCall) int {
+	o := newCommandFlags(c)
+	check := o.defineBool("c", "check")
 	files, ok := o.parse(1)
 	if !ok {
 		return 1
@@ -251,11 +251,11 @@ func checksum(c *call) int {
 }
 
 // transformLines implements tac, rev, nl and column -t.
-func transformLines(c *call) int {
-	o := newOptions(c)
+func transformLines(c *programCall) int {
+	o := newCommandFlags(c)
 	table, separator := new(bool), new(string)
 	if c.Args[0] == "column" {
-		table, separator = o.flag("t", "table"), o.StringP("separator", "s", "", "")
+		table, separator = o.defineBool("t", "table"), o.StringP("separator", "s", "", "")
 	}
 	files, ok := o.parse(1)
 	if !ok {
@@ -326,9 +326,9 @@ func alignColumns(lines []string, separator string) []string {
 }
 
 // paste merges corresponding lines of several files or, with -s, joins all lines of each file.
-func paste(c *call) int {
-	o := newOptions(c)
-	serial, delimiter := o.flag("s", "serial"), o.StringP("delimiters", "d", "\t", "")
+func paste(c *programCall) int {
+	o := newCommandFlags(c)
+	serial, delimiter := o.defineBool("s", "serial"), o.StringP("delimiters", "d", "\t", "")
 	files, ok := o.parse(1)
 	if !ok {
 		return 1

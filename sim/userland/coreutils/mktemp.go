@@ -9,11 +9,11 @@ import (
 
 // mktemp creates a file or directory, replacing the Xs in the template with random characters (mktemp(1), coreutils
 // 9.4).
-func mktemp(c *call) int {
-	o := newOptions(c)
-	directory, dry := o.flag("d", "directory"), o.flag("u", "dry-run")
-	o.flag("q", "quiet")
-	inTemporary, dir := o.flag("t", "temporary"), o.StringP("tmpdir", "p", "", "")
+func mktemp(c *programCall) int {
+	o := newCommandFlags(c)
+	directory, dry := o.defineBool("d", "directory"), o.defineBool("u", "dry-run")
+	o.defineBool("q", "quiet")
+	inTemporary, dir := o.defineBool("t", "temporary"), o.StringP("tmpdir", "p", "", "")
 	o.Lookup("tmpdir").NoOptDefVal = "/tmp"
 	suffix := o.String("suffix", "", "")
 	for i, arg := range c.Args {
@@ -70,7 +70,7 @@ func mktemp(c *call) int {
 		case *dry:
 		case *directory:
 			disk.MakeDir(full)
-		case disk.Write(full, hardware.Bytes(nil)) != nil:
+		case disk.Write(full, hardware.FileBytes(nil)) != nil:
 			return c.Failf(1, "mktemp: failed to create file via template '%s': No space left on device",
 				path.Join(*dir, template+*suffix))
 		}

@@ -9,7 +9,7 @@ import (
 
 // chmod implements chmod, chown and chgrp. All three check that the files exist, but only the execute permission is
 // stored.
-func chmod(c *call) int {
+func chmod(c *programCall) int {
 	args := slices.DeleteFunc(slices.Clone(c.Args[1:]), func(a string) bool { return a == "-R" || a == "-v" })
 	if len(args) < 2 {
 		return c.Failf(1, "%s: missing operand", c.Args[0])
@@ -48,15 +48,15 @@ func parseExecuteBit(mode string) (isExecutable, specified bool) {
 	return isExecutable, specified
 }
 
-// install copies files and sets their mode. It unlinks the destination first, so a running program keeps using the old
+// runInstallCommand copies files and sets their mode. It unlinks the destination first, so a running program keeps using the old
 // file.
-func install(c *call) int {
-	o := newOptions(c)
+func runInstallCommand(c *programCall) int {
+	o := newCommandFlags(c)
 	mode := o.StringP("mode", "m", "755", "")
 	o.StringP("owner", "o", "", "") // owner and group are ignored, as with chown
 	o.StringP("group", "g", "", "")
-	o.flag("v", "verbose")
-	if directories := o.flag("d", "directory"); slices.Contains(c.Args, "-d") {
+	o.defineBool("v", "verbose")
+	if directories := o.defineBool("d", "directory"); slices.Contains(c.Args, "-d") {
 		names, ok := o.parse(1)
 		for _, name := range names {
 			c.Env.Machine.Disk().MakeDir(c.Env.Path(name))
@@ -89,10 +89,10 @@ func install(c *call) int {
 
 // ln copies the file instead of linking it, and prints a note saying so. A dangling symbolic link becomes an empty
 // file.
-func ln(c *call) int {
-	o := newOptions(c)
-	symbolic, force := o.flag("s", "symbolic"), o.flag("f", "force")
-	o.flag("n", "no-dereference")
+func ln(c *programCall) int {
+	o := newCommandFlags(c)
+	symbolic, force := o.defineBool("s", "symbolic"), o.defineBool("f", "force")
+	o.defineBool("n", "no-dereference")
 	names, ok := o.parse(1)
 	switch {
 	case !ok:
@@ -112,7 +112,7 @@ func ln(c *call) int {
 	for _, name := range names[:len(names)-1] {
 		full, link := c.Env.Path(name), destinationPath(c, name, to)
 		if *symbolic { // a symbolic link's target is relative to the link's directory
-			full = resolveIn(c, path.Dir(link), name)
+			full = resolvePathInDir(c, path.Dir(link), name)
 		}
 		content, err := disk.Read(full)
 		switch {
@@ -127,7 +127,7 @@ func ln(c *call) int {
 			continue
 		case err == nil:
 			err = disk.Write(link, content)
-			disk.SetExecutable(link, disk.Executable(full))
+			disk.SetExecutable(link, disk.IsExecutable(full))
 		case c.Env.IsDir(full) && !strings.HasPrefix(link, strings.TrimSuffix(full, "/")+"/"):
 			err = disk.CopyDir(disk, full, link)
 		default:
@@ -142,10 +142,10 @@ func ln(c *call) int {
 }
 
 // stat prints the file metadata that the simulated disk stores. All files are owned by root.
-func stat(c *call) int {
-	o := newOptions(c)
+func stat(c *programCall) int {
+	o := newCommandFlags(c)
 	format := o.StringP("format", "c", "", "")
-	o.flag("L", "dereference")
+	o.defineBool("L", "dereference")
 	names, ok := o.parse(1)
 	switch {
 	case !ok:
@@ -177,10 +177,10 @@ func stat(c *call) int {
 		case !disk.Exists(full):
 			status = c.Failf(1, "stat: cannot statx '%s': No such file or directory", name)
 			continue
-		case disk.Executable(full):
+		case disk.IsExecutable(full):
 			mode = "755"
 		}
-		changed := c.Env.Machine.Datacenter().Kernel().Wall(disk.Modified(full)).Unix()
+		changed := c.Env.Machine.Datacenter().Kernel().WallClockTime(disk.ModTime(full)).Unix()
 		c.Printf("%s\n", strings.NewReplacer("%%", "%", "%n", name, "%s", strconv.FormatInt(size, 10), "%F", kind, "%a", mode,
 			"%u", "0", "%g", "0", "%U", "root", "%G", "root", "%Y", strconv.FormatInt(changed, 10)).Replace(*format))
 	}

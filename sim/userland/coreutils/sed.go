@@ -14,12 +14,12 @@ import (
 // sedOptions holds the parsed command line of sed.
 type sedOptions struct {
 	quiet, extended, inPlace bool
-	suffix                   string // suffix of the backup file that -i creates
+	backupSuffix             string // suffix of the backup file that -i creates
 	scripts, files           []string
 	scriptFiles              []string // files given with -f
 }
 
-func sed(c *call) int {
+func sed(c *programCall) int {
 	o := sedOptions{}
 	if problem := o.parse(c.Args[1:]); problem != "" {
 		return c.Failf(1, "sed: %s", problem)
@@ -42,7 +42,7 @@ func sed(c *call) int {
 	case o.inPlace && len(o.files) == 0:
 		return c.Failf(4, "sed: no input files")
 	case o.inPlace:
-		return editFiles(c, o.files, o.suffix, func(text string) string {
+		return editFilesInPlace(c, o.files, o.backupSuffix, func(text string) string {
 			return runSed(c, commands, text, o.quiet)
 		})
 	}
@@ -53,11 +53,11 @@ func sed(c *call) int {
 		read = textReader(text)
 	}
 	streamSed(c, commands, read, o.quiet, func(s string) { c.Printf("%s", s) })
-	if c.Env.Budget.Killed() {
+	if c.Env.Budget.OOMKilled() {
 		return program.ExitKilled
 	}
 	if !ok {
-		return exitTrouble
+		return exitCodeSeriousError
 	}
 	return 0
 }
@@ -74,7 +74,7 @@ func (o *sedOptions) parse(args []string) string {
 		case long == "--regexp-extended":
 			o.extended = true
 		case long == "--in-place":
-			o.inPlace, o.suffix = true, value
+			o.inPlace, o.backupSuffix = true, value
 		case long == "--expression" && value != "":
 			o.scripts = append(o.scripts, value)
 		case !strings.HasPrefix(arg, "-") || arg == "-":
@@ -92,7 +92,7 @@ func (o *sedOptions) parse(args []string) string {
 					o.extended = true
 				case 'i':
 					o.inPlace = true
-					o.suffix = letters
+					o.backupSuffix = letters
 					letters = ""
 				case 'e', 'f':
 					if letters == "" {
@@ -120,8 +120,8 @@ func (o *sedOptions) parse(args []string) string {
 	return ""
 }
 
-// editFiles implements sed -i: it applies edit to each file separately and rewrites the file.
-func editFiles(c *call, files []string, suffix string, edit func(string) string) int {
+// editFilesInPlace implements sed -i: it applies edit to each file separately and rewrites the file.
+func editFilesInPlace(c *programCall, files []string, suffix string, edit func(string) string) int {
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range files {
 		path := c.Env.Path(name)
@@ -131,17 +131,17 @@ func editFiles(c *call, files []string, suffix string, edit func(string) string)
 		}
 		text, err := disk.ReadFile(path)
 		if err != nil {
-			status = c.Failf(exitTrouble, "sed: can't read %s: No such file or directory", name)
+			status = c.Failf(exitCodeSeriousError, "sed: can't read %s: No such file or directory", name)
 			continue
 		}
 		edited := edit(string(text))
-		if c.Env.Budget.Killed() { // sed replaces the file only at the end, so the original is intact
+		if c.Env.Budget.OOMKilled() { // sed replaces the file only at the end, so the original is intact
 			return program.ExitKilled
 		}
 		if suffix != "" {
-			_ = disk.Write(path+suffix, hardware.Bytes(text)) // a full disk is reported by the next write
+			_ = disk.Write(path+suffix, hardware.FileBytes(text)) // a full disk is reported by the next write
 		}
-		if disk.Write(path, hardware.Bytes(edited)) != nil {
+		if disk.Write(path, hardware.FileBytes(edited)) != nil {
 			return c.Failf(4, "sed: couldn't flush %s: No space left on device", name)
 		}
 	}
@@ -150,37 +150,37 @@ func editFiles(c *call, files []string, suffix string, edit func(string) string)
 
 // sedCommand is a parsed sed command with its addresses.
 type sedCommand struct {
-	from, to    *sedAddress // nil if the address is absent
-	negated     bool
-	inRange     bool // the current line is inside the address range
-	verb        byte
-	text        string // the text argument of the a, i and c commands
-	re          *regexp.Regexp
-	replacement []sedPart // the replacement of the s command
-	nth         int       // the match that s replaces; if global, the first of those it replaces
-	global      bool
-	print       bool
-	chars       map[rune]rune // the character mapping of the y command
-	block       []*sedCommand
+	startAddress, endAddress *sedAddress // nil if the address is absent
+	negated                  bool
+	inRange                  bool // the current line is inside the address range
+	verb                     byte
+	text                     string // the text argument of the a, i and c commands
+	pattern                  *regexp.Regexp
+	replacement              []sedReplacementPart // the replacement of the s command
+	matchNumber              int                  // the match that s replaces; if global, the first of those it replaces
+	global                   bool
+	print                    bool
+	transliteration          map[rune]rune // the character mapping of the y command
+	block                    []*sedCommand
 }
 
 // sedAddress selects the input lines to which a sed command applies.
 type sedAddress struct {
 	line, step int // step is the step of first~step, or the N of a +N range end
-	last       bool
+	isLastLine bool
 	relative   bool
-	re         *regexp.Regexp
+	pattern    *regexp.Regexp
 }
 
-// sedPart is a segment of a replacement: literal text, optionally followed by a capture group.
-type sedPart struct {
+// sedReplacementPart is a segment of a replacement: literal text, optionally followed by a capture group.
+type sedReplacementPart struct {
 	text  string
 	group int // index of the capture group, or -1 for none
 }
 
 // sedRun is the state of sed while it processes one input.
 type sedRun struct {
-	call           *call
+	call           *programCall
 	readLine       func() string
 	lines          []string // the lines read so far
 	atEOF          bool     // all input has been read
@@ -189,15 +189,15 @@ type sedRun struct {
 	patternSpace   string
 	holdSpace      []byte // a byte slice so that H can append in place, since it may collect the whole input
 	out            strings.Builder
-	appended       []string // text queued by the a command, printed at the end of the cycle
+	pendingAppends []string // text queued by the a command, printed at the end of the cycle
 	quiet          bool
-	deleted        bool
+	lineDeleted    bool
 	quit           bool
 	rangeStart     int // the line number at which a +N range started
 }
 
 // runSed applies sed commands to text and returns the result.
-func runSed(c *call, list []*sedCommand, text string, quiet bool) string {
+func runSed(c *programCall, list []*sedCommand, text string, quiet bool) string {
 	var all strings.Builder
 	streamSed(c, list, textReader(text), quiet, func(s string) { all.WriteString(s) })
 	return all.String()
@@ -211,15 +211,15 @@ func textReader(text string) func() string {
 
 // streamSed applies sed commands to the lines returned by read, which returns "" at EOF. It writes each result
 // immediately.
-func streamSed(c *call, list []*sedCommand, read func() string, quiet bool, write func(string)) {
+func streamSed(c *programCall, list []*sedCommand, read func() string, quiet bool, write func(string)) {
 	r := &sedRun{call: c, readLine: read, quiet: quiet}
 	for r.lineIndex = 0; !r.quit && r.hasLine(r.lineIndex); r.lineIndex++ {
-		r.patternSpace, r.deleted = r.lines[r.lineIndex], false
+		r.patternSpace, r.lineDeleted = r.lines[r.lineIndex], false
 		r.run(list)
-		if !r.deleted && !quiet {
+		if !r.lineDeleted && !quiet {
 			r.out.WriteString(r.patternSpace + "\n")
 		}
-		for _, text := range r.appended {
+		for _, text := range r.pendingAppends {
 			r.out.WriteString(text + "\n")
 		}
 		out := r.out.String()
@@ -227,7 +227,7 @@ func streamSed(c *call, list []*sedCommand, read func() string, quiet bool, writ
 			out = strings.TrimSuffix(out, "\n")
 		}
 		write(out)
-		r.appended = nil
+		r.pendingAppends = nil
 		r.out.Reset()
 	}
 }
@@ -246,10 +246,10 @@ func (r *sedRun) hasLine(i int) bool {
 
 func (r *sedRun) run(list []*sedCommand) {
 	for _, c := range list {
-		if r.deleted || r.quit {
+		if r.lineDeleted || r.quit {
 			return
 		}
-		if r.selects(c) != c.negated {
+		if r.commandSelectsLine(c) != c.negated {
 			r.execute(c)
 		}
 	}
@@ -258,30 +258,30 @@ func (r *sedRun) run(list []*sedCommand) {
 func (r *sedRun) matches(a *sedAddress) bool {
 	n := r.lineIndex + 1
 	switch {
-	case a.last:
+	case a.isLastLine:
 		return !r.hasLine(n)
-	case a.re != nil:
-		return a.re.MatchString(r.patternSpace)
+	case a.pattern != nil:
+		return a.pattern.MatchString(r.patternSpace)
 	case a.step > 0:
 		return n >= a.line && (n-a.line)%a.step == 0
 	}
 	return n == a.line
 }
 
-func (r *sedRun) selects(c *sedCommand) bool {
+func (r *sedRun) commandSelectsLine(c *sedCommand) bool {
 	switch n := r.lineIndex + 1; {
-	case c.from == nil:
+	case c.startAddress == nil:
 		return true
-	case c.to == nil:
-		return r.matches(c.from)
+	case c.endAddress == nil:
+		return r.matches(c.startAddress)
 	case c.inRange:
-		end := c.to.re != nil && r.matches(c.to) || c.to.last && !r.hasLine(n) || c.to.line > 0 && n >= c.to.line ||
-			c.to.relative && n >= r.rangeStart+c.to.step
+		end := c.endAddress.pattern != nil && r.matches(c.endAddress) || c.endAddress.isLastLine && !r.hasLine(n) || c.endAddress.line > 0 && n >= c.endAddress.line ||
+			c.endAddress.relative && n >= r.rangeStart+c.endAddress.step
 		c.inRange = !end
-		return c.to.line == 0 || n <= c.to.line
-	case r.matches(c.from):
+		return c.endAddress.line == 0 || n <= c.endAddress.line
+	case r.matches(c.startAddress):
 		r.rangeStart = n
-		c.inRange = !(c.to.line > 0 && c.to.line <= n) && !(c.to.relative && c.to.step == 0)
+		c.inRange = !(c.endAddress.line > 0 && c.endAddress.line <= n) && !(c.endAddress.relative && c.endAddress.step == 0)
 		return true
 	}
 	return false
@@ -292,7 +292,7 @@ func (r *sedRun) execute(c *sedCommand) {
 	case '{':
 		r.run(c.block)
 	case 'd':
-		r.deleted = true
+		r.lineDeleted = true
 	case 'p':
 		if r.chargeMemory(len(r.patternSpace)) {
 			r.out.WriteString(r.patternSpace + "\n")
@@ -302,11 +302,11 @@ func (r *sedRun) execute(c *sedCommand) {
 	case 'q':
 		r.quit = true
 	case 'a':
-		r.appended = append(r.appended, c.text)
+		r.pendingAppends = append(r.pendingAppends, c.text)
 	case 'i':
 		r.out.WriteString(c.text + "\n")
 	case 'c':
-		r.deleted = true
+		r.lineDeleted = true
 		if !c.inRange || c.negated {
 			r.out.WriteString(c.text + "\n")
 		}
@@ -316,7 +316,7 @@ func (r *sedRun) execute(c *sedCommand) {
 		}
 	case 'y':
 		r.patternSpace = strings.Map(func(ch rune) rune {
-			if to, ok := c.chars[ch]; ok {
+			if to, ok := c.transliteration[ch]; ok {
 				return to
 			}
 			return ch
@@ -334,7 +334,7 @@ func (r *sedRun) executeBufferCommand(verb byte) {
 			r.out.WriteString(r.patternSpace + "\n")
 		}
 		if !r.hasLine(r.lineIndex + 1) {
-			r.deleted, r.quit = true, true
+			r.lineDeleted, r.quit = true, true
 			return
 		}
 		r.lineIndex++
@@ -361,18 +361,18 @@ func (r *sedRun) executeBufferCommand(verb byte) {
 	}
 }
 
-// Memory thresholds for sed, in bytes. Allocations up to sedChargeThreshold are not charged to the budget; sedTooLarge
+// Memory thresholds for sed, in bytes. Allocations up to sedMemoryChargeThreshold are not charged to the budget; sedOverBudgetSize
 // is enough to exceed it.
 const (
-	sedChargeThreshold = 1 << 20
-	sedTooLarge        = 64<<20 + 1
+	sedMemoryChargeThreshold = 1 << 20
+	sedOverBudgetSize        = 64<<20 + 1
 )
 
 // chargeMemory charges an allocation of n bytes to the budget. If the budget is exceeded, it makes sed quit and returns
 // false.
 func (r *sedRun) chargeMemory(n int) bool {
-	if n > sedChargeThreshold && !r.call.Env.Budget.Spend(r.call.Proc, program.Memory, n) {
-		r.deleted, r.quit = true, true
+	if n > sedMemoryChargeThreshold && !r.call.Env.Budget.Spend(r.call.Proc, program.WorkMemory, n) {
+		r.lineDeleted, r.quit = true, true
 	}
 	return !r.quit
 }
@@ -380,16 +380,16 @@ func (r *sedRun) chargeMemory(n int) bool {
 func (r *sedRun) substitute(c *sedCommand) bool {
 	var b strings.Builder
 	at, done := 0, false
-	matchSize := 24 + 16*(c.re.NumSubexp()+1) // bytes needed to store the indexes of one match
-	matches := c.re.FindAllStringSubmatchIndex(r.patternSpace, sedTooLarge/matchSize+1)
+	matchSize := 24 + 16*(c.pattern.NumSubexp()+1) // bytes needed to store the indexes of one match
+	matches := c.pattern.FindAllStringSubmatchIndex(r.patternSpace, sedOverBudgetSize/matchSize+1)
 	if !r.chargeMemory(len(matches) * matchSize) {
 		return false
 	}
 	for i, m := range matches {
-		if b.Len() > sedTooLarge {
+		if b.Len() > sedOverBudgetSize {
 			break
 		}
-		if i+1 < c.nth || i+1 > c.nth && !c.global {
+		if i+1 < c.matchNumber || i+1 > c.matchNumber && !c.global {
 			continue
 		}
 		b.WriteString(r.patternSpace[at:m[0]])

@@ -82,17 +82,17 @@ func (p *sedParser) commands(inBlock bool) ([]*sedCommand, error) {
 func (p *sedParser) command() (*sedCommand, error) {
 	c := &sedCommand{}
 	var err error
-	if c.from, err = p.address(false); err != nil {
+	if c.startAddress, err = p.address(false); err != nil {
 		return nil, err
 	}
 	p.skip(" \t")
-	if c.from != nil && p.peek() == ',' {
+	if c.startAddress != nil && p.peek() == ',' {
 		p.pos++
 		p.skip(" \t")
-		if c.to, err = p.address(true); err != nil {
+		if c.endAddress, err = p.address(true); err != nil {
 			return nil, err
 		}
-		if c.to == nil {
+		if c.endAddress == nil {
 			return nil, fmt.Errorf("unexpected `,'")
 		}
 	}
@@ -132,7 +132,7 @@ func (p *sedParser) command() (*sedCommand, error) {
 	return nil, fmt.Errorf("unknown command: `%c'", c.verb)
 }
 
-func (p *sedParser) number() int {
+func (p *sedParser) parseNumber() int {
 	start := p.pos
 	for c := p.peek(); c >= '0' && c <= '9'; c = p.peek() {
 		p.pos++
@@ -145,18 +145,18 @@ func (p *sedParser) number() int {
 func (p *sedParser) address(isRangeEnd bool) (*sedAddress, error) {
 	switch c := p.peek(); {
 	case c >= '0' && c <= '9':
-		a := &sedAddress{line: p.number()}
+		a := &sedAddress{line: p.parseNumber()}
 		if p.peek() == '~' && !isRangeEnd {
 			p.pos++
-			a.step = p.number()
+			a.step = p.parseNumber()
 		}
 		return a, nil
 	case c == '$':
 		p.pos++
-		return &sedAddress{last: true}, nil
+		return &sedAddress{isLastLine: true}, nil
 	case c == '+' && isRangeEnd:
 		p.pos++
-		return &sedAddress{relative: true, step: p.number()}, nil
+		return &sedAddress{relative: true, step: p.parseNumber()}, nil
 	case c == '/' || c == '\\':
 		p.pos++
 		if c == '\\' {
@@ -171,7 +171,7 @@ func (p *sedParser) address(isRangeEnd bool) (*sedAddress, error) {
 			p.pos++
 		}
 		re, err := p.compile(pattern, fold)
-		return &sedAddress{re: re}, err
+		return &sedAddress{pattern: re}, err
 	}
 	return nil, nil
 }
@@ -239,7 +239,7 @@ func (p *sedParser) substitution(c *sedCommand) error {
 		return fmt.Errorf("unterminated `s' command")
 	}
 	fold := false
-	c.nth = 1
+	c.matchNumber = 1
 	for done := false; !done; {
 		switch next := p.peek(); {
 		case next == 'g':
@@ -249,7 +249,7 @@ func (p *sedParser) substitution(c *sedCommand) error {
 		case next == 'i' || next == 'I':
 			fold = true
 		case next >= '1' && next <= '9':
-			c.nth = p.number()
+			c.matchNumber = p.parseNumber()
 			continue
 		case next == 0 || strings.IndexByte(" \t\n;}#", next) >= 0:
 			done = true
@@ -260,19 +260,19 @@ func (p *sedParser) substitution(c *sedCommand) error {
 		p.pos++
 	}
 	var err error
-	if c.re, err = p.compile(pattern, fold); err != nil {
+	if c.pattern, err = p.compile(pattern, fold); err != nil {
 		return err
 	}
-	c.replacement, err = parseReplacement(with, c.re.NumSubexp())
+	c.replacement, err = parseReplacement(with, c.pattern.NumSubexp())
 	return err
 }
 
 // parseReplacement parses the replacement of an s command, in which & and \1 to \9 refer to the match and its groups.
-func parseReplacement(text string, groups int) ([]sedPart, error) {
-	var parts []sedPart
+func parseReplacement(text string, groups int) ([]sedReplacementPart, error) {
+	var parts []sedReplacementPart
 	var b strings.Builder
 	group := func(n int) {
-		parts = append(parts, sedPart{b.String(), n})
+		parts = append(parts, sedReplacementPart{b.String(), n})
 		b.Reset()
 	}
 	for i := 0; i < len(text); i++ {
@@ -298,7 +298,7 @@ func parseReplacement(text string, groups int) ([]sedPart, error) {
 			b.WriteByte(c)
 		}
 	}
-	return append(parts, sedPart{b.String(), -1}), nil
+	return append(parts, sedReplacementPart{b.String(), -1}), nil
 }
 
 func (p *sedParser) transliteration(c *sedCommand) error {
@@ -312,9 +312,9 @@ func (p *sedParser) transliteration(c *sedCommand) error {
 	if len(a) != len(b) {
 		return fmt.Errorf("strings for `y' command are different lengths")
 	}
-	c.chars = map[rune]rune{}
+	c.transliteration = map[rune]rune{}
 	for i := range a {
-		c.chars[a[i]] = b[i]
+		c.transliteration[a[i]] = b[i]
 	}
 	return nil
 }

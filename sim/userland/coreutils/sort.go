@@ -9,31 +9,31 @@ import (
 	"ksim/sim/userland/program"
 )
 
-func sortLines(c *call) int {
-	o := newOptions(c)
-	numeric := o.flag("n", "numeric-sort")
-	reverse := o.flag("r", "reverse")
-	unique := o.flag("u", "unique")
-	human := o.flag("h", "human-numeric-sort")
-	fold := o.flag("f", "ignore-case")
-	version := o.flag("V", "version-sort")
-	stable := o.flag("s", "stable")
+func sortLines(c *programCall) int {
+	o := newCommandFlags(c)
+	numeric := o.defineBool("n", "numeric-sort")
+	reverse := o.defineBool("r", "reverse")
+	unique := o.defineBool("u", "unique")
+	human := o.defineBool("h", "human-numeric-sort")
+	fold := o.defineBool("f", "ignore-case")
+	version := o.defineBool("V", "version-sort")
+	stable := o.defineBool("s", "stable")
 	key, separator := o.StringP("key", "k", "", ""), o.StringP("field-separator", "t", "", "")
-	files, ok := o.parse(exitTrouble)
+	files, ok := o.parse(exitCodeSeriousError)
 	if !ok {
-		return exitTrouble
+		return exitCodeSeriousError
 	}
 	field, letters := 0, strings.TrimLeft(*key, "0123456789,.")
 	if *key != "" {
 		number := (*key)[:len(*key)-len(strings.TrimLeft(*key, "0123456789"))]
 		var err error
 		if field, err = strconv.Atoi(number); err != nil || field < 1 {
-			return c.Failf(exitTrouble, "sort: invalid number at field start: invalid count at start of '%s'", *key)
+			return c.Failf(exitCodeSeriousError, "sort: invalid number at field start: invalid count at start of '%s'", *key)
 		}
 	}
 	text, ok := c.ReadInputs(files)
 	if !ok {
-		return exitTrouble
+		return exitCodeSeriousError
 	}
 	// A key with its own modifier letters ignores the global flags.
 	has := func(flag *bool, l string) bool { return *flag && letters == "" || strings.Contains(letters, l) }
@@ -115,13 +115,13 @@ func compareNumbers(a, b string, units bool) int {
 	}
 	order := 0
 	if units {
-		order = cmp.Compare(unitRank(a), unitRank(b))
+		order = cmp.Compare(sizeSuffixRank(a), sizeSuffixRank(b))
 	}
 	return cmp.Or(order, compareDigits(x, y), cmp.Compare(fractionA, fractionB))
 }
 
-// unitRank returns the rank of the size suffix (K, M, G, ...) at the start of text, or 0 if there is none.
-func unitRank(text string) int {
+// sizeSuffixRank returns the rank of the size suffix (K, M, G, ...) at the start of text, or 0 if there is none.
+func sizeSuffixRank(text string) int {
 	if text == "" {
 		return 0
 	}

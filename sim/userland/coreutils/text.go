@@ -13,9 +13,9 @@ import (
 	"ksim/sim/userland/program"
 )
 
-func cat(c *call) int {
-	o := newOptions(c)
-	numbers := o.flag("n", "number")
+func cat(c *programCall) int {
+	o := newCommandFlags(c)
+	numbers := o.defineBool("n", "number")
 	files, ok := o.parse(1)
 	switch {
 	case !ok:
@@ -43,28 +43,28 @@ func cat(c *call) int {
 }
 
 // copyBinaryContent copies a non-text file to the file that stdout is redirected to. It reports whether it did so.
-func copyBinaryContent(c *call, name string) bool {
+func copyBinaryContent(c *programCall, name string) bool {
 	content, err := c.Env.Machine.Disk().Read(c.Env.Path(name))
 	if err != nil {
 		return false
 	}
 	switch content.(type) {
-	case hardware.Bytes, *hardware.LazyText:
+	case hardware.FileBytes, *hardware.LazyFileText:
 		return false
 	}
-	return c.Put(content)
+	return c.WriteBinaryContent(content)
 }
 
 // headTailCount is the value of the -n or -c option of head and tail.
 type headTailCount struct {
-	n         int
+	amount    int
 	bytes     bool
 	fromStart bool // the count was +N, so tail starts at line N
 }
 
 // parseHeadTailArgs parses the arguments of head and tail: -n N, -N, -c N, -f and the files.
-func parseHeadTailArgs(c *call) (part headTailCount, files []string, follow, ok bool) {
-	part.n = 10
+func parseHeadTailArgs(c *programCall) (part headTailCount, files []string, follow, ok bool) {
+	part.amount = 10
 	args := c.Args[1:]
 	for ; len(args) > 0; args = args[1:] {
 		arg := args[0]
@@ -88,7 +88,7 @@ func parseHeadTailArgs(c *call) (part headTailCount, files []string, follow, ok 
 		}
 		part.fromStart = strings.HasPrefix(value, "+")
 		var err error
-		if part.n, err = strconv.Atoi(value); err != nil {
+		if part.amount, err = strconv.Atoi(value); err != nil {
 			what := "lines"
 			if part.bytes {
 				what = "bytes"
@@ -101,7 +101,7 @@ func parseHeadTailArgs(c *call) (part headTailCount, files []string, follow, ok 
 }
 
 // eachFile calls show for each input, printing a header with the file name if there are several.
-func eachFile(c *call, files []string, show func(name string, from *program.Pipe)) int {
+func eachFile(c *programCall, files []string, show func(name string, from *program.Pipe)) int {
 	if len(files) == 0 {
 		files = []string{"-"}
 	}
@@ -128,23 +128,23 @@ func eachFile(c *call, files []string, show func(name string, from *program.Pipe
 	return status
 }
 
-func head(c *call) int {
+func head(c *programCall) int {
 	part, files, _, ok := parseHeadTailArgs(c)
 	if !ok {
 		return 1
 	}
 	return eachFile(c, files, func(_ string, from *program.Pipe) {
 		switch {
-		case part.bytes && part.n < 0:
+		case part.bytes && part.amount < 0:
 			text := from.ReadAll(c.Proc)
-			c.Printf("%s", text[:max(len(text)+part.n, 0)])
+			c.Printf("%s", text[:max(len(text)+part.amount, 0)])
 		case part.bytes:
-			c.Printf("%s", from.ReadN(c.Proc, part.n))
-		case part.n < 0:
+			c.Printf("%s", from.ReadN(c.Proc, part.amount))
+		case part.amount < 0:
 			all := program.SplitLines(from.ReadAll(c.Proc))
-			printLines(c, all[:max(len(all)+part.n, 0)])
+			printLines(c, all[:max(len(all)+part.amount, 0)])
 		default: // head exits as soon as it has read enough lines
-			for n := part.n; n > 0; n-- {
+			for n := part.amount; n > 0; n-- {
 				line := from.ReadLine(c.Proc)
 				if line == "" {
 					return
@@ -155,13 +155,13 @@ func head(c *call) int {
 	})
 }
 
-func tail(c *call) int {
+func tail(c *programCall) int {
 	part, files, follow, ok := parseHeadTailArgs(c)
 	if !ok {
 		return 1
 	}
 	last := func(text string) string {
-		n := max(part.n, -part.n)
+		n := max(part.amount, -part.amount)
 		if part.bytes {
 			return text[max(len(text)-n, 0):]
 		}
@@ -188,7 +188,7 @@ func tail(c *call) int {
 
 // followFiles implements tail -f: it prints data appended to the files until the command is terminated or its reader
 // exits. The real tail uses inotify; as an approximation, this one polls every 100ms.
-func followFiles(c *call, files []string, seen map[string]int) {
+func followFiles(c *programCall, files []string, seen map[string]int) {
 	shown := files[len(files)-1]
 	for !c.ReaderClosed() {
 		c.Proc.Sleep(100 * time.Millisecond)
@@ -211,9 +211,9 @@ func followFiles(c *call, files []string, seen map[string]int) {
 	}
 }
 
-func wc(c *call) int {
-	o := newOptions(c)
-	flags := []*bool{o.flag("l", "lines"), o.flag("w", "words"), o.flag("c", "bytes")}
+func wc(c *programCall) int {
+	o := newCommandFlags(c)
+	flags := []*bool{o.defineBool("l", "lines"), o.defineBool("w", "words"), o.defineBool("c", "bytes")}
 	files, ok := o.parse(1)
 	if !ok {
 		return 1
@@ -256,9 +256,9 @@ func wc(c *call) int {
 	return 0
 }
 
-func tee(c *call) int {
-	o := newOptions(c)
-	appends := o.flag("a", "append")
+func tee(c *programCall) int {
+	o := newCommandFlags(c)
+	appends := o.defineBool("a", "append")
 	files, ok := o.parse(1)
 	if !ok {
 		return 1
@@ -304,7 +304,7 @@ func tee(c *call) int {
 			if first && !*appends {
 				write = disk.Write
 			}
-			if write(path, hardware.Bytes(held[path])) != nil {
+			if write(path, hardware.FileBytes(held[path])) != nil {
 				status = c.Failf(1, "tee: %s: No space left on device", path)
 			}
 		}
@@ -312,10 +312,10 @@ func tee(c *call) int {
 	}
 }
 
-func uniq(c *call) int {
-	o := newOptions(c)
-	count, repeated := o.flag("c", "count"), o.flag("d", "repeated")
-	single := o.flag("u", "unique")
+func uniq(c *programCall) int {
+	o := newCommandFlags(c)
+	count, repeated := o.defineBool("c", "count"), o.defineBool("d", "repeated")
+	single := o.defineBool("u", "unique")
 	files, ok := o.parse(1)
 	if !ok {
 		return 1
@@ -344,8 +344,8 @@ func uniq(c *call) int {
 	return 0
 }
 
-func cut(c *call) int {
-	o := newOptions(c)
+func cut(c *programCall) int {
+	o := newCommandFlags(c)
 	delimiter, fields := o.StringP("delimiter", "d", "\t", ""), o.StringP("fields", "f", "", "")
 	characters := o.StringP("characters", "c", "", "")
 	files, ok := o.parse(1)
@@ -409,10 +409,10 @@ func parseRanges(list string) (wanted func(n int) bool, ok bool) {
 	}, true
 }
 
-func tr(c *call) int {
-	o := newOptions(c)
-	remove, squeeze := o.flag("d", "delete"), o.flag("s", "squeeze-repeats")
-	others := o.flag("c", "complement")
+func tr(c *programCall) int {
+	o := newCommandFlags(c)
+	remove, squeeze := o.defineBool("d", "delete"), o.defineBool("s", "squeeze-repeats")
+	others := o.defineBool("c", "complement")
 	o.BoolVarP(others, "Complement", "C", false, "")
 	sets, ok := o.parse(1)
 	if !ok {

@@ -22,22 +22,22 @@ func (a Advice) String() string {
 	return "ksim: " + a.Reason + "; type: " + a.Command
 }
 
-// Advise writes the advice, if any, to standard error. It does not affect the exit status.
-func (s Streams) Advise(a Advice) {
+// PrintAdvice writes the advice, if any, to standard error. It does not affect the exit status.
+func (s Streams) PrintAdvice(a Advice) {
 	if a.Reason != "" {
 		fmt.Fprintln(s.Stderr, a)
 	}
 }
 
-// plainCharacters are the characters that never need quoting in a shell argument.
-const plainCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%_-+=:,./"
+// shellSafeCharacters are the characters that never need quoting in a shell argument.
+const shellSafeCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%_-+=:,./"
 
 // CommandLine joins arguments into a shell command line, quoting them where necessary.
 func CommandLine(args []string) string {
 	words := make([]string, len(args))
 	for i, arg := range args {
 		words[i] = arg
-		if strings.Trim(arg, plainCharacters) == "" && arg != "" {
+		if strings.Trim(arg, shellSafeCharacters) == "" && arg != "" {
 			continue
 		}
 		if word, err := syntax.Quote(arg, syntax.LangBash); err == nil {

@@ -19,8 +19,8 @@ var busyboxRewrites = []struct {
 	{regexp.MustCompile(`^([a-z0-9]+): (cannot|failed to) `), "$1: can't "},
 }
 
-// adaptMessage rewrites a GNU error message in BusyBox wording if the environment uses BusyBox.
-func (e *Environment) adaptMessage(message string) string {
+// rewordForBusyBox rewrites a GNU error message in BusyBox wording if the environment uses BusyBox.
+func (e *Environment) rewordForBusyBox(message string) string {
 	if !e.BusyBox || strings.Contains(message, "\n") {
 		return message
 	}

@@ -13,26 +13,26 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Home is the current user's home directory, the same on every machine.
-const Home = "/root"
+// HomeDir is the current user's home directory, the same on every machine.
+const HomeDir = "/root"
 
 // Environment is the state that a shell keeps between commands, such as its variables and working directory.
 type Environment struct {
-	Host    Host // the cluster around the machine; nil in a container
-	Machine *hardware.Machine
-	Vars    map[string]expand.Variable
-	Dir     string // the working directory, as an absolute path
-	Status  int    // $?, the exit status of the last command
-	Depth   int    // the current nesting depth of commands
-	Budget  *Budget
-	BusyBox bool // the programs are BusyBox applets, as in the busybox and Alpine images, instead of GNU's
-	Routine bool // the programs run as part of a periodic check; see hardware.Machine.StartRoutine
-	User    User
+	Host            Host // the cluster around the machine; nil in a container
+	Machine         *hardware.Machine
+	Vars            map[string]expand.Variable
+	Dir             string // the working directory, as an absolute path
+	LastExitStatus  int    // $?, the exit status of the last command
+	NestingDepth    int    // the current nesting depth of commands
+	Budget          *WorkBudget
+	BusyBox         bool // the programs are BusyBox applets, as in the busybox and Alpine images, instead of GNU's
+	IsPeriodicCheck bool // the programs run as part of a periodic check; see hardware.Machine.StartRoutine
+	User            User
 	// MainProcess is the process that the next shell started in this environment takes over, so that the shell's traps
 	// receive that process's signals. If it is nil, the shell runs as a child.
 	MainProcess *hardware.Process
-	// Address is the IP address of the pod whose network the programs use, or "" for the machine's network.
-	Address string
+	// PodIP is the IP address of the pod whose network the programs use, or "" for the machine's network.
+	PodIP string
 	// HostPath maps a path inside a container to a path on the machine's disk. It is nil outside containers.
 	HostPath func(path string) string
 }
@@ -45,15 +45,15 @@ type User struct {
 
 // Host gives a machine's shells access to services outside the machine's file system.
 type Host interface {
-	// IsTextBusy reports whether a file cannot be written because a running service is executing it.
-	IsTextBusy(m *hardware.Machine, path string) bool
+	// IsExecutableInUse reports whether a file cannot be written because a running service is executing it.
+	IsExecutableInUse(m *hardware.Machine, path string) bool
 	// SetClock shifts a machine's wall clock by the given duration.
 	SetClock(m *hardware.Machine, by time.Duration) error
-	// Started is called whenever a shell starts a background job.
-	Started(job *hardware.Process)
-	// IsGrading reports whether the shells are used to grade an exam. Such shells always run ksim's built-in programs,
+	// OnJobStarted is called whenever a shell starts a background job.
+	OnJobStarted(job *hardware.Process)
+	// IsGradingExam reports whether the shells are used to grade an exam. Such shells always run ksim's built-in programs,
 	// even if a file of the same name exists.
-	IsGrading() bool
+	IsGradingExam() bool
 	// OriginalScript returns the saved content that a shell must run in place of the file at path. ok is false if the
 	// shell should run the file's current content.
 	OriginalScript(m *hardware.Machine, path string) (script Script, ok bool)
@@ -63,26 +63,26 @@ type Host interface {
 
 // PrintError writes a program's error message and a newline, using BusyBox wording if the environment calls for it.
 func (e *Environment) PrintError(to io.Writer, format string, args ...any) {
-	fmt.Fprintln(to, e.adaptMessage(fmt.Sprintf(format, args...)))
+	fmt.Fprintln(to, e.rewordForBusyBox(fmt.Sprintf(format, args...)))
 }
 
 // NewEnvironment returns the environment of a fresh login on machine m.
 func NewEnvironment(host Host, m *hardware.Machine) *Environment {
-	e := &Environment{Host: host, Machine: m, Vars: map[string]expand.Variable{}, Dir: Home, Budget: &Budget{}}
-	e.Set("HOME", Home)
-	e.Set("PWD", Home)
-	e.Set("HOSTNAME", m.Name)
-	e.Set("USER", "root")
+	e := &Environment{Host: host, Machine: m, Vars: map[string]expand.Variable{}, Dir: HomeDir, Budget: &WorkBudget{}}
+	e.ExportVar("HOME", HomeDir)
+	e.ExportVar("PWD", HomeDir)
+	e.ExportVar("HOSTNAME", m.Name)
+	e.ExportVar("USER", "root")
 	return e
 }
 
-// Set assigns a value to a variable and exports it.
-func (e *Environment) Set(name, value string) {
+// ExportVar assigns a value to a variable and exports it.
+func (e *Environment) ExportVar(name, value string) {
 	e.Vars[name] = expand.Variable{Set: true, Exported: true, Kind: expand.String, Str: value}
 }
 
-// Assign assigns a value to a variable without changing whether it is exported.
-func (e *Environment) Assign(name, value string) {
+// AssignVar assigns a value to a variable without changing whether it is exported.
+func (e *Environment) AssignVar(name, value string) {
 	e.Vars[name] = expand.Variable{Set: true, Exported: e.Vars[name].Exported, Kind: expand.String, Str: value}
 }
 
@@ -94,7 +94,7 @@ func (e *Environment) Clone() *Environment {
 }
 
 // standardDirs are the directories that exist on every machine, even when empty (see hier(7)).
-var standardDirs = [...]string{"/", "/bin", "/etc", "/home", "/mnt", "/opt", Home, "/srv", "/tmp", "/usr", "/usr/bin",
+var standardDirs = [...]string{"/", "/bin", "/etc", "/home", "/mnt", "/opt", HomeDir, "/srv", "/tmp", "/usr", "/usr/bin",
 	"/usr/local", "/usr/local/bin", "/var", "/var/lib", "/var/log", "/var/tmp"}
 
 // IsDir reports whether an absolute path is a directory of the machine.
@@ -110,13 +110,13 @@ func (e *Environment) toHostPath(path string) string {
 	return e.HostPath(path)
 }
 
-// IsTextBusy reports whether a file cannot be written because a running service is executing it.
-func (e *Environment) IsTextBusy(path string) bool {
-	return e.Host != nil && e.Host.IsTextBusy(e.Machine, path)
+// IsExecutableInUse reports whether a file cannot be written because a running service is executing it.
+func (e *Environment) IsExecutableInUse(path string) bool {
+	return e.Host != nil && e.Host.IsExecutableInUse(e.Machine, path)
 }
 
-// IsGrading reports whether the shell is used to grade an exam.
-func (e *Environment) IsGrading() bool { return e.Host != nil && e.Host.IsGrading() }
+// IsGradingExam reports whether the shell is used to grade an exam.
+func (e *Environment) IsGradingExam() bool { return e.Host != nil && e.Host.IsGradingExam() }
 
 // OriginalScript returns the saved content that a shell must run in place of the file at path. ok is false if the shell
 // should run the file's current content.
@@ -146,7 +146,7 @@ func (e *Environment) Path(name string) string { return e.toHostPath(e.Abs(name)
 // machine's disk.
 func (e *Environment) Abs(name string) string {
 	if name == "~" || strings.HasPrefix(name, "~/") {
-		name = Home + name[1:]
+		name = HomeDir + name[1:]
 	}
 	if !strings.HasPrefix(name, "/") {
 		name = e.Dir + "/" + name

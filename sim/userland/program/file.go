@@ -10,7 +10,7 @@ import (
 
 // Script is the content and mode of a shell script file.
 type Script struct {
-	Text       hardware.Bytes
+	Text       hardware.FileBytes
 	Executable bool // the file has execute permission
 }
 
@@ -27,9 +27,9 @@ const LocalBin = "/usr/local/bin/"
 // binDirs are the standard directories for executables.
 var binDirs = [...]string{"/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin"}
 
-// ProgramAt returns the base name of file if it is in a standard executable directory such as /usr/bin, and ""
+// NameFromBinPath returns the base name of file if it is in a standard executable directory such as /usr/bin, and ""
 // otherwise.
-func ProgramAt(file string) string {
+func NameFromBinPath(file string) string {
 	if dir, name := path.Split(file); slices.Contains(binDirs[:], strings.TrimSuffix(dir, "/")) {
 		return name
 	}

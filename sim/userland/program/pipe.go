@@ -14,8 +14,8 @@ import (
 // Pipe is an unattended terminal, which returns EOF immediately. Unlike a Linux pipe, which holds 64 KiB, a Pipe is
 // unbounded and never blocks its writer.
 type Pipe struct {
-	// OnWait, if not nil, is called whenever a reader starts to block.
-	OnWait func()
+	// OnReaderBlocked, if not nil, is called whenever a reader starts to block.
+	OnReaderBlocked func()
 
 	tty          *TTY                            // set if this pipe is the input of a pseudo-terminal
 	readKeyboard func() (line string, more bool) // set if this pipe reads from a user's keyboard
@@ -24,21 +24,23 @@ type Pipe struct {
 	extraWriters int  // number of background jobs that hold the write end, in addition to the original writer
 	writeClosed  bool // all writers have closed the pipe
 	readClosed   bool // the reader has closed the pipe
-	changed      sim.Signal
+	changeSignal sim.Signal
 }
 
-// ErrPipe is returned by a write to a pipe that has no reader. It corresponds to EPIPE, which follows SIGPIPE.
-var ErrPipe = errors.New("broken pipe")
+// ErrBrokenPipe is returned by a write to a pipe that has no reader. It corresponds to EPIPE, which follows SIGPIPE.
+var ErrBrokenPipe = errors.New("broken pipe")
 
-// ExitPipe is the exit status of a program terminated by SIGPIPE.
-const ExitPipe = 141
+// ExitBrokenPipe is the exit status of a program terminated by SIGPIPE.
+const ExitBrokenPipe = 141
 
 // TextPipe returns a pipe that yields text followed by EOF. Programs read files through such a pipe.
 func TextPipe(text string) *Pipe { return &Pipe{unread: []byte(text), writeClosed: true} }
 
-// Keyboard returns a pipe that reads from a user's terminal. It calls readLine whenever a program needs a line; virtual
+// KeyboardPipe returns a pipe that reads from a user's terminal. It calls readLine whenever a program needs a line; virtual
 // time is paused during the call. readLine returns more == false for Ctrl-D.
-func Keyboard(readLine func() (line string, more bool)) *Pipe { return &Pipe{readKeyboard: readLine} }
+func KeyboardPipe(readLine func() (line string, more bool)) *Pipe {
+	return &Pipe{readKeyboard: readLine}
+}
 
 // DevicePipe returns a pipe that reads from an endless device. more returns the next chunk, or "" to end the input.
 func DevicePipe(more func() string) *Pipe { return &Pipe{readDevice: more} }
@@ -53,31 +55,31 @@ func (p *Pipe) fill(proc *sim.Proc) {
 		piece := p.readDevice()
 		p.unread, p.writeClosed = append(p.unread, piece...), piece == ""
 		return
-	case p.tty != nil && p.tty.deliver():
+	case p.tty != nil && p.tty.deliverNextLine():
 		return
 	case p.readKeyboard == nil:
-		if p.OnWait != nil {
-			p.OnWait()
+		if p.OnReaderBlocked != nil {
+			p.OnReaderBlocked()
 		}
-		p.changed.Wait(proc, sim.Forever)
+		p.changeSignal.Wait(proc, sim.NoTimeout)
 		return
 	}
 	line, more := p.readKeyboard()
 	p.unread, p.writeClosed = append(p.unread, line...), !more
 }
 
-// Write appends b to the pipe. On a pseudo-terminal, b is processed as keystrokes. Write returns ErrPipe if the reader
+// Write appends b to the pipe. On a pseudo-terminal, b is processed as keystrokes. Write returns ErrBrokenPipe if the reader
 // has closed the pipe.
 func (p *Pipe) Write(b []byte) (int, error) {
 	if p.readClosed {
-		return 0, ErrPipe
+		return 0, ErrBrokenPipe
 	}
 	if p.tty != nil {
 		p.tty.handleKeys(b)
 	} else {
 		p.unread = append(p.unread, b...)
 	}
-	p.changed.Broadcast()
+	p.changeSignal.Broadcast()
 	return len(b), nil
 }
 
@@ -86,15 +88,15 @@ func (p *Pipe) CloseWrite() {
 	p.extraWriters--
 	if p.extraWriters < 0 {
 		p.writeClosed = p.writeClosed || p.tty == nil // a pseudo-terminal delivers its buffered lines before EOF
-		p.changed.Broadcast()
+		p.changeSignal.Broadcast()
 	}
 }
 
-// CloseRead closes the read end and discards unread data. Later writes fail with ErrPipe.
+// CloseRead closes the read end and discards unread data. Later writes fail with ErrBrokenPipe.
 func (p *Pipe) CloseRead() {
 	if p != nil {
 		p.readClosed, p.unread = true, nil
-		p.changed.Broadcast()
+		p.changeSignal.Broadcast()
 	}
 }
 
@@ -178,18 +180,18 @@ func (r *pipeReader) Read(b []byte) (int, error) {
 // hookedWriter wraps a program's stdout or stderr with optional callbacks.
 type hookedWriter struct {
 	io.Writer
-	onBrokenPipe func()                  // if not nil, called when a write fails with ErrPipe
-	hold         func() (release func()) // if not nil, called for each background job that keeps this stream open
-	spend        func(n int) bool        // if not nil, charges written bytes to the budget; returns false when it is exceeded
+	onBrokenPipe func()                  // if not nil, called when a write fails with ErrBrokenPipe
+	holdOpen     func() (release func()) // if not nil, called for each background job that keeps this stream open
+	chargeBytes  func(n int) bool        // if not nil, charges written bytes to the budget; returns false when it is exceeded
 }
 
-// Write implements io.Writer. It returns ErrPipe if the pipe has no reader or the output budget is exceeded.
+// Write implements io.Writer. It returns ErrBrokenPipe if the pipe has no reader or the output budget is exceeded.
 func (o *hookedWriter) Write(b []byte) (n int, err error) {
-	err = ErrPipe
-	if o.spend == nil || o.spend(len(b)) {
+	err = ErrBrokenPipe
+	if o.chargeBytes == nil || o.chargeBytes(len(b)) {
 		n, err = o.Writer.Write(b)
 	}
-	if err == ErrPipe && o.onBrokenPipe != nil {
+	if err == ErrBrokenPipe && o.onBrokenPipe != nil {
 		o.onBrokenPipe()
 	}
 	return n, err
@@ -225,17 +227,17 @@ func (s Streams) OnBrokenPipe(broken func()) Streams {
 // on a broken pipe.
 func (s Streams) WithWriteLimit(spend func(n int) bool) Streams {
 	return s.wrapOutputs(func(o hookedWriter) *hookedWriter {
-		o.spend = spend
+		o.chargeBytes = spend
 		return &o
 	})
 }
 
-// OnHold returns streams that call hold for each background job that may write to them, and call the returned release
+// WithHoldOpenHook returns streams that call hold for each background job that may write to them, and call the returned release
 // function when the job ends.
-func (s Streams) OnHold(hold func() (release func())) Streams {
+func (s Streams) WithHoldOpenHook(hold func() (release func())) Streams {
 	return s.wrapOutputs(func(o hookedWriter) *hookedWriter {
-		outer := o.hold
-		o.hold = func() func() {
+		outer := o.holdOpen
+		o.holdOpen = func() func() {
 			release := hold()
 			if outer == nil {
 				return release
@@ -250,12 +252,12 @@ func (s Streams) OnHold(hold func() (release func())) Streams {
 	})
 }
 
-// Hold keeps stdout and stderr open for an additional writer until release is called.
-func (s Streams) Hold() (release func()) {
+// HoldOpen keeps stdout and stderr open for an additional writer until release is called.
+func (s Streams) HoldOpen() (release func()) {
 	var held []func()
 	for _, w := range []io.Writer{s.Stdout, s.Stderr} {
-		if o, wrapped := w.(*hookedWriter); wrapped && o.hold != nil {
-			held = append(held, o.hold())
+		if o, wrapped := w.(*hookedWriter); wrapped && o.holdOpen != nil {
+			held = append(held, o.holdOpen())
 		}
 		if p := pipeOf(w); p != nil {
 			p.extraWriters++
@@ -298,14 +300,14 @@ func (s Streams) IsTerminal() bool {
 	return is
 }
 
-// Put stores non-text content, such as an etcd snapshot, in the file that standard output is redirected to. It returns
+// WriteBinaryContent stores non-text content, such as an etcd snapshot, in the file that standard output is redirected to. It returns
 // false if standard output is not a file.
-func (s Streams) Put(content hardware.Content) bool {
+func (s Streams) WriteBinaryContent(content hardware.FileContent) bool {
 	w := s.Stdout
 	if o, wrapped := w.(*hookedWriter); wrapped {
 		w = o.Writer
 	}
-	f, is := w.(interface{ Put(hardware.Content) })
+	f, is := w.(interface{ Put(hardware.FileContent) })
 	if is {
 		f.Put(content)
 	}

@@ -17,10 +17,10 @@ type Program struct {
 	Run   func(c *Call) int // runs the program and returns its exit status
 }
 
-// Issue is a problem with a command-line argument. Arg is the argument's index, where 0 is the program name.
-type Issue struct {
-	Arg     int
-	Message string
+// ArgumentIssue is a problem with a command-line argument. Arg is the argument's index, where 0 is the program name.
+type ArgumentIssue struct {
+	ArgIndex int
+	Message  string
 }
 
 // Exit statuses of a shell (bash(1), EXIT STATUS).
@@ -38,17 +38,17 @@ type Streams struct {
 
 // Call is one execution of a program.
 type Call struct {
-	Env  *Environment
-	Proc *sim.Proc
-	Args []string // Args[0] is the program name
-	Exit bool     // set by the program to make the calling shell exit
-	// Cause is the trace event for running this command. It remains the cause of whatever the program does after
+	Env       *Environment
+	Proc      *sim.Proc
+	Args      []string // Args[0] is the program name
+	ExitShell bool     // set by the program to make the calling shell exit
+	// CauseEventID is the trace event for running this command. It remains the cause of whatever the program does after
 	// blocking.
-	Cause sim.EventID
-	// Login is set by a program that opens a nested shell. Subsequent commands run in that shell until it exits.
-	Login *Login
-	// Find returns the named program, or nil if there is none.
-	Find func(name string) *Program
+	CauseEventID sim.EventID
+	// NestedLogin is set by a program that opens a nested shell. Subsequent commands run in that shell until it exits.
+	NestedLogin *Login
+	// FindProgram returns the named program, or nil if there is none.
+	FindProgram func(name string) *Program
 	// Exec runs another command in env and returns its exit status. It is used by programs such as env and xargs.
 	Exec func(p *sim.Proc, env *Environment, args []string, s Streams) int
 	Streams
@@ -58,7 +58,7 @@ type Call struct {
 type Login struct {
 	Env         *Environment
 	ExitMessage string                     // the message printed when the nested shell exits
-	Find        func(name string) *Program // looks up programs in the nested shell; if nil, the outer shell's are used
+	FindProgram func(name string) *Program // looks up programs in the nested shell; if nil, the outer shell's are used
 	// reports whether the shell's container still exists; if nil, the shell lasts as long as its machine
 	IsAlive         func() bool
 	OnExit          func() // if not nil, called when the nested shell exits
@@ -89,9 +89,9 @@ func (c *Call) Failf(status int, format string, args ...any) int {
 	return status
 }
 
-// Spend charges work that takes no virtual time to the command's budget. If the budget is exceeded, the program is
+// ChargeBudget charges work that takes no virtual time to the command's budget. If the budget is exceeded, the program is
 // terminated.
-func (c *Call) Spend(kind WorkKind, n int) {
+func (c *Call) ChargeBudget(kind WorkKind, n int) {
 	o, counted := c.Stdout.(*hookedWriter) // only outputs wrapped by the shell enforce a budget
 	if counted && !c.Env.Budget.Spend(c.Proc, kind, n) && o.onBrokenPipe != nil {
 		o.onBrokenPipe()
@@ -102,14 +102,14 @@ func (c *Call) Spend(kind WorkKind, n int) {
 // If a signal kills the process, the status reflects that signal. If the caller is terminated, the process is too.
 func (c *Call) RunAsProcess(name string, main func(p *hardware.Process, proc *sim.Proc) int) int {
 	done := sim.NewFuture[int]()
-	start := c.Env.Machine.Start
-	if c.Env.Routine {
-		start = c.Env.Machine.StartRoutine
+	start := c.Env.Machine.StartProcess
+	if c.Env.IsPeriodicCheck {
+		start = c.Env.Machine.StartPeriodicCheckProcess
 	}
 	process := start(name, func(p *hardware.Process) {
-		p.Source = c.Env.Address
+		p.PodIP = c.Env.PodIP
 		p.Go(name, func(proc *sim.Proc) {
-			proc.Because(c.Proc.Kernel().Cause())
+			proc.SetCause(c.Proc.Kernel().Cause())
 			code := main(p, proc)
 			if p.Alive() { // otherwise a signal has already terminated the process and set its status
 				done.Resolve(code, nil)
@@ -118,12 +118,12 @@ func (c *Call) RunAsProcess(name string, main func(p *hardware.Process, proc *si
 		})
 	})
 	c.Streams = c.OnBrokenPipe(func() {
-		process.Exit(ExitPipe, "broken pipe")
+		process.Exit(ExitBrokenPipe, "broken pipe")
 		c.Stdout, c.Stderr = io.Discard, io.Discard
 	})
 	process.Wait(c.Proc.Scope(), func(status hardware.ExitStatus) { done.Resolve(status.Code, nil) })
 	removeHook := c.Proc.Scope().OnKill(func() { process.Signal(hardware.SIGTERM) })
-	code, _ := done.Await(c.Proc, sim.Forever) // cannot fail: there is no deadline
+	code, _ := done.Await(c.Proc, sim.NoTimeout) // cannot fail: there is no deadline
 	removeHook()
 	return code
 }

@@ -6,9 +6,9 @@ import (
 	"ksim/sim"
 )
 
-// Device opens /dev/zero, /dev/random or /dev/urandom, and returns nil for any other path. Bytes read from the device
+// OpenDevice opens /dev/zero, /dev/random or /dev/urandom, and returns nil for any other path. Bytes read from the device
 // count against the output budget.
-func (e *Environment) Device(path string, proc *sim.Proc) *Pipe {
+func (e *Environment) OpenDevice(path string, proc *sim.Proc) *Pipe {
 	const piece = 4096
 	nextChunk := func() []byte { return make([]byte, piece) } // the default generator yields zero bytes
 	switch path {
@@ -27,7 +27,7 @@ func (e *Environment) Device(path string, proc *sim.Proc) *Pipe {
 		return nil
 	}
 	return DevicePipe(func() string {
-		if !e.Budget.Spend(proc, Bytes, piece) {
+		if !e.Budget.Spend(proc, WorkBytesWritten, piece) {
 			return ""
 		}
 		return string(nextChunk())
@@ -36,7 +36,7 @@ func (e *Environment) Device(path string, proc *sim.Proc) *Pipe {
 
 // Open returns a pipe that reads the named file. On failure it prints the program's error message and returns false.
 func (c *Call) Open(name string) (*Pipe, bool) {
-	if device := c.Env.Device(c.Env.Path(name), c.Proc); device != nil {
+	if device := c.Env.OpenDevice(c.Env.Path(name), c.Proc); device != nil {
 		return device, true
 	}
 	text, ok := c.ReadFile(name)
@@ -47,7 +47,7 @@ func (c *Call) Open(name string) (*Pipe, bool) {
 func (c *Call) ReadFile(name string) (text string, ok bool) {
 	path := c.Env.Path(name)
 	data, err := c.Env.Machine.Disk().ReadFile(path)
-	switch device := c.Env.Device(path, c.Proc); {
+	switch device := c.Env.OpenDevice(path, c.Proc); {
 	case device != nil:
 		return device.ReadAll(c.Proc), true
 	case err == nil:
@@ -67,7 +67,7 @@ func (c *Call) ReadFile(name string) (text string, ok bool) {
 // ReadInputs returns the concatenated content of the named files. "-" or an empty list means standard input. ok is
 // false if any file cannot be read.
 func (c *Call) ReadInputs(files []string) (text string, ok bool) {
-	defer c.Spend(Steps, 0) // terminate the reader too if producing its input exceeded the budget
+	defer c.ChargeBudget(WorkSteps, 0) // terminate the reader too if producing its input exceeded the budget
 	if len(files) == 0 {
 		return c.Stdin.ReadAll(c.Proc), true
 	}

@@ -20,7 +20,7 @@ const (
 	ctrlD     = 0x04
 	ctrlU     = 0x15
 	ctrlW     = 0x17
-	escape    = 0x1b
+	escapeKey = 0x1b
 	backspace = 0x7f
 )
 
@@ -52,11 +52,11 @@ func (p *Pipe) TTY() *TTY {
 	return p.tty
 }
 
-// Reopen clears the EOF caused by Ctrl-D, so that the next command can read from the terminal.
-func (t *TTY) Reopen() { t.pipe.writeClosed = false }
+// ClearEOF clears the EOF caused by Ctrl-D, so that the next command can read from the terminal.
+func (t *TTY) ClearEOF() { t.pipe.writeClosed = false }
 
-// deliver makes the next line, or EOF, available to readers. It returns false if there is nothing to deliver.
-func (t *TTY) deliver() bool {
+// deliverNextLine makes the next line, or EOF, available to readers. It returns false if there is nothing to deliver.
+func (t *TTY) deliverNextLine() bool {
 	p := t.pipe
 	if len(t.lines) == 0 {
 		p.writeClosed = p.extraWriters < 0
@@ -75,7 +75,7 @@ func (t *TTY) handleKeys(keys []byte) {
 	}
 	for _, key := range keys {
 		switch {
-		case t.escapeLen > 0 || key == escape:
+		case t.escapeLen > 0 || key == escapeKey:
 			t.skipEscape(key)
 		case key == '\r' || key == '\n':
 			shown = append(shown, '\n')

@@ -45,7 +45,7 @@ func builtins() []*program.Program {
 			c.Printf("\x1b[H\x1b[2J\x1b[3J")
 			return 0
 		}},
-		{Name: "id", Usage: "id [-u] [-g] [-n]", Help: "the current user's number: 0 is root", Run: id},
+		{Name: "id", Usage: "id [-u] [-g] [-n]", Help: "the current user's number: 0 is root", Run: runIDCommand},
 		{Name: "which", Usage: "which COMMAND...", Help: "show where a command is installed", Run: which},
 		{Name: "true", Usage: "true", Help: "succeed", Run: func(*program.Call) int { return 0 }},
 		{Name: "false", Usage: "false", Help: "fail", Run: func(*program.Call) int { return 1 }},
@@ -75,7 +75,7 @@ func printenv(c *program.Call) (status int) {
 	return status
 }
 
-func id(c *program.Call) int {
+func runIDCommand(c *program.Call) int {
 	user := c.Env.User
 	list := func(root, separator string, ids ...int64) string {
 		words := make([]string, len(ids))
@@ -109,9 +109,9 @@ func id(c *program.Call) int {
 }
 
 func exit(c *program.Call) int {
-	c.Exit = true
+	c.ExitShell = true
 	if len(c.Args) < 2 {
-		return c.Env.Status
+		return c.Env.LastExitStatus
 	}
 	status, err := strconv.Atoi(c.Args[1])
 	if err != nil {
@@ -153,7 +153,7 @@ func printf(c *program.Call) int {
 	}
 	text, err := formatPrintf(args[0], args[1:])
 	if into != "" {
-		c.Env.Assign(into, text)
+		c.Env.AssignVar(into, text)
 	} else {
 		c.Printf("%s", text)
 	}
@@ -163,8 +163,8 @@ func printf(c *program.Call) int {
 	return 0
 }
 
-// conversionPattern matches a printf conversion: flags, width, precision and verb.
-var conversionPattern = regexp.MustCompile(`%([-+ #0]*)(\*|\d+)?(?:\.(\*|\d+))?([a-zA-Z%])`)
+// printfConversionPattern matches a printf conversion: flags, width, precision and verb.
+var printfConversionPattern = regexp.MustCompile(`%([-+ #0]*)(\*|\d+)?(?:\.(\*|\d+))?([a-zA-Z%])`)
 
 // formatPrintf formats args like printf(1), reusing the format until all arguments are consumed.
 func formatPrintf(layout string, args []string) (string, error) {
@@ -180,7 +180,7 @@ func formatPrintf(layout string, args []string) (string, error) {
 	var problem error
 	for {
 		before, at := len(args), 0
-		for _, m := range conversionPattern.FindAllStringSubmatchIndex(layout, -1) {
+		for _, m := range printfConversionPattern.FindAllStringSubmatchIndex(layout, -1) {
 			all.WriteString(expandEscapes(layout[at:m[0]]))
 			at = m[1]
 			options := "%" + layout[m[2]:m[3]]
@@ -193,7 +193,7 @@ func formatPrintf(layout string, args []string) (string, error) {
 					options += mark + value
 				}
 			}
-			text, err := formatConversion(options, layout[m[8]], next)
+			text, err := formatPrintfConversion(options, layout[m[8]], next)
 			all.WriteString(text)
 			problem = cmp.Or(problem, err)
 		}
@@ -204,8 +204,8 @@ func formatPrintf(layout string, args []string) (string, error) {
 	}
 }
 
-// formatConversion formats a single printf conversion, taking its argument from next.
-func formatConversion(options string, verb byte, next func() string) (string, error) {
+// formatPrintfConversion formats a single printf conversion, taking its argument from next.
+func formatPrintfConversion(options string, verb byte, next func() string) (string, error) {
 	switch verb {
 	case '%':
 		return "%", nil
@@ -262,8 +262,8 @@ func sleep(c *program.Call) int {
 		if !ok {
 			return c.Failf(1, "sleep: invalid time interval '%s'", text)
 		}
-		if length == sim.Forever {
-			_, _ = sim.NewFuture[bool]().Await(c.Proc, sim.Forever) // block until the process is terminated
+		if length == sim.NoTimeout {
+			_, _ = sim.NewFuture[bool]().Await(c.Proc, sim.NoTimeout) // block until the process is terminated
 		}
 		total += length
 	}
@@ -271,10 +271,10 @@ func sleep(c *program.Call) int {
 	return 0
 }
 
-// parseSleep parses a duration argument of sleep or timeout. "infinity" yields sim.Forever.
+// parseSleep parses a duration argument of sleep or timeout. "infinity" yields sim.NoTimeout.
 func parseSleep(text string) (time.Duration, bool) {
 	if word := strings.ToLower(text); word == "infinity" || word == "inf" {
-		return sim.Forever, true
+		return sim.NoTimeout, true
 	}
 	days := time.Duration(1)
 	if number, ok := strings.CutSuffix(text, "d"); ok {
@@ -288,7 +288,7 @@ func parseSleep(text string) (time.Duration, bool) {
 }
 
 func cd(c *program.Call) int {
-	dir := program.Home
+	dir := program.HomeDir
 	if len(c.Args) > 1 {
 		dir = c.Env.Abs(c.Args[1])
 		if c.Args[1] == "-" {
@@ -304,16 +304,16 @@ func cd(c *program.Call) int {
 	default:
 		return c.Failf(1, "bash: cd: %s: No such file or directory", c.Args[1])
 	}
-	c.Env.Set("OLDPWD", c.Env.Dir)
+	c.Env.ExportVar("OLDPWD", c.Env.Dir)
 	c.Env.Dir = dir
-	c.Env.Set("PWD", dir)
+	c.Env.ExportVar("PWD", dir)
 	return 0
 }
 
 func which(c *program.Call) int {
 	status := 0
 	for _, name := range c.Args[1:] {
-		if found := c.Find(name); found == nil || found.Run == nil ||
+		if found := c.FindProgram(name); found == nil || found.Run == nil ||
 			slices.Contains([]string{"cd", "exit", "help", "fault", "wait"}, name) {
 			status = 1
 			continue

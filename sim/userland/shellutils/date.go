@@ -71,7 +71,7 @@ func parseDate(text string, now time.Time) (time.Time, bool) {
 	}
 next:
 	for rest != "" {
-		for _, item := range dateItems {
+		for _, item := range dateSyntaxRules {
 			if found := regexp.MustCompile(item.pattern).FindStringSubmatch(rest); found != nil && item.apply(m, found) {
 				rest = strings.TrimLeft(rest[len(found[0]):], " ,\t\n")
 				continue next
@@ -84,17 +84,17 @@ next:
 
 // parsedDate accumulates the items of a date string during parsing.
 type parsedDate struct {
-	now                 time.Time
-	year, day, weekday  int // weekday is -1 if none was given
-	month               time.Month
-	clock, zone         time.Duration // time since midnight, and offset east of UTC
-	hasDate, hasTime    bool
-	years, months, days int
-	offset              time.Duration
+	now                                         time.Time
+	year, day, weekday                          int // weekday is -1 if none was given
+	month                                       time.Month
+	timeOfDay, zone                             time.Duration // time since midnight, and offset east of UTC
+	hasDate, hasTime                            bool
+	relativeYears, relativeMonths, relativeDays int
+	offset                                      time.Duration
 }
 
-// dateItem is one kind of item in a date string: a regular expression and a function that applies a match.
-type dateItem struct {
+// dateSyntaxRule is one kind of item in a date string: a regular expression and a function that applies a match.
+type dateSyntaxRule struct {
 	pattern string
 	apply   func(m *parsedDate, found []string) bool
 }
@@ -104,7 +104,7 @@ const (
 	weekdayNames = "(sun|mon|tue|wed|thu|fri|sat)[a-z]*\\b"
 )
 
-var dateItems = []dateItem{
+var dateSyntaxRules = []dateSyntaxRule{
 	{`^@(-?\d+)(\.\d+)?`, func(m *parsedDate, found []string) bool {
 		m.now = time.Unix(int64(atoiOrZero(found[1])), 0).UTC()
 		return true
@@ -132,11 +132,11 @@ var dateItems = []dateItem{
 	}},
 	{`^(?:(next|last|this) )?` + weekdayNames, (*parsedDate).setWeekday},
 	{`^(?:([+-]?) ?(\d+)|(next|last|this|an?))? ?` +
-		`(sec|second|min|minute|hour|day|week|fortnight|month|year)s?\b( ago\b)?`, (*parsedDate).addRelative},
+		`(sec|second|min|minute|hour|day|week|fortnight|month|year)s?\b( ago\b)?`, (*parsedDate).addRelativeOffset},
 	{`^(now|today|yesterday|tomorrow|noon|midnight)\b`, func(m *parsedDate, found []string) bool {
-		m.days += map[string]int{"yesterday": -1, "tomorrow": 1}[found[1]]
+		m.relativeDays += map[string]int{"yesterday": -1, "tomorrow": 1}[found[1]]
 		if found[1] == "noon" || found[1] == "midnight" {
-			m.hasTime, m.clock = true, map[string]time.Duration{"noon": 12 * time.Hour}[found[1]]
+			m.hasTime, m.timeOfDay = true, map[string]time.Duration{"noon": 12 * time.Hour}[found[1]]
 		}
 		return true
 	}},
@@ -178,7 +178,7 @@ func (m *parsedDate) setTimeOfDay(found []string) bool {
 			hour += 12
 		}
 	}
-	m.clock = time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second
+	m.timeOfDay = time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second
 	m.zone = time.Duration(atoiOrZero(found[6]))*time.Hour + time.Duration(atoiOrZero(found[7]))*time.Minute
 	if found[5] == "-" {
 		m.zone = -m.zone
@@ -189,11 +189,11 @@ func (m *parsedDate) setTimeOfDay(found []string) bool {
 
 func (m *parsedDate) setWeekday(found []string) bool {
 	m.weekday = strings.Index("sunmontuewedthufrisat", found[2]) / 3
-	m.days += map[string]int{"last": -7, "next": 7}[found[1]]
+	m.relativeDays += map[string]int{"last": -7, "next": 7}[found[1]]
 	return true
 }
 
-func (m *parsedDate) addRelative(found []string) bool {
+func (m *parsedDate) addRelativeOffset(found []string) bool {
 	n := 1
 	switch {
 	case found[2] != "":
@@ -217,15 +217,15 @@ func (m *parsedDate) addRelative(found []string) bool {
 	case "hou":
 		m.offset += time.Duration(n) * time.Hour
 	case "day":
-		m.days += n
+		m.relativeDays += n
 	case "wee":
-		m.days += 7 * n
+		m.relativeDays += 7 * n
 	case "for":
-		m.days += 14 * n
+		m.relativeDays += 14 * n
 	case "mon":
-		m.months += n
+		m.relativeMonths += n
 	case "yea":
-		m.years += n
+		m.relativeYears += n
 	}
 	return true
 }
@@ -233,14 +233,14 @@ func (m *parsedDate) addRelative(found []string) bool {
 func (m *parsedDate) toTime() time.Time {
 	at := m.now
 	if m.hasDate || m.hasTime || m.weekday >= 0 {
-		at = time.Date(m.year, m.month, m.day, 0, 0, 0, 0, time.UTC).Add(m.clock - m.zone)
+		at = time.Date(m.year, m.month, m.day, 0, 0, 0, 0, time.UTC).Add(m.timeOfDay - m.zone)
 	}
 	if m.weekday >= 0 && !m.hasDate {
 		ahead := (m.weekday - int(at.Weekday()) + 7) % 7
-		if ahead > 0 && m.days >= 7 { // "next" means the first such weekday after today
+		if ahead > 0 && m.relativeDays >= 7 { // "next" means the first such weekday after today
 			ahead -= 7
 		}
 		at = at.AddDate(0, 0, ahead)
 	}
-	return at.AddDate(m.years, m.months, m.days).Add(m.offset)
+	return at.AddDate(m.relativeYears, m.relativeMonths, m.relativeDays).Add(m.offset)
 }

@@ -18,7 +18,7 @@ import (
 // programs. Leaves out: xargs -P and -0, and the full-screen display of watch, which instead prints the output whenever
 // it changes.
 
-func runners() []*program.Program {
+func wrapperPrograms() []*program.Program {
 	return []*program.Program{
 		{Name: "env", Usage: "env [-u NAME] [NAME=VALUE] [COMMAND...]", Help: "show or set environment variables",
 			Run: env},
@@ -42,7 +42,7 @@ const exitCanceled = 125
 
 // isRunnable reports whether name is a known program, or a path that may refer to a script.
 func isRunnable(c *program.Call, name string) bool {
-	command := c.Find(name)
+	command := c.FindProgram(name)
 	return command != nil && command.Run != nil || strings.Contains(name, "/")
 }
 
@@ -112,12 +112,12 @@ func timeout(c *program.Call) int {
 		return c.Failf(program.ExitNotFound, "timeout: failed to run command '%s': No such file or directory", args[1])
 	}
 	if limit == 0 {
-		limit = sim.Forever
+		limit = sim.NoTimeout
 	}
 	scope, done := c.Proc.Scope().Child("timeout"), sim.NewFuture[int]()
 	cause := c.Proc.Kernel().Cause()
 	scope.Go("timeout", func(p *sim.Proc) {
-		p.Because(cause)
+		p.SetCause(cause)
 		done.Resolve(c.Exec(p, c.Env, args[1:], c.Streams), nil)
 	})
 	status, err := done.Await(c.Proc, limit)
@@ -147,7 +147,7 @@ func nohup(c *program.Call) int {
 		return c.Exec(c.Proc, c.Env, args, c.Streams)
 	}
 	c.Failf(0, "nohup: ignoring input and appending output to 'nohup.out'")
-	inner := bash.New(c.Env.Clone(), c.Find).WithParams("nohup", args)
+	inner := bash.New(c.Env.Clone(), c.FindProgram).WithParams("nohup", args)
 	return inner.RunScript(c.Proc, `"$@" >> nohup.out 2>&1`, c.Streams)
 }
 
@@ -162,7 +162,7 @@ func watch(c *program.Call) int {
 	switch {
 	case !ok:
 		return 1
-	case !valid || every == sim.Forever:
+	case !valid || every == sim.NoTimeout:
 		return c.Failf(1, "watch: failed to parse argument: '%s'", *interval)
 	case len(args) == 0:
 		return c.Failf(1, "Usage:\n watch [options] command")
@@ -173,8 +173,8 @@ func watch(c *program.Call) int {
 	for last, first := "", true; ; first = false {
 		var screen program.Pipe
 		streams := program.Streams{Stdout: &screen, Stderr: &screen}
-		c.Proc.Because(c.Cause)
-		bash.New(c.Env.Clone(), c.Find).RunScript(c.Proc, command, streams)
+		c.Proc.SetCause(c.CauseEventID)
+		bash.New(c.Env.Clone(), c.FindProgram).RunScript(c.Proc, command, streams)
 		screen.CloseWrite()
 		if now := screen.ReadAll(c.Proc); first || now != last {
 			if !*untitled {
@@ -198,7 +198,7 @@ func applyAssignments(to *program.Environment, args []string) []string {
 		if !assigns {
 			break
 		}
-		to.Set(name, value)
+		to.ExportVar(name, value)
 	}
 	return args
 }

@@ -13,15 +13,15 @@ import (
 func runBash(c *program.Call) int {
 	invocation := bash.ParseInvocation(c.Args[1:])
 	name, args := c.Args[0], invocation.Operands
-	shell := bash.New(c.Env.Clone(), c.Find)
-	shell.TakeOverProcess()
+	shell := bash.New(c.Env.Clone(), c.FindProgram)
+	shell.AttachMainProcess()
 	if status := shell.SetOptions(invocation.Options, c.Streams); status != 0 {
 		return status
 	}
 	switch {
-	case invocation.Command && len(args) == 0:
+	case invocation.HasCommandFlag && len(args) == 0:
 		return c.Failf(program.ExitUsage, "%s: -c: option requires an argument", name)
-	case invocation.Command:
+	case invocation.HasCommandFlag:
 		if len(args) > 1 {
 			shell.WithParams(args[1], args[2:])
 		}
@@ -39,9 +39,9 @@ func runBash(c *program.Call) int {
 	case !c.Stdin.IsTerminal():
 		return runScriptFromStdin(shell.WithParams(name, args), c)
 	case invocation.Login:
-		c.Login = &program.Login{Env: shell.Environment, ExitMessage: "logout\n"}
+		c.NestedLogin = &program.Login{Env: shell.Environment, ExitMessage: "logout\n"}
 	default:
-		c.Login = &program.Login{Env: shell.Environment, ExitMessage: "exit\n"}
+		c.NestedLogin = &program.Login{Env: shell.Environment, ExitMessage: "exit\n"}
 	}
 	return 0
 }
@@ -54,7 +54,7 @@ func runScriptFromStdin(shell *bash.Shell, c *program.Call) int {
 		line := c.Stdin.ReadLine(c.Proc)
 		text += line
 		file, err := bash.Parse(text, nil)
-		if line != "" && (strings.HasSuffix(text, "\\\n") || bash.Incomplete(err)) {
+		if line != "" && (strings.HasSuffix(text, "\\\n") || bash.IsIncompleteInput(err)) {
 			continue
 		}
 		if line == "" || err != nil {
@@ -64,7 +64,7 @@ func runScriptFromStdin(shell *bash.Shell, c *program.Call) int {
 		text = ""
 	}
 	shell.RunExitTrap(c.Proc, c.Streams)
-	return shell.Status
+	return shell.LastExitStatus
 }
 
 func sudo(c *program.Call) int {

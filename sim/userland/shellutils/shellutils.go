@@ -14,5 +14,5 @@ import (
 // Builtins returns simple shell builtins and small utilities, such as echo, cd and date.
 func Builtins() []*program.Program { return builtins() }
 
-// Runners returns the programs that run other programs, such as env, sudo and xargs.
-func Runners() []*program.Program { return runners() }
+// WrapperPrograms returns the programs that run other programs, such as env, sudo and xargs.
+func WrapperPrograms() []*program.Program { return wrapperPrograms() }

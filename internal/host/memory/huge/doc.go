@@ -10,5 +10,5 @@
 // Start reading at init in huge_linux.go.
 package huge
 
-// Size is the number of heap bytes that are backed by huge pages.
-const Size = 424 << 20
+// HugePageHeapBytes is the number of heap bytes that are backed by huge pages.
+const HugePageHeapBytes = 424 << 20

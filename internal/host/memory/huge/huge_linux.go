@@ -29,9 +29,10 @@ func init() {
 	// Disable the garbage collector, which an allocation this large would otherwise trigger.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	var piece strings.Builder // unlike make, a Builder does not zero previously used memory
-	piece.Grow(Size)
+	piece.Grow(HugePageHeapBytes)
 	start := unsafe.StringData(piece.String())
-	_ = syscall.Madvise(unsafe.Slice(start, Size), madvHugePage) // huge pages are only an optimization, so errors are ignored
+	// huge pages are only an optimization, so errors are ignored
+	_ = syscall.Madvise(unsafe.Slice(start, HugePageHeapBytes), madvHugePage)
 	before := int(-uintptr(unsafe.Pointer(start)) % hugePageSize)
 	piece.Reset()
 	runtime.GC()

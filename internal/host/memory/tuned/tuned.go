@@ -9,4 +9,4 @@ import (
 	_ "ksim/internal/host/memory/huge" // its init asks for the huge pages
 )
 
-func init() { memory.Enable() }
+func init() { memory.EnableGCTuning() }

@@ -41,7 +41,7 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 	tooMany := fmt.Errorf("the objects in the etcd snapshot have more than %d bytes, which is the limit", most)
 	const perKey = 100 // An estimate of the memory overhead per map entry, in bytes; not measured.
 	newest, held := map[string][]byte{}, int64(0)
-	err := dbfile.Read(file, size, func(c dbfile.Change) error {
+	err := dbfile.Read(file, size, func(c dbfile.KeyVersion) error {
 		key := string(c.Key)
 		if old, there := newest[key]; there {
 			held -= int64(perKey + len(key) + len(old))
@@ -70,14 +70,14 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 	}
 	if text.Len() == 0 {
 		return nil, errors.New(strings.Join(append([]string{"the etcd snapshot has no Kubernetes objects that ksim can read"},
-			text.LeftOut()...), "; "))
+			text.SkipReasons()...), "; "))
 	}
 	authEnabled, err := dbfile.AuthEnabled(file, size)
 	if err != nil {
 		return nil, err
 	}
 	if authEnabled {
-		text.LeaveOut("the snapshot has authentication enabled, and a real restore keeps that; etcd's %s are left out",
+		text.RecordSkipped("the snapshot has authentication enabled, and a real restore keeps that; etcd's %s are left out",
 			"users and roles")
 	}
 	return text.Text(), nil
@@ -105,31 +105,31 @@ func addObject(text *dump.Snapshot, key string, value []byte) {
 	if bytes.HasPrefix(value, []byte("k8s:enc:")) {
 		kinds, name := "objects", trimEtcdPrefix(key)
 		for _, r := range api.Resources() {
-			if own, ok := strings.CutPrefix(name, trimEtcdPrefix(r.Prefix)); ok {
+			if own, ok := strings.CutPrefix(name, trimEtcdPrefix(r.EtcdPrefix)); ok {
 				kinds, name = r.Plural, own
 				break
 			}
 		}
-		text.LeaveOut(kinds+" that are encrypted in the snapshot (%s) are left out", printable(name))
+		text.RecordSkipped(kinds+" that are encrypted in the snapshot (%s) are left out", printableName(name))
 		return
 	}
-	obj, err := decode(value)
+	obj, err := decodeEtcdValue(value)
 	if err == nil {
 		err = text.Add(obj)
 	}
 	var unknown unknownKindError
 	switch {
 	case errors.As(err, &unknown):
-		text.LeaveOut("kinds or versions that ksim cannot decode (%s) are left out", printable(string(unknown)))
+		text.RecordSkipped("kinds or versions that ksim cannot decode (%s) are left out", printableName(string(unknown)))
 	case errors.Is(err, errNoObject):
-		text.LeaveOut("keys without a Kubernetes object (%s) are left out", printable(key))
+		text.RecordSkipped("keys without a Kubernetes object (%s) are left out", printableName(key))
 	case err != nil:
-		text.LeaveOut("objects that are damaged or too large (%s) are left out", printable(key))
+		text.RecordSkipped("objects that are damaged or too large (%s) are left out", printableName(key))
 	}
 }
 
-// printable truncates and escapes a name from the snapshot so that it is safe to include in a message.
-func printable(name string) string {
+// printableName truncates and escapes a name from the snapshot so that it is safe to include in a message.
+func printableName(name string) string {
 	const longest = 200
 	quoted := strconv.Quote(name[:min(len(name), longest)])
 	return quoted[1 : len(quoted)-1]
@@ -142,8 +142,8 @@ type unknownKindError string
 
 func (k unknownKindError) Error() string { return "unknown kind " + string(k) }
 
-// decode decodes an etcd value into an API object. Built-in kinds are converted to the version that ksim stores.
-func decode(value []byte) (api.Object, error) {
+// decodeEtcdValue decodes an etcd value into an API object. Built-in kinds are converted to the version that ksim stores.
+func decodeEtcdValue(value []byte) (api.Object, error) {
 	envelope, isProtobuf := bytes.CutPrefix(value, []byte("k8s\x00"))
 	switch {
 	case len(value) > maxValueBytes:
@@ -151,7 +151,7 @@ func decode(value []byte) (api.Object, error) {
 	case bytes.HasPrefix(value, []byte("\xd9\xd9\xf7")):
 		return nil, unknownKindError("custom resources in CBOR")
 	case !isProtobuf:
-		return fromJSON(value)
+		return decodeJSONObject(value)
 	}
 	var wrapped runtime.Unknown
 	if err := wrapped.Unmarshal(envelope); err != nil {
@@ -173,7 +173,7 @@ func decode(value []byte) (api.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return fromJSON(text)
+	return decodeJSONObject(text)
 }
 
 // protobufObject is an API object that can be unmarshaled from protobuf.
@@ -182,7 +182,7 @@ type protobufObject interface {
 	Unmarshal([]byte) error
 }
 
-func fromJSON(value []byte) (api.Object, error) {
+func decodeJSONObject(value []byte) (api.Object, error) {
 	u := &unstructured.Unstructured{}
 	if err := u.UnmarshalJSON(value); err != nil || u.GetAPIVersion() == "" || u.GetName() == "" {
 		return nil, errNoObject
@@ -194,7 +194,7 @@ func fromJSON(value []byte) (api.Object, error) {
 	}
 	if gvk != resource.GVK {
 		convert.ToStorage(u.GetAPIVersion(), gvk.Kind, u.Object)
-		convert.Defaults(u.GetAPIVersion(), gvk.Kind, u.Object)
+		convert.ApplyLegacyDefaults(u.GetAPIVersion(), gvk.Kind, u.Object)
 		u.SetGroupVersionKind(resource.GVK)
 	}
 	obj := resource.New()

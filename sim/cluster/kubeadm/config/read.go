@@ -22,17 +22,17 @@ const apiGroupPrefix = "kubeadm.k8s.io/"
 // File holds the documents of a kubeadm configuration file. A field is nil if the file has no such document.
 type File struct {
 	Cluster *ClusterConfiguration
-	Init    *Init
-	Join    *Join
-	Upgrade *Upgrade
+	Init    *InitConfiguration
+	Join    *JoinConfiguration
+	Upgrade *UpgradeConfiguration
 	Version string // the kubeadm API version, such as v1beta4
 }
 
 // WarnFunc reports a non-fatal kubeadm warning, given the kubeadm source file that logs it and the message.
 type WarnFunc func(place, text string)
 
-// Version returns the configuration API version that a kubeadm release writes.
-func Version(r *api.Release) string {
+// APIVersionFor returns the configuration API version that a kubeadm release writes.
+func APIVersionFor(r *api.Release) string {
 	for _, v := range []struct {
 		minor int
 		name  string
@@ -99,9 +99,9 @@ func formatGVK(meta Meta) string {
 }
 
 type readOptions struct {
-	kubeadm *api.Release
-	strict  bool
-	warn    WarnFunc
+	kubeadmRelease *api.Release
+	strict         bool
+	warn           WarnFunc
 }
 
 // checkVersion checks that kubeadm supports a document's API version (upstream's validateSupportedVersion).
@@ -110,24 +110,24 @@ func (r readOptions) checkVersion(meta Meta) error {
 	const migrate = "run 'kubeadm config migrate --old-config old.yaml --new-config new.yaml', which will write the " +
 		"new, similar spec using a newer API version."
 	kind := ""
-	if r.kubeadm.Minor >= 31 {
+	if r.kubeadmRelease.Minor >= 31 {
 		kind = fmt.Sprintf(" (kind: %q)", meta.Kind)
 	}
 	names := strings.NewReplacer()
-	if r.kubeadm.Minor >= 34 {
+	if r.kubeadmRelease.Minor >= 34 {
 		names = strings.NewReplacer("old.yaml", "old-config-file", "new.yaml", "new-config-file")
 	}
 	switch {
-	case strings.HasPrefix(Version(r.kubeadm), "v1alpha") || strings.HasPrefix(version, "v1alpha") &&
-		deprecatedVersion(r.kubeadm) == version:
+	case strings.HasPrefix(APIVersionFor(r.kubeadmRelease), "v1alpha") || strings.HasPrefix(version, "v1alpha") &&
+		deprecatedVersion(r.kubeadmRelease) == version:
 		return fmt.Errorf("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
-	case version == Version(r.kubeadm):
+	case version == APIVersionFor(r.kubeadmRelease):
 		return nil
-	case version == deprecatedVersion(r.kubeadm):
+	case version == deprecatedVersion(r.kubeadmRelease):
 		r.warn("common.go", fmt.Sprintf("your configuration file uses a deprecated API spec: %q%s. Please use %s",
 			meta.APIVersion, kind, names.Replace(strings.TrimPrefix(migrate, "run "))))
 		return nil
-	case lastSupportingRelease[version] != "" && version < Version(r.kubeadm):
+	case lastSupportingRelease[version] != "" && version < APIVersionFor(r.kubeadmRelease):
 		return fmt.Errorf("your configuration file uses an old API spec: %q%s. Please use kubeadm %s instead and %s",
 			meta.APIVersion, kind, lastSupportingRelease[version], names.Replace(migrate))
 	}
@@ -147,13 +147,13 @@ func (f *File) readDocument(data []byte, meta Meta, r readOptions) error {
 		f.Cluster = &ClusterConfiguration{}
 		into = f.Cluster
 	case "InitConfiguration":
-		f.Init = &Init{}
+		f.Init = &InitConfiguration{}
 		into = f.Init
 	case "JoinConfiguration":
-		f.Join = &Join{}
+		f.Join = &JoinConfiguration{}
 		into = f.Join
 	case "UpgradeConfiguration":
-		f.Upgrade = &Upgrade{}
+		f.Upgrade = &UpgradeConfiguration{}
 		into = f.Upgrade
 	case "ResetConfiguration", "ClusterStatus":
 		return fmt.Errorf("ksim does not model a %s", meta.Kind)
@@ -188,16 +188,16 @@ func (f *File) readDocument(data []byte, meta Meta, r readOptions) error {
 // Fields that exist only from v1beta4 on, or only before it. Names that have another meaning elsewhere in the file are
 // omitted.
 var (
-	newFields = []string{"encryptionAlgorithm", "certificateValidityPeriod", "caCertificateValidityPeriod", "extraEnvs",
+	v1beta4OnlyFields = []string{"encryptionAlgorithm", "certificateValidityPeriod", "caCertificateValidityPeriod", "extraEnvs",
 		"timeouts", "imagePullSerial", "dryRun"}
-	oldFields = []string{"timeoutForControlPlane", "timeout"}
+	fieldsRemovedInV1beta4 = []string{"timeoutForControlPlane", "timeout"}
 )
 
 // unsupportedFields returns the fields of a document that its API version does not have.
 func unsupportedFields(version, data string) []string {
-	fields := oldFields
+	fields := fieldsRemovedInV1beta4
 	if version < "v1beta4" {
-		fields = newFields
+		fields = v1beta4OnlyFields
 	}
 	return slices.DeleteFunc(slices.Clone(fields), func(name string) bool {
 		return !strings.Contains(data, "\""+name+"\":")

@@ -52,8 +52,8 @@ func TestExtraArgsFormatFollowsAPIVersion(t *testing.T) {
 	const old = "apiVersion: kubeadm.k8s.io/v1beta3\nkind: ClusterConfiguration\nscheduler:\n  extraArgs:\n    v: \"2\"\n"
 	file, err := Read([]byte(old), api.ReleaseOf(30), true, nil)
 	require.NoError(t, err)
-	file.Cluster.Complete(api.ReleaseOf(36))
-	require.Contains(t, YAML(file.Cluster), "scheduler:\n  extraArgs:\n  - name: v\n    value: \"2\"\n")
-	file.Cluster.Complete(api.ReleaseOf(30))
-	require.Contains(t, YAML(file.Cluster), "scheduler:\n  extraArgs:\n    v: \"2\"\n")
+	file.Cluster.SetDefaults(api.ReleaseOf(36))
+	require.Contains(t, FormatYAML(file.Cluster), "scheduler:\n  extraArgs:\n  - name: v\n    value: \"2\"\n")
+	file.Cluster.SetDefaults(api.ReleaseOf(30))
+	require.Contains(t, FormatYAML(file.Cluster), "scheduler:\n  extraArgs:\n    v: \"2\"\n")
 }

@@ -25,7 +25,7 @@ type ClusterConfiguration struct {
 	APIServer            APIServer `json:"apiServer"`
 	Meta                 `json:",inline"`
 	CAValidity           metav1.Duration `json:"caCertificateValidityPeriod,omitzero"`
-	Validity             metav1.Duration `json:"certificateValidityPeriod,omitzero"`
+	CertificateValidity  metav1.Duration `json:"certificateValidityPeriod,omitzero"`
 	CertificatesDir      string          `json:"certificatesDir,omitempty"`
 	ClusterName          string          `json:"clusterName,omitempty"`
 	ControlPlaneEndpoint string          `json:"controlPlaneEndpoint,omitempty"`
@@ -96,8 +96,8 @@ type LocalEtcd struct {
 	PeerCertSANs   []string         `json:"peerCertSANs,omitempty"`
 }
 
-// Init is kubeadm's InitConfiguration.
-type Init struct {
+// InitConfiguration is kubeadm's InitConfiguration.
+type InitConfiguration struct {
 	Meta             `json:",inline"`
 	BootstrapTokens  []Token          `json:"bootstrapTokens,omitempty"`
 	CertificateKey   string           `json:"certificateKey,omitempty"`
@@ -136,8 +136,8 @@ type NodeRegistration struct {
 	Taints                []map[string]any `json:"taints"`
 }
 
-// Join is kubeadm's JoinConfiguration.
-type Join struct {
+// JoinConfiguration is kubeadm's JoinConfiguration.
+type JoinConfiguration struct {
 	Meta             `json:",inline"`
 	CACertPath       string            `json:"caCertPath,omitempty"`
 	ControlPlane     *JoinControlPlane `json:"controlPlane,omitempty"`
@@ -171,8 +171,8 @@ type BootstrapToken struct {
 	UnsafeSkipCAVerification bool     `json:"unsafeSkipCAVerification,omitempty"`
 }
 
-// Upgrade is kubeadm's UpgradeConfiguration, available since v1beta4.
-type Upgrade struct {
+// UpgradeConfiguration is kubeadm's UpgradeConfiguration, available since v1beta4.
+type UpgradeConfiguration struct {
 	Meta     `json:",inline"`
 	Apply    UpgradeStep    `json:"apply"`
 	Diff     map[string]any `json:"diff,omitempty"`

@@ -17,16 +17,16 @@ import (
 // PlaceholderToken is the dummy token shown by kubeadm config print.
 const PlaceholderToken = "abcdef.0123456789abcdef"
 
-// Default returns the default ClusterConfiguration for the given kubeadm and Kubernetes releases.
-func Default(kubeadm, kubernetes *api.Release) *ClusterConfiguration {
+// DefaultClusterConfiguration returns the default ClusterConfiguration for the given kubeadm and Kubernetes releases.
+func DefaultClusterConfiguration(kubeadm, kubernetes *api.Release) *ClusterConfiguration {
 	c := &ClusterConfiguration{KubernetesVersion: kubernetes.Version()}
-	c.Complete(kubeadm)
+	c.SetDefaults(kubeadm)
 	return c
 }
 
-// Complete fills in the defaults and sets the API version that the given kubeadm release writes.
-func (c *ClusterConfiguration) Complete(kubeadm *api.Release) {
-	version := Version(kubeadm)
+// SetDefaults fills in the defaults and sets the API version that the given kubeadm release writes.
+func (c *ClusterConfiguration) SetDefaults(kubeadm *api.Release) {
+	version := APIVersionFor(kubeadm)
 	c.APIVersion, c.Kind = apiGroupPrefix+version, "ClusterConfiguration"
 	fill := func(field *string, value string) {
 		if *field == "" {
@@ -53,7 +53,7 @@ func (c *ClusterConfiguration) Complete(kubeadm *api.Release) {
 	}
 	if version >= "v1beta4" {
 		c.CAValidity.Duration = cmp.Or(c.CAValidity.Duration, 87600*time.Hour)
-		c.Validity.Duration = cmp.Or(c.Validity.Duration, 8760*time.Hour)
+		c.CertificateValidity.Duration = cmp.Or(c.CertificateValidity.Duration, 8760*time.Hour)
 		fill(&c.EncryptionAlgorithm, "RSA-2048")
 		if c.Proxy == nil {
 			c.Proxy = &Proxy{}
@@ -70,8 +70,8 @@ func (c *ClusterConfiguration) Complete(kubeadm *api.Release) {
 	}
 }
 
-// complete fills in the node registration defaults for the given API version.
-func (n *NodeRegistration) complete(version string) {
+// setDefaults fills in the node registration defaults for the given API version.
+func (n *NodeRegistration) setDefaults(version string) {
 	if n.CRISocket == "" {
 		n.CRISocket = "unix:///var/run/containerd/containerd.sock"
 	}
@@ -94,9 +94,9 @@ func defaultTimeouts(version string) map[string]any {
 		"kubeletHealthCheck": "4m0s", "kubernetesAPICall": "1m0s", "tlsBootstrap": "5m0s", "upgradeManifests": "5m0s"}
 }
 
-// Complete fills in the defaults of an InitConfiguration.
-func (i *Init) Complete(kubeadm *api.Release) {
-	version := Version(kubeadm)
+// SetDefaults fills in the defaults of an InitConfiguration.
+func (i *InitConfiguration) SetDefaults(kubeadm *api.Release) {
+	version := APIVersionFor(kubeadm)
 	i.APIVersion, i.Kind = apiGroupPrefix+version, "InitConfiguration"
 	if len(i.BootstrapTokens) == 0 {
 		i.BootstrapTokens = []Token{{Token: PlaceholderToken}}
@@ -116,15 +116,15 @@ func (i *Init) Complete(kubeadm *api.Release) {
 	if i.LocalAPIEndpoint.BindPort == 0 {
 		i.LocalAPIEndpoint.BindPort = 6443
 	}
-	i.NodeRegistration.complete(version)
+	i.NodeRegistration.setDefaults(version)
 	if i.Timeouts == nil {
 		i.Timeouts = defaultTimeouts(version)
 	}
 }
 
-// Complete fills in the defaults of a JoinConfiguration.
-func (j *Join) Complete(kubeadm *api.Release) {
-	version := Version(kubeadm)
+// SetDefaults fills in the defaults of a JoinConfiguration.
+func (j *JoinConfiguration) SetDefaults(kubeadm *api.Release) {
+	version := APIVersionFor(kubeadm)
 	j.APIVersion, j.Kind = apiGroupPrefix+version, "JoinConfiguration"
 	if j.CACertPath == "" {
 		j.CACertPath = "/etc/kubernetes/pki/ca.crt"
@@ -135,21 +135,21 @@ func (j *Join) Complete(kubeadm *api.Release) {
 	if version < "v1beta4" && j.Discovery.Timeout == "" {
 		j.Discovery.Timeout = "5m0s"
 	}
-	j.NodeRegistration.complete(version)
+	j.NodeRegistration.setDefaults(version)
 	if j.Timeouts == nil {
 		j.Timeouts = defaultTimeouts(version)
 	}
 }
 
-// YAML formats a configuration document as kubeadm does, with its fields in alphabetical order.
-func YAML(document any) string {
+// FormatYAML formats a configuration document as kubeadm does, with its fields in alphabetical order.
+func FormatYAML(document any) string {
 	text, err := yaml.Marshal(document)
 	sim.Assert(err == nil, "a configuration has a form in YAML: %v", err)
 	return string(text)
 }
 
-// ParseStored parses the ClusterConfiguration that kubeadm stores in the cluster, in any API version.
-func ParseStored(text string) (*ClusterConfiguration, error) {
+// ParseClusterConfiguration parses the ClusterConfiguration that kubeadm stores in the cluster, in any API version.
+func ParseClusterConfiguration(text string) (*ClusterConfiguration, error) {
 	c := &ClusterConfiguration{}
 	return c, yaml.Unmarshal([]byte(text), c)
 }

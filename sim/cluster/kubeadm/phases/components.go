@@ -25,16 +25,16 @@ func PeerURL(machine string) string { return fmt.Sprintf("https://%s:%d", machin
 // ClientURL returns the client URL of the etcd member on a machine.
 func ClientURL(machine string) string { return fmt.Sprintf("https://%s:%d", machine, etcdPort) }
 
-// Pods returns the static pods that kubeadm init and upgrade write, starting with etcd unless it is external.
-func (n *Node) Pods() []*StaticPod {
+// StaticPods returns the static pods that kubeadm init and upgrade write, starting with etcd unless it is external.
+func (n *Node) StaticPods() []*StaticPod {
 	if n.Cluster.Etcd.External != nil {
-		return n.ControlPlane()
+		return n.ControlPlanePods()
 	}
-	return append([]*StaticPod{n.Etcd(nil, "")}, n.ControlPlane()...)
+	return append([]*StaticPod{n.EtcdPod(nil, "")}, n.ControlPlanePods()...)
 }
 
-// ControlPlane returns the static pods of the API server, the controller manager and the scheduler.
-func (n *Node) ControlPlane() []*StaticPod {
+// ControlPlanePods returns the static pods of the API server, the controller manager and the scheduler.
+func (n *Node) ControlPlanePods() []*StaticPod {
 	return []*StaticPod{n.apiServerPod(), n.controllerManagerPod(), n.schedulerPod()}
 }
 
@@ -42,14 +42,14 @@ func (n *Node) image(name, tag string) string {
 	return cmp.Or(n.Cluster.ImageRepository, "registry.k8s.io") + "/" + name + ":" + tag
 }
 
-// JoinedEtcd returns the static pod of an etcd member that joins an existing cluster. members holds NAME=URL entries,
+// JoiningEtcdPod returns the static pod of an etcd member that joins an existing cluster. members holds NAME=URL entries,
 // including the new member's.
-func (n *Node) JoinedEtcd(members []string) *StaticPod { return n.Etcd(members, "existing") }
+func (n *Node) JoiningEtcdPod(members []string) *StaticPod { return n.EtcdPod(members, "existing") }
 
-// Etcd returns the static pod of an etcd member (cmd/kubeadm/app/phases/etcd/local.go getEtcdCommand, v1.36). With no
+// EtcdPod returns the static pod of an etcd member (cmd/kubeadm/app/phases/etcd/local.go getEtcdCommand, v1.36). With no
 // members and no state, it is configured as a single-member cluster. kubeadm init writes that form, and so does upgrade
 // on every node, which is safe because etcd reads these flags only when it has no data.
-func (n *Node) Etcd(members []string, state string) *StaticPod {
+func (n *Node) EtcdPod(members []string, state string) *StaticPod {
 	name := n.Machine.Name
 	client, peer := ClientURL(name), PeerURL(name)
 	if len(members) == 0 {
@@ -127,7 +127,7 @@ func (n *Node) apiServerPod() *StaticPod {
 }
 
 func (n *Node) controllerManagerPod() *StaticPod {
-	const name, kubeconfig = "kube-controller-manager", Dir + "controller-manager.conf"
+	const name, kubeconfig = "kube-controller-manager", KubernetesDir + "controller-manager.conf"
 	c, allocates := n.Cluster, ""
 	if c.Networking.PodSubnet != "" {
 		allocates = "true"
@@ -157,7 +157,7 @@ func (n *Node) controllerManagerPod() *StaticPod {
 }
 
 func (n *Node) schedulerPod() *StaticPod {
-	const name, kubeconfig = "kube-scheduler", Dir + "scheduler.conf"
+	const name, kubeconfig = "kube-scheduler", KubernetesDir + "scheduler.conf"
 	command := CommandLine(name, n.Cluster.Scheduler.ExtraArgs.Flags,
 		"authentication-kubeconfig="+kubeconfig,
 		"authorization-kubeconfig="+kubeconfig,

@@ -42,7 +42,7 @@ func (s *StaticPod) Path() string { return ManifestDir + "/" + s.Component + ".y
 
 // Manifest returns the static pod's manifest file. The YAML is rendered lazily, because usually only the kubelet reads
 // the file, and it uses the Pod object directly.
-func (s *StaticPod) Manifest() *hardware.LazyText {
+func (s *StaticPod) Manifest() *hardware.LazyFileText {
 	pod := &corev1.Pod{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{Name: s.Component, Namespace: metav1.NamespaceSystem,
@@ -77,7 +77,7 @@ func (s *StaticPod) Manifest() *hardware.LazyText {
 		requests[corev1.ResourceMemory] = resource.MustParse(s.memory)
 	}
 	pod.Spec.Containers[0].Resources.Requests = requests
-	return &hardware.LazyText{Value: pod, Text: func() []byte {
+	return &hardware.LazyFileText{SourceValue: pod, Generate: func() []byte {
 		text, err := yaml.Marshal(pod)
 		sim.Assert(err == nil, "a Pod has a form in YAML: %v", err)
 		return text
@@ -92,7 +92,7 @@ func (s *StaticPod) probe(path string, period, failures, delay int32) *corev1.Pr
 	}
 	probe := &corev1.Probe{PeriodSeconds: period, TimeoutSeconds: 15, FailureThreshold: failures,
 		InitialDelaySeconds: delay}
-	if path == api.EtcdctlGet {
+	if path == api.EtcdctlGetProbeCommand {
 		probe.Exec = &corev1.ExecAction{Command: []string{"/bin/sh", "-ec", "ETCDCTL_API=3 etcdctl " +
 			"--endpoints=https://[127.0.0.1]:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt " +
 			"--cert=/etc/kubernetes/pki/etcd/healthcheck-client.crt --key=/etc/kubernetes/pki/etcd/healthcheck-client.key " +

@@ -23,10 +23,10 @@ import (
 
 // Paths of the files that kubeadm manages.
 const (
-	Dir           = "/etc/kubernetes/"
-	ManifestDir   = Dir + "manifests"
-	AdminConf     = Dir + "admin.conf"
-	KubeletConf   = Dir + "kubelet.conf"
+	KubernetesDir = "/etc/kubernetes/"
+	ManifestDir   = KubernetesDir + "manifests"
+	AdminConf     = KubernetesDir + "admin.conf"
+	KubeletConf   = KubernetesDir + "kubelet.conf"
 	KubeletConfig = "/var/lib/kubelet/config.yaml"
 	KubeletFlags  = "/var/lib/kubelet/kubeadm-flags.env"
 	ProxyConf     = "/var/lib/kube-proxy/kubeconfig.conf"
@@ -35,23 +35,23 @@ const (
 
 // Node is a machine on which kubeadm runs, together with the inputs of its phases.
 type Node struct {
-	Machine *hardware.Machine
-	Kubeadm *api.Release                 // the release of kubeadm itself
-	Release *api.Release                 // the release of the control plane
-	Cluster *config.ClusterConfiguration // nil on a worker node
-	Server  string                       // the API server URL shared by all nodes
-	Address string                       // the local API server's advertise address; "" means the machine's IP
-	IsInit  bool                         // true for kubeadm init, false for kubeadm join
-	DryRun  bool                         // if set, no files are written
-	Out     io.Writer                    // receives kubeadm's messages; nil discards them
+	Machine        *hardware.Machine
+	KubeadmRelease *api.Release                 // the release of kubeadm itself
+	Release        *api.Release                 // the release of the control plane
+	Cluster        *config.ClusterConfiguration // nil on a worker node
+	APIServerURL   string                       // the API server URL shared by all nodes
+	Address        string                       // the local API server's advertise address; "" means the machine's IP
+	IsInit         bool                         // true for kubeadm init, false for kubeadm join
+	DryRun         bool                         // if set, no files are written
+	Out            io.Writer                    // receives kubeadm's messages; nil discards them
 }
 
-// PhasedInitMinor is the first minor release whose kubeadm init is organized in phases and names them in its output.
-const PhasedInitMinor = 13
+// InitPhasesFirstMinor is the first minor release whose kubeadm init is organized in phases and names them in its output.
+const InitPhasesFirstMinor = 13
 
-// Print prints a kubeadm message, using oldFormat for releases before PhasedInitMinor and format otherwise.
+// Print prints a kubeadm message, using oldFormat for releases before InitPhasesFirstMinor and format otherwise.
 func (n *Node) Print(oldFormat, format string, args ...any) {
-	if n.Kubeadm.Minor < PhasedInitMinor {
+	if n.KubeadmRelease.Minor < InitPhasesFirstMinor {
 		format = oldFormat
 	}
 	if n.Out != nil {
@@ -60,32 +60,34 @@ func (n *Node) Print(oldFormat, format string, args ...any) {
 }
 
 // CertValidity returns the certificate validity periods set in a configuration.
-func CertValidity(c *config.ClusterConfiguration) pki.Validity {
-	return pki.Validity{Certificate: c.Validity.Duration, CA: c.CAValidity.Duration}
+func CertValidity(c *config.ClusterConfiguration) pki.ValidityPeriods {
+	return pki.ValidityPeriods{Certificate: c.CertificateValidity.Duration, CA: c.CAValidity.Duration}
 }
 
 func (n *Node) address() string { return cmp.Or(n.Address, n.Machine.IP()) }
 
-// LocalServer returns the URL of this machine's API server.
-func (n *Node) LocalServer() string { return fmt.Sprintf("https://%s:%d", n.address(), APIServerPort) }
-
-// ManagersServer returns the API server URL used by this machine's controller manager and scheduler.
-func (n *Node) ManagersServer() string {
-	if n.Kubeadm.LocalAPIServer {
-		return n.LocalServer()
-	}
-	return n.Server
+// LocalAPIServerURL returns the URL of this machine's API server.
+func (n *Node) LocalAPIServerURL() string {
+	return fmt.Sprintf("https://%s:%d", n.address(), APIServerPort)
 }
 
-// kubeletServer returns the API server URL used by this machine's kubelet.
-func (n *Node) kubeletServer() string {
-	if n.Cluster != nil && n.Kubeadm.KubeletLocalAPIServer && !n.Machine.Datacenter().Kernel().Broken("local API server") {
-		return n.LocalServer()
+// ControllerManagerServerURL returns the API server URL used by this machine's controller manager and scheduler.
+func (n *Node) ControllerManagerServerURL() string {
+	if n.KubeadmRelease.LocalAPIServer {
+		return n.LocalAPIServerURL()
 	}
-	return n.Server
+	return n.APIServerURL
 }
 
-func (n *Node) write(path string, content hardware.Content) error {
+// kubeletAPIServerURL returns the API server URL used by this machine's kubelet.
+func (n *Node) kubeletAPIServerURL() string {
+	if n.Cluster != nil && n.KubeadmRelease.KubeletLocalAPIServer && !n.Machine.Datacenter().Kernel().Broken("local API server") {
+		return n.LocalAPIServerURL()
+	}
+	return n.APIServerURL
+}
+
+func (n *Node) writeFile(path string, content hardware.FileContent) error {
 	if n.DryRun {
 		return nil
 	}
@@ -95,22 +97,22 @@ func (n *Node) write(path string, content hardware.Content) error {
 	return nil
 }
 
-// SharedFile is a file that all control plane nodes share, with its key in the kubeadm-certs Secret.
-type SharedFile struct{ Name, Path string }
+// SharedCertFile is a file that all control plane nodes share, with its key in the kubeadm-certs Secret.
+type SharedCertFile struct{ Name, Path string }
 
-// SharedFiles lists the files that a control plane node must copy from an existing one before it joins
+// SharedCertFiles lists the files that a control plane node must copy from an existing one before it joins
 // (phases/copycerts).
-func SharedFiles(c *config.ClusterConfiguration) []SharedFile {
+func SharedCertFiles(c *config.ClusterConfiguration) []SharedCertFile {
 	files := []string{"ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key"}
-	var list []SharedFile
+	var list []SharedCertFile
 	if c.Etcd.External == nil {
 		files = append(files, "etcd/ca.crt", "etcd/ca.key")
 	} else {
-		list = []SharedFile{{"external-etcd-ca.crt", externalEtcdFile(c, "caFile")}, {"external-etcd.crt", externalEtcdFile(c, "certFile")},
+		list = []SharedCertFile{{"external-etcd-ca.crt", externalEtcdFile(c, "caFile")}, {"external-etcd.crt", externalEtcdFile(c, "certFile")},
 			{"external-etcd.key", externalEtcdFile(c, "keyFile")}}
 	}
 	for _, file := range files {
-		list = append(list, SharedFile{strings.ReplaceAll(file, "/", "-"), pki.Dir + file})
+		list = append(list, SharedCertFile{strings.ReplaceAll(file, "/", "-"), pki.Dir + file})
 	}
 	return list
 }
@@ -186,15 +188,15 @@ func (n *Node) printSANs(c *pki.Certificate) {
 // WriteKubeconfigs runs the kubeconfig phase. It writes all kubeconfig files of a control plane node, or just the one
 // named by only, such as "admin".
 func (n *Node) WriteKubeconfigs(only string) error {
-	files := [][3]string{{"admin", n.Server, "kubernetes-admin"}}
-	if n.IsInit && n.Kubeadm.Minor >= 29 {
-		files = append(files, [3]string{"super-admin", n.Server, "kubernetes-super-admin"})
+	files := [][3]string{{"admin", n.APIServerURL, "kubernetes-admin"}}
+	if n.IsInit && n.KubeadmRelease.Minor >= 29 {
+		files = append(files, [3]string{"super-admin", n.APIServerURL, "kubernetes-super-admin"})
 	}
 	if n.IsInit { // kubelets on joining nodes use TLS bootstrapping instead
-		files = append(files, [3]string{"kubelet", n.kubeletServer(), nodeUserPrefix + n.Machine.Name})
+		files = append(files, [3]string{"kubelet", n.kubeletAPIServerURL(), nodeUserPrefix + n.Machine.Name})
 	}
-	files = append(files, [3]string{"controller-manager", n.ManagersServer(), "system:kube-controller-manager"},
-		[3]string{"scheduler", n.ManagersServer(), "system:kube-scheduler"})
+	files = append(files, [3]string{"controller-manager", n.ControllerManagerServerURL(), "system:kube-controller-manager"},
+		[3]string{"scheduler", n.ControllerManagerServerURL(), "system:kube-scheduler"})
 	for _, f := range files {
 		if only != "" && f[0] != only {
 			continue
@@ -206,7 +208,7 @@ func (n *Node) WriteKubeconfigs(only string) error {
 		}
 		id, err := pki.ClientIdentity(n.Machine, f[2], CertValidity(n.Cluster))
 		if err == nil {
-			err = n.write(Dir+f[0]+".conf", controlplane.KubeconfigWith(f[1], f[2], id))
+			err = n.writeFile(KubernetesDir+f[0]+".conf", controlplane.KubeconfigWithCertificates(f[1], f[2], id))
 		}
 		if err != nil {
 			return err
@@ -221,8 +223,8 @@ const nodeUserPrefix = "system:node:"
 // WriteKubeletFiles writes the files that the kubelet's unit refers to. This is the first half of the kubelet-start
 // phase.
 func (n *Node) WriteKubeletFiles() error {
-	return cmp.Or(n.write(KubeletFlags, hardware.Bytes("KUBELET_KUBEADM_ARGS=\"\"\n")),
-		n.write(KubeletConfig, hardware.Bytes(packages.KubeletConfig)))
+	return cmp.Or(n.writeFile(KubeletFlags, hardware.FileBytes("KUBELET_KUBEADM_ARGS=\"\"\n")),
+		n.writeFile(KubeletConfig, hardware.FileBytes(packages.KubeletConfig)))
 }
 
 // WriteKubeletCredentials writes the files that a kubelet has after TLS bootstrapping: the cluster's CA certificate,
@@ -231,24 +233,24 @@ func (n *Node) WriteKubeletFiles() error {
 func (n *Node) WriteKubeletCredentials(authority hardware.Certificate) error {
 	const dir = "/var/lib/kubelet/pki/"
 	name, now := n.Machine.Name, n.Machine.Clock().Now().UTC()
-	own := hardware.Certificate{Subject: nodeUserPrefix + name, Issuer: authority.Subject, NotBefore: now.Add(-pki.Backdate),
+	own := hardware.Certificate{Subject: nodeUserPrefix + name, Issuer: authority.Subject, NotBefore: now.Add(-pki.CABackdateDuration),
 		NotAfter: now.Add(pki.DefaultValidity)}
-	pem := hardware.Bytes(slices.Concat(own.PEM(), hardware.PrivateKey(own.Subject)))
+	pem := hardware.FileBytes(slices.Concat(own.PEM(), hardware.PrivateKeyPEM(own.Subject)))
 	var trusted error
 	if !n.Machine.Disk().Exists(pki.Dir + "ca.crt") {
-		trusted = n.write(pki.Dir+"ca.crt", hardware.Bytes(authority.PEM()))
+		trusted = n.writeFile(pki.Dir+"ca.crt", hardware.FileBytes(authority.PEM()))
 	}
-	return errors.Join(trusted, n.write(dir+"kubelet-client-current.pem", pem),
-		n.write(dir+"kubelet-client-"+now.Format("2006-01-02-15-04-05")+".pem", pem),
-		pki.Issue(n.Machine, dir+"kubelet", name, name+"-ca"),
-		n.write(KubeletConf, controlplane.KubeconfigWith(n.kubeletServer(), own.Subject,
-			controlplane.Identity{Authority: authority.Subject, Certificate: own})))
+	return errors.Join(trusted, n.writeFile(dir+"kubelet-client-current.pem", pem),
+		n.writeFile(dir+"kubelet-client-"+now.Format("2006-01-02-15-04-05")+".pem", pem),
+		pki.IssueCertificate(n.Machine, dir+"kubelet", name, name+"-ca"),
+		n.writeFile(KubeletConf, controlplane.KubeconfigWithCertificates(n.kubeletAPIServerURL(), own.Subject,
+			controlplane.KubeconfigCredentials{Authority: authority.Subject, Certificate: own})))
 }
 
 // WriteProxyKubeconfig writes the kubeconfig of a kube-proxy that runs as a systemd service. Its certificate stands in
 // for the add-on's token and therefore never expires.
 func (n *Node) WriteProxyKubeconfig(authority string) error {
 	const user = "system:kube-proxy"
-	return n.write(ProxyConf, controlplane.KubeconfigWith(n.Server, user,
-		controlplane.Identity{Authority: authority, Certificate: hardware.Certificate{Subject: user, Issuer: authority}}))
+	return n.writeFile(ProxyConf, controlplane.KubeconfigWithCertificates(n.APIServerURL, user,
+		controlplane.KubeconfigCredentials{Authority: authority, Certificate: hardware.Certificate{Subject: user, Issuer: authority}}))
 }

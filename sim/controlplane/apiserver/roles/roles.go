@@ -21,44 +21,45 @@ import (
 
 var (
 	//go:embed default.txt
-	defaultTable string
+	defaultRolesTable string
 	//go:embed kubeadm.txt
-	kubeadmTable string
+	kubeadmRolesTable string
 )
 
-// Set holds roles and bindings, grouped by resource.
-type Set map[*api.Resource][]api.Object
+// ObjectsByResource holds roles and bindings, grouped by resource.
+type ObjectsByResource map[*api.Resource][]api.Object
 
-// Kinds lists the resources of a Set in creation order.
-var Kinds = [...]*api.Resource{api.ClusterRoles, api.ClusterRoleBindings, api.Roles, api.RoleBindings}
+// RBACResources lists the resources of a Set in creation order.
+var RBACResources = [...]*api.Resource{api.ClusterRoles, api.ClusterRoleBindings, api.Roles, api.RoleBindings}
 
 // Default returns the roles and bindings that kube-apiserver creates in the given minor release. Aggregated roles
 // already include their rules.
-func Default(minor int) Set {
-	r := tableParser{minor: minor, set: Set{}, aggregated: map[string][]*rbacv1.ClusterRole{}, bootstrap: true}
-	r.parse(defaultTable)
+func Default(minor int) ObjectsByResource {
+	r := tableParser{minorRelease: minor, parsedObjects: ObjectsByResource{}, aggregationSources: map[string][]*rbacv1.ClusterRole{}, addsBootstrapMetadata: true}
+	r.parse(defaultRolesTable)
 	// order matters: each of these roles aggregates the previous one
 	for _, sum := range [...]string{"view", "edit", "admin"} {
-		r.aggregate(sum)
+		r.fillAggregatedRole(sum)
 	}
-	return r.set
+	return r.parsedObjects
 }
 
 // Kubeadm returns the roles and bindings that kubeadm init adds in the given minor release. kubelets is the name of the
 // kubelet configuration's ConfigMap.
-func Kubeadm(minor int, kubelets string) Set {
-	r := tableParser{minor: minor, set: Set{}}
-	r.parse(strings.ReplaceAll(kubeadmTable, "kubelet-config", kubelets))
-	return r.set
+func Kubeadm(minor int, kubelets string) ObjectsByResource {
+	r := tableParser{minorRelease: minor, parsedObjects: ObjectsByResource{}}
+	r.parse(strings.ReplaceAll(kubeadmRolesTable, "kubelet-config", kubelets))
+	return r.parsedObjects
 }
 
 // tableParser parses a table of roles. The format is described in default.txt.
 type tableParser struct {
-	minor      int
-	set        Set
-	rules      *[]rbacv1.PolicyRule             // rules of the role being parsed; nil if this release lacks that role
-	aggregated map[string][]*rbacv1.ClusterRole // the roles that contribute to each aggregated role
-	bootstrap  bool                             // the objects get kube-apiserver's bootstrap label and annotation
+	minorRelease  int
+	parsedObjects ObjectsByResource
+	// rules of the role being parsed; nil if this release lacks that role
+	rules                 *[]rbacv1.PolicyRule
+	aggregationSources    map[string][]*rbacv1.ClusterRole // the roles that contribute to each aggregated role
+	addsBootstrapMetadata bool                             // the objects get kube-apiserver's bootstrap label and annotation
 }
 
 func (r *tableParser) parse(table string) {
@@ -85,7 +86,7 @@ func (r *tableParser) parse(table string) {
 func (r *tableParser) stripReleaseRange(words []string) ([]string, bool) {
 	last := words[len(words)-1]
 	if from, err := strconv.Atoi(strings.TrimSuffix(last, "+")); err == nil {
-		return words[:len(words)-1], r.minor >= from && (from > 0 || r.minor <= -from)
+		return words[:len(words)-1], r.minorRelease >= from && (from > 0 || r.minorRelease <= -from)
 	}
 	return words, true
 }
@@ -101,7 +102,7 @@ func (r *tableParser) addRole(name string, options []string) {
 		short = "system:controller:" + controller
 		subjects = append(subjects, parseSubject("account/"+controller))
 	}
-	role := &rbacv1.ClusterRole{ObjectMeta: r.meta(namespace, short)}
+	role := &rbacv1.ClusterRole{ObjectMeta: r.newObjectMeta(namespace, short)}
 	binding, of := "", short
 	for _, option := range options {
 		key, value, _ := strings.Cut(option, "=")
@@ -111,7 +112,7 @@ func (r *tableParser) addRole(name string, options []string) {
 				{MatchLabels: map[string]string{aggregateLabelPrefix + short: "true"}}}}
 		case "aggregate":
 			role.Labels[aggregateLabelPrefix+value] = "true"
-			r.aggregated[value] = append(r.aggregated[value], role)
+			r.aggregationSources[value] = append(r.aggregationSources[value], role)
 		case "binding":
 			binding = value
 		case "of":
@@ -129,7 +130,7 @@ func (r *tableParser) addRole(name string, options []string) {
 		own := &rbacv1.Role{ObjectMeta: role.ObjectMeta}
 		r.rules = &own.Rules
 		r.add(api.Roles, own)
-		r.add(api.RoleBindings, &rbacv1.RoleBinding{ObjectMeta: r.meta(namespace, binding), Subjects: subjects, RoleRef: ref})
+		r.add(api.RoleBindings, &rbacv1.RoleBinding{ObjectMeta: r.newObjectMeta(namespace, binding), Subjects: subjects, RoleRef: ref})
 		return
 	}
 	if of == short {
@@ -137,31 +138,33 @@ func (r *tableParser) addRole(name string, options []string) {
 		r.add(api.ClusterRoles, role)
 	}
 	if binding != "" {
-		r.add(api.ClusterRoleBindings, &rbacv1.ClusterRoleBinding{ObjectMeta: r.meta("", binding), Subjects: subjects,
+		r.add(api.ClusterRoleBindings, &rbacv1.ClusterRoleBinding{ObjectMeta: r.newObjectMeta("", binding), Subjects: subjects,
 			RoleRef: ref})
 	}
 }
 
-func (r *tableParser) add(to *api.Resource, o api.Object) { r.set[to] = append(r.set[to], o) }
+func (r *tableParser) add(to *api.Resource, o api.Object) {
+	r.parsedObjects[to] = append(r.parsedObjects[to], o)
+}
 
 // aggregateLabelPrefix is the prefix of the label that adds a role's rules to an aggregated role.
 const aggregateLabelPrefix = "rbac.authorization.k8s.io/aggregate-to-"
 
-func (r *tableParser) meta(namespace, name string) metav1.ObjectMeta {
+func (r *tableParser) newObjectMeta(namespace, name string) metav1.ObjectMeta {
 	m := metav1.ObjectMeta{Namespace: namespace, Name: name}
-	if r.bootstrap {
+	if r.addsBootstrapMetadata {
 		m.Labels = map[string]string{"kubernetes.io/bootstrapping": "rbac-defaults"}
 		m.Annotations = map[string]string{rbacv1.AutoUpdateAnnotationKey: "true"}
 	}
 	return m
 }
 
-// aggregate fills in the rules of an aggregated role, as the controller manager does
+// fillAggregatedRole fills in the rules of an aggregated role, as the controller manager does
 // (pkg/controller/clusterroleaggregation/clusterroleaggregation_controller.go, v1.36).
-func (r *tableParser) aggregate(name string) {
-	parts := r.aggregated[name]
+func (r *tableParser) fillAggregatedRole(name string) {
+	parts := r.aggregationSources[name]
 	slices.SortFunc(parts, func(a, b *rbacv1.ClusterRole) int { return strings.Compare(a.Name, b.Name) })
-	for _, o := range r.set[api.ClusterRoles] {
+	for _, o := range r.parsedObjects[api.ClusterRoles] {
 		if sum := o.(*rbacv1.ClusterRole); sum.Name == name {
 			for _, part := range parts {
 				sum.Rules = append(sum.Rules, part.Rules...)

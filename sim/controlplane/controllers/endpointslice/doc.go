@@ -8,5 +8,5 @@
 //
 // It is used by the controllers that write Endpoints and EndpointSlices.
 //
-// Start reading at Reconciler.Reconcile, then Reconciler.distribute.
+// Start reading at Reconciler.Reconcile, then Reconciler.assignEndpointsToSlices.
 package endpointslice

@@ -14,12 +14,12 @@ import (
 // pkg/api/v1/endpoints/util.go, v1.36, v1.20): subsets of addresses with the same ports, limited to 1000 addresses
 // since v1.22. Leaves out: the annotation with which v1.21 warns about too many addresses.
 
-// maxCapacity is the maximum number of addresses in an Endpoints object (endpoints_controller.go maxCapacity).
-const maxCapacity = 1000
+// maxEndpointsAddresses is the maximum number of addresses in an Endpoints object (endpoints_controller.go maxEndpointsAddresses).
+const maxEndpointsAddresses = 1000
 
-// Amend incrementally updates the subsets of a Service's Endpoints for the pods that have changed since current was
+// UpdateSubsetsIncrementally incrementally updates the subsets of a Service's Endpoints for the pods that have changed since current was
 // correct. It returns false if the subsets must be recomputed from all pods.
-func Amend(release *api.Release, service *corev1.Service, pods Pods,
+func UpdateSubsetsIncrementally(release *api.Release, service *corev1.Service, pods SelectedPods,
 	current []corev1.EndpointSubset) ([]corev1.EndpointSubset, bool) {
 	if len(current) != 1 {
 		return nil, false
@@ -37,8 +37,8 @@ func samePort(a, b corev1.EndpointPort) bool {
 	return a.Name == b.Name && a.Port == b.Port && a.Protocol == b.Protocol && ptr.Equal(a.AppProtocol, b.AppProtocol)
 }
 
-// Subsets computes the subsets of a Service's Endpoints from all the pods that it selects.
-func Subsets(release *api.Release, service *corev1.Service, pods []*corev1.Pod) []corev1.EndpointSubset {
+// ComputeSubsets computes the subsets of a Service's Endpoints from all the pods that it selects.
+func ComputeSubsets(release *api.Release, service *corev1.Service, pods []*corev1.Pod) []corev1.EndpointSubset {
 	offers := map[corev1.EndpointPort][]int{} // for each port, the indexes in all of the addresses that serve it
 	var ports []corev1.EndpointPort           // the keys of offers, in insertion order
 	all := addressesOf(release, service, pods)
@@ -79,7 +79,7 @@ func Subsets(release *api.Release, service *corev1.Service, pods []*corev1.Pod) 
 
 // replaceAddresses returns subset with the addresses of the changed pods replaced. All addresses must have the same
 // ports.
-func replaceAddresses(subset corev1.EndpointSubset, pods *Pods, replacing []podAddress) []corev1.EndpointSubset {
+func replaceAddresses(subset corev1.EndpointSubset, pods *SelectedPods, replacing []podAddress) []corev1.EndpointSubset {
 	changed := func(a corev1.EndpointAddress) bool {
 		_, is := pods.Changed[a.TargetRef.Name]
 		return is
@@ -120,7 +120,7 @@ func addressesOf(release *api.Release, service *corev1.Service, pods []*corev1.P
 	anyState := service.Spec.PublishNotReadyAddresses
 	for _, pod := range pods {
 		ready := anyState || isReady(pod)
-		if !IsEndpoint(release, pod, anyState) {
+		if !ShouldIncludePod(release, pod, anyState) {
 			continue
 		}
 		address := corev1.EndpointAddress{IP: pod.Status.PodIP, NodeName: &pod.Spec.NodeName,
@@ -161,20 +161,20 @@ func countAddresses(subsets []corev1.EndpointSubset) (ready, notReady int) {
 	return ready, notReady
 }
 
-// Truncate shrinks subsets proportionally to a total of 1000 addresses, dropping not ready addresses first. It modifies
+// TruncateSubsets shrinks subsets proportionally to a total of 1000 addresses, dropping not ready addresses first. It modifies
 // subsets in place and reports whether it dropped any.
-func Truncate(subsets []corev1.EndpointSubset) bool {
+func TruncateSubsets(subsets []corev1.EndpointSubset) bool {
 	ready, notReady := countAddresses(subsets)
-	if ready+notReady <= maxCapacity {
+	if ready+notReady <= maxEndpointsAddresses {
 		return false
 	}
-	room := maxCapacity - ready
+	room := maxEndpointsAddresses - ready
 	total := notReady
 	of := func(s *corev1.EndpointSubset) *[]corev1.EndpointAddress {
 		return &s.NotReadyAddresses
 	}
-	if ready > maxCapacity {
-		room = maxCapacity
+	if ready > maxEndpointsAddresses {
+		room = maxEndpointsAddresses
 		total = ready
 		of = func(s *corev1.EndpointSubset) *[]corev1.EndpointAddress {
 			s.NotReadyAddresses = nil

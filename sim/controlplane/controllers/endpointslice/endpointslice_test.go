@@ -26,7 +26,7 @@ func newTestReconciler(minor, limit int) *Reconciler {
 		}
 		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	}
-	return &Reconciler{Release: api.ReleaseOf(minor), Controller: "test", MaxPerSlice: limit, Node: node}
+	return &Reconciler{Release: api.ReleaseOf(minor), ControllerName: "test", MaxPerSlice: limit, GetNode: node}
 }
 
 func testService(target intstr.IntOrString) *corev1.Service {
@@ -56,7 +56,7 @@ func testPods(from, to int) (list []*corev1.Pod) {
 }
 
 // applyChange returns the slices that result from applying c, as an API server would.
-func applyChange(existing []*discoveryv1.EndpointSlice, c Change, next *int) []*discoveryv1.EndpointSlice {
+func applyChange(existing []*discoveryv1.EndpointSlice, c SliceChanges, next *int) []*discoveryv1.EndpointSlice {
 	named := func(s *discoveryv1.EndpointSlice) func(*discoveryv1.EndpointSlice) bool {
 		return func(other *discoveryv1.EndpointSlice) bool { return other.Name == s.Name }
 	}
@@ -88,8 +88,8 @@ func TestAsFewSlicesAsPossibleChange(t *testing.T) {
 	r := newTestReconciler(36, 100)
 	service := testService(intstr.FromInt32(80))
 	next := 0
-	step := func(existing []*discoveryv1.EndpointSlice, list []*corev1.Pod) ([]*discoveryv1.EndpointSlice, Change) {
-		c, err := r.Reconcile(service, Pods{List: list}, existing)
+	step := func(existing []*discoveryv1.EndpointSlice, list []*corev1.Pod) ([]*discoveryv1.EndpointSlice, SliceChanges) {
+		c, err := r.Reconcile(service, SelectedPods{List: list}, existing)
 		require.NoError(t, err)
 		return applyChange(existing, c, &next), c
 	}
@@ -112,11 +112,11 @@ func TestAsFewSlicesAsPossibleChange(t *testing.T) {
 func TestNamedPortsSplitSlices(t *testing.T) {
 	r, service := newTestReconciler(36, 100), testService(intstr.FromString("http"))
 	list := []*corev1.Pod{testPod(1, 8080, true), testPod(2, 9090, true), testPod(3, 8080, true)}
-	c, err := r.Reconcile(service, Pods{List: list}, nil)
+	c, err := r.Reconcile(service, SelectedPods{List: list}, nil)
 	require.NoError(t, err)
 	require.Equal(t, []int{2, 1}, sliceSizes(c.Create))
 	assert.EqualValues(t, 9090, *c.Create[1].Ports[0].Port)
-	subsets := Subsets(r.Release, service, list)
+	subsets := ComputeSubsets(r.Release, service, list)
 	require.Len(t, subsets, 2)
 }
 
@@ -125,10 +125,10 @@ func TestPodOnMissingNodeIsSkippedSinceV125(t *testing.T) {
 	lost := testPod(2, 80, true)
 	lost.Spec.NodeName = "gone"
 	list, service := []*corev1.Pod{testPod(1, 80, true), lost}, testService(intstr.FromInt32(80))
-	c, err := newTestReconciler(25, 100).Reconcile(service, Pods{List: list}, nil)
+	c, err := newTestReconciler(25, 100).Reconcile(service, SelectedPods{List: list}, nil)
 	require.ErrorContains(t, err, "skipping Pod web-002 for Service default/web: Node gone Not Found")
 	require.Equal(t, []int{1}, sliceSizes(c.Create))
-	c, err = newTestReconciler(24, 100).Reconcile(service, Pods{List: list}, nil)
+	c, err = newTestReconciler(24, 100).Reconcile(service, SelectedPods{List: list}, nil)
 	require.Error(t, err)
 	require.Empty(t, c.Create)
 }
@@ -137,10 +137,10 @@ func TestPodOnMissingNodeIsSkippedSinceV125(t *testing.T) {
 func TestTerminatingPods(t *testing.T) {
 	pod, service := testPod(1, 80, true), testService(intstr.FromInt32(80))
 	pod.DeletionTimestamp = &metav1.Time{}
-	c, _ := newTestReconciler(22, 100).Reconcile(service, Pods{List: []*corev1.Pod{pod}}, nil)
+	c, _ := newTestReconciler(22, 100).Reconcile(service, SelectedPods{List: []*corev1.Pod{pod}}, nil)
 	conditions := c.Create[0].Endpoints[0].Conditions
 	assert.Equal(t, []bool{false, true, true}, []bool{*conditions.Ready, *conditions.Serving, *conditions.Terminating})
-	c, _ = newTestReconciler(21, 100).Reconcile(service, Pods{List: []*corev1.Pod{pod}}, nil)
+	c, _ = newTestReconciler(21, 100).Reconcile(service, SelectedPods{List: []*corev1.Pod{pod}}, nil)
 	assert.Empty(t, c.Create[0].Endpoints)
 }
 
@@ -150,11 +150,11 @@ func TestEndpointsAreTruncated(t *testing.T) {
 	for i := 990; i < 1040; i++ {
 		list = append(list, testPod(i, 80, false))
 	}
-	subsets := Subsets(api.ReleaseOf(36), service, list)
-	require.True(t, Truncate(subsets))
+	subsets := ComputeSubsets(api.ReleaseOf(36), service, list)
+	require.True(t, TruncateSubsets(subsets))
 	ready, notReady := countAddresses(subsets)
 	assert.Equal(t, []int{990, 10}, []int{ready, notReady})
-	assert.False(t, Truncate(subsets))
+	assert.False(t, TruncateSubsets(subsets))
 }
 
 // Reconciling only the changed pods gives the same result as reconciling all pods.
@@ -177,17 +177,17 @@ func TestIncrementalReconcileMatchesFullReconcile(t *testing.T) {
 					list = append(list, pod)
 				}
 			}
-			c, err := r.Reconcile(service, Pods{List: list, Changed: changed}, slicesNow)
+			c, err := r.Reconcile(service, SelectedPods{List: list, Changed: changed}, slicesNow)
 			require.NoError(t, err)
 			slicesNow = applyChange(slicesNow, c, &next)
 			whole := []*corev1.Pod{}
 			for _, pod := range all { // any order: results are sorted before they are compared
 				whole = append(whole, pod)
 			}
-			if amended, ok := Amend(r.Release, service, Pods{List: list, Changed: changed}, subsets); ok {
-				require.Equal(t, fmt.Sprint(formatSubsets(Subsets(r.Release, service, whole))), fmt.Sprint(formatSubsets(amended)))
+			if amended, ok := UpdateSubsetsIncrementally(r.Release, service, SelectedPods{List: list, Changed: changed}, subsets); ok {
+				require.Equal(t, fmt.Sprint(formatSubsets(ComputeSubsets(r.Release, service, whole))), fmt.Sprint(formatSubsets(amended)))
 			}
-			subsets = Subsets(r.Release, service, whole)
+			subsets = ComputeSubsets(r.Release, service, whole)
 			require.Equal(t, formatPods(whole), formatSlices(t, slicesNow))
 		}
 	})

@@ -15,21 +15,21 @@ import (
 // Models the reconciler of mirrored Endpoints (pkg/controller/endpointslicemirroring/reconciler.go and utils.go,
 // v1.36): one slice per subset and address type.
 
-// Skipped counts the addresses that were not mirrored, by reason.
-type Skipped struct{ Invalid, TooMany int }
+// SkippedAddressCounts counts the addresses that were not mirrored, by reason.
+type SkippedAddressCounts struct{ Invalid, OverCapacity int }
 
-// desiredMirror is a slice that mirroring should produce, with its address type and ports as key.
-type desiredMirror struct {
+// desiredMirroredSlice is a slice that mirroring should produce, with its address type and ports as key.
+type desiredMirroredSlice struct {
 	key   string
 	slice *discoveryv1.EndpointSlice
 }
 
-// Mirror returns the changes that make the existing slices mirror a user-managed Endpoints object. limit is the maximum
+// MirrorEndpoints returns the changes that make the existing slices mirror a user-managed Endpoints object. limit is the maximum
 // number of addresses mirrored per subset.
-func Mirror(endpoints *corev1.Endpoints, existing []*discoveryv1.EndpointSlice, controller string,
-	limit int) (Change, Skipped) {
+func MirrorEndpoints(endpoints *corev1.Endpoints, existing []*discoveryv1.EndpointSlice, controller string,
+	limit int) (SliceChanges, SkippedAddressCounts) {
 	wanted, skipped := desiredMirrors(endpoints, controller, limit)
-	var c Change
+	var c SliceChanges
 	left := slices.Clone(existing)
 	for _, w := range wanted {
 		at := slices.IndexFunc(left, func(s *discoveryv1.EndpointSlice) bool { return mirrorKey(s) == w.key })
@@ -39,7 +39,7 @@ func Mirror(endpoints *corev1.Endpoints, existing []*discoveryv1.EndpointSlice, 
 		}
 		old := left[at]
 		left = slices.Delete(left, at, at+1)
-		if !sameMirror(old, w.slice) {
+		if !sameMirroredSlice(old, w.slice) {
 			w.slice.Name, w.slice.GenerateName = old.Name, ""
 			c.Update = append(c.Update, w.slice)
 		}
@@ -65,7 +65,7 @@ func mirrorKey(s *discoveryv1.EndpointSlice) string {
 }
 
 // desiredMirrors returns the slices that should mirror an Endpoints object.
-func desiredMirrors(endpoints *corev1.Endpoints, controller string, limit int) (wanted []desiredMirror, skipped Skipped) {
+func desiredMirrors(endpoints *corev1.Endpoints, controller string, limit int) (wanted []desiredMirroredSlice, skipped SkippedAddressCounts) {
 	for i := range endpoints.Subsets {
 		subset, taken := &endpoints.Subsets[i], 0
 		places := map[discoveryv1.AddressType]int{} // index in wanted of the slice for each address type
@@ -73,7 +73,7 @@ func desiredMirrors(endpoints *corev1.Endpoints, controller string, limit int) (
 			ip, err := netip.ParseAddr(address.IP)
 			switch {
 			case taken >= limit:
-				skipped.TooMany++
+				skipped.OverCapacity++
 				return
 			case err != nil:
 				skipped.Invalid++
@@ -86,12 +86,12 @@ func desiredMirrors(endpoints *corev1.Endpoints, controller string, limit int) (
 			}
 			at, made := places[kind]
 			if !made {
-				slice := newMirror(endpoints, subset, controller, kind)
+				slice := newMirroredSlice(endpoints, subset, controller, kind)
 				key := mirrorKey(slice)
-				at = slices.IndexFunc(wanted, func(w desiredMirror) bool { return w.key == key })
+				at = slices.IndexFunc(wanted, func(w desiredMirroredSlice) bool { return w.key == key })
 				if at < 0 {
 					at = len(wanted)
-					wanted = append(wanted, desiredMirror{key, slice})
+					wanted = append(wanted, desiredMirroredSlice{key, slice})
 				}
 				places[kind] = at
 			}
@@ -112,8 +112,8 @@ func desiredMirrors(endpoints *corev1.Endpoints, controller string, limit int) (
 	return wanted, skipped
 }
 
-// newMirror returns an empty slice for the addresses of one type in a subset.
-func newMirror(endpoints *corev1.Endpoints, subset *corev1.EndpointSubset, controller string,
+// newMirroredSlice returns an empty slice for the addresses of one type in a subset.
+func newMirroredSlice(endpoints *corev1.Endpoints, subset *corev1.EndpointSubset, controller string,
 	kind discoveryv1.AddressType) *discoveryv1.EndpointSlice {
 	owner := metav1.NewControllerRef(endpoints, schema.GroupVersionKind{Version: "v1", Kind: "Endpoints"})
 	slice := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: endpoints.Namespace,
@@ -133,7 +133,7 @@ func newMirror(endpoints *corev1.Endpoints, subset *corev1.EndpointSubset, contr
 	return slice
 }
 
-func sameMirror(old, wanted *discoveryv1.EndpointSlice) bool {
+func sameMirroredSlice(old, wanted *discoveryv1.EndpointSlice) bool {
 	sameTarget := func(a, b *corev1.ObjectReference) bool {
 		return a == b || a != nil && b != nil && a.UID == b.UID && a.Name == b.Name
 	}

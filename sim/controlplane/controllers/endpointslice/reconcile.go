@@ -22,22 +22,22 @@ import (
 
 // Reconciler computes EndpointSlice changes. Its fields are the settings shared by all Services.
 type Reconciler struct {
-	Release     *api.Release
-	Controller  string // value of the endpointslice.kubernetes.io/managed-by label
-	MaxPerSlice int    // maximum number of endpoints per slice
-	Node        func(name string) *corev1.Node
+	Release        *api.Release
+	ControllerName string // value of the endpointslice.kubernetes.io/managed-by label
+	MaxPerSlice    int    // maximum number of endpoints per slice
+	GetNode        func(name string) *corev1.Node
 }
 
-// Pods holds the pods that a Service selects: either all of them or, if the slices were up to date before, only those
+// SelectedPods holds the pods that a Service selects: either all of them or, if the slices were up to date before, only those
 // that have changed. The incremental form keeps each sync cheap when thousands of pods become ready one by one.
-type Pods struct {
+type SelectedPods struct {
 	List []*corev1.Pod
 	// Changed, if not nil, holds the names of all changed pods. A changed pod that is not in List is no longer selected.
 	Changed map[string]time.Time
 }
 
 // isUnchanged reports whether the pod behind e is known not to have changed.
-func (p *Pods) isUnchanged(e *discoveryv1.Endpoint) bool {
+func (p *SelectedPods) isUnchanged(e *discoveryv1.Endpoint) bool {
 	if p.Changed == nil || e.TargetRef == nil {
 		return false
 	}
@@ -45,26 +45,26 @@ func (p *Pods) isUnchanged(e *discoveryv1.Endpoint) bool {
 	return !changed
 }
 
-// Change lists the EndpointSlices to create, update and delete. The slices to create have no name yet.
-type Change struct{ Create, Update, Delete []*discoveryv1.EndpointSlice }
+// SliceChanges lists the EndpointSlices to create, update and delete. The slices to create have no name yet.
+type SliceChanges struct{ Create, Update, Delete []*discoveryv1.EndpointSlice }
 
 // endpointKey holds the fields that identify an endpoint (util/endpointset.go endpointHashObj).
 type endpointKey struct{ address, hostname, name string }
 
 // portGroup holds the desired endpoints that share one set of ports.
 type portGroup struct {
-	ports      []discoveryv1.EndpointPort
-	endpoints  []discoveryv1.Endpoint
-	unassigned map[endpointKey]int // endpoints not yet assigned to a slice, with their index in endpoints
-	next       int                 // all endpoints before this index are assigned
-	pods       *Pods
+	ports                []discoveryv1.EndpointPort
+	endpoints            []discoveryv1.Endpoint
+	unassigned           map[endpointKey]int // endpoints not yet assigned to a slice, with their index in endpoints
+	firstUnassignedIndex int                 // all endpoints before this index are assigned
+	pods                 *SelectedPods
 }
 
 // Reconcile returns the changes that make a Service's slices match its pods. An error describes pods that were skipped.
 // The Change still covers the other pods, except in releases that give up on such an error, where it is empty.
-func (r *Reconciler) Reconcile(service *corev1.Service, pods Pods,
-	existing []*discoveryv1.EndpointSlice) (Change, error) {
-	var c Change
+func (r *Reconciler) Reconcile(service *corev1.Service, pods SelectedPods,
+	existing []*discoveryv1.EndpointSlice) (SliceChanges, error) {
+	var c SliceChanges
 	byPorts := map[string][]*discoveryv1.EndpointSlice{}
 	for _, slice := range existing {
 		if !OwnedBy(slice, service) {
@@ -75,11 +75,11 @@ func (r *Reconciler) Reconcile(service *corev1.Service, pods Pods,
 		byPorts[key] = append(byPorts[key], slice)
 	}
 	groups, keys, skipped := r.groupByPorts(service, &pods, existing)
-	if skipped != nil && !r.Release.SlicesSkipLostNodes {
-		return Change{}, skipped
+	if skipped != nil && !r.Release.EndpointSlicesSkipMissingNodes {
+		return SliceChanges{}, skipped
 	}
 	for i, g := range groups {
-		c.add(r.distribute(service, g, byPorts[keys[i]]))
+		c.add(r.assignEndpointsToSlices(service, g, byPorts[keys[i]]))
 	}
 	for _, slice := range existing {
 		if OwnedBy(slice, service) && !slices.Contains(keys, portKey(slice.Ports)) {
@@ -94,18 +94,18 @@ func (r *Reconciler) Reconcile(service *corev1.Service, pods Pods,
 			c.Create = append(c.Create, placeholder)
 		}
 	}
-	c.recycle(service)
+	c.mergeCreatesWithDeletes(service)
 	return c, skipped
 }
 
-func (c *Change) add(other Change) {
+func (c *SliceChanges) add(other SliceChanges) {
 	c.Create = append(c.Create, other.Create...)
 	c.Update = append(c.Update, other.Update...)
 	c.Delete = append(c.Delete, other.Delete...)
 }
 
-// recycle turns pairs of a slice creation and a slice deletion into single updates.
-func (c *Change) recycle(service *corev1.Service) {
+// mergeCreatesWithDeletes turns pairs of a slice creation and a slice deletion into single updates.
+func (c *SliceChanges) mergeCreatesWithDeletes(service *corev1.Service) {
 	for i := 0; i < len(c.Delete) && len(c.Create) > 0; {
 		old, last := c.Delete[i], len(c.Create)-1
 		if !OwnedBy(old, service) {
@@ -120,7 +120,7 @@ func (c *Change) recycle(service *corev1.Service) {
 }
 
 // groupByPorts computes the desired endpoints and groups them by their ports.
-func (r *Reconciler) groupByPorts(service *corev1.Service, pods *Pods, existing []*discoveryv1.EndpointSlice) (groups []*portGroup,
+func (r *Reconciler) groupByPorts(service *corev1.Service, pods *SelectedPods, existing []*discoveryv1.EndpointSlice) (groups []*portGroup,
 	keys []string, err error) {
 	with := func(ports []discoveryv1.EndpointPort) *portGroup {
 		key := portKey(ports)
@@ -143,14 +143,14 @@ func (r *Reconciler) groupByPorts(service *corev1.Service, pods *Pods, existing 
 	var skipped []error
 	for _, pod := range pods.List {
 		terminating := service.Spec.PublishNotReadyAddresses || r.Release.EndpointSliceTerminating
-		if !IsEndpoint(r.Release, pod, terminating) {
+		if !ShouldIncludePod(r.Release, pod, terminating) {
 			continue
 		}
 		if current == nil || named {
 			current = with(portsOf(service, pod))
 		}
-		node := r.Node(pod.Spec.NodeName)
-		if node == nil && !(service.Spec.PublishNotReadyAddresses && r.Release.SlicesSkipLostNodes) {
+		node := r.GetNode(pod.Spec.NodeName)
+		if node == nil && !(service.Spec.PublishNotReadyAddresses && r.Release.EndpointSlicesSkipMissingNodes) {
 			skipped = append(skipped, fmt.Errorf("skipping Pod %s for Service %s/%s: Node %s Not Found", pod.Name,
 				service.Namespace, service.Name, pod.Spec.NodeName))
 			continue
@@ -162,9 +162,9 @@ func (r *Reconciler) groupByPorts(service *corev1.Service, pods *Pods, existing 
 	return groups, keys, errors.Join(skipped...)
 }
 
-// IsEndpoint reports whether a selected pod belongs in a Service's endpoints. terminating says whether to include
+// ShouldIncludePod reports whether a selected pod belongs in a Service's endpoints. terminating says whether to include
 // terminating pods (ShouldPodBeInEndpoints).
-func IsEndpoint(release *api.Release, pod *corev1.Pod, terminating bool) bool {
+func ShouldIncludePod(release *api.Release, pod *corev1.Pod, terminating bool) bool {
 	ended := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 	if !release.EndpointsDropTerminal {
 		switch pod.Spec.RestartPolicy {
@@ -178,15 +178,15 @@ func IsEndpoint(release *api.Release, pod *corev1.Pod, terminating bool) bool {
 	return !ended && pod.Status.PodIP != "" && (terminating || pod.DeletionTimestamp == nil)
 }
 
-// endpointParts holds the values that an Endpoint points to, so that they take a single allocation.
-type endpointParts struct {
+// endpointFieldStorage holds the values that an Endpoint points to, so that they take a single allocation.
+type endpointFieldStorage struct {
 	ready, serving, terminating bool
 	address                     [1]string
 	target                      corev1.ObjectReference
 }
 
 func (r *Reconciler) endpoint(service *corev1.Service, pod *corev1.Pod, node *corev1.Node) discoveryv1.Endpoint {
-	parts := &endpointParts{serving: isReady(pod), terminating: pod.DeletionTimestamp != nil,
+	parts := &endpointFieldStorage{serving: isReady(pod), terminating: pod.DeletionTimestamp != nil,
 		address: [1]string{pod.Status.PodIP},
 		target:  corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}}
 	parts.ready = service.Spec.PublishNotReadyAddresses || parts.serving && !parts.terminating
@@ -238,9 +238,9 @@ func endpointKeyOf(e *discoveryv1.Endpoint) endpointKey {
 	return id
 }
 
-// take marks an existing endpoint as assigned and returns its desired state. It returns false if the endpoint is not
+// markEndpointAssigned marks an existing endpoint as assigned and returns its desired state. It returns false if the endpoint is not
 // needed or is already in another slice.
-func (g *portGroup) take(e *discoveryv1.Endpoint) (discoveryv1.Endpoint, bool) {
+func (g *portGroup) markEndpointAssigned(e *discoveryv1.Endpoint) (discoveryv1.Endpoint, bool) {
 	id := endpointKeyOf(e)
 	i, ok := g.unassigned[id]
 	if !ok {
@@ -250,22 +250,22 @@ func (g *portGroup) take(e *discoveryv1.Endpoint) (discoveryv1.Endpoint, bool) {
 	return g.endpoints[i], true
 }
 
-// fill adds unassigned endpoints to slice until it has limit endpoints.
-func (g *portGroup) fill(slice *discoveryv1.EndpointSlice, limit int) {
-	for ; len(g.unassigned) > 0 && len(slice.Endpoints) < limit; g.next++ {
-		id := endpointKeyOf(&g.endpoints[g.next])
-		if at, missing := g.unassigned[id]; missing && at == g.next {
-			slice.Endpoints = append(slice.Endpoints, g.endpoints[g.next])
+// fillSlice adds unassigned endpoints to slice until it has limit endpoints.
+func (g *portGroup) fillSlice(slice *discoveryv1.EndpointSlice, limit int) {
+	for ; len(g.unassigned) > 0 && len(slice.Endpoints) < limit; g.firstUnassignedIndex++ {
+		id := endpointKeyOf(&g.endpoints[g.firstUnassignedIndex])
+		if at, missing := g.unassigned[id]; missing && at == g.firstUnassignedIndex {
+			slice.Endpoints = append(slice.Endpoints, g.endpoints[g.firstUnassignedIndex])
 			delete(g.unassigned, id)
 		}
 	}
 }
 
-// distribute assigns a group's endpoints to slices (reconcileByPortMapping). Existing endpoints stay in their slices.
+// assignEndpointsToSlices assigns a group's endpoints to slices (reconcileByPortMapping). Existing endpoints stay in their slices.
 // New ones go first into slices that must be updated anyway, fullest first, then into the unchanged slice that they
 // fill best, or else into new slices.
-func (r *Reconciler) distribute(service *corev1.Service, g *portGroup, existing []*discoveryv1.EndpointSlice) Change {
-	var c Change
+func (r *Reconciler) assignEndpointsToSlices(service *corev1.Service, g *portGroup, existing []*discoveryv1.EndpointSlice) SliceChanges {
+	var c SliceChanges
 	var unchanged []*discoveryv1.EndpointSlice
 	for _, slice := range existing {
 		endpoints, changed := g.retainEndpoints(slice)
@@ -285,22 +285,22 @@ func (r *Reconciler) distribute(service *corev1.Service, g *portGroup, existing 
 		return len(b.Endpoints) - len(a.Endpoints)
 	})
 	for _, slice := range c.Update {
-		g.fill(slice, r.MaxPerSlice)
+		g.fillSlice(slice, r.MaxPerSlice)
 	}
 	for len(g.unassigned) > 0 {
 		i := -1
 		if len(g.unassigned) < r.MaxPerSlice {
-			i = closestToFull(unchanged, len(g.unassigned), r.MaxPerSlice)
+			i = fullestSliceWithRoom(unchanged, len(g.unassigned), r.MaxPerSlice)
 		}
 		if i < 0 {
 			slice := r.newSlice(service, g.ports)
-			g.fill(slice, r.MaxPerSlice)
+			g.fillSlice(slice, r.MaxPerSlice)
 			c.Create = append(c.Create, slice)
 			continue
 		}
 		copied := *unchanged[i]
 		copied.Endpoints = slices.Clone(copied.Endpoints)
-		g.fill(&copied, r.MaxPerSlice)
+		g.fillSlice(&copied, r.MaxPerSlice)
 		c.Update = append(c.Update, &copied)
 		unchanged = slices.Delete(unchanged, i, i+1)
 	}
@@ -318,25 +318,25 @@ func (g *portGroup) retainEndpoints(slice *discoveryv1.EndpointSlice) (kept []di
 	for i := first; i < len(slice.Endpoints); i++ {
 		if g.pods.isUnchanged(&slice.Endpoints[i]) {
 			kept = append(kept, slice.Endpoints[i])
-		} else if e, wanted := g.take(&slice.Endpoints[i]); wanted {
+		} else if e, wanted := g.markEndpointAssigned(&slice.Endpoints[i]); wanted {
 			kept = append(kept, e)
-			changed = changed || !equalBeyondKey(&e, &slice.Endpoints[i])
+			changed = changed || !equalIgnoringKeyFields(&e, &slice.Endpoints[i])
 		}
 	}
 	return kept, changed || len(kept) != len(slice.Endpoints)
 }
 
-// equalBeyondKey compares the fields of two endpoints that are not part of endpointKey (EndpointsEqualBeyondHash).
-func equalBeyondKey(a, b *discoveryv1.Endpoint) bool {
+// equalIgnoringKeyFields compares the fields of two endpoints that are not part of endpointKey (EndpointsEqualBeyondHash).
+func equalIgnoringKeyFields(a, b *discoveryv1.Endpoint) bool {
 	return ptr.Equal(a.NodeName, b.NodeName) && ptr.Equal(a.Zone, b.Zone) &&
 		ptr.Equal(a.Conditions.Ready, b.Conditions.Ready) && ptr.Equal(a.Conditions.Serving, b.Conditions.Serving) &&
 		ptr.Equal(a.Conditions.Terminating, b.Conditions.Terminating) &&
 		b.TargetRef != nil && a.TargetRef.UID == b.TargetRef.UID
 }
 
-// closestToFull returns the index of the slice that would be fullest after adding n endpoints, or -1 if none has room
+// fullestSliceWithRoom returns the index of the slice that would be fullest after adding n endpoints, or -1 if none has room
 // (getSliceToFill).
-func closestToFull(list []*discoveryv1.EndpointSlice, n, limit int) int {
+func fullestSliceWithRoom(list []*discoveryv1.EndpointSlice, n, limit int) int {
 	best, least := -1, limit
 	for i, slice := range list {
 		if left := limit - n - len(slice.Endpoints); left >= 0 && left < least {
@@ -377,7 +377,7 @@ func (r *Reconciler) labels(service *corev1.Service, slice *discoveryv1.Endpoint
 	if IsHeadless(service) {
 		labels[corev1.IsHeadlessService] = ""
 	}
-	labels[discoveryv1.LabelServiceName], labels[discoveryv1.LabelManagedBy] = service.Name, r.Controller
+	labels[discoveryv1.LabelServiceName], labels[discoveryv1.LabelManagedBy] = service.Name, r.ControllerName
 	return labels, differ
 }
 

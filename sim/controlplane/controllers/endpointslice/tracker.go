@@ -12,8 +12,8 @@ import (
 // Models the EndpointSliceTracker (staging/src/k8s.io/endpointslice/util/endpointslice_tracker.go, v0.36): a record of
 // the controller's own writes, with which it detects a stale informer cache and changes by other clients.
 
-// deletionExpected is the generation recorded for a deleted slice that may still be in the informer's cache.
-const deletionExpected = -1
+// deletionExpectedGeneration is the generation recorded for a deleted slice that may still be in the informer's cache.
+const deletionExpectedGeneration = -1
 
 // Tracker remembers the generations of the slices that a controller wrote, by Service.
 type Tracker struct {
@@ -41,7 +41,7 @@ func (t *Tracker) Update(slice *discoveryv1.EndpointSlice) { t.setGeneration(sli
 
 // ExpectDeletion records that the controller has deleted a slice.
 func (t *Tracker) ExpectDeletion(slice *discoveryv1.EndpointSlice) {
-	t.setGeneration(slice, deletionExpected)
+	t.setGeneration(slice, deletionExpectedGeneration)
 }
 
 // Has reports whether the slice is tracked.
@@ -56,8 +56,8 @@ func (t *Tracker) ShouldSync(slice *discoveryv1.EndpointSlice) bool {
 	return !known || slice.Generation > generation
 }
 
-// Stale reports whether list, which holds all cached slices of a Service, does not yet reflect the controller's writes.
-func (t *Tracker) Stale(service api.Key, list []*discoveryv1.EndpointSlice) bool {
+// IsCacheStale reports whether list, which holds all cached slices of a Service, does not yet reflect the controller's writes.
+func (t *Tracker) IsCacheStale(service api.Key, list []*discoveryv1.EndpointSlice) bool {
 	written := t.generations[service]
 	if written == nil {
 		return false
@@ -65,7 +65,7 @@ func (t *Tracker) Stale(service api.Key, list []*discoveryv1.EndpointSlice) bool
 	found := 0
 	for _, slice := range list {
 		generation, known := written[slice.UID]
-		if known && (generation == deletionExpected || generation > slice.Generation) {
+		if known && (generation == deletionExpectedGeneration || generation > slice.Generation) {
 			return true
 		}
 		if known {
@@ -73,15 +73,15 @@ func (t *Tracker) Stale(service api.Key, list []*discoveryv1.EndpointSlice) bool
 		}
 	}
 	for _, generation := range written { // any order: the entries are only counted
-		if generation != deletionExpected {
+		if generation != deletionExpectedGeneration {
 			found--
 		}
 	}
 	return found < 0
 }
 
-// Wrote reports whether no slice in list is untracked or newer than the controller's last write.
-func (t *Tracker) Wrote(list []*discoveryv1.EndpointSlice) bool {
+// HasNoExternalChanges reports whether no slice in list is untracked or newer than the controller's last write.
+func (t *Tracker) HasNoExternalChanges(list []*discoveryv1.EndpointSlice) bool {
 	return !slices.ContainsFunc(list, t.ShouldSync)
 }
 
@@ -90,7 +90,7 @@ func (t *Tracker) HandleDeletion(slice *discoveryv1.EndpointSlice) bool {
 	written := t.generations[ServiceOf(slice)]
 	generation, known := written[slice.UID]
 	delete(written, slice.UID)
-	return !known || generation == deletionExpected
+	return !known || generation == deletionExpectedGeneration
 }
 
 // DeleteService stops tracking the slices of a Service.

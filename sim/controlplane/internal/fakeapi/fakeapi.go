@@ -33,25 +33,25 @@ type Server struct {
 	Kernel   *sim.Kernel
 	Revision int64
 	Latency  time.Duration
-	// Fail, if set, is called before each request. If it returns an error, the request fails with that error.
-	Fail func(*api.Request) error
-	// Hang, if set, is called before each request. If it returns true, the request never gets a response.
-	Hang func(*api.Request) bool
+	// FailRequest, if set, is called before each request. If it returns an error, the request fails with that error.
+	FailRequest func(*api.Request) error
+	// ShouldHang, if set, is called before each request. If it returns true, the request never gets a response.
+	ShouldHang func(*api.Request) bool
 	// Writes holds copies of all write requests received so far.
 	Writes []*api.Request
 
 	objects        map[*api.Resource]map[api.Key]api.Object
-	history        []change
+	watchHistory   []objectChange
 	oldestRevision int64 // watches from an earlier revision fail with 410 Gone
 	watches        []*watch
 	nameCounter    int
 }
 
-type change struct {
-	resource *api.Resource
-	revision int64
-	event    api.WatchEvent
-	old      api.Object
+type objectChange struct {
+	resource  *api.Resource
+	revision  int64
+	event     api.WatchEvent
+	oldObject api.Object
 }
 
 type watch struct {
@@ -103,7 +103,7 @@ func (s *Server) Put(obj api.Object) api.Object {
 	if old == nil {
 		kind = api.Added
 	}
-	s.store(r, kind, obj, old)
+	s.storeAndNotify(r, kind, obj, old)
 	return obj
 }
 
@@ -111,7 +111,7 @@ func (s *Server) Put(obj api.Object) api.Object {
 func (s *Server) Remove(obj api.Object) {
 	r := api.ResourceOf(obj)
 	if old := s.objectsOf(r)[api.KeyOf(obj)]; old != nil {
-		s.store(r, api.Deleted, old.DeepCopyObject().(api.Object), old)
+		s.storeAndNotify(r, api.Deleted, old.DeepCopyObject().(api.Object), old)
 	}
 }
 
@@ -139,7 +139,7 @@ func (s *Server) List(r *api.Resource) []api.Object {
 }
 
 // Compact discards the watch history, so that watches from earlier revisions fail with 410 Gone.
-func (s *Server) Compact() { s.oldestRevision, s.history = s.Revision, nil }
+func (s *Server) Compact() { s.oldestRevision, s.watchHistory = s.Revision, nil }
 
 // BreakWatches terminates all watches with err.
 func (s *Server) BreakWatches(err error) {
@@ -162,9 +162,9 @@ func (s *Server) objectsOf(r *api.Resource) map[api.Key]api.Object {
 	return m
 }
 
-func (s *Server) now() metav1.Time { return metav1.NewTime(s.Kernel.Wall(s.Kernel.Now())) }
+func (s *Server) now() metav1.Time { return metav1.NewTime(s.Kernel.WallClockTime(s.Kernel.Now())) }
 
-func (s *Server) store(r *api.Resource, kind api.EventType, obj, old api.Object) {
+func (s *Server) storeAndNotify(r *api.Resource, kind api.EventType, obj, old api.Object) {
 	s.Revision++
 	obj.SetResourceVersion(strconv.FormatInt(s.Revision, 10))
 	if kind == api.Deleted {
@@ -172,22 +172,22 @@ func (s *Server) store(r *api.Resource, kind api.EventType, obj, old api.Object)
 	} else {
 		s.objectsOf(r)[api.KeyOf(obj)] = obj
 	}
-	id := s.Kernel.Root().Emit(sim.Event{Level: sim.Detail, Reason: "Write", Object: api.EventName(obj)})
-	s.Kernel.Trace().RecordWrite(s.Revision, id)
-	c := change{r, s.Revision, api.WatchEvent{Type: kind, Object: obj, Cause: id}, old}
-	s.history = append(s.history, c)
+	id := s.Kernel.Root().Emit(sim.Event{Level: sim.LevelDetail, Reason: "Write", Object: api.TraceObjectName(obj)})
+	s.Kernel.Trace().RecordEtcdWrite(s.Revision, id)
+	c := objectChange{r, s.Revision, api.WatchEvent{Type: kind, Object: obj, Cause: id}, old}
+	s.watchHistory = append(s.watchHistory, c)
 	for _, w := range s.watches {
 		s.notifyWatch(w, c)
 	}
 }
 
-func (s *Server) notifyWatch(w *watch, c change) {
+func (s *Server) notifyWatch(w *watch, c objectChange) {
 	if w.done || w.request.Resource != c.resource {
 		return
 	}
 	event := c.event
-	now, before := event.Type != api.Deleted && selects(w.request, c.event.Object), c.old != nil &&
-		selects(w.request, c.old)
+	now, before := event.Type != api.Deleted && matchesRequestSelectors(w.request, c.event.Object), c.oldObject != nil &&
+		matchesRequestSelectors(w.request, c.oldObject)
 	switch {
 	case now && !before:
 		event.Type = api.Added
@@ -203,7 +203,7 @@ func (s *Server) notifyWatch(w *watch, c change) {
 	})
 }
 
-func selects(r *api.Request, obj api.Object) bool {
+func matchesRequestSelectors(r *api.Request, obj api.Object) bool {
 	if r.Namespace != "" && obj.GetNamespace() != r.Namespace {
 		return false
 	}
@@ -231,7 +231,7 @@ func (c *client) Scope() *sim.Scope { return c.scope }
 func (c *client) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	f := sim.NewFuture[*api.Response]()
 	c.Start(r, f.Resolve)
-	return f.Await(p, sim.Forever)
+	return f.Await(p, sim.NoTimeout)
 }
 
 func (c *client) Start(r *api.Request, done func(*api.Response, error)) {
@@ -246,7 +246,7 @@ func (c *client) Start(r *api.Request, done func(*api.Response, error)) {
 		c.scope.After(r.Timeout, "time-out", func() { finish(nil, sim.ErrTimeout) })
 	}
 	c.scope.After(c.server.Latency, "request", func() {
-		if c.server.Hang != nil && c.server.Hang(r) {
+		if c.server.ShouldHang != nil && c.server.ShouldHang(r) {
 			return
 		}
 		resp, err := c.server.handle(r)
@@ -254,15 +254,15 @@ func (c *client) Start(r *api.Request, done func(*api.Response, error)) {
 	})
 }
 
-func (c *client) Watch(r *api.Request, on func(api.WatchEvent), ended func(error)) api.Cancel {
+func (c *client) Watch(r *api.Request, on func(api.WatchEvent), ended func(error)) api.CancelWatchFunc {
 	w := &watch{client: c, request: r, onEvent: on, onEnd: ended}
 	s := c.server
 	c.scope.After(s.Latency, "watch", func() {
 		if w.done {
 			return
 		}
-		if s.Fail != nil {
-			if err := s.Fail(r); err != nil {
+		if s.FailRequest != nil {
+			if err := s.FailRequest(r); err != nil {
 				w.done = true
 				ended(err)
 				return
@@ -274,7 +274,7 @@ func (c *client) Watch(r *api.Request, on func(api.WatchEvent), ended func(error
 			return
 		}
 		s.watches = append(s.watches, w)
-		for _, past := range s.history {
+		for _, past := range s.watchHistory {
 			if past.revision > from {
 				s.notifyWatch(w, past)
 			}
@@ -292,8 +292,8 @@ func (c *client) Watch(r *api.Request, on func(api.WatchEvent), ended func(error
 }
 
 func (s *Server) handle(r *api.Request) (*api.Response, error) {
-	if s.Fail != nil {
-		if err := s.Fail(r); err != nil {
+	if s.FailRequest != nil {
+		if err := s.FailRequest(r); err != nil {
 			return nil, err
 		}
 	}
@@ -305,7 +305,7 @@ func (s *Server) handle(r *api.Request) (*api.Response, error) {
 	if r.Verb == api.List {
 		resp := &api.Response{ResourceVersion: strconv.FormatInt(s.Revision, 10)}
 		for _, obj := range s.List(r.Resource) {
-			if selects(r, obj) {
+			if matchesRequestSelectors(r, obj) {
 				resp.Items = append(resp.Items, obj)
 			}
 		}
@@ -362,10 +362,10 @@ func (s *Server) update(r *api.Request, obj, old api.Object) (*api.Response, err
 	}
 	obj = obj.DeepCopyObject().(api.Object)
 	if old.GetDeletionTimestamp() != nil && len(obj.GetFinalizers()) == 0 && len(old.GetFinalizers()) > 0 {
-		s.store(r.Resource, api.Deleted, obj, old)
+		s.storeAndNotify(r.Resource, api.Deleted, obj, old)
 		return &api.Response{Object: obj}, nil
 	}
-	s.store(r.Resource, api.Modified, obj, old)
+	s.storeAndNotify(r.Resource, api.Modified, obj, old)
 	return &api.Response{Object: obj}, nil
 }
 
@@ -378,7 +378,7 @@ func (s *Server) patch(r *api.Request, old api.Object) (*api.Response, error) {
 	if json.Unmarshal(before, &target) != nil || json.Unmarshal(r.Patch, &change) != nil {
 		return nil, apierrors.NewBadRequest("not a JSON object")
 	}
-	mergeInto(target, change)
+	applyMergePatch(target, change)
 	after, err := json.Marshal(target)
 	if err != nil {
 		return nil, err
@@ -390,8 +390,8 @@ func (s *Server) patch(r *api.Request, old api.Object) (*api.Response, error) {
 	return s.update(r, obj, old)
 }
 
-// mergeInto applies a JSON merge patch to target. For scalar fields, a strategic merge patch is equivalent.
-func mergeInto(target, change map[string]any) {
+// applyMergePatch applies a JSON merge patch to target. For scalar fields, a strategic merge patch is equivalent.
+func applyMergePatch(target, change map[string]any) {
 	for key, value := range change { // any order: each key is merged independently
 		inner, isMap := value.(map[string]any)
 		into, wasMap := target[key].(map[string]any)
@@ -399,7 +399,7 @@ func mergeInto(target, change map[string]any) {
 		case value == nil:
 			delete(target, key)
 		case isMap && wasMap:
-			mergeInto(into, inner)
+			applyMergePatch(into, inner)
 		default:
 			target[key] = value
 		}
@@ -434,14 +434,14 @@ func (s *Server) remove(r *api.Request, old api.Object) (*api.Response, error) {
 		}
 	}
 	if grace == 0 && len(obj.GetFinalizers()) == 0 {
-		s.store(r.Resource, api.Deleted, obj, old)
+		s.storeAndNotify(r.Resource, api.Deleted, obj, old)
 		return &api.Response{Object: obj}, nil
 	}
 	if obj.GetDeletionTimestamp() == nil {
 		at := metav1.NewTime(s.now().Add(time.Duration(grace) * time.Second))
 		obj.SetDeletionTimestamp(&at)
 		obj.SetDeletionGracePeriodSeconds(&grace)
-		s.store(r.Resource, api.Modified, obj, old)
+		s.storeAndNotify(r.Resource, api.Modified, obj, old)
 	}
 	return &api.Response{Object: obj}, nil
 }

@@ -15,48 +15,48 @@ import (
 //
 // Models kube-scheduler's cache (pkg/scheduler/backend/cache, v1.36).
 type Cache struct {
-	features    *fwk.Features
-	nodes       map[string]*fwk.NodeInfo // includes nodes that are known only from their pods
-	pods        map[types.UID]*podState
-	tree        nodeTree
-	images      map[string]int // number of nodes that have each image
-	counters    podCounters
-	lastDemands *fwk.Demands // demands of the most recently parsed pod, for sharing
-	slots       int
-	freeSlots   []int32
-	domains     map[string]*fwk.Domains // cached topology domains, by topology key
+	features            *fwk.Features
+	nodes               map[string]*fwk.NodeInfo // includes nodes that are known only from their pods
+	pods                map[types.UID]*podState
+	nodeTree            nodeTree
+	nodeCountByImage    map[string]int // number of nodes that have each image
+	podCounters         podCounters
+	lastPodRequirements *fwk.PodRequirements // demands of the most recently parsed pod, for sharing
+	nodeSlotCount       int
+	freeNodeSlots       []int32
+	topologyDomains     map[string]*fwk.TopologyDomains // cached topology domains, by topology key
 
-	list               []*fwk.NodeInfo // all nodes, in nodeTree order
-	withAffinity       []*fwk.NodeInfo
-	withAntiAffinity   []*fwk.NodeInfo
-	listStale          bool // nodes were added, removed or moved to another zone since list was built
-	affinityListsStale bool // the lists of nodes with affinity pods must be rebuilt
+	nodeList              []*fwk.NodeInfo // all nodes, in nodeTree order
+	nodesWithAffinity     []*fwk.NodeInfo
+	nodesWithAntiAffinity []*fwk.NodeInfo
+	nodeListStale         bool // nodes were added, removed or moved to another zone since list was built
+	affinityListsStale    bool // the lists of nodes with affinity pods must be rebuilt
 }
 
 type podState struct {
-	info    *fwk.PodInfo // points to ownInfo, or to the scheduling queue's PodInfo
-	ownInfo fwk.PodInfo
-	node    string
-	assumed bool
+	info           *fwk.PodInfo // points to podInfoStorage, or to the scheduling queue's PodInfo
+	podInfoStorage fwk.PodInfo
+	node           string
+	assumed        bool
 }
 
 // setInfo stores pod and demands in the podState's own PodInfo.
-func (s *podState) setInfo(pod *corev1.Pod, demands *fwk.Demands) {
-	s.ownInfo = fwk.PodInfo{Pod: pod, Demands: demands}
-	s.info = &s.ownInfo
+func (s *podState) setInfo(pod *corev1.Pod, demands *fwk.PodRequirements) {
+	s.podInfoStorage = fwk.PodInfo{Pod: pod, PodRequirements: demands}
+	s.info = &s.podInfoStorage
 }
 
 // New returns an empty cache.
 func New(features *fwk.Features) *Cache {
 	return &Cache{features: features, nodes: map[string]*fwk.NodeInfo{}, pods: map[types.UID]*podState{},
-		images: map[string]int{}, tree: newNodeTree(), counters: newPodCounters(),
-		domains: map[string]*fwk.Domains{}}
+		nodeCountByImage: map[string]int{}, nodeTree: newNodeTree(), podCounters: newPodCounters(),
+		topologyDomains: map[string]*fwk.TopologyDomains{}}
 }
 
 // Nodes implements fwk.Handle.
 func (c *Cache) Nodes() []*fwk.NodeInfo {
-	c.refresh()
-	return c.list
+	c.refreshNodeLists()
+	return c.nodeList
 }
 
 // Node implements fwk.Handle.
@@ -69,56 +69,56 @@ func (c *Cache) Node(name string) *fwk.NodeInfo {
 
 // NodesWithAffinity implements fwk.Handle.
 func (c *Cache) NodesWithAffinity() []*fwk.NodeInfo {
-	c.refresh()
-	return c.withAffinity
+	c.refreshNodeLists()
+	return c.nodesWithAffinity
 }
 
 // NodesWithRequiredAntiAffinity implements fwk.Handle.
 func (c *Cache) NodesWithRequiredAntiAffinity() []*fwk.NodeInfo {
-	c.refresh()
-	return c.withAntiAffinity
+	c.refreshNodeLists()
+	return c.nodesWithAntiAffinity
 }
 
-// ImageNodes implements fwk.Handle.
-func (c *Cache) ImageNodes(image string) int { return c.images[image] }
+// CountNodesWithImage implements fwk.Handle.
+func (c *Cache) CountNodesWithImage(image string) int { return c.nodeCountByImage[image] }
 
 // CountPods implements fwk.Handle.
 func (c *Cache) CountPods(namespace string, selector fwk.Selector) []int32 {
-	return c.counters.table(c, namespace, selector)
+	return c.podCounters.countsPerNode(c, namespace, selector)
 }
 
-func (c *Cache) refresh() {
-	if c.listStale {
-		c.rebuildList()
+func (c *Cache) refreshNodeLists() {
+	if c.nodeListStale {
+		c.rebuildNodeList()
 	}
 	if !c.affinityListsStale {
 		return
 	}
 	c.affinityListsStale = false
-	c.withAffinity = nil
-	c.withAntiAffinity = nil
-	for _, info := range c.list {
+	c.nodesWithAffinity = nil
+	c.nodesWithAntiAffinity = nil
+	for _, info := range c.nodeList {
 		if len(info.PodsWithAffinity) > 0 {
-			c.withAffinity = append(c.withAffinity, info)
+			c.nodesWithAffinity = append(c.nodesWithAffinity, info)
 		}
 		if len(info.PodsWithRequiredAntiAffinity) > 0 {
-			c.withAntiAffinity = append(c.withAntiAffinity, info)
+			c.nodesWithAntiAffinity = append(c.nodesWithAntiAffinity, info)
 		}
 	}
 }
 
-// rebuildList rebuilds the node list, storing the NodeInfos contiguously in iteration order.
-func (c *Cache) rebuildList() {
-	names := c.tree.list()
+// rebuildNodeList rebuilds the node list, storing the NodeInfos contiguously in iteration order.
+func (c *Cache) rebuildNodeList() {
+	names := c.nodeTree.list()
 	infos := make([]fwk.NodeInfo, len(names))
-	c.listStale = false
+	c.nodeListStale = false
 	c.affinityListsStale = true
-	c.list = make([]*fwk.NodeInfo, len(names))
+	c.nodeList = make([]*fwk.NodeInfo, len(names))
 	for i, name := range names {
 		info := &infos[i]
 		*info = *c.nodes[name]
-		info.Order = int32(i)
-		c.nodes[name], c.list[i] = info, info
+		info.NodeListIndex = int32(i)
+		c.nodes[name], c.nodeList[i] = info, info
 	}
 }
 
@@ -126,8 +126,8 @@ func (c *Cache) rebuildList() {
 func (c *Cache) AddNode(node *corev1.Node) {
 	info := c.getOrCreateNode(node.Name)
 	old := info.Node()
-	if c.tree.update(old, node) {
-		c.listStale = true
+	if c.nodeTree.update(old, node) {
+		c.nodeListStale = true
 	}
 	c.nodeChanged(old, node)
 	c.countImages(info, -1)
@@ -141,19 +141,19 @@ func (c *Cache) RemoveNode(node *corev1.Node) {
 	if info == nil || info.Node() == nil {
 		return
 	}
-	c.tree.remove(info.Node())
+	c.nodeTree.remove(info.Node())
 	c.nodeChanged(node, nil)
 	c.countImages(info, -1)
 	info.SetNode(nil)
-	c.listStale = true
-	c.dropIfEmpty(node.Name, info)
+	c.nodeListStale = true
+	c.dropNodeIfEmpty(node.Name, info)
 }
 
 func (c *Cache) countImages(info *fwk.NodeInfo, n int) {
 	for name := range info.Images { // any order: each image is counted independently
-		c.images[name] += n
-		if c.images[name] == 0 {
-			delete(c.images, name)
+		c.nodeCountByImage[name] += n
+		if c.nodeCountByImage[name] == 0 {
+			delete(c.nodeCountByImage, name)
 		}
 	}
 }
@@ -162,22 +162,22 @@ func (c *Cache) getOrCreateNode(name string) *fwk.NodeInfo {
 	info := c.nodes[name]
 	if info == nil {
 		info = &fwk.NodeInfo{}
-		if n := len(c.freeSlots); n > 0 {
-			info.Slot, c.freeSlots = c.freeSlots[n-1], c.freeSlots[:n-1]
+		if n := len(c.freeNodeSlots); n > 0 {
+			info.CacheSlotIndex, c.freeNodeSlots = c.freeNodeSlots[n-1], c.freeNodeSlots[:n-1]
 		} else {
-			info.Slot = int32(c.slots)
-			c.slots++
+			info.CacheSlotIndex = int32(c.nodeSlotCount)
+			c.nodeSlotCount++
 		}
 		c.nodes[name] = info
-		c.counters.grow(c.slots)
+		c.podCounters.growCountTables(c.nodeSlotCount)
 	}
 	return info
 }
 
-func (c *Cache) dropIfEmpty(name string, info *fwk.NodeInfo) {
+func (c *Cache) dropNodeIfEmpty(name string, info *fwk.NodeInfo) {
 	if info.Node() == nil && len(info.Pods) == 0 {
 		delete(c.nodes, name)
-		c.freeSlots = append(c.freeSlots, info.Slot)
+		c.freeNodeSlots = append(c.freeNodeSlots, info.CacheSlotIndex)
 	}
 }
 
@@ -216,14 +216,14 @@ func (c *Cache) AddPod(pod *corev1.Pod) {
 	switch {
 	case state == nil:
 		state = &podState{node: pod.Spec.NodeName}
-		state.setInfo(pod, c.PodInfo(pod).Demands)
+		state.setInfo(pod, c.PodInfo(pod).PodRequirements)
 		c.pods[pod.UID] = state
 		c.addToNode(state.info, state.node)
 	case state.node != pod.Spec.NodeName: // the pod was assumed on one node but bound to another by a different client
 		c.removeFromNode(pod.UID, state)
 		c.AddPod(pod)
 	default:
-		c.replace(state, pod)
+		c.replacePod(state, pod)
 		state.assumed = false
 	}
 }
@@ -238,41 +238,41 @@ func (c *Cache) RemovePod(uid types.UID) {
 	}
 }
 
-// replace replaces the cached version of a pod with a newer one.
-func (c *Cache) replace(state *podState, pod *corev1.Pod) {
+// replacePod replaces the cached version of a pod with a newer one.
+func (c *Cache) replacePod(state *podState, pod *corev1.Pod) {
 	old := state.info.Pod
-	if !sameDemands(old, pod) {
+	if !sameResourceRequests(old, pod) {
 		c.removeFromNode(pod.UID, state)
 		c.pods[pod.UID] = state
-		state.setInfo(pod, c.PodInfo(pod).Demands)
+		state.setInfo(pod, c.PodInfo(pod).PodRequirements)
 		c.addToNode(state.info, state.node)
 		return
 	}
 	counts := !fwk.IsTerminating(old) != !fwk.IsTerminating(pod) || !api.SameLabels(old.Labels, pod.Labels)
 	before := state.info
-	if !counts && before == &state.ownInfo { // the common case
-		state.ownInfo.Pod = pod // updating in place is safe, because nothing retains the PodInfo between events
+	if !counts && before == &state.podInfoStorage { // the common case
+		state.podInfoStorage.Pod = pod // updating in place is safe, because nothing retains the PodInfo between events
 		return
 	}
 	node := c.nodes[state.node]
 	if counts {
-		c.counters.count(old, node.Slot, -1)
-		c.counters.count(pod, node.Slot, 1)
+		c.podCounters.adjustCountsForPod(old, node.CacheSlotIndex, -1)
+		c.podCounters.adjustCountsForPod(pod, node.CacheSlotIndex, 1)
 	}
-	state.setInfo(pod, before.Demands)
+	state.setInfo(pod, before.PodRequirements)
 	node.ReplacePod(before, state.info)
 }
 
 // PodInfo parses a pod. It shares the Demands of the previously parsed pod if they are equal, which they usually are.
 func (c *Cache) PodInfo(pod *corev1.Pod) *fwk.PodInfo {
-	info := fwk.NewPodInfo(pod, c.features, c.lastDemands)
-	c.lastDemands = info.Demands
+	info := fwk.NewPodInfo(pod, c.features, c.lastPodRequirements)
+	c.lastPodRequirements = info.PodRequirements
 	return info
 }
 
-// sameDemands reports whether two versions of a pod have the same resource requests. Only an in-place resize can change
+// sameResourceRequests reports whether two versions of a pod have the same resource requests. Only an in-place resize can change
 // them.
-func sameDemands(old, pod *corev1.Pod) bool {
+func sameResourceRequests(old, pod *corev1.Pod) bool {
 	return slices.EqualFunc(old.Spec.Containers, pod.Spec.Containers, func(a, b corev1.Container) bool {
 		return fwk.SameResources(a.Resources.Requests, b.Resources.Requests)
 	})
@@ -283,7 +283,7 @@ func (c *Cache) addToNode(info *fwk.PodInfo, name string) {
 	affinity, anti := len(node.PodsWithAffinity), len(node.PodsWithRequiredAntiAffinity)
 	node.AddPod(info)
 	c.affinityChanged(node, affinity, anti)
-	c.counters.count(info.Pod, node.Slot, 1)
+	c.podCounters.adjustCountsForPod(info.Pod, node.CacheSlotIndex, 1)
 }
 
 func (c *Cache) removeFromNode(uid types.UID, state *podState) {
@@ -291,9 +291,9 @@ func (c *Cache) removeFromNode(uid types.UID, state *podState) {
 	affinity, anti := len(node.PodsWithAffinity), len(node.PodsWithRequiredAntiAffinity)
 	node.RemovePod(state.info)
 	c.affinityChanged(node, affinity, anti)
-	c.counters.count(state.info.Pod, node.Slot, -1)
+	c.podCounters.adjustCountsForPod(state.info.Pod, node.CacheSlotIndex, -1)
 	delete(c.pods, uid)
-	c.dropIfEmpty(state.node, node)
+	c.dropNodeIfEmpty(state.node, node)
 }
 
 // affinityChanged marks the affinity lists stale if node gained its first or lost its last pod with affinity or

@@ -133,7 +133,7 @@ func TestCountersMatchFullRecount(t *testing.T) {
 								want++
 							}
 						}
-						require.Equal(r, want, int(table[n.Slot]), "%s on %s", app, n.Name())
+						require.Equal(r, want, int(table[n.CacheSlotIndex]), "%s on %s", app, n.Name())
 					}
 				}
 			},

@@ -10,11 +10,11 @@ import (
 // recounts in parallel for every pod that it schedules. Updating the counts incrementally gives the same result at a
 // lower cost.
 type podCounters struct {
-	byKey       map[counterKey]*podCounter
-	byNamespace map[string][]*podCounter
-	order       []*podCounter // counters in creation order, for eviction
-	slots       int
-	zeros       []int32
+	byKey           map[counterKey]*podCounter
+	byNamespace     map[string][]*podCounter
+	inCreationOrder []*podCounter // counters in creation order, for eviction
+	nodeSlotCount   int
+	zeroCounts      []int32
 }
 
 type counterKey struct{ namespace, selector string }
@@ -22,28 +22,28 @@ type counterKey struct{ namespace, selector string }
 type podCounter struct {
 	key    counterKey
 	match  func(map[string]string) bool
-	counts []int32 // number of matching pods, indexed by NodeInfo.Slot
+	counts []int32 // number of matching pods, indexed by NodeInfo.CacheSlotIndex
 }
 
-// maxCounters limits the number of cached counters, to bound memory use. A heuristic: one for each of about a thousand
+// maxPodCounters limits the number of cached counters, to bound memory use. A heuristic: one for each of about a thousand
 // workloads.
-const maxCounters = 1024
+const maxPodCounters = 1024
 
 func newPodCounters() podCounters {
 	return podCounters{byKey: map[counterKey]*podCounter{}, byNamespace: map[string][]*podCounter{}}
 }
 
-func (cs *podCounters) table(c *Cache, namespace string, selector fwk.Selector) []int32 {
+func (cs *podCounters) countsPerNode(c *Cache, namespace string, selector fwk.Selector) []int32 {
 	if selector.Empty {
-		return cs.zeros
+		return cs.zeroCounts
 	}
 	key := counterKey{namespace, selector.Text}
 	counter := cs.byKey[key]
 	if counter == nil {
-		counter = &podCounter{key: key, match: selector.Match, counts: make([]int32, cs.slots)}
+		counter = &podCounter{key: key, match: selector.Match, counts: make([]int32, cs.nodeSlotCount)}
 		for _, state := range c.pods { // any order: matching pods are only counted
 			if counter.matches(state.info.Pod) {
-				counter.counts[c.nodes[state.node].Slot]++
+				counter.counts[c.nodes[state.node].CacheSlotIndex]++
 			}
 		}
 		cs.add(counter)
@@ -52,11 +52,11 @@ func (cs *podCounters) table(c *Cache, namespace string, selector fwk.Selector) 
 }
 
 func (cs *podCounters) add(counter *podCounter) {
-	if len(cs.order) >= maxCounters {
-		cs.drop(cs.order[0])
-		cs.order = cs.order[1:]
+	if len(cs.inCreationOrder) >= maxPodCounters {
+		cs.drop(cs.inCreationOrder[0])
+		cs.inCreationOrder = cs.inCreationOrder[1:]
 	}
-	cs.order = append(cs.order, counter)
+	cs.inCreationOrder = append(cs.inCreationOrder, counter)
 	cs.byKey[counter.key] = counter
 	cs.byNamespace[counter.key.namespace] = append(cs.byNamespace[counter.key.namespace], counter)
 }
@@ -77,7 +77,7 @@ func (counter *podCounter) matches(pod *corev1.Pod) bool {
 	return pod.Namespace == counter.key.namespace && !fwk.IsTerminating(pod) && counter.match(pod.Labels)
 }
 
-func (cs *podCounters) count(pod *corev1.Pod, slot, n int32) {
+func (cs *podCounters) adjustCountsForPod(pod *corev1.Pod, slot, n int32) {
 	for _, counter := range cs.byNamespace[pod.Namespace] {
 		if counter.matches(pod) {
 			counter.counts[slot] += n
@@ -85,14 +85,14 @@ func (cs *podCounters) count(pod *corev1.Pod, slot, n int32) {
 	}
 }
 
-// grow extends all count tables to the given number of slots.
-func (cs *podCounters) grow(slots int) {
-	if slots <= cs.slots {
+// growCountTables extends all count tables to the given number of slots.
+func (cs *podCounters) growCountTables(slots int) {
+	if slots <= cs.nodeSlotCount {
 		return
 	}
-	cs.slots = slots
-	cs.zeros = append(cs.zeros, make([]int32, slots-len(cs.zeros))...)
-	for _, counter := range cs.order {
+	cs.nodeSlotCount = slots
+	cs.zeroCounts = append(cs.zeroCounts, make([]int32, slots-len(cs.zeroCounts))...)
+	for _, counter := range cs.inCreationOrder {
 		counter.counts = append(counter.counts, make([]int32, slots-len(counter.counts))...)
 	}
 }

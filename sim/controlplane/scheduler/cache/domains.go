@@ -7,16 +7,16 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// Domains implements fwk.Handle. The result is cached until a node is added, removed or relabeled, which is rare
+// TopologyDomains implements fwk.Handle. The result is cached until a node is added, removed or relabeled, which is rare
 // compared to scheduling a pod.
-func (c *Cache) Domains(key string) *fwk.Domains {
-	if d := c.domains[key]; d != nil {
+func (c *Cache) TopologyDomains(key string) *fwk.TopologyDomains {
+	if d := c.topologyDomains[key]; d != nil {
 		return d
 	}
-	d := &fwk.Domains{BySlot: make([]int32, c.slots), HasLabel: make([]bool, c.slots)}
+	d := &fwk.TopologyDomains{DomainIndexByNode: make([]int32, c.nodeSlotCount), NodeHasLabel: make([]bool, c.nodeSlotCount)}
 	numbers := map[string]int32{}
-	for i := range d.BySlot {
-		d.BySlot[i] = -1
+	for i := range d.DomainIndexByNode {
+		d.DomainIndexByNode[i] = -1
 	}
 	for _, node := range c.Nodes() {
 		value, has := node.Label(key)
@@ -25,16 +25,16 @@ func (c *Cache) Domains(key string) *fwk.Domains {
 			number = int32(len(numbers))
 			numbers[value] = number
 		}
-		d.BySlot[node.Slot], d.HasLabel[node.Slot] = number, has
+		d.DomainIndexByNode[node.CacheSlotIndex], d.NodeHasLabel[node.CacheSlotIndex] = number, has
 	}
 	d.Count = len(numbers)
-	c.domains[key] = d
+	c.topologyDomains[key] = d
 	return d
 }
 
 // nodeChanged invalidates the cached topology domains if a node was added, removed or relabeled.
 func (c *Cache) nodeChanged(old, node *corev1.Node) {
 	if old == nil || node == nil || !api.SameLabels(old.Labels, node.Labels) {
-		clear(c.domains)
+		clear(c.topologyDomains)
 	}
 }

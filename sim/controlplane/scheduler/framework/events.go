@@ -26,10 +26,10 @@ const (
 	UpdatePodLabel
 	UpdatePodToleration
 	UpdatePodSchedulingGatesEliminated
-	updateOther // any other kind of update
+	updateOtherAction // any other kind of update
 
 	Update = UpdateNodeAllocatable | UpdateNodeLabel | UpdateNodeTaint | UpdateNodeCondition | UpdateNodeAnnotation |
-		UpdatePodLabel | UpdatePodToleration | UpdatePodSchedulingGatesEliminated | updateOther
+		UpdatePodLabel | UpdatePodToleration | UpdatePodSchedulingGatesEliminated | updateOtherAction
 	All = Add | Delete | Update
 )
 
@@ -55,12 +55,12 @@ type ClusterEvent struct {
 	Action   ActionType
 }
 
-// unschedulableTimeout is the wildcard event, which matches everything. Upstream uses it to requeue pods that have
+// unschedulableTimeoutEvent is the wildcard event, which matches everything. Upstream uses it to requeue pods that have
 // waited too long.
-var unschedulableTimeout = ClusterEvent{WildCard, All}
+var unschedulableTimeoutEvent = ClusterEvent{WildCard, All}
 
 // IsWildCard reports whether e matches all events.
-func (e ClusterEvent) IsWildCard() bool { return e == unschedulableTimeout }
+func (e ClusterEvent) IsWildCard() bool { return e == unschedulableTimeoutEvent }
 
 // Matches reports whether the registered event e covers an event that happened (framework.MatchClusterEvents).
 func (e ClusterEvent) Matches(happened ClusterEvent) bool {
@@ -72,23 +72,23 @@ func (e ClusterEvent) Matches(happened ClusterEvent) bool {
 	return covers && e.Action&happened.Action != 0 && happened.Action <= e.Action
 }
 
-// Change is a ClusterEvent together with the old and new versions of the affected object. Fields that do not apply are
+// ClusterChange is a ClusterEvent together with the old and new versions of the affected object. Fields that do not apply are
 // nil.
-type Change struct {
+type ClusterChange struct {
 	Event            ClusterEvent
 	OldPod, NewPod   *corev1.Pod
 	OldNode, NewNode *corev1.Node
 	NewPVC           *corev1.PersistentVolumeClaim
 }
 
-// Hint reports whether a change may make a pod schedulable after a plugin rejected it. A nil Hint means that it always
+// QueueingHintFunc reports whether a change may make a pod schedulable after a plugin rejected it. A nil Hint means that it always
 // may.
-type Hint func(pod *PodInfo, change *Change) bool
+type QueueingHintFunc func(pod *PodInfo, change *ClusterChange) bool
 
 // ClusterEventWithHint is an event that a plugin registers for, with an optional queueing hint.
 type ClusterEventWithHint struct {
 	Event ClusterEvent
-	Hint  Hint
+	Hint  QueueingHintFunc
 }
 
 // NodeSchedulingPropertiesChange returns the cluster events that a node update triggers.

@@ -9,7 +9,7 @@ import (
 // Features describes the scheduling behavior of one Kubernetes release. In the field comments, paths are relative to
 // pkg/scheduler in k8s.io/kubernetes, at the .0 tags of the listed releases.
 type Features struct {
-	Minor int // minor version of the release, e.g. 36 for v1.36
+	MinorVersion int // minor version of the release, e.g. 36 for v1.36
 
 	QueueFeatures
 	FilterFeatures
@@ -22,9 +22,9 @@ type QueueFeatures struct {
 	// Backoff enables backoff for rejected pods and the periodic flush of unschedulable pods (v1.13,
 	// v1.14 internal/queue). Without it, a pod is retried whenever a node posts its status.
 	Backoff bool
-	// BackoffResets resets the backoff of a pod that has not been tried for longer than the maximum backoff
+	// ResetBackoffWhenIdle resets the backoff of a pod that has not been tried for longer than the maximum backoff
 	// (v1.17 internal/queue/pod_backoff.go CleanupPodsCompletesBackingoff).
-	BackoffResets bool
+	ResetBackoffWhenIdle bool
 	// BackoffByAttempts makes errors and rejections count equally toward the backoff (v1.33,
 	// v1.34 backend/queue/backoff_queue.go).
 	BackoffByAttempts bool
@@ -34,9 +34,9 @@ type QueueFeatures struct {
 	// QueueingHints asks each plugin that rejected a pod whether an event makes it schedulable (SchedulerQueueingHints,
 	// on by default since v1.32 and in the first patch releases of v1.28).
 	QueueingHints bool
-	// EventsPerPlugin requeues a pod only for events registered by a plugin that rejected it (since v1.22). Without it,
+	// RequeueOnlyOnPluginEvents requeues a pod only for events registered by a plugin that rejected it (since v1.22). Without it,
 	// any event requeues every pod.
-	EventsPerPlugin bool
+	RequeueOnlyOnPluginEvents bool
 	// RequeueOnNodeDelete makes the deletion of a node a cluster event (v1.31, v1.32 eventhandlers.go).
 	RequeueOnNodeDelete bool
 	// RequeueSpreadOnAssign requeues pods rejected by spread constraints when another pod in their namespace is assigned
@@ -69,34 +69,34 @@ type FilterFeatures struct {
 	// GeneralPredicates reports all of a node's resource, name, port and label failures instead of only the first
 	// (v1.16 algorithm/predicates/predicates.go; replaced by plugins in v1.17).
 	GeneralPredicates bool
-	// ResourcesFirst runs the resource filter before the name, label and taint filters (v1.19,
+	// ResourceFilterRunsFirst runs the resource filter before the name, label and taint filters (v1.19,
 	// v1.20 algorithmprovider).
-	ResourcesFirst bool
-	// SpreadLast runs the topology spread filter after the affinity filter (v1.18 algorithmprovider applyFeatureGates).
-	SpreadLast bool
-	// PreFilterNames restricts filtering to the nodes that a pod names in its node affinity (v1.23,
-	// v1.24 framework/plugins/nodeaffinity). PreFilterNamesReported also reports a reason for the excluded nodes
+	ResourceFilterRunsFirst bool
+	// SpreadFilterRunsLast runs the topology spread filter after the affinity filter (v1.18 algorithmprovider applyFeatureGates).
+	SpreadFilterRunsLast bool
+	// PreFilterByNodeNames restricts filtering to the nodes that a pod names in its node affinity (v1.23,
+	// v1.24 framework/plugins/nodeaffinity). ReportPreFilterExclusions also reports a reason for the excluded nodes
 	// (v1.31, v1.32 schedule_one.go).
-	PreFilterNames, PreFilterNamesReported bool
+	PreFilterByNodeNames, ReportPreFilterExclusions bool
 	// PodLevelResources honors a pod's spec.resources (beta in v1.34).
 	PodLevelResources bool
 	// NodeInclusionPolicy honors the nodeAffinityPolicy and nodeTaintsPolicy of spread constraints (beta in v1.26).
 	NodeInclusionPolicy bool
-	// SpreadPerConstraint counts pods separately for each spread constraint (v1.32,
+	// SpreadCountsPerConstraint counts pods separately for each spread constraint (v1.32,
 	// v1.33 framework/plugins/podtopologyspread). Earlier releases share one count among constraints with the same
-	// topology key. With SpreadLastOfKey (v1.24 to v1.32), the filter uses only the last such constraint's count for a
-	// node. With SpreadWholeDomains (v1.19 to v1.23), it counts all nodes of a domain if any of them is eligible (v1.18,
+	// topology key. With LastSpreadConstraintWins (v1.24 to v1.32), the filter uses only the last such constraint's count for a
+	// node. With SpreadCountsIneligibleNodes (v1.19 to v1.23), it counts all nodes of a domain if any of them is eligible (v1.18,
 	// v1.19, v1.23, v1.24: filtering.go in the same package).
-	SpreadPerConstraint, SpreadLastOfKey, SpreadWholeDomains bool
+	SpreadCountsPerConstraint, LastSpreadConstraintWins, SpreadCountsIneligibleNodes bool
 	// DynamicResources enables that plugin's PostFilter, whose reason appears in failure messages
 	// (DynamicResourceAllocation, on by default since v1.34).
 	DynamicResources bool
-	// UnresolvableFit excludes nodes from preemption if they are too small for the pod even when empty (v1.33,
+	// TooSmallNodeUnresolvable excludes nodes from preemption if they are too small for the pod even when empty (v1.33,
 	// v1.34 framework/plugins/noderesources/fit.go).
-	UnresolvableFit bool
-	// NodesPercentage is the default percentage of nodes to score in a large cluster. 0 selects a percentage that shrinks
+	TooSmallNodeUnresolvable bool
+	// PercentageOfNodesToScore is the default percentage of nodes to score in a large cluster. 0 selects a percentage that shrinks
 	// as the cluster grows (v1.11, v1.12, v1.13, v1.14 core/generic_scheduler.go).
-	NodesPercentage int
+	PercentageOfNodesToScore int
 }
 
 // ScoreFeatures controls how the feasible nodes are ranked.
@@ -104,44 +104,44 @@ type ScoreFeatures struct {
 	// MaxNodeScore is the highest score that a plugin can give: 10 up to v1.16, and 100 since (v1.16 api/types.go
 	// MaxPriority, v1.17 framework/v1alpha1/interface.go).
 	MaxNodeScore int64
-	// RoundRobin breaks ties between nodes round-robin instead of at random (v1.15, v1.16 core/generic_scheduler.go
+	// RoundRobinTieBreak breaks ties between nodes round-robin instead of at random (v1.15, v1.16 core/generic_scheduler.go
 	// selectHost).
-	RoundRobin bool
+	RoundRobinTieBreak bool
 	// Weights holds the weights of the score plugins.
 	Weights api.ScoreWeights
 	// SystemDefaultSpreading spreads pods without explicit constraints by hostname and zone (DefaultPodTopologySpread,
 	// beta in v1.20). Earlier releases use SelectorSpread instead.
 	SystemDefaultSpreading bool
-	// SelectorSpreadAny counts pods that match any of the pod's Services or controllers, rather than all of them (v1.13,
+	// SpreadMatchesAnySelector counts pods that match any of the pod's Services or controllers, rather than all of them (v1.13,
 	// v1.14 algorithm/priorities/selector_spreading.go).
-	SelectorSpreadAny bool
-	// DefaultsNeedAllTopologies makes the default spread constraints ignore nodes without a zone label (v1.22,
+	SpreadMatchesAnySelector bool
+	// DefaultSpreadRequiresZone makes the default spread constraints ignore nodes without a zone label (v1.22,
 	// v1.23 framework/plugins/podtopologyspread/scoring.go requireAllTopologies).
-	DefaultsNeedAllTopologies bool
+	DefaultSpreadRequiresZone bool
 	// RoundSpreadScore rounds the topology spread score instead of truncating it (v1.23,
 	// v1.24 framework/plugins/podtopologyspread/scoring.go).
 	RoundSpreadScore bool
-	// SpreadByShare scores a node by its share of all matching pods
+	// ScoreSpreadByPodShare scores a node by its share of all matching pods
 	// (v1.18 framework/plugins/podtopologyspread/scoring.go).
-	SpreadByShare bool
-	// AffinityFromZero normalizes pod affinity scores from 0 instead of from the lowest score (v1.20,
+	ScoreSpreadByPodShare bool
+	// NormalizeAffinityFromZero normalizes pod affinity scores from 0 instead of from the lowest score (v1.20,
 	// v1.21 framework/plugins/interpodaffinity/scoring.go).
-	AffinityFromZero bool
+	NormalizeAffinityFromZero bool
 	// IgnoreImageSpread scores an image by its full size, regardless of how many nodes have it (v1.11,
 	// v1.12 algorithm/priorities/image_locality.go).
 	IgnoreImageSpread bool
-	// ImagesPerContainer scales the upper image size threshold by the number of containers (v1.18,
-	// v1.19 framework/plugins/imagelocality). InitImages also counts init containers (v1.29, v1.30: same package).
-	ImagesPerContainer, InitImages bool
-	// BalancedDistance scores balance by the difference between CPU and memory utilization, with 0 for full nodes
+	// ImageThresholdPerContainer scales the upper image size threshold by the number of containers (v1.18,
+	// v1.19 framework/plugins/imagelocality). ScoreInitContainerImages also counts init containers (v1.29, v1.30: same package).
+	ImageThresholdPerContainer, ScoreInitContainerImages bool
+	// BalanceByUtilizationGap scores balance by the difference between CPU and memory utilization, with 0 for full nodes
 	// (v1.21 framework/plugins/noderesources/balanced_allocation.go). Later releases use their standard deviation.
-	BalancedDistance bool
-	// BalancedDefaults makes the balance score substitute default values for missing requests (v1.22, v1.23:
+	BalanceByUtilizationGap bool
+	// BalanceUsesDefaultRequests makes the balance score substitute default values for missing requests (v1.22, v1.23:
 	// balanced_allocation.go).
-	BalancedDefaults bool
-	// BalancedChange scores how much a pod changes a node's balance, rather than the resulting balance (v1.35, v1.36:
+	BalanceUsesDefaultRequests bool
+	// ScoreChangeInBalance scores how much a pod changes a node's balance, rather than the resulting balance (v1.35, v1.36:
 	// balanced_allocation.go).
-	BalancedChange bool
+	ScoreChangeInBalance bool
 	// BalancedSkipsBestEffort skips the balance score for pods without requests (v1.32, v1.33: balanced_allocation.go).
 	BalancedSkipsBestEffort bool
 }
@@ -150,19 +150,19 @@ type ScoreFeatures struct {
 type PreemptionFeatures struct {
 	// AsyncPreemption deletes victims outside the scheduling cycle (SchedulerAsyncPreemption, beta in v1.33).
 	AsyncPreemption bool
-	// ReportPreemption appends the reason why preemption did not help to the failure message (v1.23,
+	// ExplainFailedPreemption appends the reason why preemption did not help to the failure message (v1.23,
 	// v1.24 framework/types.go).
-	ReportPreemption bool
+	ExplainFailedPreemption bool
 	// CandidatesLimited limits the preemption candidates to 10% of the nodes, but at least 100. Earlier releases try all
 	// nodes (v1.19, v1.20 framework/plugins/defaultpreemption).
 	CandidatesLimited bool
-	// VictimsByAge uses start time to break ties between victims of equal priority, both when sparing pods and when
+	// BreakVictimTiesByAge uses start time to break ties between victims of equal priority, both when sparing pods and when
 	// choosing a node (v1.14, v1.15 core/generic_scheduler.go).
-	VictimsByAge bool
-	// VictimsSorted lists the most important victim first, regardless of PDB violations (v1.31,
+	BreakVictimTiesByAge bool
+	// SortVictimsByImportance lists the most important victim first, regardless of PDB violations (v1.31,
 	// v1.32 framework/plugins/defaultpreemption SelectVictimsOnNode). Earlier releases list victims that violate a PDB
 	// first.
-	VictimsSorted bool
+	SortVictimsByImportance bool
 	// AbandonUnresolvableNomination lets a pod preempt elsewhere if no deletion can make it fit on its nominated node
 	// (v1.18, v1.19 core/generic_scheduler.go podEligibleToPreemptOthers).
 	AbandonUnresolvableNomination bool
@@ -178,7 +178,7 @@ type PreemptionFeatures struct {
 // FeaturesOf returns the scheduling features of a release.
 func FeaturesOf(release *api.Release) *Features {
 	minor := release.Minor
-	return &Features{Minor: minor, QueueFeatures: queueFeatures(release), FilterFeatures: filterFeatures(minor),
+	return &Features{MinorVersion: minor, QueueFeatures: queueFeatures(release), FilterFeatures: filterFeatures(minor),
 		ScoreFeatures: scoreFeatures(release), PreemptionFeatures: preemptionFeatures(release)}
 }
 
@@ -186,11 +186,11 @@ func queueFeatures(release *api.Release) QueueFeatures {
 	minor := release.Minor
 	return QueueFeatures{
 		Backoff:                   minor >= 14,
-		BackoffResets:             minor <= 17,
+		ResetBackoffWhenIdle:      minor <= 17,
 		BackoffByAttempts:         minor <= 33,
 		UpdateEndsBackoff:         minor <= 20,
 		QueueingHints:             release.QueueingHints,
-		EventsPerPlugin:           minor >= 22,
+		RequeueOnlyOnPluginEvents: minor >= 22,
 		RequeueOnNodeDelete:       minor >= 32,
 		RequeueSpreadOnAssign:     minor >= 31,
 		RequeueOnNominationLoss:   minor >= 33,
@@ -198,31 +198,31 @@ func queueFeatures(release *api.Release) QueueFeatures {
 		RetryOnError:              minor >= 28,
 		GetPodBeforeRequeue:       minor <= 18,
 		PopFromBackoffQ:           release.PopFromBackoffQ,
-		PodMaxInUnschedulablePods: release.UnschedulableFlush,
+		PodMaxInUnschedulablePods: release.MaxUnschedulableDuration,
 	}
 }
 
 func filterFeatures(minor int) FilterFeatures {
 	f := FilterFeatures{
-		NodeConditions:         minor <= 11,
-		GeneralPredicates:      minor <= 16,
-		ResourcesFirst:         minor <= 19,
-		SpreadLast:             minor <= 18,
-		PreFilterNames:         minor >= 24,
-		PreFilterNamesReported: minor >= 32,
-		PodLevelResources:      minor >= 34,
-		NodeInclusionPolicy:    minor >= 26,
-		SpreadPerConstraint:    minor >= 33,
-		SpreadLastOfKey:        minor >= 24 && minor <= 32,
-		SpreadWholeDomains:     minor >= 19 && minor <= 23,
-		DynamicResources:       minor >= 34,
-		UnresolvableFit:        minor >= 34,
+		NodeConditions:              minor <= 11,
+		GeneralPredicates:           minor <= 16,
+		ResourceFilterRunsFirst:     minor <= 19,
+		SpreadFilterRunsLast:        minor <= 18,
+		PreFilterByNodeNames:        minor >= 24,
+		ReportPreFilterExclusions:   minor >= 32,
+		PodLevelResources:           minor >= 34,
+		NodeInclusionPolicy:         minor >= 26,
+		SpreadCountsPerConstraint:   minor >= 33,
+		LastSpreadConstraintWins:    minor >= 24 && minor <= 32,
+		SpreadCountsIneligibleNodes: minor >= 19 && minor <= 23,
+		DynamicResources:            minor >= 34,
+		TooSmallNodeUnresolvable:    minor >= 34,
 	}
 	switch {
 	case minor <= 11:
-		f.NodesPercentage = 100
+		f.PercentageOfNodesToScore = 100
 	case minor <= 13:
-		f.NodesPercentage = 50
+		f.PercentageOfNodesToScore = 50
 	}
 	return f
 }
@@ -230,22 +230,22 @@ func filterFeatures(minor int) FilterFeatures {
 func scoreFeatures(release *api.Release) ScoreFeatures {
 	minor := release.Minor
 	f := ScoreFeatures{
-		MaxNodeScore:              100,
-		RoundRobin:                minor <= 15,
-		Weights:                   release.Scores,
-		SystemDefaultSpreading:    release.DefaultSpreading,
-		SelectorSpreadAny:         minor <= 13,
-		DefaultsNeedAllTopologies: minor <= 22,
-		RoundSpreadScore:          minor >= 24,
-		SpreadByShare:             minor <= 18,
-		AffinityFromZero:          minor <= 20,
-		IgnoreImageSpread:         minor <= 11,
-		ImagesPerContainer:        minor >= 19,
-		InitImages:                minor >= 30,
-		BalancedDistance:          minor <= 21,
-		BalancedDefaults:          minor <= 22,
-		BalancedChange:            minor >= 36,
-		BalancedSkipsBestEffort:   minor >= 33,
+		MaxNodeScore:               100,
+		RoundRobinTieBreak:         minor <= 15,
+		Weights:                    release.Scores,
+		SystemDefaultSpreading:     release.DefaultSpreading,
+		SpreadMatchesAnySelector:   minor <= 13,
+		DefaultSpreadRequiresZone:  minor <= 22,
+		RoundSpreadScore:           minor >= 24,
+		ScoreSpreadByPodShare:      minor <= 18,
+		NormalizeAffinityFromZero:  minor <= 20,
+		IgnoreImageSpread:          minor <= 11,
+		ImageThresholdPerContainer: minor >= 19,
+		ScoreInitContainerImages:   minor >= 30,
+		BalanceByUtilizationGap:    minor <= 21,
+		BalanceUsesDefaultRequests: minor <= 22,
+		ScoreChangeInBalance:       minor >= 36,
+		BalancedSkipsBestEffort:    minor >= 33,
 	}
 	if minor <= 16 {
 		f.MaxNodeScore = 10
@@ -257,10 +257,10 @@ func preemptionFeatures(release *api.Release) PreemptionFeatures {
 	minor := release.Minor
 	return PreemptionFeatures{
 		AsyncPreemption:               release.AsyncPreemption,
-		ReportPreemption:              minor >= 24,
+		ExplainFailedPreemption:       minor >= 24,
 		CandidatesLimited:             minor >= 20,
-		VictimsByAge:                  minor >= 15,
-		VictimsSorted:                 minor >= 32,
+		BreakVictimTiesByAge:          minor >= 15,
+		SortVictimsByImportance:       minor >= 32,
 		AbandonUnresolvableNomination: minor >= 19,
 		WaitForPreemptedOnly:          minor >= 27,
 		PreferNominatedNode:           minor >= 22,

@@ -17,8 +17,8 @@ import (
 type WeightedPlugin struct {
 	Plugin
 	Weight int64
-	// NoFilter keeps the plugin's Filter from being registered, because another plugin calls it.
-	NoFilter bool
+	// SkipFilterRegistration keeps the plugin's Filter from being registered, because another plugin calls it.
+	SkipFilterRegistration bool
 }
 
 // Framework runs plugins in the order in which they were added.
@@ -26,33 +26,33 @@ type Framework struct {
 	Handle
 	Listers *Listers
 
-	preEnqueue  []PreEnqueuePlugin
-	preFilter   []PreFilterPlugin
-	extensions  []extensionEntry
-	filter      []filterEntry
-	filterBits  uint32 // bit mask of all filter plugins
-	postFilter  []PostFilterPlugin
-	preScore    []PreScorePlugin
-	score       []scoreEntry
-	enqueue     []EnqueueExtensions
-	scores      []int64 // scratch buffer for one plugin's scores
-	totalScores []int64
+	preEnqueuePlugins   []PreEnqueuePlugin
+	preFilterPlugins    []PreFilterPlugin
+	preFilterExtensions []preFilterExtensionEntry
+	filterPlugins       []filterPluginEntry
+	filterPluginMask    uint32 // bit mask of all filter plugins
+	postFilterPlugins   []PostFilterPlugin
+	preScorePlugins     []PreScorePlugin
+	scorePlugins        []scorePluginEntry
+	enqueueExtensions   []EnqueueExtensions
+	scoreBuffer         []int64 // scratch buffer for one plugin's scores
+	totalScores         []int64
 }
 
-type filterEntry struct {
+type filterPluginEntry struct {
 	FilterPlugin
-	bit uint32
+	skipMaskBit uint32
 }
 
-type extensionEntry struct {
+type preFilterExtensionEntry struct {
 	PreFilterExtensions
-	bit uint32
+	skipMaskBit uint32
 }
 
-type scoreEntry struct {
+type scorePluginEntry struct {
 	ScorePlugin
-	weight int64
-	bit    uint32
+	weight      int64
+	skipMaskBit uint32
 }
 
 // New returns a framework without plugins. Call Use to add them.
@@ -60,51 +60,51 @@ func New(handle Handle, listers *Listers) *Framework {
 	return &Framework{Handle: handle, Listers: listers}
 }
 
-// Use registers plugins at all the extension points that they implement.
-func (f *Framework) Use(plugins ...WeightedPlugin) {
+// RegisterPlugins registers plugins at all the extension points that they implement.
+func (f *Framework) RegisterPlugins(plugins ...WeightedPlugin) {
 	for _, p := range plugins {
 		if pl, ok := p.Plugin.(PreEnqueuePlugin); ok {
-			f.preEnqueue = append(f.preEnqueue, pl)
+			f.preEnqueuePlugins = append(f.preEnqueuePlugins, pl)
 		}
 		if pl, ok := p.Plugin.(PreFilterPlugin); ok {
-			f.preFilter = append(f.preFilter, pl)
+			f.preFilterPlugins = append(f.preFilterPlugins, pl)
 		}
-		if pl, ok := p.Plugin.(FilterPlugin); ok && !p.NoFilter {
-			f.filterBits |= 1 << len(f.filter)
-			f.filter = append(f.filter, filterEntry{pl, 1 << len(f.filter)})
+		if pl, ok := p.Plugin.(FilterPlugin); ok && !p.SkipFilterRegistration {
+			f.filterPluginMask |= 1 << len(f.filterPlugins)
+			f.filterPlugins = append(f.filterPlugins, filterPluginEntry{pl, 1 << len(f.filterPlugins)})
 			if ext, ok := p.Plugin.(PreFilterExtensions); ok {
-				f.extensions = append(f.extensions, extensionEntry{ext, f.filter[len(f.filter)-1].bit})
+				f.preFilterExtensions = append(f.preFilterExtensions, preFilterExtensionEntry{ext, f.filterPlugins[len(f.filterPlugins)-1].skipMaskBit})
 			}
 		}
 		if pl, ok := p.Plugin.(PostFilterPlugin); ok {
-			f.postFilter = append(f.postFilter, pl)
+			f.postFilterPlugins = append(f.postFilterPlugins, pl)
 		}
 		if pl, ok := p.Plugin.(PreScorePlugin); ok && p.Weight > 0 {
-			f.preScore = append(f.preScore, pl)
+			f.preScorePlugins = append(f.preScorePlugins, pl)
 		}
 		if pl, ok := p.Plugin.(ScorePlugin); ok && p.Weight > 0 {
-			f.score = append(f.score, scoreEntry{pl, p.Weight, 1 << len(f.score)})
+			f.scorePlugins = append(f.scorePlugins, scorePluginEntry{pl, p.Weight, 1 << len(f.scorePlugins)})
 		}
 		if pl, ok := p.Plugin.(EnqueueExtensions); ok {
-			f.enqueue = append(f.enqueue, pl)
+			f.enqueueExtensions = append(f.enqueueExtensions, pl)
 		}
 	}
 }
 
 // PreEnqueuePlugins returns the plugins that can keep a pod out of the active queue.
-func (f *Framework) PreEnqueuePlugins() []PreEnqueuePlugin { return f.preEnqueue }
+func (f *Framework) PreEnqueuePlugins() []PreEnqueuePlugin { return f.preEnqueuePlugins }
 
 // EnqueueExtensions returns the plugins that register cluster events for requeuing pods.
-func (f *Framework) EnqueueExtensions() []EnqueueExtensions { return f.enqueue }
+func (f *Framework) EnqueueExtensions() []EnqueueExtensions { return f.enqueueExtensions }
 
 // RunPreFilterPlugins runs the PreFilter plugins. If names is not nil, only those nodes need to be filtered, and
 // plugins lists the plugins that chose them. A non-nil status rejects the pod on all nodes.
 func (f *Framework) RunPreFilterPlugins(state *CycleState, pod *PodInfo) (names, plugins []string, status *Status) {
-	for _, pl := range f.preFilter {
+	for _, pl := range f.preFilterPlugins {
 		only, s := pl.PreFilter(state, pod)
 		switch CodeOf(s) {
 		case Skip:
-			state.skipFilter |= f.filterBit(pl.Name())
+			state.skipFilter |= f.filterSkipMaskBit(pl.Name())
 			continue
 		case Unschedulable: // keep going, because preemption needs the state of all PreFilter plugins
 			status = s
@@ -127,10 +127,10 @@ func (f *Framework) RunPreFilterPlugins(state *CycleState, pod *PodInfo) (names,
 	return names, plugins, status
 }
 
-func (f *Framework) filterBit(name string) uint32 {
-	for i := range f.filter {
-		if f.filter[i].Name() == name {
-			return f.filter[i].bit
+func (f *Framework) filterSkipMaskBit(name string) uint32 {
+	for i := range f.filterPlugins {
+		if f.filterPlugins[i].Name() == name {
+			return f.filterPlugins[i].skipMaskBit
 		}
 	}
 	return 0
@@ -138,8 +138,8 @@ func (f *Framework) filterBit(name string) uint32 {
 
 // RunFilterPlugins returns the status of the first plugin that rejects the pod on node, or nil if the pod fits.
 func (f *Framework) RunFilterPlugins(state *CycleState, pod *PodInfo, node *NodeInfo) *Status {
-	for left := f.filterBits &^ state.skipFilter; left != 0; left &= left - 1 {
-		if s := f.filter[bits.TrailingZeros32(left)].Filter(state, pod, node); s != nil {
+	for left := f.filterPluginMask &^ state.skipFilter; left != 0; left &= left - 1 {
+		if s := f.filterPlugins[bits.TrailingZeros32(left)].Filter(state, pod, node); s != nil {
 			return s
 		}
 	}
@@ -152,7 +152,7 @@ func (f *Framework) RunFilterPluginsWithNominatedPods(state *CycleState, pod *Po
 	nominated := f.Listers.NominatedPodsOnNode(node.Name())
 	with, withState := node, state
 	for _, other := range nominated {
-		if Priority(other.Pod) < Priority(pod.Pod) || other.Pod.UID == pod.Pod.UID {
+		if PodPriority(other.Pod) < PodPriority(pod.Pod) || other.Pod.UID == pod.Pod.UID {
 			continue
 		}
 		if with == node {
@@ -170,8 +170,8 @@ func (f *Framework) RunFilterPluginsWithNominatedPods(state *CycleState, pod *Po
 
 // RunPreFilterExtensionAddPod notifies plugins that a pod was hypothetically added to a node.
 func (f *Framework) RunPreFilterExtensionAddPod(state *CycleState, pod, added *PodInfo, node *NodeInfo) {
-	for _, ext := range f.extensions {
-		if state.skipFilter&ext.bit == 0 {
+	for _, ext := range f.preFilterExtensions {
+		if state.skipFilter&ext.skipMaskBit == 0 {
 			ext.AddPod(state, pod, added, node)
 		}
 	}
@@ -179,8 +179,8 @@ func (f *Framework) RunPreFilterExtensionAddPod(state *CycleState, pod, added *P
 
 // RunPreFilterExtensionRemovePod notifies plugins that a pod was hypothetically removed from a node.
 func (f *Framework) RunPreFilterExtensionRemovePod(state *CycleState, pod, removed *PodInfo, node *NodeInfo) {
-	for _, ext := range f.extensions {
-		if state.skipFilter&ext.bit == 0 {
+	for _, ext := range f.preFilterExtensions {
+		if state.skipFilter&ext.skipMaskBit == 0 {
 			ext.RemovePod(state, pod, removed, node)
 		}
 	}
@@ -192,7 +192,7 @@ func (f *Framework) RunPostFilterPlugins(state *CycleState, pod *PodInfo, m *Nod
 	*PostFilterResult, *Status) {
 	var result *PostFilterResult
 	var reasons []string
-	for _, pl := range f.postFilter {
+	for _, pl := range f.postFilterPlugins {
 		r, s := pl.PostFilter(state, pod, m)
 		switch CodeOf(s) {
 		case Success, UnschedulableAndUnresolvable, Error:
@@ -209,16 +209,16 @@ func (f *Framework) RunPostFilterPlugins(state *CycleState, pod *PodInfo, m *Nod
 // RunScorePlugins returns the weighted sum of all plugins' scores for each node. The slice is valid until the next
 // call.
 func (f *Framework) RunScorePlugins(state *CycleState, pod *PodInfo, nodes []*NodeInfo) []int64 {
-	for _, pl := range f.preScore {
+	for _, pl := range f.preScorePlugins {
 		if CodeOf(pl.PreScore(state, pod, nodes)) == Skip {
-			state.skipScore |= f.scoreBit(pl.Name())
+			state.skipScore |= f.scoreSkipMaskBit(pl.Name())
 		}
 	}
 	f.totalScores = append(f.totalScores[:0], make([]int64, len(nodes))...)
-	for i := range f.score {
-		pl := &f.score[i]
-		if state.skipScore&pl.bit == 0 {
-			for j, s := range f.scoresOf(pl.ScorePlugin, state, pod, nodes) {
+	for i := range f.scorePlugins {
+		pl := &f.scorePlugins[i]
+		if state.skipScore&pl.skipMaskBit == 0 {
+			for j, s := range f.runScorePlugin(pl.ScorePlugin, state, pod, nodes) {
 				f.totalScores[j] += s * pl.weight
 			}
 		}
@@ -226,25 +226,25 @@ func (f *Framework) RunScorePlugins(state *CycleState, pod *PodInfo, nodes []*No
 	return f.totalScores
 }
 
-func (f *Framework) scoresOf(pl ScorePlugin, state *CycleState, pod *PodInfo, nodes []*NodeInfo) []int64 {
-	f.scores = slices.Grow(f.scores[:0], len(nodes))[:len(nodes)]
+func (f *Framework) runScorePlugin(pl ScorePlugin, state *CycleState, pod *PodInfo, nodes []*NodeInfo) []int64 {
+	f.scoreBuffer = slices.Grow(f.scoreBuffer[:0], len(nodes))[:len(nodes)]
 	if all, ok := pl.(ScoreAllPlugin); ok {
-		all.ScoreAll(state, pod, nodes, f.scores)
+		all.ScoreAll(state, pod, nodes, f.scoreBuffer)
 	} else {
 		for j, node := range nodes {
-			f.scores[j] = pl.Score(state, pod, node)
+			f.scoreBuffer[j] = pl.Score(state, pod, node)
 		}
 	}
 	if ext, ok := pl.(ScoreExtensions); ok {
-		ext.NormalizeScore(state, nodes, f.scores)
+		ext.NormalizeScore(state, nodes, f.scoreBuffer)
 	}
-	return f.scores
+	return f.scoreBuffer
 }
 
-func (f *Framework) scoreBit(name string) uint32 {
-	for i := range f.score {
-		if f.score[i].Name() == name {
-			return f.score[i].bit
+func (f *Framework) scoreSkipMaskBit(name string) uint32 {
+	for i := range f.scorePlugins {
+		if f.scorePlugins[i].Name() == name {
+			return f.scorePlugins[i].skipMaskBit
 		}
 	}
 	return 0
@@ -283,22 +283,23 @@ func (d *Diagnosis) AddPluginStatus(s *Status) {
 	}
 }
 
-// FitMessage returns the failure message for a pod that fits on none of the nodes, with the number of nodes per reason
+// FitErrorMessage returns the failure message for a pod that fits on none of the nodes, with the number of nodes per reason
 // (framework.FitError.Error, v1.25, v1.26, v1.28, v1.29, v1.36).
-func (d *Diagnosis) FitMessage(nodes int, f *Features) string {
+func (d *Diagnosis) FitErrorMessage(nodes int, f *Features) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "0/%d nodes are available:", nodes)
-	if f.Minor >= 26 && d.PreFilterMsg != "" {
+	if f.MinorVersion >= 26 && d.PreFilterMsg != "" {
 		b.WriteString(" " + d.PreFilterMsg + ".")
 	}
-	if f.Minor < 29 || d.PreFilterMsg == "" {
-		if reasons := d.reasons(nodes); len(reasons) > 0 || f.Minor < 26 {
+	if f.MinorVersion < 29 || d.PreFilterMsg == "" {
+		if reasons := d.reasons(nodes); len(reasons) > 0 || f.MinorVersion < 26 {
 			b.WriteString(" " + strings.Join(reasons, ", ") + ".")
 		}
 	}
-	if d.PostFilterMsg != "" && f.ReportPreemption {
+	if d.PostFilterMsg != "" && f.ExplainFailedPreemption {
 		b.WriteString(" " + d.PostFilterMsg)
-		if 26 <= f.Minor && f.Minor < 29 { // these releases add a period even if the message already ends with one
+		// these releases add a period even if the message already ends with one
+		if 26 <= f.MinorVersion && f.MinorVersion < 29 {
 			b.WriteString(".")
 		}
 	}
@@ -314,8 +315,8 @@ func (d *Diagnosis) reasons(nodes int) []string {
 			}
 		}
 	}
-	if rest := nodes - d.NodeToStatus.numSet; rest > 0 {
-		for _, reason := range d.NodeToStatus.absent.Reasons {
+	if rest := nodes - d.NodeToStatus.statusCount; rest > 0 {
+		for _, reason := range d.NodeToStatus.absentNodesStatus.Reasons {
 			counts[reason] += rest
 		}
 	}

@@ -16,16 +16,16 @@ type NodeInfo struct {
 	taints        []corev1.Taint // the node's NoSchedule and NoExecute taints
 	hasSoftTaints bool           // the node has a PreferNoSchedule taint
 	unschedulable bool
-	full          bool // the node has reached its pod limit
+	atPodLimit    bool // the node has reached its pod limit
 
-	// Slot is the node's stable index in the cache's per-node tables.
-	Slot int32
-	// Order is the node's index in Handle.Nodes.
-	Order int32
-	// FitScore caches the node's NodeResourcesFit score for pods with the demands FitScoreFor, which is reset to nil when
+	// CacheSlotIndex is the node's stable index in the cache's per-node tables.
+	CacheSlotIndex int32
+	// NodeListIndex is the node's index in Handle.Nodes.
+	NodeListIndex int32
+	// CachedFitScore caches the node's NodeResourcesFit score for pods with the demands FitScoreCacheKey, which is reset to nil when
 	// the node changes. Pods of one template are usually scheduled in a row, and few nodes change in between.
-	FitScore    int64
-	FitScoreFor *Demands
+	CachedFitScore   int64
+	FitScoreCacheKey *PodRequirements
 
 	name             string
 	Pods             []*PodInfo
@@ -65,21 +65,21 @@ func (n *NodeInfo) Name() string { return n.name }
 // IsUnschedulable reports whether the node is cordoned.
 func (n *NodeInfo) IsUnschedulable() bool { return n.unschedulable }
 
-// IsFull reports whether the node has reached its pod limit.
-func (n *NodeInfo) IsFull() bool { return n.full }
+// IsAtPodLimit reports whether the node has reached its pod limit.
+func (n *NodeInfo) IsAtPodLimit() bool { return n.atPodLimit }
 
 // SetNode updates the Node object. node is nil if it has been deleted.
 func (n *NodeInfo) SetNode(node *corev1.Node) {
 	old := n.node
-	n.node, n.FitScoreFor = node, nil
+	n.node, n.FitScoreCacheKey = node, nil
 	if node == nil {
 		n.Allocatable, n.Images = Resource{}, nil
-		n.updateFull()
+		n.updateAtPodLimit()
 		return
 	}
 	if old == nil || !SameResources(old.Status.Allocatable, node.Status.Allocatable) {
 		n.Allocatable = NewResource(node.Status.Allocatable)
-		n.updateFull()
+		n.updateAtPodLimit()
 	}
 	n.hostname.value, n.hostname.present = node.Labels[corev1.LabelHostname]
 	n.zone.value, n.zone.present = node.Labels[corev1.LabelTopologyZone]
@@ -188,13 +188,15 @@ func swapRemove(list []*PodInfo, i int) []*PodInfo {
 	return list[:last]
 }
 
-func (n *NodeInfo) updateFull() { n.full = int64(len(n.Pods)) >= n.Allocatable.AllowedPodNumber }
+func (n *NodeInfo) updateAtPodLimit() {
+	n.atPodLimit = int64(len(n.Pods)) >= n.Allocatable.AllowedPodNumber
+}
 
 func (n *NodeInfo) updateTotals(pod *PodInfo, sign int64) {
-	n.FitScoreFor = nil
-	n.updateFull()
+	n.FitScoreCacheKey = nil
+	n.updateAtPodLimit()
 	n.Requested.Add(&pod.Requests, sign)
-	n.NonZeroRequested.Add(&pod.NonZero, sign)
+	n.NonZeroRequested.Add(&pod.NonZeroRequests, sign)
 }
 
 // Snapshot returns a copy of n that can be modified, e.g. to simulate preemption.

@@ -136,11 +136,11 @@ type StateKey int
 
 // The keys of the plugins that store state.
 const (
-	PodTopologySpreadFilter StateKey = iota
-	PodTopologySpreadScore
-	InterPodAffinityFilter
-	InterPodAffinityScore
-	SelectorSpreadScore
+	TopologySpreadFilterStateKey StateKey = iota
+	TopologySpreadScoreStateKey
+	PodAffinityFilterStateKey
+	PodAffinityScoreStateKey
+	SelectorSpreadStateKey
 	numStateKeys
 )
 
@@ -171,45 +171,45 @@ func (s *CycleState) Clone() *CycleState {
 	return &c
 }
 
-// NodeToStatus records why each node was rejected. Statuses are indexed by NodeInfo.Order, with a default for nodes
+// NodeToStatus records why each node was rejected. Statuses are indexed by NodeInfo.NodeListIndex, with a default for nodes
 // that have none.
 type NodeToStatus struct {
-	nodes    []*NodeInfo
-	statuses []*Status
-	numSet   int
-	absent   *Status
+	nodes             []*NodeInfo
+	statuses          []*Status
+	statusCount       int
+	absentNodesStatus *Status
 }
 
 // Reset clears all statuses and sets the list of nodes that they refer to.
 func (m *NodeToStatus) Reset(nodes []*NodeInfo) {
-	m.nodes, m.numSet = nodes, 0
-	m.absent = unresolvable
+	m.nodes, m.statusCount = nodes, 0
+	m.absentNodesStatus = unresolvableStatus
 	m.statuses = slices.Grow(m.statuses[:0], len(nodes))[:len(nodes)]
 	clear(m.statuses)
 }
 
-var unresolvable = &Status{Code: UnschedulableAndUnresolvable}
+var unresolvableStatus = &Status{Code: UnschedulableAndUnresolvable}
 
 // Set records why the i-th node was rejected.
 func (m *NodeToStatus) Set(i int32, s *Status) {
 	if m.statuses[i] == nil {
-		m.numSet++
+		m.statusCount++
 	}
 	m.statuses[i] = s
 }
 
-// SetAbsent sets the status of all nodes that have no status of their own.
-func (m *NodeToStatus) SetAbsent(s *Status) { m.absent = s }
+// SetAbsentNodesStatus sets the status of all nodes that have no status of their own.
+func (m *NodeToStatus) SetAbsentNodesStatus(s *Status) { m.absentNodesStatus = s }
 
 // Len returns the number of nodes that have a status of their own.
-func (m *NodeToStatus) Len() int { return m.numSet }
+func (m *NodeToStatus) Len() int { return m.statusCount }
 
 // At returns the status of the i-th node.
 func (m *NodeToStatus) At(i int32) *Status {
 	if s := m.statuses[i]; s != nil {
 		return s
 	}
-	return m.absent
+	return m.absentNodesStatus
 }
 
 // NodesForStatusCode returns the nodes whose status has the given code, in order.
@@ -233,21 +233,21 @@ type Handle interface {
 	NodesWithAffinity() []*NodeInfo
 	// NodesWithRequiredAntiAffinity returns the nodes that have pods with required anti-affinity.
 	NodesWithRequiredAntiAffinity() []*NodeInfo
-	// ImageNodes returns the number of nodes that have the image.
-	ImageNodes(image string) int
-	// CountPods returns the number of pods in namespace that match selector on each node, indexed by NodeInfo.Slot.
+	// CountNodesWithImage returns the number of nodes that have the image.
+	CountNodesWithImage(image string) int
+	// CountPods returns the number of pods in namespace that match selector on each node, indexed by NodeInfo.CacheSlotIndex.
 	// Terminating pods are not counted.
 	CountPods(namespace string, selector Selector) []int32
-	// Domains returns the topology domains of a label key. The result is valid for one scheduling cycle.
-	Domains(key string) *Domains
+	// TopologyDomains returns the topology domains of a label key. The result is valid for one scheduling cycle.
+	TopologyDomains(key string) *TopologyDomains
 }
 
-// Domains numbers the topology domains of one label key. A node without the label belongs to the domain of the empty
-// value. The slices are indexed by NodeInfo.Slot.
-type Domains struct {
-	BySlot   []int32 // domain number of each node; -1 for an unused slot
-	HasLabel []bool
-	Count    int
+// TopologyDomains numbers the topology domains of one label key. A node without the label belongs to the domain of the empty
+// value. The slices are indexed by NodeInfo.CacheSlotIndex.
+type TopologyDomains struct {
+	DomainIndexByNode []int32 // domain number of each node; -1 for an unused slot
+	NodeHasLabel      []bool
+	Count             int
 }
 
 // Selector is a label selector with a string form that serves as its cache key. CountPods counts no pods for an empty
@@ -275,10 +275,10 @@ type Listers struct {
 
 	// NominatedPodsOnNode returns the pods that are nominated to a node.
 	NominatedPodsOnNode func(node string) []*PodInfo
-	// Preempting reports whether a pod's victims are still being deleted.
-	Preempting func(pod *corev1.Pod) bool
-	// RandomBelow returns a random number from 0 to n-1.
-	RandomBelow func(n int) int
+	// IsPreempting reports whether a pod's victims are still being deleted.
+	IsPreempting func(pod *corev1.Pod) bool
+	// RandomIntBelow returns a random number from 0 to n-1.
+	RandomIntBelow func(n int) int
 	// Now returns the wall clock time in nanoseconds. It is used as the start time of pods that have not started.
 	Now func() int64
 }

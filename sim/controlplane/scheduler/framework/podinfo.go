@@ -11,18 +11,18 @@ import (
 // PodInfo is a pod with its precomputed scheduling requirements. The pod is shared and must not be modified.
 type PodInfo struct {
 	Pod *corev1.Pod
-	*Demands
+	*PodRequirements
 }
 
-// Demands holds a pod's resource requests, host ports and affinities. It is immutable, so pods of one template can
+// PodRequirements holds a pod's resource requests, host ports and affinities. It is immutable, so pods of one template can
 // share it.
-type Demands struct {
+type PodRequirements struct {
 	Requests Resource
-	// NonZero is Requests with defaults substituted for missing CPU and memory requests. It is used for scoring.
-	NonZero               Resource
+	// NonZeroRequests is Requests with defaults substituted for missing CPU and memory requests. It is used for scoring.
+	NonZeroRequests       Resource
 	HostPorts             []HostPort
-	RequiredNode          *RequiredNodeAffinity
-	PreferredNode         PreferredSchedulingTerms
+	RequiredNodeAffinity  *RequiredNodeAffinity
+	PreferredNodeAffinity PreferredSchedulingTerms
 	RequiredAffinity      []AffinityTerm
 	RequiredAntiAffinity  []AffinityTerm
 	PreferredAffinity     []WeightedAffinityTerm
@@ -50,44 +50,44 @@ type HostPort struct {
 	Port     int32
 }
 
-const anyAddress = "0.0.0.0"
+const wildcardHostIP = "0.0.0.0"
 
 // NewPodInfo parses a pod. If like is not nil and equals the pod's demands, the result shares it.
-func NewPodInfo(pod *corev1.Pod, features *Features, like *Demands) *PodInfo {
-	demands := demandsOf(pod, features)
-	if like == nil || !like.Same(&demands) {
+func NewPodInfo(pod *corev1.Pod, features *Features, like *PodRequirements) *PodInfo {
+	demands := podRequirementsOf(pod, features)
+	if like == nil || !like.SameRequestsOnly(&demands) {
 		own := demands
 		like = &own
 	}
 	return &PodInfo{pod, like}
 }
 
-func demandsOf(pod *corev1.Pod, features *Features) Demands {
+func podRequirementsOf(pod *corev1.Pod, features *Features) PodRequirements {
 	spec := &pod.Spec
-	d := Demands{Requests: PodRequests(spec, features, false),
-		NonZero: PodRequests(spec, features, true), RequiredNode: NewRequiredNodeAffinity(spec),
-		PreferredNode: NewPreferredSchedulingTerms(spec), HostPorts: hostPorts(spec)}
+	d := PodRequirements{Requests: PodRequests(spec, features, false),
+		NonZeroRequests: PodRequests(spec, features, true), RequiredNodeAffinity: NewRequiredNodeAffinity(spec),
+		PreferredNodeAffinity: NewPreferredSchedulingTerms(spec), HostPorts: hostPorts(spec)}
 	if a := spec.Affinity; a != nil {
 		if a.PodAffinity != nil {
-			d.RequiredAffinity = parseTerms(pod, a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
-			d.PreferredAffinity = parseWeighted(pod, a.PodAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
+			d.RequiredAffinity = parseAffinityTerms(pod, a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
+			d.PreferredAffinity = parseWeightedAffinityTerms(pod, a.PodAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
 		}
 		if a.PodAntiAffinity != nil {
-			d.RequiredAntiAffinity = parseTerms(pod, a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
-			d.PreferredAntiAffinity = parseWeighted(pod, a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
+			d.RequiredAntiAffinity = parseAffinityTerms(pod, a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
+			d.PreferredAntiAffinity = parseWeightedAffinityTerms(pod, a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
 		}
 	}
 	return d
 }
 
-// Same reports whether d and other have equal resource requests and no other requirements, which is the common case.
-func (d *Demands) Same(other *Demands) bool {
-	return d.hasOnlyRequests() && other.hasOnlyRequests() && d.Requests.equal(&other.Requests) && d.NonZero.equal(&other.NonZero)
+// SameRequestsOnly reports whether d and other have equal resource requests and no other requirements, which is the common case.
+func (d *PodRequirements) SameRequestsOnly(other *PodRequirements) bool {
+	return d.hasOnlyRequests() && other.hasOnlyRequests() && d.Requests.equal(&other.Requests) && d.NonZeroRequests.equal(&other.NonZeroRequests)
 }
 
 // hasOnlyRequests reports whether d has no requirements other than resource requests.
-func (d *Demands) hasOnlyRequests() bool {
-	return len(d.HostPorts)+len(d.PreferredNode) == 0 && d.RequiredNode == nil && !d.hasAffinity()
+func (d *PodRequirements) hasOnlyRequests() bool {
+	return len(d.HostPorts)+len(d.PreferredNodeAffinity) == 0 && d.RequiredNodeAffinity == nil && !d.hasAffinity()
 }
 
 func (r *Resource) equal(other *Resource) bool {
@@ -96,13 +96,13 @@ func (r *Resource) equal(other *Resource) bool {
 }
 
 // hasAffinity reports whether the pod has any inter-pod affinity or anti-affinity terms.
-func (d *Demands) hasAffinity() bool {
+func (d *PodRequirements) hasAffinity() bool {
 	return len(d.RequiredAffinity)+len(d.RequiredAntiAffinity)+len(d.PreferredAffinity)+
 		len(d.PreferredAntiAffinity) > 0
 }
 
-// Priority returns a pod's priority, or 0 if it is unset.
-func Priority(pod *corev1.Pod) int32 {
+// PodPriority returns a pod's priority, or 0 if it is unset.
+func PodPriority(pod *corev1.Pod) int32 {
 	if pod.Spec.Priority != nil {
 		return *pod.Spec.Priority
 	}
@@ -112,7 +112,7 @@ func Priority(pod *corev1.Pod) int32 {
 // RequiredAntiAffinityOf parses a pod's required anti-affinity terms.
 func RequiredAntiAffinityOf(pod *corev1.Pod) []AffinityTerm {
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
-		return parseTerms(pod, a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
+		return parseAffinityTerms(pod, a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func appendHostPorts(ports []HostPort, c *corev1.Container) []HostPort {
 		}
 		port := HostPort{p.HostIP, p.Protocol, p.HostPort}
 		if port.IP == "" {
-			port.IP = anyAddress
+			port.IP = wildcardHostIP
 		}
 		if port.Protocol == "" {
 			port.Protocol = corev1.ProtocolTCP
@@ -155,7 +155,7 @@ func appendHostPorts(ports []HostPort, c *corev1.Container) []HostPort {
 // overlapping addresses.
 func (p HostPort) Conflicts(other HostPort) bool {
 	return p.Port == other.Port && p.Protocol == other.Protocol &&
-		(p.IP == other.IP || p.IP == anyAddress || other.IP == anyAddress)
+		(p.IP == other.IP || p.IP == wildcardHostIP || other.IP == wildcardHostIP)
 }
 
 // PortsConflict reports whether any wanted port conflicts with a taken one.
@@ -168,7 +168,7 @@ func PortsConflict(wanted, taken []HostPort) bool {
 	return false
 }
 
-func parseTerms(pod *corev1.Pod, terms []corev1.PodAffinityTerm) []AffinityTerm {
+func parseAffinityTerms(pod *corev1.Pod, terms []corev1.PodAffinityTerm) []AffinityTerm {
 	var parsed []AffinityTerm
 	for i := range terms {
 		parsed = append(parsed, parseAffinityTerm(pod, &terms[i]))
@@ -176,7 +176,7 @@ func parseTerms(pod *corev1.Pod, terms []corev1.PodAffinityTerm) []AffinityTerm 
 	return parsed
 }
 
-func parseWeighted(pod *corev1.Pod, terms []corev1.WeightedPodAffinityTerm) []WeightedAffinityTerm {
+func parseWeightedAffinityTerms(pod *corev1.Pod, terms []corev1.WeightedPodAffinityTerm) []WeightedAffinityTerm {
 	var parsed []WeightedAffinityTerm
 	for i := range terms {
 		parsed = append(parsed, WeightedAffinityTerm{parseAffinityTerm(pod, &terms[i].PodAffinityTerm),
@@ -214,8 +214,8 @@ func (t *AffinityTerm) Matches(pod *corev1.Pod, namespaceLabels map[string]strin
 	return t.Selector.Matches(labels.Set(pod.Labels))
 }
 
-// MatchesAll reports whether terms is not empty and all of them select pod.
-func MatchesAll(terms []AffinityTerm, pod *corev1.Pod, namespaceLabels map[string]string) bool {
+// MatchesAllAffinityTerms reports whether terms is not empty and all of them select pod.
+func MatchesAllAffinityTerms(terms []AffinityTerm, pod *corev1.Pod, namespaceLabels map[string]string) bool {
 	for i := range terms {
 		if !terms[i].Matches(pod, namespaceLabels) {
 			return false

@@ -35,7 +35,7 @@ type ScalarResource struct {
 func NewResource(list corev1.ResourceList) Resource {
 	var r Resource
 	for name, quantity := range list { // any order: each resource is set independently
-		r.set(name, valueOf(name, quantity))
+		r.set(name, quantityToInt64(name, quantity))
 	}
 	return r
 }
@@ -116,7 +116,7 @@ func (r *Resource) clone() Resource {
 	return c
 }
 
-func valueOf(name corev1.ResourceName, quantity resource.Quantity) int64 {
+func quantityToInt64(name corev1.ResourceName, quantity resource.Quantity) int64 {
 	if name == corev1.ResourceCPU {
 		return quantity.MilliValue()
 	}
@@ -148,7 +148,7 @@ func PodRequests(spec *corev1.PodSpec, features *Features, useDefaults bool) Res
 	total.setMax(&init)
 	if features.PodLevelResources && spec.Resources != nil {
 		for name, quantity := range spec.Resources.Requests { // any order: each resource is set independently
-			total.set(name, valueOf(name, quantity))
+			total.set(name, quantityToInt64(name, quantity))
 		}
 	}
 	if len(spec.Overhead) > 0 {

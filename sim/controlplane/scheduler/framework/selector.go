@@ -44,7 +44,7 @@ type nodeSelectorTerm struct {
 // NewRequiredNodeAffinity parses a pod's nodeSelector and required node affinity. It returns nil if the pod has
 // neither.
 func NewRequiredNodeAffinity(spec *corev1.PodSpec) *RequiredNodeAffinity {
-	required := requiredTerms(spec)
+	required := requiredNodeAffinityOf(spec)
 	if len(spec.NodeSelector) == 0 && required == nil {
 		return nil
 	}
@@ -52,7 +52,7 @@ func NewRequiredNodeAffinity(spec *corev1.PodSpec) *RequiredNodeAffinity {
 	if required != nil {
 		a.hasAffinity = true
 		for i := range required.NodeSelectorTerms {
-			if t, ok := parseTerm(&required.NodeSelectorTerms[i]); ok {
+			if t, ok := parseNodeSelectorTerm(&required.NodeSelectorTerms[i]); ok {
 				a.terms = append(a.terms, t)
 			}
 		}
@@ -70,7 +70,7 @@ func CanAccessVolume(node *corev1.Node, volume *corev1.PersistentVolume) bool {
 		RequiredDuringSchedulingIgnoredDuringExecution: volume.Spec.NodeAffinity.Required}}}).Match(node)
 }
 
-func requiredTerms(spec *corev1.PodSpec) *corev1.NodeSelector {
+func requiredNodeAffinityOf(spec *corev1.PodSpec) *corev1.NodeSelector {
 	if spec.Affinity == nil || spec.Affinity.NodeAffinity == nil {
 		return nil
 	}
@@ -98,8 +98,8 @@ func (a *RequiredNodeAffinity) Match(node *corev1.Node) bool {
 	return false
 }
 
-// parseTerm parses one node selector term. ok is false for an empty term, which matches nothing.
-func parseTerm(term *corev1.NodeSelectorTerm) (t nodeSelectorTerm, ok bool) {
+// parseNodeSelectorTerm parses one node selector term. ok is false for an empty term, which matches nothing.
+func parseNodeSelectorTerm(term *corev1.NodeSelectorTerm) (t nodeSelectorTerm, ok bool) {
 	if len(term.MatchExpressions) == 0 && len(term.MatchFields) == 0 {
 		return t, false
 	}
@@ -162,7 +162,7 @@ func (t *nodeSelectorTerm) match(node *corev1.Node) bool {
 // which case no other node can match. An empty list with ok means that the terms conflict (nodeaffinity plugin
 // PreFilter).
 func RequiredNodeNames(spec *corev1.PodSpec) (names []string, ok bool) {
-	required := requiredTerms(spec)
+	required := requiredNodeAffinityOf(spec)
 	if required == nil || len(required.NodeSelectorTerms) == 0 {
 		return nil, false
 	}
@@ -206,9 +206,9 @@ func intersection(a, b []string) []string {
 }
 
 // PreferredSchedulingTerms is a pod's parsed preferred node affinity.
-type PreferredSchedulingTerms []preferredTerm
+type PreferredSchedulingTerms []preferredNodeAffinityTerm
 
-type preferredTerm struct {
+type preferredNodeAffinityTerm struct {
 	nodeSelectorTerm
 	weight int64
 }
@@ -221,8 +221,8 @@ func NewPreferredSchedulingTerms(spec *corev1.PodSpec) PreferredSchedulingTerms 
 	var terms PreferredSchedulingTerms
 	for i := range spec.Affinity.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution {
 		p := &spec.Affinity.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution[i]
-		if t, ok := parseTerm(&p.Preference); ok && p.Weight != 0 {
-			terms = append(terms, preferredTerm{t, int64(p.Weight)})
+		if t, ok := parseNodeSelectorTerm(&p.Preference); ok && p.Weight != 0 {
+			terms = append(terms, preferredNodeAffinityTerm{t, int64(p.Weight)})
 		}
 	}
 	return terms

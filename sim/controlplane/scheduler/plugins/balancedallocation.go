@@ -16,15 +16,15 @@ type BalancedAllocation struct{ features *fwk.Features }
 // fullUtilization is a utilization of 100%. Utilization is a fixed-point number in billionths.
 const fullUtilization = 1_000_000_000
 
-var skipBalanced = fwk.NewStatus(fwk.Skip, balancedAllocation)
+var statusSkipBalancedAllocation = fwk.NewStatus(fwk.Skip, balancedAllocationPluginName)
 
 // Name implements fwk.Plugin.
-func (pl *BalancedAllocation) Name() string { return balancedAllocation }
+func (pl *BalancedAllocation) Name() string { return balancedAllocationPluginName }
 
 // PreScore implements fwk.PreScorePlugin.
 func (pl *BalancedAllocation) PreScore(_ *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.NodeInfo) *fwk.Status {
 	if pl.features.BalancedSkipsBestEffort && pod.Requests.MilliCPU == 0 && pod.Requests.Memory == 0 {
-		return skipBalanced
+		return statusSkipBalancedAllocation
 	}
 	return nil
 }
@@ -33,12 +33,12 @@ func (pl *BalancedAllocation) PreScore(_ *fwk.CycleState, pod *fwk.PodInfo, _ []
 func (pl *BalancedAllocation) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	has, used := &node.Allocatable, &node.Requested
 	cpu, memory := pod.Requests.MilliCPU, pod.Requests.Memory
-	if pl.features.BalancedDefaults {
+	if pl.features.BalanceUsesDefaultRequests {
 		used = &node.NonZeroRequested
-		cpu = pod.NonZero.MilliCPU
-		memory = pod.NonZero.Memory
+		cpu = pod.NonZeroRequests.MilliCPU
+		memory = pod.NonZeroRequests.Memory
 	}
-	if pl.features.BalancedDistance {
+	if pl.features.BalanceByUtilizationGap {
 		c, m := utilization(used.MilliCPU+cpu, has.MilliCPU), utilization(used.Memory+memory, has.Memory)
 		if c >= fullUtilization || m >= fullUtilization {
 			return 0
@@ -46,7 +46,7 @@ func (pl *BalancedAllocation) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *f
 		return (fullUtilization - absDiff(c, m)) * pl.features.MaxNodeScore / fullUtilization
 	}
 	with := balanceScore(used.MilliCPU+cpu, used.Memory+memory, has)
-	if !pl.features.BalancedChange {
+	if !pl.features.ScoreChangeInBalance {
 		return with
 	}
 	without := balanceScore(used.MilliCPU, used.Memory, has)

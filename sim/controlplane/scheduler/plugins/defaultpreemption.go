@@ -30,11 +30,11 @@ const (
 )
 
 var (
-	statusNoVictims = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, defaultPreemption,
+	statusNoVictims = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, preemptionPluginName,
 		"No preemption victims found for incoming pod")
-	statusPreemptionNotHelpful = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, defaultPreemption,
+	statusPreemptionNotHelpful = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, preemptionPluginName,
 		"Preemption is not helpful for scheduling")
-	statusPreempting = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, defaultPreemption,
+	statusPreempting = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, preemptionPluginName,
 		"waiting for the preemption for this pod to be finished")
 )
 
@@ -44,11 +44,11 @@ func NewDefaultPreemption(fw *fwk.Framework, f *fwk.Features) *DefaultPreemption
 }
 
 // Name implements fwk.Plugin.
-func (pl *DefaultPreemption) Name() string { return defaultPreemption }
+func (pl *DefaultPreemption) Name() string { return preemptionPluginName }
 
 // PreEnqueue keeps a pod out of the active queue while its victims are being deleted.
 func (pl *DefaultPreemption) PreEnqueue(pod *corev1.Pod) *fwk.Status {
-	if pl.features.AsyncPreemption && pl.Listers.Preempting(pod) {
+	if pl.features.AsyncPreemption && pl.Listers.IsPreempting(pod) {
 		return statusPreempting
 	}
 	return nil
@@ -62,12 +62,12 @@ func (pl *DefaultPreemption) EventsToRegister() []fwk.ClusterEventWithHint {
 	}
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.Delete},
-			Hint: func(*fwk.PodInfo, *fwk.Change) bool { return false }},
+			Hint: func(*fwk.PodInfo, *fwk.ClusterChange) bool { return false }},
 	}
 }
 
-// candidate is a node together with the pods that would have to be preempted from it.
-type candidate struct {
+// preemptionCandidate is a node together with the pods that would have to be preempted from it.
+type preemptionCandidate struct {
 	node          *fwk.NodeInfo
 	victims       []*corev1.Pod // most important first; before v1.32, pods that violate a PDB come first
 	pdbViolations int
@@ -77,23 +77,23 @@ type candidate struct {
 func (pl *DefaultPreemption) PostFilter(state *fwk.CycleState, pod *fwk.PodInfo, m *fwk.NodeToStatus) (
 	*fwk.PostFilterResult, *fwk.Status) {
 	if why := pl.ineligibleReason(pod.Pod, m); why != "" {
-		return nil, pl.unschedulable(why)
+		return nil, pl.unschedulableStatus(why)
 	}
 	nodes := pl.Nodes()
 	var statuses fwk.NodeToStatus
 	statuses.Reset(nodes)
 	candidates := pl.findCandidates(state, pod, m, &statuses)
 	if len(candidates) == 0 {
-		statuses.SetAbsent(statusPreemptionNotHelpful)
+		statuses.SetAbsentNodesStatus(statusPreemptionNotHelpful)
 		d := fwk.Diagnosis{NodeToStatus: &statuses}
-		return &fwk.PostFilterResult{}, pl.unschedulable(d.FitMessage(len(nodes), pl.features))
+		return &fwk.PostFilterResult{}, pl.unschedulableStatus(d.FitErrorMessage(len(nodes), pl.features))
 	}
 	best := pl.pickOneNodeForPreemption(candidates)
 	return &fwk.PostFilterResult{NominatedNodeName: best.node.Name(), Victims: best.victims}, nil
 }
 
-func (pl *DefaultPreemption) unschedulable(why string) *fwk.Status {
-	return fwk.NewStatus(fwk.Unschedulable, defaultPreemption, "preemption: "+why)
+func (pl *DefaultPreemption) unschedulableStatus(why string) *fwk.Status {
+	return fwk.NewStatus(fwk.Unschedulable, preemptionPluginName, "preemption: "+why)
 }
 
 // ineligibleReason returns why a pod may not preempt now, or "" if it may.
@@ -106,11 +106,11 @@ func (pl *DefaultPreemption) ineligibleReason(pod *corev1.Pod, m *fwk.NodeToStat
 		return ""
 	}
 	node := pl.Node(nominated)
-	if node == nil || pl.features.AbandonUnresolvableNomination && m.At(node.Order).Code == fwk.UnschedulableAndUnresolvable {
+	if node == nil || pl.features.AbandonUnresolvableNomination && m.At(node.NodeListIndex).Code == fwk.UnschedulableAndUnresolvable {
 		return ""
 	}
 	for _, other := range node.Pods {
-		if fwk.Priority(other.Pod) < fwk.Priority(pod) && pl.isTerminatingVictim(other.Pod) {
+		if fwk.PodPriority(other.Pod) < fwk.PodPriority(pod) && pl.isTerminatingVictim(other.Pod) {
 			return "not eligible due to a terminating pod on the nominated node."
 		}
 	}
@@ -135,29 +135,29 @@ func (pl *DefaultPreemption) isTerminatingVictim(pod *corev1.Pod) bool {
 // findCandidates tries nodes, starting at a random offset, until it has enough candidates. It records in statuses why
 // other nodes did not qualify.
 func (pl *DefaultPreemption) findCandidates(state *fwk.CycleState, pod *fwk.PodInfo,
-	m, statuses *fwk.NodeToStatus) []candidate {
+	m, statuses *fwk.NodeToStatus) []preemptionCandidate {
 	nodes := m.NodesForStatusCode(fwk.Unschedulable)
 	if len(nodes) == 0 {
 		return nil
 	}
-	offset := pl.Listers.RandomBelow(len(nodes))
+	offset := pl.Listers.RandomIntBelow(len(nodes))
 	enough := len(nodes)
 	if pl.features.CandidatesLimited {
 		enough = min(max(len(nodes)*minCandidateNodesPercentage/100, minCandidateNodesAbsolute), len(nodes))
 	}
 	budgets := pl.Listers.PodDisruptionBudgets()
-	var harmless, violating []candidate
+	var harmless, violating []preemptionCandidate
 	for i := range nodes {
 		node := nodes[(offset+i)%len(nodes)]
 		victims, violations, s := pl.selectVictimsOnNode(state.Clone(), pod, node.Snapshot(), budgets)
 		switch {
 		case s != nil:
-			statuses.Set(node.Order, s)
+			statuses.Set(node.NodeListIndex, s)
 			continue
 		case violations == 0:
-			harmless = append(harmless, candidate{node, victims, 0})
+			harmless = append(harmless, preemptionCandidate{node, victims, 0})
 		default:
-			violating = append(violating, candidate{node, victims, violations})
+			violating = append(violating, preemptionCandidate{node, victims, violations})
 		}
 		if len(harmless) > 0 && len(harmless)+len(violating) >= enough {
 			break
@@ -172,7 +172,7 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 	node *fwk.NodeInfo, budgets []*policyv1.PodDisruptionBudget) (victims []*corev1.Pod, violations int, s *fwk.Status) {
 	var potential []*fwk.PodInfo
 	for _, existing := range node.Pods {
-		if fwk.Priority(existing.Pod) < fwk.Priority(pod.Pod) {
+		if fwk.PodPriority(existing.Pod) < fwk.PodPriority(pod.Pod) {
 			potential = append(potential, existing)
 		}
 	}
@@ -211,7 +211,7 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 			chosen = append(chosen, p)
 		}
 	}
-	if pl.features.VictimsSorted {
+	if pl.features.SortVictimsByImportance {
 		slices.SortStableFunc(chosen, pl.moreImportant)
 	}
 	for _, p := range chosen {
@@ -222,10 +222,10 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 
 // moreImportant orders pods by descending priority, then oldest first (pkg/scheduler/util MoreImportantPod).
 func (pl *DefaultPreemption) moreImportant(a, b *fwk.PodInfo) int {
-	if x, y := fwk.Priority(a.Pod), fwk.Priority(b.Pod); x != y || !pl.features.VictimsByAge {
+	if x, y := fwk.PodPriority(a.Pod), fwk.PodPriority(b.Pod); x != y || !pl.features.BreakVictimTiesByAge {
 		return int(int64(y) - int64(x))
 	}
-	switch x, y := pl.startTime(a.Pod), pl.startTime(b.Pod); {
+	switch x, y := pl.podStartTime(a.Pod), pl.podStartTime(b.Pod); {
 	case x < y:
 		return -1
 	case x > y:
@@ -234,7 +234,7 @@ func (pl *DefaultPreemption) moreImportant(a, b *fwk.PodInfo) int {
 	return 0
 }
 
-func (pl *DefaultPreemption) startTime(pod *corev1.Pod) int64 {
+func (pl *DefaultPreemption) podStartTime(pod *corev1.Pod) int64 {
 	if pod.Status.StartTime != nil {
 		return pod.Status.StartTime.UnixNano()
 	}
@@ -280,24 +280,24 @@ func countsAgainstPDB(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) boo
 // pickOneNodeForPreemption picks the best candidate by these criteria, in order: fewest PDB violations, lowest maximum
 // victim priority, lowest sum of priorities, fewest victims, and latest start time of the oldest highest-priority
 // victim. A remaining tie goes to the first candidate.
-func (pl *DefaultPreemption) pickOneNodeForPreemption(candidates []candidate) candidate {
-	scores := [...]func(*candidate) int64{
-		func(c *candidate) int64 { return -int64(c.pdbViolations) },
-		func(c *candidate) int64 { return -int64(fwk.Priority(c.victims[0])) },
-		func(c *candidate) int64 {
+func (pl *DefaultPreemption) pickOneNodeForPreemption(candidates []preemptionCandidate) preemptionCandidate {
+	scores := [...]func(*preemptionCandidate) int64{
+		func(c *preemptionCandidate) int64 { return -int64(c.pdbViolations) },
+		func(c *preemptionCandidate) int64 { return -int64(fwk.PodPriority(c.victims[0])) },
+		func(c *preemptionCandidate) int64 {
 			sum := int64(0)
 			for _, victim := range c.victims { // shift priorities to be nonnegative, so that more victims are never better
-				sum += int64(fwk.Priority(victim)) + math.MaxInt32 + 1
+				sum += int64(fwk.PodPriority(victim)) + math.MaxInt32 + 1
 			}
 			return -sum
 		},
-		func(c *candidate) int64 { return -int64(len(c.victims)) },
-		pl.earliestStart,
+		func(c *preemptionCandidate) int64 { return -int64(len(c.victims)) },
+		pl.earliestVictimStartTime,
 	}
 	left := candidates
 	for _, score := range scores {
 		best := int64(math.MinInt64)
-		var selected []candidate
+		var selected []preemptionCandidate
 		for i := range left {
 			s := score(&left[i])
 			if s > best {
@@ -315,18 +315,18 @@ func (pl *DefaultPreemption) pickOneNodeForPreemption(candidates []candidate) ca
 	return left[0]
 }
 
-// earliestStart returns the start time of the oldest of the highest-priority victims.
-func (pl *DefaultPreemption) earliestStart(c *candidate) int64 {
-	if !pl.features.VictimsByAge {
+// earliestVictimStartTime returns the start time of the oldest of the highest-priority victims.
+func (pl *DefaultPreemption) earliestVictimStartTime(c *preemptionCandidate) int64 {
+	if !pl.features.BreakVictimTiesByAge {
 		return 0
 	}
-	highest, earliest := fwk.Priority(c.victims[0]), pl.startTime(c.victims[0])
+	highest, earliest := fwk.PodPriority(c.victims[0]), pl.podStartTime(c.victims[0])
 	for _, victim := range c.victims {
-		switch p := fwk.Priority(victim); {
+		switch p := fwk.PodPriority(victim); {
 		case p > highest:
-			highest, earliest = p, pl.startTime(victim)
+			highest, earliest = p, pl.podStartTime(victim)
 		case p == highest:
-			earliest = min(earliest, pl.startTime(victim))
+			earliest = min(earliest, pl.podStartTime(victim))
 		}
 	}
 	return earliest

@@ -25,22 +25,22 @@ const (
 	imageThresholdMax = 1000 << 20
 )
 
-var skipImages = fwk.NewStatus(fwk.Skip, imageLocality)
+var statusSkipImageLocality = fwk.NewStatus(fwk.Skip, imageLocalityPluginName)
 
 // Name implements fwk.Plugin.
-func (pl ImageLocality) Name() string { return imageLocality }
+func (pl ImageLocality) Name() string { return imageLocalityPluginName }
 
 // PreScore skips the plugin if no node has any of the pod's images.
 func (pl ImageLocality) PreScore(_ *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.NodeInfo) *fwk.Status {
 	spec := &pod.Pod.Spec
 	for _, containers := range [...][]corev1.Container{spec.InitContainers, spec.Containers} {
 		for i := range containers {
-			if pl.ImageNodes(normalizedImageName(containers[i].Image)) > 0 {
+			if pl.CountNodesWithImage(normalizedImageName(containers[i].Image)) > 0 {
 				return nil
 			}
 		}
 	}
-	return skipImages
+	return statusSkipImageLocality
 }
 
 // Score implements fwk.ScorePlugin.
@@ -48,19 +48,19 @@ func (pl ImageLocality) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.Nod
 	spec := &pod.Pod.Spec
 	sum, images := int64(0), int64(len(spec.Containers))
 	for i := range spec.Containers {
-		sum += pl.scaledSize(spec.Containers[i].Image, node)
+		sum += pl.scaledImageSize(spec.Containers[i].Image, node)
 	}
-	if pl.features.InitImages {
+	if pl.features.ScoreInitContainerImages {
 		images += int64(len(spec.InitContainers))
 		for i := range spec.InitContainers {
-			sum += pl.scaledSize(spec.InitContainers[i].Image, node)
+			sum += pl.scaledImageSize(spec.InitContainers[i].Image, node)
 		}
 	}
 	if pl.features.IgnoreImageSpread {
 		return legacyImageScore(sum)
 	}
 	most := int64(imageThresholdMax)
-	if pl.features.ImagesPerContainer {
+	if pl.features.ImageThresholdPerContainer {
 		most *= images
 	}
 	sum = min(max(sum, imageThresholdMin), most)
@@ -87,9 +87,9 @@ func normalizedImageName(image string) string {
 	return image
 }
 
-// scaledSize returns the image's size on node, scaled by the fraction of nodes that have it, so that pods do not pile
+// scaledImageSize returns the image's size on node, scaled by the fraction of nodes that have it, so that pods do not pile
 // up on a few nodes.
-func (pl ImageLocality) scaledSize(image string, node *fwk.NodeInfo) int64 {
+func (pl ImageLocality) scaledImageSize(image string, node *fwk.NodeInfo) int64 {
 	image = normalizedImageName(image)
 	size, has := node.Images[image]
 	if !has {
@@ -98,5 +98,5 @@ func (pl ImageLocality) scaledSize(image string, node *fwk.NodeInfo) int64 {
 	if pl.features.IgnoreImageSpread {
 		return size
 	}
-	return size * int64(pl.ImageNodes(image)) / int64(len(pl.Nodes()))
+	return size * int64(pl.CountNodesWithImage(image)) / int64(len(pl.Nodes()))
 }

@@ -28,17 +28,17 @@ const hardPodAffinityWeight = 1
 func newInterPodAffinity(fw *fwk.Framework, f *fwk.Features) *InterPodAffinity {
 	status := func(code fwk.Code, reason string) *fwk.Status {
 		switch { // up to v1.21.0 there are two reasons, and the wording of the first varies
-		case f.Minor < 21:
-			return fwk.NewStatus(code, interPodAffinity, "node(s) didn't match pod affinity/anti-affinity", reason)
-		case f.Minor < 22:
-			return fwk.NewStatus(code, interPodAffinity, "node(s) didn't match pod affinity/anti-affinity rules", reason)
+		case f.MinorVersion < 21:
+			return fwk.NewStatus(code, podAffinityPluginName, "node(s) didn't match pod affinity/anti-affinity", reason)
+		case f.MinorVersion < 22:
+			return fwk.NewStatus(code, podAffinityPluginName, "node(s) didn't match pod affinity/anti-affinity rules", reason)
 		}
-		return fwk.NewStatus(code, interPodAffinity, reason)
+		return fwk.NewStatus(code, podAffinityPluginName, reason)
 	}
 	unresolvable := fwk.UnschedulableAndUnresolvable
 	// before v1.12, preemption still tried such nodes (v1.11, v1.12 pkg/scheduler/core/generic_scheduler.go
 	// nodesWherePreemptionMightHelp)
-	if f.Minor < 12 {
+	if f.MinorVersion < 12 {
 		unresolvable = fwk.Unschedulable
 	}
 	return &InterPodAffinity{Handle: fw.Handle, listers: fw.Listers, features: f,
@@ -48,14 +48,14 @@ func newInterPodAffinity(fw *fwk.Framework, f *fwk.Features) *InterPodAffinity {
 }
 
 // Name implements fwk.Plugin.
-func (pl *InterPodAffinity) Name() string { return interPodAffinity }
+func (pl *InterPodAffinity) Name() string { return podAffinityPluginName }
 
 type topologyPair struct{ key, value string }
 
-// termCounts counts the pods that match affinity terms, by topology domain. Domains with a count of zero are omitted.
-type termCounts map[topologyPair]int64
+// affinityCountsByDomain counts the pods that match affinity terms, by topology domain. Domains with a count of zero are omitted.
+type affinityCountsByDomain map[topologyPair]int64
 
-func (m termCounts) add(node *fwk.NodeInfo, key string, n int64) {
+func (m affinityCountsByDomain) add(node *fwk.NodeInfo, key string, n int64) {
 	value, has := node.Label(key)
 	if !has {
 		return
@@ -67,8 +67,8 @@ func (m termCounts) add(node *fwk.NodeInfo, key string, n int64) {
 	}
 }
 
-func (m termCounts) clone() termCounts {
-	c := make(termCounts, len(m))
+func (m affinityCountsByDomain) clone() affinityCountsByDomain {
+	c := make(affinityCountsByDomain, len(m))
 	for pair, n := range m { // any order: entries are copied into another map
 		c[pair] = n
 	}
@@ -77,11 +77,11 @@ func (m termCounts) clone() termCounts {
 
 // affinityFilterState is the state that InterPodAffinity's PreFilter computes for its Filter.
 type affinityFilterState struct {
-	affinity, antiAffinity     []fwk.AffinityTerm // the pod's required terms, with namespace selectors resolved
-	namespaceLabels            map[string]string  // labels of the pod's namespace
-	existingAntiAffinityCounts termCounts         // existing pods whose anti-affinity matches the pod
+	affinity, antiAffinity     []fwk.AffinityTerm     // the pod's required terms, with namespace selectors resolved
+	namespaceLabels            map[string]string      // labels of the pod's namespace
+	existingAntiAffinityCounts affinityCountsByDomain // existing pods whose anti-affinity matches the pod
 	// existing pods that match the pod's affinity and anti-affinity terms
-	affinityCounts, antiAffinityCounts termCounts
+	affinityCounts, antiAffinityCounts affinityCountsByDomain
 }
 
 // Clone implements fwk.StateData.
@@ -93,10 +93,10 @@ func (s *affinityFilterState) Clone() fwk.StateData {
 	return &c
 }
 
-// count adds an existing pod on node to the counts (n is 1) or removes it (n is -1).
-func (s *affinityFilterState) count(pod, existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
+// countExistingPod adds an existing pod on node to the counts (n is 1) or removes it (n is -1).
+func (s *affinityFilterState) countExistingPod(pod, existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
 	s.countExistingAntiAffinity(pod, existing, node, n)
-	if fwk.MatchesAll(s.affinity, existing.Pod, nil) {
+	if fwk.MatchesAllAffinityTerms(s.affinity, existing.Pod, nil) {
 		for i := range s.affinity {
 			s.affinityCounts.add(node, s.affinity[i].TopologyKey, n)
 		}
@@ -122,34 +122,34 @@ func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) (
 	refusers := pl.NodesWithRequiredAntiAffinity()
 	own := len(pod.RequiredAffinity)+len(pod.RequiredAntiAffinity) > 0
 	if len(refusers) == 0 && !own {
-		return nil, skipAffinity
+		return nil, statusSkipPodAffinity
 	}
-	s := &affinityFilterState{affinity: pl.resolve(pod.RequiredAffinity), antiAffinity: pl.resolve(pod.RequiredAntiAffinity),
-		namespaceLabels: pl.namespaceLabels(pod.Pod.Namespace), existingAntiAffinityCounts: termCounts{}, affinityCounts: termCounts{},
-		antiAffinityCounts: termCounts{}}
+	s := &affinityFilterState{affinity: pl.resolveNamespaceSelectors(pod.RequiredAffinity), antiAffinity: pl.resolveNamespaceSelectors(pod.RequiredAntiAffinity),
+		namespaceLabels: pl.namespaceLabels(pod.Pod.Namespace), existingAntiAffinityCounts: affinityCountsByDomain{}, affinityCounts: affinityCountsByDomain{},
+		antiAffinityCounts: affinityCountsByDomain{}}
 	for _, node := range refusers {
 		for _, existing := range node.PodsWithRequiredAntiAffinity {
 			s.countExistingAntiAffinity(pod, existing, node, 1)
 		}
 	}
 	if !own && len(s.existingAntiAffinityCounts) == 0 {
-		return nil, skipAffinity
+		return nil, statusSkipPodAffinity
 	}
 	if own {
 		refusing := s.existingAntiAffinityCounts
-		s.existingAntiAffinityCounts = termCounts{} // discard this pass's counts, which were already computed above
+		s.existingAntiAffinityCounts = affinityCountsByDomain{} // discard this pass's counts, which were already computed above
 		for _, node := range pl.Nodes() {
 			for _, existing := range node.Pods {
-				s.count(pod, existing, node, 1)
+				s.countExistingPod(pod, existing, node, 1)
 			}
 		}
 		s.existingAntiAffinityCounts = refusing
 	}
-	state.Write(fwk.InterPodAffinityFilter, s)
+	state.Write(fwk.PodAffinityFilterStateKey, s)
 	return nil, nil
 }
 
-var skipAffinity = fwk.NewStatus(fwk.Skip, interPodAffinity)
+var statusSkipPodAffinity = fwk.NewStatus(fwk.Skip, podAffinityPluginName)
 
 func (pl *InterPodAffinity) namespaceLabels(name string) map[string]string {
 	if namespace := pl.listers.Namespace(name); namespace != nil {
@@ -158,16 +158,16 @@ func (pl *InterPodAffinity) namespaceLabels(name string) map[string]string {
 	return nil
 }
 
-// resolve replaces the namespace selectors in terms with the namespaces that they currently match.
-func (pl *InterPodAffinity) resolve(terms []fwk.AffinityTerm) []fwk.AffinityTerm {
+// resolveNamespaceSelectors replaces the namespace selectors in terms with the namespaces that they currently match.
+func (pl *InterPodAffinity) resolveNamespaceSelectors(terms []fwk.AffinityTerm) []fwk.AffinityTerm {
 	var resolved []fwk.AffinityTerm
 	for i := range terms {
-		resolved = append(resolved, pl.resolveTerm(terms[i]))
+		resolved = append(resolved, pl.resolveTermNamespaces(terms[i]))
 	}
 	return resolved
 }
 
-func (pl *InterPodAffinity) resolveTerm(term fwk.AffinityTerm) fwk.AffinityTerm {
+func (pl *InterPodAffinity) resolveTermNamespaces(term fwk.AffinityTerm) fwk.AffinityTerm {
 	if _, selects := term.NamespaceSelector.Requirements(); !selects || term.NamespaceSelector.Empty() {
 		return term // the selector matches no namespaces or all of them
 	}
@@ -183,20 +183,20 @@ func (pl *InterPodAffinity) resolveTerm(term fwk.AffinityTerm) fwk.AffinityTerm 
 
 // AddPod implements fwk.PreFilterExtensions.
 func (pl *InterPodAffinity) AddPod(state *fwk.CycleState, pod, added *fwk.PodInfo, node *fwk.NodeInfo) {
-	state.Read(fwk.InterPodAffinityFilter).(*affinityFilterState).count(pod, added, node, 1)
+	state.Read(fwk.PodAffinityFilterStateKey).(*affinityFilterState).countExistingPod(pod, added, node, 1)
 }
 
 // RemovePod implements fwk.PreFilterExtensions.
 func (pl *InterPodAffinity) RemovePod(state *fwk.CycleState, pod, removed *fwk.PodInfo, node *fwk.NodeInfo) {
-	state.Read(fwk.InterPodAffinityFilter).(*affinityFilterState).count(pod, removed, node, -1)
+	state.Read(fwk.PodAffinityFilterStateKey).(*affinityFilterState).countExistingPod(pod, removed, node, -1)
 }
 
 // Filter implements fwk.FilterPlugin.
 func (pl *InterPodAffinity) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
-	s := state.Read(fwk.InterPodAffinityFilter).(*affinityFilterState)
+	s := state.Read(fwk.PodAffinityFilterStateKey).(*affinityFilterState)
 	switch {
 	// up to v1.18, existing pods' anti-affinity is checked first
-	case pl.features.Minor < 19 && s.violatesExistingAntiAffinity(node):
+	case pl.features.MinorVersion < 19 && s.violatesExistingAntiAffinity(node):
 		return pl.existingAntiAffinityMismatch
 	case !s.satisfiesAffinity(pod, node):
 		return pl.affinityMismatch
@@ -219,10 +219,10 @@ func (s *affinityFilterState) satisfiesAffinity(pod *fwk.PodInfo, node *fwk.Node
 		}
 		exist = exist && s.affinityCounts[topologyPair{s.affinity[i].TopologyKey, value}] > 0
 	}
-	return exist || len(s.affinityCounts) == 0 && fwk.MatchesAll(s.affinity, pod.Pod, nil)
+	return exist || len(s.affinityCounts) == 0 && fwk.MatchesAllAffinityTerms(s.affinity, pod.Pod, nil)
 }
 
-func (s *affinityFilterState) anyTermMatches(counts termCounts, terms []fwk.AffinityTerm, node *fwk.NodeInfo) bool {
+func (s *affinityFilterState) anyTermMatches(counts affinityCountsByDomain, terms []fwk.AffinityTerm, node *fwk.NodeInfo) bool {
 	for i := range terms {
 		value, has := node.Label(terms[i].TopologyKey)
 		if has && counts[topologyPair{terms[i].TopologyKey, value}] > 0 {
@@ -243,8 +243,8 @@ func (s *affinityFilterState) violatesExistingAntiAffinity(node *fwk.NodeInfo) b
 
 // affinityScoreState holds the summed affinity weights of each topology domain.
 type affinityScoreState struct {
-	keys   []string // topology keys, in order of first use
-	scores termCounts
+	topologyKeys []string // topology keys, in order of first use
+	scores       affinityCountsByDomain
 }
 
 // Clone implements fwk.StateData.
@@ -258,18 +258,18 @@ func (s *affinityScoreState) addWeight(term *fwk.AffinityTerm, pod *corev1.Pod, 
 	}
 	pair := topologyPair{term.TopologyKey, value}
 	if _, known := s.scores[pair]; !known {
-		s.addKey(term.TopologyKey)
+		s.addTopologyKey(term.TopologyKey)
 	}
 	s.scores[pair] += weight
 }
 
-func (s *affinityScoreState) addKey(key string) {
-	for _, known := range s.keys {
+func (s *affinityScoreState) addTopologyKey(key string) {
+	for _, known := range s.topologyKeys {
 		if known == key {
 			return
 		}
 	}
-	s.keys = append(s.keys, key)
+	s.topologyKeys = append(s.topologyKeys, key)
 }
 
 // PreScore sums the weights of the pod's preferences for existing pods and of their preferences for the pod.
@@ -280,10 +280,10 @@ func (pl *InterPodAffinity) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ 
 		nodes = pl.Nodes()
 	}
 	if len(nodes) == 0 {
-		return skipAffinity
+		return statusSkipPodAffinity
 	}
-	s := &affinityScoreState{scores: termCounts{}}
-	preferred, avoided := pl.resolveWeighted(pod.PreferredAffinity), pl.resolveWeighted(pod.PreferredAntiAffinity)
+	s := &affinityScoreState{scores: affinityCountsByDomain{}}
+	preferred, avoided := pl.resolveWeightedTermNamespaces(pod.PreferredAffinity), pl.resolveWeightedTermNamespaces(pod.PreferredAntiAffinity)
 	nsLabels := pl.namespaceLabels(pod.Pod.Namespace)
 	for _, node := range nodes {
 		pods := node.PodsWithAffinity
@@ -311,16 +311,16 @@ func (pl *InterPodAffinity) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ 
 		}
 	}
 	if len(s.scores) == 0 {
-		return skipAffinity
+		return statusSkipPodAffinity
 	}
-	state.Write(fwk.InterPodAffinityScore, s)
+	state.Write(fwk.PodAffinityScoreStateKey, s)
 	return nil
 }
 
-func (pl *InterPodAffinity) resolveWeighted(terms []fwk.WeightedAffinityTerm) []fwk.WeightedAffinityTerm {
+func (pl *InterPodAffinity) resolveWeightedTermNamespaces(terms []fwk.WeightedAffinityTerm) []fwk.WeightedAffinityTerm {
 	var resolved []fwk.WeightedAffinityTerm
 	for i := range terms {
-		resolved = append(resolved, fwk.WeightedAffinityTerm{AffinityTerm: pl.resolveTerm(terms[i].AffinityTerm),
+		resolved = append(resolved, fwk.WeightedAffinityTerm{AffinityTerm: pl.resolveTermNamespaces(terms[i].AffinityTerm),
 			Weight: terms[i].Weight})
 	}
 	return resolved
@@ -328,9 +328,9 @@ func (pl *InterPodAffinity) resolveWeighted(terms []fwk.WeightedAffinityTerm) []
 
 // Score returns the sum of the scores of the node's topology domains.
 func (pl *InterPodAffinity) Score(state *fwk.CycleState, _ *fwk.PodInfo, node *fwk.NodeInfo) int64 {
-	s := state.Read(fwk.InterPodAffinityScore).(*affinityScoreState)
+	s := state.Read(fwk.PodAffinityScoreStateKey).(*affinityScoreState)
 	score := int64(0)
-	for _, key := range s.keys {
+	for _, key := range s.topologyKeys {
 		if value, has := node.Label(key); has {
 			score += s.scores[topologyPair{key, value}]
 		}
@@ -341,7 +341,7 @@ func (pl *InterPodAffinity) Score(state *fwk.CycleState, _ *fwk.PodInfo, node *f
 // NormalizeScore scales the scores to the range 0 to MaxNodeScore.
 func (pl *InterPodAffinity) NormalizeScore(_ *fwk.CycleState, _ []*fwk.NodeInfo, scores []int64) {
 	lowest, highest := int64(math.MaxInt64), int64(math.MinInt64)
-	if pl.features.AffinityFromZero {
+	if pl.features.NormalizeAffinityFromZero {
 		lowest, highest = 0, 0
 	}
 	for _, s := range scores {
@@ -359,21 +359,21 @@ func (pl *InterPodAffinity) NormalizeScore(_ *fwk.CycleState, _ []*fwk.NodeInfo,
 func (pl *InterPodAffinity) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.Add | fwk.UpdatePodLabel |
-			fwk.Delete}, Hint: pl.afterPodChange},
+			fwk.Delete}, Hint: pl.isSchedulableAfterPodChange},
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add | fwk.UpdateNodeLabel},
-			Hint: afterAffinityNodeChange},
+			Hint: affinityHintForNodeChange},
 	}
 }
 
-func (pl *InterPodAffinity) afterPodChange(pod *fwk.PodInfo, c *fwk.Change) bool {
+func (pl *InterPodAffinity) isSchedulableAfterPodChange(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 	if c.OldPod != nil && c.NewPod != nil && c.NewPod.UID == pod.Pod.UID {
 		return true
 	}
 	if c.NewPod != nil && !isAssignedOrNominated(c.NewPod) || c.OldPod != nil && !isAssignedOrNominated(c.OldPod) {
 		return false
 	}
-	wanted := func(other *corev1.Pod) bool { return fwk.MatchesAll(pod.RequiredAffinity, other, nil) }
-	unwanted := func(other *corev1.Pod) bool { return fwk.MatchesAll(pod.RequiredAntiAffinity, other, nil) }
+	wanted := func(other *corev1.Pod) bool { return fwk.MatchesAllAffinityTerms(pod.RequiredAffinity, other, nil) }
+	unwanted := func(other *corev1.Pod) bool { return fwk.MatchesAllAffinityTerms(pod.RequiredAntiAffinity, other, nil) }
 	switch {
 	case c.OldPod == nil:
 		return wanted(c.NewPod)
@@ -381,10 +381,10 @@ func (pl *InterPodAffinity) afterPodChange(pod *fwk.PodInfo, c *fwk.Change) bool
 		return !wanted(c.OldPod) && wanted(c.NewPod) || unwanted(c.OldPod) && !unwanted(c.NewPod)
 	}
 	return unwanted(c.OldPod) ||
-		fwk.MatchesAll(fwk.RequiredAntiAffinityOf(c.OldPod), pod.Pod, pl.namespaceLabels(pod.Pod.Namespace))
+		fwk.MatchesAllAffinityTerms(fwk.RequiredAntiAffinityOf(c.OldPod), pod.Pod, pl.namespaceLabels(pod.Pod.Namespace))
 }
 
-func afterAffinityNodeChange(pod *fwk.PodInfo, c *fwk.Change) bool {
+func affinityHintForNodeChange(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 	moved := func(key string) (had, has, changed bool) {
 		before, had := c.OldNode.Labels[key]
 		after, has := c.NewNode.Labels[key]

@@ -8,64 +8,64 @@ import fwk "ksim/sim/controlplane/scheduler/framework"
 // Models kube-scheduler's NodeAffinity plugin (pkg/scheduler/framework/plugins/nodeaffinity, v1.36). Leaves out: a
 // profile's addedAffinity.
 type NodeAffinity struct {
-	features           *fwk.Features
-	mismatch, conflict *fwk.Status
+	features                       *fwk.Features
+	mismatchStatus, conflictStatus *fwk.Status
 }
 
-var skipNodeAffinity = fwk.NewStatus(fwk.Skip, nodeAffinity)
+var statusSkipNodeAffinity = fwk.NewStatus(fwk.Skip, nodeAffinityPluginName)
 
 func newNodeAffinity(f *fwk.Features) *NodeAffinity {
 	reason := "node(s) didn't match Pod's node affinity/selector"
 	switch { // messages as of v1.19.0, v1.20.0 and v1.21.0
-	case f.Minor < 20:
+	case f.MinorVersion < 20:
 		reason = "node(s) didn't match node selector"
-	case f.Minor < 21:
+	case f.MinorVersion < 21:
 		reason = "node(s) didn't match Pod's node affinity"
 	}
 	return &NodeAffinity{features: f,
-		mismatch: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinity, reason),
-		conflict: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinity, "pod affinity terms conflict"),
+		mismatchStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinityPluginName, reason),
+		conflictStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinityPluginName, "pod affinity terms conflict"),
 	}
 }
 
 // Name implements fwk.Plugin.
-func (pl *NodeAffinity) Name() string { return nodeAffinity }
+func (pl *NodeAffinity) Name() string { return nodeAffinityPluginName }
 
 // PreFilter implements fwk.PreFilterPlugin. If the pod names its nodes, as DaemonSet pods do, only those nodes are
 // considered.
 func (pl *NodeAffinity) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
-	if pod.RequiredNode == nil {
-		return nil, skipNodeAffinity
+	if pod.RequiredNodeAffinity == nil {
+		return nil, statusSkipNodeAffinity
 	}
-	if !pl.features.PreFilterNames {
+	if !pl.features.PreFilterByNodeNames {
 		return nil, nil
 	}
 	names, only := fwk.RequiredNodeNames(&pod.Pod.Spec)
 	if only && len(names) == 0 {
-		return nil, pl.conflict
+		return nil, pl.conflictStatus
 	}
 	return names, nil
 }
 
 // Filter implements fwk.FilterPlugin.
 func (pl *NodeAffinity) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
-	if pod.RequiredNode.Match(node.Node()) {
+	if pod.RequiredNodeAffinity.Match(node.Node()) {
 		return nil
 	}
-	return pl.mismatch
+	return pl.mismatchStatus
 }
 
 // PreScore implements fwk.PreScorePlugin.
 func (pl *NodeAffinity) PreScore(_ *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.NodeInfo) *fwk.Status {
-	if len(pod.PreferredNode) == 0 {
-		return skipNodeAffinity
+	if len(pod.PreferredNodeAffinity) == 0 {
+		return statusSkipNodeAffinity
 	}
 	return nil
 }
 
 // Score returns the total weight of the preferred terms that the node matches.
 func (pl *NodeAffinity) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
-	return pod.PreferredNode.Score(node.Node())
+	return pod.PreferredNodeAffinity.Score(node.Node())
 }
 
 // NormalizeScore implements fwk.ScoreExtensions.
@@ -77,8 +77,8 @@ func (pl *NodeAffinity) NormalizeScore(_ *fwk.CycleState, _ []*fwk.NodeInfo, sco
 func (pl *NodeAffinity) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add | fwk.UpdateNodeLabel},
-			Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool {
-				return pod.RequiredNode.Match(c.NewNode) && (c.OldNode == nil || !pod.RequiredNode.Match(c.OldNode))
+			Hint: func(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
+				return pod.RequiredNodeAffinity.Match(c.NewNode) && (c.OldNode == nil || !pod.RequiredNodeAffinity.Match(c.OldNode))
 			}},
 	}
 }

@@ -7,18 +7,18 @@ import fwk "ksim/sim/controlplane/scheduler/framework"
 // Models kube-scheduler's NodeName plugin (pkg/scheduler/framework/plugins/nodename, v1.36).
 type NodeName struct{}
 
-var statusNodeNameMismatch = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeName,
+var statusNodeNameMismatch = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeNamePluginName,
 	"node(s) didn't match the requested node name")
 
 // Name implements fwk.Plugin.
-func (NodeName) Name() string { return nodeName }
+func (NodeName) Name() string { return nodeNamePluginName }
 
-var skipNodeName = fwk.NewStatus(fwk.Skip, nodeName)
+var statusSkipNodeName = fwk.NewStatus(fwk.Skip, nodeNamePluginName)
 
 // PreFilter skips the filter for a pod without spec.nodeName.
 func (NodeName) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
 	if pod.Pod.Spec.NodeName == "" {
-		return nil, skipNodeName
+		return nil, statusSkipNodeName
 	}
 	return nil, nil
 }

@@ -12,18 +12,18 @@ import (
 type NodePorts struct{}
 
 var (
-	statusPortsInUse = fwk.NewStatus(fwk.Unschedulable, nodePorts,
+	statusPortsInUse = fwk.NewStatus(fwk.Unschedulable, nodePortsPluginName,
 		"node(s) didn't have free ports for the requested pod ports")
-	skipNodePorts = fwk.NewStatus(fwk.Skip, nodePorts)
+	statusSkipNodePorts = fwk.NewStatus(fwk.Skip, nodePortsPluginName)
 )
 
 // Name implements fwk.Plugin.
-func (NodePorts) Name() string { return nodePorts }
+func (NodePorts) Name() string { return nodePortsPluginName }
 
 // PreFilter implements fwk.PreFilterPlugin.
 func (NodePorts) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
 	if len(pod.HostPorts) == 0 {
-		return nil, skipNodePorts
+		return nil, statusSkipNodePorts
 	}
 	return nil, nil
 }
@@ -40,7 +40,7 @@ func (NodePorts) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo)
 func (NodePorts) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.Delete},
-			Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool {
+			Hint: func(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 				return isAssignedOrNominated(c.OldPod) && fwk.PortsConflict(pod.HostPorts, fwk.HostPortsOf(c.OldPod))
 			}},
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add}},

@@ -13,14 +13,14 @@ import (
 // strategies, ignored resources, in-place resizing, extended resources backed by devices.
 type Fit struct {
 	features    *fwk.Features
-	statusCache map[shortage]*fwk.Status
+	statusCache map[resourceShortageSet]*fwk.Status
 }
 
-// shortage is a bit set of the resources that a node has too little of.
-type shortage uint8
+// resourceShortageSet is a bit set of the resources that a node has too little of.
+type resourceShortageSet uint8
 
 const (
-	insufficientPods shortage = 1 << iota
+	insufficientPods resourceShortageSet = 1 << iota
 	insufficientCPU
 	insufficientMemory
 	insufficientStorage
@@ -28,11 +28,11 @@ const (
 )
 
 func newFit(f *fwk.Features) *Fit {
-	return &Fit{features: f, statusCache: map[shortage]*fwk.Status{}}
+	return &Fit{features: f, statusCache: map[resourceShortageSet]*fwk.Status{}}
 }
 
 // Name implements fwk.Plugin.
-func (pl *Fit) Name() string { return nodeResourcesFit }
+func (pl *Fit) Name() string { return resourcesFitPluginName }
 
 // Filter implements fwk.FilterPlugin.
 func (pl *Fit) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
@@ -40,24 +40,24 @@ func (pl *Fit) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *
 	if missing == 0 && scalars == nil {
 		return nil
 	}
-	if !pl.features.UnresolvableFit {
+	if !pl.features.TooSmallNodeUnresolvable {
 		missing &^= nodeTooSmall
 	}
 	if scalars != nil {
-		return pl.status(missing, scalars)
+		return pl.statusForShortage(missing, scalars)
 	}
 	s := pl.statusCache[missing]
 	if s == nil {
-		s = pl.status(missing, nil)
+		s = pl.statusForShortage(missing, nil)
 		pl.statusCache[missing] = s
 	}
 	return s
 }
 
-func (pl *Fit) status(missing shortage, scalars []string) *fwk.Status {
+func (pl *Fit) statusForShortage(missing resourceShortageSet, scalars []string) *fwk.Status {
 	var reasons []string
 	for _, r := range [...]struct {
-		bit    shortage
+		bit    resourceShortageSet
 		reason string
 	}{{insufficientPods, "Too many pods"}, {insufficientCPU, "Insufficient cpu"}, {insufficientMemory, "Insufficient memory"},
 		{insufficientStorage, "Insufficient ephemeral-storage"}} {
@@ -72,22 +72,22 @@ func (pl *Fit) status(missing shortage, scalars []string) *fwk.Status {
 	if missing&nodeTooSmall != 0 {
 		code = fwk.UnschedulableAndUnresolvable
 	}
-	return fwk.NewStatus(code, nodeResourcesFit, reasons...)
+	return fwk.NewStatus(code, resourcesFitPluginName, reasons...)
 }
 
 // insufficientResources returns the resources that node has too little of for pod. Extended resources are returned by
 // name.
-func insufficientResources(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing shortage, scalars []string) {
+func insufficientResources(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing resourceShortageSet, scalars []string) {
 	request := &pod.Requests
 	has := &node.Allocatable
 	used := &node.Requested
-	if node.IsFull() {
+	if node.IsAtPodLimit() {
 		missing |= insufficientPods
 	}
 	if request.IsZero() {
 		return missing, nil
 	}
-	check := func(bit shortage, request, has, used int64) {
+	check := func(bit resourceShortageSet, request, has, used int64) {
 		if request > 0 && request > has-used {
 			missing |= bit
 			if request > has {
@@ -109,22 +109,22 @@ func insufficientResources(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing shorta
 
 // Score returns the average fraction of CPU and memory that would remain free on the node, scaled to MaxNodeScore.
 func (pl *Fit) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
-	if node.FitScoreFor != pod.Demands {
-		node.FitScore, node.FitScoreFor = pl.leastAllocatedScore(pod, node), pod.Demands
+	if node.FitScoreCacheKey != pod.PodRequirements {
+		node.CachedFitScore, node.FitScoreCacheKey = pl.leastAllocatedScore(pod, node), pod.PodRequirements
 	}
-	return node.FitScore
+	return node.CachedFitScore
 }
 
 func (pl *Fit) leastAllocatedScore(pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	has := &node.Allocatable
 	used := &node.NonZeroRequested
-	request := &pod.NonZero
+	request := &pod.NonZeroRequests
 	score, weights := int64(0), int64(0)
 	if has.MilliCPU > 0 {
-		score, weights = score+pl.freeShare(used.MilliCPU+request.MilliCPU, has.MilliCPU), weights+1
+		score, weights = score+pl.freeFractionScore(used.MilliCPU+request.MilliCPU, has.MilliCPU), weights+1
 	}
 	if has.Memory > 0 {
-		score, weights = score+pl.freeShare(used.Memory+request.Memory, has.Memory), weights+1
+		score, weights = score+pl.freeFractionScore(used.Memory+request.Memory, has.Memory), weights+1
 	}
 	if weights == 0 {
 		return 0
@@ -139,7 +139,7 @@ func (pl *Fit) ScoreAll(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.No
 	}
 }
 
-func (pl *Fit) freeShare(requested, capacity int64) int64 {
+func (pl *Fit) freeFractionScore(requested, capacity int64) int64 {
 	if requested > capacity {
 		return 0
 	}
@@ -150,15 +150,17 @@ func (pl *Fit) freeShare(requested, capacity int64) int64 {
 func (pl *Fit) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.Delete},
-			Hint: func(_ *fwk.PodInfo, c *fwk.Change) bool { return isAssignedOrNominated(c.OldPod) }},
+			Hint: func(_ *fwk.PodInfo, c *fwk.ClusterChange) bool { return isAssignedOrNominated(c.OldPod) }},
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add | fwk.UpdateNodeAllocatable},
-			Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool { return nodeNowFits(pod, c.OldNode, c.NewNode) }},
+			Hint: func(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
+				return podFitsAfterNodeChange(pod, c.OldNode, c.NewNode)
+			}},
 	}
 }
 
-// nodeNowFits reports whether the pod would fit on the empty node, and the node is new or has gained a resource that
+// podFitsAfterNodeChange reports whether the pod would fit on the empty node, and the node is new or has gained a resource that
 // the pod requests.
-func nodeNowFits(pod *fwk.PodInfo, old, node *corev1.Node) bool {
+func podFitsAfterNodeChange(pod *fwk.PodInfo, old, node *corev1.Node) bool {
 	info := fwk.NewNodeInfo()
 	info.SetNode(node)
 	if missing, scalars := insufficientResources(pod, info); missing != 0 || scalars != nil {

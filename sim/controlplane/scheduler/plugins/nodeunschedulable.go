@@ -12,10 +12,10 @@ import (
 // Models kube-scheduler's NodeUnschedulable plugin (pkg/scheduler/framework/plugins/nodeunschedulable, v1.36).
 type NodeUnschedulable struct{}
 
-var statusCordoned = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeUnschedulable, "node(s) were unschedulable")
+var statusCordoned = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeUnschedulablePluginName, "node(s) were unschedulable")
 
 // Name implements fwk.Plugin.
-func (NodeUnschedulable) Name() string { return nodeUnschedulable }
+func (NodeUnschedulable) Name() string { return nodeUnschedulablePluginName }
 
 // Filter implements fwk.FilterPlugin.
 func (NodeUnschedulable) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
@@ -34,11 +34,11 @@ func toleratesUnschedulable(pod *corev1.Pod) bool {
 func (NodeUnschedulable) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add | fwk.UpdateNodeTaint},
-			Hint: func(_ *fwk.PodInfo, c *fwk.Change) bool {
+			Hint: func(_ *fwk.PodInfo, c *fwk.ClusterChange) bool {
 				return !c.NewNode.Spec.Unschedulable && (c.OldNode == nil || c.OldNode.Spec.Unschedulable)
 			}},
 		{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.UpdatePodToleration},
-			Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool {
+			Hint: func(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 				return c.NewPod.UID == pod.Pod.UID && toleratesUnschedulable(c.NewPod)
 			}},
 	}

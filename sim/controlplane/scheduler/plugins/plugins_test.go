@@ -45,23 +45,23 @@ func newFixture(minor int) *fixture {
 		},
 		PersistentVolumeClaim: func(string, string) *corev1.PersistentVolumeClaim { return nil },
 		NominatedPodsOnNode:   func(string) []*fwk.PodInfo { return nil },
-		Preempting:            func(*corev1.Pod) bool { return false },
-		RandomBelow:           random.IntN,
+		IsPreempting:          func(*corev1.Pod) bool { return false },
+		RandomIntBelow:        random.IntN,
 		Now:                   func() int64 { return 0 },
 	})
-	b.Use(Default(b.Framework, b.features)...)
+	b.RegisterPlugins(DefaultPlugins(b.Framework, b.features)...)
 	return b
 }
 
-func quantity(text string) resource.Quantity { return resource.MustParse(text) }
+func mustParseQuantity(text string) resource.Quantity { return resource.MustParse(text) }
 
 func (b *fixture) addNode(name string, labels map[string]string, change ...func(*corev1.Node)) *fwk.NodeInfo {
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}}
 	for key, value := range labels { // any order: entries are copied into another map
 		n.Labels[key] = value
 	}
-	n.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: quantity("4"), corev1.ResourceMemory: quantity("8Gi"),
-		corev1.ResourcePods: quantity("10")}
+	n.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: mustParseQuantity("4"), corev1.ResourceMemory: mustParseQuantity("8Gi"),
+		corev1.ResourcePods: mustParseQuantity("10")}
 	for _, fn := range change {
 		fn(n)
 	}
@@ -84,8 +84,8 @@ func makePod(name string, change ...func(*corev1.Pod)) *corev1.Pod {
 
 func withRequests(cpu, memory string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
-		p.Spec.Containers[0].Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: quantity(cpu),
-			corev1.ResourceMemory: quantity(memory)}
+		p.Spec.Containers[0].Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: mustParseQuantity(cpu),
+			corev1.ResourceMemory: mustParseQuantity(memory)}
 	}
 }
 
@@ -98,10 +98,12 @@ func withLabel(key, value string) func(*corev1.Pod) {
 	}
 }
 
-func onNode(node string) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.NodeName = node } }
+func withNodeName(node string) func(*corev1.Pod) {
+	return func(p *corev1.Pod) { p.Spec.NodeName = node }
+}
 
-// filter returns the reasons why a pod is rejected on a node, or nil if it fits.
-func (b *fixture) filter(p *corev1.Pod, node string) (reasons []string, code fwk.Code) {
+// filterRejectionReasons returns the reasons why a pod is rejected on a node, or nil if it fits.
+func (b *fixture) filterRejectionReasons(p *corev1.Pod, node string) (reasons []string, code fwk.Code) {
 	state, info := &fwk.CycleState{}, fwk.NewPodInfo(p, b.features, nil)
 	if _, _, s := b.RunPreFilterPlugins(state, info); s != nil {
 		return s.Reasons, s.Code
@@ -112,9 +114,9 @@ func (b *fixture) filter(p *corev1.Pod, node string) (reasons []string, code fwk
 	return nil, fwk.Success
 }
 
-// scores returns one plugin's normalized scores by node name, or nil if the plugin skips the pod.
-func (b *fixture) scores(t *testing.T, plugin string, p *corev1.Pod) map[string]int64 {
-	for _, w := range Default(b.Framework, b.features) {
+// pluginScoresByNode returns one plugin's normalized scores by node name, or nil if the plugin skips the pod.
+func (b *fixture) pluginScoresByNode(t *testing.T, plugin string, p *corev1.Pod) map[string]int64 {
+	for _, w := range DefaultPlugins(b.Framework, b.features) {
 		if w.Name() != plugin {
 			continue
 		}
@@ -166,10 +168,10 @@ func TestNodeFilters(t *testing.T) {
 		return corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{
 			{Key: key, Operator: op, Values: values}}}
 	}
-	hasGPU := func(n *corev1.Node) { n.Status.Allocatable["example.com/gpu"] = quantity("1") }
+	hasGPU := func(n *corev1.Node) { n.Status.Allocatable["example.com/gpu"] = mustParseQuantity("1") }
 	wantsGPUs := func(n string) func(*corev1.Pod) {
 		return func(p *corev1.Pod) {
-			p.Spec.Containers[0].Resources.Requests = corev1.ResourceList{"example.com/gpu": quantity(n)}
+			p.Spec.Containers[0].Resources.Requests = corev1.ResourceList{"example.com/gpu": mustParseQuantity(n)}
 		}
 	}
 	const repelled, unmatched = "node(s) had untolerated taint(s)", "node(s) didn't match Pod's node affinity/selector"
@@ -216,7 +218,7 @@ func TestNodeFilters(t *testing.T) {
 		{name: "the node by its name", pod: makePod("p", affinity(corev1.NodeSelectorTerm{
 			MatchFields: []corev1.NodeSelectorRequirement{{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn,
 				Values: []string{"n"}}}}))},
-		{name: "another node by its name", pod: makePod("p", onNode("other")),
+		{name: "another node by its name", pod: makePod("p", withNodeName("other")),
 			want: []string{"node(s) didn't match the requested node name"}, code: fwk.UnschedulableAndUnresolvable},
 		{name: "a port that is taken", there: makePod("q", hostPort("", 80)), pod: makePod("p", hostPort("10.0.0.1", 80)),
 			want: []string{"node(s) didn't have free ports for the requested pod ports"}, code: fwk.Unschedulable},
@@ -244,7 +246,7 @@ func TestNodeFilters(t *testing.T) {
 				tc.there.Spec.NodeName = "n"
 				b.cache.AddPod(tc.there)
 			}
-			reasons, code := b.filter(tc.pod, "n")
+			reasons, code := b.filterRejectionReasons(tc.pod, "n")
 			assert.Equal(t, tc.want, reasons)
 			assert.Equal(t, tc.code, code)
 		})
@@ -253,9 +255,9 @@ func TestNodeFilters(t *testing.T) {
 
 func TestTooManyPods(t *testing.T) {
 	b := newFixture(36)
-	b.addNode("n", nil, func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourcePods] = quantity("1") })
-	b.cache.AddPod(makePod("q", onNode("n")))
-	reasons, _ := b.filter(makePod("p"), "n")
+	b.addNode("n", nil, func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourcePods] = mustParseQuantity("1") })
+	b.cache.AddPod(makePod("q", withNodeName("n")))
+	reasons, _ := b.filterRejectionReasons(makePod("p"), "n")
 	assert.Equal(t, []string{"Too many pods"}, reasons)
 }
 
@@ -265,7 +267,7 @@ func TestPodRequests(t *testing.T) {
 	always := corev1.ContainerRestartPolicyAlways
 	cpu := func(n string) corev1.Container {
 		return corev1.Container{Resources: corev1.ResourceRequirements{
-			Requests: corev1.ResourceList{corev1.ResourceCPU: quantity(n)}}}
+			Requests: corev1.ResourceList{corev1.ResourceCPU: mustParseQuantity(n)}}}
 	}
 	sidecar := func(n string) corev1.Container {
 		c := cpu(n)
@@ -296,24 +298,24 @@ func TestResourceScores(t *testing.T) {
 	b := newFixture(36)
 	machine := func(cpu, memory string) func(*corev1.Node) {
 		return func(n *corev1.Node) {
-			n.Status.Allocatable[corev1.ResourceCPU] = quantity(cpu)
-			n.Status.Allocatable[corev1.ResourceMemory] = quantity(memory)
+			n.Status.Allocatable[corev1.ResourceCPU] = mustParseQuantity(cpu)
+			n.Status.Allocatable[corev1.ResourceMemory] = mustParseQuantity(memory)
 		}
 	}
 	b.addNode("small", nil, machine("4", "10000"))
 	b.addNode("big", nil, machine("6", "10000"))
 	pod := makePod("p", withRequests("3", "5000"))
 	// Node small scores (4000-3000)*100/4000 = 25 for CPU and 50 for memory. Node big scores 50 for both.
-	assert.Equal(t, map[string]int64{"small": 37, "big": 50}, b.scores(t, nodeResourcesFit, pod))
+	assert.Equal(t, map[string]int64{"small": 37, "big": 50}, b.pluginScoresByNode(t, resourcesFitPluginName, pod))
 	// Node small has a deviation of |0.75-0.5|/2 = 0.125, so its balance drops from 100 to 87 and it scores 50 +
 	// (50+87-100)/2. Node big stays balanced.
-	assert.Equal(t, map[string]int64{"small": 68, "big": 75}, b.scores(t, balancedAllocation, pod))
-	assert.Nil(t, b.scores(t, balancedAllocation, makePod("p")), "best effort")
+	assert.Equal(t, map[string]int64{"small": 68, "big": 75}, b.pluginScoresByNode(t, balancedAllocationPluginName, pod))
+	assert.Nil(t, b.pluginScoresByNode(t, balancedAllocationPluginName, makePod("p")), "best effort")
 
 	old := newFixture(31)
 	old.addNode("small", nil, machine("4", "10000"))
 	old.addNode("big", nil, machine("6", "10000"))
-	assert.Equal(t, map[string]int64{"small": 87, "big": 100}, old.scores(t, balancedAllocation, pod))
+	assert.Equal(t, map[string]int64{"small": 87, "big": 100}, old.pluginScoresByNode(t, balancedAllocationPluginName, pod))
 }
 
 // A node's fit score is computed once for pods with equal requests, and recomputed when the node changes.
@@ -323,11 +325,11 @@ func TestFitScoreIsCachedUntilNodeChanges(t *testing.T) {
 	fit := newFit(b.features)
 	score := func() int64 { return fit.Score(nil, b.cache.PodInfo(makePod("p", withRequests("1", "2Gi"))), n) }
 	assert.Equal(t, int64(75), score())
-	n.FitScore = 1
+	n.CachedFitScore = 1
 	assert.Equal(t, int64(1), score(), "of another pod that asks alike")
-	b.cache.AddPod(makePod("q", withRequests("1", "2Gi"), onNode("n")))
+	b.cache.AddPod(makePod("q", withRequests("1", "2Gi"), withNodeName("n")))
 	assert.Equal(t, int64(50), score())
-	b.addNode("n", nil, func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourceCPU] = quantity("8") })
+	b.addNode("n", nil, func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourceCPU] = mustParseQuantity("8") })
 	assert.Equal(t, int64(62), score())
 	assert.Equal(t, int64(31), fit.Score(nil, b.cache.PodInfo(makePod("p", withRequests("4", "4Gi"))), n))
 }
@@ -349,8 +351,8 @@ func TestAffinityTaintAndImageScores(t *testing.T) {
 			PreferredDuringSchedulingIgnoredDuringExecution: []corev1.PreferredSchedulingTerm{prefer("disk", 4),
 				prefer("zone", 1)}}}
 	})
-	assert.Equal(t, map[string]int64{"a": 100, "b": 25, "c": 0}, b.scores(t, nodeAffinity, p))
-	assert.Equal(t, map[string]int64{"a": 100, "b": 100, "c": 0}, b.scores(t, taintToleration, p))
+	assert.Equal(t, map[string]int64{"a": 100, "b": 25, "c": 0}, b.pluginScoresByNode(t, nodeAffinityPluginName, p))
+	assert.Equal(t, map[string]int64{"a": 100, "b": 100, "c": 0}, b.pluginScoresByNode(t, taintTolerationPluginName, p))
 	// A 1500 MiB image on one of three nodes counts as 500 MiB, so the score is 100*(500-23)/(1000-23).
-	assert.Equal(t, map[string]int64{"a": 0, "b": 0, "c": 48}, b.scores(t, imageLocality, p))
+	assert.Equal(t, map[string]int64{"a": 0, "b": 0, "c": 48}, b.pluginScoresByNode(t, imageLocalityPluginName, p))
 }

@@ -21,9 +21,10 @@ type PodTopologySpread struct {
 	listers  *fwk.Listers
 	features *fwk.Features
 
-	skewExceeded, missingLabel *fwk.Status
+	skewExceededStatus, missingLabelStatus *fwk.Status
 
-	defaults map[types.UID]cachedDefaults // cached default constraints of pods without a Service, by controller UID
+	// cached default constraints of pods without a Service, by controller UID
+	defaultConstraintsCache map[types.UID]cachedDefaultConstraints
 }
 
 // spreadConstraint is a parsed topology spread constraint.
@@ -39,21 +40,21 @@ type spreadConstraint struct {
 
 func newPodTopologySpread(fw *fwk.Framework, f *fwk.Features) *PodTopologySpread {
 	const reason = "node(s) didn't match pod topology spread constraints"
-	pl := &PodTopologySpread{Handle: fw.Handle, listers: fw.Listers, features: f, defaults: map[types.UID]cachedDefaults{},
-		skewExceeded: fwk.NewStatus(fwk.Unschedulable, podTopologySpread, reason),
-		missingLabel: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, podTopologySpread,
+	pl := &PodTopologySpread{Handle: fw.Handle, listers: fw.Listers, features: f, defaultConstraintsCache: map[types.UID]cachedDefaultConstraints{},
+		skewExceededStatus: fwk.NewStatus(fwk.Unschedulable, topologySpreadPluginName, reason),
+		missingLabelStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, topologySpreadPluginName,
 			reason+" (missing required label)")}
-	if f.Minor < 19 { // up to v1.18, a missing label has no separate reason
-		pl.missingLabel = pl.skewExceeded
+	if f.MinorVersion < 19 { // up to v1.18, a missing label has no separate reason
+		pl.missingLabelStatus = pl.skewExceededStatus
 	}
 	return pl
 }
 
 // Name implements fwk.Plugin.
-func (pl *PodTopologySpread) Name() string { return podTopologySpread }
+func (pl *PodTopologySpread) Name() string { return topologySpreadPluginName }
 
-// constraints parses the pod's own constraints that have the given whenUnsatisfiable value.
-func (pl *PodTopologySpread) constraints(
+// parseConstraints parses the pod's own constraints that have the given whenUnsatisfiable value.
+func (pl *PodTopologySpread) parseConstraints(
 	pod *corev1.Pod, kind corev1.UnsatisfiableConstraintAction,
 ) []spreadConstraint {
 	var parsed []spreadConstraint
@@ -63,13 +64,13 @@ func (pl *PodTopologySpread) constraints(
 			continue
 		}
 		selector := fwk.SelectorOf(c.LabelSelector)
-		if pl.features.Minor >= 27 { // MatchLabelKeysInPodTopologySpread is beta and on by default since v1.27
-			selector = withLabelKeys(selector, c.MatchLabelKeys, pod.Labels)
+		if pl.features.MinorVersion >= 27 { // MatchLabelKeysInPodTopologySpread is beta and on by default since v1.27
+			selector = withMatchLabelKeys(selector, c.MatchLabelKeys, pod.Labels)
 		}
-		s := spreadConstraint{maxSkew: int64(c.MaxSkew), topologyKey: c.TopologyKey, selector: selectorOf(selector),
+		s := spreadConstraint{maxSkew: int64(c.MaxSkew), topologyKey: c.TopologyKey, selector: toFrameworkSelector(selector),
 			minDomains: 1, honorAffinity: true, countsIndex: len(parsed)}
-		if !pl.features.SpreadPerConstraint {
-			s.countsIndex = countsIndexFor(c.TopologyKey, parsed)
+		if !pl.features.SpreadCountsPerConstraint {
+			s.countsIndex = constraintIndexForKey(c.TopologyKey, parsed)
 		}
 		if c.MinDomains != nil {
 			s.minDomains = int(*c.MinDomains)
@@ -83,9 +84,9 @@ func (pl *PodTopologySpread) constraints(
 	return parsed
 }
 
-// countsIndexFor returns the index of the first constraint with the given topology key, or len(constraints) if there is
+// constraintIndexForKey returns the index of the first constraint with the given topology key, or len(constraints) if there is
 // none.
-func countsIndexFor(key string, constraints []spreadConstraint) int {
+func constraintIndexForKey(key string, constraints []spreadConstraint) int {
 	for i := range constraints {
 		if constraints[i].topologyKey == key {
 			return i
@@ -94,8 +95,8 @@ func countsIndexFor(key string, constraints []spreadConstraint) int {
 	return len(constraints)
 }
 
-// withLabelKeys narrows selector to pods that have the same values as podLabels for the given keys (matchLabelKeys).
-func withLabelKeys(selector labels.Selector, keys []string, podLabels map[string]string) labels.Selector {
+// withMatchLabelKeys narrows selector to pods that have the same values as podLabels for the given keys (matchLabelKeys).
+func withMatchLabelKeys(selector labels.Selector, keys []string, podLabels map[string]string) labels.Selector {
 	own := labels.Set{}
 	for _, key := range keys {
 		if value, ok := podLabels[key]; ok {
@@ -109,8 +110,8 @@ func withLabelKeys(selector labels.Selector, keys []string, podLabels map[string
 	return labels.SelectorFromSet(own).Add(requirements...)
 }
 
-// selectorOf converts a label selector to a fwk.Selector.
-func selectorOf(s labels.Selector) fwk.Selector {
+// toFrameworkSelector converts a label selector to a fwk.Selector.
+func toFrameworkSelector(s labels.Selector) fwk.Selector {
 	text := s.String()
 	if _, selectable := s.Requirements(); !selectable {
 		text = "<nothing>" // labels.Nothing and labels.Everything have the same string form
@@ -119,9 +120,9 @@ func selectorOf(s labels.Selector) fwk.Selector {
 		Match: func(set map[string]string) bool { return s.Matches(labels.Set(set)) }}
 }
 
-// includes reports whether node counts toward the constraint, according to its node inclusion policies.
-func (c *spreadConstraint) includes(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
-	if c.honorAffinity && !pod.RequiredNode.Match(node.Node()) {
+// includesNode reports whether node counts toward the constraint, according to its node inclusion policies.
+func (c *spreadConstraint) includesNode(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
+	if c.honorAffinity && !pod.RequiredNodeAffinity.Match(node.Node()) {
 		return false
 	}
 	if c.honorTaints {
@@ -131,7 +132,7 @@ func (c *spreadConstraint) includes(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	return true
 }
 
-func hasTopologies(node *fwk.NodeInfo, constraints []spreadConstraint) bool {
+func hasAllTopologyKeys(node *fwk.NodeInfo, constraints []spreadConstraint) bool {
 	for i := range constraints {
 		if _, has := node.Label(constraints[i].topologyKey); !has {
 			return false
@@ -142,15 +143,15 @@ func hasTopologies(node *fwk.NodeInfo, constraints []spreadConstraint) bool {
 
 // spreadFilterState holds the number of matching pods in each domain, indexed by a constraint's countsIndex.
 type spreadFilterState struct {
-	constraints []spreadConstraint
-	counts      []map[string]int64
-	minimums    []criticalPaths
+	constraints   []spreadConstraint
+	counts        []map[string]int64
+	criticalPaths []criticalPaths
 }
 
 // Clone implements fwk.StateData.
 func (s *spreadFilterState) Clone() fwk.StateData {
 	c := &spreadFilterState{constraints: s.constraints, counts: make([]map[string]int64, len(s.counts)),
-		minimums: append([]criticalPaths(nil), s.minimums...)}
+		criticalPaths: append([]criticalPaths(nil), s.criticalPaths...)}
 	for i := range s.counts {
 		c.counts[i] = maps.Clone(s.counts[i])
 	}
@@ -160,85 +161,85 @@ func (s *spreadFilterState) Clone() fwk.StateData {
 // criticalPaths tracks the two domains with the fewest matching pods. The first is exact. The second is only a bound,
 // which may become the minimum when a pod is added or removed.
 type criticalPaths [2]struct {
-	value string
-	count int64
+	topologyValue string
+	matchingPods  int64
 }
 
 func newCriticalPaths() criticalPaths {
 	var p criticalPaths
-	p[0].count, p[1].count = math.MaxInt32, math.MaxInt32
+	p[0].matchingPods, p[1].matchingPods = math.MaxInt32, math.MaxInt32
 	return p
 }
 
 func (p *criticalPaths) update(value string, count int64) {
 	switch {
-	case value == p[0].value || value == p[1].value:
+	case value == p[0].topologyValue || value == p[1].topologyValue:
 		i := 0
-		if value != p[0].value {
+		if value != p[0].topologyValue {
 			i = 1
 		}
-		p[i].count = count
-		if p[0].count > p[1].count {
+		p[i].matchingPods = count
+		if p[0].matchingPods > p[1].matchingPods {
 			p[0], p[1] = p[1], p[0]
 		}
-	case count < p[0].count:
+	case count < p[0].matchingPods:
 		p[1] = p[0]
-		p[0].value, p[0].count = value, count
-	case count < p[1].count:
-		p[1].value, p[1].count = value, count
+		p[0].topologyValue, p[0].matchingPods = value, count
+	case count < p[1].matchingPods:
+		p[1].topologyValue, p[1].matchingPods = value, count
 	}
 }
 
 // PreFilter counts the matching pods in each topology domain.
 func (pl *PodTopologySpread) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
 	if len(pod.Pod.Spec.TopologySpreadConstraints) == 0 {
-		return nil, skipSpread
+		return nil, statusSkipTopologySpread
 	}
-	constraints := pl.constraints(pod.Pod, corev1.DoNotSchedule)
+	constraints := pl.parseConstraints(pod.Pod, corev1.DoNotSchedule)
 	if len(constraints) == 0 {
-		return nil, skipSpread
+		return nil, statusSkipTopologySpread
 	}
 	s := &spreadFilterState{constraints: constraints, counts: make([]map[string]int64, len(constraints)),
-		minimums: make([]criticalPaths, len(constraints))}
+		criticalPaths: make([]criticalPaths, len(constraints))}
 	for i := range constraints {
 		s.counts[i] = map[string]int64{}
 	}
-	pl.count(s, pod)
+	pl.countPodsPerDomain(s, pod)
 	for i := range constraints {
-		s.minimums[i] = newCriticalPaths()
+		s.criticalPaths[i] = newCriticalPaths()
 		for _, node := range pl.Nodes() { // iterate over nodes rather than the map, for a deterministic order
 			value, has := node.Label(constraints[i].topologyKey)
 			if count, counted := s.counts[i][value]; has && counted {
-				s.minimums[i].update(value, count)
+				s.criticalPaths[i].update(value, count)
 			}
 		}
 	}
-	state.Write(fwk.PodTopologySpreadFilter, s)
+	state.Write(fwk.TopologySpreadFilterStateKey, s)
 	return nil, nil
 }
 
-// count fills in s.counts with the number of matching pods in each domain.
-func (pl *PodTopologySpread) count(s *spreadFilterState, pod *fwk.PodInfo) {
+// countPodsPerDomain fills in s.counts with the number of matching pods in each domain.
+func (pl *PodTopologySpread) countPodsPerDomain(s *spreadFilterState, pod *fwk.PodInfo) {
 	constraints := s.constraints
-	tables := pl.tables(pod.Pod.Namespace, constraints)
+	tables := pl.podCountsPerNode(pod.Pod.Namespace, constraints)
 	for _, node := range pl.Nodes() {
-		if !hasTopologies(node, constraints) {
+		if !hasAllTopologyKeys(node, constraints) {
 			continue
 		}
 		for i := range constraints {
 			c := &constraints[i]
-			if !c.includes(pod, node) {
+			if !c.includesNode(pod, node) {
 				continue
 			}
 			value, _ := node.Label(c.topologyKey)
-			n := int64(tables[i][node.Slot])
-			if pl.features.SpreadWholeDomains || pl.features.SpreadLastOfKey && isOverriddenByLater(constraints[i+1:], c, pod, node) {
+			n := int64(tables[i][node.CacheSlotIndex])
+			if pl.features.SpreadCountsIneligibleNodes || pl.features.LastSpreadConstraintWins && isOverriddenByLaterConstraint(constraints[i+1:], c, pod, node) {
 				n = 0
 			}
 			s.counts[c.countsIndex][value] += n
 		}
 	}
-	if !pl.features.SpreadWholeDomains {
+	if !pl.features.SpreadCountsIneligibleNodes {
 		return
 	}
 	for _, node := range pl.Nodes() {
@@ -246,25 +247,25 @@ func (pl *PodTopologySpread) count(s *spreadFilterState, pod *fwk.PodInfo) {
 			c := &constraints[i]
 			value, has := node.Label(c.topologyKey)
 			if _, counted := s.counts[c.countsIndex][value]; has && counted {
-				s.counts[c.countsIndex][value] += int64(tables[i][node.Slot])
+				s.counts[c.countsIndex][value] += int64(tables[i][node.CacheSlotIndex])
 			}
 		}
 	}
 }
 
-// isOverriddenByLater reports whether a later constraint shares its counts with c and also includes node.
-func isOverriddenByLater(later []spreadConstraint, c *spreadConstraint, pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
+// isOverriddenByLaterConstraint reports whether a later constraint shares its counts with c and also includes node.
+func isOverriddenByLaterConstraint(later []spreadConstraint, c *spreadConstraint, pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	for i := range later {
-		if later[i].countsIndex == c.countsIndex && later[i].includes(pod, node) {
+		if later[i].countsIndex == c.countsIndex && later[i].includesNode(pod, node) {
 			return true
 		}
 	}
 	return false
 }
 
-var skipSpread = fwk.NewStatus(fwk.Skip, podTopologySpread)
+var statusSkipTopologySpread = fwk.NewStatus(fwk.Skip, topologySpreadPluginName)
 
-func (pl *PodTopologySpread) tables(namespace string, constraints []spreadConstraint) [][]int32 {
+func (pl *PodTopologySpread) podCountsPerNode(namespace string, constraints []spreadConstraint) [][]int32 {
 	tables := make([][]int32, len(constraints))
 	for i := range constraints {
 		tables[i] = pl.CountPods(namespace, constraints[i].selector)
@@ -274,40 +275,40 @@ func (pl *PodTopologySpread) tables(namespace string, constraints []spreadConstr
 
 // AddPod implements fwk.PreFilterExtensions.
 func (pl *PodTopologySpread) AddPod(state *fwk.CycleState, pod, added *fwk.PodInfo, node *fwk.NodeInfo) {
-	updateSpread(state, pod, added, node, 1)
+	updateSpreadCounts(state, pod, added, node, 1)
 }
 
 // RemovePod implements fwk.PreFilterExtensions.
 func (pl *PodTopologySpread) RemovePod(state *fwk.CycleState, pod, removed *fwk.PodInfo, node *fwk.NodeInfo) {
-	updateSpread(state, pod, removed, node, -1)
+	updateSpreadCounts(state, pod, removed, node, -1)
 }
 
-func updateSpread(state *fwk.CycleState, pod, changed *fwk.PodInfo, node *fwk.NodeInfo, delta int64) {
-	s := state.Read(fwk.PodTopologySpreadFilter).(*spreadFilterState)
-	if changed.Pod.Namespace != pod.Pod.Namespace || !hasTopologies(node, s.constraints) {
+func updateSpreadCounts(state *fwk.CycleState, pod, changed *fwk.PodInfo, node *fwk.NodeInfo, delta int64) {
+	s := state.Read(fwk.TopologySpreadFilterStateKey).(*spreadFilterState)
+	if changed.Pod.Namespace != pod.Pod.Namespace || !hasAllTopologyKeys(node, s.constraints) {
 		return
 	}
 	for i := range s.constraints {
 		c := &s.constraints[i]
-		if !c.selector.Match(changed.Pod.Labels) || !c.includes(pod, node) {
+		if !c.selector.Match(changed.Pod.Labels) || !c.includesNode(pod, node) {
 			continue
 		}
 		value, _ := node.Label(c.topologyKey)
 		s.counts[c.countsIndex][value] += delta
-		s.minimums[c.countsIndex].update(value, s.counts[c.countsIndex][value])
+		s.criticalPaths[c.countsIndex].update(value, s.counts[c.countsIndex][value])
 	}
 }
 
 // Filter rejects a node if placing the pod in its domain would exceed maxSkew.
 func (pl *PodTopologySpread) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
-	s := state.Read(fwk.PodTopologySpreadFilter).(*spreadFilterState)
+	s := state.Read(fwk.TopologySpreadFilterStateKey).(*spreadFilterState)
 	for i := range s.constraints {
 		c := &s.constraints[i]
 		value, has := node.Label(c.topologyKey)
 		if !has {
-			return pl.missingLabel
+			return pl.missingLabelStatus
 		}
-		counts, fewest := s.counts[c.countsIndex], s.minimums[c.countsIndex][0].count
+		counts, fewest := s.counts[c.countsIndex], s.criticalPaths[c.countsIndex][0].matchingPods
 		if len(counts) < c.minDomains {
 			fewest = 0
 		}
@@ -316,7 +317,7 @@ func (pl *PodTopologySpread) Filter(state *fwk.CycleState, pod *fwk.PodInfo, nod
 			self = 1
 		}
 		if counts[value]+self-fewest > c.maxSkew {
-			return pl.skewExceeded
+			return pl.skewExceededStatus
 		}
 	}
 	return nil

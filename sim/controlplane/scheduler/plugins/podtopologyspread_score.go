@@ -26,42 +26,42 @@ func (pl *PodTopologySpread) defaultConstraints(pod *corev1.Pod) []spreadConstra
 		return nil
 	}
 	o := ownerSelectorsOf(pl.listers, pod)
-	if known := pl.defaults[o.controller]; len(o.services) == 0 && o.rcSelector == nil && o.controllerSelector != nil && known.selector == o.controllerSelector {
+	if known := pl.defaultConstraintsCache[o.controllerUID]; len(o.services) == 0 && o.rcSelector == nil && o.controllerSelector != nil && known.selector == o.controllerSelector {
 		return known.constraints
 	}
 	var constraints []spreadConstraint
 	if selector := o.merged(); !selector.Empty() {
-		constraints = systemDefaultConstraints(selectorOf(selector))
+		constraints = systemDefaultConstraints(toFrameworkSelector(selector))
 	}
 	if len(o.services) == 0 && o.rcSelector == nil && o.controllerSelector != nil {
-		if len(pl.defaults) >= maxCachedDefaults {
-			clear(pl.defaults)
+		if len(pl.defaultConstraintsCache) >= maxCachedDefaultConstraints {
+			clear(pl.defaultConstraintsCache)
 		}
-		pl.defaults[o.controller] = cachedDefaults{o.controllerSelector, constraints}
+		pl.defaultConstraintsCache[o.controllerUID] = cachedDefaultConstraints{o.controllerSelector, constraints}
 	}
 	return constraints
 }
 
-// cachedDefaults holds the default constraints for the pods of one controller that belong to no Service.
-type cachedDefaults struct {
+// cachedDefaultConstraints holds the default constraints for the pods of one controller that belong to no Service.
+type cachedDefaultConstraints struct {
 	selector    *metav1.LabelSelector // the controller's selector from which constraints was computed
 	constraints []spreadConstraint
 }
 
-// maxCachedDefaults limits the cache of default constraints, to bound memory use. A heuristic: one entry for each of
+// maxCachedDefaultConstraints limits the cache of default constraints, to bound memory use. A heuristic: one entry for each of
 // about a thousand workloads.
-const maxCachedDefaults = 1024
+const maxCachedDefaultConstraints = 1024
 
 // spreadScoreState holds, for each constraint, the number of matching pods in each domain that has a feasible node.
 type spreadScoreState struct {
 	constraints          []spreadConstraint
 	requireAllTopologies bool                   // ignore nodes that lack any of the topology keys
-	ignored              map[*fwk.NodeInfo]bool // nodes that lack a topology key
-	domains              []*fwk.Domains
+	ignoredNodes         map[*fwk.NodeInfo]bool // nodes that lack a topology key
+	domains              []*fwk.TopologyDomains
 	// matching pods per domain; negative if it has no feasible node; nil for hostname constraints
-	counts  [][]int64
-	tables  [][]int32 // matching pods per node, by constraint
-	weights []uint64  // weight of each constraint, as a fixed-point number with 32 fractional bits
+	podCountsPerDomain [][]int64
+	podCountsPerNode   [][]int32 // matching pods per node, by constraint
+	weights            []uint64  // weight of each constraint, as a fixed-point number with 32 fractional bits
 }
 
 // Clone implements fwk.StateData.
@@ -70,45 +70,45 @@ func (s *spreadScoreState) Clone() fwk.StateData { return s }
 // PreScore counts the matching pods in the domains of the feasible nodes.
 func (pl *PodTopologySpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.NodeInfo) *fwk.Status {
 	own := len(pod.Pod.Spec.TopologySpreadConstraints) > 0
-	s := &spreadScoreState{requireAllTopologies: own || pl.features.DefaultsNeedAllTopologies}
+	s := &spreadScoreState{requireAllTopologies: own || pl.features.DefaultSpreadRequiresZone}
 	if own {
-		s.constraints = pl.constraints(pod.Pod, corev1.ScheduleAnyway)
+		s.constraints = pl.parseConstraints(pod.Pod, corev1.ScheduleAnyway)
 	} else {
 		s.constraints = pl.defaultConstraints(pod.Pod)
 	}
 	if len(s.constraints) == 0 {
-		return skipSpread
+		return statusSkipTopologySpread
 	}
-	s.tables = pl.tables(pod.Pod.Namespace, s.constraints)
-	s.domains = make([]*fwk.Domains, len(s.constraints))
-	s.counts = make([][]int64, len(s.constraints))
+	s.podCountsPerNode = pl.podCountsPerNode(pod.Pod.Namespace, s.constraints)
+	s.domains = make([]*fwk.TopologyDomains, len(s.constraints))
+	s.podCountsPerDomain = make([][]int64, len(s.constraints))
 	s.weights = make([]uint64, len(s.constraints))
 	for _, node := range nodes {
-		if s.requireAllTopologies && !hasTopologies(node, s.constraints) {
-			if s.ignored == nil {
-				s.ignored = map[*fwk.NodeInfo]bool{}
+		if s.requireAllTopologies && !hasAllTopologyKeys(node, s.constraints) {
+			if s.ignoredNodes == nil {
+				s.ignoredNodes = map[*fwk.NodeInfo]bool{}
 			}
-			s.ignored[node] = true
+			s.ignoredNodes[node] = true
 		}
 	}
 	for i := range s.constraints {
-		pl.countDomains(s, i, pod, nodes)
+		pl.countPodsForConstraint(s, i, pod, nodes)
 	}
-	state.Write(fwk.PodTopologySpreadScore, s)
+	state.Write(fwk.TopologySpreadScoreStateKey, s)
 	return nil
 }
 
-// countDomains fills in the counts of the i-th constraint.
-func (pl *PodTopologySpread) countDomains(s *spreadScoreState, i int, pod *fwk.PodInfo, nodes []*fwk.NodeInfo) {
+// countPodsForConstraint fills in the counts of the i-th constraint.
+func (pl *PodTopologySpread) countPodsForConstraint(s *spreadScoreState, i int, pod *fwk.PodInfo, nodes []*fwk.NodeInfo) {
 	c := &s.constraints[i]
-	s.domains[i] = pl.Domains(c.topologyKey)
+	s.domains[i] = pl.TopologyDomains(c.topologyKey)
 	if c.topologyKey == corev1.LabelHostname {
-		s.weights[i] = naturalLogarithm(uint64(len(nodes) - len(s.ignored) + 2))
+		s.weights[i] = naturalLogarithm(uint64(len(nodes) - len(s.ignoredNodes) + 2))
 		return
 	}
 	if c.countsIndex != i {
-		s.weights[i], s.counts[i] = naturalLogarithm(2), s.counts[c.countsIndex]
-		pl.sumIncluded(s, i, pod)
+		s.weights[i], s.podCountsPerDomain[i] = naturalLogarithm(2), s.podCountsPerDomain[c.countsIndex]
+		pl.sumPodsOnIncludedNodes(s, i, pod)
 		return
 	}
 	domains := s.domains[i]
@@ -118,34 +118,34 @@ func (pl *PodTopologySpread) countDomains(s *spreadScoreState, i int, pod *fwk.P
 	}
 	different := 0
 	for _, node := range nodes {
-		if d := domains.BySlot[node.Slot]; counts[d] < 0 && !s.ignored[node] {
+		if d := domains.DomainIndexByNode[node.CacheSlotIndex]; counts[d] < 0 && !s.ignoredNodes[node] {
 			counts[d] = 0
 			different++
 		}
 	}
 	s.weights[i] = naturalLogarithm(uint64(different + 2))
-	s.counts[i] = counts
-	if s.requireAllTopologies || pod.RequiredNode != nil {
-		pl.sumIncluded(s, i, pod)
+	s.podCountsPerDomain[i] = counts
+	if s.requireAllTopologies || pod.RequiredNodeAffinity != nil {
+		pl.sumPodsOnIncludedNodes(s, i, pod)
 		return
 	}
-	for slot, d := range domains.BySlot { // fast path: every node is included
+	for slot, d := range domains.DomainIndexByNode { // fast path: every node is included
 		if d >= 0 && counts[d] >= 0 {
-			counts[d] += int64(s.tables[i][slot])
+			counts[d] += int64(s.podCountsPerNode[i][slot])
 		}
 	}
 }
 
-// sumIncluded sums the matching pods of the i-th constraint per domain, over the nodes that its inclusion policies
+// sumPodsOnIncludedNodes sums the matching pods of the i-th constraint per domain, over the nodes that its inclusion policies
 // allow.
-func (pl *PodTopologySpread) sumIncluded(s *spreadScoreState, i int, pod *fwk.PodInfo) {
-	domains, counts := s.domains[i], s.counts[i]
+func (pl *PodTopologySpread) sumPodsOnIncludedNodes(s *spreadScoreState, i int, pod *fwk.PodInfo) {
+	domains, counts := s.domains[i], s.podCountsPerDomain[i]
 	for _, node := range pl.Nodes() {
-		n := int64(s.tables[i][node.Slot])
-		if n == 0 || s.requireAllTopologies && !hasTopologies(node, s.constraints) || !s.constraints[i].includes(pod, node) {
+		n := int64(s.podCountsPerNode[i][node.CacheSlotIndex])
+		if n == 0 || s.requireAllTopologies && !hasAllTopologyKeys(node, s.constraints) || !s.constraints[i].includesNode(pod, node) {
 			continue
 		}
-		if d := domains.BySlot[node.Slot]; counts[d] >= 0 {
+		if d := domains.DomainIndexByNode[node.CacheSlotIndex]; counts[d] >= 0 {
 			counts[d] += n
 		}
 	}
@@ -160,7 +160,7 @@ func (pl *PodTopologySpread) Score(state *fwk.CycleState, pod *fwk.PodInfo, node
 
 // ScoreAll implements fwk.ScoreAllPlugin.
 func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
-	s := state.Read(fwk.PodTopologySpreadScore).(*spreadScoreState)
+	s := state.Read(fwk.TopologySpreadScoreStateKey).(*spreadScoreState)
 	clear(scores)
 	half := uint64(0)
 	if pl.features.RoundSpreadScore {
@@ -168,20 +168,20 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 	}
 	for i := range s.constraints {
 		domains := s.domains[i]
-		counts := s.counts[i]
-		table := s.tables[i]
+		counts := s.podCountsPerDomain[i]
+		table := s.podCountsPerNode[i]
 		weight, skew := s.weights[i], uint64(s.constraints[i].maxSkew-1)<<32
-		if pl.features.SpreadByShare { // each pod has a weight of one, regardless of the number of domains
+		if pl.features.ScoreSpreadByPodShare { // each pod has a weight of one, regardless of the number of domains
 			weight, skew = 1<<32, 0
 		}
 		for j, node := range nodes {
-			slot := node.Slot
-			if !domains.HasLabel[slot] {
+			slot := node.CacheSlotIndex
+			if !domains.NodeHasLabel[slot] {
 				continue
 			}
 			count := int64(0)
 			if counts != nil {
-				count = counts[domains.BySlot[slot]]
+				count = counts[domains.DomainIndexByNode[slot]]
 			} else {
 				count = int64(table[slot])
 			}
@@ -189,7 +189,7 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 		}
 	}
 	for j, node := range nodes {
-		if s.ignored != nil && s.ignored[node] {
+		if s.ignoredNodes != nil && s.ignoredNodes[node] {
 			scores[j] = 0
 		} else {
 			scores[j] = int64((uint64(scores[j]) + half) >> 32)
@@ -199,24 +199,24 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 
 // NormalizeScore inverts the scores, so that nodes with fewer matching pods score higher. Ignored nodes score 0.
 func (pl *PodTopologySpread) NormalizeScore(state *fwk.CycleState, nodes []*fwk.NodeInfo, scores []int64) {
-	s := state.Read(fwk.PodTopologySpreadScore).(*spreadScoreState)
+	s := state.Read(fwk.TopologySpreadScoreStateKey).(*spreadScoreState)
 	lowest := int64(math.MaxInt64)
 	highest := int64(0)
 	total := int64(0)
 	for i, score := range scores {
-		if s.ignored == nil || !s.ignored[nodes[i]] {
+		if s.ignoredNodes == nil || !s.ignoredNodes[nodes[i]] {
 			lowest = min(lowest, score)
 			highest = max(highest, score)
 			total = total + score
 		}
 	}
-	if pl.features.SpreadByShare {
-		normalizeByShare(s, nodes, scores, lowest, total)
+	if pl.features.ScoreSpreadByPodShare {
+		normalizeScoresByPodShare(s, nodes, scores, lowest, total)
 		return
 	}
 	for i, score := range scores {
 		switch {
-		case s.ignored != nil && s.ignored[nodes[i]]:
+		case s.ignoredNodes != nil && s.ignoredNodes[nodes[i]]:
 			scores[i] = 0
 		case highest == 0:
 			scores[i] = fwk.MaxNodeScore
@@ -226,13 +226,13 @@ func (pl *PodTopologySpread) NormalizeScore(state *fwk.CycleState, nodes []*fwk.
 	}
 }
 
-// normalizeByShare is NormalizeScore as implemented in v1.18.
-func normalizeByShare(s *spreadScoreState, nodes []*fwk.NodeInfo, scores []int64, lowest, total int64) {
+// normalizeScoresByPodShare is NormalizeScore as implemented in v1.18.
+func normalizeScoresByPodShare(s *spreadScoreState, nodes []*fwk.NodeInfo, scores []int64, lowest, total int64) {
 	for i, score := range scores {
 		switch {
 		case total == lowest: // with one node or no pods, all nodes score the same, even ignored ones
 			scores[i] = fwk.MaxNodeScore
-		case s.ignored != nil && s.ignored[nodes[i]]:
+		case s.ignoredNodes != nil && s.ignoredNodes[nodes[i]]:
 			scores[i] = 0
 		default:
 			scores[i] = fwk.MaxNodeScore * (total - score) / (total - lowest)
@@ -263,20 +263,20 @@ func naturalLogarithm(n uint64) uint64 {
 func (pl *PodTopologySpread) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.Add | fwk.UpdatePodLabel |
-			fwk.UpdatePodToleration | fwk.Delete}, Hint: pl.afterPodChange},
+			fwk.UpdatePodToleration | fwk.Delete}, Hint: pl.isSchedulableAfterPodChange},
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add | fwk.Delete |
-			fwk.UpdateNodeLabel | fwk.UpdateNodeTaint}, Hint: pl.afterNodeChange},
+			fwk.UpdateNodeLabel | fwk.UpdateNodeTaint}, Hint: pl.isSchedulableAfterNodeChange},
 	}
 }
 
-func (pl *PodTopologySpread) afterPodChange(pod *fwk.PodInfo, c *fwk.Change) bool {
+func (pl *PodTopologySpread) isSchedulableAfterPodChange(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 	involved := func(other *corev1.Pod) bool {
 		return other == nil || other.UID == pod.Pod.UID || isAssignedOrNominated(other) && other.Namespace == pod.Pod.Namespace
 	}
 	if !involved(c.OldPod) || !involved(c.NewPod) {
 		return false
 	}
-	constraints := pl.constraints(pod.Pod, corev1.DoNotSchedule)
+	constraints := pl.parseConstraints(pod.Pod, corev1.DoNotSchedule)
 	matches := func(other *corev1.Pod) bool {
 		for i := range constraints {
 			if constraints[i].selector.Match(other.Labels) {
@@ -302,8 +302,8 @@ func (pl *PodTopologySpread) afterPodChange(pod *fwk.PodInfo, c *fwk.Change) boo
 	return false
 }
 
-func (pl *PodTopologySpread) afterNodeChange(pod *fwk.PodInfo, c *fwk.Change) bool {
-	constraints := pl.constraints(pod.Pod, corev1.DoNotSchedule)
+func (pl *PodTopologySpread) isSchedulableAfterNodeChange(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
+	constraints := pl.parseConstraints(pod.Pod, corev1.DoNotSchedule)
 	matches := func(node *corev1.Node) bool {
 		for i := range constraints {
 			if _, has := node.Labels[constraints[i].topologyKey]; !has {

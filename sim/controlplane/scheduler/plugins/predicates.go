@@ -13,7 +13,7 @@ import (
 type NodeConditions struct{}
 
 // Name implements fwk.Plugin.
-func (NodeConditions) Name() string { return nodeConditions }
+func (NodeConditions) Name() string { return nodeConditionsPluginName }
 
 // Filter implements fwk.FilterPlugin.
 func (NodeConditions) Filter(_ *fwk.CycleState, _ *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
@@ -32,24 +32,24 @@ func (NodeConditions) Filter(_ *fwk.CycleState, _ *fwk.PodInfo, node *fwk.NodeIn
 	if reasons == nil {
 		return nil
 	}
-	return fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeConditions, reasons...)
+	return fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeConditionsPluginName, reasons...)
 }
 
 // GeneralPredicates checks a node's resources, name, ports and labels, and reports all failures together.
 //
 // Models kube-scheduler's predicate GeneralPredicates (pkg/scheduler/algorithm/predicates/predicates.go, v1.16).
 type GeneralPredicates struct {
-	fit      *Fit
-	affinity *NodeAffinity
+	resourceFitPlugin  *Fit
+	nodeAffinityPlugin *NodeAffinity
 }
 
 // Name implements fwk.Plugin.
-func (pl *GeneralPredicates) Name() string { return generalPredicates }
+func (pl *GeneralPredicates) Name() string { return generalPredicatesPluginName }
 
 // Filter implements fwk.FilterPlugin.
 func (pl *GeneralPredicates) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
-	all := [...]*fwk.Status{pl.fit.Filter(state, pod, node), NodeName{}.Filter(state, pod, node),
-		NodePorts{}.Filter(state, pod, node), pl.affinity.Filter(state, pod, node)}
+	all := [...]*fwk.Status{pl.resourceFitPlugin.Filter(state, pod, node), NodeName{}.Filter(state, pod, node),
+		NodePorts{}.Filter(state, pod, node), pl.nodeAffinityPlugin.Filter(state, pod, node)}
 	var one *fwk.Status
 	for _, s := range all {
 		switch {
@@ -58,7 +58,7 @@ func (pl *GeneralPredicates) Filter(state *fwk.CycleState, pod *fwk.PodInfo, nod
 			one = s
 		default:
 			reasons := append(append([]string(nil), one.Reasons...), s.Reasons...)
-			one = fwk.NewStatus(max(one.Code, s.Code), generalPredicates, reasons...)
+			one = fwk.NewStatus(max(one.Code, s.Code), generalPredicatesPluginName, reasons...)
 		}
 	}
 	return one

@@ -4,30 +4,30 @@ import fwk "ksim/sim/controlplane/scheduler/framework"
 
 // The names of the plugins (pkg/scheduler/framework/plugins/names/names.go).
 const (
-	schedulingGates    = "SchedulingGates"
-	nodeUnschedulable  = "NodeUnschedulable"
-	nodeName           = "NodeName"
-	taintToleration    = "TaintToleration"
-	nodeAffinity       = "NodeAffinity"
-	nodePorts          = "NodePorts"
-	nodeResourcesFit   = "NodeResourcesFit"
-	volumeBinding      = "VolumeBinding"
-	podTopologySpread  = "PodTopologySpread"
-	selectorSpread     = "SelectorSpread"
-	nodeConditions     = "CheckNodeCondition" // this and the next are predicates, which preceded plugins
-	generalPredicates  = "GeneralPredicates"
-	interPodAffinity   = "InterPodAffinity"
-	dynamicResources   = "DynamicResources"
-	defaultPreemption  = "DefaultPreemption"
-	balancedAllocation = "NodeResourcesBalancedAllocation"
-	imageLocality      = "ImageLocality"
+	schedulingGatesPluginName    = "SchedulingGates"
+	nodeUnschedulablePluginName  = "NodeUnschedulable"
+	nodeNamePluginName           = "NodeName"
+	taintTolerationPluginName    = "TaintToleration"
+	nodeAffinityPluginName       = "NodeAffinity"
+	nodePortsPluginName          = "NodePorts"
+	resourcesFitPluginName       = "NodeResourcesFit"
+	volumeBindingPluginName      = "VolumeBinding"
+	topologySpreadPluginName     = "PodTopologySpread"
+	selectorSpreadPluginName     = "SelectorSpread"
+	nodeConditionsPluginName     = "CheckNodeCondition" // this and the next are predicates, which preceded plugins
+	generalPredicatesPluginName  = "GeneralPredicates"
+	podAffinityPluginName        = "InterPodAffinity"
+	dynamicResourcesPluginName   = "DynamicResources"
+	preemptionPluginName         = "DefaultPreemption"
+	balancedAllocationPluginName = "NodeResourcesBalancedAllocation"
+	imageLocalityPluginName      = "ImageLocality"
 )
 
-// Default returns a release's default plugins with their score weights. Filters are in execution order, which
+// DefaultPlugins returns a release's default plugins with their score weights. Filters are in execution order, which
 // determines the reason reported for a node that several would reject (pkg/scheduler/apis/config/v1/default_plugins.go,
 // v1.36; algorithmprovider/registry.go before v1.23; predicatesOrdering in algorithm/predicates/predicates.go before
 // v1.17). It omits NodePreferAvoidPods, whose annotation names controllers by UID.
-func Default(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
+func DefaultPlugins(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
 	w := f.Weights
 	fit, affinity := newFit(f), newNodeAffinity(f)
 	name := fwk.WeightedPlugin{Plugin: NodeName{}}
@@ -47,17 +47,17 @@ func Default(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
 	}
 	switch {
 	case f.GeneralPredicates:
-		name.NoFilter = true
-		ports.NoFilter = true
-		labels.NoFilter = true
-		resources.NoFilter = true
+		name.SkipFilterRegistration = true
+		ports.SkipFilterRegistration = true
+		labels.SkipFilterRegistration = true
+		resources.SkipFilterRegistration = true
 		general := fwk.WeightedPlugin{Plugin: &GeneralPredicates{fit, affinity}}
 		plugins = append(plugins, general, resources, name, ports, labels, taints, volumes, near)
 	case w.PodTopologySpread == 0:
 		plugins = append(plugins, resources, name, ports, labels, taints, volumes, near)
-	case f.SpreadLast:
+	case f.SpreadFilterRunsLast:
 		plugins = append(plugins, resources, name, ports, labels, taints, volumes, near, spread)
-	case f.ResourcesFirst:
+	case f.ResourceFilterRunsFirst:
 		plugins = append(plugins, resources, name, ports, labels, taints, volumes, spread, near)
 	default:
 		plugins = append(plugins, name, taints, labels, ports, resources, volumes, spread, near)
@@ -82,6 +82,6 @@ func AdmissionCheck(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	if missing, scalars := insufficientResources(pod, node); missing != 0 || scalars != nil {
 		return false
 	}
-	return pod.RequiredNode.Match(node.Node()) && !fwk.PortsConflict(pod.HostPorts, node.UsedPorts) &&
+	return pod.RequiredNodeAffinity.Match(node.Node()) && !fwk.PortsConflict(pod.HostPorts, node.UsedPorts) &&
 		(pod.Pod.Spec.NodeName == "" || pod.Pod.Spec.NodeName == node.Name())
 }

@@ -12,7 +12,7 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-func ownedBy(set string) func(*corev1.Pod) {
+func withReplicaSetOwner(set string) func(*corev1.Pod) {
 	yes := true
 	return func(p *corev1.Pod) {
 		p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: set,
@@ -30,13 +30,13 @@ func (b *fixture) addReplicaSet(name string, selector map[string]string) {
 // zone by two thirds.
 func TestSelectorSpreadUpToV119(t *testing.T) {
 	counts := map[string]int{"a1": 2, "a2": 1, "b1": 0, "b2": 1}
-	pod := makePod("p", withLabel("app", "web"), ownedBy("web"))
+	pod := makePod("p", withLabel("app", "web"), withReplicaSetOwner("web"))
 	scores := func(minor int) map[string]int64 {
 		b := newFixture(minor)
 		b.addZonedNodes()
 		b.addWebPods(counts)
 		b.addReplicaSet("web", map[string]string{"app": "web"})
-		return b.scores(t, selectorSpread, pod)
+		return b.pluginScoresByNode(t, selectorSpreadPluginName, pod)
 	}
 	// Zone a has 3 pods (the maximum) and zone b has 1. Node a1 has 2 (the maximum) and scores 0; a2 scores (1/2)/3; b1
 	// scores 1/3 + 2/3*2/3 = 7/9; b2 scores (1/2)/3 + 4/9 = 11/18.
@@ -46,12 +46,12 @@ func TestSelectorSpreadUpToV119(t *testing.T) {
 	b := newFixture(19)
 	b.addZonedNodes()
 	b.addWebPods(counts)
-	constrained := makePod("p", withLabel("app", "web"), ownedBy("web"),
+	constrained := makePod("p", withLabel("app", "web"), withReplicaSetOwner("web"),
 		withSpreadConstraint(1, corev1.LabelHostname, corev1.DoNotSchedule))
 	b.addReplicaSet("web", map[string]string{"app": "web"})
-	assert.Nil(t, b.scores(t, selectorSpread, constrained), "who has constraints of its own is left to them")
+	assert.Nil(t, b.pluginScoresByNode(t, selectorSpreadPluginName, constrained), "who has constraints of its own is left to them")
 	assert.Equal(t, map[string]int64{"a1": 100, "a2": 100, "b1": 100, "b2": 100},
-		b.scores(t, selectorSpread, makePod("alone")))
+		b.pluginScoresByNode(t, selectorSpreadPluginName, makePod("alone")))
 }
 
 // Up to v1.13, a pod counts if either the Service or the ReplicaSet selects it. Later releases require both.
@@ -64,9 +64,9 @@ func TestSelectorSpreadWithOneServiceAndTwoReplicaSets(t *testing.T) {
 		service.Spec.Selector = map[string]string{"app": "web"}
 		b.services = []*corev1.Service{service}
 		b.addReplicaSet("new", map[string]string{"app": "web", "hash": "new"})
-		b.cache.AddPod(makePod("old", withLabel("app", "web"), withLabel("hash", "old"), onNode("x")))
-		return b.scores(t, selectorSpread,
-			makePod("p", withLabel("app", "web"), withLabel("hash", "new"), ownedBy("new")))
+		b.cache.AddPod(makePod("old", withLabel("app", "web"), withLabel("hash", "old"), withNodeName("x")))
+		return b.pluginScoresByNode(t, selectorSpreadPluginName,
+			makePod("p", withLabel("app", "web"), withLabel("hash", "new"), withReplicaSetOwner("new")))
 	}
 	assert.Equal(t, map[string]int64{"x": 0, "y": 10}, scores(13))
 	assert.Equal(t, map[string]int64{"x": 10, "y": 10}, scores(14))
@@ -79,8 +79,8 @@ func TestDefaultSpreadingWithoutZones(t *testing.T) {
 		b.addNode("x", nil)
 		b.addNode("y", nil)
 		b.addReplicaSet("web", map[string]string{"app": "web"})
-		b.cache.AddPod(makePod("there", withLabel("app", "web"), onNode("x")))
-		return b.scores(t, podTopologySpread, makePod("p", withLabel("app", "web"), ownedBy("web")))
+		b.cache.AddPod(makePod("there", withLabel("app", "web"), withNodeName("x")))
+		return b.pluginScoresByNode(t, topologySpreadPluginName, makePod("p", withLabel("app", "web"), withReplicaSetOwner("web")))
 	}
 	assert.Equal(t, map[string]int64{"x": 0, "y": 0}, scores(22))
 	// The raw scores are 1*ln(4) + 2 = 3.39 for node x and 2 for node y.
@@ -93,7 +93,7 @@ func TestSoftConstraintsOfV118AreScoredByShare(t *testing.T) {
 		b := newFixture(minor)
 		b.addZonedNodes()
 		b.addWebPods(map[string]int{"a1": 3, "b1": 1})
-		return b.scores(t, podTopologySpread,
+		return b.pluginScoresByNode(t, topologySpreadPluginName,
 			makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway)))
 	}
 	// Both nodes of zone a count 3 pods and both nodes of zone b count 1, so the total is 8 and the minimum is 1.
@@ -106,30 +106,30 @@ func TestResourceScoresByRelease(t *testing.T) {
 	scores := func(minor int, plugin string, pod *corev1.Pod) int64 {
 		b := newFixture(minor)
 		b.addNode("n", nil)
-		b.cache.AddPod(makePod("there", withRequests("1", "1Gi"), onNode("n")))
-		return b.scores(t, plugin, pod)["n"]
+		b.cache.AddPod(makePod("there", withRequests("1", "1Gi"), withNodeName("n")))
+		return b.pluginScoresByNode(t, plugin, pod)["n"]
 	}
 	pod := makePod("p", withRequests("1", "3Gi")) // the node would use 2 of 4 cores and 4 of 8 GiB
-	assert.Equal(t, int64(5), scores(16, nodeResourcesFit, pod))
-	assert.Equal(t, int64(50), scores(17, nodeResourcesFit, pod))
+	assert.Equal(t, int64(5), scores(16, resourcesFitPluginName, pod))
+	assert.Equal(t, int64(50), scores(17, resourcesFitPluginName, pod))
 	lean := makePod("p", withRequests("2", "0")) // the node would use 3 of 4 cores and 1 of 8 GiB
-	assert.Equal(t, int64(3), scores(16, balancedAllocation, lean), "10 times 1 - (6/8-1/8)")
-	assert.Equal(t, int64(37), scores(21, balancedAllocation, lean))
-	assert.Equal(t, int64(68), scores(22, balancedAllocation, lean), "half the distance")
-	assert.Equal(t, int64(68), scores(35, balancedAllocation, lean))
+	assert.Equal(t, int64(3), scores(16, balancedAllocationPluginName, lean), "10 times 1 - (6/8-1/8)")
+	assert.Equal(t, int64(37), scores(21, balancedAllocationPluginName, lean))
+	assert.Equal(t, int64(68), scores(22, balancedAllocationPluginName, lean), "half the distance")
+	assert.Equal(t, int64(68), scores(35, balancedAllocationPluginName, lean))
 	none := makePod("p")
-	assert.Equal(t, int64(93), scores(22, balancedAllocation, none), "counts as 100m and 200 MiB")
-	assert.Equal(t, int64(93), scores(32, balancedAllocation, none))
+	assert.Equal(t, int64(93), scores(22, balancedAllocationPluginName, none), "counts as 100m and 200 MiB")
+	assert.Equal(t, int64(93), scores(32, balancedAllocationPluginName, none))
 }
 
 func TestAffinityScoresAreNormalizedFromZeroUpToV120(t *testing.T) {
 	scores := func(minor int) map[string]int64 {
 		b := newFixture(minor)
 		b.addZonedNodes()
-		b.cache.AddPod(makePod("db", withLabel("app", "db"), onNode("a1")))
-		b.cache.AddPod(makePod("db2", withLabel("app", "db"), onNode("b1")))
-		b.cache.AddPod(makePod("db3", withLabel("app", "db"), onNode("b1")))
-		return b.scores(t, interPodAffinity, makePod("p", func(p *corev1.Pod) {
+		b.cache.AddPod(makePod("db", withLabel("app", "db"), withNodeName("a1")))
+		b.cache.AddPod(makePod("db2", withLabel("app", "db"), withNodeName("b1")))
+		b.cache.AddPod(makePod("db3", withLabel("app", "db"), withNodeName("b1")))
+		return b.pluginScoresByNode(t, podAffinityPluginName, makePod("p", func(p *corev1.Pod) {
 			p.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{
 				PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{
 					{Weight: 1, PodAffinityTerm: affinityTerms("db", corev1.LabelTopologyZone)[0]}}}}
@@ -144,7 +144,7 @@ func TestFilterReasonsByRelease(t *testing.T) {
 	tainted := func(n *corev1.Node) {
 		n.Spec.Taints = []corev1.Taint{{Key: "k", Value: "v", Effect: corev1.TaintEffectNoSchedule}}
 	}
-	small := func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourceCPU] = quantity("1") }
+	small := func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourceCPU] = mustParseQuantity("1") }
 	elsewhere := func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"disk": "ssd"} }
 	for _, tc := range []struct {
 		minor int
@@ -194,7 +194,7 @@ func TestFilterReasonsByRelease(t *testing.T) {
 	} {
 		b := newFixture(tc.minor)
 		b.addNode("n", nil, tc.node...)
-		reasons, code := b.filter(tc.pod, "n")
+		reasons, code := b.filterRejectionReasons(tc.pod, "n")
 		assert.Equal(t, tc.want, reasons, "v1.%d", tc.minor)
 		assert.Equal(t, tc.code, code, "v1.%d: %v", tc.minor, tc.want)
 	}
@@ -209,13 +209,13 @@ func TestV111FiltersByNodeConditions(t *testing.T) {
 	}
 	b := newFixture(11)
 	b.addNode("n", nil, lost)
-	reasons, code := b.filter(makePod("p"), "n")
+	reasons, code := b.filterRejectionReasons(makePod("p"), "n")
 	assert.Equal(t, []string{"node(s) were not ready", "node(s) had unavailable network", "node(s) were unschedulable"},
 		reasons)
 	assert.Equal(t, fwk.UnschedulableAndUnresolvable, code)
 	b = newFixture(12)
 	b.addNode("n", nil, lost)
-	reasons, _ = b.filter(makePod("p"), "n")
+	reasons, _ = b.filterRejectionReasons(makePod("p"), "n")
 	assert.Equal(t, []string{"node(s) were unschedulable"}, reasons)
 }
 
@@ -230,7 +230,7 @@ func TestConstraintsWithSameKeyByRelease(t *testing.T) {
 		b.addZonedNodes()
 		b.addWebPods(map[string]int{"a1": 2})
 		for i := range databases {
-			b.cache.AddPod(makePod(fmt.Sprintf("db-%d", i), withLabel("app", "db"), onNode("b1")))
+			b.cache.AddPod(makePod(fmt.Sprintf("db-%d", i), withLabel("app", "db"), withNodeName("b1")))
 		}
 		return b.feasibleNodes(makePod("p", withLabel("app", "web"),
 			withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule),
@@ -246,8 +246,8 @@ func TestConstraintsWithSameKeyByRelease(t *testing.T) {
 		b := newFixture(minor)
 		b.addZonedNodes()
 		b.addWebPods(map[string]int{"a1": 2})
-		b.cache.AddPod(makePod("db", withLabel("app", "db"), onNode("b1")))
-		return b.scores(t, podTopologySpread, makePod("p", withLabel("app", "web"),
+		b.cache.AddPod(makePod("db", withLabel("app", "db"), withNodeName("b1")))
+		return b.pluginScoresByNode(t, topologySpreadPluginName, makePod("p", withLabel("app", "web"),
 			withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway),
 			withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway, ofDatabases)))
 	}
@@ -288,7 +288,7 @@ func TestImageLocalityByRelease(t *testing.T) {
 			n.Status.Images = []corev1.ContainerImage{{Names: []string{"nginx:latest"}, SizeBytes: 900 << 20}}
 		})
 		b.addNode("b", nil)
-		return b.scores(t, imageLocality, pod)["a"]
+		return b.pluginScoresByNode(t, imageLocalityPluginName, pod)["a"]
 	}
 	one := makePod("p", func(p *corev1.Pod) { p.Spec.Containers = containers("nginx") })
 	assert.Equal(t, int64(9), score(11, one), "1 + 10*877/977: its whole size")

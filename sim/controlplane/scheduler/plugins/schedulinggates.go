@@ -14,7 +14,7 @@ import (
 type SchedulingGates struct{}
 
 // Name implements fwk.Plugin.
-func (SchedulingGates) Name() string { return schedulingGates }
+func (SchedulingGates) Name() string { return schedulingGatesPluginName }
 
 // PreEnqueue rejects pods that have scheduling gates.
 func (SchedulingGates) PreEnqueue(pod *corev1.Pod) *fwk.Status {
@@ -25,7 +25,7 @@ func (SchedulingGates) PreEnqueue(pod *corev1.Pod) *fwk.Status {
 	for _, gate := range pod.Spec.SchedulingGates {
 		gates = append(gates, gate.Name)
 	}
-	return fwk.NewStatus(fwk.UnschedulableAndUnresolvable, schedulingGates,
+	return fwk.NewStatus(fwk.UnschedulableAndUnresolvable, schedulingGatesPluginName,
 		"waiting for scheduling gates: ["+strings.Join(gates, " ")+"]")
 }
 
@@ -33,7 +33,7 @@ func (SchedulingGates) PreEnqueue(pod *corev1.Pod) *fwk.Status {
 func (SchedulingGates) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{{
 		Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.UpdatePodSchedulingGatesEliminated},
-		Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool {
+		Hint: func(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 			return c.NewPod.UID == pod.Pod.UID
 		},
 	}}

@@ -29,31 +29,31 @@ func newSelectorSpread(fw *fwk.Framework, f *fwk.Features) *SelectorSpread {
 }
 
 // Name implements fwk.Plugin.
-func (pl *SelectorSpread) Name() string { return selectorSpread }
+func (pl *SelectorSpread) Name() string { return selectorSpreadPluginName }
 
-// selectorSpreadState holds the number of related pods on each node, indexed by NodeInfo.Slot.
+// selectorSpreadState holds the number of related pods on each node, indexed by NodeInfo.CacheSlotIndex.
 type selectorSpreadState struct{ counts []int32 }
 
 // Clone implements fwk.StateData.
 func (s *selectorSpreadState) Clone() fwk.StateData { return s }
 
-var skipSelectorSpread = fwk.NewStatus(fwk.Skip, selectorSpread)
+var statusSkipSelectorSpread = fwk.NewStatus(fwk.Skip, selectorSpreadPluginName)
 
 // PreScore counts the related pods on each node. It skips pods that have their own spread constraints.
 func (pl *SelectorSpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.NodeInfo) *fwk.Status {
 	if len(pod.Pod.Spec.TopologySpreadConstraints) > 0 {
-		return skipSelectorSpread
+		return statusSkipSelectorSpread
 	}
 	counts := pl.CountPods(pod.Pod.Namespace, pl.selector(pod.Pod))
-	state.Write(fwk.SelectorSpreadScore, &selectorSpreadState{counts})
+	state.Write(fwk.SelectorSpreadStateKey, &selectorSpreadState{counts})
 	return nil
 }
 
 // selector returns a selector for the pods that share pod's Services and controller.
 func (pl *SelectorSpread) selector(pod *corev1.Pod) fwk.Selector {
 	o := ownerSelectorsOf(pl.listers, pod)
-	if !pl.features.SelectorSpreadAny {
-		return selectorOf(o.merged())
+	if !pl.features.SpreadMatchesAnySelector {
+		return toFrameworkSelector(o.merged())
 	}
 	each := o.list()
 	texts := make([]string, len(each))
@@ -73,7 +73,7 @@ func (pl *SelectorSpread) selector(pod *corev1.Pod) fwk.Selector {
 
 // Score returns the number of related pods on the node.
 func (pl *SelectorSpread) Score(state *fwk.CycleState, _ *fwk.PodInfo, node *fwk.NodeInfo) int64 {
-	return int64(state.Read(fwk.SelectorSpreadScore).(*selectorSpreadState).counts[node.Slot])
+	return int64(state.Read(fwk.SelectorSpreadStateKey).(*selectorSpreadState).counts[node.CacheSlotIndex])
 }
 
 // NormalizeScore inverts the counts, so that fewer pods score higher. For a node in a zone, the zone's count makes up
@@ -117,7 +117,7 @@ type ownerSelectors struct {
 	services           []map[string]string   // selectors of the pod's Services
 	rcSelector         map[string]string     // selector of the pod's ReplicationController
 	controllerSelector *metav1.LabelSelector // selector of the pod's ReplicaSet or StatefulSet
-	controller         types.UID
+	controllerUID      types.UID
 }
 
 // ownerSelectorsOf returns the selectors of a pod's Services and controller.
@@ -132,7 +132,7 @@ func ownerSelectorsOf(listers *fwk.Listers, pod *corev1.Pod) ownerSelectors {
 	if owner == nil {
 		return o
 	}
-	o.controller = owner.UID
+	o.controllerUID = owner.UID
 	switch owner.APIVersion + "/" + owner.Kind {
 	case "v1/ReplicationController":
 		if rc := listers.ReplicationController(pod.Namespace, owner.Name); rc != nil {

@@ -12,22 +12,22 @@ import (
 //
 // Models kube-scheduler's TaintToleration plugin (pkg/scheduler/framework/plugins/tainttoleration, v1.36).
 type TaintToleration struct {
-	features    *fwk.Features
-	reason      func(*corev1.Taint) string
-	statusCache map[string]*fwk.Status // statuses cached by reason, since many nodes share a few reasons
+	features     *fwk.Features
+	formatReason func(*corev1.Taint) string
+	statusCache  map[string]*fwk.Status // statuses cached by reason, since many nodes share a few reasons
 }
 
 func newTaintToleration(f *fwk.Features) *TaintToleration {
 	pl := &TaintToleration{features: f, statusCache: map[string]*fwk.Status{}}
 	switch { // messages as of v1.17.0, v1.18.0, v1.24.0 and v1.35.0
-	case f.Minor >= 35:
-		pl.reason = func(*corev1.Taint) string { return "node(s) had untolerated taint(s)" }
-	case f.Minor >= 24:
-		pl.reason = func(t *corev1.Taint) string { return "node(s) had untolerated taint {" + t.Key + ": " + t.Value + "}" }
-	case f.Minor < 18:
-		pl.reason = func(*corev1.Taint) string { return "node(s) had taints that the pod didn't tolerate" }
+	case f.MinorVersion >= 35:
+		pl.formatReason = func(*corev1.Taint) string { return "node(s) had untolerated taint(s)" }
+	case f.MinorVersion >= 24:
+		pl.formatReason = func(t *corev1.Taint) string { return "node(s) had untolerated taint {" + t.Key + ": " + t.Value + "}" }
+	case f.MinorVersion < 18:
+		pl.formatReason = func(*corev1.Taint) string { return "node(s) had taints that the pod didn't tolerate" }
 	default:
-		pl.reason = func(t *corev1.Taint) string {
+		pl.formatReason = func(t *corev1.Taint) string {
 			return "node(s) had taint {" + t.Key + ": " + t.Value + "}, that the pod didn't tolerate"
 		}
 	}
@@ -35,7 +35,7 @@ func newTaintToleration(f *fwk.Features) *TaintToleration {
 }
 
 // Name implements fwk.Plugin.
-func (pl *TaintToleration) Name() string { return taintToleration }
+func (pl *TaintToleration) Name() string { return taintTolerationPluginName }
 
 // Filter implements fwk.FilterPlugin.
 func (pl *TaintToleration) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
@@ -43,10 +43,10 @@ func (pl *TaintToleration) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk
 	if !repelled {
 		return nil
 	}
-	reason := pl.reason(taint)
+	reason := pl.formatReason(taint)
 	s := pl.statusCache[reason]
 	if s == nil {
-		s = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, taintToleration, reason)
+		s = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, taintTolerationPluginName, reason)
 		pl.statusCache[reason] = s
 	}
 	return s
@@ -87,11 +87,11 @@ func (pl *TaintToleration) EventsToRegister() []fwk.ClusterEventWithHint {
 	}
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add | fwk.UpdateNodeTaint},
-			Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool {
+			Hint: func(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 				was := c.OldNode == nil || untolerated(c.OldNode, pod.Pod)
 				return was && !untolerated(c.NewNode, pod.Pod)
 			}},
 		{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.UpdatePodToleration},
-			Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool { return c.NewPod.UID == pod.Pod.UID }},
+			Hint: func(pod *fwk.PodInfo, c *fwk.ClusterChange) bool { return c.NewPod.UID == pod.Pod.UID }},
 	}
 }

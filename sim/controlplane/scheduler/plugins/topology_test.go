@@ -17,7 +17,7 @@ import (
 func (b *fixture) addWebPods(counts map[string]int) {
 	for name, n := range counts { // any order: pod names do not depend on the iteration order
 		for i := range n {
-			b.cache.AddPod(makePod(fmt.Sprintf("%s-%d", name, i), withLabel("app", "web"), onNode(name)))
+			b.cache.AddPod(makePod(fmt.Sprintf("%s-%d", name, i), withLabel("app", "web"), withNodeName(name)))
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestSpreadConstraintsFilter(t *testing.T) {
 func (b *fixture) feasibleNodes(p *corev1.Pod) string {
 	text := ""
 	for _, name := range []string{"a1", "a2", "b1", "b2"} {
-		if reasons, _ := b.filter(p, name); reasons == nil {
+		if reasons, _ := b.filterRejectionReasons(p, name); reasons == nil {
 			if text != "" {
 				text += " "
 			}
@@ -106,7 +106,7 @@ func TestTaintedNodesCountUnlessTaintsAreHonored(t *testing.T) {
 		b.addNode("a1", zoneLabels("a"))
 		b.addNode("b1", zoneLabels("b"), repelling)
 		b.addWebPods(map[string]int{"a1": 1})
-		reasons, _ := b.filter(makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule,
+		reasons, _ := b.filterRejectionReasons(makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule,
 			func(c *corev1.TopologySpreadConstraint) { c.NodeTaintsPolicy = tc.policy })), "a1")
 		assert.Equal(t, tc.fits, reasons == nil, "v1.%d", tc.minor)
 	}
@@ -119,7 +119,7 @@ func TestTerminatingPodsDoNotCount(t *testing.T) {
 	b.addWebPods(map[string]int{"a1": 1, "b1": 1, "b2": 1, "a2": 1})
 	p := makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelHostname, corev1.DoNotSchedule))
 	assert.Equal(t, "a1 a2 b1 b2", b.feasibleNodes(p))
-	going := makePod("a1-0", withLabel("app", "web"), onNode("a1"))
+	going := makePod("a1-0", withLabel("app", "web"), withNodeName("a1"))
 	now := metav1.Now()
 	going.DeletionTimestamp = &now
 	b.cache.UpdatePod(going)
@@ -138,7 +138,7 @@ func TestSystemDefaultSpreading(t *testing.T) {
 	b := newFixture(36)
 	b.addZonedNodes()
 	b.addWebPods(counts)
-	assert.Nil(t, b.scores(t, podTopologySpread, owned), "its ReplicaSet is not known")
+	assert.Nil(t, b.pluginScoresByNode(t, topologySpreadPluginName, owned), "its ReplicaSet is not known")
 	rs := &appsv1.ReplicaSet{}
 	rs.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}
 	b.replicaSets["web"] = rs
@@ -153,19 +153,19 @@ func TestSystemDefaultSpreading(t *testing.T) {
 	for name, score := range raw { // any order: each node's score is computed independently
 		want[name] = int64(100*(highest+lowest-score)) / int64(highest)
 	}
-	assert.Equal(t, want, b.scores(t, podTopologySpread, owned))
+	assert.Equal(t, want, b.pluginScoresByNode(t, topologySpreadPluginName, owned))
 
 	b.replicaSets = map[string]*appsv1.ReplicaSet{}
 	service := &corev1.Service{}
 	service.Spec.Selector = map[string]string{"app": "web"}
 	b.services = []*corev1.Service{service}
-	assert.Equal(t, want, b.scores(t, podTopologySpread, makePod("q", withLabel("app", "web"))), "a Service's pod")
-	assert.Nil(t, b.scores(t, podTopologySpread, makePod("q", withLabel("app", "other"))))
+	assert.Equal(t, want, b.pluginScoresByNode(t, topologySpreadPluginName, makePod("q", withLabel("app", "web"))), "a Service's pod")
+	assert.Nil(t, b.pluginScoresByNode(t, topologySpreadPluginName, makePod("q", withLabel("app", "other"))))
 
 	old := newFixture(19)
 	old.addZonedNodes()
 	old.services = b.services
-	assert.Nil(t, old.scores(t, podTopologySpread, makePod("q", withLabel("app", "web"))), "not before v1.20")
+	assert.Nil(t, old.pluginScoresByNode(t, topologySpreadPluginName, makePod("q", withLabel("app", "web"))), "not before v1.20")
 }
 
 func TestNaturalLogarithm(t *testing.T) {
@@ -201,22 +201,22 @@ func TestInterPodAffinityFilter(t *testing.T) {
 		fits  string
 		why   string
 	}{
-		{"near, by zone", []*corev1.Pod{makePod("db", withLabel("app", "db"), onNode("a1"))},
+		{"near, by zone", []*corev1.Pod{makePod("db", withLabel("app", "db"), withNodeName("a1"))},
 			makePod("p", withPodAffinity("db", corev1.LabelTopologyZone)), "a1 a2", "node(s) didn't match pod affinity rules"},
 		{"nobody to be near to", nil, makePod("p", withPodAffinity("db", corev1.LabelTopologyZone)), "",
 			"node(s) didn't match pod affinity rules"},
 		{"the first of its kind may go anywhere", nil,
 			makePod("p", withLabel("app", "db"), withPodAffinity("db", corev1.LabelTopologyZone)), "a1 a2 b1 b2", ""},
-		{"away from its kind", []*corev1.Pod{makePod("q", withLabel("app", "web"), onNode("b1"))},
+		{"away from its kind", []*corev1.Pod{makePod("q", withLabel("app", "web"), withNodeName("b1"))},
 			makePod("p", withLabel("app", "web"), withPodAntiAffinity("web", corev1.LabelHostname)), "a1 a2 b2",
 			"node(s) didn't match pod anti-affinity rules"},
 		{"refused by those that are there", []*corev1.Pod{
-			makePod("q", withLabel("app", "lonely"), withPodAntiAffinity("web", corev1.LabelTopologyZone), onNode("b1"))},
+			makePod("q", withLabel("app", "lonely"), withPodAntiAffinity("web", corev1.LabelTopologyZone), withNodeName("b1"))},
 			makePod("p", withLabel("app", "web")), "a1 a2", "node(s) didn't satisfy existing pods anti-affinity rules"},
-		{"those of another namespace do not matter", []*corev1.Pod{makePod("q", withLabel("app", "web"), onNode("b1"),
+		{"those of another namespace do not matter", []*corev1.Pod{makePod("q", withLabel("app", "web"), withNodeName("b1"),
 			func(p *corev1.Pod) { p.Namespace = "other" })},
 			makePod("p", withLabel("app", "web"), withPodAntiAffinity("web", corev1.LabelHostname)), "a1 a2 b1 b2", ""},
-		{"unless the term says so", []*corev1.Pod{makePod("q", withLabel("app", "web"), onNode("b1"),
+		{"unless the term says so", []*corev1.Pod{makePod("q", withLabel("app", "web"), withNodeName("b1"),
 			func(p *corev1.Pod) { p.Namespace = "other" })},
 			makePod("p", withLabel("app", "web"), withPodAntiAffinity("web", corev1.LabelHostname), func(p *corev1.Pod) {
 				p.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].NamespaceSelector =
@@ -237,7 +237,7 @@ func TestInterPodAffinityFilter(t *testing.T) {
 				if tc.fits != "" {
 					nodeName = "b1"
 				}
-				reasons, _ := b.filter(tc.pod, nodeName)
+				reasons, _ := b.filterRejectionReasons(tc.pod, nodeName)
 				assert.Equal(t, []string{tc.why}, reasons)
 			}
 		})
@@ -247,8 +247,8 @@ func TestInterPodAffinityFilter(t *testing.T) {
 func TestInterPodAffinityScore(t *testing.T) {
 	b := newFixture(36)
 	b.addZonedNodes()
-	b.cache.AddPod(makePod("db", withLabel("app", "db"), onNode("a1")))
-	b.cache.AddPod(makePod("cache", withLabel("app", "cache"), onNode("b2")))
+	b.cache.AddPod(makePod("db", withLabel("app", "db"), withNodeName("a1")))
+	b.cache.AddPod(makePod("cache", withLabel("app", "cache"), withNodeName("b2")))
 	prefers := func(weight int32, app, key string) []corev1.WeightedPodAffinityTerm {
 		return []corev1.WeightedPodAffinityTerm{{Weight: weight, PodAffinityTerm: affinityTerms(app, key)[0]}}
 	}
@@ -259,26 +259,26 @@ func TestInterPodAffinityScore(t *testing.T) {
 			PodAntiAffinity: &corev1.PodAntiAffinity{
 				PreferredDuringSchedulingIgnoredDuringExecution: prefers(10, "cache", corev1.LabelHostname)}}
 	})
-	assert.Equal(t, map[string]int64{"a1": 100, "a2": 100, "b1": 50, "b2": 0}, b.scores(t, interPodAffinity, p))
-	assert.Nil(t, b.scores(t, interPodAffinity, makePod("q")), "nobody prefers anything")
+	assert.Equal(t, map[string]int64{"a1": 100, "a2": 100, "b1": 50, "b2": 0}, b.pluginScoresByNode(t, podAffinityPluginName, p))
+	assert.Nil(t, b.pluginScoresByNode(t, podAffinityPluginName, makePod("q")), "nobody prefers anything")
 
-	b.cache.AddPod(makePod("fan", withLabel("app", "fan"), withPodAffinity("star", corev1.LabelHostname), onNode("b1")))
+	b.cache.AddPod(makePod("fan", withLabel("app", "fan"), withPodAffinity("star", corev1.LabelHostname), withNodeName("b1")))
 	assert.Equal(t, map[string]int64{"a1": 0, "a2": 0, "b1": 100, "b2": 0},
-		b.scores(t, interPodAffinity, makePod("star", withLabel("app", "star"))), "a fan is pleased")
+		b.pluginScoresByNode(t, podAffinityPluginName, makePod("star", withLabel("app", "star"))), "a fan is pleased")
 }
 
 func TestScoreWeightsByRelease(t *testing.T) {
 	weights := func(minor int) map[string]int64 {
 		b, of := newFixture(minor), map[string]int64{}
-		for _, w := range Default(b.Framework, b.features) {
+		for _, w := range DefaultPlugins(b.Framework, b.features) {
 			if _, scores := w.Plugin.(fwk.ScorePlugin); scores {
 				of[w.Name()] = w.Weight
 			}
 		}
 		return of
 	}
-	assert.Equal(t, map[string]int64{taintToleration: 3, nodeAffinity: 2, nodeResourcesFit: 1, podTopologySpread: 2,
-		interPodAffinity: 2, balancedAllocation: 1, imageLocality: 1}, weights(36))
-	assert.Equal(t, map[string]int64{taintToleration: 1, nodeAffinity: 1, nodeResourcesFit: 1, podTopologySpread: 2,
-		interPodAffinity: 1, balancedAllocation: 1, imageLocality: 1}, weights(22))
+	assert.Equal(t, map[string]int64{taintTolerationPluginName: 3, nodeAffinityPluginName: 2, resourcesFitPluginName: 1, topologySpreadPluginName: 2,
+		podAffinityPluginName: 2, balancedAllocationPluginName: 1, imageLocalityPluginName: 1}, weights(36))
+	assert.Equal(t, map[string]int64{taintTolerationPluginName: 1, nodeAffinityPluginName: 1, resourcesFitPluginName: 1, topologySpreadPluginName: 2,
+		podAffinityPluginName: 1, balancedAllocationPluginName: 1, imageLocalityPluginName: 1}, weights(22))
 }

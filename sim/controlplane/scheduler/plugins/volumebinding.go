@@ -16,25 +16,25 @@ import (
 // Models kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding, v1.36). Leaves out:
 // storage capacity, allowedTopologies of StorageClasses, two claims of one pod that compete for the same volume.
 type VolumeBinding struct {
-	listers            *fwk.Listers
-	conflict, noVolume *fwk.Status
+	listers                            *fwk.Listers
+	nodeConflictStatus, noVolumeStatus *fwk.Status
 }
 
 func newVolumeBinding(listers *fwk.Listers, f *fwk.Features) VolumeBinding {
 	reason := "node(s) didn't match PersistentVolume's node affinity"
-	if f.Minor < 33 {
+	if f.MinorVersion < 33 {
 		reason = "node(s) had volume node affinity conflict"
 	}
 	return VolumeBinding{listers: listers,
-		conflict: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBinding, reason),
-		noVolume: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBinding,
+		nodeConflictStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBindingPluginName, reason),
+		noVolumeStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBindingPluginName,
 			"node(s) didn't find available persistent volumes to bind")}
 }
 
-var skipVolumeBinding = fwk.NewStatus(fwk.Skip, volumeBinding)
+var statusSkipVolumeBinding = fwk.NewStatus(fwk.Skip, volumeBindingPluginName)
 
 // Name implements fwk.Plugin.
-func (pl VolumeBinding) Name() string { return volumeBinding }
+func (pl VolumeBinding) Name() string { return volumeBindingPluginName }
 
 // PreFilter implements fwk.PreFilterPlugin.
 func (pl VolumeBinding) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
@@ -63,16 +63,16 @@ func (pl VolumeBinding) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string
 			}
 		}
 		if reason != "" {
-			return nil, fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBinding, reason)
+			return nil, fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBindingPluginName, reason)
 		}
 		unbound = unbound || claim.Spec.VolumeName == "" && !pl.waitsForConsumer(claim)
 	}
 	if unbound {
-		return nil, fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBinding,
+		return nil, fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBindingPluginName,
 			"pod has unbound immediate PersistentVolumeClaims")
 	}
 	if !api.UsesClaim(pod.Pod, "") {
-		return nil, skipVolumeBinding
+		return nil, statusSkipVolumeBinding
 	}
 	return nil, nil
 }
@@ -92,24 +92,24 @@ func (pl VolumeBinding) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.No
 		reaches := func(v *corev1.PersistentVolume) bool { return fwk.CanAccessVolume(node.Node(), v) }
 		if claim.Spec.VolumeName != "" {
 			if v := pl.listers.PersistentVolume(claim.Spec.VolumeName); v != nil && !reaches(v) {
-				return pl.conflict
+				return pl.nodeConflictStatus
 			}
 			continue
 		}
-		class := pl.listers.StorageClass(api.ClassNameOf(claim))
+		class := pl.listers.StorageClass(api.StorageClassOfClaim(claim))
 		if class != nil && class.Provisioner == api.NoProvisioner &&
-			api.FindVolume(claim, pl.listers.PersistentVolumes(), reaches) == nil {
-			return pl.noVolume
+			api.FindMatchingVolume(claim, pl.listers.PersistentVolumes(), reaches) == nil {
+			return pl.noVolumeStatus
 		}
 	}
 	return nil
 }
 
 func (pl VolumeBinding) waitsForConsumer(claim *corev1.PersistentVolumeClaim) bool {
-	if api.ClassNameOf(claim) == "" {
+	if api.StorageClassOfClaim(claim) == "" {
 		return false
 	}
-	class := pl.listers.StorageClass(api.ClassNameOf(claim))
+	class := pl.listers.StorageClass(api.StorageClassOfClaim(claim))
 	return class != nil && class.VolumeBindingMode != nil &&
 		*class.VolumeBindingMode == storagev1.VolumeBindingWaitForFirstConsumer
 }
@@ -120,7 +120,7 @@ func (pl VolumeBinding) EventsToRegister() []fwk.ClusterEventWithHint {
 		{Event: fwk.ClusterEvent{Resource: fwk.StorageClass, Action: fwk.Add | fwk.Update}},
 		{Event: fwk.ClusterEvent{Resource: fwk.PersistentVolume, Action: fwk.Add | fwk.Update}},
 		{Event: fwk.ClusterEvent{Resource: fwk.PersistentVolumeClaim, Action: fwk.Add | fwk.Update},
-			Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool {
+			Hint: func(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 				return c.NewPVC.Namespace == pod.Pod.Namespace && api.UsesClaim(pod.Pod, c.NewPVC.Name)
 			}},
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add | fwk.UpdateNodeLabel}},
@@ -134,13 +134,13 @@ func (pl VolumeBinding) EventsToRegister() []fwk.ClusterEventWithHint {
 // v1.36) for pods without claims. Leaves out: devices and claims.
 type DynamicResources struct{}
 
-var nothingToDeallocate = fwk.NewStatus(fwk.Unschedulable, dynamicResources, "no new claims to deallocate")
+var statusNoClaimsToDeallocate = fwk.NewStatus(fwk.Unschedulable, dynamicResourcesPluginName, "no new claims to deallocate")
 
 // Name implements fwk.Plugin.
-func (DynamicResources) Name() string { return dynamicResources }
+func (DynamicResources) Name() string { return dynamicResourcesPluginName }
 
 // PostFilter implements fwk.PostFilterPlugin.
 func (DynamicResources) PostFilter(*fwk.CycleState, *fwk.PodInfo, *fwk.NodeToStatus) (
 	*fwk.PostFilterResult, *fwk.Status) {
-	return nil, nothingToDeallocate
+	return nil, statusNoClaimsToDeallocate
 }

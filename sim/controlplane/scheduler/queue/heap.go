@@ -18,7 +18,7 @@ func (h *podHeap) peek() *QueuedPodInfo {
 func (h *podHeap) push(info *QueuedPodInfo) {
 	info.index = len(h.items)
 	h.items = append(h.items, info)
-	h.up(info.index)
+	h.siftUp(info.index)
 }
 
 func (h *podHeap) remove(info *QueuedPodInfo) {
@@ -32,12 +32,12 @@ func (h *podHeap) remove(info *QueuedPodInfo) {
 }
 
 func (h *podHeap) fix(i int) {
-	if !h.up(i) {
-		h.down(i)
+	if !h.siftUp(i) {
+		h.siftDown(i)
 	}
 }
 
-func (h *podHeap) up(i int) (moved bool) {
+func (h *podHeap) siftUp(i int) (moved bool) {
 	for i > 0 {
 		parent := (i - 1) / 2
 		if !h.less(h.items[i], h.items[parent]) {
@@ -49,7 +49,7 @@ func (h *podHeap) up(i int) (moved bool) {
 	return moved
 }
 
-func (h *podHeap) down(i int) {
+func (h *podHeap) siftDown(i int) {
 	for {
 		child := 2*i + 1
 		if child >= len(h.items) {

@@ -23,7 +23,7 @@ func (fakeFitPlugin) Name() string { return "Fit" }
 
 func (fakeFitPlugin) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.Delete},
-		Hint: func(_ *fwk.PodInfo, c *fwk.Change) bool { return c.OldPod.Name == "helpful" }}}
+		Hint: func(_ *fwk.PodInfo, c *fwk.ClusterChange) bool { return c.OldPod.Name == "helpful" }}}
 }
 
 func newQueue(k *sim.Kernel, minor int) *PriorityQueue {
@@ -39,8 +39,8 @@ func podInfo(name string, priority int32) *fwk.PodInfo {
 	return fwk.NewPodInfo(p, fwk.FeaturesOf(api.ReleaseOf(36)), nil)
 }
 
-func podDeletion(name string) fwk.Change {
-	return fwk.Change{Event: fwk.ClusterEvent{Resource: fwk.AssignedPod, Action: fwk.Delete}, OldPod: podInfo(name, 0).Pod}
+func podDeletion(name string) fwk.ClusterChange {
+	return fwk.ClusterChange{Event: fwk.ClusterEvent{Resource: fwk.AssignedPod, Action: fwk.Delete}, OldPod: podInfo(name, 0).Pod}
 }
 
 func TestPodsAreOrderedByPriorityThenAge(t *testing.T) {

@@ -17,9 +17,9 @@ const (
 	DefaultPodInitialBackoff = time.Second
 	// DefaultPodMaxBackoff is a pod's maximum backoff (podMaxBackoffSeconds).
 	DefaultPodMaxBackoff = 10 * time.Second
-	// flushInterval is the interval at which pods that have been unschedulable for too long are requeued
+	// unschedulableFlushInterval is the interval at which pods that have been unschedulable for too long are requeued
 	// (scheduling_queue.go Run).
-	flushInterval = 30 * time.Second
+	unschedulableFlushInterval = 30 * time.Second
 )
 
 // QueuedPodInfo is a pod in the scheduling queue, with its queueing state.
@@ -30,12 +30,12 @@ type QueuedPodInfo struct {
 	Attempts  int
 	// UnschedulablePlugins lists the plugins that rejected the pod in its last attempt. It is empty after an error.
 	UnschedulablePlugins []string
-	// Cause is the trace event that led to the current attempt. If a timer did, Since, Wait and Setting describe the
+	// AttemptTraceCause is the trace event that led to the current attempt. If a timer did, Since, Wait and Setting describe the
 	// preceding wait.
-	Cause   sim.EventID
-	Since   sim.EventID
-	Wait    time.Duration
-	Setting string
+	AttemptTraceCause sim.EventID
+	WaitStartEvent    sim.EventID
+	WaitDuration      time.Duration
+	WaitSettingName   string
 	// LastFailure is the trace event of the pod's last failed attempt.
 	LastFailure sim.EventID
 
@@ -44,9 +44,9 @@ type QueuedPodInfo struct {
 	failureCount       int // number of rejections and errors, for releases that do not distinguish them
 	backoffExpiration  sim.Time
 	gatingPlugin       string
-	location           queueLocation
+	queueLocation      queueLocation
 	index              int
-	sequence           uint64 // insertion order, used to break ties
+	insertionOrder     uint64 // insertion order, used to break ties
 }
 
 // queueLocation identifies the part of the scheduling queue that holds a pod.
@@ -54,10 +54,10 @@ type queueLocation uint8
 
 const (
 	notQueued queueLocation = iota
-	activeQ
-	backoffQ
-	errorBackoffQ
-	unschedulablePods
+	inActiveQueue
+	inBackoffQueue
+	inErrorBackoffQueue
+	inUnschedulablePool
 )
 
 // Config holds the settings and plugins of a PriorityQueue.
@@ -67,7 +67,7 @@ type Config struct {
 	PodInitialBackoff         time.Duration
 	PodMaxBackoff             time.Duration
 	PodMaxInUnschedulablePods time.Duration
-	PreEnqueue                []fwk.PreEnqueuePlugin
+	PreEnqueuePlugins         []fwk.PreEnqueuePlugin
 	EnqueueExtensions         []fwk.EnqueueExtensions
 }
 
@@ -76,67 +76,67 @@ type Config struct {
 // Models kube-scheduler's PriorityQueue (pkg/scheduler/backend/queue, v1.36).
 type PriorityQueue struct {
 	*Nominator
-	config Config
-	kernel *sim.Kernel
-	hints  []eventRegistration
+	config        Config
+	kernel        *sim.Kernel
+	queueingHints []eventRegistration
 
-	byUID         map[types.UID]*QueuedPodInfo // all queued pods, excluding those in flight
-	active        podHeap
-	backoff       podHeap
-	errorBackoff  podHeap // pods that are backing off after an error
-	unschedulable []*QueuedPodInfo
-	sequence      uint64
+	byUID            map[types.UID]*QueuedPodInfo // all queued pods, excluding those in flight
+	active           podHeap
+	backoff          podHeap
+	errorBackoff     podHeap // pods that are backing off after an error
+	unschedulable    []*QueuedPodInfo
+	insertionCounter uint64
 
 	inFlight        map[types.UID]*QueuedPodInfo
 	inFlightChanges []inFlightChange // cluster events that occurred while pods were in flight
-	ready           sim.Signal
+	podReadySignal  sim.Signal
 
-	started       sim.Time
-	running       bool
-	backoffTimer  sim.Timer
-	leftoverTimer sim.Timer
+	started                 sim.Time
+	running                 bool
+	backoffTimer            sim.Timer
+	unschedulableFlushTimer sim.Timer
 }
 
 // inFlightChange is a cluster event that occurred while a pod was being scheduled.
 type inFlightChange struct {
-	fwk.Change
-	cause sim.EventID
+	fwk.ClusterChange
+	traceCause sim.EventID
 }
 
 // eventRegistration is a cluster event that a plugin has registered for, with its queueing hint.
 type eventRegistration struct {
 	plugin string
 	event  fwk.ClusterEvent
-	hint   fwk.Hint
+	hint   fwk.QueueingHintFunc
 }
 
 // New returns an empty queue. Call Run to start its timers.
 func New(config Config) *PriorityQueue {
 	q := &PriorityQueue{Nominator: newNominator(), config: config, kernel: config.Scope.Kernel(),
 		byUID: map[types.UID]*QueuedPodInfo{}, inFlight: map[types.UID]*QueuedPodInfo{}}
-	q.active.less = less
+	q.active.less = lessByPriorityThenAge
 	q.backoff.less = func(a, b *QueuedPodInfo) bool {
 		if x, y := q.backoffTime(a), q.backoffTime(b); x != y {
 			return x < y
 		}
-		return less(a, b)
+		return lessByPriorityThenAge(a, b)
 	}
 	q.errorBackoff.less = q.backoff.less
 	for _, pl := range config.EnqueueExtensions {
-		q.register(pl)
+		q.registerPluginEvents(pl)
 	}
 	return q
 }
 
-// register records the events that a plugin registers for. A plugin that registers for new nodes also gets taint and
+// registerPluginEvents records the events that a plugin registers for. A plugin that registers for new nodes also gets taint and
 // label changes. Up to v1.31, a new node did not requeue pods that did not tolerate its taints, so they depended on the
 // taints' removal (and up to v1.23 they missed that too). Later releases keep the extra registration
 // (pkg/scheduler/scheduler.go buildQueueingHintMap).
-func (q *PriorityQueue) register(pl fwk.EnqueueExtensions) {
+func (q *PriorityQueue) registerPluginEvents(pl fwk.EnqueueExtensions) {
 	added, taints := false, false
 	for _, e := range pl.EventsToRegister() {
 		if e.Event.Resource == fwk.Node {
-			if e.Event.Action&fwk.Add != 0 && !q.config.Features.QueueingHints && q.config.Features.Minor >= 24 {
+			if e.Event.Action&fwk.Add != 0 && !q.config.Features.QueueingHints && q.config.Features.MinorVersion >= 24 {
 				e.Event.Action |= fwk.UpdateNodeTaint | fwk.UpdateNodeLabel
 			}
 			added = added || e.Event.Action&fwk.Add != 0
@@ -145,23 +145,23 @@ func (q *PriorityQueue) register(pl fwk.EnqueueExtensions) {
 		if !q.config.Features.QueueingHints {
 			e.Hint = nil
 		}
-		q.hints = append(q.hints, eventRegistration{pl.Name(), e.Event, e.Hint})
+		q.queueingHints = append(q.queueingHints, eventRegistration{pl.Name(), e.Event, e.Hint})
 	}
 	if added && !taints && q.config.Features.QueueingHints {
-		q.hints = append(q.hints, eventRegistration{plugin: pl.Name(),
+		q.queueingHints = append(q.queueingHints, eventRegistration{plugin: pl.Name(),
 			event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.UpdateNodeTaint}})
 	}
 }
 
-// less orders the active queue: by priority, then by age (plugins/queuesort/priority_sort.go).
-func less(a, b *QueuedPodInfo) bool {
-	if x, y := fwk.Priority(a.Pod), fwk.Priority(b.Pod); x != y {
+// lessByPriorityThenAge orders the active queue: by priority, then by age (plugins/queuesort/priority_sort.go).
+func lessByPriorityThenAge(a, b *QueuedPodInfo) bool {
+	if x, y := fwk.PodPriority(a.Pod), fwk.PodPriority(b.Pod); x != y {
 		return x > y
 	}
 	if a.Timestamp != b.Timestamp {
 		return a.Timestamp < b.Timestamp
 	}
-	return a.sequence < b.sequence
+	return a.insertionOrder < b.insertionOrder
 }
 
 // Len returns the number of pods in the active queue, the backoff queues and the unschedulable pool.
@@ -177,8 +177,8 @@ func (q *PriorityQueue) Add(pod *fwk.PodInfo) {
 }
 
 func (q *PriorityQueue) add(pod *fwk.PodInfo) {
-	q.sequence++
-	info := &QueuedPodInfo{PodInfo: pod, Timestamp: q.kernel.Now(), sequence: q.sequence}
+	q.insertionCounter++
+	info := &QueuedPodInfo{PodInfo: pod, Timestamp: q.kernel.Now(), insertionOrder: q.insertionCounter}
 	if q.moveToActiveQ(info) {
 		q.AddNominatedPod(pod, pod.Pod.Status.NominatedNodeName)
 	}
@@ -192,7 +192,7 @@ func (q *PriorityQueue) Pop(p *sim.Proc) *QueuedPodInfo {
 		if info := q.TryPop(); info != nil {
 			return info
 		}
-		q.ready.Wait(p, sim.Forever)
+		q.podReadySignal.Wait(p, sim.NoTimeout)
 	}
 }
 
@@ -228,17 +228,17 @@ func (q *PriorityQueue) AddUnschedulableIfNotPresent(info *QueuedPodInfo) {
 	}
 	q.countFailure(info)
 	info.Timestamp, info.backoffExpiration = q.kernel.Now(), 0
-	q.setCause(info, 0)
+	q.setTraceCause(info, 0)
 	if q.shouldRequeueNow(info) {
 		q.requeue(info)
 		return
 	}
-	q.addToPool(info)
+	q.addToUnschedulablePool(info)
 }
 
 // countFailure updates the failure counts that determine the pod's backoff.
 func (q *PriorityQueue) countFailure(info *QueuedPodInfo) {
-	if q.config.Features.BackoffResets && q.kernel.Now().Sub(info.Timestamp) > q.config.PodMaxBackoff {
+	if q.config.Features.ResetBackoffWhenIdle && q.kernel.Now().Sub(info.Timestamp) > q.config.PodMaxBackoff {
 		info.failureCount = 0
 	}
 	info.failureCount++
@@ -257,8 +257,8 @@ func (q *PriorityQueue) shouldRequeueNow(info *QueuedPodInfo) bool {
 		return true
 	}
 	for i := range q.inFlightChanges {
-		if !q.config.Features.QueueingHints || q.isPodWorthRequeuing(info, &q.inFlightChanges[i].Change) {
-			info.Cause = q.inFlightChanges[i].cause
+		if !q.config.Features.QueueingHints || q.isPodWorthRequeuing(info, &q.inFlightChanges[i].ClusterChange) {
+			info.AttemptTraceCause = q.inFlightChanges[i].traceCause
 			return true
 		}
 	}
@@ -279,16 +279,16 @@ func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 	info.PodInfo = pod
 	q.updateNominatedPod(old, pod)
 	switch {
-	case info.location == activeQ:
+	case info.queueLocation == inActiveQueue:
 		q.active.fix(info.index)
 		return
-	case info.location != unschedulablePods && q.config.Features.UpdateEndsBackoff:
+	case info.queueLocation != inUnschedulablePool && q.config.Features.UpdateEndsBackoff:
 		q.Activate(pod.Pod.UID)
 		return
-	case info.location == backoffQ:
+	case info.queueLocation == inBackoffQueue:
 		q.backoff.fix(info.index)
 		return
-	case info.location == errorBackoffQ:
+	case info.queueLocation == inErrorBackoffQueue:
 		q.errorBackoff.fix(info.index)
 		return
 	}
@@ -296,27 +296,27 @@ func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 		switch {
 		case !isPodUpdated(old, pod.Pod):
 		case q.config.Features.UpdateEndsBackoff:
-			if q.config.Features.BackoffResets {
+			if q.config.Features.ResetBackoffWhenIdle {
 				info.failureCount = 0
 			}
 			q.Activate(pod.Pod.UID)
 		default:
-			q.requeueFromPool(info)
+			q.requeueUnschedulablePod(info)
 		}
 		return
 	}
 	for _, change := range podChanges(old, pod.Pod) {
 		if q.isPodWorthRequeuing(info, &change) {
-			q.requeueFromPool(info)
+			q.requeueUnschedulablePod(info)
 			return
 		}
 	}
 }
 
-func podChanges(old, pod *corev1.Pod) []fwk.Change {
-	var changes []fwk.Change
+func podChanges(old, pod *corev1.Pod) []fwk.ClusterChange {
+	var changes []fwk.ClusterChange
 	for _, event := range fwk.PodSchedulingPropertiesChange(old, pod) {
-		changes = append(changes, fwk.Change{Event: event, OldPod: old, NewPod: pod})
+		changes = append(changes, fwk.ClusterChange{Event: event, OldPod: old, NewPod: pod})
 	}
 	return changes
 }
@@ -344,49 +344,49 @@ func (q *PriorityQueue) Has(uid types.UID) bool {
 
 // Activate moves a pod to the active queue immediately, skipping any backoff.
 func (q *PriorityQueue) Activate(uid types.UID) {
-	if info := q.byUID[uid]; info != nil && info.location != activeQ {
+	if info := q.byUID[uid]; info != nil && info.queueLocation != inActiveQueue {
 		q.remove(info)
-		q.setCause(info, q.kernel.Cause())
+		q.setTraceCause(info, q.kernel.Cause())
 		q.moveToActiveQ(info)
 	}
 }
 
 func (q *PriorityQueue) remove(info *QueuedPodInfo) {
-	switch info.location {
-	case activeQ:
+	switch info.queueLocation {
+	case inActiveQueue:
 		q.active.remove(info)
-	case backoffQ:
+	case inBackoffQueue:
 		q.backoff.remove(info)
-	case errorBackoffQ:
+	case inErrorBackoffQueue:
 		q.errorBackoff.remove(info)
-	case unschedulablePods:
+	case inUnschedulablePool:
 		last := len(q.unschedulable) - 1
 		q.unschedulable[info.index] = q.unschedulable[last]
 		q.unschedulable[info.index].index = info.index
 		q.unschedulable[last] = nil
 		q.unschedulable = q.unschedulable[:last]
 	}
-	info.location = notQueued
+	info.queueLocation = notQueued
 	delete(q.byUID, info.Pod.UID)
 }
 
 func (q *PriorityQueue) setLocation(info *QueuedPodInfo, where queueLocation) {
-	info.location = where
+	info.queueLocation = where
 	q.byUID[info.Pod.UID] = info
 }
 
-func (q *PriorityQueue) addToPool(info *QueuedPodInfo) {
-	q.setLocation(info, unschedulablePods)
+func (q *PriorityQueue) addToUnschedulablePool(info *QueuedPodInfo) {
+	q.setLocation(info, inUnschedulablePool)
 	info.index = len(q.unschedulable)
 	q.unschedulable = append(q.unschedulable, info)
-	q.scheduleLeftoverFlush()
+	q.scheduleUnschedulableFlush()
 }
 
 // isGated runs the PreEnqueue plugins and reports whether one of them rejects the pod. It records that plugin as the
 // pod's gating plugin.
 func (q *PriorityQueue) isGated(info *QueuedPodInfo) bool {
 	info.gatingPlugin = ""
-	for _, pl := range q.config.PreEnqueue {
+	for _, pl := range q.config.PreEnqueuePlugins {
 		if s := pl.PreEnqueue(info.Pod); s != nil {
 			info.gatingPlugin = pl.Name()
 			info.UnschedulablePlugins = appendUnique(info.UnschedulablePlugins, pl.Name())
@@ -408,33 +408,33 @@ func appendUnique(names []string, name string) []string {
 // moveToActiveQ adds a pod that is in no queue to the active queue and returns true. A gated pod goes to the
 // unschedulable pool instead.
 func (q *PriorityQueue) moveToActiveQ(info *QueuedPodInfo) bool {
-	if info.Cause == 0 {
-		info.Cause = q.kernel.Cause()
+	if info.AttemptTraceCause == 0 {
+		info.AttemptTraceCause = q.kernel.Cause()
 	}
 	if q.isGated(info) {
-		q.addToPool(info)
+		q.addToUnschedulablePool(info)
 		return false
 	}
-	q.setLocation(info, activeQ)
+	q.setLocation(info, inActiveQueue)
 	q.active.push(info)
-	q.ready.Broadcast()
+	q.podReadySignal.Broadcast()
 	return true
 }
 
 func (q *PriorityQueue) moveToBackoffQ(info *QueuedPodInfo) {
 	if q.config.Features.PopFromBackoffQ && q.isGated(info) {
-		q.addToPool(info)
+		q.addToUnschedulablePool(info)
 		return
 	}
 	if len(info.UnschedulablePlugins) == 0 {
-		q.setLocation(info, errorBackoffQ)
+		q.setLocation(info, inErrorBackoffQueue)
 		q.errorBackoff.push(info)
 	} else {
-		q.setLocation(info, backoffQ)
+		q.setLocation(info, inBackoffQueue)
 		q.backoff.push(info)
 	}
 	q.scheduleBackoffFlush()
 	if q.config.Features.PopFromBackoffQ {
-		q.ready.Broadcast()
+		q.podReadySignal.Broadcast()
 	}
 }

@@ -14,21 +14,21 @@ import (
 // Models the OpenAPI schemas of custom resources (apiextensions-apiserver pkg/controller/openapi/builder and
 // pkg/controller/openapi/v2, v0.36). Leaves out: their absence in releases before v1.15.
 
-// defineCustom adds the schema for one version of a CRD and returns the schema's name.
-func (w *writer) defineCustom(gvk schema.GroupVersionKind, v *crd.Version) string {
+// defineCRDSchema adds the schema for one version of a CRD and returns the schema's name.
+func (w *documentBuilder) defineCRDSchema(gvk schema.GroupVersionKind, v *crd.Version) string {
 	root := &crd.Schema{Type: "object", PreserveUnknownFields: true}
 	if v.Schema != nil && v.Schema.OpenAPIV3Schema != nil {
 		root = v.Schema.OpenAPIV3Schema
 	}
 	// OpenAPI v2 clients reject unknown fields in any object that declares properties.
-	s := object{"type": "object"}
-	if !w.v2 || !root.PreserveUnknownFields {
-		s = w.withMeta(w.convertCRDSchema(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
+	s := jsonObject{"type": "object"}
+	if !w.isOpenAPIV2 || !root.PreserveUnknownFields {
+		s = w.withMetaProperties(w.convertCRDSchema(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
 	}
 	if len(v.SelectableFields) > 0 {
 		var paths []any
 		for _, f := range v.SelectableFields {
-			paths = append(paths, object{"fieldPath": strings.TrimPrefix(f.JSONPath, ".")})
+			paths = append(paths, jsonObject{"fieldPath": strings.TrimPrefix(f.JSONPath, ".")})
 		}
 		s["x-kubernetes-selectable-fields"] = paths
 	}
@@ -38,31 +38,31 @@ func (w *writer) defineCustom(gvk schema.GroupVersionKind, v *crd.Version) strin
 }
 
 // convertCRDSchema converts a CRD's schema to its published OpenAPI form.
-func (w *writer) convertCRDSchema(from *crd.Schema) object {
+func (w *documentBuilder) convertCRDSchema(from *crd.Schema) jsonObject {
 	if from == nil {
-		return object{}
+		return jsonObject{}
 	}
-	s := object{}
+	s := jsonObject{}
 	for f, value := range reflect.ValueOf(from).Elem().Fields() {
 		if !value.IsZero() {
 			s[f.Tag.Get("json")] = w.convertCRDValue(value.Interface())
 		}
 	}
 	if from.IntOrString && from.AnyOf == nil && from.AllOf == nil {
-		s["anyOf"] = []any{object{"type": "integer"}, object{"type": "string"}}
+		s["anyOf"] = []any{jsonObject{"type": "integer"}, jsonObject{"type": "string"}}
 	}
 	if from.EmbeddedResource {
-		w.withMeta(s, reflect.TypeFor[metav1.PartialObjectMetadata]())
+		w.withMetaProperties(s, reflect.TypeFor[metav1.PartialObjectMetadata]())
 		own := slices.DeleteFunc(slices.Clone(from.Required), func(n string) bool { return n == "kind" || n == "apiVersion" })
 		s["required"] = append(own, "kind", "apiVersion")
 	}
-	if w.v2 {
+	if w.isOpenAPIV2 {
 		pruneForV2(s, from)
 	}
 	return s
 }
 
-func (w *writer) convertCRDValue(value any) any {
+func (w *documentBuilder) convertCRDValue(value any) any {
 	switch v := value.(type) {
 	case *crd.Schema:
 		return w.convertCRDSchema(v)
@@ -78,7 +78,7 @@ func (w *writer) convertCRDValue(value any) any {
 		}
 		return list
 	case map[string]*crd.Schema:
-		properties := object{}
+		properties := jsonObject{}
 		for name, s := range v { // any order: the loop only fills a map
 			properties[name] = w.convertCRDSchema(s)
 		}
@@ -88,7 +88,7 @@ func (w *writer) convertCRDValue(value any) any {
 }
 
 // pruneForV2 removes keywords that OpenAPI v2 cannot express or that would make its clients reject valid objects.
-func pruneForV2(s object, from *crd.Schema) {
+func pruneForV2(s jsonObject, from *crd.Schema) {
 	drop := []string{"allOf", "anyOf", "oneOf", "not", "nullable", "default"}
 	if from.Nullable || from.PreserveUnknownFields {
 		drop = append(drop, "type", "items", "properties")

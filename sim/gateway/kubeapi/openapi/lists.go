@@ -31,9 +31,9 @@ import (
 // describes the type itself.
 type swaggerDocumented interface{ SwaggerDoc() map[string]string }
 
-// stableTypes returns the kinds in the stable API groups, keyed by schema name. It is needed for the list types, which
+// stableAPITypes returns the kinds in the stable API groups, keyed by schema name. It is needed for the list types, which
 // ksim's resources do not refer to.
-func stableTypes() map[string]swaggerDocumented {
+func stableAPITypes() map[string]swaggerDocumented {
 	scheme, groups := runtime.NewScheme(), runtime.NewSchemeBuilder(
 		admissionregistrationv1.AddToScheme, appsv1.AddToScheme, autoscalingv1.AddToScheme,
 		autoscalingv2.AddToScheme, batchv1.AddToScheme, certificatesv1.AddToScheme, coordinationv1.AddToScheme,
@@ -50,18 +50,18 @@ func stableTypes() map[string]swaggerDocumented {
 	return types
 }
 
-// defineList adds the schema of a kind's list type and returns the schema's name.
-func (w *writer) defineList(item string, gvk schema.GroupVersionKind, listKind string) string {
+// defineListSchema adds the schema of a kind's list type and returns the schema's name.
+func (w *documentBuilder) defineListSchema(item string, gvk schema.GroupVersionKind, listKind string) string {
 	name := strings.TrimSuffix(item, gvk.Kind) + listKind
 	if w.schemas[name] == nil {
 		texts := map[string]string{"": listKind + " is a list of " + gvk.Kind, "items": "The objects."}
-		if t := w.stable[name]; t != nil {
+		if t := w.stableAPITypes[name]; t != nil {
 			texts = t.SwaggerDoc()
 		}
-		items := w.withDescription(object{"type": "array", "items": w.ref(item)}, texts["items"])
-		list := object{"type": "object", "required": []string{"items"}, "properties": object{"items": items}}
-		w.schemas[name] = w.withMeta(w.withDescription(list, texts[""]), reflect.TypeFor[metav1.PartialObjectMetadataList]())
+		items := w.withDescription(jsonObject{"type": "array", "items": w.schemaRef(item)}, texts["items"])
+		list := jsonObject{"type": "object", "required": []string{"items"}, "properties": jsonObject{"items": items}}
+		w.schemas[name] = w.withMetaProperties(w.withDescription(list, texts[""]), reflect.TypeFor[metav1.PartialObjectMetadataList]())
 	}
-	w.addKind(name, gvk.GroupVersion().WithKind(listKind))
+	w.addGVKExtension(name, gvk.GroupVersion().WithKind(listKind))
 	return name
 }

@@ -29,19 +29,19 @@ import (
 // Models /openapi/v2 and /openapi/v3 (kube-openapi pkg/builder, pkg/builder3, pkg/handler3, v0.36). Leaves out:
 // documents for aggregated API servers and non-resource paths, OpenAPI v3 as protobuf, and ETags.
 
-// V3MinMinor is the first Kubernetes minor release that serves OpenAPI v3 by default (feature gate OpenAPIV3).
-const V3MinMinor = 24
+// FirstReleaseWithV3 is the first Kubernetes minor release that serves OpenAPI v3 by default (feature gate OpenAPIV3).
+const FirstReleaseWithV3 = 24
 
-// object is a JSON object.
-type object = map[string]any
+// jsonObject is a JSON object.
+type jsonObject = map[string]any
 
 // Documents generates and caches the OpenAPI documents of one Kubernetes release.
 type Documents struct {
-	builtin *discovery.Catalog
-	types   explain.Definitions
-	markers markers.Table
-	stable  map[string]swaggerDocumented
-	cache   map[string]document // v3 documents by path, and the v2 document by format
+	builtinCatalog  *discovery.Catalog
+	typeDefinitions explain.Definitions
+	fieldMarkers    markers.Table
+	stableAPITypes  map[string]swaggerDocumented
+	cache           map[string]document // v3 documents by path, and the v2 document by format
 }
 
 type document struct {
@@ -49,35 +49,35 @@ type document struct {
 	body []byte
 }
 
-type memoKey struct{ minor int }
+type releaseCacheKey struct{ minorVersion int }
 
 // ForRelease returns the documents of a release. They are shared by all API servers in a run.
 func ForRelease(k *sim.Kernel, release *api.Release) *Documents {
-	return k.Memo(memoKey{release.Minor}, func() any {
-		return &Documents{builtin: discovery.Builtin(release), types: explain.ReadDefinitions(), markers: markers.Read(),
-			stable: stableTypes(), cache: map[string]document{}}
+	return k.Memoize(releaseCacheKey{release.Minor}, func() any {
+		return &Documents{builtinCatalog: discovery.BuiltinCatalog(release), typeDefinitions: explain.ReadDefinitions(), fieldMarkers: markers.LoadTable(),
+			stableAPITypes: stableAPITypes(), cache: map[string]document{}}
 	}).(*Documents)
 }
 
-// Index returns the document at /openapi/v3.
-func (d *Documents) Index(custom []*api.Resource) ([]byte, error) {
-	paths := object{}
-	for _, v := range d.builtin.WithExtensions(custom, nil).Versions {
-		path := discovery.Path(v.GroupVersion)
-		paths[path[1:]] = object{"serverRelativeURL": "/openapi/v3" + path + "?hash=" + d.hash(v)}
+// V3Index returns the document at /openapi/v3.
+func (d *Documents) V3Index(custom []*api.Resource) ([]byte, error) {
+	paths := jsonObject{}
+	for _, v := range d.builtinCatalog.WithExtensions(custom, nil).Versions {
+		path := discovery.GroupVersionPath(v.GroupVersion)
+		paths[path[1:]] = jsonObject{"serverRelativeURL": "/openapi/v3" + path + "?hash=" + d.hash(v)}
 	}
 	// drop cached documents for versions whose last CRD was deleted
 	maps.DeleteFunc(d.cache, func(name string, _ document) bool {
 		return strings.HasPrefix(name, "/") && paths[name[1:]] == nil
 	})
-	return json.Marshal(object{"paths": paths})
+	return json.Marshal(jsonObject{"paths": paths})
 }
 
 // V3 returns the OpenAPI v3 document for a path such as /apis/apps/v1, or nil if no API version has that path.
 func (d *Documents) V3(custom []*api.Resource, path string) ([]byte, error) {
-	for _, v := range d.builtin.WithExtensions(custom, nil).Versions {
-		if discovery.Path(v.GroupVersion) == path {
-			return d.cached(path, d.hash(v), func() ([]byte, error) { return d.write(false, v) })
+	for _, v := range d.builtinCatalog.WithExtensions(custom, nil).Versions {
+		if discovery.GroupVersionPath(v.GroupVersion) == path {
+			return d.cachedOrGenerate(path, d.hash(v), func() ([]byte, error) { return d.generate(false, v) })
 		}
 	}
 	return nil, nil
@@ -85,12 +85,12 @@ func (d *Documents) V3(custom []*api.Resource, path string) ([]byte, error) {
 
 // V2 returns the single OpenAPI v2 document, as JSON or protobuf.
 func (d *Documents) V2(custom []*api.Resource, protobuf bool) ([]byte, error) {
-	all := d.builtin.WithExtensions(custom, nil).Versions
-	text, err := d.cached("json", d.hash(all...), func() ([]byte, error) { return d.write(true, all...) })
+	all := d.builtinCatalog.WithExtensions(custom, nil).Versions
+	text, err := d.cachedOrGenerate("json", d.hash(all...), func() ([]byte, error) { return d.generate(true, all...) })
 	if err != nil || !protobuf {
 		return text, err
 	}
-	return d.cached("protobuf", d.hash(all...), func() ([]byte, error) {
+	return d.cachedOrGenerate("protobuf", d.hash(all...), func() ([]byte, error) {
 		parsed, err := openapiv2.ParseDocument(text)
 		if err != nil {
 			return nil, err
@@ -99,7 +99,7 @@ func (d *Documents) V2(custom []*api.Resource, protobuf bool) ([]byte, error) {
 	})
 }
 
-func (d *Documents) cached(name, hash string, write func() ([]byte, error)) ([]byte, error) {
+func (d *Documents) cachedOrGenerate(name, hash string, write func() ([]byte, error)) ([]byte, error) {
 	if d.cache[name].hash != hash {
 		body, err := write()
 		if err != nil {
@@ -114,44 +114,44 @@ func (d *Documents) cached(name, hash string, write func() ([]byte, error)) ([]b
 func (d *Documents) hash(versions ...*discovery.Version) string {
 	sum := sha512.New()
 	for _, v := range versions {
-		fmt.Fprintln(sum, d.builtin.Release.Minor, v.GroupVersion)
+		fmt.Fprintln(sum, d.builtinCatalog.Release.Minor, v.GroupVersion)
 		for _, r := range v.Resources {
-			if r.Stored != nil && r.Stored.Definition != nil {
-				fmt.Fprintln(sum, r.Stored.Definition.UID, r.Stored.Definition.ResourceVersion)
+			if r.Definition != nil && r.Definition.Definition != nil {
+				fmt.Fprintln(sum, r.Definition.Definition.UID, r.Definition.Definition.ResourceVersion)
 			}
 		}
 	}
 	return fmt.Sprintf("%X", sum.Sum(nil))
 }
 
-// writer builds one OpenAPI document.
-type writer struct {
+// documentBuilder builds one OpenAPI document.
+type documentBuilder struct {
 	*Documents
-	v2                         bool
-	minor                      int
-	paths, schemas, parameters object
+	isOpenAPIV2                bool
+	minorVersion               int
+	paths, schemas, parameters jsonObject
 }
 
-func (d *Documents) write(v2 bool, versions ...*discovery.Version) ([]byte, error) {
-	w := &writer{Documents: d, v2: v2, minor: d.builtin.Release.Minor, paths: object{}, schemas: object{},
-		parameters: object{}}
+func (d *Documents) generate(v2 bool, versions ...*discovery.Version) ([]byte, error) {
+	w := &documentBuilder{Documents: d, isOpenAPIV2: v2, minorVersion: d.builtinCatalog.Release.Minor, paths: jsonObject{}, schemas: jsonObject{},
+		parameters: jsonObject{}}
 	for _, v := range versions {
-		w.addVersion(v)
+		w.addAPIVersion(v)
 	}
-	doc := object{"info": object{"title": "Kubernetes", "version": "1." + strconv.Itoa(w.minor)}, "paths": w.paths}
-	security := object{"BearerToken": object{"type": "apiKey", "name": "authorization", "in": "header",
+	doc := jsonObject{"info": jsonObject{"title": "Kubernetes", "version": "1." + strconv.Itoa(w.minorVersion)}, "paths": w.paths}
+	security := jsonObject{"BearerToken": jsonObject{"type": "apiKey", "name": "authorization", "in": "header",
 		"description": "Bearer Token authentication"}}
 	if v2 {
-		maps.Copy(doc, object{"swagger": "2.0", "definitions": w.schemas, "parameters": w.parameters,
-			"securityDefinitions": security, "security": []any{object{"BearerToken": []any{}}}})
+		maps.Copy(doc, jsonObject{"swagger": "2.0", "definitions": w.schemas, "parameters": w.parameters,
+			"securityDefinitions": security, "security": []any{jsonObject{"BearerToken": []any{}}}})
 	} else {
-		maps.Copy(doc, object{"openapi": "3.0.0", "components": object{"schemas": w.schemas, "securitySchemes": security}})
+		maps.Copy(doc, jsonObject{"openapi": "3.0.0", "components": jsonObject{"schemas": w.schemas, "securitySchemes": security}})
 	}
 	return json.Marshal(doc)
 }
 
 // setIfNotEmpty sets o[key] to value unless value is empty.
-func setIfNotEmpty[T ~string | ~[]string](o object, key string, value T) {
+func setIfNotEmpty[T ~string | ~[]string](o jsonObject, key string, value T) {
 	if len(value) > 0 {
 		o[key] = value
 	}

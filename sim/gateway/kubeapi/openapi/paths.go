@@ -23,50 +23,50 @@ import (
 // Models the OpenAPI paths and operations of resources (apiserver pkg/endpoints/installer.go, v0.36). Leaves out: the
 // deprecated paths under /watch, paths below a proxy, and delete operations that return the object.
 
-// parameterMinMinor maps query parameters that older releases lack to the minor release that introduced them.
-var parameterMinMinor = map[string]int{"dryRun": 13, "fieldManager": 14, "force": 14, "allowWatchBookmarks": 15,
+// firstReleaseByParameter maps query parameters that older releases lack to the minor release that introduced them.
+var firstReleaseByParameter = map[string]int{"dryRun": 13, "fieldManager": 14, "force": 14, "allowWatchBookmarks": 15,
 	"resourceVersionMatch": 19, "fieldValidation": 25, "sendInitialEvents": 27,
 	"ignoreStoreReadErrorWithClusterBreakingPotential": 32, "stream": 32, "shardSelector": 36}
 
-// applyMinMinor is the first minor release with server-side apply.
-const applyMinMinor = 16
+// firstReleaseWithApply is the first minor release with server-side apply.
+const firstReleaseWithApply = 16
 
 // endpoint is a resource or a subresource.
 type endpoint struct {
-	gv          schema.GroupVersion
-	resource    *discovery.Resource
-	subresource string
-	kind        schema.GroupVersionKind
-	untyped     bool   // ksim has no Go type for the endpoint's kind
-	schema      string // schema name of the endpoint's kind; "" for streaming and proxy endpoints
+	groupVersion schema.GroupVersion
+	resource     *discovery.Resource
+	subresource  string
+	kind         schema.GroupVersionKind
+	lacksGoType  bool   // ksim has no Go type for the endpoint's kind
+	schema       string // schema name of the endpoint's kind; "" for streaming and proxy endpoints
 }
 
 // operation describes one HTTP method on a path.
 type operation struct {
-	method, action string
-	id             string // operationId format, in which %s is the group and version
-	description    string
-	options        reflect.Type // the options struct that defines the query parameters
-	body, response string       // schema names of the request and response bodies
-	extraStatuses  []string     // success status codes other than 200
+	method, action    string
+	id                string // operationId format, in which %s is the group and version
+	description       string
+	options           reflect.Type // the options struct that defines the query parameters
+	body, response    string       // schema names of the request and response bodies
+	extraSuccessCodes []string     // success status codes other than 200
 }
 
-func (w *writer) addVersion(v *discovery.Version) {
-	w.paths[discovery.Path(v.GroupVersion)+"/"] = object{"get": w.operation(&endpoint{gv: v.GroupVersion}, &operation{
+func (w *documentBuilder) addAPIVersion(v *discovery.Version) {
+	w.paths[discovery.GroupVersionPath(v.GroupVersion)+"/"] = jsonObject{"get": w.operation(&endpoint{groupVersion: v.GroupVersion}, &operation{
 		id: "get%sAPIResources", description: "get available resources",
-		response: w.define(reflect.TypeFor[metav1.APIResourceList]())})}
+		response: w.defineStructSchema(reflect.TypeFor[metav1.APIResourceList]())})}
 	for i := range v.Resources {
 		r := &v.Resources[i]
-		e := &endpoint{gv: v.GroupVersion, resource: r, kind: v.WithKind(r.Kind)}
-		e.schema = w.defineKind(e)
+		e := &endpoint{groupVersion: v.GroupVersion, resource: r, kind: v.WithKind(r.Kind)}
+		e.schema = w.defineKindSchema(e)
 		w.addVerbs(e, r.Verbs)
 		for _, s := range r.Subresources {
-			sub := &endpoint{gv: e.gv, resource: r, subresource: s.Name, kind: v.WithKind(s.Kind)}
+			sub := &endpoint{groupVersion: e.groupVersion, resource: r, subresource: s.Name, kind: v.WithKind(s.Kind)}
 			if s.Version != "" {
 				sub.kind.Group, sub.kind.Version = s.Group, s.Version
 			}
 			if !strings.HasSuffix(s.Kind, "Options") && s.Name != "log" {
-				sub.schema = w.defineKind(sub)
+				sub.schema = w.defineKindSchema(sub)
 			}
 			w.addVerbs(sub, s.Verbs)
 		}
@@ -79,40 +79,40 @@ func (e *endpoint) newObject() api.Object {
 	switch {
 	case own != nil:
 		return own
-	case e.resource.Stored != nil && e.resource.Stored.GVK == e.kind:
-		return e.resource.Stored.New()
-	case e.resource.Stored != nil:
-		return e.resource.Stored.WithVersion(e.gv).New()
+	case e.resource.Definition != nil && e.resource.Definition.GVK == e.kind:
+		return e.resource.Definition.New()
+	case e.resource.Definition != nil:
+		return e.resource.Definition.WithVersion(e.groupVersion).New()
 	case e.kind.Kind == "Binding":
 		return &corev1.Binding{}
 	}
 	return &corev1.ComponentStatus{}
 }
 
-// defineKind adds the schema of the endpoint's kind and returns the schema's name.
-func (w *writer) defineKind(e *endpoint) string {
+// defineKindSchema adds the schema of the endpoint's kind and returns the schema's name.
+func (w *documentBuilder) defineKindSchema(e *endpoint) string {
 	var name string
-	stored := e.resource.Stored
+	stored := e.resource.Definition
 	obj := e.newObject()
 	version := e.kind.GroupVersion().String()
-	_, e.untyped = obj.(*unstructured.Unstructured)
+	_, e.lacksGoType = obj.(*unstructured.Unstructured)
 	switch {
 	case stored != nil && stored.Definition != nil && stored.GVK == e.kind:
-		name = w.defineCustom(e.kind, stored.Version)
+		name = w.defineCRDSchema(e.kind, stored.Version)
 	case e.kind == api.CustomResourceDefinitions.GVK:
-		name = w.define(reflect.TypeFor[crd.Definition]())
+		name = w.defineStructSchema(reflect.TypeFor[crd.Definition]())
 	// these two beta versions have fewer required fields
-	case e.untyped, version == "extensions/v1beta1", version == "apps/v1beta1":
-		name = w.defineCustom(e.kind, &crd.Version{})
+	case e.lacksGoType, version == "extensions/v1beta1", version == "apps/v1beta1":
+		name = w.defineCRDSchema(e.kind, &crd.Version{})
 	default:
-		name = w.define(reflect.TypeOf(obj).Elem())
+		name = w.defineStructSchema(reflect.TypeOf(obj).Elem())
 	}
-	w.addKind(name, e.kind)
+	w.addGVKExtension(name, e.kind)
 	return name
 }
 
-func (w *writer) addVerbs(e *endpoint, verbs []string) {
-	root, scope := discovery.Path(e.gv), ""
+func (w *documentBuilder) addVerbs(e *endpoint, verbs []string) {
+	root, scope := discovery.GroupVersionPath(e.groupVersion), ""
 	if e.resource.Namespaced {
 		root, scope = root+"/namespaces/{namespace}", "Namespaced"
 	}
@@ -130,13 +130,13 @@ func (w *writer) addVerbs(e *endpoint, verbs []string) {
 		w.pathItem(path, e)[o.method] = w.operation(e, o)
 		if o.action == "list" && e.resource.Namespaced {
 			o.id = "list%s" + e.resource.Kind + "ForAllNamespaces"
-			w.pathItem(discovery.Path(e.gv)+"/"+e.resource.Name, e)[o.method] = w.operation(e, o)
+			w.pathItem(discovery.GroupVersionPath(e.groupVersion)+"/"+e.resource.Name, e)[o.method] = w.operation(e, o)
 		}
 	}
 }
 
 // operationFor returns the operation for a verb. It returns nil for watch, which is a parameter of list.
-func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operation {
+func (w *documentBuilder) operationFor(e *endpoint, verb api.Verb, scope string) *operation {
 	kind := e.resource.Kind
 	what := scope + kind + camelCase(e.subresource)
 	specified := "the specified " + kind
@@ -155,11 +155,11 @@ func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operati
 		return &operation{"get", "get", "read%s" + what, "read " + specified, nil, "", e.schema, nil}
 	case api.List:
 		listKind := kind + "List"
-		if r := e.resource.Stored; r != nil && r.Definition != nil {
+		if r := e.resource.Definition; r != nil && r.Definition != nil {
 			listKind = r.Definition.Spec.Names.ListKind
 		}
 		return &operation{"get", "list", "list%s" + what, "list or watch objects of kind " + kind,
-			reflect.TypeFor[metav1.ListOptions](), "", w.defineList(e.schema, e.kind, listKind), nil}
+			reflect.TypeFor[metav1.ListOptions](), "", w.defineListSchema(e.schema, e.kind, listKind), nil}
 	case api.Create:
 		return &operation{"post", "post", "create%s" + what, "create " + one, reflect.TypeFor[metav1.CreateOptions](),
 			e.schema, e.schema, []string{"201", "202"}}
@@ -168,15 +168,15 @@ func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operati
 			reflect.TypeFor[metav1.UpdateOptions](), e.schema, e.schema, []string{"201"}}
 	case api.Patch:
 		return &operation{"patch", "patch", "patch%s" + what, "partially update " + specified,
-			reflect.TypeFor[metav1.PatchOptions](), w.define(reflect.TypeFor[metav1.Patch]()), e.schema, []string{"201"}}
+			reflect.TypeFor[metav1.PatchOptions](), w.defineStructSchema(reflect.TypeFor[metav1.Patch]()), e.schema, []string{"201"}}
 	case api.Delete, api.DeleteCollection:
 		options := reflect.TypeFor[metav1.DeleteOptions]()
-		o := &operation{"delete", string(verb), "delete%s" + what, "delete " + one, options, w.define(options),
-			w.define(reflect.TypeFor[metav1.Status]()), []string{"202"}}
+		o := &operation{"delete", string(verb), "delete%s" + what, "delete " + one, options, w.defineStructSchema(options),
+			w.defineStructSchema(reflect.TypeFor[metav1.Status]()), []string{"202"}}
 		if verb == api.DeleteCollection {
 			o.id = "delete%sCollection" + what
 			o.description = "delete collection of " + kind
-			o.extraStatuses = nil
+			o.extraSuccessCodes = nil
 		}
 		return o
 	}
@@ -207,8 +207,8 @@ func camelCase(name string) string {
 }
 
 // pathItem returns the OpenAPI path item for path, creating it if needed.
-func (w *writer) pathItem(path string, e *endpoint) object {
-	if item, ok := w.paths[path].(object); ok {
+func (w *documentBuilder) pathItem(path string, e *endpoint) jsonObject {
+	if item, ok := w.paths[path].(jsonObject); ok {
 		return item
 	}
 	var parameters []any
@@ -218,19 +218,19 @@ func (w *writer) pathItem(path string, e *endpoint) object {
 	if strings.Contains(path, "{namespace}") {
 		parameters = append(parameters, w.parameter("path", "namespace", "string", "namespace of the objects"))
 	}
-	item := object{"parameters": append(parameters,
+	item := jsonObject{"parameters": append(parameters,
 		w.parameter("query", "pretty", "string", "If 'true', the answer is indented."))}
 	w.paths[path] = item
 	return item
 }
 
-func (w *writer) parameter(in, name, kind, description string) object {
-	p, value := object{"in": in, "name": name}, object{"type": kind, "uniqueItems": true}
+func (w *documentBuilder) parameter(in, name, kind, description string) jsonObject {
+	p, value := jsonObject{"in": in, "name": name}, jsonObject{"type": kind, "uniqueItems": true}
 	setIfNotEmpty(p, "description", description)
 	if in == "path" {
 		p["required"] = true
 	}
-	if !w.v2 {
+	if !w.isOpenAPIV2 {
 		p["schema"] = value
 		return p
 	}
@@ -241,17 +241,17 @@ func (w *writer) parameter(in, name, kind, description string) object {
 	}
 	shared := fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(description)))
 	w.parameters[shared] = p
-	return object{"$ref": "#/parameters/" + shared}
+	return jsonObject{"$ref": "#/parameters/" + shared}
 }
 
 // queryParameters returns an operation's query parameters, which are the non-struct fields of its options type.
-func (w *writer) queryParameters(o *operation) []any {
+func (w *documentBuilder) queryParameters(o *operation) []any {
 	if o.options == nil {
 		return nil
 	}
-	list := w.types.Fields(o.options, w.minor)
+	list := w.typeDefinitions.Fields(o.options, w.minorVersion)
 	if o.action == "deletecollection" {
-		list = append(list, w.types.Fields(reflect.TypeFor[metav1.ListOptions](), w.minor)...)
+		list = append(list, w.typeDefinitions.Fields(reflect.TypeFor[metav1.ListOptions](), w.minorVersion)...)
 	}
 	var parameters []any
 	for _, f := range list {
@@ -261,7 +261,7 @@ func (w *writer) queryParameters(o *operation) []any {
 		}
 		ofWatch := o.action == "deletecollection" && (f.Name == "watch" || f.Name == "allowWatchBookmarks")
 		if t.Kind() != reflect.Struct && f.DeclaredIn != reflect.TypeFor[metav1.TypeMeta]() && !ofWatch &&
-			w.minor >= parameterMinMinor[f.Name] {
+			w.minorVersion >= firstReleaseByParameter[f.Name] {
 			parameters = append(parameters, w.parameter("query", f.Name, w.schemaFor(t)["type"].(string), f.Description))
 		}
 	}
@@ -269,63 +269,63 @@ func (w *writer) queryParameters(o *operation) []any {
 }
 
 // mediaTypes returns the media types that an operation consumes and produces.
-func (w *writer) mediaTypes(e *endpoint, o *operation) (consumes, produces []string) {
+func (w *documentBuilder) mediaTypes(e *endpoint, o *operation) (consumes, produces []string) {
 	consumes, produces = []string{"*/*"}, []string{"application/json", "application/yaml"}
 	switch {
 	case o.response == "":
 		produces = consumes
-	case e.resource != nil && !e.untyped && !strings.Contains(e.gv.Version, "beta"):
+	case e.resource != nil && !e.lacksGoType && !strings.Contains(e.groupVersion.Version, "beta"):
 		produces = append(produces, "application/vnd.kubernetes.protobuf")
 	}
 	if o.method == "patch" {
 		consumes = []string{string(types.JSONPatchType), string(types.MergePatchType)}
-		if !e.untyped && e.resource.Stored.Definition == nil {
+		if !e.lacksGoType && e.resource.Definition.Definition == nil {
 			consumes = append(consumes, string(types.StrategicMergePatchType))
 		}
-		if w.minor >= applyMinMinor {
+		if w.minorVersion >= firstReleaseWithApply {
 			consumes = append(consumes, string(types.ApplyYAMLPatchType))
 		}
 	}
 	return consumes, produces
 }
 
-// payload returns the OpenAPI description of a request or response body.
-func (w *writer) payload(name string, media []string) object {
-	s := object{"type": "string"}
+// bodyDescription returns the OpenAPI description of a request or response body.
+func (w *documentBuilder) bodyDescription(name string, media []string) jsonObject {
+	s := jsonObject{"type": "string"}
 	if name != "" {
-		s = w.ref(name)
+		s = w.schemaRef(name)
 	}
-	if w.v2 {
-		return object{"schema": s}
+	if w.isOpenAPIV2 {
+		return jsonObject{"schema": s}
 	}
-	content := object{}
+	content := jsonObject{}
 	for _, m := range media {
-		content[m] = object{"schema": s}
+		content[m] = jsonObject{"schema": s}
 	}
-	return object{"content": content}
+	return jsonObject{"content": content}
 }
 
-func (w *writer) operation(e *endpoint, o *operation) object {
+func (w *documentBuilder) operation(e *endpoint, o *operation) jsonObject {
 	consumes, produces := w.mediaTypes(e, o)
-	responses := object{"401": object{"description": "Unauthorized"}}
-	for _, status := range append([]string{"200"}, o.extraStatuses...) {
-		answer := w.payload(o.response, produces)
+	responses := jsonObject{"401": jsonObject{"description": "Unauthorized"}}
+	for _, status := range append([]string{"200"}, o.extraSuccessCodes...) {
+		answer := w.bodyDescription(o.response, produces)
 		answer["description"] = map[string]string{"200": "OK", "201": "Created", "202": "Accepted"}[status]
 		responses[status] = answer
 	}
-	group := camelCase(cmp.Or(strings.TrimSuffix(e.gv.Group, ".k8s.io"), "core"))
-	op := object{"operationId": fmt.Sprintf(o.id, group+camelCase(e.gv.Version)), "description": o.description,
-		"tags": []string{strings.ToLower(group[:1]) + group[1:] + "_" + e.gv.Version}, "responses": responses}
+	group := camelCase(cmp.Or(strings.TrimSuffix(e.groupVersion.Group, ".k8s.io"), "core"))
+	op := jsonObject{"operationId": fmt.Sprintf(o.id, group+camelCase(e.groupVersion.Version)), "description": o.description,
+		"tags": []string{strings.ToLower(group[:1]) + group[1:] + "_" + e.groupVersion.Version}, "responses": responses}
 	if o.action != "" {
 		op["x-kubernetes-action"], op[gvkExtension] = o.action, metav1.GroupVersionKind(e.kind)
 	}
 	parameters := w.queryParameters(o)
 	if o.body != "" {
-		body := w.payload(o.body, consumes)
+		body := w.bodyDescription(o.body, consumes)
 		if o.method != "delete" {
 			body["required"] = true
 		}
-		if w.v2 {
+		if w.isOpenAPIV2 {
 			body["name"], body["in"] = "body", "body"
 			parameters = slices.Insert(parameters, 0, any(body))
 		} else {
@@ -335,7 +335,7 @@ func (w *writer) operation(e *endpoint, o *operation) object {
 	if len(parameters) > 0 {
 		op["parameters"] = parameters
 	}
-	if w.v2 {
+	if w.isOpenAPIV2 {
 		op["consumes"] = consumes
 		op["produces"] = produces
 		op["schemes"] = []string{"https"}

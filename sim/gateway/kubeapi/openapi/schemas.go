@@ -60,31 +60,31 @@ func reverseDomain(domain string) string {
 	return strings.Join(parts, ".")
 }
 
-func (w *writer) ref(name string) object {
-	if w.v2 {
-		return object{"$ref": "#/definitions/" + name}
+func (w *documentBuilder) schemaRef(name string) jsonObject {
+	if w.isOpenAPIV2 {
+		return jsonObject{"$ref": "#/definitions/" + name}
 	}
-	return object{"$ref": "#/components/schemas/" + name}
+	return jsonObject{"$ref": "#/components/schemas/" + name}
 }
 
 // withDescription adds a description to a schema. OpenAPI v3 allows no siblings of $ref, so a reference is wrapped in
 // allOf.
-func (w *writer) withDescription(s object, description string) object {
+func (w *documentBuilder) withDescription(s jsonObject, description string) jsonObject {
 	setIfNotEmpty(s, "description", description)
-	if ref, is := s["$ref"]; is && !w.v2 && len(s) > 1 {
+	if ref, is := s["$ref"]; is && !w.isOpenAPIV2 && len(s) > 1 {
 		delete(s, "$ref")
-		s["allOf"] = []any{object{"$ref": ref}}
+		s["allOf"] = []any{jsonObject{"$ref": ref}}
 	}
 	return s
 }
 
-// define adds the schemas of a struct type and of all types it refers to, and returns the schema's name.
-func (w *writer) define(t reflect.Type) string {
+// defineStructSchema adds the schemas of a struct type and of all types it refers to, and returns the schema's name.
+func (w *documentBuilder) defineStructSchema(t reflect.Type) string {
 	name := schemaName(t)
 	if w.schemas[name] != nil {
 		return name
 	}
-	s := object{"type": "object"}
+	s := jsonObject{"type": "object"}
 	w.schemas[name] = s
 	description, isOpaque := opaqueTypeDescriptions[t.Name()]
 	setIfNotEmpty(s, "description", cmp.Or(description, explain.Description(t)))
@@ -92,13 +92,13 @@ func (w *writer) define(t reflect.Type) string {
 		w.setScalarType(s, t)
 		return name
 	}
-	properties := object{}
+	properties := jsonObject{}
 	var required []string
-	for _, f := range w.types.Fields(t, w.minor) {
-		if !fields.Known(f.DeclaredIn, f.Name, w.minor) {
+	for _, f := range w.typeDefinitions.Fields(t, w.minorVersion) {
+		if !fields.ExistsInRelease(f.DeclaredIn, f.Name, w.minorVersion) {
 			continue
 		}
-		properties[f.Name] = w.property(&f)
+		properties[f.Name] = w.propertySchema(&f)
 		if f.Required && !isCRDType(t) {
 			required = append(required, f.Name)
 		}
@@ -107,12 +107,12 @@ func (w *writer) define(t reflect.Type) string {
 		s["properties"] = properties
 	}
 	setIfNotEmpty(s, "required", required)
-	setIfNotEmpty(s, "x-kubernetes-map-type", w.markers.OfType(t).MapType)
+	setIfNotEmpty(s, "x-kubernetes-map-type", w.fieldMarkers.OfType(t).MapType)
 	return name
 }
 
 // setScalarType fills in the schema of a type that declares its own OpenAPI type and format.
-func (w *writer) setScalarType(s object, t reflect.Type) {
+func (w *documentBuilder) setScalarType(s jsonObject, t reflect.Type) {
 	zero := reflect.Zero(t).Interface()
 	if says, ok := zero.(interface {
 		OpenAPISchemaType() []string
@@ -121,30 +121,30 @@ func (w *writer) setScalarType(s object, t reflect.Type) {
 		s["type"] = says.OpenAPISchemaType()[0]
 		setIfNotEmpty(s, "format", says.OpenAPISchemaFormat())
 	}
-	if says, ok := zero.(interface{ OpenAPIV3OneOfTypes() []string }); ok && !w.v2 {
+	if says, ok := zero.(interface{ OpenAPIV3OneOfTypes() []string }); ok && !w.isOpenAPIV2 {
 		var either []any
 		for _, name := range says.OpenAPIV3OneOfTypes() {
-			either = append(either, object{"type": name})
+			either = append(either, jsonObject{"type": name})
 		}
 		s["oneOf"] = either
 		delete(s, "type")
 	}
 }
 
-func (w *writer) property(f *explain.Field) object {
-	s, m := w.schemaFor(f.Type), w.markers.OfField(f.DeclaredIn, f.Name)
-	setIfNotEmpty(s, "enum", f.Values)
+func (w *documentBuilder) propertySchema(f *explain.Field) jsonObject {
+	s, m := w.schemaFor(f.Type), w.fieldMarkers.OfField(f.DeclaredIn, f.Name)
+	setIfNotEmpty(s, "enum", f.EnumValues)
 	setIfNotEmpty(s, "x-kubernetes-list-type", m.ListType)
 	setIfNotEmpty(s, "x-kubernetes-list-map-keys", m.ListMapKeys)
 	setIfNotEmpty(s, "x-kubernetes-map-type", m.MapType)
 	setIfNotEmpty(s, "x-kubernetes-patch-strategy", f.Tag.Get("patchStrategy"))
 	setIfNotEmpty(s, "x-kubernetes-patch-merge-key", f.Tag.Get("patchMergeKey"))
 	switch {
-	case w.v2 || isCRDType(f.DeclaredIn):
+	case w.isOpenAPIV2 || isCRDType(f.DeclaredIn):
 	case m.Default != "":
 		s["default"] = json.RawMessage(m.Default)
 	case isStruct(f.Type):
-		s["default"] = object{}
+		s["default"] = jsonObject{}
 	}
 	return w.withDescription(s, f.Description)
 }
@@ -156,44 +156,44 @@ func isStruct(t reflect.Type) bool {
 }
 
 // schemaFor returns the schema for a value of type t.
-func (w *writer) schemaFor(t reflect.Type) object {
+func (w *documentBuilder) schemaFor(t reflect.Type) jsonObject {
 	switch t {
 	case reflect.TypeFor[json.RawMessage](), reflect.TypeFor[any](), reflect.TypeFor[crd.SchemaOrBool]():
-		return object{}
+		return jsonObject{}
 	// float: only the type is inspected, no arithmetic is done
 	case reflect.TypeFor[json.Number](), reflect.TypeFor[float64]():
-		return object{"type": "number", "format": "double"}
+		return jsonObject{"type": "number", "format": "double"}
 	case reflect.TypeFor[[]byte]():
-		return object{"type": "string", "format": "byte"}
+		return jsonObject{"type": "string", "format": "byte"}
 	case reflect.TypeFor[struct{}]():
-		return object{"type": "object"}
+		return jsonObject{"type": "object"}
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
 		return w.schemaFor(t.Elem())
 	case reflect.Slice:
-		return object{"type": "array", "items": w.elementSchema(t.Elem())}
+		return jsonObject{"type": "array", "items": w.elementSchema(t.Elem())}
 	case reflect.Map:
-		return object{"type": "object", "additionalProperties": w.elementSchema(t.Elem())}
+		return jsonObject{"type": "object", "additionalProperties": w.elementSchema(t.Elem())}
 	case reflect.Struct:
-		return w.ref(w.define(t))
+		return w.schemaRef(w.defineStructSchema(t))
 	case reflect.Bool:
-		return object{"type": "boolean"}
+		return jsonObject{"type": "boolean"}
 	case reflect.String:
-		return object{"type": "string"}
+		return jsonObject{"type": "string"}
 	case reflect.Int32:
-		return object{"type": "integer", "format": "int32"}
+		return jsonObject{"type": "integer", "format": "int32"}
 	}
-	return object{"type": "integer", "format": "int64"}
+	return jsonObject{"type": "integer", "format": "int64"}
 }
 
 // elementSchema returns the schema for list elements or map values of type t.
-func (w *writer) elementSchema(t reflect.Type) object {
+func (w *documentBuilder) elementSchema(t reflect.Type) jsonObject {
 	s := w.schemaFor(t)
 	switch {
-	case w.v2:
+	case w.isOpenAPIV2:
 	case isStruct(t):
-		s["default"] = object{}
+		s["default"] = jsonObject{}
 	case t.Kind() == reflect.String:
 		s["default"] = ""
 	case s["type"] == "integer" && t.Kind() != reflect.Pointer:
@@ -202,21 +202,21 @@ func (w *writer) elementSchema(t reflect.Type) object {
 	return w.withDescription(s, "")
 }
 
-// addKind adds gvk to a schema's x-kubernetes-group-version-kind list. Versions with identical fields share a schema.
-func (w *writer) addKind(name string, gvk schema.GroupVersionKind) {
-	s := w.schemas[name].(object)
+// addGVKExtension adds gvk to a schema's x-kubernetes-group-version-kind list. Versions with identical fields share a schema.
+func (w *documentBuilder) addGVKExtension(name string, gvk schema.GroupVersionKind) {
+	s := w.schemas[name].(jsonObject)
 	if kinds, _ := s[gvkExtension].([]metav1.GroupVersionKind); !slices.Contains(kinds, metav1.GroupVersionKind(gvk)) {
 		s[gvkExtension] = append(kinds, metav1.GroupVersionKind(gvk))
 	}
 }
 
-// withMeta adds the apiVersion, kind and metadata properties to a schema, copying them from the type like.
-func (w *writer) withMeta(s object, like reflect.Type) object {
-	properties, _ := s["properties"].(object)
+// withMetaProperties adds the apiVersion, kind and metadata properties to a schema, copying them from the type like.
+func (w *documentBuilder) withMetaProperties(s jsonObject, like reflect.Type) jsonObject {
+	properties, _ := s["properties"].(jsonObject)
 	if properties == nil {
-		properties = object{}
+		properties = jsonObject{}
 	}
-	for _, f := range w.types.Fields(like, w.minor) {
+	for _, f := range w.typeDefinitions.Fields(like, w.minorVersion) {
 		if f.Name != "items" {
 			properties[f.Name] = w.withDescription(w.schemaFor(f.Type), f.Description)
 		}

@@ -19,28 +19,28 @@ import (
 
 // The channels of an exec or attach session, numbered as in the WebSocket protocol.
 const (
-	stdin = iota
-	stdout
-	stderr
+	stdinChannel = iota
+	stdoutChannel
+	stderrChannel
 	errorChannel
 	resizeChannel
-	closeSignal = 255 // in protocol v5, the next byte is the number of the channel being closed
+	closeChannelMarker = 255 // in protocol v5, the next byte is the number of the channel being closed
 )
 
 // channelNames holds the values of the SPDY streamType header. The first three are also query option names.
-var channelNames = [...]string{stdin: "stdin", stdout: "stdout", stderr: "stderr", errorChannel: "error", resizeChannel: "resize"}
+var channelNames = [...]string{stdinChannel: "stdin", stdoutChannel: "stdout", stderrChannel: "stderr", errorChannel: "error", resizeChannel: "resize"}
 
-// commandChannels carries the input and output of an exec or attach session.
-type commandChannels interface {
-	// input waits for the client's next message. It returns nil if the message is not for standard input.
-	input() (*kubelet.StreamInput, error)
+// execChannels carries the input and output of an exec or attach session.
+type execChannels interface {
+	// readInput waits for the client's next message. It returns nil if the message is not for standard input.
+	readInput() (*kubelet.StreamInput, error)
 	write(channel byte, data []byte)
 	close()
 }
 
-// serveCommand serves exec and attach.
-func (s *Stream) serveCommand(subresource string) error {
-	h, err := s.negotiate([]string{channelsV5, channelsV4}, []string{channelsV5, channelsV4})
+// serveExecOrAttach serves exec and attach.
+func (s *Stream) serveExecOrAttach(subresource string) error {
+	h, err := s.negotiateSubprotocol([]string{channelProtocolV5, channelProtocolV4}, []string{channelProtocolV5, channelProtocolV4})
 	if err != nil {
 		return err
 	}
@@ -54,49 +54,49 @@ func (s *Stream) serveCommand(subresource string) error {
 	if subresource == "exec" {
 		options["command"] = s.Query["command"]
 	}
-	if _, err := s.open(options); err != nil {
+	if _, err := s.openKubeletStream(options); err != nil {
 		return err
 	}
 	conn := s.upgrade(h)
-	var to commandChannels
+	var to execChannels
 	if h.webSocket {
 		to = openWebSocket(conn, options)
 	} else if to, err = openSPDY(conn, options); err != nil {
 		return err
 	}
-	return s.relay(conn, to, options)
+	return s.relayCommandIO(conn, to, options)
 }
 
-// relay copies input and output until the command exits. The client counts as waiting for a response, except while the
+// relayCommandIO copies input and output until the command exits. The client counts as waiting for a response, except while the
 // command is waiting for input.
-func (s *Stream) relay(conn *socket, to commandChannels, options url.Values) error {
+func (s *Stream) relayCommandIO(conn *upgradedConn, to execChannels, options url.Values) error {
 	inputs := 0
-	s.Call.Waiting = gateway.WaitForResponse
+	s.Call.WaitKind = gateway.WaitForResponse
 	s.startReader(conn, func() error {
-		input, err := to.input()
+		input, err := to.readInput()
 		if input != nil && options.Has("stdin") {
 			inputs++
-			s.Call.Waiting = gateway.WaitForResponse
-			s.kubelet.Send(*input)
+			s.Call.WaitKind = gateway.WaitForResponse
+			s.kubeletRequest.Send(*input)
 		}
 		return err
 	})
 	for {
 		switch message := s.receive().(type) {
 		case kubelet.StreamOutput:
-			channel := byte(stdout)
+			channel := byte(stdoutChannel)
 			if message.Stderr {
-				channel = stderr
+				channel = stderrChannel
 			}
 			if options.Has(channelNames[channel]) {
 				to.write(channel, message.Data)
 			}
 		case kubelet.StreamIdle:
-			if message.Inputs == inputs {
-				s.Call.Waiting = gateway.NotWaiting
+			if message.InputsReceived == inputs {
+				s.Call.WaitKind = gateway.NotWaiting
 			}
 		case kubelet.StreamExit:
-			text, _ := json.Marshal(statusOf(message)) // cannot fail: a Status contains only plain values
+			text, _ := json.Marshal(exitToStatus(message)) // cannot fail: a Status contains only plain values
 			to.write(errorChannel, text)
 			to.close()
 			return nil
@@ -106,8 +106,8 @@ func (s *Stream) relay(conn *socket, to commandChannels, options url.Values) err
 	}
 }
 
-// statusOf converts a command's exit to the Status that is sent to the client.
-func statusOf(exit kubelet.StreamExit) metav1.Status {
+// exitToStatus converts a command's exit to the Status that is sent to the client.
+func exitToStatus(exit kubelet.StreamExit) metav1.Status {
 	switch {
 	case exit.Error != "":
 		return metav1.Status{Status: metav1.StatusFailure, Reason: metav1.StatusReasonInternalError, Code: 500,
@@ -125,8 +125,8 @@ type webSocketChannels struct{ webSocket }
 
 // openWebSocket signals that the connection is ready by sending an empty message on the first channel that the client
 // reads.
-func openWebSocket(conn *socket, options url.Values) commandChannels {
-	w, first := &webSocketChannels{webSocket{conn: conn}}, byte(stdout)
+func openWebSocket(conn *upgradedConn, options url.Values) execChannels {
+	w, first := &webSocketChannels{webSocket{conn: conn}}, byte(stdoutChannel)
 	for first < errorChannel && !options.Has(channelNames[first]) {
 		first++
 	}
@@ -134,12 +134,12 @@ func openWebSocket(conn *socket, options url.Values) commandChannels {
 	return w
 }
 
-func (w *webSocketChannels) input() (*kubelet.StreamInput, error) {
+func (w *webSocketChannels) readInput() (*kubelet.StreamInput, error) {
 	switch message, err := w.readMessage(); {
-	case len(message) > 1 && message[0] == stdin:
+	case len(message) > 1 && message[0] == stdinChannel:
 		return &kubelet.StreamInput{Data: message[1:]}, nil
-	case slices.Equal(message, []byte{closeSignal, stdin}):
-		return &kubelet.StreamInput{End: true}, nil
+	case slices.Equal(message, []byte{closeChannelMarker, stdinChannel}):
+		return &kubelet.StreamInput{EOF: true}, nil
 	default:
 		return nil, err
 	}
@@ -151,17 +151,17 @@ func (w *webSocketChannels) write(channel byte, data []byte) {
 
 // spdyChannels uses one SPDY stream per channel.
 type spdyChannels struct {
-	mux      *multiplexer
+	mux      *spdyMultiplexer
 	streams  [len(channelNames)]spdy.StreamId
 	buffered []streamEvent // frames received while the client was still opening its streams
 }
 
 // openSPDY waits until the client has opened a stream for each channel.
-func openSPDY(conn *socket, options url.Values) (commandChannels, error) {
+func openSPDY(conn *upgradedConn, options url.Values) (execChannels, error) {
 	c := &spdyChannels{mux: newMultiplexer(conn)}
-	for channel, option := range [...]string{stdin: "stdin", stdout: "stdout", stderr: "stderr", resizeChannel: "tty"} {
+	for channel, option := range [...]string{stdinChannel: "stdin", stdoutChannel: "stdout", stderrChannel: "stderr", resizeChannel: "tty"} {
 		for (channel == errorChannel || options.Has(option)) && c.streams[channel] == 0 {
-			a, err := c.mux.next()
+			a, err := c.mux.nextStreamEvent()
 			if err != nil {
 				return nil, err
 			}
@@ -175,19 +175,19 @@ func openSPDY(conn *socket, options url.Values) (commandChannels, error) {
 	return c, nil
 }
 
-func (c *spdyChannels) input() (_ *kubelet.StreamInput, err error) {
+func (c *spdyChannels) readInput() (_ *kubelet.StreamInput, err error) {
 	var a streamEvent
 	if len(c.buffered) > 0 {
 		a, c.buffered = c.buffered[0], c.buffered[1:]
-	} else if a, err = c.mux.next(); err != nil {
+	} else if a, err = c.mux.nextStreamEvent(); err != nil {
 		return nil, err
 	}
-	if a.stream != c.streams[stdin] {
+	if a.stream != c.streams[stdinChannel] {
 		return nil, nil
 	}
-	return &kubelet.StreamInput{Data: a.data, End: a.closed}, nil
+	return &kubelet.StreamInput{Data: a.data, EOF: a.closed}, nil
 }
 
 func (c *spdyChannels) write(channel byte, data []byte) { c.mux.write(c.streams[channel], data) }
 
-func (c *spdyChannels) close() { c.mux.finish(c.streams[:]...) }
+func (c *spdyChannels) close() { c.mux.closeStreams(c.streams[:]...) }

@@ -26,12 +26,12 @@ import (
 // plain HTTP GET and HEAD, so forwarded bytes are parsed as such requests. Leaves out: other methods and protocols,
 // which get an explanatory error.
 
-// forwarder serves the connections that a client forwards to a pod.
-type forwarder struct {
+// portForwarder serves the connections that a client forwards to a pod.
+type portForwarder struct {
 	*Stream
-	mux              *multiplexer // nil if the client uses WebSocket channels instead of SPDY
-	channels         *webSocket
-	sandbox          string
+	mux              *spdyMultiplexer // nil if the client uses WebSocket channels instead of SPDY
+	webSocket        *webSocket
+	sandboxID        string
 	errorStreams     map[string]spdy.StreamId // error streams whose data stream has not been opened yet, by request ID
 	connections      map[spdy.StreamId]*forwardedConn
 	pendingResponses int // number of outstanding requests to the kubelet
@@ -42,11 +42,11 @@ type forwardedConn struct {
 	dataStream, errorStream spdy.StreamId
 	port                    int
 	received                program.Pipe
-	response                *sim.Future[*containerd.Page] // the response to the most recent request
+	response                *sim.Future[*containerd.HTTPPage] // the response to the most recent request
 }
 
 func (s *Stream) servePortForward() error {
-	h, err := s.negotiate([]string{tunneledSPDYProtocol, channelsV4, noProtocol}, []string{portForwardProtocol})
+	h, err := s.negotiateSubprotocol([]string{tunneledSPDYProtocol, channelProtocolV4, noSubprotocol}, []string{portForwardProtocol})
 	if err != nil {
 		return err
 	}
@@ -56,17 +56,17 @@ func (s *Stream) servePortForward() error {
 			return err
 		}
 	}
-	opened, err := s.open(nil)
+	opened, err := s.openKubeletStream(nil)
 	if err != nil {
 		return err
 	}
 	conn := s.upgrade(h)
-	f := &forwarder{Stream: s, sandbox: opened.Sandbox, errorStreams: map[string]spdy.StreamId{},
+	f := &portForwarder{Stream: s, sandboxID: opened.Sandbox, errorStreams: map[string]spdy.StreamId{},
 		connections: map[spdy.StreamId]*forwardedConn{}}
 	read := f.readFrame
 	switch {
 	case ports != nil:
-		f.channels, read = &webSocket{conn: conn}, f.readChannel
+		f.webSocket, read = &webSocket{conn: conn}, f.readChannel
 		f.openChannels(ports)
 	case h.webSocket:
 		f.mux = newMultiplexer(&webSocket{conn: conn})
@@ -76,12 +76,12 @@ func (s *Stream) servePortForward() error {
 	s.startReader(conn, read)
 	for {
 		switch message := s.receive().(type) {
-		case kubelet.ForwardResponse:
+		case kubelet.PortForwardResponse:
 			f.pendingResponses--
 			if f.pendingResponses == 0 {
-				s.Call.Waiting = gateway.NotWaiting
+				s.Call.WaitKind = gateway.NotWaiting
 			}
-			f.connections[spdy.StreamId(message.Connection)].response.Resolve(message.Page, message.Err)
+			f.connections[spdy.StreamId(message.Connection)].response.Resolve(message.HTTPResponse, message.Err)
 		case endOfStream:
 			return message.err
 		}
@@ -90,8 +90,8 @@ func (s *Stream) servePortForward() error {
 
 // readFrame handles the client's next SPDY frame. The client opens an error stream and a data stream for each
 // connection.
-func (f *forwarder) readFrame() error {
-	a, err := f.mux.next()
+func (f *portForwarder) readFrame() error {
+	a, err := f.mux.nextStreamEvent()
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (s *Stream) parsePorts() (ports []uint16, err error) {
 
 // openChannels opens one connection to each port. Each has a data channel and an error channel, and both start with the
 // port number.
-func (f *forwarder) openChannels(ports []uint16) {
+func (f *portForwarder) openChannels(ports []uint16) {
 	for i, port := range ports {
 		c := &forwardedConn{dataStream: spdy.StreamId(2 * i), errorStream: spdy.StreamId(2*i + 1), port: int(port)}
 		f.write(c.dataStream, binary.LittleEndian.AppendUint16(nil, port))
@@ -139,57 +139,57 @@ func (f *forwarder) openChannels(ports []uint16) {
 }
 
 // readChannel handles the client's next WebSocket message, whose first byte is the channel number.
-func (f *forwarder) readChannel() error {
-	message, err := f.channels.readMessage()
+func (f *portForwarder) readChannel() error {
+	message, err := f.webSocket.readMessage()
 	if len(message) > 0 && f.connections[spdy.StreamId(message[0])] != nil {
 		_, _ = f.connections[spdy.StreamId(message[0])].received.Write(message[1:]) // cannot fail: the pipe has a reader
 	}
 	return err
 }
 
-func (f *forwarder) write(stream spdy.StreamId, data []byte) {
+func (f *portForwarder) write(stream spdy.StreamId, data []byte) {
 	if f.mux != nil {
 		f.mux.write(stream, data)
 	} else {
-		f.channels.send(opBinary, append([]byte{byte(stream)}, data...))
+		f.webSocket.send(opBinary, append([]byte{byte(stream)}, data...))
 	}
 }
 
-func (f *forwarder) connect(c *forwardedConn) {
+func (f *portForwarder) connect(c *forwardedConn) {
 	f.connections[c.dataStream] = c
 	f.Proc.Scope().Go("forward", func(p *sim.Proc) { f.forward(p, c) })
 }
 
 // forward serves a connection until either side closes it.
-func (f *forwarder) forward(p *sim.Proc, c *forwardedConn) {
-	_, err := f.requestPage(p, c, "")
+func (f *portForwarder) forward(p *sim.Proc, c *forwardedConn) {
+	_, err := f.getThroughKubelet(p, c, "")
 	for requests, more := bufio.NewReader(c.received.Reader(p)), true; more && err == nil; {
 		more, err = f.serveRequest(p, c, requests)
 	}
 	if err != nil {
-		f.write(c.errorStream, fmt.Appendf(nil, "error forwarding port %d to pod %s, uid : %v", c.port, f.sandbox, err))
+		f.write(c.errorStream, fmt.Appendf(nil, "error forwarding port %d to pod %s, uid : %v", c.port, f.sandboxID, err))
 	}
 	delete(f.connections, c.dataStream)
 	if f.mux != nil {
-		f.mux.finish(c.dataStream, c.errorStream)
+		f.mux.closeStreams(c.dataStream, c.errorStream)
 	} else if len(f.connections) == 0 { // WebSocket channels cannot be closed individually
-		f.channels.close()
+		f.webSocket.close()
 		f.finish(nil)
 	}
 }
 
-// requestPage requests a page through the kubelet. With an empty path, the kubelet only opens the connection.
-func (f *forwarder) requestPage(p *sim.Proc, c *forwardedConn, path string) (*containerd.Page, error) {
+// getThroughKubelet requests a page through the kubelet. With an empty path, the kubelet only opens the connection.
+func (f *portForwarder) getThroughKubelet(p *sim.Proc, c *forwardedConn, path string) (*containerd.HTTPPage, error) {
 	f.pendingResponses++
-	f.Call.Waiting, c.response = gateway.WaitForResponse, sim.NewFuture[*containerd.Page]()
-	f.kubelet.Send(kubelet.ForwardRequest{Connection: int(c.dataStream), Port: c.port, Path: path})
-	return c.response.Await(p, sim.Forever)
+	f.Call.WaitKind, c.response = gateway.WaitForResponse, sim.NewFuture[*containerd.HTTPPage]()
+	f.kubeletRequest.Send(kubelet.PortForwardRequest{Connection: int(c.dataStream), Port: c.port, Path: path})
+	return c.response.Await(p, sim.NoTimeout)
 }
 
 var errNotHTTP = errors.New("ksim forwards only plain HTTP: TLS and other protocols are not modelled")
 
 // serveRequest serves the next HTTP request on a connection and reports whether more may follow.
-func (f *forwarder) serveRequest(p *sim.Proc, c *forwardedConn, requests *bufio.Reader) (more bool, err error) {
+func (f *portForwarder) serveRequest(p *sim.Proc, c *forwardedConn, requests *bufio.Reader) (more bool, err error) {
 	if first, err := requests.Peek(1); err != nil {
 		return false, nil
 	} else if first[0] < 'A' || first[0] > 'Z' {
@@ -199,30 +199,30 @@ func (f *forwarder) serveRequest(p *sim.Proc, c *forwardedConn, requests *bufio.
 	if err != nil {
 		return false, fmt.Errorf("%w (%v)", errNotHTTP, err)
 	}
-	page := &containerd.Page{Status: http.StatusNotImplemented, Type: "text/plain",
+	page := &containerd.HTTPPage{Status: http.StatusNotImplemented, ContentType: "text/plain",
 		Body: "ksim's servers answer only GET and HEAD: " + request.Method + " is not modelled\n"}
 	if request.Method == http.MethodGet || request.Method == http.MethodHead {
-		if page, err = f.requestPage(p, c, request.URL.RequestURI()); err != nil || page.Status == 0 {
+		if page, err = f.getThroughKubelet(p, c, request.URL.RequestURI()); err != nil || page.Status == 0 {
 			return false, err
 		}
 	}
 	// the request body is never read, so the connection cannot be reused
 	request.Close = request.Close || request.ContentLength != 0
-	f.write(c.dataStream, encodePage(page, request))
+	f.write(c.dataStream, encodeHTTPResponse(page, request))
 	return !request.Close, nil
 }
 
-// encodePage encodes a page as an HTTP response.
-func encodePage(page *containerd.Page, request *http.Request) []byte {
+// encodeHTTPResponse encodes a page as an HTTP response.
+func encodeHTTPResponse(page *containerd.HTTPPage, request *http.Request) []byte {
 	body := page.Body
-	if page.Unknown != "" {
-		body = "(ksim does not know what " + page.Unknown + " answers: it assumes status 200)\n"
+	if page.AssumedForImage != "" {
+		body = "(ksim does not know what " + page.AssumedForImage + " answers: it assumes status 200)\n"
 	}
 	answer := http.Response{StatusCode: page.Status, ProtoMajor: 1, ProtoMinor: 1, Request: request, Close: request.Close,
-		Header: http.Header{"Content-Type": {cmp.Or(page.Type, "text/plain")}}, ContentLength: int64(len(body)),
+		Header: http.Header{"Content-Type": {cmp.Or(page.ContentType, "text/plain")}}, ContentLength: int64(len(body)),
 		Body: io.NopCloser(strings.NewReader(body))}
-	if page.Server != "" {
-		answer.Header.Set("Server", page.Server)
+	if page.ServerHeader != "" {
+		answer.Header.Set("Server", page.ServerHeader)
 	}
 	var text bytes.Buffer
 	_ = answer.Write(&text) // writing to a buffer cannot fail

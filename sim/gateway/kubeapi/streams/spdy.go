@@ -16,8 +16,8 @@ import (
 // maxFrameSize is the maximum number of data bytes in a frame. It is the size of io.Copy's buffer.
 const maxFrameSize = 32 << 10
 
-// multiplexer carries multiple SPDY streams over one connection.
-type multiplexer struct {
+// spdyMultiplexer carries multiple SPDY streams over one connection.
+type spdyMultiplexer struct {
 	framer *spdy.Framer
 	out    *bufio.Writer
 }
@@ -30,15 +30,15 @@ type streamEvent struct {
 	closed bool // the client has finished sending on this stream
 }
 
-func newMultiplexer(conn io.ReadWriter) *multiplexer {
+func newMultiplexer(conn io.ReadWriter) *spdyMultiplexer {
 	out := bufio.NewWriter(conn)
 	framer, err := spdy.NewFramer(out, conn)
 	sim.Assert(err == nil, "the level of compression is a constant: %v", err)
-	return &multiplexer{framer, out}
+	return &spdyMultiplexer{framer, out}
 }
 
-// next waits for the client's next stream event. It accepts new streams and replies to pings.
-func (m *multiplexer) next() (streamEvent, error) {
+// nextStreamEvent waits for the client's next stream event. It accepts new streams and replies to pings.
+func (m *spdyMultiplexer) nextStreamEvent() (streamEvent, error) {
 	for {
 		frame, err := m.framer.ReadFrame()
 		if err != nil {
@@ -60,13 +60,13 @@ func (m *multiplexer) next() (streamEvent, error) {
 	}
 }
 
-func (m *multiplexer) send(frame spdy.Frame) {
+func (m *spdyMultiplexer) send(frame spdy.Frame) {
 	_ = m.framer.WriteFrame(frame) // cannot fail: socket writes always succeed, and the frames are valid
 	_ = m.out.Flush()
 }
 
 // write sends data on a stream. Data for stream 0, which stands for an unopened stream, is dropped.
-func (m *multiplexer) write(stream spdy.StreamId, data []byte) {
+func (m *spdyMultiplexer) write(stream spdy.StreamId, data []byte) {
 	for piece := range slices.Chunk(data, maxFrameSize) {
 		if stream != 0 {
 			m.send(&spdy.DataFrame{StreamId: stream, Data: piece})
@@ -74,8 +74,8 @@ func (m *multiplexer) write(stream spdy.StreamId, data []byte) {
 	}
 }
 
-// finish tells the client that no more data will be sent on the given streams.
-func (m *multiplexer) finish(streams ...spdy.StreamId) {
+// closeStreams tells the client that no more data will be sent on the given streams.
+func (m *spdyMultiplexer) closeStreams(streams ...spdy.StreamId) {
 	for _, stream := range streams {
 		if stream != 0 {
 			m.send(&spdy.DataFrame{StreamId: stream, Flags: spdy.DataFlagFin})

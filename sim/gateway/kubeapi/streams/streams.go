@@ -37,11 +37,11 @@ type Stream struct {
 	Query url.Values
 	// WriteHeader sends the response header.
 	WriteHeader func(status int, header gateway.Header)
-	// Open sends the request to the API server. path has the format of api.Request.Path.
-	Open func(path string, on func(message any), ended func(error)) *hardware.Exchange
+	// OpenUpstream sends the request to the API server. path has the format of api.Request.Path.
+	OpenUpstream func(path string, on func(message any), ended func(error)) *hardware.ClientRequest
 
-	kubelet  *hardware.Exchange
-	messages *sim.Queue[any] // messages from the kubelet; the last one is an endOfStream
+	kubeletRequest *hardware.ClientRequest
+	messages       *sim.Queue[any] // messages from the kubelet; the last one is an endOfStream
 }
 
 // endOfStream is the final message of a stream.
@@ -51,8 +51,8 @@ type endOfStream struct{ err error }
 // client; after that, the response must be aborted.
 func (s *Stream) Serve(subresource string) error {
 	defer func() {
-		if s.kubelet != nil {
-			s.kubelet.Cancel()
+		if s.kubeletRequest != nil {
+			s.kubeletRequest.Cancel()
 		}
 	}()
 	switch subresource {
@@ -61,13 +61,13 @@ func (s *Stream) Serve(subresource string) error {
 	case "portforward":
 		return s.servePortForward()
 	}
-	return s.serveCommand(subresource)
+	return s.serveExecOrAttach(subresource)
 }
 
-// open requests the stream from the kubelet and returns its first message, or nil if there is nothing to stream.
-func (s *Stream) open(options url.Values) (*kubelet.StreamOpened, error) {
+// openKubeletStream requests the stream from the kubelet and returns its first message, or nil if there is nothing to stream.
+func (s *Stream) openKubeletStream(options url.Values) (*kubelet.StreamOpened, error) {
 	s.messages = sim.NewQueue[any](s.Proc.Kernel())
-	s.kubelet = s.Open(s.Query.Get("container")+"?"+options.Encode(), s.messages.Put, s.finish)
+	s.kubeletRequest = s.OpenUpstream(s.Query.Get("container")+"?"+options.Encode(), s.messages.Put, s.finish)
 	first := s.receive()
 	if opened, ok := first.(kubelet.StreamOpened); ok {
 		return &opened, nil
@@ -78,7 +78,7 @@ func (s *Stream) open(options url.Values) (*kubelet.StreamOpened, error) {
 func (s *Stream) finish(err error) { s.messages.Put(endOfStream{err}) }
 
 func (s *Stream) receive() any {
-	message, _ := s.messages.Get(s.Proc, sim.Forever) // cannot fail: there is no timeout
+	message, _ := s.messages.Get(s.Proc, sim.NoTimeout) // cannot fail: there is no timeout
 	return message
 }
 
@@ -99,11 +99,11 @@ func (s *Stream) serveLog() error {
 	if err != nil {
 		return err
 	}
-	feed, err := s.Feed()
+	feed, err := s.NegotiateSendOnlyWebSocket()
 	if err != nil {
 		return err
 	}
-	switch opened, err := s.open(options); {
+	switch opened, err := s.openKubeletStream(options); {
 	case err != nil:
 		return err
 	case opened == nil: // the pod has not been scheduled yet
@@ -114,7 +114,7 @@ func (s *Stream) serveLog() error {
 	if feed == nil {
 		s.WriteHeader(200, gateway.Header{"Content-Type": {"text/plain"}})
 	} else {
-		feed.Begin(s.finish)
+		feed.Upgrade(s.finish)
 		write = func(data []byte) { feed.Send(data, false) }
 		write(nil) // an empty message signals that the log is open
 	}
@@ -123,7 +123,7 @@ func (s *Stream) serveLog() error {
 		case kubelet.StreamOutput:
 			write(message.Data)
 		case kubelet.StreamIdle:
-			s.Call.Waiting = gateway.NotWaiting
+			s.Call.WaitKind = gateway.NotWaiting
 		case endOfStream:
 			if message.err == nil {
 				feed.Close()
@@ -173,29 +173,29 @@ func (s *Stream) logOptions() (url.Values, error) {
 	return options, nil
 }
 
-// socket is the client's connection after the protocol upgrade.
-type socket struct {
-	call   *gateway.Call
-	reader *sim.Proc // the process that calls Read
-	unread string
+// upgradedConn is the client's connection after the protocol upgrade.
+type upgradedConn struct {
+	call       *gateway.Call
+	readerProc *sim.Proc // the process that calls Read
+	unreadData string
 }
 
 // Read implements io.Reader. It blocks in virtual time.
-func (s *socket) Read(b []byte) (int, error) {
-	for s.unread == "" {
+func (s *upgradedConn) Read(b []byte) (int, error) {
+	for s.unreadData == "" {
 		var more bool
-		s.unread, more = s.call.Next(s.reader)
+		s.unreadData, more = s.call.NextBodyChunk(s.readerProc)
 		if !more {
 			return 0, io.EOF
 		}
 	}
-	n := copy(b, s.unread)
-	s.unread = s.unread[n:]
+	n := copy(b, s.unreadData)
+	s.unreadData = s.unreadData[n:]
 	return n, nil
 }
 
 // Write implements io.Writer. It cannot fail.
-func (s *socket) Write(b []byte) (int, error) {
+func (s *upgradedConn) Write(b []byte) (int, error) {
 	s.call.Write(append([]byte(nil), b...))
 	return len(b), nil
 }

@@ -19,10 +19,10 @@ import (
 
 // Subprotocol names used in the upgrade handshake.
 const (
-	channelsV5           = "v5.channel.k8s.io"
-	channelsV4           = "v4.channel.k8s.io"
+	channelProtocolV5    = "v5.channel.k8s.io"
+	channelProtocolV4    = "v4.channel.k8s.io"
 	binaryProtocol       = "binary.k8s.io"
-	noProtocol           = "" // the client offers no subprotocol
+	noSubprotocol        = "" // the client offers no subprotocol
 	portForwardProtocol  = "portforward.k8s.io"
 	tunneledSPDYProtocol = "SPDY/3.1+" + portForwardProtocol
 	spdyVersion          = "SPDY/3.1"
@@ -35,8 +35,8 @@ type handshake struct {
 	header    gateway.Header // the response header
 }
 
-// negotiate selects the first subprotocol offered by the client that is supported for its upgrade type.
-func (s *Stream) negotiate(webSocketProtocols, spdyProtocols []string) (*handshake, error) {
+// negotiateSubprotocol selects the first subprotocol offered by the client that is supported for its upgrade type.
+func (s *Stream) negotiateSubprotocol(webSocketProtocols, spdyProtocols []string) (*handshake, error) {
 	requestHeader, h := s.Call.Header, &handshake{header: gateway.Header{"Connection": {"Upgrade"}}}
 	name, supported := "X-Stream-Protocol-Version", spdyProtocols
 	switch upgrade := requestHeader.Get("Upgrade"); {
@@ -55,7 +55,7 @@ func (s *Stream) negotiate(webSocketProtocols, spdyProtocols []string) (*handsha
 	}
 	offered := strings.Fields(strings.ReplaceAll(strings.Join(requestHeader[name], " "), ",", " "))
 	at := slices.IndexFunc(offered, func(protocol string) bool { return slices.Contains(supported, protocol) })
-	if len(offered) == 0 && slices.Contains(supported, noProtocol) {
+	if len(offered) == 0 && slices.Contains(supported, noSubprotocol) {
 		return h, nil
 	}
 	if at < 0 {
@@ -68,23 +68,23 @@ func (s *Stream) negotiate(webSocketProtocols, spdyProtocols []string) (*handsha
 
 // upgrade completes the handshake and returns the connection. The client counts as not waiting until it sends
 // something.
-func (s *Stream) upgrade(h *handshake) *socket {
+func (s *Stream) upgrade(h *handshake) *upgradedConn {
 	s.WriteHeader(101, h.header)
-	s.Call.Waiting = gateway.NotWaiting
-	return &socket{call: s.Call, reader: s.Proc}
+	s.Call.WaitKind = gateway.NotWaiting
+	return &upgradedConn{call: s.Call, readerProc: s.Proc}
 }
 
 // startReader starts a second process that calls read until it fails, and then ends the stream.
-func (s *Stream) startReader(conn *socket, read func() error) {
+func (s *Stream) startReader(conn *upgradedConn, read func() error) {
 	s.startReaderFunc(conn, read, s.finish)
 }
 
 // startReaderFunc is like startReader but calls ended instead of ending the stream. The error is nil if the client
 // closed the connection.
-func (s *Stream) startReaderFunc(conn *socket, read func() error, ended func(error)) {
+func (s *Stream) startReaderFunc(conn *upgradedConn, read func() error, ended func(error)) {
 	s.Proc.Scope().Go("read frames", func(p *sim.Proc) {
 		var err error
-		for conn.reader = p; err == nil; {
+		for conn.readerProc = p; err == nil; {
 			err = read()
 		}
 		if err == io.EOF {
@@ -94,34 +94,34 @@ func (s *Stream) startReaderFunc(conn *socket, read func() error, ended func(err
 	})
 }
 
-// Feed is a WebSocket on which only the server sends messages, as used for logs and watches.
-type Feed struct {
+// SendOnlyWebSocket is a WebSocket on which only the server sends messages, as used for logs and watches.
+type SendOnlyWebSocket struct {
 	stream    *Stream
 	handshake *handshake
 	socket    *webSocket // nil until Begin is called
 }
 
-// Feed negotiates a send-only WebSocket for the request. It returns nil if the client did not request a WebSocket
+// NegotiateSendOnlyWebSocket negotiates a send-only WebSocket for the request. It returns nil if the client did not request a WebSocket
 // upgrade.
-func (s *Stream) Feed() (*Feed, error) {
+func (s *Stream) NegotiateSendOnlyWebSocket() (*SendOnlyWebSocket, error) {
 	if !strings.EqualFold(s.Call.Header.Get("Upgrade"), "websocket") {
 		return nil, nil
 	}
-	h, err := s.negotiate([]string{noProtocol, binaryProtocol}, nil)
-	return &Feed{stream: s, handshake: h}, err
+	h, err := s.negotiateSubprotocol([]string{noSubprotocol, binaryProtocol}, nil)
+	return &SendOnlyWebSocket{stream: s, handshake: h}, err
 }
 
-// Begin upgrades the connection. Later client messages are discarded, and onClose is called when the client
+// Upgrade upgrades the connection. Later client messages are discarded, and onClose is called when the client
 // disconnects.
-func (f *Feed) Begin(onClose func(error)) {
-	waits := f.stream.Call.Waiting
+func (f *SendOnlyWebSocket) Upgrade(onClose func(error)) {
+	waits := f.stream.Call.WaitKind
 	conn := f.stream.upgrade(f.handshake)
-	f.stream.Call.Waiting, f.socket = waits, &webSocket{conn: conn}
+	f.stream.Call.WaitKind, f.socket = waits, &webSocket{conn: conn}
 	f.stream.startReaderFunc(conn, func() error { _, err := f.socket.readMessage(); return err }, onClose)
 }
 
 // Send sends one text or binary WebSocket message.
-func (f *Feed) Send(data []byte, text bool) {
+func (f *SendOnlyWebSocket) Send(data []byte, text bool) {
 	var opcode byte = opBinary
 	if text {
 		opcode = opText
@@ -130,7 +130,7 @@ func (f *Feed) Send(data []byte, text bool) {
 }
 
 // Close closes the WebSocket. It does nothing if f is nil or Begin has not been called.
-func (f *Feed) Close() {
+func (f *SendOnlyWebSocket) Close() {
 	if f != nil && f.socket != nil {
 		f.socket.close()
 	}

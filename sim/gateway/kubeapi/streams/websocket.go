@@ -11,21 +11,21 @@ import (
 
 // Flags, opcodes and length markers of a WebSocket frame header.
 const (
-	finalFrame  = 0x80
-	maskedFrame = 0x80
-	opText      = 0x1
-	opBinary    = 0x2
-	opClose     = 0x8
-	opPing      = 0x9
-	opPong      = 0xa
-	length16    = 126
-	length64    = 127
+	finalFrameBit         = 0x80
+	maskedFrameBit        = 0x80
+	opText                = 0x1
+	opBinary              = 0x2
+	opClose               = 0x8
+	opPing                = 0x9
+	opPong                = 0xa
+	payloadLength16Marker = 126
+	payloadLength64Marker = 127
 )
 
 // maxMessageSize is DefaultMaxPayloadBytes from golang.org/x/net/websocket, which API servers use.
 const maxMessageSize = 32 << 20
 
-var errTooLarge = errors.New("websocket: frame payload size exceeds limit")
+var errFrameTooLarge = errors.New("websocket: frame payload size exceeds limit")
 
 // webSocket reads and writes WebSocket messages. It also implements io.ReadWriter, for tunneling a byte stream.
 type webSocket struct {
@@ -47,8 +47,8 @@ func (w *webSocket) readMessage() ([]byte, error) {
 			w.send(opPong, payload)
 		case op == opPong:
 		case len(whole)+len(payload) > maxMessageSize:
-			return nil, errTooLarge
-		case first&finalFrame != 0:
+			return nil, errFrameTooLarge
+		case first&finalFrameBit != 0:
 			return append(whole, payload...), nil
 		default:
 			whole = append(whole, payload...)
@@ -66,17 +66,17 @@ func (w *webSocket) readFrame() (first byte, payload []byte, err error) {
 		return b
 	}
 	head := take(2)
-	length, mask := uint64(head[1]&^maskedFrame), make([]byte, 4)
+	length, mask := uint64(head[1]&^maskedFrameBit), make([]byte, 4)
 	switch length {
-	case length16:
+	case payloadLength16Marker:
 		length = uint64(binary.BigEndian.Uint16(take(2)))
-	case length64:
+	case payloadLength64Marker:
 		length = binary.BigEndian.Uint64(take(8))
 	}
 	if length > maxMessageSize {
-		return 0, nil, errTooLarge
+		return 0, nil, errFrameTooLarge
 	}
-	if head[1]&maskedFrame != 0 {
+	if head[1]&maskedFrameBit != 0 {
 		mask = take(4)
 	}
 	payload = take(length)
@@ -87,14 +87,14 @@ func (w *webSocket) readFrame() (first byte, payload []byte, err error) {
 }
 
 func (w *webSocket) send(op byte, payload []byte) {
-	frame := []byte{finalFrame | op}
+	frame := []byte{finalFrameBit | op}
 	switch n := len(payload); {
-	case n < length16:
+	case n < payloadLength16Marker:
 		frame = append(frame, byte(n))
 	case n < 1<<16:
-		frame = binary.BigEndian.AppendUint16(append(frame, length16), uint16(n))
+		frame = binary.BigEndian.AppendUint16(append(frame, payloadLength16Marker), uint16(n))
 	default:
-		frame = binary.BigEndian.AppendUint64(append(frame, length64), uint64(n))
+		frame = binary.BigEndian.AppendUint64(append(frame, payloadLength64Marker), uint64(n))
 	}
 	_, _ = w.conn.Write(append(frame, payload...)) // writing to a socket cannot fail
 }

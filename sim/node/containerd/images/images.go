@@ -22,11 +22,11 @@ import (
 
 var (
 	//go:embed images.txt
-	tableFile string
+	imageTableText string
 	//go:embed texts.txt
-	textsFile string
+	imageFileTexts string
 
-	table = readTable()
+	knownImages = parseImageTable()
 )
 
 // Contents lists the ports, paths, files and programs that a container provides. It comes from the table for well-known
@@ -38,8 +38,8 @@ type Contents struct {
 	Programs []string // program names or full paths
 }
 
-// Keys lists the keys that Set accepts.
-const Keys = "ports, paths, files, programs"
+// ContentKeys lists the keys that Set accepts.
+const ContentKeys = "ports, paths, files, programs"
 
 // Set parses a comma-separated value and adds it to the list for key, as in ports=8080,53/udp. known is false if key is
 // not one of Keys.
@@ -110,14 +110,14 @@ func ContainsProgram(programs []string, program string) bool {
 // Entry is one image in the table. Its fields are documented in images.txt.
 type Entry struct {
 	Contents
-	Name                                      string
-	Base                                      *Entry
-	Shell, Userland, UnknownPorts             bool
-	MissingPrograms, Servers, Protocols       []string
-	PortFrom, RootFrom, Config                []string
-	Root                                      string
-	Page, NotFoundPage, ServerHeader, Version string
-	UnhealthyAfter                            time.Duration
+	Name                                           string
+	Base                                           *Entry
+	HasShell, HasUserland, UnknownPorts            bool
+	MissingPrograms, Servers, Protocols            []string
+	PortSources, DocumentRootSources, Config       []string
+	DocumentRoot                                   string
+	IndexPage, NotFoundPage, ServerHeader, Version string
+	UnhealthyAfter                                 time.Duration
 }
 
 // Image is a parsed image reference together with its table entry.
@@ -138,13 +138,13 @@ func Find(reference string, argv []string) Image {
 		name = rest
 	}
 	i.Repository = strings.TrimPrefix(strings.TrimPrefix(name, "docker/"), "library/")
-	i.Entry = table[i.Repository]
+	i.Entry = knownImages[i.Repository]
 	if i.Entry == nil {
-		i.Entry = table["*/"+path.Base(name)]
+		i.Entry = knownImages["*/"+path.Base(name)]
 	}
 	for _, word := range argv {
-		if i.Entry != nil && table[i.Name+"+"+path.Base(word)] != nil {
-			i.Entry = table[i.Name+"+"+path.Base(word)]
+		if i.Entry != nil && knownImages[i.Name+"+"+path.Base(word)] != nil {
+			i.Entry = knownImages[i.Name+"+"+path.Base(word)]
 		}
 	}
 	return i
@@ -155,7 +155,7 @@ func (i Image) Layers() (layers []*Entry) {
 	for e := i.Entry; e != nil; e = e.Base {
 		layers = append(layers, e)
 		if e == i.Entry && e.Base != nil && strings.Contains(i.Tag, "alpine") {
-			return append(layers, table["alpine"], table["busybox"])
+			return append(layers, knownImages["alpine"], knownImages["busybox"])
 		}
 	}
 	return layers
@@ -163,7 +163,7 @@ func (i Image) Layers() (layers []*Entry) {
 
 // UsesBusyBox reports whether the image's utilities come from BusyBox.
 func (i Image) UsesBusyBox() bool {
-	return slices.Contains(i.Layers(), table["busybox"]) || i.Entry == nil && strings.Contains(i.Tag, "alpine")
+	return slices.Contains(i.Layers(), knownImages["busybox"]) || i.Entry == nil && strings.Contains(i.Tag, "alpine")
 }
 
 // HasProgram reports whether a known image contains a program. utility is true if the program is one of the basic shell
@@ -171,33 +171,33 @@ func (i Image) UsesBusyBox() bool {
 func (i Image) HasProgram(program string, utility bool) bool {
 	return slices.ContainsFunc(i.Layers(), func(e *Entry) bool {
 		return ContainsProgram(e.Programs, program) || ContainsProgram(e.Servers, program) ||
-			utility && e.Userland && InBinDir(program) && !ContainsProgram(e.MissingPrograms, program)
+			utility && e.HasUserland && InBinDir(program) && !ContainsProgram(e.MissingPrograms, program)
 	})
 }
 
 // FileText returns the content of one of the image's files, or "" if ksim knows only that the file exists.
 func (i Image) FileText(file string) string {
 	for _, e := range i.Layers() {
-		if text := Text(file + " " + e.Name); text != "" {
+		if text := EmbeddedText(file + " " + e.Name); text != "" {
 			return text
 		}
 	}
-	return Text(file)
+	return EmbeddedText(file)
 }
 
-// Text returns the named section of texts.txt, or "" if there is none.
-func Text(name string) string {
-	_, text, _ := strings.Cut(textsFile, "\n-- "+name+" --\n")
+// EmbeddedText returns the named section of texts.txt, or "" if there is none.
+func EmbeddedText(name string) string {
+	_, text, _ := strings.Cut(imageFileTexts, "\n-- "+name+" --\n")
 	if end := strings.Index(text, "\n-- "); end >= 0 {
 		text = text[:end+1]
 	}
 	return strings.ReplaceAll(strings.TrimSuffix(text, "\\c\n"), `\r`, "\r")
 }
 
-func readTable() map[string]*Entry {
+func parseImageTable() map[string]*Entry {
 	all := map[string]*Entry{}
 	var e *Entry
-	for line := range strings.Lines(tableFile) {
+	for line := range strings.Lines(imageTableText) {
 		switch words := strings.Fields(line); {
 		case len(words) == 0 || line[0] == '#':
 		case line[0] != ' ':
@@ -208,15 +208,15 @@ func readTable() map[string]*Entry {
 		default:
 			for _, word := range words {
 				key, value, _ := strings.Cut(word, "=")
-				sim.Assert(e.set(all, key, value), "images.txt: %s: %s", e.Name, word)
+				sim.Assert(e.applySetting(all, key, value), "images.txt: %s: %s", e.Name, word)
 			}
 		}
 	}
 	return all
 }
 
-// set applies one key=value setting from the table, and reports whether it is valid.
-func (e *Entry) set(all map[string]*Entry, key, value string) bool {
+// applySetting applies one key=value setting from the table, and reports whether it is valid.
+func (e *Entry) applySetting(all map[string]*Entry, key, value string) bool {
 	var err error
 	list := strings.Split(value, ",")
 	switch key {
@@ -224,11 +224,11 @@ func (e *Entry) set(all map[string]*Entry, key, value string) bool {
 		e.Base = all[value]
 		return e.Base != nil
 	case "shell":
-		e.Shell = true
+		e.HasShell = true
 	case "unknown-ports":
 		e.UnknownPorts = true
 	case "userland":
-		e.Userland = true
+		e.HasUserland = true
 	case "lacks":
 		e.MissingPrograms = list
 	case "servers":
@@ -236,15 +236,15 @@ func (e *Entry) set(all map[string]*Entry, key, value string) bool {
 	case "speaks":
 		e.Protocols = list
 	case "port":
-		e.PortFrom = list
+		e.PortSources = list
 	case "dir":
-		e.RootFrom = list
+		e.DocumentRootSources = list
 	case "config":
 		e.Config = list
 	case "root":
-		e.Root = value
+		e.DocumentRoot = value
 	case "page":
-		e.Page = value
+		e.IndexPage = value
 	case "missing":
 		e.NotFoundPage = value
 	case "header":

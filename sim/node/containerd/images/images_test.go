@@ -45,10 +45,10 @@ func TestImagesHaveExpectedPrograms(t *testing.T) {
 }
 
 func TestEveryPageOfTheTableHasAText(t *testing.T) {
-	for name, e := range table { // any order: each table entry is checked independently
-		for _, page := range []string{e.Page, e.NotFoundPage} {
+	for name, e := range knownImages { // any order: each table entry is checked independently
+		for _, page := range []string{e.IndexPage, e.NotFoundPage} {
 			if page != "" && page != "netexec" { // the netexec page is generated in code
-				assert.NotEmpty(t, Text(page), "%s of %s", page, name)
+				assert.NotEmpty(t, EmbeddedText(page), "%s of %s", page, name)
 			}
 		}
 	}

@@ -19,18 +19,18 @@ import (
 // CheckThresholds validates the eviction settings in a configuration. If several signals are invalid, it returns the
 // error for the first one in sorted order.
 func CheckThresholds(file *v1beta1.KubeletConfiguration) error {
-	if err := eachSignal(file.EvictionHard, checkThreshold); err != nil {
+	if err := forEachEvictionSignal(file.EvictionHard, checkThreshold); err != nil {
 		return err
 	}
-	err := eachSignal(file.EvictionSoft, checkThreshold)
+	err := forEachEvictionSignal(file.EvictionSoft, checkThreshold)
 	if err == nil {
-		err = eachSignal(file.EvictionSoftGracePeriod, checkGracePeriod)
+		err = forEachEvictionSignal(file.EvictionSoftGracePeriod, checkGracePeriod)
 	}
 	if err == nil {
-		err = eachSignal(file.EvictionMinimumReclaim, checkReclaim)
+		err = forEachEvictionSignal(file.EvictionMinimumReclaim, checkMinimumReclaim)
 	}
 	if err == nil {
-		err = eachSignal(file.EvictionSoft, func(signal, _ string) error {
+		err = forEachEvictionSignal(file.EvictionSoft, func(signal, _ string) error {
 			if _, found := file.EvictionSoftGracePeriod[signal]; !found {
 				return fmt.Errorf("grace period must be specified for the soft eviction threshold %s", signal)
 			}
@@ -43,7 +43,7 @@ func CheckThresholds(file *v1beta1.KubeletConfiguration) error {
 	return nil
 }
 
-func eachSignal(statements map[string]string, check func(signal, value string) error) error {
+func forEachEvictionSignal(statements map[string]string, check func(signal, value string) error) error {
 	for _, signal := range slices.Sorted(maps.Keys(statements)) {
 		switch signal {
 		case "memory.available", "allocatableMemory.available", "nodefs.available", "nodefs.inodesFree",
@@ -86,7 +86,7 @@ func checkGracePeriod(_, value string) error {
 	return err
 }
 
-func checkReclaim(signal, value string) error {
+func checkMinimumReclaim(signal, value string) error {
 	if number, isPercentage := strings.CutSuffix(value, "%"); isPercentage {
 		percentage, err := strconv.ParseFloat(number, 32)
 		if err == nil && percentage <= 0 {

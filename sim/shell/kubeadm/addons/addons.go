@@ -13,18 +13,18 @@ import (
 
 // Config holds the parts of kubeadm's configuration that the add-ons depend on.
 type Config struct {
-	Kubeadm       *api.Release // the kubeadm release, which determines the manifests
-	Kubernetes    *api.Release // the cluster's release, which determines the kube-proxy image
-	Registry      string       // the image registry, such as k8s.gcr.io; defaults to RegistryOf(Kubeadm)
-	Endpoint      string       // the API server URL for kube-proxy, such as https://lb-1:6443
-	PodSubnet     string       // the pod CIDR, such as 10.244.0.0/16; "" if unknown
-	ServiceSubnet string       // the Service CIDR, such as 10.96.0.0/12
-	DNSDomain     string       // the cluster domain, such as cluster.local
+	KubeadmRelease    *api.Release // the kubeadm release, which determines the manifests
+	KubernetesRelease *api.Release // the cluster's release, which determines the kube-proxy image
+	Registry          string       // the image registry, such as k8s.gcr.io; defaults to DefaultImageRegistry(Kubeadm)
+	Endpoint          string       // the API server URL for kube-proxy, such as https://lb-1:6443
+	PodSubnet         string       // the pod CIDR, such as 10.244.0.0/16; "" if unknown
+	ServiceSubnet     string       // the Service CIDR, such as 10.96.0.0/12
+	DNSDomain         string       // the cluster domain, such as cluster.local
 }
 
-// RegistryOf returns the default image registry of a release (cmd/kubeadm/app/apis/kubeadm/*/defaults.go, v1.24 and
+// DefaultImageRegistry returns the default image registry of a release (cmd/kubeadm/app/apis/kubeadm/*/defaults.go, v1.24 and
 // v1.25).
-func RegistryOf(r *api.Release) string {
+func DefaultImageRegistry(r *api.Release) string {
 	if r.Minor < 25 {
 		return "k8s.gcr.io"
 	}
@@ -43,11 +43,11 @@ func (c *Config) registry() string {
 	if c.Registry != "" {
 		return c.Registry
 	}
-	return RegistryOf(c.Kubeadm)
+	return DefaultImageRegistry(c.KubeadmRelease)
 }
 
-// dnsIndex is the offset of the DNS Service's address within the Service CIDR (GetDNSIP in constants.go).
-const dnsIndex = 10
+// dnsServiceIPOffset is the offset of the DNS Service's address within the Service CIDR (GetDNSIP in constants.go).
+const dnsServiceIPOffset = 10
 
 // DNSAddress returns the cluster IP of the DNS Service. It returns an error if ServiceSubnet is not a valid CIDR.
 func (c *Config) DNSAddress() (string, error) {
@@ -57,7 +57,7 @@ func (c *Config) DNSAddress() (string, error) {
 			"CIDR address: %s", c.ServiceSubnet, c.ServiceSubnet)
 	}
 	address := prefix.Masked().Addr()
-	for range dnsIndex {
+	for range dnsServiceIPOffset {
 		address = address.Next()
 	}
 	return address.String(), nil
@@ -66,9 +66,9 @@ func (c *Config) DNSAddress() (string, error) {
 // Installer applies add-ons to a cluster through an API client.
 type Installer struct {
 	Config
-	Proc    *sim.Proc
-	Client  api.Client
-	Upgrade bool // preserve the configuration that exists in the cluster
+	Proc      *sim.Proc
+	Client    api.Client
+	IsUpgrade bool // preserve the configuration that exists in the cluster
 	// Printf writes to standard output, and Warnf logs a warning in klog format.
 	Printf, Warnf func(format string, args ...any)
 }
@@ -76,15 +76,15 @@ type Installer struct {
 // Timeout and interval for retrying writes since v1.30 (cmd/kubeadm/app/util/apiclient/idempotency.go). Older releases
 // try only once.
 const (
-	writeTimeout       = time.Minute
-	writeRetryInterval = 500 * time.Millisecond
-	writeRetriesSince  = 30 // the first minor release that retries writes
+	writeTimeout             = time.Minute
+	writeRetryInterval       = 500 * time.Millisecond
+	firstMinorRetryingWrites = 30 // the first minor release that retries writes
 )
 
 // createOrUpdate creates an object or replaces the existing one (apiclient.CreateOrUpdate).
 func createOrUpdate[T api.Object](i *Installer, object T) error {
 	deadline := i.Proc.Now()
-	if i.Kubeadm.Minor >= writeRetriesSince {
+	if i.KubeadmRelease.Minor >= firstMinorRetryingWrites {
 		deadline = deadline.Add(writeTimeout)
 	}
 	for {

@@ -21,8 +21,8 @@ func TestCorefilesMatchKubeadmDefaults(t *testing.T) {
 	assert.False(t, migration.Default("", Corefile(31, "cluster.local")+"example.org {\n    errors\n}\n"))
 }
 
-func configOf(minor int) *Config {
-	return &Config{Kubeadm: api.ReleaseOf(minor), Kubernetes: api.ReleaseOf(minor), ServiceSubnet: "10.96.0.0/12"}
+func testConfigForMinor(minor int) *Config {
+	return &Config{KubeadmRelease: api.ReleaseOf(minor), KubernetesRelease: api.ReleaseOf(minor), ServiceSubnet: "10.96.0.0/12"}
 }
 
 func TestImagesMatchRelease(t *testing.T) {
@@ -32,14 +32,14 @@ func TestImagesMatchRelease(t *testing.T) {
 		24: {"k8s.gcr.io/coredns/coredns:v1.8.6", "k8s.gcr.io/kube-proxy:v1.24.0"},
 		36: {"registry.k8s.io/coredns/coredns:v1.14.2", "registry.k8s.io/kube-proxy:v1.36.0"},
 	} {
-		c := configOf(minor)
+		c := testConfigForMinor(minor)
 		assert.Equal(t, want, [2]string{c.dnsDeployment(nil).Spec.Template.Spec.Containers[0].Image,
 			c.proxyDaemonSet().Spec.Template.Spec.Containers[0].Image})
 	}
 }
 
 func TestDNSHasTheTenthAddress(t *testing.T) {
-	address, err := configOf(36).DNSAddress()
+	address, err := testConfigForMinor(36).DNSAddress()
 	require.NoError(t, err)
 	assert.Equal(t, "10.96.0.10", address)
 	_, err = (&Config{ServiceSubnet: "10.96"}).DNSAddress()
@@ -47,12 +47,12 @@ func TestDNSHasTheTenthAddress(t *testing.T) {
 }
 
 func TestConfigurationOfKubeProxyIsYAML(t *testing.T) {
-	c := configOf(36)
+	c := testConfigForMinor(36)
 	c.PodSubnet, c.Endpoint = "10.244.0.0/16", "https://lb-1:6443"
 	for key, text := range c.proxyConfigMap().Data { // any order: each entry is checked independently
 		var parsed map[string]any
 		require.NoError(t, yaml.Unmarshal([]byte(text), &parsed), key)
-		if key == configKey {
+		if key == proxyConfigKey {
 			assert.Equal(t, "10.244.0.0/16", parsed["clusterCIDR"])
 		}
 	}

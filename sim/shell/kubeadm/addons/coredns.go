@@ -103,7 +103,7 @@ func dnsService(minor int, address string) *corev1.Service {
 }
 
 func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
-	minor := c.Kubeadm.Minor
+	minor := c.KubeadmRelease.Minor
 	labels, one := map[string]string{"k8s-app": dnsLabel}, intstr.FromInt32(1)
 	d := &appsv1.Deployment{ObjectMeta: systemObjectMeta(coreDNS, "k8s-app", dnsLabel), Spec: appsv1.DeploymentSpec{
 		Replicas: replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
@@ -154,7 +154,7 @@ const (
 )
 
 func (c *Config) dnsContainer() corev1.Container {
-	minor, drop := c.Kubeadm.Minor, corev1.Capability("all")
+	minor, drop := c.KubeadmRelease.Minor, corev1.Capability("all")
 	if minor >= 29 {
 		drop = "ALL"
 	}
@@ -162,7 +162,7 @@ func (c *Config) dnsContainer() corev1.Container {
 		return corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: path, Port: port, Scheme: corev1.URISchemeHTTP}}
 	}
 	health, ready := intstr.FromInt32(healthPort), intstr.FromInt32(readyPort)
-	container := corev1.Container{Name: coreDNS, Image: DNSImage(c.registry(), c.Kubeadm),
+	container := corev1.Container{Name: coreDNS, Image: DNSImage(c.registry(), c.KubeadmRelease),
 		ImagePullPolicy: corev1.PullIfNotPresent, Args: []string{"-conf", "/etc/coredns/Corefile"},
 		Resources: corev1.ResourceRequirements{
 			Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("170Mi")},

@@ -25,8 +25,8 @@ import (
 // dnsReplicas is the default number of CoreDNS replicas.
 const dnsReplicas = 2
 
-// corefileMigrationSince is the first minor release that migrates the Corefile. Older ones leave it unchanged.
-const corefileMigrationSince = 16
+// firstMinorMigratingCorefile is the first minor release that migrates the Corefile. Older ones leave it unchanged.
+const firstMinorMigratingCorefile = 16
 
 // DeployedDNSDeployment returns the cluster's DNS Deployment, or nil if there is none.
 func (i *Installer) DeployedDNSDeployment() (*appsv1.Deployment, error) {
@@ -68,12 +68,12 @@ func (i *Installer) coreDNSInfo() (config, version string, err error) {
 	return cm.Data[corefile], strings.TrimLeft(version, "v"), err
 }
 
-func (i *Installer) targetDNSVersion() string { return strings.TrimLeft(i.Kubeadm.CoreDNS, "v") }
+func (i *Installer) targetDNSVersion() string { return strings.TrimLeft(i.KubeadmRelease.CoreDNS, "v") }
 
-// CheckMigration runs the upgrade preflight checks CoreDNSUnsupportedPlugins and CoreDNSMigration on the installed
+// CheckCorefileMigration runs the upgrade preflight checks CoreDNSUnsupportedPlugins and CoreDNSMigration on the installed
 // Corefile and returns their errors.
-func (i *Installer) CheckMigration() (unsupported, migrate error) {
-	if i.Kubeadm.Minor < corefileMigrationSince {
+func (i *Installer) CheckCorefileMigration() (unsupported, migrate error) {
+	if i.KubeadmRelease.Minor < firstMinorMigratingCorefile {
 		return nil, nil
 	}
 	config, version, err := i.coreDNSInfo()
@@ -110,7 +110,7 @@ func (i *Installer) EnsureDNS() error {
 	if err != nil {
 		return err
 	}
-	if now != nil && i.Kubeadm.Minor >= 18 {
+	if now != nil && i.KubeadmRelease.Minor >= 18 {
 		replicas = now.Spec.Replicas
 	}
 	keep, err := i.ensureCorefile()
@@ -118,7 +118,7 @@ func (i *Installer) EnsureDNS() error {
 		return err
 	}
 	for _, step := range []func() error{
-		func() error { return createOrUpdate(i, dnsRole(i.Kubeadm.Minor)) },
+		func() error { return createOrUpdate(i, dnsRole(i.KubeadmRelease.Minor)) },
 		func() error {
 			return createOrUpdate(i, newClusterRoleBinding("system:coredns", "system:coredns", coreDNS))
 		},
@@ -147,11 +147,11 @@ func (i *Installer) ensureCorefile() (keep bool, err error) {
 		return false, fmt.Errorf("unable to fetch CoreDNS current installed version and ConfigMap.: %w", err)
 	}
 	fresh := &corev1.ConfigMap{ObjectMeta: systemObjectMeta(coreDNS),
-		Data: map[string]string{corefile: Corefile(i.Kubeadm.Minor, i.DNSDomain)}}
-	if config == "" || i.Kubeadm.Minor >= corefileMigrationSince && migration.Default("", config) {
+		Data: map[string]string{corefile: Corefile(i.KubeadmRelease.Minor, i.DNSDomain)}}
+	if config == "" || i.KubeadmRelease.Minor >= firstMinorMigratingCorefile && migration.Default("", config) {
 		return false, createOrUpdate(i, fresh)
 	}
-	if must, err := i.mustMigrate(config, version); err != nil || !must {
+	if must, err := i.needsCorefileMigration(config, version); err != nil || !must {
 		return false, err
 	}
 	migrated, err := migration.Migrate(version, i.targetDNSVersion(), config, false)
@@ -165,13 +165,13 @@ func (i *Installer) ensureCorefile() (keep bool, err error) {
 		return false, err
 	}
 	i.Printf("[addons] Migrating CoreDNS Corefile\n")
-	return false, i.useBackup()
+	return false, i.useBackupCorefile()
 }
 
-// mustMigrate reports whether the new CoreDNS version removes something that the Corefile uses, or adds a new default
+// needsCorefileMigration reports whether the new CoreDNS version removes something that the Corefile uses, or adds a new default
 // (isCoreDNSConfigMapMigrationRequired).
-func (i *Installer) mustMigrate(config, version string) (bool, error) {
-	if i.Kubeadm.Minor < corefileMigrationSince || version == "" {
+func (i *Installer) needsCorefileMigration(config, version string) (bool, error) {
+	if i.KubeadmRelease.Minor < firstMinorMigratingCorefile || version == "" {
 		return false, nil
 	}
 	notices, err := migration.Deprecated(version, i.targetDNSVersion(), config)
@@ -183,9 +183,9 @@ func (i *Installer) mustMigrate(config, version string) (bool, error) {
 	}), nil
 }
 
-// useBackup points the Deployment at the backup Corefile, so that the old pods keep working until they are replaced
+// useBackupCorefile points the Deployment at the backup Corefile, so that the old pods keep working until they are replaced
 // (setCorefile).
-func (i *Installer) useBackup() error {
+func (i *Installer) useBackupCorefile() error {
 	patch := `{"spec":{"template":{"spec":{"volumes":[{"name": "config-volume", "configMap":{"name": "coredns", ` +
 		`"items":[{"key": "` + corefile + `-backup", "path": "Corefile"}]}}]}}}}`
 	_, err := api.PatchObject[*appsv1.Deployment](i.Proc, i.Client, api.PatchOptions{Namespace: metav1.NamespaceSystem,
@@ -198,7 +198,7 @@ func (i *Installer) useBackup() error {
 
 // ensureDNSService creates the DNS Service, or updates the existing one (createDNSService).
 func (i *Installer) ensureDNSService(address string) error {
-	service := dnsService(i.Kubeadm.Minor, address)
+	service := dnsService(i.KubeadmRelease.Minor, address)
 	_, err := api.CreateObject(i.Proc, i.Client, service.DeepCopy())
 	if err == nil {
 		return nil

@@ -18,12 +18,12 @@ import (
 // v1.36.
 
 const (
-	kubeProxy     = "kube-proxy"
-	proxyDir      = "/var/lib/kube-proxy"
-	configKey     = "config.conf"
-	kubeconfigKey = "kubeconfig.conf"
-	// hashKey is the annotation whose checksum shows that a configuration is unmodified since kubeadm wrote it.
-	hashKey = "kubeadm.kubernetes.io/component-config.hash"
+	kubeProxy      = "kube-proxy"
+	proxyDir       = "/var/lib/kube-proxy"
+	proxyConfigKey = "config.conf"
+	kubeconfigKey  = "kubeconfig.conf"
+	// configHashAnnotation is the annotation whose checksum shows that a configuration is unmodified since kubeadm wrote it.
+	configHashAnnotation = "kubeadm.kubernetes.io/component-config.hash"
 )
 
 // proxyConfig is the KubeProxyConfiguration that kubeadm writes. Empty fields take kube-proxy's defaults.
@@ -122,34 +122,34 @@ func (c *Config) proxyConfigMap() *corev1.ConfigMap {
 		subnet = `""`
 	}
 	cm := &corev1.ConfigMap{ObjectMeta: systemObjectMeta(kubeProxy, "app", kubeProxy), Data: map[string]string{
-		configKey: fmt.Sprintf(proxyConfig, subnet), kubeconfigKey: fmt.Sprintf(proxyKubeconfig, c.Endpoint)}}
-	if c.Kubeadm.Minor >= 19 {
-		cm.Annotations = map[string]string{hashKey: checksum(cm)}
+		proxyConfigKey: fmt.Sprintf(proxyConfig, subnet), kubeconfigKey: fmt.Sprintf(proxyKubeconfig, c.Endpoint)}}
+	if c.KubeadmRelease.Minor >= 19 {
+		cm.Annotations = map[string]string{configHashAnnotation: checksum(cm)}
 	}
 	return cm
 }
 
 // checksum returns the hash that is used to detect user changes to a configuration (componentconfigs/checksums.go).
 func checksum(cm *corev1.ConfigMap) string {
-	return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(cm.Data[configKey]+cm.Data[kubeconfigKey])))
+	return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(cm.Data[proxyConfigKey]+cm.Data[kubeconfigKey])))
 }
 
 func (c *Config) proxyImage() string {
 	name := kubeProxy
-	if c.Kubeadm.Minor < 12 {
+	if c.KubeadmRelease.Minor < 12 {
 		name += "-amd64"
 	}
-	return c.registry() + "/" + name + ":" + c.Kubernetes.Version()
+	return c.registry() + "/" + name + ":" + c.KubernetesRelease.Version()
 }
 
 func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
-	minor, labels := c.Kubeadm.Minor, map[string]string{"k8s-app": kubeProxy}
+	minor, labels := c.KubeadmRelease.Minor, map[string]string{"k8s-app": kubeProxy}
 	file := corev1.HostPathFileOrCreate
 	host := func(path string, kind *corev1.HostPathType) corev1.VolumeSource {
 		return corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: path, Type: kind}}
 	}
 	container := corev1.Container{Name: kubeProxy, Image: c.proxyImage(), ImagePullPolicy: corev1.PullIfNotPresent,
-		Command:         []string{"/usr/local/bin/kube-proxy", "--config=" + proxyDir + "/" + configKey},
+		Command:         []string{"/usr/local/bin/kube-proxy", "--config=" + proxyDir + "/" + proxyConfigKey},
 		SecurityContext: &corev1.SecurityContext{Privileged: ptr.To(true)},
 		VolumeMounts: []corev1.VolumeMount{{Name: kubeProxy, MountPath: proxyDir},
 			{Name: "xtables-lock", MountPath: "/run/xtables.lock"},
@@ -205,10 +205,10 @@ func proxyRole() (*rbacv1.Role, *rbacv1.RoleBinding) {
 // EnsureProxy installs kube-proxy or upgrades it to the configured release (EnsureProxyAddon).
 func (i *Installer) EnsureProxy() error {
 	config := i.proxyConfigMap()
-	if i.Upgrade {
+	if i.IsUpgrade {
 		if now, err := api.GetObject[*corev1.ConfigMap](i.Proc, i.Client, metav1.NamespaceSystem, kubeProxy); err == nil &&
-			now.Data[configKey] != "" && now.Annotations[hashKey] != checksum(now) {
-			config.Data[configKey] = now.Data[configKey] // preserve the user's modified configuration
+			now.Data[proxyConfigKey] != "" && now.Annotations[configHashAnnotation] != checksum(now) {
+			config.Data[proxyConfigKey] = now.Data[proxyConfigKey] // preserve the user's modified configuration
 			config.Annotations = nil
 		}
 	}

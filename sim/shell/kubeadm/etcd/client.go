@@ -19,7 +19,7 @@ import (
 func (c *Client) timeouts(request any) (dial, call time.Duration) {
 	_, status := request.(*raft.StatusRequest)
 	switch {
-	case c.release.Minor >= backoffSince:
+	case c.kubeadmRelease.Minor >= firstMinorWithBackoff:
 		return 2 * time.Second, 2 * time.Second
 	case status:
 		return 5 * time.Second, 5 * time.Second
@@ -31,17 +31,17 @@ func (c *Client) timeouts(request any) (dial, call time.Duration) {
 type Client struct {
 	Endpoints []string // the client URLs of the members to contact
 
-	process     *hardware.Process
-	proc        *sim.Proc
-	release     *api.Release // kubeadm's release
-	credentials raft.Credentials
+	process        *hardware.Process
+	proc           *sim.Proc
+	kubeadmRelease *api.Release // kubeadm's release
+	credentials    raft.Credentials
 }
 
 // New returns a client that authenticates with the machine's etcd health check certificate. It returns an error if the
 // certificate files are missing or invalid.
 func New(p *hardware.Process, proc *sim.Proc, release *api.Release, endpoints []string) (*Client, error) {
 	const dir = "/etc/kubernetes/pki/etcd/"
-	c := &Client{Endpoints: endpoints, process: p, proc: proc, release: release}
+	c := &Client{Endpoints: endpoints, process: p, proc: proc, kubeadmRelease: release}
 	c.credentials.TLS = true
 	for path, set := range map[string]func(hardware.Certificate){ // any order: each iteration sets a different field
 		dir + "ca.crt":                 func(found hardware.Certificate) { c.credentials.CA = found.Subject },
@@ -62,8 +62,8 @@ func New(p *hardware.Process, proc *sim.Proc, release *api.Release, endpoints []
 
 // The minor releases in which kubeadm's retry behavior changed.
 const (
-	backoffSince = 17 // before v1.17, requests are not retried
-	pollingSince = 30 // since v1.30, requests are retried every 500ms for two minutes
+	firstMinorWithBackoff = 17 // before v1.17, requests are not retried
+	firstMinorWithPolling = 30 // since v1.30, requests are retried every 500ms for two minutes
 )
 
 // retry calls attempt until it succeeds or this release's retry limit is reached. It returns the last error.
@@ -75,9 +75,9 @@ func (c *Client) retry(attempt func() error) error {
 		switch {
 		case err == nil:
 			return nil
-		case c.release.Minor < backoffSince, c.release.Minor < pollingSince && n == steps:
+		case c.kubeadmRelease.Minor < firstMinorWithBackoff, c.kubeadmRelease.Minor < firstMinorWithPolling && n == steps:
 			return err
-		case c.release.Minor >= pollingSince:
+		case c.kubeadmRelease.Minor >= firstMinorWithPolling:
 			// kubeadm's Timeouts.EtcdAPICall and EtcdAPICallRetryInterval
 			const within, every = 2 * time.Minute, 500 * time.Millisecond
 			if c.proc.Now().Sub(began) >= within {
@@ -102,8 +102,8 @@ func (c *Client) send(endpoints []string, request any) (any, error) {
 	return client.Do(c.proc, request, within)
 }
 
-// Sync replaces Endpoints with the client URLs of all members, except learners and members that have never started.
-func (c *Client) Sync() error {
+// SyncEndpoints replaces Endpoints with the client URLs of all members, except learners and members that have never started.
+func (c *Client) SyncEndpoints() error {
 	members, err := c.Members()
 	if err != nil {
 		return fmt.Errorf("error syncing endpoints with etcd: %w", err)
@@ -119,7 +119,7 @@ func (c *Client) Sync() error {
 
 // memberListRequest returns a member list request. It is linearizable in the releases that use the etcd v3.5 client.
 func (c *Client) memberListRequest() *raft.MemberListRequest {
-	return &raft.MemberListRequest{Linearizable: c.release.Minor >= 22}
+	return &raft.MemberListRequest{Linearizable: c.kubeadmRelease.Minor >= 22}
 }
 
 // Members returns the members of the cluster.
@@ -164,9 +164,9 @@ func (c *Client) WaitAvailable(times int, every time.Duration) error {
 	return fmt.Errorf("timeout waiting for etcd cluster to be available")
 }
 
-// Add adds a member with the given peer URL, optionally as a learner. It returns all members, with the new one's name
+// AddMember adds a member with the given peer URL, optionally as a learner. It returns all members, with the new one's name
 // filled in. It is not an error if the member already exists.
-func (c *Client) Add(name, peerURL string, learner bool) (members []raft.Member, err error) {
+func (c *Client) AddMember(name, peerURL string, learner bool) (members []raft.Member, err error) {
 	err = c.retry(func() error {
 		answer, err := c.send(c.Endpoints, &raft.MemberAddRequest{PeerURLs: []string{peerURL}, IsLearner: learner})
 		if err == raft.ErrPeerURLExist {
@@ -191,8 +191,8 @@ func (c *Client) Add(name, peerURL string, learner bool) (members []raft.Member,
 	return members, err
 }
 
-// Promote promotes a learner to a voting member, retrying until etcd allows it.
-func (c *Client) Promote(peerURL string) error {
+// PromoteLearner promotes a learner to a voting member, retrying until etcd allows it.
+func (c *Client) PromoteLearner(peerURL string) error {
 	members, err := c.Members()
 	if err != nil {
 		return err
@@ -205,8 +205,8 @@ func (c *Client) Promote(peerURL string) error {
 		return nil
 	}
 	id := members[i].ID
-	if c.release.Minor >= waitsForLearnerSince {
-		if err := c.retry(func() error { return c.checkStarted(id) }); err != nil {
+	if c.kubeadmRelease.Minor >= firstMinorAwaitingLearner {
+		if err := c.retry(func() error { return c.checkMemberStarted(id) }); err != nil {
 			return err
 		}
 	}
@@ -216,10 +216,10 @@ func (c *Client) Promote(peerURL string) error {
 	})
 }
 
-// waitsForLearnerSince is the first minor release that waits for a learner to start before promoting it.
-const waitsForLearnerSince = 36
+// firstMinorAwaitingLearner is the first minor release that waits for a learner to start before promoting it.
+const firstMinorAwaitingLearner = 36
 
-func (c *Client) checkStarted(id uint64) error {
+func (c *Client) checkMemberStarted(id uint64) error {
 	answer, err := c.send(c.Endpoints, c.memberListRequest())
 	if err != nil {
 		return err
@@ -232,8 +232,8 @@ func (c *Client) checkStarted(id uint64) error {
 	return fmt.Errorf("the etcd member %x is not started", id)
 }
 
-// Remove removes a member from the cluster. It is not an error if the member is already gone.
-func (c *Client) Remove(id uint64) error {
+// RemoveMember removes a member from the cluster. It is not an error if the member is already gone.
+func (c *Client) RemoveMember(id uint64) error {
 	return c.retry(func() error {
 		_, err := c.send(c.Endpoints, &raft.MemberRemoveRequest{ID: id})
 		if err == raft.ErrMemberNotFound {

@@ -20,7 +20,7 @@ func (p *describer) autoscaler(h *autoscalingv2.HorizontalPodAutoscaler) {
 		}
 		p.printf(1, "%s:\t%s / %s\n", metricName(&h.Spec.Metrics[i]), now, target)
 	}
-	fieldOrUnset(p, "Min replicas", h.Spec.MinReplicas)
+	writeFieldOrUnset(p, "Min replicas", h.Spec.MinReplicas)
 	p.field(0, "Max replicas", h.Spec.MaxReplicas)
 	if b := h.Spec.Behavior; b != nil {
 		p.printf(0, "Behavior:\n")

@@ -91,7 +91,7 @@ func (p *describer) ports(title string, ports []corev1.ContainerPort, number fun
 	if len(list) > 1 {
 		title += "s"
 	}
-	p.field(2, title, orNone(strings.Join(list, ", ")))
+	p.field(2, title, textOrNone(strings.Join(list, ", ")))
 }
 
 func (p *describer) commandLine(title string, words []string) {
@@ -134,11 +134,11 @@ func (p *describer) containerState(title string, s *corev1.ContainerState) {
 }
 
 func (p *describer) resources(level int, r *corev1.ResourceRequirements) {
-	p.quantities(level, "Limits", r.Limits)
-	p.quantities(level, "Requests", r.Requests)
+	p.writeResourceQuantities(level, "Limits", r.Limits)
+	p.writeResourceQuantities(level, "Requests", r.Requests)
 }
 
-func (p *describer) quantities(level int, title string, list corev1.ResourceList) {
+func (p *describer) writeResourceQuantities(level int, title string, list corev1.ResourceList) {
 	if len(list) == 0 {
 		return
 	}
@@ -222,7 +222,7 @@ func (p *describer) envVar(e *corev1.EnvVar, c *corev1.Container, pod *corev1.Po
 			p.printf(3, "\t%s\n", line)
 		}
 	case from.FieldRef != nil:
-		p.printf(3, "%s:\t%s (%s:%s)\n", e.Name, fieldOf(pod, from.FieldRef.FieldPath), from.FieldRef.APIVersion,
+		p.printf(3, "%s:\t%s (%s:%s)\n", e.Name, downwardAPIFieldValue(pod, from.FieldRef.FieldPath), from.FieldRef.APIVersion,
 			from.FieldRef.FieldPath)
 	case from.ResourceFieldRef != nil:
 		p.printf(3, "%s:\t%s (%s)\n", e.Name, resourceFieldValue(c, from.ResourceFieldRef), from.ResourceFieldRef.Resource)
@@ -235,9 +235,9 @@ func (p *describer) envVar(e *corev1.EnvVar, c *corev1.Container, pod *corev1.Po
 	}
 }
 
-// fieldOf returns the value of a downward API field (pkg/util/fieldpath). Like kubectl, it returns "" for status
+// downwardAPIFieldValue returns the value of a downward API field (pkg/util/fieldpath). Like kubectl, it returns "" for status
 // fields, which are unknown before the container runs.
-func fieldOf(pod *corev1.Pod, path string) string {
+func downwardAPIFieldValue(pod *corev1.Pod, path string) string {
 	if pod == nil {
 		return ""
 	}

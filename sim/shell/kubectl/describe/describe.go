@@ -31,9 +31,9 @@ type Reader interface {
 
 // Options control the output of a description.
 type Options struct {
-	Now    time.Time
-	Minor  int // kubectl's minor version
-	Events bool
+	Now                 time.Time
+	KubectlMinorVersion int // kubectl's minor version
+	ShowEvents          bool
 }
 
 // Object returns the description of obj. It returns an error only if the Reader fails to fetch something that the
@@ -47,10 +47,10 @@ func Object(obj api.Object, from Reader, o Options) (string, error) {
 	return text.String(), err
 }
 
-// Template describes a pod template as rollout history does, leaving tabs unexpanded.
-func Template(t *corev1.PodTemplateSpec, minor int) string {
+// PodTemplate describes a pod template as rollout history does, leaving tabs unexpanded.
+func PodTemplate(t *corev1.PodTemplateSpec, minor int) string {
 	var text bytes.Buffer
-	p := &describer{Options: Options{Minor: minor}, out: &text}
+	p := &describer{Options: Options{KubectlMinorVersion: minor}, out: &text}
 	p.podTemplate(t)
 	return text.String()
 }
@@ -71,15 +71,15 @@ func (p *describer) field(level int, name string, value any) {
 	p.printf(level, "%s:\t%v\n", name, value)
 }
 
-// fieldIfSet writes a field only if its value is not nil.
-func fieldIfSet[T any](p *describer, name string, value *T) {
+// writeFieldIfSet writes a field only if its value is not nil.
+func writeFieldIfSet[T any](p *describer, name string, value *T) {
 	if value != nil {
 		p.field(0, name, *value)
 	}
 }
 
-// fieldOrUnset writes a field's value, or <unset> if it is nil.
-func fieldOrUnset[T any](p *describer, name string, value *T) {
+// writeFieldOrUnset writes a field's value, or <unset> if it is nil.
+func writeFieldOrUnset[T any](p *describer, name string, value *T) {
 	if value == nil {
 		p.field(0, name, "<unset>")
 		return
@@ -87,7 +87,7 @@ func fieldOrUnset[T any](p *describer, name string, value *T) {
 	p.field(0, name, *value)
 }
 
-func orNone(text string) string {
+func textOrNone(text string) string {
 	if text == "" {
 		return "<none>"
 	}
@@ -103,8 +103,8 @@ func (p *describer) age(t metav1.Time) string {
 	return duration.HumanDuration(p.Now.Sub(t.Time))
 }
 
-// multiline writes a title followed by one value per line.
-func (p *describer) multiline(title string, lines []string) {
+// writeMultilineField writes a title followed by one value per line.
+func (p *describer) writeMultilineField(title string, lines []string) {
 	if len(lines) == 0 {
 		lines = []string{"<none>"}
 	}
@@ -119,7 +119,7 @@ func (p *describer) labels(title string, set map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		lines = append(lines, key+"="+set[key])
 	}
-	p.multiline(title, lines)
+	p.writeMultilineField(title, lines)
 }
 
 // maxAnnotationLen is the maximum length of an annotation line, as in kubectl.
@@ -143,7 +143,7 @@ func (p *describer) annotations(title string, set map[string]string) {
 			lines = append(lines, key+": "+value)
 		}
 	}
-	p.multiline(title, lines)
+	p.writeMultilineField(title, lines)
 }
 
 // header writes the name, namespace, labels and annotations with which most descriptions begin.
@@ -177,7 +177,7 @@ func (p *describer) events(obj api.Object) {
 
 // eventsOf writes the events that refer to the object by any of the given UIDs. An empty kind matches any kind.
 func (p *describer) eventsOf(obj api.Object, kind string, ids ...types.UID) {
-	if !p.Events {
+	if !p.ShowEvents {
 		return
 	}
 	var list []*corev1.Event
@@ -222,7 +222,7 @@ func (p *describer) event(e *corev1.Event) {
 	if source == "" {
 		source = e.ReportingController
 	}
-	if e.InvolvedObject.FieldPath != "" && p.Minor >= 35 {
+	if e.InvolvedObject.FieldPath != "" && p.KubectlMinorVersion >= 35 {
 		message = e.InvolvedObject.FieldPath + ": " + message
 	}
 	p.printf(1, "%s\t%s\t%s\t%s\t%s\n", e.Type, e.Reason, age, source, message)

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/api"
 )
 
-// generic lists the fields of an object that has no dedicated describer (genericDescriber).
-func (p *describer) generic(obj api.Object) {
+// describeGenericObject lists the fields of an object that has no dedicated describer (genericDescriber).
+func (p *describer) describeGenericObject(obj api.Object) {
 	text, err := json.Marshal(obj)
 	content := map[string]any{}
 	if err == nil {

@@ -47,13 +47,13 @@ func (p *describer) describe(obj api.Object) error {
 	case *networkingv1.Ingress:
 		p.ingress(obj)
 	default:
-		return p.describeOther(obj)
+		return p.describeOtherKinds(obj)
 	}
 	return nil
 }
 
-// describeOther dispatches the kinds that describe does not handle, such as configuration, storage and RBAC objects.
-func (p *describer) describeOther(obj api.Object) error {
+// describeOtherKinds dispatches the kinds that describe does not handle, such as configuration, storage and RBAC objects.
+func (p *describer) describeOtherKinds(obj api.Object) error {
 	switch obj := obj.(type) {
 	case *corev1.ConfigMap:
 		p.configMap(obj)
@@ -88,7 +88,7 @@ func (p *describer) describeOther(obj api.Object) error {
 	case *rbacv1.ClusterRoleBinding:
 		p.roleBinding(obj, obj.RoleRef, obj.Subjects)
 	default:
-		p.generic(obj)
+		p.describeGenericObject(obj)
 	}
 	return nil
 }

@@ -23,15 +23,15 @@ func (p *describer) service(s *corev1.Service) error {
 	p.header(s)
 	p.field(0, "Selector", labels.FormatLabels(s.Spec.Selector))
 	p.field(0, "Type", s.Spec.Type)
-	fieldIfSet(p, "IP Family Policy", s.Spec.IPFamilyPolicy)
+	writeFieldIfSet(p, "IP Family Policy", s.Spec.IPFamilyPolicy)
 	var families []string
 	for _, f := range s.Spec.IPFamilies {
 		families = append(families, string(f))
 	}
-	p.field(0, "IP Families", orNone(strings.Join(families, ",")))
+	p.field(0, "IP Families", textOrNone(strings.Join(families, ",")))
 	p.field(0, "IP", s.Spec.ClusterIP)
-	p.field(0, "IPs", orNone(strings.Join(s.Spec.ClusterIPs, ",")))
-	p.listIfNotEmpty("External IPs", s.Spec.ExternalIPs)
+	p.field(0, "IPs", textOrNone(strings.Join(s.Spec.ClusterIPs, ",")))
+	p.writeListIfNotEmpty("External IPs", s.Spec.ExternalIPs)
 	if s.Spec.LoadBalancerIP != "" {
 		p.field(0, "Desired LoadBalancer IP", s.Spec.LoadBalancerIP)
 	}
@@ -58,18 +58,18 @@ func (p *describer) service(s *corev1.Service) error {
 	if s.Spec.ExternalTrafficPolicy != "" {
 		p.field(0, "External Traffic Policy", s.Spec.ExternalTrafficPolicy)
 	}
-	fieldIfSet(p, "Internal Traffic Policy", s.Spec.InternalTrafficPolicy)
+	writeFieldIfSet(p, "Internal Traffic Policy", s.Spec.InternalTrafficPolicy)
 	if s.Spec.HealthCheckNodePort != 0 {
 		p.field(0, "HealthCheck NodePort", s.Spec.HealthCheckNodePort)
 	}
-	p.listIfNotEmpty("LoadBalancer Source Ranges", s.Spec.LoadBalancerSourceRanges)
-	fieldIfSet(p, "Traffic Distribution", s.Spec.TrafficDistribution)
+	p.writeListIfNotEmpty("LoadBalancer Source Ranges", s.Spec.LoadBalancerSourceRanges)
+	writeFieldIfSet(p, "Traffic Distribution", s.Spec.TrafficDistribution)
 	p.events(s)
 	return nil
 }
 
-// listIfNotEmpty writes a comma-separated list field, or nothing if the list is empty.
-func (p *describer) listIfNotEmpty(title string, list []string) {
+// writeListIfNotEmpty writes a comma-separated list field, or nothing if the list is empty.
+func (p *describer) writeListIfNotEmpty(title string, list []string) {
 	if len(list) > 0 {
 		p.field(0, title, strings.Join(list, ","))
 	}
@@ -86,7 +86,7 @@ func (p *describer) servicePort(port *corev1.ServicePort, slices []api.Object) {
 		target = strconv.Itoa(int(port.TargetPort.IntVal))
 	}
 	p.printf(0, "TargetPort:\t%s/%s\n", target, port.Protocol)
-	fieldIfSet(p, "AppProtocol", port.AppProtocol)
+	writeFieldIfSet(p, "AppProtocol", port.AppProtocol)
 	if port.NodePort != 0 {
 		p.printf(0, "NodePort:\t%s\t%d/%s\n", name, port.NodePort, port.Protocol)
 	}
@@ -144,7 +144,7 @@ func (p *describer) endpoints(e *corev1.Endpoints) {
 			for _, a := range part.list {
 				ips = append(ips, a.IP)
 			}
-			p.field(1, part.title, orNone(strings.Join(ips, ",")))
+			p.field(1, part.title, textOrNone(strings.Join(ips, ",")))
 		}
 		if len(s.Ports) > 0 {
 			p.printf(1, "Ports:\n    Name\tPort\tProtocol\n    ----\t----\t--------\n")
@@ -190,7 +190,7 @@ func (p *describer) endpointSlice(s *discoveryv1.EndpointSlice) {
 	}
 	for i := range s.Endpoints {
 		e := &s.Endpoints[i]
-		p.printf(1, "- Addresses:\t%s\n", orNone(strings.Join(e.Addresses, ", ")))
+		p.printf(1, "- Addresses:\t%s\n", textOrNone(strings.Join(e.Addresses, ", ")))
 		p.printf(2, "Conditions:\n")
 		p.field(3, "Ready", valueOrUnset(e.Conditions.Ready))
 		p.field(2, "Hostname", valueOrUnset(e.Hostname))

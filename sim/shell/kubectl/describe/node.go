@@ -24,7 +24,7 @@ func (p *describer) node(n *corev1.Node) error {
 		return err
 	}
 	p.field(0, "Name", n.Name)
-	p.field(0, "Roles", orNone(strings.Join(nodeRoles(n), ",")))
+	p.field(0, "Roles", textOrNone(strings.Join(nodeRoles(n), ",")))
 	p.labelsAndAnnotations(n)
 	p.field(0, "CreationTimestamp", formatDate(n.CreationTimestamp))
 	taints := slices.Clone(n.Spec.Taints)
@@ -35,9 +35,9 @@ func (p *describer) node(n *corev1.Node) error {
 	for i := range taints {
 		lines = append(lines, taints[i].ToString())
 	}
-	p.multiline("Taints", lines)
+	p.writeMultilineField("Taints", lines)
 	p.field(0, "Unschedulable", n.Spec.Unschedulable)
-	if p.Minor >= 19 {
+	if p.KubectlMinorVersion >= 19 {
 		p.lease(n)
 	}
 	p.nodeStatus(n)
@@ -92,8 +92,8 @@ func (p *describer) nodeStatus(n *corev1.Node) {
 	for _, a := range n.Status.Addresses {
 		p.field(1, string(a.Type), a.Address)
 	}
-	p.quantities(0, "Capacity", n.Status.Capacity)
-	p.quantities(0, "Allocatable", n.Status.Allocatable)
+	p.writeResourceQuantities(0, "Capacity", n.Status.Capacity)
+	p.writeResourceQuantities(0, "Allocatable", n.Status.Allocatable)
 	info := &n.Status.NodeInfo
 	p.printf(0, "System Info:\n")
 	p.field(1, "Machine ID", info.MachineID)
@@ -105,13 +105,13 @@ func (p *describer) nodeStatus(n *corev1.Node) {
 	p.field(1, "Architecture", info.Architecture)
 	p.field(1, "Container Runtime Version", info.ContainerRuntimeVersion)
 	p.field(1, "Kubelet Version", info.KubeletVersion)
-	if p.Minor < 36 {
+	if p.KubectlMinorVersion < 36 {
 		p.field(1, "Kube-Proxy Version", info.KubeProxyVersion)
 	}
 	if n.Spec.PodCIDR != "" {
 		p.field(0, "PodCIDR", n.Spec.PodCIDR)
 	}
-	p.listIfNotEmpty("PodCIDRs", n.Spec.PodCIDRs)
+	p.writeListIfNotEmpty("PodCIDRs", n.Spec.PodCIDRs)
 	if n.Spec.ProviderID != "" {
 		p.field(0, "ProviderID", n.Spec.ProviderID)
 	}

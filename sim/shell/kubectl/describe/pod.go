@@ -13,7 +13,7 @@ import (
 func (p *describer) pod(pod *corev1.Pod) {
 	p.field(0, "Name", pod.Name)
 	p.field(0, "Namespace", pod.Namespace)
-	fieldIfSet(p, "Priority", pod.Spec.Priority)
+	writeFieldIfSet(p, "Priority", pod.Spec.Priority)
 	if pod.Spec.PriorityClassName != "" {
 		p.field(0, "Priority Class Name", pod.Spec.PriorityClassName)
 	}
@@ -47,8 +47,8 @@ func (p *describer) pod(pod *corev1.Pod) {
 	p.podConditions(pod)
 	p.volumes(pod.Spec.Volumes, "")
 	p.field(0, "QoS Class", qosClass(pod))
-	p.placement(&pod.Spec, "")
-	if p.Events {
+	p.writeSchedulingConstraints(&pod.Spec, "")
+	if p.ShowEvents {
 		id := pod.UID
 		if mirrored, ok := pod.Annotations[corev1.MirrorPodAnnotationKey]; ok {
 			id = types.UID(mirrored)
@@ -59,7 +59,7 @@ func (p *describer) pod(pod *corev1.Pod) {
 
 func (p *describer) podStatus(pod *corev1.Pod) {
 	ended := pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
-	if pod.DeletionTimestamp != nil && (!ended || p.Minor < 31) {
+	if pod.DeletionTimestamp != nil && (!ended || p.KubectlMinorVersion < 31) {
 		p.field(0, "Status", "Terminating (lasts "+p.age(*pod.DeletionTimestamp)+")")
 		p.printf(0, "Termination Grace Period:\t%ds\n", *pod.DeletionGracePeriodSeconds)
 	} else {
@@ -122,8 +122,8 @@ func qosClass(pod *corev1.Pod) corev1.PodQOSClass {
 	return corev1.PodQOSBestEffort
 }
 
-// placement writes a pod's node selectors, tolerations and topology spread constraints.
-func (p *describer) placement(spec *corev1.PodSpec, indent string) {
+// writeSchedulingConstraints writes a pod's node selectors, tolerations and topology spread constraints.
+func (p *describer) writeSchedulingConstraints(spec *corev1.PodSpec, indent string) {
 	p.labels(indent+"Node-Selectors", spec.NodeSelector)
 	tolerations := slices.Clone(spec.Tolerations)
 	slices.SortStableFunc(tolerations, func(a, b corev1.Toleration) int { return strings.Compare(a.Key, b.Key) })
@@ -131,7 +131,7 @@ func (p *describer) placement(spec *corev1.PodSpec, indent string) {
 	for i := range tolerations {
 		lines = append(lines, tolerationText(&tolerations[i]))
 	}
-	p.multiline(indent+"Tolerations", lines)
+	p.writeMultilineField(indent+"Tolerations", lines)
 	if indent == "" {
 		p.topologySpread(spec.TopologySpreadConstraints, indent)
 	}
@@ -170,7 +170,7 @@ func (p *describer) topologySpread(constraints []corev1.TopologySpreadConstraint
 		}
 		lines = append(lines, line)
 	}
-	p.multiline(indent+"Topology Spread Constraints", lines)
+	p.writeMultilineField(indent+"Topology Spread Constraints", lines)
 }
 
 // podTemplate writes the Pod Template section of a workload.
@@ -196,7 +196,7 @@ func (p *describer) podTemplate(t *corev1.PodTemplateSpec) {
 	if t.Spec.PriorityClassName != "" {
 		p.field(1, "Priority Class Name", t.Spec.PriorityClassName)
 	}
-	if p.Minor >= 30 {
-		p.placement(&t.Spec, "  ")
+	if p.KubectlMinorVersion >= 30 {
+		p.writeSchedulingConstraints(&t.Spec, "  ")
 	}
 }

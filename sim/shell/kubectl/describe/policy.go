@@ -26,7 +26,7 @@ func (p *describer) networkPolicy(n *networkingv1.NetworkPolicy) {
 	if len(types) == 0 || slices.Contains(types, networkingv1.PolicyTypeIngress) {
 		p.printf(1, "Allowing ingress traffic:\n")
 		for i, rule := range n.Spec.Ingress {
-			p.policyRule(i, rule.Ports, "From", "source", rule.From)
+			p.writeNetworkPolicyRule(i, rule.Ports, "From", "source", rule.From)
 		}
 		if len(n.Spec.Ingress) == 0 {
 			p.printf(2, "<none> (Selected pods are isolated for ingress connectivity)\n")
@@ -37,7 +37,7 @@ func (p *describer) networkPolicy(n *networkingv1.NetworkPolicy) {
 	if len(types) == 0 && len(n.Spec.Egress) > 0 || slices.Contains(types, networkingv1.PolicyTypeEgress) {
 		p.printf(1, "Allowing egress traffic:\n")
 		for i, rule := range n.Spec.Egress {
-			p.policyRule(i, rule.Ports, "To", "destination", rule.To)
+			p.writeNetworkPolicyRule(i, rule.Ports, "To", "destination", rule.To)
 		}
 		if len(n.Spec.Egress) == 0 {
 			p.printf(2, "<none> (Selected pods are isolated for egress connectivity)\n")
@@ -49,11 +49,11 @@ func (p *describer) networkPolicy(n *networkingv1.NetworkPolicy) {
 	for _, t := range types {
 		names = append(names, string(t))
 	}
-	p.printf(1, "Policy Types: %s\n", orNone(strings.Join(names, ", ")))
+	p.printf(1, "Policy Types: %s\n", textOrNone(strings.Join(names, ", ")))
 }
 
-// policyRule writes the ports and peers of one ingress or egress rule.
-func (p *describer) policyRule(i int, ports []networkingv1.NetworkPolicyPort, direction, end string,
+// writeNetworkPolicyRule writes the ports and peers of one ingress or egress rule.
+func (p *describer) writeNetworkPolicyRule(i int, ports []networkingv1.NetworkPolicyPort, direction, end string,
 	peers []networkingv1.NetworkPolicyPeer) {
 	if i > 0 {
 		p.printf(2, "----------\n")

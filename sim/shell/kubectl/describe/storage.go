@@ -20,7 +20,7 @@ func formatAccessModes(list []corev1.PersistentVolumeAccessMode) string {
 	return strings.Join(texts, ",")
 }
 
-func (p *describer) phase(obj api.Object, phase any) {
+func (p *describer) writeVolumePhase(obj api.Object, phase any) {
 	if gone := obj.GetDeletionTimestamp(); gone != nil {
 		phase = "Terminating (lasts " + p.age(*gone) + ")"
 	}
@@ -31,8 +31,8 @@ func (p *describer) persistentVolume(v *corev1.PersistentVolume) {
 	p.field(0, "Name", v.Name)
 	p.labelsAndAnnotations(v)
 	p.field(0, "Finalizers", v.Finalizers)
-	p.field(0, "StorageClass", api.ClassOfVolume(v))
-	p.phase(v, v.Status.Phase)
+	p.field(0, "StorageClass", api.StorageClassOfVolume(v))
+	p.writeVolumePhase(v, v.Status.Phase)
 	claim := ""
 	if v.Spec.ClaimRef != nil {
 		claim = v.Spec.ClaimRef.Namespace + "/" + v.Spec.ClaimRef.Name
@@ -40,7 +40,7 @@ func (p *describer) persistentVolume(v *corev1.PersistentVolume) {
 	p.field(0, "Claim", claim)
 	p.field(0, "Reclaim Policy", v.Spec.PersistentVolumeReclaimPolicy)
 	p.field(0, "Access Modes", formatAccessModes(v.Spec.AccessModes))
-	fieldIfSet(p, "VolumeMode", v.Spec.VolumeMode)
+	writeFieldIfSet(p, "VolumeMode", v.Spec.VolumeMode)
 	storage := v.Spec.Capacity[corev1.ResourceStorage]
 	p.field(0, "Capacity", storage.String())
 	if v.Spec.NodeAffinity == nil || v.Spec.NodeAffinity.Required == nil {
@@ -65,7 +65,7 @@ func (p *describer) persistentVolume(v *corev1.PersistentVolume) {
 		p.field(2, "FSType", s.CSI.FSType)
 		p.field(2, "VolumeHandle", s.CSI.VolumeHandle)
 		p.field(2, "ReadOnly", s.CSI.ReadOnly)
-		p.field(2, "VolumeAttributes", orNone(labels.Set(s.CSI.VolumeAttributes).String()))
+		p.field(2, "VolumeAttributes", textOrNone(labels.Set(s.CSI.VolumeAttributes).String()))
 	default:
 		p.printf(1, "<unknown>\n")
 	}
@@ -100,8 +100,8 @@ func (p *describer) persistentVolumeClaim(c *corev1.PersistentVolumeClaim) error
 	}
 	p.field(0, "Name", c.Name)
 	p.field(0, "Namespace", c.Namespace)
-	p.field(0, "StorageClass", api.ClassNameOf(c))
-	p.phase(c, c.Status.Phase)
+	p.field(0, "StorageClass", api.StorageClassOfClaim(c))
+	p.writeVolumePhase(c, c.Status.Phase)
 	p.field(0, "Volume", c.Spec.VolumeName)
 	p.labelsAndAnnotations(c)
 	p.field(0, "Finalizers", c.Finalizers)
@@ -112,7 +112,7 @@ func (p *describer) persistentVolumeClaim(c *corev1.PersistentVolumeClaim) error
 	}
 	p.field(0, "Capacity", capacity)
 	p.field(0, "Access Modes", access)
-	fieldIfSet(p, "VolumeMode", c.Spec.VolumeMode)
+	writeFieldIfSet(p, "VolumeMode", c.Spec.VolumeMode)
 	var users []string
 	for _, obj := range pods {
 		for _, v := range obj.(*corev1.Pod).Spec.Volumes {
@@ -121,7 +121,7 @@ func (p *describer) persistentVolumeClaim(c *corev1.PersistentVolumeClaim) error
 			}
 		}
 	}
-	p.multiline("Used By", users)
+	p.writeMultilineField("Used By", users)
 	p.events(c)
 	return nil
 }
@@ -146,7 +146,7 @@ func (p *describer) storageClass(c *storagev1.StorageClass) {
 	} else {
 		p.printf(0, "MountOptions:\n  %s\n", strings.Join(c.MountOptions, "\n  "))
 	}
-	fieldIfSet(p, "ReclaimPolicy", c.ReclaimPolicy)
-	fieldIfSet(p, "VolumeBindingMode", c.VolumeBindingMode)
+	writeFieldIfSet(p, "ReclaimPolicy", c.ReclaimPolicy)
+	writeFieldIfSet(p, "VolumeBindingMode", c.VolumeBindingMode)
 	p.events(c)
 }

@@ -65,7 +65,7 @@ func (p *describer) volume(v *corev1.VolumeSource) {
 		}
 	case v.Projected != nil:
 		kind("Projected", "a volume that contains injected data from multiple sources")
-		p.projections(v.Projected.Sources)
+		p.writeVolumeProjections(v.Projected.Sources)
 	default:
 		p.otherVolume(v)
 	}
@@ -88,7 +88,7 @@ func (p *describer) nfs(v *corev1.NFSVolumeSource) {
 	p.field(2, "ReadOnly", v.ReadOnly)
 }
 
-func (p *describer) projections(sources []corev1.VolumeProjection) {
+func (p *describer) writeVolumeProjections(sources []corev1.VolumeProjection) {
 	for _, s := range sources {
 		switch {
 		case s.Secret != nil:

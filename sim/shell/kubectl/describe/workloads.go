@@ -42,7 +42,7 @@ func selectorOf(s *metav1.LabelSelector) labels.Selector {
 }
 
 // condition is a status condition of a workload, independent of its API type.
-type condition struct{ kind, status, reason string }
+type condition struct{ conditionType, status, reason string }
 
 func (p *describer) conditions(list []condition) {
 	if len(list) == 0 {
@@ -50,7 +50,7 @@ func (p *describer) conditions(list []condition) {
 	}
 	p.printf(0, "Conditions:\n  Type\tStatus\tReason\n  ----\t------\t------\n")
 	for _, c := range list {
-		p.printf(1, "%s \t%s\t%s\n", c.kind, c.status, c.reason)
+		p.printf(1, "%s \t%s\t%s\n", c.conditionType, c.status, c.reason)
 	}
 }
 
@@ -105,8 +105,8 @@ func (p *describer) replicaSets(d *appsv1.Deployment) error {
 		}
 	}
 	if older != nil || newest != nil {
-		p.field(0, "OldReplicaSets", orNone(strings.Join(older, ", ")))
-		p.field(0, "NewReplicaSet", orNone(strings.Join(newest, ", ")))
+		p.field(0, "OldReplicaSets", textOrNone(strings.Join(older, ", ")))
+		p.field(0, "NewReplicaSet", textOrNone(strings.Join(newest, ", ")))
 	}
 	return nil
 }
@@ -193,7 +193,7 @@ func (p *describer) claimTemplates(list []corev1.PersistentVolumeClaim) {
 	for i := range list {
 		c := &list[i]
 		p.field(1, "Name", c.Name)
-		p.field(1, "StorageClass", api.ClassNameOf(c))
+		p.field(1, "StorageClass", api.StorageClassOfClaim(c))
 		p.labels("  Labels", c.Labels)
 		p.labels("  Annotations", c.Annotations)
 		capacity := "<default>"
@@ -233,12 +233,12 @@ func (p *describer) job(j *batchv1.Job) {
 	p.field(0, "Selector", selectorOf(j.Spec.Selector))
 	p.labelsAndAnnotations(j)
 	p.controlledBy(j)
-	fieldIfSet(p, "Parallelism", j.Spec.Parallelism)
-	fieldOrUnset(p, "Completions", j.Spec.Completions)
-	fieldIfSet(p, "Completion Mode", j.Spec.CompletionMode)
-	fieldIfSet(p, "Suspend", j.Spec.Suspend)
-	fieldIfSet(p, "Backoff Limit", j.Spec.BackoffLimit)
-	fieldIfSet(p, "TTL Seconds After Finished", j.Spec.TTLSecondsAfterFinished)
+	writeFieldIfSet(p, "Parallelism", j.Spec.Parallelism)
+	writeFieldOrUnset(p, "Completions", j.Spec.Completions)
+	writeFieldIfSet(p, "Completion Mode", j.Spec.CompletionMode)
+	writeFieldIfSet(p, "Suspend", j.Spec.Suspend)
+	writeFieldIfSet(p, "Backoff Limit", j.Spec.BackoffLimit)
+	writeFieldIfSet(p, "TTL Seconds After Finished", j.Spec.TTLSecondsAfterFinished)
 	s := &j.Status
 	if s.StartTime != nil {
 		p.field(0, "Start Time", formatDate(*s.StartTime))
@@ -258,21 +258,21 @@ func (p *describer) job(j *batchv1.Job) {
 	}
 	p.printf(0, "Pods Statuses:\t%d Active%s / %d Succeeded / %d Failed\n", s.Active, ready, s.Succeeded, s.Failed)
 	if j.Spec.CompletionMode != nil && *j.Spec.CompletionMode == batchv1.IndexedCompletion {
-		p.field(0, "Completed Indexes", truncateIndexes(s.CompletedIndexes))
+		p.field(0, "Completed Indexes", truncateJobIndexes(s.CompletedIndexes))
 	}
 	p.podTemplate(&j.Spec.Template)
 	p.events(j)
 }
 
-// truncateIndexes truncates a long list of indexes at the first comma after 50 characters.
-func truncateIndexes(text string) string {
+// truncateJobIndexes truncates a long list of indexes at the first comma after 50 characters.
+func truncateJobIndexes(text string) string {
 	const soft = 50
 	if len(text) > soft {
 		if at := strings.IndexByte(text[soft:], ','); at >= 0 {
 			return text[:soft+at+1] + "..."
 		}
 	}
-	return orNone(text)
+	return textOrNone(text)
 }
 
 func (p *describer) cronJob(c *batchv1.CronJob) {
@@ -284,9 +284,9 @@ func (p *describer) cronJob(c *batchv1.CronJob) {
 		suspend = formatBool(*c.Spec.Suspend)
 	}
 	p.field(0, "Suspend", suspend)
-	fieldOrUnset(p, "Time Zone", c.Spec.TimeZone)
-	fieldOrUnset(p, "Successful Job History Limit", c.Spec.SuccessfulJobsHistoryLimit)
-	fieldOrUnset(p, "Failed Job History Limit", c.Spec.FailedJobsHistoryLimit)
+	writeFieldOrUnset(p, "Time Zone", c.Spec.TimeZone)
+	writeFieldOrUnset(p, "Successful Job History Limit", c.Spec.SuccessfulJobsHistoryLimit)
+	writeFieldOrUnset(p, "Failed Job History Limit", c.Spec.FailedJobsHistoryLimit)
 	if c.Spec.StartingDeadlineSeconds == nil {
 		p.field(0, "Starting Deadline Seconds", "<unset>")
 	} else {
@@ -298,8 +298,8 @@ func (p *describer) cronJob(c *batchv1.CronJob) {
 	} else {
 		p.field(0, "Selector", selectorOf(spec.Selector))
 	}
-	fieldOrUnset(p, "Parallelism", spec.Parallelism)
-	fieldOrUnset(p, "Completions", spec.Completions)
+	writeFieldOrUnset(p, "Parallelism", spec.Parallelism)
+	writeFieldOrUnset(p, "Completions", spec.Completions)
 	if spec.ActiveDeadlineSeconds != nil {
 		p.printf(0, "Active Deadline Seconds:\t%ds\n", *spec.ActiveDeadlineSeconds)
 	}
@@ -312,6 +312,6 @@ func (p *describer) cronJob(c *batchv1.CronJob) {
 		active = append(active, job.Name)
 	}
 	p.field(0, "Last Schedule Time", last)
-	p.field(0, "Active Jobs", orNone(strings.Join(active, ", ")))
+	p.field(0, "Active Jobs", textOrNone(strings.Join(active, ", ")))
 	p.events(c)
 }

@@ -13,13 +13,13 @@ import (
 	"ksim/sim/api/crd"
 )
 
-// Custom explains a custom resource, or its field at path, using the CRD's schema. The fields apiVersion, kind and
+// ExplainCustomResource explains a custom resource, or its field at path, using the CRD's schema. The fields apiVersion, kind and
 // metadata are explained as for built-in types. It returns an error if the field does not exist.
-func (e *Explanation) Custom(root *crd.Schema, path []string) error {
+func (e *Explanation) ExplainCustomResource(root *crd.Schema, path []string) error {
 	w := e.Out
 	common := &metav1.PartialObjectMetadata{}
 	if len(path) > 0 && slices.Contains([]string{"apiVersion", "kind", "metadata"}, path[0]) {
-		return e.Field(common, path)
+		return e.ExplainField(common, path)
 	}
 	writeHeader(w, e.GVK)
 	at := root
@@ -36,10 +36,10 @@ func (e *Explanation) Custom(root *crd.Schema, path []string) error {
 	if description == "" {
 		description = "<empty>"
 	}
-	fmt.Fprintf(w, "DESCRIPTION:\n%s\n", indent(4, wrap(76, description)))
+	fmt.Fprintf(w, "DESCRIPTION:\n%s\n", indent(4, wrapText(76, description)))
 	var list strings.Builder
 	if len(path) == 0 {
-		at = withCommonFields(root)
+		at = withTypeAndObjectMeta(root)
 	}
 	writeSchema(&list, elementSchema(at), 1, e.Recursive)
 	if list.Len() > 0 {
@@ -49,15 +49,15 @@ func (e *Explanation) Custom(root *crd.Schema, path []string) error {
 	return nil
 }
 
-// withCommonFields returns a copy of the schema with apiVersion, kind and metadata added, as the API server publishes
+// withTypeAndObjectMeta returns a copy of the schema with apiVersion, kind and metadata added, as the API server publishes
 // it.
-func withCommonFields(root *crd.Schema) *crd.Schema {
+func withTypeAndObjectMeta(root *crd.Schema) *crd.Schema {
 	full := *root
 	full.Properties = maps.Clone(root.Properties)
 	if full.Properties == nil {
 		full.Properties = map[string]*crd.Schema{}
 	}
-	docs := docOf(reflect.TypeFor[metav1.PartialObjectMetadata]())
+	docs := fieldDocsOf(reflect.TypeFor[metav1.PartialObjectMetadata]())
 	common := map[string]string{"apiVersion": "string", "kind": "string", "metadata": "ObjectMeta"}
 	for name, kind := range common { // any order: each iteration sets a different map key
 		full.Properties[name] = &crd.Schema{Type: kind, Description: docs[name]}
@@ -105,7 +105,7 @@ func formatEnum(enum []any) []string {
 func writeSchema(w io.Writer, s *crd.Schema, level int, recursive bool) {
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		inner := s.Properties[name]
-		writeLine(w, level, Field{Name: name, Required: slices.Contains(s.Required, name), Values: formatEnum(inner.Enum)},
+		writeFieldListEntry(w, level, Field{Name: name, Required: slices.Contains(s.Required, name), EnumValues: formatEnum(inner.Enum)},
 			schemaTypeName(inner))
 		if recursive {
 			writeSchema(w, elementSchema(inner), level+1, true)
@@ -115,6 +115,6 @@ func writeSchema(w io.Writer, s *crd.Schema, level int, recursive bool) {
 		if text == "" {
 			text = "<no description>"
 		}
-		fmt.Fprintf(w, "%s\n\n", indent(2*level+2, wrap(uint(78-2*level), text)))
+		fmt.Fprintf(w, "%s\n\n", indent(2*level+2, wrapText(uint(78-2*level), text)))
 	}
 }

@@ -19,8 +19,8 @@ var definitionsJSON []byte
 
 // definition is the OpenAPI metadata of one struct type in k8s.io/api.
 type definition struct {
-	Required []string            `json:"required"`
-	Allowed  map[string]enumInfo `json:"allowed"`
+	Required     []string            `json:"required"`
+	EnumsByField map[string]enumInfo `json:"allowed"`
 }
 
 // enumInfo holds a field's allowed values and the text about them that is appended to its description.
@@ -52,7 +52,7 @@ const firstMinorWithEnums = 24
 // Fields returns the fields of struct type t, sorted by name and documented as by an API server of the given minor
 // release.
 func (d Definitions) Fields(t reflect.Type, minor int) []Field {
-	list, docs := fieldsOf(t), docOf(t)
+	list, docs := fieldsOf(t), fieldDocsOf(t)
 	def, known := d.lookup(t)
 	for i := range list {
 		f := &list[i]
@@ -60,8 +60,8 @@ func (d Definitions) Fields(t reflect.Type, minor int) []Field {
 		if known {
 			f.Required = slices.Contains(def.Required, f.Name)
 		}
-		if a, found := def.Allowed[f.Name]; found && minor >= firstMinorWithEnums {
-			f.Values = a.Values
+		if a, found := def.EnumsByField[f.Name]; found && minor >= firstMinorWithEnums {
+			f.EnumValues = a.Values
 			f.Description = strings.TrimSpace(f.Description + "\n\n" + a.Description)
 		}
 	}
@@ -69,4 +69,4 @@ func (d Definitions) Fields(t reflect.Type, minor int) []Field {
 }
 
 // Description returns the API documentation of type t.
-func Description(t reflect.Type) string { return docOf(t)[""] }
+func Description(t reflect.Type) string { return fieldDocsOf(t)[""] }

@@ -3,7 +3,7 @@
 // It models kubectl's plain-text layout (pkg/explain/v2, v0.36). The content comes from the documentation in the
 // k8s.io/api types and from the API server's OpenAPI definitions.
 //
-// Start reading at Explanation.Field.
+// Start reading at Explanation.ExplainField.
 package explain
 
 import (
@@ -17,25 +17,25 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// documented is implemented by API types that carry documentation for their fields.
-type documented interface{ SwaggerDoc() map[string]string }
+// swaggerDocProvider is implemented by API types that carry documentation for their fields.
+type swaggerDocProvider interface{ SwaggerDoc() map[string]string }
 
 // Explanation holds the options of one kubectl explain invocation.
 type Explanation struct {
-	Out       io.Writer
-	GVK       schema.GroupVersionKind
-	Recursive bool // list nested fields recursively, without descriptions
-	Minor     int  // the API server's minor version
+	Out                io.Writer
+	GVK                schema.GroupVersionKind
+	Recursive          bool // list nested fields recursively, without descriptions
+	ServerMinorVersion int  // the API server's minor version
 }
 
-// Field explains the type of object, or its field at path. It returns an error if the field does not exist.
-func (e *Explanation) Field(object any, path []string) error {
+// ExplainField explains the type of object, or its field at path. It returns an error if the field does not exist.
+func (e *Explanation) ExplainField(object any, path []string) error {
 	w, all := e.Out, ReadDefinitions()
 	writeHeader(w, e.GVK)
 	t := reflect.TypeOf(object).Elem()
-	description := docOf(t)[""] + "\n"
+	description := fieldDocsOf(t)[""] + "\n"
 	for i, name := range path {
-		list := all.Fields(elementType(t), e.Minor)
+		list := all.Fields(elementType(t), e.ServerMinorVersion)
 		at := slices.IndexFunc(list, func(f Field) bool { return f.Name == name })
 		if at < 0 {
 			return fmt.Errorf("field %q does not exist", path[len(path)-1])
@@ -43,9 +43,9 @@ func (e *Explanation) Field(object any, path []string) error {
 		found := list[at]
 		t = found.Type
 		if i == len(path)-1 {
-			writeField(w, name, typeName(t), found.Values)
+			writeField(w, name, typeName(t), found.EnumValues)
 			description = found.Description + "\n"
-			if own := docOf(elementType(t))[""]; own != "" {
+			if own := fieldDocsOf(elementType(t))[""]; own != "" {
 				description += own + "\n"
 			}
 		}
@@ -53,7 +53,7 @@ func (e *Explanation) Field(object any, path []string) error {
 	if strings.TrimSpace(description) == "" {
 		description = "<empty>"
 	}
-	fmt.Fprintf(w, "DESCRIPTION:\n%s\n", indent(4, wrap(76, description)))
+	fmt.Fprintf(w, "DESCRIPTION:\n%s\n", indent(4, wrapText(76, description)))
 	if list := fieldsOf(elementType(t)); len(list) > 0 {
 		fmt.Fprint(w, "FIELDS:\n")
 		e.writeFields(all, elementType(t), 1, nil)
@@ -71,18 +71,18 @@ func writeField(w io.Writer, name, kind string, values []string) {
 	fmt.Fprint(w, "\n\n")
 }
 
-// writeLine writes one entry of the FIELDS list, with the field's first few enum values.
-func writeLine(w io.Writer, level int, f Field, kind string) {
+// writeFieldListEntry writes one entry of the FIELDS list, with the field's first few enum values.
+func writeFieldListEntry(w io.Writer, level int, f Field, kind string) {
 	const shown = 4
 	required := ""
 	if f.Required {
 		required = " -required-"
 	}
 	fmt.Fprintf(w, "%s\t<%s>%s\n", indent(2*level, f.Name), kind, required)
-	if len(f.Values) > shown {
-		fmt.Fprintf(w, "%s, ....\n", indent(2*level, "enum: "+strings.Join(f.Values[:shown], ", ")))
-	} else if len(f.Values) > 0 {
-		fmt.Fprintf(w, "%s\n", indent(2*level, "enum: "+strings.Join(f.Values, ", ")))
+	if len(f.EnumValues) > shown {
+		fmt.Fprintf(w, "%s, ....\n", indent(2*level, "enum: "+strings.Join(f.EnumValues[:shown], ", ")))
+	} else if len(f.EnumValues) > 0 {
+		fmt.Fprintf(w, "%s\n", indent(2*level, "enum: "+strings.Join(f.EnumValues, ", ")))
 	}
 }
 
@@ -101,7 +101,7 @@ type Field struct {
 	DeclaredIn  reflect.Type // the struct type that declares the field
 	Description string
 	Required    bool
-	Values      []string // the allowed values; empty if the field is not an enum
+	EnumValues  []string // the allowed values; empty if the field is not an enum
 }
 
 // elementType strips pointers, slices and maps from t and returns the element type.
@@ -172,22 +172,22 @@ func typeName(t reflect.Type) string {
 	return "integer"
 }
 
-// docOf returns the documentation of a struct type by field name, including the fields of embedded structs. The key ""
+// fieldDocsOf returns the documentation of a struct type by field name, including the fields of embedded structs. The key ""
 // documents the type itself.
-func docOf(t reflect.Type) map[string]string {
+func fieldDocsOf(t reflect.Type) map[string]string {
 	if t.Kind() != reflect.Struct {
 		return nil
 	}
 	docs := map[string]string{}
 	for i := range t.NumField() {
 		if f := t.Field(i); f.Anonymous {
-			for name, text := range docOf(elementType(f.Type)) { // any order: each iteration sets a different map key
+			for name, text := range fieldDocsOf(elementType(f.Type)) { // any order: each iteration sets a different map key
 				docs[name] = text
 			}
 		}
 	}
 	delete(docs, "")
-	if d, ok := reflect.Zero(t).Interface().(documented); ok {
+	if d, ok := reflect.Zero(t).Interface().(swaggerDocProvider); ok {
 		for name, text := range d.SwaggerDoc() { // any order: each iteration sets a different map key
 			docs[name] = text
 		}
@@ -199,8 +199,8 @@ func (e *Explanation) writeFields(all Definitions, t reflect.Type, level int, ab
 	if slices.Contains(above, t) {
 		return
 	}
-	for _, f := range all.Fields(t, e.Minor) {
-		writeLine(e.Out, level, f, typeName(f.Type))
+	for _, f := range all.Fields(t, e.ServerMinorVersion) {
+		writeFieldListEntry(e.Out, level, f, typeName(f.Type))
 		if e.Recursive {
 			e.writeFields(all, elementType(f.Type), level+1, append(slices.Clone(above), t))
 			continue
@@ -209,7 +209,7 @@ func (e *Explanation) writeFields(all Definitions, t reflect.Type, level int, ab
 		if text == "" {
 			text = "<no description>"
 		}
-		fmt.Fprintf(e.Out, "%s\n\n", indent(2*level+2, wrap(uint(78-2*level), text)))
+		fmt.Fprintf(e.Out, "%s\n\n", indent(2*level+2, wrapText(uint(78-2*level), text)))
 	}
 }
 
@@ -218,4 +218,4 @@ func indent(n int, text string) string {
 	return pad + strings.ReplaceAll(text, "\n", "\n"+pad)
 }
 
-func wrap(width uint, text string) string { return wordwrap.WrapString(text, width) }
+func wrapText(width uint, text string) string { return wordwrap.WrapString(text, width) }

@@ -8,9 +8,9 @@ import (
 
 // Models the conditions of kubectl wait --for=jsonpath (pkg/cmd/wait/json.go, v0.36).
 
-// Matcher returns a function that reports whether an object has the wanted value at a JSONPath. An empty wanted matches
+// JSONPathMatcher returns a function that reports whether an object has the wanted value at a JSONPath. An empty wanted matches
 // any value.
-func Matcher(path, wanted string) (func(obj map[string]any) (bool, error), error) {
+func JSONPathMatcher(path, wanted string) (func(obj map[string]any) (bool, error), error) {
 	expression, err := RelaxedJSONPath(path)
 	if err != nil {
 		return nil, err

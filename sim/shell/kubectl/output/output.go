@@ -11,30 +11,30 @@ import (
 
 // Format holds the output flags of a kubectl command.
 type Format struct {
-	Name              string // the value of -o
-	Template          string // the value of --template
-	AllowMissingKeys  bool
-	ShowManagedFields bool
-	NoHeaders         bool
-	IsGet             bool   // the command is kubectl get, which also supports wide and custom-columns
-	Minor             int    // kubectl's minor version
-	Operation         string // the word printed after an object's name, such as "created"
-	ReadFile          func(path string) ([]byte, error)
+	Name                string // the value of -o
+	Template            string // the value of --template
+	AllowMissingKeys    bool
+	ShowManagedFields   bool
+	NoHeaders           bool
+	IsGetCommand        bool   // the command is kubectl get, which also supports wide and custom-columns
+	KubectlMinorVersion int    // kubectl's minor version
+	ResultVerb          string // the word printed after an object's name, such as "created"
+	ReadFile            func(path string) ([]byte, error)
 }
 
 // IsTable reports whether the format is the default or wide human-readable output.
 func (f *Format) IsTable() bool {
-	return f.Name == "" && f.Template == "" || f.Name == "wide" && f.IsGet
+	return f.Name == "" && f.Template == "" || f.Name == "wide" && f.IsGetCommand
 }
 
-// Names returns the names of the supported output formats, sorted.
-func (f *Format) Names() []string {
+// SupportedNames returns the names of the supported output formats, sorted.
+func (f *Format) SupportedNames() []string {
 	names := []string{"go-template", "go-template-file", "json", "jsonpath", "jsonpath-as-json", "jsonpath-file", "name",
 		"template", "templatefile", "yaml"}
-	if f.Minor >= 35 {
+	if f.KubectlMinorVersion >= 35 {
 		names = append(names, "kyaml")
 	}
-	if f.IsGet {
+	if f.IsGetCommand {
 		names = append(names, "custom-columns", "custom-columns-file", "wide")
 	}
 	slices.Sort(names)
@@ -66,15 +66,15 @@ func (f *Format) Printer() (Printer, error) {
 		if name == "name" {
 			return &namePrinter{}, nil
 		}
-		return &namePrinter{f.Operation}, nil
+		return &namePrinter{f.ResultVerb}, nil
 	case "custom-columns", "custom-columns-file":
-		if f.IsGet {
+		if f.IsGetCommand {
 			return f.newColumnPrinter(name, template)
 		}
 	}
-	if printer.encode == nil || !slices.Contains(f.Names(), name) {
+	if printer.encode == nil || !slices.Contains(f.SupportedNames(), name) {
 		return nil, fmt.Errorf("unable to match a printer suitable for the output format %q, allowed formats are: %s", f.Name,
-			strings.Join(f.Names(), ","))
+			strings.Join(f.SupportedNames(), ","))
 	}
 	return printer, nil
 }
@@ -97,7 +97,7 @@ func (f *Format) newTemplatePrinter(name, template string) (Printer, error) {
 		}
 		path.AllowMissingKeys(f.AllowMissingKeys)
 		path.EnableJSONOutput(name == "jsonpath-as-json")
-		return &pathPrinter{path, template}, nil
+		return &jsonPathPrinter{path, template}, nil
 	}
 	if _, err := parseTemplate(template); err != nil {
 		return nil, fmt.Errorf("error parsing template %s, %v", template, err)

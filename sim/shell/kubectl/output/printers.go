@@ -125,10 +125,10 @@ func toUnstructured(obj runtime.Object) (map[string]any, error) {
 	return fields, utiljson.Unmarshal(text, &fields)
 }
 
-// pathPrinter prints objects using a JSONPath template.
-type pathPrinter struct {
+// jsonPathPrinter prints objects using a JSONPath template.
+type jsonPathPrinter struct {
 	*jsonpath.JSONPath
-	text string
+	template string
 }
 
 func parseJSONPath(text string) (*jsonpath.JSONPath, error) {
@@ -137,7 +137,7 @@ func parseJSONPath(text string) (*jsonpath.JSONPath, error) {
 }
 
 // PrintObj implements Printer.
-func (p *pathPrinter) PrintObj(obj runtime.Object, w io.Writer) error {
+func (p *jsonPathPrinter) PrintObj(obj runtime.Object, w io.Writer) error {
 	fields, err := toUnstructured(obj)
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (p *pathPrinter) PrintObj(obj runtime.Object, w io.Writer) error {
 	if err := p.Execute(w, fields); err != nil {
 		return fmt.Errorf("error executing jsonpath %q: Error executing template: %v. Printing more information for "+
 			"debugging the template:\n\ttemplate was:\n\t\t%v\n\tobject given to jsonpath engine was:\n\t\t%#v\n\n\n",
-			p.text, err, p.text, fields)
+			p.template, err, p.template, fields)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func SortOrder(objects []map[string]any, path string) ([]int, error) {
 	}
 	var sortErr error
 	slices.SortStableFunc(order, func(a, b int) int {
-		c, err := compare(values[a], values[b])
+		c, err := compareFieldValues(values[a], values[b])
 		if err != nil {
 			sortErr = fmt.Errorf("Field %s in %T is an unsortable type: %s, err: %v", template, objects, values[a].Kind(), err)
 		}
@@ -51,8 +51,8 @@ func SortOrder(objects []map[string]any, path string) ([]int, error) {
 	return order, sortErr
 }
 
-// compare orders two field values. A missing value sorts first.
-func compare(a, b reflect.Value) (int, error) {
+// compareFieldValues orders two field values. A missing value sorts first.
+func compareFieldValues(a, b reflect.Value) (int, error) {
 	for a.IsValid() && a.Kind() == reflect.Interface {
 		a = a.Elem()
 	}
@@ -61,7 +61,7 @@ func compare(a, b reflect.Value) (int, error) {
 	}
 	switch {
 	case !a.IsValid() || !b.IsValid():
-		return boolInt(a.IsValid()) - boolInt(b.IsValid()), nil
+		return boolToInt(a.IsValid()) - boolToInt(b.IsValid()), nil
 	case a.Kind() != b.Kind():
 		return 0, fmt.Errorf("unsortable interface: %v", a.Kind())
 	}
@@ -76,7 +76,7 @@ func compare(a, b reflect.Value) (int, error) {
 	return 0, fmt.Errorf("unsortable type: %v", a.Type())
 }
 
-func boolInt(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}

@@ -19,9 +19,9 @@ var (
 	// helpJSON maps each command to its help text.
 	//go:embed help.json
 	helpJSON []byte
-	// addedFlags lists the flags added by later releases. Each line holds the minor version, a tab and the flag.
+	// laterReleaseFlags lists the flags added by later releases. Each line holds the minor version, a tab and the flag.
 	//go:embed later.txt
-	addedFlags string
+	laterReleaseFlags string
 )
 
 // Command is a kubectl command or subcommand.
@@ -67,10 +67,10 @@ func (c *Command) Flags() (all []Flag) {
 	return all
 }
 
-// GainsFlag reports whether a later release, up to the given minor version, added the flag to this command or as a
+// FlagAddedByRelease reports whether a later release, up to the given minor version, added the flag to this command or as a
 // global flag.
-func (c *Command) GainsFlag(flag string, minor int) bool {
-	for line := range strings.Lines(addedFlags) {
+func (c *Command) FlagAddedByRelease(flag string, minor int) bool {
+	for line := range strings.Lines(laterReleaseFlags) {
 		came, name, _ := strings.Cut(strings.TrimSpace(line), "\t")
 		if n, _ := strconv.Atoi(came); n <= minor && (name == c.Path+" --"+flag || name == "kubectl --"+flag) {
 			return true
@@ -94,7 +94,7 @@ func (all Commands) Root() *Command { return &all[0] }
 // Subcommand returns the direct subcommand of parent with the given name or alias, or nil.
 func (all Commands) Subcommand(parent *Command, word string) *Command {
 	i := slices.IndexFunc(all, func(c Command) bool {
-		above, name := c.split()
+		above, name := c.splitParentAndName()
 		return above == parent.Path && (name == word || word != "" && slices.Contains(c.Aliases, word))
 	})
 	if i < 0 {
@@ -107,7 +107,7 @@ func (all Commands) Subcommand(parent *Command, word string) *Command {
 func (all Commands) Subcommands(parent *Command) []string {
 	var names []string
 	for _, c := range all {
-		if above, name := c.split(); above == parent.Path {
+		if above, name := c.splitParentAndName(); above == parent.Path {
 			names = append(names, name)
 		}
 	}
@@ -155,8 +155,8 @@ func (all Commands) FirstOperand(command *Command, args []string) int {
 	return -1
 }
 
-// split returns the path of the parent command and the command's own name.
-func (c *Command) split() (parent, name string) {
+// splitParentAndName returns the path of the parent command and the command's own name.
+func (c *Command) splitParentAndName() (parent, name string) {
 	i := strings.LastIndex(c.Path, " ")
 	return c.Path[:max(i, 0)], c.Path[i+1:]
 }

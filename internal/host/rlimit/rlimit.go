@@ -1,0 +1,146 @@
+// Package rlimit re-executes ksim as a child process with memory and CPU time limits. Untrusted input is parsed and
+// simulated in the child, so a malicious file can only fail its own run and cannot exhaust the host.
+//
+// The caller decides which commands and files need limits, and how to report a terminated child.
+//
+// On Linux, the kernel terminates a child that exceeds its limits, whatever the child is doing (setrlimit(2)). On other
+// systems the child monitors itself, and the CPU time limit is applied to wall-clock time. Self-monitoring can react
+// too late: on a busy machine, a child with a 1 GiB limit once grew to 1.9 GB.
+//
+// Start reading at Start.
+package rlimit
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Limits are the resource limits of a child process.
+type Limits struct {
+	Memory  int64         // memory limit in bytes
+	CPUTime time.Duration // CPU time limit; 0 means unlimited
+}
+
+// limitsEnvVar is the environment variable that passes the limits to the child. Setting it to "off" disables child
+// processes.
+const limitsEnvVar = "KSIM_FENCE"
+
+// stderrFD is the file descriptor on which a child inherits the parent's standard error. The child's descriptor 2 is
+// captured instead, because the Go runtime's crash output is not meant for users.
+const stderrFD = 3
+
+// Exit statuses of a child that detects by itself that it has exceeded a limit. The values are arbitrary; ksim does not
+// use them for anything else.
+const (
+	exitCodeTimeLimit   = 98
+	exitCodeMemoryLimit = 99
+)
+
+// Child is a copy of this program that runs under resource limits.
+type Child struct {
+	*exec.Cmd
+	limits      Limits
+	crashOutput prefixBuffer // the start of the Go runtime's output if the child crashes
+}
+
+// ShouldRunInProcess reports whether this process already runs under limits, or the user has disabled child processes.
+func ShouldRunInProcess() bool { return os.Getenv(limitsEnvVar) != "" }
+
+// InitChild restores the child's standard error and applies its resource limits. A child must call it before doing
+// anything else.
+func InitChild() {
+	var limits Limits
+	text, shares := strings.CutSuffix(os.Getenv(limitsEnvVar), "+")
+	if shares {
+		os.Stderr = os.NewFile(stderrFD, os.Stderr.Name())
+	}
+	if _, err := fmt.Sscan(text, &limits.Memory, (*int64)(&limits.CPUTime)); err == nil {
+		applyLimits(limits)
+	}
+}
+
+// InheritStdio connects a child to the standard streams of this process.
+func InheritStdio(c *exec.Cmd) {
+	c.Stdin, c.Stdout = os.Stdin, os.Stdout
+	if runtime.GOOS == "windows" { // Windows cannot pass extra file descriptors to a child
+		c.Stderr = os.Stderr
+		return
+	}
+	c.ExtraFiles = []*os.File{os.Stderr}
+	c.Env[len(c.Env)-1] += "+"
+}
+
+// Start re-executes this program with the given arguments and limits. If prepare is not nil, it is called before the
+// start and may set the command's streams.
+func Start(args []string, limits Limits, prepare func(*exec.Cmd)) (*Child, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	c := &Child{Cmd: exec.Command(program), limits: limits}
+	c.Args = append([]string{"ksim"}, args...)
+	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d %d", limitsEnvVar, limits.Memory, limits.CPUTime))
+	c.Stderr = &c.crashOutput
+	if prepare != nil {
+		prepare(c.Cmd)
+	}
+	killOnParentExit(c.Cmd)
+	return c, c.Cmd.Start()
+}
+
+// outOfMemoryPattern matches the Go runtime's crash messages for a failed memory allocation.
+var outOfMemoryPattern = regexp.MustCompile("out of memory|cannot allocate memory|pthread_create failed")
+
+// Wait waits for the child to exit. It returns a *LimitError if the child exceeded a limit, and another error if it
+// crashed. If the result is nil, the caller must check Status.
+func (c *Child) Wait() error {
+	_ = c.Cmd.Wait() // ProcessState carries the same information as this error
+	output, status := string(c.crashOutput), c.ExitStatus()
+	killed := status == 128+int(syscall.SIGKILL)
+	// slightly less than the CPU time that the kernel checks against the limit
+	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime()
+	switch {
+	case status == exitCodeMemoryLimit, outOfMemoryPattern.MatchString(output):
+		return &LimitError{fmt.Sprintf("more than %d MiB of memory", c.limits.Memory>>20)}
+	case status == exitCodeTimeLimit, killed && c.limits.CPUTime > 0 && used > c.limits.CPUTime-time.Second:
+		return &LimitError{"more than " + c.limits.CPUTime.String() + " of processor time"}
+	case strings.Contains(output, "stack overflow"):
+		return &LimitError{"a deeper stack than there is"}
+	case output != "":
+		return errors.New(output)
+	case killed: // usually by the system's OOM killer
+		return errors.New("killed from outside")
+	}
+	return nil
+}
+
+// ExitStatus returns the exit status of a terminated child. As in a shell, death by a signal is reported as 128 plus the
+// signal number.
+func (c *Child) ExitStatus() int {
+	if status, known := c.ProcessState.Sys().(syscall.WaitStatus); known && status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return c.ProcessState.ExitCode()
+}
+
+// LimitError reports the limit that a child exceeded, for example "more than 1024 MiB of memory".
+type LimitError struct{ Exceeded string }
+
+func (e *LimitError) Error() string { return "it needs " + e.Exceeded }
+
+// prefixBuffer is a writer that keeps only the first 16 KiB of its input, which is where a crash report names its
+// cause.
+type prefixBuffer []byte
+
+func (t *prefixBuffer) Write(b []byte) (int, error) {
+	const most = 16 << 10
+	*t = append(*t, b[:min(len(b), most-min(len(*t), most))]...)
+	return len(b), nil
+}

@@ -1,0 +1,73 @@
+package rlimit
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/thorough"
+)
+
+// TestMain runs the tests or, in a child process, performs the behavior named by the first argument.
+func TestMain(m *testing.M) {
+	if !ShouldRunInProcess() {
+		os.Exit(m.Run())
+	}
+	InitChild()
+	switch os.Args[1] {
+	case "works":
+		os.Exit(7)
+	case "grows":
+		for held := [][]byte{}; ; {
+			held = append(held, []byte(strings.Repeat("a", 1<<20)))
+			_ = held[0]
+		}
+	case "leaps":
+		_ = strings.Repeat("a", 1<<40)
+	case "spins":
+		for n := 0; ; n++ {
+			_ = n
+		}
+	case "nests":
+		os.Exit(overflowStack(0))
+	case "panics":
+		panic("ksim has a mistake")
+	}
+}
+
+// overflowStack recurses until the stack overflows.
+func overflowStack(n int) int {
+	if n == 1<<40 {
+		return 0
+	}
+	return overflowStack(n+1) + 1
+}
+
+func TestChildExceedingLimitsIsTerminated(t *testing.T) {
+	thorough.SkipUnlessFullSuite(t)
+	for what, want := range map[string]string{"works": "", "grows": "200 MiB of memory", "leaps": "200 MiB of memory",
+		"spins": "1s of processor time", "nests": "it needs"} {
+		limits := Limits{Memory: 200 << 20}
+		if what == "spins" {
+			limits.CPUTime = time.Second
+		}
+		child, err := Start([]string{what}, limits, nil)
+		require.NoError(t, err)
+		err = child.Wait()
+		var over *LimitError
+		if want == "" {
+			require.NoError(t, err, what)
+			assert.Equal(t, 7, child.ProcessState.ExitCode())
+		} else if assert.True(t, errors.As(err, &over), "%s: %v", what, err) {
+			assert.ErrorContains(t, err, want, what)
+		}
+	}
+	child, err := Start([]string{"panics"}, Limits{Memory: 200 << 20}, nil)
+	require.NoError(t, err)
+	assert.ErrorContains(t, child.Wait(), "ksim has a mistake")
+}

@@ -1,0 +1,191 @@
+package serve
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"ksim/internal/report/printable"
+	_ "ksim/internal/scenario/runner/etcdclients" // enables the etcd ports
+	"ksim/sim/gateway"
+)
+
+// tlsCredentials holds the certificates of one server. They are generated on every start, and the CA key is never
+// written to disk.
+type tlsCredentials struct {
+	server                        *tls.Config
+	caCert, clientCert, clientKey []byte // PEM-encoded
+}
+
+func newTLSCredentials() (*tlsCredentials, error) {
+	authority, err := issueCertificate(&x509.Certificate{Subject: pkix.Name{CommonName: "ksim"}, IsCA: true,
+		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}, nil)
+	if err != nil {
+		return nil, err
+	}
+	server, serverErr := issueCertificate(&x509.Certificate{Subject: pkix.Name{CommonName: "localhost"},
+		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, authority)
+	client, clientErr := issueCertificate(&x509.Certificate{Subject: pkix.Name{CommonName: "kubernetes-admin"},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}, authority)
+	if err := errors.Join(serverErr, clientErr); err != nil {
+		return nil, err
+	}
+	key, err := x509.MarshalPKCS8PrivateKey(client.PrivateKey)
+	trusted := x509.NewCertPool()
+	trusted.AddCert(authority.Leaf)
+	encode := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
+	return &tlsCredentials{&tls.Config{Certificates: []tls.Certificate{*server}, ClientCAs: trusted,
+		ClientAuth: tls.RequireAndVerifyClientCert, NextProtos: []string{"h2", "http/1.1"}},
+		encode("CERTIFICATE", authority.Leaf.Raw), encode("CERTIFICATE", client.Leaf.Raw), encode("PRIVATE KEY", key)}, err
+}
+
+// issueCertificate generates a key and a certificate signed by issuer. If issuer is nil, the certificate is
+// self-signed.
+func issueCertificate(template *x509.Certificate, issuer *tls.Certificate) (*tls.Certificate, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().AddDate(1, 0, 0)
+	if issuer == nil {
+		issuer = &tls.Certificate{Leaf: template, PrivateKey: key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, issuer.Leaf, key.Public(), issuer.PrivateKey)
+	if err != nil {
+		return nil, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
+}
+
+// ClientConfigDir is the directory with the kubeconfig and certificates that clients need to connect.
+type ClientConfigDir struct {
+	Path       string   // the directory's absolute path
+	Kubeconfig string   // the path of the kubeconfig file
+	KubectlEnv []string // environment variables for kubectl and client-go, as NAME=value
+	EtcdctlEnv []string // environment variables for etcdctl, as NAME=value
+	temporary  bool
+}
+
+// kubeconfigUser is the name of the only user in the generated kubeconfig.
+const kubeconfigUser = "ksim-admin"
+
+// isGeneratedKubeconfig reports whether ksim wrote the kubeconfig at path and no user has been added since. Only such a
+// file may be overwritten.
+func isGeneratedKubeconfig(path string) bool {
+	var config struct{ Users []struct{ Name string } }
+	text, err := os.ReadFile(path)
+	return err == nil && yaml.Unmarshal(text, &config) == nil && len(config.Users) == 1 && config.Users[0].Name == kubeconfigUser
+}
+
+func writeClientConfigDir(path string, ports []*Port, k *tlsCredentials) (f *ClientConfigDir, err error) {
+	f = (&ClientConfigDir{temporary: path == ""})
+	if f.temporary {
+		if path, err = os.MkdirTemp("", "ksim-"); err != nil {
+			return nil, err
+		}
+	}
+	if f.Path, err = filepath.Abs(path); err != nil {
+		return nil, err
+	}
+	f.Kubeconfig = filepath.Join(f.Path, "kubeconfig")
+	f.KubectlEnv = []string{"KUBECONFIG=" + f.Kubeconfig}
+	var members []string
+	for _, p := range ports {
+		if p.API == gateway.EtcdAPI {
+			members = append(members, p.URL())
+		}
+	}
+	etcd := func(name string) string { return filepath.Join(f.Path, "etcd", name) }
+	f.EtcdctlEnv = []string{"ETCDCTL_ENDPOINTS=" + strings.Join(members, ","), "ETCDCTL_CACERT=" + etcd("ca.crt"),
+		"ETCDCTL_CERT=" + etcd("client.crt"), "ETCDCTL_KEY=" + etcd("client.key")}
+	files := []struct {
+		path string
+		text []byte
+	}{{f.Kubeconfig, kubeconfig(ports, k)}, {etcd("ca.crt"), k.caCert}, {etcd("client.crt"), k.clientCert},
+		{etcd("client.key"), k.clientKey}, {etcd("env"), []byte(exportCommand(f.EtcdctlEnv) + "\n")}}
+	for _, file := range files {
+		if _, err := os.Lstat(file.path); err == nil && !isGeneratedKubeconfig(f.Kubeconfig) {
+			return nil, fmt.Errorf("%s exists and is not from ksim; name another folder", file.path)
+		}
+	}
+	err = os.MkdirAll(etcd(""), 0o700)
+	for _, file := range files {
+		if err == nil {
+			err = os.WriteFile(file.path, file.text, 0o600)
+		}
+	}
+	return f, err
+}
+
+// TestEnv returns all environment variables for a test program, as NAME=value. It also moves kubectl's cache into the
+// directory, because the default cache would grow with every new port.
+func (f *ClientConfigDir) TestEnv() []string {
+	return slices.Concat(f.KubectlEnv, f.EtcdctlEnv,
+		[]string{"USE_EXISTING_CLUSTER=true", "KUBECACHEDIR=" + filepath.Join(f.Path, "cache")})
+}
+
+// ExportLines returns two shell commands that point a shell at the cluster: one for kubectl and one for etcdctl.
+func (f *ClientConfigDir) ExportLines() []string {
+	return []string{exportCommand(f.KubectlEnv), exportCommand(f.EtcdctlEnv)}
+}
+
+// ShortExportLines is like ExportLines, but sources the etcdctl variables from a file so that the lines fit on a
+// screen.
+func (f *ClientConfigDir) ShortExportLines() []string {
+	return []string{exportCommand(f.KubectlEnv), "source " + printable.ShellQuote(filepath.Join(f.Path, "etcd", "env"))}
+}
+
+func exportCommand(variables []string) string {
+	line := "export"
+	for _, v := range variables {
+		name, value, _ := strings.Cut(v, "=")
+		line += " " + name + "=" + printable.ShellQuote(value)
+	}
+	return line
+}
+
+// remove deletes the directory if it is temporary.
+func (f *ClientConfigDir) remove() {
+	if f != nil && f.temporary {
+		_ = os.RemoveAll(f.Path) // on failure, the system eventually cleans up its temporary directory
+	}
+}
+
+// kubeconfig renders a kubeconfig for the Kubernetes API ports. The default context is named ksim, and each API server
+// has a context named after its machine.
+func kubeconfig(ports []*Port, k *tlsCredentials) []byte {
+	type object = map[string]any
+	var clusters, contexts []object
+	add := func(name string, p *Port) {
+		clusters = append(clusters,
+			object{"name": name, "cluster": object{"server": p.URL(), "certificate-authority-data": k.caCert}})
+		contexts = append(contexts, object{"name": name, "context": object{"cluster": name, "user": kubeconfigUser}})
+	}
+	add("ksim", ports[0])
+	for _, p := range ports {
+		if p.API == gateway.KubernetesAPI && p.Machine != "" {
+			add(p.Machine, p)
+		}
+	}
+	// marshaling plain data cannot fail
+	text, _ := yaml.Marshal(object{"apiVersion": "v1", "kind": "Config", "current-context": "ksim",
+		"clusters": clusters, "contexts": contexts, "users": []object{{"name": kubeconfigUser,
+			"user": object{"client-certificate-data": k.clientCert, "client-key-data": k.clientKey}}}})
+	return text
+}

@@ -1,0 +1,290 @@
+package session
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/gateway"
+	"ksim/sim/shell"
+)
+
+// Action is one user input: a command, Ctrl-C, a toggle of the scenario's remaining steps, or a message from a real
+// client.
+type Action struct {
+	At            time.Duration    // time since the run started; a whole number of milliseconds unless Blocking is set
+	Blocking      bool             // the command starts when the previous one exits, and the session runs until it exits too
+	ClientMessage *gateway.Message // the message from a real client; nil if the action was typed
+	runner.RecordedCommand
+}
+
+// Control characters that encode actions other than shell commands.
+const (
+	ctrlC          = "\x03"
+	toggleStepsKey = "\x06" // resumes or suspends the scenario's steps
+)
+
+func (a Action) String() string {
+	switch a.Run {
+	case ctrlC:
+		return "Ctrl-C"
+	case toggleStepsKey:
+		return "the scenario's steps continue, or stop"
+	}
+	return a.Run
+}
+
+// ParseAction parses an action from a session link, such as "1:05 fault crash worker-1".
+func ParseAction(text string) (Action, error) {
+	when, command, _ := strings.Cut(text, " ")
+	at, ok := scenario.ParseClock(when)
+	if !ok || command == "" || at != at.Truncate(time.Millisecond) || at > scenario.MaxDuration {
+		return Action{}, fmt.Errorf("%q, want a time and a command: 1:05 fault crash worker-1", text)
+	}
+	return Action{At: at, RecordedCommand: runner.RecordedCommand{Run: command}}, nil
+}
+
+// TypeCommand starts a command on the administrator's machine. The command runs as time advances; if another command is still
+// running, the new one gets its own terminal. Typing suspends the scenario's remaining steps, which ToggleScenarioSteps
+// resumes.
+func (s *Session) TypeCommand(command string) {
+	s.invalidateForecast()
+	s.typeCommand(command)
+}
+
+// ToggleScenarioSteps resumes or suspends the scenario's remaining steps.
+func (s *Session) ToggleScenarioSteps() { s.TypeCommand(toggleStepsKey) }
+
+// Interrupt sends Ctrl-C to the most recent command that is still running, and returns that command, or "" if none is
+// running.
+func (s *Session) Interrupt() (command string) {
+	if last := s.runningCommand(); last != nil {
+		command = last.Recorded().Run
+		s.TypeCommand(ctrlC)
+	}
+	return command
+}
+
+// RunBlockingCommand runs a command at a prompt, where time is otherwise paused. The command starts when the previous one has
+// exited, and Enter advances time until it exits too. If stop is not nil, it is called after each event and reports
+// whether Ctrl-C was pressed. A line from a saved session carries its own input and Ctrl-C; if it also has a time, it
+// starts at that time and Enter does not wait for it.
+func (s *Session) RunBlockingCommand(line runner.RecordedCommand, stop func() bool) {
+	s.invalidateForecast()
+	a := Action{RecordedCommand: line, Blocking: line.At == nil}
+	if a.Blocking {
+		s.waitForCommand(nil)
+		a.At = s.Now()
+		if !s.isAtLastEventTime() {
+			a.At = s.advanceToIdle()
+		}
+	} else {
+		a.At = *line.At
+	}
+	if !s.PromptClosed() {
+		s.performAction(a, stop)
+	}
+}
+
+// typeCommand starts a command in this run at the next idle time.
+func (r *InteractiveRun) typeCommand(command string) {
+	r.performAction(Action{At: r.advanceToIdle(), RecordedCommand: runner.RecordedCommand{Run: command}}, nil)
+}
+
+// advanceToIdle advances to the next millisecond at which no event occurs, so that a command typed then can be replayed
+// exactly.
+func (r *InteractiveRun) advanceToIdle() time.Duration {
+	return r.advanceToIdleAfter((r.Now() + time.Millisecond - 1).Truncate(time.Millisecond))
+}
+
+// advanceToIdleAfter advances to the given time, and then by whole milliseconds until no event occurs at the current
+// time. It returns that time.
+func (r *InteractiveRun) advanceToIdleAfter(at time.Duration) time.Duration {
+	// two actions with the same time would lose their order when saved
+	if n := len(r.Actions); n > 0 && r.Actions[n-1].At == at {
+		at += time.Millisecond
+	}
+	for r.advanceToInputTime(at); r.run.Kernel.Now().Sub(r.start) >= at; r.advanceToInputTime(at) {
+		at += time.Millisecond
+	}
+	return at
+}
+
+// advanceToInputTime advances the run to the time at which a command or client message is injected.
+func (r *InteractiveRun) advanceToInputTime(at time.Duration) {
+	r.Advance(at, neverStopCondition)
+	must(r.run.RunUntil(at - r.drillPhaseStartTime()))
+}
+
+// isAtLastEventTime reports whether the latest event, such as the exit of the last command, occurred at the current time.
+func (r *InteractiveRun) isAtLastEventTime() bool { return r.run.Kernel.Now().Sub(r.start) >= r.Now() }
+
+// waitForCommand advances exactly until the last command exits. Going any further would prevent an exact replay of the
+// next command.
+func (r *InteractiveRun) waitForCommand(stop func() bool) {
+	if !r.IsCommandRunning() {
+		return
+	}
+	last := r.commands[len(r.commands)-1]
+	must(last.Wait(stop))
+	if a := &r.Actions[len(r.Actions)-1]; a.Blocking {
+		a.InterruptAfter = last.Recorded().InterruptAfter
+	}
+}
+
+// performAction executes an action at its time. For a blocking action, it advances until the command exits.
+func (r *InteractiveRun) performAction(a Action, stop func() bool) {
+	if a.ClientMessage != nil {
+		r.applyClientMessage(a)
+		return
+	}
+	if a.Blocking {
+		r.waitForCommand(nil)
+	}
+	if !a.Blocking || !r.isAtLastEventTime() {
+		r.advanceToInputTime(a.At)
+	}
+	if r.Drill.HidesRootCauses() && r.Drill.Ended { // no input is accepted while the drill is being graded
+		return
+	}
+	must(r.run.RunUntilPrompt(0)) // from here on, the scenario's steps no longer run by default
+	onlyWatched := !r.UserIntervened()
+	r.Actions, r.cachedReport = append(r.Actions[:len(r.Actions):len(r.Actions)], a), nil
+	// otherwise the user decides whether the steps continue
+	if onlyWatched && !a.Blocking && a.Run != ctrlC && a.Run != toggleStepsKey {
+		r.run.SetRunRemainingSteps(IsWatch(a.Run))
+	}
+	switch {
+	case a.Run == toggleStepsKey:
+		r.run.SetRunRemainingSteps(!r.run.RunsRemainingSteps())
+	case a.Run == ctrlC:
+		if last := r.runningCommand(); last != nil { // the command may have just exited
+			must(last.Interrupt())
+		}
+	case !r.handleDrillCommand(a.Run):
+		r.startCommand(a)
+	}
+	if a.Blocking {
+		r.waitForCommand(stop)
+	} else {
+		r.Advance(a.At, neverStopCondition)
+	}
+}
+
+// UserIntervened reports whether the user has typed anything other than watch commands. Until then, the scenario's
+// steps run automatically.
+func (r *InteractiveRun) UserIntervened() bool {
+	return slices.ContainsFunc(r.Actions, func(a Action) bool { return a.ClientMessage == nil && a.Run != ctrlC && !IsWatch(a.Run) })
+}
+
+// startCommand starts the action's command. If another command is still running, the new one gets its own terminal.
+func (r *InteractiveRun) startCommand(a Action) {
+	enter := r.run.TypeCommand
+	if r.Drill.isOpen() {
+		enter = r.Drill.Played.Type
+	}
+	typed := enter(a.Run)
+	r.commands = append(r.commands, typed)
+	live := &shell.LiveIO{Stdout: &commandOutput{r, typed, false}, Stderr: &commandOutput{r, typed, true}}
+	r.Shell().LiveIO = live
+	switch here := r.Terminal; {
+	case here != nil && here.ReadLine != nil:
+		kept := &r.Actions[len(r.Actions)-1]
+		live.ReadLine = func() (string, bool) {
+			line, more := here.ReadLine()
+			kept.Input += line
+			typed.RecordInput(kept.Input)
+			return line, more
+		}
+	// for example, when a drill session is replayed for grading
+	case r.Drill.isOpen() || a.Input != "" || a.InterruptAfter != nil:
+		typed.ReplayInput(a.RecordedCommand)
+	}
+}
+
+// commandOutput is the io.Writer for a typed command's stdout or stderr.
+type commandOutput struct {
+	*InteractiveRun
+	command  *runner.TypedCommand
+	isStderr bool // true for stderr, false for stdout
+}
+
+func (o *commandOutput) Write(text []byte) (int, error) {
+	switch {
+	case !slices.Contains(o.commands, o.command): // the command was typed before "done", which closed its terminal
+		return len(text), nil
+	case o.Terminal != nil && o.isStderr:
+		return o.Terminal.Stderr.Write(text)
+	case o.Terminal != nil:
+		return o.Terminal.Stdout.Write(text)
+	case o.command == o.commands[len(o.commands)-1]:
+		return o.pendingOutput.Write(text)
+	}
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	o.backgroundOutput = o.command.Recorded().Run + ": " + lines[len(lines)-1]
+	return len(text), nil
+}
+
+// runningCommand returns the most recent command that is still running, or nil.
+func (r *InteractiveRun) runningCommand() *runner.TypedCommand {
+	for _, t := range slices.Backward(r.commands) {
+		if !t.Done() {
+			return t
+		}
+	}
+	return nil
+}
+
+// TakeOutput returns the last command's output since the previous call. Output is buffered only if no terminal is
+// attached.
+func (r *InteractiveRun) TakeOutput() string {
+	text := printable.EscapeText(r.pendingOutput.String())
+	r.pendingOutput.Reset()
+	return text
+}
+
+// TakeBackgroundOutput returns the last line that an earlier, still running command has printed since the previous
+// call.
+func (r *InteractiveRun) TakeBackgroundOutput() string {
+	text := printable.EscapeLine(r.backgroundOutput)
+	r.backgroundOutput = ""
+	return text
+}
+
+// IsCommandRunning reports whether the last command is still running.
+func (r *InteractiveRun) IsCommandRunning() bool {
+	return len(r.commands) > 0 && !r.commands[len(r.commands)-1].Done()
+}
+
+// ExitStatus returns the exit status of the last command, or -1 if it is still running.
+func (r *InteractiveRun) ExitStatus() int {
+	if len(r.commands) == 0 {
+		return 0
+	}
+	return r.commands[len(r.commands)-1].ExitCode()
+}
+
+// Shell returns the administrator's shell, in which typed commands run.
+func (r *InteractiveRun) Shell() *shell.Session { return r.run.ShellSession(spec.AdminMachineName) }
+
+// PromptHostAndDir returns the machine and directory to show in the prompt, or "" in the administrator's home directory.
+func (r *InteractiveRun) PromptHostAndDir() string {
+	machine, dir := r.Shell().Location()
+	if machine == spec.AdminMachineName && dir == "~" {
+		return ""
+	}
+	return machine + ":" + dir + " "
+}
+
+// PromptClosed reports whether the prompt accepts no more input, because the shell has exited or the drill is over.
+func (r *InteractiveRun) PromptClosed() bool {
+	if r.Drill != nil {
+		return r.Drill.Ended || r.Drill.Played.IsOver()
+	}
+	return r.Shell().Closed() || r.run.Ended()
+}

@@ -1,0 +1,264 @@
+package session
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+)
+
+// forecastHorizons are the successive distances to which the future is simulated. A failed node becomes NotReady within the
+// first minute, and its pods are replaced within seven. Whatever has not recovered after thirty minutes needs manual
+// repair.
+var forecastHorizons = []time.Duration{time.Minute, 7 * time.Minute, MinForecastLookahead + time.Minute, 30 * time.Minute}
+
+// MinForecastLookahead is how far the future must be known before the NEXT panel lists the problems that remain at its end. A
+// heuristic: half of the longest horizon, so that these lines appear early and stay while time passes.
+const MinForecastLookahead = 15 * time.Minute
+
+// PrecomputeWhileIdle does background work while the user is idle: it simulates the future and readies a spare run for an action at
+// the given time. It calls shouldStop about every thousand events, pauses if that returns true, and resumes there on
+// the next call. It returns true if no work is left. Any user action invalidates the future.
+func (s *Session) PrecomputeWhileIdle(at time.Duration, shouldStop func() bool) (done bool) {
+	s.dropStaleForecast()
+	if s.resumeBackgroundWork == nil {
+		if s.isPrecomputationDone(at) {
+			return true
+		}
+		s.resumeBackgroundWork, s.cancelBackgroundWork = iter.Pull(func(yield func(bool) bool) {
+			defer func() {
+				if r := recover(); r != nil && r != runner.ErrInterrupted { // ErrInterrupted only means that the work was canceled
+					panic(r)
+				}
+			}()
+			s.yieldBackgroundWork = func() bool { return yield(true) }
+			s.precomputeForecastAndAdvice(at)
+		})
+	}
+	s.shouldYield = shouldStop
+	_, more := s.resumeBackgroundWork()
+	s.shouldYield = nil
+	if !more {
+		s.resumeBackgroundWork = nil
+	}
+	return !more && s.isPrecomputationDone(at)
+}
+
+// isPrecomputationDone reports whether the future is known far enough ahead, the spare run is close to the given time, and the
+// advice is current.
+func (s *Session) isPrecomputationDone(at time.Duration) bool {
+	// two thirds is enough, so that the future is not extended constantly
+	return s.ForecastLookahead() >= s.maxForecastLookahead()*2/3 &&
+		s.standbyRunIsReady(at) && s.repairAdviceIsCurrent()
+}
+
+// maxForecastLookahead returns how far ahead the future may be simulated. In a drill, the limit is the closing of the prompt,
+// because what follows is hidden.
+func (s *Session) maxForecastLookahead() time.Duration {
+	most := forecastHorizons[len(forecastHorizons)-1]
+	if s.isLargeCluster() {
+		most = forecastHorizons[1]
+	}
+	if s.Drill != nil && s.Drill.Ended && s.Scenario.IsHiddenFromLearner() {
+		return 0 // a sealed drill shows nothing after "done"
+	}
+	if s.Drill.isOpen() {
+		most = min(max(s.Drill.Played.TimeLimit()-s.Now()-time.Second, 0), most)
+	}
+	return most
+}
+
+// isLargeCluster reports whether simulating half an hour of the cluster would take seconds and a lot of memory. For
+// such clusters, the lookahead is shorter and no repairs are tried.
+func (s *Session) isLargeCluster() bool {
+	const many = 200 // A heuristic: seven minutes with this many workers take about a second to simulate.
+	return len(s.Scenario.Spec.Workers) > many
+}
+
+func (s *Session) precomputeForecastAndAdvice(at time.Duration) {
+	if s.forecastRun == nil {
+		s.forecastState.startedAt, s.forecastState.clientWritesAtStart = s.Now(), len(s.Clients().UserActions)
+		s.forecastRun = s.runAdvancedTo(s.Actions, s.Now())
+	}
+	for _, ahead := range forecastHorizons {
+		ahead = min(ahead, s.maxForecastLookahead())
+		if s.ForecastLookahead() >= ahead {
+			continue
+		}
+		s.forecastRun.Advance(s.Now()+ahead, neverStopCondition)
+		s.forecastRun.Report()
+	}
+	if !s.standbyRunIsReady(at) {
+		spare := s.runAdvancedTo(s.Actions, at)
+		s.standbyRun.close()
+		s.standbyRun = spare
+	}
+	if !s.repairAdviceIsCurrent() {
+		s.computeRepairAdvice()
+	}
+}
+
+// standbyRunIsReady reports whether the spare run is less than a minute before the given time.
+func (s *Session) standbyRunIsReady(at time.Duration) bool {
+	return s.standbyRun.canAdvanceTo(s.Actions, at) && at-s.standbyRun.Now() < time.Minute
+}
+
+// ForecastLookahead returns how far beyond the current time the future has been simulated.
+func (s *Session) ForecastLookahead() time.Duration {
+	if s.forecastRun == nil || s.forecastRun.cachedReport == nil {
+		return 0
+	}
+	return max(s.forecastRun.cachedReport.Duration-s.Now(), 0)
+}
+
+// Report describes the run up to the current time, and beyond it as far as the future is known.
+func (s *Session) Report() *story.RunRecord {
+	if s.ForecastLookahead() > 0 && s.forecastIncludesAllActions() {
+		return s.forecastRun.cachedReport
+	}
+	return s.InteractiveRun.Report()
+}
+
+// invalidateForecast discards the precomputed future, the advice and the redo stack. It is called when the user acts.
+func (s *Session) invalidateForecast() {
+	if s.resumeBackgroundWork != nil {
+		s.cancelBackgroundWork()
+		s.resumeBackgroundWork = nil
+	}
+	s.forecastRun.close()
+	s.RepairAdvice = nil
+	s.adviceComputedAt = -1
+	s.forecastRun = nil
+	s.redoStack = nil
+	s.forecastState = forecast{}
+}
+
+// RepairAdvice is the repair that restored the cluster fastest in trial runs.
+type RepairAdvice struct {
+	Repair
+	Part  string        // a clause naming what recovers, such as "requests succeed"; "" if everything does
+	After time.Duration // time from the command to the recovery; 0 if that part is already healthy
+}
+
+// repairTrial is the outcome of a trial run with one repair, or with none.
+type repairTrial struct {
+	Repair
+	*story.RecoveryTimes
+}
+
+// repairAdviceIsCurrent reports whether the advice applies to the current time. The same command can have a different result
+// a second later, so older advice is kept only while the clock is running and no new event has been reported.
+func (s *Session) repairAdviceIsCurrent() bool {
+	const recent = 5 * time.Second // A heuristic: avoids repeating the trials constantly while the clock runs.
+	if s.adviceComputedAt < 0 || s.Now()-s.adviceComputedAt >= recent || !s.ClockRunning && s.Now() != s.adviceComputedAt {
+		return false
+	}
+	run := s.InteractiveRun.Report()
+	return len(run.Trace) == 0 || run.Trace[len(run.Trace)-1].T <= run.Start.Add(s.adviceComputedAt)
+}
+
+// computeRepairAdvice tries each candidate repair in its own run and keeps the best one. It gives no advice in a drill.
+func (s *Session) computeRepairAdvice() {
+	s.adviceComputedAt, s.RepairAdvice = s.Now(), nil
+	if s.Drill != nil || s.isLargeCluster() || s.forecastRun == nil || s.forecastRun.cachedReport == nil {
+		return
+	}
+	now, most := s.Now(), forecastHorizons[1]
+	without := &repairTrial{RecoveryTimes: story.MeasureRecovery(s.forecastRun.cachedReport)}
+	if without.FullyStableSince <= now || len(story.MeasureRecovery(s.InteractiveRun.Report()).UnresolvedProblems) == 0 {
+		return
+	}
+	best, least := without, s.earliestRepairTrialEnd()
+	for _, repair := range s.InteractiveRun.candidateRepairs() {
+		t := s.tryRepair(repair, now, max(least, now), max(most, least-now))
+		if slices.Compare(t.sortKey(), best.sortKey()) >= 0 {
+			continue
+		}
+		best, s.RepairAdvice = t, t.advice(without, now)
+		if t.FullyStableSince != story.NeverTime { // later trials can stop early, because a slower repair cannot win
+			const settled = 15 * time.Second
+			most = min(most, t.FullyStableSince-now+settled)
+		}
+	}
+}
+
+// earliestRepairTrialEnd returns the earliest time at which a trial may declare success: shortly after requests start to fail
+// without a repair.
+func (s *Session) earliestRepairTrialEnd() (last time.Duration) {
+	const late = 20 * time.Second // A heuristic: a command may merely delay a failure by this much.
+	for _, t := range s.forecastRun.cachedReport.Traffic {
+		for _, spell := range t.Outages {
+			last = max(last, min(spell.From, s.Now()+forecastHorizons[1])+late)
+		}
+	}
+	return last
+}
+
+// tryRepair runs a repair in a new run that starts at now. The trial lasts at least until minEnd and stops once the
+// cluster has recovered, or after maxDuration.
+func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duration) *repairTrial {
+	r := s.replay(nil, s.Actions, now)
+	defer r.close()
+	r.typeCommand(repair.Command)
+	// A heuristic: building a report costs as much as simulating a few seconds of a small cluster.
+	const step = 20 * time.Second
+	for to := max(now+step, minEnd); ; to += step {
+		r.Advance(min(to, now+maxDuration), neverStopCondition)
+		seen := r.Report()
+		t := &repairTrial{repair, story.MeasureRecovery(seen)}
+		// a script that is still running may move on to the next machine
+		runs := func(s runner.StepResult) bool { return s.Ended == 0 }
+		well := t.FullyStableSince != story.NeverTime && !slices.ContainsFunc(seen.Steps, runs)
+		if well || to >= now+maxDuration {
+			if !well {
+				t.FullyStableSince = story.NeverTime
+			}
+			return t
+		}
+	}
+}
+
+// sortKey returns a trial's sort key; a lexicographically smaller key is better. Users matter most, then applications,
+// then everything else. Ties go to the cheaper repair and then to the shorter command, so that doing nothing beats a
+// useless repair.
+func (t *repairTrial) sortKey() []int {
+	// A heuristic: random variation alone causes differences of this size.
+	const resolution = 5 * time.Second
+	// A heuristic: each cost level must make the applications recover this much sooner.
+	const costPenalty = 30 * time.Second
+	usersNeverRecover := 0
+	if t.RequestsHealthySince == story.NeverTime {
+		usersNeverRecover = 1
+	}
+	return []int{
+		usersNeverRecover,
+		len(t.UnresolvedProblems),
+		int(t.RequestsHealthySince / resolution),
+		int(t.WorkloadsHealthySince/resolution) + int(t.cost)*int(costPenalty/resolution),
+		int(t.FullyStableSince / resolution),
+		int(t.cost),
+		len(t.Command),
+	}
+}
+
+// advice returns what recovers with this trial's repair but not without it, or nil if nothing does.
+func (t *repairTrial) advice(without *repairTrial, now time.Duration) (a *RepairAdvice) {
+	for _, ends := range []struct {
+		part           string
+		after, without time.Duration
+	}{{"", t.FullyStableSince, story.NeverTime}, {"requests succeed", t.RequestsHealthySince, without.RequestsHealthySince},
+		{"the pods are back", t.WorkloadsHealthySince, without.WorkloadsHealthySince}} {
+		if ends.after != story.NeverTime && ends.without == story.NeverTime && (a == nil || a.After == 0 && a.Part != "") {
+			a = &RepairAdvice{t.Repair, ends.part, max(ends.after-now, 0)}
+		}
+	}
+	return a
+}
+
+// NamespaceFlag returns kubectl's -n flag for a namespace with a leading space, or "" for the default namespace.
+func NamespaceFlag(namespace string) string {
+	return strings.TrimSuffix(" -n "+namespace, " -n default")
+}

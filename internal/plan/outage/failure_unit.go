@@ -1,0 +1,160 @@
+package outage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/availability"
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+)
+
+// FailureUnitKind classifies a FailureUnit.
+type FailureUnitKind string
+
+// The kinds of units. Machines and zones are also simulated in combination with each other; all other kinds only alone.
+const (
+	KindMachine            FailureUnitKind = "machine" // a machine loses power
+	KindZone               FailureUnitKind = "zone"    // all machines in a zone lose power at once
+	KindDisk               FailureUnitKind = "disk"    // a machine goes down and comes back with an empty disk
+	KindZoneLink           FailureUnitKind = "link"    // two zones cannot reach each other
+	KindProcess            FailureUnitKind = "process" // a process hangs
+	KindCommonCause        FailureUnitKind = "common"  // all machines with the same role lose power from a common cause
+	KindUpgrade            FailureUnitKind = "upgrade" // planned maintenance: Kubernetes is upgraded one machine at a time
+	KindReboot             FailureUnitKind = "reboot"  // planned maintenance: all machines are rebooted one at a time
+	KindLatencyMeasurement FailureUnitKind = "timing"  // a run that measures request latency; not counted as downtime
+	KindRestore            FailureUnitKind = "restore" // a run that restores etcd from a backup; not counted as downtime
+)
+
+// FailureUnit is a piece of a topology that fails and is repaired as a whole, such as a machine, a zone or a disk.
+type FailureUnit struct {
+	Name     string // for example cp-1, zone/a, disk/cp-1, link/a-b or etcd@cp-1
+	Kind     FailureUnitKind
+	Machines []string // the machines that the failure takes down; for a process, the machine that runs it
+
+	faultTarget string // the target argument of the fault command
+	// commands that inject and repair the fault; empty selects the scenario's default, a power cut
+	faultCommand, repairCommand string
+	params                      []scenario.Param // scenario parameters, for kinds that have a dedicated scenario
+}
+
+// Rate returns how often the unit fails or, for planned maintenance, how often it is performed.
+func (p *FailureUnit) Rate(r *availability.Rates) *availability.FailureRate {
+	return map[FailureUnitKind]*availability.FailureRate{KindMachine: &r.Machine, KindZone: &r.Zone, KindDisk: &r.Disk, KindZoneLink: &r.ZoneLink,
+		KindProcess: &r.Process, KindCommonCause: {PerYear: r.Machine.PerYear * availability.NonNegativeNumber(r.CommonCauseFraction), Repair: r.Machine.Repair},
+		KindUpgrade: {PerYear: r.Upgrade.PerYear}, KindReboot: {PerYear: r.Reboot.PerYear}}[p.Kind]
+}
+
+// combinesWithOtherFailures reports whether the unit is also simulated in combination with other failures.
+func (p *FailureUnit) combinesWithOtherFailures() bool {
+	return p.Kind == KindMachine || p.Kind == KindZone
+}
+
+// isWithinMachines reports whether the unit has machines and all of them are in the given list.
+func (p *FailureUnit) isWithinMachines(machines []string) bool {
+	missing := func(m string) bool { return !slices.Contains(machines, m) }
+	return len(p.Machines) > 0 && !slices.ContainsFunc(p.Machines, missing)
+}
+
+// FailureUnits returns the pieces of a cluster that can fail: machines, zones, disks, links between zones, processes,
+// and common-cause groups.
+func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
+	var machines, zones, disks, links, processes []FailureUnit
+	var names []string
+	for _, m := range s.Machines() {
+		if m.Role == spec.RoleAdmin {
+			continue
+		}
+		on := []string{m.Name}
+		machines = append(machines, FailureUnit{Name: m.Name, Kind: KindMachine, Machines: on, faultTarget: m.Name})
+		disks = append(disks, FailureUnit{Name: "disk/" + m.Name, Kind: KindDisk, Machines: on, faultTarget: m.Name,
+			faultCommand: "fault crash $it; fault lose-disk $it"})
+		for _, process := range s.ServerProcesses(m) {
+			at := process + "@" + m.Name
+			processes = append(processes, FailureUnit{Name: at, Kind: KindProcess, Machines: on, faultTarget: at,
+				// no repair is needed: the pause ends when the scenario would repair the unit
+				faultCommand: "fault pause $it --for 7m", repairCommand: "true"})
+		}
+		switch i := slices.Index(names, m.Zone); {
+		case m.Zone == "":
+		case i < 0:
+			names = append(names, m.Zone)
+			zone := "zone/" + m.Zone
+			zones = append(zones, FailureUnit{Name: zone, Kind: KindZone, Machines: on, faultTarget: zone})
+		default:
+			zones[i].Machines = append(zones[i].Machines, m.Name)
+		}
+	}
+	if len(zones) < 2 { // with fewer than two zones, a power cut takes down the whole cluster
+		site := FailureUnit{Name: "the whole site", Kind: KindZone}
+		for _, m := range machines {
+			site.Machines = append(site.Machines, m.Name)
+		}
+		site.faultTarget = strings.Join(site.Machines, ",")
+		zones = []FailureUnit{site}
+	}
+	for i := range zones {
+		for j := range i {
+			links = append(links, FailureUnit{Name: "link/" + names[j] + "-" + names[i], Kind: KindZoneLink,
+				faultCommand: "fault partition zone/" + names[j] + " zone/" + names[i], repairCommand: "fault heal"})
+		}
+	}
+	return slices.Concat(machines, zones, disks, links, processes, commonCauseGroups(s))
+}
+
+// commonCauseGroups returns one unit for each group of two or more machines that have the same role.
+func commonCauseGroups(s *spec.ClusterSpec) []FailureUnit {
+	var all []FailureUnit
+	for _, group := range []struct {
+		role spec.Role
+		name string
+	}{{spec.RoleControlPlane, "all control plane nodes"}, {spec.RoleEtcd, "all etcd servers"},
+		{spec.RoleWorker, "all workers"}, {spec.RoleLoadBalancer, "all load balancers"}} {
+		if on := machinesWithRole(s, group.role); len(on) > 1 {
+			all = append(all, FailureUnit{Name: group.name, Kind: KindCommonCause, Machines: on, faultTarget: strings.Join(on, ",")})
+		}
+	}
+	return all
+}
+
+func machinesWithRole(s *spec.ClusterSpec, role spec.Role) []string {
+	var names []string
+	for _, m := range s.Machines() {
+		if m.Role == role {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// plannedMaintenanceUnits returns the planned maintenance: an upgrade and a round of reboots. Both start with the control
+// plane nodes, followed by the workers. For clusters not installed with kubeadm, the upgrade procedure is unknown and
+// is modeled as a reboot.
+func plannedMaintenanceUnits(s *spec.ClusterSpec, takes time.Duration) []FailureUnit {
+	nodes := append(machinesWithRole(s, spec.RoleControlPlane), machinesWithRole(s, spec.RoleWorker)...)
+	all := slices.Concat(nodes, machinesWithRole(s, spec.RoleEtcd), machinesWithRole(s, spec.RoleLoadBalancer))
+	reboot := []scenario.Param{{Name: "machines", Value: strings.Join(all, " ")}, {Name: "takes", Value: takes.String()}}
+	upgrade := reboot
+	if s.Install == spec.InstallKubeadm {
+		upgrade = []scenario.Param{{Name: "machines", Value: strings.Join(nodes, " ")}, {Name: "work", Value: "upgrade"},
+			{Name: "release", Value: nextRelease(s.Kubernetes)}}
+	}
+	return []FailureUnit{{Name: "the upgrade", Kind: KindUpgrade, Machines: nodes, params: upgrade},
+		{Name: "the reboots", Kind: KindReboot, Machines: all, params: reboot}}
+}
+
+// nextRelease returns the next minor Kubernetes release, or the next patch release if the given one is the newest minor
+// release that ksim supports.
+func nextRelease(kubernetes string) string {
+	release, err := api.ParseRelease(kubernetes)
+	if err != nil {
+		panic(err) // cannot fail: the version was validated during parsing
+	}
+	if release.Minor == api.NewestMinor {
+		return fmt.Sprintf("1.%d.%d", release.Minor, release.Patch+1)
+	}
+	return fmt.Sprintf("1.%d.0", release.Minor+1)
+}

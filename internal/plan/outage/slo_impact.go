@@ -1,0 +1,95 @@
+package outage
+
+import (
+	"slices"
+	"strings"
+
+	"ksim/internal/scenario/availability"
+)
+
+// sloImpact exposes a study's measured losses for one SLO to the annual downtime calculation in package availability.
+type sloImpact struct {
+	*Study
+	slo SLO
+}
+
+// relevantFailedUnits returns the units that determine the impact when all units in down have failed. A disk or process
+// counts as its machine, because neither is simulated in combination with other failures. A machine inside a failed
+// zone is dropped.
+func (l sloImpact) relevantFailedUnits(down availability.ComponentSet) failureSequence {
+	var parts failureSequence
+	for _, i := range down.Indexes() {
+		switch part := &l.FailureUnits[i]; {
+		case part.Kind == KindZoneLink:
+			continue
+		case len(part.Machines) == 1: // this includes a zone with a single machine
+			i = slices.IndexFunc(l.FailureUnits, func(p FailureUnit) bool { return p.Name == part.Machines[0] })
+		}
+		if !slices.Contains(parts, i) {
+			parts = append(parts, i)
+		}
+	}
+	inOther := func(i int) bool {
+		return slices.ContainsFunc(parts, func(j int) bool { return j != i && l.FailureUnits[i].isWithinMachines(l.FailureUnits[j].Machines) })
+	}
+	return slices.DeleteFunc(slices.Clone(parts), inOther)
+}
+
+// SteadyStateLoss returns the steady-state fraction of failed requests while the units in down have failed, averaged over all
+// failure orders.
+func (l sloImpact) SteadyStateLoss(down availability.ComponentSet) float64 {
+	parts := failureSequence(down.Indexes())
+	if len(parts) == 1 {
+		return l.meanImpact(parts, nil, l.slo).SteadyFailureRatio
+	}
+	worst := l.meanImpact(l.relevantFailedUnits(down), nil, l.slo).SteadyFailureRatio
+	for _, i := range parts {
+		// a broken link or hung process may be worse than losing the machine
+		if kind := l.FailureUnits[i].Kind; kind == KindZoneLink || kind == KindProcess {
+			worst = max(worst, l.meanImpact(failureSequence{i}, nil, l.slo).SteadyFailureRatio)
+		}
+	}
+	return worst
+}
+
+// TransientDowntime returns the seconds of downtime when one more unit fails and when it recovers, averaged over all orders in
+// which the units in down may have failed.
+func (l sloImpact) TransientDowntime(down availability.ComponentSet, part int) (failover, back float64) {
+	before, last := l.relevantFailedUnits(down), failureSequence{part}
+	switch {
+	case down == "":
+	case l.FailureUnits[part].Kind == KindZoneLink:
+		before = nil
+		if l.SteadyStateLoss(down) == 1 {
+			return 0, 0
+		}
+	default:
+		after := l.relevantFailedUnits(down.With(part))
+		last = slices.DeleteFunc(slices.Clone(after), func(i int) bool { return slices.Contains(before, i) })
+		if len(last) == 0 {
+			return 0, 0
+		}
+		before = slices.DeleteFunc(after, func(i int) bool { return slices.Contains(last, i) })
+	}
+	loss := l.meanImpact(before, last, l.slo)
+	return loss.FailoverSeconds, loss.FailbackSeconds
+}
+
+// meanImpact returns the loss when the units in last fail after those in first, averaged over all orderings of first.
+func (s *Study) meanImpact(first, last failureSequence, p SLO) FailureImpact {
+	// 0xff is a safe separator: it never occurs in UTF-8
+	key := strings.Join([]string{first.key(), last.key(), string(p)}, "\xff")
+	mean, known := s.meanImpactCache[key]
+	if known || len(first)+len(last) == 0 {
+		return mean
+	}
+	orders := first.permutations()
+	for _, q := range orders {
+		loss, n := s.impactOfSequence(slices.Concat(q, last), p), float64(len(orders))
+		mean.SteadyFailureRatio += loss.SteadyFailureRatio / n
+		mean.FailoverSeconds += loss.FailoverSeconds / n
+		mean.FailbackSeconds += loss.FailbackSeconds / n
+	}
+	s.meanImpactCache[key] = mean
+	return mean
+}

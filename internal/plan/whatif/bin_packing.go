@@ -1,0 +1,256 @@
+package whatif
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/internal/scenario/dump"
+	"ksim/sim/api"
+	"ksim/sim/controlplane/scheduler/cache"
+	fwk "ksim/sim/controlplane/scheduler/framework"
+	"ksim/sim/controlplane/scheduler/plugins"
+)
+
+// extraNode is an additional node that pending pods need.
+type extraNode struct {
+	NodeAddition
+	group string // nodes in the same group are interchangeable; a group is a pool, or a pool in one specific zone
+}
+
+// nodeTemplate is a kind of node that can be added: a copy of an existing node of a pool, in a given zone.
+type nodeTemplate struct {
+	NodeAddition
+	poolIndex int // index of the node pool, with pools sorted largest first
+	original  *corev1.Node
+	nodeInfo  *fwk.NodeInfo // a new node that runs only DaemonSet pods
+	nodeCount int           // number of nodes that the pool has in this zone
+}
+
+// podBinPacker runs the scheduler's filter plugins to find which new nodes would accommodate the pending pods, as the cluster
+// autoscaler does. Its result is only a proposal, which a simulation then confirms.
+type podBinPacker struct {
+	*nodeLossRun
+	cache          *cache.Cache
+	framework      *fwk.Framework
+	listers        *fwk.Listers
+	nodeTemplates  []*nodeTemplate
+	added          []extraNode
+	addedNodeNames map[string]bool // names of the nodes in added
+}
+
+// packPendingPods splits the waiting pods into those that would fit on new nodes and those that would not. earlier
+// lists pods that were already pending before the loss, and held lists StatefulSet pods that are stuck on lost nodes.
+func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
+	p := newPodBinPacker(a.nodeLossRun)
+	lacks := map[*corev1.Pod]SchedulingObstacle{}
+	for _, pod := range waiting {
+		lacks[pod] = p.commonestRejectionReason(pod)
+	}
+	slices.SortStableFunc(waiting, p.compareByPlacementDifficulty)
+	var placed []*corev1.Pod
+	for before := -1; before != len(placed); { // repeat until stable, because placing one pod may make another schedulable
+		before = len(placed)
+		waiting = slices.DeleteFunc(waiting, func(pod *corev1.Pod) bool {
+			fits := p.place(pod)
+			if fits {
+				placed = append(placed, pod)
+			}
+			return fits
+		})
+	}
+	for _, pod := range waiting {
+		a.addStuckPod(&pod.Spec, p.newNodeObstacle(pod))
+	}
+	for _, pod := range placed {
+		if len(p.added) == 0 { // the pod passes the filters, but the scheduler has not bound it
+			a.markPodStuck(pod, "scheduler", cmp.Or(a.whyNotServing(pod), "it has not been placed yet"))
+			continue
+		}
+		a.NoRoom++
+		addObstacle(&a.NoRoomReasons, lacks[pod])
+	}
+	for _, pod := range held { // find what would block each replacement once the stuck pod is deleted
+		p.cache.RemovePod(pod.UID)
+	}
+	for _, pod := range held {
+		if o := p.newNodeObstacle(pod); o.Rule != "" {
+			addObstacle(&a.Obstacles, o)
+		}
+	}
+	if len(p.added) > 0 {
+		for _, pod := range earlier { // pods that were already pending would claim the new nodes first
+			p.place(pod)
+		}
+	}
+	a.neededNodes = p.added
+}
+
+func newPodBinPacker(s *nodeLossRun) *podBinPacker {
+	p := &podBinPacker{nodeLossRun: s, cache: cache.New(s.schedulerFeatures), addedNodeNames: map[string]bool{}}
+	namespaces := objectGetterFor[*corev1.Namespace](s, api.Namespaces)
+	volumes := objectGetterFor[*corev1.PersistentVolume](s, api.PersistentVolumes)
+	classes := objectGetterFor[*storagev1.StorageClass](s, api.StorageClasses)
+	p.listers = &fwk.Listers{PersistentVolumeClaim: objectGetterFor[*corev1.PersistentVolumeClaim](s, api.PersistentVolumeClaims),
+		Namespace:        func(name string) *corev1.Namespace { return namespaces("", name) },
+		PersistentVolume: func(name string) *corev1.PersistentVolume { return volumes("", name) },
+		StorageClass:     func(name string) *storagev1.StorageClass { return classes("", name) },
+		Namespaces:       func() []*corev1.Namespace { return listObjects[*corev1.Namespace](s.podTracker, api.Namespaces) },
+		PersistentVolumes: func() []*corev1.PersistentVolume {
+			return listObjects[*corev1.PersistentVolume](s.podTracker, api.PersistentVolumes)
+		}}
+	p.framework = fwk.New(p.cache, p.listers)
+	p.framework.RegisterPlugins(plugins.DefaultPlugins(p.framework, s.schedulerFeatures)...)
+	for _, node := range listObjects[*corev1.Node](s.podTracker, api.Nodes) {
+		p.cache.AddNode(node)
+	}
+	for _, pod := range s.livePods() {
+		if pod.Spec.NodeName != "" {
+			p.cache.AddPod(pod)
+		}
+	}
+	p.buildTemplates()
+	return p
+}
+
+// objectGetterFor returns a function that looks up objects of the given resource by namespace and name.
+func objectGetterFor[T api.Object](s *nodeLossRun, resource *api.Resource) func(namespace, name string) T {
+	all := map[api.Key]T{}
+	for _, obj := range listObjects[T](s.podTracker, resource) {
+		all[api.KeyOf(obj)] = obj
+	}
+	return func(namespace, name string) T { return all[api.Key{Namespace: namespace, Name: name}] }
+}
+
+// buildTemplates creates a node template for each pool in each surviving zone.
+func (p *podBinPacker) buildTemplates() {
+	var zones []string
+	for _, node := range p.nodes {
+		if zone := dump.ZoneOf(node); !slices.Contains(strings.Split(p.disruption.Target, ","), "zone/"+zone) {
+			zones = append(zones, zone)
+		}
+	}
+	zones = slices.Compact(slices.Sorted(slices.Values(zones)))
+	for i, pool := range p.dump.NodePools() {
+		for _, zone := range zones {
+			o := &nodeTemplate{poolIndex: i, original: pool.Nodes[0]}
+			for _, node := range slices.Backward(pool.Nodes) {
+				if dump.ZoneOf(node) == zone {
+					o.original, o.nodeCount = node, o.nodeCount+1
+				}
+			}
+			if zone == "" && o.nodeCount == 0 {
+				continue
+			}
+			o.NodeAddition = NodeAddition{TemplateNode: o.original.Name, Pool: pool.Name, Zone: zone}
+			for _, n := range p.addedNodes {
+				if n.NodeAddition == o.NodeAddition {
+					o.nodeCount++
+				}
+			}
+			o.nodeInfo = fwk.NewNodeInfo()
+			o.nodeInfo.SetNode(p.nodeFromTemplate(o, "(new)"))
+			for _, pod := range p.cache.Node(o.original.Name).Pods {
+				if ownedBy(pod.Pod, "DaemonSet") {
+					o.nodeInfo.AddPod(pod)
+				}
+			}
+			p.nodeTemplates = append(p.nodeTemplates, o)
+		}
+	}
+}
+
+// nodeFromTemplate returns a new Node for a template. Its allocatable resources come from the original's simulated
+// kubelet, because the dump may not include them.
+func (p *podBinPacker) nodeFromTemplate(o *nodeTemplate, name string) *corev1.Node {
+	node := p.dump.CopyNode(o.original, name, o.Zone)
+	node.Status.Allocatable = p.cache.Node(o.original.Name).Node().Status.Allocatable
+	return node
+}
+
+// compareByPlacementDifficulty orders pods for bin packing: pods with placement constraints first, then by decreasing resource
+// requests.
+func (p *podBinPacker) compareByPlacementDifficulty(a, b *corev1.Pod) int {
+	weight := func(pod *corev1.Pod) []int64 {
+		info, choosy := p.cache.PodInfo(pod), int64(0)
+		if info.RequiredNodeAffinity != nil || len(info.Requests.Scalar) > 0 || api.UsesClaim(pod, "") {
+			choosy = 1
+		}
+		return []int64{choosy, info.Requests.MilliCPU, info.Requests.Memory}
+	}
+	return slices.Compare(weight(b), weight(a))
+}
+
+// schedulerFilterFor returns a function that runs the scheduler's filter plugins for the pod on a node. A nil status means that the
+// pod fits.
+func (p *podBinPacker) schedulerFilterFor(pod *corev1.Pod) func(*fwk.NodeInfo) *fwk.Status {
+	unbound := *pod
+	unbound.Spec.NodeName = ""
+	state, info := &fwk.CycleState{}, fwk.NewPodInfo(&unbound, p.schedulerFeatures, nil)
+	_, _, refused := p.framework.RunPreFilterPlugins(state, info)
+	return func(node *fwk.NodeInfo) *fwk.Status {
+		if refused != nil {
+			return refused
+		}
+		return p.framework.RunFilterPlugins(state, info, node)
+	}
+}
+
+// place puts a pod on the first node where it fits, adding a new node if necessary, and reports whether it succeeded.
+func (p *podBinPacker) place(pod *corev1.Pod) bool {
+	says, victim := p.schedulerFilterFor(pod), pod.Spec.NodeName != ""
+	for _, node := range p.cache.Nodes() {
+		if name := node.Name(); (p.addedNodeNames[name] || p.machinePoweredOn[name] && !victim) && says(node) == nil {
+			p.bind(pod, name)
+			return true
+		}
+	}
+	fitting := slices.DeleteFunc(slices.Clone(p.nodeTemplates), func(o *nodeTemplate) bool { return says(o.nodeInfo) != nil })
+	if len(fitting) == 0 {
+		return false
+	}
+	requests := p.cache.PodInfo(pod).Requests
+	best := slices.MinFunc(fitting, func(a, b *nodeTemplate) int {
+		return slices.Compare(a.preferenceSortKey(&requests), b.preferenceSortKey(&requests))
+	})
+	group := fmt.Sprint(best.poolIndex)
+	if slices.ContainsFunc(p.nodeTemplates, func(o *nodeTemplate) bool { return o.poolIndex == best.poolIndex && !slices.Contains(fitting, o) }) {
+		group += "@" + best.Zone
+	}
+	name := fmt.Sprintf("(new %d)", len(p.added))
+	p.added, p.addedNodeNames[name] = append(p.added, extraNode{best.NodeAddition, group}), true
+	best.nodeCount++
+	p.cache.AddNode(p.nodeFromTemplate(best, name))
+	for _, daemon := range best.nodeInfo.Pods {
+		p.bind(daemon.Pod, name)
+	}
+	p.bind(pod, name)
+	return true
+}
+
+// preferenceSortKey returns a sort key for choosing a node template for a pod. In order of priority, it prefers templates with no
+// unused extended resources, fewer taints, a zone where the pool already has nodes, a larger pool, and a more even
+// spread over zones.
+func (o *nodeTemplate) preferenceSortKey(requests *fwk.Resource) []int {
+	unused, moved := 0, 0
+	for _, s := range o.nodeInfo.Allocatable.Scalar {
+		if s.Quantity > 0 && requests.Get(s.Name) == 0 {
+			unused++
+		}
+	}
+	if dump.ZoneOf(o.original) != o.Zone {
+		moved = 1
+	}
+	return []int{unused, len(o.nodeInfo.Node().Spec.Taints), moved, o.poolIndex, o.nodeCount}
+}
+
+func (p *podBinPacker) bind(pod *corev1.Pod, node string) {
+	bound := *pod
+	bound.UID, bound.Spec.NodeName = pod.UID+types.UID(node), node
+	p.cache.AddPod(&bound)
+}

@@ -1,0 +1,343 @@
+package whatif
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/dump"
+	"ksim/sim/api"
+	fwk "ksim/sim/controlplane/scheduler/framework"
+)
+
+// capacityResult holds the capacity findings of one run: which pods are not running once the cluster has settled, and
+// why.
+type capacityResult struct {
+	Capacity
+	*nodeLossRun
+	stuckPodRequests fwk.Resource // total resource requests of the pods that are stuck
+	neededNodes      []extraNode  // additional nodes that would accommodate the pods that do not fit
+}
+
+// nodeLossRun is a simulated loss of nodes, together with a snapshot of the cluster taken before the loss.
+type nodeLossRun struct {
+	*podTracker
+	dump                *dump.Dump
+	disruption          Disruption
+	addedNodes          []extraNode // nodes that the capacity search added for this run
+	schedulerFeatures   *fwk.Features
+	nodes               []*corev1.Node
+	pods                []*corev1.Pod
+	podsBefore          map[types.UID]*corev1.Pod
+	failedCreatesBefore map[types.UID]int  // number of pods that each ReplicaSet had failed to create before the loss
+	pdbsBlockedBefore   map[types.UID]bool // whether each PodDisruptionBudget already allowed no eviction before the loss
+}
+
+// newCapacityResult takes a snapshot of the cluster before the loss and returns an empty result.
+func newCapacityResult(t *podTracker, d *dump.Dump, e Disruption) *capacityResult {
+	s := &nodeLossRun{podTracker: t, dump: d, disruption: e, schedulerFeatures: fwk.FeaturesOf(d.Release()), pods: t.livePods(),
+		nodes: listObjects[*corev1.Node](t, api.Nodes), podsBefore: map[types.UID]*corev1.Pod{}, failedCreatesBefore: map[types.UID]int{},
+		pdbsBlockedBefore: map[types.UID]bool{}}
+	for _, pod := range s.pods {
+		s.podsBefore[pod.UID] = pod
+	}
+	for _, set := range listObjects[*appsv1.ReplicaSet](t, api.ReplicaSets) {
+		s.failedCreatesBefore[set.UID], _ = rejectedReplicas(set)
+	}
+	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](t, api.PodDisruptionBudgets) {
+		s.pdbsBlockedBefore[budget.UID] = budget.Status.DisruptionsAllowed == 0
+	}
+	return &capacityResult{nodeLossRun: s, Capacity: Capacity{ExtendedResources: []ResourceUsage{}, NoRoomReasons: []SchedulingObstacle{}, Obstacles: []SchedulingObstacle{},
+		Budgets: []BlockingPDB{}}}
+}
+
+func listObjects[T api.Object](t *podTracker, resource *api.Resource) (all []T) {
+	for _, obj := range t.clusterState.Objects(resource) {
+		all = append(all, obj.(T))
+	}
+	return all
+}
+
+// livePods returns the pods that are not in a terminal phase.
+func (t *podTracker) livePods() []*corev1.Pod {
+	return slices.DeleteFunc(listObjects[*corev1.Pod](t, api.Pods), func(pod *corev1.Pod) bool {
+		return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+	})
+}
+
+// ownedBy reports whether the pod's controller has one of the given kinds.
+func ownedBy(pod *corev1.Pod, kinds ...string) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	return owner != nil && slices.Contains(kinds, owner.Kind)
+}
+
+// isPerNodePod reports whether a pod is a DaemonSet or mirror pod, which exists only as long as its node does.
+func isPerNodePod(pod *corev1.Pod) bool { return ownedBy(pod, "DaemonSet", "Node") }
+
+// rejectedReplicas returns how many pods of a ReplicaSet the API server refuses to create, and the error message.
+func rejectedReplicas(set *appsv1.ReplicaSet) (int, string) {
+	for _, c := range set.Status.Conditions {
+		if c.Type == appsv1.ReplicaSetReplicaFailure && c.Status == corev1.ConditionTrue && set.Spec.Replicas != nil {
+			return int(*set.Spec.Replicas - set.Status.Replicas), c.Message
+		}
+	}
+	return 0, ""
+}
+
+// maxTolerationSeconds is the longest toleration for which the analysis still waits for a pod on a lost node to be
+// replaced. A heuristic: twice the default.
+const maxTolerationSeconds = 2 * defaultTolerationSeconds
+
+// maxSettleTime returns how long a cluster may take to replace pods after losing the given number of nodes. The node
+// controller taints one node per zone every 10s (--node-eviction-rate), and a ReplicaSet whose pods were rejected backs
+// off for up to 1000s.
+func maxSettleTime(nodes int) time.Duration {
+	return time.Duration(10*nodes+maxTolerationSeconds+1000) * time.Second
+}
+
+// runUntilStable continues the simulation until all evictions have finished and nothing has changed for a while, then counts
+// the missing pods.
+func (a *capacityResult) runUntilStable() error {
+	const quiet = 20 * time.Second // A heuristic: twice the scheduler's maximum backoff.
+	lost := 0
+	for _, node := range a.nodes {
+		if !a.machinePoweredOn[node.Name] {
+			lost++
+		}
+	}
+	end := scenario.DisruptionTime + maxSettleTime(lost)
+	for was := (unsettledPods{}); a.canReplacePods(); {
+		is := a.countUnsettledPods()
+		if is != was || is.awaitingReplacement > 0 || a.SecondsUntilStable == 0 {
+			a.SecondsUntilStable = math.Floor((a.run.Now() - scenario.DisruptionTime).Seconds())
+		}
+		if is == was && is.awaitingReplacement == 0 || a.run.Now() >= end || a.run.Ended() {
+			break
+		}
+		was = is
+		if err := a.run.RunUntil(a.run.Now() + quiet); err != nil {
+			return err
+		}
+	}
+	a.recount()
+	a.findMissingPods()
+	a.findRejectedPods()
+	a.findBlockingPDBs()
+	a.sumResources()
+	return nil
+}
+
+// canReplacePods reports whether the control plane is still able to replace pods.
+func (s *nodeLossRun) canReplacePods() bool {
+	return s.clusterState.Etcd().Quorum && (s.dump.HasManagedControlPlane() || slices.ContainsFunc(s.dump.ControlPlaneNodes(), func(name string) bool {
+		return s.machinePoweredOn[strings.TrimPrefix(name, "control-plane/")]
+	}))
+}
+
+// unsettledPods counts the pods whose state may still change.
+type unsettledPods struct {
+	awaitingReplacement int // pods that are yet to be evicted or created, or that are waiting for a preemption to finish
+	pending, starting   int
+}
+
+func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
+	taint := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
+	for _, pod := range s.livePods() {
+		node := pod.Spec.NodeName
+		switch {
+		case isPerNodePod(pod) || pod.DeletionTimestamp != nil:
+		case node == "" && pod.Status.NominatedNodeName != "":
+			n.awaitingReplacement++
+		case node == "":
+			n.pending++
+		case !s.machinePoweredOn[node]:
+			if t := api.FindToleration(pod.Spec.Tolerations, taint); t == nil ||
+				t.TolerationSeconds != nil && *t.TolerationSeconds <= maxTolerationSeconds {
+				n.awaitingReplacement++
+			}
+		case !isServing(pod):
+			n.starting++
+		}
+	}
+	for _, set := range listObjects[*appsv1.ReplicaSet](s.podTracker, api.ReplicaSets) {
+		// Terminating pods stop counting against a quota after their grace period. Only a count/pods quota counts them
+		// indefinitely.
+		if missing, why := rejectedReplicas(set); !strings.Contains(why, "requested: count/pods") {
+			n.awaitingReplacement += max(missing-s.failedCreatesBefore[set.UID], 0)
+		}
+	}
+	return n
+}
+
+// sumResources compares the workloads' resource requests before the loss with the allocatable resources of the
+// surviving nodes. A node counts only if it is not cordoned and some workload can run on it. Pods on other surviving
+// nodes stay where they are and are excluded.
+func (a *capacityResult) sumResources() {
+	var left, requested fwk.Resource
+	counts := map[string]bool{}
+	for _, node := range a.nodes {
+		if a.machinePoweredOn[node.Name] && !node.Spec.Unschedulable && !dump.IsReservedForControlPlane(node) && a.nodeTaintsTolerated(node) {
+			has := fwk.NewResource(node.Status.Allocatable)
+			left.Add(&has, 1)
+			left.AllowedPodNumber += has.AllowedPodNumber
+			counts[node.Name] = true
+		}
+	}
+	for _, pod := range a.pods {
+		node, requests := pod.Spec.NodeName, fwk.PodRequests(&pod.Spec, a.schedulerFeatures, false)
+		switch {
+		case isPerNodePod(pod) && counts[node]:
+			left.Add(&requests, -1)
+			left.AllowedPodNumber--
+		case isPerNodePod(pod):
+		case node == "":
+			a.PodsPendingBefore++
+		case counts[node] || !a.machinePoweredOn[node]:
+			requested.Add(&requests, 1)
+			requested.AllowedPodNumber++
+		}
+	}
+	amount := func(name corev1.ResourceName, unit float64) ResourceUsage {
+		in := func(r *fwk.Resource) float64 { return math.Round(float64(r.Get(name))/unit*1000) / 1000 }
+		return ResourceUsage{Requested: in(&requested), RemainingAllocatable: in(&left), RequestedByStuckPods: in(&a.stuckPodRequests)}
+	}
+	a.CPU, a.Memory = amount(corev1.ResourceCPU, 1000), amount(corev1.ResourceMemory, 1<<30)
+	a.Pods = amount(corev1.ResourcePods, 1)
+	for _, s := range requested.Scalar {
+		if one := amount(s.Name, 1); one.Requested > 0 {
+			one.Name = string(s.Name)
+			a.ExtendedResources = append(a.ExtendedResources, one)
+		}
+	}
+}
+
+// nodeTaintsTolerated reports whether a node has no taints, or some workload pod tolerates all its taints.
+func (s *nodeLossRun) nodeTaintsTolerated(node *corev1.Node) bool {
+	lets := func(tolerations []corev1.Toleration) bool {
+		_, repels := fwk.FindUntoleratedTaint(node.Spec.Taints, tolerations)
+		return !repels
+	}
+	return lets(nil) || slices.ContainsFunc(s.pods, func(p *corev1.Pod) bool {
+		return !isPerNodePod(p) && lets(p.Spec.Tolerations)
+	})
+}
+
+// addObstacle appends an obstacle to a list, or adds its pod count to the existing entry with the same rule and
+// workload.
+func addObstacle(all *[]SchedulingObstacle, o SchedulingObstacle) {
+	i := slices.IndexFunc(*all, func(is SchedulingObstacle) bool { return is.Rule == o.Rule && is.Workload == o.Workload })
+	if i < 0 {
+		*all = append(*all, o)
+	} else {
+		(*all)[i].Pods += o.Pods
+	}
+}
+
+// obstacleForPod returns an Obstacle for a single pod. Unlike the workload counts, it includes Jobs, because their pods also
+// need capacity.
+func (s *nodeLossRun) obstacleForPod(pod *corev1.Pod, rule, why string) SchedulingObstacle {
+	name := s.workloadOf(pod)
+	if name == "" {
+		name = workloadName("job", pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name)
+	}
+	return SchedulingObstacle{Rule: rule, Workload: name, Pods: 1, Why: why}
+}
+
+// markPodStuck records a pod that would not run even with more nodes.
+func (a *capacityResult) markPodStuck(pod *corev1.Pod, rule, why string) {
+	a.addStuckPod(&pod.Spec, a.obstacleForPod(pod, rule, why))
+}
+
+func (a *capacityResult) addStuckPod(pod *corev1.PodSpec, o SchedulingObstacle) {
+	requests := fwk.PodRequests(pod, a.schedulerFeatures, false)
+	a.stuckPodRequests.Add(&requests, int64(o.Pods))
+	a.stuckPodRequests.AllowedPodNumber += int64(o.Pods)
+	a.StuckPods += o.Pods
+	addObstacle(&a.Obstacles, o)
+}
+
+// findMissingPods classifies the pods that ran before the loss and no longer do, as well as their replacements that are not
+// running.
+func (a *capacityResult) findMissingPods() {
+	var waiting, earlier, held []*corev1.Pod
+	now, controlled := map[types.UID]bool{}, a.canReplacePods()
+	for _, pod := range a.livePods() {
+		now[pod.UID] = true
+		node, old := pod.Spec.NodeName, a.podsBefore[pod.UID]
+		switch lost := node != "" && !a.machinePoweredOn[node]; {
+		case isPerNodePod(pod):
+		case node == "" && old != nil:
+			earlier = append(earlier, pod)
+		case node == "" && cmp.Or(pod.Spec.SchedulerName, corev1.DefaultSchedulerName) != corev1.DefaultSchedulerName:
+			a.markPodStuck(pod, "scheduler", "its scheduler, "+pod.Spec.SchedulerName+", does not run in the copy")
+		case node == "":
+			waiting = append(waiting, pod)
+		case lost && !controlled:
+			a.markPodStuck(pod, "control plane", "etcd has no quorum or no control plane node is left, so no pod is replaced")
+		case lost && metav1.GetControllerOfNoCopy(pod) == nil:
+			a.markPodStuck(pod, "no controller", a.whyNotServing(pod))
+		case lost && pod.DeletionTimestamp == nil:
+			a.markPodStuck(pod, "not evicted", a.whyNotEvicted(pod))
+		case lost && ownedBy(pod, "StatefulSet"):
+			a.markPodStuck(pod, "StatefulSet", "its pod stays Terminating until the node is deleted or has the taint "+
+				corev1.TaintNodeOutOfService)
+			held = append(held, pod)
+		case lost || old != nil || isServing(pod) || pod.DeletionTimestamp != nil:
+		case api.UsesClaim(pod, ""):
+			a.markPodStuck(pod, "volume", "its new pod has a node, but does not start while its volume is attached to a lost one")
+		default:
+			a.markPodStuck(pod, "not ready", a.whyNotServing(pod))
+		}
+	}
+	for _, pod := range a.pods {
+		bare := metav1.GetControllerOfNoCopy(pod) == nil
+		switch node := pod.Spec.NodeName; {
+		case now[pod.UID] || node == "" || pod.DeletionTimestamp != nil || isPerNodePod(pod) || ownedBy(pod, "Job"):
+		case a.machinePoweredOn[node]: // in these runs, only preemption removes a pod from a healthy node
+			a.PreemptedPods++
+			if bare { // a preempted bare pod would still be running if there were enough capacity
+				waiting = append(waiting, pod)
+			}
+		case bare:
+			a.markPodStuck(pod, "no controller", whyNotReplaced(dump.OwningCustomResource(pod)))
+		}
+	}
+	if len(waiting)+len(held) > 0 {
+		a.packPendingPods(waiting, earlier, held)
+	}
+}
+
+// findRejectedPods counts the ReplicaSet pods that the API server refuses to create, for example because of a quota.
+func (a *capacityResult) findRejectedPods() {
+	for _, set := range listObjects[*appsv1.ReplicaSet](a.podTracker, api.ReplicaSets) {
+		missing, why := rejectedReplicas(set)
+		missing -= a.failedCreatesBefore[set.UID]
+		if missing <= 0 {
+			continue
+		}
+		rule := "admission"
+		if _, quota, is := strings.Cut(why, "exceeded quota"); is {
+			rule, why = "quota", "exceeded quota"+quota
+		}
+		a.addStuckPod(&set.Spec.Template.Spec, SchedulingObstacle{Rule: rule, Pods: missing, Why: why,
+			Workload: cmp.Or(a.replicaSetOwners[set.UID], workloadName("ReplicaSet", set.Namespace, set.Name))})
+	}
+}
+
+// findBlockingPDBs lists the PodDisruptionBudgets that have healthy pods and allow no eviction.
+func (a *capacityResult) findBlockingPDBs() {
+	for _, b := range listObjects[*policyv1.PodDisruptionBudget](a.podTracker, api.PodDisruptionBudgets) {
+		if b.Status.DisruptionsAllowed == 0 && b.Status.CurrentHealthy > 0 {
+			a.Budgets = append(a.Budgets, BlockingPDB{api.KeyOf(b).String(), whyPDBBlocks(b), a.pdbsBlockedBefore[b.UID]})
+		}
+	}
+}

@@ -1,0 +1,131 @@
+package whatif
+
+import (
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// redundancyGapTracker records the intervals during which a workload has no spare pod or etcd has no spare member.
+type redundancyGapTracker struct {
+	*podTracker
+	// pods that each workload must keep: one, or the minimum set by its PodDisruptionBudget
+	minPods                 map[*workloadStats]int
+	gapStartTimes           map[string]time.Duration
+	neverRedundantWorkloads []string
+	gaps                    []RedundancyGap
+	etcdChangeCount         uint64 // value of the etcd state change counter at the last update
+}
+
+const etcdWorkloadName = "etcd"
+
+func newRedundancyGapTracker(t *podTracker) *redundancyGapTracker {
+	w := &redundancyGapTracker{podTracker: t, minPods: map[*workloadStats]int{}, gapStartTimes: map[string]time.Duration{}, neverRedundantWorkloads: []string{}}
+	for _, obj := range t.clusterState.Objects(api.Pods) {
+		pod := obj.(*corev1.Pod)
+		g := t.workloadByServingPod[pod.UID]
+		if g == nil || g.ready == 0 || strings.HasPrefix(g.name, "pod/") {
+			continue
+		}
+		w.minPods[g] = max(w.minPods[g], 1)
+		for _, obj := range t.clusterState.Objects(api.PodDisruptionBudgets) {
+			budget := obj.(*policyv1.PodDisruptionBudget)
+			// Skip a PDB that covers several workloads: it sets no minimum for any single one.
+			if budget.Namespace == pod.Namespace && int(budget.Status.ExpectedPods) <= g.desiredReplicas && pdbSelects(budget, pod) {
+				w.minPods[g] = max(w.minPods[g], int(budget.Status.DesiredHealthy))
+			}
+		}
+	}
+	for _, g := range t.sortedWorkloads {
+		if least, ok := w.minPods[g]; ok && g.ready <= least {
+			w.neverRedundantWorkloads = append(w.neverRedundantWorkloads, g.name)
+			delete(w.minPods, g)
+		}
+	}
+	return w
+}
+
+// update refreshes the pod counts and the etcd state, and opens or closes exposure intervals accordingly.
+func (w *redundancyGapTracker) update(now time.Duration) {
+	w.podTracker.update(now)
+	for _, g := range w.sortedWorkloads {
+		if least, ok := w.minPods[g]; ok {
+			w.setGapOpen(g.name, g.ready <= least, now)
+		}
+	}
+	if state := w.clusterState.ChangeCounters().ByCategory[truth.CategoryEtcdState]; state != w.etcdChangeCount {
+		w.etcdChangeCount = state
+		members, up := w.clusterState.Etcd().Members, 0
+		for _, m := range members {
+			if m.Up {
+				up++
+			}
+		}
+		w.setGapOpen(etcdWorkloadName, len(members) > 2 && up <= len(members)/2+1, now)
+	}
+}
+
+// setGapOpen records whether the named workload currently has no spare capacity, opening or closing its exposure
+// interval on a change.
+func (w *redundancyGapTracker) setGapOpen(name string, tight bool, now time.Duration) {
+	from, was := w.gapStartTimes[name]
+	switch {
+	case tight && !was:
+		w.gapStartTimes[name] = now
+	case !tight && was:
+		delete(w.gapStartTimes, name)
+		w.gaps = append(w.gaps, RedundancyGap{name, roundedSeconds(from - scenario.DisruptionTime), roundedSeconds(now - scenario.DisruptionTime)})
+	}
+}
+
+// closeIntervals closes all exposure intervals that are still open.
+func (w *redundancyGapTracker) closeIntervals() {
+	for _, g := range w.sortedWorkloads {
+		w.setGapOpen(g.name, false, w.lastUpdate)
+	}
+	w.setGapOpen(etcdWorkloadName, false, w.lastUpdate)
+}
+
+// recordResults fills in each stage's start time, duration and failure from the step results. An exposure interval is
+// assigned to the stage in which it started.
+func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []RedundancyGap) {
+	begun := map[string]*MaintenanceStage{}
+	for i := range p.Stages {
+		p.Stages[i].Failed = "not begun: the pods were not all back after the node before it"
+		begun[p.Stages[i].Node] = &p.Stages[i]
+	}
+	for i, step := range steps {
+		s := begun[step.Name]
+		if s == nil {
+			continue
+		}
+		begins, ends := step.T, step.Ended
+		if i+1 < len(steps) {
+			ends = steps[i+1].T
+		}
+		s.Begins = roundedSeconds(begins - scenario.DisruptionTime)
+		s.Took = roundedSeconds(ends - begins)
+		s.Failed = ""
+		if step.ExitCode != 0 {
+			s.Failed = lastLine(step.Stderr)
+		}
+		p.Took = roundedSeconds(ends - scenario.DisruptionTime)
+		for _, e := range exposed {
+			if e.From >= s.Begins && (i+1 == len(steps) || e.From < roundedSeconds(ends-scenario.DisruptionTime)) {
+				s.RedundancyGaps = append(s.RedundancyGaps, e)
+			}
+		}
+	}
+}
+
+func lastLine(text string) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.TrimSpace(lines[len(lines)-1])
+}

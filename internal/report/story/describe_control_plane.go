@@ -1,0 +1,279 @@
+package story
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/sim"
+)
+
+// describeEtcd describes what happened to etcd members. It omits what a new leader implies (that it serves clients and
+// that quorum is back), and brief leadership of a member that then stopped.
+func describeEtcd(m *runIndex, s *TimelineEntry) []Line {
+	plain := func(e *sim.Event) bool {
+		return slices.ContainsFunc(s.events, func(o *sim.Event) bool {
+			switch e.Reason {
+			case "MemberReady":
+				return o.Reason == "BecameLeader" && o.Object == e.Object
+			case "QuorumRegained":
+				return o.Reason == "BecameLeader"
+			case "BecameLeader", "SteppedDown":
+				return o.Reason == "MemberStopped" && o.Object == e.Object && o.T >= e.T
+			}
+			return false
+		})
+	}
+	return describeEventMessages(m, &TimelineEntry{Who: s.Who, events: slices.DeleteFunc(slices.Clone(s.events), plain)})
+}
+
+// describeLoadBalancer describes which API servers a load balancer sends requests to.
+func describeLoadBalancer(m *runIndex, s *TimelineEntry) []Line {
+	switch last := s.events[len(s.events)-1]; {
+	case last.How == "FailsOpen":
+		return []Line{{ToneFailure, "no API server counts as healthy, so requests are sent to all of them"}}
+	case last.Count == 0 && last.How == "":
+		return []Line{{ToneFailure, "no API server passes its health check: requests are sent to none"}}
+	}
+	return describeEventMessages(m, s)
+}
+
+func describeUpgrade(m *runIndex, s *TimelineEntry) []Line {
+	var parts []string
+	for i, e := range s.events {
+		part := displayName(e.Name)
+		if i > 0 {
+			part += " (" + FormatClock(m.elapsed(e.T)) + ")"
+		}
+		parts = append(parts, part)
+	}
+	text := "kubeadm replaces its " + parts[0] + ", then its " + joinLimited(parts[1:], len(parts))
+	return []Line{{TonePlain, strings.TrimSuffix(text, ", then its ")}}
+}
+
+// followsEvent reports whether e occurred within the given time after an event with that reason and object on the same
+// machine.
+func (m *runIndex) followsEvent(e *sim.Event, within time.Duration, reason, object string) bool {
+	return slices.ContainsFunc(m.eventsFor(reason, object), func(o *sim.Event) bool {
+		return o.Machine == e.Machine && o.T <= e.T && e.T.Sub(o.T) < within
+	})
+}
+
+// isUpgradeRestart reports whether an etcd member's event is part of a restart caused by a kubeadm upgrade.
+func (m *runIndex) isUpgradeRestart(e *sim.Event) bool {
+	const takes = time.Minute // A heuristic: kubeadm moves on to the next component within this time.
+	return objectKind(e.Object) == "etcdmember" && m.followsEvent(e, takes, "Upgrading", "pod/kube-system/etcd-"+baseName(e.Object))
+}
+
+// isRepeatedFailure reports whether an etcd member failed to start for the same reason as on its previous attempt.
+func (m *runIndex) isRepeatedFailure(e *sim.Event) bool {
+	const pause = 6 * time.Minute // the kubelet waits up to 5 min (MaxContainerBackOff) between restarts
+	return e.Reason == "MemberFailed" && slices.ContainsFunc(m.eventsFor(e.Reason, e.Object), func(o *sim.Event) bool {
+		return o.Seq < e.Seq && o.Name == e.Name && e.T.Sub(o.T) < pause
+	})
+}
+
+// isTransientExit reports whether an exit can be left out of the timeline because a control plane component exited once
+// or twice and its supervisor restarted it. A heuristic: three exits indicate a lasting problem.
+func (m *runIndex) isTransientExit(e *sim.Event) bool {
+	p := m.pods[e.Object]
+	if !slices.Contains([]string{"ContainerDied", "Killing", "ServiceExited"}, e.Reason) ||
+		p != nil && objectKind(p.Owner) != "node" {
+		return false
+	}
+	lostLock := func(e *sim.Event) bool { // losing leader election is reported separately
+		const soon = 10 * time.Second // A heuristic: the scheduler takes 5s to exit.
+		return m.followsEvent(e, soon, "LeaderElection", "lease/kube-system/"+strings.TrimSuffix(baseName(e.Object), "-"+e.Machine))
+	}
+	ended := func(o *sim.Event) bool { return o.Name == e.Name && o.T >= m.run.Start && !lostLock(o) }
+	return lostLock(e) || len(filter(m.eventsFor(e.Reason, e.Object), ended)) < 3
+}
+
+// isNotableLeaderChange reports whether a leader election moved leadership to another machine or ended a long period
+// without a leader.
+func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
+	const long = 30 * time.Second // A heuristic: a plain restart takes less time.
+	var previous Change           // the latest change that had a leader
+	since := m.run.Start
+	for _, c := range m.changesByProperty[changeSeriesKey{LeaderChange, e.Component}] {
+		if c.Time >= e.T {
+			break
+		}
+		since = c.Time
+		if !c.Leaderless() {
+			previous = c
+		}
+	}
+	return !previous.LedBy(baseName(e.Related)) || e.T.Sub(since) > long
+}
+
+// eventCategory defines how related events are grouped into scenes and described.
+type eventCategory struct {
+	name           string
+	groupingWindow time.Duration // maximum gap between a subject's events within one scene; a heuristic per topic
+	subjectOfEvent func(*runIndex, *sim.Event) string
+	describe       func(*runIndex, *TimelineEntry) []Line
+	subjectNoun    string // noun for counting subjects when many similar scenes are collapsed; "" disables collapsing
+}
+
+// eventCategoryOf returns the topic for an event's reason. Events with an unknown reason get a topic that uses their own
+// message.
+func eventCategoryOf(e *sim.Event) *eventCategory {
+	if e.Component == "kube-vip" {
+		return &virtualIPCategory
+	}
+	if t := eventCategoriesByReason[e.Reason]; t != nil && (t != &workloadPodRemovalCategory || objectKind(e.Related) == "pod") {
+		return t
+	}
+	switch objectKind(e.Object) {
+	case "pod":
+		return &podLifecycleCategory
+	case "etcdmember":
+		return &etcdCategory
+	}
+	return &defaultEventCategory
+}
+
+var eventCategoriesByReason = map[string]*eventCategory{
+	"NodeNotReady": &nodeLostCategory, "PodsMarkedNotReady": &nodeLostCategory, "TaintAdded": &nodeLostCategory,
+	"NodeReady": &nodeReadyCategory, "TaintRemoved": &nodeReadyCategory, "NodeUnnoticed": &undetectedFailureCategory, "PodRemoved": &podRemovedCategory,
+	"TaintManagerEviction": &evictionCategory, "NodeControllerEviction": &evictionCategory,
+	"SuccessfulCreate": &podReplacementCategory, "ScalingReplicaSet": &rolloutCategory, "SuccessfulDelete": &workloadPodRemovalCategory,
+	"LeaderElection": &leaderElectionCategory, "ServerUp": &loadBalancerCategory, "ServerDown": &loadBalancerCategory, "Upgrading": &upgradeCategory,
+}
+
+var (
+	nodeLostCategory  = eventCategory{"node lost", 3 * time.Second, nodeNameOfEvent, describeNodeLost, "node"}
+	nodeReadyCategory = eventCategory{"node back", 6 * time.Second, nodeNameOfEvent, describeNodeReady, "node"}
+	evictionCategory  = eventCategory{"eviction", 2 * time.Second, nodeNameOfEvent, describeEviction, "node"}
+
+	podReplacementCategory     = eventCategory{"replacement", 2 * time.Second, workloadNameOfEvent, describeReplacementPods, "workload"}
+	rolloutCategory            = eventCategory{"rollout", 30 * time.Second, workloadNameOfEvent, describeRollout, "workload"}
+	workloadPodRemovalCategory = eventCategory{"removal", 2 * time.Second, workloadNameOfEvent, describePodRemoval, "workload"}
+	podLifecycleCategory       = eventCategory{"pod life", 5 * time.Second, workloadNameOfEvent, describeEventMessages, "workload"}
+	podRemovedCategory         = eventCategory{"pod end", 5 * time.Second, nodeNameOfEvent, describeEventMessages, "node"}
+	undetectedFailureCategory  = eventCategory{"unnoticed", 2 * time.Second, constantSubjectFunc("nodes"), describeEventMessages, ""}
+	leaderElectionCategory     = eventCategory{"leadership", 10 * time.Second, machineNameOfEvent, describeEventMessages, ""}
+	virtualIPCategory          = eventCategory{"address", time.Second, machineNameOfEvent, describeEventMessages, ""}
+	loadBalancerCategory       = eventCategory{"balancing", 5 * time.Second, balancerNameOfEvent, describeLoadBalancer, ""}
+	upgradeCategory            = eventCategory{"upgrading", 90 * time.Second, machineNameOfEvent, describeUpgrade, ""}
+	etcdCategory               = eventCategory{"etcd", 2 * time.Second, constantSubjectFunc("etcd"), describeEtcd, "member"}
+	defaultEventCategory       = eventCategory{"plain", 2 * time.Second, objectNameOfEvent, describeEventMessages, ""}
+
+	// Topics for scenes whose lines are set when they are created.
+	trafficCategory    = eventCategory{name: "traffic", subjectNoun: "probe"}
+	authorNoteCategory = eventCategory{name: "given"}
+)
+
+// nodeNameOfEvent returns the node that an event is about, or the node of the event's pod.
+func nodeNameOfEvent(m *runIndex, e *sim.Event) string {
+	if objectKind(e.Related) == "node" {
+		return baseName(e.Related)
+	}
+	if p := m.pods[e.Object]; p != nil && p.Node != "" {
+		return p.Node
+	}
+	return baseName(e.Object)
+}
+
+// workloadNameOfEvent returns the user-facing name of the workload that an event is about, such as "web".
+func workloadNameOfEvent(m *runIndex, e *sim.Event) string {
+	if objectKind(e.Object) == "pod" {
+		if p := m.pods[e.Object]; p != nil {
+			return p.Workload
+		}
+		return baseName(e.Object)
+	}
+	return m.workloadName(e.Object)
+}
+
+func constantSubjectFunc(who string) func(*runIndex, *sim.Event) string {
+	return func(*runIndex, *sim.Event) string { return who }
+}
+
+func machineNameOfEvent(_ *runIndex, e *sim.Event) string {
+	if objectKind(e.Related) == "machine" {
+		return baseName(e.Related)
+	}
+	return cmp.Or(e.Machine, displayName(e.Component))
+}
+
+// balancerNameOfEvent returns the load balancer's name, so that the proxies on all nodes share one scene.
+func balancerNameOfEvent(m *runIndex, e *sim.Event) string {
+	return cmp.Or(e.Name, machineNameOfEvent(m, e))
+}
+
+func objectNameOfEvent(m *runIndex, e *sim.Event) string {
+	of := objectKind(e.Object)
+	switch {
+	case of == "machine" && e.Level == sim.LevelFault:
+		return baseName(e.Object)
+	case of == "process" && e.Level == sim.LevelFault: // the object has the form process/cp-1/etcd
+		return strings.Split(e.Object, "/")[1]
+	case e.Level == sim.LevelFault: // the fault's message already names its target
+		return ""
+	case e.Component == "systemd":
+		return e.Machine
+	case of == "persistentvolume": // generated volume names are long and uninformative
+		return "volume"
+	case of == "controller": // of the controller manager's controllers, only the node lifecycle controller emits such events
+		return "nodes"
+	}
+	return cmp.Or(displayName(baseName(e.Object)), e.Machine, displayName(e.Component))
+}
+
+// describeEventMessages describes a scene's events using their phrases or their own messages. Events with the same text
+// share a line.
+func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
+	const most = 4
+	var said nameGroups[string]
+	for _, e := range s.events {
+		name, text := s.eventText(e)
+		said.addEvent(text, name, e)
+	}
+	var lines []Line
+	for i, g := range said {
+		if i == most && len(said) > most+1 {
+			return append(lines, Line{ToneDetail, "and " + FormatCountWithNoun(len(said)-most, "more event") + " like these"})
+		}
+		text := g.key
+		p, _ := wordingForEvent(g.firstEvent)
+		switch {
+		case p.Past != "":
+			text = JoinNames(g.names) + " " + conjugateForCount(len(g.names), text)
+			if g.names[0] != baseName(g.firstEvent.Object) { // the name is a component of the scene's machine
+				text = "its " + text
+			}
+		case len(g.names) > 0:
+			text = joinLimited(g.names, most) + ": " + text
+		}
+		if p.Past == "" || g.firstEvent.Wait > 0 {
+			text += timeoutSettingSuffix(g.firstEvent)
+		}
+		if g.count > max(len(g.names), 1) {
+			times := fmt.Sprintf(" (%d times until %s)", g.count, FormatClock(m.elapsed(g.lastEvent.T)))
+			text += strings.Replace(times, " until "+FormatClock(m.elapsed(g.firstEvent.T)), "", 1)
+		}
+		lines = append(lines, Line{textToneForEvent(g.firstEvent), text})
+	}
+	return lines
+}
+
+// eventText returns the subject and text for an event. name is "" if the scene's subject or the text already identifies
+// it.
+func (s *TimelineEntry) eventText(e *sim.Event) (name, text string) {
+	name, text = baseName(e.Object), eventSentence(e)
+	part := strings.TrimSuffix(name, "-"+s.Who) // strip the machine suffix from the name of a static pod
+	p, _ := wordingForEvent(e)
+	switch {
+	case p.Past != "":
+		return displayName(part), expandWordingPlaceholders(p.Past, e)
+	case e.Level == sim.LevelFault && s.Who == name:
+		return "", strings.TrimPrefix(text, name+" ")
+	case objectKind(e.Object) == "pod" && s.Who != name && part == name:
+		return name, text
+	}
+	return "", text
+}

@@ -1,0 +1,219 @@
+package story
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/layout"
+	"ksim/sim"
+)
+
+// describeNodeLost describes nodes becoming NotReady: when, which setting determined that, and what it means for their
+// pods.
+func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
+	its := InflectForCount(len(s.subjects()), "{its|their}")
+	var lines, taints []Line
+	if e := s.findEvent("NodeNotReady"); e != nil {
+		lines = append(lines, Line{ToneFailure, "NotReady: " + m.notReadyCause(s, e)})
+		if e.How == "OlderHeartbeats" {
+			lines = append(lines, Line{ToneDetail, "its clock was set back, so its heartbeats look older than before"})
+		}
+		if leads := m.leaderChangeDelayNote(e); leads != "" {
+			lines = append(lines, Line{ToneDetail, leads})
+		}
+	}
+	unready, told := 0, map[string]bool{}
+	for _, e := range s.events {
+		switch {
+		case e.Reason == "PodsMarkedNotReady":
+			unready += int(e.Count)
+		case e.Reason == "TaintAdded" && !told[e.Name]:
+			told[e.Name] = true
+			text := eventSentence(e)
+			if e.Setting != "" {
+				text += fmt.Sprintf(" after being rate limited for %s (%s)", FormatDuration(e.Wait), e.Setting)
+			}
+			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, its, m.podsOn(s.subjects(), e.T))})
+		}
+	}
+	if unready > 0 {
+		text := its + InflectForCount(unready, " {pod no longer counts|{n} pods no longer count} as ready")
+		if !m.stalePodStatusReported {
+			text += InflectForCount(unready, "; kubectl still shows {it|them} Running")
+		}
+		m.stalePodStatusReported = true
+		lines = append(lines, Line{ToneDetail, text})
+	}
+	return append(lines, taints...)
+}
+
+// notReadyCause says why nodes are NotReady: what their kubelets reported, or how long heartbeats were missing.
+func (m *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
+	if lost.Setting == "" {
+		return kubeletReadyReason(lost)
+	}
+	var silent []time.Duration
+	for _, e := range s.events {
+		if since := m.run.eventByID(e.Since); e.Reason == lost.Reason && since != nil {
+			silent = append(silent, e.T.Sub(since.T))
+		} else if e.Reason == lost.Reason {
+			silent = append(silent, e.Wait)
+		}
+	}
+	what := "heartbeat"
+	if lost.How == "OlderHeartbeats" {
+		what = "newer heartbeat"
+	}
+	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, formatDurationRange(silent), lost.Setting, FormatDuration(lost.Wait))
+}
+
+// evictionDeadline says when the given pods will be evicted because of the taint that event e added.
+func (m *runIndex) evictionDeadline(e *sim.Event, its string, pods []*PodLifecycle) string {
+	var waits []time.Duration
+	for _, p := range pods {
+		wait := p.UnreachableToleration
+		if taintKey(e.Name) == "not-ready:NoExecute" {
+			wait = p.NotReadyToleration
+		}
+		if wait < tolerateForever && p.MarkedForDeletionAt > e.T {
+			waits = append(waits, wait)
+		}
+	}
+	switch {
+	case waits == nil:
+		return ""
+	case slices.Max(waits) == 0:
+		return ": " + its + " pods are evicted"
+	}
+	return fmt.Sprintf(": %s pods are evicted in %s unless the node is Ready by then", its, formatDurationRange(waits))
+}
+
+// timeoutStartTime returns when a controller started timing the wait that ended with e: at the event since, or when the
+// controller became leader if that was later.
+func (m *runIndex) timeoutStartTime(e, since *sim.Event) sim.Time {
+	if took := m.At(LeaderChange, e.Component, e.T); !took.Leaderless() && took.Time > m.run.Start {
+		return max(since.T, took.Time)
+	}
+	return since.T
+}
+
+// leaderChangeDelayNote explains why a node became NotReady long after its grace period: a new controller manager restarts the
+// timer when it takes over. It returns "" if that was not the case.
+func (m *runIndex) leaderChangeDelayNote(e *sim.Event) string {
+	since, took := m.run.eventByID(e.Since), m.At(LeaderChange, e.Component, e.T)
+	if since == nil || m.timeoutStartTime(e, since) == since.T {
+		return ""
+	}
+	return fmt.Sprintf("the controller manager on %s took over at %s, and counts from then", e.Machine,
+		FormatClock(m.elapsed(took.Time)))
+}
+
+// describeNodeReady reports that a node is Ready again, and that its former pods do not move back.
+func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
+	at := s.events[0].T
+	if s.findEvent("NodeReady") == nil {
+		return describeEventMessages(m, s)
+	}
+	lines := []Line{{ToneRecovery, "Ready"}}
+	if s.findEvent("TaintRemoved") != nil {
+		lines[0].Text = "Ready; taints removed"
+	}
+	elsewhere := false
+	returned := false
+	evicted := 0
+	kept := 0
+	for _, p := range m.run.Pods {
+		switch next := m.replacementByPod[p]; {
+		// these pods cannot run on another node
+		case p.Node != s.Who, objectKind(p.Owner) == "daemonset", objectKind(p.Owner) == "node":
+		case p.CreatedAt > at:
+			returned = returned || p.CreatedAt.Sub(at) < time.Minute // pods created later are unrelated to the node's return
+		case p.MarkedForDeletionAt <= at && (p.RemovedAt > at || next != nil):
+			evicted++
+			elsewhere = elsewhere || next != nil && next.Node != s.Who && next.ScheduledAt <= at
+		case p.ScheduledAt <= at && p.MarkedForDeletionAt > at && p.RemovedAt > at && p.Running && objectKind(p.Owner) != "job":
+			kept++
+		}
+	}
+	if names := m.orphanedPods(s.Who, at); len(names) > 0 {
+		lines = append(lines, Line{TonePlain, fmt.Sprintf("its kubelet stops %s, which the API no longer has", joinLimited(names, 4))})
+	}
+	switch {
+	case elsewhere && !returned:
+		lines = append(lines, Line{ToneDetail, "nothing moves back: the new pods stay where they are"})
+	case evicted == 0 && kept > 0:
+		lines = append(lines, Line{ToneDetail, InflectForCount(kept, "{its pod was not|none of its {n} pods was} evicted")})
+	}
+	return lines
+}
+
+// orphanedPods returns the pods that kept running on a node until it came back, although they had been deleted from the
+// API.
+func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
+	lost := m.At(NodeChange, node, back-1).Time
+	var names []string
+	for _, p := range m.run.Pods {
+		if p.Node == node && p.Running && p.RemovedAt > lost && p.RemovedAt < back && !m.wasOff(node, p.ScheduledAt, back) {
+			names = append(names, baseName(p.Name))
+		}
+	}
+	return names
+}
+
+// describeEviction reports which pods of a node were marked for deletion and why, which pods stay, and which will not
+// be replaced.
+func describeEviction(m *runIndex, s *TimelineEntry) []Line {
+	var marked []string
+	for _, e := range s.events {
+		name, p := baseName(e.Object), m.pods[e.Object]
+		// the pod was already marked for deletion much earlier
+		again := p != nil && e.T.Sub(p.MarkedForDeletionAt) > evictionBatchWindow
+		if e.How != evictionCanceled && !again && !slices.Contains(marked, name) {
+			marked = append(marked, name)
+		}
+	}
+	n := len(marked)
+	if n == 0 {
+		return nil
+	}
+	lines := []Line{{ToneFailure, fmt.Sprintf("%s marked for deletion: %s", FormatCountWithNoun(n, "pod"), joinLimited(marked, 6))}}
+	byNode := s.events[0].Reason == "NodeControllerEviction" // up to v1.12, eviction does not use taints and tolerations
+	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
+		e, text := s.events[i], InflectForCount(n, "{it|they} tolerated the taint for ")
+		if byNode {
+			text = "no heartbeat had come from the node for "
+		}
+		lines = append(lines, Line{ToneDetail, text + FormatDuration(e.Wait) + " (" + e.Setting + ")"})
+	}
+	var fates nameGroups[string]
+	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
+		name, owner := baseName(p.Name), objectKind(p.Owner)
+		switch evicted := slices.Contains(marked, name); {
+		case evicted && p.hasNoController():
+			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
+		case evicted && owner == "statefulset":
+			fates.add("{is|are} not replaced yet: a StatefulSet waits until a pod is gone", name)
+		case p.MarkedForDeletionAt <= s.lastEventTime()+sim.Time(evictionBatchWindow):
+		case owner == "daemonset" && byNode:
+			fates.add("{stays|stay}: up to v1.12, DaemonSet pods are left out", name)
+		case owner == "daemonset":
+			fates.add("{stays|stay}: DaemonSet pods tolerate the taint forever", name)
+		case owner == "node":
+			fates.add("its {static pod stays|{n} static pods stay}: they tolerate every NoExecute taint", "")
+		case p.UnreachableToleration == tolerateForever:
+			fates.add("{stays: it tolerates|stay: they tolerate} the taint forever, without tolerationSeconds", name)
+		default:
+			fates.add("{stays|stay} for now: longer tolerationSeconds", name)
+		}
+	}
+	for _, g := range fates {
+		lines = append(lines, Line{ToneDetail, strings.TrimSpace(joinLimited(g.names, 4) + " " + InflectForCount(g.count, g.key))})
+	}
+	return lines
+}
+
+// evictionBatchWindow is the longest time between the first and the last eviction on a node whose pods all have the same
+// tolerationSeconds. An estimate; not measured.
+const evictionBatchWindow = 2 * time.Second

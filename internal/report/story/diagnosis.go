@@ -1,0 +1,579 @@
+package story
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
+)
+
+// Problem is something that is wrong at the end of a run: either a fault on one or more machines, or an effect that
+// users or administrators notice. Its texts are only for display; logic uses Rank, Fault and Causes.
+type Problem struct {
+	Severity Severity
+	Fault    hardware.Fault // has kind NoFault if the problem is an effect
+	Hosts    []string       // the machines that have the fault
+	Causes   []*Problem     // the faults that are known to lead to the effect
+	EndsAt   time.Duration  // when the problem ends by itself; Never if it does not; 0 to show no end time
+	Object   string         // the object to pass to ksim why
+
+	What             string // description, such as "nothing can be changed"
+	ShortDescription string // short form of What; empty if What has no details to omit
+	Why              string // reason, such as "etcd has 1 of 3 members, and needs 2"; empty if unknown
+	Trigger          string // the command or event that led to the effect; shown instead of Why
+}
+
+// Text describes the problem and, if known, when it ends.
+func (t *Problem) Text() string {
+	if t.EndsAt > 0 && t.EndsAt != NeverTime {
+		return cmp.Or(t.ShortDescription, t.What) + " until " + FormatClock(t.EndsAt.Round(100*time.Millisecond))
+	}
+	return t.What
+}
+
+// TextWithReason returns Text followed by the reason, if one is known.
+func (t *Problem) TextWithReason() string {
+	switch {
+	case t.Trigger != "":
+		return t.Text() + " after " + strings.TrimSuffix(t.Trigger, ".")
+	case t.Why != "":
+		return t.Text() + ": " + strings.TrimSuffix(t.Why, ".")
+	}
+	return t.Text()
+}
+
+// NamesOrCount lists machine names, or returns their count if the list would be too long.
+func NamesOrCount(machines []string) string {
+	const most = 30 // in characters; about half a line of a small terminal
+	if names := JoinNames(machines); len(names) <= most || len(machines) == 1 {
+		return names
+	}
+	return FormatCountWithNoun(len(machines), "machine")
+}
+
+// diagnosis holds the state used to determine what is wrong at the end of a run.
+type diagnosis struct {
+	*runIndex
+	now             sim.Time
+	futureStates    *States // states of the same run, simulated beyond now
+	findCauses      bool    // whether effects are traced back to faults and commands
+	faults          []*Problem
+	observedEffects []*Problem
+}
+
+// Diagnose returns what is wrong at the end of a run, with the worst effect first. future is the same run simulated
+// further, and is used to find when each problem ends. If findCauses is set, effects are traced back to their causes.
+func Diagnose(run, future *RunRecord, findCauses bool) (effects, faults []*Problem) {
+	if run.After == nil {
+		return nil, nil
+	}
+	d := &diagnosis{
+		runIndex:     newRunIndex(run),
+		now:          run.Start.Add(run.Duration),
+		futureStates: future.IndexStates(),
+		findCauses:   findCauses,
+	}
+	etcd := &run.After.Etcd
+	apiAvailable := etcd.Quorum && etcd.Leader != "" && len(d.NamesInState(APIServerChange, APIServerReady)) > 0
+	d.checkMachines()
+	d.checkControlPlane()
+	d.checkRequests(apiAvailable)
+	d.checkApplications()
+	if apiAvailable { // An unavailable API already explains missing leaders and NotReady nodes.
+		d.checkLeaders()
+		d.checkNodes()
+	}
+	d.checkDrains()
+	slices.SortStableFunc(d.observedEffects, func(a, b *Problem) int { return cmp.Compare(a.Severity, b.Severity) })
+	return d.observedEffects, d.faults
+}
+
+// add records an effect. Its causes are put in the order of d.faults, without duplicates and nil entries.
+func (d *diagnosis) add(t Problem) {
+	t.Causes = filter(d.faults, func(f *Problem) bool { return slices.Contains(t.Causes, f) })
+	d.observedEffects = append(d.observedEffects, &t)
+}
+
+func (d *diagnosis) state(kind ChangeKind, name string) State {
+	return d.At(kind, name, neverHappenedTime).State
+}
+
+func (d *diagnosis) isMachineOn(machine string) bool {
+	return d.isPoweredOn(machine, neverHappenedTime)
+}
+
+// firstTimeWhen returns the first time after now at which a condition holds, or Never if it does not hold in the
+// simulated future.
+func (d *diagnosis) firstTimeWhen(holds func(at sim.Time) bool) time.Duration {
+	for _, c := range d.futureStates.run.Changes {
+		if c.Time > d.now && holds(c.Time) {
+			return d.elapsed(c.Time)
+		}
+	}
+	return NeverTime
+}
+
+// checkControlPlane reports the worst problem of etcd and the API servers. One is enough: an outage explains the lesser
+// problems, and a lost member and a lost API server are usually the same machine.
+func (d *diagnosis) checkControlPlane() {
+	etcd := &d.run.After.Etcd
+	servers := d.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
+	down := d.NamesInState(APIServerChange, APIServerNotReady)
+	up, all := d.CountEtcdVoters(etcd)
+	needed := QuorumSize(all)
+	var about string
+	var causes []*Problem
+	for m := range elementPointers(etcd.Members) {
+		if m.Alarm == "NOSPACE" {
+			d.add(Problem{What: "nothing can be written", Why: "etcd's database is full", Object: "etcdmember/" + m.Name})
+			return
+		}
+		if !m.Connected {
+			causes = append(causes, d.blameEtcdMember(m))
+			about = "etcdmember/" + m.Name
+		}
+	}
+	writable := func(at sim.Time) bool {
+		etcd := d.futureStates.run.History.Etcd(at)
+		return etcd.Quorum && etcd.Leader != "" && slices.ContainsFunc(servers, func(server string) bool {
+			return d.futureStates.At(APIServerChange, server, at).State == APIServerReady
+		})
+	}
+	switch {
+	case all > 0 && !etcd.Quorum:
+		why := fmt.Sprintf("etcd has %d of %d members, and needs %d", up, all, needed)
+		if up >= needed {
+			why = "the etcd members cannot reach each other"
+		}
+		d.add(Problem{What: "nothing can be changed", Why: why, EndsAt: d.firstTimeWhen(writable), Causes: causes, Object: about})
+	case all > 0 && etcd.Leader == "":
+		d.add(Problem{What: "nothing can be changed while etcd elects a leader", Causes: causes, Object: about})
+	case len(down) > 0 && len(down) == len(servers):
+		d.add(Problem{What: "no API server is ready, so nothing can be changed", EndsAt: d.firstTimeWhen(writable),
+			Causes: d.blameAPIServers(down)})
+	case up < all:
+		spare := "can lose no more"
+		if up > needed {
+			spare = fmt.Sprintf("can lose %d more", up-needed)
+		}
+		d.add(Problem{Severity: SeverityClusterImpact, What: fmt.Sprintf("etcd has %d of %d members and %s", up, all, spare),
+			ShortDescription: "etcd " + spare, Causes: causes, Object: about})
+	case len(down) > 0:
+		d.add(Problem{Severity: SeverityClusterImpact, What: "the API server on " + JoinNames(down) + " is not ready; the others serve",
+			Causes: d.blameAPIServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
+	}
+}
+
+// checkRequests reports the probes whose requests are failing.
+func (d *diagnosis) checkRequests(apiAvailable bool) {
+	at := d.run.Duration
+	for i, probe := range d.run.Traffic {
+		last := len(probe.Outages) - 1
+		if last < 0 || probe.Service == "" && !apiAvailable { // checkControlPlane reports an unavailable API.
+			continue
+		}
+		s, later := &probe.Outages[last], &d.futureStates.run.Traffic[i].Outages[last]
+		if !s.Ongoing || !later.IsFailingAt(at) {
+			continue
+		}
+		t := Problem{Severity: SeverityUserImpact, What: FailureRate(s) + " of requests from " + probe.Name + " fail", EndsAt: NeverTime,
+			Why: FailureReasons(s), Object: "traffic/" + probe.Name}
+		if _, down := s.FullyDownSince(at); down {
+			t.What = "all requests from " + probe.Name + " fail"
+		}
+		// A heuristic: if only some requests fail, a shorter failure-free period may be a coincidence.
+		const confirmation = 10 * time.Second
+		if !later.Ongoing && later.To+confirmation <= d.futureStates.run.Duration {
+			t.EndsAt = later.To
+		}
+		switch act, known := d.rootCauseEvent(s.CauseAt(at)); {
+		case d.scaledToZero(probe.Service):
+			t.Why = "the Service has no pods"
+		case known && isUserCommand(&act):
+			t.Trigger = describeRootCauseEvent(&act)
+		default:
+			t.Causes = d.blameFailedRequests(s)
+		}
+		d.add(t)
+	}
+}
+
+// checkApplications reports pods that do not work: those on faulty machines, those that are not ready for another
+// reason, and those that were never created. It also reports replaced pods that are stuck in Terminating.
+func (d *diagnosis) checkApplications() {
+	var lost, waiting, replaced []*PodLifecycle
+	works := 0
+	until := d.workloadsRecoverAt()
+	runs := func(p *PodLifecycle) bool {
+		return p.TerminatedAt == 0 && p.ReadyAt != neverHappenedTime && p.WaitReason == "" && d.ContainersRunning(p.Name, p.Node, d.now) && !d.Evicted(p.Name)
+	}
+	for _, p := range d.run.Pods {
+		switch {
+		case isSystemPod(p) || !p.Exists():
+		case p.IsCompletedOrReplaced():
+			if p.TerminatedAt == 0 && !p.unschedulable() && d.stuckTerminating(p, d.now) {
+				replaced = append(replaced, p)
+			}
+		case d.isServing(p, d.now):
+			works++
+		case p.Node != "" && (d.hasFault(p.Node) || d.state(NodeChange, p.Node) != NodeReady || runs(p)):
+			lost = append(lost, p)
+		default:
+			waiting = append(waiting, p)
+		}
+	}
+	if slices.ContainsFunc(slices.Concat(lost, waiting), (*PodLifecycle).hasNoController) { // bare pods are never replaced
+		until = NeverTime
+	}
+	add := func(what, why, about string, causes ...*Problem) {
+		d.add(Problem{Severity: SeverityWorkloadImpact, What: what, Why: why, EndsAt: until, Causes: causes, Object: about})
+	}
+	if n := len(lost); n > 0 {
+		what := FormatCountWithNoun(n, "pod") + " down"
+		if n == len(filter(lost, runs)) {
+			what = InflectForCount(n, "{n} {pod runs and counts|pods run and count} as not ready")
+		}
+		add(what, d.describePodWaits(lost), "node/"+lost[0].Node, d.blamePods(lost)...)
+	}
+	if n := len(waiting); n > 0 {
+		what := InflectForCount(n, "{n} of %d pods {is|are} not ready", works+n)
+		if len(lost) > 0 {
+			what = InflectForCount(n, "{n} more {pod is|pods are} not ready")
+		}
+		add(what, d.describePodWaits(waiting), waiting[0].Name)
+	}
+	for w := range elementPointers(d.run.After.Workloads) {
+		pods := d.podsOf(w)
+		there := filter(pods, func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
+		ready := filter(there, func(p *PodLifecycle) bool { return d.isServing(p, d.now) })
+		if len(pods) > 0 && len(there) < w.Wanted {
+			add(fmt.Sprintf("%s has %d of %d pods", w.Name, len(ready), w.Wanted), d.run.blockingWebhook(w), pods[len(pods)-1].Name)
+		}
+	}
+	if len(replaced) > 0 {
+		d.add(Problem{Severity: SeverityWorkloadImpact, What: d.describePodWaits(replaced), Causes: d.blamePods(replaced),
+			Object: replaced[0].Name})
+	}
+}
+
+// describePodWaits says what pods are waiting for: "api-..bwj7r and api-..mpswx wait: no node fits".
+func (d *diagnosis) describePodWaits(pods []*PodLifecycle) string {
+	var waits nameGroups[string]
+	for _, p := range pods {
+		waits.add(d.describePodWait(p), p.ShortName())
+	}
+	var all []string
+	for _, g := range waits {
+		names, n := JoinNames(g.names), len(g.names)
+		if n > 2 {
+			names = FormatCountWithNoun(n, "pod")
+		}
+		if g.key != "" {
+			all = append(all, names+" "+conjugateForCount(n, g.key))
+		}
+	}
+	return strings.Join(all, "; ")
+}
+
+// describePodWait says what a non-working pod is waiting for, or returns "" if that is unknown.
+func (d *diagnosis) describePodWait(p *PodLifecycle) string {
+	_, what := d.podWaitReason(p, d.now)
+	switch {
+	case p.TerminatedAt > 0:
+		return "has failed, and nothing replaces {it|them}"
+	case p.unschedulable():
+		return p.WaitReason
+	case what == "" && p.WaitReason != "":
+		return "waits: " + p.WaitReason
+	}
+	return what
+}
+
+// workloadsRecoverAt returns when all workloads that lack pods have them again, or Never.
+func (d *diagnosis) workloadsRecoverAt() (until time.Duration) {
+	for _, w := range d.run.After.Workloads {
+		pods := filter(d.podsOf(&w), func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
+		if len(pods) > 0 && objectKind(pods[0].Owner) == "daemonset" { // a DaemonSet's status does not count lost nodes
+			w.Wanted = max(w.Wanted, len(pods))
+		}
+		for _, p := range d.futureStates.podShortagePeriods(&w) {
+			if p.From <= d.run.Duration && p.To > d.run.Duration {
+				until = max(until, p.To)
+			}
+		}
+	}
+	return cmp.Or(until, NeverTime)
+}
+
+// checkLeaders reports a controller manager or scheduler that has no working leader.
+func (d *diagnosis) checkLeaders() {
+	d.checkLeader("kube-controller-manager", "pods that die are not replaced")
+	d.checkLeader("kube-scheduler", "new pods are not scheduled")
+}
+
+func (d *diagnosis) checkLeader(component, consequence string) {
+	leaders := d.At(LeaderChange, component, neverHappenedTime).Leaders
+	works := func(machine string) bool {
+		faults := d.currentFaults(machine)
+		return !faults.Has(hardware.FaultPoweredOff, hardware.FaultIsolated) && !faults.PausesProcess(component)
+	}
+	if slices.ContainsFunc(leaders, works) {
+		return
+	}
+	// Each instance uses the API server on its own machine, so expired certificates only explain a missing leader if
+	// all API servers have one.
+	readyServers := len(d.NamesInState(APIServerChange, APIServerReady))
+	causes := filter(d.faults, func(t *Problem) bool {
+		return t.Fault.Kind == hardware.FaultCertificateExpired && len(t.Hosts) >= readyServers
+	})
+	for _, machine := range leaders {
+		causes = append(causes, d.faultBehindSymptom(symptom{machine: machine, program: component}))
+	}
+	d.add(Problem{
+		Severity: SeverityClusterImpact,
+		What:     consequence,
+		Why:      "no " + displayName(component) + " is active",
+		Causes:   causes,
+		Object:   "lease/kube-system/" + component,
+		EndsAt: d.firstTimeWhen(func(at sim.Time) bool {
+			next := d.futureStates.At(LeaderChange, component, at).Leaders
+			return len(next) > 0 && !slices.Equal(next, leaders)
+		}),
+	})
+}
+
+// checkNodes reports nodes that are NotReady although their machines have no fault, and kubelets that run although
+// their Node was deleted.
+func (d *diagnosis) checkNodes() {
+	if lost := slices.DeleteFunc(d.NamesInState(NodeChange, NodeNotReady, NodeUnknown), d.hasFault); len(lost) > 0 {
+		var causes []*Problem
+		for _, node := range lost {
+			causes = append(causes, d.blameNode(node, d.now))
+		}
+		t := Problem{
+			Severity: SeverityClusterImpact,
+			What:     JoinNames(lost) + InflectForCount(len(lost), " {is|are} NotReady"),
+			Causes:   causesIfAllKnown(causes),
+			Object:   "node/" + lost[0],
+			EndsAt:   d.firstTimeWhen(func(at sim.Time) bool { return d.futureStates.At(NodeChange, lost[0], at).State == NodeReady }),
+		}
+		if origin, known := d.rootCauseEvent(d.notReadyEvent(lost[0])); known {
+			t.Trigger = describeRootCauseEvent(&origin)
+		}
+		d.add(t)
+	}
+	for _, m := range d.run.Before.Machines {
+		if d.state(NodeChange, m.Name) == NodeDeleted && d.isMachineOn(m.Name) &&
+			slices.Contains(m.Processes, "kubelet") {
+			d.add(Problem{Severity: SeverityOther, What: m.Name + " runs, but has no Node in the API any more", Object: "node/" + m.Name})
+		}
+	}
+}
+
+// checkDrains reports the first pod whose PodDisruptionBudget blocks a drain that is still running.
+func (d *diagnosis) checkDrains() {
+	for e := range elementPointers(d.run.Trace) {
+		p := d.pods[e.Object]
+		running := func(s runner.StepResult) bool {
+			return s.T <= d.elapsed(e.T) && (s.Ended == 0 || s.Ended > d.run.Duration)
+		}
+		blocked := e.Reason == "EvictionRefused" && p != nil && p.Exists() && !p.IsCompletedOrReplaced()
+		if blocked && slices.ContainsFunc(d.run.Steps, running) {
+			d.add(Problem{Severity: SeverityOther, What: p.ShortName() + " stays on " + p.Node, Object: e.Object,
+				Why: fmt.Sprintf("its PodDisruptionBudget wants %d ready, %d are", e.Total, e.Count)})
+			return
+		}
+	}
+}
+
+// hasFault reports whether a machine has any fault.
+func (d *diagnosis) hasFault(machine string) bool { return len(d.currentFaults(machine)) > 0 }
+
+// currentFaults returns the faults of a machine. A power loss hides all other faults.
+func (d *diagnosis) currentFaults(machine string) hardware.Faults {
+	if !d.isMachineOn(machine) {
+		return hardware.Faults{{Kind: hardware.FaultPoweredOff}}
+	}
+	return d.At(FaultChange, machine, neverHappenedTime).Faults
+}
+
+// normalizeFaultForGrouping returns the form in which a fault is reported. It drops the peers of a partition, so that the machines on
+// both sides have the same fault.
+func normalizeFaultForGrouping(fault hardware.Fault) hardware.Fault {
+	if fault.Kind == hardware.FaultPartitioned {
+		fault.Peers = nil
+	}
+	return fault
+}
+
+// checkMachines reports machine faults, with one Problem for all machines that have the same fault.
+func (d *diagnosis) checkMachines() {
+	for _, m := range d.run.Before.Machines {
+		if m.Name == spec.AdminMachineName {
+			continue
+		}
+		for _, fault := range d.currentFaults(m.Name) {
+			d.addFault(normalizeFaultForGrouping(fault), m.Name)
+		}
+	}
+	for m := range elementPointers(d.run.After.Etcd.Members) {
+		if m.Machine != "" && !m.Up && d.blameEtcdMember(m) == nil {
+			d.addFault(hardware.Fault{Kind: hardware.FaultEtcdFailing, Message: d.startupError(m.Name)}, m.Machine)
+		}
+	}
+	for _, t := range d.faults {
+		t.EndsAt = d.faultEndsAt(t)
+		t.What, t.ShortDescription = describeFault(t.Fault, t.Hosts)
+		if t.Fault.Kind == hardware.FaultPoweredOff && len(t.Hosts) == 1 {
+			t.What = t.Hosts[0] + " has been off since " + FormatClock(d.elapsed(d.At(PowerChange, t.Hosts[0], neverHappenedTime).Time))
+		}
+	}
+}
+
+// addFault adds a machine to the Problem for a fault, creating the Problem if necessary.
+func (d *diagnosis) addFault(fault hardware.Fault, machine string) {
+	i := slices.IndexFunc(d.faults, func(t *Problem) bool { return t.Fault.Equal(fault) })
+	if i < 0 {
+		i = len(d.faults)
+		d.faults = append(d.faults, &Problem{Severity: SeverityClusterImpact, Fault: fault, Object: "machine/" + machine})
+	}
+	if t := d.faults[i]; !slices.Contains(t.Hosts, machine) {
+		t.Hosts = append(t.Hosts, machine)
+	}
+}
+
+// faultEndsAt returns the value of Problem.EndsAt for a fault.
+func (d *diagnosis) faultEndsAt(t *Problem) time.Duration {
+	switch t.Fault.Kind {
+	case hardware.FaultEtcdFailing:
+		return NeverTime
+	case hardware.FaultShuttingDown: // A shutdown ends with the machine off, which is not a recovery.
+		return 0
+	}
+	end := d.firstTimeWhen(func(at sim.Time) bool {
+		return !slices.ContainsFunc(t.Hosts, func(machine string) bool { return d.faultPersistsAt(t.Fault, machine, at) })
+	})
+	for _, step := range d.futureStates.run.Steps {
+		if step.T > d.run.Duration && step.T <= end { // The step may be what ends the fault.
+			return NeverTime
+		}
+	}
+	return end
+}
+
+// faultPersistsAt reports whether a machine still has a fault, or a worse one that hides it, at a future time.
+func (d *diagnosis) faultPersistsAt(fault hardware.Fault, machine string, at sim.Time) bool {
+	faults := d.futureStates.At(FaultChange, machine, at).Faults
+	if fault.Kind == hardware.FaultPartitioned && faults.Has(hardware.FaultIsolated) {
+		return true
+	}
+	return !d.futureStates.isPoweredOn(machine, at) || faults.Includes(fault)
+}
+
+// startupError returns why an etcd member does not start, or "" if it has not logged a reason recently.
+func (d *diagnosis) startupError(member string) string {
+	e := d.lastRecentEventMatching(d.now, func(e *sim.Event) bool {
+		return e.Reason == "MemberFailed" && e.Object == "etcdmember/"+member
+	})
+	switch {
+	case e == nil:
+		return ""
+	case e.Name != "":
+		return e.Name + " is missing"
+	}
+	return FirstLine(e.Message)
+}
+
+// lastRecentEventMatching returns the last matching event shortly before a time, or nil. It also searches events that the timeline
+// omits.
+func (d *diagnosis) lastRecentEventMatching(until sim.Time, fits func(*sim.Event) bool) *sim.Event {
+	// A heuristic: this many events span a few minutes, in which a crashing container is restarted.
+	const maxEvents = 10_000
+	log := d.run.FullTrace
+	if log == nil {
+		return nil
+	}
+	last := sort.Search(log.Len(), func(i int) bool { return log.Event(sim.EventID(i+1)).T > until })
+	var e sim.Event
+	for id := last; id > max(last-maxEvents, 0); id-- {
+		e = log.Event(sim.EventID(id))
+		if fits(&e) {
+			return &e
+		}
+	}
+	return nil
+}
+
+func (s *States) podsOf(w *Workload) []*PodLifecycle {
+	return filter(s.run.Pods, func(p *PodLifecycle) bool { return p.belongsTo(w) })
+}
+
+// stuckTerminating reports whether a pod is marked for deletion and its kubelet is not expected to confirm it.
+func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
+	// A heuristic: most containers have a shorter grace period.
+	const slowShutdown = time.Minute
+	return p.MarkedForDeletionAt <= now && (m.isOnLostNode(p, now) || now.Sub(p.MarkedForDeletionAt) > slowShutdown)
+}
+
+// isOnLostNode reports whether a pod is bound to a node that is not Ready.
+func (m *runIndex) isOnLostNode(p *PodLifecycle, now sim.Time) bool {
+	return p.Node != "" && m.At(NodeChange, p.Node, now).State != NodeReady
+}
+
+// podWaitReason returns what a pod is waiting for at a given time, and since when. what is "" if that is unknown.
+func (m *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time, what string) {
+	node := m.At(NodeChange, p.Node, now)
+	switch {
+	case m.stuckTerminating(p, now):
+		return p.MarkedForDeletionAt, "stays Terminating: no kubelet confirms the deletion"
+	case p.MarkedForDeletionAt <= now:
+		return p.MarkedForDeletionAt, "is Terminating: its containers have time to end (terminationGracePeriodSeconds)"
+	case p.ScheduledAt > now && m.At(LeaderChange, "kube-scheduler", now).Leaderless():
+		return p.CreatedAt, "waits: no scheduler is active"
+	case p.ScheduledAt > now && !slices.ContainsFunc(m.eventsFor("FailedScheduling", p.Name), func(e *sim.Event) bool {
+		return e.T <= now
+	}):
+		return p.CreatedAt, "waits for a node"
+	case p.ScheduledAt > now:
+		return p.CreatedAt, "waits: no node fits"
+	// a kubelet without containerd is NotReady, but its pods keep running
+	case !m.isOnLostNode(p, now) || m.isServing(p, now):
+		return 0, ""
+	case p.UnreachableToleration == tolerateForever:
+		return node.Time, "waits for " + p.Node
+	}
+	return node.Time, m.evictionBlocker(p, now)
+}
+
+// CountEtcdVoters returns the number of voting etcd members (all), and how many of them work or would work given a quorum (up).
+// A member that is down has an unknown role and counts as a voter.
+func (s *States) CountEtcdVoters(etcd *truth.Etcd) (up, all int) {
+	for _, m := range etcd.Members {
+		if m.Role == "learner" {
+			continue
+		}
+		all++
+		paused := s.At(FaultChange, m.Machine, neverHappenedTime).Faults.PausesProcess("etcd")
+		if m.Connected || m.Up && !etcd.Quorum && !paused {
+			up++
+		}
+	}
+	if etcd.Quorum && up < QuorumSize(all) { // The members that are down must be learners.
+		all = up
+	}
+	return up, all
+}
+
+// QuorumSize returns the size of a quorum.
+func QuorumSize(members int) int { return members/2 + 1 }
+
+// NeverTime is the time reported for an event that does not occur in a run.
+const NeverTime = time.Duration(1<<63 - 1)

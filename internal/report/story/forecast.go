@@ -1,0 +1,288 @@
+package story
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+)
+
+// Severity orders problems and forecasts by importance: impact on users first, then on applications, then on the cluster.
+type Severity uint8
+
+// The ranks, most important first.
+const (
+	SeverityAPIDown        Severity = iota // the API accepts no writes
+	SeverityUserImpact                     // user requests are affected
+	SeverityWorkloadImpact                 // pods and workloads are affected
+	SeverityClusterImpact                  // nodes or the control plane are affected, including by user actions
+	SeverityOther
+)
+
+// ForecastEntry is an upcoming event.
+type ForecastEntry struct {
+	T        time.Duration // time since the scenario started
+	Object   string        // the affected object, such as node/worker-1 or traffic/users; "" for several or none
+	What     string        // description, such as "worker-1 becomes NotReady"
+	Setting  string        // the setting that determines the timing; "" if there is none
+	Value    time.Duration // the value of Setting; 0 if unknown
+	Act      bool          // the entry is a scenario step, and What is its command
+	Severity Severity
+}
+
+// Forecast returns, in chronological order, what happens after the given time in a run that was simulated beyond it.
+// For events that recur on a pod, only the next occurrence is included.
+func Forecast(run *RunRecord, at time.Duration) []ForecastEntry {
+	n := &forecaster{runIndex: newRunIndex(run), startTime: at, alreadyReportedPods: map[string]bool{}}
+	for s := range elementPointers(run.Steps) {
+		step := n.add(run.Start.Add(s.T), SeverityUserImpact, "", "$ "+FirstLine(s.Command), "")
+		step.Act, step.Setting = true, "the scenario"
+	}
+	n.addTrafficChanges()
+	n.addEvents()
+	n.addWorkloadRecoveries()
+	times := map[string]int{}
+	all := slices.DeleteFunc(n.entries(), func(c ForecastEntry) bool {
+		most := 2 // A heuristic: an event that occurs a third time will keep recurring.
+		if c.Severity == SeverityWorkloadImpact || objectKind(c.Object) == "service" {
+			most = 1
+		}
+		if c.T > at {
+			times[c.What]++
+		}
+		return c.T <= at || !c.Act && times[c.What] > most
+	})
+	slices.SortStableFunc(all, func(a, b ForecastEntry) int {
+		return cmp.Or(cmp.Compare(a.T.Truncate(time.Microsecond), b.T.Truncate(time.Microsecond)),
+			compareActionsFirst(a.Act, b.Act), cmp.Compare(a.Severity, b.Severity))
+	})
+	return all
+}
+
+// FirstLine returns the first non-blank line of command.
+func FirstLine(command string) string {
+	first, _, _ := strings.Cut(strings.TrimSpace(command), "\n")
+	return first
+}
+
+// forecaster collects the events that occur after a given time.
+type forecaster struct {
+	*runIndex
+	startTime           time.Duration
+	entryGroups         []*forecastGroup
+	alreadyReportedPods map[string]bool // pods whose creation is already reported with the pods they replace
+}
+
+// forecastGroup is a forecast entry shared by one or more objects.
+type forecastGroup struct {
+	ForecastEntry
+	verbPhrase string // the predicate in singular form, as conjugate expects it
+	names      []string
+}
+
+// add records a predicate for an object; an empty predicate means that name is the whole text. Objects with the same
+// predicate within one second share an entry.
+func (o *forecaster) add(at sim.Time, rank Severity, object, name, predicate string) *forecastGroup {
+	t := max(o.elapsed(at), 0)
+	i := slices.IndexFunc(o.entryGroups, func(f *forecastGroup) bool {
+		return predicate != "" && f.verbPhrase == predicate && f.Severity == rank && t-f.T < time.Second
+	})
+	if i < 0 {
+		i = len(o.entryGroups)
+		o.entryGroups = append(o.entryGroups, &forecastGroup{verbPhrase: predicate, ForecastEntry: ForecastEntry{T: t, Object: object, Severity: rank}})
+	}
+	f := o.entryGroups[i]
+	if !slices.Contains(f.names, name) {
+		f.names = append(f.names, name)
+	}
+	return f
+}
+
+// entries returns the collected forecast, with the object names prepended to each predicate.
+func (o *forecaster) entries() []ForecastEntry {
+	told := make([]ForecastEntry, 0, len(o.entryGroups))
+	for _, f := range o.entryGroups {
+		names, n := JoinNames(f.names), len(f.names)
+		if objectKind(f.Object) == "pod" && f.Severity == SeverityWorkloadImpact && n > 2 {
+			names = FormatCountWithNoun(n, "pod")
+		}
+		f.What = strings.TrimSpace(names + " " + conjugateForCount(n, f.verbPhrase))
+		if n > 1 {
+			f.Object = ""
+		}
+		told = append(told, f.ForecastEntry)
+	}
+	return told
+}
+
+// addTrafficChanges forecasts when requests next start failing, and when they succeed again for more than a minute.
+func (o *forecaster) addTrafficChanges() {
+	for t := range elementPointers(o.run.Traffic) {
+		var next *runner.Outage
+		const calm = time.Minute // A heuristic: requests that succeed for this long count as recovered.
+		for _, s := range t.Outages {
+			switch {
+			case s.To <= o.startTime || s.Sent == 1 || !s.IsFailingAt(o.startTime):
+			case next == nil:
+				next = &s
+			case s.From-next.To < calm:
+				next.To, next.Ongoing = s.To, s.Ongoing
+			}
+		}
+		if next == nil {
+			continue
+		}
+		add := func(at time.Duration, what string) {
+			o.add(o.run.Start.Add(at), SeverityUserImpact, "traffic/"+t.Name, t.Name+": "+what, "")
+		}
+		if _, failed := next.CountRequestsBetween(next.From, o.startTime); next.From > o.startTime || failed == 0 {
+			what := "some requests fail"
+			if next.Failed == next.Sent && (next.Ongoing || next.To-next.From >= shortOutageThreshold) {
+				what = "all requests start to fail"
+			}
+			add(max(next.From, o.startTime+1), what)
+		}
+		if !next.Ongoing && next.To+calm < o.run.Duration {
+			add(next.To, "every request succeeds again")
+		}
+	}
+}
+
+// addEvents adds the timeline events to the forecast. A step's immediate effects are skipped because the step has its
+// own entry; delayed effects, such as the end of a pause, are included.
+func (o *forecaster) addEvents() {
+	byTime := func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) } // some events reach the API server late
+	for _, e := range slices.SortedStableFunc(o.runIndex.timelineEvents(), byTime) {
+		at, cause := e.T, o.run.eventByID(e.Cause)
+		if p := o.pods[e.Object]; p != nil && strings.HasSuffix(e.Reason, "Eviction") && p.CreatedAt <= e.T {
+			at = p.becameInactiveAt() // With a slow etcd, the deletion is written well after the decision.
+		}
+		if p := o.pods[e.Related]; p != nil && e.Reason == "SuccessfulCreate" && p.ScheduledAt.Sub(p.CreatedAt) <= podPendingThreshold {
+			at = max(at, p.ScheduledAt) // The entry names the pod's node, so it cannot precede scheduling.
+		}
+		acted := e.Level == sim.LevelFault && (isUserCommand(e) || cause == nil || e.T.Sub(cause.T) < faultAttributionWindow)
+		if acted || at == neverHappenedTime || o.elapsed(at) <= o.startTime || o.isTransientExit(e) {
+			continue
+		}
+		if e.Reason == "FullDisruption" && !o.At(LeaderChange, e.Component, e.T).LedBy(e.Machine) {
+			continue // This controller manager was paused, and another one has taken over.
+		}
+		rank, name, says := o.describeEvent(e)
+		if says == "" {
+			continue
+		}
+		if e.Reason == "SteppedDown" && !o.At(LeaderChange, "etcd", e.T.Add(-time.Second)).LedBy(baseName(e.Object)) {
+			continue // The member was replaced as leader long before it noticed.
+		}
+		if f := o.add(at, rank, e.Object, name, says); len(f.names) == 1 && e.Setting != "" {
+			f.Setting, f.Value = e.Setting, e.Wait
+		}
+	}
+}
+
+// addWorkloadRecoveries forecasts when workloads that are short of pods next have all of them again for more than a
+// moment.
+func (o *forecaster) addWorkloadRecoveries() {
+	if o.run.Before == nil || o.run.After == nil {
+		return
+	}
+	for w := range elementPointers(o.run.After.Workloads) {
+		if !slices.Contains(o.run.Before.Workloads, *w) {
+			continue // The workload was scaled, so its desired count changed during the run.
+		}
+		over := func(p Period) bool { return p.To <= o.startTime }
+		if left := slices.DeleteFunc(o.podShortagePeriods(w), over); len(left) > 0 && left[0].To != NeverTime {
+			what := w.Name + InflectForCount(w.Wanted, " has {its pod|all its {n} pods} again")
+			o.add(o.run.Start.Add(left[0].To), SeverityWorkloadImpact, w.Name, what, "")
+		}
+	}
+}
+
+// describeEvent returns the rank, subject and predicate for an upcoming event. The predicate is "" if the event is
+// unimportant or is covered by another one.
+func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate string) {
+	p, known := wordingForEvent(e)
+	ranks := []string{"users", "applications", "cluster", "rest"}
+	rank = SeverityUserImpact + Severity(max(slices.Index(ranks, p.Rank), 0))
+	about := e.Object
+	if e.Reason == "SuccessfulCreate" || e.Reason == "SuccessfulDelete" {
+		about = e.Related
+	}
+	name, predicate = baseName(about), expandWordingPlaceholders(p.Next, e)
+	switch objectKind(about) {
+	case "pod":
+		pod := o.pods[about]
+		if pod == nil || isSystemPod(pod) || o.isStartupEvent(e) {
+			return 0, "", ""
+		}
+		name, predicate = pod.ShortName(), o.podVerbPhrase(pod, e, predicate)
+	case "lease", "endpoints", "configmap": // a component's leader election lock; its kind depends on the release
+		name = baseName(e.Related)
+		if e.How == "Released" && !o.isNotableLeaderChange(e) {
+			return 0, "", ""
+		}
+	case "process", "service": // the object has the form process/cp-2/kube-scheduler
+		name = "the " + displayName(name) + " on " + strings.Split(e.Object, "/")[1]
+	case "controller": // only the node lifecycle controller emits such events
+		name = "evictions"
+	case "job":
+		name = "Job " + name
+	case "persistentvolume": // generated volume names are long and uninformative
+		name = "a volume"
+	}
+	if !known {
+		return SeverityOther, name + ":", "{" + eventSentence(e) + "|" + eventSentence(e) + "}"
+	}
+	return rank, name, predicate
+}
+
+// podVerbPhrase describes what an event means for the given pod. The last argument is the generic wording, used as a
+// fallback.
+func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, says string) string {
+	waits := func(p *PodLifecycle) bool { return p.ScheduledAt.Sub(p.CreatedAt) > podPendingThreshold }
+	switch e.Reason {
+	case "SuccessfulCreate", "Scheduled":
+		switch created := e.Reason == "SuccessfulCreate"; {
+		case created && o.alreadyReportedPods[p.Name]:
+			return ""
+		case created && waits(p):
+			return "{is created, and waits|are created, and wait} for a node"
+		}
+		return "{goes|go} to " + p.Node
+	case "TaintManagerEviction", "NodeControllerEviction":
+		next := o.replacementByPod[p]
+		switch {
+		case e.How == evictionCanceled:
+			return ""
+		case p.hasNoController():
+			return "is deleted, nothing replaces {it|them}"
+		case objectKind(p.Owner) == "statefulset":
+			return "is marked for deletion, not replaced before {it is|they are} gone"
+		case next == nil:
+			return "is deleted"
+		}
+		o.alreadyReportedPods[next.Name] = true
+		if waits(next) {
+			return "is deleted, {a new one waits|new ones wait} for a node"
+		}
+		return "{is replaced on " + next.Node + "|are replaced}"
+	}
+	return says
+}
+
+func isSystemPod(p *PodLifecycle) bool { return objectNamespace(p.Name) == "kube-system" }
+
+// ShortName returns an abbreviated pod name, such as web-..nn7g9.
+func (p *PodLifecycle) ShortName() string {
+	name, family := baseName(p.Name), p.TopLevelWorkload()
+	if i := strings.LastIndexByte(name, '-'); p.Owner != "" && i > len(family)+1 && strings.HasPrefix(name, family+"-") {
+		return family + "-.." + name[i+1:]
+	}
+	return name
+}
+
+// StepHeadline returns a short description of a step: its headline, or else the first line of its command.
+func StepHeadline(s *runner.StepResult) string { return cmp.Or(s.Headline(), FirstLine(s.Command)) }

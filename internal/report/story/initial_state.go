@@ -1,0 +1,323 @@
+package story
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// Workload identifies a set of pods by its user-facing name, and holds the desired number of pods.
+type Workload struct {
+	Name, Namespace string
+	Wanted          int
+}
+
+// listWorkloads returns the Deployments, StatefulSets and DaemonSets outside kube-system.
+func listWorkloads(objects func(*api.Resource) []api.Object) []Workload {
+	var all []Workload
+	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets} {
+		for _, object := range objects(resource) {
+			if _, _, wanted := WorkloadSpec(object); object.GetNamespace() != "kube-system" {
+				all = append(all, Workload{Name: object.GetName(), Namespace: object.GetNamespace(), Wanted: wanted})
+			}
+		}
+	}
+	return all
+}
+
+// WorkloadSpec returns a workload's selector, pod template and desired number of pods.
+func WorkloadSpec(w api.Object) (*metav1.LabelSelector, *corev1.PodTemplateSpec, int) {
+	switch o := w.(type) {
+	case *appsv1.Deployment:
+		return o.Spec.Selector, &o.Spec.Template, int(ptr.Deref(o.Spec.Replicas, 1))
+	case *appsv1.StatefulSet:
+		return o.Spec.Selector, &o.Spec.Template, int(ptr.Deref(o.Spec.Replicas, 1))
+	case *appsv1.ReplicaSet:
+		return o.Spec.Selector, &o.Spec.Template, int(ptr.Deref(o.Spec.Replicas, 1))
+	}
+	set := w.(*appsv1.DaemonSet)
+	return set.Spec.Selector, &set.Spec.Template, int(set.Status.DesiredNumberScheduled)
+}
+
+// NotReadyReason explains why a pod is not ready, based on its conditions and container states. It returns "" if the
+// pod is ready or the reason is unknown.
+func NotReadyReason(pod *corev1.Pod) string {
+	for _, c := range pod.Status.Conditions {
+		if c.Type != corev1.PodScheduled || c.Status == corev1.ConditionTrue {
+			continue
+		}
+		if c.Reason == corev1.PodReasonSchedulingGated {
+			return "held back by scheduling gates"
+		}
+		short, _, _ := strings.Cut(c.Message, ". ") // the rest of the message is about preemption
+		return "cannot be scheduled: " + strings.TrimSuffix(short, ".")
+	}
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if c.State.Waiting == nil {
+			continue
+		}
+		switch c.State.Waiting.Reason {
+		case "ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull":
+			return "the image " + c.Image + " cannot be pulled"
+		case "CrashLoopBackOff":
+			return "container " + c.Name + " keeps crashing"
+		case "ContainerCreating", "PodInitializing":
+		default:
+			return "container " + c.Name + " cannot start: " + cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason)
+		}
+	}
+	for _, c := range pod.Status.InitContainerStatuses {
+		if c.State.Terminated == nil && !ptr.Deref(c.Started, false) {
+			return "init container " + c.Name + " has not finished"
+		}
+	}
+	for _, c := range pod.Status.ContainerStatuses {
+		switch {
+		case c.State.Terminated != nil:
+			return fmt.Sprintf("container %s exited with status %d", c.Name, c.State.Terminated.ExitCode)
+		case c.State.Running != nil && !c.Ready:
+			return "container " + c.Name + " is not ready"
+		}
+	}
+	return ""
+}
+
+// DescribeInitialState describes the cluster at the start of the run, one line per item.
+func DescribeInitialState(run *RunRecord) []string {
+	if run.Duration == 0 || run.Before == nil { // The cluster never became ready, or its state was not recorded.
+		return nil
+	}
+	leaders := "etcd led by " + cmp.Or(run.Before.Etcd.Leader, "nobody")
+	var active nameGroups[string] // active components, grouped by machine
+	states := run.IndexStates()
+	for _, component := range leaderElectedComponents {
+		if led := states.At(LeaderChange, component, run.Start); !led.LedBy(RedactedLeaderName) {
+			active.add(joinLimited(led.Leaders, 3), displayName(component))
+		}
+	}
+	for _, g := range active {
+		leaders += ", "
+		if g.key == "" {
+			leaders += "no active " + strings.Join(g.names, ", no active ")
+		} else {
+			leaders += joinLimited(g.names, 3) + " on " + g.key
+		}
+	}
+	for _, m := range run.Before.Machines {
+		if len(m.Addresses) > 0 && slices.Contains(m.Processes, "kube-apiserver") {
+			leaders += ", shared address on " + m.Name
+		}
+	}
+	lines := []string{leaders}
+	if run.Dated {
+		lines = []string{"all clocks show " + run.WallClockAt(0).Format(time.DateTime) + " UTC", leaders}
+	}
+	if run.Level == "beginner" {
+		lines = append(lines, "(etcd stores the cluster's state, the controller manager creates missing pods, the scheduler "+
+			"chooses their nodes)")
+	}
+	all := run.initialWorkloads()
+	const most = 6
+	left := 0
+	for i, g := range all {
+		if i >= most && len(all) > most+1 && g.isReady() { // workloads that are not ready are always listed
+			left++
+			continue
+		}
+		lines = append(lines, run.describePlacement(g))
+	}
+	if left > 0 {
+		lines = append(lines, "and "+FormatCountWithNoun(left, "more workload"))
+	}
+	for t := range elementPointers(run.Traffic) {
+		lines = append(lines, t.Name+": "+DescribeProbe(t))
+	}
+	return lines
+}
+
+// workloadPods holds the pods of a workload at the start of the run.
+type workloadPods struct {
+	Workload
+	pods, notReadyPods []*PodLifecycle // all pods, and those that are not ready
+}
+
+// belongsTo reports whether the pod belongs to a workload.
+func (p *PodLifecycle) belongsTo(w *Workload) bool {
+	return p.Workload == w.Name && objectNamespace(p.Name) == w.Namespace
+}
+
+// initialWorkloads returns the workloads at the start of the run: first those with a desired pod count, then the
+// others.
+func (run *RunRecord) initialWorkloads() []*workloadPods {
+	var all []*workloadPods
+	known := slices.Clone(run.Before.Workloads)
+	there := filter(run.Pods, func(p *PodLifecycle) bool { return p.CreatedAt <= run.Start })
+	for _, p := range there {
+		if !isSystemPod(p) && findFirst(known, p.belongsTo) == nil {
+			known = append(known, Workload{Name: p.Workload, Namespace: objectNamespace(p.Name)})
+		}
+	}
+	for w := range elementPointers(known) {
+		pods := filter(there, func(p *PodLifecycle) bool { return p.belongsTo(w) })
+		if w.Wanted > 0 || len(pods) > 0 {
+			// shorter delays are not worth reporting
+			waits := func(p *PodLifecycle) bool { return p.ReadyAt.Sub(run.Start) > time.Second }
+			all = append(all, &workloadPods{*w, pods, filter(pods, waits)})
+		}
+	}
+	return all
+}
+
+func (g *workloadPods) isReady() bool { return len(g.notReadyPods) == 0 && len(g.pods) >= g.Wanted }
+
+// describePlacement says which nodes a workload's pods run on and why some are not ready, as in "web 4/4 on
+// worker-1..4". If all become ready before the first step, it gives that time instead of the reasons.
+func (run *RunRecord) describePlacement(g *workloadPods) string {
+	var nodes []string
+	for _, p := range g.pods {
+		if p.ScheduledAt <= run.Start && !slices.Contains(nodes, p.Node) {
+			nodes = append(nodes, p.Node)
+		}
+	}
+	text := fmt.Sprintf("%s %d/%d%s", g.Name, len(g.pods)-len(g.notReadyPods), max(g.Wanted, len(g.pods)),
+		strings.TrimSuffix(" on "+JoinNames(nodes), " on "))
+	var waits nameGroups[string]
+	last := run.Start
+	for _, p := range g.notReadyPods {
+		last = max(last, p.ReadyAt)
+		if p.InitialWaitReason != "" {
+			waits.add(p.InitialWaitReason, "")
+		}
+	}
+	switch after := last.Sub(run.Start); {
+	case len(g.pods) < g.Wanted:
+		text += run.podCreationFailure(&g.Workload)
+	case after > 0 && len(run.Steps) > 0 && after <= run.Steps[0].T:
+		return text + ", ready at " + FormatClock(after)
+	}
+	for _, why := range waits {
+		text += "; " + FormatCountWithNoun(why.count, "pod") + ": " + why.key
+	}
+	return text
+}
+
+// podCreationFailure returns why a workload's pods could not be created at the start, or "" if that is unknown.
+func (run *RunRecord) podCreationFailure(w *Workload) string {
+	for _, e := range slices.Backward(run.Trace) {
+		if e.Reason == "FailedCreate" && e.T <= run.Start && w.owns(e.Object) {
+			return "; no pod can be created: " + e.Message
+		}
+	}
+	return ""
+}
+
+// blockingWebhook describes the webhook failure that blocked a workload's latest pod creation, or returns "" if there
+// was none.
+func (run *RunRecord) blockingWebhook(w *Workload) string {
+	for _, e := range slices.Backward(run.Trace) {
+		if (e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate") && w.owns(e.Object) {
+			if cause := run.eventByID(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
+				return "the webhook " + cause.Name + " did not answer"
+			}
+			break
+		}
+	}
+	return ""
+}
+
+// owns reports whether object names the workload or one of its ReplicaSets.
+func (w *Workload) owns(object string) bool {
+	return baseName(workloadOf(object)) == w.Name && objectNamespace(object) == w.Namespace
+}
+
+// workloadOf returns the Deployment that a ReplicaSet is named after. Any other object is returned unchanged.
+func workloadOf(object string) string {
+	name, isSet := strings.CutPrefix(object, "replicaset/")
+	if at := strings.LastIndexByte(name, '-'); isSet && at > 0 {
+		return "deployment/" + name[:at]
+	}
+	return object
+}
+
+// Snapshot is the cluster state at one moment. Reports use one for the start of a run and one for the end.
+type Snapshot struct {
+	Etcd      truth.Etcd
+	Machines  []truth.Machine // container state is not included
+	Workloads []Workload
+}
+
+// leaderElectedComponents lists the Kubernetes components that use leader election.
+var leaderElectedComponents = []string{"kube-controller-manager", "kube-scheduler"}
+
+// componentsWithLeader lists etcd and the leader-elected components.
+var componentsWithLeader = append([]string{"etcd"}, leaderElectedComponents...)
+
+// TakeSnapshot captures the true state of a cluster.
+func TakeSnapshot(w truth.ActualClusterState) *Snapshot {
+	s := &Snapshot{w.Etcd(), slices.Clone(w.Machines()), listWorkloads(w.Objects)}
+	s.Etcd.Members = slices.Clone(s.Etcd.Members)
+	for m := range elementPointers(s.Machines) {
+		inside := w.InspectMachine(m.Name)
+		m.Processes, m.Addresses = inside.Processes, inside.Addresses
+	}
+	return s
+}
+
+// NodeReadyState returns the state of a node according to its Ready condition.
+func NodeReadyState(node *corev1.Node) State {
+	for _, c := range node.Status.Conditions {
+		if c.Type != corev1.NodeReady {
+			continue
+		}
+		switch c.Status {
+		case corev1.ConditionTrue:
+			return NodeReady
+		case corev1.ConditionFalse:
+			return NodeNotReady
+		}
+	}
+	return NodeUnknown
+}
+
+// tolerateForever is the toleration time of a pod whose toleration has no tolerationSeconds.
+const tolerateForever = time.Duration(1<<63 - 1)
+
+// tolerationTime returns how long a pod may stay on a node that has the given NoExecute taint.
+func tolerationTime(pod *corev1.Pod, taint string) time.Duration {
+	t := api.FindToleration(pod.Spec.Tolerations, &corev1.Taint{Key: taint, Effect: corev1.TaintEffectNoExecute})
+	switch {
+	case t == nil:
+		return 0
+	case t.TolerationSeconds == nil:
+		return tolerateForever
+	}
+	return time.Duration(*t.TolerationSeconds) * time.Second
+}
+
+// objectKind returns the kind in a trace object name: "pod" for pod/default/web-1.
+func objectKind(object string) string {
+	k, _, _ := strings.Cut(object, "/")
+	return k
+}
+
+// baseName returns the last element of a trace object name: "web-1" for pod/default/web-1.
+func baseName(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
+
+// objectNamespace returns the namespace in a trace object name, or "" if there is none.
+func objectNamespace(object string) string {
+	_, rest, _ := strings.Cut(object, "/")
+	return rest[:max(strings.IndexByte(rest, '/'), 0)]
+}
+
+// hasNoController reports whether the pod has no controller to replace it.
+func (p *PodLifecycle) hasNoController() bool { return p.Owner == "" }

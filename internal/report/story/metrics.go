@@ -1,0 +1,342 @@
+package story
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/sim"
+)
+
+// Units of outcomes.
+const (
+	unitTime          = "time"    // seconds since the scenario started
+	unitDuration      = "span"    // a duration in seconds
+	unitLatency       = "latency" // request latency in seconds
+	unitCount         = "count"
+	unitCommandResult = "result" // the result of a command; the amount has only a text, no value
+)
+
+// Texts for amounts that have no numeric value.
+const (
+	textDidNotHappen    = "not in this run"
+	textNoPodShortage   = "never short of pods"
+	textZeroDesiredPods = "asks for no pods"
+	textNotByRunEnd     = "not by the end"
+)
+
+// RunMetric is one metric of a run.
+type RunMetric struct {
+	Name string `json:"name"`
+	Unit string `json:"unit"` // time, span, latency or count
+	Amount
+
+	key          string // identifies the metric across runs of the scenario, if Name does not
+	textIfAbsent string // text shown for a run that lacks the metric; if "", such runs cannot be compared
+	// misleadingWhenCompared is set if the value is correct but would be misread next to that of another run.
+	misleadingWhenCompared bool
+	redundant              bool // another metric conveys the same, or this one is too noisy for a short comparison
+}
+
+func (o *RunMetric) id() string { return cmp.Or(o.key, o.Name) }
+
+// isTrivial reports whether the metric only says that nothing went wrong.
+func (o *RunMetric) isTrivial() bool {
+	return o.Amount == Amount{} || o.MissingReason == textDidNotHappen || o.MissingReason == textNoPodShortage || o.MissingReason == textZeroDesiredPods
+}
+
+// Amount is the value of a metric. Times are in seconds.
+type Amount struct {
+	Value         float64 `json:"value"`
+	MissingReason string  `json:"none,omitempty"` // why there is no value
+	// the value is a lower bound, because the interval was still open when the run ended
+	IsLowerBound bool `json:"atLeast,omitempty"`
+}
+
+// RunMetrics returns the metrics of a run: how long problems lasted and how large they were. Metrics that are zero are
+// omitted.
+func RunMetrics(run *RunRecord) []RunMetric {
+	return slices.DeleteFunc(measureRun(run), func(o RunMetric) bool { return o.isTrivial() })
+}
+
+// measureRun returns all metrics of a run, with the user-facing ones first.
+func measureRun(run *RunRecord) []RunMetric {
+	if run.After == nil || run.Duration == 0 {
+		return []RunMetric{{Name: "all is well again", Unit: unitTime, Amount: Amount{MissingReason: "did not begin"}}}
+	}
+	m := newRunIndex(run)
+	return slices.Concat(trafficMetrics(run), m.nodeFailureMetrics(), m.workloadMetrics(), m.controlPlaneMetrics(),
+		[]RunMetric{recoveryMetric(run)}, latencyMetrics(run))
+}
+
+func newCountMetric(name string, n int) RunMetric {
+	return RunMetric{Name: name, Unit: unitCount, Amount: Amount{Value: float64(n)}}
+}
+
+// trafficMetrics returns, for each probe, its total downtime and its number of failed requests.
+func trafficMetrics(run *RunRecord) []RunMetric {
+	var all []RunMetric
+	for _, probe := range run.Traffic {
+		var unavailable Amount
+		for _, outage := range probe.Outages {
+			unavailable.Value += outage.LongestGap.Seconds()
+			_, down := outage.FullyDownSince(run.Duration)
+			unavailable.IsLowerBound = outage.Ongoing && down
+		}
+		failed := newCountMetric(probe.Name+": requests failed", probe.Failed)
+		// If nearly all failures occurred during downtime, the failure count adds no information.
+		failed.redundant = float64(probe.Failed)*probe.Every.Seconds() <= 1.5*unavailable.Value
+		all = append(all, RunMetric{Name: probe.Name + " unavailable", Unit: unitDuration, Amount: unavailable}, failed)
+	}
+	return all
+}
+
+func latencyMetrics(run *RunRecord) []RunMetric {
+	if run.Paused { // the percentiles cover the whole run, not just the part so far
+		return nil
+	}
+	var all []RunMetric
+	for _, probe := range run.Traffic {
+		if probe.OK == 0 {
+			continue
+		}
+		for _, p := range percentiles(&probe) {
+			// Around an outage, p99 depends on whether the slowest requests just succeeded or just failed.
+			telling := p.name == "p50" || p.name == "p99" && probe.Failed == 0
+			all = append(all, RunMetric{Name: probe.Name + ": " + p.name, Unit: unitLatency,
+				Amount: Amount{Value: p.latency.Seconds()}, redundant: !telling,
+				// only successful requests are measured, so a failing run looks fast
+				misleadingWhenCompared: probe.Failed > probe.OK/10})
+		}
+	}
+	return all
+}
+
+// nodeFailureMetrics returns when the cluster first noticed a lost worker and first evicted a pod because of a node.
+func (m *runIndex) nodeFailureMetrics() []RunMetric {
+	noticed, evicted := Amount{MissingReason: textDidNotHappen}, Amount{MissingReason: textDidNotHappen}
+	notReady := map[string]bool{}
+	for _, c := range m.run.Changes {
+		if c.Kind != NodeChange || c.State == NodeReady || c.State == NodeDeleted || c.Time <= m.run.Start {
+			continue
+		}
+		notReady[c.Name] = true
+		if noticed.MissingReason != "" && m.isWorker(c.Name) {
+			noticed = Amount{Value: m.elapsed(c.Time).Seconds()}
+		}
+	}
+	eviction := findFirst(m.run.Trace, func(e *sim.Event) bool {
+		return e.T > m.run.Start &&
+			(e.Reason == "NodeControllerEviction" || e.Reason == "TaintManagerEviction" && e.How != evictionCanceled)
+	})
+	if eviction != nil {
+		evicted = Amount{Value: m.elapsed(eviction.T).Seconds()}
+	}
+	marked := newCountMetric("nodes marked NotReady", len(notReady))
+	// Without a controller manager, a dead node stays Ready, and the run would look better for it.
+	marked.misleadingWhenCompared = m.timeWithoutLeader("kube-controller-manager").Value > time.Minute.Seconds()
+	return []RunMetric{
+		{Name: "first worker marked NotReady", Unit: unitTime, Amount: noticed},
+		{Name: "first pod evicted from a lost node", Unit: unitTime, Amount: evicted},
+		marked,
+	}
+}
+
+// isWorker reports whether a machine ran no API server at the start.
+func (m *runIndex) isWorker(name string) bool {
+	for _, machine := range m.run.Before.Machines {
+		if machine.Name == name {
+			return !slices.Contains(machine.Processes, "kube-apiserver")
+		}
+	}
+	return true
+}
+
+// workloadMetrics returns, for each workload, when it had all its pods again and how many are missing at the end.
+func (m *runIndex) workloadMetrics() []RunMetric {
+	var all []RunMetric
+	for w := range elementPointers(m.run.After.Workloads) {
+		complete := Amount{MissingReason: textNoPodShortage}
+		if w.Wanted == 0 { // for example, a DaemonSet that matches no node
+			complete = Amount{MissingReason: textZeroDesiredPods}
+		}
+		if shortages := m.podShortagePeriods(w); len(shortages) > 0 {
+			complete = Amount{MissingReason: textNotByRunEnd}
+			if end := shortages[len(shortages)-1].To; end != NeverTime {
+				complete = Amount{Value: end.Seconds()}
+			}
+		}
+		working := 0
+		if tallies := m.PodCounts(m.podsOf(w)); len(tallies) > 0 {
+			working = tallies[len(tallies)-1].Serving
+		}
+		key := w.Namespace + "/" + w.Name
+		missing := newCountMetric(w.Name+": pods missing at the end", max(w.Wanted-working, 0))
+		missing.key = key + " missing"
+		all = append(all, RunMetric{Name: w.Name + " has all its pods again", Unit: unitTime, Amount: complete, key: key},
+			missing)
+	}
+	created, replaced := 0, 0
+	for _, pod := range m.run.Pods {
+		if pod.CreatedAt > m.run.Start && !isSystemPod(pod) {
+			created++
+			if m.predecessorByPod[pod] != nil {
+				replaced++
+			}
+		}
+	}
+	allCreated := newCountMetric("pods created", created)
+	allCreated.redundant = created == replaced
+	return append(all, newCountMetric("pods replaced", replaced), allCreated)
+}
+
+// controlPlaneMetrics returns how long each part of the control plane was unavailable.
+func (m *runIndex) controlPlaneMetrics() []RunMetric {
+	lost := int(m.At(LostWritesChange, "etcd", neverHappenedTime).LostWrites)
+	all := []RunMetric{
+		newCountMetric("acknowledged writes lost", lost),
+		{Name: "no API server ready", Unit: unitDuration,
+			Amount: m.timeWithNoneMatching(APIServerChange, func(c Change) bool { return c.State == APIServerReady })},
+		{Name: "shared address on no machine", Unit: unitDuration,
+			Amount: m.timeWithNoneMatching(VirtualIPChange, func(c Change) bool { return len(c.VirtualIPs) > 0 })},
+	}
+	for _, component := range componentsWithLeader {
+		without := m.timeWithoutLeader(component)
+		outcome := RunMetric{Name: displayName(component) + " without a leader", Unit: unitDuration, Amount: without}
+		// The scheduler usually fails together with the controller manager, which is the previous entry.
+		if component == "kube-scheduler" {
+			manager := all[len(all)-1].Value
+			outcome.redundant = math.Abs(without.Value-manager) <= 0.25*manager
+		}
+		all = append(all, outcome)
+	}
+	return append(all, newCountMetric("takeovers by another controller manager", m.countLeaderChanges("kube-controller-manager")))
+}
+
+// timeWithoutLeader returns how long a component had no leader.
+func (m *runIndex) timeWithoutLeader(component string) Amount {
+	var without Amount
+	for _, p := range m.periods(LeaderChange, component) {
+		without.IsLowerBound = p.Leaderless()
+		if p.Leaderless() {
+			without.Value += (p.To - p.From).Seconds()
+		}
+	}
+	return without
+}
+
+// countLeaderChanges returns how often a different machine became the leader of a component.
+func (m *runIndex) countLeaderChanges(component string) int {
+	count, last := 0, ""
+	for _, p := range m.periods(LeaderChange, component) {
+		if p.Leaderless() || slices.Contains(p.Leaders, last) {
+			continue
+		}
+		if last != "" {
+			count++
+		}
+		last = p.Leaders[0]
+	}
+	return count
+}
+
+// timeWithNoneMatching returns the total time during which no machine's value of the given kind satisfied fits.
+func (m *runIndex) timeWithNoneMatching(kind ChangeKind, fits func(Change) bool) Amount {
+	machines := map[string]bool{}
+	var total, since time.Duration
+	none := false
+	for _, c := range m.run.Changes {
+		if c.Kind != kind {
+			continue
+		}
+		now := max(m.elapsed(c.Time), 0)
+		if none {
+			total += now - since
+		}
+		if fits(c) {
+			machines[c.Name] = true
+		} else {
+			delete(machines, c.Name)
+		}
+		none, since = len(machines) == 0, now
+	}
+	if none {
+		total += m.run.Duration - since
+	}
+	return Amount{Value: total.Seconds(), IsLowerBound: none}
+}
+
+func recoveryMetric(run *RunRecord) RunMetric {
+	recovery := MeasureRecovery(run)
+	well := Amount{Value: recovery.ClusterHealthySince.Seconds()}
+	if len(recovery.UnresolvedProblems) > 0 {
+		well = Amount{MissingReason: textNotByRunEnd + ": " + recovery.UnresolvedProblems[0].What}
+	} else if recovery.ClusterHealthySince == NeverTime {
+		well = Amount{MissingReason: textNotByRunEnd}
+	}
+	return RunMetric{Name: "all is well again", Unit: unitTime, Amount: well}
+}
+
+// Results of steps.
+const (
+	stepSucceeded    = "succeeded"
+	stepPartlyFailed = "partly failed"
+	stepFailed       = "failed"
+	stepUnfinished   = "did not finish"
+	stepNotBegun     = "did not begin"
+)
+
+// stepMetrics returns the result of each scenario step, and its duration if it succeeded completely.
+func stepMetrics(run *RunRecord) []RunMetric {
+	var all []RunMetric
+	for _, step := range run.Steps {
+		result, command := stepSucceeded, step.Command
+		if len(step.FailedCommands) > 0 {
+			result, command = stepPartlyFailed, step.FailedCommands[0]
+		}
+		switch {
+		case step.ExitCode == -1:
+			result = stepUnfinished
+		case step.ExitCode != 0:
+			result = stepFailed
+		}
+		key := "step " + strconv.Itoa(step.Line)
+		name := "step at " + FormatClock(step.T) + " (" + abbreviateCommand(command) + ")"
+		all = append(all, RunMetric{Name: name, Unit: unitCommandResult, Amount: Amount{MissingReason: result}, key: key,
+			textIfAbsent: stepNotBegun})
+		if result == stepSucceeded {
+			all = append(all, RunMetric{Name: name + " took", Unit: unitDuration, key: key + " took",
+				Amount: Amount{Value: (step.Ended - step.T).Seconds()}})
+		}
+	}
+	return all
+}
+
+// abbreviateCommand returns the first words of a command.
+func abbreviateCommand(command string) string {
+	const longest = 28 // keeps a line of the comparison within 80 columns in most cases
+	text := ""
+	for word := range strings.FieldsSeq(FirstLine(command)) {
+		if text != "" && len(text)+1+len(word) > longest {
+			break
+		}
+		text = strings.TrimSpace(text + " " + word)
+	}
+	if text != command {
+		text += " ..."
+	}
+	return text
+}
+
+// survivingWorkloadMetrics returns which workloads exist at the end.
+func survivingWorkloadMetrics(run *RunRecord) []RunMetric {
+	var all []RunMetric
+	for _, w := range run.After.Workloads {
+		all = append(all, RunMetric{Name: w.Name + " at the end", Unit: unitCommandResult, Amount: Amount{MissingReason: "existed"},
+			key: w.Namespace + "/" + w.Name + " exists", textIfAbsent: "did not exist"})
+	}
+	return all
+}

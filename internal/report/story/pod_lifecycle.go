@@ -1,0 +1,465 @@
+package story
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/internal/report/history"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/api/table"
+	"ksim/sim/cluster/truth"
+)
+
+// runIndex indexes the pods and events of a whole run. Because it covers the run to its end, descriptions can also
+// mention what never happened.
+type runIndex struct {
+	*States
+	pods             map[string]*PodLifecycle // pods by trace name; the latest one if a name was reused
+	podsByNode       map[string][]int         // indexes into the run's pod list, by node
+	predecessorByPod map[*PodLifecycle]*PodLifecycle
+	replacementByPod map[*PodLifecycle]*PodLifecycle // maps a pod to the pod that replaced it
+	workloadNames    map[string]string               // user-facing workload name by owner object
+	eventsByObject   map[string][]*sim.Event         // events by their Object and Related names, in order
+	// set once the report has noted that kubectl still shows lost pods as Running
+	stalePodStatusReported bool
+}
+
+func newRunIndex(run *RunRecord) *runIndex {
+	m := &runIndex{States: run.IndexStates(), pods: map[string]*PodLifecycle{}, podsByNode: map[string][]int{},
+		predecessorByPod: map[*PodLifecycle]*PodLifecycle{}, replacementByPod: map[*PodLifecycle]*PodLifecycle{}, workloadNames: map[string]string{},
+		eventsByObject: map[string][]*sim.Event{}}
+	for i, p := range run.Pods {
+		m.pods[p.Name] = p
+		m.podsByNode[p.Node] = append(m.podsByNode[p.Node], i)
+		m.workloadNames[p.Owner] = cmp.Or(m.workloadNames[p.Owner], p.Workload)
+	}
+	for e := range elementPointers(run.Trace) {
+		if e.Level < sim.LevelStory {
+			continue
+		}
+		for _, object := range []string{e.Object, e.Related} {
+			if object != "" {
+				m.eventsByObject[object] = append(m.eventsByObject[object], e)
+			}
+		}
+	}
+	m.matchReplacementPods()
+	return m
+}
+
+// eventsFor returns the events with the given reason that refer to an object, in order.
+func (m *runIndex) eventsFor(reason, object string) []*sim.Event {
+	return filter(m.eventsByObject[object], func(e *sim.Event) bool { return e.Reason == reason })
+}
+
+// matchReplacementPods finds the pod that each new pod replaces: the earliest lost pod of the same owner that has no
+// replacement yet. For a StatefulSet it must have the same name, and for a DaemonSet the same node.
+func (m *runIndex) matchReplacementPods() {
+	lost := map[string][]*PodLifecycle{} // lost pods without a replacement, by owner, in order of loss
+	first := func(a, b *PodLifecycle) int { return cmp.Compare(a.becameInactiveAt(), b.becameInactiveAt()) }
+	for _, p := range slices.SortedStableFunc(slices.Values(m.run.Pods), first) {
+		scaledAway := slices.ContainsFunc(m.eventsFor("SuccessfulDelete", p.Name), func(e *sim.Event) bool {
+			return objectKind(e.Object) == "replicaset"
+		})
+		if p.becameInactiveAt() != neverHappenedTime && !scaledAway {
+			lost[p.Owner] = append(lost[p.Owner], p)
+		}
+	}
+	for _, p := range m.run.Pods {
+		if p.CreatedAt <= m.run.Start || p.Owner == "" {
+			continue
+		}
+		left := lost[p.Owner]
+		i := slices.IndexFunc(left, func(o *PodLifecycle) bool {
+			return o != p && o.becameInactiveAt() <= p.CreatedAt && (objectKind(p.Owner) != "statefulset" || o.Name == p.Name) &&
+				(objectKind(p.Owner) != "daemonset" || o.Node == p.Node)
+		})
+		if i >= 0 {
+			m.predecessorByPod[p], m.replacementByPod[left[i]] = left[i], p
+			lost[p.Owner] = slices.Delete(left, i, i+1)
+		}
+	}
+}
+
+// workloadName returns the user-facing name of a pod owner, such as "web" for replicaset/default/web-7c9d.
+func (m *runIndex) workloadName(owner string) string {
+	name := baseName(owner)
+	if i := strings.LastIndexByte(name, '-'); i > 0 && objectKind(owner) == "replicaset" {
+		name = name[:i]
+	}
+	return cmp.Or(m.workloadNames[owner], name)
+}
+
+// podsOn returns the pods on the given nodes at time t, in creation order.
+func (m *runIndex) podsOn(nodes []string, t sim.Time) []*PodLifecycle {
+	var places []int
+	for _, node := range nodes {
+		places = append(places, m.podsByNode[node]...)
+	}
+	slices.Sort(places)
+	var pods []*PodLifecycle
+	for _, i := range slices.Compact(places) {
+		if p := m.run.Pods[i]; p.ScheduledAt <= t && p.RemovedAt > t {
+			pods = append(pods, p)
+		}
+	}
+	return pods
+}
+
+// elapsed converts a trace time to the time since the scenario started.
+func (m *runIndex) elapsed(t sim.Time) time.Duration { return t.Sub(m.run.Start) }
+
+// initialSchedulingFailure returns the FailedScheduling event that kept a new pod Pending, or nil if the pod was
+// scheduled promptly.
+func (m *runIndex) initialSchedulingFailure(p *PodLifecycle) *sim.Event {
+	for _, e := range m.eventsFor("FailedScheduling", p.Name) {
+		if p.CreatedAt > m.run.Start && e.T.Sub(p.CreatedAt) < podPendingThreshold && p.ScheduledAt.Sub(p.CreatedAt) > podPendingThreshold {
+			return e
+		}
+	}
+	return nil
+}
+
+// timelineEvents yields the events that belong in the timeline. The kubelet emits NodeReady or NodeNotReady when it starts
+// sending the new status. Such an event is retimed to when the API server received the status, and is dropped if that
+// never happened.
+func (m *runIndex) timelineEvents() iter.Seq[*sim.Event] {
+	return func(yield func(*sim.Event) bool) {
+		for e := range elementPointers(m.run.Trace) {
+			reported := e.Reason == "NodeNotReady" && e.Component == "kubelet"
+			if (reported || e.Reason == "NodeReady") && len(m.run.Changes) > 0 {
+				e = m.withAPIArrivalTime(e)
+			}
+			if e != nil && e.T >= m.run.Start && e.Level >= sim.LevelStory && objectKind(e.Object) != "scenario" &&
+				objectKind(e.Object) != "traffic" && !isHealthCheckEvent(e) && // traffic is reported from the probes' outages instead
+				!yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// withAPIArrivalTime returns a copy of a kubelet's node status event with the time at which the API server received the
+// status. It returns nil if the status never arrived or the node was already not Ready.
+func (m *runIndex) withAPIArrivalTime(e *sim.Event) *sim.Event {
+	next := neverHappenedTime
+	for _, o := range slices.Backward(m.eventsFor(e.Reason, e.Object)) {
+		if o.Seq > e.Seq {
+			next = o.T
+		}
+	}
+	before := NodeReady
+	for _, c := range m.changesByProperty[changeSeriesKey{NodeChange, baseName(e.Object)}] {
+		if (c.State == NodeReady) == (e.Reason == "NodeReady") && c.Time > m.run.Start && c.Time >= e.T && c.Time < next {
+			if c.State != NodeReady && before != NodeReady {
+				return nil
+			}
+			then := *e
+			then.T = c.Time
+			return &then
+		}
+		before = c.State
+	}
+	return nil
+}
+
+// evictionCanceled is the How value of a TaintManagerEviction event that cancels an eviction.
+const evictionCanceled = "Cancelled"
+
+// neverHappenedTime is the timestamp of a lifecycle transition that did not occur.
+const neverHappenedTime = sim.Time(1<<63 - 1)
+
+// PodLifecycle records the lifecycle of one pod.
+type PodLifecycle struct {
+	Name                string      // name in the trace, such as pod/default/web-1
+	Node                string      // "" while the pod is unscheduled
+	Owner               string      // the controlling owner, such as replicaset/default/web-7c9d; "" for a bare pod
+	Workload            string      // "web" for a pod of Deployment web; the pod's own name for a bare pod
+	Running             bool        // the kubelet has reported a running container
+	WaitReason          string      // why the pod is not ready; "" if it is ready
+	InitialWaitReason   string      // why the pod was not ready when the scenario started
+	waitKind            podWaitKind // classifies WaitReason
+	hasMountableVolumes bool        // the pod has volumes that can fail to mount, not just its token
+	// How long the pod tolerates the unreachable and not-ready taints; tolerateForever if there is no limit.
+	UnreachableToleration, NotReadyToleration time.Duration
+
+	CreatedAt, ScheduledAt, ReadyAt, MarkedForDeletionAt, RemovedAt sim.Time
+	// when the pod reached a terminal phase, as after a kubelet eviction; 0 if it has not
+	TerminatedAt  sim.Time
+	StatusChanges []PodStatusChange
+}
+
+// podWaitKind classifies the not-ready reasons that reports treat specially.
+type podWaitKind int
+
+const (
+	podWaitOther podWaitKind = iota
+	podWaitUnschedulable
+	podWaitVolume
+)
+
+// setWaitReason records why a pod is not ready, according to its status.
+func (p *PodLifecycle) setWaitReason(pod *corev1.Pod) {
+	p.WaitReason = NotReadyReason(pod)
+	for _, c := range pod.Status.Conditions {
+		unscheduled := c.Type == corev1.PodScheduled && c.Status != corev1.ConditionTrue
+		if unscheduled && c.Reason != corev1.PodReasonSchedulingGated {
+			p.waitKind = podWaitUnschedulable
+		}
+	}
+}
+
+func (p *PodLifecycle) clearWaitReason() {
+	p.WaitReason = ""
+	p.waitKind = podWaitOther
+}
+
+// unschedulable reports whether the scheduler has found no node for the pod.
+func (p *PodLifecycle) unschedulable() bool {
+	return p.Node == "" && p.waitKind == podWaitUnschedulable
+}
+
+// PodStatusChange records a change of a pod's status as seen through the API.
+type PodStatusChange struct {
+	Time   sim.Time
+	Status string // status as kubectl shows it, such as Running or Terminating
+	Ready  bool   // the pod is ready and receives traffic
+}
+
+// lastStatus returns the pod's most recent status.
+func (p *PodLifecycle) lastStatus() PodStatusChange { return p.StatusChanges[len(p.StatusChanges)-1] }
+
+// becameInactiveAt returns when the pod's controller stopped counting it: when it terminated or was marked for deletion.
+func (p *PodLifecycle) becameInactiveAt() sim.Time {
+	if p.TerminatedAt > 0 {
+		return min(p.TerminatedAt, p.MarkedForDeletionAt)
+	}
+	return p.MarkedForDeletionAt
+}
+
+// Recorder samples a run's true state from the start of the scenario, so that reports can say when pods became ready or
+// were removed, which no event records. Call Sample between simulation events; more calls give more precise times.
+type Recorder struct {
+	clusterState    truth.ActualClusterState
+	seenChanges     truth.ChangeCounters
+	started         bool
+	now             sim.Time
+	changes         []Change
+	latestChanges   map[changeSeriesKey]Change
+	pods            []*PodLifecycle
+	podsByKey       map[string]*PodLifecycle // existing pods by namespace/name
+	initialSnapshot *Snapshot
+	vipMachines     []truth.Machine // machines that share a virtual IP
+	history         *history.History
+	keepHistory     bool // keep every object version, for viewing earlier times
+}
+
+// NewRecorder starts recording a run that has just begun. If keepHistory is set, it keeps every version of each object.
+func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
+	w := run.Cluster.World()
+	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]Change{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
+		keepHistory: keepHistory}
+	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
+		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip")
+	})
+	r.history = history.New(w, keepHistory, map[*api.Resource]func(string, api.Object){api.Pods: r.onPodChange,
+		api.Nodes: r.onNodeChange})
+	r.Sample(run.Start)
+	r.recordVolumeWaits()
+	for _, p := range r.pods {
+		p.InitialWaitReason = p.WaitReason
+	}
+	run.AfterEvent = r.Sample
+	return r
+}
+
+// recordVolumeWaits records which pods are waiting for a volume. Only Event objects carry that information.
+func (r *Recorder) recordVolumeWaits() {
+	begins := func(p *PodLifecycle) bool { // the pod is starting and has no other wait reason
+		return p != nil && p.Exists() && !p.Running && (p.WaitReason == "" || p.waitKind == podWaitVolume) &&
+			(p.hasMountableVolumes || r.now.Sub(p.CreatedAt) > time.Minute) && r.latestChanges[changeSeriesKey{PowerChange, p.Node}].State == MachineUp
+	}
+	if !slices.ContainsFunc(r.pods, begins) {
+		return
+	}
+	for _, object := range r.clusterState.Objects(api.Events) {
+		e := object.(*corev1.Event)
+		p := r.podsByKey[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name]
+		if begins(p) && (e.Reason == "FailedMount" || e.Reason == "FailedAttachVolume") {
+			p.WaitReason = "waiting for a volume: " + e.Message
+			p.waitKind = podWaitVolume
+		}
+	}
+}
+
+// Sample records the changes since the previous call.
+func (r *Recorder) Sample(now sim.Time) {
+	changes := r.clusterState.ChangeCounters()
+	if r.started && changes.Total == r.seenChanges.Total {
+		return
+	}
+	r.now = now
+	fresh := func(i truth.StateCategory) bool {
+		return !r.started || changes.ByCategory[i] != r.seenChanges.ByCategory[i]
+	}
+	if fresh(truth.CategoryMachinePower) {
+		for _, m := range r.clusterState.Machines() {
+			state := MachineDown
+			if m.Up {
+				state = MachineUp
+			}
+			r.record(Change{Kind: PowerChange, Name: m.Name, State: state})
+		}
+	}
+	if fresh(truth.CategoryMachineFaults) {
+		for _, m := range r.initialSnapshot.Machines {
+			r.record(Change{Kind: FaultChange, Name: m.Name, Faults: r.clusterState.InspectMachine(m.Name).Faults})
+		}
+	}
+	if fresh(truth.CategoryMachines) {
+		for _, m := range r.vipMachines {
+			r.record(Change{Kind: VirtualIPChange, Name: m.Name, VirtualIPs: slices.Clone(r.clusterState.InspectMachine(m.Name).Addresses)})
+		}
+	}
+	r.history.Record(now, fresh)
+	if fresh(truth.CategoryAPIReadiness) {
+		for _, s := range r.clusterState.APIReady() {
+			state := APIServerNotReady
+			if s.Ready {
+				state = APIServerReady
+			}
+			r.record(Change{Kind: APIServerChange, Name: s.Machine, State: state})
+		}
+	}
+	if fresh(truth.CategoryEtcdLeader) {
+		etcd := r.clusterState.Etcd()
+		var leaders []string
+		if etcd.Leader != "" {
+			leaders = []string{etcd.Leader}
+		}
+		r.record(Change{Kind: LeaderChange, Name: "etcd", Leaders: leaders})
+		r.record(Change{Kind: LostWritesChange, Name: "etcd", LostWrites: etcd.LostWrites})
+	}
+	if fresh(truth.CategoryComponentLeaders) {
+		for _, component := range leaderElectedComponents {
+			r.record(Change{Kind: LeaderChange, Name: component, Leaders: slices.Clone(r.clusterState.ActingLeaders(component))})
+		}
+	}
+	r.seenChanges, r.started = *changes, true
+}
+
+// record appends a change at the current time, unless the value is the same as before. An initial zero value is not
+// recorded, except that a component has no leader.
+func (r *Recorder) record(c Change) {
+	key := changeSeriesKey{c.Kind, c.Name}
+	previous, known := r.latestChanges[key]
+	if c.sameValue(previous) && (known || c.Kind != LeaderChange) {
+		return
+	}
+	c.Time = r.now
+	r.latestChanges[key] = c
+	r.changes = append(r.changes, c)
+}
+
+func (r *Recorder) onNodeChange(key string, object api.Object) {
+	node, there := object.(*corev1.Node)
+	if !there {
+		r.record(Change{Kind: NodeChange, Name: key[1:], State: NodeDeleted})
+		return
+	}
+	r.record(Change{Kind: NodeChange, Name: node.Name, State: NodeReadyState(node)})
+	cordon := Change{Kind: CordonChange, Name: node.Name}
+	if node.Spec.Unschedulable {
+		cordon.State = NodeCordoned
+	}
+	r.record(cordon)
+}
+
+func (r *Recorder) onPodChange(key string, object api.Object) {
+	p, now := r.podsByKey[key], r.now
+	if object == nil {
+		if p != nil {
+			p.RemovedAt = now
+			delete(r.podsByKey, key)
+		}
+		return
+	}
+	pod := object.(*corev1.Pod)
+	if p == nil {
+		p = &PodLifecycle{Name: api.TraceObjectName(pod), CreatedAt: now, ScheduledAt: neverHappenedTime, ReadyAt: neverHappenedTime, MarkedForDeletionAt: neverHappenedTime, RemovedAt: neverHappenedTime,
+			UnreachableToleration: tolerationTime(pod, corev1.TaintNodeUnreachable), NotReadyToleration: tolerationTime(pod, corev1.TaintNodeNotReady)}
+		p.Owner, p.Workload = ownerOf(pod)
+		p.hasMountableVolumes = slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
+			return v.EmptyDir == nil && v.HostPath == nil && v.Projected == nil
+		})
+		r.podsByKey[key] = p
+		if !isProbeObject(p.Name) {
+			r.pods = append(r.pods, p)
+		}
+	}
+	ready := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+	p.Node = pod.Spec.NodeName
+	p.Running = slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		return c.State.Running != nil
+	})
+	p.clearWaitReason()
+	if !ready {
+		p.setWaitReason(pod)
+	}
+	if r.started && p.StatusChanges == nil && ready { // A pod that is ready when first seen must come from an etcd restore.
+		r.record(Change{Kind: EtcdRestoreChange, Name: p.Name, ResourceVersion: pod.ResourceVersion})
+	}
+	moment := PodStatusChange{now, table.PodStatus(pod), ready}
+	if len(p.StatusChanges) == 0 || p.lastStatus().Status != moment.Status || p.lastStatus().Ready != ready {
+		p.StatusChanges = append(p.StatusChanges, moment)
+	}
+	setTimeOnce(&p.ScheduledAt, p.Node != "", now)
+	setTimeOnce(&p.ReadyAt, ready, now)
+	setTimeOnce(&p.MarkedForDeletionAt, pod.DeletionTimestamp != nil, now)
+	// success is the expected end of a Job's pod
+	succeeded := pod.Status.Phase == corev1.PodSucceeded && objectKind(p.Owner) != "job"
+	if p.TerminatedAt == 0 && (succeeded || pod.Status.Phase == corev1.PodFailed) {
+		p.TerminatedAt = now
+	}
+}
+
+// ownerOf returns a pod's controlling owner and its user-facing workload name.
+func ownerOf(pod *corev1.Pod) (owner, workload string) {
+	by := metav1.GetControllerOf(pod)
+	switch {
+	case by == nil:
+		return "", pod.Name
+	case by.Kind == "Node":
+		return "node/" + by.Name, by.Name
+	}
+	version := "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] // the suffix that a Deployment gives its ReplicaSets
+	return strings.ToLower(by.Kind) + "/" + pod.Namespace + "/" + by.Name, strings.TrimSuffix(by.Name, version)
+}
+
+// setTimeOnce sets *moment to now the first time that holds is true.
+func setTimeOnce(moment *sim.Time, holds bool, now sim.Time) {
+	if holds && *moment == neverHappenedTime {
+		*moment = now
+	}
+}
+
+// FillRunRecord copies the recorded data into a finished run.
+func (r *Recorder) FillRunRecord(run *RunRecord) {
+	r.recordVolumeWaits()
+	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)
+	run.Changes, run.Pods = r.changes, r.pods
+	if r.keepHistory {
+		run.History = r.history
+	}
+}

@@ -1,0 +1,328 @@
+package story
+
+import (
+	"cmp"
+	"embed"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/text"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+)
+
+// Statistic summarizes one measurement across several runs of a scenario. Times and durations are in seconds.
+type Statistic struct {
+	Name          string  `json:"name"`
+	Unit          string  `json:"unit"`
+	Runs          int     `json:"runs"` // number of runs that have a value
+	Held          int     `json:"held"` // for an expectation, the number of runs in which it held
+	UndecidedRuns int     `json:"open"` // for an expectation, the number of runs in which it was undecided
+	Min           float64 `json:"min"`
+	Median        float64 `json:"median"`
+	Max           float64 `json:"max"`
+	Mean          float64 `json:"mean"`
+
+	isLatency   bool // the values are request latencies
+	isRunMetric bool // the statistic summarizes one of the Outcomes metrics
+}
+
+// StatisticsAcrossSeeds computes statistics over runs of one scenario with different seeds: when each expectation was decided, when
+// each step ran, and the results of each probe.
+func StatisticsAcrossSeeds(runs []*RunRecord) []Statistic {
+	if len(runs) == 0 {
+		return nil
+	}
+	var figures []Statistic
+	// add collects one value from each run, along with a verdict if the value belongs to an expectation.
+	add := func(name, unit string, value func(*RunRecord) (v float64, verdict string, ok bool)) {
+		f := Statistic{Name: name, Unit: unit}
+		var values []float64
+		for _, run := range runs {
+			v, verdict, ok := value(run)
+			switch verdict {
+			case runner.VerdictPass:
+				f.Held++
+			case runner.VerdictUndecided:
+				f.UndecidedRuns++
+			}
+			if ok {
+				values = append(values, v)
+			}
+		}
+		figures = append(figures, f.withValues(values))
+	}
+	for _, name := range expectationNames(runs) {
+		add(name, "s", func(run *RunRecord) (float64, string, bool) {
+			got := findFirst(run.Expectations, func(e *runner.ExpectationResult) bool { return e.Name == name })
+			if got == nil { // the expectation exists only in runs where a step failed to start
+				return 0, runner.VerdictPass, false
+			}
+			return got.T.Seconds(), got.Verdict, got.IsMeasurement && got.Verdict != runner.VerdictFail
+		})
+	}
+	for _, s := range runs[0].Steps {
+		add("step: "+s.Name, "s", func(run *RunRecord) (float64, string, bool) {
+			step := findFirst(run.Steps, func(o *runner.StepResult) bool { return o.Line == s.Line && o.Name == s.Name })
+			switch {
+			case step == nil: // the step's condition never held with this seed
+				return 0, "", false
+			case step.Failed != "":
+				return step.T.Seconds(), runner.VerdictFail, true
+			}
+			return step.T.Seconds(), runner.VerdictPass, true
+		})
+	}
+	for i, probe := range runs[0].Traffic {
+		met := func(name, unit string, value func(*runner.TrafficResult) float64) {
+			add("traffic "+probe.Name+": "+name, unit, func(run *RunRecord) (float64, string, bool) {
+				return value(&run.Traffic[i]), runner.VerdictPass, true
+			})
+		}
+		met("ok", "", func(t *runner.TrafficResult) float64 { return float64(t.OK) })
+		met("failed", "", func(t *runner.TrafficResult) float64 { return float64(t.Failed) })
+		met("longest outage", "s", func(t *runner.TrafficResult) float64 { return t.LongestOutage.Seconds() })
+		for n, p := range percentiles(&probe) {
+			add("traffic "+probe.Name+": "+p.name, "s", func(run *RunRecord) (float64, string, bool) {
+				return percentiles(&run.Traffic[i])[n].latency.Seconds(), runner.VerdictPass, run.Traffic[i].OK > 0
+			})
+			figures[len(figures)-1].isLatency = true
+		}
+	}
+	return figures
+}
+
+// Held returns the number of expectations that held.
+func (r *RunRecord) Held() int {
+	return len(filter(r.Expectations, func(e runner.ExpectationResult) bool { return e.Verdict == runner.VerdictPass }))
+}
+
+// expectationNames returns the names of the expectations in any of the runs. It excludes those generated for steps,
+// which are reported separately.
+func expectationNames(runs []*RunRecord) []string {
+	var names []string
+	for _, run := range runs {
+		for _, e := range run.Expectations {
+			if !e.IsStepFailure && !slices.Contains(names, e.Name) {
+				names = append(names, e.Name)
+			}
+		}
+	}
+	return names
+}
+
+// withValues returns f with its statistics computed from values.
+func (f Statistic) withValues(values []float64) Statistic {
+	f.Runs = len(values)
+	if f.Runs == 0 {
+		return f
+	}
+	slices.Sort(values)
+	f.Min, f.Max = values[0], values[f.Runs-1]
+	f.Median = (values[(f.Runs-1)/2] + values[f.Runs/2]) / 2
+	for _, v := range values {
+		f.Mean += v / float64(f.Runs)
+	}
+	return f
+}
+
+//go:embed texts
+var templateFS embed.FS // read-only
+
+// TemplateFuncs exposes methods of runs and related types to templates as functions. Templates must not call methods
+// directly, because that stops the linker from removing unused methods.
+var TemplateFuncs = template.FuncMap{
+	"amount": Amount.Text, "differs": (*MetricPair).Differs, "evidence": (*runner.ExpectationResult).Evidence,
+	"enough": Quorum.MinEquivalentSize, "figure": Statistic.Text, "first": (*RunComparison).First, "held": (*RunRecord).Held,
+	"limit": (*drill.Drill).TimeLimit, "ofTraffic": Statistic.IsMeasurement, "seconds": time.Duration.Seconds,
+	"silences": (*RunRecord).ProbeGaps, "told": (*drill.Drill).ResolvedScenario, "totals": (*RunRecord).TrafficSummary,
+	"unexamined": (*drill.Result).NotGradedReason, "verdict": Statistic.Verdict, "word": (*RunRecord).Word, "took": FormatLatencies,
+	"lines": (*BaselineDiff).Lines,
+}
+
+// render writes a report from the named template. Each tone is available as a template function.
+func (s Style) render(w io.Writer, name string, data any) {
+	words := template.FuncMap{"clock": FormatClock, "count": FormatCountWithNoun, "span": FormatDuration, "whole": layout.WithNonBreakingSpaces,
+		"line": printable.EscapeLine, "list": joinLimited,
+		"draw":    func(t *Topology) string { return layout.WithNonBreakingSpaces(t.draw(s)) },
+		"outcome": describeSimulationSpeed, "broken": (*RunRecord).firstFailedExpectation, "worth": formatPoints,
+		"mark": func(verdict string) string {
+			signs := map[string]string{runner.VerdictUndecided: s.colorize(ToneDetail, "·"), runner.VerdictPass: s.colorize(ToneRecovery, "✓")}
+			return cmp.Or(signs[verdict], s.colorize(ToneFailure, "✗"))
+		},
+		"script": func(text string) (lines string) {
+			for _, line := range layout.FormatShellCommand(text, max(s.Width-4, 24)) {
+				lines += "\n    " + layout.WithNonBreakingSpaces(line)
+			}
+			return lines
+		},
+		"lesson": func(text string) string {
+			var lines strings.Builder
+			WriteMarkdown(&lines, s, text)
+			return layout.WithNonBreakingSpaces(lines.String())
+		},
+		"hint": func(question, command string) string {
+			var lines strings.Builder
+			Hint{question, command}.Write(&lines, 23, s.Width)
+			return "\n" + layout.WithNonBreakingSpaces(strings.TrimSuffix(lines.String(), "\n"))
+		},
+		"trim": strings.TrimSuffix,
+		"failed": func(runs []*RunRecord) []*RunRecord {
+			return filter(runs, func(r *RunRecord) bool { return !r.Passed })
+		},
+		"painted": func(l Line) string { return s.colorize(l.Tone, l.Text) },
+	}
+	tones := map[string]TextTone{"plain": TonePlain, "loss": ToneFailure, "repair": ToneRecovery, "explain": ToneDetail, "act": ToneAction,
+		"strong": ToneStrong}
+	words["paint"] = func(tone, text string) string { return s.colorize(tones[tone], text) }
+	maps.Copy(words, TemplateFuncs)
+	for name, tone := range tones { // any order: each tone defines its own function
+		words[name] = func(text string) string { return s.colorize(tone, text) }
+	}
+	text, err := templateFS.ReadFile("texts/" + name + ".txt")
+	if err == nil {
+		err = layout.Page{Writer: w, Width: s.Width}.Render(string(text), words, data)
+	}
+	if err != nil {
+		panic(err) // The templates are embedded, so an error is a bug in ksim.
+	}
+}
+
+// WriteSeedStatistics writes a summary of several runs of a scenario and the variation between them.
+func WriteSeedStatistics(w io.Writer, runs []*RunRecord, wall time.Duration, style Style) {
+	figures := StatisticsAcrossSeeds(runs)
+	if runs[0].Unjudged { // without expectations, show the metrics instead
+		figures = append(runMetricStatistics(runs), filter(figures, Statistic.IsMeasurement)...)
+	}
+	style.render(w, "spread", struct {
+		Runs    []*RunRecord
+		Figures []Statistic
+		Wall    time.Duration
+	}{runs, figures, wall})
+}
+
+// runMetricStatistics returns statistics for each time, duration and count that all of the runs have.
+func runMetricStatistics(runs []*RunRecord) []Statistic {
+	measured := metricsOf(runs)
+	var figures []Statistic
+	for _, outcome := range RunMetrics(runs[0]) {
+		amounts := metricValuesOf(measured, &outcome)
+		if outcome.Unit == unitLatency || outcome.redundant || len(amounts) < len(runs) ||
+			slices.ContainsFunc(amounts, func(a Amount) bool { return a.MissingReason != "" }) {
+			continue
+		}
+		figure := Statistic{Name: outcome.Name, Unit: "s", isRunMetric: true}
+		if outcome.Unit == unitCount {
+			figure.Unit = ""
+		}
+		var values []float64
+		for _, amount := range amounts {
+			values = append(values, amount.Value)
+		}
+		figures = append(figures, figure.withValues(values))
+	}
+	return figures
+}
+
+// IsMeasurement reports whether the statistic is a measurement, such as a probe result, rather than an expectation or a
+// step.
+func (f Statistic) IsMeasurement() bool {
+	return f.isRunMetric || strings.HasPrefix(f.Name, "traffic ")
+}
+
+// Verdict returns Fail if the expectation failed in any run, Open if it was undecided in any, and Pass otherwise.
+func (f Statistic) Verdict(runs []*RunRecord) string {
+	switch {
+	case f.Held+f.UndecidedRuns < len(runs):
+		return runner.VerdictFail
+	case f.UndecidedRuns > 0:
+		return runner.VerdictUndecided
+	}
+	return runner.VerdictPass
+}
+
+// Text formats a value of the statistic for display.
+func (f Statistic) Text(value float64) string {
+	switch {
+	case f.Runs == 0:
+		return "-"
+	case f.isLatency:
+		return Amount{Value: value}.Text("latency")
+	case f.Unit == "s":
+		return formatClockTenths(time.Duration(value * float64(time.Second)))
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0")
+}
+
+// WriteComparison writes the metrics of both runs, their first difference, and both timelines side by side.
+func WriteComparison(w io.Writer, c *RunComparison, style Style) { style.render(w, "compare", c) }
+
+// Text formats the amount for display in the given unit.
+func (a Amount) Text(unit string) string {
+	d := time.Duration(a.Value * float64(time.Second))
+	switch {
+	case a.MissingReason != "":
+		return a.MissingReason
+	case unit == unitTime && d == 0:
+		return "from the start"
+	case unit == unitTime:
+		return FormatClock(d)
+	case unit == unitDuration && d == 0:
+		return "none"
+	case unit == unitLatency && d == 0: // no request succeeded
+		return "-"
+	case unit == unitLatency:
+		return layout.WithNonBreakingSpaces(runner.FormatLatency(d))
+	case unit == unitDuration && a.IsLowerBound:
+		return "at least " + FormatDuration(d)
+	case unit == unitDuration:
+		return FormatDuration(d)
+	}
+	return formatThousands(int(a.Value))
+}
+
+// junitCase is a JUnit test case for an expectation or a failed step.
+type junitCase struct {
+	Name            string
+	T               time.Duration
+	Failure, Output string
+}
+
+// JUnit writes runs as JUnit XML: a suite per run, and a case per expectation and per failed step. Times are virtual.
+func JUnit(w io.Writer, runs []*RunRecord) error {
+	cases := func(runs ...*RunRecord) (all []junitCase) {
+		for _, run := range runs {
+			for _, e := range run.Expectations {
+				if c := (junitCase{e.Name, e.T, "", e.Evidence()}); !e.IsStepFailure {
+					if e.Verdict == runner.VerdictFail {
+						c.Failure = c.Output
+					}
+					all = append(all, c)
+				}
+			}
+			for _, step := range run.Steps {
+				if step.Failed != "" {
+					all = append(all, junitCase{"step: " + step.Name, step.T, step.Failed, step.Stdout + step.Stderr})
+				}
+			}
+		}
+		return all
+	}
+	words := template.FuncMap{"cases": cases, "all": func() []junitCase { return cases(runs...) },
+		"failures": func(all []junitCase) int { return len(filter(all, func(c junitCase) bool { return c.Failure != "" })) },
+		"seconds":  func(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) },
+		"xml": func(text string) (string, error) {
+			var escaped strings.Builder
+			err := xml.EscapeText(&escaped, []byte(text))
+			return escaped.String(), err
+		}}
+	return template.Must(template.New("junit.xml").Funcs(words).ParseFS(templateFS, "texts/junit.xml")).Execute(w, runs)
+}

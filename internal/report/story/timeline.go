@@ -1,0 +1,450 @@
+package story
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+)
+
+// Line is one line of a scene.
+type Line struct {
+	Tone TextTone
+	Text string
+}
+
+// TimelineEntry is one timeline entry: related events about one subject at about the same time.
+type TimelineEntry struct {
+	T      time.Duration // time since the scenario started
+	Who    string
+	Act    bool               // the scene is a scenario step or user command
+	IsNote bool               // the scene is a note by the scenario's author
+	Step   *runner.StepResult // the step that the scene shows, if Act is set
+	Lines  []Line
+
+	category       *eventCategory
+	events         []*sim.Event // the events shown in this scene, in order
+	mergedSubjects []string     // all subjects, if several scenes were merged into this one
+}
+
+// subjects returns the subjects of the scene.
+func (s *TimelineEntry) subjects() []string {
+	if s.mergedSubjects != nil {
+		return s.mergedSubjects
+	}
+	return []string{s.Who}
+}
+
+// lastEventTime returns the time of the scene's last event.
+func (s *TimelineEntry) lastEventTime() sim.Time { return s.events[len(s.events)-1].T }
+
+// BuildTimeline groups a run's events into scenes in chronological order, and generates the text of each.
+func BuildTimeline(run *RunRecord) []TimelineEntry {
+	m, done := newRunIndex(run), stepEntryIndex{byEvent: map[sim.EventID]*TimelineEntry{}}
+	for step := range elementPointers(run.Steps) {
+		s := &TimelineEntry{T: step.T, Act: true, Step: step}
+		if step.Failed != "" {
+			s.Lines = []Line{{ToneFailure, step.Failed}}
+		}
+		done.entries, done.byEvent[step.Event] = append(done.entries, s), s
+	}
+	gathered := groupEventsIntoEntries(m, &done)
+	scenes := slices.Concat(done.entries, gathered, outageTimelineEntries(m))
+	for _, n := range run.Notes {
+		scenes = append(scenes, &TimelineEntry{T: n.At, Who: "note", IsNote: true, category: &authorNoteCategory, Lines: []Line{{ToneStrong, n.Text}}})
+	}
+	sortTimelineEntries(scenes)
+	scenes = mergeSimilarEntries(scenes, run.From)
+	for _, s := range scenes {
+		if s.Act {
+			s.Lines = append(s.Lines, describeAffectedMachines(s)...)
+			if run.Unjudged {
+				setHeadlineFromFault(s)
+			}
+		} else if s.category.describe != nil {
+			s.Lines = s.category.describe(m, s)
+		}
+	}
+	collapseSimilarEntries(scenes)
+	var visible []TimelineEntry
+	for _, s := range scenes {
+		if s.Act || len(s.Lines) > 0 {
+			visible = append(visible, *s)
+		}
+	}
+	return slices.DeleteFunc(addGlossaryNotes(run, visible), func(s TimelineEntry) bool { return s.T < run.From })
+}
+
+// groupEventsIntoEntries groups related events into scenes. Events that belong to a step are attached to that step's scene
+// instead.
+func groupEventsIntoEntries(m *runIndex, done *stepEntryIndex) (scenes []*TimelineEntry) {
+	events := append(slices.Collect(m.timelineEvents()), m.syntheticEvents()...)
+	slices.SortStableFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
+	open := map[string]*TimelineEntry{}      // latest scene by topic and subject
+	byMessage := map[string]*TimelineEntry{} // scene by message text, so that repeats join the same scene
+	for _, e := range events {
+		if e.Reason == "Step" { // After each step, recurring events are reported again.
+			clear(byMessage)
+		}
+		now := m.elapsed(e.T)
+		if done.attachEventToStep(e, now) || m.isOmittedFromTimeline(e) {
+			continue
+		}
+		t := eventCategoryOf(e)
+		who, said := t.subjectOfEvent(m, e), ""
+		of := fmt.Sprint(t.name, who, now < m.run.From)
+		// these topics have recurring events, such as a crash-looping container or a flapping service
+		if t == &defaultEventCategory || t == &podLifecycleCategory {
+			said = of + e.Object + timestampPattern.ReplaceAllString(eventSentence(e), "")
+		}
+		s := byMessage[said]
+		if s == nil || e.T.Sub(s.lastEventTime()) > repeatedEventWindow {
+			s = open[of]
+			if s == nil || e.T.Sub(s.lastEventTime()) > t.groupingWindow || said != "" && now-s.T > t.groupingWindow {
+				s = &TimelineEntry{T: now, Who: who, category: t}
+				open[of] = s
+				scenes = append(scenes, s)
+			}
+			if said != "" {
+				byMessage[said] = s
+			}
+		}
+		s.events = append(s.events, e)
+	}
+	return scenes
+}
+
+// timestampPattern matches the times in a program's message, which make each repetition of an error look new.
+var timestampPattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
+
+// repeatedEventWindow is the longest gap after which an event still counts as a repeat. The maximum backoff for containers and
+// image pulls is five minutes.
+const repeatedEventWindow = 330 * time.Second
+
+// syntheticEvents derives events that the trace lacks from the recorded state: pods removed long after they were marked
+// for deletion, and machine failures that went undetected because no controller manager was active.
+func (m *runIndex) syntheticEvents() []*sim.Event {
+	var all []*sim.Event
+	for _, p := range m.run.Pods {
+		if how := m.podRemovalPhraseKey(p); how != "" {
+			all = append(all, &sim.Event{T: p.RemovedAt, Reason: "PodRemoved", Object: p.Name, Related: "node/" + p.Node,
+				Details: sim.Details{How: how}})
+		}
+	}
+	const soon = 2 * time.Minute // A heuristic: longer than any usual grace period.
+	for _, c := range m.run.Changes {
+		later := c.Time.Add(soon)
+		if c.Kind == PowerChange && c.State == MachineDown && c.Time > m.run.Start && m.elapsed(later) <= m.run.Duration &&
+			!m.isPoweredOn(c.Name, later) && m.At(NodeChange, c.Name, later).State == NodeReady &&
+			m.At(LeaderChange, "kube-controller-manager", later).Leaderless() {
+			all = append(all, &sim.Event{T: c.Time.Add(time.Minute), Reason: "NodeUnnoticed", Object: "node/" + c.Name})
+		}
+	}
+	return all
+}
+
+// podRemovalPhraseKey returns the phrases.yaml variant that describes how a pod was removed. It returns "" if the pod still
+// exists or was removed promptly.
+func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
+	returns := func(o *PodLifecycle) bool { // a static pod is recreated when its manifest changes
+		return o.Name == p.Name && o.CreatedAt >= p.RemovedAt && o.CreatedAt.Sub(p.RemovedAt) < time.Minute
+	}
+	took := p.RemovedAt.Sub(p.MarkedForDeletionAt)
+	switch {
+	case p.RemovedAt == neverHappenedTime:
+		return ""
+	case objectKind(p.Owner) == "node" && (!m.removedByKubelet(p) || slices.ContainsFunc(m.run.Pods, returns)):
+		return ""
+	case objectKind(p.Owner) == "node":
+		return "Withdrawn"
+	case p.MarkedForDeletionAt == neverHappenedTime, took < time.Minute && m.At(NodeChange, p.Node, p.MarkedForDeletionAt).State != NodeUnknown,
+		m.eventsFor("DeletionByPodGC", p.Name) != nil: // the garbage collector's event is reported separately
+		return ""
+	case !m.isPoweredOn(p.Node, p.RemovedAt):
+		return "Erased"
+	case p.Running:
+		return "Forced"
+	case m.eventsFor("PodGone", p.Name) == nil && took >= time.Minute:
+		return "Late"
+	case p.ReadyAt != neverHappenedTime && !m.wasOff(p.Node, p.ScheduledAt, p.RemovedAt):
+		return "Stopped"
+	}
+	return "Confirmed"
+}
+
+// removedByKubelet reports whether the pod's own kubelet deleted the pod object. If anyone else deletes a mirror pod,
+// the static pod keeps running.
+func (m *runIndex) removedByKubelet(p *PodLifecycle) bool {
+	const near = time.Second // A heuristic: longer than the latency of an API write.
+	log := m.run.FullTrace
+	if log == nil {
+		return false
+	}
+	before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= p.RemovedAt.Add(-near) })
+	for id := sim.EventID(before + 1); int(id) <= log.Len() && log.TimeOf(id) < p.RemovedAt.Add(near); id++ {
+		if e := log.Event(id); e.Object == p.Name && e.Reason == "Deleted" && e.Component == "kubelet" {
+			return true
+		}
+	}
+	return false
+}
+
+// isOmittedFromTimeline reports whether an event is left out of the timeline, because it is unimportant or covered by others.
+func (m *runIndex) isOmittedFromTimeline(e *sim.Event) bool {
+	return e.Reason == "PodGone" && len(m.run.Pods) > 0 || // syntheticEvents reports pod removal in more detail
+		e.Reason == "Started" && len(m.eventsFor("ContainerDied", e.Object)) > 2 || // in a crash loop, every exit is followed by a start
+		e.Reason == "LeaderElection" && e.How == "Released" && !m.isNotableLeaderChange(e) ||
+		e.Reason == "MemberStopping" || // a MemberStopped event follows
+		m.isRepeatedFailure(e) || m.isTransientExit(e) || m.isUpgradeRestart(e) || eventCategoryOf(e) == &podLifecycleCategory && m.isStartupEvent(e)
+}
+
+// isHealthCheckEvent reports whether an event belongs to a probe, or is a non-failure event of kubeadm's pre-upgrade
+// health check Job. Probes report their own failures.
+func isHealthCheckEvent(e *sim.Event) bool {
+	return isProbeObject(e.Object) || objectNamespace(e.Object) == "kube-system" && textToneForEvent(e) != ToneFailure &&
+		strings.HasPrefix(baseName(e.Object), "upgrade-health-check-")
+}
+
+// isProbeObject reports whether an object was created by a probe.
+func isProbeObject(object string) bool {
+	return objectNamespace(object) == "kube-system" && strings.HasPrefix(baseName(object), "probe-")
+}
+
+// sortTimelineEntries sorts scenes by time. A step comes before its effects but after the condition that it waited for, even
+// though that condition's event is emitted slightly later.
+func sortTimelineEntries(scenes []*TimelineEntry) {
+	const moment = 100 * time.Millisecond // A heuristic: the delay between a write and the event that reports it.
+	slices.SortStableFunc(scenes, func(a, b *TimelineEntry) int {
+		// Step times have only microsecond precision.
+		return cmp.Or(cmp.Compare(a.T.Round(time.Microsecond), b.T.Round(time.Microsecond)), compareActionsFirst(a.Act, b.Act),
+			cmp.Compare(a.T, b.T))
+	})
+	for i, step := range scenes {
+		for j := i; step.Act && j+1 < len(scenes) && scenes[j+1].T-step.T < moment && scenes[j+1].precedesStep(step); j++ {
+			scenes[j], scenes[j+1] = scenes[j+1], step
+		}
+	}
+}
+
+// compareActionsFirst is a comparison function that orders steps and user commands before other entries.
+func compareActionsFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+// precedesStep reports whether the scene's first event was caused before the given step started.
+func (s *TimelineEntry) precedesStep(step *TimelineEntry) bool {
+	return len(s.events) > 0 && len(step.events) > 0 && !s.Act && s.events[0].Cause < step.events[0].Seq
+}
+
+// stepEntryIndex holds the scenes of steps, both in order and indexed by the event that started them.
+type stepEntryIndex struct {
+	// includes scenes for faults that a script injects after a delay, as in a loop with sleep
+	entries          []*TimelineEntry
+	byEvent          map[sim.EventID]*TimelineEntry
+	lastUpdatedEntry *TimelineEntry // the scene that most recently received an event
+}
+
+// attachEventToStep adds a command or fault event to the scene of the step that caused it, and reports whether it consumed the
+// event.
+func (a *stepEntryIndex) attachEventToStep(e *sim.Event, t time.Duration) bool {
+	act := a.byEvent[e.Cause]
+	switch {
+	case e.Reason == "Command":
+		if act != nil && t-act.T >= faultAttributionWindow {
+			act = &TimelineEntry{T: t, Act: true, Step: &runner.StepResult{Command: e.Message, T: t, Ended: t}}
+		}
+		a.byEvent[e.Seq] = act
+		return true
+	case e.Reason == "ClientRequest" && a.byEvent[e.Since] != nil:
+		act = a.byEvent[e.Since]
+	case e.Reason == "ClientRequest":
+		act = &TimelineEntry{T: t, Act: true, Step: &runner.StepResult{Command: e.Name, T: t, Ended: t}}
+		a.byEvent[e.Seq] = act
+	case e.Reason == "Step":
+		act = a.byEvent[e.Seq]
+	case e.Level != sim.LevelFault:
+		return false
+	// one command can cause a chain of fault events
+	case act == nil && a.lastUpdatedEntry != nil && t-a.lastUpdatedEntry.T < faultAttributionWindow:
+		act = a.lastUpdatedEntry
+	}
+	if act == nil {
+		return false
+	}
+	if act != a.lastUpdatedEntry && !slices.Contains(a.entries, act) {
+		a.entries = append(a.entries, act)
+	}
+	act.events, a.lastUpdatedEntry = append(act.events, e), act
+	return true
+}
+
+// faultAttributionWindow is how soon after a command a fault must occur to be attributed to it. A heuristic: scripts that
+// sleep do so for longer.
+const faultAttributionWindow = time.Second
+
+// describeAffectedMachines lists the machines that a command affected, if the command does not name them, as in "fault crash
+// etcd/leader". Machines with the same fault share a line.
+func describeAffectedMachines(act *TimelineEntry) []Line {
+	if n := len(act.events); n > 1 && act.events[0].Reason == "ClientRequest" {
+		return []Line{{ToneDetail, "and " + FormatCountWithNoun(n-1, "more change")}}
+	}
+	words := strings.FieldsFunc(act.Step.Command, func(r rune) bool { return strings.ContainsRune(" ,;\n", r) })
+	unnamed := func(e *sim.Event) bool { return isMachineFault(e) && !slices.Contains(words, baseName(e.Object)) }
+	if !slices.ContainsFunc(act.events, unnamed) {
+		return nil
+	}
+	return describeInjectedFaults(act)
+}
+
+func isMachineFault(e *sim.Event) bool { return e.Message != "" && objectKind(e.Object) == "machine" }
+
+// describeInjectedFaults describes the faults that a step injected into machines, as in "cp-2 and cp-3 lose power".
+func describeInjectedFaults(act *TimelineEntry) []Line {
+	var done nameGroups[string]
+	for _, e := range filter(act.events, isMachineFault) {
+		machine := baseName(e.Object)
+		what, its := strings.CutPrefix(eventSentence(e), machine+" ")
+		if !its || e.Reason == "NetworkPartitioned" { // a partition has the same message for every machine
+			what, machine = eventSentence(e), ""
+		}
+		done.add(what, machine)
+	}
+	var lines []Line
+	for _, g := range done {
+		what := conjugateForCount(max(len(g.names), 1), g.key)
+		lines = append(lines, Line{ToneAction, strings.TrimSpace(JoinNames(g.names) + " " + what)})
+	}
+	return lines
+}
+
+// setHeadlineFromFault uses the injected fault as the headline of an unnamed step, if the step is a single command that
+// injected one kind of fault.
+func setHeadlineFromFault(act *TimelineEntry) {
+	lines := describeInjectedFaults(act)
+	if len(lines) != 1 || act.Step.Headline() != "" || strings.ContainsAny(act.Step.Command, ";\n") {
+		return
+	}
+	named := *act.Step
+	named.Name = lines[0].Text
+	act.Step = &named
+	act.Lines = slices.DeleteFunc(act.Lines, func(l Line) bool { return l == lines[0] })
+}
+
+// findEvent returns the scene's first event with the given reason, or nil.
+func (s *TimelineEntry) findEvent(reason string) *sim.Event {
+	for _, e := range s.events {
+		if e.Reason == reason {
+			return e
+		}
+	}
+	return nil
+}
+
+// mergeSimilarEntries merges scenes that report the same thing about different nodes or probes at about the same time.
+// It never merges across the time from.
+func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*TimelineEntry {
+	const near = 15 * time.Second // A heuristic: one heartbeat interval plus one node monitor period.
+	first := map[string]*TimelineEntry{}
+	return slices.DeleteFunc(scenes, func(s *TimelineEntry) bool {
+		if s.Act {
+			clear(first)
+		}
+		says := s.mergeKey()
+		f := first[says]
+		if says == "" || f == nil || s.T-f.T >= near || f.T < from && s.T >= from {
+			first[says] = s
+			return false
+		}
+		f.events = append(f.events, s.events...)
+		if !slices.Contains(f.subjects(), s.Who) {
+			f.mergedSubjects = append(f.subjects(), s.Who)
+			f.Who = strings.ReplaceAll(JoinNames(f.mergedSubjects), " and ", ", ")
+		}
+		if n := len(f.mergedSubjects); n >= similarEntryCollapseThreshold {
+			f.Who = FormatCountWithNoun(n, f.category.subjectNoun)
+		}
+		return true
+	})
+}
+
+// mergeKey returns the scene's content without its subject, or "" if the scene cannot be merged with others.
+func (s *TimelineEntry) mergeKey() string {
+	switch s.category {
+	case &trafficCategory:
+		return fmt.Sprint(FormatClock(s.T), s.Lines)
+	case &nodeLostCategory, &podRemovedCategory:
+		var said []string
+		for _, e := range s.events {
+			said = append(said, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second)))
+		}
+		return fmt.Sprint(slices.Compact(said))
+	}
+	return ""
+}
+
+// similarEntryCollapseThreshold is the number of similar scenes from which only the first is shown. A heuristic: a zone of a small
+// cluster is still listed node by node.
+const similarEntryCollapseThreshold = 10
+
+// collapseSimilarEntries keeps only the first of many similar scenes between two steps, and adds a summary of the rest.
+func collapseSimilarEntries(scenes []*TimelineEntry) {
+	type crowd struct {
+		topic *eventCategory
+		tone  TextTone
+		acts  int // number of preceding steps
+	}
+	acts, crowds := 0, map[crowd][]*TimelineEntry{}
+	for _, s := range scenes {
+		if s.Act {
+			acts++
+		} else if s.category.subjectNoun != "" && len(s.Lines) > 0 {
+			of := crowd{s.category, s.Lines[0].Tone, acts}
+			crowds[of] = append(crowds[of], s)
+		}
+	}
+	for _, all := range crowds { // any order: each group has its own scenes
+		if len(all) < similarEntryCollapseThreshold {
+			continue
+		}
+		for _, s := range all[1:] {
+			s.Lines = nil
+		}
+		all[0].Lines = append(all[0].Lines, Line{ToneDetail, summarizeCollapsedEntries(all)})
+	}
+}
+
+// summarizeCollapsedEntries says how many similar scenes followed the first one, and until when.
+func summarizeCollapsedEntries(all []*TimelineEntry) string {
+	subjects, pods := map[string]bool{}, map[string]bool{}
+	for _, s := range all {
+		for _, who := range s.subjects() {
+			subjects[who] = true
+		}
+		for _, e := range s.events {
+			pods[e.Object], pods[e.Related] = true, true
+		}
+	}
+	maps.DeleteFunc(pods, func(object string, _ bool) bool { return objectKind(object) != "pod" })
+	text := "and so on"
+	if others := len(subjects) - len(all[0].subjects()); others > 0 {
+		text = "and the same for " + FormatCountWithNoun(others, "more "+all[0].category.subjectNoun)
+	}
+	text += " until " + FormatClock(all[len(all)-1].T)
+	if n := len(pods); n > 0 {
+		text += ", " + FormatCountWithNoun(n, "pod") + " in all"
+	}
+	return text
+}

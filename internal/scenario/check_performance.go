@@ -1,0 +1,98 @@
+package scenario
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/cluster/spec"
+)
+
+// maxWritesPerSecond limits the background write load on etcd. A heuristic: above this rate a real member's CPU becomes
+// significant, and ksim does not model it.
+const maxWritesPerSecond = 2000
+
+// plainDelay is Delay without its methods, so that it is decoded as a plain struct.
+type plainDelay Delay
+
+// DecodeNode decodes a Delay from either a duration or a {p50, p99} map.
+func (t *Delay) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.KindMap {
+		d.Decode(n, (*plainDelay)(t))
+		return
+	}
+	d.DecodeValue(n, &t.P50)
+}
+
+// Schema returns the JSON Schema of a Delay.
+func (t *Delay) Schema() map[string]any {
+	return source.SchemaOrParamReference(source.DurationSchema(), source.Schema(reflect.TypeFor[plainDelay]()))
+}
+
+// checkPerformance validates the network, disk and load settings and stores them in the cluster spec.
+func (c *validator) checkPerformance(in *Cluster, s *spec.ClusterSpec) {
+	net, n := &in.Network, &s.Network
+	n.Jitter, n.LossPerMillion = ptr.Deref(net.Jitter, defaultJitter), int64(net.Loss)
+	s.Fsync, s.FsyncP99 = c.checkDelay(&in.Disk.Fsync, "fsync", defaultFsync, in.Disk.P99)
+	// network.p99 applies to latency, to betweenZones, or to both, whichever it is consistent with
+	near, far := net.P99, net.P99
+	if between := ptr.Deref(net.InterZoneLatency.P50, defaultZoneDelay); net.InterZoneLatency.P50 != nil && net.Latency.P50 == nil {
+		near = nil
+	} else if between == 0 || ptr.Deref(far, 0) < between { // a betweenZones of 0 means that latency also applies between zones
+		far = nil
+	}
+	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultLatency, near)
+	n.BetweenZones, n.BetweenZonesP99 = c.checkDelay(&net.InterZoneLatency, "betweenZones", defaultZoneDelay, far)
+	if in.Disk.P99 != nil && in.Disk.Fsync.P99 != nil {
+		c.errorf(in.Disk.P99, "p99: fsync has a p99 of its own; keep one of the two")
+	}
+	if net.P99 != nil && (near == nil || net.Latency.P99 != nil) && (far == nil || net.InterZoneLatency.P99 != nil) {
+		c.errorf(net.P99, "p99: it has no effect beside the p99 inside latency or betweenZones; keep one of the two")
+	}
+	c.warnIneffectiveLatency(net, s)
+	s.Load = spec.BackgroundEtcdLoad{Nodes: ptr.Deref(in.BackgroundLoad.HeartbeatingNodes, 0), Writes: ptr.Deref(in.BackgroundLoad.WritesPerSecond, 0)}
+	if nodes := s.Load.Nodes; in.BackgroundLoad.HeartbeatingNodes != nil && (nodes < s.NodeCount() || nodes > maxWorkers) {
+		c.errorf(in.BackgroundLoad.HeartbeatingNodes, "nodes: %d, want %d (the simulated nodes count, too) to %d", nodes, s.NodeCount(), maxWorkers)
+	}
+	if s.Load.Writes < 0 || s.Load.Writes > maxWritesPerSecond {
+		c.errorf(in.BackgroundLoad.WritesPerSecond, "writes: %d, want 0 to %d a second", s.Load.Writes, maxWritesPerSecond)
+	}
+}
+
+// warnIneffectiveLatency warns when the latency or betweenZones setting does not apply where the author probably
+// expects it to.
+func (c *validator) warnIneffectiveLatency(net *Network, s *spec.ClusterSpec) {
+	all, n := s.Machines(), s.Network
+	zoned := slices.ContainsFunc(all, func(m spec.Machine) bool { return m.Zone != all[0].Zone })
+	switch between := cmp.Or(net.InterZoneLatency.P50, net.InterZoneLatency.P99); {
+	case !zoned && between != nil && (n.BetweenZones > defaultZoneDelay || n.BetweenZonesP99 > 0):
+		c.warn(between, 0, "betweenZones: it has no effect, because no machine has a zone; add  zones: [a, b, c]  or "+
+			"set latency")
+	case zoned && between == nil && n.Latency > n.BetweenZones:
+		c.warn(net.Latency.P50, 0, "latency: it counts only inside a zone, and the zones stay %s apart; set "+
+			"betweenZones, too", FormatDuration(n.BetweenZones))
+	}
+}
+
+// checkDelay validates a Delay and returns its median and p99, where a p99 of 0 means none. siblingP99 is the p99 key
+// of the enclosing section, used if the Delay has none of its own.
+func (c *validator) checkDelay(t *Delay, what string, otherwise time.Duration, siblingP99 *time.Duration) (
+	median, p99 time.Duration) {
+	given := t.P99
+	if given == nil {
+		given = siblingP99
+	}
+	median, p99 = ptr.Deref(t.P50, otherwise), ptr.Deref(given, 0)
+	switch {
+	case given == nil:
+	case median == 0:
+		c.errorf(given, "p99: %s is 0, and a p99 needs a median above 0", what)
+	case p99 < median:
+		c.errorf(given, "p99: %s, want at least the median of %s, %s", FormatDuration(p99), what, FormatDuration(median))
+	}
+	return median, p99
+}

@@ -1,0 +1,259 @@
+package condition
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"cel.dev/cel-go/cel"
+	celast "cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// messageReplacer rewrites internal type names and terse phrases in CEL error messages into user-friendly ones.
+var messageReplacer = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView", "machine",
+	"ksim.containerView", "container", "ksim.memberView", "member", "ksim.etcdView", "etcd", "ksim.apiView", "api",
+	"ksim.TrafficView", "traffic", " (in container '')", "",
+	"wrapper(string)", "string", "wrapper(int)", "int", "wrapper(bool)", "bool",
+	"invalid duration argument", `not a duration, want one as "90s", "1m30s", "500ms"`,
+	"invalid timestamp argument", `not a time, want one as "2026-01-31T12:00:00Z"`,
+	"invalid matches argument", "not a regular expression of RE2")
+
+// convertIssues converts CEL errors to Issues. It stops at the first syntax error, because later errors are usually
+// consequences of it.
+func (l *Language) convertIssues(text string, issues *cel.Issues) []CompileIssue {
+	var list []CompileIssue
+	for _, e := range issues.Errors() {
+		message, syntax := strings.CutPrefix(e.Message, "Syntax error: ")
+		at := byteOffset(text, e.Location.Line(), e.Location.Column())
+		if syntax {
+			return append(list, CompileIssue{at, explainSyntaxError(message)})
+		}
+		message = messageReplacer.Replace(message)
+		if better := explainTypeError(text[:at], text[at:], message); better != "" {
+			message = better
+		} else if !strings.Contains(message, "did you mean") {
+			message += l.suggestion(text[:at], message)
+		}
+		list = append(list, CompileIssue{at, message})
+	}
+	return list
+}
+
+// syntaxHints maps tokens that are common mistakes in CEL, such as "=" or "and", to advice on the correct syntax.
+var syntaxHints = []struct{ mistakenToken, advice string }{
+	{"'='", "= compares nothing; equal is written ==, unequal !="},
+	{"'= '", "= compares nothing; equal is written ==, unequal !="},
+	{"'and'", "and is written &&"},
+	{"'or'", "or is written ||"},
+	{"'& '", "and is written &&"},
+	{"'| '", "or is written ||"},
+	{"'“'", `these are a word processor's quotation marks; write "`},
+	{"'”'", `these are a word processor's quotation marks; write "`},
+	{"'‘'", "these are a word processor's quotation marks; write '"},
+	{"'’'", "these are a word processor's quotation marks; write '"},
+}
+
+// explainSyntaxError rewrites a CEL syntax error as a user-friendly message.
+func explainSyntaxError(message string) string {
+	for _, other := range syntaxHints {
+		if strings.Contains(message, other.mistakenToken) {
+			return other.advice
+		}
+	}
+	if found, ok := cutBetween(message, "mismatched input ", " expecting <EOF>"); ok {
+		return found + " does not belong here; conditions are joined with && and ||"
+	}
+	return message
+}
+
+var (
+	noOverloadPattern    = regexp.MustCompile(`^found no matching overload for '([^']+)' applied to '(?:\((.*), (.*)\)|.*)'$`)
+	trailingIdentPattern = regexp.MustCompile(`([a-z]+)$`)
+	stringIndexPattern   = regexp.MustCompile(`^\["([^"]*)"\]|^\['([^']*)'\]`)
+)
+
+// explainTypeError returns advice for a CEL type error, or "" if CEL's own message is clear enough.
+func explainTypeError(before, after, message string) string {
+	if strings.HasSuffix(message, "does not support field selection") && strings.Contains(message, "'list(") {
+		return "this is a list; .size() counts it, and .exists(x, ...) and .all(x, ...) look at each x of it"
+	}
+	m := noOverloadPattern.FindStringSubmatch(message)
+	if m == nil || m[2] == "" {
+		return ""
+	}
+	switch function, left, right := m[1], m[2], m[3]; {
+	case function == operators.Index && strings.HasPrefix(left, "list(") && right == "string":
+		list, name := "list", "web"
+		if found := trailingIdentPattern.FindString(before); found != "" {
+			list = found
+		}
+		if found := stringIndexPattern.FindStringSubmatch(after); found != nil {
+			name = found[1] + found[2]
+		}
+		if list == "pods" {
+			return fmt.Sprintf("pods is a list, not a map by name; podsOf(%q) has the pods of a Deployment", name)
+		}
+		return fmt.Sprintf("%s is a list, not a map by name; write %[1]s.exists(x, x.metadata.name == %q && ...)",
+			list, name)
+	case strings.HasPrefix(function, "_") && strings.ContainsAny(function, "=<>"):
+		hint := ""
+		if strings.HasPrefix(left, "list(") {
+			hint = "; .size() counts a list"
+		} else if left == "string" && right == "bool" && strings.HasSuffix(strings.TrimSpace(before), ".ready") {
+			hint = `; a node's ready is "True", "False" or "Unknown", with quotation marks`
+		}
+		return fmt.Sprintf("%s is compared with %s%s", describeCELType(left), describeCELType(right), hint)
+	}
+	return ""
+}
+
+// customFunctionNames lists the functions that ksim adds to standard CEL.
+var customFunctionNames = []string{"podsOf", "leaders", "holder", "on", "ready", "running", "terminating", "pending"}
+
+var standardFunctionNames = []string{"size", "all", "exists", "exists_one", "map", "filter", "has", "duration", "timestamp",
+	"startsWith", "contains", "matches"}
+
+// suggestion returns a hint to append to an error about an unknown name or field, naming the closest match.
+func (l *Language) suggestion(before, message string) string {
+	if name, ok := cutBetween(message, "undefined field '", "'"); ok {
+		if of := l.registry.unknownFields[name]; of != nil {
+			return source.SuggestClosestWord(name, of.fieldNames) + "; there are: " + strings.Join(of.fieldNames, ", ")
+		}
+	}
+	name, ok := cutBetween(message, "undeclared reference to '", "'")
+	if !ok {
+		return ""
+	}
+	if slices.Contains([]string{"len", "length", "count"}, name) {
+		return "; .size() counts"
+	}
+	if hint := source.SuggestClosestWord(name, l.knownNames); hint != "" {
+		return hint
+	}
+	if hint := source.SuggestClosestWord(name, libraryFunctionNames); hint != "" {
+		return hint
+	}
+	if strings.HasSuffix(before, "."+name) || strings.HasSuffix(before, ".") {
+		return "; of a list there are: size(), exists(x, ...), all(x, ...), filter(x, ...), and of pods on(node), " +
+			"ready(), running(), pending(), terminating()"
+	}
+	return l.fallbackHint
+}
+
+func cutBetween(s, before, after string) (string, bool) {
+	_, rest, ok := strings.Cut(s, before)
+	if !ok {
+		return "", false
+	}
+	inner, _, ok := strings.Cut(rest, after)
+	return inner, ok
+}
+
+// enumFieldValues lists the possible values of enum-like fields. Comparing such a field with any other string is never
+// true.
+var enumFieldValues = map[string][]string{
+	"ready": {"True", "False", "Unknown"},
+	"phase": {"Pending", "Running", "Succeeded", "Failed", "Unknown", "Active", "Terminating", "Available", "Bound",
+		"Released", "Lost"},
+}
+
+// findInvalidEnumValue detects a comparison of an enum-like field with a value that it can never have. It returns the
+// literal and an error message, or "" if there is none.
+func findInvalidEnumValue(call celast.CallExpr) (at celast.Expr, message string) {
+	if name := call.FunctionName(); name != operators.Equals && name != operators.NotEquals {
+		return nil, ""
+	}
+	for i, side := range call.Args() {
+		word, ok := stringLiteral(call.Args()[1-i])
+		if !ok || side.Kind() != celast.SelectKind {
+			continue
+		}
+		field := side.AsSelect().FieldName()
+		if known := enumFieldValues[field]; known != nil && !slices.Contains(known, word) {
+			return call.Args()[1-i], fmt.Sprintf("%s is never %q%s; it is one of: %s", field, word,
+				source.SuggestClosestWord(word, known), strings.Join(known, ", "))
+		}
+	}
+	return nil, ""
+}
+
+// DescribeState describes the pods, probes and nodes that a failed condition refers to. It returns "" if it has nothing
+// to add to the condition's value.
+func (o *Observer) DescribeState(c *Condition) string {
+	var parts []string
+	for _, m := range c.MentionedWorkloads {
+		if saw := o.describePods(m.Name); !slices.Contains(parts, saw) { // a condition may mention the same workload twice
+			parts = append(parts, saw)
+		}
+	}
+	if slices.Contains(c.Inputs, truth.CategoryUserTraffic) {
+		parts = append(parts, o.describeTraffic(c.Text)...)
+	}
+	if slices.Contains(c.Inputs, truth.CategoryNodes) && strings.Contains(c.Text, ".ready") {
+		for _, node := range o.World.Objects(api.Nodes) {
+			switch nodeReady(reflect.ValueOf(node).Elem()) {
+			case string(corev1.ConditionFalse):
+				parts = append(parts, "node "+node.GetName()+" is not Ready")
+			case string(corev1.ConditionUnknown):
+				parts = append(parts, "node "+node.GetName()+" is not Ready: its kubelet sends no heartbeats")
+			}
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+// describePods reports how many of a workload's pods are ready, and the phases of the others.
+func (o *Observer) describePods(workload string) string {
+	all, ready := 0, 0
+	others := map[string]int{}
+	owned := o.ownedByPredicate(workload)
+	for _, object := range o.World.Objects(api.Pods) {
+		if ok, _ := owned.matches(object); !ok {
+			continue
+		}
+		pod := object.(*corev1.Pod)
+		all++
+		if podReady(pod) {
+			ready++
+		} else {
+			others[string(pod.Status.Phase)]++
+		}
+	}
+	if all == 0 {
+		return workload + " has no pods"
+	}
+	text := fmt.Sprintf("%d of %d pods of %s are ready", ready, all, workload)
+	for _, phase := range slices.Sorted(maps.Keys(others)) {
+		text += fmt.Sprintf(", %d %s", others[phase], phase)
+	}
+	return text
+}
+
+// describeTraffic explains the request failures of each probe that the condition's text mentions.
+func (o *Observer) describeTraffic(text string) []string {
+	var parts []string
+	views := o.TrafficStats()
+	for _, name := range slices.Sorted(maps.Keys(views)) {
+		v := views[name]
+		if v.LastError == "" || !strings.Contains(text, `"`+name+`"`) && !strings.Contains(text, "'"+name+"'") {
+			continue
+		}
+		why := strings.Replace(v.LastError, " (no endpoints)", ": the Service has no endpoints", 1)
+		if v.Up {
+			longest := v.LongestOutage.Round(time.Second / 10)
+			why = fmt.Sprintf("%d requests failed, for up to %s at a time: %s", v.Failed, longest, why)
+		}
+		parts = append(parts, why)
+	}
+	return parts
+}

@@ -1,0 +1,385 @@
+package condition
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	celast "cel.dev/cel-go/common/ast"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// Anyone with API write access can forge a status: a Ready node whose kubelet is off, a Running pod with no containers,
+// or a held Lease. VerifiedWorld presents the cluster's state with such false claims corrected.
+
+// heartbeatGracePeriod is how long a node counts as Ready after its kubelet's last heartbeat. It matches the controller
+// manager's --node-monitor-grace-period, which is 50s since v1.32.
+const heartbeatGracePeriod = 50 * time.Second
+
+// heartbeatPollInterval is how often verifiedWorld checks for kubelet heartbeats. A heuristic: infrequent enough that
+// the cost is negligible.
+const heartbeatPollInterval = time.Second
+
+// verifiedWorld is a truth.ActualClusterState in which node status, pod status and Lease holders are verified against what is really
+// running on the machines.
+type verifiedWorld struct {
+	truth.ActualClusterState
+	now                   func() sim.Time
+	changes               truth.ChangeCounters
+	lastChangeTotal       uint64 // the underlying World's total change count at the last refresh, plus 1
+	lastPoll              sim.Time
+	lastHeartbeat         map[string]sim.Time // time of the last kubelet heartbeat, by node name
+	silentNodes           []string            // nodes whose last heartbeat is older than the grace period
+	silentNodesGeneration uint64              // number of times that silentNodes has changed
+	runningContainers     map[containerKey]bool
+	runningGeneration     uint64 // the machine change counter when the running map was built, plus 1
+	pods                  correctedObjectCache
+	nodes                 correctedObjectCache
+	endpointSlices        correctedObjectCache
+	creationTrackers      []*creationTracker
+}
+
+type containerKey struct{ machine, namespace, pod, name string }
+
+// correctedObjectCache caches a resource's objects, with those that make false claims replaced by corrected copies.
+type correctedObjectCache struct {
+	generation      uint64 // the resource's change counter when list was built, plus 1
+	list            []api.Object
+	replacedCount   int  // number of objects that were replaced
+	hadReplacements bool // true if some objects were replaced at the last call to Since
+}
+
+// VerifiedWorld wraps w so that it reports only the state that the cluster's machines confirm. Drills use it to keep
+// forged API objects from earning points.
+func VerifiedWorld(w truth.ActualClusterState, k *sim.Kernel) truth.ActualClusterState {
+	return &verifiedWorld{ActualClusterState: w, now: k.Now, lastHeartbeat: map[string]sim.Time{}, creationTrackers: newCreationTrackers(k)}
+}
+
+// ChangeCounters returns the change counters, extended by indirect dependencies: the verified state of pods and nodes also
+// changes with the machines.
+func (w *verifiedWorld) ChangeCounters() *truth.ChangeCounters {
+	base := w.ActualClusterState.ChangeCounters()
+	if w.lastChangeTotal == base.Total+1 {
+		return &w.changes
+	}
+	w.lastChangeTotal = base.Total + 1
+	for _, b := range w.creationTrackers {
+		b.update(w.ActualClusterState, w.now())
+	}
+	if now := w.now(); now.Sub(w.lastPoll) >= heartbeatPollInterval || w.lastPoll == 0 {
+		w.pollHeartbeats(now)
+	}
+	w.changes = *base
+	w.changes.ByCategory[truth.CategoryPods] += base.ByCategory[truth.CategoryMachines]
+	w.changes.ByCategory[truth.CategoryNodes] += w.silentNodesGeneration
+	w.changes.ByCategory[truth.CategoryEndpointSlices] += base.ByCategory[truth.CategoryPods] + base.ByCategory[truth.CategoryMachines]
+	w.changes.ByCategory[truth.CategoryLeases] += base.ByCategory[truth.CategoryComponentLeaders]
+	return &w.changes
+}
+
+// pollHeartbeats updates the list of nodes whose kubelets have stopped sending heartbeats.
+func (w *verifiedWorld) pollHeartbeats(now sim.Time) {
+	w.lastPoll = now
+	var silent []string
+	for _, m := range w.ActualClusterState.Machines() {
+		last := max(w.lastHeartbeat[m.Name], w.ActualClusterState.LastNodeHeartbeat(m.Name))
+		w.lastHeartbeat[m.Name] = last
+		if last == 0 || now.Sub(last) > heartbeatGracePeriod {
+			silent = append(silent, m.Name)
+		}
+	}
+	if !slices.Equal(silent, w.silentNodes) {
+		w.silentNodes = silent
+		w.silentNodesGeneration++
+	}
+}
+
+// Objects returns the objects of a resource, with the status of nodes, pods and endpoints and the creation timestamps
+// corrected.
+func (w *verifiedWorld) Objects(res *api.Resource) []api.Object {
+	switch res {
+	case api.Pods:
+		return w.correctedObjects(&w.pods, res, w.ChangeCounters().ByCategory[truth.CategoryPods], w.verifyPod)
+	case api.Nodes:
+		return w.correctedObjects(&w.nodes, res, w.ChangeCounters().ByCategory[truth.CategoryNodes], w.verifyNode)
+	case api.EndpointSlices:
+		var ready map[string]bool
+		return w.correctedObjects(&w.endpointSlices, res, w.ChangeCounters().ByCategory[truth.CategoryEndpointSlices], func(slice api.Object) api.Object {
+			if ready == nil {
+				ready = w.readyPodIPs()
+			}
+			return verifyEndpoints(slice.(*discoveryv1.EndpointSlice), ready)
+		})
+	}
+	if b := w.creationTrackerFor(res); b != nil {
+		return w.correctedObjects(&b.correctedObjects, res, w.ChangeCounters().ByCategory[b.stateInput], b.verifyCreationTime)
+	}
+	return w.ActualClusterState.Objects(res)
+}
+
+func (w *verifiedWorld) creationTrackerFor(res *api.Resource) *creationTracker {
+	if i := slices.IndexFunc(w.creationTrackers, func(b *creationTracker) bool { return b.resource == res }); i >= 0 {
+		return w.creationTrackers[i]
+	}
+	return nil
+}
+
+func (w *verifiedWorld) correctedObjects(c *correctedObjectCache, res *api.Resource, now uint64, fix func(api.Object) api.Object) []api.Object {
+	if c.generation == now+1 {
+		return c.list
+	}
+	c.generation = now + 1
+	c.list = w.ActualClusterState.Objects(res)
+	c.replacedCount = 0
+	for i, object := range c.list {
+		better := fix(object)
+		if better == object {
+			continue
+		}
+		if c.replacedCount == 0 {
+			c.list = slices.Clone(c.list)
+		}
+		c.list[i] = better
+		c.replacedCount++
+	}
+	return c.list
+}
+
+// ObjectChangesSince returns the changes to a resource since a position. While any of its objects are being corrected, the changes
+// are reported as unknown.
+func (w *verifiedWorld) ObjectChangesSince(res *api.Resource, position uint64) (changes []truth.ObjectChange, now uint64, known bool) {
+	changes, now, known = w.ActualClusterState.ObjectChangesSince(res, position)
+	c := map[*api.Resource]*correctedObjectCache{api.Pods: &w.pods, api.Nodes: &w.nodes,
+		api.EndpointSlices: &w.endpointSlices}[res]
+	if b := w.creationTrackerFor(res); b != nil {
+		c = &b.correctedObjects
+	}
+	if c == nil {
+		return changes, now, known
+	}
+	w.Objects(res)
+	before := c.hadReplacements
+	c.hadReplacements = c.replacedCount > 0
+	if c.hadReplacements || before {
+		return nil, now, false
+	}
+	return changes, now, known
+}
+
+// LeaseHolder returns the machine named in a component's leader election lock, but only if the component on that machine
+// also considers itself the leader.
+func (w *verifiedWorld) LeaseHolder(component string) string {
+	if machine := w.ActualClusterState.LeaseHolder(component); slices.Contains(w.ActualClusterState.ActingLeaders(component), machine) {
+		return machine
+	}
+	return ""
+}
+
+// verifyNode returns the node with its Ready condition set to Unknown if no kubelet is sending heartbeats for it.
+func (w *verifiedWorld) verifyNode(object api.Object) api.Object {
+	node := object.(*corev1.Node)
+	if !slices.Contains(w.silentNodes, node.Name) && w.hasMachine(node.Name) {
+		return object
+	}
+	for i := range node.Status.Conditions {
+		if c := &node.Status.Conditions[i]; c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue {
+			node = node.DeepCopy()
+			c = &node.Status.Conditions[i]
+			c.Status = corev1.ConditionUnknown
+			c.Reason = "NodeStatusUnknown"
+			c.Message = "its kubelet does not report"
+			return node
+		}
+	}
+	return object
+}
+
+func (w *verifiedWorld) hasMachine(machine string) bool {
+	return slices.ContainsFunc(w.ActualClusterState.Machines(), func(m truth.Machine) bool { return m.Name == machine })
+}
+
+// verifyPod returns the pod with its status corrected to match its containers. It is Running only if some container
+// runs, and Ready only if all do.
+func (w *verifiedWorld) verifyPod(object api.Object) api.Object {
+	pod := object.(*corev1.Pod)
+	if pod.Status.Phase != corev1.PodRunning && !podReady(pod) {
+		return object
+	}
+	running := 0
+	for i := range pod.Spec.Containers {
+		if w.isRunning(containerKey{pod.Spec.NodeName, pod.Namespace, pod.Name, pod.Spec.Containers[i].Name}) {
+			running++
+		}
+	}
+	if running == len(pod.Spec.Containers) || running > 0 && !podReady(pod) {
+		return object
+	}
+	pod = pod.DeepCopy()
+	if running == 0 {
+		pod.Status.Phase = corev1.PodUnknown
+	}
+	for i := range pod.Status.Conditions {
+		if c := &pod.Status.Conditions[i]; c.Type == corev1.PodReady || c.Type == corev1.ContainersReady {
+			c.Status, c.Reason = corev1.ConditionFalse, "ContainersNotReady"
+		}
+	}
+	return pod
+}
+
+// readyPodIPs returns the IP addresses of the pods that are verified to be running and ready.
+func (w *verifiedWorld) readyPodIPs() map[string]bool {
+	ready := map[string]bool{}
+	for _, object := range w.Objects(api.Pods) {
+		if pod := object.(*corev1.Pod); podReady(pod) {
+			ready[pod.Status.PodIP] = true
+		}
+	}
+	return ready
+}
+
+// verifyEndpoints returns the EndpointSlice without endpoints that are not ready pods. The slice of the "kubernetes"
+// Service is exempt, because its endpoints are API servers.
+func verifyEndpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool) api.Object {
+	idle := func(e discoveryv1.Endpoint) bool {
+		return !slices.ContainsFunc(e.Addresses, func(address string) bool { return ready[address] })
+	}
+	if slice.Namespace == metav1.NamespaceDefault && slice.Name == "kubernetes" ||
+		!slices.ContainsFunc(slice.Endpoints, idle) {
+		return slice
+	}
+	slice = slice.DeepCopy()
+	slice.Endpoints = slices.DeleteFunc(slice.Endpoints, idle)
+	return slice
+}
+
+// isRunning reports whether a container is really running on its machine.
+func (w *verifiedWorld) isRunning(c containerKey) bool {
+	if now := w.ActualClusterState.ChangeCounters().ByCategory[truth.CategoryMachines] + 1; w.runningGeneration != now {
+		w.runningGeneration, w.runningContainers = now, map[containerKey]bool{}
+		for _, m := range w.ActualClusterState.Machines() {
+			if !m.Up {
+				continue
+			}
+			for _, c := range w.ActualClusterState.InspectMachine(m.Name).Containers {
+				if c.Running {
+					w.runningContainers[containerKey{m.Name, c.Namespace, c.Pod, c.Name}] = true
+				}
+			}
+		}
+	}
+	return w.runningContainers[c]
+}
+
+// A learner can retype lost data, and can give it any creationTimestamp by writing directly to etcd. Drills check that
+// field to see whether data survived, so VerifiedWorld reports when each UID was first seen. An object that returns
+// from a snapshot, or from an etcd member that was down, keeps its UID.
+
+// creationTrackedResources returns the resources whose creation times are verified: those that users create and drills
+// check.
+func creationTrackedResources() [4]*api.Resource {
+	return [...]*api.Resource{api.ConfigMaps, api.Deployments, api.StatefulSets, api.Services}
+}
+
+// creationTracker records when each object of one resource was first seen.
+type creationTracker struct {
+	kernel            *sim.Kernel
+	resource          *api.Resource
+	stateInput        truth.StateCategory
+	lastGeneration    uint64 // the resource's change counter at the last update, plus 1
+	changeLogPosition uint64
+	firstSeen         map[types.UID]sim.Time
+	correctedObjects  correctedObjectCache
+}
+
+func newCreationTrackers(k *sim.Kernel) []*creationTracker {
+	var all []*creationTracker
+	for _, res := range creationTrackedResources() {
+		all = append(all, &creationTracker{kernel: k, resource: res,
+			stateInput: truth.CategoryOfResource(res.Plural), firstSeen: map[types.UID]sim.Time{}})
+	}
+	return all
+}
+
+// update records the first-seen time of objects that have appeared since the last call.
+func (b *creationTracker) update(w truth.ActualClusterState, now sim.Time) {
+	count := w.ChangeCounters().ByCategory[b.stateInput] + 1
+	if count == b.lastGeneration {
+		return
+	}
+	b.lastGeneration = count
+	changes, position, known := w.ObjectChangesSince(b.resource, b.changeLogPosition)
+	b.changeLogPosition = position
+	if !known {
+		for _, object := range w.Objects(b.resource) {
+			b.record(object, now)
+		}
+	}
+	for _, change := range changes {
+		if change.New != nil {
+			b.record(change.New, now)
+		}
+	}
+}
+
+func (b *creationTracker) record(object api.Object, now sim.Time) {
+	if _, known := b.firstSeen[object.GetUID()]; !known {
+		b.firstSeen[object.GetUID()] = now
+	}
+}
+
+// verifyCreationTime returns the object with its creationTimestamp set to its first-seen time, if it claims to be older
+// than that.
+func (b *creationTracker) verifyCreationTime(object api.Object) api.Object {
+	first := metav1.NewTime(b.kernel.WallClockTime(b.firstSeen[object.GetUID()])).Rfc3339Copy()
+	if claimed := object.GetCreationTimestamp(); !claimed.Before(&first) {
+		return object
+	}
+	older := reflect.ValueOf(object).Elem()
+	younger := reflect.New(older.Type())
+	younger.Elem().Set(older)
+	dated := younger.Interface().(api.Object)
+	dated.SetCreationTimestamp(first)
+	return dated
+}
+
+// unverifiedFields returns the status and Lease fields that an expression reads, or nil if the expression also reads
+// state that the machines confirm.
+func unverifiedFields(e celast.Expr, inputs []truth.StateCategory) []string {
+	for _, input := range inputs {
+		if input >= truth.CategoryMachines {
+			return nil
+		}
+	}
+	var fields []string
+	borneOut := false
+	celast.PostOrderVisit(e, celast.NewExprVisitor(func(e celast.Expr) {
+		switch e.Kind() {
+		case celast.CallKind:
+			name := e.AsCall().FunctionName()
+			borneOut = borneOut || name == "ready" || name == "running" || name == "holder"
+		case celast.SelectKind:
+			name, of := e.AsSelect().FieldName(), e.AsSelect().Operand()
+			switch {
+			case of.Kind() == celast.SelectKind && of.AsSelect().FieldName() == "status":
+				fields = append(fields, "status."+name)
+			case name == "endpoints":
+				borneOut = true
+			case name == "holderIdentity":
+				fields = append(fields, name)
+			case name == "ready" && slices.Contains(inputs, truth.CategoryNodes):
+				borneOut = true
+			}
+		}
+	}))
+	if borneOut {
+		return nil
+	}
+	return slices.Compact(fields)
+}

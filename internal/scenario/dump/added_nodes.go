@@ -1,0 +1,176 @@
+package dump
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+)
+
+// maxAddedNodes limits how many nodes can be added to a dump. It is the documented maximum size of a Kubernetes
+// cluster.
+const maxAddedNodes = 5000
+
+// WithAddedNodes returns a copy of the dump with additional nodes. words is a comma-separated list of
+// NODE[@ZONE][:COUNT], each adding COUNT copies of NODE in ZONE. The copies are named added-1, added-2 and so on, and
+// initially run only DaemonSet pods.
+func (d *Dump) WithAddedNodes(words string) (*Dump, error) {
+	if words == "" {
+		return d, nil
+	}
+	more := *d
+	more.nodes = slices.Clone(d.nodes)
+	more.objectStore = &objectStore{all: slices.Clone(d.objectStore.all), indexByKey: maps.Clone(d.objectStore.indexByKey)}
+	more.restoredState = &spec.RestoredState{Keys: slices.Clone(d.restoredState.Keys), Nodes: maps.Clone(d.restoredState.Nodes),
+		HostPaths: d.restoredState.HostPaths}
+	number := 0
+	for _, word := range strings.Split(words, ",") {
+		original, zone, count, err := d.parseAddedNodeSpec(word, maxAddedNodes-len(more.nodes)+len(d.nodes))
+		if err != nil {
+			return nil, err
+		}
+		var names []string
+		for len(names) < count {
+			number++
+			if name := "added-" + strconv.Itoa(number); d.objectStore.find(api.Nodes, "", name) == nil {
+				node := d.CopyNode(original, name, zone)
+				names = append(names, name)
+				more.nodes = append(more.nodes, node)
+				more.restoredState.Nodes[name] = &node.Status
+				err = cmp.Or(err, more.storeObject(node))
+			}
+		}
+		if err = cmp.Or(err, more.extendDaemonSetsToCopies(original.Name, names)); err != nil {
+			return nil, err
+		}
+	}
+	return &more, nil
+}
+
+// parseAddedNodeSpec parses NODE[@ZONE][:COUNT]. COUNT defaults to 1 and must not exceed most.
+func (d *Dump) parseAddedNodeSpec(word string, most int) (original *corev1.Node, zone string, count int, err error) {
+	const want = "want NODE[@ZONE][:COUNT], as worker-1:2"
+	name, number, counted := strings.Cut(strings.TrimPrefix(word, "node/"), ":")
+	name, zone, moved := strings.Cut(name, "@")
+	original, _ = d.objectStore.find(api.Nodes, "", name).(*corev1.Node)
+	count = 1
+	if counted {
+		count, err = strconv.Atoi(number)
+	}
+	switch {
+	case original == nil:
+		var names []string
+		for _, node := range d.nodes {
+			names = append(names, node.Name)
+		}
+		return nil, "", 0, fmt.Errorf("the cluster has no node %q%s; %s", name, source.SuggestClosestWord(name, names), want)
+	case err != nil || count < 0 || count > most:
+		return nil, "", 0, fmt.Errorf("%q: %s, and at most %d nodes in all", word, want, maxAddedNodes)
+	case moved && !slices.Contains(d.Zones(), "zone/"+zone):
+		return nil, "", 0, fmt.Errorf("the cluster has no zone %q; it has %s", zone,
+			cmp.Or(strings.ReplaceAll(strings.Join(d.Zones(), ", "), "zone/", ""), "none"))
+	}
+	return original, cmp.Or(zone, ZoneOf(original)), count, nil
+}
+
+// storeObject stores an object and its etcd encoding, replacing any object with the same name.
+func (d *Dump) storeObject(obj api.Object) error {
+	d.addSynthesized(obj)
+	value, err := api.Encode(obj)
+	key := spec.KeyValue{Name: api.ResourceOf(obj).Key(obj.GetNamespace(), obj.GetName()), Value: value}
+	if i := d.objectStore.indexByKey[storeKeyOf(obj)]; i < len(d.restoredState.Keys) {
+		d.restoredState.Keys[i] = key
+	} else {
+		d.restoredState.Keys = append(d.restoredState.Keys, key)
+	}
+	return err
+}
+
+// uninheritedNodeKeys lists the label and taint keys that a copied node must not inherit: control plane roles, and markers of
+// a node that is being removed.
+var uninheritedNodeKeys = []string{api.LabelControlPlane, "node-role.kubernetes.io/master",
+	"node-role.kubernetes.io/controlplane", corev1.TaintNodeUnschedulable, "ToBeDeletedByClusterAutoscaler",
+	"DeletionCandidateOfClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption"}
+
+// CopyNode returns a new worker Node with the capacity, labels and taints of original. zone must be one of the
+// cluster's zones.
+func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{},
+		CreationTimestamp: original.CreationTimestamp}, Status: *original.Status.DeepCopy()}
+	node.Status.Addresses, node.Status.Images = nil, nil
+	neighbour := original
+	if zone != ZoneOf(original) {
+		neighbour = d.nodes[slices.IndexFunc(d.nodes, func(n *corev1.Node) bool { return ZoneOf(n) == zone })]
+	}
+	for key, value := range original.Labels { // any order: the labels are copied into a map
+		switch {
+		case key == corev1.LabelHostname || value == original.Name && isNodeNameLabel(key):
+			node.Labels[key] = name
+		case isZoneLabel(key):
+			node.Labels[key] = cmp.Or(neighbour.Labels[key], zone)
+		case !slices.Contains(uninheritedNodeKeys, key):
+			node.Labels[key] = value
+		}
+	}
+	if zone != "" && ZoneOf(node) == "" {
+		node.Labels[corev1.LabelTopologyZone] = zone
+	}
+	node.Spec.Taints = slices.DeleteFunc(slices.Clone(original.Spec.Taints), func(t corev1.Taint) bool {
+		return slices.Contains(uninheritedNodeKeys, t.Key)
+	})
+	return node
+}
+
+// isZoneLabel reports whether a label key identifies a node's zone. Cloud providers and storage drivers define their
+// own such keys.
+func isZoneLabel(key string) bool {
+	return strings.HasSuffix(key, "/zone") || strings.HasSuffix(key, "/zone-id")
+}
+
+// isNodeNameLabel reports whether a label key may hold the node's own name, as the labels of local volume drivers do.
+func isNodeNameLabel(key string) bool {
+	return strings.HasSuffix(key, "node") || strings.HasSuffix(key, "nodename") || strings.HasSuffix(key, "hostname")
+}
+
+// extendDaemonSetsToCopies lets DaemonSets that pinToCurrentNodes restricted to the original node also run on its copies.
+func (d *Dump) extendDaemonSetsToCopies(original string, copies []string) error {
+	for _, set := range objectsOfType[*appsv1.DaemonSet](d.objectStore) {
+		if !slices.ContainsFunc(RequiredNodeAffinity(&set.Spec.Template.Spec), func(t corev1.NodeSelectorTerm) bool {
+			return len(t.MatchFields) == 1 && t.MatchFields[0].Operator == corev1.NodeSelectorOpIn &&
+				slices.Contains(t.MatchFields[0].Values, original)
+		}) {
+			continue
+		}
+		set = set.DeepCopy()
+		required := set.Spec.Template.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+		for _, name := range copies {
+			required.NodeSelectorTerms = append(required.NodeSelectorTerms, nodeNameTerm(name))
+		}
+		// keep existing pods despite the template change
+		set.Spec.UpdateStrategy = appsv1.DaemonSetUpdateStrategy{Type: appsv1.OnDeleteDaemonSetStrategyType}
+		if err := d.storeObject(set); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RequiredNodeAffinity returns the terms of a pod's required node affinity, or nil if it has none.
+func RequiredNodeAffinity(pod *corev1.PodSpec) []corev1.NodeSelectorTerm {
+	if a := pod.Affinity; a != nil && a.NodeAffinity != nil {
+		if required := a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution; required != nil {
+			return required.NodeSelectorTerms
+		}
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+package dump
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+)
+
+// Workers returns the worker nodes, each as "node/NAME". If there are more than most, it returns those whose loss
+// matters most: nodes that host a large fraction of a workload, or pods that a PodDisruptionBudget protects from
+// eviction.
+func (d *Dump) Workers(most int) []string {
+	var nodes []string
+	for _, node := range d.nodes {
+		if !isControlPlane(node) {
+			nodes = append(nodes, "node/"+node.Name)
+		}
+	}
+	if len(nodes) <= most {
+		return nodes
+	}
+	weight := map[string]float64{}
+	for _, pods := range d.podsByWorkload() {
+		for _, pod := range pods {
+			weight["node/"+pod.Spec.NodeName] += 1 / float64(len(pods))
+		}
+	}
+	for _, pod := range d.unevictablePods() {
+		weight["node/"+pod.Spec.NodeName]++
+	}
+	slices.SortStableFunc(nodes, func(a, b string) int { return cmp.Compare(weight[b], weight[a]) })
+	return nodes[:most]
+}
+
+// podsByWorkload returns the pods of each workload, except DaemonSets and Jobs. The groups are sorted by namespace and
+// pod name.
+func (d *Dump) podsByWorkload() [][]*corev1.Pod {
+	var all [][]*corev1.Pod
+	for _, pods := range d.podsByOwner { // any order: the result is sorted below
+		if owner := metav1.GetControllerOfNoCopy(pods[0]); owner != nil && owner.Kind != "DaemonSet" && owner.Kind != "Job" {
+			all = append(all, pods)
+		}
+	}
+	slices.SortFunc(all, func(a, b []*corev1.Pod) int {
+		return cmp.Or(cmp.Compare(a[0].Namespace, b[0].Namespace), cmp.Compare(a[0].Name, b[0].Name))
+	})
+	return all
+}
+
+// unevictablePods returns the pods whose PodDisruptionBudget currently allows no disruption.
+func (d *Dump) unevictablePods() []*corev1.Pod {
+	full := map[string][]labels.Selector{}
+	for _, budget := range objectsOfType[*policyv1.PodDisruptionBudget](d.objectStore) {
+		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
+		if err == nil && budget.Status.DisruptionsAllowed == 0 {
+			full[budget.Namespace] = append(full[budget.Namespace], selector)
+		}
+	}
+	var pods []*corev1.Pod
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
+		has := labels.Set(pod.Labels)
+		if slices.ContainsFunc(full[pod.Namespace], func(s labels.Selector) bool { return s.Matches(has) }) {
+			pods = append(pods, pod)
+		}
+	}
+	return pods
+}
+
+// CriticalWorkerPairs returns the pairs of workers, as "node/a,node/b", that together host all pods of a workload. Losing
+// only one node of a pair would not reveal this risk.
+func (d *Dump) CriticalWorkerPairs() []string {
+	masters := map[string]bool{}
+	for _, node := range d.nodes {
+		masters[node.Name] = isControlPlane(node)
+	}
+	var pairs []string
+	for _, pods := range d.podsByWorkload() {
+		var nodes []string
+		for _, pod := range pods {
+			if name := pod.Spec.NodeName; !slices.Contains(nodes, name) {
+				nodes = append(nodes, name)
+			}
+		}
+		slices.Sort(nodes)
+		if len(nodes) != 2 || nodes[0] == "" || masters[nodes[0]] || masters[nodes[1]] {
+			continue
+		}
+		if pair := "node/" + nodes[0] + ",node/" + nodes[1]; !slices.Contains(pairs, pair) {
+			pairs = append(pairs, pair)
+		}
+	}
+	return pairs
+}

@@ -1,0 +1,519 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goccy/go-yaml"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/condition"
+	"ksim/internal/scenario/source"
+	"ksim/sim"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/cluster/truth"
+	"ksim/sim/gateway"
+	"ksim/sim/shell"
+)
+
+// RunUntilPrompt advances an interactive session to the given scenario time and prepares it for typed commands. Steps
+// that have not started are skipped unless SetRunRemainingSteps is enabled. A running command continues as if in another
+// terminal.
+func (r *ScenarioRun) RunUntilPrompt(at time.Duration) error {
+	if err := r.RunUntil(at); err != nil {
+		return err
+	}
+	r.detachFromScenario()
+	return nil
+}
+
+// RunUntil advances the simulation to the given scenario time, or to the end of the run if that comes first.
+func (r *ScenarioRun) RunUntil(at time.Duration) error {
+	reached := at == 0
+	if !reached {
+		r.scheduledActions = append(r.scheduledActions, scheduledAction{at: at, fire: func(time.Duration) { reached = true }})
+		r.sortScheduledActions()
+	}
+	for !reached && !r.Ended() {
+		if err := r.Step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RunSteps advances the simulation until the scenario's last step has finished.
+func (r *ScenarioRun) RunSteps() error {
+	for !r.steps.done {
+		if err := r.Step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Phase is a section of a run, such as the grading of a drill, that has its own time zero, steps and expectations.
+type Phase struct {
+	Steps  []scenario.Step
+	Expect []scenario.Expectation
+	Length time.Duration // if 0, the phase ends two minutes after its last step and any reboots or pauses it started
+	// Cluster replaces the cluster that the phase's shells operate on. If nil, the current one is kept.
+	Cluster shell.Cluster
+	// OnGradingMachine runs the steps on the examiner machine unless they name another, and lets them execute only ksim's own
+	// programs on any machine. It requires Options.AddGradingMachine.
+	OnGradingMachine bool
+}
+
+// StartPhase starts a new phase of the run on the same cluster. The current time becomes time zero, undecided
+// expectations are dropped, and probe statistics are reset. Running commands and pods continue.
+func (r *ScenarioRun) StartPhase(p Phase) error {
+	s := *r.Scenario
+	s.Steps = p.Steps
+	s.Expect = p.Expect
+	s.OpenEnded = false
+	s.PromptAt = 0
+	s.Duration = nil
+	if p.Length > 0 {
+		s.Duration = &p.Length
+	}
+	if r.gradingMachine != nil && !r.inLaterPhase {
+		r.copyFilesToGradingMachine()
+		r.snapshotScripts()
+	}
+	played := r.Now()
+	r.Start = r.Start.Add(played)
+	r.clockLowerBound = 0
+	r.inLaterPhase = true
+	r.Scenario = &s
+	r.expectationTrackers = nil
+	r.scheduledActions = nil
+	r.usesTime = false
+	r.deferredSteps = nil
+	if p.Cluster != nil {
+		r.Cluster = p.Cluster
+	}
+	if p.OnGradingMachine {
+		r.switchToGradingMachine()
+	}
+	r.sessions = map[string]*shell.Session{}
+	for _, probe := range r.probes {
+		probe.stats, probe.startAt = probe.stats.forNextPhase(), max(0, probe.startAt-played)
+		probe.stats.lastOK, probe.stats.lastOKSentAt = probe.startAt, probe.startAt
+	}
+	r.groundTruth.ChangeCounters().Increment(truth.CategoryUserTraffic)
+	for _, a := range r.conditionWaiters {
+		r.scheduleTimeConditionChecks(a.cond)
+	}
+	if err := r.initPhase(); err != nil {
+		return err
+	}
+	r.beginPhase()
+	// open the expectations' windows before the user can type
+	for len(p.Steps) == 0 && len(r.scheduledActions) > 0 && r.scheduledActions[0].at == 0 {
+		first := r.scheduledActions[0]
+		r.scheduledActions = r.scheduledActions[1:]
+		first.fire(0)
+	}
+	return nil
+}
+
+// Verdicts returns the current result of each expectation. Pending expectations have the verdict Undecided.
+func (r *ScenarioRun) Verdicts() []ExpectationResult {
+	var all []ExpectationResult
+	for _, t := range r.expectationTrackers {
+		all = append(all, t.result)
+	}
+	return all
+}
+
+// ConditionHolds reports whether a condition currently holds. An invalid condition does not hold.
+func (r *ScenarioRun) ConditionHolds(c scenario.Condition) bool {
+	cond, issues := r.conditionLanguage.Compile(string(c))
+	if issues != nil {
+		return false
+	}
+	value, _ := cond.Evaluate(r.conditionObserver)
+	return value.Holds
+}
+
+// CompileCondition compiles a condition over the cluster's actual state. The returned function reports whether it
+// currently holds, and has no side effects.
+func (r *ScenarioRun) CompileCondition(text string) (now func() bool, err error) {
+	cond, issues := r.conditionLanguage.Compile(text)
+	if len(issues) > 0 {
+		return nil, errors.New(issues[0].Message)
+	}
+	asked := false
+	seen := uint64(0)
+	held := false
+	return func() bool {
+		if total := r.groundTruth.ChangeCounters().Total; !asked || total != seen || cond.UsesTime {
+			value, _ := cond.Evaluate(r.conditionObserver)
+			asked = true
+			seen = total
+			held = value.Holds
+		}
+		return held
+	}, nil
+}
+
+// EvaluateCondition returns the current value of a condition. It fails if the condition does not compile, or cannot be evaluated,
+// for example because it looks up a key that does not exist.
+func (r *ScenarioRun) EvaluateCondition(text string) (bool, error) {
+	cond, issues := r.conditionLanguage.Compile(text)
+	if len(issues) > 0 {
+		return false, errors.New(issues[0].Message)
+	}
+	value, _ := cond.Evaluate(r.conditionObserver)
+	if value.Err != "" {
+		return false, errors.New(value.Err)
+	}
+	return value.Holds, nil
+}
+
+// StepStartTime returns the scenario time at which the named step started. ok is false if it has not started.
+func (r *ScenarioRun) StepStartTime(step string) (at time.Duration, ok bool) {
+	for _, run := range r.steps.started {
+		if run.Name == step {
+			return run.began, true
+		}
+	}
+	return 0, false
+}
+
+// RecordedCommand is a command that a user typed, with everything needed to replay it.
+type RecordedCommand struct {
+	Run            string
+	Input          string         // the keyboard input that the command read
+	InterruptAfter *time.Duration // time from the command's start until Ctrl-C was pressed; nil if it was not
+	At             *time.Duration // scenario time at which the command was typed; nil means right after the previous command
+}
+
+// TypedCommand is a handle to a command that was typed into an interactive session.
+type TypedCommand struct {
+	run           *ScenarioRun
+	stepIndex     int
+	cachedStepRun *stepRun // cached result of findStepRun; nil until the command is known to have started
+}
+
+// TypeCommand starts a command on the admin machine, in a second terminal if another command is still running. The
+// caller should advance the run only until the command finishes: virtual time must not pass at the prompt, so that a
+// saved session replays exactly. To let time pass, first call RunUntilPrompt with a time at which no event is
+// scheduled.
+func (r *ScenarioRun) TypeCommand(command string) *TypedCommand {
+	r.steps.moveStepToBackground()
+	return r.startStepNow(scenario.Step{Name: scenario.FirstLine(command), Run: command})
+}
+
+// startStepNow appends a step to the scenario and starts it at the current time.
+func (r *ScenarioRun) startStepNow(step scenario.Step) *TypedCommand {
+	s := r.Scenario
+	step.Exit, step.At = scenario.ExpectedExit{Any: true}, r.IdleTime()
+	// explicit names must be unique; other steps are named after their command
+	named := step.Name != scenario.FirstLine(step.Run)
+	taken := func(o scenario.Step) bool { return o.Name == step.Name }
+	for name, n := step.Name, 2; named && slices.ContainsFunc(s.Steps, taken); n++ {
+		step.Name = fmt.Sprintf("%s (%d)", name, n)
+	}
+	s.Steps = append(s.Steps, step)
+	r.steps.done = false
+	r.steps.scheduleNext()
+	return &TypedCommand{run: r, stepIndex: len(s.Steps) - 1}
+}
+
+// IdleTime returns the current scenario time if it is later than the last event, or nil if an event ran at this time.
+func (r *ScenarioRun) IdleTime() *time.Duration {
+	if now := r.Now(); now > r.Kernel.Now().Sub(r.Start) {
+		return &now
+	}
+	return nil
+}
+
+// ReplayInput gives a newly typed command the keyboard input and the Ctrl-C from a recording.
+func (t *TypedCommand) ReplayInput(line RecordedCommand) {
+	step := t.scenarioStep()
+	step.Input, step.InterruptAfter = line.Input, line.InterruptAfter
+	session := t.run.ShellSession(spec.AdminMachineName)
+	live := shell.LiveIO{}
+	if session.LiveIO != nil {
+		live = *session.LiveIO
+	}
+	left := line.Input
+	live.ReadLine = func() (string, bool) {
+		next, rest, more := strings.Cut(left, "\n")
+		left = rest
+		if !more {
+			return "", false
+		}
+		return next + "\n", true
+	}
+	session.LiveIO = &live
+}
+
+// Wait advances the simulation until the command finishes or the run ends. If stop is not nil, it is called after each
+// event, and returning true interrupts the command like Ctrl-C.
+func (t *TypedCommand) Wait(stop func() bool) error {
+	for !t.Done() && !t.run.Ended() {
+		if err := t.run.Step(); err != nil {
+			return err
+		}
+		if stop != nil && stop() {
+			if err := t.Interrupt(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// findStepRun returns the command's running step, or nil if it has not started.
+func (t *TypedCommand) findStepRun() *stepRun {
+	for i := len(t.run.steps.started) - 1; t.cachedStepRun == nil && i >= 0; i-- {
+		if run := t.run.steps.started[i]; run.index == t.stepIndex {
+			t.cachedStepRun = run
+		}
+	}
+	return t.cachedStepRun
+}
+
+// scenarioStep returns the scenario step in which the command is recorded.
+func (t *TypedCommand) scenarioStep() *scenario.Step {
+	if run := t.findStepRun(); run != nil {
+		return run.Step
+	}
+	return &t.run.Scenario.Steps[t.stepIndex]
+}
+
+// Done reports whether the command has finished.
+func (t *TypedCommand) Done() bool {
+	run := t.findStepRun()
+	return run != nil && run.ended
+}
+
+// ExitCode returns the command's exit status, or -1 if it has not finished.
+func (t *TypedCommand) ExitCode() int {
+	if !t.Done() {
+		return -1
+	}
+	return t.findStepRun().result.ExitCode
+}
+
+// Result returns the command's output and exit status. The status is -1 until the command has finished.
+func (t *TypedCommand) Result() StepResult {
+	if !t.Done() {
+		return StepResult{ExitCode: -1}
+	}
+	return t.findStepRun().result
+}
+
+// RecordInput stores the keyboard input that the command read, so that a replay can supply the same input.
+func (t *TypedCommand) RecordInput(text string) { t.scenarioStep().Input = text }
+
+// Recorded returns the command in a form that can be replayed.
+func (t *TypedCommand) Recorded() RecordedCommand {
+	step := t.scenarioStep()
+	return RecordedCommand{step.Run, step.Input, step.InterruptAfter, step.At}
+}
+
+// Interrupt sends Ctrl-C to the command, unless it finishes on its own at the current instant.
+func (t *TypedCommand) Interrupt() error {
+	r := t.run
+	for at, more := r.Kernel.NextEventTime(); more && at <= r.Kernel.Now(); at, more = r.Kernel.NextEventTime() {
+		if t.Done() {
+			return nil
+		}
+		if err := r.Step(); err != nil {
+			return err
+		}
+	}
+	run := t.findStepRun()
+	if run == nil || run.ended {
+		return nil
+	}
+	after := r.Now() - run.began
+	run.InterruptAfter = &after
+	r.steps.interrupt(run)
+	return nil
+}
+
+// CloseTerminal interrupts the command if it is still running, without recording a Ctrl-C for replay.
+func (t *TypedCommand) CloseTerminal() {
+	if run := t.findStepRun(); run != nil && !run.ended {
+		run.session.Interrupt()
+	}
+}
+
+// EndAfter makes an interactive session or phase end after the given additional time. The caller must then call Step
+// until Ended returns true.
+func (r *ScenarioRun) EndAfter(after time.Duration) {
+	end := max(r.Now()+after, time.Nanosecond)
+	r.Scenario.Duration, r.Scenario.OpenEnded = &end, false
+}
+
+// Save returns a scenario file that exactly replays the session so far. The file pins the Kubernetes release, so a new
+// default does not affect it. savedBy is the ksim version. copiedFrom optionally renames the files in
+// Scenario.DumpAndSnapshotPaths, relative to the new file.
+func (r *ScenarioRun) Save(savedBy string, copiedFrom ...string) ([]byte, error) {
+	return r.SaveWithClients(savedBy, gateway.FormatRecording(r.receivedMessages), copiedFrom...)
+}
+
+// SaveWithClients is like Save but takes the value of the "clients" section: either a recording or the name of a file
+// that contains one.
+func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...string) ([]byte, error) {
+	s := r.Scenario
+	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "name", Value: s.Name}, {Key: "title", Value: "A saved session"},
+		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.savedDuration().String()}}
+	document := s.SubstitutedYAML()
+	if s.Dump == nil { // a copied cluster gets its release from the dump
+		document.SetAtPath([]string{"cluster", "kubernetes"}, s.Release())
+	}
+	s.RenameDumpFiles(document, copiedFrom)
+	for _, item := range document.ResolveAllParams().MapEntries {
+		if key := item.Key.Text; key == "cluster" || key == "traffic" {
+			file = append(file, yaml.MapItem{Key: key, Value: item.Value})
+		}
+	}
+	if len(s.Bundle) > 0 {
+		var texts []string
+		for _, m := range s.Bundle {
+			texts = append(texts, m.Text)
+		}
+		file = append(file, yaml.MapItem{Key: "manifests", Value: texts})
+	}
+	if len(s.Files) > 0 {
+		files := map[string]map[string]string{}
+		for machine, list := range s.Files { // any order: the entries are copied into a map
+			files[machine] = map[string]string{}
+			for name, f := range list { // any order: the entries are copied into a map
+				files[machine][name] = f.Text
+			}
+		}
+		file = append(file, yaml.MapItem{Key: "files", Value: files})
+	}
+	var steps []yaml.MapSlice
+	for _, step := range r.steps.started {
+		steps = append(steps, step.toYAML(s.Spec))
+	}
+	if len(steps) > 0 {
+		file = append(file, yaml.MapItem{Key: "steps", Value: steps})
+	}
+	if clients != "" {
+		file = append(file, yaml.MapItem{Key: "clients", Value: clients})
+	}
+	var notes []yaml.MapSlice
+	for _, n := range s.Notes {
+		if n.At > r.Now() { // the note is from a time that the session has rewound past
+			break
+		}
+		notes = append(notes, yaml.MapSlice{{Key: "at", Value: n.At.String()}, {Key: "text", Value: n.Text}})
+	}
+	if len(notes) > 0 {
+		file = append(file, yaml.MapItem{Key: "notes", Value: notes})
+	}
+	return source.MarshalYAMLFile(file)
+}
+
+// savedDuration returns the duration for a saved session: up to a millisecond after now and before the next event, so
+// that a command typed now still starts on replay.
+func (r *ScenarioRun) savedDuration() time.Duration {
+	end := r.Now().Truncate(time.Millisecond) + time.Millisecond
+	if next, more := r.NextEventTime(); more && next <= end {
+		end = next - 1
+	}
+	return max(end, r.Now(), time.Nanosecond)
+}
+
+// toYAML returns the step as it is written in a saved session.
+func (run *stepRun) toYAML(cluster *spec.ClusterSpec) yaml.MapSlice {
+	var item yaml.MapSlice
+	add := func(key string, value any) { item = append(item, yaml.MapItem{Key: key, Value: value}) }
+	if run.Name != scenario.FirstLine(run.Script()) {
+		add("name", run.Name)
+	}
+	for _, start := range []struct {
+		key string
+		at  *time.Duration
+	}{{"at", run.At}, {"after", run.After}, {"timeout", run.Timeout}} {
+		if start.at != nil {
+			add(start.key, start.at.String())
+		}
+	}
+	if run.When != "" {
+		add("when", string(run.When))
+	}
+	add("run", run.Script())
+	if run.Machine != "" {
+		add("on", run.Machine)
+	}
+	if run.Background || !run.ended {
+		add("background", true)
+	}
+	// a script with a typo can still exit 0 if its last command succeeds
+	mistyped := func() bool { return len(shell.CheckScript(run.Run, cluster)) > 0 }
+	if run.ended && (run.result.ExitCode != 0 || !mistyped()) {
+		add("exit", run.result.ExitCode)
+	} else {
+		add("exit", "any")
+	}
+	if run.InterruptAfter != nil {
+		add("interrupt", run.InterruptAfter.String())
+	}
+	return item
+}
+
+// conditionWaiter is a shell command that is blocked until a condition holds.
+type conditionWaiter struct {
+	cond      *condition.Condition
+	satisfied *sim.Future[struct{}]
+	proc      *sim.Proc
+}
+
+// conditionAwaitingCluster extends a shell.Cluster so that its commands can wait for CEL conditions.
+type conditionAwaitingCluster struct {
+	shell.Cluster
+	run *ScenarioRun
+}
+
+// Await blocks p until a condition over the cluster's actual state holds. It returns an error if the condition does not
+// compile or is too expensive to evaluate.
+func (j conditionAwaitingCluster) Await(p *sim.Proc, text string) error {
+	r := j.run
+	cond, issues := r.conditionLanguage.Compile(text)
+	if len(issues) > 0 {
+		return fmt.Errorf("%s", issues[0].Message)
+	}
+	switch value, _ := cond.Evaluate(r.conditionObserver); {
+	case value.TooExpensive:
+		return errors.New(value.Err)
+	case value.Holds:
+		return nil
+	}
+	r.scheduleTimeConditionChecks(cond)
+	cause, held := r.Kernel.Cause(), sim.NewFuture[struct{}]()
+	r.conditionWaiters = append(r.conditionWaiters, &conditionWaiter{cond, held, p})
+	_, err := held.Await(p, sim.NoTimeout)
+	p.SetCause(cause)
+	return err
+}
+
+// wakeWaiters resumes the commands whose conditions now hold.
+func (r *ScenarioRun) wakeWaiters(changed bool) {
+	left := r.conditionWaiters[:0]
+	for _, a := range r.conditionWaiters {
+		if !a.proc.Scope().Alive() {
+			continue
+		}
+		if changed || a.cond.UsesTime {
+			if value, _ := a.cond.Evaluate(r.conditionObserver); value.Holds {
+				r.Kernel.RunExternal(func() { a.satisfied.Resolve(struct{}{}, nil) })
+				continue
+			}
+		}
+		left = append(left, a)
+	}
+	clear(r.conditionWaiters[len(left):])
+	r.conditionWaiters = left
+}

@@ -1,0 +1,156 @@
+package runner
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario"
+	"ksim/sim/cluster/spec"
+)
+
+// remainingSteps holds the scenario steps that had not run when the user typed the first command. They are skipped
+// unless the user enables them with SetRunRemainingSteps. Each step is then entered at its time as if the user had typed
+// it, so it is saved and replayed like any other command.
+type remainingSteps struct {
+	steps                []scenario.Step
+	enabled              bool
+	previous             *TypedCommand // the step that precedes steps[0], or nil if there is none
+	previousInBackground bool          // true if steps[0] need not wait for the previous step to finish
+	delayStart           time.Duration // the time from which the delay of steps[0] counts, if there is no previous step
+	conditionHolds       func() bool   // evaluates the "when" condition of steps[0]; nil until the wait for it has started
+	conditionDeadline    time.Duration // the time at which the wait for the condition times out
+}
+
+// detachFromScenario sets the scenario's remaining steps aside so that the user can type commands.
+func (r *ScenarioRun) detachFromScenario() {
+	q := r.steps
+	if r.deferredSteps == nil {
+		r.deferredSteps = &remainingSteps{steps: slices.Clone(r.Scenario.Steps[q.next:])}
+		if n := len(q.started); n > 0 {
+			r.deferredSteps.previous, r.deferredSteps.previousInBackground = &TypedCommand{run: r, stepIndex: q.started[n-1].index}, q.started[n-1].Background
+		}
+		q.dropRemaining()
+	}
+	q.moveStepToBackground()
+}
+
+// SetRunRemainingSteps controls whether the scenario's remaining steps run alongside the user's commands. When enabled,
+// steps whose time has passed start immediately.
+func (r *ScenarioRun) SetRunRemainingSteps(on bool) {
+	r.deferredSteps.enabled, r.deferredSteps.conditionHolds = on, nil
+}
+
+// RunsRemainingSteps reports whether the scenario's remaining steps still run after the user has typed a command.
+func (r *ScenarioRun) RunsRemainingSteps() bool {
+	return r.deferredSteps != nil && r.deferredSteps.enabled
+}
+
+// SkippedSteps returns the scenario steps that will not run because the user has typed a command.
+func (r *ScenarioRun) SkippedSteps() []scenario.Step {
+	if r.deferredSteps == nil || r.deferredSteps.enabled {
+		return nil
+	}
+	return r.deferredSteps.steps
+}
+
+// UpcomingSteps returns the steps that have yet to run. The first one has its start time set, if that is known.
+func (r *ScenarioRun) UpcomingSteps() []scenario.Step {
+	if r.deferredSteps == nil {
+		return r.Scenario.Steps[r.steps.next:]
+	}
+	if !r.deferredSteps.enabled {
+		return nil
+	}
+	steps := slices.Clone(r.deferredSteps.steps)
+	if at, known := r.deferredSteps.nextStartTime(r); known && steps[0].When == "" {
+		steps[0].At = &at
+	}
+	return steps
+}
+
+// NextEventTime returns the scenario time of the next event or step. ok is false if nothing is scheduled.
+func (r *ScenarioRun) NextEventTime() (at time.Duration, ok bool) {
+	next, more := r.Kernel.NextEventTime()
+	at = next.Sub(r.Start)
+	if len(r.scheduledActions) > 0 && (!more || r.scheduledActions[0].at < at) {
+		at, more = r.scheduledActions[0].at, true
+	}
+	if step, known := r.deferredSteps.nextStartTime(r); known && (!more || step < at) {
+		return step, true
+	}
+	return at, more
+}
+
+// nextStartTime returns when the first remaining step starts, or when the wait for its condition times out. known is
+// false while the previous step is still running.
+func (t *remainingSteps) nextStartTime(r *ScenarioRun) (at time.Duration, known bool) {
+	if t == nil || !t.enabled || len(t.steps) == 0 {
+		return 0, false
+	}
+	at = t.delayStart
+	if t.previous != nil {
+		before := t.previous.findStepRun()
+		switch {
+		case before == nil || !before.ended && !t.previousInBackground:
+			return 0, false
+		case t.previousInBackground:
+			at = before.began
+		default:
+			at = before.result.Ended
+		}
+	}
+	switch s := &t.steps[0]; {
+	case s.At != nil:
+		at = *s.At
+	case s.When != "":
+		if t.conditionHolds == nil {
+			t.conditionHolds, _ = r.CompileCondition(string(s.When)) // cannot fail: the condition was validated during parsing
+			t.conditionDeadline = r.Now() + ptr.Deref(s.Timeout, scenario.DefaultStepConditionTimeout)
+		}
+		at = t.conditionDeadline
+		if t.conditionHolds() {
+			// latch the result, since the condition may be false again when the step starts
+			at, t.conditionHolds = r.Now(), func() bool { return true }
+		}
+	default:
+		at += ptr.Deref(s.After, 0)
+	}
+	return (max(at, r.Now()+1) + time.Millisecond - 1).Truncate(time.Millisecond), true
+}
+
+// startRemainingStep starts the next remaining step if it is due, and reports whether it consumed a step. It picks a
+// time at which nothing else happens, so that the session can be replayed exactly.
+func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
+	at, known := r.deferredSteps.nextStartTime(r)
+	if !known || more && next <= at || len(r.scheduledActions) > 0 && r.scheduledActions[0].at <= at {
+		return false
+	}
+	if end, ends := r.End(); ends && at > end {
+		return false
+	}
+	t := r.deferredSteps
+	s, holds := t.steps[0], t.conditionHolds
+	r.clockLowerBound = at
+	t.steps = t.steps[1:]
+	t.conditionHolds = nil
+	if holds != nil && !holds() {
+		t.previous, t.delayStart = nil, at
+		return true
+	}
+	r.steps.moveStepToBackground()
+	t.previousInBackground = s.Background
+	s.At = nil
+	s.After = nil
+	s.When = ""
+	s.Timeout = nil
+	session := r.ShellSession(spec.AdminMachineName)
+	// use a separate shell so that the user stays logged in to their machine
+	if machine, _ := session.Location(); s.Machine == "" && machine != spec.AdminMachineName {
+		s.Machine, s.Background = spec.AdminMachineName, true
+	}
+	session.LiveIO = nil // keep the step's output out of the user's terminal
+	t.previous = r.startStepNow(s)
+	return true
+}

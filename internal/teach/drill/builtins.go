@@ -1,0 +1,145 @@
+package drill
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// helpText is the output of "help" at a drill's prompt.
+const helpText = `The drill
+  task                         show the task again
+  status                       show the time left, and what is graded
+  hint                         get a hint
+  done                         end the drill: it is graded then
+Find the cause and repair it
+  kubectl get pods -A -o wide  kubectl works as usual: describe, logs, ...
+  ssh worker-1                 log in; there: systemctl, journalctl, ...
+  exit                         come back
+  fault start worker-1         switch a machine on; fault crash cuts its power
+Let time pass
+  wait 5m                      five minutes for the cluster, an instant for you
+Keep the session
+  save mine.yaml               save what you have typed so far
+
+help all lists every command, help COMMAND explains one.
+`
+
+// RunBuiltin handles the drill's built-in commands, and reports whether line was one. No virtual time passes and
+// nothing is sent to the cluster.
+func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
+	words := strings.Fields(line)
+	if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment > 0 {
+		words = words[:comment]
+	}
+	if len(words) == 0 {
+		return "", true
+	}
+	switch word := words[0]; {
+	// in a compound command, the shell reports the error and continues
+	case word == "why" && !strings.ContainsAny(line, ";&|"):
+		return "why does not work in a drill. Find the cause as in real life.\n", true
+	case word == "save": // handled by the caller, which has access to files
+		return "", true
+	case len(words) > 1:
+		return "", false
+	case word == "help":
+		return helpText, true
+	case word == "task":
+		return d.Task + "\n", true
+	case word == "status":
+		return d.Status(), true
+	case word == "hint":
+		text = d.nextHint()
+	case word == "done":
+		d.done = true
+	default:
+		return "", false
+	}
+	at := d.IdleTime()
+	if d.Ended() { // the time limit was reached
+		at = new(time.Duration)
+		*at = d.Now()
+	}
+	d.inputLines = append(d.inputLines, inputLine{builtin: runner.RecordedCommand{Run: words[0], At: at}})
+	return text, true
+}
+
+// nextHint returns the next unused hint whose condition holds.
+func (d *Drill) nextHint() string {
+	for i, h := range d.scenario.Hints {
+		if d.hintGiven[i] || h.When != "" && !d.ConditionHolds(h.When) {
+			continue
+		}
+		d.hintGiven[i] = true
+		return strings.TrimSpace(h.Text) + "\n"
+	}
+	if len(d.hintGiven) == 0 {
+		return "This drill has no hints.\n"
+	}
+	return "There are no more hints for the present state of the cluster.\n"
+}
+
+// ResolvedScenario returns the scenario with its variants resolved for the seed, including steps, solutions and lesson. It
+// reveals the answer, so show it only after grading.
+func (d *Drill) ResolvedScenario() *scenario.Scenario { return d.scenario }
+
+// GivenHints returns the hints that were given, in scenario order.
+func (d *Drill) GivenHints() []string {
+	var all []string
+	for i, h := range d.scenario.Hints {
+		if d.hintGiven[i] {
+			all = append(all, strings.TrimSpace(h.Text))
+		}
+	}
+	return all
+}
+
+// Status describes the remaining time and what is graded, without revealing the conditions.
+func (d *Drill) Status() string {
+	var b strings.Builder
+	left := (d.TimeLimit() - d.Now()).Truncate(time.Second)
+	fmt.Fprintf(&b, "%s of %s left\n", scenario.FormatClock(left), scenario.FormatClock(d.TimeLimit()))
+	most := 0
+	list := func(title string, entries []scenario.Grade, now []runner.ExpectationResult) {
+		if len(entries) > 0 {
+			b.WriteString(title + "\n")
+		}
+		for i, g := range entries {
+			lost := ""
+			if now != nil && now[i].Verdict == runner.VerdictFail {
+				lost = "   LOST at " + scenario.FormatClock(now[i].T)
+			}
+			fmt.Fprintf(&b, "  %-11s%s%s\n", formatGradeWeight(&g), g.Name, lost)
+		}
+	}
+	list("graded after done", d.scenario.Grade, nil)
+	list("watched until done", d.scenario.Harm, d.Verdicts())
+	for _, g := range d.scenario.Grade {
+		most += gradeEntryPoints(&g)
+	}
+	if most > 0 {
+		fmt.Fprintf(&b, "to pass: %s of the %d points\n", formatMillionths(d.passThreshold()), most)
+	}
+	return b.String()
+}
+
+// formatGradeWeight describes the weight of a grade or harm entry: its points, or that it must hold.
+func formatGradeWeight(g *scenario.Grade) string {
+	switch {
+	case g.Fatal:
+		return "must hold"
+	case gradeEntryPoints(g) == 1:
+		return "1 point"
+	}
+	return fmt.Sprintf("%d points", gradeEntryPoints(g))
+}
+
+// formatMillionths formats a fraction in millionths as a percentage, such as "60 %" or "66.6 %".
+func formatMillionths(millionths int64) string {
+	return strings.TrimSuffix(fmt.Sprintf("%d.%d", millionths/10_000, millionths/1000%10), ".0") + " %"
+}

@@ -1,0 +1,272 @@
+package grading
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"ksim/internal/host/files"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+)
+
+// sameName reports whether two names are equal, ignoring case.
+func sameName(a, b string) bool { return drill.SameStudent(a, b) }
+
+func containsName(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(other string) bool { return sameName(other, name) })
+}
+
+// hasWord reports whether name contains word as a whole word. Platforms add their own text around a student's name.
+func hasWord(name, word string) bool {
+	found, err := regexp.MatchString(`(?i)(^|[^\pL\pN])`+regexp.QuoteMeta(word)+`($|[^\pL\pN])`, name)
+	return err == nil && found && word != ""
+}
+
+// matchStudents returns the students that a path's folder and file names refer to. Stronger matches take precedence,
+// and among them the outermost name, because the platform names the folders while the student names the file.
+func matchStudents(class []rosterEntry, names []string) (found []rosterEntry) {
+	for _, fits := range []func(c rosterEntry, name string) bool{
+		func(c rosterEntry, name string) bool {
+			return sameName(c.ID, name) || c.Email != "" && hasWord(name, c.Email) ||
+				strings.ContainsAny(c.Name, " ,") && fileNameContainsPerson(name, c.Name)
+		},
+		func(c rosterEntry, name string) bool {
+			return slices.ContainsFunc(c.aliases(), func(word string) bool { return hasWord(name, word) })
+		},
+		func(c rosterEntry, name string) bool { return fileNameContainsPerson(name, c.Name) },
+	} {
+		for _, name := range names {
+			left := found
+			if len(left) == 0 {
+				left = class
+			}
+			if fewer := studentsMatching(left, name, fits); len(fewer) > 0 {
+				found = fewer
+			}
+		}
+		if len(found) == 1 {
+			break
+		}
+	}
+	return found
+}
+
+// studentsMatching returns the students that match a name according to fits.
+func studentsMatching(class []rosterEntry, name string, fits func(c rosterEntry, name string) bool) (found []rosterEntry) {
+	for _, c := range class {
+		if fits(c, name) {
+			found = append(found, c)
+		}
+	}
+	// prefer the longer ID: a file named ann-b does not belong to ann
+	return slices.DeleteFunc(found, func(c rosterEntry) bool {
+		return slices.ContainsFunc(found, func(other rosterEntry) bool {
+			return !sameName(other.ID, c.ID) && hasWord(other.ID, c.ID)
+		})
+	})
+}
+
+// fileNameContainsPerson reports whether a file name contains a person's name, such as "Ann Smith" in "Ann Smith_4711_file" (Moodle)
+// or "smithann_4711_0815_ann" (Canvas).
+func fileNameContainsPerson(file, person string) bool {
+	split := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) }
+	words := strings.FieldsFunc(strings.ToLower(person), split)
+	there := strings.FieldsFunc(strings.ToLower(file), split)
+	if len(words) == 0 {
+		return false
+	}
+	if !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(there, w) }) {
+		return true
+	}
+	last := words[len(words)-1] + strings.Join(words[:len(words)-1], "")
+	return slices.Contains(there, strings.Join(words, "")) || slices.Contains(there, last)
+}
+
+// identifySubmitters determines who handed in each file, from all evidence except the session itself.
+func (o *Request) identifySubmitters(s *cli.Streams, class []rosterEntry, all []*submission) error {
+	for _, h := range all {
+		h.owner = distinguishingPathName(h, all)
+		first, _ := splitAttemptNumbers(h.owner)
+		if strings.HasSuffix(h.owner, ")") || slices.ContainsFunc(all, func(other *submission) bool {
+			return sameName(other.pathParts[len(other.pathParts)-1], first)
+		}) {
+			h.owner = first
+		}
+		if o.Output == "gradescope" {
+			users, err := gradescopeUsers(h.File)
+			if err != nil {
+				return err
+			}
+			if len(users) > 0 {
+				h.owner, h.pathParts = users[0].Email, nil
+				for _, user := range users {
+					h.pathParts = append(h.pathParts, user.Email, user.Name)
+				}
+			}
+		} else if owner := s.Getenv("OWNER"); o.Output == "classroom50" && owner != "" {
+			h.owner, h.pathParts = owner, []string{owner}
+		}
+		h.candidateStudents = matchStudents(class, h.pathParts)
+		if len(h.candidateStudents) == 1 {
+			h.owner = h.candidateStudents[0].ID
+		}
+		if last := len(h.pathParts) - 1; last > 0 && len(matchStudents(class, h.pathParts[:last])) != 1 {
+			h.folder = h.pathParts[0]
+		}
+	}
+	return nil
+}
+
+// distinguishingPathName returns a file's name or, if other folders contain files with that name, the innermost folder name
+// that tells them apart.
+func distinguishingPathName(h *submission, all []*submission) string {
+	last := len(h.pathParts) - 1
+	first, _ := splitAttemptNumbers(h.pathParts[last])
+	for up := range h.pathParts {
+		name := h.pathParts[last-up]
+		if !slices.ContainsFunc(all, func(other *submission) bool {
+			end := len(other.pathParts) - 1
+			if end < up || slices.Equal(other.pathParts[:end], h.pathParts[:last]) {
+				return false
+			}
+			otherFirst, _ := splitAttemptNumbers(other.pathParts[end])
+			return sameName(other.pathParts[end-up], name) || up == 0 && sameName(otherFirst, first)
+		}) {
+			return name
+		}
+	}
+	return h.pathParts[last]
+}
+
+// gradescopeUsers reads who submitted a file (gradescope-autograders.readthedocs.io, "Submission Metadata"). Gradescope
+// puts its metadata file next to the submission folder. Students can put a forged one inside, so the outermost file
+// wins. A missing file is not an error, so that instructors can test the autograder locally.
+func gradescopeUsers(file string) ([]rosterEntry, error) {
+	path, err := filepath.Abs(file)
+	if err != nil {
+		return nil, err
+	}
+	for at, letter := range path { // visit each parent folder, outermost first
+		beside := path[:at+1] + "submission_metadata.json"
+		if letter != filepath.Separator {
+			continue
+		} else if info, err := os.Stat(beside); err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		var submission struct{ Users []rosterEntry }
+		text, err := os.ReadFile(beside)
+		err = cmp.Or(err, json.Unmarshal(text, &submission))
+		if err != nil {
+			return nil, fmt.Errorf("%s:1:1: %s", beside, files.ErrorTextWithoutPath(err))
+		}
+		return submission.Users, nil
+	}
+	return nil, nil
+}
+
+// findStudent returns the class list index of the student that a session names, matching by primary ID, then by alias,
+// then by a unique full name. It returns -1 if there is no match.
+func findStudent(class []rosterEntry, called string) int {
+	for _, is := range []func(c rosterEntry) bool{
+		func(c rosterEntry) bool { return sameName(c.ID, called) },
+		func(c rosterEntry) bool { return containsName(c.aliases(), called) },
+		func(c rosterEntry) bool { return fileNameContainsPerson(called, c.Name) },
+	} {
+		if i := slices.IndexFunc(class, is); i >= 0 && !slices.ContainsFunc(class[i+1:], is) {
+			return i
+		}
+	}
+	return -1
+}
+
+// resolveAuthor determines whose session this is after it has been read, and adds a note if that is uncertain.
+func (h *submission) resolveAuthor(class []rosterEntry) {
+	said := h.StudentInSession
+	student := h.owner
+	certain := len(h.candidateStudents) == 1
+	listed := func(name string) int { return findStudent(class, name) }
+	switch {
+	case said == "":
+	case sameName(said, student), listed(said) >= 0 && listed(said) == listed(student):
+		if !certain {
+			student = said // use the student's own spelling
+		}
+	case listed(said) >= 0 && h.pathMatchesStudent(class[listed(said)]), listed(said) < 0 && len(h.candidateStudents) > 1,
+		!certain && slices.ContainsFunc(h.pathParts, func(name string) bool { return hasWord(name, said) }):
+		student = said
+	case !certain && listed(said) >= 0 && listed(student) < 0:
+		student = said
+		h.addNote("only the session itself says that it is by %s", said)
+	default:
+		h.TypedBy, h.IdenticalToStudent = printable.EscapeLine(said), printable.EscapeLine(said)
+		h.addNote("typed by %s, as the session says", said)
+	}
+	if at := listed(student); at >= 0 {
+		student, h.rosterEntry = class[at].ID, class[at]
+	} else if len(h.candidateStudents) > 1 {
+		h.noteAmbiguousOwner()
+	} else if class != nil {
+		h.addNote("%s is not on the class list", student)
+	}
+	other := h.TypedBy != "" // a session typed by someone else has that student's variant
+	if own := drill.SeedForStudent(cmp.Or(said, student), h.Scenario); h.Error == "" && h.Seed != own && !other {
+		h.addNote("played with seed %d, as it was typed; the variant of %s has another seed", h.Seed, student)
+	}
+	h.Student = printable.EscapeLine(student)
+}
+
+// pathMatchesStudent reports whether the submission's path matches the given student.
+func (h *submission) pathMatchesStudent(c rosterEntry) bool {
+	return slices.ContainsFunc(h.candidateStudents, func(other rosterEntry) bool { return other.ID == c.ID })
+}
+
+// noteAmbiguousOwner asks the instructor to rename a file whose name matches several students.
+func (h *submission) noteAmbiguousOwner() {
+	var ids []string
+	h.Name = h.candidateStudents[0].Name
+	for _, c := range h.candidateStudents {
+		ids = append(ids, c.ID)
+		if c.Name != h.Name {
+			h.Name = ""
+		}
+	}
+	what := "the name of the file fits " + layout.JoinLimited(ids, 5)
+	if h.Name != "" {
+		what = fmt.Sprintf("%d students are called %s: %s", len(ids), h.Name, layout.JoinLimited(ids, 5))
+	}
+	h.addNote("%s. Rename the file to the ID of the right one, as in %s%s", what, ids[0], filepath.Ext(h.File))
+}
+
+func (h *submission) addNote(format string, args ...any) {
+	h.Notes = append(h.Notes, printable.EscapeLine(fmt.Sprintf(format, args...)))
+}
+
+// missingSubmissions returns a placeholder for each student in the class who submitted nothing.
+func missingSubmissions(class []rosterEntry, all []*submission, scenario *scenario.Scenario) (missing []*submission) {
+	for _, c := range class {
+		if slices.ContainsFunc(all, func(h *submission) bool { return h.ID == c.ID }) {
+			continue
+		}
+		none := workerResult{Result: drill.ZeroResult(scenario, printable.EscapeLine(c.ID)), Error: noSubmissionError}
+		for _, h := range all {
+			if h.ID == "" && len(h.candidateStudents) > 1 && h.pathMatchesStudent(c) {
+				none.Error = "this may be the student who has handed in " + h.File
+			}
+		}
+		missing = append(missing, &submission{workerResult: none, rosterEntry: c})
+	}
+	return missing
+}
+
+// noSubmissionError is the error text for students who submitted nothing.
+const noSubmissionError = "nothing was handed in"

@@ -1,0 +1,195 @@
+package grading
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+)
+
+// testFile is a file path, the student named in its session, and the expected author.
+type testFile struct{ file, namedInSession, wantAuthor string }
+
+// resolveAuthors determines the authors of files as ksim grade does, checks them, and returns the submissions.
+func resolveAuthors(t *testing.T, o *Request, class []rosterEntry, files ...testFile) []*submission {
+	t.Helper()
+	var all []*submission
+	for _, f := range files {
+		result := &drill.Result{Scenario: "small", Seed: drill.SeedForStudent(f.namedInSession, "small")}
+		all = append(all, &submission{File: f.file, pathParts: pathElements(f.file), workerResult: workerResult{Result: result, StudentInSession: f.namedInSession}})
+	}
+	s := &cli.Streams{Getenv: func(name string) string { return map[string]string{"OWNER": "octo-ann"}[name] }}
+	if err := o.identifySubmitters(s, class, all); err != nil {
+		panic(err)
+	}
+	for i, h := range all {
+		h.resolveAuthor(class)
+		assert.Equal(t, files[i].wantAuthor, h.Student, "%s, which names %q", files[i].file, files[i].namedInSession)
+	}
+	return all
+}
+
+// TestAuthorsAreInferredFromPaths covers each platform's file naming, and checks that honest students are not flagged.
+func TestAuthorsAreInferredFromPaths(t *testing.T) {
+	for _, files := range [][]testFile{
+		{{"ann.yaml", "ann", "ann"}, {"Bob.yaml", "bob", "bob"}, {"cyd.sh", "", "cyd"}},
+		{{"smith_4711_0815_ann-2.yaml", "ann", "ann"}},
+		{{"in/ann/solution.yaml", "ann", "ann"}, {"in/Bob/solution.yaml", "bob", "bob"},
+			{"in/cyd/Solution.yaml", "cyd", "cyd"}},
+		{{"ann/week-1/ps1.yaml", "ann", "ann"}, {"bob/week-1/ps1.yaml", "bob", "bob"}}, // nbgrader's layout
+		{{"in/ann/solution.yaml", "ann", "ann"}, {"in/bob/mine.yaml", "bob", "bob"}},
+		{{"in/ann/solution.yaml", "ann", "ann"}}, // a single submission
+		{{"Jose\u0301.yaml", "jos\u00e9", "jos\u00e9"}},
+	} {
+		for _, h := range resolveAuthors(t, &Request{}, nil, files...) {
+			if h.StudentInSession != "" {
+				assert.Empty(t, h.Notes, h.File)
+			}
+			assert.Empty(t, h.TypedBy, h.File)
+		}
+	}
+}
+
+// TestSuspiciousSubmissionsAreFlagged covers a session typed by another student, and one with a hand-picked seed.
+func TestSuspiciousSubmissionsAreFlagged(t *testing.T) {
+	files := resolveAuthors(t, &Request{}, nil, testFile{"bob.yaml", "ann", "bob"}, testFile{"joanna.yaml", "ann", "joanna"})
+	for _, h := range files {
+		assert.Equal(t, "ann", h.TypedBy)
+		assert.Equal(t, "ann", h.IdenticalToStudent)
+		assert.Contains(t, strings.Join(h.Notes, "\n"), "typed by ann, as the session says")
+	}
+	chosen := &submission{File: "ann.yaml", owner: "ann"}
+	chosen.workerResult = workerResult{StudentInSession: "ann", Result: &drill.Result{Scenario: "small", Seed: 7}}
+	chosen.resolveAuthor(nil)
+	assert.Contains(t, strings.Join(chosen.Notes, "\n"), "seed 7")
+}
+
+const testClassListCSV = "\ufeffID;Name;Email;Section\r\n4711;Ann Smith;ann.smith@example.edu;A\r\n0815;Bob Lee;bob@example.edu;B\r\n" +
+	"123e45;Cyd Lee;cyd@example.edu;B\r\n"
+
+// TestClassListMatchesStudents checks matching by ID, email address or name anywhere in a file's path.
+func TestClassListMatchesStudents(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "class.csv")
+	require.NoError(t, os.WriteFile(file, []byte(testClassListCSV), 0o644))
+	class, err := readClassList(file)
+	require.NoError(t, err)
+	assert.Equal(t, rosterEntry{"4711", "Ann Smith", "ann.smith@example.edu", "A", []string{}}, class[0])
+	files := resolveAuthors(t, &Request{}, class,
+		testFile{"in/Ann Smith_99_assignsubmission_file/solution.yaml", "4711", "4711"},
+		testFile{"in/leebob_4712_815_solution.yaml", "0815", "0815"},
+		testFile{"in/CYD@example.edu/x.yaml", "123E45", "123e45"},
+		testFile{"4711.yaml", "0815", "4711"}, testFile{"in/eve.yaml", "eve", "eve"})
+	assert.Empty(t, files[0].Notes)
+	assert.Equal(t, "A", files[0].Section)
+	assert.Equal(t, "0815", files[3].IdenticalToStudent)
+	assert.Contains(t, strings.Join(files[4].Notes, "\n"), "eve is not on the class list")
+
+	// A session may name its student by email address or name as well as by ID.
+	for _, said := range []string{"ann.smith@example.edu", "Ann.Smith", "ann smith", "4711"} {
+		h := resolveAuthors(t, &Request{}, class, testFile{"in/Ann Smith_99_file/x.yaml", said, "4711"})[0]
+		assert.Empty(t, h.Notes, said)
+		assert.Empty(t, h.IdenticalToStudent, said)
+	}
+
+}
+
+// TestClassListsOfOtherProgramsAreRead covers the column headers of each platform and the encodings of spreadsheets.
+func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "class.csv")
+	for text, want := range map[string]rosterEntry{
+		"Student ID,Full name,E-mail\n4711,Ann Smith,ann@example.edu\n": {ID: "4711", Name: "Ann Smith",
+			Email: "ann@example.edu"},
+		"First name,Last name,ID number,Email address\nAnn,Smith,4711,ann@example.edu\n": {ID: "4711", Name: "Ann Smith",
+			Email: "ann@example.edu"},
+		"First name,Last name,ID number,Email address\nAnn,Smith,,ann@example.edu\n": {ID: "ann@example.edu", Name: "Ann Smith",
+			Email: "ann@example.edu"},
+		"Identifier,Full name,Email address,Status\nParticipant 99,Ann Smith,a@example.edu,\n": {ID: "a@example.edu",
+			Name: "Ann Smith", Email: "a@example.edu", otherIDs: []string{"99"}},
+		"Student,ID,SIS User ID,SIS Login ID,Section,Quiz\n    Points Possible,,,,,10\n\"Smith, Ann\",12,4711,ann,A,9\n": {ID: "4711",
+			Name: "Smith, Ann", Section: "A", otherIDs: []string{"12", "ann"}},
+		"id;name\n7;J\xf6rg M\xfcller\n": {ID: "7", Name: "J\u00f6rg M\u00fcller"},
+	} {
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+		got, err := readClassList(file)
+		require.NoError(t, err)
+		require.Len(t, got, 1, text)
+		want.otherIDs = append([]string{}, want.otherIDs...)
+		assert.Equal(t, want, got[0], text)
+	}
+	for text, wrong := range map[string]string{"Matrikel,Name\n7,Ann\n": "The first line is: Matrikel,Name",
+		"id,name\n,Ann\n": "row 2: Ann has no id", "id\nann\nAnn\n": "appears twice", "": "is empty"} {
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+		_, err := readClassList(file)
+		assert.ErrorContains(t, err, wrong, text)
+	}
+	_, err := readClassList("class.xlsx")
+	assert.ErrorContains(t, err, "save the class list as CSV")
+}
+
+// TestStudentsWithSameNameAreReported checks that the instructor is told about the ambiguity and how to resolve it.
+func TestStudentsWithSameNameAreReported(t *testing.T) {
+	class := []rosterEntry{{ID: "4711", Name: "Ann Smith", otherIDs: []string{"98"}},
+		{ID: "4714", Name: "Ann Smith", otherIDs: []string{"99"}}, {ID: "0815", Name: "Bob Lee"}}
+	h := resolveAuthors(t, &Request{}, class, testFile{"in/Ann Smith_7_file/x.yaml", "ann", "ann"})[0]
+	assert.Equal(t, []string{"2 students are called Ann Smith: 4711 and 4714. Rename the file to the ID of the right one, " +
+		"as in 4711.yaml"}, h.Notes)
+	missing := missingSubmissions(class, []*submission{h}, &scenario.Scenario{})
+	require.Len(t, missing, 3)
+	assert.Contains(t, missing[0].Error, "Ann Smith_7_file")
+	assert.Equal(t, noSubmissionError, missing[2].Error)
+	for _, clear := range []testFile{{"in/Ann Smith_7_file/4714.yaml", "ann", "4714"},
+		{"in/Ann Smith_99_file/x.yaml", "4714", "4714"}, {"in/Ann Smith_7_file/x.yaml", "4714", "4714"}} {
+		assert.Equal(t, "4714", resolveAuthors(t, &Request{}, class, clear)[0].ID)
+	}
+	h = resolveAuthors(t, &Request{}, class, testFile{"in/Bob Lee_7_file/4711.yaml", "4711", "0815"})[0]
+	assert.Equal(t, "4711", h.TypedBy, "a student chooses the name of the file, and the platform that of the folder")
+}
+
+// TestPlatformMetadataIdentifiesSubmitter checks that the platform's metadata wins over a metadata file that the
+// student included.
+func TestPlatformMetadataIdentifiesSubmitter(t *testing.T) {
+	root := t.TempDir()
+	metadata := func(dir, email string) {
+		require.NoError(t, os.MkdirAll(dir, 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "submission_metadata.json"), []byte(
+			`{"id": 1, "users": [{"email": "`+email+`", "id": 1234, "name": "A Student"}], "previous_submissions": []}`), 0o644))
+	}
+	metadata(root, "ann@example.edu")
+	metadata(filepath.Join(root, "submission"), "bob@example.edu")
+	file := filepath.Join(root, "submission", "solution.yaml")
+	o := &Request{Output: "gradescope"}
+	assert.Empty(t, resolveAuthors(t, o, nil, testFile{file, "ann", "ann"})[0].Notes)
+	assert.Equal(t, "bob", resolveAuthors(t, o, nil, testFile{file, "bob", "ann@example.edu"})[0].IdenticalToStudent)
+	class := []rosterEntry{{ID: "4711", Email: "ann@example.edu"}}
+	assert.Empty(t, resolveAuthors(t, o, class, testFile{file, "4711", "4711"})[0].Notes)
+	assert.Empty(t, resolveAuthors(t, o, class, testFile{file, "ann@example.edu", "4711"})[0].Notes)
+	resolveAuthors(t, &Request{Output: "classroom50"}, nil, testFile{"solution.yaml", "octo-ann", "octo-ann"})
+}
+
+// TestEveryFileOfAFolderIsListed covers per-student subfolders, and symlinks, which a student could point anywhere.
+func TestEveryFileOfAFolderIsListed(t *testing.T) {
+	folder := t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(folder, "Ann Smith_1_file", ".git"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "Ann Smith_1_file", "ann.yaml"), []byte("ls"), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "Ann Smith_1_file", ".git", "HEAD"), nil, 0o644))
+	for student, leads := range map[string]string{"eve": "/etc/passwd", "hal": "nowhere", "ida": "/dev/zero"} {
+		require.NoError(t, os.Symlink(leads, filepath.Join(folder, student+".yaml")))
+	}
+	class := filepath.Join(folder, "class.csv")
+	require.NoError(t, os.WriteFile(class, []byte("id\nann\n"), 0o644))
+	found, err := collectSubmissions([]string{folder}, "node-repair", class)
+	require.NoError(t, err)
+	require.Len(t, found, 4, "each student stands in the list")
+	assert.Empty(t, found[0].Error)
+	assert.Equal(t, []string{"Ann Smith_1_file", "ann"}, found[0].pathParts)
+	for _, link := range found[1:] {
+		assert.Contains(t, link.Error, "not an ordinary file")
+	}
+}

@@ -1,0 +1,123 @@
+package proof
+
+import (
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// questionObservation is what a run showed at the moment that a question is about.
+type questionObservation struct {
+	hasQuestionTime       bool          // the question specifies such a moment
+	offsetFromStep        time.Duration // offset of the moment from the start of the question's step
+	at                    time.Duration // time of the moment since the scenario started
+	timeReached           bool          // the run reached the moment
+	choiceConditionsHeld  []bool        // whether each choice's condition held at the moment
+	evidenceConditionHeld bool          // the condition of the question's "shown" expectation held
+}
+
+// questionObserver evaluates each question's conditions at the moment that it is about. It does not affect the run.
+type questionObserver struct {
+	questions          []scenario.Question
+	observations       []questionObservation
+	choiceConditions   [][]func() bool
+	evidenceConditions []func() bool
+	pendingCount       int // number of moments not yet reached
+}
+
+func newQuestionObserver(run *runner.ScenarioRun, s *scenario.Scenario) (*questionObserver, error) {
+	a := &questionObserver{questions: s.Questions, observations: make([]questionObservation, len(s.Questions)),
+		choiceConditions: make([][]func() bool, len(s.Questions)), evidenceConditions: make([]func() bool, len(s.Questions))}
+	for i := range s.Questions {
+		q := &s.Questions[i]
+		if q.At == nil || q.MeasuredExpectation != "" {
+			continue
+		}
+		a.observations[i] = questionObservation{hasQuestionTime: true, offsetFromStep: *q.At}
+		a.pendingCount++
+		for _, claim := range q.ChoiceConditions {
+			holds := func() bool { return false }
+			if claim.Condition != "" {
+				var err error
+				if holds, err = run.CompileCondition(string(claim.Condition)); err != nil {
+					return nil, err
+				}
+			}
+			a.choiceConditions[i] = append(a.choiceConditions[i], holds)
+		}
+		if e := findExpectation(s, q.Shown); e != nil {
+			condition, never := conditionOf(e)
+			holds, err := run.CompileCondition(condition)
+			if err != nil {
+				return nil, err
+			}
+			a.evidenceConditions[i] = func() bool { return holds() != never }
+		}
+	}
+	return a, nil
+}
+
+// findExpectation returns the expectation with the given name, or nil.
+func findExpectation(s *scenario.Scenario, name string) *scenario.Expectation {
+	for i := range s.Expect {
+		if s.Expect[i].Name == name {
+			return &s.Expect[i]
+		}
+	}
+	return nil
+}
+
+// conditionOf returns an expectation's condition. never is set if the condition must not hold.
+func conditionOf(e *scenario.Expectation) (condition string, never bool) {
+	for _, c := range []scenario.Condition{e.Eventually, e.Always, e.Finally, e.HoldsAtTime} {
+		if c != "" {
+			return string(c), false
+		}
+	}
+	return string(e.Never), true
+}
+
+// observeDue evaluates the questions whose moment comes before the next simulation event.
+func (a *questionObserver) observeDue(run *runner.ScenarioRun) {
+	if a.pendingCount == 0 {
+		return
+	}
+	next, more := run.NextEventTime()
+	for i := range a.observations {
+		if at, due := a.evaluationTimeOf(run, i); due && (!more || at < next) {
+			a.observe(i, at)
+		}
+	}
+}
+
+// observeAtEnd evaluates the questions about the very end of the run.
+func (a *questionObserver) observeAtEnd(run *runner.ScenarioRun) {
+	for i := range a.observations {
+		if at, due := a.evaluationTimeOf(run, i); due && at <= run.Now() {
+			a.observe(i, at)
+		}
+	}
+}
+
+// evaluationTimeOf returns when question i is to be evaluated. due is false if its step has not started or it was already
+// evaluated.
+func (a *questionObserver) evaluationTimeOf(run *runner.ScenarioRun, i int) (at time.Duration, due bool) {
+	if !a.observations[i].hasQuestionTime || a.observations[i].timeReached {
+		return 0, false
+	}
+	began, due := run.StepStartTime(a.questions[i].BeforeStep)
+	if due {
+		a.observations[i].at = began + a.observations[i].offsetFromStep
+	}
+	return a.observations[i].at, due
+}
+
+func (a *questionObserver) observe(i int, at time.Duration) {
+	answer := &a.observations[i]
+	answer.timeReached, a.pendingCount = true, a.pendingCount-1
+	for _, holds := range a.choiceConditions[i] {
+		answer.choiceConditionsHeld = append(answer.choiceConditionsHeld, holds())
+	}
+	answer.evidenceConditionHeld = a.evidenceConditions[i] == nil || a.evidenceConditions[i]()
+}

@@ -1,0 +1,149 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/internal/host/memory"
+	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+)
+
+// SessionOptions holds the options of an interactive session at a prompt, in the terminal UI or on a web page.
+type SessionOptions struct {
+	LoadOptions
+	Student   string // the student's ID; "" for none
+	Exam      string // name of the exam that the drill belongs to; "" for none
+	WatchOnly bool   // show the scenario from the start, even if it has a drill
+}
+
+// SpeedFlag is the value of --speed: the virtual seconds that pass in one real second.
+type SpeedFlag float64
+
+// Set implements pflag.Value.
+func (s *SpeedFlag) Set(text string) error {
+	const most = 100_000 // A heuristic: faster than any cluster can be simulated.
+	speed, err := strconv.ParseFloat(text, 64)
+	*s = SpeedFlag(speed)
+	if err != nil || !(speed >= 0 && speed <= most) {
+		return fmt.Errorf("--speed: %q, want a number from 0 to %d", text, most)
+	}
+	return nil
+}
+
+func (s *SpeedFlag) String() string { return fmt.Sprint(float64(*s)) }
+
+// Type returns the value's name in help output.
+func (*SpeedFlag) Type() string { return "number" }
+
+// Open starts a session and runs it until it accepts commands. The seed comes from the command line, the student's ID
+// or the scenario, in that order.
+func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
+	options := in.Moment.Options
+	options.Student = o.Student
+	options.ExamName = o.Exam
+	options.ParamOverrides = slices.Concat(options.ParamOverrides, o.Set)
+	options.InBrowser = runtime.GOOS == "js"
+	// The ID must be usable as a file name, because ksim grade looks for it there.
+	if o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||
+		o.Student != printable.EscapeLine(o.Student) || len(o.Student) > 200) {
+		return nil, fmt.Errorf("--student: %q, want an ID that can be the name of a file", o.Student)
+	}
+	if o.Seed != nil { // a saved session may have set the seed after the scenario was loaded
+		options.Seed = *o.Seed
+	} else if o.Student != "" {
+		options.Seed = drill.SeedForStudent(o.Student, cmp.Or(o.Exam, in.Name))
+	}
+	options.OnProgress = memory.NewGCTuner(memory.InteractiveHeapBudget).CollectIfNeeded
+	f, err := session.New(in.Scenario, options)
+	var stuck *runner.ClusterNotReadyError
+	var refused *runner.ManifestsRejectedError
+	if errors.As(err, &stuck) || errors.As(err, &refused) {
+		if !in.ChecksExpectations() {
+			return nil, in.StartupError(err)
+		}
+		return nil, StatusErrorf(ExitFailed, "%v", err)
+	}
+	if err != nil {
+		return nil, InternalError(err)
+	}
+	return f, nil
+}
+
+// LoadForRealClients loads a scenario for use by real clients. With realTime, simulated clocks start at the current time
+// unless the scenario sets them, because clients compare object timestamps with their own clock. Such runs are not
+// reproducible.
+func (o *SessionOptions) LoadForRealClients(word string, realTime bool) (ScenarioInput, error) {
+	in, err := o.LoadOne(word)
+	if err != nil {
+		return ScenarioInput{}, err
+	}
+	if in.IsHiddenFromLearner() {
+		return ScenarioInput{}, fmt.Errorf("%s is sealed for learners: real clients cannot use its cluster", in.Word)
+	}
+	if realTime && in.Cluster.StartTime.IsZero() && in.Messages == nil {
+		// setting only the clock does not make the scenario a variant
+		o.KeepAllSections = o.KeepAllSections || len(in.Overrides()) == 0
+		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.StartAt).UTC().Format(time.RFC3339))
+		return o.LoadOne(word)
+	}
+	return in, nil
+}
+
+// OpenAtArgumentTime opens a session of the scenario that word names, at the time that it specifies.
+func (o *SessionOptions) OpenAtArgumentTime(word string) (*session.Session, error) {
+	o.AllowSealedDrills = true
+	moment, err := ParseScenarioArg(word)
+	if err != nil {
+		return nil, err
+	}
+	if set := slices.Concat(moment.ParamOverrides, o.Set); !o.WatchOnly && !moment.HasTime && len(set) > 0 {
+		o.KeepAllSections = isParameterizedBuiltinDrill(moment.ScenarioName, set)
+	}
+	in, err := o.LoadOne(word)
+	if err != nil {
+		return nil, err
+	}
+	if in.IsHiddenFromLearner() && (o.WatchOnly || in.Moment.HasTime) {
+		return nil, fmt.Errorf("%s is sealed for learners: it opens at its prompt only", in.Word)
+	}
+	if o.WatchOnly {
+		in.Moment.StartAt = 0
+	} else if drill.IsDrill(in.Scenario) && !in.Moment.HasTime { // a time in the argument means that the user wants to watch instead
+		in.Moment.DrillSubcommand = "play"
+	} else if o.Student != "" {
+		return nil, fmt.Errorf("--student: %s is not a drill: there is nothing to hand in", in.Word)
+	}
+	return o.Open(in)
+}
+
+// isParameterizedBuiltinDrill reports whether name is a built-in drill and set, a list of NAME=VALUE, changes only its parameters. With
+// a different cluster, its task might describe a failure that does not happen.
+func isParameterizedBuiltinDrill(name string, set []string) bool {
+	from, err := scenario.Builtin(name)
+	if err != nil {
+		return false
+	}
+	from.Prevalidated = true
+	s, err := scenario.Parse(from)
+	if err != nil || !drill.IsDrill(s) {
+		return false
+	}
+	for _, setting := range set {
+		changed, _, _ := strings.Cut(setting, "=")
+		if !s.HasParam(changed) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,325 @@
+package cockpit
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/sim/hardware"
+)
+
+// runCommand runs a command at the time shown.
+func (c *Cockpit) runCommand(command string) {
+	switch d := c.session.Drill; {
+	case c.quiz.current != nil:
+		c.statusMessage = "First answer the question (n). Until then you can look at everything, but change nothing."
+		return
+	case d != nil && d.Ended && d.Result == nil && c.viewTime >= d.Done:
+		c.statusMessage = "The drill is over. u goes back to the time before done."
+		return
+	case command == "hint": // a drill's hint always refers to the present, whatever time is shown
+		c.viewTime = c.session.Now()
+	}
+	c.input.addToHistory(command)
+	command, said := c.session.RunEditorForCommand(c.viewTime, command, c.Editor)
+	if command == "" {
+		c.statusMessage = story.FirstLine(said)
+		return
+	}
+	c.rewind()
+	first := story.FirstLine(command)
+	c.currentCommand = first
+	c.outputDismissed = false
+	c.commandPaused = false
+	c.fastForwardTarget = nil
+	c.statusMessage = "$ " + first
+	// commands entered together share one output page
+	if p := c.openPage; c.queueSharesOutputPage && p != nil && p.receivingOutput {
+		p.scrollOffset = len(p.text)
+		p.text = append(p.text, "$ "+first)
+		p.followTail = true
+	} else if c.openPage = nil; c.queueSharesOutputPage {
+		c.openPage = &page{title: "Several commands", text: []string{"$ " + first}, receivingOutput: true, scrollList: scrollList{followTail: true}}
+	}
+	known, inside := len(c.session.SuspendedSteps()), c.session.Shell().Nested()
+	c.session.TypeCommand(command)
+	const soon = 5 * time.Second // A heuristic: most commands finish within this time.
+	if !c.playing {
+		c.session.Advance(c.session.Now()+soon, func() bool { return !c.session.IsCommandRunning() })
+	}
+	c.viewTime, c.allCommandsSaved = c.session.Now(), false
+	c.showOutput()
+	if !inside && c.session.Shell().Nested() && c.statusMessage == "$ "+first {
+		c.statusMessage = "" // Clear the message so that the remote shell indicator is visible.
+	}
+	if left := len(c.session.SuspendedSteps()); left > known {
+		c.statusMessage = story.FormatCountWithNoun(left, "step") + " of the scenario will not run; f continues it."
+	}
+	if len(c.session.Actions) == 1 && !c.playing && c.statusMessage == "$ "+first && len(first) < 30 {
+		c.statusMessage += "   ] shows what happens next, space lets time pass"
+	}
+	c.finishDrill()
+}
+
+// rewind makes the time shown the present. The abandoned timeline is kept as the other attempt.
+func (c *Cockpit) rewind() {
+	if c.viewTime < c.session.Now() {
+		c.showBusyMessage("Going back to " + formatClock(c.viewTime) + " ...")
+		c.session.Rewind(c.viewTime)
+	}
+}
+
+// jumpToPresent shows the present after the session has switched to another time or attempt, and closes pages with stale
+// text.
+func (c *Cockpit) jumpToPresent(message string) {
+	c.viewTime = c.session.Now()
+	c.queuedCommands = nil
+	c.fastForwardTarget = nil
+	c.statusMessage = message
+	c.commandPaused = true
+	c.outputDismissed = true
+	c.playing = false
+	if c.openPage != nil && c.openPage.render == nil {
+		c.openPage = nil
+	}
+}
+
+func (c *Cockpit) undo() {
+	c.showBusyMessage("Going back to before your last command ...")
+	command := c.session.Undo()
+	c.jumpToPresent("undone: $ " + story.FirstLine(command) + "   (r does it again)")
+	if command == "" {
+		c.statusMessage = "nothing to undo: you have not typed a command"
+	}
+}
+
+func (c *Cockpit) redo() {
+	c.statusMessage = "Nothing to redo: you have not undone a command, or have typed another since."
+	if c.session.Redo() {
+		c.jumpToPresent("done again: until " + formatClock(c.session.Now()))
+	}
+}
+
+func (c *Cockpit) applySuggestedFix() {
+	c.statusMessage = "The top line suggests no command."
+	if advice := c.session.RepairAdvice; advice != nil && c.viewTime == c.session.Now() {
+		c.runCommand(c.wrapForAdminMachine(advice.Command))
+	}
+}
+
+// startableMachine returns the machine that the start key would power on: the selected one if it is off, else any that
+// is off, or "" if all are on.
+func (c *Cockpit) startableMachine() string {
+	off := c.currentFrame().namesInState(story.PowerChange, story.MachineDown)
+	if selected := c.selectedRow().name; slices.Contains(off, selected) {
+		return selected
+	}
+	return append(off, "")[0]
+}
+
+func (c *Cockpit) startMachine() {
+	c.statusMessage = "All machines are on."
+	if machine := c.startableMachine(); machine != "" {
+		c.runCommand("fault start " + machine)
+	}
+}
+
+// persistsAfterFaultHeal reports whether a kind of fault remains after the command "fault heal".
+func persistsAfterFaultHeal(kind hardware.FaultKind) bool {
+	switch kind {
+	case hardware.FaultPoweredOff, hardware.FaultBooting, hardware.FaultShuttingDown, hardware.FaultMachinePaused,
+		hardware.FaultProcessPaused, hardware.FaultServiceStopped, hardware.FaultEtcdFailing,
+		hardware.FaultCertificateExpired:
+		return true
+	}
+	return false
+}
+
+func (c *Cockpit) healFaults() {
+	var healed []string
+	for _, t := range c.currentFrame().faults {
+		if !persistsAfterFaultHeal(t.Fault.Kind) {
+			healed = append(healed, t.ShortDescription)
+		}
+	}
+	switch {
+	case len(healed) > 0:
+		c.runCommand("fault heal")
+		c.statusMessage += "   healed: " + strings.Join(healed, "; ")
+	default:
+		c.statusMessage = "Nothing to heal: no network, disk or clock has a fault. s switches machines on."
+	}
+}
+
+// inspectSelectedRow describes the selected row, or shows its YAML (y) or its logs (l).
+func (c *Cockpit) inspectSelectedRow(key string) {
+	r := c.selectedRow()
+	object := cmp.Or(r.workload, r.object)
+	if key == "l" {
+		object = r.object
+	}
+	parts := strings.Split(object, "/") // an object name has the form pod/default/web-1
+	kind, name := parts[0], parts[len(parts)-1]
+	if len(parts) == 3 {
+		name += " -n " + parts[1]
+	}
+	switch {
+	case key == "l" && kind == "pod":
+		c.openReadOnlyCommandPage(c.wrapForAdminMachine("kubectl logs " + name))
+	case key == "l" && (kind == "node" || kind == "machine"):
+		c.openReadOnlyCommandPage("ssh " + name + " journalctl -n 100")
+	case key == "l" || kind == "machine" || len(parts) == 1:
+		c.statusMessage = "Not available for this row. l shows the logs of machines and pods."
+	case key == "y":
+		c.openReadOnlyCommandPage(c.wrapForAdminMachine("kubectl get " + kind + " " + name + " -o yaml"))
+	default:
+		c.openReadOnlyCommandPage(c.wrapForAdminMachine("kubectl describe " + kind + " " + name))
+	}
+}
+
+func (c *Cockpit) explainSelected() {
+	f, r := c.currentFrame(), c.selectedRow()
+	object := r.object
+	// the selected row is healthy, so explain the headline's problem instead
+	if c.openPage == nil && c.focusedPane == c.overviewList && f.headlineObject != "" && !r.unhealthy {
+		object = f.headlineObject
+	} else if r.isMachine { // a machine's bare name also matches events of its Node and etcd member
+		object = r.name
+		var part string
+		switch {
+		case f.etcdDownOn(r.name):
+			part = "etcd-"
+		case f.state(story.APIServerChange, r.name) == story.APIServerNotReady:
+			part = "kube-apiserver-"
+		}
+		if part != "" && f.isMachineOn(r.name) {
+			object = cmp.Or(f.systemPod(part+r.name), object)
+		}
+	}
+	c.explainObject(cmp.Or(object, r.name))
+}
+
+func (c *Cockpit) explainObject(object string) {
+	if c.runDrillBuiltin("why " + object) {
+		return
+	}
+	c.openPage = &page{title: "why " + object, parent: c.openPage, generateText: func(at time.Duration) string {
+		text, err := c.session.Why(object, at, false, story.Style{Width: c.width - 2})
+		if err != nil {
+			return err.Error()
+		}
+		return text
+	}}
+}
+
+// openReadOnlyCommandPage opens a page with the output of a read-only command at the time shown.
+func (c *Cockpit) openReadOnlyCommandPage(command string) {
+	c.openPage = &page{title: "$ " + command, parent: c.openPage, generateText: func(at time.Duration) string {
+		return cmp.Or(c.session.PreviewCommandOutput(at, command), "(no output)")
+	}}
+	logs := regexp.MustCompile(`^(kubectl logs|ssh \S+ journalctl) `)
+	c.openPage.followTail = logs.MatchString(command) // logs open scrolled to the end
+}
+
+// quit asks for a second key press if unsaved commands would be lost.
+func (c *Cockpit) quit() {
+	c.quitting = c.allCommandsSaved || c.confirmingQuit
+	c.confirmingQuit, c.statusMessage = true, "What you did is not saved (:save FILE). Press q again to quit."
+	if c.session.Drill.HidesRootCauses() {
+		c.statusMessage = "You have not typed done, so nothing is graded yet. Press q again to quit."
+	}
+}
+
+// setNote adds a note at the time shown, or removes the existing one if text is empty.
+func (c *Cockpit) setNote(text string) {
+	c.session.Note(c.viewTime, text)
+	c.allCommandsSaved, c.statusMessage = false, "Noted at "+formatClock(c.viewTime)+". M and no text removes it."
+	if text == "" {
+		c.statusMessage = "There is no note at " + formatClock(c.viewTime) + " any more."
+	}
+}
+
+func (c *Cockpit) save(path string) {
+	replay, err := c.session.SaveAs(path)
+	c.statusMessage = "saved; to replay it: " + replay
+	if err != nil {
+		c.statusMessage = "not saved: " + err.Error()
+	}
+	c.allCommandsSaved = c.allCommandsSaved || err == nil
+}
+
+// runDrillBuiltin runs one of the drill's built-in commands and shows its output. It reports whether the input was such
+// a command.
+func (c *Cockpit) runDrillBuiltin(words string) bool {
+	text, answered := c.session.AnswerDrillQuery(words)
+	if !answered {
+		return false
+	}
+	c.input.addToHistory(words)
+	c.inputMode = ""
+	lines := splitLines(strings.TrimSpace(text))
+	switch d := c.session.Drill; {
+	case d.Result != nil && words == "status":
+		c.showGrade()
+	case words == "task":
+		c.openPage = &page{title: "The task", render: func(_ *clusterFrame, width int) []screenLine { return drillTaskLines(d, width) }}
+	case len(lines) > 1:
+		c.openPage = &page{title: words, text: lines}
+	default:
+		c.statusMessage = lines[0]
+	}
+	return true
+}
+
+// finishDrill runs the examination after "done", and then shows the grade once.
+func (c *Cockpit) finishDrill() {
+	switch d := c.session.Drill; {
+	case d == nil || !d.Ended || c.quitting:
+	case c.session.Scenario.IsHiddenFromLearner():
+		if d.Kept == "" && d.NotHere == "" {
+			c.session.SaveDrill()
+			c.allCommandsSaved, c.openPage = true, &page{title: "The drill is over", text: []string{c.session.SubmissionInstructions()}}
+		}
+	case d.GradeNotYetShown:
+		c.viewTime = c.session.Now()
+		c.fastForwardTarget = nil
+		c.playing = false
+		c.allCommandsSaved = true
+		c.statusMessage = ""
+		c.showGrade()
+	case d.Result == nil && c.fastForwardTarget == nil:
+		c.viewTime, c.openPage = c.session.Now(), nil
+		c.fastForwardTarget = &fastForward{deadline: c.viewTime + maxFastForward, label: "to the grade",
+			stopCondition: func() bool { return c.session.Drill.Result != nil }}
+	}
+}
+
+func (c *Cockpit) showGrade() {
+	var text strings.Builder
+	c.session.SaveDrill()
+	c.session.PrintDrillResult(&text, story.Style{Width: c.width - 3})
+	c.session.Drill.GradeNotYetShown, c.statusMessage = false, "You can now look around freely (esc), or go back to before done (u)."
+	keyContext := ""
+	if c.course != nil {
+		keyContext = "lesson"
+	}
+	c.openPage = &page{title: "Your grade", keyContext: keyContext,
+		text: splitLines(printable.EscapeText(text.String())), scrollList: scrollList{followTail: true}}
+}
+
+func drillTaskLines(d *session.Drill, width int) []screenLine {
+	var lines []screenLine
+	for part := range strings.SplitSeq(d.Played.Task, "\n\n") {
+		lines = append(lines, screenLine{text: strings.TrimSpace(part)})
+	}
+	for i, hint := range slices.Backward(d.Played.GivenHints()) {
+		lines = append(lines, screenLine{style: styleAction, text: fmt.Sprintf("Hint %d: %s", i+1, strings.TrimSpace(hint))})
+	}
+	return wrapLines(lines, width)
+}

@@ -1,0 +1,31 @@
+package warnings
+
+import (
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	certificatesv1 "k8s.io/api/certificates/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"ksim/sim/api"
+)
+
+// MissingController returns a warning if a new object of a modeled kind depends on a controller that ksim does not
+// have, and "" otherwise. Kinds that are only stored have their own warning; see Resource.UnmodeledWarning.
+func MissingController(obj runtime.Object) string {
+	switch o := obj.(type) {
+	case *corev1.Service:
+		if o.Spec.Type == corev1.ServiceTypeLoadBalancer {
+			return "ksim has no cloud provider and no service-lb-controller: the external IP stays <pending>, " +
+				"but the cluster IP and the node ports work"
+		}
+	case *certificatesv1.CertificateSigningRequest:
+		if o.Spec.SignerName == certificatesv1.KubeAPIServerClientKubeletSignerName {
+			return "ksim has no certificatesigningrequest-approving-controller: use kubectl certificate approve"
+		}
+	case *autoscalingv2.HorizontalPodAutoscaler:
+		if api.ResourceByKind(o.Spec.ScaleTargetRef.Kind) == nil {
+			return "ksim's autoscalers cannot scale custom resources"
+		}
+	}
+	return ""
+}

@@ -1,0 +1,109 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"ksim/sim"
+	"ksim/sim/cluster/kubeadm/phases"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/hardware"
+	"ksim/sim/lb/keepalived"
+	"ksim/sim/lb/kubevip"
+	"ksim/sim/node/containerd"
+	"ksim/sim/userland"
+	"ksim/sim/userland/bash"
+	"ksim/sim/userland/program"
+)
+
+// virtualIP is the address shared by the load balancers. It is an arbitrary address below the machines' range.
+const virtualIP = "10.0.0.10"
+
+// installKeepalived installs keepalived so that the machine can hold the virtual IP. The first machine has the highest
+// priority. Like Debian's, the unit has no Restart= setting.
+func (c *Cluster) installKeepalived(h *host) {
+	c.datacenter.AddFloatingIP(spec.VirtualIPHostName, virtualIP)
+	lb := c.spec.LoadBalancer
+	place := slices.Index(c.hosts, h) - slices.IndexFunc(c.hosts, func(o *host) bool { return o.Role == h.Role })
+	config := &keepalived.Config{Name: "VI_1", StartAsMaster: place == 0 && !lb.NoPreempt, Interface: "eth0", RouterID: 51,
+		Priority: max(lb.FirstPriority()-10*place, 1), AdvertInterval: cmp.Or(lb.AdvertInt, time.Second),
+		NoPreempt: lb.NoPreempt, VirtualIP: virtualIP + "/24"}
+	if lb.Kind == spec.BalancerKeepalived {
+		// As in kubeadm's ha-considerations.md, the priorities differ by less than the script's weight.
+		config.Priority = lb.FirstPriority() - min(place, 1)
+		config.Scripts = []keepalived.Script{{Name: "check_apiserver", Command: keepalivedScriptPath,
+			Interval: lb.Script.Interval, FailureThreshold: lb.Script.Fall, SuccessThreshold: lb.Script.Rise, Weight: lb.Script.Weight}}
+		h.writeFile(keepalivedScriptPath, []byte(c.keepalivedCheckScript()))
+		h.machine.Disk().SetExecutable(keepalivedScriptPath, true)
+	}
+	h.writeFile(keepalived.ConfigPath, []byte(config.Text()))
+	h.installPackagedService("keepalived", systemdUnitText("Keepalive Daemon (LVS and VRRP)", "/usr/sbin/keepalived --dont-fork"),
+		"/usr/sbin/keepalived")
+}
+
+const keepalivedScriptPath = "/etc/keepalived/check_apiserver.sh"
+
+// keepalivedCheckScript returns a keepalived check script that sends the same request as the one in kubeadm's
+// ha-considerations.md.
+func (c *Cluster) keepalivedCheckScript() string {
+	return fmt.Sprintf("#!/bin/sh\n# Does any API server answer through this machine's haproxy?\n"+
+		"curl -sfk --max-time 2 -o /dev/null https://localhost:%d/healthz\n", c.spec.APIEndpointPort())
+}
+
+// keepalivedScriptRunner runs keepalived's check scripts using a machine's installed programs.
+type keepalivedScriptRunner struct {
+	cluster *Cluster
+	machine *hardware.Machine
+}
+
+// Run implements keepalived.Shell.
+func (s keepalivedScriptRunner) Run(proc *sim.Proc, command string) int {
+	env, find := program.NewEnvironment(s.cluster.containerTools.ClusterAccess, s.machine), s.cluster.containerTools.FindOnHost
+	env.IsPeriodicCheck = true
+	if find == nil {
+		find = func(name string) *program.Program { return userland.FindProgram(proc.Kernel(), name) }
+	}
+	return bash.New(env, find).RunScript(proc, command,
+		program.Streams{Stdin: program.TextPipe(""), Stdout: io.Discard, Stderr: io.Discard})
+}
+
+// HasStableResult implements keepalived.Shell. Only the unmodified check script qualifies, because an edited one could depend on
+// anything, such as a file.
+func (s keepalivedScriptRunner) HasStableResult(command string) bool {
+	disk := s.machine.Disk()
+	text, _ := disk.ReadFile(command) // if the command is not a file, the comparison below fails
+	return disk.IsExecutable(command) && string(text) == s.cluster.keepalivedCheckScript()
+}
+
+// installKubeVIP writes the static pod manifest of kube-vip.
+func (c *Cluster) installKubeVIP(h *host) {
+	c.datacenter.AddFloatingIP(spec.VirtualIPHostName, virtualIP)
+	lb, config := c.spec.LoadBalancer, kubevip.DefaultConfig()
+	config.VirtualIP, config.EnableLoadBalancing = virtualIP, lb.Balance
+	e := &config.Election
+	e.LeaseDuration = lb.Lease.Duration
+	e.RenewDeadline = lb.Lease.RenewDeadline
+	e.RetryPeriod = lb.Lease.RetryPeriod
+	h.writeFile(phases.ManifestDir+"/kube-vip.yaml", config.Manifest())
+}
+
+// containerEntrypoint returns the kube-vip program for a container that uses its image, mounts a kubeconfig and has
+// control plane mode enabled. It returns nil otherwise, and in a copy of a real cluster, where the virtual IP belongs
+// to the original.
+func (c *Cluster) containerEntrypoint(name string, container *containerd.Container) containerd.Program {
+	if name != kubevip.ProgramName || c.spec.Restored != nil ||
+		!slices.ContainsFunc(container.Mounts, func(m hardware.Mount) bool { return m.Path == kubevip.KubeconfigPath }) {
+		return nil
+	}
+	if serves, _ := strconv.ParseBool(container.Env()["cp_enable"]); !serves {
+		return nil
+	}
+	return func(p *hardware.Process, _ []string) {
+		container.Environment() // called for its side effect: it writes the files that the kubelet mounts
+		kubevip.Main(p, container.Env())
+	}
+}

@@ -1,0 +1,130 @@
+package apiserver
+
+import (
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"ksim/sim"
+	"ksim/sim/api"
+)
+
+// Models API server behavior that only real clients need: the response headers of a watch, and watches with initial
+// events (apiserver pkg/storage/cacher/cacher.go, v0.36).
+
+// isFromExternalClient reports whether the client is kubectl or an external client. Only those read the warnings and conditions
+// that cluster components ignore.
+func (q *request) isFromExternalClient() bool {
+	return q.FromRealClient || strings.HasPrefix(q.UserAgent, "kubectl/")
+}
+
+// sendWatchHeaders notifies an external client that its watch is open.
+func (q *request) sendWatchHeaders() {
+	if q.FromRealClient && !q.headersSent {
+		q.headersSent = true
+		q.clientCall.Send(&api.Response{Status: 200, Release: q.server.release})
+	}
+}
+
+// watchList sends the existing objects and an initial-events-end bookmark, then watches from that revision.
+func (q *request) watchList(p *sim.Proc) {
+	own := *q.Request
+	own.Limit, own.Continue = 0, ""
+	q.Request = &own
+	if q.cache != nil && !q.cache.ready && q.server.release.ResilientWatchCacheInitialization {
+		q.clientCall.Fail(q.cache.notReadyError())
+		return
+	}
+	list, err := q.list(p)
+	if q.clientCall.Done() {
+		return
+	}
+	q.sendWatchHeaders()
+	if err != nil {
+		q.clientCall.Send(&api.WatchEvent{Type: api.Error, Err: err})
+		q.clientCall.Reply(&api.Response{Status: 200})
+		return
+	}
+	w := &watcher{clientCall: q.clientCall, tableRequest: q.tableRequest()}
+	q.sendInitialEvents(w, list.Items)
+	if q.AllowWatchBookmarks {
+		end := q.Resource.New()
+		end.SetResourceVersion(list.ResourceVersion)
+		end.SetAnnotations(map[string]string{metav1.InitialEventsAnnotationKey: "true"})
+		w.send(&api.WatchEvent{Type: api.Bookmark, Object: end})
+	}
+	own.ResourceVersion, own.SendInitialEvents = list.ResourceVersion, false
+	q.watch(q.clientCall)
+}
+
+// metrics returns the data for /metrics: the server's version and the number of objects in each watch cache.
+func (s *Server) metrics() *api.Response {
+	stored := map[string]int{}
+	for _, c := range s.caches {
+		if c.listRevision != 0 {
+			stored[c.resource.GroupResource().String()] = len(c.objects)
+		}
+	}
+	return &api.Response{Status: 200, Release: s.release, Body: s.versionJSON(), ObjectCounts: stored}
+}
+
+// put handles a PUT from an external client. It creates a missing object if the resource allows that
+// (AllowCreateOnUpdate in pkg/registry/*/strategy.go, v1.36) and the user is authorized to.
+func (q *request) put(p *sim.Proc) (*api.Response, error) {
+	fresh := q.Object.DeepCopyObject().(api.Object)
+	resp, err := q.updateObject(p)
+	creates := slices.Contains([]*api.Resource{api.Endpoints, api.Events, api.Leases, api.LimitRanges, api.Services,
+		api.Roles, api.RoleBindings, api.ClusterRoles, api.ClusterRoleBindings, api.RuntimeClasses}, q.Resource)
+	if !creates || !apierrors.IsNotFound(err) {
+		return resp, err
+	}
+	if uid := fresh.GetUID(); uid != "" {
+		return nil, q.conflictError(uidMismatch(uid, ""))
+	}
+	own := *q.Request
+	own.Verb = api.Create
+	own.Object = fresh
+	q.Request = &own
+	fresh.SetResourceVersion("")
+	if who, held := rbacSubjectOf(&own); held && q.server.rbacEnabled {
+		a := rbacActionOf(&own)
+		a.name = own.Name
+		if allowed, err := q.server.isAllowed(p, who, a); !allowed {
+			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, a.forbiddenError(who.name, err))
+		}
+	}
+	return q.createObject(p)
+}
+
+// requiresResourceVersion reports whether an external client must set resourceVersion to update this resource. ksim's
+// kubectl is exempt, because it skips the GET with which the real kubectl fetches the version.
+func (q *request) requiresResourceVersion() bool {
+	return q.Resource.Definition != nil || q.Resource == api.CustomResourceDefinitions || q.Resource == api.APIServices
+}
+
+// whenWatchCacheSynced starts a custom resource's watch cache if necessary, and calls next once the cache has synced or timed
+// out.
+func (s *Server) whenWatchCacheSynced(r *api.Resource, next func()) {
+	g := s.registryOf(r)
+	if g.cache != nil && g.cache.resource.Namespaced != r.Namespaced { // the CRD was deleted and recreated with another scope
+		g.cache = nil
+	}
+	fresh := g.cache == nil
+	s.whenInformerSynced(&g.cache, r, next)
+	if fresh {
+		s.caches = append(s.caches, g.cache)
+	}
+}
+
+// onCRDChanged closes the watches of a custom resource whose CRD was deleted or has a new spec.
+func (s *Server) onCRDChanged(ev *cacheEvent) {
+	c := s.discoveryState.crdCache
+	g := s.crdState.registries[schema.ParseGroupResource(ev.objectNamesFor(c.resource).name)]
+	if g != nil && g.cache != nil && ev.previous != nil &&
+		(ev.current == nil || c.decodeObject(ev.current).GetGeneration() != c.decodeObject(ev.previous).GetGeneration()) {
+		g.cache.watchers.closeAll()
+	}
+}

@@ -1,0 +1,258 @@
+package apiserver
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/raft"
+)
+
+// All API servers of a cluster receive the same changes from etcd and would compute the same results. Their watch
+// caches therefore share object versions and the watch events built from them.
+
+// objectVersion is one stored state of an object. It is decoded on first use.
+type objectVersion struct {
+	keyValue *raft.KeyValue
+	object   api.Object
+	names    *objectNames // nil for Events
+	refCount int32        // number of watch caches in which this is the object's current version
+}
+
+// objectNames holds the identifiers of an object and is shared by its versions. For Events, which are the most numerous
+// objects and rarely watched, it is computed on demand.
+type objectNames struct {
+	namespace, name string
+	traceName       string // the object's name in trace events
+	node            string // a pod's spec.nodeName
+}
+
+func objectNamesFromKey(r *api.Resource, key string) *objectNames {
+	namespace, name := splitKey(r, key)
+	n := &objectNames{traceName: api.TraceNameForResource(r, namespace, name)}
+	at := len(n.traceName) - len(name) // namespace and name are substrings of the trace name, which saves allocations
+	n.name = n.traceName[at:]
+	if namespace != "" {
+		n.namespace = n.traceName[at-1-len(namespace) : at-1]
+	}
+	return n
+}
+
+// asDecodeBase returns the version as a base for incrementally decoding the next one. It is empty if v has not been decoded.
+func (v *objectVersion) asDecodeBase() api.StoredObject {
+	if v == nil || v.object == nil {
+		return api.StoredObject{}
+	}
+	return api.StoredObject{Value: v.keyValue.Value, Object: v.object}
+}
+
+// cacheEvent is one change in a watch cache's history window. It is kept small because there are very many.
+type cacheEvent struct {
+	current  *objectVersion // nil for a deletion
+	previous *objectVersion // nil for a creation
+	revision int64
+	at       sim.Time
+	cause    sim.EventID
+}
+
+// objectNamesFor returns the names of the changed object, which belongs to resource r.
+func (ev *cacheEvent) objectNamesFor(r *api.Resource) *objectNames {
+	if ev.current != nil {
+		return ev.current.objectNamesFor(r)
+	}
+	return ev.previous.objectNamesFor(r)
+}
+
+func (v *objectVersion) objectNamesFor(r *api.Resource) *objectNames {
+	if v.names != nil {
+		return v.names
+	}
+	return objectNamesFromKey(r, v.keyValue.Name())
+}
+
+// revisionEntry holds the versions and watch events that a cache built for one revision.
+type revisionEntry struct {
+	current, previous *objectVersion
+	revision          int64
+	cause             sim.EventID
+	watchEvents       [3]*api.WatchEvent // the Added, Modified and Deleted watch events, in that order
+}
+
+// revisionCache shares the entries of recent revisions between watch caches. It is indexed by revision modulo its
+// length.
+type revisionCache []revisionEntry
+
+// minRevisionCacheSize and maxRevisionCacheSize bound the length of a revisionCache. A heuristic: API servers see a change
+// within milliseconds of each other, and etcd commits a few thousand per second.
+const minRevisionCacheSize, maxRevisionCacheSize = 1 << 6, 1 << 9
+
+func (m *revisionCache) entryFor(revision int64) *revisionEntry {
+	for revision >= int64(len(*m)) && len(*m) < maxRevisionCacheSize {
+		old := *m
+		*m = make(revisionCache, max(2*len(old), minRevisionCacheSize))
+		for i := range old {
+			if r := old[i].revision; r != 0 {
+				(*m)[r&int64(len(*m)-1)] = old[i]
+			}
+		}
+	}
+	return &(*m)[revision&int64(len(*m)-1)]
+}
+
+// objectVersionFor returns the shared objectVersion for kv. known holds the object's names, or is nil if they must be computed.
+func (m *revisionCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue, known *objectNames) *objectVersion {
+	made := m.entryFor(kv.ModRevision)
+	if v := made.current; v != nil && v.keyValue == kv {
+		return v
+	}
+	v := &objectVersion{keyValue: kv}
+	switch {
+	case r == api.Events:
+	case known == nil:
+		v.names = objectNamesFromKey(r, kv.Name())
+	default:
+		v.names = known
+	}
+	if kv.ModRevision >= made.revision { // an older revision comes from a list and is not worth caching
+		*made = revisionEntry{current: v, revision: kv.ModRevision}
+	}
+	return v
+}
+
+// sharedWatchEventPointer returns the location of the shared watch event for a change. It is already filled in if another server has
+// built the event.
+func (m *revisionCache) sharedWatchEventPointer(ev *cacheEvent, slot int) **api.WatchEvent {
+	made := m.entryFor(ev.revision)
+	if made.revision > ev.revision {
+		return new(*api.WatchEvent)
+	}
+	if made.revision == ev.revision && made.current == ev.current && made.watchEvents == [3]*api.WatchEvent{} {
+		made.previous, made.cause = ev.previous, ev.cause
+	}
+	if made.revision != ev.revision || made.current != ev.current || made.previous != ev.previous ||
+		made.cause != ev.cause {
+		*made = revisionEntry{current: ev.current, previous: ev.previous, revision: ev.revision, cause: ev.cause}
+	}
+	return &made.watchEvents[slot]
+}
+
+// cacheEntry holds the current version of one key in a watch cache.
+type cacheEntry struct{ current *objectVersion }
+
+// newEntry allocates an entry for a new key.
+func (c *watchCache) newEntry() *cacheEntry {
+	if len(c.freeEntries) == 0 {
+		c.freeEntries = make([]cacheEntry, min(max(len(c.objects), 1), 1<<8))
+	}
+	e := &c.freeEntries[0]
+	c.freeEntries = c.freeEntries[1:]
+	return e
+}
+
+// set makes v the current version of the entry.
+func (e *cacheEntry) set(v *objectVersion) {
+	e.release()
+	e.current = v
+	if v != nil {
+		v.refCount++
+	}
+}
+
+// release drops the entry's reference to its version. Once no cache holds it as current, the decoded object is freed,
+// since only a watch resuming from an older revision would need it again.
+func (e *cacheEntry) release() {
+	if v := e.current; v != nil {
+		v.refCount--
+		if v.refCount == 0 {
+			v.object = nil
+		}
+	}
+}
+
+// get returns the current version of a key, or nil.
+func (c *watchCache) get(key string) *objectVersion {
+	if e := c.objects[key]; e != nil {
+		return e.current
+	}
+	return nil
+}
+
+// getByName is like get, but takes a namespace and name and avoids allocating the key.
+func (c *watchCache) getByName(namespace, name string) *objectVersion {
+	var room [128]byte
+	if e := c.objects[string(c.resource.AppendKey(room[:0], namespace, name))]; e != nil {
+		return e.current
+	}
+	return nil
+}
+
+// decodeObject returns the decoded object of a version, decoding it on first use.
+func (c *watchCache) decodeObject(v *objectVersion) api.Object {
+	return c.decodeReusingPrevious(v, nil)
+}
+
+// decodeReusingPrevious is like object, but shares unchanged fields with the previous version.
+func (c *watchCache) decodeReusingPrevious(v, previous *objectVersion) api.Object {
+	if v.object == nil {
+		v.object = c.server.decodeReusingPrevious(c.resource, v.keyValue.Value, v.keyValue.ModRevision, previous.asDecodeBase())
+	}
+	return v.object
+}
+
+// indexByNode updates the index of pods by node, so that a kubelet's list and watch never touch other nodes' pods.
+func (c *watchCache) indexByNode(e *cacheEntry, previous, current *objectVersion) {
+	if c.byNode == nil {
+		return
+	}
+	if current != nil {
+		c.setNodeName(current, previous)
+	}
+	was, is := nodeNameOfPod(previous), nodeNameOfPod(current)
+	c.markNodeChanged(was)
+	if is != was {
+		c.markNodeChanged(is)
+	}
+	if was == is && (previous == nil) == (current == nil) {
+		return
+	}
+	if was != "" {
+		delete(c.byNode[was], previous.keyValue.Name())
+		if len(c.byNode[was]) == 0 {
+			delete(c.byNode, was)
+		}
+	}
+	if is == "" {
+		return
+	}
+	on := c.byNode[is]
+	if on == nil {
+		on = map[string]*cacheEntry{}
+		c.byNode[is] = on
+	}
+	on[current.keyValue.Name()] = e
+}
+
+// setNodeName records a pod version's node in its names, which must not be nil.
+func (c *watchCache) setNodeName(v, previous *objectVersion) {
+	pod, ok := c.decodeReusingPrevious(v, previous).(*corev1.Pod)
+	if ok && pod.Spec.NodeName != v.names.node {
+		named := *v.names
+		named.node = pod.Spec.NodeName
+		v.names = &named
+	}
+}
+
+// markNodeChanged records that the cache's latest change affects a pod on the given node.
+func (c *watchCache) markNodeChanged(node string) {
+	if node != "" {
+		c.nodeRevisions[node] = c.revision
+	}
+}
+
+// nodeNameOfPod returns the node that a pod version is bound to, or "".
+func nodeNameOfPod(v *objectVersion) string {
+	if v == nil || v.names == nil {
+		return ""
+	}
+	return v.names.node
+}

@@ -1,0 +1,158 @@
+package apiserver
+
+import (
+	"bytes"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/api/managed"
+)
+
+// SharedState holds the state shared by all API servers of a cluster. Most of it only saves work (decoded objects) or
+// supports the trace (pending writes). The exception is managedFields ownership, which is real state that is kept here
+// instead of in etcd.
+type SharedState struct {
+	kernel                     *sim.Kernel
+	codec                      *api.Codec
+	managedFieldsSizeEstimator *managed.SizeEstimator
+	fieldOwners                *managed.OwnershipTracker // field ownership, which a real cluster stores in etcd
+	reservedUIDs               map[types.UID]bool        // set by ReserveUIDs
+	recentRevisions            revisionCache
+	// writes sent to etcd whose outcome is not yet known, by key, oldest first
+	pendingWrites    map[string]*pendingWrite
+	newEtcdClient    func(*Server) etcdClient
+	refusedEvictions map[types.UID]sim.EventID // the trace event of each pod's first refused eviction
+
+	failingWebhooks map[string]sim.EventID // the trace event of each failing webhook, by configuration UID and webhook name
+
+	writeFreeList sim.FreeList[pendingWrite]
+	freeBuffers   [][]byte // free list of buffers for encoding values
+}
+
+// pendingWrite is a write in flight to etcd, together with the request that the trace will attribute it to.
+type pendingWrite struct {
+	etcdKeyWrite
+	request *request
+	next    *pendingWrite // the next pending write to the same key
+	txn     writeTxn
+	sentAt  sim.Time
+}
+
+// NewSharedState returns the state shared by a cluster's API servers.
+func NewSharedState(k *sim.Kernel) *SharedState {
+	return &SharedState{kernel: k, codec: api.CodecOf(k), managedFieldsSizeEstimator: managed.NewSizeEstimator(), fieldOwners: managed.NewOwnershipTracker(),
+		pendingWrites: map[string]*pendingWrite{}, newEtcdClient: connectEtcd,
+		refusedEvictions: map[types.UID]sim.EventID{}, failingWebhooks: map[string]sim.EventID{}}
+}
+
+// getBuffer returns a recycled buffer for encoding a value, or nil if there is none.
+func (f *SharedState) getBuffer() []byte {
+	n := len(f.freeBuffers)
+	if n == 0 {
+		return nil
+	}
+	room := f.freeBuffers[n-1]
+	f.freeBuffers = f.freeBuffers[:n-1]
+	return room
+}
+
+// maxFreeBuffers and maxBufferSize bound the buffer free list. A heuristic: few writes are in flight at once, and few
+// values are larger.
+const maxFreeBuffers, maxBufferSize = 1 << 6, 8 << 10
+
+// putBuffer recycles a buffer that is no longer referenced.
+func (f *SharedState) putBuffer(value []byte) {
+	if len(f.freeBuffers) < maxFreeBuffers && cap(value) <= maxBufferSize {
+		f.freeBuffers = append(f.freeBuffers, value)
+	}
+}
+
+// ReserveUIDs prevents new objects from getting the given UIDs. A cluster restored from a copy needs this, because if
+// ksim created the copied objects, the same seed would generate their UIDs again.
+func (f *SharedState) ReserveUIDs(uids map[types.UID]bool) { f.reservedUIDs = uids }
+
+// addPendingWrite registers a write before it is sent. Whichever server first learns the write's revision, from the response
+// or from its watch, records the write in the trace. Otherwise a watch event that overtakes the response would have no
+// cause, and a write whose response is lost would never get one.
+func (f *SharedState) addPendingWrite(in *pendingWrite) {
+	in.sentAt = f.kernel.Now()
+	last := f.pendingWrites[in.keyString]
+	if last == nil {
+		f.pendingWrites[in.keyString] = in
+		return
+	}
+	for last.next != nil {
+		last = last.next
+	}
+	last.next = in
+}
+
+// removePendingWrite unregisters a write whose outcome is known.
+func (f *SharedState) removePendingWrite(in *pendingWrite) {
+	first := f.pendingWrites[in.keyString]
+	if first != nil {
+		f.removePendingWritesIf(in.keyString, first, func(other *pendingWrite) bool { return other == in })
+	}
+}
+
+// dropStaleWrites discards old writes that never got a response. Each one keeps the server that sent it from being
+// garbage collected.
+func (f *SharedState) dropStaleWrites() {
+	// a heuristic: a write that commits even later merely lacks its cause in the trace
+	const old = time.Hour
+	for key, first := range f.pendingWrites { // any order: each key's list is filtered independently
+		f.removePendingWritesIf(key, first, func(in *pendingWrite) bool { return f.kernel.Now().Sub(in.sentAt) > old })
+	}
+}
+
+// removePendingWritesIf removes the matching pending writes from a key's list.
+func (f *SharedState) removePendingWritesIf(key string, first *pendingWrite, shouldRemove func(*pendingWrite) bool) {
+	kept := first
+	for at := &kept; *at != nil; {
+		if shouldRemove(*at) {
+			*at = (*at).next
+		} else {
+			at = &(*at).next
+		}
+	}
+	switch {
+	case kept == nil:
+		delete(f.pendingWrites, key)
+	case kept != first:
+		f.pendingWrites[key] = kept
+	}
+}
+
+// recordWrite records in the trace that a write produced a revision, unless that is already recorded, and returns the
+// trace event. An event older than the write belongs to the same revision before an etcd restore.
+func (f *SharedState) recordWrite(in *pendingWrite, revision int64) sim.EventID {
+	f.removePendingWrite(in)
+	if id := f.kernel.Trace().EventOfRevision(revision); id != 0 && f.kernel.Trace().TimeOf(id) >= in.sentAt {
+		return id
+	}
+	id := f.kernel.Root().Emit(in.request.traceEvent(&in.etcdKeyWrite))
+	f.kernel.Trace().RecordEtcdWrite(revision, id)
+	return id
+}
+
+// observeChange is called for each key change that a watch delivers, with the key's old and new revision. It returns
+// the trace event of the write, or 0 if no API server made it, and the object's names if a pending write has them.
+func (f *SharedState) observeChange(key string, value []byte, from, to int64) (id sim.EventID, known *objectNames) {
+	id = f.kernel.Trace().EventOfRevision(to)
+	first := f.pendingWrites[key]
+	if first == nil {
+		return id, nil
+	}
+	for in := first; in != nil && id == 0; in = in.next {
+		if in.expectedModRevision == from && (in.value == nil) == (value == nil) && bytes.Equal(in.value, value) {
+			id = f.kernel.Root().Emit(in.request.traceEvent(&in.etcdKeyWrite))
+			f.kernel.Trace().RecordEtcdWrite(to, id)
+		}
+	}
+	// Writes conditioned on an older revision of the key can no longer succeed.
+	f.removePendingWritesIf(first.keyString, first, func(in *pendingWrite) bool { return in.expectedModRevision < to })
+	return id, first.objectNames
+}

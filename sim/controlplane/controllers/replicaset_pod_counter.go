@@ -1,0 +1,106 @@
+package controllers
+
+import (
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/sim/api"
+)
+
+// podCount holds the pod counts reported in a ReplicaSet's status.
+type podCount struct{ active, fullyLabeled, ready, available, terminating int }
+
+// incrementalPodCounter maintains a ReplicaSet's pod counts incrementally. Upstream recounts all pods whenever one changes, which is
+// quadratic in the number of pods.
+type incrementalPodCounter struct {
+	podCount
+	replicaSet            *appsv1.ReplicaSet // the ReplicaSet whose selector and template were used for counting
+	selectorMismatchCount int                // active pods that no longer match the selector and must be released
+
+	lastLabels map[string]string // labels of the previous pod; pods from one template share them
+	// whether those labels match the selector, and include all template labels
+	matchesSelector, hasTemplateLabels bool
+}
+
+// add adds a pod to the tally (sign +1) or subtracts it (sign -1).
+func (t *incrementalPodCounter) add(pod *corev1.Pod, sign int) {
+	if pod.Namespace != t.replicaSet.Namespace {
+		return
+	}
+	if t.lastLabels == nil || !api.SameLabels(t.lastLabels, pod.Labels) {
+		t.lastLabels, t.matchesSelector = pod.Labels, selectorMatchesLabels(t.replicaSet.Spec.Selector, pod.Labels)
+		t.hasTemplateLabels = api.HasLabels(pod.Labels, t.replicaSet.Spec.Template.Labels)
+	}
+	switch active := isPodActive(pod); {
+	case !active && t.matchesSelector && pod.DeletionTimestamp != nil && !isPodTerminal(pod):
+		t.terminating += sign
+	case active && !t.matchesSelector:
+		t.selectorMismatchCount += sign
+	case active:
+		t.active += sign
+		if t.hasTemplateLabels {
+			t.fullyLabeled += sign
+		}
+		if isPodReady(pod) {
+			t.ready += sign
+		}
+	}
+}
+
+// updatePodCounter updates the tally of the pod's ReplicaSet, if it has one yet.
+func (rsc *replicaSetController) updatePodCounter(pod *corev1.Pod, sign int) {
+	if ref := controllerOf(pod); ref != nil {
+		if t := rsc.podCounters[ref.UID]; t != nil {
+			t.add(pod, sign)
+		}
+	}
+}
+
+// cachedPodCount returns the tallied pod counts of rs and whether they can be used as is. They can if no pod must be
+// adopted or released and minReadySeconds is 0.
+func (rsc *replicaSetController) cachedPodCount(rs *appsv1.ReplicaSet) (podCount, bool) {
+	t := rsc.podCounters[rs.UID]
+	if t == nil || t.replicaSet.Generation != rs.Generation {
+		t = &incrementalPodCounter{replicaSet: rs}
+		for _, pod := range rsc.podsByOwner.Get(string(rs.UID)) {
+			t.add(pod, 1)
+		}
+		rsc.podCounters[rs.UID] = t
+	}
+	count := t.podCount
+	count.available = count.ready
+	adoptable := rs.DeletionTimestamp == nil && slices.ContainsFunc(rsc.podsByOwner.Get(orphanIndexKey(rs.Namespace)),
+		func(pod *corev1.Pod) bool {
+			return isPodActive(pod) && selectorMatchesLabels(rs.Spec.Selector, pod.Labels)
+		})
+	foreign := t.selectorMismatchCount > 0 && rs.DeletionTimestamp == nil
+	return count, rs.Spec.MinReadySeconds == 0 && !adoptable && !foreign
+}
+
+// countPods counts the active pods of a ReplicaSet, and its terminating pods among owned.
+func countPods(rs *appsv1.ReplicaSet, active, owned []*corev1.Pod) podCount {
+	t := incrementalPodCounter{replicaSet: rs}
+	for _, pod := range active {
+		t.add(pod, 1)
+	}
+	for _, pod := range owned {
+		if !isPodActive(pod) && controllerUID(pod) == string(rs.UID) {
+			t.add(pod, 1)
+		}
+	}
+	return t.podCount
+}
+
+// countAvailable returns how many of pods have been ready for minReadySeconds.
+func countAvailable(pods []*corev1.Pod, minReadySeconds int32, now metav1.Time) int {
+	n := 0
+	for _, pod := range pods {
+		if isPodAvailable(pod, minReadySeconds, now) {
+			n++
+		}
+	}
+	return n
+}

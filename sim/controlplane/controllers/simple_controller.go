@@ -1,0 +1,49 @@
+package controllers
+
+import (
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/controlplane"
+)
+
+// simpleController is a controller with one queue and one worker. It shares the garbage collector's informers.
+type simpleController struct {
+	*manager
+	name      string
+	sync      func(*sim.Proc, api.Key) error
+	queue     *controlplane.WorkQueue[api.Key]
+	informers []controlplane.CacheSyncer
+}
+
+func newSimpleController(m *manager, name string) *simpleController {
+	return &simpleController{manager: m, name: name,
+		queue: controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
+}
+
+// watch calls changed for each object of resource r that is added, updated or deleted, and returns the informer.
+func (c *simpleController) watch(r *api.Resource, changed func(api.Object)) listerInformer {
+	inf := c.untypedInformerFor(r)
+	inf.HandleAny(controlplane.InformerHandler[api.Object]{OnAdd: changed, OnUpdate: func(_, obj api.Object) { changed(obj) },
+		OnDelete: func(last api.Object, _ bool) { changed(last) }})
+	c.informers = append(c.informers, inf)
+	return inf
+}
+
+func (c *simpleController) run() {
+	c.whenSynced(c.name, func(*sim.Proc) { c.queue.RunRetrying(c.name, 1, 0, c.sync) }, c.informers...)
+}
+
+// untypedInformerFor returns the shared informer for resource r, regardless of its object type.
+func (m *manager) untypedInformerFor(r *api.Resource) listerInformer {
+	if inf, ok := m.sharedInformers.byType[r].(listerInformer); ok {
+		return inf
+	}
+	return informerFor[api.Object](m, r)
+}
+
+// getCached returns the named object from an untyped informer's cache as a T, or nil if it is not there.
+func getCached[T api.Object](inf listerInformer, namespace, name string) T {
+	obj, _ := inf.GetAny(api.Key{Namespace: namespace, Name: name})
+	typed, _ := obj.(T)
+	return typed
+}

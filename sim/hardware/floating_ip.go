@@ -1,0 +1,323 @@
+package hardware
+
+import (
+	"slices"
+	"time"
+
+	"ksim/sim"
+)
+
+// Models a floating IP that moves between machines: the neighbor tables of its clients, and the resets sent by a
+// machine that does not know a connection (Linux net/core/neighbour.c; RFC 826; RFC 9293, 3.5.2). Leaves out: the
+// latency of ARP packets, and routers between the machines.
+
+// floatingIP is a virtual IP that is not tied to one machine. Each sender delivers its packets to the machine in its
+// own neighbor table.
+type floatingIP struct {
+	name, ip         string
+	datacenter       *Datacenter
+	holders          []*Machine // machines that hold the IP, in order of acquisition; more than one in a split brain
+	arpEntries       map[*Machine]*arpEntry
+	lastHolder       *Machine    // the machine that acquired the IP most recently; it may be down
+	moveCause        sim.EventID // the trace event that caused the most recent acquisition
+	unassignedPeriod outage      // the period during which no machine holds the IP
+	releaseCause     sim.EventID // the trace event that most recently made a running machine release the IP
+	// listeners that intercept connections to the IP ahead of their machine's ordinary listeners
+	interceptingListeners []*Listener
+}
+
+// arpEntry is an entry in a machine's neighbor (ARP) table.
+type arpEntry struct {
+	machine     *Machine
+	confirmedAt sim.Time // when the neighbor last responded to a connection attempt
+	expires     sim.Time // when an unresponsive entry expires; 0 while the neighbor responds
+}
+
+// Linux keeps sending to an unresponsive neighbor for a while before it broadcasts a new ARP request (arp(7)). A
+// confirmed entry stays valid for 0.5 to 1.5 times base_reachable_time (30 s). That is followed by
+// delay_first_probe_time (5 s) and ucast_solicit (3) probes at intervals of retrans_time (1 s).
+const (
+	minARPReachableTime = 15 * time.Second
+	maxARPReachableTime = 45 * time.Second
+	arpProbeTime        = 8 * time.Second
+)
+
+// AddFloatingIP creates a named floating IP that any machine can take. It does nothing if the IP already exists.
+func (d *Datacenter) AddFloatingIP(name, ip string) {
+	if d.floatingIPsByAddress[ip] != nil {
+		return
+	}
+	sim.Assert(d.byName[name] == nil && d.byName[ip] == nil, "%s is a machine's", name)
+	a := &floatingIP{name: name, ip: ip, datacenter: d, arpEntries: map[*Machine]*arpEntry{}}
+	if d.floatingIPsByAddress == nil {
+		d.floatingIPsByAddress = map[string]*floatingIP{}
+	}
+	d.floatingIPsByAddress[name], d.floatingIPsByAddress[ip] = a, a
+	d.floatingIPs = append(d.floatingIPs, a)
+}
+
+// TakeFloatingIP adds a floating IP, given by name or IP, to the machine's interface (ip address add) and announces it to
+// all reachable machines (gratuitous ARP). The address must have been created with AddFloatingIP.
+func (m *Machine) TakeFloatingIP(address string) {
+	a := m.datacenter.floatingIPsByAddress[address]
+	m.datacenter.net.resumePingsBeforeFault()
+	if !a.heldBy(m) {
+		a.holders = append(a.holders, m)
+	}
+	a.lastHolder, a.moveCause = m, m.datacenter.kernel.Cause()
+	a.unassignedPeriod.end(m.datacenter.kernel)
+	for _, other := range m.datacenter.machines {
+		if other == m || other.isResponsive() && !m.datacenter.net.isCut(m, other) {
+			a.arpEntries[other] = &arpEntry{machine: m}
+		}
+	}
+	a.rerouteAll()
+	m.notifyChanged()
+}
+
+// SendGratuitousARP repeats the gratuitous ARP for a floating IP that the machine holds.
+func (m *Machine) SendGratuitousARP(address string) {
+	a := m.datacenter.floatingIPsByAddress[address]
+	if a.heldBy(m) && slices.ContainsFunc(m.datacenter.machines, func(other *Machine) bool {
+		entry := a.arpEntries[other]
+		return (entry == nil || entry.machine != m) && other.isResponsive() && !m.datacenter.net.isCut(m, other)
+	}) {
+		m.TakeFloatingIP(address)
+	}
+}
+
+// InterceptFloatingIPPort makes the process receive connections that arrive at its machine for one port of a floating IP, like an IPVS
+// virtual server. Connections to the machine's own address still reach the ordinary listener.
+func (p *Process) InterceptFloatingIPPort(address string, port int, accept func(*Conn)) {
+	a := p.machine.datacenter.floatingIPsByAddress[address]
+	a.interceptingListeners = slices.DeleteFunc(a.interceptingListeners, func(l *Listener) bool { return !l.process.alive || l.process == p })
+	a.interceptingListeners = append(a.interceptingListeners, &Listener{p, port, accept})
+}
+
+// socket returns the socket that receives connections to the floating IP on a machine: a diverting listener if there is
+// one, and otherwise fallback.
+func (a *floatingIP) socket(at *Machine, port int, fallback Socket) Socket {
+	for _, l := range a.interceptingListeners {
+		if l.process.alive && l.process.machine == at && l.port == port {
+			return Socket{&l.process.sockets, l.accept}
+		}
+	}
+	return fallback
+}
+
+// DropFloatingIP removes a floating IP from the machine's interface.
+func (m *Machine) DropFloatingIP(address string) {
+	a := m.datacenter.floatingIPsByAddress[address]
+	if !a.heldBy(m) {
+		return
+	}
+	m.datacenter.net.resumePingsBeforeFault()
+	a.releaseCause = m.datacenter.kernel.Cause()
+	a.removeHolder(m)
+	a.rerouteAll()
+	m.notifyChanged()
+}
+
+// HasFloatingIP reports whether the machine holds the floating IP with the given name or IP.
+func (m *Machine) HasFloatingIP(address string) bool {
+	a := m.datacenter.floatingIPsByAddress[address]
+	return a != nil && a.heldBy(m)
+}
+
+// FloatingIPHolder returns the machine that took a floating IP most recently, or nil if none has or the address does not exist.
+func (d *Datacenter) FloatingIPHolder(address string) *Machine {
+	if a := d.floatingIPsByAddress[address]; a != nil {
+		return a.lastHolder
+	}
+	return nil
+}
+
+// FloatingIPs returns the names and IPs of the floating IPs that the machine holds.
+func (m *Machine) FloatingIPs() (names, ips []string) {
+	for _, a := range m.datacenter.floatingIPs {
+		if a.heldBy(m) {
+			names, ips = append(names, a.name), append(ips, a.ip)
+		}
+	}
+	return names, ips
+}
+
+// removeHolder removes m from the machines that hold the IP.
+func (a *floatingIP) removeHolder(m *Machine) {
+	a.holders = slices.DeleteFunc(a.holders, func(h *Machine) bool { return h == m })
+	if len(a.holders) == 0 {
+		a.unassignedPeriod.begin(a.datacenter.kernel)
+	}
+}
+
+// considerOutages passes to b the reasons why a machine may not respond on the floating IP: no machine holds it, or
+// this one has released it.
+func (a *floatingIP) considerOutages(b *outageCauseFinder, at *Machine) {
+	b.considerOutage(a.unassignedPeriod)
+	if b.cause == 0 && at != nil && at.isResponsive() && !a.heldBy(at) {
+		b.considerOutage(outage{a.releaseCause, outageNotEnded})
+	}
+}
+
+func (a *floatingIP) heldBy(m *Machine) bool { return slices.Contains(a.holders, m) }
+
+// isReachable reports whether the machine to responds to packets that the machine from sends to the floating IP.
+func (a *floatingIP) isReachable(to, from *Machine) bool {
+	return a.heldBy(to) && to.isResponsive() && !a.datacenter.net.isCut(from, to) && !a.datacenter.net.isCut(to, from)
+}
+
+// nextHop returns the machine that receives a packet sent to the floating IP from the given machine, or nil if no
+// holder is known.
+func (a *floatingIP) nextHop(from *Machine) *Machine {
+	if a.heldBy(from) {
+		return from
+	}
+	entry, now := a.arpEntries[from], a.datacenter.kernel.Now()
+	switch {
+	case entry == nil:
+		entry = &arpEntry{}
+		a.arpEntries[from] = entry
+	case entry.machine == nil:
+	case a.isReachable(entry.machine, from):
+		entry.confirmedAt, entry.expires = now, 0
+		return entry.machine
+	case entry.expires == 0:
+		trusted := entry.confirmedAt.Add(a.datacenter.kernel.Rand("neighbours").Between(minARPReachableTime, maxARPReachableTime))
+		entry.expires = max(now, trusted).Add(arpProbeTime)
+		return entry.machine
+	case now < entry.expires:
+		return entry.machine
+	}
+	for _, m := range a.holders {
+		if a.isReachable(m, from) {
+			*entry = arpEntry{machine: m, confirmedAt: now}
+		}
+	}
+	return entry.machine
+}
+
+// floatingIPConnState is the extra state at each end of a connection to a floating IP. Packets go to whichever machine
+// appears to hold the IP. A machine other than the original server does not know the connection and responds with a
+// reset.
+type floatingIPConnState struct {
+	address      *floatingIP
+	originalPeer *Conn    // the other end of the connection as originally established
+	isClient     bool     // this end initiated the connection
+	unackedSince sim.Time // when the oldest unacknowledged packet was sent; 0 if there is none
+	unacked      []frame  // the unacknowledged packets
+}
+
+// trackConn marks both ends of a connection as depending on the floating IP.
+func (a *floatingIP) trackConn(local, remote *Conn) {
+	local.floatingIPState = &floatingIPConnState{address: a, originalPeer: remote, isClient: true}
+	remote.floatingIPState = &floatingIPConnState{address: a, originalPeer: local}
+}
+
+// rerouteAll disconnects connections whose packets now reach a different machine, and reconnects those whose packets
+// reach the original server again.
+func (a *floatingIP) rerouteAll() {
+	for _, m := range a.datacenter.machines {
+		for _, s := range m.allSockets() {
+			a.rerouteSockets(s)
+		}
+	}
+}
+
+func (a *floatingIP) rerouteSockets(s *Sockets) {
+	for _, c := range slices.Clone(s.conns) {
+		if r := c.floatingIPState; r == nil || r.address != a || !r.isClient || r.originalPeer.closed {
+			continue
+		}
+		home := c.floatingIPState.originalPeer
+		at := c.machine
+		if !a.heldBy(at) && a.arpEntries[at] != nil {
+			at = a.arpEntries[at].machine
+		}
+		switch there := at == home.machine && a.heldBy(at); {
+		case there && c.peer != home:
+			c.peer, home.peer = home, c
+		case !there && c.peer == home:
+			c.unlinkPeer(home)
+			home.unlinkPeer(c)
+		}
+	}
+}
+
+// unlinkPeer detaches this end from its peer. Unacknowledged data is retransmitted.
+func (c *Conn) unlinkPeer(from *Conn) {
+	nobody := &Conn{closed: true, net: c.net, scope: c.scope, machine: from.machine, owner: from.owner, machineBootCount: from.machineBootCount}
+	r := c.floatingIPState
+	c.peer = nobody
+	switch {
+	case c.partitionStall != nil:
+		r.unackedSince, r.unacked = c.partitionStall.timeout.Add(-minRTO), c.partitionStall.heldFrames
+		c.net.stalledConns = slices.DeleteFunc(c.net.stalledConns, func(s *Conn) bool { return s == c })
+		c.partitionStall = nil
+		c.stopRetransmitting()
+	case from.lastArrival > from.lastReceived: // a packet is in flight, or is waiting at a frozen machine
+		r.unackedSince = from.lastArrival
+	default:
+		return
+	}
+	c.scope.After(untilNextRetransmit(r.unackedSince, c.net.datacenter.kernel.Now()), "retransmission", c.resend)
+}
+
+// queueMisroutedPacket handles a packet that cannot reach the connection's original peer, by queuing it for retransmission.
+func (c *Conn) queueMisroutedPacket(out frame) {
+	r := c.floatingIPState
+	r.unacked = append(r.unacked, out)
+	if r.unackedSince == 0 {
+		r.unackedSince = c.net.datacenter.kernel.Now()
+		c.resend()
+	}
+}
+
+// resend retransmits unacknowledged packets until they get a response or TCP gives up.
+func (c *Conn) resend() {
+	r, k := c.floatingIPState, c.net.datacenter.kernel
+	a, home := r.address, r.originalPeer
+	if c.closed {
+		return
+	}
+	if r.isClient {
+		c.deliverToFloatingIPHolder(0)
+	} else if a.isReachable(c.machine, home.machine) && !home.closed {
+		// The client receives the packet and sends its ACK to the machine that it believes holds the IP.
+		home.deliverToFloatingIPHolder(c.net.randomMessageDelay(c.machine, home.machine))
+	}
+	switch {
+	case c.peer == home && !home.closed:
+		held := r.unacked
+		r.unackedSince, r.unacked = 0, nil
+		for _, out := range held {
+			c.transmit(out)
+		}
+	case k.Now().Sub(r.unackedSince) >= tcpRetransmitLimit:
+		k.SetCause(a.moveCause)
+		c.fail(ErrTimedOut)
+	default:
+		c.scope.After(untilNextRetransmit(r.unackedSince, k.Now()), "retransmission", c.resend)
+	}
+}
+
+// deliverToFloatingIPHolder handles a client packet, sent after the given delay, reaching the machine that the client believes
+// holds the IP. That machine resets the connection unless it is the original server.
+func (c *Conn) deliverToFloatingIPHolder(delay time.Duration) {
+	a := c.floatingIPState.address
+	home := c.floatingIPState.originalPeer
+	k := c.net.datacenter.kernel
+	to := a.nextHop(c.machine)
+	if to == nil || !a.isReachable(to, c.machine) {
+		return
+	}
+	cause := k.Cause()
+	switch {
+	case to != home.machine:
+		k.SetCause(a.moveCause)
+	case !home.closed:
+		c.peer, home.peer = home, c
+		return
+	}
+	c.scope.After(delay+c.net.randomMessageDelay(c.machine, to)+c.net.randomMessageDelay(to, c.machine), "reset", func() { c.fail(ErrReset) })
+	k.SetCause(cause)
+}

@@ -1,0 +1,239 @@
+package hardware
+
+import (
+	"cmp"
+	"time"
+
+	"ksim/sim"
+)
+
+// This file determines, for the trace, why a response never arrived. A component that times out cannot know the reason
+// and must not act on it, but a reader of the trace wants to see it. Every fault that takes down a machine, process or
+// network path therefore records its trace event there. When a request fails without a response, its path is followed
+// to the first part that was down. This costs nothing until something fails.
+
+// outage records which trace event made something unavailable, and until when. It is kept after it ends, because a
+// request that fails now may have been lost during the outage.
+type outage struct {
+	cause sim.EventID
+	until sim.Time // when the outage ended, or ongoing if it has not
+}
+
+// outageNotEnded is the end time of an outage that has not ended.
+const outageNotEnded = sim.Time(1<<63 - 1)
+
+func (l *outage) begin(k *sim.Kernel) {
+	if l.until != outageNotEnded { // if there are several causes, keep the first
+		*l = outage{k.Cause(), outageNotEnded}
+	}
+}
+
+func (l *outage) end(k *sim.Kernel) {
+	if l.until == outageNotEnded {
+		l.until = k.Now()
+		k.Trace().RecordRecovery(l.cause, k.Cause())
+	}
+}
+
+// outageCauseFinder selects the outage that best explains a lack of responses since a given time. Ongoing outages take
+// precedence over ended ones. Among ongoing outages the earliest wins; among ended ones, the most recent.
+type outageCauseFinder struct {
+	outage
+	since sim.Time
+}
+
+func (b *outageCauseFinder) considerOutage(l outage) {
+	if l.cause == 0 || l.until < b.since {
+		return
+	}
+	if b.cause == 0 || l.until > b.until || l.until == b.until && l.cause < b.cause {
+		b.outage = l
+	}
+}
+
+// considerProgramOutages considers every outage that may have kept the named program from running on m. It returns the
+// program's process if it is running.
+func (b *outageCauseFinder) considerProgramOutages(m *Machine, program string) (running *Process) {
+	b.considerOutage(m.powerOutage)
+	b.considerOutage(m.freezeOutage)
+	if ended := m.lastExitByProgram[program]; ended != nil {
+		b.considerOutage(*ended)
+	}
+	for _, p := range m.processes {
+		if p.Name == program {
+			running = p
+			b.considerOutage(p.pauseOutage)
+		}
+	}
+	if running == nil && m.up && b.cause == 0 { // the program was never started in this boot
+		b.outage = outage{cmp.Or(m.powerOutage.cause, m.powerOnCause), outageNotEnded}
+	}
+	return running
+}
+
+// considerLinkOutages considers every outage that may have cut the network between two machines.
+func (b *outageCauseFinder) considerLinkOutages(from, to *Machine) {
+	if from == to {
+		return
+	}
+	b.considerOutage(from.isolationOutage)
+	b.considerOutage(to.isolationOutage)
+	wires := from.datacenter.net.linkHistories
+	b.considerOutage(wires[linkKey{from.index, to.index}].cutOutage)
+	b.considerOutage(wires[linkKey{to.index, from.index}].cutOutage)
+}
+
+// linkHistory records the outages of one direction between two machines. Of the faults that made the link slow or lossy
+// it keeps the worst; delay is the latency which that fault adds.
+type linkHistory struct {
+	cutOutage, slowOutage outage
+	delay                 time.Duration
+}
+
+// slowLinkCause returns the event that made the link between two machines slow or lossy.
+func (n *network) slowLinkCause(from, to *Machine, since sim.Time) sim.EventID {
+	b := outageCauseFinder{since: since}
+	b.considerOutage(n.linkHistories[linkKey{from.index, to.index}].slowOutage)
+	b.considerOutage(n.linkHistories[linkKey{to.index, from.index}].slowOutage)
+	return b.cause
+}
+
+// DowntimeCause returns the trace event that explains why the named program may not have done its work since the given
+// time, or 0 if unknown. The machine may have been off or frozen; the program may have exited, been paused or never
+// started; or it may have been blocked (see Process.RecordFailure and Process.AddDependency).
+func (m *Machine) DowntimeCause(program string, since sim.Time) sim.EventID {
+	b := outageCauseFinder{since: since}
+	p := b.considerProgramOutages(m, program)
+	if p != nil {
+		b.considerOutage(p.lastFailure) // the process may have failed after a short pause
+		if b.cause == 0 {
+			return p.BlockedCause(since)
+		}
+	}
+	return b.cause
+}
+
+// NoResponseCause returns the trace event that explains why the process has received nothing from a program on another
+// machine since the given time, or 0 if unknown.
+func (p *Process) NoResponseCause(from *Machine, program string, since sim.Time) sim.EventID {
+	b := outageCauseFinder{since: since}
+	b.considerProgramOutages(from, program)
+	b.considerLinkOutages(from, p.machine)
+	return b.cause
+}
+
+// RecordFailure records that the process failed to serve its clients, and attributes this to the current trace cause.
+func (p *Process) RecordFailure() { p.lastFailure = outage{p.Kernel().Cause(), p.Kernel().Now()} }
+
+// RecoveryCause returns the trace event that ended an outage that affected the process since the given time, or 0 if
+// unknown.
+func (p *Process) RecoveryCause(since sim.Time) sim.EventID {
+	b := outageCauseFinder{since: since}
+	b.considerProgramOutages(p.machine, p.Name)
+	b.considerOutage(p.lastFailure)
+	return p.Kernel().Trace().RecoveryOf(b.cause)
+}
+
+// AddDependency registers a dependency of the process. fn returns the trace event that explains why the dependency has
+// not responded since the given time, or 0 if unknown.
+func (p *Process) AddDependency(fn func(since sim.Time) sim.EventID) {
+	p.dependencies = append(p.dependencies, fn)
+}
+
+// BlockedCause returns the trace event that has kept the process from working since the given time, or 0 if unknown.
+func (p *Process) BlockedCause(since sim.Time) sim.EventID {
+	if p.inCauseSearch { // break a dependency cycle
+		return 0
+	}
+	p.inCauseSearch = true
+	defer func() { p.inCauseSearch = false }()
+	if p.lastFailure.cause != 0 && p.lastFailure.until >= since {
+		return p.lastFailure.cause
+	}
+	for _, fn := range p.dependencies {
+		if id := fn(since); id != 0 {
+			return id
+		}
+	}
+	return 0
+}
+
+// NoResponseCause returns the trace event that explains why nothing has arrived on the connection since the given time, or
+// 0 if unknown. It inspects the machines, links and processes along the connection, following proxies, and then the
+// dependencies of the process at the far end.
+func (c *Conn) NoResponseCause(since sim.Time) sim.EventID {
+	late := sim.EventID(0)
+	for end := c; ; end = end.peer.forwardTo {
+		peer := end.peer
+		b := outageCauseFinder{since: since}
+		if peer.machineBootCount != peer.machine.bootCount { // the machine has rebooted since the connection was made
+			b.since = 0
+		}
+		b.considerOutage(peer.machine.powerOutage)
+		b.considerOutage(peer.machine.freezeOutage)
+		b.considerLinkOutages(end.machine, peer.machine)
+		if end.floatingIPState != nil {
+			end.floatingIPState.address.considerOutages(&b, peer.machine)
+		}
+		server := peer.owner.process
+		if server != nil {
+			b.considerOutage(server.pauseOutage)
+			b.considerOutage(server.exitOutage)
+		}
+		if b.cause != 0 {
+			return b.cause
+		}
+		late = cmp.Or(late, c.net.slowLinkCause(end.machine, peer.machine, since))
+		if peer.forwardTo == nil {
+			if server != nil {
+				return cmp.Or(server.BlockedCause(since), late)
+			}
+			return late
+		}
+	}
+}
+
+// NoResponseCause returns the trace event that explains why the request has had no response yet, or 0 if unknown.
+func (x *ClientRequest) NoResponseCause() sim.EventID {
+	switch {
+	case x.conn != nil:
+		return x.conn.conn.NoResponseCause(x.began)
+	case x.host != nil && x.host.dialing != nil:
+		return x.host.dialing.noResponseCause()
+	}
+	return 0
+}
+
+// NoResponseCause returns the trace event that explains why the transport's server has not responded since the given time,
+// or 0 if unknown.
+func (t *Transport) NoResponseCause(since sim.Time) sim.EventID {
+	if h := &t.firstHost; h.currentConn != nil {
+		return h.currentConn.conn.NoResponseCause(since)
+	} else if h.dialing != nil {
+		return h.dialing.noResponseCause()
+	}
+	return 0
+}
+
+// noResponseCause returns the trace event that explains why the dial has had no response.
+func (d *pendingDial) noResponseCause() sim.EventID {
+	if d.currentAddressDial != nil {
+		return d.currentAddressDial.noResponseCause()
+	}
+	b := outageCauseFinder{since: d.began}
+	if d.floatingIP != nil {
+		d.floatingIP.considerOutages(&b, d.destinationMachine)
+	}
+	if d.destinationMachine == nil {
+		return cmp.Or(b.cause, d.dropCause)
+	}
+	b.considerOutage(d.destinationMachine.powerOutage)
+	b.considerOutage(d.destinationMachine.freezeOutage)
+	b.considerLinkOutages(d.process.machine, d.destinationMachine)
+	return cmp.Or(b.cause, d.dropCause)
+}
+
+// connRefusedCause returns the trace event that explains why no process is listening on the given port.
+func (m *Machine) connRefusedCause(port int) sim.EventID {
+	return cmp.Or(m.portCloseCauses[port], m.powerOutage.cause, m.powerOnCause)
+}

@@ -1,0 +1,80 @@
+package hardware
+
+import (
+	"slices"
+	"time"
+
+	"ksim/sim"
+)
+
+// Health checks of an idle cluster always give the same result, so a checker can quiesce: it skips its checks, just as
+// pings are elided on a healthy connection. Anything that could change the result calls Wake, which resumes the checks.
+// That includes power changes, process starts, exits and signals, network and disk faults, and etcd state changes such
+// as elections.
+
+// PeriodicChecker is a periodic check that can be suspended while the cluster is idle.
+type PeriodicChecker interface {
+	// Resume restarts the checks on their original schedule.
+	Resume()
+}
+
+// quiescedChecker is a checker that is waiting to be woken, with the trace cause of its last check.
+type quiescedChecker struct {
+	checker PeriodicChecker
+	cause   sim.EventID
+}
+
+// quiesceDelayAfterWake is how long checkers stay active after the most recent Wake. A heuristic: by then any consequence, such as
+// an election, has either finished or caused another Wake.
+const quiesceDelayAfterWake = 10 * time.Second
+
+// maxLatencyForQuiescing is the highest packet or fsync latency at which checkers may quiesce. A heuristic: above it, a check
+// could fail by chance.
+const maxLatencyForQuiescing = 50 * time.Millisecond
+
+// TryQuiesceChecker reports whether a checker whose check has just succeeded may skip its checks. If so, c.Resume is called on
+// the next Wake.
+func (d *Datacenter) TryQuiesceChecker(c PeriodicChecker) bool {
+	if d.kernel.Now().Sub(d.lastCheckerWakeTime) < quiesceDelayAfterWake || d.net.cutLinkCount > 0 || len(d.net.faults) > 0 || d.net.hasHighLatency() ||
+		slices.ContainsFunc(d.machines, (*Machine).hasDiskTrouble) {
+		return false
+	}
+	d.ResumeCheckerOnWake(c)
+	return true
+}
+
+// ResumeCheckerOnWake registers c.Resume to be called once, on the next Wake.
+func (d *Datacenter) ResumeCheckerOnWake(c PeriodicChecker) {
+	d.quiescedCheckers = append(d.quiescedCheckers, quiescedChecker{c, d.kernel.Cause()})
+}
+
+// hasHighLatency reports whether a packet can take longer than maxLatencyForQuiescing even without a fault.
+func (n *network) hasHighLatency() bool {
+	c := &n.config
+	return c.LossPerMillion > 0 || max(c.Latency+n.intraZoneTail.maxLatency(), c.InterZoneLatency+n.interZoneTail.maxLatency())+c.Jitter > maxLatencyForQuiescing
+}
+
+// hasDiskTrouble reports whether the machine's disk is full or slow enough to delay its programs.
+func (m *Machine) hasDiskTrouble() bool {
+	return m.disk.full || m.disk.MaxFsyncLatency() > maxLatencyForQuiescing
+}
+
+// WakeCheckers resumes all quiesced checkers. It is called before any change that they would not otherwise be notified of, so
+// that they observe it.
+func (d *Datacenter) WakeCheckers() {
+	k := d.kernel
+	d.lastCheckerWakeTime = k.Now()
+	if len(d.quiescedCheckers) == 0 {
+		return
+	}
+	cause, list := k.Cause(), d.quiescedCheckers
+	d.quiescedCheckers = nil
+	for _, r := range list {
+		k.SetCause(r.cause)
+		r.checker.Resume()
+	}
+	k.SetCause(cause)
+}
+
+// WakeCheckers signals that the process's state has changed in a way that health checks may detect. See Datacenter.WakeCheckers.
+func (p *Process) WakeCheckers() { p.machine.datacenter.WakeCheckers() }

@@ -1,0 +1,196 @@
+package containerd
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"mvdan.cc/sh/v3/syntax"
+
+	"ksim/sim/api"
+	"ksim/sim/node/containerd/images"
+	"ksim/sim/userland/bash"
+	"ksim/sim/userland/coreutils"
+	"ksim/sim/userland/shellutils"
+)
+
+// UnsimulatedRunTime is how long an unsimulated program runs in an init container or Job container. The value is a
+// heuristic.
+const UnsimulatedRunTime = 2 * time.Second
+
+// UnsimulatedWarnings returns one warning for each container that must run to completion but uses programs that ksim
+// does not simulate. job is true if the pod belongs to a Job. Containers with a behavior annotation are skipped.
+func UnsimulatedWarnings(annotations map[string]string, spec *corev1.PodSpec, job bool) (notes []string) {
+	check := func(list string, containers []corev1.Container, ends func(*corev1.Container) bool) {
+		for i := range containers {
+			c := &containers[i]
+			if _, described := annotations[AnnotationPrefix+c.Name]; described || !ends(c) {
+				continue
+			}
+			if what := UnsimulatedPrograms(commandOf(c)); what != "" {
+				notes = append(notes, fmt.Sprintf("ksim does not run %s of the %s %s: it is assumed to end with status 0 after %s",
+					what, list, c.Name, UnsimulatedRunTime))
+			}
+		}
+	}
+	check("init container", spec.InitContainers, func(c *corev1.Container) bool { return !isSidecar(c) })
+	check("container", spec.Containers, func(c *corev1.Container) bool { return job || isOneShotScript(spec, c) })
+	return notes
+}
+
+// PodTemplateOf returns the pod template of a workload, or the equivalent for a Pod. It returns nil for other objects.
+func PodTemplateOf(obj any) *corev1.PodTemplateSpec {
+	switch o := obj.(type) {
+	case *corev1.Pod:
+		return &corev1.PodTemplateSpec{ObjectMeta: o.ObjectMeta, Spec: o.Spec}
+	case *appsv1.Deployment:
+		return &o.Spec.Template
+	case *appsv1.ReplicaSet:
+		return &o.Spec.Template
+	case *appsv1.StatefulSet:
+		return &o.Spec.Template
+	case *appsv1.DaemonSet:
+		return &o.Spec.Template
+	case *batchv1.Job:
+		return &o.Spec.Template
+	case *batchv1.CronJob:
+		return &o.Spec.JobTemplate.Spec.Template
+	}
+	return nil
+}
+
+// UnknownServerImages returns the images in a pod whose responses ksim has to assume: the pod declares or probes ports
+// for them, but neither the image table nor an annotation says what they serve.
+func UnknownServerImages(annotations map[string]string, spec *corev1.PodSpec) (list []string) {
+	for i := range spec.Containers {
+		c := &spec.Containers[i]
+		asked := len(c.Ports) > 0
+		for _, probe := range [...]*corev1.Probe{c.LivenessProbe, c.ReadinessProbe, c.StartupProbe} {
+			asked = asked || probe != nil && probe.Exec == nil
+		}
+		if !asked || images.Find(c.Image, nil).Entry != nil || UnsimulatedPrograms(commandOf(c)) == "" {
+			continue
+		}
+		if b, _ := BehaviorOf(annotations, c.Name); b.ServedContents == nil { // the kubelet reports an invalid annotation
+			list = append(list, c.Image)
+		}
+	}
+	return list
+}
+
+// UnknownServerWarning returns the warning for an image whose responses ksim has to assume.
+func UnknownServerWarning(image string) string {
+	return "ksim does not know what " + image + " serves: it answers every path of the ports that its pod names; to " +
+		"change that, annotate the pod with " + AnnotationPrefix + `CONTAINER: "ports=8080 paths=/healthz"`
+}
+
+// commandOf returns a container's command and arguments, with $(NAME) references rewritten to ${NAME} so that the shell
+// parser accepts them.
+func commandOf(c *corev1.Container) []string {
+	argv := slices.Concat(c.Command, c.Args)
+	for i := range argv {
+		for _, v := range c.Env {
+			argv[i] = strings.ReplaceAll(argv[i], "$("+v.Name+")", "${"+v.Name+"}")
+		}
+	}
+	return argv
+}
+
+// UnsimulatedPrograms returns a comma-separated list of the programs in a command that ksim does not simulate, or "" if
+// it simulates all of them.
+func UnsimulatedPrograms(argv []string) string {
+	if len(argv) == 0 || strings.HasPrefix(argv[0], "-") {
+		return "the program"
+	}
+	script, found := inlineScript(argv)
+	if !found {
+		return nameIfUnsimulated(path.Base(argv[0]))
+	}
+	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
+	if err != nil {
+		return "" // the shell reports the syntax error at run time
+	}
+	var names []string
+	functions := map[string]bool{}
+	syntax.Walk(file, func(node syntax.Node) bool {
+		switch n := node.(type) {
+		case *syntax.FuncDecl:
+			functions[n.Name.Value] = true
+		case *syntax.CallExpr:
+			if len(n.Args) > 0 && n.Args[0].Lit() != "" {
+				if name := nameIfUnsimulated(path.Base(n.Args[0].Lit())); name != "" && !slices.Contains(names, name) {
+					names = append(names, name)
+				}
+			}
+		}
+		return true
+	})
+	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return functions[name] }), ", ")
+}
+
+// NetworkToolNames returns the names of the administrator's programs that can also run in containers.
+func NetworkToolNames() []string {
+	return []string{"curl", "wget", "nslookup", "dig", "nc", "ping", "tar", "uname", "kubectl", "etcdctl", "etcdutl"}
+}
+
+// nameIfUnsimulated returns name, or "" if ksim simulates a program with that name.
+func nameIfUnsimulated(name string) string {
+	for _, p := range slices.Concat(shellutils.WrapperPrograms(), shellutils.Builtins(), bash.Builtins(), coreutils.Programs()) {
+		if p.Name == name {
+			return ""
+		}
+	}
+	if slices.Contains(NetworkToolNames(), name) || slices.Contains(containerOnlyPrograms, name) {
+		return ""
+	}
+	return name
+}
+
+// isSidecar reports whether an init container keeps running alongside the main containers.
+func isSidecar(c *corev1.Container) bool {
+	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
+}
+
+// isOneShotScript reports whether a container runs an inline script in a pod that never restarts containers.
+func isOneShotScript(spec *corev1.PodSpec, c *corev1.Container) bool {
+	_, isScript := inlineScript(slices.Concat(c.Command, c.Args))
+	return spec.RestartPolicy == corev1.RestartPolicyNever && isScript
+}
+
+// RunsToCompletion reports whether a pod's container is expected to exit. That is true for init containers other than
+// sidecars, Job containers, and scripts that run once.
+func RunsToCompletion(pod *corev1.Pod, name string) bool {
+	for i := range pod.Spec.InitContainers {
+		if c := &pod.Spec.InitContainers[i]; c.Name == name {
+			return !isSidecar(c)
+		}
+	}
+	for i := range pod.Spec.Containers {
+		if c := &pod.Spec.Containers[i]; c.Name == name && isOneShotScript(&pod.Spec, c) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Job" })
+}
+
+// SimulationWarningsFor returns warnings about the containers in a new object that ksim simulates only partially.
+func (r *ImageRegistry) SimulationWarningsFor(obj api.Object) []string {
+	t := PodTemplateOf(obj)
+	if t == nil {
+		return nil
+	}
+	res := api.ResourceOf(obj)
+	list := UnsimulatedWarnings(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
+	for _, image := range UnknownServerImages(t.Annotations, &t.Spec) {
+		if r.MarkImageWarned(image) {
+			list = append(list, UnknownServerWarning(image))
+		}
+	}
+	return list
+}

@@ -1,0 +1,345 @@
+package kubelet
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/hardware"
+)
+
+// Models the ConfigMaps and Secrets that must exist before a container starts (pkg/kubelet/kubelet_pods.go
+// makeEnvironmentVariables, pkg/volume/configmap, secret and projected, v1.36): both the objects and the keys that the
+// pod refers to. Leaves out: the kubelet's watches on these objects, which are read again instead, and the cluster's CA
+// certificate, which is assumed to exist.
+
+// rootCAConfigMap is the name of the ConfigMap with the cluster's CA certificate, which a controller publishes in every
+// namespace.
+const rootCAConfigMap = "kube-root-ca.crt"
+
+// configMapOrSecretKey identifies a ConfigMap or a Secret.
+type configMapOrSecretKey struct {
+	isSecret        bool
+	namespace, name string
+}
+
+func (k *configMapOrSecretKey) String() string {
+	if k.isSecret {
+		return "secret"
+	}
+	return "configmap"
+}
+
+// objectNotFoundError reports a ConfigMap or Secret that does not exist.
+type objectNotFoundError struct{ key configMapOrSecretKey }
+
+func (m *objectNotFoundError) Error() string {
+	return fmt.Sprintf("%s %q not found", m.key.String(), m.key.name)
+}
+
+// cachedConfigMapOrSecret is a ConfigMap or Secret in the kubelet's cache, with the pods that reference it.
+type cachedConfigMapOrSecret struct {
+	object api.Object
+	pods   []types.UID
+	stale  bool // the object must be fetched again
+}
+
+// fetchConfigMapOrSecret fetches a ConfigMap or Secret and reports whether it contains dataKey; an empty dataKey always matches.
+// The object is fetched once per pod and cached while any pod references it. An error means that it could not be read.
+func (kl *Kubelet) fetchConfigMapOrSecret(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, dataKey string) (has bool, err error) {
+	if held := kl.configMapSecretCache[key]; held != nil && !held.stale && slices.Contains(held.pods, pod.UID) &&
+		hasDataKey(held.object, dataKey) {
+		return true, nil
+	}
+	resource := api.ConfigMaps
+	if key.isSecret {
+		resource = api.Secrets
+	}
+	resp, err := kl.client.Do(p, &api.Request{Verb: api.Get, Resource: resource, Namespace: key.namespace, Name: key.name,
+		Timeout: heartbeatTimeout})
+	held := kl.configMapSecretCache[key]
+	switch {
+	case api.IsNotFound(err):
+		return false, &objectNotFoundError{key}
+	case err != nil && held == nil:
+		return false, fmt.Errorf("failed to sync %s cache: timed out waiting for the condition", key.String())
+	case held == nil:
+		held = &cachedConfigMapOrSecret{}
+		kl.configMapSecretCache[key] = held
+	}
+	if err == nil {
+		held.object, held.stale = resp.Object, false
+	}
+	if !slices.Contains(held.pods, pod.UID) {
+		held.pods = append(held.pods, pod.UID)
+	}
+	return hasDataKey(held.object, dataKey), nil
+}
+
+// releaseConfigMapsAndSecrets drops the cached objects that only this pod referenced (pkg/kubelet/util/manager, UnregisterPod).
+func (kl *Kubelet) releaseConfigMapsAndSecrets(pod *corev1.Pod) {
+	for key, held := range kl.configMapSecretCache { // any order: each cache entry is updated independently
+		held.pods = slices.DeleteFunc(held.pods, func(uid types.UID) bool { return uid == pod.UID })
+		if len(held.pods) == 0 {
+			delete(kl.configMapSecretCache, key)
+		}
+	}
+}
+
+// hasDataKey reports whether a ConfigMap or Secret contains key. An empty key always matches.
+func hasDataKey(obj api.Object, key string) bool {
+	if key == "" {
+		return true
+	}
+	var text, data bool
+	switch o := obj.(type) {
+	case *corev1.ConfigMap:
+		_, text = o.Data[key]
+		_, data = o.BinaryData[key]
+	case *corev1.Secret:
+		_, data = o.Data[key]
+	}
+	return text || data
+}
+
+// fetchOptionalConfigObject is like fetchConfigMapOrSecret, but tolerates a missing object or key if optional is true.
+func (kl *Kubelet) fetchOptionalConfigObject(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, dataKey string,
+	optional *bool) (has bool, err error) {
+	has, err = kl.fetchConfigMapOrSecret(p, pod, key, dataKey)
+	if absent := (*objectNotFoundError)(nil); optional != nil && *optional && (err == nil || errors.As(err, &absent)) {
+		return true, nil
+	}
+	return has, err
+}
+
+// checkEnvSources checks that the ConfigMaps and Secrets for a container's environment exist.
+func (kl *Kubelet) checkEnvSources(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container) error {
+	for _, from := range spec.EnvFrom {
+		var err error
+		if r := from.ConfigMapRef; r != nil {
+			_, err = kl.fetchOptionalConfigObject(p, pod, configMapOrSecretKey{false, pod.Namespace, r.Name}, "", r.Optional)
+		} else if r := from.SecretRef; r != nil {
+			_, err = kl.fetchOptionalConfigObject(p, pod, configMapOrSecretKey{true, pod.Namespace, r.Name}, "", r.Optional)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, env := range spec.Env {
+		var err error
+		if from := env.ValueFrom; from != nil && from.ConfigMapKeyRef != nil {
+			r := from.ConfigMapKeyRef
+			err = kl.checkEnvKey(p, pod, configMapOrSecretKey{false, pod.Namespace, r.Name}, r.Key, r.Optional)
+		} else if from != nil && from.SecretKeyRef != nil {
+			r := from.SecretKeyRef
+			err = kl.checkEnvKey(p, pod, configMapOrSecretKey{true, pod.Namespace, r.Name}, r.Key, r.Optional)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkEnvKey checks that the key for one environment variable exists.
+func (kl *Kubelet) checkEnvKey(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, dataKey string, optional *bool) error {
+	has, err := kl.fetchOptionalConfigObject(p, pod, key, dataKey, optional)
+	if err != nil || has {
+		return err
+	}
+	kind := "ConfigMap"
+	if key.isSecret {
+		kind = "Secret"
+	}
+	return fmt.Errorf("couldn't find key %s in %s %s/%s", dataKey, kind, key.namespace, key.name)
+}
+
+// checkVolumes checks the sources of a pod's volumes, and returns the first volume whose source is unavailable.
+func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, err error) {
+	for i := range pod.Spec.Volumes {
+		v := &pod.Spec.Volumes[i]
+		switch {
+		case v.HostPath != nil:
+			err = checkHostPath(kl.machine.Disk(), v.HostPath)
+		case v.PersistentVolumeClaim != nil || v.Ephemeral != nil:
+			claim, _ := api.ClaimName(pod, v)
+			err = kl.checkPVCAttached(p, pod, claim)
+		default:
+			err = kl.checkVolumeObjects(p, pod, v)
+		}
+		if err != nil {
+			return v.Name, err
+		}
+	}
+	return "", nil
+}
+
+// checkVolumeObjects checks that a volume's ConfigMaps and Secrets exist.
+func (kl *Kubelet) checkVolumeObjects(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
+	switch c, s := v.ConfigMap, v.Secret; {
+	case c != nil:
+		return kl.checkVolumeKeys(p, pod, configMapOrSecretKey{false, pod.Namespace, c.Name}, c.Items, c.Optional)
+	case s != nil:
+		return kl.checkVolumeKeys(p, pod, configMapOrSecretKey{true, pod.Namespace, s.SecretName}, s.Items, s.Optional)
+	case v.Projected != nil:
+		return kl.checkProjectedVolume(p, pod, v.Projected)
+	}
+	return nil
+}
+
+// checkHostPath validates a hostPath volume, and creates the path if its type allows that
+// (pkg/volume/hostpath/host_path.go checkType, v1.36). In reality, containerd creates the directory for a volume
+// without a type.
+func checkHostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
+	kind := corev1.HostPathUnset
+	if v.Type != nil {
+		kind = *v.Type
+	}
+	file := resolveHostPath(v)
+	isDir, exists := disk.IsDir(file), disk.Exists(file)
+	content, _ := disk.Read(file) // content is nil if the path is not a file
+	special, _ := content.(hardware.SpecialFile)
+	wrong := func(wanted string) error {
+		return fmt.Errorf("hostPath type check failed: %s is not a %s", v.Path, wanted)
+	}
+	switch kind {
+	case corev1.HostPathUnset, corev1.HostPathDirectoryOrCreate:
+		if !exists {
+			disk.MakeDir(file)
+		} else if !isDir && kind != corev1.HostPathUnset {
+			return wrong("directory")
+		}
+	case corev1.HostPathDirectory:
+		if !isDir {
+			return wrong("directory")
+		}
+	case corev1.HostPathFileOrCreate:
+		if !exists {
+			return disk.WriteFile(file, nil)
+		}
+		fallthrough
+	case corev1.HostPathFile:
+		if isDir || !exists || special != "" {
+			return wrong("file")
+		}
+	case corev1.HostPathSocket:
+		if special != hardware.SocketFile {
+			return wrong("socket file")
+		}
+	case corev1.HostPathCharDev:
+		if special != hardware.CharDevice {
+			return wrong("character device")
+		}
+	case corev1.HostPathBlockDev:
+		if special != hardware.BlockDevice {
+			return wrong("block device")
+		}
+	}
+	return nil
+}
+
+// resolveHostPath returns the path on the machine that a hostPath volume refers to.
+func resolveHostPath(v *corev1.HostPathVolumeSource) string {
+	file := path.Clean(v.Path)
+	if below, ok := strings.CutPrefix(file+"/", "/var/run/"); ok { // /var/run is a symlink to /run
+		file = path.Clean("/run/" + below)
+	}
+	return file
+}
+
+// CreateHostPath creates the file, directory, socket or device that a hostPath volume requires, unless the path already
+// exists.
+func CreateHostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
+	file := resolveHostPath(v)
+	if v.Type == nil || disk.Exists(file) {
+		return nil // a path without a type is created when a pod mounts it
+	}
+	switch *v.Type {
+	case corev1.HostPathDirectory:
+		disk.MakeDir(file)
+	case corev1.HostPathFile:
+		return disk.WriteSync(file, hardware.FileBytes(nil))
+	case corev1.HostPathSocket:
+		return disk.WriteSync(file, hardware.SocketFile)
+	case corev1.HostPathCharDev:
+		return disk.WriteSync(file, hardware.CharDevice)
+	case corev1.HostPathBlockDev:
+		return disk.WriteSync(file, hardware.BlockDevice)
+	}
+	return nil
+}
+
+func (kl *Kubelet) checkProjectedVolume(p *sim.Proc, pod *corev1.Pod, v *corev1.ProjectedVolumeSource) error {
+	for i := range v.Sources {
+		if c := v.Sources[i].ConfigMap; c != nil && c.Name != rootCAConfigMap {
+			if err := kl.checkVolumeKeys(p, pod, configMapOrSecretKey{false, pod.Namespace, c.Name}, c.Items, c.Optional); err != nil {
+				return err
+			}
+		}
+		if s := v.Sources[i].Secret; s != nil {
+			if err := kl.checkVolumeKeys(p, pod, configMapOrSecretKey{true, pod.Namespace, s.Name}, s.Items, s.Optional); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkVolumeKeys checks that a volume's ConfigMap or Secret exists and contains the keys listed in items.
+func (kl *Kubelet) checkVolumeKeys(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, items []corev1.KeyToPath,
+	optional *bool) error {
+	if _, err := kl.fetchOptionalConfigObject(p, pod, key, "", optional); err != nil {
+		return err
+	}
+	for _, item := range items {
+		switch has, err := kl.fetchOptionalConfigObject(p, pod, key, item.Key, optional); {
+		case err != nil:
+			return err
+		case !has && key.isSecret:
+			return errors.New("references non-existent secret key: " + item.Key)
+		case !has:
+			return errors.New("configmap references non-existent config key: " + item.Key)
+		}
+	}
+	return nil
+}
+
+// Models what the kubelet's volume manager waits for before it starts a pod with PersistentVolumeClaims
+// (pkg/kubelet/volumemanager, pkg/volume/csi/csi_attacher.go WaitForAttach, v1.36): each claim must be bound, and its
+// volume attached to this node.
+
+// errVolumeNotAttached means that a volume is not attached yet. The kubelet records no Event for it until the mount times
+// out.
+var errVolumeNotAttached = errors.New("volume not attached according to node status for volume")
+
+// checkPVCAttached checks that a claim is bound and its volume is attached to this node.
+func (kl *Kubelet) checkPVCAttached(p *sim.Proc, pod *corev1.Pod, name string) error {
+	claim, err := api.GetObject[*corev1.PersistentVolumeClaim](p, kl.client, pod.Namespace, name)
+	switch {
+	case err != nil:
+		return fmt.Errorf("error processing PVC %s/%s: failed to fetch PVC from API server: %w", pod.Namespace, name, err)
+	case claim.Spec.VolumeName == "" || claim.Status.Phase != corev1.ClaimBound:
+		return fmt.Errorf("error processing PVC %s/%s: PVC is not bound", pod.Namespace, name)
+	}
+	volume, err := api.GetObject[*corev1.PersistentVolume](p, kl.client, "", claim.Spec.VolumeName)
+	if err != nil {
+		return err
+	}
+	kl.recordPVCHostDir(api.KeyOf(claim), volume)
+	if !api.VolumeNeedsAttach(volume) {
+		return nil
+	}
+	a, err := api.GetObject[*storagev1.VolumeAttachment](p, kl.client, "", api.AttachmentName(volume, kl.config.nodeName))
+	if api.IsNotFound(err) || err == nil && (!a.Status.Attached || a.DeletionTimestamp != nil) {
+		return errVolumeNotAttached
+	}
+	return err
+}

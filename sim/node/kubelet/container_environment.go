@@ -1,0 +1,303 @@
+package kubelet
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/userland/program"
+)
+
+// Models the pod settings that are visible inside a container (v1.36): environment variables
+// (pkg/kubelet/kubelet_pods.go makeEnvironmentVariables, pkg/kubelet/envvars), $(NAME) expansion in commands and values
+// (third_party/forked/golang/expansion), /etc/hosts and /etc/resolv.conf. Leaves out: setHostnameAsFQDN, and the
+// kubelet's clusterDNS and clusterDomain settings.
+
+// configMapOrSecretData returns the data of a ConfigMap or Secret in the kubelet's cache.
+func (kl *Kubelet) configMapOrSecretData(key configMapOrSecretKey) map[string]string {
+	held, data := kl.configMapSecretCache[key], map[string]string{}
+	if held == nil { // an optional source that does not exist
+		return data
+	}
+	switch o := held.object.(type) {
+	case *corev1.ConfigMap:
+		maps.Copy(data, o.Data)
+		for name, value := range o.BinaryData { // any order: the entries are copied into another map
+			data[name] = string(value)
+		}
+	case *corev1.Secret:
+		for name, value := range o.Data { // any order: the entries are copied into another map
+			data[name] = string(value)
+		}
+	}
+	return data
+}
+
+// environ returns a function that yields a container's environment variables. They are computed lazily, unless they
+// come from objects that could change in the meantime.
+func (w *podWorker) environ(o *containerStartSpec) func() map[string]string {
+	spec, sandbox := o.spec, o.sandbox
+	var all map[string]string
+	collect := func(pod *corev1.Pod) {
+		if pod.Status.PodIP == "" { // the pod IP appears in the status only after the container has started
+			known := *pod
+			known.Status.PodIP = sandbox.IP
+			if sandbox.HostNetwork {
+				known.Status.PodIP = w.kubelet.hostIP()
+			}
+			pod = &known
+		}
+		all = w.kubelet.environmentVariables(pod, spec)
+	}
+	if len(spec.EnvFrom) > 0 || slices.ContainsFunc(spec.Env, func(v corev1.EnvVar) bool { return v.ValueFrom != nil }) {
+		collect(o.pod)
+	}
+	return func() map[string]string {
+		if all == nil {
+			collect(w.pod)
+		}
+		return all
+	}
+}
+
+func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container) map[string]string {
+	all := map[string]string{"HOSTNAME": kl.hostname(pod), "HOME": "/root",
+		"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+	links := pod.Spec.EnableServiceLinks == nil || *pod.Spec.EnableServiceLinks
+	for _, service := range kl.services.List() {
+		if service.Namespace == metav1.NamespaceDefault && service.Name == "kubernetes" ||
+			links && service.Namespace == pod.Namespace {
+			addServiceEnvVars(all, service)
+		}
+	}
+	for _, from := range spec.EnvFrom {
+		key := configMapOrSecretKey{namespace: pod.Namespace}
+		switch {
+		case from.ConfigMapRef != nil:
+			key.name = from.ConfigMapRef.Name
+		case from.SecretRef != nil:
+			key.isSecret, key.name = true, from.SecretRef.Name
+		}
+		for name, value := range kl.configMapOrSecretData(key) { // any order: the entries are copied into another map
+			all[from.Prefix+name] = value
+		}
+	}
+	for _, env := range spec.Env {
+		from := env.ValueFrom
+		value := ""
+		set := true
+		switch {
+		case from == nil:
+			value = expandVariables(env.Value, func() map[string]string { return all })
+		case from.ConfigMapKeyRef != nil:
+			value, set = kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, from.ConfigMapKeyRef.Name})[from.ConfigMapKeyRef.Key]
+		case from.SecretKeyRef != nil:
+			value, set = kl.configMapOrSecretData(configMapOrSecretKey{true, pod.Namespace, from.SecretKeyRef.Name})[from.SecretKeyRef.Key]
+		case from.FieldRef != nil:
+			value, set = podFieldValue(pod, from.FieldRef.FieldPath)
+		case from.ResourceFieldRef != nil:
+			value = kl.resourceFieldValue(pod, spec.Name, from.ResourceFieldRef)
+		default:
+			set = false
+		}
+		if set {
+			all[env.Name] = value
+		}
+	}
+	return all
+}
+
+// addServiceEnvVars adds the environment variables through which a container discovers a Service (envvars.FromServices).
+func addServiceEnvVars(into map[string]string, service *corev1.Service) {
+	ip := service.Spec.ClusterIP
+	if ip == "" || ip == corev1.ClusterIPNone || len(service.Spec.Ports) == 0 {
+		return
+	}
+	variable := func(name string) string {
+		name = strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(name))
+		if name[0] <= '9' {
+			name = "_" + name
+		}
+		return name
+	}
+	prefix := variable(service.Name)
+	into[prefix+"_SERVICE_HOST"] = ip
+	for i, port := range service.Spec.Ports {
+		number := strconv.Itoa(int(port.Port))
+		protocol := strings.ToLower(string(port.Protocol))
+		url := fmt.Sprintf("%s://%s:%s", protocol, ip, number)
+		if i == 0 {
+			into[prefix+"_SERVICE_PORT"], into[prefix+"_PORT"] = number, url
+		}
+		if port.Name != "" {
+			into[prefix+"_SERVICE_PORT_"+variable(port.Name)] = number
+		}
+		link := fmt.Sprintf("%s_PORT_%s_%s", prefix, number, strings.ToUpper(protocol))
+		into[link] = url
+		into[link+"_PROTO"] = protocol
+		into[link+"_PORT"] = number
+		into[link+"_ADDR"] = ip
+	}
+}
+
+// variableReference matches $(NAME), or $$, which is an escaped $.
+var variableReference = regexp.MustCompile(`\$(\$|\([^)]*\))`)
+
+// expandVariables replaces $(NAME) references with their values. References to unset variables are left unchanged.
+func expandVariables(text string, variables func() map[string]string) string {
+	if !strings.Contains(text, "$") {
+		return text
+	}
+	return variableReference.ReplaceAllStringFunc(text, func(found string) string {
+		if found == "$$" {
+			return "$"
+		}
+		if value, set := variables()[found[2:len(found)-1]]; set {
+			return value
+		}
+		return found
+	})
+}
+
+// expandCommandAndArgs returns a container's command and arguments with variables expanded (container.ExpandContainerCommandAndArgs).
+func expandCommandAndArgs(spec *corev1.Container, variables func() map[string]string) []string {
+	argv := append(append([]string(nil), spec.Command...), spec.Args...)
+	for i := range argv {
+		argv[i] = expandVariables(argv[i], variables)
+	}
+	return argv
+}
+
+// podFieldValue returns the downward API value of a pod field (pkg/kubelet/kubelet_pods.go
+// podFieldSelectorRuntimeValue, pkg/fieldpath).
+func podFieldValue(pod *corev1.Pod, field string) (value string, known bool) {
+	if name, rest, found := strings.Cut(field, "['"); found {
+		from := map[string]map[string]string{"metadata.labels": pod.Labels, "metadata.annotations": pod.Annotations}[name]
+		return from[strings.TrimSuffix(rest, "']")], from != nil
+	}
+	if all, ok := map[string]map[string]string{"metadata.labels": pod.Labels,
+		"metadata.annotations": pod.Annotations}[field]; ok {
+		var lines []string
+		for _, key := range slices.Sorted(maps.Keys(all)) {
+			lines = append(lines, fmt.Sprintf("%s=%q", key, all[key]))
+		}
+		return strings.Join(lines, "\n"), true
+	}
+	value, known = map[string]string{"metadata.name": pod.Name, "metadata.namespace": pod.Namespace,
+		"metadata.uid": string(pod.UID), "spec.nodeName": pod.Spec.NodeName, "status.podIP": pod.Status.PodIP,
+		"spec.serviceAccountName": pod.Spec.ServiceAccountName, "status.hostIP": pod.Status.HostIP}[field]
+	return value, known
+}
+
+// resourceFieldValue returns the downward API value of a container resource (pkg/api/v1/resource/helpers.go). An unset
+// limit defaults to the node's allocatable amount.
+func (kl *Kubelet) resourceFieldValue(pod *corev1.Pod, container string, ref *corev1.ResourceFieldSelector) string {
+	spec := containerSpec(pod, cmp.Or(ref.ContainerName, container))
+	if spec == nil {
+		return "0"
+	}
+	kind, name, _ := strings.Cut(ref.Resource, ".")
+	value := spec.Resources.Requests[corev1.ResourceName(name)]
+	if kind == "limits" {
+		value = spec.Resources.Limits[corev1.ResourceName(name)]
+		if nodes := kl.nodes.List(); value.IsZero() && len(nodes) > 0 {
+			value = nodes[0].Status.Allocatable[corev1.ResourceName(name)]
+		}
+	}
+	divisor := cmp.Or(ref.Divisor.MilliValue(), 1000)
+	return strconv.FormatInt((value.MilliValue()+divisor-1)/divisor, 10)
+}
+
+// hostname returns the hostname that a pod sees.
+func (kl *Kubelet) hostname(pod *corev1.Pod) string {
+	if pod.Spec.HostNetwork {
+		return kl.machine.Name
+	}
+	return cmp.Or(pod.Spec.Hostname, pod.Name)
+}
+
+// hostsFile returns the content of a pod's /etc/hosts (pkg/kubelet/kubelet_pods.go managedHostsFileContent).
+func (kl *Kubelet) hostsFile(pod *corev1.Pod, ip string) string {
+	text := "# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n"
+	switch name := kl.hostname(pod); {
+	case pod.Spec.HostNetwork:
+		own, _ := kl.machine.Disk().ReadFile("/etc/hosts") // the machine may have no hosts file
+		text = "# Kubernetes-managed hosts file (host network).\n" + string(own)
+	case pod.Spec.Subdomain != "":
+		text += fmt.Sprintf("%s\t%s.%s.%s.svc.cluster.local\t%[2]s\n", ip, name, pod.Spec.Subdomain, pod.Namespace)
+	default:
+		text += ip + "\t" + name + "\n"
+	}
+	if len(pod.Spec.HostAliases) > 0 {
+		text += "\n# Entries added by HostAliases.\n"
+	}
+	for _, alias := range pod.Spec.HostAliases {
+		text += alias.IP + "\t" + strings.Join(alias.Hostnames, "\t") + "\n"
+	}
+	return text
+}
+
+// clusterDNS is the IP address of the kube-dns Service in kubeadm's default Service range.
+const clusterDNS = "10.96.0.10"
+
+// resolvConf returns the content of a pod's /etc/resolv.conf (pkg/kubelet/network/dns/dns.go GetPodDNS).
+func (kl *Kubelet) resolvConf(pod *corev1.Pod) (text string) {
+	var servers, search, options []string
+	if policy := pod.Spec.DNSPolicy; policy == corev1.DNSClusterFirstWithHostNet ||
+		policy != corev1.DNSDefault && policy != corev1.DNSNone && !pod.Spec.HostNetwork {
+		servers, options = []string{clusterDNS}, []string{"ndots:5"}
+		search = []string{pod.Namespace + ".svc.cluster.local", "svc.cluster.local", "cluster.local"}
+	} else if policy != corev1.DNSNone {
+		machines, _ := kl.machine.Disk().ReadFile("/etc/resolv.conf") // if the file is missing, the pod has no name server
+		text = string(machines)
+	}
+	if own := pod.Spec.DNSConfig; own != nil {
+		servers, search = append(servers, own.Nameservers...), append(search, own.Searches...)
+		for _, o := range own.Options {
+			options = slices.DeleteFunc(options, func(was string) bool { return strings.HasPrefix(was, o.Name+":") })
+			options = append(options, o.Name)
+			if o.Value != nil {
+				options[len(options)-1] += ":" + *o.Value
+			}
+		}
+	}
+	if len(search) > 0 {
+		text += "search " + strings.Join(search, " ") + "\n"
+	}
+	for _, server := range servers {
+		text += "nameserver " + server + "\n"
+	}
+	if len(options) > 0 {
+		text += "options " + strings.Join(options, " ") + "\n"
+	}
+	return text
+}
+
+// containerUserAndGroups returns the user and groups that a container runs as (pkg/securitycontext DetermineEffectiveSecurityContext).
+// All images default to root here.
+func containerUserAndGroups(pod *corev1.Pod, spec *corev1.Container) (user program.User) {
+	if s := pod.Spec.SecurityContext; s != nil {
+		user = program.User{UID: ptr.Deref(s.RunAsUser, 0), GID: ptr.Deref(s.RunAsGroup, 0), Groups: s.SupplementalGroups}
+		if s.FSGroup != nil {
+			user.Groups = append([]int64{*s.FSGroup}, user.Groups...)
+		}
+	}
+	if s := spec.SecurityContext; s != nil {
+		user.UID, user.GID = ptr.Deref(s.RunAsUser, user.UID), ptr.Deref(s.RunAsGroup, user.GID)
+	}
+	return user
+}
+
+// sharesProcessNamespace reports whether a container can see the processes of other containers in its pod.
+func sharesProcessNamespace(pod *corev1.Pod, name string) bool {
+	return ptr.Deref(pod.Spec.ShareProcessNamespace, false) || slices.ContainsFunc(pod.Spec.EphemeralContainers,
+		func(e corev1.EphemeralContainer) bool { return e.Name == name && e.TargetContainerName != "" })
+}

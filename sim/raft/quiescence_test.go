@@ -1,0 +1,134 @@
+package raft
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/sim/hardware"
+)
+
+// A fault has the same effects, at the same times, on a cluster that has quiesced as on one that never did.
+func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
+	const rested = 30 * time.Second
+	after := func(i int, stirred bool, happens func(g *testCluster, leader int)) (events []string, steps uint64) {
+		g := newTestCluster(t, uint64(i), 3)
+		g.run(5 * time.Second)
+		c := g.client(g.names()...)
+		until := g.kernel.Now().Add(rested + time.Duration(i)*37*time.Millisecond)
+		for g.kernel.Now() < until {
+			require.NoError(t, g.put(c, "k", "v"))
+			g.run(min(time.Second, until.Sub(g.kernel.Now())))
+			if stirred {
+				g.members[0].WakeCheckers()
+			}
+		}
+		steps, from := g.kernel.Steps(), g.kernel.Trace().Len()
+		happens(g, g.leader())
+		g.run(20 * time.Second)
+		for _, e := range g.kernel.Trace().Events()[from:] {
+			why := ""
+			if e.Cause != 0 {
+				why = g.kernel.Trace().Event(e.Cause).Reason
+			}
+			events = append(events, e.T.String()+" "+e.Object+" "+e.Reason+" "+e.Message+" <- "+why)
+		}
+		return events, steps
+	}
+	happenings := map[string]func(g *testCluster, leader int){
+		"leader killed":       func(g *testCluster, leader int) { g.members[leader].Signal(hardware.SIGKILL) },
+		"leader's power lost": func(g *testCluster, leader int) { g.machines[leader].PowerOff() },
+		"leader frozen":       func(g *testCluster, leader int) { g.machines[leader].Freeze() },
+		"leader cut off":      func(g *testCluster, leader int) { g.datacenter.Isolate(g.machines[leader]) },
+		"quorum lost": func(g *testCluster, leader int) {
+			g.machines[(leader+1)%3].PowerOff()
+			g.machines[(leader+2)%3].PowerOff()
+		},
+	}
+	for name, happens := range happenings {
+		t.Run(name, func(t *testing.T) {
+			for i := range 10 {
+				rested, few := after(i, false, happens)
+				awake, many := after(i, true, happens)
+				require.NotEmpty(t, awake)
+				assert.Equal(t, awake, rested, "seed %d", i)
+				require.Less(t, 2*few, many)
+			}
+		})
+	}
+}
+
+// wakeCounter is a hardware.PeriodicChecker that counts how often it is resumed.
+type wakeCounter struct{ count int }
+
+func (w *wakeCounter) Resume() { w.count++ }
+
+// Internal state changes of etcd members wake quiesced health checkers.
+func TestMemberStateChangesWakeCheckers(t *testing.T) {
+	asked := func(request any) func(g *testCluster, c *Client) {
+		return func(g *testCluster, c *Client) {
+			_, err := g.doRequest(c, request, 5*time.Second)
+			require.NoError(g.t, err)
+		}
+	}
+	for name, happens := range map[string]func(g *testCluster, c *Client){
+		"defragmentation": asked(&DefragmentRequest{}),
+		"an alarm":        asked(&AlarmRequest{Action: AlarmActivate, MemberID: 1, Alarm: AlarmNoSpace}),
+		"a new member":    asked(&MemberAddRequest{PeerURLs: []string{"https://m4:2380"}, IsLearner: true}),
+		"another leader": func(g *testCluster, _ *Client) {
+			s := g.server(g.leader())
+			s.raftNode.TransferLeader(s.peers.peers[0].id)
+			s.processPendingReadys()
+			g.run(time.Second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newTestCluster(t, 1, 3)
+			g.run(5 * time.Second)
+			c := g.client(g.machines[g.leader()].Name)
+			require.NoError(t, g.put(c, "k", "v"))
+			w := &wakeCounter{}
+			g.datacenter.ResumeCheckerOnWake(w)
+			happens(g, c)
+			require.Equal(t, 1, w.count)
+		})
+	}
+}
+
+// Members keep ticking if one of them is unhealthy, if the election timeout is short enough to lose the leader by
+// chance, or if there is no leader.
+func TestMembersQuiesceOnlyWhenAllAreHealthy(t *testing.T) {
+	steps := func(g *testCluster) uint64 {
+		g.run(20 * time.Second)
+		before := g.kernel.Steps()
+		g.run(time.Minute)
+		return g.kernel.Steps() - before
+	}
+	require.Less(t, steps(newTestCluster(t, 1, 3)), uint64(500))
+	require.Greater(t, steps(newTestCluster(t, 1, 3, "--heartbeat-interval=20", "--election-timeout=200")), uint64(5000))
+	g := newTestCluster(t, 1, 3)
+	g.run(5 * time.Second)
+	g.members[(g.leader()+1)%3].Signal(hardware.SIGSTOP)
+	require.Greater(t, steps(g), uint64(2000))
+}
+
+// Peer streams that were idle while the cluster was quiesced do not time out afterward, whichever tick checks them.
+func TestPeerStreamsSurviveQuiescence(t *testing.T) {
+	for i := range 16 {
+		g := newTestCluster(t, 1, 3)
+		g.run(5 * time.Second)
+		follower := (g.leader() + 1) % 3
+		g.members[follower].Signal(hardware.SIGKILL)
+		g.run(time.Duration(i) * 100 * time.Millisecond)
+		g.restart(follower)
+		g.run(time.Minute)
+		from := g.kernel.Trace().Len()
+		since := g.server(follower).peers.peers[0].activeSince
+		g.datacenter.WakeCheckers()
+		g.run(8 * time.Second)
+		require.Equal(t, since, g.server(follower).peers.peers[0].activeSince, "%d", i)
+		require.Empty(t, g.kernel.Trace().Events()[from:])
+	}
+}

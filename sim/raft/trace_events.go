@@ -1,0 +1,126 @@
+package raft
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	etcdraft "go.etcd.io/raft/v3"
+
+	"ksim/sim"
+	"ksim/sim/hardware"
+)
+
+// emitLeadershipChange emits trace events for changes of leadership. Missing heartbeats have no event of their own, so
+// an election is attributed to whatever happened to the silent machine.
+func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64) {
+	name := s.config.Name
+	switch {
+	case s.role == etcdraft.StateLeader && wasRole != etcdraft.StateLeader:
+		s.term = s.raftNode.BasicStatus().GetTerm()
+		id := s.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "BecameLeader", Object: "etcdmember/" + name,
+			Message: fmt.Sprintf("%s was elected leader at term %d", name, s.term), Details: sim.Details{Count: int64(s.term)},
+			Cause: s.leaderLostEvent})
+		s.kernel.SetCause(id)
+		s.emitQuorumRegained()
+		s.leaderLostEvent = 0
+	case wasRole == etcdraft.StateLeader && s.role != etcdraft.StateLeader:
+		reason, text := "SteppedDown", name+" is no longer leader"
+		event := sim.Event{Level: sim.LevelStory, Object: "etcdmember/" + s.config.Name}
+		switch term := s.raftNode.BasicStatus().GetTerm(); {
+		case s.lead != etcdraft.None || s.stopping:
+		case term > s.term:
+			text = fmt.Sprintf("%s stepped down: it was told of a higher term, %d", name, term)
+		default:
+			text = name + " stepped down: it did not hear from a majority of the members within an election timeout"
+			event.Cause = s.stallCause(s.kernel.Now().Add(-s.config.ElectionTimeout))
+			event.Setting, event.Wait = "election-timeout", s.config.ElectionTimeout
+		}
+		event.Reason, event.Message = reason, text
+		s.leaderLostEvent = s.scope.Emit(event)
+		s.kernel.SetCause(s.leaderLostEvent)
+	case s.lead == etcdraft.None && wasLead != etcdraft.None:
+		event := sim.Event{Level: sim.LevelDetail, Reason: "LostLeader", Object: "etcdmember/" + s.config.Name}
+		if s.role == etcdraft.StatePreCandidate || s.role == etcdraft.StateCandidate {
+			event.Cause = s.peerSilenceCause(wasLead, s.lastLeaderContact)
+			event.Setting, event.Wait = "election-timeout", s.kernel.Now().Sub(s.lastLeaderContact)
+			event.Message = fmt.Sprintf("%s has not heard from the leader for %s and starts an election", name,
+				event.Wait.Round(100*time.Millisecond))
+		}
+		s.leaderLostEvent = s.scope.Emit(event)
+		s.kernel.SetCause(s.leaderLostEvent)
+	case s.lead != etcdraft.None && wasLead == etcdraft.None:
+		s.emitQuorumRegained()
+		s.leaderLostEvent = 0
+	}
+}
+
+// peerSilenceCause returns the trace event that may explain why a member has sent nothing since the given time: a fault
+// of the member, of the network path, or of the disk that it syncs before sending.
+func (s *Server) peerSilenceCause(id uint64, since sim.Time) sim.EventID {
+	for _, x := range s.peers.peers {
+		if m := s.peerMachine(x); x.id == id && m != nil {
+			return cmp.Or(s.process.NoResponseCause(m, s.process.Name, since), m.Disk().SlowdownCause(s.config.HeartbeatInterval, since))
+		}
+	}
+	return 0
+}
+
+// stallCause returns the trace event that may explain why the member has made no progress since the given time, or 0 if
+// unknown. It checks in order whether the leader was unreachable, whether a majority was unreachable (returning the
+// fault that broke the quorum), and whether the member's own disk was slow.
+func (s *Server) stallCause(since sim.Time) sim.EventID {
+	if s.cluster == nil { // the member is still starting
+		return 0
+	}
+	var lost []sim.EventID
+	for _, m := range s.cluster.members {
+		if m.IsLearner || m.ID == s.id {
+			continue
+		}
+		if id := s.peerSilenceCause(m.ID, since); id != 0 {
+			if m.ID == s.lead {
+				return id
+			}
+			lost = append(lost, id)
+		}
+	}
+	slices.Sort(lost)
+	if spare := (s.cluster.voters() - 1) / 2; len(lost) > spare {
+		return lost[spare]
+	}
+	return s.process.Machine().Disk().SlowdownCause(s.config.HeartbeatInterval, since)
+}
+
+// peerMachine returns the machine that a peer's URL points to, nil if there is none.
+func (s *Server) peerMachine(x *peer) *hardware.Machine {
+	if len(x.urls) == 0 {
+		return nil
+	}
+	host, _, err := hardware.SplitAddress(x.urls[0])
+	if err != nil {
+		return nil
+	}
+	return s.process.Machine().Datacenter().Machine(host)
+}
+
+func (s *Server) emitQuorumLost() {
+	if s.quorumLost || len(s.cluster.members) < 2 {
+		return
+	}
+	s.quorumLost = true
+	s.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "QuorumLost", Object: "etcdmember/" + s.config.Name,
+		Cause: s.leaderLostEvent,
+		Message: s.config.Name + " has had no leader for three election timeouts: " +
+			"nothing can be written through it"})
+}
+
+func (s *Server) emitQuorumRegained() {
+	if !s.quorumLost {
+		return
+	}
+	s.quorumLost = false
+	s.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "QuorumRegained", Object: "etcdmember/" + s.config.Name,
+		Message: s.config.Name + " has a leader again", Cause: s.kernel.Trace().RecoveryOf(s.leaderLostEvent)})
+}

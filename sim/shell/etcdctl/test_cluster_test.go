@@ -1,0 +1,234 @@
+package etcdctl_test
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/sim"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/hardware"
+	"ksim/sim/raft"
+	"ksim/sim/raft/logline"
+	"ksim/sim/shell"
+	"ksim/sim/shell/admin"
+)
+
+// testCluster reproduces the setup of the recordings: etcd members with TLS on different ports of one machine.
+type testCluster struct {
+	admin.Cluster // nil; testCluster implements only the methods that etcdctl needs
+	t             *testing.T
+	kernel        *sim.Kernel
+	machine       *hardware.Machine
+	members       map[int]*hardware.Process
+	session       *shell.Session
+	release       string
+	controlPlanes int // the number of control plane machines that Spec reports
+}
+
+const workDir = "/root/truth"
+
+func newTestCluster(t *testing.T) *testCluster {
+	k := sim.New(1)
+	t.Cleanup(k.Close)
+	dc := hardware.New(k, hardware.NetworkConfig{})
+	r := &testCluster{t: t, kernel: k, machine: dc.AddMachine(hardware.MachineSpec{Name: "vm", FsyncLatency: time.Millisecond}),
+		members: map[int]*hardware.Process{}, release: "v1.36"}
+	r.machine.PowerOn()
+	r.sleep(time.Minute)
+	for name, c := range map[string]hardware.Certificate{"ca": {Subject: "ca", Issuer: "ca"},
+		"server": {Subject: "server", Issuer: "ca"}, "client": {Subject: "client", Issuer: "ca"},
+		"other-ca": {Subject: "other", Issuer: "other"}, "otherclient": {Subject: "otherclient", Issuer: "other"}} {
+		r.writeFile(name+".crt", string(c.PEM()))
+		r.writeFile(name+".key", string(hardware.PrivateKeyPEM(c.Subject)))
+	}
+	for n := 1; n <= 3; n++ {
+		r.start(n, "new")
+	}
+	r.session = shell.NewSession(r, "vm")
+	r.session.Dir = workDir
+	r.mustRun("export ETCDCTL_ENDPOINTS=https://127.0.0.1:27401,https://127.0.0.1:27403,https://127.0.0.1:27405 " +
+		"ETCDCTL_CACERT=" + workDir + "/ca.crt ETCDCTL_CERT=" + workDir +
+		"/client.crt ETCDCTL_KEY=" + workDir + "/client.key")
+	r.sleep(10 * time.Second)
+	return r
+}
+
+func (r *testCluster) Kernel() *sim.Kernel { return r.kernel }
+func (r *testCluster) Spec() *spec.ClusterSpec {
+	return &spec.ClusterSpec{Kubernetes: r.release, ControlPlanes: r.controlPlanes}
+}
+func (r *testCluster) Machine(name string) *hardware.Machine {
+	return r.machine.Datacenter().Machine(name)
+}
+
+func (r *testCluster) sleep(d time.Duration) {
+	require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d)))
+}
+
+func (r *testCluster) writeFile(name, text string) {
+	require.NoError(r.t, r.machine.Disk().WriteFile(workDir+"/"+name, []byte(text)))
+}
+
+func peerURL(n int) string { return fmt.Sprintf("https://127.0.0.1:%d", 27400+2*n) }
+
+// start starts member n with the given --initial-cluster-state. A joining member lists all members that it expects to
+// find.
+func (r *testCluster) start(n int, state string) {
+	var cluster []string
+	for i := 1; i <= max(3, n); i++ {
+		cluster = append(cluster, fmt.Sprintf("etcd-%d=%s", i, peerURL(i)))
+	}
+	r.startMemberWithFlags(n, state, strings.Join(cluster, ","), "etcd-"+strconv.Itoa(n))
+}
+
+func (r *testCluster) startMemberWithFlags(n int, state, cluster, data string) {
+	client := fmt.Sprintf("https://127.0.0.1:%d", 27399+2*n)
+	argv := []string{"--ksim-version=3.6.16", "--name=etcd-" + strconv.Itoa(n), "--data-dir=" + workDir + "/" + data,
+		"--listen-client-urls=" + client, "--advertise-client-urls=" + client, "--listen-peer-urls=" + peerURL(n),
+		"--initial-advertise-peer-urls=" + peerURL(n), "--initial-cluster=" + cluster, "--initial-cluster-state=" + state,
+		"--initial-cluster-token=a2", // with this token, the member IDs sort like the recorded ones
+		"--cert-file=" + workDir + "/server.crt", "--trusted-ca-file=" + workDir + "/ca.crt", "--client-cert-auth"}
+	r.members[n] = r.machine.StartProcess("etcd", func(p *hardware.Process) { raft.MainWithLogSink(p, argv, r.memberLogSink(n)) })
+}
+
+// memberLogSink returns a logger that writes member n's log to a file, as the recording script did.
+func (r *testCluster) memberLogSink(n int) func(*logline.Line) {
+	name := fmt.Sprintf("%s/etcd-%d.log", workDir, n)
+	before, _ := r.machine.Disk().ReadFile(name)
+	lines := []fmt.Stringer{bytes.NewBuffer(before)}
+	return func(line *logline.Line) {
+		lines = append(lines, line)
+		written := lines
+		_ = r.machine.Disk().Write(name, &hardware.LazyFileText{Generate: func() []byte { // cannot fail: the disk is not full
+			text := written[0].String()
+			for _, l := range written[1:] {
+				text += l.String() + "\n"
+			}
+			// the recorded members ran in workDir and logged relative paths
+			return []byte(strings.ReplaceAll(text, workDir+"/", ""))
+		}})
+	}
+}
+
+// startSmallQuotaMember replaces all members with one that has no TLS and a 1 MB quota, for the recordings of a full
+// database.
+func (r *testCluster) startSmallQuotaMember() {
+	for n := range r.members {
+		r.kill(n)
+	}
+	r.startMemberWithoutTLS("small", 27421, "--quota-backend-bytes=1000000")
+	r.mustRun("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY")
+}
+
+// startMemberWithoutTLS starts a member without TLS and makes it the only endpoint.
+func (r *testCluster) startMemberWithoutTLS(name string, port int, more ...string) {
+	client, peer := fmt.Sprintf("http://127.0.0.1:%d", port), fmt.Sprintf("http://127.0.0.1:%d", port+1)
+	argv := append([]string{"--ksim-version=3.6.16", "--name=" + name, "--data-dir=" + workDir + "/" + name,
+		"--listen-client-urls=" + client, "--advertise-client-urls=" + client, "--listen-peer-urls=" + peer,
+		"--initial-advertise-peer-urls=" + peer, "--initial-cluster=" + name + "=" + peer}, more...)
+	r.machine.StartProcess("etcd", func(p *hardware.Process) { raft.Main(p, argv) })
+	r.mustRun("export ETCDCTL_ENDPOINTS=" + client)
+	r.sleep(3 * time.Second)
+}
+
+func (r *testCluster) kill(n int) { r.members[n].Signal(hardware.SIGKILL) }
+
+func (r *testCluster) server(n int) *raft.Server {
+	s, _ := r.members[n].PublishedView().(*raft.Server)
+	return s
+}
+
+// makeLeader moves leadership to member n.
+func (r *testCluster) makeLeader(n int) {
+	r.mustRun(fmt.Sprintf("etcdctl move-leader %x || true", r.server(n).MemberID()))
+	r.sleep(time.Second)
+}
+
+func (r *testCluster) removeUnstartedMembers() {
+	for range 2 {
+		r.runCommand("etcdctl member remove $(etcdctl member list | grep unstarted | head -1 | cut -d, -f1)")
+	}
+}
+
+// writeCorruptFiles creates the damaged files that the recording script derived from snap.db.
+func (r *testCluster) writeCorruptFiles() {
+	disk := r.machine.Disk()
+	disk.MakeDir(workDir + "/rest-empty")
+	content, err := disk.Read(workDir + "/snap.db")
+	require.NoError(r.t, err)
+	saved := content.(*raft.Database)
+	require.NoError(r.t, disk.Write(workDir+"/bad.db", saved.Corrupt()))
+	require.NoError(r.t, disk.Write(workDir+"/short.db", saved.WithoutHash()))
+	require.NoError(r.t, disk.Write(workDir+"/copied.db", saved.WithoutHash()))
+	r.writeFile("garbage.db", strings.Repeat("x", 3000))
+	r.writeFile("big.txt", strings.Repeat("x", 200000))
+}
+
+func (r *testCluster) mustRun(command string) {
+	stdout, stderr, exit := r.runCommand(command)
+	require.Zero(r.t, exit, "%s\n%s%s", command, stdout, stderr)
+}
+
+var (
+	watchPattern      = regexp.MustCompile(`^\((timeout .*) & sleep 1; (.*); wait\)$`)
+	killPattern       = regexp.MustCompile(`kill -9 (?:\$\(cat etcd-\d.pid\) ?)+(; )?`)
+	pidFilePattern    = regexp.MustCompile(`etcd-(\d).pid`)
+	startPattern      = regexp.MustCompile(`bash m.sh start (\d) (\w+) (\S+?)( \S+)?; `)
+	awkCommandPattern = regexp.MustCompile(`\$\(etcdctl endpoint status \| awk [^)]*"(true|false)"\{print \$(\d)(;exit)?\}'\)`)
+)
+
+// runCommand runs a recorded command line, emulating the parts that the simulated shell cannot run.
+func (r *testCluster) runCommand(command string) (stdout, stderr string, exit int) {
+	for _, m := range pidFilePattern.FindAllStringSubmatch(killPattern.FindString(command), -1) {
+		n, _ := strconv.Atoi(m[1])
+		r.kill(n)
+	}
+	command = killPattern.ReplaceAllString(command, "")
+	command = strings.TrimPrefix(command, `head -c 200000 /dev/zero | tr '\0' x > big.txt; `)
+	if m := startPattern.FindStringSubmatch(command); m != nil {
+		n, _ := strconv.Atoi(m[1])
+		data := strings.TrimSpace(m[4])
+		if data == "" {
+			data = "etcd-" + m[1]
+		}
+		r.startMemberWithFlags(n, m[2], m[3], data)
+		command = startPattern.ReplaceAllString(command, "")
+	}
+	command = awkCommandPattern.ReplaceAllStringFunc(command, func(text string) string {
+		m := awkCommandPattern.FindStringSubmatch(text)
+		for n := 1; n <= 3; n++ {
+			if s := r.server(n); s != nil && fmt.Sprint(s.Role() == "leader") == m[1] {
+				return map[string]string{"1": fmt.Sprintf("https://127.0.0.1:%d", 27399+2*n),
+					"2": fmt.Sprintf("%x", s.MemberID())}[m[2]]
+			}
+		}
+		return text
+	})
+	if m := watchPattern.FindStringSubmatch(command); m != nil {
+		watch := shell.NewSession(r, "vm")
+		watch.Environment = r.session.Environment.Clone()
+		a, b := watch.Run(m[1]), r.session.Run("sleep 1; "+m[2])
+		first, second := r.await(b), r.await(a)
+		return first.Stdout + second.Stdout, first.Stderr + second.Stderr, 0
+	}
+	result := r.await(r.session.Run(command))
+	return result.Stdout, result.Stderr, result.ExitStatus
+}
+
+func (r *testCluster) await(f *sim.Future[shell.Result]) shell.Result {
+	var done *shell.Result
+	f.Then(r.kernel.Root(), func(result shell.Result, _ error) { done = &result })
+	for end := r.kernel.Now().Add(time.Minute); done == nil; {
+		_, err := r.kernel.Step()
+		require.NoError(r.t, err)
+		require.Less(r.t, r.kernel.Now(), end, "the command hangs")
+	}
+	return *done
+}

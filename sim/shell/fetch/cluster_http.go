@@ -1,0 +1,260 @@
+package fetch
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
+	"ksim/sim/shell/admin"
+	"ksim/sim/shell/kubectl"
+)
+
+// Models HTTP/1.1 requests by curl 8.5 and wget 1.21 to servers in the cluster: pods, Services, API servers, and the
+// health endpoints of etcd and the kubelet. Outside containers only machine names resolve, because a machine does not
+// use the cluster DNS. Leaves out: methods other than GET and HEAD, and certificate contents other than the signer.
+
+// synTimeout is how long Linux tries to connect before it gives up (tcp_syn_retries 6, and tcp_syn_linear_timeouts 4
+// since 6.5).
+const synTimeout = 131 * time.Second
+
+// httpRequest is a request to a server in the simulated cluster.
+type httpRequest struct {
+	*programCall
+	url            *url.URL
+	address        string        // the resolved address of the URL's host
+	connectTimeout time.Duration // timeout for connecting; 0 means synTimeout
+	timeout        time.Duration // timeout for the whole request; 0 means none
+	insecure       bool          // skip verification of the server's certificate
+	hasCACert      bool          // a CA file was provided to verify the server
+	cert           string        // path of the client certificate, or "" for none
+	token          string        // the bearer token from the Authorization header
+	userAgent      string        // the User-Agent, such as curl/8.5.0
+}
+
+// httpResponse is a response from a server in the simulated cluster.
+type httpResponse struct {
+	status                  int
+	body                    string
+	contentType             string // the Content-Type header
+	server                  string
+	unmodeledContainerImage string // set to the container image if ksim has no model of its responses
+}
+
+// errUnknownCA is returned when the client does not trust the CA that signed the server's certificate.
+var errUnknownCA = errors.New("unable to get local issuer certificate")
+
+// errNotTLS is returned when the client uses TLS but the server does not.
+var errNotTLS = errors.New("wrong version number")
+
+// resolveClusterAddress returns the address to connect to if a URL refers to the simulated cluster: by IP address, by machine
+// name or, from a container, by a cluster DNS name.
+func resolveClusterAddress(c *programCall, u *url.URL) (address string, inside bool) {
+	c.Env.Budget.ThrottleRequest(c.Proc)
+	name := u.Hostname()
+	if c.Env.HostPath != nil {
+		address, err := Resolve(c, name)
+		return address, err == nil
+	}
+	_, err := netip.ParseAddr(name)
+	_, hasRecord := c.Env.Machine.Datacenter().DNSRecord(name)
+	return name, err == nil || hasRecord || name == "localhost" || admin.ClusterOf(c.Env).Machine(name) != nil
+}
+
+// displayURL returns the URL as curl and wget print it.
+func (a *httpRequest) displayURL() string {
+	u := *a.url
+	u.Path = "/" + strings.TrimPrefix(u.Path, "/")
+	return u.String()
+}
+
+func (a *httpRequest) port() int {
+	if n, err := strconv.Atoi(a.url.Port()); err == nil {
+		return n
+	}
+	return map[string]int{"https": 443}[a.url.Scheme] + map[string]int{"http": 80}[a.url.Scheme]
+}
+
+// isTLSPort reports whether servers on the port expect TLS. This holds for the control plane's ports and the
+// conventional HTTPS ports.
+func isTLSPort(port int) bool {
+	return slices.Contains([]int{443, 2379, 2380, 6443, 8443, 10250, 10257, 10259}, port)
+}
+
+// do sends the request from a process on the machine and waits for the response. It fails with a network error from
+// package hardware, sim.ErrTimeout, errUnknownCA, errNotTLS, or an error for a missing certificate file.
+func (a *httpRequest) do() (r httpResponse, err error) {
+	request, write, err := a.apiRequest()
+	if err != nil {
+		return r, err
+	}
+	connect := synTimeout
+	if a.connectTimeout > 0 {
+		connect = min(connect, a.connectTimeout)
+	}
+	var answer any
+	a.RunAsProcess(a.Args[0], func(p *hardware.Process, proc *sim.Proc) int {
+		transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: connect})
+		answer, err = transport.Do(proc, fmt.Sprintf("%s:%d", a.address, a.port()), request, a.timeout)
+		transport.Close()
+		return 0
+	})
+	var refused *apierrors.StatusError
+	tls := isTLSPort(a.port())
+	switch {
+	case err != nil && !errors.As(err, &refused):
+		return r, err
+	case a.url.Scheme == "https" && !tls:
+		return r, errNotTLS
+	case a.url.Scheme == "https" && !a.insecure && !a.hasCACert:
+		return r, errUnknownCA
+	case a.url.Scheme == "http" && tls:
+		r.status, r.body = 400, "Client sent an HTTP request to an HTTPS server.\n"
+		return r, nil
+	case refused != nil:
+		status := refused.Status()
+		status.Kind, status.APIVersion = "Status", "v1"
+		text, _ := json.MarshalIndent(status, "", "  ") // cannot fail: a Status is always serializable
+		r.status = int(status.Code)
+		r.body = string(text)
+		r.contentType = "application/json"
+		return r, nil
+	}
+	switch found := answer.(type) {
+	case *containerd.HTTPPage:
+		if found.Status == 0 {
+			return r, hardware.ErrClosed
+		}
+		r.status = found.Status
+		r.body = found.Body
+		r.contentType = found.ContentType
+		r.server = found.ServerHeader
+		r.unmodeledContainerImage = found.AssumedForImage
+	case *api.Response:
+		r.status = found.Status
+		r.body = write(found)
+		r.contentType = "application/json"
+		if request.Resource == nil && !strings.HasPrefix(r.body, "{") {
+			r.contentType = "text/plain; charset=utf-8"
+		}
+	case hardware.HTTPResponse:
+		r.status, r.body = found.HTTPStatus()
+	default:
+		return r, hardware.ErrClosed
+	}
+	return r, nil
+}
+
+// apiRequest converts the URL to an API GET request, which other simulated servers also accept. It also returns a
+// function that renders the response body.
+func (a *httpRequest) apiRequest() (*api.Request, func(*api.Response) string, error) {
+	path := a.url.EscapedPath()
+	if path == "" {
+		path = "/"
+	}
+	if a.url.RawQuery != "" {
+		path += "?" + a.url.RawQuery
+	}
+	r, write, err := kubectl.NewGetRequest(a.programCall, path)
+	if err != nil {
+		return nil, nil, err
+	}
+	r.UserAgent = a.userAgent
+	r.Machine = a.Env.Machine.Name
+	r.User = "system:anonymous"
+	r.Impersonate = &api.Impersonation{User: "system:anonymous", Groups: []string{"system:unauthenticated"}}
+	switch {
+	case a.cert != "":
+		file, err := a.Env.Machine.Disk().ReadFile(a.Env.Path(a.cert))
+		if err != nil {
+			return nil, nil, fmt.Errorf("could not load PEM client certificate from %s, OpenSSL error error:80000002:"+
+				"system library::No such file or directory, (no key found, wrong pass phrase, or wrong file format?)", a.cert)
+		}
+		shown, _ := hardware.ParseCertificate(file) // an invalid certificate yields an empty subject
+		r.User, r.Impersonate = shown.Subject, nil
+		if shown.Subject == kubeletClientSubject {
+			r.User = "kubernetes-admin"
+		}
+	case a.token != "":
+		r.Impersonate = serviceAccountOf(a.token)
+		if r.Impersonate == nil { // the server may know the token from --token-auth-file
+			r.Token = a.token
+		}
+	}
+	return r, write, nil
+}
+
+// kubeletClientSubject is the subject of the API server's client certificate for kubelets, which has administrator
+// rights (kubeadm's certlist.go).
+const kubeletClientSubject = "kube-apiserver-kubelet-client"
+
+// serviceAccountOf returns the identity of the ServiceAccount that a token was issued for, or nil for any other kind of
+// token.
+func serviceAccountOf(token string) *api.Impersonation {
+	var claims struct {
+		Subject string `json:"sub"`
+	}
+	if parts := strings.Split(token, "."); len(parts) == 3 {
+		text, err := base64.RawURLEncoding.DecodeString(parts[1])
+		if err == nil && json.Unmarshal(text, &claims) == nil && claims.Subject != "" {
+			return &api.Impersonation{User: claims.Subject}
+		}
+	}
+	return nil
+}
+
+// header returns the status line and headers of the response, as curl -i prints them.
+func (r *httpResponse) header(now time.Time) string {
+	lines := []string{fmt.Sprintf("HTTP/1.1 %d %s", r.status, statusText(r.status))}
+	if r.server != "" {
+		lines = append(lines, "Server: "+r.server)
+	}
+	lines = append(lines, "Date: "+now.UTC().Format("Mon, 02 Jan 2006 15:04:05 GMT"))
+	if r.contentType != "" {
+		lines = append(lines, "Content-Type: "+r.contentType)
+	}
+	lines = append(lines, "Content-Length: "+strconv.Itoa(len(r.body)), "", "")
+	return strings.Join(lines, "\r\n")
+}
+
+func statusText(status int) string {
+	return map[int]string{200: "OK", 201: "Created", 302: "Found", 400: "Bad Request", 401: "Unauthorized",
+		403: "Forbidden", 404: "Not Found", 500: "Internal Server Error",
+		503: "Service Unavailable", 504: "Gateway Timeout"}[status]
+}
+
+// explainTimeout prints a note if the request timed out because it targeted a cluster IP from a machine that is not a
+// Node.
+func (a *httpRequest) explainTimeout(err error) {
+	silent := errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, sim.ErrTimeout)
+	if !silent || admin.ClusterOf(a.Env).Containerd(a.Env.Machine.Name) != nil {
+		return
+	}
+	for _, object := range admin.ClusterOf(a.Env).World().Objects(api.Services) {
+		if service, ok := object.(*corev1.Service); ok && service.Spec.ClusterIP == a.url.Hostname() {
+			a.Failf(0, "(%s is the cluster IP of the Service %s: only nodes and pods reach it, and %s is neither)",
+				a.url.Hostname(), service.Name, a.Env.Machine.Name)
+			return
+		}
+	}
+}
+
+// warnUnknownImage prints a one-time note if the response is a placeholder for an image that ksim does not model.
+func (r *httpResponse) warnUnknownImage(c *programCall) {
+	if r.unmodeledContainerImage != "" && admin.ClusterOf(c.Env).Registry().MarkImageWarned(r.unmodeledContainerImage) {
+		c.Failf(0, "(ksim does not know what %s answers: it is an empty page here, with status 200)", r.unmodeledContainerImage)
+	}
+}

@@ -1,0 +1,335 @@
+package judge_test
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+)
+
+const sentenceSubjectPattern = `(?:the )?(.+?)` // matches a list of names or a pod count
+
+// predictionClaimRules match the timed lines of the NEXT panel, which predict events.
+var predictionClaimRules = slices.Concat([]claimRule{
+	{`\$ (.*)$`, func(m *sentenceCheck, words []string) string {
+		return errorIf(!slices.ContainsFunc(m.scenario.Steps, func(s scenario.Step) bool {
+			return (s.At == nil || withinASecond(*s.At, m.predictedTime)) && strings.HasPrefix(strings.TrimSpace(s.Run), words[0])
+		}), "no such step is due then")
+	}},
+	{namePattern + `: (no request succeeds any more|some requests fail|every request succeeds again)$`,
+		func(m *sentenceCheck, words []string) string {
+			_, before := m.countRequests(words[0], m.predictedTime-2*time.Second, m.predictedTime-time.Millisecond)
+			sent, after := m.countRequests(words[0], m.predictedTime, m.predictedTime+2*time.Second)
+			switch words[1][0] {
+			case 'n':
+				return errorIf(after < sent || after == 0, fmt.Sprintf("%d of %d fail", after, sent))
+			case 's':
+				return errorIf(after == 0, "none fail")
+			}
+			// count only the seconds that start after the predicted recovery
+			_, after = m.countRequests(words[0], m.predictedTime+time.Second, m.predictedTime+3*time.Second)
+			return cmp.Or(errorIf(before == 0 && !m.outageEndsAtStatedTime(words[0]), "none have failed"),
+				errorIf(after > 0, "some fail"))
+		}},
+	{sentenceSubjectPattern + ` (gets?|gets? no more) requests from the load balancer(?: again)?$`,
+		func(m *sentenceCheck, words []string) string {
+			const checks = 7 * time.Second // a load balancer needs three health checks to notice a change
+			for _, name := range namesIn(words[0]) {
+				lost := strings.HasSuffix(words[1], "more")
+				at, ok := m.firstTimeConditionHolds(max(m.predictedTime-checks, 0), func(s *clusterState) bool {
+					if lost {
+						return m.canFailHealthChecks(s, name)
+					}
+					// one health check may pass between two failing ones
+					return s.apiReady[name] || s.isRunning("API server on "+name)
+				})
+				if !ok || at > m.predictedTime+time.Second {
+					return name + " changes " + formatTimeOrNever(at, ok)
+				}
+			}
+			return ""
+		}},
+	{sentenceSubjectPattern + ` fails its health check, too, so all API servers get requests$`, func(m *sentenceCheck, words []string) string {
+		return errorIf(!m.canFailHealthChecks(m.referenceRun.stateAt(m.predictedTime), namesIn(words[0])[0]), "it is healthy")
+	}},
+	{`evictions stop: all nodes are NotReady$`, func(m *sentenceCheck, _ []string) string {
+		return m.checkBecomesTrue(func(s *clusterState) bool {
+			return !slices.ContainsFunc(s.objects["nodes"], func(o api.Object) bool { return s.readyStatus(o.GetName()) == "True" })
+		})
+	}},
+	{`(\d+) pods start again$`, func(m *sentenceCheck, words []string) string {
+		after := m.referenceRun.stateAt(m.predictedTime + 2*time.Second)
+		n := len(slices.DeleteFunc(after.pods(), func(p *corev1.Pod) bool { return !after.isPodRunning(p) }))
+		said, _ := strconv.Atoi(words[0])
+		return errorIf(n < said, fmt.Sprintf("%d run", n))
+	}},
+	{namePattern + `: the certificate of the API server has expired: .*$`, func(m *sentenceCheck, words []string) string {
+		return m.checkBecomesTrue(func(s *clusterState) bool { return s.hasFault(words[0], "expired certificate") })
+	}},
+	{`a volume is detached from the node that has failed$|Job [\w-]+ (?:is created|completes|fails permanently)$`,
+		func(*sentenceCheck, []string) string { return "" }}, // not checked: the reference run does not record volumes or Jobs
+	{namePattern + `: The node was low on resource: .*$`, func(m *sentenceCheck, words []string) string {
+		return m.checkBecomesTrue(func(s *clusterState) bool {
+			return !slices.ContainsFunc(s.podsNamed(words[0]), func(p *corev1.Pod) bool {
+				return p.Status.Phase != corev1.PodFailed
+			})
+		})
+	}},
+	{sentenceSubjectPattern + ` (?:has its pod|has all its (\d+) pods) again$`, func(m *sentenceCheck, words []string) string {
+		complete := func(s *clusterState, works func(*corev1.Pod) bool) bool {
+			return !slices.ContainsFunc(s.missingPods(works), func(short string) bool {
+				return strings.HasPrefix(short, words[0]+" ")
+			})
+		}
+		// first, by the readiness that the API reports
+		if m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, isReady) }) == "" {
+			return ""
+		}
+		return m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, s.isServing) })
+	}},
+}, stateChangeClaimRules([]objectStatePredicate{
+	{`(?:is|are) (?:deleted|marked for deletion|replaced)(?:,.*|:.*| by .*| on .*)?`,
+		func(s *clusterState, name string, _ []string) bool {
+			return !slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
+		}},
+	{`(?:is|are) evicted by (?:its|their) kubelets?`, func(s *clusterState, name string, _ []string) bool {
+		return !s.isRunning(name)
+	}},
+	{`becomes? NotReady`, func(s *clusterState, name string, _ []string) bool {
+		return s.node(name) != nil && s.readyStatus(name) != "True"
+	}},
+	{`becomes? Ready`, func(s *clusterState, name string, _ []string) bool { return s.readyStatus(name) == "True" }},
+	{`joins? the cluster`, func(s *clusterState, name string, _ []string) bool { return s.node(name) != nil }},
+	{`(?:becomes?|takes? over as|continues? as|(?:is|are) again) (?:the active )?(controller manager|scheduler)`,
+		func(s *clusterState, name string, words []string) bool {
+			return slices.Contains(s.leaders[componentOf(words[0])], name)
+		}},
+	{`(?:is|are) no longer the active (controller manager|scheduler)`, func(s *clusterState, name string, words []string) bool {
+		return !slices.Contains(s.leaders[componentOf(words[0])], name)
+	}},
+	{`(?:is|are) elected leaders? of etcd`, func(s *clusterState, name string, _ []string) bool {
+		return s.etcd.Leader == name
+	}},
+	{`steps? down as etcd leader`, func(s *clusterState, name string, _ []string) bool { return s.etcd.Leader != name }},
+	{`(?:has|have) no etcd leader`, func(s *clusterState, _ string, _ []string) bool { return s.etcd.Leader == "" }},
+	{`(?:is|are) out of space: etcd rejects writes`, func(s *clusterState, name string, _ []string) bool {
+		return s.etcdMember(name).Alarm != ""
+	}},
+	{`accepts? writes again`, func(s *clusterState, name string, _ []string) bool { return s.etcdMember(name).Alarm == "" }},
+	{`drops? the shared address`, func(s *clusterState, name string, _ []string) bool {
+		return len(s.machines[name].Addresses) == 0
+	}},
+	{`(?:takes? over the shared address|(?:becomes? the active|takes? over as|continues? as) kube-vip)`,
+		func(s *clusterState, name string, _ []string) bool { return len(s.machines[name].Addresses) > 0 }},
+	{`starts? again`, func(s *clusterState, name string, _ []string) bool {
+		if machine, ok := s.machines[name]; ok {
+			return machine.Up
+		}
+		return s.isRunning(name)
+	}},
+	{`continues?`, func(s *clusterState, name string, _ []string) bool {
+		process, machine, ok := strings.Cut(name, " on ")
+		if !ok {
+			return !s.hasFault(name, "stands still")
+		}
+		return !s.hasFault(machine, "paused "+componentOf(process)) && !s.hasFault(machine, "paused "+process)
+	}},
+	{`goe?s? to ` + namePattern, func(s *clusterState, name string, words []string) bool {
+		return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.Spec.NodeName == words[0] })
+	}},
+	{`(?:is|are) created, and waits? for a node`, func(s *clusterState, name string, _ []string) bool {
+		return len(s.podsNamed(name)) > 0
+	}},
+}), approximateTimeClaimRules([]objectStatePredicate{
+	{`serves? clients of etcd`, func(s *clusterState, name string, _ []string) bool { return s.etcdMember(name).Connected }},
+	{`stops? running etcd`, func(s *clusterState, name string, _ []string) bool { return !s.etcdMember(name).Up }},
+	{`finds? out that (?:it was|they were) removed from etcd`, func(s *clusterState, name string, _ []string) bool {
+		return !s.etcdMember(name).Up // check only that it is down, because another member may have taken its name
+	}},
+	// the virtual IP is released slightly later
+	{`steps? down as kube-vip`, func(s *clusterState, name string, _ []string) bool {
+		return len(s.machines[name].Addresses) == 0 || s.isUnhealthy(name) || !s.acceptsWrites() || !s.apiReady[name] || s.hasSlowEtcd()
+	}},
+	{`steps? down as (controller manager|scheduler)`, func(s *clusterState, name string, words []string) bool {
+		component := componentOf(words[0]) // the component keeps working until its process exits
+		return !slices.Contains(s.leaders[component], name) || s.isUnhealthy(name) || !s.acceptsWrites() || !s.apiReady[name] || s.hasSlowEtcd()
+	}},
+	{`exits?, and systemd (?:restarts?|stops restarting) (?:it|them)`,
+		func(s *clusterState, name string, _ []string) bool {
+			return !s.isRunning(strings.TrimPrefix(name, "the "))
+		}},
+	{`exits?`, func(s *clusterState, name string, _ []string) bool { return !s.isRunning(name) }},
+	{`gets? (?:its volume|their volumes)|makes? room for a pod of higher priority`,
+		func(s *clusterState, name string, _ []string) bool { return len(s.podsNamed(name)) > 0 }},
+	{`(?:is|are) not evicted: .*`, func(s *clusterState, name string, _ []string) bool {
+		return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
+	}},
+	{`(?:waits? for|cannot mount) (?:its volume|their volumes)`, func(s *clusterState, name string, _ []string) bool {
+		return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.Spec.NodeName != "" && !s.isPodRunning(p) })
+	}},
+	{`cannot create pods`, func(s *clusterState, name string, _ []string) bool {
+		return slices.ContainsFunc(s.objects["replicasets"], func(o api.Object) bool {
+			// ReplicaFailure is the only ReplicaSet condition
+			return o.GetName() == name && len(o.(*appsv1.ReplicaSet).Status.Conditions) > 0
+		})
+	}},
+	{`(blocks? requests: .*|admits? requests again)`, func(s *clusterState, name string, words []string) bool {
+		// the webhook has the same name as its workload
+		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.isServing(p) }
+		return slices.ContainsFunc(s.pods(), answers) == strings.HasPrefix(words[0], "admit")
+	}},
+	{`receives? a snapshot from the etcd leader`, func(s *clusterState, name string, _ []string) bool { return s.etcdMember(name).Up }},
+	{`(?:is|are) ignored by members of another etcd cluster`, func(s *clusterState, name string, _ []string) bool {
+		// only the process is checked, because the reference run knows just one etcd cluster ID
+		return slices.Contains(s.machines[name].Processes, "etcd")
+	}},
+}), stateClaimRules([]objectStatePredicate{
+	{`(?:has|have) an etcd leader again`, func(s *clusterState, name string, _ []string) bool {
+		return s.etcd.Leader != "" && s.etcdMember(name).Up // only the member itself knows whether it had lost the leader
+	}},
+	{`fails? to start`, func(s *clusterState, name string, _ []string) bool { return !s.isRunning(name) }},
+}))
+
+// podClaimRules match statements about what pods are waiting for. They may follow other parts of a sentence.
+var podClaimRules = prefixClaimsWithPods(stateClaimRules([]objectStatePredicate{
+	{`(?:stays?|is|are) Terminating: (?:no kubelet confirms the end|its containers have time to end \(\w+\))`,
+		func(s *clusterState, name string, _ []string) bool {
+			return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
+		}},
+	{`waits?: no node fits|cannot be scheduled: [^;.]*`, func(s *clusterState, name string, _ []string) bool {
+		return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool {
+			return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
+				return c.Reason == corev1.PodReasonUnschedulable
+			})
+		})
+	}},
+	{`waits?(?: for (?:a node|[\w.-]+)|:.*?)|(?:has|have) failed, and nothing replaces (?:it|them)`,
+		func(s *clusterState, name string, _ []string) bool {
+			return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool {
+				return p.DeletionTimestamp == nil && (!s.isServing(p) || !isReady(p))
+			})
+		}},
+	{`(?:is|are) not evicted:[^;.]*`, func(s *clusterState, name string, _ []string) bool {
+		return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
+	}},
+}))
+
+func prefixClaimsWithPods(claims []claimRule) []claimRule {
+	for i := range claims {
+		claims[i].pattern = strings.Replace(claims[i].pattern, sentenceSubjectPattern, `(?:[:;,] )?(\d+ pods|`+nameListPattern[1:], 1)
+	}
+	return claims
+}
+
+// objectStatePredicate pairs a pattern for a statement about an object with a function that evaluates it.
+type objectStatePredicate struct {
+	pattern string
+	holds   func(s *clusterState, name string, words []string) bool
+}
+
+// approximateTimeClaimRules builds claims that a predicate holds for each named object at some point close to the stated time.
+func approximateTimeClaimRules(forms []objectStatePredicate) []claimRule {
+	return buildClaimRules(forms, func(m *sentenceCheck, is func(*clusterState) bool) string {
+		const close = 2 * time.Second
+		at, ok := m.firstTimeConditionHolds(max(m.predictedTime-close, 0), is)
+		return errorIf(!ok || at > m.predictedTime+close, "that is so "+formatTimeOrNever(at, ok))
+	})
+}
+
+// stateChangeClaimRules builds claims that a predicate becomes true for each named object at the stated time.
+func stateChangeClaimRules(forms []objectStatePredicate) []claimRule {
+	return buildClaimRules(forms, func(m *sentenceCheck, is func(*clusterState) bool) string { return m.checkBecomesTrue(is) })
+}
+
+// stateClaimRules builds claims that a predicate holds for each named object at the stated time.
+func stateClaimRules(forms []objectStatePredicate) []claimRule {
+	return buildClaimRules(forms, func(m *sentenceCheck, is func(*clusterState) bool) string { return m.checkConditionHolds(is) })
+}
+
+func buildClaimRules(forms []objectStatePredicate, check func(*sentenceCheck, func(*clusterState) bool) string) []claimRule {
+	var all []claimRule
+	for _, p := range forms {
+		const end = `(?P<rest>(?:; .*|, .*|\.(?: Press a: .*)?)?)$`
+		all = append(all, claimRule{sentenceSubjectPattern + ` (?:` + p.pattern + `)` + end, func(m *sentenceCheck, words []string) string {
+			if n, _, counted := strings.Cut(words[0], " pods"); counted {
+				return m.checkPodCount(n, func(s *clusterState, name string) bool { return p.holds(s, name, words[1:]) })
+			}
+			for _, name := range namesIn(words[0]) {
+				if wrong := check(m, func(s *clusterState) bool { return p.holds(s, name, words[1:]) }); wrong != "" {
+					return name + ": " + wrong
+				}
+			}
+			return ""
+		}})
+	}
+	return all
+}
+
+// checkBecomesTrue checks that a condition becomes true at the stated time.
+func (m *sentenceCheck) checkBecomesTrue(holds func(*clusterState) bool) string {
+	const near = 2100 * time.Millisecond
+	from := max(m.predictedTime-near, 0) // allow for rounding, because the screen shows whole seconds
+	begun, ok := m.firstTimeConditionHolds(from, func(s *clusterState) bool { return !holds(s) })
+	if ok && begun <= m.predictedTime+near {
+		if at, ok := m.firstTimeConditionHolds(begun, holds); ok && at <= m.predictedTime+near {
+			return ""
+		}
+	}
+	at, ok := m.firstTimeConditionHolds(m.shownAt, func(s *clusterState) bool { return !holds(s) })
+	if !ok {
+		return "that is so all the time"
+	}
+	at, ok = m.firstTimeConditionHolds(at, holds)
+	return "that happens " + formatTimeOrNever(at, ok)
+}
+
+// outageEndsAtStatedTime reports whether one of a probe's outages ends at the stated time. Its last failed request may have
+// been sent much earlier.
+func (m *sentenceCheck) outageEndsAtStatedTime(probe string) bool {
+	return slices.ContainsFunc(m.traffic, func(t runner.TrafficResult) bool {
+		return t.Name == probe && slices.ContainsFunc(t.Outages, func(s runner.Outage) bool { return withinASecond(m.predictedTime, s.To) })
+	})
+}
+
+// checkConditionHolds checks that a condition holds at the time that the statement is about.
+func (m *sentenceCheck) checkConditionHolds(holds func(*clusterState) bool) string {
+	return errorIf(!holds(m.referenceRun.stateAt(max(m.predictedTime, m.shownAt))), "that is not so then")
+}
+
+// checkPodCount checks the stated number of pods for which a condition becomes true at the stated time, or currently
+// holds.
+func (m *sentenceCheck) checkPodCount(said string, is func(*clusterState, string) bool) string {
+	const near = 1100 * time.Millisecond
+	then, before := max(m.predictedTime, m.shownAt), m.referenceRun.stateAt(max(max(m.predictedTime, m.shownAt)-near, m.shownAt))
+	begun := map[string]bool{}
+	for _, s := range append(m.states, m.referenceRun.stateAt(then)) {
+		if s.startTime > then+near || s.startTime < then-near && s != m.referenceRun.stateAt(then) {
+			continue
+		}
+		for _, p := range slices.Concat(before.pods(), s.pods()) {
+			if is(s, p.Name) && (m.predictedTime == 0 || !is(before, p.Name) || len(before.podsNamed(p.Name)) == 0) {
+				begun[p.Name] = true
+			}
+		}
+	}
+	if n, err := strconv.Atoi(said); err == nil && n < len(begun) && 2*n >= len(begun) {
+		return "" // the remaining pods follow a second later
+	}
+	return checkCount("are", len(begun), said)
+}
+
+// canFailHealthChecks reports whether a load balancer's unauthenticated health checks of an API server can fail.
+func (m *sentenceCheck) canFailHealthChecks(s *clusterState, name string) bool {
+	return !s.apiReady[name] || len(s.machines[name].Faults) > 0 || s.hasSlowEtcd() ||
+		slices.Contains(m.scenario.Spec.Flags["kube-apiserver"], spec.Flag{Name: "anonymous-auth", Value: "false"})
+}

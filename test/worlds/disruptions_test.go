@@ -1,0 +1,279 @@
+package worlds
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/sim/api"
+	"ksim/sim/cluster/packages"
+)
+
+const (
+	// the longest pause of a process or machine; it exceeds every Lease duration and node grace period
+	maxProcessPause = 70 * time.Second
+	commandTimeout  = 45 * time.Second // the administrator interrupts a command after this long
+)
+
+// disruption is an injected fault or an administrator's command. See expand for the uppercase placeholders.
+type disruption struct {
+	name, command        string
+	undo                 string // the command that ends the disruption, if "fault heal" and "fault start" do not
+	requiredManifestText string // text that the manifests must contain for the disruption to have a target
+	// unsafeDuringUpgrade excludes the disruption while kubeadm changes files. An interrupted upgrade can leave a real
+	// node with a missing or empty manifest, which needs manual repair.
+	unsafeDuringUpgrade bool
+}
+
+var allDisruptions = []disruption{
+	{name: "a machine loses power", command: "fault crash MACHINE", unsafeDuringUpgrade: true},
+	{name: "a worker loses power", command: "fault crash WORKER", unsafeDuringUpgrade: true},
+	{name: "the leader of etcd loses power", command: "fault crash etcd/leader", unsafeDuringUpgrade: true},
+	{name: "the active controller manager loses power", command: "fault crash holder/kube-controller-manager", unsafeDuringUpgrade: true},
+	{name: "etcd loses power after a write", command: "note last-UNIQUE; fault crash MEMBERS", unsafeDuringUpgrade: true},
+	{name: "the power fails for a moment", command: "fault crash MACHINES; sleep 2; fault start MACHINES", unsafeDuringUpgrade: true},
+	{name: "all machines are switched on", command: "fault start MACHINES"},
+	{name: "a machine reboots", command: "fault reboot MACHINE --for A_WHILE", unsafeDuringUpgrade: true},
+	{name: "a process is killed", command: "fault kill PROCESS"},
+	{name: "a pod crashes", command: "fault kill A_POD"},
+	{name: "a process is paused", command: "fault pause PROCESS --for A_WHILE"},
+	{name: "a machine is paused", command: "fault pause MACHINE --for A_WHILE"},
+	{name: "a machine is cut off", command: "fault isolate MACHINE", unsafeDuringUpgrade: true},
+	{name: "the network splits", command: "fault partition SOME THE_REST"},
+	{name: "the network splits in one direction", command: "fault partition SOME THE_REST --one-way"},
+	{name: "a link fails in one direction", command: "fault partition MACHINE OTHER --one-way"},
+	{name: "a firewall refuses connections", command: "fault partition SOME THE_REST --reject"},
+	{name: "a link is slow", command: "fault slow-link MACHINE OTHER NUMBER50ms --jitter 50ms"},
+	{name: "a link loses packets", command: "fault drop-link MACHINE OTHER NUMBER5%"},
+	{name: "a disk is slow", command: "fault slow-disk MEMBER NUMBER.3s"},
+	{name: "a disk is full", command: "fault full-disk MACHINE", unsafeDuringUpgrade: true},
+	{name: "a clock jumps ahead", command: "fault skew-clock MACHINE A_WHILE"},
+	{name: "a clock jumps back", command: "fault skew-clock MACHINE -A_WHILE"},
+	{name: "faults are healed", command: "fault heal"},
+	{name: "a kubelet is stopped", command: "ssh NODE systemctl stop kubelet", undo: "ssh NODE systemctl start kubelet"},
+	{name: "a kubelet is restarted", command: "ssh NODE systemctl restart kubelet"},
+	{name: "containerd is stopped", command: "ssh NODE systemctl stop containerd",
+		undo: "ssh NODE systemctl start containerd"},
+
+	{name: "writes are made", command: "for i in 1 2 3 4 5 6 7 8; do note write-UNIQUE-$i; sleep 2; done"},
+	{name: "a workload is scaled", command: "kubectl scale WORKLOAD --replicas=NUMBER"},
+	{name: "a workload gets a new image", command: "kubectl set image WORKLOAD main=nginx:1.28.UNIQUE"},
+	{name: "a rollout is undone",
+		command: "kubectl set env WORKLOAD TRY=UNIQUE && sleep NUMBER && kubectl rollout undo WORKLOAD"},
+	{name: "a workload is deleted", command: "kubectl delete WORKLOAD"},
+	{name: "a workload is deleted in the foreground", command: "kubectl delete WORKLOAD FOREGROUND"},
+	{name: "a workload is replaced", command: "kubectl get WORKLOAD -o yaml | kubectl replace --force -f -"},
+	{name: "a workload adopts the pods of its predecessor",
+		command: "kubectl get WORKLOAD -o yaml > UNIQUE.yaml && kubectl delete WORKLOAD ORPHAN && kubectl create -f UNIQUE.yaml"},
+	{name: "a pod is deleted", command: "kubectl delete A_POD"},
+	{name: "a pod is deleted by force", command: "kubectl delete A_POD --force --grace-period=0"},
+	{name: "all pods are deleted", command: "kubectl delete pods --all"},
+	{name: "a namespace is deleted", command: "kubectl delete namespace limited", requiredManifestText: "limited"},
+	{name: "a custom resource is deleted", command: "kubectl delete shop corner FOREGROUND", requiredManifestText: "Shop"},
+	{name: "a definition is deleted", command: "kubectl delete crd shops.example.com", requiredManifestText: "Shop"},
+	{name: "a node is drained", command: "kubectl drain WORKER --ignore-daemonsets --force", undo: "uncordon WORKER"},
+	{name: "a node is tainted", command: "kubectl taint node WORKER repair=yes:NoExecute", undo: "untaint WORKER repair"},
+	{name: "a dead node is declared out of service", unsafeDuringUpgrade: true, undo: "untaint WORKER node.kubernetes.io/out-of-service",
+		command: "fault crash WORKER; kubectl taint node WORKER node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"},
+	{name: "a node is deleted", command: "kubectl delete node WORKER", undo: "ssh WORKER systemctl restart kubelet",
+		unsafeDuringUpgrade: true},
+}
+
+// undoShellFunctions defines shell functions that also succeed when there is nothing to undo.
+const undoShellFunctions = `uncordon() { kubectl uncordon $1 2>&1 | grep -e uncordoned -e 'nodes .* not found'; }
+untaint() { kubectl taint node $1 $2- 2>&1 | grep -e untainted -e 'not found'; }`
+
+// addDisruptions adds up to n random disruptions from the world's pool, some of them in quick succession.
+func (w *randomScenario) addDisruptions(n int, duringUpgrade bool) {
+	from := slices.DeleteFunc(slices.Clone(w.disruptionPool), func(t disruption) bool { return duringUpgrade && t.unsafeDuringUpgrade })
+	for range min(n, len(from)) {
+		t := pickRandom(w, from...)
+		run, undo, _ := strings.Cut(w.expandPlaceholders(t.command+"\n"+t.undo), "\n")
+		after := w.randomDelay()
+		w.steps = append(w.steps, scenarioStep{name: t.name, command: run, delay: after, isDisruption: true})
+		if undo != "" && !slices.Contains(w.undoCommands, "retry "+undo) {
+			w.undoCommands = append(w.undoCommands, "retry "+undo)
+		}
+		w.timeUntilIdle -= after
+		switch {
+		case strings.Contains(run, "--for "+maxProcessPause.String()):
+			w.timeUntilIdle = maxProcessPause
+		case strings.Contains(run, "--for ") || !strings.HasPrefix(run, "fault ") || strings.Contains(run, ";"):
+			w.timeUntilIdle = max(w.timeUntilIdle, commandTimeout)
+		}
+	}
+}
+
+// randomDelay returns a delay between two steps. A few delays are long enough for the pods' default tolerations to
+// expire.
+func (w *randomScenario) randomDelay() time.Duration {
+	most := pickRandom(w, 50*time.Millisecond, time.Second, 5*time.Second, 20*time.Second, time.Minute, 100*time.Second)
+	if w.chanceOneIn(40) {
+		most = 10 * time.Minute
+	}
+	return time.Duration(w.Int64N(most.Milliseconds())) * time.Millisecond
+}
+
+// addHealStep adds a step that ends all disruptions.
+func (w *randomScenario) addHealStep() {
+	after := w.randomDelay()
+	run := []string{"fault heal; fault start MACHINES"}
+	if w.timeUntilIdle > after {
+		run = append(run, fmt.Sprintf("sleep %d", (w.timeUntilIdle-after)/time.Second+1), run[0])
+	}
+	run = append(run, "for machine in MACHINES; do retry ssh $machine true; done")
+	if len(w.undoCommands) > 0 {
+		// sort so that ssh commands come first, because kubectl may need a kubelet to start the control plane
+		slices.Sort(w.undoCommands)
+		run = slices.Concat(run, []string{undoShellFunctions}, w.undoCommands)
+	}
+	w.steps = append(w.steps, scenarioStep{name: "all faults end", command: w.expandPlaceholders(strings.Join(run, "\n")), delay: after})
+	w.undoCommands, w.timeUntilIdle = nil, 0
+}
+
+const (
+	upgradedStepName       = "the upgrade is complete"
+	restoredStepName       = "etcd is restored"
+	workerReplacedStepName = "a worker that has lost its disk joins again"
+	memberReplacedStepName = "a member of etcd that has lost its disk is replaced"
+)
+
+// stepNames returns the names of all disruptions and procedures.
+func stepNames() []string {
+	names := []string{upgradedStepName, restoredStepName, workerReplacedStepName, memberReplacedStepName}
+	for _, t := range allDisruptions {
+		names = append(names, t.name)
+	}
+	return names
+}
+
+// upgradeScript follows kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-upgrade, and retries failed
+// commands.
+const upgradeScript = `(
+  command="upgrade apply --yes v$version"
+  for node in NODES; do
+    retry ssh $node "$repository && apt-get update"
+    retry ssh $node "apt-get install -y --allow-change-held-packages kubeadm=$version-*"
+    retry ssh $node kubeadm $command
+    command="upgrade node"
+  done
+  for node in NODES; do
+    kubectl drain $node --ignore-daemonsets --force --timeout=20s
+    retry ssh $node "apt-get install -y --allow-change-held-packages kubelet=$version-*"
+    retry ssh $node "systemctl restart kubelet && sync"
+    retry kubectl uncordon $node
+  done
+) > upgrade.log 2>&1 &`
+
+// addUpgradeSteps adds an upgrade to the next minor release, with disruptions while it is in progress.
+func (w *randomScenario) addUpgradeSteps() {
+	version := api.ReleaseOf(w.kubernetesMinor + 1).Version()
+	repository := "true" // a no-op by default, because apt.kubernetes.io has all of its releases in one repository
+	if url := packages.RepositoryOf(api.ReleaseOf(w.kubernetesMinor + 1)).URL(); url != packages.LegacyRepository.URL() {
+		repository = fmt.Sprintf("mkdir -p /etc/apt/keyrings; curl -fsSL %[1]s/Release.key | gpg --dearmor --yes -o %[2]s && "+
+			"echo 'deb [signed-by=%[2]s] %[1]s/ /' > %[3]s", url, packages.AptKeyringFile, packages.AptSourceListFile)
+	}
+	w.addRequiredStep("an upgrade begins", fmt.Sprintf("version=%s repository=%q\n", version[1:], repository)+
+		w.expandPlaceholders(upgradeScript))
+	w.addDisruptions(w.IntN(4), true)
+	w.addHealStep()
+	w.addRequiredStep(upgradedStepName, fmt.Sprintf(`wait
+wait until %s.all(m, ["kubelet", "kube-apiserver", "kube-scheduler", "kube-controller-manager"].all(c, `+
+		`!(c in machines[m].releases) || machines[m].releases[c] == "%s"))`, quotedList(w.nodes()), version))
+}
+
+func quotedList(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
+
+// etcdctl returns the etcdctl command with its certificate flags, to be run on an etcd member's machine.
+func (w *randomScenario) etcdctl() string {
+	dir, name := "/etc/kubernetes/pki/etcd", "server"
+	if w.etcdRunsUnderSystemd() {
+		dir, name = "/etc/etcd", "etcd-server"
+	}
+	return fmt.Sprintf("ETCDCTL_API=3 etcdctl --cacert %[1]s/ca.crt --cert %[1]s/%[2]s.crt --key %[1]s/%[2]s.key", dir, name)
+}
+
+func (w *randomScenario) etcdInitialCluster() string {
+	var peers []string
+	for _, m := range w.etcdMembers {
+		peers = append(peers, m+"=https://"+m+":2380")
+	}
+	return strings.Join(peers, ",")
+}
+
+// addEtcdRestoreSteps adds an etcd snapshot, disruptions and a restore
+// (kubernetes.io/docs/tasks/administer-cluster/configure-upgrade-etcd). The control plane is stopped during the
+// restore, which either bumps the revision or is followed by restarting all clients.
+func (w *randomScenario) addEtcdRestoreSteps() {
+	w.addDisruptions(w.IntN(2), false)
+	w.addHealStep()
+	w.addRequiredStep("a snapshot is saved", w.expandPlaceholders(`retry note before-the-snapshot; sleep 1; cp acknowledged in-snapshot
+retry ssh MEMBER "`+w.etcdctl()+` get health && `+w.etcdctl()+` snapshot save snapshot.db"
+scp MEMBER:snapshot.db .`))
+	w.addDisruptions(1+w.IntN(4), false)
+	w.addHealStep()
+	stop := "systemctl stop kube-apiserver kube-controller-manager kube-scheduler"
+	start := strings.Replace(stop, "stop", "start", 1)
+	if w.kubeadm {
+		stop = `mkdir -p off; mv /etc/kubernetes/manifests/*.yaml off; ` +
+			`until crictl ps > running && ! grep -q -e etcd -e apiserver -e manager -e scheduler running; do sleep 1; done`
+		start = "mv off/*.yaml /etc/kubernetes/manifests/"
+	}
+	bump := w.textForRelease(29, w.textWithChance(2, " --bump-revision 1000000000 --mark-compacted"), "")
+	tool := w.textForRelease(22, "etcdutl", "ETCDCTL_API=3 etcdctl")
+	lines := []string{"(set -e", "for machine in MASTERS; do ssh $machine '" + stop + "'; done"}
+	if w.etcdRunsUnderSystemd() {
+		lines = append(lines, "for machine in MEMBERS; do ssh $machine systemctl stop etcd; done")
+	}
+	lines = append(lines, `for machine in MEMBERS; do
+  scp snapshot.db $machine:
+  ssh $machine "rm -rf /var/lib/etcd; `+tool+` snapshot restore snapshot.db --data-dir /var/lib/etcd --name $machine \
+    --initial-advertise-peer-urls https://$machine:2380 --initial-cluster-token restored \
+    --initial-cluster `+w.etcdInitialCluster()+bump+`"
+done`)
+	if w.etcdRunsUnderSystemd() {
+		lines = append(lines, "for machine in MEMBERS; do ssh $machine systemctl start etcd & done; wait")
+	}
+	lines = append(lines, "for machine in MASTERS; do ssh $machine '"+start+"'; done", "cp in-snapshot acknowledged")
+	if proxy := "systemctl restart kube-proxy"; bump == "" {
+		if w.addons {
+			proxy = "crictl ps -q --name 'kube-proxy|coredns' | xargs -r crictl stop"
+		}
+		lines = append(lines, `for machine in NODES; do ssh $machine "systemctl restart kubelet && `+proxy+`"; done`)
+	}
+	lines = append(lines, "for machine in MACHINES; do ssh $machine sync; done)")
+	w.addRequiredStep(restoredStepName, w.expandPlaceholders(strings.Join(lines, "\n")))
+}
+
+// replaceWorker adds steps in which a worker loses its disk and rejoins the cluster.
+func (w *randomScenario) replaceWorker() {
+	worker := pickRandom(w, w.workers...)
+	w.addRequiredStep("a worker loses its disk", "fault crash "+worker+"; fault lose-disk "+worker)
+	w.addDisruptions(w.IntN(3), false)
+	w.addHealStep()
+	join := "ssh " + worker + " systemctl restart kubelet"
+	if w.kubeadm {
+		join = fmt.Sprintf(`join=$(retry ssh cp-1 kubeadm token create --print-join-command)
+retry ssh %s "kubeadm reset --force; $join"`, worker)
+	}
+	w.addRequiredStep(workerReplacedStepName, fmt.Sprintf("retry kubectl delete node %s --ignore-not-found\n%s\nssh %[1]s sync",
+		worker, join))
+}
+
+// replaceEtcdMember adds steps in which an etcd member loses its disk and is replaced. The member is not restarted before
+// that, because a member that forgets its acknowledged entries and votes breaks Raft's guarantees.
+func (w *randomScenario) replaceEtcdMember() {
+	i := w.IntN(len(w.etcdMembers))
+	lost, etcdctl := w.etcdMembers[i], "ssh "+w.etcdMembers[(i+1)%len(w.etcdMembers)]+" "+w.etcdctl()
+	w.addRequiredStep("a member of etcd loses its disk", fmt.Sprintf(`id=$(%s member list | grep %s | cut -d, -f1)
+ssh %[2]s 'systemctl disable etcd; sync'; fault crash %[2]s; fault lose-disk %[2]s`, etcdctl, lost))
+	w.addDisruptions(w.IntN(3), false)
+	w.addHealStep()
+	w.addRequiredStep(memberReplacedStepName, fmt.Sprintf(`retry %[1]s put health ok
+while %[1]s member list | grep $id; do %[1]s member remove $id || sleep 5; done
+until %[1]s member list | grep %[2]s; do %[1]s member add %[2]s --peer-urls=https://%[2]s:2380 || sleep 5; done
+ssh %[2]s "sed -i s/cluster-state=new/cluster-state=existing/ /etc/systemd/system/etcd.service"
+retry ssh %[2]s "systemctl daemon-reload; systemctl enable --now etcd && sync"
+retry ssh %[2]s %[3]s endpoint health`, etcdctl, lost, w.etcdctl()))
+}
