@@ -326,7 +326,7 @@ func TestOutputPageAutoScrolls(t *testing.T) {
 func TestStatusLineShowsRootCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
-			"haproxy on lb-1 is paused until 10:00: all requests of writes fail until 10:10, 3 pods run and count as not " +
+			"haproxy on lb-1 is paused until 10:00: all requests from writes fail until 10:10, 3 pods run and count as not " +
 				"ready until 10:00."},
 		{"fault full-disk cp-2", "0:20",
 			"The disk of cp-2 is full: etcd has 2 of 3 members and can lose no more. Press a: fault heal (all is well in 0:20)."},
@@ -336,11 +336,11 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 			"kubelet on worker-1 is stopped: 1 pod runs and counts as not ready until 5:53. Press a: ssh worker-1 systemctl " +
 				"start kubelet (all is well in 0:01)."},
 		{"fault crash worker-1; fault crash lb-1", "0:20",
-			"lb-1 and worker-1 are off: 28\u00a0% of the requests of users fail, all requests of writes fail, 1 pod down. " +
+			"lb-1 and worker-1 are off: 28\u00a0% of requests from users fail, all requests from writes fail, 1 pod down. " +
 				"Press a: fault start worker-1 lb-1."},
 		{"fault crash cp-1; fault start cp-1", "0:10",
 			"cp-1 is booting until 0:29: etcd has 2 of 3 members and can lose no more."},
-		{"kubectl delete service web", "0:20", "All requests of users fail: no such Service."},
+		{"kubectl delete service web", "0:20", "All requests from users fail: no such Service."},
 	} {
 		if i%6 > 0 && !thorough.FullSuiteEnabled() {
 			continue

@@ -60,32 +60,32 @@ func TestVersionSkewIsReportedOnce(t *testing.T) {
 		"a kubelet that is newer": {"v1.32", `
       ssh worker-1 "` + switchRepositoryCommand("1.33") + `"
       ssh worker-1 "apt-get install -y kubelet=1.33.0-*; systemctl restart kubelet; sleep 5; systemctl restart kubelet"`,
-			[]string{"worker-1: kubelet v1.33.0 does not go with kube-apiserver v1.32.0 on cp-1: it may be up to 3 minor " +
+			[]string{"worker-1: kubelet v1.33.0 is not supported with kube-apiserver v1.32.0 on cp-1: it may be up to 3 minor " +
 				"releases older and never newer"}},
 		"a kubelet that is too old": {"v1.27", `
       ssh worker-1 "` + switchRepositoryCommand("1.25") + `"; ssh worker-2 "` + switchRepositoryCommand("1.24") + `"
       ssh worker-1 "apt-get install -y --allow-downgrades kubelet=1.25.0-*; systemctl restart kubelet"
       ssh worker-2 "apt-get install -y --allow-downgrades kubelet=1.24.0-*; systemctl restart kubelet"`,
-			[]string{"worker-2: kubelet v1.24.0 does not go with kube-apiserver v1.27.9 on cp-1: it may be up to 2 minor " +
+			[]string{"worker-2: kubelet v1.24.0 is not supported with kube-apiserver v1.27.9 on cp-1: it may be up to 2 minor " +
 				"releases older and never newer"}},
 		"kubectl": {"v1.32", `
       ` + switchRepositoryCommand("1.33") + `; apt-get install -y kubectl=1.33.0-*; kubectl get nodes
       ` + switchRepositoryCommand("1.34") + `; apt-get install -y kubectl=1.34.0-*; kubectl get nodes`,
-			[]string{"admin: kubectl v1.34.0 does not go with kube-apiserver v1.32.0 on cp-1: it may be one minor " +
+			[]string{"admin: kubectl v1.34.0 is not supported with kube-apiserver v1.32.0 on cp-1: it may be one minor " +
 				"release older or newer"}},
 		"up to v1.19 controllers and schedulers reach masters that are not upgraded yet": {"v1.18", `
       ssh cp-1 "apt-get install -y kubeadm=1.19.0-*; kubeadm upgrade apply -y v1.19.0"`,
-			[]string{"cp-1: kube-controller-manager v1.19.0 does not go with kube-apiserver v1.18.0 on cp-2: it may be one " +
+			[]string{"cp-1: kube-controller-manager v1.19.0 is not supported with kube-apiserver v1.18.0 on cp-2: it may be one " +
 				"minor release older and never newer",
-				"cp-1: kube-scheduler v1.19.0 does not go with kube-apiserver v1.18.0 on cp-2: it may be one minor release " +
+				"cp-1: kube-scheduler v1.19.0 is not supported with kube-apiserver v1.18.0 on cp-2: it may be one minor release " +
 					"older and never newer"}},
 		"an API server that skips a release": {"v1.32", `
       ssh cp-1 "sed -i s/v1.32.0/v1.34.0/ /etc/kubernetes/manifests/kube-apiserver.yaml"; sleep 30`,
-			[]string{"cp-1: kube-apiserver v1.34.0 does not go with kube-apiserver v1.32.0 on cp-2: they may be one minor " +
+			[]string{"cp-1: kube-apiserver v1.34.0 is not supported with kube-apiserver v1.32.0 on cp-2: they may be one minor " +
 				"release apart",
-				"cp-1: kube-controller-manager v1.32.0 does not go with kube-apiserver v1.34.0 on cp-1: it may be one minor " +
+				"cp-1: kube-controller-manager v1.32.0 is not supported with kube-apiserver v1.34.0 on cp-1: it may be one minor " +
 					"release older and never newer",
-				"cp-1: kube-scheduler v1.32.0 does not go with kube-apiserver v1.34.0 on cp-1: it may be one minor release " +
+				"cp-1: kube-scheduler v1.32.0 is not supported with kube-apiserver v1.34.0 on cp-1: it may be one minor release " +
 					"older and never newer"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -36,7 +36,7 @@ func TestADifferenceIsConfirmedOnlyIfAllSeedsShowIt(t *testing.T) {
 	assert.Equal(t, "writes unavailable: 20 s before, 15 s now",
 		textOfDiff(before, runsWithOutages(15, 17, 14, 12, 16), 1))
 	assert.Equal(t, "no clear difference in outages, recovery times or the success of commands\n"+
-		"writes unavailable: 20 s before, 15 s now (may be chance)",
+		"writes unavailable: 20 s before, 15 s now (may be random)",
 		textOfDiff(before, runsWithOutages(15, 17, 19, 12, 16), 1))
 	assert.Equal(t, "writes unavailable: 21 s before, 15 s now\nmedians of 5 runs of each",
 		textOfDiff(before, runsWithOutages(17, 15, 14, 12, 16), 5))
@@ -44,7 +44,7 @@ func TestADifferenceIsConfirmedOnlyIfAllSeedsShowIt(t *testing.T) {
 
 func TestSingleRunComparisonHasCaveat(t *testing.T) {
 	assert.Equal(t, "writes unavailable: 4 min 30 s before, 2 s now\n"+
-		"from one run of each; ksim run --runs 5 tells effects from chance",
+		"from one run of each; ksim run --runs 5 rules out random variation",
 		textOfDiff(runsWithOutages(270), runsWithOutages(2), 1))
 }
 
@@ -64,7 +64,7 @@ func TestFailedStepIsListedBeforeOtherDifferences(t *testing.T) {
 		now[i].Steps = []runner.StepResult{step}
 		now[i].Steps[0].FailedCommands = []string{"etcdutl snapshot restore"}
 	}
-	assert.Equal(t, "step at 1:00 (etcdutl snapshot restore): succeeded before, failed in part now\n"+
+	assert.Equal(t, "step at 1:00 (etcdutl snapshot restore): succeeded before, partly failed now\n"+
 		"not every step did what it did before, which may explain the following\n"+
 		"writes unavailable: 60 s before, 1 s now", textOfDiff(before, now, 1))
 }

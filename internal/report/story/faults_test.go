@@ -43,7 +43,7 @@ func TestFaultsAreDescribedWithTheirDetails(t *testing.T) {
 		{
 			hardware.Fault{Kind: hardware.FaultClockSkew, Skew: 90 * time.Second},
 			"wrong clock: +90 s",
-			"the clock of cp-1 is wrong by +90 s",
+			"the clock of cp-1 is off by +90 s",
 		},
 		{
 			hardware.Fault{Kind: hardware.FaultEtcdFailing, Message: "$DIR is missing"},
