@@ -131,7 +131,7 @@ func TestPanicInAProcessReachesStepWithNameTimeSeedAndStack(t *testing.T) {
 	require.ErrorAs(t, err, &p)
 	require.Equal(t, "cp-1 (process controller)", p.Where)
 	require.Equal(t, Time(2*time.Second), p.At)
-	require.Contains(t, string(p.Stack), "explode")
+	require.Contains(t, string(p.Stack), "panicForTest")
 	_, again := k.Step()
 	require.Equal(t, err, again, "a kernel that has failed does not go on")
 }

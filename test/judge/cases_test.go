@@ -24,7 +24,7 @@ func TestPastScreenErrorsStayFixed(t *testing.T) {
 		width            int
 		sees, not        string // regular expressions that the screen must and must not match
 	}{
-		{three, "fault crash worker-1", time.Minute, 120, `2\d|3\d % of the requests of users fail`, "answered again"},
+		{three, "fault crash worker-1", time.Minute, 120, `2\d|3\d % of requests from users fail`, "answered again"},
 		{three, "fault crash role/worker cp-2 cp-3", time.Minute, 120, "nothing can be changed", "(?i)app.* run"},
 		{three, "kubectl delete node worker-1", 12 * time.Second, 120, `in 0:4\d +web-\S+ .*(deleted|replaced)`, "taint"},
 		{three, "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; fault kill etcd@cp-2", time.Minute, 200,
@@ -48,7 +48,7 @@ func TestPastScreenErrorsStayFixed(t *testing.T) {
 		{three, "fault slow-disk cp-2 500ms; fault slow-disk cp-2 3s", 20 * time.Second, 80, "takes 3s", "takes 500ms"},
 		{three, "kubectl taint nodes worker-1 a=b:NoExecute", 10 * time.Second, 120, "", `web-\S+ stays`},
 		{three, "ssh worker-1 systemctl stop containerd; fault partition cp-2 worker-2", time.Minute, 200,
-			`start containerd \(that mends a part\)`, "pods are back"}, // the pods never stopped running
+			`start containerd \(a partial fix\)`, "pods are back"}, // the pods never stopped running
 		{three, "fault isolate zone/b", 64 * time.Second, 120, "cp-2 and worker-2 are cut off", "stays"},
 		{two, "fault slow-disk cp-1 500ms; sleep 60; ssh cp-2 mv /etc/kubernetes/manifests/etcd.yaml /root/",
 			90 * time.Second, 200, "etcd on cp-2 does not run: nothing can be changed", ""},
@@ -56,7 +56,7 @@ func TestPastScreenErrorsStayFixed(t *testing.T) {
 		{three, "fault crash zone/b; sleep 60; fault full-disk cp-3", 80 * time.Second, 200,
 			"cp-2 and worker-2 are off, and the disk of cp-3 is full: nothing can be changed", ""},
 		{three, "fault crash worker-1; kubectl delete deployment web", 25 * time.Second, 200,
-			"All requests of users fail: the Service has no pods", ""},
+			"All requests from users fail: the Service has no pods", ""},
 		{three, "kubectl set image deployment web web=nginx:nonsense; sleep 60; ssh worker-2 reboot", 85 * time.Second, 200,
 			"worker-2 is booting.*: .* of users fail", "after kubectl"},
 		{three, "kubectl delete deployment web --cascade=orphan; fault crash worker-1", 25 * time.Second, 200,

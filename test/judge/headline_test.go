@@ -60,7 +60,7 @@ var headlineClaimRules = slices.Concat([]claimRule{
 		later := &sentenceCheck{factChecker: m.factChecker, shownAt: m.shownAt, predictedTime: parseClock(words[0])}
 		return strings.Join(later.verify(words[1], predictionClaimRules), "; ")
 	}},
-	{` Press a: (.*) \((all is well|requests succeed|the pods are back|that mends a part)(?: at once| in ` + clockTimePattern +
+	{` Press a: (.*) \((all is well|requests succeed|the pods are back|a partial fix)(?: at once| in ` + clockTimePattern +
 		`)?\)\.$`,
 		func(m *sentenceCheck, words []string) string {
 			return m.checkAdvisedCommand(m.advisedCommand, words[1], parseClock(words[2]))
@@ -105,7 +105,7 @@ var machineFaultClaimRules = []claimRule{
 		func(m *sentenceCheck, words []string) string {
 			return m.checkFault(words[0], words[1]+": "+words[2])
 		}},
-	{`[Tt]he clock (?:on|of) ` + nameListPattern + ` is wrong by ([+-]\d+ s)`, func(m *sentenceCheck, words []string) string {
+	{`[Tt]he clock (?:on|of) ` + nameListPattern + ` is off by ([+-]\d+ s)`, func(m *sentenceCheck, words []string) string {
 		return m.checkFault(words[0], "wrong clock: "+words[1])
 	}},
 	{nameListPattern + isOrArePattern + `(booting|shutting down)`, func(m *sentenceCheck, words []string) string {
@@ -120,7 +120,7 @@ var machineFaultClaimRules = []claimRule{
 			return !isPoweredOff(s, name) && s.hasFault(name, "cut off from") && !s.hasFault(name, "cut off from every")
 		})
 	}},
-	{nameListPattern + `(?: is| are)? ((?:cut off from|hears nothing from|sends nothing to) ` +
+	{nameListPattern + `(?: is| are)? ((?:cut off from|receives nothing from|sends nothing to) ` +
 		`(?:every machine|` + nameListPattern[1:len(nameListPattern)-1] + `))(?P<rest>(?:(?:, and |: | until |\. ).*|\.)?)$`,
 		func(m *sentenceCheck, words []string) string { return m.checkFault(words[0], words[1]) }},
 }
@@ -153,7 +153,7 @@ var faultEffectClaimRules = []claimRule{
 			return there && !ready
 		})
 	}},
-	{`(?:([Aa]ll) requests|(\d+) % of the requests) of (\S+) fail`, func(m *sentenceCheck, words []string) string {
+	{`(?:([Aa]ll) requests|(\d+) % of requests) from (\S+) fail`, func(m *sentenceCheck, words []string) string {
 		m.endTime = func() (time.Duration, bool) { return m.recoveryTime(words[2]) }
 		return m.checkFailureRate(words[2], cmp.Or(words[1], "100"))
 	}},
@@ -402,7 +402,7 @@ func (m *sentenceCheck) checkAdvisedCommandAt(typed time.Duration, command, what
 	with := &factChecker{scenario: m.scenario, seed: m.seed, referenceRun: w}
 	well := func(at time.Duration, works func(*corev1.Pod) bool) string {
 		switch what {
-		case "that mends a part":
+		case "a partial fix":
 			left := append(with.problemsAt(at), w.stateAt(at).waitingPods()...)
 			mended := func(trouble string) bool { return !slices.Contains(left, trouble) }
 			// the problems in the run without the command

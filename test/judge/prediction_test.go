@@ -26,7 +26,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 			return (s.At == nil || withinASecond(*s.At, m.predictedTime)) && strings.HasPrefix(strings.TrimSpace(s.Run), words[0])
 		}), "no such step is due then")
 	}},
-	{namePattern + `: (no request succeeds any more|some requests fail|every request succeeds again)$`,
+	{namePattern + `: (all requests start to fail|some requests fail|every request succeeds again)$`,
 		func(m *sentenceCheck, words []string) string {
 			_, before := m.countRequests(words[0], m.predictedTime-2*time.Second, m.predictedTime-time.Millisecond)
 			sent, after := m.countRequests(words[0], m.predictedTime, m.predictedTime+2*time.Second)
@@ -202,7 +202,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 
 // podClaimRules match statements about what pods are waiting for. They may follow other parts of a sentence.
 var podClaimRules = prefixClaimsWithPods(stateClaimRules([]objectStatePredicate{
-	{`(?:stays?|is|are) Terminating: (?:no kubelet confirms the end|its containers have time to end \(\w+\))`,
+	{`(?:stays?|is|are) Terminating: (?:no kubelet confirms the deletion|its containers have time to end \(\w+\))`,
 		func(s *clusterState, name string, _ []string) bool {
 			return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
 		}},

@@ -250,8 +250,8 @@ func checkMapIterationOrder(s *sourceFile) (found []ruleViolation) {
 	return found
 }
 
-// checkTODOsAndLocalPaths finds text that must not be merged: work notes without an owner, and paths on a developer's machine.
-func checkTODOsAndLocalPaths(s *sourceFile) (found []ruleViolation) {
+// checkLeftoverNotes finds text that must not be merged: work notes without an owner, and paths on a developer's machine.
+func checkLeftoverNotes(s *sourceFile) (found []ruleViolation) {
 	for i, line := range s.lines {
 		_, comment, _ := strings.Cut(line, "//")
 		switch {

@@ -81,7 +81,7 @@ var sourceRules = []sourceRule{
 	{"no-mutable-state", virtualTimeDirs, false, checkGlobalVariableWrites},
 	{"floats", []string{"sim"}, false, checkFloatUsage},
 	{"map-order", nil, false, checkMapIterationOrder},
-	{"leftovers", nil, true, checkTODOsAndLocalPaths},
+	{"leftovers", nil, true, checkLeftoverNotes},
 	{"messages", []string{"cmd", "internal/report", "internal/live", "internal/ui"}, false, checkTraceMessageParsing},
 }
 
