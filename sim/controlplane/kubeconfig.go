@@ -12,7 +12,7 @@ import (
 )
 
 // Models the part of client-go's clientcmd that chooses the server, the user and the trusted authority
-// (tools/clientcmd, v0.36). Leaves out: tokens, multiple clusters in one file. A file without a CA certificate trusts
+// (tools/clientcmd, v0.36). Leaves out: multiple clusters in one file. A file without a CA certificate trusts
 // the cluster's original CA.
 
 type kubeconfig struct {

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 
+	"ksim/sim"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/apt"
 	"ksim/sim/shell/etcdctl"
@@ -66,7 +67,6 @@ func unsupportedCommands() []*command {
 		{"more", "there is no screen to page on; use cat, head, tail or grep"},
 		{"top", "there is no screen to draw on; use kubectl top"},
 		{"netstat", "use ss -ltnp"},
-		{"ln", "links are not modelled by ksim; use cp"},
 		{"iptables", "only kube-proxy changes the packet filter; use iptables-save, or fault partition to drop packets"},
 		{"sysctl", "kernel parameters are not modelled by ksim; machines already forward packets as Kubernetes needs it"},
 		{"modprobe", "kernel modules are not modelled by ksim; machines already have overlay and br_netfilter"},
@@ -90,9 +90,8 @@ func commandFinder(cluster Cluster) func(name string) *command {
 	byName := cluster.Kernel().Memoize(key{}, func() any {
 		all := map[string]*command{}
 		for _, c := range commands() {
-			if all[c.Name] == nil {
-				all[c.Name] = c
-			}
+			sim.Assert(all[c.Name] == nil, "two commands are named %s", c.Name)
+			all[c.Name] = c
 		}
 		return all
 	}).(map[string]*command)

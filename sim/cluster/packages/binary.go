@@ -89,3 +89,6 @@ func InstallBinaries(m *hardware.Machine, r *api.Release, names ...string) {
 		m.Disk().SetExecutable(BinDir+name, true)
 	}
 }
+
+// Fingerprint returns the text that checksums are computed from, because a simulated binary has no bytes.
+func (b *Binary) Fingerprint() string { return b.Name + " " + b.Version() }

@@ -148,16 +148,8 @@ func etcdArchive(path string) hardware.FileContent {
 	return a
 }
 
-// sha256Digest returns the SHA-256 sum of a file. A simulated binary has no bytes, so its name and version are hashed
-// instead.
-func sha256Digest(content hardware.FileContent) string {
-	var text []byte
-	switch file := content.(type) {
-	case *packages.Binary:
-		text = []byte(file.Name + " " + file.Version())
-	case hardware.FileBytes:
-		text = file
-	}
-	sum := sha256.Sum256(text)
+// sha256Digest returns the published SHA-256 sum of a binary, in hexadecimal.
+func sha256Digest(binary *packages.Binary) string {
+	sum := sha256.Sum256([]byte(binary.Fingerprint()))
 	return hex.EncodeToString(sum[:])
 }

@@ -23,7 +23,6 @@ func hostPrograms() []*program.Program {
 		{Name: "ps", Usage: "ps aux | ps -ef", Help: "the processes of this machine", Run: ps},
 		{Name: "ss", Usage: "ss -l [-t] [-n] [-p]", Help: "list the ports on which programs listen", Run: runSSCommand},
 		{Name: "nc", Usage: "nc -z [-v] [-w SECONDS] HOST PORT...", Help: "test whether a port accepts connections", Run: runNetcat},
-		{Name: "etcd", Usage: "etcd [--data-dir DIR] ...", Help: "run a member by hand", Run: runEtcd},
 		{Name: "ip", Usage: "ip [-br] address [del ADDRESS dev eth0]", Help: "the addresses of this machine", Run: runIPCommand},
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Models kubectl exec (pkg/cmd/exec, v0.36). Leaves out: terminals.
+// Models kubectl exec (pkg/cmd/exec, v0.36). Leaves out: terminal control, such as resizing.
 
 func runExec(k *kubectl, args []string) error {
 	dash := k.flags.ArgsLenAtDash()

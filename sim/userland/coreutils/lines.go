@@ -206,7 +206,11 @@ func checksum(c *programCall) int {
 	if !ok {
 		return 1
 	}
-	sum := func(text string) string {
+	sum := func(name, text string) string {
+		content, _ := c.Env.Machine.Disk().Read(c.Env.Path(name)) // nil for standard input
+		if binary, ok := content.(interface{ Fingerprint() string }); ok {
+			text = binary.Fingerprint()
+		}
 		var h hash.Hash = sha256.New()
 		if c.Args[0] == "md5sum" {
 			h = md5.New()
@@ -220,7 +224,7 @@ func checksum(c *programCall) int {
 		for _, line := range program.SplitLines(list) {
 			want, name, _ := strings.Cut(line, "  ")
 			text, found := c.ReadFile(name)
-			if result := "OK"; found && sum(text) == want {
+			if result := "OK"; found && sum(name, text) == want {
 				c.Printf("%s: %s\n", name, result)
 			} else {
 				c.Printf("%s: FAILED\n", name)
@@ -245,7 +249,7 @@ func checksum(c *programCall) int {
 			status = 1
 			continue
 		}
-		c.Printf("%s  %s\n", sum(text), name)
+		c.Printf("%s  %s\n", sum(name, text), name)
 	}
 	return status
 }
