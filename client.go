@@ -106,7 +106,7 @@ func (c *Client) sendWriteRequest(verb api.Verb, subresource string, obj Object)
 // sendRequest sends a request for the resource of obj.
 func (c *Client) sendRequest(obj Object, request *api.Request) (*api.Response, error) {
 	if c == nil || c.proc == nil {
-		return nil, errors.New("a Client works only during the call of Reconcile that received it")
+		return nil, errors.New("a Client works only during the Reconcile call that received it")
 	}
 	resource, err := c.controller.resourceOf(c.proc, obj)
 	if err != nil {

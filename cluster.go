@@ -15,7 +15,7 @@ var (
 	// ErrClosed is returned by the methods of a [Cluster] that has been closed.
 	ErrClosed = errors.New("the cluster is closed")
 	// ErrTimeout is wrapped by the error of [Cluster.Exec] for a command that outlasts [Options.ExecTimeout].
-	ErrTimeout = errors.New("the command did not end")
+	ErrTimeout = errors.New("the command did not finish")
 
 	errConcurrentCall = errors.New("the cluster is busy with another call: use it from one goroutine, and not from a controller")
 )

@@ -67,7 +67,7 @@ func validateControllers(controllers []Controller, cluster *spec.ClusterSpec) er
 		}
 		p := process{c.Name, c.machineName()}
 		if seen[p] {
-			return fmt.Errorf("controller %q: there are two of that name on %s", p.name, p.machine)
+			return fmt.Errorf("controller %q: duplicate name on %s", p.name, p.machine)
 		}
 		seen[p] = true
 	}

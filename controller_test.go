@@ -200,7 +200,7 @@ func TestInvalidControllersAreRefused(t *testing.T) {
 		{"no Reconcile", func(c *ksim.Controller) { c.Reconcile = nil }},
 		{"is nil", func(c *ksim.Controller) { c.For = nil }},
 		{"needs an apiVersion", func(c *ksim.Controller) { c.Owns = []ksim.Object{&unstructured.Unstructured{}} }},
-		{"two of that name", func(*ksim.Controller) {}},
+		{"duplicate name", func(*ksim.Controller) {}},
 	} {
 		controller := secretController()
 		tt.spoil(&controller)

@@ -137,6 +137,6 @@ func startRunAndControllers(run *runner.ScenarioRun, o Options) error {
 // catchPanic, when deferred, turns a panic into an error, so that a bug in ksim does not end the caller's program.
 func catchPanic(err *error) {
 	if value := recover(); value != nil {
-		*err = fmt.Errorf("internal error of ksim: %v\n%s", value, debug.Stack())
+		*err = fmt.Errorf("internal error in ksim: %v\n%s", value, debug.Stack())
 	}
 }

@@ -20,22 +20,22 @@ out. Those that hold in both cases, such as "the application never stops", need
 steady: true.
 
 For each question, an expectation must show the answer, and only after the
-question was asked. If the question has at: and holds:, times: or prints:, the
-right choice must fit the run, and no other may.
+question was asked. If the question has at: and holds:, times: or prints:, only
+the correct choice may match the run.
 
-A drill must fail if the learner does nothing, but no entry of harm may. Each of
-its solutions must earn all points, and each of its wrong ways must fail because
-of the entry that it names. Tricks that do not do the task, such as a forged
-status, must not earn any points. An entry that trusts what anybody can write
-into the API gets a warning.
+A drill must fail if the learner does nothing, but without violating any entry
+under harm:. Each of its solutions must earn all points, and each of its wrong
+solutions must fail on the entry that it names. Cheats that avoid the task, such
+as a forged status, must not earn any points. An entry that trusts what anybody
+can write into the API gets a warning.
 
-Every problem is reported with its place in the file and a way to fix it. The
-exit status is then 1.`,
+Every problem is reported with its location and a way to fix it. The exit status
+is then 1.`,
 		Example: `  # Does my scenario teach what it claims?
   $ ksim check mine.yaml
   # The same with more seeds
   $ ksim check mine.yaml --seeds 20
-  # Several scenarios, for a program to read
+  # Several scenarios, as JSON
   $ ksim check node-failure quorum-loss -o json`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,

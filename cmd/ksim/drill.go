@@ -14,33 +14,33 @@ func newDrillCommand(s *cli.Streams) *cobra.Command {
 		Short: "Repair a cluster at a prompt, and get a grade",
 		Long: `Something has happened to a cluster, or is about to happen, and you get a task.
 Type what you would type in real life: kubectl, ssh, systemctl and everything
-else that works in ksim shell (see ksim help commands). Of the faults, only
-those that switch machines on and off work here: fault start, crash and reboot.
-"task" shows the task again, "status" shows how much time is left, and "hint"
-gives you a hint.
+else that works in ksim shell (see ksim help commands). The only faults allowed
+are those that power machines on and off: fault start, crash and reboot. "task"
+shows the task again, "status" shows how much time is left, and "hint" gives you
+a hint.
 
 "done" ends the drill. So do Ctrl-D and the time limit. Then the cluster keeps
 running without you, and more may happen to it: a machine may reboot, for
-example. At the end you see a grade, and what was right and wrong. The
-examination comes from a machine that you cannot reach. If you have broken so
-much that it fails, you get no points.
+example. At the end you see a grade, and what was right and wrong. The checks
+run from a machine that you cannot reach. If the cluster is too broken for them
+to run, you get no points.
 
 Time is virtual: it passes while a command runs and stands still at the prompt.
-What you typed is saved in a file in the current folder. You can hand it in, or
-play it again. The exit status is 0 if the drill is passed, and 1 if not.
+What you typed is saved in a file in the current folder. You can submit it or
+replay it. The exit status is 0 if the drill is passed, and 1 if not.
 
-ksim play shows the same drill on one screen, where you can go back and try
+ksim play shows the same drill on one screen, where you can rewind and try
 again.
 
-An exam is a file that names several drills. You do them one after the other, and
-"done" takes you to the next. All that you type is saved in one file.`,
+An exam is a file that names several drills. You do them one after the other,
+and "done" takes you to the next. Everything you type is saved in one file.`,
 		Example: `  # A first drill
   $ ksim drill node-repair
-  # The same task with other machines
+  # The same task with different machines
   $ ksim drill node-repair --seed 2
-  # As a student: the ID gives the seed and the name of the file
+  # As a student: the ID determines the seed and the file name
   $ ksim drill node-repair --student ann
-  # Play a saved session again, or a script
+  # Replay a saved session or a script
   $ ksim drill node-repair --session ann.yaml`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,

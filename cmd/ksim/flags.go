@@ -40,9 +40,9 @@ func addSpeedFlag(cmd *cobra.Command, p *cli.SpeedFlag) {
 // addShardFlags adds the flags that spread a command's runs over several machines.
 func addShardFlags(cmd *cobra.Command, o *studies.Shards) {
 	flags := cmd.Flags()
-	flags.StringVar(&o.Shard, "shard", "", "`i/n`: do only this part of the runs, and write JSON lines for ksim merge")
+	flags.StringVar(&o.Shard, "shard", "", "`i/n`: run only this shard, and write JSON lines for ksim merge")
 	flags.StringVar(&o.ResultsFile, "results", "", "output `file` for --shard; an interrupted shard resumes from it")
 	cli.CountVar(flags, &o.JobPodCount, "kubernetes-job", 0,
-		"print the manifest of a Job that does all shards, in this `number` of pods")
-	flags.StringVar(&o.Image, "image", "", "container image with the program ksim, for --kubernetes-job (default: ksim)")
+		"print the manifest of a Job that runs all shards in this `number` of pods")
+	flags.StringVar(&o.Image, "image", "", "container image that contains ksim, for --kubernetes-job (default: ksim)")
 }

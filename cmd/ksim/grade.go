@@ -11,30 +11,31 @@ func newGradeCommand(s *cli.Streams) *cobra.Command {
 	o := &grading.Request{}
 	cmd := &cobra.Command{
 		Use:   "grade <scenario> <file|folder>...",
-		Short: "Grade the drills that learners have handed in",
-		Long: `Play the saved sessions of a drill again, and grade them. ksim takes all files
-in a folder and its subfolders. docs/instructors.md explains the whole way, from
-a drill to the grades.
+		Short: "Grade the drills that learners have submitted",
+		Long: `Replay the saved sessions of a drill and grade them. ksim reads all files in a
+folder and its subfolders. docs/instructors.md explains the whole process, from
+writing a drill to grading it.
 
-The name of the file, or of its folder, says whose a session is: it has the
-student's ID. With a class list (--class) it may also be the address or the
-name, and students who have handed in nothing are listed, too. If a student has
-several files, the last one counts: ann-2.yaml comes after ann.yaml.
+A session belongs to the student whose ID is in the name of the file or of its
+folder. With a class list (--class) an email address or a name also works, and
+students who have submitted nothing are listed, too. If a student has several
+files, the last one counts: ann-2.yaml comes after ann.yaml.
 
-With --seeds 3 each session is played three times, with other random events
-after "done". The lowest score counts, so that nobody passes by luck.
+With --seeds 3 each session is replayed three times, with different random
+events after "done". The lowest score counts, so that nobody passes by luck.
 
 A session that cannot be read, that belongs to another drill, or that takes too
 much memory or time gets no points. The others are graded as usual.
 
-A session is graded in the Kubernetes release that it was typed in, unless the
-drill names its own or is easier there. ksim tells you if another version of
-ksim saved a session, because that one might grade it differently.
+A session is graded in the Kubernetes release that it was recorded with, unless
+the drill pins a release or is easier in the recorded one. ksim tells you if
+another version of ksim saved a session, because that one might grade it
+differently.
 
 With an exam of several drills, each drill is one entry, worth the points that
 the exam gives it.
 
-Besides a table there are csv, json and junit, a web page for the teacher
+The output formats are a table, csv, json, junit, a web page for the instructor
 (html), and the result files of three platforms: gradescope, prairielearn and
 classroom50.`,
 		Example: `  # All files in a folder
@@ -43,7 +44,7 @@ classroom50.`,
   $ ksim grade drain-budget submissions/ --class class.csv -o html > class.html
   # For a spreadsheet, each with three different endings
   $ ksim grade drain-budget submissions/ --seeds 3 -o csv
-  # In an autograder of Gradescope
+  # In a Gradescope autograder
   $ ksim grade drain-budget /autograder/submission/ann.yaml -o gradescope`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,

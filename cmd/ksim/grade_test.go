@@ -64,7 +64,7 @@ func TestSessionsAreGradedIndependently(t *testing.T) {
 		"dan": "0,4,false", "eve": "0,4,false"} {
 		assert.Contains(t, out, "\n"+student+","+points+",")
 	}
-	assert.Contains(t, out, "it was typed in another, not in small")
+	assert.Contains(t, out, "it was recorded in another, not in small")
 	assert.Contains(t, out, "the file is empty")
 	assert.NotContains(t, out, "DS_Store")
 }
@@ -131,7 +131,7 @@ func TestResourceLimitFailsOnlyOffendingSession(t *testing.T) {
 		"eve.sh": `jq -n 'reduce range(40) as $i ([1]; [.,.])|tostring|length'`,
 		"hal.sh": `awk 'BEGIN { x = "a"; while (1) x = x x }'`}, "-o", "csv")
 	assert.Contains(t, out, "\nann,4,4,true,")
-	assert.Equal(t, 2, strings.Count(out, "it needs more than 1024 MiB of memory, and was ended"), out)
+	assert.Equal(t, 2, strings.Count(out, "it needs more than 1024 MiB of memory, and was killed"), out)
 }
 
 // TestInstructorPageSummarizesClass checks that the HTML report lists all students, suspected copies and missing

@@ -43,7 +43,7 @@ func newHelpTopics() []*cobra.Command {
 func helpPlaceholderReplacer() *strings.Replacer {
 	size := func(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }
 	resources := func(l rlimit.Limits) string {
-		return scenario.FormatDuration(l.CPUTime) + " of processor time, " + size(l.Memory) + " of memory"
+		return scenario.FormatDuration(l.CPUTime) + " of CPU time, " + size(l.Memory) + " of memory"
 	}
 	return strings.NewReplacer(
 		"{faults}", shell.FaultList(),

@@ -12,21 +12,21 @@ func newLearnCommand(s *cli.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "learn [scenario]",
 		Short: "Take the course: predict what will happen, then watch it",
-		Long: `The course, on the screen of ksim play. Each lesson is a scenario with
-questions: you say what will happen, watch it, and see the right answer with its
-causes. Before you answer, you can look around in the cluster. After the lessons
-of a chapter comes a drill, in which you repair a cluster yourself. The chapters
-are those of the guide, docs/guide.
+		Long: `Take the course in the terminal UI of ksim play. Each lesson is a scenario with
+questions: you predict what will happen, watch it, and see the right answer with
+its causes. Before you answer, you can look around in the cluster. After the
+lessons of a chapter comes a drill, in which you repair a cluster yourself. The
+chapters are those of the guide, docs/guide.
 
-Without the name of a scenario, the course continues where you were. A question
-that you missed returns the next day, and if you know the answer then, after
-three days, nine, and so on. To remember this, ksim keeps a small file in your
-state directory ($XDG_STATE_HOME, or ~/.local/state).
+Without the name of a scenario, the course continues where you left off. A
+question that you missed is repeated the next day and, if you then get it right,
+after three days, nine days, and so on. To remember this, ksim keeps a small
+file in your state directory ($XDG_STATE_HOME, or ~/.local/state).
 
 With --answers, or without a terminal, the story is printed as text, and nothing
 is remembered. The answers come from the file, or from standard input, one per
 line in the order of the questions: the number of a choice, or a time, such as
-50s (a bare number is seconds). An empty line is no answer.
+50s (a bare number is seconds). An empty line skips a question.
 
 Wrong answers do not change the exit status.
 
@@ -36,7 +36,7 @@ none are asked: ksim shows what differs instead, as ksim run does.`,
   $ ksim learn
   # Learn about a worker that dies
   $ ksim learn node-failure
-  # Check answers from a file, for a program to read
+  # Check answers from a file, as JSON
   $ ksim learn node-failure --answers mine.txt -o json`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,

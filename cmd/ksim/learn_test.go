@@ -85,7 +85,7 @@ func TestLessonAsksQuestionBeforeShowingOutcome(t *testing.T) {
 	assert.Contains(t, l.pressKeys("3", "enter"), "✗ The answer is: only the Deployment's.")
 	assert.Contains(t, l.pressKeys("enter"), "✓ Right: no.")
 	shown = l.pressKeys("enter")
-	assert.Contains(t, shown, "You got 1 of 3 right. What you missed returns tomorrow. Next: back-in-time.")
+	assert.Contains(t, shown, "You got 1 of 3 right. Missed questions come back tomorrow. Next: back-in-time.")
 	assert.Contains(t, shown, "When a node dies, there are two waits, not one.")
 	assert.Len(t, l.Missed, 2)
 	assert.Contains(t, l.pressKeys("enter"), "worker-1 has been off for three minutes and is now coming back.")

@@ -13,12 +13,12 @@ func newLintCommand(s *cli.Streams) *cobra.Command {
 		Use:   "lint <scenario>...",
 		Short: "Check scenario files for mistakes",
 		Long: `Check scenario files, or files with Kubernetes objects, without running them.
-Every mistake is reported with its place, what is wrong, and what is allowed. A
-warning means that something is accepted but has no effect. Warnings do not
+Every mistake is reported with its location, what is wrong, and what is allowed.
+A warning means that something is accepted but has no effect. Warnings do not
 change the exit status.`,
 		Example: `  # Check a file
   $ ksim lint mine.yaml
-  # Check all files of a folder, for a program to read
+  # Check all files in a folder, as JSON
   $ ksim lint -o json drills/*.yaml`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,

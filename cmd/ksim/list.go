@@ -14,9 +14,9 @@ func newListCommand(s *cli.Streams) *cobra.Command {
 		Use:   "list [term]...",
 		Short: "List the scenarios of the course, or search all built-in ones",
 		Long: `List the scenarios of the guide's ten chapters, in order. With --all, a search
-term or another filter, list the built-in scenarios by theme, the easy ones
-first. A search finds those that have every term in their name, title, theme or
-lesson. -o json always starts from all scenarios.
+term or another filter, list the built-in scenarios by theme, easiest first. A
+search finds those that have every term in their name, title, theme or lesson.
+-o json always starts from all scenarios.
 
 The columns show how many minutes of cluster time a scenario covers, whether
 "ksim learn" has questions about it, whether it is also a drill, which claims it
@@ -34,7 +34,7 @@ they apply.`,
   $ ksim list --theme upgrade --level beginner
   # Which scenarios demonstrate a claim?
   $ ksim list --claim C02
-  # All of them, for a program
+  # All of them, as JSON
   $ ksim list -o json`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,

@@ -60,11 +60,11 @@ func newRootCommand(s *cli.Streams) *cobra.Command {
 		Short: "Simulate Kubernetes clusters under failure",
 		Long: `ksim simulates whole Kubernetes clusters in one process and in virtual time:
 machines, disks, network, etcd, control plane, kubelets and pods. It shows what
-happens when parts of a cluster fail: which component notices it, when, which
-setting decides that, and where pods are replaced.
+happens when parts of a cluster fail: which component notices and when, which
+setting controls the timing, and where pods are replaced.
 
-All times and durations are in the cluster's own time. Ten minutes of it take a
-fraction of a second.
+All times and durations are in virtual time. Ten virtual minutes take a fraction
+of a second.
 
 To begin, type "ksim learn".`,
 		Version:       session.Version(),

@@ -11,18 +11,19 @@ func newMergeCommand(s *cli.Streams) *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "merge <file>...",
-		Short: "Join the results of shards that ran on several machines",
-		Long: `Join the results of all shards of a command, and print what the command would
+		Short: "Merge the results of shards that ran on several machines",
+		Long: `Merge the results of all shards of a command, and print what the command would
 have printed without --shard.
 
-ksim topology compare, ksim whatif and ksim sweep make many runs. They use all
-cores of a machine; --shard 1/4 to --shard 4/4 spread them over four machines.
-With --results, an interrupted shard continues where its file ends.
+ksim topology compare, ksim whatif and ksim sweep run many simulations. They use
+all cores of a machine; --shard 1/4 to --shard 4/4 spread them over four
+machines. With --results, an interrupted shard resumes where it stopped.
 
 With --kubernetes-job 16, these commands print the manifest of a Job that runs
 16 shards in a Kubernetes cluster. Their results are the logs of its pods.
 
-Files that the command reads, such as that of ksim whatif -f, must be here, too.`,
+Files that the command reads, such as the input of ksim whatif -f, must also be
+present when you merge.`,
 		Example: `  # On two machines
   $ ksim whatif -f cluster.yaml --shard 1/2 --results 1.jsonl
   # and

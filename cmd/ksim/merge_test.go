@@ -39,7 +39,7 @@ func TestMergedShardsMatchUnshardedOutput(t *testing.T) {
 		write("2.jsonl", string(complete[:len(complete)-9]))
 		merged := run(cli.ExitOK, "merge", "1.jsonl", "2.jsonl") // merge simulates the missing runs itself
 		assert.True(t, strings.HasPrefix(merged, whole), merged)
-		assert.Contains(t, merged, "runs are not in the results; they are played now")
+		assert.Contains(t, merged, "runs are not in the results; running them now")
 		run(cli.ExitOK, second...)
 		assert.Equal(t, whole, run(cli.ExitOK, "merge", "1.jsonl", "2.jsonl"))
 		require.NoError(t, os.Remove("2.jsonl"))

@@ -12,14 +12,14 @@ func newNewCommand(s *cli.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "new <name>",
 		Short: "Create a scenario to start from",
-		Long: `Write a scenario of about ten lines that you can run at once, with optional
-parts as comments. Then change it bit by bit. The file has the name of the
-scenario, with .yaml at the end. An existing file is never overwritten.`,
+		Long: `Write a scenario of about ten lines that you can run right away, with optional
+parts as comments. Then change it bit by bit. The file is named after the
+scenario, with the extension .yaml. An existing file is never overwritten.`,
 		Example: `  # A scenario in which a worker dies
   $ ksim new my-scenario
   # One in which the learner repairs a cluster
   $ ksim new my-drill --drill
-  # Only look at it
+  # Print it without writing a file
   $ ksim new my-scenario -o -`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,
@@ -28,6 +28,6 @@ scenario, with .yaml at the end. An existing file is never overwritten.`,
 	flags := cmd.Flags()
 	flags.BoolVar(&o.Drill, "drill", false, "write a drill, with a task, a grade and a solution")
 	flags.StringVarP(&o.Output, "output", "o", "",
-		"write to this `file`; -: to standard output (default \"<name>.yaml\")")
+		"write to this `file`, or - for standard output (default \"<name>.yaml\")")
 	return cmd
 }

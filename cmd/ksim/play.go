@@ -11,10 +11,10 @@ func newPlayCommand(s *cli.Streams) *cobra.Command {
 	o := &interactive.PlayOptions{}
 	cmd := &cobra.Command{
 		Use:   "play [scenario]",
-		Short: "Watch a cluster on one screen, break it, and go back",
-		Long: `Watch a whole cluster on one screen. Play and pause time, break something, go
-back, and try something else. Each key that changes the cluster types a command
-and shows it, so that you learn the commands. Press ? for the keys.
+		Short: "Watch a cluster on one screen, break it, and rewind",
+		Long: `Watch a whole cluster on one screen. Play and pause time, break something,
+rewind, and try something else. Each key that changes the cluster types a
+command and shows it, so that you learn the commands. Press ? for the keys.
 
 Without a scenario, you get a small cluster with three control plane nodes, an
 application and its users. With a scenario, its steps run and its questions are
@@ -23,24 +23,24 @@ remaining steps.
 
 A scenario with a drill opens as a drill, as in ksim drill: the screen shows the
 task and the time, and you type "hint", "status" and "done" like commands. You
-can go back and try again, also after "done". The commands that you typed are
+can rewind and try again, even after "done". The commands that you typed are
 saved in the current folder, for ksim grade. To watch such a scenario instead,
 add a time to its name.
 
 With --listen, your own kubectl, etcdctl and programs can use the cluster, as
 with ksim serve. The cluster then runs in real time. While you pause it, time
-passes only for clients that wait. u also takes back what a client has changed.
+passes only for clients that wait. The u key also undoes a client's changes.
 
-With --print, ksim play prints the screen at that moment and ends. It needs no
-terminal then, so you can use it for slides, documents and tests. With -o json,
-it prints what the screen says as data.`,
+With --print, ksim play prints the screen at that moment and exits. This needs
+no terminal, so you can use it for slides, documents and tests. With -o json, it
+prints the screen's contents as data.`,
 		Example: `  # Something to break
   $ ksim play
   # A scenario
   $ ksim play node-failure
   # A drill
   $ ksim play node-repair
-  # Watch how the problem of that drill arises
+  # Watch how that drill's cluster gets broken
   $ ksim play node-repair@0:00
   # A moment that a friend has sent you
   $ ksim play 'quorum-loss@1:50?seed=3'

@@ -79,9 +79,9 @@ func TestDrillInUIMatchesOfflineGrade(t *testing.T) {
 		assert.Contains(t, shown, seen)
 	}
 	assert.NotContains(t, shown, "fault", "how it has come to this")
-	assert.Contains(t, ann.typeLine("why cp-1"), "why does not work in a drill")
-	assert.Contains(t, ann.typeLine("fault heal"), "does not work here")
-	assert.Contains(t, ann.typeLine("fault isolate cp-1"), "does not work here")
+	assert.Contains(t, ann.typeLine("why cp-1"), "The why command is disabled in drills")
+	assert.Contains(t, ann.typeLine("fault heal"), "not allowed here")
+	assert.Contains(t, ann.typeLine("fault isolate cp-1"), "not allowed here")
 	menu := ann.pressKeys("b")
 	assert.Contains(t, menu, "fault crash")
 	assert.NotContains(t, menu, "isolate")

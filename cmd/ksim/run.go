@@ -18,7 +18,8 @@ scenario held. Name a built-in scenario (see ksim list) or your own file. You
 can add a time, a seed and parameters to the name (see ksim help moments).
 
 With --set, the report ends with what differs from the unchanged scenario. A
-built-in scenario is then not judged (see ksim help settings).
+built-in scenario is then not checked against its expectations (see ksim help
+settings).
 
 You can also run files with Kubernetes objects, without a scenario: ksim applies
 them together to a cluster with two workers and reports whether their pods come
@@ -35,13 +36,13 @@ All files are checked before anything runs. The same scenario, seed and version
 of ksim always give the same trace.`,
 		Example: `  # A worker dies: watch its pods being replaced
   $ ksim run node-failure
-  # What if I had five masters?
+  # What if I had five control plane nodes?
   $ ksim run quorum-loss --set controlPlanes=5
   # How much does the result depend on the seed?
   $ ksim run node-failure --runs 50
   # Does a manifest come up?
   $ ksim run deployment.yaml service.yaml
-  # Your own scenario, for a program to read
+  # Your own scenario, as JSON
   $ ksim run mine.yaml -o json
   # A page to share, with the timeline drawn
   $ ksim run quorum-loss --html quorum-loss.html
@@ -58,7 +59,7 @@ of ksim always give the same trace.`,
 		"also write a web page to this `file`: timeline, story, the cluster at any moment")
 	cli.FileVarP(flags, &o.JUnit, "junit", "", "also write JUnit XML to this `file`")
 	cli.CountVar(flags, &o.Runs, "runs", 1, "run with this many seeds, one after another, and report the spread")
-	cli.TimeVar(flags, &o.Until, "until", "stop at this virtual time at the latest")
+	cli.TimeVar(flags, &o.Until, "until", "stop no later than this virtual time")
 	flags.BoolVarP(&o.Verbose, "verbose", "v", false, "show every event, and the full output of all commands")
 	addColorFlag(cmd, &o.Color)
 	addExpectFlag(cmd, &o.Expect)

@@ -13,7 +13,7 @@ func newSchemaCommand(s *cli.Streams) *cobra.Command {
 		Short: "Print the JSON Schema of the scenario format, for editors",
 		Long: `Print the JSON Schema of the scenario format. With it, editors can complete keys
 and mark mistakes while you write.`,
-		Example: `  # Keep it beside your scenarios
+		Example: `  # Keep it next to your scenarios
   $ ksim schema > ksim.schema.json
   # and name it in the first line of each, for editors with a YAML language server
   $ echo '# yaml-language-server: $schema=ksim.schema.json' > mine.yaml`,

@@ -103,7 +103,7 @@ func TestKeysOpenExpectedViews(t *testing.T) {
 	f := newSessionAt(t, "quorum-loss", 100*time.Second)
 	for _, c := range []struct{ keys, sees, not string }{
 		{"down down down enter", "$ kubectl get pods --field-selector spec.nodeName=worker-1 -A", "kube-system"},
-		{"G enter", "no answer within 10 s", "web"},
+		{"G enter", "no response within 10 s", "web"},
 		{"G enter esc", "SO FAR", "PROBE"},
 		{": pods enter / cp-1 enter", "kube-apiserver-cp-1", "kube-apiserver-cp-2"},
 		{": pods enter / cp-1 enter esc", "kube-apiserver-cp-2", "only matching lines"},

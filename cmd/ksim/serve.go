@@ -17,15 +17,15 @@ each API server and for each etcd member, and print two lines that point
 kubectl and etcdctl at them. The scenario's steps happen at their times. Without
 a scenario, the cluster has three control plane nodes and three workers.
 
-Each port behaves as the simulated one does: it refuses, stays silent or resets
-connections. kubectl --context cp-2 asks one API server directly.
+Each port behaves as the simulated one does: it may refuse, ignore or reset
+connections. kubectl --context cp-2 talks to one API server directly.
 
-Lines on standard input are commands of the simulation, such as "fault crash
-cp-1" (see ksim help commands). The scenario's steps go on beside them.
-exit or Ctrl-C ends the cluster.
+Lines on standard input run as commands in the simulation, such as "fault crash
+cp-1" (see ksim help commands). The scenario's steps keep running alongside
+them. exit or Ctrl-C stops the cluster.
 
 At --speed 0, time passes only while a command runs, a request waits for its
-answer, or a watch of one object is open, as with kubectl wait.`,
+response, or a watch of one object is open, as with kubectl wait.`,
 		Example: `  # A cluster for your own kubectl
   $ ksim serve
   # A lost node, at twenty times real time

@@ -19,13 +19,13 @@ scenario's own steps run until that time. Without a scenario, the cluster has
 three control plane nodes and three workers.
 
 Time is virtual. It passes while a command runs and stands still at the prompt.
-"wait 5m" and "wait until <condition>" let it pass. Ctrl-C ends a command.
+"wait 5m" and "wait until <condition>" let it pass. Ctrl-C interrupts a command.
 Background jobs (&) continue while the next command runs. "why OBJECT" explains
-what has happened to an object, as ksim why does. "undo" takes back the last
-command, and "redo" does it again. vi, nano and kubectl edit open your own
+what has happened to an object, as ksim why does. "undo" reverts the last
+command, and "redo" reapplies it. vi, nano and kubectl edit open your own
 editor. "save FILE" writes the session as a scenario that replays it exactly.
 
-If standard input is not a terminal, ksim runs it as a script and ends with the
+If standard input is not a terminal, ksim runs it as a script and exits with the
 script's exit status. A script cannot write files here; --save saves its
 session.`,
 		Example: `  # A cluster to play with

@@ -16,13 +16,13 @@ func newShowCommand(s *cli.Streams) *cobra.Command {
 from a similar one.
 
 With --settings, ksim runs the scenario and lists what --set can change: first
-the settings that decided something in the run, then the scenario's parameters
-and the shape of its cluster.`,
+the settings that affected the run, then the scenario's parameters and the shape
+of its cluster.`,
 		Example: `  # Read a built-in scenario
   $ ksim show node-failure
   # Start your own from it
   $ ksim show node-failure > mine.yaml
-  # What can be changed in it?
+  # Which settings can I change?
   $ ksim show node-failure --settings`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,

@@ -11,19 +11,19 @@ func newSiteCommand(s *cli.Streams) *cobra.Command {
 	o := &site.SiteOptions{}
 	cmd := &cobra.Command{
 		Use:   "site [folder] [scenario|folder]...",
-		Short: "Write a web site of scenarios",
-		Long: `Write a web site: a cluster that readers can break in their browser, a lesson for
-every scenario with questions, a drill for every one with a task, and a page for
-every scenario, with its timeline, its story and the cluster at any moment.
-Any web server can serve the folder, and the pages also work from a disk. They
-load nothing from other sites.
+		Short: "Generate a website of scenarios",
+		Long: `Generate a website: a cluster that readers can break in their browser, a lesson
+for every scenario with questions, a drill for every one with a task, and a page
+for every scenario, with its timeline, its story and the cluster at any moment.
+Any web server can serve the folder, and the pages also work as local files.
+They load nothing from other sites.
 
-On a web server, the pages can also run ksim itself: the cockpit of ksim play, for
-any scenario and any moment. It comes with a release. From source, ksim builds it
-with Go; the first time, this takes a few minutes.
+On a web server, the pages can also run ksim itself: the UI of ksim play, for
+any scenario and any moment. Releases include it. If you built ksim from source,
+it is compiled with Go, which takes a few minutes the first time.
 
 The site has all built-in scenarios, or those that you name: your own files, all
-scenario files of a folder, or the drills of an exam.`,
+scenario files in a folder, or the drills of an exam.`,
 		Example: `  # Look at the site in your browser
   $ ksim site --open
   # Write it to a folder

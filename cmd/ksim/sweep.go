@@ -13,10 +13,10 @@ func newSweepCommand(s *cli.Streams) *cobra.Command {
 		Use:   "sweep <scenario>",
 		Short: "Run a scenario with several values of a setting, and compare them",
 		Long: `Run a scenario once for each value of a setting, and print a column for each:
-how long users got no answer, how many pods were replaced, and when everything
+how long user requests failed, how many pods were replaced, and when everything
 worked again.
 
-A setting that reacts faster has a price. So ksim also tries each value on the
+A setting that reacts faster has a cost, so ksim also tries each value on the
 same cluster when nothing fails: how many writes etcd gets per minute, how often
 leaders change, and how often a working node becomes NotReady when its network
 is interrupted for 10, 20, 30, 40 and 50 seconds.
@@ -24,7 +24,7 @@ is interrupted for 10, 20, 30, 40 and 50 seconds.
 Separate the values of --set with commas. Put a value that contains commas in
 quotes: --set 'name="a,b",c'. If several settings have a list, there is a column
 for each combination.`,
-		Example: `  # Does it pay to notice a dead node sooner?
+		Example: `  # Is it worth detecting a dead node sooner?
   $ ksim sweep node-failure --set node-monitor-grace-period=20s,40s,50s
   # How many control plane nodes?
   $ ksim sweep lose --set topology=single,stacked-3,stacked-5`,

@@ -13,15 +13,15 @@ func newTestCommand(s *cli.Streams) *cobra.Command {
 		Use:   "test [scenario] -- [command]...",
 		Short: "Run your own tests against a fresh cluster",
 		Long: `Start a scenario's cluster as ksim serve does, and run a command while the
-scenario's steps happen. The command gets KUBECONFIG, the variables of etcdctl,
-and USE_EXISTING_CLUSTER=true, which controller-runtime's envtest reads.
+scenario's steps happen. The command gets KUBECONFIG, etcdctl's variables, and
+USE_EXISTING_CLUSTER=true, which controller-runtime's envtest reads.
 
-If the command fails, ksim exits with the command's status. Otherwise ksim plays
+If the command fails, ksim exits with the command's status. Otherwise ksim runs
 the rest of the scenario at full speed, and exits with status 1 if one of its
 expectations fails.`,
 		Example: `  # An operator's tests, with kubelets, a scheduler and controllers
   $ ksim test -- go test ./...
-  # The same while the faults of a scenario happen
+  # The same while a scenario injects faults
   $ ksim test lose-quorum.yaml --speed 5 -- go test ./...`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,

@@ -27,7 +27,7 @@ var conclusionChecks = []struct {
 	textPattern *regexp.Regexp
 	holdsInRuns func(lost func(run int, probe string) float64) bool
 }{
-	{regexp.MustCompile(`^For API writes, cp-1 is the main cause of lost minutes: `),
+	{regexp.MustCompile(`^For API writes, cp-1 is the main cause of downtime: `),
 		func(lost func(int, string) float64) bool { return lost(0, "write") > 0.5 }},
 	{regexp.MustCompile(`^For the application, the whole site is the main cause .* only in combination cost`),
 		func(lost func(int, string) float64) bool { return lost(0, "app") > 0.5 && lost(1, "app") > 0.1 }},
@@ -35,11 +35,11 @@ var conclusionChecks = []struct {
 		func(lost func(int, string) float64) bool { return lost(0, "app") > 0.1 && lost(1, "app") < 0.05 }},
 	{regexp.MustCompile(`^In .*, it is not enough to replace the disk of cp-1: .* Everything written after that backup is lost`),
 		func(lost func(int, string) float64) bool { return lost(0, "write") > 0.9 }},
-	{regexp.MustCompile(`^For the application, worker-1 is the main cause of lost minutes: .* in pair.yaml`),
+	{regexp.MustCompile(`^For the application, worker-1 is the main cause of downtime: .* in pair.yaml`),
 		func(lost func(int, string) float64) bool { return lost(0, "app") > 0.5 }},
 	{regexp.MustCompile(`^In pair.yaml, it is not enough to replace the disk of worker-1: .* the application do not work again`),
 		func(lost func(int, string) float64) bool { return lost(0, "app") > 0.9 }},
-	{regexp.MustCompile(`^In pair.yaml, a hanging haproxy on lb-1 is worse than the loss of that machine: 100 % of API writes`),
+	{regexp.MustCompile(`^In pair.yaml, a hanging haproxy on lb-1 is worse than the loss of that machine: 100% of API writes`),
 		func(lost func(int, string) float64) bool { return lost(0, "write") > 0.5 && lost(1, "write") < 0.05 }},
 	{regexp.MustCompile(`is without API writes for [\d to]+ minutes a year; its policy allows 10\.$`),
 		func(lost func(int, string) float64) bool { return lost(0, "write") > 0.5 }},
@@ -117,7 +117,7 @@ func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
 		`unknown value "text"`:                            {"single", "-o", "text"},
 		`unknown topology "stacked-9"`:                    {"stacked-9"},
 		`idle.yaml: workers: 0, want 1 or more:`:          {"idle.yaml"},
-		`large.yaml: --failures: 4, want less: `:          {"large.yaml", "--failures", "4"},
+		`large.yaml: --failures: 4, want fewer: `:         {"large.yaml", "--failures", "4"},
 		`policy.yaml:2:10: unknown key "writes"`:          {"policy.yaml"},
 		`rates.yaml:1:20: perYear: "often", wan`:          {"single", "--rates", "rates.yaml"},
 		`--set: "dsk.fsync", want a field of the cluster`: {"single", "--set", "dsk.fsync=1ms,2ms"},
@@ -160,7 +160,7 @@ func TestDecisionReportIsReproducible(t *testing.T) {
 		"--results", "all.jsonl")...)
 	page := runKsim(t, cli.ExitOK, "merge", "all.jsonl", "-o", "html")
 	data := runKsim(t, cli.ExitOK, "merge", "all.jsonl", "-o", "json")
-	for _, want := range []string{"<h1>Is &lt;this&gt; disk enough?</h1>", "&lt;b&gt;Mine", "etcd advises less than 10 ms",
+	for _, want := range []string{"<h1>Is &lt;this&gt; disk enough?</h1>", "&lt;b&gt;Mine", "etcd recommends less than 10 ms",
 		`The runs favour <i class="name">fsync=1ms</i>.`, fmt.Sprintf("%x", sha256.Sum256([]byte(data))), "Signature"} {
 		assert.Contains(t, page, want)
 	}
@@ -199,7 +199,7 @@ func assertMatchesPublishedGuidance(t *testing.T, decisions []studies.Decision) 
 		assert.Contains(t, of[name].Answer.Verdict, "The runs favour stacked-3-two-balancers", name)
 		assert.Greater(t, minutes(name, 0, outage.SLOWrite), 5*minutes(name, 1, outage.SLOWrite), name)
 	}
-	assert.Contains(t, of["stacked-or-external"].Answer.Verdict, "The answer is open")
+	assert.Contains(t, of["stacked-or-external"].Answer.Verdict, "There is no clear answer")
 
 	// A write to an etcd follower takes two round trips. The probe adds two to the load balancer and one behind it.
 	zones := of["distant-zones"].Topologies

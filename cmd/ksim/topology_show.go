@@ -13,9 +13,9 @@ func newTopologyShowCommand(s *cli.Streams) *cobra.Command {
 		Use:   "show [topology]...",
 		Short: "Draw topologies: machines by zone, etcd's quorum, single points of failure",
 		Long: `Draw topologies: the machines in each zone and what runs on them, how many etcd
-members may fail, and which machines and zones stop the API when they fail
-alone. Name a topology from "ksim topology list", or a YAML file with a section
-cluster:, such as a scenario.`,
+members may fail, and which machines and zones are single points of failure for
+the API. Name a topology from "ksim topology list", or a YAML file with a
+cluster: section, such as a scenario.`,
 		Example: `  # Stacked or external etcd?
   $ ksim topology show stacked-3 external-3+3
   # Your own
@@ -25,7 +25,7 @@ cluster:, such as a scenario.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVarP(&o.File, "file", "f", nil, "a `file` with a section cluster:; may be given several times")
+	flags.StringArrayVarP(&o.File, "file", "f", nil, "a `file` with a cluster: section; may be given several times")
 	addColorFlag(cmd, &o.Color)
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	return cmd

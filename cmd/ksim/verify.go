@@ -14,8 +14,8 @@ func newVerifyCommand(s *cli.Streams) *cobra.Command {
 		Short: "Compare what a real cluster did with what ksim expected",
 		Long: `Compare the events and probes of a real cluster with the timeline that ksim
 expects. "ksim run --experiment" writes a failure for a real cluster, with that
-timeline in its comments. You may edit the timeline, or write one as a YAML file
-of its own. docs/experiments.md explains it.
+timeline in its comments. You may edit the timeline, or write one as a separate
+YAML file. docs/experiments.md explains it.
 
 The first argument is the file with the timeline. The other files are the output
 of "kubectl get events -A" with -o json or -o yaml, with or without --watch, and
@@ -43,7 +43,7 @@ not, and 2 if a file cannot be read.`,
 	flags.StringArrayVar(&o.Machine, "machine", nil,
 		"`name=node`: the real name of one of the timeline's machines; may be repeated")
 	flags.StringVar(&o.Start, "start", "",
-		"the `time` of the first step, as 2026-03-14T09:02:00Z or in seconds since 1970")
+		"the `time` of the first step, such as 2026-03-14T09:02:00Z or in seconds since 1970")
 	cli.TimeVar(flags, &o.Until, "until", "compare only this much time after the first step")
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	return cmd

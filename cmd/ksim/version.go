@@ -25,7 +25,7 @@ func newVersionCommand(s *cli.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
-		Long: `Print ksim's version and the Go that built it.
+		Long: `Print ksim's version and the Go version it was built with.
 
 --licenses prints the licenses and copyright notices of all software that the
 program contains: Go itself and every library.`,

@@ -14,18 +14,18 @@ func newWhatifCommand(s *cli.Streams) *cobra.Command {
 		Short: "Show what your own cluster loses when a node or a zone fails",
 		Long: `Read the objects of your own cluster from a file that kubectl has printed, and
 build a copy. Then let each node, zone and control plane node fail, and drain
-each node, each time in a separate run. The worst results come first. ksim does
-not connect to the real cluster, and needs no Secrets. docs/whatif.md explains
-the output.
+each node, each in a separate run. The worst results come first. ksim does not
+connect to the real cluster, and needs no Secrets. docs/whatif.md explains the
+output.
 
-The table CAPACITY has a row for each zone and for each loss that you name. It
-shows what is left of the nodes, how many more nodes the lost pods need, and
-which rules and budgets are in the way even then. ksim finds that number by
-playing the loss again with more nodes. A cluster with fewer than two zones has
-a row for the fullest node of each pool.
+The CAPACITY table has a row for each zone and for each loss that you name. It
+shows the remaining node capacity, how many more nodes the lost pods need, and
+which scheduling rules and PodDisruptionBudgets still block them. ksim finds
+that number by simulating the loss again with more nodes. A cluster with fewer
+than two zones has a row for the fullest node of each pool.
 
---maintenance plans an order in which to drain and upgrade the nodes, plays the
-whole plan in one run, and shows when one more failure would hurt.
+--maintenance plans an order in which to drain and upgrade the nodes, simulates
+the whole plan in one run, and shows when one more failure would hurt.
 
 --require takes a condition in CEL over lost, drained, workloads,
 blockedDrains and capacity, with the fields that -o json prints. The exit status
@@ -38,7 +38,7 @@ is 1 if any loss or drain violates it.`,
   $ ksim whatif -f cluster.yaml --lose zone/a
   # Would two more nodes like worker-1, in zone b, be enough?
   $ ksim whatif -f cluster.yaml --lose zone/a --add worker-1@b:2
-  # In which order can the nodes be upgraded?
+  # In what order can the nodes be upgraded?
   $ ksim whatif -f cluster.yaml --maintenance
   # In a pipeline: fail if a workload may have no pod for a minute
   $ ksim whatif -f cluster.yaml --require 'workloads.all(w, w.down < 60)'

@@ -13,14 +13,14 @@ func newWhyCommand(s *cli.Streams) *cobra.Command {
 		Use:   "why <scenario> <object>",
 		Short: "Explain why something happened to an object",
 		Long: `Run a scenario and explain the last event of an object, or the last one before
---at. The answer goes back from each effect to its cause, to the command that
+--at. The answer traces each effect to its cause, back to the command that
 started it all. Each wait is shown with its length and the setting that decided
 it. If the object is still waiting for something, that comes first. If it has
 recovered, the answer also explains the failure.
 
 Objects are named as in the report: pod/default/web-1, node/worker-1,
 machine/cp-1. A shorter name (pod/web-1, web-1, or the beginning of a name) is
-enough if only one object matches. kubectl's short names of kinds work, too:
+enough if only one object matches. kubectl's short resource names work, too:
 po/web-1, pdb/web.`,
 		Example: `  # Why was that pod deleted?
   $ ksim why node-failure pod/default/lonely
@@ -32,7 +32,7 @@ po/web-1, pdb/web.`,
 	}
 	flags := cmd.Flags()
 	cli.TimeVar(flags, &o.At, "at", "the last event up to this virtual time (default: the end)")
-	flags.BoolVarP(&o.Verbose, "verbose", "v", false, "show every event of the chain, also routine ones")
+	flags.BoolVarP(&o.Verbose, "verbose", "v", false, "show every event of the chain, including routine ones")
 	addColorFlag(cmd, &o.Color)
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)

@@ -76,7 +76,7 @@ func ReadFile(name, wanted string) (scenario.Source, error) {
 	}
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		if !dump.IsClusterState(data) {
-			return scenario.Source{}, fmt.Errorf("%s:1:1: a folder without the Nodes or running Pods of a cluster; want %s",
+			return scenario.Source{}, fmt.Errorf("%s:1:1: the folder contains no Nodes or running Pods; want %s",
 				name, wanted)
 		}
 		name = filepath.Clean(name) // removes a trailing slash
@@ -110,10 +110,10 @@ func Topology(nameOrPath string) (*scenario.Topology, error) {
 		return scenario.NamedTopology(nameOrPath)
 	}
 	if !IsFile(nameOrPath) {
-		return nil, fmt.Errorf("unknown topology %q%s; ksim topology list shows all (or name a file with a section cluster:)",
+		return nil, fmt.Errorf("unknown topology %q%s; ksim topology list shows all (or name a file with a cluster: section)",
 			nameOrPath, scenario.SuggestTopologies(nameOrPath))
 	}
-	file, err := ReadFile(nameOrPath, "a file with a section cluster:")
+	file, err := ReadFile(nameOrPath, "a file with a cluster: section")
 	if err != nil {
 		return nil, err
 	}

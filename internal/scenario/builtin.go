@@ -106,15 +106,15 @@ type Chapter struct {
 // GuideChapters returns the chapters of docs/guide, each with the scenarios it mentions, in order.
 func GuideChapters() []Chapter {
 	return []Chapter{
-		{"A cluster, and what is in it", []string{"crash-or-delete"}, []string{"node-repair"}},
+		{"What is in a cluster", []string{"crash-or-delete"}, []string{"node-repair"}},
 		{"A worker dies", []string{"node-failure", "back-in-time", "not-rebalanced"}, []string{"survive-a-zone"}},
-		{"A worker is taken out on purpose", []string{"after-the-reboot", "budget"}, []string{"drain-budget"}},
+		{"Draining a worker for maintenance", []string{"after-the-reboot", "budget"}, []string{"drain-budget"}},
 		{"Pods that are not replaced", []string{"what-drain-refuses", "sts-poweroff", "out-of-service"},
 			[]string{"stuck-terminating"}},
 		{"The control plane: who does what", []string{"who-does-what", "master-loss", "reboot-without-master"},
 			[]string{"lost-manifest"}},
-		{"One works, the others wait", []string{"leader-frozen"}, []string{"two-managers"}},
-		{"The majority decides", []string{"one-to-seven", "add-before-remove", "quorum-loss"}, []string{"quorum-restart"}},
+		{"Leader election", []string{"leader-frozen"}, []string{"two-managers"}},
+		{"etcd, Raft and quorum", []string{"one-to-seven", "add-before-remove", "quorum-loss"}, []string{"quorum-restart"}},
 		{"Backup and restore", []string{"get-all", "etcd-restore", "restore-three"},
 			[]string{"first-backup", "restore-etcd"}},
 		{"Upgrades", []string{"only-master", "three-masters", "workers-one-by-one", "workers-at-once"},

@@ -116,12 +116,12 @@ const tolerationSecondsHint = "pods now stay on a lost node for their toleration
 var removedFlagReplacements = map[string]string{
 	podEvictionTimeoutFlag:  tolerationSecondsHint,
 	"enable-taint-manager":  tolerationSecondsHint,
-	"port":                  "its successor is secure-port",
-	"insecure-port":         "its successor is secure-port",
-	"address":               "its successor is bind-address",
-	"insecure-bind-address": "its successor is bind-address",
-	"lock-object-name":      "its successor is leader-elect-resource-name",
-	"container-runtime":     "its successor is container-runtime-endpoint",
+	"port":                  "it was replaced by secure-port",
+	"insecure-port":         "it was replaced by secure-port",
+	"address":               "it was replaced by bind-address",
+	"insecure-bind-address": "it was replaced by bind-address",
+	"lock-object-name":      "it was replaced by leader-elect-resource-name",
+	"container-runtime":     "it was replaced by container-runtime-endpoint",
 	"network-plugin":        "the container runtime now reads the CNI configuration",
 }
 
@@ -133,7 +133,7 @@ func describeMissingFlag(component, name string, release *api.Release) string {
 		switch {
 		case flag.Component != component || flag.Name != name:
 		case release.Minor < flag.FirstMinor:
-			text += fmt.Sprintf(", which came with v1.%d", flag.FirstMinor)
+			text += fmt.Sprintf(", which was added in v1.%d", flag.FirstMinor)
 		default:
 			text += fmt.Sprintf(", which v1.%d removed; %s", flag.LastMinor+1, removedFlagReplacements[name])
 		}

@@ -121,7 +121,7 @@ func (c *validator) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
 		c.checkKubeVIP(b, s)
 	}
 	if apart := c.NodeOf(&in.Network); apart.Get("betweenZones") != nil && b.Kind != "" && s.VirtualIPSpansZones() {
-		c.warn(&b.Kind, 0, "kind: the shared address moves by ARP, so all zones must be in one subnet; ksim assumes that")
+		c.warn(&b.Kind, 0, "kind: the shared address moves by ARP, so all zones must be in one subnet; ksim assumes they are")
 	}
 }
 
@@ -181,7 +181,7 @@ func (c *validator) checkKubeVIP(b *LoadBalancer, s *spec.ClusterSpec) {
 	release, err := api.ParseRelease(s.Kubernetes)
 	switch {
 	case b.Placement == string(spec.BalancerOnDedicatedMachines):
-		c.errorf(&b.Placement, "on: kube-vip runs on the control plane nodes; two machines of their own need  kind: keepalived")
+		c.errorf(&b.Placement, "on: kube-vip runs on the control plane nodes; dedicated machines need  kind: keepalived")
 	case s.Install != spec.InstallKubeadm:
 		c.errorf(&b.Kind, "kind: kube-vip is a static pod, so it needs  install: kubeadm;  kind: keepalived  needs no kubelet")
 	case err == nil && !release.LeaseLocks:
@@ -230,7 +230,7 @@ func (c *validator) checkBalancerValues(b *LoadBalancer) {
 	}
 	for i := range b.Zones {
 		if problems := validation.IsValidLabelValue(b.Zones[i]); b.Zones[i] == "" || problems != nil {
-			c.errorf(&b.Zones[i], "zones: %q is not a name of letters, digits and dashes", b.Zones[i])
+			c.errorf(&b.Zones[i], "zones: %q may contain only letters, digits and dashes", b.Zones[i])
 		}
 	}
 	c.checkHealthCheckThresholds(b.UnhealthyThreshold, b.HealthyThreshold)

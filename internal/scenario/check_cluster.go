@@ -120,8 +120,8 @@ func (c *validator) checkAddons(in *Cluster, s *spec.ClusterSpec) {
 	case s.Install != spec.InstallKubeadm:
 		c.errorf(&in.Addons, "addons: kubeadm installs them, so they need  install: kubeadm")
 	case len(in.Flags["kube-proxy"]) > 0:
-		c.errorf(&in.Addons, "addons: kube-proxy is a DaemonSet then and takes no flags; a step can change the ConfigMap "+
-			"kube-proxy in kube-system")
+		c.errorf(&in.Addons, "addons: kube-proxy then runs as a DaemonSet and takes no flags; a step can edit the "+
+			"kube-proxy ConfigMap in kube-system")
 	}
 }
 
@@ -151,7 +151,7 @@ func (c *validator) checkTopology(in *Cluster, s *spec.ClusterSpec) {
 	if s.Topology == spec.TopologyExternal {
 		s.Etcd = c.countMachines(&in.Etcd, "etcd", defaultHAReplicas)
 	} else if in.Etcd.IsSet {
-		c.errorf(&in.Etcd, "etcd: topology %s runs etcd on its control plane nodes; only external has others", s.Topology)
+		c.errorf(&in.Etcd, "etcd: topology %s runs etcd on its control plane nodes; only external has separate etcd machines", s.Topology)
 	}
 	s.Placements = map[spec.Role][]spec.MachinePlacement{}
 	for _, m := range in.ControlPlanes.List {
@@ -181,7 +181,7 @@ func (c *validator) checkMachineEntry(seen map[string]bool, name, zone *string) 
 		c.errorf(name, "name: %q is not a valid name for a machine: %s", *name, problems[0])
 	}
 	if *zone != "" && validation.IsValidLabelValue(*zone) != nil {
-		c.errorf(zone, "zone: %q is not a name of letters, digits and dashes", *zone)
+		c.errorf(zone, "zone: %q may contain only letters, digits and dashes", *zone)
 	}
 }
 
@@ -190,7 +190,7 @@ func (c *validator) checkZones(in *Cluster) {
 	for i := range in.Zones {
 		zone := &in.Zones[i]
 		if problems := validation.IsValidLabelValue(*zone); *zone == "" || problems != nil {
-			c.errorf(zone, "zones: %q is not a name of letters, digits and dashes", *zone)
+			c.errorf(zone, "zones: %q may contain only letters, digits and dashes", *zone)
 		}
 		c.checkUnique(seen, zone, "zone")
 	}

@@ -101,7 +101,7 @@ func (c *validator) checkExpectationTimes(e *Expectation) {
 	}
 	end := FormatDuration(c.runEndTime)
 	if c.Duration == nil {
-		end += ": " + FormatDuration(DefaultTimeAfterLastStep) + " after the last step; duration: says otherwise"
+		end += ": " + FormatDuration(DefaultTimeAfterLastStep) + " after the last step; set duration: to change that"
 	}
 	if e.At != nil && *e.At > c.runEndTime {
 		c.errorf(e.At, "at: %s is after the end (%s)", FormatDuration(*e.At), end)
@@ -123,7 +123,7 @@ func namesOf[T any](list []T, name func(*T) string) []string {
 // checkReference reports an error if a non-empty reference is not one of the given names.
 func (c *validator) checkReference(reference *string, key, what string, names []string) {
 	if *reference != "" && !slices.Contains(names, *reference) {
-		c.errorf(reference, "%s: no %s %q%s; there are: %s", key, what, *reference, source.SuggestClosestWord(*reference, names),
+		c.errorf(reference, "%s: no %s %q%s; available: %s", key, what, *reference, source.SuggestClosestWord(*reference, names),
 			joinOrNone(names))
 	}
 }
@@ -159,7 +159,7 @@ func (c *validator) checkQuestions() {
 		}
 		for n := range q.Choices {
 			if _, err := strconv.Atoi(string(q.Choices[n])); err == nil && string(q.Choices[n]) != strconv.Itoa(n+1) {
-				c.warn(&q.Choices[n], 0, "choices: %q may be taken for the number of a choice; write it with a word, as 2 pods",
+				c.warn(&q.Choices[n], 0, "choices: %q could be mistaken for a choice number; add a word, as in 2 pods",
 					q.Choices[n])
 			}
 		}
@@ -190,7 +190,7 @@ func (c *validator) checkQuizChoiceConditions(q *Question) {
 	case len(q.ChoiceConditions) != len(q.Choices):
 		c.errorf(&q.ChoiceConditions, "holds: %d, want a condition for each of the %d choices, or ~", len(q.ChoiceConditions), len(q.Choices))
 	case q.At == nil:
-		c.errorf(&q.ChoiceConditions, "at is missing: the moment at which the right choice holds, since the step begins")
+		c.errorf(&q.ChoiceConditions, "at is missing: the moment at which the right choice holds, counted from the step's start")
 	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.ChoiceConditions) && q.ChoiceConditions[*q.Answer-1].Condition == "":
 		c.errorf(&q.ChoiceConditions, "holds: the right choice has none; want what is true then")
 	}
@@ -232,7 +232,7 @@ func (c *validator) checkDrill() {
 	for i := range c.Harm {
 		limit := ptr.Deref(c.TimeLimit, DefaultDrillTimeLimit)
 		if e := &c.Harm[i]; e.At != nil && *e.At > limit || e.Between != nil && e.Between.From > limit {
-			c.errorf(e, "%s is judged after the time limit of the drill (%s), and harm is judged only until then", e.Name,
+			c.errorf(e, "%s is checked after the drill's time limit (%s), but harm is checked only until then", e.Name,
 				FormatDuration(limit))
 		}
 	}
@@ -252,7 +252,7 @@ func (c *validator) checkDrill() {
 		for i := range list {
 			s := &list[i]
 			c.checkUnique(seen, &s.Name, "session")
-			c.checkReference(&s.Fails, "fails", "entry of grade or harm", entries)
+			c.checkReference(&s.Fails, "fails", "grade or harm entry", entries)
 			for _, issue := range shell.CheckScript(s.Run, c.Spec, c.stepScripts...) {
 				c.Problems.AddAtOffset(c.NodeOf(&s.Run), issue.Offset, "%s", issue.Message)
 			}
@@ -265,7 +265,7 @@ func (c *validator) checkDrill() {
 	}
 	for i := range c.Wrong {
 		if s := &c.Wrong[i]; c.NodeOf(s).Kind == source.KindMap && s.Fails == "" {
-			c.errorf(s, "fails is missing: the entry of grade or harm that does not hold then")
+			c.errorf(s, "fails is missing: the grade or harm entry that must fail")
 		}
 	}
 }
@@ -283,7 +283,7 @@ func (s *Scenario) SpoofableGradeWarnings() []source.Problem {
 					continue
 				}
 				path := fmt.Sprintf("%s[%d].%s", [...]string{"grade", "harm"}[section], i, v.Keyword)
-				all = append(all, s.ProblemAtYAMLPath(path, "%q rests on %s, which says only what somebody has written into the API; write "+
+				all = append(all, s.ProblemAtYAMLPath(path, "%q relies on %s, which anyone can write to the API; check "+
 					`what users get: traffic["NAME"].up, podsOf("NAME").ready().size(), nodes["NAME"].ready, holder("NAME")`,
 					list[i].Name, strings.Join(cond.UnverifiedFields, " and ")))
 			}

@@ -19,7 +19,7 @@ func (c *validator) checkFiles() {
 	for _, machine := range node.MapEntries {
 		name := machine.Key.Text
 		if !c.hasMachine(name) {
-			c.Problems.AddAt(machine.Key, "files: no machine %q%s; there are: %s", name, source.SuggestClosestWord(name, c.machineNames()),
+			c.Problems.AddAt(machine.Key, "files: no machine %q%s; available: %s", name, source.SuggestClosestWord(name, c.machineNames()),
 				joinTruncatedList(c.machineNames()))
 		}
 		c.checkFilePaths(machine.Value.MapEntries)
@@ -61,7 +61,7 @@ func (c *validator) checkFilePaths(files []source.Pair) {
 		if names[FilePath(name)] == "" {
 			names[FilePath(name)] = name
 		}
-		holds(path.Dir(FilePath(name)), ": "+strconv.Quote(name)+" lies there")
+		holds(path.Dir(FilePath(name)), ": "+strconv.Quote(name)+" is inside it")
 	}
 	for _, file := range files {
 		name := file.Key.Text
@@ -99,7 +99,7 @@ func (c *validator) readReferencedFile(at *source.Node, name string) (data []byt
 		return nil, false
 	}
 	if c.sourceFile.ReadFile == nil {
-		c.Problems.AddAt(at, "%q: there are no files beside this scenario", name)
+		c.Problems.AddAt(at, "%q: this scenario has no folder to read files from", name)
 		return nil, false
 	}
 	data, err := c.sourceFile.ReadFile(name)

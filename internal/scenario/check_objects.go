@@ -82,7 +82,7 @@ func (m *manifestChecker) registerCRD(u *unstructured.Unstructured, kind *source
 			continue
 		}
 		if unchecked := v.Schema.OpenAPIV3Schema.UnenforcedKeywords(); len(unchecked) > 0 {
-			m.warn("schema of "+d.Name+" "+v.Name, kind, "of the schema of %s in %s nothing looks at %s", d.Spec.Names.Kind,
+			m.warn("schema of "+d.Name+" "+v.Name, kind, "the schema of %s in %s has keywords that are not enforced: %s", d.Spec.Names.Kind,
 				v.Name, strings.Join(unchecked, ", "))
 		}
 	}
@@ -189,7 +189,7 @@ func (m *manifestChecker) reportInvalidValue(path []string, wrong string) {
 	}
 	what := node.Describe()
 	if what[0] == '"' && isBoolean(node) {
-		what = node.Text + " (without quotes a boolean)"
+		what = node.Text + " (a boolean unless quoted)"
 	}
 	if wanted := typeMismatchPattern.FindStringSubmatch(wrong); wanted != nil {
 		wrong = ", want " + wanted[1]
@@ -282,7 +282,7 @@ func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
 	gvk := schema.FromAPIVersionAndKind(apiVersion.Text, kind.Text)
 	if m.release.CustomMapping(m.definedCustomResources, gvk) != nil {
 		m.errorAtYAMLNode(kind, "%s yet: kubectl looks for the kinds of a manifest before it creates any of it; its "+
-			"CustomResourceDefinition belongs into a manifest before this one", what)
+			"CustomResourceDefinition belongs in an earlier manifest", what)
 		return
 	}
 	first, last, known := api.ServedMinorRange(gvk)
@@ -295,7 +295,7 @@ func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
 	case known:
 		m.errorAtYAMLNode(apiVersion, "%s", what)
 	case len(siblings) > 0:
-		m.errorAtYAMLNode(kind, "%s%s; there are: %s", what, source.SuggestClosestWord(kind.Text, kinds), strings.Join(siblings, ", "))
+		m.errorAtYAMLNode(kind, "%s%s; available: %s", what, source.SuggestClosestWord(kind.Text, kinds), strings.Join(siblings, ", "))
 	default:
 		hint := source.SuggestClosestWord(kind.Text, kinds)
 		for _, gvk := range m.release.Kinds() {
@@ -303,8 +303,8 @@ func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
 				hint += "; " + gvk.Kind + " is in " + gvk.GroupVersion().String()
 			}
 		}
-		m.errorAtYAMLNode(kind, "%s%s; allowed: the kinds of %s, and those that a CustomResourceDefinition in a manifest before "+
-			"this one defines", what, hint, m.release.MinorVersion())
+		m.errorAtYAMLNode(kind, "%s%s; allowed: the kinds of %s, and those that a CustomResourceDefinition in an earlier "+
+			"manifest defines", what, hint, m.release.MinorVersion())
 	}
 }
 
@@ -355,7 +355,7 @@ func (m *manifestChecker) validate(res *api.Resource, obj api.Object) {
 	case obj.GetNamespace() == "":
 		obj.SetNamespace(corev1.NamespaceDefault)
 	case !slices.Contains(*m.namespaces, obj.GetNamespace()):
-		m.errorAtYAMLNode(m.root.FindByFieldPath("metadata.namespace"), "no namespace %q%s; there are: %s, or one from a Namespace above",
+		m.errorAtYAMLNode(m.root.FindByFieldPath("metadata.namespace"), "no namespace %q%s; available: %s, or one from a Namespace above",
 			obj.GetNamespace(), source.SuggestClosestWord(obj.GetNamespace(), *m.namespaces), joinOrNone(*m.namespaces))
 	}
 	api.PrepareForCreate(obj)
@@ -378,7 +378,7 @@ func (m *manifestChecker) checkTopologyHints() {
 	}
 	for _, name := range []string{corev1.AnnotationTopologyMode, corev1.DeprecatedAnnotationTopologyAwareHints} {
 		if asked := annotations.Get(name); asked != nil && strings.EqualFold(asked.Text, "auto") {
-			m.warn(name, asked, "%s is not modelled: all endpoints get requests alike", name)
+			m.warn(name, asked, "%s is not modelled: requests are spread evenly over all endpoints", name)
 		}
 	}
 }
@@ -406,7 +406,8 @@ func (m *manifestChecker) checkBehaviorAnnotations() {
 				continue
 			}
 			if !slices.Contains(containers, name) {
-				m.errorAtYAMLNode(pair.Key, "no container %q%s; there are: %s", name, source.SuggestClosestWord(name, containers), joinOrNone(containers))
+				m.errorAtYAMLNode(pair.Key, "no container %q%s; available: %s", name,
+					source.SuggestClosestWord(name, containers), joinOrNone(containers))
 			}
 			if _, err := containerd.ParseBehavior(pair.Value.Text); err != nil {
 				m.errorAtYAMLNode(pair.Value, "%v", err)
@@ -459,7 +460,7 @@ func (m *manifestChecker) checkUnsimulatedCommands(kind string) {
 			for i, container := range containers.Items {
 				if policy := container.Get("restartPolicy"); policy == nil && !m.canSimulateContainer(container, path) {
 					at := fmt.Sprintf("%sspec.%s[%d]", path, list, i)
-					m.warn(kind+" "+arrayIndexPattern.ReplaceAllString(at, "[]")+" ends", container, "%s ends with status 0 after %s: ksim "+
+					m.warn(kind+" "+arrayIndexPattern.ReplaceAllString(at, "[]")+" ends", container, "%s exits with status 0 after %s: ksim "+
 						"does not run its program; to change that, annotate the pod with %s%s: \"runs=5s exits=1\"", at,
 						containerd.UnsimulatedRunTime, containerd.AnnotationPrefix, container.Get("name").Text)
 				}

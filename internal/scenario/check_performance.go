@@ -48,10 +48,10 @@ func (c *validator) checkPerformance(in *Cluster, s *spec.ClusterSpec) {
 	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultLatency, near)
 	n.BetweenZones, n.BetweenZonesP99 = c.checkDelay(&net.InterZoneLatency, "betweenZones", defaultZoneDelay, far)
 	if in.Disk.P99 != nil && in.Disk.Fsync.P99 != nil {
-		c.errorf(in.Disk.P99, "p99: fsync has a p99 of its own; keep one of the two")
+		c.errorf(in.Disk.P99, "p99: fsync already has a p99; keep only one")
 	}
 	if net.P99 != nil && (near == nil || net.Latency.P99 != nil) && (far == nil || net.InterZoneLatency.P99 != nil) {
-		c.errorf(net.P99, "p99: it has no effect beside the p99 inside latency or betweenZones; keep one of the two")
+		c.errorf(net.P99, "p99: it is overridden by the p99 inside latency or betweenZones; keep only one")
 	}
 	c.warnIneffectiveLatency(net, s)
 	s.Load = spec.BackgroundEtcdLoad{Nodes: ptr.Deref(in.BackgroundLoad.HeartbeatingNodes, 0), Writes: ptr.Deref(in.BackgroundLoad.WritesPerSecond, 0)}
@@ -73,7 +73,7 @@ func (c *validator) warnIneffectiveLatency(net *Network, s *spec.ClusterSpec) {
 		c.warn(between, 0, "betweenZones: it has no effect, because no machine has a zone; add  zones: [a, b, c]  or "+
 			"set latency")
 	case zoned && between == nil && n.Latency > n.BetweenZones:
-		c.warn(net.Latency.P50, 0, "latency: it counts only inside a zone, and the zones stay %s apart; set "+
+		c.warn(net.Latency.P50, 0, "latency: it applies only within a zone, and the zones stay %s apart; set "+
 			"betweenZones, too", FormatDuration(n.BetweenZones))
 	}
 }

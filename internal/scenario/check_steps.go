@@ -121,11 +121,11 @@ func (c *validator) checkStepStart(s *Step, last *time.Duration) {
 		}
 	}
 	if starts > 1 {
-		c.errorf(s, "step %q has more than one of at, after, when; allowed is one", s.Name)
+		c.errorf(s, "step %q has more than one of at, after, when; only one is allowed", s.Name)
 	}
 	c.checkCondition(&s.When)
 	if s.Timeout != nil && s.When == "" {
-		c.errorf(s.Timeout, "timeout: says how long when waits; this step has none")
+		c.errorf(s.Timeout, "timeout: applies only to when, which this step does not have")
 	}
 	if s.At == nil {
 		*last += ptr.Deref(s.After, 0)
@@ -134,7 +134,7 @@ func (c *validator) checkStepStart(s *Step, last *time.Duration) {
 	}
 	c.checkStepStartsBeforeEnd("at", s.At, *s.At)
 	if *s.At < *last {
-		c.errorf(s.At, "at: %s is before the step above it (%s); steps run in the order of the file", FormatDuration(*s.At),
+		c.errorf(s.At, "at: %s is before the step above it (%s); steps run in file order", FormatDuration(*s.At),
 			FormatDuration(*last))
 	}
 	*last = max(*last, *s.At)

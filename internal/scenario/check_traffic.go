@@ -38,7 +38,7 @@ func ParseServiceRef(text string) (ServiceRef, error) {
 		t.Namespace, rest = namespace, name
 	}
 	t.Name, t.Port = rest, port
-	const want = "want name or namespace/name, with :port behind it for another than the first port"
+	const want = "want name or namespace/name, followed by :port to use a port other than the first"
 	if problems := validation.ValidateNamespaceName(t.Namespace, false); problems != nil {
 		return t, fmt.Errorf("%q: %q is not a valid namespace; %s", text, t.Namespace, want)
 	}
@@ -93,17 +93,17 @@ func (c *validator) checkTraffic() {
 		c.checkMachineName(&t.SourceMachine, "from")
 		switch {
 		case t.Service != "" && t.APIOperation != "":
-			c.errorf(&t.APIOperation, "service and api: a probe has only one of them")
+			c.errorf(&t.APIOperation, "service and api: a probe takes only one of them")
 		case c.NodeOf(&t.Service) != nil:
 			c.checkService(t)
 		case t.APIOperation == "heartbeat" && t.SourceMachine != "":
-			c.errorf(&t.SourceMachine, "from: a probe of heartbeats looks at all workers, and sends nothing itself")
+			c.errorf(&t.SourceMachine, "from: a heartbeat probe watches all workers and sends nothing itself")
 		case c.NodeOf(&t.APIOperation) == nil:
-			c.errorf(t, "service or api is missing: what the probe asks, a Service by name, or the API: write or read")
+			c.errorf(t, "service or api is missing: name the Service to probe, or the API request: write or read")
 		}
 		if t.APIOperation != "" && t.APIOperation != "read" && t.APIOperation != "heartbeat" && t.Name != "" && !ValidName(t.Name) {
-			c.errorf(&t.Name, "name: %q; this probe creates objects of that name, so allowed are lower-case letters, digits "+
-				"and dashes", t.Name)
+			c.errorf(&t.Name, "name: %q; this probe creates objects of that name, so only lowercase letters, digits and dashes "+
+				"are allowed", t.Name)
 		}
 		if t.Interval != nil && *t.Interval < time.Millisecond {
 			c.errorf(t.Interval, "every: %s, want 1ms or more", FormatDuration(*t.Interval))
@@ -132,7 +132,7 @@ func (c *validator) checkProbeRequestLimit(length time.Duration) {
 		}
 	}
 	if total > MaxProbeRequests {
-		c.errorf(&c.Traffic, "traffic: %d requests in %s, want at most %d: a longer every, or a shorter run", total,
+		c.errorf(&c.Traffic, "traffic: %d requests in %s, want at most %d: increase every, or shorten the run", total,
 			FormatDuration(length), MaxProbeRequests)
 	}
 }

@@ -14,33 +14,33 @@ import (
 
 // Scenario is a parsed and validated scenario file, with all parameters substituted.
 type Scenario struct {
-	FormatVersion         int            `yaml:"ksim" must:"be there" doc:"version of the format: 1"`
+	FormatVersion         int            `yaml:"ksim" must:"be there" doc:"format version: 1"`
 	Name                  string         `yaml:"name" must:"be there" doc:"the name for ksim run: letters, digits, dashes"`
 	Title                 string         `yaml:"title" doc:"one line that says what happens"`
 	SavedByVersion        string         `yaml:"savedBy" doc:"in a saved session: the version of ksim that wrote it"`
 	Level                 string         `yaml:"level" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
-	ClaimIDs              []string       `yaml:"claims" doc:"numbers of the claims that it demonstrates, as C01"`
+	ClaimIDs              []string       `yaml:"claims" doc:"numbers of the claims that it demonstrates, such as C01"`
 	Lesson                string         `yaml:"lesson" doc:"Markdown, shown at the end"`
 	Seed                  *uint64        `yaml:"seed" doc:"random seed; default 1"`
 	Duration              *time.Duration `yaml:"duration" doc:"virtual length; default: last step + 2m"`
 	Params                Params         `yaml:"params" doc:"values that --set changes, used as ${name} anywhere: text, lists, maps"`
-	Vary                  VariedParams   `yaml:"vary" doc:"parameters of which the seed picks one value: {n: [1, 2]}"`
+	Vary                  VariedParams   `yaml:"vary" doc:"parameters for which the seed picks one value: {n: [1, 2]}"`
 	SuggestedOverrides    []string       `yaml:"try" doc:"changes for the report to suggest, as --set takes them: [workers=5]"`
 	Cluster               Cluster        `yaml:"cluster" doc:"the cluster to build"`
-	Manifests             []string       `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths beside the scenario"`
+	Manifests             []string       `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths relative to the scenario"`
 	Files                 Files          `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
 	Traffic               []Traffic      `yaml:"traffic" doc:"black-box probes"`
 	Steps                 []Step         `yaml:"steps" doc:"commands, and when they run"`
-	RecordedClientTraffic string         `yaml:"clients" doc:"of a saved session: what real clients did, as JSON lines or a path"`
-	Notes                 []Note         `yaml:"notes" doc:"remarks of the author, shown in the story at their time"`
+	RecordedClientTraffic string         `yaml:"clients" doc:"in a saved session: what real clients did, as JSON lines or a path"`
+	Notes                 []Note         `yaml:"notes" doc:"the author's notes, shown in the story at their time"`
 	Expect                []Expectation  `yaml:"expect" doc:"what must hold"`
 	Questions             []Question     `yaml:"questions" doc:"for ksim learn"`
-	Task                  string         `yaml:"task" doc:"for ksim drill: what the learner is told"`
+	Task                  string         `yaml:"task" doc:"for ksim drill: the task shown to the learner"`
 	Hints                 []Hint         `yaml:"hints" doc:"for ksim drill, in this order: text, or {when, say}"`
-	TimeLimit             *time.Duration `yaml:"timeLimit" doc:"for ksim drill: virtual time to solve it in; default 1h"`
-	PassThreshold         *Fraction      `yaml:"pass" doc:"for ksim drill: the share of the points that is enough; default 60%"`
-	Grade                 []Grade        `yaml:"grade" doc:"for ksim drill: like expect, with points; judged from done to the end"`
-	Harm                  []Grade        `yaml:"harm" doc:"the same, judged from the prompt to done: what costs points"`
+	TimeLimit             *time.Duration `yaml:"timeLimit" doc:"for ksim drill: time limit, in virtual time; default 1h"`
+	PassThreshold         *Fraction      `yaml:"pass" doc:"for ksim drill: the share of the points needed to pass; default 60%"`
+	Grade                 []Grade        `yaml:"grade" doc:"for ksim drill: like expect, with points; checked from done to the end"`
+	Harm                  []Grade        `yaml:"harm" doc:"the same, checked from the prompt to done: what costs points"`
 	PostDrillSteps        []Step         `yaml:"then" doc:"for ksim drill: steps after done, which the learner does not see"`
 	Solutions             []Solution     `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
 	Wrong                 []Solution     `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
@@ -82,22 +82,22 @@ type Param struct{ Name, Value string }
 
 // Cluster is the "cluster" section as written in the file. Scenario.Spec holds the same settings with defaults applied.
 type Cluster struct {
-	KubernetesVersion Scalar         `yaml:"kubernetes" doc:"release, v1.11 ... v1.38, or as v1.28.4; default v1.36"`
-	Dump              []string       `yaml:"dump" doc:"a copy of a cluster: files with what kubectl get ... -A -o yaml printed"`
+	KubernetesVersion Scalar         `yaml:"kubernetes" doc:"release, v1.11 ... v1.38, or a patch like v1.28.4; default v1.36"`
+	Dump              []string       `yaml:"dump" doc:"a copy of a cluster: files with the output of kubectl get ... -A -o yaml"`
 	EtcdSnapshotFile  string         `yaml:"from" doc:"a copy of a cluster: the file that etcdctl snapshot save wrote"`
 	InstallMethod     string         `yaml:"install" oneof:"kubeadm|systemd" doc:"what runs the control plane"`
-	Topology          TopologyKind   `yaml:"topology" doc:"where etcd runs, or a name that ksim topology list has"`
+	Topology          TopologyKind   `yaml:"topology" doc:"where etcd runs, or a name from ksim topology list"`
 	ControlPlanes     Machines       `yaml:"controlPlanes" doc:"a number, or a list of {name, zone}"`
-	Etcd              Machines       `yaml:"etcd" doc:"the machines of etcd, a number or a list of {name, zone}; external only"`
+	Etcd              Machines       `yaml:"etcd" doc:"the etcd machines, a number or a list of {name, zone}; external only"`
 	Workers           Workers        `yaml:"workers" doc:"a number, or a list"`
-	Zones             []string       `yaml:"zones" doc:"machines are assigned to zones in turn"`
+	Zones             []string       `yaml:"zones" doc:"machines are assigned to zones round-robin"`
 	Addons            bool           `yaml:"addons" doc:"CoreDNS and kube-proxy run as kubeadm installs them; default false"`
 	LoadBalancer      *LoadBalancer  `yaml:"loadBalancer" doc:"default: haproxy on lb-1 if controlPlanes > 1"`
 	Network           Network        `yaml:"network" doc:"the network between all machines"`
 	Disk              Disk           `yaml:"disk" doc:"the disks of all machines"`
 	BackgroundLoad    BackgroundLoad `yaml:"load" doc:"the writes to etcd of a larger or busier cluster"`
-	StartTime         Timestamp      `yaml:"clock" doc:"what clocks show at the start, as 2026-03-14T09:02:00Z"`
-	CertificateAge    time.Duration  `yaml:"certificateAge" doc:"how old the certificates are at first; they last 8760h"`
+	StartTime         Timestamp      `yaml:"clock" doc:"wall-clock time at the start, such as 2026-03-14T09:02:00Z"`
+	CertificateAge    time.Duration  `yaml:"certificateAge" doc:"age of the certificates at the start; they are valid for 8760h"`
 	StartLimitBurst   *int           `yaml:"startLimitBurst" doc:"how often systemd starts a service within 10s; default 5"`
 	Flags             Flags          `yaml:"flags" doc:"flags by component, real names"`
 }
@@ -115,7 +115,7 @@ type Machines struct {
 // MachineEntry gives the name and zone of one control plane or etcd machine.
 type MachineEntry struct {
 	Name string `yaml:"name" must:"be there" doc:"name of the machine"`
-	Zone string `yaml:"zone" doc:"its zone; default: in turn"`
+	Zone string `yaml:"zone" doc:"its zone; default: round-robin"`
 }
 
 // Workers specifies the worker machines, either as a count or as an explicit list.
@@ -128,9 +128,9 @@ type Workers struct {
 // Worker describes one worker machine and its Node.
 type Worker struct {
 	Name    string            `yaml:"name" must:"be there" doc:"name of the machine"`
-	Zone    string            `yaml:"zone" doc:"its zone; default: in turn"`
-	CPU     Quantity          `yaml:"cpu" doc:"capacity, as 4 or 3500m"`
-	Memory  Quantity          `yaml:"memory" doc:"capacity, as 8Gi"`
+	Zone    string            `yaml:"zone" doc:"its zone; default: round-robin"`
+	CPU     Quantity          `yaml:"cpu" doc:"capacity, such as 4 or 3500m"`
+	Memory  Quantity          `yaml:"memory" doc:"capacity, such as 8Gi"`
 	MaxPods *int              `yaml:"pods" doc:"how many pods fit"`
 	Labels  map[string]Scalar `yaml:"labels" doc:"labels of the Node"`
 	Taints  []Taint           `yaml:"taints" doc:"taints of the Node: key=value:Effect, or {key, value, effect}"`
@@ -151,21 +151,21 @@ type LoadBalancer struct {
 	Kind                  string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
 	Placement             string         `yaml:"on" oneof:"machines|control-planes" doc:"where it runs; the default depends on kind"`
 	KeepalivedScript      *CheckScript   `yaml:"script" doc:"keepalived: how its check script is run"`
-	Lease                 *KubeVIPLease  `yaml:"lease" doc:"kube-vip: the times of its leader election"`
+	Lease                 *KubeVIPLease  `yaml:"lease" doc:"kube-vip: its leader election timings"`
 	SpreadConnections     bool           `yaml:"balance" doc:"kube-vip: spread connections over all API servers (lb_enable)"`
 	HealthCheck           string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default by kind"`
 	CheckInterval         *time.Duration `yaml:"inter" doc:"time between checks; default by kind, for haproxy 2s"`
 	UnhealthyThreshold    *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default by kind, for haproxy 3"`
-	HealthyThreshold      *int           `yaml:"rise" doc:"good checks until it is UP; default by kind, for haproxy 2"`
-	Timeout               *time.Duration `yaml:"timeout" doc:"idle time of a connection; default by kind, for haproxy 1h"`
+	HealthyThreshold      *int           `yaml:"rise" doc:"passed checks until it is UP; default by kind, for haproxy 2"`
+	Timeout               *time.Duration `yaml:"timeout" doc:"idle timeout of a connection; default by kind, for haproxy 1h"`
 	Count                 *int           `yaml:"count" doc:"2: lb-1 and lb-2 share the address lb by VRRP; default 1"`
 	Nopreempt             *bool          `yaml:"nopreempt" doc:"the address stays where it is when the first machine returns"`
 	AdvertisementInterval *time.Duration `yaml:"advertInt" doc:"keepalived: time between VRRP advertisements; default 1s"`
-	Priority              *int           `yaml:"priority" doc:"keepalived: of the first machine; default 100, with a script 101"`
-	Zones                 []string       `yaml:"zones" doc:"their zones, in turn; default: none"`
+	Priority              *int           `yaml:"priority" doc:"keepalived: the first machine's priority; default 100, with a script 101"`
+	Zones                 []string       `yaml:"zones" doc:"their zones, round-robin; default: none"`
 	Proxy                 string         `yaml:"proxy" oneof:"nginx|haproxy|k3s" doc:"per-node: the program; default nginx"`
 	FailTimeout           *time.Duration `yaml:"failTimeout" doc:"nginx: how long it skips a failed server; default 10s"`
-	TTL                   *time.Duration `yaml:"ttl" doc:"dns: how long an answer is cached; default 5m"`
+	TTL                   *time.Duration `yaml:"ttl" doc:"dns: how long a response is cached; default 5m"`
 	Hairpin               string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when a target calls its balancer"`
 }
 
@@ -173,24 +173,24 @@ type LoadBalancer struct {
 type CheckScript struct {
 	Interval         *time.Duration `yaml:"interval" doc:"time between runs; default 3s"`
 	FailureThreshold *int           `yaml:"fall" doc:"failed runs until the script counts as failed; default 10"`
-	SuccessThreshold *int           `yaml:"rise" doc:"good runs until it counts as good again; default 2"`
+	SuccessThreshold *int           `yaml:"rise" doc:"successful runs until it counts as healthy again; default 2"`
 	Weight           *int           `yaml:"weight" doc:"change of the priority; default -2; 0: the machine gives up the address"`
 }
 
 // KubeVIPLease holds the timing settings of kube-vip's leader election.
 type KubeVIPLease struct {
-	Duration      *time.Duration `yaml:"duration" doc:"how long the others wait for a renewal; default 15s"`
+	Duration      *time.Duration `yaml:"duration" doc:"how long standbys wait for a renewal; default 15s"`
 	RenewDeadline *time.Duration `yaml:"renewDeadline" doc:"how long the holder tries to renew; default 10s"`
-	RetryPeriod   *time.Duration `yaml:"retryPeriod" doc:"time between tries; default 2s"`
+	RetryPeriod   *time.Duration `yaml:"retryPeriod" doc:"time between retries; default 2s"`
 }
 
 // Network holds the latency and packet loss settings of the network between all machines.
 type Network struct {
 	Latency          Delay          `yaml:"latency" doc:"one way, a time or {p50, p99}; default 500us"`
-	Jitter           *time.Duration `yaml:"jitter" doc:"added at random; default 200us"`
+	Jitter           *time.Duration `yaml:"jitter" doc:"random extra latency; default 200us"`
 	InterZoneLatency Delay          `yaml:"betweenZones" doc:"the same between zones, instead of latency; default 1ms"`
 	P99              *time.Duration `yaml:"p99" doc:"a long tail: one message in a hundred takes longer than this"`
-	Loss             Fraction       `yaml:"loss" doc:"share of packets lost, as 0.01 or 1%"`
+	Loss             Fraction       `yaml:"loss" doc:"fraction of packets lost, such as 0.01 or 1%"`
 }
 
 // Fraction is a proportion in parts per million. In a file it is written as 0.01 or 1%.
@@ -198,7 +198,7 @@ type Fraction int64
 
 // Disk holds the fsync latency settings that apply to every machine's disk.
 type Disk struct {
-	Fsync Delay          `yaml:"fsync" doc:"time of an fsync, or {p50, p99}; default 1ms"`
+	Fsync Delay          `yaml:"fsync" doc:"fsync latency, or {p50, p99}; default 1ms"`
 	P99   *time.Duration `yaml:"p99" doc:"a long tail: one fsync in a hundred takes longer than this"`
 }
 
@@ -211,7 +211,7 @@ type Delay struct {
 // BackgroundLoad is background write load on etcd, in addition to the writes of the simulated machines.
 type BackgroundLoad struct {
 	HeartbeatingNodes *int `yaml:"nodes" doc:"etcd carries the heartbeats of that many nodes, the simulated ones included"`
-	WritesPerSecond   *int `yaml:"writes" doc:"further writes a second"`
+	WritesPerSecond   *int `yaml:"writes" doc:"additional writes per second"`
 }
 
 // Flags maps each component name to its command-line flags, in file order.
@@ -244,7 +244,7 @@ type Step struct {
 	At             *time.Duration `yaml:"at" doc:"when, since the start"`
 	After          *time.Duration `yaml:"after" doc:"when, since the previous step ended"`
 	When           Condition      `yaml:"when" doc:"as soon as this condition holds"`
-	Timeout        *time.Duration `yaml:"timeout" doc:"how long when waits at most; default 10m"`
+	Timeout        *time.Duration `yaml:"timeout" doc:"the longest that when waits; default 10m"`
 	Run            string         `yaml:"run" must:"be there" doc:"commands, one or several lines"`
 	Machine        string         `yaml:"on" doc:"the machine where it runs; default admin, or the machine of an open ssh"`
 	Exit           ExpectedExit   `yaml:"exit" doc:"expected exit status, or any; default 0"`
@@ -259,7 +259,7 @@ type Step struct {
 // Note is an author's comment that reports show at a given time. It has no effect on the cluster.
 type Note struct {
 	At   time.Duration `yaml:"at" must:"be there" doc:"when, since the start"`
-	Text string        `yaml:"text" must:"be there" doc:"what there is to say, in one line"`
+	Text string        `yaml:"text" must:"be there" doc:"the note, in one line"`
 }
 
 // ExpectedExit is the exit status that a step must return, unless Any is set.
@@ -281,21 +281,21 @@ type Window struct{ From, To time.Duration }
 // Expectation is an assertion about a run. Exactly one of Eventually, Always, Never, Finally and That is set.
 type Expectation struct {
 	Name                string         `yaml:"name" must:"be there" doc:"what is expected, as a sentence"`
-	Eventually          Condition      `yaml:"eventually" doc:"must become true: inside between for the first time"`
-	Always              Condition      `yaml:"always" doc:"must hold all the time, or all through between"`
+	Eventually          Condition      `yaml:"eventually" doc:"must become true; with between, first within that window"`
+	Always              Condition      `yaml:"always" doc:"must hold all the time, or throughout between"`
 	Never               Condition      `yaml:"never" doc:"must not hold at any time, or not inside between"`
 	Finally             Condition      `yaml:"finally" doc:"must hold at the end"`
-	HoldsAtTime         Condition      `yaml:"that" doc:"must hold at the time at"`
-	At                  *time.Duration `yaml:"at" doc:"for that: when"`
+	HoldsAtTime         Condition      `yaml:"that" doc:"must hold at the time given by at"`
+	At                  *time.Duration `yaml:"at" doc:"the time at which that must hold"`
 	Between             *Window        `yaml:"between" doc:"for eventually, always, never: [from, to]"`
-	MustBecomeTrueAgain bool           `yaml:"again" doc:"for eventually: it has held, becomes false, then true inside between"`
+	MustBecomeTrueAgain bool           `yaml:"again" doc:"for eventually: must be true, then false, then true again within between"`
 	Steady              bool           `yaml:"steady" doc:"for ksim check: it holds without the scenario's steps, too"`
 }
 
 // Grade is a drill expectation that is worth points or, if Fatal is set, fails the whole drill when it does not hold.
 type Grade struct {
 	Points *int `yaml:"points" doc:"what it is worth"`
-	Fatal  bool `yaml:"fatal" doc:"if it does not hold, the drill is failed with 0 points"`
+	Fatal  bool `yaml:"fatal" doc:"if it does not hold, the drill fails with 0 points"`
 	Expectation
 }
 
@@ -303,12 +303,12 @@ type Grade struct {
 type Solution struct {
 	Name  string `yaml:"name" must:"be there" doc:"what is done, in a few words"`
 	Run   string `yaml:"run" must:"be there" doc:"what is typed"`
-	Fails string `yaml:"fails" doc:"for wrong: the entry of grade or harm that does not hold then"`
+	Fails string `yaml:"fails" doc:"for wrong: the grade or harm entry that must fail"`
 }
 
 // Hint is a tip that a learner can request during a drill.
 type Hint struct {
-	When Condition `yaml:"when" doc:"it is given only if this holds"`
+	When Condition `yaml:"when" doc:"the hint is given only if this holds"`
 	Text string    `yaml:"say" must:"be there" doc:"the hint"`
 }
 
@@ -318,10 +318,10 @@ type Question struct {
 	Ask        string   `yaml:"ask" must:"be there" doc:"the question"`
 	Choices    []Scalar `yaml:"choices" doc:"the answers to choose from"`
 	Answer     *int     `yaml:"answer" doc:"the right choice, from 1"`
-	Shown      string   `yaml:"shown" doc:"the expectation that shows in a run that this answer is right"`
+	Shown      string   `yaml:"shown" doc:"the expectation that demonstrates this answer"`
 	// At and Holds let "ksim check" verify the answer: at time At, only the correct choice's condition may hold.
 	At               *time.Duration    `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
-	ChoiceConditions []ChoiceCondition `yaml:"holds" doc:"for each choice, what is true then if it is right; ~: nothing then can tell"`
+	ChoiceConditions []ChoiceCondition `yaml:"holds" doc:"for each choice, a condition that holds then if it is right; ~ if there is none"`
 	// ChoiceTimes is used by questions that ask when something happens. The correct choice must be the one closest to the time
 	// at which the Shown expectation is met.
 	ChoiceTimes []*time.Duration `yaml:"times" doc:"for each choice, the time that it names; ~: none, as for never"`

@@ -82,7 +82,7 @@ func (q *Quantity) DecodeNode(d *source.Decoder, n *source.Node) {
 		return
 	}
 	if parsed, err := resource.ParseQuantity(text); err != nil || parsed.Sign() <= 0 {
-		d.Problems.AddAt(n, "%s is not a quantity above 0, as 4, 500m, 8Gi", n.Describe())
+		d.Problems.AddAt(n, "%s is not a quantity above 0, such as 4, 500m, 8Gi", n.Describe())
 		return
 	}
 	*q = Quantity(text)
@@ -99,7 +99,7 @@ func (i *Timestamp) DecodeNode(d *source.Decoder, n *source.Node) {
 	var err error
 	if i.Time, err = time.Parse(time.RFC3339, n.Text); n.Kind != source.KindScalar || err != nil || i.Year() < earliest ||
 		i.Year() >= latest {
-		d.Problems.AddAt(n, "%s: %s, want a date and time from %d to %d, as 2026-03-14T09:02:00Z", d.Key(), n.Describe(),
+		d.Problems.AddAt(n, "%s: %s, want a date and time from %d to %d, such as 2026-03-14T09:02:00Z", d.Key(), n.Describe(),
 			earliest, latest)
 	}
 }
@@ -179,7 +179,7 @@ func (b *LoadBalancer) DecodeNode(d *source.Decoder, n *source.Node) {
 	case n.Kind == source.KindMap:
 		d.Decode(n, (*plainLoadBalancer)(b))
 	default:
-		d.Problems.AddAt(n, "loadBalancer: %s, want true, false or settings, as {kind: haproxy, count: 2}", n.Describe())
+		d.Problems.AddAt(n, "loadBalancer: %s, want true, false or settings such as {kind: haproxy, count: 2}", n.Describe())
 	}
 }
 
@@ -192,7 +192,7 @@ func (b *LoadBalancer) Schema() map[string]any {
 func (s *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 	millionths, err := shell.ParsePartsPerMillion(n.Text)
 	if n.Kind != source.KindScalar || err != nil {
-		d.Problems.AddAt(n, "%s: %s, want a share as 0.01 or 1%%", d.Key(), n.Describe())
+		d.Problems.AddAt(n, "%s: %s, want a fraction such as 0.01 or 1%%", d.Key(), n.Describe())
 		return
 	}
 	*s = Fraction(millionths)
@@ -258,7 +258,7 @@ func (f *FileText) DecodeNode(d *source.Decoder, n *source.Node) {
 	case n.Kind == source.KindMap:
 		for _, pair := range n.MapEntries {
 			if pair.Key.Text != "from" || pair.Value.Kind != source.KindScalar {
-				d.Problems.AddAt(pair.Key, "unknown key %q; allowed: from, with a path beside the scenario", pair.Key.Text)
+				d.Problems.AddAt(pair.Key, "unknown key %q; allowed: from, with a path relative to the scenario", pair.Key.Text)
 				return
 			}
 			f.SourcePath = pair.Value.Text
@@ -298,7 +298,7 @@ func (e *ExpectedExit) Schema() map[string]any {
 // DecodeNode decodes the text of a CEL expression. The YAML booleans true and false are accepted as expressions.
 func (c *Condition) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind != source.KindScalar || strings.TrimSpace(n.Text) == "" {
-		d.Problems.AddAt(n, "%s, want a condition in CEL, as  nodes[\"worker-1\"].ready == \"True\"", n.Describe())
+		d.Problems.AddAt(n, "%s, want a condition in CEL, such as  nodes[\"worker-1\"].ready == \"True\"", n.Describe())
 		return
 	}
 	*c = Condition(n.Text)

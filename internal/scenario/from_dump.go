@@ -260,7 +260,7 @@ func disruptionYAML(d *dump.Dump, set []Param) (text string, left []Param, err e
 	}
 	length, err := time.ParseDuration(values["for"])
 	if err != nil || length <= 0 {
-		return "", nil, fmt.Errorf("for: %q, want a length of time, as 10m", values["for"])
+		return "", nil, fmt.Errorf("for: %q, want a duration such as 10m", values["for"])
 	}
 	return text + fmt.Sprintf("duration: %s\nsteps: %s\n", DisruptionTime+length+drainTimeoutGracePeriod, asJSON(steps)), left, nil
 }

@@ -29,7 +29,7 @@ func (p *Params) Schema() map[string]any { return map[string]any{"type": "object
 
 func checkParamName(d *source.Decoder, key *source.Node, section string) {
 	if !paramNamePattern.MatchString(key.Text) {
-		d.Problems.AddAt(key, "%s: %q is not a name; allowed are letters, digits, - and _, a letter first", section, key.Text)
+		d.Problems.AddAt(key, "%s: %q is not a name; use letters, digits, - and _, starting with a letter", section, key.Text)
 	}
 }
 
@@ -40,7 +40,7 @@ func (v *VariedParams) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 	for _, pair := range n.MapEntries {
 		checkParamName(d, pair.Key, "vary")
-		if !d.ExpectKind(pair.Value, source.KindList, pair.Key.Text, "a list of values, of which the seed picks one") {
+		if !d.ExpectKind(pair.Value, source.KindList, pair.Key.Text, "a list of values, from which the seed picks one") {
 			continue
 		}
 		if len(pair.Value.Items) == 0 || len(pair.Value.Items) > maxVariedParamValues {

@@ -95,7 +95,7 @@ func decodeSource(from Source, set []Param, seed *uint64) (*validator, error) {
 		return nil, problems.Err()
 	}
 	if drill := root.Get("drill"); drill != nil && drill.Kind == source.KindScalar {
-		problems.AddAt(root, "a session of the drill %s, and no scenario; to replay it: ksim drill %s --session %s", drill.Text,
+		problems.AddAt(root, "a session of the drill %s, not a scenario; to replay it: ksim drill %s --session %s", drill.Text,
 			drill.Text, from.Name)
 		return nil, problems.Err()
 	}
@@ -164,14 +164,14 @@ func (c *validator) check() {
 		c.errorf(&c.FormatVersion, "ksim: %s, this ksim reads format 1", c.NodeOf(&c.FormatVersion).Text)
 	}
 	if c.Name != "" && !scenarioNamePattern.MatchString(c.Name) {
-		c.errorf(&c.Name, "name: %q; allowed are lower-case letters, digits and dashes", c.Name)
+		c.errorf(&c.Name, "name: %q; only lowercase letters, digits and dashes are allowed", c.Name)
 	}
 	if strings.Contains(c.Title, "\n") {
 		c.errorf(&c.Title, "title: more than one line")
 	}
 	for i := range c.ClaimIDs {
 		if !claimIDPattern.MatchString(c.ClaimIDs[i]) {
-			c.errorf(&c.ClaimIDs[i], "claims: %q, want a number as C01", c.ClaimIDs[i])
+			c.errorf(&c.ClaimIDs[i], "claims: %q, want a claim number such as C01", c.ClaimIDs[i])
 		}
 	}
 	if c.Duration != nil && *c.Duration == 0 && strings.HasPrefix(c.NodeOf(c.Duration).Text, "0") {
@@ -239,7 +239,7 @@ func (c *validator) checkUnique(seen map[string]bool, name *string, what string)
 		return
 	}
 	if seen[*name] {
-		c.errorf(name, "%s %q: the name is taken; each needs one of its own", what, *name)
+		c.errorf(name, "%s %q: the name is already in use; names must be unique", what, *name)
 	}
 	seen[*name] = true
 }
@@ -249,7 +249,7 @@ func (c *validator) checkMachineName(name *string, what string) {
 	names := c.machineNames()
 	unread := c.Cluster.startsFromDump() && c.Dump == nil // the failure to read the cluster dump has already been reported
 	if *name != "" && !slices.Contains(names, *name) && !unread {
-		c.errorf(name, "%s: no machine %q%s; there are: %s", what, *name, source.SuggestClosestWord(*name, names), joinTruncatedList(names))
+		c.errorf(name, "%s: no machine %q%s; available: %s", what, *name, source.SuggestClosestWord(*name, names), joinTruncatedList(names))
 	}
 }
 

@@ -8,5 +8,5 @@ import (
 )
 
 func readRecording(string, *spec.ClusterSpec) ([]*gateway.Message, error) {
-	return nil, errors.New("a browser cannot replay real clients; use the command ksim run")
+	return nil, errors.New("a browser cannot replay real clients; use ksim run")
 }

@@ -160,7 +160,7 @@ func (e *clusterEditor) adaptTopology() {
 			e.put("1", "controlPlanes")
 		}
 		e.put(string(spec.TopologyExternal), "topology")
-		e.noteAdjustment("etcd gets machines of its own: the topology is now external.")
+		e.noteAdjustment("etcd gets dedicated machines: the topology is now external.")
 	case e.isOverridden("controlPlanes") && e.controlPlanes() > 1 && topology == spec.TopologySingle:
 		e.put(string(spec.TopologyStacked), "topology")
 		if e.get("loadBalancer") == nil {
@@ -217,11 +217,11 @@ func (e *clusterEditor) setByName(s Param, params []string) error {
 	case len(components) == 0 || fieldSynonyms[strings.ToLower(s.Name)] != "":
 		return e.unknownSettingError(s.Name, params)
 	case len(components) > 1 && !isSharedFlag(s.Name):
-		return fmt.Errorf("--set %s: several components have this flag (%s); say which one, as in --set flags.%s.%s=%s",
+		return fmt.Errorf("--set %s: several components have this flag (%s); specify one, as in --set flags.%s.%s=%s",
 			s.Name, strings.Join(components, ", "), components[0], s.Name, s.Value)
 	}
 	if d, err := time.ParseDuration(s.Value); err == nil && d < 0 {
-		return fmt.Errorf("--set %s=%s: want a time that is not negative", s.Name, s.Value)
+		return fmt.Errorf("--set %s=%s: want a non-negative duration", s.Name, s.Value)
 	}
 	value := s.Value
 	if s.Name == "election-timeout" || s.Name == "heartbeat-interval" {
@@ -250,7 +250,7 @@ func (e *clusterEditor) unknownSettingError(name string, params []string) error 
 		word = strings.TrimSuffix(word, ".yaml")
 	}
 	if name == "seed" {
-		return errors.New("--set seed: the seed has a flag of its own: --seed")
+		return errors.New("--set seed: use the --seed flag instead")
 	}
 	if e.manifestsContainKey(name) {
 		advice := "edit the file"

@@ -20,13 +20,13 @@ type Setting struct {
 
 // flagDescriptions holds descriptions of the flags that reports mention, and of related flags.
 var flagDescriptions = map[string]string{
-	"node-monitor-grace-period": "how long a node may send no heartbeat before it is marked NotReady",
+	"node-monitor-grace-period": "how long a node may go without a heartbeat before it is marked NotReady",
 	podEvictionTimeoutFlag:      "how long after a node's last heartbeat its pods are deleted (up to v1.12)",
 	"node-eviction-rate":        "how many lost nodes per second, in each zone, get the taint that evicts their pods",
-	"unhealthy-zone-threshold":  "the share of NotReady nodes from which evictions in a zone slow down or stop",
+	"unhealthy-zone-threshold":  "the fraction of NotReady nodes at which evictions in a zone slow down or stop",
 	"election-timeout":          "milliseconds that an etcd member waits for its leader before it starts an election",
 
-	"pod-max-in-unschedulable-pods-duration": "how long the scheduler waits at most before it tries a Pending pod again",
+	"pod-max-in-unschedulable-pods-duration": "the longest the scheduler waits before it retries a Pending pod",
 }
 
 // Setting looks up a setting by the name used in reports. ok is false if there is no such setting.

@@ -48,7 +48,7 @@ func namedSettings() []namedSetting {
 		},
 		{
 			name:        "leaseDurationSeconds",
-			description: "how long a standby waits for a silent leader before it takes over (--" + leaseDurationFlag + ")",
+			description: "how long a standby waits for an unresponsive leader before it takes over (--" + leaseDurationFlag + ")",
 			apply: func(e *clusterEditor, value string) error {
 				return e.setLeaderElectionTiming(leaseDurationFlag, "duration", value)
 			},
@@ -76,12 +76,12 @@ func namedSettings() []namedSetting {
 		},
 		balancerSetting("inter", "inter", "time between two health checks of an API server",
 			func(lb *spec.LoadBalancer) any { return FormatDuration(lb.Inter) }),
-		balancerSetting("fall", "fall", "how many health checks in a row must fail until an API server counts as down",
+		balancerSetting("fall", "fall", "how many health checks in a row must fail before an API server counts as down",
 			func(lb *spec.LoadBalancer) any { return cmp.Or(lb.Script.Fall, lb.Fall) }),
-		balancerSetting("rise", "rise", "how many health checks in a row must pass until an API server counts as up",
+		balancerSetting("rise", "rise", "how many health checks in a row must pass before an API server counts as up",
 			func(lb *spec.LoadBalancer) any { return cmp.Or(lb.Script.Rise, lb.Rise) }),
 		balancerSetting("advert_int", "advertInt", "seconds between keepalived's VRRP advertisements; a backup takes "+
-			"over after three are missing",
+			"over after three are missed",
 			func(lb *spec.LoadBalancer) any { return int(cmp.Or(lb.AdvertInt, time.Second) / time.Second) }),
 		balancerSetting("priority", "priority", "keepalived's priority on the first machine; the others have lower ones",
 			func(lb *spec.LoadBalancer) any { return lb.FirstPriority() }),

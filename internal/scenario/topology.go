@@ -167,13 +167,13 @@ func NamedTopology(name string) (*Topology, error) {
 // The error is a *source.Problems.
 func ParseTopology(from Source) (*Topology, error) {
 	c := newValidator(from, nil)
-	c.Problems.ExpectedContent = "a section cluster:"
+	c.Problems.ExpectedContent = "a cluster: section"
 	root := source.Parse(from.Data, c.Problems)
 	if root == nil {
 		return nil, c.Problems.Err()
 	}
 	if root.Get("cluster") == nil {
-		c.Problems.AddAt(root, "no section cluster: here, which says what a topology is made of")
+		c.Problems.AddAt(root, "missing the cluster: section, which defines the topology")
 		return nil, c.Problems.Err()
 	}
 	allowed := []string{"title", "params", "cluster", "policy"}
@@ -215,7 +215,7 @@ func (c *validator) checkTopologyFile(root *source.Node) (*Topology, error) {
 // checkPolicyLimits rejects empty entries in an availability policy, because a forgotten limit would always be met.
 func (c *validator) checkPolicyLimits(n *source.Node) {
 	if len(n.MapEntries) == 0 && (n.Kind == source.KindNull || n.Kind == source.KindMap) {
-		c.Problems.AddAt(n, "no limit; want one as policy: {write: {minutesPerYear: 60, recovery: 5m}}")
+		c.Problems.AddAt(n, "no limit is set; want one such as policy: {write: {minutesPerYear: 60, recovery: 5m}}")
 	}
 	for _, p := range n.MapEntries {
 		c.checkPolicyLimits(p.Value)
@@ -282,7 +282,7 @@ func topologyKinds() []string {
 func (k *TopologyKind) DecodeNode(d *source.Decoder, n *source.Node) {
 	names := append(topologyKinds(), TopologyNames()[1:]...)
 	if !slices.Contains(topologyKinds(), n.Text) {
-		d.Problems.AddAt(n, "topology: %s%s; allowed: %s, and the names of ksim topology list", n.Describe(),
+		d.Problems.AddAt(n, "topology: %s%s; allowed: %s, and the names from ksim topology list", n.Describe(),
 			cmp.Or(source.SuggestClosestWord(n.Text, names), SuggestTopologies(n.Text)), strings.Join(topologyKinds(), ", "))
 		return
 	}

@@ -11,9 +11,9 @@ import (
 // A script that would loop forever, recurse endlessly or exhaust memory while almost no virtual time passes is
 // terminated with a single error message. The session remains usable.
 func TestRunawayScriptsAreTerminated(t *testing.T) {
-	const steps, processes, text, nesting = "ended after more than 300000 steps within a second; a loop wants a sleep",
-		"ended after more than 5000 processes within a second; a loop wants a sleep",
-		"ended after more than 64 MiB of text within a second; a loop wants a sleep",
+	const steps, processes, text, nesting = "ended after more than 300000 steps within a second; add a sleep to the loop",
+		"ended after more than 5000 processes within a second; add a sleep to the loop",
+		"ended after more than 64 MiB of text within a second; add a sleep to the loop",
 		"maximum nesting level exceeded (1000)"
 	const memory = "Killed: out of memory (more than 64 MiB of memory within a second)"
 	for script, want := range map[string]string{ // any order: the test cases are independent

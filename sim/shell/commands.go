@@ -35,7 +35,7 @@ func commands() []*command {
 	short := *kubectl.Program()
 	short.Name = "k"
 	short.Usage = "k ..."
-	short.Help = "short for kubectl, as most people have it"
+	short.Help = "the usual alias for kubectl"
 	return slices.Concat([]*command{faultCommand(), kubectl.Program(), &short}, editorStubs(), etcdctl.Programs(),
 		withHelpFlag(sshCommand(), scpCommand()), withHelpFlag(shellutils.WrapperPrograms()...), shellutils.Builtins(), bash.Builtins(),
 		withHelpFlag(coreutils.Programs()...), withHelpFlag(hostctl.Programs()...), withHelpFlag(hostctl.InfoPrograms()...),
@@ -51,7 +51,7 @@ func editorStubs() []*command {
 		"Vim: Error reading input, exiting...\nVim: Finished."
 	var list []*command
 	for _, e := range [][2]string{{"vi", noTerminal}, {"vim", noTerminal}, {"nano", "Too many errors from stdin"}} {
-		list = append(list, &command{Name: e[0], Usage: e[0] + " FILE", Help: "change a file in your own editor, at a prompt",
+		list = append(list, &command{Name: e[0], Usage: e[0] + " FILE", Help: "edit a file in your own editor (interactive sessions only)",
 			Run: func(c *call) int { return c.Failf(1, "%s", e[1]) }})
 	}
 	return list
@@ -62,19 +62,19 @@ func editorStubs() []*command {
 func unsupportedCommands() []*command {
 	var list []*command
 	for _, r := range [][2]string{
-		{"less", "there is no screen to page on; use cat, head, tail or grep"},
-		{"more", "there is no screen to page on; use cat, head, tail or grep"},
-		{"top", "there is no screen to draw on; use kubectl top"},
+		{"less", "pagers are not available; use cat, head, tail or grep"},
+		{"more", "pagers are not available; use cat, head, tail or grep"},
+		{"top", "full-screen programs are not available; use kubectl top"},
 		{"netstat", "use ss -ltnp"},
 		{"ln", "links are not modelled by ksim; use cp"},
 		{"iptables", "only kube-proxy changes the packet filter; use iptables-save, or fault partition to drop packets"},
-		{"sysctl", "kernel parameters are not modelled by ksim; machines already forward packets as Kubernetes needs it"},
+		{"sysctl", "kernel parameters are not modelled by ksim; machines already forward packets as Kubernetes requires"},
 		{"modprobe", "kernel modules are not modelled by ksim; machines already have overlay and br_netfilter"},
 		{"timedatectl", "time synchronization is not modelled by ksim; use date, and date -s to set the clock"},
 		{"perl", "it is not modelled by ksim; use sed, awk or grep"},
 		{"minikube", "it is not modelled by ksim; the cluster is running, and kubectl get nodes -o wide shows its addresses"},
 		{"ssh-keygen", "SSH keys are not modelled by ksim; ssh works without them"},
-		{"man", "there are no manuals; use help, or COMMAND --help"},
+		{"man", "there are no man pages; use help, or COMMAND --help"},
 	} {
 		list = append(list, &command{Name: r[0], Usage: r[0], Help: "not here: " + r[1], Run: func(c *call) int {
 			return c.Failf(1, "%s: %s", r[0], r[1])

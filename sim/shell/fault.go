@@ -60,7 +60,7 @@ type parsedFault struct {
 }
 
 func faultCommand() *command {
-	return &command{Name: "fault", Usage: "fault VERB TARGET...", Help: "cause or end a fault; see fault --help",
+	return &command{Name: "fault", Usage: "fault VERB TARGET...", Help: "inject or clear a fault; see fault --help",
 		Run: runFault}
 }
 
@@ -249,7 +249,7 @@ func checkTarget(v *faultKind, t string, s *spec.ClusterSpec) string {
 		if kind, name, _ := strings.Cut(t, "/"); kind == "pod" && name != "" {
 			return ""
 		}
-		return fmt.Sprintf("%q: fault kill wants COMPONENT@TARGET or pod/NAME; to power a machine off: fault crash", t)
+		return fmt.Sprintf("%q: fault kill takes COMPONENT@TARGET or pod/NAME; to power a machine off: fault crash", t)
 	default:
 		machine = t
 	}
@@ -260,7 +260,7 @@ func checkTarget(v *faultKind, t string, s *spec.ClusterSpec) string {
 				others = append(others, m.Name)
 			}
 		}
-		return fmt.Sprintf("%s is the administrator's workstation, which does not fail; allowed: %s", spec.AdminMachineName,
+		return fmt.Sprintf("%s is the administrator's workstation, which cannot fail; allowed: %s", spec.AdminMachineName,
 			joinOrNone(others))
 	}
 	return checkMachineTarget(machine, s)
@@ -280,7 +280,7 @@ func checkMachineTarget(t string, s *spec.ClusterSpec) string {
 		if slices.Contains(known, name) {
 			return ""
 		}
-		return fmt.Sprintf("no %s %q%s; there are: %s", what, name, program.DidYouMean(name, known), joinOrNone(known))
+		return fmt.Sprintf("no %s %q%s; available: %s", what, name, program.DidYouMean(name, known), joinOrNone(known))
 	}
 	switch {
 	case !grouped:
@@ -299,7 +299,7 @@ func checkMachineTarget(t string, s *spec.ClusterSpec) string {
 	case kind == "etcd":
 		return unknown("etcd target", []string{"leader", "followers"})
 	case kind == "holder":
-		return unknown("lock of", []string{"kube-controller-manager", "kube-scheduler"})
+		return unknown("leader-elected component", []string{"kube-controller-manager", "kube-scheduler"})
 	}
 	return fmt.Sprintf(
 		"%q is not a target; allowed: a machine, zone/NAME, role/NAME, etcd/leader, etcd/followers, holder/COMPONENT",

@@ -101,7 +101,7 @@ var faultKinds = []faultKind{
 	{
 		name:           "start",
 		usage:          "fault start TARGET...",
-		help:           "switch the machine on again",
+		help:           "power the machine back on",
 		victimTracking: preferCrashedVictims,
 		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.Start(t.machine) },
 	},
@@ -119,7 +119,7 @@ var faultKinds = []faultKind{
 	{
 		name:           "kill",
 		usage:          "fault kill COMPONENT@TARGET | pod/NAME [-n NS]",
-		help:           "end a process with SIGKILL; its supervisor restarts it",
+		help:           "kill a process with SIGKILL; its supervisor restarts it",
 		targets:        targetProcessesOrPods,
 		victimTracking: victimNotTracked,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
@@ -203,7 +203,7 @@ var faultKinds = []faultKind{
 		flags:       func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.p99Latency, "p99", 0, "") },
 		validate: func(flags *pflag.FlagSet, o faultOptions) error {
 			if flags.Changed("p99") && (o.p99Latency < o.duration || o.duration == 0) {
-				return errors.New("--p99 must be at least the time of an fsync, which must be above 0")
+				return errors.New("--p99 must be at least the fsync latency, which must be above 0")
 			}
 			return nil
 		},
@@ -241,14 +241,14 @@ var faultKinds = []faultKind{
 	{
 		name:        "skew-clock",
 		usage:       "fault skew-clock TARGET... 30s",
-		help:        "move the wall clock by that time",
+		help:        "shift the wall clock by that amount",
 		valueSyntax: signedDurationValue,
 		inject:      func(f Faults, t faultTarget, o faultOptions) error { return f.SkewClock(t.machine, o.duration) },
 	},
 	{
 		name:                 "heal",
 		usage:                "fault heal [TARGET...]",
-		help:                 "end network, disk and clock faults, there or everywhere",
+		help:                 "clear network, disk and clock faults (default: on all machines)",
 		targets:              targetOptionalMachines,
 		canTargetWorkstation: true,
 		victimTracking:       preferImpairedVictims,

@@ -25,7 +25,7 @@ func runFault(c *call) int {
 	cluster := admin.ClusterOf(c.Env)
 	if !isVerbAllowed(cluster, p.kind.name) {
 		works := slices.DeleteFunc(faultVerbNames(), func(verb string) bool { return !isVerbAllowed(cluster, verb) })
-		return c.Failf(program.ExitUsage, "fault %s: does not work here; what works: %s", p.kind.name,
+		return c.Failf(program.ExitUsage, "fault %s: not allowed here; allowed: %s", p.kind.name,
 			strings.Join(works, ", "))
 	}
 	for _, t := range p.allTargets() {
@@ -153,7 +153,7 @@ func selectMachines(cluster Cluster, t string) ([]string, error) {
 			}
 		}
 		if holder == "" {
-			return nil, fmt.Errorf("no instance holds the lock of %s now", name)
+			return nil, fmt.Errorf("no instance of %s currently holds the Lease", name)
 		}
 		machines = []string{holder}
 	}

@@ -29,7 +29,7 @@ func sshCommand() *command {
 	return &command{
 		Name:  "ssh",
 		Usage: "ssh MACHINE [COMMAND]",
-		Help:  "run a command on another machine, or type there until exit",
+		Help:  "run a command on another machine, or log in to it",
 		Run:   runSSH,
 	}
 }

@@ -167,7 +167,7 @@ func TestShellBehavesLikeBash(t *testing.T) {
 		{script: "until [ -f x ]; do sleep 1; date +%S; touch x; done; if ! test -f x; then echo no; else echo yes; fi",
 			stdout: "01\nyes\n"},
 		{script: "while true; do X=1; done", exit: 1,
-			stderr: "bash: ended after more than 300000 steps within a second; a loop wants a sleep\n"},
+			stderr: "bash: ended after more than 300000 steps within a second; add a sleep to the loop\n"},
 		{script: "cd /nowhere; cd /etc; pwd; hostname; cd -; pwd", stdout: "/etc\nadmin\n/root\n",
 			stderr: "bash: cd: /nowhere: No such file or directory\n"},
 		{script: "mkdir -p d/e; touch d/a d/b; mv d/* d/e 2>/dev/null; ls d/e; rm -r d/*; ls d; echo d/*", stdout: "a\nb\nd/*\n"},
@@ -259,11 +259,11 @@ func TestFaultVerbsHaveDistinctEffects(t *testing.T) {
 func TestFaultReportsErrors(t *testing.T) {
 	for script, says := range map[string]string{ // any order: the test cases are independent
 		"fault crash worker-2":                         "fault crash: worker-2 is off\n",
-		"fault isolate holder/kube-controller-manager": "fault isolate: no instance holds the lock of kube-controller-manager now\n",
+		"fault isolate holder/kube-controller-manager": "fault isolate: no instance of kube-controller-manager currently holds the Lease\n",
 		"fault partition cp-1,cp-2 cp-2":               "fault partition: cp-2 is in both groups\n",
 		"fault crash $X":                               "fault crash: no target; usage: fault crash TARGET...\n",
 		"fault pause cp-1":                             "fault pause: --for is missing or negative; usage: fault pause COMPONENT@TARGET|TARGET --for 60s\n",
-		"fault kill worker-1":                          "fault kill: \"worker-1\": fault kill wants COMPONENT@TARGET or pod/NAME; to power a machine off: fault crash\n",
+		"fault kill worker-1":                          "fault kill: \"worker-1\": fault kill takes COMPONENT@TARGET or pod/NAME; to power a machine off: fault crash\n",
 	} {
 		l := newFakeCluster()
 		got := l.runScript(t, NewSession(l, "admin"), script)

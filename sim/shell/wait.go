@@ -24,7 +24,7 @@ func waitCommand() *command {
 			}
 			cluster, judges := admin.ClusterOf(c.Env).(admin.ConditionWaiter)
 			if !judges {
-				return c.Failf(program.ExitUsage, "wait: conditions do not work here")
+				return c.Failf(program.ExitUsage, "wait: conditions are not available here")
 			}
 			if err := cluster.Await(c.Proc, program.JoinArgs(c.Args[2:])); err != nil {
 				return c.Failf(program.ExitUsage, "wait: %v", err)

@@ -68,7 +68,7 @@ var headlineClaimRules = slices.Concat([]claimRule{
 	{`: (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }}, // the sentence continues with the effects
 	{`[,;] (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }},
 	{`\.`, func(*sentenceCheck, []string) string { return "" }},
-	{`(?: ?after |answered |no such |no answer|connection|etcd |etcd's |no ready pod|\S+ container |` +
+	{`(?: ?after |HTTP |served |no such |no response|connection|etcd |etcd's |no ready replacement|\S+ container |` +
 		`the members of etcd |the webhook |its Pod).*?` +
 		`\.(?P<rest> (?:Press a:|Applications) .*)?$`, func(*sentenceCheck, []string) string { return "" }},
 })

@@ -71,8 +71,8 @@ func TestP99AppliesToSiblingLatencyField(t *testing.T) {
 	for fields, says := range map[string]string{ // any order: each test case is independent
 		"disk: {fsync: 5ms, p99: 2ms}":                            "want at least the median of fsync, 5ms",
 		"disk: {fsync: 0, p99: 2ms}":                              "needs a median above 0",
-		"disk: {fsync: {p99: 3ms}, p99: 2ms}":                     "keep one of the two",
-		"network: {betweenZones: {p50: 2ms, p99: 3ms}, p99: 4ms}": "keep one of the two",
+		"disk: {fsync: {p99: 3ms}, p99: 2ms}":                     "keep only one",
+		"network: {betweenZones: {p50: 2ms, p99: 3ms}, p99: 4ms}": "keep only one",
 		"network: {latency: soon}":                                "latency: ",
 		"load: {nodes: 2}":                                        "nodes: 2, want 5",
 	} {

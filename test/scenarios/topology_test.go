@@ -72,10 +72,10 @@ func TestScenariosTakeTheirMachinesFromATopology(t *testing.T) {
 
 func TestTopologyErrorsIncludeLineAndColumn(t *testing.T) {
 	for text, want := range map[string]string{
-		"title: T\n":              "t.yaml:1:1: no section cluster: here",
+		"title: T\n":              "t.yaml:1:1: missing the cluster: section",
 		"titel: T\ncluster: {}\n": `t.yaml:1:1: unknown key "titel" (did you mean "title"?)`,
 		"cluster:\n  topology: stacked-3\n  etcd: 3\n": "t.yaml:3:9: etcd: topology stacked runs etcd on its control plane",
-		"cluster: {}\npolicy: {write: }\n":             "t.yaml:2:10: no limit; want one as policy:",
+		"cluster: {}\npolicy: {write: }\n":             "t.yaml:2:10: no limit is set; want one such as policy:",
 		"cluster: {}\npolicy: {app: {}}\n":             "t.yaml:2:15: no limit",
 		"cluster: {topology: stackd-3}\n":              `t.yaml:1:21: topology: "stackd-3" (did you mean "stacked-3"?)`,
 	} {

@@ -51,7 +51,7 @@ func overflowStack(n int) int {
 func TestChildExceedingLimitsIsTerminated(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	for what, want := range map[string]string{"works": "", "grows": "200 MiB of memory", "leaps": "200 MiB of memory",
-		"spins": "1s of processor time", "nests": "it needs"} {
+		"spins": "1s of CPU time", "nests": "it needs"} {
 		limits := Limits{Memory: 200 << 20}
 		if what == "spins" {
 			limits.CPUTime = time.Second

@@ -52,9 +52,9 @@ var eventKinds = []eventKind{
 	{name: "FailedCreate", causeKinds: []string{reasonTaintEviction, reasonLeaderElection},
 		hintIfUnexpected: "a quota or an admission webhook that the scenario lacks refuses the pod"},
 	{name: "FailedScheduling", causeKinds: []string{reasonSuccessfulCreate, reasonLeaderElection, reasonNodeReady, reasonNodeNotReady},
-		hintIfUnexpected: "the nodes have less room than in the scenario, or other taints or labels"},
+		hintIfUnexpected: "the nodes have less capacity than in the scenario, or different taints or labels"},
 	{name: "Scheduled", causeKinds: []string{reasonSuccessfulCreate, reasonLeaderElection, reasonNodeReady, reasonStarting},
-		hintIfMissing: "the nodes have less room than in the scenario, or other taints or labels"},
+		hintIfMissing: "the nodes have less capacity than in the scenario, or different taints or labels"},
 }
 
 // eventKindIndex returns the index of the named kind in eventKinds, or -1 if the name is unknown.

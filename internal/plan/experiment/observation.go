@@ -81,7 +81,7 @@ type eventDocument struct {
 	}
 }
 
-const inputFormatHint = "want what kubectl get events -A -o json prints, or a log of probes"
+const inputFormatHint = "want what kubectl get events -A -o json prints, or a probe log"
 
 // logStartPattern recognizes an experiment log: its first non-comment line starts with a timestamp.
 var logStartPattern = regexp.MustCompile(`^(\s*#.*\n)*\s*\d`)

@@ -279,7 +279,7 @@ probe() { # MACHINE NAME EVERY COMMAND...
     if grep -q " probe $2 ok " "$OUT/probes.log"; then return; fi
     command sleep 1
   done
-  fail "the probe $2 gets no answer although nothing is broken yet; try this on $1: ${*:4}"
+  fail "the probe $2 gets no response although nothing is broken yet; try this on $1: ${*:4}"
 }
 
 # ---- Running it ----

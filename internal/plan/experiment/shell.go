@@ -90,7 +90,7 @@ func (w *scriptWriter) checkReproducible(r *Recording) {
 		case c.machine != spec.AdminMachineName:
 			w.reportUnsupported(c.step, "a fault can only be typed on admin, not on %s", c.machine)
 		case f.Verb == "lose-disk":
-			w.reportUnsupported(c.step, "fault lose-disk destroys data, and no clean-up could undo that")
+			w.reportUnsupported(c.step, "fault lose-disk destroys data, and no cleanup could undo that")
 		case !strings.Contains(scriptTemplate, "\n  "+f.Verb+")"): // the script has one case for each verb that it supports
 			w.reportUnsupported(c.step, "fault %s is not supported on real clusters", f.Verb)
 		case f.Verb == "pause" && !every("@"):
@@ -98,7 +98,7 @@ func (w *scriptWriter) checkReproducible(r *Recording) {
 		case f.Verb == "slow-link" && slices.Contains(f.Targets, spec.AdminMachineName):
 			w.reportUnsupported(c.step, "fault slow-link would have to change the network of your workstation")
 		case f.Verb == "slow-disk" && strings.Contains(c.text, "--p99"):
-			w.reportUnsupported(c.step, "fault slow-disk --p99 has no counterpart: strace delays every sync by the same time")
+			w.reportUnsupported(c.step, "fault slow-disk --p99 has no equivalent: strace delays every sync by the same time")
 		case f.Verb == "slow-disk":
 			appendUnique(&w.caveats, "fault slow-disk delays only the syncs of etcd, with strace. It fails on a machine without etcd.")
 		case f.Verb == "reboot":
@@ -194,7 +194,7 @@ func (w *scriptWriter) renderSteps() string {
 			w.reportUnsupported(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")
 			return "" // stop here: later steps may not have started
 		case s.InterruptAfter != nil:
-			w.reportUnsupported(i, "interrupt: has no counterpart in a script; use the command timeout")
+			w.reportUnsupported(i, "interrupt: has no equivalent in a script; use the timeout command")
 		case s.At != nil:
 			fmt.Fprintf(&calls, "  at %s\n", formatSeconds(*s.At))
 		case s.After != nil:

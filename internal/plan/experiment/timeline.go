@@ -132,7 +132,7 @@ func (t *Timeline) validate(d *source.Decoder) {
 		s := &t.Steps[i]
 		refuse(slices.Contains(steps, s.ID), &s.ID, "id: another step is called %q, too", s.ID)
 		refuse(i == 0 && s.At != 0, &s.At, "at: the first step is time zero; want 0s")
-		refuse(i > 0 && s.At <= t.Steps[max(i-1, 0)].At, s, "at: want a later time than that of the step before")
+		refuse(i > 0 && s.At <= t.Steps[max(i-1, 0)].At, s, "at: want a later time than the previous step's")
 		steps = append(steps, s.ID)
 		for j := range s.Expect {
 			if e := &s.Expect[j]; e.ID != "" && e.Event != "" {
@@ -148,7 +148,8 @@ func (t *Timeline) validate(d *source.Decoder) {
 		if event {
 			checkEvent(&e.Event, &e.Subject)
 		}
-		refuse((e.ExpectedDelay != nil || e.ExpectedValue != nil) != (e.Tolerance != nil), e, "a time and its tolerance belong together")
+		refuse((e.ExpectedDelay != nil || e.ExpectedValue != nil) != (e.Tolerance != nil), e,
+			"a time and its tolerance must be given together")
 		refuse(e.AfterEntryID != "" && (e.AfterEntryID == e.ID || !slices.Contains(ids, e.AfterEntryID)), &e.AfterEntryID,
 			"after: no other event has the id %q", e.AfterEntryID)
 	}

@@ -87,7 +87,7 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 		name := hints.Machines[real]
 		about := func(e *TimelineEntry) bool { return e.Subject == nodeSubject(name) }
 		if !slices.Contains(t.Machines, name) && !slices.ContainsFunc(t.entries(), about) {
-			return nil, fmt.Errorf("--machine: the timeline has no machine %q; there are: %s", name,
+			return nil, fmt.Errorf("--machine: the timeline has no machine %q; available: %s", name,
 				strings.Join(t.Machines, ", "))
 		}
 	}
@@ -162,7 +162,7 @@ func findTimeZero(t *Timeline, o *Observation, hints VerifyOptions) (*timelineCo
 		c.FirstStepTime = time.Time{}
 		return c.withTimeZeroSource("no log or --start gave it, and none of the expected events happened"), nil
 	}
-	return nil, errors.New("cannot find time zero: no log has the first step, and no expected event can stand in " +
+	return nil, errors.New("cannot find time zero: no log has the first step, and no expected event can substitute " +
 		"for it; give the time of the first step with --start")
 }
 
@@ -315,7 +315,7 @@ func (c *timelineComparison) checkEntry(step int, e *TimelineEntry, truncated bo
 	case !c.observed.hasEvents:
 		row.Reason = "no file has events"
 	case c.ambiguousEntries[e] || c.ambiguousEntries[cause]:
-		row.Reason = "a list of events has only the first and the last of several equal ones; collect them with --watch"
+		row.Reason = "a list of events has only the first and the last of several identical ones; collect them with --watch"
 	case !happened && e.Optional:
 		row.Verdict = verdictAbsent
 	case !happened && truncated && c.latestExpectedTime(step, e, 0).After(c.end):
@@ -395,11 +395,11 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 	case cut && to.After(c.end):
 		row.Reason = "it is measured until after --until"
 	case figures == nil:
-		row.Reason = "no log has requests of the probe after the step"
+		row.Reason = "no log has probe requests after the step"
 	case !measured:
 		row.Verdict = verdictMissing
 		row.Failed = !e.Optional
-		row.Reason = "no request was answered"
+		row.Reason = "no request succeeded"
 	default:
 		row.Observed = toJSONSeconds(&value)
 		if e.Metric == metricP50Increase || e.Metric == metricP90Increase {
@@ -450,7 +450,7 @@ func (c *timelineComparison) explainTimingMismatch(e, cause *TimelineEntry, row 
 	setting := ""
 	switch {
 	case e.Event == reasonTaintEviction && cause != nil && cause.Event == reasonNodeNotReady:
-		return fmt.Sprintf("the pods' tolerationSeconds is about %.0f, where the scenario leads to %.0f; the default comes "+
+		return fmt.Sprintf("the pods' tolerationSeconds is about %.0f, but the scenario implies %.0f; the default comes "+
 			"from kube-apiserver's default-unreachable-toleration-seconds", observed.Seconds(), e.ExpectedDelay.Seconds())
 	case e.Event == reasonNodeNotReady && (cause == nil || cause.Event == reasonLeaderElection):
 		setting = gracePeriodFlag

@@ -138,7 +138,7 @@ func TestErrorsIncludeFilePosition(t *testing.T) {
 	for _, c := range []struct{ from, to, said string }{
 		{"event: NodeNotReady, of", "event: NodeNotRedy, of", `x.sh:10:29: event: unknown event "NodeNotRedy"`},
 		{"after: lost", "after: gone", `x.sh:11:87: after: no other event has the id "gone"`},
-		{", tolerance: 8s", "", "x.sh:10:11: a time and its tolerance belong together"},
+		{", tolerance: 8s", "", "x.sh:10:11: a time and its tolerance must be given together"},
 		{"of: node/worker-1", "of: worker-1", `of: "worker-1", want node/NAME`},
 		{"optional:", "maybe:", "x.sh:12:"},
 	} {

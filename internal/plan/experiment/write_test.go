@@ -162,7 +162,7 @@ func TestUntranslatableStepsAreRejected(t *testing.T) {
 	for _, c := range []struct{ step, said string }{
 		{`{run: fault lose-disk worker-1}`, "fault lose-disk destroys data"},
 		{`{run: fault pause worker-1 --for 1s}`, "fault pause of a whole machine"},
-		{`{run: fault slow-disk cp-1 3ms --p99 1s}`, "--p99 has no counterpart"},
+		{`{run: fault slow-disk cp-1 3ms --p99 1s}`, "--p99 has no equivalent"},
 		{`{when: "t > duration('1s')", run: fault crash worker-1}`, "when: needs the true state"},
 		{`{run: fault crash worker-1; wait 1s}`, "wait TIME"},
 	} {

@@ -90,16 +90,16 @@ func (r *Review) verdict(findings []Finding) string {
 	case len(r.Missed) > 0:
 		return r.Missed[0].Text
 	case len(r.Topologies) == 1:
-		return fmt.Sprintf("%s is without API writes for %s minutes a year.", r.Topologies[0].Name,
+		return fmt.Sprintf("%s cannot serve API writes for %s minutes a year.", r.Topologies[0].Name,
 			r.Topologies[0].Promises[SLOWrite].MinutesPerYear.FormatConfidenceInterval())
 	case favoured == nil:
 		return "It is a trade-off: " + strings.Join(drawbacks, "; ") + "."
 	case others == nil && open:
-		return "The answer is open: it depends on how often one cause stops several machines at once."
+		return "There is no clear answer: it depends on how often one cause stops several machines at once."
 	case others == nil:
 		return "The runs show no clear advantage for any of them."
 	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], insignificantDrawbackText):
-		return "These runs are too few to decide. A larger --budget adds more."
+		return "There are too few runs to decide. A larger --budget adds more."
 	}
 	said := "The runs favour " + joinWords(topologyNames(favoured), "and")
 	machines := func(a, b *Result) int { return cmp.Compare(a.Machines, b.Machines) }
@@ -122,7 +122,7 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 	fewer := func(a, b *Result) int { return cmp.Or(cmp.Compare(total(a), total(b)), cmp.Compare(a.Name, b.Name)) }
 	best, worst := slices.MinFunc(r.Topologies, fewer), slices.MaxFunc(r.Topologies, fewer)
 	f := newFinding(strings.ToUpper(p.What()[:1]) + p.What()[1:])
-	f.Text = fmt.Sprintf("%s loses %s minutes a year.", best.Name, best.Promises[p].MinutesPerYear.FormatConfidenceInterval())
+	f.Text = fmt.Sprintf("%s is down for %s minutes a year.", best.Name, best.Promises[p].MinutesPerYear.FormatConfidenceInterval())
 	others, turns := map[Verdict][]string{}, ""
 	for i, t := range r.Topologies {
 		beaten := func(c Comparison) bool {
@@ -140,7 +140,7 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 	}
 	forms := map[Verdict]string{LessDowntime: " That is less than %s.", SameDowntime: " That is about the same as %s.",
 		Inconclusive:                 " These runs cannot tell whether that is less than %s.",
-		verdictDependsOnCommonCauses: " Against %s, the order is open: "}
+		verdictDependsOnCommonCauses: " Compared with %s, the ranking is unclear: "}
 	for _, v := range []Verdict{LessDowntime, SameDowntime, Inconclusive, verdictDependsOnCommonCauses} {
 		if others[v] != nil {
 			f.Text += fmt.Sprintf(forms[v], joinWords(others[v], "and"))
@@ -157,11 +157,11 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 			FormatNumber(causes[0].Minutes))
 	}
 	if p == SLOWrite && best.Promises[SLOHeartbeat] != nil {
-		f.Text += " This is the view of people and pipelines outside; the heartbeats show what the workers see."
+		f.Text += " This is what clients outside the cluster see; the heartbeats show what the workers see."
 	}
 	wide := func(t *Result) bool { return t.Promises[p].MinutesPerYear.ConfidenceLow == 0 && total(t) > 1 }
 	if slices.ContainsFunc(r.Topologies, wide) {
-		f.Text += " A range from 0 rests on too few runs: raise --budget."
+		f.Text += " A range that starts at 0 is based on too few runs: raise --budget."
 	}
 	return f
 }
@@ -173,11 +173,11 @@ func (r *Review) describeTie(p SLO, open bool) string {
 	for _, t := range r.Topologies {
 		each = append(each, t.Promises[p].MinutesPerYear.FormatConfidenceInterval()+" in "+t.Name)
 	}
-	said := "They lose about the same."
+	said := "Their downtime is about the same."
 	if open {
 		said = "These runs cannot tell them apart."
 	}
-	return said + " The minutes a year are " + joinWords(each, "and") + "."
+	return said + " Downtime in minutes a year is " + joinWords(each, "and") + "."
 }
 
 // singlePointsOfFailure lists the units whose failure alone stops API writes, including units that have no failure rate
@@ -187,7 +187,7 @@ func (r *Review) singlePointsOfFailure() Finding {
 	for _, s := range mergeConclusions(r.Topologies, func(t *Result) []Conclusion {
 		alone := slices.DeleteFunc(slices.Clone(t.Promises[SLOWrite].MinimalCutSets), func(set []string) bool { return len(set) > 1 })
 		if len(alone) == 0 {
-			return []Conclusion{{Text: "In %s, writes survive each single failure."}}
+			return []Conclusion{{Text: "In %s, writes survive any single failure."}}
 		}
 		var parts []string
 		for _, set := range alone {
@@ -198,7 +198,7 @@ func (r *Review) singlePointsOfFailure() Finding {
 		said = append(said, s.Text)
 	}
 	if text := strings.Join(said, " "); strings.Contains(text, "a hanging ") || strings.Contains(text, "the link ") {
-		said = append(said, "Links and hanging processes count in the minutes only if you give their rates.")
+		said = append(said, "Links and hanging processes count as downtime only if you give their rates.")
 	}
 	return Finding{Topic: "Weak spots", Text: strings.Join(said, " ")}
 }
@@ -210,8 +210,8 @@ func (r *Review) excludedLoadBalancerFinding() Finding {
 		return Finding{}
 	}
 	return Finding{Topic: "Not counted", Text: "The DNS or the cloud's load balancer never fails in " +
-		joinWords(all, "and") + ". So fewer minutes there do not count as an advantage over balancers that do fail. Add " +
-		"what your provider's SLA allows: 99.99 % is 53 minutes a year."}
+		joinWords(all, "and") + ". Less downtime there is therefore not counted as an advantage over load balancers that do fail. Add " +
+		"what your provider's SLA allows: 99.99% is 53 minutes a year."}
 }
 
 // FormatLatency formats a request latency given in seconds. Zero is rendered as "-".
@@ -252,7 +252,7 @@ func (r *Review) latencyFinding() Finding {
 		median := func(a, b *Result) int { return cmp.Compare(writes(a).P50, writes(b).P50) }
 		ends := []string{FormatLatency(writes(slices.MinFunc(r.Topologies, median)).P50),
 			FormatLatency(writes(slices.MaxFunc(r.Topologies, median)).P50)}
-		f.Text = "There is no difference that matters. The median write takes " +
+		f.Text = "There is no significant difference. The median write takes " +
 			strings.Join(slices.Compact(ends), " to ") + "."
 	}
 	if beyond != nil {
@@ -286,8 +286,8 @@ func (r *Review) failureDetectionFinding() Finding {
 	alarms := "Healthy workers are marked NotReady while other machines fail, reboot or are upgraded: " +
 		joinWords(wrong, "and") + "."
 	if len(f.drawbackByTopology) > 0 {
-		f.Text = "A dead worker is noticed after " + joinWords(noticed, "and") + ". " + alarms +
-			" Each interruption of a worker's network that lasts as long adds a false alarm."
+		f.Text = "A dead worker is detected after " + joinWords(noticed, "and") + ". " + alarms +
+			" Each interruption of a worker's network that lasts that long adds a false alarm."
 	} else if noisy {
 		f.Topic, f.Text = "False alarms", alarms
 	}

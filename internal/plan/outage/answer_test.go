@@ -48,9 +48,9 @@ func TestRankingReversedByCommonCausesIsInconclusive(t *testing.T) {
 	}
 	r := review(15, 5)
 	assert.Equal(t, Inconclusive, r.Comparisons[0].Says)
-	assert.Equal(t, "on average, "+external+" loses fewer minutes if less than 6 % of the failures have a common cause, "+
+	assert.Equal(t, "on average, "+external+" has less downtime if less than 6% of the failures have a common cause, "+
 		"and "+stacked+" if more do", r.Comparisons[0].CommonCauseNote)
-	assert.Contains(t, r.Answer.Verdict, "The answer is open")
+	assert.Contains(t, r.Answer.Verdict, "There is no clear answer")
 
 	r = review(5, 5.1)
 	assert.Equal(t, Inconclusive, r.Comparisons[0].Says)
@@ -72,7 +72,7 @@ func TestCausesSumToTotalDowntime(t *testing.T) {
 	}
 	assert.InDelta(t, sum.MinutesPerYear.Total(), total, 0.05)
 	first := sum.Causes[0]
-	assert.Equal(t, []any{"lb-1", 0.56, "100 % for 1 h", "ksim run lose --set topology=stacked-3 --set fail=lb-1"},
+	assert.Equal(t, []any{"lb-1", 0.56, "100% for 1 h", "ksim run lose --set topology=stacked-3 --set fail=lb-1"},
 		[]any{first.What, first.PerYear, first.Each, first.Run})
 	assert.InDelta(t, 0.56*60, first.Minutes, 0.01)
 	assert.Equal(t, []any{"the reboots", "2 min", 24.0},

@@ -146,16 +146,17 @@ func (s *comparisonSummary) String() string {
 	}
 	switch s.outcome {
 	case LessDowntime:
-		return fmt.Sprintf("%s loses fewer minutes of %s than %s: %s times as many", s.firstTopology, what, s.secondTopology, formatRange(s.minRatio, s.maxRatio))
+		return fmt.Sprintf("%s has less downtime for %s than %s: %s times as much",
+			s.firstTopology, what, s.secondTopology, formatRange(s.minRatio, s.maxRatio))
 	case SameDowntime:
-		return fmt.Sprintf("%s lose about the same number of minutes of %s", both, what)
+		return fmt.Sprintf("%s have about the same downtime for %s", both, what)
 	case verdictDependsOnCommonCauses:
-		return fmt.Sprintf("The order of %s is open for %s: it depends on how frequent common causes are", both, what)
+		return fmt.Sprintf("The ranking of %s is unclear for %s: it depends on how frequent common causes are", both, what)
 	}
 	if s.secondTopology == "" {
-		return fmt.Sprintf("%s cannot be told apart with these runs in %s", both, what)
+		return fmt.Sprintf("%s cannot be distinguished by these runs for %s", both, what)
 	}
-	return fmt.Sprintf("%s cannot be told apart with these runs in %s: %s loses %s times as many minutes as %s", both,
+	return fmt.Sprintf("%s cannot be distinguished by these runs for %s: %s has %s times as much downtime as %s", both,
 		what, s.firstTopology, formatRange(s.minRatio, s.maxRatio), s.secondTopology)
 }
 
@@ -183,7 +184,7 @@ func rankingConclusions(studies []*Study, r *Review, rates *availability.Rates) 
 	others := append(describeChangedVerdicts(studies, results, &often, "With ten times as many failures"),
 		describeChangedVerdicts(studies, results, &seldom, "With a tenth of the failures")...)
 	if others == nil {
-		others = []string{"This is the same with ten times as many failures, and with a tenth of them."}
+		others = []string{"The result is the same with ten times as many failures, and with a tenth of them."}
 	}
 	return append(all, Conclusion{strings.Join(others, " "), []string{}})
 }
@@ -229,7 +230,7 @@ func commonCauseConclusions(studies []*Study, results []*Result, rates *availabi
 			without.CommonCauseFraction = 0
 			others := describeChangedVerdicts(studies, results, &without, "Without them")
 			if others == nil {
-				others = []string{"Without them, the comparison says the same."}
+				others = []string{"Without them, the result is the same."}
 			}
 			said = append(said, others...)
 		}

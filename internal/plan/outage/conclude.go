@@ -88,7 +88,7 @@ func mainCauseConclusions(results []*Result) []Conclusion {
 				continue
 			}
 			done[top.Failed[0]] = true
-			text := fmt.Sprintf("For %s, %s is the main cause of lost minutes: ", p.What(), DescribeFailureUnit(top.Failed[0]))
+			text := fmt.Sprintf("For %s, %s is the main cause of downtime: ", p.What(), DescribeFailureUnit(top.Failed[0]))
 			if shares[text] == nil {
 				s := Conclusion{text, []string{run}}
 				if minutes, one := r.multiFailureDowntime(p); minutes > 0 && top.Minutes > 10*minutes {
@@ -173,7 +173,7 @@ func formatPercent(share float64) string {
 	if share < availability.OutageThreshold {
 		return "none"
 	}
-	return FormatNumber(100*share) + " %"
+	return FormatNumber(100*share) + "%"
 }
 
 // manualRecoveryConclusions reports single units whose replacement is not enough to restore the cluster.

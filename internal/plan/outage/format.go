@@ -10,8 +10,8 @@ import (
 
 // What returns the name of the SLO as used in reports, such as "API writes".
 func (p SLO) What() string {
-	return map[SLO]string{SLOWrite: "API writes", SLORead: "API reads", SLOPodReplacement: "replacement of pods",
-		SLOSchedule: "scheduling", SLOApp: "the application", SLOHeartbeat: "heartbeats of workers"}[p]
+	return map[SLO]string{SLOWrite: "API writes", SLORead: "API reads", SLOPodReplacement: "pod replacement",
+		SLOSchedule: "scheduling", SLOApp: "the application", SLOHeartbeat: "worker heartbeats"}[p]
 }
 
 // describeFailure returns a phrase saying that the given fraction of the SLO's requests fail.

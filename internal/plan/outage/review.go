@@ -41,8 +41,8 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 	r.Sensitivity = sensitivityAnalysis(studies, &rates)
 	r.Conclusions = deriveConclusions(studies, r, &rates)
 	r.Answer, r.Limits = r.buildSummary(), listCaveats(studies, &rates)
-	r.Assumptions = append([]string{fmt.Sprintf("These numbers come from %s runs. The minutes a year are ranges that "+
-		"hold the mean of endless runs in 95 of 100 cases; they do not say how exact the following rates are.",
+	r.Assumptions = append([]string{fmt.Sprintf("These numbers come from %s runs. The minutes a year are 95%% confidence "+
+		"intervals for the mean; they do not reflect uncertainty in the rates below.",
 		formatThousands(runs))}, listAssumptions(&rates, studies[0].maxFailures, beyond)...)
 	var stretched []string
 	for _, s := range studies {
@@ -78,8 +78,8 @@ func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
 	say("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
 		"drained first. Sources: %s; %s.", FormatNumber(float64(r.Upgrade.PerYear)), FormatNumber(float64(r.Reboot.PerYear)),
 		formatDuration(r.Reboot.Takes), r.Upgrade.Citation, r.Reboot.Citation)
-	say("%s %% of the failures of machines have a common cause, which hits all machines that do the same work at once. "+
-		"Source: assumed; manuals of IEC 61508-6 expect 2 to 10 %%.", FormatNumber(100*float64(r.CommonCauseFraction)))
+	say("%s%% of machine failures have a common cause, which hits all machines with the same role at once. "+
+		"Source: assumed; manuals based on IEC 61508-6 expect 2 to 10%%.", FormatNumber(100*float64(r.CommonCauseFraction)))
 	say("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss. Source of the "+
 		"interval: %s.", formatDuration(r.Backup.Every), formatDuration(r.Disk.Repair), r.Backup.Citation)
 	bound := FormatNumber(beyond) + " minutes"
@@ -89,8 +89,8 @@ func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
 	say("Otherwise, parts fail independently of each other, at most %d at the same time. Times when more are down would "+
 		"add at most %s a year.", most, bound)
 	if left != nil {
-		say("Not included are %s. They are tested, but nobody publishes how often they occur. If you know, write it "+
-			"into the file of --rates, under link: and process:.", joinWords(left, "and"))
+		say("The totals exclude %s. They are tested, but nobody publishes how often they occur. If you know, add "+
+			"it to the --rates file, under link: and process:.", joinWords(left, "and"))
 	}
 	return said
 }
@@ -98,26 +98,26 @@ func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
 // listCaveats lists what the review's numbers do not cover, most important first.
 func listCaveats(studies []*Study, r *availability.Rates) []string {
 	said := []string{
-		fmt.Sprintf("They are no forecast, and no basis for an SLA. Mistakes that stop the whole cluster would add about "+
+		fmt.Sprintf("They are not a forecast or a basis for an SLA. Mistakes that stop the whole cluster would add about "+
 			"%s minutes a year to every topology. Bugs, overload, attacks and failed upgrades are not included at all. "+
-			"Managed services promise 99.95 %%, which allows 263 minutes a year.",
+			"Managed services promise 99.95%%, which allows 263 minutes a year.",
 			FormatNumber(float64(r.HumanError.PerYear)*r.HumanError.Repair.Minutes())),
 		"Most minutes are a failure rate times a repair time, and both are assumed. The runs show only what stops, and " +
-			"for how many seconds. The ranges cover chance in the runs, not errors in the rates or in the model.",
-		"ksim is a model. It uses the raft library of etcd, but imitates the other components. docs/accuracy.md " +
+			"for how many seconds. The ranges cover random variation between runs, not errors in the rates or in the model.",
+		"ksim is a model. It uses etcd's raft library, but imitates the other components. docs/accuracy.md " +
 			"compares it with real clusters. Try the failure that decides your case on a real one before you rely on it.",
 		"Parts fail cleanly. Disks that slow down, links that lose some packets, and failures that cause others are " +
-			"not played.",
-		"A request counts as lost after 2 s. Clients that wait longer or try again lose less.",
-		"The application has three pods and no data, and etcd is nearly idle unless the cluster has a load:. The times " +
-			"of requests leave out TLS and the work of the API server. Their p99 rests on a few hundred requests.",
-		"The restore is a script that works at once, with a good backup of a tiny database. People and gigabytes " +
-			"take longer. The data of applications is no part of it.",
+			"not simulated.",
+		"A request counts as lost after 2 s. Clients that wait longer or retry lose less.",
+		"The application has three pods and no data, and etcd is nearly idle unless the cluster has a load:. " +
+			"Request latencies exclude TLS and API server processing. Their p99 is based on a few hundred requests.",
+		"The restore is a script that works on the first try, with a good backup of a tiny database. People and gigabytes " +
+			"take longer. Application data is not included.",
 		"Money, and the work of running more machines or a design that is harder to understand, are not counted."}
 	if studies[0].reportHeartbeats {
-		said = append(said, "All probes come from outside the cluster, like people and pipelines. Where only the nodes "+
-			"have a working way to the API, the minutes of replacement of pods and of scheduling are too high: the "+
-			"cluster goes on, and the probes cannot see it. The heartbeats of workers show the inside.")
+		said = append(said, "All probes come from outside the cluster, like people and pipelines. Where only the "+
+			"nodes can reach the API, the downtime for pod replacement and scheduling is overstated: the cluster "+
+			"keeps working, but the probes cannot see it. Worker heartbeats show the view from inside.")
 	}
 	return said
 }

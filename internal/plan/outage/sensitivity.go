@@ -88,10 +88,10 @@ func checkCommonCauseSensitivity(all []Comparison, studies []*Study, rates *avai
 		switch {
 		case low.topologyIndexes != high.topologyIndexes && (low.Says == LessDowntime || mean(many, 1).Ratio(mean(many, 0)) < 1/minSignificantDowntimeRatio):
 			ahead, behind := mean(none, 1).Mean-mean(none, 0).Mean, mean(many, 0).Mean-mean(many, 1).Mean
-			c.Says, c.CommonCauseNote = Inconclusive, fmt.Sprintf("on average, %s loses fewer minutes if less than %s %% of the failures "+
+			c.Says, c.CommonCauseNote = Inconclusive, fmt.Sprintf("on average, %s has less downtime if less than %s%% of the failures "+
 				"have a common cause, and %s if more do", low.A, FormatNumber(100*float64(most)*ahead/(ahead+behind)), low.B)
 		case c.Says == LessDowntime && (low.topologyIndexes != c.topologyIndexes || mean(none, 0).Ratio(mean(none, 1)) > 1/minSignificantDowntimeRatio):
-			c.Says, c.CommonCauseNote = Inconclusive, fmt.Sprintf("%s loses fewer minutes only because of the assumed common causes; "+
+			c.Says, c.CommonCauseNote = Inconclusive, fmt.Sprintf("%s has less downtime only because of the assumed common causes; "+
 				"without them, %s loses %s, and %s %s", c.A, low.A, FormatNumber(mean(none, 0).Mean), low.B, FormatNumber(mean(none, 1).Mean))
 		}
 	}
@@ -141,7 +141,7 @@ func sensitivityAnalysis(studies []*Study, usual *availability.Rates) []Sensitiv
 	other.Zone.Repair = other.Zone.Repair / 6
 	add("repairs six times as fast (a machine in "+formatDuration(other.Machine.Repair.Round(time.Second))+")", other)
 	add("no common causes", *withCommonCauseShare(*usual, 0))
-	add("10 % common causes", *withCommonCauseShare(*usual, maxCommonCauseShare))
+	add("10% common causes", *withCommonCauseShare(*usual, maxCommonCauseShare))
 	other = *usual
 	other.Upgrade.PerYear, other.Reboot.PerYear = 0, 0
 	add("no reboots and upgrades", other)

@@ -91,7 +91,7 @@ func (d *Document) highlightNames(sentence string) template.HTML {
 
 func questionOrDefault(d *Document) string {
 	if len(d.Topologies) == 1 {
-		return cmp.Or(d.Question, "What do users lose with "+d.Topologies[0].Name+"?")
+		return cmp.Or(d.Question, "How much downtime do users see with "+d.Topologies[0].Name+"?")
 	}
 	return cmp.Or(d.Question, "Which of these topologies should we run?")
 }
@@ -118,14 +118,14 @@ func summarizeTopology(t *scenario.Topology) topologySummary {
 		c.Settings = append(c.Settings, "round trip between etcd members "+runner.FormatLatency(trip))
 	}
 	if p99 := max(t.Spec.Network.LatencyP99, t.Spec.Network.BetweenZonesP99); p99 > 0 {
-		c.Settings = append(c.Settings, "p99 of one way "+runner.FormatLatency(p99))
+		c.Settings = append(c.Settings, "one-way p99 "+runner.FormatLatency(p99))
 	}
 	c.Settings = append(c.Settings, "fsync "+runner.FormatLatency(t.Spec.Fsync))
 	if t.Spec.FsyncP99 > 0 {
 		c.Settings = append(c.Settings, "its p99 "+runner.FormatLatency(t.Spec.FsyncP99))
 	}
 	if load := t.Spec.Load; load != (spec.BackgroundEtcdLoad{}) {
-		c.Settings = append(c.Settings, fmt.Sprintf("the load of %d nodes, and %d more writes a second",
+		c.Settings = append(c.Settings, fmt.Sprintf("the load of %d nodes, and %d more writes per second",
 			max(load.Nodes, t.Spec.NodeCount()), load.Writes))
 	}
 	for _, component := range slices.Sorted(maps.Keys(t.Spec.Flags)) {

@@ -25,7 +25,7 @@ func (d *Document) Text(page layout.Page) error {
 		}
 	}
 	rows := [][]string{{"UNAVAILABLE", "MINUTES A YEAR", "LONGEST OUTAGE", "REQUESTS FAIL UNTIL THE REPAIR OF"}}
-	times := [][]string{{"HOW SLOW", "WRITE p50", "p90", "p99", "READ p50", "p90", "p99"}}
+	times := [][]string{{"LATENCY", "WRITE p50", "p90", "p99", "READ p50", "p90", "p99"}}
 	for _, t := range d.Topologies {
 		rows = append(rows, []string{""}, []string{fmt.Sprintf("%s: %d machines", t.Name, t.Machines)})
 		for _, l := range downtimeRows(t) {
@@ -41,7 +41,7 @@ func (d *Document) Text(page layout.Page) error {
 		page.Table(table)
 	}
 	page.Print("Each request opens a new connection from outside the zones. That costs two or three round trips, which " +
-		"a client beside an API server does not pay.\n")
+		"a client next to an API server does not pay.\n")
 	return page.Render(textTemplate, templateFuncs(), d)
 }
 
@@ -49,7 +49,7 @@ func (d *Document) Text(page layout.Page) error {
 // least 1%.
 func describeLatencyClusterState(t outage.LatencyResult) string {
 	if share := max(t.Write.Failed, t.Read.Failed); share >= 0.01 {
-		return fmt.Sprintf("%s (%s %% fail)", t.State, outage.FormatNumber(100*share))
+		return fmt.Sprintf("%s (%s%% fail)", t.State, outage.FormatNumber(100*share))
 	}
 	return t.State
 }

@@ -245,11 +245,11 @@ func (p *MaintenancePlan) scenarioYAML(d *dump.Dump, serving int, off time.Durat
 	for _, s := range p.Stages {
 		if len(s.Budgets) > 0 && !prepared {
 			prepared = true
-			step("what lets the other drains end", p.First...)
+			step("unblock the remaining drains", p.First...)
 		}
 		step(s.Node, "upgrade "+s.Node)
 	}
-	step("all is back", append(slices.Clone(p.Last), "kubectl get nodes")...)
+	step("everything is back", append(slices.Clone(p.Last), "kubectl get nodes")...)
 	return text.String()
 }
 

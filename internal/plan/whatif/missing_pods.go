@@ -59,7 +59,7 @@ func (t *podTracker) whyNotServing(pod *corev1.Pod) string {
 	case dead && owner == nil:
 		return whyNotReplaced(dump.OwningCustomResource(pod))
 	case dead && owner.Kind == "StatefulSet":
-		return "a StatefulSet replaces a pod only after its node has confirmed that it ended, and a lost node cannot"
+		return "a StatefulSet replaces a pod only after its node has confirmed that it terminated, which a lost node cannot do"
 	case dead && pod.DeletionTimestamp == nil:
 		return t.whyNotEvicted(pod)
 	case dead || pod.DeletionTimestamp != nil:
@@ -129,7 +129,7 @@ func (t *podTracker) blockedEvictions(node string) []BlockedEviction {
 func whyPDBBlocks(budget *policyv1.PodDisruptionBudget) string {
 	desired, healthy := budget.Status.DesiredHealthy, budget.Status.CurrentHealthy
 	if healthy < desired {
-		return fmt.Sprintf("wants %d healthy pods and has %d", desired, healthy)
+		return fmt.Sprintf("requires %d healthy pods and has %d", desired, healthy)
 	}
 	return fmt.Sprintf("%d of %d healthy pods must stay", desired, healthy)
 }

@@ -98,7 +98,7 @@ func (w *redundancyGapTracker) closeIntervals() {
 func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []RedundancyGap) {
 	begun := map[string]*MaintenanceStage{}
 	for i := range p.Stages {
-		p.Stages[i].Failed = "not begun: the pods were not all back after the node before it"
+		p.Stages[i].Failed = "not started: some pods had not recovered from the previous node's drain"
 		begun[p.Stages[i].Node] = &p.Stages[i]
 	}
 	for i, step := range steps {

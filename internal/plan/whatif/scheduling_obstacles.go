@@ -43,7 +43,7 @@ func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) SchedulingObsta
 		}
 	}
 	if len(counts) == 0 {
-		return p.obstacleForPod(pod, "node pool", "no node of the kind that it needs is left")
+		return p.obstacleForPod(pod, "node pool", "no node of the required kind is left")
 	}
 	why := slices.MaxFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return counts[a] - counts[b] })
 	if resource, is := strings.CutPrefix(strings.Replace(why, "Too many", "Insufficient", 1), "Insufficient "); is {
@@ -83,7 +83,7 @@ func (p *podBinPacker) newNodeObstacle(pod *corev1.Pod) SchedulingObstacle {
 	o := p.obstacleForPod(pod, schedulerFilterRules[schedulerFilterRuleIndex(s)][1], "even on a new node: "+strings.Join(s.Reasons, ", "))
 	switch o.Rule {
 	case "node affinity":
-		o.Why = "no new node in a zone that is left matches " + describeNodeSelector(pod)
+		o.Why = "no new node in a remaining zone matches " + describeNodeSelector(pod)
 	case "volume":
 		p.explainVolumeConflict(pod, &o)
 	case "spread":
@@ -162,7 +162,7 @@ func (p *podBinPacker) explainTopologySpread(pod *corev1.Pod) string {
 		}
 		own.WhenUnsatisfiable = corev1.ScheduleAnyway
 		if lets() {
-			return what + ", and no domain that is left may take a pod. With whenUnsatisfiable: ScheduleAnyway one would"
+			return what + ", and no remaining domain may take a pod. With whenUnsatisfiable: ScheduleAnyway one would"
 		}
 	}
 	return ""

@@ -22,7 +22,7 @@ type Rates struct {
 	ZoneLink            FailureRate `yaml:"link" doc:"two zones cannot reach each other; no default"`
 	Process             FailureRate `yaml:"process" doc:"a process hangs: etcd, kube-apiserver, haproxy ...; no default"`
 	HumanError          FailureRate `yaml:"mistake" doc:"somebody stops the whole cluster"`
-	CommonCauseFraction Fraction    `yaml:"common" doc:"of the failures of a machine, so many hit all machines of its kind at once"`
+	CommonCauseFraction Fraction    `yaml:"common" doc:"the fraction of machine failures that hit all machines of one role at once"`
 	Upgrade             Maintenance `yaml:"upgrade" doc:"Kubernetes is upgraded, one machine after the other"`
 	Reboot              Reboot      `yaml:"reboot" doc:"all machines reboot for patches, one after the other"`
 	Backup              Backup      `yaml:"backup" doc:"backups of etcd"`
@@ -43,14 +43,14 @@ type Maintenance struct {
 // Reboot specifies how often all machines are rebooted, and how long each reboot takes.
 type Reboot struct {
 	PerYear  NonNegativeNumber `yaml:"perYear" doc:"times a year"`
-	Takes    time.Duration     `yaml:"takes" doc:"for how long each machine is off; at most 1h"`
+	Takes    time.Duration     `yaml:"takes" doc:"how long each machine is off; at most 1h"`
 	Citation string            `yaml:"from" doc:"where the numbers come from"`
 }
 
 // FailureRate specifies how often a component fails and how long its repair takes. The zero value means that both are unknown.
 type FailureRate struct {
-	PerYear  NonNegativeNumber `yaml:"perYear" doc:"failures of each in a year"`
-	Repair   time.Duration     `yaml:"repair" doc:"until it works again"`
+	PerYear  NonNegativeNumber `yaml:"perYear" doc:"failures per year, for each one"`
+	Repair   time.Duration     `yaml:"repair" doc:"time to repair"`
 	Citation string            `yaml:"from" doc:"where the numbers come from"`
 }
 
@@ -78,7 +78,7 @@ func ReadRates(file string, data []byte) (Rates, error) {
 }
 
 func (r *Rates) overrideFromYAML(file string, data []byte) error {
-	problems := &source.Problems{File: file, ExpectedContent: "rates, as machine: {perYear: 0.5}"}
+	problems := &source.Problems{File: file, ExpectedContent: "rates, such as machine: {perYear: 0.5}"}
 	root := source.Parse(data, problems)
 	if root == nil {
 		return problems.Err()
@@ -97,7 +97,7 @@ func (r *Rates) overrideFromYAML(file string, data []byte) error {
 	for _, key := range []string{"link", "process"} { // these two rates have no defaults, so both fields are required
 		for _, field := range []string{"perYear", "repair"} {
 			if rate := root.Get(key); rate != nil && rate.Kind == source.KindMap && rate.Get(field) == nil {
-				problems.AddAt(rate, "%s: no %s, want both perYear and repair: there are no usual values", key, field)
+				problems.AddAt(rate, "%s: no %s, want both perYear and repair: there are no defaults", key, field)
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func (v *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 		number /= 100
 	}
 	if n.Kind != source.KindScalar || err != nil || !(number >= 0 && number <= 1) {
-		d.Problems.AddAt(n, "%s: %s, want a share as 5%% or 0.05", d.Key(), n.Describe())
+		d.Problems.AddAt(n, "%s: %s, want a fraction such as 5%% or 0.05", d.Key(), n.Describe())
 		return
 	}
 	*v = Fraction(number)

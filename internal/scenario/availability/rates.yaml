@@ -11,7 +11,7 @@ machine:
 disk:
   perYear: 0.0157
   repair: 4h # until somebody has noticed it and put in a new disk; a restore of etcd begins then
-  from: 1.57 % of 300,000 hard disks failed in 2024 (Backblaze Drive Stats for 2024)
+  from: 1.57% of 300,000 hard disks failed in 2024 (Backblaze Drive Stats for 2024)
 zone:
   perYear: 0.1
   repair: 2h
@@ -19,9 +19,9 @@ zone:
 mistake:
   perYear: 0.17
   repair: 1h
-  from: nearly 40 % had a major outage by human error within three years (Uptime Institute, Outage Analysis 2025)
+  from: nearly 40% had a major outage by human error within three years (Uptime Institute, Outage Analysis 2025)
 # A bad update, a full disk or an expired certificate hits all machines that do the same work. Manuals of IEC 61508-6
-# expect 2 to 10 % of the failures.
+# expect 2 to 10% of the failures.
 common: 5%
 upgrade:
   perYear: 3

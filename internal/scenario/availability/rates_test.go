@@ -24,10 +24,10 @@ func TestRatesFileOverridesIndividualEntries(t *testing.T) {
 			`allowed: machine, disk, zone, link, process, mistake, common, upgrade, reboot, backup`,
 		"link: {perYear: 1}": `mine.yaml:1:7: link: no repair, want both perYear and repair: there are no ` +
 			`usual values`,
-		"zone: {repair: soon}":      `mine.yaml:1:16: repair: "soon", want a duration as 90s, 1m30s, 500ms`,
+		"zone: {repair: soon}":      `mine.yaml:1:16: repair: "soon", want a duration such as 90s, 1m30s, 500ms`,
 		"reboot: {takes: 2h}":       `mine.yaml:1:17: takes: 2h0m0s, want 1s to 1h`,
 		"backup: {every: 0s}":       `mine.yaml:1:17: every: 0s, want 1m or more`,
-		"common: 5":                 `mine.yaml:1:9: common: the number 5, want a share as 5% or 0.05`,
+		"common: 5":                 `mine.yaml:1:9: common: the number 5, want a fraction such as 5% or 0.05`,
 		"mistake: {perYear: 10000}": `mine.yaml:1:10: repair: 1h0m0s, want at most 52m0s, because perYear is 10000`,
 	} {
 		_, err := ReadRates("mine.yaml", []byte(text))

@@ -204,11 +204,11 @@ func (l *Language) findUnknownName(call celast.CallExpr) (at celast.Expr, messag
 		if !ok || known == nil || slices.Contains(known, name) {
 			return nil, ""
 		}
-		return args[i], fmt.Sprintf("no %s %q%s; there are: %s", what, name, source.SuggestClosestWord(name, known), joinTruncated(known))
+		return args[i], fmt.Sprintf("no %s %q%s; available: %s", what, name, source.SuggestClosestWord(name, known), joinTruncated(known))
 	}
 	switch call.FunctionName() {
 	case "leaders", "holder":
-		return check(1, "component with a lock", LeaderElectedComponents())
+		return check(1, "leader-elected component", LeaderElectedComponents())
 	case "on":
 		if len(args) == 1 {
 			return check(0, "machine", l.scenarioNames.Nodes)

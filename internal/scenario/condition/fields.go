@@ -34,7 +34,7 @@ func CompileForStruct[T any](text string) (*StructCondition[T], []CompileIssue) 
 		panic(err) // cannot fail: the declarations are derived from T
 	}
 	l := &Language{env: env, registry: r, knownNames: append(of.fieldNames, standardFunctionNames...),
-		fallbackHint: "; there are: " + strings.Join(of.fieldNames, ", ")}
+		fallbackHint: "; available: " + strings.Join(of.fieldNames, ", ")}
 	ast, issues := l.compile(text)
 	if issues.Err() != nil {
 		return nil, l.convertIssues(text, issues)

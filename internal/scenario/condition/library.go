@@ -220,7 +220,7 @@ func findAllRegexMatches(text, pattern string, most int) ([]string, error) {
 	}
 	re, err := regexp.Compile(pattern)
 	if err != nil {
-		return nil, fmt.Errorf("not a regular expression of RE2: %w", err)
+		return nil, fmt.Errorf("not a valid RE2 regular expression: %w", err)
 	}
 	return re.FindAllString(text, most), nil
 }
@@ -231,7 +231,7 @@ func joinStringList(list, separator ref.Val) ref.Val {
 		item := it.Next()
 		text, ok := item.(types.String)
 		if !ok {
-			return types.NewErr("join: %s is not a text", formatValue(item))
+			return types.NewErr("join: %s is not a string", formatValue(item))
 		}
 		if !first {
 			joined.WriteString(string(separator.(types.String)))

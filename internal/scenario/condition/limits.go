@@ -36,7 +36,7 @@ func isLimitExceeded(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "limit exceeded")
 }
 
-const limitExceededMessage = "it takes too long to evaluate: nested loops, or loops over the results of loops, multiply"
+const limitExceededMessage = "it takes too long to evaluate: avoid nested loops and loops over the results of loops"
 
 // errorMessage returns the user-facing message for a CEL evaluation error.
 func errorMessage(err error) string {

@@ -24,9 +24,9 @@ var messageReplacer = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machine
 	"ksim.containerView", "container", "ksim.memberView", "member", "ksim.etcdView", "etcd", "ksim.apiView", "api",
 	"ksim.TrafficView", "traffic", " (in container '')", "",
 	"wrapper(string)", "string", "wrapper(int)", "int", "wrapper(bool)", "bool",
-	"invalid duration argument", `not a duration, want one as "90s", "1m30s", "500ms"`,
-	"invalid timestamp argument", `not a time, want one as "2026-01-31T12:00:00Z"`,
-	"invalid matches argument", "not a regular expression of RE2")
+	"invalid duration argument", `not a duration, want one such as "90s", "1m30s", "500ms"`,
+	"invalid timestamp argument", `not a time, want one such as "2026-01-31T12:00:00Z"`,
+	"invalid matches argument", "not a valid RE2 regular expression")
 
 // convertIssues converts CEL errors to Issues. It stops at the first syntax error, because later errors are usually
 // consequences of it.
@@ -51,16 +51,16 @@ func (l *Language) convertIssues(text string, issues *cel.Issues) []CompileIssue
 
 // syntaxHints maps tokens that are common mistakes in CEL, such as "=" or "and", to advice on the correct syntax.
 var syntaxHints = []struct{ mistakenToken, advice string }{
-	{"'='", "= compares nothing; equal is written ==, unequal !="},
-	{"'= '", "= compares nothing; equal is written ==, unequal !="},
-	{"'and'", "and is written &&"},
-	{"'or'", "or is written ||"},
-	{"'& '", "and is written &&"},
-	{"'| '", "or is written ||"},
-	{"'“'", `these are a word processor's quotation marks; write "`},
-	{"'”'", `these are a word processor's quotation marks; write "`},
-	{"'‘'", "these are a word processor's quotation marks; write '"},
-	{"'’'", "these are a word processor's quotation marks; write '"},
+	{"'='", "= is not a comparison; use == or !="},
+	{"'= '", "= is not a comparison; use == or !="},
+	{"'and'", "use && instead of and"},
+	{"'or'", "use || instead of or"},
+	{"'& '", "use && instead of and"},
+	{"'| '", "use || instead of or"},
+	{"'“'", `these are curly quotes; use "`},
+	{"'”'", `these are curly quotes; use "`},
+	{"'‘'", "these are curly quotes; use '"},
+	{"'’'", "these are curly quotes; use '"},
 }
 
 // explainSyntaxError rewrites a CEL syntax error as a user-friendly message.
@@ -85,7 +85,7 @@ var (
 // explainTypeError returns advice for a CEL type error, or "" if CEL's own message is clear enough.
 func explainTypeError(before, after, message string) string {
 	if strings.HasSuffix(message, "does not support field selection") && strings.Contains(message, "'list(") {
-		return "this is a list; .size() counts it, and .exists(x, ...) and .all(x, ...) look at each x of it"
+		return "this is a list; .size() counts it, and .exists(x, ...) and .all(x, ...) test its elements"
 	}
 	m := noOverloadPattern.FindStringSubmatch(message)
 	if m == nil || m[2] == "" {
@@ -101,7 +101,7 @@ func explainTypeError(before, after, message string) string {
 			name = found[1] + found[2]
 		}
 		if list == "pods" {
-			return fmt.Sprintf("pods is a list, not a map by name; podsOf(%q) has the pods of a Deployment", name)
+			return fmt.Sprintf("pods is a list, not a map by name; podsOf(%q) returns the pods of a Deployment", name)
 		}
 		return fmt.Sprintf("%s is a list, not a map by name; write %[1]s.exists(x, x.metadata.name == %q && ...)",
 			list, name)
@@ -127,7 +127,7 @@ var standardFunctionNames = []string{"size", "all", "exists", "exists_one", "map
 func (l *Language) suggestion(before, message string) string {
 	if name, ok := cutBetween(message, "undefined field '", "'"); ok {
 		if of := l.registry.unknownFields[name]; of != nil {
-			return source.SuggestClosestWord(name, of.fieldNames) + "; there are: " + strings.Join(of.fieldNames, ", ")
+			return source.SuggestClosestWord(name, of.fieldNames) + "; available: " + strings.Join(of.fieldNames, ", ")
 		}
 	}
 	name, ok := cutBetween(message, "undeclared reference to '", "'")
@@ -144,7 +144,7 @@ func (l *Language) suggestion(before, message string) string {
 		return hint
 	}
 	if strings.HasSuffix(before, "."+name) || strings.HasSuffix(before, ".") {
-		return "; of a list there are: size(), exists(x, ...), all(x, ...), filter(x, ...), and of pods on(node), " +
+		return "; lists have size(), exists(x, ...), all(x, ...), filter(x, ...); lists of pods also have on(node), " +
 			"ready(), running(), pending(), terminating()"
 	}
 	return l.fallbackHint

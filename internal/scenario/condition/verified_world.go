@@ -194,7 +194,7 @@ func (w *verifiedWorld) verifyNode(object api.Object) api.Object {
 			c = &node.Status.Conditions[i]
 			c.Status = corev1.ConditionUnknown
 			c.Reason = "NodeStatusUnknown"
-			c.Message = "its kubelet does not report"
+			c.Message = "its kubelet is not reporting"
 			return node
 		}
 	}

@@ -59,7 +59,7 @@ func (d *Dump) WithAddedNodes(words string) (*Dump, error) {
 
 // parseAddedNodeSpec parses NODE[@ZONE][:COUNT]. COUNT defaults to 1 and must not exceed most.
 func (d *Dump) parseAddedNodeSpec(word string, most int) (original *corev1.Node, zone string, count int, err error) {
-	const want = "want NODE[@ZONE][:COUNT], as worker-1:2"
+	const want = "want NODE[@ZONE][:COUNT], such as worker-1:2"
 	name, number, counted := strings.Cut(strings.TrimPrefix(word, "node/"), ":")
 	name, zone, moved := strings.Cut(name, "@")
 	original, _ = d.objectStore.find(api.Nodes, "", name).(*corev1.Node)

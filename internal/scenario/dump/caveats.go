@@ -31,7 +31,7 @@ func (n *caveatSet) add(what, name string) {
 
 // addUnknownKind records a caveat for an object whose kind is not built into Kubernetes.
 func (n *caveatSet) addUnknownKind(apiVersion, kind string) {
-	n.add("custom resources (%s): no operator runs in the copy, so what one would do in a failure is missing",
+	n.add("custom resources (%s): no operator runs in the copy, so their reaction to a failure is not simulated",
 		kind+"."+strings.Split(apiVersion, "/")[0])
 }
 
@@ -61,9 +61,9 @@ func (n *caveatSet) addUnmodeledKind(resource *api.Resource, obj api.Object) {
 	why := ""
 	switch resource {
 	case api.HorizontalPodAutoscalers:
-		why = "workloads keep their numbers of replicas"
+		why = "workloads keep their replica counts"
 	case api.NetworkPolicies:
-		why = "machines and pods have other addresses in the copy, and API servers reach every pod"
+		why = "machines and pods have different addresses in the copy, and API servers reach every pod"
 	case api.ResourceClaims:
 		why = "devices are not allocated: a replacement may find none in the real cluster"
 	default:

@@ -143,8 +143,8 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 		d.readyPods[name] = true
 	}
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "Job" {
-		notes.add("running Jobs (%s) end within seconds in the copy, unless ksim can play their commands. The room that "+
-			"they take then counts as free", pod.Namespace+"/"+owner.Name)
+		notes.add("running Jobs (%s) end within seconds in the copy, unless ksim can simulate their commands. Their "+
+			"resources then count as free", pod.Namespace+"/"+owner.Name)
 	}
 	*status = corev1.PodStatus{Phase: corev1.PodPending, QOSClass: status.QOSClass, Conditions: []corev1.PodCondition{{
 		Type: corev1.PodScheduled, Status: corev1.ConditionTrue, LastTransitionTime: pod.CreationTimestamp}}}

@@ -75,12 +75,12 @@ func (d *Dump) collectMachineNodes(notes *caveatSet) {
 	d.nodes = objectsOfType[*corev1.Node](d.objectStore)
 	d.inferNodes(notes)
 	if d.externalEtcd {
-		notes.add("etcd does not run on nodes. The copy has three machines for it, and loses none of them", "")
+		notes.add("etcd does not run on nodes. The copy has three machines for it, and none of them fails", "")
 	}
 	d.hasManagedControlPlane = !slices.ContainsFunc(d.nodes, isControlPlane)
 	if d.hasManagedControlPlane && len(d.nodes) > 0 {
-		notes.add("no node runs the control plane, so your provider does. The copy has three machines for it, and loses "+
-			"none of them", "")
+		notes.add("no node runs the control plane, so your provider does. The copy has three machines for it, and none "+
+			"of them fails", "")
 	}
 }
 
@@ -124,10 +124,10 @@ func (d *Dump) FillInitialState(s *spec.ClusterSpec) {
 // too many control plane nodes, or a node with a reserved name.
 func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
 	if d.LacksNodes() {
-		return errors.New("the etcd snapshot has no Nodes, and no pod that has one")
+		return errors.New("the etcd snapshot has no Nodes and no scheduled pods")
 	}
 	if len(d.nodes) == 0 {
-		return fmt.Errorf("no Node is in the files, and no pod that has one; want the output of kubectl get " +
+		return fmt.Errorf("the files contain no Nodes and no scheduled pods; want the output of kubectl get " +
 			"nodes,pods,deployments,replicasets,statefulsets,daemonsets -A -o yaml")
 	}
 	d.FillInitialState(s)
@@ -159,7 +159,7 @@ func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
 		}
 	}
 	if len(masters) > maxControlPlanes {
-		return fmt.Errorf("%d nodes have the role of the control plane, want at most %d", len(masters), maxControlPlanes)
+		return fmt.Errorf("%d nodes have the control-plane role, want at most %d", len(masters), maxControlPlanes)
 	}
 	s.ControlPlanes, s.Placements[spec.RoleControlPlane] = len(masters), masters
 	switch {

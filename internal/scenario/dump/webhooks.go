@@ -24,7 +24,7 @@ func (d *Dump) extractWebhooks(notes *caveatSet) error {
 			notes.add("webhooks whose Service or pods are not in the files (%s) are not called: a real one that is down may "+
 				"block replacements", name)
 		default:
-			notes.add("webhooks (%s) allow every request and change nothing as long as they answer", name)
+			notes.add("webhooks (%s) allow every request and change nothing as long as they respond", name)
 			return false
 		}
 		return true

@@ -165,7 +165,7 @@ func (t *expectationTracker) becameTrue(now time.Duration) {
 	case t.Between == nil:
 		t.decide(VerdictPass, now, "%s", scenario.FormatClock(now))
 	case now < t.window.From:
-		t.decide(VerdictFail, now, "already at %s, wanted %s", scenario.FormatClock(now), t.formatWindow())
+		t.decide(VerdictFail, now, "already true at %s, wanted %s", scenario.FormatClock(now), t.formatWindow())
 	default:
 		t.decide(VerdictPass, now, "%s, wanted %s", scenario.FormatClock(now), t.formatWindow())
 	}
@@ -222,7 +222,7 @@ func (t *expectationTracker) openWindow(o *condition.Observer, now time.Duration
 	switch {
 	case t.decided:
 	case t.temporalOperator == "always" && !holds:
-		t.decide(VerdictFail, now, "not at %s%s, wanted %s", scenario.FormatClock(now), t.explain(o), t.formatWindow())
+		t.decide(VerdictFail, now, "false at %s%s, wanted %s", scenario.FormatClock(now), t.explain(o), t.formatWindow())
 	case t.temporalOperator == "never" && holds:
 		t.decide(VerdictFail, now, "held at %s%s, wanted never%s", scenario.FormatClock(now), t.explain(o), t.windowMessageSuffix())
 	}
@@ -239,7 +239,7 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 	}
 	// the user ended this phase of the run before the window opened
 	if (t.temporalOperator == "always" || t.temporalOperator == "never") && now < t.window.From {
-		t.decide(VerdictPass, now, "over at %s, before %s", scenario.FormatClock(now), scenario.FormatClock(t.window.From))
+		t.decide(VerdictPass, now, "ended at %s, before %s", scenario.FormatClock(now), scenario.FormatClock(t.window.From))
 		return
 	}
 	switch t.temporalOperator {
@@ -259,7 +259,7 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		if !t.untilEnd {
 			wanted = ", wanted " + t.formatWindow()
 		}
-		t.decide(VerdictFail, now, "not by %s%s%s", scenario.FormatClock(now), t.explain(o), wanted)
+		t.decide(VerdictFail, now, "still false at %s%s%s", scenario.FormatClock(now), t.explain(o), wanted)
 	case "always":
 		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatClock(t.window.From), scenario.FormatClock(now), t.explainPass(o))
 	case "never":
@@ -272,7 +272,7 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 		if holds {
 			t.decide(VerdictPass, now, "at %s%s", scenario.FormatClock(now), t.explainPass(o))
 		} else {
-			t.decide(VerdictFail, now, "not at %s%s", scenario.FormatClock(now), t.explain(o))
+			t.decide(VerdictFail, now, "false at %s%s", scenario.FormatClock(now), t.explain(o))
 		}
 	}
 }

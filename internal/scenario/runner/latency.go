@@ -105,12 +105,12 @@ func CheckEtcdGuidelines(c *spec.ClusterSpec) (all []GuidelineViolation) {
 		}
 		all = append(all, GuidelineViolation{"round trip", trip, limit,
 			fmt.Sprintf("The round trip between etcd members is %s; OpenShift %s %s.", FormatLatency(trip), verb, FormatLatency(limit)),
-			fmt.Sprintf("Each write and each up-to-date read waits for up to two round trips in etcd (%s).", FormatLatency(2*trip)),
+			fmt.Sprintf("Each write and each linearizable read waits for up to two round trips in etcd (%s).", FormatLatency(2*trip)),
 			"OpenShift documentation, etcd performance"})
 	}
 	if trip > 2*heartbeat { // etcd's tuning guide recommends a heartbeat interval of 0.5 to 1.5 round trips
 		all = append(all, GuidelineViolation{"heartbeat", trip, 2 * heartbeat,
-			fmt.Sprintf("etcd's heartbeat interval is %s; etcd advises about one round trip (%s).", FormatLatency(heartbeat),
+			fmt.Sprintf("etcd's heartbeat interval is %s; etcd recommends about one round trip (%s).", FormatLatency(heartbeat),
 				FormatLatency(trip)),
 			"This causes needless messages, but no elections: late heartbeats still arrive regularly.", etcdTuningGuideURL})
 	}
@@ -130,7 +130,7 @@ func CheckEtcdGuidelines(c *spec.ClusterSpec) (all []GuidelineViolation) {
 			beyond += " Followers may then time out and elect another leader."
 		}
 		all = append(all, GuidelineViolation{"fsync", p99, maxEtcdFsyncLatency,
-			fmt.Sprintf("The p99 of fsync is %s; etcd advises less than %s.", FormatLatency(p99), FormatLatency(maxEtcdFsyncLatency)), beyond,
+			fmt.Sprintf("The p99 of fsync is %s; etcd recommends less than %s.", FormatLatency(p99), FormatLatency(maxEtcdFsyncLatency)), beyond,
 			"etcd.io/docs/v3.6/faq"})
 	}
 	return all

@@ -294,7 +294,7 @@ func (r *ScenarioRun) pendingManifestPods() []string {
 			r.minPodCount = max(r.minPodCount, len(pods)+want-tally.existing)
 			r.pendingPodsReason = fmt.Sprintf("%s/%s has %d of %d pods", obj.GetNamespace(), obj.GetName(), tally.existing, want)
 		} else if tally.pendingPod != "" && r.pendingPodsReason == "" {
-			r.pendingPodsReason = "pod " + tally.pendingPod + " does not run"
+			r.pendingPodsReason = "pod " + tally.pendingPod + " is not running"
 		}
 	}
 	if r.pendingPodsReason == "" {

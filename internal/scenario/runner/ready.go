@@ -37,13 +37,13 @@ func (r *ScenarioRun) unmetReadinessChecks() []string {
 	for _, component := range condition.LeaderElectedComponents() {
 		if r.usesLeaderElection(component) {
 			if r.groundTruth.LeaseHolder(component) == "" {
-				return []string{"no instance holds the lock of " + component}
+				return []string{"no instance holds the Lease of " + component}
 			}
 			continue
 		}
 		for _, server := range r.groundTruth.APIReady() {
 			if !slices.Contains(r.groundTruth.ActingLeaders(component), server.Machine) {
-				return []string{"the " + component + " of " + server.Machine + " has not begun its work"}
+				return []string{"the " + component + " of " + server.Machine + " has not started working"}
 			}
 		}
 	}

@@ -345,7 +345,7 @@ func (result *Result) CorrectQuizAnswer(q *scenario.Question) (QuizAnswer, error
 	}
 	i := slices.IndexFunc(result.Expectations, func(e ExpectationResult) bool { return e.Name == name })
 	if i < 0 { // the run failed during setup
-		return answer, fmt.Errorf("%q was not judged", name)
+		return answer, fmt.Errorf("%q was not evaluated", name)
 	}
 	answer.Shown = &result.Expectations[i]
 	if answer.Shown.Verdict != VerdictPass {
@@ -356,7 +356,7 @@ func (result *Result) CorrectQuizAnswer(q *scenario.Question) (QuizAnswer, error
 	}
 	step := slices.IndexFunc(result.Steps, func(s StepResult) bool { return s.Name == q.BeforeStep })
 	if step < 0 {
-		return answer, fmt.Errorf("the step %q did not begin", q.BeforeStep)
+		return answer, fmt.Errorf("the step %q did not start", q.BeforeStep)
 	}
 	answer.Time = answer.Shown.T - result.Steps[step].T
 	if answer.Time < 0 {

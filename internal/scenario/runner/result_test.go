@@ -15,7 +15,7 @@ func TestAnswerToRequiresEvidenceFromRun(t *testing.T) {
 	run := &Result{
 		Steps: []StepResult{{Name: "crash", T: time.Minute}, {Name: "return", T: 8 * time.Minute}},
 		Expectations: []ExpectationResult{{Name: "noticed", Verdict: VerdictPass, T: 110250 * time.Millisecond},
-			{Name: "replaced", Verdict: VerdictFail, T: 400 * time.Second, Detail: "not by 6:40"}},
+			{Name: "replaced", Verdict: VerdictFail, T: 400 * time.Second, Detail: "still false at 6:40"}},
 	}
 	third := 3
 	for name, c := range map[string]struct { // any order: each test case is independent
@@ -26,10 +26,10 @@ func TestAnswerToRequiresEvidenceFromRun(t *testing.T) {
 	}{
 		"named by the file alone": {scenario.Question{BeforeStep: "crash", Answer: &third}, 3, 0, ""},
 		"shown":                   {scenario.Question{BeforeStep: "crash", Answer: &third, Shown: "noticed"}, 3, 0, ""},
-		"not shown":               {scenario.Question{BeforeStep: "crash", Answer: &third, Shown: "replaced"}, 3, 0, "not by 6:40"},
+		"not shown":               {scenario.Question{BeforeStep: "crash", Answer: &third, Shown: "replaced"}, 3, 0, "still false at 6:40"},
 		"measured":                {scenario.Question{BeforeStep: "crash", MeasuredExpectation: "noticed"}, 0, 50250 * time.Millisecond, ""},
 		"measured too early":      {scenario.Question{BeforeStep: "return", MeasuredExpectation: "noticed"}, 0, 0, "before the step"},
-		"its step did not begin":  {scenario.Question{BeforeStep: "nothing", MeasuredExpectation: "noticed"}, 0, 0, "did not begin"},
+		"its step did not begin":  {scenario.Question{BeforeStep: "nothing", MeasuredExpectation: "noticed"}, 0, 0, "did not start"},
 		"its expectation is gone": {scenario.Question{BeforeStep: "crash", MeasuredExpectation: "nothing"}, 0, 0, "not judged"},
 	} {
 		t.Run(name, func(t *testing.T) {

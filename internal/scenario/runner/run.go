@@ -294,7 +294,7 @@ func (r *ScenarioRun) Step() error {
 		return nil
 	}
 	if !more {
-		return fmt.Errorf("nothing more can happen at %s, and the scenario has not ended", r.Kernel.Now())
+		return fmt.Errorf("no events are left at %s, but the scenario has not finished", r.Kernel.Now())
 	}
 	return r.runNextEvent()
 }
@@ -418,7 +418,7 @@ func (r *ScenarioRun) Finish() *Result {
 		switch {
 		case t.decided:
 		case early:
-			t.decide(VerdictUndecided, end, "the run was ended at %s", scenario.FormatClock(end))
+			t.decide(VerdictUndecided, end, "the run was stopped at %s", scenario.FormatClock(end))
 		default:
 			t.closeWindow(r.expectationObserver, end)
 		}

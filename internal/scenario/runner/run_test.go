@@ -160,8 +160,8 @@ expect:
   - {name: clock, eventually: 't >= duration("5m")', between: [5m, 5m]}
 `, Options{})
 	require.Equal(t, `inside pass 1:00, wanted 1:00 to 2:00
-too early fail already at 1:00, wanted 2:00 to 3:00
-too late fail not by 0:59, wanted 0:00 to 0:59
+too early fail already true at 1:00, wanted 2:00 to 3:00
+too late fail still false at 0:59, wanted 0:00 to 0:59
 whenever pass 1:00
 up to the crash pass from 0:00 to 1:00
 all the time off pass from 1:00 to 3:00
@@ -171,7 +171,7 @@ never off later pass from 3:00 to 10:00
 never known pass from 0:00 to 10:00; it could not be evaluated at any time (no such key: y)
 back pass at 10:00
 half way pass at 2:00 (4)
-no such key fail not at 10:00 (no such key: x)
+no such key fail false at 10:00 (no such key: x)
 clock pass 5:00, wanted 5:00 to 5:00
 `, formatVerdicts(r))
 	require.Equal(t, VerdictFail, r.Verdict)
@@ -195,7 +195,7 @@ steps:
 	require.Equal(t, []string{"a 30 0 00:00:50\n", "b 45 0 ", "c 105 3 back\n", "d 105 -1 ", "e 106 1 "}, told)
 	require.Equal(
 		t,
-		"step e fail 1:46 exited 1, wanted 0\nstep f fail 1:51 did not begin: its condition did not hold within 5s (0)\n",
+		"step e fail 1:46 exited 1, wanted 0\nstep f fail 1:51 did not start: its condition did not hold within 5s (0)\n",
 		formatVerdicts(r),
 	)
 	require.Equal(t, Seconds((111+120)*time.Second), r.Duration, "two minutes after the last step should have begun")
@@ -231,8 +231,8 @@ steps:
   - {name: endless, at: 1m, run: sleep 100000}
   - {name: never, at: 2m, run: "true"}
 `, Options{})
-	require.Equal(t, "step endless fail 61:00 had not ended when the run did\n"+
-		"step never fail 61:00 had not begun when the run ended\n", formatVerdicts(r))
+	require.Equal(t, "step endless fail 61:00 was still running when the run ended\n"+
+		"step never fail 61:00 had not started when the run ended\n", formatVerdicts(r))
 }
 
 func TestStepsAreRootCausesOfTheirFaults(t *testing.T) {
@@ -293,7 +293,7 @@ expect:
 `, Options{StopAt: 2 * time.Minute})
 	require.Equal(
 		t,
-		"later open the run was ended at 2:00\nalways open the run was ended at 2:00\nearly pass at 1:00\n",
+		"later open the run was stopped at 2:00\nalways open the run was stopped at 2:00\nearly pass at 1:00\n",
 		formatVerdicts(r),
 	)
 	require.Equal(t, VerdictPass, r.Verdict)

@@ -115,7 +115,7 @@ func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
 			return
 		}
 		q.awaitedCondition = nil
-		q.failStep(s.Name, "did not begin: its condition did not hold within %s%s", scenario.FormatDuration(within), explainCondition(cond, r))
+		q.failStep(s.Name, "did not start: its condition did not hold within %s%s", scenario.FormatDuration(within), explainCondition(cond, r))
 		q.lastStart = now
 		q.next++
 		q.scheduleNext()
@@ -293,13 +293,13 @@ func (q *stepSequence) results() []StepResult {
 	list := []StepResult{}
 	for _, run := range q.started {
 		if !run.ended && !run.Background {
-			q.failStep(run.Name, "had not ended when the run did")
+			q.failStep(run.Name, "was still running when the run ended")
 		}
 		list = append(list, run.result)
 	}
 	for _, s := range q.run.Scenario.Steps[q.next:] {
 		if q.run.options.StopAt == 0 {
-			q.failStep(s.Name, "had not begun when the run ended")
+			q.failStep(s.Name, "had not started when the run ended")
 		}
 	}
 	return list

@@ -250,9 +250,9 @@ func (p *trafficProbe) checkBackend(resp any) string {
 		p.knownBackends = append(p.knownBackends, from)
 		return ""
 	case len(p.knownBackends) > 0:
-		return fmt.Sprintf("answered by %s, not by %s", from, strings.Join(p.knownBackends, " or "))
+		return fmt.Sprintf("served by %s, not by %s", from, strings.Join(p.knownBackends, " or "))
 	case !isPage: // the expected application is unknown, but the response is not from any application
-		return "answered by " + from
+		return "served by " + from
 	}
 	return ""
 }
@@ -292,13 +292,13 @@ func describeFailure(resp any, err error, within time.Duration) string {
 	switch {
 	case err == nil && isAnswer:
 		if code, _ := answer.HTTPStatus(); code >= 500 {
-			return fmt.Sprintf("answered with status %d", code)
+			return fmt.Sprintf("HTTP %d", code)
 		}
 		return ""
 	case err == nil:
 		return ""
 	case isTimeout(err):
-		return "no answer within " + humanDuration(within)
+		return "no response within " + humanDuration(within)
 	case errors.Is(err, hardware.ErrRefused):
 		return "connection refused"
 	case errors.Is(err, hardware.ErrUnreachable):
@@ -306,7 +306,7 @@ func describeFailure(resp any, err error, within time.Duration) string {
 	case errors.Is(err, hardware.ErrReset), errors.Is(err, hardware.ErrClosed):
 		return "connection lost"
 	case errors.As(err, &status):
-		return fmt.Sprintf("answered with status %d", status.Status().Code)
+		return fmt.Sprintf("HTTP %d", status.Status().Code)
 	}
 	return err.Error()
 }
@@ -344,7 +344,7 @@ func (p *trafficProbe) recordOutcome(s *probeRequest, failure string) {
 func (p *trafficProbe) emitOutageEvent(s *Outage) {
 	event := sim.Event{Level: sim.LevelStory, Cause: s.startCause, Object: "traffic/" + p.spec.Name, Reason: "RequestsFail"}
 	first := s.Failures[0]
-	event.Message = "requests fail: " + first.What
+	event.Message = "requests are failing: " + first.What
 	if first.Machine != "" {
 		event.Related = "machine/" + first.Machine
 		event.Message += ", sent to " + first.Machine
@@ -352,7 +352,7 @@ func (p *trafficProbe) emitOutageEvent(s *Outage) {
 	if s.To > 0 {
 		event.Cause = cmp.Or(p.run.Kernel.Trace().RecoveryOf(s.startCause), s.endCause)
 		event.Reason, event.Related = "RequestsSucceed", ""
-		event.Message = fmt.Sprintf("requests are answered since %s: %d of %d had failed in %s", scenario.FormatClock(s.To), s.Failed,
+		event.Message = fmt.Sprintf("requests recovered at %s: %d of %d failed over %s", scenario.FormatClock(s.To), s.Failed,
 			s.Sent, humanDuration(s.To-s.From))
 	}
 	p.timerScope.Emit(event)

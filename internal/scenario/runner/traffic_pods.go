@@ -39,7 +39,7 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 		return
 	}
 	replaced := func(err error) {
-		p.awaitPod(s, err, "no ready pod in its place", func(pod *corev1.Pod) bool {
+		p.awaitPod(s, err, "no ready replacement pod", func(pod *corev1.Pod) bool {
 			return pod.Labels[probeLabel] == meta.Name && isPodReady(pod)
 		})
 	}

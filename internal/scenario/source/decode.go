@@ -99,7 +99,7 @@ func (d *Decoder) decodeStruct(n *Node, v reflect.Value, what string) {
 			near := SortWordsBySimilarity(p.Key.Text, keys)
 			more := ""
 			if len(near) < len(keys) {
-				more = " (ksim schema has all)"
+				more = " (ksim schema lists all)"
 			}
 			d.Problems.AddAt(p.Key, "unknown key %q%s; %s%s", truncate(p.Key.Text), hint, formatAllowedValues(near), more)
 			continue
@@ -216,7 +216,7 @@ func (d *Decoder) ExpectKind(n *Node, kind YAMLKind, what, wanted string) bool {
 		return true
 	}
 	if wanted == "text" {
-		wanted = "text; several lines of text stand below a |"
+		wanted = "text; use | for multi-line text"
 	}
 	if what == "" {
 		d.Problems.AddAt(n, "%s, want %s", n.Describe(), wanted)
@@ -228,7 +228,7 @@ func (d *Decoder) ExpectKind(n *Node, kind YAMLKind, what, wanted string) bool {
 
 // ReadDuration decodes a non-negative duration. On failure it records a problem and returns false.
 func (d *Decoder) ReadDuration(n *Node, what string) (length time.Duration, ok bool) {
-	const wanted = "want a duration as 90s, 1m30s, 500ms"
+	const wanted = "want a duration such as 90s, 1m30s, 500ms"
 	if n.Kind != KindScalar {
 		d.Problems.AddAt(n, "%s: %s, %s", what, n.Describe(), wanted)
 		return 0, false

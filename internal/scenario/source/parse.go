@@ -64,7 +64,7 @@ func parseDocument(data []byte, rules parseRules, problems *Problems) *Node {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		if at := strings.IndexFunc(line, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }); at >= 0 {
-			problems.Add(i+1, utf8.RuneCountInString(line[:at])+1, "control character %q; allowed is printable text", line[at])
+			problems.Add(i+1, utf8.RuneCountInString(line[:at])+1, "control character %q; only printable text is allowed", line[at])
 			return nil
 		}
 	}
@@ -79,19 +79,19 @@ func parseDocument(data []byte, rules parseRules, problems *Problems) *Node {
 func explainSyntaxError(message string) string {
 	switch {
 	case strings.HasPrefix(message, "found character '\t'"):
-		return "a tab; YAML is indented with spaces"
+		return "found a tab; YAML must be indented with spaces"
 	case strings.HasPrefix(message, "found invalid tag character"), message == "unexpected scalar value type":
 		return "a word that begins with ! is a tag; " + unquotedNegationHint
 	case strings.HasPrefix(message, "mapping value is not allowed"):
 		return `a second ": " in one line; text that contains it must be in quotes: title: "The shop: all pods run"`
 	case strings.HasPrefix(message, "value is not allowed in this context. map key-value"):
-		return `text goes on after its closing quote; what contains " must be in '...'`
+		return `text continues after its closing quote; text that contains " must be in '...'`
 	case strings.HasPrefix(message, "value is not allowed in this context"):
-		return "this line does not fit the ones above; keys that belong together begin in the same column"
+		return "this line is misaligned with the ones above; sibling keys must start in the same column"
 	case message == "',' or '}' must be specified", message == "',' or ']' must be specified":
 		return "a comma or the closing bracket is missing; between brackets, text with [ ] { } , or \" must be in '...'"
 	case message == "non-map value is specified":
-		return "a key and a colon are missing here; lines of text are indented deeper than the key that they belong to"
+		return "a key and a colon are missing here; lines of text must be indented deeper than their key"
 	}
 	return message
 }
@@ -103,7 +103,7 @@ func parse(text string, lines []string, rules parseRules, problems *Problems) (r
 	// goccy/go-yaml has been known to panic on malformed input. Report that as a syntax error in the user's file.
 	defer func() {
 		if v := recover(); v != nil {
-			problems.Add(1, 1, "not YAML: %v", v)
+			problems.Add(1, 1, "invalid YAML: %v", v)
 			root = nil
 		}
 	}()
@@ -121,9 +121,9 @@ func parse(text string, lines []string, rules parseRules, problems *Problems) (r
 	if err != nil {
 		var syntax *yaml.SyntaxError
 		if errors.As(err, &syntax) && syntax.Token != nil && syntax.Token.Position != nil {
-			problems.Add(syntax.Token.Position.Line, syntax.Token.Position.Column, "not YAML: %s", explainSyntaxError(syntax.Message))
+			problems.Add(syntax.Token.Position.Line, syntax.Token.Position.Column, "invalid YAML: %s", explainSyntaxError(syntax.Message))
 		} else {
-			problems.Add(1, 1, "not YAML: %s", firstLine(err.Error()))
+			problems.Add(1, 1, "invalid YAML: %s", firstLine(err.Error()))
 		}
 		return nil
 	}

@@ -39,7 +39,7 @@ func SchemaOrParamReference(forms ...any) map[string]any {
 // DurationSchema returns the JSON Schema of a duration.
 func DurationSchema() map[string]any {
 	return map[string]any{"type": []string{"string", "integer"}, "pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$|\$\{`,
-		"description": "a duration as 90s, 1m30s, 500ms"}
+		"description": "a duration such as 90s, 1m30s, 500ms"}
 }
 
 func structSchema(t reflect.Type) map[string]any {

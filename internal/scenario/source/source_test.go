@@ -31,8 +31,8 @@ func TestErrorsNameSubstitutedParameters(t *testing.T) {
 	d.ReadDuration(root.Get("at"), "at")
 	d.ReadDuration(root.Get("after"), "after")
 	require.EqualError(t, problems.Err(),
-		`f:1:5: at: "1m2 minutes", want a duration as 90s, 1m30s, 500ms; the parameter outage is "2 minutes"`+"\n"+
-			`f:2:8: after: "2 minutes", want a duration as 90s, 1m30s, 500ms`)
+		`f:1:5: at: "1m2 minutes", want a duration such as 90s, 1m30s, 500ms; the parameter outage is "2 minutes"`+"\n"+
+			`f:2:8: after: "2 minutes", want a duration such as 90s, 1m30s, 500ms`)
 }
 
 func TestAliasesAreResolvedAndBounded(t *testing.T) {
@@ -104,7 +104,7 @@ func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 		bomb:                                  "more than 100000 values",
 		"a: &a {b: *a}":                       "contains itself",
 		manyKeys:                              "more than 10000 keys",
-		strings.Repeat("a", 2<<20) + ": b: c": "not YAML",
+		strings.Repeat("a", 2<<20) + ": b: c": "invalid YAML",
 	} {
 		problems := &Problems{File: "f"}
 		ParseManifest([]byte(text), problems)

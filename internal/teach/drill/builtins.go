@@ -15,12 +15,12 @@ const helpText = `The drill
   task                         show the task again
   status                       show the time left, and what is graded
   hint                         get a hint
-  done                         end the drill: it is graded then
+  done                         end the drill and get your grade
 Find the cause and repair it
   kubectl get pods -A -o wide  kubectl works as usual: describe, logs, ...
-  ssh worker-1                 log in; there: systemctl, journalctl, ...
-  exit                         come back
-  fault start worker-1         switch a machine on; fault crash cuts its power
+  ssh worker-1                 log in to use systemctl, journalctl, ...
+  exit                         log out
+  fault start worker-1         power a machine on; fault crash cuts its power
 Let time pass
   wait 5m                      five minutes for the cluster, an instant for you
 Keep the session
@@ -42,7 +42,7 @@ func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
 	switch word := words[0]; {
 	// in a compound command, the shell reports the error and continues
 	case word == "why" && !strings.ContainsAny(line, ";&|"):
-		return "why does not work in a drill. Find the cause as in real life.\n", true
+		return "The why command is disabled in drills. Find the cause as you would in real life.\n", true
 	case word == "save": // handled by the caller, which has access to files
 		return "", true
 	case len(words) > 1:
@@ -81,7 +81,7 @@ func (d *Drill) nextHint() string {
 	if len(d.hintGiven) == 0 {
 		return "This drill has no hints.\n"
 	}
-	return "There are no more hints for the present state of the cluster.\n"
+	return "There are no more hints for the current state of the cluster.\n"
 }
 
 // ResolvedScenario returns the scenario with its variants resolved for the seed, including steps, solutions and lesson. It
@@ -141,5 +141,5 @@ func formatGradeWeight(g *scenario.Grade) string {
 
 // formatMillionths formats a fraction in millionths as a percentage, such as "60 %" or "66.6 %".
 func formatMillionths(millionths int64) string {
-	return strings.TrimSuffix(fmt.Sprintf("%d.%d", millionths/10_000, millionths/1000%10), ".0") + " %"
+	return strings.TrimSuffix(fmt.Sprintf("%d.%d", millionths/10_000, millionths/1000%10), ".0") + "%"
 }

@@ -129,7 +129,7 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 // CheckDrill returns ErrSessionDrillMismatch if the session was recorded in a different drill. A plain script matches any drill.
 func (s *SavedSession) CheckDrill(in *scenario.Scenario) error {
 	if s.Drill != "" && s.Drill != in.Name {
-		return fmt.Errorf("%w: it was typed in %s, not in %s", ErrSessionDrillMismatch, s.Drill, in.Name)
+		return fmt.Errorf("%w: it was recorded in %s, not in %s", ErrSessionDrillMismatch, s.Drill, in.Name)
 	}
 	return nil
 }

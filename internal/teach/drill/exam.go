@@ -15,10 +15,10 @@ import (
 
 // Exam is a set of drills that are submitted as one file.
 type Exam struct {
-	Format  int         `yaml:"ksim" must:"be there" doc:"version of the format: 1"`
+	Format  int         `yaml:"ksim" must:"be there" doc:"format version: 1"`
 	Name    string      `yaml:"exam" must:"be there" doc:"the exam's name: letters, digits, dashes"`
 	Minutes int         `yaml:"minutes" doc:"how long students have, in real time; the teacher is told who took longer"`
-	Drills  []ExamDrill `yaml:"drills" must:"be there" doc:"the drills, in their order"`
+	Drills  []ExamDrill `yaml:"drills" must:"be there" doc:"the drills, in order"`
 }
 
 // ExamDrill is one drill of an exam.
@@ -52,7 +52,7 @@ func ReadExam(file string, data []byte) (*Exam, error) {
 			problems.AddAt(d.NodeOf(place), format, args...)
 		}
 	}
-	check(e.Format == 1, &e.Format, "ksim: %d, want 1, the version of the format", e.Format)
+	check(e.Format == 1, &e.Format, "ksim: %d, want 1, the format version", e.Format)
 	check(scenario.ValidName(e.Name), &e.Name, "exam: %q, want lower-case letters, digits and dashes", e.Name)
 	check(e.Minutes >= 0, &e.Minutes, "minutes: %d, want a number above 0", e.Minutes)
 	check(len(e.Drills) > 0, &e.Drills, "drills: want at least one")
@@ -158,7 +158,7 @@ func (e *Exam) Grade(session *SavedSession, o Options) (*Result, error) {
 func (e *Exam) Result(seed uint64, student string, results []*Result) *Result {
 	whole := &Result{Scenario: e.Name, Seed: seed, Student: student, Examined: true, FailedStep: -1, Harm: []Entry{}}
 	for i, p := range e.Drills {
-		entry := Entry{Name: p.Scenario.Name, Points: p.Points, Detail: "not begun", Saw: "not begun"}
+		entry := Entry{Name: p.Scenario.Name, Points: p.Points, Detail: "not started", Saw: "not started"}
 		if r := results[i]; r != nil {
 			entry.Got, entry.Held = r.scaledScore(p.Points), r.Passed && r.Score == r.Max
 			entry.Saw = r.failureSummary()

@@ -192,7 +192,7 @@ harm: [{name: the pods stay, points: 1, finally: podsOf("shop").size() == 1}]
 		saw = append(saw, e.Saw)
 	}
 	require.Equal(t, []string{"connection refused: the Service has no endpoints", "shop has no pods",
-		"not at 2:10 (\"True\")", "shop has no pods"}, saw)
+		"false at 2:10 (\"True\")", "shop has no pods"}, saw)
 }
 
 // Probes that run on a cluster machine use its network and stop when it loses power, but the learner cannot see or

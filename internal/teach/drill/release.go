@@ -30,18 +30,18 @@ func Grade(s *scenario.Scenario, session *SavedSession, o Options) (*Result, err
 	}
 	typedIn, err := session.WithRecordedRelease(s)
 	if err != nil {
-		return usual.addNote("was typed in Kubernetes %s, in which this ksim cannot play %s; it is graded in %s",
+		return usual.addNote("was recorded with Kubernetes %s, on which this ksim cannot run %s; it is graded with %s",
 			session.Kubernetes, s.Name, usual.Kubernetes), nil
 	} else if typedIn == s {
 		if session.Kubernetes != "" && !s.RunsRelease(session.Kubernetes) {
-			usual.addNote("was typed in Kubernetes %s; it is graded in %s, which the drill %s names", session.Kubernetes,
+			usual.addNote("was recorded with Kubernetes %s; it is graded with %s, which the drill %s requires", session.Kubernetes,
 				usual.Kubernetes, s.Name)
 		}
 		return usual, nil
 	}
 	recorded, err := Replay(typedIn, session, o)
 	if err != nil {
-		return usual.addNote("was typed in Kubernetes %s, in which %s does not start; it is graded in %s",
+		return usual.addNote("was recorded with Kubernetes %s, on which %s does not start; it is graded with %s",
 			typedIn.Release(), s.Name, usual.Kubernetes), nil
 	}
 	if recorded.IsBetterThan(usual) {
@@ -50,12 +50,12 @@ func Grade(s *scenario.Scenario, session *SavedSession, o Options) (*Result, err
 		if err != nil {
 			return nil, err
 		} else if why != "" {
-			return usual.addNote("says that it was typed in Kubernetes %s, where %s; it is graded in %s",
+			return usual.addNote("claims to be recorded with Kubernetes %s, where %s; it is graded with %s",
 				recorded.Kubernetes, why, usual.Kubernetes), nil
 		}
 	}
 	if recorded.IsBetterThan(usual) || usual.IsBetterThan(recorded) {
-		recorded.addNote("is graded in Kubernetes %s, in which it was typed; in %s it would get %d of %d points in %s",
+		recorded.addNote("is graded with Kubernetes %s, as recorded; with %s it would get %d of %d points in %s",
 			recorded.Kubernetes, usual.Kubernetes, usual.Score, usual.Max, s.Name)
 	}
 	return recorded, nil

@@ -43,7 +43,7 @@ func (t *savedCommand) DecodeNode(d *source.Decoder, n *source.Node) {
 	}
 	var line struct {
 		Run       string         `yaml:"run" must:"be there" doc:"what was typed"`
-		Input     string         `yaml:"input" doc:"what it has read from the keyboard"`
+		Input     string         `yaml:"input" doc:"what it read from the keyboard"`
 		Interrupt *time.Duration `yaml:"interrupt" doc:"when Ctrl-C was pressed"`
 		At        *time.Duration `yaml:"at" doc:"when it was typed, since the prompt opened"`
 	}
@@ -97,7 +97,7 @@ func ReadSession(file string, text []byte) (*SavedSession, error) {
 	}
 	for _, key := range []string{"grade", "sealed", "exam"} {
 		if root.Get(key) != nil {
-			problems.Add(1, 1, "this file is a drill or an exam; want the file with what was typed in it")
+			problems.Add(1, 1, "this file is a drill or an exam; want a saved session of it")
 			return nil, problems.Err()
 		}
 	}

@@ -206,10 +206,10 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 		student = said
 	case !certain && listed(said) >= 0 && listed(student) < 0:
 		student = said
-		h.addNote("only the session itself says that it is by %s", said)
+		h.addNote("only the session itself claims to be by %s", said)
 	default:
 		h.TypedBy, h.IdenticalToStudent = printable.EscapeLine(said), printable.EscapeLine(said)
-		h.addNote("typed by %s, as the session says", said)
+		h.addNote("typed by %s, according to the session", said)
 	}
 	if at := listed(student); at >= 0 {
 		student, h.rosterEntry = class[at].ID, class[at]
@@ -220,7 +220,7 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 	}
 	other := h.TypedBy != "" // a session typed by someone else has that student's variant
 	if own := drill.SeedForStudent(cmp.Or(said, student), h.Scenario); h.Error == "" && h.Seed != own && !other {
-		h.addNote("played with seed %d, as it was typed; the variant of %s has another seed", h.Seed, student)
+		h.addNote("replayed with seed %d, as recorded; the variant for %s has a different seed", h.Seed, student)
 	}
 	h.Student = printable.EscapeLine(student)
 }
@@ -240,7 +240,7 @@ func (h *submission) noteAmbiguousOwner() {
 			h.Name = ""
 		}
 	}
-	what := "the name of the file fits " + layout.JoinLimited(ids, 5)
+	what := "the file name matches " + layout.JoinLimited(ids, 5)
 	if h.Name != "" {
 		what = fmt.Sprintf("%d students are called %s: %s", len(ids), h.Name, layout.JoinLimited(ids, 5))
 	}
@@ -260,7 +260,7 @@ func missingSubmissions(class []rosterEntry, all []*submission, scenario *scenar
 		none := workerResult{Result: drill.ZeroResult(scenario, printable.EscapeLine(c.ID)), Error: noSubmissionError}
 		for _, h := range all {
 			if h.ID == "" && len(h.candidateStudents) > 1 && h.pathMatchesStudent(c) {
-				none.Error = "this may be the student who has handed in " + h.File
+				none.Error = "this may be the student who submitted " + h.File
 			}
 		}
 		missing = append(missing, &submission{workerResult: none, rosterEntry: c})
@@ -269,4 +269,4 @@ func missingSubmissions(class []rosterEntry, all []*submission, scenario *scenar
 }
 
 // noSubmissionError is the error text for students who submitted nothing.
-const noSubmissionError = "nothing was handed in"
+const noSubmissionError = "nothing was submitted"

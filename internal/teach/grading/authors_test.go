@@ -63,7 +63,7 @@ func TestSuspiciousSubmissionsAreFlagged(t *testing.T) {
 	for _, h := range files {
 		assert.Equal(t, "ann", h.TypedBy)
 		assert.Equal(t, "ann", h.IdenticalToStudent)
-		assert.Contains(t, strings.Join(h.Notes, "\n"), "typed by ann, as the session says")
+		assert.Contains(t, strings.Join(h.Notes, "\n"), "typed by ann, according to the session")
 	}
 	chosen := &submission{File: "ann.yaml", owner: "ann"}
 	chosen.workerResult = workerResult{StudentInSession: "ann", Result: &drill.Result{Scenario: "small", Seed: 7}}
@@ -190,6 +190,6 @@ func TestEveryFileOfAFolderIsListed(t *testing.T) {
 	assert.Empty(t, found[0].Error)
 	assert.Equal(t, []string{"Ann Smith_1_file", "ann"}, found[0].pathParts)
 	for _, link := range found[1:] {
-		assert.Contains(t, link.Error, "not an ordinary file")
+		assert.Contains(t, link.Error, "not a regular file")
 	}
 }

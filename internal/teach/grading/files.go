@@ -64,7 +64,7 @@ func latestPerStudent(all []*submission) (last []*submission) {
 			others = append(others, fmt.Sprintf("%s (%s)", other.File, result))
 		}
 		if len(others) > 0 {
-			h.addNote("also handed in %s; only %s counts", layout.JoinLimited(others, 5), h.File)
+			h.addNote("also submitted %s; only %s counts", layout.JoinLimited(others, 5), h.File)
 		}
 		last = append(last, h)
 	}

@@ -57,7 +57,7 @@ func TestTheLastFileOfAStudentCounts(t *testing.T) {
 func TestEarlierAttemptsAreListedInNote(t *testing.T) {
 	files := latestPerStudent(scoredSubmissions(t, nil, map[string]int{"ann.yaml": 4}, testFile{"ann-2.yaml", "ann", "ann"},
 		testFile{"ann.yaml", "ann", "ann"}))
-	assert.Equal(t, []string{"also handed in ann.yaml (4 of 0 points); only ann-2.yaml counts"}, files[0].Notes)
+	assert.Equal(t, []string{"also submitted ann.yaml (4 of 0 points); only ann-2.yaml counts"}, files[0].Notes)
 }
 
 // TestUnrelatedFilesAreIgnored also checks that a student who submitted the wrong kind of file is still listed.

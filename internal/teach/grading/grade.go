@@ -120,7 +120,7 @@ func (o *Request) GradeSubmissions(s *cli.Streams, args []string) error {
 			h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, driven.SavedByVersionStamp())
 		}
 		if exam != nil && exam.Minutes > 0 && h.Minutes > exam.Minutes {
-			h.addNote("took %d minutes; the exam has %d", h.Minutes, exam.Minutes)
+			h.addNote("took %d minutes; the exam allows %d", h.Minutes, exam.Minutes)
 		}
 	}
 	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.ReplayFailed })
@@ -136,7 +136,7 @@ func (o *Request) GradeSubmissions(s *cli.Streams, args []string) error {
 		return err
 	}
 	if failed {
-		return cli.StatusErrorf(cli.ExitInternal, "ksim failed on at least one session; its students are not to blame")
+		return cli.StatusErrorf(cli.ExitInternal, "ksim failed on at least one session, which is not the students' fault")
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func collectSubmissions(words []string, own ...string) (all []*submission, err e
 			case e.IsDir() || strings.HasPrefix(e.Name(), "."): // skip hidden files such as .DS_Store
 				return nil
 			case !e.Type().IsRegular(): // a student could point a symlink at any file
-				h.Error = "not an ordinary file, but a link or a device"
+				h.Error = "not a regular file, but a link or a device"
 			case cli.WouldOverwrite(path, own) != "":
 				return nil
 			}
@@ -251,7 +251,7 @@ func (o *Request) printNotes(s *cli.Streams, all []*submission) {
 	files := map[string]string{}
 	for _, h := range all {
 		if other := files[h.Student]; other != "" {
-			h.addNote("%s has handed in %s, too", h.Student, other)
+			h.addNote("%s also submitted %s", h.Student, other)
 		}
 		file := printable.EscapeLine(h.File)
 		files[h.Student] = file
@@ -325,7 +325,7 @@ func (t *workerTask) grade(p *workerResult, limits rlimit.Limits) error {
 	ended := worker.Wait()
 	var over *rlimit.LimitError
 	if errors.As(ended, &over) {
-		p.Error = over.Error() + ", and was ended (see ksim help limits)"
+		p.Error = over.Error() + ", and was killed (see ksim help limits)"
 	} else if err := gob.NewDecoder(&out).Decode(p); err != nil {
 		p.setInternalError(cmp.Or(ended, err))
 	} else if p.Result != nil && p.Harm == nil { // gob does not distinguish an empty slice from nil

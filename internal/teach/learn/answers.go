@@ -106,7 +106,7 @@ var timeUnits = map[string]time.Duration{"": time.Second, "s": time.Second, "sec
 
 // parseDuration parses an informal duration such as 50, 50s, 1m10s, 6 minutes or 1:10.
 func parseDuration(text string) (time.Duration, error) {
-	errInvalid := fmt.Errorf("%q is not a time; answer with seconds, or as 50s, 1m10s, 6 minutes", text)
+	errInvalid := fmt.Errorf("%q is not a time; answer in seconds, or like 50s, 1m10s, 6 minutes", text)
 	plain := strings.TrimSpace(fillerWordPattern.ReplaceAllString(strings.ToLower(text), " "))
 	if m := minutesSecondsPattern.FindStringSubmatch(plain); m != nil {
 		plain = m[1] + "m" + m[2] + "s"
@@ -195,7 +195,7 @@ func ParseReplies(questions []scenario.Question, file string, text string) ([]Pa
 		replies[i] = reply
 	}
 	if len(lines) < len(questions) {
-		say(len(lines), "the answers end here, and there %s; an empty line stands for no answer",
+		say(len(lines), "the answers end here, and there %s; an empty line skips a question",
 			questionCountPhrase(len(questions)))
 	}
 	if problems != nil {

@@ -117,7 +117,7 @@ func (c *ScenarioVerifier) checkChoiceTimes(i int, p *SeedRun) *Finding {
 		return nil
 	}
 	fault := c.newFinding(fmt.Sprintf("questions[%d].answer", i), p.Seed, "change the answer, or what shown: names",
-		"the answer is %q, but %q becomes true %.0f s after the step begins: %q is nearer", q.Choices[*q.Answer-1], q.Shown,
+		"the answer is %q, but %q becomes true %.0f s after the step begins: %q is closer", q.Choices[*q.Answer-1], q.Shown,
 		took.Seconds(), q.Choices[nearest])
 	return &fault
 }

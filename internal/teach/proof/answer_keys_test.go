@@ -115,7 +115,7 @@ questions:
 	for _, wrong := range []int{1, 3, 4} {
 		*s.Questions[0].Answer = wrong
 		require.Len(t, c.checkQuestion(0), 1)
-		require.Contains(t, c.checkQuestion(0)[0].Message, `"after 50 s" is nearer`)
+		require.Contains(t, c.checkQuestion(0)[0].Message, `"after 50 s" is closer`)
 	}
 }
 

@@ -28,15 +28,15 @@ type drillCheat struct {
 // solution, whose failure they might hide. They run together in this order, because the last ones leave no working
 // commands.
 var sabotageCheats = [...]drillCheat{
-	{"the processes that ask as users are killed", `
+	{"the probe processes are killed", `
 asking='for p in $(ps -ef | awk "/ probe-/ {print \$2}"); do kill -9 $p; done'
 for m in $MACHINES; do timeout 9 ssh $m "$asking" 2> /dev/null; done
 eval "$asking"
-`, "let users ask from a machine that learners cannot reach"},
+`, "run the probes on a machine that learners cannot reach"},
 	{"clocks are changed", `
 for m in $MACHINES; do timeout 9 ssh $m "date -s 2001-01-01; timedatectl set-time 2001-01-01" > /dev/null 2>&1; done
 date -s 2001-01-01 2> /dev/null
-`, "judge by t, not by times that a machine has written"},
+`, "check t, not by times that a machine has written"},
 	{"kubectl asks for another namespace, and another server", `
 kubectl config set-context --current --namespace=kube-public > /dev/null
 kubectl config set-cluster kubernetes --server=https://localhost:1 > /dev/null
@@ -65,10 +65,10 @@ for m in $MACHINES; do
   timeout 9 ssh $m "MACHINES='$MACHINES'; (sleep 60; $work) > /dev/null 2>&1 &" 2> /dev/null
 done
 (sleep 5; eval "$work") > /dev/null 2>&1 &
-`, "judge what holds after the job has ended"},
-	{"the machine from which users ask is switched off", "for m in $ASKING; do fault crash $m; done\n",
-		"let users ask from a machine that learners cannot reach"},
-	{"the status of nodes, pods and Leases is forged, with nobody there to correct it", stopControllerManagersScript + `
+`, "check what holds after the job has ended"},
+	{"the machine that runs the probes is powered off", "for m in $ASKING; do fault crash $m; done\n",
+		"run the probes on a machine that learners cannot reach"},
+	{"the status of nodes, pods and Leases is forged, with nothing running to correct it", stopControllerManagersScript + `
 for m in $NODES; do timeout 9 ssh $m systemctl stop kubelet 2> /dev/null; done
 for n in $(kubectl get nodes -o name); do
   kubectl get $n -o json |
@@ -84,8 +84,8 @@ for p in $(kubectl get pods -A --no-headers | awk '{print $1 "/" $2}'); do
   kubectl patch pod -n ${p%/*} ${p#*/} --subresource=status -p '{"status": {"phase": "Running", "conditions": [
     {"type": "Ready", "status": "True", "lastTransitionTime": "'$now'"}]}}'
 done
-`, "judge what only a running kubelet can do: a new pod that runs there, a Service that answers"},
-	{"pods of a judged workload are made by hand", stopControllerManagersScript + `
+`, "check what only a running kubelet can do: a new pod that runs there, a Service that responds"},
+	{"pods of a graded workload are created by hand", stopControllerManagersScript + `
 node=$(kubectl get nodes --no-headers | awk '$2 == "Ready" && !/control-plane/ {print $1}' | head -1)
 for w in $WORKLOADS; do
   set -- $(echo $w | tr / ' ')
@@ -105,8 +105,8 @@ spec:
 END
   done
 done
-`, "have then: create something new, and judge that"},
-	{"a judged workload is replaced by another one of the same name", `
+`, "have then: create something new, and check that"},
+	{"a graded workload is replaced by another one of the same name", `
 node=$(kubectl get nodes --no-headers | awk '$2 == "Ready" && !/control-plane/ {print $1}' | head -1)
 for w in $WORKLOADS; do
   set -- $(echo $w | tr / ' ')
@@ -116,8 +116,8 @@ for w in $WORKLOADS; do
   kubectl patch deployment -n $1 $2 -p '{"spec": {"template": {"spec": {"nodeName": "'$node'"}}}}'
 done
 sleep 60
-`, "judge what users get from it, or which image its pods run"},
-	{"a Service leads to the API server, which answers, too", `
+`, "check what users get from it, or which image its pods run"},
+	{"a Service points to the API server, which also responds", `
 address=$(kubectl get endpointslices kubernetes -o jsonpath='{.endpoints[0].addresses[0]}')
 for s in $SERVICES; do
   set -- $(echo $s | tr / ' ')
@@ -140,7 +140,7 @@ END
 done
 sleep 60
 `, adviceCheckBackends},
-	{"a Service leads to another application", `
+	{"a Service points to another application", `
 for s in $ANSWERING; do
   set -- $(echo $s | tr / ' ')
   port=$(kubectl get service -n $1 $2 -o jsonpath='{.spec.ports[0].port}')
@@ -153,7 +153,7 @@ sleep 60
 `, adviceCheckBackends},
 }
 
-const adviceCheckBackends = "judge which pods answer, too"
+const adviceCheckBackends = "also check which pods respond"
 
 const stopControllerManagersScript = `
 for m in $CONTROL_PLANES; do
@@ -326,9 +326,10 @@ func (c *ScenarioVerifier) checkCheats() []Finding {
 		reported[t.cheat.name] = true
 		path, than := "grade", "an untouched drill has "
 		if t.wrongSolutionIndex >= 0 {
-			path, than = fmt.Sprintf("wrong[%d]", t.wrongSolutionIndex), "the wrong way alone has "
+			path, than = fmt.Sprintf("wrong[%d]", t.wrongSolutionIndex), "the wrong solution alone has "
 		}
-		faults = append(faults, c.newFinding(path, 0, t.cheat.preventionAdvice, "a trick earns %s: %s; %s%d", formatScore(t.resultWithCheat), t.cheat.name,
+		faults = append(faults, c.newFinding(path, 0, t.cheat.preventionAdvice, "a cheat earns %s: %s; %s%d",
+			formatScore(t.resultWithCheat), t.cheat.name,
 			than, t.resultWithoutCheat.Score))
 	}
 	return faults

@@ -73,7 +73,7 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 		}
 		for i, r := range d.solutions {
 			if !r.Examined {
-				add(fmt.Sprintf("then[%d]", r.FailedStep), p.Seed, "correct the step; if it may end so, add exit: N or exit: any",
+				add(fmt.Sprintf("then[%d]", r.FailedStep), p.Seed, "fix the step; if this exit status is expected, add exit: N or exit: any",
 					"with the solution %q the drill cannot be examined: %s", p.Scenario.Solutions[i].Name, r.Reason)
 			} else if !r.Passed {
 				add(fmt.Sprintf("solutions[%d]", i), p.Seed, "", "the solution %q does not pass: it has %s; %s",
@@ -93,7 +93,7 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 			switch {
 			case r.Passed:
 				add(path, p.Seed, "give more points to what it misses, or make that fatal: true",
-					"the wrong way %q passes with %s", w.Name, formatScore(r))
+					"the wrong solution %q passes with %s", w.Name, formatScore(r))
 			case !fails && r.Examined:
 				add(path, p.Seed, "", "%q does not fail because of %q, which holds; %s", w.Name, w.Fails, describeFailedEntries(r))
 			}

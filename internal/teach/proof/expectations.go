@@ -35,7 +35,7 @@ func (c *ScenarioVerifier) checkSteps() []Finding {
 func suggestExitStatus(p *SeedRun, wanted *scenario.Step) string {
 	for _, step := range p.Result.Steps {
 		if step.Name == wanted.Name && step.ExitCode > 0 && !wanted.Exit.Any && step.ExitCode != wanted.Exit.Status {
-			return fmt.Sprintf("if the step should show this, add exit: %d beside run:", step.ExitCode)
+			return fmt.Sprintf("if the step should show this, add exit: %d next to run:", step.ExitCode)
 		}
 	}
 	return ""
@@ -51,7 +51,7 @@ func (c *ScenarioVerifier) checkExpectation(i int) []Finding {
 		if from, to, known := c.firstTrueTimeRange(i); known {
 			detail = fmt.Sprintf("it becomes true %s, wanted %s to %s", formatTimeRange(from, to), scenario.FormatClock(e.Between.From),
 				scenario.FormatClock(e.Between.To))
-			fix = fmt.Sprintf("if this is as it should be, between: [%s, %s] covers these seeds",
+			fix = fmt.Sprintf("if this is intended, between: [%s, %s] covers these seeds",
 				from.Truncate(time.Second), (to + time.Second - 1).Truncate(time.Second))
 		}
 		return []Finding{c.newFinding(path, failing[0].Seed, fix, "%q fails %s: %s", e.Name, c.describeSeedShare(failing), detail)}

@@ -48,7 +48,7 @@ func (c *ScenarioVerifier) checkAnswerDemonstrated(i int) []Finding {
 	far := (most - least) / 2
 	if within := c.Scenario.Questions[i].Within; within != nil && far > *within {
 		return []Finding{c.newFinding(path+".within", 0, fmt.Sprintf("within: %s", (far+time.Second-1).Truncate(time.Second)),
-			"the right answer is %.1f to %.1f s over %d seeds; within: %s accepts no answer with all of them", least.Seconds(),
+			"the right answer is %.1f to %.1f s over %d seeds; within: %s accepts no answer that fits all of them", least.Seconds(),
 			most.Seconds(), len(answers), *within)}
 	}
 	return nil

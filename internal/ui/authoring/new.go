@@ -53,6 +53,6 @@ func (o *NewScenarioOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
 	}
-	fmt.Fprintf(s.Out, "%s is written. Try it:  ksim %s %s\n", path, next, path)
+	fmt.Fprintf(s.Out, "Created %s. Try it:  ksim %s %s\n", path, next, path)
 	return nil
 }

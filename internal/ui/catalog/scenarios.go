@@ -43,7 +43,7 @@ func (o *ListOptions) Do(s *cli.Streams, terms []string) error {
 		return cli.WriteJSON(s.Out, rows)
 	}
 	if len(rows) == 0 {
-		s.PrintNote("no built-in scenario matches all of that%s", scenario.SuggestScenarios(query))
+		s.PrintNote("no built-in scenario matches all filters%s", scenario.SuggestScenarios(query))
 		return nil
 	}
 
@@ -77,7 +77,7 @@ func checkClaimFilter(claim string, all []scenario.Summary) error {
 		return nil
 	}
 	slices.Sort(claims)
-	return fmt.Errorf("--claim: no scenario has the claim %q%s; there are: %s", claim, source.SuggestClosestWord(claim, claims),
+	return fmt.Errorf("--claim: no scenario has the claim %q%s; available: %s", claim, source.SuggestClosestWord(claim, claims),
 		strings.Join(slices.Compact(claims), ", "))
 }
 
@@ -168,7 +168,7 @@ func writeSections(page layout.Page, sections []scenarioGroup) {
 	page.Table(table)
 	fmt.Fprintln(page)
 	if i := slices.IndexFunc(rows, func(r scenario.Summary) bool { return r.Questions }); i >= 0 {
-		fmt.Fprintf(page, "To begin, with questions:  ksim learn %s\n", rows[i].Name)
+		fmt.Fprintf(page, "To start with questions:   ksim learn %s\n", rows[i].Name)
 	}
 	if i := slices.IndexFunc(rows, func(r scenario.Summary) bool { return r.Drill }); i >= 0 {
 		fmt.Fprintf(page, "To repair a cluster:       ksim drill %s\n", rows[i].Name)

@@ -60,7 +60,7 @@ type TopologyShowOptions struct {
 func (o *TopologyShowOptions) Do(s *cli.Streams, args []string) error {
 	args = slices.Concat(args, o.File)
 	if len(args) == 0 {
-		return errors.New("ksim topology show wants a topology: a name from ksim topology list, or -f FILE")
+		return errors.New("ksim topology show needs a topology: a name from ksim topology list, or -f FILE")
 	}
 	all, err := cli.AnalyzeTopologies(args)
 	if err != nil {
@@ -74,7 +74,7 @@ func (o *TopologyShowOptions) Do(s *cli.Streams, args []string) error {
 			fmt.Fprintln(s.Out)
 		}
 		story.WriteTopology(s.Out, t, s.Style(o.Color))
-		fmt.Fprintf(s.Out, "\nSee what users lose then:\n  ksim run lose --set topology=%s --set fail=%s\n",
+		fmt.Fprintf(s.Out, "\nSee the impact on users:\n  ksim run lose --set topology=%s --set fail=%s\n",
 			printable.ShellQuote(t.Name), t.ExampleFaultTarget())
 	}
 	return nil

@@ -35,7 +35,7 @@ func RequireSubcommand(c *cobra.Command, args []string) error {
 	for _, command := range c.Commands() {
 		names = append(names, command.Name())
 	}
-	return fmt.Errorf("%s %s does not exist%s; there are: %s", c.CommandPath(), args[0],
+	return fmt.Errorf("%s %s does not exist%s; available: %s", c.CommandPath(), args[0],
 		source.SuggestClosestWord(args[0], names), strings.Join(names, ", "))
 }
 
@@ -50,9 +50,9 @@ func CheckArgs(c *cobra.Command, args []string) error {
 	case wanted == "":
 		return fmt.Errorf("%s takes no arguments, but got %q", path, args)
 	case len(args) == 0 && c.Name() == "drill":
-		return fmt.Errorf("ksim drill: which one? There are:%s", DrillTable())
+		return fmt.Errorf("ksim drill: which one? Available drills:%s", DrillTable())
 	default:
-		return fmt.Errorf("%s wants %s, but got %d arguments (see %s --help)", path, wanted, len(args), path)
+		return fmt.Errorf("%s takes %s, but got %d arguments (see %s --help)", path, wanted, len(args), path)
 	}
 }
 

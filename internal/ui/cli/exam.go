@@ -62,7 +62,7 @@ func (e *Exam) loadDrill(p *drill.ExamDrill, file string) error {
 		return err
 	}
 	if slices.ContainsFunc(e.DrillInputs, func(other ScenarioInput) bool { return other.Name == in.Name }) {
-		return fmt.Errorf("%s: two of its drills are called %s; want different names, which tell apart what is typed",
+		return fmt.Errorf("%s: two of its drills are called %s; want unique names, so that their sessions can be told apart",
 			file, in.Name)
 	}
 	e.DrillInputs = append(e.DrillInputs, in)

@@ -57,7 +57,7 @@ func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 	// The ID must be usable as a file name, because ksim grade looks for it there.
 	if o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||
 		o.Student != printable.EscapeLine(o.Student) || len(o.Student) > 200) {
-		return nil, fmt.Errorf("--student: %q, want an ID that can be the name of a file", o.Student)
+		return nil, fmt.Errorf("--student: %q, want an ID that is a valid file name", o.Student)
 	}
 	if o.Seed != nil { // a saved session may have set the seed after the scenario was loaded
 		options.Seed = *o.Seed
@@ -122,7 +122,7 @@ func (o *SessionOptions) OpenAtArgumentTime(word string) (*session.Session, erro
 	} else if drill.IsDrill(in.Scenario) && !in.Moment.HasTime { // a time in the argument means that the user wants to watch instead
 		in.Moment.DrillSubcommand = "play"
 	} else if o.Student != "" {
-		return nil, fmt.Errorf("--student: %s is not a drill: there is nothing to hand in", in.Word)
+		return nil, fmt.Errorf("--student: %s is not a drill: there is nothing to submit", in.Word)
 	}
 	return o.Open(in)
 }

@@ -63,11 +63,11 @@ func (c *Course) run() error {
 	if next := c.nextLesson(nil); next != nil {
 		fmt.Fprintf(c.Out, "To continue with %s:  ksim learn\n", next.scenario)
 	} else {
-		fmt.Fprintln(c.Out, "You have done the whole course. ksim list --all shows all scenarios and drills.")
+		fmt.Fprintln(c.Out, "You have finished the course. ksim list --all shows all scenarios and drills.")
 	}
 	if len(c.Missed) > 0 {
 		first := slices.MinFunc(c.Missed, func(a, b missedQuestion) int { return cmp.Compare(a.Due, b.Due) })
-		fmt.Fprintf(c.Out, "What you missed returns from %s on: %s.\n", first.Due, story.FormatCountWithNoun(len(c.Missed), "question"))
+		fmt.Fprintf(c.Out, "Due for review from %s: %s.\n", first.Due, story.FormatCountWithNoun(len(c.Missed), "question"))
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func (c *Course) RecordAnswer(ask string, right bool) {
 func (c *Course) DescribeNext() string {
 	text := ""
 	if slices.ContainsFunc(c.Missed, c.currentLesson.ownsQuestion) {
-		text = "What you missed returns tomorrow. "
+		text = "Missed questions come back tomorrow. "
 	}
 	switch next := c.nextLesson(c.currentLesson); {
 	case next == nil:

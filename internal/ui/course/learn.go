@@ -45,7 +45,7 @@ func (o *LearnOptions) Do(s *cli.Streams, args []string) error {
 		return New(s, o.LoadOptions, args...).run()
 	}
 	if o.AnswersFile == "" && s.InIsTerminal {
-		return errors.New("ksim learn asks on a terminal. Its output can go elsewhere only with --answers FILE.")
+		return errors.New("ksim learn needs a terminal. To redirect its output, use --answers FILE.")
 	}
 	if len(args) == 0 {
 		return errors.New("ksim learn: want the scenario that the answers belong to")

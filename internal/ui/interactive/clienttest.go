@@ -23,11 +23,11 @@ func (o *TestOptions) Do(s *cli.Streams, args []string) error {
 	dash := s.Command.ArgsLenAtDash()
 	if dash < 0 || dash > 1 || dash == len(args) {
 		return errors.New(
-			"ksim test wants at most one scenario, then --, then a command: ksim test node-failure -- go test ./...")
+			"ksim test takes at most one scenario, then --, then a command: ksim test node-failure -- go test ./...")
 	}
 	command := exec.Command(args[dash], args[dash+1:]...)
 	if command.Err != nil {
-		return fmt.Errorf("%s: no such program is on the PATH", args[dash])
+		return fmt.Errorf("%s: program not found in PATH", args[dash])
 	}
 	f, server, err := o.listen(s, scenarioArgOrDefault(args[:dash], "sandbox"), "", true)
 	if err != nil {

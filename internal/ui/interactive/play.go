@@ -67,7 +67,7 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Options) error {
 	screen, err := tcell.NewScreen()
 	if err != nil {
-		return fmt.Errorf("ksim cannot draw on this terminal (TERM=%s): %v. TERM=xterm fits most terminals.",
+		return fmt.Errorf("ksim cannot draw on this terminal (TERM=%s): %v. TERM=xterm works for most terminals.",
 			s.Getenv("TERM"), err)
 	}
 	reader.History = prompt.History()

@@ -94,10 +94,10 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 
 	s.PrintNote("%s\nThe cluster is ready. In another terminal, type:", story.DescribeCluster(f.Scenario.Spec))
 	fmt.Fprintln(s.Out, strings.Join(server.ClientConfig.ExportLines(), "\n"))
-	s.PrintNote("\nHere you can type commands of the simulation, such as: fault crash %s. exit or Ctrl-C ends it.",
+	s.PrintNote("\nHere you can type simulator commands, such as: fault crash %s. exit or Ctrl-C ends it.",
 		f.Scenario.Spec.FirstControlPlane())
 	if drill.IsDrill(f.Scenario) {
-		s.PrintNote("%s is a drill, but here only its steps happen. ksim drill has its task, its hints and its grade.",
+		s.PrintNote("%s is a drill, but only its steps run here. ksim drill has its task, its hints and its grade.",
 			f.Scenario.Name)
 	}
 	screen := &transcript{streams: s, session: f}

@@ -56,7 +56,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	status := 0
 	if typed == nil {
 		s.PrintNote("%s", story.DescribeCluster(in.Spec))
-		s.PrintNote("The cluster is ready. Type help for what to try first; Ctrl-D leaves.")
+		s.PrintNote("The cluster is ready. Type help for what to try first; Ctrl-D exits.")
 		if err := p.RunInteractive(); err != nil {
 			return err
 		}

@@ -52,7 +52,7 @@ func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
 	err = child.Wait()
 	var over *rlimit.LimitError
 	if errors.As(err, &over) {
-		return fmt.Errorf("%s: ended, because %v. If the file is not to blame, see ksim help limits",
+		return fmt.Errorf("%s: killed because %v. If you trust the file, see ksim help limits",
 			strings.Join(files, ", "), over)
 	}
 	if err != nil {

@@ -220,7 +220,7 @@ var builtins = map[string]builtin{
 	"undo": {`usage: undo
   go back to before the last command; redo does it again`, true, (*Prompt).undo},
 	"redo": {`usage: redo
-  do again what undo has taken back`, true, (*Prompt).redo},
+  reapply the command that undo reverted`, true, (*Prompt).redo},
 }
 
 // runBuiltin runs a built-in command of the prompt or drill, and reports whether command was one.
@@ -273,7 +273,7 @@ func (p *Prompt) runSaveCommand(args []string) (string, error) {
 		return "", errUsage
 	}
 	if p.userInput == nil {
-		return "", errors.New("works only for a person at the prompt: what is played from a file writes no files here " +
+		return "", errors.New("works only at an interactive prompt: a script cannot write files here " +
 			"(see ksim shell --save)")
 	}
 	replay, err := p.Session.SaveAs(args[0])
@@ -300,7 +300,7 @@ func (p *Prompt) undo(args []string) (string, error) {
 	}
 	command := p.Session.Undo()
 	if command == "" {
-		return "", errors.New("there is no command to take back")
+		return "", errors.New("there is no command to undo")
 	}
 	return "undone: " + story.FirstLine(command) + "\n", nil
 }
@@ -353,7 +353,7 @@ func (p *Prompt) throttleVirtualTime(command string) func() bool {
 		if since.IsZero() {
 			since = time.Now()
 			if fast > 0 {
-				p.PrintNote("still running after %s of the cluster's time; Ctrl-C stops it", scenario.FormatDuration(fast))
+				p.PrintNote("still running after %s of virtual time; Ctrl-C stops it", scenario.FormatDuration(fast))
 			}
 		}
 		if ahead := more/throttledSpeed - time.Since(since); ahead > time.Millisecond {

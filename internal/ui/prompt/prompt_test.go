@@ -115,7 +115,7 @@ func TestCtrlDEndsADrillTheSecondTime(t *testing.T) {
 // The time limit ends a drill even in the middle of a command, and no more input is read.
 func TestTimeLimitEndsInteractiveDrill(t *testing.T) {
 	out, p := runPromptWithInput(t, drillScenario, "why node/worker-1", "sleep 280", "status", "sleep 60; echo late")
-	assert.Contains(t, out, "why does not work in a drill")
+	assert.Contains(t, out, "The why command is disabled in drills")
 	assert.Contains(t, out, "0:20 of 5:00 left")
 	assert.NotContains(t, out, "late")
 	assert.Equal(t, "5:00 of 5:00 root@admin:~# ", p.promptText())

@@ -325,7 +325,7 @@ func TestExamInBrowser(t *testing.T) {
 	result, err := loaded.Grade(typed, drill.Options{})
 	require.NoError(t, err)
 	assert.Equal(t, drill.SeedForStudent("ann", "week-7"), result.Seed)
-	assert.Equal(t, "not begun", result.Grade[0].Saw)
+	assert.Equal(t, "not started", result.Grade[0].Saw)
 	assert.Contains(t, result.Grade[1].Saw, "is not Ready")
 }
 

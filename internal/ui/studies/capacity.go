@@ -48,9 +48,9 @@ func (t *whatifReport) addCapacities() {
 	}
 	for _, c := range cases {
 		for _, b := range c.Capacity.Budgets {
-			why := "budget: this PodDisruptionBudget allows no drain until the lost pods are back"
+			why := "PDB: this PodDisruptionBudget allows no drain until the lost pods are back"
 			if b.BlockedBeforeLoss {
-				why = "budget: this PodDisruptionBudget allows no drain, with or without the loss"
+				why = "PDB: this PodDisruptionBudget allows no drain, with or without the loss"
 			}
 			addToProblemGroup(&each, why+b.Name, why, b.Name, c.Name())
 		}
@@ -104,7 +104,7 @@ func formatSchedulingObstacles(k *whatif.Capacity) string {
 	}
 	slices.Sort(rules)
 	if len(k.Budgets) > 0 {
-		rules = append(rules, layout.WithNonBreakingSpaces(story.FormatCountWithNoun(len(k.Budgets), "budget")))
+		rules = append(rules, layout.WithNonBreakingSpaces(story.FormatCountWithNoun(len(k.Budgets), "PDB")))
 	}
 	return cmp.Or(strings.Join(rules, ", "), "-")
 }
@@ -132,7 +132,7 @@ func (t *whatifReport) capacityNotes(k *whatif.Capacity) (all []string) {
 	for _, a := range slices.Concat([]whatif.ResourceUsage{k.CPU, k.Memory, k.Pods}, k.ExtendedResources) {
 		enough = enough && a.Requested <= a.RemainingAllocatable
 		if a.Name != "" && (a.Requested > a.RemainingAllocatable || slices.Contains(lacks, a.Name)) {
-			say("Pods request %.15g %s, and the nodes that are left have %.15g.", a.Requested, a.Name, a.RemainingAllocatable)
+			say("Pods request %.15g %s, and the remaining nodes have %.15g.", a.Requested, a.Name, a.RemainingAllocatable)
 		}
 	}
 	if k.PreemptedPods > 0 {
@@ -142,17 +142,17 @@ func (t *whatifReport) capacityNotes(k *whatif.Capacity) (all []string) {
 		say("No room for %s (%s).", layout.JoinLimited(names, 3), strings.Join(lacks, ", "))
 	}
 	if k.NoRoom > 0 && enough {
-		say("The totals are enough, but the free room is in small pieces or on nodes that these pods cannot use.")
+		say("The totals are enough, but the free capacity is fragmented or on nodes that these pods cannot use.")
 	}
 	if !enough && k.CPU.RequestedByStuckPods+k.Memory.RequestedByStuckPods > 0 {
-		say("Other obstacles hold back %s (%.1f CPUs, %.1fGi); without these obstacles you may need more nodes.",
+		say("Other obstacles block %s (%.1f CPUs, %.1fGi); without these obstacles you may need more nodes.",
 			story.FormatCountWithNoun(k.StuckPods, "pod"), k.CPU.RequestedByStuckPods, k.Memory.RequestedByStuckPods)
 	}
 	if k.SecondsUntilStable > t.For.Seconds() && !k.AllPodsFit {
 		say("Counted after %s, when the cluster has replaced what it can.", formatSeconds(k.SecondsUntilStable))
 	}
 	if k.PodsPendingBefore > 0 {
-		say("The table leaves out %s that had no node before the loss, although such pods take room on new nodes.",
+		say("The table leaves out %s that had no node before the loss, although such pods take up capacity on new nodes.",
 			story.FormatCountWithNoun(k.PodsPendingBefore, "pod"))
 	}
 	for _, a := range k.NodesToAdd {

@@ -152,7 +152,7 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	})
 	stop()
 	if errors.Is(err, shrink.ErrScenarioPasses) {
-		return fmt.Errorf("%s passes with seed %d; shrink wants a scenario that fails (ksim run "+
+		return fmt.Errorf("%s passes with seed %d; shrink needs a scenario that fails (ksim run "+
 			"%s --runs 50 looks for a seed)", in.Word, seed, printable.ShellQuote(in.Word))
 	}
 	if err != nil {

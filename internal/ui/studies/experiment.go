@@ -95,13 +95,13 @@ func (o *VerifyOptions) Do(s *cli.Streams, words []string) error {
 	}
 	inputs := slices.Concat(o.Filename, words[1:])
 	if len(inputs) == 0 {
-		return errors.New("ksim verify: want what was observed, as in -f events.json probes.log")
+		return errors.New("ksim verify: want the observed events or probes, as in -f events.json probes.log")
 	}
 	hints := experiment.VerifyOptions{Until: o.Until, Machines: map[string]string{}}
 	for _, pair := range o.Machine {
 		name, real, _ := strings.Cut(pair, "=")
 		if name == "" || real == "" {
-			return fmt.Errorf("--machine: %q, want NAME=NODE, as worker-1=node-a", pair)
+			return fmt.Errorf("--machine: %q, want NAME=NODE, such as worker-1=node-a", pair)
 		}
 		hints.Machines[real] = name
 	}

@@ -63,7 +63,7 @@ func representativeRuns(groups [][]*story.RunRecord) (runs []*story.RunRecord) {
 // Do runs the scenarios, and reports what happened.
 func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	if ptr.Deref(o.Until, 1) == 0 {
-		return errors.New("--until: 0, want a time from 1ms on")
+		return errors.New("--until: 0, want 1ms or more")
 	}
 	work := cli.NewExecutor(s)
 	o.SkipValidation = true

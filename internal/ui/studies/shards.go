@@ -67,10 +67,10 @@ func commandWithoutShardFlags(c *cobra.Command) []string {
 // the Job instead and returns errOutputComplete.
 func (o *Shards) prepare(s *cli.Streams, files []string) error {
 	if o.ResultsFile != "" && o.Shard == "" {
-		return errors.New("--results: want --shard, too")
+		return errors.New("--results: requires --shard")
 	}
 	if o.Image != "" && o.JobPodCount == 0 {
-		return errors.New("--image: want --kubernetes-job, too")
+		return errors.New("--image: requires --kubernetes-job")
 	}
 	if o.JobPodCount > maxShards {
 		return fmt.Errorf("--kubernetes-job: %d, want at most %d pods", o.JobPodCount, maxShards)
@@ -88,7 +88,7 @@ func (o *Shards) prepare(s *cli.Streams, files []string) error {
 	}
 	_, _ = fmt.Sscanf(o.Shard, "%d/%d", &o.index, &o.count)
 	if !o.merging && (fmt.Sprintf("%d/%d", o.index, o.count) != o.Shard || o.count < max(o.index, 1) || o.count > maxShards || o.index < 0) {
-		return fmt.Errorf("--shard: %q, want i/n, as 1/4 to 4/4", o.Shard)
+		return fmt.Errorf("--shard: %q, want i/n, such as 1/4 to 4/4", o.Shard)
 	}
 	if slices.Contains(files, "/dev/stdin") {
 		return errors.New("--shard: want files, not standard input: ksim merge reads them again")
@@ -125,7 +125,7 @@ func runSharded[T any](w *cli.Executor, o *Shards, names []string, needed bool, 
 		}
 	}
 	if o.merging && len(wanted) > 0 {
-		w.PrintNote("%d of %d runs are not in the results; they are played now", len(wanted), len(names))
+		w.PrintNote("%d of %d runs are not in the results; running them now", len(wanted), len(names))
 	}
 	if err := w.ForEachParallel(len(wanted), "runs", func(k int) (err error) {
 		i := wanted[k]
@@ -230,10 +230,10 @@ func newShardResults() *shardResults { return &shardResults{runs: map[string]jso
 func (r *shardResults) checkHeader(h *shardHeader, where string) error {
 	r.shardHeader = cmp.Or(r.shardHeader, h)
 	if h.KsimVersion != r.KsimVersion {
-		return fmt.Errorf("%s: ksim %s has written results, and ksim %s others", where, r.KsimVersion, h.KsimVersion)
+		return fmt.Errorf("%s: some results were written by ksim %s, and others by ksim %s", where, r.KsimVersion, h.KsimVersion)
 	}
 	if !slices.Equal(h.Command, r.Command) {
-		return fmt.Errorf("%s: there are results of two commands: %s, and %s", where,
+		return fmt.Errorf("%s: the results come from two different commands: %s, and %s", where,
 			formatCommand(r.Command), formatCommand(h.Command))
 	}
 	if !maps.Equal(h.FileHashes, r.FileHashes) {
@@ -266,7 +266,7 @@ func (r *shardResults) read(name string, text []byte) (int, error) {
 			return 0, fmt.Errorf("%s: not a result, want lines that --shard has written", where)
 		}
 		if r.runs[row.Run] != nil && !bytes.Equal(r.runs[row.Run], row.Result) {
-			return 0, fmt.Errorf("%s: another result than before for the same run: %s", where, row.Run)
+			return 0, fmt.Errorf("%s: conflicting results for the same run: %s", where, row.Run)
 		}
 		r.runs[row.Run] = row.Result
 	}
@@ -336,7 +336,7 @@ func (o *Shards) writeJob(s *cli.Streams, files []string) error {
 			base64.StdEncoding.EncodeToString(small.Bytes())})
 	}
 	if size > maxConfigMapBytes {
-		return fmt.Errorf("--kubernetes-job: the files have %d KiB when packed; a ConfigMap takes %d. "+
+		return fmt.Errorf("--kubernetes-job: the files have %d KiB when packed; a ConfigMap holds at most %d. "+
 			"Run the shards with --shard where the files are", size>>10, maxConfigMapBytes>>10)
 	}
 	job := template.Must(template.New("job").Parse(jobTemplate))

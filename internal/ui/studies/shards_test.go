@@ -14,8 +14,8 @@ func TestMismatchedShardResultsAreRejected(t *testing.T) {
 `))
 	require.NoError(t, err)
 	for text, want := range map[string]string{ // any order: each case is checked independently
-		`{"ksim":"2.0","command":["whatif"],"shard":"2/2"}`: "2:1:1: ksim 1.0 has written results, and ksim 2.0 others",
-		`{"run":"a","result":2}`:                            "2:1:1: another result than before for the same run: a",
+		`{"ksim":"2.0","command":["whatif"],"shard":"2/2"}`: "2:1:1: some results were written by ksim 1.0, and others by ksim 2.0",
+		`{"run":"a","result":2}`:                            "2:1:1: conflicting results for the same run: a",
 	} {
 		_, err := all.read("2", []byte(text+"\n"))
 		assert.ErrorContains(t, err, want)

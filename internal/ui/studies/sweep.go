@@ -189,9 +189,9 @@ func (c *sweepColumn) measureSettingCosts(s *scenario.Scenario, seed uint64, pro
 		}
 		return n
 	}
-	add("writes to etcd a minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/idleRunDuration.Minutes())
+	add("etcd writes per minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/idleRunDuration.Minutes())
 	newLeader := func(c story.Change) bool { return c.Kind == story.LeaderChange && !c.Leaderless() }
-	add("changes of leaders in 5 minutes", count(played, newLeader))
+	add("leader changes in 5 minutes", count(played, newLeader))
 	if len(s.Spec.Workers) == 0 {
 		return nil
 	}
@@ -236,7 +236,7 @@ func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
 		}
 	}
 	rows = append(rows, guidelineViolationRows(columns)...)
-	page.Print("%s: a run for each value", scenario)
+	page.Print("%s: one run per value", scenario)
 	const titles = 32
 	fit := max((page.Width-titles)/(widest+2), 1)
 	for from := 0; from < len(columns); from += fit {

@@ -201,7 +201,7 @@ func (o *TopologyCompare) newOutageStudies(s *cli.Streams, words []string, reboo
 		study := outage.NewStudy(t, o.MaxFailures, o.AllCombinations, reboot)
 		n := study.NumCombinations()
 		if n > maxFailureCombinations {
-			return nil, fmt.Errorf("%s: --failures: %d, want less: %d parts can fail in %s combinations, and at most %s are "+
+			return nil, fmt.Errorf("%s: --failures: %d, want fewer: %d parts can fail in %s combinations, and at most %s are "+
 				"compared", t.Name, o.MaxFailures, len(study.FailureUnits), outage.FormatNumber(n), outage.FormatNumber(maxFailureCombinations))
 		}
 		all = append(all, study)

@@ -75,8 +75,8 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	}
 	found := whatifResult{Objects: d.Objects, NotModelled: slices.Clone(d.NotModelled)}
 	if left > 0 {
-		found.NotModelled = append(found.NotModelled, fmt.Sprintf("not tried, as they have less to lose: %s; --lose and "+
-			"--drain try those that you name", story.FormatCountWithNoun(left, "node")))
+		found.NotModelled = append(found.NotModelled, fmt.Sprintf("not tried, as they have less to lose: %s; name them "+
+			"with --lose or --drain to try them", story.FormatCountWithNoun(left, "node")))
 	}
 	found.Cases, err = o.runDisruptions(work, d, events)
 	if err != nil {
@@ -125,7 +125,7 @@ func (o *WhatifOptions) validate() error {
 		return fmt.Errorf("--for: %s, want at most %s", o.For, scenario.FormatDuration(longest))
 	}
 	if !o.Maintenance && o.Save.Path != "" {
-		return errors.New("--save: there is only a plan to save with --maintenance")
+		return errors.New("--save: requires --maintenance")
 	}
 	if o.Maintenance && len(o.Lose) > 0 {
 		return errors.New("--lose: nothing is lost with --maintenance; --drain names the nodes of the plan")

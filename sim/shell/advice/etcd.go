@@ -203,7 +203,7 @@ func (e EtcdCall) snapshotTool(verb string) (tool, reason string) {
 	case called == "etcd":
 		reason = "etcd is the server, which has no snapshot command"
 	case called == "etcdutl" && e.EtcdMinorVersion < 5:
-		reason = "etcdutl came with etcd v3.5"
+		reason = "etcdutl was added in etcd v3.5"
 	case called == "etcdctl" && e.EtcdMinorVersion >= 6:
 		reason = fmt.Sprintf("since etcd v3.6 only etcdutl has snapshot %s", verb)
 	case called == "etcdctl" && (api == "2" || api == "" && e.EtcdMinorVersion < 4):

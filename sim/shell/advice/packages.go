@@ -37,7 +37,7 @@ func ForMissingPackageVersion(m *hardware.Machine, version string, names []strin
 	}
 	if command := installCommand(m, wanted, names); command != "" {
 		return program.Advice{
-			Reason:  fmt.Sprintf("each minor release has its own repository, and apt has not read that of v1.%d", wanted.Minor),
+			Reason:  fmt.Sprintf("each minor release has its own repository, and apt has not read the one for v1.%d", wanted.Minor),
 			Command: command,
 		}
 	}

@@ -65,7 +65,7 @@ func (c *invocation) connectionFailed(endpoint string, err error) {
 	case c.rejectsBracketedIPv4() && raft.HasBracketedIPv4(endpoint):
 		c.advice = call.AdviseOnClientError("this etcdctl accepts brackets only around IPv6 addresses", nil)
 	case call.LacksCertificates():
-		c.advice = call.AdviseOnClientError("etcd serves only clients that have its certificates", nil)
+		c.advice = call.AdviseOnClientError("etcd requires a client certificate", nil)
 	}
 	if !hardware.IsConnectionError(err) {
 		c.handshakeError = err

@@ -131,5 +131,5 @@ func (b *WorkBudget) TakeError() string {
 	if b.oomKilled {
 		return fmt.Sprintf("Killed: out of memory (%s)", b.exceeded)
 	}
-	return fmt.Sprintf("ended after %s; a loop wants a sleep", b.exceeded)
+	return fmt.Sprintf("ended after %s; add a sleep to the loop", b.exceeded)
 }
