@@ -44,7 +44,7 @@ func TestLibraryErrorsAndCostLimits(t *testing.T) {
 	million := `"a"` + strings.Repeat(tenfold, 6)
 	for text, says := range map[string]string{ // any order: each test case is independent
 		`"a".substring(2) == ""`:                                         "index out of range: 2",
-		`"a".find("(") == ""`:                                            "not a regular expression",
+		`"a".find("(") == ""`:                                            "not a valid RE2 regular expression",
 		`quantity("1MB").sign() == 1`:                                    "quantities must match",
 		`quantity("1m").asInteger() == 0`:                                "cannot convert value to integer",
 		`pods[0].spec.?nodename.hasValue()`:                              `did you mean "nodeName"`,

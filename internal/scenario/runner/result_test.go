@@ -30,7 +30,7 @@ func TestAnswerToRequiresEvidenceFromRun(t *testing.T) {
 		"measured":                {scenario.Question{BeforeStep: "crash", MeasuredExpectation: "noticed"}, 0, 50250 * time.Millisecond, ""},
 		"measured too early":      {scenario.Question{BeforeStep: "return", MeasuredExpectation: "noticed"}, 0, 0, "before the step"},
 		"its step did not begin":  {scenario.Question{BeforeStep: "nothing", MeasuredExpectation: "noticed"}, 0, 0, "did not start"},
-		"its expectation is gone": {scenario.Question{BeforeStep: "crash", MeasuredExpectation: "nothing"}, 0, 0, "not judged"},
+		"its expectation is gone": {scenario.Question{BeforeStep: "crash", MeasuredExpectation: "nothing"}, 0, 0, "not evaluated"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			answer, err := run.CorrectQuizAnswer(&c.question)

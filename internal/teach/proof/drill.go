@@ -73,7 +73,7 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 		}
 		for i, r := range d.solutions {
 			if !r.Examined {
-				add(fmt.Sprintf("then[%d]", r.FailedStep), p.Seed, "fix the step; if this exit status is expected, add exit: N or exit: any",
+				add(fmt.Sprintf("then[%d]", r.FailedStep), p.Seed, "check the step; if this exit status is expected, add exit: N or exit: any",
 					"with the solution %q the drill cannot be examined: %s", p.Scenario.Solutions[i].Name, r.Reason)
 			} else if !r.Passed {
 				add(fmt.Sprintf("solutions[%d]", i), p.Seed, "", "the solution %q does not pass: it has %s; %s",
