@@ -23,7 +23,7 @@ func TestRatesFileOverridesIndividualEntries(t *testing.T) {
 		"machines: {perYear: 1}": `mine.yaml:1:1: unknown key "machines" (did you mean "machine"?); ` +
 			`allowed: machine, disk, zone, link, process, mistake, common, upgrade, reboot, backup`,
 		"link: {perYear: 1}": `mine.yaml:1:7: link: no repair, want both perYear and repair: there are no ` +
-			`usual values`,
+			`defaults`,
 		"zone: {repair: soon}":      `mine.yaml:1:16: repair: "soon", want a duration such as 90s, 1m30s, 500ms`,
 		"reboot: {takes: 2h}":       `mine.yaml:1:17: takes: 2h0m0s, want 1s to 1h`,
 		"backup: {every: 0s}":       `mine.yaml:1:17: every: 0s, want 1m or more`,
