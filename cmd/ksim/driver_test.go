@@ -37,7 +37,7 @@ func (d *uiDriver) waitForSimulation() {
 	for !d.HasQuit() {
 		switch state := d.PlaybackStatus(); {
 		case strings.HasPrefix(state, "PLAYING until"), strings.HasPrefix(state, "PLAYING to"):
-		case state == "COMMAND RUNS" && !d.session.IsCommandRunning(): // more pasted commands are queued
+		case state == "COMMAND RUNNING" && !d.session.IsCommandRunning(): // more pasted commands are queued
 		default:
 			return
 		}

@@ -83,7 +83,7 @@ func TestLessonAsksQuestionBeforeShowingOutcome(t *testing.T) {
 
 	assert.Contains(t, l.pressKeys("enter"), "Question 3 of 3")
 	assert.Contains(t, l.pressKeys("3", "enter"), "✗ The answer is: only the Deployment's.")
-	assert.Contains(t, l.pressKeys("enter"), "✓ Right: no.")
+	assert.Contains(t, l.pressKeys("enter"), "✓ Correct: no.")
 	shown = l.pressKeys("enter")
 	assert.Contains(t, shown, "You got 1 of 3 right. What you missed returns tomorrow. Next: back-in-time.")
 	assert.Contains(t, shown, "When a node dies, there are two waits, not one.")

@@ -128,7 +128,7 @@ func TestLettersGoToPromptInDrill(t *testing.T) {
 	require.Len(t, ann.Actions, 3)
 	assert.Equal(t, "touch repaired", ann.Actions[0].Run)
 	shown := ann.pressKeys(append(strings.Split("ssh cp-1", ""), "enter")...)
-	assert.Contains(t, shown, "\n root@cp-1:~#  commands run here; exit leads back\n")
+	assert.Contains(t, shown, "\n root@cp-1:~#  commands run here; exit to return\n")
 	assert.Contains(t, ann.pressKeys("h"), "\n root@cp-1:~# h\n")
 	assert.Contains(t, ann.pressKeys("esc", "u"), "undone: $ ssh cp-1")
 	shown = ann.pressKeys("esc")
@@ -147,7 +147,7 @@ func TestTheLastScreenOfADrillSaysWhatWentWrong(t *testing.T) {
 		ends string
 	}{
 		{session.Options{Student: "ann"}, "Hand in the file ann.yaml."},
-		{session.Options{Student: "ann", InBrowser: true, ExamName: "week-7"}, "What you typed is kept for the exam."},
+		{session.Options{Student: "ann", InBrowser: true, ExamName: "week-7"}, "Your commands are saved for the exam."},
 	} {
 		ann := openDrill(t, s, c.how)
 		ann.screen.SetSize(45, 24)

@@ -98,7 +98,7 @@ func TestRewindCompareAndSaveEndToEnd(t *testing.T) {
 		cockpit.AdvanceWallClock(screen, time.Second/30)
 	}
 	assert.Contains(t, press(" "), "All is well")
-	assert.Contains(t, press("$", "fault crash etcd/leader", "enter"), "nothing can be changed while etcd elects a leader")
+	assert.Contains(t, press("$", "fault crash etcd/leader", "enter"), "API writes fail while etcd elects a leader")
 	look("election")
 	press(":", "1:00", "enter")
 	look("elected")
@@ -199,7 +199,7 @@ func TestRewindKeepsPreviousAttempt(t *testing.T) {
 	}
 	press("down", "down", "down", "b", "enter", ":", "6:30", "enter")
 	press(":", "0:00", "enter", "$", "kubectl scale deployment web --replicas 5", "enter")
-	assert.Contains(t, press(":", "1:00", "enter"), "your other try: press t")
+	assert.Contains(t, press(":", "1:00", "enter"), "other attempt: press t")
 	assert.Contains(t, press("="), "The first difference is at 0:00: fault crash worker-1; only in A.")
 	assert.Contains(t, press("=", "pagedown"), "▶ kubectl scale deployment web --replicas 5")
 	assert.Contains(t, press("t"), "worker-1 is off")
@@ -232,8 +232,8 @@ func TestUserCommandSuspendsScenarioSteps(t *testing.T) {
 	defer f.Close()
 	shown := screensAfterKeys(t, f, 80, 24, "$", "kubectl cordon worker-2", "enter", ":", "3:00", "enter")
 	assert.Len(t, f.InteractiveRun.Report().Steps, 1)
-	assert.Contains(t, shown[2], "2 steps of the scenario will not run; f continues it.")
-	assert.Contains(t, shown[5], "never    2 steps of the scenario: f continues it")
+	assert.Contains(t, shown[2], "2 steps of the scenario will not run; f resumes it.")
+	assert.Contains(t, shown[5], "never    2 steps of the scenario: f resumes it")
 	assert.NotContains(t, shown[5], "OFF")
 
 	shown = screensAfterKeys(t, f, 80, 24, ":", "0:30", "enter", "f", ":", "3:00", "enter", "$", "kubectl cordon worker-3", "enter")
@@ -285,7 +285,7 @@ func TestHealingClearsForecast(t *testing.T) {
 	assert.Contains(t, shown, "etcd 2/3 !")
 	assert.Contains(t, shown, "cut off  leads etcd")
 	assert.Contains(t, shown, "cp-1     a ·········································  control plane\n")
-	assert.Contains(t, shown, "is elected leader of etcd")
+	assert.Contains(t, shown, "is elected etcd leader")
 	assert.NotContains(t, screenAfterForecast(t, f, 80, 24, "h"), "NotReady")
 }
 
@@ -329,17 +329,17 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 			"haproxy on lb-1 is paused until 10:00: all requests from writes fail until 10:10, 3 pods run and count as not " +
 				"ready until 10:00."},
 		{"fault full-disk cp-2", "0:20",
-			"The disk of cp-2 is full: etcd has 2 of 3 members and can lose no more. Press a: fault heal (all is well in 0:20)."},
+			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:20)."},
 		{"ssh worker-1 systemctl stop kubelet", "0:20", "kubelet on worker-1 is stopped. At 0:52 worker-1 becomes " +
 			"NotReady. Press a: ssh worker-1 systemctl start kubelet (all is well at once)."},
 		{"ssh worker-1 systemctl stop kubelet", "1:10",
-			"kubelet on worker-1 is stopped: 1 pod runs and counts as not ready until 5:53. Press a: ssh worker-1 systemctl " +
+			"kubelet on worker-1 is stopped: 1 pod is running but marked not ready until 5:53. Press a: ssh worker-1 systemctl " +
 				"start kubelet (all is well in 0:01)."},
 		{"fault crash worker-1; fault crash lb-1", "0:20",
 			"lb-1 and worker-1 are off: 28\u00a0% of requests from users fail, all requests from writes fail, 1 pod down. " +
 				"Press a: fault start worker-1 lb-1."},
 		{"fault crash cp-1; fault start cp-1", "0:10",
-			"cp-1 is booting until 0:29: etcd has 2 of 3 members and can lose no more."},
+			"cp-1 is booting until 0:29: etcd has 2 of 3 members and cannot lose another."},
 		{"kubectl delete service web", "0:20", "All requests from users fail: no such Service."},
 	} {
 		if i%6 > 0 && !thorough.FullSuiteEnabled() {

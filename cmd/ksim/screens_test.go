@@ -108,7 +108,7 @@ func TestKeysOpenExpectedViews(t *testing.T) {
 		{": pods enter / cp-1 enter", "kube-apiserver-cp-1", "kube-apiserver-cp-2"},
 		{": pods enter / cp-1 enter esc", "kube-apiserver-cp-2", "only matching lines"},
 		{": pods enter ?", "its YAML", "put a machine on side"},
-		{": pods enter ? ?", "REALLY", "its YAML"},
+		{": pods enter ? ?", "ACTUAL", "its YAML"},
 		{": pods enter b", "kubectl delete pod web-", ""},
 		{": pods space kube-system enter", "$ kubectl get pods -n kube-system", "NAMESPACE"},
 		{": pods space -n space shop enter", "There is no namespace shop.", ""},

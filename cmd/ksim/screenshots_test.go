@@ -30,7 +30,7 @@ func TestScreenshotsMatchGolden(t *testing.T) {
 	}{
 		{"play-1.svg", "ksim play node-failure: worker-1 has no power, and kubectl still shows its pods as Running",
 			newSessionAt(t, "node-failure", 160*time.Second), []string{"down", "down", "down"}},
-		{"play-2.svg", "ksim play quorum-loss: two of three control plane nodes are off, and nothing can be changed",
+		{"play-2.svg", "ksim play quorum-loss: two of three control plane nodes are off, and API writes fail",
 			newSessionAt(t, "quorum-loss", 110*time.Second), []string{"down", "down"}},
 		{"play-3.svg", "ksim play: the second try, with the first one above it",
 			newPlaygroundSession(t), []string{"down", "down", "down", ":", "0:30", "enter", "b", "enter", ":", "7:00", "enter",

@@ -27,7 +27,7 @@ func TestSealedDrillRevealsNothing(t *testing.T) {
 	s, err := scenario.Parse(source)
 	require.NoError(t, err)
 	for exam, ends := range map[string]string{ // any order: each case is checked independently
-		"": "Hand in the file ann.yaml", "week-7": "What you typed is kept for the exam. Go back to the exam",
+		"": "Hand in the file ann.yaml", "week-7": "Your commands are saved for the exam. Go back to the exam",
 	} {
 		f, err := session.New(s, session.Options{Seed: 1, DrillSubcommand: "play", ScenarioName: "exam.yaml", Student: "ann", ExamName: exam})
 		require.NoError(t, err)

@@ -24,53 +24,53 @@ func TestPastScreenErrorsStayFixed(t *testing.T) {
 		width            int
 		sees, not        string // regular expressions that the screen must and must not match
 	}{
-		{three, "fault crash worker-1", time.Minute, 120, `2\d|3\d % of requests from users fail`, "answered again"},
-		{three, "fault crash role/worker cp-2 cp-3", time.Minute, 120, "nothing can be changed", "(?i)app.* run"},
+		{three, "fault crash worker-1", time.Minute, 120, `2\d|3\d% of requests from users are failing`, "OK again"},
+		{three, "fault crash role/worker cp-2 cp-3", time.Minute, 120, "API writes fail", "(?i)app.* run"},
 		{three, "kubectl delete node worker-1", 12 * time.Second, 120, `in 0:4\d +web-\S+ .*(deleted|replaced)`, "taint"},
 		{three, "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; fault kill etcd@cp-2", time.Minute, 200,
 			"etcd on cp-2 does not start .*server.crt is missing", "was killed"},
 		// the machine is still off at that time
 		{three, "fault reboot cp-3 --for 3m", 11 * time.Second, 200, "cp-3 is shutting down", "down until"},
 		{two, "ssh worker-2 systemctl stop containerd; fault crash cp-2", 15 * time.Second, 200,
-			"nothing can be changed", "worker-2 becomes NotReady"}, // no API server can observe the change
+			"API writes fail", "worker-2 becomes NotReady"}, // no API server can observe the change
 		// one of the pods only returns with its machine
 		{three, createDaemonSetScript + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"},
 		{"{workers: [{name: pool-of-a-cloud-with-long-names-x1k2}, {name: pool-of-a-cloud-with-long-names-p9qz}]}",
 			"fault crash pool-of-a-cloud-with-long-names-x1k2", time.Minute, 80,
 			`(?m)^ pool\S+x1k2 .*off(.|\n)*^ pool\S+p9qz `, ""},
 		{"{workers: 2}", "fault pause cp-1 --for 60s", 20 * time.Second, 80,
-			`etcd 0/1 !(.|\n)*cp-1 is paused until 1:10(.|\n)*in 0:50 +cp-1 continues`, "never|reach each other"},
+			`etcd 0/1 !(.|\n)*cp-1 is paused until 1:10(.|\n)*in 0:50 +cp-1 resumes`, "never|reach each other"},
 		{three, "ssh worker-1 systemctl stop containerd", 20 * time.Second, 80,
 			`containerd on worker-1 is stopped(.|\n)*in 0:\d\d +worker-1 becomes NotReady`, "All is well"},
 		{three, "ssh worker-1 systemctl stop kubelet", 20 * time.Second, 80, "kubelet on worker-1 is stopped", "All is well"},
 		{three, "ssh cp-2 mv /etc/kubernetes/manifests/kube-scheduler.yaml /root/", 10500 * time.Millisecond, 80,
-			`in 0:01 +cp-\d takes over as scheduler`, "(waits|still|never) "},
+			`in 0:01 +cp-\d takes over as scheduler`, "(waits|waiting|Pending:|still|ongoing|never) "},
 		{three, "fault slow-disk cp-2 500ms; fault slow-disk cp-2 3s", 20 * time.Second, 80, "takes 3s", "takes 500ms"},
-		{three, "kubectl taint nodes worker-1 a=b:NoExecute", 10 * time.Second, 120, "", `web-\S+ stays`},
+		{three, "kubectl taint nodes worker-1 a=b:NoExecute", 10 * time.Second, 120, "", `web-\S+ (stays|is stuck)`},
 		{three, "ssh worker-1 systemctl stop containerd; fault partition cp-2 worker-2", time.Minute, 200,
 			`start containerd \(a partial fix\)`, "pods are back"}, // the pods never stopped running
-		{three, "fault isolate zone/b", 64 * time.Second, 120, "cp-2 and worker-2 are cut off", "stays"},
+		{three, "fault isolate zone/b", 64 * time.Second, 120, "cp-2 and worker-2 are cut off", "stays|stuck"},
 		{two, "fault slow-disk cp-1 500ms; sleep 60; ssh cp-2 mv /etc/kubernetes/manifests/etcd.yaml /root/",
-			90 * time.Second, 200, "etcd on cp-2 does not run: nothing can be changed", ""},
-		{two, "fault isolate cp-2; fault skew-clock cp-1 -5m", 15 * time.Second, 200, "every machine: nothing can", ""},
+			90 * time.Second, 200, "etcd on cp-2 does not run: API writes fail", ""},
+		{two, "fault isolate cp-2; fault skew-clock cp-1 -5m", 15 * time.Second, 200, "every machine: API writes fail", ""},
 		{three, "fault crash zone/b; sleep 60; fault full-disk cp-3", 80 * time.Second, 200,
-			"cp-2 and worker-2 are off, and the disk of cp-3 is full: nothing can be changed", ""},
+			"cp-2 and worker-2 are off, and the disk on cp-3 is full: API writes fail", ""},
 		{three, "fault crash worker-1; kubectl delete deployment web", 25 * time.Second, 200,
-			"All requests from users fail: the Service has no pods", ""},
+			"All requests from users are failing: the Service has no pods", ""},
 		{three, "kubectl set image deployment web web=nginx:nonsense; sleep 60; ssh worker-2 reboot", 85 * time.Second, 200,
-			"worker-2 is booting.*: .* of users fail", "after kubectl"},
+			"worker-2 is booting.*: .* from users are failing", "after kubectl"},
 		{three, "kubectl delete deployment web --cascade=orphan; fault crash worker-1", 25 * time.Second, 200,
-			"worker-1 has been off since 0:1.: .* of users fail", "has no pods"},
+			"worker-1 has been off since 0:1.: .* from users are failing", "has no pods"},
 		{three, "fault slow-disk cp-1 20ms; ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /tmp/", time.Minute,
 			200, "The API server on cp-1 is not ready", "20ms:"},
 		{three, "fault slow-disk cp-1 cp-2 20s", 45 * time.Second, 200, "An fsync on cp-1 and cp-2 takes 20s: no", ""},
 		{three, "fault crash worker-1; fault isolate worker-2", 30 * time.Second, 200,
-			"worker-1 has been off since 0:10, and worker-2 is cut off from every machine: .* of users fail", ""},
+			"worker-1 has been off since 0:10, and worker-2 is cut off from every machine: .* from users are failing", ""},
 		{three, "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; sleep 10; fault kill etcd@cp-2", 3 * time.Minute, 200,
 			`server.crt is missing\): .*cp-2 is NotReady`, ""},
 		{three, "fault slow-disk cp-2 500ms", 30 * time.Second, 200, "An fsync on cp-2 takes 500ms: the API server on", ""},
 		{"{workers: 2}", "fault full-disk worker-1; fault partition worker-1 cp-1", 80 * time.Second, 200,
-			`pods? down(.|\n)*worker-1 +1/1 Running +ended`, "counts? as not ready|evicted by"},
+			`pods? down(.|\n)*worker-1 +1/1 Running +stopped`, "marked not ready|evicted by"},
 	} {
 		if i%8 > 0 && !thorough.FullSuiteEnabled() {
 			continue
@@ -110,9 +110,9 @@ func TestPastScreenErrorsInLibraryStayFixed(t *testing.T) {
 		{"back-in-time", 4 * time.Minute, "worker-1 is booting", "rollout restart"},
 		{"graceful-reboot", 248500 * time.Millisecond, "broker has 1 of 2 pods", "All is well"},
 		{"etcd-restore", 157 * time.Second, "2 of 2 pods .* until 5:02", "all is well"},
-		{"planned-work", 85 * time.Second, "repair fail until 2:00", "all is well"}, // other machines are repaired afterward
+		{"planned-work", 85 * time.Second, "repair are failing until 2:00", "all is well"}, // other machines are repaired afterward
 		{"expired-certificates", 450 * time.Second, "API server's certificate on cp-1 has expired: .*not replaced", ""},
-		{"learner", 104 * time.Second, "All is well", "can lose"}, // one of the etcd members is only a learner
+		{"learner", 104 * time.Second, "All is well", "can(not)? lose"}, // one of the etcd members is only a learner
 	} {
 		if i%8 > 0 && !thorough.FullSuiteEnabled() {
 			continue

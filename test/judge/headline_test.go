@@ -26,19 +26,19 @@ const (
 // headlineClaimRules match the parts of the headline: machine faults, their effects and duration, their causes, and the
 // suggested repair.
 var headlineClaimRules = slices.Concat([]claimRule{
-	{`All is well\.(?: Choose a machine .*| b breaks .*)?$`, func(m *sentenceCheck, _ []string) string {
+	{`All is well\.(?: Select a machine .*| b breaks .*)?$`, func(m *sentenceCheck, _ []string) string {
 		// a problem that has only just started cannot have been noticed yet
 		before := m.problemsAt(max(m.shownAt-time.Second, 0))
 		fresh := func(trouble string) bool { return !slices.Contains(before, trouble) }
 		return strings.Join(slices.DeleteFunc(m.problemsAt(m.shownAt), fresh), "; ")
 	}},
-	{nameListPattern + isOrArePattern + `cordoned: (?:it gets|they get) no new pods\.(?: kubectl uncordon.* ends that\.)?$`,
+	{nameListPattern + isOrArePattern + `cordoned: (?:it gets|they get) no new pods\.(?: kubectl uncordon.* reverts that\.)?$`,
 		func(m *sentenceCheck, words []string) string {
 			return cmp.Or(m.checkExactMachineSet(words[0], "cordoned", func(s *clusterState, name string) bool {
 				return s.node(name) != nil && s.node(name).Spec.Unschedulable
 			}), strings.Join(m.problemsAt(m.shownAt), "; "))
 		}},
-	{`(\d+) steps? of the scenario: f continues it\.$`, func(*sentenceCheck, []string) string { return "" }},
+	{`(\d+) steps? of the scenario: f resumes it\.$`, func(*sentenceCheck, []string) string { return "" }},
 	{`, and (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }}, // the sentence continues with another fault
 }, machineFaultClaimRules, faultEffectClaimRules, podClaimRules, []claimRule{
 	{` until ` + clockTimePattern, func(m *sentenceCheck, words []string) string {
@@ -52,7 +52,7 @@ var headlineClaimRules = slices.Concat([]claimRule{
 		stays := func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil && p.Labels["app"] == "web" }
 		return errorIf(m.scenario.Name == "judged" && slices.ContainsFunc(m.currentState().pods(), stays), "it has some")
 	}},
-	{` Applications run on\.`, func(m *sentenceCheck, _ []string) string {
+	{` Applications keep running\.`, func(m *sentenceCheck, _ []string) string {
 		return cmp.Or(strings.Join(m.currentState().missingPods(m.currentState().isServing), ", "),
 			errorIf(m.isTrafficFailing("users", m.shownAt), "requests of users fail"))
 	}},
@@ -60,7 +60,7 @@ var headlineClaimRules = slices.Concat([]claimRule{
 		later := &sentenceCheck{factChecker: m.factChecker, shownAt: m.shownAt, predictedTime: parseClock(words[0])}
 		return strings.Join(later.verify(words[1], predictionClaimRules), "; ")
 	}},
-	{` Press a: (.*) \((all is well|requests succeed|the pods are back|a partial fix)(?: at once| in ` + clockTimePattern +
+	{` Press a: (.*) \((all is well|requests succeed|the pods are back|a partial fix)(?: immediately| in ` + clockTimePattern +
 		`)?\)\.$`,
 		func(m *sentenceCheck, words []string) string {
 			return m.checkAdvisedCommand(m.advisedCommand, words[1], parseClock(words[2]))
@@ -68,8 +68,8 @@ var headlineClaimRules = slices.Concat([]claimRule{
 	{`: (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }}, // the sentence continues with the effects
 	{`[,;] (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }},
 	{`\.`, func(*sentenceCheck, []string) string { return "" }},
-	{`(?: ?after |answered |no such |no answer|connection|etcd |etcd's |no ready pod|\S+ container |` +
-		`the members of etcd |the webhook |its Pod).*?` +
+	{`(?: ?after |answered |served by |HTTP |no such |no answer|no response|connection|etcd |etcd's |no ready pod|\S+ container |` +
+		`the etcd members |the webhook |its Pod).*?` +
 		`\.(?P<rest> (?:Press a:|Applications) .*)?$`, func(*sentenceCheck, []string) string { return "" }},
 })
 
@@ -89,15 +89,15 @@ var machineFaultClaimRules = []claimRule{
 		func(m *sentenceCheck, words []string) string {
 			return m.checkExactMachineSet("", words[1], func(s *clusterState, name string) bool { return s.hasFault(name, words[1]) })
 		}},
-	{nameListPattern + isOrArePattern + `paused`, func(m *sentenceCheck, words []string) string { return m.checkFault(words[0], "stands still") }},
+	{nameListPattern + isOrArePattern + `paused`, func(m *sentenceCheck, words []string) string { return m.checkFault(words[0], "paused machine") }},
 	{`([\w-]+) on ` + nameListPattern + isOrArePattern + `(paused|stopped)`, func(m *sentenceCheck, words []string) string {
 		return m.checkFault(words[1], words[2]+" "+words[0])
 	}},
 	{`[Tt]he disk (?:on|of) ` + nameListPattern + ` is full`, func(m *sentenceCheck, words []string) string {
 		return m.checkFault(words[0], "full disk")
 	}},
-	{`[Aa]n fsync on ` + nameListPattern + ` takes ([\w.]*\w)(, often more)?`, func(m *sentenceCheck, words []string) string {
-		return m.checkFault(words[0], "slow disk: "+words[1]+" each fsync"+words[2])
+	{`[Aa]n fsync on ` + nameListPattern + ` takes ([\w.]*\w)(, often longer)?`, func(m *sentenceCheck, words []string) string {
+		return m.checkFault(words[0], "slow disk: "+words[1]+" per fsync"+words[2])
 	}},
 	{`[Tt]he API server(?:'s|s') certificates? on ` + nameListPattern + ` ha(?:s|ve) expired`,
 		func(m *sentenceCheck, words []string) string { return m.checkFault(words[0], "expired certificate") }},
@@ -106,7 +106,7 @@ var machineFaultClaimRules = []claimRule{
 			return m.checkFault(words[0], words[1]+": "+words[2])
 		}},
 	{`[Tt]he clock (?:on|of) ` + nameListPattern + ` is off by ([+-]\d+ s)`, func(m *sentenceCheck, words []string) string {
-		return m.checkFault(words[0], "wrong clock: "+words[1])
+		return m.checkFault(words[0], "clock skew: "+words[1])
 	}},
 	{nameListPattern + isOrArePattern + `(booting|shutting down)`, func(m *sentenceCheck, words []string) string {
 		return m.checkFault(words[0], words[1])
@@ -127,7 +127,7 @@ var machineFaultClaimRules = []claimRule{
 
 // faultEffectClaimRules match statements about the effects of faults. Many set endTime, for an "until" clause that may follow.
 var faultEffectClaimRules = []claimRule{
-	{`(?:[Nn]o API server is ready, so )?[Nn]othing can be (?:changed|written)( while etcd elects a leader)?`,
+	{`(?:[Nn]o API server is ready, so|API) writes fail( while etcd elects a leader)?`,
 		func(m *sentenceCheck, words []string) string {
 			m.setCondition(func(s *clusterState) bool {
 				return !s.acceptsWrites() || slices.ContainsFunc(s.etcd.Members, func(e truth.EtcdMember) bool { return e.Alarm != "" })
@@ -135,25 +135,28 @@ var faultEffectClaimRules = []claimRule{
 			return cmp.Or(errorIf(!m.condition(m.currentState()), "etcd and an API server work"),
 				errorIf(words[0] != "" && !m.currentState().etcd.Quorum, "there is no majority"))
 		}},
-	{`[Ee]tcd has (\d+) of (\d+) members(?: and can lose (\d+|no) more|, and needs (\d+))`,
+	{`[Ee]tcd has (\d+) of (\d+) members(?: and (can lose \d+ more|cannot lose another)| but needs (\d+))`,
 		func(m *sentenceCheck, words []string) string {
 			up, all := m.currentState().countEtcdVoters()
-			spare := strings.Replace(strconv.Itoa(up-all/2-1), "0", "no", 1)
 			// a paused member does not count
 			if working := m.currentState().countWorkingEtcdMembers(); strconv.Itoa(working) == words[0] {
-				up, spare = working, strings.Replace(strconv.Itoa(working-all/2-1), "0", "no", 1)
+				up = working
+			}
+			spare := "cannot lose another"
+			if n := up - all/2 - 1; n != 0 {
+				spare = fmt.Sprintf("can lose %d more", n)
 			}
 			return cmp.Or(checkCount("members run", up, words[0]), checkCount("members vote", all, words[1]),
-				errorIf(words[2] != "" && spare != words[2], "it can lose "+spare),
+				errorIf(words[2] != "" && spare != words[2], "it "+spare),
 				errorIf(words[3] != "" && strconv.Itoa(all/2+1) != words[3], "it needs another number"))
 		}},
-	{`[Tt]he API server on ` + nameListPattern + ` is not ready; the others serve`, func(m *sentenceCheck, words []string) string {
+	{`[Tt]he API server on ` + nameListPattern + ` is not ready; the others are still serving`, func(m *sentenceCheck, words []string) string {
 		return m.checkExactMachineSet(words[0], "not ready", func(s *clusterState, name string) bool {
 			ready, there := s.apiReady[name]
 			return there && !ready
 		})
 	}},
-	{`(?:([Aa]ll) requests|(\d+) % of requests) from (\S+) fail`, func(m *sentenceCheck, words []string) string {
+	{`(?:([Aa]ll) requests|(\d+)% of requests) from (\S+) are failing`, func(m *sentenceCheck, words []string) string {
 		m.endTime = func() (time.Duration, bool) { return m.recoveryTime(words[2]) }
 		return m.checkFailureRate(words[2], cmp.Or(words[1], "100"))
 	}},
@@ -161,7 +164,7 @@ var faultEffectClaimRules = []claimRule{
 		m.setPodShortageCondition()
 		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return s.isUnhealthy(p.Spec.NodeName) })
 	}},
-	{`(\d+) pods? (?:runs and counts|run and count) as not ready`, func(m *sentenceCheck, words []string) string {
+	{`(\d+) pods? (?:is|are) running but marked not ready`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		n := 0
 		for _, p := range m.currentState().pods() {
@@ -181,10 +184,10 @@ var faultEffectClaimRules = []claimRule{
 		m.setPodShortageCondition()
 		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return !s.isUnhealthy(p.Spec.NodeName) })
 	}},
-	{`([Pp]ods that die are not replaced|[Nn]ew pods get no node|no (?:controller manager|scheduler) is active)`,
+	{`([Ff]ailed pods are not replaced|[Nn]ew pods are not scheduled|no (?:controller manager|scheduler) is active)`,
 		func(m *sentenceCheck, words []string) string {
 			component := "kube-controller-manager"
-			if strings.Contains(words[0], "node") || strings.Contains(words[0], "scheduler") {
+			if strings.Contains(words[0], "schedule") {
 				component = "kube-scheduler"
 			}
 			m.setCondition(func(s *clusterState) bool { return !s.hasLeader(component) })
@@ -203,7 +206,7 @@ var faultEffectClaimRules = []claimRule{
 		missing := m.currentState().missingPods(m.currentState().isServing)
 		return errorIf(!slices.Contains(missing, said), strings.Join(missing, ", "))
 	}},
-	{namePattern + ` runs, but has no Node in the API any more`, func(m *sentenceCheck, words []string) string {
+	{namePattern + ` is running, but its Node object was deleted`, func(m *sentenceCheck, words []string) string {
 		return errorIf(m.currentState().node(words[0]) != nil, "it has one")
 	}},
 	{namePattern + ` stays on ` + namePattern, func(m *sentenceCheck, words []string) string {

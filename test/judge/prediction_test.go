@@ -26,14 +26,14 @@ var predictionClaimRules = slices.Concat([]claimRule{
 			return (s.At == nil || withinASecond(*s.At, m.predictedTime)) && strings.HasPrefix(strings.TrimSpace(s.Run), words[0])
 		}), "no such step is due then")
 	}},
-	{namePattern + `: (all requests start to fail|some requests fail|every request succeeds again)$`,
+	{namePattern + `: (all requests start to fail|some requests fail|all requests succeed again)$`,
 		func(m *sentenceCheck, words []string) string {
 			_, before := m.countRequests(words[0], m.predictedTime-2*time.Second, m.predictedTime-time.Millisecond)
 			sent, after := m.countRequests(words[0], m.predictedTime, m.predictedTime+2*time.Second)
-			switch words[1][0] {
-			case 'n':
+			switch words[1] {
+			case "all requests start to fail":
 				return errorIf(after < sent || after == 0, fmt.Sprintf("%d of %d fail", after, sent))
-			case 's':
+			case "some requests fail":
 				return errorIf(after == 0, "none fail")
 			}
 			// count only the seconds that start after the predicted recovery
@@ -59,7 +59,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 			}
 			return ""
 		}},
-	{sentenceSubjectPattern + ` fails its health check, too, so all API servers get requests$`, func(m *sentenceCheck, words []string) string {
+	{sentenceSubjectPattern + ` also fails its health check, so all API servers get requests$`, func(m *sentenceCheck, words []string) string {
 		return errorIf(!m.canFailHealthChecks(m.referenceRun.stateAt(m.predictedTime), namesIn(words[0])[0]), "it is healthy")
 	}},
 	{`evictions stop: all nodes are NotReady$`, func(m *sentenceCheck, _ []string) string {
@@ -76,7 +76,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 	{namePattern + `: the certificate of the API server has expired: .*$`, func(m *sentenceCheck, words []string) string {
 		return m.checkBecomesTrue(func(s *clusterState) bool { return s.hasFault(words[0], "expired certificate") })
 	}},
-	{`a volume is detached from the node that has failed$|Job [\w-]+ (?:is created|completes|fails permanently)$`,
+	{`a volume is detached from the failed node$|Job [\w-]+ (?:is created|completes|fails permanently)$`,
 		func(*sentenceCheck, []string) string { return "" }}, // not checked: the reference run does not record volumes or Jobs
 	{namePattern + `: The node was low on resource: .*$`, func(m *sentenceCheck, words []string) string {
 		return m.checkBecomesTrue(func(s *clusterState) bool {
@@ -85,7 +85,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 			})
 		})
 	}},
-	{sentenceSubjectPattern + ` (?:has its pod|has all its (\d+) pods) again$`, func(m *sentenceCheck, words []string) string {
+	{sentenceSubjectPattern + ` (?:has its pod|has all (\d+) pods) again$`, func(m *sentenceCheck, words []string) string {
 		complete := func(s *clusterState, works func(*corev1.Pod) bool) bool {
 			return !slices.ContainsFunc(s.missingPods(works), func(short string) bool {
 				return strings.HasPrefix(short, words[0]+" ")
@@ -98,7 +98,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 		return m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, s.isServing) })
 	}},
 }, stateChangeClaimRules([]objectStatePredicate{
-	{`(?:is|are) (?:deleted|marked for deletion|replaced)(?:,.*|:.*| by .*| on .*)?`,
+	{`(?:is|are) (?:deleted|marked for deletion|replaced)(?:[,:;].*| and not replaced| by .*| on .*)?`,
 		func(s *clusterState, name string, _ []string) bool {
 			return !slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
 		}},
@@ -110,14 +110,14 @@ var predictionClaimRules = slices.Concat([]claimRule{
 	}},
 	{`becomes? Ready`, func(s *clusterState, name string, _ []string) bool { return s.readyStatus(name) == "True" }},
 	{`joins? the cluster`, func(s *clusterState, name string, _ []string) bool { return s.node(name) != nil }},
-	{`(?:becomes?|takes? over as|continues? as|(?:is|are) again) (?:the active )?(controller manager|scheduler)`,
+	{`(?:becomes?|takes? over as|continues? as) (?:the active )?(controller manager|scheduler)(?: again)?`,
 		func(s *clusterState, name string, words []string) bool {
 			return slices.Contains(s.leaders[componentOf(words[0])], name)
 		}},
 	{`(?:is|are) no longer the active (controller manager|scheduler)`, func(s *clusterState, name string, words []string) bool {
 		return !slices.Contains(s.leaders[componentOf(words[0])], name)
 	}},
-	{`(?:is|are) elected leaders? of etcd`, func(s *clusterState, name string, _ []string) bool {
+	{`(?:is|are) elected etcd leaders?`, func(s *clusterState, name string, _ []string) bool {
 		return s.etcd.Leader == name
 	}},
 	{`steps? down as etcd leader`, func(s *clusterState, name string, _ []string) bool { return s.etcd.Leader != name }},
@@ -126,10 +126,10 @@ var predictionClaimRules = slices.Concat([]claimRule{
 		return s.etcdMember(name).Alarm != ""
 	}},
 	{`accepts? writes again`, func(s *clusterState, name string, _ []string) bool { return s.etcdMember(name).Alarm == "" }},
-	{`drops? the shared address`, func(s *clusterState, name string, _ []string) bool {
+	{`drops? the virtual IP`, func(s *clusterState, name string, _ []string) bool {
 		return len(s.machines[name].Addresses) == 0
 	}},
-	{`(?:takes? over the shared address|(?:becomes? the active|takes? over as|continues? as) kube-vip)`,
+	{`(?:takes? over the virtual IP|(?:becomes? the active|takes? over as|continues? as) kube-vip)`,
 		func(s *clusterState, name string, _ []string) bool { return len(s.machines[name].Addresses) > 0 }},
 	{`starts? again`, func(s *clusterState, name string, _ []string) bool {
 		if machine, ok := s.machines[name]; ok {
@@ -137,21 +137,21 @@ var predictionClaimRules = slices.Concat([]claimRule{
 		}
 		return s.isRunning(name)
 	}},
-	{`continues?`, func(s *clusterState, name string, _ []string) bool {
+	{`resumes?`, func(s *clusterState, name string, _ []string) bool {
 		process, machine, ok := strings.Cut(name, " on ")
 		if !ok {
-			return !s.hasFault(name, "stands still")
+			return !s.hasFault(name, "paused machine")
 		}
 		return !s.hasFault(machine, "paused "+componentOf(process)) && !s.hasFault(machine, "paused "+process)
 	}},
-	{`goe?s? to ` + namePattern, func(s *clusterState, name string, words []string) bool {
+	{`(?:is|are) scheduled on ` + namePattern, func(s *clusterState, name string, words []string) bool {
 		return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.Spec.NodeName == words[0] })
 	}},
-	{`(?:is|are) created, and waits? for a node`, func(s *clusterState, name string, _ []string) bool {
+	{`(?:is|are) created and waits? for a node`, func(s *clusterState, name string, _ []string) bool {
 		return len(s.podsNamed(name)) > 0
 	}},
 }), approximateTimeClaimRules([]objectStatePredicate{
-	{`serves? clients of etcd`, func(s *clusterState, name string, _ []string) bool { return s.etcdMember(name).Connected }},
+	{`starts? serving etcd clients`, func(s *clusterState, name string, _ []string) bool { return s.etcdMember(name).Connected }},
 	{`stops? running etcd`, func(s *clusterState, name string, _ []string) bool { return !s.etcdMember(name).Up }},
 	{`finds? out that (?:it was|they were) removed from etcd`, func(s *clusterState, name string, _ []string) bool {
 		return !s.etcdMember(name).Up // check only that it is down, because another member may have taken its name
@@ -169,7 +169,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 			return !s.isRunning(strings.TrimPrefix(name, "the "))
 		}},
 	{`exits?`, func(s *clusterState, name string, _ []string) bool { return !s.isRunning(name) }},
-	{`gets? (?:its volume|their volumes)|makes? room for a pod of higher priority`,
+	{`gets? (?:its volume|their volumes)|(?:is|are) preempted by a higher-priority pod`,
 		func(s *clusterState, name string, _ []string) bool { return len(s.podsNamed(name)) > 0 }},
 	{`(?:is|are) not evicted: .*`, func(s *clusterState, name string, _ []string) bool {
 		return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
@@ -202,18 +202,18 @@ var predictionClaimRules = slices.Concat([]claimRule{
 
 // podClaimRules match statements about what pods are waiting for. They may follow other parts of a sentence.
 var podClaimRules = prefixClaimsWithPods(stateClaimRules([]objectStatePredicate{
-	{`(?:stays?|is|are) Terminating: (?:no kubelet confirms the deletion|its containers have time to end \(\w+\))`,
+	{`(?:is|are) (?:stuck )?Terminating: (?:no kubelet has confirmed the deletion|waiting for containers to exit \(\w+\))`,
 		func(s *clusterState, name string, _ []string) bool {
 			return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
 		}},
-	{`waits?: no node fits|cannot be scheduled: [^;.]*`, func(s *clusterState, name string, _ []string) bool {
+	{`(?:is|are) Pending: no node fits|cannot be scheduled: [^;.]*`, func(s *clusterState, name string, _ []string) bool {
 		return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool {
 			return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
 				return c.Reason == corev1.PodReasonUnschedulable
 			})
 		})
 	}},
-	{`waits?(?: for (?:a node|[\w.-]+)|:.*?)|(?:has|have) failed, and nothing replaces (?:it|them)`,
+	{`(?:is|are) (?:waiting for (?:a node|[\w.-]+)|(?:Pending|unavailable):.*?)|(?:has|have) failed and will not be replaced`,
 		func(s *clusterState, name string, _ []string) bool {
 			return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool {
 				return p.DeletionTimestamp == nil && (!s.isServing(p) || !isReady(p))

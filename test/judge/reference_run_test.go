@@ -308,7 +308,6 @@ func (s *clusterState) workloadOf(p *corev1.Pod) string {
 
 // hasFault reports whether a machine has a fault whose label has the given prefix.
 func (s *clusterState) hasFault(machine, fault string) bool {
-	fault = strings.NewReplacer("paused machine", "stands still").Replace(fault)
 	return slices.ContainsFunc(s.machines[machine].Faults, func(f hardware.Fault) bool {
 		return strings.HasPrefix(story.FaultLabel(f), fault)
 	})

@@ -34,7 +34,7 @@ func (a Action) String() string {
 	case ctrlC:
 		return "Ctrl-C"
 	case toggleStepsKey:
-		return "the scenario's steps continue, or stop"
+		return "pause or resume the scenario's steps"
 	}
 	return a.Run
 }
@@ -44,7 +44,7 @@ func ParseAction(text string) (Action, error) {
 	when, command, _ := strings.Cut(text, " ")
 	at, ok := scenario.ParseClock(when)
 	if !ok || command == "" || at != at.Truncate(time.Millisecond) || at > scenario.MaxDuration {
-		return Action{}, fmt.Errorf("%q, want a time and a command: 1:05 fault crash worker-1", text)
+		return Action{}, fmt.Errorf("%q: expected a time and a command, such as 1:05 fault crash worker-1", text)
 	}
 	return Action{At: at, RecordedCommand: runner.RecordedCommand{Run: command}}, nil
 }

@@ -42,7 +42,7 @@ func (t *Branch) String() string {
 		}
 	}
 	if requests > 0 {
-		own = append(own, story.FormatCountWithNoun(requests, "request")+" of real clients")
+		own = append(own, story.FormatCountWithNoun(requests, "request")+" from real clients")
 	}
 	return cmp.Or(strings.Join(own, "  "), "nothing typed")
 }
@@ -150,7 +150,7 @@ func (s *Session) CompareWithBranch(other *Branch, width int) string {
 			seen = longer.Report()
 		}
 		runs[i] = *seen
-		runs[i].Source = []string{"the other try:  ", "this try:  "}[i] + t.String()
+		runs[i].Source = []string{"other attempt:  ", "this attempt:  "}[i] + t.String()
 	}
 	var out bytes.Buffer
 	story.WriteComparison(&out, story.Compare(&runs[0], &runs[1]), story.Style{Width: width})

@@ -73,7 +73,7 @@ func (d *Drill) redactSetupEvents(run *story.RunRecord) {
 	for i := range run.Traffic {
 		for _, spell := range run.Traffic[i].Outages {
 			for j := range spell.Failures {
-				spell.Failures[j].What, _, _ = strings.Cut(spell.Failures[j].What, " (")
+				spell.Failures[j].What = spell.Failures[j].ClientError
 			}
 		}
 	}
@@ -192,7 +192,7 @@ func (r *InteractiveRun) AnswerDrillQuery(line string) (text string, answered bo
 	case d == nil || line == "" || strings.HasPrefix(line, "save"):
 		return "", false
 	case d.Ended && slices.Contains([]string{"hint", "done", "status"}, line):
-		return "You were done at " + scenario.FormatClock(d.Done) + ". u goes back to before that.", true
+		return "You finished at " + scenario.FormatClock(d.Done) + ". Press u to go back.", true
 	case d.Ended && line != "task", line == "hint", line == "done": // hint and done are recorded as actions
 		return "", false
 	default:

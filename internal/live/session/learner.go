@@ -94,9 +94,9 @@ func (q *Question) Verdict() string {
 	a := q.Answer
 	switch {
 	case a.Right && a.Given != a.Answer:
-		return fmt.Sprintf("✓ Right: you said %s, and it was %s.", a.Given, a.Answer)
+		return fmt.Sprintf("✓ Correct: you said %s, and it was %s.", a.Given, a.Answer)
 	case a.Right:
-		return "✓ Right: " + a.Answer + "."
+		return "✓ Correct: " + a.Answer + "."
 	case a.Given == "":
 		return "✗ The answer is: " + a.Answer + "."
 	}
@@ -118,7 +118,7 @@ func (q *Question) Explain(w io.Writer, style story.Style) {
 	if fault := slices.IndexFunc(links, func(l story.CausalChainStep) bool { return l.Event.Level == sim.LevelFault }); fault >= 0 {
 		links = links[:fault+1] // causes before the fault are just the scenario's own steps
 	}
-	fmt.Fprintf(w, "  How it came about, the latest first: %s\n", links[0].Event.Object)
+	fmt.Fprintf(w, "  Causal chain, latest first: %s\n", links[0].Event.Object)
 	var text strings.Builder
 	style.Width -= 2
 	story.WriteCausalChain(&text, q.Run, links, style)
@@ -184,12 +184,12 @@ func (s *Session) SubmissionInstructions() string {
 
 // examDrillSavedMessage is shown in the browser after each drill of an exam. The exam page offers a single file for all its
 // drills.
-const examDrillSavedMessage = "What you typed is kept for the exam. Go back to the exam for the next drill, or to hand in your work."
+const examDrillSavedMessage = "Your commands are saved for the exam. Go back to the exam for the next drill, or to hand in your work."
 
 // SubmissionInstructions tells the learner which file to hand in, given the results of SaveNewFile.
 func SubmissionInstructions(file, fallbackReason string) string {
 	if file == "" {
-		return "What you typed cannot be saved here: " + fallbackReason
+		return "Your commands cannot be saved here: " + fallbackReason
 	}
 	return "You are done. Hand in the file " + printable.ShellQuote(file) + "."
 }

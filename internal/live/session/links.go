@@ -41,7 +41,7 @@ func ParseLink(link string) (ParsedLink, error) {
 	if at != "" {
 		clock, ok := scenario.ParseClock(at[1:])
 		if !ok || clock > scenario.MaxDuration {
-			return ParsedLink{}, fmt.Errorf("%s: %q is not a time up to %s; want a time such as 7:12 or 90s after the @",
+			return ParsedLink{}, fmt.Errorf("%s: %q is not a time up to %s; expected a time such as 7:12 or 90s after the @",
 				link, at[1:], scenario.FormatDuration(scenario.MaxDuration))
 		}
 		m.StartAt = clock
@@ -59,7 +59,7 @@ func ParseLink(link string) (ParsedLink, error) {
 func (m *ParsedLink) addSetting(setting string) error {
 	name, value, ok := strings.Cut(setting, "=")
 	if !ok || name == "" {
-		return fmt.Errorf("%q, want param=value after the ?, and & between several", setting)
+		return fmt.Errorf("%q: expected param=value after the ?, separated by &", setting)
 	}
 	switch name {
 	case "do":
@@ -71,7 +71,7 @@ func (m *ParsedLink) addSetting(setting string) error {
 	case "seed":
 		seed, err := strconv.ParseUint(value, 10, 64)
 		if err != nil {
-			return fmt.Errorf("seed: %q, want a whole number from 0 to %d", value, uint64(math.MaxUint64))
+			return fmt.Errorf("seed: %q is not a whole number from 0 to %d", value, uint64(math.MaxUint64))
 		}
 		m.ExplicitSeed = &seed
 	default:

@@ -191,7 +191,7 @@ func (f *repairFinder) repairControlPlane() {
 			if !slices.Contains(machine.Processes, "kube-"+component) {
 				f.add(Repair{
 					Command: "ssh " + name + " kubeadm init phase control-plane " + component,
-					Summary: "write the manifest of kube-" + component + " again",
+					Summary: "regenerate the kube-" + component + " manifest",
 					cost:    repairCostReplace,
 				})
 			}
@@ -199,14 +199,14 @@ func (f *repairFinder) repairControlPlane() {
 		if f.cluster.Topology != spec.TopologyExternal && !slices.Contains(machine.Processes, "etcd") {
 			f.add(Repair{
 				Command: "ssh " + name + " kubeadm init phase etcd local",
-				Summary: "write the manifest of etcd on " + name + " again",
+				Summary: "regenerate the etcd manifest on " + name,
 				cost:    repairCostReplace,
 			})
 		}
 		if !server.Ready || len(f.clusterState.ActingLeaders("kube-controller-manager")) == 0 {
 			f.add(Repair{
 				Command: fmt.Sprintf("ssh %s '%s'; scp %s:/etc/kubernetes/admin.conf ~/.kube/config", name, certRenewalScript, name),
-				Summary: "renew the certificates of " + name,
+				Summary: "renew the certificates on " + name,
 				cost:    repairCostReplace,
 			})
 		}

@@ -220,7 +220,7 @@ func (s *Session) runInClusterCopy(at time.Duration, command string, terminal *s
 	const soon = 5 * time.Second // A heuristic: long enough for any read-only command.
 	r.Advance(r.Now()+soon, func() bool { return !r.IsCommandRunning() })
 	if r.IsCommandRunning() {
-		fmt.Fprintln(terminal.Stderr, "\n(it had not ended after 5 s)")
+		fmt.Fprintln(terminal.Stderr, "\n(still running after 5 s)")
 	}
 	return r.ExitStatus()
 }

@@ -27,7 +27,7 @@ const podsOf = pods => {
   const state = p => p.status + (p.ready || p.status !== 'Running' ? '' : ', not ready')
   const groups = fold(pods, p => pods.length > 8 ? p.workload + state(p) : p.name)
   return groups.map(([, [p, ...more]]) => make('li', `hue${p.hue ?? 0} ${p.ready || p.status === 'Completed' ? '' : 'not'}`,
-    make('b', '', more.length ? `${more.length + 1} of ${p.workload}` : p.name), ' ' + state(p)))
+    make('b', '', more.length ? `${more.length + 1} ${p.workload} pods` : p.name), ' ' + state(p)))
 }
 
 // machinesAt returns the machines of a film with their state and pods at a time.
@@ -43,7 +43,7 @@ const machinesAt = (film, t) => {
     const cordoned = node && ready !== 'Deleted' && at(m.cordon, t)[1] && 'SchedulingDisabled'
     const leads = Object.keys(film.leaders).filter(c => at(film.leaders[c], t)[1]?.split(' ').includes(m.name))
     const state = [off && 'no power', off && node === 'Ready' ? 'the API still says Ready' : node, cordoned,
-      leads.length && 'leads ' + leads.map(c => short[c] ?? c).join(', ')].filter(Boolean).join('; ')
+      leads.map(c => c === 'etcd' ? 'etcd leader' : 'active ' + (short[c] ?? c)).join(', ')].filter(Boolean).join('; ')
     return {...m, state: state || m.does || 'on', kind: off ? 'dark' : !node || node === 'Ready' ? '' : 'lost', pods: on.get(m.name) ?? []}
   })
   const waiting = on.get('') ?? []
@@ -118,7 +118,7 @@ const podRows = (film, m) => {
   let more = 0
   for (const p of film.pods.filter(p => p.node === m.name && !p.system && p.on < film.length && p.gone !== 0)) {
     const end = p.gone ?? film.length, title = `${p.name} from ${clock(p.on)} to ${clock(end)}`
-    const name = {from: p.on, to: end, kind: 'name', text: p.name, title: title + (p.replaces ? `, takes the place of ${p.replaces}` : '')}
+    const name = {from: p.on, to: end, kind: 'name', text: p.name, title: title + (p.replaces ? `, replaces ${p.replaces}` : '')}
     if (end - p.on < room) { // the name goes on after the end, or begins before it
       name.end = p.on + room > film.length
       name.to = Math.min(p.on + room, film.length)
@@ -141,7 +141,7 @@ const machineLanes = film => {
     const lost = spans(film, m.name, m.ready, s => s === 'Deleted' ? {kind: 'deleted', text: 'not in the API'} :
       {kind: s !== 'True' && 'notready', text: 'NotReady'})
     const waits = film.waits.filter(w => w[2] === m.name).map(([from, to, , text, setting]) => ({from, to, kind: 'wait', text,
-      title: `${m.name}: a wait from ${clock(from)} to ${clock(to)} (${setting})`}))
+      title: `${m.name}: waiting from ${clock(from)} to ${clock(to)} (${setting})`}))
     const cordoned = spans(film, m.name, m.cordon, s => ({kind: s && 'cordoned', text: 'no new pods'}))
     const [pods, more] = podRows(film, m), rows = [off, waits, lost, cordoned].filter(r => r.length)
     const times = off.map(b => `${Math.floor(b.from / 10)}-${Math.floor(b.to / 10)}`)
@@ -160,7 +160,7 @@ const probeLane = (film, {name, bars}) => {
     .sort((a, b) => a.from - b.from)
   let from = 0
   const good = [...bad, {from: film.length, to: film.length}].flatMap(next => {
-    const bar = {from, to: next.from, kind: 'answered', text: 'all answered', title: `${name}: all requests are answered from ${clock(from)} to ${clock(next.from)}`}
+    const bar = {from, to: next.from, kind: 'answered', text: 'all OK', title: `${name}: all requests succeed from ${clock(from)} to ${clock(next.from)}`}
     from = Math.max(from, next.to)
     return bar.to > bar.from ? [bar] : []
   })
@@ -198,7 +198,7 @@ const draw = (lanes, film) => {
   const acts = actsOf(film), strip = make('div', 'acts', ...acts.map(a => placed({...a, text: fitting(a.text, (a.to - a.from) / film.scale - .03)}, film.scale)))
   const lines = [...marks(film.scale), ...acts.map(a => ({...a, kind: 'act'}))].map(b => placed({...b, text: '', title: ''}, film.scale))
   const leaders = Object.keys(film.leaders).map(c => lane(short[c] ?? c, '', [rowOf(spans(film, short[c] ?? c, film.leaders[c], s => s ?
-    {kind: 'leads', text: `${s.replaceAll(' ', ' and ')} ${s.includes(' ') ? 'lead' : 'leads'}`} : {kind: 'nobody', text: 'no leader'}), film.scale)]))
+    {kind: 'leads', text: `${s.replaceAll(' ', ' and ')} ${s.includes(' ') ? 'are leaders' : 'is leader'}`} : {kind: 'nobody', text: 'no leader'}), film.scale)]))
   lanes.replaceChildren(make('div', 'over', ...lines), ...leaders, ...machineLanes(film),
     ...film.probes.map(p => probeLane(film, p)), make('div', 'over head', make('i', '')))
   lanes.after(...keyOf(film))

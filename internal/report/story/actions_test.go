@@ -63,7 +63,7 @@ func TestTimeoutEvictionDoesNotMentionTaint(t *testing.T) {
 		Since: 1, Wait: 5 * time.Minute, Setting: "pod-eviction-timeout", Component: "kube-controller-manager"})
 	var text bytes.Buffer
 	WriteText(&text, run, Style{Width: 120})
-	assert.Contains(t, text.String(), "no heartbeat had come from the node for 300 s (pod-eviction-timeout)")
+	assert.Contains(t, text.String(), "the node had sent no heartbeat for 300 s (pod-eviction-timeout)")
 	assert.NotContains(t, text.String(), "tolerated")
 }
 
@@ -73,7 +73,7 @@ func TestFaultIsAttributedToItsOwnStep(t *testing.T) {
 		{Name: "look", Command: "kubectl get nodes", T: time.Second, Event: 3}}}
 	for i, e := range []sim.Event{
 		{Reason: "Step", Object: "step/crash"},
-		{Reason: "PowerOff", Object: "machine/worker-1", Message: "worker-1 loses power", Cause: 1},
+		{Reason: "MachineCrashed", Object: "machine/worker-1", Message: "worker-1 loses power", Cause: 1},
 		{Reason: "Step", Object: "step/look"},
 	} {
 		e.Seq = sim.EventID(i + 1)
@@ -95,10 +95,10 @@ func TestDelayedFaultGetsOwnEntry(t *testing.T) {
 	for i, e := range []sim.Event{
 		{Reason: "Step", Object: "step/power cuts"},
 		{Reason: "Command", Object: "command/fault", Message: "fault crash zone/a", Cause: 1},
-		{Reason: "PowerOff", Object: "machine/cp-1", Message: "cp-1 loses power", Cause: 2},
+		{Reason: "MachineCrashed", Object: "machine/cp-1", Message: "cp-1 loses power", Cause: 2},
 		{Reason: "Command", Object: "command/fault", Message: "fault crash zone/b", Cause: 1, T: sim.Time(time.Minute)},
-		{Reason: "PowerOff", Object: "machine/cp-2", Message: "cp-2 loses power", Cause: 4, T: sim.Time(time.Minute)},
-		{Reason: "PowerOff", Object: "machine/cp-3", Message: "cp-3 loses power", Cause: 4, T: sim.Time(time.Minute)},
+		{Reason: "MachineCrashed", Object: "machine/cp-2", Message: "cp-2 loses power", Cause: 4, T: sim.Time(time.Minute)},
+		{Reason: "MachineCrashed", Object: "machine/cp-3", Message: "cp-3 loses power", Cause: 4, T: sim.Time(time.Minute)},
 		{Reason: "Command", Object: "command/sleep", Message: "sleep 1m", Cause: 1, T: sim.Time(time.Minute)},
 	} {
 		e.Seq = sim.EventID(i + 1)
@@ -124,7 +124,7 @@ func TestSimilarNodeEventsAreCollapsed(t *testing.T) {
 	const nodes = 12
 	for i := range nodes {
 		name := fmt.Sprintf("worker-%d", i+1)
-		add(time.Second, sim.Event{Level: sim.LevelFault, Reason: "PowerOff", Object: "machine/" + name,
+		add(time.Second, sim.Event{Level: sim.LevelFault, Reason: "MachineCrashed", Object: "machine/" + name,
 			Message: name + " loses power", Cause: 1})
 	}
 	for i := range nodes {
@@ -164,7 +164,7 @@ func TestStepIsListedAfterItsTrigger(t *testing.T) {
 			}
 			told = append(told, s.Lines[0].Text)
 		}
-		assert.Equal(t, []string{"cp-1 became leader", "kubectl scale", "ReplicaSet web-7c9d goes from 1 to 3 pods"}, told)
+		assert.Equal(t, []string{"cp-1 became leader", "kubectl scale", "ReplicaSet web-7c9d scales from 1 to 3 pods"}, told)
 	}
 }
 
@@ -190,7 +190,7 @@ func TestLateSchedulingIsReportedWhenItHappens(t *testing.T) {
 		}
 	}
 	assert.Equal(t, []TextTone{ToneFailure, TonePlain}, tones)
-	assert.Equal(t, []string{"1:00 web-7c9d-new is created, and is Pending: 0/3 nodes are available: 3 Insufficient cpu",
+	assert.Equal(t, []string{"1:00 web-7c9d-new is created and is Pending: 0/3 nodes are available: 3 Insufficient cpu",
 		"8:20 web-7c9d-new: assigned to worker-1"}, told)
 }
 
@@ -232,6 +232,6 @@ func TestUpgradeIsSummarizedInOneSentence(t *testing.T) {
 			told = append(told, FormatClock(s.T)+" "+s.Who+" "+line.Text)
 		}
 	}
-	assert.Equal(t, []string{"1:00 cp-1 kubeadm replaces its etcd, then its API server (1:50) and scheduler (2:10)",
+	assert.Equal(t, []string{"1:00 cp-1 kubeadm upgrades its etcd, then its API server (1:50) and scheduler (2:10)",
 		"6:40 etcd cp-1 has stopped"}, told)
 }

@@ -41,7 +41,7 @@ func Compare(a, b *RunRecord) *RunComparison {
 	inA, inB := measureRun(a), measureRun(b)
 	for _, figure := range comparableMetrics(inB, inA) {
 		// used for a metric that one run lacks, such as that of a workload only the other run has
-		absent := &RunMetric{Amount: Amount{MissingReason: textDidNotHappen}}
+		absent := &RunMetric{Amount: outcomeDidNotHappen.amount()}
 		ofA, ofB := cmp.Or(findMetric(inA, figure.id()), absent), cmp.Or(findMetric(inB, figure.id()), absent)
 		if !ofA.isTrivial() || !ofB.isTrivial() {
 			c.Outcomes = append(c.Outcomes, MetricPair{Name: figure.Name, Unit: figure.Unit, A: ofA.Amount, B: ofB.Amount})

@@ -33,9 +33,9 @@ func describeEtcd(m *runIndex, s *TimelineEntry) []Line {
 func describeLoadBalancer(m *runIndex, s *TimelineEntry) []Line {
 	switch last := s.events[len(s.events)-1]; {
 	case last.How == "FailsOpen":
-		return []Line{{ToneFailure, "no API server counts as healthy, so requests are sent to all of them"}}
+		return []Line{{ToneFailure, "no API server is healthy, so requests go to all of them"}}
 	case last.Count == 0 && last.How == "":
-		return []Line{{ToneFailure, "no API server passes its health check: requests are sent to none"}}
+		return []Line{{ToneFailure, "no API server passes its health check: no requests are forwarded"}}
 	}
 	return describeEventMessages(m, s)
 }
@@ -49,8 +49,11 @@ func describeUpgrade(m *runIndex, s *TimelineEntry) []Line {
 		}
 		parts = append(parts, part)
 	}
-	text := "kubeadm replaces its " + parts[0] + ", then its " + joinLimited(parts[1:], len(parts))
-	return []Line{{TonePlain, strings.TrimSuffix(text, ", then its ")}}
+	text := "kubeadm upgrades its " + parts[0]
+	if len(parts) > 1 {
+		text += ", then its " + joinLimited(parts[1:], len(parts))
+	}
+	return []Line{{TonePlain, text}}
 }
 
 // followsEvent reports whether e occurred within the given time after an event with that reason and object on the same
@@ -253,8 +256,11 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 			text += timeoutSettingSuffix(g.firstEvent)
 		}
 		if g.count > max(len(g.names), 1) {
-			times := fmt.Sprintf(" (%d times until %s)", g.count, FormatClock(m.elapsed(g.lastEvent.T)))
-			text += strings.Replace(times, " until "+FormatClock(m.elapsed(g.firstEvent.T)), "", 1)
+			until := ""
+			if last := FormatClock(m.elapsed(g.lastEvent.T)); last != FormatClock(m.elapsed(g.firstEvent.T)) {
+				until = ", last at " + last
+			}
+			text += fmt.Sprintf(" (%d times%s)", g.count, until)
 		}
 		lines = append(lines, Line{textToneForEvent(g.firstEvent), text})
 	}
@@ -270,8 +276,8 @@ func (s *TimelineEntry) eventText(e *sim.Event) (name, text string) {
 	switch {
 	case p.Past != "":
 		return displayName(part), expandWordingPlaceholders(p.Past, e)
-	case e.Level == sim.LevelFault && s.Who == name:
-		return "", strings.TrimPrefix(text, name+" ")
+	case p.Fault != "" && s.Who == name:
+		return "", InflectForCount(1, p.Fault)
 	case objectKind(e.Object) == "pod" && s.Who != name && part == name:
 		return name, text
 	}

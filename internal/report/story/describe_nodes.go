@@ -39,9 +39,9 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 		}
 	}
 	if unready > 0 {
-		text := its + InflectForCount(unready, " {pod no longer counts|{n} pods no longer count} as ready")
+		text := its + InflectForCount(unready, " {pod is|{n} pods are} marked not ready")
 		if !m.stalePodStatusReported {
-			text += InflectForCount(unready, "; kubectl still shows {it|them} Running")
+			text += InflectForCount(unready, "; kubectl still shows {it|them} as Running")
 		}
 		m.stalePodStatusReported = true
 		lines = append(lines, Line{ToneDetail, text})
@@ -87,7 +87,7 @@ func (m *runIndex) evictionDeadline(e *sim.Event, its string, pods []*PodLifecyc
 	case slices.Max(waits) == 0:
 		return ": " + its + " pods are evicted"
 	}
-	return fmt.Sprintf(": %s pods are evicted in %s unless the node is Ready by then", its, formatDurationRange(waits))
+	return fmt.Sprintf(": %s pods will be evicted in %s unless the node is Ready by then", its, formatDurationRange(waits))
 }
 
 // timeoutStartTime returns when a controller started timing the wait that ended with e: at the event since, or when the
@@ -106,7 +106,7 @@ func (m *runIndex) leaderChangeDelayNote(e *sim.Event) string {
 	if since == nil || m.timeoutStartTime(e, since) == since.T {
 		return ""
 	}
-	return fmt.Sprintf("the controller manager on %s took over at %s, and counts from then", e.Machine,
+	return fmt.Sprintf("the controller manager on %s took over at %s and restarted the timer", e.Machine,
 		FormatClock(m.elapsed(took.Time)))
 }
 
@@ -138,7 +138,7 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 		}
 	}
 	if names := m.orphanedPods(s.Who, at); len(names) > 0 {
-		lines = append(lines, Line{TonePlain, fmt.Sprintf("its kubelet stops %s, which the API no longer has", joinLimited(names, 4))})
+		lines = append(lines, Line{TonePlain, fmt.Sprintf("its kubelet stops %s, already deleted from the API", joinLimited(names, 4))})
 	}
 	switch {
 	case elsewhere && !returned:
@@ -183,7 +183,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
 		e, text := s.events[i], InflectForCount(n, "{it|they} tolerated the taint for ")
 		if byNode {
-			text = "no heartbeat had come from the node for "
+			text = "the node had sent no heartbeat for "
 		}
 		lines = append(lines, Line{ToneDetail, text + FormatDuration(e.Wait) + " (" + e.Setting + ")"})
 	}
@@ -194,16 +194,16 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		case evicted && p.hasNoController():
 			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
 		case evicted && owner == "statefulset":
-			fates.add("{is|are} not replaced yet: a StatefulSet waits until a pod is gone", name)
+			fates.add("{is|are} not replaced yet: a StatefulSet waits until the old pod is gone", name)
 		case p.MarkedForDeletionAt <= s.lastEventTime()+sim.Time(evictionBatchWindow):
 		case owner == "daemonset" && byNode:
-			fates.add("{stays|stay}: up to v1.12, DaemonSet pods are left out", name)
+			fates.add("{stays|stay}: up to v1.12, DaemonSet pods are exempt", name)
 		case owner == "daemonset":
 			fates.add("{stays|stay}: DaemonSet pods tolerate the taint forever", name)
 		case owner == "node":
 			fates.add("its {static pod stays|{n} static pods stay}: they tolerate every NoExecute taint", "")
 		case p.UnreachableToleration == tolerateForever:
-			fates.add("{stays: it tolerates|stay: they tolerate} the taint forever, without tolerationSeconds", name)
+			fates.add("{stays: it tolerates|stay: they tolerate} the taint forever (no tolerationSeconds)", name)
 		default:
 			fates.add("{stays|stay} for now: longer tolerationSeconds", name)
 		}

@@ -11,26 +11,39 @@ import (
 	"ksim/sim"
 )
 
+// newPodSummary holds what new pods must have in common to be described in one line.
+type newPodSummary struct {
+	hasPredecessor bool   // the pod replaces a lost one
+	sameName       bool   // the pod has the name of its predecessor, as in a StatefulSet
+	startup        string // the result of describePodStartup
+}
+
+// predicate describes the pods in the form that InflectForCount expects. predecessors names the pods they replace.
+func (s newPodSummary) predicate(predecessors string) string {
+	switch {
+	case s.sameName:
+		return "{is|are} recreated" + s.startup
+	case s.hasPredecessor:
+		return "{replaces|replace} " + predecessors + s.startup
+	}
+	return "{is|are} created" + s.startup
+}
+
 // describeReplacementPods reports the pods that a controller created: which pod each replaces, its node, and when it became
 // ready. Pods with the same description share a line.
 func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
-	var made nameGroups[string]
+	var made nameGroups[newPodSummary]
 	// use a map because a large cluster has thousands of groups
-	replaced, known := map[string][]string{}, map[string]*nameGroup[string]{}
+	replaced, known := map[newPodSummary][]string{}, map[newPodSummary]*nameGroup[newPodSummary]{}
 	for _, e := range s.events {
 		p := m.pods[e.Related]
 		if p == nil {
 			continue
 		}
-		how, was := "{is|are} created", m.predecessorByPod[p]
-		if was != nil && was.Name == p.Name {
-			how += " anew"
-		} else if was != nil {
-			how = "{replaces|replace} OTHERS"
-		}
-		how += m.describePodStartup(p)
+		was := m.predecessorByPod[p]
+		how := newPodSummary{hasPredecessor: was != nil, sameName: was != nil && was.Name == p.Name, startup: m.describePodStartup(p)}
 		if known[how] == nil {
-			known[how] = &nameGroup[string]{key: how}
+			known[how] = &nameGroup[newPodSummary]{key: how}
 			made = append(made, known[how])
 		}
 		known[how].addEvent(baseName(p.Name), e)
@@ -51,7 +64,7 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 		if n > 2 { // two long lists of names would be unreadable
 			others = FormatCountWithNoun(n, "other")
 		}
-		text := joinLimited(g.names, 4) + " " + strings.Replace(InflectForCount(n, g.key), "OTHERS", others, 1)
+		text := joinLimited(g.names, 4) + " " + InflectForCount(n, g.key.predicate(others))
 		tone, p := ToneRecovery, m.pods[g.firstEvent.Related] // the first pod is representative of its group
 		if min(p.ScheduledAt, p.MarkedForDeletionAt, p.RemovedAt).Sub(p.CreatedAt) > podPendingThreshold {
 			tone = ToneFailure
@@ -70,7 +83,7 @@ func describeRollout(m *runIndex, s *TimelineEntry) []Line {
 	var changes []string
 	for _, set := range sets {
 		pods := FormatCountWithNoun(int(set.lastEvent.Count), "pod")
-		changes = append(changes, fmt.Sprintf("%s goes from %d to %s", set.key, set.firstEvent.Total, pods))
+		changes = append(changes, fmt.Sprintf("%s scales from %d to %s", set.key, set.firstEvent.Total, pods))
 	}
 	text := "ReplicaSet " + strings.Join(changes, ", and ")
 	if until := FormatClock(m.elapsed(s.lastEventTime())); until != FormatClock(s.T) {
@@ -93,10 +106,10 @@ const podPendingThreshold = 5 * time.Second
 // describePodStartup says where a new pod was scheduled and when it became ready, as in ", on worker-3; ready at 6:52". If
 // the pod was Pending, its scheduling is reported later, when it happens.
 func (m *runIndex) describePodStartup(p *PodLifecycle) string {
-	const be = ", and {is|are} "
+	const be = " and {is|are} "
 	switch end, why := min(p.MarkedForDeletionAt, p.RemovedAt), m.initialSchedulingFailure(p); {
 	case p.ScheduledAt > end && end.Sub(p.CreatedAt) < podPendingThreshold:
-		return be + "deleted at once"
+		return be + "deleted immediately"
 	case p.ScheduledAt.Sub(p.CreatedAt) <= podPendingThreshold:
 	case why != nil:
 		return be + "Pending: " + eventSentence(why)
@@ -118,7 +131,7 @@ func (m *runIndex) describePodStartup(p *PodLifecycle) string {
 
 // summarizeNewPods summarizes the new pods that have no line of their own: their nodes, and when the last one became
 // ready.
-func (m *runIndex) summarizeNewPods(made nameGroups[string]) string {
+func (m *runIndex) summarizeNewPods(made nameGroups[newPodSummary]) string {
 	var nodes []string
 	pods, last := 0, sim.Time(0)
 	for _, g := range made {
@@ -131,7 +144,10 @@ func (m *runIndex) summarizeNewPods(made nameGroups[string]) string {
 			last = max(last, p.ReadyAt)
 		}
 	}
-	text := "and " + FormatCountWithNoun(pods, "more pod") + strings.TrimSuffix(", on "+JoinNames(nodes), ", on ")
+	text := "and " + FormatCountWithNoun(pods, "more pod")
+	if len(nodes) > 0 {
+		text += " on " + JoinNames(nodes)
+	}
 	if last > 0 {
 		text += "; ready by " + FormatClock(m.elapsed(last))
 	}
@@ -182,12 +198,12 @@ func outageTimelineEntries(m *runIndex) []*TimelineEntry {
 			case s.Failed == 1:
 				add(begins, Line{ToneFailure, "a request fails: " + why})
 			case s.Ongoing:
-				add(begins, Line{ToneFailure, describeFailureRate(s, "fail from here on")}, Line{ToneDetail, why})
+				add(begins, Line{ToneFailure, describeFailureRate(s, "fail from now on")}, Line{ToneDetail, why})
 			case length < shortOutageThreshold:
 				add(begins, Line{ToneFailure, describeFailureRate(s, "fail within "+FormatDuration(length)) + ": " + why})
 			default:
 				add(begins, Line{ToneFailure, describeFailureRate(s, "fail until "+FormatClock(s.To))}, Line{ToneDetail, why})
-				again := "requests succeed again, after " + FormatDuration(length)
+				again := "requests succeed again after " + FormatDuration(length)
 				if s.Failed < s.Sent {
 					again = "all requests succeed again; longest outage " + FormatDuration(s.LongestGap)
 				}
@@ -206,7 +222,7 @@ func describeFailureRate(s *runner.Outage, fail string) string {
 	case s.Failed == s.Sent:
 		return fmt.Sprintf("all %s requests %s", formatThousands(s.Sent), fail)
 	}
-	return fmt.Sprintf("%s of the requests %s (%s of %s)", formatPercent(s.Failed, s.Sent), fail,
+	return fmt.Sprintf("%s of requests %s (%s of %s)", formatPercent(s.Failed, s.Sent), fail,
 		formatThousands(s.Failed), formatThousands(s.Sent))
 }
 
@@ -220,9 +236,9 @@ func formatPercent(part, whole int) string {
 		percent = min(percent, 99)
 	}
 	if percent == 0 {
-		return "less than 1" + layout.NBSP + "%"
+		return "less than 1%"
 	}
-	return fmt.Sprintf("%d"+layout.NBSP+"%%", percent)
+	return fmt.Sprintf("%d%%", percent)
 }
 
 // FailureReasons lists how and where requests failed, in order of first occurrence, as in "connection refused
@@ -234,9 +250,13 @@ func FailureReasons(s *runner.Outage) string {
 	}
 	var said []string
 	for _, g := range reasons {
-		said = append(said, g.key+strings.TrimSuffix(" ("+JoinNames(g.names)+")", " ()"))
+		said = append(said, g.key+parenthesized(JoinNames(g.names)))
 	}
-	return joinLimited(said, 3)
+	const most = 3
+	if len(said) > most {
+		said = append(said[:most], fmt.Sprintf("and %d more", len(said)-most))
+	}
+	return strings.Join(said, "; ")
 }
 
 // percentile is a named latency percentile of a probe's successful requests.
@@ -277,7 +297,7 @@ func (r *RunRecord) TrafficSummary(t *runner.TrafficResult) string {
 		text += fmt.Sprintf("; %s took longer than %s", formatThousands(t.LateRequests), FormatDuration(t.LateThreshold))
 	}
 	for _, silent := range r.ProbeGaps(t) {
-		text += fmt.Sprintf("; none was sent from %s to %s: %s %s", FormatClock(silent.From), FormatClock(silent.To), t.From,
+		text += fmt.Sprintf("; none were sent from %s to %s: %s %s", FormatClock(silent.From), FormatClock(silent.To), t.From,
 			silent.State)
 	}
 	return text

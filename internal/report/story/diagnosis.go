@@ -25,9 +25,9 @@ type Problem struct {
 	EndsAt   time.Duration  // when the problem ends by itself; Never if it does not; 0 to show no end time
 	Object   string         // the object to pass to ksim why
 
-	What             string // description, such as "nothing can be changed"
+	What             string // description, such as "API writes fail"
 	ShortDescription string // short form of What; empty if What has no details to omit
-	Why              string // reason, such as "etcd has 1 of 3 members, and needs 2"; empty if unknown
+	Why              string // reason, such as "etcd has 1 of 3 members but needs 2"; empty if unknown
 	Trigger          string // the command or event that led to the effect; shown instead of Why
 }
 
@@ -133,7 +133,7 @@ func (d *diagnosis) checkControlPlane() {
 	var causes []*Problem
 	for m := range elementPointers(etcd.Members) {
 		if m.Alarm == "NOSPACE" {
-			d.add(Problem{What: "nothing can be written", Why: "etcd's database is full", Object: "etcdmember/" + m.Name})
+			d.add(Problem{What: "API writes fail", Why: "etcd's database is full", Object: "etcdmember/" + m.Name})
 			return
 		}
 		if !m.Connected {
@@ -149,25 +149,25 @@ func (d *diagnosis) checkControlPlane() {
 	}
 	switch {
 	case all > 0 && !etcd.Quorum:
-		why := fmt.Sprintf("etcd has %d of %d members, and needs %d", up, all, needed)
+		why := fmt.Sprintf("etcd has %d of %d members but needs %d", up, all, needed)
 		if up >= needed {
 			why = "the etcd members cannot reach each other"
 		}
-		d.add(Problem{What: "nothing can be changed", Why: why, EndsAt: d.firstTimeWhen(writable), Causes: causes, Object: about})
+		d.add(Problem{What: "API writes fail", Why: why, EndsAt: d.firstTimeWhen(writable), Causes: causes, Object: about})
 	case all > 0 && etcd.Leader == "":
-		d.add(Problem{What: "nothing can be changed while etcd elects a leader", Causes: causes, Object: about})
+		d.add(Problem{What: "API writes fail while etcd elects a leader", Causes: causes, Object: about})
 	case len(down) > 0 && len(down) == len(servers):
-		d.add(Problem{What: "no API server is ready, so nothing can be changed", EndsAt: d.firstTimeWhen(writable),
+		d.add(Problem{What: "no API server is ready, so writes fail", EndsAt: d.firstTimeWhen(writable),
 			Causes: d.blameAPIServers(down)})
 	case up < all:
-		spare := "can lose no more"
+		spare := "cannot lose another"
 		if up > needed {
 			spare = fmt.Sprintf("can lose %d more", up-needed)
 		}
 		d.add(Problem{Severity: SeverityClusterImpact, What: fmt.Sprintf("etcd has %d of %d members and %s", up, all, spare),
 			ShortDescription: "etcd " + spare, Causes: causes, Object: about})
 	case len(down) > 0:
-		d.add(Problem{Severity: SeverityClusterImpact, What: "the API server on " + JoinNames(down) + " is not ready; the others serve",
+		d.add(Problem{Severity: SeverityClusterImpact, What: "the API server on " + JoinNames(down) + " is not ready; the others are still serving",
 			Causes: d.blameAPIServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
 	}
 }
@@ -184,10 +184,10 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 		if !s.Ongoing || !later.IsFailingAt(at) {
 			continue
 		}
-		t := Problem{Severity: SeverityUserImpact, What: FailureRate(s) + " of requests from " + probe.Name + " fail", EndsAt: NeverTime,
+		t := Problem{Severity: SeverityUserImpact, What: FailureRate(s) + " of requests from " + probe.Name + " are failing", EndsAt: NeverTime,
 			Why: FailureReasons(s), Object: "traffic/" + probe.Name}
 		if _, down := s.FullyDownSince(at); down {
-			t.What = "all requests from " + probe.Name + " fail"
+			t.What = "all requests from " + probe.Name + " are failing"
 		}
 		// A heuristic: if only some requests fail, a shorter failure-free period may be a coincidence.
 		const confirmation = 10 * time.Second
@@ -239,7 +239,7 @@ func (d *diagnosis) checkApplications() {
 	if n := len(lost); n > 0 {
 		what := FormatCountWithNoun(n, "pod") + " down"
 		if n == len(filter(lost, runs)) {
-			what = InflectForCount(n, "{n} {pod runs and counts|pods run and count} as not ready")
+			what = InflectForCount(n, "{n} {pod is|pods are} running but marked not ready")
 		}
 		add(what, d.describePodWaits(lost), "node/"+lost[0].Node, d.blamePods(lost)...)
 	}
@@ -264,7 +264,7 @@ func (d *diagnosis) checkApplications() {
 	}
 }
 
-// describePodWaits says what pods are waiting for: "api-..bwj7r and api-..mpswx wait: no node fits".
+// describePodWaits says what pods are waiting for: "api-..bwj7r and api-..mpswx are Pending: no node fits".
 func (d *diagnosis) describePodWaits(pods []*PodLifecycle) string {
 	var waits nameGroups[string]
 	for _, p := range pods {
@@ -288,11 +288,11 @@ func (d *diagnosis) describePodWait(p *PodLifecycle) string {
 	_, what := d.podWaitReason(p, d.now)
 	switch {
 	case p.TerminatedAt > 0:
-		return "has failed, and nothing replaces {it|them}"
+		return "has failed and will not be replaced"
 	case p.unschedulable():
 		return p.WaitReason
 	case what == "" && p.WaitReason != "":
-		return "waits: " + p.WaitReason
+		return "is unavailable: " + p.WaitReason
 	}
 	return what
 }
@@ -315,7 +315,7 @@ func (d *diagnosis) workloadsRecoverAt() (until time.Duration) {
 
 // checkLeaders reports a controller manager or scheduler that has no working leader.
 func (d *diagnosis) checkLeaders() {
-	d.checkLeader("kube-controller-manager", "pods that die are not replaced")
+	d.checkLeader("kube-controller-manager", "failed pods are not replaced")
 	d.checkLeader("kube-scheduler", "new pods are not scheduled")
 }
 
@@ -373,7 +373,7 @@ func (d *diagnosis) checkNodes() {
 	for _, m := range d.run.Before.Machines {
 		if d.state(NodeChange, m.Name) == NodeDeleted && d.isMachineOn(m.Name) &&
 			slices.Contains(m.Processes, "kubelet") {
-			d.add(Problem{Severity: SeverityOther, What: m.Name + " runs, but has no Node in the API any more", Object: "node/" + m.Name})
+			d.add(Problem{Severity: SeverityOther, What: m.Name + " is running, but its Node object was deleted", Object: "node/" + m.Name})
 		}
 	}
 }
@@ -388,7 +388,7 @@ func (d *diagnosis) checkDrains() {
 		blocked := e.Reason == "EvictionRefused" && p != nil && p.Exists() && !p.IsCompletedOrReplaced()
 		if blocked && slices.ContainsFunc(d.run.Steps, running) {
 			d.add(Problem{Severity: SeverityOther, What: p.ShortName() + " stays on " + p.Node, Object: e.Object,
-				Why: fmt.Sprintf("its PodDisruptionBudget wants %d ready, %d are", e.Total, e.Count)})
+				Why: fmt.Sprintf("its PodDisruptionBudget needs %d ready and has %d", e.Total, e.Count)})
 			return
 		}
 	}
@@ -533,22 +533,22 @@ func (m *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time,
 	node := m.At(NodeChange, p.Node, now)
 	switch {
 	case m.stuckTerminating(p, now):
-		return p.MarkedForDeletionAt, "stays Terminating: no kubelet confirms the deletion"
+		return p.MarkedForDeletionAt, "is stuck Terminating: no kubelet has confirmed the deletion"
 	case p.MarkedForDeletionAt <= now:
-		return p.MarkedForDeletionAt, "is Terminating: its containers have time to end (terminationGracePeriodSeconds)"
+		return p.MarkedForDeletionAt, "is Terminating: waiting for containers to exit (terminationGracePeriodSeconds)"
 	case p.ScheduledAt > now && m.At(LeaderChange, "kube-scheduler", now).Leaderless():
-		return p.CreatedAt, "waits: no scheduler is active"
+		return p.CreatedAt, "is Pending: no scheduler is active"
 	case p.ScheduledAt > now && !slices.ContainsFunc(m.eventsFor("FailedScheduling", p.Name), func(e *sim.Event) bool {
 		return e.T <= now
 	}):
-		return p.CreatedAt, "waits for a node"
+		return p.CreatedAt, "is waiting for a node"
 	case p.ScheduledAt > now:
-		return p.CreatedAt, "waits: no node fits"
+		return p.CreatedAt, "is Pending: no node fits"
 	// a kubelet without containerd is NotReady, but its pods keep running
 	case !m.isOnLostNode(p, now) || m.isServing(p, now):
 		return 0, ""
 	case p.UnreachableToleration == tolerateForever:
-		return node.Time, "waits for " + p.Node
+		return node.Time, "is waiting for " + p.Node
 	}
 	return node.Time, m.evictionBlocker(p, now)
 }

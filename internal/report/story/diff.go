@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"ksim/internal/scenario"
@@ -161,12 +160,12 @@ func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []Amount {
 	for _, figures := range runs {
 		if found := findMetric(figures, figure.id()); found != nil {
 			amount := found.Amount
-			if strings.HasPrefix(amount.MissingReason, textNotByRunEnd) {
-				amount.MissingReason = textNotByRunEnd // drop the description of the remaining problem, which varies by run
+			if amount.outcome == outcomeNotByRunEnd {
+				amount = outcomeNotByRunEnd.amount() // drop the description of the remaining problem, which varies by run
 			}
 			amounts = append(amounts, amount)
-		} else if figure.textIfAbsent != "" {
-			amounts = append(amounts, Amount{MissingReason: figure.textIfAbsent})
+		} else if figure.outcomeIfAbsent != outcomeMeasured {
+			amounts = append(amounts, figure.outcomeIfAbsent.amount())
 		}
 	}
 	return amounts
@@ -174,7 +173,7 @@ func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []Amount {
 
 // compareMetricValues orders amounts by their values. Those without a value come last.
 func compareMetricValues(a, b Amount) int {
-	return cmp.Or(cmp.Compare(a.MissingReason, b.MissingReason), cmp.Compare(a.Value, b.Value))
+	return cmp.Or(cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.Value, b.Value))
 }
 
 func medianOf(amounts []Amount) Amount {
@@ -192,8 +191,8 @@ func rangesAreDisjoint(a, b []Amount) bool {
 
 // isNoticeable reports whether the values are far enough apart to be worth reporting. The thresholds are heuristics.
 func (d MetricDifference) isNoticeable() bool {
-	if d.Before.MissingReason != "" || d.After.MissingReason != "" {
-		return d.Before.MissingReason != d.After.MissingReason
+	if d.Before.outcome != outcomeMeasured || d.After.outcome != outcomeMeasured {
+		return d.Before.outcome != d.After.outcome
 	}
 	apart, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
 	switch d.Unit {
@@ -210,7 +209,7 @@ func (d MetricDifference) isNoticeable() bool {
 // isLarge reports whether a noticeable difference exceeds the jitter of cluster timers: heartbeats are sent every 10s,
 // and nodes are checked every 5s.
 func (d MetricDifference) isLarge() bool {
-	if d.Before.MissingReason != "" || d.After.MissingReason != "" {
+	if d.Before.outcome != outcomeMeasured || d.After.outcome != outcomeMeasured {
 		return true
 	}
 	apart, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
@@ -226,15 +225,15 @@ func (d MetricDifference) isLarge() bool {
 }
 
 // isStepRegression reports whether the difference is a step that succeeded before the change and no longer does.
-func (d MetricDifference) isStepRegression() bool { return d.Before.MissingReason == stepSucceeded }
+func (d MetricDifference) isStepRegression() bool { return d.Before.outcome == outcomeStepSucceeded }
 
 // Text formats the difference, as in "writes unavailable: 4 min 30 s before, 2 s now".
 func (d MetricDifference) Text() string {
 	side := func(a Amount, end time.Duration) string {
 		switch {
-		case a.MissingReason == textDidNotHappen, a.MissingReason == textNotByRunEnd:
+		case a.outcome == outcomeDidNotHappen, a.outcome == outcomeNotByRunEnd:
 			return "not by the end (" + FormatClock(end) + ")"
-		case a.MissingReason == "" && d.Unit == unitTime && a.Value > 0:
+		case a.outcome == outcomeMeasured && d.Unit == unitTime && a.Value > 0:
 			return "at " + a.Text(d.Unit)
 		}
 		return a.Text(d.Unit)
@@ -245,7 +244,7 @@ func (d MetricDifference) Text() string {
 // Lines returns a short human-readable summary of the comparison. Lines with ToneDetail are caveats.
 func (d *BaselineDiff) Lines() []Line {
 	if d.identical {
-		return []Line{{TonePlain, "nothing differs: the scenario has these values already"}}
+		return []Line{{TonePlain, "no differences: the scenario already uses these values"}}
 	}
 	const most, mostUnconfirmed = 10, 3
 	var broken, lines, unconfirmed []Line
@@ -261,14 +260,14 @@ func (d *BaselineDiff) Lines() []Line {
 		}
 	}
 	if len(broken) > 0 { // List broken steps first: an outage may be shorter only because an upgrade never ran.
-		caveat := Line{ToneFailure, "not every step did what it did before, which may explain the following"}
+		caveat := Line{ToneFailure, "some steps had a different result, which may explain the following"}
 		if len(lines)+len(unconfirmed) > 0 {
 			broken = append(broken[:min(len(broken), most/2)], caveat)
 		}
 		lines = append(broken, lines...)
 	}
 	if more := len(lines) - most; more > 0 {
-		lines = append(lines[:most], Line{ToneDetail, fmt.Sprintf("and %d more, which -o json lists", more)})
+		lines = append(lines[:most], Line{ToneDetail, fmt.Sprintf("and %d more (see -o json)", more)})
 	}
 	if len(lines) == 0 {
 		lines = append(lines, Line{TonePlain, "no clear difference in outages, recovery times or the success of commands"})
@@ -277,9 +276,9 @@ func (d *BaselineDiff) Lines() []Line {
 	switch {
 	case len(d.Differences) == 0:
 	case d.Seeds == 1:
-		lines = append(lines, Line{ToneDetail, "from one run of each; ksim run --runs 5 rules out random variation"})
+		lines = append(lines, Line{ToneDetail, "based on one run each; ksim run --runs 5 rules out random variation"})
 	case d.RunsPerMedian > 1:
-		lines = append(lines, Line{ToneDetail, fmt.Sprintf("medians of %d runs of each", d.RunsPerMedian)})
+		lines = append(lines, Line{ToneDetail, fmt.Sprintf("medians of %d runs each", d.RunsPerMedian)})
 	}
 	return lines
 }

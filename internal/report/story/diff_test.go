@@ -38,13 +38,13 @@ func TestADifferenceIsConfirmedOnlyIfAllSeedsShowIt(t *testing.T) {
 	assert.Equal(t, "no clear difference in outages, recovery times or the success of commands\n"+
 		"writes unavailable: 20 s before, 15 s now (may be random)",
 		textOfDiff(before, runsWithOutages(15, 17, 19, 12, 16), 1))
-	assert.Equal(t, "writes unavailable: 21 s before, 15 s now\nmedians of 5 runs of each",
+	assert.Equal(t, "writes unavailable: 21 s before, 15 s now\nmedians of 5 runs each",
 		textOfDiff(before, runsWithOutages(17, 15, 14, 12, 16), 5))
 }
 
 func TestSingleRunComparisonHasCaveat(t *testing.T) {
 	assert.Equal(t, "writes unavailable: 4 min 30 s before, 2 s now\n"+
-		"from one run of each; ksim run --runs 5 rules out random variation",
+		"based on one run each; ksim run --runs 5 rules out random variation",
 		textOfDiff(runsWithOutages(270), runsWithOutages(2), 1))
 }
 
@@ -53,7 +53,7 @@ func TestAStepThatNoLongerRunsIsNotOverlooked(t *testing.T) {
 	for _, run := range before {
 		run.Steps = []runner.StepResult{{Command: "fault crash cp-2", T: time.Minute, Ended: time.Minute, Line: 7}}
 	}
-	assert.Equal(t, "step at 1:00 (fault crash cp-2): succeeded before, did not begin now", textOfDiff(before, now, 1))
+	assert.Equal(t, "step at 1:00 (fault crash cp-2): succeeded before, did not start now", textOfDiff(before, now, 1))
 }
 
 func TestFailedStepIsListedBeforeOtherDifferences(t *testing.T) {
@@ -65,6 +65,6 @@ func TestFailedStepIsListedBeforeOtherDifferences(t *testing.T) {
 		now[i].Steps[0].FailedCommands = []string{"etcdutl snapshot restore"}
 	}
 	assert.Equal(t, "step at 1:00 (etcdutl snapshot restore): succeeded before, partly failed now\n"+
-		"not every step did what it did before, which may explain the following\n"+
+		"some steps had a different result, which may explain the following\n"+
 		"writes unavailable: 60 s before, 1 s now", textOfDiff(before, now, 1))
 }

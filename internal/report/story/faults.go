@@ -1,6 +1,7 @@
 package story
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -12,6 +13,7 @@ import (
 // the placeholders of expandFaultPlaceholders. Nothing parses them, so they can be reworded freely.
 type faultDescription struct {
 	label        string   // short form shown next to a machine's name
+	shortLabel   string   // label without its details; empty if it has none
 	sentence     string   // sentence with the machines as its subject; {singular|plural} is chosen by their number
 	detail       string   // appended to the sentence in parentheses if there is room
 	eventReasons []string // the reasons of the events that cause the fault
@@ -39,7 +41,7 @@ var faultDescriptions = [hardware.NumFaultKinds]faultDescription{
 		eventReasons: powerEventReasons,
 	},
 	hardware.FaultMachinePaused: {
-		label:        "stands still",
+		label:        "paused machine",
 		sentence:     "$machines {is|are} paused",
 		eventReasons: []string{"MachinePaused"},
 	},
@@ -63,49 +65,57 @@ var faultDescriptions = [hardware.NumFaultKinds]faultDescription{
 	},
 	hardware.FaultIsolated: {
 		label:        "cut off from every machine",
+		shortLabel:   "cut off",
 		sentence:     "$machines {is|are} cut off from every machine",
 		eventReasons: []string{"MachineIsolated"},
 	},
 	hardware.FaultPartitioned: {
 		label:        "cut off from $peers",
+		shortLabel:   "cut off",
 		sentence:     "$machines {is|are} cut off from other machines",
 		eventReasons: partitionEventReasons,
 	},
 	hardware.FaultInboundCut: {
 		label:        "receives nothing from $peers",
+		shortLabel:   "receives nothing",
 		sentence:     "$machines receives nothing from $peers",
 		eventReasons: partitionEventReasons,
 	},
 	hardware.FaultOutboundCut: {
 		label:        "sends nothing to $peers",
+		shortLabel:   "sends nothing",
 		sentence:     "$machines sends nothing to $peers",
 		eventReasons: partitionEventReasons,
 	},
 	hardware.FaultLossyLink: {
 		label:        "lossy link to $peers: $loss",
+		shortLabel:   "lossy link",
 		sentence:     "$machines has a lossy link to $peers",
 		detail:       "$loss",
 		eventReasons: []string{"LinkLossy"},
 	},
 	hardware.FaultSlowLink: {
-		label:        "slow link to $peers: $delay more",
+		label:        "slow link to $peers: +$delay",
+		shortLabel:   "slow link",
 		sentence:     "$machines has a slow link to $peers",
-		detail:       "$delay more",
+		detail:       "+$delay",
 		eventReasons: []string{"LinkSlowed"},
 	},
 	hardware.FaultDiskFull: {
 		label:        "full disk",
-		sentence:     "the disk of $machines is full",
+		sentence:     "the disk on $machines is full",
 		eventReasons: []string{"DiskFull"},
 	},
 	hardware.FaultSlowDisk: {
-		label:        "slow disk: $delay each fsync$longTail",
+		label:        "slow disk: $delay per fsync$longTail",
+		shortLabel:   "slow disk",
 		sentence:     "an fsync on $machines takes $delay$longTail",
 		eventReasons: []string{"DiskSlowed"},
 	},
 	hardware.FaultClockSkew: {
-		label:        "wrong clock: $skew",
-		sentence:     "the clock of $machines is off by $skew",
+		label:        "clock skew: $skew",
+		shortLabel:   "clock skew",
+		sentence:     "the clock on $machines is off by $skew",
 		eventReasons: []string{"ClockJumped"},
 	},
 }
@@ -123,14 +133,14 @@ func expandFaultPlaceholders(text string, fault hardware.Fault, machines string)
 		case "delay":
 			return fault.Delay.String()
 		case "loss":
-			return fmt.Sprintf("%d %%", fault.LossPercent)
+			return fmt.Sprintf("%d%%", fault.LossPercent)
 		case "skew":
 			return fmt.Sprintf("%+d s", int(fault.Skew.Seconds()))
 		case "message":
 			return fault.Message
 		case "longTail":
 			if fault.LongTail {
-				return ", often more"
+				return ", often longer"
 			}
 			return ""
 		case "startOrRun":
@@ -143,7 +153,7 @@ func expandFaultPlaceholders(text string, fault hardware.Fault, machines string)
 	})
 }
 
-// FaultLabel describes the faults of one machine without naming it: "full disk; wrong clock: +90 s".
+// FaultLabel describes the faults of one machine without naming it: "full disk; clock skew: +90 s".
 func FaultLabel(faults ...hardware.Fault) string {
 	labels := make([]string, len(faults))
 	for i, fault := range faults {
@@ -162,4 +172,13 @@ func describeFault(fault hardware.Fault, machines []string) (full, brief string)
 		full += " (" + detail + ")"
 	}
 	return full, expandFaultPlaceholders(sentence, fault, NamesOrCount(machines))
+}
+
+// ShortFaultLabel names the first of a machine's faults without details, such as "cut off" or "slow disk". It returns ""
+// if there are no faults.
+func ShortFaultLabel(faults ...hardware.Fault) string {
+	if len(faults) == 0 {
+		return ""
+	}
+	return cmp.Or(faultDescriptions[faults[0].Kind].shortLabel, FaultLabel(faults[0]))
 }

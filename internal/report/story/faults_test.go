@@ -27,23 +27,23 @@ func TestFaultsAreDescribedWithTheirDetails(t *testing.T) {
 	}{
 		{
 			hardware.Fault{Kind: hardware.FaultSlowLink, Peers: peer, Delay: 50 * time.Millisecond},
-			"slow link to cp-2: 50ms more",
-			"cp-1 has a slow link to cp-2 (50ms more)",
+			"slow link to cp-2: +50ms",
+			"cp-1 has a slow link to cp-2 (+50ms)",
 		},
 		{
 			hardware.Fault{Kind: hardware.FaultLossyLink, Peers: peer, LossPercent: 20},
-			"lossy link to cp-2: 20 %",
-			"cp-1 has a lossy link to cp-2 (20 %)",
+			"lossy link to cp-2: 20%",
+			"cp-1 has a lossy link to cp-2 (20%)",
 		},
 		{
 			hardware.Fault{Kind: hardware.FaultSlowDisk, Delay: time.Second, LongTail: true},
-			"slow disk: 1s each fsync, often more",
-			"an fsync on cp-1 takes 1s, often more",
+			"slow disk: 1s per fsync, often longer",
+			"an fsync on cp-1 takes 1s, often longer",
 		},
 		{
 			hardware.Fault{Kind: hardware.FaultClockSkew, Skew: 90 * time.Second},
-			"wrong clock: +90 s",
-			"the clock of cp-1 is off by +90 s",
+			"clock skew: +90 s",
+			"the clock on cp-1 is off by +90 s",
 		},
 		{
 			hardware.Fault{Kind: hardware.FaultEtcdFailing, Message: "$DIR is missing"},

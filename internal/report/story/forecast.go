@@ -146,7 +146,7 @@ func (o *forecaster) addTrafficChanges() {
 			add(max(next.From, o.startTime+1), what)
 		}
 		if !next.Ongoing && next.To+calm < o.run.Duration {
-			add(next.To, "every request succeeds again")
+			add(next.To, "all requests succeed again")
 		}
 	}
 }
@@ -195,7 +195,7 @@ func (o *forecaster) addWorkloadRecoveries() {
 		}
 		over := func(p Period) bool { return p.To <= o.startTime }
 		if left := slices.DeleteFunc(o.podShortagePeriods(w), over); len(left) > 0 && left[0].To != NeverTime {
-			what := w.Name + InflectForCount(w.Wanted, " has {its pod|all its {n} pods} again")
+			what := w.Name + InflectForCount(w.Wanted, " has {its pod|all {n} pods} again")
 			o.add(o.run.Start.Add(left[0].To), SeverityWorkloadImpact, w.Name, what, "")
 		}
 	}
@@ -233,7 +233,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 	case "persistentvolume": // generated volume names are long and uninformative
 		name = "a volume"
 	}
-	if !known {
+	if !known || p.Fault != "" && p.Next == "" {
 		return SeverityOther, name + ":", "{" + eventSentence(e) + "|" + eventSentence(e) + "}"
 	}
 	return rank, name, predicate
@@ -249,24 +249,24 @@ func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, says string) s
 		case created && o.alreadyReportedPods[p.Name]:
 			return ""
 		case created && waits(p):
-			return "{is created, and waits|are created, and wait} for a node"
+			return "{is created and waits|are created and wait} for a node"
 		}
-		return "{goes|go} to " + p.Node
+		return "is scheduled on " + p.Node
 	case "TaintManagerEviction", "NodeControllerEviction":
 		next := o.replacementByPod[p]
 		switch {
 		case e.How == evictionCanceled:
 			return ""
 		case p.hasNoController():
-			return "is deleted, nothing replaces {it|them}"
+			return "is deleted and not replaced"
 		case objectKind(p.Owner) == "statefulset":
-			return "is marked for deletion, not replaced before {it is|they are} gone"
+			return "is marked for deletion, but not replaced until {it is|they are} gone"
 		case next == nil:
 			return "is deleted"
 		}
 		o.alreadyReportedPods[next.Name] = true
 		if waits(next) {
-			return "is deleted, {a new one waits|new ones wait} for a node"
+			return "is deleted; {its replacement waits|their replacements wait} for a node"
 		}
 		return "{is replaced on " + next.Node + "|are replaced}"
 	}

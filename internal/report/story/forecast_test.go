@@ -75,7 +75,7 @@ func TestDiagnoseReportsPermanentPodLoss(t *testing.T) {
 	for _, trouble := range effects {
 		lines = append(lines, trouble.TextWithReason())
 	}
-	assert.Equal(t, []string{"1 of 3 pods is not ready: lonely has failed, and nothing replaces it",
+	assert.Equal(t, []string{"1 of 3 pods is not ready: lonely has failed and will not be replaced",
 		"agent has 1 of 2 pods", "worker-2 is NotReady"}, lines)
 }
 
@@ -106,6 +106,6 @@ func TestForecastUsesEvictionWriteTime(t *testing.T) {
 	next := Forecast(&RunRecord{Duration: time.Minute, Pods: []*PodLifecycle{lost, waits}, Trace: []sim.Event{{Seq: 1, T: at(10),
 		Reason: "TaintManagerEviction", Object: lost.Name, Level: sim.LevelStory}}}, 5*time.Second)
 	require.Len(t, next, 1)
-	assert.Equal(t, "web-1 is deleted, a new one waits for a node", next[0].What)
+	assert.Equal(t, "web-1 is deleted; its replacement waits for a node", next[0].What)
 	assert.Equal(t, 30*time.Second, next[0].T)
 }

@@ -94,10 +94,20 @@ func NotReadyReason(pod *corev1.Pod) string {
 
 // DescribeInitialState describes the cluster at the start of the run, one line per item.
 func DescribeInitialState(run *RunRecord) []string {
+	return describeInitialState(run, run.Level == "beginner")
+}
+
+// SummarizeInitialState is like DescribeInitialState, but never includes the explanation for beginners.
+func SummarizeInitialState(run *RunRecord) []string { return describeInitialState(run, false) }
+
+func describeInitialState(run *RunRecord, explainComponents bool) []string {
 	if run.Duration == 0 || run.Before == nil { // The cluster never became ready, or its state was not recorded.
 		return nil
 	}
-	leaders := "etcd led by " + cmp.Or(run.Before.Etcd.Leader, "nobody")
+	leaders := "no etcd leader"
+	if run.Before.Etcd.Leader != "" {
+		leaders = "etcd leader on " + run.Before.Etcd.Leader
+	}
 	var active nameGroups[string] // active components, grouped by machine
 	states := run.IndexStates()
 	for _, component := range leaderElectedComponents {
@@ -115,14 +125,14 @@ func DescribeInitialState(run *RunRecord) []string {
 	}
 	for _, m := range run.Before.Machines {
 		if len(m.Addresses) > 0 && slices.Contains(m.Processes, "kube-apiserver") {
-			leaders += ", shared address on " + m.Name
+			leaders += ", virtual IP on " + m.Name
 		}
 	}
 	lines := []string{leaders}
 	if run.Dated {
 		lines = []string{"all clocks show " + run.WallClockAt(0).Format(time.DateTime) + " UTC", leaders}
 	}
-	if run.Level == "beginner" {
+	if explainComponents {
 		lines = append(lines, "(etcd stores the cluster's state, the controller manager creates missing pods, the scheduler "+
 			"chooses their nodes)")
 	}
@@ -189,8 +199,10 @@ func (run *RunRecord) describePlacement(g *workloadPods) string {
 			nodes = append(nodes, p.Node)
 		}
 	}
-	text := fmt.Sprintf("%s %d/%d%s", g.Name, len(g.pods)-len(g.notReadyPods), max(g.Wanted, len(g.pods)),
-		strings.TrimSuffix(" on "+JoinNames(nodes), " on "))
+	text := fmt.Sprintf("%s %d/%d", g.Name, len(g.pods)-len(g.notReadyPods), max(g.Wanted, len(g.pods)))
+	if len(nodes) > 0 {
+		text += " on " + JoinNames(nodes)
+	}
 	var waits nameGroups[string]
 	last := run.Start
 	for _, p := range g.notReadyPods {
@@ -227,7 +239,7 @@ func (run *RunRecord) blockingWebhook(w *Workload) string {
 	for _, e := range slices.Backward(run.Trace) {
 		if (e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate") && w.owns(e.Object) {
 			if cause := run.eventByID(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
-				return "the webhook " + cause.Name + " did not answer"
+				return "the webhook " + cause.Name + " did not respond"
 			}
 			break
 		}

@@ -20,13 +20,43 @@ const (
 	unitCommandResult = "result" // the result of a command; the amount has only a text, no value
 )
 
-// Texts for amounts that have no numeric value.
+// metricOutcome says what a run showed for a metric that has no numeric value. The order of the constants is the order
+// in which outcomes are sorted for a median.
+type metricOutcome int
+
 const (
-	textDidNotHappen    = "not in this run"
-	textNoPodShortage   = "never short of pods"
-	textZeroDesiredPods = "asks for no pods"
-	textNotByRunEnd     = "not by the end"
+	outcomeMeasured metricOutcome = iota // the metric has a value
+	outcomeZeroDesiredPods
+	outcomeNotStarted
+	outcomeDidNotExist
+	outcomeStepUnfinished
+	outcomeExisted
+	outcomeStepFailed
+	outcomeNoPodShortage
+	outcomeNotByRunEnd
+	outcomeDidNotHappen
+	outcomeStepPartlyFailed
+	outcomeStepSucceeded
 )
+
+var metricOutcomeTexts = map[metricOutcome]string{
+	outcomeZeroDesiredPods:  "no pods desired",
+	outcomeNotStarted:       "did not start",
+	outcomeDidNotExist:      "did not exist",
+	outcomeStepUnfinished:   "did not finish",
+	outcomeExisted:          "existed",
+	outcomeStepFailed:       "failed",
+	outcomeNoPodShortage:    "never short of pods",
+	outcomeNotByRunEnd:      "not by the end",
+	outcomeDidNotHappen:     "not in this run",
+	outcomeStepPartlyFailed: "partly failed",
+	outcomeStepSucceeded:    "succeeded",
+}
+
+// amount returns an Amount that has this outcome instead of a value.
+func (o metricOutcome) amount() Amount {
+	return Amount{MissingReason: metricOutcomeTexts[o], outcome: o}
+}
 
 // RunMetric is one metric of a run.
 type RunMetric struct {
@@ -34,8 +64,8 @@ type RunMetric struct {
 	Unit string `json:"unit"` // time, span, latency or count
 	Amount
 
-	key          string // identifies the metric across runs of the scenario, if Name does not
-	textIfAbsent string // text shown for a run that lacks the metric; if "", such runs cannot be compared
+	key             string        // identifies the metric across runs of the scenario, if Name does not
+	outcomeIfAbsent metricOutcome // the outcome of a run that lacks the metric; if unset, such runs cannot be compared
 	// misleadingWhenCompared is set if the value is correct but would be misread next to that of another run.
 	misleadingWhenCompared bool
 	redundant              bool // another metric conveys the same, or this one is too noisy for a short comparison
@@ -45,7 +75,8 @@ func (o *RunMetric) id() string { return cmp.Or(o.key, o.Name) }
 
 // isTrivial reports whether the metric only says that nothing went wrong.
 func (o *RunMetric) isTrivial() bool {
-	return o.Amount == Amount{} || o.MissingReason == textDidNotHappen || o.MissingReason == textNoPodShortage || o.MissingReason == textZeroDesiredPods
+	return o.Amount == Amount{} || o.outcome == outcomeDidNotHappen || o.outcome == outcomeNoPodShortage ||
+		o.outcome == outcomeZeroDesiredPods
 }
 
 // Amount is the value of a metric. Times are in seconds.
@@ -54,6 +85,8 @@ type Amount struct {
 	MissingReason string  `json:"none,omitempty"` // why there is no value
 	// the value is a lower bound, because the interval was still open when the run ended
 	IsLowerBound bool `json:"atLeast,omitempty"`
+
+	outcome metricOutcome // classifies MissingReason
 }
 
 // RunMetrics returns the metrics of a run: how long problems lasted and how large they were. Metrics that are zero are
@@ -65,7 +98,7 @@ func RunMetrics(run *RunRecord) []RunMetric {
 // measureRun returns all metrics of a run, with the user-facing ones first.
 func measureRun(run *RunRecord) []RunMetric {
 	if run.After == nil || run.Duration == 0 {
-		return []RunMetric{{Name: "all is well again", Unit: unitTime, Amount: Amount{MissingReason: "did not begin"}}}
+		return []RunMetric{{Name: "fully recovered", Unit: unitTime, Amount: outcomeNotStarted.amount()}}
 	}
 	m := newRunIndex(run)
 	return slices.Concat(trafficMetrics(run), m.nodeFailureMetrics(), m.workloadMetrics(), m.controlPlaneMetrics(),
@@ -117,14 +150,14 @@ func latencyMetrics(run *RunRecord) []RunMetric {
 
 // nodeFailureMetrics returns when the cluster first noticed a lost worker and first evicted a pod because of a node.
 func (m *runIndex) nodeFailureMetrics() []RunMetric {
-	noticed, evicted := Amount{MissingReason: textDidNotHappen}, Amount{MissingReason: textDidNotHappen}
+	noticed, evicted := outcomeDidNotHappen.amount(), outcomeDidNotHappen.amount()
 	notReady := map[string]bool{}
 	for _, c := range m.run.Changes {
 		if c.Kind != NodeChange || c.State == NodeReady || c.State == NodeDeleted || c.Time <= m.run.Start {
 			continue
 		}
 		notReady[c.Name] = true
-		if noticed.MissingReason != "" && m.isWorker(c.Name) {
+		if noticed.outcome != outcomeMeasured && m.isWorker(c.Name) {
 			noticed = Amount{Value: m.elapsed(c.Time).Seconds()}
 		}
 	}
@@ -159,12 +192,12 @@ func (m *runIndex) isWorker(name string) bool {
 func (m *runIndex) workloadMetrics() []RunMetric {
 	var all []RunMetric
 	for w := range elementPointers(m.run.After.Workloads) {
-		complete := Amount{MissingReason: textNoPodShortage}
+		complete := outcomeNoPodShortage.amount()
 		if w.Wanted == 0 { // for example, a DaemonSet that matches no node
-			complete = Amount{MissingReason: textZeroDesiredPods}
+			complete = outcomeZeroDesiredPods.amount()
 		}
 		if shortages := m.podShortagePeriods(w); len(shortages) > 0 {
-			complete = Amount{MissingReason: textNotByRunEnd}
+			complete = outcomeNotByRunEnd.amount()
 			if end := shortages[len(shortages)-1].To; end != NeverTime {
 				complete = Amount{Value: end.Seconds()}
 			}
@@ -200,7 +233,7 @@ func (m *runIndex) controlPlaneMetrics() []RunMetric {
 		newCountMetric("acknowledged writes lost", lost),
 		{Name: "no API server ready", Unit: unitDuration,
 			Amount: m.timeWithNoneMatching(APIServerChange, func(c Change) bool { return c.State == APIServerReady })},
-		{Name: "shared address on no machine", Unit: unitDuration,
+		{Name: "virtual IP unassigned", Unit: unitDuration,
 			Amount: m.timeWithNoneMatching(VirtualIPChange, func(c Change) bool { return len(c.VirtualIPs) > 0 })},
 	}
 	for _, component := range componentsWithLeader {
@@ -213,7 +246,7 @@ func (m *runIndex) controlPlaneMetrics() []RunMetric {
 		}
 		all = append(all, outcome)
 	}
-	return append(all, newCountMetric("takeovers by another controller manager", m.countLeaderChanges("kube-controller-manager")))
+	return append(all, newCountMetric("controller manager failovers", m.countLeaderChanges("kube-controller-manager")))
 }
 
 // timeWithoutLeader returns how long a component had no leader.
@@ -273,41 +306,33 @@ func recoveryMetric(run *RunRecord) RunMetric {
 	recovery := MeasureRecovery(run)
 	well := Amount{Value: recovery.ClusterHealthySince.Seconds()}
 	if len(recovery.UnresolvedProblems) > 0 {
-		well = Amount{MissingReason: textNotByRunEnd + ": " + recovery.UnresolvedProblems[0].What}
+		well = outcomeNotByRunEnd.amount()
+		well.MissingReason += ": " + recovery.UnresolvedProblems[0].What
 	} else if recovery.ClusterHealthySince == NeverTime {
-		well = Amount{MissingReason: textNotByRunEnd}
+		well = outcomeNotByRunEnd.amount()
 	}
-	return RunMetric{Name: "all is well again", Unit: unitTime, Amount: well}
+	return RunMetric{Name: "fully recovered", Unit: unitTime, Amount: well}
 }
-
-// Results of steps.
-const (
-	stepSucceeded    = "succeeded"
-	stepPartlyFailed = "partly failed"
-	stepFailed       = "failed"
-	stepUnfinished   = "did not finish"
-	stepNotBegun     = "did not begin"
-)
 
 // stepMetrics returns the result of each scenario step, and its duration if it succeeded completely.
 func stepMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	for _, step := range run.Steps {
-		result, command := stepSucceeded, step.Command
+		result, command := outcomeStepSucceeded, step.Command
 		if len(step.FailedCommands) > 0 {
-			result, command = stepPartlyFailed, step.FailedCommands[0]
+			result, command = outcomeStepPartlyFailed, step.FailedCommands[0]
 		}
 		switch {
 		case step.ExitCode == -1:
-			result = stepUnfinished
+			result = outcomeStepUnfinished
 		case step.ExitCode != 0:
-			result = stepFailed
+			result = outcomeStepFailed
 		}
 		key := "step " + strconv.Itoa(step.Line)
 		name := "step at " + FormatClock(step.T) + " (" + abbreviateCommand(command) + ")"
-		all = append(all, RunMetric{Name: name, Unit: unitCommandResult, Amount: Amount{MissingReason: result}, key: key,
-			textIfAbsent: stepNotBegun})
-		if result == stepSucceeded {
+		all = append(all, RunMetric{Name: name, Unit: unitCommandResult, Amount: result.amount(), key: key,
+			outcomeIfAbsent: outcomeNotStarted})
+		if result == outcomeStepSucceeded {
 			all = append(all, RunMetric{Name: name + " took", Unit: unitDuration, key: key + " took",
 				Amount: Amount{Value: (step.Ended - step.T).Seconds()}})
 		}
@@ -335,8 +360,8 @@ func abbreviateCommand(command string) string {
 func survivingWorkloadMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	for _, w := range run.After.Workloads {
-		all = append(all, RunMetric{Name: w.Name + " at the end", Unit: unitCommandResult, Amount: Amount{MissingReason: "existed"},
-			key: w.Namespace + "/" + w.Name + " exists", textIfAbsent: "did not exist"})
+		all = append(all, RunMetric{Name: w.Name + " at the end", Unit: unitCommandResult, Amount: outcomeExisted.amount(),
+			key: w.Namespace + "/" + w.Name + " exists", outcomeIfAbsent: outcomeDidNotExist})
 	}
 	return all
 }

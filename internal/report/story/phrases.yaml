@@ -1,21 +1,22 @@
-# The words for what happens in a cluster, by the reason of its event, or by reason and variant (see variant in
-# words.go). An event whose reason is missing here is told by its own message.
+# The wording of events, by reason or by reason and variant (see eventWordingVariant in wording.go). An event whose
+# reason is missing here is shown with its own message.
 #
-#   tone: loss or repair
-#   rank: how much it matters to somebody who waits: users, applications, cluster, rest
-#   said: what has happened, as a sentence; without it, the event's own message
-#   past: what its object has done; the names of all objects that did so stand before it
-#   next: what its object will do; without it, it follows from another event at once
+#   tone:  loss or repair
+#   rank:  importance in a forecast: users, applications, cluster or rest
+#   said:  a sentence about what happened; defaults to the event's message
+#   past:  what happened to the object, to follow the names of all such objects
+#   next:  what will happen to the object; unset if the event immediately follows from another
+#   fault: what an injected fault does to a machine, to follow the names of all such machines
 #
-# $name and its like stand for details of the event, {its|their} for a word that depends on the number of objects.
+# Placeholders such as $name stand for fields of the event. {its|their} is chosen by the number of objects.
 
 # Nodes, and pods because of their nodes.
-NodeNotReady: {tone: loss, rank: cluster, next: becomes NotReady, said: "$object is NotReady: no heartbeat came"}
+NodeNotReady: {tone: loss, rank: cluster, next: becomes NotReady, said: "$object is NotReady: no heartbeat received"}
 NodeNotReady/OfPod: {said: $message}
 NodeNotReady/Reported: {said: "$object is NotReady: $reported"}
-NodeNotReady/OlderHeartbeats: {said: "$object is NotReady: no newer heartbeat came"}
-NodeUnnoticed: # see unsaid in scenes.go
-  past: "{still counts|still count} as Ready: no controller manager is there to notice that {it is|they are} gone"
+NodeNotReady/OlderHeartbeats: {said: "$object is NotReady: no newer heartbeat received"}
+NodeUnnoticed: # see syntheticEvents in timeline.go
+  past: "{still shows|still show} as Ready: no controller manager is active to notice that {it is|they are} gone"
 NodeReady: {tone: repair, rank: cluster, next: becomes Ready, said: "$object is Ready: $reported"}
 RegisteredNode: {rank: cluster, next: joins the cluster}
 PodsMarkedNotReady: {tone: loss}
@@ -30,7 +31,7 @@ TaintManagerEviction:
   tone: loss
   rank: applications
   said: "marked for deletion: it does not tolerate the taint $taint"
-TaintManagerEviction/Waited: {said: "marked for deletion: its toleration of the $taint taint ran out"}
+TaintManagerEviction/Waited: {said: "marked for deletion: its toleration of the $taint taint expired"}
 TaintManagerEviction/Cancelled: {said: "stays: its deletion is cancelled"}
 NodeControllerEviction: {tone: loss, rank: applications}
 EvictionScheduled:
@@ -50,14 +51,14 @@ Failed: {tone: loss, rank: applications, next: fails to start}
 InspectFailed: {tone: loss, rank: applications, next: fails to start}
 Killing: {tone: loss, rank: applications, next: "is restarted: {its probe fails|their probes fail}"}
 Unhealthy: {tone: loss, rank: applications, next: "fails {its probe|their probes}"}
-Preempted: {rank: applications, next: makes room for a pod of higher priority}
+Preempted: {rank: applications, next: is preempted by a higher-priority pod}
 EvictionRefused:
   tone: loss
   rank: applications
-  next: "is not evicted: its budget does not allow it"
-  said: "its eviction is refused: the budget $related needs $healthy and has $count"
+  next: "is not evicted: a PodDisruptionBudget blocks it"
+  said: "eviction refused: PodDisruptionBudget $related needs $healthy and has $count"
 EvictionRefused/NotCounted:
-  said: "its eviction is refused: the budget $related has just allowed the eviction of another pod"
+  said: "eviction refused: PodDisruptionBudget $related has just allowed the eviction of another pod"
 FailedAttachVolume: {tone: loss, rank: applications, next: "waits for {its volume|their volumes}"}
 SuccessfulAttachVolume: {rank: applications, next: "gets {its volume|their volumes}"}
 FailedMount: {tone: loss, rank: applications, next: "{cannot mount its volume|cannot mount their volumes}"}
@@ -67,16 +68,16 @@ FailedCreate: {tone: loss, rank: applications, next: cannot create pods}
 WebhookFails:
   tone: loss
   rank: applications
-  next: "{blocks|block} requests: {its webhook does|their webhooks do} not answer"
-  said: "the webhook $name does not answer, so API servers reject the requests that it must admit"
-WebhookSkipped: {tone: loss, said: "the webhook $name does not answer; its failurePolicy lets requests pass unchecked"}
+  next: "{blocks|block} requests: {its webhook does|their webhooks do} not respond"
+  said: "the webhook $name is not responding, so API servers reject the requests that it must admit"
+WebhookSkipped: {tone: loss, said: "the webhook $name is not responding; its failurePolicy lets requests through unchecked"}
 WebhookAnswers: {tone: repair, rank: applications, next: "{admits|admit} requests again"}
 Evicted: {tone: loss, rank: applications, next: "is evicted by {its kubelet|their kubelets}"}
 BackoffLimitExceeded: {tone: loss, rank: applications, next: fails permanently}
 DetachWaits: {said: "stays attached to $related, which is not healthy and so cannot unmount it"}
 ForceDetach:
   rank: applications
-  next: is detached from the node that has failed
+  next: is detached from the failed node
   said: "detached from $related, which has not unmounted it"
 Completed: {rank: applications, next: completes}
 DeadlineExceeded: {rank: applications, next: "is terminated: deadline exceeded"}
@@ -85,41 +86,41 @@ SuccessfulRescale: {rank: applications, next: changes the number of replicas}
 SuccessfulCreate: {rank: applications, next: is created}
 SuccessfulDelete: {rank: applications, next: "is deleted by {its|their} controller"}
 PodGone: {tone: loss}
-# The trace has no such events: see unsaid in scenes.go.
+# The trace has no such events: see syntheticEvents in timeline.go.
 PodRemoved/Confirmed:
-  past: "is finally removed: until now {it was|they were} Terminating, since only the kubelet could confirm the end"
+  past: "is finally removed: {it was|they were} stuck Terminating until the kubelet confirmed the deletion"
 PodRemoved/Stopped:
-  past: "is finally removed: until now {it was|they were} Terminating, but still running, since only the kubelet can stop
+  past: "is finally removed: {it was|they were} Terminating but still running, because only the kubelet can stop
     {it|them}"
 PodRemoved/Late: {past: is finally removed}
 PodRemoved/Forced:
   past: "is force-deleted, and may still be running: the kubelet has not confirmed termination"
 PodRemoved/Erased:
-  past: "is force-deleted: $related has no power, so its kubelet cannot confirm that {it|they} ended"
+  past: "is force-deleted: $related has no power, so its kubelet cannot confirm that {it|they} stopped"
 PodRemoved/Withdrawn: {past: "stops: its manifest is gone"} # a static pod
 
 # The leaders of the control plane.
 LeaderElection: {rank: cluster}
 LeaderElection/Acquired:
   next: becomes the active $lock
-  past: "becomes active: the lock was free"
+  past: "becomes active: the Lease was free"
   said: &leader the $component on $related $past
 LeaderElection/Released:
   next: takes over as $lock
-  past: "takes over: the previous leader exited and released its lock"
+  past: "takes over: the previous leader exited and released its Lease"
   said: *leader
 LeaderElection/Expired:
   next: takes over as $lock
-  past: "takes over from $name: no sign of it for $wait"
+  past: "takes over from $name: its Lease was not renewed for $wait"
   said: *leader
 LeaderElection/Own: # after a restart
-  next: is again the active $lock
-  past: is active again, after waiting $wait for the old lock to expire
+  next: becomes the active $lock again
+  past: is active again after waiting $wait for the old Lease to expire
   said: *leader
-LeaderElection/Again: {next: continues as $lock, past: continues, said: *leader}
-LeaderElection/NotRenewed: # it works until it has ended
+LeaderElection/Again: {next: continues as $lock, past: stays active, said: *leader}
+LeaderElection/NotRenewed: # it keeps working until it exits
   next: steps down as $lock
-  past: "stops: the lock could not be renewed for $wait"
+  past: "stops: the Lease could not be renewed for $wait"
   said: *leader
 LeaderElection/Overtaken:
   next: is no longer the active $lock
@@ -135,14 +136,14 @@ BecameLeader:
   tone: repair
   rank: cluster
   past: "is elected {leader|leaders}"
-  next: "is elected {leader|leaders} of etcd"
+  next: "is elected etcd {leader|leaders}"
 SteppedDown: {tone: loss, rank: cluster, next: steps down as etcd leader}
 QuorumLost: # no next: a member says so some time after its leader is gone
   tone: loss
   rank: cluster
-  past: "has no leader: nothing can be written{ through it|}"
-QuorumRegained: {rank: cluster, past: has a leader again} # that one is elected is told before
-MemberReady: {tone: repair, rank: cluster, past: serves clients, next: serves clients of etcd}
+  past: "has no leader: {it|they} cannot accept writes"
+QuorumRegained: {rank: cluster, past: has a leader again} # BecameLeader is reported first
+MemberReady: {tone: repair, rank: cluster, past: is serving clients, next: starts serving etcd clients}
 MemberFailed: {tone: loss, rank: cluster, past: "cannot run: $message"}
 MemberStopping: {}
 MemberStopped: {tone: loss, rank: cluster, past: has stopped, next: stops running etcd}
@@ -155,11 +156,11 @@ SnapshotApplied: {rank: rest, next: receives a snapshot from the etcd leader}
 AlarmRaised: {tone: loss, rank: cluster, next: "is out of space: etcd rejects writes"}
 AlarmDisarmed: {tone: repair, rank: cluster, next: accepts writes again}
 
-# Writes to the API, which only ksim why tells.
+# Writes to the API, which only ksim why shows.
 Created: {said: $written created}
 Updated: {said: $written updated}
-Updated/Heartbeat: {said: "last heartbeat of $object that reached the API: its kubelet renewed its lease"}
-Updated/Lock: {said: the lock $object renewed}
+Updated/Heartbeat: {said: "last heartbeat of $object that reached the API: its kubelet renewed its Lease"}
+Updated/Lock: {said: Lease $object renewed}
 Patched: {said: $written updated}
 Deleted: {said: $written deleted}
 MarkedForDeletion: {said: $written marked for deletion}
@@ -173,21 +174,25 @@ ServerDown:
   next: gets no more requests from the load balancer
 ServerDown/ConnectionFailed:
   past: "{is|are} skipped for $value at a time: a connection has failed"
-ServerDown/FailsOpen: {next: "fails its health check, too, so all API servers get requests"}
+ServerDown/FailsOpen: {next: "also fails its health check, so all API servers get requests"}
 ServerDown/TunnelBroken: {past: "gets no more requests: the agent's tunnel {to it is|to them is} broken"}
 ServerUp:
   tone: repair
   rank: rest
   past: gets requests again
   next: gets requests from the load balancer again
-BecameMaster: {tone: repair, rank: cluster, next: takes over the shared address}
+BecameMaster: {tone: repair, rank: cluster, next: takes over the virtual IP}
 AddressYielded: {rank: rest} # two machines took it at the same moment
 AddressTaken: {tone: repair, rank: cluster}
-AddressDropped: {tone: loss, rank: cluster, next: drops the shared address}
+AddressDropped: {tone: loss, rank: cluster, next: drops the virtual IP}
 CheckScriptFailed: {tone: loss, rank: cluster}
 CheckScriptPassed: {tone: repair, rank: rest}
 RequestsFail: {tone: loss}
 RequestsSucceed: {tone: repair}
-MachineStarted: {rank: cluster, next: starts again}
-MachineResumed: {rank: cluster, next: continues}
-ProcessResumed: {rank: cluster, next: continues}
+MachineCrashed: {fault: "{loses|lose} power"}
+MachineRebooting: {fault: "{reboots|reboot}"}
+MachineStarted: {rank: cluster, next: starts again, fault: "{is|are} powered on"}
+MachinePaused: {fault: "{is|are} paused"}
+MachineResumed: {rank: cluster, next: resumes, fault: "{resumes|resume}"}
+MachineIsolated: {fault: "{is|are} cut off from every other machine"}
+ProcessResumed: {rank: cluster, next: resumes}

@@ -357,7 +357,7 @@ func (r *RunRecord) ProbeGaps(t *runner.TrafficResult) []ProbeGap {
 	}
 	for _, p := range states.periods(FaultChange, t.From) {
 		if p.Faults.Has(hardware.FaultMachinePaused) {
-			all = append(all, ProbeGap{Period{p.From, p.To, "stands still"}, hardware.FaultMachinePaused})
+			all = append(all, ProbeGap{Period{p.From, p.To, "is paused"}, hardware.FaultMachinePaused})
 		}
 	}
 	slices.SortFunc(all, func(a, b ProbeGap) int { return cmp.Compare(a.From, b.From) })
@@ -427,10 +427,10 @@ func DescribeCluster(c *spec.ClusterSpec) string {
 		workers += ", systemd"
 	}
 	if c.Load.Nodes > 0 {
-		workers += ", the load of " + FormatCountWithNoun(c.Load.Nodes, "node")
+		workers += ", with the load of " + FormatCountWithNoun(c.Load.Nodes, "node")
 	}
 	if c.Load.Writes > 0 {
-		workers += fmt.Sprintf(", %s a second", FormatCountWithNoun(c.Load.Writes, "extra write"))
+		workers += fmt.Sprintf(", %s per second", FormatCountWithNoun(c.Load.Writes, "extra write"))
 	}
 	release := c.Kubernetes
 	if r, err := api.ParseRelease(release); err == nil && r.Patch != 0 { // show the full version: v1.28 stands for v1.28.5
@@ -491,15 +491,15 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 
 // DescribeProbe describes what a probe sends, as in "requests to the Service web from worker-2, 5 a second".
 func DescribeProbe(t *runner.TrafficResult) string {
-	what := cmp.Or(map[string]string{"write": "writes to the API", "read": "reads from the API",
-		"repair": "pods deleted, each must be replaced", "schedule": "pods created, each must get a node",
+	what := cmp.Or(map[string]string{"write": "API writes", "read": "API reads",
+		"repair": "pods deleted, each must be replaced", "schedule": "pods created, each must be scheduled",
 		"heartbeat": "checks that every worker's heartbeats reach the API"}[t.APIRequestKind],
 		"requests to the Service "+t.Service)
 	if t.From != "" && t.From != spec.AdminMachineName {
 		what += " from " + t.From
 	}
 	if n := time.Second / max(t.Every, 1); n > 0 && n*t.Every == time.Second {
-		return fmt.Sprintf("%s, %d a second", what, n)
+		return fmt.Sprintf("%s, %d per second", what, n)
 	}
 	return fmt.Sprintf("%s, one every %s", what, t.Every)
 }

@@ -31,6 +31,7 @@ type Statistic struct {
 	Max           float64 `json:"max"`
 	Mean          float64 `json:"mean"`
 
+	isTraffic   bool // the statistic summarizes the results of a probe
 	isLatency   bool // the values are request latencies
 	isRunMetric bool // the statistic summarizes one of the Outcomes metrics
 }
@@ -81,6 +82,7 @@ func StatisticsAcrossSeeds(runs []*RunRecord) []Statistic {
 			return step.T.Seconds(), runner.VerdictPass, true
 		})
 	}
+	firstTraffic := len(figures)
 	for i, probe := range runs[0].Traffic {
 		met := func(name, unit string, value func(*runner.TrafficResult) float64) {
 			add("traffic "+probe.Name+": "+name, unit, func(run *RunRecord) (float64, string, bool) {
@@ -96,6 +98,9 @@ func StatisticsAcrossSeeds(runs []*RunRecord) []Statistic {
 			})
 			figures[len(figures)-1].isLatency = true
 		}
+	}
+	for f := range elementPointers(figures[firstTraffic:]) {
+		f.isTraffic = true
 	}
 	return figures
 }
@@ -235,7 +240,7 @@ func runMetricStatistics(runs []*RunRecord) []Statistic {
 // IsMeasurement reports whether the statistic is a measurement, such as a probe result, rather than an expectation or a
 // step.
 func (f Statistic) IsMeasurement() bool {
-	return f.isRunMetric || strings.HasPrefix(f.Name, "traffic ")
+	return f.isRunMetric || f.isTraffic
 }
 
 // Verdict returns Fail if the expectation failed in any run, Open if it was undecided in any, and Pass otherwise.

@@ -203,7 +203,7 @@ func TestWorkloadWithoutPodsReportsCreateFailure(t *testing.T) {
 	lines := DescribeInitialState(&RunRecord{Duration: time.Minute, Before: &Snapshot{Workloads: []Workload{missing, {Name: "off"}}},
 		Trace: []sim.Event{{Seq: 1, Reason: "FailedCreate", Object: "replicaset/default/web-7c9d",
 			Message: `pods "web-" is forbidden: service account default/web not found`}}})
-	assert.Equal(t, []string{"etcd led by nobody, no active controller manager, no active scheduler",
+	assert.Equal(t, []string{"no etcd leader, no active controller manager, no active scheduler",
 		`web 0/2; no pod can be created: pods "web-" is forbidden: service account default/web not found`}, lines)
 }
 

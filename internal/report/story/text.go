@@ -142,11 +142,11 @@ func WriteMarkdown(w io.Writer, style Style, text string) {
 // describeSimulationSpeed says how much virtual time a run covered and how fast it ran.
 func describeSimulationSpeed(run *RunRecord) string {
 	if run.Duration == 0 {
-		return "the scenario could not begin"
+		return "the scenario could not start"
 	}
-	text := fmt.Sprintf("%s of cluster in %.2f s", FormatDuration(run.Duration), run.Wall.Seconds())
+	text := fmt.Sprintf("simulated %s in %.2f s", FormatDuration(run.Duration), run.Wall.Seconds())
 	if run.Wall > 0 {
-		text += fmt.Sprintf(", %s times as fast as real time", formatThousands(roundDownToTwoDigits(int(run.Duration/run.Wall))))
+		text += fmt.Sprintf(", %sx real time", formatThousands(roundDownToTwoDigits(int(run.Duration/run.Wall))))
 	}
 	return text
 }
@@ -196,7 +196,7 @@ func FollowUpHints(run *RunRecord) []Hint {
 // matches any.
 var whyCommandSuggestions = [][3]string{{"why was it evicted?", "TaintManagerEviction"}, {"why NotReady?", "NodeNotReady"},
 	{"why is it not evicted?", "EvictionRefused"}, {"why no etcd leader?", "QuorumLost"},
-	{"why Pending?", "FailedScheduling"}, {"why another leader?", "LeaderElection", "Expired"},
+	{"why Pending?", "FailedScheduling"}, {"why a new leader?", "LeaderElection", "Expired"},
 	{"why did it stop?", "LeaderElection", "NotRenewed"}, {"why did requests fail?", "RequestsFail"},
 	{"why was it created?", "SuccessfulCreate"}, {"why did that happen?"}}
 

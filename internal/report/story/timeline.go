@@ -315,16 +315,15 @@ func isMachineFault(e *sim.Event) bool { return e.Message != "" && objectKind(e.
 func describeInjectedFaults(act *TimelineEntry) []Line {
 	var done nameGroups[string]
 	for _, e := range filter(act.events, isMachineFault) {
-		machine := baseName(e.Object)
-		what, its := strings.CutPrefix(eventSentence(e), machine+" ")
-		if !its || e.Reason == "NetworkPartitioned" { // a partition has the same message for every machine
-			what, machine = eventSentence(e), ""
+		if p, _ := wordingForEvent(e); p.Fault != "" {
+			done.add(p.Fault, baseName(e.Object))
+		} else {
+			done.add(eventSentence(e), "") // The message names the machines itself.
 		}
-		done.add(what, machine)
 	}
 	var lines []Line
 	for _, g := range done {
-		what := conjugateForCount(max(len(g.names), 1), g.key)
+		what := InflectForCount(len(g.names), g.key)
 		lines = append(lines, Line{ToneAction, strings.TrimSpace(JoinNames(g.names) + " " + what)})
 	}
 	return lines
@@ -371,7 +370,7 @@ func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*Timelin
 		f.events = append(f.events, s.events...)
 		if !slices.Contains(f.subjects(), s.Who) {
 			f.mergedSubjects = append(f.subjects(), s.Who)
-			f.Who = strings.ReplaceAll(JoinNames(f.mergedSubjects), " and ", ", ")
+			f.Who = strings.Join(collapseNameRanges(f.mergedSubjects), ", ")
 		}
 		if n := len(f.mergedSubjects); n >= similarEntryCollapseThreshold {
 			f.Who = FormatCountWithNoun(n, f.category.subjectNoun)
@@ -444,7 +443,7 @@ func summarizeCollapsedEntries(all []*TimelineEntry) string {
 	}
 	text += " until " + FormatClock(all[len(all)-1].T)
 	if n := len(pods); n > 0 {
-		text += ", " + FormatCountWithNoun(n, "pod") + " in all"
+		text += ", " + FormatCountWithNoun(n, "pod") + " in total"
 	}
 	return text
 }

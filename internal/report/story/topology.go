@@ -85,12 +85,16 @@ func TopologyOf(name, title string, cluster *spec.ClusterSpec) *Topology {
 func describeAPIAccess(c *spec.ClusterSpec) string {
 	switch kind, lb := c.LoadBalancerKind(), c.LoadBalancer; {
 	case kind == spec.BalancerPerNode:
-		return "from outside; each worker asks all API servers through its own " + lb.Proxy
+		return "from outside; each worker reaches all API servers through its own " + lb.Proxy
 	case kind == spec.BalancerDNS:
-		return "by one name; a dead one stays in the DNS record"
+		return "through one DNS name; a dead server stays in the record"
 	case kind.IsCloud():
+		checked := lb.Check
+		if checked == "tcp" {
+			checked = "the port"
+		}
 		return fmt.Sprintf("through the cloud's load balancer, which is assumed never to fail; it checks %s every %s "+
-			"and takes a server out after %s", strings.Replace(lb.Check, "tcp", "the port", 1), FormatDuration(lb.Inter),
+			"and removes a server after %s", checked, FormatDuration(lb.Inter),
 			FormatCountWithNoun(lb.Fall, "failure"))
 	}
 	return ""

@@ -195,13 +195,15 @@ func (l *CausalChainStep) text(run *RunRecord, style Style) string {
 // describeCause describes an event in a causal chain: what happened, in which component and on which machine.
 func describeCause(e *sim.Event) string {
 	text := eventSentence(e)
-	if objectKind(e.Object) == "etcdmember" && !strings.HasPrefix(text, "etcd") {
-		text = "etcd " + text
-	}
-	if e.Component == "" || e.Level == sim.LevelFault || strings.Contains(text, e.Component) {
+	switch {
+	case e.Component == "" || e.Level == sim.LevelFault:
 		return text
+	case e.Reason == "LeaderElection", e.Reason == "Updated" && eventWordingVariant(e) == "Heartbeat":
+		return text // The sentences in phrases.yaml name the component.
+	case e.Machine == "":
+		return text + " [" + e.Component + "]"
 	}
-	return text + ", by " + strings.TrimSuffix(e.Component+" on "+e.Machine, " on ")
+	return text + " [" + e.Component + " on " + e.Machine + "]"
 }
 
 // CommandThatInjectedFault returns the command that injected a fault event, or "" for other events. For a command run through a
@@ -307,7 +309,7 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) string 
 				return what + ", since " + FormatClock(m.elapsed(since))
 			}
 		case p.Owner == object && objectKind(object) == "statefulset" && p.MarkedForDeletionAt <= now:
-			return fmt.Sprintf("waits until %s is gone, which has been Terminating since %s: it never has two pods of the "+
+			return fmt.Sprintf("is waiting for %s, which has been Terminating since %s: it never runs two pods with the "+
 				"same name", baseName(p.Name), FormatClock(m.elapsed(p.MarkedForDeletionAt)))
 		}
 	}
@@ -329,7 +331,7 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 		case e.Reason == "FullDisruption":
 			why = "is not evicted: all nodes are NotReady, which stops all evictions"
 		case e.Reason == "ZoneStateChanged":
-			why = fmt.Sprintf("is not evicted: %d of %d nodes of %s are NotReady, which stops all evictions (%s)", e.Count, e.Total,
+			why = fmt.Sprintf("is not evicted: %d of %d nodes in %s are NotReady, which stops all evictions (%s)", e.Count, e.Total,
 				e.Name, e.Setting)
 		}
 	}
@@ -351,7 +353,7 @@ func (a *Explanation) Write(w io.Writer, run *RunRecord, style Style) {
 	}
 	WriteCausalChain(w, run, a.CausalChain, style)
 	if a.FailureCausalChain != nil {
-		fmt.Fprintln(w, "\nbefore that")
+		fmt.Fprintln(w, "\nthe earlier failure")
 		WriteCausalChain(w, run, a.FailureCausalChain, style)
 	}
 }
@@ -366,11 +368,11 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 			return slices.Contains([]string{"machine", "node", "pod"}, objectKind(object))
 		})
 		examples := slices.CompactFunc(known, func(a, b string) bool { return objectKind(a) == objectKind(b) })
-		return nil, fmt.Errorf("no object %q in this run%s; there are, among others: %s", name, source.SuggestClosestWord(name, all),
+		return nil, fmt.Errorf("no object %q in this run%s; examples: %s", name, source.SuggestClosestWord(name, all),
 			layout.JoinLimited(examples, 3))
 	}
 	if slices.ContainsFunc(found, func(object string) bool { return baseName(object) != baseName(found[0]) }) {
-		return nil, fmt.Errorf("%q may be any of %s", name, layout.JoinLimited(found, 12))
+		return nil, fmt.Errorf("%q is ambiguous: it matches %s", name, layout.JoinLimited(found, 12))
 	}
 	event, object := lastEventAbout(r, found, at)
 	if event == nil {

@@ -48,7 +48,7 @@ func conjugateForCount(n int, predicate string) string {
 // pluralizeVerb converts a singular predicate to plural: "loses power" becomes "lose power", and "is switched on"
 // becomes "are switched on".
 func pluralizeVerb(predicate string) string {
-	verb := predicate[:strings.IndexAny(predicate+" ", " :")] // the verb may end at a colon, as in "waits: no node fits"
+	verb := predicate[:strings.IndexAny(predicate+" ", " :")] // the verb may end at a colon, as in "is Pending: no node fits"
 	irregular := map[string]string{"is": "are", "has": "have", "does": "do"}
 	return cmp.Or(irregular[verb], strings.TrimSuffix(verb, "s")) + predicate[len(verb):]
 }
@@ -80,7 +80,10 @@ func splitNumericSuffix(name string) (stem string, n int, ok bool) {
 }
 
 // JoinNames sorts and joins names, abbreviating consecutive ones, as in "worker-1..4 and worker-6".
-func JoinNames(names []string) string {
+func JoinNames(names []string) string { return joinLimited(collapseNameRanges(names), 8) }
+
+// collapseNameRanges sorts names and replaces three or more consecutive ones with a range, such as worker-1..4.
+func collapseNameRanges(names []string) []string {
 	names = slices.SortedFunc(slices.Values(names), compareByNumericSuffix)
 	var parts []string
 	for n := 0; len(names) > 0; names = names[n:] {
@@ -96,7 +99,7 @@ func JoinNames(names []string) string {
 			parts = append(parts, names[:n]...)
 		}
 	}
-	return joinLimited(parts, 8)
+	return parts
 }
 
 // nameGroups groups names by a key, usually their description. Groups are kept in insertion order.
@@ -220,7 +223,7 @@ func formatDurationRange(all []time.Duration) string {
 var eventWordingsYAML []byte
 
 // eventWording holds the wording for events with one reason. phrases.yaml documents the fields.
-type eventWording struct{ Tone, Rank, Said, Past, Next string }
+type eventWording struct{ Tone, Rank, Said, Past, Next, Fault string }
 
 var eventWordingsByReason = sync.OnceValue(func() map[string]eventWording {
 	book := map[string]eventWording{}
@@ -266,11 +269,11 @@ var wordingPlaceholders = map[string]func(*sim.Event) string{
 	"object":    func(e *sim.Event) string { return baseName(e.Object) },
 	"related":   func(e *sim.Event) string { return baseName(e.Related) },
 	"name":      func(e *sim.Event) string { return e.Name },
-	"written":   func(e *sim.Event) string { return strings.TrimPrefix(e.Name+" of "+e.Object, " of ") },
+	"written":   writtenObjectName,
 	"message":   func(e *sim.Event) string { return e.Message },
 	"taint":     func(e *sim.Event) string { return taintKey(e.Name) },
-	"how":       func(e *sim.Event) string { return strings.TrimSuffix(" ("+e.How+")", " ()") },
-	"wait":      func(e *sim.Event) string { return strings.TrimSuffix(FormatDuration(e.Wait), FormatDuration(0)) },
+	"how":       func(e *sim.Event) string { return parenthesized(e.How) },
+	"wait":      formatEventWait,
 	"count":     func(e *sim.Event) string { return fmt.Sprint(e.Count) },
 	"healthy":   func(e *sim.Event) string { return FormatCountWithNoun(int(e.Total), "healthy pod") },
 	"lock":      func(e *sim.Event) string { return displayName(baseName(e.Object)) },
@@ -355,17 +358,17 @@ func isRateOrBackoffSetting(setting string) bool {
 // formatWaitWithSetting formats a wait together with the setting that determined it.
 func formatWaitWithSetting(name, wait string) string {
 	if isRateOrBackoffSetting(name) {
-		return "after " + wait + ", by " + name
+		return "after " + wait + ", per " + name
 	}
 	return name + ": " + wait
 }
 
 // glossary defines terms that a Kubernetes beginner may not know.
 var glossary = [][2]string{
-	{"taint", "a mark on a node that drives pods away"},
-	{"lock", "only the instance that holds it is active, and has to keep renewing it"},
-	{"quorum", "more than half of etcd's members, without which nothing can be written"},
-	{"budget", "a PodDisruptionBudget, which says how many pods have to stay up"},
+	{"taint", "a mark on a node that repels pods"},
+	{"Lease", "only the instance that holds it is active, and it must keep renewing it"},
+	{"quorum", "more than half of etcd's members, required for any write"},
+	{"PodDisruptionBudget", "it sets how many pods must stay available"},
 	{"StatefulSet", "it gives each pod a fixed name, and never runs two with the same name"},
 }
 
@@ -382,4 +385,28 @@ func addGlossaryNotes(run *RunRecord, scenes []TimelineEntry) []TimelineEntry {
 		}
 	}
 	return scenes
+}
+
+// parenthesized returns text in parentheses after a space, or "" if text is empty.
+func parenthesized(text string) string {
+	if text == "" {
+		return ""
+	}
+	return " (" + text + ")"
+}
+
+// writtenObjectName names the object of an API write, and its subresource if one was written.
+func writtenObjectName(e *sim.Event) string {
+	if e.Name == "" {
+		return e.Object
+	}
+	return e.Name + " of " + e.Object
+}
+
+// formatEventWait formats the delay that ended with an event. It returns "" if the delay rounds to zero.
+func formatEventWait(e *sim.Event) string {
+	if e.Wait.Round(time.Millisecond) == 0 {
+		return ""
+	}
+	return FormatDuration(e.Wait)
 }

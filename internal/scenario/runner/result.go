@@ -199,6 +199,9 @@ type Failure struct {
 	What    string // the error, such as "connection refused"
 	Machine string // the machine that the requests were sent to; empty if unknown or irrelevant
 	Count   int
+
+	// ClientError is the error as the client saw it: What without the cause that the simulator adds.
+	ClientError string
 }
 
 // bucketIndex returns the index in PerSecond for the given time, or the last index if the time is later.

@@ -219,6 +219,7 @@ func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
 		if what == "" && p.spec.Service != "" {
 			what = p.checkBackend(resp)
 		}
+		s.clientError = what
 		switch {
 		case p.spec.Service == "":
 			s.targetMachine = "" // the target is usually just the load balancer, which only relayed the failure

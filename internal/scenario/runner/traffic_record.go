@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ type probeRequest struct {
 	sentAt           time.Duration // the scenario time at which the request was sent
 	endedAt          time.Duration // the scenario time at which the outcome was known, or requestStillInFlight
 	failure          string        // why the request failed; empty if it succeeded
+	clientError      string        // the failure without the cause that the simulator adds; empty if nothing was sent
 	targetMachine    string        // the machine that the request was routed to; empty if unknown
 	writeTargetIndex int           // index of the ConfigMap that a write request updates
 	proxyRuleEvent   sim.EventID   // the trace event that created the Service rule by which the request was routed
@@ -204,7 +206,8 @@ func (s *Outage) addFailure(failed *probeRequest) {
 			return
 		}
 	}
-	s.Failures = append(s.Failures, Failure{failed.failure, failed.targetMachine, 1})
+	s.Failures = append(s.Failures, Failure{What: failed.failure, Machine: failed.targetMachine, Count: 1,
+		ClientError: cmp.Or(failed.clientError, failed.failure)})
 }
 
 // finalOutages returns the outages as of the end of the run. The last one counts as over if the success streak is seven times

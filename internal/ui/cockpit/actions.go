@@ -18,10 +18,10 @@ import (
 func (c *Cockpit) runCommand(command string) {
 	switch d := c.session.Drill; {
 	case c.quiz.current != nil:
-		c.statusMessage = "First answer the question (n). Until then you can look at everything, but change nothing."
+		c.statusMessage = "Answer the question first (n). Until then the cluster is read-only."
 		return
 	case d != nil && d.Ended && d.Result == nil && c.viewTime >= d.Done:
-		c.statusMessage = "The drill is over. u goes back to the time before done."
+		c.statusMessage = "The drill is over. Press u to go back to before you typed done."
 		return
 	case command == "hint": // a drill's hint always refers to the present, whatever time is shown
 		c.viewTime = c.session.Now()
@@ -54,15 +54,17 @@ func (c *Cockpit) runCommand(command string) {
 		c.session.Advance(c.session.Now()+soon, func() bool { return !c.session.IsCommandRunning() })
 	}
 	c.viewTime, c.allCommandsSaved = c.session.Now(), false
-	c.showOutput()
-	if !inside && c.session.Shell().Nested() && c.statusMessage == "$ "+first {
+	echoesCommand := !c.showOutput()
+	if !inside && c.session.Shell().Nested() && echoesCommand {
+		echoesCommand = false
 		c.statusMessage = "" // Clear the message so that the remote shell indicator is visible.
 	}
 	if left := len(c.session.SuspendedSteps()); left > known {
-		c.statusMessage = story.FormatCountWithNoun(left, "step") + " of the scenario will not run; f continues it."
+		echoesCommand = false
+		c.statusMessage = story.FormatCountWithNoun(left, "step") + " of the scenario will not run; f resumes it."
 	}
-	if len(c.session.Actions) == 1 && !c.playing && c.statusMessage == "$ "+first && len(first) < 30 {
-		c.statusMessage += "   ] shows what happens next, space lets time pass"
+	if len(c.session.Actions) == 1 && !c.playing && echoesCommand && len(first) < 30 {
+		c.statusMessage += "   ] shows what happens next, space starts the clock"
 	}
 	c.finishDrill()
 }
@@ -93,7 +95,7 @@ func (c *Cockpit) jumpToPresent(message string) {
 func (c *Cockpit) undo() {
 	c.showBusyMessage("Going back to before your last command ...")
 	command := c.session.Undo()
-	c.jumpToPresent("undone: $ " + story.FirstLine(command) + "   (r does it again)")
+	c.jumpToPresent("undone: $ " + story.FirstLine(command) + "   (r to redo)")
 	if command == "" {
 		c.statusMessage = "nothing to undo: you have not typed a command"
 	}
@@ -102,7 +104,7 @@ func (c *Cockpit) undo() {
 func (c *Cockpit) redo() {
 	c.statusMessage = "Nothing to redo: you have not undone a command, or have typed another since."
 	if c.session.Redo() {
-		c.jumpToPresent("done again: until " + formatClock(c.session.Now()))
+		c.jumpToPresent("redone, up to " + formatClock(c.session.Now()))
 	}
 }
 
@@ -153,7 +155,7 @@ func (c *Cockpit) healFaults() {
 		c.runCommand("fault heal")
 		c.statusMessage += "   healed: " + strings.Join(healed, "; ")
 	default:
-		c.statusMessage = "Nothing to heal: no network, disk or clock has a fault. s switches machines on."
+		c.statusMessage = "Nothing to heal: no network, disk or clock has a fault. s powers machines on."
 	}
 }
 
@@ -220,7 +222,7 @@ func (c *Cockpit) explainObject(object string) {
 
 // openReadOnlyCommandPage opens a page with the output of a read-only command at the time shown.
 func (c *Cockpit) openReadOnlyCommandPage(command string) {
-	c.openPage = &page{title: "$ " + command, parent: c.openPage, generateText: func(at time.Duration) string {
+	c.openPage = &page{title: "$ " + command, parent: c.openPage, showsWallClock: true, generateText: func(at time.Duration) string {
 		return cmp.Or(c.session.PreviewCommandOutput(at, command), "(no output)")
 	}}
 	logs := regexp.MustCompile(`^(kubectl logs|ssh \S+ journalctl) `)
@@ -230,7 +232,7 @@ func (c *Cockpit) openReadOnlyCommandPage(command string) {
 // quit asks for a second key press if unsaved commands would be lost.
 func (c *Cockpit) quit() {
 	c.quitting = c.allCommandsSaved || c.confirmingQuit
-	c.confirmingQuit, c.statusMessage = true, "What you did is not saved (:save FILE). Press q again to quit."
+	c.confirmingQuit, c.statusMessage = true, "Your session is not saved (:save FILE). Press q again to quit."
 	if c.session.Drill.HidesRootCauses() {
 		c.statusMessage = "You have not typed done, so nothing is graded yet. Press q again to quit."
 	}
@@ -239,9 +241,9 @@ func (c *Cockpit) quit() {
 // setNote adds a note at the time shown, or removes the existing one if text is empty.
 func (c *Cockpit) setNote(text string) {
 	c.session.Note(c.viewTime, text)
-	c.allCommandsSaved, c.statusMessage = false, "Noted at "+formatClock(c.viewTime)+". M and no text removes it."
+	c.allCommandsSaved, c.statusMessage = false, "Note added at "+formatClock(c.viewTime)+". To remove it, press M and enter."
 	if text == "" {
-		c.statusMessage = "There is no note at " + formatClock(c.viewTime) + " any more."
+		c.statusMessage = "Removed the note at " + formatClock(c.viewTime) + "."
 	}
 }
 
@@ -295,7 +297,7 @@ func (c *Cockpit) finishDrill() {
 		c.showGrade()
 	case d.Result == nil && c.fastForwardTarget == nil:
 		c.viewTime, c.openPage = c.session.Now(), nil
-		c.fastForwardTarget = &fastForward{deadline: c.viewTime + maxFastForward, label: "to the grade",
+		c.fastForwardTarget = &fastForward{deadline: c.viewTime + maxFastForward, label: "until graded",
 			stopCondition: func() bool { return c.session.Drill.Result != nil }}
 	}
 }

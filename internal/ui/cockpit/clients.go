@@ -14,7 +14,7 @@ type RealClientBridge struct {
 }
 
 // TooFastWarning is shown for speeds above real time.
-const TooFastWarning = "Clients with a lease of their own may lose it."
+const TooFastWarning = "Clients that hold a Lease may lose it."
 
 // serveClients handles real clients for the given wall-clock time, or until enough returns true. During playback,
 // virtual time advances here so that clients do not have to wait for the next frame.
@@ -43,5 +43,5 @@ func (c *Cockpit) showClients() {
 		c.statusMessage = "Real clients cannot connect. ksim play --listen opens ports for them."
 		return
 	}
-	c.openPage = &page{title: "For your own kubectl and etcdctl, type this in another terminal", text: c.clients.ShellEnvCommands}
+	c.openPage = &page{title: "To use your own kubectl and etcdctl, run this in another terminal", text: c.clients.ShellEnvCommands}
 }

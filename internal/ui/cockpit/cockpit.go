@@ -13,7 +13,6 @@
 package cockpit
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -125,7 +124,7 @@ func (c *Cockpit) currentFrame() *clusterFrame {
 	}
 	if left > 0 {
 		f.forecast = append(f.forecast, story.ForecastEntry{T: timeNever, Setting: "your command",
-			What: story.FormatCountWithNoun(left, "step") + " of the scenario: f continues it"})
+			What: story.FormatCountWithNoun(left, "step") + " of the scenario: f resumes it"})
 	}
 	if c.viewTime == c.session.Now() && secret == timeNever {
 		f.addAdvice(advice)
@@ -192,11 +191,15 @@ func (c *Cockpit) WaitForForecast() {
 }
 
 // showOutput shows new command output: a single line as a status message, and longer output on a page.
-func (c *Cockpit) showOutput() {
-	c.statusMessage = cmp.Or(c.session.TakeBackgroundOutput(), c.statusMessage)
+// It reports whether it replaced the status message.
+func (c *Cockpit) showOutput() (replacedStatus bool) {
+	if background := c.session.TakeBackgroundOutput(); background != "" {
+		c.statusMessage = background
+		replacedStatus = true
+	}
 	said := c.session.TakeOutput()
 	if said == "" {
-		return
+		return replacedStatus
 	}
 	lines := splitLines(said)
 	switch p := c.openPage; {
@@ -204,12 +207,14 @@ func (c *Cockpit) showOutput() {
 		const kept = 10_000 // maximum number of lines. A heuristic: more than a user will scroll through.
 		p.text = append(p.text, lines...)
 		p.text = p.text[max(len(p.text)-kept, 0):]
+		return replacedStatus
 	case len(lines) == 1 || c.outputDismissed || c.inputMode != "" || p != nil:
 		c.statusMessage = lines[len(lines)-1]
 	default:
 		c.statusMessage, c.openPage = "", &page{title: "$ " + c.currentCommand, text: lines, receivingOutput: true,
 			scrollList: scrollList{followTail: c.session.IsCommandRunning()}}
 	}
+	return true
 }
 
 // RenderPlainText returns, without colors, the screen that a terminal of the given size would show at the session's present time.

@@ -29,15 +29,15 @@ func OptionsFor(s *session.Session, askQuestions bool) *Options {
 	}
 	switch d := s.Drill; { // the greeting is shown until the first key is pressed
 	case d != nil && d.Wrong != "":
-		r.Greeting = "This drill does not start as it should: " + d.Wrong
+		r.Greeting = "This drill did not start correctly: " + d.Wrong
 	case d != nil:
-		r.Greeting = "Type a command, such as kubectl get nodes, hint or done. u takes it back."
+		r.Greeting = "Type a command, such as kubectl get nodes, hint or done. u undoes it."
 	case !s.Scenario.ChecksExpectations() && len(s.Scenario.Warnings) > 0:
 		r.Greeting = s.Scenario.Warnings[0].Message
 	case !s.Scenario.ChecksExpectations():
-		r.Greeting = "Settings are changed. Type :scenario to see what differs."
+		r.Greeting = "Some settings were changed. Type :scenario to see what differs."
 	case len(unfit) > 0:
-		r.Greeting = story.FormatCountWithNoun(len(unfit), "question") + " left out: this run does not show the answer."
+		r.Greeting = story.FormatCountWithNoun(len(unfit), "question") + " skipped: this run does not show the answer."
 	}
 	return r
 }

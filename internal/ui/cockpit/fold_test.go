@@ -45,8 +45,8 @@ func TestManyWorkersAreFoldedByZone(t *testing.T) {
 	f.collapseWorkers()
 	folded := f.collapsedRows
 	require.Len(t, folded, 3)
-	require.Equal(t, "zone a: 13 nodes, 2 in trouble", folded[1].name+": "+folded[1].state)
-	require.Equal(t, []problemInterval{{from: 40, to: 100, labelVariants: []string{"2 in trouble", "2"}}}, folded[1].problemIntervals)
+	require.Equal(t, "zone a: 13 nodes, 2 unhealthy", folded[1].name+": "+folded[1].state)
+	require.Equal(t, []problemInterval{{from: 40, to: 100, labelVariants: []string{"2 unhealthy", "2"}}}, folded[1].problemIntervals)
 	f.rows = f.rows[:maxWorkerRows+1]
 	f.collapseWorkers()
 	require.Equal(t, f.rows, f.collapsedRows)

@@ -23,6 +23,7 @@ type clusterFrame struct {
 	faultEffects     []*story.Problem         // user-visible problems, worst first
 	faults           []*story.Problem         // faults of machines
 	headlineVariants []string                 // variants of the status sentence, from longest to shortest
+	narrowHeadline   string                   // replaces the last variant if none fits; "" to truncate that one
 	unhealthy        bool                     // the headline reports a problem
 	headlineObject   string                   // the object that the headline is about; "" for none
 	headerCounters   map[string]headerCounter // the counters in the header line: etcd, API, nodes and pods
@@ -56,7 +57,7 @@ type headerCounter struct {
 type podRow struct {
 	*story.PodLifecycle
 	status      string // for example "1/1 Running"
-	actualState string
+	actualState podState
 	ready       bool // the pod can serve requests
 }
 
@@ -65,7 +66,7 @@ type podRow struct {
 func newFrame(whole *story.RunRecord, at time.Duration, drill *session.Drill) *clusterFrame {
 	run := whole.TruncatedAt(at)
 	f := &clusterFrame{at: at, runSoFar: run, fullRun: whole, now: run.Start.Add(at), history: run.History, drill: drill,
-		stateHistory: run.IndexStates(), timelineScenes: story.BuildTimeline(run), initialState: story.DescribeInitialState(run), headerCounters: map[string]headerCounter{}}
+		stateHistory: run.IndexStates(), timelineScenes: story.BuildTimeline(run), initialState: story.SummarizeInitialState(run), headerCounters: map[string]headerCounter{}}
 	f.machines = slices.DeleteFunc(slices.Clone(run.Before.Machines), func(m truth.Machine) bool {
 		return m.Name == spec.AdminMachineName
 	})
@@ -117,7 +118,7 @@ func (f *clusterFrame) addPods() {
 		}
 		now, really := p.StatusChanges[len(p.StatusChanges)-1], f.actualPodState(pod)
 		running := countFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Ready })
-		f.pods = append(f.pods, &podRow{PodLifecycle: p, actualState: really, ready: now.Ready && really != "OFF",
+		f.pods = append(f.pods, &podRow{PodLifecycle: p, actualState: really, ready: now.Ready && really != podOff,
 			status: formatRatio(running, len(pod.Spec.Containers)) + " " + now.Status})
 	}
 	slices.SortFunc(f.pods, func(a, b *podRow) int { return cmp.Compare(a.Name, b.Name) })
@@ -133,19 +134,34 @@ func countFunc[T any](all []T, fits func(T) bool) (n int) {
 	return n
 }
 
+// podState is the true state of a pod, whatever the API reports.
+type podState int
+
+const (
+	podNotStarted podState = iota // none of its containers is running
+	podRunning
+	podEvicted // its kubelet has evicted it
+	podOff     // its machine is off, or has not started it since booting
+)
+
+// String returns the state as a table shows it.
+func (s podState) String() string {
+	return [...]string{podNotStarted: "", podRunning: "running", podEvicted: "stopped", podOff: "OFF"}[s]
+}
+
 // actualPodState returns the true state of a pod. Its machine may be off even though the API shows it as Running.
-func (f *clusterFrame) actualPodState(pod *corev1.Pod) string {
+func (f *clusterFrame) actualPodState(pod *corev1.Pod) podState {
 	if !f.stateHistory.ContainersRunning(api.TraceObjectName(pod), pod.Spec.NodeName, f.now) {
-		return "OFF"
+		return podOff
 	}
 	if f.stateHistory.Evicted(api.TraceObjectName(pod)) {
-		return "ended"
+		return podEvicted
 	}
 	runs := func(c corev1.ContainerStatus) bool { return c.State.Running != nil }
 	if slices.ContainsFunc(pod.Status.ContainerStatuses, runs) {
-		return "runs"
+		return podRunning
 	}
-	return ""
+	return podNotStarted
 }
 
 func (f *clusterFrame) computeCounters() {

@@ -32,6 +32,7 @@ type overviewRow struct {
 	problemIntervals []problemInterval
 	state            string // description of the current state
 	wideScreenState  string // a more detailed state for wide screens; "" to use state
+	readyPods        string // ready and total pods of a machine, such as 2/3; "" if it has none
 	pods             string // pod names, shown on wide screens
 	unhealthy        bool
 	displayPriority  int // rows with the lowest rank are kept when not all fit
@@ -109,8 +110,9 @@ func (f *clusterFrame) addMachines() {
 			names = append(names, p.ShortName())
 			counts = formatRatio(ready, len(names))
 		}
+		r.readyPods = counts
 		lost := now.notReady()
-		fault := shortFaultLabel(story.FaultLabel(now.faults...))
+		fault := story.ShortFaultLabel(now.faults...)
 		r.displayPriority, r.state, r.wideScreenState = f.describeRole(m)
 		r.unhealthy = ready < len(names) || !f.isMachineOn(m.Name) || lost || len(now.faults) > 0 || f.etcdDownOn(m.Name) ||
 			r.displayPriority == rowPriorityControlPlane && f.etcd.Leader == ""
@@ -186,18 +188,12 @@ func (s *machineStatus) problem() []string {
 	case s.apiServer == story.APIServerNotReady:
 		forms = []string{"API not ready", "no API"}
 	case len(s.faults) > 0:
-		return []string{fault, shortFaultLabel(fault), "FAULT"}
+		return []string{fault, story.ShortFaultLabel(s.faults...), "FAULT"}
 	}
 	if len(s.faults) == 0 {
 		return forms
 	}
-	return append([]string{forms[0] + ", " + fault, forms[0] + ", " + shortFaultLabel(fault)}, forms...)
-}
-
-// shortFaultLabel shortens the label of a fault to its first two words, such as "cut off" or "slow disk".
-func shortFaultLabel(fault string) string {
-	words := strings.Fields(fault)
-	return strings.TrimSuffix(strings.Join(words[:min(len(words), 2)], " "), ":")
+	return append([]string{forms[0] + ", " + fault, forms[0] + ", " + story.ShortFaultLabel(s.faults...)}, forms...)
 }
 
 func formatRatio(is, want int) string { return fmt.Sprintf("%d/%d", is, want) }
@@ -233,23 +229,25 @@ func (f *clusterFrame) describeRole(machine truth.Machine) (rank int, role, wide
 			role = "no leader"
 		}
 	}
-	var leads []string
-	for _, led := range [][2]string{{"etcd", "etcd"}, {"kube-controller-manager", "ctrl"}, {"kube-scheduler", "sched"}} {
+	var leads, active []string
+	if slices.Contains(f.changeInEffect(story.LeaderChange, "etcd").Leaders, machine.Name) {
+		leads = []string{"etcd"}
+	}
+	for _, led := range [][2]string{{"kube-controller-manager", "ctrl"}, {"kube-scheduler", "sched"}} {
 		if slices.Contains(f.changeInEffect(story.LeaderChange, led[0]).Leaders, machine.Name) {
-			leads = append(leads, led[1])
+			active = append(active, led[1])
 		}
 	}
-	if len(leads) > 0 {
-		role = "leads " + strings.Join(leads, ", ")
-		if others := slices.DeleteFunc(leads, func(l string) bool { return l == "etcd" }); len(others) > 0 {
-			wide = joinNonEmpty(wide, "+ "+strings.Join(others, ", "))
-		}
+	if len(active) > 0 {
+		wide = joinNonEmpty(wide, "+ "+strings.Join(active, ", "))
+	}
+	if leads = append(leads, active...); len(leads) > 0 {
+		role = strings.Join(leads, "+") + " leader"
 	}
 	hasAddress := len(f.changeInEffect(story.VirtualIPChange, machine.Name).VirtualIPs) > 0
 	switch balances := slices.Contains(machine.Processes, "haproxy"); {
 	case role != "" && hasAddress:
-		role = strings.Replace("address, "+role, "address, control plane", "has the address", 1)
-		return rowPriorityControlPlane, role, joinNonEmpty(wide, "has the shared address")
+		return rowPriorityControlPlane, "VIP, " + role, joinNonEmpty(wide, "has the virtual IP")
 	case role != "":
 		return rowPriorityControlPlane, role, wide
 	case f.state(story.NodeChange, machine.Name) != story.NoState:
@@ -259,9 +257,9 @@ func (f *clusterFrame) describeRole(machine truth.Machine) (rank int, role, wide
 	case !slices.Contains(machine.Processes, "keepalived"):
 		return rowPriorityOther, "load balancer", ""
 	case !hasAddress:
-		return rowPriorityOther, "load balancer", "load balancer  stands by"
+		return rowPriorityOther, "load balancer", "load balancer  standby"
 	}
-	return rowPriorityOther, "load balancer", "load balancer  has the shared address"
+	return rowPriorityOther, "load balancer", "load balancer  has the virtual IP"
 }
 
 // addWorkloads adds a row for each workload, with the number of its ready pods.
@@ -334,7 +332,7 @@ func (f *clusterFrame) workloadAt(owner, namespace, name string, at sim.Time) ap
 func (f *clusterFrame) addTrafficProbeRows() {
 	for i := range f.runSoFar.Traffic {
 		t := &f.runSoFar.Traffic[i]
-		r := &overviewRow{name: t.Name, trafficResult: t, state: "all answered", displayPriority: rowPriorityProbe, object: t.Name,
+		r := &overviewRow{name: t.Name, trafficResult: t, state: "all OK", displayPriority: rowPriorityProbe, object: t.Name,
 			detailViewArgs: []string{"traffic", t.Name}}
 		for _, s := range t.Outages {
 			now := problemInterval{from: s.From, to: min(s.To, f.at), labelVariants: []string{"ALL FAIL", "FAIL"}}
@@ -344,11 +342,11 @@ func (f *clusterFrame) addTrafficProbeRows() {
 			r.problemIntervals, r.unhealthy = append(r.problemIntervals, now), s.Ongoing
 			switch since, down := s.FullyDownSince(f.at); {
 			case !s.Ongoing:
-				r.state = "answered again"
+				r.state = "OK again"
 			case down:
 				r.state = "down " + formatClock(f.at-since)
 			default:
-				r.state = story.FailureRate(&s) + " fail for " + formatClock(f.at-s.From)
+				r.state = story.FailureRate(&s) + " failing for " + formatClock(f.at-s.From)
 			}
 		}
 		for _, silent := range f.runSoFar.ProbeGaps(t) {
@@ -414,7 +412,7 @@ func (f *clusterFrame) workerGroupRow(members []*overviewRow) *overviewRow {
 	g := &overviewRow{name: members[0].workerGroup, workerGroup: members[0].workerGroup, zone: members[0].zone, displayPriority: rowPriorityWorker,
 		state: story.FormatCountWithNoun(len(members), "node")}
 	if n := countFunc(members, func(m *overviewRow) bool { return m.unhealthy }); n > 0 {
-		g.unhealthy, g.state = true, fmt.Sprintf("%s, %d in trouble", g.state, n)
+		g.unhealthy, g.state = true, fmt.Sprintf("%s, %d unhealthy", g.state, n)
 	}
 	var moments []time.Duration
 	for _, m := range members {
@@ -425,7 +423,7 @@ func (f *clusterFrame) workerGroupRow(members []*overviewRow) *overviewRow {
 	slices.Sort(moments)
 	for _, t := range slices.Compact(moments) {
 		if count := countFunc(members, func(m *overviewRow) bool { return m.problemAt(t) != nil }); count > 0 {
-			g.setProblem(t, f.at, fmt.Sprintf("%d in trouble", count), fmt.Sprint(count))
+			g.setProblem(t, f.at, fmt.Sprintf("%d unhealthy", count), fmt.Sprint(count))
 		} else {
 			g.setProblem(t, f.at)
 		}

@@ -21,9 +21,13 @@ func (f *clusterFrame) buildHeadline() {
 	switch {
 	case len(f.faultEffects) > 0:
 		f.headlineVariants, f.headlineObject = f.describeFaultEffects(), f.faultEffects[0].Object
+		if causes := f.faultEffects[0].Causes; len(causes) > 0 {
+			f.narrowHeadline = narrowFaultHeadline(causes[0])
+		}
 	case len(f.faults) > 0:
 		t := f.faults[0] // a fault with no visible effect yet
 		f.headlineVariants = []string{toSentence(t.Text()), toSentence(t.ShortDescription)}
+		f.narrowHeadline = narrowFaultHeadline(t)
 		if i := slices.IndexFunc(f.forecast, func(c story.ForecastEntry) bool {
 			return c.T < timeStillOngoing && slices.Contains(t.Hosts, baseName(c.Object))
 		}); i >= 0 {
@@ -33,10 +37,10 @@ func (f *clusterFrame) buildHeadline() {
 	case len(cordoned) > 0:
 		said := story.NamesOrCount(cordoned) +
 			story.InflectForCount(len(cordoned), " {is cordoned: it gets|are cordoned: they get} no new pods.")
-		f.headlineVariants = []string{said + " kubectl uncordon " + strings.Join(cordoned, " ") + " ends that.", said}
+		f.headlineVariants = []string{said + " kubectl uncordon " + strings.Join(cordoned, " ") + " reverts that.", said}
 	default:
-		f.headlineVariants = []string{"All is well. Choose a machine and press b to break it; u takes it back.",
-			"All is well. b breaks what is chosen, u takes it back.", "All is well."}
+		f.headlineVariants = []string{"All is well. Select a machine and press b to break it; u undoes it.",
+			"All is well. b breaks the selected row, u undoes it.", "All is well."}
 	}
 	if !f.drill.HidesRootCauses() {
 		return
@@ -44,7 +48,7 @@ func (f *clusterFrame) buildHeadline() {
 	f.forecast = f.forecast[:min(len(f.forecast), 1)]
 	f.headlineVariants = f.headlineVariants[len(f.headlineVariants)-1:]
 	if !f.unhealthy {
-		f.headlineVariants = []string{"No failure is visible. The task says what to do.", "No failure is visible."}
+		f.headlineVariants = []string{"No failure is visible. See the task for what to do.", "No failure is visible."}
 	}
 }
 
@@ -71,7 +75,7 @@ func (f *clusterFrame) describeFaultEffects() (forms []string) {
 		forms = append(forms, toSentence(strings.Join(causes, ", and ")+": "+strings.Join(effects[:n], ", ")))
 	}
 	first := worst.Causes[0]
-	if len(causes) == 1 && first.Fault.Kind == hardware.FaultEtcdFailing && first.What != first.ShortDescription {
+	if len(causes) == 1 && first.Fault.Kind == hardware.FaultEtcdFailing && first.Fault.Message != "" {
 		// The reason for etcd's failure is more useful than one of its effects.
 		forms = append(forms, toSentence(first.What))
 	}
@@ -95,10 +99,19 @@ func (f *clusterFrame) noteAppsUnaffected(forms []string) []string {
 	return append([]string{forms[0] + " Applications keep running."}, forms...)
 }
 
+// narrowFaultHeadline returns a headline for a fault whose short description may not fit a narrow screen, or "" for
+// other faults.
+func narrowFaultHeadline(t *story.Problem) string {
+	if t.Fault.Kind != hardware.FaultPartitioned {
+		return ""
+	}
+	return story.NamesOrCount(t.Hosts) + story.InflectForCount(len(t.Hosts), " {is|are} cut off.")
+}
+
 // toSentence capitalizes text, unless it starts with a name, and appends a period.
 func toSentence(text string) string {
 	word, _, _ := strings.Cut(text, " ")
-	if slices.Contains([]string{"the", "an", "all", "no", "new", "nothing", "pods"}, word) {
+	if slices.Contains([]string{"the", "an", "all", "no", "new", "failed"}, word) {
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
 	return text + "."
@@ -109,9 +122,12 @@ func (f *clusterFrame) addAdvice(a *session.RepairAdvice) {
 	if a == nil || !f.unhealthy || f.drill.HidesRootCauses() {
 		return
 	}
-	what := cmp.Or(a.Part, "all is well") + strings.Replace(" in "+formatClock(a.After), " in 0:00", " at once", 1)
-	if a.Part != "" && formatClock(a.After) == formatClock(0) { // the promised part already holds, so use generic wording
-		what = "a partial fix"
+	what := cmp.Or(a.Part, "all is well") + " in " + formatClock(a.After)
+	if a.After.Round(100*time.Millisecond) < time.Second { // The time would be shown as 0:00.
+		what = "all is well immediately"
+		if a.Part != "" { // the promised part already holds, so use generic wording
+			what = "a partial fix"
+		}
 	}
 	var with []string
 	// skip the shortest variant, which does not say who is affected
@@ -136,9 +152,9 @@ func (f *clusterFrame) buildForecast() {
 	off := func(t *story.Problem) bool { return t.Fault.Kind == hardware.FaultPoweredOff }
 	effects, faults := story.Diagnose(f.fullRun, f.fullRun, !f.drill.HidesRootCauses())
 	for _, t := range append(effects, faults...) {
-		why := "after " + formatClock(played)
+		why := "unchanged after " + story.FormatDuration(played.Truncate(time.Minute))
 		if !steps && (off(t) || slices.ContainsFunc(t.Causes, off)) {
-			why = "needs a command"
+			why = "until you fix it"
 		}
 		// a problem that starts later already has its own forecast entry
 		if slices.ContainsFunc(now, func(n *story.Problem) bool { return n.Object == t.Object }) {
@@ -183,9 +199,7 @@ func (f *clusterFrame) layoutTimelineEntries(events []timelineEntry, width, room
 func (f *clusterFrame) timelineLines(width, room int) []screenLine {
 	events := []timelineEntry{{when: formatClock(0)}}
 	for _, text := range f.initialState {
-		if !strings.HasPrefix(text, "(") { // lines in parentheses are explanations for the printed report
-			events[0].lines = append(events[0].lines, story.Line{Text: text})
-		}
+		events[0].lines = append(events[0].lines, story.Line{Text: text})
 	}
 	for _, s := range f.timelineScenes {
 		lines := slices.Clone(s.Lines)
@@ -215,11 +229,14 @@ func (f *clusterFrame) forecastLines(width, room int) []screenLine {
 		return int(f.forecast[i].Severity)
 	}) {
 		n := &f.forecast[i]
-		when, why := map[time.Duration]string{timeNever: "never", timeStillOngoing: "still", f.at: "now"}[n.T], n.Setting
+		when, why := map[time.Duration]string{timeNever: "never", timeStillOngoing: "ongoing", f.at: "now"}[n.T], n.Setting
 		if n.Value > 0 {
 			why += " " + story.FormatDuration(n.Value)
 		}
-		text := strings.TrimSuffix(n.What+" "+layout.WithNonBreakingSpaces("("+why+")"), " ()")
+		text := n.What
+		if why != "" {
+			text += " " + layout.WithNonBreakingSpaces("("+why+")")
+		}
 		// pad the label so that the descriptions line up
 		when = layout.Pad(cmp.Or(when, "in "+formatClock(n.T-f.at)), len("in 0:00"))
 		next = append(next, timelineEntry{when, []story.Line{{Text: text, Tone: styleForHealth(n.T >= timeStillOngoing)}}})

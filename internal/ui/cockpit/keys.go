@@ -128,7 +128,7 @@ func (c *Cockpit) HandleKey(name string) {
 	case c.inputMode != "":
 		c.editInput(name)
 	case findBinding(keyBindingsForContext("overview"), name) != nil:
-		c.statusMessage = name + " works only on the overview; esc goes there"
+		c.statusMessage = name + " works only on the overview; press esc to go there"
 	case name != "":
 		c.statusMessage = name + " does nothing here; ? shows the keys"
 	}
@@ -155,9 +155,9 @@ func (c *Cockpit) footerBindings() []keyBinding {
 }
 
 func (c *Cockpit) showHelp() {
-	title, keys := "Keys of this page; the overview (esc) has more", c.shownBindings()
+	title, keys := "Keys for this page; the overview (esc) has more", c.shownBindings()
 	if c.openPage == nil {
-		title, keys = "Keys of the overview", slices.Concat(keys, []keyBinding{{}, {help: "The rows"}}, keyBindingsForContext("rows"))
+		title, keys = "Keys for the overview", slices.Concat(keys, []keyBinding{{}, {help: "The rows"}}, keyBindingsForContext("rows"))
 	}
 	if c.session.Drill.HidesRootCauses() {
 		keys = append(keyBindingsForContext("drill"), keys...)
@@ -273,7 +273,7 @@ func (c *Cockpit) openPrompt(begin string) {
 func (c *Cockpit) openFilter() {
 	c.openPrompt(*c.activeFilter())
 	c.inputMode = "filter"
-	c.input.completionCandidates = []string{"text or regular expression; a ! before it hides what matches"}
+	c.input.completionCandidates = []string{"text or regular expression; prefix with ! to hide matches"}
 }
 
 // acceptFilter ends filter input. A navigation key also takes effect in the list.

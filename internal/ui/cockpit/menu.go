@@ -22,6 +22,7 @@ import (
 	"ksim/internal/teach/drill"
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/shell"
 )
@@ -39,7 +40,7 @@ func (c *Cockpit) openActionMenu() {
 	}
 	commands := parseMenu(f.renderTemplate(template, about))
 	if len(commands) == 0 {
-		c.statusMessage = "There is no command for this row: choose a machine or a workload with the arrows."
+		c.statusMessage = "No commands for this row: select a machine or a workload with the arrow keys."
 		return
 	}
 	c.openMenu("What to do with "+title, commands)
@@ -75,9 +76,9 @@ func (c *Cockpit) pickMenuEntry(key string) {
 // wrapForAdminMachine wraps kubectl and etcdctl commands in ssh, so that they run on the admin machine even if the prompt is
 // on another one.
 func (c *Cockpit) wrapForAdminMachine(command string) string {
-	machine, _, elsewhere := strings.Cut(c.session.PromptHostAndDir(), ":")
+	machine, _ := c.session.Shell().Location()
 	program, _, _ := strings.Cut(command, " ")
-	if !elsewhere || machine == "admin" || program != "kubectl" && program != "etcdctl" {
+	if machine == spec.AdminMachineName || program != "kubectl" && program != "etcdctl" {
 		return command
 	}
 	return "ssh admin " + printable.ShellQuote(command)
@@ -87,14 +88,14 @@ func (c *Cockpit) wrapForAdminMachine(command string) string {
 func (c *Cockpit) cyclePartitionSide() {
 	r := c.selectedRow()
 	if !r.isMachine {
-		c.statusMessage = "x marks machines: choose one with the arrows"
+		c.statusMessage = "x marks machines: select one with the arrow keys"
 		return
 	}
 	side := (c.partitionSides[r.name] + 1) % 3
 	c.partitionSides[r.name] = side
-	c.statusMessage = r.name + []string{" is on no side now",
+	c.statusMessage = r.name + []string{" is no longer marked",
 		" is on side 1 (x: side 2). b separates the sides or breaks them all.",
-		" is on side 2 (x: no side). b separates the sides or breaks them all."}[side]
+		" is on side 2 (x: unmark). b separates the sides or breaks them all."}[side]
 }
 
 // machinesByPartitionSide returns the marked machines of each side. If only one side has any, it is returned first.
@@ -128,7 +129,8 @@ func (f *clusterFrame) renderTemplate(name string, about templateData) []string 
 		"member": func(machine string) string { // returns the object that ksim why should explain for a machine's etcd member
 			return cmp.Or(f.systemPod("etcd-"+machine), "machine/"+machine)
 		},
-		"left": func(t sim.Time) string { return fmt.Sprintf("%.1f", max(t.Sub(f.now), 0).Seconds()) },
+		"left":    func(t sim.Time) string { return fmt.Sprintf("%.1f", max(t.Sub(f.now), 0).Seconds()) },
+		"ongoing": func(end time.Duration) bool { return end >= f.at },
 		"until": func(t time.Duration) string {
 			if t >= f.at {
 				return "now"

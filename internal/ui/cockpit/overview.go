@@ -30,8 +30,8 @@ func (c *Cockpit) drawPage(p *page) {
 	title := p.title
 	if p.generateText != nil {
 		title += "  at " + formatClock(p.generatedAt)
-		if strings.HasPrefix(title, "$") {
-			title += c.session.Report().WallClockAt(p.generatedAt).Format(", when clocks show 15:04:05")
+		if p.showsWallClock {
+			title += c.session.Report().WallClockAt(p.generatedAt).Format(", wall clock 15:04:05")
 		}
 	}
 	c.drawText(1, pageHeaderHeight-1, styleStrong, truncateToWidth(title, c.width-2))
@@ -72,7 +72,7 @@ func (c *Cockpit) drawHeader(f *clusterFrame) {
 	for _, text := range f.headlineVariants {
 		forms = append(forms, text, f.shortenNames(text))
 	}
-	last := strings.Replace(forms[len(forms)-1], " from other machines", "", 1)
+	last := cmp.Or(f.shortenNames(f.narrowHeadline), forms[len(forms)-1])
 	c.drawText(1, 1, cmp.Or(styleForHealth(f.unhealthy), styleRecovery), cmp.Or(firstTextThatFits(forms, c.width-2), truncateToWidth(last, c.width-2)))
 }
 
@@ -98,7 +98,7 @@ func (c *Cockpit) drawFooter() {
 		c.drawText(x, y, styleDim, "/"+filter+"   only matching lines are shown; esc shows all")
 	case c.session.Shell().Nested():
 		const more = 20 // columns reserved on the right for the "more lines" count
-		c.drawText(x, y, styleAction, firstTextThatFits([]string{c.promptPrefix() + " commands run here; exit leads back", c.promptPrefix()}, c.width-more))
+		c.drawText(x, y, styleAction, firstTextThatFits([]string{c.promptPrefix() + " commands run here; exit to return", c.promptPrefix()}, c.width-more))
 	}
 	for _, b := range c.footerBindings() {
 		end := c.drawText(x, y+1, styleDim, b.footerHint)
@@ -128,10 +128,10 @@ func (c *Cockpit) drawOverview(f *clusterFrame) {
 	c.panes = []*scrollList{c.overviewList, c.timeline}
 	if c.width >= 110 && left.height > 6 && len(f.pods) > 0 {
 		c.panes = []*scrollList{c.overviewList, c.pods, c.timeline}
-		lines := []screenLine{headerLine("PODS", "NODE", "KUBECTL SAYS", "REALLY")}
+		lines := []screenLine{headerLine("PODS", "NODE", "KUBECTL SAYS", "ACTUAL")}
 		for _, p := range f.pods {
 			lines = append(lines, screenLine{objectName: p.Name, style: styleForHealth(!p.ready && !p.IsCompletedOrReplaced()),
-				tableCells: []string{baseName(p.Name), f.shortenNames(p.Node), p.status, p.actualState}})
+				tableCells: []string{baseName(p.Name), f.shortenNames(p.Node), p.status, p.actualState.String()}})
 		}
 		lines, c.pods.filter = alignColumns(lines, c.width/2), c.overviewList.filter
 		c.pods.refresh(lines, left.height)
@@ -183,9 +183,9 @@ func (c *Cockpit) drawRows(s rowLayout, y, room int) int {
 	if len(shown) == len(lines) {
 		return y
 	}
-	rest := ", all well (the arrows reach them)"
+	rest := ", all healthy (scroll to see them)"
 	if wrong > 0 {
-		rest = fmt.Sprintf(", %d of them in trouble", wrong)
+		rest = fmt.Sprintf(", %d of them unhealthy", wrong)
 	}
 	c.drawText(1, y, styleDim, truncateToWidth("and "+story.FormatCountWithNoun(len(lines)-len(shown), "more row")+rest, c.width-2))
 	return y + 1
@@ -234,9 +234,9 @@ func (c *Cockpit) drawSidePanes(f *clusterFrame, b box) {
 
 func (c *Cockpit) nextPane() {
 	c.focusedPane = c.panes[(slices.Index(c.panes, c.focusedPane)+1)%len(c.panes)]
-	c.statusMessage = map[*scrollList]string{c.overviewList: "The arrows choose a machine, workload or probe.",
-		c.pods:     "The arrows choose a pod: enter and d describe it, l shows its logs, w says why.",
-		c.timeline: "The arrows scroll the story."}[c.focusedPane]
+	c.statusMessage = map[*scrollList]string{c.overviewList: "The arrow keys select a machine, workload or probe.",
+		c.pods:     "The arrow keys select a pod: d describes it, l shows logs, w explains why.",
+		c.timeline: "The arrow keys scroll the story."}[c.focusedPane]
 }
 
 type page struct {
@@ -251,6 +251,7 @@ type page struct {
 	generateText   func(at time.Duration) string
 	generatedAt    time.Duration // the time that generate was last called with
 	generatedWidth int           // the screen width at that call
+	showsWallClock bool          // the title includes the wall-clock time, to compare with timestamps in the text
 
 	detailLines int    // number of lines reserved at the bottom for the selected line's truncated text
 	keyContext  string // key binding context ("help", "menu" or "lesson"); if "", it is derived from the content
@@ -430,8 +431,8 @@ func (s *rowLayout) failureRateChart(p *runner.Outage, from, to int) string {
 
 // drawOtherBranch draws the timeline strip of the other attempt, showing the first problem at each time.
 func (c *Cockpit) drawOtherBranch(y int, s rowLayout, other *clusterFrame) {
-	r := overviewRow{name: "other", state: firstTextThatFits([]string{"your other try: t shows it, = compares both",
-		"your other try: press t", "other try: t"}, s.stateWidth-2)}
+	r := overviewRow{name: "other", state: firstTextThatFits([]string{"other attempt: t shows it, = compares both",
+		"other attempt: press t", "other attempt: t"}, s.stateWidth-2)}
 	if c.keyOpensPrompt("t") {
 		r.state = ":tries shows it"
 	}

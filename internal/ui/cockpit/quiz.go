@@ -153,9 +153,9 @@ func (c *Cockpit) submitAnswer() {
 // questions.
 func (c *Cockpit) postponeQuestion(key string) {
 	c.inputMode, c.openPage = "", nil
-	c.statusMessage = "Time stands still. Look at what you like; n returns to the question."
+	c.statusMessage = "The clock is paused. Look around; n returns to the question."
 	if key == "ctrl-c" {
-		c.quiz, c.statusMessage = quiz{}, "No more questions. Time passes when you press space."
+		c.quiz, c.statusMessage = quiz{}, "No more questions. Press space to start the clock."
 	}
 }
 

@@ -42,13 +42,13 @@ func (c *Cockpit) isTimeAdvancing() bool {
 func (c *Cockpit) PlaybackStatus() string {
 	switch {
 	case c.quiz.current != nil:
-		return "A QUESTION"
+		return "QUESTION"
 	case c.viewTime < c.session.Now():
 		return "LOOKING BACK from " + formatClock(c.session.Now())
 	case c.fastForwardTarget != nil:
 		return "PLAYING " + c.fastForwardTarget.label
 	case c.isCommandRunning():
-		return "COMMAND RUNS"
+		return "COMMAND RUNNING"
 	case c.playing:
 		return fmt.Sprintf("PLAYING %gx", playbackSpeeds[c.speedIndex])
 	}
@@ -120,7 +120,7 @@ func (c *Cockpit) scrubTime(key string) {
 
 func (c *Cockpit) changeSpeed(key string) {
 	c.speedIndex = min(max(c.speedIndex+map[string]int{",": -1, ".": 1}[key], 0), len(playbackSpeeds)-1)
-	c.statusMessage = fmt.Sprintf("time passes %g times as fast as real time", playbackSpeeds[c.speedIndex])
+	c.statusMessage = fmt.Sprintf("speed: %gx real time", playbackSpeeds[c.speedIndex])
 	if c.clients != nil && c.speedIndex > realTimeSpeedIndex {
 		c.statusMessage += ". " + TooFastWarning
 	}
@@ -212,9 +212,9 @@ func (c *Cockpit) nextEventTime() time.Duration {
 
 func (c *Cockpit) togglePauseAtEvents() {
 	c.pauseAtEvents = !c.pauseAtEvents
-	c.statusMessage = "Time passes without stops now."
+	c.statusMessage = "No longer pausing at events."
 	if c.pauseAtEvents {
-		c.statusMessage = "Time stops at each event of the story now. E ends that."
+		c.statusMessage = "Pausing at each event of the story. E turns this off."
 	}
 }
 
@@ -250,15 +250,15 @@ func (c *Cockpit) toggleScenarioSteps() {
 		c.statusMessage = "The scenario has no more steps."
 		return
 	case left == 0 && !c.session.ScenarioStepsActive():
-		c.statusMessage = "The scenario continues until you type a command. After that, f continues it."
+		c.statusMessage = "The scenario continues until you type a command. After that, f resumes it."
 		return
 	}
 	c.rewind()
 	c.session.ToggleScenarioSteps()
 	c.viewTime, c.allCommandsSaved = c.session.Now(), false
-	c.statusMessage = "The scenario has stopped: its steps will not run. f continues it."
+	c.statusMessage = "The scenario is paused: its steps will not run. f resumes it."
 	if c.session.ScenarioStepsActive() {
-		c.statusMessage = "The scenario continues alongside your commands. f stops it."
+		c.statusMessage = "The scenario continues alongside your commands. f pauses it."
 	}
 }
 
@@ -266,11 +266,11 @@ func (c *Cockpit) toggleScenarioSteps() {
 func (c *Cockpit) switchBranch(key string) {
 	switch other := c.session.PreviousBranch(); {
 	case other == nil:
-		c.statusMessage = "There is no other try yet: go back and do something else; the first try is kept."
+		c.statusMessage = "No other attempt yet: go back and do something else; this attempt is kept."
 	case key == "t":
 		c.openBranch(other)
 	default:
-		c.openPage = &page{title: "What differs until " + formatClock(max(c.session.Now(), other.End)),
+		c.openPage = &page{title: "Differences up to " + formatClock(max(c.session.Now(), other.End)),
 			text: splitLines(c.session.CompareWithBranch(other, c.width-2))}
 	}
 }
@@ -278,7 +278,7 @@ func (c *Cockpit) switchBranch(key string) {
 func (c *Cockpit) openBranch(t *session.Branch) {
 	c.session.SwitchToBranch(t)
 	c.openPage = nil
-	c.jumpToPresent("This is the other try, which was played until " + formatClock(c.session.Now()) +
+	c.jumpToPresent("This is the other attempt, which ran until " + formatClock(c.session.Now()) +
 		". = compares both, and :tries shows all.")
 }
 
@@ -301,21 +301,21 @@ func (c *Cockpit) showBranches() {
 		}
 	}
 	add(nil, "")
-	c.openMenu("Your tries. :name gives the current one a name", entries)
+	c.openMenu("Your attempts (:name names the current one)", entries)
 }
 
 func (c *Cockpit) nameBranch(text string) {
 	c.session.CurrentBranch.Name = text
-	c.statusMessage = "This try is called " + text + " now. :tries shows all."
+	c.statusMessage = "This attempt is now called " + text + ". :tries shows all."
 	if text == "" {
-		c.statusMessage = "Name this try, for example: :name with two masters"
+		c.statusMessage = "Name this attempt, for example: :name with two masters"
 	}
 }
 
 func (c *Cockpit) copyShareLink() {
 	c.clipboard = c.session.ShareLink(c.viewTime)
-	c.statusMessage = "Copied. It opens with: ksim play " + printable.ShellQuote(c.clipboard)
+	c.statusMessage = "Copied. Open it with: ksim play " + printable.ShellQuote(c.clipboard)
 	if c.clients != nil {
-		c.statusMessage = "Copied, without what real clients did. :save keeps that, too."
+		c.statusMessage = "Copied, without requests from real clients. :save includes them."
 	}
 }

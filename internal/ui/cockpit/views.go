@@ -27,9 +27,12 @@ import (
 func (c *Cockpit) openView(words []string) {
 	// cannot fail, because the cluster already runs this release
 	release, _ := api.ParseRelease(c.session.Report().Kubernetes)
+	fromTemplate := func(f *clusterFrame, width int) []screenLine {
+		return c.templateView(f, words[0], strings.Join(words[1:], " "), width)
+	}
 	f, look := c.currentFrame(), map[string]func(*clusterFrame, int) []screenLine{"machines": (*clusterFrame).machinesView,
 		"story": func(f *clusterFrame, width int) []screenLine { return f.timelineLines(width, unlimitedLength) },
-		"etcd":  c.templateView, "scenario": c.templateView, "traffic": c.templateView}[words[0]]
+		"etcd":  fromTemplate, "scenario": fromTemplate, "traffic": fromTemplate}[words[0]]
 	if look != nil && (len(words) == 1 || words[0] == "traffic") {
 		c.openPage = &page{title: strings.Join(words, " "), render: look, scrollList: scrollList{followTail: words[0] == "story"}}
 		return
@@ -114,16 +117,18 @@ func (f *clusterFrame) machinesView(width int) []screenLine {
 			node = "Deleted"
 		}
 		// the POWER column already shows "off"
-		does := strings.TrimPrefix(joinNonEmpty(cmp.Or(r.wideScreenState, r.state), r.pods), "off")
+		does := joinNonEmpty(cmp.Or(r.wideScreenState, r.state), r.pods)
+		if !f.isMachineOn(r.name) { // The POWER column already says so.
+			does = joinNonEmpty(r.readyPods, r.pods)
+		}
 		lines = append(lines, screenLine{objectName: r.object, style: styleForHealth(r.unhealthy), tableCells: []string{r.name, cmp.Or(r.zone, "-"),
-			power, formatClock(f.elapsed(f.changeInEffect(story.PowerChange, r.name).Time)), node, strings.TrimSpace(does)}})
+			power, formatClock(f.elapsed(f.changeInEffect(story.PowerChange, r.name).Time)), node, does}})
 	}
 	return alignColumns(lines, width)
 }
 
 // templateView renders the views.txt template named by the page title, which may be followed by a probe name.
-func (c *Cockpit) templateView(f *clusterFrame, width int) []screenLine {
-	name, about, _ := strings.Cut(c.openPage.title, " ")
+func (c *Cockpit) templateView(f *clusterFrame, name, about string, width int) []screenLine {
 	if d := c.session.Drill; name == "scenario" && d.HidesRootCauses() {
 		return drillTaskLines(d, width)
 	}
@@ -240,11 +245,20 @@ func (q *kubectlGetQuery) render(f *clusterFrame, width int) []screenLine {
 	switch q.resource {
 	case api.Leases:
 		add("renewed", func(i int) string { age, _ := f.leaseTimes(objects[i]); return age })
-		add("ends", func(i int) string { _, ends := f.leaseTimes(objects[i]); return ends })
+		add("expires", func(i int) string { _, ends := f.leaseTimes(objects[i]); return ends })
 	case api.Pods:
-		add("really", func(i int) string { return f.actualPodState(objects[i].(*corev1.Pod)) })
+		add("actual", func(i int) string { return f.actualPodState(objects[i].(*corev1.Pod)).String() })
 	}
 	return alignColumns(lines, width)
+}
+
+// leaseExpired reports whether a Lease's duration has passed since its last renewal.
+func (f *clusterFrame) leaseExpired(lease *coordinationv1.Lease) bool {
+	if lease.Spec.RenewTime == nil || lease.Spec.LeaseDurationSeconds == nil {
+		return false
+	}
+	age := f.runSoFar.WallClockAt(f.at).Sub(lease.Spec.RenewTime.Time)
+	return age > time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second
 }
 
 // leaseTimes returns how long ago a Lease was renewed, and when it expires.
@@ -254,8 +268,8 @@ func (f *clusterFrame) leaseTimes(o api.Object) (renewed, ends string) {
 		return "-", "-"
 	}
 	age := f.runSoFar.WallClockAt(f.at).Sub(lease.Spec.RenewTime.Time)
-	ends = "ENDED"
-	if age <= time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second {
+	ends = "EXPIRED"
+	if !f.leaseExpired(lease) {
 		ends = "in " + formatClock(time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second-age)
 	}
 	return formatClock(age) + " ago", ends
@@ -264,12 +278,11 @@ func (f *clusterFrame) leaseTimes(o api.Object) (renewed, ends string) {
 func (f *clusterFrame) isUnhealthy(o api.Object) bool {
 	switch o := o.(type) {
 	case *corev1.Pod:
-		return o.Status.Phase != corev1.PodSucceeded && (f.actualPodState(o) != "runs" || story.NotReadyReason(o) != "")
+		return o.Status.Phase != corev1.PodSucceeded && (f.actualPodState(o) != podRunning || story.NotReadyReason(o) != "")
 	case *corev1.Node:
 		return f.state(story.NodeChange, o.Name) != story.NodeReady
 	case *coordinationv1.Lease:
-		_, ends := f.leaseTimes(o)
-		return ends == "ENDED"
+		return f.leaseExpired(o)
 	case *corev1.Event:
 		return o.Type == corev1.EventTypeWarning
 	}
