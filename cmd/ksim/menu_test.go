@@ -78,7 +78,7 @@ func TestEditorChangesAreReplayed(t *testing.T) {
 	for _, key := range []string{"$", "kubectl edit deployment web", "enter", "]"} {
 		cockpit.Press(screen, key)
 	}
-	assert.Contains(t, screenText(screen), "ReplicaSet web-6965cb58c6 goes from 3 to 5 pods")
+	assert.Contains(t, screenText(screen), "ReplicaSet web-6965cb58c6 scales from 3 to 5 pods")
 	cockpit.Editor = func(_, _, text string) (string, error) { return text, nil }
 	for _, key := range []string{"$", "up", "enter"} {
 		cockpit.Press(screen, key)

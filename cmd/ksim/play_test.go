@@ -239,7 +239,7 @@ func TestUserCommandSuspendsScenarioSteps(t *testing.T) {
 	shown = screensAfterKeys(t, f, 80, 24, ":", "0:30", "enter", "f", ":", "3:00", "enter", "$", "kubectl cordon worker-3", "enter")
 	assert.Contains(t, shown[6], "worker-1 has been off since 1:00")
 	assert.Contains(t, shown[9], "worker-1 has been off since 1:00", "in spite of another command")
-	assert.Contains(t, screensAfterKeys(t, f, 80, 24, "u", "f")[1], "The scenario has stopped")
+	assert.Contains(t, screensAfterKeys(t, f, 80, 24, "u", "f")[1], "The scenario is paused")
 	assert.Len(t, f.SuspendedSteps(), 1)
 }
 
@@ -253,7 +253,7 @@ func TestUIUpdatesImmediately(t *testing.T) {
 	assert.NotContains(t, shown[11], "more line", "the last lines of a log are seen first")
 	shown = screensAfterKeys(t, f, 80, 24, "u", "u", "u", "$", "kubectl create pdb web --selector app=web --min-available 3", "enter",
 		"$", "kubectl drain worker-1 --ignore-daemonsets", "enter", ":", "0:20", "enter", "ctrl-c")
-	assert.Contains(t, shown[11], " stays on worker-1: its PodDisruptionBudget wants 3 ready, 3 are.", "why a drain hangs")
+	assert.Contains(t, shown[11], " stays on worker-1: its PDB needs 3 ready and has 3.", "why a drain hangs")
 	assert.Contains(t, shown[12], "worker-1 is cordoned")
 	shown = screensAfterKeys(t, f, 80, 24, "$", "kubectl get nodes", "enter", ":", "2:00", "enter")
 	assert.Contains(t, shown[2], "VERSION")
@@ -283,7 +283,7 @@ func TestHealingClearsForecast(t *testing.T) {
 	f := newPlaygroundSession(t)
 	shown := screenAfterForecast(t, f, 80, 24, "$", "fault isolate cp-2", "enter", ":", "0:01", "enter")
 	assert.Contains(t, shown, "etcd 2/3 !")
-	assert.Contains(t, shown, "cut off  leads etcd")
+	assert.Contains(t, shown, "cut off  etcd leader")
 	assert.Contains(t, shown, "cp-1     a ·········································  control plane\n")
 	assert.Contains(t, shown, "is elected etcd leader")
 	assert.NotContains(t, screenAfterForecast(t, f, 80, 24, "h"), "NotReady")
@@ -326,21 +326,21 @@ func TestOutputPageAutoScrolls(t *testing.T) {
 func TestStatusLineShowsRootCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
-			"haproxy on lb-1 is paused until 10:00: all requests from writes fail until 10:10, 3 pods run and count as not " +
+			"haproxy on lb-1 is paused until 10:00: all requests from writes are failing until 10:10, 3 pods are running but marked not " +
 				"ready until 10:00."},
 		{"fault full-disk cp-2", "0:20",
 			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:20)."},
 		{"ssh worker-1 systemctl stop kubelet", "0:20", "kubelet on worker-1 is stopped. At 0:52 worker-1 becomes " +
-			"NotReady. Press a: ssh worker-1 systemctl start kubelet (all is well at once)."},
+			"NotReady. Press a: ssh worker-1 systemctl start kubelet (all is well immediately)."},
 		{"ssh worker-1 systemctl stop kubelet", "1:10",
 			"kubelet on worker-1 is stopped: 1 pod is running but marked not ready until 5:53. Press a: ssh worker-1 systemctl " +
 				"start kubelet (all is well in 0:01)."},
 		{"fault crash worker-1; fault crash lb-1", "0:20",
-			"lb-1 and worker-1 are off: 28\u00a0% of requests from users fail, all requests from writes fail, 1 pod down. " +
+			"lb-1 and worker-1 are off: 28% of requests from users are failing, all requests from writes are failing, 1 pod down. " +
 				"Press a: fault start worker-1 lb-1."},
 		{"fault crash cp-1; fault start cp-1", "0:10",
 			"cp-1 is booting until 0:29: etcd has 2 of 3 members and cannot lose another."},
-		{"kubectl delete service web", "0:20", "All requests from users fail: no such Service."},
+		{"kubectl delete service web", "0:20", "All requests from users are failing: no such Service."},
 	} {
 		if i%6 > 0 && !thorough.FullSuiteEnabled() {
 			continue

@@ -61,9 +61,8 @@ func cmdStripWallTime(ts *testscript.TestScript, _ bool, args []string) {
 func stripWallTime(report string) string {
 	lines := strings.Split(report, "\n")
 	for i, line := range lines {
-		if before, after, ok := strings.Cut(line, " of cluster in "); ok {
-			_, _, _ = strings.Cut(after, ",")
-			lines[i] = before + " of cluster"
+		if before, _, ok := strings.Cut(line, " in "); ok && strings.Contains(before, "  simulated ") {
+			lines[i] = before
 		}
 	}
 	return strings.Join(lines, "\n")

@@ -166,9 +166,9 @@ const see = t => {
 document.title = 'seen' + JSON.stringify([see(11), see(480)])`, &seen)
 	require.Len(t, seen, 2)
 	assert.Equal(t, "worker-1no power; the API still says Readyweb down", seen[0][0])
-	assert.Contains(t, seen[0][1], "Users: 28 % fail")
-	assert.Contains(t, seen[0][2], "28 % of the requests fail")
+	assert.Contains(t, seen[0][1], "Users: 28% fail")
+	assert.Contains(t, seen[0][2], "28% of requests fail")
 	assert.Contains(t, seen[1][0], "no power; NotReady")
 	assert.Contains(t, seen[1][1], "Users: all answered")
-	assert.Contains(t, seen[1][2], "takes the place of")
+	assert.Contains(t, seen[1][2], " replaces ")
 }

@@ -69,7 +69,7 @@ var headlineClaimRules = slices.Concat([]claimRule{
 	{`[,;] (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }},
 	{`\.`, func(*sentenceCheck, []string) string { return "" }},
 	{`(?: ?after |answered |served by |HTTP |no such |no answer|no response|connection|etcd |etcd's |no ready pod|\S+ container |` +
-		`the etcd members |the webhook |its Pod).*?` +
+		`the etcd members |the webhook |its PDB).*?` +
 		`\.(?P<rest> (?:Press a:|Applications) .*)?$`, func(*sentenceCheck, []string) string { return "" }},
 })
 

@@ -243,7 +243,7 @@ func isReady(pod *corev1.Pod) bool {
 func (s *clusterState) isServing(pod *corev1.Pod) bool {
 	node := pod.Spec.NodeName
 	return s.isPodRunning(pod) && (isReady(pod) || s.readyStatus(node) == "Unknown") && !s.hasFault(node, "cut off from every") &&
-		!s.hasFault(node, "stands still")
+		!s.hasFault(node, "paused machine")
 }
 
 // missingPods lists the workloads that have fewer working pods than desired, and standalone pods that do not work.
@@ -333,7 +333,7 @@ func (s *clusterState) hasSlowEtcd() bool {
 // hasLeader reports whether a component has an active leader on a working machine.
 func (s *clusterState) hasLeader(component string) bool {
 	return slices.ContainsFunc(s.leaders[component], func(name string) bool {
-		return s.machines[name].Up && !s.hasFault(name, "stands still") && !s.hasFault(name, "paused "+component) &&
+		return s.machines[name].Up && !s.hasFault(name, "paused machine") && !s.hasFault(name, "paused "+component) &&
 			!s.hasFault(name, "cut off from every")
 	})
 }
@@ -371,7 +371,7 @@ func (s *clusterState) countEtcdVoters() (up, all int) {
 	for _, m := range s.etcd.Members {
 		if m.Role != "learner" {
 			all++
-			if m.Up && !s.hasFault(m.Machine, "stands still") && !s.hasFault(m.Machine, "paused etcd") {
+			if m.Up && !s.hasFault(m.Machine, "paused machine") && !s.hasFault(m.Machine, "paused etcd") {
 				up++
 			}
 		}

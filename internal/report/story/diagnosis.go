@@ -388,7 +388,7 @@ func (d *diagnosis) checkDrains() {
 		blocked := e.Reason == "EvictionRefused" && p != nil && p.Exists() && !p.IsCompletedOrReplaced()
 		if blocked && slices.ContainsFunc(d.run.Steps, running) {
 			d.add(Problem{Severity: SeverityOther, What: p.ShortName() + " stays on " + p.Node, Object: e.Object,
-				Why: fmt.Sprintf("its PodDisruptionBudget needs %d ready and has %d", e.Total, e.Count)})
+				Why: fmt.Sprintf("its PDB needs %d ready and has %d", e.Total, e.Count)})
 			return
 		}
 	}

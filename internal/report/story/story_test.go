@@ -266,7 +266,7 @@ func TestStoppedEtcdMembersShareOneLine(t *testing.T) {
 	assert.Equal(t, []Line{{ToneFailure, "e1..3 have stopped"}}, stopped)
 	started := describeEtcd(newRunIndex(&RunRecord{}), &TimelineEntry{Who: "etcd", events: events("BecameLeader", "e1", "MemberReady", "e1",
 		"MemberReady", "e2", "MemberReady", "e3")})
-	assert.Equal(t, []Line{{ToneRecovery, "e1 is elected leader"}, {ToneRecovery, "e2 and e3 serve clients"}}, started)
+	assert.Equal(t, []Line{{ToneRecovery, "e1 is elected leader"}, {ToneRecovery, "e2 and e3 are serving clients"}}, started)
 }
 
 // TestProcessFaultUsesMachineAsSubject checks the subject of a process fault. A line without a subject would seem to

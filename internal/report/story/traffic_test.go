@@ -71,7 +71,7 @@ func TestFailuresAreReportedAfterTheirCause(t *testing.T) {
 
 func TestTotalsAreReported(t *testing.T) {
 	run := runWithTraffic()
-	assert.Contains(t, run.TrafficSummary(&run.Traffic[1]), "1,200 of 1,900 requests failed (63\u00a0%), all between 3:20 and 12:00")
+	assert.Contains(t, run.TrafficSummary(&run.Traffic[1]), "1,200 of 1,900 requests failed (63%), all between 3:20 and 12:00")
 	var junit bytes.Buffer
 	require.NoError(t, JUnit(&junit, []*RunRecord{run}))
 	assert.Equal(t, 1, strings.Count(junit.String(), `<property name="traffic.writes.longestOutage" value="120.000">`))

@@ -152,7 +152,7 @@ func (f *clusterFrame) buildForecast() {
 	off := func(t *story.Problem) bool { return t.Fault.Kind == hardware.FaultPoweredOff }
 	effects, faults := story.Diagnose(f.fullRun, f.fullRun, !f.drill.HidesRootCauses())
 	for _, t := range append(effects, faults...) {
-		why := "unchanged after " + story.FormatDuration(played.Truncate(time.Minute))
+		why := "unresolved after " + story.FormatDuration(played.Truncate(time.Minute))
 		if !steps && (off(t) || slices.ContainsFunc(t.Causes, off)) {
 			why = "until you fix it"
 		}
