@@ -283,7 +283,7 @@ func TestHealingClearsForecast(t *testing.T) {
 	f := newPlaygroundSession(t)
 	shown := screenAfterForecast(t, f, 80, 24, "$", "fault isolate cp-2", "enter", ":", "0:01", "enter")
 	assert.Contains(t, shown, "etcd 2/3 !")
-	assert.Contains(t, shown, "cut off  etcd leader")
+	assert.Contains(t, shown, "cut off  etcd+")
 	assert.Contains(t, shown, "cp-1     a ·········································  control plane\n")
 	assert.Contains(t, shown, "is elected etcd leader")
 	assert.NotContains(t, screenAfterForecast(t, f, 80, 24, "h"), "NotReady")
@@ -326,14 +326,14 @@ func TestOutputPageAutoScrolls(t *testing.T) {
 func TestStatusLineShowsRootCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
-			"haproxy on lb-1 is paused until 10:00: all requests from writes are failing until 10:10, 3 pods are running but marked not " +
+			"haproxy on lb-1 is paused until 10:00: all requests from writes are failing until 10:10, 3 pods are running but not " +
 				"ready until 10:00."},
 		{"fault full-disk cp-2", "0:20",
 			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:20)."},
 		{"ssh worker-1 systemctl stop kubelet", "0:20", "kubelet on worker-1 is stopped. At 0:52 worker-1 becomes " +
 			"NotReady. Press a: ssh worker-1 systemctl start kubelet (all is well immediately)."},
 		{"ssh worker-1 systemctl stop kubelet", "1:10",
-			"kubelet on worker-1 is stopped: 1 pod is running but marked not ready until 5:53. Press a: ssh worker-1 systemctl " +
+			"kubelet on worker-1 is stopped: 1 pod is running but not ready until 5:53. Press a: ssh worker-1 systemctl " +
 				"start kubelet (all is well in 0:01)."},
 		{"fault crash worker-1; fault crash lb-1", "0:20",
 			"lb-1 and worker-1 are off: 28% of requests from users are failing, all requests from writes are failing, 1 pod down. " +
@@ -350,7 +350,7 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 			for _, command := range strings.Split(c.commands, "; ") {
 				keys = append(keys, "$", command, "enter")
 			}
-			shown := screenAfterForecast(t, newPlaygroundSession(t), 150, 24, append(keys, ":", c.at, "enter")...)
+			shown := screenAfterForecast(t, newPlaygroundSession(t), 156, 24, append(keys, ":", c.at, "enter")...)
 			assert.Equal(t, c.sees, strings.TrimSpace(strings.Split(shown, "\n")[1]))
 		})
 	}

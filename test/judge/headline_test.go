@@ -164,7 +164,7 @@ var faultEffectClaimRules = []claimRule{
 		m.setPodShortageCondition()
 		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return s.isUnhealthy(p.Spec.NodeName) })
 	}},
-	{`(\d+) pods? (?:is|are) running but marked not ready`, func(m *sentenceCheck, words []string) string {
+	{`(\d+) pods? (?:is|are) running but not ready`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		n := 0
 		for _, p := range m.currentState().pods() {

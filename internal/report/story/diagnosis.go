@@ -160,12 +160,13 @@ func (d *diagnosis) checkControlPlane() {
 		d.add(Problem{What: "no API server is ready, so writes fail", EndsAt: d.firstTimeWhen(writable),
 			Causes: d.blameAPIServers(down)})
 	case up < all:
-		spare := "cannot lose another"
+		spare, noun := "cannot lose another", "member"
 		if up > needed {
 			spare = fmt.Sprintf("can lose %d more", up-needed)
+			noun = InflectForCount(up-needed, "{member|members}")
 		}
 		d.add(Problem{Severity: SeverityClusterImpact, What: fmt.Sprintf("etcd has %d of %d members and %s", up, all, spare),
-			ShortDescription: "etcd " + spare, Causes: causes, Object: about})
+			ShortDescription: "etcd " + spare + " " + noun, Causes: causes, Object: about})
 	case len(down) > 0:
 		d.add(Problem{Severity: SeverityClusterImpact, What: "the API server on " + JoinNames(down) + " is not ready; the others are still serving",
 			Causes: d.blameAPIServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
@@ -239,7 +240,7 @@ func (d *diagnosis) checkApplications() {
 	if n := len(lost); n > 0 {
 		what := FormatCountWithNoun(n, "pod") + " down"
 		if n == len(filter(lost, runs)) {
-			what = InflectForCount(n, "{n} {pod is|pods are} running but marked not ready")
+			what = InflectForCount(n, "{n} {pod is|pods are} running but not ready")
 		}
 		add(what, d.describePodWaits(lost), "node/"+lost[0].Node, d.blamePods(lost)...)
 	}
