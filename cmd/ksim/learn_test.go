@@ -56,7 +56,7 @@ func (l *testLearner) pressKeys(keys ...string) string {
 func TestLessonAsksQuestionBeforeShowingOutcome(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	l := newTestLearner(t, "node-failure")
-	assert.Contains(t, screenText(l.screen), "worker-1 loses power now. When is its pod of web replaced?")
+	assert.Contains(t, screenText(l.screen), "worker-1 loses power now. When is its web pod replaced?")
 	shown := l.pressKeys("esc")
 	for _, answer := range []string{"fault", "replaced", "deleted", "NEXT"} {
 		assert.NotContains(t, shown, answer)
@@ -83,7 +83,7 @@ func TestLessonAsksQuestionBeforeShowingOutcome(t *testing.T) {
 
 	assert.Contains(t, l.pressKeys("enter"), "Question 3 of 3")
 	assert.Contains(t, l.pressKeys("3", "enter"), "✗ The answer is: only the Deployment's.")
-	assert.Contains(t, l.pressKeys("enter"), "✓ Right: no.")
+	assert.Contains(t, l.pressKeys("enter"), "✓ Correct: no.")
 	shown = l.pressKeys("enter")
 	assert.Contains(t, shown, "You got 1 of 3 right. Missed questions come back tomorrow. Next: back-in-time.")
 	assert.Contains(t, shown, "When a node dies, there are two waits, not one.")

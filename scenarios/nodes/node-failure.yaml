@@ -112,7 +112,7 @@ expect:
 
 questions:
   - before: worker-1 loses power
-    ask: worker-1 loses power now. When is its pod of web replaced?
+    ask: worker-1 loses power now. When is its web pod replaced?
     choices: [at once, after about 50 seconds, after about 6 minutes, never]
     times: [0s, 50s, 6m, ~]
     answer: 3

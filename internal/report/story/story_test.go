@@ -203,7 +203,7 @@ func TestWorkloadWithoutPodsReportsCreateFailure(t *testing.T) {
 	lines := DescribeInitialState(&RunRecord{Duration: time.Minute, Before: &Snapshot{Workloads: []Workload{missing, {Name: "off"}}},
 		Trace: []sim.Event{{Seq: 1, Reason: "FailedCreate", Object: "replicaset/default/web-7c9d",
 			Message: `pods "web-" is forbidden: service account default/web not found`}}})
-	assert.Equal(t, []string{"etcd led by nobody, no active controller manager, no active scheduler",
+	assert.Equal(t, []string{"no etcd leader, no active controller manager, no active scheduler",
 		`web 0/2; no pod can be created: pods "web-" is forbidden: service account default/web not found`}, lines)
 }
 
@@ -266,7 +266,7 @@ func TestStoppedEtcdMembersShareOneLine(t *testing.T) {
 	assert.Equal(t, []Line{{ToneFailure, "e1..3 have stopped"}}, stopped)
 	started := describeEtcd(newRunIndex(&RunRecord{}), &TimelineEntry{Who: "etcd", events: events("BecameLeader", "e1", "MemberReady", "e1",
 		"MemberReady", "e2", "MemberReady", "e3")})
-	assert.Equal(t, []Line{{ToneRecovery, "e1 is elected leader"}, {ToneRecovery, "e2 and e3 serve clients"}}, started)
+	assert.Equal(t, []Line{{ToneRecovery, "e1 is elected leader"}, {ToneRecovery, "e2 and e3 are serving clients"}}, started)
 }
 
 // TestProcessFaultUsesMachineAsSubject checks the subject of a process fault. A line without a subject would seem to

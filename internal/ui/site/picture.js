@@ -10,7 +10,7 @@ const stateOf = (pod, kind) => {
 }
 
 // probeNames are what readers call the requests of the first page.
-const probeNames = {users: 'Users', writes: 'Changes to the cluster'}
+const probeNames = {users: 'Users', writes: 'API writes'}
 
 // newPicture draws into an element. If press is given, the machines are buttons that call it with their names.
 const newPicture = (host, machines, press) => {
@@ -42,7 +42,7 @@ const newPicture = (host, machines, press) => {
     }
     requests.replaceChildren(...film.probes.map(({name, bars}) => {
       const bad = bars.find(([from, to]) => from <= now && (now < to || to >= film.length))
-      return make('li', bad ? 'hurt' : '', `${probeNames[name] ?? name}: `, make('b', '', bad ? bad[3] : 'all answered'))
+      return make('li', bad ? 'hurt' : '', `${probeNames[name] ?? name}: `, make('b', '', bad ? bad[3] : 'OK'))
     }))
     range.value = now
     output.textContent = clock(now)

@@ -137,7 +137,7 @@ func runCombination(s *scenario.Scenario, seed uint64, progress func(time.Durati
 	for _, e := range o.Expectations {
 		until := story.Amount{Value: e.T.Seconds()}
 		if e.Verdict == runner.VerdictFail {
-			until = story.Amount{MissingReason: "not by the end: " + e.Evidence()}
+			until = story.NotReached(e.Evidence())
 		}
 		if e.IsMeasurement || e.Verdict == runner.VerdictFail {
 			c.Metrics = append(c.Metrics, sweepMetric{story.RunMetric{Name: e.Name, Unit: "time", Amount: until}, false})
@@ -303,7 +303,7 @@ func (c *sweepColumn) formatCell(row sweepMetric) string {
 		return "-"
 	case i < 0:
 		return story.Amount{}.Text(row.Unit)
-	case strings.HasPrefix(c.Metrics[i].MissingReason, "not by the end"):
+	case c.Metrics[i].IsNotReached:
 		return "never"
 	case c.Metrics[i].MissingReason != "":
 		return "-"
