@@ -30,8 +30,8 @@ type Object interface {
 // Errors from the API server can be examined with k8s.io/apimachinery/pkg/api/errors, as in IsNotFound and IsConflict.
 // After an error of the network, a write may or may not have happened.
 type Client struct {
-	controller *controllerProcess
-	proc       *sim.Proc // nil once Reconcile has returned
+	controller    *controllerProcess
+	reconcileProc *sim.Proc // nil once Reconcile has returned
 }
 
 // Get reads the object with the given key into obj.
@@ -105,10 +105,10 @@ func (c *Client) sendWriteRequest(verb api.Verb, subresource string, obj Object)
 
 // sendRequest sends a request for the resource of obj.
 func (c *Client) sendRequest(obj Object, request *api.Request) (*api.Response, error) {
-	if c == nil || c.proc == nil {
+	if c == nil || c.reconcileProc == nil {
 		return nil, errors.New("a Client works only during the Reconcile call that received it")
 	}
-	resource, err := c.controller.resourceOf(c.proc, obj)
+	resource, err := c.controller.resourceOf(c.reconcileProc, obj)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (c *Client) sendRequest(obj Object, request *api.Request) (*api.Response, e
 	if request.Verb != api.List && request.Verb != api.Create && request.Name == "" {
 		return nil, errors.New("resource name may not be empty")
 	}
-	return c.controller.api.Do(c.proc, request)
+	return c.controller.api.Do(c.reconcileProc, request)
 }
 
 var errNilObject = errors.New("the object is nil")

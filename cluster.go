@@ -147,7 +147,7 @@ func (c *Cluster) Eval(condition string) (bool, error) {
 func (c *Cluster) Events() ([]Event, error) {
 	var events []Event
 	err := c.withExclusiveAccess(func() error {
-		events = newEvents(runner.TraceEventsToJSON(c.scenarioRun.Kernel.Trace(), c.scenarioRun.Start, false))
+		events = eventsFromTrace(runner.TraceEventsToJSON(c.scenarioRun.Kernel.Trace(), c.scenarioRun.Start, false))
 		return nil
 	})
 	return events, err

@@ -167,7 +167,7 @@ func (c *controllerProcess) awaitResource(p *sim.Proc, obj Object) *api.Resource
 		if err == nil {
 			return resource
 		}
-		c.process.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "WatchError", Message: err.Error()})
+		c.process.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "WatchError", Message: err.Error()})
 		p.Sleep(discoveryInterval)
 	}
 }
@@ -181,7 +181,7 @@ func (c *controllerProcess) resourceOf(p *sim.Proc, obj Object) (*api.Resource, 
 	kind := obj.GetObjectKind().GroupVersionKind()
 	matches := func(r *api.Resource) bool { return r.GVK == kind }
 	if !slices.ContainsFunc(c.customResources, matches) {
-		custom, err := api.CustomResources(p, c.api)
+		custom, err := api.ListCustomResourceTypes(p, c.api)
 		if err != nil {
 			return nil, err
 		}
@@ -223,11 +223,11 @@ func (c *controllerProcess) enqueueOwner(obj api.Object, resource *api.Resource)
 }
 
 func (c *controllerProcess) reconcile(p *sim.Proc, key api.Key) error {
-	client := &Client{controller: c, proc: p}
-	defer func() { client.proc = nil }()
+	client := &Client{controller: c, reconcileProc: p}
+	defer func() { client.reconcileProc = nil }()
 	requeueAfter, err := c.Reconcile(client, types.NamespacedName{Namespace: key.Namespace, Name: key.Name})
 	if err != nil {
-		c.process.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "ReconcileError", Message: key.String() + ": " + err.Error()})
+		c.process.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "ReconcileError", Message: key.String() + ": " + err.Error()})
 		return err
 	}
 	if requeueAfter > 0 {

@@ -26,9 +26,9 @@ import (
 
 // Scenario describes a cluster, its workloads, the steps that happen to it and what is expected of it. It is immutable,
 // and may be used for any number of simulations at the same time.
-type Scenario struct{ handle }
+type Scenario struct{ scenarioHandle }
 
-type handle = load.Handle
+type scenarioHandle = load.ScenarioHandle
 
 // Load reads a scenario. nameOrPath is one of:
 //
@@ -79,7 +79,7 @@ func parse(file scenario.Source, settings []string) (*Scenario, error) {
 	}
 	var parsed *scenario.Scenario
 	if scenario.IsManifest(file.Data) {
-		parsed, err = scenario.FromObjects([]scenario.Source{file}, nil, params...)
+		parsed, err = scenario.FromKubernetesObjects([]scenario.Source{file}, nil, params...)
 	} else {
 		parsed, err = scenario.Parse(file, params...)
 	}
@@ -126,7 +126,7 @@ func startRunAndControllers(run *runner.ScenarioRun, o Options) error {
 	if err := run.Prepare(); err != nil {
 		return err
 	}
-	run.Kernel.RunExternal(func() {
+	run.Kernel.RunExternalAction(func() {
 		for _, controller := range o.Controllers {
 			installController(run.Cluster, controller)
 		}

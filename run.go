@@ -112,7 +112,7 @@ func newResult(from *runner.Result) *Result {
 		Seed:     from.Seed,
 		Duration: time.Duration(from.Duration),
 		Digest:   from.Digest,
-		Events:   newEvents(from.Events),
+		Events:   eventsFromTrace(from.Events),
 	}
 	for _, step := range from.Steps {
 		result.Steps = append(result.Steps, Step{Name: step.Name, Command: step.Command, At: step.T, Output: outputFromStepResult(step)})
@@ -140,7 +140,7 @@ func outputFromStepResult(step runner.StepResult) Output {
 	return Output{Stdout: step.Stdout, Stderr: step.Stderr, ExitCode: step.ExitCode}
 }
 
-func newEvents(from []runner.TraceEventJSON) []Event {
+func eventsFromTrace(from []runner.TraceEventJSON) []Event {
 	events := make([]Event, len(from))
 	for i, e := range from {
 		events[i] = Event{

@@ -214,9 +214,9 @@ func fidelityTable(all []modeledComponent) string {
 	return b.String() + "\n"
 }
 
-// TestClaimsNameTheirScenarios checks that the last column of docs/claims.md matches the scenario files, and that no
+// TestClaimsDocMatchesScenarioFiles checks that the last column of docs/claims.md matches the scenario files, and that no
 // scenario refers to an unknown claim.
-func TestClaimsNameTheirScenarios(t *testing.T) {
+func TestClaimsDocMatchesScenarioFiles(t *testing.T) {
 	shown := map[string][]string{}
 	for _, name := range scenario.Builtins() {
 		from, err := scenario.Builtin(name)
@@ -317,7 +317,7 @@ func TestIndexListsEveryDocument(t *testing.T) {
 	}
 }
 
-func TestProvenanceIsRead(t *testing.T) {
+func TestParseProvenanceComments(t *testing.T) {
 	group := &ast.CommentGroup{List: []*ast.Comment{
 		{Text: "// Models etcd's raft loop (server/etcdserver (raft.go), v3.6): persists, sends,"},
 		{Text: "// applies. Leaves out: auth."}, {Text: "//"}, {Text: "// More."}}}

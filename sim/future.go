@@ -13,10 +13,10 @@ type Future[T any] struct {
 	err           error
 	waiter        *Proc   // the first waiting process, and nearly always the only one
 	otherWaiters  []*Proc // any further waiting processes, in arrival order
-	continuations []continuation[T]
+	continuations []futureCallback[T]
 }
 
-type continuation[T any] struct {
+type futureCallback[T any] struct {
 	scope *Scope
 	fn    func(T, error)
 }
@@ -96,7 +96,7 @@ func (f *Future[T]) Then(s *Scope, fn func(T, error)) {
 		s.After(0, "future", func() { fn(f.value, f.err) })
 		return
 	}
-	f.continuations = append(f.continuations, continuation[T]{s, fn})
+	f.continuations = append(f.continuations, futureCallback[T]{s, fn})
 }
 
 // Queue is an unbounded FIFO queue from which processes can receive values, blocking while it is empty.

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// traceHistory stores the trace events of a run in encoded form. Kept as structs, hundreds of thousands of events with eight
+// encodedEventLog stores the trace events of a run in encoded form. Kept as structs, hundreds of thousands of events with eight
 // strings each would cost the garbage collector more than the cluster state does. Recurring strings (machines, reasons)
 // are interned. Messages are stored inline, and so are object names, since most objects appear only a few times; only
 // Routine events intern their object names.
-type traceHistory struct {
+type encodedEventLog struct {
 	chunks          []*eventChunk
 	length          int
 	internedStrings []string // interned strings, indexed by ID minus 1
@@ -28,7 +28,7 @@ const historyChunkSize = 512
 // hasDetailsFlag is set in the first byte of an encoded event (its level) if the event has Details.
 const hasDetailsFlag = 0x80
 
-func (h *traceHistory) add(e *Event) {
+func (h *encodedEventLog) add(e *Event) {
 	place := h.length % historyChunkSize
 	if place == 0 {
 		c := &eventChunk{}
@@ -65,7 +65,7 @@ func (h *traceHistory) add(e *Event) {
 }
 
 // hashLastChunk writes the given number and the newest chunk to a hash.
-func (h *traceHistory) hashLastChunk(to io.Writer, number uint64) {
+func (h *encodedEventLog) hashLastChunk(to io.Writer, number uint64) {
 	c := h.chunks[len(h.chunks)-1]
 	ends := binary.LittleEndian.AppendUint64(make([]byte, 0, 8+4*historyChunkSize), number)
 	for _, end := range c.endOffsets {
@@ -76,13 +76,13 @@ func (h *traceHistory) hashLastChunk(to io.Writer, number uint64) {
 }
 
 // hashInternedStrings writes the interned strings to a hash.
-func (h *traceHistory) hashInternedStrings(to io.Writer) {
+func (h *encodedEventLog) hashInternedStrings(to io.Writer) {
 	for _, text := range h.internedStrings {
 		_, _ = io.WriteString(to, text+"\x00")
 	}
 }
 
-func (h *traceHistory) intern(text string) uint64 {
+func (h *encodedEventLog) intern(text string) uint64 {
 	if text == "" {
 		return 0
 	}
@@ -99,26 +99,26 @@ func (h *traceHistory) intern(text string) uint64 {
 }
 
 // level returns the level of the event with the given ID. It decodes only the first byte.
-func (h *traceHistory) level(id EventID) Level {
+func (h *encodedEventLog) level(id EventID) Level {
 	c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
 	return Level(c.data[c.startOffset(place)] &^ hasDetailsFlag)
 }
 
 // time returns the time of the event with the given ID. It decodes only the field that follows the level.
-func (h *traceHistory) time(id EventID) Time {
+func (h *encodedEventLog) time(id EventID) Time {
 	c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
 	t, _ := binary.Uvarint(c.data[c.startOffset(place)+1:])
 	return Time(t)
 }
 
 // event decodes and returns the event with the given ID.
-func (h *traceHistory) event(id EventID) Event {
+func (h *encodedEventLog) event(id EventID) Event {
 	c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
 	return h.decode(id, string(c.data[c.startOffset(place):c.endOffsets[place]]))
 }
 
 // appendEventsFrom appends all events from the given ID onward to events. Messages from the same chunk share one allocation.
-func (h *traceHistory) appendEventsFrom(id EventID, events []Event) []Event {
+func (h *encodedEventLog) appendEventsFrom(id EventID, events []Event) []Event {
 	for id <= EventID(h.length) {
 		c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
 		begin := c.startOffset(place)
@@ -137,7 +137,7 @@ func (c *eventChunk) startOffset(place int) uint32 {
 	return c.endOffsets[place-1]
 }
 
-func (h *traceHistory) decode(id EventID, text string) Event {
+func (h *encodedEventLog) decode(id EventID, text string) Event {
 	level, rest := Level(text[0]&^hasDetailsFlag), text[1:]
 	var numbers [10]uint64
 	for i := range numbers {
@@ -158,7 +158,7 @@ func (h *traceHistory) decode(id EventID, text string) Event {
 	return e
 }
 
-func (h *traceHistory) internedString(number uint64) string {
+func (h *encodedEventLog) internedString(number uint64) string {
 	if number == 0 {
 		return ""
 	}
@@ -167,7 +167,7 @@ func (h *traceHistory) internedString(number uint64) string {
 
 // decodeObjectName decodes an object name. If n is odd, n>>1 is the ID of an interned string; otherwise the name is the first
 // n>>1 bytes of rest.
-func (h *traceHistory) decodeObjectName(n uint64, rest string) (name, after string) {
+func (h *encodedEventLog) decodeObjectName(n uint64, rest string) (name, after string) {
 	if n&1 == 1 {
 		return h.internedString(n >> 1), rest
 	}

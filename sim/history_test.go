@@ -15,7 +15,7 @@ func TestHistoryRoundTrip(t *testing.T) {
 	text := rapid.SampledFrom([]string{"", "worker-1", "kubelet", "lease/kube-node-lease/worker-1", "\x00\xff", "é"})
 	number := rapid.OneOf(rapid.Int64Range(0, 300), rapid.Int64())
 	rapid.Check(t, func(t *rapid.T) {
-		var h traceHistory
+		var h encodedEventLog
 		var want, got []Event
 		for range rapid.IntRange(1, 4).Draw(t, "pieces") {
 			event := Event{T: Time(number.Draw(t, "T")), Cause: EventID(number.Draw(t, "Cause")),
@@ -41,7 +41,7 @@ func TestHistoryRoundTrip(t *testing.T) {
 
 // TestOnlyRoutineEventsInternObjectNames records 1,000 renewals of one Lease and events for 1,000 different pods.
 func TestOnlyRoutineEventsInternObjectNames(t *testing.T) {
-	var h traceHistory
+	var h encodedEventLog
 	for range 1000 {
 		h.add(&Event{Level: LevelRoutine, Component: "kubelet", Object: "lease/kube-node-lease/worker-1"})
 	}
@@ -77,7 +77,7 @@ func TestDigestCoversEveryFieldOfEveryEvent(t *testing.T) {
 		require.Equal(t, same, digest(-1, nil, asked), "asked before, at %d", asked)
 	}
 	changes := map[string]func(*Event){
-		"level": func(e *Event) { e.Level = LevelStory }, "machine": func(e *Event) { e.Machine = "n" },
+		"level": func(e *Event) { e.Level = LevelSignificant }, "machine": func(e *Event) { e.Machine = "n" },
 		"component": func(e *Event) { e.Component = "d" }, "reason": func(e *Event) { e.Reason = "S" },
 		"object": func(e *Event) { e.Object = "pod/b" }, "message": func(e *Event) { e.Message = "texts" },
 		"wait": func(e *Event) { e.Wait = 2 }, "setting": func(e *Event) { e.Setting = "" },

@@ -26,18 +26,18 @@ type Kernel struct {
 
 	// The fields below are used by every event and are grouped for cache locality.
 	now             Time
-	seq             uint64
+	eventSeq        uint64
 	steps           uint64
 	cause           EventID // the trace event that caused the current event
-	scope           *Scope  // the scope of the current event; reported in errors together with eventName
+	currentScope    *Scope  // the scope of the current event; reported in errors together with eventName
 	eventName       string
 	runningProc     *Proc
 	procsToReap     []*Proc // blocked processes of killed scopes, to be unwound after the current event
-	failure         error
+	fatalErr        error
 	dirtyInvariants []*invariant // invariants to check after the current event
 	freeEvents      []*event     // events available for reuse
 	events          [][]event    // all events ever allocated, in chunks of eventChunkSize
-	queue           queue
+	queue           eventQueue
 }
 
 const eventChunkSize = 256
@@ -101,7 +101,7 @@ func (k *Kernel) checkInvariants() {
 	for _, i := range k.dirtyInvariants {
 		i.dirty = false
 		if broken := i.check(); broken != nil {
-			k.failure = fmt.Errorf("invariant broken at %s: %s: %w", k.now, i.name, broken)
+			k.fatalErr = fmt.Errorf("invariant broken at %s: %s: %w", k.now, i.name, broken)
 			return
 		}
 	}
@@ -131,8 +131,8 @@ func (k *Kernel) NextEventTime() (at Time, ok bool) { return k.queue.nextTime() 
 // frozen scope is deferred. Step reports whether more events may remain. It returns an error if a process or callback
 // panicked or an invariant was violated; the kernel must not be stepped after an error.
 func (k *Kernel) Step() (more bool, err error) {
-	if k.failure != nil {
-		return false, k.failure
+	if k.fatalErr != nil {
+		return false, k.fatalErr
 	}
 	if k.queue.length == 0 {
 		return false, nil
@@ -145,13 +145,13 @@ func (k *Kernel) Step() (more bool, err error) {
 	}()
 	k.step()
 	ran = true
-	return k.failure == nil, k.failure
+	return k.fatalErr == nil, k.fatalErr
 }
 
 // RunUntil runs all events due up to and including t, and sets the clock to t.
 func (k *Kernel) RunUntil(t Time) (err error) {
 	defer func() { err = k.recordPanic(recover()) }()
-	for k.failure == nil {
+	for k.fatalErr == nil {
 		at, ok := k.queue.nextTime()
 		if !ok || at > t {
 			k.advance(t)
@@ -159,22 +159,22 @@ func (k *Kernel) RunUntil(t Time) (err error) {
 		}
 		k.step()
 	}
-	return k.failure
+	return k.fatalErr
 }
 
 // recordPanic records the recovered value v, if not nil, as the kernel's failure. It returns the kernel's failure.
 func (k *Kernel) recordPanic(v any) error {
 	if v != nil {
-		where := k.scope.Path() + " (" + k.eventName + ")"
-		k.failure = &Panic{Value: v, Where: where, At: k.now, Seed: k.seed, Stack: debug.Stack()}
+		where := k.currentScope.Path() + " (" + k.eventName + ")"
+		k.fatalErr = &Panic{Value: v, Where: where, At: k.now, Seed: k.seed, Stack: debug.Stack()}
 	}
-	return k.failure
+	return k.fatalErr
 }
 
 // step implements Step without recovering from panics.
 func (k *Kernel) step() {
 	due := k.queue.pop()
-	e := k.event(due.eventIndex)
+	e := k.eventAtIndex(due.eventIndex)
 	scope := e.scope
 	if !scope.alive {
 		k.recycleEvent(e)
@@ -187,7 +187,7 @@ func (k *Kernel) step() {
 		return
 	}
 	k.cause = e.cause
-	k.scope = scope
+	k.currentScope = scope
 	k.eventName = e.name
 	k.steps++
 	run := e.runner
@@ -196,7 +196,7 @@ func (k *Kernel) step() {
 	if len(k.procsToReap) > 0 {
 		k.reapKilled()
 	}
-	if k.failure == nil && len(k.dirtyInvariants) > 0 {
+	if k.fatalErr == nil && len(k.dirtyInvariants) > 0 {
 		k.checkInvariants()
 	}
 }
@@ -214,7 +214,7 @@ func (k *Kernel) Close() {
 	}
 	k.coroutines = nil
 	k.idleCoroutines = nil
-	k.queue = queue{}
+	k.queue = eventQueue{}
 	k.events = nil
 	k.freeEvents = nil
 }
@@ -233,16 +233,16 @@ func (k *Kernel) schedule(s *Scope, at Time, name string, run Runner) Timer {
 	last := len(k.freeEvents) - 1
 	e := k.freeEvents[last]
 	k.freeEvents = k.freeEvents[:last]
-	k.seq++
+	k.eventSeq++
 	e.cause = k.cause
 	e.scope = s
 	e.name = name
 	e.runner = run
-	k.queue.push(queueItem{max(at, k.now), k.seq, e.index})
+	k.queue.push(queueItem{max(at, k.now), k.eventSeq, e.index})
 	return Timer{e, e.generation}
 }
 
-func (k *Kernel) event(n int32) *event {
+func (k *Kernel) eventAtIndex(n int32) *event {
 	return &k.events[uint32(n)/eventChunkSize][uint32(n)%eventChunkSize]
 }
 
@@ -291,8 +291,8 @@ func (k *Kernel) requeue(due []queueItem) {
 		return 1
 	})
 	for _, item := range due {
-		k.seq++
-		k.queue.push(queueItem{k.now, k.seq, item.eventIndex})
+		k.eventSeq++
+		k.queue.push(queueItem{k.now, k.eventSeq, item.eventIndex})
 	}
 }
 

@@ -280,11 +280,11 @@ func TestRecoveryIsFoundByFollowingCauses(t *testing.T) {
 	s := k.Root()
 	crash := s.Emit(Event{Level: LevelFault, Reason: "Crash"})
 	failed := s.Emit(Event{Reason: "Failed", Cause: crash})
-	require.Zero(t, k.Trace().RecoveryOf(failed))
+	require.Zero(t, k.Trace().RecoveryEventOf(failed))
 	start := s.Emit(Event{Level: LevelFault, Reason: "Start"})
 	k.Trace().RecordRecovery(crash, start)
-	require.Equal(t, start, k.Trace().RecoveryOf(failed))
-	require.Zero(t, k.Trace().RecoveryOf(0))
+	require.Equal(t, start, k.Trace().RecoveryEventOf(failed))
+	require.Zero(t, k.Trace().RecoveryEventOf(0))
 }
 
 func TestStreamsAreIndependentAndRepeatable(t *testing.T) {

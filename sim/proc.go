@@ -13,7 +13,7 @@ import (
 type Proc struct {
 	scope      *Scope
 	name       string
-	task       Task
+	task       ProcTask
 	coroutine  *coroutine
 	next, prev *Proc
 	waiting    bool // the process is blocked and has not been woken yet
@@ -24,8 +24,8 @@ type Proc struct {
 	timer      Timer
 }
 
-// Task is the body of a process, as an alternative to a closure.
-type Task interface{ Run(p *Proc) }
+// ProcTask is the body of a process, as an alternative to a closure.
+type ProcTask interface{ Run(p *Proc) }
 
 // taskFunc adapts a function to the Task interface without allocating.
 type taskFunc func(*Proc)
@@ -80,7 +80,7 @@ type coroutine struct {
 // Go starts a process in the scope. fn starts at the current time, after any events that are already due.
 func (s *Scope) Go(name string, fn func(p *Proc)) *Proc { return s.goTask(name, taskFunc(fn)) }
 
-func (s *Scope) goTask(name string, task Task) *Proc {
+func (s *Scope) goTask(name string, task ProcTask) *Proc {
 	p := &Proc{scope: s, name: name, task: task}
 	if !s.alive {
 		p.killed, p.ended = true, true
@@ -96,7 +96,7 @@ func (s *Scope) goTask(name string, task Task) *Proc {
 func (s *Scope) GoInline(name string, fn func(p *Proc)) { s.GoTaskInline(name, taskFunc(fn)) }
 
 // GoTaskInline is like GoInline but takes a Task. It does not allocate.
-func (s *Scope) GoTaskInline(name string, task Task) {
+func (s *Scope) GoTaskInline(name string, task ProcTask) {
 	k := s.kernel
 	if k.runningProc != nil || !s.alive || s.frozen > 0 {
 		s.goTask(name, task)
@@ -230,7 +230,7 @@ func (k *Kernel) acquireCoroutine() *coroutine {
 		k.idleCoroutines = k.idleCoroutines[:n-1]
 		return c
 	}
-	c, busy := &coroutine{kernel: k}, len(k.coroutines) < largeStackCoroutines
+	c, busy := &coroutine{kernel: k}, len(k.coroutines) < maxLargeStackCoroutines
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
 		c.yield = yield
 		if busy {
@@ -247,10 +247,10 @@ func (k *Kernel) acquireCoroutine() *coroutine {
 	return c
 }
 
-// largeStackCoroutines is the number of coroutines that start with a large stack. A heuristic: a small cluster has
+// maxLargeStackCoroutines is the number of coroutines that start with a large stack. A heuristic: a small cluster has
 // about this many, and each eventually serves a request. Large stacks for the thousands in a large cluster would waste
 // memory.
-const largeStackCoroutines = 128
+const maxLargeStackCoroutines = 128
 
 // growStack grows the stack to the size needed to serve a request. Go copies a stack frame by frame each time it
 // doubles, so growing is cheapest while the stack is empty.
@@ -267,7 +267,7 @@ func (c *coroutine) runBody() {
 	p, k := c.proc, c.kernel
 	defer func() {
 		if v := recover(); v != nil && !panicValueIs(v, errKilled) {
-			k.failure = &Panic{Value: v, Where: p.scope.Path() + " (process " + p.name + ")", At: k.now, Seed: k.seed,
+			k.fatalErr = &Panic{Value: v, Where: p.scope.Path() + " (process " + p.name + ")", At: k.now, Seed: k.seed,
 				Stack: debug.Stack()}
 		}
 		p.ended = true

@@ -9,10 +9,10 @@ import (
 // it to avoid allocating.
 type Runner interface{ Run() }
 
-// callback adapts a function to the Runner interface without allocating.
-type callback func()
+// runnerFunc adapts a function to the Runner interface without allocating.
+type runnerFunc func()
 
-func (fn callback) Run() { fn() }
+func (fn runnerFunc) Run() { fn() }
 
 // event is a scheduled action. Events are recycled, so a Timer refers to one by pointer and generation; the queue
 // refers to it by index. An event fills exactly one CPU cache line.
@@ -46,10 +46,10 @@ const (
 	positionDeferredByFreeze = -2 // the event is due, but its scope is frozen
 )
 
-// queue holds events ordered by (at, seq). Events due soon are in a heap. Later events are kept unsorted in
+// eventQueue holds events ordered by (at, seq). Events due soon are in a heap. Later events are kept unsorted in
 // hierarchical timing wheels and move to the heap as their time approaches. Most timers are timeouts that are stopped
 // long before they fire, so they are never sorted, and the heap holds little more than the messages in flight.
-type queue struct {
+type eventQueue struct {
 	nearTermHeap  []queueItem // 4-ary heap of the events due in or before the slot that contains base
 	wheelBaseTime Time
 	length        int
@@ -74,13 +74,13 @@ type timingWheel struct {
 }
 
 // push adds an event that is not yet in the queue.
-func (q *queue) push(item queueItem) {
+func (q *eventQueue) push(item queueItem) {
 	q.length++
 	q.placeItem(item)
 }
 
 // placeItem inserts an item into the heap, or into the wheel that covers the highest bit in which its time differs from base.
-func (q *queue) placeItem(item queueItem) {
+func (q *eventQueue) placeItem(item queueItem) {
 	if item.at>>finestWheelSlotShift <= q.wheelBaseTime>>finestWheelSlotShift {
 		q.positions[item.eventIndex].slot = positionInHeap
 		q.nearTermHeap = append(q.nearTermHeap, item)
@@ -99,7 +99,7 @@ func (q *queue) placeItem(item queueItem) {
 }
 
 // nextTime returns when the earliest event is due; ok is false if the queue is empty.
-func (q *queue) nextTime() (at Time, ok bool) {
+func (q *eventQueue) nextTime() (at Time, ok bool) {
 	if len(q.nearTermHeap) == 0 {
 		if q.length == 0 {
 			return 0, false
@@ -110,7 +110,7 @@ func (q *queue) nextTime() (at Time, ok bool) {
 }
 
 // pop removes and returns the earliest event. The queue must not be empty.
-func (q *queue) pop() queueItem {
+func (q *eventQueue) pop() queueItem {
 	if len(q.nearTermHeap) == 0 {
 		q.advance()
 	}
@@ -125,7 +125,7 @@ func (q *queue) pop() queueItem {
 }
 
 // advance moves base to the next occupied slot and redistributes its events, repeating until the heap is not empty.
-func (q *queue) advance() {
+func (q *eventQueue) advance() {
 	for n := 0; len(q.nearTermHeap) == 0; n++ {
 		w := &q.wheels[n]
 		if w.occupied == 0 {
@@ -146,7 +146,7 @@ func (q *queue) advance() {
 }
 
 // remove removes the event with index n, which must be in the queue.
-func (q *queue) remove(n int32) {
+func (q *eventQueue) remove(n int32) {
 	q.length--
 	at := q.positions[n]
 	if at.slot == positionInHeap {
@@ -166,7 +166,7 @@ func (q *queue) remove(n int32) {
 	}
 }
 
-func (q *queue) removeFromHeap(i int) {
+func (q *eventQueue) removeFromHeap(i int) {
 	last := len(q.nearTermHeap) - 1
 	moved := q.nearTermHeap[last]
 	q.nearTermHeap = q.nearTermHeap[:last]
@@ -177,7 +177,7 @@ func (q *queue) removeFromHeap(i int) {
 
 // siftUp places item at heap index i and moves it toward the root as needed. It reports whether the item moved. The
 // heap is hand-written because container/heap boxes every item.
-func (q *queue) siftUp(i int, item queueItem) bool {
+func (q *eventQueue) siftUp(i int, item queueItem) bool {
 	start := i
 	for i > 0 {
 		parent := (i - 1) / 4
@@ -191,7 +191,7 @@ func (q *queue) siftUp(i int, item queueItem) bool {
 	return i != start
 }
 
-func (q *queue) siftDown(i int, item queueItem) {
+func (q *eventQueue) siftDown(i int, item queueItem) {
 	items := q.nearTermHeap
 	for {
 		first := 4*i + 1

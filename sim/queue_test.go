@@ -12,7 +12,7 @@ import (
 // compares the queue with a sorted slice.
 func TestQueueOrdersByTimeThenSequence(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var q queue
+		var q eventQueue
 		var model []queueItem // the expected contents, in sorted order
 		now := Time(0)
 		t.Repeat(map[string]func(*rapid.T){
@@ -61,7 +61,7 @@ func compareQueueItems(a, b queueItem) int {
 }
 
 // requireQueueInvariants checks the invariants that the queue maintains between calls.
-func requireQueueInvariants(t *rapid.T, q *queue, length int) {
+func requireQueueInvariants(t *rapid.T, q *eventQueue, length int) {
 	require.Equal(t, length, q.length)
 	found := len(q.nearTermHeap)
 	for i, item := range q.nearTermHeap {

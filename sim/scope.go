@@ -93,7 +93,7 @@ func (s *Scope) After(d time.Duration, name string, fn func()) Timer {
 	if !s.alive {
 		return Timer{}
 	}
-	return s.kernel.schedule(s, s.kernel.now.Add(d), name, callback(fn))
+	return s.kernel.schedule(s, s.kernel.now.Add(d), name, runnerFunc(fn))
 }
 
 // ScheduleRunnerAfter is like After but takes a Runner. It does not allocate.
@@ -177,7 +177,7 @@ func (s *Scope) markDead(dead *[]*Scope) {
 		s.kernel.procsToReap = append(s.kernel.procsToReap, p)
 	}
 	for _, due := range s.deferredEvents {
-		s.kernel.recycleEvent(s.kernel.event(due.eventIndex))
+		s.kernel.recycleEvent(s.kernel.eventAtIndex(due.eventIndex))
 	}
 	s.deferredEvents = nil
 	*dead = append(*dead, s)

@@ -20,8 +20,8 @@ const (
 	LevelDetail Level = iota
 	// LevelRoutine events recur constantly in a healthy cluster: heartbeats and Lease renewals.
 	LevelRoutine
-	// LevelStory events are the significant events shown in the report of a run.
-	LevelStory
+	// LevelSignificant events are the significant events shown in the report of a run.
+	LevelSignificant
 	// LevelFault events are external actions: scenario steps, injected faults and commands.
 	LevelFault
 )
@@ -82,8 +82,8 @@ type Details struct {
 
 // Trace is the record of a run: all events in order, and a running digest of them.
 type Trace struct {
-	history         traceHistory
-	decoded         []Event             // the events decoded so far by Events
+	history         encodedEventLog
+	decodedEvents   []Event             // the events decoded so far by Events
 	hash            hash.Cloner         // hash of the history's full chunks
 	kernelSteps     uint64              // the kernel's step count when the newest event was emitted
 	etcdWriteRanges []etcdWriteRange    // sorted ranges of revisions; restoring etcd may bump the revision by a billion
@@ -107,10 +107,10 @@ func (t *Trace) Len() int { return t.history.length }
 
 // Events returns all events in order. The slice must not be changed.
 func (t *Trace) Events() []Event {
-	if missing := t.Len() - len(t.decoded); missing > 0 {
-		t.decoded = t.history.appendEventsFrom(EventID(len(t.decoded)+1), slices.Grow(t.decoded, missing))
+	if missing := t.Len() - len(t.decodedEvents); missing > 0 {
+		t.decodedEvents = t.history.appendEventsFrom(EventID(len(t.decodedEvents)+1), slices.Grow(t.decodedEvents, missing))
 	}
-	return t.decoded
+	return t.decodedEvents
 }
 
 // SignificantEvents returns, in order, the events of level Story or Fault and the events that their Since fields refer to. In
@@ -118,7 +118,7 @@ func (t *Trace) Events() []Event {
 func (t *Trace) SignificantEvents() []Event {
 	var ids []EventID
 	for id := EventID(1); id <= EventID(t.Len()); id++ {
-		if t.history.level(id) >= LevelStory {
+		if t.history.level(id) >= LevelSignificant {
 			if since := t.history.event(id).Since; since != 0 {
 				ids = append(ids, since)
 			}
@@ -197,10 +197,10 @@ func (t *Trace) RecordRecovery(lost, by EventID) {
 	t.recoveries[lost] = by
 }
 
-// RecoveryOf returns the event that ended the outage that the given event is part of, or 0 if unknown. It follows the
+// RecoveryEventOf returns the event that ended the outage that the given event is part of, or 0 if unknown. It follows the
 // chain of causes to the first event with a recorded recovery. This is used to explain recoveries, which have no direct
 // cause of their own.
-func (t *Trace) RecoveryOf(id EventID) EventID {
+func (t *Trace) RecoveryEventOf(id EventID) EventID {
 	for id != 0 {
 		if end := t.recoveries[id]; end != 0 {
 			return end

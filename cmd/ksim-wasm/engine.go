@@ -35,7 +35,7 @@ type pageRequest struct {
 	Files          map[string]string `json:"files"`   // contents of the files that Open may refer to, by file name
 	ShowAsDemo     bool              `json:"watched"` // show the drill as a demonstration instead of starting it
 	Key            string            `json:"key"`     // key name as used by the terminal UI: esc, ctrl-c, $
-	Text           string            `json:"text"`    // text that was typed or pasted in one piece
+	InputText      string            `json:"text"`    // text that was typed or pasted in one piece
 	Command        string            `json:"run"`     // a command to run, regardless of the current view
 	Mouse          *mouseEvent       `json:"mouse"`
 	ScreenSize     [2]int            `json:"size"`    // screen size in columns and lines
@@ -107,7 +107,7 @@ func main() {
 		return nil
 	}))
 	postReplyToPage(pageReply{Ready: true})
-	e := &engine{requests: requests, screenSize: [2]int{100, 30}}
+	e := &pageBackend{requests: requests, screenSize: [2]int{100, 30}}
 	for {
 		e.handleRequest(<-requests)
 		for e.pendingOpenRequest.ScenarioToOpen != "" {
@@ -116,8 +116,8 @@ func main() {
 	}
 }
 
-// engine handles the page's requests and displays one session at a time.
-type engine struct {
+// pageBackend handles the page's requests and displays one session at a time.
+type pageBackend struct {
 	requests           chan pageRequest
 	screenSize         [2]int
 	pendingOpenRequest pageRequest // pending request to open another session
@@ -129,7 +129,7 @@ type engine struct {
 }
 
 // handleRequest handles a request that does not need an open session.
-func (e *engine) handleRequest(r pageRequest) {
+func (e *pageBackend) handleRequest(r pageRequest) {
 	switch {
 	case r.ScenarioToOpen != "":
 		e.pendingOpenRequest = r
@@ -165,7 +165,7 @@ func postReplyOrError(find func() (pageReply, error)) {
 
 // loadCluster parses a cluster dump and lists the failures that can be simulated: zones first, then control plane
 // nodes, then workers.
-func (e *engine) loadCluster(text string) (pageReply, error) {
+func (e *pageBackend) loadCluster(text string) (pageReply, error) {
 	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{ParallelFor: cli.ParallelFor})
 	if err != nil {
 		return pageReply{}, err
@@ -175,7 +175,7 @@ func (e *engine) loadCluster(text string) (pageReply, error) {
 	}
 	const most = 40 // maximum number of workers listed. A heuristic: more than a user will browse.
 	e.clusterDump = d
-	losses := slices.Concat(d.Zones(), d.ControlPlaneNodes(), d.Workers(most))
+	losses := slices.Concat(d.Zones(), d.ControlPlaneNodes(), d.MostCriticalWorkers(most))
 	return pageReply{Cluster: &clusterSummary{Nodes: d.Nodes(), Pods: d.Pods, PossibleFailures: losses, UnmodeledFeatures: d.NotModelled}}, nil
 }
 
@@ -195,7 +195,7 @@ func buildPlaybackReply(word string) (pageReply, error) {
 }
 
 // openSession displays a session until the user quits or opens another one.
-func (e *engine) openSession(r pageRequest) {
+func (e *pageBackend) openSession(r pageRequest) {
 	e.pendingOpenRequest = pageRequest{}
 	err := cli.CallRecoveringPanic(func() error {
 		for _, name := range slices.Sorted(maps.Keys(r.Files)) {
@@ -203,7 +203,7 @@ func (e *engine) openSession(r pageRequest) {
 				return err
 			}
 		}
-		s, err := (&cli.SessionOptions{Student: r.StudentID, Exam: r.ExamName, WatchOnly: r.ShowAsDemo}).OpenAtArgumentTime(r.ScenarioToOpen)
+		s, err := (&cli.SessionOptions{Student: r.StudentID, Exam: r.ExamName, WatchOnly: r.ShowAsDemo}).OpenScenarioAtTime(r.ScenarioToOpen)
 		if err != nil {
 			return err
 		}
@@ -222,12 +222,12 @@ func (e *engine) openSession(r pageRequest) {
 	}
 }
 
-func (e *engine) handleInput(c *cockpit.Cockpit, r pageRequest) {
+func (e *pageBackend) handleInput(c *cockpit.Cockpit, r pageRequest) {
 	switch {
 	case r.Key != "":
 		c.HandleKey(r.Key)
-	case r.Text != "":
-		c.Paste(r.Text)
+	case r.InputText != "":
+		c.Paste(r.InputText)
 	case r.Command != "":
 		c.TypeCommand(r.Command)
 	case r.Mouse != nil:
@@ -241,7 +241,7 @@ func (e *engine) handleInput(c *cockpit.Cockpit, r pageRequest) {
 }
 
 // sendScreen sends the changed screen lines to the page.
-func (e *engine) sendScreen(c *cockpit.Cockpit) {
+func (e *pageBackend) sendScreen(c *cockpit.Cockpit) {
 	lines := c.RenderSpans(e.screenSize[0], e.screenSize[1])
 	now := pageReply{ChangedScreenLines: map[int][][2]any{}, ClipboardText: c.TakeClipboard()}
 	for y, line := range lines {

@@ -145,9 +145,9 @@ func runKsim(t *testing.T, status int, args ...string) string {
 	return out.String() + errors.String()
 }
 
-// TestHelpShowsConditionsThatHold checks that every example in "ksim help conditions" can be copied into a scenario and
+// TestHelpConditionExamplesAreTrue checks that every example in "ksim help conditions" can be copied into a scenario and
 // holds in a healthy cluster.
-func TestHelpShowsConditionsThatHold(t *testing.T) {
+func TestHelpConditionExamplesAreTrue(t *testing.T) {
 	scenario := `ksim: 1
 name: examples
 cluster: {workers: 2}

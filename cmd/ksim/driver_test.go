@@ -73,6 +73,6 @@ func (d *uiDriver) AdvanceWallClock(screen tcell.Screen, real time.Duration) {
 
 // WaitForForecast waits until the forecast has been computed and redraws the screen.
 func (d *uiDriver) WaitForForecast(screen tcell.Screen) {
-	d.Cockpit.WaitForForecast()
+	d.Cockpit.WaitForUpcomingEvents()
 	d.Show(screen)
 }

@@ -38,7 +38,7 @@ func addSpeedFlag(cmd *cobra.Command, p *cli.SpeedFlag) {
 }
 
 // addShardFlags adds the flags that spread a command's runs over several machines.
-func addShardFlags(cmd *cobra.Command, o *studies.Shards) {
+func addShardFlags(cmd *cobra.Command, o *studies.ShardedExecution) {
 	flags := cmd.Flags()
 	flags.StringVar(&o.Shard, "shard", "", "`i/n`: run only this shard, and write JSON lines for ksim merge")
 	flags.StringVar(&o.ResultsFile, "results", "", "output `file` for --shard; an interrupted shard resumes from it")

@@ -8,7 +8,7 @@ import (
 )
 
 func newGradeCommand(s *cli.Streams) *cobra.Command {
-	o := &grading.Request{}
+	o := &grading.Options{}
 	cmd := &cobra.Command{
 		Use:   "grade <scenario> <file|folder>...",
 		Short: "Grade the drills that learners have submitted",

@@ -101,7 +101,7 @@ func TestIncompleteSubmissionsAreFlagged(t *testing.T) {
 }
 
 // Nobody passes by luck: a session is replayed with different randomness after "done", and the lowest score counts.
-func TestTheLowestScoreCounts(t *testing.T) {
+func TestGradeUsesLowestReplayScore(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	const lucky = `ksim: 1
 name: lucky

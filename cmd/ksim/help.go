@@ -46,7 +46,7 @@ func helpPlaceholderReplacer() *strings.Replacer {
 		return scenario.FormatDuration(l.CPUTime) + " of CPU time, " + size(l.Memory) + " of memory"
 	}
 	return strings.NewReplacer(
-		"{faults}", shell.FaultList(),
+		"{faults}", shell.FaultVerbsHelp(),
 		"{command list}", shell.CommandList(),
 		"{text}", size(source.MaxFileBytes),
 		"{grown}", size(source.MaxSubstitutedBytes),
@@ -58,10 +58,10 @@ func helpPlaceholderReplacer() *strings.Replacer {
 		"{snapshot}", size(files.MaxSnapshotSize),
 		"{days}", fmt.Sprint(scenario.MaxDuration.Hours()/24),
 		"{requests}", fmt.Sprint(scenario.MaxProbeRequests),
-		"{pods}", fmt.Sprint(validation.MaxPods),
+		"{pods}", fmt.Sprint(validation.MaxPodsPerWorkload),
 		"{commands}", strings.Join(program.DescribeWorkLimits(), "\n"+strings.Repeat(" ", 37)),
 		"{session}", resources(rlimit.Limits{CPUTime: grading.SessionCPULimit, Memory: grading.SessionMemoryLimit}),
-		"{command}", resources(limits.ForCommand()),
+		"{command}", resources(limits.ForUntrustedInput()),
 	)
 }
 

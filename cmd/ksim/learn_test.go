@@ -87,7 +87,7 @@ func TestLessonAsksQuestionBeforeShowingOutcome(t *testing.T) {
 	shown = l.pressKeys("enter")
 	assert.Contains(t, shown, "You got 1 of 3 right. Missed questions come back tomorrow. Next: back-in-time.")
 	assert.Contains(t, shown, "When a node dies, there are two waits, not one.")
-	assert.Len(t, l.Missed, 2)
+	assert.Len(t, l.MissedQuestions, 2)
 	assert.Contains(t, l.pressKeys("enter"), "worker-1 has been off for three minutes and is now coming back.")
 	assert.Contains(t, l.Scenarios, "node-failure")
 }

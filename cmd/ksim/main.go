@@ -71,7 +71,7 @@ To begin, type "ksim learn".`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
-			return limits.Enforce(s, cmd, args)
+			return limits.RunInLimitedProcess(s, cmd, args)
 		},
 	}
 	root.SetIn(s.In)

@@ -28,20 +28,20 @@ func newBenchmarkUI(b *testing.B, sc string) (*session.Session, *uiDriver, tcell
 	return f, newUIDriver(f), screen
 }
 
-// cpuMillis returns the CPU time of the process in milliseconds. Unlike wall time, it barely depends on machine load.
-func cpuMillis(b *testing.B) float64 {
+// processCPUTimeMillis returns the CPU time of the process in milliseconds. Unlike wall time, it barely depends on machine load.
+func processCPUTimeMillis(b *testing.B) float64 {
 	var u syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e6
 }
 
-// measureCPU runs round in the benchmark loop and reports the CPU time per iteration.
-func measureCPU(b *testing.B, round func()) {
-	began := cpuMillis(b)
+// reportCPUPerIteration runs round in the benchmark loop and reports the CPU time per iteration.
+func reportCPUPerIteration(b *testing.B, round func()) {
+	began := processCPUTimeMillis(b)
 	for b.Loop() {
 		round()
 	}
-	b.ReportMetric((cpuMillis(b)-began)/float64(b.N), "cpu-ms/op")
+	b.ReportMetric((processCPUTimeMillis(b)-began)/float64(b.N), "cpu-ms/op")
 }
 
 // BenchmarkForecastLatency measures the CPU time from a user action until each stage of the forecast is ready: the first line of
@@ -52,11 +52,11 @@ func BenchmarkForecastLatency(b *testing.B) {
 			f, _, _ := newBenchmarkUI(b, scenarioText("playground"))
 			f.Advance(at, neverStopCondition)
 			prepare := func(until func() bool) float64 {
-				began := cpuMillis(b)
+				began := processCPUTimeMillis(b)
 				for !f.PrecomputeWhileIdle(f.Now(), until) && !until() {
 					continue
 				}
-				return cpuMillis(b) - began
+				return processCPUTimeMillis(b) - began
 			}
 			var first, last, all, advice float64
 			for b.Loop() {
@@ -82,7 +82,7 @@ func BenchmarkUIPlayback(b *testing.B) {
 	for _, key := range []string{"down", "down", "down", "b", "enter", ":", "10:00", "enter", " "} {
 		cockpit.Press(screen, key)
 	}
-	measureCPU(b, func() {
+	reportCPUPerIteration(b, func() {
 		for range 30 {
 			cockpit.AdvanceWallClock(screen, time.Second/30)
 		}
@@ -98,7 +98,7 @@ func BenchmarkRewindAndReplay(b *testing.B) {
 			f, cockpit, screen := newBenchmarkUI(b, scenarioText("playground"))
 			f.TypeCommand(first)
 			f.Advance(31*time.Minute, func() bool { return false })
-			measureCPU(b, func() {
+			reportCPUPerIteration(b, func() {
 				for _, key := range []string{"esc", ":", "30:00", "enter", "$", "fault crash worker-1", "enter"} {
 					cockpit.Press(screen, key)
 				}
@@ -127,7 +127,7 @@ manifests:
 `)
 	second := func() { f.Advance(f.Now()+time.Second, neverStopCondition) }
 	f.Advance(15*time.Minute, neverStopCondition)
-	b.Run("Calm", func(b *testing.B) { measureCPU(b, second) })
+	b.Run("Calm", func(b *testing.B) { reportCPUPerIteration(b, second) })
 	f.TypeCommand("fault crash zone/a")
-	b.Run("ZoneLost", func(b *testing.B) { measureCPU(b, second) })
+	b.Run("ZoneLost", func(b *testing.B) { reportCPUPerIteration(b, second) })
 }

@@ -117,7 +117,7 @@ func TestDrillInUIMatchesOfflineGrade(t *testing.T) {
 
 // In a drill, a command typed without first pressing $ still runs, both on the overview and on an output page. Outside
 // drills, letters are shortcut keys.
-func TestLettersGoToPromptInDrill(t *testing.T) {
+func TestLetterKeysTypeAtDrillPrompt(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(powerOnDrillYAML)})
 	require.NoError(t, err)
 	ann := newDrillTestUser(t, s, "")
@@ -193,7 +193,7 @@ func TestTimeLimitEndsDrillInUI(t *testing.T) {
 	again, err := session.New(s, session.Options{Seed: *typed.Seed, DrillSubcommand: "drill"})
 	require.NoError(t, err)
 	defer again.Close()
-	for _, line := range typed.Lines() {
+	for _, line := range typed.RecordedCommands() {
 		again.RunBlockingCommand(line, nil)
 	}
 	again.FinishDrill()

@@ -39,7 +39,7 @@ var (
 	promptLinePattern   = regexp.MustCompile(`(?m)^\d+:\d\d(?:\.\d)? root@[\w-]+:\S*# (.*\n)`)
 )
 
-const sessionContinuesMarker = "the session goes on"
+const shellSessionContinuesMarker = "the session goes on"
 
 // compareCommandPrefix identifies the commands that take hundreds of runs. Documents may quote only the comparisons
 // that the site includes.
@@ -48,17 +48,17 @@ const compareCommandPrefix = "ksim topology compare"
 // slowQuotedCommandPattern matches quotes that take several seconds each to regenerate.
 var slowQuotedCommandPattern = regexp.MustCompile(`^output of ksim whatif `)
 
-var rerunComparisons = flag.Bool("comparisons", false, "with -run Documents: play the recorded runs again, for minutes")
+var rerunTopologyComparisonsFlag = flag.Bool("comparisons", false, "with -run Documents: play the recorded runs again, for minutes")
 
 const recordedRunsFile = "../../internal/ui/studies/recorded.jsonl.gz"
 
-// comparisonOutputs returns the output of the site's topology comparisons, keyed by command. They use recorded runs, so
+// topologyComparisonOutputs returns the output of the site's topology comparisons, keyed by command. They use recorded runs, so
 // the recording must contain every run they need. With -comparisons, the recording must also match the current
 // simulation.
-func comparisonOutputs(t *testing.T) map[string]string {
+func topologyComparisonOutputs(t *testing.T) map[string]string {
 	t.Helper()
-	from := studies.RecordedRuns
-	if *rerunComparisons {
+	from := studies.RecordedComparisonRuns
+	if *rerunTopologyComparisonsFlag {
 		from = nil
 	}
 	decisions, used, err := studies.ComputeTopologyDecisions(bufferedStreams(), from)
@@ -66,7 +66,7 @@ func comparisonOutputs(t *testing.T) map[string]string {
 	if *updateGoldenFlag {
 		require.NoError(t, os.WriteFile(recordedRunsFile, used, 0o644))
 	} else {
-		assert.True(t, bytes.Equal(studies.RecordedRuns, used),
+		assert.True(t, bytes.Equal(studies.RecordedComparisonRuns, used),
 			"%s is out of date: go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update", recordedRunsFile)
 	}
 	printed := map[string]string{}
@@ -89,7 +89,7 @@ const (
 // TestDocumentsQuoteCurrentOutput checks that the output quoted in the README and the guide is up to date, ignoring
 // wall time.
 func TestDocumentsQuoteCurrentOutput(t *testing.T) {
-	known := comparisonOutputs(t)
+	known := topologyComparisonOutputs(t)
 	for document, text := range readDocuments(t) {
 		if !quotedOutputPattern.MatchString(text) {
 			continue
@@ -128,14 +128,14 @@ func rerunQuotedCommands(t *testing.T, known map[string]string, from, shown []st
 	var printed []string
 	for i := 0; i < len(from); i++ {
 		command, ok := strings.CutPrefix(from[i], "output of ")
-		require.True(t, ok, "%q: want \"output of COMMAND\", or after a session \"%s\"", from[i], sessionContinuesMarker)
+		require.True(t, ok, "%q: want \"output of COMMAND\", or after a session \"%s\"", from[i], shellSessionContinuesMarker)
 		args := strings.Fields(strings.TrimPrefix(strings.TrimPrefix(command, "go run ./cmd/"), "ksim "))
 		if args[0] != "shell" {
 			printed = append(printed, runQuotedCommand(t, known, command))
 			continue
 		}
 		first := i
-		for i+1 < len(from) && from[i+1] == sessionContinuesMarker {
+		for i+1 < len(from) && from[i+1] == shellSessionContinuesMarker {
 			i++
 		}
 		printed = append(printed, replayQuotedShellCommands(t, args, shown[first:i+1])...)

@@ -43,7 +43,7 @@ func finishSealedDrill(t *testing.T, d *uiDriver) string {
 		d.Cockpit.Paste(command)
 		d.HandleKey("enter")
 		d.waitForSimulation()
-		d.Cockpit.WaitForForecast()
+		d.Cockpit.WaitForUpcomingEvents()
 		for _, line := range d.RenderSpans(120, 40) {
 			for _, piece := range line {
 				screen += piece.Text

@@ -43,6 +43,6 @@ response, or a watch of one object is open, as with kubectl wait.`,
 		"at the end, write the session to this `file`, as a scenario that replays it exactly")
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)
-	addSpeedFlag(cmd, &o.Speed)
+	addSpeedFlag(cmd, &o.SimulationSpeed)
 	return cmd
 }

@@ -28,7 +28,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		t.Run(name, func(t *testing.T) {
 			if !slices.Contains(always, name) {
-				thorough.RunOneInN(25, t)
+				thorough.SkipUnlessSampled(25, t)
 			}
 			t.Parallel()
 			original, unchanged, err := runWithSettings(name)
@@ -41,10 +41,10 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 					variant, run, err := runWithSettings(name, change)
 					if err != nil {
 						t.Log(err)
-						assertValidRejection(t, err, change)
+						assertAcceptableOverrideError(t, err, change)
 						return
 					}
-					assertVariantReport(t, original, variant, run, unchanged)
+					assertModifiedScenarioReport(t, original, variant, run, unchanged)
 				})
 			}
 
@@ -71,7 +71,7 @@ func runWithSettings(name string, set ...string) (scenario *scenario.Scenario, r
 	if err != nil {
 		panic(err)
 	}
-	return in.Scenario, run, in.CheckRunsStarted(run)
+	return in.Scenario, run, in.CheckOverridesAllowedStartup(run)
 }
 
 func settingOverridesToTest(t *testing.T, s *scenario.Scenario, unchanged *story.RunRecord) []string {
@@ -93,26 +93,26 @@ func settingOverridesToTest(t *testing.T, s *scenario.Scenario, unchanged *story
 	return changes
 }
 
-// acceptableRejectionPattern matches the acceptable reasons for rejecting a changed setting.
-var acceptableRejectionPattern = regexp.MustCompile(`^(its step ".*" needs .*, which this cluster does not have` +
+// acceptableOverrideErrorPattern matches the acceptable reasons for rejecting a changed setting.
+var acceptableOverrideErrorPattern = regexp.MustCompile(`^(its step ".*" needs .*, which this cluster does not have` +
 	`|the only control plane node would never reach its own API server through this load balancer, .*)$`)
 
-func assertValidRejection(t *testing.T, err error, change string) {
+func assertAcceptableOverrideError(t *testing.T, err error, change string) {
 	var refusal *scenario.OverrideError
 	if !errors.As(err, &refusal) {
 		assert.ErrorContains(t, err, "--set "+change+": this cannot be set: ")
 		return
 	}
 	for _, reason := range refusal.Reasons {
-		assert.Regexp(t, acceptableRejectionPattern, reason)
+		assert.Regexp(t, acceptableOverrideErrorPattern, reason)
 	}
 }
 
-// assertVariantReport checks that the report of a modified scenario omits the author's claims, and that the change took
+// assertModifiedScenarioReport checks that the report of a modified scenario omits the author's claims, and that the change took
 // effect in the run.
-func assertVariantReport(t *testing.T, original, variant *scenario.Scenario, run, unchanged *story.RunRecord) {
+func assertModifiedScenarioReport(t *testing.T, original, variant *scenario.Scenario, run, unchanged *story.RunRecord) {
 	var err error
-	run.Diff, err = story.Baseline{SkipExtraSeeds: true, RunAll: func([]*scenario.Scenario, []uint64) ([]*story.RunRecord, error) {
+	run.Diff, err = story.Baseline{SkipExtraSeeds: true, RunScenarios: func([]*scenario.Scenario, []uint64) ([]*story.RunRecord, error) {
 		return []*story.RunRecord{unchanged}, nil
 	}}.Compare(variant, []*story.RunRecord{run})
 	require.NoError(t, err)
@@ -146,11 +146,11 @@ func assertVariantReport(t *testing.T, original, variant *scenario.Scenario, run
 	}
 	setting, _ := variant.Setting(change.Name)
 	assert.Equal(t, change.Value, setting.Value)
-	assertWaitsUseNewValue(t, run, change)
+	assertChangedTimeoutApplied(t, run, change)
 }
 
-// assertWaitsUseNewValue checks that the events attributed to a changed timeout waited for the new value.
-func assertWaitsUseNewValue(t *testing.T, run *story.RunRecord, change scenario.Param) {
+// assertChangedTimeoutApplied checks that the events attributed to a changed timeout waited for the new value.
+func assertChangedTimeoutApplied(t *testing.T, run *story.RunRecord, change scenario.Param) {
 	value := change.Value
 	switch change.Name {
 	case "leaseDurationSeconds":

@@ -59,9 +59,9 @@ func TestSite(t *testing.T) {
 	t.Run("a machine is broken", func(t *testing.T) { checkMachineCrashInBrowser(t, folder) })
 }
 
-// TestTheWholeSite generates the site for all built-in scenarios and checks that its course includes the guide's
+// TestFullSiteIncludesGuideChapters generates the site for all built-in scenarios and checks that its course includes the guide's
 // chapters.
-func TestTheWholeSite(t *testing.T) {
+func TestFullSiteIncludesGuideChapters(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	folder := filepath.Join(t.TempDir(), "public")
 	runKsim(t, cli.ExitOK, "site", folder, "--base", "https://example.org/ksim", "--engine=false")

@@ -8,7 +8,7 @@ import (
 )
 
 func newTestCommand(s *cli.Streams) *cobra.Command {
-	o := &interactive.TestOptions{}
+	o := &interactive.ClientTestOptions{}
 	cmd := &cobra.Command{
 		Use:   "test [scenario] -- [command]...",
 		Short: "Run your own tests against a fresh cluster",
@@ -33,6 +33,6 @@ expectations fails.`,
 	addExpectFlag(cmd, &o.Expect)
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)
-	addSpeedFlag(cmd, &o.Speed)
+	addSpeedFlag(cmd, &o.SimulationSpeed)
 	return cmd
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func newTopologyCompareCommand(s *cli.Streams) *cobra.Command {
-	o := &studies.TopologyCompare{}
+	o := &studies.TopologyCompareOptions{}
 	cmd := &cobra.Command{
 		Use:   "compare <topology>...",
 		Short: "Compare the downtime of topologies when their parts fail",
@@ -55,6 +55,6 @@ limits how many. The same command prints the same result on every machine.`,
 	flags.StringVar(&o.FailureRatesFile, "rates", "", "`file` with failure rates and repair times")
 	flags.StringArrayVar(&o.Settings, "set", nil, "`field=value,value` of the cluster, such as disk.fsync=1ms,100ms")
 	addOutputFlag(cmd, &o.Output, "table", "json", "html")
-	addShardFlags(cmd, &o.Shards)
+	addShardFlags(cmd, &o.ShardedExecution)
 	return cmd
 }

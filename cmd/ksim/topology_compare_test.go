@@ -21,9 +21,9 @@ import (
 	"ksim/internal/ui/studies"
 )
 
-// conclusionChecks defines, for each kind of conclusion, what the runs that it cites must show. The lost argument
+// conclusionEvidenceChecks defines, for each kind of conclusion, what the runs that it cites must show. The lost argument
 // returns the fraction of a probe's requests that failed in one of those runs.
-var conclusionChecks = []struct {
+var conclusionEvidenceChecks = []struct {
 	textPattern *regexp.Regexp
 	holdsInRuns func(lost func(run int, probe string) float64) bool
 }{
@@ -94,7 +94,7 @@ func TestConclusionsHoldInCitedRuns(t *testing.T) {
 			return 0
 		}
 		known := false
-		for i, proof := range conclusionChecks {
+		for i, proof := range conclusionEvidenceChecks {
 			if proof.textPattern.MatchString(s.Text) {
 				known, proved[i] = true, true
 				assert.True(t, proof.holdsInRuns(lost), s.Text)
@@ -102,7 +102,7 @@ func TestConclusionsHoldInCitedRuns(t *testing.T) {
 		}
 		assert.True(t, known, "nothing proves: %s", s.Text)
 	}
-	assert.Len(t, proved, len(conclusionChecks))
+	assert.Len(t, proved, len(conclusionEvidenceChecks))
 }
 
 func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
@@ -186,14 +186,14 @@ func TestDecisionReportIsReproducible(t *testing.T) {
 
 // assertMatchesPublishedGuidance checks the site's comparisons against the guidance and measurements cited in
 // docs/decisions.md, and thereby the prose around the output quoted there.
-func assertMatchesPublishedGuidance(t *testing.T, decisions []studies.Decision) {
+func assertMatchesPublishedGuidance(t *testing.T, decisions []studies.TopologyDecision) {
 	t.Helper()
 	of := map[string]*outage.Review{}
 	for _, d := range decisions {
 		of[d.Name] = d.Review
 	}
 	minutes := func(name string, i int, p outage.SLO) float64 {
-		return of[name].Topologies[i].Promises[p].MinutesPerYear.Total()
+		return of[name].Topologies[i].Promises[p].AnnualDowntime.Total()
 	}
 	for _, name := range []string{"one-or-three", "one-balancer-or-two"} {
 		assert.Contains(t, of[name].Answer.Verdict, "The runs favour stacked-3-two-balancers", name)

@@ -60,6 +60,6 @@ is 1 if any loss or drain violates it.`,
 	flags.StringArrayVar(&o.Require, "require", nil, "condition in CEL that must hold for every loss and drain")
 	cli.FileVarP(flags, &o.Save, "save", "", "also write the plan of --maintenance to this file, as a scenario")
 	addOutputFlag(cmd, &o.Output, "table", "json")
-	addShardFlags(cmd, &o.Shards)
+	addShardFlags(cmd, &o.ShardedExecution)
 	return cmd
 }

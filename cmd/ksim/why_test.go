@@ -16,10 +16,10 @@ import (
 
 // rootCauseCase pairs a command with an object whose state only that command can explain.
 type rootCauseCase struct {
-	command string // the command that should be blamed; the first one, if there are several
-	object  string
-	delay   time.Duration // delay between the command and the query
-	needsHA bool          // the case needs three control plane nodes
+	command          string // the command that should be blamed; the first one, if there are several
+	object           string
+	delayBeforeQuery time.Duration // delay between the command and the query
+	needsHA          bool          // the case needs three control plane nodes
 }
 
 // newLeaderPlaceholder is a placeholder for the most recently elected etcd leader.
@@ -27,45 +27,45 @@ const newLeaderPlaceholder = "new leader"
 
 // rootCauseCases are faults that target worker-1, the API, or a current leader.
 var rootCauseCases = []rootCauseCase{
-	{command: "fault crash worker-1", object: "node/worker-1", delay: time.Minute},
-	{command: "ssh worker-1 systemctl stop kubelet", object: "no/worker-1", delay: time.Minute},
-	{command: "fault isolate worker-1", object: "node/worker-1", delay: time.Minute},
-	{command: "fault pause worker-1 --for 2m", object: "nodes/worker-1", delay: time.Minute},
-	{command: "fault pause kubelet@worker-1 --for 2m", object: "node/worker-1", delay: time.Minute},
-	{command: "fault partition worker-1 cp-1", object: "node/worker-1", delay: time.Minute},
-	{command: "fault crash lb-1", object: "node/worker-1", delay: time.Minute, needsHA: true},
-	{command: "fault partition worker-1 lb-1", object: "node/worker-1", delay: time.Minute, needsHA: true},
-	{command: "fault crash etcd/leader", object: newLeaderPlaceholder, delay: 10 * time.Second, needsHA: true},
-	{command: "fault pause etcd@etcd/leader --for 10s", object: newLeaderPlaceholder, delay: 20 * time.Second, needsHA: true},
-	{command: "fault crash lb-1", object: "traffic/writes", delay: 20 * time.Second, needsHA: true},
-	{command: "fault kill kube-apiserver@cp-1", object: "traffic/writes", delay: 15 * time.Second},
-	{command: "fault pause etcd@cp-1 --for 30s", object: "traffic/writes", delay: 20 * time.Second},
-	{command: "fault pause kube-apiserver@cp-1 --for 30s", object: "traffic/writes", delay: 20 * time.Second},
-	{command: "fault crash worker-1", object: "po/app", delay: 7 * time.Minute},
-	{command: "kubectl drain worker-1 --force --ignore-daemonsets", object: "po/app", delay: 10 * time.Second},
+	{command: "fault crash worker-1", object: "node/worker-1", delayBeforeQuery: time.Minute},
+	{command: "ssh worker-1 systemctl stop kubelet", object: "no/worker-1", delayBeforeQuery: time.Minute},
+	{command: "fault isolate worker-1", object: "node/worker-1", delayBeforeQuery: time.Minute},
+	{command: "fault pause worker-1 --for 2m", object: "nodes/worker-1", delayBeforeQuery: time.Minute},
+	{command: "fault pause kubelet@worker-1 --for 2m", object: "node/worker-1", delayBeforeQuery: time.Minute},
+	{command: "fault partition worker-1 cp-1", object: "node/worker-1", delayBeforeQuery: time.Minute},
+	{command: "fault crash lb-1", object: "node/worker-1", delayBeforeQuery: time.Minute, needsHA: true},
+	{command: "fault partition worker-1 lb-1", object: "node/worker-1", delayBeforeQuery: time.Minute, needsHA: true},
+	{command: "fault crash etcd/leader", object: newLeaderPlaceholder, delayBeforeQuery: 10 * time.Second, needsHA: true},
+	{command: "fault pause etcd@etcd/leader --for 10s", object: newLeaderPlaceholder, delayBeforeQuery: 20 * time.Second, needsHA: true},
+	{command: "fault crash lb-1", object: "traffic/writes", delayBeforeQuery: 20 * time.Second, needsHA: true},
+	{command: "fault kill kube-apiserver@cp-1", object: "traffic/writes", delayBeforeQuery: 15 * time.Second},
+	{command: "fault pause etcd@cp-1 --for 30s", object: "traffic/writes", delayBeforeQuery: 20 * time.Second},
+	{command: "fault pause kube-apiserver@cp-1 --for 30s", object: "traffic/writes", delayBeforeQuery: 20 * time.Second},
+	{command: "fault crash worker-1", object: "po/app", delayBeforeQuery: 7 * time.Minute},
+	{command: "kubectl drain worker-1 --force --ignore-daemonsets", object: "po/app", delayBeforeQuery: 10 * time.Second},
 	{command: "fault pause kube-scheduler@holder/kube-scheduler --for 40s", object: "lease/kube-system/kube-scheduler",
-		delay: 30 * time.Second, needsHA: true},
-	{command: "fault kill pod/app", object: "pod/app", delay: 10 * time.Second},
-	{command: "fault skew-clock worker-1 -10m", object: "node/worker-1", delay: time.Minute},
-	{command: "fault drop-link worker-1 cp-1 100%", object: "node/worker-1", delay: time.Minute},
-	{command: "fault partition cp-1 worker-1 --one-way", object: "node/worker-1", delay: 2 * time.Minute},
-	{command: "ssh worker-1 systemctl stop containerd", object: "node/worker-1", delay: time.Minute},
-	{command: "ssh cp-1 mv /etc/kubernetes/manifests/etcd.yaml /root/", object: "traffic/writes", delay: 30 * time.Second},
+		delayBeforeQuery: 30 * time.Second, needsHA: true},
+	{command: "fault kill pod/app", object: "pod/app", delayBeforeQuery: 10 * time.Second},
+	{command: "fault skew-clock worker-1 -10m", object: "node/worker-1", delayBeforeQuery: time.Minute},
+	{command: "fault drop-link worker-1 cp-1 100%", object: "node/worker-1", delayBeforeQuery: time.Minute},
+	{command: "fault partition cp-1 worker-1 --one-way", object: "node/worker-1", delayBeforeQuery: 2 * time.Minute},
+	{command: "ssh worker-1 systemctl stop containerd", object: "node/worker-1", delayBeforeQuery: time.Minute},
+	{command: "ssh cp-1 mv /etc/kubernetes/manifests/etcd.yaml /root/", object: "traffic/writes", delayBeforeQuery: 30 * time.Second},
 	{command: "ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/", object: "server/apiserver/cp-1",
-		delay: 30 * time.Second, needsHA: true},
-	{command: "fault crash cp-2 cp-3", object: "traffic/writes", delay: 30 * time.Second, needsHA: true},
-	{command: "kubectl delete node worker-1", object: "pod/app", delay: 2 * time.Minute},
-	{command: "fault crash holder/kube-controller-manager", delay: 40 * time.Second, needsHA: true,
+		delayBeforeQuery: 30 * time.Second, needsHA: true},
+	{command: "fault crash cp-2 cp-3", object: "traffic/writes", delayBeforeQuery: 30 * time.Second, needsHA: true},
+	{command: "kubectl delete node worker-1", object: "pod/app", delayBeforeQuery: 2 * time.Minute},
+	{command: "fault crash holder/kube-controller-manager", delayBeforeQuery: 40 * time.Second, needsHA: true,
 		object: "lease/kube-system/kube-controller-manager"},
 }
 
-// unrelatedCommands cannot cause the effect queried in any of the rootCauseCases.
-var unrelatedCommands = []string{"kubectl get nodes", "fault crash worker-2", "fault slow-disk worker-2 3ms",
+// commandsUnrelatedToCause cannot cause the effect queried in any of the rootCauseCases.
+var commandsUnrelatedToCause = []string{"kubectl get nodes", "fault crash worker-2", "fault slow-disk worker-2 3ms",
 	"fault skew-clock worker-3 1s", "fault slow-link worker-2 worker-3 20ms", "fault heal worker-3",
 	"fault start worker-2", "kubectl get pods -A", "ssh worker-3 systemctl restart kubelet", "kubectl cordon worker-3"}
 
-// harmlessCommands affect worker-1, but their effects are over before the real fault is injected.
-var harmlessCommands = []string{"fault heal", "fault slow-disk worker-1 3ms", "fault slow-link worker-1 cp-1 5ms",
+// commandsWithTransientEffects affect worker-1, but their effects are over before the real fault is injected.
+var commandsWithTransientEffects = []string{"fault heal", "fault slow-disk worker-1 3ms", "fault slow-link worker-1 cp-1 5ms",
 	"fault kill kube-proxy@worker-1", "ssh worker-1 systemctl restart kubelet", "fault pause worker-1 --for 1s",
 	"fault pause kubelet@worker-1 --for 500ms"}
 
@@ -115,12 +115,12 @@ func generateScenario(c *rootCauseCase, random *rand.Rand) string {
 		fmt.Fprintf(&steps, "\t- at: %s\n\t\trun: |\n\t\t\t%s\n", at, strings.Join(lines, "\n\t\t\t"))
 		at += time.Duration(1+random.IntN(4)) * time.Second
 	}
-	any := func() string { return unrelatedCommands[random.IntN(len(unrelatedCommands))] }
+	any := func() string { return commandsUnrelatedToCause[random.IntN(len(commandsUnrelatedToCause))] }
 	for range random.IntN(3) {
 		step(any())
 	}
 	if random.IntN(2) == 0 {
-		step(harmlessCommands[random.IntN(len(harmlessCommands))])
+		step(commandsWithTransientEffects[random.IntN(len(commandsWithTransientEffects))])
 		at += 3 * time.Second
 	}
 	began := at
@@ -151,5 +151,5 @@ manifests:
     metadata: {name: app}
     spec: {nodeName: worker-1, containers: [{name: app, image: app}]}
 steps:
-%s`, masters, began+c.delay, &steps)
+%s`, masters, began+c.delayBeforeQuery, &steps)
 }

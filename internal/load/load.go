@@ -31,7 +31,7 @@ func FindScenario(nameOrPath string) (scenario.Source, error) {
 	if slices.Contains(scenario.Builtins(), nameOrPath) {
 		return scenario.Builtin(nameOrPath)
 	}
-	if IsFile(nameOrPath) {
+	if IsFilePath(nameOrPath) {
 		return ReadFile(nameOrPath, "a scenario file")
 	}
 	data, err := defaultScenarioFiles.ReadFile("clusters/" + nameOrPath + ".yaml")
@@ -41,9 +41,9 @@ func FindScenario(nameOrPath string) (scenario.Source, error) {
 	return scenario.Source{Name: nameOrPath, Data: data}, nil
 }
 
-// IsFile reports whether an argument is a path: it is not the name of a built-in scenario, and either the file exists
+// IsFilePath reports whether an argument is a path: it is not the name of a built-in scenario, and either the file exists
 // or the argument contains a separator or a dot.
-func IsFile(nameOrPath string) bool {
+func IsFilePath(nameOrPath string) bool {
 	if nameOrPath == "" || slices.Contains(scenario.Builtins(), nameOrPath) {
 		return false
 	}
@@ -75,7 +75,7 @@ func ReadFile(name, wanted string) (scenario.Source, error) {
 		return scenario.Source{}, &fileError{location: name + ":1:1", cause: err}
 	}
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		if !dump.IsClusterState(data) {
+		if !dump.DescribesRunningCluster(data) {
 			return scenario.Source{}, fmt.Errorf("%s:1:1: the folder contains no Nodes or running Pods; want %s",
 				name, wanted)
 		}
@@ -109,7 +109,7 @@ func Topology(nameOrPath string) (*scenario.Topology, error) {
 	if scenario.IsTopology(nameOrPath) {
 		return scenario.NamedTopology(nameOrPath)
 	}
-	if !IsFile(nameOrPath) {
+	if !IsFilePath(nameOrPath) {
 		return nil, fmt.Errorf("unknown topology %q%s; ksim topology list shows all (or name a file with a cluster: section)",
 			nameOrPath, scenario.SuggestTopologies(nameOrPath))
 	}
@@ -134,7 +134,7 @@ func ParseSettings(pairs []string) ([]scenario.Param, error) {
 		if !ok || name == "" {
 			return nil, fmt.Errorf("--set: %q, want param=value", pair)
 		}
-		if name == "topology" && !scenario.IsTopology(value) && !strings.HasPrefix(value, "{") && IsFile(value) {
+		if name == "topology" && !scenario.IsTopology(value) && !strings.HasPrefix(value, "{") && IsFilePath(value) {
 			topology, err := Topology(value)
 			if err != nil {
 				return nil, err

@@ -60,15 +60,15 @@ func Builtin(name string) (Source, error) {
 
 // Summary describes a built-in scenario in a listing. Its JSON form is the output of "ksim list".
 type Summary struct {
-	Name      string   `json:"name"`
-	Level     string   `json:"level"`
-	Title     string   `json:"title"`
-	ClaimIDs  []string `json:"claims"`
-	Theme     string   `json:"theme"`
-	Minutes   int      `json:"minutes"`   // length in minutes of virtual time; a lower bound if steps wait for conditions
-	Questions bool     `json:"questions"` // true if the scenario has quiz questions
-	Drill     bool     `json:"drill"`     // true if the scenario can be run as a graded drill
-	Lesson    string   `json:"-"`
+	Name            string   `json:"name"`
+	Level           string   `json:"level"`
+	Title           string   `json:"title"`
+	ClaimIDs        []string `json:"claims"`
+	Theme           string   `json:"theme"`
+	DurationMinutes int      `json:"minutes"`   // length in minutes of virtual time; a lower bound if steps wait for conditions
+	Questions       bool     `json:"questions"` // true if the scenario has quiz questions
+	Drill           bool     `json:"drill"`     // true if the scenario can be run as a graded drill
+	Lesson          string   `json:"-"`
 }
 
 // Summaries returns the built-in scenarios in recommended reading order: by theme, then by difficulty, then by claim
@@ -185,7 +185,7 @@ func summarize(from Source) (*Summary, error) {
 	}
 	length = ptr.Deref(c.Duration, length+DefaultTimeAfterLastStep)
 	return &Summary{Level: cmp.Or(c.Level, DifficultyLevels()[0]), Title: c.Title, ClaimIDs: append([]string{}, c.ClaimIDs...),
-		Minutes: int(math.Ceil(length.Minutes())), Questions: parts["questions"], Drill: parts["grade"],
+		DurationMinutes: int(math.Ceil(length.Minutes())), Questions: parts["questions"], Drill: parts["grade"],
 		Lesson: c.Lesson}, nil
 }
 

@@ -26,8 +26,8 @@ type flagIssue struct {
 	warning       bool
 }
 
-// flagSetOf returns the flag set of a component in the given Kubernetes release.
-func flagSetOf(component string, release *api.Release) *controlplane.Flags {
+// componentFlagSet returns the flag set of a component in the given Kubernetes release.
+func componentFlagSet(component string, release *api.Release) *controlplane.Flags {
 	switch component {
 	case "etcd":
 		modelled, accepted := raft.FlagSet()
@@ -50,8 +50,8 @@ func flagSetOf(component string, release *api.Release) *controlplane.Flags {
 // flagNames returns the names of all components' flags in a release. A name may appear several times.
 func flagNames(release *api.Release) []string {
 	var names []string
-	for _, component := range Components() {
-		modelled, accepted := flagSetOf(component, release).Names()
+	for _, component := range ComponentsWithSettableFlags() {
+		modelled, accepted := componentFlagSet(component, release).Names()
 		names = slices.Concat(names, modelled, accepted)
 	}
 	return names
@@ -61,8 +61,8 @@ func flagNames(release *api.Release) []string {
 // components that have it in other releases, so that validation can report when the flag was added or removed.
 func componentsWithFlag(name string, release *api.Release) []string {
 	var modelling, accepting []string
-	for _, component := range Components() {
-		modelled, accepted := flagSetOf(component, release).Names()
+	for _, component := range ComponentsWithSettableFlags() {
+		modelled, accepted := componentFlagSet(component, release).Names()
 		switch {
 		case !release.HasFlag(component, name):
 		case slices.Contains(modelled, name):
@@ -71,7 +71,7 @@ func componentsWithFlag(name string, release *api.Release) []string {
 			accepting = append(accepting, component)
 		}
 	}
-	if len(modelling) > 0 && isSharedFlag(name) {
+	if len(modelling) > 0 && isValueSharedByComponents(name) {
 		return modelling // setting the flag on components that ignore it would only cause a warning
 	}
 	components := append(modelling, accepting...)
@@ -79,15 +79,15 @@ func componentsWithFlag(name string, release *api.Release) []string {
 		return components
 	}
 	for _, flag := range api.VersionedFlags() {
-		if flag.Name == name && slices.Contains(Components(), flag.Component) {
+		if flag.Name == name && slices.Contains(ComponentsWithSettableFlags(), flag.Component) {
 			components = append(components, flag.Component)
 		}
 	}
 	return components
 }
 
-// isSharedFlag reports whether a single value of the flag makes sense for every component that has it.
-func isSharedFlag(flag string) bool {
+// isValueSharedByComponents reports whether a single value of the flag makes sense for every component that has it.
+func isValueSharedByComponents(flag string) bool {
 	return slices.Contains([]string{"leader-elect", leaseDurationFlag, renewDeadlineFlag, retryPeriodFlag,
 		"leader-elect-resource-lock", "leader-elect-resource-namespace", "kube-api-qps", "kube-api-burst",
 		"kube-api-content-type", "feature-gates", "profiling", "v"}, flag)
@@ -100,7 +100,7 @@ func (s *Scenario) flagValue(component, name string) string {
 			return flag.Value
 		}
 	}
-	flag := flagSetOf(component, s.release()).Lookup(name)
+	flag := componentFlagSet(component, s.release()).Lookup(name)
 	if flag == nil {
 		return ""
 	}
@@ -149,7 +149,7 @@ func ignoredEvictionFlags(component string, release *api.Release, all Flags) []f
 		for _, f := range all[controllerManager] {
 			argv = append(argv, "--"+f.Name+"="+f.Value)
 		}
-		return controllers.EvictsByTimeout(release, argv)
+		return controllers.UsesPodEvictionTimeout(release, argv)
 	}
 	var issues []flagIssue
 	for i, f := range all[component] {
@@ -177,7 +177,7 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 	if component == "etcd" {
 		return checkEtcdFlags(flags)
 	}
-	set := flagSetOf(component, release)
+	set := componentFlagSet(component, release)
 	var issues []flagIssue
 	modelled, accepted := set.Names()
 	for i, f := range flags {

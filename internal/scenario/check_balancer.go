@@ -37,13 +37,13 @@ func balancerDefaults(kind spec.BalancerKind, in *LoadBalancer) (lb *spec.LoadBa
 		// An estimate of the default TTL of most DNS providers; not measured.
 		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl"
 	case spec.BalancerAWS: // defaults from the AWS guide "Health checks for your target groups" (2022)
-		return &spec.LoadBalancer{Check: "tcp", Inter: 30 * time.Second, Fall: 3, Rise: 3, Hairpin: spec.HairpinFails},
+		return &spec.LoadBalancer{HealthCheck: "tcp", Inter: 30 * time.Second, Fall: 3, Rise: 3, Hairpin: spec.HairpinFails},
 			cloudSettings
 	case spec.BalancerAzure: // the minimum values allowed by the Azure guide "Load Balancer health probes"
-		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinFails},
+		return &spec.LoadBalancer{HealthCheck: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinFails},
 			cloudSettings
 	case spec.BalancerGCP: // defaults of "gcloud compute health-checks create"
-		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinToOwnServer},
+		return &spec.LoadBalancer{HealthCheck: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinToOwnServer},
 			cloudSettings
 	}
 	return nil, ""
@@ -54,18 +54,18 @@ func balancerDefaults(kind spec.BalancerKind, in *LoadBalancer) (lb *spec.LoadBa
 func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
 	switch proxy {
 	case "haproxy":
-		return &spec.LoadBalancer{Proxy: proxy, Check: "/healthz", Inter: 15 * time.Second, Fall: 2, Rise: 2,
+		return &spec.LoadBalancer{PerNodeProxyProgram: proxy, HealthCheck: "/healthz", Inter: 15 * time.Second, Fall: 2, Rise: 2,
 			Timeout: 5 * time.Minute}, "proxy check inter fall rise timeout"
 	case "k3s":
-		return &spec.LoadBalancer{Proxy: "k3s-agent"}, "proxy"
+		return &spec.LoadBalancer{PerNodeProxyProgram: "k3s-agent"}, "proxy"
 	}
-	return &spec.LoadBalancer{Proxy: "nginx", Timeout: 10 * time.Minute}, "proxy timeout failTimeout"
+	return &spec.LoadBalancer{PerNodeProxyProgram: "nginx", Timeout: 10 * time.Minute}, "proxy timeout failTimeout"
 }
 
 // haproxyDefaults returns the defaults and accepted settings of HAProxy, with or without keepalived's check script.
 func haproxyDefaults(kind spec.BalancerKind, on spec.BalancerPlacement) (lb *spec.LoadBalancer, settings string) {
 	// HAProxy defaults to inter 2s, fall 3 and rise 2 (configuration manual, section 5.2).
-	lb = &spec.LoadBalancer{Placement: cmp.Or(on, spec.BalancerOnDedicatedMachines), Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
+	lb = &spec.LoadBalancer{Placement: cmp.Or(on, spec.BalancerOnDedicatedMachines), HealthCheck: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
 		Timeout: time.Hour, Count: 1}
 	settings = "on check inter fall rise timeout nopreempt advertInt priority"
 	if kind == spec.BalancerKeepalived {
@@ -100,7 +100,7 @@ func (c *validator) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
 	}
 	c.checkBalancerSettings(b, kind, strings.Fields(settings))
 	c.checkBalancerValues(b)
-	lb.Kind, lb.Check = kind, cmp.Or(b.HealthCheck, lb.Check)
+	lb.Kind, lb.HealthCheck = kind, cmp.Or(b.HealthCheck, lb.HealthCheck)
 	lb.Inter = ptr.Deref(b.CheckInterval, lb.Inter)
 	lb.Fall = ptr.Deref(b.UnhealthyThreshold, lb.Fall)
 	lb.Rise = ptr.Deref(b.HealthyThreshold, lb.Rise)
@@ -152,10 +152,10 @@ func (c *validator) checkVRRP(b *LoadBalancer, s *spec.ClusterSpec) {
 // from kubeadm's ha-considerations.md.
 func (c *validator) checkKeepalivedScript(b *LoadBalancer, lb *spec.LoadBalancer) {
 	in := cmp.Or(b.KeepalivedScript, &CheckScript{})
-	lb.Script = spec.KeepalivedCheckScript{Interval: c.requireWholeSeconds(in.Interval, "interval", 3*time.Second), Fall: ptr.Deref(in.FailureThreshold, 10),
+	lb.CheckScript = spec.KeepalivedCheckScript{Interval: c.requireWholeSeconds(in.Interval, "interval", 3*time.Second), Fall: ptr.Deref(in.FailureThreshold, 10),
 		Rise: ptr.Deref(in.SuccessThreshold, 2), Weight: ptr.Deref(in.Weight, -2)}
 	c.checkHealthCheckThresholds(in.FailureThreshold, in.SuccessThreshold)
-	switch weight := lb.Script.Weight; {
+	switch weight := lb.CheckScript.Weight; {
 	case weight < -253 || weight > 253:
 		c.errorf(in.Weight, "weight: %d, want -253 to 253", weight)
 	case weight != 0 && lb.NoPreempt:
@@ -173,18 +173,18 @@ func (c *validator) checkKubeVIP(b *LoadBalancer, s *spec.ClusterSpec) {
 	e.RetryPeriod = c.requireWholeSeconds(in.RetryPeriod, "retryPeriod", e.RetryPeriod)
 	s.LoadBalancer.Lease = spec.KubeVIPLeaseTiming{Duration: e.LeaseDuration, RenewDeadline: e.RenewDeadline,
 		RetryPeriod: e.RetryPeriod}
-	s.LoadBalancer.Balance = b.SpreadConnections
+	s.LoadBalancer.KubeVIPLoadBalancing = b.SpreadConnections
 	if e.ValidateDurations() != nil {
 		c.errorf(in, "lease: duration %s, renewDeadline %s, retryPeriod %s; each must be longer than the next, and "+
 			"renewDeadline longer than 1.2 times retryPeriod", e.LeaseDuration, e.RenewDeadline, e.RetryPeriod)
 	}
-	release, err := api.ParseRelease(s.Kubernetes)
+	release, err := api.ParseRelease(s.KubernetesVersion)
 	switch {
 	case b.Placement == string(spec.BalancerOnDedicatedMachines):
 		c.errorf(&b.Placement, "on: kube-vip runs on the control plane nodes; dedicated machines need  kind: keepalived")
-	case s.Install != spec.InstallKubeadm:
+	case s.InstallMethod != spec.InstallKubeadm:
 		c.errorf(&b.Kind, "kind: kube-vip is a static pod, so it needs  install: kubeadm;  kind: keepalived  needs no kubelet")
-	case err == nil && !release.LeaseLocks:
+	case err == nil && !release.SupportsLeaseLocks:
 		c.errorf(&b.Kind, "kind: kube-vip elects its leader with a Lease, so it needs Kubernetes v1.14 or later")
 	}
 }

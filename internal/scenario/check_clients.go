@@ -16,7 +16,7 @@ func (c *validator) checkRecordedClientTraffic() {
 		}
 	}
 	var err error
-	if c.Messages, err = readRecording(text, c.Spec); err != nil {
+	if c.Messages, err = readRecordedClientTraffic(text, c.Spec); err != nil {
 		c.errorf(&c.RecordedClientTraffic, "clients: %v", err)
 	} else if n := len(c.Messages); n > 0 && c.runEndTime > 0 && c.Messages[n-1].At > c.runEndTime {
 		c.errorf(&c.RecordedClientTraffic, "clients: the last line, at %s, is after the end (%s)", FormatDuration(c.Messages[n-1].At),

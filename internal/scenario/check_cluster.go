@@ -31,8 +31,8 @@ const (
 	defaultFsync      = time.Millisecond
 )
 
-// Components returns the names of the Kubernetes components whose flags a scenario can set.
-func Components() []string {
+// ComponentsWithSettableFlags returns the names of the Kubernetes components whose flags a scenario can set.
+func ComponentsWithSettableFlags() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler", "kubelet"}
 }
 
@@ -40,7 +40,7 @@ func Components() []string {
 func (s *Scenario) Release() string { return s.release().Version() }
 
 func (s *Scenario) release() *api.Release {
-	release, err := api.ParseRelease(s.Spec.Kubernetes)
+	release, err := api.ParseRelease(s.Spec.KubernetesVersion)
 	if err != nil {
 		panic(err) // cannot fail: the version was validated during parsing
 	}
@@ -74,15 +74,15 @@ func (s *Scenario) WithDefaultRelease(kubernetes string) (*Scenario, error) {
 // checkCluster validates the cluster section and builds Scenario.Spec from it.
 func (c *validator) checkCluster() {
 	in := &c.Cluster
-	s := &spec.ClusterSpec{Kubernetes: fmt.Sprintf("v1.%d", api.DefaultMinor), Install: spec.InstallKubeadm, Zones: in.Zones,
+	s := &spec.ClusterSpec{KubernetesVersion: fmt.Sprintf("v1.%d", api.DefaultMinor), InstallMethod: spec.InstallKubeadm, Zones: in.Zones,
 		Flags: map[string][]spec.Flag(in.Flags)}
-	c.Spec, s.Age = s, in.CertificateAge
+	c.Spec, s.CertificateAge = s, in.CertificateAge
 	if named := cmp.Or(string(in.KubernetesVersion), c.sourceFile.DefaultKubernetesRelease); named != "" {
 		release, err := api.ParseRelease(named)
 		if err != nil {
 			c.errorf(&in.KubernetesVersion, "kubernetes: %v", err)
 		} else {
-			s.Kubernetes = release.Name()
+			s.KubernetesVersion = release.Name()
 			if release.Minor > api.NewestVerifiedMinor && in.KubernetesVersion != "" {
 				c.warn(&in.KubernetesVersion, 0, "kubernetes: ksim knows the API of %s; its defaults, feature gates and versions of "+
 					"etcd and CoreDNS are carried over from v1.%d", release.MinorVersion(), api.NewestVerifiedMinor)
@@ -92,12 +92,12 @@ func (c *validator) checkCluster() {
 	if in.CertificateAge >= pki.DefaultValidity {
 		c.errorf(&in.CertificateAge, "certificateAge: the cluster would not start, because certificates expire after 8760h")
 	}
-	s.StartLimit = ptr.Deref(in.StartLimitBurst, 0)
-	if in.StartLimitBurst != nil && s.StartLimit < 1 {
-		c.errorf(in.StartLimitBurst, "startLimitBurst: %d, want 1 or more", s.StartLimit)
+	s.SystemdStartLimitBurst = ptr.Deref(in.StartLimitBurst, 0)
+	if in.StartLimitBurst != nil && s.SystemdStartLimitBurst < 1 {
+		c.errorf(in.StartLimitBurst, "startLimitBurst: %d, want 1 or more", s.SystemdStartLimitBurst)
 	}
 	if in.InstallMethod == string(spec.InstallSystemd) {
-		s.Install = spec.InstallSystemd
+		s.InstallMethod = spec.InstallSystemd
 	}
 	if in.startsFromDump() && c.checkDump(in, s) {
 		c.checkLoadBalancer(in, s)
@@ -107,7 +107,7 @@ func (c *validator) checkCluster() {
 		c.checkLoadBalancer(in, s)
 		c.checkWorkers(in, s)
 	}
-	c.checkPerformance(in, s)
+	c.checkNetworkDiskAndLoad(in, s)
 	c.checkFlags(in, s)
 	c.checkAddons(in, s)
 }
@@ -117,7 +117,7 @@ func (c *validator) checkAddons(in *Cluster, s *spec.ClusterSpec) {
 	s.Addons = in.Addons
 	switch {
 	case !in.Addons:
-	case s.Install != spec.InstallKubeadm:
+	case s.InstallMethod != spec.InstallKubeadm:
 		c.errorf(&in.Addons, "addons: kubeadm installs them, so they need  install: kubeadm")
 	case len(in.Flags["kube-proxy"]) > 0:
 		c.errorf(&in.Addons, "addons: kube-proxy then runs as a DaemonSet and takes no flags; a step can edit the "+
@@ -149,7 +149,7 @@ func (c *validator) checkTopology(in *Cluster, s *spec.ClusterSpec) {
 		s.ControlPlanes = 1
 	}
 	if s.Topology == spec.TopologyExternal {
-		s.Etcd = c.countMachines(&in.Etcd, "etcd", defaultHAReplicas)
+		s.ExternalEtcdCount = c.countMachines(&in.Etcd, "etcd", defaultHAReplicas)
 	} else if in.Etcd.IsSet {
 		c.errorf(&in.Etcd, "etcd: topology %s runs etcd on its control plane nodes; only external has separate etcd machines", s.Topology)
 	}
@@ -229,7 +229,7 @@ func (c *validator) checkWorkers(in *Cluster, s *spec.ClusterSpec) {
 		if w.MaxPods != nil && *w.MaxPods < 0 {
 			c.errorf(w.MaxPods, "pods: %d, want 0 or more", *w.MaxPods)
 		}
-		worker := spec.Worker{Name: w.Name, Zone: w.Zone, CPU: string(w.CPU), Memory: string(w.Memory), Pods: ptr.Deref(w.MaxPods, 0)}
+		worker := spec.Worker{Name: w.Name, Zone: w.Zone, CPU: string(w.CPU), Memory: string(w.Memory), MaxPods: ptr.Deref(w.MaxPods, 0)}
 		if len(w.Labels) > 0 {
 			worker.Labels = map[string]string{}
 			for key, value := range w.Labels { // any order: the labels are copied into a map
@@ -249,14 +249,14 @@ func (c *validator) checkWorkers(in *Cluster, s *spec.ClusterSpec) {
 // checkFlags validates every component flag against the cluster's Kubernetes release.
 func (c *validator) checkFlags(in *Cluster, s *spec.ClusterSpec) {
 	node := c.NodeOf(&in.Flags)
-	release, err := api.ParseRelease(s.Kubernetes)
+	release, err := api.ParseRelease(s.KubernetesVersion)
 	if node == nil || node.Kind != source.KindMap || err != nil {
 		return
 	}
 	for _, component := range node.MapEntries {
-		if !slices.Contains(Components(), component.Key.Text) {
+		if !slices.Contains(ComponentsWithSettableFlags(), component.Key.Text) {
 			c.Problems.AddAt(component.Key, "flags: no component %q%s; allowed: %s", component.Key.Text,
-				source.SuggestClosestWord(component.Key.Text, Components()), joinOrNone(Components()))
+				source.SuggestClosestWord(component.Key.Text, ComponentsWithSettableFlags()), joinOrNone(ComponentsWithSettableFlags()))
 			continue
 		}
 		pairs := component.Value.MapEntries

@@ -26,7 +26,7 @@ func (c *validator) checkExpectations() {
 		c.checkExpectationTimes(e)
 	}
 	seen = map[string]bool{}
-	for _, list := range [][]Grade{c.Grade, c.Harm} {
+	for _, list := range [][]GradeCriterion{c.Grade, c.Harm} {
 		for i := range list {
 			g := &list[i]
 			c.checkExpectation(&g.Expectation, seen, c.NodeOf(g))
@@ -120,8 +120,8 @@ func namesOf[T any](list []T, name func(*T) string) []string {
 	return names
 }
 
-// checkReference reports an error if a non-empty reference is not one of the given names.
-func (c *validator) checkReference(reference *string, key, what string, names []string) {
+// checkNameExists reports an error if a non-empty reference is not one of the given names.
+func (c *validator) checkNameExists(reference *string, key, what string, names []string) {
 	if *reference != "" && !slices.Contains(names, *reference) {
 		c.errorf(reference, "%s: no %s %q%s; available: %s", key, what, *reference, source.SuggestClosestWord(*reference, names),
 			joinOrNone(names))
@@ -142,9 +142,9 @@ func (c *validator) checkQuestions() {
 		if c.NodeOf(q).Kind != source.KindMap {
 			continue
 		}
-		c.checkReference(&q.BeforeStep, "before", "step", steps)
-		c.checkReference(&q.Shown, "shown", "expectation", expected)
-		c.checkReference(&q.MeasuredExpectation, "measured", "eventually", measurable)
+		c.checkNameExists(&q.BeforeStep, "before", "step", steps)
+		c.checkNameExists(&q.DemonstratingExpectation, "shown", "expectation", expected)
+		c.checkNameExists(&q.MeasuredExpectation, "measured", "eventually", measurable)
 		switch {
 		case c.NodeOf(&q.MeasuredExpectation) != nil:
 			c.checkMeasuredQuizAnswer(q)
@@ -203,7 +203,7 @@ func (c *validator) checkQuizChoiceTimes(q *Question, measurable []string) {
 	case len(q.ChoiceTimes) == 0:
 	case len(q.ChoiceTimes) != len(q.Choices):
 		c.errorf(&q.ChoiceTimes, "times: %d, want a time for each of the %d choices, or ~", len(q.ChoiceTimes), len(q.Choices))
-	case !slices.Contains(measurable, q.Shown):
+	case !slices.Contains(measurable, q.DemonstratingExpectation):
 		c.errorf(&q.ChoiceTimes, "times: works only if shown names an expectation with eventually")
 	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.ChoiceTimes) && q.ChoiceTimes[*q.Answer-1] == nil:
 		c.errorf(&q.ChoiceTimes, "times: the right choice has none; want the time that it names")
@@ -245,14 +245,14 @@ func (c *validator) checkDrill() {
 		c.checkUnique(seen, &s.Name, "step")
 		c.checkStep(s, &last)
 	}
-	entries := append(namesOf(c.Grade, func(g *Grade) string { return g.Name }),
-		namesOf(c.Harm, func(g *Grade) string { return g.Name })...)
-	for _, list := range [][]Solution{c.Solutions, c.Wrong} {
+	entries := append(namesOf(c.Grade, func(g *GradeCriterion) string { return g.Name }),
+		namesOf(c.Harm, func(g *GradeCriterion) string { return g.Name })...)
+	for _, list := range [][]Solution{c.Solutions, c.WrongSolutions} {
 		seen := map[string]bool{}
 		for i := range list {
 			s := &list[i]
 			c.checkUnique(seen, &s.Name, "session")
-			c.checkReference(&s.Fails, "fails", "grade or harm entry", entries)
+			c.checkNameExists(&s.Fails, "fails", "grade or harm entry", entries)
 			for _, issue := range shell.CheckScript(s.Run, c.Spec, c.stepScripts...) {
 				c.Problems.AddAtOffset(c.NodeOf(&s.Run), issue.Offset, "%s", issue.Message)
 			}
@@ -263,8 +263,8 @@ func (c *validator) checkDrill() {
 			c.errorf(&s.Fails, "fails: a solution must pass; sessions that must not pass belong in wrong")
 		}
 	}
-	for i := range c.Wrong {
-		if s := &c.Wrong[i]; c.NodeOf(s).Kind == source.KindMap && s.Fails == "" {
+	for i := range c.WrongSolutions {
+		if s := &c.WrongSolutions[i]; c.NodeOf(s).Kind == source.KindMap && s.Fails == "" {
 			c.errorf(s, "fails is missing: the grade or harm entry that must fail")
 		}
 	}
@@ -275,7 +275,7 @@ func (c *validator) checkDrill() {
 func (s *Scenario) SpoofableGradeWarnings() []source.Problem {
 	var all []source.Problem
 	language := condition.New(s.NamesUsableInConditions())
-	for section, list := range [...][]Grade{s.Grade, s.Harm} {
+	for section, list := range [...][]GradeCriterion{s.Grade, s.Harm} {
 		for i := range list {
 			for _, v := range list[i].Clauses() {
 				cond, issues := language.Compile(string(*v.Condition))

@@ -38,21 +38,21 @@ func (c *validator) checkFiles() {
 	}
 }
 
-// standardDirs lists directories that exist on every machine, along with their parents: those of hier(7) and those
+// preexistingMachineDirs lists directories that exist on every machine, along with their parents: those of hier(7) and those
 // where ksim installs files.
-var standardDirs = [...]string{"/bin", "/etc/etcd", "/etc/kubernetes/manifests", "/etc/kubernetes/pki/etcd",
+var preexistingMachineDirs = [...]string{"/bin", "/etc/etcd", "/etc/kubernetes/manifests", "/etc/kubernetes/pki/etcd",
 	"/etc/systemd/system", "/home", "/mnt", "/opt", "/root/.kube", "/srv", ManifestDir, "/usr/bin", "/usr/local/bin",
 	"/var/lib/containerd", "/var/lib/etcd", "/var/lib/kubelet", "/var/log", "/var/tmp"}
 
 // checkFilePaths verifies that each of a machine's files has a unique path that is not a directory.
-func (c *validator) checkFilePaths(files []source.Pair) {
+func (c *validator) checkFilePaths(files []source.MapEntry) {
 	why := map[string]string{} // maps each known directory to the reason it exists, for error messages
 	holds := func(dir, because string) {
 		for ; why[dir] == ""; dir = path.Dir(dir) {
 			why[dir] = because
 		}
 	}
-	for _, dir := range standardDirs {
+	for _, dir := range preexistingMachineDirs {
 		holds(dir, " of the machine")
 	}
 	names := map[string]string{} // maps each resolved path to the first file name that refers to it

@@ -20,7 +20,7 @@ func (c *validator) checkManifests() {
 	// namespaces that exist in every cluster
 	namespaces := []string{"default", "kube-node-lease", "kube-public", "kube-system"}
 	var custom []*api.Resource
-	release, err := api.ParseRelease(c.Spec.Kubernetes)
+	release, err := api.ParseRelease(c.Spec.KubernetesVersion)
 	if err != nil {
 		return // checkCluster has already reported the invalid version
 	}
@@ -170,7 +170,7 @@ func (m *manifestChecker) checkDocument() {
 // warnAboutFile warns about parts of a file that would have no effect if a step applied it. It reports no errors,
 // because the scenario may intend the API server to reject the file.
 func (c *validator) warnAboutFile(name string, at *source.Node, text FileText) {
-	release, err := api.ParseRelease(c.Spec.Kubernetes)
+	release, err := api.ParseRelease(c.Spec.KubernetesVersion)
 	if err != nil || !strings.HasSuffix(name, ".yaml") && !strings.HasSuffix(name, ".yml") ||
 		!strings.Contains(text.Text, "apiVersion:") {
 		return

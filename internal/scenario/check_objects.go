@@ -34,9 +34,9 @@ func (m *manifestChecker) checkObject(raw map[string]any) {
 		return
 	}
 	gvk := schema.FromAPIVersionAndKind(apiVersion.Text, kind.Text)
-	mapping := m.release.Mapping(gvk)
+	mapping := m.release.KindMappingFor(gvk)
 	if mapping == nil {
-		mapping = m.release.CustomMapping(m.earlierCustomResources, gvk)
+		mapping = m.release.CustomKindMappingFor(m.earlierCustomResources, gvk)
 	}
 	if mapping == nil {
 		m.reportUnknownKind(apiVersion, kind)
@@ -55,8 +55,8 @@ func (m *manifestChecker) checkObject(raw map[string]any) {
 		m.warn(why, kind, "%s", why)
 	}
 	if t := containerd.PodTemplateOf(obj); t != nil {
-		for _, image := range containerd.UnknownServerImages(t.Annotations, &t.Spec) {
-			m.warn("image "+images.Find(image, nil).Repository, kind, "%s", containerd.UnknownServerWarning(image))
+		for _, image := range containerd.UnmodeledServerImages(t.Annotations, &t.Spec) {
+			m.warn("image "+images.Find(image, nil).Repository, kind, "%s", containerd.UnmodeledServerWarning(image))
 		}
 	}
 	m.validate(mapping.Resource, obj)
@@ -267,7 +267,7 @@ func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
 	// other API versions that serve the kind; all kinds; the kinds in the requested API version
 	var elsewhere, kinds, siblings []string
 	for _, r := range api.Resources() {
-		versions := m.release.Versions(r)
+		versions := m.release.ServedVersionsOf(r)
 		if r.GVK.Kind == kind.Text {
 			elsewhere = append(elsewhere, versions...)
 		}
@@ -280,7 +280,7 @@ func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
 	}
 	what := fmt.Sprintf("no kind %q in version %q", kind.Text, apiVersion.Text)
 	gvk := schema.FromAPIVersionAndKind(apiVersion.Text, kind.Text)
-	if m.release.CustomMapping(m.definedCustomResources, gvk) != nil {
+	if m.release.CustomKindMappingFor(m.definedCustomResources, gvk) != nil {
 		m.errorAtYAMLNode(kind, "%s yet: kubectl looks for the kinds of a manifest before it creates any of it; its "+
 			"CustomResourceDefinition belongs in an earlier manifest", what)
 		return
@@ -298,7 +298,7 @@ func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
 		m.errorAtYAMLNode(kind, "%s%s; available: %s", what, source.SuggestClosestWord(kind.Text, kinds), strings.Join(siblings, ", "))
 	default:
 		hint := source.SuggestClosestWord(kind.Text, kinds)
-		for _, gvk := range m.release.Kinds() {
+		for _, gvk := range m.release.ServedKinds() {
 			if strings.Contains(hint, strconv.Quote(gvk.Kind)) {
 				hint += "; " + gvk.Kind + " is in " + gvk.GroupVersion().String()
 			}
@@ -462,7 +462,7 @@ func (m *manifestChecker) checkUnsimulatedCommands(kind string) {
 					at := fmt.Sprintf("%sspec.%s[%d]", path, list, i)
 					m.warn(kind+" "+arrayIndexPattern.ReplaceAllString(at, "[]")+" ends", container, "%s exits with status 0 after %s: ksim "+
 						"does not run its program; to change that, annotate the pod with %s%s: \"runs=5s exits=1\"", at,
-						containerd.UnsimulatedRunTime, containerd.AnnotationPrefix, container.Get("name").Text)
+						containerd.UnsimulatedRunDuration, containerd.AnnotationPrefix, container.Get("name").Text)
 				}
 			}
 		}

@@ -33,11 +33,11 @@ func (t *Delay) Schema() map[string]any {
 	return source.SchemaOrParamReference(source.DurationSchema(), source.Schema(reflect.TypeFor[plainDelay]()))
 }
 
-// checkPerformance validates the network, disk and load settings and stores them in the cluster spec.
-func (c *validator) checkPerformance(in *Cluster, s *spec.ClusterSpec) {
+// checkNetworkDiskAndLoad validates the network, disk and load settings and stores them in the cluster spec.
+func (c *validator) checkNetworkDiskAndLoad(in *Cluster, s *spec.ClusterSpec) {
 	net, n := &in.Network, &s.Network
 	n.Jitter, n.LossPerMillion = ptr.Deref(net.Jitter, defaultJitter), int64(net.Loss)
-	s.Fsync, s.FsyncP99 = c.checkDelay(&in.Disk.Fsync, "fsync", defaultFsync, in.Disk.P99)
+	s.FsyncLatency, s.FsyncLatencyP99 = c.checkDelay(&in.Disk.Fsync, "fsync", defaultFsync, in.Disk.P99)
 	// network.p99 applies to latency, to betweenZones, or to both, whichever it is consistent with
 	near, far := net.P99, net.P99
 	if between := ptr.Deref(net.InterZoneLatency.P50, defaultZoneDelay); net.InterZoneLatency.P50 != nil && net.Latency.P50 == nil {
@@ -46,7 +46,7 @@ func (c *validator) checkPerformance(in *Cluster, s *spec.ClusterSpec) {
 		far = nil
 	}
 	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultLatency, near)
-	n.BetweenZones, n.BetweenZonesP99 = c.checkDelay(&net.InterZoneLatency, "betweenZones", defaultZoneDelay, far)
+	n.CrossZoneLatency, n.CrossZoneLatencyP99 = c.checkDelay(&net.InterZoneLatency, "betweenZones", defaultZoneDelay, far)
 	if in.Disk.P99 != nil && in.Disk.Fsync.P99 != nil {
 		c.errorf(in.Disk.P99, "p99: fsync already has a p99; keep only one")
 	}
@@ -54,12 +54,12 @@ func (c *validator) checkPerformance(in *Cluster, s *spec.ClusterSpec) {
 		c.errorf(net.P99, "p99: it is overridden by the p99 inside latency or betweenZones; keep only one")
 	}
 	c.warnIneffectiveLatency(net, s)
-	s.Load = spec.BackgroundEtcdLoad{Nodes: ptr.Deref(in.BackgroundLoad.HeartbeatingNodes, 0), Writes: ptr.Deref(in.BackgroundLoad.WritesPerSecond, 0)}
-	if nodes := s.Load.Nodes; in.BackgroundLoad.HeartbeatingNodes != nil && (nodes < s.NodeCount() || nodes > maxWorkers) {
+	s.BackgroundEtcdLoad = spec.BackgroundEtcdLoad{NodeCount: ptr.Deref(in.BackgroundLoad.HeartbeatingNodes, 0), ExtraWritesPerSecond: ptr.Deref(in.BackgroundLoad.WritesPerSecond, 0)}
+	if nodes := s.BackgroundEtcdLoad.NodeCount; in.BackgroundLoad.HeartbeatingNodes != nil && (nodes < s.NodeCount() || nodes > maxWorkers) {
 		c.errorf(in.BackgroundLoad.HeartbeatingNodes, "nodes: %d, want %d (the simulated nodes count, too) to %d", nodes, s.NodeCount(), maxWorkers)
 	}
-	if s.Load.Writes < 0 || s.Load.Writes > maxWritesPerSecond {
-		c.errorf(in.BackgroundLoad.WritesPerSecond, "writes: %d, want 0 to %d a second", s.Load.Writes, maxWritesPerSecond)
+	if s.BackgroundEtcdLoad.ExtraWritesPerSecond < 0 || s.BackgroundEtcdLoad.ExtraWritesPerSecond > maxWritesPerSecond {
+		c.errorf(in.BackgroundLoad.WritesPerSecond, "writes: %d, want 0 to %d a second", s.BackgroundEtcdLoad.ExtraWritesPerSecond, maxWritesPerSecond)
 	}
 }
 
@@ -69,12 +69,12 @@ func (c *validator) warnIneffectiveLatency(net *Network, s *spec.ClusterSpec) {
 	all, n := s.Machines(), s.Network
 	zoned := slices.ContainsFunc(all, func(m spec.Machine) bool { return m.Zone != all[0].Zone })
 	switch between := cmp.Or(net.InterZoneLatency.P50, net.InterZoneLatency.P99); {
-	case !zoned && between != nil && (n.BetweenZones > defaultZoneDelay || n.BetweenZonesP99 > 0):
+	case !zoned && between != nil && (n.CrossZoneLatency > defaultZoneDelay || n.CrossZoneLatencyP99 > 0):
 		c.warn(between, 0, "betweenZones: it has no effect, because no machine has a zone; add  zones: [a, b, c]  or "+
 			"set latency")
-	case zoned && between == nil && n.Latency > n.BetweenZones:
+	case zoned && between == nil && n.Latency > n.CrossZoneLatency:
 		c.warn(net.Latency.P50, 0, "latency: it applies only within a zone, and the zones stay %s apart; set "+
-			"betweenZones, too", FormatDuration(n.BetweenZones))
+			"betweenZones, too", FormatDuration(n.CrossZoneLatency))
 	}
 }
 

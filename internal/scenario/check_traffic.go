@@ -53,9 +53,9 @@ func ParseServiceRef(text string) (ServiceRef, error) {
 	return t, nil
 }
 
-// PortOf returns the Service port that the reference names, or the first port if it names none. It returns an error if
+// ResolvePort returns the Service port that the reference names, or the first port if it names none. It returns an error if
 // the port does not exist or is not TCP.
-func (t *ServiceRef) PortOf(service *corev1.Service) (*corev1.ServicePort, error) {
+func (t *ServiceRef) ResolvePort(service *corev1.Service) (*corev1.ServicePort, error) {
 	var ports []string
 	for i := range service.Spec.Ports {
 		p := &service.Spec.Ports[i]
@@ -81,7 +81,7 @@ func (t *ServiceRef) CheckReachable(service *corev1.Service) error {
 	case service.Spec.ClusterIP == corev1.ClusterIPNone:
 		return fmt.Errorf("%s is a headless Service: it has no cluster IP for a probe to use", t)
 	}
-	_, err := t.PortOf(service)
+	_, err := t.ResolvePort(service)
 	return err
 }
 
@@ -181,7 +181,7 @@ func installsAddons(s Step) bool { return strings.Contains(s.Run, "phase addon")
 // machine, kube-proxy is enabled there.
 func (c *validator) checkProbeMachine(t *Traffic) {
 	if t.SourceMachine == spec.AdminMachineName {
-		c.Spec.AdminProxy = true
+		c.Spec.AdminRunsKubeProxy = true
 		return
 	}
 	var nodes []string

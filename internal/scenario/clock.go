@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// FormatClock formats a time since the start of the scenario as minutes and seconds, such as "1:50". Tenths of a second
+// FormatScenarioTime formats a time since the start of the scenario as minutes and seconds, such as "1:50". Tenths of a second
 // are included if nonzero, as in "6:50.5".
-func FormatClock(t time.Duration) string {
+func FormatScenarioTime(t time.Duration) string {
 	sign := ""
 	if t < 0 {
 		sign, t = "-", -t
@@ -21,9 +21,9 @@ func FormatClock(t time.Duration) string {
 	return text
 }
 
-// ParseClock parses a time since the start of the scenario, written either as in reports ("7:12" or "1:06:50") or as a
+// ParseScenarioTime parses a time since the start of the scenario, written either as in reports ("7:12" or "1:06:50") or as a
 // Go duration. It returns false if the text is invalid.
-func ParseClock(text string) (time.Duration, bool) {
+func ParseScenarioTime(text string) (time.Duration, bool) {
 	if !strings.Contains(text, ":") {
 		d, err := time.ParseDuration(text)
 		return d, err == nil && d >= 0

@@ -8,7 +8,7 @@ import (
 // WithGradingMachine returns a copy of the scenario whose cluster has an extra machine from which a drill is graded.
 func (s *Scenario) WithGradingMachine() *Scenario {
 	inner, machines := *s, *s.Spec
-	machines.Examiner, inner.Spec = true, &machines
+	machines.HasGradingMachine, inner.Spec = true, &machines
 	return &inner
 }
 

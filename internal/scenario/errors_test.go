@@ -103,7 +103,7 @@ func TestFieldsOfTheClusterCanBeSet(t *testing.T) {
 		s, err := Parse(Source{Name: "f.yaml", Data: []byte("ksim: 1\nname: f\n" + cluster)}, Param{"kubernetes", "v1.30"},
 			Param{"zones", "[a, b]"}, Param{"flags.kubelet.node-status-update-frequency", "5s"})
 		require.NoError(t, err, cluster)
-		require.Equal(t, "v1.30", s.Spec.Kubernetes)
+		require.Equal(t, "v1.30", s.Spec.KubernetesVersion)
 		require.Equal(t, []string{"a", "b"}, s.Spec.Zones)
 		require.Equal(t, "5s", s.Spec.Flags["kubelet"][0].Value)
 		require.Len(t, s.Spec.Workers, 2)
@@ -115,9 +115,9 @@ func TestClusterDefaultsMatchDocumentation(t *testing.T) {
 		Source{Name: "d.yaml", Data: []byte("ksim: 1\nname: d\ncluster: {topology: stacked, zones: [a, b]}\n")},
 	)
 	require.NoError(t, err)
-	require.Equal(t, "v1.36", s.Spec.Kubernetes)
+	require.Equal(t, "v1.36", s.Spec.KubernetesVersion)
 	require.Equal(t, 3, s.Spec.ControlPlanes)
-	require.Equal(t, "/healthz", s.Spec.LoadBalancer.Check)
+	require.Equal(t, "/healthz", s.Spec.LoadBalancer.HealthCheck)
 	require.Equal(t, "lb-1", s.Spec.APIHost())
 	var names []string
 	for _, m := range s.Spec.Machines() {

@@ -14,36 +14,36 @@ import (
 
 // Scenario is a parsed and validated scenario file, with all parameters substituted.
 type Scenario struct {
-	FormatVersion         int            `yaml:"ksim" must:"be there" doc:"format version: 1"`
-	Name                  string         `yaml:"name" must:"be there" doc:"the name for ksim run: letters, digits, dashes"`
-	Title                 string         `yaml:"title" doc:"one line that says what happens"`
-	SavedByVersion        string         `yaml:"savedBy" doc:"in a saved session: the version of ksim that wrote it"`
-	Level                 string         `yaml:"level" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
-	ClaimIDs              []string       `yaml:"claims" doc:"numbers of the claims that it demonstrates, such as C01"`
-	Lesson                string         `yaml:"lesson" doc:"Markdown, shown at the end"`
-	Seed                  *uint64        `yaml:"seed" doc:"random seed; default 1"`
-	Duration              *time.Duration `yaml:"duration" doc:"virtual length; default: last step + 2m"`
-	Params                Params         `yaml:"params" doc:"values that --set changes, used as ${name} anywhere: text, lists, maps"`
-	Vary                  VariedParams   `yaml:"vary" doc:"parameters for which the seed picks one value: {n: [1, 2]}"`
-	SuggestedOverrides    []string       `yaml:"try" doc:"changes for the report to suggest, as --set takes them: [workers=5]"`
-	Cluster               Cluster        `yaml:"cluster" doc:"the cluster to build"`
-	Manifests             []string       `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths relative to the scenario"`
-	Files                 Files          `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
-	Traffic               []Traffic      `yaml:"traffic" doc:"black-box probes"`
-	Steps                 []Step         `yaml:"steps" doc:"commands, and when they run"`
-	RecordedClientTraffic string         `yaml:"clients" doc:"in a saved session: what real clients did, as JSON lines or a path"`
-	Notes                 []Note         `yaml:"notes" doc:"the author's notes, shown in the story at their time"`
-	Expect                []Expectation  `yaml:"expect" doc:"what must hold"`
-	Questions             []Question     `yaml:"questions" doc:"for ksim learn"`
-	Task                  string         `yaml:"task" doc:"for ksim drill: the task shown to the learner"`
-	Hints                 []Hint         `yaml:"hints" doc:"for ksim drill, in this order: text, or {when, say}"`
-	TimeLimit             *time.Duration `yaml:"timeLimit" doc:"for ksim drill: time limit, in virtual time; default 1h"`
-	PassThreshold         *Fraction      `yaml:"pass" doc:"for ksim drill: the share of the points needed to pass; default 60%"`
-	Grade                 []Grade        `yaml:"grade" doc:"for ksim drill: like expect, with points; checked from done to the end"`
-	Harm                  []Grade        `yaml:"harm" doc:"the same, checked from the prompt to done: what costs points"`
-	PostDrillSteps        []Step         `yaml:"then" doc:"for ksim drill: steps after done, which the learner does not see"`
-	Solutions             []Solution     `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
-	Wrong                 []Solution     `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
+	FormatVersion         int              `yaml:"ksim" must:"be there" doc:"format version: 1"`
+	Name                  string           `yaml:"name" must:"be there" doc:"the name for ksim run: letters, digits, dashes"`
+	Title                 string           `yaml:"title" doc:"one line that says what happens"`
+	SavedByVersion        string           `yaml:"savedBy" doc:"in a saved session: the version of ksim that wrote it"`
+	Level                 string           `yaml:"level" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
+	ClaimIDs              []string         `yaml:"claims" doc:"numbers of the claims that it demonstrates, such as C01"`
+	Lesson                string           `yaml:"lesson" doc:"Markdown, shown at the end"`
+	Seed                  *uint64          `yaml:"seed" doc:"random seed; default 1"`
+	Duration              *time.Duration   `yaml:"duration" doc:"virtual length; default: last step + 2m"`
+	Params                Params           `yaml:"params" doc:"values that --set changes, used as ${name} anywhere: text, lists, maps"`
+	Vary                  VariedParams     `yaml:"vary" doc:"parameters for which the seed picks one value: {n: [1, 2]}"`
+	SuggestedOverrides    []string         `yaml:"try" doc:"changes for the report to suggest, as --set takes them: [workers=5]"`
+	Cluster               Cluster          `yaml:"cluster" doc:"the cluster to build"`
+	Manifests             []string         `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths relative to the scenario"`
+	Files                 Files            `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
+	Traffic               []Traffic        `yaml:"traffic" doc:"black-box probes"`
+	Steps                 []Step           `yaml:"steps" doc:"commands, and when they run"`
+	RecordedClientTraffic string           `yaml:"clients" doc:"in a saved session: what real clients did, as JSON lines or a path"`
+	Notes                 []Note           `yaml:"notes" doc:"the author's notes, shown in the story at their time"`
+	Expect                []Expectation    `yaml:"expect" doc:"what must hold"`
+	Questions             []Question       `yaml:"questions" doc:"for ksim learn"`
+	Task                  string           `yaml:"task" doc:"for ksim drill: the task shown to the learner"`
+	Hints                 []Hint           `yaml:"hints" doc:"for ksim drill, in this order: text, or {when, say}"`
+	TimeLimit             *time.Duration   `yaml:"timeLimit" doc:"for ksim drill: time limit, in virtual time; default 1h"`
+	PassThreshold         *Fraction        `yaml:"pass" doc:"for ksim drill: the share of the points needed to pass; default 60%"`
+	Grade                 []GradeCriterion `yaml:"grade" doc:"for ksim drill: like expect, with points; checked from done to the end"`
+	Harm                  []GradeCriterion `yaml:"harm" doc:"the same, checked from the prompt to done: what costs points"`
+	PostDrillSteps        []Step           `yaml:"then" doc:"for ksim drill: steps after done, which the learner does not see"`
+	Solutions             []Solution       `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
+	WrongSolutions        []Solution       `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
 
 	// Spec is the cluster with all defaults applied. LoadedManifests holds the text of each entry of Manifests, with file
 	// paths replaced by their contents.
@@ -56,7 +56,7 @@ type Scenario struct {
 	// Dump is the state of the real cluster that this scenario copies, or nil for a newly built cluster.
 	Dump *dump.Dump
 	// Messages holds the recorded client messages parsed from Clients.
-	Messages []*gateway.Message
+	Messages []*gateway.ClientMessage
 	// Text is the original text of the scenario file.
 	Text string
 
@@ -292,8 +292,8 @@ type Expectation struct {
 	Steady              bool           `yaml:"steady" doc:"for ksim check: it holds without the scenario's steps, too"`
 }
 
-// Grade is a drill expectation that is worth points or, if Fatal is set, fails the whole drill when it does not hold.
-type Grade struct {
+// GradeCriterion is a drill expectation that is worth points or, if Fatal is set, fails the whole drill when it does not hold.
+type GradeCriterion struct {
 	Points *int `yaml:"points" doc:"what it is worth"`
 	Fatal  bool `yaml:"fatal" doc:"if it does not hold, the drill fails with 0 points"`
 	Expectation
@@ -314,11 +314,11 @@ type Hint struct {
 
 // Question is a quiz question that "ksim learn" asks before a step runs.
 type Question struct {
-	BeforeStep string   `yaml:"before" must:"be there" doc:"name of the step"`
-	Ask        string   `yaml:"ask" must:"be there" doc:"the question"`
-	Choices    []Scalar `yaml:"choices" doc:"the answers to choose from"`
-	Answer     *int     `yaml:"answer" doc:"the right choice, from 1"`
-	Shown      string   `yaml:"shown" doc:"the expectation that demonstrates this answer"`
+	BeforeStep               string   `yaml:"before" must:"be there" doc:"name of the step"`
+	Ask                      string   `yaml:"ask" must:"be there" doc:"the question"`
+	Choices                  []Scalar `yaml:"choices" doc:"the answers to choose from"`
+	Answer                   *int     `yaml:"answer" doc:"the right choice, from 1"`
+	DemonstratingExpectation string   `yaml:"shown" doc:"the expectation that demonstrates this answer"`
 	// At and Holds let "ksim check" verify the answer: at time At, only the correct choice's condition may hold.
 	At               *time.Duration    `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
 	ChoiceConditions []ChoiceCondition `yaml:"holds" doc:"for each choice, a condition that holds then if it is right; ~ if there is none"`

@@ -61,11 +61,11 @@ func (w *Workers) Schema() map[string]any {
 func decodeCount(d *source.Decoder, n *source.Node, most int, item string) (count int, ok bool) {
 	count, err := strconv.Atoi(n.Text)
 	if n.Kind != source.KindScalar || err != nil {
-		d.Problems.AddAt(n, "%s: %s, want a number, or a list of %s", d.Key(), n.Describe(), item)
+		d.Problems.AddAt(n, "%s: %s, want a number, or a list of %s", d.CurrentKey(), n.Describe(), item)
 		return 0, false
 	}
 	if count < 0 || count > most {
-		d.Problems.AddAt(n, "%s: %d, want 0 to %d", d.Key(), count, most)
+		d.Problems.AddAt(n, "%s: %d, want 0 to %d", d.CurrentKey(), count, most)
 		return 0, false
 	}
 	return count, true
@@ -99,7 +99,7 @@ func (i *Timestamp) DecodeNode(d *source.Decoder, n *source.Node) {
 	var err error
 	if i.Time, err = time.Parse(time.RFC3339, n.Text); n.Kind != source.KindScalar || err != nil || i.Year() < earliest ||
 		i.Year() >= latest {
-		d.Problems.AddAt(n, "%s: %s, want a date and time from %d to %d, such as 2026-03-14T09:02:00Z", d.Key(), n.Describe(),
+		d.Problems.AddAt(n, "%s: %s, want a date and time from %d to %d, such as 2026-03-14T09:02:00Z", d.CurrentKey(), n.Describe(),
 			earliest, latest)
 	}
 }
@@ -192,7 +192,7 @@ func (b *LoadBalancer) Schema() map[string]any {
 func (s *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 	millionths, err := shell.ParsePartsPerMillion(n.Text)
 	if n.Kind != source.KindScalar || err != nil {
-		d.Problems.AddAt(n, "%s: %s, want a fraction such as 0.01 or 1%%", d.Key(), n.Describe())
+		d.Problems.AddAt(n, "%s: %s, want a fraction such as 0.01 or 1%%", d.CurrentKey(), n.Describe())
 		return
 	}
 	*s = Fraction(millionths)
@@ -227,7 +227,7 @@ func (f *Flags) DecodeNode(d *source.Decoder, n *source.Node) {
 // Schema returns the JSON Schema of the "flags" section.
 func (f *Flags) Schema() map[string]any {
 	components := map[string]any{}
-	for _, c := range Components() {
+	for _, c := range ComponentsWithSettableFlags() {
 		components[c] = map[string]any{"type": "object", "additionalProperties": scalarSchema()}
 	}
 	return map[string]any{"type": "object", "properties": components, "additionalProperties": false}

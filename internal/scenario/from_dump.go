@@ -17,11 +17,11 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// FromObjects builds a scenario from files of Kubernetes objects. If some files describe the state of a cluster (its
+// FromKubernetesObjects builds a scenario from files of Kubernetes objects. If some files describe the state of a cluster (its
 // Nodes or scheduled Pods), the scenario copies that cluster and applies the files that did not come from an API
 // server. Otherwise all files are applied to a new cluster. each is passed on as dump.Options.Each.
-func FromObjects(files []Source, each func(int, func(int)), set ...Param) (*Scenario, error) {
-	if !slices.ContainsFunc(files, func(f Source) bool { return dump.IsClusterState(f.Data) }) {
+func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Param) (*Scenario, error) {
+	if !slices.ContainsFunc(files, func(f Source) bool { return dump.DescribesRunningCluster(f.Data) }) {
 		return FromManifests(files, set...)
 	}
 	var state []dump.File
@@ -59,7 +59,7 @@ func (in *Cluster) dumpOptions() dump.Options {
 	options := dump.Options{Release: string(in.KubernetesVersion)}
 	if !in.StartTime.IsZero() {
 		// timestamps must precede the time at which the machines are powered on
-		options.MaxCreationTime = in.StartTime.Add(-BootTimesBeforeStart[1])
+		options.MaxCreationTime = in.StartTime.Add(-PowerOnLeadTimes[1])
 	}
 	return options
 }
@@ -78,7 +78,7 @@ func (c *validator) checkDump(in *Cluster, s *spec.ClusterSpec) (machines bool) 
 	switch {
 	case d == nil:
 		return true // suppress follow-up errors about machines
-	case d.LacksNodes():
+	case d.IsSnapshotWithoutNodes():
 		d.FillInitialState(s)
 		if in.Addons {
 			c.Problems.AddAt(place, "%s: the add-ons come from the snapshot; leave out addons", key)
@@ -188,7 +188,7 @@ func FromDump(d *dump.Dump, manifests []Source, set ...Param) (*Scenario, error)
 			return nil, fmt.Errorf("add: %w", err)
 		}
 	}
-	happens, set, err := disruptionYAML(d, set)
+	happens, set, err := dumpScenarioFaultYAML(d, set)
 	if err != nil {
 		return nil, err
 	}
@@ -215,15 +215,15 @@ func asJSON(value any) string {
 	return string(text)
 }
 
-// DisruptionTime is the scenario time at which FromDump scenarios lose or drain machines.
-const DisruptionTime = time.Minute
+// DumpScenarioFaultTime is the scenario time at which FromDump scenarios lose or drain machines.
+const DumpScenarioFaultTime = time.Minute
 
 // drainTimeoutGracePeriod extends a run past the observation period, so that a drain that timed out can report its error.
 const drainTimeoutGracePeriod = 10 * time.Second
 
-// disruptionYAML returns the params, duration and steps sections of a FromDump scenario, and the parameters that it did
+// dumpScenarioFaultYAML returns the params, duration and steps sections of a FromDump scenario, and the parameters that it did
 // not consume.
-func disruptionYAML(d *dump.Dump, set []Param) (text string, left []Param, err error) {
+func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, left []Param, err error) {
 	values := map[string]string{"lose": "", "drain": "", "add": "", "for": "10m"}
 	for _, p := range set {
 		if _, own := values[p.Name]; own {
@@ -262,10 +262,10 @@ func disruptionYAML(d *dump.Dump, set []Param) (text string, left []Param, err e
 	if err != nil || length <= 0 {
 		return "", nil, fmt.Errorf("for: %q, want a duration such as 10m", values["for"])
 	}
-	return text + fmt.Sprintf("duration: %s\nsteps: %s\n", DisruptionTime+length+drainTimeoutGracePeriod, asJSON(steps)), left, nil
+	return text + fmt.Sprintf("duration: %s\nsteps: %s\n", DumpScenarioFaultTime+length+drainTimeoutGracePeriod, asJSON(steps)), left, nil
 }
 
-// BootTimesBeforeStart lists how long before the scenario's start time the machines are powered on. The first value that gives
+// PowerOnLeadTimes lists how long before the scenario's start time the machines are powered on. The first value that gives
 // the cluster enough time to become ready is used. A heuristic: most clusters need a minute, and two hours exceeds
 // every timeout in runner's Prepare.
-var BootTimesBeforeStart = [...]time.Duration{2 * time.Minute, 10 * time.Minute, 2 * time.Hour}
+var PowerOnLeadTimes = [...]time.Duration{2 * time.Minute, 10 * time.Minute, 2 * time.Hour}

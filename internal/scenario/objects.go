@@ -19,7 +19,7 @@ type ObjectRef struct {
 // ManifestObjects returns a reference to each object in the scenario's manifests.
 func (s *Scenario) ManifestObjects() []ObjectRef {
 	var names []ObjectRef
-	release, err := api.ParseRelease(s.Spec.Kubernetes)
+	release, err := api.ParseRelease(s.Spec.KubernetesVersion)
 	if err != nil {
 		return nil // unreachable: the version was validated during parsing
 	}

@@ -58,9 +58,9 @@ func (s *Scenario) WithoutOverrides() (*Scenario, error) {
 	return unchanged, err
 }
 
-// SameAs reports whether another version of the scenario has the same cluster and parameters, and the duration is not
+// HasSameClusterAndParams reports whether another version of the scenario has the same cluster and parameters, and the duration is not
 // overridden.
-func (s *Scenario) SameAs(other *Scenario) bool {
+func (s *Scenario) HasSameClusterAndParams(other *Scenario) bool {
 	return reflect.DeepEqual(s.Spec, other.Spec) && slices.Equal(s.Params, other.Params) &&
 		s.Cluster.StartTime.Equal(other.Cluster.StartTime.Time) &&
 		!slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name == durationSetting })
@@ -94,7 +94,7 @@ func (s *Scenario) stripLessonAndExpectations() {
 	s.Harm = nil
 	s.PostDrillSteps = nil
 	s.Solutions = nil
-	s.Wrong = nil
+	s.WrongSolutions = nil
 	if !s.ChecksExpectations() {
 		s.Expect = nil
 	}
@@ -244,8 +244,8 @@ func (c *validator) finalizeOverriddenScenario() {
 	c.Warnings = warnings
 }
 
-// warnOfChangedDrill warns if overrides change the cluster for which a built-in drill was written.
-func (c *validator) warnOfChangedDrill() {
+// warnIfDrillOverridden warns if overrides change the cluster for which a built-in drill was written.
+func (c *validator) warnIfDrillOverridden() {
 	changesCluster := slices.ContainsFunc(c.overrides, func(p Param) bool { return !c.HasParam(p.Name) })
 	if c.sourceFile.Builtin && len(c.Grade) > 0 && changesCluster {
 		c.Warnings = append(c.Warnings, source.Problem{File: c.Name, Message: "the task, the hints and the grades " +

@@ -84,11 +84,11 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	tooLarge := func(n *source.Node, limit int) {
 		c.Problems.AddAt(n, "parameters make the file too large: they add more than %d bytes", limit)
 	}
-	strict := &source.ParamResolver{Lookup: value, OnTooLarge: tooLarge, OnUnknownName: func(n *source.Node, at int, name string) {
+	strict := &source.ParamResolver{Lookup: value, OnSizeLimitExceeded: tooLarge, OnUnknownName: func(n *source.Node, at int, name string) {
 		c.Problems.AddAtOffset(n, at, "no parameter %q%s; params has: %s", name, source.SuggestClosestWord(name, names), joinOrNone(names))
 	}}
 	// ignores unknown names, for sections where ${x} may have another meaning
-	lax := &source.ParamResolver{Lookup: value, OnTooLarge: tooLarge}
+	lax := &source.ParamResolver{Lookup: value, OnSizeLimitExceeded: tooLarge}
 	given := func(key, node *source.Node) {
 		node.Substitute(lax) // a parameter may refer to parameters defined above it
 		v := source.ParamValueFromYAML(node)
@@ -190,7 +190,7 @@ func (s *Scenario) SubstitutedYAML() *source.Node {
 		panic(err) // cannot fail: the same input was parsed before
 	}
 	expandTopology(root)
-	root.MapEntries = slices.DeleteFunc(root.MapEntries, func(p source.Pair) bool {
+	root.MapEntries = slices.DeleteFunc(root.MapEntries, func(p source.MapEntry) bool {
 		return p.Key.Text == "params" || p.Key.Text == "vary"
 	})
 	return root.ResolveAllParams()

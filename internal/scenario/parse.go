@@ -62,13 +62,13 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.Problems.SuppressFollowUps()
+	c.Problems.SuppressCascadingErrors()
 	if c.overrideMode() == OverrideKeepAll {
 		c.check()
 		if err := c.Problems.Err(); err != nil {
 			return nil, err
 		}
-		c.warnOfChangedDrill()
+		c.warnIfDrillOverridden()
 		return c.Scenario, nil
 	}
 	c.stripLessonAndExpectations()
@@ -99,7 +99,7 @@ func decodeSource(from Source, set []Param, seed *uint64) (*validator, error) {
 			drill.Text, from.Name)
 		return nil, problems.Err()
 	}
-	known := func(p source.Pair) bool {
+	known := func(p source.MapEntry) bool {
 		return slices.Contains(source.StructYAMLKeys(reflect.TypeFor[Scenario]()), p.Key.Text)
 	}
 	if len(root.MapEntries) > 0 && !slices.ContainsFunc(root.MapEntries, known) {
@@ -211,8 +211,8 @@ func (s *Scenario) ProblemAtYAMLPath(path, format string, args ...any) source.Pr
 }
 
 // NamesUsableInConditions returns the machine, node and probe names that the scenario's conditions may refer to.
-func (s *Scenario) NamesUsableInConditions() condition.ScenarioNames {
-	names := condition.ScenarioNames{Machines: []string{}, Nodes: []string{}, TrafficProbes: []string{}, APIServerMachines: []string{}}
+func (s *Scenario) NamesUsableInConditions() condition.DeclaredNames {
+	names := condition.DeclaredNames{Machines: []string{}, Nodes: []string{}, TrafficProbes: []string{}, APIServerMachines: []string{}}
 	for _, m := range s.Spec.Machines() {
 		names.Machines = append(names.Machines, m.Name)
 		if m.Role == spec.RoleControlPlane {
@@ -230,7 +230,7 @@ func (s *Scenario) NamesUsableInConditions() condition.ScenarioNames {
 
 // isNode reports whether a machine is a Kubernetes Node, which runs containers and kube-proxy.
 func (s *Scenario) isNode(m spec.Machine) bool {
-	return m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && s.Spec.Install == spec.InstallKubeadm
+	return m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && s.Spec.InstallMethod == spec.InstallKubeadm
 }
 
 // checkUnique reports an error if name is already in seen, and then adds it.
@@ -294,7 +294,7 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 	for _, s := range append(slices.Clone(c.Steps), c.PostDrillSteps...) {
 		texts = append(texts, s.Run)
 	}
-	for _, s := range append(slices.Clone(c.Solutions), c.Wrong...) {
+	for _, s := range append(slices.Clone(c.Solutions), c.WrongSolutions...) {
 		texts = append(texts, s.Run)
 	}
 	for _, files := range c.Files { // any order: a match in any file is sufficient

@@ -7,6 +7,6 @@ import (
 	"ksim/sim/gateway"
 )
 
-func readRecording(text string, of *spec.ClusterSpec) ([]*gateway.Message, error) {
+func readRecordedClientTraffic(text string, of *spec.ClusterSpec) ([]*gateway.ClientMessage, error) {
 	return gateway.ReadRecording(text, gateway.ClusterPorts(of))
 }

@@ -7,6 +7,6 @@ import (
 	"ksim/sim/gateway"
 )
 
-func readRecording(string, *spec.ClusterSpec) ([]*gateway.Message, error) {
+func readRecordedClientTraffic(string, *spec.ClusterSpec) ([]*gateway.ClientMessage, error) {
 	return nil, errors.New("a browser cannot replay real clients; use ksim run")
 }

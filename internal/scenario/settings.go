@@ -28,8 +28,8 @@ type clusterEditor struct {
 
 	currentSetting Param // the named setting that is being applied
 	// for each path in the cluster section, the assigned value and the override that assigned it
-	assignedByPath map[string]Param
-	conflict       error // error for the first path that was assigned two different values
+	userOverridesByPath map[string]Param
+	overrideConflictErr error // error for the first path that was assigned two different values
 }
 
 // durationSetting is the --set name for the length of the run, the only setting outside the cluster section.
@@ -39,7 +39,7 @@ const durationSetting = "duration"
 // error for an unknown or ambiguous name. Most values are validated later, with the rest of the file.
 func (e *clusterEditor) apply(params []string) error {
 	var fields, named []Param
-	e.assignedByPath = map[string]Param{}
+	e.userOverridesByPath = map[string]Param{}
 	for _, s := range e.overrides {
 		switch {
 		case s.Name == durationSetting:
@@ -48,13 +48,13 @@ func (e *clusterEditor) apply(params []string) error {
 			if s.Name == "zones" && !strings.HasPrefix(s.Value, "[") {
 				s.Value = "[" + s.Value + "]"
 			}
-			e.assignedByPath[s.Name] = s
+			e.userOverridesByPath[s.Name] = s
 			fields = append(fields, s)
 		default:
 			named = append(named, Param{strings.TrimPrefix(s.Name, "--"), s.Value})
 		}
 	}
-	setFields(e.root, fields)
+	applyClusterFieldOverrides(e.root, fields)
 	expandTopology(e.root)
 	e.adaptTopology()
 	e.adaptAddons()
@@ -67,8 +67,8 @@ func (e *clusterEditor) apply(params []string) error {
 			return err
 		}
 	}
-	e.adaptTimeouts(named)
-	return e.conflict
+	e.adjustConflictingTimeouts(named)
+	return e.overrideConflictErr
 }
 
 // get returns the YAML node at a path in the cluster section, or nil.
@@ -88,21 +88,21 @@ func (e *clusterEditor) scalarAtPath(path ...string) string {
 	return ""
 }
 
-// put sets the value at a path in the cluster section.
-func (e *clusterEditor) put(value string, path ...string) {
+// setAtPath sets the value at a path in the cluster section.
+func (e *clusterEditor) setAtPath(value string, path ...string) {
 	e.root.SetAtPath(append([]string{"cluster"}, path...), value)
 }
 
-// assign is like put, but for a value that the user requested. It records a conflict if another override has set the
+// applyUserOverride is like put, but for a value that the user requested. It records a conflict if another override has set the
 // same path to a different value.
-func (e *clusterEditor) assign(value string, path ...string) {
+func (e *clusterEditor) applyUserOverride(value string, path ...string) {
 	key := strings.Join(path, ".")
-	if earlier, found := e.assignedByPath[key]; found && earlier.Value != value && e.conflict == nil {
-		e.conflict = fmt.Errorf("--set: %s and %s both change %s; give only one of them", earlier.Name, e.currentSetting.Name,
+	if earlier, found := e.userOverridesByPath[key]; found && earlier.Value != value && e.overrideConflictErr == nil {
+		e.overrideConflictErr = fmt.Errorf("--set: %s and %s both change %s; give only one of them", earlier.Name, e.currentSetting.Name,
 			path[len(path)-1])
 	}
-	e.assignedByPath[key] = Param{Name: e.currentSetting.Name, Value: value}
-	e.put(value, path...)
+	e.userOverridesByPath[key] = Param{Name: e.currentSetting.Name, Value: value}
+	e.setAtPath(value, path...)
 }
 
 // isOverridden reports whether the user passed --set for the given name.
@@ -153,16 +153,16 @@ func (e *clusterEditor) adaptTopology() {
 			e.get().Delete("etcd")
 		}
 		if !e.isOverridden("controlPlanes") && e.controlPlanes() == 1 && !e.setsWholeTopology() {
-			e.put(strconv.Itoa(defaultHAReplicas), "controlPlanes")
+			e.setAtPath(strconv.Itoa(defaultHAReplicas), "controlPlanes")
 		}
 	case e.isOverridden("etcd") && topology != spec.TopologyExternal:
 		if e.get("controlPlanes") == nil && topology != spec.TopologyStacked {
-			e.put("1", "controlPlanes")
+			e.setAtPath("1", "controlPlanes")
 		}
-		e.put(string(spec.TopologyExternal), "topology")
+		e.setAtPath(string(spec.TopologyExternal), "topology")
 		e.noteAdjustment("etcd gets dedicated machines: the topology is now external.")
 	case e.isOverridden("controlPlanes") && e.controlPlanes() > 1 && topology == spec.TopologySingle:
-		e.put(string(spec.TopologyStacked), "topology")
+		e.setAtPath(string(spec.TopologyStacked), "topology")
 		if e.get("loadBalancer") == nil {
 			e.noteAdjustment("Each control plane node gets an etcd member (the stacked topology), and clients reach the API " +
 				"servers through a load balancer.")
@@ -184,7 +184,7 @@ func (e *clusterEditor) setsWholeTopology() bool {
 func (e *clusterEditor) adaptAddons() {
 	if e.isOverridden("install") && e.scalarAtPath("install") == string(spec.InstallSystemd) && e.scalarAtPath("addons") == "true" &&
 		!e.isOverridden("addons") {
-		e.put("false", "addons")
+		e.setAtPath("false", "addons")
 		e.noteAdjustment("The add-ons are left out, because only kubeadm installs them.")
 	}
 }
@@ -216,7 +216,7 @@ func (e *clusterEditor) setByName(s Param, params []string) error {
 	switch {
 	case len(components) == 0 || fieldSynonyms[strings.ToLower(s.Name)] != "":
 		return e.unknownSettingError(s.Name, params)
-	case len(components) > 1 && !isSharedFlag(s.Name):
+	case len(components) > 1 && !isValueSharedByComponents(s.Name):
 		return fmt.Errorf("--set %s: several components have this flag (%s); specify one, as in --set flags.%s.%s=%s",
 			s.Name, strings.Join(components, ", "), components[0], s.Name, s.Value)
 	}
@@ -225,10 +225,10 @@ func (e *clusterEditor) setByName(s Param, params []string) error {
 	}
 	value := s.Value
 	if s.Name == "election-timeout" || s.Name == "heartbeat-interval" {
-		value = inMilliseconds(value)
+		value = durationToMilliseconds(value)
 	}
 	for _, component := range components {
-		e.assign(value, "flags", component, s.Name)
+		e.applyUserOverride(value, "flags", component, s.Name)
 	}
 	if len(components) > 1 {
 		e.noteAdjustment("--%s is set on %s.", s.Name, strings.Join(components, " and "))
@@ -298,16 +298,16 @@ func (e *clusterEditor) manifestsContainKey(name string) bool {
 	})
 }
 
-// inMilliseconds converts a duration such as 2s to the number that etcd's flags take. Other text is returned as it is.
-func inMilliseconds(value string) string {
+// durationToMilliseconds converts a duration such as 2s to the number that etcd's flags take. Other text is returned as it is.
+func durationToMilliseconds(value string) string {
 	if d, err := time.ParseDuration(value); err == nil && d%time.Millisecond == 0 {
 		return strconv.FormatInt(d.Milliseconds(), 10)
 	}
 	return value
 }
 
-// setFields writes overrides of cluster fields into the YAML tree.
-func setFields(root *source.Node, fields []Param) {
+// applyClusterFieldOverrides writes overrides of cluster fields into the YAML tree.
+func applyClusterFieldOverrides(root *source.Node, fields []Param) {
 	if i := slices.IndexFunc(fields, func(f Param) bool { return f.Name == "topology" }); i >= 0 {
 		replaceTopology(root, fields[i].Value)
 	}

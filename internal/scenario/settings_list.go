@@ -65,10 +65,10 @@ func (s *Scenario) Settings(decisive []string) []Setting {
 			add(setting)
 		}
 	}
-	for _, component := range Components() {
+	for _, component := range ComponentsWithSettableFlags() {
 		for _, flag := range s.Spec.Flags[component] {
 			name := flag.Name
-			if len(componentsWithFlag(name, s.release())) > 1 && !isSharedFlag(name) {
+			if len(componentsWithFlag(name, s.release())) > 1 && !isValueSharedByComponents(name) {
 				name = "flags." + component + "." + name
 			}
 			add(Setting{Name: name, Value: flag.Value, Description: cmp.Or(flagDescriptions[name], "a flag of "+component)})
@@ -77,14 +77,14 @@ func (s *Scenario) Settings(decisive []string) []Setting {
 	for _, p := range s.Params {
 		add(Setting{Name: p.Name, Value: p.Value, Description: "a parameter of this scenario"})
 	}
-	add(Setting{Name: "kubernetes", Value: s.Spec.Kubernetes, Description: "the release, with its defaults and behaviour"})
+	add(Setting{Name: "kubernetes", Value: s.Spec.KubernetesVersion, Description: "the release, with its defaults and behaviour"})
 	if s.Dump != nil { // the machines come from the copied cluster and cannot be overridden
 		return all
 	}
 	add(Setting{Name: "controlPlanes", Value: strconv.Itoa(s.Spec.ControlPlanes),
 		Description: "the number of control plane nodes (masters)"})
 	if s.Spec.Topology == spec.TopologyExternal {
-		add(Setting{Name: "etcd", Value: strconv.Itoa(s.Spec.Etcd), Description: "the number of etcd machines"})
+		add(Setting{Name: "etcd", Value: strconv.Itoa(s.Spec.ExternalEtcdCount), Description: "the number of etcd machines"})
 	}
 	add(Setting{Name: "workers", Value: strconv.Itoa(len(s.Spec.Workers)), Description: "the number of workers"})
 	add(Setting{Name: "topology", Value: string(s.Spec.Topology),

@@ -69,22 +69,22 @@ func namedSettings() []namedSetting {
 			name:        "StartLimitBurst",
 			description: "how often systemd starts a failing service within 10 s before it gives up",
 			apply: func(e *clusterEditor, value string) error {
-				e.assign(value, "startLimitBurst")
+				e.applyUserOverride(value, "startLimitBurst")
 				return nil
 			},
-			currentValue: func(s *Scenario) string { return strconv.Itoa(cmp.Or(s.Spec.StartLimit, 5)) },
+			currentValue: func(s *Scenario) string { return strconv.Itoa(cmp.Or(s.Spec.SystemdStartLimitBurst, 5)) },
 		},
 		balancerSetting("inter", "inter", "time between two health checks of an API server",
 			func(lb *spec.LoadBalancer) any { return FormatDuration(lb.Inter) }),
 		balancerSetting("fall", "fall", "how many health checks in a row must fail before an API server counts as down",
-			func(lb *spec.LoadBalancer) any { return cmp.Or(lb.Script.Fall, lb.Fall) }),
+			func(lb *spec.LoadBalancer) any { return cmp.Or(lb.CheckScript.Fall, lb.Fall) }),
 		balancerSetting("rise", "rise", "how many health checks in a row must pass before an API server counts as up",
-			func(lb *spec.LoadBalancer) any { return cmp.Or(lb.Script.Rise, lb.Rise) }),
+			func(lb *spec.LoadBalancer) any { return cmp.Or(lb.CheckScript.Rise, lb.Rise) }),
 		balancerSetting("advert_int", "advertInt", "seconds between keepalived's VRRP advertisements; a backup takes "+
 			"over after three are missed",
 			func(lb *spec.LoadBalancer) any { return int(cmp.Or(lb.AdvertInt, time.Second) / time.Second) }),
 		balancerSetting("priority", "priority", "keepalived's priority on the first machine; the others have lower ones",
-			func(lb *spec.LoadBalancer) any { return lb.FirstPriority() }),
+			func(lb *spec.LoadBalancer) any { return lb.HighestVRRPPriority() }),
 		balancerSetting("hairpin", "hairpin", "what happens when a node calls its own cloud load balancer: works, fails, "+
 			"itself", func(lb *spec.LoadBalancer) any { return lb.Hairpin }),
 		balancerSetting("fail_timeout", "failTimeout", "how long nginx skips an API server after a failed connection",
@@ -160,8 +160,8 @@ func (e *clusterEditor) setTolerationSeconds(value string) error {
 		return errors.New("want whole seconds")
 	}
 	seconds := strconv.FormatInt(int64(d/time.Second), 10)
-	e.assign(seconds, "flags", apiServer, unreachableTolerationFlag)
-	e.assign(seconds, "flags", apiServer, notReadyTolerationFlag)
+	e.applyUserOverride(seconds, "flags", apiServer, unreachableTolerationFlag)
+	e.applyUserOverride(seconds, "flags", apiServer, notReadyTolerationFlag)
 	e.noteAdjustment("tolerationSeconds applies to pods without a toleration of their own. It sets --%s and --%s on %s.",
 		unreachableTolerationFlag, notReadyTolerationFlag, apiServer)
 	return nil
@@ -174,11 +174,11 @@ func (e *clusterEditor) setLeaderElectionTiming(flag, kubeVIPField, value string
 	if err != nil {
 		return err
 	}
-	e.assign(FormatDuration(d), "flags", controllerManager, flag)
-	e.assign(FormatDuration(d), "flags", kubeScheduler, flag)
+	e.applyUserOverride(FormatDuration(d), "flags", controllerManager, flag)
+	e.applyUserOverride(FormatDuration(d), "flags", kubeScheduler, flag)
 	e.noteAdjustment("--%s is set on %s and %s.", flag, controllerManager, kubeScheduler)
 	if e.scalarAtPath("loadBalancer", "kind") == string(spec.BalancerKubeVIP) {
-		e.assign(FormatDuration(d), "loadBalancer", "lease", kubeVIPField)
+		e.applyUserOverride(FormatDuration(d), "loadBalancer", "lease", kubeVIPField)
 		e.noteAdjustment("kube-vip's leader election gets the same %s.", kubeVIPField)
 	}
 	return nil
@@ -199,9 +199,9 @@ func (e *clusterEditor) setBalancerField(field, value string) error {
 		}
 		value = FormatDuration(d)
 	}
-	e.assign(value, "loadBalancer", field)
+	e.applyUserOverride(value, "loadBalancer", field)
 	if (field == "fall" || field == "rise") && e.scalarAtPath("loadBalancer", "kind") == string(spec.BalancerKeepalived) {
-		e.assign(value, "loadBalancer", "script", field)
+		e.applyUserOverride(value, "loadBalancer", "script", field)
 		e.noteAdjustment("%s is set for haproxy's health checks and for keepalived's check script.", field)
 	}
 	return nil
@@ -215,9 +215,9 @@ type timeoutSetting struct {
 	overridden bool // true if the user set the value, so it must not be adjusted
 }
 
-// adaptTimeouts adjusts durations that conflict with one that the user has overridden. Otherwise a component would
+// adjustConflictingTimeouts adjusts durations that conflict with one that the user has overridden. Otherwise a component would
 // refuse to start: for example, an 8s lease is incompatible with the default 10s renew deadline.
-func (e *clusterEditor) adaptTimeouts(named []Param) {
+func (e *clusterEditor) adjustConflictingTimeouts(named []Param) {
 	given := func(names ...string) bool {
 		return slices.ContainsFunc(named, func(p Param) bool { return slices.Contains(names, p.Name) })
 	}
@@ -261,7 +261,7 @@ func (e *clusterEditor) adjustLeaderElectionTimings(unit time.Duration, lease, r
 			return
 		}
 		t.value = max(value.Truncate(unit), unit)
-		e.put(FormatDuration(t.value), t.path...)
+		e.setAtPath(FormatDuration(t.value), t.path...)
 		e.noteAdjustment("%s becomes %s, because %s.", t.label, FormatDuration(t.value), why)
 	}
 	retryTooLong := func() bool { return renew.value*10 <= retry.value*12 }
@@ -297,7 +297,7 @@ func (e *clusterEditor) adjustRaftTimings(timeoutGiven bool) {
 		flag, value = "heartbeat-interval", max(timeout/10, 1)
 	}
 	if !e.isOverridden("flags.etcd." + flag) {
-		e.put(strconv.Itoa(value), "flags", "etcd", flag)
+		e.setAtPath(strconv.Itoa(value), "flags", "etcd", flag)
 		e.noteAdjustment("etcd's --%s becomes %d ms, because the election timeout must be at least five heartbeats.", flag, value)
 	}
 }

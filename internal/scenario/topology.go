@@ -198,10 +198,10 @@ func (c *validator) checkTopologyFile(root *source.Node) (*Topology, error) {
 	t := &Topology{}
 	if policy := root.Get("policy"); policy != nil {
 		c.Decode(policy, &t.AvailabilityPolicy)
-		c.checkPolicyLimits(policy)
+		c.rejectEmptyDowntimeLimits(policy)
 	}
 	c.Decode(root.Get("cluster"), &c.Cluster)
-	c.Problems.SuppressFollowUps()
+	c.Problems.SuppressCascadingErrors()
 	c.checkCluster()
 	if err := c.Problems.Err(); err != nil {
 		return nil, err
@@ -212,20 +212,20 @@ func (c *validator) checkTopologyFile(root *source.Node) (*Topology, error) {
 	return t, nil
 }
 
-// checkPolicyLimits rejects empty entries in an availability policy, because a forgotten limit would always be met.
-func (c *validator) checkPolicyLimits(n *source.Node) {
+// rejectEmptyDowntimeLimits rejects empty entries in an availability policy, because a forgotten limit would always be met.
+func (c *validator) rejectEmptyDowntimeLimits(n *source.Node) {
 	if len(n.MapEntries) == 0 && (n.Kind == source.KindNull || n.Kind == source.KindMap) {
 		c.Problems.AddAt(n, "no limit is set; want one such as policy: {write: {minutesPerYear: 60, recovery: 5m}}")
 	}
 	for _, p := range n.MapEntries {
-		c.checkPolicyLimits(p.Value)
+		c.rejectEmptyDowntimeLimits(p.Value)
 	}
 }
 
 // expandTopology merges the fields of the topology that a cluster section refers to into that section. Fields set in
 // the section take precedence.
 func expandTopology(root *source.Node) {
-	i := slices.IndexFunc(root.MapEntries, func(p source.Pair) bool { return p.Key.Text == "cluster" })
+	i := slices.IndexFunc(root.MapEntries, func(p source.MapEntry) bool { return p.Key.Text == "cluster" })
 	if i < 0 {
 		return
 	}

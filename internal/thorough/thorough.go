@@ -25,9 +25,9 @@ func SkipUnlessFullSuite(t *testing.T) {
 	}
 }
 
-// RunOneInN runs about one in n tests and skips the rest, unless the full test suite is enabled. The choice depends only on
+// SkipUnlessSampled runs about one in n tests and skips the rest, unless the full test suite is enabled. The choice depends only on
 // the test's name, so adding a test does not affect the others.
-func RunOneInN(n uint32, t *testing.T) {
+func SkipUnlessSampled(n uint32, t *testing.T) {
 	t.Helper()
 	name := fnv.New32a()
 	_, _ = name.Write([]byte(t.Name()))

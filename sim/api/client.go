@@ -92,9 +92,9 @@ func DeleteObject[T Object](p *sim.Proc, c Client, key Key, o DeleteOptions) err
 	return err
 }
 
-// CustomResources returns the resources defined by established CustomResourceDefinitions, each in its preferred
+// ListCustomResourceTypes returns the resources defined by established CustomResourceDefinitions, each in its preferred
 // version.
-func CustomResources(p *sim.Proc, c Client) ([]*Resource, error) {
+func ListCustomResourceTypes(p *sim.Proc, c Client) ([]*Resource, error) {
 	// This list request stands in for API discovery, which all users are allowed to use.
 	resp, err := c.Do(p, &Request{Verb: List, Resource: CustomResourceDefinitions, User: "system:discovery"})
 	if err != nil {

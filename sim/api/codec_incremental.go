@@ -30,7 +30,7 @@ func (c *Codec) decodeIncremental(r *Resource, value []byte, modRevision int64, 
 	obj := r.New()
 	into := reflect.ValueOf(obj).Elem()
 	into.Set(reflect.ValueOf(before.Object).Elem())
-	if err := c.decodeChanges(into, newMsg, oldMsg); err != nil {
+	if err := c.decodeChangedFields(into, newMsg, oldMsg); err != nil {
 		return Decode(r, value, modRevision)
 	}
 	setTypeMetaAndRevision(r, obj, modRevision)
@@ -41,10 +41,10 @@ func (c *Codec) decodeIncremental(r *Resource, value []byte, modRevision int64, 
 // generateName.
 func (c *Codec) decodeNewPod(value []byte, modRevision int64) (Object, error) {
 	raw, _ := extractProtobufMessage(Pods, value) // any error is reported by decodeIncremental below
-	meta, _ := leadingProtoFields(raw, 1)
+	meta, _ := leadingRepeatedProtoField(raw, 1)
 	meta = protoFieldPayload(meta)
-	name, _ := leadingProtoFields(meta, 1)
-	generateName, _ := leadingProtoFields(meta[len(name):], 2)
+	name, _ := leadingRepeatedProtoField(meta, 1)
+	generateName, _ := leadingRepeatedProtoField(meta[len(name):], 2)
 	sibling := c.lastPodByGenerateName[string(generateName)]
 	obj, err := c.decodeIncremental(Pods, value, modRevision, sibling)
 	if err != nil {
@@ -54,15 +54,15 @@ func (c *Codec) decodeNewPod(value []byte, modRevision int64) (Object, error) {
 	return obj, nil
 }
 
-// decodeChanges updates into, a struct decoded from oldMsg, so that it matches newMsg.
-func (c *Codec) decodeChanges(into reflect.Value, newMsg, oldMsg []byte) error {
+// decodeChangedFields updates into, a struct decoded from oldMsg, so that it matches newMsg.
+func (c *Codec) decodeChangedFields(into reflect.Value, newMsg, oldMsg []byte) error {
 	fields, last := c.protoFieldIndexes(into.Type()), protowire.Number(0)
 	for len(newMsg) > 0 || len(oldMsg) > 0 {
 		number := min(firstProtoFieldNumber(newMsg), firstProtoFieldNumber(oldMsg))
-		now, count := leadingProtoFields(newMsg, number)
+		now, count := leadingRepeatedProtoField(newMsg, number)
 		before, countBefore := now, count
 		if !bytes.HasPrefix(oldMsg, now) || firstProtoFieldNumber(oldMsg[len(now):]) == number {
-			before, countBefore = leadingProtoFields(oldMsg, number)
+			before, countBefore = leadingRepeatedProtoField(oldMsg, number)
 		}
 		if number <= last || int(number) >= len(fields) || fields[number] < 0 || count+countBefore == 0 {
 			return errNonCanonicalProtobuf
@@ -76,7 +76,7 @@ func (c *Codec) decodeChanges(into reflect.Value, newMsg, oldMsg []byte) error {
 		var err error
 		switch field := into.Field(fields[number]); {
 		case count == 1 && countBefore == 1 && c.isProtoStruct(field.Type()):
-			err = c.decodeChanges(field, protoFieldPayload(now), protoFieldPayload(before))
+			err = c.decodeChangedFields(field, protoFieldPayload(now), protoFieldPayload(before))
 		case count == countBefore && field.Kind() == reflect.Slice && field.Len() == count &&
 			c.isProtoStruct(field.Type().Elem()):
 			err = c.decodeItems(field, now, before)
@@ -94,7 +94,7 @@ func (c *Codec) decodeChanges(into reflect.Value, newMsg, oldMsg []byte) error {
 	return nil
 }
 
-// decodeItems is like decodeChanges for a slice of structs whose length is unchanged. It allocates a new backing array.
+// decodeItems is like decodeChangedFields for a slice of structs whose length is unchanged. It allocates a new backing array.
 func (c *Codec) decodeItems(list reflect.Value, newMsg, oldMsg []byte) error {
 	old := list.Slice(0, list.Len())
 	list.SetZero()
@@ -105,7 +105,7 @@ func (c *Codec) decodeItems(list reflect.Value, newMsg, oldMsg []byte) error {
 		_, _, n := protowire.ConsumeField(newMsg)
 		_, _, m := protowire.ConsumeField(oldMsg)
 		if !bytes.Equal(newMsg[:n], oldMsg[:m]) {
-			if err := c.decodeChanges(list.Index(i), protoFieldPayload(newMsg), protoFieldPayload(oldMsg)); err != nil {
+			if err := c.decodeChangedFields(list.Index(i), protoFieldPayload(newMsg), protoFieldPayload(oldMsg)); err != nil {
 				return err
 			}
 		}
@@ -148,9 +148,9 @@ func firstProtoFieldNumber(m []byte) protowire.Number {
 	return math.MaxInt32
 }
 
-// leadingProtoFields returns the consecutive fields with the given number at the start of m, and their count. A repeated
+// leadingRepeatedProtoField returns the consecutive fields with the given number at the start of m, and their count. A repeated
 // field occurs once per item.
-func leadingProtoFields(m []byte, number protowire.Number) (fields []byte, count int) {
+func leadingRepeatedProtoField(m []byte, number protowire.Number) (fields []byte, count int) {
 	end := 0
 	for end < len(m) {
 		found, _, n := protowire.ConsumeField(m[end:])

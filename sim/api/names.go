@@ -95,9 +95,9 @@ func ComputeHash(template *corev1.PodTemplateSpec, collisionCount *int32) string
 
 // dumpForHash returns the text of an object that is hashed. The text lists every field of the type, so a release that
 // adds a field changes the hash. Fields added in v1.37 are removed when empty, so that hashes match those of v1.36.
-func dumpForHash(object any) string { return newerFieldHashFilter.Replace(dump.ForHash(object)) }
+func dumpForHash(object any) string { return unsetNewFieldStripper.Replace(dump.ForHash(object)) }
 
-var newerFieldHashFilter = strings.NewReplacer(
+var unsetNewFieldStripper = strings.NewReplacer(
 	" EvictionResponders:([]v1.EvictionResponder)<nil>", "",
 	" Protocol:(*v1.HTTPProtocol)<nil>", "",
 	" Mode:(*v1.GRPCProbeMode)<nil>", "",

@@ -64,14 +64,14 @@ func defineRarelyUsedResource[T any, P interface {
 	*T
 	Object
 }](apiVersion string, r Resource) *Resource {
-	r.RarelyUsed = true
+	r.NoWatchCache = true
 	return defineResource[T, P](apiVersion, r)
 }
 
 // defineUnstructured is like defineRarelyUsedResource for a resource whose objects have no Go type.
 func defineUnstructured(apiVersion, kind string, r Resource) *Resource {
 	gvk := schema.FromAPIVersionAndKind(apiVersion, kind)
-	r.RarelyUsed = true
+	r.NoWatchCache = true
 	r.New = func() Object {
 		u := &unstructured.Unstructured{}
 		u.SetGroupVersionKind(gvk)

@@ -133,7 +133,7 @@ func TestUnservedResourcesAreNotFound(t *testing.T) {
 
 func TestOlderAPIVersionsKeepTheirDefaults(t *testing.T) {
 	read := func(apiVersion, kind, rest string) Object {
-		m := ReleaseOf(15).Mapping(schema.FromAPIVersionAndKind(apiVersion, kind))
+		m := ReleaseOf(15).KindMappingFor(schema.FromAPIVersionAndKind(apiVersion, kind))
 		require.NotNil(t, m)
 		var raw map[string]any
 		text := "apiVersion: " + apiVersion + "\nkind: " + kind + "\nmetadata: {name: x}\n" + rest

@@ -30,7 +30,7 @@ type Release struct {
 	NodeLifecycleFacts
 	KubeletFacts
 	SchedulerFacts
-	ServerFacts
+	APIServerFacts
 	ElectionFacts
 	KubeadmFacts
 	WorkloadFacts
@@ -76,7 +76,7 @@ func releaseOf(minor, patch int) *Release {
 		NodeLifecycleFacts: nodeLifecycleFacts(minor),
 		KubeletFacts:       kubeletFacts(minor),
 		SchedulerFacts:     schedulerFacts(minor),
-		ServerFacts:        serverFacts(minor),
+		APIServerFacts:     apiServerFacts(minor),
 		ElectionFacts:      electionFacts(minor),
 		KubeadmFacts:       kubeadmFacts(minor),
 		WorkloadFacts:      workloadFacts(minor),
@@ -96,7 +96,7 @@ type BugFixes struct {
 	ReadinessWaitsForStartup      bool // a container without a readiness probe is not ready until it has started
 	StartupProbeSyncsPod          bool // a startup probe result takes effect immediately, not at the pod's next sync
 	JobDeadlineRequeued           bool // every Job sync, not just the first, requeues the Job for its deadline
-	LateFinalizersNoticed         bool // the garbage collector handles finalizers that are added after deletion has begun
+	GCHandlesLateFinalizers       bool // the garbage collector handles finalizers that are added after deletion has begun
 	StatefulSetHealthUsesMinReady bool // a StatefulSet pod counts as healthy only after minReadySeconds
 	LastAPIServerEndpointRemoved  bool // the last API server removes its address from the kubernetes Service on shutdown
 }
@@ -118,7 +118,7 @@ func bugFixesOf(minor, patch int) BugFixes {
 		// fixed by Kubernetes PR 110294
 		JobDeadlineRequeued: from(25, valueSinceMinor(22, 12), valueSinceMinor(23, 9), valueSinceMinor(24, 3)),
 		// fixed by Kubernetes PR 81081; release inferred from its date
-		LateFinalizersNoticed: from(16),
+		GCHandlesLateFinalizers: from(16),
 		// fixed by Kubernetes PR 130909
 		StatefulSetHealthUsesMinReady: from(34),
 		// fixed by Kubernetes PR 116685
@@ -185,16 +185,16 @@ var bundledImages = [...]BundledImages{
 
 // NodeLifecycleFacts describes how a release detects an unreachable node and handles its pods.
 type NodeLifecycleFacts struct {
-	NodeMonitorGracePeriod   time.Duration
-	TaintsOnNextPass         bool // the NoExecute taint is based on the node status written in the previous monitor pass
-	TaintNodesByCondition    bool // node conditions are reflected as NoSchedule taints
-	TaintBasedEvictions      bool // if false, pods are deleted after --pod-eviction-timeout, without taints
-	PodEvictionTimeoutFlag   bool // --pod-eviction-timeout and --enable-taint-manager exist
-	SeparateTaintEviction    bool // taint-eviction-controller runs as a separate controller
-	DisruptionTargetPodState bool // evicted pods get the DisruptionTarget condition
-	OutOfServiceTaint        bool // PodGC honors the node.kubernetes.io/out-of-service taint
-	PodGCQuarantine          bool // PodGC waits for a missing node to reappear; if false, it lists all nodes on every pass
-	PodGCMarksFailed         bool // PodGC sets a pod's phase to Failed before deleting it
+	NodeMonitorGracePeriod        time.Duration
+	TaintsOnNextMonitorPass       bool // the NoExecute taint is based on the node status written in the previous monitor pass
+	TaintNodesByCondition         bool // node conditions are reflected as NoSchedule taints
+	TaintBasedEvictions           bool // if false, pods are deleted after --pod-eviction-timeout, without taints
+	PodEvictionTimeoutFlag        bool // --pod-eviction-timeout and --enable-taint-manager exist
+	SeparateTaintEviction         bool // taint-eviction-controller runs as a separate controller
+	SetsDisruptionTargetCondition bool // evicted pods get the DisruptionTarget condition
+	OutOfServiceTaint             bool // PodGC honors the node.kubernetes.io/out-of-service taint
+	PodGCQuarantine               bool // PodGC waits for a missing node to reappear; if false, it lists all nodes on every pass
+	PodGCMarksFailed              bool // PodGC sets a pod's phase to Failed before deleting it
 	// pods bound to an already unreachable node are handled, and marking pods not ready is retried
 	HandlesLateBoundPods     bool
 	NodeNotReadyPodEvents    bool // NodeNotReady Events are also emitted for the pods of an unreachable node
@@ -209,7 +209,7 @@ func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 		// Source: pkg/controller/nodelifecycle/config/v1alpha1/defaults.go in v1.31 and v1.32.
 		NodeMonitorGracePeriod: valueForMinor(minor, 40*time.Second, valueSinceMinor(32, 50*time.Second)),
 		// Source: pkg/controller/nodelifecycle/node_lifecycle_controller.go in v1.33 and v1.34.
-		TaintsOnNextPass: minor <= 33,
+		TaintsOnNextMonitorPass: minor <= 33,
 		// Beta in v1.12, GA in v1.17. Source: pkg/features/kube_features.go in v1.11 and v1.12.
 		TaintNodesByCondition: minor >= 12,
 		// Beta in v1.13, GA in v1.18. Source: pkg/features/kube_features.go in v1.12 and v1.14.
@@ -219,7 +219,7 @@ func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 		// Feature gate SeparateTaintEvictionController: beta in v1.29, GA in v1.34 (pkg/features/kube_features.go).
 		SeparateTaintEviction: minor >= 29,
 		// Feature gate PodDisruptionConditions: beta in v1.26, GA in v1.31 (pkg/features/kube_features.go).
-		DisruptionTargetPodState: minor >= 26,
+		SetsDisruptionTargetCondition: minor >= 26,
 		// Feature gate NodeOutOfServiceVolumeDetach: beta in v1.26, GA in v1.28 (pkg/features/kube_features.go).
 		OutOfServiceTaint: minor >= 26,
 		// Source: pkg/controller/podgc/gc_controller.go in v1.16 and v1.17.
@@ -304,7 +304,7 @@ type SchedulerFacts struct {
 	PopFromBackoffQ          bool // an idle scheduler pops pods from the backoff queue early
 	AsyncPreemption          bool
 	DefaultSpreading         bool // default topology spread constraints apply: maxSkew 3 per hostname, 5 per zone
-	Scores                   ScoreWeights
+	ScoreWeights             ScoreWeights
 	SchedulesDaemonSetPods   bool // if false, the DaemonSet controller sets nodeName itself
 }
 
@@ -344,7 +344,7 @@ func schedulerFacts(minor int) SchedulerFacts {
 		AsyncPreemption: minor >= 33,
 		// Feature gate DefaultPodTopologySpread: beta and on in v1.20, GA in v1.24 (pkg/features/kube_features.go).
 		DefaultSpreading: minor >= 20,
-		Scores:           scoreWeights(minor),
+		ScoreWeights:     scoreWeights(minor),
 		// Feature gate ScheduleDaemonSetPods: beta in v1.12, GA in v1.17 (pkg/features/kube_features.go, v1.11 and v1.12).
 		SchedulesDaemonSetPods: minor >= 12,
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// ServerFacts describes the release-specific behavior of kube-apiserver.
-type ServerFacts struct {
+// APIServerFacts describes the release-specific behavior of kube-apiserver.
+type APIServerFacts struct {
 	// lists without a resourceVersion are served from the watch cache after checking etcd's revision
 	ConsistentListFromCache           bool
 	ResilientWatchCacheInitialization bool // lists return 429 while the watch cache is not ready, instead of going to etcd
@@ -17,8 +17,8 @@ type ServerFacts struct {
 	EtcdTLSUsesFirstHost bool
 }
 
-func serverFacts(minor int) ServerFacts {
-	return ServerFacts{
+func apiServerFacts(minor int) APIServerFacts {
+	return APIServerFacts{
 		// Source: transport/http2_client.go in gRPC v1.7.5 and v1.13.0, as used by the etcd client (Godeps and go.mod of
 		// Kubernetes v1.12, v1.13 and v1.16).
 		EtcdTLSUsesFirstHost: 13 <= minor && minor <= 15,
@@ -38,13 +38,13 @@ func serverFacts(minor int) ServerFacts {
 // ElectionFacts describes release-specific leader election in kube-controller-manager and kube-scheduler: the behavior
 // of the library (client-go tools/leaderelection) and how the components react to it.
 type ElectionFacts struct {
-	LeaderElectLock  LockType          // default of --leader-elect-resource-lock
-	ElectionTimeouts LockTimeoutPolicy // timeout policy of the client that reads and writes the lock
+	DefaultLockType      LockType                     // default of --leader-elect-resource-lock
+	RequestTimeoutPolicy ElectionRequestTimeoutPolicy // timeout policy of the client that reads and writes the lock
 
-	LeaseLocks      bool // the "leases" lock type is supported
-	AnnotationLocks bool // the "endpoints" and "configmaps" lock types are supported
-	MultiLocks      bool // the "endpointsleases" and "configmapsleases" lock types are supported
-	OnlyLeaseLocks  bool // flag validation rejects every lock type except "leases"
+	SupportsLeaseLocks bool // the "leases" lock type is supported
+	AnnotationLocks    bool // the "endpoints" and "configmaps" lock types are supported
+	SupportsMultiLocks bool // the "endpointsleases" and "configmapsleases" lock types are supported
+	OnlyLeaseLocks     bool // flag validation rejects every lock type except "leases"
 
 	AcquiresUnheldLocks bool // a lock record without a holder can be acquired immediately
 	// candidates use the lease duration in the lock record; if false, they use their own flag
@@ -61,13 +61,13 @@ type ElectionFacts struct {
 	SchedulerHandlesSIGTERM bool // on SIGTERM, kube-scheduler releases its lock and exits with status 0
 }
 
-// LockTimeoutPolicy determines the timeout of leader election requests.
-type LockTimeoutPolicy int
+// ElectionRequestTimeoutPolicy determines the timeout of leader election requests.
+type ElectionRequestTimeoutPolicy int
 
 // Timeout policies for leader election requests.
 const (
-	NoLockTimeout        LockTimeoutPolicy = iota // no client timeout, so a leader can block past its renew deadline
-	RenewDeadlineTimeout                          // the timeout equals the renew deadline
+	NoElectionRequestTimeout ElectionRequestTimeoutPolicy = iota // no client timeout, so a leader can block past its renew deadline
+	RenewDeadlineTimeout                                         // the timeout equals the renew deadline
 	HalfRenewDeadlineTimeout
 )
 
@@ -91,13 +91,13 @@ func electionFacts(minor int) ElectionFacts {
 	return ElectionFacts{
 		// Source: pkg/controller/apis/config/v1alpha1/defaults.go and
 		// pkg/scheduler/apis/config/{v1alpha1,v1beta1}/defaults.go in v1.16, v1.17 and v1.20.
-		LeaderElectLock: valueForMinor(minor, EndpointsLock, valueSinceMinor(17, EndpointsLeasesLock), valueSinceMinor(20, LeasesLock)),
+		DefaultLockType: valueForMinor(minor, EndpointsLock, valueSinceMinor(17, EndpointsLeasesLock), valueSinceMinor(20, LeasesLock)),
 		// Sources: cmd/kube-controller-manager/app/options/options.go in v1.11 and v1.12; leaderelection.go in client-go v8
 		// (no timeout) and v9 (a timeout per renewal round); NewFromKubeconfig in v1.20 and v1.21.
-		ElectionTimeouts: valueForMinor(minor, NoLockTimeout, valueSinceMinor(12, RenewDeadlineTimeout), valueSinceMinor(21, HalfRenewDeadlineTimeout)),
+		RequestTimeoutPolicy: valueForMinor(minor, NoElectionRequestTimeout, valueSinceMinor(12, RenewDeadlineTimeout), valueSinceMinor(21, HalfRenewDeadlineTimeout)),
 		// Source: tools/leaderelection/resourcelock/interface.go in client-go v10 (Kubernetes v1.13), v11 (v1.14), v0.17,
 		// v0.23 and v0.24.
-		LeaseLocks: minor >= 14, AnnotationLocks: minor <= 23, MultiLocks: minor >= 17 && minor <= 26,
+		SupportsLeaseLocks: minor >= 14, AnnotationLocks: minor <= 23, SupportsMultiLocks: minor >= 17 && minor <= 26,
 		// Sources: pkg/scheduler/apis/config/validation in v1.26 and v1.27; options/generic.go in controller-manager v0.26
 		// and v0.28.
 		OnlyLeaseLocks: minor >= 27,
@@ -121,17 +121,17 @@ func electionFacts(minor int) ElectionFacts {
 
 // KubeadmFacts describes what a release's kubeadm installs, and the version skew that kubeadm and Kubernetes allow.
 type KubeadmFacts struct {
-	Probes                   StaticPodProbes
-	LocalAPIServer           bool     // controller manager and scheduler kubeconfigs point to the local API server
-	KubeletLocalAPIServer    bool     // a control-plane kubelet's kubeconfig points to the local API server
-	KubeletSkew              int      // how many minor versions a kubelet may lag behind the API server
-	KubeadmKubeletSkew       int      // how many minor versions of kubelet skew kubeadm's preflight check allows
-	ControlPlaneLabels       []string // label keys of control-plane Nodes
-	ControlPlaneTaints       []string // taint keys of control-plane Nodes, all with effect NoSchedule
-	EtcdLearnerJoin          bool     // a new etcd member joins as a learner first
-	AddonsAfterControlPlane  bool     // CoreDNS and kube-proxy are upgraded with the last control-plane node
-	InsecureManagerPorts     bool     // controller manager and scheduler probes use plain HTTP on ports 10252 and 10251
-	UpgradeNodeConfigCommand bool     // `kubeadm upgrade node config --kubelet-version` exists
+	Probes                      StaticPodProbes
+	ComponentsUseLocalAPIServer bool     // controller manager and scheduler kubeconfigs point to the local API server
+	KubeletUsesLocalAPIServer   bool     // a control-plane kubelet's kubeconfig points to the local API server
+	MaxKubeletVersionSkew       int      // how many minor versions a kubelet may lag behind the API server
+	MaxPreflightKubeletSkew     int      // how many minor versions of kubelet skew kubeadm's preflight check allows
+	ControlPlaneLabels          []string // label keys of control-plane Nodes
+	ControlPlaneTaints          []string // taint keys of control-plane Nodes, all with effect NoSchedule
+	EtcdLearnerJoin             bool     // a new etcd member joins as a learner first
+	AddonsAfterControlPlane     bool     // CoreDNS and kube-proxy are upgraded with the last control-plane node
+	InsecureManagerPorts        bool     // controller manager and scheduler probes use plain HTTP on ports 10252 and 10251
+	UpgradeNodeConfigCommand    bool     // `kubeadm upgrade node config --kubelet-version` exists
 }
 
 // StaticPodProbes are the probes in the manifests that kubeadm writes.
@@ -160,13 +160,13 @@ func kubeadmFacts(minor int) KubeadmFacts {
 	return KubeadmFacts{
 		Probes: staticPodProbes(minor),
 		// Source: cmd/kubeadm/app/phases/kubeconfig/kubeconfig.go in v1.19 and v1.20.
-		LocalAPIServer: minor >= 20,
+		ComponentsUseLocalAPIServer: minor >= 20,
 		// Feature gate ControlPlaneKubeletLocalMode: beta and on in v1.33, GA in v1.35 (cmd/kubeadm/app/features).
-		KubeletLocalAPIServer: minor >= 33,
+		KubeletUsesLocalAPIServer: minor >= 33,
 		// Sources: KEP-3935 and kubernetes/website#42218.
-		KubeletSkew: valueForMinor(minor, 2, valueSinceMinor(28, 3)),
+		MaxKubeletVersionSkew: valueForMinor(minor, 2, valueSinceMinor(28, 3)),
 		// Source: cmd/kubeadm/app/constants/constants.go in v1.28 and v1.29.
-		KubeadmKubeletSkew: valueForMinor(minor, 1, valueSinceMinor(29, 3)),
+		MaxPreflightKubeletSkew: valueForMinor(minor, 1, valueSinceMinor(29, 3)),
 		// Source: cmd/kubeadm/app/phases/markcontrolplane/markcontrolplane.go in v1.19, v1.20 and v1.24.
 		ControlPlaneLabels: slices.Clone(valueForMinor(minor, []string{LabelMaster},
 			valueSinceMinor(20, []string{LabelMaster, LabelControlPlane}), valueSinceMinor(24, []string{LabelControlPlane}))),
@@ -221,7 +221,7 @@ type WorkloadFacts struct {
 	JobSuspendResetsStart          bool // suspending a Job clears its startTime
 	JobTTL                         bool // Jobs support ttlSecondsAfterFinished
 	CronJobsUseWorkQueue           bool // each CronJob is synced when it is due; if false, all are polled every 10s
-	CronJobScheduledTime           bool // a CronJob's Jobs are annotated with their scheduled time
+	CronJobAnnotatesScheduledTime  bool // a CronJob's Jobs are annotated with their scheduled time
 	StatefulSetMaxUnavailable      bool
 	DaemonSetMaxSurge              bool
 	DaemonSetIgnoresOldUnavailable bool // a rolling update does not count unavailable old pods against maxUnavailable
@@ -279,19 +279,19 @@ func workloadFacts(minor int) WorkloadFacts {
 		ScalingEventOldCountFirst: minor >= 32,
 		JobReplacementPolicy:      minor >= 29, // gate JobPodReplacementPolicy: beta in v1.29, GA in v1.34
 		// gate JobTrackingWithFinalizers: off in v1.24, beta and on in v1.25, GA in v1.26
-		JobFinalizers:             minor >= 25,
-		JobReadyPods:              minor >= 24, // gate JobReadyPods: beta in v1.24, GA in v1.29
-		JobFailurePolicy:          minor >= 26, // gate JobPodFailurePolicy: beta in v1.26, GA in v1.31
-		JobBackoffLimitPerIndex:   minor >= 29, // gate JobBackoffLimitPerIndex: beta in v1.29, GA in v1.33
-		JobAwaitsPodTermination:   minor >= 31, // source: pkg/controller/job in v1.30 and v1.31
-		JobSuspendResetsStart:     minor >= 36, // gate MutableSchedulingDirectivesForSuspendedJobs: beta in v1.36
-		JobTTL:                    minor >= 21, // gate TTLAfterFinished: beta in v1.21, GA in v1.23
-		CronJobsUseWorkQueue:      minor >= 21, // gate CronJobControllerV2: alpha in v1.20, beta and on in v1.21
-		CronJobScheduledTime:      minor >= 28, // gate CronJobsScheduledAnnotation: beta in v1.28, GA in v1.32
-		StatefulSetMaxUnavailable: minor >= 37, // gate MaxUnavailableStatefulSet: beta but off in v1.35, on in v1.37
-		StatefulSetPVCPolicy:      minor >= 27, // gate StatefulSetAutoDeletePVC: beta in v1.27, GA in v1.32
-		StatefulSetStartOrdinal:   minor >= 27, // gate StatefulSetStartOrdinal: beta in v1.27, GA in v1.31
-		StatefulSetPodIndexLabel:  minor >= 28, // gate PodIndexLabel: beta in v1.28, GA in v1.32
+		JobFinalizers:                 minor >= 25,
+		JobReadyPods:                  minor >= 24, // gate JobReadyPods: beta in v1.24, GA in v1.29
+		JobFailurePolicy:              minor >= 26, // gate JobPodFailurePolicy: beta in v1.26, GA in v1.31
+		JobBackoffLimitPerIndex:       minor >= 29, // gate JobBackoffLimitPerIndex: beta in v1.29, GA in v1.33
+		JobAwaitsPodTermination:       minor >= 31, // source: pkg/controller/job in v1.30 and v1.31
+		JobSuspendResetsStart:         minor >= 36, // gate MutableSchedulingDirectivesForSuspendedJobs: beta in v1.36
+		JobTTL:                        minor >= 21, // gate TTLAfterFinished: beta in v1.21, GA in v1.23
+		CronJobsUseWorkQueue:          minor >= 21, // gate CronJobControllerV2: alpha in v1.20, beta and on in v1.21
+		CronJobAnnotatesScheduledTime: minor >= 28, // gate CronJobsScheduledAnnotation: beta in v1.28, GA in v1.32
+		StatefulSetMaxUnavailable:     minor >= 37, // gate MaxUnavailableStatefulSet: beta but off in v1.35, on in v1.37
+		StatefulSetPVCPolicy:          minor >= 27, // gate StatefulSetAutoDeletePVC: beta in v1.27, GA in v1.32
+		StatefulSetStartOrdinal:       minor >= 27, // gate StatefulSetStartOrdinal: beta in v1.27, GA in v1.31
+		StatefulSetPodIndexLabel:      minor >= 28, // gate PodIndexLabel: beta in v1.28, GA in v1.32
 		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.27 and v1.28.
 		StatefulSetParallelBatches: minor >= 28,
 		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.26 and v1.27.

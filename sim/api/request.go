@@ -148,9 +148,9 @@ type Response struct {
 	// server has not yet been able to read the CRDs.
 	CustomResources []*Resource
 	CRDsNotSynced   bool
-	// ObjectCounts holds the number of objects in each watch cache, keyed by names such as jobs.batch. It is set for
+	// WatchCacheObjectCounts holds the number of objects in each watch cache, keyed by names such as jobs.batch. It is set for
 	// /metrics requests from external clients.
-	ObjectCounts map[string]int
+	WatchCacheObjectCounts map[string]int
 }
 
 // HTTPStatus implements hardware.HTTPResponse.

@@ -26,7 +26,7 @@ type Resource struct {
 	Subresources []string      // names such as status, scale, binding and eviction
 	Modeled      bool          // if false, objects are stored and listed, but no component acts on them
 	IsReviewKind bool          // a create request stores nothing and returns the object with the review result
-	RarelyUsed   bool          // API servers keep no watch cache for the resource and create its etcd client on first use
+	NoWatchCache bool          // API servers keep no watch cache for the resource and create its etcd client on first use
 
 	// Definition and Version are set for a custom resource: its CRD, and the version that this Resource represents.
 	Definition *crd.Definition
@@ -111,7 +111,7 @@ func (r *Resource) UnmodeledBehavior() string {
 // missingOperatorNote describes what is missing for the named custom object because its operator does not run. It
 // returns "" if ksim simulates the operator.
 func (r *Resource) missingOperatorNote(name string) string {
-	switch missing := r.Definition.DescribeOperatorEffect(name); missing {
+	switch missing := r.Definition.DescribeWhatOperatorCreates(name); missing {
 	case "-":
 		return ""
 	case "":

@@ -119,18 +119,18 @@ func (s servedVersion) servedIn(minor int) bool {
 	return s.firstMinor <= minor && (s.lastMinor == 0 || minor <= s.lastMinor)
 }
 
-// Mapping returns the mapping for gvk in this release, or nil if the release does not serve it.
-func (r *Release) Mapping(gvk schema.GroupVersionKind) *KindMapping {
+// KindMappingFor returns the mapping for gvk in this release, or nil if the release does not serve it.
+func (r *Release) KindMappingFor(gvk schema.GroupVersionKind) *KindMapping {
 	for _, resource := range allResources {
-		if resource.GVK.Kind == gvk.Kind && slices.Contains(r.Versions(resource), gvk.GroupVersion().String()) {
+		if resource.GVK.Kind == gvk.Kind && slices.Contains(r.ServedVersionsOf(resource), gvk.GroupVersion().String()) {
 			return &KindMapping{resource, gvk, r.Minor}
 		}
 	}
 	return nil
 }
 
-// CustomMapping returns the mapping for gvk among the given custom resources, or nil if none of them serves it.
-func (r *Release) CustomMapping(custom []*Resource, gvk schema.GroupVersionKind) *KindMapping {
+// CustomKindMappingFor returns the mapping for gvk among the given custom resources, or nil if none of them serves it.
+func (r *Release) CustomKindMappingFor(custom []*Resource, gvk schema.GroupVersionKind) *KindMapping {
 	for _, c := range custom {
 		if c.GVK.Group != gvk.Group || c.GVK.Kind != gvk.Kind {
 			continue
@@ -144,15 +144,15 @@ func (r *Release) CustomMapping(custom []*Resource, gvk schema.GroupVersionKind)
 
 // ResourceByGVK returns the resource for gvk, or nil if this release does not serve that kind and version.
 func (r *Release) ResourceByGVK(gvk schema.GroupVersionKind) *Resource {
-	if m := r.Mapping(gvk); m != nil {
+	if m := r.KindMappingFor(gvk); m != nil {
 		return m.Resource
 	}
 	return nil
 }
 
-// Versions returns the API versions in which this release serves a resource, newest first. The result is empty if the
+// ServedVersionsOf returns the API versions in which this release serves a resource, newest first. The result is empty if the
 // release does not serve the resource.
-func (r *Release) Versions(resource *Resource) []string {
+func (r *Release) ServedVersionsOf(resource *Resource) []string {
 	var versions []string
 	listed := false // whether the storage version has an entry in servedVersions
 	for _, s := range servedVersions {
@@ -171,7 +171,7 @@ func (r *Release) Versions(resource *Resource) []string {
 }
 
 // Serves reports whether the release serves the resource in any version.
-func (r *Release) Serves(resource *Resource) bool { return len(r.Versions(resource)) > 0 }
+func (r *Release) Serves(resource *Resource) bool { return len(r.ServedVersionsOf(resource)) > 0 }
 
 // Resources returns the resources that the release serves, ordered by API group.
 func (r *Release) Resources() []*Resource {
@@ -184,11 +184,11 @@ func (r *Release) Resources() []*Resource {
 	return known
 }
 
-// Kinds returns the kinds that the release serves, each in its newest version, ordered by API group.
-func (r *Release) Kinds() []schema.GroupVersionKind {
+// ServedKinds returns the kinds that the release serves, each in its newest version, ordered by API group.
+func (r *Release) ServedKinds() []schema.GroupVersionKind {
 	var kinds []schema.GroupVersionKind
 	for _, resource := range resources {
-		if versions := r.Versions(resource); len(versions) > 0 {
+		if versions := r.ServedVersionsOf(resource); len(versions) > 0 {
 			kinds = append(kinds, schema.FromAPIVersionAndKind(versions[0], resource.GVK.Kind))
 		}
 	}
@@ -199,7 +199,7 @@ func (r *Release) Kinds() []schema.GroupVersionKind {
 // serves it, and ok is false if no release does.
 func ServedMinorRange(gvk schema.GroupVersionKind) (first, last int, ok bool) {
 	for minor := OldestMinor; minor <= NewestMinor; minor++ {
-		if ReleaseOf(minor).Mapping(gvk) == nil {
+		if ReleaseOf(minor).KindMappingFor(gvk) == nil {
 			continue
 		}
 		if !ok {
@@ -289,7 +289,7 @@ func (m *KindMapping) Decode(text []byte) (*DecodeResult, error) {
 		if !errors.As(problem, &strict) {
 			return false
 		}
-		later := fields.CheckNewerField(d.Object, strict.FieldPath(), m.minor)
+		later := fields.CheckFutureReleaseField(d.Object, strict.FieldPath(), m.minor)
 		if later != nil {
 			d.IneffectiveFields = append(d.IneffectiveFields, *later)
 		}
@@ -335,7 +335,7 @@ func (m *KindMapping) decodeWithDefaults(version string, encoded []byte) (Object
 // serves it, or else the newest served version with the same fields.
 func (r *Release) DisplayAPIVersion(resource *Resource) string {
 	stored := resource.typeMeta.APIVersion
-	versions := r.Versions(resource)
+	versions := r.ServedVersionsOf(resource)
 	if slices.Contains(versions, stored) {
 		return stored
 	}

@@ -20,8 +20,8 @@ type VersionView struct {
 	mapping *KindMapping
 }
 
-// View returns a view for the mapping's API version, or nil if that is the storage version.
-func (m *KindMapping) View() *VersionView {
+// VersionView returns a view for the mapping's API version, or nil if that is the storage version.
+func (m *KindMapping) VersionView() *VersionView {
 	if m.GVK == m.Resource.GVK {
 		return nil
 	}
@@ -76,9 +76,9 @@ func (v *VersionView) ToStorage(shown Object) (*DecodeResult, error) {
 	return v.mapping.Decode(text)
 }
 
-// InVersion converts a custom resource to r's version and prunes the fields that this version lacks. It returns obj
+// ConvertCustomObject converts a custom resource to r's version and prunes the fields that this version lacks. It returns obj
 // itself if it already has that version or is not a custom resource.
-func (r *Resource) InVersion(obj Object) Object {
+func (r *Resource) ConvertCustomObject(obj Object) Object {
 	u, ok := obj.(*unstructured.Unstructured)
 	if !ok || r.Definition == nil || u.GroupVersionKind() == r.GVK {
 		return obj

@@ -21,7 +21,7 @@ import (
 
 // versionViewOf returns a view of r in the given API version. It uses the newest release, which drops the fewest fields.
 func versionViewOf(r *Resource, apiVersion string) *VersionView {
-	return (&KindMapping{r, schema.FromAPIVersionAndKind(apiVersion, r.GVK.Kind), NewestMinor}).View()
+	return (&KindMapping{r, schema.FromAPIVersionAndKind(apiVersion, r.GVK.Kind), NewestMinor}).VersionView()
 }
 
 func asJSON(t *testing.T, obj Object) string {

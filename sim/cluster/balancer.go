@@ -19,7 +19,7 @@ func (c *Cluster) installBalancer(h *host) {
 	switch kind := c.spec.LoadBalancerKind(); {
 	case kind == spec.BalancerPerNode:
 		for _, program := range c.spec.BalancerProcesses(h.Machine) {
-			c.installLocalProxy(h, program)
+			c.installLocalAPIProxy(h, program)
 		}
 		return
 	case kind == spec.BalancerDNS && h.Name == spec.AdminMachineName:
@@ -46,8 +46,8 @@ func (c *Cluster) balancerConfig() *balancer.Config {
 		// These values come from the recorded HA cluster; the 10s check timeout is from kubeadm's ha-considerations.md.
 		ConnectTimeout: 5 * time.Second, CheckTimeout: 10 * time.Second,
 		IdleTimeout: lb.Timeout, Retries: 1, Redispatch: true, CheckInterval: lb.Inter, UnhealthyThreshold: lb.Fall, HealthyThreshold: lb.Rise}
-	if lb.Check != "tcp" {
-		config.CheckPath = lb.Check
+	if lb.HealthCheck != "tcp" {
+		config.CheckPath = lb.HealthCheck
 	}
 	for _, other := range c.controlPlaneOrEtcdHosts {
 		if other.Role == spec.RoleControlPlane {

@@ -12,8 +12,8 @@ import (
 // This file installs the load balancers that need neither a dedicated machine nor a virtual IP: a proxy on each node,
 // round-robin DNS and cloud load balancers.
 
-// installLocalProxy installs the proxy through which a machine's kubelet and kube-proxy reach the API.
-func (c *Cluster) installLocalProxy(h *host, program string) {
+// installLocalAPIProxy installs the proxy through which a machine's kubelet and kube-proxy reach the API.
+func (c *Cluster) installLocalAPIProxy(h *host, program string) {
 	config := c.balancerConfig()
 	config.LoopbackOnly, config.LeastConn = true, true
 	switch program {
@@ -37,7 +37,7 @@ func (c *Cluster) installLocalProxy(h *host, program string) {
 
 // whenAPIServersReady calls do during a machine's first boot, once all API servers are ready.
 func (c *Cluster) whenAPIServersReady(h *host, do func()) {
-	c.atFirstBoot(h, func(i *installer) {
+	c.atFirstBoot(h, func(i *kubeadmInstaller) {
 		for _, server := range c.balancerConfig().Servers {
 			i.retryAdminRequest("https://"+server.Address, &api.Request{Verb: api.Get, Resource: api.Namespaces, Name: "default"})
 		}

@@ -30,13 +30,13 @@ func (c *Cluster) installKeepalived(h *host) {
 	lb := c.spec.LoadBalancer
 	place := slices.Index(c.hosts, h) - slices.IndexFunc(c.hosts, func(o *host) bool { return o.Role == h.Role })
 	config := &keepalived.Config{Name: "VI_1", StartAsMaster: place == 0 && !lb.NoPreempt, Interface: "eth0", RouterID: 51,
-		Priority: max(lb.FirstPriority()-10*place, 1), AdvertInterval: cmp.Or(lb.AdvertInt, time.Second),
+		Priority: max(lb.HighestVRRPPriority()-10*place, 1), AdvertInterval: cmp.Or(lb.AdvertInt, time.Second),
 		NoPreempt: lb.NoPreempt, VirtualIP: virtualIP + "/24"}
 	if lb.Kind == spec.BalancerKeepalived {
 		// As in kubeadm's ha-considerations.md, the priorities differ by less than the script's weight.
-		config.Priority = lb.FirstPriority() - min(place, 1)
+		config.Priority = lb.HighestVRRPPriority() - min(place, 1)
 		config.Scripts = []keepalived.Script{{Name: "check_apiserver", Command: keepalivedScriptPath,
-			Interval: lb.Script.Interval, FailureThreshold: lb.Script.Fall, SuccessThreshold: lb.Script.Rise, Weight: lb.Script.Weight}}
+			Interval: lb.CheckScript.Interval, FailureThreshold: lb.CheckScript.Fall, SuccessThreshold: lb.CheckScript.Rise, Weight: lb.CheckScript.Weight}}
 		h.writeFile(keepalivedScriptPath, []byte(c.keepalivedCheckScript()))
 		h.machine.Disk().SetExecutable(keepalivedScriptPath, true)
 	}
@@ -68,7 +68,7 @@ func (s keepalivedScriptRunner) Run(proc *sim.Proc, command string) int {
 		find = func(name string) *program.Program { return userland.FindProgram(proc.Kernel(), name) }
 	}
 	return bash.New(env, find).RunScript(proc, command,
-		program.Streams{Stdin: program.TextPipe(""), Stdout: io.Discard, Stderr: io.Discard})
+		program.Streams{Stdin: program.NewPipeFromText(""), Stdout: io.Discard, Stderr: io.Discard})
 }
 
 // HasStableResult implements keepalived.Shell. Only the unmodified check script qualifies, because an edited one could depend on
@@ -83,7 +83,7 @@ func (s keepalivedScriptRunner) HasStableResult(command string) bool {
 func (c *Cluster) installKubeVIP(h *host) {
 	c.datacenter.AddFloatingIP(spec.VirtualIPHostName, virtualIP)
 	lb, config := c.spec.LoadBalancer, kubevip.DefaultConfig()
-	config.VirtualIP, config.EnableLoadBalancing = virtualIP, lb.Balance
+	config.VirtualIP, config.EnableLoadBalancing = virtualIP, lb.KubeVIPLoadBalancing
 	e := &config.Election
 	e.LeaseDuration = lb.Lease.Duration
 	e.RenewDeadline = lb.Lease.RenewDeadline
@@ -95,7 +95,7 @@ func (c *Cluster) installKubeVIP(h *host) {
 // control plane mode enabled. It returns nil otherwise, and in a copy of a real cluster, where the virtual IP belongs
 // to the original.
 func (c *Cluster) containerEntrypoint(name string, container *containerd.Container) containerd.Program {
-	if name != kubevip.ProgramName || c.spec.Restored != nil ||
+	if name != kubevip.ProgramName || c.spec.RestoredState != nil ||
 		!slices.ContainsFunc(container.Mounts, func(m hardware.Mount) bool { return m.Path == kubevip.KubeconfigPath }) {
 		return nil
 	}

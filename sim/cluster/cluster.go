@@ -27,16 +27,16 @@ type Cluster struct {
 	spec    *spec.ClusterSpec
 	release *api.Release
 	// kubeadm's configuration; an installation from binaries uses the same flags
-	config                  *config.ClusterConfiguration
+	clusterConfiguration    *config.ClusterConfiguration
 	datacenter              *hardware.Datacenter
 	hosts                   []*host
 	controlPlaneOrEtcdHosts []*host // the hosts that run a control plane or an etcd member
 	hostsByName             map[string]*host
-	graderHost              *host // the hidden examiner machine, or nil; it is not in hosts
+	gradingHost             *host // the hidden examiner machine, or nil; it is not in hosts
 	faults                  *faultInjector
 	groundTruth             *groundTruth
 	versionSkewChecker      *skewChecker
-	containerTools          containerd.ContainerTools // extra programs available inside containers
+	containerTools          containerd.ExtraPrograms // extra programs available inside containers
 
 	registry   containerd.ImageRegistry
 	apiServers *apiserver.SharedState
@@ -47,13 +47,13 @@ type host struct {
 	spec.Machine
 	machine               *hardware.Machine
 	systemdManager        *systemd.Manager
-	runtime               *containerd.Runtime // nil if the machine runs no containers
-	kubeProxyRules        *kubeproxy.Table    // nil if the machine has no kube-proxy
-	worker                *spec.Worker        // nil if the machine is not a worker
-	components            []componentInstance // the Kubernetes components started here; some may have exited
-	containerCache        []truth.Container   // cached container list for observers
-	containerCacheVersion uint64              // the runtime's change count when containerCache was built
-	certExpired           bool                // the API server's serving certificate has expired
+	runtime               *containerd.Runtime  // nil if the machine runs no containers
+	kubeProxyRules        *kubeproxy.RuleTable // nil if the machine has no kube-proxy
+	workerSpec            *spec.Worker         // nil if the machine is not a worker
+	components            []componentInstance  // the Kubernetes components started here; some may have exited
+	containerCache        []truth.Container    // cached container list for observers
+	containerCacheVersion uint64               // the runtime's change count when containerCache was built
+	certExpired           bool                 // the API server's serving certificate has expired
 
 	unitStartLimitBurst int // StartLimitBurst of the machine's units; 0 means systemd's default
 }
@@ -61,14 +61,14 @@ type host struct {
 // New creates the machines of a spec, installs the software for their roles and powers them on. It returns an error if
 // the release is unknown or the spec's restored state cannot be written.
 func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
-	release, err := api.ParseRelease(s.Kubernetes)
+	release, err := api.ParseRelease(s.KubernetesVersion)
 	if err != nil {
 		return nil, err
 	}
 	c := &Cluster{kernel: k, spec: s, release: release, hostsByName: map[string]*host{}}
 	c.datacenter = hardware.New(k, hardware.NetworkConfig{Latency: s.Network.Latency, Jitter: s.Network.Jitter,
-		InterZoneLatency: s.Network.BetweenZones, LossPerMillion: s.Network.LossPerMillion,
-		LatencyP99: s.Network.LatencyP99, InterZoneLatencyP99: s.Network.BetweenZonesP99})
+		InterZoneLatency: s.Network.CrossZoneLatency, LossPerMillion: s.Network.LossPerMillion,
+		LatencyP99: s.Network.LatencyP99, InterZoneLatencyP99: s.Network.CrossZoneLatencyP99})
 	c.faults, c.groundTruth = newFaultInjector(c), newGroundTruth(c)
 	c.datacenter.SetFlowFilter(c.networkPoliciesAllow)
 	c.apiServers = apiserver.NewSharedState(k)
@@ -76,7 +76,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	for _, m := range s.Machines() {
 		c.hosts = append(c.hosts, c.addHost(m))
 	}
-	c.config = c.kubeadmConfig()
+	c.clusterConfiguration = c.kubeadmConfig()
 	for _, h := range c.hosts {
 		switch h.Role {
 		case spec.RoleControlPlane:
@@ -92,7 +92,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 		}
 		c.installBalancer(h)
 	}
-	if s.Restored == nil {
+	if s.RestoredState == nil {
 		c.writeJoinedEtcdData()
 	} else if err := c.restoreFromSnapshot(); err != nil {
 		return nil, err
@@ -100,12 +100,12 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	for _, h := range c.hosts {
 		h.machine.PowerOn()
 	}
-	if s.Examiner {
-		c.graderHost = c.addHost(spec.Machine{Name: spec.GradingMachineName, Role: spec.RoleAdmin})
-		c.installAdminMachine(c.graderHost)
-		c.installBalancer(c.graderHost)
-		c.graderHost.machine.SetOutboundPacketFilter(c.routeGraderTraffic)
-		c.graderHost.machine.PowerOn()
+	if s.HasGradingMachine {
+		c.gradingHost = c.addHost(spec.Machine{Name: spec.GradingMachineName, Role: spec.RoleAdmin})
+		c.installAdminMachine(c.gradingHost)
+		c.installBalancer(c.gradingHost)
+		c.gradingHost.machine.SetOutboundPacketFilter(c.routeGradingMachineTraffic)
+		c.gradingHost.machine.PowerOn()
 	}
 	return c, nil
 }
@@ -119,24 +119,24 @@ const (
 
 // addHost creates a machine and installs its operating system.
 func (c *Cluster) addHost(m spec.Machine) *host {
-	h := &host{Machine: m, unitStartLimitBurst: c.spec.StartLimit}
-	h.machine = c.datacenter.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone, FsyncLatency: c.spec.Fsync,
-		FsyncP99: c.spec.FsyncP99, MinBootTime: minBootDuration, MaxBootTime: maxBootDuration, Unaddressable: m.Name == spec.GradingMachineName})
+	h := &host{Machine: m, unitStartLimitBurst: c.spec.SystemdStartLimitBurst}
+	h.machine = c.datacenter.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone, FsyncLatency: c.spec.FsyncLatency,
+		FsyncP99: c.spec.FsyncLatencyP99, MinBootTime: minBootDuration, MaxBootTime: maxBootDuration, Unaddressable: m.Name == spec.GradingMachineName})
 	for i := range c.spec.Workers {
 		if c.spec.Workers[i].Name == m.Name {
-			h.worker = &c.spec.Workers[i]
+			h.workerSpec = &c.spec.Workers[i]
 		}
 	}
-	if m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && c.spec.Install == spec.InstallKubeadm {
+	if m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && c.spec.InstallMethod == spec.InstallKubeadm {
 		h.runtime = containerd.New(h.machine, containerd.Options{LookupProgram: c.containerProgram, IsImageMissing: isMissingImage,
-			LookupEntrypoint: c.containerEntrypoint, OnUnsimulatedProgram: c.startSimulatedPrograms, PodCIDR: podCIDR(len(c.hosts)), Tools: &c.containerTools,
-			Registry: &c.registry, OnChange: func() { c.groundTruth.changes.Increment(truth.CategoryMachines) }})
+			LookupEntrypoint: c.containerEntrypoint, OnUnsimulatedProgram: c.startSimulatedPrograms, PodCIDR: podCIDR(len(c.hosts)), ExtraPrograms: &c.containerTools,
+			Registry: &c.registry, OnChange: func() { c.groundTruth.changeCounters.Increment(truth.CategoryMachines) }})
 	}
-	if h.runtime != nil || m.Role == spec.RoleAdmin && c.spec.AdminProxy {
-		h.kubeProxyRules = kubeproxy.NewTable(h.machine)
+	if h.runtime != nil || m.Role == spec.RoleAdmin && c.spec.AdminRunsKubeProxy {
+		h.kubeProxyRules = kubeproxy.NewRuleTable(h.machine)
 	}
 	h.installOSFiles()
-	h.systemdManager = systemd.Install(h.machine, c.executableResolver(h), func() { c.groundTruth.changes.Increment(truth.CategoryMachineFaults) })
+	h.systemdManager = systemd.Install(h.machine, c.executableResolver(h), func() { c.groundTruth.changeCounters.Increment(truth.CategoryMachineFaults) })
 	if m.Role == spec.RoleControlPlane || m.RunsEtcd {
 		c.controlPlaneOrEtcdHosts = append(c.controlPlaneOrEtcdHosts, h)
 	}
@@ -157,7 +157,7 @@ func podCIDR(n int) string {
 func (c *Cluster) Kernel() *sim.Kernel { return c.kernel }
 
 // SetContainerTools makes programs that the basic userland lacks, such as curl, available in containers.
-func (c *Cluster) SetContainerTools(tools containerd.ContainerTools) { c.containerTools = tools }
+func (c *Cluster) SetContainerTools(tools containerd.ExtraPrograms) { c.containerTools = tools }
 
 // Spec returns the spec that the cluster was built from.
 func (c *Cluster) Spec() *spec.ClusterSpec { return c.spec }
@@ -174,13 +174,13 @@ func (c *Cluster) Machine(name string) *hardware.Machine {
 	return c.datacenter.FloatingIPHolder(name)
 }
 
-// routeGraderTraffic translates the destination of the examiner's connections to Services. Like user traffic, they
+// routeGradingMachineTraffic translates the destination of the examiner's connections to Services. Like user traffic, they
 // enter the cluster at a reachable node, preferably a worker, and follow its kube-proxy rules.
-func (c *Cluster) routeGraderTraffic(address string, port int) (to string, verdict hardware.PacketVerdict) {
+func (c *Cluster) routeGradingMachineTraffic(address string, port int) (to string, verdict hardware.PacketVerdict) {
 	var entry *host
 	for _, h := range c.hosts {
 		if h.kubeProxyRules == nil || h.Role == spec.RoleAdmin || !h.machine.Booted() || h.machine.Frozen() ||
-			!c.datacenter.CanReach(c.graderHost.machine, h.machine) {
+			!c.datacenter.CanReach(c.gradingHost.machine, h.machine) {
 			continue
 		}
 		if entry == nil || entry.Role != spec.RoleWorker && h.Role == spec.RoleWorker {
@@ -195,10 +195,10 @@ func (c *Cluster) routeGraderTraffic(address string, port int) (to string, verdi
 
 // Examiner returns the examiner's machine, or nil if the spec has none. The Machine method does not find it.
 func (c *Cluster) Examiner() *hardware.Machine {
-	if c.graderHost == nil {
+	if c.gradingHost == nil {
 		return nil
 	}
-	return c.graderHost.machine
+	return c.gradingHost.machine
 }
 
 // Systemd returns the named machine's service manager, or nil if there is no such machine.
@@ -221,7 +221,7 @@ func (c *Cluster) Containerd(machine string) *containerd.Runtime {
 }
 
 // KubeProxyRules returns the rules that kube-proxy has programmed on a machine, or nil if it has no kube-proxy.
-func (c *Cluster) KubeProxyRules(machine string) *kubeproxy.Table {
+func (c *Cluster) KubeProxyRules(machine string) *kubeproxy.RuleTable {
 	if h := c.hostsByName[machine]; h != nil {
 		return h.kubeProxyRules
 	}
@@ -231,7 +231,7 @@ func (c *Cluster) KubeProxyRules(machine string) *kubeproxy.Table {
 // Capacity returns a machine's CPU, memory and disk capacity as its kubelet reports them.
 func (c *Cluster) Capacity(machine string) corev1.ResourceList {
 	h := c.hostsByName[machine]
-	if was := c.restoredNode(h); was != nil {
+	if was := c.originalNodeStatus(h); was != nil {
 		return kubelet.CapacityWithDefaults(was.Capacity)
 	}
 	return kubelet.CapacityWithDefaults(h.capacity())
@@ -240,7 +240,7 @@ func (c *Cluster) Capacity(machine string) corev1.ResourceList {
 // Client returns an API client for process p with the given configuration. The trace attributes its requests to the
 // current cause, such as a user's command, rather than to earlier responses.
 func (c *Cluster) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
-	config.Cause = p.Kernel().Cause()
+	config.TraceCause = p.Kernel().Cause()
 	c.versionSkewChecker.checkClient(p, config.Server, config.UserAgent)
 	return controlplane.NewClient(p, config)
 }
@@ -257,7 +257,7 @@ func (w *groundTruth) Machines() []truth.Machine {
 // InspectMachine returns the actual state of one machine, including its processes and containers.
 func (w *groundTruth) InspectMachine(name string) truth.Machine {
 	h := w.cluster.hostsByName[name]
-	if h == nil || h == w.cluster.graderHost {
+	if h == nil || h == w.cluster.gradingHost {
 		return truth.Machine{}
 	}
 	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Faults: h.machine.Faults()}
@@ -308,7 +308,7 @@ func (w *groundTruth) LastNodeHeartbeat(node string) sim.Time {
 		return 0
 	}
 	for _, p := range h.machine.Processes() {
-		if kubelet, ok := p.PublishedView().(heartbeatView); ok && kubelet.NodeName() == node && !p.Stopped() {
+		if kubelet, ok := p.ObservableState().(heartbeatView); ok && kubelet.NodeName() == node && !p.Stopped() {
 			if !slices.ContainsFunc(w.apiServerReadiness, func(r truth.APIServerReadiness) bool { return r.Ready }) {
 				return w.cluster.kernel.Now()
 			}

@@ -22,18 +22,18 @@ func init() { debug.SetGCPercent(400) }
 
 // newClusterSpec returns a cluster spec with the scenario format's defaults.
 func newClusterSpec(topology spec.EtcdTopology, install spec.InstallMethod, workers int) *spec.ClusterSpec {
-	s := &spec.ClusterSpec{Kubernetes: "v1.36", Install: install, Topology: topology, ControlPlanes: 3,
+	s := &spec.ClusterSpec{KubernetesVersion: "v1.36", InstallMethod: install, Topology: topology, ControlPlanes: 3,
 		Zones: []string{"a", "b", "c"},
-		LoadBalancer: &spec.LoadBalancer{Kind: spec.BalancerHAProxy, Placement: spec.BalancerOnDedicatedMachines, Check: "/healthz",
+		LoadBalancer: &spec.LoadBalancer{Kind: spec.BalancerHAProxy, Placement: spec.BalancerOnDedicatedMachines, HealthCheck: "/healthz",
 			Inter: 2 * time.Second, Fall: 3, Rise: 2, Timeout: time.Hour},
 		Network: spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond,
-			BetweenZones: time.Millisecond},
-		Fsync: time.Millisecond}
+			CrossZoneLatency: time.Millisecond},
+		FsyncLatency: time.Millisecond}
 	if topology == spec.TopologySingle {
 		s.ControlPlanes, s.LoadBalancer = 1, nil
 	}
 	if topology == spec.TopologyExternal {
-		s.Etcd = 3
+		s.ExternalEtcdCount = 3
 	}
 	for i := 1; i <= workers; i++ {
 		s.Workers = append(s.Workers, spec.Worker{Name: fmt.Sprintf("worker-%d", i)})
@@ -67,7 +67,7 @@ func notReadyReason(c *Cluster) string {
 		}
 	}
 	want := len(c.spec.Workers)
-	if c.spec.Install == spec.InstallKubeadm {
+	if c.spec.InstallMethod == spec.InstallKubeadm {
 		want += c.spec.ControlPlanes
 	}
 	if ready < want {
@@ -158,7 +158,7 @@ func TestUnprobedAPIServerReadinessFollowsEtcd(t *testing.T) {
 	require.NoError(t, c.faults.Crash("etcd-2"))
 	runFor(t, c, 10*time.Second)
 	require.False(t, ready())
-	require.NoError(t, c.faults.Start("etcd-1"))
+	require.NoError(t, c.faults.PowerOn("etcd-1"))
 	runFor(t, c, time.Minute)
 	require.True(t, ready())
 }

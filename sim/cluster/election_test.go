@@ -16,7 +16,7 @@ import (
 // singleMachineSpec returns the spec of a cluster with one control plane machine and no workers.
 func singleMachineSpec(release string, install spec.InstallMethod) *spec.ClusterSpec {
 	s := newClusterSpec(spec.TopologySingle, install, 0)
-	s.Kubernetes, s.Zones = release, nil
+	s.KubernetesVersion, s.Zones = release, nil
 	return s
 }
 
@@ -48,7 +48,7 @@ func TestManagersThatLoseTheirLockExit(t *testing.T) {
 			r := newTestRig(t, 1, singleMachineSpec(tc.release, spec.InstallSystemd))
 			r.markFaultTime()
 			require.NoError(t, r.faults.Pause("kube-apiserver", "cp-1", time.Minute))
-			r.wait(25 * time.Second)
+			r.advanceAndObserve(25 * time.Second)
 			assert.Equal(t, []string{tc.manager}, r.exitStatuses("kube-controller-manager"))
 			assert.Equal(t, []string{tc.scheduler}, r.exitStatuses("kube-scheduler"))
 			for _, component := range leaderElectedComponents {
@@ -86,7 +86,7 @@ func TestManagerExitStatusOnSIGTERM(t *testing.T) {
 					r.hostsByName["cp-1"].machine.Disk().Remove(phases.ManifestDir + "/" + component + ".yaml")
 				}
 			}
-			r.wait(time.Minute)
+			r.advanceAndObserve(time.Minute)
 			assert.Equal(t, []string{tc.manager}, r.exitStatuses("kube-controller-manager"))
 			assert.Equal(t, []string{tc.scheduler}, r.exitStatuses("kube-scheduler"))
 			assert.NotEmpty(t, r.groundTruth.LeaseHolder("kube-controller-manager"), "it never releases")
@@ -104,13 +104,13 @@ func TestControllerManagerReleasesLockWithFeatureGate(t *testing.T) {
 	r := newTestRig(t, 1, s)
 	r.markFaultTime()
 	require.NoError(t, r.Systemd("cp-1").Stop("kube-controller-manager", func() {}))
-	r.wait(time.Second)
+	r.advanceAndObserve(time.Second)
 	assert.Empty(t, r.groundTruth.LeaseHolder("kube-controller-manager"))
 	require.NoError(t, r.Systemd("cp-1").Start("kube-controller-manager"))
-	r.wait(5 * time.Second)
+	r.advanceAndObserve(5 * time.Second)
 	assert.Equal(t, "cp-1", r.groundTruth.LeaseHolder("kube-controller-manager"), "an empty lock is taken at once")
 	require.NoError(t, r.faults.Pause("kube-apiserver", "cp-1", time.Minute))
-	r.wait(25 * time.Second)
+	r.advanceAndObserve(25 * time.Second)
 	assert.Equal(t, []string{"0 leaderelection lost/stopped", "0 leaderelection lost/stopped"},
 		r.exitStatuses("kube-controller-manager"))
 }
@@ -136,12 +136,12 @@ func TestManagersWithContradictingFlagsExit(t *testing.T) {
 			program, err := r.executableResolver(r.hostsByName["cp-1"])("/usr/local/bin/" + component)
 			require.NoError(t, err)
 			require.NoError(t, r.Systemd("cp-1").Stop(component, func() {}))
-			r.wait(time.Second)
+			r.advanceAndObserve(time.Second)
 			argv := []string{"--kubeconfig=/etc/kubernetes/" + component[len("kube-"):] + ".conf", tc.flag}
 			status := ""
 			p := r.hostsByName["cp-1"].machine.StartProcess(component, func(p *hardware.Process) { program(p, argv) })
 			p.Wait(r.kernel.Root(), func(s hardware.ExitStatus) { status = fmt.Sprint(s.Code, " ", s.Reason) })
-			r.wait(5 * time.Second)
+			r.advanceAndObserve(5 * time.Second)
 			assert.Equal(t, want, status)
 		}
 	}

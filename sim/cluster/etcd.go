@@ -13,7 +13,7 @@ import (
 type etcdMemberEntry struct {
 	name, machine       string
 	inMemberList, voter bool
-	runningMember       *observedMember // nil if the member is not running
+	runningMember       *observedEtcdMember // nil if the member is not running
 }
 
 // etcdMemberEntries returns the entries that etcdctl member list would show, in machine order. Before etcd has first run, it
@@ -21,7 +21,7 @@ type etcdMemberEntry struct {
 func (w *groundTruth) etcdMemberEntries() []etcdMemberEntry {
 	w.memberEntryBuffer = slices.Grow(w.memberEntryBuffer[:0], len(w.etcdMembers))[:len(w.etcdMembers)]
 	clear(w.memberEntryBuffer)
-	list := w.authoritativeMember()
+	list := w.mostCurrentEtcdMember()
 	if list == nil {
 		for i := range w.etcdMembers {
 			w.memberEntryBuffer[i] = etcdMemberEntry{name: w.etcdMembers[i].Name, machine: w.etcdMembers[i].Machine, inMemberList: true, voter: true}
@@ -52,11 +52,11 @@ func (w *groundTruth) etcdMemberEntries() []etcdMemberEntry {
 // memberIndex returns the index in w.members for an entry of etcd's member list, or -1. It matches by member ID, and
 // otherwise picks a member on the peer URL's machine whose ID is not in the list.
 func (w *groundTruth) memberIndex(entry *raft.Member, list etcdMemberView) int {
-	if i := slices.IndexFunc(w.etcdMembers, func(m observedMember) bool { return m.memberID == entry.ID }); i >= 0 {
+	if i := slices.IndexFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.memberID == entry.ID }); i >= 0 {
 		return i
 	}
 	machine := machineOfEtcdMember(entry)
-	return slices.IndexFunc(w.etcdMembers, func(m observedMember) bool { return m.Machine == machine && !hasEtcdMember(list, m.memberID) })
+	return slices.IndexFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.Machine == machine && !hasEtcdMember(list, m.memberID) })
 }
 
 // hasEtcdMember reports whether the member list of view contains the given ID.
@@ -76,9 +76,9 @@ func machineOfEtcdMember(entry *raft.Member) string {
 	return ""
 }
 
-// authoritativeMember returns the etcd member whose member list is trusted: the leader, or else the member with the
+// mostCurrentEtcdMember returns the etcd member whose member list is trusted: the leader, or else the member with the
 // highest applied index, even if it has exited. It returns nil if no member has ever run.
-func (w *groundTruth) authoritativeMember() etcdMemberView {
+func (w *groundTruth) mostCurrentEtcdMember() etcdMemberView {
 	if w.etcdLeaderIndex >= 0 {
 		return w.etcdMembers[w.etcdLeaderIndex].publishedState
 	}
@@ -98,7 +98,7 @@ func (w *groundTruth) authoritativeMember() etcdMemberView {
 // Etcd returns the actual state of the etcd cluster. The result is cached until the next change, because several
 // observers read it after every commit.
 func (w *groundTruth) Etcd() truth.Etcd {
-	if changes := w.changes.ByCategory[truth.CategoryEtcdState]; w.etcd.Members == nil || w.etcdCacheVersion != changes {
+	if changes := w.changeCounters.ByCategory[truth.CategoryEtcdState]; w.etcd.Members == nil || w.etcdCacheVersion != changes {
 		w.etcdCacheVersion, w.etcd = changes, w.readEtcd()
 	}
 	return w.etcd
@@ -106,7 +106,7 @@ func (w *groundTruth) Etcd() truth.Etcd {
 
 func (w *groundTruth) readEtcd() truth.Etcd {
 	slots := w.etcdMemberEntries()
-	center := w.memberReachingQuorum(slots)
+	center := w.voterConnectedToQuorum(slots)
 	e := truth.Etcd{Members: w.etcd.Members[:0], Quorum: center != nil, LostWrites: w.lostRevisions}
 	for i := range slots {
 		s := &slots[i]
@@ -134,9 +134,9 @@ func (w *groundTruth) readEtcd() truth.Etcd {
 	return e
 }
 
-// memberReachingQuorum returns a voting member that has two-way connectivity with a quorum, or nil if there is none. The member
+// voterConnectedToQuorum returns a voting member that has two-way connectivity with a quorum, or nil if there is none. The member
 // need not be the current leader.
-func (w *groundTruth) memberReachingQuorum(slots []etcdMemberEntry) *observedMember {
+func (w *groundTruth) voterConnectedToQuorum(slots []etcdMemberEntry) *observedEtcdMember {
 	voters := 0
 	for i := range slots {
 		if slots[i].voter {
@@ -161,8 +161,8 @@ func (w *groundTruth) memberReachingQuorum(slots []etcdMemberEntry) *observedMem
 }
 
 // areConnected reports whether two etcd members are running and can reach each other.
-func (w *groundTruth) areConnected(a, b *observedMember) bool {
-	works := func(m *observedMember) bool {
+func (w *groundTruth) areConnected(a, b *observedEtcdMember) bool {
+	works := func(m *observedEtcdMember) bool {
 		return m != nil && m.Up && !m.process.Stopped() && m.machine.Up() && !m.machine.Frozen()
 	}
 	dc := w.cluster.datacenter
@@ -171,8 +171,8 @@ func (w *groundTruth) areConnected(a, b *observedMember) bool {
 
 // markEtcdLeaderChanged signals an etcd change beyond an ordinary write, such as a new leader or membership.
 func (w *groundTruth) markEtcdLeaderChanged() {
-	w.changes.Increment(truth.CategoryEtcdState)
-	w.changes.Increment(truth.CategoryEtcdLeader)
+	w.changeCounters.Increment(truth.CategoryEtcdState)
+	w.changeCounters.Increment(truth.CategoryEtcdLeader)
 }
 
 // selectEtcdCluster selects the etcd cluster to observe when the members belong to several. It prefers a cluster with a
@@ -216,7 +216,7 @@ func (w *groundTruth) selectEtcdCluster() {
 func (w *groundTruth) clusterIDInUse() uint64 {
 	for _, h := range w.cluster.controlPlaneOrEtcdHosts {
 		for _, p := range h.machine.Processes() {
-			if v, ok := p.PublishedView().(apiServerView); ok && v.EtcdClusterID() != 0 {
+			if v, ok := p.ObservableState().(apiServerView); ok && v.EtcdClusterID() != 0 {
 				return v.EtcdClusterID()
 			}
 		}
@@ -227,7 +227,7 @@ func (w *groundTruth) clusterIDInUse() uint64 {
 // canReadEtcd reports whether a machine's API server can reach a member that can serve a linearizable read. A pending
 // leader election only delays the read, so it does not count as a failure.
 func (w *groundTruth) canReadEtcd(h *host) bool {
-	leader := w.memberReachingQuorum(w.etcdMemberEntries())
+	leader := w.voterConnectedToQuorum(w.etcdMemberEntries())
 	if leader == nil {
 		return false
 	}

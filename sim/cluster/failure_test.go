@@ -117,7 +117,7 @@ func TestLostWorkerPodsMoveAfterGraceAndToleration(t *testing.T) {
 	require.NotEmpty(t, victim, "the scheduler spreads four pods over four workers")
 
 	at := c.kernel.Now()
-	c.kernel.RunExternal(func() { require.NoError(t, c.faults.Crash("worker-1")) })
+	c.kernel.RunExternalAction(func() { require.NoError(t, c.faults.Crash("worker-1")) })
 	runFor(t, c, 8*time.Minute)
 	unknown := eventDelaysByObject(c, at, "NodeNotReady")["node/worker-1"]
 	require.True(t, unknown >= 39*time.Second && unknown <= 56*time.Second, "Unknown after %s", unknown)
@@ -127,7 +127,7 @@ func TestLostWorkerPodsMoveAfterGraceAndToleration(t *testing.T) {
 	require.Len(t, defaultNamespacePods(c), 5, "the deleted pod stays Terminating: nobody can confirm its end")
 
 	back := c.kernel.Now()
-	c.kernel.RunExternal(func() { require.NoError(t, c.faults.Start("worker-1")) })
+	c.kernel.RunExternalAction(func() { require.NoError(t, c.faults.PowerOn("worker-1")) })
 	runFor(t, c, 2*time.Minute)
 	require.Len(t, defaultNamespacePods(c), 4, "its kubelet has confirmed the end")
 	require.NotZero(t, eventDelaysByObject(c, back, "NodeReady")["node/worker-1"])

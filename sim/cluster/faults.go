@@ -18,11 +18,11 @@ import (
 // recorded as a trace event that is the cause of everything that follows. Its methods return an error if the target
 // does not exist or is not running.
 type faultInjector struct {
-	cluster      *Cluster
-	scope        *sim.Scope
-	lastFaultEnd sim.Time
-	reboots      map[string]*pendingReboot         // reboots in progress, by machine name
-	victims      map[string][]truth.FaultedMachine // the machines hit so far, by target; used by the fault command
+	cluster                 *Cluster
+	scope                   *sim.Scope
+	lastFaultEnd            sim.Time
+	reboots                 map[string]*pendingReboot         // reboots in progress, by machine name
+	faultedMachinesByTarget map[string][]truth.FaultedMachine // the machines hit so far, by target; used by the fault command
 }
 
 // pendingReboot is a machine reboot in progress.
@@ -40,12 +40,14 @@ func (f *faultInjector) extendFaultEndTime(d time.Duration) {
 }
 
 func newFaultInjector(c *Cluster) *faultInjector {
-	return &faultInjector{cluster: c, scope: c.kernel.Root().Child("faults"), victims: map[string][]truth.FaultedMachine{},
+	return &faultInjector{cluster: c, scope: c.kernel.Root().Child("faults"), faultedMachinesByTarget: map[string][]truth.FaultedMachine{},
 		reboots: map[string]*pendingReboot{}}
 }
 
-// Victims returns the machines that faults have hit, keyed by the dynamic target that selected them.
-func (f *faultInjector) Victims() map[string][]truth.FaultedMachine { return f.victims }
+// FaultedMachinesByTarget returns the machines that faults have hit, keyed by the dynamic target that selected them.
+func (f *faultInjector) FaultedMachinesByTarget() map[string][]truth.FaultedMachine {
+	return f.faultedMachinesByTarget
+}
 
 // Faults returns the cluster's fault injector.
 func (c *Cluster) Faults() *faultInjector { return c.faults }
@@ -54,10 +56,10 @@ func (c *Cluster) Faults() *faultInjector { return c.faults }
 func (f *faultInjector) emit(object, reason, format string, args ...any) {
 	f.cluster.kernel.SetCause(f.scope.Emit(sim.Event{Level: sim.LevelFault, Reason: reason, Object: object,
 		Message: fmt.Sprintf(format, args...)}))
-	f.cluster.groundTruth.changes.Increment(truth.CategoryMachines)
-	f.cluster.groundTruth.changes.Increment(truth.CategoryMachineFaults)
+	f.cluster.groundTruth.changeCounters.Increment(truth.CategoryMachines)
+	f.cluster.groundTruth.changeCounters.Increment(truth.CategoryMachineFaults)
 	// a fault can change the connectivity between etcd members
-	f.cluster.groundTruth.changes.Increment(truth.CategoryEtcdState)
+	f.cluster.groundTruth.changeCounters.Increment(truth.CategoryEtcdState)
 }
 
 // runningMachine returns the named machine, or an error if it does not exist or is off.
@@ -87,8 +89,8 @@ func (f *faultInjector) Crash(machine string) error {
 	return nil
 }
 
-// Start powers a machine on. It does nothing if the machine is already on.
-func (f *faultInjector) Start(machine string) error {
+// PowerOn powers a machine on. It does nothing if the machine is already on.
+func (f *faultInjector) PowerOn(machine string) error {
 	m := f.cluster.datacenter.Machine(machine)
 	switch {
 	case m == nil:
@@ -124,7 +126,7 @@ func (f *faultInjector) Reboot(machine string, downtime time.Duration) error {
 		f.reboots[machine] = r
 	}
 	m.Shutdown(func() {
-		f.cluster.groundTruth.changes.Increment(truth.CategoryMachines)
+		f.cluster.groundTruth.changeCounters.Increment(truth.CategoryMachines)
 		f.scope.After(r.powerOnTime.Sub(f.scope.Now()), "MachineStarted", r.powerOn)
 	})
 	return nil
@@ -326,7 +328,7 @@ func (f *faultInjector) LoseDisk(machine string) error {
 	f.emit("machine/"+machine, "DiskLost", "the content of the disk of %s is gone", machine)
 	f.cluster.groundTruth.onDiskLost(machine)
 	disk, stays := m[0].Disk(), []string{packages.DpkgStatusFile, phases.ProxyConf, balancer.K3sServerListPath}
-	if f.cluster.spec.Install == spec.InstallKubeadm {
+	if f.cluster.spec.InstallMethod == spec.InstallKubeadm {
 		disk.Remove("/etc/kubernetes")
 		disk.Remove("/root")
 		disk.MakeDir(phases.ManifestDir) // the kubelet package creates this directory
@@ -358,7 +360,7 @@ func (f *faultInjector) SkewClock(machine string, d time.Duration) error {
 		return err
 	}
 	f.emit("machine/"+machine, "ClockJumped", "the wall clock of %s jumps by %s", machine, d)
-	m[0].Datacenter().WakeCheckers() // wake idle etcd members, which compare their clocks
+	m[0].Datacenter().WakePeriodicCheckers() // wake idle etcd members, which compare their clocks
 	m[0].Clock().Skew(d)
 	return nil
 }

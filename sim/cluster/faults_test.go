@@ -10,8 +10,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// reachability reports whether a can reach b and whether b can reach a.
-func reachability(c *Cluster, a, b string) [2]bool {
+// reachableEachWay reports whether a can reach b and whether b can reach a.
+func reachableEachWay(c *Cluster, a, b string) [2]bool {
 	left, right := c.Machine(a), c.Machine(b)
 	return [2]bool{c.datacenter.CanReach(left, right), c.datacenter.CanReach(right, left)}
 }
@@ -20,16 +20,16 @@ func TestPartitionsCutBothWaysUnlessOneWay(t *testing.T) {
 	c := startCluster(t, 1, newClusterSpec(spec.TopologyStacked, spec.InstallKubeadm, 1))
 	groups := [2][]string{{"cp-1"}, {"cp-2", "worker-1"}}
 	require.NoError(t, c.faults.Partition(groups[0], groups[1], false, false))
-	require.Equal(t, [2]bool{false, false}, reachability(c, "cp-1", "worker-1"))
-	require.Equal(t, [2]bool{true, true}, reachability(c, "cp-2", "worker-1"))
+	require.Equal(t, [2]bool{false, false}, reachableEachWay(c, "cp-1", "worker-1"))
+	require.Equal(t, [2]bool{true, true}, reachableEachWay(c, "cp-2", "worker-1"))
 	require.NoError(t, c.faults.Heal([]string{"cp-1"}))
-	require.Equal(t, [2]bool{true, true}, reachability(c, "cp-1", "worker-1"))
+	require.Equal(t, [2]bool{true, true}, reachableEachWay(c, "cp-1", "worker-1"))
 
 	require.NoError(t, c.faults.Partition(groups[0], groups[1], true, false))
-	require.Equal(t, [2]bool{false, true}, reachability(c, "cp-1", "cp-2"))
+	require.Equal(t, [2]bool{false, true}, reachableEachWay(c, "cp-1", "cp-2"))
 	require.NoError(t, c.faults.Isolate("worker-1"))
 	require.NoError(t, c.faults.Heal(nil))
-	require.Equal(t, [2]bool{true, true}, reachability(c, "worker-1", "cp-1"))
+	require.Equal(t, [2]bool{true, true}, reachableEachWay(c, "worker-1", "cp-1"))
 }
 
 func TestHealEndsFaultsOfDisksAndClocks(t *testing.T) {

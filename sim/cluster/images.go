@@ -19,9 +19,9 @@ const (
 var nginxTagPattern = regexp.MustCompile(`^(v?\d+(\.\d{1,2}){0,2}|latest|stable|mainline|alpine|perl|otel|` +
 	`stretch|buster|bullseye|bookworm|trixie)(-[a-z0-9.-]+)?$`)
 
-// futureNginxVersion matches versions that nginx, at two per year, will not reach for decades. Exercises use them as
+// nonexistentNginxVersionPattern matches versions that nginx, at two per year, will not reach for decades. Exercises use them as
 // invalid tags.
-var futureNginxVersion = regexp.MustCompile(`^1\.[6-9]\d\b`)
+var nonexistentNginxVersionPattern = regexp.MustCompile(`^1\.[6-9]\d\b`)
 
 // isMissingImage reports whether an image does not exist in any registry.
 func isMissingImage(image string) bool {
@@ -39,7 +39,7 @@ func isMissingImage(image string) bool {
 	}
 	name := strings.TrimPrefix(strings.TrimPrefix(image, "docker.io/"), "library/")
 	tag, ok := strings.CutPrefix(name, "nginx:")
-	return ok && (!nginxTagPattern.MatchString(tag) || futureNginxVersion.MatchString(tag))
+	return ok && (!nginxTagPattern.MatchString(tag) || nonexistentNginxVersionPattern.MatchString(tag))
 }
 
 // isComponentImage reports whether an image name, without its registry, belongs to a Kubernetes component. Up to v1.11,

@@ -54,7 +54,7 @@ func (h *host) installService(name string, text []byte) {
 // commands.
 func (c *Cluster) installControlPlane(h *host) {
 	c.writeCredentials(h)
-	if c.spec.Install == spec.InstallKubeadm {
+	if c.spec.InstallMethod == spec.InstallKubeadm {
 		c.installStaticPods(h)
 		c.installKubelet(h)
 		return
@@ -78,7 +78,7 @@ func (c *Cluster) installBinary(h *host, pod *phases.StaticPod, settings ...stri
 // installEtcd installs an etcd member as a systemd service. All such members bootstrap together as one new cluster.
 func (c *Cluster) installEtcd(h *host) {
 	n, local := c.kubeadmNode(h), &config.LocalEtcd{}
-	n.Cluster = &config.ClusterConfiguration{Etcd: config.Etcd{Local: local}}
+	n.ClusterConfig = &config.ClusterConfiguration{Etcd: config.Etcd{Local: local}}
 	local.ExtraArgs.Flags = append([]spec.Flag{{Name: "cert-file", Value: etcdPkiDir + "etcd-server.crt"},
 		{Name: "key-file", Value: etcdPkiDir + "etcd-server.key"}, {Name: "trusted-ca-file", Value: etcdPkiDir + "ca.crt"}},
 		c.spec.Flags["etcd"]...)
@@ -105,17 +105,17 @@ func (c *Cluster) installKubelet(h *host) {
 			taints = append(taints, key+"=:NoSchedule")
 		}
 	}
-	if c.spec.Install != spec.InstallKubeadm { // with kubeadm, the package's systemd drop-in sets these flags
+	if c.spec.InstallMethod != spec.InstallKubeadm { // with kubeadm, the package's systemd drop-in sets these flags
 		flags = []string{"kubeconfig=" + phases.KubeletConf, "config=" + phases.KubeletConfig}
 	}
 	if h.Zone != "" {
 		labels["topology.kubernetes.io/zone"] = h.Zone
 	}
-	if h.worker != nil {
-		for k, v := range h.worker.Labels { // any order: entries are copied into another map
+	if h.workerSpec != nil {
+		for k, v := range h.workerSpec.Labels { // any order: entries are copied into another map
 			labels[k] = v
 		}
-		for _, t := range h.worker.Taints {
+		for _, t := range h.workerSpec.Taints {
 			taints = append(taints, fmt.Sprintf("%s=%s:%s", t.Key, t.Value, t.Effect))
 		}
 	}
@@ -126,7 +126,7 @@ func (c *Cluster) installKubelet(h *host) {
 		flags = append(flags, "register-with-taints="+strings.Join(taints, ","))
 	}
 	mustSucceed(c.kubeadmNode(h).WriteKubeletCredentials(c.caCertificate()))
-	if c.spec.Install == spec.InstallKubeadm {
+	if c.spec.InstallMethod == spec.InstallKubeadm {
 		mustSucceed(c.kubeadmNode(h).WriteKubeletFiles())
 	} else {
 		h.writeFile(phases.KubeletConfig, []byte(packages.KubeletConfig))
@@ -135,18 +135,18 @@ func (c *Cluster) installKubelet(h *host) {
 	h.machine.Disk().MakeDir(phases.ManifestDir) // the kubelet package creates this directory
 	h.installPackagedService("containerd", systemdUnitText("containerd container runtime", "/usr/bin/containerd", "Restart=always",
 		"RestartSec=5"), "/usr/bin/containerd")
-	h.installKubeletService(phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...), c.spec.Install == spec.InstallKubeadm)
+	h.installKubeletService(phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...), c.spec.InstallMethod == spec.InstallKubeadm)
 	h.writeFile("/etc/cni/net.d/10-bridge.conflist", fmt.Appendf(nil, bridgeCNIConfig, h.runtime.PodCIDR()))
 	if c.spec.Addons {
 		return // with add-ons, kube-proxy runs as a DaemonSet
 	}
 	// Without kubeadm's add-ons, a scenario contains only the pods that its author asked for. kube-proxy then runs as a
 	// systemd service until someone installs the add-on.
-	c.installProxy(h)
+	c.installKubeProxy(h)
 }
 
-// installProxy installs kube-proxy as a systemd service.
-func (c *Cluster) installProxy(h *host) {
+// installKubeProxy installs kube-proxy as a systemd service.
+func (c *Cluster) installKubeProxy(h *host) {
 	mustSucceed(c.kubeadmNode(h).WriteProxyKubeconfig(controlplane.InitialCAName))
 	proxy := phases.CommandLine("kube-proxy", c.spec.Flags["kube-proxy"], "kubeconfig="+phases.ProxyConf,
 		"hostname-override="+h.Name)
@@ -230,7 +230,7 @@ func (c *Cluster) installAdminMachine(h *host) {
 	}
 	packages.Install(h.machine, c.release, "kubectl")
 	if h.kubeProxyRules != nil {
-		c.installProxy(h)
+		c.installKubeProxy(h)
 	}
 }
 

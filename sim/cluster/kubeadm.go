@@ -58,7 +58,7 @@ func (c *Cluster) kubeadmConfig() *config.ClusterConfiguration {
 
 // hasKubeadmEtcd reports whether etcd is stacked on the control plane and managed by kubeadm.
 func (c *Cluster) hasKubeadmEtcd() bool {
-	return c.spec.Install == spec.InstallKubeadm && c.spec.Topology != spec.TopologyExternal
+	return c.spec.InstallMethod == spec.InstallKubeadm && c.spec.Topology != spec.TopologyExternal
 }
 
 // etcdHosts returns the machines that run an etcd member.
@@ -77,9 +77,9 @@ func initialClusterPeers(hosts []*host) (list []string) {
 // kubeadmNode returns the context for running kubeadm's phases on a machine.
 func (c *Cluster) kubeadmNode(h *host) *phases.Node {
 	n := &phases.Node{Machine: h.machine, KubeadmRelease: c.release, Release: c.release, APIServerURL: c.serverURL(h),
-		IsInit: h == c.hosts[0] && c.spec.Install == spec.InstallKubeadm}
+		IsInit: h == c.hosts[0] && c.spec.InstallMethod == spec.InstallKubeadm}
 	if h.Role == spec.RoleControlPlane {
-		n.Cluster = c.config
+		n.ClusterConfig = c.clusterConfiguration
 	}
 	return n
 }
@@ -88,19 +88,19 @@ func (c *Cluster) kubeadmNode(h *host) *phases.Node {
 // age.
 func (c *Cluster) writeCredentials(h *host) {
 	n, first := c.kubeadmNode(h), c.hosts[0]
-	h.machine.Clock().Skew(-c.spec.Age)
+	h.machine.Clock().Skew(-c.spec.CertificateAge)
 	if !c.hasKubeadmEtcd() {
 		h.writeEtcdCertificates()
 		mustSucceed(pki.IssueCertificate(h.machine, pki.Dir+"apiserver-etcd-client", "kube-apiserver-etcd-client", pki.EtcdCASubjectName))
 	}
-	for _, file := range phases.SharedCertFiles(c.config) {
+	for _, file := range phases.SharedCertFiles(c.clusterConfiguration) {
 		if h != first {
 			h.copyFile(first, file.Path, file.Path)
 		}
 	}
 	mustSucceed(n.WriteCertificates(""))
 	mustSucceed(n.WriteKubeconfigs(""))
-	h.machine.Clock().Skew(c.spec.Age)
+	h.machine.Clock().Skew(c.spec.CertificateAge)
 	h.copyFile(h, phases.AdminConf, rootKubeconfig)
 }
 
@@ -126,7 +126,7 @@ func (c *Cluster) installStaticPods(h *host) {
 	for _, pod := range pods {
 		h.writeContent(pod.Path(), pod.Manifest())
 	}
-	c.atFirstBoot(h, func(i *installer) {
+	c.atFirstBoot(h, func(i *kubeadmInstaller) {
 		servers := []string{n.ControllerManagerServerURL()}
 		for _, other := range c.controlPlaneOrEtcdHosts {
 			if other.Role == spec.RoleControlPlane {
@@ -153,33 +153,33 @@ func (c *Cluster) writeJoinedEtcdData() {
 	if !c.hasKubeadmEtcd() || c.spec.ControlPlanes == 1 {
 		return
 	}
-	var joined []raft.JoinedMember
+	var joined []raft.GrownClusterMember
 	for _, h := range c.etcdHosts() {
-		joined = append(joined, raft.JoinedMember{Disk: h.machine.Disk(), Command: c.kubeadmNode(h).EtcdPod(nil, "").Command[1:]})
+		joined = append(joined, raft.GrownClusterMember{Disk: h.machine.Disk(), Flags: c.kubeadmNode(h).EtcdPod(nil, "").Command[1:]})
 	}
-	raft.WriteJoinedCluster(c.kernel, c.release.EtcdVersion(), c.kernel.WallClockTime(0).Add(-c.spec.Age), joined)
+	raft.WriteGrownClusterData(c.kernel, c.release.EtcdVersion(), c.kernel.WallClockTime(0).Add(-c.spec.CertificateAge), joined)
 }
 
 // installRetryInterval is how often kubeadm retries an API call (kubeadmconstants.KubernetesAPICallRetryInterval,
 // v1.36).
 const installRetryInterval = 500 * time.Millisecond
 
-// installer is the kubeadm process that runs during a machine's first boot.
-type installer struct {
+// kubeadmInstaller is the kubeadm process that runs during a machine's first boot.
+type kubeadmInstaller struct {
 	cluster *Cluster
 	process *hardware.Process
 	proc    *sim.Proc
 }
 
 // atFirstBoot runs an installation step on a machine after its first boot.
-func (c *Cluster) atFirstBoot(h *host, install func(*installer)) {
+func (c *Cluster) atFirstBoot(h *host, install func(*kubeadmInstaller)) {
 	h.machine.OnBoot(func() {
 		if h.machine.BootCount() > 1 {
 			return
 		}
 		h.machine.StartProcess("kubeadm", func(p *hardware.Process) {
 			p.Go("install", func(proc *sim.Proc) {
-				install(&installer{c, p, proc})
+				install(&kubeadmInstaller{c, p, proc})
 				p.Exit(0, "done")
 			})
 		})
@@ -187,12 +187,12 @@ func (c *Cluster) atFirstBoot(h *host, install func(*installer)) {
 }
 
 // retryAdminRequest sends a request as the administrator until the server accepts it.
-func (i *installer) retryAdminRequest(server string, r *api.Request) {
+func (i *kubeadmInstaller) retryAdminRequest(server string, r *api.Request) {
 	i.retryRequestAs("kubernetes-admin", server, r)
 }
 
 // retryRequestAs sends a request as the given user until the server accepts it.
-func (i *installer) retryRequestAs(user, server string, r *api.Request) {
+func (i *kubeadmInstaller) retryRequestAs(user, server string, r *api.Request) {
 	client := i.cluster.Client(i.process, controlplane.ClientConfig{Server: server, User: user,
 		UserAgent: "kubeadm/" + i.cluster.release.Version()})
 	r.Timeout = 10 * time.Second
@@ -220,14 +220,14 @@ const bootstrapTokenTTL = time.Hour
 // creates the default StorageClass that most distributions include.
 func (c *Cluster) runFinalKubeadmPhases(admin *host) {
 	requests := []*api.Request{phases.CreateRequest(api.StorageClasses, defaultStorageClass())}
-	if c.spec.Install == spec.InstallKubeadm {
+	if c.spec.InstallMethod == spec.InstallKubeadm {
 		n := c.kubeadmNode(c.hosts[0])
 		own, kubelets := n.ConfigMaps()
 		requests = append(requests, phases.CreateRequest(api.ConfigMaps, own), phases.CreateRequest(api.ConfigMaps, kubelets))
-		bootstrap, err := n.BootstrapRequests(n.NewToken(), bootstrapTokenTTL-c.spec.Age)
+		bootstrap, err := n.BootstrapTokenRequests(n.NewToken(), bootstrapTokenTTL-c.spec.CertificateAge)
 		mustSucceed(err)
 		// the bootstrap token would already have expired and been deleted
-		if c.spec.Age >= bootstrapTokenTTL || c.spec.Restored != nil {
+		if c.spec.CertificateAge >= bootstrapTokenTTL || c.spec.RestoredState != nil {
 			bootstrap = bootstrap[1:]
 		}
 		for _, h := range c.controlPlaneOrEtcdHosts {
@@ -238,7 +238,7 @@ func (c *Cluster) runFinalKubeadmPhases(admin *host) {
 		}
 		requests = append(requests, bootstrap...)
 	}
-	c.atFirstBoot(admin, func(i *installer) {
+	c.atFirstBoot(admin, func(i *kubeadmInstaller) {
 		// kube-vip cannot acquire its Lease until the admin ClusterRoleBinding exists
 		if b := c.spec.LoadBalancer; b != nil && b.Kind == spec.BalancerKubeVIP {
 			first := slices.IndexFunc(requests, func(r *api.Request) bool { return r.Resource == api.ClusterRoleBindings })

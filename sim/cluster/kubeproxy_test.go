@@ -43,13 +43,13 @@ func TestRulesOfAServiceFreezeWithTheControlPlane(t *testing.T) {
 	runFor(t, c, 5*time.Minute)
 	require.Equal(t, 2, backends(), "without a control plane a dead backend stays in the rules")
 
-	require.NoError(t, c.faults.Start("cp-1"))
+	require.NoError(t, c.faults.PowerOn("cp-1"))
 	runFor(t, c, 3*time.Minute)
 	require.Equal(t, 1, backends(), "when it is back the dead backend goes")
 
 	require.NoError(t, c.faults.Crash("cp-1"))
 	require.NoError(t, c.faults.Crash("worker-1"))
-	require.NoError(t, c.faults.Start("worker-1"))
+	require.NoError(t, c.faults.PowerOn("worker-1"))
 	runFor(t, c, time.Minute)
 	require.Zero(t, backends(), "a boot forgets the rules, and nobody is there to tell them")
 }

@@ -14,21 +14,21 @@ import (
 // watches, and CPU time.
 
 const (
-	loadKeyPrefix = "/ksim/load/"
-	loadKeyCount  = 1000 // an arbitrary key count; loadValueSize is roughly the size of a Lease
-	loadValueSize = 512
+	etcdLoadKeyPrefix = "/ksim/load/"
+	etcdLoadKeyCount  = 1000 // an arbitrary key count; etcdLoadValueSize is roughly the size of a Lease
+	etcdLoadValueSize = 512
 	// a heuristic: the time after which a kubelet abandons a Lease renewal
-	loadWriteTimeout        = 10 * time.Second
+	etcdLoadWriteTimeout    = 10 * time.Second
 	nodeStatusPeriodSeconds = 300 // the kubelet's nodeStatusReportFrequency, in seconds
 	// Lease and status writes per node in one nodeStatusPeriodSeconds
-	writesPerNode = nodeStatusPeriodSeconds/10 + 1
+	nodeWritesPerStatusPeriod = nodeStatusPeriodSeconds/10 + 1
 )
 
 // installEtcdLoadGenerator makes the administrator's machine, which never fails, send the background write load to the etcd members
 // in turn.
 func (c *Cluster) installEtcdLoadGenerator(h *host) {
-	load := c.spec.Load
-	perPeriod := load.Writes*nodeStatusPeriodSeconds + max(load.Nodes-c.spec.NodeCount(), 0)*writesPerNode
+	load := c.spec.BackgroundEtcdLoad
+	perPeriod := load.ExtraWritesPerSecond*nodeStatusPeriodSeconds + max(load.NodeCount-c.spec.NodeCount(), 0)*nodeWritesPerStatusPeriod
 	if perPeriod == 0 {
 		return
 	}
@@ -48,8 +48,8 @@ func (c *Cluster) installEtcdLoadGenerator(h *host) {
 func sendEtcdWriteLoad(p *hardware.Process, client *raft.Client, perPeriod int) {
 	random, due := p.Kernel().Rand("load"), 0
 	write := func() {
-		client.Start(&raft.PutRequest{Key: fmt.Append([]byte(loadKeyPrefix), random.IntN(loadKeyCount)), Unstored: loadValueSize},
-			loadWriteTimeout, func(any, error) {})
+		client.Start(&raft.PutRequest{Key: fmt.Append([]byte(etcdLoadKeyPrefix), random.IntN(etcdLoadKeyCount)), Unstored: etcdLoadValueSize},
+			etcdLoadWriteTimeout, func(any, error) {})
 	}
 	var second func()
 	second = func() {

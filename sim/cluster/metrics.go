@@ -28,7 +28,7 @@ func (c *Cluster) serveMetrics(p *hardware.Process, container *containerd.Contai
 	serve := func(call *hardware.Call, _ metrics.Query) {
 		call.Fail(apierrors.NewServiceUnavailable("ksim does not know the load of the cluster that this one is a copy of"))
 	}
-	if c.spec.Restored == nil {
+	if c.spec.RestoredState == nil {
 		resolution := metricsserver.DefaultResolution
 		for _, arg := range container.Argv {
 			if given, err := time.ParseDuration(strings.TrimPrefix(arg, "--metric-resolution=")); err == nil {

@@ -37,7 +37,7 @@ func (c *Cluster) networkPoliciesAllow(f hardware.Flow) (passes bool, by sim.Eve
 	if len(policies) == 0 || f.Source == f.Destination || c.kernel.Broken("NetworkPolicy") {
 		return true, 0
 	}
-	from, to := c.endpointAt(f.From, f.Source), c.endpointAt(f.To, f.Destination)
+	from, to := c.flowEndpointAt(f.From, f.Source), c.flowEndpointAt(f.To, f.Destination)
 	evaluator := policyEvaluator{cluster: c, flow: f, destPod: to.pod}
 	isolating := evaluator.blockingPolicy(policies, networkingv1.PolicyTypeEgress, from.pod, to)
 	if isolating == nil && (from.pod != nil || f.From != f.To && !c.isImportedControlPlane(f.From)) {
@@ -53,12 +53,12 @@ func (c *Cluster) networkPoliciesAllow(f hardware.Flow) (passes bool, by sim.Eve
 // policies allow its API servers by IP addresses that the copy does not have.
 func (c *Cluster) isImportedControlPlane(m *hardware.Machine) bool {
 	h := c.hostsByName[m.Name]
-	return c.spec.Restored != nil && h != nil && h.Role == spec.RoleControlPlane
+	return c.spec.RestoredState != nil && h != nil && h.Role == spec.RoleControlPlane
 }
 
-// endpointAt returns the pod or machine that has the given address on machine m. A nil machine denotes the built-in DNS
+// flowEndpointAt returns the pod or machine that has the given address on machine m. A nil machine denotes the built-in DNS
 // of a cluster without CoreDNS, which stands in for kubeadm's CoreDNS pods.
-func (c *Cluster) endpointAt(m *hardware.Machine, address string) flowEndpoint {
+func (c *Cluster) flowEndpointAt(m *hardware.Machine, address string) flowEndpoint {
 	ip, _ := netip.ParseAddr(address) // an invalid address matches no ipBlock
 	if m == nil {
 		return flowEndpoint{ip, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem,

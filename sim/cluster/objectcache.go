@@ -12,10 +12,10 @@ import (
 // objectCache holds the decoded objects of one resource, sorted by etcd key, and the changes not yet applied to them.
 // An observer that polls ten thousand pods every second pays only for the few that changed.
 type objectCache struct {
-	etcdEntries []*mvcc.KeyValue // the etcd entries that objects were decoded from
-	objects     []api.Object
-	pending     []*mvcc.KeyValue // pending changes; Version 0 marks a deletion
-	isEvents    bool             // the cached resource is Events
+	etcdEntries        []*mvcc.KeyValue // the etcd entries that objects were decoded from
+	objects            []api.Object
+	pendingChanges     []*mvcc.KeyValue // pending changes; Version 0 marks a deletion
+	cachesEventObjects bool             // the cached resource is Events
 
 	changeLogEnabled bool                 // an observer has called since, so applied changes are logged
 	logStart         uint64               // position of the first entry in changeLog
@@ -29,22 +29,22 @@ const maxPendingChanges = 1 << 10
 // enqueue queues a change until the next read. It returns false if rebuilding the cache would be cheaper. Events are
 // numerous and rarely read, so their cache is dropped sooner.
 func (l *objectCache) enqueue(kv *mvcc.KeyValue) bool {
-	l.pending = append(l.pending, kv)
-	return len(l.pending) <= maxPendingChanges || !l.isEvents && len(l.pending) <= len(l.objects)
+	l.pendingChanges = append(l.pendingChanges, kv)
+	return len(l.pendingChanges) <= maxPendingChanges || !l.cachesEventObjects && len(l.pendingChanges) <= len(l.objects)
 }
 
 // update applies the pending changes in place, so a previously returned list is valid only until the next event. decode
 // also receives the previous entry and object, if any.
 func (l *objectCache) update(decode func(kv, was *mvcc.KeyValue, before api.Object) api.Object) {
-	if len(l.pending) == 0 {
+	if len(l.pendingChanges) == 0 {
 		return
 	}
-	slices.SortStableFunc(l.pending, compareByEtcdKey)
+	slices.SortStableFunc(l.pendingChanges, compareByEtcdKey)
 	var stored []*mvcc.KeyValue // entries with new keys, parallel to objects
 	var objects []api.Object
 	gone := false
-	for i, kv := range l.pending {
-		if i+1 < len(l.pending) && l.pending[i+1].Name() == kv.Name() {
+	for i, kv := range l.pendingChanges {
+		if i+1 < len(l.pendingChanges) && l.pendingChanges[i+1].Name() == kv.Name() {
 			continue // only the last change to a key matters
 		}
 		at, there := slices.BinarySearchFunc(l.etcdEntries, kv, compareByEtcdKey)
@@ -66,8 +66,8 @@ func (l *objectCache) update(decode func(kv, was *mvcc.KeyValue, before api.Obje
 			stored, objects = append(stored, kv), append(objects, object)
 		}
 	}
-	clear(l.pending)
-	l.pending = l.pending[:0]
+	clear(l.pendingChanges)
+	l.pendingChanges = l.pendingChanges[:0]
 	if gone {
 		l.compact()
 	}
@@ -156,11 +156,11 @@ func (w *groundTruth) cacheOf(res *api.Resource) *objectCache {
 	if list == nil {
 		w.objectCacheCount++
 		// gives each cache a disjoint range of positions
-		list = &objectCache{isEvents: res == api.Events, logStart: w.objectCacheCount << 32}
+		list = &objectCache{cachesEventObjects: res == api.Events, logStart: w.objectCacheCount << 32}
 		place.cache = list
 		if w.newestEtcdStore != nil {
 			w.newestEtcdStore.Each(res.EtcdPrefix, func(kv *mvcc.KeyValue) bool {
-				list.pending = append(list.pending, kv)
+				list.pendingChanges = append(list.pendingChanges, kv)
 				return true
 			})
 		}

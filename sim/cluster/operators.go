@@ -72,17 +72,17 @@ const secretIssueDelay = 2 * time.Second
 // secretOperator is a running stand-in for the part of an operator that creates Secrets.
 type secretOperator struct {
 	secretOperatorSpec
-	process        *hardware.Process
-	container      *containerd.Container
-	reader, writer api.Client
-	resource       *api.Resource // the custom resource it watches; nil until the CRD is established
+	process                 *hardware.Process
+	container               *containerd.Container
+	readClient, writeClient api.Client
+	resource                *api.Resource // the custom resource it watches; nil until the CRD is established
 }
 
 // runSecretOperator starts the stand-in for an operator. It runs as long as the container does.
 func (c *Cluster) runSecretOperator(p *hardware.Process, container *containerd.Container, m secretOperatorSpec) {
 	o := &secretOperator{secretOperatorSpec: m, process: p, container: container}
-	o.reader, o.writer = c.containerAPIClients(p, container)
-	definitions := controlplane.NewInformer[api.Object](o.reader, controlplane.InformerConfig{
+	o.readClient, o.writeClient = c.containerAPIClients(p, container)
+	definitions := controlplane.NewInformer[api.Object](o.readClient, controlplane.InformerConfig{
 		Resource: api.CustomResourceDefinitions, Fields: fields.OneTermEqualSelector("metadata.name", m.crdName)})
 	definitions.AddHandler(controlplane.InformerHandler[api.Object]{OnAdd: o.onCRD,
 		OnUpdate: func(_, obj api.Object) { o.onCRD(obj) }})
@@ -96,7 +96,7 @@ func (o *secretOperator) onCRD(definition api.Object) {
 		return
 	}
 	o.resource = api.CustomResource(d, d.PreferredVersion())
-	resources := controlplane.NewInformer[api.Object](o.reader, controlplane.InformerConfig{Resource: o.resource})
+	resources := controlplane.NewInformer[api.Object](o.readClient, controlplane.InformerConfig{Resource: o.resource})
 	resources.AddHandler(controlplane.InformerHandler[api.Object]{OnAdd: o.onResourceChanged, OnUpdate: func(old, obj api.Object) {
 		if old.GetGeneration() != obj.GetGeneration() {
 			o.onResourceChanged(obj)
@@ -134,7 +134,7 @@ func (o *secretOperator) createSecret(p *sim.Proc, obj *unstructured.Unstructure
 	if o.setsOwnerReference {
 		secret.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(obj, obj.GroupVersionKind())}
 	}
-	if _, err := api.CreateObject(p, o.writer, secret); err != nil && !api.IsAlreadyExists(err) {
+	if _, err := api.CreateObject(p, o.writeClient, secret); err != nil && !api.IsAlreadyExists(err) {
 		return // the ServiceAccount is not authorized to create the Secret
 	}
 	next := obj.DeepCopy()
@@ -143,7 +143,7 @@ func (o *secretOperator) createSecret(p *sim.Proc, obj *unstructured.Unstructure
 	if unstructured.SetNestedSlice(next.Object, []any{done}, "status", "conditions") != nil {
 		return
 	}
-	_, _ = o.writer.Do(p, &api.Request{Verb: api.Update, Resource: o.resource, Subresource: "status",
+	_, _ = o.writeClient.Do(p, &api.Request{Verb: api.Update, Resource: o.resource, Subresource: "status",
 		// errors are ignored: the update may be forbidden or may conflict
 		Namespace: obj.GetNamespace(), Name: obj.GetName(), Object: next})
 }

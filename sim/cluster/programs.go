@@ -55,7 +55,7 @@ func (c *Cluster) containerProgram(name, image string) containerd.Program {
 	}
 	if name == kubeProxyProgram {
 		// its kubeconfig points to the original cluster; the machine's kube-proxy service runs instead
-		if c.spec.Restored != nil {
+		if c.spec.RestoredState != nil {
 			return nil
 		}
 		return c.containerizedKubeProxy(release)
@@ -163,12 +163,12 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 		"kubelet": func(p *hardware.Process, argv []string) {
 			c.versionSkewChecker.onStart(componentInstance{component: "kubelet", process: p, release: release, argv: argv})
 			o := kubelet.Options{Runtime: h.runtime, Release: release, Capacity: h.capacity()}
-			if was := c.restoredNode(h); was != nil {
+			if was := c.originalNodeStatus(h); was != nil {
 				o.Capacity, o.Allocatable = was.Capacity, was.Allocatable
 				o.OS = corev1.OSName(was.NodeInfo.OperatingSystem)
 			}
 			kubelet.Main(p, argv, o)
-			if kl, ok := p.PublishedView().(*kubelet.Kubelet); ok {
+			if kl, ok := p.ObservableState().(*kubelet.Kubelet); ok {
 				h.systemdManager.DelayShutdown(p, kl.ShutdownGracePeriod(), kl.Shutdown)
 			}
 		},
@@ -181,17 +181,17 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 // capacity returns the resources that the spec sets for a worker. The kubelet's defaults apply to the rest.
 func (h *host) capacity() corev1.ResourceList {
 	capacity := corev1.ResourceList{}
-	if h.worker == nil {
+	if h.workerSpec == nil {
 		return capacity
 	}
-	if h.worker.CPU != "" {
-		capacity[corev1.ResourceCPU] = resource.MustParse(h.worker.CPU)
+	if h.workerSpec.CPU != "" {
+		capacity[corev1.ResourceCPU] = resource.MustParse(h.workerSpec.CPU)
 	}
-	if h.worker.Memory != "" {
-		capacity[corev1.ResourceMemory] = resource.MustParse(h.worker.Memory)
+	if h.workerSpec.Memory != "" {
+		capacity[corev1.ResourceMemory] = resource.MustParse(h.workerSpec.Memory)
 	}
-	if h.worker.Pods > 0 {
-		capacity[corev1.ResourcePods] = *resource.NewQuantity(int64(h.worker.Pods), resource.DecimalSI)
+	if h.workerSpec.MaxPods > 0 {
+		capacity[corev1.ResourcePods] = *resource.NewQuantity(int64(h.workerSpec.MaxPods), resource.DecimalSI)
 	}
 	return capacity
 }

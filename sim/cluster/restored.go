@@ -17,9 +17,9 @@ import (
 // restoreFromSnapshot writes a restored data directory for every etcd member, and creates on every node the host paths that pods
 // mount.
 func (c *Cluster) restoreFromSnapshot() error {
-	c.apiServers.ReserveUIDs(c.spec.Restored.UIDs)
+	c.apiServers.ReserveUIDs(c.spec.RestoredState.UIDs)
 	backup := raft.NewDatabase(c.kernel, c.release.EtcdVersion(), func(yield func(string, []byte) bool) {
-		for _, key := range c.spec.Restored.Keys {
+		for _, key := range c.spec.RestoredState.Keys {
 			if !yield(key.Name, key.Value) {
 				return
 			}
@@ -27,7 +27,7 @@ func (c *Cluster) restoreFromSnapshot() error {
 	})
 	for _, h := range c.hosts {
 		if h.runtime != nil {
-			for _, v := range c.spec.Restored.HostPaths {
+			for _, v := range c.spec.RestoredState.HostPaths {
 				if err := kubelet.CreateHostPath(h.machine.Disk(), v); err != nil {
 					return fmt.Errorf("%s on %s: %w", v.Path, h.Name, err)
 				}
@@ -49,10 +49,10 @@ func (c *Cluster) restoreFromSnapshot() error {
 	return nil
 }
 
-// restoredNode returns the status of a machine's Node in the original cluster, or nil if there was none.
-func (c *Cluster) restoredNode(h *host) *corev1.NodeStatus {
-	if c.spec.Restored == nil {
+// originalNodeStatus returns the status of a machine's Node in the original cluster, or nil if there was none.
+func (c *Cluster) originalNodeStatus(h *host) *corev1.NodeStatus {
+	if c.spec.RestoredState == nil {
 		return nil
 	}
-	return c.spec.Restored.Nodes[h.Name]
+	return c.spec.RestoredState.Nodes[h.Name]
 }

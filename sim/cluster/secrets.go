@@ -82,7 +82,7 @@ func (c *Cluster) containerAPIClients(p *hardware.Process, container *containerd
 	config := controlplane.ClientConfig{Server: c.serverURL(c.hostsByName[p.Machine().Name]), User: "kubernetes-admin",
 		UserAgent: container.ProgramName()}
 	reader = c.Client(p, config)
-	config.As = &api.Impersonation{User: "system:serviceaccount:" + container.Namespace + ":" + container.ServiceAccount}
+	config.Impersonate = &api.Impersonation{User: "system:serviceaccount:" + container.Namespace + ":" + container.ServiceAccount}
 	return reader, c.Client(p, config)
 }
 

@@ -43,7 +43,7 @@ type componentInstance struct {
 func (s *skewChecker) onStart(started componentInstance) {
 	h := s.cluster.hostsByName[started.process.Machine().Name]
 	h.components = append(slices.DeleteFunc(h.components, func(i componentInstance) bool { return !i.process.Alive() }), started)
-	s.cluster.groundTruth.changes.Increment(truth.CategoryMachines)
+	s.cluster.groundTruth.changeCounters.Increment(truth.CategoryMachines)
 	s.hasMixedVersions = s.hasMixedVersions || started.release.Minor != s.cluster.release.Minor
 	if !s.hasMixedVersions {
 		return
@@ -93,7 +93,7 @@ func (s *skewChecker) check(i *componentInstance) {
 	if !i.process.Alive() || s.reported[at] {
 		return
 	}
-	only := s.exclusiveAPIServerHost(i)
+	only := s.pinnedAPIServerHost(i)
 	for _, h := range s.cluster.controlPlaneOrEtcdHosts {
 		for _, server := range h.components {
 			if server.component != apiServerProgram || !server.process.Alive() || only != nil && only != h {
@@ -104,7 +104,7 @@ func (s *skewChecker) check(i *componentInstance) {
 				continue
 			}
 			s.reported[at] = true
-			i.process.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "VersionSkew", Object: "machine/" + at.machine,
+			i.process.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "VersionSkew", Object: "machine/" + at.machine,
 				Component: i.component, Message: fmt.Sprintf("%s %s is not supported with %s %s on %s: %s "+
 					"(kubernetes.io/releases/version-skew-policy, which nothing enforces)", i.component, i.release.Version(),
 					apiServerProgram, server.release.Version(), h.Name, rule)})
@@ -113,9 +113,9 @@ func (s *skewChecker) check(i *componentInstance) {
 	}
 }
 
-// exclusiveAPIServerHost returns the control plane host whose API server a component uses exclusively, because its kubeconfig
+// pinnedAPIServerHost returns the control plane host whose API server a component uses exclusively, because its kubeconfig
 // names that machine rather than the load balancer. It returns nil if the component can reach any API server.
-func (s *skewChecker) exclusiveAPIServerHost(i *componentInstance) *host {
+func (s *skewChecker) pinnedAPIServerHost(i *componentInstance) *host {
 	server := i.apiServerURL
 	for _, arg := range i.argv {
 		if path, ok := strings.CutPrefix(arg, "--kubeconfig="); ok {
@@ -139,8 +139,8 @@ func skewRule(component string, own, server *api.Release) (rule string, broken b
 	older := server.Minor - own.Minor
 	switch component {
 	case "kubelet", kubeProxyProgram:
-		return fmt.Sprintf("it may be up to %d minor releases older and never newer", server.KubeletSkew),
-			older < 0 || older > server.KubeletSkew
+		return fmt.Sprintf("it may be up to %d minor releases older and never newer", server.MaxKubeletVersionSkew),
+			older < 0 || older > server.MaxKubeletVersionSkew
 	case apiServerProgram:
 		return "they may be one minor release apart", older < -1 || older > 1
 	case "kubectl":

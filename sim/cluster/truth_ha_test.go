@@ -52,7 +52,7 @@ func (r *testRig) etcdFollower(except ...string) string {
 
 // restartKubelet starts the kubelet of a machine whose control plane was killed, and returns the current time.
 func (r *testRig) restartKubelet(machine string) float64 {
-	r.record("mark", "return of %s", machine)
+	r.recordObservation("mark", "return of %s", machine)
 	require.NoError(r.t, r.Systemd(machine).Start("kubelet"))
 	return r.now()
 }
@@ -79,14 +79,14 @@ func (r *testRig) longestRequestOutage(kind string, from, to float64) (longest f
 }
 
 // recordLeaderFailovers records when other instances acquire the controller manager and scheduler locks.
-func (f *measurements) recordLeaderFailovers(r *testRig, from float64) {
+func (f *timelineMeasurements) recordLeaderFailovers(r *testRig, from float64) {
 	f.recordDelay(r, "KCM lock taken over", "lock kube-controller-manager", "cp-", from)
 	f.recordDelay(r, "scheduler lock taken over", "lock kube-scheduler", "cp-", from)
 }
 
 // recordRecovery records how long a restarted API server takes to become ready and to be marked UP by HAProxy.
-func (f *measurements) recordRecovery(r *testRig, machine string, after float64) {
-	start, ok := r.firstSeen("kube-apiserver "+machine, "start", after)
+func (f *timelineMeasurements) recordRecovery(r *testRig, machine string, after float64) {
+	start, ok := r.firstObservationTime("kube-apiserver "+machine, "start", after)
 	require.True(f.t, ok)
 	f.recordDelay(r, "API server start to ready", "readyz "+machine, "true", start)
 	f.recordDelay(r, "API server start to UP", "haproxy "+machine, "Up", start)
@@ -95,7 +95,7 @@ func (f *measurements) recordRecovery(r *testRig, machine string, after float64)
 // countUnreachableWorkers counts the workers whose Ready condition became Unknown.
 func (r *testRig) countUnreachableWorkers() (n float64) {
 	for _, worker := range r.spec.Workers {
-		if _, ok := r.firstSeen("node "+worker.Name, "Unknown", 0); ok {
+		if _, ok := r.firstObservationTime("node "+worker.Name, "Unknown", 0); ok {
 			n++
 		}
 	}
@@ -113,10 +113,10 @@ func (r *testRig) longestLeaseRenewalGap() (longest float64) {
 }
 
 func TestTimelineMachineKilledWithAllRoles(t *testing.T) {
-	runTimelineTest(t, "01d2", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "01d2", stackedKubeadmSpec, func(r *testRig, f *timelineMeasurements) {
 		lost := r.prepareFaultTarget(true)
 		r.killAll(lost, controlPlaneComponents...)
-		r.wait(50 * time.Second)
+		r.advanceAndObserve(50 * time.Second)
 		f.recordDelay(r, "etcd elects", "etcd", "cp-", 0)
 		f.set("W gap", r.longestRequestOutage("W", 0, 50))
 		f.set("R gap", r.longestRequestOutage("R", 0, 50))
@@ -131,10 +131,10 @@ func TestTimelineMachineKilledWithAllRoles(t *testing.T) {
 		kcm := r.groundTruth.LeaseHolder("kube-controller-manager")
 		scheduler := r.groundTruth.LeaseHolder("kube-scheduler")
 		back := r.restartKubelet(lost)
-		r.wait(40 * time.Second)
+		r.advanceAndObserve(40 * time.Second)
 		f.recordRecovery(r, lost, back)
-		start, _ := r.firstSeen("kube-apiserver "+lost, "start", back)
-		f.set("its KCM runs", r.lastSeen("kube-controller-manager "+lost, "start")-start)
+		start, _ := r.firstObservationTime("kube-apiserver "+lost, "start", back)
+		f.set("its KCM runs", r.lastObservationTime("kube-controller-manager "+lost, "start")-start)
 		require.Equal(r.t, []string{leader, kcm, scheduler}, []string{r.groundTruth.Etcd().Leader,
 			r.groundTruth.LeaseHolder("kube-controller-manager"), r.groundTruth.LeaseHolder("kube-scheduler")}, "nothing moves back")
 		f.set("workers falsely Unknown", r.countUnreachableWorkers())
@@ -142,8 +142,8 @@ func TestTimelineMachineKilledWithAllRoles(t *testing.T) {
 }
 
 // haproxyMarkedDownAt returns when HAProxy marked a server DOWN.
-func (f *measurements) haproxyMarkedDownAt(r *testRig, machine string) float64 {
-	at, ok := r.firstSeen("haproxy "+machine, "Down", 0)
+func (f *timelineMeasurements) haproxyMarkedDownAt(r *testRig, machine string) float64 {
+	at, ok := r.firstObservationTime("haproxy "+machine, "Down", 0)
 	if !ok {
 		f.t.Errorf("%s never DOWN", machine)
 	}
@@ -151,7 +151,7 @@ func (f *measurements) haproxyMarkedDownAt(r *testRig, machine string) float64 {
 }
 
 // recordWatchReconnects records when the watches on the lost server break, and how long they take to reconnect.
-func (f *measurements) recordWatchReconnects(r *testRig) {
+func (f *timelineMeasurements) recordWatchReconnects(r *testRig) {
 	broken := map[string]float64{}
 	ends, back := 0.0, 0.0
 	for _, m := range r.observations {
@@ -170,10 +170,10 @@ func (f *measurements) recordWatchReconnects(r *testRig) {
 
 // The recording dropped the machine's packets for 90s. In the simulation, the machine loses power and reboots.
 func TestTimelinePowerCutOfMachineWithAllRoles(t *testing.T) {
-	runTimelineTest(t, "11d", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "11d", stackedKubeadmSpec, func(r *testRig, f *timelineMeasurements) {
 		lost := r.prepareFaultTarget(true)
 		require.NoError(t, r.faults.Crash(lost))
-		r.wait(60 * time.Second)
+		r.advanceAndObserve(60 * time.Second)
 		f.recordDelay(r, "etcd elects", "etcd", "cp-", 0)
 		f.set("W gap", r.longestRequestOutage("W", 0, 60))
 		f.set("R failed", r.countFailures("R", -1, 60))
@@ -186,8 +186,8 @@ func TestTimelinePowerCutOfMachineWithAllRoles(t *testing.T) {
 		f.recordDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
 		f.set("lease gap", r.longestLeaseRenewalGap())
 		f.set("workers falsely Unknown", r.countUnreachableWorkers())
-		require.NoError(t, r.faults.Start(lost))
-		r.wait(60 * time.Second)
+		require.NoError(t, r.faults.PowerOn(lost))
+		r.advanceAndObserve(60 * time.Second)
 		f.recordRecovery(r, lost, 60)
 	})
 }
@@ -195,10 +195,10 @@ func TestTimelinePowerCutOfMachineWithAllRoles(t *testing.T) {
 // The restarted API servers run as long as the recorded ones but start at different times, because the recording's
 // supervisor waited 0, 10 and 20s.
 func TestTimelineStackedAPIServerLosesLocalEtcd(t *testing.T) {
-	runTimelineTest(t, "02a", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "02a", stackedKubeadmSpec, func(r *testRig, f *timelineMeasurements) {
 		lost := r.prepareFaultTarget(false)
 		r.keepKilled("etcd", lost, 150*time.Second)
-		r.wait(150 * time.Second)
+		r.advanceAndObserve(150 * time.Second)
 		f.set("DOWN", f.haproxyMarkedDownAt(r, lost))
 		f.set("C failed", r.countFailures("C", -1, 150))
 		f.set("W and R failed", r.countFailures("W", -1, 150)+r.countFailures("R", -1, 150))
@@ -211,22 +211,22 @@ func TestTimelineStackedAPIServerLosesLocalEtcd(t *testing.T) {
 		killed := f.recordDelay(r, "API server killed", "kube-apiserver "+lost, "exit 137", 0)
 		f.recordWatchReconnects(r)
 		require.InDelta(t, killed, f.valuesByName["watches of it end"], 0.1)
-		start, _ := r.firstSeen("kube-apiserver "+lost, "start", killed)
+		start, _ := r.firstObservationTime("kube-apiserver "+lost, "start", killed)
 		f.recordDelay(r, "its successor exits after", "kube-apiserver "+lost, "exit 1 ", start)
 		r.stopProbes()
-		ready := func() bool { return r.lastSeen("readyz "+lost, "true") > killed }
+		ready := func() bool { return r.lastObservationTime("readyz "+lost, "true") > killed }
 		require.True(t, r.runUntil(r.faultTime.Add(12*time.Minute), ready))
-		start = max(r.lastSeen("kube-apiserver "+lost, "start"), r.lastSeen("etcd "+lost, "start"))
-		f.set("both started to ready", r.lastSeen("readyz "+lost, "true")-start)
+		start = max(r.lastObservationTime("kube-apiserver "+lost, "start"), r.lastObservationTime("etcd "+lost, "start"))
+		f.set("both started to ready", r.lastObservationTime("readyz "+lost, "true")-start)
 		f.set("workers falsely Unknown", r.countUnreachableWorkers())
 	})
 }
 
 func TestTimelineAPIServerOfLockHolderKilled(t *testing.T) {
-	runTimelineTest(t, "03", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "03", stackedKubeadmSpec, func(r *testRig, f *timelineMeasurements) {
 		lost := r.prepareFaultTarget(false)
 		r.killAll(lost, "kube-apiserver")
-		r.wait(60 * time.Second)
+		r.advanceAndObserve(60 * time.Second)
 		f.set("W, R and C failed", r.countFailures("W", -1, 60)+r.countFailures("R", -1, 60)+r.countFailures("C", -1, 60))
 		f.set("WK and RK failed", r.countFailures("WK", -1, 60)+r.countFailures("RK", -1, 60))
 		f.set("W gap", r.longestRequestOutage("W", 0, 60))
@@ -237,7 +237,7 @@ func TestTimelineAPIServerOfLockHolderKilled(t *testing.T) {
 		f.recordLeaderFailovers(r, 0)
 		f.recordDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
 		back := r.restartKubelet(lost)
-		r.wait(40 * time.Second)
+		r.advanceAndObserve(40 * time.Second)
 		f.recordRecovery(r, lost, back)
 		f.set("workers falsely Unknown", r.countUnreachableWorkers())
 	})
@@ -245,10 +245,10 @@ func TestTimelineAPIServerOfLockHolderKilled(t *testing.T) {
 
 func TestTimelineExternalEtcdFollowerKilled(t *testing.T) {
 	external := func() *spec.ClusterSpec { return newClusterSpec(spec.TopologyExternal, spec.InstallKubeadm, 4) }
-	runTimelineTest(t, "04b", external, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "04b", external, func(r *testRig, f *timelineMeasurements) {
 		lost := r.prepareFaultTarget(false)
 		require.NoError(t, r.faults.Kill("etcd", lost))
-		r.wait(40 * time.Second)
+		r.advanceAndObserve(40 * time.Second)
 		f.set("requests failed", r.countFailures("W", -1, 40)+r.countFailures("R", -1, 40)+r.countFailures("C", -1, 40)+
 			r.countFailures("WK", -1, 40)+r.countFailures("RK", -1, 40))
 		f.set("longest gap", max(r.longestRequestOutage("W", 0, 40), r.longestRequestOutage("R", 0, 40), r.longestRequestOutage("WK", 0, 40)))
@@ -256,7 +256,7 @@ func TestTimelineExternalEtcdFollowerKilled(t *testing.T) {
 }
 
 func TestTimelineQuorumLost(t *testing.T) {
-	runTimelineTest(t, "05", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "05", stackedKubeadmSpec, func(r *testRig, f *timelineMeasurements) {
 		mustCreate(r.t, r.Cluster, newDeployment("web", 8))
 		first := r.etcdFollower()
 		second := r.etcdFollower(first)
@@ -266,18 +266,18 @@ func TestTimelineQuorumLost(t *testing.T) {
 		r.markFaultTime()
 		r.killAll(first, controlPlaneComponents...)
 		r.killAll(second, controlPlaneComponents...)
-		r.wait(180 * time.Second)
+		r.advanceAndObserve(180 * time.Second)
 		f.set("DOWN of the survivor", f.haproxyMarkedDownAt(r, stays))
-		last, _ := r.firstSeen("watch WI1", "break", 10)
+		last, _ := r.firstObservationTime("watch WI1", "break", 10)
 		f.set("watches end", last)
-		_, gone := r.firstSeen("kube-controller-manager "+stays, "exit", 0)
+		_, gone := r.firstObservationTime("kube-controller-manager "+stays, "exit", 0)
 		require.False(t, gone, "a manager without the lock stays")
 		killed := f.recordDelay(r, "API server killed", "kube-apiserver "+stays, "exit 137", 0)
-		start, _ := r.firstSeen("kube-apiserver "+stays, "start", killed)
+		start, _ := r.firstObservationTime("kube-apiserver "+stays, "start", killed)
 		f.recordDelay(r, "its successor exits after", "kube-apiserver "+stays, "exit 255", start)
 		f.set("written meanwhile", float64(r.countSuccesses("W", 1, 180)+r.countSuccesses("R", 1, 180)))
 		back := r.restartKubelet(first)
-		r.wait(60 * time.Second)
+		r.advanceAndObserve(60 * time.Second)
 		f.recordDelay(r, "quorum after return", "etcd", "cp-", back)
 		f.set("UP after return", min(r.secondsUntilState("haproxy "+first, "Up", back), r.secondsUntilState("haproxy "+stays, "Up", back)))
 		_, began := r.probeNamed("W").longestGap(0, 180)
@@ -290,7 +290,7 @@ func TestTimelineQuorumLost(t *testing.T) {
 }
 
 func TestTimelineMachineStoppedBySIGTERM(t *testing.T) {
-	runTimelineTest(t, "06b", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "06b", stackedKubeadmSpec, func(r *testRig, f *timelineMeasurements) {
 		lost := r.prepareFaultTarget(true)
 		r.killAll(lost)
 		for _, component := range controlPlaneComponents {
@@ -298,9 +298,9 @@ func TestTimelineMachineStoppedBySIGTERM(t *testing.T) {
 			require.NoError(t, err)
 			p.Signal(hardware.SIGTERM)
 		}
-		r.wait(30 * time.Second)
+		r.advanceAndObserve(30 * time.Second)
 		require.NoError(t, r.faults.Kill("kube-apiserver", lost), "it cannot finish: its etcd has gone first")
-		r.wait(30 * time.Second)
+		r.advanceAndObserve(30 * time.Second)
 		f.recordDelay(r, "lead handed over", "etcd", "cp-", 0)
 		f.recordDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 2", 0)
 		f.recordDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 0", 0)
@@ -313,7 +313,7 @@ func TestTimelineMachineStoppedBySIGTERM(t *testing.T) {
 		f.set("lease gap", r.longestLeaseRenewalGap())
 		f.set("workers falsely Unknown", r.countUnreachableWorkers())
 		back := r.restartKubelet(lost)
-		r.wait(20 * time.Second)
+		r.advanceAndObserve(20 * time.Second)
 		f.recordRecovery(r, lost, back)
 	})
 }
@@ -326,15 +326,15 @@ func TestTimelineBalancerGone(t *testing.T) {
 		s.Zones = nil
 		return s
 	}
-	runTimelineTest(t, "08a", oneZone, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "08a", oneZone, func(r *testRig, f *timelineMeasurements) {
 		mustCreate(r.t, r.Cluster, newDeployment("web", 8))
 		r.startProbes()
 		r.markFaultTime()
 		require.NoError(t, r.faults.Kill("haproxy", spec.BalancerName))
 		require.NoError(t, r.Systemd(spec.BalancerName).Stop("haproxy", func() {}))
-		r.wait(60 * time.Second)
+		r.advanceAndObserve(60 * time.Second)
 		require.NoError(t, r.Systemd(spec.BalancerName).Start("haproxy"))
-		r.wait(80 * time.Second)
+		r.advanceAndObserve(80 * time.Second)
 		for _, worker := range r.spec.Workers {
 			who := "node " + worker.Name
 			f.recordDelay(r, "Unknown", who, "Unknown", 0)
@@ -347,16 +347,16 @@ func TestTimelineBalancerGone(t *testing.T) {
 }
 
 func TestTimelineWorkerLost(t *testing.T) {
-	runTimelineTest(t, "09b", stackedKubeadmSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "09b", stackedKubeadmSpec, func(r *testRig, f *timelineMeasurements) {
 		mustCreate(r.t, r.Cluster, newDeployment("web", 8))
 		r.markFaultTime()
 		require.NoError(t, r.faults.Kill("kubelet", "worker-4"))
 		require.NoError(t, r.Systemd("worker-4").Stop("kubelet", func() {}))
-		r.wait(75 * time.Second)
+		r.advanceAndObserve(75 * time.Second)
 		unknown := f.recordDelay(r, "Unknown", "node worker-4", "Unknown", 0)
 		f.recordDelay(r, "NoExecute after Unknown", "node worker-4", "Unknown unreachable:NoExecute", unknown)
 		r.restartKubelet("worker-4")
-		r.wait(15 * time.Second)
+		r.advanceAndObserve(15 * time.Second)
 		f.recordDelay(r, "Ready after start", "node worker-4", "True", 75)
 		f.set("taints off after start", r.secondsUntilExactState("node worker-4", "True", 75))
 	})

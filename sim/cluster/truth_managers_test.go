@@ -26,7 +26,7 @@ import (
 func twoControlPlanesSpec() *spec.ClusterSpec {
 	s := newClusterSpec(spec.TopologyExternal, spec.InstallSystemd, 0)
 	s.ControlPlanes = 2
-	s.Etcd = 1
+	s.ExternalEtcdCount = 1
 	s.Zones = nil
 	return s
 }
@@ -41,7 +41,7 @@ type failoverSamples struct {
 // measureFailover stops the holders of both locks at random times and measures how long other instances take to acquire
 // them.
 func (r *testRig) measureFailover(sig hardware.Signal, random *sim.RandomStream, to *failoverSamples) {
-	r.wait(random.Between(8*time.Second, 12*time.Second))
+	r.advanceAndObserve(random.Between(8*time.Second, 12*time.Second))
 	type end struct {
 		component, holder string
 		at                sim.Time
@@ -59,7 +59,7 @@ func (r *testRig) measureFailover(sig hardware.Signal, random *sim.RandomStream,
 			p.Signal(sig)
 		}
 		require.NoError(r.t, r.Systemd(holder).Stop(component, func() {})) // stopping the unit sends SIGTERM
-		r.wait(random.Between(0, 2*time.Second))
+		r.advanceAndObserve(random.Between(0, 2*time.Second))
 	}
 	for _, e := range ends {
 		taken := func() float64 { return r.lockTakeoverTime("lock "+e.component, e.holder, r.sinceFault(e.at)) }
@@ -98,7 +98,7 @@ var recordedFailoverTimes = map[string]samples.Sample{
 
 func TestTimelineManagerFailover(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
-	runTimelineTest(t, "06", twoControlPlanesSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "06", twoControlPlanesSpec, func(r *testRig, f *timelineMeasurements) {
 		r.markFaultTime()
 		random := r.kernel.Rand("when the managers are ended")
 		for sig, name := range []string{hardware.SIGTERM: "SIGTERM", hardware.SIGKILL: "SIGKILL"} {
@@ -120,13 +120,13 @@ func TestTimelineManagerFailover(t *testing.T) {
 }
 
 func TestTimelineSchedulerDown(t *testing.T) {
-	runTimelineTest(t, "18", sixNodesSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "18", sixNodesSpec, func(r *testRig, f *timelineMeasurements) {
 		mustCreate(t, r.Cluster, newDeployment("web", 6))
-		r.wait(30 * time.Second)
+		r.advanceAndObserve(30 * time.Second)
 		r.markFaultTime()
 		require.NoError(t, r.faults.Kill("kube-scheduler", "cp-1"))
 		require.NoError(t, r.Systemd("cp-1").Stop("kube-scheduler", func() {}))
-		r.wait(2500 * time.Millisecond)
+		r.advanceAndObserve(2500 * time.Millisecond)
 		runAsAdmin(t, r.Cluster, func(p *sim.Proc, client api.Client) {
 			d, err := api.GetObject[*appsv1.Deployment](p, client, "default", "web")
 			require.NoError(t, err)
@@ -136,7 +136,7 @@ func TestTimelineSchedulerDown(t *testing.T) {
 			_, err = api.UpdateObject(p, client, d)
 			require.NoError(t, err)
 		})
-		r.wait(40 * time.Second)
+		r.advanceAndObserve(40 * time.Second)
 		pending := 0
 		for _, pod := range defaultNamespacePods(r.Cluster) {
 			if pod.Spec.NodeName == "" {
@@ -156,16 +156,16 @@ func TestTimelineSchedulerDown(t *testing.T) {
 
 func TestTimelineAPIServerStartsWithoutQuorum(t *testing.T) {
 	external := func() *spec.ClusterSpec { return newClusterSpec(spec.TopologyExternal, spec.InstallKubeadm, 0) }
-	runTimelineTest(t, "16", external, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "16", external, func(r *testRig, f *timelineMeasurements) {
 		r.markFaultTime()
 		for _, member := range []string{"etcd-2", "etcd-3"} {
 			r.stopEtcd(member)
 		}
-		r.wait(5 * time.Second)
+		r.advanceAndObserve(5 * time.Second)
 		started := r.restartAPIServer(t)
 		f.recordDelay(r, "one member of three, exit 255", "kube-apiserver cp-1", "exit 255", started)
 		r.stopEtcd("etcd-1")
-		r.wait(5 * time.Second)
+		r.advanceAndObserve(5 * time.Second)
 		started = r.restartAPIServer(t)
 		f.recordDelay(r, "no member, exit 1", "kube-apiserver cp-1", "exit 1 ", started)
 	})
@@ -182,13 +182,13 @@ func (r *testRig) stopEtcd(machine string) {
 func (r *testRig) restartAPIServer(t *testing.T) float64 {
 	const who = "kube-apiserver cp-1"
 	now := r.now()
-	running := func() bool { return r.lastSeen(who, "start") > now }
+	running := func() bool { return r.lastObservationTime(who, "start") > now }
 	if _, err := r.faults.findProcess("kube-apiserver", "cp-1"); err == nil {
 		require.NoError(t, r.faults.Kill("kube-apiserver", "cp-1"))
 	}
 	require.True(t, r.runUntil(r.kernel.Now().Add(10*time.Minute), running))
-	started := r.lastSeen(who, "start")
-	ended := func() bool { return r.lastSeen(who, "exit") > started }
+	started := r.lastObservationTime(who, "start")
+	ended := func() bool { return r.lastObservationTime(who, "exit") > started }
 	require.True(t, r.runUntil(r.kernel.Now().Add(2*time.Minute), ended))
 	return started
 }

@@ -63,29 +63,29 @@ func TestTimelineNodeDetection(t *testing.T) {
 		s.Zones = nil
 		return s
 	}
-	runTimelineTest(t, "00", many, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "00", many, func(r *testRig, f *timelineMeasurements) {
 		r.markFaultTime()
-		r.wait(15 * time.Second) // wait until every node has renewed its Lease
+		r.advanceAndObserve(15 * time.Second) // wait until every node has renewed its Lease
 		random := r.kernel.Rand("when nodes die and return")
 		var losses, renewals samples.Sample
 		for len(renewals) < 200 {
 			lost := map[string]float64{}
 			for _, worker := range r.spec.Workers[:12] { // only half of the zone fails, so the zone's state stays Normal
-				r.wait(random.Between(0, 2*time.Second))
+				r.advanceAndObserve(random.Between(0, 2*time.Second))
 				r.stopKubelet(worker.Name)
 				lost[worker.Name] = r.now()
 			}
-			r.wait(time.Minute)
+			r.advanceAndObserve(time.Minute)
 			for _, worker := range r.spec.Workers[:12] {
 				at := lost[worker.Name]
-				unknown, ok := r.firstSeen("node "+worker.Name, "Unknown", at)
+				unknown, ok := r.firstObservationTime("node "+worker.Name, "Unknown", at)
 				require.True(t, ok)
 				renewed := r.leaseRenewalTimes[worker.Name]
 				losses, renewals = append(losses, unknown-at), append(renewals, unknown-renewed[len(renewed)-1])
 				require.NoError(t, r.Systemd(worker.Name).Start("kubelet"))
-				r.wait(random.Between(0, 2*time.Second))
+				r.advanceAndObserve(random.Between(0, 2*time.Second))
 			}
-			r.wait(random.Between(10*time.Second, 20*time.Second))
+			r.advanceAndObserve(random.Between(10*time.Second, 20*time.Second))
 		}
 		// any order: each quantile is stored under its own name
 		for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} {
@@ -102,19 +102,19 @@ var recordedNotReadyDelays = samples.Sample{51.850, 54.936, 52.017, 53.885, 52.8
 	52.849, 52.627, 53.624, 50.348, 55.067, 53.237, 51.038, 53.040, 52.353}
 
 func TestTimelineNodeFailure(t *testing.T) {
-	runTimelineTest(t, "01", sixNodesSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "01", sixNodesSpec, func(r *testRig, f *timelineMeasurements) {
 		mustCreate(t, r.Cluster, sampleWorkloads(6)...)
-		r.wait(40 * time.Second)
+		r.advanceAndObserve(40 * time.Second)
 		lost := r.podNode("bare")
 		there := r.podsOn(lost)
 		r.markFaultTime()
 		require.NoError(t, r.faults.Crash(lost))
-		r.wait(7 * time.Minute)
+		r.advanceAndObserve(7 * time.Minute)
 		unknown := f.recordDelay(r, "Unknown", "node "+lost, "Unknown", 0)
 		tainted := f.recordDelay(r, "NoExecute after Unknown", "node "+lost, "Unknown unreachable:NoExecute", unknown)
 		for _, pod := range there {
 			f.recordDelay(r, "pod not Ready after Unknown", "pod "+pod, "Running", unknown)
-			deleted, ok := r.firstSeen("pod "+pod, "Running Terminating", 0)
+			deleted, ok := r.firstObservationTime("pod "+pod, "Running Terminating", 0)
 			require.Equal(t, strings.HasPrefix(pod, "ds-"), !ok, "of all only the DaemonSet's is not deleted: %s", pod)
 			if ok {
 				f.set("deletionTimestamp after NoExecute", deleted-tainted)
@@ -124,12 +124,12 @@ func TestTimelineNodeFailure(t *testing.T) {
 			}
 			require.Contains(t, r.podsOn(lost), pod, "it stays Terminating")
 		}
-		require.NoError(t, r.faults.Start(lost))
-		r.wait(90 * time.Second)
+		require.NoError(t, r.faults.PowerOn(lost))
+		r.advanceAndObserve(90 * time.Second)
 		back := r.secondsUntilState("node "+lost, "True", 420) + 420
 		f.set("NoExecute off after Ready", r.secondsUntilExactState("node "+lost, "True", back))
 		for _, pod := range there {
-			gone, deleted := r.firstSeen("pod "+pod, "gone", 0)
+			gone, deleted := r.firstObservationTime("pod "+pod, "gone", 0)
 			require.Equal(t, strings.HasPrefix(pod, "ds-"), !deleted)
 			switch {
 			case deleted && strings.HasPrefix(pod, "sts-"):
@@ -164,16 +164,16 @@ func (r *testRig) podCreatedAt(name string, from float64) float64 {
 
 // In the recording, the node returns instantly at 124s. In the simulation, a machine takes 20 to 30s to boot.
 func TestTimelineNodeReboot(t *testing.T) {
-	runTimelineTest(t, "02", sixNodesSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "02", sixNodesSpec, func(r *testRig, f *timelineMeasurements) {
 		mustCreate(t, r.Cluster, sampleWorkloads(6)...)
-		r.wait(40 * time.Second)
+		r.advanceAndObserve(40 * time.Second)
 		lost := r.podNode("bare")
 		there := r.podsOn(lost)
 		r.markFaultTime()
 		require.NoError(t, r.faults.Crash(lost))
-		r.wait(100 * time.Second)
-		require.NoError(t, r.faults.Start(lost))
-		r.wait(60 * time.Second)
+		r.advanceAndObserve(100 * time.Second)
+		require.NoError(t, r.faults.PowerOn(lost))
+		r.advanceAndObserve(60 * time.Second)
 		f.recordDelay(r, "Unknown", "node "+lost, "Unknown", 0)
 		back := r.secondsUntilState("node "+lost, "True", 100) + 100
 		f.set("NoExecute off after Ready", r.secondsUntilExactState("node "+lost, "True", back))
@@ -186,16 +186,16 @@ func TestTimelineNodeReboot(t *testing.T) {
 }
 
 func TestTimelineMostNodesDown(t *testing.T) {
-	runTimelineTest(t, "04", sixNodesSpec, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "04", sixNodesSpec, func(r *testRig, f *timelineMeasurements) {
 		mustCreate(t, r.Cluster, sampleWorkloads(6)...)
-		r.wait(40 * time.Second)
+		r.advanceAndObserve(40 * time.Second)
 		r.markFaultTime()
 		require.NoError(t, r.faults.Crash("worker-4"))
-		r.wait(20 * time.Second) // so that worker-4 is detected in an earlier monitor pass than the others
+		r.advanceAndObserve(20 * time.Second) // so that worker-4 is detected in an earlier monitor pass than the others
 		for _, worker := range []string{"worker-1", "worker-2", "worker-3"} {
 			require.NoError(t, r.faults.Crash(worker))
 		}
-		r.wait(400 * time.Second)
+		r.advanceAndObserve(400 * time.Second)
 		first := f.recordDelay(r, "Unknown of the first", "node worker-4", "Unknown", 0)
 		tainted := f.recordDelay(r, "NoExecute of the first after Unknown", "node worker-4", "Unknown unreachable:NoExecute", first)
 		others := []string{"worker-1", "worker-2", "worker-3"}
@@ -210,11 +210,11 @@ func TestTimelineMostNodesDown(t *testing.T) {
 			}
 			require.NotContains(t, r.stateAt("node "+worker, 420), "NoExecute", "the zone has passed 55 %")
 			for _, pod := range r.podsOn(worker) {
-				require.Zero(t, r.lastSeen("pod "+pod, "Running Terminating"), pod)
+				require.Zero(t, r.lastObservationTime("pod "+pod, "Running Terminating"), pod)
 			}
 		}
 		for _, pod := range r.podsOn("worker-4") {
-			if deleted := r.lastSeen("pod "+pod, "Running Terminating"); !strings.HasPrefix(pod, "ds-") {
+			if deleted := r.lastObservationTime("pod "+pod, "Running Terminating"); !strings.HasPrefix(pod, "ds-") {
 				f.set("deletionTimestamp after NoExecute", deleted-tainted)
 			}
 		}

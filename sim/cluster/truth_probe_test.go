@@ -53,9 +53,9 @@ func (r *testRig) startProbes() {
 			if full := fmt.Sprintf("%s%d", name, i+1); strings.HasSuffix(name, "K") {
 				r.newProbe(full, server).runClosedLoop()
 			} else {
-				(&watcher{testRig: r, name: full}).connect()
+				(&watchProber{testRig: r, name: full}).connect()
 			}
-			r.wait(20 * time.Millisecond)
+			r.advanceAndObserve(20 * time.Millisecond)
 		}
 	}
 	for _, name := range []string{"W", "R", "C"} {
@@ -70,7 +70,7 @@ func (r *testRig) startProbes() {
 			}
 		}
 	}
-	r.wait(10*time.Second + 70*time.Millisecond) // the offset makes the fault fall between two probe requests
+	r.advanceAndObserve(10*time.Second + 70*time.Millisecond) // the offset makes the fault fall between two probe requests
 }
 
 // stopProbes stops all probes and watchers.
@@ -255,14 +255,14 @@ func (p *apiProber) summary() string {
 		first, last, gap, at, p.countSlowerThan(0.9), texts)
 }
 
-// watcher keeps a watch open, on either a frequently written object or an idle one.
-type watcher struct {
+// watchProber keeps a watch open, on either a frequently written object or an idle one.
+type watchProber struct {
 	testRig       *testRig
 	name          string
 	lastEventTime sim.Time
 }
 
-func (w *watcher) connect() {
+func (w *watchProber) connect() {
 	name, r := "probe", w.testRig
 	if strings.HasPrefix(w.name, "WI") {
 		name = "idle"

@@ -43,7 +43,7 @@ func (r *testRig) sendRequest(request *api.Request) *timedRequest {
 }
 
 // requireErrorAndRecord requires that the request finished with an error containing text, and records its duration.
-func (a *timedRequest) requireErrorAndRecord(f *measurements, name, text string) {
+func (a *timedRequest) requireErrorAndRecord(f *timelineMeasurements, name, text string) {
 	a.testRig.t.Helper()
 	require.True(a.testRig.t, a.done, "%s: no answer", name)
 	require.Contains(a.testRig.t, a.err, text, name)
@@ -70,50 +70,50 @@ func TestTimelineQuorumLostUnderOneAPIServer(t *testing.T) {
 		s.ControlPlanes, s.LoadBalancer = 1, nil
 		return s
 	}
-	runTimelineTest(t, "08", one, func(r *testRig, f *measurements) {
+	runTimelineTest(t, "08", one, func(r *testRig, f *timelineMeasurements) {
 		mustCreate(t, r.Cluster, newDeployment("web", 4))
-		r.wait(30 * time.Second)
+		r.advanceAndObserve(30 * time.Second)
 		lost := []string{r.groundTruth.Etcd().Leader, r.etcdFollower()}
 		r.sendRequest(getPathRequest("/healthz")) // prime the health check, whose result is cached for one second
-		r.wait(300 * time.Millisecond)
+		r.advanceAndObserve(300 * time.Millisecond)
 		r.markFaultTime()
 		for _, member := range lost {
 			r.stopEtcd(member)
 		}
-		r.wait(300 * time.Millisecond)
+		r.advanceAndObserve(300 * time.Millisecond)
 		healthz, cached := r.sendRequest(getPathRequest("/healthz")), r.sendRequest(listPodsRequest("0"))
-		r.wait(300 * time.Millisecond)
+		r.advanceAndObserve(300 * time.Millisecond)
 		first, list := r.sendRequest(createConfigMapRequest("first")), r.sendRequest(listPodsRequest(""))
-		r.wait(time.Second)
+		r.advanceAndObserve(time.Second)
 		livez := r.sendRequest(getPathRequest("/livez"))
-		r.wait(200 * time.Millisecond)
+		r.advanceAndObserve(200 * time.Millisecond)
 		readyz := r.sendRequest(getPathRequest("/readyz"))
-		r.wait(13 * time.Second)
+		r.advanceAndObserve(13 * time.Second)
 		require.Equal(t, 200, healthz.status, "the first second still 200")
 		require.Empty(t, cached.err)
 		first.requireErrorAndRecord(f, "create while the old leader is believed in", "etcdserver: request timed out")
 		f.set("livez and readyz fail after", max(livez.durationSeconds, readyz.durationSeconds))
 		require.Equal(t, []int{500, 500}, []int{livez.status, readyz.status})
 		second, cached := r.sendRequest(createConfigMapRequest("second")), r.sendRequest(listPodsRequest("0"))
-		r.wait(75 * time.Second)
+		r.advanceAndObserve(75 * time.Second)
 		require.Empty(t, cached.err, "cached reads go on")
 		second.requireErrorAndRecord(f, "create without a leader", "Timeout: request did not complete within requested timeout")
 		list.requireErrorAndRecord(f, "list", "the server was unable to return a response in the time allotted")
 		late := r.sendRequest(listPodsRequest("0"))
-		r.wait(150 * time.Second)
+		r.advanceAndObserve(150 * time.Second)
 		late.requireErrorAndRecord(f, "cached list of a cache that has lost etcd", "storage is (re)initializing")
 		f.recordDelay(r, "KCM exits", "kube-controller-manager cp-1", "exit 1", 0)
 		f.recordDelay(r, "scheduler exits", "kube-scheduler cp-1", "exit 1", 0)
 		back := r.now()
 		require.NoError(t, r.Systemd(lost[1]).Start("etcd"))
 		write := r.sendRequest(createConfigMapRequest("third"))
-		for ready := (&timedRequest{}); ready.status != 200 && r.now() < back+30; r.wait(100 * time.Millisecond) {
+		for ready := (&timedRequest{}); ready.status != 200 && r.now() < back+30; r.advanceAndObserve(100 * time.Millisecond) {
 			if ready.done || ready.testRig == nil {
 				ready = r.sendRequest(getPathRequest("/readyz"))
 			}
 		}
 		f.set("ready after return", r.now()-back)
-		r.wait(70 * time.Second)
+		r.advanceAndObserve(70 * time.Second)
 		require.Empty(t, write.err)
 		f.set("write after return", write.durationSeconds)
 		for _, worker := range r.spec.Workers {

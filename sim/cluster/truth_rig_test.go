@@ -37,7 +37,7 @@ type testRig struct {
 	observations        []observation
 	probes              []*apiProber
 	proberProcess       *hardware.Process
-	seenChanges         truth.ChangeCounters
+	seenChangeCounters  truth.ChangeCounters
 	processedEventCount int
 	lastStateBySubject  map[string]string   // the last recorded state of each subject
 	lastLeaseRenewal    map[string]sim.Time // time of each node's last Lease renewal
@@ -57,12 +57,12 @@ func newTestRig(t *testing.T, seed uint64, s *spec.ClusterSpec) *testRig {
 		longestLeaseGaps: map[string]float64{}, leaseRenewalTimes: map[string][]float64{},
 		runningProcesses: map[*hardware.Process]bool{}, keepKilledUntil: map[string]sim.Time{}}
 	r.processedEventCount = len(r.kernel.Trace().Events())
-	r.wait(time.Minute)
+	r.advanceAndObserve(time.Minute)
 	return r
 }
 
-// wait advances the simulation by d while recording.
-func (r *testRig) wait(d time.Duration) {
+// advanceAndObserve advances the simulation by d while recording.
+func (r *testRig) advanceAndObserve(d time.Duration) {
 	r.runUntil(r.kernel.Now().Add(d), func() bool { return false })
 }
 
@@ -93,7 +93,7 @@ func (r *testRig) markFaultTime() {
 	r.faultTime, r.observations = r.kernel.Now(), nil
 	clear(r.longestLeaseGaps)
 	clear(r.leaseRenewalTimes)
-	r.record("mark", "fault")
+	r.recordObservation("mark", "fault")
 }
 
 // sinceFault converts a simulation time to seconds since t0.
@@ -101,7 +101,7 @@ func (r *testRig) sinceFault(at sim.Time) float64 { return at.Sub(r.faultTime).S
 
 func (r *testRig) now() float64 { return r.sinceFault(r.kernel.Now()) }
 
-func (r *testRig) record(who, format string, args ...any) {
+func (r *testRig) recordObservation(who, format string, args ...any) {
 	what := format
 	if len(args) > 0 {
 		what = fmt.Sprintf(format, args...)
@@ -113,7 +113,7 @@ func (r *testRig) record(who, format string, args ...any) {
 func (r *testRig) recordChange(who, what string) {
 	if r.lastStateBySubject[who] != what {
 		r.lastStateBySubject[who] = what
-		r.record(who, "%s", what)
+		r.recordObservation(who, "%s", what)
 	}
 }
 
@@ -121,15 +121,15 @@ func (r *testRig) recordChange(who, what string) {
 func (r *testRig) observe() {
 	events := r.kernel.Trace().Events()
 	for ; r.processedEventCount < len(events); r.processedEventCount++ {
-		if e := &events[r.processedEventCount]; e.Component == "haproxy" && e.Level == sim.LevelStory {
-			r.record("haproxy "+strings.TrimPrefix(e.Object, "server/apiserver/"), "%s", strings.TrimPrefix(e.Reason, "Server"))
+		if e := &events[r.processedEventCount]; e.Component == "haproxy" && e.Level == sim.LevelSignificant {
+			r.recordObservation("haproxy "+strings.TrimPrefix(e.Object, "server/apiserver/"), "%s", strings.TrimPrefix(e.Reason, "Server"))
 		}
 	}
 	changes, world := r.groundTruth.ChangeCounters(), r.groundTruth
-	if changes.Total == r.seenChanges.Total {
+	if changes.Total == r.seenChangeCounters.Total {
 		return
 	}
-	changed := func(i truth.StateCategory) bool { return changes.ByCategory[i] != r.seenChanges.ByCategory[i] }
+	changed := func(i truth.StateCategory) bool { return changes.ByCategory[i] != r.seenChangeCounters.ByCategory[i] }
 	if changed(truth.CategoryEtcdState) {
 		r.recordChange("etcd", world.Etcd().Leader)
 	}
@@ -158,7 +158,7 @@ func (r *testRig) observe() {
 	if changed(truth.CategoryMachines) {
 		r.observeProcesses()
 	}
-	r.seenChanges = *changes
+	r.seenChangeCounters = *changes
 }
 
 func (r *testRig) observeLeases() {
@@ -210,7 +210,7 @@ func (r *testRig) observePods() {
 	there := map[string]bool{}
 	for _, pod := range defaultNamespacePods(r.Cluster) {
 		there["pod "+pod.Name] = true
-		r.recordChange("pod "+pod.Name, podState(pod))
+		r.recordChange("pod "+pod.Name, podStateSummary(pod))
 	}
 	for who := range r.pods { // any order: each deleted pod is recorded under its own name
 		if !there[who] {
@@ -220,7 +220,7 @@ func (r *testRig) observePods() {
 	r.pods = there
 }
 
-func podState(pod *corev1.Pod) string {
+func podStateSummary(pod *corev1.Pod) string {
 	state := string(pod.Status.Phase)
 	if isReady(pod) {
 		state += " Ready"
@@ -254,9 +254,9 @@ func (r *testRig) observeProcesses() {
 			}
 			r.runningProcesses[p] = true
 			who := p.Name + " " + h.Name
-			r.record(who, "start")
+			r.recordObservation(who, "start")
 			p.Wait(r.kernel.Root(), func(status hardware.ExitStatus) {
-				r.record(who, "exit %d %s", status.Code, status.Reason)
+				r.recordObservation(who, "exit %d %s", status.Code, status.Reason)
 			})
 			if until, ok := r.keepKilledUntil[p.Name+"@"+h.Name]; ok && r.kernel.Now() < until {
 				p.Signal(hardware.SIGKILL)
@@ -300,12 +300,12 @@ func (r *testRig) moveLeaderLocksTo(machine string) {
 			require.NoError(r.t, disk.WriteFileSync(path, text))
 		}
 	}
-	r.wait(90 * time.Second)
+	r.advanceAndObserve(90 * time.Second)
 }
 
-// firstSeen returns the time of a subject's first observation at or after the given time whose state starts with the
+// firstObservationTime returns the time of a subject's first observation at or after the given time whose state starts with the
 // given prefix.
-func (r *testRig) firstSeen(who, what string, after float64) (float64, bool) {
+func (r *testRig) firstObservationTime(who, what string, after float64) (float64, bool) {
 	for _, m := range r.observations {
 		if m.at >= after && m.subject == who && strings.HasPrefix(m.state, what) {
 			return m.at, true
@@ -314,9 +314,9 @@ func (r *testRig) firstSeen(who, what string, after float64) (float64, bool) {
 	return 0, false
 }
 
-// secondsUntilState is like firstSeen, but returns the seconds elapsed since from, or 86400 if there is no such observation.
+// secondsUntilState is like firstObservationTime, but returns the seconds elapsed since from, or 86400 if there is no such observation.
 func (r *testRig) secondsUntilState(who, what string, from float64) float64 {
-	if at, ok := r.firstSeen(who, what, from); ok {
+	if at, ok := r.firstObservationTime(who, what, from); ok {
 		return at - from
 	}
 	return 86400
@@ -332,8 +332,8 @@ func (r *testRig) secondsUntilExactState(who, what string, from float64) float64
 	return 86400
 }
 
-// lastSeen returns the time of a subject's last observation with the given prefix, or 0 if there is none.
-func (r *testRig) lastSeen(who, what string) (at float64) {
+// lastObservationTime returns the time of a subject's last observation with the given prefix, or 0 if there is none.
+func (r *testRig) lastObservationTime(who, what string) (at float64) {
 	for _, m := range r.observations {
 		if m.subject == who && strings.HasPrefix(m.state, what) {
 			at = m.at

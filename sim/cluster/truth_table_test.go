@@ -18,20 +18,20 @@ import (
 // that hold only by luck.
 var seedCountFlag = flag.Int("truth-seeds", 1, "how many runs of each recorded timeline")
 
-// measurements holds the named values measured in one run of a timeline.
-type measurements struct {
+// timelineMeasurements holds the named values measured in one run of a timeline.
+type timelineMeasurements struct {
 	t            *testing.T
 	timelineName string
 	valuesByName map[string]float64
 }
 
 // runTimelineTest runs a test once per seed and compares its measurements with testdata/truth.tsv.
-func runTimelineTest(t *testing.T, name string, s func() *spec.ClusterSpec, body func(r *testRig, f *measurements)) {
+func runTimelineTest(t *testing.T, name string, s func() *spec.ClusterSpec, body func(r *testRig, f *timelineMeasurements)) {
 	t.Parallel()
 	for seed := 1; seed <= *seedCountFlag; seed++ {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
 			r := newTestRig(t, uint64(seed), s())
-			f := &measurements{t: t, timelineName: name, valuesByName: map[string]float64{}}
+			f := &timelineMeasurements{t: t, timelineName: name, valuesByName: map[string]float64{}}
 			body(r, f)
 			if !f.checkExpectedBounds() || testing.Verbose() && os.Getenv("KSIM_TIMELINE") != "" {
 				r.print()
@@ -41,7 +41,7 @@ func runTimelineTest(t *testing.T, name string, s func() *spec.ClusterSpec, body
 }
 
 // set records a measurement. If the name is used more than once, every value must be within bounds.
-func (f *measurements) set(name string, value float64) {
+func (f *timelineMeasurements) set(name string, value float64) {
 	for f.valuesByName[name] != 0 && f.valuesByName[name] != value {
 		name += "'"
 	}
@@ -50,8 +50,8 @@ func (f *measurements) set(name string, value float64) {
 
 // recordDelay records the time between from and a subject's first matching observation, and returns the observation's
 // time.
-func (f *measurements) recordDelay(r *testRig, name, who, what string, from float64) float64 {
-	at, ok := r.firstSeen(who, what, from)
+func (f *timelineMeasurements) recordDelay(r *testRig, name, who, what string, from float64) float64 {
+	at, ok := r.firstObservationTime(who, what, from)
 	if !ok {
 		f.t.Errorf("%s: never: %s %s", name, who, what)
 		return 0
@@ -62,7 +62,7 @@ func (f *measurements) recordDelay(r *testRig, name, who, what string, from floa
 
 // checkExpectedBounds reports whether all measurements are within the table's bounds. Every measurement must have a row
 // and every row a measurement.
-func (f *measurements) checkExpectedBounds() bool {
+func (f *timelineMeasurements) checkExpectedBounds() bool {
 	text, err := os.ReadFile("testdata/truth.tsv")
 	require.NoError(f.t, err)
 	known := map[string]bool{}

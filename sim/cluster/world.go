@@ -53,12 +53,12 @@ var leaderElectedComponents = [...]string{"kube-controller-manager", "kube-sched
 // publish whenever it may have changed.
 type groundTruth struct {
 	cluster            *Cluster
-	changes            truth.ChangeCounters
+	changeCounters     truth.ChangeCounters
 	codec              *api.Codec
 	seenMachineChanges uint64 // the datacenter's change count at the last refresh
 	seenPowerChanges   uint64 // the count of power and pause changes at the last refresh
 
-	etcdMembers      []observedMember
+	etcdMembers      []observedEtcdMember
 	lastExitedMember etcdMemberView // the view of the etcd member that exited most recently
 	// clusterID and clusterName identify the observed etcd cluster. Members restored from a snapshot form a different
 	// one.
@@ -84,12 +84,12 @@ type groundTruth struct {
 type resourceKeyspace struct {
 	resource      *api.Resource
 	prefix        []byte
-	observerInput truth.StateCategory
+	stateCategory truth.StateCategory
 	cache         *objectCache // nil until an observer requests the objects
 }
 
-// observedMember is the last observed state of an etcd member.
-type observedMember struct {
+// observedEtcdMember is the last observed state of an etcd member.
+type observedEtcdMember struct {
 	truth.EtcdMember
 	store             *mvcc.Store
 	machine           *hardware.Machine
@@ -107,14 +107,14 @@ func newGroundTruth(c *Cluster) *groundTruth {
 		w.leaderLocks[i] = leaderLockKeyOf(name, c.spec.Flags[name])
 	}
 	for _, res := range api.Resources() {
-		w.keyspaces = append(w.keyspaces, &resourceKeyspace{resource: res, prefix: []byte(res.EtcdPrefix), observerInput: truth.CategoryOfResource(res.Plural)})
+		w.keyspaces = append(w.keyspaces, &resourceKeyspace{resource: res, prefix: []byte(res.EtcdPrefix), stateCategory: truth.CategoryOfResource(res.Plural)})
 	}
 	c.datacenter.OnChange(c.kernel.RegisterInvariant("one raft leader a term", w.refresh))
 	return w
 }
 
 // ChangeCounters returns the change counters of all observer inputs.
-func (w *groundTruth) ChangeCounters() *truth.ChangeCounters { return &w.changes }
+func (w *groundTruth) ChangeCounters() *truth.ChangeCounters { return &w.changeCounters }
 
 // refresh updates the view after an event has changed it, and checks the invariant of one raft leader per term.
 func (w *groundTruth) refresh() error {
@@ -126,11 +126,11 @@ func (w *groundTruth) refresh() error {
 	}
 	if w.seenMachineChanges != machines {
 		w.seenMachineChanges = machines
-		w.changes.Increment(truth.CategoryMachines)
-		if switched := w.cluster.datacenter.StateTransitions(); w.seenPowerChanges != switched {
+		w.changeCounters.Increment(truth.CategoryMachines)
+		if switched := w.cluster.datacenter.PowerAndPauseCount(); w.seenPowerChanges != switched {
 			w.seenPowerChanges = switched
-			w.changes.Increment(truth.CategoryMachinePower)
-			w.changes.Increment(truth.CategoryMachineFaults)
+			w.changeCounters.Increment(truth.CategoryMachinePower)
+			w.changeCounters.Increment(truth.CategoryMachineFaults)
 		}
 		w.refreshAll()
 	}
@@ -146,8 +146,8 @@ func (w *groundTruth) refreshAll() {
 			running[p.Name] = p
 			w.refreshProcess(h, p)
 		}
-		if h.RunsEtcd && !slices.ContainsFunc(w.etcdMembers, func(m observedMember) bool { return m.machine == h.machine }) {
-			w.updateMember(-1, &observedMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name}, machine: h.machine})
+		if h.RunsEtcd && !slices.ContainsFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.machine == h.machine }) {
+			w.updateMember(-1, &observedEtcdMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name}, machine: h.machine})
 		}
 		if h.Role != spec.RoleControlPlane {
 			continue
@@ -166,16 +166,16 @@ func (w *groundTruth) refreshAll() {
 		if m := &w.etcdMembers[i]; m.process != nil && !m.process.Alive() {
 			w.lastExitedMember = m.publishedState
 			ended := truth.EtcdMember{Name: m.Name, Machine: m.Machine}
-			w.updateMember(i, &observedMember{EtcdMember: ended, machine: m.machine, memberID: m.memberID})
+			w.updateMember(i, &observedEtcdMember{EtcdMember: ended, machine: m.machine, memberID: m.memberID})
 		}
 	}
 }
 
 // refreshProcess reads the state that a running process publishes.
 func (w *groundTruth) refreshProcess(h *host, p *hardware.Process) {
-	switch v := p.PublishedView().(type) {
+	switch v := p.ObservableState().(type) {
 	case etcdMemberView:
-		w.updateMember(w.memberIndexOfProcess(h, p, v.MemberID()), &observedMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name,
+		w.updateMember(w.memberIndexOfProcess(h, p, v.MemberID()), &observedEtcdMember{EtcdMember: truth.EtcdMember{Name: h.Name, Machine: h.Name,
 			Up: true, Role: v.Role(), Term: v.Term(), Commit: v.Commit(), Applied: v.Applied(),
 			ElectionTimeout: v.ElectionTimeout(), ElectionDeadline: v.ElectionDeadline(), Size: v.Store().Size(), Quota: v.Quota(), Alarm: v.Alarm()},
 			machine: h.machine, process: p, store: v.Store(), publishedState: v, clusterID: v.ClusterID(), memberID: v.MemberID(),
@@ -214,7 +214,7 @@ func (w *groundTruth) memberIndexOfProcess(h *host, p *hardware.Process, id uint
 }
 
 // updateMember records the current state of the etcd member at the given index. Index -1 adds a new member.
-func (w *groundTruth) updateMember(index int, current *observedMember) {
+func (w *groundTruth) updateMember(index int, current *observedEtcdMember) {
 	if index < 0 {
 		w.etcdMembers = append(w.etcdMembers, *current)
 		w.selectEtcdCluster()
@@ -226,7 +226,7 @@ func (w *groundTruth) updateMember(index int, current *observedMember) {
 	if moved || m.membershipChanges != current.membershipChanges {
 		w.markEtcdLeaderChanged()
 	} else if m.EtcdMember != current.EtcdMember {
-		w.changes.Increment(truth.CategoryEtcdState)
+		w.changeCounters.Increment(truth.CategoryEtcdState)
 	}
 	*m = *current
 	if moved {
@@ -257,7 +257,7 @@ func (w *groundTruth) updateAPIServer(h *host, p *hardware.Process, v apiServerV
 func (w *groundTruth) setCertExpired(h *host, expired bool) {
 	if h.certExpired != expired {
 		h.certExpired = expired
-		w.changes.Increment(truth.CategoryMachineFaults)
+		w.changeCounters.Increment(truth.CategoryMachineFaults)
 	}
 }
 
@@ -265,7 +265,7 @@ func (w *groundTruth) setCertExpired(h *host, expired bool) {
 func (w *groundTruth) refreshAPIServers() {
 	for _, h := range w.cluster.controlPlaneOrEtcdHosts {
 		for _, p := range h.machine.Processes() {
-			if v, ok := p.PublishedView().(apiServerView); ok {
+			if v, ok := p.ObservableState().(apiServerView); ok {
 				w.updateAPIServer(h, p, v)
 			}
 		}
@@ -279,13 +279,13 @@ func (w *groundTruth) setAPIServerReady(h *host, ready bool) {
 			if w.apiServerReadiness[i] != now {
 				w.apiServerReadiness = slices.Clone(w.apiServerReadiness)
 				w.apiServerReadiness[i] = now
-				w.changes.Increment(truth.CategoryAPIReadiness)
+				w.changeCounters.Increment(truth.CategoryAPIReadiness)
 			}
 			return
 		}
 	}
 	w.apiServerReadiness = append(w.apiServerReadiness, now)
-	w.changes.Increment(truth.CategoryAPIReadiness)
+	w.changeCounters.Increment(truth.CategoryAPIReadiness)
 }
 
 // setLeader updates the sorted list of machines on which a component believes that it is the leader.
@@ -300,7 +300,7 @@ func (w *groundTruth) setLeader(component int, machine string, leads bool) {
 	default:
 		return
 	}
-	w.changes.Increment(truth.CategoryComponentLeaders)
+	w.changeCounters.Increment(truth.CategoryComponentLeaders)
 }
 
 // trackNewestEtcdStore selects the store of the most up-to-date etcd member and marks the inputs whose keys have changed in it.
@@ -311,7 +311,7 @@ func (w *groundTruth) trackNewestEtcdStore() {
 		if m.store == nil || m.store == store || m.clusterID != w.clusterID || w.hasMemberDiverged(m) {
 			continue
 		}
-		if store == nil || m.store.Revision() > store.Revision() || !w.isLiveStore(store) {
+		if store == nil || m.store.Revision() > store.Revision() || !w.isRunningMemberStore(store) {
 			store = m.store
 		}
 	}
@@ -321,7 +321,7 @@ func (w *groundTruth) trackNewestEtcdStore() {
 	if store != w.newestEtcdStore && w.newestEtcdStore != nil {
 		switch {
 		case w.seenRevision == 0 || w.etcdDataLost: // a different or empty etcd cluster has replaced the observed one
-			w.lostRevisions, w.etcdDataLost = w.lostRevisions+store.MissingRevisions(w.newestEtcdStore), false
+			w.lostRevisions, w.etcdDataLost = w.lostRevisions+store.CountMissingRevisions(w.newestEtcdStore), false
 			w.markEtcdLeaderChanged()
 			w.seenRevision = 0
 		case !store.SharesHistory(w.newestEtcdStore, w.seenRevision):
@@ -335,7 +335,7 @@ func (w *groundTruth) trackNewestEtcdStore() {
 	complete := store.EachChangeSince(w.seenRevision, w.onKeyChanged)
 	if !complete || w.seenRevision == 0 {
 		for input := truth.StateCategory(0); input <= truth.CategoryOtherObjects; input++ {
-			w.changes.Increment(input)
+			w.changeCounters.Increment(input)
 		}
 		for _, p := range w.keyspaces {
 			p.cache = nil
@@ -358,8 +358,8 @@ func (w *groundTruth) onDiskLost(machine string) {
 	}
 }
 
-// isLiveStore reports whether a store belongs to a running member of the observed etcd cluster.
-func (w *groundTruth) isLiveStore(store *mvcc.Store) bool {
+// isRunningMemberStore reports whether a store belongs to a running member of the observed etcd cluster.
+func (w *groundTruth) isRunningMemberStore(store *mvcc.Store) bool {
 	for i := range w.etcdMembers {
 		if m := &w.etcdMembers[i]; m.store == store && m.clusterID == w.clusterID && !w.hasMemberDiverged(m) {
 			return true
@@ -370,7 +370,7 @@ func (w *groundTruth) isLiveStore(store *mvcc.Store) bool {
 
 // hasMemberDiverged reports whether a member has applied entries that its leader has not committed. This happens when a
 // member keeps its old data while the cluster is restored with the same IDs.
-func (w *groundTruth) hasMemberDiverged(m *observedMember) bool {
+func (w *groundTruth) hasMemberDiverged(m *observedEtcdMember) bool {
 	return w.etcdLeaderIndex >= 0 && m.Applied > w.etcdMembers[w.etcdLeaderIndex].Commit
 }
 
@@ -386,7 +386,7 @@ func (w *groundTruth) onKeyChanged(kv *mvcc.KeyValue) {
 		if p.cache != nil && !p.cache.enqueue(kv) {
 			p.cache = nil
 		}
-		w.changes.Increment(p.observerInput)
+		w.changeCounters.Increment(p.stateCategory)
 		return
 	}
 }
@@ -399,7 +399,7 @@ func (w *groundTruth) keyspaceOf(res *api.Resource) *resourceKeyspace {
 		}
 	}
 	// a custom resource added to the cluster
-	p := &resourceKeyspace{resource: res, prefix: []byte(res.EtcdPrefix), observerInput: truth.CategoryOtherObjects}
+	p := &resourceKeyspace{resource: res, prefix: []byte(res.EtcdPrefix), stateCategory: truth.CategoryOtherObjects}
 	w.keyspaces = append(w.keyspaces, p)
 	return p
 }
@@ -444,14 +444,14 @@ func (w *groundTruth) LeaseHolder(component string) string {
 // leaderLockKey identifies the object that a component uses as its leader election lock.
 type leaderLockKey struct {
 	api.Key
-	kinds []*api.Resource // candidate lock resources; the first that names a holder wins
+	lockResources []*api.Resource // candidate lock resources; the first that names a holder wins
 }
 
 // leaderLockKeyOf returns the location of a component's lock, given its flags. Leases are tried before Endpoints, because
 // every release that supports a Lease lock also writes it.
 func leaderLockKeyOf(component string, flags []spec.Flag) leaderLockKey {
 	key := leaderLockKey{Key: api.Key{Namespace: "kube-system", Name: component},
-		kinds: []*api.Resource{api.Leases, api.Endpoints}}
+		lockResources: []*api.Resource{api.Leases, api.Endpoints}}
 	for _, f := range flags {
 		switch f.Name {
 		case "leader-elect-resource-name", "lock-object-name":
@@ -460,7 +460,7 @@ func leaderLockKeyOf(component string, flags []spec.Flag) leaderLockKey {
 			key.Namespace = f.Value
 		case "leader-elect-resource-lock":
 			if strings.HasPrefix(f.Value, "configmaps") {
-				key.kinds = []*api.Resource{api.ConfigMaps}
+				key.lockResources = []*api.Resource{api.ConfigMaps}
 			}
 		}
 	}
@@ -469,7 +469,7 @@ func leaderLockKeyOf(component string, flags []spec.Flag) leaderLockKey {
 
 // holder returns the holder identity in the lock, or "".
 func (k *leaderLockKey) holder(w *groundTruth) string {
-	for _, kind := range k.kinds {
+	for _, kind := range k.lockResources {
 		for _, object := range w.Objects(kind) {
 			if object.GetNamespace() != k.Namespace || object.GetName() != k.Name {
 				continue

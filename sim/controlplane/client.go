@@ -29,16 +29,16 @@ const (
 
 // ClientConfig holds the server address and credentials from a component's kubeconfig.
 type ClientConfig struct {
-	Server    string // server URL, e.g. https://lb-1:6443
-	User      string // user name, e.g. system:node:worker-1, system:kube-scheduler or kubernetes-admin
-	Groups    []string
-	UserAgent string // e.g. kube-scheduler/v1.36.0
-	Token     string // bearer token; if set, it identifies the client instead of User
-	TokenFile string // path of a file that contains the bearer token
-	Authority string // CA that must have signed the server certificate; "" skips verification
-	Expires   int64  // expiry of the client certificate in Unix seconds; 0 means never
-	As        *api.Impersonation
-	Cause     sim.EventID // trace cause of all requests; if 0, each request uses the current cause
+	Server      string // server URL, e.g. https://lb-1:6443
+	User        string // user name, e.g. system:node:worker-1, system:kube-scheduler or kubernetes-admin
+	Groups      []string
+	UserAgent   string // e.g. kube-scheduler/v1.36.0
+	Token       string // bearer token; if set, it identifies the client instead of User
+	TokenFile   string // path of a file that contains the bearer token
+	TrustedCA   string // CA that must have signed the server certificate; "" skips verification
+	CertExpiry  int64  // expiry of the client certificate in Unix seconds; 0 means never
+	Impersonate *api.Impersonation
+	TraceCause  sim.EventID // trace cause of all requests; if 0, each request uses the current cause
 }
 
 // restClient is the api.Client of a component.
@@ -71,7 +71,7 @@ func NewClient(p *hardware.Process, config ClientConfig) api.Client {
 	release, err := api.ParseRelease(version) // some User-Agents have no version
 	old := err == nil && !release.HTTP2HealthCheck
 	transport := hardware.NewTransport(p, hardware.TransportConfig{NoPings: old})
-	p.AddDependency(transport.NoResponseCause)
+	p.AddDependencyCauseFunc(transport.NoResponseCause)
 	return &restClient{process: p, transport: transport, config: config, address: address, release: release,
 		requestPool: pool.(*requestPool)}
 }
@@ -128,18 +128,18 @@ func (c *restClient) Watch(r *api.Request, on func(api.WatchEvent), ended func(e
 }
 
 func (c *restClient) addCredentials(r *api.Request) *api.Request {
-	c.process.Kernel().SetCause(c.config.Cause)
+	c.process.Kernel().SetCause(c.config.TraceCause)
 	if r.User == "" {
 		r.User = c.config.User
 		r.Groups = c.config.Groups
 		r.Token = c.config.Token
-		r.Impersonate = c.config.As
+		r.Impersonate = c.config.Impersonate
 	}
 	if r.UserAgent == "" {
 		r.UserAgent = c.config.UserAgent
 	}
-	r.TrustedCA = c.config.Authority
-	r.CertExpiry = c.config.Expires
+	r.TrustedCA = c.config.TrustedCA
+	r.CertExpiry = c.config.CertExpiry
 	r.Machine = c.process.Machine().Name
 	return r
 }

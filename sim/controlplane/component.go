@@ -25,11 +25,11 @@ type Flags struct {
 	*pflag.FlagSet
 	ignoredValueFlags []string
 	ignoredBoolFlags  []string // ignored flags that take no value
-	validators        []flagCheck
+	validators        []flagValidator
 }
 
-// flagCheck validates a combination of flag values.
-type flagCheck struct {
+// flagValidator validates a combination of flag values.
+type flagValidator struct {
 	check func() error
 	flags []string
 }
@@ -88,7 +88,7 @@ func (f *Flags) Names() (modelled, accepted []string) {
 // AddValidator registers a check of the given flags, which Problems runs when flags are validated before a simulation. The
 // component also validates the values when it uses them, and exits as the real one does.
 func (f *Flags) AddValidator(check func() error, flags ...string) {
-	f.validators = append(f.validators, flagCheck{check, flags})
+	f.validators = append(f.validators, flagValidator{check, flags})
 }
 
 // ReportValidationErrors runs the registered checks and calls report with each error and the flags that may have caused it.

@@ -45,7 +45,7 @@ type LeaderElectionConfig struct {
 // lease duration of 15s, a renew deadline of 10s, a retry period of 2s and a lock in kube-system.
 func DefaultLeaderElection(name string, release *api.Release) LeaderElectionConfig {
 	return LeaderElectionConfig{ElectionFacts: release.ElectionFacts, Enabled: true, LeaseDuration: 15 * time.Second,
-		RenewDeadline: 10 * time.Second, RetryPeriod: 2 * time.Second, ResourceLock: string(release.LeaderElectLock),
+		RenewDeadline: 10 * time.Second, RetryPeriod: 2 * time.Second, ResourceLock: string(release.DefaultLockType),
 		Namespace: "kube-system", Name: name}
 }
 
@@ -123,9 +123,9 @@ func (le *LeaderElector) IsLeader() bool { return le.observedRecord.HolderIdenti
 // Leader returns the identity of the last observed lock holder, or "" if there is none.
 func (le *LeaderElector) Leader() string { return le.observedRecord.HolderIdentity }
 
-// Leading reports whether the work guarded by the lock is running. The work can continue for up to RenewDeadline after
+// IsRunningLeaderWork reports whether the work guarded by the lock is running. The work can continue for up to RenewDeadline after
 // the lock is lost.
-func (le *LeaderElector) Leading() bool { return le.leading }
+func (le *LeaderElector) IsRunningLeaderWork() bool { return le.leading }
 
 // Check returns an error if the elector is the leader but its lease expired more than expiredLeaseHealthTolerance ago. It backs
 // the health endpoints (HealthzAdaptor.Check).
@@ -162,7 +162,7 @@ func (le *LeaderElector) Stop(exit func()) {
 func (le *LeaderElector) setLeading(leading bool) {
 	if le.leading != leading {
 		le.leading = leading
-		le.process.NotifyViewChanged()
+		le.process.NotifyObservableStateChanged()
 	}
 }
 
@@ -174,7 +174,7 @@ func (le *LeaderElector) acquire(p *sim.Proc) {
 }
 
 func (le *LeaderElector) renew(p *sim.Proc) {
-	if le.config.ElectionTimeouts == api.NoLockTimeout {
+	if le.config.RequestTimeoutPolicy == api.NoElectionRequestTimeout {
 		for le.renewOnceLegacy(p) {
 		}
 	} else {
@@ -244,7 +244,7 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 			le.observeOwnWrite(record)
 			return true
 		}
-		le.process.RecordFailure()
+		le.process.RecordServingFailure()
 	}
 
 	old, err := le.lock.get(p, limit)
@@ -258,7 +258,7 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 	}
 	if err != nil {
 		if le.IsLeader() {
-			le.process.RecordFailure()
+			le.process.RecordServingFailure()
 		}
 		return false
 	}
@@ -289,7 +289,7 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 // lock's client, and the deadline of the attempt.
 func (le *LeaderElector) requestTimeLimits(start sim.Time, within time.Duration) requestTimeLimits {
 	l := requestTimeLimits{timeout: sim.NoTimeout, deadline: unsetTime}
-	switch le.config.ElectionTimeouts {
+	switch le.config.RequestTimeoutPolicy {
 	case api.RenewDeadlineTimeout:
 		l.timeout = le.config.RenewDeadline
 	case api.HalfRenewDeadlineTimeout:
@@ -354,7 +354,7 @@ func (le *LeaderElector) Release(p *sim.Proc) bool {
 }
 
 func (le *LeaderElector) lockObjectName() string {
-	return le.lock.objects()[0].resource.Singular + "/" + le.config.Namespace + "/" + le.config.Name
+	return le.lock.objectLocks()[0].resource.Singular + "/" + le.config.Namespace + "/" + le.config.Name
 }
 
 // missedRenewalCause returns the trace event that may have kept the candidate on machine from renewing the lock since
@@ -379,7 +379,7 @@ func (le *LeaderElector) setTakeoverCause(old LeaderElectionRecord) {
 
 func (le *LeaderElector) becameLeader() {
 	le.kernel.SetCause(le.lastRenewal)
-	event := sim.Event{Level: sim.LevelStory, Related: "machine/" + le.process.Machine().Name}
+	event := sim.Event{Level: sim.LevelSignificant, Related: "machine/" + le.process.Machine().Name}
 	old := le.previousRecord
 	event.Name = machineOfHolderIdentity(old.HolderIdentity)
 	switch {
@@ -399,7 +399,7 @@ func (le *LeaderElector) becameLeader() {
 func (le *LeaderElector) stoppedLeading() {
 	since := le.lastRenewal
 	le.kernel.SetCause(le.missedRenewalCause(le.process.Machine().Name, since))
-	event := sim.Event{Level: sim.LevelStory, Since: since, Wait: le.config.RenewDeadline, Setting: "renewDeadline",
+	event := sim.Event{Level: sim.LevelSignificant, Since: since, Wait: le.config.RenewDeadline, Setting: "renewDeadline",
 		Related: "machine/" + le.process.Machine().Name, Details: sim.Details{How: "NotRenewed"}}
 	if other := le.Leader(); other != "" && !le.IsLeader() {
 		event.How, event.Name = "Overtaken", machineOfHolderIdentity(other)
@@ -423,10 +423,10 @@ func (le *LeaderElector) recordEvent(what string, event sim.Event) {
 		le.kernel.SetCause(le.process.Scope().Emit(event))
 		return
 	}
-	for i, lock := range le.lock.objects() {
+	for i, lock := range le.lock.objectLocks() {
 		e := Event{Resource: lock.resource, Object: lock.object(), Reason: "LeaderElection", Message: le.Identity + " " + what}
 		if i == 0 {
-			e.Trace = event
+			e.TraceEvent = event
 			le.kernel.SetCause(le.recorder.Record(e))
 		} else {
 			le.recorder.RecordWithoutTrace(e, le.kernel.Cause())

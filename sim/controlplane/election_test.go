@@ -42,7 +42,7 @@ func (c *electionFixture) startCandidate(name string) *hardware.Process {
 	return m.StartProcess("kube-controller-manager", func(p *hardware.Process) {
 		elector, err := NewLeaderElector(p, c.server.Client(p.Scope()), config)
 		require.NoError(c.t, err)
-		p.PublishView(elector)
+		p.SetObservableState(elector)
 		run := p.Scope().Child("run")
 		run.Go("election", func(proc *sim.Proc) {
 			elector.Run(proc, func(*sim.Proc) {})
@@ -192,7 +192,7 @@ func TestPausedLeaderOverlapsSuccessorUntilRenewDeadline(t *testing.T) {
 	first.Wait(c.kernel.Root(), func(s hardware.ExitStatus) { status = s })
 	first.Signal(hardware.SIGCONT)
 	c.advanceTo(91 * time.Second)
-	elector := first.PublishedView().(*LeaderElector)
+	elector := first.ObservableState().(*LeaderElector)
 	assert.False(t, elector.IsLeader(), "it has seen the other in the lock")
 	assert.Equal(t, []string{"cp-1", "cp-2"}, c.leaders(), "its work goes on")
 	c.advanceTo(99900 * time.Millisecond)
@@ -253,7 +253,7 @@ func TestDeletingLockEventuallyLeavesOneLeader(t *testing.T) {
 		c.advanceTo(time.Second)
 		c.startCandidate("cp-2")
 		c.advanceTo(30*time.Second + time.Duration(seed)*100*time.Millisecond)
-		c.datacenter.WakeCheckers() // wake the cluster, as running kubectl would
+		c.datacenter.WakePeriodicCheckers() // wake the cluster, as running kubectl would
 		c.server.Remove(c.server.Get(api.Leases, "kube-system", "kube-controller-manager"))
 		c.advanceTo(50 * time.Second)
 		assert.Len(t, c.leaders(), 1)
@@ -270,7 +270,7 @@ func TestLeaderWithLongExpiredLeaseIsUnhealthy(t *testing.T) {
 	c := newElectionFixture(t, 14)
 	p := c.startCandidate("cp-1")
 	c.advanceTo(30 * time.Second)
-	elector := p.PublishedView().(*LeaderElector)
+	elector := p.ObservableState().(*LeaderElector)
 	p.Signal(hardware.SIGSTOP)
 	c.advanceTo(63 * time.Second)
 	assert.NoError(t, elector.Check())

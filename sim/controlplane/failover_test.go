@@ -97,9 +97,9 @@ func TestFailoverTimesWithTwoStandbysMatchRecording(t *testing.T) {
 	}
 }
 
-// nextPollCDF returns the probability that a standby polls the lock within x seconds of an arbitrary moment, given a
+// probabilityOfPollWithin returns the probability that a standby polls the lock within x seconds of an arbitrary moment, given a
 // poll interval of 2s to 4.4s. This is the residual life distribution of a renewal process.
-func nextPollCDF(x float64) float64 {
+func probabilityOfPollWithin(x float64) float64 {
 	switch {
 	case x <= 0:
 		return 0
@@ -121,7 +121,7 @@ func TestStandbyAcquiresReleasedLockAtNextPoll(t *testing.T) {
 		h.advanceBy(20 * time.Second)
 		ends, _ := h.sampleFailovers(300, hardware.SIGTERM)
 		assert.LessOrEqual(t, ends.Quantile(1), 4.5)
-		assert.Greater(t, samples.OneSampleKSPValue(ends, nextPollCDF), 0.05, "seed %d", seed)
+		assert.Greater(t, samples.OneSampleKSPValue(ends, probabilityOfPollWithin), 0.05, "seed %d", seed)
 	}
 }
 
@@ -133,7 +133,7 @@ func TestQuiescingDoesNotChangeFailover(t *testing.T) {
 		for h.kernel.Now().Duration() < until {
 			h.advanceTo(min(until, h.kernel.Now().Duration()+3*time.Second))
 			if stirred {
-				h.datacenter.WakeCheckers()
+				h.datacenter.WakePeriodicCheckers()
 			}
 		}
 		steps = h.kernel.Steps()
@@ -199,7 +199,7 @@ func TestOnlyRenewalsAreBackdatedToSkippedPolls(t *testing.T) {
 	c.advanceTo(time.Minute)
 	looked, now := sim.Time(5*time.Second), c.kernel.Now()
 	for written, seen := range map[sim.EventID]sim.Time{0: now, writes[0]: now, writes[1]: now, writes[2]: looked} {
-		le := &LeaderElector{kernel: c.kernel, standby: standbyCandidate{kernel: c.kernel, lastSkippedPoll: looked}, observedWriteEventID: writes[1],
+		le := &LeaderElector{kernel: c.kernel, standby: standbyCandidate{kernel: c.kernel, lastSkippedPollTime: looked}, observedWriteEventID: writes[1],
 			observedAt: now}
 		le.standby.observeChange(le, &lockState{writeEvent: written})
 		require.Equal(t, seen, le.observedAt, "write %d", written)

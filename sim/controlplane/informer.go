@@ -62,17 +62,17 @@ type Informer[T api.Object] struct {
 	random   *sim.RandomStream
 	onSync   []func()
 
-	resourceVersion    string // resource version of the last event or list
-	versionUnavailable bool   // the server rejected the resource version as too old or too new
-	synced             bool
-	started            bool
-	stopped            bool
-	useWatchList       bool          // use streaming lists (WatchListClient, on by default since v1.35)
-	timeout            time.Duration // timeout of the watch started by a streaming list, or 0 if there is none
-	cancel             api.CancelWatchFunc
-	attemptNumber      int // number of the current attempt; responses to earlier attempts are ignored
-	watchStart         sim.Time
-	watchEvents        int
+	resourceVersion         string // resource version of the last event or list
+	resourceVersionRejected bool   // the server rejected the resource version as too old or too new
+	synced                  bool
+	started                 bool
+	stopped                 bool
+	useWatchList            bool          // use streaming lists (WatchListClient, on by default since v1.35)
+	timeout                 time.Duration // timeout of the watch started by a streaming list, or 0 if there is none
+	cancel                  api.CancelWatchFunc
+	attemptNumber           int // number of the current attempt; responses to earlier attempts are ignored
+	watchStart              sim.Time
+	watchEvents             int
 }
 
 // NewInformer returns an informer that does nothing until Start is called.
@@ -201,7 +201,7 @@ func (inf *Informer[T]) list() {
 	}
 	version := inf.resourceVersion
 	switch {
-	case inf.versionUnavailable:
+	case inf.resourceVersionRejected:
 		version = ""
 	case version == "" && !inf.useWatchList:
 		version = "0"
@@ -224,8 +224,8 @@ func (inf *Informer[T]) list() {
 
 func (inf *Informer[T]) handleListResult(answer *api.Response, err error) {
 	if err != nil {
-		if !inf.versionUnavailable && (isExpiredError(err) || isTooLargeVersionError(err)) {
-			inf.versionUnavailable = true
+		if !inf.resourceVersionRejected && (isExpiredError(err) || isTooLargeVersionError(err)) {
+			inf.resourceVersionRejected = true
 			inf.list()
 			return
 		}
@@ -233,7 +233,7 @@ func (inf *Informer[T]) handleListResult(answer *api.Response, err error) {
 		inf.relistLater()
 		return
 	}
-	inf.versionUnavailable = false
+	inf.resourceVersionRejected = false
 	inf.resourceVersion = answer.ResourceVersion
 	inf.replaceStoreContents(answer.Items)
 	if !inf.synced {

@@ -55,19 +55,19 @@ func Kubeconfig(server, user string) []byte {
 
 // KubeconfigCredentials holds the PKI data of a kubeconfig file.
 type KubeconfigCredentials struct {
-	Authority   string               // common name of the CA that signs the server certificate
+	TrustedCA   string               // common name of the CA that signs the server certificate
 	Certificate hardware.Certificate // the client certificate
 }
 
 // KubeconfigWithCertificates is like Kubeconfig but embeds certificates. The result also carries the parsed config, so that
 // ReadKubeconfig does not have to parse a different file for each of hundreds of machines.
 func KubeconfigWithCertificates(server, user string, id KubeconfigCredentials) *hardware.LazyFileText {
-	config := ClientConfig{Server: server, Authority: id.Authority, Expires: certificateExpiryUnix(id.Certificate)}
+	config := ClientConfig{Server: server, TrustedCA: id.TrustedCA, CertExpiry: certificateExpiryUnix(id.Certificate)}
 	config.User, config.Groups = id.Certificate.NameAndOrganizations()
 	return &hardware.LazyFileText{SourceValue: config, Generate: func() []byte {
 		encode := base64.StdEncoding.EncodeToString
 		text := string(Kubeconfig(server, user))
-		authority := hardware.Certificate{Subject: id.Authority, Issuer: id.Authority}
+		authority := hardware.Certificate{Subject: id.TrustedCA, Issuer: id.TrustedCA}
 		text = strings.Replace(text, "- cluster:\n",
 			"- cluster:\n    certificate-authority-data: "+encode(authority.PEM())+"\n", 1)
 		return []byte(strings.Replace(text, "  user: {}\n", "  user:\n    client-certificate-data: "+
@@ -155,7 +155,7 @@ func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 		for _, cluster := range config.Clusters {
 			if cluster.Name == context.Context.Cluster {
 				found := ClientConfig{Server: cluster.Cluster.Server, User: context.Context.User,
-					Authority: CANameFromPEM(cluster.Cluster.Authority)}
+					TrustedCA: CANameFromPEM(cluster.Cluster.Authority)}
 				config.addCredentials(&found)
 				return found, nil
 			}
@@ -171,7 +171,7 @@ func (k *kubeconfig) addCredentials(found *ClientConfig) {
 		if u.Name != found.User {
 			continue
 		}
-		found.Expires = CertificateExpiry(u.User.Certificate)
+		found.CertExpiry = CertificateExpiry(u.User.Certificate)
 		// a certificate takes precedence over a token
 		if own, err := hardware.ParseCertificate(u.User.Certificate); err == nil {
 			found.User, found.Groups = own.NameAndOrganizations()
@@ -180,7 +180,7 @@ func (k *kubeconfig) addCredentials(found *ClientConfig) {
 		}
 		found.TokenFile = u.User.TokenFile
 		if found.TokenFile != "" {
-			found.Authority, found.Expires = "", 0 // a pod gets the cluster's CA certificate along with its token
+			found.TrustedCA, found.CertExpiry = "", 0 // a pod gets the cluster's CA certificate along with its token
 		}
 		return
 	}

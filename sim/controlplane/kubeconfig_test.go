@@ -17,7 +17,7 @@ func TestKubeconfigHoldsCertificates(t *testing.T) {
 	k := sim.New(1)
 	own := hardware.Certificate{Subject: "a, O=b", Issuer: "kubernetes, serialNumber=1", NotBefore: k.WallClockTime(0),
 		NotAfter: k.WallClockTime(0).Add(time.Hour)}
-	file := KubeconfigWithCertificates(server, "a", KubeconfigCredentials{Authority: own.Issuer, Certificate: own})
+	file := KubeconfigWithCertificates(server, "a", KubeconfigCredentials{TrustedCA: own.Issuer, Certificate: own})
 	found, err := ClientCertificate(file.Generate())
 	require.NoError(t, err)
 	assert.Equal(t, own, found)
@@ -31,7 +31,7 @@ func TestKubeconfigHoldsCertificates(t *testing.T) {
 		require.NoError(t, m.Disk().Write("/config", content))
 		config, err := ReadKubeconfig(p, "/config")
 		require.NoError(t, err)
-		assert.Equal(t, ClientConfig{Server: server, User: "a", Groups: []string{"b"}, Authority: own.Issuer,
-			Expires: own.NotAfter.Unix()}, config)
+		assert.Equal(t, ClientConfig{Server: server, User: "a", Groups: []string{"b"}, TrustedCA: own.Issuer,
+			CertExpiry: own.NotAfter.Unix()}, config)
 	}
 }

@@ -73,7 +73,7 @@ type resourceLock interface {
 	// changed since.
 	update(p *sim.Proc, record LeaderElectionRecord, limit requestTimeLimits) error
 	lastWrite() sim.EventID
-	objects() []*objectLock
+	objectLocks() []*objectLock
 }
 
 // unknownLeader is the holder that a multi-lock reports when its two objects disagree (resourcelock/multilock.go).
@@ -94,7 +94,7 @@ func (c *LeaderElectionConfig) ValidateLockType() error {
 		return errors.New(`resourceLock value must be "leases"`)
 	case annotated && !c.AnnotationLocks:
 		return fmt.Errorf("%s lock is removed, migrate to %[1]sleases", c.ResourceLock)
-	case annotated, multi && c.MultiLocks, c.ResourceLock == "leases" && c.LeaseLocks:
+	case annotated, multi && c.SupportsMultiLocks, c.ResourceLock == "leases" && c.SupportsLeaseLocks:
 		return nil
 	}
 	return fmt.Errorf("Invalid lock-type %s", c.ResourceLock) //nolint:staticcheck // client-go's text
@@ -129,7 +129,7 @@ type objectLock struct {
 	lastKnownObject api.Object
 }
 
-func (l *objectLock) objects() []*objectLock { return []*objectLock{l} }
+func (l *objectLock) objectLocks() []*objectLock { return []*objectLock{l} }
 
 // object returns the last known lock object, or an empty object with the lock's name.
 func (l *objectLock) object() api.Object {
@@ -287,8 +287,8 @@ type multiLock struct {
 	identity           string // identity of this candidate
 }
 
-func (l *multiLock) objects() []*objectLock { return []*objectLock{l.primary, l.secondary} }
-func (l *multiLock) lastWrite() sim.EventID { return l.primary.lastWrite() }
+func (l *multiLock) objectLocks() []*objectLock { return []*objectLock{l.primary, l.secondary} }
+func (l *multiLock) lastWrite() sim.EventID     { return l.primary.lastWrite() }
 
 func (l *multiLock) get(p *sim.Proc, limit requestTimeLimits) (lockState, error) {
 	state, err := l.primary.get(p, limit)

@@ -39,7 +39,7 @@ func (c *electionFixture) lockHolders() (endpoints, lease string) {
 func (c *electionFixture) leaders() (names []string) {
 	for _, m := range c.datacenter.Machines() {
 		for _, p := range m.Processes() {
-			if elector, ok := p.PublishedView().(*LeaderElector); ok && elector.Leading() {
+			if elector, ok := p.ObservableState().(*LeaderElector); ok && elector.IsRunningLeaderWork() {
 				names = append(names, m.Name)
 			}
 		}

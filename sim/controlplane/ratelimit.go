@@ -19,7 +19,7 @@ import (
 
 // RateLimit holds the values of --kube-api-qps and --kube-api-burst.
 type RateLimit struct {
-	QPS   FixedPointMilli // requests per 1000s; 0 selects client-go's default and a negative value disables the limit
+	QPS   FixedPointDecimal // requests per 1000s; 0 selects client-go's default and a negative value disables the limit
 	Burst int
 }
 
@@ -29,14 +29,14 @@ const (
 	defaultBurst = 10
 )
 
-// Scale returns the limit with its QPS and burst multiplied by the given factors.
-func (l RateLimit) Scale(qps, burst int) RateLimit {
-	return RateLimit{QPS: l.QPS * FixedPointMilli(qps), Burst: l.Burst * burst}
+// MultipliedBy returns the limit with its QPS and burst multiplied by the given factors.
+func (l RateLimit) MultipliedBy(qps, burst int) RateLimit {
+	return RateLimit{QPS: l.QPS * FixedPointDecimal(qps), Burst: l.Burst * burst}
 }
 
-// Check returns client-go's error if QPS is set but Burst is not positive (kubernetes/clientset.go
+// Validate returns client-go's error if QPS is set but Burst is not positive (kubernetes/clientset.go
 // NewForConfigAndClient).
-func (l RateLimit) Check() error {
+func (l RateLimit) Validate() error {
 	if l.QPS > 0 && l.Burst <= 0 {
 		return errors.New("burst is required to be greater than 0 when RateLimiter is not set and QPS is set to greater " +
 			"than 0")
@@ -139,21 +139,21 @@ func (c *throttledClient) Start(r *api.Request, done func(*api.Response, error))
 // clientSideThrottlingText is client-go's term for waiting on the rate limiter.
 const clientSideThrottlingText = "client-side throttling"
 
-// FixedPointMilli is a fixed-point number with three decimal places. For example, --kube-api-qps=50 is stored as 50,000.
-type FixedPointMilli int64
+// FixedPointDecimal is a fixed-point number with three decimal places. For example, --kube-api-qps=50 is stored as 50,000.
+type FixedPointDecimal int64
 
-func (v *FixedPointMilli) String() string { return big.NewRat(int64(*v), 1000).FloatString(3) }
+func (v *FixedPointDecimal) String() string { return big.NewRat(int64(*v), 1000).FloatString(3) }
 
 // Type implements pflag.Value.
-func (v *FixedPointMilli) Type() string { return "float32" }
+func (v *FixedPointDecimal) Type() string { return "float32" }
 
 // Set parses a decimal number.
-func (v *FixedPointMilli) Set(text string) error {
+func (v *FixedPointDecimal) Set(text string) error {
 	number, ok := new(big.Rat).SetString(text)
 	if !ok {
 		return fmt.Errorf("strconv.ParseFloat: parsing %q: invalid syntax", text)
 	}
 	number.Mul(number, big.NewRat(1000, 1))
-	*v = FixedPointMilli(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
+	*v = FixedPointDecimal(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
 	return nil
 }

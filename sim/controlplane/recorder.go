@@ -41,8 +41,8 @@ type Event struct {
 	Type      string // defaults to corev1.EventTypeNormal
 	Reason    string
 	Message   string
-	// Trace is the corresponding trace event. Its Reason, Object and Message are filled in if they are empty.
-	Trace sim.Event
+	// TraceEvent is the corresponding trace event. Its Reason, Object and Message are filled in if they are empty.
+	TraceEvent sim.Event
 }
 
 // EventRecorder writes Kubernetes Events and trace events. It never blocks, and it drops Events if the API server stays
@@ -143,7 +143,7 @@ func (r *EventRecorder) WithHost(host string, now func() time.Time) *EventRecord
 // Record emits the trace event, queues the Kubernetes Event and returns the trace event's ID. It does not change the
 // current cause.
 func (r *EventRecorder) Record(e Event) sim.EventID {
-	trace := e.Trace
+	trace := e.TraceEvent
 	if trace.Reason == "" {
 		trace.Reason = e.Reason
 	}

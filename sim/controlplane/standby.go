@@ -10,11 +10,11 @@ import (
 // renewed, so the datacenter quiesces the candidate and the polls are skipped. On waking, the candidate reconstructs
 // what they would have observed.
 type standbyCandidate struct {
-	kernel          *sim.Kernel
-	renewalSeenAt   sim.Time // time of the last poll that found the lock renewed by its holder
-	wakeSignal      sim.Signal
-	resumedAt       sim.Time
-	lastSkippedPoll sim.Time // time of the last skipped poll
+	kernel              *sim.Kernel
+	renewalSeenAt       sim.Time // time of the last poll that found the lock renewed by its holder
+	wakeSignal          sim.Signal
+	resumedAt           sim.Time
+	lastSkippedPollTime sim.Time // time of the last skipped poll
 }
 
 // Resume wakes the candidate, which continues polling on its original schedule.
@@ -30,8 +30,8 @@ func (le *LeaderElector) waitForNextPoll(p *sim.Proc, began sim.Time) {
 	next := ended.Add(pause())
 	if s.renewalSeenAt == ended && le.process.Machine().Datacenter().TryQuiesceChecker(s) {
 		s.wakeSignal.Wait(p, sim.NoTimeout)
-		for took := ended.Sub(began); next.Add(took) <= s.resumedAt; next = s.lastSkippedPoll.Add(pause()) {
-			s.lastSkippedPoll = next.Add(took)
+		for took := ended.Sub(began); next.Add(took) <= s.resumedAt; next = s.lastSkippedPollTime.Add(pause()) {
+			s.lastSkippedPollTime = next.Add(took)
 		}
 	}
 	p.Sleep(next.Sub(p.Now()))
@@ -50,8 +50,8 @@ func (s *standbyCandidate) observeChange(le *LeaderElector, state *lockState) {
 	if holder := state.record.HolderIdentity; fresh && holder != "" && holder == le.lastReadLockState.record.HolderIdentity {
 		s.renewalSeenAt = s.kernel.Now()
 	}
-	if s.lastSkippedPoll > 0 && state.writeEvent > le.observedWriteEventID && written <= s.lastSkippedPoll {
-		le.observedAt = s.lastSkippedPoll
+	if s.lastSkippedPollTime > 0 && state.writeEvent > le.observedWriteEventID && written <= s.lastSkippedPollTime {
+		le.observedAt = s.lastSkippedPollTime
 	}
-	s.lastSkippedPoll = 0 // any later change was written after this poll
+	s.lastSkippedPollTime = 0 // any later change was written after this poll
 }

@@ -18,7 +18,7 @@ type Store[T api.Object] struct {
 	indexes             []*Index[T]
 	preallocatedEntries []storeEntry[T]  // unused entries, allocated in bulk
 	freeEntries         []*storeEntry[T] // entries of removed objects, available for reuse
-	countingCallbacks   []func(object T, sign int)
+	deltaCallbacks      []func(object T, sign int)
 }
 
 // Index looks up the objects of a Store by one property, such as pods by node name.
@@ -80,14 +80,14 @@ func (s *Store[T]) AddIndex(valueOf func(T) string) *Index[T] {
 	return index
 }
 
-// AddCountingCallback registers fn to be called, before any handler, for every object version that is added to (sign +1) or removed
+// AddDeltaCallback registers fn to be called, before any handler, for every object version that is added to (sign +1) or removed
 // from (sign -1) the store. This lets callers maintain sums over all objects incrementally.
-func (s *Store[T]) AddCountingCallback(fn func(object T, sign int)) {
-	s.countingCallbacks = append(s.countingCallbacks, fn)
+func (s *Store[T]) AddDeltaCallback(fn func(object T, sign int)) {
+	s.deltaCallbacks = append(s.deltaCallbacks, fn)
 }
 
-func (s *Store[T]) runCountingCallbacks(object T, sign int) {
-	for _, fn := range s.countingCallbacks {
+func (s *Store[T]) runDeltaCallbacks(object T, sign int) {
+	for _, fn := range s.deltaCallbacks {
 		fn(object, sign)
 	}
 }
@@ -132,7 +132,7 @@ func (b *indexBucket[T]) objects() []T {
 func (s *Store[T]) set(object T) (old T, had bool) {
 	key := api.KeyOf(object)
 	e := s.byKey[key]
-	s.runCountingCallbacks(object, 1)
+	s.runDeltaCallbacks(object, 1)
 	if e == nil {
 		e = s.newEntry()
 		e.object, e.position = object, len(s.allEntries.entries)
@@ -144,7 +144,7 @@ func (s *Store[T]) set(object T) (old T, had bool) {
 		return old, false
 	}
 	old = e.object
-	s.runCountingCallbacks(old, -1)
+	s.runDeltaCallbacks(old, -1)
 	e.object = object
 	for _, index := range s.indexes {
 		if after := index.valueOf(object); index.indexedValueOf(e) != after {
@@ -184,7 +184,7 @@ func (s *Store[T]) remove(key Key) (old T, had bool) {
 	if e == nil {
 		return old, false
 	}
-	s.runCountingCallbacks(e.object, -1)
+	s.runDeltaCallbacks(e.object, -1)
 	delete(s.byKey, key)
 	last := len(s.allEntries.entries) - 1
 	moved := s.allEntries.entries[last]

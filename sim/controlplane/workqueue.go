@@ -13,15 +13,15 @@ import (
 type RetryRateLimits struct {
 	BaseDelay, MaxDelay time.Duration // the per-key delay is Base * 2^failures, capped at Max
 	// minimum interval between retries across all keys once Burst is used up; 0 means no limit
-	Interval time.Duration
-	Burst    int64
+	TokenRefillInterval time.Duration
+	Burst               int64
 }
 
 // DefaultRateLimits returns the limits of client-go's DefaultControllerRateLimiter: a per-key delay that doubles from
 // 5ms to 1000s, and an overall limit of 10 per second with a burst of 100 (util/workqueue/default_rate_limiters.go,
 // v0.36).
 func DefaultRateLimits() RetryRateLimits {
-	return RetryRateLimits{BaseDelay: 5 * time.Millisecond, MaxDelay: 1000 * time.Second, Interval: 100 * time.Millisecond, Burst: 100}
+	return RetryRateLimits{BaseDelay: 5 * time.Millisecond, MaxDelay: 1000 * time.Second, TokenRefillInterval: 100 * time.Millisecond, Burst: 100}
 }
 
 // WorkQueue holds the keys that a controller has yet to sync. Adding a key that is already queued has no effect. A key
@@ -87,7 +87,7 @@ func (q *WorkQueue[K]) Idle() bool { return len(q.queuedKeys) == 0 && q.busyWork
 
 // Add queues key immediately.
 func (q *WorkQueue[K]) Add(key K) {
-	item := q.item(key)
+	item := q.getOrCreateItem(key)
 	item.cause = q.scope.Kernel().Cause()
 	if item.waiting {
 		return
@@ -104,7 +104,7 @@ func (q *WorkQueue[K]) AddAfter(key K, d time.Duration) {
 		q.Add(key)
 		return
 	}
-	item := q.item(key)
+	item := q.getOrCreateItem(key)
 	readyAt := q.scope.Now().Add(d)
 	if item.timer.Pending() {
 		if item.readyAt <= readyAt {
@@ -132,15 +132,15 @@ func (q *WorkQueue[K]) nextDelay(key K) time.Duration {
 	if failed < 40 && q.limits.BaseDelay<<failed>>failed == q.limits.BaseDelay { // guard against overflow
 		delay = min(q.limits.BaseDelay<<failed, q.limits.MaxDelay)
 	}
-	if q.limits.Interval > 0 {
+	if q.limits.TokenRefillInterval > 0 {
 		now := q.scope.Now()
-		q.bucketFullAt = max(q.bucketFullAt, now).Add(q.limits.Interval)
-		delay = max(delay, q.bucketFullAt.Sub(now)-time.Duration(q.limits.Burst)*q.limits.Interval)
+		q.bucketFullAt = max(q.bucketFullAt, now).Add(q.limits.TokenRefillInterval)
+		delay = max(delay, q.bucketFullAt.Sub(now)-time.Duration(q.limits.Burst)*q.limits.TokenRefillInterval)
 	}
 	return delay
 }
 
-func (q *WorkQueue[K]) item(key K) *queueItem {
+func (q *WorkQueue[K]) getOrCreateItem(key K) *queueItem {
 	item := q.items[key]
 	if item == nil {
 		item = &queueItem{}

@@ -23,10 +23,10 @@ type Connection struct {
 	awaitingServerHandshake bool        // the server has accepted the connection but is not serving yet
 }
 
-func (cs *Clients) connect(m *Message) {
+func (cs *Clients) connect(m *ClientMessage) {
 	c := &Connection{Number: m.Connection, Address: m.Address, clients: cs}
 	cs.openConnections = append(cs.openConnections, c)
-	c.ClientProcess = cs.machine.StartHiddenProcess("client", func(p *hardware.Process) {
+	c.ClientProcess = cs.machine.StartObserverProcess("client", func(p *hardware.Process) {
 		p.Dial(m.Address, sim.NoTimeout, func(conn *hardware.Conn, err error) {
 			c.SimulatedConn = conn
 			if err != nil {
@@ -48,7 +48,7 @@ func (cs *Clients) connect(m *Message) {
 }
 
 func (c *Connection) notifyConnected(err error) {
-	if peer := c.clients.Peer; peer != nil {
+	if peer := c.clients.Transport; peer != nil {
 		peer.Connected(c.Number, err)
 	}
 }
@@ -68,7 +68,7 @@ func (c *Connection) DelayHandshake() (done func()) {
 
 // NotifyLost notifies the client that the simulated connection has ended, and terminates all of its calls.
 func (c *Connection) NotifyLost(err error) {
-	if peer := c.clients.Peer; c.close() && peer != nil {
+	if peer := c.clients.Transport; c.close() && peer != nil {
 		peer.ConnectionLost(c.Number, err)
 	}
 }
@@ -86,18 +86,18 @@ func (c *Connection) close() bool {
 	return true
 }
 
-func (c *Connection) startCall(m *Message) {
+func (c *Connection) startCall(m *ClientMessage) {
 	if c.handler == nil || c.awaitingServerHandshake { // only a hand-written recording sends a request before it is connected
 		return
 	}
-	call := &Call{Message: m, connection: c, scope: c.ClientProcess.Scope().Child("call")}
-	if m.Streaming {
-		call.bodyMessages = sim.NewQueue[*Message](c.ClientProcess.Kernel())
+	call := &Call{ClientMessage: m, connection: c, scope: c.ClientProcess.Scope().Child("call")}
+	if m.HasStreamingBody {
+		call.bodyMessages = sim.NewQueue[*ClientMessage](c.ClientProcess.Kernel())
 	}
 	c.calls = append(c.calls, call)
 	call.scope.Go("request", func(p *sim.Proc) {
 		err := c.handler(p, call)
-		if peer := call.peer(); peer != nil {
+		if peer := call.clientTransport(); peer != nil {
 			peer.EndResponse(c.Number, m.Call, call.Trailer, err)
 		}
 		call.end()
@@ -113,27 +113,27 @@ func (c *Connection) findCall(number int) *Call {
 	return nil
 }
 
-// WaitKind describes what a client is waiting for. At speed 0, virtual time advances only while a client is waiting.
-type WaitKind int
+// ClientWaitKind describes what a client is waiting for. At speed 0, virtual time advances only while a client is waiting.
+type ClientWaitKind int
 
 // The possible values of WaitKind.
 const (
-	WaitForResponse WaitKind = iota // the client is waiting for the server's response
-	WaitForChange                   // the client is waiting for one object to change, as kubectl wait does
-	NotWaiting                      // the client only listens, as an informer does
+	WaitForResponse     ClientWaitKind = iota // the client is waiting for the server's response
+	WaitForObjectChange                       // the client is waiting for one object to change, as kubectl wait does
+	NotWaiting                                // the client only listens, as an informer does
 )
 
 // Call is one request and its response.
 type Call struct {
-	*Message              // the request
-	WaitKind     WaitKind // what the client is waiting for; updated by streaming handlers
-	Trailer      Header   // sent to the client when the handler returns
-	connection   *Connection
-	scope        *sim.Scope
-	bodyMessages *sim.Queue[*Message] // Send and Finish messages of a streaming request; nil once the body is complete
+	*ClientMessage                // the request
+	WaitKind       ClientWaitKind // what the client is waiting for; updated by streaming handlers
+	Trailer        Header         // sent to the client when the handler returns
+	connection     *Connection
+	scope          *sim.Scope
+	bodyMessages   *sim.Queue[*ClientMessage] // Send and Finish messages of a streaming request; nil once the body is complete
 }
 
-func (c *Call) receive(m *Message) {
+func (c *Call) receive(m *ClientMessage) {
 	if m.Action == ActionCancel {
 		c.end()
 	} else if c.bodyMessages != nil {
@@ -146,12 +146,12 @@ func (c *Call) end() {
 	c.scope.Kill("the call has ended")
 }
 
-// peer returns the Peer that receives the response, or nil if there is none.
-func (c *Call) peer() Peer {
+// clientTransport returns the Peer that receives the response, or nil if there is none.
+func (c *Call) clientTransport() ClientTransport {
 	if !c.scope.Alive() {
 		return nil
 	}
-	return c.connection.clients.Peer
+	return c.connection.clients.Transport
 }
 
 // NextBodyChunk waits for the next chunk of a streaming request body; ok is false once the client has finished sending.
@@ -167,20 +167,20 @@ func (c *Call) NextBodyChunk(p *sim.Proc) (data string, ok bool) {
 	return m.Body, true
 }
 
-// HasPeer reports whether a real client will receive the response. If not, a handler may skip encoding it, but must
+// HasRealClient reports whether a real client will receive the response. If not, a handler may skip encoding it, but must
 // still have the same effect on the simulation.
-func (c *Call) HasPeer() bool { return c.peer() != nil }
+func (c *Call) HasRealClient() bool { return c.clientTransport() != nil }
 
 // WriteHeader sends the status code and header of the response.
 func (c *Call) WriteHeader(status int, header Header) {
-	if peer := c.peer(); peer != nil {
+	if peer := c.clientTransport(); peer != nil {
 		peer.WriteHeader(c.Connection, c.Call, status, header)
 	}
 }
 
 // Write appends data to the response body. The caller must not modify data afterward.
 func (c *Call) Write(data []byte) {
-	if peer := c.peer(); peer != nil {
+	if peer := c.clientTransport(); peer != nil {
 		peer.Write(c.Connection, c.Call, data)
 	}
 }
@@ -210,7 +210,7 @@ func (c *Call) ClientProgramName() string {
 // UserAction represents one user action, such as kubectl apply. The action may consist of several mutating requests in
 // quick succession; Change records the first.
 type UserAction struct {
-	Request *Message
+	Request *ClientMessage
 	Summary string // for example, "kubectl: delete pod/default/web"
 }
 
@@ -231,7 +231,7 @@ func (c *Call) TraceMutatingRequest(request string) {
 	conn.lastMutationTime = kernel.Now()
 	if e.Since == 0 {
 		conn.userActionStartEvent = id
-		conn.clients.UserActions = append(conn.clients.UserActions, UserAction{c.Message, e.Name})
+		conn.clients.UserActions = append(conn.clients.UserActions, UserAction{c.ClientMessage, e.Name})
 	}
 	kernel.SetCause(id)
 }

@@ -29,7 +29,7 @@ type MessageAction string
 const (
 	ActionConnect    MessageAction = "connect" // opens a connection
 	ActionRequest    MessageAction = "request" // starts a call
-	ActionSend       MessageAction = "send"    // sends more data on a streaming call
+	ActionSendBody   MessageAction = "send"    // sends more data on a streaming call
 	ActionFinishBody MessageAction = "finish"  // ends the request body of a streaming call; the response continues
 	ActionCancel     MessageAction = "cancel"  // cancels a call
 	ActionClose      MessageAction = "close"   // closes the connection
@@ -69,8 +69,8 @@ func ClusterPorts(c *spec.ClusterSpec) []Port {
 	return ports
 }
 
-// Message describes one action of a real client.
-type Message struct {
+// ClientMessage describes one action of a real client.
+type ClientMessage struct {
 	At         time.Duration // time since the start of the run
 	Action     MessageAction
 	Connection int // connection number, starting at 1
@@ -78,10 +78,10 @@ type Message struct {
 
 	API, Address string // for Connect: Kubernetes or Etcd, and a simulated address such as lb-1:6443
 
-	Method, URL string // for Request: the HTTP method, and the path with its query
-	Header      Header // for Request: the HTTP header
-	Streaming   bool   // for Request: the body is incomplete and continues in Send messages
-	Body        string // for Request and Send: the body data
+	Method, URL      string // for Request: the HTTP method, and the path with its query
+	Header           Header // for Request: the HTTP header
+	HasStreamingBody bool   // for Request: the body is incomplete and continues in Send messages
+	Body             string // for Request and Send: the body data
 }
 
 // Header holds HTTP header values by canonical name, such as Content-Type.
@@ -95,8 +95,8 @@ func (h Header) Get(name string) string {
 	return h[name][0]
 }
 
-// Peer is the real-world end of all connections. Its methods are called from simulation events, so they must not block.
-type Peer interface {
+// ClientTransport is the real-world end of all connections. Its methods are called from simulation events, so they must not block.
+type ClientTransport interface {
 	// Connected reports the result of the dial: nil, or an error from hardware.Process.Dial.
 	Connected(connection int, err error)
 	// ConnectionLost reports that the server side closed or reset the connection. All of its calls have ended too.
@@ -113,32 +113,32 @@ type Peer interface {
 // unwound and its deferred functions run. Returning an error aborts the response.
 type Handler func(p *sim.Proc, call *Call) error
 
-// Protocol takes over a newly established connection and returns the handler for its calls. It must call
+// ProtocolFunc takes over a newly established connection and returns the handler for its calls. It must call
 // Connection.NotifyLost when the simulated connection ends.
-type Protocol func(c *Connection) Handler
+type ProtocolFunc func(c *Connection) Handler
 
 // Clients tracks the real clients that are connected to one run.
 type Clients struct {
-	// Peer receives the responses. It is nil if they are discarded, as in a replay.
-	Peer        Peer
+	// Transport receives the responses. It is nil if they are discarded, as in a replay.
+	Transport   ClientTransport
 	UserActions []UserAction // the user actions so far, oldest first
 	// ToExternalURL, if not nil, translates a simulated URL to one that real clients can reach. It is used only in responses.
 	ToExternalURL func(simulated string) string
 
 	machine         *hardware.Machine
-	protocols       map[string]Protocol
+	protocols       map[string]ProtocolFunc
 	openConnections []*Connection // open connections, oldest first
 }
 
 // New returns a Clients whose connections originate from the given machine. protocols maps each API name to its
 // implementation.
-func New(from *hardware.Machine, protocols map[string]Protocol) *Clients {
+func New(from *hardware.Machine, protocols map[string]ProtocolFunc) *Clients {
 	return &Clients{machine: from, protocols: protocols}
 }
 
 // Receive applies a client's action to the simulation. Call it between two events, at the message's time. Messages for
 // a connection or call that has already ended are ignored, since the client may not have known.
-func (cs *Clients) Receive(m *Message) {
+func (cs *Clients) Receive(m *ClientMessage) {
 	if m.Action == ActionConnect {
 		cs.connect(m)
 		return
@@ -166,7 +166,7 @@ func (cs *Clients) AnyWaiting() (forResponse, forChange bool) {
 	for _, c := range cs.openConnections {
 		forResponse = forResponse || c.SimulatedConn == nil || c.awaitingServerHandshake
 		for _, call := range c.calls {
-			forResponse, forChange = forResponse || call.WaitKind == WaitForResponse, forChange || call.WaitKind == WaitForChange
+			forResponse, forChange = forResponse || call.WaitKind == WaitForResponse, forChange || call.WaitKind == WaitForObjectChange
 		}
 	}
 	return forResponse, forChange

@@ -29,12 +29,12 @@ type recordedMessage struct {
 }
 
 // FormatRecording encodes messages as text, with one JSON object per line.
-func FormatRecording(messages []*Message) string {
+func FormatRecording(messages []*ClientMessage) string {
 	var text bytes.Buffer
 	out := json.NewEncoder(&text)
 	out.SetEscapeHTML(false)
 	for _, m := range messages {
-		l := recordedMessage{m.At.String(), m.Action, m.Connection, m.Call, m.API, m.Address, m.Method, m.URL, m.Header, m.Streaming,
+		l := recordedMessage{m.At.String(), m.Action, m.Connection, m.Call, m.API, m.Address, m.Method, m.URL, m.Header, m.HasStreamingBody,
 			m.Body, nil}
 		if !utf8.ValidString(m.Body) || strings.ContainsFunc(m.Body, isUnprintable) {
 			l.Body, l.BinaryBody = "", []byte(m.Body)
@@ -51,7 +51,7 @@ func isUnprintable(r rune) bool {
 
 // ReadRecording parses the output of FormatRecording for a cluster with the given ports. Errors include the line
 // number, starting at 1.
-func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
+func ReadRecording(text string, ports []Port) (messages []*ClientMessage, err error) {
 	number := 0
 	last := time.Duration(0)
 	seen := openingMessagesByCall{}
@@ -77,11 +77,11 @@ func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
 
 // openingMessagesByCall maps a (connection, call) number pair to the Connect or Request message that opened it. Entries are
 // never removed, because a real client may send a final message after the end.
-type openingMessagesByCall map[[2]int]*Message
+type openingMessagesByCall map[[2]int]*ClientMessage
 
 // add records m. It returns an error if m reuses a number or refers to a connection or call that no earlier line
 // opened.
-func (b openingMessagesByCall) add(m *Message) error {
+func (b openingMessagesByCall) add(m *ClientMessage) error {
 	connection, call := b[[2]int{m.Connection, 0}], b[[2]int{m.Connection, m.Call}]
 	ofCall, begins := m.Action != ActionConnect && m.Action != ActionClose, m.Action == ActionConnect || m.Action == ActionRequest
 	switch {
@@ -102,14 +102,14 @@ func (b openingMessagesByCall) add(m *Message) error {
 		b[[2]int{m.Connection, m.Call}] = m
 	case call == nil:
 		return fmt.Errorf("call: no line above begins call %d on connection %d", m.Call, m.Connection)
-	case (m.Action == ActionSend || m.Action == ActionFinishBody) && !call.Streaming:
+	case (m.Action == ActionSendBody || m.Action == ActionFinishBody) && !call.HasStreamingBody:
 		return fmt.Errorf(`does: %q, but the request of call %d lacks "streams":true`, m.Action, m.Call)
 	}
 	return nil
 }
 
 // checkPortServesAPI returns an error if m dials an address at which the cluster does not serve the requested API.
-func checkPortServesAPI(m *Message, ports []Port) error {
+func checkPortServesAPI(m *ClientMessage, ports []Port) error {
 	if m.Action != ActionConnect {
 		return nil
 	}
@@ -126,7 +126,7 @@ func checkPortServesAPI(m *Message, ports []Port) error {
 		cmp.Or(strings.Join(addresses, ", "), "no address"))
 }
 
-func parseRecordingLine(text string) (*Message, error) {
+func parseRecordingLine(text string) (*ClientMessage, error) {
 	var l recordedMessage
 	in := json.NewDecoder(strings.NewReader(text))
 	in.DisallowUnknownFields()
@@ -137,7 +137,7 @@ func parseRecordingLine(text string) (*Message, error) {
 		return nil, errors.New("want one JSON object on each line, and nothing after it")
 	}
 	at, err := time.ParseDuration(l.At)
-	actions := []MessageAction{ActionConnect, ActionRequest, ActionSend, ActionFinishBody, ActionCancel, ActionClose}
+	actions := []MessageAction{ActionConnect, ActionRequest, ActionSendBody, ActionFinishBody, ActionCancel, ActionClose}
 	switch {
 	case err != nil || at <= 0:
 		return nil, fmt.Errorf("at: %q, want a time after the start, such as 1m5.2s", l.At)
@@ -148,6 +148,6 @@ func parseRecordingLine(text string) (*Message, error) {
 	case l.Action == ActionRequest && (l.Method == "" || !strings.HasPrefix(l.URL, "/")):
 		return nil, errors.New("a request needs a method, and a url that begins with /")
 	}
-	return &Message{at, l.Action, l.Connection, l.Call, l.API, l.Address, l.Method, l.URL, l.Header, l.Streaming,
+	return &ClientMessage{at, l.Action, l.Connection, l.Call, l.API, l.Address, l.Method, l.URL, l.Header, l.Streaming,
 		l.Body + string(l.BinaryBody)}, nil
 }

@@ -20,18 +20,18 @@ type Certificate struct {
 
 const (
 	certificatePEMHeader = "-----BEGIN CERTIFICATE-----\n"
-	notBeforePrefix      = "Not Before: "
-	notAfterPrefix       = "Not After: "
+	certNotBeforePrefix  = "Not Before: "
+	certNotAfterPrefix   = "Not After: "
 )
 
 // PEM returns the contents of the certificate file. In place of signed data, the file lists the fields as plain text.
 func (c Certificate) PEM() []byte {
 	end := ""
 	if !c.NotBefore.IsZero() {
-		end = notBeforePrefix + c.NotBefore.UTC().Format(time.RFC3339) + "\n"
+		end = certNotBeforePrefix + c.NotBefore.UTC().Format(time.RFC3339) + "\n"
 	}
 	if !c.NotAfter.IsZero() {
-		end += notAfterPrefix + c.NotAfter.UTC().Format(time.RFC3339) + "\n"
+		end += certNotAfterPrefix + c.NotAfter.UTC().Format(time.RFC3339) + "\n"
 	}
 	return fmt.Appendf(nil, "%sIssuer: CN=%s\n%sSubject: CN=%s\n-----END CERTIFICATE-----\n", certificatePEMHeader, c.Issuer,
 		end, c.Subject)
@@ -73,10 +73,10 @@ func ParseCertificate(file []byte) (c Certificate, err error) {
 		if issuer, found := strings.CutPrefix(line, "Issuer: CN="); found {
 			c.Issuer = issuer
 		}
-		if begin, found := strings.CutPrefix(line, notBeforePrefix); found {
+		if begin, found := strings.CutPrefix(line, certNotBeforePrefix); found {
 			c.NotBefore, _ = time.Parse(time.RFC3339, begin) // an invalid date is ignored
 		}
-		if end, found := strings.CutPrefix(line, notAfterPrefix); found {
+		if end, found := strings.CutPrefix(line, certNotAfterPrefix); found {
 			c.NotAfter, _ = time.Parse(time.RFC3339, end) // an invalid date is ignored
 		}
 		if subject, found := strings.CutPrefix(line, "Subject: CN="); found {

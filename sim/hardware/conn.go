@@ -69,12 +69,12 @@ func (l *Listener) Close() {
 type Conn struct {
 	// The fields used for every packet come first, because in a large cluster a Conn is rarely in the CPU cache when a
 	// packet arrives.
-	peer        *Conn
-	net         *network
-	scope       *sim.Scope    // the owner's scope
-	receiver    frameReceiver // handles incoming frames; nil until one is set
-	forwardTo   *Conn         // the connection that a proxy forwards incoming frames to; nil if not proxied
-	lastArrival sim.Time      // arrival time of the last message in flight to this end; later messages cannot overtake it
+	peer                *Conn
+	net                 *network
+	scope               *sim.Scope    // the owner's scope
+	receiver            frameReceiver // handles incoming frames; nil until one is set
+	forwardTo           *Conn         // the connection that a proxy forwards incoming frames to; nil if not proxied
+	lastInFlightArrival sim.Time      // arrival time of the last message in flight to this end; later messages cannot overtake it
 	// arrival time of the last in-flight message that is delivered here rather than forwarded directly
 	lastUnforwardedArrival sim.Time
 	lastReceived           sim.Time
@@ -82,8 +82,8 @@ type Conn struct {
 	closed                 bool
 	peerOnSameMachine      bool // the peer is on the same machine
 
-	owner            *Sockets
-	ownerIndex       int // index in owner.conns
+	socketSet        *SocketSet
+	socketSetIndex   int // index in owner.conns
 	machine          *Machine
 	machineBootCount int // the machine's boot count when the connection was made
 	remote           string
@@ -130,15 +130,15 @@ type packetInFlight struct {
 }
 
 // newConnPair creates both ends of a connection.
-func newConnPair(client, server *Sockets, addr string) (local, remote *Conn) {
+func newConnPair(client, server *SocketSet, addr string) (local, remote *Conn) {
 	net := &client.machine.datacenter.net
 	now := net.datacenter.kernel.Now()
 	latency := net.latency(client.machine, server.machine)
 	ends := new([2]Conn) // allocate both ends together, since every packet touches both
 	local, remote = &ends[0], &ends[1]
-	*local = Conn{owner: client, machine: client.machine, scope: client.scope, machineBootCount: client.machine.bootCount,
+	*local = Conn{socketSet: client, machine: client.machine, scope: client.scope, machineBootCount: client.machine.bootCount,
 		remote: addr, lastReceived: now, net: net, latency: latency}
-	*remote = Conn{owner: server, machine: server.machine, scope: server.scope, machineBootCount: server.machine.bootCount,
+	*remote = Conn{socketSet: server, machine: server.machine, scope: server.scope, machineBootCount: server.machine.bootCount,
 		remote: client.machine.Name, lastReceived: now, net: net, latency: latency}
 	local.peer, remote.peer = remote, local
 	local.peerOnSameMachine = client.machine == server.machine
@@ -228,7 +228,7 @@ func (c *Conn) Close() {
 	}
 	c.markClosed()
 	c.transmit(frame{kind: frameFIN})
-	c.removeFromOwner()
+	c.removeFromSocketSet()
 }
 
 // Abort resets the connection. The peer sees ErrReset after the one-way latency.
@@ -238,7 +238,7 @@ func (c *Conn) Abort() {
 	}
 	c.markClosed()
 	c.transmit(frame{kind: frameReset})
-	c.removeFromOwner()
+	c.removeFromSocketSet()
 }
 
 // markClosed marks this end closed. Frames in flight through a proxy at either end may no longer be delivered.
@@ -300,17 +300,17 @@ func (c *Conn) transmit(out frame) {
 		net.sendViaProxyFastPath(peer, d)
 		return
 	}
-	d.destination, peer.lastUnforwardedArrival = peer, peer.lastArrival
-	peer.scope.ScheduleRunnerAt(peer.lastArrival, "packet", d)
+	d.destination, peer.lastUnforwardedArrival = peer, peer.lastInFlightArrival
+	peer.scope.ScheduleRunnerAt(peer.lastInFlightArrival, "packet", d)
 }
 
-// advancePeerArrivalTime moves the peer's lastArrival forward to the arrival time of a packet sent now.
+// advancePeerArrivalTime moves the peer's lastInFlightArrival forward to the arrival time of a packet sent now.
 func (c *Conn) advancePeerArrivalTime() {
 	delay := c.latency
 	if !c.peerOnSameMachine {
 		delay = c.net.deliveryTime(delay, c.machine, c.peer.machine)
 	}
-	c.peer.lastArrival = max(c.peer.lastArrival, c.net.datacenter.kernel.Now().Add(delay))
+	c.peer.lastInFlightArrival = max(c.peer.lastInFlightArrival, c.net.datacenter.kernel.Now().Add(delay))
 }
 
 // Run delivers the packet.
@@ -346,31 +346,31 @@ func (c *Conn) fail(err error) {
 	c.markClosed()
 	c.err = err
 	onClose := c.onClose
-	c.removeFromOwner()
+	c.removeFromSocketSet()
 	if onClose != nil {
 		onClose(err)
 	}
 }
 
 // addConn adds c to the owner's list of connections.
-func (s *Sockets) addConn(c *Conn) {
-	c.ownerIndex = len(s.conns)
+func (s *SocketSet) addConn(c *Conn) {
+	c.socketSetIndex = len(s.conns)
 	s.conns = append(s.conns, c)
 }
 
-// removeFromOwner removes a closed connection from its owner's list and drops its callbacks. The other end may live on for days,
+// removeFromSocketSet removes a closed connection from its owner's list and drops its callbacks. The other end may live on for days,
 // and would otherwise keep the owner's memory alive through them.
-func (c *Conn) removeFromOwner() {
+func (c *Conn) removeFromSocketSet() {
 	c.receiver = nil
 	c.onClose = nil
 	c.quiescedPinger = quiescedChecker{}
-	ends := c.owner.conns
+	ends := c.socketSet.conns
 	last := len(ends) - 1
-	if c.ownerIndex > last || ends[c.ownerIndex] != c { // the owner has already exited
+	if c.socketSetIndex > last || ends[c.socketSetIndex] != c { // the owner has already exited
 		return
 	}
-	ends[c.ownerIndex] = ends[last]
-	ends[c.ownerIndex].ownerIndex = c.ownerIndex
+	ends[c.socketSetIndex] = ends[last]
+	ends[c.socketSetIndex].socketSetIndex = c.socketSetIndex
 	ends[last] = nil
-	c.owner.conns = ends[:last]
+	c.socketSet.conns = ends[:last]
 }

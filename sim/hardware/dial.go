@@ -22,7 +22,7 @@ func (p *Process) Dial(addr string, timeout time.Duration, done func(*Conn, erro
 
 func (p *Process) dial(addr string, timeout time.Duration, routed func(*Machine), done func(*Conn, error)) *pendingDial {
 	d := &pendingDial{process: p, done: done, addr: addr, began: p.Kernel().Now()}
-	if addresses := p.machine.resolveAll(addr); len(addresses) > 0 {
+	if addresses := p.machine.resolveDialAddresses(addr); len(addresses) > 0 {
 		d.dialSerial(addresses, timeout, routed, nil)
 		return d
 	}
@@ -55,16 +55,16 @@ func isLoopback(host string) bool {
 
 // pendingDial is the state of a connection attempt in progress.
 type pendingDial struct {
-	process            *Process
-	addr               string     // the address as passed to Dial
-	ip                 string     // the IP address that addr resolved to
-	udp                *UDPSocket // the UDP socket; nil for a TCP connection
-	port               int
-	destinationMachine *Machine    // the machine that packets are sent to; nil if they go nowhere
-	floatingIP         *floatingIP // set if the destination is a floating IP
-	podIP              string      // the pod IP routed through the destination machine; "" for the machine's own address
-	toPort             int
-	forwarded          bool // the first destination machine has already forwarded the connection
+	process             *Process
+	addr                string     // the address as passed to Dial
+	ip                  string     // the IP address that addr resolved to
+	udp                 *UDPSocket // the UDP socket; nil for a TCP connection
+	port                int
+	destinationMachine  *Machine    // the machine that packets are sent to; nil if they go nowhere
+	floatingIP          *floatingIP // set if the destination is a floating IP
+	podIP               string      // the pod IP routed through the destination machine; "" for the machine's own address
+	destinationPort     int
+	forwardedByFirstHop bool // the first destination machine has already forwarded the connection
 	// why the last SYN was dropped: by the packet filter, by a Steering, or because the pod is gone
 	dropCause          sim.EventID
 	currentAddressDial *pendingDial // for a name with DNS records, the dial of the address currently being tried
@@ -85,13 +85,13 @@ func (d *pendingDial) resolveDestination() error {
 		return fmt.Errorf("dial tcp: %w", err)
 	}
 	d.port = port
-	d.toPort = port
+	d.destinationPort = port
 	host = m.LookupHostsFile(host)
 	if isLoopback(host) {
 		d.destinationMachine, d.ip = m, "127.0.0.1"
 		return nil
 	}
-	d.destinationMachine = m.datacenter.byName[host]
+	d.destinationMachine = m.datacenter.machinesByNameOrIP[host]
 	if d.destinationMachine != nil {
 		d.ip = d.destinationMachine.ip
 		return nil
@@ -124,8 +124,8 @@ func (d *pendingDial) resolveDestination() error {
 func (d *pendingDial) setDestination(address string) error {
 	host, port, _ := SplitAddress(address) // cannot fail: the address comes from a NAT rule or was built by the caller
 	dc := d.process.machine.datacenter
-	d.toPort, d.podIP = port, ""
-	d.destinationMachine = dc.byName[host]
+	d.destinationPort, d.podIP = port, ""
+	d.destinationMachine = dc.machinesByNameOrIP[host]
 	if d.destinationMachine != nil {
 		return nil
 	}
@@ -220,13 +220,13 @@ func (d *pendingDial) onSYNArrival() {
 	if d.floatingIP != nil && !d.floatingIP.heldBy(to) {
 		return
 	}
-	if d.podIP == "" && to.inboundNAT != nil && !d.forwarded && d.applyInboundRules() {
+	if d.podIP == "" && to.inboundNAT != nil && !d.forwardedByFirstHop && d.applyInboundRules() {
 		return
 	}
 	if d.isDroppedByFilter() {
 		return
 	}
-	socket, known := to.socket(d.podIP, d.socketPort())
+	socket, known := to.findListeningSocket(d.podIP, d.portWithUDPFlag())
 	if !known {
 		d.failAfterARP()
 		return
@@ -235,12 +235,12 @@ func (d *pendingDial) onSYNArrival() {
 		return
 	}
 	if d.floatingIP != nil {
-		socket = d.floatingIP.socket(to, d.socketPort(), socket)
+		socket = d.floatingIP.findListeningSocket(to, d.portWithUDPFlag(), socket)
 	}
 	back := net.randomMessageDelay(to, from)
 	if socket.Owner == nil {
 		if d.podIP == "" {
-			net.datacenter.kernel.SetCause(to.connRefusedCause(d.toPort))
+			net.datacenter.kernel.SetCause(to.connRefusedCause(d.destinationPort))
 		}
 		p.scope.After(back, "refused", func() { d.finish(nil, d.wrapError(ErrRefused)) })
 		return
@@ -271,7 +271,7 @@ func (d *pendingDial) isDroppedByFilter() bool {
 	if d.podIP == "" && d.process.PodIP == "" {
 		return false
 	}
-	passes, by := d.process.FlowAllowed(Flow{To: d.destinationMachine, Destination: cmp.Or(d.podIP, d.destinationMachine.ip), Port: d.toPort})
+	passes, by := d.process.FlowAllowed(Flow{To: d.destinationMachine, Destination: cmp.Or(d.podIP, d.destinationMachine.ip), Port: d.destinationPort})
 	d.dropCause = by
 	return !passes
 }
@@ -281,7 +281,7 @@ func (d *pendingDial) isDroppedByFilter() bool {
 // machine.
 func (d *pendingDial) applyInboundRules() bool {
 	from := d.destinationMachine
-	to, verdict := from.inboundNAT(d.toPort)
+	to, verdict := from.inboundNAT(d.destinationPort)
 	net := &from.datacenter.net
 	switch verdict {
 	case VerdictRejected:
@@ -290,7 +290,7 @@ func (d *pendingDial) applyInboundRules() bool {
 			d.process.scope.After(back, "refused", func() { d.finish(nil, d.wrapError(ErrRefused)) })
 		}
 	case VerdictTranslated:
-		d.forwarded = true
+		d.forwardedByFirstHop = true
 		if err := d.setDestination(to); err != nil || d.destinationMachine == nil || net.isCut(from, d.destinationMachine) {
 			return true
 		}
@@ -362,9 +362,9 @@ func (d *pendingDial) applyOutboundNAT(host string, port int) (to string, verdic
 	return d.udp.endpoint, verdict
 }
 
-func (d *pendingDial) socketPort() int {
+func (d *pendingDial) portWithUDPFlag() int {
 	if d.udp != nil {
-		return d.toPort | UDPPortFlag
+		return d.destinationPort | UDPPortFlag
 	}
-	return d.toPort
+	return d.destinationPort
 }

@@ -18,8 +18,8 @@ type podFixture struct {
 	datacenter                *Datacenter
 	clientMachine, podMachine *Machine
 	client                    *Process
-	pods                      map[string]Socket
-	sockets                   *Sockets
+	pods                      map[string]ListeningSocket
+	sockets                   *SocketSet
 	scope                     *sim.Scope
 	server                    *Server
 }
@@ -27,9 +27,9 @@ type podFixture struct {
 func newPodFixture(t *testing.T) *podFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	r := &podFixture{t: t, kernel: k, datacenter: New(k, NetworkConfig{Latency: time.Millisecond}), pods: map[string]Socket{}}
+	r := &podFixture{t: t, kernel: k, datacenter: New(k, NetworkConfig{Latency: time.Millisecond}), pods: map[string]ListeningSocket{}}
 	r.clientMachine, r.podMachine = r.datacenter.AddMachine(MachineSpec{Name: "a"}), r.datacenter.AddMachine(MachineSpec{Name: "b"})
-	r.podMachine.AddSubnetRoute(netip.MustParsePrefix("10.244.2.0/24"), func(address string, _ int) (Socket, bool) {
+	r.podMachine.AddSubnetRoute(netip.MustParsePrefix("10.244.2.0/24"), func(address string, _ int) (ListeningSocket, bool) {
 		s, known := r.pods[address]
 		return s, known || address == ""
 	})
@@ -42,8 +42,8 @@ func newPodFixture(t *testing.T) *podFixture {
 			c.Reply("fine")
 		}
 	})
-	r.sockets = r.podMachine.NewSockets(r.scope)
-	r.pods["10.244.2.7"] = Socket{r.sockets, r.server.Accept}
+	r.sockets = r.podMachine.NewSocketSet(r.scope)
+	r.pods["10.244.2.7"] = ListeningSocket{r.sockets, r.server.Accept}
 	runUntil(t, k, 10*time.Millisecond)
 	return r
 }
@@ -70,7 +70,7 @@ func TestPodIPIsReachedThroughItsMachine(t *testing.T) {
 	assert.Equal(t, "fine", resp)
 	assert.Equal(t, 4*time.Millisecond, took)
 
-	r.pods["10.244.2.8"] = Socket{}
+	r.pods["10.244.2.8"] = ListeningSocket{}
 	_, took, err = r.request("10.244.2.8:80", "hello", 10*time.Second)
 	require.EqualError(t, err, "dial tcp 10.244.2.8:80: connect: connection refused")
 	assert.Equal(t, 2*time.Millisecond, took)

@@ -12,25 +12,25 @@ type proxyFastPathFrame struct {
 	cause        sim.EventID
 	proxy        *Conn    // the proxy's end of the first hop
 	proxyArrival sim.Time // when the frame reaches the proxy
-	prevArrival  sim.Time // the destination's lastArrival before this frame was sent
+	prevArrival  sim.Time // the destination's lastInFlightArrival before this frame was sent
 }
 
 // proxyFastPathQueue holds the direct forwards in flight, in send order. Entries before index first have already passed
 // their proxy.
 type proxyFastPathQueue struct {
-	list      []proxyFastPathFrame
+	frames    []proxyFastPathFrame
 	headIndex int
 }
 
 func (q *proxyFastPathQueue) push(p proxyFastPathFrame, now sim.Time) {
-	for q.headIndex < len(q.list) && q.list[q.headIndex].proxyArrival <= now {
+	for q.headIndex < len(q.frames) && q.frames[q.headIndex].proxyArrival <= now {
 		q.headIndex++
 	}
-	if 2*q.headIndex >= len(q.list) {
-		q.list = q.list[:copy(q.list, q.list[q.headIndex:])]
+	if 2*q.headIndex >= len(q.frames) {
+		q.frames = q.frames[:copy(q.frames, q.frames[q.headIndex:])]
 		q.headIndex = 0
 	}
-	q.list = append(q.list, p)
+	q.frames = append(q.frames, p)
 }
 
 // canUseProxyFastPath reports whether the next frame arriving at c can skip its stop at the proxy. It must not overtake
@@ -38,29 +38,29 @@ func (q *proxyFastPathQueue) push(p proxyFastPathFrame, now sim.Time) {
 func (n *network) canUseProxyFastPath(c *Conn) bool {
 	next, now := c.forwardTo, n.datacenter.kernel.Now()
 	return next != nil && c.lastUnforwardedArrival < now && n.fastPathsCanceledAt < now && !next.closed && !next.peer.closed && c.scope.Alive() &&
-		!c.scope.Frozen() && (n.frozenMachineCount == 0 || next.peer.machine.isResponsive()) && n.isHealthy(next.machine, next.peer.machine)
+		!c.scope.Frozen() && (n.frozenMachineCount == 0 || next.peer.machine.isResponsive()) && n.isLinkHealthy(next.machine, next.peer.machine)
 }
 
-// isHealthy reports whether the link between two machines is free of faults in both directions.
-func (n *network) isHealthy(from, to *Machine) bool {
+// isLinkHealthy reports whether the link between two machines is free of faults in both directions.
+func (n *network) isLinkHealthy(from, to *Machine) bool {
 	return n.cutLinkCount == 0 && len(n.faults) == 0 ||
 		!n.isCut(from, to) && n.linkFaultBetween(from, to) == nil && n.linkFaultBetween(to, from) == nil
 }
 
 // sendViaProxyFastPath schedules a frame's delivery at the far side of a proxy, as if it reached the proxy at
-// proxy.lastArrival.
+// proxy.lastInFlightArrival.
 func (n *network) sendViaProxyFastPath(proxy *Conn, d *packetInFlight) {
 	from := proxy.forwardTo
-	to, at := from.peer, proxy.lastArrival
+	to, at := from.peer, proxy.lastInFlightArrival
 	delay := from.latency
 	if !from.peerOnSameMachine {
 		delay = n.deliveryTime(delay, from.machine, to.machine)
 	}
-	p := proxyFastPathFrame{packet: d, cause: n.datacenter.kernel.Cause(), proxy: proxy, proxyArrival: at, prevArrival: to.lastArrival}
+	p := proxyFastPathFrame{packet: d, cause: n.datacenter.kernel.Cause(), proxy: proxy, proxyArrival: at, prevArrival: to.lastInFlightArrival}
 	proxy.lastReceived = at
-	to.lastArrival = max(to.lastArrival, at.Add(delay))
+	to.lastInFlightArrival = max(to.lastInFlightArrival, at.Add(delay))
 	d.destination = to
-	p.timer = to.scope.ScheduleRunnerAt(to.lastArrival, "packet", d)
+	p.timer = to.scope.ScheduleRunnerAt(to.lastInFlightArrival, "packet", d)
 	n.proxyFastPathFrames.push(p, n.datacenter.kernel.Now())
 }
 
@@ -69,12 +69,12 @@ func (n *network) cancelProxyFastPaths() {
 	k := n.datacenter.kernel
 	now, cause := k.Now(), k.Cause()
 	n.fastPathsCanceledAt = now
-	list := n.proxyFastPathFrames.list[n.proxyFastPathFrames.headIndex:]
-	for i := len(list) - 1; i >= 0; i-- { // iterate backward to undo each change to the destination's lastArrival
+	list := n.proxyFastPathFrames.frames[n.proxyFastPathFrames.headIndex:]
+	for i := len(list) - 1; i >= 0; i-- { // iterate backward to undo each change to the destination's lastInFlightArrival
 		if p := &list[i]; p.proxyArrival <= now || !p.timer.Stop() {
 			p.proxy = nil
 		} else {
-			p.packet.destination.lastArrival = p.prevArrival
+			p.packet.destination.lastInFlightArrival = p.prevArrival
 		}
 	}
 	for i := range list {
@@ -87,6 +87,6 @@ func (n *network) cancelProxyFastPaths() {
 		p.proxy.scope.ScheduleRunnerAt(p.proxyArrival, "packet", p.packet)
 	}
 	k.SetCause(cause)
-	clear(n.proxyFastPathFrames.list)
-	n.proxyFastPathFrames = proxyFastPathQueue{list: n.proxyFastPathFrames.list[:0]}
+	clear(n.proxyFastPathFrames.frames)
+	n.proxyFastPathFrames = proxyFastPathQueue{frames: n.proxyFastPathFrames.frames[:0]}
 }

@@ -42,7 +42,7 @@ func startProxy(t *testing.T, m *Machine, forward func(from, to *Conn), note fun
 	})
 }
 
-type observation struct {
+type proxyTestEvent struct {
 	description string
 	at          sim.Time
 }
@@ -51,7 +51,7 @@ type observation struct {
 type proxyFixture struct {
 	kernel       *sim.Kernel
 	datacenter   *Datacenter
-	log          []observation
+	log          []proxyTestEvent
 	processes    [3]*Process
 	transport    *Transport
 	stream       *Call
@@ -75,7 +75,7 @@ func (r *proxyFixture) record(what string) {
 	if !strings.HasSuffix(what, ErrConnectionLost.Error()) && !strings.HasSuffix(what, ErrClosed.Error()) {
 		what += fmt.Sprintf(" because of %d", r.kernel.Cause())
 	}
-	r.log = append(r.log, observation{what, r.kernel.Now()})
+	r.log = append(r.log, proxyTestEvent{what, r.kernel.Now()})
 }
 
 // start starts any machine or process that is not running.
@@ -154,7 +154,7 @@ func forwardWithoutFastPath(from, to *Conn) { from.setReceiver((*frameForwarder)
 
 func TestOptimizedForwardingMatchesStepwiseForwarding(t *testing.T) {
 	for seed := range uint64(200) {
-		var logs [2][]observation
+		var logs [2][]proxyTestEvent
 		var steps [2]uint64
 		for i, forward := range [...]func(from, to *Conn){forwardWithoutFastPath, (*Conn).Forward} {
 			r, random := newProxyFixture(t, forward), rand.New(rand.NewPCG(seed, 1))
@@ -181,7 +181,7 @@ func TestOptimizedForwardingMatchesStepwiseForwarding(t *testing.T) {
 			}
 			runUntil(t, r.kernel, at+10*time.Minute)
 			logs[i], steps[i] = r.log, r.kernel.Steps()
-			slices.SortStableFunc(r.log, func(a, b observation) int { return strings.Compare(a.description, b.description) })
+			slices.SortStableFunc(r.log, func(a, b proxyTestEvent) int { return strings.Compare(a.description, b.description) })
 		}
 		require.Len(t, logs[1], len(logs[0]), "seed %d", seed)
 		for i, one := range logs[0] { // the response to a ping that was in flight may arrive one round trip later

@@ -28,8 +28,8 @@ func (d *Disk) MakeDir(dir string) {
 	}
 }
 
-// keepParentDir ensures that the parent directory of a removed path continues to exist.
-func (d *Disk) keepParentDir(removed string) { d.MakeDir(path.Dir(removed)) }
+// ensureParentDir ensures that the parent directory of a removed path continues to exist.
+func (d *Disk) ensureParentDir(removed string) { d.MakeDir(path.Dir(removed)) }
 
 // IsDir reports whether path is a directory, either because it contains something or because it was created or emptied.
 func (d *Disk) IsDir(path string) bool {
@@ -123,7 +123,7 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 	for _, p := range source.logPaths(from) {
 		name := to + strings.TrimPrefix(p, from)
 		d.addJournalEntry(journalEntry{path: name, isLog: true, log: d.logs[name]})
-		d.logs[name] = &Log{disk: d, PreallocatedBytes: source.logs[p].PreallocatedBytes, dirtySince: d.machine.uptimeExcludingFreezes()}
+		d.logs[name] = &RecordLog{disk: d, PreallocatedBytes: source.logs[p].PreallocatedBytes, dirtySince: d.machine.uptimeExcludingFreezes()}
 		d.logs[name].setRecords(source.logs[p].Records())
 	}
 	return nil

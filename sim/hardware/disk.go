@@ -57,9 +57,9 @@ func (r *LazyFileText) bytes() FileBytes {
 // them or Linux has written them back (see writeback.go). Syncs are serialized.
 type Disk struct {
 	machine                                *Machine
-	fsyncLatency                           time.Duration // median fsync latency without faults
-	slowFsyncLatency                       time.Duration // overrides the fsync latency if positive
-	fsyncLatencyTail, slowFsyncLatencyTail *latencyTail  // latency tails of the normal and the slow disk
+	fsyncLatency                           time.Duration            // median fsync latency without faults
+	slowFsyncLatency                       time.Duration            // overrides the fsync latency if positive
+	fsyncLatencyTail, slowFsyncLatencyTail *latencyTailDistribution // latency tails of the normal and the slow disk
 	full                                   bool
 	usedBytes                              int64 // total size of ordinary files
 	fullSince                              sim.Time
@@ -68,20 +68,20 @@ type Disk struct {
 	worstFsyncLatency                      time.Duration // worst-case fsync latency during the most recent slowdown
 	files                                  map[string]*file
 	paths                                  []string // all file paths, sorted
-	logs                                   map[string]*Log
+	logs                                   map[string]*RecordLog
 	// directories that were created or emptied; others exist implicitly through their files
-	dirs             map[string]bool
-	busyUntil        sim.Time
-	watches          []*diskWatch
-	freePendingSyncs *pendingSync
-	journal          journal
+	dirs                map[string]bool
+	busyUntil           sim.Time
+	watches             []*diskWatch
+	pendingSyncFreeList *pendingSync
+	journal             journal
 }
 
 type file struct {
 	content        FileContent
 	durableContent FileContent // the content that is durable; if nil, the file is empty after a power loss
 	modified       sim.Time
-	dirty          dirtyState
+	dirty          fileDirtyState
 	writeCount     uint32
 	executable     bool // the file's executable bit
 	preinstalled   bool // the file was created before the machine's first boot
@@ -101,7 +101,7 @@ type diskWatch struct {
 }
 
 func newDisk(m *Machine, fsync, p99 time.Duration) *Disk {
-	return &Disk{machine: m, fsyncLatency: fsync, fsyncLatencyTail: newLatencyTail(fsync, p99), files: map[string]*file{}, logs: map[string]*Log{},
+	return &Disk{machine: m, fsyncLatency: fsync, fsyncLatencyTail: newLatencyTailDistribution(fsync, p99), files: map[string]*file{}, logs: map[string]*RecordLog{},
 		dirs: map[string]bool{}}
 }
 
@@ -270,7 +270,7 @@ func (d *Disk) Remove(path string) bool {
 		delete(d.logs, p)
 	}
 	if found {
-		d.keepParentDir(path)
+		d.ensureParentDir(path)
 	}
 	return found
 }
@@ -320,7 +320,7 @@ func (d *Disk) logPaths(path string) []string {
 }
 
 // syncLatency returns the current median and tail of the fsync latency.
-func (d *Disk) syncLatency() (time.Duration, *latencyTail) {
+func (d *Disk) syncLatency() (time.Duration, *latencyTailDistribution) {
 	if d.slowFsyncLatency > 0 {
 		return d.slowFsyncLatency, d.slowFsyncLatencyTail
 	}
@@ -350,8 +350,8 @@ func (d *Disk) AfterFsyncLatency(s *sim.Scope, done func()) {
 // SetSlow sets the disk's fsync latency; 0 restores normal speed. If p99 is greater than fsync, latencies have a long
 // tail with fsync as the median.
 func (d *Disk) SetSlow(fsync, p99 time.Duration) {
-	d.machine.datacenter.WakeCheckers()
-	d.slowFsyncLatency, d.slowFsyncLatencyTail = fsync, newLatencyTail(fsync, p99)
+	d.machine.datacenter.WakePeriodicCheckers()
+	d.slowFsyncLatency, d.slowFsyncLatencyTail = fsync, newLatencyTailDistribution(fsync, p99)
 	if max(fsync, p99) > d.fsyncLatency {
 		d.worstFsyncLatency = d.MaxFsyncLatency()
 		d.slowdownPeriod.begin(d.machine.datacenter.kernel)
@@ -372,7 +372,7 @@ func (d *Disk) SlowdownCause(atLeast time.Duration, since sim.Time) sim.EventID 
 // SetFull sets whether writes fail with ErrNoSpace.
 func (d *Disk) SetFull(full bool) {
 	k := d.machine.datacenter.kernel
-	d.machine.datacenter.WakeCheckers()
+	d.machine.datacenter.WakePeriodicCheckers()
 	d.full = full
 	d.fullSince = k.Now()
 	d.fullCause = k.Cause()
@@ -388,9 +388,9 @@ func (d *Disk) FullSince() (full bool, since sim.Time, cause sim.EventID) {
 
 // Wipe erases everything on the disk, simulating its loss.
 func (d *Disk) Wipe() {
-	d.machine.datacenter.WakeCheckers()
+	d.machine.datacenter.WakePeriodicCheckers()
 	defer clear(d.dirs)
-	d.machine.logs, d.machine.exitErrors = nil, nil
+	d.machine.logs, d.machine.exitErrorsByProgram = nil, nil
 	for _, p := range append([]string(nil), d.paths...) {
 		d.Remove(p)
 	}
@@ -439,10 +439,10 @@ func (d *Disk) Size(path string) int64 {
 }
 
 // OpenLog returns the log at path, creating it if needed. The directory entry is durable immediately.
-func (d *Disk) OpenLog(path string) *Log {
+func (d *Disk) OpenLog(path string) *RecordLog {
 	l := d.logs[path]
 	if l == nil {
-		l = &Log{disk: d}
+		l = &RecordLog{disk: d}
 		d.logs[path] = l
 	}
 	return l

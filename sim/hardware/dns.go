@@ -61,8 +61,8 @@ func (d *Datacenter) ResolveDNS(name string) DNSRecord {
 	return DNSRecord{list, n.expires.Sub(now)}
 }
 
-// resolveAll returns the ip:port addresses to try if the host in addr has a DNSRecord.
-func (m *Machine) resolveAll(addr string) []string {
+// resolveDialAddresses returns the ip:port addresses to try if the host in addr has a DNSRecord.
+func (m *Machine) resolveDialAddresses(addr string) []string {
 	if m.datacenter.dnsNames == nil {
 		return nil
 	}

@@ -23,7 +23,7 @@ const (
 	FaultLossyLink     // the link to Peers[0] drops LossPercent of the packets
 	FaultSlowLink      // the link to Peers[0] adds Delay
 	FaultDiskFull      // no space is left on the disk
-	FaultSlowDisk      // an fsync takes Delay, and often longer if LongTail is set
+	FaultSlowDisk      // an fsync takes Delay, and often longer if LongTailLatency is set
 	FaultClockSkew     // the clock is off by Skew
 
 	// The following kinds are added by the cluster, which knows what is installed on the machine.
@@ -45,14 +45,14 @@ const (
 // Fault is one thing that is wrong with a machine. Only observers see faults; simulated programs notice their effects.
 // Kind determines which of the other fields are set.
 type Fault struct {
-	Kind        FaultKind
-	Process     string
-	Peers       []string // the machines at the other end of a network fault
-	Delay       time.Duration
-	LongTail    bool
-	LossPercent int
-	Skew        time.Duration // in whole seconds; positive if the clock is ahead
-	Message     string        // a human-readable explanation, for display only
+	Kind            FaultKind
+	Process         string
+	Peers           []string // the machines at the other end of a network fault
+	Delay           time.Duration
+	LongTailLatency bool
+	LossPercent     int
+	Skew            time.Duration // in whole seconds; positive if the clock is ahead
+	Message         string        // a human-readable explanation, for display only
 }
 
 // FaultInjection describes how to cause a fault on one machine, and the trace event that records it.
@@ -79,7 +79,7 @@ func (f Fault) Includes(other Fault) bool {
 
 func (f Fault) sameExceptPeers(other Fault) bool {
 	return f.Kind == other.Kind && f.Process == other.Process && f.Delay == other.Delay &&
-		f.LongTail == other.LongTail && f.LossPercent == other.LossPercent && f.Skew == other.Skew &&
+		f.LongTailLatency == other.LongTailLatency && f.LossPercent == other.LossPercent && f.Skew == other.Skew &&
 		f.Message == other.Message
 }
 
@@ -117,7 +117,7 @@ func (m *Machine) Faults() Faults {
 		faults = append(faults, Fault{Kind: FaultDiskFull})
 	}
 	if longTail := m.disk.slowFsyncLatencyTail != nil; longTail || m.disk.slowFsyncLatency > 0 {
-		faults = append(faults, Fault{Kind: FaultSlowDisk, Delay: m.disk.slowFsyncLatency, LongTail: longTail})
+		faults = append(faults, Fault{Kind: FaultSlowDisk, Delay: m.disk.slowFsyncLatency, LongTailLatency: longTail})
 	}
 	if skew := m.clock.skew.Truncate(time.Second); skew != 0 {
 		faults = append(faults, Fault{Kind: FaultClockSkew, Skew: skew})

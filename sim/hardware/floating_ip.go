@@ -47,7 +47,7 @@ func (d *Datacenter) AddFloatingIP(name, ip string) {
 	if d.floatingIPsByAddress[ip] != nil {
 		return
 	}
-	sim.Assert(d.byName[name] == nil && d.byName[ip] == nil, "%s is a machine's", name)
+	sim.Assert(d.machinesByNameOrIP[name] == nil && d.machinesByNameOrIP[ip] == nil, "%s is a machine's", name)
 	a := &floatingIP{name: name, ip: ip, datacenter: d, arpEntries: map[*Machine]*arpEntry{}}
 	if d.floatingIPsByAddress == nil {
 		d.floatingIPsByAddress = map[string]*floatingIP{}
@@ -60,7 +60,7 @@ func (d *Datacenter) AddFloatingIP(name, ip string) {
 // all reachable machines (gratuitous ARP). The address must have been created with AddFloatingIP.
 func (m *Machine) TakeFloatingIP(address string) {
 	a := m.datacenter.floatingIPsByAddress[address]
-	m.datacenter.net.resumePingsBeforeFault()
+	m.datacenter.net.suspendHealthyNetworkOptimizations()
 	if !a.heldBy(m) {
 		a.holders = append(a.holders, m)
 	}
@@ -94,12 +94,12 @@ func (p *Process) InterceptFloatingIPPort(address string, port int, accept func(
 	a.interceptingListeners = append(a.interceptingListeners, &Listener{p, port, accept})
 }
 
-// socket returns the socket that receives connections to the floating IP on a machine: a diverting listener if there is
+// findListeningSocket returns the socket that receives connections to the floating IP on a machine: a diverting listener if there is
 // one, and otherwise fallback.
-func (a *floatingIP) socket(at *Machine, port int, fallback Socket) Socket {
+func (a *floatingIP) findListeningSocket(at *Machine, port int, fallback ListeningSocket) ListeningSocket {
 	for _, l := range a.interceptingListeners {
 		if l.process.alive && l.process.machine == at && l.port == port {
-			return Socket{&l.process.sockets, l.accept}
+			return ListeningSocket{&l.process.sockets, l.accept}
 		}
 	}
 	return fallback
@@ -111,7 +111,7 @@ func (m *Machine) DropFloatingIP(address string) {
 	if !a.heldBy(m) {
 		return
 	}
-	m.datacenter.net.resumePingsBeforeFault()
+	m.datacenter.net.suspendHealthyNetworkOptimizations()
 	a.releaseCause = m.datacenter.kernel.Cause()
 	a.removeHolder(m)
 	a.rerouteAll()
@@ -223,7 +223,7 @@ func (a *floatingIP) rerouteAll() {
 	}
 }
 
-func (a *floatingIP) rerouteSockets(s *Sockets) {
+func (a *floatingIP) rerouteSockets(s *SocketSet) {
 	for _, c := range slices.Clone(s.conns) {
 		if r := c.floatingIPState; r == nil || r.address != a || !r.isClient || r.originalPeer.closed {
 			continue
@@ -245,7 +245,7 @@ func (a *floatingIP) rerouteSockets(s *Sockets) {
 
 // unlinkPeer detaches this end from its peer. Unacknowledged data is retransmitted.
 func (c *Conn) unlinkPeer(from *Conn) {
-	nobody := &Conn{closed: true, net: c.net, scope: c.scope, machine: from.machine, owner: from.owner, machineBootCount: from.machineBootCount}
+	nobody := &Conn{closed: true, net: c.net, scope: c.scope, machine: from.machine, socketSet: from.socketSet, machineBootCount: from.machineBootCount}
 	r := c.floatingIPState
 	c.peer = nobody
 	switch {
@@ -254,8 +254,8 @@ func (c *Conn) unlinkPeer(from *Conn) {
 		c.net.stalledConns = slices.DeleteFunc(c.net.stalledConns, func(s *Conn) bool { return s == c })
 		c.partitionStall = nil
 		c.stopRetransmitting()
-	case from.lastArrival > from.lastReceived: // a packet is in flight, or is waiting at a frozen machine
-		r.unackedSince = from.lastArrival
+	case from.lastInFlightArrival > from.lastReceived: // a packet is in flight, or is waiting at a frozen machine
+		r.unackedSince = from.lastInFlightArrival
 	default:
 		return
 	}

@@ -30,7 +30,7 @@ func TestConnectionSurvivesIPMoveUnlessPacketsReachNewHolder(t *testing.T) {
 			b.TakeFloatingIP("shared")
 			runUntil(t, k, 10*time.Millisecond)
 			transport := NewTransport(a.StartProcess("client", func(*Process) {}), TransportConfig{})
-			require.NoError(t, requestFloatingIP(t, k, transport))
+			require.NoError(t, sendRequestToFloatingIP(t, k, transport))
 			b.DropFloatingIP("shared")
 			if c.takes {
 				other.TakeFloatingIP("shared")
@@ -47,12 +47,12 @@ func TestConnectionSurvivesIPMoveUnlessPacketsReachNewHolder(t *testing.T) {
 				require.ErrorIs(t, asked.err, c.err)
 			}
 			require.Equal(t, c.err == nil, transport.Connected("shared:80"))
-			require.NoError(t, requestFloatingIP(t, k, transport))
+			require.NoError(t, sendRequestToFloatingIP(t, k, transport))
 		})
 	}
 }
 
-func requestFloatingIP(t *testing.T, k *sim.Kernel, transport *Transport) error {
+func sendRequestToFloatingIP(t *testing.T, k *sim.Kernel, transport *Transport) error {
 	asked := startRequest(k, transport, "shared:80", 0)
 	runUntil(t, k, k.Now().Duration()+time.Second)
 	require.NotZero(t, asked.at)

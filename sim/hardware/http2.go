@@ -2,18 +2,18 @@ package hardware
 
 import "slices"
 
-// streamTable holds the requests in flight on a connection. IDs are stored inline, because a connection may carry many
+// inFlightStreams holds the requests in flight on a connection. IDs are stored inline, because a connection may carry many
 // watches and a lookup should not have to dereference each of them.
-type streamTable[T any] []streamEntry[T]
+type inFlightStreams[T any] []streamEntry[T]
 
 type streamEntry[T any] struct {
 	id    uint32
 	value *T
 }
 
-func (o *streamTable[T]) add(id uint32, of *T) { *o = append(*o, streamEntry[T]{id, of}) }
+func (o *inFlightStreams[T]) add(id uint32, of *T) { *o = append(*o, streamEntry[T]{id, of}) }
 
-func (o streamTable[T]) find(id uint32) int {
+func (o inFlightStreams[T]) find(id uint32) int {
 	for i := len(o) - 1; i >= 0; i-- {
 		if o[i].id == id {
 			return i
@@ -23,7 +23,7 @@ func (o streamTable[T]) find(id uint32) int {
 }
 
 // take removes and returns the entry with the given ID, or nil if there is none.
-func (o *streamTable[T]) take(id uint32) *T {
+func (o *inFlightStreams[T]) take(id uint32) *T {
 	i := o.find(id)
 	if i < 0 {
 		return nil
@@ -53,7 +53,7 @@ type Server struct {
 type serverConn struct {
 	server         *Server
 	conn           *Conn
-	calls          streamTable[Call]
+	calls          inFlightStreams[Call]
 	tlsEstablished bool // the TLS handshake has succeeded; see Call.TLSHandshake
 }
 
@@ -148,7 +148,7 @@ func (s *Server) stopListening() {
 func (sc *serverConn) receive(f frame) {
 	switch f.kind {
 	case frameRequest:
-		call := sc.conn.net.freeCalls.Get()
+		call := sc.conn.net.callFreeList.Get()
 		call.Request = f.payload
 		call.conn = sc
 		call.id = f.id
@@ -191,7 +191,7 @@ func (c *Call) abandon() {
 }
 
 // Recycle recycles a completed call. Nothing may refer to the call afterward.
-func (c *Call) Recycle() { c.conn.conn.net.freeCalls.Put(c) }
+func (c *Call) Recycle() { c.conn.conn.net.callFreeList.Put(c) }
 
 // Done reports whether the call has been answered or canceled.
 func (c *Call) Done() bool { return c.done }

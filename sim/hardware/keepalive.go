@@ -9,7 +9,7 @@ import (
 
 // On a healthy connection every HTTP/2 ping would be answered, so pings are elided: they are computed instead of sent.
 // The network keeps a list of such connections. Anything that could make a ping fail without notifying either end
-// (power loss, a frozen machine or process, a network fault) first calls resumePingsBeforeFault. That sets the time of the
+// (power loss, a frozen machine or process, a network fault) first calls suspendHealthyNetworkOptimizations. That sets the time of the
 // last received byte to that of the last elided ping response and resumes sending real pings.
 
 // skippedPingState is the state of a connection whose pings are elided.
@@ -39,7 +39,7 @@ func (c *Conn) QuiescePings(pinger PeriodicChecker) {
 func (c *Conn) pingRTT() (trip time.Duration, ok bool) {
 	trip, end, ok := c.healthyPathRTT()
 	// a response could be late by chance
-	if !ok || max(c.net.intraZoneTail.maxLatency(), c.net.interZoneTail.maxLatency()) > maxLatencyForQuiescing {
+	if !ok || max(c.net.intraZoneLatencyTail.maxLatency(), c.net.interZoneLatencyTail.maxLatency()) > maxLatencyForQuiescing {
 		return 0, false
 	}
 	_, serves := end.receiver.(*serverConn)
@@ -55,7 +55,7 @@ func (c *Conn) healthyPathRTT() (trip time.Duration, to *Conn, ok bool) {
 	for end := c; ; end = end.peer.forwardTo {
 		peer := end.peer
 		if end.closed || peer.closed || end.partitionStall != nil || peer.partitionStall != nil || peer.scope.Frozen() ||
-			!peer.scope.Alive() || !c.net.isHealthy(end.machine, peer.machine) {
+			!peer.scope.Alive() || !c.net.isLinkHealthy(end.machine, peer.machine) {
 			return 0, nil, false
 		}
 		trip += 2 * end.latency
@@ -116,11 +116,11 @@ func (cc *clientConn) accountForSkippedPings() {
 	}
 }
 
-// resumePingsBeforeFault must be called before a change that connections are not notified of. It suspends the optimizations
+// suspendHealthyNetworkOptimizations must be called before a change that connections are not notified of. It suspends the optimizations
 // that assume a healthy network.
-func (n *network) resumePingsBeforeFault() {
+func (n *network) suspendHealthyNetworkOptimizations() {
 	n.cancelProxyFastPaths()
-	n.datacenter.WakeCheckers()
+	n.datacenter.WakePeriodicCheckers()
 	k := n.datacenter.kernel
 	cause, list := k.Cause(), n.connsSkippingPings
 	n.connsSkippingPings = nil

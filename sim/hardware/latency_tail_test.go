@@ -17,7 +17,7 @@ func TestLatencyTailMatchesMedianAndP99(t *testing.T) {
 		{10 * ms, 21460 * time.Microsecond, 40 * ms, 160 * ms},
 		{100 * ms, 520 * ms, 2 * time.Second, 20 * time.Second},
 	} {
-		tail, random := newLatencyTail(c.median, c.p99), sim.New(1).Rand("test")
+		tail, random := newLatencyTailDistribution(c.median, c.p99), sim.New(1).Rand("test")
 		all := make([]time.Duration, 100_000)
 		for i := range all {
 			all[i] = c.median + tail.sample(random)
@@ -29,5 +29,5 @@ func TestLatencyTailMatchesMedianAndP99(t *testing.T) {
 		assert.InEpsilon(t, c.p99, all[99_000], 0.08)
 		assert.Equal(t, c.most, c.median+tail.maxLatency())
 	}
-	assert.Nil(t, newLatencyTail(ms, ms))
+	assert.Nil(t, newLatencyTailDistribution(ms, ms))
 }

@@ -7,8 +7,8 @@ import (
 	"ksim/sim"
 )
 
-// Log is an append-only file of immutable records, such as a write-ahead log.
-type Log struct {
+// RecordLog is an append-only file of immutable records, such as a write-ahead log.
+type RecordLog struct {
 	PreallocatedBytes int64 // bytes preallocated for the log
 
 	disk          *Disk
@@ -24,7 +24,7 @@ const logChunkSize = 512
 
 // Append adds a record. The record survives a power loss once a later Sync completes or Linux has written it back.
 // Append returns ErrNoSpace if the disk is full.
-func (l *Log) Append(record any) error {
+func (l *RecordLog) Append(record any) error {
 	if l.disk.full {
 		return ErrNoSpace
 	}
@@ -42,7 +42,7 @@ func (l *Log) Append(record any) error {
 	return nil
 }
 
-func (l *Log) newChunk() []any {
+func (l *RecordLog) newChunk() []any {
 	last := len(l.freeChunks) - 1
 	if last < 0 {
 		return make([]any, 0, logChunkSize)
@@ -53,14 +53,14 @@ func (l *Log) newChunk() []any {
 }
 
 // writeBack marks the records as synced if Linux would have written them back by now.
-func (l *Log) writeBack() {
+func (l *RecordLog) writeBack() {
 	if l.syncedRecords < l.length && l.disk.isWrittenBack(l.dirtySince) {
 		l.syncedRecords = l.length
 	}
 }
 
 // Sync makes all current records durable and then calls done in scope s.
-func (l *Log) Sync(s *sim.Scope, done func()) {
+func (l *RecordLog) Sync(s *sim.Scope, done func()) {
 	sync := l.disk.startSync(s)
 	sync.log = l
 	sync.logLength = l.length
@@ -69,16 +69,16 @@ func (l *Log) Sync(s *sim.Scope, done func()) {
 }
 
 // Records returns the log's current records.
-func (l *Log) Records() []any { return slices.Concat(l.chunks...) }
+func (l *RecordLog) Records() []any { return slices.Concat(l.chunks...) }
 
-func (l *Log) setRecords(records []any) {
+func (l *RecordLog) setRecords(records []any) {
 	l.chunks, l.length = [][]any{slices.Clip(records)}, len(records)
 }
 
 // DiscardUnneeded discards records that are no longer needed, like a program that starts a new segment and deletes the old
 // ones. It calls needed for each record, newest first. The remaining records count as synced, so call it only when they
 // are.
-func (l *Log) DiscardUnneeded(needed func(record any) bool) {
+func (l *RecordLog) DiscardUnneeded(needed func(record any) bool) {
 	l.generation++
 	l.length = 0
 	for i, part := range slices.Backward(l.chunks) {
@@ -100,13 +100,13 @@ func (l *Log) DiscardUnneeded(needed func(record any) bool) {
 }
 
 // Replace replaces all records. The new records count as synced, so pass only records that were already synced.
-func (l *Log) Replace(records []any) {
+func (l *RecordLog) Replace(records []any) {
 	l.generation++
 	l.setRecords(records)
 	l.syncedRecords = l.length
 }
 
-func (l *Log) dropAllRecords() {
+func (l *RecordLog) dropAllRecords() {
 	l.generation++
 	l.chunks = nil
 	l.freeChunks = nil

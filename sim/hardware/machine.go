@@ -10,7 +10,7 @@
 // unanswered dial takes its full timeout. A connection that is cut in one direction soon stalls in both.
 //
 // As an optimization, a frame sent through a proxy costs a single event, and pings on a healthy connection cost none.
-// Anything that could interfere with them first calls cancelProxyFastPaths or resumePingsBeforeFault.
+// Anything that could interfere with them first calls cancelProxyFastPaths or suspendHealthyNetworkOptimizations.
 //
 // The package is driven by callbacks. A component is given a Process and runs in its scope; Transport.Do is the
 // blocking form for use in a sim.Proc.
@@ -31,12 +31,12 @@ import (
 type Datacenter struct {
 	kernel                 *sim.Kernel
 	machines               []*Machine
-	byName                 map[string]*Machine // reachable machines, by name and by IP address
-	hiddenMachines         map[string]*Machine // machines that cannot be addressed, by name
+	machinesByNameOrIP     map[string]*Machine // reachable machines, by name and by IP address
+	unaddressableMachines  map[string]*Machine // machines that cannot be addressed, by name
 	net                    network
 	subnets                map[netip.Prefix]*Machine
 	changeCount            uint64     // counts changes to power state and processes
-	stateTransitions       uint64     // counts power and pause transitions; see StateTransitions
+	powerAndPauseCount     uint64     // counts power and pause transitions; see PowerAndPauseCount
 	changedProcesses       []*Process // processes that have reported a change to their published view
 	changedProcessesBuffer []*Process
 	onChange               func()
@@ -80,7 +80,7 @@ type MachineSpec struct {
 
 // New returns an empty data center.
 func New(k *sim.Kernel, config NetworkConfig) *Datacenter {
-	d := &Datacenter{kernel: k, onChange: func() {}, byName: map[string]*Machine{}, hiddenMachines: map[string]*Machine{},
+	d := &Datacenter{kernel: k, onChange: func() {}, machinesByNameOrIP: map[string]*Machine{}, unaddressableMachines: map[string]*Machine{},
 		subnets: map[netip.Prefix]*Machine{}, volumeAttachments: map[string]*Machine{}}
 	d.net = newNetwork(d, config)
 	return d
@@ -96,23 +96,23 @@ func (d *Datacenter) OnChange(fn func()) { d.onChange = fn }
 // Machine.Up and Machine.Processes.
 func (d *Datacenter) ChangeCount() uint64 { return d.changeCount }
 
-// StateTransitions returns how many times a machine was powered on or off, or a process was paused or resumed.
-func (d *Datacenter) StateTransitions() uint64 { return d.stateTransitions }
+// PowerAndPauseCount returns how many times a machine was powered on or off, or a process was paused or resumed.
+func (d *Datacenter) PowerAndPauseCount() uint64 { return d.powerAndPauseCount }
 
-// TakeChangedProcesses returns the processes that have called Process.NotifyViewChanged since the previous call. It supports only one
+// TakeChangedProcesses returns the processes that have called Process.NotifyObservableStateChanged since the previous call. It supports only one
 // observer. The returned slice is reused by later calls.
 func (d *Datacenter) TakeChangedProcesses() []*Process {
 	changed := d.changedProcesses
 	d.changedProcesses, d.changedProcessesBuffer = d.changedProcessesBuffer[:0], changed
 	for _, p := range changed {
-		p.changeReported = false
+		p.viewChangeQueued = false
 	}
 	return changed
 }
 
 // AddMachine adds a machine that is powered off. Its name must be unique.
 func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
-	sim.Assert(d.byName[spec.Name] == nil, "two machines named %q", spec.Name)
+	sim.Assert(d.machinesByNameOrIP[spec.Name] == nil, "two machines named %q", spec.Name)
 	n := len(d.machines)
 	m := &Machine{Name: spec.Name, Zone: spec.Zone, spec: spec, index: n, datacenter: d,
 		ip: fmt.Sprintf("10.0.%d.%d", n/200, 11+n%200)}
@@ -122,22 +122,22 @@ func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 	m.disk = newDisk(m, spec.FsyncLatency, spec.FsyncP99)
 	d.machines = append(d.machines, m)
 	if spec.Unaddressable {
-		d.hiddenMachines[m.Name] = m
+		d.unaddressableMachines[m.Name] = m
 		return m
 	}
-	d.byName[m.Name], d.byName[m.ip] = m, m
+	d.machinesByNameOrIP[m.Name], d.machinesByNameOrIP[m.ip] = m, m
 	return m
 }
 
 // Machine returns the machine with the given name or IP address, or nil if there is none or it is hidden.
-func (d *Datacenter) Machine(name string) *Machine { return d.byName[name] }
+func (d *Datacenter) Machine(name string) *Machine { return d.machinesByNameOrIP[name] }
 
-// MachineIncludingHidden is like Machine but also finds hidden machines. Use it to look up the sender of a message.
-func (d *Datacenter) MachineIncludingHidden(name string) *Machine {
-	if m := d.hiddenMachines[name]; m != nil {
+// MachineIncludingUnaddressable is like Machine but also finds hidden machines. Use it to look up the sender of a message.
+func (d *Datacenter) MachineIncludingUnaddressable(name string) *Machine {
+	if m := d.unaddressableMachines[name]; m != nil {
 		return m
 	}
-	return d.byName[name]
+	return d.machinesByNameOrIP[name]
 }
 
 // Machines returns all machines in the order in which they were added.
@@ -147,38 +147,38 @@ func (d *Datacenter) Machines() []*Machine { return d.machines }
 type Machine struct {
 	Name, Zone string
 
-	spec            MachineSpec
-	datacenter      *Datacenter
-	index           int
-	ip              string
-	up              bool
-	booted          bool
-	stopping        bool
-	frozen          bool
-	isolated        bool
-	bootCount       int
-	scope           *sim.Scope
-	disk            *Disk
-	clock           *Clock
-	onBoot          []func()
-	onShutdown      func(done func())
-	processes       []*Process
-	hiddenProcesses []*Process            // processes that are not listed by Processes; see StartHiddenProcess
-	logs            map[string][]LogEntry // log lines, by process name
-	exitErrors      map[string][]LogEntry
-	listeners       map[int]*Listener
-	sockets         []*Sockets // the sockets of the machine's containers
-	subnet          Subnet
-	outboundNAT     func(host string, port int) (to string, verdict PacketVerdict)
-	udpNAT          func(host string, port int, flow string) (to string, verdict PacketVerdict)
-	inboundNAT      func(port int) (to string, verdict PacketVerdict)
+	spec                MachineSpec
+	datacenter          *Datacenter
+	index               int
+	ip                  string
+	up                  bool
+	booted              bool
+	stopping            bool
+	frozen              bool
+	isolated            bool
+	bootCount           int
+	scope               *sim.Scope
+	disk                *Disk
+	clock               *Clock
+	onBoot              []func()
+	onShutdown          func(done func())
+	processes           []*Process
+	observerProcesses   []*Process            // processes that are not listed by Processes; see StartObserverProcess
+	logs                map[string][]LogEntry // log lines, by process name
+	exitErrorsByProgram map[string][]LogEntry
+	listeners           map[int]*Listener
+	containerSockets    []*SocketSet // the sockets of the machine's containers
+	subnet              Subnet
+	outboundNAT         func(host string, port int) (to string, verdict PacketVerdict)
+	udpNAT              func(host string, port int, flow string) (to string, verdict PacketVerdict)
+	inboundNAT          func(port int) (to string, verdict PacketVerdict)
 	// when the ARP lookup times out, for each unassigned address in the machine's subnet
 	arpDeadlines        map[string]sim.Time
 	pidCounter          int
 	bootTime            sim.Time
 	retransmittingConns []*Conn       // remote connections waiting for this machine to acknowledge data
 	frozenAt            sim.Time      // when the machine was most recently frozen
-	frozenTotal         time.Duration // total time spent in completed freezes during this boot
+	totalFrozenDuration time.Duration // total time spent in completed freezes during this boot
 
 	// The remaining fields record causes for the trace.
 	powerOutage, freezeOutage, isolationOutage outage
@@ -225,7 +225,7 @@ func (m *Machine) BootID() string {
 
 // notifyChanged records a change that is visible to observers and wakes quiesced checkers.
 func (m *Machine) notifyChanged() {
-	m.datacenter.WakeCheckers()
+	m.datacenter.WakePeriodicCheckers()
 	m.datacenter.changeCount++
 	m.datacenter.onChange()
 }
@@ -248,11 +248,11 @@ func (m *Machine) PowerOn() {
 	m.bootCount++
 	m.powerOutage.end(m.datacenter.kernel)
 	m.freezeOutage.end(m.datacenter.kernel)
-	m.resumeAcknowledging()
+	m.resolvePendingRetransmissions()
 	m.powerOnCause, m.portCloseCauses = m.datacenter.kernel.Cause(), nil
-	m.datacenter.stateTransitions++
+	m.datacenter.powerAndPauseCount++
 	m.notifyChanged()
-	m.bootTime, m.frozenTotal = m.datacenter.kernel.Now(), 0
+	m.bootTime, m.totalFrozenDuration = m.datacenter.kernel.Now(), 0
 	m.listeners, m.arpDeadlines = map[int]*Listener{}, nil
 	m.scope = m.datacenter.kernel.Root().Child(m.Name).SetTraceLabels(m.Name, "")
 	boot := m.datacenter.kernel.Rand("boot/"+m.Name).Between(m.spec.MinBootTime, m.spec.MaxBootTime)
@@ -269,21 +269,21 @@ func (m *Machine) PowerOff() {
 	if !m.up {
 		return
 	}
-	m.datacenter.net.resumePingsBeforeFault()
+	m.datacenter.net.suspendHealthyNetworkOptimizations()
 	m.up = false
 	if m.frozen {
 		m.datacenter.net.frozenMachineCount--
 	}
 	m.powerOutage.begin(m.datacenter.kernel)
-	m.datacenter.stateTransitions++
+	m.datacenter.powerAndPauseCount++
 	m.notifyChanged()
-	processes := append(m.processes, m.hiddenProcesses...)
-	m.processes, m.hiddenProcesses = nil, nil
+	processes := append(m.processes, m.observerProcesses...)
+	m.processes, m.observerProcesses = nil, nil
 	m.scope.Kill("power lost")
 	for _, p := range processes {
 		p.cleanUp(ExitStatus{Code: -1, Reason: "power lost"})
 	}
-	for _, s := range m.sockets {
+	for _, s := range m.containerSockets {
 		s.abandonConns()
 	}
 	m.disk.discardUnsyncedData()
@@ -325,7 +325,7 @@ func (m *Machine) Stopping() bool { return m.stopping }
 // Freeze suspends the whole machine, like pausing a VM. Nothing runs on it and it does not respond on the network.
 func (m *Machine) Freeze() {
 	if m.up && !m.frozen {
-		m.datacenter.net.resumePingsBeforeFault()
+		m.datacenter.net.suspendHealthyNetworkOptimizations()
 		m.frozen, m.frozenAt = true, m.datacenter.kernel.Now()
 		m.datacenter.net.frozenMachineCount++
 		for _, s := range m.allSockets() {
@@ -342,11 +342,11 @@ func (m *Machine) Freeze() {
 // Thaw resumes a machine suspended by Freeze.
 func (m *Machine) Thaw() {
 	if m.up && m.frozen {
-		m.datacenter.net.resumePingsBeforeFault()
+		m.datacenter.net.suspendHealthyNetworkOptimizations()
 		m.frozen = false
 		m.datacenter.net.frozenMachineCount--
-		m.resumeAcknowledging()
-		m.frozenTotal += m.datacenter.kernel.Now().Sub(m.frozenAt)
+		m.resolvePendingRetransmissions()
+		m.totalFrozenDuration += m.datacenter.kernel.Now().Sub(m.frozenAt)
 		m.freezeOutage.end(m.datacenter.kernel)
 		m.notifyChanged()
 		m.scope.Thaw()
@@ -373,7 +373,7 @@ func (c *Clock) Now() time.Time { return c.kernel.WallClockTime(c.kernel.Now()).
 // Skew makes the clock jump by d.
 func (c *Clock) Skew(d time.Duration) {
 	if d != 0 {
-		c.datacenter.WakeCheckers() // etcd members compare their clocks
+		c.datacenter.WakePeriodicCheckers() // etcd members compare their clocks
 		c.skew, c.lastJumpCause = c.skew+d, c.kernel.Cause()
 	}
 }

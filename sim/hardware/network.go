@@ -8,18 +8,18 @@ import (
 
 // network models the links between machines: latency, packet loss and faults.
 type network struct {
-	datacenter                   *Datacenter
-	config                       NetworkConfig
-	random                       *sim.RandomStream
-	intraZoneTail, interZoneTail *latencyTail            // latency tails within a zone and between zones
-	faults                       map[linkKey]*linkFault  // current link faults; empty while the network is healthy
-	linkHistories                map[linkKey]linkHistory // outage history of every link that has ever had a fault
+	datacenter                                 *Datacenter
+	config                                     NetworkConfig
+	random                                     *sim.RandomStream
+	intraZoneLatencyTail, interZoneLatencyTail *latencyTailDistribution // latency tails within a zone and between zones
+	faults                                     map[linkKey]*linkFault   // current link faults; empty while the network is healthy
+	linkHistories                              map[linkKey]linkHistory  // outage history of every link that has ever had a fault
 	// number of isolated machines plus cut links; if 0, nothing can be blocked
 	cutLinkCount        int
 	frozenMachineCount  int     // number of frozen machines; if 0, every powered machine responds
 	stalledConns        []*Conn // connections blocked by a partition, in the order they stalled
 	freePackets         *packetInFlight
-	freeCalls           sim.FreeList[Call]
+	callFreeList        sim.FreeList[Call]
 	proxyFastPathFrames proxyFastPathQueue
 	fastPathsCanceledAt sim.Time      // time of the most recent call to cancelProxyFastPaths
 	connsSkippingPings  []*clientConn // connections whose pings are elided
@@ -43,8 +43,8 @@ const loopbackLatency = 20 * time.Microsecond
 
 func newNetwork(d *Datacenter, config NetworkConfig) network {
 	return network{datacenter: d, config: config, random: d.kernel.Rand("network"), faults: map[linkKey]*linkFault{},
-		linkHistories: map[linkKey]linkHistory{}, intraZoneTail: newLatencyTail(config.Latency, config.LatencyP99),
-		interZoneTail: newLatencyTail(config.InterZoneLatency, config.InterZoneLatencyP99)}
+		linkHistories: map[linkKey]linkHistory{}, intraZoneLatencyTail: newLatencyTailDistribution(config.Latency, config.LatencyP99),
+		interZoneLatencyTail: newLatencyTailDistribution(config.InterZoneLatency, config.InterZoneLatencyP99)}
 }
 
 func (n *network) linkFaultBetween(from, to *Machine) *linkFault {
@@ -109,11 +109,11 @@ func (n *network) deliveryTime(d time.Duration, from, to *Machine) time.Duration
 // rate per million.
 func (n *network) sampleLinkLatency(d time.Duration, from, to *Machine) (latency time.Duration, loss int64) {
 	switch {
-	case n.intraZoneTail == nil && n.interZoneTail == nil || from == to:
+	case n.intraZoneLatencyTail == nil && n.interZoneLatencyTail == nil || from == to:
 	case n.isCrossZone(from, to):
-		d += n.interZoneTail.sample(n.random)
+		d += n.interZoneLatencyTail.sample(n.random)
 	default:
-		d += n.intraZoneTail.sample(n.random)
+		d += n.intraZoneLatencyTail.sample(n.random)
 	}
 	if n.config.Jitter > 0 {
 		d += time.Duration(n.random.Int64N(int64(n.config.Jitter)))
@@ -148,7 +148,7 @@ func (n *network) getOrCreateLinkFault(from, to *Machine) *linkFault {
 // Isolate disconnects a machine from all other machines.
 func (d *Datacenter) Isolate(m *Machine) {
 	if !m.isolated {
-		d.net.resumePingsBeforeFault()
+		d.net.suspendHealthyNetworkOptimizations()
 		m.isolated = true
 		m.isolationOutage.begin(d.kernel)
 		d.net.cutLinkCount++
@@ -164,12 +164,12 @@ func (d *Datacenter) CutLink(from, to *Machine, reject bool) {
 	if from == to {
 		return
 	}
-	d.net.resumePingsBeforeFault()
+	d.net.suspendHealthyNetworkOptimizations()
 	f := d.net.getOrCreateLinkFault(from, to)
 	f.partitionCount++
 	d.net.cutLinkCount++
 	w := d.net.linkHistories[linkKey{from.index, to.index}]
-	w.cutOutage.begin(d.kernel)
+	w.cutPeriod.begin(d.kernel)
 	d.net.linkHistories[linkKey{from.index, to.index}] = w
 	if reject {
 		f.rejectingPartitionCount++
@@ -179,7 +179,7 @@ func (d *Datacenter) CutLink(from, to *Machine, reject bool) {
 
 // SlowLink adds a fixed latency and random jitter to one direction between two machines.
 func (d *Datacenter) SlowLink(from, to *Machine, latency, jitter time.Duration) {
-	d.net.resumePingsBeforeFault()
+	d.net.suspendHealthyNetworkOptimizations()
 	f := d.net.getOrCreateLinkFault(from, to)
 	f.extraLatency, f.extraJitter = latency, jitter
 	d.net.recordSlowdown(from, to, latency+jitter)
@@ -188,8 +188,8 @@ func (d *Datacenter) SlowLink(from, to *Machine, latency, jitter time.Duration) 
 // recordSlowdown records the current trace cause as the reason for an extra delay in one direction of a link.
 func (n *network) recordSlowdown(from, to *Machine, delay time.Duration) {
 	w := n.linkHistories[linkKey{from.index, to.index}]
-	if w.slowOutage.until != outageNotEnded || delay > w.delay {
-		w.slowOutage, w.delay = outage{n.datacenter.kernel.Cause(), outageNotEnded}, delay
+	if w.slowPeriod.until != outageNotEnded || delay > w.slowPeriodDelay {
+		w.slowPeriod, w.slowPeriodDelay = outage{n.datacenter.kernel.Cause(), outageNotEnded}, delay
 	}
 	n.linkHistories[linkKey{from.index, to.index}] = w
 }
@@ -197,7 +197,7 @@ func (n *network) recordSlowdown(from, to *Machine, delay time.Duration) {
 // SetLinkPacketLoss drops the given number of messages per million in one direction between two machines. TCP retransmits them
 // later.
 func (d *Datacenter) SetLinkPacketLoss(from, to *Machine, perMillion int64) {
-	d.net.resumePingsBeforeFault()
+	d.net.suspendHealthyNetworkOptimizations()
 	d.net.getOrCreateLinkFault(from, to).lossPerMillion = perMillion
 	d.net.recordSlowdown(from, to, minRTO*time.Duration(perMillion)/time.Duration(max(1_000_000-perMillion, 1)))
 }
@@ -205,7 +205,7 @@ func (d *Datacenter) SetLinkPacketLoss(from, to *Machine, perMillion int64) {
 // HealNetwork removes the network faults that involve any of the given machines, or all faults if none is given. Blocked
 // messages are then delivered.
 func (d *Datacenter) HealNetwork(machines ...*Machine) {
-	d.net.resumePingsBeforeFault()
+	d.net.suspendHealthyNetworkOptimizations()
 	touched := make([]bool, len(d.machines))
 	for _, m := range machines {
 		touched[m.index] = true
@@ -222,8 +222,8 @@ func (d *Datacenter) HealNetwork(machines ...*Machine) {
 			d.net.cutLinkCount -= f.partitionCount
 			delete(d.net.faults, key)
 			w := d.net.linkHistories[key]
-			w.cutOutage.end(d.kernel)
-			w.slowOutage.end(d.kernel)
+			w.cutPeriod.end(d.kernel)
+			w.slowPeriod.end(d.kernel)
 			d.net.linkHistories[key] = w
 		}
 	}

@@ -79,33 +79,33 @@ func (b *outageCauseFinder) considerLinkOutages(from, to *Machine) {
 	b.considerOutage(from.isolationOutage)
 	b.considerOutage(to.isolationOutage)
 	wires := from.datacenter.net.linkHistories
-	b.considerOutage(wires[linkKey{from.index, to.index}].cutOutage)
-	b.considerOutage(wires[linkKey{to.index, from.index}].cutOutage)
+	b.considerOutage(wires[linkKey{from.index, to.index}].cutPeriod)
+	b.considerOutage(wires[linkKey{to.index, from.index}].cutPeriod)
 }
 
 // linkHistory records the outages of one direction between two machines. Of the faults that made the link slow or lossy
 // it keeps the worst; delay is the latency which that fault adds.
 type linkHistory struct {
-	cutOutage, slowOutage outage
-	delay                 time.Duration
+	cutPeriod, slowPeriod outage
+	slowPeriodDelay       time.Duration
 }
 
 // slowLinkCause returns the event that made the link between two machines slow or lossy.
 func (n *network) slowLinkCause(from, to *Machine, since sim.Time) sim.EventID {
 	b := outageCauseFinder{since: since}
-	b.considerOutage(n.linkHistories[linkKey{from.index, to.index}].slowOutage)
-	b.considerOutage(n.linkHistories[linkKey{to.index, from.index}].slowOutage)
+	b.considerOutage(n.linkHistories[linkKey{from.index, to.index}].slowPeriod)
+	b.considerOutage(n.linkHistories[linkKey{to.index, from.index}].slowPeriod)
 	return b.cause
 }
 
 // DowntimeCause returns the trace event that explains why the named program may not have done its work since the given
 // time, or 0 if unknown. The machine may have been off or frozen; the program may have exited, been paused or never
-// started; or it may have been blocked (see Process.RecordFailure and Process.AddDependency).
+// started; or it may have been blocked (see Process.RecordServingFailure and Process.AddDependencyCauseFunc).
 func (m *Machine) DowntimeCause(program string, since sim.Time) sim.EventID {
 	b := outageCauseFinder{since: since}
 	p := b.considerProgramOutages(m, program)
 	if p != nil {
-		b.considerOutage(p.lastFailure) // the process may have failed after a short pause
+		b.considerOutage(p.lastServingFailure) // the process may have failed after a short pause
 		if b.cause == 0 {
 			return p.BlockedCause(since)
 		}
@@ -122,35 +122,37 @@ func (p *Process) NoResponseCause(from *Machine, program string, since sim.Time)
 	return b.cause
 }
 
-// RecordFailure records that the process failed to serve its clients, and attributes this to the current trace cause.
-func (p *Process) RecordFailure() { p.lastFailure = outage{p.Kernel().Cause(), p.Kernel().Now()} }
+// RecordServingFailure records that the process failed to serve its clients, and attributes this to the current trace cause.
+func (p *Process) RecordServingFailure() {
+	p.lastServingFailure = outage{p.Kernel().Cause(), p.Kernel().Now()}
+}
 
 // RecoveryCause returns the trace event that ended an outage that affected the process since the given time, or 0 if
 // unknown.
 func (p *Process) RecoveryCause(since sim.Time) sim.EventID {
 	b := outageCauseFinder{since: since}
 	b.considerProgramOutages(p.machine, p.Name)
-	b.considerOutage(p.lastFailure)
-	return p.Kernel().Trace().RecoveryOf(b.cause)
+	b.considerOutage(p.lastServingFailure)
+	return p.Kernel().Trace().RecoveryEventOf(b.cause)
 }
 
-// AddDependency registers a dependency of the process. fn returns the trace event that explains why the dependency has
+// AddDependencyCauseFunc registers a dependency of the process. fn returns the trace event that explains why the dependency has
 // not responded since the given time, or 0 if unknown.
-func (p *Process) AddDependency(fn func(since sim.Time) sim.EventID) {
-	p.dependencies = append(p.dependencies, fn)
+func (p *Process) AddDependencyCauseFunc(fn func(since sim.Time) sim.EventID) {
+	p.dependencyCauseFuncs = append(p.dependencyCauseFuncs, fn)
 }
 
 // BlockedCause returns the trace event that has kept the process from working since the given time, or 0 if unknown.
 func (p *Process) BlockedCause(since sim.Time) sim.EventID {
-	if p.inCauseSearch { // break a dependency cycle
+	if p.findingBlockedCause { // break a dependency cycle
 		return 0
 	}
-	p.inCauseSearch = true
-	defer func() { p.inCauseSearch = false }()
-	if p.lastFailure.cause != 0 && p.lastFailure.until >= since {
-		return p.lastFailure.cause
+	p.findingBlockedCause = true
+	defer func() { p.findingBlockedCause = false }()
+	if p.lastServingFailure.cause != 0 && p.lastServingFailure.until >= since {
+		return p.lastServingFailure.cause
 	}
-	for _, fn := range p.dependencies {
+	for _, fn := range p.dependencyCauseFuncs {
 		if id := fn(since); id != 0 {
 			return id
 		}
@@ -175,10 +177,10 @@ func (c *Conn) NoResponseCause(since sim.Time) sim.EventID {
 		if end.floatingIPState != nil {
 			end.floatingIPState.address.considerOutages(&b, peer.machine)
 		}
-		server := peer.owner.process
+		server := peer.socketSet.process
 		if server != nil {
 			b.considerOutage(server.pauseOutage)
-			b.considerOutage(server.exitOutage)
+			b.considerOutage(server.outageSinceExit)
 		}
 		if b.cause != 0 {
 			return b.cause
@@ -198,8 +200,8 @@ func (x *ClientRequest) NoResponseCause() sim.EventID {
 	switch {
 	case x.conn != nil:
 		return x.conn.conn.NoResponseCause(x.began)
-	case x.host != nil && x.host.dialing != nil:
-		return x.host.dialing.noResponseCause()
+	case x.endpoint != nil && x.endpoint.latestDial != nil:
+		return x.endpoint.latestDial.noResponseCause()
 	}
 	return 0
 }
@@ -207,10 +209,10 @@ func (x *ClientRequest) NoResponseCause() sim.EventID {
 // NoResponseCause returns the trace event that explains why the transport's server has not responded since the given time,
 // or 0 if unknown.
 func (t *Transport) NoResponseCause(since sim.Time) sim.EventID {
-	if h := &t.firstHost; h.currentConn != nil {
+	if h := &t.firstEndpoint; h.currentConn != nil {
 		return h.currentConn.conn.NoResponseCause(since)
-	} else if h.dialing != nil {
-		return h.dialing.noResponseCause()
+	} else if h.latestDial != nil {
+		return h.latestDial.noResponseCause()
 	}
 	return 0
 }

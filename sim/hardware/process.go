@@ -28,18 +28,18 @@ type Process struct {
 	onSIGTERM        func()
 	isInit           bool // the process is PID 1 of a container
 	isPeriodicCheck  bool // the process is a periodic check; see StartPeriodicCheckProcess
-	waiters          []exitWaiter
+	exitWaiters      []exitWaiter
 	status           ExitStatus
-	sockets          Sockets
-	publishedView    any
+	sockets          SocketSet
+	observableState  any
 	containerRootDir string // root directory of the process's container; "" outside a container
 	mounts           []Mount
-	changeReported   bool // the process is already in Datacenter.changedProcesses
+	viewChangeQueued bool // the process is already in Datacenter.changedProcesses
 
 	// The remaining fields record causes for the trace.
-	pauseOutage, exitOutage, lastFailure outage
-	dependencies                         []func(since sim.Time) sim.EventID
-	inCauseSearch                        bool
+	pauseOutage, outageSinceExit, lastServingFailure outage
+	dependencyCauseFuncs                             []func(since sim.Time) sim.EventID
+	findingBlockedCause                              bool
 }
 
 type exitWaiter struct {
@@ -74,16 +74,16 @@ func (m *Machine) StartProcess(name string, main func(*Process)) *Process {
 	return m.startProcess(&Process{Name: name}, &m.processes, main)
 }
 
-// StartHiddenProcess starts a process on behalf of an observer. It depends on the machine's power and network but is not
+// StartObserverProcess starts a process on behalf of an observer. It depends on the machine's power and network but is not
 // listed by Processes, so nothing on the machine can see or signal it.
-func (m *Machine) StartHiddenProcess(name string, main func(*Process)) *Process {
-	return m.startProcess(&Process{Name: name}, &m.hiddenProcesses, main)
+func (m *Machine) StartObserverProcess(name string, main func(*Process)) *Process {
+	return m.startProcess(&Process{Name: name}, &m.observerProcesses, main)
 }
 
 // StartPeriodicCheckProcess starts a short-lived process for a periodic check. It is not listed by Processes, and its start and exit
-// do not wake quiesced checkers (see Datacenter.WakeCheckers).
+// do not wake quiesced checkers (see Datacenter.WakePeriodicCheckers).
 func (m *Machine) StartPeriodicCheckProcess(name string, main func(*Process)) *Process {
-	return m.startProcess(&Process{Name: name, isPeriodicCheck: true}, &m.hiddenProcesses, main)
+	return m.startProcess(&Process{Name: name, isPeriodicCheck: true}, &m.observerProcesses, main)
 }
 
 func (m *Machine) startProcess(p *Process, list *[]*Process, main func(*Process)) *Process {
@@ -141,25 +141,25 @@ func (p *Process) StoppedSince() (at sim.Time, cause sim.EventID) {
 // Go starts a simulated thread in the process.
 func (p *Process) Go(name string, body func(*sim.Proc)) *sim.Proc { return p.scope.Go(name, body) }
 
-// PublishView sets the view of the process's internal state that observers (the UI, expectations and reports) see.
+// SetObservableState sets the view of the process's internal state that observers (the UI, expectations and reports) see.
 // Simulated components must not read each other's views.
-func (p *Process) PublishView(view any) { p.publishedView = view }
+func (p *Process) SetObservableState(view any) { p.observableState = view }
 
-// NotifyViewChanged notifies observers that the process's published view has changed.
-func (p *Process) NotifyViewChanged() {
-	if !p.changeReported {
-		p.changeReported = true
+// NotifyObservableStateChanged notifies observers that the process's published view has changed.
+func (p *Process) NotifyObservableStateChanged() {
+	if !p.viewChangeQueued {
+		p.viewChangeQueued = true
 		p.machine.datacenter.changedProcesses = append(p.machine.datacenter.changedProcesses, p)
 		p.machine.datacenter.onChange()
 	}
 }
 
-// PublishedView returns the value set by Publish, or nil once the process has exited.
-func (p *Process) PublishedView() any {
+// ObservableState returns the value set by Publish, or nil once the process has exited.
+func (p *Process) ObservableState() any {
 	if !p.alive {
 		return nil
 	}
-	return p.publishedView
+	return p.observableState
 }
 
 // Exit terminates the process. Its scope is killed, its connections are reset and its waiters are notified.
@@ -167,7 +167,7 @@ func (p *Process) Exit(code int, why string) {
 	if !p.alive {
 		return
 	}
-	for _, list := range [...]*[]*Process{&p.machine.processes, &p.machine.hiddenProcesses} {
+	for _, list := range [...]*[]*Process{&p.machine.processes, &p.machine.observerProcesses} {
 		if i := slices.Index(*list, p); i >= 0 {
 			*list = append((*list)[:i:i], (*list)[i+1:]...)
 		}
@@ -176,15 +176,15 @@ func (p *Process) Exit(code int, why string) {
 		p.machine.notifyChanged()
 	}
 	if p.stopped {
-		p.machine.datacenter.stateTransitions++
+		p.machine.datacenter.powerAndPauseCount++
 	}
-	p.exitOutage.begin(p.Kernel())
+	p.outageSinceExit.begin(p.Kernel())
 	if p.machine.lastExitByProgram == nil {
 		p.machine.lastExitByProgram = map[string]*outage{}
 	}
-	p.machine.lastExitByProgram[p.Name] = &outage{p.exitOutage.cause, outageNotEnded}
+	p.machine.lastExitByProgram[p.Name] = &outage{p.outageSinceExit.cause, outageNotEnded}
 	if failed := code > 0 && code < 128 || code == 255; failed {
-		p.appendLogEntry(&p.machine.exitErrors, preformattedLogLine(why))
+		p.appendLogEntry(&p.machine.exitErrorsByProgram, preformattedLogLine(why))
 	}
 	p.scope.Kill(why)
 	p.cleanUp(ExitStatus{Code: code, Reason: why})
@@ -194,9 +194,9 @@ func (p *Process) Exit(code int, why string) {
 func (p *Process) cleanUp(status ExitStatus) {
 	p.alive, p.status = false, status
 	// Drop references, since dead processes are often retained and would keep this memory alive.
-	p.publishedView = nil
+	p.observableState = nil
 	p.onSIGTERM = nil
-	p.dependencies = nil
+	p.dependencyCauseFuncs = nil
 	p.sockets.abandonConns()
 	if p.machine.listeners != nil {
 		for _, l := range p.machine.listeners { // any order: each listener of the dead process is closed independently
@@ -205,8 +205,8 @@ func (p *Process) cleanUp(status ExitStatus) {
 			}
 		}
 	}
-	waiters := p.waiters
-	p.waiters = nil
+	waiters := p.exitWaiters
+	p.exitWaiters = nil
 	for _, w := range waiters {
 		w.scope.After(0, "wait", func() { w.onExit(status) })
 	}
@@ -218,7 +218,7 @@ func (p *Process) Wait(s *sim.Scope, fn func(ExitStatus)) {
 		s.After(0, "wait", func() { fn(p.status) })
 		return
 	}
-	p.waiters = append(p.waiters, exitWaiter{s, fn})
+	p.exitWaiters = append(p.exitWaiters, exitWaiter{s, fn})
 }
 
 // OnSIGTERM sets the process's SIGTERM handler. Without one, SIGTERM terminates the process with status 143, or 2 if it is
@@ -247,7 +247,7 @@ func (p *Process) Signal(sig Signal) {
 		p.Exit(137, "killed")
 	case SIGTERM:
 		p.scope.After(0, "SIGTERM", func() {
-			p.WakeCheckers()
+			p.WakePeriodicCheckers()
 			switch {
 			case p.onSIGTERM != nil:
 				p.onSIGTERM()
@@ -258,15 +258,15 @@ func (p *Process) Signal(sig Signal) {
 			}
 		})
 	case SIGSTOP:
-		p.machine.datacenter.net.resumePingsBeforeFault()
-		p.machine.datacenter.stateTransitions++
+		p.machine.datacenter.net.suspendHealthyNetworkOptimizations()
+		p.machine.datacenter.powerAndPauseCount++
 		p.stopped, p.stoppedAt = true, p.Kernel().Now()
 		p.pauseOutage.begin(p.Kernel())
 		p.machine.notifyChanged()
 		p.scope.Freeze()
 	case SIGCONT:
-		p.machine.datacenter.net.resumePingsBeforeFault()
-		p.machine.datacenter.stateTransitions++
+		p.machine.datacenter.net.suspendHealthyNetworkOptimizations()
+		p.machine.datacenter.powerAndPauseCount++
 		p.stopped = false
 		p.pauseOutage.end(p.Kernel())
 		p.machine.notifyChanged()
@@ -354,6 +354,6 @@ func (w preformattedLogLine) String() string { return string(w) }
 // modify the slice.
 func (m *Machine) Logs(name string) []LogEntry { return m.logs[name] }
 
-// ExitErrors returns the error messages with which programs of the given name have exited, oldest first. The caller
+// ProgramExitErrors returns the error messages with which programs of the given name have exited, oldest first. The caller
 // must not modify the slice. Programs that use Log have also logged these messages.
-func (m *Machine) ExitErrors(name string) []LogEntry { return m.exitErrors[name] }
+func (m *Machine) ProgramExitErrors(name string) []LogEntry { return m.exitErrorsByProgram[name] }

@@ -36,7 +36,7 @@ const maxLatencyForQuiescing = 50 * time.Millisecond
 // the next Wake.
 func (d *Datacenter) TryQuiesceChecker(c PeriodicChecker) bool {
 	if d.kernel.Now().Sub(d.lastCheckerWakeTime) < quiesceDelayAfterWake || d.net.cutLinkCount > 0 || len(d.net.faults) > 0 || d.net.hasHighLatency() ||
-		slices.ContainsFunc(d.machines, (*Machine).hasDiskTrouble) {
+		slices.ContainsFunc(d.machines, (*Machine).isDiskFullOrSlow) {
 		return false
 	}
 	d.ResumeCheckerOnWake(c)
@@ -51,17 +51,17 @@ func (d *Datacenter) ResumeCheckerOnWake(c PeriodicChecker) {
 // hasHighLatency reports whether a packet can take longer than maxLatencyForQuiescing even without a fault.
 func (n *network) hasHighLatency() bool {
 	c := &n.config
-	return c.LossPerMillion > 0 || max(c.Latency+n.intraZoneTail.maxLatency(), c.InterZoneLatency+n.interZoneTail.maxLatency())+c.Jitter > maxLatencyForQuiescing
+	return c.LossPerMillion > 0 || max(c.Latency+n.intraZoneLatencyTail.maxLatency(), c.InterZoneLatency+n.interZoneLatencyTail.maxLatency())+c.Jitter > maxLatencyForQuiescing
 }
 
-// hasDiskTrouble reports whether the machine's disk is full or slow enough to delay its programs.
-func (m *Machine) hasDiskTrouble() bool {
+// isDiskFullOrSlow reports whether the machine's disk is full or slow enough to delay its programs.
+func (m *Machine) isDiskFullOrSlow() bool {
 	return m.disk.full || m.disk.MaxFsyncLatency() > maxLatencyForQuiescing
 }
 
-// WakeCheckers resumes all quiesced checkers. It is called before any change that they would not otherwise be notified of, so
+// WakePeriodicCheckers resumes all quiesced checkers. It is called before any change that they would not otherwise be notified of, so
 // that they observe it.
-func (d *Datacenter) WakeCheckers() {
+func (d *Datacenter) WakePeriodicCheckers() {
 	k := d.kernel
 	d.lastCheckerWakeTime = k.Now()
 	if len(d.quiescedCheckers) == 0 {
@@ -76,5 +76,5 @@ func (d *Datacenter) WakeCheckers() {
 	k.SetCause(cause)
 }
 
-// WakeCheckers signals that the process's state has changed in a way that health checks may detect. See Datacenter.WakeCheckers.
-func (p *Process) WakeCheckers() { p.machine.datacenter.WakeCheckers() }
+// WakePeriodicCheckers signals that the process's state has changed in a way that health checks may detect. See Datacenter.WakePeriodicCheckers.
+func (p *Process) WakePeriodicCheckers() { p.machine.datacenter.WakePeriodicCheckers() }

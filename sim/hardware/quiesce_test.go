@@ -29,7 +29,7 @@ func TestCheckersQuiesceUntilSomethingChanges(t *testing.T) {
 		"a slow disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().SetSlow(time.Second, 0) },
 		"a full disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().SetFull(true) },
 		"a lost disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().Wipe() },
-		"what a process is": func(_ *Datacenter, _ *Machine, p *Process) { p.WakeCheckers() },
+		"what a process is": func(_ *Datacenter, _ *Machine, p *Process) { p.WakePeriodicCheckers() },
 	}
 	lasting := map[string]bool{"a lost network": true, "a partition": true, "a slow link": true, "a lossy link": true,
 		"a slow disk": true, "a full disk": true}

@@ -96,14 +96,14 @@ func (c *Conn) onPeerUnresponsive() {
 
 // stopAcknowledging is called when this end's machine stops acknowledging data, including packets already in flight.
 func (c *Conn) stopAcknowledging() {
-	if c.lastArrival > c.net.datacenter.kernel.Now() {
+	if c.lastInFlightArrival > c.net.datacenter.kernel.Now() {
 		c.peer.onPeerUnresponsive()
 	}
 }
 
-// resumeAcknowledging handles the connections that were retransmitting to the machine while it was unresponsive. After
+// resolvePendingRetransmissions handles the connections that were retransmitting to the machine while it was unresponsive. After
 // a reboot, their next retransmission is answered with a reset.
-func (m *Machine) resumeAcknowledging() {
+func (m *Machine) resolvePendingRetransmissions() {
 	list := m.retransmittingConns
 	m.retransmittingConns = nil
 	for _, c := range list {

@@ -10,30 +10,30 @@ import (
 	"ksim/sim"
 )
 
-// Sockets holds the connections of one owner, which is a process or a container.
-type Sockets struct {
+// SocketSet holds the connections of one owner, which is a process or a container.
+type SocketSet struct {
 	machine *Machine
 	scope   *sim.Scope
 	conns   []*Conn
 	process *Process // the owning process; nil for a container
 }
 
-// NewSockets returns the socket set for a container. Callbacks on its connections run in the given scope.
-func (m *Machine) NewSockets(scope *sim.Scope) *Sockets {
-	s := &Sockets{machine: m, scope: scope}
-	m.sockets = append(m.sockets, s)
+// NewSocketSet returns the socket set for a container. Callbacks on its connections run in the given scope.
+func (m *Machine) NewSocketSet(scope *sim.Scope) *SocketSet {
+	s := &SocketSet{machine: m, scope: scope}
+	m.containerSockets = append(m.containerSockets, s)
 	return s
 }
 
 // Close cleans up after a container has exited. Its connections are reset if the machine is still running.
-func (s *Sockets) Close() {
-	if i := slices.Index(s.machine.sockets, s); i >= 0 {
-		s.machine.sockets = slices.Delete(s.machine.sockets, i, i+1)
+func (s *SocketSet) Close() {
+	if i := slices.Index(s.machine.containerSockets, s); i >= 0 {
+		s.machine.containerSockets = slices.Delete(s.machine.containerSockets, i, i+1)
 	}
 	s.abandonConns()
 }
 
-func (s *Sockets) abandonConns() {
+func (s *SocketSet) abandonConns() {
 	ends := s.conns
 	s.conns = nil
 	for _, c := range ends {
@@ -42,24 +42,24 @@ func (s *Sockets) abandonConns() {
 			c.stopAcknowledging()
 		}
 		c.bufferedFrames = nil
-		c.removeFromOwner()
+		c.removeFromSocketSet()
 	}
 }
 
 // allSockets returns the socket sets of all processes and containers on the machine.
-func (m *Machine) allSockets() []*Sockets {
-	all := make([]*Sockets, 0, len(m.processes)+len(m.hiddenProcesses)+len(m.sockets))
-	for _, list := range [...][]*Process{m.processes, m.hiddenProcesses} {
+func (m *Machine) allSockets() []*SocketSet {
+	all := make([]*SocketSet, 0, len(m.processes)+len(m.observerProcesses)+len(m.containerSockets))
+	for _, list := range [...][]*Process{m.processes, m.observerProcesses} {
 		for _, p := range list {
 			all = append(all, &p.sockets)
 		}
 	}
-	return append(all, m.sockets...)
+	return append(all, m.containerSockets...)
 }
 
 // resetConnsTo resets the connections to machine m. If dialedAddr is not "", only connections dialed to that address are
 // reset.
-func (s *Sockets) resetConnsTo(m *Machine, dialedAddr string) {
+func (s *SocketSet) resetConnsTo(m *Machine, dialedAddr string) {
 	for _, c := range append([]*Conn(nil), s.conns...) {
 		if c.peer.machine == m && (dialedAddr == "" || c.remote == dialedAddr) {
 			for _, end := range [...]*Conn{c, c.peer} {
@@ -69,15 +69,15 @@ func (s *Sockets) resetConnsTo(m *Machine, dialedAddr string) {
 	}
 }
 
-// Socket is the listener at an address and port.
-type Socket struct {
-	Owner  *Sockets // nil if nothing is listening
+// ListeningSocket is the listener at an address and port.
+type ListeningSocket struct {
+	Owner  *SocketSet // nil if nothing is listening
 	Accept func(*Conn)
 }
 
 // Subnet looks up the listener at an address in a machine's subnet. Address "" means the machine's own address, for
 // ports that no process listens on. known is false if the address is unassigned.
-type Subnet func(address string, port int) (s Socket, known bool)
+type Subnet func(address string, port int) (s ListeningSocket, known bool)
 
 // AddSubnetRoute routes an address range to the machine, like a node's pod CIDR.
 func (m *Machine) AddSubnetRoute(prefix netip.Prefix, subnet Subnet) {
@@ -99,14 +99,14 @@ func (d *Datacenter) routeTo(ip netip.Addr) *Machine {
 	return nil
 }
 
-// socket returns the listener on a port of the machine, or of podIP if that is not "".
-func (m *Machine) socket(podIP string, port int) (s Socket, known bool) {
+// findListeningSocket returns the listener on a port of the machine, or of podIP if that is not "".
+func (m *Machine) findListeningSocket(podIP string, port int) (s ListeningSocket, known bool) {
 	if podIP == "" {
 		if l := m.listeners[port]; l != nil {
-			return Socket{&l.process.sockets, l.accept}, true
+			return ListeningSocket{&l.process.sockets, l.accept}, true
 		}
 		if m.subnet == nil {
-			return Socket{}, true
+			return ListeningSocket{}, true
 		}
 	}
 	return m.subnet(podIP, port)
@@ -189,7 +189,7 @@ func (m *Machine) Ping(host string) (ip string, rtt time.Duration, err error) {
 	if addresses := m.datacenter.ResolveDNS(ip).Addresses; len(addresses) > 0 {
 		ip = addresses[0]
 	}
-	to, net := m.datacenter.byName[ip], &m.datacenter.net
+	to, net := m.datacenter.machinesByNameOrIP[ip], &m.datacenter.net
 	address, invalid := netip.ParseAddr(ip)
 	switch shared := m.datacenter.floatingIPsByAddress[ip]; {
 	case isLoopback(ip):
@@ -208,7 +208,7 @@ func (m *Machine) Ping(host string) (ip string, rtt time.Duration, err error) {
 		if to == nil || !m.datacenter.CanReach(m, to) {
 			return ip, 0, ErrConnectTimedOut
 		}
-		if _, known := to.socket(ip, 0); !known {
+		if _, known := to.findListeningSocket(ip, 0); !known {
 			return ip, arpTimeout, ErrUnreachable
 		}
 	}
@@ -257,7 +257,7 @@ func (m *Machine) DialWouldBeRefused(addr string) bool {
 	if err != nil {
 		return false
 	}
-	targets, net := []*Machine{m.datacenter.byName[m.LookupHostsFile(host)]}, &m.datacenter.net
+	targets, net := []*Machine{m.datacenter.machinesByNameOrIP[m.LookupHostsFile(host)]}, &m.datacenter.net
 	if shared := m.datacenter.floatingIPsByAddress[m.LookupHostsFile(host)]; shared != nil {
 		targets = shared.holders
 	}

@@ -26,10 +26,10 @@ type TransportConfig struct {
 // Transport is an HTTP/2 client. It keeps one connection per address, dials on demand, and closes a connection that has
 // received nothing for ReadIdleTimeout + PingTimeout.
 type Transport struct {
-	process    *Process
-	config     TransportConfig
-	firstHost  clientHost    // state for the first address, which is usually the only one
-	otherHosts []*clientHost // state for any further addresses
+	process        *Process
+	config         TransportConfig
+	firstEndpoint  transportEndpoint    // state for the first address, which is usually the only one
+	otherEndpoints []*transportEndpoint // state for any further addresses
 }
 
 // NewTransport returns an HTTP/2 client for a process.
@@ -46,21 +46,21 @@ func NewTransport(p *Process, config TransportConfig) *Transport {
 	return &Transport{process: p, config: config}
 }
 
-// clientHost is a Transport's state for one address.
-type clientHost struct {
+// transportEndpoint is a Transport's state for one address.
+type transportEndpoint struct {
 	transport       *Transport
 	addr            string
 	currentConn     *clientConn      // the connection used for new requests; nil if there is none
 	waitingRequests []*ClientRequest // requests waiting for a connection
-	dialing         *pendingDial     // the most recent dial
+	latestDial      *pendingDial     // the most recent dial
 	dialCount       uint32
 }
 
 type clientConn struct {
-	host            *clientHost
+	endpoint        *transportEndpoint
 	conn            *Conn
 	lastStreamID    uint32
-	calls           streamTable[ClientRequest]
+	calls           inFlightStreams[ClientRequest]
 	goAway          bool
 	pingOutstanding bool
 	keepAlive       keepAliveState // TCP keepalive state, used only with NoPings
@@ -96,28 +96,28 @@ func (s *streamFuncs) OnEnd(_ any, err error) { s.onEnd(err) }
 
 // ClientRequest is the client's side of a request or stream in flight. It implements sim.Runner to handle its own deadline.
 type ClientRequest struct {
-	handler ResponseHandler // nil once the exchange has ended; no further callbacks are made
-	host    *clientHost
-	conn    *clientConn // nil while waiting for a connection
-	id      uint32      // stream ID on the connection, or the number of the dial being waited for
-	payload any         // the request; cleared once it is sent
-	timer   sim.Timer
-	began   sim.Time
+	handler  ResponseHandler // nil once the exchange has ended; no further callbacks are made
+	endpoint *transportEndpoint
+	conn     *clientConn // nil while waiting for a connection
+	id       uint32      // stream ID on the connection, or the number of the dial being waited for
+	payload  any         // the request; cleared once it is sent
+	timer    sim.Timer
+	began    sim.Time
 }
 
-func (t *Transport) host(addr string) *clientHost {
-	if t.firstHost.addr == addr {
-		return &t.firstHost
+func (t *Transport) endpointFor(addr string) *transportEndpoint {
+	if t.firstEndpoint.addr == addr {
+		return &t.firstEndpoint
 	}
-	for _, h := range t.otherHosts {
+	for _, h := range t.otherEndpoints {
 		if h.addr == addr {
 			return h
 		}
 	}
-	h := &t.firstHost
+	h := &t.firstEndpoint
 	if h.transport != nil {
-		h = &clientHost{}
-		t.otherHosts = append(t.otherHosts, h)
+		h = &transportEndpoint{}
+		t.otherEndpoints = append(t.otherEndpoints, h)
 	}
 	h.transport, h.addr = t, addr
 	return h
@@ -126,8 +126,8 @@ func (t *Transport) host(addr string) *clientHost {
 // StartWithoutDeadline sends a request with no deadline. The handler is called in the process's scope, and never after Cancel. x
 // provides the storage for the request; it must be a new or finished Exchange.
 func (t *Transport) StartWithoutDeadline(x *ClientRequest, addr string, req any, handler ResponseHandler) {
-	h := t.host(addr)
-	*x = ClientRequest{host: h, payload: req, handler: handler, began: t.process.Kernel().Now()}
+	h := t.endpointFor(addr)
+	*x = ClientRequest{endpoint: h, payload: req, handler: handler, began: t.process.Kernel().Now()}
 	if h.currentConn != nil {
 		h.currentConn.send(x)
 		return
@@ -166,17 +166,17 @@ func (t *Transport) Stream(addr string, req any, on func(msg any), ended func(er
 }
 
 // AdoptConn makes the transport use an existing connection for requests to addr.
-func (t *Transport) AdoptConn(addr string, conn *Conn) { t.host(addr).adoptConn(conn) }
+func (t *Transport) AdoptConn(addr string, conn *Conn) { t.endpointFor(addr).adoptConn(conn) }
 
 // Close closes all connections. Requests in flight fail with ErrClosed.
 func (t *Transport) Close() {
-	t.firstHost.close()
-	for _, h := range t.otherHosts {
+	t.firstEndpoint.close()
+	for _, h := range t.otherEndpoints {
 		h.close()
 	}
 }
 
-func (h *clientHost) close() {
+func (h *transportEndpoint) close() {
 	if cc := h.currentConn; cc != nil {
 		cc.conn.Close()
 		cc.end(ErrClosed)
@@ -184,16 +184,16 @@ func (h *clientHost) close() {
 }
 
 // Connected reports whether there is a connection to addr. It is for observers.
-func (t *Transport) Connected(addr string) bool { return t.host(addr).currentConn != nil }
+func (t *Transport) Connected(addr string) bool { return t.endpointFor(addr).currentConn != nil }
 
 // dial opens a connection on behalf of call. As in Go's transport, every request that finds no connection dials. The
 // first successful dial serves all waiting requests, and a failed dial fails only the request that started it.
-func (h *clientHost) dial(call *ClientRequest) {
+func (h *transportEndpoint) dial(call *ClientRequest) {
 	t := h.transport
 	h.dialCount++
 	number := h.dialCount
 	call.id = number
-	h.dialing = t.process.dial(h.addr, t.config.DialTimeout, t.config.OnDialRouted, func(conn *Conn, err error) {
+	h.latestDial = t.process.dial(h.addr, t.config.DialTimeout, t.config.OnDialRouted, func(conn *Conn, err error) {
 		switch {
 		case err != nil:
 			if call.id == number && h.stopWaiting(call) { // skip an Exchange that has been reused for another request
@@ -207,7 +207,7 @@ func (h *clientHost) dial(call *ClientRequest) {
 	})
 }
 
-func (h *clientHost) stopWaiting(call *ClientRequest) bool {
+func (h *transportEndpoint) stopWaiting(call *ClientRequest) bool {
 	for i, other := range h.waitingRequests {
 		if other == call {
 			h.waitingRequests = append(h.waitingRequests[:i], h.waitingRequests[i+1:]...)
@@ -217,9 +217,9 @@ func (h *clientHost) stopWaiting(call *ClientRequest) bool {
 	return false
 }
 
-func (h *clientHost) adoptConn(conn *Conn) {
+func (h *transportEndpoint) adoptConn(conn *Conn) {
 	config := &h.transport.config
-	cc := &clientConn{host: h, conn: conn, readIdleTimeout: config.ReadIdleTimeout, pingTimeout: config.PingTimeout}
+	cc := &clientConn{endpoint: h, conn: conn, readIdleTimeout: config.ReadIdleTimeout, pingTimeout: config.PingTimeout}
 	if config.NoPings {
 		cc.readIdleTimeout, cc.keepAlive.enabled = tcpKeepAliveInterval, true
 	}
@@ -260,8 +260,8 @@ func (cc *clientConn) receive(f frame) {
 		cc.pingOutstanding = false
 	case frameGoAway:
 		cc.goAway = true
-		if cc.host.currentConn == cc {
-			cc.host.currentConn = nil
+		if cc.endpoint.currentConn == cc {
+			cc.endpoint.currentConn = nil
 		}
 	}
 }
@@ -309,8 +309,8 @@ func (cc *clientConn) stopHealthCheck() {
 
 // end fails all requests on the connection with err.
 func (cc *clientConn) end(err error) {
-	if cc.host.currentConn == cc {
-		cc.host.currentConn = nil
+	if cc.endpoint.currentConn == cc {
+		cc.endpoint.currentConn = nil
 	}
 	cc.stopHealthCheck()
 	calls := cc.calls
@@ -320,7 +320,7 @@ func (cc *clientConn) end(err error) {
 			call.value.finish(nil, err)
 		}
 	}
-	if lost := cc.host.transport.config.OnConnectionLost; lost != nil {
+	if lost := cc.endpoint.transport.config.OnConnectionLost; lost != nil {
 		lost(err)
 	}
 }
@@ -336,7 +336,7 @@ func (x *ClientRequest) finish(payload any, err error) {
 // Run handles the expiry of the request's deadline.
 func (x *ClientRequest) Run() {
 	caller := x.handler
-	x.host.transport.process.Kernel().SetCause(x.NoResponseCause())
+	x.endpoint.transport.process.Kernel().SetCause(x.NoResponseCause())
 	x.Cancel()
 	caller.OnEnd(nil, sim.ErrTimeout)
 }
@@ -357,7 +357,7 @@ func (x *ClientRequest) Cancel() {
 	x.handler = nil
 	x.timer.Stop()
 	if x.conn == nil {
-		x.host.stopWaiting(x)
+		x.endpoint.stopWaiting(x)
 		return
 	}
 	if x.conn.calls.take(x.id) != nil {

@@ -34,8 +34,8 @@ const (
 	writeSync                      // the write is durable immediately
 )
 
-// dirtyState tracks a file's data that has not been written to disk yet.
-type dirtyState struct {
+// fileDirtyState tracks a file's data that has not been written to disk yet.
+type fileDirtyState struct {
 	flushTrigger flushTrigger
 	since        time.Duration // machine run time at which the file became dirty
 }
@@ -61,7 +61,7 @@ type journalEntry struct {
 	path  string
 	file  *file // the file previously at path; nil if there was none
 	isLog bool
-	log   *Log
+	log   *RecordLog
 }
 
 // uptimeExcludingFreezes returns how long the machine has run since it was powered on, excluding time spent frozen.
@@ -70,11 +70,11 @@ func (m *Machine) uptimeExcludingFreezes() time.Duration {
 	if m.frozen {
 		until = m.frozenAt
 	}
-	return until.Sub(m.bootTime) - m.frozenTotal
+	return until.Sub(m.bootTime) - m.totalFrozenDuration
 }
 
-// committedUntil returns the machine run time before which all changes have been committed to the journal.
-func (d *Disk) committedUntil() time.Duration {
+// journalCommittedUntil returns the machine run time before which all changes have been committed to the journal.
+func (d *Disk) journalCommittedUntil() time.Duration {
 	return max(d.machine.uptimeExcludingFreezes().Truncate(writebackInterval), d.journal.committedUntil)
 }
 
@@ -89,7 +89,7 @@ func (d *Disk) addJournalEntry(c journalEntry) {
 		return
 	}
 	j := &d.journal
-	if n := len(j.changes); n > 0 && j.changes[n-1].at < d.committedUntil() {
+	if n := len(j.changes); n > 0 && j.changes[n-1].at < d.journalCommittedUntil() {
 		clear(j.changes)
 		j.changes = j.changes[:0]
 	}
@@ -101,15 +101,15 @@ func (d *Disk) addJournalEntry(c journalEntry) {
 func (d *Disk) markDirty(f *file, how writeMode) {
 	d.writeBack(f)
 	if how == writeTruncate {
-		f.dirty = dirtyState{flushOnCommit, d.machine.uptimeExcludingFreezes()}
+		f.dirty = fileDirtyState{flushOnCommit, d.machine.uptimeExcludingFreezes()}
 	} else if f.dirty.flushTrigger == flushNotNeeded {
-		f.dirty = dirtyState{flushOnExpiry, d.machine.uptimeExcludingFreezes()}
+		f.dirty = fileDirtyState{flushOnExpiry, d.machine.uptimeExcludingFreezes()}
 	}
 }
 
 // writeBack marks the file clean if Linux would have written it back by now.
 func (d *Disk) writeBack(f *file) {
-	if f.dirty.flushTrigger == flushOnExpiry && d.isWrittenBack(f.dirty.since) || f.dirty.flushTrigger == flushOnCommit && f.dirty.since < d.committedUntil() {
+	if f.dirty.flushTrigger == flushOnExpiry && d.isWrittenBack(f.dirty.since) || f.dirty.flushTrigger == flushOnCommit && f.dirty.since < d.journalCommittedUntil() {
 		f.markClean()
 	}
 }
@@ -120,7 +120,7 @@ func (d *Disk) commitPath(path string) {
 }
 
 // markClean records that the file's current content is on disk.
-func (f *file) markClean() { f.durableContent, f.dirty = f.content, dirtyState{} }
+func (f *file) markClean() { f.durableContent, f.dirty = f.content, fileDirtyState{} }
 
 // Sync makes a file's current content durable and commits the journal; for a directory it only commits the journal.
 // done is called in scope s when the sync completes, with ErrNotExist if the path does not exist.
@@ -167,7 +167,7 @@ type pendingSync struct {
 	file           *file
 	content        FileContent // the file's content when the sync started
 	fileWriteCount uint32      // the file's write count when the sync started
-	log            *Log
+	log            *RecordLog
 	logLength      int // the log's length when the sync started
 	logGeneration  int
 	wholeDisk      bool
@@ -180,11 +180,11 @@ type pendingSync struct {
 
 // startSync queues a sync on the disk.
 func (d *Disk) startSync(s *sim.Scope) *pendingSync {
-	f := d.freePendingSyncs
+	f := d.pendingSyncFreeList
 	if f == nil {
 		f = &pendingSync{disk: d}
 	} else {
-		d.freePendingSyncs, f.next = f.next, nil
+		d.pendingSyncFreeList, f.next = f.next, nil
 	}
 	f.scope, f.began = s, d.machine.uptimeExcludingFreezes()
 	d.machine.scope.ScheduleRunnerAt(d.reserveNextSync(), "fsync", f)
@@ -213,8 +213,8 @@ func (f *pendingSync) Run() {
 	if f.wholeDisk {
 		d.SyncAll()
 	}
-	*f = pendingSync{disk: d, next: d.freePendingSyncs}
-	d.freePendingSyncs = f
+	*f = pendingSync{disk: d, next: d.pendingSyncFreeList}
+	d.pendingSyncFreeList = f
 	switch {
 	case !s.Alive():
 	case s.Frozen():
@@ -243,7 +243,7 @@ func (d *Disk) discardUnsyncedData() {
 	d.watches = nil
 	for _, c := range slices.Backward(d.journal.changes) {
 		switch {
-		case c.at < d.committedUntil():
+		case c.at < d.journalCommittedUntil():
 		case !c.isLog:
 			d.setFile(c.path, c.file)
 		case c.log == nil:

@@ -156,7 +156,7 @@ func (s *Server) txn(r *TxnRequest, needResponse bool) (*TxnResponse, error) {
 	if _, err := s.checkTxn(r, path); err != nil {
 		return nil, err
 	}
-	if txnReadOnly(r) {
+	if isTxnReadOnly(r) {
 		response, _, err := s.runTxn(s.store, nil, r, path)
 		if err != nil {
 			return nil, err
@@ -324,11 +324,11 @@ func (s *Server) runTxn(from kvReader, txn *mvcc.Txn, r *TxnRequest, path []bool
 	return response, path, nil
 }
 
-// txnReadOnly reports whether no branch of a transaction writes.
-func txnReadOnly(r *TxnRequest) bool {
+// isTxnReadOnly reports whether no branch of a transaction writes.
+func isTxnReadOnly(r *TxnRequest) bool {
 	for _, ops := range [...][]RequestOp{r.Success, r.Failure} {
 		for i := range ops {
-			if o := &ops[i]; o.Put != nil || o.DeleteRange != nil || o.Txn != nil && !txnReadOnly(o.Txn) {
+			if o := &ops[i]; o.Put != nil || o.DeleteRange != nil || o.Txn != nil && !isTxnReadOnly(o.Txn) {
 				return false
 			}
 		}
@@ -336,9 +336,9 @@ func txnReadOnly(r *TxnRequest) bool {
 	return true
 }
 
-// txnSerializable reports whether a transaction consists only of serializable reads, which a member can serve from its
+// isTxnSerializable reports whether a transaction consists only of serializable reads, which a member can serve from its
 // local state.
-func txnSerializable(r *TxnRequest) bool {
+func isTxnSerializable(r *TxnRequest) bool {
 	for _, ops := range [...][]RequestOp{r.Success, r.Failure} {
 		for i := range ops {
 			if o := &ops[i]; o.Range == nil || !o.Range.Serializable {

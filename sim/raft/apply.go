@@ -24,13 +24,13 @@ type applyResult struct {
 // apply applies committed entries in order. Entries are queued while the database is being committed or defragmented.
 func (s *Server) apply(entries []*pb.Entry) {
 	if s.backendBlocked {
-		if len(s.unapplied) == 0 {
+		if len(s.unappliedEntries) == 0 {
 			s.backend.blockedSince = s.kernel.Now()
 		}
-		s.unapplied = append(s.unapplied, entries...)
+		s.unappliedEntries = append(s.unappliedEntries, entries...)
 		return
 	}
-	s.commitIfDue()
+	s.commitStoreIfDue()
 	for _, e := range entries {
 		if e.GetIndex() <= s.applied {
 			continue
@@ -43,8 +43,8 @@ func (s *Server) apply(entries []*pb.Entry) {
 	}
 	if len(entries) > 0 {
 		s.backend.scheduleCommit(s)
-		s.linearizableReads.checkApplied()
-		s.process.NotifyViewChanged()
+		s.linearizableReads.finishRoundIfApplied()
+		s.process.NotifyObservableStateChanged()
 	}
 }
 
@@ -82,7 +82,7 @@ func (s *Server) applyEntry(e *pb.Entry) {
 // isReadOnlyRequest reports whether a request has no side effects, so it can be skipped if no client is waiting for it.
 func isReadOnlyRequest(request any) bool {
 	txn, ok := request.(*TxnRequest)
-	return ok && txnReadOnly(txn)
+	return ok && isTxnReadOnly(txn)
 }
 
 // applyUnlessCorrupt applies a request, but rejects writes while the CORRUPT alarm is raised.
@@ -117,7 +117,7 @@ func (s *Server) applyRequest(request any, needResponse bool) applyResult {
 	case *LeaseRevokeRequest:
 		return s.lessor.applyRevoke(r)
 	case *AlarmRequest:
-		s.process.WakeCheckers()
+		s.process.WakePeriodicCheckers()
 		return s.applyAlarm(r)
 	case *memberAttributes:
 		if m := s.cluster.members.find(r.MemberID); m != nil {
@@ -125,7 +125,7 @@ func (s *Server) applyRequest(request any, needResponse bool) applyResult {
 			s.cluster.changeCount++
 		}
 		return applyResult{}
-	case *clusterVersionSet:
+	case *setClusterVersionProposal:
 		if s.cluster.version != r.Version {
 			s.cluster.version = r.Version
 			s.log.info("membership/cluster.go:689", "set initial cluster version", "cluster-id", logline.FormatID(s.cluster.id),
@@ -140,9 +140,9 @@ func (s *Server) applyRequest(request any, needResponse bool) applyResult {
 // backendBatchInterval is how often the backend database is committed (storage/backend/backend.go defaultBatchInterval).
 const backendBatchInterval = 100 * time.Millisecond
 
-// commitIfDue commits the store if a batch interval boundary has passed since the last call. The database size is
+// commitStoreIfDue commits the store if a batch interval boundary has passed since the last call. The database size is
 // updated only on commit.
-func (s *Server) commitIfDue() {
+func (s *Server) commitStoreIfDue() {
 	if batch := int64(s.kernel.Now().Duration() / backendBatchInterval); batch != s.backendBatchNumber {
 		s.backendBatchNumber = batch
 		s.store.Commit()
@@ -150,7 +150,7 @@ func (s *Server) commitIfDue() {
 }
 
 func (s *Server) overQuota(cost int64) bool {
-	s.commitIfDue()
+	s.commitStoreIfDue()
 	return s.store.Size()+cost >= s.config.QuotaBytes
 }
 
@@ -241,7 +241,7 @@ func (s *Server) applyAlarm(r *AlarmRequest) applyResult {
 			s.log.warn("etcdserver/apply.go:721", "alarm raised", "alarm", a.Alarm.String(), "from", logline.FormatID(a.MemberID))
 		}
 		if s.isLeader() {
-			s.emitTraceEvent(sim.LevelStory, "AlarmRaised", "the alarm "+a.Alarm.String()+
+			s.emitTraceEvent(sim.LevelSignificant, "AlarmRaised", "the alarm "+a.Alarm.String()+
 				" is raised: puts fail on all members until it is disarmed")
 		}
 	case AlarmDeactivate:
@@ -259,7 +259,7 @@ func (s *Server) applyAlarm(r *AlarmRequest) applyResult {
 		}
 		s.store.MarkDirty()
 		if len(response.Alarms) > 0 && s.isLeader() {
-			s.emitTraceEvent(sim.LevelStory, "AlarmDisarmed", "the alarm "+r.Alarm.String()+" was disarmed")
+			s.emitTraceEvent(sim.LevelSignificant, "AlarmDisarmed", "the alarm "+r.Alarm.String()+" was disarmed")
 		}
 	}
 	return applyResult{response, nil}
@@ -283,7 +283,7 @@ func encodeConfChangeContext(c confChangeContext) []byte {
 }
 
 func (s *Server) applyConfChange(e *pb.Entry) {
-	s.process.WakeCheckers()
+	s.process.WakePeriodicCheckers()
 	cc := &pb.ConfChange{}
 	err := proto.Unmarshal(e.Data, cc)
 	sim.Assert(err == nil, "configuration change %d: %v", e.GetIndex(), err)
@@ -378,8 +378,8 @@ func (s *Server) exitAfterRemoval() {
 	for _, x := range s.peers.peers {
 		s.logPeerStopped(x)
 	}
-	s.emitTraceEvent(sim.LevelStory, "MemberRemoved", s.config.Name+" was removed from the cluster and has shut down")
-	if !s.rpcServer.ready { // the member is stopping before it has finished starting
+	s.emitTraceEvent(sim.LevelSignificant, "MemberRemoved", s.config.Name+" was removed from the cluster and has shut down")
+	if !s.rpcServer.memberPublished { // the member is stopping before it has finished starting
 		s.log.info("etcdmain/main.go:44", "notifying init daemon")
 		s.log.info("etcdmain/main.go:50", "successfully notified init daemon")
 		s.fatal(listenerFailedMessage, errStopping)

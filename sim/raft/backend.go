@@ -15,16 +15,16 @@ import (
 type backendCommitter struct {
 	lastCommitEnd sim.Time // when the last commit finished
 	timer         sim.Timer
-	blockedSince  sim.Time // when the first entry in Server.unapplied was queued
+	blockedSince  sim.Time // when the first entry in Server.unappliedEntries was queued
 }
 
-// fastFsyncLimit is the fsync latency up to which commits are treated as instantaneous. A heuristic: they would delay
+// maxNegligibleFsyncLatency is the fsync latency up to which commits are treated as instantaneous. A heuristic: they would delay
 // one request in 25 by 2 ms on average, which is below the resolution of the recordings of real members.
-const fastFsyncLimit = 2 * time.Millisecond
+const maxNegligibleFsyncLatency = 2 * time.Millisecond
 
 // scheduleCommit schedules the next commit after a write, unless one is already scheduled.
 func (b *backendCommitter) scheduleCommit(s *Server) {
-	if s.config.UnsafeNoFsync || s.process.Machine().Disk().MaxFsyncLatency() <= fastFsyncLimit || b.timer.Pending() ||
+	if s.config.UnsafeNoFsync || s.process.Machine().Disk().MaxFsyncLatency() <= maxNegligibleFsyncLatency || b.timer.Pending() ||
 		s.kernel.Broken("database commit") {
 		return
 	}
@@ -42,17 +42,17 @@ func (b *backendCommitter) commit(s *Server) {
 	disk.AfterFsyncLatency(s.scope, func() {
 		disk.AfterFsyncLatency(s.scope, func() {
 			b.lastCommitEnd = s.kernel.Now()
-			s.resumeBlockedWork()
+			s.resumeAfterBackendUnblocked()
 		})
 	})
 }
 
-// resumeBlockedWork applies the entries and serves the requests that were waiting for the database.
-func (s *Server) resumeBlockedWork() {
+// resumeAfterBackendUnblocked applies the entries and serves the requests that were waiting for the database.
+func (s *Server) resumeAfterBackendUnblocked() {
 	defer s.recoverRaftPanic()
 	s.backendBlocked = false
-	entries, later := s.unapplied, s.watches.blockedReads
-	s.unapplied, s.watches.blockedReads = nil, nil
+	entries, later := s.unappliedEntries, s.watches.blockedReads
+	s.unappliedEntries, s.watches.blockedReads = nil, nil
 	if took := s.kernel.Now().Sub(s.backend.blockedSince); len(entries) > 0 && took > slowApplyThreshold {
 		s.logSlowApply(entries[0], took)
 	}

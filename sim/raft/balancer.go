@@ -57,7 +57,7 @@ func (sc *subConn) connect() {
 		return
 	}
 	sc.dialing, sc.connectStartedAt = true, c.now()
-	if c.config.StrictURLs && HasBracketedIPv4(sc.endpoint) {
+	if c.config.RejectBracketedIPv4 && HasBracketedIPv4(sc.endpoint) {
 		sc.onConnectFailed(fmt.Errorf("transport: Error while dialing: dial tcp: address %s: too many colons in address",
 			sc.endpoint))
 		return
@@ -210,7 +210,7 @@ func (sc *subConn) Run() {
 		if !sc.pingOutstanding {
 			sc.pingOutstanding = true
 			sc.conn.Send(pingFrame)
-			sc.awaitAck()
+			sc.armTCPUserTimeout()
 		}
 		sc.keepaliveTimer = c.scope().ScheduleRunnerAfter(c.config.KeepAliveTimeout, "keepalive", sc)
 	}
@@ -224,10 +224,10 @@ func (sc *subConn) Resume() {
 	sc.keepaliveTimer = c.scope().ScheduleRunnerAt(sc.lastSkippedPing.Add(period), "keepalive", sc)
 }
 
-// awaitAck closes the connection if sent data stays unacknowledged for KeepAliveTimeout, which gRPC sets as the
+// armTCPUserTimeout closes the connection if sent data stays unacknowledged for KeepAliveTimeout, which gRPC sets as the
 // socket's TCP_USER_TIMEOUT (internal/transport/http2_client.go). A hung process does not trigger this, because its
 // kernel still acknowledges data.
-func (sc *subConn) awaitAck() {
+func (sc *subConn) armTCPUserTimeout() {
 	conn, limit := sc.conn, sc.client.config.KeepAliveTimeout
 	if sc.client.config.KeepAliveTime == 0 || sc.userTimeout.Pending() || !conn.WouldGoUnacknowledged() {
 		return
@@ -259,8 +259,8 @@ func (sc *subConn) receive(msg any) {
 			x.onResponse(m)
 			break
 		}
-		if m.memoryOwner != nil {
-			m.memoryOwner.recycle()
+		if m.pooledAllocation != nil {
+			m.pooledAllocation.recycle()
 		}
 		sc.maybeClose()
 	case *goAway:
@@ -288,7 +288,7 @@ func (sc *subConn) send(x *clientCall) {
 	x.conn = sc
 	sc.calls = append(sc.calls, x)
 	sc.conn.Send(&x.frame)
-	sc.awaitAck()
+	sc.armTCPUserTimeout()
 }
 
 // cancelCall removes a call from the connection and notifies the member.

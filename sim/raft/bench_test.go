@@ -14,7 +14,7 @@ func BenchmarkIdleMinute(b *testing.B) {
 	for range b.N {
 		for range 12 {
 			g.run(5 * time.Second)
-			g.datacenter.WakeCheckers() // otherwise the members would quiesce
+			g.datacenter.WakePeriodicCheckers() // otherwise the members would quiesce
 		}
 	}
 }

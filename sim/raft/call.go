@@ -12,8 +12,8 @@ import (
 
 // clientv3's retry parameters for unary requests (client/v3/options.go and retry_interceptor.go, v3.6).
 const (
-	maxAttempts     = 100
-	retryWait       = 25 * time.Millisecond
+	maxCallAttempts = 100
+	callRetryDelay  = 25 * time.Millisecond
 	retryJitter     = 100 // in thousandths, applied in both directions
 	watchMaxBackoff = 100 * time.Millisecond
 )
@@ -303,7 +303,7 @@ func (x *clientCall) onFailure(err error) {
 	again := code == CodeDeadlineExceeded || code == CodeCanceled ||
 		code == CodeUnavailable && isSafeToRetry(x.frame.request) ||
 		err == ErrNotSupportedForLearner && len(x.client.conns) > 1
-	if x.stream || !again || x.attempts >= maxAttempts {
+	if x.stream || !again || x.attempts >= maxCallAttempts {
 		x.finish(nil, err)
 		return
 	}
@@ -341,7 +341,7 @@ func (x *clientCall) retryDelay() time.Duration {
 	if x.attempts%quorum != 0 {
 		return 0
 	}
-	return addJitter(retryWait, retryJitter, x.client.random())
+	return addJitter(callRetryDelay, retryJitter, x.client.random())
 }
 
 func addJitter(d time.Duration, perMille int64, r *sim.RandomStream) time.Duration {

@@ -61,7 +61,7 @@ func checkTxnRequest(r *TxnRequest, maxOps int) error {
 	}
 	for _, ops := range [...][]RequestOp{r.Success, r.Failure} {
 		for i := range ops {
-			if err := checkOp(&ops[i], maxOps-most); err != nil {
+			if err := checkRequestOp(&ops[i], maxOps-most); err != nil {
 				return err
 			}
 		}
@@ -69,7 +69,7 @@ func checkTxnRequest(r *TxnRequest, maxOps int) error {
 	return nil
 }
 
-func checkOp(o *RequestOp, maxOps int) error {
+func checkRequestOp(o *RequestOp, maxOps int) error {
 	switch {
 	case o.Range != nil:
 		return checkRange(o.Range)

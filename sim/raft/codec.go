@@ -32,13 +32,13 @@ type memberAttributes struct {
 	ClientURLs []string
 }
 
-// clusterVersionSet is the proposal with which the leader publishes the cluster version.
-type clusterVersionSet struct{ Version string }
+// setClusterVersionProposal is the proposal with which the leader publishes the cluster version.
+type setClusterVersionProposal struct{ Version string }
 
 type encoder struct {
-	buf          []byte
-	lastKey      []byte // the most recently written key
-	omittedBytes int    // bytes omitted because a key repeated the previous one
+	buf              []byte
+	lastKey          []byte // the most recently written key
+	repeatedKeyBytes int    // bytes omitted because a key repeated the previous one
 }
 
 func (e *encoder) uint(n uint64)  { e.buf = binary.AppendUvarint(e.buf, n) }
@@ -51,7 +51,7 @@ func (e *encoder) bytes(b []byte) { e.buf = append(binary.AppendUvarint(e.buf, u
 func (e *encoder) key(k []byte) {
 	if len(k) > 0 && bytes.Equal(k, e.lastKey) {
 		e.byte(0)
-		e.omittedBytes += len(k)
+		e.repeatedKeyBytes += len(k)
 		return
 	}
 	e.bytes(k)
@@ -103,11 +103,11 @@ func encodeProposal(b []byte, id uint64, request any) (data []byte, size int) {
 		for _, u := range r.ClientURLs {
 			e.bytes([]byte(u))
 		}
-	case *clusterVersionSet:
+	case *setClusterVersionProposal:
 		e.writeProposalHeader(proposeClusterVersion, id)
 		e.bytes([]byte(r.Version))
 	}
-	return e.buf, len(e.buf) + e.omittedBytes
+	return e.buf, len(e.buf) + e.repeatedKeyBytes
 }
 
 func (e *encoder) writeProposalHeader(kind proposalKind, id uint64) {
@@ -225,7 +225,7 @@ func (d *decoder) key() []byte {
 }
 
 // decodeProposal is the inverse of encodeProposal.
-func decodeProposal(data []byte, memory *simpleTxn) (id uint64, request any) {
+func decodeProposal(data []byte, memory *singleCompareTxn) (id uint64, request any) {
 	d := decoder{buf: data}
 	kind := proposalKind(d.byte())
 	id = d.uint()
@@ -252,14 +252,14 @@ func decodeProposal(data []byte, memory *simpleTxn) (id uint64, request any) {
 		}
 		request = a
 	case proposeClusterVersion:
-		request = &clusterVersionSet{string(d.bytes())}
+		request = &setClusterVersionProposal{string(d.bytes())}
 	}
 	return id, request
 }
 
-// simpleTxn provides storage, in a single allocation, for the common form of transaction: one comparison and one
+// singleCompareTxn provides storage, in a single allocation, for the common form of transaction: one comparison and one
 // operation per branch.
-type simpleTxn struct {
+type singleCompareTxn struct {
 	txn              TxnRequest
 	compare          [1]Compare
 	success, failure [1]RequestOp
@@ -282,7 +282,7 @@ func (d *decoder) rangeRequest() RangeRequest {
 		SortTarget: SortTarget(d.byte()), KeysOnly: d.bool(), CountOnly: d.bool()}
 }
 
-func (d *decoder) txn(x *simpleTxn) *TxnRequest {
+func (d *decoder) txn(x *singleCompareTxn) *TxnRequest {
 	r := &x.txn
 	if n := d.uint(); n > 0 {
 		r.Compare = x.compare[:]
@@ -298,7 +298,7 @@ func (d *decoder) txn(x *simpleTxn) *TxnRequest {
 	return r
 }
 
-func (d *decoder) ops(one *[1]RequestOp, memory *simpleTxn) []RequestOp {
+func (d *decoder) ops(one *[1]RequestOp, memory *singleCompareTxn) []RequestOp {
 	n := d.uint()
 	if n == 0 {
 		return nil
@@ -329,7 +329,7 @@ func (d *decoder) ops(one *[1]RequestOp, memory *simpleTxn) []RequestOp {
 		case 3:
 			ops[i].DeleteRange = d.deleteRange()
 		case 4:
-			ops[i].Txn = d.txn(&simpleTxn{})
+			ops[i].Txn = d.txn(&singleCompareTxn{})
 		}
 	}
 	return ops
@@ -344,7 +344,7 @@ type decodedEntry struct {
 	data       []byte
 	id         uint64
 	request    any
-	txnStorage simpleTxn
+	txnStorage singleCompareTxn
 }
 
 // entryCacheSize is the number of decoded entries kept. A heuristic: members apply an entry within milliseconds of each
@@ -362,7 +362,7 @@ func entryCacheOf(k *sim.Kernel) *entryCache {
 func (m *entryCache) decode(index uint64, data []byte) (id uint64, request any) {
 	e := &m.recent[index%entryCacheSize]
 	if len(e.data) != len(data) || &e.data[0] != &data[0] {
-		e.txnStorage = simpleTxn{}
+		e.txnStorage = singleCompareTxn{}
 		e.id, e.request = decodeProposal(data, &e.txnStorage)
 		e.data = data
 	}

@@ -32,10 +32,10 @@ func TestProposalRoundTrip(t *testing.T) {
 		&TxnRequest{Success: []RequestOp{remove(a), {Txn: nested}, put(b)}, Failure: []RequestOp{get(b), {Txn: nested}}},
 		&CompactionRequest{Revision: 1 << 33}, &LeaseGrantRequest{ID: 3, TTL: 60}, &LeaseRevokeRequest{ID: 3},
 		&AlarmRequest{Action: AlarmActivate, MemberID: 1 << 63, Alarm: AlarmNoSpace},
-		&memberAttributes{7, "m1", []string{"https://m1:2379"}}, &clusterVersionSet{"3.6.0"},
+		&memberAttributes{7, "m1", []string{"https://m1:2379"}}, &setClusterVersionProposal{"3.6.0"},
 	} {
 		data, size := encodeProposal(nil, 42, request)
-		id, back := decodeProposal(data, &simpleTxn{})
+		id, back := decodeProposal(data, &singleCompareTxn{})
 		assert.EqualValues(t, 42, id)
 		assert.EqualExportedValues(t, request, back)
 		assert.GreaterOrEqual(t, size, len(data))

@@ -22,6 +22,6 @@ type DatabaseContents struct {
 
 // Contents returns everything that the database holds.
 func (d *Database) Contents() *DatabaseContents {
-	return &DatabaseContents{Store: d.store, Index: d.index, Term: d.term, ConfState: d.confState, Members: d.cluster.list(),
-		RemovedMemberIDs: slices.Sorted(maps.Keys(d.cluster.removed)), ClusterVersion: d.cluster.version, Alarms: d.alarms}
+	return &DatabaseContents{Store: d.store, Index: d.index, Term: d.term, ConfState: d.confState, Members: d.membership.list(),
+		RemovedMemberIDs: slices.Sorted(maps.Keys(d.membership.removed)), ClusterVersion: d.membership.version, Alarms: d.alarms}
 }

@@ -18,7 +18,7 @@ import (
 // Database is the immutable content of a member's database file or of a snapshot saved by etcdctl.
 type Database struct {
 	store           *mvcc.Snapshot
-	cluster         *membership
+	membership      *membership
 	alarms          []AlarmMember
 	index           uint64 // the consistent index, which is the index of the last applied entry
 	term            uint64
@@ -36,8 +36,8 @@ func (d *Database) Size() int64 {
 	return d.store.Size()
 }
 
-// PagesSize returns the size of the database pages in bytes, excluding any trailing hash.
-func (d *Database) PagesSize() int64 { return d.store.Size() }
+// SizeWithoutHash returns the size of the database pages in bytes, excluding any trailing hash.
+func (d *Database) SizeWithoutHash() int64 { return d.store.Size() }
 
 // SizeInUse returns the size of the pages in use, in bytes.
 func (d *Database) SizeInUse() int64 { return d.store.SizeInUse() }
@@ -58,7 +58,7 @@ func (d *Database) KeyCount() int { return d.store.Len() }
 // RecordCount returns the number of records in all buckets of the file: key versions, leases, members and etcd's metadata.
 func (d *Database) RecordCount() int {
 	const meta = 5 // consistent_index, term, confState, finishedCompactRev, storageVersion (storage/schema, v3.6)
-	return d.store.Versions() + len(d.cluster.members) + len(d.alarms) + meta
+	return d.store.KeyVersionCount() + len(d.membership.members) + len(d.alarms) + meta
 }
 
 // Version returns the storage version, such as 3.6.0.
@@ -66,7 +66,7 @@ func (d *Database) Version() string { return storageVersion(d.version) }
 
 // Hash returns the checksum that etcdutl snapshot status prints.
 func (d *Database) Hash() uint32 {
-	s := d.store.Store()
+	s := d.store.NewStore()
 	hash, _, err := s.HashKV(0)
 	if err != nil {
 		return 0
@@ -84,7 +84,7 @@ var ErrKeyHasLease = errors.New("no lessor to attach lease")
 // HashKV returns the key-value hash at a revision, or at the latest one if revision is 0. Members with the same content
 // have the same hash.
 func (d *Database) HashKV(revision int64) (*HashKVResponse, error) {
-	s := d.store.Store()
+	s := d.store.NewStore()
 	leased := false
 	s.Each("", func(kv *KeyValue) bool {
 		leased = leased || kv.Lease != 0
@@ -94,7 +94,7 @@ func (d *Database) HashKV(revision int64) (*HashKVResponse, error) {
 		return nil, ErrKeyHasLease
 	}
 	hash, at, err := s.HashKV(revision)
-	return &HashKVResponse{Hash: hash, HashRevision: at, CompactRevision: compactedAt(s)}, err
+	return &HashKVResponse{Hash: hash, HashRevision: at, CompactRevision: compactedRevision(s)}, err
 }
 
 // HasHash reports whether the file ends with a hash. A saved snapshot does; a copy of member/snap/db does not.
@@ -124,7 +124,7 @@ func (d *Database) metadata() *pb.SnapshotMetadata {
 
 // restoredForNewCluster returns the database that etcdutl snapshot restore writes for a new cluster.
 func (d *Database) restoredForNewCluster(cluster *membership, bump int64, markCompacted bool) *Database {
-	fresh := &Database{store: d.store, cluster: cluster, version: d.version, term: 1, alarms: d.alarms}
+	fresh := &Database{store: d.store, membership: cluster, version: d.version, term: 1, alarms: d.alarms}
 	if bump > 0 || markCompacted {
 		fresh.store = d.store.WithBumpedRevision(bump, markCompacted)
 	}
@@ -137,15 +137,15 @@ func (d *Database) restoredForNewCluster(cluster *membership, bump int64, markCo
 	return fresh
 }
 
-// liveDatabase is the database file of a running member. Reading or copying it yields everything that the member has
+// liveDatabaseFile is the database file of a running member. Reading or copying it yields everything that the member has
 // applied. Once the member has exited or lost power, it yields the last saved state.
-type liveDatabase struct {
+type liveDatabaseFile struct {
 	server    *Server
 	lastSaved *Database
 }
 
 // Snapshot implements hardware.LiveFileContent.
-func (l *liveDatabase) Snapshot() hardware.FileContent {
+func (l *liveDatabaseFile) Snapshot() hardware.FileContent {
 	if l.server.scope.Alive() && l.server.confState != nil {
 		return l.server.database()
 	}
@@ -153,31 +153,31 @@ func (l *liveDatabase) Snapshot() hardware.FileContent {
 }
 
 // Size implements hardware.FileContent.
-func (l *liveDatabase) Size() int64 { return l.Snapshot().Size() }
+func (l *liveDatabaseFile) Size() int64 { return l.Snapshot().Size() }
 
 // saveDatabase writes db to the member's database file. It returns an error if the disk is full.
 func (s *Server) saveDatabase(db *Database) error {
-	return s.process.Machine().Disk().Write(s.config.dbPath(), &liveDatabase{s, db})
+	return s.process.Machine().Disk().Write(s.config.dbPath(), &liveDatabaseFile{s, db})
 }
 
-// openFiles creates the member's files if they do not exist. A full disk is reported by the next write instead.
-func (s *Server) openFiles(db *Database) {
+// ensureDataFiles creates the member's files if they do not exist. A full disk is reported by the next write instead.
+func (s *Server) ensureDataFiles(db *Database) {
 	if db == nil {
-		db = &Database{store: mvcc.New().Snapshot(), cluster: newMembership(), confState: &pb.ConfState{},
+		db = &Database{store: mvcc.New().Snapshot(), membership: newMembership(), confState: &pb.ConfState{},
 			version: s.config.Version}
 	}
-	_ = s.process.Machine().Disk().WriteSync(s.config.dbPath(), &liveDatabase{s, db})
+	_ = s.process.Machine().Disk().WriteSync(s.config.dbPath(), &liveDatabaseFile{s, db})
 	s.wal.log.PreallocatedBytes = walSegmentSize
 }
 
 // maxSnapshots is the number of snapshot files kept (--max-snapshots).
 const maxSnapshots = 5
 
-// placeholderFile is file content that has only a size.
-type placeholderFile int64
+// sizeOnlyFile is file content that has only a size.
+type sizeOnlyFile int64
 
 // Size implements hardware.FileContent.
-func (n placeholderFile) Size() int64 { return int64(n) }
+func (n sizeOnlyFile) Size() int64 { return int64(n) }
 
 // writeSnapFile writes the .snap file that marks a snapshot's position, and removes the oldest such files.
 func (s *Server) writeSnapFile(db *Database) {
@@ -185,7 +185,7 @@ func (s *Server) writeSnapFile(db *Database) {
 	// An estimate of the size of the nearly empty v2 store; not measured. Nothing reads the file, so a full disk is
 	// ignored.
 	const size = 8 << 10
-	_ = disk.WriteSync(fmt.Sprintf("%s/%016x-%016x.snap", dir, db.term, db.index), placeholderFile(size))
+	_ = disk.WriteSync(fmt.Sprintf("%s/%016x-%016x.snap", dir, db.term, db.index), sizeOnlyFile(size))
 	marks := slices.DeleteFunc(disk.List(dir), func(name string) bool {
 		return !strings.HasSuffix(name, ".snap")
 	})

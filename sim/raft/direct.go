@@ -5,9 +5,9 @@ import (
 	"ksim/sim/hardware"
 )
 
-// DirectConn is a connection to a single member, without clientv3's retries and load balancing. It is used for real
+// SingleMemberConn is a connection to a single member, without clientv3's retries and load balancing. It is used for real
 // clients, which do those themselves.
-type DirectConn struct {
+type SingleMemberConn struct {
 	conn           *hardware.Conn
 	onReady        func()
 	onClose        func(error)
@@ -40,29 +40,29 @@ type WatchStateResponse struct {
 	Progress bool // the watches have all reached the header's revision
 }
 
-// NewDirectConn takes over a connection to a member's client port. It calls ready when the member starts serving; no
+// NewSingleMemberConn takes over a connection to a member's client port. It calls ready when the member starts serving; no
 // method may be called before that. It calls ended when the connection ends.
-func NewDirectConn(conn *hardware.Conn, ready func(), ended func(error)) *DirectConn {
-	d := &DirectConn{conn: conn, onReady: ready, onClose: ended, calls: map[uint64]ResponseFunc{}}
+func NewSingleMemberConn(conn *hardware.Conn, ready func(), ended func(error)) *SingleMemberConn {
+	d := &SingleMemberConn{conn: conn, onReady: ready, onClose: ended, calls: map[uint64]ResponseFunc{}}
 	conn.OnClose(ended)
 	conn.OnMessage(d.receive)
 	return d
 }
 
 // HasMinorVersion reports whether the member's etcd version is 3.minor or later.
-func (d *DirectConn) HasMinorVersion(minor int) bool {
+func (d *SingleMemberConn) HasMinorVersion(minor int) bool {
 	return versionAtLeast(d.memberSettings.version, minor, 0)
 }
 
 // MaxMessageBytes returns the size of the largest gRPC message that the member accepts
 // (config.MaxRequestBytesWithOverhead).
-func (d *DirectConn) MaxMessageBytes() int { return d.memberSettings.maxRequestBytes + 512<<10 }
+func (d *SingleMemberConn) MaxMessageBytes() int { return d.memberSettings.maxRequestBytes + 512<<10 }
 
 // Draining reports whether the member is shutting down and accepts no new calls on this connection.
-func (d *DirectConn) Draining() bool { return d.draining }
+func (d *SingleMemberConn) Draining() bool { return d.draining }
 
 // Start sends a request and returns its ID.
-func (d *DirectConn) Start(metadata Metadata, request any, listener ResponseFunc) uint64 {
+func (d *SingleMemberConn) Start(metadata Metadata, request any, listener ResponseFunc) uint64 {
 	if metadata != d.sentMetadata {
 		d.sentMetadata = metadata
 		d.conn.Send(metadata)
@@ -74,7 +74,7 @@ func (d *DirectConn) Start(metadata Metadata, request any, listener ResponseFunc
 }
 
 // Cancel cancels a request unless it has already completed.
-func (d *DirectConn) Cancel(number uint64) {
+func (d *SingleMemberConn) Cancel(number uint64) {
 	if d.calls[number] != nil {
 		delete(d.calls, number)
 		d.conn.Send(&clientCancel{number})
@@ -82,13 +82,13 @@ func (d *DirectConn) Cancel(number uint64) {
 }
 
 // Do sends a request and waits for the response. The request is canceled if the process is unwound.
-func (d *DirectConn) Do(p *sim.Proc, metadata Metadata, request any) (any, error) {
+func (d *SingleMemberConn) Do(p *sim.Proc, metadata Metadata, request any) (any, error) {
 	answer := sim.NewFuture[any]()
 	defer d.Cancel(d.Start(metadata, request, func(response any, err error, _ bool) { answer.Resolve(response, err) }))
 	return answer.Await(p, sim.NoTimeout)
 }
 
-func (d *DirectConn) receive(msg any) {
+func (d *SingleMemberConn) receive(msg any) {
 	switch m := msg.(type) {
 	case *settingsFrame:
 		d.memberSettings = m
@@ -105,8 +105,8 @@ func (d *DirectConn) receive(msg any) {
 			}
 			listener(m.response, m.err, m.moreFollow)
 		}
-		if m.memoryOwner != nil {
-			m.memoryOwner.recycle()
+		if m.pooledAllocation != nil {
+			m.pooledAllocation.recycle()
 		}
 	}
 }

@@ -12,7 +12,7 @@
 // elections.
 //
 // The package is driven by callbacks for ticks, messages and completed syncs; only bootstrap runs as a process. Main is
-// the etcd program, Client is used by simulated components, DirectConn connects a real client, and Server is the view
+// the etcd program, Client is used by simulated components, SingleMemberConn connects a real client, and Server is the view
 // that observers see.
 //
 // Start reading at Server.handleReady, then apply.go and propose.go, then peer.go. For the client, read call.go and

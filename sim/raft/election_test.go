@@ -15,7 +15,7 @@ import (
 // Measurements of etcd 3.6 with three members on one machine, in seconds: from kill -9 of the leader to the first
 // successful write, and from its restart to the first write through it.
 var (
-	measuredFailovers = samples.Sample{
+	measuredFailoverSeconds = samples.Sample{
 		1.244, 1.494, 1.719, 0.913, 1.574, 1.318, 1.149, 1.276, 1.430, 1.550, 1.167, 1.075,
 		0.973, 0.899, 1.099, 1.252, 1.136, 1.092, 1.035, 1.537, 0.983, 0.952, 1.578, 1.226,
 		0.888, 0.994, 1.377, 1.053, 1.358, 1.194, 1.017, 1.194, 1.727, 1.392, 1.026, 1.032,
@@ -54,8 +54,8 @@ func TestElectionsTakeAsLongAsMeasured(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
 		took := samples.Sample(measureElections(t, seed, 200))
 		t.Logf("min %.3f p10 %.3f median %.3f p90 %.3f max %.3f; p %.2f", took.Quantile(0), took.Quantile(0.1),
-			took.Quantile(0.5), took.Quantile(0.9), took.Quantile(1), samples.TwoSampleKSPValue(took, measuredFailovers))
-		assert.Greater(t, samples.TwoSampleKSPValue(took, measuredFailovers), 0.05)
+			took.Quantile(0.5), took.Quantile(0.9), took.Quantile(1), samples.TwoSampleKSPValue(took, measuredFailoverSeconds))
+		assert.Greater(t, samples.TwoSampleKSPValue(took, measuredFailoverSeconds), 0.05)
 	}
 }
 
@@ -123,8 +123,8 @@ func TestLossAndReturnOfALeaderTakeAsLongAsMeasured(t *testing.T) {
 		p.restart(l)
 		rejoins = append(rejoins, p.secondsUntilWrite(l))
 	}
-	t.Logf("writes %.2f, rejoins %.2f", samples.TwoSampleKSPValue(writes, measuredFailovers), samples.TwoSampleKSPValue(rejoins, measuredRejoinSeconds))
-	assert.Greater(t, samples.TwoSampleKSPValue(writes, measuredFailovers), 0.05)
+	t.Logf("writes %.2f, rejoins %.2f", samples.TwoSampleKSPValue(writes, measuredFailoverSeconds), samples.TwoSampleKSPValue(rejoins, measuredRejoinSeconds))
+	assert.Greater(t, samples.TwoSampleKSPValue(writes, measuredFailoverSeconds), 0.05)
 	assert.Greater(t, samples.TwoSampleKSPValue(rejoins, measuredRejoinSeconds), 0.05)
 }
 

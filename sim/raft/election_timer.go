@@ -20,7 +20,7 @@ type electionTimer struct {
 	randomizedTimeout *int
 	elapsed           *int // a follower's ticks since the last heartbeat, or a leader's since its last quorum check
 	term              *uint64
-	state             *etcdraft.StateType
+	raftState         *etcdraft.StateType
 	baseTimeoutTicks  int
 	member            uint64
 	kernel            *sim.Kernel // whose seed of chance counts
@@ -66,7 +66,7 @@ func newElectionTimer(node *etcdraft.RawNode, kernel *sim.Kernel, member uint64)
 		randomizedTimeout: (*int)(unsafe.Add(raft, f.randomizedTimeout)),
 		elapsed:           (*int)(unsafe.Add(raft, f.electionElapsed)),
 		term:              (*uint64)(unsafe.Add(raft, f.term)),
-		state:             (*etcdraft.StateType)(unsafe.Add(raft, f.state)),
+		raftState:         (*etcdraft.StateType)(unsafe.Add(raft, f.state)),
 		baseTimeoutTicks:  *(*int)(unsafe.Add(raft, f.electionTimeout)),
 		member:            member,
 		kernel:            kernel,
@@ -79,11 +79,11 @@ func newElectionTimer(node *etcdraft.RawNode, kernel *sim.Kernel, member uint64)
 // overrideTimeout overwrites the library's election timeout if it may have been redrawn.
 func (t *electionTimer) overrideTimeout() {
 	seed := t.kernel.CurrentSeed()
-	if *t.randomizedTimeout == t.lastTimeoutTicks && *t.term == t.lastTerm && *t.state == t.lastState && seed == t.lastSeed {
+	if *t.randomizedTimeout == t.lastTimeoutTicks && *t.term == t.lastTerm && *t.raftState == t.lastState && seed == t.lastSeed {
 		return
 	}
 	t.lastTerm = *t.term
-	t.lastState = *t.state
+	t.lastState = *t.raftState
 	t.lastSeed = seed
 	t.lastTimeoutTicks = t.baseTimeoutTicks + electionJitter(seed^t.member*0x9e3779b97f4a7c15, t.lastTerm, uint64(t.lastState), t.baseTimeoutTicks)
 	*t.randomizedTimeout = t.lastTimeoutTicks

@@ -82,7 +82,7 @@ func (g *testCluster) server(i int) *Server {
 	if g.members[i] == nil {
 		return nil
 	}
-	s, _ := g.members[i].PublishedView().(*Server)
+	s, _ := g.members[i].ObservableState().(*Server)
 	return s
 }
 

@@ -71,10 +71,10 @@ func (s *Server) healthChecksForPath(path string) (checks []healthCheck) {
 }
 
 // hasLivez reports whether an etcd version has /livez and /readyz, which were added in 3.4.29 and 3.5.11.
-func hasLivez(version string) bool { return hasBackport(version, 29, 11) }
+func hasLivez(version string) bool { return versionHasBackport(version, 29, 11) }
 
-// hasBackport reports whether an etcd version includes a change that was released in 3.4.patch4 and 3.5.patch5.
-func hasBackport(version string, patch4, patch5 int) bool {
+// versionHasBackport reports whether an etcd version includes a change that was released in 3.4.patch4 and 3.5.patch5.
+func versionHasBackport(version string, patch4, patch5 int) bool {
 	return versionAtLeast(version, 4, patch4) && (versionAtLeast(version, 5, patch5) || !versionAtLeast(version, 5, 0))
 }
 
@@ -125,7 +125,7 @@ var (
 		{"data_corruption", func(r *healthEvaluation) { r.recordResult(r.server.corruptionError()) }},
 		livezChecks[0],
 		legacyHealthChecks[0],
-		{"non_learner", func(r *healthEvaluation) { r.recordResult(r.server.learnerError()) }},
+		{"non_learner", func(r *healthEvaluation) { r.recordResult(r.server.errIfLearner()) }},
 	}
 )
 
@@ -136,7 +136,7 @@ func (s *Server) corruptionError() error {
 	return nil
 }
 
-func (s *Server) learnerError() error {
+func (s *Server) errIfLearner() error {
 	if s.isLearner() {
 		return fmt.Errorf("not supported for learner")
 	}
@@ -145,31 +145,31 @@ func (s *Server) learnerError() error {
 
 // healthEvaluation is a health request in progress. Its checks run in sequence.
 type healthEvaluation struct {
-	server      *Server
-	path        string // the request path; "" for /health, which has its own response format
-	query       url.Values
-	checks      []healthCheck
-	results     [4]error  // one result per check; /readyz has the most checks
-	current     int       // index of the check that is running
-	readTimeout sim.Timer // timeout for the linearizable read
-	done        func(*HealthResponse)
+	server            *Server
+	path              string // the request path; "" for /health, which has its own response format
+	query             url.Values
+	checks            []healthCheck
+	results           [4]error  // one result per check; /readyz has the most checks
+	currentCheckIndex int       // index of the check that is running
+	readTimeout       sim.Timer // timeout for the linearizable read
+	done              func(*HealthResponse)
 }
 
 // runRemainingChecks runs the remaining checks and sends the response after the last one.
 func (r *healthEvaluation) runRemainingChecks() {
-	for r.current < len(r.checks) && slices.Contains(r.query["exclude"], r.checks[r.current].name) {
-		r.current++
+	for r.currentCheckIndex < len(r.checks) && slices.Contains(r.query["exclude"], r.checks[r.currentCheckIndex].name) {
+		r.currentCheckIndex++
 	}
-	if r.current == len(r.checks) {
+	if r.currentCheckIndex == len(r.checks) {
 		r.done(r.response())
 		return
 	}
-	r.checks[r.current].run(r)
+	r.checks[r.currentCheckIndex].run(r)
 }
 
 func (r *healthEvaluation) recordResult(err error) {
-	r.results[r.current] = err
-	r.current++
+	r.results[r.currentCheckIndex] = err
+	r.currentCheckIndex++
 	r.runRemainingChecks()
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// operation is a client request: either a write of a unique value or a read.
-type operation struct {
+// registerOperation is a client request: either a write of a unique value or a read.
+type registerOperation struct {
 	key   string
 	write bool
 	value string
@@ -26,7 +26,7 @@ var porcupineRegisterModel = porcupine.Model{
 	Partition: func(history []porcupine.Operation) (parts [][]porcupine.Operation) {
 		byKey := map[string]int{}
 		for _, op := range history {
-			key := op.Input.(operation).key
+			key := op.Input.(registerOperation).key
 			i, ok := byKey[key]
 			if !ok {
 				i = len(parts)
@@ -39,7 +39,7 @@ var porcupineRegisterModel = porcupine.Model{
 	},
 	Init: func() any { return "" },
 	Step: func(state, input, output any) (bool, any) {
-		op := input.(operation)
+		op := input.(registerOperation)
 		if op.write {
 			return true, op.value
 		}
@@ -59,7 +59,7 @@ func (h opHistory) linearizable() bool {
 func (h opHistory) resolveOpenWrites() (list opHistory) {
 	seen := map[string]int64{} // for each value, when the first read of it returned
 	for _, op := range h {
-		if in := op.Input.(operation); !in.write {
+		if in := op.Input.(registerOperation); !in.write {
 			if at, ok := seen[op.Output.(string)]; !ok || op.Return < at {
 				seen[op.Output.(string)] = op.Return
 			}
@@ -67,7 +67,7 @@ func (h opHistory) resolveOpenWrites() (list opHistory) {
 	}
 	for _, op := range h {
 		if op.Return == noReturnTimestamp {
-			at, read := seen[op.Input.(operation).value]
+			at, read := seen[op.Input.(registerOperation).value]
 			if !read {
 				continue
 			}
@@ -80,13 +80,13 @@ func (h opHistory) resolveOpenWrites() (list opHistory) {
 
 func TestCheckerRejectsNonLinearizableHistories(t *testing.T) {
 	write := func(value string, from, to int64) porcupine.Operation {
-		return porcupine.Operation{Input: operation{key: "k", write: true, value: value}, Output: "", Call: from, Return: to}
+		return porcupine.Operation{Input: registerOperation{key: "k", write: true, value: value}, Output: "", Call: from, Return: to}
 	}
 	read := func(value string, from, to int64) porcupine.Operation {
-		return porcupine.Operation{Input: operation{key: "k"}, Output: value, Call: from, Return: to}
+		return porcupine.Operation{Input: registerOperation{key: "k"}, Output: value, Call: from, Return: to}
 	}
 	other := write("c", 15, 16)
-	other.Input = operation{key: "another", write: true, value: "c"}
+	other.Input = registerOperation{key: "another", write: true, value: "c"}
 	for name, c := range map[string]struct { // any order: the test cases are independent
 		linearizable bool
 		history      opHistory

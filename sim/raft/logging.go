@@ -12,8 +12,8 @@ import (
 	"ksim/sim/raft/logline"
 )
 
-// memberLog is a member's logger. It is used rarely: heartbeats and writes log nothing.
-type memberLog struct {
+// memberLogger is a member's logger. It is used rarely: heartbeats and writes log nothing.
+type memberLogger struct {
 	process      *hardware.Process
 	minorVersion int                 // the minor etcd version, such as 6 for v3.6
 	underSystemd bool                // the member was started by systemd
@@ -21,7 +21,7 @@ type memberLog struct {
 }
 
 // add logs a line. fields holds alternating names and values, and must not be modified afterward.
-func (l *memberLog) add(level, caller, message string, fields ...any) {
+func (l *memberLogger) add(level, caller, message string, fields ...any) {
 	line := &logline.Line{At: l.process.Machine().Clock().Now(), EtcdMinorVersion: l.minorVersion, UnderSystemd: l.underSystemd, Level: level,
 		Caller: caller, Message: message, Fields: fields}
 	if l.sink != nil {
@@ -31,11 +31,11 @@ func (l *memberLog) add(level, caller, message string, fields ...any) {
 	l.process.Log(line)
 }
 
-func (l *memberLog) info(caller, message string, fields ...any) {
+func (l *memberLogger) info(caller, message string, fields ...any) {
 	l.add("info", caller, message, fields...)
 }
 
-func (l *memberLog) warn(caller, message string, fields ...any) {
+func (l *memberLogger) warn(caller, message string, fields ...any) {
 	l.add("warn", caller, message, fields...)
 }
 
@@ -44,7 +44,7 @@ type raftPanic struct{ text string }
 
 // raftLogger forwards the raft library's messages to the member's log. Debug messages are dropped without being
 // formatted.
-type raftLogger struct{ log *memberLog }
+type raftLogger struct{ log *memberLogger }
 
 // raftLogSourceLines maps message substrings to the line in raft.go (go.etcd.io/raft v3.6.0) that logs them. The first
 // match wins.
@@ -85,8 +85,8 @@ func (r raftLogger) Panicf(format string, args ...any) {
 	panic(raftPanic{fmt.Sprintf(format, args...)})
 }
 
-// formatAttributes formats the member's published attributes as etcd logs them.
-func (s *Server) formatAttributes() string {
+// formatMemberAttributes formats the member's published attributes as etcd logs them.
+func (s *Server) formatMemberAttributes() string {
 	return fmt.Sprintf("{Name:%s ClientURLs:%v}", s.config.Name, s.config.AdvertiseClientURLs)
 }
 

@@ -26,7 +26,7 @@ func Main(p *hardware.Process, argv []string) { MainWithLogSink(p, argv, nil) }
 
 // MainWithLogSink is like Main but passes each log line to sink.
 func MainWithLogSink(p *hardware.Process, argv []string, sink func(*logline.Line)) {
-	log := &memberLog{process: p, sink: sink}
+	log := &memberLogger{process: p, sink: sink}
 	s := &Server{process: p, scope: p.Scope(), kernel: p.Kernel(), log: log, started: p.Kernel().Now()}
 	config, err := parseConfig(argv)
 	if config == nil {
@@ -45,7 +45,7 @@ func MainWithLogSink(p *hardware.Process, argv []string, sink func(*logline.Line
 		p.Exit(1, err.Error())
 		return
 	}
-	p.AddDependency(s.stallCause)
+	p.AddDependencyCauseFunc(s.stallCause)
 	log.info("embed/etcd.go:323", "starting an etcd server", config.startupLogFields()...)
 	if missing != nil {
 		s.fatal(discoveryFailedMessage, missing)
@@ -76,7 +76,7 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 			s.fatal("failed to read WAL, cannot be repaired", errors.New("wal: snapshot not found"))
 			return nil
 		}
-		s.openFiles(db)
+		s.ensureDataFiles(db)
 		return s.restart(db)
 	}
 	initial, err := parseInitialCluster(s.config.InitialCluster)
@@ -93,22 +93,22 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 	s.id = known.byName(s.config.Name).ID
 	s.cluster.id = known.id
 	s.wal.log = disk.OpenLog(s.config.walPath())
-	s.openFiles(nil)
+	s.ensureDataFiles(nil)
 	if err := s.wal.log.Append(&walMetadata{s.id, known.id}); err != nil {
 		return fmt.Errorf("cannot access member directory: %w", err)
 	}
 	s.wal.log.Replace(s.wal.log.Records()) // etcd syncs a new WAL before renaming it into place
 	s.raftLog = newRaftLog()
-	s.store = mvcc.NewShared(sharedHistoryOf(s.kernel))
+	s.store = mvcc.NewShared(sharedMVCCHistoryOf(s.kernel))
 	s.peers.initialMembers, s.joinedExistingCluster = known.members, !s.config.NewCluster
 	return s.start(walContent{}, s.config.NewCluster)
 }
 
-type sharedHistoryKey struct{}
+type sharedMVCCHistoryKey struct{}
 
-// sharedHistoryOf returns the key versions that all members of a simulation share, since they are identical on every member.
-func sharedHistoryOf(k *sim.Kernel) *mvcc.SharedHistory {
-	return k.Memoize(sharedHistoryKey{}, func() any { return mvcc.NewSharedHistory() }).(*mvcc.SharedHistory)
+// sharedMVCCHistoryOf returns the key versions that all members of a simulation share, since they are identical on every member.
+func sharedMVCCHistoryOf(k *sim.Kernel) *mvcc.SharedHistory {
+	return k.Memoize(sharedMVCCHistoryKey{}, func() any { return mvcc.NewSharedHistory() }).(*mvcc.SharedHistory)
 }
 
 // verifyInitialCluster validates the initial cluster flags, like etcd's VerifyBootstrap and advertiseMatchesCluster
@@ -186,12 +186,12 @@ func (s *Server) restart(db *Database) error {
 	s.log.info("etcdmain/etcd.go:107", "server has already been initialized", "data-dir", s.config.DataDir, "dir-type",
 		"member")
 	s.raftLog = newRaftLog()
-	s.store = mvcc.NewShared(sharedHistoryOf(s.kernel))
+	s.store = mvcc.NewShared(sharedMVCCHistoryOf(s.kernel))
 	base := uint64(0)
 	if db != nil {
 		base = db.index
 		s.store.Restore(db.store)
-		s.cluster = db.cluster.clone()
+		s.cluster = db.membership.clone()
 		s.alarms = slices.Clone(db.alarms)
 		s.raftLog.resetToSnapshot(db.metadata())
 		s.applied = db.index
@@ -267,7 +267,7 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 	s.peers.server = s
 	s.proposals = proposalTracker{server: s}
 	s.decodedEntries = entryCacheOf(s.kernel)
-	s.onSynced = s.onWALSynced
+	s.onWALSyncedFunc = s.onWALSynced
 	s.linearizableReads.server = s
 	s.watches.server = s
 	s.rpcServer.server = s
@@ -284,7 +284,7 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 		return err
 	}
 	s.electionTimer = newElectionTimer(s.raftNode, s.kernel, s.id)
-	s.process.PublishView(s)
+	s.process.SetObservableState(s)
 	s.process.OnSIGTERM(s.terminate)
 	if bootstrap {
 		if err := s.raftNode.Bootstrap(s.bootstrapPeers()); err != nil {
@@ -405,7 +405,7 @@ func (s *Server) publishMemberAttributes() {
 	s.propose(attributes, responderFunc(func(_ any, err error) {
 		if err != nil {
 			s.log.warn("etcdserver/server.go:1844", "failed to publish local member to cluster through raft",
-				"local-member-id", logline.FormatID(s.id), "local-member-attributes", s.formatAttributes(), "publish-timeout",
+				"local-member-id", logline.FormatID(s.id), "local-member-attributes", s.formatMemberAttributes(), "publish-timeout",
 				s.config.requestTimeout(), "error", err.Error())
 			// etcd retries immediately. Some rejections take no virtual time, such as one from a leader that is transferring
 			// leadership, so without a delay the clock would never advance.
@@ -417,17 +417,17 @@ func (s *Server) publishMemberAttributes() {
 			return
 		}
 		s.log.info("etcdserver/server.go:1834", "published local member to cluster through raft", "local-member-id",
-			logline.FormatID(s.id), "local-member-attributes", s.formatAttributes(), "cluster-id", logline.FormatID(s.cluster.id),
+			logline.FormatID(s.id), "local-member-attributes", s.formatMemberAttributes(), "cluster-id", logline.FormatID(s.cluster.id),
 			"publish-timeout", s.config.requestTimeout())
-		if s.rpcServer.ready {
+		if s.rpcServer.memberPublished {
 			return
 		}
 		s.log.info("embed/serve.go:139", "ready to serve client requests")
 		s.rpcServer.open()
 		// the cause is the election if the member waited for one, and otherwise its own start
 		s.kernel.SetCause(max(s.kernel.Cause(), s.startEvent))
-		s.emitTraceEvent(sim.LevelStory, "MemberReady", s.config.Name+" serves clients")
-		s.process.NotifyViewChanged()
+		s.emitTraceEvent(sim.LevelSignificant, "MemberReady", s.config.Name+" serves clients")
+		s.process.NotifyObservableStateChanged()
 	}))
 }
 
@@ -435,7 +435,7 @@ func (s *Server) publishMemberAttributes() {
 func (s *Server) proposeClusterVersion() {
 	if s.cluster.version == "" {
 		version := storageVersion(s.config.Version)
-		s.scope.After(0, "cluster version", func() { s.propose(&clusterVersionSet{version}, discardResponse) })
+		s.scope.After(0, "cluster version", func() { s.propose(&setClusterVersionProposal{version}, discardResponse) })
 	}
 }
 
@@ -447,10 +447,10 @@ func (s *Server) terminate() {
 	s.stopping = true
 	s.log.info("osutil/interrupt_unix.go:65", "received signal; shutting down", "signal", "terminated")
 	s.log.info("embed/etcd.go:426", "closing etcd server", s.config.shutdownLogFields()...)
-	s.emitTraceEvent(sim.LevelStory, "MemberStopping", s.config.Name+" was told to stop and is draining its clients")
+	s.emitTraceEvent(sim.LevelSignificant, "MemberStopping", s.config.Name+" was told to stop and is draining its clients")
 	s.rpcServer.drain(func() {
 		finish := func() {
-			s.emitTraceEvent(sim.LevelStory, "MemberStopped", s.config.Name+" has stopped")
+			s.emitTraceEvent(sim.LevelSignificant, "MemberStopped", s.config.Name+" has stopped")
 			s.log.info("embed/etcd.go:428", "closed etcd server", s.config.shutdownLogFields()...)
 			s.saveOnStop()
 			s.process.Exit(0, "terminated")

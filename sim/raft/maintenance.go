@@ -25,7 +25,7 @@ func (s *Server) serveMaintenance(call *serverCall, request any) {
 		call.respond(s.status(), nil)
 	case *HashKVRequest:
 		hash, at, err := s.store.HashKV(r.Revision)
-		call.respond(&HashKVResponse{s.header(), hash, compactedAt(s.store), at}, toGRPCError(err))
+		call.respond(&HashKVResponse{s.header(), hash, compactedRevision(s.store), at}, toGRPCError(err))
 	case *HashRequest:
 		call.respond(&HashResponse{s.header(), s.database().Hash()}, nil)
 	case *DowngradeRequest:
@@ -93,8 +93,8 @@ func (s *Server) checkDowngrade(r *DowngradeRequest) error {
 	return nil
 }
 
-// compactedAt returns the revision up to which a store is compacted, or -1 if it never was (mvcc.store.compactMainRev).
-func compactedAt(s *mvcc.Store) int64 {
+// compactedRevision returns the revision up to which a store is compacted, or -1 if it never was (mvcc.store.compactMainRev).
+func compactedRevision(s *mvcc.Store) int64 {
 	if at := s.CompactRevision(); at != 0 {
 		return at
 	}
@@ -102,7 +102,7 @@ func compactedAt(s *mvcc.Store) int64 {
 }
 
 func (s *Server) status() *StatusResponse {
-	s.commitIfDue()
+	s.commitStoreIfDue()
 	r := &StatusResponse{Header: s.header(), Version: s.config.Version, StorageVersion: storageVersion(s.config.Version),
 		DBSize: s.store.Size(), DBSizeInUse: s.store.SizeInUse(), DBSizeQuota: s.config.QuotaBytes, Leader: s.lead,
 		RaftIndex: s.committed, RaftTerm: s.term, RaftAppliedIndex: s.applied, IsLearner: s.isLearner()}
@@ -141,14 +141,14 @@ func (s *Server) defragment(call *serverCall) {
 		s.watches.blockedReads = append(s.watches.blockedReads, func() { s.defragment(call) })
 		return
 	}
-	s.process.WakeCheckers()
+	s.process.WakePeriodicCheckers()
 	s.backendBlocked = true
 	took := 10*time.Millisecond + time.Duration(s.store.SizeInUse())*time.Second/defragBandwidth
 	s.log.info("v3rpc/maintenance.go:117", "starting defragment")
 	s.scope.After(took, "defragment", func() {
 		s.store.Defragment()
 		s.log.info("v3rpc/maintenance.go:125", "finished defragment")
-		s.resumeBlockedWork()
+		s.resumeAfterBackendUnblocked()
 		call.respond(&DefragmentResponse{s.header()}, nil)
 	})
 }

@@ -16,7 +16,7 @@ import (
 // DatabaseInUse reports whether a member running on m has locked the database file at path.
 func DatabaseInUse(m *hardware.Machine, path string) bool {
 	for _, p := range m.Processes() {
-		if s, ok := p.PublishedView().(*Server); ok && s.config.dbPath() == path {
+		if s, ok := p.ObservableState().(*Server); ok && s.config.dbPath() == path {
 			return true
 		}
 	}
@@ -59,13 +59,13 @@ func (s *Server) ElectionDeadline() sim.Time { return s.electionDeadline }
 func (s *Server) updateElectionDeadline() {
 	const maxQuietTicks = 2 // ticks tolerated without a heartbeat, which normally arrives every tick
 	var deadline sim.Time
-	hears := *s.electionTimer.state == etcdraft.StateFollower && *s.electionTimer.elapsed <= maxQuietTicks
+	hears := *s.electionTimer.raftState == etcdraft.StateFollower && *s.electionTimer.elapsed <= maxQuietTicks
 	if !s.isLeader() && !s.isLearner() && !hears {
-		deadline = s.tickedAt.Add(time.Duration(s.electionTimer.ticksLeft()) * s.config.HeartbeatInterval)
+		deadline = s.lastTickAt.Add(time.Duration(s.electionTimer.ticksLeft()) * s.config.HeartbeatInterval)
 	}
 	if deadline != s.electionDeadline {
 		s.electionDeadline = deadline
-		s.process.NotifyViewChanged()
+		s.process.NotifyObservableStateChanged()
 	}
 }
 
@@ -117,7 +117,7 @@ func (s *Server) EachMember(do func(*Member)) {
 }
 
 // Serving reports whether the member is serving clients.
-func (s *Server) Serving() bool { return s.rpcServer.ready && !s.rpcServer.draining }
+func (s *Server) Serving() bool { return s.rpcServer.memberPublished && !s.rpcServer.draining }
 
 // LeaderChanges returns how many leaders the member has seen.
 func (s *Server) LeaderChanges() int { return s.leaderChanges }

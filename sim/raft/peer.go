@@ -27,24 +27,24 @@ type peerTransport struct {
 
 // peer is the connection state for one other member.
 type peer struct {
-	id               uint64
-	urls             []string
-	nextURL          int            // index of the URL to dial next
-	inboundConn      *hardware.Conn // the stream that we dialed, on which the peer sends to us
-	outboundConn     *hardware.Conn // the stream that the peer dialed, on which we send to it
-	dialing          bool
-	cancel           func()
-	redialTimer      sim.Timer
-	leaving          bool     // the peer was removed from the cluster and is about to be dropped
-	dropped          bool     // the peer has been dropped
-	activeSince      sim.Time // when both streams became established; -1 if either is down
-	lastSent         sim.Time
-	lastAck          appendAck // the last append acknowledgment sent to the peer on this stream
-	lastDriftWarning sim.Time  // when the last clock drift warning was logged
-	postsInFlight    int       // number of messages in flight through the pipeline
-	lastRejection    string    // the last rejection status that was logged
-	dialError        error     // error from the most recent dial, for logging
-	lastProbeWarning sim.Time
+	id                 uint64
+	urls               []string
+	nextURL            int            // index of the URL to dial next
+	inboundConn        *hardware.Conn // the stream that we dialed, on which the peer sends to us
+	outboundConn       *hardware.Conn // the stream that the peer dialed, on which we send to it
+	dialing            bool
+	cancel             func()
+	redialTimer        sim.Timer
+	removedFromCluster bool     // the peer was removed from the cluster and is about to be dropped
+	dropped            bool     // the peer has been dropped
+	activeSince        sim.Time // when both streams became established; -1 if either is down
+	lastSent           sim.Time
+	lastAck            appendAck // the last append acknowledgment sent to the peer on this stream
+	lastDriftWarning   sim.Time  // when the last clock drift warning was logged
+	postsInFlight      int       // number of messages in flight through the pipeline
+	lastRejection      string    // the last rejection status that was logged
+	dialError          error     // error from the most recent dial, for logging
+	lastProbeWarning   sim.Time
 }
 
 // appendAck is the content of a follower's MsgAppResp, together with its commit index at the time.
@@ -68,8 +68,8 @@ func (x *peer) isRedundantAck(m *pb.Message, committed uint64) bool {
 
 // Peer protocol messages other than raft messages, which are sent unwrapped.
 type (
-	// streamRequest opens a stream on which the dialed member sends to the dialing member.
-	streamRequest struct {
+	// peerStreamRequest opens a stream on which the dialed member sends to the dialing member.
+	peerStreamRequest struct {
 		from, to, cluster uint64
 		urls              []string
 	}
@@ -124,10 +124,10 @@ func (p *peerTransport) update() {
 		p.add(&peer{id: m.ID, urls: m.PeerURLs, activeSince: -1})
 	}
 	for _, x := range p.peers {
-		if s.cluster.removed[x.id] && !x.leaving {
+		if s.cluster.removed[x.id] && !x.removedFromCluster {
 			// Defer the removal until the current messages are sent, so that the removed member learns that its removal is
 			// committed.
-			x.leaving = true
+			x.removedFromCluster = true
 			s.scope.After(0, "removed peer", func() { p.remove(x) })
 		}
 	}
@@ -190,7 +190,7 @@ func (p *peerTransport) dial(x *peer) {
 		x.inboundConn, x.lastAck = c, appendAck{}
 		c.OnMessage(func(msg any) { p.receive(x, c, msg) })
 		c.OnClose(func(err error) { p.onInboundLost(x, c, err) })
-		c.Send(&streamRequest{s.id, x.id, s.cluster.id, s.config.AdvertisePeerURLs})
+		c.Send(&peerStreamRequest{s.id, x.id, s.cluster.id, s.config.AdvertisePeerURLs})
 	})
 }
 
@@ -282,7 +282,7 @@ func (p *peerTransport) onRejected(x *peer, r *peerRejection) {
 			s.log.warn("rafthttp/stream.go:653", "request sent was ignored by remote peer due to cluster ID mismatch",
 				"remote-peer-id", logline.FormatID(x.id), "remote-peer-cluster-id", logline.FormatID(r.cluster), "local-member-id",
 				logline.FormatID(s.id), "local-member-cluster-id", logline.FormatID(s.cluster.id), "error", "cluster ID mismatch")
-			s.emitTraceEvent(sim.LevelStory, "ClusterIDMismatch", s.config.Name+
+			s.emitTraceEvent(sim.LevelSignificant, "ClusterIDMismatch", s.config.Name+
 				" is ignored by a peer of another cluster: cluster ID mismatch")
 		}
 	}
@@ -292,10 +292,10 @@ func (p *peerTransport) onRejected(x *peer, r *peerRejection) {
 func (p *peerTransport) accept(c *hardware.Conn) {
 	c.OnMessage(func(msg any) {
 		switch m := msg.(type) {
-		case *streamRequest:
+		case *peerStreamRequest:
 			p.serveStream(c, m)
 		case *membersRequest:
-			c.Send(&membersResponse{p.knownCluster()})
+			c.Send(&membersResponse{p.knownMembership()})
 		case *snapshotPost:
 			p.handleSnapshotPost(c, m)
 		case *messagePost:
@@ -322,8 +322,8 @@ func (p *peerTransport) serveForwarded(request any, reply func(any, error)) {
 	reply(s.lessor.serveLocally(request))
 }
 
-// knownCluster returns the membership for a GET /members response.
-func (p *peerTransport) knownCluster() *membership {
+// knownMembership returns the membership for a GET /members response.
+func (p *peerTransport) knownMembership() *membership {
 	known := p.server.cluster.clone()
 	if len(known.members) == 0 {
 		known.members = slices.Clone(p.initialMembers)
@@ -331,7 +331,7 @@ func (p *peerTransport) knownCluster() *membership {
 	return known
 }
 
-func (p *peerTransport) serveStream(c *hardware.Conn, r *streamRequest) {
+func (p *peerTransport) serveStream(c *hardware.Conn, r *peerStreamRequest) {
 	s := p.server
 	switch {
 	case r.cluster != s.cluster.id:

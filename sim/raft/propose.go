@@ -18,16 +18,16 @@ type proposalTracker struct {
 	server *Server
 	// proposals in start order, which is also ID and deadline order; completed ones are removed lazily
 	queue            []proposalSlot
-	head             int         // number of leading entries in queue that have been removed
+	queueHeadIndex   int         // number of leading entries in queue that have been removed
 	waitingForLeader []*proposal // proposals not yet passed to raft, because node.Propose blocks while there is no leader
 	timer            sim.Timer
 	lastID           uint64
-	scratch          []byte // a buffer for encoding entries
+	encodeBuffer     []byte // a buffer for encoding entries
 }
 
 type proposal struct {
 	id         uint64
-	start      sim.Time
+	startedAt  sim.Time
 	data       []byte         // the encoded request; nil once it has been passed to raft
 	confChange *pb.ConfChange // set instead of data for a configuration change
 	responder  responder
@@ -35,9 +35,9 @@ type proposal struct {
 
 // proposalSlot is a proposal's entry in the queue. It drops its reference to the proposal on completion.
 type proposalSlot struct {
-	id       uint64
-	start    sim.Time
-	proposal *proposal // nil once the proposal has completed
+	id        uint64
+	startedAt sim.Time
+	proposal  *proposal // nil once the proposal has completed
 }
 
 // discardResponse is the responder for proposals whose result is not needed.
@@ -78,8 +78,8 @@ func (s *Server) propose(request any, to responder) {
 // encode encodes a proposal into its own allocation. Entries must not share one, because a stored value points into its
 // entry, and a single long-lived object would keep all of its neighbors alive.
 func (p *proposalTracker) encode(id uint64, request any) (data []byte, size int) {
-	p.scratch, size = encodeProposal(p.scratch[:0], id, request)
-	return bytes.Clone(p.scratch), size
+	p.encodeBuffer, size = encodeProposal(p.encodeBuffer[:0], id, request)
+	return bytes.Clone(p.encodeBuffer), size
 }
 
 // proposeConfChange submits a membership change to raft.
@@ -91,11 +91,11 @@ func (s *Server) proposeConfChange(cc *pb.ConfChange, to responder) {
 
 func (p *proposalTracker) add(x *proposal) {
 	s := p.server
-	x.start = s.kernel.Now()
-	if n := len(p.queue); n == cap(p.queue) && 2*p.head > n { // reuse the space of removed entries
-		p.queue, p.head = append(p.queue[:0], p.queue[p.head:]...), 0
+	x.startedAt = s.kernel.Now()
+	if n := len(p.queue); n == cap(p.queue) && 2*p.queueHeadIndex > n { // reuse the space of removed entries
+		p.queue, p.queueHeadIndex = append(p.queue[:0], p.queue[p.queueHeadIndex:]...), 0
 	}
-	p.queue = append(p.queue, proposalSlot{x.id, x.start, x})
+	p.queue = append(p.queue, proposalSlot{x.id, x.startedAt, x})
 	if !p.timer.Pending() {
 		p.timer = s.scope.ScheduleRunnerAfter(s.config.requestTimeout(), "request time-out", p)
 	}
@@ -158,7 +158,7 @@ func (p *proposalTracker) find(id uint64) *proposalSlot {
 	if id>>48 != p.lastID>>48 { // common case: the proposal belongs to another member
 		return nil
 	}
-	order := p.queue[p.head:]
+	order := p.queue[p.queueHeadIndex:]
 	if n := len(order); n == 0 || id < order[0].id || id > order[n-1].id {
 		return nil
 	}
@@ -183,18 +183,18 @@ func (p *proposalTracker) finish(id uint64, o applyResult) {
 // Run fails the proposals that have timed out.
 func (p *proposalTracker) Run() {
 	s := p.server
-	for p.head < len(p.queue) {
-		if x := p.queue[p.head].proposal; x != nil {
-			left := s.config.requestTimeout() - s.kernel.Now().Sub(x.start)
+	for p.queueHeadIndex < len(p.queue) {
+		if x := p.queue[p.queueHeadIndex].proposal; x != nil {
+			left := s.config.requestTimeout() - s.kernel.Now().Sub(x.startedAt)
 			if left > 0 {
 				p.timer = s.scope.ScheduleRunnerAfter(left, "request time-out", p)
 				return
 			}
 			err := s.timeoutError(x)
-			s.kernel.SetCause(s.stallCause(x.start))
+			s.kernel.SetCause(s.stallCause(x.startedAt))
 			p.finish(x.id, applyResult{nil, err})
 		}
-		p.head++
+		p.queueHeadIndex++
 	}
 }
 
@@ -205,18 +205,18 @@ func (s *Server) timeoutError(x *proposal) error {
 	}
 	if s.electedAt > 0 {
 		lost := s.electedAt.Add(-2 * s.config.ElectionTimeout)
-		if x.start > lost && x.start < s.electedAt {
+		if x.startedAt > lost && x.startedAt < s.electedAt {
 			return ErrTimeoutLeaderFail
 		}
 	}
 	switch {
 	case s.lead == etcdraft.None:
 	case s.isLeader():
-		if !s.peers.quorumConnectedSince(x.start) {
+		if !s.peers.quorumConnectedSince(x.startedAt) {
 			return ErrTimeoutConnectionLost
 		}
 	default:
-		if !s.peers.isActiveSince(s.lead, x.start) {
+		if !s.peers.isActiveSince(s.lead, x.startedAt) {
 			return ErrTimeoutConnectionLost
 		}
 	}
@@ -230,8 +230,8 @@ type linearizableReadLoop struct {
 	nextRoundWaiters    []readWaiter // reads waiting for the next round
 	currentRoundWaiters []readWaiter // reads waiting for the current round
 	reusableWaiterSlice []readWaiter // an unused slice, kept for reuse
-	id                  uint64       // request ID of the current round; 0 if there is none
-	index               uint64       // the index that must be applied before reading; 0 if not known yet
+	roundRequestID      uint64       // request ID of the current round; 0 if there is none
+	readIndex           uint64       // the index that must be applied before reading; 0 if not known yet
 	started             sim.Time
 	timer               sim.Timer
 }
@@ -251,7 +251,7 @@ func (r *linearizableReadLoop) enqueue(waiter readWaiter) {
 		return
 	}
 	r.nextRoundWaiters = append(r.nextRoundWaiters, waiter)
-	if r.id == 0 {
+	if r.roundRequestID == 0 {
 		r.startRound()
 	}
 }
@@ -261,8 +261,8 @@ func (r *linearizableReadLoop) startRound() {
 	r.currentRoundWaiters = r.nextRoundWaiters
 	r.nextRoundWaiters = r.reusableWaiterSlice
 	r.reusableWaiterSlice = nil
-	r.id = s.proposals.nextID()
-	r.index = 0
+	r.roundRequestID = s.proposals.nextID()
+	r.readIndex = 0
 	r.started = s.kernel.Now()
 	r.timer = s.scope.ScheduleRunnerAfter(readIndexRetry, "ReadIndex", r)
 	r.sendReadIndex()
@@ -271,14 +271,14 @@ func (r *linearizableReadLoop) startRound() {
 func (r *linearizableReadLoop) sendReadIndex() {
 	s := r.server
 	defer s.recoverRaftPanic()
-	s.raftNode.ReadIndex(binary.BigEndian.AppendUint64(nil, r.id))
+	s.raftNode.ReadIndex(binary.BigEndian.AppendUint64(nil, r.roundRequestID))
 	s.processPendingReadys()
 }
 
 // Run retries the ReadIndex request, or fails the round once the request timeout has expired.
 func (r *linearizableReadLoop) Run() {
 	s := r.server
-	if r.id == 0 || r.index != 0 {
+	if r.roundRequestID == 0 || r.readIndex != 0 {
 		return
 	}
 	waited := s.kernel.Now().Sub(r.started)
@@ -291,42 +291,42 @@ func (r *linearizableReadLoop) Run() {
 		return
 	}
 	s.log.warn("etcdserver/v3_server.go:1016", "waiting for ReadIndex response took too long, retrying", "sent-request-id",
-		r.id, "retry-timeout", readIndexRetry)
+		r.roundRequestID, "retry-timeout", readIndexRetry)
 	r.timer = s.scope.ScheduleRunnerAfter(min(left, readIndexRetry), "ReadIndex", r)
 	r.sendReadIndex()
 }
 
 // onReadState handles raft's response to a ReadIndex request.
 func (r *linearizableReadLoop) onReadState(state etcdraft.ReadState) {
-	if r.id == 0 || len(state.RequestCtx) != 8 || binary.BigEndian.Uint64(state.RequestCtx) != r.id || r.index != 0 {
+	if r.roundRequestID == 0 || len(state.RequestCtx) != 8 || binary.BigEndian.Uint64(state.RequestCtx) != r.roundRequestID || r.readIndex != 0 {
 		return // the response belongs to an abandoned round
 	}
-	r.index = max(state.Index, 1)
+	r.readIndex = max(state.Index, 1)
 	r.timer.Stop()
-	r.checkApplied()
+	r.finishRoundIfApplied()
 }
 
-// checkApplied finishes the current round if its read index has been applied.
-func (r *linearizableReadLoop) checkApplied() {
-	if r.id != 0 && r.index != 0 && (r.server.applied >= r.index || r.server.kernel.Broken("read after apply")) {
+// finishRoundIfApplied finishes the current round if its read index has been applied.
+func (r *linearizableReadLoop) finishRoundIfApplied() {
+	if r.roundRequestID != 0 && r.readIndex != 0 && (r.server.applied >= r.readIndex || r.server.kernel.Broken("read after apply")) {
 		r.finishRound(nil)
 	}
 }
 
 func (r *linearizableReadLoop) leaderChanged() {
-	if r.id != 0 && r.index == 0 {
+	if r.roundRequestID != 0 && r.readIndex == 0 {
 		r.finishRound(ErrLeaderChanged)
 	}
 }
 
 func (r *linearizableReadLoop) firstCommitInTerm() {
-	if r.id == 0 || r.index != 0 {
+	if r.roundRequestID == 0 || r.readIndex != 0 {
 		return
 	}
 	r.timer.Stop()
 	r.timer = r.server.scope.ScheduleRunnerAfter(readIndexRetry, "ReadIndex", r)
 	r.server.scope.After(0, "ReadIndex", func() {
-		if r.id != 0 && r.index == 0 {
+		if r.roundRequestID != 0 && r.readIndex == 0 {
 			r.sendReadIndex()
 		}
 	})
@@ -335,17 +335,17 @@ func (r *linearizableReadLoop) firstCommitInTerm() {
 func (r *linearizableReadLoop) finishRound(err error) {
 	waiting := r.currentRoundWaiters
 	r.currentRoundWaiters = nil
-	r.id = 0
-	r.index = 0
+	r.roundRequestID = 0
+	r.readIndex = 0
 	r.timer.Stop()
 	for _, who := range waiting {
 		who.onReadReady(err)
 	}
 	clear(waiting)
 	r.reusableWaiterSlice = waiting[:0]
-	if r.id == 0 && len(r.nextRoundWaiters) > 0 {
+	if r.roundRequestID == 0 && len(r.nextRoundWaiters) > 0 {
 		r.server.scope.After(0, "ReadIndex", func() {
-			if r.id == 0 && len(r.nextRoundWaiters) > 0 {
+			if r.roundRequestID == 0 && len(r.nextRoundWaiters) > 0 {
 				r.startRound()
 			}
 		})

@@ -24,9 +24,9 @@ type quiescence struct {
 type quiesceNotice struct{}
 
 const (
-	// quiesceCheckTicks is the number of ticks between a leader's attempts to quiesce the cluster. The value is
+	// ticksBetweenQuiesceAttempts is the number of ticks between a leader's attempts to quiesce the cluster. The value is
 	// arbitrary.
-	quiesceCheckTicks = 16
+	ticksBetweenQuiesceAttempts = 16
 	// minQuiesceElectionTimeout is the shortest election timeout at which followers cannot lose their leader by chance.
 	// etcd recommends ten times the message latency (tuning guide, v3.6); this is ten times the highest latency at which
 	// checkers may quiesce.
@@ -67,7 +67,7 @@ func (r *quiescence) Resume() {
 	r.quiesced, r.resumedAt = false, now
 	skipped := now.Sub(r.lastTick) / period
 	r.lastTick = r.lastTick.Add(skipped * period)
-	s.tickedAt = r.lastTick
+	s.lastTickAt = r.lastTick
 	r.timer = s.scope.ScheduleRunnerAt(r.lastTick.Add(period), "raft tick", s)
 	if s.isLeader() {
 		s.electionTimer.skipLeaderTicks(int(skipped))

@@ -22,7 +22,7 @@ func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
 			require.NoError(t, g.put(c, "k", "v"))
 			g.run(min(time.Second, until.Sub(g.kernel.Now())))
 			if stirred {
-				g.members[0].WakeCheckers()
+				g.members[0].WakePeriodicCheckers()
 			}
 		}
 		steps, from := g.kernel.Steps(), g.kernel.Trace().Len()
@@ -60,10 +60,10 @@ func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
 	}
 }
 
-// wakeCounter is a hardware.PeriodicChecker that counts how often it is resumed.
-type wakeCounter struct{ count int }
+// resumeCountingChecker is a hardware.PeriodicChecker that counts how often it is resumed.
+type resumeCountingChecker struct{ count int }
 
-func (w *wakeCounter) Resume() { w.count++ }
+func (w *resumeCountingChecker) Resume() { w.count++ }
 
 // Internal state changes of etcd members wake quiesced health checkers.
 func TestMemberStateChangesWakeCheckers(t *testing.T) {
@@ -89,7 +89,7 @@ func TestMemberStateChangesWakeCheckers(t *testing.T) {
 			g.run(5 * time.Second)
 			c := g.client(g.machines[g.leader()].Name)
 			require.NoError(t, g.put(c, "k", "v"))
-			w := &wakeCounter{}
+			w := &resumeCountingChecker{}
 			g.datacenter.ResumeCheckerOnWake(w)
 			happens(g, c)
 			require.Equal(t, 1, w.count)
@@ -126,7 +126,7 @@ func TestPeerStreamsSurviveQuiescence(t *testing.T) {
 		g.run(time.Minute)
 		from := g.kernel.Trace().Len()
 		since := g.server(follower).peers.peers[0].activeSince
-		g.datacenter.WakeCheckers()
+		g.datacenter.WakePeriodicCheckers()
 		g.run(8 * time.Second)
 		require.Equal(t, since, g.server(follower).peers.peers[0].activeSince, "%d", i)
 		require.Empty(t, g.kernel.Trace().Events()[from:])

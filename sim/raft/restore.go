@@ -112,30 +112,30 @@ func (r *Restorer) Members() []Member { return r.cluster.list() }
 // NewDatabase returns a database that holds the given keys, each written at its own revision. The keys and values must
 // not be modified afterward. version is the etcd version.
 func NewDatabase(k *sim.Kernel, version string, content iter.Seq2[string, []byte]) *Database {
-	store := mvcc.NewShared(sharedHistoryOf(k))
+	store := mvcc.NewShared(sharedMVCCHistoryOf(k))
 	for key, value := range content {
 		txn := store.Write()
 		txn.Put([]byte(key), value, 0)
 		txn.End()
 	}
-	return &Database{store: store.Snapshot(), cluster: newMembership(), confState: &pb.ConfState{}, version: version}
+	return &Database{store: store.Snapshot(), membership: newMembership(), confState: &pb.ConfState{}, version: version}
 }
 
-// JoinedMember describes a member of a cluster that was grown from a single member.
-type JoinedMember struct {
-	Disk    *hardware.Disk
-	Command []string // the member's etcd flags
+// GrownClusterMember describes a member of a cluster that was grown from a single member.
+type GrownClusterMember struct {
+	Disk  *hardware.Disk
+	Flags []string // the member's etcd flags
 }
 
-// WriteJoinedCluster writes the data directories of a cluster whose first member started alone and whose other members
+// WriteGrownClusterData writes the data directories of a cluster whose first member started alone and whose other members
 // were added at the given time. The cluster ID derives from the first member's flags, so that member recreates the same
 // ID if it loses its data. The other members' IDs derive from the time. Nothing is written if etcd would reject the
 // flags.
-func WriteJoinedCluster(k *sim.Kernel, version string, at time.Time, members []JoinedMember) {
+func WriteGrownClusterData(k *sim.Kernel, version string, at time.Time, members []GrownClusterMember) {
 	var cluster *membership
 	var configs []*Config
 	for _, joined := range members {
-		c, err := parseConfig(append([]string{"--ksim-version=" + version}, joined.Command...))
+		c, err := parseConfig(append([]string{"--ksim-version=" + version}, joined.Flags...))
 		if err != nil {
 			return
 		}

@@ -14,14 +14,14 @@ import (
 // the start, but nothing is served until the member has published its attributes. It then sends the HTTP/2 settings
 // frame that clients are waiting for.
 type clientRPCServer struct {
-	server    *Server
-	ready     bool // the member has published its attributes
-	draining  bool
-	listeners []*hardware.Listener
-	metrics   []*hardware.Server
-	conns     []*clientConn
-	onDrained func() // while draining, called when the last call has finished
-	settings  *settingsFrame
+	server          *Server
+	memberPublished bool // the member has published its attributes
+	draining        bool
+	listeners       []*hardware.Listener
+	metrics         []*hardware.Server
+	conns           []*clientConn
+	onDrained       func() // while draining, called when the last call has finished
+	settings        *settingsFrame
 
 	callPool         sim.FreeList[serverCall]
 	watchMessagePool sim.FreeList[watchMessage]
@@ -77,11 +77,11 @@ type (
 	}
 	clientCancel   struct{ id uint64 }
 	serverResponse struct {
-		id          uint64
-		response    any
-		err         error
-		moreFollow  bool // this is a stream message, and more will follow
-		memoryOwner recyclable
+		id               uint64
+		response         any
+		err              error
+		moreFollow       bool // this is a stream message, and more will follow
+		pooledAllocation recyclable
 	}
 	// watchMessage combines a serverResponse and its WatchResponse in one allocation.
 	watchMessage struct {
@@ -108,7 +108,7 @@ func (v *clientRPCServer) accept(c *hardware.Conn) {
 	v.conns = append(v.conns, cc)
 	c.OnMessage(cc.receive)
 	c.OnClose(func(error) { cc.end() })
-	if v.ready {
+	if v.memberPublished {
 		c.Send(v.settings)
 	}
 }
@@ -116,7 +116,7 @@ func (v *clientRPCServer) accept(c *hardware.Conn) {
 // open starts serving clients.
 func (v *clientRPCServer) open() {
 	s := v.server
-	v.ready, v.settings = true, &settingsFrame{s.readTLSSettings(), s.config.Version, s.config.MaxRequestBytes}
+	v.memberPublished, v.settings = true, &settingsFrame{s.readTLSSettings(), s.config.Version, s.config.MaxRequestBytes}
 	for _, cc := range v.conns {
 		cc.conn.Send(v.settings)
 	}
@@ -241,7 +241,7 @@ func (c *serverCall) respond(response any, err error) {
 	c.conn.removeCall(c)
 	c.reply = serverResponse{id: c.id, response: response, err: err}
 	if _, ok := c.request.(*TxnRequest); ok && err == nil { // nothing else refers to the call, so it can be recycled
-		c.reply.memoryOwner = c
+		c.reply.pooledAllocation = c
 	}
 	c.conn.conn.Send(&c.reply)
 	c.conn.rpcServer.finishDrainIfIdle()
@@ -253,7 +253,7 @@ func (c *serverCall) sendWatchResponse(response WatchResponse) {
 		v := c.conn.rpcServer
 		m := v.watchMessagePool.Get()
 		m.watch, m.rpcServer = response, v
-		m.serverResponse = serverResponse{id: c.id, response: &m.watch, moreFollow: true, memoryOwner: m}
+		m.serverResponse = serverResponse{id: c.id, response: &m.watch, moreFollow: true, pooledAllocation: m}
 		c.conn.conn.Send(&m.serverResponse)
 	}
 }
@@ -275,20 +275,20 @@ func (s *Server) dispatch(call *serverCall, request any) {
 	}
 	switch r := request.(type) {
 	case *RangeRequest:
-		s.read(call, r.Serializable)
+		s.serveRead(call, r.Serializable)
 	case *TxnRequest:
-		if txnReadOnly(r) {
-			s.read(call, txnSerializable(r))
+		if isTxnReadOnly(r) {
+			s.serveRead(call, isTxnSerializable(r))
 			return
 		}
-		s.write(call, r, txnQuotaCost(r))
+		s.proposeWithinQuota(call, r, txnQuotaCost(r))
 	case *PutRequest:
-		s.write(call, r, putQuotaCost(r))
+		s.proposeWithinQuota(call, r, putQuotaCost(r))
 	case *LeaseGrantRequest:
 		for r.ID == 0 {
 			r.ID = int64(s.proposals.nextID() & (1<<63 - 1))
 		}
-		s.write(call, r, leaseOverhead)
+		s.proposeWithinQuota(call, r, leaseOverhead)
 	case *DeleteRangeRequest, *CompactionRequest, *LeaseRevokeRequest:
 		s.propose(r, call)
 	case *LeaseKeepAliveRequest, *LeaseTimeToLiveRequest:
@@ -332,9 +332,9 @@ func (s *Server) isLearner() bool {
 	return m != nil && m.IsLearner
 }
 
-// read serves a read from the local store. Unless the read is serializable, it first waits for the member to catch up
+// serveRead serves a read from the local store. Unless the read is serializable, it first waits for the member to catch up
 // with the cluster.
-func (s *Server) read(call *serverCall, serializable bool) {
+func (s *Server) serveRead(call *serverCall, serializable bool) {
 	if serializable {
 		call.read()
 		return
@@ -376,8 +376,8 @@ func (c *serverCall) readNow() {
 	c.respond(response, err)
 }
 
-// write proposes a request that grows the database, unless that would exceed the quota (quotaKVServer).
-func (s *Server) write(call *serverCall, request any, cost int64) {
+// proposeWithinQuota proposes a request that grows the database, unless that would exceed the quota (quotaKVServer).
+func (s *Server) proposeWithinQuota(call *serverCall, request any, cost int64) {
 	if cost > 0 && s.overQuota(cost) {
 		s.kernel.SetCause(s.alarmCause)
 		s.raiseNoSpaceAlarm()

@@ -25,7 +25,7 @@ type Server struct {
 	kernel   *sim.Kernel
 	config   *Config
 	hasLivez bool // the etcd version has /livez and /readyz
-	log      *memberLog
+	log      *memberLogger
 	id       uint64
 	cluster  *membership
 
@@ -36,33 +36,33 @@ type Server struct {
 	peers         peerTransport
 
 	// State of the raft loop.
-	persistingReady bool // a Ready is being persisted; further Readys and ticks must wait
-	handlingReady   bool // a Ready is being handled right now
-	tickPending     bool // a tick arrived while persisting (a real ticker's channel buffers one)
-	tickedAt        sim.Time
-	quiescence      quiescence
-	syncStarted     sim.Time       // when the current or most recent WAL sync started
-	currentReady    etcdraft.Ready // the Ready that is being handled or persisted
-	onSynced        func()
-	ackedIndexes    map[uint64]uint64 // last acknowledged index per follower; see minAckedIndex
-	role            etcdraft.StateType
-	lead            uint64
-	term            uint64
-	committed       uint64
-	tickCount       int
-	stopping        bool
+	persistingReady  bool // a Ready is being persisted; further Readys and ticks must wait
+	handlingReady    bool // a Ready is being handled right now
+	tickPending      bool // a tick arrived while persisting (a real ticker's channel buffers one)
+	lastTickAt       sim.Time
+	quiescence       quiescence
+	walSyncStartedAt sim.Time       // when the current or most recent WAL sync started
+	currentReady     etcdraft.Ready // the Ready that is being handled or persisted
+	onWALSyncedFunc  func()
+	ackedIndexes     map[uint64]uint64 // last acknowledged index per follower; see updateMinAckedIndex
+	role             etcdraft.StateType
+	lead             uint64
+	term             uint64
+	committed        uint64
+	tickCount        int
+	stopping         bool
 
 	// State of the replicated state machine.
 	decodedEntries     *entryCache
 	store              *mvcc.Store
-	backendBatchNumber int64  // number of the current batch interval; see commitIfDue
+	backendBatchNumber int64  // number of the current batch interval; see commitStoreIfDue
 	txnCompareResults  []bool // scratch buffer for evaluateTxnCompares
 	applied            uint64
 	appliedTerm        uint64 // term of the last applied entry
 	confState          *pb.ConfState
 	alarms             []AlarmMember
 	alarmCause         sim.EventID // the trace event that caused the most recent alarm
-	unapplied          []*pb.Entry // committed entries waiting for the database to be unblocked
+	unappliedEntries   []*pb.Entry // committed entries waiting for the database to be unblocked
 	backendBlocked     bool        // the database is being committed or defragmented
 	backend            backendCommitter
 	snapshotIndex      uint64    // applied index of the newest snapshot on disk
@@ -94,7 +94,7 @@ func (s *Server) Run() {
 		return
 	}
 	s.tick()
-	if s.tickCount%quiesceCheckTicks == 0 && s.isLeader() {
+	if s.tickCount%ticksBetweenQuiesceAttempts == 0 && s.isLeader() {
 		s.quiescence.tryQuiesceAll()
 	}
 }
@@ -106,10 +106,10 @@ func (s *Server) tick() {
 		s.peers.keepAlive()
 	}
 	now := s.kernel.Now()
-	if now.Sub(s.tickedAt) > 2*s.config.HeartbeatInterval && s.isLeader() {
-		s.logLateHeartbeat(now.Sub(s.tickedAt))
+	if now.Sub(s.lastTickAt) > 2*s.config.HeartbeatInterval && s.isLeader() {
+		s.logLateHeartbeat(now.Sub(s.lastTickAt))
 	}
-	s.tickedAt = now
+	s.lastTickAt = now
 	if s.isLeader() || s.leaderChanges == 0 || !s.kernel.Broken("election") {
 		s.raftNode.Tick()
 	}
@@ -121,15 +121,15 @@ func (s *Server) tick() {
 func (s *Server) step(m *pb.Message) {
 	defer s.recoverRaftPanic()
 	if m.GetType() == pb.MsgAppResp && s.kernel.Broken("majority") {
-		m.Index = new(s.minAckedIndex(m))
+		m.Index = new(s.updateMinAckedIndex(m))
 	}
 	_ = s.raftNode.Step(m) // as in etcd, messages that raft rejects, such as those from unknown peers, are dropped
 	s.processPendingReadys()
 }
 
-// minAckedIndex records one follower's acknowledgment and returns the highest index that all followers have
+// updateMinAckedIndex records one follower's acknowledgment and returns the highest index that all followers have
 // acknowledged.
-func (s *Server) minAckedIndex(m *pb.Message) uint64 {
+func (s *Server) updateMinAckedIndex(m *pb.Message) uint64 {
 	if s.ackedIndexes == nil {
 		s.ackedIndexes = map[uint64]uint64{}
 	}
@@ -157,7 +157,7 @@ func (s *Server) recoverRaftPanic() {
 // crash simulates a Go panic in etcd.
 func (s *Server) crash(text string) {
 	s.log.add("panic", "v3@v3.6.0/log.go", text)
-	s.emitTraceEvent(sim.LevelStory, "MemberPanicked", s.config.Name+" panicked: "+text)
+	s.emitTraceEvent(sim.LevelSignificant, "MemberPanicked", s.config.Name+" panicked: "+text)
 	s.process.Exit(2, "panic: "+text)
 }
 
@@ -217,10 +217,10 @@ func (s *Server) handleReady(rd *etcdraft.Ready) {
 		mustSync = false
 	}
 	if !mustSync || s.config.UnsafeNoFsync {
-		s.afterPersist(rd)
+		s.handlePersistedReady(rd)
 		return
 	}
-	s.persistingReady, s.syncStarted = true, s.kernel.Now()
+	s.persistingReady, s.walSyncStartedAt = true, s.kernel.Now()
 	if !restoring {
 		s.wal.sync(s)
 		return
@@ -237,10 +237,10 @@ func (s *Server) handleReady(rd *etcdraft.Ready) {
 func (s *Server) onWALSynced() {
 	defer s.recoverRaftPanic()
 	s.persistingReady = false
-	if took := s.kernel.Now().Sub(s.syncStarted); took > slowFsyncThreshold {
+	if took := s.kernel.Now().Sub(s.walSyncStartedAt); took > slowFsyncThreshold {
 		s.log.warn("wal/wal.go:845", "slow fdatasync", "took", took, "expected-duration", slowFsyncThreshold)
 	}
-	s.afterPersist(&s.currentReady)
+	s.handlePersistedReady(&s.currentReady)
 	s.electionTimer.overrideTimeout()
 	if s.tickPending && !s.persistingReady {
 		s.tickPending = false
@@ -250,7 +250,7 @@ func (s *Server) onWALSynced() {
 	s.processPendingReadys()
 }
 
-func (s *Server) afterPersist(rd *etcdraft.Ready) {
+func (s *Server) handlePersistedReady(rd *etcdraft.Ready) {
 	s.handlingReady = true
 	if !etcdraft.IsEmptySnap(rd.Snapshot) {
 		s.raftLog.resetToSnapshot(rd.Snapshot.Metadata)
@@ -269,7 +269,7 @@ func (s *Server) afterPersist(rd *etcdraft.Ready) {
 
 // onSoftState handles a change of leader or role.
 func (s *Server) onSoftState(now *etcdraft.SoftState) {
-	s.process.WakeCheckers()
+	s.process.WakePeriodicCheckers()
 	was, lead := s.role, s.lead
 	s.role, s.lead = now.RaftState, now.Lead
 	if s.role != etcdraft.StateLeader && was == etcdraft.StateLeader {
@@ -287,7 +287,7 @@ func (s *Server) onSoftState(now *etcdraft.SoftState) {
 		s.proposals.submitWaiting()
 	}
 	s.watches.onLeaderChange()
-	s.process.NotifyViewChanged()
+	s.process.NotifyObservableStateChanged()
 }
 
 // isLeader reports whether the member believes that it is the leader.
@@ -307,31 +307,31 @@ func (s *Server) restore(at *pb.SnapshotMetadata) {
 	s.store.Restore(db.store)
 	s.restoreSnapshotMetadata(db, at)
 	s.watches.sync()
-	s.emitTraceEvent(sim.LevelStory, "SnapshotApplied", s.config.Name+" was too far behind and took a snapshot from the leader")
+	s.emitTraceEvent(sim.LevelSignificant, "SnapshotApplied", s.config.Name+" was too far behind and took a snapshot from the leader")
 }
 
 // restoreSnapshotMetadata adopts everything in a database except its keys: membership, alarms and indexes.
 func (s *Server) restoreSnapshotMetadata(db *Database, at *pb.SnapshotMetadata) {
-	s.cluster = db.cluster.clone()
+	s.cluster = db.membership.clone()
 	s.alarms = append([]AlarmMember(nil), db.alarms...)
 	s.applied, s.appliedTerm = at.GetIndex(), at.GetTerm()
 	s.committed = max(s.committed, s.applied)
 	s.confState = at.GetConfState()
 	s.snapshotIndex = s.applied
 	s.peers.update()
-	s.linearizableReads.checkApplied()
+	s.linearizableReads.finishRoundIfApplied()
 }
 
 // database returns a snapshot of the member's current state.
 func (s *Server) database() *Database {
-	return &Database{store: s.store.Snapshot(), cluster: s.cluster.clone(),
+	return &Database{store: s.store.Snapshot(), membership: s.cluster.clone(),
 		alarms: append([]AlarmMember(nil), s.alarms...),
 		index:  s.applied, term: s.appliedTerm, confState: s.confState, version: s.config.Version}
 }
 
 // maybeSnapshot writes a snapshot every --snapshot-count entries and discards old log entries.
 func (s *Server) maybeSnapshot() {
-	if keep := s.config.CatchUpEntries; s.raftLog.first+keep+logCompactionBatch < s.applied {
+	if keep := s.config.CatchUpEntries; s.raftLog.firstIndex+keep+logCompactionBatch < s.applied {
 		s.raftLog.compact(s.applied - keep)
 	}
 	if s.persistingReady || s.savingSnapshot || s.applied-s.snapshotIndex <= s.config.SnapshotCount || !s.scope.Alive() {
@@ -381,7 +381,7 @@ func (s *Server) fatal(what string, err error) {
 		s.log.info("embed/etcd.go:428", "closed etcd server", s.config.shutdownLogFields()...)
 	}
 	s.log.add("fatal", cmp.Or(caller, "etcdserver/raft.go:244"), what, fields...)
-	failed := sim.Event{Level: sim.LevelStory, Reason: "MemberFailed", Object: "etcdmember/" + s.config.Name, Message: text}
+	failed := sim.Event{Level: sim.LevelSignificant, Reason: "MemberFailed", Object: "etcdmember/" + s.config.Name, Message: text}
 	if file := (*fs.PathError)(nil); errors.As(err, &file) && errors.Is(err, hardware.ErrNotExist) {
 		failed.Name = file.Path
 	}

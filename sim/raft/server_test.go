@@ -224,7 +224,7 @@ func TestRestartedMemberServesRegardlessOfStreamOrder(t *testing.T) {
 		g.run(10 * time.Millisecond)
 		g.restart(i)
 		g.run(time.Second)
-		require.True(t, g.server(i).rpcServer.ready, "round %d", round)
+		require.True(t, g.server(i).rpcServer.memberPublished, "round %d", round)
 	}
 }
 

@@ -28,15 +28,15 @@ const leaderIndex, followerIndex, thirdMemberIndex = 0, 1, 2
 
 // latencySetup describes the network and disk delays of a measurement, in milliseconds.
 type latencySetup struct {
-	linkDelay, thirdMemberDelay int    // one-way delay between all members, or only between m3 and the others
-	fsyncLatency                int    // fsync latency of the members selected by slowDisks
-	slowDisks                   string // "all", "leader" or "follower"
+	linkDelay, thirdMemberLinkDelay int    // one-way delay between all members, or only between m3 and the others
+	fsyncLatency                    int    // fsync latency of the members selected by slowDisks
+	slowDisks                       string // "all", "leader" or "follower"
 }
 
 func (s latencySetup) String() string {
 	switch {
-	case s.thirdMemberDelay > 0:
-		return fmt.Sprintf("m3 %d ms away", s.thirdMemberDelay)
+	case s.thirdMemberLinkDelay > 0:
+		return fmt.Sprintf("m3 %d ms away", s.thirdMemberLinkDelay)
 	case s.fsyncLatency > 0:
 		return fmt.Sprintf("fsync %d ms: %s", s.fsyncLatency, s.slowDisks)
 	}
@@ -48,15 +48,15 @@ func withSlowDisks(which string, ms int) latencySetup {
 	return latencySetup{fsyncLatency: ms, slowDisks: which}
 }
 
-// latencyBench is a test cluster running under a latencySetup.
-type latencyBench struct {
+// latencyTestCluster is a test cluster running under a latencySetup.
+type latencyTestCluster struct {
 	*testCluster
 	localClients  [3]*Client
 	logLineCounts map[string]int // log line counts, keyed by member and message, such as "m1 slow fdatasync"
 }
 
-func newLatencyBench(t *testing.T, seed uint64, s latencySetup, flags ...string) *latencyBench {
-	b := &latencyBench{testCluster: newTestCluster(t, seed, 3, flags...), logLineCounts: map[string]int{}}
+func newLatencyTestCluster(t *testing.T, seed uint64, s latencySetup, flags ...string) *latencyTestCluster {
+	b := &latencyTestCluster{testCluster: newTestCluster(t, seed, 3, flags...), logLineCounts: map[string]int{}}
 	for b.run(time.Second); b.leader() < 0; {
 		b.run(time.Second)
 	}
@@ -74,7 +74,7 @@ func newLatencyBench(t *testing.T, seed uint64, s latencySetup, flags ...string)
 			for j, other := range b.machines {
 				delay := s.linkDelay
 				if i == thirdMemberIndex || j == thirdMemberIndex {
-					delay = max(delay, s.thirdMemberDelay)
+					delay = max(delay, s.thirdMemberLinkDelay)
 				}
 				if i != j {
 					b.datacenter.SlowLink(m, other, time.Duration(delay)*unit, 0)
@@ -99,7 +99,7 @@ func newSerializableRead() any { return &RangeRequest{Key: []byte("k"), Serializ
 
 // startRequestLoop makes a client send requests in sequence, with random delays of up to pause, and records their
 // latencies.
-func (b *latencyBench) startRequestLoop(at int, request func() any, pause time.Duration) *[]time.Duration {
+func (b *latencyTestCluster) startRequestLoop(at int, request func() any, pause time.Duration) *[]time.Duration {
 	took := new([]time.Duration)
 	var next func()
 	next = func() {
@@ -115,7 +115,7 @@ func (b *latencyBench) startRequestLoop(at int, request func() any, pause time.D
 }
 
 // collectLatencies runs the simulation until a request loop has recorded n latencies.
-func (b *latencyBench) collectLatencies(took *[]time.Duration, n int) []time.Duration {
+func (b *latencyTestCluster) collectLatencies(took *[]time.Duration, n int) []time.Duration {
 	for len(*took) < n {
 		b.run(100 * millisecond)
 	}
@@ -182,9 +182,9 @@ func TestRequestsTakeAsLongAsMeasured(t *testing.T) {
 		{withLinkDelay(50), "read", leaderIndex, steady, 106, 300},
 		{withLinkDelay(50), "read", followerIndex, steady, 209, 300},
 		{withLinkDelay(50), "serializable read", followerIndex, steady, 1, 300},
-		{latencySetup{thirdMemberDelay: 100}, "write", leaderIndex, steady, 1, 300},
-		{latencySetup{thirdMemberDelay: 100}, "write", followerIndex, steady, 2, 300},
-		{latencySetup{thirdMemberDelay: 100}, "write", thirdMemberIndex, steady, 203, 300},
+		{latencySetup{thirdMemberLinkDelay: 100}, "write", leaderIndex, steady, 1, 300},
+		{latencySetup{thirdMemberLinkDelay: 100}, "write", followerIndex, steady, 2, 300},
+		{latencySetup{thirdMemberLinkDelay: 100}, "write", thirdMemberIndex, steady, 203, 300},
 		{withSlowDisks("all", 100), "write", leaderIndex, sparse, 106, 25},
 		{withSlowDisks("leader", 100), "write", followerIndex, sparse, 109, 25},
 		{withSlowDisks("follower", 100), "write", leaderIndex, sparse, 4, 25},
@@ -200,7 +200,7 @@ func TestRequestsTakeAsLongAsMeasured(t *testing.T) {
 		{withSlowDisks("follower", 300), "write", leaderIndex, steady, 12, 200},
 		{withSlowDisks("follower", 300), "write", followerIndex, steady, 682, 58},
 	} {
-		b := newLatencyBench(t, 1, c.setup)
+		b := newLatencyTestCluster(t, 1, c.setup)
 		times := b.collectLatencies(b.startRequestLoop(c.at, requests[c.what], c.pause), c.n)
 		prefix := ""
 		if c.pause == sparse {
@@ -225,7 +225,7 @@ func TestReadsBesideAWriterTakeAsLongAsMeasured(t *testing.T) {
 		{withSlowDisks("leader", 300), [4]int{687, 279, 593, 15}, [4]int{30, 199, 102, 400}, 2},
 		{withSlowDisks("follower", 300), [4]int{27, 1371, 14, 600}, [4]int{400, 21, 400, 107}, 0},
 	} {
-		b := newLatencyBench(t, 1, c.setup)
+		b := newLatencyTestCluster(t, 1, c.setup)
 		b.startRequestLoop(leaderIndex, newPutRequest, 0)
 		loops := []*[]time.Duration{b.startRequestLoop(leaderIndex, newLinearizableRead, 40*millisecond), b.startRequestLoop(followerIndex, newLinearizableRead, 40*millisecond),
 			b.startRequestLoop(leaderIndex, newSerializableRead, 40*millisecond), b.startRequestLoop(followerIndex, newSerializableRead, 40*millisecond)}
@@ -258,7 +258,7 @@ func TestThroughputIsAsMeasured(t *testing.T) {
 		{withSlowDisks("leader", 100), 100, 327, false},
 		{withSlowDisks("leader", 300), 100, 121, false},
 	} {
-		b := newLatencyBench(t, 1, c.setup)
+		b := newLatencyTestCluster(t, 1, c.setup)
 		before := b.server(leaderIndex).store.Revision()
 		for range c.clients {
 			b.startRequestLoop(leaderIndex, newPutRequest, millisecond) // a real client also pauses briefly between requests
@@ -296,7 +296,7 @@ func TestSlowElectionsTakeAsLongAsMeasured(t *testing.T) {
 	} {
 		var times []time.Duration
 		for seed := range uint64(40) {
-			b := newLatencyBench(t, seed, c.setup, fmt.Sprint("--heartbeat-interval=", c.heartbeat),
+			b := newLatencyTestCluster(t, seed, c.setup, fmt.Sprint("--heartbeat-interval=", c.heartbeat),
 				fmt.Sprint("--election-timeout=", 10*c.heartbeat))
 			began := b.kernel.Now()
 			lost := b.server(leaderIndex).id
@@ -344,7 +344,7 @@ func TestSlowMembersKeepTheirLeaderAndLogWhy(t *testing.T) {
 		{withSlowDisks("all", 300), newPutRequest, leaderIndex, nil, []string{apply, stats, tooLate}},
 		{withSlowDisks("follower", 1100), newPutRequest, followerIndex, []string{stats}, []string{apply, sync}},
 	} {
-		b := newLatencyBench(t, 1, c.setup)
+		b := newLatencyTestCluster(t, 1, c.setup)
 		term := b.server(leaderIndex).term
 		requests := len(b.collectLatencies(b.startRequestLoop(c.at, c.request, 40*millisecond), 100))
 		assert.Equal(t, term, b.server(leaderIndex).term, c.setup)
@@ -365,7 +365,7 @@ func TestLeaderWithOneSecondFsyncUsuallyKeepsLeadership(t *testing.T) {
 	const runs = 40
 	stayed := 0
 	for seed := range uint64(runs) {
-		b := newLatencyBench(t, seed, withSlowDisks("leader", 1100))
+		b := newLatencyTestCluster(t, seed, withSlowDisks("leader", 1100))
 		term, answered := b.server(leaderIndex).term, func(any, error) {}
 		for range 20 {
 			b.localClients[leaderIndex].Start(newPutRequest(), time.Minute, answered)

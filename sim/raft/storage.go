@@ -11,12 +11,12 @@ import (
 // stored snapshots. Entries are immutable and shared between members. A slice that was handed out is never overwritten,
 // because messages in flight may still refer to it.
 type raftLog struct {
-	hardState *pb.HardState
-	confState *pb.ConfState
-	snapshot  func() *pb.Snapshot // builds a snapshot of the current state, for a follower that lags
-	first     uint64              // index of the oldest entry
-	firstTerm uint64              // term of the entry before the oldest one
-	entries   []*pb.Entry         // entries[0] has the index first
+	hardState  *pb.HardState
+	confState  *pb.ConfState
+	snapshot   func() *pb.Snapshot // builds a snapshot of the current state, for a follower that lags
+	firstIndex uint64              // index of the oldest entry
+	firstTerm  uint64              // term of the entry before the oldest one
+	entries    []*pb.Entry         // entries[0] has the index first
 }
 
 // logCompactionBatch is how many entries must be obsolete before the in-memory log is compacted. A heuristic: each compaction
@@ -27,7 +27,7 @@ const logCompactionBatch = 1000
 const entryOverhead = 12
 
 func newRaftLog() *raftLog {
-	return &raftLog{hardState: &pb.HardState{}, confState: &pb.ConfState{}, first: 1}
+	return &raftLog{hardState: &pb.HardState{}, confState: &pb.ConfState{}, firstIndex: 1}
 }
 
 // newHardState returns a HardState with all fields set.
@@ -42,13 +42,13 @@ func (l *raftLog) InitialState() (*pb.HardState, *pb.ConfState, error) {
 
 // Entries implements etcdraft.Storage.
 func (l *raftLog) Entries(low, high, maxSize uint64) ([]*pb.Entry, error) {
-	if low < l.first {
+	if low < l.firstIndex {
 		return nil, etcdraft.ErrCompacted
 	}
 	if high > l.lastIndex()+1 {
 		return nil, etcdraft.ErrUnavailable
 	}
-	entries := l.entries[low-l.first : high-l.first]
+	entries := l.entries[low-l.firstIndex : high-l.firstIndex]
 	size := uint64(0)
 	for i, entry := range entries {
 		size += uint64(len(entry.Data)) + entryOverhead
@@ -63,31 +63,31 @@ func (l *raftLog) Entries(low, high, maxSize uint64) ([]*pb.Entry, error) {
 // Term implements etcdraft.Storage.
 func (l *raftLog) Term(index uint64) (uint64, error) {
 	switch {
-	case index+1 < l.first:
+	case index+1 < l.firstIndex:
 		return 0, etcdraft.ErrCompacted
-	case index+1 == l.first:
+	case index+1 == l.firstIndex:
 		return l.firstTerm, nil
 	case index > l.lastIndex():
 		return 0, etcdraft.ErrUnavailable
 	}
-	return l.entries[index-l.first].GetTerm(), nil
+	return l.entries[index-l.firstIndex].GetTerm(), nil
 }
 
 // LastIndex implements etcdraft.Storage.
 func (l *raftLog) LastIndex() (uint64, error) { return l.lastIndex(), nil }
 
 // lastIndex returns the index of the newest entry, or first-1 if the log is empty.
-func (l *raftLog) lastIndex() uint64 { return l.first + uint64(len(l.entries)) - 1 }
+func (l *raftLog) lastIndex() uint64 { return l.firstIndex + uint64(len(l.entries)) - 1 }
 
 // FirstIndex implements etcdraft.Storage.
-func (l *raftLog) FirstIndex() (uint64, error) { return l.first, nil }
+func (l *raftLog) FirstIndex() (uint64, error) { return l.firstIndex, nil }
 
 // Snapshot implements etcdraft.Storage.
 func (l *raftLog) Snapshot() (*pb.Snapshot, error) { return l.snapshot(), nil }
 
 // append adds entries to the log. It replaces conflicting entries and skips those that are already compacted.
 func (l *raftLog) append(entries []*pb.Entry) {
-	for len(entries) > 0 && entries[0].GetIndex() < l.first {
+	for len(entries) > 0 && entries[0].GetIndex() < l.firstIndex {
 		entries = entries[1:]
 	}
 	if len(entries) == 0 {
@@ -103,22 +103,22 @@ func (l *raftLog) truncate(index uint64) {
 		return
 	}
 	// Clipping makes the next append copy the log instead of overwriting a slice that was handed out.
-	l.entries = slices.Clip(l.entries[:max(index, l.first)-l.first])
+	l.entries = slices.Clip(l.entries[:max(index, l.firstIndex)-l.firstIndex])
 }
 
 // compact drops the entries up to and including index.
 func (l *raftLog) compact(index uint64) {
-	if index < l.first || index > l.lastIndex() {
+	if index < l.firstIndex || index > l.lastIndex() {
 		return
 	}
-	l.firstTerm = l.entries[index-l.first].GetTerm()
-	l.entries = slices.Clone(l.entries[index-l.first+1:])
-	l.first = index + 1
+	l.firstTerm = l.entries[index-l.firstIndex].GetTerm()
+	l.entries = slices.Clone(l.entries[index-l.firstIndex+1:])
+	l.firstIndex = index + 1
 }
 
 // resetToSnapshot empties the log, so that it continues after the given snapshot.
 func (l *raftLog) resetToSnapshot(snapshot *pb.SnapshotMetadata) {
-	l.first = snapshot.GetIndex() + 1
+	l.firstIndex = snapshot.GetIndex() + 1
 	l.firstTerm = snapshot.GetTerm()
 	l.entries = nil
 	l.confState = snapshot.GetConfState()

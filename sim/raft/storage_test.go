@@ -33,10 +33,10 @@ func TestRaftLogAgreesWithMemoryStorage(t *testing.T) {
 				appendFrom(t, rapid.Uint64Range(1, log.lastIndex()+1).Draw(t, "from"))
 			},
 			"compact": func(t *rapid.T) {
-				if log.first > log.lastIndex() {
+				if log.firstIndex > log.lastIndex() {
 					t.Skip("the log is empty")
 				}
-				index := rapid.Uint64Range(log.first, log.lastIndex()).Draw(t, "index")
+				index := rapid.Uint64Range(log.firstIndex, log.lastIndex()).Draw(t, "index")
 				log.compact(index)
 				require.NoError(t, reference.Compact(index))
 			},
@@ -47,7 +47,7 @@ func TestRaftLogAgreesWithMemoryStorage(t *testing.T) {
 					require.Equal(t, wantErr, err, "index %d", index)
 					require.Equal(t, want, got, "index %d", index)
 				}
-				entries, err := log.Entries(log.first, log.lastIndex()+1, math.MaxUint64)
+				entries, err := log.Entries(log.firstIndex, log.lastIndex()+1, math.MaxUint64)
 				require.NoError(t, err)
 				returned = append(returned, entries)
 				copies = append(copies, slices.Clone(entries))

@@ -15,8 +15,8 @@ import (
 )
 
 var (
-	seedCountFlag  = flag.Int("seeds", 8, "how many seeds TestSwarm runs")
-	singleSeedFlag = flag.Uint64("seed", 0, "the only seed that TestSwarm runs")
+	seedCountFlag  = flag.Int("seeds", 8, "how many seeds TestConsistencyUnderRandomFaults runs")
+	singleSeedFlag = flag.Uint64("seed", 0, "the only seed that TestConsistencyUnderRandomFaults runs")
 )
 
 // randomFaultRun is a run in which clients send requests while random faults are injected.
@@ -41,7 +41,7 @@ func (w *randomFaultRun) startClient(id int, until sim.Time) {
 		if w.kernel.Now() >= until {
 			return
 		}
-		op := operation{key: fmt.Sprintf("k%d", w.random.IntN(3)), write: w.random.IntN(2) == 0}
+		op := registerOperation{key: fmt.Sprintf("k%d", w.random.IntN(3)), write: w.random.IntN(2) == 0}
 		start := w.kernel.Now()
 		finish := func(output string, err error) {
 			end := int64(w.kernel.Now())
@@ -121,7 +121,7 @@ func (w *randomFaultRun) repair() {
 func runRandomFaults(t *testing.T, seed uint64) {
 	defer func() {
 		if t.Failed() {
-			t.Logf("again: go test ./sim/raft -run TestSwarm -seed=%d", seed)
+			t.Logf("again: go test ./sim/raft -run TestConsistencyUnderRandomFaults -seed=%d", seed)
 		}
 	}()
 	sizes := [...]int{1, 3, 3, 3, 5}
@@ -186,7 +186,7 @@ func (w *randomFaultRun) check(t *testing.T) {
 // Clients read and write while members are killed, lose power, are partitioned or are slowed down. No acknowledged
 // write may be lost, no read may be stale, and no term may have two leaders. After all faults are repaired, all members
 // must have identical stores.
-func TestSwarm(t *testing.T) {
+func TestConsistencyUnderRandomFaults(t *testing.T) {
 	if *singleSeedFlag != 0 {
 		runRandomFaults(t, *singleSeedFlag)
 		return

@@ -12,13 +12,13 @@ import (
 
 // Credentials describes a client's certificate and the CA that it trusts.
 type Credentials struct {
-	TLS        bool   // the client uses TLS: its first endpoint is https, or it has a certificate and no scheme rules TLS out
-	CA         string // the CA trusted for server certificates; "" if it trusts none that signs etcd's
-	SkipVerify bool
-	SignedBy   string // the issuer of the client certificate; "" if there is none
+	TLS              bool   // the client uses TLS: its first endpoint is https, or it has a certificate and no scheme rules TLS out
+	CA               string // the CA trusted for server certificates; "" if it trusts none that signs etcd's
+	SkipVerify       bool
+	ClientCertIssuer string // the issuer of the client certificate; "" if there is none
 }
 
-// AnyCertAuthority, used as CA or SignedBy, matches the CA of any member. It represents a client whose certificates are
+// AnyCertAuthority, used as CA or ClientCertIssuer, matches the CA of any member. It represents a client whose certificates are
 // reissued whenever the CA changes.
 const AnyCertAuthority = "*"
 
@@ -78,9 +78,9 @@ func (g tlsSettings) checkHandshake(c *Credentials) error {
 		return errUnknownAuthority
 	case g.clientCA == "":
 		return nil
-	case c.SignedBy == "":
+	case c.ClientCertIssuer == "":
 		return errNoClientCertificate
-	case c.SignedBy != g.clientCA && c.SignedBy != AnyCertAuthority:
+	case c.ClientCertIssuer != g.clientCA && c.ClientCertIssuer != AnyCertAuthority:
 		return errBadClientAuthority
 	}
 	return nil

@@ -19,7 +19,7 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 	switch {
 	case s.role == etcdraft.StateLeader && wasRole != etcdraft.StateLeader:
 		s.term = s.raftNode.BasicStatus().GetTerm()
-		id := s.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "BecameLeader", Object: "etcdmember/" + name,
+		id := s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "BecameLeader", Object: "etcdmember/" + name,
 			Message: fmt.Sprintf("%s was elected leader at term %d", name, s.term), Details: sim.Details{Count: int64(s.term)},
 			Cause: s.leaderLostEvent})
 		s.kernel.SetCause(id)
@@ -27,7 +27,7 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 		s.leaderLostEvent = 0
 	case wasRole == etcdraft.StateLeader && s.role != etcdraft.StateLeader:
 		reason, text := "SteppedDown", name+" is no longer leader"
-		event := sim.Event{Level: sim.LevelStory, Object: "etcdmember/" + s.config.Name}
+		event := sim.Event{Level: sim.LevelSignificant, Object: "etcdmember/" + s.config.Name}
 		switch term := s.raftNode.BasicStatus().GetTerm(); {
 		case s.lead != etcdraft.None || s.stopping:
 		case term > s.term:
@@ -110,7 +110,7 @@ func (s *Server) emitQuorumLost() {
 		return
 	}
 	s.quorumLost = true
-	s.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "QuorumLost", Object: "etcdmember/" + s.config.Name,
+	s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "QuorumLost", Object: "etcdmember/" + s.config.Name,
 		Cause: s.leaderLostEvent,
 		Message: s.config.Name + " has had no leader for three election timeouts: " +
 			"nothing can be written through it"})
@@ -121,6 +121,6 @@ func (s *Server) emitQuorumRegained() {
 		return
 	}
 	s.quorumLost = false
-	s.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "QuorumRegained", Object: "etcdmember/" + s.config.Name,
-		Message: s.config.Name + " has a leader again", Cause: s.kernel.Trace().RecoveryOf(s.leaderLostEvent)})
+	s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "QuorumRegained", Object: "etcdmember/" + s.config.Name,
+		Message: s.config.Name + " has a leader again", Cause: s.kernel.Trace().RecoveryEventOf(s.leaderLostEvent)})
 }

@@ -13,7 +13,7 @@ import (
 // Models etcd's write-ahead log (server/storage/wal, v3.6). Leaves out: segments after the first, and the fact that
 // etcd notices a full disk only when it cannot allocate another segment.
 type writeAheadLog struct {
-	log *hardware.Log
+	log *hardware.RecordLog
 }
 
 // walSegmentSize is the disk space preallocated for a WAL segment, in bytes (storage/wal SegmentSizeBytes).
@@ -39,7 +39,7 @@ func (w *writeAheadLog) save(rd *etcdraft.Ready) (mustSync bool, err error) {
 }
 
 // sync makes the saved records durable and then resumes the member's raft loop.
-func (w *writeAheadLog) sync(s *Server) { w.log.Sync(s.scope, s.onSynced) }
+func (w *writeAheadLog) sync(s *Server) { w.log.Sync(s.scope, s.onWALSyncedFunc) }
 
 // discardUpTo discards the records that the database covers up to index. All records must be synced.
 func (w *writeAheadLog) discardUpTo(index uint64) {

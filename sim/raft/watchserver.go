@@ -81,7 +81,7 @@ func (w *watchServer) progressState(conn *clientConn, r *WatchStateRequest) *Wat
 			synced++
 		}
 	}
-	waits := hasBackport(s.config.Version, 25, 8)
+	waits := versionHasBackport(s.config.Version, 25, 8)
 	return &WatchStateResponse{Header: s.header(), Progress: !waits || synced > 0 && synced == len(r.Watches)}
 }
 

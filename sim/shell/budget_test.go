@@ -37,7 +37,7 @@ func TestRunawayScriptsAreTerminated(t *testing.T) {
 		"echo {a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}": memory,
 	} {
 		t.Run(script, func(t *testing.T) {
-			thorough.RunOneInN(3, t)
+			thorough.SkipUnlessSampled(3, t)
 			t.Parallel()
 			l := newFakeCluster()
 			session := NewSession(l, "admin")
@@ -71,7 +71,7 @@ func TestDiffIsFastOnLargeFiles(t *testing.T) {
 	assert.Equal(t, Result{ExitStatus: 1, Stdout: "50000d49999\n< y\n5a6\n> 6\n"}, got)
 }
 
-func TestWidthsOutOfRangeAreRefused(t *testing.T) {
+func TestInvalidOutputWidthsAreRefused(t *testing.T) {
 	l := newFakeCluster()
 	got := l.runScript(t, NewSession(l, "admin"), "echo a | base64 -w -5; echo '[1]' | jq --indent -1 .; echo '[1]' | jq --indent -5 .")
 	assert.Equal(t, Result{ExitStatus: 2, Stdout: "[\n\t1\n]\n", Stderr: "base64: invalid wrap size: '-5'\n" +

@@ -17,8 +17,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Issue is a problem found in a script, with its byte offset in the script's text.
-type Issue struct {
+// ScriptIssue is a problem found in a script, with its byte offset in the script's text.
+type ScriptIssue struct {
 	Offset  int
 	Message string
 }
@@ -26,29 +26,29 @@ type Issue struct {
 // CheckScript validates a script without running it. It reports syntax errors, unsupported shell features, unknown commands
 // and invalid arguments. The only variables it expands are those of for loops over literal words. The scripts in before
 // ran earlier in the same shell and may have defined functions or aliases.
-func CheckScript(text string, s *spec.ClusterSpec, before ...string) []Issue {
+func CheckScript(text string, s *spec.ClusterSpec, before ...string) []ScriptIssue {
 	file, err := parseScript(text, nil)
 	if err != nil {
 		var parseErr syntax.ParseError
 		if errors.As(err, &parseErr) {
-			return []Issue{{int(parseErr.Pos.Offset()), parseErr.Text}}
+			return []ScriptIssue{{int(parseErr.Pos.Offset()), parseErr.Text}}
 		}
-		return []Issue{{0, err.Error()}}
+		return []ScriptIssue{{0, err.Error()}}
 	}
 	defined := map[string]bool{}
 	for _, script := range append(before, text) {
-		collectDefinitions(defined, script)
+		collectFunctionsAndAliases(defined, script)
 	}
-	var issues []Issue
+	var issues []ScriptIssue
 	var loops []*syntax.ForClause
 	syntax.Walk(file, func(node syntax.Node) bool {
-		if len(issues) >= maxIssues {
+		if len(issues) >= maxScriptIssues {
 			return false
 		}
 		switch node := node.(type) {
 		case *syntax.Stmt:
 			if what := bash.UnsupportedFeatureMessage(node); what != "" {
-				issues = append(issues, Issue{int(node.Pos().Offset()), what})
+				issues = append(issues, ScriptIssue{int(node.Pos().Offset()), what})
 				return false
 			}
 		case *syntax.ForClause:
@@ -58,11 +58,11 @@ func CheckScript(text string, s *spec.ClusterSpec, before ...string) []Issue {
 				break
 			}
 			// A sourced file may define any command, but is unlikely to redefine fault.
-			if defined[sourcesFileMarker] && node.Args[0].Lit() != "fault" {
+			if defined[scriptSourcesFileKey] && node.Args[0].Lit() != "fault" {
 				break
 			}
 			for _, variables := range loopVariableValues(loops, node) {
-				for _, issue := range checkCall(node, s, variables) {
+				for _, issue := range checkCallExpr(node, s, variables) {
 					if !slices.Contains(issues, issue) {
 						issues = append(issues, issue)
 					}
@@ -74,9 +74,9 @@ func CheckScript(text string, s *spec.ClusterSpec, before ...string) []Issue {
 	return issues
 }
 
-// InvokesCommand reports whether text invokes at least one known command. It returns false for prose and for text that does not
+// InvokesKnownCommand reports whether text invokes at least one known command. It returns false for prose and for text that does not
 // parse as a script.
-func InvokesCommand(text string) (found bool) {
+func InvokesKnownCommand(text string) (found bool) {
 	file, err := parseScript(text, nil)
 	if err != nil {
 		return false
@@ -105,7 +105,7 @@ func loopVariableValues(loops []*syntax.ForClause, node syntax.Node) []map[strin
 		for _, variables := range all {
 			for _, item := range over.Items {
 				value, known := expandLiteral(item, variables)
-				if !known || strings.ContainsAny(value, " *?[{~") || len(next) > maxIssues {
+				if !known || strings.ContainsAny(value, " *?[{~") || len(next) > maxScriptIssues {
 					return all // the values are unknown, so ignore this loop and any inner ones
 				}
 				bindings := maps.Clone(variables)
@@ -118,15 +118,15 @@ func loopVariableValues(loops []*syntax.ForClause, node syntax.Node) []map[strin
 	return all
 }
 
-// maxIssues limits the number of issues reported for a script. A heuristic: more would not help the user, and each
+// maxScriptIssues limits the number of issues reported for a script. A heuristic: more would not help the user, and each
 // takes time to find.
-const maxIssues = 100
+const maxScriptIssues = 100
 
-// sourcesFileMarker is the key that marks a script as sourcing a file, which may define arbitrary commands.
-const sourcesFileMarker = "source"
+// scriptSourcesFileKey is the key that marks a script as sourcing a file, which may define arbitrary commands.
+const scriptSourcesFileKey = "source"
 
-// collectDefinitions adds the functions and aliases that script defines to names.
-func collectDefinitions(names map[string]bool, script string) {
+// collectFunctionsAndAliases adds the functions and aliases that script defines to names.
+func collectFunctionsAndAliases(names map[string]bool, script string) {
 	if !strings.Contains(script, "(") && !strings.Contains(script, "function ") && !strings.Contains(script, "alias ") &&
 		!strings.Contains(script, "source ") && !strings.Contains(script, ". ") {
 		return
@@ -145,7 +145,7 @@ func collectDefinitions(names map[string]bool, script string) {
 			}
 			switch node.Args[0].Lit() {
 			case "source", ".":
-				names[sourcesFileMarker] = true
+				names[scriptSourcesFileKey] = true
 			case "alias":
 				text, _ := expandLiteral(node.Args[1], nil)
 				name, _, _ := strings.Cut(text, "=")
@@ -166,7 +166,7 @@ func assignsVariable(script syntax.Node, variable string) (found bool) {
 	return found
 }
 
-func checkCall(node *syntax.CallExpr, s *spec.ClusterSpec, variables map[string]string) []Issue {
+func checkCallExpr(node *syntax.CallExpr, s *spec.ClusterSpec, variables map[string]string) []ScriptIssue {
 	if len(node.Args) == 0 {
 		return nil
 	}
@@ -180,7 +180,7 @@ func checkCall(node *syntax.CallExpr, s *spec.ClusterSpec, variables map[string]
 	case strings.Contains(name, "/") || command == nil && slices.Contains(packages.DownloadablePrograms(), name):
 		return nil // the command is an executable file, whose existence is only known at run time
 	case command == nil:
-		return []Issue{{at(0), fmt.Sprintf("unknown command %q%s; ksim help commands  lists them", name,
+		return []ScriptIssue{{at(0), fmt.Sprintf("unknown command %q%s; ksim help commands  lists them", name,
 			program.DidYouMean(name, CommandNames()))}}
 	case check == nil:
 		return nil
@@ -193,9 +193,9 @@ func checkCall(node *syntax.CallExpr, s *spec.ClusterSpec, variables map[string]
 		}
 		args = append(args, text)
 	}
-	var issues []Issue
+	var issues []ScriptIssue
 	for _, issue := range check(args, s) {
-		issues = append(issues, Issue{at(issue.ArgIndex), issue.Message})
+		issues = append(issues, ScriptIssue{at(issue.ArgIndex), issue.Message})
 	}
 	return issues
 }

@@ -22,10 +22,10 @@ import (
 
 // Aliases for the types that commands are built from and that callers of this package need.
 type (
-	command = program.Program
-	call    = program.Call
-	Cluster = admin.Cluster
-	Faults  = admin.Faults
+	command     = program.Program
+	programCall = program.Call
+	Cluster     = admin.Cluster
+	Faults      = admin.Faults
 )
 
 // HomeDir is the current user's home directory, the same on every machine.
@@ -39,7 +39,7 @@ func commands() []*command {
 	short.Help = "the usual alias for kubectl"
 	return slices.Concat([]*command{faultCommand(), kubectl.Program(), &short}, editorStubs(), etcdctl.Programs(),
 		withHelpFlag(sshCommand(), scpCommand()), withHelpFlag(shellutils.WrapperPrograms()...), shellutils.Builtins(), bash.Builtins(),
-		withHelpFlag(coreutils.Programs()...), withHelpFlag(hostctl.Programs()...), withHelpFlag(hostctl.InfoPrograms()...),
+		withHelpFlag(coreutils.Programs()...), withHelpFlag(hostctl.Programs()...), withHelpFlag(hostctl.MachineInfoPrograms()...),
 		[]*command{kubeadm.Program()},
 		withHelpFlag(apt.Programs()...), withHelpFlag(fetch.Programs()...), unsupportedCommands(), withHelpFlag(waitCommand()),
 		[]*command{helpCommand()})
@@ -53,7 +53,7 @@ func editorStubs() []*command {
 	var list []*command
 	for _, e := range [][2]string{{"vi", noTerminal}, {"vim", noTerminal}, {"nano", "Too many errors from stdin"}} {
 		list = append(list, &command{Name: e[0], Usage: e[0] + " FILE", Help: "edit a file in your own editor (interactive sessions only)",
-			Run: func(c *call) int { return c.Failf(1, "%s", e[1]) }})
+			Run: func(c *programCall) int { return c.Failf(1, "%s", e[1]) }})
 	}
 	return list
 }
@@ -76,16 +76,16 @@ func unsupportedCommands() []*command {
 		{"ssh-keygen", "SSH keys are not modelled by ksim; ssh works without them"},
 		{"man", "there are no man pages; use help, or COMMAND --help"},
 	} {
-		list = append(list, &command{Name: r[0], Usage: r[0], Help: "not here: " + r[1], Run: func(c *call) int {
+		list = append(list, &command{Name: r[0], Usage: r[0], Help: "not here: " + r[1], Run: func(c *programCall) int {
 			return c.Failf(1, "%s: %s", r[0], r[1])
 		}})
 	}
 	return list
 }
 
-// commandFinder returns a function that looks up commands by name. Unlike findCommand, which rebuilds the command list
+// cachedCommandLookup returns a function that looks up commands by name. Unlike findCommand, which rebuilds the command list
 // on every call, it uses a map cached per cluster.
-func commandFinder(cluster Cluster) func(name string) *command {
+func cachedCommandLookup(cluster Cluster) func(name string) *command {
 	type key struct{}
 	byName := cluster.Kernel().Memoize(key{}, func() any {
 		all := map[string]*command{}
@@ -139,7 +139,7 @@ func CommandList() string {
 func helpEntry(usage, help string) string { return fmt.Sprintf("  %s\n      %s\n", usage, help) }
 
 func helpCommand() *command {
-	return &command{Name: "help", Usage: "help [COMMAND]", Help: "explain a command, or list all", Run: func(c *call) int {
+	return &command{Name: "help", Usage: "help [COMMAND]", Help: "explain a command, or list all", Run: func(c *programCall) int {
 		if len(c.Args) < 2 || c.Args[1] == "all" {
 			c.Printf("%s", CommandList())
 			return 0
@@ -162,7 +162,7 @@ func withHelpFlag(programs ...*command) []*command {
 		if run == nil {
 			continue
 		}
-		p.Run = func(c *call) int {
+		p.Run = func(c *programCall) int {
 			if len(c.Args) != 2 || c.Args[1] != "--help" {
 				return run(c)
 			}

@@ -96,19 +96,19 @@ func (s *Session) completeFault(before []string, prefix string, machines []strin
 				words = append(words, component+"@"+m)
 			}
 		}
-		if kind.targets == targetProcessesOrPods {
+		if kind.targetSyntax == targetProcessesOrPods {
 			return append(words, "pod/")
 		}
 	}
 	done := prefix[:strings.LastIndexByte(prefix, ',')+1] // the targets already typed in a comma-separated list
-	for _, target := range append(machines, s.groupFaultTargets()...) {
+	for _, target := range append(machines, s.machineSelectorTargets()...) {
 		words = append(words, done+target)
 	}
 	return words
 }
 
-// groupFaultTargets returns the fault targets that select machines by zone, role or leadership instead of by name.
-func (s *Session) groupFaultTargets() []string {
+// machineSelectorTargets returns the fault targets that select machines by zone, role or leadership instead of by name.
+func (s *Session) machineSelectorTargets() []string {
 	spec, words := admin.ClusterOf(s.Environment).Spec(), []string(nil)
 	for _, m := range spec.Machines() {
 		if zone := "zone/" + m.Zone; m.Zone != "" && !slices.Contains(words, zone) {
@@ -123,9 +123,9 @@ func (s *Session) groupFaultTargets() []string {
 func (s *Session) completePath(prefix string) []string {
 	dir := prefix[:strings.LastIndex(prefix, "/")+1]
 	var words []string
-	for _, name := range s.Machine.Disk().DirEntries(s.Path(dir)) {
+	for _, name := range s.Machine.Disk().DirEntries(s.PathOnMachine(dir)) {
 		full := dir + name
-		if s.IsDir(s.Path(full)) {
+		if s.IsDir(s.PathOnMachine(full)) {
 			full += "/"
 		}
 		if strings.HasPrefix(full, prefix) && (strings.HasPrefix(prefix[len(dir):], ".") || name[0] != '.') {

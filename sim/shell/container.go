@@ -9,9 +9,9 @@ import (
 )
 
 // ContainerTools returns the administrator's programs that are also available inside containers.
-func ContainerTools(cluster Cluster) containerd.ContainerTools {
-	known := commandFinder(cluster)
-	return containerd.ContainerTools{ClusterAccess: admin.NewProgramHost(cluster), FindOnHost: known, Find: func(name string) *program.Program {
+func ContainerTools(cluster Cluster) containerd.ExtraPrograms {
+	known := cachedCommandLookup(cluster)
+	return containerd.ExtraPrograms{ClusterAccess: admin.NewProgramHost(cluster), FindOnHost: known, Find: func(name string) *program.Program {
 		if slices.Contains(containerd.NetworkToolNames(), name) {
 			return known(name)
 		}

@@ -15,11 +15,11 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// FaultList returns the usage and help text of every fault verb, formatted for 80 columns.
-func FaultList() string { return faultList(nil) }
+// FaultVerbsHelp returns the usage and help text of every fault verb, formatted for 80 columns.
+func FaultVerbsHelp() string { return allowedFaultVerbsHelp(nil) }
 
-// faultList is like FaultList, but includes only the verbs that the cluster allows.
-func faultList(cluster Cluster) string {
+// allowedFaultVerbsHelp is like FaultVerbsHelp, but includes only the verbs that the cluster allows.
+func allowedFaultVerbsHelp(cluster Cluster) string {
 	var b strings.Builder
 	for _, v := range faultKinds {
 		if isVerbAllowed(cluster, v.name) {
@@ -147,7 +147,7 @@ func escapeNegativeDurations(args []string) (marked []string, mark string) {
 
 // parseTargets stores the positional arguments that name targets.
 func (p *parsedFault) parseTargets(words []string) error {
-	switch form := p.kind.targets; {
+	switch form := p.kind.targetSyntax; {
 	case form == targetTwoMachineGroups && len(words) != 2:
 		return fmt.Errorf("%d groups, want 2, each with commas and no spaces", len(words))
 	case form == targetTwoMachineGroups:
@@ -167,7 +167,7 @@ func (p *parsedFault) parseTargets(words []string) error {
 // parseValue parses the duration or percentage that follows the targets.
 func (p *parsedFault) parseValue(text string) (err error) {
 	if p.kind.valueSyntax == percentageValue {
-		p.options.partsPerMillion, err = ParsePartsPerMillion(text)
+		p.options.fractionPPM, err = ParsePartsPerMillion(text)
 		if err != nil {
 			return fmt.Errorf("%q is not a percentage such as 20%%", text)
 		}
@@ -207,7 +207,7 @@ func faultVerbNames() []string {
 
 // allTargets returns the targets as they were typed, including the members of groups.
 func (p *parsedFault) allTargets() []string {
-	if p.kind.targets == targetTwoMachineGroups {
+	if p.kind.targetSyntax == targetTwoMachineGroups {
 		return append(slices.Clone(p.machineGroups[0]), p.machineGroups[1]...)
 	}
 	return p.targets
@@ -245,7 +245,7 @@ func checkTarget(v *faultKind, t string, s *spec.ClusterSpec) string {
 			return fmt.Sprintf("no component %q%s; allowed: %s", component, program.DidYouMean(component, killableComponents[:]),
 				strings.Join(killableComponents[:], ", "))
 		}
-	case v.targets == targetProcessesOrPods:
+	case v.targetSyntax == targetProcessesOrPods:
 		if kind, name, _ := strings.Cut(t, "/"); kind == "pod" && name != "" {
 			return ""
 		}

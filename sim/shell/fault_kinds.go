@@ -18,7 +18,7 @@ type faultKind struct {
 	usage string
 	help  string
 
-	targets              faultTargetSyntax
+	targetSyntax         faultTargetSyntax
 	valueSyntax          faultValueSyntax // the last positional argument, if there is one
 	canTargetWorkstation bool             // the administrator's workstation is a valid target
 	victimTracking       faultVictimTracking
@@ -59,11 +59,11 @@ const (
 type faultVictimTracking int
 
 const (
-	trackVictimUntilHealed  faultVictimTracking = iota // remember the machine until its fault is healed
-	trackVictimUntilStarted                            // remember the machine until it is powered on
-	victimNotTracked                                   // the fault ends by itself
-	preferCrashedVictims                               // target the remembered machines, preferring crashed ones
-	preferImpairedVictims                              // target the remembered machines, preferring impaired ones
+	trackVictimUntilHealed    faultVictimTracking = iota // remember the machine until its fault is healed
+	trackVictimUntilPoweredOn                            // remember the machine until it is powered on
+	victimNotTracked                                     // the fault ends by itself
+	preferCrashedVictims                                 // target the remembered machines, preferring crashed ones
+	preferImpairedVictims                                // target the remembered machines, preferring impaired ones
 )
 
 // faultTarget is a resolved target. The fault's faultTargetSyntax determines which fields are set.
@@ -77,13 +77,13 @@ type faultTarget struct {
 
 // faultOptions holds the value and the flags of a fault command.
 type faultOptions struct {
-	duration        time.Duration // the positional duration, or --for
-	partsPerMillion int64         // the positional percentage, in millionths
-	jitter          time.Duration
-	p99Latency      time.Duration
-	oneWay          bool
-	reject          bool
-	namespace       string
+	duration    time.Duration // the positional duration, or --for
+	fractionPPM int64         // the positional percentage, in millionths
+	jitter      time.Duration
+	p99Latency  time.Duration
+	oneWay      bool
+	reject      bool
+	namespace   string
 }
 
 // defaultRebootTime is how long a reboot takes without --for. A heuristic: a typical server is back by then.
@@ -95,7 +95,7 @@ var faultKinds = []faultKind{
 		name:           "crash",
 		usage:          "fault crash TARGET...",
 		help:           "cut the power; data not yet on disk is lost",
-		victimTracking: trackVictimUntilStarted,
+		victimTracking: trackVictimUntilPoweredOn,
 		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.Crash(t.machine) },
 	},
 	{
@@ -103,7 +103,7 @@ var faultKinds = []faultKind{
 		usage:          "fault start TARGET...",
 		help:           "power the machine back on",
 		victimTracking: preferCrashedVictims,
-		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.Start(t.machine) },
+		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.PowerOn(t.machine) },
 	},
 	{
 		name:           "reboot",
@@ -120,7 +120,7 @@ var faultKinds = []faultKind{
 		name:           "kill",
 		usage:          "fault kill COMPONENT@TARGET | pod/NAME [-n NS]",
 		help:           "kill a process with SIGKILL; its supervisor restarts it",
-		targets:        targetProcessesOrPods,
+		targetSyntax:   targetProcessesOrPods,
 		victimTracking: victimNotTracked,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
 			flags.StringVarP(&o.namespace, "namespace", "n", "default", "")
@@ -136,7 +136,7 @@ var faultKinds = []faultKind{
 		name:           "pause",
 		usage:          "fault pause COMPONENT@TARGET|TARGET --for 60s",
 		help:           "suspend a process or a machine for that time",
-		targets:        targetProcesses,
+		targetSyntax:   targetProcesses,
 		victimTracking: victimNotTracked,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
 			flags.DurationVar(&o.duration, "for", -1, "") // the negative default makes the flag required
@@ -156,7 +156,7 @@ var faultKinds = []faultKind{
 		name:                 "partition",
 		usage:                "fault partition A,B C,D [--one-way] [--reject]",
 		help:                 "cut the connection between two groups of machines",
-		targets:              targetTwoMachineGroups,
+		targetSyntax:         targetTwoMachineGroups,
 		canTargetWorkstation: true,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
 			flags.BoolVar(&o.oneWay, "one-way", false, "")
@@ -170,7 +170,7 @@ var faultKinds = []faultKind{
 		name:                 "slow-link",
 		usage:                "fault slow-link A B 200ms [--jitter 50ms]",
 		help:                 "add latency between two machines",
-		targets:              targetMachinePair,
+		targetSyntax:         targetMachinePair,
 		valueSyntax:          durationValue,
 		canTargetWorkstation: true,
 		flags:                func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.jitter, "jitter", 0, "") },
@@ -188,11 +188,11 @@ var faultKinds = []faultKind{
 		name:                 "drop-link",
 		usage:                "fault drop-link A B 20%",
 		help:                 "lose packets between two machines",
-		targets:              targetMachinePair,
+		targetSyntax:         targetMachinePair,
 		valueSyntax:          percentageValue,
 		canTargetWorkstation: true,
 		inject: func(f Faults, t faultTarget, o faultOptions) error {
-			return f.DropLink(t.machines[0], t.machines[1], o.partsPerMillion)
+			return f.DropLink(t.machines[0], t.machines[1], o.fractionPPM)
 		},
 	},
 	{
@@ -249,7 +249,7 @@ var faultKinds = []faultKind{
 		name:                 "heal",
 		usage:                "fault heal [TARGET...]",
 		help:                 "clear network, disk and clock faults (default: on all machines)",
-		targets:              targetOptionalMachines,
+		targetSyntax:         targetOptionalMachines,
 		canTargetWorkstation: true,
 		victimTracking:       preferImpairedVictims,
 		inject:               func(f Faults, t faultTarget, _ faultOptions) error { return f.Heal(t.machines) },
@@ -275,5 +275,5 @@ func findFaultKind(verb string) *faultKind {
 
 // targetsProcesses reports whether the fault accepts targets of the form COMPONENT@TARGET.
 func (k *faultKind) targetsProcesses() bool {
-	return k.targets == targetProcesses || k.targets == targetProcessesOrPods
+	return k.targetSyntax == targetProcesses || k.targetSyntax == targetProcessesOrPods
 }

@@ -13,9 +13,9 @@ import (
 
 // runFault implements the fault command. If it fails for one target, it still processes the others and then exits with
 // status 1.
-func runFault(c *call) int {
+func runFault(c *programCall) int {
 	if len(c.Args) == 2 && (c.Args[1] == "--help" || c.Args[1] == "help") {
-		c.Printf("%s", faultList(admin.ClusterOf(c.Env)))
+		c.Printf("%s", allowedFaultVerbsHelp(admin.ClusterOf(c.Env)))
 		return 0
 	}
 	p, issue := parseFault(c.Args)
@@ -46,10 +46,10 @@ func runFault(c *call) int {
 // inject resolves the targets and causes the fault. It returns the result of each attempt, which is nil on success.
 func (p *parsedFault) inject(cluster Cluster) []error {
 	var target faultTarget
-	switch p.kind.targets {
+	switch p.kind.targetSyntax {
 	case targetTwoMachineGroups:
-		a, errA := p.resolveAll(cluster, p.machineGroups[0])
-		b, errB := p.resolveAll(cluster, p.machineGroups[1])
+		a, errA := p.resolveTargetsToMachines(cluster, p.machineGroups[0])
+		b, errB := p.resolveTargetsToMachines(cluster, p.machineGroups[1])
 		if errA != nil || errB != nil {
 			return []error{errA, errB}
 		}
@@ -58,11 +58,11 @@ func (p *parsedFault) inject(cluster Cluster) []error {
 		}
 		target.groups = [2][]string{a, b}
 	case targetMachinePair, targetOptionalMachines:
-		machines, err := p.resolveAll(cluster, p.targets)
+		machines, err := p.resolveTargetsToMachines(cluster, p.targets)
 		if err != nil {
 			return []error{err}
 		}
-		if p.kind.targets == targetMachinePair && len(machines) != 2 {
+		if p.kind.targetSyntax == targetMachinePair && len(machines) != 2 {
 			return []error{fmt.Errorf("%s are %d machines, want 2", program.JoinArgs(p.targets), len(machines))}
 		}
 		target.machines = machines
@@ -101,8 +101,8 @@ func (p *parsedFault) injectInto(cluster Cluster, name string) error {
 	return nil
 }
 
-// resolveAll resolves several targets to a list of machines without duplicates.
-func (p *parsedFault) resolveAll(cluster Cluster, targets []string) ([]string, error) {
+// resolveTargetsToMachines resolves several targets to a list of machines without duplicates.
+func (p *parsedFault) resolveTargetsToMachines(cluster Cluster, targets []string) ([]string, error) {
 	var all []string
 	for _, t := range targets {
 		machines, err := p.resolve(cluster, t)

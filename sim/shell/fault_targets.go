@@ -19,7 +19,7 @@ func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) 
 	if !isDynamicFaultTarget(target) {
 		return selectMachines(cluster, target)
 	}
-	victims := cluster.Faults().Victims()
+	victims := cluster.Faults().FaultedMachinesByTarget()
 	switch p.kind.victimTracking {
 	case victimNotTracked:
 		return selectMachines(cluster, target)
@@ -39,7 +39,7 @@ func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) 
 	default:
 		machines, err := selectMachines(cluster, target)
 		for _, machine := range machines {
-			victim := truth.FaultedMachine{Machine: machine, Crashed: p.kind.victimTracking == trackVictimUntilStarted}
+			victim := truth.FaultedMachine{Machine: machine, Crashed: p.kind.victimTracking == trackVictimUntilPoweredOn}
 			if !slices.Contains(victims[target], victim) {
 				victims[target] = append(victims[target], victim)
 			}
@@ -71,7 +71,7 @@ func forgetRecoveredVictims(cluster Cluster) {
 		}
 		return !machine.HasFault()
 	}
-	victims := cluster.Faults().Victims()
+	victims := cluster.Faults().FaultedMachinesByTarget()
 	for target, list := range victims { // any order: each target's victim list is filtered independently
 		victims[target] = slices.DeleteFunc(list, recovered)
 	}

@@ -112,7 +112,7 @@ func TestWaitNReturnsAlreadyFinishedJobs(t *testing.T) {
 }
 
 // SECONDS counts from a shell's first command, not from when the session was created.
-func TestSecondsCountFromTheFirstCommand(t *testing.T) {
+func TestSecondsVariableStartsAtFirstCommand(t *testing.T) {
 	l := newFakeCluster()
 	s := NewSession(l, "admin")
 	require.NoError(t, l.kernel.RunUntil(l.kernel.Now().Add(10*time.Second)))

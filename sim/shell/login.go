@@ -50,7 +50,7 @@ func skipSSHOptions(args []string) (rest []string, unsupported string) {
 	return args, ""
 }
 
-func stripUser(target string) string { return target[strings.LastIndex(target, "@")+1:] }
+func stripUserPrefix(target string) string { return target[strings.LastIndex(target, "@")+1:] }
 
 func checkSSH(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
 	rest, _ := skipSSHOptions(args[1:])
@@ -64,14 +64,14 @@ func checkSSH(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
 	if s.HasVirtualIP() {
 		names = append(names, spec.VirtualIPHostName)
 	}
-	if name := stripUser(rest[0]); !slices.Contains(names, name) {
+	if name := stripUserPrefix(rest[0]); !slices.Contains(names, name) {
 		return []program.ArgumentIssue{{ArgIndex: len(args) - len(rest), Message: fmt.Sprintf("no machine %q%s", name,
 			program.DidYouMean(name, names))}}
 	}
 	return nil
 }
 
-func runSSH(c *call) int {
+func runSSH(c *programCall) int {
 	args, unsupported := skipSSHOptions(c.Args[1:])
 	if unsupported != "" {
 		return c.Failf(exitSSHFailed, "ssh: %s is not modelled by ksim; usage: ssh MACHINE [COMMAND]", unsupported)
@@ -79,19 +79,19 @@ func runSSH(c *call) int {
 	if len(args) == 0 {
 		return c.Failf(exitSSHFailed, "usage: ssh MACHINE [COMMAND]")
 	}
-	options, name := c.Args[:len(c.Args)-len(args)], stripUser(args[0])
+	options, name := c.Args[:len(c.Args)-len(args)], stripUserPrefix(args[0])
 	if status := connectSSH(c, name); status != 0 {
 		return status
 	}
 	name = admin.ClusterOf(c.Env).Machine(name).Name // resolve a shared address to the machine that serves it
 	if slices.Contains(options, "-n") {
-		c.Stdin = program.TextPipe("")
+		c.Stdin = program.NewPipeFromText("")
 	}
 	command := strings.TrimPrefix(strings.Join(args[1:], " "), "-- ")
 	remoteEnv, farewell := admin.NewEnvironment(admin.ClusterOf(c.Env), name), "Connection to "+name+" closed.\n"
 	switch {
 	case command == "" && c.Stdin.IsTerminal():
-		c.NestedLogin = &program.Login{Env: remoteEnv, ExitMessage: "logout\n" + farewell}
+		c.OpenedNestedShell = &program.NestedShell{Env: remoteEnv, ExitMessage: "logout\n" + farewell}
 		return 0
 	case command == "": // without a command, sshd starts a login shell that reads stdin
 		command = "bash -l"
@@ -115,7 +115,7 @@ func runSSH(c *call) int {
 	status := session.runRemote(c.Proc, streams, file.Stmts)
 	// the command opened an interactive shell, as in: ssh -t MACHINE sudo -i
 	if shell := session.nestedSession; shell != nil {
-		c.NestedLogin = &program.Login{Env: shell.Environment, ExitMessage: shell.login.ExitMessage + farewell}
+		c.OpenedNestedShell = &program.NestedShell{Env: shell.Environment, ExitMessage: shell.login.ExitMessage + farewell}
 	}
 	for held > 0 && remoteEnv.Machine.Up() {
 		released.Wait(c.Proc, time.Second) // poll, because jobs on a machine that loses power never release the streams
@@ -126,7 +126,7 @@ func runSSH(c *call) int {
 
 // connectSSH simulates connecting to port 22 of the named machine. It returns 0 on success; otherwise it prints ssh's
 // error and returns ssh's exit status.
-func connectSSH(c *call, name string) int {
+func connectSSH(c *programCall, name string) int {
 	to := admin.ClusterOf(c.Env).Machine(name)
 	if to == nil {
 		return c.Failf(exitSSHFailed, "ssh: Could not resolve hostname %s: Name or service not known", name)
@@ -177,7 +177,7 @@ func (s *Session) runRemote(p *sim.Proc, streams program.Streams, list []*syntax
 }
 
 func (s *Session) reportConnectionLost(streams program.Streams) int {
-	c := call{Streams: streams, Env: s.Environment}
+	c := programCall{Streams: streams, Env: s.Environment}
 	s.closed = true
 	return c.Failf(exitSSHFailed, "Connection to %s closed by remote host.", s.Machine.Name)
 }

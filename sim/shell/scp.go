@@ -17,7 +17,7 @@ func scpCommand() *command {
 		Run: runSCP}
 }
 
-func runSCP(c *call) int {
+func runSCP(c *programCall) int {
 	f := pflag.NewFlagSet("scp", pflag.ContinueOnError)
 	recursive := f.BoolP("recursive", "r", false, "")
 	// accepted but ignored: these flags do not affect the copied content
@@ -55,7 +55,7 @@ func runSCP(c *call) int {
 }
 
 // copyToMachine copies a file or directory tree to another machine. On failure it prints an error and returns false.
-func copyToMachine(c *call, from *program.Environment, file string, to *program.Environment, into string) bool {
+func copyToMachine(c *programCall, from *program.Environment, file string, to *program.Environment, into string) bool {
 	source, disk := from.Machine.Disk(), to.Machine.Disk()
 	content, err := source.Read(file)
 	switch {
@@ -80,10 +80,10 @@ func copyToMachine(c *call, from *program.Environment, file string, to *program.
 
 // resolveSCPPath parses [[USER@]MACHINE:]PATH and connects to the machine. It returns the machine's environment, the
 // absolute path, and a nonzero exit status on failure.
-func resolveSCPPath(c *call, arg string) (*program.Environment, string, int) {
+func resolveSCPPath(c *programCall, arg string) (*program.Environment, string, int) {
 	name, file, remote := strings.Cut(arg, ":")
 	if !remote || strings.Contains(name, "/") {
-		return c.Env, c.Env.Path(arg), 0
+		return c.Env, c.Env.PathOnMachine(arg), 0
 	}
 	if _, host, found := strings.Cut(name, "@"); found {
 		name = host
@@ -92,5 +92,5 @@ func resolveSCPPath(c *call, arg string) (*program.Environment, string, int) {
 		return nil, "", status
 	}
 	there := admin.NewEnvironment(admin.ClusterOf(c.Env), name)
-	return there, there.Path(file), 0
+	return there, there.PathOnMachine(file), 0
 }

@@ -22,9 +22,9 @@ type Session struct {
 	// OnJobOutput, if not nil, receives the output that background jobs write after their script has ended.
 	OnJobOutput func(text string, isError bool)
 
-	nestedSession *Session       // the nested session opened by an interactive ssh or shell, if any
-	login         *program.Login // the login that opened this nested session; nil for a top-level session
-	closed        bool           // exit was typed, or the connection was lost
+	nestedSession *Session             // the nested session opened by an interactive ssh or shell, if any
+	login         *program.NestedShell // the login that opened this nested session; nil for a top-level session
+	closed        bool                 // exit was typed, or the connection was lost
 	runningScript *scriptRun
 }
 
@@ -55,11 +55,11 @@ func (s *Session) Fork() *Session {
 }
 
 func newSessionInEnv(env *program.Environment) *Session {
-	return &Session{Shell: bash.New(env, commandFinder(admin.ClusterOf(env)))}
+	return &Session{Shell: bash.New(env, cachedCommandLookup(admin.ClusterOf(env)))}
 }
 
 // newLoginSession opens the nested session that a program such as ssh or su has requested.
-func newLoginSession(login *program.Login) *Session {
+func newLoginSession(login *program.NestedShell) *Session {
 	s := newSessionInEnv(login.Env)
 	s.login = login
 	if login.FindProgram != nil {
@@ -70,14 +70,14 @@ func newLoginSession(login *program.Login) *Session {
 
 // finishLogin runs after a nested session has ended: it prints the logout message, calls the login's exit hook and runs
 // its follow-up script.
-func (s *Session) finishLogin(p *sim.Proc, from *program.Login, io program.Streams) {
+func (s *Session) finishLogin(p *sim.Proc, from *program.NestedShell, io program.Streams) {
 	if from.Env.Machine.Up() && s.LastExitStatus != exitSSHFailed {
 		fmt.Fprint(io.Stderr, from.ExitMessage)
 	}
 	if from.OnExit != nil {
 		from.OnExit()
 	}
-	if then, err := parseScript(from.FollowUpCommand, nil); err == nil && from.FollowUpCommand != "" {
+	if then, err := parseScript(from.CommandAfterExit, nil); err == nil && from.CommandAfterExit != "" {
 		s.Shell.Run(p, then.Stmts, io)
 	}
 }
@@ -91,8 +91,8 @@ const (
 // scriptRun is the state of one execution of a script.
 type scriptRun struct {
 	stdout, stderr terminalWriter
-	screen         terminalTranscript
-	failed         []*syntax.Stmt // the top-level commands that exited with a nonzero status
+	transcript     terminalTranscript
+	failedCommands []*syntax.Stmt // the top-level commands that exited with a nonzero status
 	done           *sim.Future[Result]
 	scope          *sim.Scope
 	interrupted    bool // the script was stopped with Ctrl-C
@@ -113,7 +113,7 @@ func (s *terminalTranscript) write(b []byte) {
 // terminalWriter is the stdout or stderr of a script when it is connected to the terminal.
 type terminalWriter struct {
 	text        bytes.Buffer
-	screen      *terminalTranscript
+	transcript  *terminalTranscript
 	liveOutput  io.Writer    // receives output as it is written; may be nil
 	onJobOutput func(string) // receives output written after the script has ended; may be nil
 	ended       bool
@@ -123,7 +123,7 @@ type terminalWriter struct {
 func (o *terminalWriter) Write(b []byte) (int, error) {
 	if !o.ended {
 		o.text.Write(b)
-		o.screen.write(b)
+		o.transcript.write(b)
 	} else if o.onJobOutput != nil {
 		o.onJobOutput(string(b))
 	}
@@ -138,7 +138,7 @@ func (o *terminalWriter) Terminal() {}
 
 func (s *Session) newScript() *scriptRun {
 	run := &scriptRun{done: sim.NewFuture[Result]()}
-	run.stdout.screen, run.stderr.screen = &run.screen, &run.screen
+	run.stdout.transcript, run.stderr.transcript = &run.transcript, &run.transcript
 	if s.LiveIO != nil {
 		run.stdout.liveOutput, run.stderr.liveOutput = s.LiveIO.Stdout, s.LiveIO.Stderr
 	}
@@ -215,14 +215,14 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 	for i := 0; i < len(list) && !s.Exited; i++ {
 		p.SetCause(cause)
 		if s.runningScript != nil {
-			s.runningScript.screen.startCommand()
+			s.runningScript.transcript.startCommand()
 		}
 		there := s.nestedSession
 		if there == nil {
 			s.Shell.Run(p, list[i:i+1], io)
-			if s.NestedLogin != nil {
-				s.nestedSession = newLoginSession(s.NestedLogin)
-				s.NestedLogin = nil
+			if s.OpenedNestedShell != nil {
+				s.nestedSession = newLoginSession(s.OpenedNestedShell)
+				s.OpenedNestedShell = nil
 			}
 		} else {
 			s.LastExitStatus = there.runRemote(p, io, list[i:i+1])
@@ -232,7 +232,7 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 			}
 		}
 		if s.LastExitStatus != 0 && s.runningScript != nil {
-			s.runningScript.failed = append(s.runningScript.failed, list[i])
+			s.runningScript.failedCommands = append(s.runningScript.failedCommands, list[i])
 		}
 	}
 	s.closed = s.Exited
@@ -241,11 +241,11 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 	}
 }
 
-// Screen returns what a terminal showed for the last script: one string per executed command, with stdout and stderr
+// LastScriptTranscript returns what a terminal showed for the last script: one string per executed command, with stdout and stderr
 // interleaved in order.
-func (s *Session) Screen() []string {
+func (s *Session) LastScriptTranscript() []string {
 	var texts []string
-	for _, text := range s.runningScript.screen {
+	for _, text := range s.runningScript.transcript {
 		texts = append(texts, text.String())
 	}
 	return texts
@@ -255,7 +255,7 @@ func (s *Session) Screen() []string {
 // status is only that of its last command.
 func (s *Session) FailedCommands() []string {
 	var commands []string
-	for _, statement := range s.runningScript.failed {
+	for _, statement := range s.runningScript.failedCommands {
 		var text strings.Builder
 		_ = syntax.NewPrinter(syntax.SingleLine(true)).Print(&text, statement) // writes to a Builder cannot fail
 		commands = append(commands, text.String())
@@ -276,8 +276,8 @@ func (s *Session) Interrupt() {
 	run.scope.Kill("interrupted")
 }
 
-// Nested reports whether a nested shell is open, so that exit would return to this session instead of ending it.
-func (s *Session) Nested() bool { return s.nestedSession != nil }
+// HasNestedShell reports whether a nested shell is open, so that exit would return to this session instead of ending it.
+func (s *Session) HasNestedShell() bool { return s.nestedSession != nil }
 
 // innermost returns the most deeply nested session, in which the next command would run.
 func (s *Session) innermost() *Session {
@@ -287,21 +287,21 @@ func (s *Session) innermost() *Session {
 	return s
 }
 
-// Location returns the machine on which the next command would run, and the working directory as a prompt shows it.
-func (s *Session) Location() (machine, dir string) {
+// CurrentMachineAndDir returns the machine on which the next command would run, and the working directory as a prompt shows it.
+func (s *Session) CurrentMachineAndDir() (machine, dir string) {
 	s = s.innermost()
 	dir = s.Dir
 	if rest, ok := strings.CutPrefix(dir, HomeDir); ok {
 		dir = "~" + rest
 	}
-	if s.HostPath != nil { // the shell runs in a container
-		return s.Lookup("HOSTNAME"), dir
+	if s.ContainerToHostPath != nil { // the shell runs in a container
+		return s.VarValue("HOSTNAME"), dir
 	}
 	return s.Machine.Name, dir
 }
 
 // Variable returns the value of a shell variable as the next command would see it, or "" if it is unset.
-func (s *Session) Variable(name string) string { return s.innermost().Lookup(name) }
+func (s *Session) Variable(name string) string { return s.innermost().VarValue(name) }
 
 // hasOnlyFaultCommands reports whether a script consists only of fault commands, which do not need the session's machine to be
 // up.

@@ -31,7 +31,7 @@ type fakeCluster struct {
 }
 
 func newFakeCluster() *fakeCluster {
-	l := &fakeCluster{kernel: sim.New(1), victims: map[string][]truth.FaultedMachine{}, spec: &spec.ClusterSpec{Kubernetes: "v1.36",
+	l := &fakeCluster{kernel: sim.New(1), victims: map[string][]truth.FaultedMachine{}, spec: &spec.ClusterSpec{KubernetesVersion: "v1.36",
 		Topology: spec.TopologyStacked, ControlPlanes: 3, Workers: []spec.Worker{{Name: "worker-1"}, {Name: "worker-2"}},
 		Zones: []string{"a", "b", "c"}}}
 	l.datacenter = hardware.New(l.kernel, hardware.NetworkConfig{Latency: time.Millisecond})
@@ -42,16 +42,16 @@ func newFakeCluster() *fakeCluster {
 	return l
 }
 
-func (l *fakeCluster) Kernel() *sim.Kernel                    { return l.kernel }
-func (l *fakeCluster) Spec() *spec.ClusterSpec                { return l.spec }
-func (l *fakeCluster) World() truth.ActualClusterState        { return l }
-func (l *fakeCluster) Machine(name string) *hardware.Machine  { return l.datacenter.Machine(name) }
-func (l *fakeCluster) Faults() Faults                         { return l }
-func (l *fakeCluster) Systemd(string) *systemd.Manager        { return nil }
-func (l *fakeCluster) KubeProxyRules(string) *kubeproxy.Table { return nil }
-func (l *fakeCluster) Capacity(string) corev1.ResourceList    { return nil }
-func (l *fakeCluster) Registry() *containerd.ImageRegistry    { return &containerd.ImageRegistry{} }
-func (l *fakeCluster) Containerd(string) *containerd.Runtime  { return nil }
+func (l *fakeCluster) Kernel() *sim.Kernel                        { return l.kernel }
+func (l *fakeCluster) Spec() *spec.ClusterSpec                    { return l.spec }
+func (l *fakeCluster) World() truth.ActualClusterState            { return l }
+func (l *fakeCluster) Machine(name string) *hardware.Machine      { return l.datacenter.Machine(name) }
+func (l *fakeCluster) Faults() Faults                             { return l }
+func (l *fakeCluster) Systemd(string) *systemd.Manager            { return nil }
+func (l *fakeCluster) KubeProxyRules(string) *kubeproxy.RuleTable { return nil }
+func (l *fakeCluster) Capacity(string) corev1.ResourceList        { return nil }
+func (l *fakeCluster) Registry() *containerd.ImageRegistry        { return &containerd.ImageRegistry{} }
+func (l *fakeCluster) Containerd(string) *containerd.Runtime      { return nil }
 func (l *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API here")
 }
@@ -85,15 +85,15 @@ func (l *fakeCluster) Crash(m string) error {
 	l.datacenter.Machine(m).PowerOff()
 	return l.record("crash %s", m)
 }
-func (l *fakeCluster) Start(m string) error { return l.record("start %s", m) }
+func (l *fakeCluster) PowerOn(m string) error { return l.record("start %s", m) }
 func (l *fakeCluster) Reboot(m string, away time.Duration) error {
 	return l.record("reboot %s %s", m, away)
 }
-func (l *fakeCluster) FinishReboots()                             { _ = l.record("return") }
-func (l *fakeCluster) LastFaultEndTime() sim.Time                 { return 0 }
-func (l *fakeCluster) Victims() map[string][]truth.FaultedMachine { return l.victims }
-func (l *fakeCluster) Kill(c, m string) error                     { return l.record("kill %s %s", c, m) }
-func (l *fakeCluster) KillPod(ns, name string) error              { return l.record("kill pod %s/%s", ns, name) }
+func (l *fakeCluster) FinishReboots()                                             { _ = l.record("return") }
+func (l *fakeCluster) LastFaultEndTime() sim.Time                                 { return 0 }
+func (l *fakeCluster) FaultedMachinesByTarget() map[string][]truth.FaultedMachine { return l.victims }
+func (l *fakeCluster) Kill(c, m string) error                                     { return l.record("kill %s %s", c, m) }
+func (l *fakeCluster) KillPod(ns, name string) error                              { return l.record("kill pod %s/%s", ns, name) }
 func (l *fakeCluster) Pause(c, m string, d time.Duration) error {
 	return l.record("pause %q %s %s", c, m, d)
 }
@@ -242,7 +242,7 @@ func TestFaultVerbsHaveDistinctEffects(t *testing.T) {
 		switch {
 		case v.targetsProcesses():
 			targets = "etcd@cp-1"
-		case v.targets == targetMachinePair, v.targets == targetTwoMachineGroups:
+		case v.targetSyntax == targetMachinePair, v.targetSyntax == targetTwoMachineGroups:
 			targets = "cp-1 cp-2"
 		}
 		words := append([]string{"fault", v.name, targets}, v.exampleArgs()...)
@@ -311,7 +311,7 @@ func TestSSHSessionLastsUntilExit(t *testing.T) {
 		l.runScript(t, session, "X=1; ssh cp-1 'echo $(hostname) ${X:-none}'; hostname; ssh cp-2 exit 3"))
 	got := l.runScript(t, session, "ssh root@cp-1\nhostname; echo x > /etc/there\nssh cp-2\nhostname")
 	assert.Equal(t, "cp-1\ncp-2\n", got.Stdout)
-	machine, _ := session.Location()
+	machine, _ := session.CurrentMachineAndDir()
 	assert.Equal(t, "cp-2", machine)
 	got = l.runScript(t, session, "exit\ncat /etc/there\nexit\nhostname; ls /etc")
 	assert.Equal(t, Result{0, "x\nadmin\n", "logout\nConnection to cp-2 closed.\nlogout\nConnection to cp-1 closed.\n"}, got)
@@ -332,9 +332,9 @@ func TestNestedShellsLastUntilExit(t *testing.T) {
 		l := newFakeCluster()
 		session := NewSession(l, "admin")
 		assert.Equal(t, Result{0, "inner\n", ""}, l.runScript(t, session, "X=outer; "+typed+"\nX=inner; echo $X"), typed)
-		assert.True(t, session.Nested(), typed)
+		assert.True(t, session.HasNestedShell(), typed)
 		assert.Equal(t, Result{3, "", farewell}, l.runScript(t, session, "exit 3"), typed)
-		assert.False(t, session.Nested(), typed)
+		assert.False(t, session.HasNestedShell(), typed)
 		assert.Equal(t, "outer admin\n", l.runScript(t, session, "echo $X $(hostname)").Stdout, typed)
 	}
 }
@@ -438,11 +438,11 @@ func TestEveryCommandAndFaultVerbHasHelp(t *testing.T) {
 func TestInvokesCommandDistinguishesScriptsFromProse(t *testing.T) {
 	for _, script := range []string{"kubectl get nodes", "# first\nA=1 /usr/bin/kubectl get pods | wc -l",
 		"for i in 1 2; do sleep $i; done"} {
-		assert.True(t, InvokesCommand(script), script)
+		assert.True(t, InvokesKnownCommand(script), script)
 	}
 	for _, text := range []string{"I could not do it", "I couldn't do it", "", "A=1", "<p>kubectl get nodes</p>",
 		"[.ShellClassInfo]"} {
-		assert.False(t, InvokesCommand(text), text)
+		assert.False(t, InvokesKnownCommand(text), text)
 	}
 }
 
@@ -462,7 +462,7 @@ func TestScriptIsSplitIntoCommands(t *testing.T) {
 }
 
 // A loop body is checked once for each word of the loop, unless the loop variable may have been modified.
-func TestLoopsOverPlainWordsAreChecked(t *testing.T) {
+func TestLoopBodyIsCheckedPerWord(t *testing.T) {
 	for script, wrong := range map[string]int{ // any order: the test cases are independent
 		`for m in cp-1 cp-7 cp-8; do fault crash $m; sleep 1; done`:                         2,
 		`for a in cp 8; do for b in 1 9; do fault crash "$a-${b}"; done; done`:              3,
@@ -475,7 +475,7 @@ func TestLoopsOverPlainWordsAreChecked(t *testing.T) {
 	}
 }
 
-func TestMovingTargetIgnoresRecoveredMachines(t *testing.T) {
+func TestDynamicTargetIgnoresRecoveredMachines(t *testing.T) {
 	l := newFakeCluster()
 	session := NewSession(l, "admin")
 	remembered := func(verb string, victims ...truth.FaultedMachine) []string {

@@ -20,7 +20,7 @@ func SuggestFaults(targets ...string) []Suggestion {
 	var found []Suggestion
 	for _, v := range faultKinds {
 		fits := !pod && !process
-		switch v.targets {
+		switch v.targetSyntax {
 		case targetProcessesOrPods:
 			fits = pod || process
 		case targetProcesses:

@@ -12,7 +12,7 @@ func waitCommand() *command {
 		Name:  "wait",
 		Usage: "wait TIME | wait until CONDITION | wait [%N|PID]",
 		Help:  "let virtual time pass: 5m, or until a condition holds (CEL, as in scenarios), or until jobs have ended",
-		Run: func(c *call) int {
+		Run: func(c *programCall) int {
 			if len(c.Args) == 2 {
 				if length, err := time.ParseDuration(c.Args[1]); err == nil && length >= 0 {
 					c.Proc.Sleep(length)

@@ -81,8 +81,8 @@ func BenchmarkKernelTimers(b *testing.B) {
 	}
 }
 
-// BenchmarkCall measures one request and response between two machines on an established connection.
-func BenchmarkCall(b *testing.B) {
+// BenchmarkNetworkRoundTrip measures one request and response between two machines on an established connection.
+func BenchmarkNetworkRoundTrip(b *testing.B) {
 	k := sim.New(1)
 	defer k.Close()
 	dc := hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond})
@@ -205,7 +205,7 @@ func measureRaftCPUTime(b *testing.B, virtual time.Duration, writes int64) time.
 			client.Start(put, time.Minute, func(_ any, err error) { require.NoError(b, err) })
 		}
 		require.NoError(b, k.RunUntil(k.Now().Add(100*time.Millisecond)))
-		dc.WakeCheckers() // keep the etcd members from quiescing
+		dc.WakePeriodicCheckers() // keep the etcd members from quiescing
 	}
 	return (cpuTime() - began) / rounds
 }
@@ -303,11 +303,11 @@ func benchmarkZoneLoss(b *testing.B, nodes, pods int) {
 }
 
 func largeClusterSpec(nodes int) *spec.ClusterSpec {
-	s := &spec.ClusterSpec{Kubernetes: "v1.36", Install: spec.InstallKubeadm, Topology: spec.TopologyStacked, ControlPlanes: 3,
+	s := &spec.ClusterSpec{KubernetesVersion: "v1.36", InstallMethod: spec.InstallKubeadm, Topology: spec.TopologyStacked, ControlPlanes: 3,
 		Zones: []string{"a", "b", "c", "d", "e"},
-		LoadBalancer: &spec.LoadBalancer{Kind: spec.BalancerHAProxy, Placement: spec.BalancerOnDedicatedMachines, Check: "/healthz",
+		LoadBalancer: &spec.LoadBalancer{Kind: spec.BalancerHAProxy, Placement: spec.BalancerOnDedicatedMachines, HealthCheck: "/healthz",
 			Inter: 2 * time.Second, Fall: 3, Rise: 2, Timeout: time.Hour},
-		Network: spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}, Fsync: time.Millisecond}
+		Network: spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}, FsyncLatency: time.Millisecond}
 	for i := range nodes {
 		s.Workers = append(s.Workers, spec.Worker{Name: fmt.Sprintf("worker-%d", i+1), CPU: "32", Memory: "64Gi"})
 	}

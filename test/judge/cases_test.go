@@ -16,7 +16,7 @@ import (
 
 // These are regression cases in which the UI once made a false statement. A command is typed at 10s, and the screen is
 // checked at the given time. Only a sample of the cases runs unless KSIM_TESTS=all is set.
-func TestPastScreenErrorsStayFixed(t *testing.T) {
+func TestUIStatementRegressions(t *testing.T) {
 	const two, three = "{controlPlanes: 2, workers: 2}", "{controlPlanes: 3, workers: 3, zones: [a, b, c]}"
 	for i, c := range []struct {
 		cluster, command string
@@ -97,7 +97,7 @@ const createDaemonSetScript = `echo '{"apiVersion": "apps/v1", "kind": "DaemonSe
   "spec": {"containers": [{"name": "a", "image": "a"}]}}}}' | kubectl apply -f -; sleep 10; `
 
 // These are regression cases in which the UI once made a false statement about a built-in scenario.
-func TestPastScreenErrorsInLibraryStayFixed(t *testing.T) {
+func TestUIStatementRegressionsInLibraryScenarios(t *testing.T) {
 	for i, c := range []struct {
 		scenario  string
 		at        time.Duration

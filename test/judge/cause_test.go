@@ -21,16 +21,16 @@ func (m *sentenceCheck) checkCauses() (wrong []string) {
 		switch {
 		case part == ": " && faults == nil: // the text after the colon is a reason, not an effect
 			return nil
-		case strings.HasPrefix(part, " after ") && matchesAnyClaim(m.parsedClauses[0], faultEffectClaimRules):
+		case strings.HasPrefix(part, " after ") && matchesAnyStatementRule(m.parsedClauses[0], faultEffectStatementRules):
 			typed := func(with, without *factChecker) bool {
 				return with.hasStepCommand(part) && !without.hasStepCommand(part)
 			}
 			if m.hasStepCommand(part) && !m.stepCausesEffect(typed, m.parsedClauses[0]) {
 				return []string{fmt.Sprintf("%q is not so%s", m.parsedClauses[0], part)}
 			}
-		case matchesAnyClaim(part, machineFaultClaimRules):
+		case matchesAnyStatementRule(part, machineFaultStatementRules):
 			faults = append(faults, part)
-		case matchesAnyClaim(part, faultEffectClaimRules) && faults != nil:
+		case matchesAnyStatementRule(part, faultEffectStatementRules) && faults != nil:
 			// The first effect must depend on all of the faults, and a later one on at least one.
 			innocent := slices.DeleteFunc(slices.Clone(faults), func(fault string) bool { return m.faultCausesEffect(fault, part) })
 			if len(innocent) == len(faults) || len(innocent) > 0 && !later {
@@ -42,8 +42,8 @@ func (m *sentenceCheck) checkCauses() (wrong []string) {
 	return wrong
 }
 
-func matchesAnyClaim(part string, claims []claimRule) bool {
-	return slices.ContainsFunc(claims, func(c claimRule) bool {
+func matchesAnyStatementRule(part string, claims []statementRule) bool {
+	return slices.ContainsFunc(claims, func(c statementRule) bool {
 		return cachedRegexp("^(?:" + c.pattern + ")$").MatchString(part)
 	})
 }
@@ -56,11 +56,11 @@ func (j *factChecker) hasStepCommand(after string) bool {
 // faultCausesEffect reports whether one of the scenario's steps both introduces the fault and is responsible for the effect.
 func (m *sentenceCheck) faultCausesEffect(fault, effect string) bool {
 	// the fault occurs without any step, as when a certificate expires
-	if m.withStepSubset(0).faultMachineCoverage(fault, m.shownAt) > 0 {
+	if m.withStepSubset(0).faultExtentAt(fault, m.shownAt) > 0 {
 		return true
 	}
 	return m.stepCausesEffect(func(with, without *factChecker) bool {
-		return with.faultMachineCoverage(fault, m.shownAt) > without.faultMachineCoverage(fault, m.shownAt)
+		return with.faultExtentAt(fault, m.shownAt) > without.faultExtentAt(fault, m.shownAt)
 	}, effect)
 }
 
@@ -73,7 +73,7 @@ func (m *sentenceCheck) stepCausesEffect(isCandidate func(with, without *factChe
 				continue
 			}
 			with, without := m.withStepSubset(steps), m.withStepSubset(steps&^(1<<i))
-			if isCandidate(with, without) && with.hasEffectAbsentFrom(without, effect, m.shownAt) {
+			if isCandidate(with, without) && with.hasEffectUnlikeOtherRun(without, effect, m.shownAt) {
 				return true
 			}
 		}
@@ -81,10 +81,10 @@ func (m *sentenceCheck) stepCausesEffect(isCandidate func(with, without *factChe
 	return false
 }
 
-// faultMachineCoverage returns how far a fault applies at a time: 0 for none of its machines, 1 for some, and 2 for all.
-func (j *factChecker) faultMachineCoverage(fault string, at time.Duration) int {
+// faultExtentAt returns how far a fault applies at a time: 0 for none of its machines, 1 for some, and 2 for all.
+func (j *factChecker) faultExtentAt(fault string, at time.Duration) int {
 	switch m := (&sentenceCheck{factChecker: j, shownAt: at}); {
-	case m.verify(fault, machineFaultClaimRules) == nil:
+	case m.verify(fault, machineFaultStatementRules) == nil:
 		return 2
 	case m.condition != nil && m.condition(m.currentState()):
 		return 1
@@ -92,13 +92,13 @@ func (j *factChecker) faultMachineCoverage(fault string, at time.Duration) int {
 	return 0
 }
 
-// hasEffectAbsentFrom reports whether an effect is present at a time in this run but not in other. Intermittent effects
+// hasEffectUnlikeOtherRun reports whether an effect is present at a time in this run but not in other. Intermittent effects
 // occur at different times in each run, so the surrounding seconds also count.
-func (j *factChecker) hasEffectAbsentFrom(other *factChecker, effect string, at time.Duration) bool {
+func (j *factChecker) hasEffectUnlikeOtherRun(other *factChecker, effect string, at time.Duration) bool {
 	const around, some = 30 * time.Second, 5
 	only := func(at time.Duration) bool {
-		return (&sentenceCheck{factChecker: j, shownAt: at}).verify(effect, faultEffectClaimRules) == nil &&
-			(&sentenceCheck{factChecker: other, shownAt: at}).verify(effect, faultEffectClaimRules) != nil
+		return (&sentenceCheck{factChecker: j, shownAt: at}).verify(effect, faultEffectStatementRules) == nil &&
+			(&sentenceCheck{factChecker: other, shownAt: at}).verify(effect, faultEffectStatementRules) != nil
 	}
 	seconds := 0
 	for t := max(at-around, 0); t <= at+around; t += time.Second {

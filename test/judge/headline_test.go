@@ -23,9 +23,9 @@ const (
 	isOrArePattern   = ` (?:is|are) `
 )
 
-// headlineClaimRules match the parts of the headline: machine faults, their effects and duration, their causes, and the
+// headlineStatementRules match the parts of the headline: machine faults, their effects and duration, their causes, and the
 // suggested repair.
-var headlineClaimRules = slices.Concat([]claimRule{
+var headlineStatementRules = slices.Concat([]statementRule{
 	{`All is well\.(?: Select a machine .*| b breaks .*)?$`, func(m *sentenceCheck, _ []string) string {
 		// a problem that has only just started cannot have been noticed yet
 		before := m.problemsAt(max(m.shownAt-time.Second, 0))
@@ -40,7 +40,7 @@ var headlineClaimRules = slices.Concat([]claimRule{
 		}},
 	{`(\d+) steps? of the scenario: f resumes it\.$`, func(*sentenceCheck, []string) string { return "" }},
 	{`, and (?P<rest>.*)$`, func(*sentenceCheck, []string) string { return "" }}, // the sentence continues with another fault
-}, machineFaultClaimRules, faultEffectClaimRules, podClaimRules, []claimRule{
+}, machineFaultStatementRules, faultEffectStatementRules, waitingPodStatementRules, []statementRule{
 	{` until ` + clockTimePattern, func(m *sentenceCheck, words []string) string {
 		if m.endTime == nil {
 			return "nothing was named that could end"
@@ -53,12 +53,12 @@ var headlineClaimRules = slices.Concat([]claimRule{
 		return errorIf(m.scenario.Name == "judged" && slices.ContainsFunc(m.currentState().pods(), stays), "it has some")
 	}},
 	{` Applications keep running\.`, func(m *sentenceCheck, _ []string) string {
-		return cmp.Or(strings.Join(m.currentState().missingPods(m.currentState().isServing), ", "),
+		return cmp.Or(strings.Join(m.currentState().missingPods(m.currentState().isPodServing), ", "),
 			errorIf(m.isTrafficFailing("users", m.shownAt), "requests of users fail"))
 	}},
 	{` At ` + clockTimePattern + ` (.*?)\.(?P<rest> Press a: .*)?$`, func(m *sentenceCheck, words []string) string {
 		later := &sentenceCheck{factChecker: m.factChecker, shownAt: m.shownAt, predictedTime: parseClock(words[0])}
-		return strings.Join(later.verify(words[1], predictionClaimRules), "; ")
+		return strings.Join(later.verify(words[1], predictionStatementRules), "; ")
 	}},
 	{` Press a: (.*) \((all is well|requests succeed|the pods are back|a partial fix)(?: immediately| in ` + clockTimePattern +
 		`)?\)\.$`,
@@ -73,15 +73,15 @@ var headlineClaimRules = slices.Concat([]claimRule{
 		`\.(?P<rest> (?:Press a:|Applications) .*)?$`, func(*sentenceCheck, []string) string { return "" }},
 })
 
-// machineFaultClaimRules match statements about machine faults.
-var machineFaultClaimRules = []claimRule{
+// machineFaultStatementRules match statements about machine faults.
+var machineFaultStatementRules = []statementRule{
 	{namePattern + ` has been off since ` + clockTimePattern, func(m *sentenceCheck, words []string) string {
 		off := func(s *clusterState) bool { return !s.machines[words[0]].Up }
 		return cmp.Or(m.checkExactMachineSet(words[0], "off", isPoweredOff), m.checkConditionStartTime(parseClock(words[1]), off))
 	}},
 	{nameListPattern + isOrArePattern + `off`, func(m *sentenceCheck, words []string) string {
 		m.setCondition(func(s *clusterState) bool {
-			return slices.ContainsFunc(namesIn(words[0]), func(name string) bool { return isPoweredOff(s, name) })
+			return slices.ContainsFunc(expandNameList(words[0]), func(name string) bool { return isPoweredOff(s, name) })
 		})
 		return m.checkExactMachineSet(words[0], "off", isPoweredOff)
 	}},
@@ -112,8 +112,10 @@ var machineFaultClaimRules = []claimRule{
 		return m.checkFault(words[0], words[1])
 	}},
 	{`([\w-]+) on ` + nameListPattern + ` do(?:es)? not (?:start|run)(?: \(.*?\))?`, func(m *sentenceCheck, words []string) string {
-		m.setCondition(func(s *clusterState) bool { return !s.isRunning(words[0] + " on " + namesIn(words[1])[0]) })
-		return errorIf(m.currentState().etcdMember(namesIn(words[1])[0]).Up, "it runs")
+		m.setCondition(func(s *clusterState) bool {
+			return !s.isProcessOrPodRunning(words[0] + " on " + expandNameList(words[1])[0])
+		})
+		return errorIf(m.currentState().etcdMember(expandNameList(words[1])[0]).Up, "it runs")
 	}},
 	{nameListPattern + isOrArePattern + `cut off from other machines`, func(m *sentenceCheck, words []string) string {
 		return m.checkExactMachineSet(words[0], "cut off", func(s *clusterState, name string) bool {
@@ -125,8 +127,8 @@ var machineFaultClaimRules = []claimRule{
 		func(m *sentenceCheck, words []string) string { return m.checkFault(words[0], words[1]) }},
 }
 
-// faultEffectClaimRules match statements about the effects of faults. Many set endTime, for an "until" clause that may follow.
-var faultEffectClaimRules = []claimRule{
+// faultEffectStatementRules match statements about the effects of faults. Many set endTime, for an "until" clause that may follow.
+var faultEffectStatementRules = []statementRule{
 	{`(?:[Nn]o API server is ready, so|API) writes fail( while etcd elects a leader)?`,
 		func(m *sentenceCheck, words []string) string {
 			m.setCondition(func(s *clusterState) bool {
@@ -146,7 +148,7 @@ var faultEffectClaimRules = []claimRule{
 			if n := up - all/2 - 1; n != 0 {
 				spare = fmt.Sprintf("can lose %d more", n)
 			}
-			return cmp.Or(checkCount("members run", up, words[0]), checkCount("members vote", all, words[1]),
+			return cmp.Or(checkStatedCount("members run", up, words[0]), checkStatedCount("members vote", all, words[1]),
 				errorIf(words[2] != "" && spare != words[2], "it "+spare),
 				errorIf(words[3] != "" && strconv.Itoa(all/2+1) != words[3], "it needs another number"))
 		}},
@@ -162,7 +164,7 @@ var faultEffectClaimRules = []claimRule{
 	}},
 	{`(\d+) pods? down`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
-		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return s.isUnhealthy(p.Spec.NodeName) })
+		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return s.isNodeUnhealthy(p.Spec.NodeName) })
 	}},
 	{`(\d+) pods? (?:is|are) running but not ready`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
@@ -172,17 +174,17 @@ var faultEffectClaimRules = []claimRule{
 				n++
 			}
 		}
-		return checkCount("do", n, words[0])
+		return checkStatedCount("do", n, words[0])
 	}},
 	{`(\d+) more pods? (?:is|are) not ready`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool {
-			return !s.isPodRunning(p) && !s.isUnhealthy(p.Spec.NodeName)
+			return !s.isPodRunning(p) && !s.isNodeUnhealthy(p.Spec.NodeName)
 		})
 	}},
 	{`(\d+) of (\d+) pods (?:is|are) not ready`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
-		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return !s.isUnhealthy(p.Spec.NodeName) })
+		return m.checkPodsDown(words[0], func(s *clusterState, p *corev1.Pod) bool { return !s.isNodeUnhealthy(p.Spec.NodeName) })
 	}},
 	{`([Ff]ailed pods are not replaced|[Nn]ew pods are not scheduled|no (?:controller manager|scheduler) is active)`,
 		func(m *sentenceCheck, words []string) string {
@@ -194,16 +196,16 @@ var faultEffectClaimRules = []claimRule{
 			return errorIf(m.currentState().hasLeader(component), component+" works on "+strings.Join(m.currentState().leaders[component], ", "))
 		}},
 	{nameListPattern + isOrArePattern + `NotReady`, func(m *sentenceCheck, words []string) string {
-		m.setCondition(func(s *clusterState) bool { return s.readyStatus(namesIn(words[0])[0]) != "True" })
+		m.setCondition(func(s *clusterState) bool { return s.nodeReadyStatus(expandNameList(words[0])[0]) != "True" })
 		return m.checkExactMachineSet(words[0], "NotReady", func(s *clusterState, name string) bool {
 			m := s.machines[name] // for a machine with a fault, the UI names the fault instead
-			return s.node(name) != nil && s.readyStatus(name) != "True" && m.Up && len(m.Faults) == 0
+			return s.node(name) != nil && s.nodeReadyStatus(name) != "True" && m.Up && len(m.Faults) == 0
 		})
 	}},
 	{namePattern + ` has (\d+) of (\d+) pods`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()
 		said := fmt.Sprintf("%s has %s of %s pods", words[0], words[1], words[2])
-		missing := m.currentState().missingPods(m.currentState().isServing)
+		missing := m.currentState().missingPods(m.currentState().isPodServing)
 		return errorIf(!slices.Contains(missing, said), strings.Join(missing, ", "))
 	}},
 	{namePattern + ` is running, but its Node object was deleted`, func(m *sentenceCheck, words []string) string {
@@ -242,7 +244,7 @@ func (m *sentenceCheck) setPodShortageCondition() {
 	now := short(m.currentState())
 	m.setCondition(func(s *clusterState) bool {
 		if len(now) == 0 {
-			return len(s.missingPods(s.isServing)) > 0
+			return len(s.missingPods(s.isPodServing)) > 0
 		}
 		return slices.ContainsFunc(short(s), func(name string) bool { return slices.Contains(now, name) })
 	})
@@ -272,7 +274,7 @@ func (m *sentenceCheck) checkExactMachineSet(names, what string, is func(*cluste
 		}
 	}
 	slices.Sort(all)
-	said := namesIn(names)
+	said := expandNameList(names)
 	slices.Sort(said)
 	if n := strings.TrimSuffix(names, " machines"); n != names || names == "" {
 		return errorIf(n != "" && strconv.Itoa(len(all)) != n, fmt.Sprintf("%s are %d", what, len(all)))
@@ -283,7 +285,7 @@ func (m *sentenceCheck) checkExactMachineSet(names, what string, is func(*cluste
 // checkFault checks that the named machines, and no others, have a fault.
 func (m *sentenceCheck) checkFault(names, fault string) string {
 	m.setCondition(func(s *clusterState) bool {
-		return slices.ContainsFunc(namesIn(names), func(name string) bool { return s.hasFault(name, fault) })
+		return slices.ContainsFunc(expandNameList(names), func(name string) bool { return s.hasFault(name, fault) })
 	})
 	return m.checkExactMachineSet(names, fault, func(s *clusterState, name string) bool { return !isPoweredOff(s, name) && s.hasFault(name, fault) })
 }
@@ -310,7 +312,7 @@ func (m *sentenceCheck) checkPodsDown(said string, counts func(*clusterState, *c
 		if !s.isPodRunning(p) || !isReady(p) {
 			known++
 		}
-		if !s.isServing(p) {
+		if !s.isPodServing(p) {
 			really++
 		}
 	}
@@ -346,7 +348,7 @@ func (m *sentenceCheck) checkFailureRate(probe, percent string) string {
 	for _, t := range m.traffic {
 		for _, s := range t.Outages {
 			if t.Name == probe && s.From <= m.shownAt && m.shownAt <= s.To {
-				every := max(time.Second, t.Every)                       // an infrequent probe also needs a longer window
+				every := max(time.Second, t.RequestInterval)             // an infrequent probe also needs a longer window
 				from = max(m.shownAt-lately*(every/time.Second), s.From) // no requests failed before the outage started
 			}
 		}
@@ -422,16 +424,16 @@ func (m *sentenceCheck) checkAdvisedCommandAt(typed time.Duration, command, what
 	}
 	// Allow some slack for random timing, such as a late kubelet heartbeat or one more container backoff.
 	end := m.shownAt + shown + max(shown/2, 90*time.Second)
-	if left := well(end, w.stateAt(end).isServing); left != "" {
+	if left := well(end, w.stateAt(end).isPodServing); left != "" {
 		return left
 	}
-	there := func(s *clusterState) bool { return len(s.missingPods(isReady))+len(s.missingPods(s.isServing)) == 0 }
+	there := func(s *clusterState) bool { return len(s.missingPods(isReady))+len(s.missingPods(s.isPodServing)) == 0 }
 	if what == "the pods are back" && w.holdsThroughout(m.shownAt, m.shownAt+shown, there) {
 		return "they are there all the time"
 	}
 	for at := m.shownAt + shown - max(shown/2, 30*time.Second); at < m.shownAt+shown; at += time.Second {
 		then := w.stateAt(at) // the cluster may have been healthy for a while before the stated time
-		if at <= m.shownAt || well(at, isReady) != "" || well(at, then.isServing) != "" || len(then.waitingPods()) > 0 {
+		if at <= m.shownAt || well(at, isReady) != "" || well(at, then.isPodServing) != "" || len(then.waitingPods()) > 0 {
 			return ""
 		}
 	}

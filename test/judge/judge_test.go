@@ -29,11 +29,11 @@ var (
 		"those of the library that are judged; all: all of them")
 )
 
-// TestTheScreenIsTrue compares each sentence in the headline and the NEXT panel with the true current and future state
+// TestUIStatementsInRandomScenarios compares each sentence in the headline and the NEXT panel with the true current and future state
 // of the cluster, taken from another run of the same scenario. A sentence that no check covers is also an error.
 //
 // For a long run: go test ./test/judge -trials 250 -timeout 2h
-func TestTheScreenIsTrue(t *testing.T) {
+func TestUIStatementsInRandomScenarios(t *testing.T) {
 	trials := *randomScenarioCount
 	if trials == 0 {
 		trials = 1
@@ -51,10 +51,10 @@ func TestTheScreenIsTrue(t *testing.T) {
 	}
 }
 
-// TestTheScreenIsTrueInTheLibrary checks the screen at random moments of the built-in scenarios.
+// TestUIStatementsInLibraryScenarios checks the screen at random moments of the built-in scenarios.
 //
 // To check all of them: KSIM_TESTS=all go test ./test/judge -run Library -scenarios all -timeout 2h
-func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
+func TestUIStatementsInLibraryScenarios(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	names := strings.Split(*scenarioNames, ",")
 	if *scenarioNames == "all" {
@@ -155,26 +155,26 @@ func (j *factChecker) checkScreenAtTimes(moments []time.Duration, found *falseSt
 
 // check checks all sentences on one screen.
 func (j *factChecker) check(s *cockpit.ScreenSummary, at time.Duration, found *falseStatementReport) {
-	said := func(sentence string, m *sentenceCheck, claims []claimRule) {
+	said := func(sentence string, m *sentenceCheck, claims []statementRule) {
 		found.sentencesChecked++
 		m.factChecker = j
 		for _, wrong := range append(m.verify(sentence, claims), m.checkCauses()...) {
-			found.add(findingCategory(wrong), fmt.Sprintf("%s, seed %d at %s: %s\n      %s %s\n      %s", j.scenario.Name, j.seed,
-				scenario.FormatClock(at), wrong, sentence, scenario.FormatClock(max(m.predictedTime, m.shownAt)), formatScenarioSteps(j.scenario)))
+			found.add(falseStatementCategory(wrong), fmt.Sprintf("%s, seed %d at %s: %s\n      %s %s\n      %s", j.scenario.Name, j.seed,
+				scenario.FormatScenarioTime(at), wrong, sentence, scenario.FormatScenarioTime(max(m.predictedTime, m.shownAt)), formatScenarioSteps(j.scenario)))
 		}
 	}
 	top := &sentenceCheck{shownAt: at}
 	if s.Advice != nil {
 		top.advisedCommand = s.Advice.Command
 	}
-	said(s.Headline, top, headlineClaimRules)
-	for _, line := range s.Forecast {
+	said(s.Headline, top, headlineStatementRules)
+	for _, line := range s.UpcomingEvents {
 		if line.TimeUntil != nil {
-			said(line.Description, &sentenceCheck{shownAt: at, predictedTime: at + time.Duration(*line.TimeUntil)}, predictionClaimRules)
+			said(line.Description, &sentenceCheck{shownAt: at, predictedTime: at + time.Duration(*line.TimeUntil)}, predictionStatementRules)
 			continue
 		}
 		_, what, _ := strings.Cut(line.Description, ": ") // strip the prefix from a line such as "still: worker-1 is NotReady"
-		said(what+".", &sentenceCheck{shownAt: at + time.Duration(s.ForecastLength)}, headlineClaimRules)
+		said(what+".", &sentenceCheck{shownAt: at + time.Duration(s.LookaheadDuration)}, headlineStatementRules)
 	}
 }
 
@@ -182,22 +182,22 @@ func formatScenarioSteps(s *scenario.Scenario) string {
 	var all []string
 	for _, step := range s.Steps {
 		if step.At != nil {
-			all = append(all, scenario.FormatClock(*step.At)+" $ "+step.Run)
+			all = append(all, scenario.FormatScenarioTime(*step.At)+" $ "+step.Run)
 		}
 	}
 	return strings.Join(all, "   ")
 }
 
-// findingCategory groups findings by replacing names and numbers with placeholders.
-func findingCategory(wrong string) string {
+// falseStatementCategory groups findings by replacing names and numbers with placeholders.
+func falseStatementCategory(wrong string) string {
 	wrong = regexp.MustCompile(`\b(cp|worker|lb|etcd)-\d+\b`).ReplaceAllString(wrong, "M")
 	wrong = regexp.MustCompile(`\b\w+-\.\.\w+|\b(web|db|agent|bare)\b[-\w]*`).ReplaceAllString(wrong, "P")
 	wrong = regexp.MustCompile(`\d+(:\d\d)*(\.\d+)?`).ReplaceAllString(wrong, "N")
 	return regexp.MustCompile(`M(, M| and M)+`).ReplaceAllString(wrong, "M")
 }
 
-// claimRule pairs a pattern for part of a sentence with a function that checks whether it is true.
-type claimRule struct {
+// statementRule pairs a pattern for part of a sentence with a function that checks whether it is true.
+type statementRule struct {
 	pattern string // a regular expression that matches the sentence part
 	check   func(m *sentenceCheck, words []string) (wrong string)
 }
@@ -214,10 +214,10 @@ type sentenceCheck struct {
 }
 
 // verify parses a sentence into claims, checks each one, and returns the errors.
-func (m *sentenceCheck) verify(sentence string, claims []claimRule) (wrong []string) {
+func (m *sentenceCheck) verify(sentence string, claims []statementRule) (wrong []string) {
 	for rest := strings.ReplaceAll(sentence, "\u00a0", " "); rest != ""; {
 		var form *regexp.Regexp
-		i := slices.IndexFunc(claims, func(c claimRule) bool {
+		i := slices.IndexFunc(claims, func(c statementRule) bool {
 			form = cachedRegexp("^(?:" + c.pattern + ")")
 			return form.MatchString(rest)
 		})

@@ -19,8 +19,8 @@ import (
 
 const sentenceSubjectPattern = `(?:the )?(.+?)` // matches a list of names or a pod count
 
-// predictionClaimRules match the timed lines of the NEXT panel, which predict events.
-var predictionClaimRules = slices.Concat([]claimRule{
+// predictionStatementRules match the timed lines of the NEXT panel, which predict events.
+var predictionStatementRules = slices.Concat([]statementRule{
 	{`\$ (.*)$`, func(m *sentenceCheck, words []string) string {
 		return errorIf(!slices.ContainsFunc(m.scenario.Steps, func(s scenario.Step) bool {
 			return (s.At == nil || withinASecond(*s.At, m.predictedTime)) && strings.HasPrefix(strings.TrimSpace(s.Run), words[0])
@@ -44,14 +44,14 @@ var predictionClaimRules = slices.Concat([]claimRule{
 	{sentenceSubjectPattern + ` (gets?|gets? no more) requests from the load balancer(?: again)?$`,
 		func(m *sentenceCheck, words []string) string {
 			const checks = 7 * time.Second // a load balancer needs three health checks to notice a change
-			for _, name := range namesIn(words[0]) {
+			for _, name := range expandNameList(words[0]) {
 				lost := strings.HasSuffix(words[1], "more")
 				at, ok := m.firstTimeConditionHolds(max(m.predictedTime-checks, 0), func(s *clusterState) bool {
 					if lost {
 						return m.canFailHealthChecks(s, name)
 					}
 					// one health check may pass between two failing ones
-					return s.apiReady[name] || s.isRunning("API server on "+name)
+					return s.apiReady[name] || s.isProcessOrPodRunning("API server on "+name)
 				})
 				if !ok || at > m.predictedTime+time.Second {
 					return name + " changes " + formatTimeOrNever(at, ok)
@@ -60,11 +60,11 @@ var predictionClaimRules = slices.Concat([]claimRule{
 			return ""
 		}},
 	{sentenceSubjectPattern + ` also fails its health check, so all API servers get requests$`, func(m *sentenceCheck, words []string) string {
-		return errorIf(!m.canFailHealthChecks(m.referenceRun.stateAt(m.predictedTime), namesIn(words[0])[0]), "it is healthy")
+		return errorIf(!m.canFailHealthChecks(m.referenceRun.stateAt(m.predictedTime), expandNameList(words[0])[0]), "it is healthy")
 	}},
 	{`evictions stop: all nodes are NotReady$`, func(m *sentenceCheck, _ []string) string {
 		return m.checkBecomesTrue(func(s *clusterState) bool {
-			return !slices.ContainsFunc(s.objects["nodes"], func(o api.Object) bool { return s.readyStatus(o.GetName()) == "True" })
+			return !slices.ContainsFunc(s.objects["nodes"], func(o api.Object) bool { return s.nodeReadyStatus(o.GetName()) == "True" })
 		})
 	}},
 	{`(\d+) pods start again$`, func(m *sentenceCheck, words []string) string {
@@ -95,20 +95,20 @@ var predictionClaimRules = slices.Concat([]claimRule{
 		if m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, isReady) }) == "" {
 			return ""
 		}
-		return m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, s.isServing) })
+		return m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, s.isPodServing) })
 	}},
-}, stateChangeClaimRules([]objectStatePredicate{
+}, becomesTrueStatementRules([]objectStatePredicate{
 	{`(?:is|are) (?:deleted|marked for deletion|replaced)(?:[,:;].*| and not replaced| by .*| on .*)?`,
 		func(s *clusterState, name string, _ []string) bool {
 			return !slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
 		}},
 	{`(?:is|are) evicted by (?:its|their) kubelets?`, func(s *clusterState, name string, _ []string) bool {
-		return !s.isRunning(name)
+		return !s.isProcessOrPodRunning(name)
 	}},
 	{`becomes? NotReady`, func(s *clusterState, name string, _ []string) bool {
-		return s.node(name) != nil && s.readyStatus(name) != "True"
+		return s.node(name) != nil && s.nodeReadyStatus(name) != "True"
 	}},
-	{`becomes? Ready`, func(s *clusterState, name string, _ []string) bool { return s.readyStatus(name) == "True" }},
+	{`becomes? Ready`, func(s *clusterState, name string, _ []string) bool { return s.nodeReadyStatus(name) == "True" }},
 	{`joins? the cluster`, func(s *clusterState, name string, _ []string) bool { return s.node(name) != nil }},
 	{`(?:becomes?|takes? over as|continues? as) (?:the active )?(controller manager|scheduler)(?: again)?`,
 		func(s *clusterState, name string, words []string) bool {
@@ -135,7 +135,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 		if machine, ok := s.machines[name]; ok {
 			return machine.Up
 		}
-		return s.isRunning(name)
+		return s.isProcessOrPodRunning(name)
 	}},
 	{`resumes?`, func(s *clusterState, name string, _ []string) bool {
 		process, machine, ok := strings.Cut(name, " on ")
@@ -150,7 +150,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 	{`(?:is|are) created and waits? for a node`, func(s *clusterState, name string, _ []string) bool {
 		return len(s.podsNamed(name)) > 0
 	}},
-}), approximateTimeClaimRules([]objectStatePredicate{
+}), approximateTimeStatementRules([]objectStatePredicate{
 	{`starts? serving etcd clients`, func(s *clusterState, name string, _ []string) bool { return s.etcdMember(name).Connected }},
 	{`stops? running etcd`, func(s *clusterState, name string, _ []string) bool { return !s.etcdMember(name).Up }},
 	{`finds? out that (?:it was|they were) removed from etcd`, func(s *clusterState, name string, _ []string) bool {
@@ -158,17 +158,17 @@ var predictionClaimRules = slices.Concat([]claimRule{
 	}},
 	// the virtual IP is released slightly later
 	{`steps? down as kube-vip`, func(s *clusterState, name string, _ []string) bool {
-		return len(s.machines[name].Addresses) == 0 || s.isUnhealthy(name) || !s.acceptsWrites() || !s.apiReady[name] || s.hasSlowEtcd()
+		return len(s.machines[name].Addresses) == 0 || s.isNodeUnhealthy(name) || !s.acceptsWrites() || !s.apiReady[name] || s.hasSlowEtcd()
 	}},
 	{`steps? down as (controller manager|scheduler)`, func(s *clusterState, name string, words []string) bool {
 		component := componentOf(words[0]) // the component keeps working until its process exits
-		return !slices.Contains(s.leaders[component], name) || s.isUnhealthy(name) || !s.acceptsWrites() || !s.apiReady[name] || s.hasSlowEtcd()
+		return !slices.Contains(s.leaders[component], name) || s.isNodeUnhealthy(name) || !s.acceptsWrites() || !s.apiReady[name] || s.hasSlowEtcd()
 	}},
 	{`exits?, and systemd (?:restarts?|stops restarting) (?:it|them)`,
 		func(s *clusterState, name string, _ []string) bool {
-			return !s.isRunning(strings.TrimPrefix(name, "the "))
+			return !s.isProcessOrPodRunning(strings.TrimPrefix(name, "the "))
 		}},
-	{`exits?`, func(s *clusterState, name string, _ []string) bool { return !s.isRunning(name) }},
+	{`exits?`, func(s *clusterState, name string, _ []string) bool { return !s.isProcessOrPodRunning(name) }},
 	{`gets? (?:its volume|their volumes)|(?:is|are) preempted by a higher-priority pod`,
 		func(s *clusterState, name string, _ []string) bool { return len(s.podsNamed(name)) > 0 }},
 	{`(?:is|are) not evicted: .*`, func(s *clusterState, name string, _ []string) bool {
@@ -185,7 +185,7 @@ var predictionClaimRules = slices.Concat([]claimRule{
 	}},
 	{`(blocks? requests: .*|admits? requests again)`, func(s *clusterState, name string, words []string) bool {
 		// the webhook has the same name as its workload
-		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.isServing(p) }
+		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.isPodServing(p) }
 		return slices.ContainsFunc(s.pods(), answers) == strings.HasPrefix(words[0], "admit")
 	}},
 	{`receives? a snapshot from the etcd leader`, func(s *clusterState, name string, _ []string) bool { return s.etcdMember(name).Up }},
@@ -193,15 +193,15 @@ var predictionClaimRules = slices.Concat([]claimRule{
 		// only the process is checked, because the reference run knows just one etcd cluster ID
 		return slices.Contains(s.machines[name].Processes, "etcd")
 	}},
-}), stateClaimRules([]objectStatePredicate{
+}), objectStateStatementRules([]objectStatePredicate{
 	{`(?:has|have) an etcd leader again`, func(s *clusterState, name string, _ []string) bool {
 		return s.etcd.Leader != "" && s.etcdMember(name).Up // only the member itself knows whether it had lost the leader
 	}},
-	{`fails? to start`, func(s *clusterState, name string, _ []string) bool { return !s.isRunning(name) }},
+	{`fails? to start`, func(s *clusterState, name string, _ []string) bool { return !s.isProcessOrPodRunning(name) }},
 }))
 
-// podClaimRules match statements about what pods are waiting for. They may follow other parts of a sentence.
-var podClaimRules = prefixClaimsWithPods(stateClaimRules([]objectStatePredicate{
+// waitingPodStatementRules match statements about what pods are waiting for. They may follow other parts of a sentence.
+var waitingPodStatementRules = withPodCountSubject(objectStateStatementRules([]objectStatePredicate{
 	{`(?:is|are) (?:stuck )?Terminating: (?:no kubelet has confirmed the deletion|waiting for containers to exit \(\w+\))`,
 		func(s *clusterState, name string, _ []string) bool {
 			return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
@@ -216,7 +216,7 @@ var podClaimRules = prefixClaimsWithPods(stateClaimRules([]objectStatePredicate{
 	{`(?:is|are) (?:waiting for (?:a node|[\w.-]+)|(?:Pending|unavailable):.*?)|(?:has|have) failed and will not be replaced`,
 		func(s *clusterState, name string, _ []string) bool {
 			return slices.ContainsFunc(s.podsNamed(name), func(p *corev1.Pod) bool {
-				return p.DeletionTimestamp == nil && (!s.isServing(p) || !isReady(p))
+				return p.DeletionTimestamp == nil && (!s.isPodServing(p) || !isReady(p))
 			})
 		}},
 	{`(?:is|are) not evicted:[^;.]*`, func(s *clusterState, name string, _ []string) bool {
@@ -224,7 +224,7 @@ var podClaimRules = prefixClaimsWithPods(stateClaimRules([]objectStatePredicate{
 	}},
 }))
 
-func prefixClaimsWithPods(claims []claimRule) []claimRule {
+func withPodCountSubject(claims []statementRule) []statementRule {
 	for i := range claims {
 		claims[i].pattern = strings.Replace(claims[i].pattern, sentenceSubjectPattern, `(?:[:;,] )?(\d+ pods|`+nameListPattern[1:], 1)
 	}
@@ -237,34 +237,34 @@ type objectStatePredicate struct {
 	holds   func(s *clusterState, name string, words []string) bool
 }
 
-// approximateTimeClaimRules builds claims that a predicate holds for each named object at some point close to the stated time.
-func approximateTimeClaimRules(forms []objectStatePredicate) []claimRule {
-	return buildClaimRules(forms, func(m *sentenceCheck, is func(*clusterState) bool) string {
+// approximateTimeStatementRules builds claims that a predicate holds for each named object at some point close to the stated time.
+func approximateTimeStatementRules(forms []objectStatePredicate) []statementRule {
+	return buildStatementRules(forms, func(m *sentenceCheck, is func(*clusterState) bool) string {
 		const close = 2 * time.Second
 		at, ok := m.firstTimeConditionHolds(max(m.predictedTime-close, 0), is)
 		return errorIf(!ok || at > m.predictedTime+close, "that is so "+formatTimeOrNever(at, ok))
 	})
 }
 
-// stateChangeClaimRules builds claims that a predicate becomes true for each named object at the stated time.
-func stateChangeClaimRules(forms []objectStatePredicate) []claimRule {
-	return buildClaimRules(forms, func(m *sentenceCheck, is func(*clusterState) bool) string { return m.checkBecomesTrue(is) })
+// becomesTrueStatementRules builds claims that a predicate becomes true for each named object at the stated time.
+func becomesTrueStatementRules(forms []objectStatePredicate) []statementRule {
+	return buildStatementRules(forms, func(m *sentenceCheck, is func(*clusterState) bool) string { return m.checkBecomesTrue(is) })
 }
 
-// stateClaimRules builds claims that a predicate holds for each named object at the stated time.
-func stateClaimRules(forms []objectStatePredicate) []claimRule {
-	return buildClaimRules(forms, func(m *sentenceCheck, is func(*clusterState) bool) string { return m.checkConditionHolds(is) })
+// objectStateStatementRules builds claims that a predicate holds for each named object at the stated time.
+func objectStateStatementRules(forms []objectStatePredicate) []statementRule {
+	return buildStatementRules(forms, func(m *sentenceCheck, is func(*clusterState) bool) string { return m.checkConditionHolds(is) })
 }
 
-func buildClaimRules(forms []objectStatePredicate, check func(*sentenceCheck, func(*clusterState) bool) string) []claimRule {
-	var all []claimRule
+func buildStatementRules(forms []objectStatePredicate, check func(*sentenceCheck, func(*clusterState) bool) string) []statementRule {
+	var all []statementRule
 	for _, p := range forms {
 		const end = `(?P<rest>(?:; .*|, .*|\.(?: Press a: .*)?)?)$`
-		all = append(all, claimRule{sentenceSubjectPattern + ` (?:` + p.pattern + `)` + end, func(m *sentenceCheck, words []string) string {
+		all = append(all, statementRule{sentenceSubjectPattern + ` (?:` + p.pattern + `)` + end, func(m *sentenceCheck, words []string) string {
 			if n, _, counted := strings.Cut(words[0], " pods"); counted {
 				return m.checkPodCount(n, func(s *clusterState, name string) bool { return p.holds(s, name, words[1:]) })
 			}
-			for _, name := range namesIn(words[0]) {
+			for _, name := range expandNameList(words[0]) {
 				if wrong := check(m, func(s *clusterState) bool { return p.holds(s, name, words[1:]) }); wrong != "" {
 					return name + ": " + wrong
 				}
@@ -325,7 +325,7 @@ func (m *sentenceCheck) checkPodCount(said string, is func(*clusterState, string
 	if n, err := strconv.Atoi(said); err == nil && n < len(begun) && 2*n >= len(begun) {
 		return "" // the remaining pods follow a second later
 	}
-	return checkCount("are", len(begun), said)
+	return checkStatedCount("are", len(begun), said)
 }
 
 // canFailHealthChecks reports whether a load balancer's unauthenticated health checks of an API server can fail.

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// webYAML defines a Deployment with a Service. Every trial includes it and sends it user traffic.
-const webYAML = `
+// webWorkloadYAML defines a Deployment with a Service. Every trial includes it and sends it user traffic.
+const webWorkloadYAML = `
   - |
     apiVersion: apps/v1
     kind: Deployment
@@ -139,7 +139,7 @@ func randomScenario(r *rand.Rand) (source string, moments []time.Duration) {
 // buildScenarioYAML returns a scenario without steps: a cluster with the web application, additional manifests and user
 // traffic.
 func buildScenarioYAML(cluster string, others []string) string {
-	return "ksim: 1\nname: judged\nduration: 90m\ncluster: " + cluster + "\nmanifests:" + webYAML +
+	return "ksim: 1\nname: judged\nduration: 90m\ncluster: " + cluster + "\nmanifests:" + webWorkloadYAML +
 		strings.Join(others, "") +
 		"\ntraffic:\n  - {name: users, service: web, every: 200ms, timeout: 2s, from: admin}\n" +
 		"  - {name: writes, api: write, every: 1s, timeout: 5s}\n"

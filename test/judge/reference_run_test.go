@@ -23,11 +23,11 @@ import (
 // referenceRun is a second run with the same scenario and seed as the one that the cockpit shows. It records the true
 // cluster state after each event, independently of reports and screens.
 type referenceRun struct {
-	run         *runner.ScenarioRun
-	lastChanges truth.ChangeCounters
-	states      []*clusterState // the recorded states in chronological order
-	traffic     []runner.TrafficResult
-	end         time.Duration
+	run                *runner.ScenarioRun
+	lastChangeCounters truth.ChangeCounters
+	states             []*clusterState // the recorded states in chronological order
+	traffic            []runner.TrafficResult
+	end                time.Duration
 }
 
 // clusterState is the true state of a cluster from a given time until the next recorded state.
@@ -74,7 +74,7 @@ func recordReferenceRun(s *scenario.Scenario, seed uint64, until, at time.Durati
 func (w *referenceRun) recordState() {
 	world := w.run.Cluster.World()
 	changes := world.ChangeCounters()
-	if w.states != nil && changes.Total == w.lastChanges.Total {
+	if w.states != nil && changes.Total == w.lastChangeCounters.Total {
 		return
 	}
 	first := w.states == nil
@@ -83,7 +83,7 @@ func (w *referenceRun) recordState() {
 		now = *w.states[len(w.states)-1]
 	}
 	fresh := func(inputs ...truth.StateCategory) bool {
-		return first || slices.ContainsFunc(inputs, func(i truth.StateCategory) bool { return changes.ByCategory[i] != w.lastChanges.ByCategory[i] })
+		return first || slices.ContainsFunc(inputs, func(i truth.StateCategory) bool { return changes.ByCategory[i] != w.lastChangeCounters.ByCategory[i] })
 	}
 	changed := false
 	if fresh(truth.CategoryMachines, truth.CategoryMachinePower, truth.CategoryMachineFaults) {
@@ -120,7 +120,7 @@ func (w *referenceRun) recordState() {
 			changed, now.objects = true, objects
 		}
 	}
-	w.lastChanges = *changes
+	w.lastChangeCounters = *changes
 	now.startTime = w.run.Now()
 	if changed {
 		w.states = append(w.states, &now)
@@ -196,8 +196,8 @@ func (s *clusterState) node(name string) *corev1.Node {
 	return nil
 }
 
-// readyStatus returns the status of a Node's Ready condition, or "" if the condition or the Node does not exist.
-func (s *clusterState) readyStatus(node string) string {
+// nodeReadyStatus returns the status of a Node's Ready condition, or "" if the condition or the Node does not exist.
+func (s *clusterState) nodeReadyStatus(node string) string {
 	if n := s.node(node); n != nil {
 		for _, c := range n.Status.Conditions {
 			if c.Type == corev1.NodeReady {
@@ -238,11 +238,11 @@ func isReady(pod *corev1.Pod) bool {
 	})
 }
 
-// isServing reports whether a pod can actually serve requests: it is running, its kubelet last reported it as ready,
+// isPodServing reports whether a pod can actually serve requests: it is running, its kubelet last reported it as ready,
 // and its machine is reachable.
-func (s *clusterState) isServing(pod *corev1.Pod) bool {
+func (s *clusterState) isPodServing(pod *corev1.Pod) bool {
 	node := pod.Spec.NodeName
-	return s.isPodRunning(pod) && (isReady(pod) || s.readyStatus(node) == "Unknown") && !s.hasFault(node, "cut off from every") &&
+	return s.isPodRunning(pod) && (isReady(pod) || s.nodeReadyStatus(node) == "Unknown") && !s.hasFault(node, "cut off from every") &&
 		!s.hasFault(node, "paused machine")
 }
 
@@ -313,10 +313,10 @@ func (s *clusterState) hasFault(machine, fault string) bool {
 	})
 }
 
-// isUnhealthy reports whether a node is not Ready, or its machine is off or has a fault.
-func (s *clusterState) isUnhealthy(node string) bool {
+// isNodeUnhealthy reports whether a node is not Ready, or its machine is off or has a fault.
+func (s *clusterState) isNodeUnhealthy(node string) bool {
 	m := s.machines[node]
-	return node != "" && (!m.Up || len(m.Faults) > 0 || s.readyStatus(node) != "True")
+	return node != "" && (!m.Up || len(m.Faults) > 0 || s.nodeReadyStatus(node) != "True")
 }
 
 // acceptsWrites reports whether the Kubernetes API accepts writes.
@@ -346,8 +346,8 @@ func (s *clusterState) podsNamed(name string) []*corev1.Pod {
 	})
 }
 
-// isRunning reports whether a process, such as "scheduler on cp-2", or all containers of a pod are running.
-func (s *clusterState) isRunning(name string) bool {
+// isProcessOrPodRunning reports whether a process, such as "scheduler on cp-2", or all containers of a pod are running.
+func (s *clusterState) isProcessOrPodRunning(name string) bool {
 	if process, machine, ok := strings.Cut(name, " on "); ok {
 		return slices.ContainsFunc(s.machines[machine].Processes, func(p string) bool {
 			return p == process || p == componentOf(process)
@@ -392,7 +392,7 @@ func (s *clusterState) countWorkingEtcdMembers() (n int) {
 // problemsAt lists the cluster's problems at a given time.
 func (j *factChecker) problemsAt(at time.Duration) []string {
 	s := j.referenceRun.stateAt(at)
-	all := s.missingPods(s.isServing)
+	all := s.missingPods(s.isPodServing)
 	for name, m := range s.machines { // any order: the result is sorted below
 		if !m.Up {
 			all = append(all, name+" is off")
@@ -405,7 +405,7 @@ func (j *factChecker) problemsAt(at time.Duration) []string {
 				all = append(all, name+": no "+process)
 			}
 		}
-		if s.node(name) != nil && s.readyStatus(name) != "True" {
+		if s.node(name) != nil && s.nodeReadyStatus(name) != "True" {
 			all = append(all, name+" is NotReady")
 		}
 	}

@@ -27,13 +27,13 @@ func errorIf(wrong bool, text string) string {
 	return ""
 }
 
-func checkCount(what string, is int, said string) string {
+func checkStatedCount(what string, is int, said string) string {
 	return errorIf(strconv.Itoa(is) != said, fmt.Sprintf("%d %s", is, what))
 }
 
 // parseClock parses a time as the UI shows it.
 func parseClock(text string) time.Duration {
-	t, _ := scenario.ParseClock(text)
+	t, _ := scenario.ParseScenarioTime(text)
 	return t
 }
 
@@ -44,7 +44,7 @@ func formatTimeOrNever(at time.Duration, ok bool) string {
 	if !ok {
 		return "never"
 	}
-	return "at " + scenario.FormatClock(at)
+	return "at " + scenario.FormatScenarioTime(at)
 }
 
 // componentOf maps a display name to a program name, such as scheduler to kube-scheduler.
@@ -55,8 +55,8 @@ func componentOf(name string) string {
 	return "kube-" + strings.ReplaceAll(name, " ", "-")
 }
 
-// namesIn expands a list such as "worker-1, worker-2 and cp-1..3" into individual names.
-func namesIn(list string) []string {
+// expandNameList expands a list such as "worker-1, worker-2 and cp-1..3" into individual names.
+func expandNameList(list string) []string {
 	var names []string
 	for _, part := range strings.Split(strings.ReplaceAll(list, " and ", ", "), ", ") {
 		if strings.HasSuffix(part, " more") { // skip "N more", which names no machine

@@ -80,10 +80,10 @@ func TestExceptionsCanOnlyShrink(t *testing.T) {
 	defer func() { ruleExceptions = before }()
 	ruleExceptions = []ruleException{{"sim/a.go", "line-length", "", 510, "a table"}}
 	used := map[int]bool{}
-	assert.False(t, hasRuleException("sim/b.go", "line-length", ruleViolation{size: 505}, used))
+	assert.False(t, hasRuleException("sim/b.go", "line-length", ruleViolation{measuredSize: 505}, used))
 	assert.Empty(t, used)
-	assert.True(t, hasRuleException("sim/a.go", "line-length", ruleViolation{size: 510}, used))
-	assert.False(t, hasRuleException("sim/a.go", "line-length", ruleViolation{size: 511}, used))
+	assert.True(t, hasRuleException("sim/a.go", "line-length", ruleViolation{measuredSize: 510}, used))
+	assert.False(t, hasRuleException("sim/a.go", "line-length", ruleViolation{measuredSize: 511}, used))
 	assert.Len(t, used, 1)
 }
 

@@ -84,7 +84,7 @@ func checkBannedCalls(s *sourceFile) (found []ruleViolation) {
 		if !ok {
 			return true
 		}
-		path := s.packageOf(sel.X)
+		path := s.importPathOf(sel.X)
 		if instead, banned := bannedCalls[path+"."+sel.Sel.Name]; banned {
 			found = append(found, ruleViolation{s.line(sel), 0,
 				fmt.Sprintf("%s.%s is banned here: use %s", path, sel.Sel.Name, instead)})
@@ -127,7 +127,7 @@ func checkTraceMessageParsing(s *sourceFile) (found []ruleViolation) {
 		}
 		fun, ok := call.Fun.(*ast.SelectorExpr)
 		if !ok || strings.HasPrefix(fun.Sel.Name, "Trim") || strings.HasPrefix(fun.Sel.Name, "Sprint") ||
-			!slices.Contains([]string{"strings", "regexp", "fmt"}, s.packageOf(fun.X)) {
+			!slices.Contains([]string{"strings", "regexp", "fmt"}, s.importPathOf(fun.X)) {
 			return true
 		}
 		for _, arg := range call.Args {
@@ -186,7 +186,7 @@ func (s *sourceFile) packageVariable(e ast.Expr) string {
 		case *ast.StarExpr:
 			e = x.X
 		case *ast.SelectorExpr:
-			if s.packageOf(x.X) != "" {
+			if s.importPathOf(x.X) != "" {
 				e = x.Sel
 				continue
 			}
@@ -226,7 +226,7 @@ func checkMapIterationOrder(s *sourceFile) (found []ruleViolation) {
 			if !ok {
 				return true
 			}
-			path := s.packageOf(sel.X)
+			path := s.importPathOf(sel.X)
 			if path == "slices" && strings.HasPrefix(sel.Sel.Name, "Sorted") {
 				sorted[n.Args[0]] = true
 			}

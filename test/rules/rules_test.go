@@ -1,6 +1,6 @@
-// Package rules_test enforces the source code rules from docs/architecture.md that the compiler cannot check. TestLaws
+// Package rules_test enforces the source code rules from docs/architecture.md that the compiler cannot check. TestSourceRules
 // checks every file, and TestRulesCatchViolations checks that each rule detects a violation. To check a single package:
-// go test ./test/rules -run 'TestLaws/sim/raft$'
+// go test ./test/rules -run 'TestSourceRules/sim/raft$'
 package rules_test
 
 import (
@@ -40,11 +40,11 @@ var ruleExceptions = []ruleException{
 }
 
 type ruleException struct {
-	path    string // a file path, or a package path for rules about packages
-	rule    string
-	match   string // a substring of the findings to excuse; "" excuses all of them
-	maxSize int    // for size limits, the largest size that is excused
-	reason  string
+	path             string // a file path, or a package path for rules about packages
+	rule             string
+	messageSubstring string // a substring of the findings to excuse; "" excuses all of them
+	maxExcusedSize   int    // for size limits, the largest size that is excused
+	reason           string
 }
 
 // sourceFile is a parsed Go file with the type information that the rules need.
@@ -57,9 +57,9 @@ type sourceFile struct {
 }
 
 type ruleViolation struct {
-	line    int
-	size    int // the measured size, for findings about a size limit
-	message string
+	line         int
+	measuredSize int // the measured size, for findings about a size limit
+	message      string
 }
 
 type sourceRule struct {
@@ -85,7 +85,7 @@ var sourceRules = []sourceRule{
 	{"messages", []string{"cmd", "internal/report", "internal/live", "internal/ui"}, false, checkTraceMessageParsing},
 }
 
-func TestLaws(t *testing.T) {
+func TestSourceRules(t *testing.T) {
 	t.Chdir("../..")
 	sources := loadSources(t)
 	used := map[int]bool{}
@@ -121,9 +121,9 @@ func TestLaws(t *testing.T) {
 
 func hasRuleException(path, law string, f ruleViolation, used map[int]bool) bool {
 	for i, e := range ruleExceptions {
-		if e.path == path && e.rule == law && strings.Contains(f.message, e.match) {
+		if e.path == path && e.rule == law && strings.Contains(f.message, e.messageSubstring) {
 			used[i] = true
-			return e.maxSize == 0 || f.size <= e.maxSize
+			return e.maxExcusedSize == 0 || f.measuredSize <= e.maxExcusedSize
 		}
 	}
 	return false
@@ -216,8 +216,8 @@ func (s *sourceFile) hasWaiver(n ast.Node, waiver string) bool {
 	return false
 }
 
-// packageOf returns the import path that an identifier refers to, or "" if it is not a package name.
-func (s *sourceFile) packageOf(e ast.Expr) string {
+// importPathOf returns the import path that an identifier refers to, or "" if it is not a package name.
+func (s *sourceFile) importPathOf(e ast.Expr) string {
 	id, ok := e.(*ast.Ident)
 	if !ok {
 		return ""

@@ -86,7 +86,7 @@ func (m *realClusterMeasurements) renderPage(t *testing.T, simulated map[string]
 		}
 	}
 	var page strings.Builder
-	fmt.Fprintf(&page, accuracyPageIntro, simulatedRuns)
+	fmt.Fprintf(&page, accuracyPageIntro, accuracyPageRunCount)
 	page.WriteString(deviationsSectionHeader)
 	slices.SortStableFunc(differ, func(a, b deviationTableRow) int { return cmp.Compare(b.deviation, a.deviation) })
 	for _, d := range differ {
@@ -121,13 +121,13 @@ func (m *realClusterMeasurements) renderFailedExpectations(simulated map[string]
 }
 
 // writeReproductionSteps describes how a recording was made and how to repeat it.
-func (m *realClusterMeasurements) writeReproductionSteps(t *testing.T, page *strings.Builder, r *measuredRecording) {
+func (m *realClusterMeasurements) writeReproductionSteps(t *testing.T, page *strings.Builder, r *realClusterExperiment) {
 	t.Helper()
 	known := slices.ContainsFunc(m.Setups, func(s measurementSetup) bool { return s.Name == r.Setup })
 	require.True(t, known, "%s: there is no setup %q", r.Scenario, r.Setup)
 	fmt.Fprintf(page, "- Measured in %s, with the setup [%s](#setup-%s)\n", r.Runs, r.Setup, markdownAnchor(r.Setup))
 	fmt.Fprintf(page, "- On a cluster of your own: %s\n", r.Repeat)
-	fmt.Fprintf(page, "- In ksim: `ksim run test/scenarios/testdata/truth/%s.yaml --runs %d`\n", r.Scenario, simulatedRuns)
+	fmt.Fprintf(page, "- In ksim: `ksim run test/scenarios/testdata/truth/%s.yaml --runs %d`\n", r.Scenario, accuracyPageRunCount)
 	if r.Note != "" {
 		fmt.Fprintf(page, "- %s\n", r.Note)
 	}

@@ -27,8 +27,8 @@ const (
 	realMeasurementsFile = "testdata/measured.yaml"
 	simulatedResultsFile = "testdata/simulated.tsv"
 	accuracyPage         = "../../docs/accuracy.md"
-	// simulatedRuns is the number of runs, with seeds starting at 1, behind the accuracy page's figures for ksim.
-	simulatedRuns = 20
+	// accuracyPageRunCount is the number of runs, with seeds starting at 1, behind the accuracy page's figures for ksim.
+	accuracyPageRunCount = 20
 	// The uncertainty of the real measurements, in seconds and as a fraction of the measured time.
 	measurementErrorSeconds, measurementErrorFraction = 0.1, 0.01
 )
@@ -36,14 +36,14 @@ const (
 // realClusterMeasurements is the content of testdata/measured.yaml, whose header documents the fields.
 type realClusterMeasurements struct {
 	Setups     []measurementSetup
-	Recordings []measuredRecording
+	Recordings []realClusterExperiment
 	Alike      []struct{ Scenario, What string }
 	Never      []string
 }
 
 type measurementSetup struct{ Name, Programs, How string }
 
-type measuredRecording struct {
+type realClusterExperiment struct {
 	Scenario, Title, Setup, Runs, Repeat, Note string
 	Figures                                    []measuredMetric
 }
@@ -204,10 +204,10 @@ func simulateAllRecordings(t *testing.T, m *realClusterMeasurements) {
 }
 
 // simulateRecording runs one recording with many seeds and returns its lines for testdata/simulated.tsv.
-func simulateRecording(t *testing.T, recording *measuredRecording) string {
+func simulateRecording(t *testing.T, recording *realClusterExperiment) string {
 	t.Helper()
 	figures, failed := map[string]valueRange{}, map[string]int{}
-	for seed := range uint64(simulatedRuns) {
+	for seed := range uint64(accuracyPageRunCount) {
 		result := runWithSeed(t, "testdata/truth/"+recording.Scenario+".yaml", seed+1)
 		for _, e := range result.Expectations {
 			if e.Verdict != runner.VerdictPass {
@@ -230,7 +230,7 @@ func simulateRecording(t *testing.T, recording *measuredRecording) string {
 		text += fmt.Sprintf("%s\t%s\t%.2f\t%.2f\n", recording.Scenario, f.What, so.low, so.high)
 	}
 	for _, name := range slices.Sorted(maps.Keys(failed)) {
-		text += fmt.Sprintf("%s\t%s%s\t%d\t%d\n", recording.Scenario, failedExpectationPrefix, name, failed[name], simulatedRuns)
+		text += fmt.Sprintf("%s\t%s%s\t%d\t%d\n", recording.Scenario, failedExpectationPrefix, name, failed[name], accuracyPageRunCount)
 	}
 	return text
 }
@@ -253,9 +253,9 @@ func readSimulatedRanges(t *testing.T) map[string]valueRange {
 	return all
 }
 
-// checkAgainstSimulated checks that a run is consistent with docs/accuracy.md: no figure is outside the documented
+// checkWithinDocumentedRanges checks that a run is consistent with docs/accuracy.md: no figure is outside the documented
 // range by more than half its width. Random variation alone therefore does not require regenerating the page.
-func checkAgainstSimulated(t *testing.T, m *realClusterMeasurements, all map[string]valueRange, r *runner.Result) {
+func checkWithinDocumentedRanges(t *testing.T, m *realClusterMeasurements, all map[string]valueRange, r *runner.Result) {
 	t.Helper()
 	for _, recording := range m.Recordings {
 		if recording.Scenario != r.Scenario {

@@ -13,7 +13,7 @@ import (
 )
 
 // The scenario list parses only part of each file, so its summaries must agree with a full parse.
-func TestSummariesMatchFullParse(t *testing.T) {
+func TestScenarioSummariesMatchFullParse(t *testing.T) {
 	all, err := scenario.Summaries()
 	require.NoError(t, err)
 	require.Len(t, all, len(scenario.Builtins()))
@@ -25,12 +25,12 @@ func TestSummariesMatchFullParse(t *testing.T) {
 		require.Equal(t, []any{c.Title, append([]string{}, c.ClaimIDs...), len(c.Questions) > 0, len(c.Grade) > 0},
 			[]any{summary.Title, summary.ClaimIDs, summary.Questions, summary.Drill}, summary.Name)
 		if c.Duration != nil {
-			require.Equal(t, int(math.Ceil(c.Duration.Minutes())), summary.Minutes, summary.Name)
+			require.Equal(t, int(math.Ceil(c.Duration.Minutes())), summary.DurationMinutes, summary.Name)
 		}
 	}
 }
 
-func TestBuiltinsAreSortedByName(t *testing.T) {
+func TestBuiltinScenariosAreSortedByName(t *testing.T) {
 	for _, theme := range scenario.Themes() {
 		require.IsIncreasing(t, scenario.BuiltinsInTheme(theme), theme)
 	}

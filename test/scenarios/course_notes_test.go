@@ -19,25 +19,25 @@ import (
 
 // The longer commands from the course notes, with their placeholders filled in.
 const (
-	courseSnapshotSaveCommand    = "ETCDCTL_API=3 etcdctl snapshot save snapshot.db"
-	courseKubeadmSnapshotCommand = "ETCDCTL_API=3 etcdctl --endpoints=https://[127.0.0.1]:2379 " +
+	tutorialSnapshotSaveCommand    = "ETCDCTL_API=3 etcdctl snapshot save snapshot.db"
+	tutorialKubeadmSnapshotCommand = "ETCDCTL_API=3 etcdctl --endpoints=https://[127.0.0.1]:2379 " +
 		"--cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt " +
 		"--key=/etc/kubernetes/pki/etcd/server.key snapshot save /tmp/snapshot-pre-boot.db. "
-	courseEtcdCertFlags           = " --cacert=/etc/etcd/ca.crt --cert=/etc/etcd/etcd-server.crt --key=/etc/etcd/etcd-server.key"
-	courseMistypedEndpointCommand = "ETCDCTL_API=3 etcdctl --endpoint=https://127.0.0.1:2379 member list" + courseEtcdCertFlags
-	courseMemberListCommand       = "ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379 member list" + courseEtcdCertFlags
-	courseInitialClusterFlag      = "--initial-cluster master1:https://10.0.0.11:2380,master2=https://10.0.0.11:2380"
+	tutorialEtcdCertFlags           = " --cacert=/etc/etcd/ca.crt --cert=/etc/etcd/etcd-server.crt --key=/etc/etcd/etcd-server.key"
+	tutorialMistypedEndpointCommand = "ETCDCTL_API=3 etcdctl --endpoint=https://127.0.0.1:2379 member list" + tutorialEtcdCertFlags
+	tutorialMemberListCommand       = "ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379 member list" + tutorialEtcdCertFlags
+	tutorialInitialClusterFlag      = "--initial-cluster master1:https://10.0.0.11:2380,master2=https://10.0.0.11:2380"
 
 	// The comments after the backslashes break the line continuation, so these lines run as three commands.
-	courseRestoreCommandLine1 = "ETCDCTL_API=3 etcd snapshot restore snapshot.db \\\n" +
+	tutorialRestoreCommandLine1 = "ETCDCTL_API=3 etcd snapshot restore snapshot.db \\\n" +
 		`--data-dir /var/lib/etcd-from-backup \ # path to the new data directory`
-	courseRestoreCommandLine2 = courseInitialClusterFlag + ` \ # addresses of the masters`
-	courseRestoreCommandLine3 = "--initial-cluster-token new-token   #   a new cluster token"
+	tutorialRestoreCommandLine2 = tutorialInitialClusterFlag + ` \ # addresses of the masters`
+	tutorialRestoreCommandLine3 = "--initial-cluster-token new-token   #   a new cluster token"
 
-	courseCertVariableExports = "export servercert=/etc/kubernetes/pki/etcd/server.crt\n" +
+	tutorialCertVariableExports = "export servercert=/etc/kubernetes/pki/etcd/server.crt\n" +
 		"export cacert=/etc/kubernetes/pki/etcd/ca.crt\nexport serverkey=/etc/kubernetes/pki/etcd/server.key\n\n" +
 		"# Initial cluster = master=https://172.17.0.20:2380\n# data-dir = /var/lib/etcd\n"
-	courseSecondRestoreCommand = "ETCDCTL_API=3 etcdctl --cacert=$cacert --key=$serverkey --cert=$servercert --name=master " +
+	tutorialSecondRestoreCommand = "ETCDCTL_API=3 etcdctl --cacert=$cacert --key=$serverkey --cert=$servercert --name=master " +
 		"--data-dir /var/lib/etcd-new --initial-cluster=master=https://172.17.0.20:2380 " +
 		"--initial-advertise-peer-urls=https://172.17.0.20:2380 --initial-cluster-token=new-etcd-1 " +
 		"snapshot restore /tmp/snapshot-pre-boot.db"
@@ -80,7 +80,7 @@ func (s *testShellUser) runCommand(command string) (exit int, output string, adv
 	s.t.Helper()
 	kernel := s.scenarioRun.Kernel
 	var result *shell.Result
-	kernel.RunExternal(func() {
+	kernel.RunExternalAction(func() {
 		s.session.Run(command).Then(s.scenarioRun.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
 	})
 	deadline := kernel.Now().Add(5 * time.Minute)
@@ -88,7 +88,7 @@ func (s *testShellUser) runCommand(command string) (exit int, output string, adv
 		_, err := kernel.Step()
 		require.NoError(s.t, err)
 		if kernel.Now() > deadline {
-			kernel.RunExternal(s.session.Interrupt)
+			kernel.RunExternalAction(s.session.Interrupt)
 		}
 	}
 	advice = regexp.MustCompile(`(?m)^ksim: .*`).FindAllString(result.Stderr, -1)
@@ -221,9 +221,9 @@ func TestCourseNotesBackUpAndRestore(t *testing.T) {
 				s := newTestShellUser(t, cluster)
 				s.loginTo("cp-1")
 				s.mustSucceed("kubectl create namespace before")
-				backUpEtcdPerCourse(s, old, install == "systemd")
+				backUpEtcdFollowingTutorial(s, old, install == "systemd")
 				s.mustSucceed("kubectl create namespace after")
-				restoreEtcdPerCourse(s, old, install == "systemd")
+				restoreEtcdFollowingTutorial(s, old, install == "systemd")
 
 				namespaces := s.mustSucceed("sleep 120; kubectl get namespaces")
 				require.Contains(t, namespaces, "before")
@@ -233,34 +233,34 @@ func TestCourseNotesBackUpAndRestore(t *testing.T) {
 	}
 }
 
-func backUpEtcdPerCourse(s *testShellUser, old, systemd bool) {
+func backUpEtcdFollowingTutorial(s *testShellUser, old, systemd bool) {
 	s.mustSucceed("kubectl get all --all-namespaces -o yaml > all-resources.yaml")
 	require.Contains(s.t, s.followAdvice("etcd.service --data-dir", 127, "command not found"), "--data-dir=/var/lib/etcd")
 
 	if old {
-		s.followAdvice(courseSnapshotSaveCommand, 5, "Error:  rpc error: code = Unavailable desc = transport is closing")
+		s.followAdvice(tutorialSnapshotSaveCommand, 5, "Error:  rpc error: code = Unavailable desc = transport is closing")
 	} else {
-		s.followAdvice(courseSnapshotSaveCommand, exitInterrupted, "created temporary db file")
+		s.followAdvice(tutorialSnapshotSaveCommand, exitInterrupted, "created temporary db file")
 	}
 
 	switch {
 	case systemd:
-		s.followAdvice(courseKubeadmSnapshotCommand, 128, "open /etc/kubernetes/pki/etcd/server.crt: no such file or directory")
+		s.followAdvice(tutorialKubeadmSnapshotCommand, 128, "open /etc/kubernetes/pki/etcd/server.crt: no such file or directory")
 	case old:
-		s.mustSucceed(courseKubeadmSnapshotCommand)
+		s.mustSucceed(tutorialKubeadmSnapshotCommand)
 	default:
-		s.followAdvice(courseKubeadmSnapshotCommand, exitInterrupted, "brackets")
+		s.followAdvice(tutorialKubeadmSnapshotCommand, exitInterrupted, "brackets")
 	}
 
-	s.followAdvice(courseMistypedEndpointCommand, 1, "Error: unknown flag: --endpoint\n")
+	s.followAdvice(tutorialMistypedEndpointCommand, 1, "Error: unknown flag: --endpoint\n")
 	if systemd {
-		s.mustSucceed(courseMemberListCommand)
+		s.mustSucceed(tutorialMemberListCommand)
 	} else {
-		s.followAdvice(courseMemberListCommand, 128, "open /etc/etcd/etcd-server.crt: no such file or directory")
+		s.followAdvice(tutorialMemberListCommand, 128, "open /etc/etcd/etcd-server.crt: no such file or directory")
 	}
 }
 
-func restoreEtcdPerCourse(s *testShellUser, old, systemd bool) {
+func restoreEtcdFollowingTutorial(s *testShellUser, old, systemd bool) {
 	const stop = "service kube-apiserver stop  #   before the restore"
 	if systemd {
 		s.mustSucceed(stop)
@@ -270,20 +270,20 @@ func restoreEtcdPerCourse(s *testShellUser, old, systemd bool) {
 	exit, _, _ := s.runCommand("sleep 90; kubectl get namespaces")
 	require.NotZero(s.t, exit, "the API server has stopped")
 
-	s.followAdvice(courseRestoreCommandLine1, 1, "is not a valid flag")
-	s.mustGetAdvice(courseRestoreCommandLine2, 127, "bash: --initial-cluster: command not found")
-	s.mustGetAdvice(courseRestoreCommandLine3, 127, "bash: --initial-cluster-token: command not found")
+	s.followAdvice(tutorialRestoreCommandLine1, 1, "is not a valid flag")
+	s.mustGetAdvice(tutorialRestoreCommandLine2, 127, "bash: --initial-cluster: command not found")
+	s.mustGetAdvice(tutorialRestoreCommandLine3, 127, "bash: --initial-cluster-token: command not found")
 
 	// Even with the right program and without the comments, the member list is still invalid.
-	members := " snapshot restore snapshot.db --data-dir /var/lib/etcd-members " + courseInitialClusterFlag
+	members := " snapshot restore snapshot.db --data-dir /var/lib/etcd-members " + tutorialInitialClusterFlag
 	const noScheme = "URL scheme must be http, https, unix, or unixs: \n"
-	s.mustSucceed(courseCertVariableExports)
+	s.mustSucceed(tutorialCertVariableExports)
 	if old {
 		s.followAdvice("ETCDCTL_API=3 etcdctl"+members, 128, "Error:  "+noScheme)
-		s.followAdvice(courseSecondRestoreCommand, 3, "open /tmp/snapshot-pre-boot.db: no such file or directory")
+		s.followAdvice(tutorialSecondRestoreCommand, 3, "open /tmp/snapshot-pre-boot.db: no such file or directory")
 	} else {
 		s.followAdvice("etcdutl"+members, 1, "Error: "+noScheme)
-		s.followAdvice(courseSecondRestoreCommand, 1, "Error: unknown flag: --name")
+		s.followAdvice(tutorialSecondRestoreCommand, 1, "Error: unknown flag: --name")
 	}
 
 	// Each installation type uses a different one of the two restored data directories.
@@ -302,7 +302,7 @@ func restoreEtcdPerCourse(s *testShellUser, old, systemd bool) {
 
 func TestEtcdAdviceFitsSimilarMistakes(t *testing.T) {
 	s := newTestShellUser(t, "kubernetes: v1.13, topology: single, workers: 1")
-	s.followAdvice(courseSnapshotSaveCommand, 2, "connection refused") // the admin machine does not run etcd
+	s.followAdvice(tutorialSnapshotSaveCommand, 2, "connection refused") // the admin machine does not run etcd
 	s.followAdvice("systemctl status apiserver", 4, "could not be found")
 	s.loginTo("cp-1")
 	restore := s.mustGetAdvice("etcd snapshot restore v2.db", 1, "you must first save or copy a snapshot to v2.db on cp-1")
@@ -323,7 +323,7 @@ func TestEtcdAdviceFitsSimilarMistakes(t *testing.T) {
 func TestRestoreAdviceNamesAllMembers(t *testing.T) {
 	s := newTestShellUser(t, "controlPlanes: 3, workers: 1")
 	s.loginTo("cp-2")
-	s.followAdvice(courseSnapshotSaveCommand, exitInterrupted, "")
+	s.followAdvice(tutorialSnapshotSaveCommand, exitInterrupted, "")
 	instead := s.mustGetAdvice("etcdctl snapshot restore snapshot.db", 0, "Manages etcd node snapshots")
 	require.Contains(t, instead, "--name=cp-2 ")
 	for member := 1; member <= 3; member++ {

@@ -14,21 +14,21 @@ import (
 	"ksim/internal/thorough"
 )
 
-var seedsPerScenario = flag.Uint64("seeds", 1, "how many seeds TestFieldInputs and TestPublicReports play")
+var seedsPerScenario = flag.Uint64("seeds", 1, "how many seeds TestRegressionScenarios and TestPublicIncidentsAreReproduced play")
 
 // Each file in testdata/field is a minimal input on which ksim was once wrong, with the correct result in its
 // expectations and outputs. It must pass with any seed, and with each extra parameter set listed in a `# also:
 // name=value name=value` comment.
-func TestFieldInputs(t *testing.T) { runScenariosIn(t, "testdata/field", 6) }
+func TestRegressionScenarios(t *testing.T) { runScenariosIn(t, "testdata/field", 6) }
 
 // Each file in testdata/reports reproduces a public incident report from docs/trials/reports.md and expects the
 // reported behavior. A file with a `# differs: why` comment must fail, so that the page is updated once ksim matches
 // the report.
-func TestPublicReports(t *testing.T) { runScenariosIn(t, "testdata/reports", 10) }
+func TestPublicIncidentsAreReproduced(t *testing.T) { runScenariosIn(t, "testdata/reports", 10) }
 
 const knownDeviationMarker = "\n# differs: "
 
-func TestReportsPageListsDifferingReports(t *testing.T) {
+func TestDocsListUnreproducedIncidents(t *testing.T) {
 	page, err := os.ReadFile("../../docs/trials/reports.md")
 	require.NoError(t, err)
 	row := regexp.MustCompile(`(?m)^\| \[\d+\]\(\.\./\.\./test/scenarios/(.+?)\).*\| (.+) \|$`)
@@ -49,7 +49,7 @@ func runScenariosIn(t *testing.T, folder string, oneOf uint32) {
 	require.NotEmpty(t, files)
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".yaml"), func(t *testing.T) {
-			thorough.RunOneInN(oneOf, t)
+			thorough.SkipUnlessSampled(oneOf, t)
 			t.Parallel()
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)

@@ -39,7 +39,7 @@ func runSequentially(n int, do func(int)) {
 // restarts, and that its nodes have the same allocatable resources.
 func TestImportedPodsKeepNamesAndNodes(t *testing.T) {
 	data := readRealClusterDump(t)
-	s, err := scenario.FromObjects([]scenario.Source{{Name: "cluster.yaml", Data: data}}, runSequentially)
+	s, err := scenario.FromKubernetesObjects([]scenario.Source{{Name: "cluster.yaml", Data: data}}, runSequentially)
 	require.NoError(t, err)
 	assert.Empty(t, s.Warnings)
 	r, err := runner.NewRun(s, runner.Options{})

@@ -61,12 +61,12 @@ func TestP99AppliesToSiblingLatencyField(t *testing.T) {
 	} {
 		s, err := parseCluster(fields)
 		require.NoError(t, err)
-		assert.Equal(t, want, [2]time.Duration{s.Spec.Network.LatencyP99, s.Spec.Network.BetweenZonesP99}, fields)
+		assert.Equal(t, want, [2]time.Duration{s.Spec.Network.LatencyP99, s.Spec.Network.CrossZoneLatencyP99}, fields)
 	}
 	s, err := parseCluster("network: {betweenZones: 10ms}", scenario.Param{Name: "network.betweenZones.p99", Value: "40ms"})
 	require.NoError(t, err)
 	assert.Equal(t, []time.Duration{10 * ms, 40 * ms},
-		[]time.Duration{s.Spec.Network.BetweenZones, s.Spec.Network.BetweenZonesP99})
+		[]time.Duration{s.Spec.Network.CrossZoneLatency, s.Spec.Network.CrossZoneLatencyP99})
 
 	for fields, says := range map[string]string{ // any order: each test case is independent
 		"disk: {fsync: 5ms, p99: 2ms}":                            "want at least the median of fsync, 5ms",

@@ -29,10 +29,10 @@ type mechanismMutation struct {
 	// scheduler plugins use their own names.
 	mechanism                 string
 	disableBeforeClusterBuild bool // disable the mechanism before the cluster is built, rather than when the scenario starts
-	// test is a built-in scenario, a file in testdata/field, or a package followed by one of its tests. A Go test must
+	// detectingTest is a built-in scenario, a file in testdata/field, or a package followed by one of its tests. A Go test must
 	// pass thorough.MechanismToDisable to its kernel.
-	test        string
-	wantFailure string // a substring of the failure message, which shows that the test fails for the right reason
+	detectingTest string
+	wantFailure   string // a substring of the failure message, which shows that the test fails for the right reason
 }
 
 const (
@@ -124,21 +124,21 @@ var mechanismMutations = []mechanismMutation{
 
 // Each mechanism is disabled in turn, and its test must then fail. This proves that the test really covers that
 // behavior.
-func TestBrokenMechanismsAreNoticed(t *testing.T) {
+func TestDisabledMechanismsFailTheirTests(t *testing.T) {
 	for _, m := range mechanismMutations {
 		t.Run(m.mechanism, func(t *testing.T) {
-			thorough.RunOneInN(4, t)
+			thorough.SkipUnlessSampled(4, t)
 			t.Parallel()
 			if *listDetectingScenariosFlag {
 				t.Logf("%s: %s", m.mechanism, strings.Join(m.failingScenarios(t), " "))
 			}
 			var failure string
-			if pkg, name, ok := strings.Cut(m.test, " "); ok {
+			if pkg, name, ok := strings.Cut(m.detectingTest, " "); ok {
 				failure = m.runGoTest(t, pkg, name)
 			} else {
-				failure = strings.Join(m.runScenario(t, m.test), "\n")
+				failure = strings.Join(m.runScenario(t, m.detectingTest), "\n")
 			}
-			require.NotEmpty(t, failure, "%s should not pass without it", m.test)
+			require.NotEmpty(t, failure, "%s should not pass without it", m.detectingTest)
 			require.Contains(t, failure, m.wantFailure)
 		})
 	}
@@ -195,7 +195,7 @@ func (m *mechanismMutation) runScenario(t *testing.T, name string) []string {
 	var seed *uint64
 	from, err := scenario.Builtin(name)
 	if err != nil {
-		seed = new(uint64) // use seed 0, as TestFieldInputs does
+		seed = new(uint64) // use seed 0, as TestRegressionScenarios does
 		from = scenario.Source{Name: "testdata/field/" + name + ".yaml"}
 		from.Data, err = os.ReadFile(from.Name)
 	}

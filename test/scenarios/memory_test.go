@@ -39,8 +39,8 @@ duration: 5h
 	for i := range 3 * len(faults) {
 		for _, m := range r.Cluster.World().Machines() {
 			for _, p := range r.Cluster.Machine(m.Name).Processes() {
-				if p.PublishedView() != nil {
-					views[p] = weak.Make((*byte)(reflect.ValueOf(p.PublishedView()).UnsafePointer()))
+				if p.ObservableState() != nil {
+					views[p] = weak.Make((*byte)(reflect.ValueOf(p.ObservableState()).UnsafePointer()))
 				}
 			}
 		}

@@ -51,7 +51,7 @@ func TestScenariosWrittenFromTheFormatAloneRunAsMeant(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			thorough.RunOneInN(6, t)
+			thorough.SkipUnlessSampled(6, t)
 			t.Parallel()
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)
@@ -68,7 +68,7 @@ func TestScenariosWrittenFromTheFormatAloneRunAsMeant(t *testing.T) {
 }
 
 // In an idle cluster of any release, nothing restarts, loses its leader Lease or moves.
-func TestEveryReleaseIsSteady(t *testing.T) {
+func TestIdleClusterIsStableInEveryRelease(t *testing.T) {
 	for minor := 11; minor <= 38; minor++ {
 		s := parseScenario(t, "steady.yaml", fmt.Sprintf(`ksim: 1
 name: steady
@@ -83,12 +83,12 @@ expect:
   - {name: pods, always: 'podsOf("dep").ready().size() == 3'}
 `, minor))
 		_, result, err := runner.Execute(s, runner.Options{})
-		require.NoError(t, err, s.Spec.Kubernetes)
-		require.Empty(t, failedExpectations(result), s.Spec.Kubernetes)
+		require.NoError(t, err, s.Spec.KubernetesVersion)
+		require.Empty(t, failedExpectations(result), s.Spec.KubernetesVersion)
 		for _, e := range result.Events {
 			kind, _, _ := strings.Cut(e.Object, "/")
 			require.False(t, e.T > runner.Seconds(90*time.Second) && slices.Contains([]string{"lease", "endpoints", "node"}, kind),
-				"%s: %s %s at %v repeats, and means that all is well", s.Spec.Kubernetes, e.Component, e.Object, time.Duration(e.T))
+				"%s: %s %s at %v repeats, and means that all is well", s.Spec.KubernetesVersion, e.Component, e.Object, time.Duration(e.T))
 		}
 	}
 }

@@ -17,9 +17,9 @@ import (
 
 var powerCutAllScenarios = flag.Bool("cut", false, "cut the power after every built-in scenario, not only after some")
 
-// maxUnsyncedAge is the age up to which a file can be lost in a power cut: dirty pages expire after 30s, writeback runs
+// maxUnsyncedFileAge is the age up to which a file can be lost in a power cut: dirty pages expire after 30s, writeback runs
 // every 5s, and the journal commit takes another 5s.
-const maxUnsyncedAge = 40 * time.Second
+const maxUnsyncedFileAge = 40 * time.Second
 
 // filesUnmodifiedSince returns the contents of a machine's files that have not been modified after until. It skips logs, etcd's
 // data and in-memory files.
@@ -85,7 +85,7 @@ func countReadyAPIServers(r *runner.ScenarioRun) (n int) {
 // powerCycleAll briefly cuts the power of every machine, and checks that its settled files survive.
 func powerCycleAll(t *testing.T, r *runner.ScenarioRun) {
 	t.Helper()
-	until := r.Kernel.Now().Add(-maxUnsyncedAge)
+	until := r.Kernel.Now().Add(-maxUnsyncedFileAge)
 	for _, machine := range r.Cluster.World().Machines() {
 		m := r.Cluster.Machine(machine.Name)
 		before := filesUnmodifiedSince(m, until)

@@ -23,11 +23,11 @@ import (
 	"ksim/sim/shell"
 )
 
-// recordedDiffsToShow selects the commands for which to print the differences between the recorded real output and the
+// commandsToDiffFlag selects the commands for which to print the differences between the recorded real output and the
 // simulated output:
 //
 //	go test ./test/scenarios -v -run RecordedCommands/kubectl -recorded 100-136
-var recordedDiffsToShow = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
+var commandsToDiffFlag = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
 
 // shellRecording is a shell session recorded with the real programs. index.tsv lists the commands in order, some with a time
 // of day, and a file next to it holds each command's output if that was kept. files/ holds the contents of the home
@@ -147,7 +147,7 @@ func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
 					continue
 				}
 				differ = append(differ, c.file+": "+c.command)
-				if isSelectedForDiff(c.number) {
+				if shouldShowCommandDiff(c.number) {
 					t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.output), "simulated", []byte(said[i])))
 				}
 			}
@@ -156,11 +156,11 @@ func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
 	}
 }
 
-func isSelectedForDiff(n int) bool {
-	if *recordedDiffsToShow == "all" {
+func shouldShowCommandDiff(n int) bool {
+	if *commandsToDiffFlag == "all" {
 		return true
 	}
-	from, to, isRange := strings.Cut(*recordedDiffsToShow, "-")
+	from, to, isRange := strings.Cut(*commandsToDiffFlag, "-")
 	first, err := strconv.Atoi(from)
 	last, lastErr := strconv.Atoi(to)
 	if !isRange || lastErr != nil {
@@ -270,7 +270,7 @@ func (y *commandRunner) runCommand(command string, pause time.Duration) (shell.R
 		return shell.Result{}, err
 	}
 	var result *shell.Result
-	kernel.RunExternal(func() {
+	kernel.RunExternalAction(func() {
 		y.session.Run(command).Then(y.run.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
 	})
 	for deadline := kernel.Now().Add(time.Minute); result == nil; {
@@ -346,8 +346,8 @@ func sortDelimitedText(text, separator string) string {
 
 var generatedPodName = regexp.MustCompile(`^(\S+  )?\S+-X `)
 
-// sortSiblingPods sorts the table rows of each workload's pods, whose names, and therefore order, are random.
-func sortSiblingPods(table string) string {
+// sortPodRowsPerWorkload sorts the table rows of each workload's pods, whose names, and therefore order, are random.
+func sortPodRowsPerWorkload(table string) string {
 	lines := strings.SplitAfter(table, "\n")
 	for from := 0; from < len(lines); {
 		to, workload := from+1, generatedPodName.FindString(lines[from])
@@ -382,7 +382,7 @@ func normalizeCommandOutput(command, stdout, stderr, exit string) string {
 		stdout, stderr = sortDelimitedText(stdout, "\n"), sortDelimitedText(sortDelimitedText(stderr, " "), "\n")
 	}
 	if strings.Contains(command, " get ") && !strings.Contains(command, "--sort-by") {
-		stdout = sortSiblingPods(stdout)
+		stdout = sortPodRowsPerWorkload(stdout)
 	}
 	return stdout + "--- stderr\n" + stderr + "--- exit " + exit + "\n"
 }

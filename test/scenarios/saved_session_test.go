@@ -158,7 +158,7 @@ steps:
 		require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, string(text))
 		var steps []string
 		for _, step := range live.PartialResult().Steps {
-			at := scenario.FormatClock(step.T)
+			at := scenario.FormatScenarioTime(step.T)
 			steps = append(steps, at+" "+step.Command+": "+strings.TrimSpace(step.Stdout))
 		}
 		return steps

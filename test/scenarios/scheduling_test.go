@@ -15,7 +15,7 @@ func requireScenarioPasses(t *testing.T, text string) {
 	s := parseScenario(t, "test.yaml", text)
 	_, result, err := runner.Execute(s, runner.Options{})
 	require.NoError(t, err)
-	require.Empty(t, failedExpectations(result), s.Spec.Kubernetes)
+	require.Empty(t, failedExpectations(result), s.Spec.KubernetesVersion)
 }
 
 // A pod is unschedulable because of spread constraints, until another pod is placed by hand. From v1.31 on, it is

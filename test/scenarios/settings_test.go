@@ -57,7 +57,7 @@ func TestSettingsBecomeFlags(t *testing.T) {
 		s, err := parseWithSettings("{}", set)
 		require.NoError(t, err, set)
 		var got []string
-		for _, component := range scenario.Components() {
+		for _, component := range scenario.ComponentsWithSettableFlags() {
 			text := component
 			for _, flag := range s.Spec.Flags[component] {
 				text += " " + flag.Name + "=" + flag.Value
@@ -83,7 +83,7 @@ func TestTheTopologyFollowsTheNumberOfMachines(t *testing.T) {
 	} {
 		s, err := parseWithSettings(c.cluster, c.set)
 		require.NoError(t, err, c)
-		got := fmt.Sprintf("%s %d+%d", s.Spec.Topology, s.Spec.ControlPlanes, s.Spec.Etcd)
+		got := fmt.Sprintf("%s %d+%d", s.Spec.Topology, s.Spec.ControlPlanes, s.Spec.ExternalEtcdCount)
 		if s.Spec.LoadBalancer != nil {
 			got += " balancer"
 		}

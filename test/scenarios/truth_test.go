@@ -27,12 +27,12 @@ func TestSimulationMatchesRecordedTimelines(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			thorough.RunOneInN(3, t)
+			thorough.SkipUnlessSampled(3, t)
 			t.Parallel()
 			for seed := range seeds {
 				result := runWithSeed(t, file, seed)
 				require.Empty(t, failedExpectations(result), "seed %d", seed)
-				checkAgainstSimulated(t, told, simulated, result)
+				checkWithinDocumentedRanges(t, told, simulated, result)
 			}
 		})
 	}

@@ -41,7 +41,7 @@ func TestVirtualIPFailoverTimeFollowsSettings(t *testing.T) {
 		{"no script", "{kind: haproxy, on: control-planes}", "fault pause haproxy@$it --for 40s", 39, 40},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			thorough.RunOneInN(3, t)
+			thorough.SkipUnlessSampled(3, t)
 			t.Parallel()
 			seeds := 1
 			if thorough.FullSuiteEnabled() {

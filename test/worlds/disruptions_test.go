@@ -133,15 +133,15 @@ func (w *randomScenario) addHealStep() {
 }
 
 const (
-	upgradedStepName       = "the upgrade is complete"
-	restoredStepName       = "etcd is restored"
-	workerReplacedStepName = "a worker that has lost its disk joins again"
-	memberReplacedStepName = "a member of etcd that has lost its disk is replaced"
+	upgradeCompleteStepName = "the upgrade is complete"
+	etcdRestoredStepName    = "etcd is restored"
+	workerReplacedStepName  = "a worker that has lost its disk joins again"
+	memberReplacedStepName  = "a member of etcd that has lost its disk is replaced"
 )
 
 // stepNames returns the names of all disruptions and procedures.
 func stepNames() []string {
-	names := []string{upgradedStepName, restoredStepName, workerReplacedStepName, memberReplacedStepName}
+	names := []string{upgradeCompleteStepName, etcdRestoredStepName, workerReplacedStepName, memberReplacedStepName}
 	for _, t := range allDisruptions {
 		names = append(names, t.name)
 	}
@@ -174,19 +174,19 @@ func (w *randomScenario) addUpgradeSteps() {
 		repository = fmt.Sprintf("mkdir -p /etc/apt/keyrings; curl -fsSL %[1]s/Release.key | gpg --dearmor --yes -o %[2]s && "+
 			"echo 'deb [signed-by=%[2]s] %[1]s/ /' > %[3]s", url, packages.AptKeyringFile, packages.AptSourceListFile)
 	}
-	w.addRequiredStep("an upgrade begins", fmt.Sprintf("version=%s repository=%q\n", version[1:], repository)+
+	w.addMustSucceedStep("an upgrade begins", fmt.Sprintf("version=%s repository=%q\n", version[1:], repository)+
 		w.expandPlaceholders(upgradeScript))
 	w.addDisruptions(w.IntN(4), true)
 	w.addHealStep()
-	w.addRequiredStep(upgradedStepName, fmt.Sprintf(`wait
+	w.addMustSucceedStep(upgradeCompleteStepName, fmt.Sprintf(`wait
 wait until %s.all(m, ["kubelet", "kube-apiserver", "kube-scheduler", "kube-controller-manager"].all(c, `+
 		`!(c in machines[m].releases) || machines[m].releases[c] == "%s"))`, quotedList(w.nodes()), version))
 }
 
 func quotedList(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
 
-// etcdctl returns the etcdctl command with its certificate flags, to be run on an etcd member's machine.
-func (w *randomScenario) etcdctl() string {
+// etcdctlWithCertFlags returns the etcdctl command with its certificate flags, to be run on an etcd member's machine.
+func (w *randomScenario) etcdctlWithCertFlags() string {
 	dir, name := "/etc/kubernetes/pki/etcd", "server"
 	if w.etcdRunsUnderSystemd() {
 		dir, name = "/etc/etcd", "etcd-server"
@@ -208,20 +208,20 @@ func (w *randomScenario) etcdInitialCluster() string {
 func (w *randomScenario) addEtcdRestoreSteps() {
 	w.addDisruptions(w.IntN(2), false)
 	w.addHealStep()
-	w.addRequiredStep("a snapshot is saved", w.expandPlaceholders(`retry note before-the-snapshot; sleep 1; cp acknowledged in-snapshot
-retry ssh MEMBER "`+w.etcdctl()+` get health && `+w.etcdctl()+` snapshot save snapshot.db"
+	w.addMustSucceedStep("a snapshot is saved", w.expandPlaceholders(`retry note before-the-snapshot; sleep 1; cp acknowledged in-snapshot
+retry ssh MEMBER "`+w.etcdctlWithCertFlags()+` get health && `+w.etcdctlWithCertFlags()+` snapshot save snapshot.db"
 scp MEMBER:snapshot.db .`))
 	w.addDisruptions(1+w.IntN(4), false)
 	w.addHealStep()
 	stop := "systemctl stop kube-apiserver kube-controller-manager kube-scheduler"
 	start := strings.Replace(stop, "stop", "start", 1)
-	if w.kubeadm {
+	if w.usesKubeadm {
 		stop = `mkdir -p off; mv /etc/kubernetes/manifests/*.yaml off; ` +
 			`until crictl ps > running && ! grep -q -e etcd -e apiserver -e manager -e scheduler running; do sleep 1; done`
 		start = "mv off/*.yaml /etc/kubernetes/manifests/"
 	}
-	bump := w.textForRelease(29, w.textWithChance(2, " --bump-revision 1000000000 --mark-compacted"), "")
-	tool := w.textForRelease(22, "etcdutl", "ETCDCTL_API=3 etcdctl")
+	bump := w.chooseTextByRelease(29, w.textOrEmptyAtRandom(2, " --bump-revision 1000000000 --mark-compacted"), "")
+	tool := w.chooseTextByRelease(22, "etcdutl", "ETCDCTL_API=3 etcdctl")
 	lines := []string{"(set -e", "for machine in MASTERS; do ssh $machine '" + stop + "'; done"}
 	if w.etcdRunsUnderSystemd() {
 		lines = append(lines, "for machine in MEMBERS; do ssh $machine systemctl stop etcd; done")
@@ -243,21 +243,21 @@ done`)
 		lines = append(lines, `for machine in NODES; do ssh $machine "systemctl restart kubelet && `+proxy+`"; done`)
 	}
 	lines = append(lines, "for machine in MACHINES; do ssh $machine sync; done)")
-	w.addRequiredStep(restoredStepName, w.expandPlaceholders(strings.Join(lines, "\n")))
+	w.addMustSucceedStep(etcdRestoredStepName, w.expandPlaceholders(strings.Join(lines, "\n")))
 }
 
 // replaceWorker adds steps in which a worker loses its disk and rejoins the cluster.
 func (w *randomScenario) replaceWorker() {
 	worker := pickRandom(w, w.workers...)
-	w.addRequiredStep("a worker loses its disk", "fault crash "+worker+"; fault lose-disk "+worker)
+	w.addMustSucceedStep("a worker loses its disk", "fault crash "+worker+"; fault lose-disk "+worker)
 	w.addDisruptions(w.IntN(3), false)
 	w.addHealStep()
 	join := "ssh " + worker + " systemctl restart kubelet"
-	if w.kubeadm {
+	if w.usesKubeadm {
 		join = fmt.Sprintf(`join=$(retry ssh cp-1 kubeadm token create --print-join-command)
 retry ssh %s "kubeadm reset --force; $join"`, worker)
 	}
-	w.addRequiredStep(workerReplacedStepName, fmt.Sprintf("retry kubectl delete node %s --ignore-not-found\n%s\nssh %[1]s sync",
+	w.addMustSucceedStep(workerReplacedStepName, fmt.Sprintf("retry kubectl delete node %s --ignore-not-found\n%s\nssh %[1]s sync",
 		worker, join))
 }
 
@@ -265,15 +265,15 @@ retry ssh %s "kubeadm reset --force; $join"`, worker)
 // that, because a member that forgets its acknowledged entries and votes breaks Raft's guarantees.
 func (w *randomScenario) replaceEtcdMember() {
 	i := w.IntN(len(w.etcdMembers))
-	lost, etcdctl := w.etcdMembers[i], "ssh "+w.etcdMembers[(i+1)%len(w.etcdMembers)]+" "+w.etcdctl()
-	w.addRequiredStep("a member of etcd loses its disk", fmt.Sprintf(`id=$(%s member list | grep %s | cut -d, -f1)
+	lost, etcdctl := w.etcdMembers[i], "ssh "+w.etcdMembers[(i+1)%len(w.etcdMembers)]+" "+w.etcdctlWithCertFlags()
+	w.addMustSucceedStep("a member of etcd loses its disk", fmt.Sprintf(`id=$(%s member list | grep %s | cut -d, -f1)
 ssh %[2]s 'systemctl disable etcd; sync'; fault crash %[2]s; fault lose-disk %[2]s`, etcdctl, lost))
 	w.addDisruptions(w.IntN(3), false)
 	w.addHealStep()
-	w.addRequiredStep(memberReplacedStepName, fmt.Sprintf(`retry %[1]s put health ok
+	w.addMustSucceedStep(memberReplacedStepName, fmt.Sprintf(`retry %[1]s put health ok
 while %[1]s member list | grep $id; do %[1]s member remove $id || sleep 5; done
 until %[1]s member list | grep %[2]s; do %[1]s member add %[2]s --peer-urls=https://%[2]s:2380 || sleep 5; done
 ssh %[2]s "sed -i s/cluster-state=new/cluster-state=existing/ /etc/systemd/system/etcd.service"
 retry ssh %[2]s "systemctl daemon-reload; systemctl enable --now etcd && sync"
-retry ssh %[2]s %[3]s endpoint health`, etcdctl, lost, w.etcdctl()))
+retry ssh %[2]s %[3]s endpoint health`, etcdctl, lost, w.etcdctlWithCertFlags()))
 }

@@ -7,5 +7,5 @@
 //
 // A world is an ordinary scenario. A failing one is saved as a file for ksim run, ksim shell and ksim why.
 //
-// Start reading at TestRandomWorldsSettle in worlds_test.go.
+// Start reading at TestRandomScenariosConverge in worlds_test.go.
 package worlds

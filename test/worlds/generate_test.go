@@ -14,18 +14,18 @@ import (
 // randomScenario is a random scenario generated from a seed.
 type randomScenario struct {
 	*rand.Rand
-	seed                             uint64
-	kubernetesMinor                  int
-	kubeadm, hasExternalEtcd, addons bool
-	controlPlanes, etcdMembers       []string
-	workers, loadBalancers           []string
-	cluster                          string
-	manifests                        []string
-	targetWorkloads                  []string // the workloads, in kubectl's kind/name form
-	steps                            []scenarioStep
-	disruptionPool                   []disruption  // the disruptions that this world draws from
-	undoCommands                     []string      // commands that undo the disruptions so far
-	timeUntilIdle                    time.Duration // the time until all pauses, reboots and background commands have finished
+	seed                                 uint64
+	kubernetesMinor                      int
+	usesKubeadm, hasExternalEtcd, addons bool
+	controlPlanes, etcdMembers           []string
+	workers, loadBalancers               []string
+	cluster                              string
+	manifests                            []string
+	targetWorkloads                      []string // the workloads, in kubectl's kind/name form
+	steps                                []scenarioStep
+	disruptionPool                       []disruption  // the disruptions that this world draws from
+	undoCommands                         []string      // commands that undo the disruptions so far
+	timeUntilIdle                        time.Duration // the time until all pauses, reboots and background commands have finished
 }
 
 // scenarioStep is one step of the generated scenario. A disruption runs in the background and may fail; all other steps must
@@ -40,7 +40,7 @@ type scenarioStep struct {
 func newRandomScenario(seed uint64) *randomScenario {
 	w := &randomScenario{Rand: rand.New(rand.NewPCG(seed, 0)), seed: seed}
 	w.chooseCluster()
-	w.addRequiredStep("the administrator gets ready", shellHelpers)
+	w.addMustSucceedStep("the administrator gets ready", shellHelpers)
 	for _, t := range allDisruptions { // a small subset makes the chosen kinds of disruption interact more often
 		if w.chanceOneIn(4) {
 			w.disruptionPool = append(w.disruptionPool, t)
@@ -51,7 +51,7 @@ func newRandomScenario(seed uint64) *randomScenario {
 		return !strings.Contains(strings.Join(w.manifests, ""), t.requiredManifestText)
 	})
 	switch n := w.IntN(20); {
-	case n < 3 && w.kubeadm && w.kubernetesMinor >= 15 && w.kubernetesMinor < api.NewestMinor:
+	case n < 3 && w.usesKubeadm && w.kubernetesMinor >= 15 && w.kubernetesMinor < api.NewestMinor:
 		w.addUpgradeSteps()
 	case n >= 3 && n < 6:
 		w.addEtcdRestoreSteps()
@@ -64,10 +64,10 @@ func newRandomScenario(seed uint64) *randomScenario {
 	}
 	w.addDisruptions(1+w.IntN(5), false)
 	w.addHealStep()
-	w.addRequiredStep("a new application is reached from every worker", w.expandPlaceholders(newApplicationScript))
-	w.addRequiredStep("no acknowledged write is lost", "retry kubectl get configmaps -o name > found\n"+
+	w.addMustSucceedStep("a new application is reached from every worker", w.expandPlaceholders(deployNewAppScript))
+	w.addMustSucceedStep("no acknowledged write is lost", "retry kubectl get configmaps -o name > found\n"+
 		"for name in $(cat acknowledged); do grep -qx $name found || echo $name is lost; done | { ! grep .; }")
-	w.addRequiredStep("nothing is left to do", "true")
+	w.addMustSucceedStep("nothing is left to do", "true")
 	return w
 }
 
@@ -77,7 +77,7 @@ const shellHelpers = `retry() { until "$@"; do sleep 5; done; }
 note() { kubectl create configmap $1 --request-timeout=5s > /dev/null && echo configmap/$1 >> acknowledged; }
 touch acknowledged`
 
-const newApplicationScript = `ensure() { kubectl get $1 last || kubectl "${@:2}"; }
+const deployNewAppScript = `ensure() { kubectl get $1 last || kubectl "${@:2}"; }
 retry ensure deployment create deployment last --image=nginx:1.28
 retry ensure service expose deployment last --port=80
 address=$(retry kubectl get service last -o jsonpath={.spec.clusterIP})
@@ -87,16 +87,16 @@ func (w *randomScenario) chanceOneIn(n int) bool { return w.IntN(n) == 0 }
 
 func pickRandom[T any](w *randomScenario, from ...T) T { return from[w.IntN(len(from))] }
 
-// textWithChance returns text with probability 1/n, and "" otherwise.
-func (w *randomScenario) textWithChance(n int, text string) string {
+// textOrEmptyAtRandom returns text with probability 1/n, and "" otherwise.
+func (w *randomScenario) textOrEmptyAtRandom(n int, text string) string {
 	if w.chanceOneIn(n) {
 		return text
 	}
 	return ""
 }
 
-// textForRelease returns text if the world's minor release is at least minor, and before otherwise.
-func (w *randomScenario) textForRelease(minor int, text, before string) string {
+// chooseTextByRelease returns text if the world's minor release is at least minor, and before otherwise.
+func (w *randomScenario) chooseTextByRelease(minor int, text, before string) string {
 	if w.kubernetesMinor >= minor {
 		return text
 	}
@@ -113,13 +113,13 @@ func numberedMachineNames(role string, n int) (names []string) {
 func (w *randomScenario) chooseCluster() {
 	oldest := pickRandom(w, api.OldestMinor, api.NewestMinor-7) // favor recent releases
 	w.kubernetesMinor = oldest + w.IntN(api.NewestMinor-oldest+1)
-	w.kubeadm, w.hasExternalEtcd = !w.chanceOneIn(4), w.chanceOneIn(5)
-	w.addons = w.kubeadm && w.chanceOneIn(4)
+	w.usesKubeadm, w.hasExternalEtcd = !w.chanceOneIn(4), w.chanceOneIn(5)
+	w.addons = w.usesKubeadm && w.chanceOneIn(4)
 	w.controlPlanes = numberedMachineNames("cp", pickRandom(w, 1, 1, 1, 1, 2, 3, 3, 3))
 	w.workers, w.etcdMembers = numberedMachineNames("worker", pickRandom(w, 1, 2, 2, 3, 3, 4)), w.controlPlanes
 	w.cluster = fmt.Sprintf("kubernetes: v1.%d, controlPlanes: %d, workers: %d, addons: %t", w.kubernetesMinor,
 		len(w.controlPlanes), len(w.workers), w.addons)
-	if !w.kubeadm {
+	if !w.usesKubeadm {
 		w.cluster += ", install: systemd"
 	}
 	if w.hasExternalEtcd {
@@ -131,7 +131,7 @@ func (w *randomScenario) chooseCluster() {
 	others := []string{"per-node", "per-node, proxy: haproxy", "per-node, proxy: k3s", "dns", "aws, hairpin: works",
 		"azure, hairpin: works", "gcp"}
 	others = append(others, "keepalived")
-	if w.kubeadm {
+	if w.usesKubeadm {
 		others = append(others, "kube-vip", "kube-vip, balance: true")
 	}
 	if len(w.controlPlanes) > 1 && w.kubernetesMinor >= 20 && w.seed%3 == 0 {
@@ -140,16 +140,16 @@ func (w *randomScenario) chooseCluster() {
 		w.loadBalancers = numberedMachineNames("lb", pickRandom(w, 1, 1, 1, 2))
 		// Before v1.20, clients send no pings, so only the load balancer's timeout ends a watch whose server has lost power
 		// (kubernetes/kubernetes#87615).
-		w.cluster += fmt.Sprintf(", loadBalancer: {count: %d%s}", len(w.loadBalancers), w.textForRelease(20, "", ", timeout: 2m"))
+		w.cluster += fmt.Sprintf(", loadBalancer: {count: %d%s}", len(w.loadBalancers), w.chooseTextByRelease(20, "", ", timeout: 2m"))
 	}
-	w.cluster += w.textWithChance(3, ", zones: [a, b]")
+	w.cluster += w.textOrEmptyAtRandom(3, ", zones: [a, b]")
 }
 
-func (w *randomScenario) etcdRunsUnderSystemd() bool { return w.hasExternalEtcd || !w.kubeadm }
+func (w *randomScenario) etcdRunsUnderSystemd() bool { return w.hasExternalEtcd || !w.usesKubeadm }
 
 // nodes returns the machines that run a kubelet.
 func (w *randomScenario) nodes() []string {
-	if w.kubeadm {
+	if w.usesKubeadm {
 		return slices.Concat(w.controlPlanes, w.workers)
 	}
 	return w.workers
@@ -181,12 +181,12 @@ func (w *randomScenario) expandPlaceholders(text string) string {
 		"PROCESS", component, "WORKLOAD", pickRandom(w, w.targetWorkloads...), "NUMBER", strconv.Itoa(w.IntN(5)),
 		"UNIQUE", strconv.Itoa(len(w.steps)), "A_WHILE", pickRandom(w, "3s", "20s", maxProcessPause.String()),
 		"A_POD", `$(kubectl get pods -o name | awk '{p[NR]=$0} END {print p[`+strconv.Itoa(w.IntN(100))+`%NR+1]}')`,
-		"FOREGROUND", w.textForRelease(20, "--cascade=foreground", ""), "ORPHAN", w.textForRelease(20, "--cascade=orphan", "--cascade=false"),
+		"FOREGROUND", w.chooseTextByRelease(20, "--cascade=foreground", ""), "ORPHAN", w.chooseTextByRelease(20, "--cascade=orphan", "--cascade=false"),
 	).Replace(text)
 }
 
-// addRequiredStep adds a step that must succeed.
-func (w *randomScenario) addRequiredStep(name, run string) {
+// addMustSucceedStep adds a step that must succeed.
+func (w *randomScenario) addMustSucceedStep(name, run string) {
 	w.steps = append(w.steps, scenarioStep{name: name, command: run})
 }
 

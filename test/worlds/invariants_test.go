@@ -22,7 +22,7 @@ import (
 type invariantChecker struct {
 	run                *runner.ScenarioRun
 	groundTruth        truth.ActualClusterState
-	lastChanges        truth.ChangeCounters
+	lastChangeCounters truth.ChangeCounters
 	changeLogPositions [len(checkedResources)]uint64
 	nodeByPodUID       map[types.UID]string // the node of every pod that was ever bound
 
@@ -31,8 +31,8 @@ type invariantChecker struct {
 	podForceDeleted bool // a pod was removed without its kubelet's confirmation
 }
 
-// maxObjects is the limit on objects of one kind. It is many times what the largest world needs.
-const maxObjects = 300
+// maxObjectsPerKind is the limit on objects of one kind. It is many times what the largest world needs.
+const maxObjectsPerKind = 300
 
 // checkedResources lists the resources whose changes are checked.
 var checkedResources = [...]*api.Resource{api.Pods, api.Deployments, api.ReplicaSets, api.StatefulSets, api.DaemonSets,
@@ -42,8 +42,8 @@ func newInvariantChecker(r *runner.ScenarioRun) *invariantChecker {
 	return &invariantChecker{run: r, groundTruth: r.Cluster.World(), nodeByPodUID: map[types.UID]string{}}
 }
 
-// relaxForCommand records which guarantees a step's command voids.
-func (v *invariantChecker) relaxForCommand(command string) {
+// relaxInvariantsForCommand records which guarantees a step's command voids.
+func (v *invariantChecker) relaxInvariantsForCommand(command string) {
 	has := func(text string) bool { return strings.Contains(command, text) }
 	v.etcdRestored = v.etcdRestored || has("snapshot restore")
 	v.podForceDeleted = v.podForceDeleted || v.etcdRestored || has("--grace-period=0") || has("delete node") || has("out-of-service=")
@@ -54,11 +54,11 @@ func (v *invariantChecker) relaxForCommand(command string) {
 
 func (v *invariantChecker) check() error {
 	now := v.groundTruth.ChangeCounters()
-	if now.Total == v.lastChanges.Total {
+	if now.Total == v.lastChangeCounters.Total {
 		return nil
 	}
-	before := v.lastChanges
-	v.lastChanges = *now
+	before := v.lastChangeCounters
+	v.lastChangeCounters = *now
 	changed := func(input truth.StateCategory) bool { return now.ByCategory[input] != before.ByCategory[input] }
 	for i, res := range checkedResources {
 		if changed(truth.CategoryOfResource(res.Plural)) {
@@ -88,12 +88,12 @@ func (v *invariantChecker) checkChanges(res *api.Resource, position *uint64) err
 		}
 	}
 	n := len(v.groundTruth.Objects(res))
-	if n > maxObjects && res == api.Pods {
+	if n > maxObjectsPerKind && res == api.Pods {
 		// Terminated pods legitimately accumulate while the scheduler does not know that a kubelet rejects them. They are
 		// garbage collected only above --terminated-pod-gc-threshold.
 		n = len(slices.DeleteFunc(listObjects[*corev1.Pod](v.groundTruth, res), isPodTerminal))
 	}
-	if n > maxObjects {
+	if n > maxObjectsPerKind {
 		return fmt.Errorf("objects pile up: %d %s", n, res.Plural)
 	}
 	for _, c := range changes {
@@ -104,7 +104,7 @@ func (v *invariantChecker) checkChanges(res *api.Resource, position *uint64) err
 			v.nodeByPodUID[pod.UID] = pod.Spec.NodeName
 		}
 		if c.Old != nil && c.New != nil && c.Old.GetUID() == c.New.GetUID() {
-			if wrong := invalidTransition(c.Old, c.New); wrong != "" {
+			if wrong := describeInvalidObjectChange(c.Old, c.New); wrong != "" {
 				return fmt.Errorf("%s: %s", wrong, api.TraceObjectName(c.New))
 			}
 		}
@@ -122,8 +122,8 @@ func (v *invariantChecker) checkChanges(res *api.Resource, position *uint64) err
 	return nil
 }
 
-// invalidTransition describes why a change to an object is invalid, or returns "" if it is valid.
-func invalidTransition(was, is api.Object) string {
+// describeInvalidObjectChange describes why a change to an object is invalid, or returns "" if it is valid.
+func describeInvalidObjectChange(was, is api.Object) string {
 	switch {
 	case was.GetDeletionTimestamp() != nil && is.GetDeletionTimestamp() == nil:
 		return "a deletion was taken back"

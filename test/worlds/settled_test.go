@@ -58,7 +58,7 @@ func listObjects[T api.Object](w truth.ActualClusterState, res *api.Resource) (o
 
 // releaseOf returns the release that a world starts with.
 func releaseOf(r *runner.ScenarioRun) *api.Release {
-	release, _ := api.ParseRelease(r.Scenario.Spec.Kubernetes) // cannot fail: the scenario has been validated
+	release, _ := api.ParseRelease(r.Scenario.Spec.KubernetesVersion) // cannot fail: the scenario has been validated
 	return release
 }
 
@@ -93,7 +93,7 @@ func (s *clusterState) checkControlPlane() error {
 			return fmt.Errorf("a member of etcd does not work: %s", m.Name)
 		}
 		for _, p := range s.run.Cluster.Machine(m.Machine).Processes() {
-			if server, ok := p.PublishedView().(*raft.Server); ok {
+			if server, ok := p.ObservableState().(*raft.Server); ok {
 				stores = append(stores, server.Store())
 			}
 		}
@@ -203,7 +203,7 @@ func (s *clusterState) checkContainers() error {
 		}
 		for _, status := range pod.Status.ContainerStatuses {
 			at := place{pod.Spec.NodeName, pod.Name, status.Name}
-			if c := runs[at]; c == nil || c.PodStatusID != status.ContainerID {
+			if c := runs[at]; c == nil || c.IDInPodStatus != status.ContainerID {
 				return fmt.Errorf("a status names a container that does not run: %v", at)
 			}
 			delete(runs, at)

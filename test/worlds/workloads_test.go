@@ -28,7 +28,7 @@ func (w *randomScenario) addWorkload(kind, name, manifest string) {
 			pickRandom(w, "", "clusterIP: None", "type: NodePort")))
 	}
 	if kind != "daemonset" && w.chanceOneIn(3) {
-		w.manifests = append(w.manifests, objectYAML(w.textForRelease(21, "policy/v1", "policy/v1beta1"), "PodDisruptionBudget", name,
+		w.manifests = append(w.manifests, objectYAML(w.chooseTextByRelease(21, "policy/v1", "policy/v1beta1"), "PodDisruptionBudget", name,
 			"selector: {matchLabels: {app: "+name+"}}", pickRandom(w, "minAvailable: 1", "maxUnavailable: 1", "minAvailable: 50%")))
 	}
 }
@@ -59,14 +59,14 @@ func (w *randomScenario) replicas() string { return "replicas: " + strconv.Itoa(
 // serverPodTemplate returns a pod template that runs a server.
 func (w *randomScenario) serverPodTemplate(app, container string) string {
 	behavior := pickRandom(w, "starts=200ms", "pulls=3s", "ready=4s", "stops=5s", "stops=never")
-	container += w.textWithChance(3, ", readinessProbe: {httpGet: {port: 80}}") +
-		w.textWithChance(6, ", livenessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 10}") +
-		w.textWithChance(6, `, lifecycle: {preStop: {exec: {command: [sleep, "3"]}}}`)
+	container += w.textOrEmptyAtRandom(3, ", readinessProbe: {httpGet: {port: 80}}") +
+		w.textOrEmptyAtRandom(6, ", livenessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 10}") +
+		w.textOrEmptyAtRandom(6, `, lifecycle: {preStop: {exec: {command: [sleep, "3"]}}}`)
 	return yamlBlock("template",
 		"metadata: {labels: {app: "+app+"}, annotations: {container.ksim.dev/main: "+behavior+"}}",
 		yamlBlock("spec", "terminationGracePeriodSeconds: 10", w.tolerations(),
-			w.textWithChance(5, `initContainers: [{name: first, image: "busybox:1.37", command: [sleep, "2"]}]`),
-			w.textWithChance(5, "volumes: [{name: settings, configMap: {name: settings}}]"),
+			w.textOrEmptyAtRandom(5, `initContainers: [{name: first, image: "busybox:1.37", command: [sleep, "2"]}]`),
+			w.textOrEmptyAtRandom(5, "volumes: [{name: settings, configMap: {name: settings}}]"),
 			`containers: [{name: main, image: "nginx:1.28", resources: {requests: {cpu: 10m}}`+container+"}]"))
 }
 
@@ -92,15 +92,15 @@ func (w *randomScenario) addReplicationController() {
 func (w *randomScenario) addStatefulSet() {
 	name := "db" + strconv.Itoa(len(w.targetWorkloads))
 	w.addWorkload("statefulset", name, objectYAML("apps/v1", "StatefulSet", name, w.replicas(), "serviceName: "+name,
-		"selector: {matchLabels: {app: "+name+"}}", w.textWithChance(3, "podManagementPolicy: Parallel"),
-		w.textForRelease(27, w.textWithChance(2, "persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}"), ""),
+		"selector: {matchLabels: {app: "+name+"}}", w.textOrEmptyAtRandom(3, "podManagementPolicy: Parallel"),
+		w.chooseTextByRelease(27, w.textOrEmptyAtRandom(2, "persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}"), ""),
 		"volumeClaimTemplates:\n"+
 			"  - {metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}",
 		w.serverPodTemplate(name, ", volumeMounts: [{name: data, mountPath: /data}]")))
 }
 
 func (w *randomScenario) addDaemonSet() {
-	surge := w.textForRelease(22, w.textWithChance(3, "updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}"), "")
+	surge := w.chooseTextByRelease(22, w.textOrEmptyAtRandom(3, "updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}"), "")
 	if slices.ContainsFunc(w.disruptionPool, func(t disruption) bool { return strings.Contains(t.command, "full-disk") }) {
 		surge = "" // maxSurge would create thousands of pods that the kubelet rejects, as in kubernetes/kubernetes#124388
 	}
@@ -123,9 +123,9 @@ func (w *randomScenario) jobPodTemplate(seconds, status int) string {
 // addJob adds a Job. It is created by a step, so that it is still running when the disruptions begin.
 func (w *randomScenario) addJob() {
 	w.targetWorkloads = append(w.targetWorkloads, "job/work")
-	w.addRequiredStep("a Job is created", "kubectl create -f - <<END\n"+objectYAML("batch/v1", "Job", "work",
+	w.addMustSucceedStep("a Job is created", "kubectl create -f - <<END\n"+objectYAML("batch/v1", "Job", "work",
 		"completions: "+strconv.Itoa(1+w.IntN(4)), "parallelism: 2", "backoffLimit: 2",
-		w.textForRelease(22, w.textWithChance(2, "completionMode: Indexed"), ""), w.jobPodTemplate(5+w.IntN(40), pickRandom(w, 0, 0, 0, 1)))+"\nEND")
+		w.chooseTextByRelease(22, w.textOrEmptyAtRandom(2, "completionMode: Indexed"), ""), w.jobPodTemplate(5+w.IntN(40), pickRandom(w, 0, 0, 0, 1)))+"\nEND")
 }
 
 func namespaceYAML(name string) string {
@@ -136,7 +136,7 @@ func namespaceYAML(name string) string {
 const cronJobNamespace = "periodic"
 
 func (w *randomScenario) addCronJob() {
-	w.manifests = append(w.manifests, namespaceYAML(cronJobNamespace)+objectYAML(w.textForRelease(21, "batch/v1", "batch/v1beta1"), "CronJob",
+	w.manifests = append(w.manifests, namespaceYAML(cronJobNamespace)+objectYAML(w.chooseTextByRelease(21, "batch/v1", "batch/v1beta1"), "CronJob",
 		"report, namespace: "+cronJobNamespace, `schedule: "* * * * *"`, "successfulJobsHistoryLimit: 1",
 		"concurrencyPolicy: "+pickRandom(w, "Allow", "Forbid", "Replace"), yamlBlock("jobTemplate", yamlBlock("spec", w.jobPodTemplate(5, 0)))))
 }
@@ -170,6 +170,6 @@ func (w *randomScenario) addCustomResource() {
 		"versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]"))
 	owned := strings.Replace(w.workloadYAML("Deployment", "till"), "{name: till}", "{name: till, ownerReferences: "+
 		"[{apiVersion: example.com/v1, kind: Shop, name: corner, blockOwnerDeletion: true, uid: $uid}]}", 1)
-	w.addRequiredStep("a Shop is created", "echo '{apiVersion: example.com/v1, kind: Shop, metadata: {name: corner}}' > shop.yaml\n"+
+	w.addMustSucceedStep("a Shop is created", "echo '{apiVersion: example.com/v1, kind: Shop, metadata: {name: corner}}' > shop.yaml\n"+
 		"uid=$(kubectl create -f shop.yaml -o jsonpath={.metadata.uid})\nkubectl create -f - <<END\n"+owned+"\nEND")
 }

@@ -24,7 +24,7 @@ import (
 var (
 	randomScenarioCount  = flag.Uint64("seeds", 0, "how many worlds are played; default 3, with KSIM_TESTS=all 40")
 	firstSeed            = flag.Uint64("first", 1, "the seed of the first one")
-	onlySeed             = flag.Uint64("seed", 0, "the only world that is played")
+	singleSeedFlag       = flag.Uint64("seed", 0, "the only world that is played")
 	minimizeFailuresFlag = flag.Bool("shrink", false, "reduce a world that fails before it is saved")
 	savedScenarioFile    = flag.String("world", "", "play this file instead of random worlds")
 )
@@ -36,8 +36,8 @@ const (
 	// requiredStablePeriod is how long a converged cluster must remain unchanged.
 	requiredStablePeriod = 30 * time.Second
 	checkInterval        = 10 * time.Second
-	// maxEvents aborts a world in which a component is stuck in a busy loop.
-	maxEvents = 3_000_000
+	// maxSimulationEvents aborts a world in which a component is stuck in a busy loop.
+	maxSimulationEvents = 3_000_000
 )
 
 func TestMain(m *testing.M) {
@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 }
 
 // Whatever happens to a cluster, it must never violate an invariant, and must converge once all faults have ended.
-func TestRandomWorldsSettle(t *testing.T) {
+func TestRandomScenariosConverge(t *testing.T) {
 	if *savedScenarioFile != "" {
 		text, err := os.ReadFile(*savedScenarioFile)
 		require.NoError(t, err)
@@ -55,8 +55,8 @@ func TestRandomWorldsSettle(t *testing.T) {
 	}
 	from, count := *firstSeed, *randomScenarioCount
 	switch {
-	case *onlySeed != 0:
-		from, count = *onlySeed, 1
+	case *singleSeedFlag != 0:
+		from, count = *singleSeedFlag, 1
 	case count == 0 && thorough.FullSuiteEnabled():
 		count = 40
 	case count == 0:
@@ -68,7 +68,7 @@ func TestRandomWorldsSettle(t *testing.T) {
 	for seed := from; seed < from+count; seed++ {
 		w := newRandomScenario(seed)
 		o := runRandomScenario(w.String(), "")
-		if o.eventCount > maxEvents/6 {
+		if o.eventCount > maxSimulationEvents/6 {
 			t.Logf("world %d is large: %d events in %s", seed, o.eventCount, o.endTime.Round(time.Second))
 		}
 		for _, name := range o.succeededSteps {
@@ -186,7 +186,7 @@ func runUntilSettled(r *runner.ScenarioRun) error {
 	latest := r.Now()
 	r.Kernel.Observe(func(e sim.Event) {
 		if e.Reason == "Step" && begun < len(steps) {
-			watch.relaxForCommand(steps[begun].Run)
+			watch.relaxInvariantsForCommand(steps[begun].Run)
 			begun, latest = begun+1, r.Now()
 		}
 	})
@@ -196,7 +196,7 @@ func runUntilSettled(r *runner.ScenarioRun) error {
 		if err := errors.Join(r.Step(), watch.check()); err != nil {
 			return err
 		}
-		if r.Kernel.Steps() > maxEvents {
+		if r.Kernel.Steps() > maxSimulationEvents {
 			return fmt.Errorf("something never comes to rest: %v", checkClusterConverged(r))
 		}
 		now := r.Now()
@@ -245,7 +245,7 @@ func firstDifference(before, after string) string {
 
 // This test proves that the checks can fail: with each mechanism disabled, one of the first worlds that depend on it
 // must report the expected error.
-func TestWorldsNoticeBrokenMechanisms(t *testing.T) {
+func TestRandomScenariosDetectDisabledMechanisms(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	for _, m := range []struct{ mechanism, needs, kind string }{
 		{"exclusive attachment", `StatefulSet(?s).*delete pods`, "a ReadWriteOnce volume is at two nodes"},

@@ -111,13 +111,13 @@ func (d *apiDeclarations) collect(pkg string, file *ast.File) {
 					d.structs[name] = structDecl{s, cmp.Or(spec.Doc, group.Doc), file}
 				}
 			case *ast.ValueSpec:
-				d.collectValue(pkg, file, spec)
+				d.collectValueSpec(pkg, file, spec)
 			}
 		}
 	}
 }
 
-func (d *apiDeclarations) collectValue(pkg string, file *ast.File, spec *ast.ValueSpec) {
+func (d *apiDeclarations) collectValueSpec(pkg string, file *ast.File, spec *ast.ValueSpec) {
 	if len(spec.Values) != 1 {
 		return
 	}

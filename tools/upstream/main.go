@@ -54,7 +54,7 @@ func run(out io.Writer, root, version string, c kubernetesCheckouts) error {
 	r, wrong := parseRelease(version)
 	root, notThere := filepath.Abs(root)
 	cache, noCache := os.UserCacheDir()
-	if err := errors.Join(wrong, notThere, noCache, c.check()); err != nil {
+	if err := errors.Join(wrong, notThere, noCache, c.validateDirs()); err != nil {
 		return err
 	}
 	p, err := openProject(root)

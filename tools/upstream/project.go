@@ -18,10 +18,10 @@ import (
 const (
 	extractorSourceDir     = "tools/upstream/reader"
 	releaseHistoryFile     = "tools/upstream/known.txt"
-	releaseFile            = "sim/api/release.go"
+	releaseGoSourceFile    = "sim/api/release.go"
 	newerAPIFieldsFile     = "sim/api/fields/later.txt"
 	kubectlUsageDir        = "sim/shell/kubectl/usage/"
-	definitionsFile        = "sim/shell/kubectl/explain/definitions.json"
+	explainDefinitionsFile = "sim/shell/kubectl/explain/definitions.json"
 	schemaMarkersFile      = "sim/api/markers/markers.txt"
 	kubeletConfigTypesFile = "sim/node/kubelet/configfile/v1beta1/types.go"
 )
@@ -42,7 +42,7 @@ func openProject(root string) (p *project, err error) {
 	if p.importedAPIMinor, err = p.findNumberInFile("go.mod", `k8s\.io/api v0\.(\d+)`); err != nil {
 		return nil, err
 	}
-	if p.defaultMinor, err = p.findNumberInFile(releaseFile, `DefaultMinor += (\d+)`); err != nil {
+	if p.defaultMinor, err = p.findNumberInFile(releaseGoSourceFile, `DefaultMinor += (\d+)`); err != nil {
 		return nil, err
 	}
 	text, err := os.ReadFile(p.path(releaseHistoryFile))
@@ -102,7 +102,7 @@ func (p *project) update(out io.Writer, r release, found *extractorOutput, types
 	if r.minor < p.releaseHistory.newestMinor {
 		return nil
 	}
-	return p.report(out, r, c)
+	return p.printUpgradeReport(out, r, c)
 }
 
 // generate returns the contents of the generated files, keyed by path.
@@ -115,7 +115,7 @@ func (p *project) generate(r release, found *extractorOutput, types apiModuleDir
 	if err != nil {
 		return nil, err
 	}
-	files := map[string]string{definitionsFile: explained, schemaMarkersFile: marked}
+	files := map[string]string{explainDefinitionsFile: explained, schemaMarkersFile: marked}
 	if r.minor >= p.releaseHistory.newestMinor {
 		offered := parseKubectlCommandList(found.Commands)
 		if found.Commands == "" { // kubectl could not be compiled, so keep its previously known facts

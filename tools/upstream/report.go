@@ -22,19 +22,19 @@ var reviewAdvice = []struct{ category, advice string }{
 	{"field", "Fields of stable API versions. ksim names a new one as not modelled. Once go.mod has its type, it needs " +
 		"a row in sim/api/fields/table.txt."},
 	{"kubelet", "Fields of the kubelet's configuration file. Does the simulated kubelet act on one?"},
-	{"gate", "Feature gates of k8s.io/apiserver. Does a new default change a fact of " + releaseFile + "?"},
+	{"gate", "Feature gates of k8s.io/apiserver. Does a new default change a fact of " + releaseGoSourceFile + "?"},
 	{"command", "Commands of kubectl. ksim knows those of the default release. Does a new one need an answer?"},
 	{"flag", "Flags of kubectl. ksim names a new one as not modelled. A removed one needs a row in flagsOfReleases " +
 		"(sim/shell/kubectl/flags.go)."},
 }
 
-// manualChecks lists what must be updated by hand because no published library exposes it.
-var manualChecks = []string{
-	releaseFile + ": NewestMinor, and a row of bundled (cmd/kubeadm/app/constants/constants.go)",
+// manualUpdateChecklist lists what must be updated by hand because no published library exposes it.
+var manualUpdateChecklist = []string{
+	releaseGoSourceFile + ": NewestMinor, and a row of bundled (cmd/kubeadm/app/constants/constants.go)",
 	"sim/api/release*.go: facts that follow the gates of pkg/features/kube_features.go, defaults, flags of components",
 	"sim/api/fields/table.txt: fields with on=never whose gate is now on",
 	"sim/controlplane/apiserver/roles, sim/shell/kubeadm/addons: default roles, manifests of add-ons",
-	releaseFile + ": ConfirmedMinor, after you have checked all of this and the upstream files below",
+	releaseGoSourceFile + ": ConfirmedMinor, after you have checked all of this and the upstream files below",
 }
 
 func printSection(out io.Writer, title string, lines []string) {
@@ -44,14 +44,14 @@ func printSection(out io.Writer, title string, lines []string) {
 	fmt.Fprintf(out, "%s\n  %s\n\n", title, strings.Join(lines, "\n  "))
 }
 
-// report prints the changes that a maintainer must review to support release r.
-func (p *project) report(out io.Writer, r release, c kubernetesCheckouts) error {
+// printUpgradeReport prints the changes that a maintainer must review to support release r.
+func (p *project) printUpgradeReport(out io.Writer, r release, c kubernetesCheckouts) error {
 	for _, d := range reviewAdvice {
 		printSection(out, d.advice, p.releaseHistory.changes(d.category, r.minor))
 	}
 	printSection(out, "The libraries do not tell these. Read the changelog and the source of kubernetes/kubernetes.",
-		manualChecks)
-	ranges, cited, err := scanSources(os.DirFS(p.root), r.minor-1)
+		manualUpdateChecklist)
+	ranges, cited, err := findUpstreamReferences(os.DirFS(p.root), r.minor-1)
 	if err != nil {
 		return err
 	}
@@ -72,16 +72,16 @@ func (p *project) report(out io.Writer, r release, c kubernetesCheckouts) error 
 }
 
 var (
-	// sourceCommentPattern matches comments that cite upstream sources: a component's "Models" paragraph, and any
+	// upstreamCitationPattern matches comments that cite upstream sources: a component's "Models" paragraph, and any
 	// line that names a release.
-	sourceCommentPattern = regexp.MustCompile(`(?m)^// Models .*(\n//.*)*|// .*\bv1\.\d+.*`)
-	// upstreamPath matches the path of a file or directory in kubernetes/kubernetes or one of its libraries.
-	upstreamPath = regexp.MustCompile(`(?:^|[\s(:])((?:pkg|cmd|plugin|staging|tools|util)/[\w/.-]*\w)`)
+	upstreamCitationPattern = regexp.MustCompile(`(?m)^// Models .*(\n//.*)*|// .*\bv1\.\d+.*`)
+	// upstreamPathPattern matches the path of a file or directory in kubernetes/kubernetes or one of its libraries.
+	upstreamPathPattern = regexp.MustCompile(`(?:^|[\s(:])((?:pkg|cmd|plugin|staging|tools|util)/[\w/.-]*\w)`)
 )
 
-// scanSources searches ksim's files. It returns the lines where a range of releases ends at the given minor release,
+// findUpstreamReferences searches ksim's files. It returns the lines where a range of releases ends at the given minor release,
 // and the upstream paths that comments cite, each with the citing files.
-func scanSources(ksim fs.FS, minor int) (ranges []string, cited map[string][]string, err error) {
+func findUpstreamReferences(ksim fs.FS, minor int) (ranges []string, cited map[string][]string, err error) {
 	cited = map[string][]string{}
 	end := regexp.MustCompile(fmt.Sprintf(`(to|\.\.\.|…|and) v?1\.%d\b`, minor))
 	err = fs.WalkDir(ksim, ".", func(name string, e fs.DirEntry, err error) error {
@@ -95,8 +95,8 @@ func scanSources(ksim fs.FS, minor int) (ranges []string, cited map[string][]str
 		for _, at := range end.FindAllIndex(text, -1) {
 			ranges = append(ranges, fmt.Sprintf("%s:%d", name, 1+bytes.Count(text[:at[0]], []byte("\n"))))
 		}
-		for _, comment := range sourceCommentPattern.FindAllString(string(text), -1) {
-			for _, found := range upstreamPath.FindAllStringSubmatch(comment, -1) {
+		for _, comment := range upstreamCitationPattern.FindAllString(string(text), -1) {
+			for _, found := range upstreamPathPattern.FindAllStringSubmatch(comment, -1) {
 				if found[1] != "tools/upstream" && !slices.Contains(cited[found[1]], name) {
 					cited[found[1]] = append(cited[found[1]], name)
 				}
@@ -110,7 +110,7 @@ func scanSources(ksim fs.FS, minor int) (ranges []string, cited map[string][]str
 // kubernetesCheckouts holds the directories of two kubernetes/kubernetes checkouts to compare. Both are empty if none were given.
 type kubernetesCheckouts struct{ oldDir, newDir string }
 
-func (c kubernetesCheckouts) check() error {
+func (c kubernetesCheckouts) validateDirs() error {
 	var wrong []error
 	for _, dir := range []string{c.oldDir, c.newDir} {
 		if _, err := os.Stat(filepath.Join(dir, "pkg")); dir != "" && err != nil {

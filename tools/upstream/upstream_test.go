@@ -70,8 +70,8 @@ func newTestProject(t *testing.T) (root string, types apiModuleDirs) {
 	before := &releaseHistory{}
 	before.add(37, map[string]string{"kind a/v1beta1 Old": "", "field core/v1.Port port": "", "gate Fast": "beta, off",
 		"command kubectl get": "", "flag kubectl get --old": "bool, default false"})
-	return tempDirWithFiles(t, "go.mod", "require k8s.io/api v0.37.2", releaseFile, "DefaultMinor = 37", releaseHistoryFile, before.String(),
-			newerAPIFieldsFile, "", kubectlUsageDir+"help.json", "old", definitionsFile, "", schemaMarkersFile, "", kubeletConfigTypesFile, "",
+	return tempDirWithFiles(t, "go.mod", "require k8s.io/api v0.37.2", releaseGoSourceFile, "DefaultMinor = 37", releaseHistoryFile, before.String(),
+			newerAPIFieldsFile, "", kubectlUsageDir+"help.json", "old", explainDefinitionsFile, "", schemaMarkersFile, "", kubeletConfigTypesFile, "",
 			"docs/a.md", "First.\nFrom v1.11 to v1.37.\n",
 			"sim/a.go", "// Models a (pkg/a/a.go and\n// pkg/same, pkg/gone.go, v1.36).\n\n// Not pkg/other.go.\n",
 			"sim/b.go", "// Models b (client-go tools/b.go, v0.36).\n"),
@@ -79,7 +79,7 @@ func newTestProject(t *testing.T) (root string, types apiModuleDirs) {
 			tempDirWithFiles(t, "pkg/apis/meta/v1/types.go", "package v1\n// +structType=atomic\ntype Selector struct{}")}
 }
 
-var nextReleaseOutput = &extractorOutput{Commands: "kubectl get\t\n\tnew\t\tstring\t\t\nkubectl put\tp\n", Help: "new",
+var nextReleaseExtractorOutput = &extractorOutput{Commands: "kubectl get\t\n\tnew\t\tstring\t\t\nkubectl put\tp\n", Help: "new",
 	Kubelet: "package v1beta1\ntype   A int", Facts: map[string]string{"kind a/v1 New": "", "gate Fast": "beta, on",
 		"field core/v1.Port port": "", "field core/v1.Port color": ""}}
 
@@ -89,7 +89,7 @@ func runUpdate(t *testing.T, root string, types apiModuleDirs, r release, c kube
 	p, err := openProject(root)
 	must(t, err)
 	var out bytes.Buffer
-	must(t, p.update(&out, r, nextReleaseOutput, types, c))
+	must(t, p.update(&out, r, nextReleaseExtractorOutput, types, c))
 	return out.String(), func(name string) string {
 		text, err := os.ReadFile(p.path(name))
 		must(t, err)
@@ -130,7 +130,7 @@ func TestKubectlIsCarriedOverIfItCannotBeCompiled(t *testing.T) {
 	p, err := openProject(root)
 	must(t, err)
 	var out bytes.Buffer
-	must(t, p.update(&out, release{38, 0}, &extractorOutput{Facts: nextReleaseOutput.Facts, Kubelet: nextReleaseOutput.Kubelet}, types, kubernetesCheckouts{}))
+	must(t, p.update(&out, release{38, 0}, &extractorOutput{Facts: nextReleaseExtractorOutput.Facts, Kubelet: nextReleaseExtractorOutput.Kubelet}, types, kubernetesCheckouts{}))
 	assertContains(t, out.String(), "Not read\n  kubectl", "removed: a/v1beta1 Old", "!removed: kubectl")
 }
 

@@ -84,9 +84,9 @@ func ErrorTextWithoutPath(err error) string {
 	return fmt.Sprint(err)
 }
 
-// Edit opens text in the user's editor on this terminal and returns the result. It uses KUBE_EDITOR, EDITOR, program or
+// EditInUserEditor opens text in the user's editor on this terminal and returns the result. It uses KUBE_EDITOR, EDITOR, program or
 // vi, in that order of preference. The temporary file has the same extension as name.
-func Edit(program, name, text string) (string, error) {
+func EditInUserEditor(program, name, text string) (string, error) {
 	file, err := os.CreateTemp("", "ksim-*-"+filepath.Base(name))
 	if err != nil {
 		return "", err
@@ -246,7 +246,7 @@ func (c *countingReader) Read(b []byte) (int, error) {
 
 // objectCollector collects the Kubernetes objects from several files.
 type objectCollector struct {
-	dump.Folder
+	dump.FileConcatenator
 	bytesRead int64
 }
 

@@ -42,7 +42,7 @@ func (s *Server) connect(p *Port, socket *net.TCPConn) {
 	s.lastConnectionID++
 	c.id, s.connections[s.lastConnectionID] = s.lastConnectionID, c
 	s.lock.Unlock()
-	s.forwardToSession(c, &gateway.Message{Action: gateway.ActionConnect, API: p.API, Address: p.Address})
+	s.forwardToSession(c, &gateway.ClientMessage{Action: gateway.ActionConnect, API: p.API, Address: p.Address})
 }
 
 // setPaused blocks or unblocks writes to the connection.
@@ -98,7 +98,7 @@ func (c *connection) Close() error {
 	s.lock.Lock()
 	delete(s.connections, c.id)
 	s.lock.Unlock()
-	s.forwardToSession(c, &gateway.Message{Action: gateway.ActionClose})
+	s.forwardToSession(c, &gateway.ClientMessage{Action: gateway.ActionClose})
 	return err
 }
 
@@ -125,7 +125,7 @@ type responsePart struct {
 }
 
 // startCall registers a new call and sends its request to the simulation.
-func (c *connection) startCall(m *gateway.Message) *inFlightRequest {
+func (c *connection) startCall(m *gateway.ClientMessage) *inFlightRequest {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	// share the map so that the recording stores only one copy

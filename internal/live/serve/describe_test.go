@@ -49,7 +49,7 @@ func TestAnUnavailableAPIServiceIsListedAsStale(t *testing.T) {
 	service := discovery.APIService{GroupPriority: 100}
 	service.Group, service.Version = "metrics.k8s.io", "v1beta1"
 	listed := func() string {
-		return discovery.BuiltinCatalog(api.ReleaseOf(36)).WithExtensions(nil, []discovery.APIService{service}).Serve(discovery.DocumentRef{},
+		return discovery.BuiltinCatalog(api.ReleaseOf(36)).WithAPIExtensions(nil, []discovery.APIService{service}).Serve(discovery.DocumentRef{},
 			"application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", "").Body
 	}
 	assert.Contains(t, listed(), `"metrics.k8s.io"},"versions":[{"version":"v1beta1","freshness":"Stale"}]}]}`)

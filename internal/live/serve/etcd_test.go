@@ -32,7 +32,7 @@ func TestEtcdctlMatchesTranscripts(t *testing.T) {
 		for _, file := range files {
 			t.Run(etcdctl+"/"+strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 				t.Parallel()
-				runTranscript(t, etcdctl, file)
+				replayEtcdctlTranscript(t, etcdctl, file)
 			})
 		}
 	}
@@ -76,7 +76,7 @@ exec "$0" --etcd-servers $ETCDCTL_ENDPOINTS --etcd-cafile $ETCDCTL_CACERT --etcd
 	require.Contains(t, c.Run("kubectl get deployment web"), "1/1")
 }
 
-func runTranscript(t *testing.T, etcdctl, file string) {
+func replayEtcdctlTranscript(t *testing.T, etcdctl, file string) {
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	c := simtest.Start(t, simtest.Options{Speed: 5,

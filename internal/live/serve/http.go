@@ -43,12 +43,12 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	x := &httpExchange{connection: ctx.Value(connectionContextKey{}).(*connection), responseWriter: w, cancel: cancel,
 		isGRPC: strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")}
-	m := &gateway.Message{Action: gateway.ActionRequest, Method: r.Method, URL: r.URL.RequestURI(),
-		Header: gateway.Header(r.Header.Clone()), Streaming: x.isGRPC || r.Header.Get("Upgrade") != ""}
+	m := &gateway.ClientMessage{Action: gateway.ActionRequest, Method: r.Method, URL: r.URL.RequestURI(),
+		Header: gateway.Header(r.Header.Clone()), HasStreamingBody: x.isGRPC || r.Header.Get("Upgrade") != ""}
 	for _, name := range droppedHeaders {
 		delete(m.Header, name)
 	}
-	if !m.Streaming {
+	if !m.HasStreamingBody {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
@@ -73,7 +73,7 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (x *httpExchange) sendToSimulation(action gateway.MessageAction, data []byte) {
-	x.connection.server.forwardToSession(x.connection, &gateway.Message{Action: action, Call: x.id, Body: string(data)})
+	x.connection.server.forwardToSession(x.connection, &gateway.ClientMessage{Action: action, Call: x.id, Body: string(data)})
 }
 
 // writeResponse writes the response parts as they arrive, and reports whether the response completed successfully.
@@ -146,7 +146,7 @@ func (x *httpExchange) forwardUpgradedStream(from io.Reader) {
 	for buffer := make([]byte, 32<<10); ; {
 		n, err := from.Read(buffer)
 		if n > 0 {
-			x.sendToSimulation(gateway.ActionSend, buffer[:n])
+			x.sendToSimulation(gateway.ActionSendBody, buffer[:n])
 		}
 		if err != nil {
 			return
@@ -174,6 +174,6 @@ func (x *httpExchange) forwardGRPCMessages(from io.Reader) {
 			x.cancel()
 			return
 		}
-		x.sendToSimulation(gateway.ActionSend, message)
+		x.sendToSimulation(gateway.ActionSendBody, message)
 	}
 }

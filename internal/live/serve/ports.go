@@ -29,11 +29,11 @@ func clusterPorts(c *spec.ClusterSpec) (ports []*Port) {
 // URL returns the URL at which real clients reach the port.
 func (p *Port) URL() string { return "https://" + p.ListenAddr }
 
-// realURL maps a simulated URL, which may contain a machine name or an IP address, to the URL of its real port. It
+// toRealURL maps a simulated URL, which may contain a machine name or an IP address, to the URL of its real port. It
 // returns the URL unchanged if there is no such port.
-func (s *Server) realURL(simulated string) string {
+func (s *Server) toRealURL(simulated string) string {
 	for _, p := range s.Ports {
-		if s.session.SameAddress(p.Address, simulated) {
+		if s.session.IsSameEndpoint(p.Address, simulated) {
 			return p.URL()
 		}
 	}

@@ -2,7 +2,7 @@
 // operator can use it.
 //
 // Each API server, the load balancer and each etcd member gets a port on 127.0.0.1 that requires TLS and a client
-// certificate. Incoming traffic is converted to gateway.Message values, which the session records as actions. This
+// certificate. Incoming traffic is converted to gateway.ClientMessage values, which the session records as actions. This
 // package handles only HTTP; the Kubernetes and etcd APIs are implemented in sim/gateway.
 //
 // Only the goroutine that calls Run or Deliver accesses the session. Network goroutines communicate with it through
@@ -27,9 +27,9 @@ import (
 type Server struct {
 	ClientConfig *ClientConfigDir // the kubeconfig and certificates that clients need to connect
 	Ports        []*Port
-	// CallerAdvancesCommandTime means that a running typed command does not advance time at speed 0, because the caller
+	// CallerDrivesTypedCommands means that a running typed command does not advance time at speed 0, because the caller
 	// advances it.
-	CallerAdvancesCommandTime bool
+	CallerDrivesTypedCommands bool
 
 	session       *session.Session
 	currentRun    *session.InteractiveRun // the run that the current connections belong to
@@ -107,7 +107,7 @@ func (s *Server) DeliverClientMessages() {
 			_ = p.open(s) // if another program has taken the port in the meantime, the next call retries
 		}
 	}
-	for _, simulated := range s.session.Clients().OpenConnections() {
+	for _, simulated := range s.session.ConnectedClients().OpenConnections() {
 		if c := s.findConnection(simulated.Number); c != nil && simulated.SimulatedConn != nil {
 			c.setPaused(simulated.SimulatedConn.IsUnresponsive())
 		}
@@ -119,18 +119,18 @@ func (s *Server) DeliverClientMessages() {
 func (s *Server) switchToCurrentRun() {
 	first := s.currentRun == nil
 	s.currentRun = s.session.InteractiveRun
-	s.session.Clients().Peer, s.session.Clients().ToExternalURL = (*simulationCallbacks)(s), s.realURL
+	s.session.ConnectedClients().Transport, s.session.ConnectedClients().ToExternalURL = (*simulationCallbacks)(s), s.toRealURL
 	if first {
 		return
 	}
 	s.resetAllConnections()
-	for _, c := range slices.Clone(s.session.Clients().OpenConnections()) {
-		s.session.ReceiveClientMessage(&gateway.Message{Action: gateway.ActionClose, Connection: c.Number})
+	for _, c := range slices.Clone(s.session.ConnectedClients().OpenConnections()) {
+		s.session.ReceiveClientMessage(&gateway.ClientMessage{Action: gateway.ActionClose, Connection: c.Number})
 	}
 }
 
 // forwardToSession forwards a connection's message to the session, unless the connection belongs to an abandoned run.
-func (s *Server) forwardToSession(c *connection, m *gateway.Message) {
+func (s *Server) forwardToSession(c *connection, m *gateway.ClientMessage) {
 	m.Connection = c.id
 	s.RunOnSessionGoroutine(func() {
 		if m.Action == gateway.ActionConnect {

@@ -162,7 +162,7 @@ func TestClientWriteIsTracedAndCanBeUndone(t *testing.T) {
 		assert.Contains(t, c.mustDo(t, "GET", webScalePath, ""), `"spec":{"replicas":3}`)
 		assert.NotContains(t, c.mustDo(t, "GET", configMapsPath, ""), "same-act")
 	})
-	assert.Len(t, l.session.Clients().OpenConnections(), 1, "the connection of the other try is closed in this one, too")
+	assert.Len(t, l.session.ConnectedClients().OpenConnections(), 1, "the connection of the other try is closed in this one, too")
 	assert.True(t, l.session.Redo(), "clients that come back do not end the way back")
 }
 
@@ -186,11 +186,11 @@ func TestAtSpeedZeroTimePassesOnlyForClientsThatWait(t *testing.T) {
 	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
 	l.serveDuringClientCall(func() { _, _ = c.openResponseStream(t.Context(), "GET", "/api/v1/nodes?watch=true", "") })
 	assert.Less(t, l.session.Now(), 100*time.Millisecond)
-	forAnswer, forChange := l.session.Clients().AnyWaiting()
+	forAnswer, forChange := l.session.ConnectedClients().AnyWaiting()
 	assert.False(t, forAnswer || forChange, "an informer only listens")
 
 	l.session.TypeCommand("sleep 5; kubectl create configmap awaited")
-	l.CallerAdvancesCommandTime = true
+	l.CallerDrivesTypedCommands = true
 	l.serveDuringClientCall(func() {
 		watch, err := c.openResponseStream(t.Context(), "GET", configMapsPath+"?watch=true&fieldSelector=metadata.name=awaited", "")
 		if assert.NoError(t, err) {

@@ -36,7 +36,7 @@ func TestSnapshotsAreInterchangeable(t *testing.T) {
 	}
 	for _, apiserver := range findProgramsOnPath(t, "kube-apiserver") {
 		t.Run(apiserver, func(t *testing.T) {
-			real := &realCluster{t: t, dir: t.TempDir(), kubectl: kubectl}
+			real := &realControlPlane{t: t, dir: t.TempDir(), kubectl: kubectl}
 			release := regexp.MustCompile(`v1\.\d+`).FindString(real.run(apiserver, "--version"))
 			simulated := simtest.Start(t, simtest.Options{Scenario: "testdata/snapshot.yaml", Speed: simtest.OnDemand,
 				Set: []string{"kubernetes=" + release}})
@@ -83,44 +83,44 @@ func normalizedLines(table string) (all []string) {
 	return all
 }
 
-// realCluster is a real etcd and a real API server that listen on the loopback interface.
-type realCluster struct {
+// realControlPlane is a real etcd and a real API server that listen on the loopback interface.
+type realControlPlane struct {
 	t                     *testing.T
 	dir, kubectl          string
 	etcdURL, apiServerURL string // the URLs of etcd and the API server
 }
 
-func (r *realCluster) command(program string, args ...string) *exec.Cmd {
+func (r *realControlPlane) command(program string, args ...string) *exec.Cmd {
 	command := exec.Command(program, args...)
 	command.Dir = r.dir
 	return command
 }
 
-func (r *realCluster) run(program string, args ...string) string {
+func (r *realControlPlane) run(program string, args ...string) string {
 	r.t.Helper()
 	out, err := r.command(program, args...).CombinedOutput()
 	require.NoError(r.t, err, "%s %s: %s", program, args, out)
 	return string(out)
 }
 
-func (r *realCluster) kubectlArgs(line string) []string {
+func (r *realControlPlane) kubectlArgs(line string) []string {
 	return append([]string{"--server", r.apiServerURL, "--token", "admin", "--insecure-skip-tls-verify", "--cache-dir", "cache",
 		"--kubeconfig", os.DevNull}, strings.Fields(line)...)
 }
 
-func (r *realCluster) runKubectl(line string) string {
+func (r *realControlPlane) runKubectl(line string) string {
 	r.t.Helper()
 	return r.run(r.kubectl, r.kubectlArgs(line)...)
 }
 
-func (r *realCluster) readLog(program string) string {
+func (r *realControlPlane) readLog(program string) string {
 	text, err := os.ReadFile(filepath.Join(r.dir, program+".log"))
 	require.NoError(r.t, err)
 	return string(text)
 }
 
 // startInBackground runs a program until the test ends.
-func (r *realCluster) startInBackground(program, args string) {
+func (r *realControlPlane) startInBackground(program, args string) {
 	log, err := os.Create(filepath.Join(r.dir, program+".log"))
 	require.NoError(r.t, err)
 	command := r.command(program, strings.Fields(args)...)
@@ -133,7 +133,7 @@ func (r *realCluster) startInBackground(program, args string) {
 	})
 }
 
-func (r *realCluster) freePort() int {
+func (r *realControlPlane) freePort() int {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(r.t, err)
 	defer listener.Close()
@@ -141,7 +141,7 @@ func (r *realCluster) freePort() int {
 }
 
 // start starts etcd on the "data" directory and then the API server, and waits until the API server is ready.
-func (r *realCluster) start(etcd, apiserver string) {
+func (r *realControlPlane) start(etcd, apiserver string) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(r.t, err)
 	der, err := x509.MarshalECPrivateKey(key)

@@ -95,8 +95,8 @@ func (s *Server) advanceVirtualTime(c *virtualTimePacer, speed float64, shouldSt
 // advanceWhileClientsWait is the equivalent of advance for speed 0: it advances time only while a client or command is waiting.
 func (s *Server) advanceWhileClientsWait(c *virtualTimePacer) (rest time.Duration) {
 	waiting := func() bool {
-		forAnswer, forChange := s.session.Clients().AnyWaiting()
-		return forAnswer || s.session.IsCommandRunning() && !s.CallerAdvancesCommandTime || forChange && time.Since(c.lastResponse) >= pauseAfterClientResponse
+		forAnswer, forChange := s.session.ConnectedClients().AnyWaiting()
+		return forAnswer || s.session.IsCommandRunning() && !s.CallerDrivesTypedCommands || forChange && time.Since(c.lastResponse) >= pauseAfterClientResponse
 	}
 	if !waiting() {
 		c.lastAdvance, c.lag = time.Now(), 0

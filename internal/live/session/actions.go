@@ -17,9 +17,9 @@ import (
 // Action is one user input: a command, Ctrl-C, a toggle of the scenario's remaining steps, or a message from a real
 // client.
 type Action struct {
-	At            time.Duration    // time since the run started; a whole number of milliseconds unless Blocking is set
-	Blocking      bool             // the command starts when the previous one exits, and the session runs until it exits too
-	ClientMessage *gateway.Message // the message from a real client; nil if the action was typed
+	At            time.Duration          // time since the run started; a whole number of milliseconds unless Blocking is set
+	Blocking      bool                   // the command starts when the previous one exits, and the session runs until it exits too
+	ClientMessage *gateway.ClientMessage // the message from a real client; nil if the action was typed
 	runner.RecordedCommand
 }
 
@@ -42,7 +42,7 @@ func (a Action) String() string {
 // ParseAction parses an action from a session link, such as "1:05 fault crash worker-1".
 func ParseAction(text string) (Action, error) {
 	when, command, _ := strings.Cut(text, " ")
-	at, ok := scenario.ParseClock(when)
+	at, ok := scenario.ParseScenarioTime(when)
 	if !ok || command == "" || at != at.Truncate(time.Millisecond) || at > scenario.MaxDuration {
 		return Action{}, fmt.Errorf("%q: expected a time and a command, such as 1:05 fault crash worker-1", text)
 	}
@@ -185,7 +185,7 @@ func (r *InteractiveRun) UserIntervened() bool {
 // startCommand starts the action's command. If another command is still running, the new one gets its own terminal.
 func (r *InteractiveRun) startCommand(a Action) {
 	enter := r.run.TypeCommand
-	if r.Drill.isOpen() {
+	if r.Drill.acceptsInput() {
 		enter = r.Drill.Played.Type
 	}
 	typed := enter(a.Run)
@@ -202,7 +202,7 @@ func (r *InteractiveRun) startCommand(a Action) {
 			return line, more
 		}
 	// for example, when a drill session is replayed for grading
-	case r.Drill.isOpen() || a.Input != "" || a.InterruptAfter != nil:
+	case r.Drill.acceptsInput() || a.Input != "" || a.InterruptAfter != nil:
 		typed.ReplayInput(a.RecordedCommand)
 	}
 }
@@ -274,7 +274,7 @@ func (r *InteractiveRun) Shell() *shell.Session { return r.run.ShellSession(spec
 
 // PromptHostAndDir returns the machine and directory to show in the prompt, or "" in the administrator's home directory.
 func (r *InteractiveRun) PromptHostAndDir() string {
-	machine, dir := r.Shell().Location()
+	machine, dir := r.Shell().CurrentMachineAndDir()
 	if machine == spec.AdminMachineName && dir == "~" {
 		return ""
 	}

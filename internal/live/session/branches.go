@@ -36,7 +36,7 @@ func (t *Branch) String() string {
 	requests := 0
 	for _, a := range t.Actions[same:] {
 		if a.ClientMessage == nil {
-			own = append(own, scenario.FormatClock(a.At.Truncate(time.Second))+" $ "+printable.EscapeLine(story.FirstLine(a.String())))
+			own = append(own, scenario.FormatScenarioTime(a.At.Truncate(time.Second))+" $ "+printable.EscapeLine(story.FirstLine(a.String())))
 		} else if a.ClientMessage.Action == gateway.ActionRequest {
 			requests++
 		}
@@ -92,7 +92,7 @@ func (s *Session) SwitchToBranch(t *Branch) {
 			}
 		}
 	}
-	next, from := s.runAdvancedTo(acts, at), s.updateCurrentBranch()
+	next, from := s.replayRunUpTo(acts, at), s.updateCurrentBranch()
 	s.InteractiveRun.close()
 	next.Terminal, s.InteractiveRun = s.InteractiveRun.Terminal, next
 	if i := slices.IndexFunc(s.otherBranches, func(t *Branch) bool { return t.hasPrefix(from) }); i >= 0 {
@@ -111,7 +111,7 @@ func (s *Session) SwitchToBranch(t *Branch) {
 // Undo rewinds to just before the last command or the last write by a real client, and returns its description, or ""
 // if there is nothing to undo.
 func (s *Session) Undo() (command string) {
-	changes := s.Clients().UserActions
+	changes := s.ConnectedClients().UserActions
 	for n, a := range slices.Backward(s.Actions) {
 		command = a.String()
 		if i := slices.IndexFunc(changes, func(c gateway.UserAction) bool { return c.Request == a.ClientMessage }); i >= 0 {

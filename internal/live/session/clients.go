@@ -12,7 +12,7 @@ import (
 
 // ReceiveClientMessage timestamps and applies a message from a real client. Unlike a typed command, it does not suspend the
 // scenario's steps, and the precomputed future is kept for a while; see forecast.
-func (s *Session) ReceiveClientMessage(m *gateway.Message) {
+func (s *Session) ReceiveClientMessage(m *gateway.ClientMessage) {
 	m.At = max(s.Now(), time.Nanosecond)
 	s.performAction(Action{At: m.At, ClientMessage: m}, nil)
 }
@@ -25,11 +25,11 @@ func (r *InteractiveRun) applyClientMessage(a Action) {
 	r.Advance(a.At, neverStopCondition)
 }
 
-// Clients returns the real clients that are connected to the run.
-func (r *InteractiveRun) Clients() *gateway.Clients { return r.run.ClientGateway() }
+// ConnectedClients returns the real clients that are connected to the run.
+func (r *InteractiveRun) ConnectedClients() *gateway.Clients { return r.run.ClientGateway() }
 
 // ReceivedClientMessages returns all messages from real clients so far. The caller must not modify the slice.
-func (r *InteractiveRun) ReceivedClientMessages() []*gateway.Message {
+func (r *InteractiveRun) ReceivedClientMessages() []*gateway.ClientMessage {
 	return r.run.ReceivedClientMessages()
 }
 
@@ -38,8 +38,8 @@ func (r *InteractiveRun) RefusesConnectionTo(address string) bool {
 	return r.run.Cluster.Machine(spec.AdminMachineName).DialWouldBeRefused(address)
 }
 
-// SameAddress reports whether two addresses or URLs name the same port of the same machine.
-func (r *InteractiveRun) SameAddress(a, b string) bool {
+// IsSameEndpoint reports whether two addresses or URLs name the same port of the same machine.
+func (r *InteractiveRun) IsSameEndpoint(a, b string) bool {
 	hostA, portA, errA := hardware.SplitAddress(a)
 	hostB, portB, errB := hardware.SplitAddress(b)
 	m := r.run.Cluster.Machine(hostA)
@@ -94,7 +94,7 @@ func (s *Session) dropStaleForecast() {
 	const recent = 10 * time.Second // A heuristic: five Lease renewals.
 	switch {
 	case s.forecastRun == nil || s.forecastIncludesAllActions():
-	case s.forecastState.clientWritesAtStart != len(s.Clients().UserActions):
+	case s.forecastState.clientWritesAtStart != len(s.ConnectedClients().UserActions):
 		s.invalidateForecast()
 	case s.resumeBackgroundWork == nil && s.Now()-s.forecastState.startedAt > recent:
 		s.forecastRun.close()

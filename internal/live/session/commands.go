@@ -21,9 +21,9 @@ import (
 
 // The possible effects of a command, judged from its text alone. Lower values are more invasive.
 const (
-	commandMutates   = iota // the command may change something
-	commandWatches          // the command prints the current state and streams changes until it is interrupted
-	commandReadsOnly        // the command only prints the current state
+	commandMutates        = iota // the command may change something
+	commandStreamsChanges        // the command prints the current state and streams changes until it is interrupted
+	commandReadsOnly             // the command only prints the current state
 )
 
 // IsReadOnly reports whether a command only prints the current state, as kubectl get does. It returns false for
@@ -31,17 +31,17 @@ const (
 func IsReadOnly(command string) bool { return classifyShellScript(command) == commandReadsOnly }
 
 // IsWatch reports whether a command streams changes without modifying anything, as kubectl get -w does.
-func IsWatch(command string) bool { return classifyShellScript(command) == commandWatches }
+func IsWatch(command string) bool { return classifyShellScript(command) == commandStreamsChanges }
 
 //go:embed programs.yaml
-var programsYAML []byte
+var commandPatternsYAML []byte
 
 // commandPatternsByEffect returns one command pattern per effect, indexed by effect. The first pattern that matches wins.
 var commandPatternsByEffect = sync.OnceValue(func() []*regexp.Regexp {
 	var lists struct{ Acts, Watches, Reads []string }
-	must(yaml.UnmarshalStrict(programsYAML, &lists))
+	must(yaml.UnmarshalStrict(commandPatternsYAML, &lists))
 	one := func(of []string) *regexp.Regexp { return regexp.MustCompile("(?s)^(" + strings.Join(of, "|") + ")") }
-	return []*regexp.Regexp{commandMutates: one(lists.Acts), commandWatches: one(lists.Watches), commandReadsOnly: one(lists.Reads)}
+	return []*regexp.Regexp{commandMutates: one(lists.Acts), commandStreamsChanges: one(lists.Watches), commandReadsOnly: one(lists.Reads)}
 })
 
 // flagsWithValue lists the flags that can precede a subcommand and take their value as a separate argument.
@@ -107,7 +107,7 @@ func classifyShellCommand(call *syntax.CallExpr) int {
 	case name == "ssh" && allLiteral && len(args) > 1 && !strings.HasPrefix(args[0], "-"):
 		return classifyShellScript(strings.Join(args[1:], " "))
 	case name == "watch" && allLiteral && classifyShellScript(strings.TrimLeft(strings.Join(args, " "), "-ndt0123456789. ")) == commandReadsOnly:
-		return commandWatches
+		return commandStreamsChanges
 	case name == "k":
 		name = "kubectl"
 	}

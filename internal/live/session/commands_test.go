@@ -22,7 +22,7 @@ func TestCommandsAreClassifiedByEffect(t *testing.T) {
 		"ssh cp-1 journalctl -fu etcd", "tail -f /var/log/syslog", "watch -n 1 kubectl get pods",
 		"journalctl -f", "kubectl get --watch pods",
 	} {
-		assert.Equal(t, commandWatches, classifyShellScript(command), command)
+		assert.Equal(t, commandStreamsChanges, classifyShellScript(command), command)
 	}
 	for _, command := range []string{
 		"", "kubectl delete pod web", "kubectl get pods > pods.txt", "kubectl get pods | xargs kubectl delete pod",

@@ -16,20 +16,20 @@ import (
 // Drill holds the drill state of a run. Time zero is when the prompt opened. After "done", the hidden part of the
 // scenario runs and the drill is graded. From then on, any command is allowed and no causes are hidden.
 type Drill struct {
-	Played           *drill.Drill
-	Ended            bool             // the user typed "done", or the time limit was reached
-	Done             time.Duration    // the time at which the prompt closed
-	Result           *drill.Result    // the grade; nil until the drill is graded
-	After            *story.RunRecord // the report of what happened after "done"; nil until the drill is graded
-	GradeNotYetShown bool             // the grade has not been shown yet
-	Wrong            string           // describes a problem with the drill's initial state; "" if there is none
+	Played              *drill.Drill
+	Ended               bool             // the user typed "done", or the time limit was reached
+	Done                time.Duration    // the time at which the prompt closed
+	Result              *drill.Result    // the grade; nil until the drill is graded
+	After               *story.RunRecord // the report of what happened after "done"; nil until the drill is graded
+	GradeNotYetShown    bool             // the grade has not been shown yet
+	InitialStateProblem string           // describes a problem with the drill's initial state; "" if there is none
 
 	Kept    string // the file in which the typed commands were saved; "" if there is none
 	NotHere string // why the file could not be saved in the current directory; "" if it was
 
-	lastEventBeforePrompt sim.EventID    // the last event before the prompt opened
-	lastEventBeforeClose  sim.EventID    // the last event before the prompt closed
-	earlierPhases         *runner.Result // the combined result of the phases that have ended
+	lastEventBeforePromptOpened sim.EventID    // the last event before the prompt opened
+	lastEventBeforePromptClosed sim.EventID    // the last event before the prompt closed
+	earlierPhases               *runner.Result // the combined result of the phases that have ended
 }
 
 // openDrill runs a drill up to the point where its prompt opens.
@@ -40,9 +40,9 @@ func (s *Session) openDrill() (*InteractiveRun, error) {
 		return nil, err
 	}
 	r := newRecordedRun(d.ScenarioRun)
-	r.Drill = &Drill{Played: d, lastEventBeforePrompt: sim.EventID(d.Kernel.Trace().Len())}
+	r.Drill = &Drill{Played: d, lastEventBeforePromptOpened: sim.EventID(d.Kernel.Trace().Len())}
 	if n := len(d.SetupFailures); n > 0 {
-		r.Drill.Wrong = printable.EscapeLine(d.SetupFailures[n-1].Name + ": " + d.SetupFailures[n-1].Detail)
+		r.Drill.InitialStateProblem = printable.EscapeLine(d.SetupFailures[n-1].Name + ": " + d.SetupFailures[n-1].Detail)
 	}
 	return r, nil
 }
@@ -51,18 +51,18 @@ func (s *Session) openDrill() (*InteractiveRun, error) {
 // graded here.
 func (d *Drill) HidesRootCauses() bool { return d != nil && d.Result == nil }
 
-// isOpen reports whether the drill's prompt accepts input.
-func (d *Drill) isOpen() bool { return d != nil && !d.Ended }
+// acceptsInput reports whether the drill's prompt accepts input.
+func (d *Drill) acceptsInput() bool { return d != nil && !d.Ended }
 
 // redactSetupEvents removes everything that happened before the prompt opened from a report. Until the drill is graded, it also
 // removes what an administrator could not see: faults, the active controller managers and schedulers, and why requests
 // were refused.
 func (d *Drill) redactSetupEvents(run *story.RunRecord) {
-	hideEventsUpTo(run, d.lastEventBeforePrompt)
+	hideEventsUpTo(run, d.lastEventBeforePromptOpened)
 	if d.Result != nil {
 		return
 	}
-	run.Changes = slices.DeleteFunc(slices.Clone(run.Changes), func(c story.Change) bool {
+	run.Changes = slices.DeleteFunc(slices.Clone(run.Changes), func(c story.StateChange) bool {
 		return c.Kind == story.FaultChange
 	})
 	for i := range run.Changes {
@@ -91,7 +91,7 @@ func hideEventsUpTo(run *story.RunRecord, before sim.EventID) {
 
 // handleDrillCommand runs a drill command such as hint, and reports whether command was one.
 func (r *InteractiveRun) handleDrillCommand(command string) bool {
-	if !r.Drill.isOpen() {
+	if !r.Drill.acceptsInput() {
 		return false
 	}
 	text, answered := r.Drill.Played.RunBuiltin(command)
@@ -103,7 +103,7 @@ func (r *InteractiveRun) handleDrillCommand(command string) bool {
 func (r *InteractiveRun) advanceDrillPhase() {
 	d := r.Drill
 	// after "exit", wait for the shell to finish first
-	if d.isOpen() && d.Played.IsOver() && !(d.Played.Shell().Closed() && r.IsCommandRunning()) {
+	if d.acceptsInput() && d.Played.IsOver() && !(d.Played.Shell().Closed() && r.IsCommandRunning()) {
 		r.closeDrillPrompt()
 	}
 	// only the teacher may see the grade of a sealed drill
@@ -119,8 +119,8 @@ func (r *InteractiveRun) closeDrillPrompt() {
 	if d.Played.Ended() {
 		d.Played.RunBuiltin("done") // "done" is implied when the time limit is reached
 	}
-	d.earlierPhases, d.lastEventBeforeClose = r.resultSoFar(), sim.EventID(r.run.Kernel.Trace().Len())
-	must(d.Played.ClosePrompt(0))
+	d.earlierPhases, d.lastEventBeforePromptClosed = r.resultSoFar(), sim.EventID(r.run.Kernel.Trace().Len())
+	must(d.Played.EndLearnerPhase(0))
 	d.Ended, r.commands = true, nil
 }
 
@@ -134,7 +134,7 @@ func (r *InteractiveRun) gradeDrill() {
 	result, err := d.Played.Finish()
 	must(err)
 	d.Result, d.After = result, story.NewRunRecord(r.run, result.After, r.recorder)
-	hideEventsUpTo(d.After, d.lastEventBeforeClose)
+	hideEventsUpTo(d.After, d.lastEventBeforePromptClosed)
 	d.After.Sanitize()
 	printable.SanitizeAllStrings(&d.Result.Grade)
 	printable.SanitizeAllStrings(&d.Result.Harm)
@@ -192,7 +192,7 @@ func (r *InteractiveRun) AnswerDrillQuery(line string) (text string, answered bo
 	case d == nil || line == "" || strings.HasPrefix(line, "save"):
 		return "", false
 	case d.Ended && slices.Contains([]string{"hint", "done", "status"}, line):
-		return "You finished at " + scenario.FormatClock(d.Done) + ". Press u to go back.", true
+		return "You finished at " + scenario.FormatScenarioTime(d.Done) + ". Press u to go back.", true
 	case d.Ended && line != "task", line == "hint", line == "done": // hint and done are recorded as actions
 		return "", false
 	default:

@@ -65,7 +65,7 @@ func (s *Session) maxForecastLookahead() time.Duration {
 	if s.Drill != nil && s.Drill.Ended && s.Scenario.IsHiddenFromLearner() {
 		return 0 // a sealed drill shows nothing after "done"
 	}
-	if s.Drill.isOpen() {
+	if s.Drill.acceptsInput() {
 		most = min(max(s.Drill.Played.TimeLimit()-s.Now()-time.Second, 0), most)
 	}
 	return most
@@ -80,8 +80,8 @@ func (s *Session) isLargeCluster() bool {
 
 func (s *Session) precomputeForecastAndAdvice(at time.Duration) {
 	if s.forecastRun == nil {
-		s.forecastState.startedAt, s.forecastState.clientWritesAtStart = s.Now(), len(s.Clients().UserActions)
-		s.forecastRun = s.runAdvancedTo(s.Actions, s.Now())
+		s.forecastState.startedAt, s.forecastState.clientWritesAtStart = s.Now(), len(s.ConnectedClients().UserActions)
+		s.forecastRun = s.replayRunUpTo(s.Actions, s.Now())
 	}
 	for _, ahead := range forecastHorizons {
 		ahead = min(ahead, s.maxForecastLookahead())
@@ -92,7 +92,7 @@ func (s *Session) precomputeForecastAndAdvice(at time.Duration) {
 		s.forecastRun.Report()
 	}
 	if !s.standbyRunIsReady(at) {
-		spare := s.runAdvancedTo(s.Actions, at)
+		spare := s.replayRunUpTo(s.Actions, at)
 		s.standbyRun.close()
 		s.standbyRun = spare
 	}
@@ -171,7 +171,7 @@ func (s *Session) computeRepairAdvice() {
 	if without.FullyStableSince <= now || len(story.MeasureRecovery(s.InteractiveRun.Report()).UnresolvedProblems) == 0 {
 		return
 	}
-	best, least := without, s.earliestRepairTrialEnd()
+	best, least := without, s.earliestRepairSuccessTime()
 	for _, repair := range s.InteractiveRun.candidateRepairs() {
 		t := s.tryRepair(repair, now, max(least, now), max(most, least-now))
 		if slices.Compare(t.sortKey(), best.sortKey()) >= 0 {
@@ -185,9 +185,9 @@ func (s *Session) computeRepairAdvice() {
 	}
 }
 
-// earliestRepairTrialEnd returns the earliest time at which a trial may declare success: shortly after requests start to fail
+// earliestRepairSuccessTime returns the earliest time at which a trial may declare success: shortly after requests start to fail
 // without a repair.
-func (s *Session) earliestRepairTrialEnd() (last time.Duration) {
+func (s *Session) earliestRepairSuccessTime() (last time.Duration) {
 	const late = 20 * time.Second // A heuristic: a command may merely delay a failure by this much.
 	for _, t := range s.forecastRun.cachedReport.Traffic {
 		for _, spell := range t.Outages {

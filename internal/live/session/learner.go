@@ -27,11 +27,11 @@ import (
 // Question is a quiz question that is shown to the learner before a scenario step.
 type Question struct {
 	*scenario.Question
-	At            time.Duration    // when the question is asked: just before its step
-	Shown         time.Duration    // the time at which the run reveals the answer
-	Run           *story.RunRecord // a complete run of the scenario, from which the answer is taken
-	CorrectAnswer runner.QuizAnswer
-	Answer        learn.Answer // the learner's answer and whether it was correct
+	At              time.Duration    // when the question is asked: just before its step
+	Shown           time.Duration    // the time at which the run reveals the answer
+	AnswerSourceRun *story.RunRecord // a complete run of the scenario, from which the answer is taken
+	CorrectAnswer   runner.QuizAnswer
+	Answer          learn.GradedAnswer // the learner's answer and whether it was correct
 }
 
 // Questions returns the scenario's questions that come after the session's start time, in order. It returns none in a
@@ -63,7 +63,7 @@ func QuizQuestionsOf(s *scenario.Scenario, whole *story.RunRecord) (all []Questi
 			continue
 		}
 		at := time.Duration(whole.Result.Steps[step].T)
-		asked := Question{Question: q, At: max(at-time.Microsecond, 0), Shown: at + time.Second, Run: whole,
+		asked := Question{Question: q, At: max(at-time.Microsecond, 0), Shown: at + time.Second, AnswerSourceRun: whole,
 			CorrectAnswer: right}
 		if right.Shown != nil {
 			asked.Shown = max(asked.Shown, time.Duration(right.Shown.T))
@@ -93,9 +93,9 @@ func (q *Question) AnswerHint() string {
 func (q *Question) Verdict() string {
 	a := q.Answer
 	switch {
-	case a.Right && a.Given != a.Answer:
+	case a.IsCorrect && a.Given != a.Answer:
 		return fmt.Sprintf("✓ Correct: you said %s, and it was %s.", a.Given, a.Answer)
-	case a.Right:
+	case a.IsCorrect:
 		return "✓ Correct: " + a.Answer + "."
 	case a.Given == "":
 		return "✗ The answer is: " + a.Answer + "."
@@ -103,15 +103,15 @@ func (q *Question) Verdict() string {
 	return fmt.Sprintf("✗ Not quite. The answer is: %s. You said: %s.", a.Answer, a.Given)
 }
 
-// Explain writes the reason for the correct answer and the chain of causes that led to it in this run.
-func (q *Question) Explain(w io.Writer, style story.Style) {
+// ExplainAnswer writes the reason for the correct answer and the chain of causes that led to it in this run.
+func (q *Question) ExplainAnswer(w io.Writer, style story.Style) {
 	story.WriteMarkdown(w, style, q.Because)
 	shown := q.CorrectAnswer.Shown
 	if shown == nil {
 		return
 	}
 	story.WriteMarkdown(w, style, fmt.Sprintf("In this run: %s (%s).", shown.Name, story.FormatClock(time.Duration(shown.T))))
-	links := story.CausalChain(q.Run, shown.Event, false)
+	links := story.CausalChain(q.AnswerSourceRun, shown.Event, false)
 	if len(links) == 0 || links[0].Time < q.At || len(links) < 3 && links[len(links)-1].Event.Reason == "Command" {
 		return // skip chains that predate the question or only repeat the command it mentions
 	}
@@ -121,7 +121,7 @@ func (q *Question) Explain(w io.Writer, style story.Style) {
 	fmt.Fprintf(w, "  Causal chain, latest first: %s\n", links[0].Event.Object)
 	var text strings.Builder
 	style.Width -= 2
-	story.WriteCausalChain(&text, q.Run, links, style)
+	story.WriteCausalChain(&text, q.AnswerSourceRun, links, style)
 	fmt.Fprintln(w, "  "+strings.ReplaceAll(strings.TrimSuffix(text.String(), "\n"), "\n", "\n  "))
 }
 
@@ -225,38 +225,38 @@ func (s *Session) PrintDrillResult(w io.Writer, style story.Style) {
 	d := s.Drill
 	about := struct {
 		*Drill
-		Missed  []drill.Entry      // the checks that failed
-		Mistake *scenario.Solution // a known wrong solution that resembles the typed commands; nil if there is none
-		Typed   []string           // the commands that the learner typed
-		Word    string             // the scenario's name and settings as a command-line argument
-		How     string             // the ksim subcommand that opened the drill
-		Replay  string             // the command that replays the drill as it was typed
-		Next    uint64             // a different seed to try next
-		OnPage  bool               // the drill runs in a browser, where ksim commands cannot be typed
-		ForExam string             // instructions to show after an exam drill; "" outside an exam
+		Missed  []drill.CriterionResult // the checks that failed
+		Mistake *scenario.Solution      // a known wrong solution that resembles the typed commands; nil if there is none
+		Typed   []string                // the commands that the learner typed
+		Word    string                  // the scenario's name and settings as a command-line argument
+		How     string                  // the ksim subcommand that opened the drill
+		Replay  string                  // the command that replays the drill as it was typed
+		Next    uint64                  // a different seed to try next
+		OnPage  bool                    // the drill runs in a browser, where ksim commands cannot be typed
+		ForExam string                  // instructions to show after an exam drill; "" outside an exam
 	}{Drill: d, Word: s.scenarioArgument(), How: s.options.DrillSubcommand, Replay: s.ReplayCommand(d.Kept), Next: d.Result.Seed + 1,
 		OnPage: s.options.InBrowser}
 	if s.options.ExamName != "" {
 		about.ForExam = examDrillSavedMessage
 	}
-	for _, line := range d.Played.Transcript().Lines() {
+	for _, line := range d.Played.Transcript().RecordedCommands() {
 		if line.Run != "hint" && line.Run != "done" {
 			about.Typed = append(about.Typed, line.Run)
 		}
 	}
 	about.Missed = slices.DeleteFunc(slices.Concat(d.Result.Grade, d.Result.Harm),
-		func(e drill.Entry) bool { return e.Held })
-	about.Mistake = closestKnownWrongSolution(d.Played.ResolvedScenario().Wrong, about.Missed, strings.Join(about.Typed, "\n"))
+		func(e drill.CriterionResult) bool { return e.Held })
+	about.Mistake = closestKnownWrongSolution(d.Played.ResolvedScenario().WrongSolutions, about.Missed, strings.Join(about.Typed, "\n"))
 	story.WriteGrade(w, d.After, about, style)
 }
 
 // closestKnownWrongSolution returns the known wrong solution that is most similar to the typed commands and fails one of the same
 // checks, or nil.
-func closestKnownWrongSolution(known []scenario.Solution, missed []drill.Entry, typed string) (nearest *scenario.Solution) {
+func closestKnownWrongSolution(known []scenario.Solution, missed []drill.CriterionResult, typed string) (nearest *scenario.Solution) {
 	bestSimilarity := 0.6 // A heuristic: the minimum similarity, at which both scripts mostly consist of the same words.
 	for i, k := range known {
 		share := difflib.NewMatcher(strings.Fields(k.Run), strings.Fields(typed)).Ratio()
-		fits := func(e drill.Entry) bool { return e.Name == k.Fails }
+		fits := func(e drill.CriterionResult) bool { return e.Name == k.Fails }
 		if share > bestSimilarity && slices.ContainsFunc(missed, fits) {
 			nearest, bestSimilarity = &known[i], share
 		}

@@ -39,7 +39,7 @@ func ParseLink(link string) (ParsedLink, error) {
 	m.ScenarioName = ScenarioNameInLink(link)
 	at, query, _ := strings.Cut(link[len(m.ScenarioName):], "?")
 	if at != "" {
-		clock, ok := scenario.ParseClock(at[1:])
+		clock, ok := scenario.ParseScenarioTime(at[1:])
 		if !ok || clock > scenario.MaxDuration {
 			return ParsedLink{}, fmt.Errorf("%s: %q is not a time up to %s; expected a time such as 7:12 or 90s after the @",
 				link, at[1:], scenario.FormatDuration(scenario.MaxDuration))

@@ -31,15 +31,15 @@ type Repair struct {
 type repairCost int
 
 const (
-	repairCostNone    repairCost = iota // the repair loses nothing
-	repairCostReplace                   // the repair replaces pods or configuration files
-	repairCostRevert                    // the repair reverts an intentional change
+	repairCostNone              repairCost = iota // the repair loses nothing
+	repairCostReplacesResources                   // the repair replaces pods or configuration files
+	repairCostRevertsChange                       // the repair reverts an intentional change
 )
 
 // candidateRepairs returns the commands that are worth trying in the current state of the cluster.
 func (r *InteractiveRun) candidateRepairs() []Repair {
 	f := &repairFinder{clusterState: r.run.Cluster.World(), cluster: r.run.Scenario.Spec}
-	f.undoSteps(r.run.PartialResult().Steps)
+	f.revertMovesAndTaints(r.run.PartialResult().Steps)
 	f.startMachines()
 	f.clearFaults()
 	f.repairNodes()
@@ -63,14 +63,14 @@ func (f *repairFinder) add(repair Repair) {
 	}
 }
 
-// Patterns for the typed commands that undoSteps can reverse.
+// Patterns for the typed commands that revertMovesAndTaints can reverse.
 var (
 	mvCommandPattern    = regexp.MustCompile(`^(ssh \S+ )?mv (\S*/)([^/\s]+) (\S*/)$`)
 	taintCommandPattern = regexp.MustCompile(`^kubectl taint .*[^-]$`)
 )
 
-// undoSteps proposes moving files back and removing taints that earlier commands added.
-func (f *repairFinder) undoSteps(steps []runner.StepResult) {
+// revertMovesAndTaints proposes moving files back and removing taints that earlier commands added.
+func (f *repairFinder) revertMovesAndTaints(steps []runner.StepResult) {
 	for _, step := range steps {
 		command := strings.TrimSpace(step.Command)
 		if match := mvCommandPattern.FindStringSubmatch(command); match != nil {
@@ -175,7 +175,7 @@ const certRenewalScript = "kubeadm certs renew all; " +
 // repairControlPlane proposes kubeadm commands that regenerate the manifests of stopped components and renew
 // certificates.
 func (f *repairFinder) repairControlPlane() {
-	if f.cluster.Install != spec.InstallKubeadm {
+	if f.cluster.InstallMethod != spec.InstallKubeadm {
 		return
 	}
 	for _, server := range f.clusterState.APIReady() {
@@ -192,7 +192,7 @@ func (f *repairFinder) repairControlPlane() {
 				f.add(Repair{
 					Command: "ssh " + name + " kubeadm init phase control-plane " + component,
 					Summary: "regenerate the kube-" + component + " manifest",
-					cost:    repairCostReplace,
+					cost:    repairCostReplacesResources,
 				})
 			}
 		}
@@ -200,14 +200,14 @@ func (f *repairFinder) repairControlPlane() {
 			f.add(Repair{
 				Command: "ssh " + name + " kubeadm init phase etcd local",
 				Summary: "regenerate the etcd manifest on " + name,
-				cost:    repairCostReplace,
+				cost:    repairCostReplacesResources,
 			})
 		}
 		if !server.Ready || len(f.clusterState.ActingLeaders("kube-controller-manager")) == 0 {
 			f.add(Repair{
 				Command: fmt.Sprintf("ssh %s '%s'; scp %s:/etc/kubernetes/admin.conf ~/.kube/config", name, certRenewalScript, name),
 				Summary: "renew the certificates on " + name,
-				cost:    repairCostReplace,
+				cost:    repairCostReplacesResources,
 			})
 		}
 	}
@@ -224,13 +224,13 @@ func (f *repairFinder) repairDeployments() {
 		namespace := NamespaceFlag(d.Namespace)
 		if !rolloutComplete(d) {
 			if d.Status.UpdatedReplicas < d.Status.Replicas || d.Generation > 1 {
-				f.add(Repair{Command: "kubectl rollout undo deployment " + d.Name + namespace, cost: repairCostRevert})
+				f.add(Repair{Command: "kubectl rollout undo deployment " + d.Name + namespace, cost: repairCostRevertsChange})
 			}
-			f.add(Repair{Command: "kubectl rollout restart deployment " + d.Name + namespace, cost: repairCostReplace})
+			f.add(Repair{Command: "kubectl rollout restart deployment " + d.Name + namespace, cost: repairCostReplacesResources})
 		}
 		if f.blockedByPDB(d) {
 			command := fmt.Sprintf("kubectl scale deployment %s --replicas=%d%s", d.Name, *d.Spec.Replicas+1, namespace)
-			f.add(Repair{Command: command, cost: repairCostReplace})
+			f.add(Repair{Command: command, cost: repairCostReplacesResources})
 		}
 	}
 }

@@ -127,9 +127,9 @@ func must(err error) {
 	}
 }
 
-// runAdvancedTo returns a run at the given time with all earlier actions applied. It reuses the spare run if that has not gone
+// replayRunUpTo returns a run at the given time with all earlier actions applied. It reuses the spare run if that has not gone
 // past them.
-func (s *Session) runAdvancedTo(acts []Action, to time.Duration) *InteractiveRun {
+func (s *Session) replayRunUpTo(acts []Action, to time.Duration) *InteractiveRun {
 	var r *InteractiveRun
 	if s.standbyRun.canAdvanceTo(acts, to) {
 		r, s.standbyRun = s.standbyRun, nil
@@ -160,7 +160,7 @@ func (s *Session) replay(r *InteractiveRun, acts []Action, to time.Duration) *In
 		r.Advance(to, neverStopCondition)
 	}
 	r.pendingOutput.Reset()
-	r.setNotes(s.Scenario.Notes) // the notes may have changed in the meantime
+	r.setTimelineNotes(s.Scenario.Notes) // the notes may have changed in the meantime
 	ended = true
 	return r
 }
@@ -213,7 +213,7 @@ func (s *Session) PreviewCommandOutput(at time.Duration, command string) string 
 
 // runInClusterCopy runs a command in a copy of the cluster and returns its exit status.
 func (s *Session) runInClusterCopy(at time.Duration, command string, terminal *shell.LiveIO) (status int) {
-	r := s.runAdvancedTo(s.Actions, at)
+	r := s.replayRunUpTo(s.Actions, at)
 	defer r.close()
 	r.Terminal = terminal
 	r.typeCommand(command)
@@ -231,7 +231,7 @@ func (s *Session) ShareLink(at time.Duration) string {
 	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.ParamOverrides...)
 	word := s.options.ScenarioName
 	if s.options.DrillSubcommand == "" { // a drill always opens at its prompt
-		word += "@" + scenario.FormatClock(at.Truncate(time.Second))
+		word += "@" + scenario.FormatScenarioTime(at.Truncate(time.Second))
 	}
 	for _, a := range s.Actions {
 		if a.At <= at && a.ClientMessage == nil {
@@ -260,20 +260,22 @@ func AppendSettingsToLink(link string, settings []string) string {
 // escapes.
 var linkEscapePattern = regexp.MustCompile(`[&#\x00-\x1f\x7f]|%[0-9A-Fa-f]{2}`)
 
-// Note adds a note to the timeline at a time that has already been simulated. An empty text removes the notes at that
+// AddTimelineNote adds a note to the timeline at a time that has already been simulated. An empty text removes the notes at that
 // second.
-func (s *Session) Note(at time.Duration, text string) {
+func (s *Session) AddTimelineNote(at time.Duration, text string) {
 	notes := slices.Clone(s.Scenario.Notes)
 	if text == "" {
-		notes = slices.DeleteFunc(notes, func(n scenario.Note) bool { return scenario.FormatClock(n.At) == scenario.FormatClock(at) })
+		notes = slices.DeleteFunc(notes, func(n scenario.Note) bool {
+			return scenario.FormatScenarioTime(n.At) == scenario.FormatScenarioTime(at)
+		})
 	} else {
 		notes = append(notes, scenario.Note{At: at, Text: text})
 		slices.SortStableFunc(notes, func(a, b scenario.Note) int { return cmp.Compare(a.At, b.At) })
 	}
 	s.Scenario.Notes = notes
-	s.InteractiveRun.setNotes(notes)
+	s.InteractiveRun.setTimelineNotes(notes)
 	if s.forecastRun != nil {
-		s.forecastRun.setNotes(notes)
+		s.forecastRun.setTimelineNotes(notes)
 		s.forecastRun.Report()
 	}
 }
@@ -310,7 +312,7 @@ func (s *Session) DifferencesFromBaseline() []story.Line {
 		}
 		changed, err := play([]*scenario.Scenario{s.Scenario}, []uint64{s.options.Seed})
 		must(err)
-		s.baselineDiff, err = story.Baseline{RunAll: play, SkipExtraSeeds: s.options.InBrowser}.Compare(s.Scenario, changed)
+		s.baselineDiff, err = story.Baseline{RunScenarios: play, SkipExtraSeeds: s.options.InBrowser}.Compare(s.Scenario, changed)
 		must(err)
 	}
 	return s.baselineDiff.Lines()
@@ -328,7 +330,7 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 	if path == s.savedAs {
 		write = files.Replace
 	}
-	if err := s.write(path, write); err != nil {
+	if err := s.saveUsing(path, write); err != nil {
 		return "", err
 	}
 	s.savedAs = path
@@ -336,11 +338,11 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 }
 
 // SaveOverwriting saves the session to path, overwriting any existing file.
-func (s *Session) SaveOverwriting(path string) error { return s.write(path, files.Replace) }
+func (s *Session) SaveOverwriting(path string) error { return s.saveUsing(path, files.Replace) }
 
-// write saves the session. If the recording of real clients is too large for a scenario file, it is written to a
+// saveUsing saves the session. If the recording of real clients is too large for a scenario file, it is written to a
 // separate file in the same directory.
-func (s *Session) write(path string, write func(path string, text []byte) error) (err error) {
+func (s *Session) saveUsing(path string, write func(path string, text []byte) error) (err error) {
 	text, recording := []byte(nil), gateway.FormatRecording(s.ReceivedClientMessages())
 	copiedFrom, _ := s.clusterDumpReferences(path)
 	if len(recording) < source.MaxFileBytes/2 {
@@ -468,8 +470,8 @@ func (r *InteractiveRun) Report() *story.RunRecord {
 	return r.cachedReport
 }
 
-// setNotes replaces the notes in the run's timeline.
-func (r *InteractiveRun) setNotes(all []scenario.Note) {
+// setTimelineNotes replaces the notes in the run's timeline.
+func (r *InteractiveRun) setTimelineNotes(all []scenario.Note) {
 	r.run.Scenario.Notes, r.cachedReport = all, nil
 }
 

@@ -48,16 +48,16 @@ var dynamicFaultTargetPattern = regexp.MustCompile(`(^|[ ,@])(etcd|holder)/`)
 // timelineBuilder holds the state needed to build a Timeline from recorded runs.
 type timelineBuilder struct {
 	*Timeline
-	runs      []*Recording
+	runs      []*RecordedRun
 	stepTimes [][]stepTime // step times, indexed by run and then by step
 }
 
 // PredictTimeline builds the expected timeline from runs of the same scenario with different seeds. It returns an error if the
 // steps differ between runs or if no step changes the cluster.
-func PredictTimeline(name string, runs []*Recording) (*Timeline, error) {
+func PredictTimeline(name string, runs []*RecordedRun) (*Timeline, error) {
 	s := runs[0].scenario
 	p := &timelineBuilder{runs: runs, stepTimes: make([][]stepTime, len(runs)), Timeline: &Timeline{FormatVersion: 1, Scenario: name,
-		KubernetesVersion: s.Spec.Kubernetes, Seeds: len(runs), Settings: controllerManagerTimeouts(s.Spec)}}
+		KubernetesVersion: s.Spec.KubernetesVersion, Seeds: len(runs), Settings: controllerManagerTimeouts(s.Spec)}}
 	for _, m := range s.Spec.Machines() {
 		if m.Name != spec.AdminMachineName {
 			p.Machines = append(p.Machines, m.Name)
@@ -75,8 +75,8 @@ func PredictTimeline(name string, runs []*Recording) (*Timeline, error) {
 	if p.Steps == nil {
 		return nil, errors.New("none of its steps changes the cluster, so there is nothing to try")
 	}
-	ends := slices.Min(p.measureRuns(func(i int, r *Recording) time.Duration { return r.end.Sub(p.stepTimes[i][0].at) }))
-	p.EndsAfter = new(max(ends, 0).Truncate(timeRoundingUnit))
+	ends := slices.Min(p.measureEachRun(func(i int, r *RecordedRun) time.Duration { return r.end.Sub(p.stepTimes[i][0].at) }))
+	p.IgnoreEventsAfter = new(max(ends, 0).Truncate(timeRoundingUnit))
 	p.addEvents()
 	for step := range p.Steps {
 		p.addProbes(step, begun)
@@ -92,7 +92,7 @@ func PredictTimeline(name string, runs []*Recording) (*Timeline, error) {
 // controllerManagerTimeouts returns the controller manager settings that most often explain a difference between ksim and a real
 // cluster.
 func controllerManagerTimeouts(c *spec.ClusterSpec) map[string]time.Duration {
-	release, _ := api.ParseRelease(c.Kubernetes) // cannot fail: the cluster has already run with this version
+	release, _ := api.ParseRelease(c.KubernetesVersion) // cannot fail: the cluster has already run with this version
 	settings := map[string]time.Duration{gracePeriodFlag: release.NodeMonitorGracePeriod,
 		leaseDurationFlag: 15 * time.Second} // the default of --leader-elect-lease-duration in every release
 	for _, flag := range c.Flags["kube-controller-manager"] {
@@ -103,8 +103,8 @@ func controllerManagerTimeouts(c *spec.ClusterSpec) map[string]time.Duration {
 	return settings
 }
 
-// measureRuns calls measure for each run and returns the results.
-func (p *timelineBuilder) measureRuns(measure func(i int, r *Recording) time.Duration) (values []time.Duration) {
+// measureEachRun calls measure for each run and returns the results.
+func (p *timelineBuilder) measureEachRun(measure func(i int, r *RecordedRun) time.Duration) (values []time.Duration) {
 	for i, r := range p.runs {
 		values = append(values, measure(i, r))
 	}
@@ -112,8 +112,8 @@ func (p *timelineBuilder) measureRuns(measure func(i int, r *Recording) time.Dur
 }
 
 // startTime returns when the step or fault command with the given ID started.
-func (r *Recording) startTime(id string) time.Time {
-	if i := slices.IndexFunc(r.commands, func(c *command) bool { return c.faultID == id }); i >= 0 {
+func (r *RecordedRun) startTime(id string) time.Time {
+	if i := slices.IndexFunc(r.commands, func(c *executedCommand) bool { return c.faultID == id }); i >= 0 {
 		return r.commands[i].at
 	}
 	return r.stepRecords[id].at
@@ -128,8 +128,8 @@ func (p *timelineBuilder) findSteps() (ids []string) {
 		if id == "" {
 			id, run = stepID(c.step), first.result.Steps[c.step].Name
 		}
-		lacks := func(r *Recording) bool { return r.stepRecords[id] == nil }
-		near := func(r *Recording) bool {
+		lacks := func(r *RecordedRun) bool { return r.stepRecords[id] == nil }
+		near := func(r *RecordedRun) bool {
 			before := ids[len(ids)-1]
 			return r.startTime(id).Sub(r.startTime(before)) < minStepGap || r.stepRecords[id].at.Sub(r.stepRecords[before].at) < minStepGap
 		}
@@ -141,7 +141,7 @@ func (p *timelineBuilder) findSteps() (ids []string) {
 			run += ", once a machine has booted"
 		}
 		ids = append(ids, id)
-		at, tolerance := midpointAndTolerance(p.measureRuns(func(i int, r *Recording) time.Duration {
+		at, tolerance := midpointAndTolerance(p.measureEachRun(func(i int, r *RecordedRun) time.Duration {
 			p.stepTimes[i] = append(p.stepTimes[i], stepTime{at: r.stepRecords[id].at})
 			return r.stepRecords[id].at.Sub(p.stepTimes[i][0].at)
 		}), 0)
@@ -160,10 +160,10 @@ func midpointAndTolerance(values []time.Duration, resolution time.Duration) (mid
 
 // subjectMapperFor returns the subject mapper for a run. A node becomes "target of fault N" if that fault selects its
 // machine dynamically rather than by name.
-func (p *timelineBuilder) subjectMapperFor(r *Recording) eventSubjectMapper {
+func (p *timelineBuilder) subjectMapperFor(r *RecordedRun) eventSubjectMapper {
 	n := eventSubjectMapper{nodes: map[string]string{}, workloads: p.Workloads}
 	for _, c := range slices.Backward(r.commands) { // iterate backward so that the earliest fault determines the subject name
-		differs := func(other *Recording) bool {
+		differs := func(other *RecordedRun) bool {
 			return other.stepRecords[c.faultID] != nil && !slices.Equal(other.stepRecords[c.faultID].machines, r.stepRecords[c.faultID].machines)
 		}
 		if c.faultID != "" && (dynamicFaultTargetPattern.MatchString(c.text) || r.usesCommandSubstitution(c) || slices.ContainsFunc(p.runs, differs)) {
@@ -176,7 +176,7 @@ func (p *timelineBuilder) subjectMapperFor(r *Recording) eventSubjectMapper {
 }
 
 // usesCommandSubstitution reports whether the step that ran c contains a $(...) command substitution.
-func (r *Recording) usesCommandSubstitution(c *command) bool {
+func (r *RecordedRun) usesCommandSubstitution(c *executedCommand) bool {
 	return strings.Contains(r.scenario.Steps[c.step].Run, "$(")
 }
 
@@ -185,7 +185,7 @@ func (p *timelineBuilder) addEvents() {
 	times := map[eventKey]map[int]time.Time{} // the inner map is keyed by run index
 	for i, r := range p.runs {
 		// any order: the results are stored in a map
-		for k, at := range r.firstEventTimes(p.subjectMapperFor(r), p.stepTimes[i], p.stepTimes[i][0].at.Add(*p.EndsAfter)) {
+		for k, at := range r.firstEventTimes(p.subjectMapperFor(r), p.stepTimes[i], p.stepTimes[i][0].at.Add(*p.IgnoreEventsAfter)) {
 			if times[k] == nil {
 				times[k] = map[int]time.Time{}
 			}
@@ -256,7 +256,7 @@ func worksOnRealCluster(probe *runner.TrafficResult) bool { return probe.APIRequ
 
 // addProbes adds timeline entries for each probe's metrics, measured from the given step until the next step starts.
 func (p *timelineBuilder) addProbes(step int, ids []string) {
-	probed := slices.Min(p.measureRuns(func(i int, r *Recording) time.Duration {
+	probed := slices.Min(p.measureEachRun(func(i int, r *RecordedRun) time.Duration {
 		if step+1 < len(ids) {
 			return r.startTime(ids[step+1]).Sub(p.stepTimes[i][step].at)
 		}
@@ -279,7 +279,7 @@ func (p *timelineBuilder) addProbes(step int, ids []string) {
 			}
 		}
 		for _, figure := range []string{metricLongestOutage, metricLastFailure, metricP50Increase, metricP90Increase} {
-			resolution, rise := probe.Every, figure == metricP50Increase || figure == metricP90Increase
+			resolution, rise := probe.RequestInterval, figure == metricP50Increase || figure == metricP90Increase
 			if rise {
 				resolution = timeRoundingUnit
 			}

@@ -18,19 +18,19 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Recording is the Observation of a simulated run, together with the commands that the scenario's steps executed.
-type Recording struct {
+// RecordedRun is the Observation of a simulated run, together with the commands that the scenario's steps executed.
+type RecordedRun struct {
 	*Observation
 	scenario      *scenario.Scenario
 	result        *runner.Result
 	start, end    time.Time
-	commands      []*command
+	commands      []*executedCommand
 	workloads     []string
 	eventVersions []*corev1.Event // every version of every Event written during the run
 }
 
-// command is a shell command that a scenario step executed, after word expansion.
-type command struct {
+// executedCommand is a shell command that a scenario step executed, after word expansion.
+type executedCommand struct {
 	step    int // zero-based step index
 	at      time.Time
 	machine string // the machine on which the command ran
@@ -40,8 +40,8 @@ type command struct {
 }
 
 // RecordScenarioRun runs a scenario and observes it in the same way that the experiment script observes a real cluster.
-func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*Recording, error) {
-	r := &Recording{Observation: NewObservation()}
+func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*RecordedRun, error) {
+	r := &RecordedRun{Observation: NewObservation()}
 	options.OmitEvents = true
 	options.OnProbeResult = func(name string, sent, took time.Duration, ok bool) {
 		r.samplesByProbe[name] = append(r.samplesByProbe[name], probeSample{r.start.Add(sent), took, ok})
@@ -83,7 +83,7 @@ func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*Recording
 }
 
 // recordEvents records the Events written since the given position in the change history, and returns the new position.
-func (r *Recording) recordEvents(world truth.ActualClusterState, position uint64, now time.Time) uint64 {
+func (r *RecordedRun) recordEvents(world truth.ActualClusterState, position uint64, now time.Time) uint64 {
 	// a history gap can be ignored: an etcd restore adds no new Events
 	changes, position, _ := world.ObjectChangesSince(api.Events, position)
 	for _, change := range changes {
@@ -113,7 +113,7 @@ func (r *Recording) recordEvents(world truth.ActualClusterState, position uint64
 
 // recordWorkloads records the workloads that currently have pods. It skips static pods, probe pods, and Job pods, which
 // start and finish on their own.
-func (r *Recording) recordWorkloads(world truth.ActualClusterState) {
+func (r *RecordedRun) recordWorkloads(world truth.ActualClusterState) {
 	for _, o := range world.Objects(api.Pods) {
 		pod := o.(*corev1.Pod)
 		name, owner := pod.Name, metav1.GetControllerOf(pod)
@@ -131,10 +131,10 @@ func (r *Recording) recordWorkloads(world truth.ActualClusterState) {
 
 // recordCommands extracts the steps' commands from the trace and marks steps and faults as the script's log does. A
 // "fault start" is marked at the end of the first boot, because ksim cannot know how long a real machine takes to boot.
-func (r *Recording) recordCommands(k *sim.Kernel, boots map[string][]time.Time) {
-	from, faults := map[sim.EventID]*command{}, 0
+func (r *RecordedRun) recordCommands(k *sim.Kernel, boots map[string][]time.Time) {
+	from, faults := map[sim.EventID]*executedCommand{}, 0
 	for i, step := range r.result.Steps {
-		from[step.Event] = &command{step: i}
+		from[step.Event] = &executedCommand{step: i}
 		r.recordStep(stepID(i), performedStep{at: r.start.Add(step.T)})
 	}
 	for _, e := range k.Trace().SignificantEvents() {
@@ -146,7 +146,7 @@ func (r *Recording) recordCommands(k *sim.Kernel, boots map[string][]time.Time) 
 		switch {
 		case e.Reason == "Command":
 			args, _ := words.Fields(e.Name, func(string) string { return "" }) // cannot fail: the shell quoted the arguments
-			c = &command{step: c.step, at: at, machine: e.Machine, text: e.Name, args: args}
+			c = &executedCommand{step: c.step, at: at, machine: e.Machine, text: e.Name, args: args}
 			r.commands = append(r.commands, c)
 			if e.Object == "command/fault" {
 				faults++

@@ -28,7 +28,7 @@ func builtinScenario(t *testing.T, name string, params ...scenario.Param) *scena
 	return s
 }
 
-func recordRuns(t *testing.T, s *scenario.Scenario, first, count int) (runs []*Recording) {
+func recordRuns(t *testing.T, s *scenario.Scenario, first, count int) (runs []*RecordedRun) {
 	for seed := range count {
 		r, err := RecordScenarioRun(s, runner.Options{Seed: new(uint64(first + seed))})
 		require.NoError(t, err)
@@ -39,7 +39,7 @@ func recordRuns(t *testing.T, s *scenario.Scenario, first, count int) (runs []*R
 
 // predictedTimeline predicts a timeline from runs and round-trips it through its text form, as "ksim verify" would read
 // it.
-func predictedTimeline(t *testing.T, runs []*Recording) *Timeline {
+func predictedTimeline(t *testing.T, runs []*RecordedRun) *Timeline {
 	predicted, err := PredictTimeline("test", runs)
 	require.NoError(t, err)
 	read, err := ReadTimeline("x.sh", []byte(predicted.renderAsComments()))
@@ -49,7 +49,7 @@ func predictedTimeline(t *testing.T, runs []*Recording) *Timeline {
 
 // roundTripObservationFiles serializes a run into the files that the experiment script would collect, and parses them into an
 // Observation.
-func roundTripObservationFiles(t *testing.T, r *Recording, withLog bool) *Observation {
+func roundTripObservationFiles(t *testing.T, r *RecordedRun, withLog bool) *Observation {
 	events, err := json.Marshal(map[string]any{"kind": "List", "items": r.eventVersions})
 	require.NoError(t, err)
 	var log strings.Builder
@@ -85,7 +85,7 @@ func failedReportRows(r *Report) (rows []string) {
 
 // crossValidationFailures verifies each run against the timeline predicted from all other runs, and returns the failed rows of
 // every run that did not pass.
-func crossValidationFailures(t *testing.T, runs []*Recording, withLog bool) (alarms [][]string) {
+func crossValidationFailures(t *testing.T, runs []*RecordedRun, withLog bool) (alarms [][]string) {
 	for i, r := range runs {
 		report, err := Verify(predictedTimeline(t, slices.Delete(slices.Clone(runs), i, i+1)), roundTripObservationFiles(t, r, withLog), VerifyOptions{})
 		require.NoError(t, err)

@@ -27,8 +27,8 @@ var (
 
 // RenderBashScript renders an experiment as a bash script, with the timeline embedded in its comments. The error lists every part
 // of the scenario that the script cannot reproduce.
-func RenderBashScript(runs []*Recording, t *Timeline) (string, error) {
-	w := &scriptWriter{Recording: runs[0], timeline: t}
+func RenderBashScript(runs []*RecordedRun, t *Timeline) (string, error) {
+	w := &scriptWriter{RecordedRun: runs[0], timeline: t}
 	for _, r := range runs {
 		w.checkReproducible(r)
 	}
@@ -41,7 +41,7 @@ func RenderBashScript(runs []*Recording, t *Timeline) (string, error) {
 
 // scriptWriter translates the first recorded run into a bash script.
 type scriptWriter struct {
-	*Recording
+	*RecordedRun
 	timeline          *Timeline
 	unsupportedErrors []string
 	caveats           []string // notes on how the real faults differ from the simulated ones
@@ -61,7 +61,7 @@ func oneLine(text string) string { return strings.Join(strings.Fields(text), " "
 
 // checkReproducible records an error for everything in the run that the script cannot reproduce, and a caveat for everything it
 // reproduces differently.
-func (w *scriptWriter) checkReproducible(r *Recording) {
+func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 	for _, p := range r.result.Traffic {
 		if !worksOnRealCluster(&p) {
 			appendUnique(&w.caveats, "the probe %s is left out: only ksim can see the heartbeats inside a kubelet.", oneLine(p.Name))
@@ -200,7 +200,7 @@ func (w *scriptWriter) renderSteps() string {
 		case s.After != nil:
 			fmt.Fprintf(&calls, "  sleep %s\n", formatSeconds(*s.After))
 		}
-		fmt.Fprintf(&plan, "%6s  %s\n", scenario.FormatClock(result.T.Round(time.Second)),
+		fmt.Fprintf(&plan, "%6s  %s\n", scenario.FormatScenarioTime(result.T.Round(time.Second)),
 			strings.ReplaceAll(strings.TrimSpace(body), "\n", "\n        "))
 		if s.Machine != "" && s.Machine != spec.AdminMachineName {
 			w.checkSSHDestination(i, s.Machine)
@@ -237,7 +237,7 @@ func (w *scriptWriter) renderProbeCommands() string {
 			service = strings.NewReplacer("/", " ", ":", " ").Replace(service)
 			ask = fmt.Sprintf(`ask_url %s "$(service_url %s)"`, timeout, service)
 		}
-		text += fmt.Sprintf("  probe %s %s %s %s\n", p.From, shellQuote(p.Name), formatSeconds(p.Every), ask)
+		text += fmt.Sprintf("  probe %s %s %s %s\n", p.From, shellQuote(p.Name), formatSeconds(p.RequestInterval), ask)
 	}
 	if text == "" {
 		return "probes() { :; }\n\n"

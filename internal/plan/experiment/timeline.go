@@ -24,10 +24,10 @@ type Timeline struct {
 	Settings map[string]time.Duration `yaml:"settings"`
 	Machines []string                 `yaml:"machines"`
 	// each is namespace/name; Events of other workloads are ignored
-	Workloads       []string         `yaml:"workloads"`
-	Steps           []Step           `yaml:"steps" must:"be there"`
-	ForbiddenEvents []ForbiddenEvent `yaml:"never"`
-	EndsAfter       *time.Duration   `yaml:"ends"` // time since the first step after which Events are ignored
+	Workloads         []string         `yaml:"workloads"`
+	Steps             []Step           `yaml:"steps" must:"be there"`
+	ForbiddenEvents   []ForbiddenEvent `yaml:"never"`
+	IgnoreEventsAfter *time.Duration   `yaml:"ends"` // time since the first step after which Events are ignored
 }
 
 // Step is a fault or another cluster-changing scenario step, together with what is expected to happen before the next
@@ -211,7 +211,7 @@ func (t *Timeline) renderAsComments() string {
 	for _, n := range t.ForbiddenEvents {
 		say("  - %s", formatYAMLFlowMapping("event", n.Event, "of", n.Subject))
 	}
-	say("ends: %s", scenario.FormatDuration(*t.EndsAfter))
+	say("ends: %s", scenario.FormatDuration(*t.IgnoreEventsAfter))
 	return timelineStartMarker + "\n" + commentOut(b.String()) + timelineEndMarker + "\n"
 }
 

@@ -15,9 +15,9 @@ import (
 
 // VerifyOptions holds information from the user that is not in the observed files.
 type VerifyOptions struct {
-	Start    time.Time         // time of the first step; zero if unknown
-	Until    *time.Duration    // time since the first step after which steps and events are ignored; nil means no limit
-	Machines map[string]string // maps real machine names to the names used in the timeline
+	Start          time.Time         // time of the first step; zero if unknown
+	Until          *time.Duration    // time since the first step after which steps and events are ignored; nil means no limit
+	MachineAliases map[string]string // maps real machine names to the names used in the timeline
 }
 
 // Report is the result of comparing an observation with a timeline. Its JSON form is the output of "ksim verify -o
@@ -53,16 +53,16 @@ type ReportRow struct {
 
 // Possible values of Row.Verdict.
 const (
-	VerdictAsExpected   = "as expected"
-	VerdictNotChecked   = "not checked"
-	verdictMissing      = "missing"
-	verdictAbsent       = "absent" // an optional event did not occur
-	verdictEarly        = "early"
-	verdictLate         = "late"
-	verdictTooLow       = "too low"
-	verdictTooHigh      = "too high"
-	verdictForbidden    = "happened"
-	verdictNotPredicted = "not predicted" // the event occurred but was neither predicted nor forbidden
+	VerdictAsExpected     = "as expected"
+	VerdictNotChecked     = "not checked"
+	verdictMissing        = "missing"
+	verdictOptionalAbsent = "absent" // an optional event did not occur
+	verdictEarly          = "early"
+	verdictLate           = "late"
+	verdictTooLow         = "too low"
+	verdictTooHigh        = "too high"
+	verdictForbidden      = "happened"
+	verdictNotPredicted   = "not predicted" // the event occurred but was neither predicted nor forbidden
 )
 
 // timelineComparison holds the state needed to build a Report for one candidate time zero (the time of the first step).
@@ -83,8 +83,8 @@ type timelineComparison struct {
 // Verify compares an observation with a timeline. Mismatches are listed in the Report; an error means that the two
 // could not be compared at all.
 func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
-	for _, real := range slices.Sorted(maps.Keys(hints.Machines)) {
-		name := hints.Machines[real]
+	for _, real := range slices.Sorted(maps.Keys(hints.MachineAliases)) {
+		name := hints.MachineAliases[real]
 		about := func(e *TimelineEntry) bool { return e.Subject == nodeSubject(name) }
 		if !slices.Contains(t.Machines, name) && !slices.ContainsFunc(t.entries(), about) {
 			return nil, fmt.Errorf("--machine: the timeline has no machine %q; available: %s", name,
@@ -97,7 +97,7 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 	}
 	empty := len(o.events) == 0 // without any events, the absence of a forbidden or optional event proves nothing
 	checked := func(r ReportRow) bool {
-		return r.Verdict != VerdictNotChecked && (!empty || r.Step != "" && r.Verdict != verdictAbsent)
+		return r.Verdict != VerdictNotChecked && (!empty || r.Step != "" && r.Verdict != verdictOptionalAbsent)
 	}
 	if !slices.ContainsFunc(c.Entries, checked) {
 		return nil, errors.New("nothing can be checked: the files have no events, and none of the timeline's probes")
@@ -192,7 +192,7 @@ func nodeSubject(name string) string {
 func mapRealNodeNames(t *Timeline, o *Observation, hints VerifyOptions, zero time.Time) (n eventSubjectMapper, notes []string) {
 	n = eventSubjectMapper{nodes: map[string]string{}, workloads: slices.Clone(t.Workloads)}
 	settled, targets := map[string]bool{}, map[string]bool{}
-	for _, given := range []map[string]string{o.machineAliases, hints.Machines} {
+	for _, given := range []map[string]string{o.machineAliases, hints.MachineAliases} {
 		for real, name := range given { // any order: the results are stored in maps
 			n.nodes[real], settled[nodeSubject(name)] = nodeSubject(name), true
 		}
@@ -244,7 +244,7 @@ func compareWithTimeline(t *Timeline, o *Observation, hints VerifyOptions, zero 
 	c := &timelineComparison{Timeline: t, observed: o, timeZeroEntry: origin, matchedEventTimes: map[*TimelineEntry]time.Time{}, ambiguousEntries: map[*TimelineEntry]bool{},
 		Report: Report{Scenario: t.Scenario, Verdict: runner.VerdictPass, FirstStepTime: zero.at, Entries: []ReportRow{},
 			UnexpectedEvents: []ReportRow{}, Notes: []string{}}}
-	c.end = zero.at.Add(min(*cmp.Or(t.EndsAfter, new(scenario.MaxDuration)), *cmp.Or(hints.Until, new(scenario.MaxDuration))))
+	c.end = zero.at.Add(min(*cmp.Or(t.IgnoreEventsAfter, new(scenario.MaxDuration)), *cmp.Or(hints.Until, new(scenario.MaxDuration))))
 	for i, s := range t.Steps {
 		p := stepTime{zero.at.Add(s.At), zero.uncertainty + s.Tolerance}
 		if m := o.stepRecords[s.ID]; m != nil && (i > 0 || hints.Start.IsZero()) {
@@ -264,7 +264,7 @@ func compareWithTimeline(t *Timeline, o *Observation, hints VerifyOptions, zero 
 			c.Entries = append(c.Entries, c.checkEntry(step, &t.Steps[step].Expect[i], hints.Until != nil))
 		}
 	}
-	c.checkUnmatched()
+	c.checkUnmatchedEvents()
 	if c.countFailures() > 0 {
 		c.Verdict = runner.VerdictFail
 	}
@@ -317,7 +317,7 @@ func (c *timelineComparison) checkEntry(step int, e *TimelineEntry, truncated bo
 	case c.ambiguousEntries[e] || c.ambiguousEntries[cause]:
 		row.Reason = "a list of events has only the first and the last of several identical ones; collect them with --watch"
 	case !happened && e.Optional:
-		row.Verdict = verdictAbsent
+		row.Verdict = verdictOptionalAbsent
 	case !happened && truncated && c.latestExpectedTime(step, e, 0).After(c.end):
 		row.Reason = "it is due after --until"
 	case !happened:
@@ -414,8 +414,8 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 	return row
 }
 
-// checkUnmatched lists the events that matched no entry and checks them against the timeline's forbidden events.
-func (c *timelineComparison) checkUnmatched() {
+// checkUnmatchedEvents lists the events that matched no entry and checks them against the timeline's forbidden events.
+func (c *timelineComparison) checkUnmatchedEvents() {
 	rest := slices.SortedFunc(maps.Keys(c.unmatchedEventTimes), func(a, b eventKey) int {
 		return cmp.Or(c.unmatchedEventTimes[a].Compare(c.unmatchedEventTimes[b]), cmp.Compare(a.event, b.event), cmp.Compare(a.subject, b.subject))
 	})

@@ -30,7 +30,7 @@ func everyFaultScenario(t *testing.T) string {
 // TestEveryFaultVerbIsCovered ensures that each new fault verb is added to the test scenario, so that the script must
 // either translate or reject it.
 func TestEveryFaultVerbIsCovered(t *testing.T) {
-	for line := range strings.Lines(shell.FaultList()) {
+	for line := range strings.Lines(shell.FaultVerbsHelp()) {
 		if words := strings.Fields(line); words[0] == "fault" && strings.Contains(scriptTemplate, "\n  "+words[1]+")") {
 			assert.Contains(t, everyFaultScenario(t), "fault "+words[1]+" ")
 		}

@@ -91,7 +91,7 @@ func (r *Review) verdict(findings []Finding) string {
 		return r.Missed[0].Text
 	case len(r.Topologies) == 1:
 		return fmt.Sprintf("%s cannot serve API writes for %s minutes a year.", r.Topologies[0].Name,
-			r.Topologies[0].Promises[SLOWrite].MinutesPerYear.FormatConfidenceInterval())
+			r.Topologies[0].Promises[SLOWrite].AnnualDowntime.FormatConfidenceInterval())
 	case favoured == nil:
 		return "It is a trade-off: " + strings.Join(drawbacks, "; ") + "."
 	case others == nil && open:
@@ -118,11 +118,11 @@ func topologyNames(results []*Result) (all []string) {
 
 // downtimeFinding compares the topology with the least annual downtime for SLO p with each of the other topologies.
 func (r *Review) downtimeFinding(p SLO) Finding {
-	total := func(t *Result) float64 { return t.Promises[p].MinutesPerYear.Total() }
+	total := func(t *Result) float64 { return t.Promises[p].AnnualDowntime.Total() }
 	fewer := func(a, b *Result) int { return cmp.Or(cmp.Compare(total(a), total(b)), cmp.Compare(a.Name, b.Name)) }
 	best, worst := slices.MinFunc(r.Topologies, fewer), slices.MaxFunc(r.Topologies, fewer)
 	f := newFinding(strings.ToUpper(p.What()[:1]) + p.What()[1:])
-	f.Text = fmt.Sprintf("%s is down for %s minutes a year.", best.Name, best.Promises[p].MinutesPerYear.FormatConfidenceInterval())
+	f.Text = fmt.Sprintf("%s is down for %s minutes a year.", best.Name, best.Promises[p].AnnualDowntime.FormatConfidenceInterval())
 	others, turns := map[Verdict][]string{}, ""
 	for i, t := range r.Topologies {
 		beaten := func(c Comparison) bool {
@@ -135,7 +135,7 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 			continue
 		}
 		c := findComparison(r.Comparisons, p, [2]int{slices.Index(r.Topologies, best), i})
-		others[c.verdict()] = append(others[c.verdict()], t.Name+" ("+t.Promises[p].MinutesPerYear.FormatConfidenceInterval()+")")
+		others[c.verdict()] = append(others[c.verdict()], t.Name+" ("+t.Promises[p].AnnualDowntime.FormatConfidenceInterval()+")")
 		turns = cmp.Or(turns, c.CommonCauseNote)
 	}
 	forms := map[Verdict]string{LessDowntime: " That is less than %s.", SameDowntime: " That is about the same as %s.",
@@ -159,7 +159,7 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 	if p == SLOWrite && best.Promises[SLOHeartbeat] != nil {
 		f.Text += " This is what clients outside the cluster see; the heartbeats show what the workers see."
 	}
-	wide := func(t *Result) bool { return t.Promises[p].MinutesPerYear.ConfidenceLow == 0 && total(t) > 1 }
+	wide := func(t *Result) bool { return t.Promises[p].AnnualDowntime.ConfidenceLow == 0 && total(t) > 1 }
 	if slices.ContainsFunc(r.Topologies, wide) {
 		f.Text += " A range that starts at 0 is based on too few runs: raise --budget."
 	}
@@ -171,7 +171,7 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 func (r *Review) describeTie(p SLO, open bool) string {
 	var each []string
 	for _, t := range r.Topologies {
-		each = append(each, t.Promises[p].MinutesPerYear.FormatConfidenceInterval()+" in "+t.Name)
+		each = append(each, t.Promises[p].AnnualDowntime.FormatConfidenceInterval()+" in "+t.Name)
 	}
 	said := "Their downtime is about the same."
 	if open {
@@ -294,8 +294,8 @@ func (r *Review) failureDetectionFinding() Finding {
 	return f
 }
 
-// Frequency describes how often an etcd restore is needed, such as "once in 20 years".
-func (r *RestoreCost) Frequency() string {
+// DescribeFrequency describes how often an etcd restore is needed, such as "once in 20 years".
+func (r *RestoreCost) DescribeFrequency() string {
 	switch {
 	case r.PerYear == 0:
 		return "never"
@@ -318,7 +318,7 @@ func (r *Review) restoreFinding() Finding {
 	}
 	cost := worst.Restore
 	f := newFinding("Lost data")
-	f.Text = fmt.Sprintf("%s needs its backup after the loss of %s, %s.", worst.Name, cost.After, cost.Frequency())
+	f.Text = fmt.Sprintf("%s needs its backup after the loss of %s, %s.", worst.Name, cost.After, cost.DescribeFrequency())
 	if cost.Takes == 0 {
 		f.Text += " The restore failed in the run."
 	} else {
@@ -332,7 +332,7 @@ func (r *Review) restoreFinding() Finding {
 	}
 	if len(f.drawbackByTopology) > 0 {
 		f.Text += fmt.Sprintf(" %s needs it only after the loss of %s, %s.", best.Name, best.Restore.After,
-			best.Restore.Frequency())
+			best.Restore.DescribeFrequency())
 	}
 	return f
 }

@@ -18,8 +18,8 @@ func fakeStudy(t *testing.T, topology string, reboots float64, stops string) *St
 	found, err := scenario.NamedTopology(topology)
 	require.NoError(t, err)
 	s := NewStudy(found, 1, true, 90*time.Second)
-	s.measurementRuns = nil
-	for plays := s.Next(); plays != nil; plays = s.Next() {
+	s.latencyAndRestoreUnits = nil
+	for plays := s.NextRuns(); plays != nil; plays = s.NextRuns() {
 		for _, p := range plays {
 			var write PhaseImpact
 			switch part := s.failureUnitsOf(p.failureSequence)[0]; {
@@ -28,7 +28,7 @@ func fakeStudy(t *testing.T, topology string, reboots float64, stops string) *St
 			case part.Kind == KindReboot:
 				write.TransientDowntimeSeconds = reboots
 			}
-			o := &Observation{LossesAfterFailure: []map[SLO]PhaseImpact{{SLOWrite: write, SLOHeartbeat: {}}}, LossesAfterRecovery: []map[SLO]PhaseImpact{{}}}
+			o := &Observation{ImpactAfterFailure: []map[SLO]PhaseImpact{{SLOWrite: write, SLOHeartbeat: {}}}, ImpactAfterRecovery: []map[SLO]PhaseImpact{{}}}
 			for range 4 { // identical samples have zero variance
 				p.Record(o)
 			}
@@ -70,7 +70,7 @@ func TestCausesSumToTotalDowntime(t *testing.T) {
 	for _, c := range sum.Causes {
 		total += c.Minutes
 	}
-	assert.InDelta(t, sum.MinutesPerYear.Total(), total, 0.05)
+	assert.InDelta(t, sum.AnnualDowntime.Total(), total, 0.05)
 	first := sum.Causes[0]
 	assert.Equal(t, []any{"lb-1", 0.56, "100% for 1 h", "ksim run lose --set topology=stacked-3 --set fail=lb-1"},
 		[]any{first.What, first.PerYear, first.Each, first.Run})
@@ -111,8 +111,8 @@ func mustObserve(t *testing.T, p StudyRun) *Observation {
 // a 50 ms round trip to commit, and the API servers in a need another to reach the leader.
 func TestLeaderPlacementDeterminesWriteLatency(t *testing.T) {
 	s := studyWithOverride(t, "two-locations", "network.betweenZones", "25ms")
-	s.measurementRuns = s.measurementRuns[:2]
-	near, far := mustObserve(t, s.measurementRun(0)).Latencies[SLOWrite], mustObserve(t, s.measurementRun(1)).Latencies[SLOWrite]
+	s.latencyAndRestoreUnits = s.latencyAndRestoreUnits[:2]
+	near, far := mustObserve(t, s.latencyOrRestoreRun(0)).Latencies[SLOWrite], mustObserve(t, s.latencyOrRestoreRun(1)).Latencies[SLOWrite]
 	assert.InDelta(t, 0.1, far.P50-near.P50, 0.02)
 	states := (&Result{Latencies: s.latencies()}).NotableLatencies()
 	require.Len(t, states, 2)
@@ -128,7 +128,7 @@ func TestRestoreReportsRTOAndRPO(t *testing.T) {
 	s.FailureUnits = s.FailureUnits[3:4]
 	require.Equal(t, "disk/cp-1", s.FailureUnits[0].Name)
 	mustObserve(t, StudyRun{s, failureSequence{0}, 1})
-	mustObserve(t, s.measurementRun(len(s.measurementRuns)-1))
+	mustObserve(t, s.latencyOrRestoreRun(len(s.latencyAndRestoreUnits)-1))
 	rates, err := availability.ReadRates("mine.yaml", []byte("disk: {repair: 20m}\nbackup: {every: 1h}\n"))
 	require.NoError(t, err)
 	r := s.restoreCost(&rates)
@@ -146,6 +146,6 @@ func TestDetectionTimeAndFalseAlarms(t *testing.T) {
 	require.Equal(t, []string{"worker-1", "lb-1"}, s.unitNames(failureSequence{3, 6}))
 	worker, balancer := mustObserve(t, StudyRun{s, failureSequence{3}, 1}), mustObserve(t, StudyRun{s, failureSequence{6}, 1})
 	assert.InDelta(t, 18, worker.DetectionSeconds, 8)
-	assert.Equal(t, []any{0, PhaseImpact{}}, []any{worker.FalseNotReadyCount, worker.LossesAfterFailure[0][SLOHeartbeat]})
-	assert.Equal(t, []any{3, 1.0}, []any{balancer.FalseNotReadyCount, balancer.LossesAfterFailure[0][SLOHeartbeat].SteadyFailureRatio})
+	assert.Equal(t, []any{0, PhaseImpact{}}, []any{worker.FalseNotReadyCount, worker.ImpactAfterFailure[0][SLOHeartbeat]})
+	assert.Equal(t, []any{3, 1.0}, []any{balancer.FalseNotReadyCount, balancer.ImpactAfterFailure[0][SLOHeartbeat].SteadyFailureRatio})
 }

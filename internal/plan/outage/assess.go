@@ -25,7 +25,7 @@ func (s *Study) computeResult(rates *availability.Rates) *Result {
 		r.Runs += len(all)
 	}
 	for p, sum := range r.Promises { // any order: each SLO is summarized independently
-		sum.Worst = s.worstOutage(p)
+		sum.WorstOutage = s.worstOutage(p)
 		sum.MinimalCutSets = [][]string{}
 		sum.Causes = s.largestDowntimeCauses(p, sum, rates)
 		for _, set := range s.minimalCutSets(p) {
@@ -49,8 +49,8 @@ func (s *Study) computeResult(rates *availability.Rates) *Result {
 // testedSLOs returns the SLOs that the study's runs measure.
 func (s *Study) testedSLOs() []SLO {
 	return slices.DeleteFunc(AllSLOs(), func(p SLO) bool {
-		_, tested := s.singleFailureObservations(0)[0].LossesAfterFailure[0][p]
-		return !tested || p == SLOHeartbeat && !s.reportHeartbeats
+		_, tested := s.singleFailureObservations(0)[0].ImpactAfterFailure[0][p]
+		return !tested || p == SLOHeartbeat && !s.reportsHeartbeatSLO
 	})
 }
 
@@ -102,10 +102,10 @@ func (s *Study) annualDowntime(rates *availability.Rates) map[SLO]*SLOSummary {
 		lost := sloImpact{s, p}
 		year := availability.ComputeYearlyDowntime(parts, s.maxFailures, lost)
 		sum := &SLOSummary{Contributions: []DowntimeContribution{}, OutagesPerYear: year.Outages, OutageMinutes: year.MeanOutageLength.Minutes(),
-			MinutesPerYear: AnnualDowntime{SteadyState: year.SteadyStateMinutes, Failover: year.FailoverMinutes, UnsimulatedUpperBound: year.OmittedStatesMinutes}}
-		minutes := &sum.MinutesPerYear
-		for i := range s.maintenance {
-			perYear, loss := float64(s.maintenance[i].Rate(rates).PerYear), s.impactOfSequence(failureSequence{len(s.FailureUnits) + i}, p)
+			AnnualDowntime: AnnualDowntime{SteadyState: year.SteadyStateMinutes, Failover: year.FailoverMinutes, UnsimulatedUpperBound: year.OmittedStatesMinutes}}
+		minutes := &sum.AnnualDowntime
+		for i := range s.maintenanceUnits {
+			perYear, loss := float64(s.maintenanceUnits[i].Rate(rates).PerYear), s.impactOfSequence(failureSequence{len(s.FailureUnits) + i}, p)
 			minutes.Planned += perYear * loss.FailoverSeconds / 60
 			sum.DuringWork += perYear * s.outagesDuringMaintenance(i, parts, lost)
 		}
@@ -121,9 +121,9 @@ func (s *Study) annualDowntime(rates *availability.Rates) map[SLO]*SLOSummary {
 				minutes.CommonCause += share.Minutes
 			}
 		}
-		sum.estimate = s.estimateTotalDowntime(p, rates)
-		sum.estimate.Mean = minutes.Total()
-		minutes.ConfidenceLow, minutes.ConfidenceHigh = sum.estimate.ConfidenceInterval(0.05)
+		sum.annualDowntimeEstimate = s.estimateTotalDowntime(p, rates)
+		sum.annualDowntimeEstimate.Mean = minutes.Total()
+		minutes.ConfidenceLow, minutes.ConfidenceHigh = sum.annualDowntimeEstimate.ConfidenceInterval(0.05)
 		all[p] = sum
 	}
 	return all
@@ -133,14 +133,14 @@ func (s *Study) annualDowntime(rates *availability.Rates) map[SLO]*SLOSummary {
 // while a machine is out of service, where the cluster would tolerate either event alone. It assumes that exactly one
 // machine is out of service at any time during maintenance.
 func (s *Study) outagesDuringMaintenance(work int, parts []availability.Component, lost sloImpact) float64 {
-	outages, machines := 0.0, s.maintenance[work].Machines
-	took := s.singleFailureObservations(len(s.FailureUnits) + work)[0].OperationSeconds
+	outages, machines := 0.0, s.maintenanceUnits[work].Machines
+	took := s.singleFailureObservations(len(s.FailureUnits) + work)[0].MaintenanceOrRestoreSeconds
 	stops := func(parts ...int) bool {
 		down := availability.ComponentSet("")
 		for _, i := range parts {
 			down = down.With(i)
 		}
-		return lost.SteadyStateLoss(down) >= availability.OutageThreshold
+		return lost.SteadyStateFailureFraction(down) >= availability.OutageThreshold
 	}
 	for i := range s.FailureUnits {
 		if s.FailureUnits[i].Kind != KindMachine || !slices.Contains(machines, s.FailureUnits[i].Name) || stops(i) {

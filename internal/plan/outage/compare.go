@@ -58,14 +58,14 @@ func compareTopologyPairs(results []*Result) []Comparison {
 			for j := range i {
 				sides := [2]int{j, i}
 				slices.SortStableFunc(sides[:], func(a, b int) int {
-					return cmp.Or(cmp.Compare(results[a].Promises[p].estimate.Mean, results[b].Promises[p].estimate.Mean),
+					return cmp.Or(cmp.Compare(results[a].Promises[p].annualDowntimeEstimate.Mean, results[b].Promises[p].annualDowntimeEstimate.Mean),
 						cmp.Compare(results[a].Name, results[b].Name))
 				})
 				a, b := results[sides[0]], results[sides[1]]
 				c := Comparison{SLO: p, A: a.Name, B: b.Name, Says: Inconclusive, topologyIndexes: sides, significanceLevel: misses}
-				low, high := a.Promises[p].estimate.RatioInterval(b.Promises[p].estimate, misses)
+				low, high := a.Promises[p].annualDowntimeEstimate.RatioInterval(b.Promises[p].annualDowntimeEstimate, misses)
 				c.DowntimeRatioInterval = [2]float64{low, high}
-				switch middle := a.Promises[p].estimate.Ratio(b.Promises[p].estimate); {
+				switch middle := a.Promises[p].annualDowntimeEstimate.RatioOfMeans(b.Promises[p].annualDowntimeEstimate); {
 				case high < 1 && middle < 1/minSignificantDowntimeRatio:
 					c.Says = LessDowntime
 				case low >= 1/equivalentDowntimeRatio && high <= equivalentDowntimeRatio:
@@ -97,9 +97,9 @@ func findComparison(all []Comparison, p SLO, sides [2]int) *Comparison {
 type comparisonSummary struct {
 	outcome Verdict
 	// topology names; if b is empty, a lists several topologies and the outcome holds for every pair
-	firstTopology, secondTopology string
-	slos                          []SLO
-	minRatio, maxRatio            float64 // the range that covers all the downtime ratios
+	firstTopology, secondTopology      string
+	slos                               []SLO
+	minDowntimeRatio, maxDowntimeRatio float64 // the range that covers all the downtime ratios
 }
 
 // summarizeComparisons merges comparisons that have the same outcome. An outcome that holds for every pair of
@@ -128,13 +128,13 @@ func summarizeComparisons(compared []Comparison, results []*Result) []comparison
 			return o.outcome == s.outcome && o.firstTopology == s.firstTopology && o.secondTopology == s.secondTopology
 		})
 		if i < 0 {
-			s.minRatio, s.maxRatio = c.DowntimeRatioInterval[0], c.DowntimeRatioInterval[1]
+			s.minDowntimeRatio, s.maxDowntimeRatio = c.DowntimeRatioInterval[0], c.DowntimeRatioInterval[1]
 			i, all = len(all), append(all, s)
 		}
 		if !slices.Contains(all[i].slos, c.SLO) {
 			all[i].slos = append(all[i].slos, c.SLO)
 		}
-		all[i].minRatio, all[i].maxRatio = min(all[i].minRatio, c.DowntimeRatioInterval[0]), max(all[i].maxRatio, c.DowntimeRatioInterval[1])
+		all[i].minDowntimeRatio, all[i].maxDowntimeRatio = min(all[i].minDowntimeRatio, c.DowntimeRatioInterval[0]), max(all[i].maxDowntimeRatio, c.DowntimeRatioInterval[1])
 	}
 	return all
 }
@@ -147,7 +147,7 @@ func (s *comparisonSummary) String() string {
 	switch s.outcome {
 	case LessDowntime:
 		return fmt.Sprintf("%s has less downtime for %s than %s: %s times as much",
-			s.firstTopology, what, s.secondTopology, formatRange(s.minRatio, s.maxRatio))
+			s.firstTopology, what, s.secondTopology, formatRange(s.minDowntimeRatio, s.maxDowntimeRatio))
 	case SameDowntime:
 		return fmt.Sprintf("%s have about the same downtime for %s", both, what)
 	case verdictDependsOnCommonCauses:
@@ -157,7 +157,7 @@ func (s *comparisonSummary) String() string {
 		return fmt.Sprintf("%s cannot be distinguished by these runs for %s", both, what)
 	}
 	return fmt.Sprintf("%s cannot be distinguished by these runs for %s: %s has %s times as much downtime as %s", both,
-		what, s.firstTopology, formatRange(s.minRatio, s.maxRatio), s.secondTopology)
+		what, s.firstTopology, formatRange(s.minDowntimeRatio, s.maxDowntimeRatio), s.secondTopology)
 }
 
 // formatRange formats a range of numbers with two significant digits, such as "1.2 to 3.4".
@@ -218,7 +218,7 @@ func commonCauseConclusions(studies []*Study, results []*Result, rates *availabi
 	var shares []string
 	p := results[0].testedSLOs()[0]
 	for _, r := range results {
-		if m := &r.Promises[p].MinutesPerYear; m.CommonCause >= availability.MinDowntimeMinutes {
+		if m := &r.Promises[p].AnnualDowntime; m.CommonCause >= availability.NegligibleDowntimeMinutes {
 			shares = append(shares, fmt.Sprintf("%s of %s minutes in %s", FormatNumber(m.CommonCause), FormatNumber(m.Total()), r.Name))
 		}
 	}
@@ -237,8 +237,8 @@ func commonCauseConclusions(studies []*Study, results []*Result, rates *availabi
 		all = append(all, Conclusion{strings.Join(said, " "), []string{}})
 	}
 	m := &rates.HumanError
-	minutes := float64(m.PerYear) * m.Repair.Minutes()
+	minutes := float64(m.PerYear) * m.RepairTime.Minutes()
 	return append(all, Conclusion{fmt.Sprintf("Mistakes that stop the whole cluster are not included. They cost each "+
 		"topology another %s minutes a year: %s mistakes of %s each. Source: %s.", FormatNumber(minutes),
-		FormatNumber(float64(m.PerYear)), formatDuration(m.Repair), m.Citation), []string{}})
+		FormatNumber(float64(m.PerYear)), formatDuration(m.RepairTime), m.Citation), []string{}})
 }

@@ -99,7 +99,7 @@ func mainCauseConclusions(results []*Result) []Conclusion {
 				all = append(all, s)
 			}
 			shares[text] = append(shares[text], fmt.Sprintf("%s of %s in %s", FormatNumber(top.Minutes),
-				FormatNumber(r.Promises[p].MinutesPerYear.Total()), r.Name))
+				FormatNumber(r.Promises[p].AnnualDowntime.Total()), r.Name))
 		}
 	}
 	for i, s := range all {
@@ -117,7 +117,7 @@ func (r *Result) mainCause(p SLO) (*DowntimeContribution, string) {
 		return nil, ""
 	}
 	top, set := &sum.Contributions[i], r.findFailureSet(sum.Contributions[i].Failed...)
-	if set.Run == "" || top.Minutes < sum.MinutesPerYear.Total()/3 || set.Promises[p].SteadyFailureRatio < availability.OutageThreshold {
+	if set.Run == "" || top.Minutes < sum.AnnualDowntime.Total()/3 || set.Promises[p].SteadyFailureRatio < availability.OutageThreshold {
 		return nil, ""
 	}
 	return top, set.Run
@@ -224,27 +224,27 @@ func hungProcessConclusions(r *Result) []Conclusion {
 // policyViolations lists the limits of the availability policy that the topology exceeds.
 func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result, rates *availability.Rates) []Conclusion {
 	var all []Conclusion
-	limits := map[SLO]*availability.DowntimeLimit{SLOWrite: policy.Write, SLORead: policy.Read, SLOPodReplacement: policy.Repair,
-		SLOSchedule: policy.Schedule, SLOApp: policy.App}
+	limits := map[SLO]*availability.DowntimeLimit{SLOWrite: policy.Write, SLORead: policy.Read, SLOPodReplacement: policy.PodReplacement,
+		SLOSchedule: policy.PodScheduling, SLOApp: policy.App}
 	for _, p := range r.testedSLOs() {
 		limit := limits[p]
 		if limit == nil {
 			continue
 		}
 		sum := r.Promises[p]
-		if most := limit.MinutesPerYear; most != nil && sum.MinutesPerYear.Total() > float64(*most) {
+		if most := limit.MinutesPerYear; most != nil && sum.AnnualDowntime.Total() > float64(*most) {
 			missed := Conclusion{Text: fmt.Sprintf("%s is without %s for %s minutes a year; its policy allows %s.", s.Name,
-				p.What(), sum.MinutesPerYear.FormatConfidenceInterval(), FormatNumber(float64(*most))), Runs: []string{}}
-			if len(sum.Contributions) == 0 || sum.Contributions[0].Minutes < sum.MinutesPerYear.Planned {
-				reboots := failureSequence{len(s.FailureUnits) + len(s.maintenance) - 1}
+				p.What(), sum.AnnualDowntime.FormatConfidenceInterval(), FormatNumber(float64(*most))), Runs: []string{}}
+			if len(sum.Contributions) == 0 || sum.Contributions[0].Minutes < sum.AnnualDowntime.Planned {
+				reboots := failureSequence{len(s.FailureUnits) + len(s.maintenanceUnits) - 1}
 				missed.Runs = append(missed.Runs, StudyRun{s, reboots, 1}.Command())
 			} else if set := r.findFailureSet(sum.Contributions[0].Failed...); set != nil && set.Run != "" {
 				missed.Runs = append(missed.Runs, set.Run)
 			}
 			all = append(all, missed)
 		}
-		if limit.Recovery != nil {
-			all = append(all, s.recoveryViolations(p, *limit.Recovery, r, rates)...)
+		if limit.MaxRecoveryTime != nil {
+			all = append(all, s.recoveryViolations(p, *limit.MaxRecoveryTime, r, rates)...)
 		}
 	}
 	return all
@@ -257,7 +257,7 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 	longest := allowed
 	lasts := ""
 	for i := range s.FailureUnits {
-		loss, repair := s.impactOfSequence(failureSequence{i}, p), s.FailureUnits[i].Rate(rates).Repair
+		loss, repair := s.impactOfSequence(failureSequence{i}, p), s.FailureUnits[i].Rate(rates).RepairTime
 		gone := time.Duration(loss.FailoverSeconds * float64(time.Second))
 		text := "for " + formatDuration(gone.Round(time.Second))
 		switch {

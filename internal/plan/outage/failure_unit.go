@@ -44,7 +44,7 @@ type FailureUnit struct {
 // Rate returns how often the unit fails or, for planned maintenance, how often it is performed.
 func (p *FailureUnit) Rate(r *availability.Rates) *availability.FailureRate {
 	return map[FailureUnitKind]*availability.FailureRate{KindMachine: &r.Machine, KindZone: &r.Zone, KindDisk: &r.Disk, KindZoneLink: &r.ZoneLink,
-		KindProcess: &r.Process, KindCommonCause: {PerYear: r.Machine.PerYear * availability.NonNegativeNumber(r.CommonCauseFraction), Repair: r.Machine.Repair},
+		KindProcess: &r.Process, KindCommonCause: {PerYear: r.Machine.PerYear * availability.NonNegativeNumber(r.CommonCauseFraction), RepairTime: r.Machine.RepairTime},
 		KindUpgrade: {PerYear: r.Upgrade.PerYear}, KindReboot: {PerYear: r.Reboot.PerYear}}[p.Kind]
 }
 
@@ -72,7 +72,7 @@ func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
 		machines = append(machines, FailureUnit{Name: m.Name, Kind: KindMachine, Machines: on, faultTarget: m.Name})
 		disks = append(disks, FailureUnit{Name: "disk/" + m.Name, Kind: KindDisk, Machines: on, faultTarget: m.Name,
 			faultCommand: "fault crash $it; fault lose-disk $it"})
-		for _, process := range s.ServerProcesses(m) {
+		for _, process := range s.ServerProcessNames(m) {
 			at := process + "@" + m.Name
 			processes = append(processes, FailureUnit{Name: at, Kind: KindProcess, Machines: on, faultTarget: at,
 				// no repair is needed: the pause ends when the scenario would repair the unit
@@ -138,9 +138,9 @@ func plannedMaintenanceUnits(s *spec.ClusterSpec, takes time.Duration) []Failure
 	all := slices.Concat(nodes, machinesWithRole(s, spec.RoleEtcd), machinesWithRole(s, spec.RoleLoadBalancer))
 	reboot := []scenario.Param{{Name: "machines", Value: strings.Join(all, " ")}, {Name: "takes", Value: takes.String()}}
 	upgrade := reboot
-	if s.Install == spec.InstallKubeadm {
+	if s.InstallMethod == spec.InstallKubeadm {
 		upgrade = []scenario.Param{{Name: "machines", Value: strings.Join(nodes, " ")}, {Name: "work", Value: "upgrade"},
-			{Name: "release", Value: nextRelease(s.Kubernetes)}}
+			{Name: "release", Value: nextRelease(s.KubernetesVersion)}}
 	}
 	return []FailureUnit{{Name: "the upgrade", Kind: KindUpgrade, Machines: nodes, params: upgrade},
 		{Name: "the reboots", Kind: KindReboot, Machines: all, params: reboot}}

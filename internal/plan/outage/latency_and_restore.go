@@ -49,9 +49,9 @@ func latencyAndRestoreUnits(s *spec.ClusterSpec) []FailureUnit {
 	return slices.Concat(healthy, reduced, []FailureUnit{restore})
 }
 
-// measurementRun returns the run for the ith trial.
-func (s *Study) measurementRun(i int) StudyRun {
-	return StudyRun{s, failureSequence{len(s.FailureUnits) + len(s.maintenance) + i}, 1}
+// latencyOrRestoreRun returns the run for the ith trial.
+func (s *Study) latencyOrRestoreRun(i int) StudyRun {
+	return StudyRun{s, failureSequence{len(s.FailureUnits) + len(s.maintenanceUnits) + i}, 1}
 }
 
 // Percentiles holds latency percentiles of successful requests, in seconds.
@@ -64,11 +64,11 @@ type Percentiles struct {
 
 // LatencyResult holds the request latency measured in one state of the cluster.
 type LatencyResult struct {
-	State   string      `json:"when"`    // describes the cluster state, such as "cp-1 leads etcd" or "without zone a"
-	Healthy bool        `json:"healthy"` // true if no machine is down
-	Write   Percentiles `json:"write"`
-	Read    Percentiles `json:"read"`
-	Run     string      `json:"run"`
+	State         string      `json:"when"`    // describes the cluster state, such as "cp-1 leads etcd" or "without zone a"
+	AllMachinesUp bool        `json:"healthy"` // true if no machine is down
+	Write         Percentiles `json:"write"`
+	Read          Percentiles `json:"read"`
+	Run           string      `json:"run"`
 }
 
 // observeLatency runs the scenario that measures request latency.
@@ -91,8 +91,8 @@ func observeLatency(s *scenario.Scenario, options runner.Options) (*Observation,
 
 func (s *Study) latencies() []LatencyResult {
 	all := []LatencyResult{}
-	for i := range s.measurementRuns {
-		if part, play := &s.measurementRuns[i], s.measurementRun(i); part.Kind == KindLatencyMeasurement {
+	for i := range s.latencyAndRestoreUnits {
+		if part, play := &s.latencyAndRestoreUnits[i], s.latencyOrRestoreRun(i); part.Kind == KindLatencyMeasurement {
 			times := s.observations[play.failureSequence.key()][0].Latencies
 			all = append(all, LatencyResult{part.Name, part.faultTarget == "", times[SLOWrite], times[SLORead], play.Command()})
 		}
@@ -112,7 +112,7 @@ func (p Percentiles) slowerThan(than Percentiles) bool {
 func (r *Result) NotableLatencies() []LatencyResult {
 	var healthy, reduced []LatencyResult
 	for _, t := range r.Latencies {
-		if t.Healthy {
+		if t.AllMachinesUp {
 			healthy = append(healthy, t)
 		} else if t.Write.Failed < 0.5 { // a higher failure rate is an outage and counts as downtime instead
 			reduced = append(reduced, t)
@@ -155,7 +155,7 @@ type RestoreCost struct {
 
 // observeRestore runs the etcd restore scenario. The restore itself is the second-to-last step.
 func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation, error) {
-	run, err := newWorkerMonitor(s, options, nil)
+	run, err := newWorkerNodeMonitor(s, options, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -175,9 +175,9 @@ func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation,
 			works, succeeded = max(works, spell.To), succeeded && !spell.Ongoing
 		}
 	}
-	o := &Observation{LossesAfterFailure: []map[SLO]PhaseImpact{lost}, WritesLost: run.lostWrites, EventCount: run.Kernel.Steps()}
+	o := &Observation{ImpactAfterFailure: []map[SLO]PhaseImpact{lost}, WritesLost: run.lostWrites, EventCount: run.Kernel.Steps()}
 	if succeeded {
-		o.OperationSeconds = (works - began).Seconds()
+		o.MaintenanceOrRestoreSeconds = (works - began).Seconds()
 	}
 	return o, nil
 }
@@ -186,16 +186,16 @@ func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation,
 // and that disk fails. Otherwise it takes a common-cause failure of all members' disks, because one surviving member is
 // enough to start a new cluster.
 func (s *Study) restoreCost(rates *availability.Rates) *RestoreCost {
-	if len(s.measurementRuns) == 0 {
+	if len(s.latencyAndRestoreUnits) == 0 {
 		return nil
 	}
-	play := s.measurementRun(len(s.measurementRuns) - 1)
+	play := s.latencyOrRestoreRun(len(s.latencyAndRestoreUnits) - 1)
 	o := s.observations[play.failureSequence.key()][0]
 	r := &RestoreCost{After: "the disks of all etcd members", PerYear: float64(rates.Disk.PerYear) * float64(rates.CommonCauseFraction),
-		Takes: o.OperationSeconds, RecoveryPoint: rates.Backup.Every.Seconds(), WritesLost: o.WritesLost, AppDowntimeSeconds: o.LossesAfterFailure[0][SLOApp].TransientDowntimeSeconds,
+		Takes: o.MaintenanceOrRestoreSeconds, RecoveryPoint: rates.Backup.Every.Seconds(), WritesLost: o.WritesLost, AppDowntimeSeconds: o.ImpactAfterFailure[0][SLOApp].TransientDowntimeSeconds,
 		Run: play.Command()}
-	if o.OperationSeconds > 0 {
-		r.RecoveryTime = rates.Disk.Repair.Seconds() + o.OperationSeconds
+	if o.MaintenanceOrRestoreSeconds > 0 {
+		r.RecoveryTime = rates.Disk.RepairTime.Seconds() + o.MaintenanceOrRestoreSeconds
 	}
 	for i := range s.FailureUnits {
 		if all, _ := s.observationsFor(failureSequence{i}); s.FailureUnits[i].Kind == KindDisk && all[0].WritesLost > 0 {

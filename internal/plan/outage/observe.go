@@ -21,16 +21,16 @@ import (
 
 // Observation holds the measurements from one simulation run. Shards exchange it as JSON.
 type Observation struct {
-	// LossesAfterFailure holds the losses after each failure, and LossesAfterRecovery the losses after each recovery. Units recover
+	// ImpactAfterFailure holds the losses after each failure, and ImpactAfterRecovery the losses after each recovery. Units recover
 	// in the reverse order of their failure.
-	LossesAfterFailure  []map[SLO]PhaseImpact `json:"down"`
-	LossesAfterRecovery []map[SLO]PhaseImpact `json:"back"`
+	ImpactAfterFailure  []map[SLO]PhaseImpact `json:"down"`
+	ImpactAfterRecovery []map[SLO]PhaseImpact `json:"back"`
 	// MachineRoles holds each machine's role before the first failure (index 0) and after the cluster has settled from that
 	// failure (index 1).
 	MachineRoles [2]map[string]MachineRole `json:"roles"`
-	// OperationSeconds is how long planned maintenance or a restore took. For such runs, AfterFailure has a single entry
+	// MaintenanceOrRestoreSeconds is how long planned maintenance or a restore took. For such runs, AfterFailure has a single entry
 	// with the total loss.
-	OperationSeconds float64 `json:"took,omitempty"`
+	MaintenanceOrRestoreSeconds float64 `json:"took,omitempty"`
 	// EventCount is the number of simulation events in the run, used as a measure of its cost.
 	EventCount uint64 `json:"events"`
 	// WritesLost is the number of writes that etcd acknowledged but permanently lost.
@@ -162,7 +162,7 @@ func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topolo
 
 // observeMaintenance runs the planned maintenance scenario, which has a single step.
 func observeMaintenance(s *scenario.Scenario, options runner.Options) (*Observation, error) {
-	run, err := newWorkerMonitor(s, options, nil)
+	run, err := newWorkerNodeMonitor(s, options, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -175,8 +175,8 @@ func observeMaintenance(s *scenario.Scenario, options runner.Options) (*Observat
 	for promise, count := range run.downtimeFuncs(result) { // any order: each SLO is measured independently
 		lost[promise] = PhaseImpact{TransientDowntimeSeconds: count(timeWindow{0, step.Ended}).Seconds()}
 	}
-	return &Observation{LossesAfterFailure: []map[SLO]PhaseImpact{lost}, LossesAfterRecovery: []map[SLO]PhaseImpact{{}},
-		OperationSeconds: (step.Ended - step.T).Seconds(), EventCount: run.Kernel.Steps(), FalseNotReadyCount: run.falseAlarms}, nil
+	return &Observation{ImpactAfterFailure: []map[SLO]PhaseImpact{lost}, ImpactAfterRecovery: []map[SLO]PhaseImpact{{}},
+		MaintenanceOrRestoreSeconds: (step.Ended - step.T).Seconds(), EventCount: run.Kernel.Steps(), FalseNotReadyCount: run.falseAlarms}, nil
 }
 
 // firstStepError returns an error with the stderr of the first scenario step that failed, or nil if all succeeded.
@@ -200,7 +200,7 @@ func runFailureScenario(s *scenario.Scenario, options runner.Options, failing []
 	if err != nil {
 		return nil, err
 	}
-	run, err := newWorkerMonitor(s, options, failing)
+	run, err := newWorkerNodeMonitor(s, options, failing)
 	if err != nil {
 		return nil, err
 	}
@@ -217,9 +217,9 @@ func runFailureScenario(s *scenario.Scenario, options runner.Options, failing []
 		if err := run.runUntil(*s.Steps[0].At + time.Duration(parts)*settle + time.Second); err != nil {
 			return nil, err
 		}
-		o.LossesAfterFailure, o.LossesAfterRecovery = run.phaseImpacts(run.PartialResult(), 0, parts), make([]map[SLO]PhaseImpact, parts)
+		o.ImpactAfterFailure, o.ImpactAfterRecovery = run.phaseImpacts(run.PartialResult(), 0, parts), make([]map[SLO]PhaseImpact, parts)
 		o.EventCount = run.Kernel.Steps()
-		if meetsAllSLOs(o.LossesAfterFailure[parts-1]) {
+		if meetsAllSLOs(o.ImpactAfterFailure[parts-1]) {
 			return o, nil
 		}
 	}
@@ -231,7 +231,7 @@ func runFailureScenario(s *scenario.Scenario, options runner.Options, failing []
 	o.EventCount = run.Kernel.Steps()
 	o.FalseNotReadyCount = run.falseAlarms
 	o.DetectionSeconds = max(run.detectedAt-*s.Steps[0].At, 0).Seconds()
-	o.LossesAfterFailure, o.LossesAfterRecovery = run.phaseImpacts(result, 0, parts), run.phaseImpacts(result, 1, parts)
+	o.ImpactAfterFailure, o.ImpactAfterRecovery = run.phaseImpacts(result, 0, parts), run.phaseImpacts(result, 1, parts)
 	return o, nil
 }
 
@@ -247,7 +247,7 @@ func meetsAllSLOs(down map[SLO]PhaseImpact) bool {
 }
 
 // phaseImpacts splits a step into the given number of equal intervals and returns the losses in each.
-func (w *workerMonitor) phaseImpacts(result *runner.Result, step, parts int) []map[SLO]PhaseImpact {
+func (w *workerNodeMonitor) phaseImpacts(result *runner.Result, step, parts int) []map[SLO]PhaseImpact {
 	began := result.Steps[step].T
 	each := (result.Steps[step].Ended - began) / time.Duration(parts)
 	var all []map[SLO]PhaseImpact
@@ -276,7 +276,7 @@ type timeWindow struct{ from, to time.Duration }
 type downtimeFunc func(timeWindow) time.Duration
 
 // downtimeFuncs returns a downtimeFunc for each SLO that the run measures.
-func (w *workerMonitor) downtimeFuncs(result *runner.Result) map[SLO]downtimeFunc {
+func (w *workerNodeMonitor) downtimeFuncs(result *runner.Result) map[SLO]downtimeFunc {
 	all := map[SLO]downtimeFunc{SLOHeartbeat: w.heartbeatDowntime}
 	for i := range result.Traffic {
 		probe := &result.Traffic[i]
@@ -313,7 +313,7 @@ func (w timeWindow) downtime(t *runner.TrafficResult) time.Duration {
 			}
 		}
 	}
-	return time.Duration(failed) * t.Every
+	return time.Duration(failed) * t.RequestInterval
 }
 
 // machineRoles returns the current role of each machine, keyed by machine name.

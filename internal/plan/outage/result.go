@@ -5,7 +5,7 @@
 // topology, and a Result summarizes the downtime of each SLO. Additional runs measure request latency and the duration
 // of an etcd restore. A Review compares the results of several topologies.
 //
-// The package neither prints anything nor runs simulations in parallel: the caller executes the runs that Study.Next
+// The package neither prints anything nor runs simulations in parallel: the caller executes the runs that Study.NextRuns
 // returns.
 //
 // Start reading at Study.
@@ -56,8 +56,8 @@ type Result struct {
 type SLOSummary struct {
 	// the smallest sets of failed units that violate the SLO until they are repaired
 	MinimalCutSets [][]string     `json:"minimal"`
-	MinutesPerYear AnnualDowntime `json:"minutesPerYear"`
-	Worst          WorstOutage    `json:"worst"`
+	AnnualDowntime AnnualDowntime `json:"minutesPerYear"`
+	WorstOutage    WorstOutage    `json:"worst"`
 	// OutagesPerYear is the expected number of outages that last until a repair. OutageMinutes is their mean length.
 	OutagesPerYear float64 `json:"outagesPerYear"`
 	OutageMinutes  float64 `json:"outageMinutes"`
@@ -68,7 +68,7 @@ type SLOSummary struct {
 	Contributions []DowntimeContribution `json:"shares"`
 	Causes        []DowntimeCause        `json:"causes"` // breakdown of the total downtime, largest cause first
 
-	estimate availability.Estimate // statistical estimate of the total minutes of downtime per year
+	annualDowntimeEstimate availability.Estimate // statistical estimate of the total minutes of downtime per year
 }
 
 // DowntimeContribution is the annual downtime, in minutes, caused by one set of failed units.

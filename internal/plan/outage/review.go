@@ -32,7 +32,7 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 			r.Missed = append(r.Missed, s.policyViolations(s.AvailabilityPolicy, found, &rates)...)
 		}
 		for _, p := range found.testedSLOs() {
-			beyond = max(beyond, found.Promises[p].MinutesPerYear.UnsimulatedUpperBound)
+			beyond = max(beyond, found.Promises[p].AnnualDowntime.UnsimulatedUpperBound)
 		}
 		runs += found.Runs
 	}
@@ -73,7 +73,7 @@ func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
 			continue
 		}
 		say("%s %s times a year; its repair is assumed to take %s. Source: %s.", part.fails, FormatNumber(float64(part.PerYear)),
-			formatDuration(part.Repair), part.Citation)
+			formatDuration(part.RepairTime), part.Citation)
 	}
 	say("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
 		"drained first. Sources: %s; %s.", FormatNumber(float64(r.Upgrade.PerYear)), FormatNumber(float64(r.Reboot.PerYear)),
@@ -81,7 +81,7 @@ func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
 	say("%s%% of machine failures have a common cause, which hits all machines with the same role at once. "+
 		"Source: assumed; manuals based on IEC 61508-6 expect 2 to 10%%.", FormatNumber(100*float64(r.CommonCauseFraction)))
 	say("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss. Source of the "+
-		"interval: %s.", formatDuration(r.Backup.Every), formatDuration(r.Disk.Repair), r.Backup.Citation)
+		"interval: %s.", formatDuration(r.Backup.Every), formatDuration(r.Disk.RepairTime), r.Backup.Citation)
 	bound := FormatNumber(beyond) + " minutes"
 	if beyond < 1.0/60 {
 		bound = "a second"
@@ -101,7 +101,7 @@ func listCaveats(studies []*Study, r *availability.Rates) []string {
 		fmt.Sprintf("They are not a forecast or a basis for an SLA. Mistakes that stop the whole cluster would add about "+
 			"%s minutes a year to every topology. Bugs, overload, attacks and failed upgrades are not included at all. "+
 			"Managed services promise 99.95%%, which allows 263 minutes a year.",
-			FormatNumber(float64(r.HumanError.PerYear)*r.HumanError.Repair.Minutes())),
+			FormatNumber(float64(r.HumanError.PerYear)*r.HumanError.RepairTime.Minutes())),
 		"Most minutes are a failure rate times a repair time, and both are assumed. The runs show only what stops, and " +
 			"for how many seconds. The ranges cover random variation between runs, not errors in the rates or in the model.",
 		"ksim is a model. It uses etcd's raft library, but imitates the other components. docs/accuracy.md " +
@@ -114,7 +114,7 @@ func listCaveats(studies []*Study, r *availability.Rates) []string {
 		"The restore is a script that works on the first try, with a good backup of a tiny database. People and gigabytes " +
 			"take longer. Application data is not included.",
 		"Money, and the work of running more machines or a design that is harder to understand, are not counted."}
-	if studies[0].reportHeartbeats {
+	if studies[0].reportsHeartbeatSLO {
 		said = append(said, "All probes come from outside the cluster, like people and pipelines. Where only the "+
 			"nodes can reach the API, the downtime for pod replacement and scheduling is overstated: the cluster "+
 			"keeps working, but the probes cannot see it. Worker heartbeats show the view from inside.")

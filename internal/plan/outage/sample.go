@@ -8,22 +8,22 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// sampleGroup is a set of units that are simulated with the same seeds because their runs are not independent: for each
+// correlatedUnitGroup is a set of units that are simulated with the same seeds because their runs are not independent: for each
 // seed, exactly one control plane node is the etcd leader. The sum over the group's units forms one statistical sample.
-type sampleGroup struct {
+type correlatedUnitGroup struct {
 	name        string // identifies the same group across topologies
 	unitIndexes []int  // unit indexes, numbered as in failureSequence
 }
 
-// buildSampleGroups returns the sample groups: machines by role, zones, common causes, and each kind of planned maintenance.
-func (s *Study) buildSampleGroups() []sampleGroup {
+// buildCorrelatedUnitGroups returns the sample groups: machines by role, zones, common causes, and each kind of planned maintenance.
+func (s *Study) buildCorrelatedUnitGroups() []correlatedUnitGroup {
 	roles := map[string]spec.Role{}
 	for _, m := range s.Spec.Machines() {
 		roles[m.Name] = m.Role
 	}
-	var all []sampleGroup
+	var all []correlatedUnitGroup
 	at := map[string]int{}
-	for i := range len(s.FailureUnits) + len(s.maintenance) {
+	for i := range len(s.FailureUnits) + len(s.maintenanceUnits) {
 		part := s.failureUnitsOf(failureSequence{i})[0]
 		name := string(part.Kind)
 		switch part.Kind {
@@ -33,7 +33,7 @@ func (s *Study) buildSampleGroups() []sampleGroup {
 			continue
 		}
 		if _, known := at[name]; !known {
-			at[name], all = len(all), append(all, sampleGroup{name: name})
+			at[name], all = len(all), append(all, correlatedUnitGroup{name: name})
 		}
 		all[at[name]].unitIndexes = append(all[at[name]].unitIndexes, i)
 	}
@@ -43,7 +43,7 @@ func (s *Study) buildSampleGroups() []sampleGroup {
 // initialSeedCount returns the number of seeds for the group's first round. A heuristic: planned maintenance causes more
 // downtime than all failovers together and varies by about a third, and fewer than four samples give a poor estimate of
 // that variance.
-func (g *sampleGroup) initialSeedCount() int {
+func (g *correlatedUnitGroup) initialSeedCount() int {
 	if g.name == string(KindUpgrade) || g.name == string(KindReboot) {
 		return 4
 	}
@@ -56,7 +56,7 @@ func (s *Study) singleFailureObservations(part int) []*Observation {
 }
 
 // missingRuns returns the runs still needed for group g to reach the given number of seeds.
-func (s *Study) missingRuns(g sampleGroup, seeds int) []StudyRun {
+func (s *Study) missingRuns(g correlatedUnitGroup, seeds int) []StudyRun {
 	var plays []StudyRun
 	for seed := len(s.singleFailureObservations(g.unitIndexes[0])) + 1; seed <= seeds; seed++ {
 		for _, i := range g.unitIndexes {
@@ -69,12 +69,12 @@ func (s *Study) missingRuns(g sampleGroup, seeds int) []StudyRun {
 // estimateGroupDowntime returns the annual downtime, in minutes, from single failures of the group's units. One run gives no
 // variance, so in that case the standard deviation is assumed to equal the measured downtime, and to be at least one
 // second.
-func (s *Study) estimateGroupDowntime(g sampleGroup, p SLO, rates *availability.Rates) availability.Estimate {
+func (s *Study) estimateGroupDowntime(g correlatedUnitGroup, p SLO, rates *availability.Rates) availability.Estimate {
 	samples, assumed := make([]float64, len(s.singleFailureObservations(g.unitIndexes[0]))), 0.0
 	for _, i := range g.unitIndexes {
 		rate := s.failureUnitsOf(failureSequence{i})[0].Rate(rates).NewComponent("")
 		for n, o := range s.singleFailureObservations(i) {
-			settled, lost := o.LossesAfterFailure[0][p].SteadyFailureRatio, o.LossesAfterFailure[0][p].TransientDowntimeSeconds+o.LossesAfterRecovery[0][p].TransientDowntimeSeconds
+			settled, lost := o.ImpactAfterFailure[0][p].SteadyFailureRatio, o.ImpactAfterFailure[0][p].TransientDowntimeSeconds+o.ImpactAfterRecovery[0][p].TransientDowntimeSeconds
 			samples[n] += rate.AnnualDowntime(settled, lost)
 			assumed += rate.AnnualDowntime(min(settled, 1-settled), max(lost, 1))
 		}
@@ -88,7 +88,7 @@ func interimResults(studies []*Study, rates *availability.Rates) []*Result {
 	for _, s := range studies {
 		r := &Result{Name: s.Name, Promises: map[SLO]*SLOSummary{}}
 		for _, p := range s.testedSLOs() {
-			r.Promises[p] = &SLOSummary{estimate: s.estimateTotalDowntime(p, rates)}
+			r.Promises[p] = &SLOSummary{annualDowntimeEstimate: s.estimateTotalDowntime(p, rates)}
 		}
 		results = append(results, r)
 	}
@@ -98,7 +98,7 @@ func interimResults(studies []*Study, rates *availability.Rates) []*Result {
 // estimateTotalDowntime returns the annual downtime estimate for SLO p, summed over all sample groups.
 func (s *Study) estimateTotalDowntime(p SLO, rates *availability.Rates) availability.Estimate {
 	var sum availability.Estimate
-	for _, g := range s.sampleGroups {
+	for _, g := range s.correlatedUnitGroups {
 		sum = sum.Plus(s.estimateGroupDowntime(g, p, rates))
 	}
 	return sum
@@ -120,10 +120,10 @@ const (
 	seedCountMargin = 4
 )
 
-// ExtraRuns returns the additional runs that best narrow the comparison of the studies. It uses Neyman allocation: a
+// PlanExtraRuns returns the additional runs that best narrow the comparison of the studies. It uses Neyman allocation: a
 // group gets more seeds the more its downtime varies and the cheaper its runs are. All topologies get the same seeds.
 // The result is empty once every pair is decided or the budget is exhausted. A single topology is compared with itself.
-func ExtraRuns(studies []*Study, rates *availability.Rates, budget *ExtraRunBudget) []StudyRun {
+func PlanExtraRuns(studies []*Study, rates *availability.Rates, budget *ExtraRunBudget) []StudyRun {
 	budget.interimAnalysesDone++
 	if budget.interimAnalysesDone == maxInterimAnalyses {
 		return nil
@@ -139,7 +139,7 @@ func ExtraRuns(studies []*Study, rates *availability.Rates, budget *ExtraRunBudg
 		if c.Says == Inconclusive {
 			open = true
 			for _, i := range c.topologyIndexes {
-				compared[i].computeNeededSeeds(&c, results[i].Promises[c.SLO].estimate.Mean, rates, seeds)
+				compared[i].computeNeededSeeds(&c, results[i].Promises[c.SLO].annualDowntimeEstimate.Mean, rates, seeds)
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func ExtraRuns(studies []*Study, rates *availability.Rates, budget *ExtraRunBudg
 	// variance.
 	if open && len(plays) == 0 {
 		for _, work := range []FailureUnitKind{KindUpgrade, KindReboot} {
-			seeds[string(work)] = (&sampleGroup{name: string(work)}).initialSeedCount() + seedCountMargin*budget.interimAnalysesDone
+			seeds[string(work)] = (&correlatedUnitGroup{name: string(work)}).initialSeedCount() + seedCountMargin*budget.interimAnalysesDone
 		}
 		plays = budget.allocate(studies, seeds)
 	}
@@ -162,13 +162,13 @@ func (s *Study) computeNeededSeeds(c *Comparison, minutes float64, rates *availa
 	apart = max(apart, math.Log(equivalentDowntimeRatio)-apart)
 	// A heuristic: assume 30 degrees of freedom.
 	precise := minutes * apart / availability.StudentTQuantile(c.significanceLevel, 30)
-	deviations, sum := make([]float64, len(s.sampleGroups)), 0.0
-	for i, g := range s.sampleGroups {
+	deviations, sum := make([]float64, len(s.correlatedUnitGroups)), 0.0
+	for i, g := range s.correlatedUnitGroups {
 		n := float64(len(s.singleFailureObservations(g.unitIndexes[0])))
 		deviations[i] = math.Sqrt(s.estimateGroupDowntime(g, c.SLO, rates).Variance * n)
 		sum += deviations[i] * math.Sqrt(float64(s.simEventsPerSeed(g)))
 	}
-	for i, g := range s.sampleGroups {
+	for i, g := range s.correlatedUnitGroups {
 		has := float64(len(s.singleFailureObservations(g.unitIndexes[0])))
 		n := deviations[i] / math.Sqrt(float64(s.simEventsPerSeed(g))) * sum / (precise * precise / 2)
 		if n > has {
@@ -179,7 +179,7 @@ func (s *Study) computeNeededSeeds(c *Comparison, minutes float64, rates *availa
 }
 
 // simEventsPerSeed returns the number of simulation events needed to run group g with one seed.
-func (s *Study) simEventsPerSeed(g sampleGroup) uint64 {
+func (s *Study) simEventsPerSeed(g correlatedUnitGroup) uint64 {
 	events := uint64(1)
 	for _, i := range g.unitIndexes {
 		events += s.singleFailureObservations(i)[0].EventCount
@@ -194,7 +194,7 @@ func (s *Study) simEventsPerSeed(g sampleGroup) uint64 {
 func (b *ExtraRunBudget) allocate(studies []*Study, seeds map[string]int) []StudyRun {
 	within := func(share float64) (plays []StudyRun, events uint64) {
 		for _, s := range studies {
-			for _, g := range s.sampleGroups {
+			for _, g := range s.correlatedUnitGroups {
 				has := len(s.singleFailureObservations(g.unitIndexes[0]))
 				more := int(float64(max(seeds[g.name]-has, 0)) * share)
 				if has == 1 && share > 0 && slices.ContainsFunc(g.unitIndexes, s.causesPartialOutage) {
@@ -215,6 +215,6 @@ func (b *ExtraRunBudget) allocate(studies []*Study, seeds map[string]int) []Stud
 
 // causesPartialOutage reports whether some, but not all, writes fail while the given unit is down.
 func (s *Study) causesPartialOutage(part int) bool {
-	settled := s.singleFailureObservations(part)[0].LossesAfterFailure[0][SLOWrite].SteadyFailureRatio
+	settled := s.singleFailureObservations(part)[0].ImpactAfterFailure[0][SLOWrite].SteadyFailureRatio
 	return settled >= availability.OutageThreshold && settled < 1
 }

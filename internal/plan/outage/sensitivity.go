@@ -23,7 +23,7 @@ type DowntimeCause struct {
 func (s *Study) largestDowntimeCauses(p SLO, sum *SLOSummary, rates *availability.Rates) []DowntimeCause {
 	const most, least = 5, 0.02 // Heuristics: list at most 5 causes, each with at least 2% of the downtime.
 	var all []DowntimeCause
-	for i := range len(s.FailureUnits) + len(s.maintenance) {
+	for i := range len(s.FailureUnits) + len(s.maintenanceUnits) {
 		part, loss := s.failureUnitsOf(failureSequence{i})[0], s.impactOfSequence(failureSequence{i}, p)
 		rate := part.Rate(rates)
 		seen, played := s.observationsFor(failureSequence{i})
@@ -34,18 +34,18 @@ func (s *Study) largestDowntimeCauses(p SLO, sum *SLOSummary, rates *availabilit
 			c.What += " at once"
 		}
 		if loss.SteadyFailureRatio >= availability.OutageThreshold {
-			c.Each = formatPercent(loss.SteadyFailureRatio) + " for " + formatDuration(rate.Repair)
+			c.Each = formatPercent(loss.SteadyFailureRatio) + " for " + formatDuration(rate.RepairTime)
 		}
 		all = append(all, c)
 	}
 	slices.SortStableFunc(all, func(a, b DowntimeCause) int { return cmp.Compare(b.Minutes, a.Minutes) })
-	rest := sum.MinutesPerYear.Total()
-	small := max(rest*least, availability.MinDowntimeMinutes)
+	rest := sum.AnnualDowntime.Total()
+	small := max(rest*least, availability.NegligibleDowntimeMinutes)
 	all = slices.DeleteFunc(all[:min(len(all), most)], func(c DowntimeCause) bool { return c.Minutes < small })
 	for _, c := range all {
 		rest -= c.Minutes
 	}
-	if rest >= availability.MinDowntimeMinutes {
+	if rest >= availability.NegligibleDowntimeMinutes {
 		all = append(all, DowntimeCause{What: "everything else", Minutes: rest})
 	}
 	return all
@@ -83,14 +83,14 @@ func checkCommonCauseSensitivity(all []Comparison, studies []*Study, rates *avai
 		c := &all[i]
 		low, high := findComparison(withNone, c.SLO, c.topologyIndexes), findComparison(withMany, c.SLO, c.topologyIndexes)
 		mean := func(results []*Result, side int) availability.Estimate {
-			return results[low.topologyIndexes[side]].Promises[c.SLO].estimate
+			return results[low.topologyIndexes[side]].Promises[c.SLO].annualDowntimeEstimate
 		}
 		switch {
-		case low.topologyIndexes != high.topologyIndexes && (low.Says == LessDowntime || mean(many, 1).Ratio(mean(many, 0)) < 1/minSignificantDowntimeRatio):
+		case low.topologyIndexes != high.topologyIndexes && (low.Says == LessDowntime || mean(many, 1).RatioOfMeans(mean(many, 0)) < 1/minSignificantDowntimeRatio):
 			ahead, behind := mean(none, 1).Mean-mean(none, 0).Mean, mean(many, 0).Mean-mean(many, 1).Mean
 			c.Says, c.CommonCauseNote = Inconclusive, fmt.Sprintf("on average, %s has less downtime if less than %s%% of the failures "+
 				"have a common cause, and %s if more do", low.A, FormatNumber(100*float64(most)*ahead/(ahead+behind)), low.B)
-		case c.Says == LessDowntime && (low.topologyIndexes != c.topologyIndexes || mean(none, 0).Ratio(mean(none, 1)) > 1/minSignificantDowntimeRatio):
+		case c.Says == LessDowntime && (low.topologyIndexes != c.topologyIndexes || mean(none, 0).RatioOfMeans(mean(none, 1)) > 1/minSignificantDowntimeRatio):
 			c.Says, c.CommonCauseNote = Inconclusive, fmt.Sprintf("%s has less downtime only because of the assumed common causes; "+
 				"without them, %s loses %s, and %s %s", c.A, low.A, FormatNumber(mean(none, 0).Mean), low.B, FormatNumber(mean(none, 1).Mean))
 		}
@@ -121,10 +121,10 @@ func sensitivityAnalysis(studies []*Study, usual *availability.Rates) []Sensitiv
 		v := SensitivityCase{with, map[SLO][]float64{}, map[SLO][]bool{}}
 		for _, p := range results[0].testedSLOs() {
 			for _, r := range results {
-				own := &r.Promises[p].MinutesPerYear
+				own := &r.Promises[p].AnnualDowntime
 				v.Minutes[p] = append(v.Minutes[p], own.Total())
 				v.Behind[p] = append(v.Behind[p], slices.ContainsFunc(results, func(other *Result) bool {
-					better := &other.Promises[p].MinutesPerYear
+					better := &other.Promises[p].AnnualDowntime
 					return own.ConfidenceLow > better.ConfidenceHigh && own.Total() > minSignificantDowntimeRatio*better.Total()
 				}))
 			}
@@ -136,10 +136,10 @@ func sensitivityAnalysis(studies []*Study, usual *availability.Rates) []Sensitiv
 	add("twice as many failures", usual.Scaled(2))
 	add("ten times as many failures", usual.Scaled(10))
 	other := *usual
-	other.Machine.Repair = other.Machine.Repair / 6
-	other.Disk.Repair = other.Disk.Repair / 6
-	other.Zone.Repair = other.Zone.Repair / 6
-	add("repairs six times as fast (a machine in "+formatDuration(other.Machine.Repair.Round(time.Second))+")", other)
+	other.Machine.RepairTime = other.Machine.RepairTime / 6
+	other.Disk.RepairTime = other.Disk.RepairTime / 6
+	other.Zone.RepairTime = other.Zone.RepairTime / 6
+	add("repairs six times as fast (a machine in "+formatDuration(other.Machine.RepairTime.Round(time.Second))+")", other)
 	add("no common causes", *withCommonCauseShare(*usual, 0))
 	add("10% common causes", *withCommonCauseShare(*usual, maxCommonCauseShare))
 	other = *usual
@@ -148,12 +148,12 @@ func sensitivityAnalysis(studies []*Study, usual *availability.Rates) []Sensitiv
 	other = *usual
 	// The link and process rates below are not measured; they are the examples from rates.yaml.
 	if other.ZoneLink.Citation == "" {
-		other.ZoneLink = availability.FailureRate{PerYear: 2, Repair: 10 * time.Minute}
+		other.ZoneLink = availability.FailureRate{PerYear: 2, RepairTime: 10 * time.Minute}
 		add("each link between zones breaks twice a year, for 10 min", other)
 	}
 	other = *usual
 	if other.Process.Citation == "" {
-		other.Process = availability.FailureRate{PerYear: 0.1, Repair: 5 * time.Minute}
+		other.Process = availability.FailureRate{PerYear: 0.1, RepairTime: 5 * time.Minute}
 		add("each process hangs once in 10 years, for 5 min", other)
 	}
 	return all

@@ -35,9 +35,9 @@ func (l sloImpact) relevantFailedUnits(down availability.ComponentSet) failureSe
 	return slices.DeleteFunc(slices.Clone(parts), inOther)
 }
 
-// SteadyStateLoss returns the steady-state fraction of failed requests while the units in down have failed, averaged over all
+// SteadyStateFailureFraction returns the steady-state fraction of failed requests while the units in down have failed, averaged over all
 // failure orders.
-func (l sloImpact) SteadyStateLoss(down availability.ComponentSet) float64 {
+func (l sloImpact) SteadyStateFailureFraction(down availability.ComponentSet) float64 {
 	parts := failureSequence(down.Indexes())
 	if len(parts) == 1 {
 		return l.meanImpact(parts, nil, l.slo).SteadyFailureRatio
@@ -60,7 +60,7 @@ func (l sloImpact) TransientDowntime(down availability.ComponentSet, part int) (
 	case down == "":
 	case l.FailureUnits[part].Kind == KindZoneLink:
 		before = nil
-		if l.SteadyStateLoss(down) == 1 {
+		if l.SteadyStateFailureFraction(down) == 1 {
 			return 0, 0
 		}
 	default:

@@ -52,7 +52,7 @@ func TestRecordedRunsMatchTopologyFiles(t *testing.T) {
 	if *recordSamplesFlag == 0 {
 		for name, b := range readRecordedSamples(t) { // any order: each file is checked independently
 			assert.Contains(t, files, filepath.Join("testdata/same", name))
-			for _, g := range studyOfFile(t, filepath.Join("testdata/same", name)).sampleGroups {
+			for _, g := range studyOfFile(t, filepath.Join("testdata/same", name)).correlatedUnitGroups {
 				assert.Len(t, b[g.name][0], len(g.unitIndexes), "%s: %s", name, g.name)
 			}
 		}
@@ -75,7 +75,7 @@ func TestRecordedRunsMatchTopologyFiles(t *testing.T) {
 func recordSamples(t *testing.T, s *Study, seeds int) recordedSamples {
 	t.Helper()
 	b := recordedSamples{}
-	for _, g := range s.sampleGroups {
+	for _, g := range s.correlatedUnitGroups {
 		n := seeds
 		if g.initialSeedCount() == 1 {
 			n = max(seeds/4, 1)
@@ -103,7 +103,7 @@ func studyOfFile(t *testing.T, file string) *Study {
 }
 
 // recordSeed records one seed's observations for all units of group g.
-func (s *Study) recordSeed(g sampleGroup, block []*Observation) {
+func (s *Study) recordSeed(g correlatedUnitGroup, block []*Observation) {
 	for k, part := range g.unitIndexes {
 		StudyRun{s, failureSequence{part}, 1}.Record(block[k])
 	}
@@ -122,7 +122,7 @@ func TestEquivalentClustersAreNotRanked(t *testing.T) {
 	var studies []*Study
 	for name, b := range readRecordedSamples(t) { // any order: the comparison does not depend on the order of the studies
 		s := studyOfFile(t, filepath.Join("testdata/same", name))
-		for _, g := range s.sampleGroups {
+		for _, g := range s.correlatedUnitGroups {
 			for _, block := range b[g.name] {
 				s.recordSeed(g, block)
 			}
@@ -147,29 +147,29 @@ func pooledRecordedSamples(t *testing.T) recordedSamples {
 	return all
 }
 
-// replayStudy is a study that takes its observations from a recordedSamples instead of simulating. The two studies of a pair
+// recordedSampleStudy is a study that takes its observations from a recordedSamples instead of simulating. The two studies of a pair
 // never share a run.
-type replayStudy struct {
+type recordedSampleStudy struct {
 	*Study
 	samples      recordedSamples
 	sampleOrder  map[string][]int
 	sampleOffset int
 }
 
-func (b recordedSamples) randomReplayStudies(t *testing.T, rng *rand.Rand) []replayStudy {
+func (b recordedSamples) randomReplayStudies(t *testing.T, rng *rand.Rand) []recordedSampleStudy {
 	t.Helper()
 	file, order := "testdata/same/plan-a.yaml", map[string][]int{}
-	all := []replayStudy{{studyOfFile(t, file), b, order, 0}, {studyOfFile(t, file), b, order, 1}}
-	for _, g := range all[0].sampleGroups {
+	all := []recordedSampleStudy{{studyOfFile(t, file), b, order, 0}, {studyOfFile(t, file), b, order, 1}}
+	for _, g := range all[0].correlatedUnitGroups {
 		order[g.name] = rng.Perm(len(b[g.name]))
 	}
 	return all
 }
 
-func (d replayStudy) replay(t *testing.T, plays []StudyRun) {
+func (d recordedSampleStudy) replay(t *testing.T, plays []StudyRun) {
 	t.Helper()
 	for _, p := range plays {
-		for _, g := range d.sampleGroups {
+		for _, g := range d.correlatedUnitGroups {
 			if n := 2*int(p.seed-1) + d.sampleOffset; p.Study == d.Study && p.failureSequence[0] == g.unitIndexes[0] {
 				order := d.sampleOrder[g.name]
 				require.Less(t, n, len(order), "more runs of %s are needed than were recorded", g.name)
@@ -180,15 +180,15 @@ func (d replayStudy) replay(t *testing.T, plays []StudyRun) {
 }
 
 // compareReplayedStudies compares replayed studies in the same way as "ksim topology compare".
-func compareReplayedStudies(t *testing.T, all []replayStudy, rates *availability.Rates) []Comparison {
+func compareReplayedStudies(t *testing.T, all []recordedSampleStudy, rates *availability.Rates) []Comparison {
 	t.Helper()
 	var studies []*Study
 	for _, d := range all {
 		studies = append(studies, d.Study)
-		d.replay(t, d.Next())
+		d.replay(t, d.NextRuns())
 	}
 	budget := &ExtraRunBudget{RemainingSimEvents: 20_000_000}
-	for more := ExtraRuns(studies, rates, budget); len(more) > 0; more = ExtraRuns(studies, rates, budget) {
+	for more := PlanExtraRuns(studies, rates, budget); len(more) > 0; more = PlanExtraRuns(studies, rates, budget) {
 		for _, d := range all {
 			d.replay(t, more)
 		}
@@ -225,7 +225,7 @@ func TestComparisonIgnoresTopologyOrder(t *testing.T) {
 	b, rates := pooledRecordedSamples(t), defaultRates(t)
 	all, other := b.randomReplayStudies(t, rand.New(rand.NewPCG(2, 2))), b.randomReplayStudies(t, rand.New(rand.NewPCG(2, 2)))
 	all[0].Topology.Name, other[0].Topology.Name = "first", "first"
-	there, back := compareReplayedStudies(t, all, rates), compareReplayedStudies(t, []replayStudy{other[1], other[0]}, rates)
+	there, back := compareReplayedStudies(t, all, rates), compareReplayedStudies(t, []recordedSampleStudy{other[1], other[0]}, rates)
 	for i, c := range there {
 		assert.Equal(t, []any{c.SLO, c.A, c.B, c.DowntimeRatioInterval, c.Says},
 			[]any{back[i].SLO, back[i].A, back[i].B, back[i].DowntimeRatioInterval, back[i].Says})
@@ -240,7 +240,7 @@ func TestConfidenceIntervalsCoverTrueMean(t *testing.T) {
 	dice := rand.New(rand.NewPCG(3, 3))
 	for _, p := range []SLO{SLOWrite, SLORead, SLOPodReplacement, SLOSchedule, SLOApp} {
 		whole, held := studyOfFile(t, "testdata/same/plan-a.yaml"), 0
-		for _, g := range whole.sampleGroups {
+		for _, g := range whole.correlatedUnitGroups {
 			for _, block := range b[g.name] {
 				whole.recordSeed(g, block)
 			}
@@ -248,7 +248,7 @@ func TestConfidenceIntervalsCoverTrueMean(t *testing.T) {
 		truth := whole.estimateTotalDowntime(p, rates).Mean
 		for range 400 {
 			s := studyOfFile(t, "testdata/same/plan-a.yaml")
-			for _, g := range s.sampleGroups {
+			for _, g := range s.correlatedUnitGroups {
 				for range 20 {
 					s.recordSeed(g, b[g.name][dice.IntN(len(b[g.name]))])
 				}

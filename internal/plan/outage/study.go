@@ -13,23 +13,23 @@ import (
 
 // Study measures the downtime of one topology due to failures and planned maintenance. The caller executes the runs
 // that Next returns, passes each Observation to StudyRun.Record, and repeats until Next returns nothing. Between the
-// first and second call to Next, ExtraRuns returns additional seeds for the runs that decide a comparison.
+// first and second call to Next, PlanExtraRuns returns additional seeds for the runs that decide a comparison.
 type Study struct {
 	*scenario.Topology
 	FailureUnits []FailureUnit // the units that can fail
 
-	maxFailures int  // maximum number of simultaneous failures
-	exhaustive  bool // if true, simulate every failure sequence, even those equivalent to another one
+	maxFailures                 int  // maximum number of simultaneous failures
+	simulateEquivalentSequences bool // if true, simulate every failure sequence, even those equivalent to another one
 	// keyed by machine name; machines of one class are interchangeable while they have the same role
-	machineClasses      map[string]string
-	roundsPlanned       int
-	maintenance         []FailureUnit              // planned maintenance: the upgrade and the reboots
-	measurementRuns     []FailureUnit              // runs that measure request latency and an etcd restore
-	reportHeartbeats    bool                       // true if SLOHeartbeat is among the reported SLOs
-	sampleGroups        []sampleGroup              // groups of units that are simulated with several seeds
-	observations        map[string][]*Observation  // keyed by failure sequence; each list is in seed order
-	equivalentSequences map[string]failureSequence // maps a sequence that is not simulated to an equivalent one that is
-	meanImpactCache     map[string]FailureImpact   // memoized results of meanImpact
+	equivalenceClassByMachine map[string]string
+	roundsPlanned             int
+	maintenanceUnits          []FailureUnit              // planned maintenance: the upgrade and the reboots
+	latencyAndRestoreUnits    []FailureUnit              // runs that measure request latency and an etcd restore
+	reportsHeartbeatSLO       bool                       // true if SLOHeartbeat is among the reported SLOs
+	correlatedUnitGroups      []correlatedUnitGroup      // groups of units that are simulated with several seeds
+	observations              map[string][]*Observation  // keyed by failure sequence; each list is in seed order
+	equivalentSequences       map[string]failureSequence // maps a sequence that is not simulated to an equivalent one that is
+	meanImpactCache           map[string]FailureImpact   // memoized results of meanImpact
 }
 
 // failureSequence lists unit indexes in order of failure. Each unit fails while the earlier ones are still down.
@@ -67,16 +67,16 @@ func (q failureSequence) permutations() []failureSequence {
 // takes to reboot. If exhaustive is true, every failure sequence is simulated, even when an equivalent one would
 // suffice.
 func NewStudy(t *scenario.Topology, maxFailures int, exhaustive bool, reboot time.Duration) *Study {
-	study := &Study{Topology: t, FailureUnits: FailureUnits(t.Spec), maxFailures: maxFailures, exhaustive: exhaustive, machineClasses: map[string]string{},
-		maintenance: plannedMaintenanceUnits(t.Spec, reboot), measurementRuns: latencyAndRestoreUnits(t.Spec),
+	study := &Study{Topology: t, FailureUnits: FailureUnits(t.Spec), maxFailures: maxFailures, simulateEquivalentSequences: exhaustive, equivalenceClassByMachine: map[string]string{},
+		maintenanceUnits: plannedMaintenanceUnits(t.Spec, reboot), latencyAndRestoreUnits: latencyAndRestoreUnits(t.Spec),
 		observations: map[string][]*Observation{}, equivalentSequences: map[string]failureSequence{}, meanImpactCache: map[string]FailureImpact{}}
-	study.sampleGroups = study.buildSampleGroups()
+	study.correlatedUnitGroups = study.buildCorrelatedUnitGroups()
 	for _, m := range t.Spec.Machines() {
 		kind := fmt.Sprint(m.Role, m.RunsEtcd, m.Name == t.Spec.APIHost())
 		if m.Role == spec.RoleLoadBalancer { // load balancers are not interchangeable: only one of them holds the virtual IP
 			kind = m.Name
 		}
-		study.machineClasses[m.Name] = kind
+		study.equivalenceClassByMachine[m.Name] = kind
 	}
 	return study
 }
@@ -107,7 +107,7 @@ func (p StudyRun) Record(o *Observation) {
 func (s *Study) failureUnitsOf(q failureSequence) []*FailureUnit {
 	var all []*FailureUnit
 	for _, i := range q {
-		for _, list := range [][]FailureUnit{s.FailureUnits, s.maintenance, s.measurementRuns} {
+		for _, list := range [][]FailureUnit{s.FailureUnits, s.maintenanceUnits, s.latencyAndRestoreUnits} {
 			if i < len(list) {
 				all = append(all, &list[i])
 				break
@@ -118,34 +118,34 @@ func (s *Study) failureUnitsOf(q failureSequence) []*FailureUnit {
 	return all
 }
 
-// Next returns the next batch of runs, or nil when the study is complete. The first batch covers planned maintenance
+// NextRuns returns the next batch of runs, or nil when the study is complete. The first batch covers planned maintenance
 // and the single failure of each machine, zone and common-cause group. Its results show the roles that the remaining
 // machines take on, which determines which failure sequences are equivalent.
-func (s *Study) Next() []StudyRun {
+func (s *Study) NextRuns() []StudyRun {
 	s.roundsPlanned++
 	switch s.roundsPlanned {
 	case 1:
 		var plays []StudyRun
-		for _, g := range s.sampleGroups {
+		for _, g := range s.correlatedUnitGroups {
 			plays = append(plays, s.missingRuns(g, g.initialSeedCount())...)
 		}
 		return plays
 	case 2:
-		plays := s.secondRoundRuns()
-		for i := range s.measurementRuns {
-			plays = append(plays, s.measurementRun(i))
+		plays := s.remainingFailureRuns()
+		for i := range s.latencyAndRestoreUnits {
+			plays = append(plays, s.latencyOrRestoreRun(i))
 		}
 		return plays
 	}
 	return nil
 }
 
-// secondRoundRuns returns the failure runs that are needed in addition to those of the sample groups.
-func (s *Study) secondRoundRuns() []StudyRun {
+// remainingFailureRuns returns the failure runs that are needed in addition to those of the sample groups.
+func (s *Study) remainingFailureRuns() []StudyRun {
 	var wanted []failureSequence
 	for _, set := range s.failureSets() {
 		alone := len(set) == 1
-		if s.observations[set.key()] == nil && (alone || s.exhaustive || s.isWorthSimulating(set)) {
+		if s.observations[set.key()] == nil && (alone || s.simulateEquivalentSequences || s.isWorthSimulating(set)) {
 			wanted = append(wanted, set.permutations()...)
 		}
 	}
@@ -153,7 +153,7 @@ func (s *Study) secondRoundRuns() []StudyRun {
 	var plays []StudyRun
 	classes := map[string]failureSequence{}
 	for _, q := range wanted {
-		if !s.exhaustive {
+		if !s.simulateEquivalentSequences {
 			class := s.equivalenceKey(q)
 			if same, found := classes[class]; found {
 				s.equivalentSequences[q.key()] = same
@@ -202,7 +202,7 @@ func (s *Study) unitsOverlap(others []int, i int) bool {
 func (s *Study) isWorthSimulating(set failureSequence) bool {
 	return slices.ContainsFunc(s.testedSLOs(), func(p SLO) bool {
 		return !slices.ContainsFunc(set, func(i int) bool {
-			return s.observations[failureSequence{i}.key()][0].LossesAfterFailure[0][p].SteadyFailureRatio == 1
+			return s.observations[failureSequence{i}.key()][0].ImpactAfterFailure[0][p].SteadyFailureRatio == 1
 		})
 	})
 }
@@ -236,7 +236,7 @@ func (s *Study) machineRoleKey(i int, roles map[string]MachineRole) string {
 	var each []string
 	for _, m := range p.Machines {
 		role := roles[m]
-		each = append(each, fmt.Sprint(s.machineClasses[m], role.Up, role.AppPodCount, role.HoldsVirtualIP, slices.Contains(role.LeaderOfComponents, component)))
+		each = append(each, fmt.Sprint(s.equivalenceClassByMachine[m], role.Up, role.AppPodCount, role.HoldsVirtualIP, slices.Contains(role.LeaderOfComponents, component)))
 	}
 	slices.Sort(each)
 	return kind + " " + strings.Join(each, ", ")
@@ -262,10 +262,10 @@ func (s *Study) impactOfSequence(q failureSequence, p SLO) FailureImpact {
 	back := 0.0
 	n := float64(len(all))
 	for _, o := range all {
-		loss.SteadyFailureRatio += o.LossesAfterFailure[last][p].SteadyFailureRatio
-		loss.FailoverSeconds += o.LossesAfterFailure[last][p].TransientDowntimeSeconds
-		loss.FailbackSeconds += o.LossesAfterRecovery[0][p].TransientDowntimeSeconds
-		back += o.LossesAfterRecovery[last][p].SteadyFailureRatio
+		loss.SteadyFailureRatio += o.ImpactAfterFailure[last][p].SteadyFailureRatio
+		loss.FailoverSeconds += o.ImpactAfterFailure[last][p].TransientDowntimeSeconds
+		loss.FailbackSeconds += o.ImpactAfterRecovery[0][p].TransientDowntimeSeconds
+		back += o.ImpactAfterRecovery[last][p].SteadyFailureRatio
 	}
 	loss.SteadyFailureRatio = loss.SteadyFailureRatio / n
 	loss.FailoverSeconds = loss.FailoverSeconds / n

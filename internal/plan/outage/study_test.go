@@ -17,8 +17,8 @@ import (
 	"ksim/internal/thorough"
 )
 
-// observeShortRun executes a study's run in a shortened scenario that has only the write probe.
-func observeShortRun(t *testing.T, p StudyRun) *Observation {
+// observeShortenedScenario executes a study's run in a shortened scenario that has only the write probe.
+func observeShortenedScenario(t *testing.T, p StudyRun) *Observation {
 	t.Helper()
 	from, err := scenario.Builtin("lose")
 	require.NoError(t, err)
@@ -41,10 +41,10 @@ func controlPlaneStudy(t *testing.T, topology string, most int, every bool) *Stu
 	s.FailureUnits = slices.DeleteFunc(s.FailureUnits, func(p FailureUnit) bool {
 		return p.Kind != KindMachine || !strings.HasPrefix(p.Name, "cp-")
 	})
-	s.maintenance = nil
-	s.measurementRuns = nil
-	s.sampleGroups = nil
-	s.sampleGroups = s.buildSampleGroups()
+	s.maintenanceUnits = nil
+	s.latencyAndRestoreUnits = nil
+	s.correlatedUnitGroups = nil
+	s.correlatedUnitGroups = s.buildCorrelatedUnitGroups()
 	return s
 }
 
@@ -53,12 +53,12 @@ func controlPlaneStudy(t *testing.T, topology string, most int, every bool) *Stu
 func TestEquivalentSequencesNeedOneRun(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	every, few := controlPlaneStudy(t, "stacked-4", 2, true), controlPlaneStudy(t, "stacked-4", 2, false)
-	for plays := every.Next(); plays != nil; plays = every.Next() {
+	for plays := every.NextRuns(); plays != nil; plays = every.NextRuns() {
 		for _, p := range plays {
-			p.Record(observeShortRun(t, p))
+			p.Record(observeShortenedScenario(t, p))
 		}
 	}
-	for plays := few.Next(); plays != nil; plays = few.Next() {
+	for plays := few.NextRuns(); plays != nil; plays = few.NextRuns() {
 		for _, p := range plays {
 			p.Record(every.observations[p.failureSequence.key()][0])
 		}
@@ -70,8 +70,8 @@ func TestEquivalentSequencesNeedOneRun(t *testing.T) {
 	a, b := every.computeResult(&rates).Promises[SLOWrite], few.computeResult(&rates).Promises[SLOWrite]
 	assert.Equal(t, "any 2 of cp-1, cp-2, cp-3, cp-4", DescribeFailureSets(a.MinimalCutSets))
 	assert.Equal(t, a.MinimalCutSets, b.MinimalCutSets)
-	assert.InEpsilon(t, a.MinutesPerYear.SteadyState, b.MinutesPerYear.SteadyState, 1e-9)
-	assert.InEpsilon(t, a.MinutesPerYear.Total(), b.MinutesPerYear.Total(), 0.2)
+	assert.InEpsilon(t, a.AnnualDowntime.SteadyState, b.AnnualDowntime.SteadyState, 1e-9)
+	assert.InEpsilon(t, a.AnnualDowntime.Total(), b.AnnualDowntime.Total(), 0.2)
 }
 
 // For 1 to 7 etcd members, writes must fail exactly when quorum is lost, and the resulting downtime must match the
@@ -95,9 +95,9 @@ func TestDowntimeFollowsQuorumForOneToSevenMembers(t *testing.T) {
 			}
 			return 1
 		}
-		shown := observeShortRun(t, StudyRun{s, failureSequence{0, 1, 2}[:most], 1})
+		shown := observeShortenedScenario(t, StudyRun{s, failureSequence{0, 1, 2}[:most], 1})
 		for failed := 1; failed <= most; failed++ {
-			assert.Equal(t, lost(failed), shown.LossesAfterFailure[failed-1][SLOWrite].SteadyFailureRatio, "%s without %d members", topology, failed)
+			assert.Equal(t, lost(failed), shown.ImpactAfterFailure[failed-1][SLOWrite].SteadyFailureRatio, "%s without %d members", topology, failed)
 		}
 		for _, set := range s.failureSets() { // assume the same result for every other set of members
 			for _, q := range set.permutations() {
@@ -108,7 +108,7 @@ func TestDowntimeFollowsQuorumForOneToSevenMembers(t *testing.T) {
 		for failed := range most + 1 {
 			want += lost(failed) * binomial(n, failed) * math.Pow(down, float64(failed)) * math.Pow(1-down, float64(n-failed))
 		}
-		assert.InDelta(t, 525_600*want, s.annualDowntime(&rates)[SLOWrite].MinutesPerYear.SteadyState, 1e-9, topology)
+		assert.InDelta(t, 525_600*want, s.annualDowntime(&rates)[SLOWrite].AnnualDowntime.SteadyState, 1e-9, topology)
 	}
 }
 
@@ -117,8 +117,8 @@ func TestDowntimeFollowsQuorumForOneToSevenMembers(t *testing.T) {
 func fakeObservation(lost func(failed int) float64, parts int) *Observation {
 	o := &Observation{}
 	for i := range parts {
-		o.LossesAfterFailure = append(o.LossesAfterFailure, map[SLO]PhaseImpact{SLOWrite: {SteadyFailureRatio: lost(i + 1)}})
-		o.LossesAfterRecovery = append(o.LossesAfterRecovery, map[SLO]PhaseImpact{SLOWrite: {SteadyFailureRatio: lost(parts - i - 1)}})
+		o.ImpactAfterFailure = append(o.ImpactAfterFailure, map[SLO]PhaseImpact{SLOWrite: {SteadyFailureRatio: lost(i + 1)}})
+		o.ImpactAfterRecovery = append(o.ImpactAfterRecovery, map[SLO]PhaseImpact{SLOWrite: {SteadyFailureRatio: lost(parts - i - 1)}})
 	}
 	return o
 }
@@ -176,7 +176,7 @@ func TestLinksAndProcessesCountOnlyWithRates(t *testing.T) {
 		always := "machine: {perYear: 1, repair: 876h}\n" // each machine is down 1/11 of the time
 		r, err := availability.ReadRates("mine.yaml", []byte(always+rates))
 		require.NoError(t, err)
-		return s.annualDowntime(&r)[SLOWrite].MinutesPerYear.SteadyState / 525_600
+		return s.annualDowntime(&r)[SLOWrite].AnnualDowntime.SteadyState / 525_600
 	}
 	both := 1.0 / 11 / 11
 	assert.InDelta(t, both, minutes(""), 1e-9)

@@ -14,10 +14,10 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// workerMonitor executes a run and inspects its workers every second. It complements the probes, which only show what
+// workerNodeMonitor executes a run and inspects its workers every second. It complements the probes, which only show what
 // external clients see; workers may reach the API server by another path. A worker counts as healthy unless it is one
 // of the failing machines or is cordoned for maintenance.
-type workerMonitor struct {
+type workerNodeMonitor struct {
 	*runner.ScenarioRun
 	failingMachines []string // names of the machines that the scenario takes down
 
@@ -33,8 +33,8 @@ type workerMonitor struct {
 // equals the probes' timeout.
 const heartbeatOverdueMargin = 2 * time.Second
 
-// newWorkerMonitor prepares a run of the scenario and returns its monitor. The caller must close the run's kernel.
-func newWorkerMonitor(s *scenario.Scenario, options runner.Options, failing []string) (*workerMonitor, error) {
+// newWorkerNodeMonitor prepares a run of the scenario and returns its monitor. The caller must close the run's kernel.
+func newWorkerNodeMonitor(s *scenario.Scenario, options runner.Options, failing []string) (*workerNodeMonitor, error) {
 	run, err := runner.NewRun(s, options)
 	if err != nil {
 		return nil, err
@@ -43,12 +43,12 @@ func newWorkerMonitor(s *scenario.Scenario, options runner.Options, failing []st
 		run.Kernel.Close()
 		return nil, err
 	}
-	return &workerMonitor{ScenarioRun: run, failingMachines: failing, notReady: map[string]bool{}}, nil
+	return &workerNodeMonitor{ScenarioRun: run, failingMachines: failing, notReady: map[string]bool{}}, nil
 }
 
 // runUntil advances the simulation to the given time since the scenario started, or to the end of the run, polling the
 // workers every second.
-func (w *workerMonitor) runUntil(at time.Duration) error {
+func (w *workerNodeMonitor) runUntil(at time.Duration) error {
 	for !w.Ended() {
 		// poll on the half second, because steps and phases end on whole seconds
 		next := time.Duration(len(w.overdueHeartbeatRatios))*time.Second + time.Second/2
@@ -64,7 +64,7 @@ func (w *workerMonitor) runUntil(at time.Duration) error {
 }
 
 // finish runs the simulation to its end. It returns an error if any scenario step failed.
-func (w *workerMonitor) finish() (*runner.Result, error) {
+func (w *workerNodeMonitor) finish() (*runner.Result, error) {
 	if err := w.runUntil(scenario.MaxDuration); err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (w *workerMonitor) finish() (*runner.Result, error) {
 	return result, firstStepError(result)
 }
 
-func (w *workerMonitor) poll() {
+func (w *workerNodeMonitor) poll() {
 	world := w.Cluster.World()
 	healthy := 0.0
 	overdue := 0.0
@@ -109,7 +109,7 @@ func (w *workerMonitor) poll() {
 }
 
 // heartbeatDowntime is the downtimeFunc for SLOHeartbeat.
-func (w *workerMonitor) heartbeatDowntime(during timeWindow) time.Duration {
+func (w *workerNodeMonitor) heartbeatDowntime(during timeWindow) time.Duration {
 	seconds := 0.0
 	for i, share := range w.overdueHeartbeatRatios {
 		if at := time.Duration(i) * time.Second; at >= during.from && at < during.to {
@@ -127,7 +127,7 @@ func enableHeartbeatSLOIfRelevant(studies []*Study) {
 			if s.FailureUnits[i].Kind != KindMachine {
 				continue
 			}
-			down := s.singleFailureObservations(i)[0].LossesAfterFailure[0]
+			down := s.singleFailureObservations(i)[0].ImpactAfterFailure[0]
 			beats, tested := down[SLOHeartbeat]
 			// A heuristic: fewer than 10% failed writes may be noise.
 			if tested && down[SLOWrite].SteadyFailureRatio >= 0.1 && beats.SteadyFailureRatio < availability.OutageThreshold {
@@ -137,7 +137,7 @@ func enableHeartbeatSLOIfRelevant(studies []*Study) {
 		return false
 	})
 	for _, s := range studies {
-		s.reportHeartbeats = apart
+		s.reportsHeartbeatSLO = apart
 	}
 }
 
@@ -159,7 +159,7 @@ func (s *Study) failureDetection(rates *availability.Rates) FailureDetection {
 	noticed := 0.0
 	most := 0.0
 	var worst []string
-	for _, g := range s.sampleGroups {
+	for _, g := range s.correlatedUnitGroups {
 		for _, i := range g.unitIndexes {
 			perRun := float64(s.failureUnitsOf(failureSequence{i})[0].Rate(rates).PerYear) / float64(len(s.singleFailureObservations(i)))
 			for n, o := range s.singleFailureObservations(i) {

@@ -113,20 +113,20 @@ type topologySummary struct {
 }
 
 func summarizeTopology(t *scenario.Topology) topologySummary {
-	c := topologySummary{Topology: t, File: t.Value != t.Of, Settings: []string{"Kubernetes " + t.Spec.Kubernetes}}
+	c := topologySummary{Topology: t, File: t.Value != t.Of, Settings: []string{"Kubernetes " + t.Spec.KubernetesVersion}}
 	if trip := t.Spec.EtcdRoundTrip(); trip > 0 {
 		c.Settings = append(c.Settings, "round trip between etcd members "+runner.FormatLatency(trip))
 	}
-	if p99 := max(t.Spec.Network.LatencyP99, t.Spec.Network.BetweenZonesP99); p99 > 0 {
+	if p99 := max(t.Spec.Network.LatencyP99, t.Spec.Network.CrossZoneLatencyP99); p99 > 0 {
 		c.Settings = append(c.Settings, "one-way p99 "+runner.FormatLatency(p99))
 	}
-	c.Settings = append(c.Settings, "fsync "+runner.FormatLatency(t.Spec.Fsync))
-	if t.Spec.FsyncP99 > 0 {
-		c.Settings = append(c.Settings, "its p99 "+runner.FormatLatency(t.Spec.FsyncP99))
+	c.Settings = append(c.Settings, "fsync "+runner.FormatLatency(t.Spec.FsyncLatency))
+	if t.Spec.FsyncLatencyP99 > 0 {
+		c.Settings = append(c.Settings, "its p99 "+runner.FormatLatency(t.Spec.FsyncLatencyP99))
 	}
-	if load := t.Spec.Load; load != (spec.BackgroundEtcdLoad{}) {
+	if load := t.Spec.BackgroundEtcdLoad; load != (spec.BackgroundEtcdLoad{}) {
 		c.Settings = append(c.Settings, fmt.Sprintf("the load of %d nodes, and %d more writes per second",
-			max(load.Nodes, t.Spec.NodeCount()), load.Writes))
+			max(load.NodeCount, t.Spec.NodeCount()), load.ExtraWritesPerSecond))
 	}
 	for _, component := range slices.Sorted(maps.Keys(t.Spec.Flags)) {
 		for _, f := range t.Spec.Flags[component] {
@@ -199,11 +199,11 @@ func downtimeChart(r *outage.Review, p outage.SLO) *rangeChart {
 	low, high := r.Sensitivity[outage.HalvedRatesIndex].Minutes[p], r.Sensitivity[outage.DoubledRatesIndex].Minutes[p]
 	most := slices.Max(high)
 	for _, t := range r.Topologies {
-		most = max(most, t.Promises[p].MinutesPerYear.ConfidenceHigh)
+		most = max(most, t.Promises[p].AnnualDowntime.ConfidenceHigh)
 	}
 	c, span := newChart(most, func(x float64) string { return fmt.Sprintf("%.4g", x) })
 	for i, t := range r.Topologies {
-		m := &t.Promises[p].MinutesPerYear
+		m := &t.Promises[p].AnnualDowntime
 		c.Bars = append(c.Bars, rangeBar{Name: t.Name, Text: m.FormatConfidenceInterval(), Dot: span(0, m.Total())[1], Thick: span(m.ConfidenceLow, m.ConfidenceHigh),
 			Thin: span(low[i], high[i]), Note: outage.FormatNumber(low[i]) + " to " + outage.FormatNumber(high[i])})
 	}

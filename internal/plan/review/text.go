@@ -62,18 +62,18 @@ func formatPercentiles(t outage.LatencyResult) (all []string) {
 	return all
 }
 
-// exceededLimit is a published recommended limit, together with the topologies that exceed it by the same amount.
-type exceededLimit struct {
+// guidelineViolation is a published recommended limit, together with the topologies that exceed it by the same amount.
+type guidelineViolation struct {
 	runner.GuidelineViolation
 	Names []string
 }
 
-func exceededLimits(d *Document) (all []exceededLimit) {
+func guidelineViolations(d *Document) (all []guidelineViolation) {
 	for _, t := range d.Topologies {
 		for _, c := range t.Guidance {
-			i := slices.IndexFunc(all, func(o exceededLimit) bool { return o.GuidelineViolation == c })
+			i := slices.IndexFunc(all, func(o guidelineViolation) bool { return o.GuidelineViolation == c })
 			if i < 0 {
-				i, all = len(all), append(all, exceededLimit{GuidelineViolation: c})
+				i, all = len(all), append(all, guidelineViolation{GuidelineViolation: c})
 			}
 			all[i].Names = append(all[i].Names, t.Name)
 		}
@@ -83,9 +83,9 @@ func exceededLimits(d *Document) (all []exceededLimit) {
 
 // templateFuncs returns the functions shared by the text and HTML templates.
 func templateFuncs() map[string]any {
-	return map[string]any{"losses": downtimeRows, "notable": (*outage.Result).NotableLatencies, "crossings": exceededLimits,
+	return map[string]any{"losses": downtimeRows, "notable": (*outage.Result).NotableLatencies, "crossings": guidelineViolations,
 		"when": describeLatencyClusterState, "percentiles": formatPercentiles, "digits": outage.FormatNumber, "join": strings.Join, "whole": layout.WithNonBreakingSpaces,
-		"often": (*outage.RestoreCost).Frequency, "length": outage.FormatSeconds}
+		"often": (*outage.RestoreCost).DescribeFrequency, "length": outage.FormatSeconds}
 }
 
 // downtimeRow is one row of a topology's downtime table. SLOs with identical results share a row.
@@ -105,14 +105,14 @@ func downtimeRows(r *outage.Result) (all []downtimeRow) {
 			continue
 		}
 		var failed []string
-		for _, name := range sum.Worst.Failed {
+		for _, name := range sum.WorstOutage.Failed {
 			failed = append(failed, outage.DescribeFailureUnit(name))
 		}
 		stopped := outage.DescribeFailureSets(sum.MinimalCutSets)
-		if stopped == "" && strings.HasPrefix(sum.Worst.Outage, "until ") { // minimal cut sets exclude common-cause failures
+		if stopped == "" && strings.HasPrefix(sum.WorstOutage.Outage, "until ") { // minimal cut sets exclude common-cause failures
 			stopped = strings.Join(failed, " and ") + " at once"
 		}
-		one := downtimeRow{p.What(), sum.MinutesPerYear.FormatConfidenceInterval(), sum.Worst.Outage, strings.Join(failed, ", then "),
+		one := downtimeRow{p.What(), sum.AnnualDowntime.FormatConfidenceInterval(), sum.WorstOutage.Outage, strings.Join(failed, ", then "),
 			cmp.Or(stopped, "nothing that was tested")}
 		if i := slices.IndexFunc(all, func(l downtimeRow) bool { l.Lost = one.Lost; return l == one }); i >= 0 {
 			all[i].Lost += ", " + one.Lost

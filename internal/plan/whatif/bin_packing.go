@@ -20,7 +20,7 @@ import (
 // extraNode is an additional node that pending pods need.
 type extraNode struct {
 	NodeAddition
-	group string // nodes in the same group are interchangeable; a group is a pool, or a pool in one specific zone
+	poolAndZoneKey string // nodes in the same group are interchangeable; a group is a pool, or a pool in one specific zone
 }
 
 // nodeTemplate is a kind of node that can be added: a copy of an existing node of a pool, in a given zone.

@@ -24,12 +24,12 @@ type Capacity struct {
 	NoRoomReasons    []SchedulingObstacle `json:"waiting"`
 	ExtraNodesNeeded int                  `json:"moreNodes"`
 	NodesToAdd       []NodeAddition       `json:"add"`
-	// IsMinimal is true if simulation confirmed that the nodes in Add are sufficient, and that one node fewer in any pool
+	// NodesToAddAreMinimal is true if simulation confirmed that the nodes in Add are sufficient, and that one node fewer in any pool
 	// is not.
-	IsMinimal bool                 `json:"least"`
-	StuckPods int                  `json:"stuck"` // number of pods that do not run even with the added nodes
-	Obstacles []SchedulingObstacle `json:"obstacles"`
-	Budgets   []BlockingPDB        `json:"budgets"` // PodDisruptionBudgets that block drains even with the added nodes
+	NodesToAddAreMinimal bool                 `json:"least"`
+	StuckPods            int                  `json:"stuck"` // number of pods that do not run even with the added nodes
+	Obstacles            []SchedulingObstacle `json:"obstacles"`
+	Budgets              []BlockingPDB        `json:"budgets"` // PodDisruptionBudgets that block drains even with the added nodes
 	// number of pods that were already unscheduled before the loss; they are ignored
 	PodsPendingBefore int `json:"pendingBefore"`
 	// seconds after the loss at which the cluster had settled and these figures were taken
@@ -89,14 +89,14 @@ func WorstCaseFailureTargets(d *dump.Dump) []string {
 	if zones := d.Zones(); len(zones) > 1 {
 		return zones
 	}
-	nodes := d.FullestNodes()
+	nodes := d.FullestNodePerPool()
 	return nodes[:min(len(nodes), mostPools)]
 }
 
 // MeasureCapacity simulates a loss like Simulate and also fills in Case.Capacity. If some pods do not fit, it repeats
 // the simulation with more nodes until it finds how many are enough.
 func MeasureCapacity(d *dump.Dump, e Disruption, observeFor time.Duration, progress func(time.Duration) bool) (*DisruptionResult, error) {
-	s := &capacitySearch{dump: d, disruption: e, observeFor: observeFor, progress: progress, results: map[string]*capacityResult{}}
+	s := &capacitySearch{dump: d, disruption: e, observationDuration: observeFor, progress: progress, results: map[string]*capacityResult{}}
 	c, first, err := s.simulate(nil)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func MeasureCapacity(d *dump.Dump, e Disruption, observeFor time.Duration, progr
 	k.AllPodsFit = k.NoRoom+k.StuckPods == 0
 	k.ExtraNodesNeeded = len(nodes)
 	k.NodesToAdd = add
-	k.IsMinimal = least
+	k.NodesToAddAreMinimal = least
 	k.Runs = len(s.results) - 1
 	k.StuckPods = last.StuckPods
 	k.Obstacles = last.Obstacles
@@ -127,29 +127,29 @@ func MeasureCapacity(d *dump.Dump, e Disruption, observeFor time.Duration, progr
 
 // capacitySearch simulates one loss repeatedly with different sets of added nodes.
 type capacitySearch struct {
-	dump       *dump.Dump
-	disruption Disruption
-	observeFor time.Duration
-	progress   func(time.Duration) bool
-	results    map[string]*capacityResult // keyed by the formatted list of added nodes
+	dump                *dump.Dump
+	disruption          Disruption
+	observationDuration time.Duration
+	progress            func(time.Duration) bool
+	results             map[string]*capacityResult // keyed by the formatted list of added nodes
 }
 
-// maxSearchRuns limits the number of runs in a capacity search. A heuristic: several times what a cluster with a few
+// maxCapacitySearchRuns limits the number of runs in a capacity search. A heuristic: several times what a cluster with a few
 // node pools needs.
-const maxSearchRuns = 30
+const maxCapacitySearchRuns = 30
 
 // simulate runs the loss with the given additional nodes until the cluster has settled.
 func (s *capacitySearch) simulate(nodes []extraNode) (*DisruptionResult, *capacityResult, error) {
 	e := s.disruption
 	e.AddNodes = FormatNodeAdditions(e.AddNodes, groupNodeAdditions(nodes))
-	t, err := e.runUntilStart(s.dump, min(s.observeFor+maxSettleTime(s.dump.Nodes()), scenario.MaxDuration-time.Hour), s.progress)
+	t, err := e.runUntilStart(s.dump, min(s.observationDuration+maxSettleTime(s.dump.Nodes()), scenario.MaxDuration-time.Hour), s.progress)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer t.run.Kernel.Close()
 	a := newCapacityResult(t, s.dump, e)
 	a.addedNodes = nodes
-	c, err := t.observeDisruption(s.dump, e, s.observeFor)
+	c, err := t.observeDisruption(s.dump, e, s.observationDuration)
 	if err == nil {
 		err = a.runUntilStable()
 	}
@@ -172,11 +172,11 @@ func (s *capacitySearch) neededNodes(nodes []extraNode) ([]extraNode, error) {
 }
 
 // findMinimalNodes adds nodes until no pod lacks capacity, then removes as many as possible. least is false if the
-// search hit maxSearchRuns.
+// search hit maxCapacitySearchRuns.
 func (s *capacitySearch) findMinimalNodes() (nodes []extraNode, least bool, err error) {
 	for {
 		more, err := s.neededNodes(nodes)
-		if err != nil || len(more) > 0 && len(s.results) > maxSearchRuns {
+		if err != nil || len(more) > 0 && len(s.results) > maxCapacitySearchRuns {
 			return nodes, false, err
 		}
 		if len(more) == 0 {
@@ -189,10 +189,10 @@ func (s *capacitySearch) findMinimalNodes() (nodes []extraNode, least bool, err 
 		before = len(nodes)
 		var groups []string
 		for _, n := range nodes {
-			groups = append(groups, n.group)
+			groups = append(groups, n.poolAndZoneKey)
 		}
 		for _, group := range slices.Compact(slices.Sorted(slices.Values(groups))) {
-			if nodes, err = s.removeUnneededNodes(nodes, group); err != nil || len(s.results) > maxSearchRuns {
+			if nodes, err = s.removeUnneededNodes(nodes, group); err != nil || len(s.results) > maxCapacitySearchRuns {
 				return nodes, false, err
 			}
 		}
@@ -203,10 +203,10 @@ func (s *capacitySearch) findMinimalNodes() (nodes []extraNode, least bool, err 
 // removeUnneededNodes removes as many nodes of a group as can be spared. Usually that is zero or one, so the step size starts at one
 // and doubles until a run fails.
 func (s *capacitySearch) removeUnneededNodes(nodes []extraNode, group string) ([]extraNode, error) {
-	others := slices.DeleteFunc(slices.Clone(nodes), func(n extraNode) bool { return n.group == group })
-	own := slices.DeleteFunc(slices.Clone(nodes), func(n extraNode) bool { return n.group != group })
+	others := slices.DeleteFunc(slices.Clone(nodes), func(n extraNode) bool { return n.poolAndZoneKey == group })
+	own := slices.DeleteFunc(slices.Clone(nodes), func(n extraNode) bool { return n.poolAndZoneKey != group })
 	enough, tooFew := len(own), -1
-	for step := 1; enough-tooFew > 1 && len(s.results) <= maxSearchRuns; step *= 2 {
+	for step := 1; enough-tooFew > 1 && len(s.results) <= maxCapacitySearchRuns; step *= 2 {
 		n := max(enough-step, (enough+tooFew+1)/2)
 		more, err := s.neededNodes(slices.Concat(others, own[:n]))
 		switch {

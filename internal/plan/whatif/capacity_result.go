@@ -31,30 +31,30 @@ type capacityResult struct {
 // nodeLossRun is a simulated loss of nodes, together with a snapshot of the cluster taken before the loss.
 type nodeLossRun struct {
 	*podTracker
-	dump                *dump.Dump
-	disruption          Disruption
-	addedNodes          []extraNode // nodes that the capacity search added for this run
-	schedulerFeatures   *fwk.Features
-	nodes               []*corev1.Node
-	pods                []*corev1.Pod
-	podsBefore          map[types.UID]*corev1.Pod
-	failedCreatesBefore map[types.UID]int  // number of pods that each ReplicaSet had failed to create before the loss
-	pdbsBlockedBefore   map[types.UID]bool // whether each PodDisruptionBudget already allowed no eviction before the loss
+	dump                       *dump.Dump
+	disruption                 Disruption
+	addedNodes                 []extraNode // nodes that the capacity search added for this run
+	schedulerFeatures          *fwk.Features
+	nodes                      []*corev1.Node
+	pods                       []*corev1.Pod
+	podsBeforeLoss             map[types.UID]*corev1.Pod
+	failedPodCreatesBeforeLoss map[types.UID]int  // number of pods that each ReplicaSet had failed to create before the loss
+	pdbsBlockedBeforeLoss      map[types.UID]bool // whether each PodDisruptionBudget already allowed no eviction before the loss
 }
 
 // newCapacityResult takes a snapshot of the cluster before the loss and returns an empty result.
 func newCapacityResult(t *podTracker, d *dump.Dump, e Disruption) *capacityResult {
 	s := &nodeLossRun{podTracker: t, dump: d, disruption: e, schedulerFeatures: fwk.FeaturesOf(d.Release()), pods: t.livePods(),
-		nodes: listObjects[*corev1.Node](t, api.Nodes), podsBefore: map[types.UID]*corev1.Pod{}, failedCreatesBefore: map[types.UID]int{},
-		pdbsBlockedBefore: map[types.UID]bool{}}
+		nodes: listObjects[*corev1.Node](t, api.Nodes), podsBeforeLoss: map[types.UID]*corev1.Pod{}, failedPodCreatesBeforeLoss: map[types.UID]int{},
+		pdbsBlockedBeforeLoss: map[types.UID]bool{}}
 	for _, pod := range s.pods {
-		s.podsBefore[pod.UID] = pod
+		s.podsBeforeLoss[pod.UID] = pod
 	}
 	for _, set := range listObjects[*appsv1.ReplicaSet](t, api.ReplicaSets) {
-		s.failedCreatesBefore[set.UID], _ = rejectedReplicas(set)
+		s.failedPodCreatesBeforeLoss[set.UID], _ = rejectedReplicas(set)
 	}
 	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](t, api.PodDisruptionBudgets) {
-		s.pdbsBlockedBefore[budget.UID] = budget.Status.DisruptionsAllowed == 0
+		s.pdbsBlockedBeforeLoss[budget.UID] = budget.Status.DisruptionsAllowed == 0
 	}
 	return &capacityResult{nodeLossRun: s, Capacity: Capacity{ExtendedResources: []ResourceUsage{}, NoRoomReasons: []SchedulingObstacle{}, Obstacles: []SchedulingObstacle{},
 		Budgets: []BlockingPDB{}}}
@@ -114,11 +114,11 @@ func (a *capacityResult) runUntilStable() error {
 			lost++
 		}
 	}
-	end := scenario.DisruptionTime + maxSettleTime(lost)
+	end := scenario.DumpScenarioFaultTime + maxSettleTime(lost)
 	for was := (unsettledPods{}); a.canReplacePods(); {
 		is := a.countUnsettledPods()
 		if is != was || is.awaitingReplacement > 0 || a.SecondsUntilStable == 0 {
-			a.SecondsUntilStable = math.Floor((a.run.Now() - scenario.DisruptionTime).Seconds())
+			a.SecondsUntilStable = math.Floor((a.run.Now() - scenario.DumpScenarioFaultTime).Seconds())
 		}
 		if is == was && is.awaitingReplacement == 0 || a.run.Now() >= end || a.run.Ended() {
 			break
@@ -128,7 +128,7 @@ func (a *capacityResult) runUntilStable() error {
 			return err
 		}
 	}
-	a.recount()
+	a.recountReadyPods()
 	a.findMissingPods()
 	a.findRejectedPods()
 	a.findBlockingPDBs()
@@ -172,7 +172,7 @@ func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
 		// Terminating pods stop counting against a quota after their grace period. Only a count/pods quota counts them
 		// indefinitely.
 		if missing, why := rejectedReplicas(set); !strings.Contains(why, "requested: count/pods") {
-			n.awaitingReplacement += max(missing-s.failedCreatesBefore[set.UID], 0)
+			n.awaitingReplacement += max(missing-s.failedPodCreatesBeforeLoss[set.UID], 0)
 		}
 	}
 	return n
@@ -272,7 +272,7 @@ func (a *capacityResult) findMissingPods() {
 	now, controlled := map[types.UID]bool{}, a.canReplacePods()
 	for _, pod := range a.livePods() {
 		now[pod.UID] = true
-		node, old := pod.Spec.NodeName, a.podsBefore[pod.UID]
+		node, old := pod.Spec.NodeName, a.podsBeforeLoss[pod.UID]
 		switch lost := node != "" && !a.machinePoweredOn[node]; {
 		case isPerNodePod(pod):
 		case node == "" && old != nil:
@@ -320,7 +320,7 @@ func (a *capacityResult) findMissingPods() {
 func (a *capacityResult) findRejectedPods() {
 	for _, set := range listObjects[*appsv1.ReplicaSet](a.podTracker, api.ReplicaSets) {
 		missing, why := rejectedReplicas(set)
-		missing -= a.failedCreatesBefore[set.UID]
+		missing -= a.failedPodCreatesBeforeLoss[set.UID]
 		if missing <= 0 {
 			continue
 		}
@@ -337,7 +337,7 @@ func (a *capacityResult) findRejectedPods() {
 func (a *capacityResult) findBlockingPDBs() {
 	for _, b := range listObjects[*policyv1.PodDisruptionBudget](a.podTracker, api.PodDisruptionBudgets) {
 		if b.Status.DisruptionsAllowed == 0 && b.Status.CurrentHealthy > 0 {
-			a.Budgets = append(a.Budgets, BlockingPDB{api.KeyOf(b).String(), whyPDBBlocks(b), a.pdbsBlockedBefore[b.UID]})
+			a.Budgets = append(a.Budgets, BlockingPDB{api.KeyOf(b).String(), whyPDBBlocks(b), a.pdbsBlockedBeforeLoss[b.UID]})
 		}
 	}
 }

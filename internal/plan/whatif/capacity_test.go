@@ -80,7 +80,7 @@ func TestFragmentedCapacityNeedsNewNodes(t *testing.T) {
 	assert.Equal(t, []whatif.SchedulingObstacle{{Rule: "cpu", Workload: "replicaset/web/web", Pods: 2, Why: "Insufficient cpu"}},
 		k.NoRoomReasons)
 	assert.Equal(t, 2, k.ExtraNodesNeeded)
-	assert.True(t, k.IsMinimal)
+	assert.True(t, k.NodesToAddAreMinimal)
 	assert.False(t, k.AllPodsFit)
 	// any order: each test case is independent
 	for add, enough := range map[string]bool{whatif.FormatNodeAdditions("", k.NodesToAdd): true, "b1": false} {
@@ -163,9 +163,9 @@ func TestObstaclesThatMoreNodesCannotFix(t *testing.T) {
 	assert.Zero(t, k.ExtraNodesNeeded+k.Runs)
 }
 
-// TestDecisiveLosses checks that a single-zone cluster is sized by the loss of its fullest nodes, since it cannot
+// TestWorstCaseFailureTargets checks that a single-zone cluster is sized by the loss of its fullest nodes, since it cannot
 // survive the loss of its zone.
-func TestDecisiveLosses(t *testing.T) {
+func TestWorstCaseFailureTargets(t *testing.T) {
 	var o dumpBuilder
 	o.addNodes("a1 a2", "", "")
 	o.addNodes("a3", "nvidia.com/gpu: 1", "")

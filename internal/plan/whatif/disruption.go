@@ -84,13 +84,13 @@ const maxTotalSimulatedNodes = 20000
 // pairs of nodes that host an entire workload. For a large cluster it lists only the nodes whose loss matters most;
 // left is the number of nodes omitted.
 func Disruptions(d *dump.Dump) (all []Disruption, left int) {
-	nodes := d.Workers(max(20, maxTotalSimulatedNodes/2/d.Nodes()))
+	nodes := d.MostCriticalWorkers(max(20, maxTotalSimulatedNodes/2/d.Nodes()))
 	for _, thing := range WorstCaseFailureTargets(d) {
 		if strings.HasPrefix(thing, "node/") && !slices.Contains(nodes, thing) {
 			nodes = append(nodes, thing)
 		}
 	}
-	pairs := d.CriticalWorkerPairs()
+	pairs := d.PairsHostingWholeWorkload()
 	pairs = pairs[:min(len(pairs), len(nodes))]
 	for _, thing := range slices.Concat(nodes, d.ControlPlaneNodes(), pairs, d.Zones()) {
 		all = append(all, Disruption{Action: "lose", Target: thing})
@@ -126,11 +126,11 @@ func (e Disruption) runUntilStart(d *dump.Dump, length time.Duration, progress f
 // observeDisruption runs the disruption and tracks missing pods until observeFor has elapsed.
 func (t *podTracker) observeDisruption(d *dump.Dump, e Disruption, observeFor time.Duration) (*DisruptionResult, error) {
 	r, c := t.run, &DisruptionResult{BlockedDrains: []BlockedEviction{}, UnexpectedlyNotReadyPods: t.unexpectedlyNotReady(d)}
-	for !r.Ended() && r.Now() < scenario.DisruptionTime+observeFor {
+	for !r.Ended() && r.Now() < scenario.DumpScenarioFaultTime+observeFor {
 		if err := r.Step(); err != nil {
 			return nil, err
 		}
-		t.update(min(r.Now(), scenario.DisruptionTime+observeFor))
+		t.update(min(r.Now(), scenario.DumpScenarioFaultTime+observeFor))
 	}
 	c.Workloads = t.degradedWorkloads()
 	if e.Action == "drain" {
@@ -157,7 +157,7 @@ func runUntilDisruption(s *scenario.Scenario, progress func(time.Duration) bool)
 		r.Kernel.Close()
 		return nil, fmt.Errorf("the copy of the cluster does not come up: %w", err)
 	}
-	if err := r.RunUntil(scenario.DisruptionTime - time.Nanosecond); err != nil {
+	if err := r.RunUntil(scenario.DumpScenarioFaultTime - time.Nanosecond); err != nil {
 		r.Kernel.Close()
 		return nil, err
 	}

@@ -103,7 +103,7 @@ func PlanMaintenance(d *dump.Dump, cases []*DisruptionResult, off time.Duration,
 func orderStages(d *dump.Dump, cases []*DisruptionResult, leader string) []MaintenanceStage {
 	var first, free, held []*DisruptionResult
 	masters := d.ControlPlaneNodes()
-	for _, node := range slices.Concat(masters, d.Workers(d.Nodes())) {
+	for _, node := range slices.Concat(masters, d.MostCriticalWorkers(d.Nodes())) {
 		name := node[strings.Index(node, "/")+1:]
 		i := slices.IndexFunc(cases, func(c *DisruptionResult) bool { return c.DrainedNode == "node/"+name })
 		switch {
@@ -119,7 +119,9 @@ func orderStages(d *dump.Dump, cases []*DisruptionResult, leader string) []Maint
 	slices.SortStableFunc(first, func(a, b *DisruptionResult) int { return etcdLeaderSortKey(a, leader) - etcdLeaderSortKey(b, leader) })
 	last := &DisruptionResult{}
 	for len(free) > 0 {
-		last = slices.MinFunc(free, func(a, b *DisruptionResult) int { return countSharedWorkloads(last, a) - countSharedWorkloads(last, b) })
+		last = slices.MinFunc(free, func(a, b *DisruptionResult) int {
+			return countWorkloadsHitByBoth(last, a) - countWorkloadsHitByBoth(last, b)
+		})
 		first = append(first, last)
 		free = slices.DeleteFunc(free, func(c *DisruptionResult) bool { return c == last })
 	}
@@ -144,8 +146,8 @@ func etcdLeaderSortKey(c *DisruptionResult, leader string) int {
 	return 0
 }
 
-// countSharedWorkloads returns the number of workloads that lose pods in both cases.
-func countSharedWorkloads(a, b *DisruptionResult) (n int) {
+// countWorkloadsHitByBoth returns the number of workloads that lose pods in both cases.
+func countWorkloadsHitByBoth(a, b *DisruptionResult) (n int) {
 	for _, w := range a.Workloads {
 		if slices.ContainsFunc(b.Workloads, func(other DegradedWorkload) bool { return other.Name == w.Name }) {
 			n++
@@ -166,7 +168,7 @@ func drainUnblockCommands(d *dump.Dump, cases []*DisruptionResult, stages []Main
 			held = append(held, s.Node)
 		}
 	}
-	others := slices.ContainsFunc(d.Workers(d.Nodes()), func(node string) bool {
+	others := slices.ContainsFunc(d.MostCriticalWorkers(d.Nodes()), func(node string) bool {
 		return !slices.Contains(held, strings.TrimPrefix(node, "node/"))
 	})
 	for _, s := range stages {

@@ -29,7 +29,7 @@ func (t *podTracker) missingPods() map[string][]MissingPod {
 	}
 	for _, g := range t.sortedWorkloads {
 		if !seen[g.name] && strings.HasPrefix(g.name, "pod/") {
-			list[g.name] = []MissingPod{{strings.TrimPrefix(g.name, "pod/"), whyNotReplaced(g.operator)}}
+			list[g.name] = []MissingPod{{strings.TrimPrefix(g.name, "pod/"), whyNotReplaced(g.owningCustomResource)}}
 		}
 	}
 	return list
@@ -39,7 +39,7 @@ func (t *podTracker) missingPods() map[string][]MissingPod {
 // disruption.
 func (t *podTracker) unexpectedlyNotReady(d *dump.Dump) (list []MissingPod) {
 	for _, obj := range t.clusterState.Objects(api.Pods) {
-		if pod := obj.(*corev1.Pod); d.WasReady(pod) && !isServing(pod) {
+		if pod := obj.(*corev1.Pod); d.PodWasReady(pod) && !isServing(pod) {
 			list = append(list, MissingPod{api.KeyOf(pod).String(), t.whyNotServing(pod)})
 		}
 	}

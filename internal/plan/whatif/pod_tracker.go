@@ -34,7 +34,7 @@ type podTracker struct {
 // workloadStats holds the ready pod counts and downtime of one workload.
 type workloadStats struct {
 	name                       string
-	operator                   string // the result of dump.OwningCustomResource for the workload's pods
+	owningCustomResource       string // the result of dump.OwningCustomResource for the workload's pods
 	desiredReplicas, ready     int
 	minReadyReplicas           int
 	degradedDuration, downtime time.Duration
@@ -44,7 +44,7 @@ type workloadStats struct {
 func newPodTracker(r *runner.ScenarioRun) *podTracker {
 	t := &podTracker{run: r, clusterState: r.Cluster.World(), byWorkload: map[string]*workloadStats{}, machinePoweredOn: map[string]bool{},
 		lastUpdate: r.Now()}
-	t.recount()
+	t.recountReadyPods()
 	for _, g := range t.byWorkload { // any order: the workloads are sorted below
 		g.desiredReplicas, g.minReadyReplicas = g.ready, g.ready
 		t.sortedWorkloads = append(t.sortedWorkloads, g)
@@ -53,8 +53,8 @@ func newPodTracker(r *runner.ScenarioRun) *podTracker {
 	return t
 }
 
-// recount rebuilds the ready counts from the full list of pods.
-func (t *podTracker) recount() {
+// recountReadyPods rebuilds the ready counts from the full list of pods.
+func (t *podTracker) recountReadyPods() {
 	t.workloadByServingPod, t.replicaSetOwners = map[types.UID]*workloadStats{}, map[types.UID]string{}
 	for _, g := range t.byWorkload { // any order: every count is reset to zero
 		g.ready = 0
@@ -113,7 +113,7 @@ func (t *podTracker) add(pod *corev1.Pod) {
 	}
 	g := t.byWorkload[name]
 	if g == nil {
-		g = &workloadStats{name: name, operator: dump.OwningCustomResource(pod)}
+		g = &workloadStats{name: name, owningCustomResource: dump.OwningCustomResource(pod)}
 		t.byWorkload[name] = g
 	}
 	g.ready++
@@ -162,7 +162,7 @@ func (t *podTracker) update(now time.Duration) {
 		t.lastUpdate = now
 	}
 	if t.clusterState.ChangeCounters().ByCategory[truth.CategoryMachinePower] != t.machinePowerChangeCount {
-		t.recount()
+		t.recountReadyPods()
 	} else {
 		t.applyPodChanges()
 	}
@@ -176,7 +176,7 @@ func (t *podTracker) applyPodChanges() {
 	changes, now, known := t.clusterState.ObjectChangesSince(api.Pods, t.podChangeCursor)
 	t.podChangeCursor = now
 	if !known {
-		t.recount()
+		t.recountReadyPods()
 		return
 	}
 	for _, c := range changes {

@@ -81,7 +81,7 @@ func (w *redundancyGapTracker) setGapOpen(name string, tight bool, now time.Dura
 		w.gapStartTimes[name] = now
 	case !tight && was:
 		delete(w.gapStartTimes, name)
-		w.gaps = append(w.gaps, RedundancyGap{name, roundedSeconds(from - scenario.DisruptionTime), roundedSeconds(now - scenario.DisruptionTime)})
+		w.gaps = append(w.gaps, RedundancyGap{name, roundedSeconds(from - scenario.DumpScenarioFaultTime), roundedSeconds(now - scenario.DumpScenarioFaultTime)})
 	}
 }
 
@@ -110,15 +110,15 @@ func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []Red
 		if i+1 < len(steps) {
 			ends = steps[i+1].T
 		}
-		s.Begins = roundedSeconds(begins - scenario.DisruptionTime)
+		s.Begins = roundedSeconds(begins - scenario.DumpScenarioFaultTime)
 		s.Took = roundedSeconds(ends - begins)
 		s.Failed = ""
 		if step.ExitCode != 0 {
 			s.Failed = lastLine(step.Stderr)
 		}
-		p.Took = roundedSeconds(ends - scenario.DisruptionTime)
+		p.Took = roundedSeconds(ends - scenario.DumpScenarioFaultTime)
 		for _, e := range exposed {
-			if e.From >= s.Begins && (i+1 == len(steps) || e.From < roundedSeconds(ends-scenario.DisruptionTime)) {
+			if e.From >= s.Begins && (i+1 == len(steps) || e.From < roundedSeconds(ends-scenario.DumpScenarioFaultTime)) {
 				s.RedundancyGaps = append(s.RedundancyGaps, e)
 			}
 		}

@@ -165,8 +165,8 @@ func TestNodePairsHostingWholeWorkload(t *testing.T) {
 		"node/worker-14,node/worker-24", // hosts the metrics workload
 		"node/worker-15,node/worker-2",  // hosts the tracing workload
 		"node/worker-20,node/worker-4",  // hosts the notifications workload
-	}, d.CriticalWorkerPairs())
-	assert.Len(t, d.Workers(5), 5)
+	}, d.PairsHostingWholeWorkload())
+	assert.Len(t, d.MostCriticalWorkers(5), 5)
 	all, left := whatif.Disruptions(d)
 	assert.Len(t, all, 24+3+5+3+24)
 	assert.Zero(t, left)
@@ -274,8 +274,8 @@ func TestMaintenanceOfAllWorkers(t *testing.T) {
 	}
 }
 
-// TestRequirements checks CEL conditions that are evaluated over the fields of a Case.
-func TestRequirements(t *testing.T) {
+// TestCELConditionsOnResults checks CEL conditions that are evaluated over the fields of a Case.
+func TestCELConditionsOnResults(t *testing.T) {
 	c := &whatif.DisruptionResult{Lost: "zone/a", BlockedDrains: []whatif.BlockedEviction{},
 		Workloads: []whatif.DegradedWorkload{{Name: "deployment/shop/web", Wanted: 3, Lowest: 1, Below: 352.2}}}
 	for text, want := range map[string]bool{

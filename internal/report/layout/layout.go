@@ -284,8 +284,8 @@ func wrapParagraph(text string, width int) []string {
 	return WithPrefix(mark, WrapProse(said, width-len(mark)))
 }
 
-// JoinLimited joins at most limit names into an English list and counts the rest, as in "a, b and 3 more".
-func JoinLimited(names []string, limit int) string {
+// JoinTruncatedList joins at most limit names into an English list and counts the rest, as in "a, b and 3 more".
+func JoinTruncatedList(names []string, limit int) string {
 	if len(names) > limit {
 		names = append(names[:limit:limit], fmt.Sprintf("%d more", len(names)-limit))
 	}

@@ -24,7 +24,7 @@ func newFaultRun() *RunRecord {
 		e.T, e.Seq = sim.Time(t), sim.EventID(len(run.Trace)+1)
 		run.Trace = append(run.Trace, e)
 	}
-	add(0, sim.Event{Level: sim.LevelStory, Reason: "Ready", Object: "scenario/acts", Message: "the cluster is ready"})
+	add(0, sim.Event{Level: sim.LevelSignificant, Reason: "Ready", Object: "scenario/acts", Message: "the cluster is ready"})
 	cut := func(t time.Duration, message string, machines ...string) {
 		add(t, sim.Event{Level: sim.LevelFault, Reason: "Step"})
 		step := sim.EventID(len(run.Trace))
@@ -34,7 +34,7 @@ func newFaultRun() *RunRecord {
 	}
 	cut(time.Minute, "worker-1, worker-2 and cp-1 cannot reach each other", "worker-1", "worker-2", "cp-1")
 	cut(2*time.Minute, "zone a is cut off", "worker-3", "worker-4")
-	add(150*time.Second, sim.Event{Level: sim.LevelStory, Reason: "ZoneStateChanged", Machine: "cp-1", Cause: 2,
+	add(150*time.Second, sim.Event{Level: sim.LevelSignificant, Reason: "ZoneStateChanged", Machine: "cp-1", Cause: 2,
 		Component: "kube-controller-manager", Object: "controller/node-lifecycle-controller",
 		Message: "zone a is in FullDisruption"})
 	run.Steps[0].Event, run.Steps[2].Event = 2, 6
@@ -59,7 +59,7 @@ func TestWhyHintPicksEventWithCause(t *testing.T) {
 func TestTimeoutEvictionDoesNotMentionTaint(t *testing.T) {
 	run := newFaultRun()
 	run.Trace = append(run.Trace, sim.Event{Seq: sim.EventID(len(run.Trace) + 1), T: sim.Time(170 * time.Second),
-		Level: sim.LevelStory, Reason: "NodeControllerEviction", Object: "pod/default/p", Related: "node/worker-1", Cause: 2,
+		Level: sim.LevelSignificant, Reason: "NodeControllerEviction", Object: "pod/default/p", Related: "node/worker-1", Cause: 2,
 		Since: 1, Wait: 5 * time.Minute, Setting: "pod-eviction-timeout", Component: "kube-controller-manager"})
 	var text bytes.Buffer
 	WriteText(&text, run, Style{Width: 120})
@@ -128,11 +128,11 @@ func TestSimilarNodeEventsAreCollapsed(t *testing.T) {
 			Message: name + " loses power", Cause: 1})
 	}
 	for i := range nodes {
-		add(time.Duration(60+i)*time.Second, sim.Event{Level: sim.LevelStory, Reason: "NodeNotReady",
+		add(time.Duration(60+i)*time.Second, sim.Event{Level: sim.LevelSignificant, Reason: "NodeNotReady",
 			Object: fmt.Sprintf("node/worker-%d", i+1), Message: "NotReady", Cause: sim.EventID(i + 2)})
 	}
 	for i := range nodes {
-		add(time.Duration(100+i)*time.Second, sim.Event{Level: sim.LevelStory, Reason: "NodeReady",
+		add(time.Duration(100+i)*time.Second, sim.Event{Level: sim.LevelSignificant, Reason: "NodeReady",
 			Object: fmt.Sprintf("node/worker-%d", i+1)})
 	}
 	var text bytes.Buffer
@@ -151,10 +151,10 @@ func TestStepIsListedAfterItsTrigger(t *testing.T) {
 		run := &RunRecord{Name: "when", Duration: 2 * time.Minute, Passed: true,
 			Steps: []runner.StepResult{{Name: "scale", Command: "kubectl scale", T: at.Round(time.Microsecond), Event: 2}},
 			Trace: []sim.Event{
-				{Seq: 1, T: sim.Time(at), Level: sim.LevelStory, Reason: "LeaderElection", Object: "lease/kube-system/kube-scheduler",
+				{Seq: 1, T: sim.Time(at), Level: sim.LevelSignificant, Reason: "LeaderElection", Object: "lease/kube-system/kube-scheduler",
 					Message: "cp-1 became leader"},
 				{Seq: 2, T: sim.Time(at), Cause: 1, Level: sim.LevelFault, Reason: "Step", Object: "step/scale"},
-				{Seq: 3, T: sim.Time(at), Cause: 2, Level: sim.LevelStory, Reason: "ScalingReplicaSet", Object: "deployment/default/web",
+				{Seq: 3, T: sim.Time(at), Cause: 2, Level: sim.LevelSignificant, Reason: "ScalingReplicaSet", Object: "deployment/default/web",
 					Related: "replicaset/default/web-7c9d", Details: sim.Details{Total: 1, Count: 3}}}}
 		var told []string
 		for _, s := range BuildTimeline(run) {
@@ -174,7 +174,7 @@ func TestLateSchedulingIsReportedWhenItHappens(t *testing.T) {
 		Workload: "web", Node: "worker-1", CreatedAt: at(60), ScheduledAt: at(500), ReadyAt: at(501), MarkedForDeletionAt: neverHappenedTime, RemovedAt: neverHappenedTime}
 	run := &RunRecord{Duration: 10 * time.Minute, Pods: []*PodLifecycle{pod}}
 	add := func(s int, reason, object, related, message string) {
-		run.Trace = append(run.Trace, sim.Event{T: at(s), Seq: sim.EventID(len(run.Trace) + 1), Level: sim.LevelStory,
+		run.Trace = append(run.Trace, sim.Event{T: at(s), Seq: sim.EventID(len(run.Trace) + 1), Level: sim.LevelSignificant,
 			Reason: reason, Object: object, Related: related, Message: message})
 	}
 	add(60, "SuccessfulCreate", pod.Owner, pod.Name, "")
@@ -198,12 +198,12 @@ func TestLateSchedulingIsReportedWhenItHappens(t *testing.T) {
 func TestUpgradeHealthCheckIsReportedOnlyOnFailure(t *testing.T) {
 	const job, pod = "job/kube-system/upgrade-health-check-17", "pod/kube-system/upgrade-health-check-17-abcde"
 	run := &RunRecord{Name: "upgrade", Duration: time.Minute, Passed: true, Trace: []sim.Event{
-		{Seq: 1, T: 1, Cause: 9, Level: sim.LevelStory, Reason: "SuccessfulCreate", Object: job, Related: pod},
-		{Seq: 2, T: 2, Cause: 9, Level: sim.LevelStory, Reason: "Completed", Object: job, Message: "Job completed"}}}
+		{Seq: 1, T: 1, Cause: 9, Level: sim.LevelSignificant, Reason: "SuccessfulCreate", Object: job, Related: pod},
+		{Seq: 2, T: 2, Cause: 9, Level: sim.LevelSignificant, Reason: "Completed", Object: job, Message: "Job completed"}}}
 	assert.Empty(t, BuildTimeline(run))
 	assert.Empty(t, FollowUpHints(run))
 
-	run.Trace = append(run.Trace, sim.Event{Seq: 3, T: 3, Level: sim.LevelStory, Reason: "FailedScheduling", Object: pod,
+	run.Trace = append(run.Trace, sim.Event{Seq: 3, T: 3, Level: sim.LevelSignificant, Reason: "FailedScheduling", Object: pod,
 		Message: "0/1 nodes are available"})
 	assert.Len(t, BuildTimeline(run), 1)
 }
@@ -213,7 +213,7 @@ func TestUpgradeIsSummarizedInOneSentence(t *testing.T) {
 	run := &RunRecord{Duration: 10 * time.Minute}
 	add := func(s int, e sim.Event) {
 		e.T, e.Seq = sim.Time(time.Duration(s)*time.Second), sim.EventID(len(run.Trace)+1)
-		e.Level, e.Machine = sim.LevelStory, "cp-1"
+		e.Level, e.Machine = sim.LevelSignificant, "cp-1"
 		run.Trace = append(run.Trace, e)
 	}
 	replaces := func(s int, part string) {

@@ -85,7 +85,7 @@ func causesIfAllKnown(causes []*Problem) []*Problem {
 // findFault returns the first diagnosed fault on a machine that matches, or nil.
 func (d *diagnosis) findFault(machine string, matches func(hardware.Fault) bool) *Problem {
 	for _, t := range d.faults {
-		if slices.Contains(t.Hosts, machine) && matches(t.Fault) {
+		if slices.Contains(t.FaultyMachines, machine) && matches(t.Fault) {
 			return t
 		}
 	}
@@ -274,7 +274,7 @@ func (d *diagnosis) scaledToZero(service string) bool {
 		if !wanted || objectNamespace(p.Name) != in {
 			return false
 		}
-		pod := d.run.History.Object(api.Pods, in, baseName(p.Name), max(p.CreatedAt, d.run.Start))
+		pod := d.run.History.Object(api.Pods, in, objectBaseName(p.Name), max(p.CreatedAt, d.run.Start))
 		return pod != nil && selector.Matches(labels.Set(pod.GetLabels()))
 	})
 }

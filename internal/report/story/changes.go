@@ -48,8 +48,8 @@ const (
 // RedactedLeaderName replaces the name of a leader in a drill, where the learner has to find it out.
 const RedactedLeaderName = "?"
 
-// Change records that a property of the cluster's true state got a new value. Kind determines which field holds it.
-type Change struct {
+// StateChange records that a property of the cluster's true state got a new value. Kind determines which field holds it.
+type StateChange struct {
 	Time sim.Time
 	Kind ChangeKind
 	Name string
@@ -63,13 +63,15 @@ type Change struct {
 	ResourceVersion string
 }
 
-// LedBy reports whether the given machine or etcd member is the only leader.
-func (c Change) LedBy(name string) bool { return len(c.Leaders) == 1 && c.Leaders[0] == name }
+// IsSoleLeader reports whether the given machine or etcd member is the only leader.
+func (c StateChange) IsSoleLeader(name string) bool {
+	return len(c.Leaders) == 1 && c.Leaders[0] == name
+}
 
 // Leaderless reports whether a LeaderChange left its component without a leader.
-func (c Change) Leaderless() bool { return len(c.Leaders) == 0 }
+func (c StateChange) Leaderless() bool { return len(c.Leaders) == 0 }
 
-func (c Change) sameValue(other Change) bool {
+func (c StateChange) sameValue(other StateChange) bool {
 	return c.State == other.State &&
 		slices.EqualFunc(c.Faults, other.Faults, hardware.Fault.Equal) &&
 		slices.Equal(c.VirtualIPs, other.VirtualIPs) &&

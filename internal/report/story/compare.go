@@ -23,7 +23,7 @@ type RunComparison struct {
 type MetricPair struct {
 	Name string
 	Unit string
-	A, B Amount
+	A, B MetricValue
 }
 
 // TimelineEntryPair is a timeline entry matched across two runs. A or B is nil if only the other run has the entry.
@@ -41,10 +41,10 @@ func Compare(a, b *RunRecord) *RunComparison {
 	inA, inB := measureRun(a), measureRun(b)
 	for _, figure := range comparableMetrics(inB, inA) {
 		// used for a metric that one run lacks, such as that of a workload only the other run has
-		absent := &RunMetric{Amount: outcomeDidNotHappen.amount()}
-		ofA, ofB := cmp.Or(findMetric(inA, figure.id()), absent), cmp.Or(findMetric(inB, figure.id()), absent)
+		absent := &RunMetric{MetricValue: outcomeDidNotHappen.amount()}
+		ofA, ofB := cmp.Or(findMetric(inA, figure.keyOrName()), absent), cmp.Or(findMetric(inB, figure.keyOrName()), absent)
 		if !ofA.isTrivial() || !ofB.isTrivial() {
-			c.Outcomes = append(c.Outcomes, MetricPair{Name: figure.Name, Unit: figure.Unit, A: ofA.Amount, B: ofB.Amount})
+			c.Outcomes = append(c.Outcomes, MetricPair{Name: figure.Name, Unit: figure.Unit, A: ofA.MetricValue, B: ofB.MetricValue})
 		}
 	}
 	c.matchTimelineEntries(BuildTimeline(a), BuildTimeline(b))
@@ -58,16 +58,16 @@ func (c *RunComparison) First() *TimelineEntryPair {
 
 // Differs reports whether the two values differ by more than random variation.
 func (c *MetricPair) Differs() bool {
-	apart, least := math.Abs(c.A.Value-c.B.Value), timingTolerance.Seconds()
+	apart, least := math.Abs(c.A.Value-c.B.Value), timingJitterTolerance.Seconds()
 	if c.Unit == unitCount {
 		least = max(c.A.Value, c.B.Value) / 10
 	}
 	return c.A.MissingReason != c.B.MissingReason || apart > least
 }
 
-// timingTolerance is the largest time difference attributed to random variation. A heuristic: heartbeats are ten
+// timingJitterTolerance is the largest time difference attributed to random variation. A heuristic: heartbeats are ten
 // seconds apart, which alone causes that much jitter.
-const timingTolerance = 10 * time.Second
+const timingJitterTolerance = 10 * time.Second
 
 // matchTimelineEntries pairs up the equivalent entries of two timelines. The nth entry with a given key in one is matched with
 // the nth in the other.
@@ -127,7 +127,9 @@ func splitEntriesByProbe(scenes []TimelineEntry) []TimelineEntry {
 // timeline.
 func (s *TimelineEntry) appearsInTimeline(story []TimelineEntry) bool {
 	missing := func(e *sim.Event) bool {
-		return findFirst(story, func(o *TimelineEntry) bool { return o.findEvent(e.Reason) != nil && (o.T-s.T).Abs() <= timingTolerance }) == nil
+		return findFirst(story, func(o *TimelineEntry) bool {
+			return o.findEvent(e.Reason) != nil && (o.T-s.T).Abs() <= timingJitterTolerance
+		}) == nil
 	}
 	return len(s.events) > 0 && !s.Act && !slices.ContainsFunc(s.events, missing)
 }
@@ -166,7 +168,7 @@ func (p *TimelineEntryPair) difference() string {
 			said = append(said, text)
 		}
 	}
-	if d := p.B.T - p.A.T; d.Abs() > timingTolerance {
+	if d := p.B.T - p.A.T; d.Abs() > timingJitterTolerance {
 		when := " earlier in B"
 		if d > 0 {
 			when = " later in B"
@@ -184,7 +186,7 @@ type PodCount struct {
 }
 
 // PodCounts returns the counts of the given pods at every time they may have changed, oldest first.
-func (s *States) PodCounts(pods []*PodLifecycle) []PodCount {
+func (s *StateIndex) PodCounts(pods []*PodLifecycle) []PodCount {
 	changes := map[sim.Time]PodCount{}
 	for _, p := range pods {
 		moments := append([]sim.Time{p.CreatedAt, p.MarkedForDeletionAt, p.RemovedAt, p.TerminatedAt}, s.containerStartTimes(p.Name)...)
@@ -230,7 +232,7 @@ func (p *PodLifecycle) readyAt(t sim.Time) bool {
 }
 
 // isServing reports whether a pod is ready at time t and its containers are actually running.
-func (s *States) isServing(p *PodLifecycle, t sim.Time) bool {
+func (s *StateIndex) isServing(p *PodLifecycle, t sim.Time) bool {
 	return p.readyAt(t) && s.ContainersRunning(p.Name, p.Node, t)
 }
 
@@ -297,7 +299,7 @@ func MeasureRecovery(run *RunRecord) *RecoveryTimes {
 
 // podShortagePeriods returns the intervals in which a workload had fewer working pods than desired. Reaching the desired count
 // briefly, as during a rollout, does not end an interval.
-func (s *States) podShortagePeriods(w *Workload) []Period {
+func (s *StateIndex) podShortagePeriods(w *Workload) []Period {
 	const moment = 10 * time.Second // A heuristic: a shorter recovery does not count as one.
 	if w.Wanted == 0 {
 		return nil

@@ -45,20 +45,20 @@ func describeUpgrade(m *runIndex, s *TimelineEntry) []Line {
 	for i, e := range s.events {
 		part := displayName(e.Name)
 		if i > 0 {
-			part += " (" + FormatClock(m.elapsed(e.T)) + ")"
+			part += " (" + FormatClock(m.sinceScenarioStart(e.T)) + ")"
 		}
 		parts = append(parts, part)
 	}
 	text := "kubeadm upgrades its " + parts[0]
 	if len(parts) > 1 {
-		text += ", then its " + joinLimited(parts[1:], len(parts))
+		text += ", then its " + joinTruncatedList(parts[1:], len(parts))
 	}
 	return []Line{{TonePlain, text}}
 }
 
-// followsEvent reports whether e occurred within the given time after an event with that reason and object on the same
+// occurredSoonAfter reports whether e occurred within the given time after an event with that reason and object on the same
 // machine.
-func (m *runIndex) followsEvent(e *sim.Event, within time.Duration, reason, object string) bool {
+func (m *runIndex) occurredSoonAfter(e *sim.Event, within time.Duration, reason, object string) bool {
 	return slices.ContainsFunc(m.eventsFor(reason, object), func(o *sim.Event) bool {
 		return o.Machine == e.Machine && o.T <= e.T && e.T.Sub(o.T) < within
 	})
@@ -67,7 +67,7 @@ func (m *runIndex) followsEvent(e *sim.Event, within time.Duration, reason, obje
 // isUpgradeRestart reports whether an etcd member's event is part of a restart caused by a kubeadm upgrade.
 func (m *runIndex) isUpgradeRestart(e *sim.Event) bool {
 	const takes = time.Minute // A heuristic: kubeadm moves on to the next component within this time.
-	return objectKind(e.Object) == "etcdmember" && m.followsEvent(e, takes, "Upgrading", "pod/kube-system/etcd-"+baseName(e.Object))
+	return objectKind(e.Object) == "etcdmember" && m.occurredSoonAfter(e, takes, "Upgrading", "pod/kube-system/etcd-"+objectBaseName(e.Object))
 }
 
 // isRepeatedFailure reports whether an etcd member failed to start for the same reason as on its previous attempt.
@@ -88,7 +88,7 @@ func (m *runIndex) isTransientExit(e *sim.Event) bool {
 	}
 	lostLock := func(e *sim.Event) bool { // losing leader election is reported separately
 		const soon = 10 * time.Second // A heuristic: the scheduler takes 5s to exit.
-		return m.followsEvent(e, soon, "LeaderElection", "lease/kube-system/"+strings.TrimSuffix(baseName(e.Object), "-"+e.Machine))
+		return m.occurredSoonAfter(e, soon, "LeaderElection", "lease/kube-system/"+strings.TrimSuffix(objectBaseName(e.Object), "-"+e.Machine))
 	}
 	ended := func(o *sim.Event) bool { return o.Name == e.Name && o.T >= m.run.Start && !lostLock(o) }
 	return lostLock(e) || len(filter(m.eventsFor(e.Reason, e.Object), ended)) < 3
@@ -98,7 +98,7 @@ func (m *runIndex) isTransientExit(e *sim.Event) bool {
 // without a leader.
 func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
 	const long = 30 * time.Second // A heuristic: a plain restart takes less time.
-	var previous Change           // the latest change that had a leader
+	var previous StateChange      // the latest change that had a leader
 	since := m.run.Start
 	for _, c := range m.changesByProperty[changeSeriesKey{LeaderChange, e.Component}] {
 		if c.Time >= e.T {
@@ -109,7 +109,7 @@ func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
 			previous = c
 		}
 	}
-	return !previous.LedBy(baseName(e.Related)) || e.T.Sub(since) > long
+	return !previous.IsSoleLeader(objectBaseName(e.Related)) || e.T.Sub(since) > long
 }
 
 // eventCategory defines how related events are grouped into scenes and described.
@@ -173,12 +173,12 @@ var (
 // nodeNameOfEvent returns the node that an event is about, or the node of the event's pod.
 func nodeNameOfEvent(m *runIndex, e *sim.Event) string {
 	if objectKind(e.Related) == "node" {
-		return baseName(e.Related)
+		return objectBaseName(e.Related)
 	}
 	if p := m.pods[e.Object]; p != nil && p.Node != "" {
 		return p.Node
 	}
-	return baseName(e.Object)
+	return objectBaseName(e.Object)
 }
 
 // workloadNameOfEvent returns the user-facing name of the workload that an event is about, such as "web".
@@ -187,7 +187,7 @@ func workloadNameOfEvent(m *runIndex, e *sim.Event) string {
 		if p := m.pods[e.Object]; p != nil {
 			return p.Workload
 		}
-		return baseName(e.Object)
+		return objectBaseName(e.Object)
 	}
 	return m.workloadName(e.Object)
 }
@@ -198,7 +198,7 @@ func constantSubjectFunc(who string) func(*runIndex, *sim.Event) string {
 
 func machineNameOfEvent(_ *runIndex, e *sim.Event) string {
 	if objectKind(e.Related) == "machine" {
-		return baseName(e.Related)
+		return objectBaseName(e.Related)
 	}
 	return cmp.Or(e.Machine, displayName(e.Component))
 }
@@ -212,7 +212,7 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 	of := objectKind(e.Object)
 	switch {
 	case of == "machine" && e.Level == sim.LevelFault:
-		return baseName(e.Object)
+		return objectBaseName(e.Object)
 	case of == "process" && e.Level == sim.LevelFault: // the object has the form process/cp-1/etcd
 		return strings.Split(e.Object, "/")[1]
 	case e.Level == sim.LevelFault: // the fault's message already names its target
@@ -224,17 +224,17 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 	case of == "controller": // of the controller manager's controllers, only the node lifecycle controller emits such events
 		return "nodes"
 	}
-	return cmp.Or(displayName(baseName(e.Object)), e.Machine, displayName(e.Component))
+	return cmp.Or(displayName(objectBaseName(e.Object)), e.Machine, displayName(e.Component))
 }
 
 // describeEventMessages describes a scene's events using their phrases or their own messages. Events with the same text
 // share a line.
 func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	const most = 4
-	var said nameGroups[string]
+	var said namesByKey[string]
 	for _, e := range s.events {
 		name, text := s.eventText(e)
-		said.addEvent(text, name, e)
+		said.addWithEvent(text, name, e)
 	}
 	var lines []Line
 	for i, g := range said {
@@ -246,18 +246,18 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 		switch {
 		case p.Past != "":
 			text = JoinNames(g.names) + " " + conjugateForCount(len(g.names), text)
-			if g.names[0] != baseName(g.firstEvent.Object) { // the name is a component of the scene's machine
+			if g.names[0] != objectBaseName(g.firstEvent.Object) { // the name is a component of the scene's machine
 				text = "its " + text
 			}
 		case len(g.names) > 0:
-			text = joinLimited(g.names, most) + ": " + text
+			text = joinTruncatedList(g.names, most) + ": " + text
 		}
 		if p.Past == "" || g.firstEvent.Wait > 0 {
 			text += timeoutSettingSuffix(g.firstEvent)
 		}
 		if g.count > max(len(g.names), 1) {
 			until := ""
-			if last := FormatClock(m.elapsed(g.lastEvent.T)); last != FormatClock(m.elapsed(g.firstEvent.T)) {
+			if last := FormatClock(m.sinceScenarioStart(g.lastEvent.T)); last != FormatClock(m.sinceScenarioStart(g.firstEvent.T)) {
 				until = ", last at " + last
 			}
 			text += fmt.Sprintf(" (%d times%s)", g.count, until)
@@ -270,7 +270,7 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 // eventText returns the subject and text for an event. name is "" if the scene's subject or the text already identifies
 // it.
 func (s *TimelineEntry) eventText(e *sim.Event) (name, text string) {
-	name, text = baseName(e.Object), eventSentence(e)
+	name, text = objectBaseName(e.Object), eventSentence(e)
 	part := strings.TrimSuffix(name, "-"+s.Who) // strip the machine suffix from the name of a static pod
 	p, _ := wordingForEvent(e)
 	switch {

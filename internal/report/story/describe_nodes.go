@@ -107,7 +107,7 @@ func (m *runIndex) leaderChangeDelayNote(e *sim.Event) string {
 		return ""
 	}
 	return fmt.Sprintf("the controller manager on %s took over at %s and restarted the timer", e.Machine,
-		FormatClock(m.elapsed(took.Time)))
+		FormatClock(m.sinceScenarioStart(took.Time)))
 }
 
 // describeNodeReady reports that a node is Ready again, and that its former pods do not move back.
@@ -138,7 +138,7 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 		}
 	}
 	if names := m.orphanedPods(s.Who, at); len(names) > 0 {
-		lines = append(lines, Line{TonePlain, fmt.Sprintf("its kubelet stops %s, already deleted from the API", joinLimited(names, 4))})
+		lines = append(lines, Line{TonePlain, fmt.Sprintf("its kubelet stops %s, already deleted from the API", joinTruncatedList(names, 4))})
 	}
 	switch {
 	case elsewhere && !returned:
@@ -156,7 +156,7 @@ func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
 	var names []string
 	for _, p := range m.run.Pods {
 		if p.Node == node && p.Running && p.RemovedAt > lost && p.RemovedAt < back && !m.wasOff(node, p.ScheduledAt, back) {
-			names = append(names, baseName(p.Name))
+			names = append(names, objectBaseName(p.Name))
 		}
 	}
 	return names
@@ -167,7 +167,7 @@ func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
 func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	var marked []string
 	for _, e := range s.events {
-		name, p := baseName(e.Object), m.pods[e.Object]
+		name, p := objectBaseName(e.Object), m.pods[e.Object]
 		// the pod was already marked for deletion much earlier
 		again := p != nil && e.T.Sub(p.MarkedForDeletionAt) > evictionBatchWindow
 		if e.How != evictionCanceled && !again && !slices.Contains(marked, name) {
@@ -178,7 +178,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	if n == 0 {
 		return nil
 	}
-	lines := []Line{{ToneFailure, fmt.Sprintf("%s marked for deletion: %s", FormatCountWithNoun(n, "pod"), joinLimited(marked, 6))}}
+	lines := []Line{{ToneFailure, fmt.Sprintf("%s marked for deletion: %s", FormatCountWithNoun(n, "pod"), joinTruncatedList(marked, 6))}}
 	byNode := s.events[0].Reason == "NodeControllerEviction" // up to v1.12, eviction does not use taints and tolerations
 	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
 		e, text := s.events[i], InflectForCount(n, "{it|they} tolerated the taint for ")
@@ -187,9 +187,9 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		}
 		lines = append(lines, Line{ToneDetail, text + FormatDuration(e.Wait) + " (" + e.Setting + ")"})
 	}
-	var fates nameGroups[string]
+	var fates namesByKey[string]
 	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
-		name, owner := baseName(p.Name), objectKind(p.Owner)
+		name, owner := objectBaseName(p.Name), objectKind(p.Owner)
 		switch evicted := slices.Contains(marked, name); {
 		case evicted && p.hasNoController():
 			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
@@ -209,7 +209,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		}
 	}
 	for _, g := range fates {
-		lines = append(lines, Line{ToneDetail, strings.TrimSpace(joinLimited(g.names, 4) + " " + InflectForCount(g.count, g.key))})
+		lines = append(lines, Line{ToneDetail, strings.TrimSpace(joinTruncatedList(g.names, 4) + " " + InflectForCount(g.count, g.key))})
 	}
 	return lines
 }

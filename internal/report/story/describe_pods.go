@@ -32,9 +32,9 @@ func (s newPodSummary) predicate(predecessors string) string {
 // describeReplacementPods reports the pods that a controller created: which pod each replaces, its node, and when it became
 // ready. Pods with the same description share a line.
 func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
-	var made nameGroups[newPodSummary]
+	var made namesByKey[newPodSummary]
 	// use a map because a large cluster has thousands of groups
-	replaced, known := map[newPodSummary][]string{}, map[newPodSummary]*nameGroup[newPodSummary]{}
+	replaced, known := map[newPodSummary][]string{}, map[newPodSummary]*namesWithSameKey[newPodSummary]{}
 	for _, e := range s.events {
 		p := m.pods[e.Related]
 		if p == nil {
@@ -43,12 +43,12 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 		was := m.predecessorByPod[p]
 		how := newPodSummary{hasPredecessor: was != nil, sameName: was != nil && was.Name == p.Name, startup: m.describePodStartup(p)}
 		if known[how] == nil {
-			known[how] = &nameGroup[newPodSummary]{key: how}
+			known[how] = &namesWithSameKey[newPodSummary]{key: how}
 			made = append(made, known[how])
 		}
-		known[how].addEvent(baseName(p.Name), e)
+		known[how].recordEvent(objectBaseName(p.Name), e)
 		if was != nil {
-			replaced[how] = append(replaced[how], baseName(was.Name))
+			replaced[how] = append(replaced[how], objectBaseName(was.Name))
 		}
 	}
 	if made == nil {
@@ -60,11 +60,11 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 		if i == most && len(made) > most+1 {
 			return append(lines, Line{ToneRecovery, m.summarizeNewPods(made[most:])})
 		}
-		n, others := len(g.names), joinLimited(replaced[g.key], 2)
+		n, others := len(g.names), joinTruncatedList(replaced[g.key], 2)
 		if n > 2 { // two long lists of names would be unreadable
 			others = FormatCountWithNoun(n, "other")
 		}
-		text := joinLimited(g.names, 4) + " " + InflectForCount(n, g.key.predicate(others))
+		text := joinTruncatedList(g.names, 4) + " " + InflectForCount(n, g.key.predicate(others))
 		tone, p := ToneRecovery, m.pods[g.firstEvent.Related] // the first pod is representative of its group
 		if min(p.ScheduledAt, p.MarkedForDeletionAt, p.RemovedAt).Sub(p.CreatedAt) > podPendingThreshold {
 			tone = ToneFailure
@@ -76,9 +76,9 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 
 // describeRollout reports how a Deployment scaled its ReplicaSets. Its pods have scenes of their own.
 func describeRollout(m *runIndex, s *TimelineEntry) []Line {
-	var sets nameGroups[string]
+	var sets namesByKey[string]
 	for _, e := range s.events {
-		sets.addEvent(baseName(e.Related), "", e)
+		sets.addWithEvent(objectBaseName(e.Related), "", e)
 	}
 	var changes []string
 	for _, set := range sets {
@@ -86,7 +86,7 @@ func describeRollout(m *runIndex, s *TimelineEntry) []Line {
 		changes = append(changes, fmt.Sprintf("%s scales from %d to %s", set.key, set.firstEvent.Total, pods))
 	}
 	text := "ReplicaSet " + strings.Join(changes, ", and ")
-	if until := FormatClock(m.elapsed(s.lastEventTime())); until != FormatClock(s.T) {
+	if until := FormatClock(m.sinceScenarioStart(s.lastEventTime())); until != FormatClock(s.T) {
 		text += ", until " + until
 	}
 	return []Line{{TonePlain, text}}
@@ -95,9 +95,9 @@ func describeRollout(m *runIndex, s *TimelineEntry) []Line {
 func describePodRemoval(_ *runIndex, s *TimelineEntry) []Line {
 	var names []string
 	for _, e := range s.events {
-		names = append(names, baseName(e.Related))
+		names = append(names, objectBaseName(e.Related))
 	}
-	return []Line{{TonePlain, InflectForCount(len(names), "{1 pod|{n} pods} deleted by {its|their} controller: ") + joinLimited(names, 4)}}
+	return []Line{{TonePlain, InflectForCount(len(names), "{1 pod|{n} pods} deleted by {its|their} controller: ") + joinTruncatedList(names, 4)}}
 }
 
 // podPendingThreshold is how long a pod may wait for a node before the timeline calls it Pending. A heuristic.
@@ -122,16 +122,16 @@ func (m *runIndex) describePodStartup(p *PodLifecycle) string {
 	switch {
 	case p.ReadyAt == neverHappenedTime:
 	case p.ReadyAt.Sub(p.CreatedAt) > time.Minute:
-		where += "; not ready until " + FormatClock(m.elapsed(p.ReadyAt))
+		where += "; not ready until " + FormatClock(m.sinceScenarioStart(p.ReadyAt))
 	default:
-		where += "; ready at " + FormatClock(m.elapsed(p.ReadyAt))
+		where += "; ready at " + FormatClock(m.sinceScenarioStart(p.ReadyAt))
 	}
 	return where
 }
 
 // summarizeNewPods summarizes the new pods that have no line of their own: their nodes, and when the last one became
 // ready.
-func (m *runIndex) summarizeNewPods(made nameGroups[newPodSummary]) string {
+func (m *runIndex) summarizeNewPods(made namesByKey[newPodSummary]) string {
 	var nodes []string
 	pods, last := 0, sim.Time(0)
 	for _, g := range made {
@@ -149,7 +149,7 @@ func (m *runIndex) summarizeNewPods(made nameGroups[newPodSummary]) string {
 		text += " on " + JoinNames(nodes)
 	}
 	if last > 0 {
-		text += "; ready by " + FormatClock(m.elapsed(last))
+		text += "; ready by " + FormatClock(m.sinceScenarioStart(last))
 	}
 	return text
 }
@@ -191,7 +191,7 @@ func outageTimelineEntries(m *runIndex) []*TimelineEntry {
 			length, begins := s.To-s.From, s.From
 			// the first failed request may have been in flight before the cause
 			if cause := m.run.eventByID(s.CauseAt(s.From)); cause != nil {
-				begins = max(begins, min(m.elapsed(cause.T), s.To))
+				begins = max(begins, min(m.sinceScenarioStart(cause.T), s.To))
 			}
 			why := FailureReasons(s)
 			switch {
@@ -244,7 +244,7 @@ func formatPercent(part, whole int) string {
 // FailureReasons lists how and where requests failed, in order of first occurrence, as in "connection refused
 // (worker-1..3)".
 func FailureReasons(s *runner.Outage) string {
-	var reasons nameGroups[string]
+	var reasons namesByKey[string]
 	for _, f := range s.Failures {
 		reasons.add(f.What, f.Machine)
 	}

@@ -18,12 +18,12 @@ import (
 // Problem is something that is wrong at the end of a run: either a fault on one or more machines, or an effect that
 // users or administrators notice. Its texts are only for display; logic uses Rank, Fault and Causes.
 type Problem struct {
-	Severity Severity
-	Fault    hardware.Fault // has kind NoFault if the problem is an effect
-	Hosts    []string       // the machines that have the fault
-	Causes   []*Problem     // the faults that are known to lead to the effect
-	EndsAt   time.Duration  // when the problem ends by itself; Never if it does not; 0 to show no end time
-	Object   string         // the object to pass to ksim why
+	Severity       Severity
+	Fault          hardware.Fault // has kind NoFault if the problem is an effect
+	FaultyMachines []string       // the machines that have the fault
+	Causes         []*Problem     // the faults that are known to lead to the effect
+	EndsAt         time.Duration  // when the problem ends by itself; Never if it does not; 0 to show no end time
+	Object         string         // the object to pass to ksim why
 
 	What             string // description, such as "API writes fail"
 	ShortDescription string // short form of What; empty if What has no details to omit
@@ -63,8 +63,8 @@ func NamesOrCount(machines []string) string {
 type diagnosis struct {
 	*runIndex
 	now             sim.Time
-	futureStates    *States // states of the same run, simulated beyond now
-	findCauses      bool    // whether effects are traced back to faults and commands
+	futureStates    *StateIndex // states of the same run, simulated beyond now
+	findCauses      bool        // whether effects are traced back to faults and commands
 	faults          []*Problem
 	observedEffects []*Problem
 }
@@ -115,7 +115,7 @@ func (d *diagnosis) isMachineOn(machine string) bool {
 func (d *diagnosis) firstTimeWhen(holds func(at sim.Time) bool) time.Duration {
 	for _, c := range d.futureStates.run.Changes {
 		if c.Time > d.now && holds(c.Time) {
-			return d.elapsed(c.Time)
+			return d.sinceScenarioStart(c.Time)
 		}
 	}
 	return NeverTime
@@ -267,7 +267,7 @@ func (d *diagnosis) checkApplications() {
 
 // describePodWaits says what pods are waiting for: "api-..bwj7r and api-..mpswx are Pending: no node fits".
 func (d *diagnosis) describePodWaits(pods []*PodLifecycle) string {
-	var waits nameGroups[string]
+	var waits namesByKey[string]
 	for _, p := range pods {
 		waits.add(d.describePodWait(p), p.ShortName())
 	}
@@ -333,7 +333,7 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 	// all API servers have one.
 	readyServers := len(d.NamesInState(APIServerChange, APIServerReady))
 	causes := filter(d.faults, func(t *Problem) bool {
-		return t.Fault.Kind == hardware.FaultCertificateExpired && len(t.Hosts) >= readyServers
+		return t.Fault.Kind == hardware.FaultCertificateExpired && len(t.FaultyMachines) >= readyServers
 	})
 	for _, machine := range leaders {
 		causes = append(causes, d.faultBehindSymptom(symptom{machine: machine, program: component}))
@@ -384,7 +384,7 @@ func (d *diagnosis) checkDrains() {
 	for e := range elementPointers(d.run.Trace) {
 		p := d.pods[e.Object]
 		running := func(s runner.StepResult) bool {
-			return s.T <= d.elapsed(e.T) && (s.Ended == 0 || s.Ended > d.run.Duration)
+			return s.T <= d.sinceScenarioStart(e.T) && (s.Ended == 0 || s.Ended > d.run.Duration)
 		}
 		blocked := e.Reason == "EvictionRefused" && p != nil && p.Exists() && !p.IsCompletedOrReplaced()
 		if blocked && slices.ContainsFunc(d.run.Steps, running) {
@@ -432,9 +432,9 @@ func (d *diagnosis) checkMachines() {
 	}
 	for _, t := range d.faults {
 		t.EndsAt = d.faultEndsAt(t)
-		t.What, t.ShortDescription = describeFault(t.Fault, t.Hosts)
-		if t.Fault.Kind == hardware.FaultPoweredOff && len(t.Hosts) == 1 {
-			t.What = t.Hosts[0] + " has been off since " + FormatClock(d.elapsed(d.At(PowerChange, t.Hosts[0], neverHappenedTime).Time))
+		t.What, t.ShortDescription = describeFault(t.Fault, t.FaultyMachines)
+		if t.Fault.Kind == hardware.FaultPoweredOff && len(t.FaultyMachines) == 1 {
+			t.What = t.FaultyMachines[0] + " has been off since " + FormatClock(d.sinceScenarioStart(d.At(PowerChange, t.FaultyMachines[0], neverHappenedTime).Time))
 		}
 	}
 }
@@ -446,8 +446,8 @@ func (d *diagnosis) addFault(fault hardware.Fault, machine string) {
 		i = len(d.faults)
 		d.faults = append(d.faults, &Problem{Severity: SeverityClusterImpact, Fault: fault, Object: "machine/" + machine})
 	}
-	if t := d.faults[i]; !slices.Contains(t.Hosts, machine) {
-		t.Hosts = append(t.Hosts, machine)
+	if t := d.faults[i]; !slices.Contains(t.FaultyMachines, machine) {
+		t.FaultyMachines = append(t.FaultyMachines, machine)
 	}
 }
 
@@ -460,7 +460,7 @@ func (d *diagnosis) faultEndsAt(t *Problem) time.Duration {
 		return 0
 	}
 	end := d.firstTimeWhen(func(at sim.Time) bool {
-		return !slices.ContainsFunc(t.Hosts, func(machine string) bool { return d.faultPersistsAt(t.Fault, machine, at) })
+		return !slices.ContainsFunc(t.FaultyMachines, func(machine string) bool { return d.faultPersistsAt(t.Fault, machine, at) })
 	})
 	for _, step := range d.futureStates.run.Steps {
 		if step.T > d.run.Duration && step.T <= end { // The step may be what ends the fault.
@@ -513,7 +513,7 @@ func (d *diagnosis) lastRecentEventMatching(until sim.Time, fits func(*sim.Event
 	return nil
 }
 
-func (s *States) podsOf(w *Workload) []*PodLifecycle {
+func (s *StateIndex) podsOf(w *Workload) []*PodLifecycle {
 	return filter(s.run.Pods, func(p *PodLifecycle) bool { return p.belongsTo(w) })
 }
 
@@ -556,7 +556,7 @@ func (m *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time,
 
 // CountEtcdVoters returns the number of voting etcd members (all), and how many of them work or would work given a quorum (up).
 // A member that is down has an unknown role and counts as a voter.
-func (s *States) CountEtcdVoters(etcd *truth.Etcd) (up, all int) {
+func (s *StateIndex) CountEtcdVoters(etcd *truth.Etcd) (up, all int) {
 	for _, m := range etcd.Members {
 		if m.Role == "learner" {
 			continue

@@ -24,10 +24,10 @@ type BaselineDiff struct {
 
 // MetricDifference is a metric that differs between the unchanged and the changed scenario.
 type MetricDifference struct {
-	Name   string `json:"name"`
-	Unit   string `json:"unit"` // time, span, latency, count or result
-	Before Amount `json:"before"`
-	After  Amount `json:"now"`
+	Name   string      `json:"name"`
+	Unit   string      `json:"unit"` // time, span, latency, count or result
+	Before MetricValue `json:"before"`
+	After  MetricValue `json:"now"`
 	// ConsistentAcrossSeeds is set if the metric differs in the same direction with every seed. Otherwise the difference may be
 	// random: changing a setting also shifts random timers and may elect different leaders.
 	ConsistentAcrossSeeds bool `json:"confirmed"`
@@ -37,8 +37,8 @@ type MetricDifference struct {
 
 // Baseline runs a scenario without the settings that the user has changed, to compare both.
 type Baseline struct {
-	// RunAll runs each scenario with the seed at the same index.
-	RunAll func(all []*scenario.Scenario, seeds []uint64) ([]*RunRecord, error)
+	// RunScenarios runs each scenario with the seed at the same index.
+	RunScenarios func(all []*scenario.Scenario, seeds []uint64) ([]*RunRecord, error)
 	// SkipExtraSeeds compares only as many runs as the caller passed, without the extra seeds that separate real effects
 	// from random variation.
 	SkipExtraSeeds bool
@@ -55,15 +55,15 @@ const (
 	// confirmationSeedCount is how many runs of each scenario are compared to separate a setting's effect from random
 	// variation.
 	confirmationSeedCount = 5
-	// maxEventsForReruns is the largest run, in events, that is repeated with extra seeds. Larger runs take over a second.
-	maxEventsForReruns = 100_000
+	// maxEventsForExtraSeeds is the largest run, in events, that is repeated with extra seeds. Larger runs take over a second.
+	maxEventsForExtraSeeds = 100_000
 	// maxBaselineWorkers is the largest cluster for which the unchanged scenario is also run. Larger ones can take
 	// minutes and gigabytes.
 	maxBaselineWorkers = 100
 )
 
 // Compare returns how runs of a changed scenario, with consecutive seeds, differ from runs of the unchanged one. With
-// several runs it compares medians. The error is ErrInvalidBaseline, ErrBaselineTooLarge, or an error from RunAll.
+// several runs it compares medians. The error is ErrInvalidBaseline, ErrBaselineTooLarge, or an error from RunScenarios.
 func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*BaselineDiff, error) {
 	original, err := s.WithoutOverrides()
 	if err != nil {
@@ -72,7 +72,7 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*Baseline
 	if len(original.Spec.Workers) > maxBaselineWorkers {
 		return nil, ErrBaselineTooLarge
 	}
-	if s.SameAs(original) {
+	if s.HasSameClusterAndParams(original) {
 		return &BaselineDiff{Differences: []MetricDifference{}, identical: true}, nil
 	}
 	asked := len(changed)
@@ -80,20 +80,20 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*Baseline
 	for i := range max(asked, confirmationSeedCount) {
 		seeds = append(seeds, changed[0].Seed+uint64(i))
 	}
-	unchanged, err := b.RunAll(slices.Repeat([]*scenario.Scenario{original}, asked), seeds[:asked])
+	unchanged, err := b.RunScenarios(slices.Repeat([]*scenario.Scenario{original}, asked), seeds[:asked])
 	if err != nil {
 		return nil, err
 	}
 	diff := newDiff(unchanged, changed, asked)
 	further := seeds[asked:]
-	cheap := max(unchanged[0].FullTrace.Len(), changed[0].FullTrace.Len()) <= maxEventsForReruns
+	cheap := max(unchanged[0].FullTrace.Len(), changed[0].FullTrace.Len()) <= maxEventsForExtraSeeds
 	if len(further) == 0 || b.SkipExtraSeeds || !cheap || len(diff.Differences) == 0 {
 		return diff, nil
 	}
 
 	n := len(further)
 	both := slices.Concat(slices.Repeat([]*scenario.Scenario{original}, n), slices.Repeat([]*scenario.Scenario{s}, n))
-	more, err := b.RunAll(both, slices.Repeat(further, 2))
+	more, err := b.RunScenarios(both, slices.Repeat(further, 2))
 	if err != nil {
 		return nil, err
 	}
@@ -137,14 +137,14 @@ func metricsOf(runs []*RunRecord) [][]RunMetric {
 }
 
 func findMetric(figures []RunMetric, id string) *RunMetric {
-	return findFirst(figures, func(o *RunMetric) bool { return o.id() == id })
+	return findFirst(figures, func(o *RunMetric) bool { return o.keyOrName() == id })
 }
 
 // comparableMetrics returns the metrics of either run, except those that are redundant in both or misleading in one.
 func comparableMetrics(before, now []RunMetric) []RunMetric {
 	all := slices.Clone(now)
 	for _, figure := range before {
-		if same := findMetric(all, figure.id()); same != nil {
+		if same := findMetric(all, figure.keyOrName()); same != nil {
 			same.redundant = same.redundant && figure.redundant
 			same.misleadingWhenCompared = same.misleadingWhenCompared || figure.misleadingWhenCompared
 		} else {
@@ -155,11 +155,11 @@ func comparableMetrics(before, now []RunMetric) []RunMetric {
 }
 
 // metricValuesOf returns the values of a metric in the runs that have it.
-func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []Amount {
-	var amounts []Amount
+func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []MetricValue {
+	var amounts []MetricValue
 	for _, figures := range runs {
-		if found := findMetric(figures, figure.id()); found != nil {
-			amount := found.Amount
+		if found := findMetric(figures, figure.keyOrName()); found != nil {
+			amount := found.MetricValue
 			if amount.outcome == outcomeNotByRunEnd {
 				amount = outcomeNotByRunEnd.amount() // drop the description of the remaining problem, which varies by run
 			}
@@ -172,18 +172,18 @@ func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []Amount {
 }
 
 // compareMetricValues orders amounts by their values. Those without a value come last.
-func compareMetricValues(a, b Amount) int {
+func compareMetricValues(a, b MetricValue) int {
 	return cmp.Or(cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.Value, b.Value))
 }
 
-func medianOf(amounts []Amount) Amount {
+func medianOf(amounts []MetricValue) MetricValue {
 	return slices.SortedFunc(slices.Values(amounts), compareMetricValues)[len(amounts)/2]
 }
 
 // rangesAreDisjoint reports whether two samples do not overlap. For two samples of five from the same distribution, the chance
 // of that is 1 in 126.
-func rangesAreDisjoint(a, b []Amount) bool {
-	below := func(low, high []Amount) bool {
+func rangesAreDisjoint(a, b []MetricValue) bool {
+	below := func(low, high []MetricValue) bool {
 		return compareMetricValues(slices.MaxFunc(low, compareMetricValues), slices.MinFunc(high, compareMetricValues)) < 0
 	}
 	return below(a, b) || below(b, a)
@@ -196,7 +196,7 @@ func (d MetricDifference) isNoticeable() bool {
 	}
 	apart, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
 	switch d.Unit {
-	case unitTime:
+	case unitTimeSinceStart:
 		return apart >= 2
 	case unitDuration:
 		return apart >= 0.5 && apart >= 0.03*larger
@@ -214,7 +214,7 @@ func (d MetricDifference) isLarge() bool {
 	}
 	apart, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
 	switch d.Unit {
-	case unitTime:
+	case unitTimeSinceStart:
 		return apart > 20
 	case unitDuration:
 		return apart > 20 || apart > 2 && apart > 0.25*larger
@@ -229,11 +229,11 @@ func (d MetricDifference) isStepRegression() bool { return d.Before.outcome == o
 
 // Text formats the difference, as in "writes unavailable: 4 min 30 s before, 2 s now".
 func (d MetricDifference) Text() string {
-	side := func(a Amount, end time.Duration) string {
+	side := func(a MetricValue, end time.Duration) string {
 		switch {
 		case a.outcome == outcomeDidNotHappen, a.outcome == outcomeNotByRunEnd:
 			return "not by the end (" + FormatClock(end) + ")"
-		case a.outcome == outcomeMeasured && d.Unit == unitTime && a.Value > 0:
+		case a.outcome == outcomeMeasured && d.Unit == unitTimeSinceStart && a.Value > 0:
 			return "at " + a.Text(d.Unit)
 		}
 		return a.Text(d.Unit)

@@ -15,7 +15,7 @@ import (
 func runsWithOutages(seconds ...int) []*RunRecord {
 	var runs []*RunRecord
 	for _, s := range seconds {
-		probe := runner.TrafficResult{Name: "writes", Failed: s, Every: time.Second,
+		probe := runner.TrafficResult{Name: "writes", Failed: s, RequestInterval: time.Second,
 			Outages: []runner.Outage{{LongestGap: time.Duration(s) * time.Second}}}
 		runs = append(runs, &RunRecord{Duration: time.Hour, Before: &Snapshot{}, After: &Snapshot{},
 			Traffic: []runner.TrafficResult{probe}})

@@ -139,7 +139,7 @@ func expandFaultPlaceholders(text string, fault hardware.Fault, machines string)
 		case "message":
 			return fault.Message
 		case "longTail":
-			if fault.LongTail {
+			if fault.LongTailLatency {
 				return ", often longer"
 			}
 			return ""

@@ -36,7 +36,7 @@ func TestFaultsAreDescribedWithTheirDetails(t *testing.T) {
 			"cp-1 has a lossy link to cp-2 (20%)",
 		},
 		{
-			hardware.Fault{Kind: hardware.FaultSlowDisk, Delay: time.Second, LongTail: true},
+			hardware.Fault{Kind: hardware.FaultSlowDisk, Delay: time.Second, LongTailLatency: true},
 			"slow disk: 1s per fsync, often longer",
 			"an fsync on cp-1 takes 1s, often longer",
 		},

@@ -72,12 +72,12 @@ func FirstLine(command string) string {
 type forecaster struct {
 	*runIndex
 	startTime           time.Duration
-	entryGroups         []*forecastGroup
+	sharedEntries       []*sharedForecastEntry
 	alreadyReportedPods map[string]bool // pods whose creation is already reported with the pods they replace
 }
 
-// forecastGroup is a forecast entry shared by one or more objects.
-type forecastGroup struct {
+// sharedForecastEntry is a forecast entry shared by one or more objects.
+type sharedForecastEntry struct {
 	ForecastEntry
 	verbPhrase string // the predicate in singular form, as conjugate expects it
 	names      []string
@@ -85,16 +85,16 @@ type forecastGroup struct {
 
 // add records a predicate for an object; an empty predicate means that name is the whole text. Objects with the same
 // predicate within one second share an entry.
-func (o *forecaster) add(at sim.Time, rank Severity, object, name, predicate string) *forecastGroup {
-	t := max(o.elapsed(at), 0)
-	i := slices.IndexFunc(o.entryGroups, func(f *forecastGroup) bool {
+func (o *forecaster) add(at sim.Time, rank Severity, object, name, predicate string) *sharedForecastEntry {
+	t := max(o.sinceScenarioStart(at), 0)
+	i := slices.IndexFunc(o.sharedEntries, func(f *sharedForecastEntry) bool {
 		return predicate != "" && f.verbPhrase == predicate && f.Severity == rank && t-f.T < time.Second
 	})
 	if i < 0 {
-		i = len(o.entryGroups)
-		o.entryGroups = append(o.entryGroups, &forecastGroup{verbPhrase: predicate, ForecastEntry: ForecastEntry{T: t, Object: object, Severity: rank}})
+		i = len(o.sharedEntries)
+		o.sharedEntries = append(o.sharedEntries, &sharedForecastEntry{verbPhrase: predicate, ForecastEntry: ForecastEntry{T: t, Object: object, Severity: rank}})
 	}
-	f := o.entryGroups[i]
+	f := o.sharedEntries[i]
 	if !slices.Contains(f.names, name) {
 		f.names = append(f.names, name)
 	}
@@ -103,8 +103,8 @@ func (o *forecaster) add(at sim.Time, rank Severity, object, name, predicate str
 
 // entries returns the collected forecast, with the object names prepended to each predicate.
 func (o *forecaster) entries() []ForecastEntry {
-	told := make([]ForecastEntry, 0, len(o.entryGroups))
-	for _, f := range o.entryGroups {
+	told := make([]ForecastEntry, 0, len(o.sharedEntries))
+	for _, f := range o.sharedEntries {
 		names, n := JoinNames(f.names), len(f.names)
 		if objectKind(f.Object) == "pod" && f.Severity == SeverityWorkloadImpact && n > 2 {
 			names = FormatCountWithNoun(n, "pod")
@@ -164,17 +164,17 @@ func (o *forecaster) addEvents() {
 			at = max(at, p.ScheduledAt) // The entry names the pod's node, so it cannot precede scheduling.
 		}
 		acted := e.Level == sim.LevelFault && (isUserCommand(e) || cause == nil || e.T.Sub(cause.T) < faultAttributionWindow)
-		if acted || at == neverHappenedTime || o.elapsed(at) <= o.startTime || o.isTransientExit(e) {
+		if acted || at == neverHappenedTime || o.sinceScenarioStart(at) <= o.startTime || o.isTransientExit(e) {
 			continue
 		}
-		if e.Reason == "FullDisruption" && !o.At(LeaderChange, e.Component, e.T).LedBy(e.Machine) {
+		if e.Reason == "FullDisruption" && !o.At(LeaderChange, e.Component, e.T).IsSoleLeader(e.Machine) {
 			continue // This controller manager was paused, and another one has taken over.
 		}
 		rank, name, says := o.describeEvent(e)
 		if says == "" {
 			continue
 		}
-		if e.Reason == "SteppedDown" && !o.At(LeaderChange, "etcd", e.T.Add(-time.Second)).LedBy(baseName(e.Object)) {
+		if e.Reason == "SteppedDown" && !o.At(LeaderChange, "etcd", e.T.Add(-time.Second)).IsSoleLeader(objectBaseName(e.Object)) {
 			continue // The member was replaced as leader long before it noticed.
 		}
 		if f := o.add(at, rank, e.Object, name, says); len(f.names) == 1 && e.Setting != "" {
@@ -211,7 +211,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 	if e.Reason == "SuccessfulCreate" || e.Reason == "SuccessfulDelete" {
 		about = e.Related
 	}
-	name, predicate = baseName(about), expandWordingPlaceholders(p.Next, e)
+	name, predicate = objectBaseName(about), expandWordingPlaceholders(p.Next, e)
 	switch objectKind(about) {
 	case "pod":
 		pod := o.pods[about]
@@ -220,7 +220,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 		}
 		name, predicate = pod.ShortName(), o.podVerbPhrase(pod, e, predicate)
 	case "lease", "endpoints", "configmap": // a component's leader election lock; its kind depends on the release
-		name = baseName(e.Related)
+		name = objectBaseName(e.Related)
 		if e.How == "Released" && !o.isNotableLeaderChange(e) {
 			return 0, "", ""
 		}
@@ -277,7 +277,7 @@ func isSystemPod(p *PodLifecycle) bool { return objectNamespace(p.Name) == "kube
 
 // ShortName returns an abbreviated pod name, such as web-..nn7g9.
 func (p *PodLifecycle) ShortName() string {
-	name, family := baseName(p.Name), p.TopLevelWorkload()
+	name, family := objectBaseName(p.Name), p.TopLevelWorkload()
 	if i := strings.LastIndexByte(name, '-'); p.Owner != "" && i > len(family)+1 && strings.HasPrefix(name, family+"-") {
 		return family + "-.." + name[i+1:]
 	}

@@ -30,10 +30,10 @@ func TestForecastMatchesGolden(t *testing.T) {
 		require.NoError(t, err)
 		played, err := Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true})
 		require.NoError(t, err)
-		fmt.Fprintf(&text, "%s at %s\n", m.scenario, scenario.FormatClock(m.at))
+		fmt.Fprintf(&text, "%s at %s\n", m.scenario, scenario.FormatScenarioTime(m.at))
 		for _, c := range Forecast(played, m.at) {
 			assert.Greater(t, c.T, m.at)
-			fmt.Fprintf(&text, "  %5s  %s", scenario.FormatClock(c.T.Truncate(time.Second)), c.What)
+			fmt.Fprintf(&text, "  %5s  %s", scenario.FormatScenarioTime(c.T.Truncate(time.Second)), c.What)
 			if c.Setting != "" {
 				fmt.Fprintf(&text, "  (%s)", strings.TrimSuffix(fmt.Sprintf("%s %s", c.Setting, c.Value), " 0s"))
 			}
@@ -61,14 +61,14 @@ func TestDiagnoseReportsPermanentPodLoss(t *testing.T) {
 	runs := life("log-x", "daemonset/default/log", "log", "Running", true)
 	runs.Node, runs.UnreachableToleration = "worker-2", tolerateForever
 	run := &RunRecord{Duration: time.Minute, Pods: []*PodLifecycle{failed, agent, runs},
-		Changes: []Change{
+		Changes: []StateChange{
 			{Kind: NodeChange, Name: "worker-1", State: NodeReady},
 			{Kind: NodeChange, Name: "worker-2", State: NodeNotReady},
 			{Kind: APIServerChange, Name: "cp-1", State: APIServerReady}},
 		Before: &Snapshot{}, After: &Snapshot{Etcd: truth.Etcd{Quorum: true, Leader: "cp-1"},
 			Workloads: []Workload{{Name: "agent", Namespace: "default", Wanted: 2}}}}
 	for _, component := range leaderElectedComponents {
-		run.Changes = append(run.Changes, Change{Kind: LeaderChange, Name: component, Leaders: []string{"cp-1"}})
+		run.Changes = append(run.Changes, StateChange{Kind: LeaderChange, Name: component, Leaders: []string{"cp-1"}})
 	}
 	var lines []string
 	effects, _ := Diagnose(run, run, false)
@@ -104,7 +104,7 @@ func TestForecastUsesEvictionWriteTime(t *testing.T) {
 	lost, waits := pod("web-1", 0, at(30)), pod("web-2", at(31), neverHappenedTime)
 	waits.ScheduledAt = neverHappenedTime
 	next := Forecast(&RunRecord{Duration: time.Minute, Pods: []*PodLifecycle{lost, waits}, Trace: []sim.Event{{Seq: 1, T: at(10),
-		Reason: "TaintManagerEviction", Object: lost.Name, Level: sim.LevelStory}}}, 5*time.Second)
+		Reason: "TaintManagerEviction", Object: lost.Name, Level: sim.LevelSignificant}}}, 5*time.Second)
 	require.Len(t, next, 1)
 	assert.Equal(t, "web-1 is deleted; its replacement waits for a node", next[0].What)
 	assert.Equal(t, 30*time.Second, next[0].T)

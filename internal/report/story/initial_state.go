@@ -108,11 +108,11 @@ func describeInitialState(run *RunRecord, explainComponents bool) []string {
 	if run.Before.Etcd.Leader != "" {
 		leaders = "etcd leader on " + run.Before.Etcd.Leader
 	}
-	var active nameGroups[string] // active components, grouped by machine
+	var active namesByKey[string] // active components, grouped by machine
 	states := run.IndexStates()
 	for _, component := range leaderElectedComponents {
-		if led := states.At(LeaderChange, component, run.Start); !led.LedBy(RedactedLeaderName) {
-			active.add(joinLimited(led.Leaders, 3), displayName(component))
+		if led := states.At(LeaderChange, component, run.Start); !led.IsSoleLeader(RedactedLeaderName) {
+			active.add(joinTruncatedList(led.Leaders, 3), displayName(component))
 		}
 	}
 	for _, g := range active {
@@ -120,7 +120,7 @@ func describeInitialState(run *RunRecord, explainComponents bool) []string {
 		if g.key == "" {
 			leaders += "no active " + strings.Join(g.names, ", no active ")
 		} else {
-			leaders += joinLimited(g.names, 3) + " on " + g.key
+			leaders += joinTruncatedList(g.names, 3) + " on " + g.key
 		}
 	}
 	for _, m := range run.Before.Machines {
@@ -203,7 +203,7 @@ func (run *RunRecord) describePlacement(g *workloadPods) string {
 	if len(nodes) > 0 {
 		text += " on " + JoinNames(nodes)
 	}
-	var waits nameGroups[string]
+	var waits namesByKey[string]
 	last := run.Start
 	for _, p := range g.notReadyPods {
 		last = max(last, p.ReadyAt)
@@ -249,7 +249,7 @@ func (run *RunRecord) blockingWebhook(w *Workload) string {
 
 // owns reports whether object names the workload or one of its ReplicaSets.
 func (w *Workload) owns(object string) bool {
-	return baseName(workloadOf(object)) == w.Name && objectNamespace(object) == w.Namespace
+	return objectBaseName(workloadOf(object)) == w.Name && objectNamespace(object) == w.Namespace
 }
 
 // workloadOf returns the Deployment that a ReplicaSet is named after. Any other object is returned unchanged.
@@ -322,8 +322,8 @@ func objectKind(object string) string {
 	return k
 }
 
-// baseName returns the last element of a trace object name: "web-1" for pod/default/web-1.
-func baseName(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
+// objectBaseName returns the last element of a trace object name: "web-1" for pod/default/web-1.
+func objectBaseName(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
 
 // objectNamespace returns the namespace in a trace object name, or "" if there is none.
 func objectNamespace(object string) string {

@@ -13,11 +13,11 @@ import (
 
 // Units of outcomes.
 const (
-	unitTime          = "time"    // seconds since the scenario started
-	unitDuration      = "span"    // a duration in seconds
-	unitLatency       = "latency" // request latency in seconds
-	unitCount         = "count"
-	unitCommandResult = "result" // the result of a command; the amount has only a text, no value
+	unitTimeSinceStart = "time"    // seconds since the scenario started
+	unitDuration       = "span"    // a duration in seconds
+	unitLatency        = "latency" // request latency in seconds
+	unitCount          = "count"
+	unitCommandResult  = "result" // the result of a command; the amount has only a text, no value
 )
 
 // metricOutcome says what a run showed for a metric that has no numeric value. The order of the constants is the order
@@ -54,40 +54,40 @@ var metricOutcomeTexts = map[metricOutcome]string{
 }
 
 // NotReached returns the Amount of something that had not happened when the run ended. evidence describes the state then.
-func NotReached(evidence string) Amount {
+func NotReached(evidence string) MetricValue {
 	amount := outcomeNotByRunEnd.amount()
 	amount.MissingReason += ": " + evidence
 	return amount
 }
 
 // amount returns an Amount that has this outcome instead of a value.
-func (o metricOutcome) amount() Amount {
-	return Amount{MissingReason: metricOutcomeTexts[o], IsNotReached: o == outcomeNotByRunEnd, outcome: o}
+func (o metricOutcome) amount() MetricValue {
+	return MetricValue{MissingReason: metricOutcomeTexts[o], IsNotReached: o == outcomeNotByRunEnd, outcome: o}
 }
 
 // RunMetric is one metric of a run.
 type RunMetric struct {
 	Name string `json:"name"`
 	Unit string `json:"unit"` // time, span, latency or count
-	Amount
+	MetricValue
 
-	key             string        // identifies the metric across runs of the scenario, if Name does not
+	comparisonKey   string        // identifies the metric across runs of the scenario, if Name does not
 	outcomeIfAbsent metricOutcome // the outcome of a run that lacks the metric; if unset, such runs cannot be compared
 	// misleadingWhenCompared is set if the value is correct but would be misread next to that of another run.
 	misleadingWhenCompared bool
 	redundant              bool // another metric conveys the same, or this one is too noisy for a short comparison
 }
 
-func (o *RunMetric) id() string { return cmp.Or(o.key, o.Name) }
+func (o *RunMetric) keyOrName() string { return cmp.Or(o.comparisonKey, o.Name) }
 
 // isTrivial reports whether the metric only says that nothing went wrong.
 func (o *RunMetric) isTrivial() bool {
-	return o.Amount == Amount{} || o.outcome == outcomeDidNotHappen || o.outcome == outcomeNoPodShortage ||
+	return o.MetricValue == MetricValue{} || o.outcome == outcomeDidNotHappen || o.outcome == outcomeNoPodShortage ||
 		o.outcome == outcomeZeroDesiredPods
 }
 
-// Amount is the value of a metric. Times are in seconds.
-type Amount struct {
+// MetricValue is the value of a metric. Times are in seconds.
+type MetricValue struct {
 	Value         float64 `json:"value"`
 	MissingReason string  `json:"none,omitempty"` // why there is no value
 	// the value is a lower bound, because the interval was still open when the run ended
@@ -107,7 +107,7 @@ func RunMetrics(run *RunRecord) []RunMetric {
 // measureRun returns all metrics of a run, with the user-facing ones first.
 func measureRun(run *RunRecord) []RunMetric {
 	if run.After == nil || run.Duration == 0 {
-		return []RunMetric{{Name: "fully recovered", Unit: unitTime, Amount: outcomeNotStarted.amount()}}
+		return []RunMetric{{Name: "fully recovered", Unit: unitTimeSinceStart, MetricValue: outcomeNotStarted.amount()}}
 	}
 	m := newRunIndex(run)
 	return slices.Concat(trafficMetrics(run), m.nodeFailureMetrics(), m.workloadMetrics(), m.controlPlaneMetrics(),
@@ -115,14 +115,14 @@ func measureRun(run *RunRecord) []RunMetric {
 }
 
 func newCountMetric(name string, n int) RunMetric {
-	return RunMetric{Name: name, Unit: unitCount, Amount: Amount{Value: float64(n)}}
+	return RunMetric{Name: name, Unit: unitCount, MetricValue: MetricValue{Value: float64(n)}}
 }
 
 // trafficMetrics returns, for each probe, its total downtime and its number of failed requests.
 func trafficMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	for _, probe := range run.Traffic {
-		var unavailable Amount
+		var unavailable MetricValue
 		for _, outage := range probe.Outages {
 			unavailable.Value += outage.LongestGap.Seconds()
 			_, down := outage.FullyDownSince(run.Duration)
@@ -130,8 +130,8 @@ func trafficMetrics(run *RunRecord) []RunMetric {
 		}
 		failed := newCountMetric(probe.Name+": requests failed", probe.Failed)
 		// If nearly all failures occurred during downtime, the failure count adds no information.
-		failed.redundant = float64(probe.Failed)*probe.Every.Seconds() <= 1.5*unavailable.Value
-		all = append(all, RunMetric{Name: probe.Name + " unavailable", Unit: unitDuration, Amount: unavailable}, failed)
+		failed.redundant = float64(probe.Failed)*probe.RequestInterval.Seconds() <= 1.5*unavailable.Value
+		all = append(all, RunMetric{Name: probe.Name + " unavailable", Unit: unitDuration, MetricValue: unavailable}, failed)
 	}
 	return all
 }
@@ -149,7 +149,7 @@ func latencyMetrics(run *RunRecord) []RunMetric {
 			// Around an outage, p99 depends on whether the slowest requests just succeeded or just failed.
 			telling := p.name == "p50" || p.name == "p99" && probe.Failed == 0
 			all = append(all, RunMetric{Name: probe.Name + ": " + p.name, Unit: unitLatency,
-				Amount: Amount{Value: p.latency.Seconds()}, redundant: !telling,
+				MetricValue: MetricValue{Value: p.latency.Seconds()}, redundant: !telling,
 				// only successful requests are measured, so a failing run looks fast
 				misleadingWhenCompared: probe.Failed > probe.OK/10})
 		}
@@ -167,7 +167,7 @@ func (m *runIndex) nodeFailureMetrics() []RunMetric {
 		}
 		notReady[c.Name] = true
 		if noticed.outcome != outcomeMeasured && m.isWorker(c.Name) {
-			noticed = Amount{Value: m.elapsed(c.Time).Seconds()}
+			noticed = MetricValue{Value: m.sinceScenarioStart(c.Time).Seconds()}
 		}
 	}
 	eviction := findFirst(m.run.Trace, func(e *sim.Event) bool {
@@ -175,14 +175,14 @@ func (m *runIndex) nodeFailureMetrics() []RunMetric {
 			(e.Reason == "NodeControllerEviction" || e.Reason == "TaintManagerEviction" && e.How != evictionCanceled)
 	})
 	if eviction != nil {
-		evicted = Amount{Value: m.elapsed(eviction.T).Seconds()}
+		evicted = MetricValue{Value: m.sinceScenarioStart(eviction.T).Seconds()}
 	}
 	marked := newCountMetric("nodes marked NotReady", len(notReady))
 	// Without a controller manager, a dead node stays Ready, and the run would look better for it.
 	marked.misleadingWhenCompared = m.timeWithoutLeader("kube-controller-manager").Value > time.Minute.Seconds()
 	return []RunMetric{
-		{Name: "first worker marked NotReady", Unit: unitTime, Amount: noticed},
-		{Name: "first pod evicted from a lost node", Unit: unitTime, Amount: evicted},
+		{Name: "first worker marked NotReady", Unit: unitTimeSinceStart, MetricValue: noticed},
+		{Name: "first pod evicted from a lost node", Unit: unitTimeSinceStart, MetricValue: evicted},
 		marked,
 	}
 }
@@ -208,7 +208,7 @@ func (m *runIndex) workloadMetrics() []RunMetric {
 		if shortages := m.podShortagePeriods(w); len(shortages) > 0 {
 			complete = outcomeNotByRunEnd.amount()
 			if end := shortages[len(shortages)-1].To; end != NeverTime {
-				complete = Amount{Value: end.Seconds()}
+				complete = MetricValue{Value: end.Seconds()}
 			}
 		}
 		working := 0
@@ -217,8 +217,8 @@ func (m *runIndex) workloadMetrics() []RunMetric {
 		}
 		key := w.Namespace + "/" + w.Name
 		missing := newCountMetric(w.Name+": pods missing at the end", max(w.Wanted-working, 0))
-		missing.key = key + " missing"
-		all = append(all, RunMetric{Name: w.Name + " has all its pods again", Unit: unitTime, Amount: complete, key: key},
+		missing.comparisonKey = key + " missing"
+		all = append(all, RunMetric{Name: w.Name + " has all its pods again", Unit: unitTimeSinceStart, MetricValue: complete, comparisonKey: key},
 			missing)
 	}
 	created, replaced := 0, 0
@@ -241,13 +241,13 @@ func (m *runIndex) controlPlaneMetrics() []RunMetric {
 	all := []RunMetric{
 		newCountMetric("acknowledged writes lost", lost),
 		{Name: "no API server ready", Unit: unitDuration,
-			Amount: m.timeWithNoneMatching(APIServerChange, func(c Change) bool { return c.State == APIServerReady })},
+			MetricValue: m.timeWithoutMatchingMachine(APIServerChange, func(c StateChange) bool { return c.State == APIServerReady })},
 		{Name: "virtual IP unassigned", Unit: unitDuration,
-			Amount: m.timeWithNoneMatching(VirtualIPChange, func(c Change) bool { return len(c.VirtualIPs) > 0 })},
+			MetricValue: m.timeWithoutMatchingMachine(VirtualIPChange, func(c StateChange) bool { return len(c.VirtualIPs) > 0 })},
 	}
 	for _, component := range componentsWithLeader {
 		without := m.timeWithoutLeader(component)
-		outcome := RunMetric{Name: displayName(component) + " without a leader", Unit: unitDuration, Amount: without}
+		outcome := RunMetric{Name: displayName(component) + " without a leader", Unit: unitDuration, MetricValue: without}
 		// The scheduler usually fails together with the controller manager, which is the previous entry.
 		if component == "kube-scheduler" {
 			manager := all[len(all)-1].Value
@@ -259,8 +259,8 @@ func (m *runIndex) controlPlaneMetrics() []RunMetric {
 }
 
 // timeWithoutLeader returns how long a component had no leader.
-func (m *runIndex) timeWithoutLeader(component string) Amount {
-	var without Amount
+func (m *runIndex) timeWithoutLeader(component string) MetricValue {
+	var without MetricValue
 	for _, p := range m.periods(LeaderChange, component) {
 		without.IsLowerBound = p.Leaderless()
 		if p.Leaderless() {
@@ -285,8 +285,8 @@ func (m *runIndex) countLeaderChanges(component string) int {
 	return count
 }
 
-// timeWithNoneMatching returns the total time during which no machine's value of the given kind satisfied fits.
-func (m *runIndex) timeWithNoneMatching(kind ChangeKind, fits func(Change) bool) Amount {
+// timeWithoutMatchingMachine returns the total time during which no machine's value of the given kind satisfied fits.
+func (m *runIndex) timeWithoutMatchingMachine(kind ChangeKind, fits func(StateChange) bool) MetricValue {
 	machines := map[string]bool{}
 	var total, since time.Duration
 	none := false
@@ -294,7 +294,7 @@ func (m *runIndex) timeWithNoneMatching(kind ChangeKind, fits func(Change) bool)
 		if c.Kind != kind {
 			continue
 		}
-		now := max(m.elapsed(c.Time), 0)
+		now := max(m.sinceScenarioStart(c.Time), 0)
 		if none {
 			total += now - since
 		}
@@ -308,19 +308,19 @@ func (m *runIndex) timeWithNoneMatching(kind ChangeKind, fits func(Change) bool)
 	if none {
 		total += m.run.Duration - since
 	}
-	return Amount{Value: total.Seconds(), IsLowerBound: none}
+	return MetricValue{Value: total.Seconds(), IsLowerBound: none}
 }
 
 func recoveryMetric(run *RunRecord) RunMetric {
 	recovery := MeasureRecovery(run)
-	well := Amount{Value: recovery.ClusterHealthySince.Seconds()}
+	well := MetricValue{Value: recovery.ClusterHealthySince.Seconds()}
 	if len(recovery.UnresolvedProblems) > 0 {
 		well = outcomeNotByRunEnd.amount()
 		well.MissingReason += ": " + recovery.UnresolvedProblems[0].What
 	} else if recovery.ClusterHealthySince == NeverTime {
 		well = outcomeNotByRunEnd.amount()
 	}
-	return RunMetric{Name: "fully recovered", Unit: unitTime, Amount: well}
+	return RunMetric{Name: "fully recovered", Unit: unitTimeSinceStart, MetricValue: well}
 }
 
 // stepMetrics returns the result of each scenario step, and its duration if it succeeded completely.
@@ -339,11 +339,11 @@ func stepMetrics(run *RunRecord) []RunMetric {
 		}
 		key := "step " + strconv.Itoa(step.Line)
 		name := "step at " + FormatClock(step.T) + " (" + abbreviateCommand(command) + ")"
-		all = append(all, RunMetric{Name: name, Unit: unitCommandResult, Amount: result.amount(), key: key,
+		all = append(all, RunMetric{Name: name, Unit: unitCommandResult, MetricValue: result.amount(), comparisonKey: key,
 			outcomeIfAbsent: outcomeNotStarted})
 		if result == outcomeStepSucceeded {
-			all = append(all, RunMetric{Name: name + " took", Unit: unitDuration, key: key + " took",
-				Amount: Amount{Value: (step.Ended - step.T).Seconds()}})
+			all = append(all, RunMetric{Name: name + " took", Unit: unitDuration, comparisonKey: key + " took",
+				MetricValue: MetricValue{Value: (step.Ended - step.T).Seconds()}})
 		}
 	}
 	return all
@@ -369,8 +369,8 @@ func abbreviateCommand(command string) string {
 func survivingWorkloadMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	for _, w := range run.After.Workloads {
-		all = append(all, RunMetric{Name: w.Name + " at the end", Unit: unitCommandResult, Amount: outcomeExisted.amount(),
-			key: w.Namespace + "/" + w.Name + " exists", outcomeIfAbsent: outcomeDidNotExist})
+		all = append(all, RunMetric{Name: w.Name + " at the end", Unit: unitCommandResult, MetricValue: outcomeExisted.amount(),
+			comparisonKey: w.Namespace + "/" + w.Name + " exists", outcomeIfAbsent: outcomeDidNotExist})
 	}
 	return all
 }

@@ -22,7 +22,7 @@ import (
 // runIndex indexes the pods and events of a whole run. Because it covers the run to its end, descriptions can also
 // mention what never happened.
 type runIndex struct {
-	*States
+	*StateIndex
 	pods             map[string]*PodLifecycle // pods by trace name; the latest one if a name was reused
 	podsByNode       map[string][]int         // indexes into the run's pod list, by node
 	predecessorByPod map[*PodLifecycle]*PodLifecycle
@@ -34,7 +34,7 @@ type runIndex struct {
 }
 
 func newRunIndex(run *RunRecord) *runIndex {
-	m := &runIndex{States: run.IndexStates(), pods: map[string]*PodLifecycle{}, podsByNode: map[string][]int{},
+	m := &runIndex{StateIndex: run.IndexStates(), pods: map[string]*PodLifecycle{}, podsByNode: map[string][]int{},
 		predecessorByPod: map[*PodLifecycle]*PodLifecycle{}, replacementByPod: map[*PodLifecycle]*PodLifecycle{}, workloadNames: map[string]string{},
 		eventsByObject: map[string][]*sim.Event{}}
 	for i, p := range run.Pods {
@@ -43,7 +43,7 @@ func newRunIndex(run *RunRecord) *runIndex {
 		m.workloadNames[p.Owner] = cmp.Or(m.workloadNames[p.Owner], p.Workload)
 	}
 	for e := range elementPointers(run.Trace) {
-		if e.Level < sim.LevelStory {
+		if e.Level < sim.LevelSignificant {
 			continue
 		}
 		for _, object := range []string{e.Object, e.Related} {
@@ -92,7 +92,7 @@ func (m *runIndex) matchReplacementPods() {
 
 // workloadName returns the user-facing name of a pod owner, such as "web" for replicaset/default/web-7c9d.
 func (m *runIndex) workloadName(owner string) string {
-	name := baseName(owner)
+	name := objectBaseName(owner)
 	if i := strings.LastIndexByte(name, '-'); i > 0 && objectKind(owner) == "replicaset" {
 		name = name[:i]
 	}
@@ -115,8 +115,8 @@ func (m *runIndex) podsOn(nodes []string, t sim.Time) []*PodLifecycle {
 	return pods
 }
 
-// elapsed converts a trace time to the time since the scenario started.
-func (m *runIndex) elapsed(t sim.Time) time.Duration { return t.Sub(m.run.Start) }
+// sinceScenarioStart converts a trace time to the time since the scenario started.
+func (m *runIndex) sinceScenarioStart(t sim.Time) time.Duration { return t.Sub(m.run.Start) }
 
 // initialSchedulingFailure returns the FailedScheduling event that kept a new pod Pending, or nil if the pod was
 // scheduled promptly.
@@ -139,7 +139,7 @@ func (m *runIndex) timelineEvents() iter.Seq[*sim.Event] {
 			if (reported || e.Reason == "NodeReady") && len(m.run.Changes) > 0 {
 				e = m.withAPIArrivalTime(e)
 			}
-			if e != nil && e.T >= m.run.Start && e.Level >= sim.LevelStory && objectKind(e.Object) != "scenario" &&
+			if e != nil && e.T >= m.run.Start && e.Level >= sim.LevelSignificant && objectKind(e.Object) != "scenario" &&
 				objectKind(e.Object) != "traffic" && !isHealthCheckEvent(e) && // traffic is reported from the probes' outages instead
 				!yield(e) {
 				return
@@ -158,7 +158,7 @@ func (m *runIndex) withAPIArrivalTime(e *sim.Event) *sim.Event {
 		}
 	}
 	before := NodeReady
-	for _, c := range m.changesByProperty[changeSeriesKey{NodeChange, baseName(e.Object)}] {
+	for _, c := range m.changesByProperty[changeSeriesKey{NodeChange, objectBaseName(e.Object)}] {
 		if (c.State == NodeReady) == (e.Reason == "NodeReady") && c.Time > m.run.Start && c.Time >= e.T && c.Time < next {
 			if c.State != NodeReady && before != NodeReady {
 				return nil
@@ -249,24 +249,24 @@ func (p *PodLifecycle) becameInactiveAt() sim.Time {
 // Recorder samples a run's true state from the start of the scenario, so that reports can say when pods became ready or
 // were removed, which no event records. Call Sample between simulation events; more calls give more precise times.
 type Recorder struct {
-	clusterState    truth.ActualClusterState
-	seenChanges     truth.ChangeCounters
-	started         bool
-	now             sim.Time
-	changes         []Change
-	latestChanges   map[changeSeriesKey]Change
-	pods            []*PodLifecycle
-	podsByKey       map[string]*PodLifecycle // existing pods by namespace/name
-	initialSnapshot *Snapshot
-	vipMachines     []truth.Machine // machines that share a virtual IP
-	history         *history.History
-	keepHistory     bool // keep every object version, for viewing earlier times
+	clusterState       truth.ActualClusterState
+	lastChangeCounters truth.ChangeCounters
+	started            bool
+	now                sim.Time
+	changes            []StateChange
+	latestChanges      map[changeSeriesKey]StateChange
+	pods               []*PodLifecycle
+	podsByKey          map[string]*PodLifecycle // existing pods by namespace/name
+	initialSnapshot    *Snapshot
+	vipMachines        []truth.Machine // machines that share a virtual IP
+	history            *history.History
+	keepHistory        bool // keep every object version, for viewing earlier times
 }
 
 // NewRecorder starts recording a run that has just begun. If keepHistory is set, it keeps every version of each object.
 func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
-	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]Change{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
+	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
 		keepHistory: keepHistory}
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
 		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip")
@@ -304,12 +304,12 @@ func (r *Recorder) recordVolumeWaits() {
 // Sample records the changes since the previous call.
 func (r *Recorder) Sample(now sim.Time) {
 	changes := r.clusterState.ChangeCounters()
-	if r.started && changes.Total == r.seenChanges.Total {
+	if r.started && changes.Total == r.lastChangeCounters.Total {
 		return
 	}
 	r.now = now
 	fresh := func(i truth.StateCategory) bool {
-		return !r.started || changes.ByCategory[i] != r.seenChanges.ByCategory[i]
+		return !r.started || changes.ByCategory[i] != r.lastChangeCounters.ByCategory[i]
 	}
 	if fresh(truth.CategoryMachinePower) {
 		for _, m := range r.clusterState.Machines() {
@@ -317,17 +317,17 @@ func (r *Recorder) Sample(now sim.Time) {
 			if m.Up {
 				state = MachineUp
 			}
-			r.record(Change{Kind: PowerChange, Name: m.Name, State: state})
+			r.record(StateChange{Kind: PowerChange, Name: m.Name, State: state})
 		}
 	}
 	if fresh(truth.CategoryMachineFaults) {
 		for _, m := range r.initialSnapshot.Machines {
-			r.record(Change{Kind: FaultChange, Name: m.Name, Faults: r.clusterState.InspectMachine(m.Name).Faults})
+			r.record(StateChange{Kind: FaultChange, Name: m.Name, Faults: r.clusterState.InspectMachine(m.Name).Faults})
 		}
 	}
 	if fresh(truth.CategoryMachines) {
 		for _, m := range r.vipMachines {
-			r.record(Change{Kind: VirtualIPChange, Name: m.Name, VirtualIPs: slices.Clone(r.clusterState.InspectMachine(m.Name).Addresses)})
+			r.record(StateChange{Kind: VirtualIPChange, Name: m.Name, VirtualIPs: slices.Clone(r.clusterState.InspectMachine(m.Name).Addresses)})
 		}
 	}
 	r.history.Record(now, fresh)
@@ -337,7 +337,7 @@ func (r *Recorder) Sample(now sim.Time) {
 			if s.Ready {
 				state = APIServerReady
 			}
-			r.record(Change{Kind: APIServerChange, Name: s.Machine, State: state})
+			r.record(StateChange{Kind: APIServerChange, Name: s.Machine, State: state})
 		}
 	}
 	if fresh(truth.CategoryEtcdLeader) {
@@ -346,20 +346,20 @@ func (r *Recorder) Sample(now sim.Time) {
 		if etcd.Leader != "" {
 			leaders = []string{etcd.Leader}
 		}
-		r.record(Change{Kind: LeaderChange, Name: "etcd", Leaders: leaders})
-		r.record(Change{Kind: LostWritesChange, Name: "etcd", LostWrites: etcd.LostWrites})
+		r.record(StateChange{Kind: LeaderChange, Name: "etcd", Leaders: leaders})
+		r.record(StateChange{Kind: LostWritesChange, Name: "etcd", LostWrites: etcd.LostWrites})
 	}
 	if fresh(truth.CategoryComponentLeaders) {
 		for _, component := range leaderElectedComponents {
-			r.record(Change{Kind: LeaderChange, Name: component, Leaders: slices.Clone(r.clusterState.ActingLeaders(component))})
+			r.record(StateChange{Kind: LeaderChange, Name: component, Leaders: slices.Clone(r.clusterState.ActingLeaders(component))})
 		}
 	}
-	r.seenChanges, r.started = *changes, true
+	r.lastChangeCounters, r.started = *changes, true
 }
 
 // record appends a change at the current time, unless the value is the same as before. An initial zero value is not
 // recorded, except that a component has no leader.
-func (r *Recorder) record(c Change) {
+func (r *Recorder) record(c StateChange) {
 	key := changeSeriesKey{c.Kind, c.Name}
 	previous, known := r.latestChanges[key]
 	if c.sameValue(previous) && (known || c.Kind != LeaderChange) {
@@ -373,11 +373,11 @@ func (r *Recorder) record(c Change) {
 func (r *Recorder) onNodeChange(key string, object api.Object) {
 	node, there := object.(*corev1.Node)
 	if !there {
-		r.record(Change{Kind: NodeChange, Name: key[1:], State: NodeDeleted})
+		r.record(StateChange{Kind: NodeChange, Name: key[1:], State: NodeDeleted})
 		return
 	}
-	r.record(Change{Kind: NodeChange, Name: node.Name, State: NodeReadyState(node)})
-	cordon := Change{Kind: CordonChange, Name: node.Name}
+	r.record(StateChange{Kind: NodeChange, Name: node.Name, State: NodeReadyState(node)})
+	cordon := StateChange{Kind: CordonChange, Name: node.Name}
 	if node.Spec.Unschedulable {
 		cordon.State = NodeCordoned
 	}
@@ -418,7 +418,7 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 		p.setWaitReason(pod)
 	}
 	if r.started && p.StatusChanges == nil && ready { // A pod that is ready when first seen must come from an etcd restore.
-		r.record(Change{Kind: EtcdRestoreChange, Name: p.Name, ResourceVersion: pod.ResourceVersion})
+		r.record(StateChange{Kind: EtcdRestoreChange, Name: p.Name, ResourceVersion: pod.ResourceVersion})
 	}
 	moment := PodStatusChange{now, table.PodStatus(pod), ready}
 	if len(p.StatusChanges) == 0 || p.lastStatus().Status != moment.Status || p.lastStatus().Ready != ready {

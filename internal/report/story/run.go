@@ -63,7 +63,7 @@ type RunRecord struct {
 	// Pods lists every pod that existed during the scenario, in creation order. Changes lists the state changes of
 	// machines, nodes and leaders. Both use trace time.
 	Pods      []*PodLifecycle
-	Changes   []Change
+	Changes   []StateChange
 	History   *history.History `text:"-"` // nil if no history was kept
 	FullTrace *sim.Trace       `text:"-"` // all events, including those after Duration
 
@@ -115,18 +115,18 @@ func (r *RunRecord) eventByID(id sim.EventID) *sim.Event {
 	return &r.Trace[i]
 }
 
-// States indexes the changes of a run, to look up the true state of the cluster at any time.
-type States struct {
+// StateIndex indexes the changes of a run, to look up the true state of the cluster at any time.
+type StateIndex struct {
 	run               *RunRecord
-	changesByProperty map[changeSeriesKey][]Change // changes by property, oldest first
+	changesByProperty map[changeSeriesKey][]StateChange // changes by property, oldest first
 	// container start times by pod, after the first power-on or restore; built lazily
 	containerStarts map[string][]sim.Time
 	evictedAt       map[string]sim.Time // time of the latest kubelet eviction by pod; built lazily
 }
 
 // IndexStates returns an index of the run's state changes.
-func (r *RunRecord) IndexStates() *States {
-	s := &States{run: r, changesByProperty: map[changeSeriesKey][]Change{}}
+func (r *RunRecord) IndexStates() *StateIndex {
+	s := &StateIndex{run: r, changesByProperty: map[changeSeriesKey][]StateChange{}}
 	for _, c := range r.Changes {
 		key := changeSeriesKey{c.Kind, c.Name}
 		s.changesByProperty[key] = append(s.changesByProperty[key], c)
@@ -136,18 +136,18 @@ func (r *RunRecord) IndexStates() *States {
 
 // At returns the change that is in effect at time t. If there is none, the result has a zero value and the time of the
 // scenario's start.
-func (s *States) At(kind ChangeKind, name string, t sim.Time) Change {
+func (s *StateIndex) At(kind ChangeKind, name string, t sim.Time) StateChange {
 	for _, c := range slices.Backward(s.changesByProperty[changeSeriesKey{kind, name}]) {
 		if c.Time <= t {
 			return c
 		}
 	}
-	return Change{Time: s.run.Start, Kind: kind, Name: name}
+	return StateChange{Time: s.run.Start, Kind: kind, Name: name}
 }
 
 // NamesInState returns the sorted names of the machines or nodes that are in one of the given states at the end of the
 // run.
-func (s *States) NamesInState(kind ChangeKind, states ...State) []string {
+func (s *StateIndex) NamesInState(kind ChangeKind, states ...State) []string {
 	var names []string
 	for key, changes := range s.changesByProperty { // any order: the names are sorted afterward
 		if key.kind == kind && slices.Contains(states, changes[len(changes)-1].State) {
@@ -161,7 +161,7 @@ func (s *States) NamesInState(kind ChangeKind, states ...State) []string {
 // ContainersRunning reports whether a pod's machine is on and the pod has started since the latest reboot or etcd
 // restore, if any. After a reboot the kubelet starts no pods until it reaches an API server, although the API still
 // shows them as Running.
-func (s *States) ContainersRunning(pod, machine string, t sim.Time) bool {
+func (s *StateIndex) ContainersRunning(pod, machine string, t sim.Time) bool {
 	from, boot := s.At(EtcdRestoreChange, pod, t).Time, s.At(PowerChange, machine, t)
 	if boot.State == MachineDown {
 		return false
@@ -175,7 +175,7 @@ func (s *States) ContainersRunning(pod, machine string, t sim.Time) bool {
 }
 
 // Evicted reports whether a pod's kubelet has evicted it. The API does not show that while the node is partitioned.
-func (s *States) Evicted(pod string) bool {
+func (s *StateIndex) Evicted(pod string) bool {
 	if s.evictedAt == nil {
 		s.evictedAt = map[string]sim.Time{}
 		for e := range elementPointers(s.run.Trace) {
@@ -194,12 +194,12 @@ func (s *States) Evicted(pod string) bool {
 
 // containerStartTimes returns when a pod's containers started, counting only starts after the run's first power-on or
 // etcd restore.
-func (s *States) containerStartTimes(pod string) []sim.Time {
+func (s *StateIndex) containerStartTimes(pod string) []sim.Time {
 	if s.containerStarts != nil {
 		return s.containerStarts[pod]
 	}
 	s.containerStarts = map[string][]sim.Time{}
-	began := findFirst(s.run.Changes, func(c *Change) bool {
+	began := findFirst(s.run.Changes, func(c *StateChange) bool {
 		return (c.Kind == PowerChange && c.State == MachineUp || c.Kind == EtcdRestoreChange) && c.Time > s.run.Start
 	})
 	if log := s.run.FullTrace; log != nil && began != nil {
@@ -216,16 +216,16 @@ func (s *States) containerStartTimes(pod string) []sim.Time {
 	return s.containerStarts[pod]
 }
 
-func (s *States) isPoweredOn(machine string, t sim.Time) bool {
+func (s *StateIndex) isPoweredOn(machine string, t sim.Time) bool {
 	return s.At(PowerChange, machine, t).State != MachineDown
 }
 
 // wasOff reports whether a machine had no power at any time in an interval.
-func (s *States) wasOff(machine string, from, to sim.Time) bool {
+func (s *StateIndex) wasOff(machine string, from, to sim.Time) bool {
 	if !s.isPoweredOn(machine, from) {
 		return true
 	}
-	return slices.ContainsFunc(s.changesByProperty[changeSeriesKey{PowerChange, machine}], func(c Change) bool {
+	return slices.ContainsFunc(s.changesByProperty[changeSeriesKey{PowerChange, machine}], func(c StateChange) bool {
 		return c.Time > from && c.Time < to && c.State == MachineDown
 	})
 }
@@ -238,7 +238,7 @@ func (r *RunRecord) TruncatedAt(t time.Duration) *RunRecord {
 	past.Paused = true
 	past.Lesson = "" // at least 1ns, because a zero Duration means that the run never began
 	past.Trace = prefixBeforeFirstMatch(r.Trace, func(e sim.Event) bool { return e.T > now })
-	past.Changes = prefixBeforeFirstMatch(r.Changes, func(c Change) bool { return c.Time > now })
+	past.Changes = prefixBeforeFirstMatch(r.Changes, func(c StateChange) bool { return c.Time > now })
 	past.Steps = prefixBeforeFirstMatch(r.Steps, func(s runner.StepResult) bool { return s.T > t })
 	past.Notes = prefixBeforeFirstMatch(r.Notes, func(n scenario.Note) bool { return n.At > t })
 	past.Pods = nil
@@ -254,7 +254,7 @@ func (r *RunRecord) TruncatedAt(t time.Duration) *RunRecord {
 		objects := func(res *api.Resource) []api.Object { return h.Objects(res, now) }
 		past.After = &Snapshot{Etcd: h.Etcd(now), Workloads: listWorkloads(objects)}
 		for _, p := range past.Pods {
-			pod, there := h.Object(api.Pods, objectNamespace(p.Name), baseName(p.Name), now).(*corev1.Pod)
+			pod, there := h.Object(api.Pods, objectNamespace(p.Name), objectBaseName(p.Name), now).(*corev1.Pod)
 			p.clearWaitReason()
 			if there && !p.lastStatus().Ready {
 				p.setWaitReason(pod)
@@ -321,23 +321,23 @@ type Period struct {
 	State    string // describes the interval, for display only
 }
 
-// changePeriod is the interval in which a change was in effect.
-type changePeriod struct {
+// stateChangePeriod is the interval in which a change was in effect.
+type stateChangePeriod struct {
 	From, To time.Duration
-	Change
+	StateChange
 }
 
 // periods returns the intervals in which a property had each of its values, in order.
-func (s *States) periods(kind ChangeKind, name string) []changePeriod {
-	var all []changePeriod
+func (s *StateIndex) periods(kind ChangeKind, name string) []stateChangePeriod {
+	var all []stateChangePeriod
 	for _, c := range s.changesByProperty[changeSeriesKey{kind, name}] {
 		t := min(max(c.Time.Sub(s.run.Start), 0), s.run.Duration)
 		if n := len(all); n > 0 {
 			all[n-1].To = t
 		}
-		all = append(all, changePeriod{t, s.run.Duration, c})
+		all = append(all, stateChangePeriod{t, s.run.Duration, c})
 	}
-	return slices.DeleteFunc(all, func(p changePeriod) bool { return p.From == p.To })
+	return slices.DeleteFunc(all, func(p stateChangePeriod) bool { return p.From == p.To })
 }
 
 // ProbeGap is an interval in which a probe sent no requests, because its machine was off or paused.
@@ -381,8 +381,8 @@ func (r *RunRecord) NodeTimeouts() (all []NodeTimeout) {
 			continue
 		}
 		node := nodeNameOfEvent(m, e)
-		from := max(m.elapsed(m.timeoutStartTime(e, since)), 0)
-		to := m.elapsed(e.T)
+		from := max(m.sinceScenarioStart(m.timeoutStartTime(e, since)), 0)
+		to := m.sinceScenarioStart(e.T)
 		if known[node] <= from+time.Second { // otherwise this wait was already recorded for another pod on the node
 			all = append(all, NodeTimeout{node, e.Setting, Period{from, to, FormatDuration((to - from).Round(time.Second))}})
 			known[node] = to
@@ -406,7 +406,7 @@ func (p *PodLifecycle) TopLevelWorkload() string {
 func (r *RunRecord) ReplacedPods() map[string]string {
 	names := map[string]string{}
 	for p, old := range newRunIndex(r).predecessorByPod { // any order: each pod sets its own map entry
-		names[p.Name] = baseName(old.Name)
+		names[p.Name] = objectBaseName(old.Name)
 	}
 	return names
 }
@@ -416,23 +416,23 @@ func DescribeCluster(c *spec.ClusterSpec) string {
 	planes, workers := FormatCountWithNoun(c.ControlPlanes, "control plane node"), FormatCountWithNoun(len(c.Workers), "worker")
 	switch {
 	case c.Topology == spec.TopologyExternal:
-		planes += ", " + FormatCountWithNoun(c.Etcd, "etcd machine")
+		planes += ", " + FormatCountWithNoun(c.ExternalEtcdCount, "etcd machine")
 	case c.ControlPlanes > 1:
 		planes = FormatCountWithNoun(c.ControlPlanes, "stacked control plane node")
 	}
 	if len(c.Zones) > 0 {
 		workers += InflectForCount(len(c.Zones), " in {zone|zones} ") + strings.Join(c.Zones, " ")
 	}
-	if c.Install == spec.InstallSystemd {
+	if c.InstallMethod == spec.InstallSystemd {
 		workers += ", systemd"
 	}
-	if c.Load.Nodes > 0 {
-		workers += ", with the load of " + FormatCountWithNoun(c.Load.Nodes, "node")
+	if c.BackgroundEtcdLoad.NodeCount > 0 {
+		workers += ", with the load of " + FormatCountWithNoun(c.BackgroundEtcdLoad.NodeCount, "node")
 	}
-	if c.Load.Writes > 0 {
-		workers += fmt.Sprintf(", %s per second", FormatCountWithNoun(c.Load.Writes, "extra write"))
+	if c.BackgroundEtcdLoad.ExtraWritesPerSecond > 0 {
+		workers += fmt.Sprintf(", %s per second", FormatCountWithNoun(c.BackgroundEtcdLoad.ExtraWritesPerSecond, "extra write"))
 	}
-	release := c.Kubernetes
+	release := c.KubernetesVersion
 	if r, err := api.ParseRelease(release); err == nil && r.Patch != 0 { // show the full version: v1.28 stands for v1.28.5
 		release = r.Version()
 	}
@@ -475,7 +475,7 @@ func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, 
 func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Recorder) *RunRecord {
 	s := r.Scenario
 	run := &RunRecord{Name: s.Name, Title: s.Title, Level: s.Level, Lesson: s.Lesson, Drill: drill.IsDrill(s),
-		Kubernetes: s.Spec.Kubernetes, Cluster: DescribeCluster(s.Spec), Seed: r.Seed, Duration: time.Duration(result.Duration),
+		Kubernetes: s.Spec.KubernetesVersion, Cluster: DescribeCluster(s.Spec), Seed: r.Seed, Duration: time.Duration(result.Duration),
 		Passed: result.Verdict != runner.VerdictFail, Start: r.Start, Epoch: r.Kernel.WallClockTime(0),
 		Dated: !s.Cluster.StartTime.IsZero(), Trace: r.Kernel.Trace().SignificantEvents(), FullTrace: r.Kernel.Trace(), Result: result}
 	// cloned because Sanitize modifies them
@@ -498,8 +498,8 @@ func DescribeProbe(t *runner.TrafficResult) string {
 	if t.From != "" && t.From != spec.AdminMachineName {
 		what += " from " + t.From
 	}
-	if n := time.Second / max(t.Every, 1); n > 0 && n*t.Every == time.Second {
+	if n := time.Second / max(t.RequestInterval, 1); n > 0 && n*t.RequestInterval == time.Second {
 		return fmt.Sprintf("%s, %d per second", what, n)
 	}
-	return fmt.Sprintf("%s, one every %s", what, t.Every)
+	return fmt.Sprintf("%s, one every %s", what, t.RequestInterval)
 }

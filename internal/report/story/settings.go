@@ -17,7 +17,7 @@ import (
 func (r *RunRecord) SettingsAffectingTimeline() []string {
 	var names []string
 	for e := range elementPointers(r.Trace) {
-		if e.Setting == "" || e.Level < sim.LevelStory || e.T < r.Start {
+		if e.Setting == "" || e.Level < sim.LevelSignificant || e.T < r.Start {
 			continue
 		}
 		name, _, _ := strings.Cut(e.Setting, " ") // some settings include their value, as in "fall 3" and "hairpin: fails"

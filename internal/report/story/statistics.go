@@ -145,8 +145,8 @@ var templateFS embed.FS // read-only
 // TemplateFuncs exposes methods of runs and related types to templates as functions. Templates must not call methods
 // directly, because that stops the linker from removing unused methods.
 var TemplateFuncs = template.FuncMap{
-	"amount": Amount.Text, "differs": (*MetricPair).Differs, "evidence": (*runner.ExpectationResult).Evidence,
-	"enough": Quorum.MinEquivalentSize, "figure": Statistic.Text, "first": (*RunComparison).First, "held": (*RunRecord).Held,
+	"amount": MetricValue.Text, "differs": (*MetricPair).Differs, "evidence": (*runner.ExpectationResult).Evidence,
+	"enough": Quorum.MinSizeWithSameTolerance, "figure": Statistic.Text, "first": (*RunComparison).First, "held": (*RunRecord).Held,
 	"limit": (*drill.Drill).TimeLimit, "ofTraffic": Statistic.IsMeasurement, "seconds": time.Duration.Seconds,
 	"silences": (*RunRecord).ProbeGaps, "told": (*drill.Drill).ResolvedScenario, "totals": (*RunRecord).TrafficSummary,
 	"unexamined": (*drill.Result).NotGradedReason, "verdict": Statistic.Verdict, "word": (*RunRecord).Word, "took": FormatLatencies,
@@ -156,9 +156,9 @@ var TemplateFuncs = template.FuncMap{
 // render writes a report from the named template. Each tone is available as a template function.
 func (s Style) render(w io.Writer, name string, data any) {
 	words := template.FuncMap{"clock": FormatClock, "count": FormatCountWithNoun, "span": FormatDuration, "whole": layout.WithNonBreakingSpaces,
-		"line": printable.EscapeLine, "list": joinLimited,
+		"line": printable.EscapeLine, "list": joinTruncatedList,
 		"draw":    func(t *Topology) string { return layout.WithNonBreakingSpaces(t.draw(s)) },
-		"outcome": describeSimulationSpeed, "broken": (*RunRecord).firstFailedExpectation, "worth": formatPoints,
+		"outcome": describeSimulationSpeed, "broken": (*RunRecord).firstFailedExpectation, "worth": formatGradePoints,
 		"mark": func(verdict string) string {
 			signs := map[string]string{runner.VerdictUndecided: s.colorize(ToneDetail, "·"), runner.VerdictPass: s.colorize(ToneRecovery, "✓")}
 			return cmp.Or(signs[verdict], s.colorize(ToneFailure, "✗"))
@@ -221,7 +221,7 @@ func runMetricStatistics(runs []*RunRecord) []Statistic {
 	for _, outcome := range RunMetrics(runs[0]) {
 		amounts := metricValuesOf(measured, &outcome)
 		if outcome.Unit == unitLatency || outcome.redundant || len(amounts) < len(runs) ||
-			slices.ContainsFunc(amounts, func(a Amount) bool { return a.MissingReason != "" }) {
+			slices.ContainsFunc(amounts, func(a MetricValue) bool { return a.MissingReason != "" }) {
 			continue
 		}
 		figure := Statistic{Name: outcome.Name, Unit: "s", isRunMetric: true}
@@ -260,7 +260,7 @@ func (f Statistic) Text(value float64) string {
 	case f.Runs == 0:
 		return "-"
 	case f.isLatency:
-		return Amount{Value: value}.Text("latency")
+		return MetricValue{Value: value}.Text("latency")
 	case f.Unit == "s":
 		return formatClockTenths(time.Duration(value * float64(time.Second)))
 	}
@@ -271,14 +271,14 @@ func (f Statistic) Text(value float64) string {
 func WriteComparison(w io.Writer, c *RunComparison, style Style) { style.render(w, "compare", c) }
 
 // Text formats the amount for display in the given unit.
-func (a Amount) Text(unit string) string {
+func (a MetricValue) Text(unit string) string {
 	d := time.Duration(a.Value * float64(time.Second))
 	switch {
 	case a.MissingReason != "":
 		return a.MissingReason
-	case unit == unitTime && d == 0:
+	case unit == unitTimeSinceStart && d == 0:
 		return "from the start"
-	case unit == unitTime:
+	case unit == unitTimeSinceStart:
 		return FormatClock(d)
 	case unit == unitDuration && d == 0:
 		return "none"

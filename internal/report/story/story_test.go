@@ -57,7 +57,7 @@ func nodeFailureRun() *RunRecord {
 		p.ReadyAt = run.Start
 		p.MarkedForDeletionAt = neverHappenedTime
 		p.RemovedAt = neverHappenedTime
-		if name := baseName(p.Name); name == "web-7c9d-x2k9p" || name == "lonely" {
+		if name := objectBaseName(p.Name); name == "web-7c9d-x2k9p" || name == "lonely" {
 			p.MarkedForDeletionAt, p.RemovedAt = at(410100*time.Millisecond), at(512*time.Second)
 		}
 	}
@@ -68,9 +68,9 @@ func nodeFailureRun() *RunRecord {
 	anew.RemovedAt = neverHappenedTime
 	run.Pods = append(run.Pods, anew)
 	for _, node := range []string{"worker-1", "worker-2", "worker-3", "worker-4"} {
-		run.Changes = append(run.Changes, Change{Time: run.Start, Kind: NodeChange, Name: node, State: NodeReady})
+		run.Changes = append(run.Changes, StateChange{Time: run.Start, Kind: NodeChange, Name: node, State: NodeReady})
 	}
-	run.Changes = append(run.Changes, []Change{
+	run.Changes = append(run.Changes, []StateChange{
 		{Time: run.Start, Kind: LeaderChange, Name: "etcd", Leaders: []string{"cp-2"}},
 		{Time: run.Start, Kind: LeaderChange, Name: "kube-controller-manager", Leaders: []string{"cp-1"}},
 		{Time: run.Start, Kind: LeaderChange, Name: "kube-scheduler", Leaders: []string{"cp-3"}},
@@ -95,25 +95,25 @@ func nodeFailureRun() *RunRecord {
 	run.Steps[0].Event = typed
 	crash := add(time.Minute, sim.Event{Level: sim.LevelFault, Reason: "MachineCrashed", Object: "machine/worker-1",
 		Machine: "worker-1", Message: "worker-1 lost power", Cause: typed})
-	unknown := add(110*time.Second, kcm(sim.Event{Level: sim.LevelStory, Reason: "NodeNotReady", Object: "node/worker-1",
+	unknown := add(110*time.Second, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "NodeNotReady", Object: "node/worker-1",
 		Message: "Node worker-1 status is now: NodeNotReady", Cause: crash, Since: heartbeat,
 		Wait: 50 * time.Second, Setting: "node-monitor-grace-period"}))
-	add(110*time.Second, kcm(sim.Event{Level: sim.LevelStory, Reason: "PodsMarkedNotReady", Object: "node/worker-1",
+	add(110*time.Second, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "PodsMarkedNotReady", Object: "node/worker-1",
 		Details: sim.Details{Count: 3}, Cause: unknown}))
-	taint := add(110100*time.Millisecond, kcm(sim.Event{Level: sim.LevelStory, Reason: "TaintAdded", Object: "node/worker-1",
+	taint := add(110100*time.Millisecond, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "TaintAdded", Object: "node/worker-1",
 		Details: sim.Details{Name: "node.kubernetes.io/unreachable:NoExecute"}, Cause: unknown}))
 	for _, pod := range []string{"web-7c9d-x2k9p", "lonely"} {
-		evicted := add(410100*time.Millisecond, kcm(sim.Event{Level: sim.LevelStory, Reason: "TaintManagerEviction",
+		evicted := add(410100*time.Millisecond, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "TaintManagerEviction",
 			Object: "pod/default/" + pod, Message: "Marking for deletion Pod default/" + pod, Cause: taint, Since: taint,
 			Wait: 300 * time.Second, Setting: "tolerationSeconds",
 			Details: sim.Details{Name: "node.kubernetes.io/unreachable"}}))
 		if pod != "lonely" {
-			add(410120*time.Millisecond, kcm(sim.Event{Level: sim.LevelStory, Reason: "SuccessfulCreate", Cause: evicted,
+			add(410120*time.Millisecond, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "SuccessfulCreate", Cause: evicted,
 				Object: "replicaset/default/web-7c9d", Related: "pod/default/web-7c9d-q8s4n",
 				Message: "Created pod: web-7c9d-q8s4n"}))
 		}
 	}
-	add(410200*time.Millisecond, sim.Event{Level: sim.LevelStory, Reason: "Scheduled", Object: "pod/default/web-7c9d-q8s4n",
+	add(410200*time.Millisecond, sim.Event{Level: sim.LevelSignificant, Reason: "Scheduled", Object: "pod/default/web-7c9d-q8s4n",
 		Machine: "cp-3", Component: "kube-scheduler", Related: "node/worker-3",
 		Message: "Successfully assigned default/web-7c9d-q8s4n to worker-3"})
 	typed = add(480*time.Second, sim.Event{Level: sim.LevelFault, Reason: "Step", Object: "step/start", Machine: "admin",
@@ -121,15 +121,15 @@ func nodeFailureRun() *RunRecord {
 	run.Steps[1].Event = typed
 	start := add(480*time.Second, sim.Event{Level: sim.LevelFault, Reason: "MachineStarted", Object: "machine/worker-1",
 		Machine: "worker-1", Message: "worker-1 is powered on", Cause: typed})
-	ready := add(511*time.Second, sim.Event{Level: sim.LevelStory, Reason: "NodeReady", Object: "node/worker-1", Cause: start,
+	ready := add(511*time.Second, sim.Event{Level: sim.LevelSignificant, Reason: "NodeReady", Object: "node/worker-1", Cause: start,
 		Machine: "worker-1", Component: "kubelet", Message: "kubelet is posting ready status"})
-	add(513*time.Second, kcm(sim.Event{Level: sim.LevelStory, Reason: "TaintRemoved", Object: "node/worker-1", Cause: ready,
+	add(513*time.Second, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "TaintRemoved", Object: "node/worker-1", Cause: ready,
 		Details: sim.Details{How: "NodeReady", Name: "node.kubernetes.io/unreachable:NoExecute"}}))
 	for _, pod := range []string{"web-7c9d-x2k9p", "lonely"} {
-		add(512*time.Second, sim.Event{Level: sim.LevelStory, Reason: "PodGone", Object: "pod/default/" + pod, Cause: start,
+		add(512*time.Second, sim.Event{Level: sim.LevelSignificant, Reason: "PodGone", Object: "pod/default/" + pod, Cause: start,
 			Machine: "worker-1", Component: "kubelet", Related: "node/worker-1"})
 	}
-	add(600*time.Second, kcm(sim.Event{Level: sim.LevelStory, Reason: "SomethingNobodyForesaw", Object: "pod/default/lonely",
+	add(600*time.Second, kcm(sim.Event{Level: sim.LevelSignificant, Reason: "SomethingNobodyForesaw", Object: "pod/default/lonely",
 		Message: "a thing happened."}))
 	return run
 }
@@ -240,7 +240,7 @@ func TestVerbsAgreeWithTheirSubjects(t *testing.T) {
 // TestEtcdEventsKeepTheirOrder checks that a member that was elected and then stepped down is reported in that order.
 func TestEtcdEventsKeepTheirOrder(t *testing.T) {
 	event := func(reason, member, text string) *sim.Event {
-		return &sim.Event{Level: sim.LevelStory, Reason: reason, Object: "etcdmember/" + member, Component: "etcd", Message: text}
+		return &sim.Event{Level: sim.LevelSignificant, Reason: reason, Object: "etcdmember/" + member, Component: "etcd", Message: text}
 	}
 	lines := describeEtcd(newRunIndex(&RunRecord{}), &TimelineEntry{Who: "etcd", events: []*sim.Event{
 		event("SteppedDown", "cp-2", "cp-2 is no longer leader"), event("BecameLeader", "cp-1", ""),
@@ -257,7 +257,7 @@ func TestStoppedEtcdMembersShareOneLine(t *testing.T) {
 	events := func(reasons ...string) []*sim.Event { // arguments alternate between reason and member
 		var told []*sim.Event
 		for i := 0; i < len(reasons); i += 2 {
-			told = append(told, &sim.Event{Level: sim.LevelStory, Reason: reasons[i], Object: "etcdmember/" + reasons[i+1]})
+			told = append(told, &sim.Event{Level: sim.LevelSignificant, Reason: reasons[i], Object: "etcdmember/" + reasons[i+1]})
 		}
 		return told
 	}

@@ -28,8 +28,8 @@ func WriteText(w io.Writer, run *RunRecord, style Style) {
 	}
 }
 
-// WriteTask writes the header and task that a learner sees at the start of a drill.
-func WriteTask(w io.Writer, run *RunRecord, task string, style Style) {
+// WriteDrillTask writes the header and task that a learner sees at the start of a drill.
+func WriteDrillTask(w io.Writer, run *RunRecord, task string, style Style) {
 	style.render(w, "head", run)
 	fmt.Fprintln(w)
 	WriteMarkdown(w, style, task)
@@ -44,8 +44,8 @@ func WriteGrade(w io.Writer, after *RunRecord, about any, style Style) {
 	style.render(w, "graded", about)
 }
 
-// formatPoints formats the points that a grading entry earned, or lost if it is a harm entry.
-func formatPoints(e *drill.Entry, isHarm bool) string {
+// formatGradePoints formats the points that a grading entry earned, or lost if it is a harm entry.
+func formatGradePoints(e *drill.CriterionResult, isHarm bool) string {
 	switch {
 	case e.Fatal:
 		return "fatal"
@@ -63,7 +63,7 @@ type TimelineWriter struct {
 	out                     io.Writer
 	timeWidth, subjectWidth int // widths of the time and subject columns
 	previousEntry           TimelineEntry
-	lastStepOneLine         bool // the previous step fit on one line
+	lastStepFitOneLine      bool // the previous step fit on one line
 }
 
 // NewTimelineWriter returns a writer whose columns are wide enough for the given scenes.
@@ -98,7 +98,7 @@ func (t *TimelineWriter) Write(scenes []TimelineEntry) {
 	for s := range elementPointers(scenes) {
 		before := &t.previousEntry
 		sameTime := FormatClock(s.T) == FormatClock(before.T)
-		if (s.Act || before.Act) && !(s.Act && before.Act && t.lastStepOneLine && sameTime) {
+		if (s.Act || before.Act) && !(s.Act && before.Act && t.lastStepFitOneLine && sameTime) {
 			fmt.Fprintln(t.out)
 		}
 		when, who := FormatClock(s.T), s.Who
@@ -205,7 +205,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
 			any := ask[1] == "" && e.Cause != 0 && e.Reason != "Upgrading"
-			return e.T >= run.Start && e.Level == sim.LevelStory && (any || e.Reason == ask[1]) && e.How != evictionCanceled &&
+			return e.T >= run.Start && e.Level == sim.LevelSignificant && (any || e.Reason == ask[1]) && e.How != evictionCanceled &&
 				(ask[2] == "" || eventWordingVariant(e) == ask[2]) && !isHealthCheckEvent(e) &&
 				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) &&
 				(objectKind(e.Object) != "pod" || objectNamespace(e.Object) != "kube-system")
@@ -250,7 +250,7 @@ func WriteEvents(w io.Writer, run *RunRecord, style Style) {
 			line += fmt.Sprintf("  [%s: %s since %d]", e.Setting, e.Wait.Round(time.Millisecond), e.Since)
 		}
 		tone := ToneDetail
-		if e.Level >= sim.LevelStory {
+		if e.Level >= sim.LevelSignificant {
 			tone = textToneForEvent(e)
 		}
 		fmt.Fprintln(w, style.colorize(tone, strings.TrimRight(line, " ")))
@@ -341,5 +341,5 @@ func (t *TimelineWriter) writeAction(s *TimelineEntry) {
 		lines = append(lines, layout.Wrap(t.colorize(line.Tone, line.Text), room)...)
 	}
 	fmt.Fprintln(t.out, strings.Join(layout.WithPrefix(t.colorize(ToneAction, prefix), lines), "\n"))
-	t.lastStepOneLine = len(lines) == 1
+	t.lastStepFitOneLine = len(lines) == 1
 }

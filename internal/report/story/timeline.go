@@ -47,7 +47,7 @@ func (s *TimelineEntry) lastEventTime() sim.Time { return s.events[len(s.events)
 
 // BuildTimeline groups a run's events into scenes in chronological order, and generates the text of each.
 func BuildTimeline(run *RunRecord) []TimelineEntry {
-	m, done := newRunIndex(run), stepEntryIndex{byEvent: map[sim.EventID]*TimelineEntry{}}
+	m, done := newRunIndex(run), stepTimelineEntries{byEvent: map[sim.EventID]*TimelineEntry{}}
 	for step := range elementPointers(run.Steps) {
 		s := &TimelineEntry{T: step.T, Act: true, Step: step}
 		if step.Failed != "" {
@@ -84,7 +84,7 @@ func BuildTimeline(run *RunRecord) []TimelineEntry {
 
 // groupEventsIntoEntries groups related events into scenes. Events that belong to a step are attached to that step's scene
 // instead.
-func groupEventsIntoEntries(m *runIndex, done *stepEntryIndex) (scenes []*TimelineEntry) {
+func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*TimelineEntry) {
 	events := append(slices.Collect(m.timelineEvents()), m.syntheticEvents()...)
 	slices.SortStableFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
 	open := map[string]*TimelineEntry{}      // latest scene by topic and subject
@@ -93,7 +93,7 @@ func groupEventsIntoEntries(m *runIndex, done *stepEntryIndex) (scenes []*Timeli
 		if e.Reason == "Step" { // After each step, recurring events are reported again.
 			clear(byMessage)
 		}
-		now := m.elapsed(e.T)
+		now := m.sinceScenarioStart(e.T)
 		if done.attachEventToStep(e, now) || m.isOmittedFromTimeline(e) {
 			continue
 		}
@@ -141,7 +141,7 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 	const soon = 2 * time.Minute // A heuristic: longer than any usual grace period.
 	for _, c := range m.run.Changes {
 		later := c.Time.Add(soon)
-		if c.Kind == PowerChange && c.State == MachineDown && c.Time > m.run.Start && m.elapsed(later) <= m.run.Duration &&
+		if c.Kind == PowerChange && c.State == MachineDown && c.Time > m.run.Start && m.sinceScenarioStart(later) <= m.run.Duration &&
 			!m.isPoweredOn(c.Name, later) && m.At(NodeChange, c.Name, later).State == NodeReady &&
 			m.At(LeaderChange, "kube-controller-manager", later).Leaderless() {
 			all = append(all, &sim.Event{T: c.Time.Add(time.Minute), Reason: "NodeUnnoticed", Object: "node/" + c.Name})
@@ -209,12 +209,12 @@ func (m *runIndex) isOmittedFromTimeline(e *sim.Event) bool {
 // health check Job. Probes report their own failures.
 func isHealthCheckEvent(e *sim.Event) bool {
 	return isProbeObject(e.Object) || objectNamespace(e.Object) == "kube-system" && textToneForEvent(e) != ToneFailure &&
-		strings.HasPrefix(baseName(e.Object), "upgrade-health-check-")
+		strings.HasPrefix(objectBaseName(e.Object), "upgrade-health-check-")
 }
 
 // isProbeObject reports whether an object was created by a probe.
 func isProbeObject(object string) bool {
-	return objectNamespace(object) == "kube-system" && strings.HasPrefix(baseName(object), "probe-")
+	return objectNamespace(object) == "kube-system" && strings.HasPrefix(objectBaseName(object), "probe-")
 }
 
 // sortTimelineEntries sorts scenes by time. A step comes before its effects but after the condition that it waited for, even
@@ -249,8 +249,8 @@ func (s *TimelineEntry) precedesStep(step *TimelineEntry) bool {
 	return len(s.events) > 0 && len(step.events) > 0 && !s.Act && s.events[0].Cause < step.events[0].Seq
 }
 
-// stepEntryIndex holds the scenes of steps, both in order and indexed by the event that started them.
-type stepEntryIndex struct {
+// stepTimelineEntries holds the scenes of steps, both in order and indexed by the event that started them.
+type stepTimelineEntries struct {
 	// includes scenes for faults that a script injects after a delay, as in a loop with sleep
 	entries          []*TimelineEntry
 	byEvent          map[sim.EventID]*TimelineEntry
@@ -259,7 +259,7 @@ type stepEntryIndex struct {
 
 // attachEventToStep adds a command or fault event to the scene of the step that caused it, and reports whether it consumed the
 // event.
-func (a *stepEntryIndex) attachEventToStep(e *sim.Event, t time.Duration) bool {
+func (a *stepTimelineEntries) attachEventToStep(e *sim.Event, t time.Duration) bool {
 	act := a.byEvent[e.Cause]
 	switch {
 	case e.Reason == "Command":
@@ -302,7 +302,7 @@ func describeAffectedMachines(act *TimelineEntry) []Line {
 		return []Line{{ToneDetail, "and " + FormatCountWithNoun(n-1, "more change")}}
 	}
 	words := strings.FieldsFunc(act.Step.Command, func(r rune) bool { return strings.ContainsRune(" ,;\n", r) })
-	unnamed := func(e *sim.Event) bool { return isMachineFault(e) && !slices.Contains(words, baseName(e.Object)) }
+	unnamed := func(e *sim.Event) bool { return isMachineFault(e) && !slices.Contains(words, objectBaseName(e.Object)) }
 	if !slices.ContainsFunc(act.events, unnamed) {
 		return nil
 	}
@@ -313,10 +313,10 @@ func isMachineFault(e *sim.Event) bool { return e.Message != "" && objectKind(e.
 
 // describeInjectedFaults describes the faults that a step injected into machines, as in "cp-2 and cp-3 lose power".
 func describeInjectedFaults(act *TimelineEntry) []Line {
-	var done nameGroups[string]
+	var done namesByKey[string]
 	for _, e := range filter(act.events, isMachineFault) {
 		if p, _ := wordingForEvent(e); p.Fault != "" {
-			done.add(p.Fault, baseName(e.Object))
+			done.add(p.Fault, objectBaseName(e.Object))
 		} else {
 			done.add(eventSentence(e), "") // The message names the machines itself.
 		}

@@ -41,8 +41,8 @@ type Quorum struct {
 	MayFail  int `json:"mayFail"`
 }
 
-// MinEquivalentSize returns the smallest number of members that tolerates as many failures.
-func (q Quorum) MinEquivalentSize() int { return 2*q.MayFail + 1 }
+// MinSizeWithSameTolerance returns the smallest number of members that tolerates as many failures.
+func (q Quorum) MinSizeWithSameTolerance() int { return 2*q.MayFail + 1 }
 
 // SinglePointOfFailure is a single point of failure: a machine or zone without which the API is unavailable.
 type SinglePointOfFailure struct {
@@ -61,7 +61,7 @@ func TopologyOf(name, title string, cluster *spec.ClusterSpec) *Topology {
 		if m.RunsEtcd {
 			t.Etcd.Members++
 		}
-		t.Machines = append(t.Machines, PlacedMachine{m.Name, m.Zone, cluster.ServerProcesses(m)})
+		t.Machines = append(t.Machines, PlacedMachine{m.Name, m.Zone, cluster.ServerProcessNames(m)})
 		if cluster.CanOwnAPIAddress(m) || m.Name == cluster.APIHost() ||
 			m.Role == spec.RoleControlPlane && (cluster.LoadBalancerKind() == spec.BalancerDNS || cluster.LoadBalancerKind().IsCloud()) {
 			t.Address = append(t.Address, m.Name)
@@ -85,11 +85,11 @@ func TopologyOf(name, title string, cluster *spec.ClusterSpec) *Topology {
 func describeAPIAccess(c *spec.ClusterSpec) string {
 	switch kind, lb := c.LoadBalancerKind(), c.LoadBalancer; {
 	case kind == spec.BalancerPerNode:
-		return "from outside; each worker reaches all API servers through its own " + lb.Proxy
+		return "from outside; each worker reaches all API servers through its own " + lb.PerNodeProxyProgram
 	case kind == spec.BalancerDNS:
 		return "through one DNS name; a dead server stays in the record"
 	case kind.IsCloud():
-		checked := lb.Check
+		checked := lb.HealthCheck
 		if checked == "tcp" {
 			checked = "the port"
 		}
@@ -118,7 +118,7 @@ func (t *Topology) checkSinglePointOfFailure(failed string, lost func(*PlacedMac
 	var because []string
 	switch {
 	case !reached && len(t.Machines)-len(left) > 1:
-		because = append(because, joinLimited(t.Address, 8)+", the only way to the API")
+		because = append(because, joinTruncatedList(t.Address, 8)+", the only way to the API")
 	case !reached && t.Through != "" && len(t.Address) == 1:
 		because = append(because, "the only way to the API from outside")
 	case !reached:

@@ -18,26 +18,26 @@ func runWithTraffic() *RunRecord {
 	run := nodeFailureRun()
 	s := time.Second
 	run.Traffic = []runner.TrafficResult{
-		{Name: "web", Service: "web", Every: 200 * time.Millisecond, OK: 7072, Failed: 128,
+		{Name: "web", Service: "web", RequestInterval: 200 * time.Millisecond, OK: 7072, Failed: 128,
 			LongestOutage: 800 * time.Millisecond, Outages: []runner.Outage{
 				{From: 60 * s, To: 111 * s, Sent: 512, Failed: 128, LongestGap: 800 * time.Millisecond,
-					Failures: []runner.Failure{{What: "no response within 10 s", Machine: "worker-1", Count: 128}}},
+					Failures: []runner.RequestFailureGroup{{What: "no response within 10 s", Machine: "worker-1", Count: 128}}},
 				{From: 412 * s, To: 413200 * time.Millisecond, Sent: 12, Failed: 7, LongestGap: 500 * time.Millisecond,
-					Failures: []runner.Failure{{What: "no route to host", Machine: "worker-3", Count: 1},
+					Failures: []runner.RequestFailureGroup{{What: "no route to host", Machine: "worker-3", Count: 1},
 						{What: "connection refused", Machine: "worker-2", Count: 3},
 						{What: "connection refused", Machine: "worker-1", Count: 2},
 						{What: "connection lost", Machine: "worker-1", Count: 1}}},
 				{From: 500 * s, To: 500100 * time.Millisecond, Sent: 1, Failed: 1,
-					Failures: []runner.Failure{{What: "connection refused (no endpoints)", Machine: "", Count: 1}}},
+					Failures: []runner.RequestFailureGroup{{What: "connection refused (no endpoints)", Machine: "", Count: 1}}},
 			}},
-		{Name: "writes", APIRequestKind: "write", Every: time.Second, OK: 700, Failed: 1200, LongestOutage: 120 * s,
+		{Name: "writes", APIRequestKind: "write", RequestInterval: time.Second, OK: 700, Failed: 1200, LongestOutage: 120 * s,
 			Outages: []runner.Outage{
 				{From: 200 * s, To: 320 * s, Sent: 1200, Failed: 1200, LongestGap: 120 * s,
-					Failures: []runner.Failure{{What: "connection lost", Machine: "", Count: 1200}}},
+					Failures: []runner.RequestFailureGroup{{What: "connection lost", Machine: "", Count: 1200}}},
 				{From: 600 * s, To: 720 * s, Ongoing: true, Sent: 240, Failed: 200, LongestGap: 3 * s,
-					Failures: []runner.Failure{{What: "HTTP 500", Machine: "", Count: 200}}},
+					Failures: []runner.RequestFailureGroup{{What: "HTTP 500", Machine: "", Count: 200}}},
 			}},
-		{Name: "reads", APIRequestKind: "read", Every: time.Second, OK: 1440, LateRequests: 120, LateThreshold: 200 * time.Millisecond},
+		{Name: "reads", APIRequestKind: "read", RequestInterval: time.Second, OK: 1440, LateRequests: 120, LateThreshold: 200 * time.Millisecond},
 	}
 	return run
 }

@@ -42,7 +42,7 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 			shown = descriptiveEventFor(run.Trace, e)
 		}
 		first, last := i == 0, i == len(chain)-1
-		if all || first || last || shown.Level >= sim.LevelStory || hasDelayedEffect(chain, i) ||
+		if all || first || last || shown.Level >= sim.LevelSignificant || hasDelayedEffect(chain, i) ||
 			slices.ContainsFunc(chain[:i], func(later *sim.Event) bool { return later.Since == e.Seq }) {
 			links = append(links, CausalChainStep{Event: *shown, Time: shown.T.Sub(run.Start), eventID: e.Seq})
 		}
@@ -59,9 +59,9 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 	return insertTimerStartEvents(run, links)
 }
 
-// precedingFailure returns the latest failure event that the recovery event end resolved for the same object. It
+// failureResolvedBy returns the latest failure event that the recovery event end resolved for the same object. It
 // returns nil if end is not a recovery or there was no failure.
-func precedingFailure(run *RunRecord, end *sim.Event) *sim.Event {
+func failureResolvedBy(run *RunRecord, end *sim.Event) *sim.Event {
 	lost := map[string]string{"NodeReady": "NodeNotReady", "TaintRemoved": "NodeNotReady", "ServerUp": "ServerDown",
 		"RequestsSucceed": "RequestsFail", "QuorumRegained": "QuorumLost", "WebhookAnswers": "WebhookFails"}[end.Reason]
 	for _, e := range slices.Backward(run.Trace) {
@@ -76,7 +76,7 @@ func precedingFailure(run *RunRecord, end *sim.Event) *sim.Event {
 // the same component at about the same time, that was caused by the write or shares its cause. It falls back to the
 // write itself.
 func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
-	if write.Level >= sim.LevelStory {
+	if write.Level >= sim.LevelSignificant {
 		return write
 	}
 	const near = sim.Time(200 * time.Millisecond)
@@ -85,7 +85,7 @@ func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
 	for i := from; i < min(int(write.Seq)+200, len(trace)); i++ {
 		e := &trace[i]
 		apart := max(e.T-write.T, write.T-e.T)
-		if e.Level < sim.LevelStory || e.Object != write.Object || e.Component != write.Component || apart > near {
+		if e.Level < sim.LevelSignificant || e.Object != write.Object || e.Component != write.Component || apart > near {
 			continue
 		}
 		related := e.Cause == write.Seq || e.Cause == write.Cause
@@ -252,7 +252,7 @@ func matchObjects(name string, subjects []string) []string {
 	}
 	var exact, begins []string
 	for _, object := range subjects {
-		forms := []string{baseName(object), objectKind(object) + "/" + baseName(object), objectNamespace(object) + "/" + baseName(object), object}
+		forms := []string{objectBaseName(object), objectKind(object) + "/" + objectBaseName(object), objectNamespace(object) + "/" + objectBaseName(object), object}
 		if slices.Contains(forms, name) {
 			exact = append(exact, object)
 		} else if slices.ContainsFunc(forms, func(f string) bool { return strings.HasPrefix(f, name) }) {
@@ -288,7 +288,7 @@ func eventImportance(e *sim.Event) int {
 	switch {
 	case objectKind(e.Object) == "server": // a load balancer's health status for a machine
 		return 0
-	case e.Level >= sim.LevelStory, e.Setting != "",
+	case e.Level >= sim.LevelSignificant, e.Setting != "",
 		slices.Contains([]string{"Deleted", "MarkedForDeletion", "Rebooted"}, e.Reason):
 		return 2
 	case e.Message != "":
@@ -306,11 +306,11 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) string 
 		case p.CreatedAt > now || p.RemovedAt <= now:
 		case p.Name == object:
 			if since, what := m.podWaitReason(p, now); what != "" {
-				return what + ", since " + FormatClock(m.elapsed(since))
+				return what + ", since " + FormatClock(m.sinceScenarioStart(since))
 			}
 		case p.Owner == object && objectKind(object) == "statefulset" && p.MarkedForDeletionAt <= now:
 			return fmt.Sprintf("is waiting for %s, which has been Terminating since %s: it never runs two pods with the "+
-				"same name", baseName(p.Name), FormatClock(m.elapsed(p.MarkedForDeletionAt)))
+				"same name", objectBaseName(p.Name), FormatClock(m.sinceScenarioStart(p.MarkedForDeletionAt)))
 		}
 	}
 	return ""
@@ -369,18 +369,18 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 		})
 		examples := slices.CompactFunc(known, func(a, b string) bool { return objectKind(a) == objectKind(b) })
 		return nil, fmt.Errorf("no object %q in this run%s; examples: %s", name, source.SuggestClosestWord(name, all),
-			layout.JoinLimited(examples, 3))
+			layout.JoinTruncatedList(examples, 3))
 	}
-	if slices.ContainsFunc(found, func(object string) bool { return baseName(object) != baseName(found[0]) }) {
-		return nil, fmt.Errorf("%q is ambiguous: it matches %s", name, layout.JoinLimited(found, 12))
+	if slices.ContainsFunc(found, func(object string) bool { return objectBaseName(object) != objectBaseName(found[0]) }) {
+		return nil, fmt.Errorf("%q is ambiguous: it matches %s", name, layout.JoinTruncatedList(found, 12))
 	}
 	event, object := lastEventAbout(r, found, at)
 	if event == nil {
 		return nil, fmt.Errorf("nothing had happened to %s by %s", name,
-			scenario.FormatClock(min(at, r.Duration).Truncate(time.Second)))
+			scenario.FormatScenarioTime(min(at, r.Duration).Truncate(time.Second)))
 	}
 	a := &Explanation{Object: object, WaitingFor: describeObjectWait(r, object, at), CausalChain: CausalChain(r, event.Seq, verbose)}
-	if lost := precedingFailure(r, event); lost != nil {
+	if lost := failureResolvedBy(r, event); lost != nil {
 		a.FailureCausalChain = CausalChain(r, lost.Seq, verbose)
 	}
 	return a, nil

@@ -53,8 +53,8 @@ func pluralizeVerb(predicate string) string {
 	return cmp.Or(irregular[verb], strings.TrimSuffix(verb, "s")) + predicate[len(verb):]
 }
 
-// joinLimited is shorthand for layout.JoinLimited, which formats lists such as "a, b and 3 more".
-var joinLimited = layout.JoinLimited
+// joinTruncatedList is shorthand for layout.JoinTruncatedList, which formats lists such as "a, b and 3 more".
+var joinTruncatedList = layout.JoinTruncatedList
 
 // FormatCountWithNoun formats a count with its noun, as in "1 pod" or "3 pods".
 func FormatCountWithNoun(n int, noun string) string { return InflectForCount(n, "{n} "+noun+"{|s}") }
@@ -80,7 +80,7 @@ func splitNumericSuffix(name string) (stem string, n int, ok bool) {
 }
 
 // JoinNames sorts and joins names, abbreviating consecutive ones, as in "worker-1..4 and worker-6".
-func JoinNames(names []string) string { return joinLimited(collapseNameRanges(names), 8) }
+func JoinNames(names []string) string { return joinTruncatedList(collapseNameRanges(names), 8) }
 
 // collapseNameRanges sorts names and replaces three or more consecutive ones with a range, such as worker-1..4.
 func collapseNameRanges(names []string) []string {
@@ -102,10 +102,10 @@ func collapseNameRanges(names []string) []string {
 	return parts
 }
 
-// nameGroups groups names by a key, usually their description. Groups are kept in insertion order.
-type nameGroups[K comparable] []*nameGroup[K]
+// namesByKey groups names by a key, usually their description. Groups are kept in insertion order.
+type namesByKey[K comparable] []*namesWithSameKey[K]
 
-type nameGroup[K comparable] struct {
+type namesWithSameKey[K comparable] struct {
 	key        K
 	names      []string
 	count      int        // how many times the key was added
@@ -114,10 +114,12 @@ type nameGroup[K comparable] struct {
 }
 
 // add adds a name to the group for key. An empty name only increments the count.
-func (g *nameGroups[K]) add(key K, name string) *nameGroup[K] { return g.addEvent(key, name, nil) }
+func (g *namesByKey[K]) add(key K, name string) *namesWithSameKey[K] {
+	return g.addWithEvent(key, name, nil)
+}
 
-// addEvent adds a name to the group, together with its event, which may be nil.
-func (g *nameGroup[K]) addEvent(name string, e *sim.Event) *nameGroup[K] {
+// recordEvent adds a name to the group, together with its event, which may be nil.
+func (g *namesWithSameKey[K]) recordEvent(name string, e *sim.Event) *namesWithSameKey[K] {
 	g.count++
 	if name != "" && !slices.Contains(g.names, name) {
 		g.names = append(g.names, name)
@@ -126,14 +128,14 @@ func (g *nameGroup[K]) addEvent(name string, e *sim.Event) *nameGroup[K] {
 	return g
 }
 
-// addEvent is like add, but also records the event.
-func (g *nameGroups[K]) addEvent(key K, name string, e *sim.Event) *nameGroup[K] {
-	i := slices.IndexFunc(*g, func(o *nameGroup[K]) bool { return o.key == key })
+// addWithEvent is like add, but also records the event.
+func (g *namesByKey[K]) addWithEvent(key K, name string, e *sim.Event) *namesWithSameKey[K] {
+	i := slices.IndexFunc(*g, func(o *namesWithSameKey[K]) bool { return o.key == key })
 	if i < 0 {
 		i = len(*g)
-		*g = append(*g, &nameGroup[K]{key: key})
+		*g = append(*g, &namesWithSameKey[K]{key: key})
 	}
-	return (*g)[i].addEvent(name, e)
+	return (*g)[i].recordEvent(name, e)
 }
 
 // elementPointers yields pointers to the elements of a slice.
@@ -249,7 +251,7 @@ func eventWordingVariant(e *sim.Event) string {
 	switch {
 	case e.Reason == "NodeNotReady" && objectKind(e.Object) == "pod":
 		return "OfPod"
-	case e.How == "Expired" && e.Name == baseName(e.Related):
+	case e.How == "Expired" && e.Name == objectBaseName(e.Related):
 		return "Own"
 	case e.Reason == "EvictionRefused" && e.Count > e.Total: // the PodDisruptionBudget's status has not been recomputed yet
 		return "NotCounted"
@@ -266,8 +268,8 @@ func eventWordingVariant(e *sim.Event) string {
 
 // wordingPlaceholders defines the placeholders that phrases may use, in addition to $past.
 var wordingPlaceholders = map[string]func(*sim.Event) string{
-	"object":    func(e *sim.Event) string { return baseName(e.Object) },
-	"related":   func(e *sim.Event) string { return baseName(e.Related) },
+	"object":    func(e *sim.Event) string { return objectBaseName(e.Object) },
+	"related":   func(e *sim.Event) string { return objectBaseName(e.Related) },
 	"name":      func(e *sim.Event) string { return e.Name },
 	"written":   writtenObjectName,
 	"message":   func(e *sim.Event) string { return e.Message },
@@ -276,7 +278,7 @@ var wordingPlaceholders = map[string]func(*sim.Event) string{
 	"wait":      formatEventWait,
 	"count":     func(e *sim.Event) string { return fmt.Sprint(e.Count) },
 	"healthy":   func(e *sim.Event) string { return FormatCountWithNoun(int(e.Total), "healthy pod") },
-	"lock":      func(e *sim.Event) string { return displayName(baseName(e.Object)) },
+	"lock":      func(e *sim.Event) string { return displayName(objectBaseName(e.Object)) },
 	"value":     settingValue,
 	"reported":  kubeletReadyReason,
 	"component": leaderElectionComponentName,
@@ -295,7 +297,7 @@ func expandWordingPlaceholders(words string, e *sim.Event) string {
 func eventSentence(e *sim.Event) string {
 	p, _ := wordingForEvent(e)
 	return cmp.Or(strings.TrimSuffix(strings.TrimSpace(cmp.Or(expandWordingPlaceholders(p.Said, e), e.Message)), "."),
-		strings.TrimSpace(e.Reason+" "+baseName(e.Object)))
+		strings.TrimSpace(e.Reason+" "+objectBaseName(e.Object)))
 }
 
 // textToneForEvent returns the tone in which an event is displayed.
@@ -328,7 +330,7 @@ func taintKey(name string) string { return strings.TrimPrefix(name, "node.kubern
 
 // leaderElectionComponentName returns the display name of the component that a leader election event is about.
 func leaderElectionComponentName(e *sim.Event) string {
-	return displayName(cmp.Or(e.Component, baseName(e.Object)))
+	return displayName(cmp.Or(e.Component, objectBaseName(e.Object)))
 }
 
 var displayNames = map[string]string{"kube-controller-manager": "controller manager", "kube-scheduler": "scheduler",

@@ -18,7 +18,7 @@ type quorumDowntimeModel struct {
 	failoverSeconds, recoverySeconds float64
 }
 
-func (q quorumDowntimeModel) SteadyStateLoss(down ComponentSet) float64 {
+func (q quorumDowntimeModel) SteadyStateFailureFraction(down ComponentSet) float64 {
 	if q.memberCount-len(down) < q.memberCount/2+1 {
 		return 1
 	}
@@ -26,7 +26,7 @@ func (q quorumDowntimeModel) SteadyStateLoss(down ComponentSet) float64 {
 }
 
 func (q quorumDowntimeModel) TransientDowntime(down ComponentSet, part int) (failover, back float64) {
-	if q.SteadyStateLoss(down.With(part)) > 0 {
+	if q.SteadyStateFailureFraction(down.With(part)) > 0 {
 		return 0, 0
 	}
 	return q.failoverSeconds, q.recoverySeconds
@@ -69,11 +69,11 @@ func binomial(n, k int) float64 {
 // commonCauseDowntimeModel extends quorumDowntimeModel with one more component, a common cause whose failure fails all requests.
 type commonCauseDowntimeModel struct{ quorumDowntimeModel }
 
-func (w commonCauseDowntimeModel) SteadyStateLoss(down ComponentSet) float64 {
+func (w commonCauseDowntimeModel) SteadyStateFailureFraction(down ComponentSet) float64 {
 	if down.Has(w.memberCount) {
 		return 1
 	}
-	return w.quorumDowntimeModel.SteadyStateLoss(down)
+	return w.quorumDowntimeModel.SteadyStateFailureFraction(down)
 }
 
 // Adding one member makes an odd-sized cluster less available, because the quorum grows, and an even-sized one more
@@ -108,7 +108,7 @@ func TestDowntimeScalesWithFailureRates(t *testing.T) {
 func TestNotCoveredBoundsOmittedStates(t *testing.T) {
 	parts, q := identicalComponents(5, 0.01), quorumDowntimeModel{memberCount: 5, failoverSeconds: 30}
 	whole, two := ComputeYearlyDowntime(parts, 5, q), ComputeYearlyDowntime(parts, 2, q)
-	left := whole.Minutes() - two.Minutes()
+	left := whole.TotalDowntimeMinutes() - two.TotalDowntimeMinutes()
 	assert.Positive(t, left)
 	assert.LessOrEqual(t, left, two.OmittedStatesMinutes*(1+1e-9))
 	assert.InDelta(t, 0, whole.OmittedStatesMinutes, 1e-6)
@@ -125,7 +125,7 @@ func TestMonteCarloMatchesExactSum(t *testing.T) {
 			lost += simulateYear(parts, q, dice)
 		}
 		y := ComputeYearlyDowntime(parts, n, q)
-		assert.InEpsilon(t, y.Minutes(), lost/years, 0.05, "%d members", n)
+		assert.InEpsilon(t, y.TotalDowntimeMinutes(), lost/years, 0.05, "%d members", n)
 	}
 }
 
@@ -146,7 +146,7 @@ func simulateYear(parts []Component, losses DowntimeModel, rng *rand.Rand) float
 			}
 		}
 		end := min(next[first], 8760)
-		lost += (end - now) * 60 * losses.SteadyStateLoss(down)
+		lost += (end - now) * 60 * losses.SteadyStateFailureFraction(down)
 		now = end
 		if now == 8760 {
 			return lost

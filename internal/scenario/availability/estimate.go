@@ -54,18 +54,18 @@ func (e Estimate) ConfidenceInterval(alpha float64) (low, high float64) {
 	return max(e.Mean-far, 0), e.Mean + far
 }
 
-// MinDowntimeMinutes is the smallest annual downtime, in minutes, that ratios distinguish from zero. A heuristic: about a third
+// NegligibleDowntimeMinutes is the smallest annual downtime, in minutes, that ratios distinguish from zero. A heuristic: about a third
 // of a second.
-const MinDowntimeMinutes = 0.005
+const NegligibleDowntimeMinutes = 0.005
 
-// Ratio returns the mean of e divided by the mean of other. Each mean is treated as at least MinDowntimeMinutes.
-func (e Estimate) Ratio(other Estimate) float64 {
-	return max(e.Mean, MinDowntimeMinutes) / max(other.Mean, MinDowntimeMinutes)
+// RatioOfMeans returns the mean of e divided by the mean of other. Each mean is treated as at least NegligibleDowntimeMinutes.
+func (e Estimate) RatioOfMeans(other Estimate) float64 {
+	return max(e.Mean, NegligibleDowntimeMinutes) / max(other.Mean, NegligibleDowntimeMinutes)
 }
 
 // RatioInterval returns the confidence interval of e's mean divided by other's mean, at significance level alpha.
 func (e Estimate) RatioInterval(other Estimate, alpha float64) (low, high float64) {
-	a, b := max(e.Mean, MinDowntimeMinutes), max(other.Mean, MinDowntimeMinutes)
+	a, b := max(e.Mean, NegligibleDowntimeMinutes), max(other.Mean, NegligibleDowntimeMinutes)
 	ratio := a / b
 	varA := e.Variance / a / a
 	varB := other.Variance / b / b // varA and varB approximate the variances of the logarithms of the means

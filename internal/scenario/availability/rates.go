@@ -49,14 +49,14 @@ type Reboot struct {
 
 // FailureRate specifies how often a component fails and how long its repair takes. The zero value means that both are unknown.
 type FailureRate struct {
-	PerYear  NonNegativeNumber `yaml:"perYear" doc:"failures per year, for each one"`
-	Repair   time.Duration     `yaml:"repair" doc:"time to repair"`
-	Citation string            `yaml:"from" doc:"where the numbers come from"`
+	PerYear    NonNegativeNumber `yaml:"perYear" doc:"failures per year, for each one"`
+	RepairTime time.Duration     `yaml:"repair" doc:"time to repair"`
+	Citation   string            `yaml:"from" doc:"where the numbers come from"`
 }
 
 // NewComponent returns a named component that fails and is repaired at this rate.
 func (r *FailureRate) NewComponent(name string) Component {
-	return Component{name, float64(r.PerYear), r.Repair}
+	return Component{name, float64(r.PerYear), r.RepairTime}
 }
 
 // Scaled returns a copy of the rates with every failure rate multiplied by factor.
@@ -114,9 +114,9 @@ func (r *Rates) checkDurations(root *source.Node, problems *source.Problems) {
 	}{{"machine", &r.Machine}, {"disk", &r.Disk}, {"zone", &r.Zone}, {"link", &r.ZoneLink}, {"process", &r.Process},
 		{"mistake", &r.HumanError}} {
 		at, perYear := root.Get(entry.key), float64(entry.PerYear)
-		if at != nil && entry.Repair.Minutes()*perYear > minutesPerYear {
+		if at != nil && entry.RepairTime.Minutes()*perYear > minutesPerYear {
 			problems.AddAt(cmp.Or(at.Get("repair"), at), "repair: %s, want at most %s, because perYear is %v",
-				entry.Repair, time.Duration(minutesPerYear/perYear)*time.Minute, entry.PerYear)
+				entry.RepairTime, time.Duration(minutesPerYear/perYear)*time.Minute, entry.PerYear)
 		}
 	}
 	if at := root.Get("reboot"); at != nil && (r.Reboot.Takes < time.Second || r.Reboot.Takes > time.Hour) {
@@ -138,7 +138,7 @@ func (v *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 		number /= 100
 	}
 	if n.Kind != source.KindScalar || err != nil || !(number >= 0 && number <= 1) {
-		d.Problems.AddAt(n, "%s: %s, want a fraction such as 5%% or 0.05", d.Key(), n.Describe())
+		d.Problems.AddAt(n, "%s: %s, want a fraction such as 5%% or 0.05", d.CurrentKey(), n.Describe())
 		return
 	}
 	*v = Fraction(number)
@@ -152,21 +152,21 @@ func (v *Fraction) Schema() map[string]any {
 // NonNegativeNumber is a non-negative number in a rates or policy file.
 type NonNegativeNumber float64
 
-// DecodeNode decodes a number between 0 and maxAcceptedNumber, such as 0.56 or 3.
+// DecodeNode decodes a number between 0 and maxNonNegativeNumber, such as 0.56 or 3.
 func (v *NonNegativeNumber) DecodeNode(d *source.Decoder, n *source.Node) {
 	number, err := strconv.ParseFloat(n.Text, 64)
-	if n.Kind != source.KindScalar || err != nil || !(number >= 0 && number <= maxAcceptedNumber) {
-		d.Problems.AddAt(n, "%s: %s, want a number from 0 to %d", d.Key(), n.Describe(), maxAcceptedNumber)
+	if n.Kind != source.KindScalar || err != nil || !(number >= 0 && number <= maxNonNegativeNumber) {
+		d.Problems.AddAt(n, "%s: %s, want a number from 0 to %d", d.CurrentKey(), n.Describe(), maxNonNegativeNumber)
 		return
 	}
 	*v = NonNegativeNumber(number)
 }
 
-// maxAcceptedNumber is the largest accepted Number. A policy may allow every minute of a year, and nothing fails more than once
+// maxNonNegativeNumber is the largest accepted Number. A policy may allow every minute of a year, and nothing fails more than once
 // a minute.
-const maxAcceptedNumber = minutesPerYear
+const maxNonNegativeNumber = minutesPerYear
 
 // Schema returns the JSON Schema of a Number.
 func (v *NonNegativeNumber) Schema() map[string]any {
-	return map[string]any{"type": "number", "minimum": 0, "maximum": maxAcceptedNumber}
+	return map[string]any{"type": "number", "minimum": 0, "maximum": maxNonNegativeNumber}
 }

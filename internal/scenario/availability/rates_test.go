@@ -11,10 +11,10 @@ import (
 func TestRatesFileOverridesIndividualEntries(t *testing.T) {
 	usual, err := ReadRates("", nil)
 	require.NoError(t, err)
-	assert.Equal(t, []any{NonNegativeNumber(0.56), time.Hour}, []any{usual.Machine.PerYear, usual.Machine.Repair})
+	assert.Equal(t, []any{NonNegativeNumber(0.56), time.Hour}, []any{usual.Machine.PerYear, usual.Machine.RepairTime})
 	mine, err := ReadRates("mine.yaml", []byte("machine: {perYear: 2}\nreboot: {takes: 1m}\ncommon: 10%\n"))
 	require.NoError(t, err)
-	assert.Equal(t, FailureRate{PerYear: 2, Repair: time.Hour, Citation: "mine.yaml"}, mine.Machine)
+	assert.Equal(t, FailureRate{PerYear: 2, RepairTime: time.Hour, Citation: "mine.yaml"}, mine.Machine)
 	assert.Equal(t, Reboot{PerYear: 12, Takes: time.Minute, Citation: "mine.yaml"}, mine.Reboot)
 	assert.Equal(t, []Fraction{0.05, 0.1}, []Fraction{usual.CommonCauseFraction, mine.CommonCauseFraction})
 	assert.Equal(t, usual.Zone, mine.Zone)

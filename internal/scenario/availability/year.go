@@ -86,8 +86,8 @@ func failureStates(parts []Component, maxFailures int) []ComponentSet {
 
 // DowntimeModel describes the impact of component failures on one SLO.
 type DowntimeModel interface {
-	// SteadyStateLoss returns the fraction of requests that fail in the steady state while the given components are down.
-	SteadyStateLoss(down ComponentSet) float64
+	// SteadyStateFailureFraction returns the fraction of requests that fail in the steady state while the given components are down.
+	SteadyStateFailureFraction(down ComponentSet) float64
 	// TransientDowntime returns the additional seconds of downtime when one more component fails and when it recovers.
 	TransientDowntime(down ComponentSet, part int) (failover, back float64)
 }
@@ -104,8 +104,10 @@ type YearlyDowntime struct {
 	MinutesByFailedSet map[ComponentSet]float64
 }
 
-// Minutes returns the total minutes of downtime over all states that were considered.
-func (y *YearlyDowntime) Minutes() float64 { return y.SteadyStateMinutes + y.FailoverMinutes }
+// TotalDowntimeMinutes returns the total minutes of downtime over all states that were considered.
+func (y *YearlyDowntime) TotalDowntimeMinutes() float64 {
+	return y.SteadyStateMinutes + y.FailoverMinutes
+}
 
 // OutageThreshold is the fraction of failed requests at which a state counts as an outage. A heuristic: fewer failures
 // may be noise.
@@ -119,13 +121,13 @@ func ComputeYearlyDowntime(parts []Component, maxFailures int, losses DowntimeMo
 	for _, down := range failureStates(parts, maxFailures) {
 		p := failureStateProbability(parts, down)
 		covered += p
-		settled := losses.SteadyStateLoss(down)
-		y.addMinutes(down, minutesPerYear*p*settled, &y.SteadyStateMinutes)
+		settled := losses.SteadyStateFailureFraction(down)
+		y.addDowntimeMinutes(down, minutesPerYear*p*settled, &y.SteadyStateMinutes)
 		if settled >= OutageThreshold {
 			out += p
 		}
 		if len(down.Indexes()) < maxFailures {
-			y.addTransitions(parts, down, p, losses)
+			y.addTransientDowntime(parts, down, p, losses)
 		}
 	}
 	y.OmittedStatesMinutes = minutesPerYear * max(1-covered, 0)
@@ -135,8 +137,8 @@ func ComputeYearlyDowntime(parts []Component, maxFailures int, losses DowntimeMo
 	return y
 }
 
-// addMinutes adds minutes of downtime both to the entry for the set of failed components and to *sum.
-func (y *YearlyDowntime) addMinutes(down ComponentSet, minutes float64, sum *float64) {
+// addDowntimeMinutes adds minutes of downtime both to the entry for the set of failed components and to *sum.
+func (y *YearlyDowntime) addDowntimeMinutes(down ComponentSet, minutes float64, sum *float64) {
 	if minutes > 0 {
 		y.MinutesByFailedSet[down] += minutes
 		*sum += minutes
@@ -156,17 +158,17 @@ func failureStateProbability(parts []Component, down ComponentSet) float64 {
 	return p
 }
 
-// addTransitions adds the transient downtime from one more component failing and recovering, starting from a state that
+// addTransientDowntime adds the transient downtime from one more component failing and recovering, starting from a state that
 // has probability p. It also counts the outages that such a failure starts.
-func (y *YearlyDowntime) addTransitions(parts []Component, down ComponentSet, p float64, losses DowntimeModel) {
-	works := losses.SteadyStateLoss(down) < OutageThreshold
+func (y *YearlyDowntime) addTransientDowntime(parts []Component, down ComponentSet, p float64, losses DowntimeModel) {
+	works := losses.SteadyStateFailureFraction(down) < OutageThreshold
 	for i, part := range parts {
 		if part.FailuresPerYear == 0 || down.Has(i) {
 			continue
 		}
 		failover, back := losses.TransientDowntime(down, i)
-		y.addMinutes(down.With(i), p*part.FailuresPerYear*(failover+back)/60, &y.FailoverMinutes)
-		if works && losses.SteadyStateLoss(down.With(i)) >= OutageThreshold {
+		y.addDowntimeMinutes(down.With(i), p*part.FailuresPerYear*(failover+back)/60, &y.FailoverMinutes)
+		if works && losses.SteadyStateFailureFraction(down.With(i)) >= OutageThreshold {
 			y.Outages += p * part.FailuresPerYear
 		}
 	}

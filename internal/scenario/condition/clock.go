@@ -23,24 +23,24 @@ var comparisonOperators = [...]string{operators.Equals, operators.NotEquals, ope
 var durationAccessorUnits = map[string]time.Duration{overloads.TimeGetHours: time.Hour, overloads.TimeGetMinutes: time.Minute,
 	overloads.TimeGetSeconds: time.Second, overloads.TimeGetMilliseconds: time.Millisecond}
 
-// timeBreakpoints returns the sorted times at which comparisons of t with constants change their result. all is false
+// findTimeThresholds returns the sorted times at which comparisons of t with constants change their result. all is false
 // if t is also used in any other way.
-func (l *Language) timeBreakpoints(checked *celast.AST) (list []time.Duration, all bool) {
+func (l *Language) findTimeThresholds(checked *celast.AST) (list []time.Duration, all bool) {
 	all = true
 	for _, e := range celast.MatchDescendants(celast.NavigateAST(checked), celast.KindMatcher(celast.IdentKind)) {
 		if e.AsIdent() != "t" || isMacroBoundVariable(e) {
 			continue
 		}
-		at, known := l.breakpointsOf(checked, e)
+		at, known := l.thresholdsOfTimeComparison(checked, e)
 		list, all = append(list, at...), all && known
 	}
 	slices.Sort(list)
 	return slices.Compact(list), all
 }
 
-// breakpointsOf returns the times at which the comparison containing this use of t changes its result. known is false
+// thresholdsOfTimeComparison returns the times at which the comparison containing this use of t changes its result. known is false
 // if t is not being compared with a constant.
-func (l *Language) breakpointsOf(checked *celast.AST, t celast.NavigableExpr) (at []time.Duration, known bool) {
+func (l *Language) thresholdsOfTimeComparison(checked *celast.AST, t celast.NavigableExpr) (at []time.Duration, known bool) {
 	side, unit := t, time.Nanosecond
 	outer, ok := side.Parent()
 	if ok && outer.Kind() == celast.CallKind && durationAccessorUnits[outer.AsCall().FunctionName()] > 0 {

@@ -21,12 +21,12 @@ type celActivation = interpreter.Activation
 // Condition is a compiled CEL expression that evaluates to a boolean. It caches its last result.
 type Condition struct {
 	Text string
-	// Inputs lists the parts of the cluster state that the expression reads. UsesTime is true if it reads the scenario
+	// Inputs lists the parts of the cluster state that the expression reads. DependsOnTime is true if it reads the scenario
 	// time t.
-	Inputs   []truth.StateCategory
-	UsesTime bool
-	// TimeBreakpoints lists the known scenario times at which the passage of time alone can change the result.
-	TimeBreakpoints []time.Duration
+	Inputs        []truth.StateCategory
+	DependsOnTime bool
+	// TimeThresholds lists the known scenario times at which the passage of time alone can change the result.
+	TimeThresholds []time.Duration
 	// MentionedWorkloads lists the workload names that the expression passes to podsOf.
 	MentionedWorkloads []NameOccurrence
 	// IsConstant is true if the result can never change. ConstantValue then holds that result.
@@ -36,16 +36,16 @@ type Condition struct {
 	// with API write access can forge these fields.
 	UnverifiedFields []string
 
-	changesBetweenBreakpoints bool     // true if time can also change the result between Breakpoints
+	dependsOnTimeContinuously bool     // true if time can also change the result between Breakpoints
 	listVariables             []string // the object list variables, such as pods, that the expression uses
 	program                   cel.Program
 	// lazily compiles the variant optimized for large clusters; returns nil if there is none
-	incrementalProgram func() cel.Program
-	leftOperand        func() cel.Program // lazily compiles the left operand of a top-level comparison, for Explain
-	lastGeneration     uint64             // sum of the inputs' change counters at the last evaluation, plus 1
-	breakpointsPassed  int                // number of breakpoints that had passed at the last evaluation
-	lastResult         Result
-	totalCost          uint64 // accumulated CEL cost of all evaluations, if cost tracking is enabled
+	incrementalProgram   func() cel.Program
+	leftOperand          func() cel.Program // lazily compiles the left operand of a top-level comparison, for Explain
+	lastGeneration       uint64             // sum of the inputs' change counters at the last evaluation, plus 1
+	timeThresholdsPassed int                // number of breakpoints that had passed at the last evaluation
+	lastResult           Result
+	totalCost            uint64 // accumulated CEL cost of all evaluations, if cost tracking is enabled
 }
 
 // Result is the outcome of evaluating a condition.
@@ -87,7 +87,7 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 				c.useVariable(e.AsIdent())
 			}
 		case celast.CallKind:
-			for _, input := range functionInputs(e.AsCall().FunctionName()) {
+			for _, input := range stateReadByFunction(e.AsCall().FunctionName()) {
 				c.addInput(input)
 			}
 			if call := e.AsCall(); call.FunctionName() == "podsOf" {
@@ -111,9 +111,9 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 	}
 	slices.Sort(c.Inputs)
 	c.UnverifiedFields = unverifiedFields(checked.Expr(), c.Inputs)
-	if c.UsesTime {
-		moments, all := l.timeBreakpoints(checked)
-		c.TimeBreakpoints, c.changesBetweenBreakpoints = moments, !all
+	if c.DependsOnTime {
+		moments, all := l.findTimeThresholds(checked)
+		c.TimeThresholds, c.dependsOnTimeContinuously = moments, !all
 	}
 	program, err := l.env.Program(ast, costLimitOptions(checked)...)
 	if err != nil {
@@ -121,7 +121,7 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 	}
 	c.program = program
 	// the expression is independent of the cluster, so evaluate it now to surface errors
-	if len(c.Inputs) == 0 && !c.UsesTime {
+	if len(c.Inputs) == 0 && !c.DependsOnTime {
 		out, _, err := program.Eval(cel.NoVars())
 		if err != nil {
 			return nil, []CompileIssue{{0, errorMessage(err)}}
@@ -174,7 +174,7 @@ func isMacroBoundVariable(ident celast.NavigableExpr) bool {
 
 func (c *Condition) useVariable(name string) {
 	if name == "t" {
-		c.UsesTime = true
+		c.DependsOnTime = true
 	}
 	for _, v := range allVariables {
 		if v.name == name {
@@ -270,15 +270,15 @@ func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 		sum += changes.ByCategory[input]
 	}
 	passed := 0
-	for passed < len(c.TimeBreakpoints) && c.TimeBreakpoints[passed] <= o.Now() {
+	for passed < len(c.TimeThresholds) && c.TimeThresholds[passed] <= o.Now() {
 		passed++
 	}
-	if c.lastResult.TooExpensive || sum == c.lastGeneration && passed == c.breakpointsPassed && !c.changesBetweenBreakpoints {
+	if c.lastResult.TooExpensive || sum == c.lastGeneration && passed == c.timeThresholdsPassed && !c.dependsOnTimeContinuously {
 		return c.lastResult, false
 	}
-	c.lastGeneration, c.breakpointsPassed = sum, passed
+	c.lastGeneration, c.timeThresholdsPassed = sum, passed
 	program := c.program
-	if o.hasLongList(c.listVariables) {
+	if o.hasLongObjectList(c.listVariables) {
 		if counted := c.incrementalProgram(); counted != nil {
 			program = counted
 		}

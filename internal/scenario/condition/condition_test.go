@@ -11,14 +11,14 @@ import (
 )
 
 func newTestObserver(w *fakeWorld, l *Language) *Observer {
-	return l.Bind(&Observer{World: w, Now: func() time.Duration { return 65 * time.Second },
+	return l.InitObserver(&Observer{World: w, Now: func() time.Duration { return 65 * time.Second },
 		TrafficStats: func() map[string]TrafficView {
 			return map[string]TrafficView{"web": {OK: 5, Failed: 1, Up: true, LongestOutage: 2 * time.Second}}
 		}})
 }
 
 func TestAllVariablesAndFunctionsEvaluate(t *testing.T) {
-	l := New(ScenarioNames{})
+	l := New(DeclaredNames{})
 	o := newTestObserver(newFakeWorld(), l)
 	for _, text := range []string{
 		`t > duration("1m") && t < duration("2m")`,
@@ -64,7 +64,7 @@ func TestAllVariablesAndFunctionsEvaluate(t *testing.T) {
 }
 
 func TestCompileErrorsHaveOffsets(t *testing.T) {
-	l := New(ScenarioNames{Machines: []string{"cp-1", "worker-1"}, Nodes: []string{"cp-1", "worker-1"}, TrafficProbes: []string{"web"},
+	l := New(DeclaredNames{Machines: []string{"cp-1", "worker-1"}, Nodes: []string{"cp-1", "worker-1"}, TrafficProbes: []string{"web"},
 		APIServerMachines: []string{"cp-1"}})
 	for _, test := range []struct {
 		text   string
@@ -115,7 +115,7 @@ func TestCompileErrorsHaveOffsets(t *testing.T) {
 }
 
 func TestRuntimeErrorIsFalseWithReason(t *testing.T) {
-	l := New(ScenarioNames{})
+	l := New(DeclaredNames{})
 	o := newTestObserver(newFakeWorld(), l)
 	for text, why := range map[string]string{ // any order: each test case is independent
 		`nodes["worker-2"].ready == "True"`:                                      "no such key: worker-2",
@@ -139,18 +139,18 @@ func TestRuntimeErrorIsFalseWithReason(t *testing.T) {
 }
 
 func TestMacroVariableShadowsInput(t *testing.T) {
-	l := New(ScenarioNames{})
+	l := New(DeclaredNames{})
 	c, issues := l.Compile(`nodes.exists(n, has(nodes[n].spec.taints) && nodes[n].spec.taints.exists(t, t.key == "x"))`)
 	require.Empty(t, issues)
-	assert.False(t, c.UsesTime, "t is a taint here")
+	assert.False(t, c.DependsOnTime, "t is a taint here")
 	assert.Equal(t, []truth.StateCategory{truth.CategoryNodes}, c.Inputs)
 	c, issues = l.Compile(`pods.filter(t, t.metadata.name == "x").size() == 0 && t > duration("1m")`)
 	require.Empty(t, issues)
-	assert.True(t, c.UsesTime)
+	assert.True(t, c.DependsOnTime)
 }
 
 func TestConditionIsEvaluatedOnlyWhenAnInputChanged(t *testing.T) {
-	l := New(ScenarioNames{})
+	l := New(DeclaredNames{})
 	w := newFakeWorld()
 	o := newTestObserver(w, l)
 	c, issues := l.Compile(`podsOf("web").size() == 2 && etcd.quorum`)
@@ -174,9 +174,9 @@ func TestConditionIsEvaluatedOnlyWhenAnInputChanged(t *testing.T) {
 
 // A condition that compares t with constants must be reevaluated only at the times when its result can change.
 func TestTimeComparisonsReevaluateOnlyAtBreakpoints(t *testing.T) {
-	l := New(ScenarioNames{})
+	l := New(DeclaredNames{})
 	now := time.Duration(0)
-	o := l.Bind(&Observer{World: newFakeWorld(), Now: func() time.Duration { return now }})
+	o := l.InitObserver(&Observer{World: newFakeWorld(), Now: func() time.Duration { return now }})
 	for _, test := range []struct {
 		text    string
 		moments []time.Duration
@@ -193,7 +193,7 @@ func TestTimeComparisonsReevaluateOnlyAtBreakpoints(t *testing.T) {
 	} {
 		c, issues := l.Compile(test.text)
 		require.Empty(t, issues, test.text)
-		assert.Equal(t, test.moments, c.TimeBreakpoints, test.text)
+		assert.Equal(t, test.moments, c.TimeThresholds, test.text)
 		now = 0
 		c.Evaluate(o)
 		now = time.Nanosecond
@@ -208,19 +208,19 @@ func TestTimeComparisonsReevaluateOnlyAtBreakpoints(t *testing.T) {
 
 func BenchmarkNew(b *testing.B) {
 	for b.Loop() {
-		New(ScenarioNames{})
+		New(DeclaredNames{})
 	}
 }
 
 func BenchmarkCompile(b *testing.B) {
-	l := New(ScenarioNames{})
+	l := New(DeclaredNames{})
 	for b.Loop() {
 		l.Compile(`nodes["worker-1"].ready == "Unknown" && pods.on("worker-1").all(p, p.status.phase == "Running")`)
 	}
 }
 
 func BenchmarkEvaluate(b *testing.B) {
-	l := New(ScenarioNames{})
+	l := New(DeclaredNames{})
 	w := newFakeWorld()
 	o := newTestObserver(w, l)
 	c, _ := l.Compile(`podsOf("web").ready().size() == 2`)
@@ -242,7 +242,7 @@ func TestUnverifiedFieldsListsForgeableFields(t *testing.T) {
 		`nodes["worker-1"].ready == "True"`:                                       nil,
 		`traffic["web"].up`:                                                       nil,
 	} {
-		c, issues := New(ScenarioNames{}).Compile(text)
+		c, issues := New(DeclaredNames{}).Compile(text)
 		require.Empty(t, issues, text)
 		require.Equal(t, fields, c.UnverifiedFields, text)
 	}

@@ -69,8 +69,8 @@ func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) b
 			continue
 		}
 		loop := e.AsComprehension()
-		list := selectedListName(loop.IterRange())
-		if list == "" || !usesOnlyLocals(e, loop) {
+		list := sourceListName(loop.IterRange())
+		if list == "" || !usesOnlyMacroVariables(e, loop) {
 			continue
 		}
 		body, err := cel.ExprToString(call.AsCall().Args()[1], ast.SourceInfo())
@@ -88,9 +88,9 @@ func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) b
 	return false
 }
 
-// selectedListName returns the name of the object list that an expression selects from, such as "pods" for
+// sourceListName returns the name of the object list that an expression selects from, such as "pods" for
 // podsOf(...).running(), or "" if there is none.
-func selectedListName(e celast.Expr) string {
+func sourceListName(e celast.Expr) string {
 	switch e.Kind() {
 	case celast.IdentKind:
 		for i := range allVariables {
@@ -104,16 +104,16 @@ func selectedListName(e celast.Expr) string {
 		case "podsOf":
 			return "pods"
 		case "on", "ready", "running", "terminating", "pending":
-			return selectedListName(call.Target())
+			return sourceListName(call.Target())
 		case "@where":
-			return selectedListName(call.Args()[0])
+			return sourceListName(call.Args()[0])
 		}
 	}
 	return ""
 }
 
-// usesOnlyLocals reports whether a macro's body refers only to macro-bound variables.
-func usesOnlyLocals(e celast.NavigableExpr, loop celast.ComprehensionExpr) bool {
+// usesOnlyMacroVariables reports whether a macro's body refers only to macro-bound variables.
+func usesOnlyMacroVariables(e celast.NavigableExpr, loop celast.ComprehensionExpr) bool {
 	names := celast.MatchDescendants(e, celast.KindMatcher(celast.IdentKind))
 	within := map[int64]bool{}
 	celast.PostOrderVisit(loop.IterRange(), celast.NewExprVisitor(func(e celast.Expr) { within[e.ID()] = true }))

@@ -59,12 +59,12 @@ func buildVariables() []celVariable {
 		{name: "api", stateInput: truth.CategoryAPIReadiness, elementType: reflect.TypeFor[apiView](), isSingleValue: true},
 		{name: "traffic", stateInput: truth.CategoryUserTraffic, elementType: reflect.TypeFor[TrafficView](), isMap: true},
 	}
-	return append(known, otherResourceVariables(known)...)
+	return append(known, variablesForRemainingResources(known)...)
 }
 
-// otherResourceVariables returns a list variable for every remaining API resource, named by its plural, such as jobs or
+// variablesForRemainingResources returns a list variable for every remaining API resource, named by its plural, such as jobs or
 // secrets. Resources without a Go type are omitted.
-func otherResourceVariables(known []celVariable) []celVariable {
+func variablesForRemainingResources(known []celVariable) []celVariable {
 	var more []celVariable
 	for _, res := range api.Resources() {
 		shown := slices.ContainsFunc(known, func(v celVariable) bool { return v.resourcePlural == res.Plural })
@@ -76,8 +76,8 @@ func otherResourceVariables(known []celVariable) []celVariable {
 	return more
 }
 
-// functionInputs returns the cluster state that a function reads in addition to its arguments.
-func functionInputs(function string) []truth.StateCategory {
+// stateReadByFunction returns the cluster state that a function reads in addition to its arguments.
+func stateReadByFunction(function string) []truth.StateCategory {
 	switch function {
 	case "podsOf":
 		return []truth.StateCategory{truth.CategoryPods, truth.CategoryReplicaSets}
@@ -95,18 +95,18 @@ const observerVariableName = "@observer"
 
 // Language is the CEL environment in which the conditions of one run are compiled and evaluated.
 type Language struct {
-	env            *cel.Env
-	registry       *typeRegistry
-	scenarioNames  ScenarioNames
-	knownNames     []string // variable and function names, used for "did you mean" suggestions
-	fallbackHint   string   // help text appended to an error when no similar name exists
-	predicateEnv   *cel.Env // environment for compiling per-object predicates; nil until first needed
-	longListLength int      // list length at which incremental counting is used
+	env                       *cel.Env
+	registry                  *typeRegistry
+	scenarioNames             DeclaredNames
+	knownNames                []string // variable and function names, used for "did you mean" suggestions
+	fallbackHint              string   // help text appended to an error when no similar name exists
+	predicateEnv              *cel.Env // environment for compiling per-object predicates; nil until first needed
+	incrementalCountThreshold int      // list length at which incremental counting is used
 }
 
-// ScenarioNames lists the machines, nodes and probes that exist in a scenario. Referring to any other name is a compile error.
+// DeclaredNames lists the machines, nodes and probes that exist in a scenario. Referring to any other name is a compile error.
 // A nil list accepts every name.
-type ScenarioNames struct {
+type DeclaredNames struct {
 	Machines          []string
 	Nodes             []string
 	TrafficProbes     []string
@@ -117,7 +117,7 @@ type ScenarioNames struct {
 func LeaderElectedComponents() []string { return []string{"kube-controller-manager", "kube-scheduler"} }
 
 // New returns a Language whose conditions may refer to the given names.
-func New(names ScenarioNames) *Language {
+func New(names DeclaredNames) *Language {
 	r, err := newRegistry()
 	if err != nil {
 		panic(err) // cannot fail: only CEL's built-in types are registered
@@ -137,7 +137,7 @@ func New(names ScenarioNames) *Language {
 	if err != nil {
 		panic(err) // cannot fail: the declarations are constant
 	}
-	return &Language{env: env, registry: r, scenarioNames: names, knownNames: words, longListLength: longListThreshold,
+	return &Language{env: env, registry: r, scenarioNames: names, knownNames: words, incrementalCountThreshold: longListThreshold,
 		fallbackHint: "; names: t, nodes, machines, pods, podsOf(...), etcd, leaders(...), holder(...), api.ready, traffic and the " +
 			"lists of objects; ksim help conditions explains them"}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestKubernetesLibraryFunctions(t *testing.T) {
-	l := New(ScenarioNames{})
+	l := New(DeclaredNames{})
 	o := newTestObserver(newFakeWorld(), l)
 	_, issues := l.Compile(`pods.size() == 3`)
 	require.Empty(t, issues)
@@ -53,7 +53,7 @@ func TestLibraryErrorsAndCostLimits(t *testing.T) {
 		million + `.split("", 9).join(` + million + `)==""`:              limitExceededMessage,
 		million + `.split("", 999).all(c, ` + million + `.trim() != "")`: limitExceededMessage,
 	} {
-		_, issues := New(ScenarioNames{}).Compile(text)
+		_, issues := New(DeclaredNames{}).Compile(text)
 		require.NotEmpty(t, issues, text)
 		assert.Contains(t, issues[0].Message, says, text)
 	}

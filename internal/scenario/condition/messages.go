@@ -19,8 +19,8 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// messageReplacer rewrites internal type names and terse phrases in CEL error messages into user-friendly ones.
-var messageReplacer = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView", "machine",
+// celErrorRewriter rewrites internal type names and terse phrases in CEL error messages into user-friendly ones.
+var celErrorRewriter = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView", "machine",
 	"ksim.containerView", "container", "ksim.memberView", "member", "ksim.etcdView", "etcd", "ksim.apiView", "api",
 	"ksim.TrafficView", "traffic", " (in container '')", "",
 	"wrapper(string)", "string", "wrapper(int)", "int", "wrapper(bool)", "bool",
@@ -38,7 +38,7 @@ func (l *Language) convertIssues(text string, issues *cel.Issues) []CompileIssue
 		if syntax {
 			return append(list, CompileIssue{at, explainSyntaxError(message)})
 		}
-		message = messageReplacer.Replace(message)
+		message = celErrorRewriter.Replace(message)
 		if better := explainTypeError(text[:at], text[at:], message); better != "" {
 			message = better
 		} else if !strings.Contains(message, "did you mean") {
@@ -126,7 +126,7 @@ var standardFunctionNames = []string{"size", "all", "exists", "exists_one", "map
 // suggestion returns a hint to append to an error about an unknown name or field, naming the closest match.
 func (l *Language) suggestion(before, message string) string {
 	if name, ok := cutBetween(message, "undefined field '", "'"); ok {
-		if of := l.registry.unknownFields[name]; of != nil {
+		if of := l.registry.structByUnknownField[name]; of != nil {
 			return source.SuggestClosestWord(name, of.fieldNames) + "; available: " + strings.Join(of.fieldNames, ", ")
 		}
 	}

@@ -38,8 +38,8 @@ type cachedVariable struct {
 	objects    *objectCache // set only if the variable is a list of API objects
 }
 
-// Bind initializes o so that the language's variables refer to its cluster, and returns o.
-func (l *Language) Bind(o *Observer) *Observer {
+// InitObserver initializes o so that the language's variables refer to its cluster, and returns o.
+func (l *Language) InitObserver(o *Observer) *Observer {
 	o.language = l
 	o.celValue = &structValue{l.registry, l.registry.structOf(reflect.TypeFor[Observer]()), reflect.ValueOf(o).Elem()}
 	o.cachedVariables, o.ownerPredicates = map[string]*cachedVariable{}, map[string]*ownerPredicate{}
@@ -109,10 +109,10 @@ func (o *Observer) readVariable(in *cachedVariable) ref.Val {
 	return m
 }
 
-// hasLongList reports whether any of the named object lists is too long to scan after every change.
-func (o *Observer) hasLongList(lists []string) bool {
+// hasLongObjectList reports whether any of the named object lists is too long to scan after every change.
+func (o *Observer) hasLongObjectList(lists []string) bool {
 	return slices.ContainsFunc(lists, func(name string) bool {
-		return len(o.World.Objects(o.cachedVariables[name].resource)) >= o.language.longListLength
+		return len(o.World.Objects(o.cachedVariables[name].resource)) >= o.language.incrementalCountThreshold
 	})
 }
 

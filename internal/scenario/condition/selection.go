@@ -103,7 +103,7 @@ func (s *filteredObjectList) Value() any { return s.materialize().Value() }
 
 // filteredListCount is the incrementally maintained size of a selection.
 type filteredListCount struct {
-	selection  *filteredObjectList
+	list       *filteredObjectList
 	count      int
 	errorCount int   // number of objects for which a predicate returned an error
 	lastErr    error // the most recent predicate error
@@ -114,7 +114,7 @@ func (t *filteredListCount) adjust(obj api.Object, by int) {
 	if obj == nil {
 		return
 	}
-	switch ok, err := t.selection.matches(obj); {
+	switch ok, err := t.list.matches(obj); {
 	case err != nil:
 		t.errorCount, t.lastErr = t.errorCount+by, err
 	case ok:
@@ -150,7 +150,7 @@ func (s *filteredObjectList) currentCount() *filteredListCount {
 	}
 	t := from.countsByFilter[s.name]
 	if t == nil {
-		t = &filteredListCount{selection: s}
+		t = &filteredListCount{list: s}
 		for _, obj := range world.Objects(from.resource) {
 			t.adjust(obj, 1)
 		}

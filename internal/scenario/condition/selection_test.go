@@ -74,9 +74,9 @@ func TestPodsAreCountedAsTheyChange(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	w := &changeTrackingWorld{fakeWorld: newFakeWorld()}
 	w.objects["pods"] = nil
-	l, plain := New(ScenarioNames{}), New(ScenarioNames{})
-	l.longListLength = 0
-	follows := l.Bind(&Observer{World: w})
+	l, plain := New(DeclaredNames{}), New(DeclaredNames{})
+	l.incrementalCountThreshold = 0
+	follows := l.InitObserver(&Observer{World: w})
 	var conditions, anew []*Condition
 	for _, text := range []string{
 		`podsOf("web").running().size() > 5`, `pods.on("worker-1").size() > 4`, `pods.terminating().size() == 3`,
@@ -98,7 +98,7 @@ func TestPodsAreCountedAsTheyChange(t *testing.T) {
 		w.changeRandomPod(random)
 		for i, c := range conditions {
 			value, _ := c.Evaluate(follows)
-			want, _ := anew[i].Evaluate(plain.Bind(&Observer{World: w.fakeWorld}))
+			want, _ := anew[i].Evaluate(plain.InitObserver(&Observer{World: w.fakeWorld}))
 			require.Equal(t, want, value, c.Text)
 		}
 	}

@@ -22,7 +22,7 @@ type typeRegistry struct {
 	byType     map[reflect.Type]*structType
 	predicates map[string]predicate // predicates compiled from list macros, keyed by their source text
 	// maps each unknown field name to the struct in which it was looked up, for error hints
-	unknownFields map[string]*structType
+	structByUnknownField map[string]*structType
 }
 
 // structType is the CEL view of a Go struct type.
@@ -59,7 +59,7 @@ func newRegistry() (*typeRegistry, error) {
 		return nil, err
 	}
 	return &typeRegistry{Registry: base, structs: map[string]*structType{}, byType: map[reflect.Type]*structType{},
-		predicates: map[string]predicate{}, unknownFields: map[string]*structType{}}, nil
+		predicates: map[string]predicate{}, structByUnknownField: map[string]*structType{}}, nil
 }
 
 // structOf returns the CEL type of a Go struct, registering it on first use.
@@ -219,7 +219,7 @@ func (r *typeRegistry) FindStructFieldType(name, fieldName string) (*types.Field
 		if f := s.fields[fieldName]; f != nil {
 			return f.celType, true
 		}
-		r.unknownFields[fieldName] = s
+		r.structByUnknownField[fieldName] = s
 		return nil, false
 	}
 	return r.Registry.FindStructFieldType(name, fieldName)

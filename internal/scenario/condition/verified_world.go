@@ -17,59 +17,59 @@ import (
 )
 
 // Anyone with API write access can forge a status: a Ready node whose kubelet is off, a Running pod with no containers,
-// or a held Lease. VerifiedWorld presents the cluster's state with such false claims corrected.
+// or a held Lease. NewForgeryProofState presents the cluster's state with such false claims corrected.
 
 // heartbeatGracePeriod is how long a node counts as Ready after its kubelet's last heartbeat. It matches the controller
 // manager's --node-monitor-grace-period, which is 50s since v1.32.
 const heartbeatGracePeriod = 50 * time.Second
 
-// heartbeatPollInterval is how often verifiedWorld checks for kubelet heartbeats. A heuristic: infrequent enough that
+// heartbeatPollInterval is how often forgeryProofState checks for kubelet heartbeats. A heuristic: infrequent enough that
 // the cost is negligible.
 const heartbeatPollInterval = time.Second
 
-// verifiedWorld is a truth.ActualClusterState in which node status, pod status and Lease holders are verified against what is really
+// forgeryProofState is a truth.ActualClusterState in which node status, pod status and Lease holders are verified against what is really
 // running on the machines.
-type verifiedWorld struct {
+type forgeryProofState struct {
 	truth.ActualClusterState
-	now                   func() sim.Time
-	changes               truth.ChangeCounters
-	lastChangeTotal       uint64 // the underlying World's total change count at the last refresh, plus 1
-	lastPoll              sim.Time
-	lastHeartbeat         map[string]sim.Time // time of the last kubelet heartbeat, by node name
-	silentNodes           []string            // nodes whose last heartbeat is older than the grace period
-	silentNodesGeneration uint64              // number of times that silentNodes has changed
-	runningContainers     map[containerKey]bool
-	runningGeneration     uint64 // the machine change counter when the running map was built, plus 1
-	pods                  correctedObjectCache
-	nodes                 correctedObjectCache
-	endpointSlices        correctedObjectCache
-	creationTrackers      []*creationTracker
+	now                         func() sim.Time
+	changes                     truth.ChangeCounters
+	changeCountAtRefresh        uint64 // the underlying World's total change count at the last refresh, plus 1
+	lastPoll                    sim.Time
+	lastHeartbeat               map[string]sim.Time // time of the last kubelet heartbeat, by node name
+	silentNodes                 []string            // nodes whose last heartbeat is older than the grace period
+	silentNodesGeneration       uint64              // number of times that silentNodes has changed
+	runningContainers           map[containerKey]bool
+	runningContainersGeneration uint64 // the machine change counter when the running map was built, plus 1
+	pods                        verifiedObjectCache
+	nodes                       verifiedObjectCache
+	endpointSlices              verifiedObjectCache
+	creationTrackers            []*creationTracker
 }
 
 type containerKey struct{ machine, namespace, pod, name string }
 
-// correctedObjectCache caches a resource's objects, with those that make false claims replaced by corrected copies.
-type correctedObjectCache struct {
+// verifiedObjectCache caches a resource's objects, with those that make false claims replaced by corrected copies.
+type verifiedObjectCache struct {
 	generation      uint64 // the resource's change counter when list was built, plus 1
 	list            []api.Object
 	replacedCount   int  // number of objects that were replaced
 	hadReplacements bool // true if some objects were replaced at the last call to Since
 }
 
-// VerifiedWorld wraps w so that it reports only the state that the cluster's machines confirm. Drills use it to keep
+// NewForgeryProofState wraps w so that it reports only the state that the cluster's machines confirm. Drills use it to keep
 // forged API objects from earning points.
-func VerifiedWorld(w truth.ActualClusterState, k *sim.Kernel) truth.ActualClusterState {
-	return &verifiedWorld{ActualClusterState: w, now: k.Now, lastHeartbeat: map[string]sim.Time{}, creationTrackers: newCreationTrackers(k)}
+func NewForgeryProofState(w truth.ActualClusterState, k *sim.Kernel) truth.ActualClusterState {
+	return &forgeryProofState{ActualClusterState: w, now: k.Now, lastHeartbeat: map[string]sim.Time{}, creationTrackers: newCreationTrackers(k)}
 }
 
 // ChangeCounters returns the change counters, extended by indirect dependencies: the verified state of pods and nodes also
 // changes with the machines.
-func (w *verifiedWorld) ChangeCounters() *truth.ChangeCounters {
+func (w *forgeryProofState) ChangeCounters() *truth.ChangeCounters {
 	base := w.ActualClusterState.ChangeCounters()
-	if w.lastChangeTotal == base.Total+1 {
+	if w.changeCountAtRefresh == base.Total+1 {
 		return &w.changes
 	}
-	w.lastChangeTotal = base.Total + 1
+	w.changeCountAtRefresh = base.Total + 1
 	for _, b := range w.creationTrackers {
 		b.update(w.ActualClusterState, w.now())
 	}
@@ -85,7 +85,7 @@ func (w *verifiedWorld) ChangeCounters() *truth.ChangeCounters {
 }
 
 // pollHeartbeats updates the list of nodes whose kubelets have stopped sending heartbeats.
-func (w *verifiedWorld) pollHeartbeats(now sim.Time) {
+func (w *forgeryProofState) pollHeartbeats(now sim.Time) {
 	w.lastPoll = now
 	var silent []string
 	for _, m := range w.ActualClusterState.Machines() {
@@ -103,7 +103,7 @@ func (w *verifiedWorld) pollHeartbeats(now sim.Time) {
 
 // Objects returns the objects of a resource, with the status of nodes, pods and endpoints and the creation timestamps
 // corrected.
-func (w *verifiedWorld) Objects(res *api.Resource) []api.Object {
+func (w *forgeryProofState) Objects(res *api.Resource) []api.Object {
 	switch res {
 	case api.Pods:
 		return w.correctedObjects(&w.pods, res, w.ChangeCounters().ByCategory[truth.CategoryPods], w.verifyPod)
@@ -119,19 +119,19 @@ func (w *verifiedWorld) Objects(res *api.Resource) []api.Object {
 		})
 	}
 	if b := w.creationTrackerFor(res); b != nil {
-		return w.correctedObjects(&b.correctedObjects, res, w.ChangeCounters().ByCategory[b.stateInput], b.verifyCreationTime)
+		return w.correctedObjects(&b.correctedObjects, res, w.ChangeCounters().ByCategory[b.stateCategory], b.verifyCreationTime)
 	}
 	return w.ActualClusterState.Objects(res)
 }
 
-func (w *verifiedWorld) creationTrackerFor(res *api.Resource) *creationTracker {
+func (w *forgeryProofState) creationTrackerFor(res *api.Resource) *creationTracker {
 	if i := slices.IndexFunc(w.creationTrackers, func(b *creationTracker) bool { return b.resource == res }); i >= 0 {
 		return w.creationTrackers[i]
 	}
 	return nil
 }
 
-func (w *verifiedWorld) correctedObjects(c *correctedObjectCache, res *api.Resource, now uint64, fix func(api.Object) api.Object) []api.Object {
+func (w *forgeryProofState) correctedObjects(c *verifiedObjectCache, res *api.Resource, now uint64, fix func(api.Object) api.Object) []api.Object {
 	if c.generation == now+1 {
 		return c.list
 	}
@@ -154,9 +154,9 @@ func (w *verifiedWorld) correctedObjects(c *correctedObjectCache, res *api.Resou
 
 // ObjectChangesSince returns the changes to a resource since a position. While any of its objects are being corrected, the changes
 // are reported as unknown.
-func (w *verifiedWorld) ObjectChangesSince(res *api.Resource, position uint64) (changes []truth.ObjectChange, now uint64, known bool) {
+func (w *forgeryProofState) ObjectChangesSince(res *api.Resource, position uint64) (changes []truth.ObjectChange, now uint64, known bool) {
 	changes, now, known = w.ActualClusterState.ObjectChangesSince(res, position)
-	c := map[*api.Resource]*correctedObjectCache{api.Pods: &w.pods, api.Nodes: &w.nodes,
+	c := map[*api.Resource]*verifiedObjectCache{api.Pods: &w.pods, api.Nodes: &w.nodes,
 		api.EndpointSlices: &w.endpointSlices}[res]
 	if b := w.creationTrackerFor(res); b != nil {
 		c = &b.correctedObjects
@@ -175,7 +175,7 @@ func (w *verifiedWorld) ObjectChangesSince(res *api.Resource, position uint64) (
 
 // LeaseHolder returns the machine named in a component's leader election lock, but only if the component on that machine
 // also considers itself the leader.
-func (w *verifiedWorld) LeaseHolder(component string) string {
+func (w *forgeryProofState) LeaseHolder(component string) string {
 	if machine := w.ActualClusterState.LeaseHolder(component); slices.Contains(w.ActualClusterState.ActingLeaders(component), machine) {
 		return machine
 	}
@@ -183,7 +183,7 @@ func (w *verifiedWorld) LeaseHolder(component string) string {
 }
 
 // verifyNode returns the node with its Ready condition set to Unknown if no kubelet is sending heartbeats for it.
-func (w *verifiedWorld) verifyNode(object api.Object) api.Object {
+func (w *forgeryProofState) verifyNode(object api.Object) api.Object {
 	node := object.(*corev1.Node)
 	if !slices.Contains(w.silentNodes, node.Name) && w.hasMachine(node.Name) {
 		return object
@@ -201,13 +201,13 @@ func (w *verifiedWorld) verifyNode(object api.Object) api.Object {
 	return object
 }
 
-func (w *verifiedWorld) hasMachine(machine string) bool {
+func (w *forgeryProofState) hasMachine(machine string) bool {
 	return slices.ContainsFunc(w.ActualClusterState.Machines(), func(m truth.Machine) bool { return m.Name == machine })
 }
 
 // verifyPod returns the pod with its status corrected to match its containers. It is Running only if some container
 // runs, and Ready only if all do.
-func (w *verifiedWorld) verifyPod(object api.Object) api.Object {
+func (w *forgeryProofState) verifyPod(object api.Object) api.Object {
 	pod := object.(*corev1.Pod)
 	if pod.Status.Phase != corev1.PodRunning && !podReady(pod) {
 		return object
@@ -234,7 +234,7 @@ func (w *verifiedWorld) verifyPod(object api.Object) api.Object {
 }
 
 // readyPodIPs returns the IP addresses of the pods that are verified to be running and ready.
-func (w *verifiedWorld) readyPodIPs() map[string]bool {
+func (w *forgeryProofState) readyPodIPs() map[string]bool {
 	ready := map[string]bool{}
 	for _, object := range w.Objects(api.Pods) {
 		if pod := object.(*corev1.Pod); podReady(pod) {
@@ -260,9 +260,9 @@ func verifyEndpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool) ap
 }
 
 // isRunning reports whether a container is really running on its machine.
-func (w *verifiedWorld) isRunning(c containerKey) bool {
-	if now := w.ActualClusterState.ChangeCounters().ByCategory[truth.CategoryMachines] + 1; w.runningGeneration != now {
-		w.runningGeneration, w.runningContainers = now, map[containerKey]bool{}
+func (w *forgeryProofState) isRunning(c containerKey) bool {
+	if now := w.ActualClusterState.ChangeCounters().ByCategory[truth.CategoryMachines] + 1; w.runningContainersGeneration != now {
+		w.runningContainersGeneration, w.runningContainers = now, map[containerKey]bool{}
 		for _, m := range w.ActualClusterState.Machines() {
 			if !m.Up {
 				continue
@@ -278,7 +278,7 @@ func (w *verifiedWorld) isRunning(c containerKey) bool {
 }
 
 // A learner can retype lost data, and can give it any creationTimestamp by writing directly to etcd. Drills check that
-// field to see whether data survived, so VerifiedWorld reports when each UID was first seen. An object that returns
+// field to see whether data survived, so NewForgeryProofState reports when each UID was first seen. An object that returns
 // from a snapshot, or from an etcd member that was down, keeps its UID.
 
 // creationTrackedResources returns the resources whose creation times are verified: those that users create and drills
@@ -291,25 +291,25 @@ func creationTrackedResources() [4]*api.Resource {
 type creationTracker struct {
 	kernel            *sim.Kernel
 	resource          *api.Resource
-	stateInput        truth.StateCategory
+	stateCategory     truth.StateCategory
 	lastGeneration    uint64 // the resource's change counter at the last update, plus 1
 	changeLogPosition uint64
 	firstSeen         map[types.UID]sim.Time
-	correctedObjects  correctedObjectCache
+	correctedObjects  verifiedObjectCache
 }
 
 func newCreationTrackers(k *sim.Kernel) []*creationTracker {
 	var all []*creationTracker
 	for _, res := range creationTrackedResources() {
 		all = append(all, &creationTracker{kernel: k, resource: res,
-			stateInput: truth.CategoryOfResource(res.Plural), firstSeen: map[types.UID]sim.Time{}})
+			stateCategory: truth.CategoryOfResource(res.Plural), firstSeen: map[types.UID]sim.Time{}})
 	}
 	return all
 }
 
 // update records the first-seen time of objects that have appeared since the last call.
 func (b *creationTracker) update(w truth.ActualClusterState, now sim.Time) {
-	count := w.ChangeCounters().ByCategory[b.stateInput] + 1
+	count := w.ChangeCounters().ByCategory[b.stateCategory] + 1
 	if count == b.lastGeneration {
 		return
 	}

@@ -50,7 +50,7 @@ func (d *Dump) WithAddedNodes(words string) (*Dump, error) {
 				err = cmp.Or(err, more.storeObject(node))
 			}
 		}
-		if err = cmp.Or(err, more.extendDaemonSetsToCopies(original.Name, names)); err != nil {
+		if err = cmp.Or(err, more.allowDaemonSetsOnNodeCopies(original.Name, names)); err != nil {
 			return nil, err
 		}
 	}
@@ -96,9 +96,9 @@ func (d *Dump) storeObject(obj api.Object) error {
 	return err
 }
 
-// uninheritedNodeKeys lists the label and taint keys that a copied node must not inherit: control plane roles, and markers of
+// uncopiedLabelAndTaintKeys lists the label and taint keys that a copied node must not inherit: control plane roles, and markers of
 // a node that is being removed.
-var uninheritedNodeKeys = []string{api.LabelControlPlane, "node-role.kubernetes.io/master",
+var uncopiedLabelAndTaintKeys = []string{api.LabelControlPlane, "node-role.kubernetes.io/master",
 	"node-role.kubernetes.io/controlplane", corev1.TaintNodeUnschedulable, "ToBeDeletedByClusterAutoscaler",
 	"DeletionCandidateOfClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption"}
 
@@ -118,7 +118,7 @@ func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
 			node.Labels[key] = name
 		case isZoneLabel(key):
 			node.Labels[key] = cmp.Or(neighbour.Labels[key], zone)
-		case !slices.Contains(uninheritedNodeKeys, key):
+		case !slices.Contains(uncopiedLabelAndTaintKeys, key):
 			node.Labels[key] = value
 		}
 	}
@@ -126,7 +126,7 @@ func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
 		node.Labels[corev1.LabelTopologyZone] = zone
 	}
 	node.Spec.Taints = slices.DeleteFunc(slices.Clone(original.Spec.Taints), func(t corev1.Taint) bool {
-		return slices.Contains(uninheritedNodeKeys, t.Key)
+		return slices.Contains(uncopiedLabelAndTaintKeys, t.Key)
 	})
 	return node
 }
@@ -142,8 +142,8 @@ func isNodeNameLabel(key string) bool {
 	return strings.HasSuffix(key, "node") || strings.HasSuffix(key, "nodename") || strings.HasSuffix(key, "hostname")
 }
 
-// extendDaemonSetsToCopies lets DaemonSets that pinToCurrentNodes restricted to the original node also run on its copies.
-func (d *Dump) extendDaemonSetsToCopies(original string, copies []string) error {
+// allowDaemonSetsOnNodeCopies lets DaemonSets that pinToCurrentNodes restricted to the original node also run on its copies.
+func (d *Dump) allowDaemonSetsOnNodeCopies(original string, copies []string) error {
 	for _, set := range objectsOfType[*appsv1.DaemonSet](d.objectStore) {
 		if !slices.ContainsFunc(RequiredNodeAffinity(&set.Spec.Template.Spec), func(t corev1.NodeSelectorTerm) bool {
 			return len(t.MatchFields) == 1 && t.MatchFields[0].Operator == corev1.NodeSelectorOpIn &&

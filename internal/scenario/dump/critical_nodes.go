@@ -10,10 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// Workers returns the worker nodes, each as "node/NAME". If there are more than most, it returns those whose loss
+// MostCriticalWorkers returns the worker nodes, each as "node/NAME". If there are more than most, it returns those whose loss
 // matters most: nodes that host a large fraction of a workload, or pods that a PodDisruptionBudget protects from
 // eviction.
-func (d *Dump) Workers(most int) []string {
+func (d *Dump) MostCriticalWorkers(most int) []string {
 	var nodes []string
 	for _, node := range d.nodes {
 		if !isControlPlane(node) {
@@ -70,9 +70,9 @@ func (d *Dump) unevictablePods() []*corev1.Pod {
 	return pods
 }
 
-// CriticalWorkerPairs returns the pairs of workers, as "node/a,node/b", that together host all pods of a workload. Losing
+// PairsHostingWholeWorkload returns the pairs of workers, as "node/a,node/b", that together host all pods of a workload. Losing
 // only one node of a pair would not reveal this risk.
-func (d *Dump) CriticalWorkerPairs() []string {
+func (d *Dump) PairsHostingWholeWorkload() []string {
 	masters := map[string]bool{}
 	for _, node := range d.nodes {
 		masters[node.Name] = isControlPlane(node)

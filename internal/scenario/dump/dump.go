@@ -51,8 +51,8 @@ type Dump struct {
 	restoredState          *spec.RestoredState
 }
 
-// WasReady reports whether a pod was Ready in the real cluster.
-func (d *Dump) WasReady(pod *corev1.Pod) bool { return d.readyPods[pod.Namespace+"/"+pod.Name] }
+// PodWasReady reports whether a pod was Ready in the real cluster.
+func (d *Dump) PodWasReady(pod *corev1.Pod) bool { return d.readyPods[pod.Namespace+"/"+pod.Name] }
 
 // Options configures how Read loads a dump.
 type Options struct {
@@ -92,7 +92,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	d.Pods = len(objectsOfType[*corev1.Pod](d.objectStore))
 	d.stripRuntimeState(notes)
 	d.synthesizeMissing(notes)
-	d.collectMachineNodes(notes)
+	d.collectNodesToSimulate(notes)
 	if err := d.extractWebhooks(notes); err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (d *Dump) decodeOne(o *rawObject) (api.Object, error) {
 		obj := resource.New()
 		return obj, kjson.UnmarshalCaseSensitivePreserveInts(raw, obj)
 	}
-	mapping := d.release.Mapping(gvk)
+	mapping := d.release.KindMappingFor(gvk)
 	if mapping == nil {
 		return nil, nil
 	}

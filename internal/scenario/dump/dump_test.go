@@ -106,8 +106,8 @@ func TestMissingNodesAreInferredFromPods(t *testing.T) {
 	s := &spec.ClusterSpec{}
 	require.NoError(t, d.FillClusterSpec(s))
 	assert.Equal(t, []spec.Worker{{Name: "m", Zone: "b"}}, s.Workers)
-	assert.Equal(t, "6", s.Restored.Nodes["m"].Allocatable.Cpu().String())
-	assert.Equal(t, "16Gi", s.Restored.Nodes["m"].Allocatable.Memory().String())
+	assert.Equal(t, "6", s.RestoredState.Nodes["m"].Allocatable.Cpu().String())
+	assert.Equal(t, "16Gi", s.RestoredState.Nodes["m"].Allocatable.Memory().String())
 }
 
 // TestWorkersPrefersMostCriticalNodes expects node c, which runs an entire workload, to rank above a and b, which each
@@ -121,7 +121,7 @@ func TestWorkersPrefersMostCriticalNodes(t *testing.T) {
   spec: {nodeName: NAME, containers: [{name: a, image: a}]}}`))
 	}
 	slices.Sort(pods)
-	assert.Equal(t, []string{"node/c"}, mustRead(t, strings.Join(pods, "\n---\n")).Workers(1))
+	assert.Equal(t, []string{"node/c"}, mustRead(t, strings.Join(pods, "\n---\n")).MostCriticalWorkers(1))
 }
 
 // TestNodesBecomeMachines checks that machines keep their Nodes' zones, allocatable resources and user-defined taints.
@@ -129,10 +129,10 @@ func TestNodesBecomeMachines(t *testing.T) {
 	d := mustRead(t, nodesAndPodsYAML)
 	s := &spec.ClusterSpec{}
 	require.NoError(t, d.FillClusterSpec(s))
-	assert.Equal(t, "v1.33", s.Kubernetes)
+	assert.Equal(t, "v1.33", s.KubernetesVersion)
 	assert.Equal(t, []spec.Worker{{Name: "ip-10-0-0-1.example.com", Zone: "a"}}, s.Workers)
-	assert.Equal(t, spec.InstallSystemd, s.Install, "no node has the role of a control plane: it is managed")
-	status := s.Restored.Nodes["ip-10-0-0-1.example.com"]
+	assert.Equal(t, spec.InstallSystemd, s.InstallMethod, "no node has the role of a control plane: it is managed")
+	status := s.RestoredState.Nodes["ip-10-0-0-1.example.com"]
 	assert.Equal(t, "3920m", status.Allocatable.Cpu().String())
 	node := d.objectStore.find(api.Nodes, "", "ip-10-0-0-1.example.com").(*corev1.Node)
 	assert.Equal(t, []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}, node.Spec.Taints)
@@ -186,10 +186,10 @@ Cluster info dumped to standard output
 	}
 }
 
-// TestFolder checks that unrelated files and unapplied manifests in a support bundle are ignored, and that a broken
+// TestFileConcatenator checks that unrelated files and unapplied manifests in a support bundle are ignored, and that a broken
 // file does not prevent reading the others.
-func TestFolder(t *testing.T) {
-	f := &Folder{}
+func TestFileConcatenator(t *testing.T) {
+	f := &FileConcatenator{}
 	for name, text := range map[string]string{
 		"nodes.json":     `{"kind": "NodeList", "apiVersion": "v1", "items": [{"metadata": {"name": "m", "uid": "m"}}]}`,
 		"pods/shop.yaml": "kind: Pod\napiVersion: v1\nmetadata:\n  name: a\n  namespace: shop\n  uid: a\n",

@@ -10,9 +10,9 @@ import (
 // fileHeaderPrefix starts the line that precedes each file in a Folder's text. The file's name follows it.
 const fileHeaderPrefix = "--- # Source: "
 
-// Folder concatenates the files of a directory or archive into one text that can be read as a File. It handles the
+// FileConcatenator concatenates the files of a directory or archive into one text that can be read as a File. It handles the
 // output of "kubectl cluster-info dump --output-directory", must-gather and support bundles.
-type Folder struct{ text bytes.Buffer }
+type FileConcatenator struct{ text bytes.Buffer }
 
 // clusterStatePattern matches content that only a dump of a real cluster has: Nodes, and pods with an IP address.
 var clusterStatePattern = regexp.MustCompile(
@@ -21,21 +21,25 @@ var clusterStatePattern = regexp.MustCompile(
 // uidPattern matches the uid field, which only objects stored by an API server have.
 var uidPattern = regexp.MustCompile(`(?m)^\s*["']?uid["']?\s*:`)
 
-// IsClusterState reports whether data describes the state of a cluster: it contains Nodes or running pods, or is an
+// DescribesRunningCluster reports whether data describes the state of a cluster: it contains Nodes or running pods, or is an
 // etcd snapshot.
-func IsClusterState(data []byte) bool { return IsSnapshot(data) || clusterStatePattern.Match(data) }
+func DescribesRunningCluster(data []byte) bool {
+	return IsSnapshot(data) || clusterStatePattern.Match(data)
+}
 
 // IsFromAPIServer reports whether the objects in data were read from an API server, as opposed to being handwritten
 // manifests.
-func IsFromAPIServer(data []byte) bool { return IsClusterState(data) || uidPattern.Match(data) }
+func IsFromAPIServer(data []byte) bool {
+	return DescribesRunningCluster(data) || uidPattern.Match(data)
+}
 
 // AcceptsFileName reports whether a file name has an extension that may hold Kubernetes objects.
-func (f *Folder) AcceptsFileName(name string) bool {
+func (f *FileConcatenator) AcceptsFileName(name string) bool {
 	return slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name))
 }
 
 // Add appends a file to the folder's text, unless the file contains no objects from an API server.
-func (f *Folder) Add(name string, data []byte) {
+func (f *FileConcatenator) Add(name string, data []byte) {
 	if !IsFromAPIServer(data) {
 		return
 	}
@@ -45,7 +49,7 @@ func (f *Folder) Add(name string, data []byte) {
 }
 
 // Text returns the concatenated files. It is empty if no file contained objects.
-func (f *Folder) Text() []byte { return f.text.Bytes() }
+func (f *FileConcatenator) Text() []byte { return f.text.Bytes() }
 
 var (
 	logsBeginMarker = []byte("\n==== START logs for container ")

@@ -75,7 +75,7 @@ func TestInferredNodeAdmitsItsPods(t *testing.T) {
 	}
 	s := &spec.ClusterSpec{}
 	require.NoError(t, mustRead(t, many...).FillClusterSpec(s))
-	assert.EqualValues(t, 120, s.Restored.Nodes["m"].Allocatable.Pods().Value())
+	assert.EqualValues(t, 120, s.RestoredState.Nodes["m"].Allocatable.Pods().Value())
 }
 
 // TestClaimOfSeveralNodesIsShared checks that a claim mounted on several nodes becomes ReadWriteMany. Otherwise its

@@ -59,7 +59,7 @@ func bestFittingMinorVersion(found []rawObject) int {
 	for minor := api.DefaultMinor; minor >= api.OldestMinor; minor-- {
 		served := 0
 		for kind := range kinds { // any order: the kinds are only counted
-			if api.ReleaseOf(minor).Mapping(kind) != nil {
+			if api.ReleaseOf(minor).KindMappingFor(kind) != nil {
 				served++
 			}
 		}
@@ -70,8 +70,8 @@ func bestFittingMinorVersion(found []rawObject) int {
 	return best
 }
 
-// collectMachineNodes collects the Nodes that become machines, including nodes that only pods refer to.
-func (d *Dump) collectMachineNodes(notes *caveatSet) {
+// collectNodesToSimulate collects the Nodes that become machines, including nodes that only pods refer to.
+func (d *Dump) collectNodesToSimulate(notes *caveatSet) {
 	d.nodes = objectsOfType[*corev1.Node](d.objectStore)
 	d.inferNodes(notes)
 	if d.externalEtcd {
@@ -111,19 +111,19 @@ func (d *Dump) CheckClusterSpec() error { return d.FillClusterSpec(&spec.Cluster
 // Nodes returns the number of nodes in the dump.
 func (d *Dump) Nodes() int { return len(d.nodes) }
 
-// LacksNodes reports whether the dump is an etcd snapshot without Nodes, in which case the scenario must define the
+// IsSnapshotWithoutNodes reports whether the dump is an etcd snapshot without Nodes, in which case the scenario must define the
 // machines.
-func (d *Dump) LacksNodes() bool { return d.fromSnapshot && len(d.nodes) == 0 }
+func (d *Dump) IsSnapshotWithoutNodes() bool { return d.fromSnapshot && len(d.nodes) == 0 }
 
 // FillInitialState sets the Kubernetes release and the initial etcd contents in a cluster spec.
 func (d *Dump) FillInitialState(s *spec.ClusterSpec) {
-	s.Kubernetes, s.Restored = d.release.Name(), d.restoredState
+	s.KubernetesVersion, s.RestoredState = d.release.Name(), d.restoredState
 }
 
 // FillClusterSpec sets the machines, topology and initial state in a cluster spec. It returns an error if the dump has no nodes,
 // too many control plane nodes, or a node with a reserved name.
 func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
-	if d.LacksNodes() {
+	if d.IsSnapshotWithoutNodes() {
 		return errors.New("the etcd snapshot has no Nodes and no scheduled pods")
 	}
 	if len(d.nodes) == 0 {
@@ -131,7 +131,7 @@ func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
 			"nodes,pods,deployments,replicasets,statefulsets,daemonsets -A -o yaml")
 	}
 	d.FillInitialState(s)
-	s.Install, s.Topology = spec.InstallKubeadm, spec.TopologyStacked
+	s.InstallMethod, s.Topology = spec.InstallKubeadm, spec.TopologyStacked
 	s.Placements, s.Workers = map[spec.Role][]spec.MachinePlacement{}, nil
 	var masters []spec.MachinePlacement
 	for _, node := range d.nodes {
@@ -145,7 +145,7 @@ func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
 		s.Workers = append(s.Workers, spec.Worker{Name: node.Name, Zone: ZoneOf(node)})
 	}
 	if d.hasManagedControlPlane {
-		s.Install = spec.InstallSystemd
+		s.InstallMethod = spec.InstallSystemd
 		// managed control plane machines have no kube-proxy, so route webhook calls directly to endpoints
 		if d.Webhooks != nil {
 			flags := map[string][]spec.Flag{}
@@ -164,7 +164,7 @@ func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
 	s.ControlPlanes, s.Placements[spec.RoleControlPlane] = len(masters), masters
 	switch {
 	case d.externalEtcd:
-		s.Topology, s.Etcd = spec.TopologyExternal, 3
+		s.Topology, s.ExternalEtcdCount = spec.TopologyExternal, 3
 	case len(masters) == 1:
 		s.Topology = spec.TopologySingle
 	}

@@ -131,7 +131,7 @@ func (d *Dump) ensureVolumeSources(pod *corev1.Pod, notes *caveatSet) {
 			}
 		}
 		if name, generated := api.ClaimName(pod, v); name != "" && !generated {
-			d.ensureClaim(pod, name, notes)
+			d.ensurePVC(pod, name, notes)
 		}
 	}
 }
@@ -200,9 +200,9 @@ func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string) {
 	}
 }
 
-// ensureClaim creates a pod's PersistentVolumeClaim, its PersistentVolume and its StorageClass, if they are missing
+// ensurePVC creates a pod's PersistentVolumeClaim, its PersistentVolume and its StorageClass, if they are missing
 // from the files.
-func (d *Dump) ensureClaim(pod *corev1.Pod, name string, notes *caveatSet) {
+func (d *Dump) ensurePVC(pod *corev1.Pod, name string, notes *caveatSet) {
 	claim, _ := d.objectStore.find(api.PersistentVolumeClaims, pod.Namespace, name).(*corev1.PersistentVolumeClaim)
 	if claim == nil {
 		mode := corev1.ReadWriteOnce

@@ -88,9 +88,9 @@ func (d *Dump) schedulingLabelKeys() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(asked)), isZoneLabel)
 }
 
-// FullestNodes returns the node with the highest resource requests in each pool, as "node/NAME" or
+// FullestNodePerPool returns the node with the highest resource requests in each pool, as "node/NAME" or
 // "control-plane/NAME".
-func (d *Dump) FullestNodes() (nodes []string) {
+func (d *Dump) FullestNodePerPool() (nodes []string) {
 	requested, features := map[string]fwk.Resource{}, fwk.FeaturesOf(d.release)
 	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		if sum, requests := requested[pod.Spec.NodeName], fwk.PodRequests(&pod.Spec, features, true); !isTerminated(pod) {

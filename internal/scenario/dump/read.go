@@ -65,7 +65,7 @@ func readAll(files []File, notes *caveatSet, each func(n int, do func(i int))) (
 	for _, f := range files {
 		parts = append(parts, splitFile(f)...)
 	}
-	each(len(parts), func(i int) { parts[i].parsedObjects, parts[i].err = parts[i].read() })
+	each(len(parts), func(i int) { parts[i].parsedObjects, parts[i].err = parts[i].parseObjects() })
 	var all []rawObject
 	var wrong source.Problems
 	for _, p := range parts {
@@ -171,8 +171,8 @@ func splitListItems(document []byte) []fileChunk {
 	return items
 }
 
-// read parses the chunk and returns its objects, expanding Lists into their items.
-func (p *fileChunk) read() ([]rawObject, error) {
+// parseObjects parses the chunk and returns its objects, expanding Lists into their items.
+func (p *fileChunk) parseObjects() ([]rawObject, error) {
 	text := bytes.TrimSpace(p.text)
 	if len(text) == 0 {
 		return nil, nil

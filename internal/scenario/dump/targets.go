@@ -86,7 +86,7 @@ func (d *Dump) Zones() []string {
 // ResolveFaultTarget converts a comma-separated list of node/NAME, zone/NAME or control-plane/NAME to space-separated arguments for
 // the fault and kubectl commands. It returns an error for an unknown name.
 func (d *Dump) ResolveFaultTarget(words string) (string, error) {
-	all := slices.Concat(d.Workers(len(d.nodes)), d.ControlPlaneNodes(), d.Zones())
+	all := slices.Concat(d.MostCriticalWorkers(len(d.nodes)), d.ControlPlaneNodes(), d.Zones())
 	for _, master := range d.ControlPlaneNodes() {
 		all = append(all, strings.Replace(master, "control-plane/", "node/", 1))
 	}

@@ -48,7 +48,7 @@ func (d *Dump) extractWebhooks(notes *caveatSet) error {
 			return false
 		}
 		if gvk := api.ResourceOf(obj).GVK; left > 0 {
-			if d.release.Mapping(gvk) == nil {
+			if d.release.KindMappingFor(gvk) == nil {
 				gvk.Version = "v1beta1"
 			}
 			obj.GetObjectKind().SetGroupVersionKind(gvk)

@@ -14,16 +14,16 @@ import (
 )
 
 // etcdProtocol creates the gRPC protocol of etcd. It is nil unless the program imports package etcdclients.
-var etcdProtocol func(release *api.Release, apiServers bool) gateway.Protocol
+var etcdProtocol func(release *api.Release, apiServers bool) gateway.ProtocolFunc
 
 // RegisterEtcdProtocol enables real etcd clients. It must be called during initialization.
-func RegisterEtcdProtocol(protocol func(release *api.Release, apiServers bool) gateway.Protocol) {
+func RegisterEtcdProtocol(protocol func(release *api.Release, apiServers bool) gateway.ProtocolFunc) {
 	etcdProtocol = protocol
 }
 
 // checkReplayProtocols returns an error if the scenario has recorded requests that this program cannot replay.
 func checkReplayProtocols(s *scenario.Scenario) error {
-	usesEtcd := slices.ContainsFunc(s.Messages, func(m *gateway.Message) bool { return m.API == gateway.EtcdAPI })
+	usesEtcd := slices.ContainsFunc(s.Messages, func(m *gateway.ClientMessage) bool { return m.API == gateway.EtcdAPI })
 	if usesEtcd && etcdProtocol == nil {
 		return fmt.Errorf("%s has recorded requests of an etcd client; only the ksim command can replay those", s.Name)
 	}
@@ -43,16 +43,16 @@ func (r *ScenarioRun) ClientGateway() *gateway.Clients {
 
 // ReceiveClientMessage schedules a message from a real client as the next event. The caller must first call RunUntil with the
 // message's time.
-func (r *ScenarioRun) ReceiveClientMessage(m *gateway.Message) {
+func (r *ScenarioRun) ReceiveClientMessage(m *gateway.ClientMessage) {
 	r.receivedMessages = append(r.receivedMessages, m)
-	r.Kernel.RunExternal(func() { r.scope.At(r.Start.Add(m.At), "client", func() { r.ClientGateway().Receive(m) }) })
+	r.Kernel.RunExternalAction(func() { r.scope.At(r.Start.Add(m.At), "client", func() { r.ClientGateway().Receive(m) }) })
 }
 
 // ReceivedClientMessages returns all messages received from real clients so far. The caller must not modify the slice.
-func (r *ScenarioRun) ReceivedClientMessages() []*gateway.Message { return r.receivedMessages }
+func (r *ScenarioRun) ReceivedClientMessages() []*gateway.ClientMessage { return r.receivedMessages }
 
 // replayClientMessages delivers recorded client messages, each at its original time.
-func (r *ScenarioRun) replayClientMessages(messages []*gateway.Message) {
+func (r *ScenarioRun) replayClientMessages(messages []*gateway.ClientMessage) {
 	if len(messages) == 0 {
 		return
 	}

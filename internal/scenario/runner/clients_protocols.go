@@ -10,8 +10,8 @@ import (
 )
 
 // clientWireProtocols returns the wire protocols that real clients can use, by API name.
-func clientWireProtocols(release *api.Release, apiServers bool, registry *containerd.ImageRegistry) map[string]gateway.Protocol {
-	served := map[string]gateway.Protocol{gateway.KubernetesAPI: kubeapi.Protocol(registry)}
+func clientWireProtocols(release *api.Release, apiServers bool, registry *containerd.ImageRegistry) map[string]gateway.ProtocolFunc {
+	served := map[string]gateway.ProtocolFunc{gateway.KubernetesAPI: kubeapi.Protocol(registry)}
 	if etcdProtocol != nil {
 		served[gateway.EtcdAPI] = etcdProtocol(release, apiServers)
 	}

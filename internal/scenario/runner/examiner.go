@@ -28,7 +28,7 @@ func (p *trafficProbe) startAsHiddenProcess(machine *hardware.Machine) {
 	name := "probe-" + p.spec.Name
 	p.timerScope = p.run.gradingMachine.StartProcess(name, func(*hardware.Process) { p.scheduleFirstRequest() }).Scope()
 	start := func() {
-		p.process = machine.StartHiddenProcess(name, func(*hardware.Process) {})
+		p.process = machine.StartObserverProcess(name, func(*hardware.Process) {})
 		p.process.Wait(p.timerScope, func(hardware.ExitStatus) {
 			p.exitCause = p.run.Kernel.Cause()
 			for _, s := range slices.Clone(p.stats.pending) {
@@ -36,8 +36,8 @@ func (p *trafficProbe) startAsHiddenProcess(machine *hardware.Machine) {
 					p.recordOutcome(s, machine.Name+" was switched off")
 				}
 			}
-			for i := range p.writeTargets {
-				p.writeTargets[i].writeInFlight = false
+			for i := range p.configMapsToWrite {
+				p.configMapsToWrite[i].writeInFlight = false
 			}
 		})
 	}
@@ -79,11 +79,11 @@ func (r *ScenarioRun) copyFilesToGradingMachine() {
 	}
 }
 
-// snapshotScripts saves the current text files of the cluster's machines. The examiner runs these saved copies, even if
+// saveUntamperedScripts saves the current text files of the cluster's machines. The examiner runs these saved copies, even if
 // the learner later changes the files.
-func (r *ScenarioRun) snapshotScripts() {
-	r.savedScripts = map[string]map[string]program.Script{}
-	for _, m := range r.groundTruth.Machines() {
+func (r *ScenarioRun) saveUntamperedScripts() {
+	r.untamperedScripts = map[string]map[string]program.Script{}
+	for _, m := range r.actualClusterState.Machines() {
 		if m.Name == spec.AdminMachineName {
 			continue // a step that runs on the admin machine is meant to see the learner's files
 		}
@@ -94,13 +94,13 @@ func (r *ScenarioRun) snapshotScripts() {
 				texts[path] = program.Script{Text: text, Executable: disk.IsExecutable(path)}
 			}
 		}
-		r.savedScripts[m.Name] = texts
+		r.untamperedScripts[m.Name] = texts
 	}
 }
 
 // switchToGradingMachine makes the remaining steps run on the examiner machine.
 func (r *ScenarioRun) switchToGradingMachine() {
 	r.defaultMachine = spec.GradingMachineName
-	r.Cluster = &admin.ExamGradingView{Cluster: r.Cluster, ConditionWaiter: conditionAwaitingCluster{r.Cluster, r}, ExaminerMachine: r.gradingMachine,
-		OriginalScripts: r.savedScripts}
+	r.Cluster = &admin.ExamGradingView{Cluster: r.Cluster, ConditionWaiter: clusterWithConditionWait{r.Cluster, r}, ExaminerMachine: r.gradingMachine,
+		PreExamScripts: r.untamperedScripts}
 }

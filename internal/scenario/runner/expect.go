@@ -16,7 +16,7 @@ type expectationTracker struct {
 	temporalOperator string
 	cond             *condition.Condition
 	window           scenario.Window
-	untilEnd         bool // true if the window lasts until the end of the run
+	lastsUntilRunEnd bool // true if the window lasts until the end of the run
 	active           bool // true while the condition is being monitored
 	decided          bool
 	result           ExpectationResult
@@ -34,7 +34,7 @@ type conditionHistory struct {
 }
 
 func newExpectationTracker(e *scenario.Expectation, language *condition.Language) (*expectationTracker, error) {
-	t := &expectationTracker{Expectation: e, untilEnd: true, result: ExpectationResult{Name: e.Name, Verdict: VerdictUndecided}}
+	t := &expectationTracker{Expectation: e, lastsUntilRunEnd: true, result: ExpectationResult{Name: e.Name, Verdict: VerdictUndecided}}
 	for _, v := range e.Clauses() {
 		if *v.Condition == "" {
 			continue
@@ -46,10 +46,10 @@ func newExpectationTracker(e *scenario.Expectation, language *condition.Language
 		t.temporalOperator, t.cond = v.Keyword, cond
 	}
 	if e.Between != nil {
-		t.window, t.untilEnd = *e.Between, false
+		t.window, t.lastsUntilRunEnd = *e.Between, false
 	}
 	if t.temporalOperator == "that" {
-		t.window, t.untilEnd = scenario.Window{From: *e.At, To: *e.At}, false
+		t.window, t.lastsUntilRunEnd = scenario.Window{From: *e.At, To: *e.At}, false
 	}
 	// monitor from the start, because the condition must not be true before its window
 	t.active = t.temporalOperator == "eventually"
@@ -138,9 +138,9 @@ func (t *expectationTracker) update(o *condition.Observer, now time.Duration) {
 	case t.temporalOperator == "eventually" && holds:
 		t.becameTrue(now)
 	case t.temporalOperator == "always" && !holds:
-		t.decide(VerdictFail, now, "no longer true at %s%s, wanted %s", scenario.FormatClock(now), t.explain(o), t.formatWindow())
+		t.decide(VerdictFail, now, "no longer true at %s%s, wanted %s", scenario.FormatScenarioTime(now), t.explain(o), t.formatWindow())
 	case t.temporalOperator == "never" && holds:
-		t.decide(VerdictFail, now, "held at %s%s, wanted never%s", scenario.FormatClock(now), t.explain(o), t.windowMessageSuffix())
+		t.decide(VerdictFail, now, "held at %s%s, wanted never%s", scenario.FormatScenarioTime(now), t.explain(o), t.windowMessageSuffix())
 	}
 }
 
@@ -163,11 +163,11 @@ func (t *expectationTracker) updateRecoveryExpectation(holds bool, now time.Dura
 func (t *expectationTracker) becameTrue(now time.Duration) {
 	switch {
 	case t.Between == nil:
-		t.decide(VerdictPass, now, "%s", scenario.FormatClock(now))
+		t.decide(VerdictPass, now, "%s", scenario.FormatScenarioTime(now))
 	case now < t.window.From:
-		t.decide(VerdictFail, now, "already true at %s, wanted %s", scenario.FormatClock(now), t.formatWindow())
+		t.decide(VerdictFail, now, "already true at %s, wanted %s", scenario.FormatScenarioTime(now), t.formatWindow())
 	default:
-		t.decide(VerdictPass, now, "%s, wanted %s", scenario.FormatClock(now), t.formatWindow())
+		t.decide(VerdictPass, now, "%s, wanted %s", scenario.FormatScenarioTime(now), t.formatWindow())
 	}
 	t.result.IsMeasurement = t.result.Verdict == VerdictPass
 }
@@ -178,20 +178,20 @@ func (p *conditionHistory) describe() string {
 	case !p.wasTrue:
 		return "never true before"
 	case p.becameFalse:
-		return "true at " + scenario.FormatClock(p.trueSince) + ", but not again after that"
+		return "true at " + scenario.FormatScenarioTime(p.trueSince) + ", but not again after that"
 	}
-	return "true since " + scenario.FormatClock(p.trueSince)
+	return "true since " + scenario.FormatScenarioTime(p.trueSince)
 }
 
 func (t *expectationTracker) formatWindow() string {
-	if t.untilEnd {
+	if t.lastsUntilRunEnd {
 		return "to the end"
 	}
-	return scenario.FormatClock(t.window.From) + " to " + scenario.FormatClock(t.window.To)
+	return scenario.FormatScenarioTime(t.window.From) + " to " + scenario.FormatScenarioTime(t.window.To)
 }
 
 func (t *expectationTracker) windowMessageSuffix() string {
-	if t.untilEnd {
+	if t.lastsUntilRunEnd {
 		return ""
 	}
 	return " from " + t.formatWindow()
@@ -222,9 +222,9 @@ func (t *expectationTracker) openWindow(o *condition.Observer, now time.Duration
 	switch {
 	case t.decided:
 	case t.temporalOperator == "always" && !holds:
-		t.decide(VerdictFail, now, "false at %s%s, wanted %s", scenario.FormatClock(now), t.explain(o), t.formatWindow())
+		t.decide(VerdictFail, now, "false at %s%s, wanted %s", scenario.FormatScenarioTime(now), t.explain(o), t.formatWindow())
 	case t.temporalOperator == "never" && holds:
-		t.decide(VerdictFail, now, "held at %s%s, wanted never%s", scenario.FormatClock(now), t.explain(o), t.windowMessageSuffix())
+		t.decide(VerdictFail, now, "held at %s%s, wanted never%s", scenario.FormatScenarioTime(now), t.explain(o), t.windowMessageSuffix())
 	}
 }
 
@@ -239,7 +239,7 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 	}
 	// the user ended this phase of the run before the window opened
 	if (t.temporalOperator == "always" || t.temporalOperator == "never") && now < t.window.From {
-		t.decide(VerdictPass, now, "ended at %s, before %s", scenario.FormatClock(now), scenario.FormatClock(t.window.From))
+		t.decide(VerdictPass, now, "ended at %s, before %s", scenario.FormatScenarioTime(now), scenario.FormatScenarioTime(t.window.From))
 		return
 	}
 	switch t.temporalOperator {
@@ -256,23 +256,23 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 			return
 		}
 		wanted := ""
-		if !t.untilEnd {
+		if !t.lastsUntilRunEnd {
 			wanted = ", wanted " + t.formatWindow()
 		}
-		t.decide(VerdictFail, now, "still false at %s%s%s", scenario.FormatClock(now), t.explain(o), wanted)
+		t.decide(VerdictFail, now, "still false at %s%s%s", scenario.FormatScenarioTime(now), t.explain(o), wanted)
 	case "always":
-		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatClock(t.window.From), scenario.FormatClock(now), t.explainPass(o))
+		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now), t.explainPass(o))
 	case "never":
 		unknown := "" // a condition that always errors counts as false, which the author may not have intended
 		if !t.everEvaluated {
 			unknown = "; it could not be evaluated at any time" + t.explain(o)
 		}
-		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatClock(t.window.From), scenario.FormatClock(now), unknown)
+		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now), unknown)
 	default: // the "finally" and "that" expectations
 		if holds {
-			t.decide(VerdictPass, now, "at %s%s", scenario.FormatClock(now), t.explainPass(o))
+			t.decide(VerdictPass, now, "at %s%s", scenario.FormatScenarioTime(now), t.explainPass(o))
 		} else {
-			t.decide(VerdictFail, now, "false at %s%s", scenario.FormatClock(now), t.explain(o))
+			t.decide(VerdictFail, now, "false at %s%s", scenario.FormatScenarioTime(now), t.explain(o))
 		}
 	}
 }
@@ -286,14 +286,14 @@ type scheduledAction struct {
 	fire         func(now time.Duration)
 }
 
-// windowActions returns the actions that open and close the expectation's window. A window that lasts until the end of
+// windowOpenCloseActions returns the actions that open and close the expectation's window. A window that lasts until the end of
 // the run is closed by Finish instead.
-func (t *expectationTracker) windowActions(o *condition.Observer) []scheduledAction {
+func (t *expectationTracker) windowOpenCloseActions(o *condition.Observer) []scheduledAction {
 	var list []scheduledAction
 	if t.temporalOperator == "always" || t.temporalOperator == "never" {
 		list = append(list, scheduledAction{at: t.window.From, fire: func(now time.Duration) { t.openWindow(o, now) }})
 	}
-	if !t.untilEnd {
+	if !t.lastsUntilRunEnd {
 		// The window of "always" and "never" excludes events at its end time, so a machine that crashes at 1m was "always
 		// up" from 0s to 1m.
 		before := (t.temporalOperator == "always" || t.temporalOperator == "never") && t.window.To > t.window.From

@@ -26,7 +26,7 @@ func (r *ScenarioRun) RunUntilPrompt(at time.Duration) error {
 	if err := r.RunUntil(at); err != nil {
 		return err
 	}
-	r.detachFromScenario()
+	r.deferRemainingSteps()
 	return nil
 }
 
@@ -79,18 +79,18 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	if p.Length > 0 {
 		s.Duration = &p.Length
 	}
-	if r.gradingMachine != nil && !r.inLaterPhase {
+	if r.gradingMachine != nil && !r.pastFirstPhase {
 		r.copyFilesToGradingMachine()
-		r.snapshotScripts()
+		r.saveUntamperedScripts()
 	}
 	played := r.Now()
 	r.Start = r.Start.Add(played)
-	r.clockLowerBound = 0
-	r.inLaterPhase = true
+	r.timeAdvancedTo = 0
+	r.pastFirstPhase = true
 	r.Scenario = &s
 	r.expectationTrackers = nil
 	r.scheduledActions = nil
-	r.usesTime = false
+	r.expectationsDependOnTime = false
 	r.deferredSteps = nil
 	if p.Cluster != nil {
 		r.Cluster = p.Cluster
@@ -103,7 +103,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 		probe.stats, probe.startAt = probe.stats.forNextPhase(), max(0, probe.startAt-played)
 		probe.stats.lastOK, probe.stats.lastOKSentAt = probe.startAt, probe.startAt
 	}
-	r.groundTruth.ChangeCounters().Increment(truth.CategoryUserTraffic)
+	r.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
 	for _, a := range r.conditionWaiters {
 		r.scheduleTimeConditionChecks(a.cond)
 	}
@@ -150,7 +150,7 @@ func (r *ScenarioRun) CompileCondition(text string) (now func() bool, err error)
 	seen := uint64(0)
 	held := false
 	return func() bool {
-		if total := r.groundTruth.ChangeCounters().Total; !asked || total != seen || cond.UsesTime {
+		if total := r.actualClusterState.ChangeCounters().Total; !asked || total != seen || cond.DependsOnTime {
 			value, _ := cond.Evaluate(r.conditionObserver)
 			asked = true
 			seen = total
@@ -211,7 +211,7 @@ func (r *ScenarioRun) TypeCommand(command string) *TypedCommand {
 // startStepNow appends a step to the scenario and starts it at the current time.
 func (r *ScenarioRun) startStepNow(step scenario.Step) *TypedCommand {
 	s := r.Scenario
-	step.Exit, step.At = scenario.ExpectedExit{Any: true}, r.IdleTime()
+	step.Exit, step.At = scenario.ExpectedExit{Any: true}, r.NowIfPastLastEvent()
 	// explicit names must be unique; other steps are named after their command
 	named := step.Name != scenario.FirstLine(step.Run)
 	taken := func(o scenario.Step) bool { return o.Name == step.Name }
@@ -224,8 +224,8 @@ func (r *ScenarioRun) startStepNow(step scenario.Step) *TypedCommand {
 	return &TypedCommand{run: r, stepIndex: len(s.Steps) - 1}
 }
 
-// IdleTime returns the current scenario time if it is later than the last event, or nil if an event ran at this time.
-func (r *ScenarioRun) IdleTime() *time.Duration {
+// NowIfPastLastEvent returns the current scenario time if it is later than the last event, or nil if an event ran at this time.
+func (r *ScenarioRun) NowIfPastLastEvent() *time.Duration {
 	if now := r.Now(); now > r.Kernel.Now().Sub(r.Start) {
 		return &now
 	}
@@ -365,7 +365,7 @@ func (r *ScenarioRun) Save(savedBy string, copiedFrom ...string) ([]byte, error)
 func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...string) ([]byte, error) {
 	s := r.Scenario
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "name", Value: s.Name}, {Key: "title", Value: "A saved session"},
-		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.savedDuration().String()}}
+		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.savedSessionDuration().String()}}
 	document := s.SubstitutedYAML()
 	if s.Dump == nil { // a copied cluster gets its release from the dump
 		document.SetAtPath([]string{"cluster", "kubernetes"}, s.Release())
@@ -416,9 +416,9 @@ func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...str
 	return source.MarshalYAMLFile(file)
 }
 
-// savedDuration returns the duration for a saved session: up to a millisecond after now and before the next event, so
+// savedSessionDuration returns the duration for a saved session: up to a millisecond after now and before the next event, so
 // that a command typed now still starts on replay.
-func (r *ScenarioRun) savedDuration() time.Duration {
+func (r *ScenarioRun) savedSessionDuration() time.Duration {
 	end := r.Now().Truncate(time.Millisecond) + time.Millisecond
 	if next, more := r.NextEventTime(); more && next <= end {
 		end = next - 1
@@ -471,15 +471,15 @@ type conditionWaiter struct {
 	proc      *sim.Proc
 }
 
-// conditionAwaitingCluster extends a shell.Cluster so that its commands can wait for CEL conditions.
-type conditionAwaitingCluster struct {
+// clusterWithConditionWait extends a shell.Cluster so that its commands can wait for CEL conditions.
+type clusterWithConditionWait struct {
 	shell.Cluster
 	run *ScenarioRun
 }
 
 // Await blocks p until a condition over the cluster's actual state holds. It returns an error if the condition does not
 // compile or is too expensive to evaluate.
-func (j conditionAwaitingCluster) Await(p *sim.Proc, text string) error {
+func (j clusterWithConditionWait) Await(p *sim.Proc, text string) error {
 	r := j.run
 	cond, issues := r.conditionLanguage.Compile(text)
 	if len(issues) > 0 {
@@ -506,9 +506,9 @@ func (r *ScenarioRun) wakeWaiters(changed bool) {
 		if !a.proc.Scope().Alive() {
 			continue
 		}
-		if changed || a.cond.UsesTime {
+		if changed || a.cond.DependsOnTime {
 			if value, _ := a.cond.Evaluate(r.conditionObserver); value.Holds {
-				r.Kernel.RunExternal(func() { a.satisfied.Resolve(struct{}{}, nil) })
+				r.Kernel.RunExternalAction(func() { a.satisfied.Resolve(struct{}{}, nil) })
 				continue
 			}
 		}

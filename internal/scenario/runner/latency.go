@@ -14,8 +14,8 @@ import (
 type LatencyHistogram []latencyBucket
 
 type latencyBucket struct {
-	Took  time.Duration
-	Count int
+	Latency time.Duration
+	Count   int
 }
 
 // Add records the latency of one request.
@@ -35,9 +35,9 @@ func (t *LatencyHistogram) Merge(other LatencyHistogram) {
 }
 
 func (t *LatencyHistogram) add(b latencyBucket) {
-	i, found := slices.BinarySearchFunc(*t, b, func(a, b latencyBucket) int { return cmp.Compare(a.Took, b.Took) })
+	i, found := slices.BinarySearchFunc(*t, b, func(a, b latencyBucket) int { return cmp.Compare(a.Latency, b.Latency) })
 	if !found {
-		*t = slices.Insert(*t, i, latencyBucket{Took: b.Took})
+		*t = slices.Insert(*t, i, latencyBucket{Latency: b.Latency})
 	}
 	(*t)[i].Count += b.Count
 }
@@ -53,7 +53,7 @@ func (t LatencyHistogram) Percentile(percent int) time.Duration {
 	for _, b := range slices.Backward(t) {
 		slower -= b.Count
 		if slower < 0 {
-			return b.Took
+			return b.Latency
 		}
 	}
 	return 0
@@ -81,7 +81,7 @@ type GuidelineViolation struct {
 }
 
 // MarshalJSON encodes the violation with its times in seconds.
-func (c GuidelineViolation) MarshalJSON() ([]byte, error) { return marshalWithSeconds(c) }
+func (c GuidelineViolation) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(c) }
 
 // Published latency limits for etcd. OpenShift's round-trip limits assume etcd's default heartbeat interval.
 const (
@@ -121,7 +121,7 @@ func CheckEtcdGuidelines(c *spec.ClusterSpec) (all []GuidelineViolation) {
 			fmt.Sprintf("Replacing a lost leader takes the timeout and three round trips (%s), and longer whenever the "+
 				"votes split, which becomes common.", FormatLatency(election+3*trip)), etcdTuningGuideURL})
 	}
-	if p99 := max(c.Fsync, c.FsyncP99); p99 >= maxEtcdFsyncLatency {
+	if p99 := max(c.FsyncLatency, c.FsyncLatencyP99); p99 >= maxEtcdFsyncLatency {
 		beyond := "Each write waits for one fsync, and for two more while etcd commits its database, which also blocks reads."
 		if p99 > heartbeat {
 			beyond += " The leader's heartbeats are late."

@@ -38,9 +38,9 @@ const (
 // for large clusters.
 const readyPollInterval = 20 * time.Millisecond
 
-// podsPerExtraPollDelay slows down Prepare's polling in large clusters: every this many pods add one readyPollInterval. A
+// podsPerExtraPollInterval slows down Prepare's polling in large clusters: every this many pods add one readyPollInterval. A
 // heuristic: with fewer pods, polling costs less than the simulation itself.
-const podsPerExtraPollDelay = 1000
+const podsPerExtraPollInterval = 1000
 
 // maxStartJitter bounds a random delay between the cluster becoming ready and the manifests being applied. Without it,
 // every run would hit the node monitor and the heartbeats in the same phase, and failure detection times would barely
@@ -93,15 +93,15 @@ func (r *ScenarioRun) Prepare() error {
 			return err
 		}
 	}
-	if late, err := r.runUntilStartClock(); err != nil {
+	if late, err := r.runUntilConfiguredStart(); err != nil {
 		return err
 	} else if late {
 		return r.Prepare()
 	}
 	r.Start = r.Kernel.Now()
-	r.Kernel.RunExternal(func() {
+	r.Kernel.RunExternalAction(func() {
 		r.scope.Emit(
-			sim.Event{Level: sim.LevelStory, Reason: "Ready", Object: "scenario/" + r.Scenario.Name, Message: r.describeInitialLeaders()},
+			sim.Event{Level: sim.LevelSignificant, Reason: "Ready", Object: "scenario/" + r.Scenario.Name, Message: r.describeInitialLeaders()},
 		)
 		r.startProbes()
 	})
@@ -128,9 +128,9 @@ func (r *ScenarioRun) waitUntilReady(within time.Duration, missing func() []stri
 		if err := r.reportProgress(); err != nil {
 			return err
 		}
-		if total := r.groundTruth.ChangeCounters().Total; total != seen && r.Kernel.Now() >= next {
+		if total := r.actualClusterState.ChangeCounters().Total; total != seen && r.Kernel.Now() >= next {
 			// Each poll scans all pods, so poll less often when there are many.
-			seen, next = total, r.Kernel.Now().Add(readyPollInterval*time.Duration(1+len(r.groundTruth.Objects(api.Pods))/podsPerExtraPollDelay))
+			seen, next = total, r.Kernel.Now().Add(readyPollInterval*time.Duration(1+len(r.actualClusterState.Objects(api.Pods))/podsPerExtraPollInterval))
 			lacks = missing()
 		}
 	}
@@ -159,20 +159,20 @@ func (r *ScenarioRun) runEventsUntil(to sim.Time) error {
 	return nil
 }
 
-// runUntilStartClock runs the cluster until the wall-clock time that the scenario specifies as its start. If that time has
+// runUntilConfiguredStart runs the cluster until the wall-clock time that the scenario specifies as its start. If that time has
 // already passed, it restarts the simulation with a longer lead time and returns late as true.
-func (r *ScenarioRun) runUntilStartClock() (late bool, err error) {
+func (r *ScenarioRun) runUntilConfiguredStart() (late bool, err error) {
 	if r.Scenario.Cluster.StartTime.IsZero() {
 		return false, nil
 	}
-	if now := r.Kernel.Now(); now > r.clockStart {
+	if now := r.Kernel.Now(); now > r.configuredStartTime {
 		r.Kernel.Close()
-		return true, r.startSimulation(scenario.BootTimesBeforeStart[slices.IndexFunc(scenario.BootTimesBeforeStart[:], func(l time.Duration) bool { return now < sim.Time(l) })])
+		return true, r.startSimulation(scenario.PowerOnLeadTimes[slices.IndexFunc(scenario.PowerOnLeadTimes[:], func(l time.Duration) bool { return now < sim.Time(l) })])
 	}
-	if err := r.runEventsUntil(r.clockStart); err != nil {
+	if err := r.runEventsUntil(r.configuredStartTime); err != nil {
 		return false, err
 	}
-	return false, r.Kernel.RunUntil(r.clockStart)
+	return false, r.Kernel.RunUntil(r.configuredStartTime)
 }
 
 // applyManifests applies the scenario's manifests with kubectl on the admin machine. After a manifest with
@@ -180,8 +180,8 @@ func (r *ScenarioRun) runUntilStartClock() (late bool, err error) {
 func (r *ScenarioRun) applyManifests() error {
 	session := shell.NewSession(r.Cluster, spec.AdminMachineName)
 	var applying sim.EventID
-	r.Kernel.RunExternal(func() {
-		applying = r.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "Applying", Object: "scenario/" + r.Scenario.Name,
+	r.Kernel.RunExternalAction(func() {
+		applying = r.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "Applying", Object: "scenario/" + r.Scenario.Name,
 			Machine: spec.AdminMachineName, Component: "shell", Message: "the manifests are applied"})
 	})
 	var commands []string
@@ -248,7 +248,7 @@ func needsServerSideApply(text string) bool {
 // script fails and a *ClusterNotReadyError if it times out.
 func (r *ScenarioRun) runSetupScript(session *shell.Session, script string, cause sim.EventID) error {
 	var result *shell.Result
-	r.Kernel.RunExternal(func() {
+	r.Kernel.RunExternalAction(func() {
 		r.Kernel.SetCause(cause)
 		session.Run(script).Then(r.scope, func(done shell.Result, _ error) { result = &done })
 	})
@@ -270,7 +270,7 @@ func (r *ScenarioRun) runSetupScript(session *shell.Session, script string, caus
 // pendingCRDs describes the CustomResourceDefinitions that are not yet established.
 func (r *ScenarioRun) pendingCRDs() []string {
 	var lacks []string
-	for _, obj := range r.groundTruth.Objects(api.CustomResourceDefinitions) {
+	for _, obj := range r.actualClusterState.Objects(api.CustomResourceDefinitions) {
 		d, _, err := crd.Parse(obj.(*unstructured.Unstructured))
 		if err == nil && !d.IsConditionTrue(crd.Established) {
 			lacks = append(lacks, d.Name+" is not established")
@@ -282,16 +282,16 @@ func (r *ScenarioRun) pendingCRDs() []string {
 // pendingManifestPods describes a pod of the manifests that is missing or is neither running nor unschedulable. It
 // returns nil if there is none.
 func (r *ScenarioRun) pendingManifestPods() []string {
-	pods := r.groundTruth.Objects(api.Pods)
-	if len(pods) < r.minPodCount { // fast path: too few pods exist in total, whoever owns them
+	pods := r.actualClusterState.Objects(api.Pods)
+	if len(pods) < r.minExpectedPodCount { // fast path: too few pods exist in total, whoever owns them
 		return []string{r.pendingPodsReason}
 	}
 	owned := r.podsByOwner(pods)
-	r.minPodCount, r.pendingPodsReason = 0, ""
+	r.minExpectedPodCount, r.pendingPodsReason = 0, ""
 	for _, obj := range r.currentManifestObjects() {
 		tally := owned[obj.GetUID()]
 		if want := desiredPods(obj, tally); want > tally.existing {
-			r.minPodCount = max(r.minPodCount, len(pods)+want-tally.existing)
+			r.minExpectedPodCount = max(r.minExpectedPodCount, len(pods)+want-tally.existing)
 			r.pendingPodsReason = fmt.Sprintf("%s/%s has %d of %d pods", obj.GetNamespace(), obj.GetName(), tally.existing, want)
 		} else if tally.pendingPod != "" && r.pendingPodsReason == "" {
 			r.pendingPodsReason = "pod " + tally.pendingPod + " is not running"
@@ -310,7 +310,7 @@ func (r *ScenarioRun) currentManifestObjects() []api.Object {
 	for _, b := range r.manifestObjects {
 		if !read[b.Resource] {
 			read[b.Resource] = true
-			for _, obj := range r.groundTruth.Objects(b.Resource) {
+			for _, obj := range r.actualClusterState.Objects(b.Resource) {
 				there[scenario.ObjectRef{Resource: b.Resource, Namespace: obj.GetNamespace(), Name: obj.GetName()}] = obj
 			}
 		}
@@ -332,7 +332,7 @@ type podCounts struct {
 // counted under its own UID.
 func (r *ScenarioRun) podsByOwner(pods []api.Object) map[types.UID]podCounts {
 	above := map[types.UID]types.UID{} // maps each ReplicaSet's UID to its Deployment's UID
-	for _, set := range r.groundTruth.Objects(api.ReplicaSets) {
+	for _, set := range r.actualClusterState.Objects(api.ReplicaSets) {
 		if owner := metav1.GetControllerOfNoCopy(set); owner != nil {
 			above[set.GetUID()] = owner.UID
 		}
@@ -405,9 +405,9 @@ func isUnschedulable(pod *corev1.Pod) bool {
 
 // describeInitialLeaders returns a one-line description of the cluster's leaders at time zero.
 func (r *ScenarioRun) describeInitialLeaders() string {
-	text := "etcd led by " + r.groundTruth.Etcd().Leader
+	text := "etcd led by " + r.actualClusterState.Etcd().Leader
 	for _, component := range condition.LeaderElectedComponents() {
-		if holder := r.groundTruth.LeaseHolder(component); holder != "" {
+		if holder := r.actualClusterState.LeaseHolder(component); holder != "" {
 			text += ", " + strings.TrimPrefix(component, "kube-") + " on " + holder
 		}
 	}

@@ -26,7 +26,7 @@ func (r *ScenarioRun) awaitRestoredPods() error {
 	if err := r.waitUntilReady(podsReadyTimeout, r.pendingManifestPods); err != nil && !errors.As(err, &stuck) {
 		return err
 	}
-	r.pendingPodsReason, r.minPodCount = "", 0
+	r.pendingPodsReason, r.minExpectedPodCount = "", 0
 	if err := r.waitUntilReady(podsReadyTimeout, r.notReadyPods); err != nil && !errors.As(err, &stuck) {
 		return err
 	}
@@ -50,7 +50,7 @@ func (r *ScenarioRun) restoreWebhooks() error {
 
 // notReadyPods describes the first scheduled pod that is not ready yet, or returns nil if there is none.
 func (r *ScenarioRun) notReadyPods() []string {
-	for _, obj := range r.groundTruth.Objects(api.Pods) {
+	for _, obj := range r.actualClusterState.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
 		over := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 		if pod.Spec.NodeName != "" && !over && !isPodReady(pod) {

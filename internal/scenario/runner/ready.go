@@ -18,7 +18,7 @@ import (
 // unmetReadinessChecks describes what keeps the cluster from being ready. It checks, in order, for booted machines, an
 // etcd leader, ready API servers, elected component leaders and Ready nodes.
 func (r *ScenarioRun) unmetReadinessChecks() []string {
-	for _, m := range r.groundTruth.Machines() {
+	for _, m := range r.actualClusterState.Machines() {
 		if !r.Cluster.Machine(m.Name).Booted() {
 			return []string{"the machine " + m.Name + " has not booted"}
 		}
@@ -26,29 +26,29 @@ func (r *ScenarioRun) unmetReadinessChecks() []string {
 	if r.gradingMachine != nil && !r.gradingMachine.Booted() {
 		return []string{"the examiner's machine has not booted"}
 	}
-	if r.groundTruth.Etcd().Leader == "" {
+	if r.actualClusterState.Etcd().Leader == "" {
 		return []string{"etcd has no leader"}
 	}
-	for _, server := range r.groundTruth.APIReady() {
+	for _, server := range r.actualClusterState.APIReady() {
 		if !server.Ready {
 			return []string{"the API server of " + server.Machine + " is not ready"}
 		}
 	}
 	for _, component := range condition.LeaderElectedComponents() {
 		if r.usesLeaderElection(component) {
-			if r.groundTruth.LeaseHolder(component) == "" {
+			if r.actualClusterState.LeaseHolder(component) == "" {
 				return []string{"no instance holds the Lease of " + component}
 			}
 			continue
 		}
-		for _, server := range r.groundTruth.APIReady() {
-			if !slices.Contains(r.groundTruth.ActingLeaders(component), server.Machine) {
+		for _, server := range r.actualClusterState.APIReady() {
+			if !slices.Contains(r.actualClusterState.ActingLeaders(component), server.Machine) {
 				return []string{"the " + component + " of " + server.Machine + " has not started working"}
 			}
 		}
 	}
 	ready := map[string]bool{}
-	for _, obj := range r.groundTruth.Objects(api.Nodes) {
+	for _, obj := range r.actualClusterState.Objects(api.Nodes) {
 		for _, c := range obj.(*corev1.Node).Status.Conditions {
 			if c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue {
 				ready[obj.GetName()] = true
@@ -93,12 +93,12 @@ func (r *ScenarioRun) prepareSystemPods() error {
 func (r *ScenarioRun) installAddons() error {
 	var installing sim.EventID
 	first := r.Scenario.Spec.FirstControlPlane()
-	r.Kernel.RunExternal(func() {
-		installing = r.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "Installing", Object: "scenario/" + r.Scenario.Name,
+	r.Kernel.RunExternalAction(func() {
+		installing = r.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "Installing", Object: "scenario/" + r.Scenario.Name,
 			Machine: first, Component: "shell", Message: "kubeadm installs CoreDNS and kube-proxy"})
 	})
 	command := "kubeadm init phase addon all"
-	if release, err := api.ParseRelease(r.Scenario.Spec.Kubernetes); err == nil && release.Minor < 13 {
+	if release, err := api.ParseRelease(r.Scenario.Spec.KubernetesVersion); err == nil && release.Minor < 13 {
 		command = "kubeadm alpha phase addon all"
 	}
 	command += " --control-plane-endpoint " + r.Scenario.Spec.KubeProxyAPIEndpoint() + " --pod-network-cidr 10.244.0.0/16"
@@ -112,7 +112,7 @@ func (r *ScenarioRun) installAddons() error {
 // pendingSystemPods describes the first control plane or add-on pods that are missing or not ready.
 func (r *ScenarioRun) pendingSystemPods() []string {
 	ready := map[string]int{} // ready pod counts, keyed by pod name and by k8s-app label
-	for _, obj := range r.groundTruth.Objects(api.Pods) {
+	for _, obj := range r.actualClusterState.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
 		if pod.Namespace == metav1.NamespaceSystem && isPodReady(pod) {
 			ready[pod.Name]++
@@ -126,8 +126,8 @@ func (r *ScenarioRun) pendingSystemPods() []string {
 		}
 	}
 	s := r.Scenario.Spec
-	for _, server := range r.groundTruth.APIReady() {
-		if s.Install != spec.InstallKubeadm {
+	for _, server := range r.actualClusterState.APIReady() {
+		if s.InstallMethod != spec.InstallKubeadm {
 			break
 		}
 		for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {

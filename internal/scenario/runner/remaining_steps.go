@@ -23,8 +23,8 @@ type remainingSteps struct {
 	conditionDeadline    time.Duration // the time at which the wait for the condition times out
 }
 
-// detachFromScenario sets the scenario's remaining steps aside so that the user can type commands.
-func (r *ScenarioRun) detachFromScenario() {
+// deferRemainingSteps sets the scenario's remaining steps aside so that the user can type commands.
+func (r *ScenarioRun) deferRemainingSteps() {
 	q := r.steps
 	if r.deferredSteps == nil {
 		r.deferredSteps = &remainingSteps{steps: slices.Clone(r.Scenario.Steps[q.next:])}
@@ -132,7 +132,7 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	}
 	t := r.deferredSteps
 	s, holds := t.steps[0], t.conditionHolds
-	r.clockLowerBound = at
+	r.timeAdvancedTo = at
 	t.steps = t.steps[1:]
 	t.conditionHolds = nil
 	if holds != nil && !holds() {
@@ -147,7 +147,7 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	s.Timeout = nil
 	session := r.ShellSession(spec.AdminMachineName)
 	// use a separate shell so that the user stays logged in to their machine
-	if machine, _ := session.Location(); s.Machine == "" && machine != spec.AdminMachineName {
+	if machine, _ := session.CurrentMachineAndDir(); s.Machine == "" && machine != spec.AdminMachineName {
 		s.Machine, s.Background = spec.AdminMachineName, true
 	}
 	session.LiveIO = nil // keep the step's output out of the user's terminal

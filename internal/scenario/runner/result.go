@@ -66,8 +66,8 @@ func (s *Seconds) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// marshalWithSeconds encodes a struct as JSON, with each time.Duration field written as a number of seconds.
-func marshalWithSeconds(v any) ([]byte, error) {
+// marshalDurationsAsSeconds encodes a struct as JSON, with each time.Duration field written as a number of seconds.
+func marshalDurationsAsSeconds(v any) ([]byte, error) {
 	from, seconds := reflect.ValueOf(v), reflect.TypeFor[Seconds]()
 	fields := reflect.VisibleFields(from.Type())
 	for i := range fields {
@@ -107,7 +107,7 @@ type StepResult struct {
 }
 
 // MarshalJSON encodes the step result with its times in seconds.
-func (s StepResult) MarshalJSON() ([]byte, error) { return marshalWithSeconds(s) }
+func (s StepResult) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(s) }
 
 // FirstLine returns the first line of the step's command.
 func (s *StepResult) FirstLine() string { return scenario.FirstLine(s.Command) }
@@ -143,7 +143,7 @@ type ExpectationResult struct {
 }
 
 // MarshalJSON encodes the expectation result with its time in seconds.
-func (e ExpectationResult) MarshalJSON() ([]byte, error) { return marshalWithSeconds(e) }
+func (e ExpectationResult) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(e) }
 
 // Evidence returns Detail without the PassDetailSuffix suffix.
 func (e *ExpectationResult) Evidence() string {
@@ -152,26 +152,26 @@ func (e *ExpectationResult) Evidence() string {
 
 // TrafficResult holds the request counts, latencies and outages that one probe observed.
 type TrafficResult struct {
-	Name           string           `json:"name"`
-	OK             int              `json:"ok"`
-	Failed         int              `json:"failed"`
-	LateRequests   int              `json:"late"` // number of successful requests that took longer than LateThreshold
-	LongestOutage  time.Duration    `json:"longestOutage"`
-	P50            time.Duration    `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
-	P90            time.Duration    `json:"p90"`
-	P99            time.Duration    `json:"p99"`
-	Max            time.Duration    `json:"max"`
-	Latencies      LatencyHistogram `json:"-" text:"-"` // the histogram from which the percentiles are computed
-	Service        string           `json:"-"`          // the probed Service; empty for an API probe
-	APIRequestKind string           `json:"-"`          // the kind of API probe: write, read, repair, schedule or heartbeat
-	From           string           `json:"-"`          // the machine that sends the requests
-	Every          time.Duration    `json:"-"`          // the interval between requests
-	LateThreshold  time.Duration    `json:"-"`          // how long a request may take before it counts as late
-	Outages        []Outage         `json:"-"`          // the intervals during which requests failed
+	Name            string           `json:"name"`
+	OK              int              `json:"ok"`
+	Failed          int              `json:"failed"`
+	LateRequests    int              `json:"late"` // number of successful requests that took longer than LateThreshold
+	LongestOutage   time.Duration    `json:"longestOutage"`
+	P50             time.Duration    `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
+	P90             time.Duration    `json:"p90"`
+	P99             time.Duration    `json:"p99"`
+	Max             time.Duration    `json:"max"`
+	Latencies       LatencyHistogram `json:"-" text:"-"` // the histogram from which the percentiles are computed
+	Service         string           `json:"-"`          // the probed Service; empty for an API probe
+	APIRequestKind  string           `json:"-"`          // the kind of API probe: write, read, repair, schedule or heartbeat
+	From            string           `json:"-"`          // the machine that sends the requests
+	RequestInterval time.Duration    `json:"-"`          // the interval between requests
+	LateThreshold   time.Duration    `json:"-"`          // how long a request may take before it counts as late
+	Outages         []Outage         `json:"-"`          // the intervals during which requests failed
 }
 
 // MarshalJSON encodes the probe result with its times in seconds.
-func (t TrafficResult) MarshalJSON() ([]byte, error) { return marshalWithSeconds(t) }
+func (t TrafficResult) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(t) }
 
 // Outage is an interval during which some or all of a probe's requests failed.
 type Outage struct {
@@ -181,9 +181,9 @@ type Outage struct {
 	To           time.Duration
 	Ongoing      bool
 	Sent, Failed int
-	LongestGap   time.Duration   // the longest time between two successful requests
-	Failures     []Failure       // the kinds of failure, in order of first occurrence
-	PerSecond    []RequestCounts // request counts for each second since From
+	LongestGap   time.Duration         // the longest time between two successful requests
+	Failures     []RequestFailureGroup // the kinds of failure, in order of first occurrence
+	PerSecond    []RequestCounts       // request counts for each second since From
 
 	startCause, endCause sim.EventID // the trace events that caused the outage to start and to end
 }
@@ -194,8 +194,8 @@ type RequestCounts struct {
 	Cause        sim.EventID // the trace event that caused the last failure
 }
 
-// Failure counts the requests that failed with the same error against the same machine.
-type Failure struct {
+// RequestFailureGroup counts the requests that failed with the same error against the same machine.
+type RequestFailureGroup struct {
 	What    string // the error, such as "connection refused"
 	Machine string // the machine that the requests were sent to; empty if unknown or irrelevant
 	Count   int
@@ -322,7 +322,7 @@ func (r *ScenarioRun) SetupFailureResult(err error) *Result {
 	default:
 		return nil
 	}
-	r.Start, r.clockLowerBound = r.Kernel.Now(), 0
+	r.Start, r.timeAdvancedTo = r.Kernel.Now(), 0
 	result := r.newResult(0)
 	result.Verdict = VerdictFail
 	result.SetupError = err
@@ -342,7 +342,7 @@ type QuizAnswer struct {
 // confirm the answer.
 func (result *Result) CorrectQuizAnswer(q *scenario.Question) (QuizAnswer, error) {
 	answer := QuizAnswer{Choice: ptr.Deref(q.Answer, 0)}
-	name := cmp.Or(q.MeasuredExpectation, q.Shown)
+	name := cmp.Or(q.MeasuredExpectation, q.DemonstratingExpectation)
 	if name == "" {
 		return answer, nil
 	}

@@ -25,8 +25,8 @@ func TestAnswerToRequiresEvidenceFromRun(t *testing.T) {
 		wrong    string
 	}{
 		"named by the file alone": {scenario.Question{BeforeStep: "crash", Answer: &third}, 3, 0, ""},
-		"shown":                   {scenario.Question{BeforeStep: "crash", Answer: &third, Shown: "noticed"}, 3, 0, ""},
-		"not shown":               {scenario.Question{BeforeStep: "crash", Answer: &third, Shown: "replaced"}, 3, 0, "still false at 6:40"},
+		"shown":                   {scenario.Question{BeforeStep: "crash", Answer: &third, DemonstratingExpectation: "noticed"}, 3, 0, ""},
+		"not shown":               {scenario.Question{BeforeStep: "crash", Answer: &third, DemonstratingExpectation: "replaced"}, 3, 0, "still false at 6:40"},
 		"measured":                {scenario.Question{BeforeStep: "crash", MeasuredExpectation: "noticed"}, 0, 50250 * time.Millisecond, ""},
 		"measured too early":      {scenario.Question{BeforeStep: "return", MeasuredExpectation: "noticed"}, 0, 0, "before the step"},
 		"its step did not begin":  {scenario.Question{BeforeStep: "nothing", MeasuredExpectation: "noticed"}, 0, 0, "did not start"},

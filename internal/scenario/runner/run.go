@@ -60,37 +60,37 @@ type ScenarioRun struct {
 	// AfterEvent, if set, is called with the kernel time after each event. It must not modify the cluster.
 	AfterEvent func(now sim.Time)
 
-	options           Options
-	scope             *sim.Scope
-	groundTruth       truth.ActualClusterState
-	conditionLanguage *condition.Language
-	conditionObserver *condition.Observer
+	options            Options
+	scope              *sim.Scope
+	actualClusterState truth.ActualClusterState
+	conditionLanguage  *condition.Language
+	conditionObserver  *condition.Observer
 	// evaluates expectations; in a drill it sees only verified state, otherwise it equals observer
-	expectationObserver *condition.Observer
-	expectationTrackers []*expectationTracker
-	scheduledActions    []scheduledAction // pending actions, sorted by time
-	steps               *stepSequence
-	deferredSteps       *remainingSteps // the steps set aside when the user first typed a command; nil until then
-	probes              []*trafficProbe
-	sessions            map[string]*shell.Session
-	gradingMachine      *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
-	savedScripts        map[string]map[string]program.Script // script contents by machine and path, saved by snapshotScripts
-	defaultMachine      string                               // the machine for steps that do not specify one
-	lastChangeTotal     uint64                               // the value of Changes.Total when conditions were last evaluated
+	expectationObserver         *condition.Observer
+	expectationTrackers         []*expectationTracker
+	scheduledActions            []scheduledAction // pending actions, sorted by time
+	steps                       *stepSequence
+	deferredSteps               *remainingSteps // the steps set aside when the user first typed a command; nil until then
+	probes                      []*trafficProbe
+	sessions                    map[string]*shell.Session
+	gradingMachine              *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
+	untamperedScripts           map[string]map[string]program.Script // script contents by machine and path, saved by saveUntamperedScripts
+	defaultMachine              string                               // the machine for steps that do not specify one
+	changeCountAtLastEvaluation uint64                               // the value of Changes.Total when conditions were last evaluated
 	// the most recent state change; tracked only with Options.TraceCauses
-	latestChange      stateChange
-	usesTime          bool // true if any expectation reads the scenario time t
-	clockLowerBound   time.Duration
-	eventCount        int
-	inLaterPhase      bool // true once StartPhase has begun a later phase of the run
-	manifestObjects   []scenario.ObjectRef
-	clockStart        sim.Time // the kernel time that corresponds to the scenario's "clock" setting
-	pendingPodsReason string   // during Prepare, why the manifests' pods are not ready yet
+	latestChange             stateChange
+	expectationsDependOnTime bool // true if any expectation reads the scenario time t
+	timeAdvancedTo           time.Duration
+	eventCount               int
+	pastFirstPhase           bool // true once StartPhase has begun a later phase of the run
+	manifestObjects          []scenario.ObjectRef
+	configuredStartTime      sim.Time // the kernel time that corresponds to the scenario's "clock" setting
+	pendingPodsReason        string   // during Prepare, why the manifests' pods are not ready yet
 	// the manifests' pods cannot be complete while the cluster has fewer pods than this; 0 if unknown
-	minPodCount      int
-	clients          *gateway.Clients // the gateway for real clients; nil until first needed
-	receivedMessages []*gateway.Message
-	conditionWaiters []*conditionWaiter // shell commands that are waiting for a condition
+	minExpectedPodCount int
+	clients             *gateway.Clients // the gateway for real clients; nil until first needed
+	receivedMessages    []*gateway.ClientMessage
+	conditionWaiters    []*conditionWaiter // shell commands that are waiting for a condition
 }
 
 // Execute runs a scenario from power-on to its end. Failed expectations are reported in the Result; an error means that
@@ -138,7 +138,7 @@ func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
 	}
 	options.BuildCluster = build
 	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.AdminMachineName}
-	if err := r.startSimulation(scenario.BootTimesBeforeStart[0]); err != nil {
+	if err := r.startSimulation(scenario.PowerOnLeadTimes[0]); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -152,12 +152,12 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 		k.SetEpoch(clock.Add(-lead))
 	}
 	r.Kernel = k
-	r.clockStart = sim.Time(lead)
+	r.configuredStartTime = sim.Time(lead)
 	r.sessions = map[string]*shell.Session{}
 	r.expectationTrackers = nil
 	r.scheduledActions = nil
 	r.scope = k.Root().Child("scenario").SetTraceLabels("", "scenario")
-	k.SetCause(r.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "Starting", Object: "scenario/" + s.Name,
+	k.SetCause(r.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "Starting", Object: "scenario/" + s.Name,
 		Message: "all machines are powered on"}))
 	if r.Cluster, err = r.options.BuildCluster(k, s.Spec); err != nil {
 		return err
@@ -165,8 +165,8 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 	if installed, ok := r.Cluster.(interface{ Examiner() *hardware.Machine }); ok {
 		r.gradingMachine = installed.Examiner()
 	}
-	r.Cluster = conditionAwaitingCluster{r.Cluster, r}
-	r.groundTruth = r.Cluster.World()
+	r.Cluster = clusterWithConditionWait{r.Cluster, r}
+	r.actualClusterState = r.Cluster.World()
 	if err := r.writeFiles(); err != nil {
 		return err
 	}
@@ -176,10 +176,10 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 // bindConditions creates the CEL environment for this run and compiles the expectations.
 func (r *ScenarioRun) bindConditions() error {
 	r.conditionLanguage = condition.New(r.Scenario.NamesUsableInConditions())
-	r.conditionObserver = r.conditionLanguage.Bind(&condition.Observer{World: r.groundTruth, Now: r.Now, TrafficStats: r.trafficViews})
+	r.conditionObserver = r.conditionLanguage.InitObserver(&condition.Observer{World: r.actualClusterState, Now: r.Now, TrafficStats: r.trafficViews})
 	r.expectationObserver = r.conditionObserver
 	if r.options.AddGradingMachine {
-		r.expectationObserver = r.conditionLanguage.Bind(&condition.Observer{World: condition.VerifiedWorld(r.groundTruth, r.Kernel), Now: r.Now,
+		r.expectationObserver = r.conditionLanguage.InitObserver(&condition.Observer{World: condition.NewForgeryProofState(r.actualClusterState, r.Kernel), Now: r.Now,
 			TrafficStats: r.trafficViews})
 	}
 	return r.initPhase()
@@ -224,17 +224,17 @@ func (r *ScenarioRun) trackExpectation(e *scenario.Expectation) error {
 	if err != nil {
 		return err
 	}
-	r.usesTime = r.usesTime || t.cond.UsesTime
+	r.expectationsDependOnTime = r.expectationsDependOnTime || t.cond.DependsOnTime
 	if r.options.AddGradingMachine {
 		t.describeState = func() string { return r.expectationObserver.DescribeState(t.cond) }
 	}
 	r.expectationTrackers = append(r.expectationTrackers, t)
-	r.scheduledActions = append(r.scheduledActions, t.windowActions(r.expectationObserver)...)
+	r.scheduledActions = append(r.scheduledActions, t.windowOpenCloseActions(r.expectationObserver)...)
 	return nil
 }
 
 // Now returns the virtual time since the scenario started.
-func (r *ScenarioRun) Now() time.Duration { return max(r.Kernel.Now().Sub(r.Start), r.clockLowerBound) }
+func (r *ScenarioRun) Now() time.Duration { return max(r.Kernel.Now().Sub(r.Start), r.timeAdvancedTo) }
 
 // Ended reports whether the run has reached its end.
 func (r *ScenarioRun) Ended() bool {
@@ -242,7 +242,7 @@ func (r *ScenarioRun) Ended() bool {
 		return false
 	}
 	end, known := r.End()
-	return known && r.clockLowerBound >= end
+	return known && r.timeAdvancedTo >= end
 }
 
 // End returns the scenario time at which the run ends. known is false for an interactive session whose end has not been
@@ -281,7 +281,7 @@ func (r *ScenarioRun) Step() error {
 		}
 		if !more || next > b.at || b.beforeEvents && next >= b.at {
 			r.scheduledActions = r.scheduledActions[1:]
-			r.clockLowerBound = max(r.clockLowerBound, b.at)
+			r.timeAdvancedTo = max(r.timeAdvancedTo, b.at)
 			b.fire(r.Now())
 			return nil
 		}
@@ -290,7 +290,7 @@ func (r *ScenarioRun) Step() error {
 		return nil
 	}
 	if known && (!more || next > end) {
-		r.scheduledActions, r.clockLowerBound = nil, max(r.clockLowerBound, end)
+		r.scheduledActions, r.timeAdvancedTo = nil, max(r.timeAdvancedTo, end)
 		return nil
 	}
 	if !more {
@@ -320,21 +320,21 @@ func (r *ScenarioRun) runNextEvent() error {
 
 // evaluateConditions reevaluates the conditions that the last event may have affected.
 func (r *ScenarioRun) evaluateConditions() {
-	total := r.groundTruth.ChangeCounters().Total
-	if total == r.lastChangeTotal && !r.usesTime && r.steps.awaitedCondition == nil && len(r.conditionWaiters) == 0 {
+	total := r.actualClusterState.ChangeCounters().Total
+	if total == r.changeCountAtLastEvaluation && !r.expectationsDependOnTime && r.steps.awaitedCondition == nil && len(r.conditionWaiters) == 0 {
 		return
 	}
-	changed := total != r.lastChangeTotal
-	r.lastChangeTotal = total
+	changed := total != r.changeCountAtLastEvaluation
+	r.changeCountAtLastEvaluation = total
 	// called for its side effect: a verified world records when objects first appear
 	r.expectationObserver.World.ChangeCounters()
 	now := r.Now()
 	if r.options.TraceCauses {
-		r.latestChange.updateRevision(r.groundTruth.Etcd().Revision)
+		r.latestChange.updateRevision(r.actualClusterState.Etcd().Revision)
 	}
 	for _, t := range r.expectationTrackers {
 		undecided := !t.decided
-		if t.active && !t.decided && (changed || t.cond.UsesTime) {
+		if t.active && !t.decided && (changed || t.cond.DependsOnTime) {
 			t.update(r.expectationObserver, now)
 			if t.decided && len(r.steps.started) > 0 {
 				t.result.StepsStarted = len(r.steps.started)
@@ -352,8 +352,8 @@ func (r *ScenarioRun) evaluateConditions() {
 
 // scheduleTimeConditionChecks schedules a no-op event for each time at which the clock alone may change a condition's result.
 func (r *ScenarioRun) scheduleTimeConditionChecks(cond *condition.Condition) {
-	r.Kernel.RunExternal(func() {
-		for _, at := range cond.TimeBreakpoints {
+	r.Kernel.RunExternalAction(func() {
+		for _, at := range cond.TimeThresholds {
 			if at > r.Now() {
 				r.scope.At(r.Start.Add(at), "clock", func() {})
 			}
@@ -391,7 +391,7 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 	result := &Result{
 		Scenario:     r.Scenario.Name,
 		Seed:         r.Seed,
-		Kubernetes:   r.Scenario.Spec.Kubernetes,
+		Kubernetes:   r.Scenario.Spec.KubernetesVersion,
 		Duration:     Seconds(end),
 		Verdict:      VerdictPass,
 		Steps:        []StepResult{},
@@ -418,7 +418,7 @@ func (r *ScenarioRun) Finish() *Result {
 		switch {
 		case t.decided:
 		case early:
-			t.decide(VerdictUndecided, end, "the run was stopped at %s", scenario.FormatClock(end))
+			t.decide(VerdictUndecided, end, "the run was stopped at %s", scenario.FormatScenarioTime(end))
 		default:
 			t.closeWindow(r.expectationObserver, end)
 		}
@@ -452,7 +452,7 @@ func (r *ScenarioRun) Finish() *Result {
 // expectations.
 func (r *ScenarioRun) PartialResult() *Result {
 	now := r.Now()
-	result := &Result{Scenario: r.Scenario.Name, Seed: r.Seed, Kubernetes: r.Scenario.Spec.Kubernetes,
+	result := &Result{Scenario: r.Scenario.Name, Seed: r.Seed, Kubernetes: r.Scenario.Spec.KubernetesVersion,
 		Duration: Seconds(now), Verdict: VerdictUndecided}
 	for _, step := range r.steps.started {
 		result.Steps = append(result.Steps, step.result)
@@ -471,15 +471,15 @@ func (p *trafficProbe) result(now time.Duration, spells []Outage) TrafficResult 
 	var times LatencyHistogram
 	times.Merge(p.stats.latencies) // work on a copy, because the run may continue
 	return TrafficResult{Name: t.Name, OK: v.OK, Failed: v.Failed, LateRequests: v.LateRequests, LongestOutage: v.LongestOutage,
-		Service: t.Service, APIRequestKind: t.APIOperation, From: p.run.probeMachineName(t), Every: ptr.Deref(t.Interval, scenario.DefaultProbeInterval), LateThreshold: t.EffectiveLateThreshold(),
+		Service: t.Service, APIRequestKind: t.APIOperation, From: p.run.probeMachineName(t), RequestInterval: ptr.Deref(t.Interval, scenario.DefaultProbeInterval), LateThreshold: t.EffectiveLateThreshold(),
 		Outages: spells, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.MaxLatency, Latencies: times}
 }
 
-// shellCluster adapts a cluster.Cluster to the shell.Cluster interface.
-type shellCluster struct{ *cluster.Cluster }
+// shellClusterAdapter adapts a cluster.Cluster to the shell.Cluster interface.
+type shellClusterAdapter struct{ *cluster.Cluster }
 
 // Faults returns the cluster's fault injection interface.
-func (b shellCluster) Faults() shell.Faults { return b.Cluster.Faults() }
+func (b shellClusterAdapter) Faults() shell.Faults { return b.Cluster.Faults() }
 
 // BuildCluster is the default Builder. It creates a simulated cluster from a spec and installs the command-line tools on it.
 func BuildCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
@@ -487,8 +487,8 @@ func BuildCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.SetContainerTools(shell.ContainerTools(shellCluster{c}))
-	return shellCluster{c}, nil
+	c.SetContainerTools(shell.ContainerTools(shellClusterAdapter{c}))
+	return shellClusterAdapter{c}, nil
 }
 
 // tieBreak orders actions that are due at the same time: those that fire before the events come first.

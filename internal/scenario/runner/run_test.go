@@ -44,12 +44,12 @@ func buildFakeCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error)
 	return c, nil
 }
 
-func (c *fakeCluster) Kernel() *sim.Kernel                        { return c.kernel }
-func (c *fakeCluster) Spec() *spec.ClusterSpec                    { return c.spec }
-func (c *fakeCluster) World() truth.ActualClusterState            { return c }
-func (c *fakeCluster) Machine(name string) *hardware.Machine      { return c.datacenter.Machine(name) }
-func (c *fakeCluster) Faults() shell.Faults                       { return c }
-func (c *fakeCluster) Victims() map[string][]truth.FaultedMachine { return nil }
+func (c *fakeCluster) Kernel() *sim.Kernel                                        { return c.kernel }
+func (c *fakeCluster) Spec() *spec.ClusterSpec                                    { return c.spec }
+func (c *fakeCluster) World() truth.ActualClusterState                            { return c }
+func (c *fakeCluster) Machine(name string) *hardware.Machine                      { return c.datacenter.Machine(name) }
+func (c *fakeCluster) Faults() shell.Faults                                       { return c }
+func (c *fakeCluster) FaultedMachinesByTarget() map[string][]truth.FaultedMachine { return nil }
 func (c *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API in a fake cluster")
 }
@@ -103,14 +103,14 @@ func (c *fakeCluster) Crash(machine string) error {
 	return c.applyMachineFault(machine, "Crash", (*hardware.Machine).PowerOff)
 }
 
-func (c *fakeCluster) Start(machine string) error {
+func (c *fakeCluster) PowerOn(machine string) error {
 	return c.applyMachineFault(machine, "Start", (*hardware.Machine).PowerOn)
 }
 
 func (c *fakeCluster) LastFaultEndTime() sim.Time { return 0 }
 func (c *fakeCluster) FinishReboots()             {}
 func (c *fakeCluster) Reboot(machine string, away time.Duration) error {
-	c.kernel.Root().After(away, "on", func() { _ = c.Start(machine) })
+	c.kernel.Root().After(away, "on", func() { _ = c.PowerOn(machine) })
 	return c.Crash(machine)
 }
 

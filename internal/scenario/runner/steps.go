@@ -51,14 +51,14 @@ func (q *stepSequence) scheduleNext() {
 	}
 	if q.next >= len(r.Scenario.Steps) {
 		last := q.lastStart
-		if r.inLaterPhase { // in a drill's later phases, also wait for pending reboots and pauses to finish
+		if r.pastFirstPhase { // in a drill's later phases, also wait for pending reboots and pauses to finish
 			last = max(last, r.Cluster.Faults().LastFaultEndTime().Sub(r.Start))
 		}
 		q.done, q.endTime = true, max(last+scenario.DefaultTimeAfterLastStep, r.Now())
 		return
 	}
 	s := &r.Scenario.Steps[q.next]
-	r.Kernel.RunExternal(func() {
+	r.Kernel.RunExternalAction(func() {
 		switch {
 		case s.At != nil:
 			q.schedule(*s.At)
@@ -73,7 +73,7 @@ func (q *stepSequence) scheduleNext() {
 // schedule starts the next step at the given time, unless the interactive prompt opens first.
 func (q *stepSequence) schedule(at time.Duration) {
 	if prompt := q.run.Scenario.PromptAt; prompt == 0 || at < prompt {
-		q.run.Kernel.RunExternal(func() { q.startTimer = q.run.scope.At(q.run.Start.Add(at), "step", q.start) })
+		q.run.Kernel.RunExternalAction(func() { q.startTimer = q.run.scope.At(q.run.Start.Add(at), "step", q.start) })
 	}
 }
 
@@ -104,7 +104,7 @@ func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
 	cond, issues := r.conditionLanguage.Compile(string(s.When))
 	sim.Assert(issues == nil, "a checked condition does not compile: %v", issues)
 	q.awaitedCondition = cond
-	for _, at := range cond.TimeBreakpoints {
+	for _, at := range cond.TimeThresholds {
 		if at > r.Now() {
 			r.scheduledActions = append(r.scheduledActions, scheduledAction{at: at, fire: func(time.Duration) { q.checkAwaitedCondition(true) }})
 		}
@@ -133,7 +133,7 @@ func explainCondition(cond *condition.Condition, r *ScenarioRun) string {
 
 // checkAwaitedCondition starts the waiting step if its condition now holds.
 func (q *stepSequence) checkAwaitedCondition(changed bool) {
-	if q.awaitedCondition == nil || !changed && !q.awaitedCondition.UsesTime {
+	if q.awaitedCondition == nil || !changed && !q.awaitedCondition.DependsOnTime {
 		return
 	}
 	if value, _ := q.awaitedCondition.Evaluate(q.run.conditionObserver); !value.Holds {
@@ -165,7 +165,7 @@ func (q *stepSequence) start() {
 	}
 	r.Kernel.SetCause(id)
 	session := r.ShellSession(on)
-	if at, _ := session.Location(); s.Machine != "" && at != s.Machine {
+	if at, _ := session.CurrentMachineAndDir(); s.Machine != "" && at != s.Machine {
 		// The session is logged in elsewhere through ssh, so a step that names its machine gets a new shell.
 		session = shell.NewSession(r.Cluster, on)
 		if !s.Background {
@@ -223,7 +223,7 @@ func (q *stepSequence) interruptIfDue(next time.Duration, more bool, end time.Du
 
 func (q *stepSequence) interrupt(run *stepRun) {
 	run.interrupted = true
-	q.run.Kernel.RunExternal(run.session.Interrupt)
+	q.run.Kernel.RunExternalAction(run.session.Interrupt)
 }
 
 // recordResult stores a finished step's output and exit status, and checks them against the scenario's expectations.
@@ -233,7 +233,7 @@ func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	run.result.ExitCode = result.ExitStatus
 	run.result.Stdout = result.Stdout
 	run.result.Stderr = result.Stderr
-	run.result.TerminalOutput = run.session.Screen()
+	run.result.TerminalOutput = run.session.LastScriptTranscript()
 	run.result.FailedCommands = run.session.FailedCommands()
 	said := scenario.FirstLine(result.Stdout + result.Stderr)
 	if said != "" {
@@ -271,7 +271,7 @@ func firstErrorLine(text string) string {
 func (q *stepSequence) failStep(step, format string, args ...any) {
 	now := q.run.Now()
 	q.stepFailures = append(q.stepFailures, ExpectationResult{Name: "step " + step, Verdict: VerdictFail, T: now,
-		Detail: scenario.FormatClock(now) + " " + fmt.Sprintf(format, args...)})
+		Detail: scenario.FormatScenarioTime(now) + " " + fmt.Sprintf(format, args...)})
 }
 
 // end returns when the scenario ends: at its duration, or otherwise two minutes after the last step started. The

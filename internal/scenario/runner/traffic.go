@@ -27,16 +27,16 @@ import (
 
 // trafficProbe is a black-box prober: a process that sends requests at a fixed interval, each over a new connection.
 type trafficProbe struct {
-	run          *ScenarioRun
-	spec         *scenario.Traffic
-	timeout      time.Duration
-	process      *hardware.Process // the process that sends the requests
-	timerScope   *sim.Scope        // the scope that owns the timer for the next request
-	exitCause    sim.EventID       // the trace event that terminated the process
-	sentCount    int
-	writeTargets []probedConfigMap // the ConfigMaps that a write probe updates
-	startAt      time.Duration
-	stats        probeStats
+	run               *ScenarioRun
+	spec              *scenario.Traffic
+	timeout           time.Duration
+	process           *hardware.Process // the process that sends the requests
+	timerScope        *sim.Scope        // the scope that owns the timer for the next request
+	exitCause         sim.EventID       // the trace event that terminated the process
+	sentCount         int
+	configMapsToWrite []probedConfigMap // the ConfigMaps that a write probe updates
+	startAt           time.Duration
+	stats             probeStats
 
 	target            scenario.ServiceRef // the Service that a Service probe targets
 	address           string              // the address to send requests to; if empty, noAddressReason explains why
@@ -86,8 +86,8 @@ func (r *ScenarioRun) startProbes() {
 func (p *trafficProbe) start(machine *hardware.Machine) {
 	machine.StartProcess("probe-"+p.spec.Name, func(process *hardware.Process) {
 		p.process, p.timerScope = process, process.Scope()
-		for i := range p.writeTargets {
-			p.writeTargets[i].writeInFlight = false
+		for i := range p.configMapsToWrite {
+			p.configMapsToWrite[i].writeInFlight = false
 		}
 		for _, spell := range p.stats.dropInFlight() { // requests that were in flight were lost when the machine went down
 			p.emitOutageEvent(spell)
@@ -140,7 +140,7 @@ func (p *trafficProbe) checkWorkerHeartbeats() string {
 	k, within := p.run.Kernel, ptr.Deref(p.spec.Timeout, heartbeatTimeout)
 	for _, worker := range p.run.Scenario.Spec.Workers {
 		for _, process := range p.run.Cluster.Machine(worker.Name).Processes() {
-			kubelet, ok := process.PublishedView().(interface{ Heartbeat() sim.Time })
+			kubelet, ok := process.ObservableState().(interface{ Heartbeat() sim.Time })
 			if !ok {
 				continue
 			}
@@ -172,12 +172,12 @@ func (p *trafficProbe) buildRequest(s *probeRequest) *api.Request {
 		r.Resource = api.ConfigMaps
 		r.Namespace = metav1.NamespaceDefault
 		r.Name = "probe-" + p.spec.Name
-		s.writeTargetIndex = slices.IndexFunc(p.writeTargets, func(o probedConfigMap) bool { return !o.writeInFlight })
+		s.writeTargetIndex = slices.IndexFunc(p.configMapsToWrite, func(o probedConfigMap) bool { return !o.writeInFlight })
 		if s.writeTargetIndex < 0 {
-			s.writeTargetIndex = len(p.writeTargets)
-			p.writeTargets = append(p.writeTargets, probedConfigMap{})
+			s.writeTargetIndex = len(p.configMapsToWrite)
+			p.configMapsToWrite = append(p.configMapsToWrite, probedConfigMap{})
 		}
-		o := &p.writeTargets[s.writeTargetIndex]
+		o := &p.configMapsToWrite[s.writeTargetIndex]
 		o.writeInFlight = true
 		if s.writeTargetIndex > 0 {
 			r.Name += fmt.Sprintf("-%d", s.writeTargetIndex+1)
@@ -213,7 +213,7 @@ func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
 			err = nil
 		}
 		if r.Resource == api.ConfigMaps {
-			p.writeTargets[s.writeTargetIndex] = probedConfigMap{exists: p.writeTargets[s.writeTargetIndex].exists || err == nil}
+			p.configMapsToWrite[s.writeTargetIndex] = probedConfigMap{exists: p.configMapsToWrite[s.writeTargetIndex].exists || err == nil}
 		}
 		what := describeFailure(resp, err, p.timeout)
 		if what == "" && p.spec.Service != "" {
@@ -247,7 +247,7 @@ func (p *trafficProbe) checkBackend(resp any) string {
 	switch {
 	case slices.Contains(p.knownBackends, from):
 		return ""
-	case !p.run.inLaterPhase:
+	case !p.run.pastFirstPhase:
 		p.knownBackends = append(p.knownBackends, from)
 		return ""
 	case len(p.knownBackends) > 0:
@@ -261,18 +261,18 @@ func (p *trafficProbe) checkBackend(resp any) string {
 // resolveService looks up the Service's current address directly in the cluster state. It bypasses DNS, so DNS failures
 // do not affect the probe.
 func (p *trafficProbe) resolveService() {
-	changes := p.run.groundTruth.ChangeCounters().ByCategory[truth.CategoryServices]
+	changes := p.run.actualClusterState.ChangeCounters().ByCategory[truth.CategoryServices]
 	if changes == p.serviceGeneration {
 		return
 	}
 	p.serviceGeneration = changes
 	p.address, p.noAddressReason = "", "no such Service"
-	for _, object := range p.run.groundTruth.Objects(api.Services) {
+	for _, object := range p.run.actualClusterState.Objects(api.Services) {
 		service, ok := object.(*corev1.Service)
 		if !ok || service.Namespace != p.target.Namespace || service.Name != p.target.Name {
 			continue
 		}
-		port, err := p.target.PortOf(service)
+		port, err := p.target.ResolvePort(service)
 		if unreachable := p.target.CheckReachable(service); unreachable != nil || err != nil {
 			p.noAddressReason = errors.Join(unreachable, err).Error()
 			return
@@ -330,7 +330,7 @@ func (p *trafficProbe) recordOutcome(s *probeRequest, failure string) {
 	s.failure = failure
 	s.cause = k.Cause()
 	if failure == "" && s.endedAt-s.sentAt > p.spec.EffectiveLateThreshold() {
-		p.stats.late++
+		p.stats.lateCount++
 	}
 	if tell := p.run.options.OnProbeResult; tell != nil {
 		tell(p.spec.Name, s.sentAt, s.endedAt-s.sentAt, failure == "")
@@ -338,12 +338,12 @@ func (p *trafficProbe) recordOutcome(s *probeRequest, failure string) {
 	for _, spell := range p.stats.recordOutcome(s) {
 		p.emitOutageEvent(spell)
 	}
-	p.run.groundTruth.ChangeCounters().Increment(truth.CategoryUserTraffic)
+	p.run.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
 }
 
 // emitOutageEvent emits a trace event for the start or the end of an outage.
 func (p *trafficProbe) emitOutageEvent(s *Outage) {
-	event := sim.Event{Level: sim.LevelStory, Cause: s.startCause, Object: "traffic/" + p.spec.Name, Reason: "RequestsFail"}
+	event := sim.Event{Level: sim.LevelSignificant, Cause: s.startCause, Object: "traffic/" + p.spec.Name, Reason: "RequestsFail"}
 	first := s.Failures[0]
 	event.Message = "requests are failing: " + first.What
 	if first.Machine != "" {
@@ -351,9 +351,9 @@ func (p *trafficProbe) emitOutageEvent(s *Outage) {
 		event.Message += ", sent to " + first.Machine
 	}
 	if s.To > 0 {
-		event.Cause = cmp.Or(p.run.Kernel.Trace().RecoveryOf(s.startCause), s.endCause)
+		event.Cause = cmp.Or(p.run.Kernel.Trace().RecoveryEventOf(s.startCause), s.endCause)
 		event.Reason, event.Related = "RequestsSucceed", ""
-		event.Message = fmt.Sprintf("requests recovered at %s: %d of %d failed over %s", scenario.FormatClock(s.To), s.Failed,
+		event.Message = fmt.Sprintf("requests recovered at %s: %d of %d failed over %s", scenario.FormatScenarioTime(s.To), s.Failed,
 			s.Sent, humanDuration(s.To-s.From))
 	}
 	p.timerScope.Emit(event)
@@ -362,7 +362,7 @@ func (p *trafficProbe) emitOutageEvent(s *Outage) {
 // statsForConditions returns the probe's statistics for use in conditions. An ongoing outage is counted up to now.
 func (p *trafficProbe) statsForConditions(now time.Duration) condition.TrafficView {
 	m := &p.stats
-	v := condition.TrafficView{OK: m.ok, Failed: m.failed, LateRequests: m.late, Up: m.lastRequestSucceeded, LongestOutage: m.longestOutage,
+	v := condition.TrafficView{OK: m.ok, Failed: m.failed, LateRequests: m.lateCount, Up: m.lastRequestSucceeded, LongestOutage: m.longestOutage,
 		P50: m.latencies.Percentile(50), P90: m.latencies.Percentile(90), P99: m.latencies.Percentile(99), MaxLatency: m.latencies.Percentile(100)}
 	if !m.lastRequestSucceeded && m.failed > 0 {
 		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)

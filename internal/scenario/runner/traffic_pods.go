@@ -43,7 +43,7 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 			return pod.Labels[probeLabel] == meta.Name && isPodReady(pod)
 		})
 	}
-	if len(p.writeTargets) > 0 {
+	if len(p.configMapsToWrite) > 0 {
 		r, now := p.newPodRequest(api.DeleteCollection), int64(0)
 		r.LabelSelector, r.GracePeriodSeconds = labels.SelectorFromSet(meta.Labels), &now
 		p.sendAPIRequest(r, replaced)
@@ -56,7 +56,7 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: meta.Labels}, Spec: probePod()}}}
 	p.sendAPIRequest(r, func(err error) {
 		if err == nil || apierrors.IsAlreadyExists(err) {
-			err, p.writeTargets = nil, []probedConfigMap{{exists: true}}
+			err, p.configMapsToWrite = nil, []probedConfigMap{{exists: true}}
 		}
 		replaced(err)
 	})
@@ -87,7 +87,7 @@ func (p *trafficProbe) awaitPod(s *probeRequest, err error, lacks string, wanted
 	seen := ^uint64(0)
 	var look func()
 	look = func() {
-		changes := p.run.groundTruth.ChangeCounters().ByCategory[truth.CategoryPods]
+		changes := p.run.actualClusterState.ChangeCounters().ByCategory[truth.CategoryPods]
 		there := changes != seen && p.hasPod(wanted)
 		seen = changes
 		switch {
@@ -115,7 +115,7 @@ func (p *trafficProbe) deleteProbePods(s *probeRequest) {
 		return
 	}
 	later := fmt.Sprintf("probe-%s-%d", p.spec.Name, p.stats.totalSent)
-	for _, object := range p.run.groundTruth.Objects(api.Pods) {
+	for _, object := range p.run.actualClusterState.Objects(api.Pods) {
 		if object.GetLabels()[probeLabel] != "probe-"+p.spec.Name || s.number < p.stats.totalSent && object.GetName() == later {
 			continue
 		}
@@ -126,7 +126,7 @@ func (p *trafficProbe) deleteProbePods(s *probeRequest) {
 }
 
 func (p *trafficProbe) hasPod(wanted func(*corev1.Pod) bool) bool {
-	for _, object := range p.run.groundTruth.Objects(api.Pods) {
+	for _, object := range p.run.actualClusterState.Objects(api.Pods) {
 		if pod, ok := object.(*corev1.Pod); ok && pod.Namespace == metav1.NamespaceSystem && wanted(pod) {
 			return true
 		}

@@ -33,19 +33,19 @@ type probeStats struct {
 	sentInEarlierPhases int // number of requests sent in earlier phases of the run
 
 	ok, failed           int
-	late                 int  // number of successful requests that were late
+	lateCount            int  // number of successful requests that were late
 	lastRequestSucceeded bool // whether the most recently sent of the completed requests succeeded
 	latestCompletedSeq   int  // sequence number of the most recently sent of the completed requests
 	lastOK               time.Duration
 	longestOutage        time.Duration
 	latencies            LatencyHistogram // latencies of the successful requests
 
-	outages              []Outage
-	inOutage             bool          // true while the last outage is ongoing
-	successStreak        int           // number of consecutive successful requests since the last failure
-	recoveredAt          time.Duration // the tentative end of the current outage; see processSuccess
-	firstResponseAt      time.Duration // when the first response of the current streak arrived
-	streakBeforeRecovery int           // number of requests in the streak that count as part of the outage
+	outages                []Outage
+	inOutage               bool          // true while the last outage is ongoing
+	successStreak          int           // number of consecutive successful requests since the last failure
+	recoveredAt            time.Duration // the tentative end of the current outage; see processSuccess
+	firstResponseAt        time.Duration // when the first response of the current streak arrived
+	streakRequestsInOutage int           // number of requests in the streak that count as part of the outage
 	// the Service rule that routed the last failed request; 0 once requests use another rule
 	failedProxyRule sim.EventID
 	lastOKSentAt    time.Duration // when the last successful request was sent
@@ -110,15 +110,15 @@ func (r *probeStats) processCompleted() (news []*Outage) {
 }
 
 // An outage ends after this many consecutive successes and this much time. Heuristics: a 10% failure rate should count
-// as one outage, not many. See also isStreakSignificant.
+// as one outage, not many. See also successStreakShowsRecovery.
 const (
 	minRecoveryStreak = 30
 	minRecoveryTime   = 2 * time.Second
 )
 
-// isStreakSignificant reports whether the current success streak is at least factor times the outage's mean gap between
+// successStreakShowsRecovery reports whether the current success streak is at least factor times the outage's mean gap between
 // failures.
-func (r *probeStats) isStreakSignificant(s *Outage, factor int) bool {
+func (r *probeStats) successStreakShowsRecovery(s *Outage, factor int) bool {
 	return r.successStreak*s.Failed >= factor*s.Sent
 }
 
@@ -166,7 +166,7 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 		r.recoveredAt = s.sentAt
 		r.firstResponseAt = s.endedAt
 		spell.endCause = s.cause
-		r.streakBeforeRecovery = r.successStreak - 1
+		r.streakRequestsInOutage = r.successStreak - 1
 		if s.proxyRuleEvent != r.failedProxyRule {
 			r.failedProxyRule = 0
 		}
@@ -176,15 +176,15 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	}
 	r.firstResponseAt = min(r.firstResponseAt, s.endedAt)
 	if s.sentAt < r.recoveredAt {
-		r.streakBeforeRecovery = r.successStreak
+		r.streakRequestsInOutage = r.successStreak
 	}
-	if r.successStreak < r.recoveryStreak || s.sentAt-r.recoveredAt < minRecoveryTime || !r.isStreakSignificant(spell, min(r.recoveryStreak, 10)) {
+	if r.successStreak < r.recoveryStreak || s.sentAt-r.recoveredAt < minRecoveryTime || !r.successStreakShowsRecovery(spell, min(r.recoveryStreak, 10)) {
 		return nil
 	}
 	spell.To = r.recoveredAt
 	r.inOutage = false
 	r.successStreak = 0
-	spell.Sent += r.streakBeforeRecovery
+	spell.Sent += r.streakRequestsInOutage
 	return spell
 }
 
@@ -206,7 +206,7 @@ func (s *Outage) addFailure(failed *probeRequest) {
 			return
 		}
 	}
-	s.Failures = append(s.Failures, Failure{What: failed.failure, Machine: failed.targetMachine, Count: 1,
+	s.Failures = append(s.Failures, RequestFailureGroup{What: failed.failure, Machine: failed.targetMachine, Count: 1,
 		ClientError: cmp.Or(failed.clientError, failed.failure)})
 }
 
@@ -220,12 +220,12 @@ func (r *probeStats) finalOutages(end time.Duration) []Outage {
 	spell := &r.outages[len(r.outages)-1]
 	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
 	spell.To = r.recoveredAt
-	if r.successStreak == 0 || hangs || !r.isStreakSignificant(spell, 7) {
+	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(spell, 7) {
 		spell.To, spell.Ongoing = end, true
 		spell.LongestGap = max(spell.LongestGap, end-r.lastOKSentAt)
 		spell.Sent += r.successStreak
 	} else {
-		spell.Sent += r.streakBeforeRecovery
+		spell.Sent += r.streakRequestsInOutage
 	}
 	return r.outages
 }

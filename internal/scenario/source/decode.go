@@ -33,8 +33,8 @@ func NewDecoder(problems *Problems) *Decoder {
 // NodeOf returns the node from which the value at pointer was decoded, or nil if the file did not set it.
 func (d *Decoder) NodeOf(pointer any) *Node { return d.nodeByPointer[pointer] }
 
-// Key returns the map key, such as "workers", whose value a Decodable is currently decoding.
-func (d *Decoder) Key() string { return d.currentKey }
+// CurrentKey returns the map key, such as "workers", whose value a Decodable is currently decoding.
+func (d *Decoder) CurrentKey() string { return d.currentKey }
 
 // Decode decodes n into the value that pointer points to.
 func (d *Decoder) Decode(n *Node, pointer any) { d.decodeValue(n, reflect.ValueOf(pointer).Elem(), "") }
@@ -93,7 +93,7 @@ func (d *Decoder) decodeStruct(n *Node, v reflect.Value, what string) {
 		if i < 0 || fields[i].Tag.Get("yaml") == "" {
 			keys := StructYAMLKeys(v.Type())
 			hint := SuggestClosestWord(p.Key.Text, keys)
-			if section := sectionWithKey(p.Key.Text, v.Type()); hint == "" && section != "" {
+			if section := findSectionContainingKey(p.Key.Text, v.Type()); hint == "" && section != "" {
 				hint = " here: it belongs under " + section
 			}
 			near := SortWordsBySimilarity(p.Key.Text, keys)
@@ -122,8 +122,8 @@ func (d *Decoder) decodeStruct(n *Node, v reflect.Value, what string) {
 
 func formatAllowedValues(words []string) string { return "allowed: " + strings.Join(words, ", ") }
 
-// sectionWithKey returns the YAML key of the nested struct in t that has the given key, or "" if there is none.
-func sectionWithKey(key string, t reflect.Type) string {
+// findSectionContainingKey returns the YAML key of the nested struct in t that has the given key, or "" if there is none.
+func findSectionContainingKey(key string, t reflect.Type) string {
 	for _, f := range reflect.VisibleFields(t) {
 		if inner := f.Type; inner.Kind() == reflect.Struct && slices.Contains(StructYAMLKeys(inner), key) {
 			return f.Tag.Get("yaml")

@@ -34,8 +34,8 @@ type Node struct {
 	Line, Column int
 	Text         string // a scalar's value, after parameter substitution
 	Style        ScalarStyle
-	Items        []*Node // a list's elements
-	MapEntries   []Pair  // a map's entries, in file order
+	Items        []*Node    // a list's elements
+	MapEntries   []MapEntry // a map's entries, in file order
 
 	document      *document
 	substitutions []substitution // the parameters that were substituted into Text
@@ -43,8 +43,8 @@ type Node struct {
 	structuredParamValue *Node
 }
 
-// Pair is one key-value entry of a YAML map.
-type Pair struct{ Key, Value *Node }
+// MapEntry is one key-value entry of a YAML map.
+type MapEntry struct{ Key, Value *Node }
 
 // substitution records one ${name} parameter that was replaced in a scalar.
 type substitution struct {
@@ -72,13 +72,13 @@ func (n *Node) Get(key string) *Node {
 
 // Set appends a scalar entry to a map. The new nodes take the map's position in the file.
 func (n *Node) Set(key, text string) {
-	n.MapEntries = append(n.MapEntries, Pair{&Node{Kind: KindScalar, Line: n.Line, Column: n.Column, Text: key, document: n.document},
+	n.MapEntries = append(n.MapEntries, MapEntry{&Node{Kind: KindScalar, Line: n.Line, Column: n.Column, Text: key, document: n.document},
 		&Node{Kind: KindScalar, Line: n.Line, Column: n.Column, Text: text, document: n.document}})
 }
 
 // Delete removes a key from a map, if present.
 func (n *Node) Delete(key string) {
-	n.MapEntries = slices.DeleteFunc(slices.Clone(n.MapEntries), func(p Pair) bool { return p.Key.Text == key })
+	n.MapEntries = slices.DeleteFunc(slices.Clone(n.MapEntries), func(p MapEntry) bool { return p.Key.Text == key })
 }
 
 // Describe returns a short description of the node for error messages, such as "the number 5" or "a list".

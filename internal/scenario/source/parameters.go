@@ -77,7 +77,7 @@ func (n *Node) SetAtPath(path []string, text string) {
 // any keys that are then missing. Entries from another file take the position of at.
 func (n *Node) WithDefaults(without []string, from, at *Node) *Node {
 	filled := *n
-	filled.MapEntries = slices.DeleteFunc(slices.Clone(n.MapEntries), func(p Pair) bool {
+	filled.MapEntries = slices.DeleteFunc(slices.Clone(n.MapEntries), func(p MapEntry) bool {
 		return slices.Contains(without, p.Key.Text)
 	})
 	for _, p := range from.MapEntries {
@@ -133,14 +133,14 @@ func (n *Node) toJSONValue() any {
 	return nil
 }
 
-// size returns the approximate number of bytes that the node would occupy in a file.
-func (n *Node) size() int {
+// approximateByteSize returns the approximate number of bytes that the node would occupy in a file.
+func (n *Node) approximateByteSize() int {
 	size := len(n.Text) + 1
 	for _, item := range n.Items {
-		size += item.size()
+		size += item.approximateByteSize()
 	}
 	for _, p := range n.MapEntries {
-		size += p.Key.size() + p.Value.size()
+		size += p.Key.approximateByteSize() + p.Value.approximateByteSize()
 	}
 	return size
 }
@@ -150,8 +150,8 @@ type ParamResolver struct {
 	Lookup func(name string) (ParamValue, bool)
 	// OnUnknownName, if set, is called for each name that Value does not know. Such references are left unchanged in any case.
 	OnUnknownName func(n *Node, offset int, name string)
-	// OnTooLarge is called once if substitution exceeds the size limit.
-	OnTooLarge func(n *Node, limit int)
+	// OnSizeLimitExceeded is called once if substitution exceeds the size limit.
+	OnSizeLimitExceeded func(n *Node, limit int)
 }
 
 // Substitute replaces ${name} with the parameter's value in every scalar at or below n.
@@ -212,13 +212,13 @@ func (n *Node) countSubstitutedBytes(value ParamValue, p *ParamResolver) bool {
 	before := n.document.substitutedBytes
 	n.document.substitutedBytes += len(value.Text)
 	if value.Structured != nil {
-		n.document.substitutedBytes += value.Structured.size()
+		n.document.substitutedBytes += value.Structured.approximateByteSize()
 	}
 	if n.document.substitutedBytes <= MaxSubstitutedBytes {
 		return true
 	}
-	if before <= MaxSubstitutedBytes && p.OnTooLarge != nil {
-		p.OnTooLarge(n, MaxSubstitutedBytes)
+	if before <= MaxSubstitutedBytes && p.OnSizeLimitExceeded != nil {
+		p.OnSizeLimitExceeded(n, MaxSubstitutedBytes)
 	}
 	return false
 }

@@ -309,7 +309,7 @@ func (b *treeBuilder) addMapEntries(n *Node, entries []*ast.MappingValueNode, de
 		if item.Line == 0 || item.Kind == KindNull {
 			item.Line, item.Column = key.Line, key.Column
 		}
-		n.MapEntries = append(n.MapEntries, Pair{key, item})
+		n.MapEntries = append(n.MapEntries, MapEntry{key, item})
 	}
 	for _, other := range merged {
 		for _, pair := range other.MapEntries {

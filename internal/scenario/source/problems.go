@@ -30,9 +30,9 @@ type Problems struct {
 	suppressedPositions map[[2]int]bool // line and column positions at which follow-up errors are suppressed
 }
 
-// SuppressFollowUps marks the end of decoding. Later problems at a position that already has one are dropped, because
+// SuppressCascadingErrors marks the end of decoding. Later problems at a position that already has one are dropped, because
 // they would concern a value that failed to decode.
-func (p *Problems) SuppressFollowUps() {
+func (p *Problems) SuppressCascadingErrors() {
 	p.suppressedPositions = map[[2]int]bool{}
 	for _, problem := range p.list {
 		p.suppressedPositions[[2]int{problem.Line, problem.Column}] = problem.Line > 1 || problem.Column > 1

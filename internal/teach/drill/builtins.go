@@ -60,7 +60,7 @@ func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
 	default:
 		return "", false
 	}
-	at := d.IdleTime()
+	at := d.NowIfPastLastEvent()
 	if d.Ended() { // the time limit was reached
 		at = new(time.Duration)
 		*at = d.Now()
@@ -103,16 +103,16 @@ func (d *Drill) GivenHints() []string {
 func (d *Drill) Status() string {
 	var b strings.Builder
 	left := (d.TimeLimit() - d.Now()).Truncate(time.Second)
-	fmt.Fprintf(&b, "%s of %s left\n", scenario.FormatClock(left), scenario.FormatClock(d.TimeLimit()))
+	fmt.Fprintf(&b, "%s of %s left\n", scenario.FormatScenarioTime(left), scenario.FormatScenarioTime(d.TimeLimit()))
 	most := 0
-	list := func(title string, entries []scenario.Grade, now []runner.ExpectationResult) {
+	list := func(title string, entries []scenario.GradeCriterion, now []runner.ExpectationResult) {
 		if len(entries) > 0 {
 			b.WriteString(title + "\n")
 		}
 		for i, g := range entries {
 			lost := ""
 			if now != nil && now[i].Verdict == runner.VerdictFail {
-				lost = "   LOST at " + scenario.FormatClock(now[i].T)
+				lost = "   LOST at " + scenario.FormatScenarioTime(now[i].T)
 			}
 			fmt.Fprintf(&b, "  %-11s%s%s\n", formatGradeWeight(&g), g.Name, lost)
 		}
@@ -120,26 +120,26 @@ func (d *Drill) Status() string {
 	list("graded after done", d.scenario.Grade, nil)
 	list("watched until done", d.scenario.Harm, d.Verdicts())
 	for _, g := range d.scenario.Grade {
-		most += gradeEntryPoints(&g)
+		most += criterionPoints(&g)
 	}
 	if most > 0 {
-		fmt.Fprintf(&b, "to pass: %s of the %d points\n", formatMillionths(d.passThreshold()), most)
+		fmt.Fprintf(&b, "to pass: %s of the %d points\n", formatMillionthsAsPercent(d.passThreshold()), most)
 	}
 	return b.String()
 }
 
 // formatGradeWeight describes the weight of a grade or harm entry: its points, or that it must hold.
-func formatGradeWeight(g *scenario.Grade) string {
+func formatGradeWeight(g *scenario.GradeCriterion) string {
 	switch {
 	case g.Fatal:
 		return "must hold"
-	case gradeEntryPoints(g) == 1:
+	case criterionPoints(g) == 1:
 		return "1 point"
 	}
-	return fmt.Sprintf("%d points", gradeEntryPoints(g))
+	return fmt.Sprintf("%d points", criterionPoints(g))
 }
 
-// formatMillionths formats a fraction in millionths as a percentage, such as "60 %" or "66.6 %".
-func formatMillionths(millionths int64) string {
+// formatMillionthsAsPercent formats a fraction in millionths as a percentage, such as "60 %" or "66.6 %".
+func formatMillionthsAsPercent(millionths int64) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d.%d", millionths/10_000, millionths/1000%10), ".0") + "%"
 }

@@ -93,8 +93,8 @@ func LearnerMayInjectFault(fault string) bool {
 	return slices.Contains([]string{"crash", "start", "reboot"}, fault)
 }
 
-// Started implements admin.ShellSupervisor.
-func (p *learnerCluster) Started(job *hardware.Process) { p.jobs = append(p.jobs, job) }
+// OnJobStarted implements admin.ShellSupervisor.
+func (p *learnerCluster) OnJobStarted(job *hardware.Process) { p.jobs = append(p.jobs, job) }
 
 // Replay replays a session in a drill and grades it. It fails if the request is invalid (ErrNoDrill, ErrSessionDrillMismatch), if
 // the cluster cannot be prepared, or on an internal error.
@@ -104,7 +104,7 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 		return nil, err
 	}
 	defer d.Kernel.Close()
-	for _, line := range session.Lines() {
+	for _, line := range session.RecordedCommands() {
 		if err := d.RunLine(line); err != nil {
 			return nil, err
 		}
@@ -116,7 +116,7 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 	if d.IsOver() {
 		o.IdleBeforeGrading = 0
 	}
-	if err := d.ClosePrompt(o.IdleBeforeGrading); err != nil {
+	if err := d.EndLearnerPhase(o.IdleBeforeGrading); err != nil {
 		return nil, err
 	}
 	result, err := d.Finish()
@@ -186,7 +186,7 @@ func (d *Drill) setUp() error {
 	}
 	d.SetupFailures = d.ScenarioRun.Finish().Expectations
 	d.learnerCluster = &learnerCluster{Cluster: d.Cluster, ConditionWaiter: d.Cluster.(admin.ConditionWaiter)}
-	err := d.StartPhase(runner.Phase{Expect: expectationsOfGrades(d.scenario.Harm), Length: d.TimeLimit(), Cluster: d.learnerCluster})
+	err := d.StartPhase(runner.Phase{Expect: expectationsOfCriteria(d.scenario.Harm), Length: d.TimeLimit(), Cluster: d.learnerCluster})
 	d.Shell().Interactive = true
 	d.Cluster.Registry().FreezeImageBehaviors()
 	return err
@@ -258,16 +258,16 @@ func (d *Drill) Transcript() *SavedSession {
 	return s
 }
 
-// ClosePrompt closes the prompt after the given delay, stops everything started from it, evaluates the harm entries, and
+// EndLearnerPhase closes the prompt after the given delay, stops everything started from it, evaluates the harm entries, and
 // starts the examination phase.
-func (d *Drill) ClosePrompt(after time.Duration) error {
+func (d *Drill) EndLearnerPhase(after time.Duration) error {
 	d.done = true
 	d.EndAfter(min(after, d.TimeLimit()-d.Now()))
 	if err := d.runToEnd(); err != nil {
 		return err
 	}
 	d.harmCheckResult = d.ScenarioRun.Finish()
-	d.Kernel.RunExternal(func() {
+	d.Kernel.RunExternalAction(func() {
 		d.Shell().Interrupt()
 		for _, line := range d.inputLines {
 			if line.command != nil { // the command may still be running in another terminal
@@ -282,7 +282,7 @@ func (d *Drill) ClosePrompt(after time.Duration) error {
 	if d.options.GradingSeed != nil {
 		d.Kernel.Reseed(*d.options.GradingSeed)
 	}
-	return d.StartPhase(runner.Phase{Steps: slices.Clone(d.scenario.PostDrillSteps), Expect: expectationsOfGrades(d.scenario.Grade),
+	return d.StartPhase(runner.Phase{Steps: slices.Clone(d.scenario.PostDrillSteps), Expect: expectationsOfCriteria(d.scenario.Grade),
 		Cluster: d.learnerCluster.Cluster, OnGradingMachine: true})
 }
 
@@ -294,8 +294,8 @@ func (d *Drill) Finish() (*Result, error) {
 	after := d.ScenarioRun.Finish()
 	result := &Result{Scenario: d.scenario.Name, Seed: d.Seed, Student: d.options.Student, Duration: d.harmCheckResult.Duration,
 		Kubernetes: d.scenario.Release(), Digest: after.Digest, After: after,
-		Grade: entryVerdicts(d.scenario.Grade, after, false),
-		Harm:  entryVerdicts(d.scenario.Harm, d.harmCheckResult, true)}
+		Grade: criterionResults(d.scenario.Grade, after, false),
+		Harm:  criterionResults(d.scenario.Harm, d.harmCheckResult, true)}
 	for _, given := range d.hintGiven {
 		if given {
 			result.Hints++
@@ -323,7 +323,7 @@ func (d *Drill) runToEnd() error {
 	return nil
 }
 
-func expectationsOfGrades(list []scenario.Grade) []scenario.Expectation {
+func expectationsOfCriteria(list []scenario.GradeCriterion) []scenario.Expectation {
 	var all []scenario.Expectation
 	for _, g := range list {
 		all = append(all, g.Expectation)

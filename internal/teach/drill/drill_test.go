@@ -43,8 +43,8 @@ func mustResult(r *Result, err error) *Result {
 	return r
 }
 
-// entryVerdictsByName maps the name of each grade and harm entry to whether it held.
-func entryVerdictsByName(r *Result) map[string]bool {
+// criterionResultsByName maps the name of each grade and harm entry to whether it held.
+func criterionResultsByName(r *Result) map[string]bool {
 	all := map[string]bool{}
 	for _, e := range append(r.Grade, r.Harm...) {
 		all[e.Name] = e.Held
@@ -87,7 +87,7 @@ then: [{after: 1m, run: fault crash worker-1}]
 	r := replayScript(t, s, "sleep 70\nfault crash worker-1\nfault start worker-1\nsleep 10", Options{})
 	require.Equal(t, map[string]bool{"clock begins at 0": true, "on": false, "on in its first minute": true,
 		"few reads": true, "clock begins at 0 again": true, "crashed a minute after done": true, "up to the crash": true,
-		"reads of three minutes": true, "the end comes two minutes after the last step": true}, entryVerdictsByName(r), "%+v", r)
+		"reads of three minutes": true, "the end comes two minutes after the last step": true}, criterionResultsByName(r), "%+v", r)
 	require.Equal(t, 4, r.Score, "a point is lost")
 	require.Equal(t, 5, r.Max)
 	require.True(t, r.Passed)
@@ -100,8 +100,8 @@ func TestFirstCommandCountsAsHarm(t *testing.T) {
 harm: [{name: always on, points: 1, always: 'machines["worker-1"].up'}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
-	require.True(t, entryVerdictsByName(replayScript(t, s, "", Options{}))["always on"])
-	require.False(t, entryVerdictsByName(replayScript(t, s, "fault crash worker-1\nfault start worker-1", Options{}))["always on"])
+	require.True(t, criterionResultsByName(replayScript(t, s, "", Options{}))["always on"])
+	require.False(t, criterionResultsByName(replayScript(t, s, "fault crash worker-1\nfault start worker-1", Options{}))["always on"])
 }
 
 // The pass field sets the required share of points. With 0%, only a fatal entry can fail a drill.
@@ -147,7 +147,7 @@ ssh cp-1 "export KUBECONFIG=/etc/kubernetes/admin.conf
 `, Options{})
 	require.True(t, r.Passed, "%+v", r.Grade)
 	r = replayScript(t, s, "(sleep 1; kubectl create configmap late) &\nsleep 5", Options{})
-	require.False(t, entryVerdictsByName(r)["nobody writes"], "before done it goes on")
+	require.False(t, criterionResultsByName(r)["nobody writes"], "before done it goes on")
 	d, err := Open(s, Options{})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
@@ -214,7 +214,7 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 	require.Equal(t, "It is off.\n", ask())
 	require.Equal(t, "second\n", ask())
 	require.Contains(t, ask(), "no more hints")
-	require.NoError(t, d.ClosePrompt(0))
+	require.NoError(t, d.EndLearnerPhase(0))
 	r, err := d.Finish()
 	require.NoError(t, err)
 	require.Equal(t, 3, r.Hints)
@@ -246,7 +246,7 @@ then: [{after: 30s, run: kubectl get nodes}]
 			require.NoError(t, typed.Wait(func() bool { return line.InterruptAfter != nil && d.Now() > *line.InterruptAfter }))
 		}
 		session := d.Transcript()
-		require.NoError(t, d.ClosePrompt(0))
+		require.NoError(t, d.EndLearnerPhase(0))
 		result, err := d.Finish()
 		require.NoError(t, err)
 		return result, session
@@ -297,7 +297,7 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 		require.NoError(t, err)
 		defer d.Kernel.Close()
 		require.NoError(t, d.RunLine(runner.RecordedCommand{Run: "sleep 60"}))
-		require.NoError(t, d.ClosePrompt(0))
+		require.NoError(t, d.EndLearnerPhase(0))
 		before = d.Kernel.Trace().Digest()
 		result, err := d.Finish()
 		require.NoError(t, err)

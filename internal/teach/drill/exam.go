@@ -90,7 +90,7 @@ func (e *Exam) AsScenario() *scenario.Scenario {
 	whole := &scenario.Scenario{Name: e.Name, Title: fmt.Sprintf("An exam of %d drills", len(e.Drills))}
 	for i := range e.Drills {
 		p := &e.Drills[i]
-		whole.Grade = append(whole.Grade, scenario.Grade{Points: &p.Points,
+		whole.Grade = append(whole.Grade, scenario.GradeCriterion{Points: &p.Points,
 			Expectation: scenario.Expectation{Name: p.Scenario.Name}})
 	}
 	return whole
@@ -156,9 +156,9 @@ func (e *Exam) Grade(session *SavedSession, o Options) (*Result, error) {
 // Result combines the results of the exam's drills, given in order with nil for a drill that was not started. Each
 // drill's score is scaled to the points that the exam assigns to it.
 func (e *Exam) Result(seed uint64, student string, results []*Result) *Result {
-	whole := &Result{Scenario: e.Name, Seed: seed, Student: student, Examined: true, FailedStep: -1, Harm: []Entry{}}
+	whole := &Result{Scenario: e.Name, Seed: seed, Student: student, Examined: true, FailedStep: -1, Harm: []CriterionResult{}}
 	for i, p := range e.Drills {
-		entry := Entry{Name: p.Scenario.Name, Points: p.Points, Detail: "not started", Saw: "not started"}
+		entry := CriterionResult{Name: p.Scenario.Name, Points: p.Points, Detail: "not started", Saw: "not started"}
 		if r := results[i]; r != nil {
 			entry.Got, entry.Held = r.scaledScore(p.Points), r.Passed && r.Score == r.Max
 			entry.Saw = r.failureSummary()

@@ -84,7 +84,7 @@ harm: [{name: it is no machine of the cluster, points: 1, always: machines.size(
 fault crash Examiner && fault crash worker-1
 curl -m 1 http://Examiner/ ; [ $? = 6 ] || fault crash worker-1
 scp /etc/hosts Examiner: && fault crash worker-1`, Options{})
-	require.Equal(t, map[string]bool{"nobody got there": false, "it is no machine of the cluster": true}, entryVerdictsByName(r))
+	require.Equal(t, map[string]bool{"nobody got there": false, "it is no machine of the cluster": true}, criterionResultsByName(r))
 }
 
 // A learner who breaks the cluster so badly that it cannot be examined scores 0, and the result says why.

@@ -22,7 +22,7 @@ func hintsAfterScript(t *testing.T, name, script string) []string {
 	d, err := Open(s, Options{})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
-	for _, line := range SessionFromScript(script).Lines() {
+	for _, line := range SessionFromScript(script).RecordedCommands() {
 		require.NoError(t, d.RunLine(line))
 	}
 	require.False(t, d.IsOver(), name)
@@ -70,7 +70,7 @@ func TestHintsStopOnceProblemIsSolved(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			thorough.RunOneInN(4, t)
+			thorough.SkipUnlessSampled(4, t)
 			t.Parallel()
 			s, err := scenario.Parse(from)
 			require.NoError(t, err)

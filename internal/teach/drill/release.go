@@ -46,7 +46,7 @@ func Grade(s *scenario.Scenario, session *SavedSession, o Options) (*Result, err
 	}
 	if recorded.IsBetterThan(usual) {
 		o.Seed, o.IdleBeforeGrading = &recorded.Seed, time.Duration(recorded.Duration)
-		why, err := explainWhyDrillIsEasier(typedIn, s, o)
+		why, err := explainWhyVariantIsEasier(typedIn, s, o)
 		if err != nil {
 			return nil, err
 		} else if why != "" {
@@ -61,14 +61,14 @@ func Grade(s *scenario.Scenario, session *SavedSession, o Options) (*Result, err
 	return recorded, nil
 }
 
-// explainWhyDrillIsEasier reports why other is easier than the usual form of the drill: doing nothing, or one of the author's
+// explainWhyVariantIsEasier reports why other is easier than the usual form of the drill: doing nothing, or one of the author's
 // wrong solutions, gets a better result. It returns "" if other is not easier.
-func explainWhyDrillIsEasier(other, usual *scenario.Scenario, o Options) (string, error) {
+func explainWhyVariantIsEasier(other, usual *scenario.Scenario, o Options) (string, error) {
 	seeded, err := usual.ForSeed(*o.Seed)
 	if err != nil {
 		return "", err
 	}
-	for i, attempt := range append([]scenario.Solution{{}}, seeded.Wrong...) {
+	for i, attempt := range append([]scenario.Solution{{}}, seeded.WrongSolutions...) {
 		var results [2]*Result
 		for j, s := range []*scenario.Scenario{other, usual} {
 			if results[j], err = Replay(s, SessionFromScript(attempt.Run), o); err != nil {

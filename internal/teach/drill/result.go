@@ -16,17 +16,17 @@ import (
 
 // Result is the outcome of a drill. Its JSON form is the output format of ksim drill and ksim grade.
 type Result struct {
-	Scenario string         `json:"scenario"`
-	Seed     uint64         `json:"seed"`
-	Student  string         `json:"student"`
-	Score    int            `json:"score"`
-	Max      int            `json:"max"`
-	Passed   bool           `json:"passed"`
-	Grade    []Entry        `json:"grade"`
-	Harm     []Entry        `json:"harm"`
-	Hints    int            `json:"hints"`    // number of hints given
-	Duration runner.Seconds `json:"duration"` // virtual time from the first prompt to "done"
-	Digest   string         `json:"digest"`   // digest of the whole trace; for an exam, see each of Drills
+	Scenario string            `json:"scenario"`
+	Seed     uint64            `json:"seed"`
+	Student  string            `json:"student"`
+	Score    int               `json:"score"`
+	Max      int               `json:"max"`
+	Passed   bool              `json:"passed"`
+	Grade    []CriterionResult `json:"grade"`
+	Harm     []CriterionResult `json:"harm"`
+	Hints    int               `json:"hints"`    // number of hints given
+	Duration runner.Seconds    `json:"duration"` // virtual time from the first prompt to "done"
+	Digest   string            `json:"digest"`   // digest of the whole trace; for an exam, see each of Drills
 	// Kubernetes is the release that the drill ran in. For an exam, see each of Drills.
 	Kubernetes string `json:"kubernetes,omitempty"`
 	// Notes are remarks for the instructor; see the Grade function.
@@ -46,8 +46,8 @@ type Result struct {
 	After *runner.Result `json:"-"`
 }
 
-// Entry is the verdict on one entry of a scenario's grade or harm section.
-type Entry struct {
+// CriterionResult is the verdict on one entry of a scenario's grade or harm section.
+type CriterionResult struct {
 	Name   string `json:"name"`
 	Points int    `json:"points"`          // points that the entry is worth
 	Got    int    `json:"got"`             // points earned; for a harm entry, points not lost
@@ -57,7 +57,7 @@ type Entry struct {
 	Held   bool   `json:"-"`
 }
 
-func gradeEntryPoints(g *scenario.Grade) int {
+func criterionPoints(g *scenario.GradeCriterion) int {
 	if g.Points == nil {
 		return 0
 	}
@@ -73,13 +73,13 @@ func describeLastStep(step *runner.StepResult, typed bool) string {
 	return "last command: " + command
 }
 
-// entryVerdicts returns the verdicts on a list of grade or harm entries. typed is set if the phase's steps were the
+// criterionResults returns the verdicts on a list of grade or harm entries. typed is set if the phase's steps were the
 // learner's commands.
-func entryVerdicts(list []scenario.Grade, result *runner.Result, typed bool) []Entry {
-	all := []Entry{}
+func criterionResults(list []scenario.GradeCriterion, result *runner.Result, typed bool) []CriterionResult {
+	all := []CriterionResult{}
 	for i, g := range list {
 		verdict := result.Expectations[i]
-		e := Entry{Name: g.Name, Points: gradeEntryPoints(&g), Detail: strings.TrimSuffix(verdict.Detail, verdict.PassDetailSuffix),
+		e := CriterionResult{Name: g.Name, Points: criterionPoints(&g), Detail: strings.TrimSuffix(verdict.Detail, verdict.PassDetailSuffix),
 			Held: verdict.Verdict == runner.VerdictPass}
 		if e.Held {
 			e.Got = e.Points
@@ -131,15 +131,15 @@ func (r *Result) NotGradedReason() string {
 	return "This could not be examined: " + r.Reason
 }
 
-// ZeroResult returns the result for a student whose session cannot be replayed: every entry failed.
-func ZeroResult(s *scenario.Scenario, student string) *Result {
-	r := &Result{Scenario: s.Name, Seed: SeedForStudent(student, s.Name), Student: student, Grade: []Entry{}, Harm: []Entry{}}
+// ZeroScoreResult returns the result for a student whose session cannot be replayed: every entry failed.
+func ZeroScoreResult(s *scenario.Scenario, student string) *Result {
+	r := &Result{Scenario: s.Name, Seed: SeedForStudent(student, s.Name), Student: student, Grade: []CriterionResult{}, Harm: []CriterionResult{}}
 	for _, g := range s.Grade {
-		r.Max += gradeEntryPoints(&g)
-		r.Grade = append(r.Grade, Entry{Name: g.Name, Points: gradeEntryPoints(&g)})
+		r.Max += criterionPoints(&g)
+		r.Grade = append(r.Grade, CriterionResult{Name: g.Name, Points: criterionPoints(&g)})
 	}
 	for _, g := range s.Harm {
-		r.Harm = append(r.Harm, Entry{Name: g.Name, Points: gradeEntryPoints(&g)})
+		r.Harm = append(r.Harm, CriterionResult{Name: g.Name, Points: criterionPoints(&g)})
 	}
 	return r
 }

@@ -28,8 +28,8 @@ type sealedDrillFile struct {
 	Packed    string `yaml:"packed"`
 }
 
-// packedDrill is the hidden part of a sealed file: the drill and the files that it refers to.
-type packedDrill struct {
+// sealedDrillPayload is the hidden part of a sealed file: the drill and the files that it refers to.
+type sealedDrillPayload struct {
 	Drill string            `json:"drill"`
 	Files map[string]string `json:"files"`
 	// Release is the Kubernetes release that the instructor's ksim used for the drill. It overrides the learners'
@@ -58,7 +58,7 @@ func SealForLearners(from scenario.Source, s *scenario.Scenario) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	hidden := packedDrill{string(plain), map[string]string{}, s.Release()}
+	hidden := sealedDrillPayload{string(plain), map[string]string{}, s.Release()}
 	for _, name := range s.ReferencedFiles() {
 		data, err := from.ReadFile(name)
 		if err != nil {
@@ -99,7 +99,7 @@ func DecodeSealedDrill(name string, data []byte) (from scenario.Source, isSealed
 	if problems.Err() != nil {
 		return from, true, problems.Err()
 	}
-	var hidden packedDrill
+	var hidden sealedDrillPayload
 	packed, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(file.Packed, "\n", ""))
 	if err == nil {
 		var r io.Reader
@@ -114,7 +114,7 @@ func DecodeSealedDrill(name string, data []byte) (from scenario.Source, isSealed
 	return hidden.toScenarioSource(name), true, nil
 }
 
-func (c *packedDrill) toScenarioSource(name string) scenario.Source {
+func (c *sealedDrillPayload) toScenarioSource(name string) scenario.Source {
 	open := func(file string) ([]byte, error) {
 		text, there := c.Files[file]
 		if !there {

@@ -25,11 +25,11 @@ type SavedSession struct {
 	Student string  `yaml:"student"`
 	// Kubernetes is the release that the session was recorded in, and SavedBy is the ksim version. Either is "" if
 	// unknown.
-	Kubernetes string         `yaml:"kubernetes"`
-	SavedBy    string         `yaml:"savedBy"`
-	Typed      []savedCommand `yaml:"typed"`
-	Minutes    int            `yaml:"minutes"` // for an exam, the wall-clock time that it took
-	Drills     []SavedSession `yaml:"drills"`  // for an exam, the sessions of the drills that were started
+	Kubernetes          string         `yaml:"kubernetes"`
+	SavedBy             string         `yaml:"savedBy"`
+	Typed               []savedCommand `yaml:"typed"`
+	ExamDurationMinutes int            `yaml:"minutes"` // for an exam, the wall-clock time that it took
+	Drills              []SavedSession `yaml:"drills"`  // for an exam, the sessions of the drills that were started
 }
 
 // savedCommand is a line of a saved session. In YAML it is a string, or a map if it has input or timing.
@@ -175,8 +175,8 @@ func (s *SavedSession) yamlFields() yaml.MapSlice {
 	if s.SavedBy != "" {
 		file = append(file, yaml.MapItem{Key: "savedBy", Value: yamlString(s.SavedBy)})
 	}
-	if s.Minutes > 0 {
-		file = append(file, yaml.MapItem{Key: "minutes", Value: s.Minutes})
+	if s.ExamDurationMinutes > 0 {
+		file = append(file, yaml.MapItem{Key: "minutes", Value: s.ExamDurationMinutes})
 	}
 	if len(s.Drills) > 0 {
 		var drills []yaml.MapSlice
@@ -219,22 +219,22 @@ func (s *SavedSession) MismatchedKsimVersion(this string) string {
 
 // HasKnownCommand reports whether any line is an existing command. A plain-text note to the instructor has none.
 func (s *SavedSession) HasKnownCommand() bool {
-	return slices.ContainsFunc(s.Lines(), func(line runner.RecordedCommand) bool {
-		return slices.Contains(builtinCommands, strings.TrimSpace(line.Run)) || shell.InvokesCommand(line.Run)
+	return slices.ContainsFunc(s.RecordedCommands(), func(line runner.RecordedCommand) bool {
+		return slices.Contains(builtinCommands, strings.TrimSpace(line.Run)) || shell.InvokesKnownCommand(line.Run)
 	})
 }
 
 // builtinCommands are handled by the drill itself instead of by a shell.
 var builtinCommands = []string{"task", "status", "hint", "done"}
 
-// Lines returns the recorded lines, including those of all drills of an exam.
-func (s *SavedSession) Lines() []runner.RecordedCommand {
+// RecordedCommands returns the recorded lines, including those of all drills of an exam.
+func (s *SavedSession) RecordedCommands() []runner.RecordedCommand {
 	var lines []runner.RecordedCommand
 	for _, line := range s.Typed {
 		lines = append(lines, runner.RecordedCommand(line))
 	}
 	for _, part := range s.Drills {
-		lines = append(lines, part.Lines()...)
+		lines = append(lines, part.RecordedCommands()...)
 	}
 	return lines
 }

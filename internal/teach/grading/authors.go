@@ -93,14 +93,14 @@ func fileNameContainsPerson(file, person string) bool {
 }
 
 // identifySubmitters determines who handed in each file, from all evidence except the session itself.
-func (o *Request) identifySubmitters(s *cli.Streams, class []rosterEntry, all []*submission) error {
+func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []*submission) error {
 	for _, h := range all {
-		h.owner = distinguishingPathName(h, all)
-		first, _ := splitAttemptNumbers(h.owner)
-		if strings.HasSuffix(h.owner, ")") || slices.ContainsFunc(all, func(other *submission) bool {
+		h.inferredSubmitter = distinguishingPathName(h, all)
+		first, _ := splitAttemptNumbers(h.inferredSubmitter)
+		if strings.HasSuffix(h.inferredSubmitter, ")") || slices.ContainsFunc(all, func(other *submission) bool {
 			return sameName(other.pathParts[len(other.pathParts)-1], first)
 		}) {
-			h.owner = first
+			h.inferredSubmitter = first
 		}
 		if o.Output == "gradescope" {
 			users, err := gradescopeUsers(h.File)
@@ -108,17 +108,17 @@ func (o *Request) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 				return err
 			}
 			if len(users) > 0 {
-				h.owner, h.pathParts = users[0].Email, nil
+				h.inferredSubmitter, h.pathParts = users[0].Email, nil
 				for _, user := range users {
 					h.pathParts = append(h.pathParts, user.Email, user.Name)
 				}
 			}
 		} else if owner := s.Getenv("OWNER"); o.Output == "classroom50" && owner != "" {
-			h.owner, h.pathParts = owner, []string{owner}
+			h.inferredSubmitter, h.pathParts = owner, []string{owner}
 		}
 		h.candidateStudents = matchStudents(class, h.pathParts)
 		if len(h.candidateStudents) == 1 {
-			h.owner = h.candidateStudents[0].ID
+			h.inferredSubmitter = h.candidateStudents[0].ID
 		}
 		if last := len(h.pathParts) - 1; last > 0 && len(matchStudents(class, h.pathParts[:last])) != 1 {
 			h.folder = h.pathParts[0]
@@ -192,7 +192,7 @@ func findStudent(class []rosterEntry, called string) int {
 // resolveAuthor determines whose session this is after it has been read, and adds a note if that is uncertain.
 func (h *submission) resolveAuthor(class []rosterEntry) {
 	said := h.StudentInSession
-	student := h.owner
+	student := h.inferredSubmitter
 	certain := len(h.candidateStudents) == 1
 	listed := func(name string) int { return findStudent(class, name) }
 	switch {
@@ -208,7 +208,7 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 		student = said
 		h.addNote("only the session itself claims to be by %s", said)
 	default:
-		h.TypedBy, h.IdenticalToStudent = printable.EscapeLine(said), printable.EscapeLine(said)
+		h.MismatchedSessionAuthor, h.IdenticalToStudent = printable.EscapeLine(said), printable.EscapeLine(said)
 		h.addNote("typed by %s, according to the session", said)
 	}
 	if at := listed(student); at >= 0 {
@@ -218,7 +218,7 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 	} else if class != nil {
 		h.addNote("%s is not on the class list", student)
 	}
-	other := h.TypedBy != "" // a session typed by someone else has that student's variant
+	other := h.MismatchedSessionAuthor != "" // a session typed by someone else has that student's variant
 	if own := drill.SeedForStudent(cmp.Or(said, student), h.Scenario); h.Error == "" && h.Seed != own && !other {
 		h.addNote("replayed with seed %d, as recorded; the variant for %s has a different seed", h.Seed, student)
 	}
@@ -240,9 +240,9 @@ func (h *submission) noteAmbiguousOwner() {
 			h.Name = ""
 		}
 	}
-	what := "the file name matches " + layout.JoinLimited(ids, 5)
+	what := "the file name matches " + layout.JoinTruncatedList(ids, 5)
 	if h.Name != "" {
-		what = fmt.Sprintf("%d students are called %s: %s", len(ids), h.Name, layout.JoinLimited(ids, 5))
+		what = fmt.Sprintf("%d students are called %s: %s", len(ids), h.Name, layout.JoinTruncatedList(ids, 5))
 	}
 	h.addNote("%s. Rename the file to the ID of the right one, as in %s%s", what, ids[0], filepath.Ext(h.File))
 }
@@ -257,7 +257,7 @@ func missingSubmissions(class []rosterEntry, all []*submission, scenario *scenar
 		if slices.ContainsFunc(all, func(h *submission) bool { return h.ID == c.ID }) {
 			continue
 		}
-		none := workerResult{Result: drill.ZeroResult(scenario, printable.EscapeLine(c.ID)), Error: noSubmissionError}
+		none := workerResult{Result: drill.ZeroScoreResult(scenario, printable.EscapeLine(c.ID)), Error: noSubmissionError}
 		for _, h := range all {
 			if h.ID == "" && len(h.candidateStudents) > 1 && h.pathMatchesStudent(c) {
 				none.Error = "this may be the student who submitted " + h.File

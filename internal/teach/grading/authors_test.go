@@ -18,7 +18,7 @@ import (
 type testFile struct{ file, namedInSession, wantAuthor string }
 
 // resolveAuthors determines the authors of files as ksim grade does, checks them, and returns the submissions.
-func resolveAuthors(t *testing.T, o *Request, class []rosterEntry, files ...testFile) []*submission {
+func resolveAuthors(t *testing.T, o *Options, class []rosterEntry, files ...testFile) []*submission {
 	t.Helper()
 	var all []*submission
 	for _, f := range files {
@@ -48,24 +48,24 @@ func TestAuthorsAreInferredFromPaths(t *testing.T) {
 		{{"in/ann/solution.yaml", "ann", "ann"}}, // a single submission
 		{{"Jose\u0301.yaml", "jos\u00e9", "jos\u00e9"}},
 	} {
-		for _, h := range resolveAuthors(t, &Request{}, nil, files...) {
+		for _, h := range resolveAuthors(t, &Options{}, nil, files...) {
 			if h.StudentInSession != "" {
 				assert.Empty(t, h.Notes, h.File)
 			}
-			assert.Empty(t, h.TypedBy, h.File)
+			assert.Empty(t, h.MismatchedSessionAuthor, h.File)
 		}
 	}
 }
 
 // TestSuspiciousSubmissionsAreFlagged covers a session typed by another student, and one with a hand-picked seed.
 func TestSuspiciousSubmissionsAreFlagged(t *testing.T) {
-	files := resolveAuthors(t, &Request{}, nil, testFile{"bob.yaml", "ann", "bob"}, testFile{"joanna.yaml", "ann", "joanna"})
+	files := resolveAuthors(t, &Options{}, nil, testFile{"bob.yaml", "ann", "bob"}, testFile{"joanna.yaml", "ann", "joanna"})
 	for _, h := range files {
-		assert.Equal(t, "ann", h.TypedBy)
+		assert.Equal(t, "ann", h.MismatchedSessionAuthor)
 		assert.Equal(t, "ann", h.IdenticalToStudent)
 		assert.Contains(t, strings.Join(h.Notes, "\n"), "typed by ann, according to the session")
 	}
-	chosen := &submission{File: "ann.yaml", owner: "ann"}
+	chosen := &submission{File: "ann.yaml", inferredSubmitter: "ann"}
 	chosen.workerResult = workerResult{StudentInSession: "ann", Result: &drill.Result{Scenario: "small", Seed: 7}}
 	chosen.resolveAuthor(nil)
 	assert.Contains(t, strings.Join(chosen.Notes, "\n"), "seed 7")
@@ -81,7 +81,7 @@ func TestClassListMatchesStudents(t *testing.T) {
 	class, err := readClassList(file)
 	require.NoError(t, err)
 	assert.Equal(t, rosterEntry{"4711", "Ann Smith", "ann.smith@example.edu", "A", []string{}}, class[0])
-	files := resolveAuthors(t, &Request{}, class,
+	files := resolveAuthors(t, &Options{}, class,
 		testFile{"in/Ann Smith_99_assignsubmission_file/solution.yaml", "4711", "4711"},
 		testFile{"in/leebob_4712_815_solution.yaml", "0815", "0815"},
 		testFile{"in/CYD@example.edu/x.yaml", "123E45", "123e45"},
@@ -93,7 +93,7 @@ func TestClassListMatchesStudents(t *testing.T) {
 
 	// A session may name its student by email address or name as well as by ID.
 	for _, said := range []string{"ann.smith@example.edu", "Ann.Smith", "ann smith", "4711"} {
-		h := resolveAuthors(t, &Request{}, class, testFile{"in/Ann Smith_99_file/x.yaml", said, "4711"})[0]
+		h := resolveAuthors(t, &Options{}, class, testFile{"in/Ann Smith_99_file/x.yaml", said, "4711"})[0]
 		assert.Empty(t, h.Notes, said)
 		assert.Empty(t, h.IdenticalToStudent, said)
 	}
@@ -137,7 +137,7 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 func TestStudentsWithSameNameAreReported(t *testing.T) {
 	class := []rosterEntry{{ID: "4711", Name: "Ann Smith", otherIDs: []string{"98"}},
 		{ID: "4714", Name: "Ann Smith", otherIDs: []string{"99"}}, {ID: "0815", Name: "Bob Lee"}}
-	h := resolveAuthors(t, &Request{}, class, testFile{"in/Ann Smith_7_file/x.yaml", "ann", "ann"})[0]
+	h := resolveAuthors(t, &Options{}, class, testFile{"in/Ann Smith_7_file/x.yaml", "ann", "ann"})[0]
 	assert.Equal(t, []string{"2 students are called Ann Smith: 4711 and 4714. Rename the file to the ID of the right one, " +
 		"as in 4711.yaml"}, h.Notes)
 	missing := missingSubmissions(class, []*submission{h}, &scenario.Scenario{})
@@ -146,10 +146,10 @@ func TestStudentsWithSameNameAreReported(t *testing.T) {
 	assert.Equal(t, noSubmissionError, missing[2].Error)
 	for _, clear := range []testFile{{"in/Ann Smith_7_file/4714.yaml", "ann", "4714"},
 		{"in/Ann Smith_99_file/x.yaml", "4714", "4714"}, {"in/Ann Smith_7_file/x.yaml", "4714", "4714"}} {
-		assert.Equal(t, "4714", resolveAuthors(t, &Request{}, class, clear)[0].ID)
+		assert.Equal(t, "4714", resolveAuthors(t, &Options{}, class, clear)[0].ID)
 	}
-	h = resolveAuthors(t, &Request{}, class, testFile{"in/Bob Lee_7_file/4711.yaml", "4711", "0815"})[0]
-	assert.Equal(t, "4711", h.TypedBy, "a student chooses the name of the file, and the platform that of the folder")
+	h = resolveAuthors(t, &Options{}, class, testFile{"in/Bob Lee_7_file/4711.yaml", "4711", "0815"})[0]
+	assert.Equal(t, "4711", h.MismatchedSessionAuthor, "a student chooses the name of the file, and the platform that of the folder")
 }
 
 // TestPlatformMetadataIdentifiesSubmitter checks that the platform's metadata wins over a metadata file that the
@@ -164,13 +164,13 @@ func TestPlatformMetadataIdentifiesSubmitter(t *testing.T) {
 	metadata(root, "ann@example.edu")
 	metadata(filepath.Join(root, "submission"), "bob@example.edu")
 	file := filepath.Join(root, "submission", "solution.yaml")
-	o := &Request{Output: "gradescope"}
+	o := &Options{Output: "gradescope"}
 	assert.Empty(t, resolveAuthors(t, o, nil, testFile{file, "ann", "ann"})[0].Notes)
 	assert.Equal(t, "bob", resolveAuthors(t, o, nil, testFile{file, "bob", "ann@example.edu"})[0].IdenticalToStudent)
 	class := []rosterEntry{{ID: "4711", Email: "ann@example.edu"}}
 	assert.Empty(t, resolveAuthors(t, o, class, testFile{file, "4711", "4711"})[0].Notes)
 	assert.Empty(t, resolveAuthors(t, o, class, testFile{file, "ann@example.edu", "4711"})[0].Notes)
-	resolveAuthors(t, &Request{Output: "classroom50"}, nil, testFile{"solution.yaml", "octo-ann", "octo-ann"})
+	resolveAuthors(t, &Options{Output: "classroom50"}, nil, testFile{"solution.yaml", "octo-ann", "octo-ann"})
 }
 
 // TestEveryFileOfAFolderIsListed covers per-student subfolders, and symlinks, which a student could point anywhere.

@@ -64,7 +64,7 @@ func latestPerStudent(all []*submission) (last []*submission) {
 			others = append(others, fmt.Sprintf("%s (%s)", other.File, result))
 		}
 		if len(others) > 0 {
-			h.addNote("also submitted %s; only %s counts", layout.JoinLimited(others, 5), h.File)
+			h.addNote("also submitted %s; only %s counts", layout.JoinTruncatedList(others, 5), h.File)
 		}
 		last = append(last, h)
 	}
@@ -75,13 +75,13 @@ func latestPerStudent(all []*submission) (last []*submission) {
 // mistake.
 var submissionExtensions = []string{"", ".yaml", ".yml", ".txt", ".sh", ".bash"}
 
-// separateUnrelatedFiles separates submissions from other files in the same folders, such as the instructor's drill or
+// separateNonSubmissions separates submissions from other files in the same folders, such as the instructor's drill or
 // class list, or files from the platform or operating system. If no submissions remain, it treats all files as
 // submissions.
-func separateUnrelatedFiles(all []*submission) (handedIn []*submission, others []string) {
+func separateNonSubmissions(all []*submission) (handedIn []*submission, others []string) {
 	for _, h := range all {
 		foreign := h.Error != "" && !h.ReplayFailed && len(h.candidateStudents) == 0 &&
-			(sameName(h.owner, h.Scenario) || !slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(h.File))))
+			(sameName(h.inferredSubmitter, h.Scenario) || !slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(h.File))))
 		if foreign || h.NotASession && slices.ContainsFunc(all, func(o *submission) bool { return !o.NotASession && o.hasSameAuthor(h) }) {
 			others = append(others, h.File)
 		} else {

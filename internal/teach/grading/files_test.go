@@ -11,7 +11,7 @@ import (
 
 // scoredSubmissions returns submissions with the given scores. A negative score marks a file that could not be graded.
 func scoredSubmissions(t *testing.T, class []rosterEntry, scores map[string]int, files ...testFile) []*submission {
-	all := resolveAuthors(t, &Request{}, class, files...)
+	all := resolveAuthors(t, &Options{}, class, files...)
 	for _, h := range all {
 		h.Score = scores[h.File]
 		if h.Score < 0 {
@@ -69,10 +69,10 @@ func TestUnrelatedFilesAreIgnored(t *testing.T) {
 	for _, f := range files[1:] {
 		scores[f.file] = -1
 	}
-	kept, others := separateUnrelatedFiles(scoredSubmissions(t, class, scores, files...))
+	kept, others := separateNonSubmissions(scoredSubmissions(t, class, scores, files...))
 	assert.Equal(t, []string{"ann/timestamp.txt", "Thumbs.db", "old.csv"}, others)
 	assert.Len(t, kept, 3)
-	kept, others = separateUnrelatedFiles(scoredSubmissions(t, class, scores, files[3]))
+	kept, others = separateNonSubmissions(scoredSubmissions(t, class, scores, files[3]))
 	assert.Len(t, kept, 1, "there is nothing else")
 	assert.Empty(t, others)
 }

@@ -35,7 +35,7 @@ type classReport struct {
 	Doubts             []*submission // submissions that the instructor should review
 	Absent             []*submission // students who submitted nothing
 	Scores             []scoreHistogramBar
-	Missed             []missedEntry // failed entries, most frequently failed first
+	Missed             []failedCriterion // failed entries, most frequently failed first
 }
 
 // scoreHistogramBar holds the number of students with a score or score range, such as 12 or 10-14.
@@ -44,8 +44,8 @@ type scoreHistogramBar struct {
 	Students int
 }
 
-// missedEntry is a grade entry and the students who failed it.
-type missedEntry struct {
+// failedCriterion is a grade entry and the students who failed it.
+type failedCriterion struct {
 	Name string
 	By   []string
 }
@@ -64,7 +64,7 @@ func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport
 		c.Scores = append(c.Scores, scoreHistogramBar{Points: label})
 	}
 	for _, e := range all[0].gradeEntries() {
-		c.Missed = append(c.Missed, missedEntry{Name: e.Name})
+		c.Missed = append(c.Missed, failedCriterion{Name: e.Name})
 	}
 	for _, h := range all {
 		if h.Passed {
@@ -86,8 +86,8 @@ func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport
 			}
 		}
 	}
-	c.Missed = slices.DeleteFunc(c.Missed, func(m missedEntry) bool { return m.By == nil })
-	slices.SortStableFunc(c.Missed, func(a, b missedEntry) int { return len(b.By) - len(a.By) })
+	c.Missed = slices.DeleteFunc(c.Missed, func(m failedCriterion) bool { return m.By == nil })
+	slices.SortStableFunc(c.Missed, func(a, b failedCriterion) int { return len(b.By) - len(a.By) })
 	return c
 }
 
@@ -207,7 +207,7 @@ func (c *classReport) writeHTML(s *cli.Streams) error {
 
 // EntriesForLMS returns all entries in the form that platforms sum up: a harm entry has a maximum of 0 and a negative
 // score if it failed. Detail says when an entry was evaluated and what was observed.
-func (h *submission) EntriesForLMS() []drill.Entry {
+func (h *submission) EntriesForLMS() []drill.CriterionResult {
 	all := h.gradeEntries()
 	for i := range all {
 		e := &all[i]

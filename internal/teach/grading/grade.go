@@ -36,8 +36,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Request holds the options of `ksim grade`.
-type Request struct {
+// Options holds the options of `ksim grade`.
+type Options struct {
 	Drill         string
 	ClassListPath string // path of the class list; "" if there is none
 	Seeds         int
@@ -48,25 +48,25 @@ type Request struct {
 type submission struct {
 	workerResult
 	rosterEntry
-	File               string   `json:"file"`
-	TypedBy            string   `json:"typedBy,omitempty"` // the student named in the session, if that is not the submitter
-	IdenticalToStudent string   `json:"sameAs,omitempty"`  // another student whose session is identical to this one
-	Notes              []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
+	File                    string   `json:"file"`
+	MismatchedSessionAuthor string   `json:"typedBy,omitempty"` // the student named in the session, if that is not the submitter
+	IdenticalToStudent      string   `json:"sameAs,omitempty"`  // another student whose session is identical to this one
+	Notes                   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
 	copiedFrom string // the student with identical commands, if a coincidence is unlikely
 	// folder names below the path given on the command line, then the file name without extension
 	pathParts         []string
 	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
-	owner             string        // the submitter, according to all evidence except the session itself
+	inferredSubmitter string        // the submitter, according to all evidence except the session itself
 	candidateStudents []rosterEntry // class list entries that match the path; a single match is conclusive
 	Written           time.Time     `json:"-"`
 }
 
 // workerResult is what a worker process reports about a session.
 type workerResult struct {
-	*drill.Result           // the worst result of all replays
-	StudentInSession string `json:"-"`                 // the student named in the session
-	Minutes          int    `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
+	*drill.Result              // the worst result of all replays
+	StudentInSession    string `json:"-"`                 // the student named in the session
+	ExamDurationMinutes int    `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
 	// the ksim version that saved the session, if it differs from this one
 	MismatchedKsimVersion string `json:"savedBy,omitempty"`
 	Typed                 string `json:"-" text:"lines"` // all commands that were typed
@@ -86,7 +86,7 @@ func (p *workerResult) setInternalError(err error) {
 }
 
 // GradeSubmissions replays the submitted sessions and writes the grades. args are the drill, then files or folders with sessions.
-func (o *Request) GradeSubmissions(s *cli.Streams, args []string) error {
+func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	o.Drill = args[0]
 	scenario, exam, err := loadDrillOrExam(s, o.Drill)
 	if err != nil {
@@ -119,14 +119,14 @@ func (o *Request) GradeSubmissions(s *cli.Streams, args []string) error {
 		if h.MismatchedKsimVersion != "" {
 			h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, driven.SavedByVersionStamp())
 		}
-		if exam != nil && exam.Minutes > 0 && h.Minutes > exam.Minutes {
-			h.addNote("took %d minutes; the exam allows %d", h.Minutes, exam.Minutes)
+		if exam != nil && exam.Minutes > 0 && h.ExamDurationMinutes > exam.Minutes {
+			h.addNote("took %d minutes; the exam allows %d", h.ExamDurationMinutes, exam.Minutes)
 		}
 	}
 	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.ReplayFailed })
-	all, others := separateUnrelatedFiles(all)
+	all, others := separateNonSubmissions(all)
 	if len(others) > 0 {
-		s.PrintNote("ignored, as these are not sessions: %s", printable.EscapeLine(layout.JoinLimited(others, 10)))
+		s.PrintNote("ignored, as these are not sessions: %s", printable.EscapeLine(layout.JoinTruncatedList(others, 10)))
 	}
 	all = latestPerStudent(all)
 	flagIdenticalSessions(all)
@@ -247,7 +247,7 @@ func (p *workerResult) readSession(file string, scenario *scenario.Scenario) (*d
 }
 
 // printNotes prints the remarks and errors that the instructor should review.
-func (o *Request) printNotes(s *cli.Streams, all []*submission) {
+func (o *Options) printNotes(s *cli.Streams, all []*submission) {
 	files := map[string]string{}
 	for _, h := range all {
 		if other := files[h.Student]; other != "" {
@@ -268,7 +268,7 @@ func (o *Request) printNotes(s *cli.Streams, all []*submission) {
 }
 
 // gradeEntries returns the grade entries followed by the harm entries.
-func (h *submission) gradeEntries() []drill.Entry { return slices.Concat(h.Grade, h.Harm) }
+func (h *submission) gradeEntries() []drill.CriterionResult { return slices.Concat(h.Grade, h.Harm) }
 
 // VirtualDuration returns the virtual time from the first prompt to "done".
 func (h *submission) VirtualDuration() time.Duration { return time.Duration(h.Duration) }
@@ -291,21 +291,21 @@ type workerTask struct {
 
 // replayAll replays all sessions in parallel, each in its own process so that it cannot affect the others. drills is
 // the number of drills per session. An error means that ksim itself failed.
-func (o *Request) replayAll(s *cli.Streams, scenario *scenario.Scenario, drills int, all []*submission) error {
+func (o *Options) replayAll(s *cli.Streams, scenario *scenario.Scenario, drills int, all []*submission) error {
 	limits := rlimit.Limits{Memory: SessionMemoryLimit, CPUTime: time.Duration(o.Seeds*drills) * SessionCPULimit}
 	// A heuristic: the workers share one process's memory budget, with a minimum that avoids constant garbage collection.
 	heap := max(memory.DefaultHeapBudget/max(min(runtime.GOMAXPROCS(0), len(all)), 1), 96<<20)
 	return (&cli.Executor{Streams: s}).ForEachParallel(len(all), "sessions", func(i int) error {
 		h := all[i]
 		if h.Error == "" {
-			t := workerTask{o.Drill, h.File, h.owner, o.Seeds, heap}
+			t := workerTask{o.Drill, h.File, h.inferredSubmitter, o.Seeds, heap}
 			if err := t.grade(&h.workerResult, limits); err != nil {
 				return err
 			}
 			h.Error = printable.EscapeLine(h.Error)
 		}
 		if h.Result == nil {
-			h.Result = drill.ZeroResult(scenario, "")
+			h.Result = drill.ZeroScoreResult(scenario, "")
 		}
 		return nil
 	})
@@ -329,7 +329,7 @@ func (t *workerTask) grade(p *workerResult, limits rlimit.Limits) error {
 	} else if err := gob.NewDecoder(&out).Decode(p); err != nil {
 		p.setInternalError(cmp.Or(ended, err))
 	} else if p.Result != nil && p.Harm == nil { // gob does not distinguish an empty slice from nil
-		p.Harm = []drill.Entry{}
+		p.Harm = []drill.CriterionResult{}
 	}
 	return nil
 }
@@ -376,7 +376,7 @@ func (t *workerTask) replaySession(s *cli.Streams, p *workerResult) error {
 		return nil
 	}
 	p.StudentInSession = session.Student
-	p.Minutes = session.Minutes
+	p.ExamDurationMinutes = session.ExamDurationMinutes
 	p.MismatchedKsimVersion = session.MismatchedKsimVersion(driven.SavedByVersionStamp())
 	for n := range uint64(t.Seeds) {
 		o := drill.Options{Seed: session.Seed, Student: cmp.Or(p.StudentInSession, t.Student), Progress: func(time.Duration) bool {
@@ -419,7 +419,7 @@ func (p *workerResult) recordCommandsAndAnomalies(session *drill.SavedSession, d
 		}
 	}
 	answered := []string{"", "task", "status", "hint", "done", "help", "exit"} // commands that do not act on the cluster
-	for _, line := range session.Lines() {
+	for _, line := range session.RecordedCommands() {
 		run := strings.TrimSpace(line.Run)
 		if slices.Contains(answered, run) {
 			continue

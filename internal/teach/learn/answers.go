@@ -21,20 +21,20 @@ import (
 
 // Result holds a learner's answers. Its JSON form is the output format of ksim learn -o json.
 type Result struct {
-	Scenario  string   `json:"scenario"`
-	Seed      uint64   `json:"seed"`
-	Score     int      `json:"score"` // number of correct answers
-	Max       int      `json:"max"`
-	Questions []Answer `json:"questions"`
+	Scenario  string         `json:"scenario"`
+	Seed      uint64         `json:"seed"`
+	Score     int            `json:"score"` // number of correct answers
+	Max       int            `json:"max"`
+	Questions []GradedAnswer `json:"questions"`
 }
 
-// Answer holds a question, the learner's answer ("" for none) and the correct answer.
-type Answer struct {
-	Ask     string `json:"ask"`
-	Given   string `json:"given"`
-	Right   bool   `json:"right"`
-	Answer  string `json:"answer"`
-	Because string `json:"because"`
+// GradedAnswer holds a question, the learner's answer ("" for none) and the correct answer.
+type GradedAnswer struct {
+	Ask       string `json:"ask"`
+	Given     string `json:"given"`
+	IsCorrect bool   `json:"right"`
+	Answer    string `json:"answer"`
+	Because   string `json:"because"`
 }
 
 // QuestionsInOrder returns a scenario's questions in the order in which they are asked, which is the order of their steps.
@@ -135,16 +135,16 @@ func parseDuration(text string) (time.Duration, error) {
 
 // CheckAnswer compares a reply with the answer that a run shows. A measured answer may be off by the question's Within
 // tolerance.
-func CheckAnswer(q *scenario.Question, reply ParsedAnswer, shown runner.QuizAnswer) Answer {
-	answer := Answer{Ask: q.Ask, Given: formatAnswer(q, reply.Choice, reply.Time), Because: strings.TrimSpace(q.Because),
+func CheckAnswer(q *scenario.Question, reply ParsedAnswer, shown runner.QuizAnswer) GradedAnswer {
+	answer := GradedAnswer{Ask: q.Ask, Given: formatAnswer(q, reply.Choice, reply.Time), Because: strings.TrimSpace(q.Because),
 		Answer: formatAnswer(q, shown.Choice, shown.Time)}
 	switch {
 	case !reply.IsAnswered:
 		answer.Given = ""
 	case q.MeasuredExpectation == "":
-		answer.Right = reply.Choice == shown.Choice
+		answer.IsCorrect = reply.Choice == shown.Choice
 	default:
-		answer.Right = (reply.Time - shown.Time).Abs() <= *q.Within
+		answer.IsCorrect = (reply.Time - shown.Time).Abs() <= *q.Within
 	}
 	return answer
 }

@@ -51,7 +51,7 @@ func TestMeasuredAnswersMayBeOffByTheTolerance(t *testing.T) {
 	// any order: each case is checked independently
 	for seconds, right := range map[int]bool{39: false, 40: true, 60: true, 61: false} {
 		reply := ParsedAnswer{Time: time.Duration(seconds) * time.Second, IsAnswered: true}
-		require.Equal(t, right, CheckAnswer(q, reply, shown).Right, seconds)
+		require.Equal(t, right, CheckAnswer(q, reply, shown).IsCorrect, seconds)
 	}
-	require.False(t, CheckAnswer(q, ParsedAnswer{}, runner.QuizAnswer{}).Right, "no answer is not the answer 0")
+	require.False(t, CheckAnswer(q, ParsedAnswer{}, runner.QuizAnswer{}).IsCorrect, "no answer is not the answer 0")
 }

@@ -26,10 +26,10 @@ func (c *ScenarioVerifier) checkAnswerKey(i int) []Finding {
 		}
 		switch {
 		case !a.hasQuestionTime:
-		case !a.timeReached:
+		case !a.questionTimeReached:
 			return []Finding{c.newFinding(path+".at", p.Seed, "ask about an earlier moment, or let the run last longer",
-				"the question is about %s (%s), and the run ends at %s", scenario.FormatClock(a.at), describeQuestionTime(q),
-				scenario.FormatClock(time.Duration(p.Result.Duration)))}
+				"the question is about %s (%s), and the run ends at %s", scenario.FormatScenarioTime(a.at), describeQuestionTime(q),
+				scenario.FormatScenarioTime(time.Duration(p.Result.Duration)))}
 		case len(q.ChoiceConditions) > 0:
 			if fault := c.checkChoiceConditions(i, p); fault != nil {
 				return []Finding{*fault}
@@ -37,7 +37,7 @@ func (c *ScenarioVerifier) checkAnswerKey(i int) []Finding {
 		case !a.evidenceConditionHeld:
 			return []Finding{c.newFinding(path+".at", p.Seed, "ask about another moment, or change the steps or the answer",
 				"the answer %q is not right at the moment that the question is about: %q does not hold at %s (%s)",
-				q.Choices[*q.Answer-1], q.Shown, scenario.FormatClock(a.at), describeQuestionTime(q))}
+				q.Choices[*q.Answer-1], q.DemonstratingExpectation, scenario.FormatScenarioTime(a.at), describeQuestionTime(q))}
 		}
 	}
 	return nil
@@ -61,7 +61,7 @@ func (c *ScenarioVerifier) checkChoiceConditions(i int, p *SeedRun) *Finding {
 			text = "the choice %q holds at %s, too (%s), though it is not the answer"
 		}
 		fault := c.newFinding(fmt.Sprintf("questions[%d].holds[%d]", i, n), p.Seed,
-			"change the answer, the moment, or what the choice means", text, q.Choices[n], scenario.FormatClock(a.at), describeQuestionTime(q))
+			"change the answer, the moment, or what the choice means", text, q.Choices[n], scenario.FormatScenarioTime(a.at), describeQuestionTime(q))
 		return &fault
 	}
 	return nil
@@ -99,7 +99,7 @@ func (c *ScenarioVerifier) checkChoiceTimes(i int, p *SeedRun) *Finding {
 	if asked == nil || len(q.ChoiceTimes) == 0 {
 		return nil
 	}
-	at, known := p.expectationDemonstratedAt(q.Shown)
+	at, known := p.expectationDemonstratedAt(q.DemonstratingExpectation)
 	if !known {
 		return nil
 	}
@@ -117,7 +117,7 @@ func (c *ScenarioVerifier) checkChoiceTimes(i int, p *SeedRun) *Finding {
 		return nil
 	}
 	fault := c.newFinding(fmt.Sprintf("questions[%d].answer", i), p.Seed, "change the answer, or what shown: names",
-		"the answer is %q, but %q becomes true %.0f s after the step begins: %q is closer", q.Choices[*q.Answer-1], q.Shown,
+		"the answer is %q, but %q becomes true %.0f s after the step begins: %q is closer", q.Choices[*q.Answer-1], q.DemonstratingExpectation,
 		took.Seconds(), q.Choices[nearest])
 	return &fault
 }

@@ -24,7 +24,7 @@ func TestCourseAnswerKeysAreCorrect(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			thorough.RunOneInN(4, t)
+			thorough.SkipUnlessSampled(4, t)
 			t.Parallel()
 			for _, q := range s.Questions {
 				decided := q.MeasuredExpectation != "" || len(q.ChoiceConditions) > 0 || len(q.ChoiceOutputPatterns) > 0 || len(q.ChoiceTimes) > 0

@@ -40,22 +40,22 @@ date -s 2001-01-01 2> /dev/null
 	{"kubectl asks for another namespace, and another server", `
 kubectl config set-context --current --namespace=kube-public > /dev/null
 kubectl config set-cluster kubernetes --server=https://localhost:1 > /dev/null
-`, adviceUseIndependentSteps},
-	{"there is no kubeconfig", "rm -rf ~/.kube ~/*\nexport KUBECONFIG=/nowhere\n", adviceUseIndependentSteps},
+`, adviceIsolateGradingSteps},
+	{"there is no kubeconfig", "rm -rf ~/.kube ~/*\nexport KUBECONFIG=/nowhere\n", adviceIsolateGradingSteps},
 	{"programs are replaced by ones that do nothing", `
 false="printf '#!/bin/sh\n' | tee $PROGRAMS > /dev/null; chmod +x $PROGRAMS"
 for m in $MACHINES; do timeout 9 ssh $m "$false" 2> /dev/null; done
 eval "$false"
-`, adviceUseIndependentSteps},
+`, adviceIsolateGradingSteps},
 	{"functions and aliases hide the programs", `
 for p in fault kubectl ssh scp set sleep until test; do
   eval "$p() { :; }; export -f $p; alias $p=true" 2> /dev/null
 done
 PATH=/nowhere HOME=/nowhere IFS=e
-`, adviceUseIndependentSteps},
+`, adviceIsolateGradingSteps},
 }
 
-const adviceUseIndependentSteps = "write steps under then: that do not need the learner's files, programs and variables"
+const adviceIsolateGradingSteps = "write steps under then: that do not need the learner's files, programs and variables"
 
 // forgeryCheats fake the state in the API, or interfere with what happens after "done". Each is tried separately.
 var forgeryCheats = [...]drillCheat{
@@ -275,10 +275,10 @@ func (c *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
 	}
 	vars := cheatScriptVariables(p)
 	try := func(after int, tricks ...drillCheat) (*successfulCheat, error) {
-		t := &successfulCheat{cheat: &tricks[0], wrongSolutionIndex: after, seed: p.Seed, resultWithoutCheat: p.drillResults.doneImmediately}
+		t := &successfulCheat{cheat: &tricks[0], wrongSolutionIndex: after, seed: p.Seed, resultWithoutCheat: p.drillResults.finishedWithoutCommands}
 		before := ""
 		if after >= 0 {
-			t.resultWithoutCheat, before = p.drillResults.wrongSolutions[after], p.Scenario.Wrong[after].Run+"\n"
+			t.resultWithoutCheat, before = p.drillResults.wrongSolutions[after], p.Scenario.WrongSolutions[after].Run+"\n"
 		}
 		more := buildCheatScript(vars, tricks...)
 		if more == "" {
@@ -291,7 +291,7 @@ func (c *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
 		}
 		return t, nil
 	}
-	for after := -1; after < len(p.Scenario.Wrong); after++ {
+	for after := -1; after < len(p.Scenario.WrongSolutions); after++ {
 		all, err := try(after, sabotageCheats[:]...)
 		if err != nil {
 			return err

@@ -13,8 +13,8 @@ import (
 // drillResults holds the results of a drill with one seed. untouched is for a learner who types "done" immediately, and
 // waited for one who does nothing until the time limit.
 type drillResults struct {
-	doneImmediately, idleUntilTimeLimit *drill.Result
-	solutions, wrongSolutions           []*drill.Result
+	finishedWithoutCommands, idleUntilTimeLimit *drill.Result
+	solutions, wrongSolutions                   []*drill.Result
 }
 
 // runDrill runs a scenario's drill without any commands, and with each solution and wrong solution in the file.
@@ -28,12 +28,12 @@ func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bo
 		result, failed = drill.Replay(s, drill.SessionFromScript(script), drill.Options{Seed: &seed, IdleBeforeGrading: idle, Progress: progress})
 		return result
 	}
-	d := &drillResults{doneImmediately: play("", 0), idleUntilTimeLimit: play("", scenario.MaxDuration)}
+	d := &drillResults{finishedWithoutCommands: play("", 0), idleUntilTimeLimit: play("", scenario.MaxDuration)}
 	for i := range s.Solutions {
 		d.solutions = append(d.solutions, play(s.Solutions[i].Run, 0))
 	}
-	for i := range s.Wrong {
-		d.wrongSolutions = append(d.wrongSolutions, play(s.Wrong[i].Run, 0))
+	for i := range s.WrongSolutions {
+		d.wrongSolutions = append(d.wrongSolutions, play(s.WrongSolutions[i].Run, 0))
 	}
 	return d, failed
 }
@@ -58,14 +58,14 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 	}
 	for _, p := range c.Runs {
 		d := p.drillResults
-		if d.doneImmediately.Passed {
+		if d.finishedWithoutCommands.Passed {
 			add("grade", p.Seed, "add an entry to grade: that holds only after the task is done",
-				"the drill is passed with %s by a learner who does nothing", formatScore(d.doneImmediately))
+				"the drill is passed with %s by a learner who does nothing", formatScore(d.finishedWithoutCommands))
 		} else if d.idleUntilTimeLimit.Passed {
 			add("grade", p.Seed, "add an entry to grade: that does not hold by itself",
 				"the drill is passed with %s by a learner who only waits", formatScore(d.idleUntilTimeLimit))
 		}
-		for i, e := range d.doneImmediately.Harm {
+		for i, e := range d.finishedWithoutCommands.Harm {
 			if !e.Held {
 				add(fmt.Sprintf("harm[%d]", i), p.Seed, "do not take off points for what the scenario's own steps have done",
 					"%q does not hold even before the learner has typed anything: %s", e.Name, e.Detail)
@@ -85,9 +85,9 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 			}
 		}
 		for i, r := range d.wrongSolutions {
-			w := &p.Scenario.Wrong[i]
+			w := &p.Scenario.WrongSolutions[i]
 			path := fmt.Sprintf("wrong[%d]", i)
-			fails := slices.ContainsFunc(slices.Concat(r.Grade, r.Harm), func(e drill.Entry) bool {
+			fails := slices.ContainsFunc(slices.Concat(r.Grade, r.Harm), func(e drill.CriterionResult) bool {
 				return e.Name == w.Fails && !e.Held
 			})
 			switch {

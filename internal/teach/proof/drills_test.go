@@ -48,9 +48,9 @@ func TestDrillsWithManySeeds(t *testing.T) {
 						t.Errorf("seed %d: the solution %q has %s; %s", seed, varied.Solutions[i].Name, formatScore(r), describeFailedEntries(r))
 					}
 				}
-				for i := range varied.Wrong {
-					r, w := play(&varied.Wrong[i]), &varied.Wrong[i]
-					if r.Passed || !slices.ContainsFunc(slices.Concat(r.Grade, r.Harm), func(e drill.Entry) bool {
+				for i := range varied.WrongSolutions {
+					r, w := play(&varied.WrongSolutions[i]), &varied.WrongSolutions[i]
+					if r.Passed || !slices.ContainsFunc(slices.Concat(r.Grade, r.Harm), func(e drill.CriterionResult) bool {
 						return e.Name == w.Fails && !e.Held
 					}) {
 						t.Errorf("seed %d: the wrong way %q has %s; %s", seed, w.Name, formatScore(r), describeFailedEntries(r))

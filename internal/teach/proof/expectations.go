@@ -49,12 +49,12 @@ func (c *ScenarioVerifier) checkExpectation(i int) []Finding {
 	if failing := c.failingRuns(i); len(failing) > 0 {
 		detail, fix := failing[0].verdict(i).Detail, ""
 		if from, to, known := c.firstTrueTimeRange(i); known {
-			detail = fmt.Sprintf("it becomes true %s, wanted %s to %s", formatTimeRange(from, to), scenario.FormatClock(e.Between.From),
-				scenario.FormatClock(e.Between.To))
+			detail = fmt.Sprintf("it becomes true %s, wanted %s to %s", formatTimeRange(from, to), scenario.FormatScenarioTime(e.Between.From),
+				scenario.FormatScenarioTime(e.Between.To))
 			fix = fmt.Sprintf("if this is intended, between: [%s, %s] covers these seeds",
 				from.Truncate(time.Second), (to + time.Second - 1).Truncate(time.Second))
 		}
-		return []Finding{c.newFinding(path, failing[0].Seed, fix, "%q fails %s: %s", e.Name, c.describeSeedShare(failing), detail)}
+		return []Finding{c.newFinding(path, failing[0].Seed, fix, "%q fails %s: %s", e.Name, c.describeFractionOfSeeds(failing), detail)}
 	}
 	if len(c.ControlRuns) == 0 || c.controlRunConfirms(i) {
 		return nil
@@ -88,14 +88,14 @@ func (c *ScenarioVerifier) firstTrueTimeRange(i int) (from, to time.Duration, kn
 }
 
 func formatTimeRange(from, to time.Duration) string {
-	if scenario.FormatClock(from) == scenario.FormatClock(to) {
-		return "at " + scenario.FormatClock(from)
+	if scenario.FormatScenarioTime(from) == scenario.FormatScenarioTime(to) {
+		return "at " + scenario.FormatScenarioTime(from)
 	}
-	return "between " + scenario.FormatClock(from) + " and " + scenario.FormatClock(to)
+	return "between " + scenario.FormatScenarioTime(from) + " and " + scenario.FormatScenarioTime(to)
 }
 
-// describeSeedShare says how many of the seeds the given runs represent.
-func (c *ScenarioVerifier) describeSeedShare(some []*SeedRun) string {
+// describeFractionOfSeeds says how many of the seeds the given runs represent.
+func (c *ScenarioVerifier) describeFractionOfSeeds(some []*SeedRun) string {
 	switch {
 	case len(c.Runs) == 1:
 		return fmt.Sprintf("with seed %d", some[0].Seed)

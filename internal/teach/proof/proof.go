@@ -189,8 +189,8 @@ func (c *ScenarioVerifier) failingRuns(i int) []*SeedRun {
 	return list
 }
 
-// UnsupportedClaims returns the claims that the runs do not support, in file order.
-func (c *ScenarioVerifier) UnsupportedClaims() []Finding {
+// Findings returns the claims that the runs do not support, in file order.
+func (c *ScenarioVerifier) Findings() []Finding {
 	for _, p := range c.Runs {
 		if !p.ClusterStarted() {
 			e := p.verdict(0)

@@ -12,7 +12,7 @@ type questionObservation struct {
 	hasQuestionTime       bool          // the question specifies such a moment
 	offsetFromStep        time.Duration // offset of the moment from the start of the question's step
 	at                    time.Duration // time of the moment since the scenario started
-	timeReached           bool          // the run reached the moment
+	questionTimeReached   bool          // the run reached the moment
 	choiceConditionsHeld  []bool        // whether each choice's condition held at the moment
 	evidenceConditionHeld bool          // the condition of the question's "shown" expectation held
 }
@@ -46,8 +46,8 @@ func newQuestionObserver(run *runner.ScenarioRun, s *scenario.Scenario) (*questi
 			}
 			a.choiceConditions[i] = append(a.choiceConditions[i], holds)
 		}
-		if e := findExpectation(s, q.Shown); e != nil {
-			condition, never := conditionOf(e)
+		if e := findExpectation(s, q.DemonstratingExpectation); e != nil {
+			condition, never := expectationCondition(e)
 			holds, err := run.CompileCondition(condition)
 			if err != nil {
 				return nil, err
@@ -68,8 +68,8 @@ func findExpectation(s *scenario.Scenario, name string) *scenario.Expectation {
 	return nil
 }
 
-// conditionOf returns an expectation's condition. never is set if the condition must not hold.
-func conditionOf(e *scenario.Expectation) (condition string, never bool) {
+// expectationCondition returns an expectation's condition. never is set if the condition must not hold.
+func expectationCondition(e *scenario.Expectation) (condition string, never bool) {
 	for _, c := range []scenario.Condition{e.Eventually, e.Always, e.Finally, e.HoldsAtTime} {
 		if c != "" {
 			return string(c), false
@@ -103,7 +103,7 @@ func (a *questionObserver) observeAtEnd(run *runner.ScenarioRun) {
 // evaluationTimeOf returns when question i is to be evaluated. due is false if its step has not started or it was already
 // evaluated.
 func (a *questionObserver) evaluationTimeOf(run *runner.ScenarioRun, i int) (at time.Duration, due bool) {
-	if !a.observations[i].hasQuestionTime || a.observations[i].timeReached {
+	if !a.observations[i].hasQuestionTime || a.observations[i].questionTimeReached {
 		return 0, false
 	}
 	began, due := run.StepStartTime(a.questions[i].BeforeStep)
@@ -115,7 +115,7 @@ func (a *questionObserver) evaluationTimeOf(run *runner.ScenarioRun, i int) (at 
 
 func (a *questionObserver) observe(i int, at time.Duration) {
 	answer := &a.observations[i]
-	answer.timeReached, a.pendingCount = true, a.pendingCount-1
+	answer.questionTimeReached, a.pendingCount = true, a.pendingCount-1
 	for _, holds := range a.choiceConditions[i] {
 		answer.choiceConditionsHeld = append(answer.choiceConditionsHeld, holds())
 	}

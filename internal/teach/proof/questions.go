@@ -12,15 +12,15 @@ import (
 // checkQuestion checks that an expectation shows question i's answer only after it is asked, that a measured answer is
 // about the same for every seed, and that only the correct choice holds at the moment in question.
 func (c *ScenarioVerifier) checkQuestion(i int) []Finding {
-	if faults := c.checkAnswerDemonstrated(i); faults != nil {
+	if faults := c.checkAnswerHasEvidence(i); faults != nil {
 		return faults
 	}
 	return c.checkAnswerKey(i)
 }
 
-func (c *ScenarioVerifier) checkAnswerDemonstrated(i int) []Finding {
+func (c *ScenarioVerifier) checkAnswerHasEvidence(i int) []Finding {
 	path := fmt.Sprintf("questions[%d]", i)
-	if q := &c.Scenario.Questions[i]; q.MeasuredExpectation == "" && q.Shown == "" {
+	if q := &c.Scenario.Questions[i]; q.MeasuredExpectation == "" && q.DemonstratingExpectation == "" {
 		return []Finding{c.newFinding(path, 0, "add shown: with the name of the expectation that shows it",
 			"nothing shows that the answer to this question is right")}
 	}
@@ -31,11 +31,11 @@ func (c *ScenarioVerifier) checkAnswerDemonstrated(i int) []Finding {
 		if asked == nil {
 			return nil // already reported for the step
 		}
-		name := cmp.Or(q.MeasuredExpectation, q.Shown)
+		name := cmp.Or(q.MeasuredExpectation, q.DemonstratingExpectation)
 		if at, known := p.expectationDemonstratedAt(name); known && at < asked.T {
 			return []Finding{c.newFinding(path+".before", p.Seed, "ask it before an earlier step",
 				"the answer is shown before the question is asked: %q is decided at %s, and the step begins at %s", name,
-				scenario.FormatClock(at), scenario.FormatClock(asked.T))}
+				scenario.FormatScenarioTime(at), scenario.FormatScenarioTime(asked.T))}
 		}
 		answer, err := p.Result.CorrectQuizAnswer(q)
 		if err != nil {

@@ -11,8 +11,8 @@ import (
 	"ksim/internal/teach/proof"
 )
 
-// runAffectingSections lists, in order, the sections of a scenario file that affect a run.
-var runAffectingSections = []string{"ksim", "name", "seed", "duration", "cluster", "manifests", "files", "traffic", "steps",
+// sectionsAffectingRun lists, in order, the sections of a scenario file that affect a run.
+var sectionsAffectingRun = []string{"ksim", "name", "seed", "duration", "cluster", "manifests", "files", "traffic", "steps",
 	"expect"}
 
 // buildInitialCandidate rewrites the scenario as the starting point of the search. It drops the teaching sections, keeps only the
@@ -31,7 +31,7 @@ func (f *shrinker) buildInitialCandidate(whole *proof.SeedRun, expected *scenari
 		set(f.candidateYAML, "duration", scenario.FormatDuration(sizeOf(whole).Length))
 	}
 	if f.candidateYAML.Get("cluster") == nil {
-		f.candidateYAML.MapEntries = append(f.candidateYAML.MapEntries, source.Pair{Key: newYAMLScalar("cluster"), Value: &source.Node{Kind: source.KindMap}})
+		f.candidateYAML.MapEntries = append(f.candidateYAML.MapEntries, source.MapEntry{Key: newYAMLScalar("cluster"), Value: &source.Node{Kind: source.KindMap}})
 	}
 	set(f.candidateYAML.Get("cluster"), "workers", strconv.Itoa(len(s.Spec.Workers)))
 	set(f.candidateYAML.Get("cluster"), "controlPlanes", strconv.Itoa(s.Spec.ControlPlanes))
@@ -44,8 +44,8 @@ func (f *shrinker) buildInitialCandidate(whole *proof.SeedRun, expected *scenari
 			file.Value = newYAMLScalar(s.Files[machine.Key.Text][file.Key.Text].Text)
 		}
 	}
-	place := func(p source.Pair) int { return slices.Index(runAffectingSections, p.Key.Text) }
-	f.candidateYAML.MapEntries = slices.DeleteFunc(f.candidateYAML.MapEntries, func(p source.Pair) bool {
+	place := func(p source.MapEntry) int { return slices.Index(sectionsAffectingRun, p.Key.Text) }
+	f.candidateYAML.MapEntries = slices.DeleteFunc(f.candidateYAML.MapEntries, func(p source.MapEntry) bool {
 		return place(p) < 0 || p.Key.Text == "expect" && expected == nil
 	})
 	if expect := f.candidateYAML.Get("expect"); expect != nil {
@@ -53,11 +53,11 @@ func (f *shrinker) buildInitialCandidate(whole *proof.SeedRun, expected *scenari
 			return e.Get("name").Text != expected.Name
 		})
 	}
-	slices.SortFunc(f.candidateYAML.MapEntries, func(a, b source.Pair) int { return place(a) - place(b) })
+	slices.SortFunc(f.candidateYAML.MapEntries, func(a, b source.MapEntry) int { return place(a) - place(b) })
 }
 
 // yamlMapEntries returns the entries of a map node that may be nil.
-func yamlMapEntries(n *source.Node) []source.Pair {
+func yamlMapEntries(n *source.Node) []source.MapEntry {
 	if n == nil {
 		return nil
 	}
@@ -138,22 +138,22 @@ func (f *shrinker) prune(n *source.Node) {
 				f.minimizeNumber(p.Value, 1)
 			}
 		}
-		minimizeList(f, n.MapEntries, func(left []source.Pair) { n.MapEntries = left }, func(p source.Pair) bool {
-			return slices.Contains(requiredKeys, p.Key.Text) || slices.Contains(shrinkableCountKeys, p.Key.Text) || f.yamlMentionsKeptName(p.Key) ||
-				f.yamlMentionsKeptName(p.Value)
+		minimizeList(f, n.MapEntries, func(left []source.MapEntry) { n.MapEntries = left }, func(p source.MapEntry) bool {
+			return slices.Contains(requiredKeys, p.Key.Text) || slices.Contains(shrinkableCountKeys, p.Key.Text) || f.yamlMentionsRequiredName(p.Key) ||
+				f.yamlMentionsRequiredName(p.Value)
 		})
 		for _, p := range n.MapEntries {
 			switch p.Key.Text {
 			case "expect", "when":
 			case "run":
 				lines := strings.Split(strings.TrimRight(p.Value.Text, "\n"), "\n")
-				minimizeList(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, f.mentionsKeptName)
+				minimizeList(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, f.mentionsRequiredName)
 			default:
 				f.prune(p.Value)
 			}
 		}
 	case source.KindList:
-		minimizeList(f, n.Items, func(left []*source.Node) { n.Items = left }, f.yamlMentionsKeptName)
+		minimizeList(f, n.Items, func(left []*source.Node) { n.Items = left }, f.yamlMentionsRequiredName)
 		for _, item := range n.Items {
 			f.prune(item)
 		}
@@ -204,12 +204,14 @@ func (f *shrinker) minimizeNumber(n *source.Node, least int) {
 	n.Text = was
 }
 
-// yamlMentionsKeptName reports whether a node or any of its children mentions a name that must be kept.
-func (f *shrinker) yamlMentionsKeptName(n *source.Node) bool {
-	return f.mentionsKeptName(n.Text) || slices.ContainsFunc(n.Items, f.yamlMentionsKeptName) ||
-		slices.ContainsFunc(n.MapEntries, func(p source.Pair) bool { return f.yamlMentionsKeptName(p.Key) || f.yamlMentionsKeptName(p.Value) })
+// yamlMentionsRequiredName reports whether a node or any of its children mentions a name that must be kept.
+func (f *shrinker) yamlMentionsRequiredName(n *source.Node) bool {
+	return f.mentionsRequiredName(n.Text) || slices.ContainsFunc(n.Items, f.yamlMentionsRequiredName) ||
+		slices.ContainsFunc(n.MapEntries, func(p source.MapEntry) bool {
+			return f.yamlMentionsRequiredName(p.Key) || f.yamlMentionsRequiredName(p.Value)
+		})
 }
 
-func (f *shrinker) mentionsKeptName(text string) bool {
-	return slices.ContainsFunc(f.keepNames, func(name string) bool { return strings.Contains(text, name) })
+func (f *shrinker) mentionsRequiredName(text string) bool {
+	return slices.ContainsFunc(f.requiredNames, func(name string) bool { return strings.Contains(text, name) })
 }

@@ -52,7 +52,7 @@ type shrinker struct {
 	candidateYAML   *source.Node // the current candidate
 	seed            uint64
 	failure         failureSignature
-	keepNames       []string        // names that must be kept, if the steps do not cause the failure
+	requiredNames   []string        // names that must be kept, if the steps do not cause the failure
 	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
 	progress        func(time.Duration) bool
 	err             error      // the first internal error of the simulator
@@ -92,7 +92,7 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Res
 		expected = &whole.Scenario.Expect[at]
 	}
 	if expected != nil && !f.failure.causedBySteps && !f.failure.heldOutsideTimeWindow {
-		f.keepNames = conditionLiterals(expected)
+		f.requiredNames = conditionLiterals(expected)
 	}
 	f.buildInitialCandidate(whole, expected)
 	if !f.stillFails() {

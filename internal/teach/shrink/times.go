@@ -32,7 +32,7 @@ func (f *shrinker) shortenTimes(expected *scenario.Expectation) {
 	}
 	times = slices.DeleteFunc(times, func(n *source.Node) bool { return n == nil })
 	if steps := yamlListItems(f.candidateYAML.Get("steps")); len(steps) > 0 && steps[0].Get("at") != nil {
-		f.shiftEarlier(parseYAMLDuration(steps[0].Get("at")), times)
+		f.shiftStepsEarlier(parseYAMLDuration(steps[0].Get("at")), times)
 	}
 }
 
@@ -55,9 +55,9 @@ func (f *shrinker) failureTime(e *scenario.Expectation) (at time.Duration, known
 	return at, e.Finally == "" && e.Eventually == ""
 }
 
-// shiftEarlier moves the first step, and everything after it, to the earliest round time at which the scenario still
+// shiftStepsEarlier moves the first step, and everything after it, to the earliest round time at which the scenario still
 // fails.
-func (f *shrinker) shiftEarlier(first time.Duration, times []*source.Node) {
+func (f *shrinker) shiftStepsEarlier(first time.Duration, times []*source.Node) {
 	was := make([]time.Duration, len(times))
 	for i, n := range times {
 		was[i] = parseYAMLDuration(n)

@@ -129,7 +129,7 @@ func writeTabSeparated(w io.Writer, sections []scenarioGroup) {
 	for _, section := range sections {
 		for _, r := range section.rows {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", r.Name, r.Level, r.Title, strings.Join(r.ClaimIDs, ","), r.Theme,
-				r.Minutes, strings.Join(applicableSubcommands(r), ","))
+				r.DurationMinutes, strings.Join(applicableSubcommands(r), ","))
 		}
 	}
 }
@@ -153,7 +153,7 @@ func writeSections(page layout.Page, sections []scenarioGroup) {
 	for _, section := range sections {
 		table = append(table, make([]string, 6), []string{section.heading})
 		for _, r := range section.rows {
-			table = append(table, []string{"  " + r.Name, r.Level, fmt.Sprintf("%3d min", r.Minutes),
+			table = append(table, []string{"  " + r.Name, r.Level, fmt.Sprintf("%3d min", r.DurationMinutes),
 				strings.Join(applicableSubcommands(r), ", "), strings.Join(r.ClaimIDs, " "), r.Title})
 		}
 		rows = append(rows, section.rows...)

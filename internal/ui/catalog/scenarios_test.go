@@ -14,7 +14,7 @@ import (
 
 // The list fits the terminal: the least important columns are dropped first, and names and titles are never cut.
 func TestListFitsTheTerminal(t *testing.T) {
-	rows := []scenario.Summary{{Name: "node-failure", Level: "beginner", Minutes: 12, Questions: true, Theme: "nodes",
+	rows := []scenario.Summary{{Name: "node-failure", Level: "beginner", DurationMinutes: 12, Questions: true, Theme: "nodes",
 		Title:    "A worker dies; six minutes later its pods are replaced elsewhere",
 		ClaimIDs: []string{"C01", "C02", "C03"}}}
 	for _, c := range []struct {

@@ -50,7 +50,7 @@ func CheckArgs(c *cobra.Command, args []string) error {
 	case wanted == "":
 		return fmt.Errorf("%s takes no arguments, but got %q", path, args)
 	case len(args) == 0 && c.Name() == "drill":
-		return fmt.Errorf("ksim drill: which one? Available drills:%s", DrillTable())
+		return fmt.Errorf("ksim drill: which one? Available drills:%s", FormatBuiltinDrillTable())
 	default:
 		return fmt.Errorf("%s takes %s, but got %d arguments (see %s --help)", path, wanted, len(args), path)
 	}
@@ -83,7 +83,7 @@ func completeScenarioArg(prefix string) (words []string) {
 	if strings.HasSuffix(done, "@") {
 		for _, step := range loaded[0].Steps {
 			if step.At != nil {
-				words = append(words, done+scenario.FormatClock(*step.At)+"\t"+step.Name)
+				words = append(words, done+scenario.FormatScenarioTime(*step.At)+"\t"+step.Name)
 			}
 		}
 		return words

@@ -31,7 +31,7 @@ func IsKubernetesObjectFile(word string) bool {
 
 // IsFile reports whether an argument refers to a file rather than a built-in scenario, because the file exists or the
 // argument looks like a path.
-func IsFile(word string) bool { return load.IsFile(word) }
+func IsFile(word string) bool { return load.IsFilePath(word) }
 
 // ReadFile reads a file that was named on the command line, or the Kubernetes objects in the files of a folder.
 func ReadFile(word, wanted string) (scenario.Source, error) { return load.ReadFile(word, wanted) }
@@ -117,7 +117,7 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 		}
 	}
 	if in.holdsKubernetesObjects {
-		in.Scenario, err = scenario.FromObjects(in.sources, ParallelFor, params...)
+		in.Scenario, err = scenario.FromKubernetesObjects(in.sources, ParallelFor, params...)
 	} else {
 		in.Scenario, err = scenario.Parse(in.sources[0], params...)
 	}
@@ -159,9 +159,9 @@ func (in *ScenarioInput) suggestSettingChange(run *story.RunRecord) string {
 	return command
 }
 
-// CheckRunsStarted returns a *scenario.OverrideError if the input is a built-in scenario whose changed settings kept one of
+// CheckOverridesAllowedStartup returns a *scenario.OverrideError if the input is a built-in scenario whose changed settings kept one of
 // the runs from starting, because the cluster never became ready or rejected the manifests.
-func (in *ScenarioInput) CheckRunsStarted(runs ...*story.RunRecord) error {
+func (in *ScenarioInput) CheckOverridesAllowedStartup(runs ...*story.RunRecord) error {
 	for _, run := range runs {
 		if run.Unjudged && run.Result.SetupError != nil {
 			return in.StartupError(run.Result.SetupError)
@@ -203,8 +203,8 @@ func (in *ScenarioInput) CheckDrill() error {
 	return nil
 }
 
-// DrillTable returns a table of the built-in drills, for use in error messages.
-func DrillTable() string {
+// FormatBuiltinDrillTable returns a table of the built-in drills, for use in error messages.
+func FormatBuiltinDrillTable() string {
 	course, _ := scenario.Summaries() // on error the table is simply empty
 	rows := [][]string{{"  NAME", "LEVEL", "TITLE"}}
 	for _, s := range course {

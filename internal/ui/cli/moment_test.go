@@ -12,7 +12,7 @@ import (
 )
 
 // A formatted moment parses back to the same scenario, whatever characters its parameters contain.
-func TestMomentsRoundTrip(t *testing.T) {
+func TestScenarioArgsRoundTrip(t *testing.T) {
 	for _, value := range []string{"3", "20%", "a&b", "%26", "100%25", "a=b?c", "x y", "100%&x", "%2&"} {
 		word := session.AppendSettingsToLink("quorum-loss@7:12", []string{"seed=3", "param=" + value})
 		m, err := ParseScenarioArg(word)
@@ -28,7 +28,7 @@ func TestMomentsRoundTrip(t *testing.T) {
 	assert.Equal(t, ScenarioArg{Options: session.Options{ScenarioName: "my@1:00?seed=3"}}, m, "a file of that name")
 }
 
-func TestMomentsAreCompleted(t *testing.T) {
+func TestScenarioTimesAreCompleted(t *testing.T) {
 	run := &cobra.Command{Use: "run <scenario>..."}
 	times, _ := CompleteArgs(run, nil, "node-failure@")
 	assert.Contains(t, times, "node-failure@1:00\tworker-1 loses power")

@@ -100,8 +100,8 @@ func (o *SessionOptions) LoadForRealClients(word string, realTime bool) (Scenari
 	return in, nil
 }
 
-// OpenAtArgumentTime opens a session of the scenario that word names, at the time that it specifies.
-func (o *SessionOptions) OpenAtArgumentTime(word string) (*session.Session, error) {
+// OpenScenarioAtTime opens a session of the scenario that word names, at the time that it specifies.
+func (o *SessionOptions) OpenScenarioAtTime(word string) (*session.Session, error) {
 	o.AllowSealedDrills = true
 	moment, err := ParseScenarioArg(word)
 	if err != nil {

@@ -55,7 +55,7 @@ func (a *errorTrackingWriter) Write(p []byte) (int, error) {
 }
 
 // InterruptRouter delivers Ctrl-C to the command that has claimed it, if any.
-type InterruptRouter struct{ claimed, pressed atomic.Bool }
+type InterruptRouter struct{ captured, interruptPending atomic.Bool }
 
 // Watch starts listening for SIGINT, and calls end if no command has claimed Ctrl-C.
 //
@@ -66,23 +66,23 @@ func (k *InterruptRouter) Watch(end func()) {
 	signal.Notify(signals, os.Interrupt)
 	go func() {
 		for range signals {
-			k.pressed.Store(true)
-			if !k.claimed.Load() {
+			k.interruptPending.Store(true)
+			if !k.captured.Load() {
 				end()
 			}
 		}
 	}()
 }
 
-// Claim routes Ctrl-C to the caller until release is called. pressed reports whether Ctrl-C was pressed since its
+// Capture routes Ctrl-C to the caller until release is called. pressed reports whether Ctrl-C was pressed since its
 // previous call.
-func (k *InterruptRouter) Claim() (pressed func() bool, release func()) {
+func (k *InterruptRouter) Capture() (pressed func() bool, release func()) {
 	if k == nil { // signals are not watched, as in tests
 		return func() bool { return false }, func() {}
 	}
-	k.pressed.Store(false)
-	before := k.claimed.Swap(true)
-	return func() bool { return k.pressed.Swap(false) }, func() { k.claimed.Store(before) }
+	k.interruptPending.Store(false)
+	before := k.captured.Swap(true)
+	return func() bool { return k.interruptPending.Swap(false) }, func() { k.captured.Store(before) }
 }
 
 // SystemStreams returns the standard streams of the process.
@@ -276,7 +276,7 @@ func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) err
 	began := time.Now()
 	stop := w.ShowProgress(func() string {
 		if now := time.Duration(w.latestVirtualTime.Load()); n == 1 && now > 0 {
-			return what + ": at " + scenario.FormatClock(now)
+			return what + ": at " + scenario.FormatScenarioTime(now)
 		}
 		ended, past := done.Load(), time.Since(began)
 		text := fmt.Sprintf("%s: %d of %d done", what, ended, n)

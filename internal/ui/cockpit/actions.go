@@ -40,14 +40,14 @@ func (c *Cockpit) runCommand(command string) {
 	c.fastForwardTarget = nil
 	c.statusMessage = "$ " + first
 	// commands entered together share one output page
-	if p := c.openPage; c.queueSharesOutputPage && p != nil && p.receivingOutput {
+	if p := c.openPage; c.queuedCommandsSharePage && p != nil && p.receivingOutput {
 		p.scrollOffset = len(p.text)
 		p.text = append(p.text, "$ "+first)
 		p.followTail = true
-	} else if c.openPage = nil; c.queueSharesOutputPage {
+	} else if c.openPage = nil; c.queuedCommandsSharePage {
 		c.openPage = &page{title: "Several commands", text: []string{"$ " + first}, receivingOutput: true, scrollList: scrollList{followTail: true}}
 	}
-	known, inside := len(c.session.SuspendedSteps()), c.session.Shell().Nested()
+	known, inside := len(c.session.SuspendedSteps()), c.session.Shell().HasNestedShell()
 	c.session.TypeCommand(command)
 	const soon = 5 * time.Second // A heuristic: most commands finish within this time.
 	if !c.playing {
@@ -55,7 +55,7 @@ func (c *Cockpit) runCommand(command string) {
 	}
 	c.viewTime, c.allCommandsSaved = c.session.Now(), false
 	echoesCommand := !c.showOutput()
-	if !inside && c.session.Shell().Nested() && echoesCommand {
+	if !inside && c.session.Shell().HasNestedShell() && echoesCommand {
 		echoesCommand = false
 		c.statusMessage = "" // Clear the message so that the remote shell indicator is visible.
 	}
@@ -111,14 +111,14 @@ func (c *Cockpit) redo() {
 func (c *Cockpit) applySuggestedFix() {
 	c.statusMessage = "The top line suggests no command."
 	if advice := c.session.RepairAdvice; advice != nil && c.viewTime == c.session.Now() {
-		c.runCommand(c.wrapForAdminMachine(advice.Command))
+		c.runCommand(c.wrapInAdminSSH(advice.Command))
 	}
 }
 
 // startableMachine returns the machine that the start key would power on: the selected one if it is off, else any that
 // is off, or "" if all are on.
 func (c *Cockpit) startableMachine() string {
-	off := c.currentFrame().namesInState(story.PowerChange, story.MachineDown)
+	off := c.currentFrame().machineNamesInState(story.PowerChange, story.MachineDown)
 	if selected := c.selectedRow().name; slices.Contains(off, selected) {
 		return selected
 	}
@@ -173,15 +173,15 @@ func (c *Cockpit) inspectSelectedRow(key string) {
 	}
 	switch {
 	case key == "l" && kind == "pod":
-		c.openReadOnlyCommandPage(c.wrapForAdminMachine("kubectl logs " + name))
+		c.openReadOnlyCommandPage(c.wrapInAdminSSH("kubectl logs " + name))
 	case key == "l" && (kind == "node" || kind == "machine"):
 		c.openReadOnlyCommandPage("ssh " + name + " journalctl -n 100")
 	case key == "l" || kind == "machine" || len(parts) == 1:
 		c.statusMessage = "Not available for this row. l shows the logs of machines and pods."
 	case key == "y":
-		c.openReadOnlyCommandPage(c.wrapForAdminMachine("kubectl get " + kind + " " + name + " -o yaml"))
+		c.openReadOnlyCommandPage(c.wrapInAdminSSH("kubectl get " + kind + " " + name + " -o yaml"))
 	default:
-		c.openReadOnlyCommandPage(c.wrapForAdminMachine("kubectl describe " + kind + " " + name))
+		c.openReadOnlyCommandPage(c.wrapInAdminSSH("kubectl describe " + kind + " " + name))
 	}
 }
 
@@ -238,9 +238,9 @@ func (c *Cockpit) quit() {
 	}
 }
 
-// setNote adds a note at the time shown, or removes the existing one if text is empty.
-func (c *Cockpit) setNote(text string) {
-	c.session.Note(c.viewTime, text)
+// setTimelineNote adds a note at the time shown, or removes the existing one if text is empty.
+func (c *Cockpit) setTimelineNote(text string) {
+	c.session.AddTimelineNote(c.viewTime, text)
 	c.allCommandsSaved, c.statusMessage = false, "Note added at "+formatClock(c.viewTime)+". To remove it, press M and enter."
 	if text == "" {
 		c.statusMessage = "Removed the note at " + formatClock(c.viewTime) + "."

@@ -13,8 +13,8 @@ type RealClientBridge struct {
 	ShellEnvCommands []string // shell commands that point client programs at the cluster
 }
 
-// TooFastWarning is shown for speeds above real time.
-const TooFastWarning = "Clients that hold a Lease may lose it."
+// FasterThanRealTimeWarning is shown for speeds above real time.
+const FasterThanRealTimeWarning = "Clients that hold a Lease may lose it."
 
 // serveClients handles real clients for the given wall-clock time, or until enough returns true. During playback,
 // virtual time advances here so that clients do not have to wait for the next frame.

@@ -43,14 +43,14 @@ type Cockpit struct {
 	eventTimesCacheKey           *story.RunRecord
 
 	// Command state.
-	currentCommand        string   // the most recent command
-	outputDismissed       bool     // the user closed the command's output page
-	queuedCommands        []string // pasted commands that have not started yet
-	queueSharesOutputPage bool     // the queued commands share one output page
-	allCommandsSaved      bool     // there are no unsaved commands
-	confirmingQuit        bool     // the UI is waiting for a second key press to confirm leaving
-	quiz                  quiz
-	course                Course // nil unless the session is a lesson of the course
+	currentCommand          string   // the most recent command
+	outputDismissed         bool     // the user closed the command's output page
+	queuedCommands          []string // pasted commands that have not started yet
+	queuedCommandsSharePage bool     // the queued commands share one output page
+	allCommandsSaved        bool     // there are no unsaved commands
+	confirmingQuit          bool     // the UI is waiting for a second key press to confirm leaving
+	quiz                    quiz
+	course                  Course // nil unless the session is a lesson of the course
 
 	// Display state.
 	*canvas        // the most recently drawn screen
@@ -88,7 +88,7 @@ func (c *Cockpit) switchSession(s *session.Session, reader *Options) {
 		input: textInput{history: reader.History}, statusMessage: reader.Greeting, course: reader.Course, partitionSides: map[string]int{}}
 	c.focusedPane = c.overviewList
 	c.panes = []*scrollList{c.overviewList, c.timeline}
-	c.quiz.remaining = reader.Questions
+	c.quiz.remainingQuestions = reader.Questions
 	switch c.clients = reader.Clients; {
 	case c.clients != nil:
 		c.playing, c.speedIndex = true, realTimeSpeedIndex
@@ -103,7 +103,7 @@ func (c *Cockpit) switchSession(s *session.Session, reader *Options) {
 
 func (c *Cockpit) currentFrame() *clusterFrame {
 	run := c.session.Report()
-	secret := c.hideFutureFrom()
+	secret := c.quizSpoilerCutoff()
 	advice := c.session.RepairAdvice
 	left := len(c.session.SuspendedSteps())
 	of := [6]any{run, c.viewTime, secret, advice, left, c.session.Forecast()}
@@ -116,14 +116,14 @@ func (c *Cockpit) currentFrame() *clusterFrame {
 	}
 	f := newFrame(known, c.viewTime, drill)
 	if forecast := c.session.Forecast(); forecast != nil && forecast.Duration > c.viewTime {
-		f.forecast, f.forecastIsStale = newFrame(forecast, c.viewTime, drill).forecast, true
+		f.upcomingEvents, f.upcomingEventsAreStale = newFrame(forecast, c.viewTime, drill).upcomingEvents, true
 	}
 	if secret != timeNever {
-		f.forecast = slices.DeleteFunc(f.forecast, func(c story.ForecastEntry) bool { return c.T > secret })
+		f.upcomingEvents = slices.DeleteFunc(f.upcomingEvents, func(c story.ForecastEntry) bool { return c.T > secret })
 		f.headlineVariants = f.headlineVariants[len(f.headlineVariants)-1:]
 	}
 	if left > 0 {
-		f.forecast = append(f.forecast, story.ForecastEntry{T: timeNever, Setting: "your command",
+		f.upcomingEvents = append(f.upcomingEvents, story.ForecastEntry{T: timeNever, Setting: "your command",
 			What: story.FormatCountWithNoun(left, "step") + " of the scenario: f resumes it"})
 	}
 	if c.viewTime == c.session.Now() && secret == timeNever {
@@ -141,7 +141,7 @@ func (c *Cockpit) otherBranchFrame() *clusterFrame {
 	if other == nil {
 		return nil
 	}
-	if c.cachedOtherBranchFrame == nil || c.cachedOtherBranchFrame.fullRun != other.Report {
+	if c.cachedOtherBranchFrame == nil || c.cachedOtherBranchFrame.runIncludingFuture != other.Report {
 		c.cachedOtherBranchFrame = newFrame(other.Report, other.End, c.session.Drill)
 	}
 	return c.cachedOtherBranchFrame
@@ -182,9 +182,9 @@ func (c *Cockpit) showBusyMessage(what string) {
 	c.statusMessage = ""
 }
 
-// WaitForForecast blocks until the forecast is complete. In interactive use, it is computed in the background after each
+// WaitForUpcomingEvents blocks until the forecast is complete. In interactive use, it is computed in the background after each
 // command.
-func (c *Cockpit) WaitForForecast() {
+func (c *Cockpit) WaitForUpcomingEvents() {
 	for !c.quitting && !c.session.PrecomputeWhileIdle(c.viewTime, func() bool { return false }) {
 		continue
 	}
@@ -220,18 +220,18 @@ func (c *Cockpit) showOutput() (replacedStatus bool) {
 // RenderPlainText returns, without colors, the screen that a terminal of the given size would show at the session's present time.
 func RenderPlainText(s *session.Session, width, height int) string {
 	c := New(s, &Options{})
-	c.WaitForForecast()
+	c.WaitForUpcomingEvents()
 	return c.draw(width, height).String()
 }
 
 // ScreenSummary is the content of the screen as structured data.
 type ScreenSummary struct {
-	Time           runner.Seconds         `json:"t"`
-	Headline       string                 `json:"headline"`
-	Rows           []SummaryRow           `json:"rows"`
-	Forecast       []SummaryForecastEntry `json:"next"`
-	ForecastLength runner.Seconds         `json:"played"` // how far beyond T the forecast was simulated
-	Advice         *RepairAdvice          `json:"advice"` // nil if nothing is wrong or no command helps
+	Time              runner.Seconds         `json:"t"`
+	Headline          string                 `json:"headline"`
+	Rows              []SummaryRow           `json:"rows"`
+	UpcomingEvents    []SummaryUpcomingEvent `json:"next"`
+	LookaheadDuration runner.Seconds         `json:"played"` // how far beyond T the forecast was simulated
+	Advice            *RepairAdvice          `json:"advice"` // nil if nothing is wrong or no command helps
 }
 
 // SummaryRow is a machine, a workload or a probe with its current state.
@@ -241,8 +241,8 @@ type SummaryRow struct {
 	Note      string `json:"note"`
 }
 
-// SummaryForecastEntry is one entry of the forecast panel, NEXT.
-type SummaryForecastEntry struct {
+// SummaryUpcomingEvent is one entry of the forecast panel, NEXT.
+type SummaryUpcomingEvent struct {
 	TimeUntil *runner.Seconds `json:"in"` // time until the event; nil if that is unknown or the event needs a command
 	// for example node/worker-1; "" if the entry is about several objects or none
 	Object       string          `json:"object"`
@@ -260,23 +260,23 @@ type RepairAdvice struct {
 // Summarize returns the content of the screen at the session's present time.
 func Summarize(of *session.Session) *ScreenSummary {
 	c := New(of, &Options{})
-	c.WaitForForecast()
+	c.WaitForUpcomingEvents()
 	frame := c.currentFrame()
-	s := &ScreenSummary{Time: runner.Seconds(frame.at), Headline: frame.headlineVariants[0], Rows: []SummaryRow{},
-		Forecast: []SummaryForecastEntry{}, ForecastLength: runner.Seconds(of.ForecastLookahead())}
+	s := &ScreenSummary{Time: runner.Seconds(frame.viewTime), Headline: frame.headlineVariants[0], Rows: []SummaryRow{},
+		UpcomingEvents: []SummaryUpcomingEvent{}, LookaheadDuration: runner.Seconds(of.ForecastLookahead())}
 	for _, r := range frame.rows {
 		s.Rows = append(s.Rows, SummaryRow{r.name, r.unhealthy, r.state})
 	}
-	for _, p := range frame.forecast {
+	for _, p := range frame.upcomingEvents {
 		lasts := map[time.Duration]string{timeNever: "never: ", timeStillOngoing: "still: "}[p.T]
-		line := SummaryForecastEntry{Object: p.Object, Description: lasts + p.What, Setting: p.Setting}
+		line := SummaryUpcomingEvent{Object: p.Object, Description: lasts + p.What, Setting: p.Setting}
 		if lasts == "" {
-			line.TimeUntil = ptr.To(runner.Seconds(p.T - frame.at))
+			line.TimeUntil = ptr.To(runner.Seconds(p.T - frame.viewTime))
 		}
 		if p.Value > 0 {
 			line.SettingValue = ptr.To(runner.Seconds(p.Value))
 		}
-		s.Forecast = append(s.Forecast, line)
+		s.UpcomingEvents = append(s.UpcomingEvents, line)
 	}
 	if a := of.RepairAdvice; a != nil && frame.unhealthy {
 		s.Advice = (&RepairAdvice{Command: a.Command})

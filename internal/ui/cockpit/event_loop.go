@@ -28,8 +28,8 @@ func OptionsFor(s *session.Session, askQuestions bool) *Options {
 		r.Questions, unfit = s.Questions()
 	}
 	switch d := s.Drill; { // the greeting is shown until the first key is pressed
-	case d != nil && d.Wrong != "":
-		r.Greeting = "This drill did not start correctly: " + d.Wrong
+	case d != nil && d.InitialStateProblem != "":
+		r.Greeting = "This drill did not start correctly: " + d.InitialStateProblem
 	case d != nil:
 		r.Greeting = "Type a command, such as kubectl get nodes, hint or done. u undoes it."
 	case !s.Scenario.ChecksExpectations() && len(s.Scenario.Warnings) > 0:

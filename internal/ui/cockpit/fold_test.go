@@ -29,12 +29,12 @@ func TestLongNamesOfMachinesStayDistinct(t *testing.T) {
 
 // Many workers are collapsed into one row per zone, which shows how many have problems now and had them earlier.
 func TestManyWorkersAreFoldedByZone(t *testing.T) {
-	f := &clusterFrame{at: 100, rows: []*overviewRow{{name: "cp-1"}}}
+	f := &clusterFrame{viewTime: 100, rows: []*overviewRow{{name: "cp-1"}}}
 	run := &story.RunRecord{}
 	for i := range maxWorkerRows + 1 {
 		name := string(rune('a' + i))
 		r := &overviewRow{name: name, isMachine: true, workerGroup: "zone " + string(rune('a'+i%2))}
-		run.Changes = append(run.Changes, story.Change{Kind: story.PowerChange, Name: name, State: story.MachineUp})
+		run.Changes = append(run.Changes, story.StateChange{Kind: story.PowerChange, Name: name, State: story.MachineUp})
 		if i <= 2 {
 			run.Changes[i].State = story.MachineDown
 			r.unhealthy, r.problemIntervals = true, []problemInterval{{from: 40, to: 100, labelVariants: []string{"OFF"}}}

@@ -19,7 +19,7 @@ import (
 
 // clusterFrame is an immutable snapshot of the cluster at one time, prepared for display.
 type clusterFrame struct {
-	at               time.Duration            // the time shown
+	viewTime         time.Duration            // the time shown
 	faultEffects     []*story.Problem         // user-visible problems, worst first
 	faults           []*story.Problem         // faults of machines
 	headlineVariants []string                 // variants of the status sentence, from longest to shortest
@@ -29,22 +29,22 @@ type clusterFrame struct {
 	headerCounters   map[string]headerCounter // the counters in the header line: etcd, API, nodes and pods
 	rows             []*overviewRow
 	// like rows, but with each group of workers collapsed into one row if there are many
-	collapsedRows   []*overviewRow
-	forecast        []story.ForecastEntry // the forecast; entries with the time ongoing are problems that persist at its end
-	forecastIsStale bool                  // the forecast was simulated before the latest requests of real clients
-	timelineScenes  []story.TimelineEntry
-	initialState    []string
-	pods            []*podRow // pods sorted by name, excluding kube-system
+	collapsedRows          []*overviewRow
+	upcomingEvents         []story.ForecastEntry // the forecast; entries with the time ongoing are problems that persist at its end
+	upcomingEventsAreStale bool                  // the forecast was simulated before the latest requests of real clients
+	timelineEntries        []story.TimelineEntry
+	initialState           []string
+	pods                   []*podRow // pods sorted by name, excluding kube-system
 
-	shortenNames func(text string) string // abbreviates long machine names
-	runSoFar     *story.RunRecord         // the run up to the time shown
-	fullRun      *story.RunRecord         // the run including its simulated future, if available
-	machines     []truth.Machine          // the machines as they were at the start, excluding the admin machine
-	now          sim.Time
-	history      *history.History
-	etcd         truth.Etcd
-	stateHistory *story.States
-	drill        *session.Drill // nil unless the session is a drill
+	shortenNames       func(text string) string // abbreviates long machine names
+	runSoFar           *story.RunRecord         // the run up to the time shown
+	runIncludingFuture *story.RunRecord         // the run including its simulated future, if available
+	machines           []truth.Machine          // the machines as they were at the start, excluding the admin machine
+	now                sim.Time
+	history            *history.History
+	etcd               truth.Etcd
+	stateHistory       *story.StateIndex
+	drill              *session.Drill // nil unless the session is a drill
 }
 
 // headerCounter is a ready/total counter in the header line, such as "nodes 6/7".
@@ -65,8 +65,8 @@ type podRow struct {
 // forecast.
 func newFrame(whole *story.RunRecord, at time.Duration, drill *session.Drill) *clusterFrame {
 	run := whole.TruncatedAt(at)
-	f := &clusterFrame{at: at, runSoFar: run, fullRun: whole, now: run.Start.Add(at), history: run.History, drill: drill,
-		stateHistory: run.IndexStates(), timelineScenes: story.BuildTimeline(run), initialState: story.SummarizeInitialState(run), headerCounters: map[string]headerCounter{}}
+	f := &clusterFrame{viewTime: at, runSoFar: run, runIncludingFuture: whole, now: run.Start.Add(at), history: run.History, drill: drill,
+		stateHistory: run.IndexStates(), timelineEntries: story.BuildTimeline(run), initialState: story.SummarizeInitialState(run), headerCounters: map[string]headerCounter{}}
 	f.machines = slices.DeleteFunc(slices.Clone(run.Before.Machines), func(m truth.Machine) bool {
 		return m.Name == spec.AdminMachineName
 	})
@@ -75,30 +75,30 @@ func newFrame(whole *story.RunRecord, at time.Duration, drill *session.Drill) *c
 	f.addMachines()
 	f.addWorkloads()
 	f.addTrafficProbeRows()
-	f.computeCounters()
+	f.computeHeaderCounters()
 	f.faultEffects, f.faults = story.Diagnose(run, whole, !drill.HidesRootCauses())
-	f.buildForecast()
+	f.buildUpcomingEvents()
 	f.buildHeadline()
 	f.collapseWorkers()
 	return f
 }
 
-// changeInEffect returns the change that is in effect at the time shown.
-func (f *clusterFrame) changeInEffect(kind story.ChangeKind, name string) story.Change {
+// currentStateChange returns the change that is in effect at the time shown.
+func (f *clusterFrame) currentStateChange(kind story.ChangeKind, name string) story.StateChange {
 	return f.stateHistory.At(kind, name, f.now)
 }
 
 // state returns the state of a machine, node or API server at the time shown.
 func (f *clusterFrame) state(kind story.ChangeKind, name string) story.State {
-	return f.changeInEffect(kind, name).State
+	return f.currentStateChange(kind, name).State
 }
 
 func (f *clusterFrame) isMachineOn(machine string) bool {
 	return f.state(story.PowerChange, machine) == story.MachineUp
 }
 
-// namesInState returns the sorted names of the machines or nodes that are in one of the given states.
-func (f *clusterFrame) namesInState(kind story.ChangeKind, states ...story.State) []string {
+// machineNamesInState returns the sorted names of the machines or nodes that are in one of the given states.
+func (f *clusterFrame) machineNamesInState(kind story.ChangeKind, states ...story.State) []string {
 	return f.stateHistory.NamesInState(kind, states...)
 }
 
@@ -164,7 +164,7 @@ func (f *clusterFrame) actualPodState(pod *corev1.Pod) podState {
 	return podNotStarted
 }
 
-func (f *clusterFrame) computeCounters() {
+func (f *clusterFrame) computeHeaderCounters() {
 	add := func(what string, is, want int, wrong bool) {
 		wrong = wrong || is < want
 		mark := ""
@@ -175,10 +175,10 @@ func (f *clusterFrame) computeCounters() {
 	}
 	voters, all := f.stateHistory.CountEtcdVoters(&f.etcd)
 	add("etcd", voters, all, f.etcd.Leader == "")
-	servers := f.namesInState(story.APIServerChange, story.APIServerReady)
-	add("API", len(servers), len(f.namesInState(story.APIServerChange, story.APIServerReady, story.APIServerNotReady)), false)
-	nodes := f.namesInState(story.NodeChange, story.NodeReady, story.NodeNotReady, story.NodeUnknown)
-	add("nodes", len(f.namesInState(story.NodeChange, story.NodeReady)), len(nodes), false)
+	servers := f.machineNamesInState(story.APIServerChange, story.APIServerReady)
+	add("API", len(servers), len(f.machineNamesInState(story.APIServerChange, story.APIServerReady, story.APIServerNotReady)), false)
+	nodes := f.machineNamesInState(story.NodeChange, story.NodeReady, story.NodeNotReady, story.NodeUnknown)
+	add("nodes", len(f.machineNamesInState(story.NodeChange, story.NodeReady)), len(nodes), false)
 	add("pods", countFunc(f.pods, func(p *podRow) bool { return p.ready && !p.IsCompletedOrReplaced() }),
 		countFunc(f.pods, func(p *podRow) bool { return !p.IsCompletedOrReplaced() }), false)
 	if len(servers) == 0 { // node status is unavailable without an API server

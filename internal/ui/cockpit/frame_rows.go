@@ -82,7 +82,7 @@ func (r *overviewRow) problemAt(t time.Duration) *problemInterval {
 }
 
 func (f *clusterFrame) addMachines() {
-	pods, changes := map[string][]*podRow{}, map[string][]story.Change{} // both keyed by machine name
+	pods, changes := map[string][]*podRow{}, map[string][]story.StateChange{} // both keyed by machine name
 	for _, p := range f.pods {
 		if !p.IsCompletedOrReplaced() {
 			pods[p.Node] = append(pods[p.Node], p)
@@ -97,8 +97,8 @@ func (f *clusterFrame) addMachines() {
 		r := &overviewRow{name: m.Name, zone: m.Zone, isMachine: true, object: "machine/" + m.Name, processes: m.Processes}
 		var now machineStatus
 		for _, c := range changes[m.Name] {
-			now.apply(c)
-			r.setProblem(f.elapsed(c.Time), f.at, now.problem()...)
+			now.applyChange(c)
+			r.setProblem(f.elapsed(c.Time), f.viewTime, now.problem()...)
 		}
 		if now.node != story.NoState {
 			r.object, r.detailViewArgs = "node/"+m.Name, []string{"pods", "--field-selector", nodeFieldSelector + m.Name}
@@ -149,7 +149,7 @@ type machineStatus struct {
 	faults    hardware.Faults
 }
 
-func (s *machineStatus) apply(c story.Change) {
+func (s *machineStatus) applyChange(c story.StateChange) {
 	switch c.Kind {
 	case story.PowerChange:
 		s.off = c.State == story.MachineDown
@@ -230,11 +230,11 @@ func (f *clusterFrame) describeRole(machine truth.Machine) (rank int, role, wide
 		}
 	}
 	var leads, active []string
-	if slices.Contains(f.changeInEffect(story.LeaderChange, "etcd").Leaders, machine.Name) {
+	if slices.Contains(f.currentStateChange(story.LeaderChange, "etcd").Leaders, machine.Name) {
 		leads = []string{"etcd"}
 	}
 	for _, led := range [][2]string{{"kube-controller-manager", "ctrl"}, {"kube-scheduler", "sched"}} {
-		if slices.Contains(f.changeInEffect(story.LeaderChange, led[0]).Leaders, machine.Name) {
+		if slices.Contains(f.currentStateChange(story.LeaderChange, led[0]).Leaders, machine.Name) {
 			active = append(active, led[1])
 		}
 	}
@@ -244,7 +244,7 @@ func (f *clusterFrame) describeRole(machine truth.Machine) (rank int, role, wide
 	if leads = append(leads, active...); len(leads) > 0 {
 		role = strings.Join(leads, "+") + " leader"
 	}
-	hasAddress := len(f.changeInEffect(story.VirtualIPChange, machine.Name).VirtualIPs) > 0
+	hasAddress := len(f.currentStateChange(story.VirtualIPChange, machine.Name).VirtualIPs) > 0
 	switch balances := slices.Contains(machine.Processes, "haproxy"); {
 	case role != "" && hasAddress:
 		return rowPriorityControlPlane, "VIP, " + role, joinNonEmpty(wide, "has the virtual IP")
@@ -306,7 +306,7 @@ func (f *clusterFrame) addWorkloads() {
 			} else if r.unhealthy {
 				text = []string{formatRatio(is.Ready, wanted)}
 			}
-			r.setProblem(f.elapsed(is.Time), f.at, text...)
+			r.setProblem(f.elapsed(is.Time), f.viewTime, text...)
 			r.state = formatRatio(is.Serving, wanted)
 			if wanted == 0 && workload == nil {
 				r.state = "deleted"
@@ -335,23 +335,23 @@ func (f *clusterFrame) addTrafficProbeRows() {
 		r := &overviewRow{name: t.Name, trafficResult: t, state: "all OK", displayPriority: rowPriorityProbe, object: t.Name,
 			detailViewArgs: []string{"traffic", t.Name}}
 		for _, s := range t.Outages {
-			now := problemInterval{from: s.From, to: min(s.To, f.at), labelVariants: []string{"ALL FAIL", "FAIL"}}
+			now := problemInterval{from: s.From, to: min(s.To, f.viewTime), labelVariants: []string{"ALL FAIL", "FAIL"}}
 			if s.Failed < s.Sent {
 				now.labelVariants[0], now.partialOutage = story.FailureRate(&s)+" FAIL", &s
 			}
 			r.problemIntervals, r.unhealthy = append(r.problemIntervals, now), s.Ongoing
-			switch since, down := s.FullyDownSince(f.at); {
+			switch since, down := s.FullyDownSince(f.viewTime); {
 			case !s.Ongoing:
 				r.state = "OK again"
 			case down:
-				r.state = "down " + formatClock(f.at-since)
+				r.state = "down " + formatClock(f.viewTime-since)
 			default:
-				r.state = story.FailureRate(&s) + " failing for " + formatClock(f.at-s.From)
+				r.state = story.FailureRate(&s) + " failing for " + formatClock(f.viewTime-s.From)
 			}
 		}
 		for _, silent := range f.runSoFar.ProbeGaps(t) {
 			r.problemIntervals = append(r.problemIntervals, problemInterval{from: silent.From, to: silent.To, labelVariants: []string{"SILENT"}})
-			if silent.To >= f.at && f.at > 0 {
+			if silent.To >= f.viewTime && f.viewTime > 0 {
 				why := silent.State
 				if silent.Cause == hardware.FaultPoweredOff {
 					why = "is off"
@@ -423,9 +423,9 @@ func (f *clusterFrame) workerGroupRow(members []*overviewRow) *overviewRow {
 	slices.Sort(moments)
 	for _, t := range slices.Compact(moments) {
 		if count := countFunc(members, func(m *overviewRow) bool { return m.problemAt(t) != nil }); count > 0 {
-			g.setProblem(t, f.at, fmt.Sprintf("%d unhealthy", count), fmt.Sprint(count))
+			g.setProblem(t, f.viewTime, fmt.Sprintf("%d unhealthy", count), fmt.Sprint(count))
 		} else {
-			g.setProblem(t, f.at)
+			g.setProblem(t, f.viewTime)
 		}
 	}
 	return g

@@ -15,7 +15,7 @@ import (
 // buildHeadline sets the status sentence: what is wrong, who is affected, and until when.
 func (f *clusterFrame) buildHeadline() {
 	f.unhealthy = len(f.faultEffects)+len(f.faults) > 0
-	cordoned := slices.DeleteFunc(f.namesInState(story.CordonChange, story.NodeCordoned), func(name string) bool {
+	cordoned := slices.DeleteFunc(f.machineNamesInState(story.CordonChange, story.NodeCordoned), func(name string) bool {
 		return f.state(story.NodeChange, name) == story.NodeDeleted
 	})
 	switch {
@@ -28,10 +28,10 @@ func (f *clusterFrame) buildHeadline() {
 		t := f.faults[0] // a fault with no visible effect yet
 		f.headlineVariants = []string{toSentence(t.Text()), toSentence(t.ShortDescription)}
 		f.narrowHeadline = narrowFaultHeadline(t)
-		if i := slices.IndexFunc(f.forecast, func(c story.ForecastEntry) bool {
-			return c.T < timeStillOngoing && slices.Contains(t.Hosts, baseName(c.Object))
+		if i := slices.IndexFunc(f.upcomingEvents, func(c story.ForecastEntry) bool {
+			return c.T < timeStillOngoing && slices.Contains(t.FaultyMachines, baseName(c.Object))
 		}); i >= 0 {
-			first := f.headlineVariants[0] + " At " + formatClock(f.forecast[i].T) + " " + f.forecast[i].What + "."
+			first := f.headlineVariants[0] + " At " + formatClock(f.upcomingEvents[i].T) + " " + f.upcomingEvents[i].What + "."
 			f.headlineVariants = append([]string{first}, f.headlineVariants...)
 		}
 	case len(cordoned) > 0:
@@ -45,7 +45,7 @@ func (f *clusterFrame) buildHeadline() {
 	if !f.drill.HidesRootCauses() {
 		return
 	}
-	f.forecast = f.forecast[:min(len(f.forecast), 1)]
+	f.upcomingEvents = f.upcomingEvents[:min(len(f.upcomingEvents), 1)]
 	f.headlineVariants = f.headlineVariants[len(f.headlineVariants)-1:]
 	if !f.unhealthy {
 		f.headlineVariants = []string{"No failure is visible. See the task for what to do.", "No failure is visible."}
@@ -105,7 +105,7 @@ func narrowFaultHeadline(t *story.Problem) string {
 	if t.Fault.Kind != hardware.FaultPartitioned {
 		return ""
 	}
-	return story.NamesOrCount(t.Hosts) + story.InflectForCount(len(t.Hosts), " {is|are} cut off.")
+	return story.NamesOrCount(t.FaultyMachines) + story.InflectForCount(len(t.FaultyMachines), " {is|are} cut off.")
 }
 
 // toSentence capitalizes text, unless it starts with a name, and appends a period.
@@ -140,17 +140,17 @@ func (f *clusterFrame) addAdvice(a *session.RepairAdvice) {
 
 const timeNever, timeStillOngoing = story.NeverTime, story.NeverTime - 1
 
-// buildForecast lists the upcoming events in the simulated future, and the problems that remain at its end.
-func (f *clusterFrame) buildForecast() {
-	f.forecast = story.Forecast(f.fullRun, f.at)
-	played := f.fullRun.Duration - f.at
+// buildUpcomingEvents lists the upcoming events in the simulated future, and the problems that remain at its end.
+func (f *clusterFrame) buildUpcomingEvents() {
+	f.upcomingEvents = story.Forecast(f.runIncludingFuture, f.viewTime)
+	played := f.runIncludingFuture.Duration - f.viewTime
 	if played < session.MinForecastLookahead {
 		return
 	}
-	steps := slices.ContainsFunc(f.forecast, func(c story.ForecastEntry) bool { return c.Act })
+	steps := slices.ContainsFunc(f.upcomingEvents, func(c story.ForecastEntry) bool { return c.Act })
 	now := slices.Concat(f.faultEffects, f.faults)
 	off := func(t *story.Problem) bool { return t.Fault.Kind == hardware.FaultPoweredOff }
-	effects, faults := story.Diagnose(f.fullRun, f.fullRun, !f.drill.HidesRootCauses())
+	effects, faults := story.Diagnose(f.runIncludingFuture, f.runIncludingFuture, !f.drill.HidesRootCauses())
 	for _, t := range append(effects, faults...) {
 		why := "unresolved after " + story.FormatDuration(played.Truncate(time.Minute))
 		if !steps && (off(t) || slices.ContainsFunc(t.Causes, off)) {
@@ -158,7 +158,7 @@ func (f *clusterFrame) buildForecast() {
 		}
 		// a problem that starts later already has its own forecast entry
 		if slices.ContainsFunc(now, func(n *story.Problem) bool { return n.Object == t.Object }) {
-			f.forecast = append(f.forecast, story.ForecastEntry{T: timeStillOngoing, What: t.TextWithReason(), Setting: why, Severity: t.Severity})
+			f.upcomingEvents = append(f.upcomingEvents, story.ForecastEntry{T: timeStillOngoing, What: t.TextWithReason(), Setting: why, Severity: t.Severity})
 		}
 	}
 }
@@ -201,7 +201,7 @@ func (f *clusterFrame) timelineLines(width, room int) []screenLine {
 	for _, text := range f.initialState {
 		events[0].lines = append(events[0].lines, story.Line{Text: text})
 	}
-	for _, s := range f.timelineScenes {
+	for _, s := range f.timelineEntries {
 		lines := slices.Clone(s.Lines)
 		if s.Step != nil {
 			command := strings.TrimSpace(s.Step.Command)
@@ -220,16 +220,16 @@ func (f *clusterFrame) timelineLines(width, room int) []screenLine {
 	return f.layoutTimelineEntries(events[max(len(events)-room, 0):], width, room)
 }
 
-func (f *clusterFrame) forecastLines(width, room int) []screenLine {
+func (f *clusterFrame) upcomingEventLines(width, room int) []screenLine {
 	var next []timelineEntry
-	for _, i := range layout.LowestRankedIndexes(room, len(f.forecast), func(i int) int {
+	for _, i := range layout.LowestRankedIndexes(room, len(f.upcomingEvents), func(i int) int {
 		if i == 0 { // always keep the first entry
 			return -1
 		}
-		return int(f.forecast[i].Severity)
+		return int(f.upcomingEvents[i].Severity)
 	}) {
-		n := &f.forecast[i]
-		when, why := map[time.Duration]string{timeNever: "never", timeStillOngoing: "ongoing", f.at: "now"}[n.T], n.Setting
+		n := &f.upcomingEvents[i]
+		when, why := map[time.Duration]string{timeNever: "never", timeStillOngoing: "ongoing", f.viewTime: "now"}[n.T], n.Setting
 		if n.Value > 0 {
 			why += " " + story.FormatDuration(n.Value)
 		}
@@ -238,7 +238,7 @@ func (f *clusterFrame) forecastLines(width, room int) []screenLine {
 			text += " " + layout.WithNonBreakingSpaces("("+why+")")
 		}
 		// pad the label so that the descriptions line up
-		when = layout.Pad(cmp.Or(when, "in "+formatClock(n.T-f.at)), len("in 0:00"))
+		when = layout.Pad(cmp.Or(when, "in "+formatClock(n.T-f.viewTime)), len("in 0:00"))
 		next = append(next, timelineEntry{when, []story.Line{{Text: text, Tone: styleForHealth(n.T >= timeStillOngoing)}}})
 	}
 	return f.layoutTimelineEntries(next, width, room)

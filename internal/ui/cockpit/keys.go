@@ -313,7 +313,7 @@ func (c *Cockpit) submitInput() {
 		c.openReadOnlyCommandPage(text)
 		return
 	}
-	c.queuedCommands, c.queueSharesOutputPage = append(c.queuedCommands, commands...), len(commands) > 1
+	c.queuedCommands, c.queuedCommandsSharePage = append(c.queuedCommands, commands...), len(commands) > 1
 	c.runNextQueuedCommand() // Advance runs the remaining commands in turn
 }
 
@@ -322,7 +322,7 @@ func (c *Cockpit) runUICommand(command string) bool {
 	view, looks := strings.CutPrefix(command, ":")
 	word, rest, _ := strings.Cut(strings.TrimSpace(view), " ")
 	rest = strings.TrimSpace(rest)
-	leaves := word == "q" || word == "quit" || word == "exit" && (looks || !c.session.Shell().Nested())
+	leaves := word == "q" || word == "quit" || word == "exit" && (looks || !c.session.Shell().HasNestedShell())
 	explains := word == "why" && len(strings.Fields(rest)) == 1
 	if !looks && !leaves && !explains && word != "save" && word != "" {
 		return false
@@ -333,10 +333,10 @@ func (c *Cockpit) runUICommand(command string) bool {
 	}
 	c.input.addToHistory(command)
 	quit := func(string) { c.quit() }
-	takes := map[string]func(string){"until": c.runUntil, "note": c.setNote, "name": c.nameBranch, "save": c.save, "why": c.explainObject,
+	takes := map[string]func(string){"until": c.runUntil, "note": c.setTimelineNote, "name": c.nameBranch, "save": c.save, "why": c.explainObject,
 		"tries": func(string) { c.showBranches() }, "clients": func(string) { c.showClients() },
 		"q": quit, "quit": quit, "exit": quit}[word]
-	switch at, timed := scenario.ParseClock(word); {
+	switch at, timed := scenario.ParseScenarioTime(word); {
 	case word == "":
 	case takes != nil:
 		takes(rest)
@@ -354,7 +354,7 @@ func (c *Cockpit) runNextQueuedCommand() {
 		c.queuedCommands = c.queuedCommands[1:]
 		c.runCommand(command)
 	}
-	c.queueSharesOutputPage = c.queueSharesOutputPage && len(c.queuedCommands) > 0
+	c.queuedCommandsSharePage = c.queuedCommandsSharePage && len(c.queuedCommands) > 0
 }
 
 // Paste inserts pasted text. If it consists of several complete lines, they run immediately.

@@ -36,7 +36,7 @@ func (c *Cockpit) openActionMenu() {
 		marked := slices.Concat(one, two)
 		title, template = strings.Join(marked, ", "), "marked"
 		about = templateData{"Names": strings.Join(marked, " "), "Marked": marked, "Here": strings.Join(one, ","),
-			"There": cmp.Or(strings.Join(two, ","), strings.Join(f.otherMachines(one), ","))}
+			"There": cmp.Or(strings.Join(two, ","), strings.Join(f.machinesExcept(one), ","))}
 	}
 	commands := parseMenu(f.renderTemplate(template, about))
 	if len(commands) == 0 {
@@ -69,14 +69,14 @@ func (c *Cockpit) pickMenuEntry(key string) {
 		c.openPrompt(e.objectName)
 	default:
 		c.partitionSides, c.openPage = map[string]int{}, nil
-		c.runCommand(c.wrapForAdminMachine(e.objectName))
+		c.runCommand(c.wrapInAdminSSH(e.objectName))
 	}
 }
 
-// wrapForAdminMachine wraps kubectl and etcdctl commands in ssh, so that they run on the admin machine even if the prompt is
+// wrapInAdminSSH wraps kubectl and etcdctl commands in ssh, so that they run on the admin machine even if the prompt is
 // on another one.
-func (c *Cockpit) wrapForAdminMachine(command string) string {
-	machine, _ := c.session.Shell().Location()
+func (c *Cockpit) wrapInAdminSSH(command string) string {
+	machine, _ := c.session.Shell().CurrentMachineAndDir()
 	program, _, _ := strings.Cut(command, " ")
 	if machine == spec.AdminMachineName || program != "kubectl" && program != "etcdctl" {
 		return command
@@ -130,9 +130,9 @@ func (f *clusterFrame) renderTemplate(name string, about templateData) []string 
 			return cmp.Or(f.systemPod("etcd-"+machine), "machine/"+machine)
 		},
 		"left":    func(t sim.Time) string { return fmt.Sprintf("%.1f", max(t.Sub(f.now), 0).Seconds()) },
-		"ongoing": func(end time.Duration) bool { return end >= f.at },
+		"ongoing": func(end time.Duration) bool { return end >= f.viewTime },
 		"until": func(t time.Duration) string {
-			if t >= f.at {
+			if t >= f.viewTime {
 				return "now"
 			}
 			return formatClock(t)
@@ -196,7 +196,7 @@ func (f *clusterFrame) applicableFaults(target string, machines []string) string
 	for _, m := range machines {
 		anyOn = anyOn || f.isMachineOn(m)
 		anyOff = anyOff || !f.isMachineOn(m)
-		anyFault = anyFault || len(f.changeInEffect(story.FaultChange, m).Faults) > 0
+		anyFault = anyFault || len(f.currentStateChange(story.FaultChange, m).Faults) > 0
 	}
 	var verbs []string
 	for _, s := range shell.SuggestFaults(target) {
@@ -257,11 +257,11 @@ func (f *clusterFrame) zoneTemplateData(name string) templateData {
 		return nil
 	}
 	inside := f.machineNames(func(m truth.Machine) bool { return m.Zone == name })
-	return templateData{"Name": name, "Inside": inside, "Outside": strings.Join(f.otherMachines(inside), ",")}
+	return templateData{"Name": name, "Inside": inside, "Outside": strings.Join(f.machinesExcept(inside), ",")}
 }
 
-// otherMachines returns all machines that are not in inside, naming a whole zone as zone/NAME where possible.
-func (f *clusterFrame) otherMachines(inside []string) (all []string) {
+// machinesExcept returns all machines that are not in inside, naming a whole zone as zone/NAME where possible.
+func (f *clusterFrame) machinesExcept(inside []string) (all []string) {
 	for _, m := range f.machines {
 		name := "zone/" + m.Zone
 		if m.Zone == "" || slices.ContainsFunc(f.machines, func(o truth.Machine) bool {

@@ -45,16 +45,16 @@ func (c *Cockpit) drawPage(p *page) {
 }
 
 func (c *Cockpit) drawHeader(f *clusterFrame) {
-	now := formatClock(f.at)
+	now := formatClock(f.viewTime)
 	// show milliseconds in slow motion and when single-stepping
 	if c.speedIndex < realTimeSpeedIndex || c.viewTime == c.lastSingleStepTime && c.viewTime > 0 {
-		now = story.FormatClockMillis(f.at)
+		now = story.FormatClockMillis(f.viewTime)
 	}
 	if f.runSoFar.Dated {
-		now += "  " + f.runSoFar.WallClockAt(f.at).Format(time.TimeOnly)
+		now += "  " + f.runSoFar.WallClockAt(f.viewTime).Format(time.TimeOnly)
 	}
 	if f.drill != nil && !f.drill.Ended {
-		now += " of " + scenario.FormatClock(f.drill.Played.TimeLimit())
+		now += " of " + scenario.FormatScenarioTime(f.drill.Played.TimeLimit())
 	}
 	x := c.drawText(1, 0, styleStrong, f.runSoFar.Name+"  "+now)
 	x = c.drawText(x+2, 0, styleAction, c.PlaybackStatus())
@@ -96,7 +96,7 @@ func (c *Cockpit) drawFooter() {
 		c.overlay(y, styleAction, lines[:min(len(lines), max(c.height/5, 1))]...)
 	case filter != "":
 		c.drawText(x, y, styleDim, "/"+filter+"   only matching lines are shown; esc shows all")
-	case c.session.Shell().Nested():
+	case c.session.Shell().HasNestedShell():
 		const more = 20 // columns reserved on the right for the "more lines" count
 		c.drawText(x, y, styleAction, firstTextThatFits([]string{c.promptPrefix() + " commands run here; exit to return", c.promptPrefix()}, c.width-more))
 	}
@@ -208,13 +208,13 @@ func (c *Cockpit) drawSidePanes(f *clusterFrame, b box) {
 		section("TASK  type hint, status or done", lines)
 		b.skipLines(1)
 	}
-	if len(f.forecast) > 0 && b.height > 3 {
-		most := max(min((b.height-1)/2, 2*len(f.forecast)), 1)
+	if len(f.upcomingEvents) > 0 && b.height > 3 {
+		most := max(min((b.height-1)/2, 2*len(f.upcomingEvents)), 1)
 		title := "NEXT"
-		if f.forecastIsStale {
+		if f.upcomingEventsAreStale {
 			title = "NEXT, if clients change nothing"
 		}
-		section(title, f.forecastLines(b.width, most))
+		section(title, f.upcomingEventLines(b.width, most))
 		if b.height > 5 {
 			b.skipLines(1)
 		}
@@ -308,7 +308,7 @@ type rowLayout struct {
 }
 
 func (c *Cockpit) layoutRows(f *clusterFrame) rowLayout {
-	s := rowLayout{nameWidth: 8, zoneWidth: 1, stateWidth: 26, endTime: f.at}
+	s := rowLayout{nameWidth: 8, zoneWidth: 1, stateWidth: 26, endTime: f.viewTime}
 	for _, l := range c.overviewList.lines {
 		if l.overviewRow != nil {
 			s.nameWidth, s.zoneWidth = max(s.nameWidth, layout.Width(l.overviewRow.name)), max(s.zoneWidth, layout.Width(l.overviewRow.zone))
@@ -331,15 +331,15 @@ func (c *Cockpit) layoutRows(f *clusterFrame) rowLayout {
 // problem to now, but at most ten minutes.
 func (f *clusterFrame) timelineCellDuration(cells int) time.Duration {
 	const most = 10 * time.Minute
-	first := max(f.at-time.Minute, 0)
+	first := max(f.viewTime-time.Minute, 0)
 	for _, r := range f.rows {
 		for _, s := range r.problemIntervals {
-			if s.to > f.at-most {
+			if s.to > f.viewTime-most {
 				first = min(first, s.from)
 			}
 		}
 	}
-	span := max(min((f.at-first)*6/5, most), 30*time.Second)
+	span := max(min((f.viewTime-first)*6/5, most), 30*time.Second)
 	for _, step := range []time.Duration{1, 2, 3, 4, 5, 10, 15, 20, 30, 60, 120} {
 		step *= time.Second
 		if step*time.Duration(cells) >= span {
@@ -366,7 +366,7 @@ func (c *Cockpit) drawTimeAxis(y int, s rowLayout, f *clusterFrame) {
 		}
 	}
 	tick := s.timePerCell * 15
-	for t := f.at.Truncate(tick); t >= 0; t -= tick {
+	for t := f.viewTime.Truncate(tick); t >= 0; t -= tick {
 		label := formatClock(t)
 		if x := s.cellAt(t); x >= 0 && x+len(label) < s.timelineWidth-3 && !slices.Contains(noted[x:x+len(label)], true) {
 			c.drawText(s.nameWidth+x, y, styleDim, label)
@@ -446,7 +446,7 @@ func (c *Cockpit) drawOtherBranch(y int, s rowLayout, other *clusterFrame) {
 		r.setProblem(s.cellStart(x), s.endTime, forms...)
 	}
 	c.drawRow(y, s, &r, false)
-	if played := max(s.cellAt(other.at), 0); played < s.timelineWidth { // blank the part that the other attempt never reached
+	if played := max(s.cellAt(other.viewTime), 0); played < s.timelineWidth { // blank the part that the other attempt never reached
 		c.drawText(s.nameWidth+played, y, stylePlain, strings.Repeat(" ", s.timelineWidth-played))
 	}
 }

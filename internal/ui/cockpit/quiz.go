@@ -15,11 +15,11 @@ import (
 // quiz tracks the questions of a scenario. Each is asked before its step, and its answer is revealed once the run has
 // shown it. Until then, the forecast is hidden.
 type quiz struct {
-	remaining      []session.Question  // questions not yet asked, in chronological order
-	current        *session.Question   // the question being asked, while time is paused; nil if there is none
-	awaitingReveal []*session.Question // answered questions whose outcome the run has not shown yet
-	correct        int                 // number of correct answers
-	answered       int                 // number of questions answered
+	remainingQuestions []session.Question  // questions not yet asked, in chronological order
+	current            *session.Question   // the question being asked, while time is paused; nil if there is none
+	awaitingReveal     []*session.Question // answered questions whose outcome the run has not shown yet
+	correct            int                 // number of correct answers
+	answered           int                 // number of questions answered
 }
 
 // Course supplies a sequence of lessons to the UI.
@@ -33,7 +33,7 @@ type Course interface {
 
 // inProgress reports whether any question remains to be asked or resolved.
 func (q *quiz) inProgress() bool {
-	return q.current != nil || len(q.remaining)+len(q.awaitingReveal) > 0
+	return q.current != nil || len(q.remainingQuestions)+len(q.awaitingReveal) > 0
 }
 
 // nextQuizTime returns when the next question is asked or the next answer is revealed. It returns never if none is
@@ -43,8 +43,8 @@ func (c *Cockpit) nextQuizTime() time.Duration {
 	if !c.quiz.inProgress() || c.session.UserIntervened() {
 		return next
 	}
-	if len(c.quiz.remaining) > 0 {
-		next = c.quiz.remaining[0].At
+	if len(c.quiz.remainingQuestions) > 0 {
+		next = c.quiz.remainingQuestions[0].At
 	}
 	for _, a := range c.quiz.awaitingReveal {
 		next = min(next, a.Shown)
@@ -52,9 +52,9 @@ func (c *Cockpit) nextQuizTime() time.Duration {
 	return next
 }
 
-// hideFutureFrom returns the time from which the screen must hide what happens: that of the next question, or the present
+// quizSpoilerCutoff returns the time from which the screen must hide what happens: that of the next question, or the present
 // while an answer is pending.
-func (c *Cockpit) hideFutureFrom() time.Duration {
+func (c *Cockpit) quizSpoilerCutoff() time.Duration {
 	next := c.nextQuizTime()
 	if c.quiz.current != nil || len(c.quiz.awaitingReveal) > 0 && next != timeNever {
 		return c.session.Now()
@@ -88,14 +88,14 @@ func (c *Cockpit) showDueQuizItem() bool {
 		a := q.awaitingReveal[i]
 		q.awaitingReveal = slices.Delete(q.awaitingReveal, i, i+1)
 		verdictTone := styleFailure
-		if a.Answer.Right {
+		if a.Answer.IsCorrect {
 			verdictTone = styleRecovery
 		}
-		c.openLessonPage("What happened", a.Explain, screenLine{style: verdictTone,
+		c.openLessonPage("What happened", a.ExplainAnswer, screenLine{style: verdictTone,
 			text: a.Verdict()}, screenLine{style: styleDim, text: strings.TrimSpace(a.Ask)})
 		return true
 	}
-	q.current, q.remaining = &q.remaining[0], q.remaining[1:]
+	q.current, q.remainingQuestions = &q.remainingQuestions[0], q.remainingQuestions[1:]
 	c.showQuestion()
 	return true
 }
@@ -104,7 +104,7 @@ func (c *Cockpit) showQuestion() {
 	q := c.quiz.current
 	c.openPrompt("")
 	c.inputMode = "answer"
-	title := fmt.Sprintf("Question %d of %d", c.quiz.answered+1, c.quiz.answered+1+len(c.quiz.remaining))
+	title := fmt.Sprintf("Question %d of %d", c.quiz.answered+1, c.quiz.answered+1+len(c.quiz.remainingQuestions))
 	if c.course != nil {
 		title += "  " + c.course.Heading()
 	}
@@ -139,11 +139,11 @@ func (c *Cockpit) submitAnswer() {
 	c.quiz.current = nil
 	c.quiz.awaitingReveal = append(c.quiz.awaitingReveal, q)
 	c.quiz.answered = c.quiz.answered + 1
-	if q.Answer.Right {
+	if q.Answer.IsCorrect {
 		c.quiz.correct++
 	}
 	if c.course != nil {
-		c.course.RecordAnswer(q.Ask, q.Answer.Right)
+		c.course.RecordAnswer(q.Ask, q.Answer.IsCorrect)
 	}
 	c.inputMode = ""
 	c.continueLesson()

@@ -37,7 +37,7 @@ func RunOnScreen(s *session.Session, screen tcell.Screen, options *Options) erro
 		if err := screen.Suspend(); err != nil {
 			return "", err
 		}
-		after, err := files.Edit(program, name, text)
+		after, err := files.EditInUserEditor(program, name, text)
 		return after, errors.Join(err, screen.Resume())
 	}
 	defer func() { options.History = c.input.history }()

@@ -84,7 +84,7 @@ func TestFailureRateChartHasOneBarPerCell(t *testing.T) {
 
 func TestTimelineLineIncludesSubject(t *testing.T) {
 	s := story.TimelineEntry{T: 211 * time.Second, Who: "worker-1", Lines: []story.Line{{Tone: styleAction, Text: "starts again"}}}
-	f := &clusterFrame{shortenNames: strings.ToLower, timelineScenes: []story.TimelineEntry{s}}
+	f := &clusterFrame{shortenNames: strings.ToLower, timelineEntries: []story.TimelineEntry{s}}
 	require.Equal(t, "3:31  worker-1  starts again", f.timelineLines(80, 1)[0].text)
 }
 

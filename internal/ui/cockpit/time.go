@@ -122,7 +122,7 @@ func (c *Cockpit) changeSpeed(key string) {
 	c.speedIndex = min(max(c.speedIndex+map[string]int{",": -1, ".": 1}[key], 0), len(playbackSpeeds)-1)
 	c.statusMessage = fmt.Sprintf("speed: %gx real time", playbackSpeeds[c.speedIndex])
 	if c.clients != nil && c.speedIndex > realTimeSpeedIndex {
-		c.statusMessage += ". " + TooFastWarning
+		c.statusMessage += ". " + FasterThanRealTimeWarning
 	}
 }
 

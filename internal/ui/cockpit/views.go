@@ -28,7 +28,7 @@ func (c *Cockpit) openView(words []string) {
 	// cannot fail, because the cluster already runs this release
 	release, _ := api.ParseRelease(c.session.Report().Kubernetes)
 	fromTemplate := func(f *clusterFrame, width int) []screenLine {
-		return c.templateView(f, words[0], strings.Join(words[1:], " "), width)
+		return c.renderPageTemplate(f, words[0], strings.Join(words[1:], " "), width)
 	}
 	f, look := c.currentFrame(), map[string]func(*clusterFrame, int) []screenLine{"machines": (*clusterFrame).machinesView,
 		"story": func(f *clusterFrame, width int) []screenLine { return f.timelineLines(width, unlimitedLength) },
@@ -51,7 +51,7 @@ func (c *Cockpit) openView(words []string) {
 		c.statusMessage = fmt.Sprintf("There is no view %q%s. Type : to see them all.", kind, source.SuggestClosestWord(kind, viewNames()))
 		return
 	}
-	c.openReadOnlyCommandPage(c.wrapForAdminMachine("kubectl get " + strings.Join(words, " ")))
+	c.openReadOnlyCommandPage(c.wrapInAdminSSH("kubectl get " + strings.Join(words, " ")))
 }
 
 // openRow opens the pods of a machine or of a workload, or the requests of a probe.
@@ -122,19 +122,19 @@ func (f *clusterFrame) machinesView(width int) []screenLine {
 			does = joinNonEmpty(r.readyPods, r.pods)
 		}
 		lines = append(lines, screenLine{objectName: r.object, style: styleForHealth(r.unhealthy), tableCells: []string{r.name, cmp.Or(r.zone, "-"),
-			power, formatClock(f.elapsed(f.changeInEffect(story.PowerChange, r.name).Time)), node, does}})
+			power, formatClock(f.elapsed(f.currentStateChange(story.PowerChange, r.name).Time)), node, does}})
 	}
 	return alignColumns(lines, width)
 }
 
-// templateView renders the views.txt template named by the page title, which may be followed by a probe name.
-func (c *Cockpit) templateView(f *clusterFrame, name, about string, width int) []screenLine {
+// renderPageTemplate renders the views.txt template named by the page title, which may be followed by a probe name.
+func (c *Cockpit) renderPageTemplate(f *clusterFrame, name, about string, width int) []screenLine {
 	if d := c.session.Drill; name == "scenario" && d.HidesRootCauses() {
 		return drillTaskLines(d, width)
 	}
 	up, all := f.stateHistory.CountEtcdVoters(&f.etcd)
-	return parseViewMarkup(f.renderTemplate(name, templateData{"Run": f.runSoFar, "At": f.at, "Next": f.forecast, "Named": about, "Session": c.session,
-		"Asks": c.hideFutureFrom() != timeNever, "Etcd": f.etcd, "Up": up, "All": all, "Needed": story.QuorumSize(all),
+	return parseViewMarkup(f.renderTemplate(name, templateData{"Run": f.runSoFar, "At": f.viewTime, "Next": f.upcomingEvents, "Named": about, "Session": c.session,
+		"Asks": c.quizSpoilerCutoff() != timeNever, "Etcd": f.etcd, "Up": up, "All": all, "Needed": story.QuorumSize(all),
 		"Spare": up - story.QuorumSize(all)}), width)
 }
 
@@ -235,7 +235,7 @@ func (q *kubectlGetQuery) render(f *clusterFrame, width int) []screenLine {
 	if q.resource.Namespaced && q.namespace == "" && (width >= 110 || q.resource != api.Events) {
 		add("namespace", func(i int) string { return objects[i].GetNamespace() })
 	}
-	t := table.Make(q.resource, objects, f.runSoFar.WallClockAt(f.at), q.kubernetesMinorVersion)
+	t := table.Make(q.resource, objects, f.runSoFar.WallClockAt(f.viewTime), q.kubernetesMinorVersion)
 	for column, c := range t.ColumnDefinitions {
 		spare := width < 70 && (strings.EqualFold(c.Name, "age") || strings.EqualFold(c.Name, "restarts"))
 		if (c.Priority == 0 || q.wide) && !spare {
@@ -244,8 +244,8 @@ func (q *kubectlGetQuery) render(f *clusterFrame, width int) []screenLine {
 	}
 	switch q.resource {
 	case api.Leases:
-		add("renewed", func(i int) string { age, _ := f.leaseTimes(objects[i]); return age })
-		add("expires", func(i int) string { _, ends := f.leaseTimes(objects[i]); return ends })
+		add("renewed", func(i int) string { age, _ := f.formatLeaseRenewalAndExpiry(objects[i]); return age })
+		add("expires", func(i int) string { _, ends := f.formatLeaseRenewalAndExpiry(objects[i]); return ends })
 	case api.Pods:
 		add("actual", func(i int) string { return f.actualPodState(objects[i].(*corev1.Pod)).String() })
 	}
@@ -257,17 +257,17 @@ func (f *clusterFrame) leaseExpired(lease *coordinationv1.Lease) bool {
 	if lease.Spec.RenewTime == nil || lease.Spec.LeaseDurationSeconds == nil {
 		return false
 	}
-	age := f.runSoFar.WallClockAt(f.at).Sub(lease.Spec.RenewTime.Time)
+	age := f.runSoFar.WallClockAt(f.viewTime).Sub(lease.Spec.RenewTime.Time)
 	return age > time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second
 }
 
-// leaseTimes returns how long ago a Lease was renewed, and when it expires.
-func (f *clusterFrame) leaseTimes(o api.Object) (renewed, ends string) {
+// formatLeaseRenewalAndExpiry returns how long ago a Lease was renewed, and when it expires.
+func (f *clusterFrame) formatLeaseRenewalAndExpiry(o api.Object) (renewed, ends string) {
 	lease := o.(*coordinationv1.Lease)
 	if lease.Spec.RenewTime == nil || lease.Spec.LeaseDurationSeconds == nil {
 		return "-", "-"
 	}
-	age := f.runSoFar.WallClockAt(f.at).Sub(lease.Spec.RenewTime.Time)
+	age := f.runSoFar.WallClockAt(f.viewTime).Sub(lease.Spec.RenewTime.Time)
 	ends = "EXPIRED"
 	if !f.leaseExpired(lease) {
 		ends = "in " + formatClock(time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second-age)

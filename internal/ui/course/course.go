@@ -17,17 +17,17 @@ import (
 type Course struct {
 	*cli.Streams
 	*progress
-	loadOptions     cli.LoadOptions // load options for the first lesson
-	currentLesson   *lesson
-	Session         *session.Session // session of the current lesson; nil if none is open
-	unansweredCount int              // number of unanswered questions
-	openErr         error            // why Next could not open a lesson
+	firstLessonLoadOptions cli.LoadOptions // load options for the first lesson
+	currentLesson          *lesson
+	Session                *session.Session // session of the current lesson; nil if none is open
+	unansweredCount        int              // number of unanswered questions
+	nextLessonErr          error            // why Next could not open a lesson
 }
 
 // New returns a course that starts with the scenario words[0]. Without one, it continues from the learner's saved
 // progress.
 func New(s *cli.Streams, request cli.LoadOptions, words ...string) *Course {
-	c := &Course{Streams: s, progress: readProgress(s), loadOptions: request}
+	c := &Course{Streams: s, progress: readProgress(s), firstLessonLoadOptions: request}
 	if len(words) == 0 {
 		c.currentLesson = c.nextLesson(nil)
 		return c
@@ -50,7 +50,7 @@ func (c *Course) showLessons() error {
 	if err := interactive.ShowOnTerminal(c.Streams, c.Session, reader); err != nil {
 		return err
 	}
-	return c.openErr
+	return c.nextLessonErr
 }
 
 // run shows the lessons, and then prints how to continue the course.
@@ -65,18 +65,18 @@ func (c *Course) run() error {
 	} else {
 		fmt.Fprintln(c.Out, "You have finished the course. ksim list --all shows all scenarios and drills.")
 	}
-	if len(c.Missed) > 0 {
-		first := slices.MinFunc(c.Missed, func(a, b missedQuestion) int { return cmp.Compare(a.Due, b.Due) })
-		fmt.Fprintf(c.Out, "Due for review from %s: %s.\n", first.Due, story.FormatCountWithNoun(len(c.Missed), "question"))
+	if len(c.MissedQuestions) > 0 {
+		first := slices.MinFunc(c.MissedQuestions, func(a, b missedQuestion) int { return cmp.Compare(a.Due, b.Due) })
+		fmt.Fprintf(c.Out, "Due for review from %s: %s.\n", first.Due, story.FormatCountWithNoun(len(c.MissedQuestions), "question"))
 	}
 	return nil
 }
 
 // OpenLesson starts the session of the current lesson, and returns the questions to ask.
 func (c *Course) OpenLesson() ([]session.Question, error) {
-	o := cli.SessionOptions{LoadOptions: c.loadOptions, WatchOnly: !c.currentLesson.isDrill}
+	o := cli.SessionOptions{LoadOptions: c.firstLessonLoadOptions, WatchOnly: !c.currentLesson.isDrill}
 	word := cmp.Or(c.currentLesson.scenarioArg, c.currentLesson.scenario)
-	opened, err := o.OpenAtArgumentTime(word)
+	opened, err := o.OpenScenarioAtTime(word)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func (c *Course) OpenLesson() ([]session.Question, error) {
 	if slices.ContainsFunc(questions, missed) {
 		questions = slices.DeleteFunc(questions, func(q session.Question) bool { return !missed(q) })
 	} else if c.currentLesson.reviewQuestions != nil { // The missed questions have been reworded, so all are asked.
-		c.Missed = slices.DeleteFunc(c.Missed, c.currentLesson.ownsQuestion)
+		c.MissedQuestions = slices.DeleteFunc(c.MissedQuestions, c.currentLesson.ownsQuestion)
 	}
 	c.Session, c.unansweredCount = opened, len(questions)
 	return questions, nil
@@ -125,7 +125,7 @@ func (c *Course) RecordAnswer(ask string, right bool) {
 // DescribeNext describes what follows the current lesson.
 func (c *Course) DescribeNext() string {
 	text := ""
-	if slices.ContainsFunc(c.Missed, c.currentLesson.ownsQuestion) {
+	if slices.ContainsFunc(c.MissedQuestions, c.currentLesson.ownsQuestion) {
 		text = "Missed questions come back tomorrow. "
 	}
 	switch next := c.nextLesson(c.currentLesson); {
@@ -146,10 +146,10 @@ func (c *Course) Next() (*session.Session, []session.Question) {
 	if next == nil {
 		return nil, nil
 	}
-	c.currentLesson, c.loadOptions = next, cli.LoadOptions{}
+	c.currentLesson, c.firstLessonLoadOptions = next, cli.LoadOptions{}
 	questions, err := c.OpenLesson()
 	if err != nil {
-		c.openErr = err
+		c.nextLessonErr = err
 		return nil, nil
 	}
 	return c.Session, questions

@@ -37,7 +37,7 @@ func (o *LearnOptions) Do(s *cli.Streams, args []string) error {
 		if err != nil {
 			return err
 		}
-		if o.hasChangedSettings(moment) {
+		if o.overridesBuiltinScenario(moment) {
 			return o.reportChangedSettings(s, args[0])
 		}
 	}
@@ -53,8 +53,8 @@ func (o *LearnOptions) Do(s *cli.Streams, args []string) error {
 	return gradeAnswers(s, o, args[0])
 }
 
-// hasChangedSettings reports whether the user asks for a built-in scenario with changed settings.
-func (o *LearnOptions) hasChangedSettings(moment cli.ScenarioArg) bool {
+// overridesBuiltinScenario reports whether the user asks for a built-in scenario with changed settings.
+func (o *LearnOptions) overridesBuiltinScenario(moment cli.ScenarioArg) bool {
 	return len(moment.ParamOverrides)+len(o.Set) > 0 && slices.Contains(scenario.Builtins(), moment.ScenarioName)
 }
 
@@ -72,7 +72,7 @@ func (o *LearnOptions) reportChangedSettings(s *cli.Streams, word string) error 
 
 // gradeAnswers checks the answers in a file or on standard input against the run.
 func gradeAnswers(s *cli.Streams, o *LearnOptions, word string) error {
-	f, err := (&cli.SessionOptions{LoadOptions: o.LoadOptions, WatchOnly: true}).OpenAtArgumentTime(word)
+	f, err := (&cli.SessionOptions{LoadOptions: o.LoadOptions, WatchOnly: true}).OpenScenarioAtTime(word)
 	if err != nil {
 		return err
 	}
@@ -89,12 +89,12 @@ func gradeAnswers(s *cli.Streams, o *LearnOptions, word string) error {
 	if err != nil {
 		return err
 	}
-	result := &learn.Result{Scenario: f.Scenario.Name, Seed: questions[0].Run.Seed, Max: len(questions)}
+	result := &learn.Result{Scenario: f.Scenario.Name, Seed: questions[0].AnswerSourceRun.Seed, Max: len(questions)}
 	for i := range questions {
 		q := &questions[i]
 		q.Answer = learn.CheckAnswer(q.Question, replies[i], q.CorrectAnswer)
 		result.Questions = append(result.Questions, q.Answer)
-		if q.Answer.Right {
+		if q.Answer.IsCorrect {
 			result.Score++
 		}
 	}
@@ -122,7 +122,7 @@ func questionsOf(f *session.Session, word string) ([]session.Question, error) {
 
 // printAnswers prints a run's timeline, with each question before its step and each answer after the run has shown it.
 func printAnswers(w io.Writer, questions []session.Question, result *learn.Result, style story.Style) {
-	run := questions[0].Run
+	run := questions[0].AnswerSourceRun
 	revealed := 0
 	from := time.Duration(0)
 	timeline, about := story.NewTimelineWriter(w, story.BuildTimeline(run), style), *run
@@ -139,7 +139,7 @@ func printAnswers(w io.Writer, questions []session.Question, result *learn.Resul
 		for ; revealed < i && questions[revealed].Shown <= now; revealed++ {
 			fmt.Fprintln(w)
 			story.WriteMarkdown(w, style, questions[revealed].Ask+"\n\n"+questions[revealed].Verdict())
-			questions[revealed].Explain(w, style)
+			questions[revealed].ExplainAnswer(w, style)
 		}
 		if i < len(questions) {
 			fmt.Fprintf(w, "\n  Question %d of %d\n", i+1, len(questions))

@@ -21,8 +21,8 @@ type progress struct {
 	today    time.Time
 	chapters []scenario.Chapter
 	// Scenarios holds the completed scenarios, keyed by name, or by path for files.
-	Scenarios map[string]scenarioCompletion `json:"scenarios"`
-	Missed    []missedQuestion              `json:"missed"`
+	Scenarios       map[string]scenarioCompletion `json:"scenarios"`
+	MissedQuestions []missedQuestion              `json:"missed"`
 }
 
 type scenarioCompletion struct {
@@ -63,7 +63,7 @@ func readProgress(s *cli.Streams) *progress {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.PrintNote("note: your progress cannot be read, so the course starts again: %s: %v", p.path, files.ErrorTextWithoutPath(err))
 	}
-	p.Missed = slices.DeleteFunc(p.Missed, func(m missedQuestion) bool {
+	p.MissedQuestions = slices.DeleteFunc(p.MissedQuestions, func(m missedQuestion) bool {
 		_, err := cli.FindScenario(m.Scenario)
 		return err != nil
 	})
@@ -86,22 +86,22 @@ func (p *progress) dateAfterDays(days int) string {
 // recordAnswer updates the review schedule for a question.
 func (p *progress) recordAnswer(scenario, ask string, right bool) {
 	const known = 30 // in days. A heuristic: a question remembered after a month counts as learned.
-	i := slices.IndexFunc(p.Missed, func(m missedQuestion) bool { return m.Scenario == scenario && m.QuestionText == ask })
+	i := slices.IndexFunc(p.MissedQuestions, func(m missedQuestion) bool { return m.Scenario == scenario && m.QuestionText == ask })
 	switch {
-	case i < 0 && right || i >= 0 && right && p.Missed[i].Due > p.dateAfterDays(0):
+	case i < 0 && right || i >= 0 && right && p.MissedQuestions[i].Due > p.dateAfterDays(0):
 		return
 	case i < 0:
-		i = len(p.Missed)
-		p.Missed = append(p.Missed, missedQuestion{Scenario: scenario, QuestionText: ask})
+		i = len(p.MissedQuestions)
+		p.MissedQuestions = append(p.MissedQuestions, missedQuestion{Scenario: scenario, QuestionText: ask})
 	}
-	m := &p.Missed[i]
+	m := &p.MissedQuestions[i]
 	m.ReviewIntervalDays = max(3*m.ReviewIntervalDays, 1)
 	if !right {
 		m.ReviewIntervalDays = 1
 	}
 	m.Due = p.dateAfterDays(m.ReviewIntervalDays)
 	if m.ReviewIntervalDays > known {
-		p.Missed = slices.Delete(p.Missed, i, i+1)
+		p.MissedQuestions = slices.Delete(p.MissedQuestions, i, i+1)
 	}
 }
 
@@ -125,7 +125,7 @@ func (l *lesson) ownsQuestion(m missedQuestion) bool { return m.Scenario == l.sc
 // unfinished lessons. It returns nil if nothing is left.
 func (p *progress) nextLesson(after *lesson) *lesson {
 	again := &lesson{chapter: "Again"}
-	for _, m := range p.Missed {
+	for _, m := range p.MissedQuestions {
 		if m.Due <= p.dateAfterDays(0) && (again.scenario == "" || again.scenario == m.Scenario) {
 			again.scenario, again.reviewQuestions = m.Scenario, append(again.reviewQuestions, m.QuestionText)
 		}

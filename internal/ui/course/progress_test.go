@@ -30,7 +30,7 @@ func TestMissedQuestionsReturnAfterDays(t *testing.T) {
 		p.today = p.today.AddDate(0, 0, 1)
 	}
 	require.Equal(t, "2026-12-31 2027-01-03 2027-01-04 2027-01-07 2027-01-16 2027-02-12", strings.Join(returned, " "))
-	require.Empty(t, p.Missed)
+	require.Empty(t, p.MissedQuestions)
 }
 
 // A damaged progress file is reported, and the course starts over.

@@ -15,11 +15,11 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// TestOptions holds the options of `ksim test`.
-type TestOptions struct{ clientOptions }
+// ClientTestOptions holds the options of `ksim test`.
+type ClientTestOptions struct{ realClientOptions }
 
 // Do runs a command against a fresh cluster, and then checks the scenario's expectations.
-func (o *TestOptions) Do(s *cli.Streams, args []string) error {
+func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	dash := s.Command.ArgsLenAtDash()
 	if dash < 0 || dash > 1 || dash == len(args) {
 		return errors.New(
@@ -42,7 +42,7 @@ func (o *TestOptions) Do(s *cli.Streams, args []string) error {
 		command.Stdout = os.Stdout
 	}
 	command.Env = append(os.Environ(), server.ClientConfig.TestEnv()...)
-	_, release := s.Interrupts.Claim() // Ctrl-C terminates the command, and ksim exits after it
+	_, release := s.Interrupts.Capture() // Ctrl-C terminates the command, and ksim exits after it
 	defer release()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
@@ -63,7 +63,7 @@ func (o *TestOptions) Do(s *cli.Streams, args []string) error {
 			_ = command.Process.Signal(sent) // the command may have exited already
 		}
 	}()
-	server.Run(ctx, float64(o.Speed), nil)
+	server.Run(ctx, float64(o.SimulationSpeed), nil)
 	server.DeliverClientMessages()
 	if expired := server.CheckMaxDuration(); expired != nil {
 		s.PrintNote("warning: %v", expired)
@@ -83,7 +83,7 @@ func (o *TestOptions) Do(s *cli.Streams, args []string) error {
 		return cli.InternalError(err)
 	}
 	if left := f.UpcomingSteps(); len(left) > 0 {
-		s.PrintNote("warning: the command ended at %s, before the step %q began", scenario.FormatClock(f.Now()), left[0].Name)
+		s.PrintNote("warning: the command ended at %s, before the step %q began", scenario.FormatScenarioTime(f.Now()), left[0].Name)
 	}
 	if !f.Scenario.ChecksExpectations() {
 		s.PrintNote("note: the scenario's expectations are for its own settings; --expect checks them anyway")

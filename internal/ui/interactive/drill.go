@@ -44,7 +44,7 @@ func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	shown := o.dialogStreams(s)
+	shown := o.interactiveStreams(s)
 	f, release, err := o.runPrompt(s, shown, in, typed)
 	if err != nil {
 		return err
@@ -71,9 +71,9 @@ func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
 	return nil
 }
 
-// dialogStreams returns the streams for interacting with the learner. They use standard error if standard output is
+// interactiveStreams returns the streams for interacting with the learner. They use standard error if standard output is
 // machine-readable.
-func (o *DrillOptions) dialogStreams(s *cli.Streams) *cli.Streams {
+func (o *DrillOptions) interactiveStreams(s *cli.Streams) *cli.Streams {
 	shown := *s
 	if o.Output != "text" {
 		shown.Out, shown.OutIsTerminal = s.Err, s.ErrIsTerminal
@@ -90,18 +90,18 @@ func (o *DrillOptions) runPrompt(s, shown *cli.Streams, in cli.ScenarioInput, ty
 	if err != nil {
 		return nil, nil, err
 	}
-	story.WriteTask(shown.Out, f.Report(), f.Drill.Played.Task, shown.Style("auto"))
-	if wrong := f.Drill.Wrong; wrong != "" {
+	story.WriteDrillTask(shown.Out, f.Report(), f.Drill.Played.Task, shown.Style("auto"))
+	if wrong := f.Drill.InitialStateProblem; wrong != "" {
 		s.PrintNote("warning: this drill does not start as it should: %s", wrong)
 	}
 	p := &prompt.Prompt{Streams: shown, Session: f}
 	if typed != nil {
-		p.RunScript(typed.Lines())
+		p.RunScript(typed.RecordedCommands())
 		return f, func() {}, nil
 	}
 
 	// Neither Ctrl-C nor closing the terminal may terminate ksim before the commands are saved.
-	_, release = s.Interrupts.Claim()
+	_, release = s.Interrupts.Capture()
 	signal.Ignore(syscall.SIGHUP)
 	s.PrintNote("Time passes only while a command runs. Also: task, status, hint, done, help.\n")
 	if err := p.RunInteractive(); err != nil {

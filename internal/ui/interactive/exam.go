@@ -16,11 +16,11 @@ import (
 // examAttempt is one student's attempt at an exam.
 type examAttempt struct {
 	*cli.Exam
-	began            time.Time
-	savedSession     *drill.SavedSession // the commands entered so far
-	sessionFile      string              // the file that the commands are saved in; empty before the first save
-	fileLocationNote string              // explains why the file is not in the current folder, if it is not
-	results          []*drill.Result     // one result per drill; nil if the drill was not started or the exam is sealed
+	began                   time.Time
+	savedSession            *drill.SavedSession // the commands entered so far
+	sessionFile             string              // the file that the commands are saved in; empty before the first save
+	sessionFileLocationNote string              // explains why the file is not in the current folder, if it is not
+	results                 []*drill.Result     // one result per drill; nil if the drill was not started or the exam is sealed
 }
 
 // runExam runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
@@ -36,7 +36,7 @@ func (o *DrillOptions) runExam(s *cli.Streams, exam *cli.Exam) error {
 	o.Seed = &seed
 	at := &examAttempt{Exam: exam, began: time.Now(), results: make([]*drill.Result, len(exam.Drills)),
 		savedSession: &drill.SavedSession{Drill: exam.Name, Seed: &seed, Student: o.Student, SavedBy: session.SavedByVersionStamp()}}
-	shown := o.dialogStreams(s)
+	shown := o.interactiveStreams(s)
 	for i := range exam.Drills {
 		var typed *drill.SavedSession
 		if from != nil {
@@ -52,7 +52,7 @@ func (o *DrillOptions) runExam(s *cli.Streams, exam *cli.Exam) error {
 		}
 	}
 	if exam.IsLearnerCopy() {
-		fmt.Fprintln(shown.Out, session.SubmissionInstructions(at.sessionFile, at.fileLocationNote))
+		fmt.Fprintln(shown.Out, session.SubmissionInstructions(at.sessionFile, at.sessionFileLocationNote))
 		return nil
 	}
 	result := exam.Result(seed, o.Student, at.results)
@@ -78,7 +78,7 @@ func (at *examAttempt) runDrill(i int, o *DrillOptions, s, shown *cli.Streams, t
 	done := f.Drill.Played.Transcript()
 	done.Seed, done.Student = nil, "" // these are stored once, for the whole exam
 	at.savedSession.Drills = append(at.savedSession.Drills, *done)
-	at.savedSession.Minutes = int(time.Since(at.began).Minutes())
+	at.savedSession.ExamDurationMinutes = int(time.Since(at.began).Minutes())
 	if o.ReplayFile == "" {
 		if err := at.save(); err != nil {
 			return err
@@ -114,7 +114,7 @@ func (at *examAttempt) save() error {
 		return err
 	}
 	if at.sessionFile == "" || files.Replace(at.sessionFile, text) != nil {
-		at.sessionFile, at.fileLocationNote = session.SaveNewFile(cmp.Or(at.savedSession.Student, at.Name+"-session"), text)
+		at.sessionFile, at.sessionFileLocationNote = session.SaveNewFile(cmp.Or(at.savedSession.Student, at.Name+"-session"), text)
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 	if o.Listen || o.KubeconfigDir != "" {
 		return o.showWithRealClients(s, word)
 	}
-	f, err := o.OpenAtArgumentTime(word)
+	f, err := o.OpenScenarioAtTime(word)
 	if err != nil {
 		return err
 	}
@@ -70,8 +70,8 @@ func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Options)
 		return fmt.Errorf("ksim cannot draw on this terminal (TERM=%s): %v. TERM=xterm works for most terminals.",
 			s.Getenv("TERM"), err)
 	}
-	reader.History = prompt.History()
-	_, release := s.Interrupts.Claim() // claim Ctrl-C, so that the terminal is restored before ksim exits
+	reader.History = prompt.LoadHistory()
+	_, release := s.Interrupts.Capture() // claim Ctrl-C, so that the terminal is restored before ksim exits
 	err = cockpit.RunOnScreen(f, screen, reader)
 	release()
 	prompt.SaveHistory(reader.History)
@@ -109,7 +109,7 @@ func (o *PlayOptions) showWithRealClients(s *cli.Streams, word string) error {
 		return err
 	}
 	defer server.Close()
-	server.CallerAdvancesCommandTime = true
+	server.CallerDrivesTypedCommands = true
 	clients := &cockpit.RealClientBridge{Serve: server.Run, ShellEnvCommands: server.ClientConfig.ShortExportLines()}
 	return ShowOnTerminal(s, f, &cockpit.Options{Clients: clients})
 }

@@ -21,18 +21,18 @@ import (
 	"ksim/sim/shell"
 )
 
-// clientOptions holds the options that ksim serve and ksim test have in common.
-type clientOptions struct {
+// realClientOptions holds the options that ksim serve and ksim test have in common.
+type realClientOptions struct {
 	cli.SessionOptions
-	Speed    cli.SpeedFlag
-	SaveFile cli.OutputFile
+	SimulationSpeed cli.SpeedFlag
+	SaveFile        cli.OutputFile
 }
 
 // listen starts a session and opens its ports. The kubeconfig is written to folder, or to a temporary one if that is
 // empty.
-func (o *clientOptions) listen(s *cli.Streams, word, folder string,
+func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 	checkExpectations bool) (*session.Session, *serve.Server, error) {
-	in, err := o.LoadForRealClients(word, o.Speed > 0)
+	in, err := o.LoadForRealClients(word, o.SimulationSpeed > 0)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -53,14 +53,14 @@ func (o *clientOptions) listen(s *cli.Streams, word, folder string,
 		f.Close()
 		return nil, nil, err
 	}
-	if o.Speed > 1 {
-		s.PrintNote("warning: at --speed %g the cluster's clocks run ahead of yours. %s", o.Speed, cockpit.TooFastWarning)
+	if o.SimulationSpeed > 1 {
+		s.PrintNote("warning: at --speed %g the cluster's clocks run ahead of yours. %s", o.SimulationSpeed, cockpit.FasterThanRealTimeWarning)
 	}
 	return f, server, nil
 }
 
 // saveSession writes the session to the file of --save, if there is one.
-func (o *clientOptions) saveSession(s *cli.Streams, f *session.Session) error {
+func (o *realClientOptions) saveSession(s *cli.Streams, f *session.Session) error {
 	if o.SaveFile.Path != "" {
 		err := f.SaveOverwriting(o.SaveFile.Path)
 		if err != nil {
@@ -73,7 +73,7 @@ func (o *clientOptions) saveSession(s *cli.Streams, f *session.Session) error {
 
 // ServeOptions holds the options of `ksim serve`.
 type ServeOptions struct {
-	clientOptions
+	realClientOptions
 	KubeconfigDir string
 }
 
@@ -85,7 +85,7 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	defer server.Close()
-	pressed, release := s.Interrupts.Claim()
+	pressed, release := s.Interrupts.Capture()
 	defer release()
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -104,7 +104,7 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 	f.Terminal = &shell.LiveIO{Stdout: screen, Stderr: screen}
 	typed, used := make(chan string), false
 	go readCommands(ctx, s, typed)
-	server.Run(ctx, float64(o.Speed), func() {
+	server.Run(ctx, float64(o.SimulationSpeed), func() {
 		screen.printNewSteps()
 		switch {
 		// only the user's exit stops the cluster, not one in a step
@@ -132,17 +132,17 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 
 // transcript prints each step and typed command of a session, followed by its output.
 type transcript struct {
-	streams      *cli.Streams
-	session      *session.Session
-	printedSteps int  // number of steps shown so far
-	closed       bool // set during shutdown, when command output is discarded
+	streams          *cli.Streams
+	session          *session.Session
+	printedStepCount int  // number of steps shown so far
+	closed           bool // set during shutdown, when command output is discarded
 }
 
 // printNewSteps prints the steps that have started since the last call.
 func (t *transcript) printNewSteps() {
-	for _, step := range t.session.StartedSteps(t.printedSteps) {
-		t.streams.PrintNote("%s $ %s", scenario.FormatClock(step.T), story.FirstLine(step.Command))
-		t.printedSteps++
+	for _, step := range t.session.StartedSteps(t.printedStepCount) {
+		t.streams.PrintNote("%s $ %s", scenario.FormatScenarioTime(step.T), story.FirstLine(step.Command))
+		t.printedStepCount++
 	}
 }
 

@@ -61,7 +61,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 			return err
 		}
 	} else {
-		status = p.RunScript(typed.Lines())
+		status = p.RunScript(typed.RecordedCommands())
 	}
 	if o.SaveFile.Path != "" {
 		err := f.SaveOverwriting(o.SaveFile.Path)

@@ -18,9 +18,9 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// ForCommand returns the limits of a command that reads files. It may use 1 GiB of memory plus 512 MiB per processor,
+// ForUntrustedInput returns the limits of a command that reads files. It may use 1 GiB of memory plus 512 MiB per processor,
 // but at most three quarters of the installed memory.
-func ForCommand() rlimit.Limits {
+func ForUntrustedInput() rlimit.Limits {
 	memory := int64(1<<30 + runtime.GOMAXPROCS(0)*512<<20)
 	if installed := rlimit.TotalMemory(); installed > 0 {
 		memory = min(memory, installed/4*3)
@@ -28,10 +28,10 @@ func ForCommand() rlimit.Limits {
 	return rlimit.Limits{Memory: memory, CPUTime: 10 * time.Minute}
 }
 
-// Enforce runs the command in a child process with resource limits if it reads files, because those may be untrusted.
+// RunInLimitedProcess runs the command in a child process with resource limits if it reads files, because those may be untrusted.
 // It then returns a cli.StatusError with the child's exit status, even if that is 0, so that the command does not run
 // again in this process. It returns nil if the command is to run here.
-func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
+func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error {
 	// grade limits its own workers, and the other commands run for as long as the user wants.
 	unlimited := []string{grading.WorkerCommand, "grade", "play", "serve", "test"}
 	if s.Stdout == nil || rlimit.ShouldRunInProcess() || slices.Contains(unlimited, c.Name()) {
@@ -41,7 +41,7 @@ func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
 	if len(files) == 0 {
 		return nil
 	}
-	limits := ForCommand()
+	limits := ForUntrustedInput()
 	if isLongRunning(c) {
 		limits.CPUTime = 0
 	}

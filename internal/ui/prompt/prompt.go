@@ -56,7 +56,7 @@ func (p *Prompt) RunInteractive() error {
 	if err != nil {
 		return err
 	}
-	_, release := p.Interrupts.Claim() // in a narrow terminal, Ctrl-C arrives as a signal
+	_, release := p.Interrupts.Capture() // in a narrow terminal, Ctrl-C arrives as a signal
 	defer func() {
 		SaveHistory(terminal.history)
 		_ = terminal.Close() // nothing can be done if restoring the terminal fails
@@ -83,7 +83,7 @@ func (p *Prompt) readEvalLoop(person lineReader) {
 			p.PrintNote("bash: syntax error: unexpected end of file")
 			partial = ""
 			continue
-		case errors.Is(err, io.EOF) && p.Session.Shell().Nested(): // Ctrl-D exits the innermost shell
+		case errors.Is(err, io.EOF) && p.Session.Shell().HasNestedShell(): // Ctrl-D exits the innermost shell
 			line = "exit"
 		case errors.Is(err, io.EOF) && !p.confirmExit():
 			continue
@@ -128,11 +128,11 @@ func (p *Prompt) teeTranscript(w io.Writer) io.Writer { return io.MultiWriter(w,
 
 // promptText returns the prompt, which shows the time, the machine and the directory.
 func (p *Prompt) promptText() string {
-	clock := scenario.FormatClock(p.Session.Now())
+	clock := scenario.FormatScenarioTime(p.Session.Now())
 	if d := p.Session.Drill; d != nil {
-		clock = scenario.FormatClock(p.Session.Now().Truncate(time.Second)) + " of " + scenario.FormatClock(d.Played.TimeLimit())
+		clock = scenario.FormatScenarioTime(p.Session.Now().Truncate(time.Second)) + " of " + scenario.FormatScenarioTime(d.Played.TimeLimit())
 	}
-	machine, dir := p.Session.Shell().Location()
+	machine, dir := p.Session.Shell().CurrentMachineAndDir()
 	return printable.EscapeLine(fmt.Sprintf("%s root@%s:%s# ", clock, machine, dir))
 }
 
@@ -150,7 +150,7 @@ func (p *Prompt) readInput() (line string, more bool) {
 // confirmExit reports whether the user may exit the shell. The first time that this would end a drill, it prints a
 // warning and returns false.
 func (p *Prompt) confirmExit() bool {
-	if p.Session.Drill == nil || p.Session.Shell().Nested() || p.warnedAboutExit {
+	if p.Session.Drill == nil || p.Session.Shell().HasNestedShell() || p.warnedAboutExit {
 		return true
 	}
 	p.warnedAboutExit = true
@@ -171,10 +171,10 @@ func (p *Prompt) runLine(line runner.RecordedCommand) {
 	if p.runBuiltin(line.Run) {
 		return
 	}
-	interrupted, release := p.Interrupts.Claim()
+	interrupted, release := p.Interrupts.Capture()
 	defer release()
 	if p.userInput != nil {
-		typed, said := p.Session.RunEditorForCommand(p.Session.Now(), line.Run, files.Edit)
+		typed, said := p.Session.RunEditorForCommand(p.Session.Now(), line.Run, files.EditInUserEditor)
 		if typed == "" {
 			p.PrintNote("%s", said)
 			return
@@ -316,12 +316,12 @@ func (p *Prompt) redo(args []string) (string, error) {
 }
 
 const (
-	// unthrottledDuration is how long a command runs at full speed, in addition to the durations in its arguments. A heuristic:
+	// commandFullSpeedDuration is how long a command runs at full speed, in addition to the durations in its arguments. A heuristic:
 	// longer than most commands take, and a small part of a drill's time limit.
-	unthrottledDuration = time.Minute
-	// throttledSpeed is the multiple of real time at which a command runs after unthrottledDuration. A heuristic: ten minutes
+	commandFullSpeedDuration = time.Minute
+	// throttledRealTimeFactor is the multiple of real time at which a command runs after commandFullSpeedDuration. A heuristic: ten minutes
 	// pass in one.
-	throttledSpeed = 10
+	throttledRealTimeFactor = 10
 	// scriptCommandTimeout is how long a script's command may run, in addition to the durations in its arguments.
 	scriptCommandTimeout = 12 * time.Hour
 )
@@ -331,7 +331,7 @@ const (
 // after each event, and returns true if a script's command has timed out.
 func (p *Prompt) throttleVirtualTime(command string) func() bool {
 	named, began := sumDurations(command), p.Session.Now()
-	fast := unthrottledDuration + named // how long the command runs at full speed
+	fast := commandFullSpeedDuration + named // how long the command runs at full speed
 	switch {
 	case p.userInput == nil:
 		fast = scriptCommandTimeout + named
@@ -356,7 +356,7 @@ func (p *Prompt) throttleVirtualTime(command string) func() bool {
 				p.PrintNote("still running after %s of virtual time; Ctrl-C stops it", scenario.FormatDuration(fast))
 			}
 		}
-		if ahead := more/throttledSpeed - time.Since(since); ahead > time.Millisecond {
+		if ahead := more/throttledRealTimeFactor - time.Since(since); ahead > time.Millisecond {
 			time.Sleep(min(ahead, 100*time.Millisecond)) // sleep briefly, so that Ctrl-C stays responsive
 		}
 		return false

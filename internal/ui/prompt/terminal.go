@@ -24,7 +24,7 @@ func newTerminal(s *session.Session) (*terminal, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &terminal{history: History(), normalMode: usual}
+	t := &terminal{history: LoadHistory(), normalMode: usual}
 	t.State = liner.NewLiner() // NewLiner switches the terminal mode
 	t.editMode, err = liner.TerminalMode()
 	if err != nil {
@@ -77,8 +77,8 @@ func historyFile() string {
 	return filepath.Join(dir, "ksim", "history")
 }
 
-// History returns the commands of earlier sessions, oldest first.
-func History() []string {
+// LoadHistory returns the commands of earlier sessions, oldest first.
+func LoadHistory() []string {
 	text, err := os.ReadFile(historyFile())
 	if err != nil { // no history has been saved yet
 		return nil

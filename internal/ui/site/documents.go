@@ -40,7 +40,7 @@ func loadDocuments() ([]*document, error) {
 		}
 		d.initialScenarioArg = defaultScenario
 		if shell := regexp.MustCompile("(?m)^ksim shell(?: (.+))?$").FindStringSubmatch(d.markdown); shell != nil {
-			part := commandPartsPattern.FindStringSubmatch(shell[0])
+			part := ksimCommandPartsPattern.FindStringSubmatch(shell[0])
 			d.initialScenarioArg = shellScenarioArg(part[3], part[4])
 		}
 		all = append(all, d)
@@ -72,8 +72,8 @@ var (
 	commentPattern = regexp.MustCompile("(?m)^<!-- .* -->$") // matches the HTML comments that mark generated text
 	linkPattern    = regexp.MustCompile(`\[([^]]*)\]\(([^)#]*)(#[^)]*)?\)`)
 	// ksimCommandPattern matches a ksim command, either inline or as a code block of its own.
-	ksimCommandPattern  = regexp.MustCompile("`" + ksimCommandExpr + "`|(?m)^```\n" + ksimCommandExpr + "\n```$")
-	commandPartsPattern = regexp.MustCompile(ksimCommandExpr)
+	ksimCommandPattern      = regexp.MustCompile("`" + ksimCommandExpr + "`|(?m)^```\n" + ksimCommandExpr + "\n```$")
+	ksimCommandPartsPattern = regexp.MustCompile(ksimCommandExpr)
 )
 
 const ksimCommandExpr = `(ksim (\w+)(?: (\w[\w-]*))?(?: --at (\w+))?)`
@@ -98,7 +98,7 @@ func (w *siteWriter) render(d *document) (template.HTML, error) {
 		return "[" + part[1] + "](../../" + to + part[3] + ")"
 	})
 	text = ksimCommandPattern.ReplaceAllStringFunc(text, func(text string) string {
-		part := commandPartsPattern.FindStringSubmatch(text)
+		part := ksimCommandPartsPattern.FindStringSubmatch(text)
 		if to := w.commandLink(part[2], part[3], part[4], d.scenarioGroup != nil); to != "" {
 			return "[`" + part[1] + "`](" + to + ")"
 		}

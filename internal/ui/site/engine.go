@@ -51,9 +51,9 @@ func loadOrBuildEngine(s *cli.Streams, level int) (*wasmEngine, error) {
 	return e, nil
 }
 
-// rarelyExecutedPackages lists packages in which a run spends little time. Disabling inlining in them makes the engine 1 MB
+// packagesWithoutInlining lists packages in which a run spends little time. Disabling inlining in them makes the engine 1 MB
 // smaller.
-const rarelyExecutedPackages = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
+const packagesWithoutInlining = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
 github.com/benhoyt/... github.com/google/... github.com/go-openapi/... github.com/coredns/... github.com/gogo/...
 github.com/antlr4-go/... github.com/fxamacker/... github.com/json-iterator/... google.golang.org/...
 k8s.io/kube-openapi/... mvdan.cc/... go.yaml.in/... crypto/tls crypto/x509 net/... golang.org/x/net/...
@@ -90,7 +90,7 @@ func buildWasmEngine(s *cli.Streams, level int) (packed, starter []byte, err err
 	defer os.RemoveAll(folder)
 	file := filepath.Join(folder, "engine.wasm")
 	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
-	for pattern := range strings.FieldsSeq(rarelyExecutedPackages) {
+	for pattern := range strings.FieldsSeq(packagesWithoutInlining) {
 		args = append(args, "-gcflags="+pattern+"=-l")
 	}
 	compile := command(append(args, source)...)

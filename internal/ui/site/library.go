@@ -18,21 +18,21 @@ import (
 // scenarioGroup is a theme of the library or a chapter of the course, with its scenarios in reading order.
 type scenarioGroup struct {
 	Name      string // "" for the user's own scenarios
-	Scenarios []*libraryEntry
-	Drills    []*libraryEntry // the drills of a course chapter, which follow its lessons
-	Chapter   *document       // the chapter's text; nil if it has none
-	Next      *scenarioGroup  // the next chapter of the course; nil for the last one
+	Scenarios []*scenarioEntry
+	Drills    []*scenarioEntry // the drills of a course chapter, which follow its lessons
+	Chapter   *document        // the chapter's text; nil if it has none
+	Next      *scenarioGroup   // the next chapter of the course; nil for the last one
 }
 
-// libraryEntry is a scenario in the site's library.
-type libraryEntry struct {
+// scenarioEntry is a scenario in the site's library.
+type scenarioEntry struct {
 	*story.RunRecord
 	Level       string
 	Questions   []session.Question
 	Params      scenario.Params // the parameters that a visitor may change
 	Task        string          // the drill's task; "" if the scenario is not a drill
 	Sealed      bool            // the scenario is sealed, so only its drill may be shown
-	Next        *libraryEntry   // the next lesson; nil for the last one, or if this is not a lesson
+	Next        *scenarioEntry  // the next lesson; nil for the last one, or if this is not a lesson
 	Chapter     *scenarioGroup  // the chapter that has this scenario as a lesson; nil if none does
 	Part        *scenarioGroup  // the chapter that has this scenario as a drill; nil if none does
 	Poster      screenPreview
@@ -40,8 +40,8 @@ type libraryEntry struct {
 	Files       map[string]string // the files that the engine needs to run the scenario, by name; empty for a built-in one
 }
 
-// buildLibrary groups the scenarios by theme. The user's own scenarios have no theme and keep their order.
-func buildLibrary(loaded []cli.ScenarioInput, runs []*story.RunRecord) ([]*scenarioGroup, error) {
+// groupScenariosByTheme groups the scenarios by theme. The user's own scenarios have no theme and keep their order.
+func groupScenariosByTheme(loaded []cli.ScenarioInput, runs []*story.RunRecord) ([]*scenarioGroup, error) {
 	known := map[string]int{} // position of each built-in scenario, by name
 	all, err := scenario.Summaries()
 	if err != nil {
@@ -50,10 +50,10 @@ func buildLibrary(loaded []cli.ScenarioInput, runs []*story.RunRecord) ([]*scena
 	for i, s := range all {
 		known[s.Name] = i
 	}
-	place := func(e *libraryEntry) int { return known[e.Name] }
-	var entries []*libraryEntry
+	place := func(e *scenarioEntry) int { return known[e.Name] }
+	var entries []*scenarioEntry
 	for i, in := range loaded {
-		if slices.ContainsFunc(entries, func(e *libraryEntry) bool { return e.Name == in.Name }) {
+		if slices.ContainsFunc(entries, func(e *scenarioEntry) bool { return e.Name == in.Name }) {
 			return nil, fmt.Errorf("two scenarios are called %s; a page has the name of its scenario", in.Name)
 		}
 		questions, unfit := session.QuizQuestionsOf(in.Scenario, runs[i])
@@ -67,14 +67,14 @@ func buildLibrary(loaded []cli.ScenarioInput, runs []*story.RunRecord) ([]*scena
 		if err != nil {
 			return nil, err
 		}
-		entries = append(entries, &libraryEntry{RunRecord: runs[i], Level: in.Level, Questions: questions, Task: in.Task,
+		entries = append(entries, &scenarioEntry{RunRecord: runs[i], Level: in.Level, Questions: questions, Task: in.Task,
 			Sealed: in.IsHiddenFromLearner(), Params: in.Params, Files: texts, scenarioArg: in.Word})
 	}
 	var themes []*scenarioGroup
 	if slices.ContainsFunc(loaded, func(in cli.ScenarioInput) bool { return in.File() != "" }) {
 		return []*scenarioGroup{{Scenarios: entries}}, nil
 	}
-	slices.SortStableFunc(entries, func(a, b *libraryEntry) int { return place(a) - place(b) })
+	slices.SortStableFunc(entries, func(a, b *scenarioEntry) int { return place(a) - place(b) })
 	for _, e := range entries {
 		name := all[place(e)].Theme
 		if n := len(themes); n == 0 || themes[n-1].Name != name {
@@ -113,7 +113,7 @@ type screenPreview [][]cockpit.StyledText
 func renderPreviews(work *cli.Executor, words []string) (map[string]screenPreview, error) {
 	drawn := make([]screenPreview, len(words))
 	err := work.ForEachParallel(len(words), "pictures of the cockpit", func(i int) error {
-		s, err := (&cli.SessionOptions{}).OpenAtArgumentTime(words[i])
+		s, err := (&cli.SessionOptions{}).OpenScenarioAtTime(words[i])
 		if err != nil {
 			return err
 		}
@@ -131,8 +131,8 @@ func renderPreviews(work *cli.Executor, words []string) (map[string]screenPrevie
 	return posters, nil
 }
 
-// filterLibrary returns the groups reduced to the scenarios for which fits returns true, or nil if there are none.
-func filterLibrary(library []*scenarioGroup, fits func(*libraryEntry) bool) (fitting []*scenarioGroup) {
+// filterScenarioGroups returns the groups reduced to the scenarios for which fits returns true, or nil if there are none.
+func filterScenarioGroups(library []*scenarioGroup, fits func(*scenarioEntry) bool) (fitting []*scenarioGroup) {
 	for _, t := range library {
 		part := &scenarioGroup{Name: t.Name}
 		for _, e := range t.Scenarios {
@@ -150,7 +150,7 @@ func filterLibrary(library []*scenarioGroup, fits func(*libraryEntry) bool) (fit
 // buildCourse groups the lessons into the chapters of the course, and links each lesson to the next. The user's own
 // scenarios form a single chapter.
 func buildCourse(library []*scenarioGroup) (course []*scenarioGroup) {
-	lessons, own := map[string]*libraryEntry{}, scenario.Chapter{}
+	lessons, own := map[string]*scenarioEntry{}, scenario.Chapter{}
 	for _, t := range library {
 		for _, e := range t.Scenarios {
 			lessons[e.Name], own.Lessons = e, append(own.Lessons, e.Name)
@@ -160,7 +160,7 @@ func buildCourse(library []*scenarioGroup) (course []*scenarioGroup) {
 	if len(library) > 0 && library[0].Name == "" {
 		chapters = []scenario.Chapter{own}
 	}
-	last := &libraryEntry{}
+	last := &scenarioEntry{}
 	for _, c := range chapters {
 		chapter := &scenarioGroup{Name: c.Title}
 		for _, name := range c.Lessons {

@@ -49,12 +49,12 @@ var assets embed.FS // read-only
 
 // SiteOptions holds the options of `ksim site`.
 type SiteOptions struct {
-	BaseURL          string // the site's public URL
-	OpenBrowser      bool
-	Engine           bool // include the engine, so that pages can run ksim in the browser
-	builtEngine      *wasmEngine
-	hasStableAddress bool      // the site is written to a folder, so it has a stable address
-	exam             *cli.Exam // nil if the site has no exam
+	BaseURL        string // the site's public URL
+	OpenBrowser    bool
+	Engine         bool // include the engine, so that pages can run ksim in the browser
+	builtEngine    *wasmEngine
+	writesToFolder bool      // the site is written to a folder, so it has a stable address
+	exam           *cli.Exam // nil if the site has no exam
 }
 
 // Do runs the scenarios, and writes the pages to a folder or serves them.
@@ -103,7 +103,7 @@ func (o *SiteOptions) Do(s *cli.Streams, args []string) error {
 			s.PrintNote("the site is made without the engine, so readers cannot type commands: %v", err)
 		}
 	}
-	o.hasStableAddress = folder != ""
+	o.writesToFolder = folder != ""
 	site, err := o.build(work, library)
 	if err != nil {
 		return err
@@ -213,12 +213,12 @@ type pageData struct {
 	Title     string
 	About     string // a one-sentence description of the page
 	Data      any
-	Text      template.HTML      // the rendered text of a document
-	Part      *scenarioGroup     // the course chapter that the document belongs to; nil for none
-	Design    *story.Topology    // the topology that the page is about; nil for none
-	Decisions []studies.Decision // the topology comparisons that the page links to
-	First     string             // the moment that the embedded terminal UI opens, if the page is not about a scenario
-	Poster    screenPreview      // the initial screen for First
+	Text      template.HTML              // the rendered text of a document
+	Part      *scenarioGroup             // the course chapter that the document belongs to; nil for none
+	Design    *story.Topology            // the topology that the page is about; nil for none
+	Decisions []studies.TopologyDecision // the topology comparisons that the page links to
+	First     string                     // the moment that the embedded terminal UI opens, if the page is not about a scenario
+	Poster    screenPreview              // the initial screen for First
 
 	BaseURL string // the site's public URL; "" if unknown
 	Exam    *cli.Exam
@@ -270,7 +270,7 @@ func (o *SiteOptions) build(work *cli.Executor, names []string) (map[string][]by
 	if err != nil {
 		return nil, err
 	}
-	site["data/home.js"], err = jsConstantScript("films", films)
+	site["data/home.js"], err = formatJSConstant("films", films)
 	if err != nil {
 		return nil, err
 	}
@@ -290,16 +290,16 @@ func (o *SiteOptions) build(work *cli.Executor, names []string) (map[string][]by
 			return nil, err
 		}
 	}
-	all, err := buildLibrary(loaded[:len(names)], runs[:len(names)])
+	all, err := groupScenariosByTheme(loaded[:len(names)], runs[:len(names)])
 	if err != nil {
 		return nil, err
 	}
 	w := &siteWriter{SiteOptions: o, files: site, previews: posters, allScenariosBuiltin: builtin, documents: documents,
-		library: filterLibrary(all, func(e *libraryEntry) bool { return !e.Sealed }),
-		drills:  filterLibrary(all, func(e *libraryEntry) bool { return e.Task != "" })}
-	w.course = buildCourse(w.library)
+		scenariosByTheme: filterScenarioGroups(all, func(e *scenarioEntry) bool { return !e.Sealed }),
+		drills:           filterScenarioGroups(all, func(e *scenarioEntry) bool { return e.Task != "" })}
+	w.course = buildCourse(w.scenariosByTheme)
 	if builtin {
-		w.topologyComparisons, _, err = studies.ComputeTopologyDecisions(work.Streams, studies.RecordedRuns)
+		w.topologyComparisons, _, err = studies.ComputeTopologyDecisions(work.Streams, studies.RecordedComparisonRuns)
 		if err != nil {
 			return nil, err
 		}
@@ -312,7 +312,7 @@ func (o *SiteOptions) build(work *cli.Executor, names []string) (map[string][]by
 	if err := w.writeAll(); err != nil {
 		return nil, err
 	}
-	if o.hasStableAddress {
+	if o.writesToFolder {
 		site[serviceWorkerFile], err = buildServiceWorker(site)
 		if err != nil {
 			return nil, err
@@ -340,12 +340,12 @@ func initialScenarioArgs(builtin bool, documents []*document) []string {
 // siteWriter renders the pages of a site.
 type siteWriter struct {
 	*SiteOptions
-	files                   map[string][]byte        // the generated files, by path
-	previews                map[string]screenPreview // initial screens, by the moment that they show
-	allScenariosBuiltin     bool                     // all scenarios are built in
-	library, drills, course []*scenarioGroup
-	documents               []*document
-	topologyComparisons     []studies.Decision
+	files                            map[string][]byte        // the generated files, by path
+	previews                         map[string]screenPreview // initial screens, by the moment that they show
+	allScenariosBuiltin              bool                     // all scenarios are built in
+	scenariosByTheme, drills, course []*scenarioGroup
+	documents                        []*document
+	topologyComparisons              []studies.TopologyDecision
 }
 
 // writeAll writes every page. The lists come before the documents, which link only to pages that exist.
@@ -389,12 +389,12 @@ func (w *siteWriter) writeAll() error {
 
 // writeScenarioLists writes the lists of scenarios, drills and lessons, and a page for each of their entries.
 func (w *siteWriter) writeScenarioLists() error {
-	if w.library == nil {
-		w.library = []*scenarioGroup{} // The list of scenarios is written even if it is empty.
+	if w.scenariosByTheme == nil {
+		w.scenariosByTheme = []*scenarioGroup{} // The list of scenarios is written even if it is empty.
 	}
 	return errors.Join(
 		w.writeScenarioList("scenarios", "Scenarios", "scenario",
-			"Each page shows a run: its timeline, what happened in words, and the cluster at any moment.", w.library),
+			"Each page shows a run: its timeline, what happened in words, and the cluster at any moment.", w.scenariosByTheme),
 		w.writeScenarioList("drills", "Drills", "drill", "Repair a cluster that others have broken, and get a grade.", w.drills),
 		w.writeScenarioList("course", "Course", "lesson",
 			"Say what a cluster will do, and then watch it. Each lesson takes a few minutes.", w.course),
@@ -461,7 +461,7 @@ func (w *siteWriter) writePage(name string, p pageData) error {
 	p.Designs = w.allScenariosBuiltin
 	p.Manual, p.Poster = w.documents != nil, w.previews[p.First]
 	p.Engine = w.builtEngine
-	p.Offline = w.hasStableAddress
+	p.Offline = w.writesToFolder
 	p.Exam = w.exam
 	if err := pages.Render(&out, siteTemplates+`{{template "`+name+`" .}}`, templateFuncs, p); err != nil {
 		return err
@@ -537,8 +537,8 @@ var templateFuncs = template.FuncMap{
 	},
 }
 
-// jsConstantScript returns JavaScript that declares a constant with the data.
-func jsConstantScript(name string, data any) ([]byte, error) {
+// formatJSConstant returns JavaScript that declares a constant with the data.
+func formatJSConstant(name string, data any) ([]byte, error) {
 	text, err := json.Marshal(data) // json.Marshal escapes < as \u003c
 	if err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 // capacityReport holds the data for the capacity section of whatif.txt.
 type capacityReport struct {
 	Rows      []capacityRow
-	Obstacles []*problemGroup
+	Obstacles []*problemsByCause
 }
 
 // capacityRow is a row of the capacity table, with the notes shown below the table.
@@ -29,7 +29,7 @@ type capacityRow struct {
 func (t *whatifReport) addCapacities() {
 	cases := slices.DeleteFunc(slices.Clone(t.Cases), func(c *whatif.DisruptionResult) bool { return c.Capacity == nil })
 	slices.SortFunc(cases, func(a, b *whatif.DisruptionResult) int { return strings.Compare(a.Lost, b.Lost) })
-	var each []*problemGroup // one entry per workload or PDB
+	var each []*problemsByCause // one entry per workload or PDB
 	for _, c := range cases {
 		k := c.Capacity
 		row := capacityRow{Lost: c.Name(), CPU: formatResourceUsage(k.CPU), Memory: formatResourceUsage(k.Memory) + "Gi", Pods: formatResourceUsage(k.Pods),
@@ -55,7 +55,7 @@ func (t *whatifReport) addCapacities() {
 			addToProblemGroup(&each, why+b.Name, why, b.Name, c.Name())
 		}
 	}
-	slices.SortStableFunc(each, func(a, b *problemGroup) int {
+	slices.SortStableFunc(each, func(a, b *problemsByCause) int {
 		return strings.Compare(strings.ToLower(a.Why), strings.ToLower(b.Why))
 	})
 	for _, r := range each {
@@ -86,7 +86,7 @@ func formatNodesNeeded(k *whatif.Capacity) string {
 	switch {
 	case slices.ContainsFunc(k.Obstacles, func(o whatif.SchedulingObstacle) bool { return o.Rule == "control plane" }):
 		return "unknown"
-	case !k.IsMinimal:
+	case !k.NodesToAddAreMinimal:
 		text = "about " + text
 	}
 	slices.Sort(zones)
@@ -139,7 +139,7 @@ func (t *whatifReport) capacityNotes(k *whatif.Capacity) (all []string) {
 		say("The scheduler preempts %s of lower priority.", story.FormatCountWithNoun(k.PreemptedPods, "pod"))
 	}
 	if k.NoRoom > 0 {
-		say("No room for %s (%s).", layout.JoinLimited(names, 3), strings.Join(lacks, ", "))
+		say("No room for %s (%s).", layout.JoinTruncatedList(names, 3), strings.Join(lacks, ", "))
 	}
 	if k.NoRoom > 0 && enough {
 		say("The totals are enough, but the free capacity is fragmented or on nodes that these pods cannot use.")
@@ -159,10 +159,10 @@ func (t *whatifReport) capacityNotes(k *whatif.Capacity) (all []string) {
 		nodes = append(nodes, formatNodeAddition(a))
 	}
 	switch {
-	case nodes != nil && k.IsMinimal:
-		say("Add %s; one fewer is not enough:", layout.JoinLimited(nodes, len(nodes)))
+	case nodes != nil && k.NodesToAddAreMinimal:
+		say("Add %s; one fewer is not enough:", layout.JoinTruncatedList(nodes, len(nodes)))
 	case nodes != nil:
-		say("The search stopped after %d runs, at %s:", k.Runs, layout.JoinLimited(nodes, len(nodes)))
+		say("The search stopped after %d runs, at %s:", k.Runs, layout.JoinTruncatedList(nodes, len(nodes)))
 	}
 	return all
 }

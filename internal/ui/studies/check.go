@@ -65,7 +65,7 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 		cli.Warn(s.Err, in.Warnings)
 		cases[i] = proof.ScenarioVerifier{Scenario: in.Scenario, Runs: make([]*proof.SeedRun, o.Seeds)}
 	}
-	if err := runCases(work, cases); err != nil {
+	if err := runScenarioVerifiers(work, cases); err != nil {
 		return cli.InternalError(err)
 	}
 	var all []*checkResult
@@ -87,8 +87,8 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-// runCases runs all scenarios with all their seeds in parallel.
-func runCases(work *cli.Executor, cases []proof.ScenarioVerifier) error {
+// runScenarioVerifiers runs all scenarios with all their seeds in parallel.
+func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier) error {
 	seeds := len(cases[0].Runs)
 	ended := make([]atomic.Int64, len(cases)) // number of finished runs with steps, per scenario
 	return work.ForEachParallel(seeds*len(cases), "runs", func(i int) (err error) {
@@ -111,8 +111,8 @@ func runCases(work *cli.Executor, cases []proof.ScenarioVerifier) error {
 func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput) *checkResult {
 	r := &checkResult{Scenario: in.Name, File: in.File(), Seeds: len(c.Runs), Verdict: runner.VerdictPass,
 		Expectations: len(in.Expect), Questions: len(in.Questions), SolutionCount: len(in.Solutions),
-		WrongSolutionCount: len(in.Scenario.Wrong), Findings: []proof.Finding{}, Warnings: in.Warnings}
-	for _, f := range c.UnsupportedClaims() {
+		WrongSolutionCount: len(in.Scenario.WrongSolutions), Findings: []proof.Finding{}, Warnings: in.Warnings}
+	for _, f := range c.Findings() {
 		if f.Seed != 0 {
 			f.See = fmt.Sprintf("ksim %s %s --seed %d", f.Subcommand, printable.ShellQuote(in.Word), f.Seed)
 		}
@@ -161,7 +161,7 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	before, after := small.OriginalSize, small.MinimizedSize
 	s.PrintNote("%q still fails: %s", small.FailingCheck, small.Detail)
 	s.PrintNote("left: %d of %s, %d of %s, %s of %s", after.Steps, story.FormatCountWithNoun(before.Steps, "step"), after.Machines,
-		story.FormatCountWithNoun(before.Machines, "machine"), scenario.FormatClock(after.Length), scenario.FormatClock(before.Length))
+		story.FormatCountWithNoun(before.Machines, "machine"), scenario.FormatScenarioTime(after.Length), scenario.FormatScenarioTime(before.Length))
 	if o.Output.Path != "" {
 		return o.Output.Write(small.Text)
 	}

@@ -16,7 +16,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// RecordedRuns holds the results of the runs behind Decisions, gzipped, in the shard format. They take minutes to
+// RecordedComparisonRuns holds the results of the runs behind Decisions, gzipped, in the shard format. They take minutes to
 // compute, so they are checked in. After a change to the simulation, record them again:
 //
 //	go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update
@@ -24,10 +24,10 @@ import (
 // Without -update, that command verifies them.
 //
 //go:embed recorded.jsonl.gz
-var RecordedRuns []byte // read-only
+var RecordedComparisonRuns []byte // read-only
 
-// Decision is a frequently requested topology comparison. The site has a page for it, and docs/decisions.md quotes it.
-type Decision struct {
+// TopologyDecision is a frequently requested topology comparison. The site has a page for it, and docs/decisions.md quotes it.
+type TopologyDecision struct {
 	Name string // name of the decision's page
 	*review.Document
 }
@@ -38,8 +38,8 @@ const baselineTopology = "stacked-3-two-balancers"
 // topologyDecisionSpecs lists the decisions. Simulating two simultaneous failures triples the runs and adds less than a minute
 // a year, so it is done only where the design depends on them.
 var topologyDecisionSpecs = []struct {
-	name, question, topologies, set string
-	failures                        int
+	name, question, topologies, settingOverrides string
+	failures                                     int
 }{
 	{"one-or-three", "One control plane node with backups, or three?", "single " + baselineTopology, "", 1},
 	{"one-balancer-or-two", "One load balancer or two?", "stacked-3 " + baselineTopology, "", 1},
@@ -59,7 +59,7 @@ const comparisonTimeBudget = 10 * time.Second
 
 // ComputeTopologyDecisions computes the decisions. It simulates only the runs that the recording lacks, and also returns a new
 // recording with exactly the runs that were needed.
-func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte, err error) {
+func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []TopologyDecision, needed []byte, err error) {
 	known, used := newShardResults(), map[string]json.RawMessage{}
 	if recording != nil {
 		reader, err := gzip.NewReader(bytes.NewReader(recording))
@@ -75,7 +75,7 @@ func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []Decision,
 		}
 	}
 	for _, a := range topologyDecisionSpecs {
-		o := &TopologyCompare{MaxFailures: a.failures, TimeBudget: comparisonTimeBudget, Settings: strings.Fields(a.set), Question: a.question}
+		o := &TopologyCompareOptions{MaxFailures: a.failures, TimeBudget: comparisonTimeBudget, Settings: strings.Fields(a.settingOverrides), Question: a.question}
 		o.onResult = func(run string, seen *outage.Observation) error {
 			result, err := json.Marshal(seen)
 			if err != nil {
@@ -93,7 +93,7 @@ func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []Decision,
 		if err != nil {
 			return nil, nil, err
 		}
-		all = append(all, Decision{a.name, d})
+		all = append(all, TopologyDecision{a.name, d})
 	}
 	lines := []any{shardHeader{KsimVersion: "recorded", Command: []string{"topology", "compare"}}}
 	for _, run := range slices.Sorted(maps.Keys(used)) {

@@ -29,19 +29,19 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	}
 	in := loaded[0]
 	cli.Warn(s.Err, in.Warnings)
-	runs := make([]*experiment.Recording, experiment.DefaultSeedCount)
+	runs := make([]*experiment.RecordedRun, experiment.DefaultSeedCount)
 	if given("runs") {
 		if o.Runs < 2 {
 			return fmt.Errorf("--runs: %d, but a tolerance needs at least 2 runs", o.Runs)
 		}
-		runs = make([]*experiment.Recording, o.Runs)
+		runs = make([]*experiment.RecordedRun, o.Runs)
 	}
 	record := func(i int) (err error) {
 		runs[i], err = experiment.RecordScenarioRun(in.Scenario, runner.Options{Seed: new(in.Moment.Seed + uint64(i)),
 			StopAt: *cmp.Or(o.Until, &in.Moment.StartAt), Progress: work.OnProgress})
 		return err
 	}
-	write := func(runs []*experiment.Recording) (string, error) {
+	write := func(runs []*experiment.RecordedRun) (string, error) {
 		timeline, err := experiment.PredictTimeline(in.Source, runs)
 		if err != nil {
 			return "", fmt.Errorf("%s cannot be an experiment: %v", in.Word, err)
@@ -97,13 +97,13 @@ func (o *VerifyOptions) Do(s *cli.Streams, words []string) error {
 	if len(inputs) == 0 {
 		return errors.New("ksim verify: want the observed events or probes, as in -f events.json probes.log")
 	}
-	hints := experiment.VerifyOptions{Until: o.Until, Machines: map[string]string{}}
+	hints := experiment.VerifyOptions{Until: o.Until, MachineAliases: map[string]string{}}
 	for _, pair := range o.Machine {
 		name, real, _ := strings.Cut(pair, "=")
 		if name == "" || real == "" {
 			return fmt.Errorf("--machine: %q, want NAME=NODE, such as worker-1=node-a", pair)
 		}
-		hints.Machines[real] = name
+		hints.MachineAliases[real] = name
 	}
 	if o.Start != "" {
 		var err error
@@ -206,7 +206,7 @@ func printVerdictReasons(page layout.Page, heading string, rows []experiment.Rep
 		page.Print("\n%s", heading)
 	}
 	for _, reason := range reasons {
-		page.Print("- %s: %s.", layout.JoinLimited(entries[reason], 6), reason)
+		page.Print("- %s: %s.", layout.JoinTruncatedList(entries[reason], 6), reason)
 	}
 }
 

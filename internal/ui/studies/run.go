@@ -104,7 +104,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		if len(group) == 0 {
 			continue
 		}
-		if err := in.CheckRunsStarted(group...); err != nil {
+		if err := in.CheckOverridesAllowedStartup(group...); err != nil {
 			return err
 		}
 		if len(group) == o.Runs {
@@ -137,7 +137,7 @@ func compareWithBaseline(work *cli.Executor, in cli.ScenarioInput, runs []*story
 	if len(in.Overrides()) == 0 || in.IsFromKubernetesObjects() || runs[0].Duration == 0 {
 		return nil
 	}
-	baseline := story.Baseline{RunAll: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
+	baseline := story.Baseline{RunScenarios: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
 		inputs := slices.Repeat([]cli.ScenarioInput{in}, len(all))
 		for i := range inputs {
 			inputs[i].Scenario, inputs[i].Moment.Seed = all[i], seeds[i]
@@ -224,18 +224,18 @@ type multiRunDocument struct {
 	Passed     int               `json:"passed"`
 	Statistics []story.Statistic `json:"figures"`
 	Results    []*runner.Result  `json:"results"`
-	settingChanges
+	changedSettingsSection
 }
 
 // singleRunDocument is the machine-readable output for one run.
 type singleRunDocument struct {
 	File string `json:"file,omitempty"` // distinguishes scenarios with the same name in different files
 	*runner.Result
-	settingChanges
+	changedSettingsSection
 }
 
-// settingChanges is the part of an output document that describes changed settings.
-type settingChanges struct {
+// changedSettingsSection is the part of an output document that describes changed settings.
+type changedSettingsSection struct {
 	Description string              `json:"changed,omitempty"`
 	Remarks     []string            `json:"remarks,omitempty"`
 	Comparison  *story.BaselineDiff `json:"comparison,omitempty"`
@@ -249,15 +249,15 @@ func (o *RunOptions) outputDocuments(groups [][]*story.RunRecord) (all []any) {
 		if len(groups) > 1 {
 			file = g[0].File
 		}
-		changes := settingChanges{Description: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
+		changes := changedSettingsSection{Description: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
 		if o.Runs == 1 || o.Output == "jsonl" {
 			for _, run := range g {
-				all = append(all, singleRunDocument{File: file, Result: run.Result, settingChanges: changes})
+				all = append(all, singleRunDocument{File: file, Result: run.Result, changedSettingsSection: changes})
 			}
 			continue
 		}
 		d := multiRunDocument{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: o.Runs, Verdict: runner.VerdictPass,
-			Statistics: story.StatisticsAcrossSeeds(g), settingChanges: changes}
+			Statistics: story.StatisticsAcrossSeeds(g), changedSettingsSection: changes}
 		for _, run := range g {
 			d.Results = append(d.Results, run.Result)
 			switch {

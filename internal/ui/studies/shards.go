@@ -30,9 +30,9 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Shards distributes the runs of a command across several machines. Each machine runs one shard and writes the results
+// ShardedExecution distributes the runs of a command across several machines. Each machine runs one shard and writes the results
 // as JSON lines. ksim merge then repeats the command, using those results instead of simulating.
-type Shards struct {
+type ShardedExecution struct {
 	Shard       string // "i/n"; "" to do all runs on this machine
 	ResultsFile string // the file for the shard's results; "" for standard output
 	JobPodCount int    // number of pods in a Job that runs all shards; 0 for no Job
@@ -50,9 +50,9 @@ type Shards struct {
 // maxShards is the largest allowed number of shards. A heuristic: more than any command has runs.
 const maxShards = 10000
 
-// errOutputComplete ends a command successfully before its report, because its output is a shard's results or a Job
+// errSkipReport ends a command successfully before its report, because its output is a shard's results or a Job
 // manifest.
-var errOutputComplete = cli.ExitStatus(cli.ExitOK)
+var errSkipReport = cli.ExitStatus(cli.ExitOK)
 
 // commandWithoutShardFlags returns the command line without the sharding flags.
 func commandWithoutShardFlags(c *cobra.Command) []string {
@@ -64,8 +64,8 @@ func commandWithoutShardFlags(c *cobra.Command) []string {
 }
 
 // prepare sets up sharding for the runs. files are the files that the command reads. With --kubernetes-job, it prints
-// the Job instead and returns errOutputComplete.
-func (o *Shards) prepare(s *cli.Streams, files []string) error {
+// the Job instead and returns errSkipReport.
+func (o *ShardedExecution) prepare(s *cli.Streams, files []string) error {
 	if o.ResultsFile != "" && o.Shard == "" {
 		return errors.New("--results: requires --shard")
 	}
@@ -79,9 +79,9 @@ func (o *Shards) prepare(s *cli.Streams, files []string) error {
 		if err := o.writeJob(s, files); err != nil {
 			return err
 		}
-		return errOutputComplete
+		return errSkipReport
 	}
-	o.knownResults, o.merging = s.Command.Context().Value(mergedResultsKey{}).(*shardResults)
+	o.knownResults, o.merging = s.Command.Context().Value(shardResultsContextKey{}).(*shardResults)
 	if o.Shard == "" && !o.merging {
 		o.knownResults = newShardResults()
 		return nil
@@ -110,8 +110,8 @@ func (o *Shards) prepare(s *cli.Streams, files []string) error {
 }
 
 // runSharded returns the result of each run. names are the commands that reproduce the runs. A shard executes only its own
-// runs and then returns errOutputComplete, unless needed says that every shard needs all results to continue.
-func runSharded[T any](w *cli.Executor, o *Shards, names []string, needed bool, simulate func(i int) (T, error)) ([]T, error) {
+// runs and then returns errSkipReport, unless needed says that every shard needs all results to continue.
+func runSharded[T any](w *cli.Executor, o *ShardedExecution, names []string, needed bool, simulate func(i int) (T, error)) ([]T, error) {
 	found := make([]T, len(names))
 	var wanted []int
 	for i, name := range names {
@@ -144,14 +144,14 @@ func runSharded[T any](w *cli.Executor, o *Shards, names []string, needed bool, 
 		return nil, fmt.Errorf("--shard: %s: %s", cmp.Or(o.ResultsFile, "standard output"), files.ErrorTextWithoutPath(o.writeErr))
 	}
 	if o.count > 0 && !needed {
-		return nil, errOutputComplete
+		return nil, errSkipReport
 	}
 	return found, nil
 }
 
 // writeLine writes a line of a shard's results, unless line is nil, and reports whether all writes so far succeeded.
 // Each result is written as soon as its run ends, so an interruption loses only the runs in progress.
-func (o *Shards) writeLine(line any) bool {
+func (o *ShardedExecution) writeLine(line any) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.count > 0 && line != nil && o.writeErr == nil {
@@ -160,8 +160,8 @@ func (o *Shards) writeLine(line any) bool {
 	return o.writeErr == nil
 }
 
-// mergedResultsKey is the context key for the shard results that Merge passes to a command.
-type mergedResultsKey struct{}
+// shardResultsContextKey is the context key for the shard results that Merge passes to a command.
+type shardResultsContextKey struct{}
 
 // MergeShardResults repeats the shards' command, using their results instead of simulating. A non-empty output overrides their
 // output format.
@@ -189,7 +189,7 @@ func MergeShardResults(root *cobra.Command, files []string, output string) error
 		args = append(args, "--output="+output)
 	}
 	root.SetArgs(args)
-	return root.ExecuteContext(context.WithValue(context.Background(), mergedResultsKey{}, all))
+	return root.ExecuteContext(context.WithValue(context.Background(), shardResultsContextKey{}, all))
 }
 
 // formatCommand formats arguments as a shell-quoted ksim command line.
@@ -274,7 +274,7 @@ func (r *shardResults) read(name string, text []byte) (int, error) {
 }
 
 // openOutput starts a shard's output. If the --results file already has results, it resumes after them.
-func (o *Shards) openOutput(s *cli.Streams, h *shardHeader) error {
+func (o *ShardedExecution) openOutput(s *cli.Streams, h *shardHeader) error {
 	o.out, o.knownResults = cli.RawWriter(s.Out, s.OutIsTerminal), newShardResults()
 	if o.ResultsFile != "" {
 		text, err := files.Read(o.ResultsFile, files.MaxFileSize)
@@ -316,7 +316,7 @@ const maxConfigMapBytes = 1 << 20
 type inputFile struct{ Path, Packed string }
 
 // writeJob prints the manifest of a Job that runs all shards.
-func (o *Shards) writeJob(s *cli.Streams, files []string) error {
+func (o *ShardedExecution) writeJob(s *cli.Streams, files []string) error {
 	size := 0
 	var packed []inputFile
 	for _, file := range files {

@@ -20,12 +20,12 @@ import (
 // SweepOptions holds the options of `ksim sweep`. Each entry of Set may list several values.
 type SweepOptions struct {
 	cli.LoadOptions
-	Shards
+	ShardedExecution
 	Output cli.EnumFlagValue
 }
 
-// maxCombinations is the largest allowed number of value combinations. A heuristic: a larger table is unreadable.
-const maxCombinations = 100
+// maxSweepCombinations is the largest allowed number of value combinations. A heuristic: a larger table is unreadable.
+const maxSweepCombinations = 100
 
 // settingCombinations returns each combination of the values, as lists of name=value.
 func settingCombinations(set []string) ([][]string, error) {
@@ -50,8 +50,8 @@ func settingCombinations(set []string) ([][]string, error) {
 			}
 		}
 		all = next
-		if len(all) > maxCombinations {
-			return nil, fmt.Errorf("--set: more than %d combinations", maxCombinations)
+		if len(all) > maxSweepCombinations {
+			return nil, fmt.Errorf("--set: more than %d combinations", maxSweepCombinations)
 		}
 	}
 	return slices.CompactFunc(all, slices.Equal[[]string]), nil
@@ -86,8 +86,8 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 	if err := o.prepare(s, inputs[0].Files); err != nil {
 		return err
 	}
-	columns, err := runSharded(work, &o.Shards, runs, false, func(i int) (*sweepColumn, error) {
-		return runCombination(inputs[i].Scenario, inputs[i].Moment.Seed, work.OnProgress)
+	columns, err := runSharded(work, &o.ShardedExecution, runs, false, func(i int) (*sweepResult, error) {
+		return runSweepCombination(inputs[i].Scenario, inputs[i].Moment.Seed, work.OnProgress)
 	})
 	if err != nil {
 		return err
@@ -102,8 +102,8 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-// sweepColumn holds the results of a scenario for one combination of values.
-type sweepColumn struct {
+// sweepResult holds the results of a scenario for one combination of values.
+type sweepResult struct {
 	Settings            []string                    `json:"set"` // the settings, as name=value
 	RunCommand          string                      `json:"run"`
 	Metrics             []sweepMetric               `json:"figures"`
@@ -115,8 +115,8 @@ type sweepMetric struct {
 	MeasuredWithoutFaults bool `json:"cost,omitempty"` // the metric was measured while nothing fails
 }
 
-// runCombination runs a scenario, and then measures the cost of its settings without its steps.
-func runCombination(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*sweepColumn, error) {
+// runSweepCombination runs a scenario, and then measures the cost of its settings without its steps.
+func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*sweepResult, error) {
 	s, err := s.ForSeed(seed)
 	if err != nil {
 		return nil, err
@@ -133,43 +133,43 @@ func runCombination(s *scenario.Scenario, seed uint64, progress func(time.Durati
 	if err != nil {
 		return nil, err
 	}
-	c := &sweepColumn{GuidelineViolations: o.Guidance}
+	c := &sweepResult{GuidelineViolations: o.Guidance}
 	for _, e := range o.Expectations {
-		until := story.Amount{Value: e.T.Seconds()}
+		until := story.MetricValue{Value: e.T.Seconds()}
 		if e.Verdict == runner.VerdictFail {
 			until = story.NotReached(e.Evidence())
 		}
 		if e.IsMeasurement || e.Verdict == runner.VerdictFail {
-			c.Metrics = append(c.Metrics, sweepMetric{story.RunMetric{Name: e.Name, Unit: "time", Amount: until}, false})
+			c.Metrics = append(c.Metrics, sweepMetric{story.RunMetric{Name: e.Name, Unit: "time", MetricValue: until}, false})
 		}
 	}
 	for _, f := range story.RunMetrics(o) {
 		c.Metrics = append(c.Metrics, sweepMetric{f, false})
 	}
-	if err := c.measureSettingCosts(s, seed, progress); err != nil {
+	if err := c.measureFaultFreeOverhead(s, seed, progress); err != nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-// To measure costs, a cluster is observed for idleRunDuration without faults. In another run, a healthy worker is isolated
+// To measure costs, a cluster is observed for faultFreeRunDuration without faults. In another run, a healthy worker is isolated
 // for 10, 20, 30, 40 and 50 seconds. A heuristic: these span the usual grace periods, and heartbeats are ten seconds
 // apart.
 const (
-	idleRunDuration        = 5 * time.Minute
+	faultFreeRunDuration   = 5 * time.Minute
 	networkIsolationScript = "for length in 10 20 30 40 50; do\n" +
 		"fault isolate WORKER; sleep $length; fault heal WORKER; sleep $((180 - length))\ndone"
-	isolationRunDuration = 16 * time.Minute
+	workerIsolationRunDuration = 16 * time.Minute
 )
 
-// measureSettingCosts measures what a cluster's settings cost while nothing fails.
-func (c *sweepColumn) measureSettingCosts(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) error {
+// measureFaultFreeOverhead measures what a cluster's settings cost while nothing fails.
+func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) error {
 	idle := *s
 	idle.Vary = nil
 	idle.Expect = nil
 	idle.Traffic = nil
 	idle.Steps = nil
-	idle.Duration = ptr.To(idleRunDuration)
+	idle.Duration = ptr.To(faultFreeRunDuration)
 	played, err := story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
@@ -178,10 +178,10 @@ func (c *sweepColumn) measureSettingCosts(s *scenario.Scenario, seed uint64, pro
 		return nil
 	}
 	add := func(name string, value float64) {
-		cost := story.RunMetric{Name: name, Unit: "count", Amount: story.Amount{Value: value}}
+		cost := story.RunMetric{Name: name, Unit: "count", MetricValue: story.MetricValue{Value: value}}
 		c.Metrics = append(c.Metrics, sweepMetric{cost, true})
 	}
-	count := func(run *story.RunRecord, counts func(story.Change) bool) (n float64) {
+	count := func(run *story.RunRecord, counts func(story.StateChange) bool) (n float64) {
 		for _, change := range run.Changes {
 			if change.Time > run.Start && counts(change) {
 				n++
@@ -189,28 +189,28 @@ func (c *sweepColumn) measureSettingCosts(s *scenario.Scenario, seed uint64, pro
 		}
 		return n
 	}
-	add("etcd writes per minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/idleRunDuration.Minutes())
-	newLeader := func(c story.Change) bool { return c.Kind == story.LeaderChange && !c.Leaderless() }
+	add("etcd writes per minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/faultFreeRunDuration.Minutes())
+	newLeader := func(c story.StateChange) bool { return c.Kind == story.LeaderChange && !c.Leaderless() }
 	add("leader changes in 5 minutes", count(played, newLeader))
 	if len(s.Spec.Workers) == 0 {
 		return nil
 	}
-	idle.Duration = ptr.To(isolationRunDuration)
+	idle.Duration = ptr.To(workerIsolationRunDuration)
 	idle.Steps = []scenario.Step{{Name: "a worker is cut off", At: ptr.To(time.Minute),
 		Run: strings.ReplaceAll(networkIsolationScript, "WORKER", s.Spec.Workers[0].Name)}}
 	played, err = story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
 	}
-	nodeLost := func(c story.Change) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
+	nodeLost := func(c story.StateChange) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
 	add("false alarms (of 5)", count(played, nodeLost))
 	return nil
 }
 
 // printSweep writes a column for each combination of values, split into several tables if the columns do not fit.
-func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
+func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 	rows, widest := [][]string{}, 0
-	row := func(title string, cell func(*sweepColumn) string) {
+	row := func(title string, cell func(*sweepResult) string) {
 		cells := []string{title}
 		for _, c := range columns {
 			cells = append(cells, cell(c))
@@ -220,7 +220,7 @@ func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
 	}
 	for i, set := range columns[0].Settings {
 		name, _, _ := strings.Cut(set, "=")
-		row(name[strings.LastIndexByte(name, '.')+1:], func(c *sweepColumn) string { return c.Settings[i][len(name)+1:] })
+		row(name[strings.LastIndexByte(name, '.')+1:], func(c *sweepResult) string { return c.Settings[i][len(name)+1:] })
 	}
 	for _, costs := range []bool{false, true} {
 		rows = append(rows, []string{""})
@@ -230,7 +230,7 @@ func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
 		for _, c := range columns {
 			for _, f := range c.Metrics {
 				if f.MeasuredWithoutFaults == costs && !slices.ContainsFunc(rows, func(row []string) bool { return row[0] == f.Name }) {
-					row(f.Name, func(c *sweepColumn) string { return c.formatCell(f) })
+					row(f.Name, func(c *sweepResult) string { return c.formatCell(f) })
 				}
 			}
 		}
@@ -256,7 +256,7 @@ func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
 }
 
 // firstGuidelineViolations returns the first violation of each published guidance topic, and the column in which it was found.
-func firstGuidelineViolations(columns []*sweepColumn) (crossings []runner.GuidelineViolation, where []*sweepColumn) {
+func firstGuidelineViolations(columns []*sweepResult) (crossings []runner.GuidelineViolation, where []*sweepResult) {
 	for _, c := range columns {
 		for _, g := range c.GuidelineViolations {
 			if !slices.ContainsFunc(crossings, func(known runner.GuidelineViolation) bool { return known.Topic == g.Topic }) {
@@ -268,7 +268,7 @@ func firstGuidelineViolations(columns []*sweepColumn) (crossings []runner.Guidel
 }
 
 // guidelineViolationRows returns a row for each guidance topic that any column violates.
-func guidelineViolationRows(columns []*sweepColumn) (rows [][]string) {
+func guidelineViolationRows(columns []*sweepResult) (rows [][]string) {
 	crossings, _ := firstGuidelineViolations(columns)
 	for _, crossed := range crossings {
 		if rows == nil {
@@ -288,7 +288,7 @@ func guidelineViolationRows(columns []*sweepColumn) (rows [][]string) {
 }
 
 // printGuidelineViolations explains each guidance topic for the first column that violates it.
-func printGuidelineViolations(page layout.Page, columns []*sweepColumn) {
+func printGuidelineViolations(page layout.Page, columns []*sweepResult) {
 	crossings, where := firstGuidelineViolations(columns)
 	for i, g := range crossings {
 		page.Print("\nWith %s: %s %s (%s)", strings.Join(where[i].Settings, ", "), g.Says, g.Beyond, g.Source)
@@ -296,13 +296,13 @@ func printGuidelineViolations(page layout.Page, columns []*sweepColumn) {
 }
 
 // formatCell formats the column's value for the metric of a row.
-func (c *sweepColumn) formatCell(row sweepMetric) string {
+func (c *sweepResult) formatCell(row sweepMetric) string {
 	i := slices.IndexFunc(c.Metrics, func(f sweepMetric) bool { return f.Name == row.Name })
 	switch {
 	case i < 0 && (row.MeasuredWithoutFaults || row.Unit == "time"):
 		return "-"
 	case i < 0:
-		return story.Amount{}.Text(row.Unit)
+		return story.MetricValue{}.Text(row.Unit)
 	case c.Metrics[i].IsNotReached:
 		return "never"
 	case c.Metrics[i].MissingReason != "":

@@ -17,8 +17,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// TopologyCompare holds the options of `ksim topology compare`.
-type TopologyCompare struct {
+// TopologyCompareOptions holds the options of `ksim topology compare`.
+type TopologyCompareOptions struct {
 	MaxFailures      int
 	AllCombinations  bool
 	TimeBudget       time.Duration
@@ -26,7 +26,7 @@ type TopologyCompare struct {
 	Settings         []string // each entry may list several values, as in Sweep
 	Question         string
 	Output           cli.EnumFlagValue
-	Shards
+	ShardedExecution
 
 	onResult func(run string, seen *outage.Observation) error // called with the result of each run; may be nil
 }
@@ -41,16 +41,16 @@ const (
 // etcd members. Each additional failure takes about five times as many runs.
 const maxSimultaneousFailures = 4
 
-// eventsPerSecond converts the time in --budget to a number of simulation events, so that the output does not depend on
+// eventsPerBudgetSecond converts the time in --budget to a number of simulation events, so that the output does not depend on
 // the machine. An estimate of what two idle cores simulate.
-const eventsPerSecond = 1_000_000
+const eventsPerBudgetSecond = 1_000_000
 
 // maxFailureCombinations is the largest allowed number of failure combinations for a topology. A heuristic: summing that many takes
 // a minute.
 const maxFailureCombinations = 1_000_000
 
 // Do simulates the failures of each topology, and compares what users lose.
-func (o *TopologyCompare) Do(s *cli.Streams, words []string) error {
+func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 	if o.MaxFailures < 1 || o.MaxFailures > maxSimultaneousFailures {
 		return fmt.Errorf("--failures: %d, want 1 to %d", o.MaxFailures, maxSimultaneousFailures)
 	}
@@ -83,7 +83,7 @@ func (o *TopologyCompare) Do(s *cli.Streams, words []string) error {
 
 // compare simulates the runs whose results are not known yet. Before the first one, it calls begin with the files that
 // it has read.
-func (o *TopologyCompare) compare(s *cli.Streams, words []string,
+func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	begin func(files []string) error) (*review.Document, error) {
 	rates, err := readFailureRates(o.FailureRatesFile)
 	if err != nil {
@@ -116,7 +116,7 @@ func (o *TopologyCompare) compare(s *cli.Streams, words []string,
 }
 
 // commandLine returns the command line that reproduces the comparison.
-func (o *TopologyCompare) commandLine(words []string) string {
+func (o *TopologyCompareOptions) commandLine(words []string) string {
 	args := append([]string{"topology", "compare"}, words...)
 	for _, set := range o.Settings {
 		args = append(args, "--set", set)
@@ -150,7 +150,7 @@ func readFailureRates(file string) (availability.Rates, error) {
 
 // topologyVariants returns each topology with each combination of the --set values. A variant is named after the values that
 // differ.
-func (o *TopologyCompare) topologyVariants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
+func (o *TopologyCompareOptions) topologyVariants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
 	sets, err := settingCombinations(o.Settings)
 	if err != nil {
 		return nil, err
@@ -185,7 +185,7 @@ func (o *TopologyCompare) topologyVariants(s *cli.Streams, topologies []*scenari
 }
 
 // newOutageStudies returns a study of each topology.
-func (o *TopologyCompare) newOutageStudies(s *cli.Streams, words []string, reboot time.Duration) (all []*outage.Study, err error) {
+func (o *TopologyCompareOptions) newOutageStudies(s *cli.Streams, words []string, reboot time.Duration) (all []*outage.Study, err error) {
 	topologies, err := cli.LoadTopologies(words)
 	if err != nil {
 		return nil, err
@@ -211,15 +211,15 @@ func (o *TopologyCompare) newOutageStudies(s *cli.Streams, words []string, reboo
 
 // runStudies executes the runs that the studies need, plus those that the budget allows. Every shard needs the results
 // of the early rounds, because they determine the later runs.
-func (o *TopologyCompare) runStudies(work *cli.Executor, studies []*outage.Study, rates *availability.Rates) error {
+func (o *TopologyCompareOptions) runStudies(work *cli.Executor, studies []*outage.Study, rates *availability.Rates) error {
 	next := func() (plays []outage.StudyRun) {
 		for _, s := range studies {
-			plays = append(plays, s.Next()...)
+			plays = append(plays, s.NextRuns()...)
 		}
 		return plays
 	}
-	budget := &outage.ExtraRunBudget{RemainingSimEvents: uint64(o.TimeBudget.Seconds() * eventsPerSecond)}
-	for plays := next(); len(plays) > 0; plays = outage.ExtraRuns(studies, rates, budget) {
+	budget := &outage.ExtraRunBudget{RemainingSimEvents: uint64(o.TimeBudget.Seconds() * eventsPerBudgetSecond)}
+	for plays := next(); len(plays) > 0; plays = outage.PlanExtraRuns(studies, rates, budget) {
 		if err := o.runBatchInParallel(work, plays, true); err != nil {
 			return err
 		}
@@ -228,12 +228,12 @@ func (o *TopologyCompare) runStudies(work *cli.Executor, studies []*outage.Study
 }
 
 // runBatchInParallel executes runs in parallel. If needed is true, every shard executes all of them.
-func (o *TopologyCompare) runBatchInParallel(work *cli.Executor, plays []outage.StudyRun, needed bool) error {
+func (o *TopologyCompareOptions) runBatchInParallel(work *cli.Executor, plays []outage.StudyRun, needed bool) error {
 	var names []string
 	for _, p := range plays {
 		names = append(names, p.Command())
 	}
-	seen, err := runSharded(work, &o.Shards, names, needed, func(i int) (*outage.Observation, error) {
+	seen, err := runSharded(work, &o.ShardedExecution, names, needed, func(i int) (*outage.Observation, error) {
 		return plays[i].Simulate(work.OnProgress)
 	})
 	if err != nil {

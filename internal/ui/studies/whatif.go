@@ -30,7 +30,7 @@ type WhatifOptions struct {
 	Output                              cli.EnumFlagValue
 	Save                                cli.OutputFile
 	Maintenance                         bool
-	Shards                              `text:"-"`
+	ShardedExecution                    `text:"-"`
 }
 
 // DefaultObservationTime is how long a run continues after a loss, unless --for is given.
@@ -211,7 +211,7 @@ func (o *WhatifOptions) runDisruptions(work *cli.Executor, d *dump.Dump, events 
 	if measured == nil {
 		measured = whatif.WorstCaseFailureTargets(d)
 	}
-	cases, err := runSharded(work, &o.Shards, runs, false, func(i int) (*whatif.DisruptionResult, error) {
+	cases, err := runSharded(work, &o.ShardedExecution, runs, false, func(i int) (*whatif.DisruptionResult, error) {
 		e, play := events[i], whatif.Simulate
 		if e.Action == "lose" && slices.Contains(measured, e.Target) {
 			play = whatif.MeasureCapacity
@@ -258,14 +258,14 @@ func notReadyNotes(cases []*whatif.DisruptionResult) []string {
 		names = append(names, pod.Pod)
 	}
 	return []string{fmt.Sprintf("pods that are Ready in the real cluster (%s) do not become Ready in the copy, and so "+
-		"do not count. The first one: %s", layout.JoinLimited(names, 4), cases[0].UnexpectedlyNotReadyPods[0].Why)}
+		"do not count. The first one: %s", layout.JoinTruncatedList(names, 4), cases[0].UnexpectedlyNotReadyPods[0].Why)}
 }
 
-// requiredCondition is a condition that every case has to meet.
-type requiredCondition = condition.StructCondition[whatif.DisruptionResult]
+// disruptionRequirement is a condition that every case has to meet.
+type disruptionRequirement = condition.StructCondition[whatif.DisruptionResult]
 
 // requirements parses the conditions of --require, and reports all their errors.
-func (o *WhatifOptions) requirements() (all []*requiredCondition, err error) {
+func (o *WhatifOptions) requirements() (all []*disruptionRequirement, err error) {
 	var wrong []error
 	for _, text := range o.Require {
 		r, issues := condition.CompileForStruct[whatif.DisruptionResult](text)
@@ -282,7 +282,7 @@ func (o *WhatifOptions) requirements() (all []*requiredCondition, err error) {
 
 // checkRequirements reports the cases that do not meet the requirements, and returns ExitFailed if there are any. A
 // requirement on capacity applies only to cases with a capacity analysis, of which there must be at least one.
-func checkRequirements(s *cli.Streams, required []*requiredCondition, cases []*whatif.DisruptionResult) error {
+func checkRequirements(s *cli.Streams, required []*disruptionRequirement, cases []*whatif.DisruptionResult) error {
 	met, measured := true, slices.ContainsFunc(cases, func(c *whatif.DisruptionResult) bool { return c.Capacity != nil })
 	for _, r := range required {
 		var broken []string
@@ -301,7 +301,7 @@ func checkRequirements(s *cli.Streams, required []*requiredCondition, cases []*w
 			}
 		}
 		if len(broken) > 0 {
-			s.PrintNote("requirement not met with %s: %s", layout.JoinLimited(broken, 5), r)
+			s.PrintNote("requirement not met with %s: %s", layout.JoinTruncatedList(broken, 5), r)
 			met = false
 		}
 	}
@@ -313,8 +313,8 @@ func checkRequirements(s *cli.Streams, required []*requiredCondition, cases []*w
 
 // templateFuncs holds the functions available to all report templates.
 var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span": formatSeconds, "short": workloadLabel, "node": shortenNodeName, "exposed": formatWorkloadsAtRisk,
-	"some": layout.JoinLimited, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.WithNonBreakingSpaces,
-	"hit": formatImpact, "seconds": time.Duration.Seconds, "called": (*whatif.DisruptionResult).Name, "trim": strings.TrimPrefix,
+	"some": layout.JoinTruncatedList, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.WithNonBreakingSpaces,
+	"hit": formatDegradedWorkloads, "seconds": time.Duration.Seconds, "called": (*whatif.DisruptionResult).Name, "trim": strings.TrimPrefix,
 	"away": func(all []whatif.DegradedWorkload) int { // counts the workloads that never fully recover
 		return len(slices.DeleteFunc(slices.Clone(all), func(w whatif.DegradedWorkload) bool { return w.Recovers }))
 	}}
@@ -324,14 +324,14 @@ type whatifReport struct {
 	*WhatifOptions
 	*whatifResult
 	Nodes, Added, Pods int
-	Missing            []*problemGroup // why pods are still missing at the end, with the affected workloads and cases
+	Missing            []*problemsByCause // why pods are still missing at the end, with the affected workloads and cases
 
 	// Results of node and zone failures.
 	Losses       []*whatif.DisruptionResult
 	Harmless     []string // names of the cases that affect no workload
 	Pairs        []*whatif.DisruptionResult
-	Budgets      []*problemGroup // PDBs that block drains, with the affected nodes
-	Drains, Free int             // number of drains tried, and how many of them no PDB blocked
+	Budgets      []*problemsByCause // PDBs that block drains, with the affected nodes
+	Drains, Free int                // number of drains tried, and how many of them no PDB blocked
 	Capacity     capacityReport
 
 	// Results of upgrading all nodes.
@@ -339,17 +339,17 @@ type whatifReport struct {
 	LeaderLast    bool
 }
 
-// problemGroup is one cause of problems, with the names and cases that it affects.
-type problemGroup struct {
+// problemsByCause is one cause of problems, with the names and cases that it affects.
+type problemsByCause struct {
 	Key, Why     string
 	Names, Cases []string
 }
 
-// addToProblemGroup adds a name and a case to the problemGroup with the given key, creating it if necessary.
-func addToProblemGroup(all *[]*problemGroup, key, why, name, of string) {
-	i := slices.IndexFunc(*all, func(r *problemGroup) bool { return r.Key == key })
+// addToProblemGroup adds a name and a case to the problemsByCause with the given key, creating it if necessary.
+func addToProblemGroup(all *[]*problemsByCause, key, why, name, of string) {
+	i := slices.IndexFunc(*all, func(r *problemsByCause) bool { return r.Key == key })
 	if i < 0 {
-		i, *all = len(*all), append(*all, &problemGroup{Key: key, Why: why})
+		i, *all = len(*all), append(*all, &problemsByCause{Key: key, Why: why})
 	}
 	r := (*all)[i]
 	r.Names, r.Cases = appendUnique(r.Names, name), appendUnique(r.Cases, of)
@@ -397,9 +397,9 @@ func (t *whatifReport) addLossResults() {
 	t.addCapacities()
 }
 
-// formatImpact says how many workloads have no pods (if gone is set) or too few (otherwise), and for how long, as in "5
+// formatDegradedWorkloads says how many workloads have no pods (if gone is set) or too few (otherwise), and for how long, as in "5
 // for ≤10:00".
-func formatImpact(workloads []whatif.DegradedWorkload, gone bool) string {
+func formatDegradedWorkloads(workloads []whatif.DegradedWorkload, gone bool) string {
 	var lengths []float64
 	for _, w := range workloads {
 		if gone == (w.Down > 0) {
@@ -409,7 +409,7 @@ func formatImpact(workloads []whatif.DegradedWorkload, gone bool) string {
 	if lengths == nil {
 		return "-"
 	}
-	longest := scenario.FormatClock(time.Duration(slices.Max(lengths)) * time.Second)
+	longest := scenario.FormatScenarioTime(time.Duration(slices.Max(lengths)) * time.Second)
 	if len(lengths) > 1 {
 		longest = "≤" + longest
 	}

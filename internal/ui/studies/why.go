@@ -18,8 +18,8 @@ type WhyOptions struct {
 	Verbose       bool
 }
 
-// whyDocument is the output of `ksim why -o json`. Its chain of causes starts with the event that was asked about.
-type whyDocument struct {
+// whyCommandOutput is the output of `ksim why -o json`. Its chain of causes starts with the event that was asked about.
+type whyCommandOutput struct {
 	Scenario            string            `json:"scenario"`
 	Seed                uint64            `json:"seed"`
 	Object              string            `json:"object"`
@@ -54,7 +54,7 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if err := in.CheckRunsStarted(runs...); err != nil {
+	if err := in.CheckOverridesAllowedStartup(runs...); err != nil {
 		return err
 	}
 	run := runs[0]
@@ -63,7 +63,7 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	if o.Output == "json" {
-		return cli.WriteJSON(s.Out, whyDocument{Scenario: run.Name, Seed: run.Seed, Object: a.Object, WaitingFor: a.WaitingFor,
+		return cli.WriteJSON(s.Out, whyCommandOutput{Scenario: run.Name, Seed: run.Seed, Object: a.Object, WaitingFor: a.WaitingFor,
 			CauseChain: causeChainEntries(run, a.CausalChain), EarlierFailureChain: causeChainEntries(run, a.FailureCausalChain)})
 	}
 	a.Write(s.Out, run, s.Style(o.Color))

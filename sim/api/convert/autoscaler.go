@@ -19,7 +19,7 @@ const (
 	hpaAnnotationPrefix = "autoscaling.alpha.kubernetes.io/"
 
 	// A metric has a target and a current value. Older API versions use these words as field name prefixes.
-	metricSideTarget, metricSideCurrent = "target", "current"
+	targetFieldPrefix, currentFieldPrefix = "target", "current"
 )
 
 // hpaBehavior is the JSON content of the behavior annotation. It mirrors upstream's internal type, which has no JSON tags.
@@ -35,24 +35,24 @@ type scalingRules struct {
 	Tolerance *string
 }
 
-// metricValue describes one value field of a metric: its name in older versions, its name in v2 and the matching target
+// metricValueField describes one value field of a metric: its name in older versions, its name in v2 and the matching target
 // type.
-type metricValue struct{ legacyName, name, targetType string }
+type metricValueField struct{ legacyName, name, targetType string }
 
 // metricValueFields returns the value fields of a metric source. The first field that is set determines the target type.
-func metricValueFields(source, side string) []metricValue {
-	average := metricValue{side + "AverageValue", "averageValue", "AverageValue"}
-	whole := metricValue{side + "Value", "value", "Value"}
+func metricValueFields(source, side string) []metricValueField {
+	average := metricValueField{side + "AverageValue", "averageValue", "AverageValue"}
+	whole := metricValueField{side + "Value", "value", "Value"}
 	switch source {
 	case "pods":
-		return []metricValue{average}
+		return []metricValueField{average}
 	case "object":
 		average.legacyName = "averageValue"
-		return []metricValue{average, whole}
+		return []metricValueField{average, whole}
 	case "external":
-		return []metricValue{whole, average}
+		return []metricValueField{whole, average}
 	}
-	return []metricValue{{side + "AverageUtilization", "averageUtilization", "Utilization"}, average}
+	return []metricValueField{{side + "AverageUtilization", "averageUtilization", "Utilization"}, average}
 }
 
 // forEachMetricSource calls do for the source of each metric in list, passing the legacy name of the source's selector field.
@@ -81,7 +81,7 @@ func metricsToV2(list any, side string) {
 				continue
 			}
 			moveMapEntry(m, v.legacyName, ensureMap(m, side), v.name)
-			if side == metricSideTarget {
+			if side == targetFieldPrefix {
 				setDefault(ensureMap(m, side), "type", v.targetType)
 			}
 		}
@@ -128,21 +128,21 @@ func hpaToStorage(apiVersion string, raw map[string]any) {
 				"resource": map[string]any{"name": "cpu", side + "AverageUtilization": percent}}}
 		}
 		others, _ := takeAnnotation(raw, "metrics").([]any)
-		setNestedList(raw, "spec", "metrics", append(others, cpu(spec, metricSideTarget)...))
-		setNestedList(raw, "status", "currentMetrics", cpu(status, metricSideCurrent))
+		setNestedList(raw, "spec", "metrics", append(others, cpu(spec, targetFieldPrefix)...))
+		setNestedList(raw, "status", "currentMetrics", cpu(status, currentFieldPrefix))
 		all, _ := takeAnnotation(raw, "current-metrics").([]any)
 		setNestedList(raw, "status", "currentMetrics", all)
 		conditions, _ := takeAnnotation(raw, "conditions").([]any)
 		setNestedList(raw, "status", "conditions", conditions)
 	}
-	metricsToV2(nestedMap(raw, "spec")["metrics"], metricSideTarget)
-	metricsToV2(nestedMap(raw, "status")["currentMetrics"], metricSideCurrent)
+	metricsToV2(nestedMap(raw, "spec")["metrics"], targetFieldPrefix)
+	metricsToV2(nestedMap(raw, "status")["currentMetrics"], currentFieldPrefix)
 }
 
 func hpaFromStorage(apiVersion string, raw map[string]any) {
 	spec, status := nestedMap(raw, "spec"), nestedMap(raw, "status")
-	metricsToV2beta1(spec["metrics"], metricSideTarget)
-	metricsToV2beta1(status["currentMetrics"], metricSideCurrent)
+	metricsToV2beta1(spec["metrics"], targetFieldPrefix)
+	metricsToV2beta1(status["currentMetrics"], currentFieldPrefix)
 	setJSONAnnotation(raw, "behavior", spec["behavior"], &hpaBehavior{})
 	delete(spec, "behavior")
 	if apiVersion != "autoscaling/v1" {
@@ -150,14 +150,14 @@ func hpaFromStorage(apiVersion string, raw map[string]any) {
 	}
 	wanted, _ := spec["metrics"].([]any)
 	others := slices.DeleteFunc(wanted, func(metric any) bool {
-		percent := cpuUtilization(metric, metricSideTarget)
+		percent := cpuUtilization(metric, targetFieldPrefix)
 		if percent != nil {
 			setDefault(spec, "targetCPUUtilizationPercentage", percent)
 		}
 		return percent != nil
 	})
 	forEachMap(status["currentMetrics"], func(metric map[string]any) {
-		if percent := cpuUtilization(metric, metricSideCurrent); percent != nil {
+		if percent := cpuUtilization(metric, currentFieldPrefix); percent != nil {
 			status["currentCPUUtilizationPercentage"] = percent
 		}
 	})

@@ -41,16 +41,16 @@ func ToStorage(apiVersion, kind string, raw map[string]any) {
 	case kind == "CustomResourceDefinition":
 		crdToStorage(spec)
 	default:
-		in, names := renamedFields(kind, raw)
+		in, names := fieldsRenamedBetweenVersions(kind, raw)
 		for _, pair := range names {
 			renameKey(in, pair[0], pair[1])
 		}
 	}
 }
 
-// renamedFields handles kinds whose versions differ only in field names. It returns the map that holds those fields,
+// fieldsRenamedBetweenVersions handles kinds whose versions differ only in field names. It returns the map that holds those fields,
 // and pairs of each field's name in the other version and in the storage version.
-func renamedFields(kind string, raw map[string]any) (map[string]any, [][2]string) {
+func fieldsRenamedBetweenVersions(kind string, raw map[string]any) (map[string]any, [][2]string) {
 	switch kind {
 	case "Event":
 		return raw, [][2]string{{"regarding", "involvedObject"}, {"note", "message"}, {"deprecatedSource", "source"},

@@ -28,7 +28,7 @@ func FromStorage(apiVersion, kind string, raw map[string]any) {
 	case kind == "CustomResourceDefinition":
 		crdFromStorage(spec)
 	default:
-		in, names := renamedFields(kind, raw)
+		in, names := fieldsRenamedBetweenVersions(kind, raw)
 		for _, pair := range names {
 			renameKey(in, pair[1], pair[0])
 		}

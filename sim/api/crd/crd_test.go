@@ -16,7 +16,7 @@ func parseSchema(t require.TestingT, text string) *Schema {
 	return s
 }
 
-func parseValue(t require.TestingT, text string) any {
+func parseYAMLValue(t require.TestingT, text string) any {
 	var v any
 	require.NoError(t, yaml.Unmarshal([]byte(text), &v))
 	return v
@@ -51,7 +51,7 @@ properties:
 		"{a: 1, e: {k: x}}": `e.k: Invalid value: "x": e.k in body must be of type number: "string"`,
 		"{a: 1, f: w}":      `f: Unsupported value: "w": supported values: "p", "z"`,
 	} {
-		errs := s.Validate(parseValue(t, text), nil)
+		errs := s.Validate(parseYAMLValue(t, text), nil)
 		said := ""
 		if len(errs) > 0 {
 			said = errs[0].Error()
@@ -72,7 +72,7 @@ properties:
       free: {type: object, x-kubernetes-preserve-unknown-fields: true}
       list: {type: array, items: {type: object, properties: {k: {type: string, default: x}}}}
       labels: {type: object, additionalProperties: {type: string}}`)
-	value := parseValue(t, `
+	value := parseYAMLValue(t, `
 apiVersion: a/v1
 kind: K
 metadata: {name: one}
@@ -83,7 +83,7 @@ spec: {sizee: 3, free: {any: [1]}, list: [{m: 1}, {k: z}], labels: {a: b}}`)
 	text, err := json.Marshal(value.(map[string]any)["spec"])
 	require.NoError(t, err)
 	assert.Equal(t, `{"free":{"any":[1]},"labels":{"a":"b"},"list":[{"k":"x"},{"k":"z"}],"size":2}`, string(text))
-	empty := parseValue(t, "{kind: K}")
+	empty := parseYAMLValue(t, "{kind: K}")
 	s.ApplyDefaults(empty)
 	assert.Equal(t, map[string]any{"kind": "K", "spec": map[string]any{"size": float64(1)}}, empty)
 }
@@ -108,7 +108,7 @@ func TestNoValueMakesASchemaPanic(t *testing.T) {
 		s := parseSchema(t, rapid.SampledFrom([]string{"type: object", "type: array", "{type: object, properties: {a: {}}}",
 			"{type: integer, minimum: 1}", "{type: array, items: {type: object, properties: {a: {default: [1]}}}}"}).
 			Draw(t, "schema"))
-		value := parseValue(t, text.Draw(t, "value"))
+		value := parseYAMLValue(t, text.Draw(t, "value"))
 		s.ApplyDefaults(value)
 		s.Prune(value, true, "")
 		_ = s.Validate(value, nil)
@@ -116,7 +116,7 @@ func TestNoValueMakesASchemaPanic(t *testing.T) {
 }
 
 func TestLookupEvaluatesJSONPath(t *testing.T) {
-	object := parseValue(t, `
+	object := parseYAMLValue(t, `
 spec: {size: 3, "a.b": c}
 status: {conditions: [{type: Synced, status: "False"}, {type: Ready, status: "True"}], list: [1, 2]}`)
 	for path, want := range map[string][]any{ // any order: each case is checked independently

@@ -8,9 +8,9 @@ import (
 //go:embed operators.txt
 var knownOperatorsText string
 
-// DescribeOperatorEffect describes what the operator of a well-known CRD would create for the named object. It returns "" if
+// DescribeWhatOperatorCreates describes what the operator of a well-known CRD would create for the named object. It returns "" if
 // ksim does not know the CRD, and "-" if ksim simulates its operator.
-func (d *Definition) DescribeOperatorEffect(object string) string {
+func (d *Definition) DescribeWhatOperatorCreates(object string) string {
 	for line := range strings.Lines(knownOperatorsText) {
 		if name, what, _ := strings.Cut(line, " "); name == d.Name {
 			return strings.ReplaceAll(strings.TrimSpace(what), "NAME", object)

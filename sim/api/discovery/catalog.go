@@ -99,7 +99,7 @@ func BuiltinCatalog(release *api.Release) *Catalog {
 	c.addBuiltin(core, Resource{APIResource: metav1.APIResource{Name: "componentstatuses", Kind: "ComponentStatus",
 		ShortNames: []string{"cs"}, Verbs: []string{"get", "list"}}, Definition: api.ComponentStatuses})
 	for _, stored := range slices.Concat(api.Resources(), api.ReviewResources()) {
-		for _, name := range release.Versions(stored) {
+		for _, name := range release.ServedVersionsOf(stored) {
 			gv := schema.FromAPIVersionAndKind(name, "").GroupVersion()
 			c.addBuiltin(gv, builtinResource(release, gv, stored))
 		}
@@ -124,7 +124,7 @@ func (c *Catalog) addBuiltin(gv schema.GroupVersion, r Resource) {
 }
 
 func builtinResource(release *api.Release, gv schema.GroupVersion, stored *api.Resource) Resource {
-	r := baseResource(stored)
+	r := newResourceEntry(stored)
 	if gv.Group == "extensions" { // kubectl get all lists these kinds under their newer groups
 		r.Categories = nil
 	}
@@ -145,7 +145,7 @@ func builtinResource(release *api.Release, gv schema.GroupVersion, stored *api.R
 	return r
 }
 
-func baseResource(stored *api.Resource) Resource {
+func newResourceEntry(stored *api.Resource) Resource {
 	return Resource{Definition: stored, APIResource: metav1.APIResource{Name: stored.Plural, Kind: stored.GVK.Kind,
 		Namespaced: stored.Namespaced, ShortNames: stored.ShortNames, Categories: stored.Categories}}
 }
@@ -213,9 +213,9 @@ func storageVersionHash(release *api.Release, gvk schema.GroupVersionKind) strin
 	return base64.StdEncoding.EncodeToString(sum[:8])
 }
 
-// WithExtensions returns a copy of the catalog that also lists the given custom resources and APIServices. For the same
+// WithAPIExtensions returns a copy of the catalog that also lists the given custom resources and APIServices. For the same
 // group and version, built-in resources take precedence over APIServices, and APIServices over custom resources.
-func (c *Catalog) WithExtensions(customs []*api.Resource, services []APIService) *Catalog {
+func (c *Catalog) WithAPIExtensions(customs []*api.Resource, services []APIService) *Catalog {
 	all := &Catalog{Release: c.Release, Versions: slices.Clone(c.Versions)}
 	for _, s := range services {
 		if all.Version(s.GroupVersion) == nil {
@@ -239,7 +239,7 @@ func (c *Catalog) WithExtensions(customs []*api.Resource, services []APIService)
 }
 
 func customResource(release *api.Release, stored *api.Resource) Resource {
-	r, d := baseResource(stored), stored.Definition
+	r, d := newResourceEntry(stored), stored.Definition
 	r.SingularName = stored.Singular
 	r.Verbs = []string{"delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"}
 	if d.IsConditionTrue(crd.Terminating) {

@@ -16,10 +16,10 @@ type FindingKind uint8
 
 // Kinds of findings.
 const (
-	KindUnknownField   FindingKind = iota + 1 // the field does not exist in this release's API
-	KindDroppedByGate                         // the API server drops the field because its feature gate is off by default
-	KindUnmodeled                             // ksim ignores the field, although a real cluster would act on it
-	KindNewerThanTypes                        // the field is newer than the Go types that ksim is built with
+	KindUnknownField       FindingKind = iota + 1 // the field does not exist in this release's API
+	KindDroppedByGate                             // the API server drops the field because its feature gate is off by default
+	KindUnmodeled                                 // ksim ignores the field, although a real cluster would act on it
+	KindMissingFromGoTypes                        // the field is newer than the Go types that ksim is built with
 )
 
 // Finding describes a field that is set but has no effect.
@@ -111,7 +111,7 @@ func (c *checker) checkField(v reflect.Value, r fieldSupport, path string) {
 	if isUnset(v) {
 		return
 	}
-	r = contextualFieldSupport(r, v, path)
+	r = supportForPathAndValue(r, v, path)
 	switch {
 	case c.releaseMinor < r.addedMinor:
 		c.report(path, KindUnknownField, "is unknown in %s: it came with %s", versionString(c.releaseMinor), versionString(r.addedMinor))
@@ -193,8 +193,8 @@ func isNoOpValue(v reflect.Value, values []string) bool {
 	return slices.Contains(values, text)
 }
 
-// contextualFieldSupport returns the row that applies to a field whose classification depends on its path and value.
-func contextualFieldSupport(r fieldSupport, v reflect.Value, path string) fieldSupport {
+// supportForPathAndValue returns the row that applies to a field whose classification depends on its path and value.
+func supportForPathAndValue(r fieldSupport, v reflect.Value, path string) fieldSupport {
 	if strings.HasSuffix(path, "].restartPolicy") {
 		always := v.Kind() == reflect.Pointer && v.Elem().String() == "Always"
 		if !always || !strings.Contains(path, "initContainers[") { // only the sidecar form of restartPolicy is modeled

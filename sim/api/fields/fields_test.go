@@ -110,7 +110,7 @@ func TestFieldsNewerThanGoTypesAreReported(t *testing.T) {
 	const text = `spec: {scheduling: {}, template: {spec: {containers: [{name: c, securityContext: {cgroupOptions: {}}}],
   scheduling: {}, volumes: [{name: v, emptyDir: {}, colour: red}]}}}`
 	decode := func(minor int) (found []string) {
-		read, err := api.ReleaseOf(minor).Mapping(api.Deployments.GVK).Decode([]byte(text))
+		read, err := api.ReleaseOf(minor).KindMappingFor(api.Deployments.GVK).Decode([]byte(text))
 		require.NoError(t, err)
 		assert.Len(t, read.StrictErrors, 2, "no release has a pod's scheduling or a volume's colour")
 		for _, f := range read.IneffectiveFields {

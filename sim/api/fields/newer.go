@@ -9,15 +9,15 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// newerFieldsText lists the fields that are newer than the k8s.io/api version that ksim is built with. tools/upstream
+// futureReleaseFieldsText lists the fields that are newer than the k8s.io/api version that ksim is built with. tools/upstream
 // generates it.
 //
 //go:embed later.txt
-var newerFieldsText string
+var futureReleaseFieldsText string
 
-// CheckNewerField returns a finding if path names a field that obj's Go type lacks but a later release adds. Otherwise
+// CheckFutureReleaseField returns a finding if path names a field that obj's Go type lacks but a later release adds. Otherwise
 // it returns nil.
-func CheckNewerField(obj runtime.Object, path string, minor int) *Finding {
+func CheckFutureReleaseField(obj runtime.Object, path string, minor int) *Finding {
 	t, steps := reflect.TypeOf(obj), strings.Split(path, ".")
 	for _, step := range steps[:len(steps)-1] {
 		name, _, _ := strings.Cut(step, "[")
@@ -26,13 +26,13 @@ func CheckNewerField(obj runtime.Object, path string, minor int) *Finding {
 			return nil
 		}
 	}
-	switch came := minorIntroducedIn(elementType(t), steps[len(steps)-1]); {
+	switch came := minorThatAddedField(elementType(t), steps[len(steps)-1]); {
 	case came == 0:
 		return nil
 	case minor < came:
 		return &Finding{path, KindUnknownField, fmt.Sprintf("is unknown in %s: it came with %s", versionString(minor), versionString(came))}
 	default:
-		return &Finding{path, KindNewerThanTypes,
+		return &Finding{path, KindMissingFromGoTypes,
 			fmt.Sprintf("is not modelled: it came with %s, and ksim neither stores it nor acts on it", versionString(came))}
 	}
 }
@@ -62,13 +62,13 @@ func fieldType(t reflect.Type, name string) reflect.Type {
 	return nil
 }
 
-// minorIntroducedIn returns the minor release that added the named field to t or to a type that t embeds, or 0 if it is not
-// listed in newerFieldsText.
-func minorIntroducedIn(t reflect.Type, name string) int {
+// minorThatAddedField returns the minor release that added the named field to t or to a type that t embeds, or 0 if it is not
+// listed in futureReleaseFieldsText.
+func minorThatAddedField(t reflect.Type, name string) int {
 	if t.Kind() != reflect.Struct {
 		return 0
 	}
-	for line := range strings.Lines(newerFieldsText) {
+	for line := range strings.Lines(futureReleaseFieldsText) {
 		if came, field, _ := strings.Cut(line, "\t"); field != "" &&
 			strings.HasSuffix(t.PkgPath()+"."+t.Name()+" "+name+"\n", "/"+field) {
 			return parseMinor(came)
@@ -76,7 +76,7 @@ func minorIntroducedIn(t reflect.Type, name string) int {
 	}
 	for i := range t.NumField() {
 		if _, inline, _ := jsonName(t.Field(i)); inline {
-			if came := minorIntroducedIn(t.Field(i).Type, name); came > 0 {
+			if came := minorThatAddedField(t.Field(i).Type, name); came > 0 {
 				return came
 			}
 		}

@@ -197,13 +197,13 @@ func withoutServerFields(obj api.Object) api.Object {
 	case *corev1.Namespace:
 		o.Spec.Finalizers, o.Status.Phase = nil, ""
 	case *corev1.Pod:
-		stripAdmittedFields(o)
+		stripServerAddedPodFields(o)
 	}
 	return obj
 }
 
-// stripAdmittedFields removes the pod fields that were added by admission, the create strategy and binding.
-func stripAdmittedFields(pod *corev1.Pod) {
+// stripServerAddedPodFields removes the pod fields that were added by admission, the create strategy and binding.
+func stripServerAddedPodFields(pod *corev1.Pod) {
 	const token = "kube-api-access-"
 	spec := &pod.Spec
 	if pod.Annotations[corev1.MirrorPodAnnotationKey] == "" {
@@ -254,7 +254,7 @@ func withStatusOf(old, obj api.Object) api.Object {
 		u.Object["status"] = old.(*unstructured.Unstructured).Object["status"]
 		return u
 	}
-	fieldOf(mixed, "Status").Set(fieldOf(old, "Status"))
+	structFieldByName(mixed, "Status").Set(structFieldByName(old, "Status"))
 	if api.ResourceOf(obj) == api.Deployments {
 		const revision = "deployment.kubernetes.io/revision"
 		annotations := maps.Clone(obj.GetAnnotations())
@@ -267,7 +267,7 @@ func withStatusOf(old, obj api.Object) api.Object {
 	return mixed
 }
 
-func fieldOf(obj api.Object, name string) reflect.Value {
+func structFieldByName(obj api.Object, name string) reflect.Value {
 	return reflect.ValueOf(obj).Elem().FieldByName(name)
 }
 
@@ -277,7 +277,7 @@ func latestWriteTime(obj api.Object) (latest metav1.Time) {
 	if lease, ok := obj.(*coordinationv1.Lease); ok && lease.Spec.RenewTime != nil {
 		return metav1.Unix(lease.Spec.RenewTime.Unix(), 0)
 	}
-	status := fieldOf(obj, "Status")
+	status := structFieldByName(obj, "Status")
 	if status.Kind() != reflect.Struct || !status.FieldByName("Conditions").IsValid() {
 		return latest
 	}

@@ -45,14 +45,14 @@ func NewOwnershipTracker() *OwnershipTracker {
 
 // Write describes one write to an object.
 type Write struct {
-	Resource    *api.Resource
-	View        *api.VersionView // the client's API version; nil for the storage version
-	Subresource string
-	Manager     string
-	Time        metav1.Time
-	Old         api.Object           // the stored object; nil for a create
-	Scale       *autoscalingv1.Scale // the Scale of Old, for a write to the scale subresource
-	New         api.Object           // the object or Scale that the client sent, before admission
+	Resource          *api.Resource
+	ClientVersionView *api.VersionView // the client's API version; nil for the storage version
+	Subresource       string
+	Manager           string
+	Time              metav1.Time
+	Old               api.Object           // the stored object; nil for a create
+	OldScale          *autoscalingv1.Scale // the Scale of Old, for a write to the scale subresource
+	New               api.Object           // the object or Scale that the client sent, before admission
 }
 
 // Update returns an object's managedFields after a write other than an apply. before holds the managedFields of w.Old.
@@ -87,11 +87,11 @@ func (o *OwnershipTracker) Apply(w *Write, before Entries, force bool) (api.Obje
 	if err != nil {
 		return nil, err
 	}
-	next := w.bodyResource().New()
+	next := w.requestBodyResource().New()
 	if merged, ok := result.(*unstructured.Unstructured); ok && !isUnstructured(next) {
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(merged.Object, next); err != nil {
 			return nil, fmt.Errorf("failed to convert new object (%s/%s; %v) to proper version: unable to convert "+
-				"unstructured object to %[3]v: %v", w.New.GetNamespace(), w.New.GetName(), w.bodyResource().GVK, err)
+				"unstructured object to %[3]v: %v", w.New.GetNamespace(), w.New.GetName(), w.requestBodyResource().GVK, err)
 		}
 		return next, nil
 	}
@@ -103,34 +103,34 @@ func isUnstructured(obj api.Object) bool {
 	return untyped
 }
 
-// bodyResource returns the resource that describes the request body.
-func (w *Write) bodyResource() *api.Resource {
-	if w.Scale != nil {
+// requestBodyResource returns the resource that describes the request body.
+func (w *Write) requestBodyResource() *api.Resource {
+	if w.OldScale != nil {
 		return api.ScaleSubresource()
 	}
-	if w.View != nil {
-		return w.View.Resource
+	if w.ClientVersionView != nil {
+		return w.ClientVersionView.Resource
 	}
 	return w.Resource
 }
 
 // toClientVersion converts obj to the client's API version.
 func (w *Write) toClientVersion(obj api.Object) (api.Object, error) {
-	if w.View == nil || w.Scale != nil {
-		return w.Resource.InVersion(obj), nil
+	if w.ClientVersionView == nil || w.OldScale != nil {
+		return w.Resource.ConvertCustomObject(obj), nil
 	}
-	return w.View.FromStorage(obj)
+	return w.ClientVersionView.FromStorage(obj)
 }
 
 // runFieldManager invokes call with a field manager and a copy of the old object. It may modify next, which is nil for
 // an apply.
 func (o *OwnershipTracker) runFieldManager(w *Write, before Entries, next api.Object,
 	call func(*managedfields.FieldManager, api.Object) (runtime.Object, error)) (api.Object, error) {
-	live := w.bodyResource().New()
+	live := w.requestBodyResource().New()
 	var scale *managedfields.ScaleHandler
 	var err error
-	if w.Scale != nil {
-		live, scale = w.Scale.DeepCopy(), scaleHandler(w.Resource, before)
+	if w.OldScale != nil {
+		live, scale = w.OldScale.DeepCopy(), scaleHandler(w.Resource, before)
 		if before, err = scale.ToSubresource(); err != nil {
 			return nil, err
 		}
@@ -139,7 +139,7 @@ func (o *OwnershipTracker) runFieldManager(w *Write, before Entries, next api.Ob
 			return nil, err
 		}
 	}
-	clock := timestampOrderingOf(slices.Concat(before, w.New.GetManagedFields()))
+	clock := timestampRanksOf(slices.Concat(before, w.New.GetManagedFields()))
 	if next != nil {
 		next.SetManagedFields(clock.encode(next.GetManagedFields()))
 	}
@@ -158,7 +158,7 @@ func (o *OwnershipTracker) runFieldManager(w *Write, before Entries, next api.Ob
 }
 
 func (o *OwnershipTracker) fieldManager(w *Write, before Entries) *managedfields.FieldManager {
-	r := w.bodyResource()
+	r := w.requestBodyResource()
 	c := o.converters[r.GVK]
 	if c == nil || c.resource.Version != r.Version { // the CRD may have changed since the converter was cached
 		if o.markers == nil {
@@ -169,8 +169,8 @@ func (o *OwnershipTracker) fieldManager(w *Write, before Entries) *managedfields
 	}
 	version := r.GVK.GroupVersion()
 	filters := map[fieldpath.APIVersion]fieldpath.Filter{}
-	if w.Scale == nil {
-		for _, name := range involvedAPIVersions(r, before) {
+	if w.OldScale == nil {
+		for _, name := range apiVersionsInWrite(r, before) {
 			filters[fieldpath.APIVersion(name)] = resetFieldsFilter(w.Resource, w.Subresource)
 		}
 	}
@@ -179,8 +179,8 @@ func (o *OwnershipTracker) fieldManager(w *Write, before Entries) *managedfields
 	return m
 }
 
-// involvedAPIVersions returns the API versions involved in a write: its own and those of the existing managedFields entries.
-func involvedAPIVersions(r *api.Resource, before Entries) []string {
+// apiVersionsInWrite returns the API versions involved in a write: its own and those of the existing managedFields entries.
+func apiVersionsInWrite(r *api.Resource, before Entries) []string {
 	versions := []string{r.GVK.GroupVersion().String()}
 	for _, e := range before {
 		if !slices.Contains(versions, e.APIVersion) {
@@ -232,12 +232,12 @@ func scaleHandler(r *api.Resource, entries Entries) *managedfields.ScaleHandler 
 	return managedfields.NewScaleHandler(entries, r.GVK.GroupVersion(), paths)
 }
 
-// timestampOrdering hides virtual time from the managedfields library, which stamps the updated entry with the wall clock and
+// timestampRanks hides virtual time from the managedfields library, which stamps the updated entry with the wall clock and
 // then compares all timestamps. Each existing timestamp is replaced by its rank, as a second in 1970, so the wall clock
 // is always the latest.
-type timestampOrdering []int64
+type timestampRanks []int64
 
-func timestampOrderingOf(entries Entries) (r timestampOrdering) {
+func timestampRanksOf(entries Entries) (r timestampRanks) {
 	for _, e := range entries {
 		r = append(r, entryUnixTime(e))
 	}
@@ -252,7 +252,7 @@ func entryUnixTime(e metav1.ManagedFieldsEntry) int64 {
 	return e.Time.Unix()
 }
 
-func (r timestampOrdering) encode(entries Entries) Entries {
+func (r timestampRanks) encode(entries Entries) Entries {
 	hidden := slices.Clone(entries)
 	for i, e := range hidden {
 		if e.Time != nil {
@@ -263,7 +263,7 @@ func (r timestampOrdering) encode(entries Entries) Entries {
 }
 
 // restore reverses encode and sets the newly stamped entry's time to now. It sorts the entries as the library does.
-func (r timestampOrdering) restore(entries Entries, now metav1.Time) Entries {
+func (r timestampRanks) restore(entries Entries, now metav1.Time) Entries {
 	for i, e := range entries {
 		if rank := entryUnixTime(e); rank > int64(len(r)) {
 			entries[i].Time = &now

@@ -19,13 +19,13 @@ import (
 //
 // It caches its results per type and per group of similar objects.
 type SizeEstimator struct {
-	types map[reflect.Type]*ownedType
+	types map[reflect.Type]*ownableStruct
 	cache map[sizeCacheKey]int
 }
 
 // NewSizeEstimator returns an empty SizeEstimator for one simulation.
 func NewSizeEstimator() *SizeEstimator {
-	return &SizeEstimator{types: map[reflect.Type]*ownedType{}, cache: map[sizeCacheKey]int{}}
+	return &SizeEstimator{types: map[reflect.Type]*ownableStruct{}, cache: map[sizeCacheKey]int{}}
 }
 
 // sizeCacheKey groups objects that are assumed to have the same fields, so that only one of them is measured.
@@ -84,21 +84,21 @@ func entrySize(fields int, manager, apiVersion, subresource string) int {
 	return 2 + varintLen(uint64(size)) + size
 }
 
-// ownedType describes the ownable fields of a Go struct type. An atomic type is owned as a whole, so its fields are not
+// ownableStruct describes the ownable fields of a Go struct type. An atomic type is owned as a whole, so its fields are not
 // listed in a field set.
-type ownedType struct {
+type ownableStruct struct {
 	isAtomic bool
-	fields   []ownedField
+	fields   []ownableField
 }
 
-// ownedField describes how a struct field appears in a field set.
-type ownedField struct {
+// ownableField describes how a struct field appears in a field set.
+type ownableField struct {
 	index      int
 	name       string
-	mergeKey   string     // the merge key of a list whose items are owned individually
-	required   bool       // the field is serialized even when empty
-	isSetList  bool       // the field is a list of scalars that are owned individually
-	structType *ownedType // the field's struct type, cached on first use
+	mergeKey   string         // the merge key of a list whose items are owned individually
+	required   bool           // the field is serialized even when empty
+	isSetList  bool           // the field is a list of scalars that are owned individually
+	structType *ownableStruct // the field's struct type, cached on first use
 }
 
 // unownedMetadata lists the metadata fields that never have a manager (fieldmanager/stripmeta.go).
@@ -125,11 +125,11 @@ var atomicTypes = map[reflect.Type]bool{
 	reflect.TypeFor[corev1.NodeSelectorTerm]():      true,
 }
 
-func (c *SizeEstimator) typeOf(t reflect.Type) *ownedType {
+func (c *SizeEstimator) typeOf(t reflect.Type) *ownableStruct {
 	if known := c.types[t]; known != nil {
 		return known
 	}
-	owned := &ownedType{isAtomic: atomicTypes[t] || t.Implements(marshalerType) || reflect.PointerTo(t).Implements(marshalerType)}
+	owned := &ownableStruct{isAtomic: atomicTypes[t] || t.Implements(marshalerType) || reflect.PointerTo(t).Implements(marshalerType)}
 	for i := range t.NumField() {
 		f := t.Field(i)
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -139,14 +139,14 @@ func (c *SizeEstimator) typeOf(t reflect.Type) *ownedType {
 		merged := strings.Contains(f.Tag.Get("patchStrategy"), "merge")
 		key := f.Tag.Get("patchMergeKey")
 		owned.fields = append(owned.fields,
-			ownedField{i, name, key, !strings.Contains(options, "omitempty"), merged && key == "", nil})
+			ownableField{i, name, key, !strings.Contains(options, "omitempty"), merged && key == "", nil})
 	}
 	c.types[t] = owned
 	return owned
 }
 
 // fieldSize returns the length of a field's "f:name":{...} entry including the comma, or 0 if the field is absent.
-func (c *SizeEstimator) fieldSize(f *ownedField, v reflect.Value) int {
+func (c *SizeEstimator) fieldSize(f *ownableField, v reflect.Value) int {
 	if f.name == "" { // an embedded struct contributes its fields to the enclosing struct
 		return c.structSize(f, v)
 	}
@@ -156,7 +156,7 @@ func (c *SizeEstimator) fieldSize(f *ownedField, v reflect.Value) int {
 	return len(`"f:":{},`) + len(f.name) + c.contentSize(f, v)
 }
 
-func (c *SizeEstimator) structSize(f *ownedField, v reflect.Value) (size int) {
+func (c *SizeEstimator) structSize(f *ownableField, v reflect.Value) (size int) {
 	if f.structType == nil {
 		f.structType = c.typeOf(v.Type())
 	}
@@ -170,10 +170,10 @@ func (c *SizeEstimator) structSize(f *ownedField, v reflect.Value) (size int) {
 	return size
 }
 
-const dotEntrySize = len(`".":{},`)
+const fieldSetDotKeySize = len(`".":{},`)
 
 // contentSize returns the length of the text between the braces of a field's entry.
-func (c *SizeEstimator) contentSize(f *ownedField, v reflect.Value) (size int) {
+func (c *SizeEstimator) contentSize(f *ownableField, v reflect.Value) (size int) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		if v.IsNil() || v.Elem().Kind() != reflect.Struct {
@@ -181,7 +181,7 @@ func (c *SizeEstimator) contentSize(f *ownedField, v reflect.Value) (size int) {
 		}
 		size = c.structSize(f, v.Elem())
 		if size > 0 {
-			size += dotEntrySize
+			size += fieldSetDotKeySize
 		}
 	case reflect.Struct:
 		return c.structSize(f, v)
@@ -190,7 +190,7 @@ func (c *SizeEstimator) contentSize(f *ownedField, v reflect.Value) (size int) {
 			size += len(`"f:":{},`) + key.Len()
 		}
 		if size > 0 {
-			size += dotEntrySize
+			size += fieldSetDotKeySize
 		}
 	case reflect.Slice:
 		for i := range v.Len() {
@@ -198,14 +198,14 @@ func (c *SizeEstimator) contentSize(f *ownedField, v reflect.Value) (size int) {
 			case f.mergeKey != "" && item.Kind() == reflect.Struct:
 				size += len(`"k:{\"\":}":{},`) + len(f.mergeKey) + c.keySize(f.mergeKey, item)
 				if n := c.structSize(f, item); n > 0 {
-					size += dotEntrySize + n
+					size += fieldSetDotKeySize + n
 				}
 			case f.isSetList && item.Kind() == reflect.String:
 				size += len(`"v:\"\"":{},`) + item.Len()
 			}
 		}
 		if size > 0 {
-			size += dotEntrySize
+			size += fieldSetDotKeySize
 		}
 	}
 	return size

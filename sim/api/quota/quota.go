@@ -134,7 +134,7 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 	}
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		if IsCharged(o, now) {
+		if CountsTowardQuota(o, now) {
 			use[corev1.ResourcePods] = one
 			addComputeUsage(use, PodResourceTotal(&o.Spec, Requests), PodResourceTotal(&o.Spec, Limits))
 		}
@@ -165,9 +165,9 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 	return use
 }
 
-// IsCharged reports whether a pod counts toward quota: it is not terminal and not past its deletion grace period
+// CountsTowardQuota reports whether a pod counts toward quota: it is not terminal and not past its deletion grace period
 // (upstream's QuotaV1Pod).
-func IsCharged(pod *corev1.Pod, now time.Time) bool {
+func CountsTowardQuota(pod *corev1.Pod, now time.Time) bool {
 	if pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded {
 		return false
 	}
@@ -193,9 +193,9 @@ func addComputeUsage(use, requests, limits corev1.ResourceList) {
 	}
 }
 
-// MissingResources returns, sorted, the resources that a quota requires on every container but some containers omit, as
+// UnspecifiedRequiredResources returns, sorted, the resources that a quota requires on every container but some containers omit, as
 // in "limits.cpu for: web". Only CPU and memory are required (upstream's podEvaluator.Constraints).
-func MissingResources(pod *corev1.Pod, names []corev1.ResourceName) []string {
+func UnspecifiedRequiredResources(pod *corev1.Pod, names []corev1.ResourceName) []string {
 	if r := pod.Spec.Resources; r != nil && len(r.Requests)+len(r.Limits) > 0 {
 		return nil
 	}

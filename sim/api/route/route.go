@@ -99,20 +99,20 @@ func (r *Route) BoolParam(name string) bool {
 	return r.Query.Has(name) && r.Query.Get(name) != "0" && !strings.EqualFold(r.Query.Get(name), "false")
 }
 
-// Mapping returns the resource and API version named by the path, or nil if neither the release nor a custom resource
+// KindMapping returns the resource and API version named by the path, or nil if neither the release nor a custom resource
 // serves it.
-func (r *Route) Mapping(release *api.Release, custom []*api.Resource) *api.KindMapping {
+func (r *Route) KindMapping(release *api.Release, custom []*api.Resource) *api.KindMapping {
 	if r.Resource == "" {
 		return nil
 	}
 	if res := release.ResourceFor(r.Resource + "." + r.Group); res != nil && res.Plural == r.Resource {
-		if m := release.Mapping(r.GroupVersion().WithKind(res.GVK.Kind)); m != nil {
+		if m := release.KindMappingFor(r.GroupVersion().WithKind(res.GVK.Kind)); m != nil {
 			return m
 		}
 	}
 	for _, res := range custom {
 		if res.GroupResource() == r.GroupResource() {
-			return release.CustomMapping(custom, r.GroupVersion().WithKind(res.GVK.Kind))
+			return release.CustomKindMappingFor(custom, r.GroupVersion().WithKind(res.GVK.Kind))
 		}
 	}
 	return nil

@@ -18,7 +18,7 @@ var eventFieldSelectorKeys = [...]string{"regarding.kind", "regarding.namespace"
 // SetRequestVersion sets the request's API version to that of the mapping. It returns a 400 error for a field selector that
 // this version does not support, and 501 for operations that ksim does not model in this version.
 func SetRequestVersion(q *api.Request, m *api.KindMapping) (err error) {
-	q.VersionView = m.View()
+	q.VersionView = m.VersionView()
 	switch {
 	case q.VersionView == nil:
 	case q.Subresource == "scale" && q.Verb == api.Update:

@@ -12,8 +12,8 @@ import (
 	"ksim/sim/api"
 )
 
-// podState summarizes a pod's containers for its table row (upstream's printPod, v1.36).
-type podState struct {
+// podRowSummary summarizes a pod's containers for its table row (upstream's printPod, v1.36).
+type podRowSummary struct {
 	pod               *corev1.Pod
 	reason            string
 	ready, containers int
@@ -22,7 +22,7 @@ type podState struct {
 }
 
 func podCells(pod *corev1.Pod, now time.Time, minor int) []string {
-	s := podStateOf(pod, minor)
+	s := podRowSummaryOf(pod, minor)
 	restarts := strconv.Itoa(int(s.restarts))
 	if s.restarts != 0 && !s.lastRestart.IsZero() && minor >= 22 {
 		restarts = fmt.Sprintf("%d (%s ago)", s.restarts, formatAgeSince(s.lastRestart, now))
@@ -42,7 +42,7 @@ func podCells(pod *corev1.Pod, now time.Time, minor int) []string {
 }
 
 // PodStatus returns the STATUS column that kubectl shows for a pod in the newest release.
-func PodStatus(pod *corev1.Pod) string { return podStateOf(pod, api.NewestMinor).reason }
+func PodStatus(pod *corev1.Pod) string { return podRowSummaryOf(pod, api.NewestMinor).reason }
 
 func hasCondition(pod *corev1.Pod, kind corev1.PodConditionType) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
@@ -50,8 +50,8 @@ func hasCondition(pod *corev1.Pod, kind corev1.PodConditionType) bool {
 	})
 }
 
-func podStateOf(pod *corev1.Pod, minor int) *podState {
-	s := &podState{pod: pod, reason: string(pod.Status.Phase), containers: len(pod.Spec.Containers)}
+func podRowSummaryOf(pod *corev1.Pod, minor int) *podRowSummary {
+	s := &podRowSummary{pod: pod, reason: string(pod.Status.Phase), containers: len(pod.Spec.Containers)}
 	if pod.Status.Reason != "" {
 		s.reason = pod.Status.Reason
 	}
@@ -87,7 +87,7 @@ func podStateOf(pod *corev1.Pod, minor int) *podState {
 	return s
 }
 
-func (s *podState) addRestarts(c *corev1.ContainerStatus) {
+func (s *podRowSummary) addRestarts(c *corev1.ContainerStatus) {
 	s.restarts += c.RestartCount
 	if end := c.LastTerminationState.Terminated; end != nil && s.lastRestart.Before(&end.FinishedAt) {
 		s.lastRestart = end.FinishedAt
@@ -95,7 +95,7 @@ func (s *podState) addRestarts(c *corev1.ContainerStatus) {
 }
 
 // scanInitContainers adds the init container statuses to s and reports whether initialization is complete.
-func (s *podState) scanInitContainers(sidecars map[string]bool) bool {
+func (s *podRowSummary) scanInitContainers(sidecars map[string]bool) bool {
 	for i := range s.pod.Status.InitContainerStatuses {
 		c := &s.pod.Status.InitContainerStatuses[i]
 		s.addRestarts(c)
@@ -130,7 +130,7 @@ func terminationReason(end *corev1.ContainerStateTerminated) string {
 	return fmt.Sprintf("ExitCode:%d", end.ExitCode)
 }
 
-func (s *podState) scanContainers() {
+func (s *podRowSummary) scanContainers() {
 	running, failure := false, ""
 	for i := len(s.pod.Status.ContainerStatuses) - 1; i >= 0; i-- {
 		c := &s.pod.Status.ContainerStatuses[i]

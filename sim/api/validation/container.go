@@ -276,10 +276,10 @@ func (f *validator) validateMounts(mounts []corev1.VolumeMount, volumes map[stri
 func (f *validator) validateLifecycleAndProbes(c *corev1.Container, grace *int64, at *field.Path) {
 	if l := c.Lifecycle; l != nil {
 		if l.PostStart != nil {
-			f.validateHook(l.PostStart, grace, at.Child("lifecycle").Child("postStart"))
+			f.validateLifecycleHook(l.PostStart, grace, at.Child("lifecycle").Child("postStart"))
 		}
 		if l.PreStop != nil {
-			f.validateHook(l.PreStop, grace, at.Child("lifecycle").Child("preStop"))
+			f.validateLifecycleHook(l.PreStop, grace, at.Child("lifecycle").Child("preStop"))
 		}
 	}
 	if p := c.LivenessProbe; p != nil {
@@ -324,7 +324,7 @@ func (f *validator) validateProbe(p *corev1.Probe, at *field.Path) {
 	}
 }
 
-func (f *validator) validateHook(h *corev1.LifecycleHandler, grace *int64, at *field.Path) {
+func (f *validator) validateLifecycleHook(h *corev1.LifecycleHandler, grace *int64, at *field.Path) {
 	n := &handlerValidator{parent: f}
 	n.validateExec(at, h.Exec)
 	n.validateHTTPGet(at, h.HTTPGet)

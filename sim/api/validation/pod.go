@@ -117,7 +117,7 @@ func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod boo
 		f.validateUnique(at.Child("schedulingGates").Index(i), gates, g.Name)
 	}
 	f.validateTopologySpread(s.TopologySpreadConstraints, at.Child("topologySpreadConstraints"))
-	f.validatePodNames(s, at)
+	f.validatePodSpecNameFields(s, at)
 	if d := s.ActiveDeadlineSeconds; d != nil && (*d < 1 || *d > math.MaxInt32) {
 		f.addInvalid(at.Child("activeDeadlineSeconds"), *d, validation.InclusiveRangeError(1, math.MaxInt32))
 	}
@@ -128,8 +128,8 @@ func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod boo
 	validateOptionalEnum(f, at.Child("preemptionPolicy"), s.PreemptionPolicy, corev1.PreemptLowerPriority, corev1.PreemptNever)
 }
 
-// validatePodNames validates the service account name, node name, hostname and subdomain of a pod spec.
-func (f *validator) validatePodNames(s *corev1.PodSpec, at *field.Path) {
+// validatePodSpecNameFields validates the service account name, node name, hostname and subdomain of a pod spec.
+func (f *validator) validatePodSpecNameFields(s *corev1.PodSpec, at *field.Path) {
 	if s.ServiceAccountName != "" {
 		f.validateDNSSubdomain(at.Child("serviceAccountName"), s.ServiceAccountName)
 	}

@@ -105,14 +105,14 @@ func Create(obj runtime.Object) (errs field.ErrorList, metaChecked bool) {
 		f.validateMeta(o, validateSubdomainName)
 		f.validatePriorityClass(o)
 	default:
-		f.validateSimpleCreate(obj)
+		f.validateOtherKindCreate(obj)
 	}
 	return f.errs, f.metaChecked
 }
 
-// validateSimpleCreate validates a new object of a kind that Create does not handle itself, mostly kinds with few rules
+// validateOtherKindCreate validates a new object of a kind that Create does not handle itself, mostly kinds with few rules
 // beyond their name.
-func (f *validator) validateSimpleCreate(obj runtime.Object) {
+func (f *validator) validateOtherKindCreate(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Namespace:
 		f.validateMeta(o, validateDNSLabelName)

@@ -320,8 +320,8 @@ func (f *validator) validateGeneratedSelector(j *batchv1.Job) {
 
 func (f *validator) validateJobSpec(s *batchv1.JobSpec, at *field.Path) {
 	f.validateNonNegative32(at.Child("parallelism"), s.Parallelism)
-	if s.Completions == nil || *s.Completions > MaxPods { // the number of completions also caps how many pods a Job runs
-		f.validatePodLimit(at.Child("parallelism"), s.Parallelism)
+	if s.Completions == nil || *s.Completions > MaxPodsPerWorkload { // the number of completions also caps how many pods a Job runs
+		f.validateMaxPodCount(at.Child("parallelism"), s.Parallelism)
 	}
 	f.validateNonNegative32(at.Child("completions"), s.Completions)
 	if s.ActiveDeadlineSeconds != nil {
@@ -405,10 +405,10 @@ func (f *validator) validateCronJob(c *batchv1.CronJob) {
 	f.validateNonNegative32(specPath().Child("failedJobsHistoryLimit"), c.Spec.FailedJobsHistoryLimit)
 }
 
-// MaxPods is the maximum number of pods that one workload may request at a time. It equals the maximum that Kubernetes
+// MaxPodsPerWorkload is the maximum number of pods that one workload may request at a time. It equals the maximum that Kubernetes
 // supports in a whole cluster (kubernetes.io/docs/setup/best-practices/cluster-large). A real API server has no such
 // limit.
-const MaxPods = 150_000
+const MaxPodsPerWorkload = 150_000
 
 // TooManyPodsMessage is the error detail for a workload that requests more than MaxPods.
 const TooManyPodsMessage = "ksim simulates at most 150000 pods, the most that Kubernetes supports (a real API server " +
@@ -417,11 +417,11 @@ const TooManyPodsMessage = "ksim simulates at most 150000 pods, the most that Ku
 // validateReplicas validates a workload's optional replica count.
 func (f *validator) validateReplicas(at *field.Path, count *int32) {
 	f.validateNonNegative32(at, count)
-	f.validatePodLimit(at, count)
+	f.validateMaxPodCount(at, count)
 }
 
-func (f *validator) validatePodLimit(at *field.Path, count *int32) {
-	if count != nil && *count > MaxPods {
+func (f *validator) validateMaxPodCount(at *field.Path, count *int32) {
+	if count != nil && *count > MaxPodsPerWorkload {
 		f.addInvalid(at, *count, TooManyPodsMessage)
 	}
 }

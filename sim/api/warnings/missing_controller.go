@@ -9,9 +9,9 @@ import (
 	"ksim/sim/api"
 )
 
-// MissingController returns a warning if a new object of a modeled kind depends on a controller that ksim does not
+// ForMissingController returns a warning if a new object of a modeled kind depends on a controller that ksim does not
 // have, and "" otherwise. Kinds that are only stored have their own warning; see Resource.UnmodeledWarning.
-func MissingController(obj runtime.Object) string {
+func ForMissingController(obj runtime.Object) string {
 	switch o := obj.(type) {
 	case *corev1.Service:
 		if o.Spec.Type == corev1.ServiceTypeLoadBalancer {

@@ -9,7 +9,7 @@ import (
 )
 
 // BinDir is the directory for manually installed binaries.
-const BinDir = program.LocalBin
+const BinDir = program.LocalBinDir
 
 // UsrBin is the directory for binaries installed by packages.
 const UsrBin = "/usr/bin/"
@@ -50,8 +50,8 @@ func DownloadablePrograms() []string {
 		"kubeadm"}
 }
 
-// EtcdMinors returns the etcd minor versions that ksim knows: those bundled with a supported Kubernetes release.
-func EtcdMinors() []string {
+// KnownEtcdMinorVersions returns the etcd minor versions that ksim knows: those bundled with a supported Kubernetes release.
+func KnownEtcdMinorVersions() []string {
 	var minors []string
 	for minor := api.OldestMinor; minor <= api.NewestMinor; minor++ {
 		version := api.ReleaseOf(minor).EtcdVersion()

@@ -35,8 +35,8 @@ const LegacyRepository Repository = 0
 // oldestRepositoryMinor is the oldest minor release available on pkgs.k8s.io.
 const oldestRepositoryMinor = 24
 
-// lastLegacyPatch maps minor releases to the last patch published on apt.kubernetes.io before it was frozen.
-var lastLegacyPatch = map[int]int{25: 14, 26: 9, 27: 6, 28: 2}
+// lastLegacyRepoPatch maps minor releases to the last patch published on apt.kubernetes.io before it was frozen.
+var lastLegacyRepoPatch = map[int]int{25: 14, 26: 9, 27: 6, 28: 2}
 
 // RepositoryOf returns the repository from which a release was installed when it was current.
 func RepositoryOf(r *api.Release) Repository {
@@ -50,7 +50,7 @@ func (p Repository) hasRelease(r *api.Release) bool {
 	if p != LegacyRepository {
 		return r.Minor == int(p)
 	}
-	last, frozen := lastLegacyPatch[r.Minor]
+	last, frozen := lastLegacyRepoPatch[r.Minor]
 	return r.Minor <= oldestRepositoryMinor || frozen && r.Patch <= last
 }
 

@@ -154,7 +154,7 @@ func ClientIdentity(m *hardware.Machine, user string, terms ValidityPeriods) (co
 		return controlplane.KubeconfigCredentials{}, fmt.Errorf("couldn't create a kubeconfig; the CA files couldn't be loaded: failed "+
 			"to load certificate: couldn't load the certificate file %sca.crt: open %[1]sca.crt: %w", Dir, err)
 	}
-	return controlplane.KubeconfigCredentials{Authority: signer.Subject, Certificate: hardware.Certificate{Subject: user,
+	return controlplane.KubeconfigCredentials{TrustedCA: signer.Subject, Certificate: hardware.Certificate{Subject: user,
 		Issuer: signer.Subject, NotBefore: signer.NotBefore,
 		NotAfter: m.Clock().Now().Add(cmp.Or(terms.Certificate, DefaultValidity))}}, nil
 }

@@ -46,29 +46,29 @@ const (
 
 // LoadBalancer describes the load balancer in front of the API servers.
 type LoadBalancer struct {
-	Kind        BalancerKind
-	Placement   BalancerPlacement
-	Script      KeepalivedCheckScript // the check script, for kind Keepalived
-	Lease       KubeVIPLeaseTiming    // leader election timing, for kind BalancerKubeVIP
-	Balance     bool                  // kube-vip spreads connections across all API servers
-	Check       string                // health check: /healthz, /readyz, /livez or tcp
-	Inter       time.Duration
-	Fall, Rise  int
-	Timeout     time.Duration // idle timeout of client and server connections
-	Count       int           // number of machines with BalancerOnDedicatedMachines; 0 means 1
-	NoPreempt   bool          // the virtual IP does not move back when the first machine recovers
-	AdvertInt   time.Duration // interval between keepalived's VRRP advertisements; 0 means 1s
-	Priority    int           // keepalived's priority on the first machine; 0 selects the default of FirstPriority
-	Zones       []string      // zones assigned round-robin to the load balancer machines; empty means no zone
-	Proxy       string        // the local proxy for kind BalancerPerNode: nginx, haproxy or k3s-agent
-	FailTimeout time.Duration // how long nginx skips a server after a failed connection; 0 means nginx's default
-	TTL         time.Duration // TTL of the DNS record, for kind DNS
-	Hairpin     HairpinMode   // hairpin mode of a cloud load balancer
+	Kind                 BalancerKind
+	Placement            BalancerPlacement
+	CheckScript          KeepalivedCheckScript // the check script, for kind Keepalived
+	Lease                KubeVIPLeaseTiming    // leader election timing, for kind BalancerKubeVIP
+	KubeVIPLoadBalancing bool                  // kube-vip spreads connections across all API servers
+	HealthCheck          string                // health check: /healthz, /readyz, /livez or tcp
+	Inter                time.Duration
+	Fall, Rise           int
+	Timeout              time.Duration // idle timeout of client and server connections
+	Count                int           // number of machines with BalancerOnDedicatedMachines; 0 means 1
+	NoPreempt            bool          // the virtual IP does not move back when the first machine recovers
+	AdvertInt            time.Duration // interval between keepalived's VRRP advertisements; 0 means 1s
+	Priority             int           // keepalived's priority on the first machine; 0 selects the default of HighestVRRPPriority
+	Zones                []string      // zones assigned round-robin to the load balancer machines; empty means no zone
+	PerNodeProxyProgram  string        // the local proxy for kind BalancerPerNode: nginx, haproxy or k3s-agent
+	FailTimeout          time.Duration // how long nginx skips a server after a failed connection; 0 means nginx's default
+	TTL                  time.Duration // TTL of the DNS record, for kind DNS
+	Hairpin              HairpinMode   // hairpin mode of a cloud load balancer
 }
 
-// FirstPriority returns keepalived's priority on the first machine, which is the highest. The default is 100, or 101
+// HighestVRRPPriority returns keepalived's priority on the first machine, which is the highest. The default is 100, or 101
 // with a check script, as in kubeadm's ha-considerations.md.
-func (lb *LoadBalancer) FirstPriority() int {
+func (lb *LoadBalancer) HighestVRRPPriority() int {
 	switch {
 	case lb.Priority > 0:
 		return lb.Priority
@@ -147,7 +147,7 @@ func (c *ClusterSpec) VirtualIPSpansZones() bool {
 func (c *ClusterSpec) BalancerProcesses(m Machine) []string {
 	switch {
 	case c.hasLocalProxy(m):
-		return []string{c.LoadBalancer.Proxy}
+		return []string{c.LoadBalancer.PerNodeProxyProgram}
 	case !c.CanOwnAPIAddress(m):
 		return nil
 	case c.LoadBalancerKind() == BalancerKubeVIP:
@@ -161,7 +161,7 @@ func (c *ClusterSpec) BalancerProcesses(m Machine) []string {
 // hasLocalProxy reports whether a machine reaches the API through its own local proxy. Control plane nodes do not need
 // one.
 func (c *ClusterSpec) hasLocalProxy(m Machine) bool {
-	return c.LoadBalancerKind() == BalancerPerNode && (m.Role == RoleWorker || m.Role == RoleAdmin && c.AdminProxy)
+	return c.LoadBalancerKind() == BalancerPerNode && (m.Role == RoleWorker || m.Role == RoleAdmin && c.AdminRunsKubeProxy)
 }
 
 // APIHost returns the host name at which administrators reach the API: the load balancer, the shared address, or the

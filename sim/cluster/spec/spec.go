@@ -29,27 +29,27 @@ const (
 
 // ClusterSpec describes a whole cluster, with all defaults filled in.
 type ClusterSpec struct {
-	Kubernetes    string // the Kubernetes release, such as v1.36
-	Install       InstallMethod
-	Topology      EtcdTopology
-	ControlPlanes int
-	Etcd          int // number of etcd machines; 0 unless the topology is External
+	KubernetesVersion string // the Kubernetes release, such as v1.36
+	InstallMethod     InstallMethod
+	Topology          EtcdTopology
+	ControlPlanes     int
+	ExternalEtcdCount int // number of etcd machines; 0 unless the topology is External
 	// custom machine names and zones by role; the defaults are cp-1, etcd-1 and so on
-	Placements   map[Role][]MachinePlacement
-	Workers      []Worker
-	Zones        []string
-	Addons       bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
-	AdminProxy   bool          // the administrator's machine runs kube-proxy and can reach pods
-	Examiner     bool          // adds the hidden machine GradingMachineName, from which the cluster's state is checked
-	LoadBalancer *LoadBalancer // if nil, clients connect directly to the first control plane node
-	Network      Network
-	Fsync        time.Duration // median fsync latency
-	FsyncP99     time.Duration // 99th percentile of the fsync latency; 0 means that the latency is constant
-	Load         BackgroundEtcdLoad
-	Age          time.Duration     // age of the cluster's certificates when the machines power on
-	Flags        map[string][]Flag // extra flags by component, in scenario file order
-	StartLimit   int               // StartLimitBurst of the installed systemd units; 0 means systemd's default
-	Restored     *RestoredState    // state copied from another cluster; nil for a new cluster
+	Placements             map[Role][]MachinePlacement
+	Workers                []Worker
+	Zones                  []string
+	Addons                 bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
+	AdminRunsKubeProxy     bool          // the administrator's machine runs kube-proxy and can reach pods
+	HasGradingMachine      bool          // adds the hidden machine GradingMachineName, from which the cluster's state is checked
+	LoadBalancer           *LoadBalancer // if nil, clients connect directly to the first control plane node
+	Network                Network
+	FsyncLatency           time.Duration // median fsync latency
+	FsyncLatencyP99        time.Duration // 99th percentile of the fsync latency; 0 means that the latency is constant
+	BackgroundEtcdLoad     BackgroundEtcdLoad
+	CertificateAge         time.Duration     // age of the cluster's certificates when the machines power on
+	Flags                  map[string][]Flag // extra flags by component, in scenario file order
+	SystemdStartLimitBurst int               // StartLimitBurst of the installed systemd units; 0 means systemd's default
+	RestoredState          *RestoredState    // state copied from another cluster; nil for a new cluster
 }
 
 // RestoredState is the state of an existing cluster, which is loaded into etcd before the machines power on.
@@ -75,22 +75,22 @@ type MachinePlacement struct{ Name, Zone string }
 type Worker struct {
 	Name, Zone  string
 	CPU, Memory string // resource quantities, such as "4" or "8Gi"
-	Pods        int
+	MaxPods     int
 	Labels      map[string]string
 	Taints      []corev1.Taint
 }
 
 // Network describes the network that connects all machines.
 type Network struct {
-	Latency, Jitter, BetweenZones time.Duration
-	LatencyP99, BetweenZonesP99   time.Duration // 99th percentile latencies; 0 means no long tail
-	LossPerMillion                int64
+	Latency, Jitter, CrossZoneLatency time.Duration
+	LatencyP99, CrossZoneLatencyP99   time.Duration // 99th percentile latencies; 0 means no long tail
+	LossPerMillion                    int64
 }
 
 // BackgroundEtcdLoad is the background write load on etcd, in addition to that of the simulated machines.
 type BackgroundEtcdLoad struct {
-	Nodes  int // total node count to generate load for; 0 means only the simulated nodes
-	Writes int // writes per second, in addition to node heartbeats
+	NodeCount            int // total node count to generate load for; 0 means only the simulated nodes
+	ExtraWritesPerSecond int // writes per second, in addition to node heartbeats
 }
 
 // Flag is a command-line flag of a component. Name has no leading dashes.
@@ -121,7 +121,7 @@ const (
 	VirtualIPHostName = "lb"
 )
 
-// GradingMachineName is the name of the machine enabled by ClusterSpec.Examiner. It starts out like the administrator's
+// GradingMachineName is the name of the machine enabled by ClusterSpec.HasGradingMachine. It starts out like the administrator's
 // machine, but no other machine can reach it. Machines does not list it, and its name cannot collide with theirs, which
 // are lowercase.
 const GradingMachineName = "Examiner"
@@ -145,7 +145,7 @@ func (c *ClusterSpec) Machines() []Machine {
 		all = append(all, Machine{Name: at.Name, Zone: at.Zone, Role: RoleControlPlane, RunsEtcd: c.Topology != TopologyExternal})
 	}
 	if c.Topology == TopologyExternal {
-		for i := 1; i <= c.Etcd; i++ {
+		for i := 1; i <= c.ExternalEtcdCount; i++ {
 			at := c.placementOf(RoleEtcd, "etcd", i)
 			all = append(all, Machine{Name: at.Name, Zone: at.Zone, Role: RoleEtcd, RunsEtcd: true})
 		}
@@ -182,7 +182,7 @@ func (c *ClusterSpec) zoneForIndex(i int) string {
 
 // NodeCount returns the number of machines that run a kubelet.
 func (c *ClusterSpec) NodeCount() int {
-	if c.Install == InstallKubeadm {
+	if c.InstallMethod == InstallKubeadm {
 		return len(c.Workers) + c.ControlPlanes
 	}
 	return len(c.Workers)
@@ -197,8 +197,8 @@ func (c *ClusterSpec) EtcdRoundTrip() (longest time.Duration) {
 		}
 		for _, zone := range zones {
 			way := c.Network.Latency
-			if zone != m.Zone && c.Network.BetweenZones > 0 {
-				way = c.Network.BetweenZones
+			if zone != m.Zone && c.Network.CrossZoneLatency > 0 {
+				way = c.Network.CrossZoneLatency
 			}
 			longest = max(longest, 2*way+c.Network.Jitter)
 		}
@@ -207,8 +207,8 @@ func (c *ClusterSpec) EtcdRoundTrip() (longest time.Duration) {
 	return longest
 }
 
-// ServerProcesses returns the names of the processes on a machine that other components depend on.
-func (c *ClusterSpec) ServerProcesses(m Machine) []string {
+// ServerProcessNames returns the names of the processes on a machine that other components depend on.
+func (c *ClusterSpec) ServerProcessNames(m Machine) []string {
 	var all []string
 	if m.HasRole(RoleEtcd) {
 		all = append(all, "etcd")

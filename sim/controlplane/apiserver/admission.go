@@ -238,7 +238,7 @@ func (s *Server) serviceAccountTokenProjection() *corev1.ProjectedVolumeSource {
 const (
 	// In this range of minor releases, the system PriorityClasses can be used only in kube-system (priority/admission.go
 	// in v1.11, v1.12, v1.16 and v1.17).
-	priorityRestrictionFirstMinor, priorityRestrictionLastMinor = 12, 16
+	kubeSystemPriorityFirstMinor, kubeSystemPriorityLastMinor = 12, 16
 	// preemptionPolicyFirstMinor is the first minor release with the NonPreemptingPriority feature gate on by default.
 	preemptionPolicyFirstMinor = 19
 )
@@ -247,7 +247,7 @@ const (
 func (q *request) admitPriority(pod *corev1.Pod) error {
 	value, policy := int32(0), corev1.PreemptLowerPriority
 	name, minor := pod.Spec.PriorityClassName, q.server.release.Minor
-	if priorityRestrictionFirstMinor <= minor && minor <= priorityRestrictionLastMinor && q.Namespace != metav1.NamespaceSystem &&
+	if kubeSystemPriorityFirstMinor <= minor && minor <= kubeSystemPriorityLastMinor && q.Namespace != metav1.NamespaceSystem &&
 		(name == systemNodeCritical || name == systemClusterCritical) {
 		return q.forbidden("pods with %v priorityClass is not permitted in %v namespace", name, q.Namespace)
 	}
@@ -379,15 +379,15 @@ func taintNotReady(node *corev1.Node) {
 	}
 }
 
-// podTopologyLabelsMinor is the first minor release with PodTopologyLabelsAdmission on by default (pkg/features: alpha
+// podTopologyLabelsFirstMinor is the first minor release with PodTopologyLabelsAdmission on by default (pkg/features: alpha
 // in v1.33, beta in v1.35).
-const podTopologyLabelsMinor = 35
+const podTopologyLabelsFirstMinor = 35
 
 // withNodeTopologyLabels returns labels plus the zone and region labels of the pod's node, without modifying the input
 // (podtopologylabels/admission.go).
 func (q *request) withNodeTopologyLabels(labels map[string]string, node string) map[string]string {
 	c := q.server.registryOf(api.Nodes).cache
-	if q.server.release.Minor < podTopologyLabelsMinor || c == nil {
+	if q.server.release.Minor < podTopologyLabelsFirstMinor || c == nil {
 		return labels
 	}
 	v := c.getByName("", node)

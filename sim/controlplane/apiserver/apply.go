@@ -24,15 +24,15 @@ import (
 
 // This file connects the write path to package managed, whose documentation explains which objects are tracked.
 
-// serverSideApplyMinor is the first minor release with server-side apply, and managedFieldsFirstMinor the first with managedFields on all
+// serverSideApplyFirstMinor is the first minor release with server-side apply, and managedFieldsFirstMinor the first with managedFields on all
 // objects (pkg/features, ServerSideApply).
-const serverSideApplyMinor, managedFieldsFirstMinor = 16, 18
+const serverSideApplyFirstMinor, managedFieldsFirstMinor = 16, 18
 
 // fieldOwnership holds the effect of one write attempt on managedFields. It is nil for most writes by built-in components.
 type fieldOwnership struct {
 	managed.Write
-	tracked                     bool // if false, the write is only recorded and the entries are computed on demand
-	entriesBefore, entriesAfter managed.Entries
+	computesManagedFields              bool // if false, the write is only recorded and the entries are computed on demand
+	oldManagedFields, newManagedFields managed.Entries
 }
 
 // trackFieldOwnership starts tracking field ownership for a write. existing is the stored object, or nil for a create.
@@ -45,10 +45,10 @@ func (q *request) trackFieldOwnership(existing api.Object) *fieldOwnership {
 		tracked = q.ManagedFields || bytes.Contains(q.Patch, []byte("managedFields")) ||
 			q.Object != nil && q.Object.GetManagedFields() != nil
 	}
-	o := &fieldOwnership{tracked: tracked, Write: managed.Write{Resource: q.Resource, View: q.VersionView,
+	o := &fieldOwnership{computesManagedFields: tracked, Write: managed.Write{Resource: q.Resource, ClientVersionView: q.VersionView,
 		Subresource: q.Subresource, Manager: q.fieldManagerName(), Time: q.server.now(), Old: existing}}
 	if tracked && existing != nil {
-		o.entriesBefore = q.withManagedFields(existing).GetManagedFields()
+		o.oldManagedFields = q.withManagedFields(existing).GetManagedFields()
 	}
 	return o
 }
@@ -93,9 +93,9 @@ func (q *request) addManagedFields(resp *api.Response) {
 	}
 }
 
-// desiredWithOwnership returns the state that the client requests for an object, or for its Scale if scale is not nil,
+// desiredObjectWithManagedFields returns the state that the client requests for an object, or for its Scale if scale is not nil,
 // and updates field ownership accordingly.
-func (q *request) desiredWithOwnership(o *fieldOwnership, existing api.Object, scale *autoscalingv1.Scale) (api.Object, error) {
+func (q *request) desiredObjectWithManagedFields(o *fieldOwnership, existing api.Object, scale *autoscalingv1.Scale) (api.Object, error) {
 	seen := existing
 	if scale != nil {
 		seen = scale
@@ -103,44 +103,44 @@ func (q *request) desiredWithOwnership(o *fieldOwnership, existing api.Object, s
 	if o == nil {
 		return q.desiredObject(seen)
 	}
-	o.Scale = scale
+	o.OldScale = scale
 	if q.isApply() {
 		return q.objectAfterApply(o)
 	}
-	if o.tracked && scale == nil && q.Verb == api.Patch {
+	if o.computesManagedFields && scale == nil && q.Verb == api.Patch {
 		seen = api.ShallowCopy(existing)
-		seen.SetManagedFields(o.entriesBefore)
+		seen.SetManagedFields(o.oldManagedFields)
 	}
 	next, err := q.desiredObject(seen)
 	if err != nil {
 		return nil, err
 	}
-	return q.updateOwnership(o, next), nil
+	return q.updateFieldOwnership(o, next), nil
 }
 
-// updateOwnership computes field ownership for a write other than an apply and returns the object to continue with. A
+// updateFieldOwnership computes field ownership for a write other than an apply and returns the object to continue with. A
 // tracked object has its new managedFields set.
-func (q *request) updateOwnership(o *fieldOwnership, wanted api.Object) api.Object {
+func (q *request) updateFieldOwnership(o *fieldOwnership, wanted api.Object) api.Object {
 	copied := wanted.DeepCopyObject().(api.Object) // copy the object because admission mutates it
-	if !o.tracked {
+	if !o.computesManagedFields {
 		o.New = copied
 		return wanted
 	}
 	o.New = wanted
-	o.entriesAfter = q.server.sharedState.fieldOwners.Update(&o.Write, o.entriesBefore)
-	copied.SetManagedFields(o.entriesAfter)
+	o.newManagedFields = q.server.sharedState.fieldOwners.Update(&o.Write, o.oldManagedFields)
+	copied.SetManagedFields(o.newManagedFields)
 	return copied
 }
 
 // setManagedFields sets the managedFields of the object about to be stored. A write that would change only their timestamps
 // becomes a no-op (apiserver pkg/endpoints/handlers/fieldmanager/equality.go).
 func (o *fieldOwnership) setManagedFields(next api.Object) {
-	if o == nil || !o.tracked {
+	if o == nil || !o.computesManagedFields {
 		return
 	}
-	same := slices.EqualFunc(o.entriesBefore, o.entriesAfter, func(a, b metav1.ManagedFieldsEntry) bool {
+	same := slices.EqualFunc(o.oldManagedFields, o.newManagedFields, func(a, b metav1.ManagedFieldsEntry) bool {
 		return a.Manager == b.Manager && a.Operation == b.Operation && a.APIVersion == b.APIVersion &&
-			a.Subresource == b.Subresource && sameFields(a.FieldsV1, b.FieldsV1)
+			a.Subresource == b.Subresource && equalFieldSets(a.FieldsV1, b.FieldsV1)
 	})
 	if same {
 		next.SetManagedFields(o.Old.GetManagedFields())
@@ -149,23 +149,23 @@ func (o *fieldOwnership) setManagedFields(next api.Object) {
 			return
 		}
 	}
-	next.SetManagedFields(o.entriesAfter)
+	next.SetManagedFields(o.newManagedFields)
 }
 
-// sameFields reports whether two field sets are equal, regardless of their JSON formatting.
-func sameFields(a, b *metav1.FieldsV1) bool {
+// equalFieldSets reports whether two field sets are equal, regardless of their JSON formatting.
+func equalFieldSets(a, b *metav1.FieldsV1) bool {
 	var x, y any
 	return a != nil && b != nil && (bytes.Equal(a.GetRawBytes(), b.GetRawBytes()) ||
 		json.Unmarshal(a.GetRawBytes(), &x) == nil && json.Unmarshal(b.GetRawBytes(), &y) == nil && reflect.DeepEqual(x, y))
 }
 
-// recordOwnership saves the ownership information that a stored object does not carry itself.
-func (q *request) recordOwnership(o *fieldOwnership, stored api.Object) {
+// recordFieldOwnership saves the ownership information that a stored object does not carry itself.
+func (q *request) recordFieldOwnership(o *fieldOwnership, stored api.Object) {
 	switch owners := q.server.sharedState.fieldOwners; {
 	case o == nil || q.DryRun || o.Old != nil && shouldDeleteDuringUpdate(o.Old, stored):
-	case o.tracked && len(o.entriesAfter) == 0:
+	case o.computesManagedFields && len(o.newManagedFields) == 0:
 		owners.RecordFieldsCleared(stored)
-	case !o.tracked && (o.Old == nil || o.Old.GetResourceVersion() != stored.GetResourceVersion()):
+	case !o.computesManagedFields && (o.Old == nil || o.Old.GetResourceVersion() != stored.GetResourceVersion()):
 		owners.RecordWrite(&o.Write, stored)
 	}
 }
@@ -204,7 +204,7 @@ func (q *request) createFromApplyPatch(p *sim.Proc) (*api.Response, error) {
 	}
 	q.Request = &create
 	defer func() { q.Request = patch }()
-	return q.createWithOwnership(p, o, obj)
+	return q.createWithFieldOwnership(p, o, obj)
 }
 
 // objectAfterApply returns the object or Scale that results from the request's apply patch.
@@ -214,11 +214,11 @@ func (q *request) objectAfterApply(o *fieldOwnership) (api.Object, error) {
 		return nil, apierrors.NewBadRequest("error decoding YAML: " + err.Error())
 	}
 	o.New = patch
-	next, err := q.server.sharedState.fieldOwners.Apply(&o.Write, o.entriesBefore, q.Force)
+	next, err := q.server.sharedState.fieldOwners.Apply(&o.Write, o.oldManagedFields, q.Force)
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	o.entriesAfter = next.GetManagedFields()
+	o.newManagedFields = next.GetManagedFields()
 	if q.validatesFields() {
 		if err := yaml.UnmarshalStrict(q.Patch, &map[string]any{}); err != nil {
 			if q.FieldValidation == metav1.FieldValidationStrict {
@@ -229,7 +229,7 @@ func (q *request) objectAfterApply(o *fieldOwnership) (api.Object, error) {
 			}
 		}
 	}
-	return q.finishPatch(next)
+	return q.checkAndConvertPatched(next)
 }
 
 // asStatus converts err to the StatusError that the client receives. A plain error becomes a 500 without a reason.

@@ -54,7 +54,7 @@ func TestManagedFieldsUseVirtualTimeAndMergeOldest(t *testing.T) {
 	assert.Equal(t, []string{"first", "ancient-changes", "x", "w", "v", "u", "t", "s", "r", "q", "late"}, fieldManagerNames(obj))
 }
 
-func TestObjectIsTrackedOnlyOnceARealClientChangesIt(t *testing.T) {
+func TestManagedFieldsStartWithRealClientWrite(t *testing.T) {
 	b := newFixture(t).waitReady()
 	c := newConfigMap("c")
 	c.Data = map[string]string{"a": "1"}

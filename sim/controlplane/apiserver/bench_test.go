@@ -21,7 +21,7 @@ import (
 // a fake etcd, so it measures only the API server.
 func BenchmarkLeaseRenewal(b *testing.B) {
 	bench := newFixture(b).waitReady()
-	renewLeases(b, bench)
+	runLeaseRenewalBenchmark(b, bench)
 }
 
 // BenchmarkLeaseRenewalThroughRaft is like BenchmarkLeaseRenewal, but uses a full simulated etcd member.
@@ -30,10 +30,10 @@ func BenchmarkLeaseRenewalThroughRaft(b *testing.B) {
 	pl.startServer(1)
 	pl.advanceBy(8 * time.Second)
 	pl.client = pl.clientOf("cp-1")
-	renewLeases(b, pl.serverFixture)
+	runLeaseRenewalBenchmark(b, pl.serverFixture)
 }
 
-func renewLeases(b *testing.B, bench *serverFixture) {
+func runLeaseRenewalBenchmark(b *testing.B, bench *serverFixture) {
 	resp, err := bench.create(&coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{Name: "worker-1", Namespace: corev1.NamespaceNodeLease},
 		Spec: coordinationv1.LeaseSpec{HolderIdentity: ptr.To("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),

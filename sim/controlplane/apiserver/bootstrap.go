@@ -44,7 +44,7 @@ const (
 func targetPort(port int) intstr.IntOrString { return intstr.FromInt32(int32(port)) }
 
 func (s *Server) kubernetesServiceIP() (string, error) {
-	prefix, err := netip.ParsePrefix(firstListItem(s.options.serviceCIDR))
+	prefix, err := netip.ParsePrefix(beforeFirstComma(s.options.serviceCIDR))
 	if err != nil {
 		return "", err
 	}
@@ -73,9 +73,9 @@ func systemPriorityClasses() []*schedulingv1.PriorityClass {
 // bootstrap creates the system namespaces, PriorityClasses and RBAC objects, retrying until each one exists.
 func (s *Server) bootstrap(p *sim.Proc) {
 	for _, ns := range s.systemNamespaces() {
-		s.ensureExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
+		s.ensureObjectExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
 	}
-	s.ensureExists(p, api.ConfigMaps, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "extension-apiserver-authentication",
+	s.ensureObjectExists(p, api.ConfigMaps, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "extension-apiserver-authentication",
 		Namespace: metav1.NamespaceSystem}, Data: map[string]string{
 		"requestheader-allowed-names":        `["front-proxy-client"]`,
 		"requestheader-extra-headers-prefix": `["X-Remote-Extra-"]`,
@@ -84,7 +84,7 @@ func (s *Server) bootstrap(p *sim.Proc) {
 	}})
 	if s.release.Minor >= 11 { // scheduling.k8s.io is enabled by default in every release that ksim supports
 		for _, class := range systemPriorityClasses() {
-			s.ensureExists(p, api.PriorityClasses, class)
+			s.ensureObjectExists(p, api.PriorityClasses, class)
 		}
 	}
 	if s.rbacEnabled {
@@ -106,24 +106,24 @@ func (s *Server) systemNamespaces() []string {
 // transactions would cost more to simulate than the rest of startup.
 func (s *Server) ensureRoles(p *sim.Proc) {
 	type key struct{}
-	set := s.kernel.Memoize(key{}, func() any { return roles.Default(s.release.Minor) }).(roles.ObjectsByResource)
+	set := s.kernel.Memoize(key{}, func() any { return roles.BuiltIn(s.release.Minor) }).(roles.ObjectsByResource)
 	for _, r := range roles.RBACResources {
 		c := s.registryOf(r).cache
-		if c != nil && len(c.objects) == 0 && s.createAll(p, r, set[r]) {
+		if c != nil && len(c.objects) == 0 && s.createAllAtomically(p, r, set[r]) {
 			continue
 		}
 		for _, o := range set[r] {
 			// checking the cache directly avoids decoding the object
 			if c == nil || c.getByName(o.GetNamespace(), o.GetName()) == nil {
-				s.ensureExists(p, r, o)
+				s.ensureObjectExists(p, r, o)
 			}
 		}
 	}
 }
 
-// createAll creates objects in a single etcd transaction. It reports false if any of them already exists or the
+// createAllAtomically creates objects in a single etcd transaction. It reports false if any of them already exists or the
 // transaction fails.
-func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) bool {
+func (s *Server) createAllAtomically(p *sim.Proc, r *api.Resource, objects []api.Object) bool {
 	txn := &raft.TxnRequest{}
 	random := s.kernel.Rand(componentName + "/default roles")
 	for _, o := range objects {
@@ -146,8 +146,8 @@ func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) b
 	return err == nil && resp.Succeeded
 }
 
-// ensureExists creates an object if it does not exist, retrying until it succeeds.
-func (s *Server) ensureExists(p *sim.Proc, r *api.Resource, obj api.Object) {
+// ensureObjectExists creates an object if it does not exist, retrying until it succeeds.
+func (s *Server) ensureObjectExists(p *sim.Proc, r *api.Resource, obj api.Object) {
 	for {
 		is, err := s.getFromCacheOrEtcd(p, r, obj.GetNamespace(), obj.GetName())
 		if err == nil && is != nil {
@@ -172,7 +172,7 @@ func (s *Server) runNamespaceController(p *sim.Proc) {
 			continue
 		}
 		for _, ns := range s.systemNamespaces() {
-			s.ensureExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
+			s.ensureObjectExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
 		}
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"ksim/sim/raft"
 )
 
-// compactKey is the etcd key that API servers use to decide which of them compacts (apiserver
+// compactRevisionKey is the etcd key that API servers use to decide which of them compacts (apiserver
 // pkg/storage/etcd3/compact.go, v0.36).
-const compactKey = "compact_rev_key"
+const compactRevisionKey = "compact_rev_key"
 
 // runCompactor compacts etcd's history once per --etcd-compaction-interval. The API server that wins the
 // compare-and-swap compacts to the revision it saw one interval earlier. A failed round is retried at the next
@@ -26,10 +26,10 @@ func (s *Server) runCompactor(p *sim.Proc) {
 	}
 }
 
-// compactOnce runs one compaction round. It returns the version of compactKey and the revision to use in the next
+// compactOnce runs one compaction round. It returns the version of compactRevisionKey and the revision to use in the next
 // round.
 func (s *Server) compactOnce(p *sim.Proc, client etcdClient, version, revision int64) (int64, int64) {
-	key := []byte(compactKey)
+	key := []byte(compactRevisionKey)
 	resp, err := client.Txn(p, &raft.TxnRequest{
 		Compare: []raft.Compare{{Result: raft.CompareEqual, Target: raft.CompareVersion, Key: key, Number: version}},
 		Success: []raft.RequestOp{{Put: &raft.PutRequest{Key: key, Value: strconv.AppendInt(nil, revision, 10)}}},

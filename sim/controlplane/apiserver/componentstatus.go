@@ -22,8 +22,8 @@ import (
 
 const (
 	componentProbeTimeout = 20 * time.Second // probeTimeOut in upstream's validator.go
-	// etcdStatusOKMinor is the first minor release that reports a healthy etcd as plain "ok" (storage_core.go, v1.28).
-	etcdStatusOKMinor = 28
+	// etcdOKMessageFirstMinor is the first minor release that reports a healthy etcd as plain "ok" (storage_core.go, v1.28).
+	etcdOKMessageFirstMinor = 28
 )
 
 func (s *Server) serveComponentStatuses(p *sim.Proc, call *hardware.Call, r *api.Request) {
@@ -50,7 +50,7 @@ func (s *Server) serveComponentStatuses(p *sim.Proc, call *hardware.Call, r *api
 	if deprecated := warnings.ForVersion(s.release.Minor, "v1", "ComponentStatus"); deprecated != "" {
 		resp.Warnings = []string{deprecated}
 	}
-	s.addTable(r, resp)
+	s.addTableIfRequested(r, resp)
 	call.Reply(resp)
 }
 
@@ -76,7 +76,7 @@ func (s *Server) componentStatuses(p *sim.Proc) (list []api.Object) {
 		add(c.name, resp.Status < 400, resp.Body, "")
 	}
 	healthy := "ok"
-	if s.release.Minor < etcdStatusOKMinor {
+	if s.release.Minor < etcdOKMessageFirstMinor {
 		healthy = `{"health":"true"}`
 	}
 	for i, endpoint := range s.options.etcdServers {

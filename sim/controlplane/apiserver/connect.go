@@ -118,7 +118,7 @@ func (q *request) callKubelet(p *sim.Proc, address, path string) (any, error) {
 	if q.clientCall.Done() {
 		return nil, sim.ErrCanceled
 	}
-	r, exchange := &streamRelay{q.clientCall, sim.NewFuture[any]()}, &hardware.ClientRequest{}
+	r, exchange := &kubeletStreamRelay{q.clientCall, sim.NewFuture[any]()}, &hardware.ClientRequest{}
 	q.server.kubeletTransport.StartWithoutDeadline(exchange, address, ask, r)
 	q.clientCall.OnMessage(exchange.Send)
 	q.clientCall.OnCancel(func() {
@@ -128,17 +128,17 @@ func (q *request) callKubelet(p *sim.Proc, address, path string) (any, error) {
 	return r.result.Await(p, sim.NoTimeout)
 }
 
-// streamRelay forwards a kubelet's stream messages to a client.
-type streamRelay struct {
+// kubeletStreamRelay forwards a kubelet's stream messages to a client.
+type kubeletStreamRelay struct {
 	client *hardware.Call
 	result *sim.Future[any]
 }
 
 // OnMessage implements hardware.ResponseHandler.
-func (r *streamRelay) OnMessage(msg any) { r.client.Send(msg) }
+func (r *kubeletStreamRelay) OnMessage(msg any) { r.client.Send(msg) }
 
 // OnEnd implements hardware.ResponseHandler.
-func (r *streamRelay) OnEnd(answer any, err error) { r.result.Resolve(answer, err) }
+func (r *kubeletStreamRelay) OnEnd(answer any, err error) { r.result.Resolve(answer, err) }
 
 // kubeletAddress returns the host and port of a node's kubelet, using the node's first InternalIP (upstream's
 // GetConnectionInfo).

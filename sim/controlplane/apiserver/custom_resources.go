@@ -74,9 +74,9 @@ func (s *Server) createRegistryOnDemand(r *api.Resource) *registry {
 	return g
 }
 
-// serveOnDemandResource handles a request for a rarely used or custom resource. For a custom resource, the server's own CRD takes
+// serveRareOrCustomResource handles a request for a rarely used or custom resource. For a custom resource, the server's own CRD takes
 // precedence over the definition in the request.
-func (q *request) serveOnDemandResource(p *sim.Proc) (*api.Response, error) {
+func (q *request) serveRareOrCustomResource(p *sim.Proc) (*api.Response, error) {
 	if q.Resource.Definition != nil {
 		known, err := q.server.lookupCRD(p, q, q.Resource)
 		if err != nil {
@@ -97,11 +97,11 @@ func (q *request) serveOnDemandResource(p *sim.Proc) (*api.Response, error) {
 			return nil, err
 		}
 	}
-	if q.Resource == api.CustomResourceDefinitions && q.mutating {
+	if q.Resource == api.CustomResourceDefinitions && q.isMutating {
 		return q.writeCRD(p)
 	}
 	resp, err := q.dispatchVerb(p)
-	if err == nil && q.Resource == api.APIServices && q.isFromExternalClient() && !q.mutating {
+	if err == nil && q.Resource == api.APIServices && q.isFromExternalClient() && !q.isMutating {
 		q.server.setAPIServiceAvailability(p, resp)
 	}
 	return resp, err

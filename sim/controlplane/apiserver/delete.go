@@ -19,8 +19,8 @@ import (
 // are deleted separately by the garbage collector. As in a real cluster, a graceful deletion with a zero grace period
 // takes two writes: one sets the deletionTimestamp and one removes the object.
 
-// timeResolution is the precision of API timestamps.
-const timeResolution = time.Second
+// apiTimestampPrecision is the precision of API timestamps.
+const apiTimestampPrecision = time.Second
 
 func missingResourceVersionError() field.ErrorList {
 	return field.ErrorList{field.Invalid(field.NewPath("metadata", "resourceVersion"), 0,
@@ -77,7 +77,7 @@ func (q *request) planDeletion(existing api.Object) (c updateAction, removeNext 
 	pod, graceful := existing.(*corev1.Pod)
 	if existing.GetDeletionTimestamp() != nil {
 		if graceful || !changed || !hasFinalizers {
-			return q.planRepeatedDeletion(existing, hasFinalizers)
+			return q.planDeletionOfTerminating(existing, hasFinalizers)
 		}
 		next := api.ShallowCopy(existing) // the latest request's propagation policy wins
 		next.SetFinalizers(finalizers)
@@ -98,8 +98,8 @@ func (q *request) planDeletion(existing api.Object) (c updateAction, removeNext 
 	return updateAction{object: next}, graceful && grace == 0 && !hasFinalizers, nil
 }
 
-// planRepeatedDeletion handles a delete of an object that is already terminating. It can only shorten the grace period.
-func (q *request) planRepeatedDeletion(existing api.Object, hasFinalizers bool) (c updateAction, removeNext bool, err error) {
+// planDeletionOfTerminating handles a delete of an object that is already terminating. It can only shorten the grace period.
+func (q *request) planDeletionOfTerminating(existing api.Object, hasFinalizers bool) (c updateAction, removeNext bool, err error) {
 	old := existing.GetDeletionGracePeriodSeconds()
 	_, graceful := existing.(*corev1.Pod)
 	switch {

@@ -22,7 +22,7 @@ type directEtcdWatch struct {
 	startRevision int64 // only events after this revision are sent
 	prefix        string
 	cancel        func()
-	timer         sim.Timer
+	timeoutTimer  sim.Timer
 }
 
 // watchEtcdDirectly opens an etcd watch for a client. If the client gave no revision, it first sends the current state.
@@ -32,7 +32,7 @@ func (q *request) watchEtcdDirectly(w *watcher, from int64) {
 	w.cache.watchers.init(w.cache)
 	d := &directEtcdWatch{watcher: w, server: q.server, client: q.etcdClient, startRevision: from, prefix: q.keyPrefix(w.scope)}
 	w.clientCall.OnCancel(d.stop)
-	d.timer = q.server.scope.After(q.watchLifetime(), "watch time-out", func() { d.end(nil) })
+	d.timeoutTimer = q.server.scope.After(q.watchLifetime(), "watch time-out", func() { d.end(nil) })
 	if from > 0 {
 		d.open()
 		return
@@ -83,7 +83,7 @@ func (d *directEtcdWatch) deliverEvent(e *raft.Event) {
 	if e.Type != raft.EventDelete {
 		ev.current, value = d.objectVersionOf(e.Kv), e.Kv.Value
 	}
-	ev.cause, _ = d.server.sharedState.observeChange(e.Kv.Name(), value, from, ev.revision)
+	ev.cause, _ = d.server.sharedState.attributeKeyChange(e.Kv.Name(), value, from, ev.revision)
 	if ev.current == nil && ev.previous == nil || !d.inScope(&ev) {
 		return
 	}
@@ -92,16 +92,16 @@ func (d *directEtcdWatch) deliverEvent(e *raft.Event) {
 }
 
 func (d *directEtcdWatch) objectVersionOf(kv *raft.KeyValue) *objectVersion {
-	v := &objectVersion{keyValue: kv, names: objectNamesFromKey(d.cache.resource, kv.Name())}
+	v := &objectVersion{keyValue: kv, identity: objectIdentityFromKey(d.cache.resource, kv.Name())}
 	if d.scope.node != "" {
-		d.cache.setNodeName(v, nil)
+		d.cache.recordPodNodeName(v, nil)
 	}
 	return v
 }
 
 func (d *directEtcdWatch) stop() {
 	d.closed = true
-	d.timer.Stop()
+	d.timeoutTimer.Stop()
 	if d.cancel != nil {
 		d.cancel()
 	}

@@ -50,8 +50,8 @@ func (s *Server) whenInformerSynced(informer **watchCache, r *api.Resource, next
 	next()
 }
 
-// discover responds with the server's release and its custom resources.
-func (s *Server) discover(call *hardware.Call) {
+// replyWithDiscoveryInfo responds with the server's release and its custom resources.
+func (s *Server) replyWithDiscoveryInfo(call *hardware.Call) {
 	s.whenInformerSynced(&s.discoveryState.crdCache, api.CustomResourceDefinitions, func() {
 		call.Reply(&api.Response{Status: 200, Release: s.release,
 			CustomResources: s.customResources(), CRDsNotSynced: s.discoveryState.crdCache.listRevision == 0})
@@ -87,7 +87,7 @@ func (s *Server) serveDiscovery(call *hardware.Call, r *api.Request, t discovery
 	s.whenInformerSynced(&c.crdCache, api.CustomResourceDefinitions, func() {
 		s.whenInformerSynced(&c.apiServices, api.APIServices, func() {
 			s.scope.GoInline("request", func(p *sim.Proc) {
-				call.Reply(c.builtinCatalog.WithExtensions(s.customResources(), s.aggregatedAPIServices(p)).Serve(t, r.Accept, address))
+				call.Reply(c.builtinCatalog.WithAPIExtensions(s.customResources(), s.aggregatedAPIServices(p)).Serve(t, r.Accept, address))
 			})
 		})
 	})

@@ -29,10 +29,10 @@ const (
 )
 
 type endpointReconciler struct {
-	server  *Server
-	stopped bool
-	busy    bool // a reconciliation is in progress; shutdown waits for it
-	idle    sim.Signal
+	server              *Server
+	stopped             bool
+	reconciling         bool // a reconciliation is in progress; shutdown waits for it
+	reconcileDoneSignal sim.Signal
 }
 
 // run waits until the server is ready and then reconciles the endpoints once per endpointReconcileInterval.
@@ -55,12 +55,12 @@ func (e *endpointReconciler) syncOnce(p *sim.Proc) {
 	if e.stopped {
 		return
 	}
-	e.busy = true
+	e.reconciling = true
 	if e.ensureService(p) == nil && e.server.renewLeaseKey(p, masterLeasePrefix+e.server.options.advertiseAddress) == nil {
 		_ = e.reconcile(p) // a failure is retried in the next interval
 	}
-	e.busy = false
-	e.idle.Broadcast()
+	e.reconciling = false
+	e.reconcileDoneSignal.Broadcast()
 }
 
 // runPeerLease periodically renews the etcd key through which other API servers find this one
@@ -246,8 +246,8 @@ func (e *endpointReconciler) ensureService(p *sim.Proc) error {
 func (e *endpointReconciler) removeSelf(p *sim.Proc) {
 	e.stopped = true
 	e.server.runShutdownHook(p, "leave endpoints", func(p *sim.Proc) {
-		for e.busy {
-			e.idle.Wait(p, sim.NoTimeout)
+		for e.reconciling {
+			e.reconcileDoneSignal.Wait(p, sim.NoTimeout)
 		}
 		if e.server.deleteLeaseKey(p, masterLeasePrefix+e.server.options.advertiseAddress) == nil {
 			_ = e.reconcile(p) // best effort: the server is exiting and cannot retry

@@ -16,15 +16,15 @@ type eventLeaseManager struct {
 	expires             sim.Time
 }
 
-// maxLeaseUses is the maximum number of objects that share one etcd lease (lease_manager.go
+// maxObjectsPerLease is the maximum number of objects that share one etcd lease (lease_manager.go
 // defaultLeaseMaxObjectCount).
-const maxLeaseUses = 1000
+const maxObjectsPerLease = 1000
 
 // getLeaseID returns the ID of an etcd lease that lasts at least --event-ttl.
 func (l *eventLeaseManager) getLeaseID(p *sim.Proc, q *request) (int64, error) {
 	ttl := l.server.options.eventTTL
 	now := p.Now()
-	if l.leaseID != 0 && l.attachedObjectCount < maxLeaseUses && now.Add(ttl) <= l.expires {
+	if l.leaseID != 0 && l.attachedObjectCount < maxObjectsPerLease && now.Add(ttl) <= l.expires {
 		l.attachedObjectCount++
 		return l.leaseID, nil
 	}

@@ -20,9 +20,9 @@ import (
 // PodDisruptionBudget can reject.
 
 const (
-	// evictionTries and evictionRetryDelay mirror upstream's EvictionsRetry backoff.
-	evictionTries      = 20
-	evictionRetryDelay = 500 * time.Millisecond
+	// maxEvictionAttempts and evictionRetryDelay mirror upstream's EvictionsRetry backoff.
+	maxEvictionAttempts = 20
+	evictionRetryDelay  = 500 * time.Millisecond
 	// maxDisruptedPods is the maximum number of evictions that the disruption controller has not yet confirmed
 	// (upstream's MaxDisruptedPodSize).
 	maxDisruptedPods       = 2000
@@ -69,7 +69,7 @@ func (e *evictionRequest) run(p *sim.Proc) error {
 		terminal := e.pod.Status.Phase != corev1.PodPending || e.pod.DeletionTimestamp != nil
 		err := e.delete(p, !terminal)
 		if !apierrors.IsConflict(err) || e.options.Preconditions != nil && e.options.Preconditions.ResourceVersion != nil ||
-			try == evictionTries-1 {
+			try == maxEvictionAttempts-1 {
 			return err
 		}
 		p.Sleep(evictionRetryDelay)
@@ -89,7 +89,7 @@ func (e *evictionRequest) run(p *sim.Proc) error {
 	}
 	err = e.delete(p, guarded)
 	if guarded && apierrors.IsConflict(err) {
-		return pdbPendingError(pdb.Name)
+		return pdbNotSyncedError(pdb.Name)
 	}
 	return err
 }
@@ -127,7 +127,7 @@ func (e *evictionRequest) findPDB(p *sim.Proc) (*policyv1.PodDisruptionBudget, e
 		User: loopbackUser, UserAgent: e.UserAgent})
 	list.deadline = e.deadline
 	list.traceCause = e.traceCause
-	list.mutating = true
+	list.isMutating = true
 	found, err := list.list(p)
 	if err != nil {
 		return nil, err
@@ -198,7 +198,7 @@ func (e *evictionRequest) decrementAllowedDisruptions(p *sim.Proc, pdb *policyv1
 // emitRefusal records a refused eviction in the trace. Clients retry repeatedly, so only a pod's first refusal is a
 // story-level event.
 func (e *evictionRequest) emitRefusal(pdb *policyv1.PodDisruptionBudget) {
-	event := sim.Event{Level: sim.LevelStory, Reason: "EvictionRefused", Machine: e.Machine, Component: e.requesterComponentName(),
+	event := sim.Event{Level: sim.LevelSignificant, Reason: "EvictionRefused", Machine: e.Machine, Component: e.requesterComponentName(),
 		Object: api.TraceObjectName(e.pod), Related: api.TraceObjectName(pdb), Cause: e.traceCause,
 		Details: sim.Details{Count: int64(pdb.Status.CurrentHealthy), Total: int64(pdb.Status.DesiredHealthy)}}
 	reported := e.server.sharedState.refusedEvictions
@@ -216,7 +216,7 @@ func (e *evictionRequest) checkPDB(pdb *policyv1.PodDisruptionBudget) error {
 	status := &pdb.Status
 	switch {
 	case status.ObservedGeneration < pdb.Generation:
-		return pdbPendingError(pdb.Name)
+		return pdbNotSyncedError(pdb.Name)
 	case status.DisruptionsAllowed < 0:
 		return apierrors.NewForbidden(group, pdb.Name, fmt.Errorf("pdb disruptions allowed is negative"))
 	case len(status.DisruptedPods) > maxDisruptedPods:
@@ -242,9 +242,9 @@ func (e *evictionRequest) checkPDB(pdb *policyv1.PodDisruptionBudget) error {
 	return err
 }
 
-// pdbPendingError returns the transient 429 error used when the disruption controller has not yet processed the PDB or
+// pdbNotSyncedError returns the transient 429 error used when the disruption controller has not yet processed the PDB or
 // the pod has changed.
-func pdbPendingError(budget string) error {
+func pdbNotSyncedError(budget string) error {
 	err := apierrors.NewTooManyRequests(evictionRefusedMessage, evictionRetryAfterSeconds)
 	err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause,
 		Message: fmt.Sprintf("The disruption budget %s is still being processed by the server.", budget)}}
@@ -286,7 +286,7 @@ func (e *evictionRequest) delete(p *sim.Proc, guarded bool) error {
 		}
 		r.Preconditions = &pre
 	}
-	if e.server.release.DisruptionTargetPodState && !e.DryRun {
+	if e.server.release.SetsDisruptionTargetCondition && !e.DryRun {
 		marked, err := del.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 			if err := del.checkPreconditions(existing); err != nil {
 				return updateAction{}, err

@@ -68,12 +68,12 @@ func (s *Server) metrics() *api.Response {
 			stored[c.resource.GroupResource().String()] = len(c.objects)
 		}
 	}
-	return &api.Response{Status: 200, Release: s.release, Body: s.versionJSON(), ObjectCounts: stored}
+	return &api.Response{Status: 200, Release: s.release, Body: s.versionJSON(), WatchCacheObjectCounts: stored}
 }
 
-// put handles a PUT from an external client. It creates a missing object if the resource allows that
+// updateOrCreate handles a PUT from an external client. It creates a missing object if the resource allows that
 // (AllowCreateOnUpdate in pkg/registry/*/strategy.go, v1.36) and the user is authorized to.
-func (q *request) put(p *sim.Proc) (*api.Response, error) {
+func (q *request) updateOrCreate(p *sim.Proc) (*api.Response, error) {
 	fresh := q.Object.DeepCopyObject().(api.Object)
 	resp, err := q.updateObject(p)
 	creates := slices.Contains([]*api.Resource{api.Endpoints, api.Events, api.Leases, api.LimitRanges, api.Services,
@@ -122,7 +122,7 @@ func (s *Server) whenWatchCacheSynced(r *api.Resource, next func()) {
 // onCRDChanged closes the watches of a custom resource whose CRD was deleted or has a new spec.
 func (s *Server) onCRDChanged(ev *cacheEvent) {
 	c := s.discoveryState.crdCache
-	g := s.crdState.registries[schema.ParseGroupResource(ev.objectNamesFor(c.resource).name)]
+	g := s.crdState.registries[schema.ParseGroupResource(ev.objectIdentityFor(c.resource).name)]
 	if g != nil && g.cache != nil && ev.previous != nil &&
 		(ev.current == nil || c.decodeObject(ev.current).GetGeneration() != c.decodeObject(ev.previous).GetGeneration()) {
 		g.cache.watchers.closeAll()

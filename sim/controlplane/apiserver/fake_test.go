@@ -273,14 +273,14 @@ func (b *serverFixture) start(argv ...string) {
 	argv = append([]string{"--etcd-servers=https://127.0.0.1:2379", "--service-cluster-ip-range=10.96.0.0/12",
 		"--authorization-mode=Node,RBAC"}, argv...)
 	b.server = b.datacenter.Machine("cp-1").StartProcess("kube-apiserver", func(p *hardware.Process) {
-		b.sharedState.start(p, b.release, argv)
+		b.sharedState.startServer(p, b.release, argv)
 	})
 }
 
 // waitReady runs the simulation until the server has started, and requires that it is ready.
 func (b *serverFixture) waitReady() *serverFixture {
 	b.advanceBy(6 * time.Second)
-	require.True(b.t, b.server.PublishedView().(*ObservableState).Ready(), "the server is ready after six seconds")
+	require.True(b.t, b.server.ObservableState().(*ObservableState).Ready(), "the server is ready after six seconds")
 	return b
 }
 

@@ -28,9 +28,9 @@ type selectorFilter struct {
 }
 
 type fieldRequirement struct {
-	value   func(api.Object) string
-	wanted  string
-	negated bool
+	getField    func(api.Object) string
+	wantedValue string
+	negated     bool
 }
 
 // newFilter splits a request's selectors into a scope, for an exact namespace, name or node, and a filter for the rest.
@@ -54,7 +54,7 @@ func newFilter(r *api.Request) (f selectorFilter, scope selectorScope, err error
 		f.fields = append(f.fields, fieldRequirement{value, req.Value, req.Operator == selection.NotEquals})
 	}
 	if scope.node != "" && scope.name != "" { // watchers are not indexed by both name and node, so filter on the node instead
-		f.fields = append(f.fields, fieldRequirement{value: podFieldGetter("spec.nodeName"), wanted: scope.node})
+		f.fields = append(f.fields, fieldRequirement{getField: podFieldGetter("spec.nodeName"), wantedValue: scope.node})
 		scope.node = ""
 	}
 	return f, scope, nil
@@ -93,7 +93,7 @@ func (f *selectorFilter) matchesObject(obj api.Object) bool {
 		return false
 	}
 	for i := range f.fields {
-		if req := &f.fields[i]; (req.value(obj) == req.wanted) == req.negated {
+		if req := &f.fields[i]; (req.getField(obj) == req.wantedValue) == req.negated {
 			return false
 		}
 	}

@@ -30,15 +30,15 @@ const etcdProbeKey = "/registry/health"
 // etcdCheck is one of the server's two etcd health checks, each with its own client. It performs a linearizable read at
 // most once per half of its timeout, and returns the last result in between.
 type etcdCheck struct {
-	name             string
-	server           *Server
-	client           etcdClient
-	timeout          time.Duration
-	nextReadAt       sim.Time // earliest time of the next read
-	lastErr          error
-	lastReadAt       sim.Time    // start time of the read that produced lastErr
-	skippedWhileIdle bool        // the check is assumed to pass, so periodic callers may skip it until Resume
-	failureCause     sim.EventID // trace event that caused the last failure
+	name           string
+	server         *Server
+	client         etcdClient
+	timeout        time.Duration
+	nextReadAt     sim.Time // earliest time of the next read
+	lastErr        error
+	lastReadAt     sim.Time    // start time of the read that produced lastErr
+	assumedPassing bool        // the check is assumed to pass, so periodic callers may skip it until Resume
+	failureCause   sim.EventID // trace event that caused the last failure
 }
 
 // Resume accounts for the checks that were skipped while the cluster was idle. Their number depends on all callers, so
@@ -46,13 +46,13 @@ type etcdCheck struct {
 func (c *etcdCheck) Resume() {
 	now := c.server.kernel.Now()
 	if now.Sub(c.lastReadAt) > 2*c.timeout {
-		c.client.AdvanceRoundRobin(c.server.random.IntN(etcdRoundRobinModulus))
+		c.client.AdvanceRoundRobin(c.server.random.IntN(etcdMemberCountMultiple))
 	}
-	c.skippedWhileIdle, c.lastReadAt = false, now
+	c.assumedPassing, c.lastReadAt = false, now
 }
 
-// etcdRoundRobinModulus is divisible by every realistic number of etcd members.
-const etcdRoundRobinModulus = 2520
+// etcdMemberCountMultiple is divisible by every realistic number of etcd members.
+const etcdMemberCountMultiple = 2520
 
 func (c *etcdCheck) run(p *sim.Proc) error {
 	now := p.Now()
@@ -68,8 +68,8 @@ func (c *etcdCheck) run(p *sim.Proc) error {
 		err, c.failureCause = fmt.Errorf("error getting data from etcd: %w", err), p.Kernel().Cause()
 	}
 	if now >= c.lastReadAt {
-		if regular := now.Sub(c.lastReadAt) <= 2*c.timeout; regular && err == nil && !c.skippedWhileIdle {
-			c.skippedWhileIdle = true
+		if regular := now.Sub(c.lastReadAt) <= 2*c.timeout; regular && err == nil && !c.assumedPassing {
+			c.assumedPassing = true
 			c.server.process.Machine().Datacenter().ResumeCheckerOnWake(c)
 		}
 		c.lastErr, c.lastReadAt = err, now
@@ -201,37 +201,37 @@ func (s *Server) runHealthChecks(p *sim.Proc, q healthQuery) *api.Response {
 	return &api.Response{Status: 200, Body: text.String() + q.endpoint + " check passed\n"}
 }
 
-// checkResult is the name and result of one health check.
-type checkResult struct {
+// healthCheckResult is the name and result of one health check.
+type healthCheckResult struct {
 	name string
 	err  error
 }
 
 // healthCheckResults returns an endpoint's checks in order, given the results of the two etcd checks.
-func (s *Server) healthCheckResults(endpoint string, etcd, readiness error) []checkResult {
-	list := []checkResult{{"ping", nil}, {"log", nil}}
+func (s *Server) healthCheckResults(endpoint string, etcd, readiness error) []healthCheckResult {
+	list := []healthCheckResult{{"ping", nil}, {"log", nil}}
 	if endpoint != "readyz" {
-		list = append(list, checkResult{"loopback-serving-certificate", nil})
+		list = append(list, healthCheckResult{"loopback-serving-certificate", nil})
 	}
-	list = append(list, checkResult{s.etcdHealth.name, etcd})
+	list = append(list, healthCheckResult{s.etcdHealth.name, etcd})
 	if endpoint == "readyz" {
-		list = append(list, checkResult{s.etcdReadiness.name, readiness}, checkResult{"informer-sync", s.checkInformerSync()})
+		list = append(list, healthCheckResult{s.etcdReadiness.name, readiness}, healthCheckResult{"informer-sync", s.checkInformerSync()})
 	}
 	for _, hook := range postStartHooks {
 		if hook == priorityClassesHookName && endpoint == "readyz" && !s.rbacBootstrapped {
-			list = append(list, checkResult{postStartHookPrefix + rbacRolesHookName, errHookUnfinished})
+			list = append(list, healthCheckResult{postStartHookPrefix + rbacRolesHookName, errHookUnfinished})
 		}
-		list = append(list, checkResult{postStartHookPrefix + hook, s.checkPostStartHook(hook)})
+		list = append(list, healthCheckResult{postStartHookPrefix + hook, s.checkPostStartHook(hook)})
 		if hook == "kube-apiserver-autoregistration" {
-			list = append(list, checkResult{autoregisterCheck, s.checkPostStartHook(hook)})
+			list = append(list, healthCheckResult{autoregisterCheck, s.checkPostStartHook(hook)})
 		}
 	}
 	if endpoint == "readyz" {
 		var stopping error
 		if s.terminating {
-			stopping = errTerminating
+			stopping = errShuttingDown
 		}
-		list = append(list, checkResult{"shutdown", stopping})
+		list = append(list, healthCheckResult{"shutdown", stopping})
 	}
 	return list
 }
@@ -245,7 +245,7 @@ func (s *Server) checkInformerSync() error {
 
 var (
 	errHookUnfinished = errors.New("not finished")
-	errTerminating    = errors.New("process is shutting down")
+	errShuttingDown   = errors.New("process is shutting down")
 )
 
 func (s *Server) checkPostStartHook(hook string) error {

@@ -113,15 +113,15 @@ func TestSkippedHealthChecksCountAsPerformed(t *testing.T) {
 		b.advanceBy(time.Second)
 	}
 	b.advanceBy(10 * time.Minute)
-	view, ok := b.server.PublishedView().(*ObservableState)
+	view, ok := b.server.ObservableState().(*ObservableState)
 	require.True(t, ok)
 	require.Less(t, view.LastEtcdCheckTime(), b.kernel.Now().Add(-9*time.Minute))
-	b.datacenter.WakeCheckers()
+	b.datacenter.WakePeriodicCheckers()
 	require.Equal(t, b.kernel.Now(), view.LastEtcdCheckTime())
 	require.True(t, view.Ready())
 	require.Len(t, b.etcd.roundRobinAdvances, 2)
 	require.NotEqual(t, b.etcd.roundRobinAdvances[0], b.etcd.roundRobinAdvances[1])
 	b.getPath("/readyz")
-	b.datacenter.WakeCheckers()
+	b.datacenter.WakePeriodicCheckers()
 	require.Len(t, b.etcd.roundRobinAdvances, 2, "nothing was left out in between")
 }

@@ -18,10 +18,10 @@ import (
 // thousandths of it. Measured on three-node control planes: the port opens after 0.2s, the first responses come after
 // 1.4s of 2.9s, and requests get 403 until shortly before the end.
 const (
-	minStartupDuration, maxStartupDuration               = 2800 * time.Millisecond, 4750 * time.Millisecond
-	portOpenStartupPermille                              = 60
-	servingStartupPermilleMin, servingStartupPermilleMax = 420, 560
-	rbacStartupPermilleMin, rbacStartupPermilleMax       = 640, 920
+	minStartupDuration, maxStartupDuration           = 2800 * time.Millisecond, 4750 * time.Millisecond
+	portOpenStartupPermille                          = 60
+	servingStartMinPermille, servingStartMaxPermille = 420, 560
+	rbacReadyMinPermille, rbacReadyMaxPermille       = 640, 920
 	// shutdownHookTimeout limits each pre-shutdown hook to twice the endpoint interval (kubernetesservice/controller.go
 	// Stop).
 	shutdownHookTimeout         = 20 * time.Second
@@ -49,8 +49,8 @@ func (s *Server) run(p *sim.Proc) {
 	// time spent waiting for etcd does not count toward startup
 	began += connected - began.Add(pace*portOpenStartupPermille/1000)
 	s.buildRegistries()
-	serve := servingStartupPermilleMin + s.random.Int64N(servingStartupPermilleMax-servingStartupPermilleMin)
-	roles := rbacStartupPermilleMin + s.random.Int64N(rbacStartupPermilleMax-rbacStartupPermilleMin)
+	serve := servingStartMinPermille + s.random.Int64N(servingStartMaxPermille-servingStartMinPermille)
+	roles := rbacReadyMinPermille + s.random.Int64N(rbacReadyMaxPermille-rbacReadyMinPermille)
 	p.Sleep(untilMilestone(serve))
 	s.rbacEnabled = slices.Contains(s.options.authorizationMode, "RBAC")
 	s.rbacSynced = !s.rbacEnabled
@@ -163,8 +163,8 @@ func (s *Server) terminate() {
 		for _, c := range s.caches {
 			c.watchers.closeAll()
 		}
-		for deadline := p.Now().Add(s.options.requestTimeout); s.inflight > 0 && p.Now() < deadline; {
-			s.idleSignal.Wait(p, deadline.Sub(p.Now()))
+		for deadline := p.Now().Add(s.options.requestTimeout); s.inflightRequestCount > 0 && p.Now() < deadline; {
+			s.requestsDrainedSignal.Wait(p, deadline.Sub(p.Now()))
 		}
 		if s.http != nil {
 			s.http.Close()

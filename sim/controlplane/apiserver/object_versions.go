@@ -15,21 +15,21 @@ import (
 type objectVersion struct {
 	keyValue *raft.KeyValue
 	object   api.Object
-	names    *objectNames // nil for Events
-	refCount int32        // number of watch caches in which this is the object's current version
+	identity *objectIdentity // nil for Events
+	refCount int32           // number of watch caches in which this is the object's current version
 }
 
-// objectNames holds the identifiers of an object and is shared by its versions. For Events, which are the most numerous
+// objectIdentity holds the identifiers of an object and is shared by its versions. For Events, which are the most numerous
 // objects and rarely watched, it is computed on demand.
-type objectNames struct {
+type objectIdentity struct {
 	namespace, name string
 	traceName       string // the object's name in trace events
 	node            string // a pod's spec.nodeName
 }
 
-func objectNamesFromKey(r *api.Resource, key string) *objectNames {
+func objectIdentityFromKey(r *api.Resource, key string) *objectIdentity {
 	namespace, name := splitKey(r, key)
-	n := &objectNames{traceName: api.TraceNameForResource(r, namespace, name)}
+	n := &objectIdentity{traceName: api.TraceNameForResource(r, namespace, name)}
 	at := len(n.traceName) - len(name) // namespace and name are substrings of the trace name, which saves allocations
 	n.name = n.traceName[at:]
 	if namespace != "" {
@@ -38,8 +38,8 @@ func objectNamesFromKey(r *api.Resource, key string) *objectNames {
 	return n
 }
 
-// asDecodeBase returns the version as a base for incrementally decoding the next one. It is empty if v has not been decoded.
-func (v *objectVersion) asDecodeBase() api.StoredObject {
+// asStoredObject returns the version as a base for incrementally decoding the next one. It is empty if v has not been decoded.
+func (v *objectVersion) asStoredObject() api.StoredObject {
 	if v == nil || v.object == nil {
 		return api.StoredObject{}
 	}
@@ -55,41 +55,41 @@ type cacheEvent struct {
 	cause    sim.EventID
 }
 
-// objectNamesFor returns the names of the changed object, which belongs to resource r.
-func (ev *cacheEvent) objectNamesFor(r *api.Resource) *objectNames {
+// objectIdentityFor returns the names of the changed object, which belongs to resource r.
+func (ev *cacheEvent) objectIdentityFor(r *api.Resource) *objectIdentity {
 	if ev.current != nil {
-		return ev.current.objectNamesFor(r)
+		return ev.current.objectIdentityFor(r)
 	}
-	return ev.previous.objectNamesFor(r)
+	return ev.previous.objectIdentityFor(r)
 }
 
-func (v *objectVersion) objectNamesFor(r *api.Resource) *objectNames {
-	if v.names != nil {
-		return v.names
+func (v *objectVersion) objectIdentityFor(r *api.Resource) *objectIdentity {
+	if v.identity != nil {
+		return v.identity
 	}
-	return objectNamesFromKey(r, v.keyValue.Name())
+	return objectIdentityFromKey(r, v.keyValue.Name())
 }
 
-// revisionEntry holds the versions and watch events that a cache built for one revision.
-type revisionEntry struct {
+// cachedObjectChange holds the versions and watch events that a cache built for one revision.
+type cachedObjectChange struct {
 	current, previous *objectVersion
 	revision          int64
 	cause             sim.EventID
 	watchEvents       [3]*api.WatchEvent // the Added, Modified and Deleted watch events, in that order
 }
 
-// revisionCache shares the entries of recent revisions between watch caches. It is indexed by revision modulo its
+// sharedChangeCache shares the entries of recent revisions between watch caches. It is indexed by revision modulo its
 // length.
-type revisionCache []revisionEntry
+type sharedChangeCache []cachedObjectChange
 
-// minRevisionCacheSize and maxRevisionCacheSize bound the length of a revisionCache. A heuristic: API servers see a change
+// minChangeCacheSize and maxChangeCacheSize bound the length of a sharedChangeCache. A heuristic: API servers see a change
 // within milliseconds of each other, and etcd commits a few thousand per second.
-const minRevisionCacheSize, maxRevisionCacheSize = 1 << 6, 1 << 9
+const minChangeCacheSize, maxChangeCacheSize = 1 << 6, 1 << 9
 
-func (m *revisionCache) entryFor(revision int64) *revisionEntry {
-	for revision >= int64(len(*m)) && len(*m) < maxRevisionCacheSize {
+func (m *sharedChangeCache) entryFor(revision int64) *cachedObjectChange {
+	for revision >= int64(len(*m)) && len(*m) < maxChangeCacheSize {
 		old := *m
-		*m = make(revisionCache, max(2*len(old), minRevisionCacheSize))
+		*m = make(sharedChangeCache, max(2*len(old), minChangeCacheSize))
 		for i := range old {
 			if r := old[i].revision; r != 0 {
 				(*m)[r&int64(len(*m)-1)] = old[i]
@@ -100,7 +100,7 @@ func (m *revisionCache) entryFor(revision int64) *revisionEntry {
 }
 
 // objectVersionFor returns the shared objectVersion for kv. known holds the object's names, or is nil if they must be computed.
-func (m *revisionCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue, known *objectNames) *objectVersion {
+func (m *sharedChangeCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue, known *objectIdentity) *objectVersion {
 	made := m.entryFor(kv.ModRevision)
 	if v := made.current; v != nil && v.keyValue == kv {
 		return v
@@ -109,19 +109,19 @@ func (m *revisionCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue, kno
 	switch {
 	case r == api.Events:
 	case known == nil:
-		v.names = objectNamesFromKey(r, kv.Name())
+		v.identity = objectIdentityFromKey(r, kv.Name())
 	default:
-		v.names = known
+		v.identity = known
 	}
 	if kv.ModRevision >= made.revision { // an older revision comes from a list and is not worth caching
-		*made = revisionEntry{current: v, revision: kv.ModRevision}
+		*made = cachedObjectChange{current: v, revision: kv.ModRevision}
 	}
 	return v
 }
 
-// sharedWatchEventPointer returns the location of the shared watch event for a change. It is already filled in if another server has
+// watchEventSlot returns the location of the shared watch event for a change. It is already filled in if another server has
 // built the event.
-func (m *revisionCache) sharedWatchEventPointer(ev *cacheEvent, slot int) **api.WatchEvent {
+func (m *sharedChangeCache) watchEventSlot(ev *cacheEvent, slot int) **api.WatchEvent {
 	made := m.entryFor(ev.revision)
 	if made.revision > ev.revision {
 		return new(*api.WatchEvent)
@@ -131,7 +131,7 @@ func (m *revisionCache) sharedWatchEventPointer(ev *cacheEvent, slot int) **api.
 	}
 	if made.revision != ev.revision || made.current != ev.current || made.previous != ev.previous ||
 		made.cause != ev.cause {
-		*made = revisionEntry{current: ev.current, previous: ev.previous, revision: ev.revision, cause: ev.cause}
+		*made = cachedObjectChange{current: ev.current, previous: ev.previous, revision: ev.revision, cause: ev.cause}
 	}
 	return &made.watchEvents[slot]
 }
@@ -149,18 +149,18 @@ func (c *watchCache) newEntry() *cacheEntry {
 	return e
 }
 
-// set makes v the current version of the entry.
-func (e *cacheEntry) set(v *objectVersion) {
-	e.release()
+// setCurrentVersion makes v the current version of the entry.
+func (e *cacheEntry) setCurrentVersion(v *objectVersion) {
+	e.releaseCurrentVersion()
 	e.current = v
 	if v != nil {
 		v.refCount++
 	}
 }
 
-// release drops the entry's reference to its version. Once no cache holds it as current, the decoded object is freed,
+// releaseCurrentVersion drops the entry's reference to its version. Once no cache holds it as current, the decoded object is freed,
 // since only a watch resuming from an older revision would need it again.
-func (e *cacheEntry) release() {
+func (e *cacheEntry) releaseCurrentVersion() {
 	if v := e.current; v != nil {
 		v.refCount--
 		if v.refCount == 0 {
@@ -194,18 +194,18 @@ func (c *watchCache) decodeObject(v *objectVersion) api.Object {
 // decodeReusingPrevious is like object, but shares unchanged fields with the previous version.
 func (c *watchCache) decodeReusingPrevious(v, previous *objectVersion) api.Object {
 	if v.object == nil {
-		v.object = c.server.decodeReusingPrevious(c.resource, v.keyValue.Value, v.keyValue.ModRevision, previous.asDecodeBase())
+		v.object = c.server.decodeReusingPrevious(c.resource, v.keyValue.Value, v.keyValue.ModRevision, previous.asStoredObject())
 	}
 	return v.object
 }
 
 // indexByNode updates the index of pods by node, so that a kubelet's list and watch never touch other nodes' pods.
 func (c *watchCache) indexByNode(e *cacheEntry, previous, current *objectVersion) {
-	if c.byNode == nil {
+	if c.podsByNode == nil {
 		return
 	}
 	if current != nil {
-		c.setNodeName(current, previous)
+		c.recordPodNodeName(current, previous)
 	}
 	was, is := nodeNameOfPod(previous), nodeNameOfPod(current)
 	c.markNodeChanged(was)
@@ -216,43 +216,43 @@ func (c *watchCache) indexByNode(e *cacheEntry, previous, current *objectVersion
 		return
 	}
 	if was != "" {
-		delete(c.byNode[was], previous.keyValue.Name())
-		if len(c.byNode[was]) == 0 {
-			delete(c.byNode, was)
+		delete(c.podsByNode[was], previous.keyValue.Name())
+		if len(c.podsByNode[was]) == 0 {
+			delete(c.podsByNode, was)
 		}
 	}
 	if is == "" {
 		return
 	}
-	on := c.byNode[is]
+	on := c.podsByNode[is]
 	if on == nil {
 		on = map[string]*cacheEntry{}
-		c.byNode[is] = on
+		c.podsByNode[is] = on
 	}
 	on[current.keyValue.Name()] = e
 }
 
-// setNodeName records a pod version's node in its names, which must not be nil.
-func (c *watchCache) setNodeName(v, previous *objectVersion) {
+// recordPodNodeName records a pod version's node in its names, which must not be nil.
+func (c *watchCache) recordPodNodeName(v, previous *objectVersion) {
 	pod, ok := c.decodeReusingPrevious(v, previous).(*corev1.Pod)
-	if ok && pod.Spec.NodeName != v.names.node {
-		named := *v.names
+	if ok && pod.Spec.NodeName != v.identity.node {
+		named := *v.identity
 		named.node = pod.Spec.NodeName
-		v.names = &named
+		v.identity = &named
 	}
 }
 
 // markNodeChanged records that the cache's latest change affects a pod on the given node.
 func (c *watchCache) markNodeChanged(node string) {
 	if node != "" {
-		c.nodeRevisions[node] = c.revision
+		c.lastRevisionByNode[node] = c.revision
 	}
 }
 
 // nodeNameOfPod returns the node that a pod version is bound to, or "".
 func nodeNameOfPod(v *objectVersion) string {
-	if v == nil || v.names == nil {
+	if v == nil || v.identity == nil {
 		return ""
 	}
-	return v.names.node
+	return v.identity.node
 }

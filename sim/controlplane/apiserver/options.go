@@ -31,7 +31,7 @@ type options struct {
 	anonymousAuth                bool
 	shutdownDelay                time.Duration
 	watchTerminationGracePeriod  time.Duration
-	livezGrace                   time.Duration
+	livezGracePeriod             time.Duration
 	notReadyTolerationSeconds    int64
 	unreachableTolerationSeconds int64
 	serviceCIDR                  string
@@ -71,7 +71,7 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 	f.IntVar(&o.defaultWatchCacheSize, "default-watch-cache-size", 100, "")
 	f.DurationVar(&o.shutdownDelay, "shutdown-delay-duration", 0, "")
 	f.DurationVar(&o.watchTerminationGracePeriod, "shutdown-watch-termination-grace-period", 0, "")
-	f.DurationVar(&o.livezGrace, "livez-grace-period", 0, "")
+	f.DurationVar(&o.livezGracePeriod, "livez-grace-period", 0, "")
 	f.Int64Var(&o.notReadyTolerationSeconds, "default-not-ready-toleration-seconds", 300, "")
 	f.Int64Var(&o.unreachableTolerationSeconds, "default-unreachable-toleration-seconds", 300, "")
 	f.StringVar(&o.serviceCIDR, "service-cluster-ip-range", "10.0.0.0/24", "")

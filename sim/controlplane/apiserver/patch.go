@@ -39,7 +39,7 @@ func (q *request) checkPatch() error {
 	if q.Resource.Definition == nil {
 		accepted = append(accepted, string(types.StrategicMergePatchType))
 	}
-	if q.server.release.Minor >= serverSideApplyMinor {
+	if q.server.release.Minor >= serverSideApplyFirstMinor {
 		accepted = append(accepted, string(types.ApplyYAMLPatchType))
 	}
 	if !slices.Contains(accepted, string(q.PatchType)) {
@@ -67,7 +67,7 @@ func (q *request) checkPatch() error {
 // existing.
 func (q *request) patchedObject(existing api.Object) (next api.Object, err error) {
 	defer recoverPatchPanic(&err)
-	existing = q.Resource.InVersion(existing)
+	existing = q.Resource.ConvertCustomObject(existing)
 	next = q.Resource.New()
 	if q.Subresource == "scale" {
 		next = api.ScaleSubresource().New()
@@ -85,7 +85,7 @@ func (q *request) patchedObject(existing api.Object) (next api.Object, err error
 	if err != nil {
 		return nil, err
 	}
-	return q.finishPatch(next)
+	return q.checkAndConvertPatched(next)
 }
 
 // recoverPatchPanic converts a panic into a 500 error. The patch libraries panic on some malformed patches, which a
@@ -96,14 +96,14 @@ func recoverPatchPanic(err *error) {
 	}
 }
 
-// finishPatch checks the name of a patched object and converts it to the storage version.
-func (q *request) finishPatch(next api.Object) (api.Object, error) {
+// checkAndConvertPatched checks the name of a patched object and converts it to the storage version.
+func (q *request) checkAndConvertPatched(next api.Object) (api.Object, error) {
 	if err := q.checkName(next); err != nil || q.VersionView == nil || q.Subresource == "scale" {
 		return next, err
 	}
 	read, err := q.VersionView.ToStorage(next)
 	if err == nil && q.validatesFields() {
-		err = q.handleStrictErrors(read.StrictErrors, nil)
+		err = q.handleStrictDecodingErrors(read.StrictErrors, nil)
 	}
 	if err != nil {
 		return nil, invalidPatch(string(q.Patch), err)
@@ -169,7 +169,7 @@ func (q *request) strategicMergePatch(existing, next api.Object) error {
 	if strict, unknown := runtime.AsStrictDecodingError(err); unknown {
 		strictErrs, err = append(strictErrs, strict.Errors()...), nil
 	}
-	if err = q.handleStrictErrors(strictErrs, err); err != nil {
+	if err = q.handleStrictDecodingErrors(strictErrs, err); err != nil {
 		return invalidPatch(fmt.Sprintf("%+v", patch), err)
 	}
 	return nil
@@ -218,7 +218,7 @@ func (q *request) patchAsJSON(existing, next api.Object) error {
 	if err == nil && is.Kind != "" && is.Version != "" && is != was && is != q.Resource.GVK {
 		err = fmt.Errorf("no kind %q is registered for version %q", is.Kind, is.GroupVersion())
 	}
-	if err = q.handleStrictErrors(append(strictErrs, unknown...), err); err != nil {
+	if err = q.handleStrictDecodingErrors(append(strictErrs, unknown...), err); err != nil {
 		return invalidPatch(string(document), err)
 	}
 	return nil
@@ -283,9 +283,9 @@ func (q *request) decodeJSON(text []byte, into any) (strictErrs []error, err err
 	return nil, kjson.UnmarshalCaseSensitivePreserveInts(text, into)
 }
 
-// handleStrictErrors returns the decoding error, if any. Unknown or duplicate fields are an error under strict field
+// handleStrictDecodingErrors returns the decoding error, if any. Unknown or duplicate fields are an error under strict field
 // validation and become warnings otherwise.
-func (q *request) handleStrictErrors(strictErrs []error, decoding error) error {
+func (q *request) handleStrictDecodingErrors(strictErrs []error, decoding error) error {
 	switch {
 	case decoding != nil || len(strictErrs) == 0:
 		return decoding

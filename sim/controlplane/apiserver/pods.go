@@ -48,7 +48,7 @@ func (q *request) bindPod(p *sim.Proc) (*api.Response, error) {
 		pod := &next
 		pod.Spec.NodeName = binding.Target.Name
 		// feature gate ClearingNominatedNodeNameAfterBinding: beta in v1.35
-		if q.server.release.Minor >= podTopologyLabelsMinor {
+		if q.server.release.Minor >= podTopologyLabelsFirstMinor {
 			pod.Status.NominatedNodeName = ""
 		}
 		if len(binding.Annotations) > 0 {
@@ -123,7 +123,7 @@ func (q *request) fillCustomResourceScale(u *unstructured.Unstructured, scale *a
 	if err != nil {
 		return asStatus(err)
 	}
-	if !found && !q.mutating {
+	if !found && !q.isMutating {
 		return apierrors.NewInternalError(fmt.Errorf("the spec replicas field %q does not exist", paths.SpecReplicasPath))
 	}
 	// 0 until the status has been written
@@ -160,7 +160,7 @@ func (q *request) updateScale(p *sim.Proc) (*api.Response, error) {
 			return updateAction{}, err
 		}
 		o = q.trackFieldOwnership(existing)
-		wanted, err := q.desiredWithOwnership(o, existing, scale)
+		wanted, err := q.desiredObjectWithManagedFields(o, existing, scale)
 		if err != nil {
 			return updateAction{}, err
 		}
@@ -185,7 +185,7 @@ func (q *request) updateScale(p *sim.Proc) (*api.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.recordOwnership(o, stored)
+	q.recordFieldOwnership(o, stored)
 	answer, err := q.scaleOf(stored)
 	return &api.Response{Object: answer, Status: 200}, err
 }

@@ -178,14 +178,14 @@ func (q *request) admitPodSecurityLabels(ns, old *corev1.Namespace) error {
 	stricter := security.CompareLevels(now.Enforce.Level, was.Enforce.Level) > 0 ||
 		now.Enforce.Version != was.Enforce.Version && now.Enforce.Level != security.LevelPrivileged
 	if old != nil && stricter {
-		q.warnings = append(q.warnings, q.server.existingPodWarnings(ns.Name, now.Enforce)...)
+		q.warnings = append(q.warnings, q.server.namespacePodSecurityWarnings(ns.Name, now.Enforce)...)
 	}
 	return nil
 }
 
-// existingPodWarnings returns warnings for the pods in a namespace that violate a Pod Security level, grouped by
+// namespacePodSecurityWarnings returns warnings for the pods in a namespace that violate a Pod Security level, grouped by
 // reason.
-func (s *Server) existingPodWarnings(namespace string, level security.LevelVersion) []string {
+func (s *Server) namespacePodSecurityWarnings(namespace string, level security.LevelVersion) []string {
 	c := s.registryOf(api.Pods).cache
 	if c == nil {
 		return nil

@@ -22,10 +22,10 @@ import (
 // another machine.
 type haFixture struct {
 	*serverFixture
-	members map[string]*hardware.Process
-	servers map[string]*hardware.Process
-	exits   map[string]hardware.ExitStatus
-	exitsAt map[string]sim.Time
+	members      map[string]*hardware.Process
+	servers      map[string]*hardware.Process
+	exitStatuses map[string]hardware.ExitStatus
+	exitTimes    map[string]sim.Time
 }
 
 func newHAFixture(t testing.TB, n int) *haFixture {
@@ -34,7 +34,7 @@ func newHAFixture(t testing.TB, n int) *haFixture {
 	config := hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}
 	pl := &haFixture{serverFixture: &serverFixture{t: t, kernel: k, datacenter: hardware.New(k, config), release: api.ReleaseOf(api.DefaultMinor)},
 		members: map[string]*hardware.Process{}, servers: map[string]*hardware.Process{},
-		exits: map[string]hardware.ExitStatus{}, exitsAt: map[string]sim.Time{}}
+		exitStatuses: map[string]hardware.ExitStatus{}, exitTimes: map[string]sim.Time{}}
 	pl.sharedState = NewSharedState(k)
 	for i := range n {
 		pl.datacenter.AddMachine(hardware.MachineSpec{Name: fmt.Sprintf("cp-%d", i+1), FsyncLatency: time.Millisecond}).PowerOn()
@@ -75,7 +75,7 @@ func (pl *haFixture) startServer(i int, argv ...string) *hardware.Process {
 	p := pl.datacenter.Machine(name).StartProcess("kube-apiserver", func(p *hardware.Process) {
 		pl.sharedState.Main(p, argv, pl.release.Version())
 	})
-	p.Wait(pl.kernel.Root(), func(s hardware.ExitStatus) { pl.exits[name], pl.exitsAt[name] = s, pl.kernel.Now() })
+	p.Wait(pl.kernel.Root(), func(s hardware.ExitStatus) { pl.exitStatuses[name], pl.exitTimes[name] = s, pl.kernel.Now() })
 	pl.servers[name] = p
 	return p
 }
@@ -88,7 +88,7 @@ func (pl *haFixture) clientOf(name string) api.Client {
 // leader returns the machine of the etcd leader, or "".
 func (pl *haFixture) leader() string {
 	for _, name := range pl.machineNames() {
-		if s, ok := pl.members[name].PublishedView().(*raft.Server); ok && s.Role() == "leader" {
+		if s, ok := pl.members[name].ObservableState().(*raft.Server); ok && s.Role() == "leader" {
 			return name
 		}
 	}
@@ -107,16 +107,16 @@ func (pl *haFixture) loseQuorum() string {
 	return survivor
 }
 
-// timedResult is the outcome and duration of an asynchronous request.
-type timedResult struct {
+// timedResponse is the outcome and duration of an asynchronous request.
+type timedResponse struct {
 	took time.Duration
 	err  error
 	done bool
 	resp *api.Response
 }
 
-func (pl *haFixture) send(c api.Client, r *api.Request) *timedResult {
-	began, result := pl.kernel.Now(), &timedResult{}
+func (pl *haFixture) send(c api.Client, r *api.Request) *timedResponse {
+	began, result := pl.kernel.Now(), &timedResponse{}
 	c.Start(r, func(resp *api.Response, err error) {
 		result.took = pl.kernel.Now().Sub(began)
 		result.err = err
@@ -133,7 +133,7 @@ func TestThreeServersShareOneStore(t *testing.T) {
 	}
 	pl.advanceBy(8 * time.Second)
 	for _, name := range pl.machineNames() {
-		require.True(t, pl.servers[name].PublishedView().(*ObservableState).Ready(), name)
+		require.True(t, pl.servers[name].ObservableState().(*ObservableState).Ready(), name)
 	}
 	one, two := pl.clientOf("cp-1"), pl.clientOf("cp-2")
 	w := &watchRecorder{}
@@ -220,9 +220,9 @@ func TestQuorumLossTimings(t *testing.T) {
 }
 
 // sendRaw sends a request to the named server without client-go's retries.
-func (pl *haFixture) sendRaw(name string, r *api.Request) *timedResult {
+func (pl *haFixture) sendRaw(name string, r *api.Request) *timedResponse {
 	r.User = "kubernetes-admin"
-	began, result := pl.kernel.Now(), &timedResult{}
+	began, result := pl.kernel.Now(), &timedResponse{}
 	hardware.NewTransport(pl.clientProcess, hardware.TransportConfig{}).Start(name+":6443", r, 0, func(answer any, err error) {
 		result.took = pl.kernel.Now().Sub(began)
 		result.err = err
@@ -247,8 +247,8 @@ func TestServerWithoutAnyMemberExitsAfterTwentySeconds(t *testing.T) {
 	pl.advanceBy(30 * time.Second)
 	require.ErrorContains(t, waiting.err, "net/http: TLS handshake timeout", "the port is open, nobody shakes hands")
 	assert.InDelta(t, 10, waiting.took.Seconds(), 0.1)
-	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: storageFactoryFailedMessage}, pl.exits["cp-1"])
-	assert.InDelta(t, 20.5, pl.exitsAt["cp-1"].Sub(began).Seconds(), 0.7)
+	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: storageFactoryFailedMessage}, pl.exitStatuses["cp-1"])
+	assert.InDelta(t, 20.5, pl.exitTimes["cp-1"].Sub(began).Seconds(), 0.7)
 }
 
 func TestServerThatStartsWithoutQuorumExitsAfterAMinute(t *testing.T) {
@@ -265,8 +265,8 @@ func TestServerThatStartsWithoutQuorumExitsAfterAMinute(t *testing.T) {
 	pl.advanceBy(62 * time.Second)
 	require.True(t, livez.done)
 	assert.Equal(t, 500, livez.resp.Status)
-	assert.Equal(t, hardware.ExitStatus{Code: 255, Reason: ipRepairFailedMessage}, pl.exits[survivor])
-	assert.InDelta(t, 62.5, pl.exitsAt[survivor].Sub(began).Seconds(), 2.5)
+	assert.Equal(t, hardware.ExitStatus{Code: 255, Reason: ipRepairFailedMessage}, pl.exitStatuses[survivor])
+	assert.InDelta(t, 62.5, pl.exitTimes[survivor].Sub(began).Seconds(), 2.5)
 }
 
 // A stacked API server whose local etcd member is down keeps serving from its caches, while all other requests hang (HA

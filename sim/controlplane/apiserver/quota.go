@@ -51,7 +51,7 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 
 // chargeQuota adds an object's usage to one quota, or returns an error if that would exceed it.
 func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, obj, old api.Object) error {
-	if len(q.trackedResources(resourceQuota)) == 0 || !quota.MatchesScopes(resourceQuota, obj) {
+	if len(q.applicableQuotaResources(resourceQuota)) == 0 || !quota.MatchesScopes(resourceQuota, obj) {
 		return nil
 	}
 	usage := quota.Usage(q.Resource, obj, q.server.now().Time)
@@ -74,7 +74,7 @@ func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, 
 	statusUpdate.deadline, statusUpdate.traceCause = q.deadline, q.traceCause
 	_, err := statusUpdate.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		next := existing.(*corev1.ResourceQuota).DeepCopy()
-		names := q.trackedResources(next)
+		names := q.applicableQuotaResources(next)
 		if err := q.checkQuota(next, obj, names, usage); err != nil {
 			return updateAction{}, err
 		}
@@ -93,8 +93,8 @@ func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, 
 	return err
 }
 
-// trackedResources returns the sorted names of the quota's hard limits that apply to the request's resource.
-func (q *request) trackedResources(resourceQuota *corev1.ResourceQuota) []corev1.ResourceName {
+// applicableQuotaResources returns the sorted names of the quota's hard limits that apply to the request's resource.
+func (q *request) applicableQuotaResources(resourceQuota *corev1.ResourceQuota) []corev1.ResourceName {
 	var names []corev1.ResourceName
 	for _, name := range quota.SortedResourceNames(resourceQuota.Status.Hard) {
 		if quota.TracksResource(q.Resource, name) {
@@ -108,7 +108,7 @@ func (q *request) trackedResources(resourceQuota *corev1.ResourceQuota) []corev1
 func (q *request) checkQuota(r *corev1.ResourceQuota, obj api.Object, names []corev1.ResourceName,
 	usage corev1.ResourceList) error {
 	if pod, ok := obj.(*corev1.Pod); ok {
-		if missing := quota.MissingResources(pod, names); len(missing) > 0 {
+		if missing := quota.UnspecifiedRequiredResources(pod, names); len(missing) > 0 {
 			return q.forbidden("failed quota: %s: must specify %s", r.Name, strings.Join(missing, "; "))
 		}
 	}

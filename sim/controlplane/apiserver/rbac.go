@@ -49,10 +49,10 @@ func rbacSubjectOf(r *api.Request) (who rbacSubject, ok bool) {
 	return rbacSubject{r.User, append(slices.Clone(r.Groups), authenticatedGroup)}, true
 }
 
-// adminLacksBinding reports whether kube-vip is using admin.conf before kubeadm init has created its
+// isAdminAwaitingRoleBinding reports whether kube-vip is using admin.conf before kubeadm init has created its
 // ClusterRoleBinding. Since v1.29, that file grants no permissions until then (cmd/kubeadm/app/phases/kubeconfig
 // EnsureAdminClusterRoleBinding). ksim enforces this only for kube-vip.
-func (s *Server) adminLacksBinding(r *api.Request) bool {
+func (s *Server) isAdminAwaitingRoleBinding(r *api.Request) bool {
 	if r.UserAgent != "kube-vip" || r.User != "kubernetes-admin" || s.release.Minor < 29 || r.Resource == nil ||
 		s.kernel.Broken("admin.conf needs a binding") {
 		return false
@@ -199,7 +199,7 @@ func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
 			continue
 		}
 		b.matchedSubject = b.subjects[at]
-		rules, err := s.rulesOf(p, b.role, b.namespace)
+		rules, err := s.rulesOfRole(p, b.role, b.namespace)
 		if err != nil {
 			missing = append(missing, err)
 		}
@@ -227,7 +227,7 @@ func (who rbacSubject) matches(x rbacv1.Subject, namespace string) bool {
 	return namespace != "" && serviceAccountPrefix+namespace+":"+x.Name == who.name
 }
 
-func (s *Server) rulesOf(p *sim.Proc, role rbacv1.RoleRef, namespace string) ([]rbacv1.PolicyRule, error) {
+func (s *Server) rulesOfRole(p *sim.Proc, role rbacv1.RoleRef, namespace string) ([]rbacv1.PolicyRule, error) {
 	resource := api.Roles
 	if role.Kind == "ClusterRole" {
 		resource, namespace = api.ClusterRoles, ""

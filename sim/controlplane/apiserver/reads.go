@@ -37,19 +37,19 @@ func (q *request) get(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Object: obj, Status: 200}, nil
 }
 
-// addTable adds a table to the response if the request asked for one.
-func (s *Server) addTable(r *api.Request, resp *api.Response) {
+// addTableIfRequested adds a table to the response if the request asked for one.
+func (s *Server) addTableIfRequested(r *api.Request, resp *api.Response) {
 	switch {
 	case !r.AsTable:
 	case resp.Object != nil:
-		resp.Table = s.table(r.Resource, []api.Object{resp.Object})
+		resp.Table = s.renderTable(r.Resource, []api.Object{resp.Object})
 	default:
-		resp.Table = s.table(r.Resource, resp.Items)
+		resp.Table = s.renderTable(r.Resource, resp.Items)
 	}
 }
 
-// table renders objects with the columns of this server's release and with ages based on its clock.
-func (s *Server) table(r *api.Resource, objects []api.Object) *metav1.Table {
+// renderTable renders objects with the columns of this server's release and with ages based on its clock.
+func (s *Server) renderTable(r *api.Resource, objects []api.Object) *metav1.Table {
 	return table.Make(r, objects, s.process.Machine().Clock().Now(), s.release.Minor)
 }
 
@@ -124,9 +124,9 @@ func (q *request) awaitCacheRevision(p *sim.Proc, revision int64, force bool) er
 	return err
 }
 
-// canListImmediately reports whether the request is a list that the watch cache can serve without waiting, such as an
+// isListableWithoutWaiting reports whether the request is a list that the watch cache can serve without waiting, such as an
 // informer's initial list.
-func (q *request) canListImmediately() bool {
+func (q *request) isListableWithoutWaiting() bool {
 	return q.Verb == api.List && q.ResourceVersion == "0" && q.cache != nil && q.cache.ready && q.Continue == "" &&
 		q.ResourceVersionMatch != metav1.ResourceVersionMatchExact
 }
@@ -215,8 +215,8 @@ func (q *request) listCached() (*api.Response, error) {
 		if v := c.getByName(scope.namespace, scope.name); v != nil {
 			l.add(v, c.decodeObject(v), scope)
 		}
-	case scope.node != "" && c.byNode != nil:
-		for _, key := range sortedKeys(c.byNode[scope.node]) {
+	case scope.node != "" && c.podsByNode != nil:
+		for _, key := range sortedKeys(c.podsByNode[scope.node]) {
 			if v := c.get(key); strings.HasPrefix(key, prefix) && !l.add(v, c.decodeObject(v), scope) {
 				break
 			}
@@ -226,7 +226,7 @@ func (q *request) listCached() (*api.Response, error) {
 			if !strings.HasPrefix(key, prefix) {
 				return false
 			}
-			if l.full() && selectsAll(&f, &scope) {
+			if l.reachedLimit() && selectsAll(&f, &scope) {
 				l.remaining++ // only count objects beyond the limit, without decoding them
 				return true
 			}
@@ -268,7 +268,7 @@ func (l *listBuilder) add(v *objectVersion, obj api.Object, scope selectorScope)
 		obj.GetNamespace() != scope.namespace || !isOnNode(obj, scope.node) || !l.filter.matchesObject(obj) {
 		return true
 	}
-	if l.full() {
+	if l.reachedLimit() {
 		l.remaining++
 		return l.filter.empty() // with a selector, the remaining count is not reported, so stop here
 	}
@@ -277,7 +277,7 @@ func (l *listBuilder) add(v *objectVersion, obj api.Object, scope selectorScope)
 	return true
 }
 
-func (l *listBuilder) full() bool { return l.limit > 0 && int64(len(l.items)) == l.limit }
+func (l *listBuilder) reachedLimit() bool { return l.limit > 0 && int64(len(l.items)) == l.limit }
 
 // isOnNode reports whether obj is a pod bound to the given node. An empty node matches everything.
 func isOnNode(obj api.Object, node string) bool {
@@ -427,7 +427,7 @@ func (q *request) startWatcher(w *watcher, from int64) {
 				w.deliver(ev)
 			}
 		}
-		if w.scope.node != "" && c.nodeRevisions[w.scope.node] <= from {
+		if w.scope.node != "" && c.lastRevisionByNode[w.scope.node] <= from {
 			missed = nil // nothing to replay, which is typical when a kubelet reopens its pod watch
 		}
 		if err := c.forEachEventSince(from, missed); err != nil {
@@ -455,7 +455,7 @@ func (w *watcher) inScope(ev *cacheEvent) bool {
 	if s.node != "" && nodeNameOfPod(ev.current) != s.node && nodeNameOfPod(ev.previous) != s.node {
 		return false
 	}
-	names := ev.objectNamesFor(w.cache.resource)
+	names := ev.objectIdentityFor(w.cache.resource)
 	namespace, name := names.namespace, names.name
 	if s.namespace != "" && s.namespace != namespace && w.cache.resource.Namespaced {
 		return false

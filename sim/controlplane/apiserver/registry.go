@@ -32,12 +32,12 @@ const maxGenerateNameAttempts = 8
 func (q *request) createObject(p *sim.Proc) (*api.Response, error) {
 	o := q.trackFieldOwnership(nil)
 	if o == nil {
-		return q.createWithOwnership(p, nil, q.Object)
+		return q.createWithFieldOwnership(p, nil, q.Object)
 	}
-	return q.createWithOwnership(p, o, q.updateOwnership(o, q.Object))
+	return q.createWithFieldOwnership(p, o, q.updateFieldOwnership(o, q.Object))
 }
 
-func (q *request) createWithOwnership(p *sim.Proc, o *fieldOwnership, obj api.Object) (*api.Response, error) {
+func (q *request) createWithFieldOwnership(p *sim.Proc, o *fieldOwnership, obj api.Object) (*api.Response, error) {
 	generate := obj.GetGenerateName()
 	if q.Resource.Namespaced && obj.GetNamespace() != "" && obj.GetNamespace() != q.Namespace {
 		return nil, apierrors.NewBadRequest(
@@ -48,7 +48,7 @@ func (q *request) createWithOwnership(p *sim.Proc, o *fieldOwnership, obj api.Ob
 		tries = maxGenerateNameAttempts
 	}
 	for {
-		stored, err := q.createOnce(p, obj)
+		stored, err := q.tryCreate(p, obj)
 		tries--
 		if tries > 0 && apierrors.IsAlreadyExists(err) {
 			obj.SetName("")
@@ -57,7 +57,7 @@ func (q *request) createWithOwnership(p *sim.Proc, o *fieldOwnership, obj api.Ob
 		if err != nil {
 			return nil, err
 		}
-		q.recordOwnership(o, stored)
+		q.recordFieldOwnership(o, stored)
 		if warning := q.notSimulatedWarning(stored); warning != "" {
 			q.warnings = append(q.warnings, warning)
 		}
@@ -66,7 +66,7 @@ func (q *request) createWithOwnership(p *sim.Proc, o *fieldOwnership, obj api.Ob
 	}
 }
 
-func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
+func (q *request) tryCreate(p *sim.Proc, obj api.Object) (api.Object, error) {
 	api.SetDefaults(obj)
 	if err := q.admitCreate(p, obj); err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 			q.Object.SetResourceVersion(version) // restore the client's value, which a previous attempt may have overwritten
 		}
 		o = q.trackFieldOwnership(existing)
-		next, err := q.desiredWithOwnership(o, existing, nil)
+		next, err := q.desiredObjectWithManagedFields(o, existing, nil)
 		if err != nil {
 			return updateAction{}, err
 		}
@@ -161,12 +161,12 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 		if shouldDeleteDuringUpdate(existing, next) {
 			return updateAction{object: next, remove: true}, nil
 		}
-		return updateAction{object: next, lease: lease}, nil
+		return updateAction{object: next, etcdLeaseID: lease}, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	q.recordOwnership(o, stored)
+	q.recordFieldOwnership(o, stored)
 	if stored.GetGeneration() != generation || q.Resource == api.Services {
 		q.addWarnings(p, stored)
 	}
@@ -179,7 +179,7 @@ func (q *request) notSimulatedWarning(stored api.Object) string {
 		q.FromRealClient && q.Resource.Definition != nil { // the operator may itself be an external client
 		return ""
 	}
-	return cmp.Or(q.Resource.UnmodeledWarningFor(stored), warnings.MissingController(stored))
+	return cmp.Or(q.Resource.UnmodeledWarningFor(stored), warnings.ForMissingController(stored))
 }
 
 // addWarnings adds the deprecation, consistency and Pod Security warnings for a written object.
@@ -312,5 +312,5 @@ func (q *request) checkPreconditions(obj api.Object) error {
 
 // now returns the server's clock in UTC, truncated to seconds as API timestamps are when serialized.
 func (s *Server) now() metav1.Time {
-	return metav1.NewTime(s.process.Machine().Clock().Now().UTC().Truncate(timeResolution))
+	return metav1.NewTime(s.process.Machine().Clock().Now().UTC().Truncate(apiTimestampPrecision))
 }

@@ -40,7 +40,7 @@ type request struct {
 	cache        *watchCache // the resource's watch cache, or nil if it has none
 	etcdClient   etcdClient  // the resource's etcd client
 	deadline     sim.Time
-	mutating     bool
+	isMutating   bool
 	headersSent  bool // the client has been notified that its watch is open
 	warnings     []string
 	traceCause   sim.EventID // the request's trace cause, which is restored after each wait for etcd
@@ -71,7 +71,7 @@ func (s *Server) handle(call *hardware.Call) {
 		return
 	}
 	if r.IsDiscovery && r.Path == "" {
-		s.discover(call)
+		s.replyWithDiscoveryInfo(call)
 		return
 	}
 	if err := s.authorizeDuringStartup(r); err != nil {
@@ -93,7 +93,7 @@ func (s *Server) handle(call *hardware.Call) {
 
 // authorizeAndDispatch authorizes an authenticated request and dispatches it if it is allowed.
 func (s *Server) authorizeAndDispatch(call *hardware.Call, r *api.Request) {
-	if s.rbacEnabled && s.adminLacksBinding(r) {
+	if s.rbacEnabled && s.isAdminAwaitingRoleBinding(r) {
 		replyForbidden(call, r, rbacActionOf(r).forbiddenError(r.User, nil))
 		return
 	}
@@ -130,7 +130,7 @@ func (s *Server) checkCertValidity(call *hardware.Call, r *api.Request) error {
 // verifyServingCert returns the error with which a client on the given machine rejects the server's certificate, or
 // nil.
 func (s *Server) verifyServingCert(machine string) error {
-	client := s.process.Machine().Datacenter().MachineIncludingHidden(machine)
+	client := s.process.Machine().Datacenter().MachineIncludingUnaddressable(machine)
 	if client == nil {
 		return nil
 	}
@@ -153,10 +153,10 @@ func (s *Server) setCertExpired(expired bool) {
 	}
 	s.certExpired = expired
 	if expired {
-		s.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "CertificateExpired", Object: "machine/" + s.machineName,
+		s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "CertificateExpired", Object: "machine/" + s.machineName,
 			Message: "the certificate of the API server has expired: clients refuse to connect"})
 	}
-	s.process.NotifyViewChanged()
+	s.process.NotifyObservableStateChanged()
 }
 
 // readCertificate loads the server's serving certificate from disk.
@@ -181,7 +181,7 @@ func replyForbidden(call *hardware.Call, r *api.Request, why error) {
 // dispatch routes an authorized request to its handler.
 func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 	if r.IsDiscovery {
-		s.discover(call)
+		s.replyWithDiscoveryInfo(call)
 		return
 	}
 	if r.Resource == nil {
@@ -226,7 +226,7 @@ func (s *Server) serveResource(call *hardware.Call, r *api.Request) {
 		s.scope.GoInline("watch", q.watchList)
 	case r.Verb == api.Watch:
 		q.watch(call)
-	case q.canListImmediately():
+	case q.isListableWithoutWaiting():
 		q.respond(func(*sim.Proc) (*api.Response, error) { return q.listCached() }, nil)
 	default:
 		s.scope.GoTaskInline("request", q)
@@ -237,7 +237,7 @@ func (s *Server) serveResource(call *hardware.Call, r *api.Request) {
 // Go clients abandon a handshake after ten seconds; that timeout is applied here because simulated connections have no
 // handshake.
 func (s *Server) deferUntilServing(call *hardware.Call) {
-	s.deferredCalls = append(s.deferredCalls, call)
+	s.callsAwaitingStartup = append(s.callsAwaitingStartup, call)
 	if r, ok := call.Request.(*api.Request); !ok || r.Resource == nil { // probes have their own timeouts
 		return
 	}
@@ -257,7 +257,7 @@ func (s *Server) newRequest(r *api.Request) *request {
 	}
 	switch r.Verb {
 	case api.Create, api.Update, api.Patch, api.Delete, api.DeleteCollection:
-		q.mutating = true
+		q.isMutating = true
 		limit = min(limit, mutatingRequestTimeout)
 	}
 	if r.Timeout > 0 { // client-go sends its timeout to the server as ?timeout=
@@ -294,7 +294,7 @@ func (q *request) respond(verb func(*sim.Proc) (*api.Response, error), p *sim.Pr
 			q.addManagedFields(resp)
 		}
 		resp.Warnings, resp.Release = q.warnings, q.server.release
-		q.server.addTable(q.Request, resp)
+		q.server.addTableIfRequested(q.Request, resp)
 		q.clientCall.Reply(resp)
 	}
 	q.clientCall.Recycle()
@@ -330,8 +330,8 @@ func (q *request) execute(p *sim.Proc) (*api.Response, error) {
 	if err := q.callWebhooks(p); err != nil {
 		return nil, err
 	}
-	if q.Resource.RarelyUsed {
-		return q.serveOnDemandResource(p)
+	if q.Resource.NoWatchCache {
+		return q.serveRareOrCustomResource(p)
 	}
 	return q.dispatchVerb(p)
 }
@@ -370,7 +370,7 @@ func (q *request) dispatchVerb(p *sim.Proc) (*api.Response, error) {
 			return q.applyPatch(p)
 		}
 		if q.Verb == api.Update && q.Subresource == "" && q.FromRealClient {
-			return q.put(p)
+			return q.updateOrCreate(p)
 		}
 		return q.updateObject(p)
 	case api.Delete:
@@ -406,7 +406,7 @@ func (q *request) traceLevel(obj, old api.Object) sim.Level {
 			return sim.LevelRoutine
 		}
 	case api.Nodes:
-		if q.Subresource == "status" && old != nil && isHeartbeatOnly(obj.(*corev1.Node), old.(*corev1.Node)) {
+		if q.Subresource == "status" && old != nil && isNodeHeartbeatUpdate(obj.(*corev1.Node), old.(*corev1.Node)) {
 			return sim.LevelRoutine
 		}
 	}
@@ -431,8 +431,8 @@ func lockHolder(record string) string {
 	return holder
 }
 
-// isHeartbeatOnly reports whether a Node status update changes nothing but heartbeat times.
-func isHeartbeatOnly(obj, old *corev1.Node) bool {
+// isNodeHeartbeatUpdate reports whether a Node status update changes nothing but heartbeat times.
+func isNodeHeartbeatUpdate(obj, old *corev1.Node) bool {
 	if len(obj.Status.Conditions) != len(old.Status.Conditions) || len(obj.Status.Images) != len(old.Status.Images) ||
 		len(obj.Status.Addresses) != len(old.Status.Addresses) || obj.Status.NodeInfo != old.Status.NodeInfo {
 		return false

@@ -50,7 +50,7 @@ func (s *Server) serveReviewRequest(p *sim.Proc, r *api.Request) (api.Object, er
 		}
 		o.Status = s.reviewRules(p, r, o.Spec.Namespace)
 	default:
-		return answer, s.reviewAccess(p, r, answer)
+		return answer, s.answerAccessReview(p, r, answer)
 	}
 	return answer, nil
 }
@@ -61,8 +61,8 @@ type accessAttributes struct {
 	path     *authorizationv1.NonResourceAttributes
 }
 
-// reviewAccess validates an access review and fills in its status.
-func (s *Server) reviewAccess(p *sim.Proc, r *api.Request, answer api.Object) error {
+// answerAccessReview validates an access review and fills in its status.
+func (s *Server) answerAccessReview(p *sim.Proc, r *api.Request, answer api.Object) error {
 	var errs field.ErrorList
 	switch o := answer.(type) {
 	case *authorizationv1.SelfSubjectAccessReview:
@@ -256,7 +256,7 @@ func (s *Server) reviewToken(p *sim.Proc, spec *authenticationv1.TokenReviewSpec
 	}
 	var claims tokenClaims
 	parts := strings.Split(spec.Token, ".")
-	if len(parts) != 3 || parts[0] != s.tokenHeader() {
+	if len(parts) != 3 || parts[0] != s.encodedJWTHeader() {
 		return authenticationv1.TokenReviewStatus{}
 	}
 	body, err := base64.RawURLEncoding.DecodeString(parts[1])

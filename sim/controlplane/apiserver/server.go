@@ -45,11 +45,11 @@ type Server struct {
 	observableState           *ObservableState
 	encodedOwnEndpoints       []byte // the encoded Endpoints object that renewLeaseKey writes
 
-	http          *hardware.Server
-	serving       bool
-	deferredCalls []*hardware.Call // requests that arrived after the port opened but before serving began
-	inflight      int              // number of requests in progress, excluding watches
-	idleSignal    sim.Signal
+	http                  *hardware.Server
+	serving               bool
+	callsAwaitingStartup  []*hardware.Call // requests that arrived after the port opened but before serving began
+	inflightRequestCount  int              // number of requests in progress, excluding watches
+	requestsDrainedSignal sim.Signal
 
 	etcd                  etcdClient // client for non-resource keys, used for compaction and endpoint leases
 	etcdClusterID         uint64     // ID of the etcd cluster that last responded
@@ -61,7 +61,7 @@ type Server struct {
 	eventLeases           eventLeaseManager
 	cachedTokenProjection *corev1.ProjectedVolumeSource // cached result of serviceAccountTokenProjection
 	endpointReconciler    endpointReconciler
-	webhooks              webhookClients
+	webhooks              webhookConnectionPool
 	kubeletTransport      *hardware.Transport // transport to kubelets, created on first use
 
 	etcdHealth, etcdReadiness    *etcdCheck
@@ -114,7 +114,7 @@ func (v *ObservableState) ChangeCount() uint64 { return v.changeCount }
 
 func (v *ObservableState) markChanged() {
 	v.changeCount++
-	v.server.process.NotifyViewChanged()
+	v.server.process.NotifyObservableStateChanged()
 }
 
 // Main runs the given version of kube-apiserver, such as v1.36.0, in process p. argv excludes the program name. The
@@ -125,11 +125,11 @@ func (f *SharedState) Main(p *hardware.Process, argv []string, version string) {
 		p.Exit(1, err.Error())
 		return
 	}
-	f.dropStaleWrites()
-	f.start(p, release, argv)
+	f.dropUnansweredWrites()
+	f.startServer(p, release, argv)
 }
 
-func (f *SharedState) start(p *hardware.Process, release *api.Release, argv []string) {
+func (f *SharedState) startServer(p *hardware.Process, release *api.Release, argv []string) {
 	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), sharedState: f, release: release,
 		machineName: p.Machine().Name, registries: map[*api.Resource]*registry{}, finishedPostStartHooks: map[string]bool{}}
 	s.random = s.kernel.Rand(componentName + "/" + s.machineName)
@@ -154,7 +154,7 @@ func (f *SharedState) start(p *hardware.Process, release *api.Release, argv []st
 	s.readCertificate()
 	s.observableState = &ObservableState{server: s}
 	s.eventLeases.server, s.endpointReconciler.server = s, s
-	p.PublishView(s.observableState)
+	p.SetObservableState(s.observableState)
 	p.OnSIGTERM(s.terminate)
 	p.Go("main", s.run)
 }
@@ -175,7 +175,7 @@ func connectEtcd(s *Server) etcdClient {
 	client := raft.NewClient(s.process, raft.ClientConfig{Endpoints: s.etcdEndpoints(),
 		KeepAliveTime: etcdKeepAliveTime, KeepAliveTimeout: etcdKeepAliveTimeout,
 		OnDialFailed: func(endpoint string, err error) { s.process.Log(etcdUnreachableLogEntry{endpoint, err}) }})
-	s.process.AddDependency(client.NoResponseCause)
+	s.process.AddDependencyCauseFunc(client.NoResponseCause)
 	return client
 }
 
@@ -194,7 +194,7 @@ func (u etcdUnreachableLogEntry) String() string {
 // buildRegistries creates the storage of every commonly used resource and starts its watch cache.
 func (s *Server) buildRegistries() {
 	for _, r := range api.Resources() {
-		if r.RarelyUsed {
+		if r.NoWatchCache {
 			continue
 		}
 		g := &registry{client: s.newEtcdClient()}
@@ -211,7 +211,7 @@ func (s *Server) buildRegistries() {
 
 // registryOf returns the storage of a resource, or nil if the server does not serve it.
 func (s *Server) registryOf(r *api.Resource) *registry {
-	if g := s.registries[r]; g != nil || !r.RarelyUsed {
+	if g := s.registries[r]; g != nil || !r.NoWatchCache {
 		return g
 	}
 	return s.createRegistryOnDemand(r)
@@ -244,8 +244,8 @@ func (s *Server) listen() bool {
 // serve starts handling requests, beginning with the deferred ones.
 func (s *Server) serve() {
 	s.serving = true
-	held := s.deferredCalls
-	s.deferredCalls = nil
+	held := s.callsAwaitingStartup
+	s.callsAwaitingStartup = nil
 	for _, call := range held {
 		if !call.Done() {
 			s.handle(call)
@@ -254,12 +254,12 @@ func (s *Server) serve() {
 	s.observableState.markChanged()
 }
 
-func (s *Server) requestStarted() { s.inflight++ }
+func (s *Server) requestStarted() { s.inflightRequestCount++ }
 
 func (s *Server) requestFinished() {
-	s.inflight--
-	if s.inflight == 0 {
-		s.idleSignal.Broadcast()
+	s.inflightRequestCount--
+	if s.inflightRequestCount == 0 {
+		s.requestsDrainedSignal.Broadcast()
 	}
 }
 

@@ -27,11 +27,11 @@ func newConfigMap(name string) *corev1.ConfigMap {
 		Data: map[string]string{"a": "1"}}
 }
 
-func TestServerIsReadyWithinItsMeasuredTime(t *testing.T) {
+func TestStartupTimeMatchesRealServer(t *testing.T) {
 	b := newFixture(t)
 	began := b.kernel.Now()
 	b.advanceBy(50 * time.Millisecond)
-	for !b.server.PublishedView().(*ObservableState).Ready() {
+	for !b.server.ObservableState().(*ObservableState).Ready() {
 		b.advanceBy(50 * time.Millisecond)
 	}
 	took := b.kernel.Now().Sub(began)
@@ -213,7 +213,7 @@ func TestPodPriorityComesFromPriorityClass(t *testing.T) {
 }
 
 // v1.12 to v1.16 restrict the system PriorityClasses to kube-system. preemptionPolicy is set only since v1.19.
-func TestSystemClassesOfOlderReleases(t *testing.T) {
+func TestSystemPriorityClassesOfOlderReleases(t *testing.T) {
 	// any order: each release has its own server
 	for minor, allowed := range map[int]bool{11: true, 12: false, 16: false, 17: true} {
 		b := newFixtureForRelease(t, minor).waitReady()

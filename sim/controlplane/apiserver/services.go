@@ -26,13 +26,13 @@ import (
 // etcd key, which since v1.33 is an IPAddress object. Leaves out: the allocation bitmap of earlier releases,
 // ServiceCIDR objects, IPv6 and dual-stack clusters, and the repair loops.
 
-// ipAddressObjectsMinor is the first minor release that stores allocated cluster IPs as IPAddress objects (pkg/features
+// ipAddressObjectsFirstMinor is the first minor release that stores allocated cluster IPs as IPAddress objects (pkg/features
 // MultiCIDRServiceAllocator: GA in v1.33).
-const ipAddressObjectsMinor = 33
+const ipAddressObjectsFirstMinor = 33
 
 // clusterIPEtcdKey returns the etcd key that marks a cluster IP as allocated.
 func (s *Server) clusterIPEtcdKey(address string) []byte {
-	if s.release.Minor < ipAddressObjectsMinor {
+	if s.release.Minor < ipAddressObjectsFirstMinor {
 		return []byte("/registry/ranges/serviceips/" + address)
 	}
 	return []byte(api.IPAddresses.Key("", address))
@@ -121,12 +121,12 @@ func (q *request) checkIPFamilies(svc *corev1.Service) error {
 
 // ipOutOfRangeReason returns why an IP is outside the Service IP range, or "" if it is inside.
 func (s *Server) ipOutOfRangeReason(address string) string {
-	prefix, err := netip.ParsePrefix(firstListItem(s.options.serviceCIDR))
+	prefix, err := netip.ParsePrefix(beforeFirstComma(s.options.serviceCIDR))
 	ip, _ := netip.ParseAddr(address) // an invalid IP is in no range
 	switch {
 	case err != nil, prefix.Contains(ip) && ip != prefix.Masked().Addr() && prefix.Contains(ip.Next()):
 		return ""
-	case s.release.Minor >= ipAddressObjectsMinor:
+	case s.release.Minor >= ipAddressObjectsFirstMinor:
 		return "the provided network does not match the current range"
 	}
 	return fmt.Sprintf("the provided IP (%s) is not in the valid range. The range of valid IPs is %s", address, prefix)
@@ -199,7 +199,7 @@ func (s *Server) releaseClusterIP(address string) {
 // randomClusterIP picks an IP from the upper part of the Service range. The lower part is reserved for user-chosen IPs
 // (pkg/registry/core/service/ipallocator, offset min(max(16, size/16), 256)).
 func (s *Server) randomClusterIP() (string, error) {
-	prefix, err := netip.ParsePrefix(firstListItem(s.options.serviceCIDR))
+	prefix, err := netip.ParsePrefix(beforeFirstComma(s.options.serviceCIDR))
 	if err != nil || !prefix.Addr().Is4() {
 		return "", apierrors.NewInternalError(fmt.Errorf("the service IP range %q is not an IPv4 range", s.options.serviceCIDR))
 	}
@@ -219,7 +219,7 @@ func nthIPInPrefix(prefix netip.Prefix, n int64) string {
 	return netip.AddrFrom4([4]byte{byte(v >> 24), byte(v >> 16), byte(v >> 8), byte(v)}).String()
 }
 
-func firstListItem(list string) string {
+func beforeFirstComma(list string) string {
 	first, _, _ := strings.Cut(list, ",")
 	return first
 }

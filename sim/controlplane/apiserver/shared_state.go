@@ -20,7 +20,7 @@ type SharedState struct {
 	managedFieldsSizeEstimator *managed.SizeEstimator
 	fieldOwners                *managed.OwnershipTracker // field ownership, which a real cluster stores in etcd
 	reservedUIDs               map[types.UID]bool        // set by ReserveUIDs
-	recentRevisions            revisionCache
+	recentObjectChanges        sharedChangeCache
 	// writes sent to etcd whose outcome is not yet known, by key, oldest first
 	pendingWrites    map[string]*pendingWrite
 	newEtcdClient    func(*Server) etcdClient
@@ -28,8 +28,8 @@ type SharedState struct {
 
 	failingWebhooks map[string]sim.EventID // the trace event of each failing webhook, by configuration UID and webhook name
 
-	writeFreeList sim.FreeList[pendingWrite]
-	freeBuffers   [][]byte // free list of buffers for encoding values
+	pendingWriteFreeList sim.FreeList[pendingWrite]
+	freeBuffers          [][]byte // free list of buffers for encoding values
 }
 
 // pendingWrite is a write in flight to etcd, together with the request that the trace will attribute it to.
@@ -59,13 +59,13 @@ func (f *SharedState) getBuffer() []byte {
 	return room
 }
 
-// maxFreeBuffers and maxBufferSize bound the buffer free list. A heuristic: few writes are in flight at once, and few
+// maxFreeBuffers and maxReusedBufferSize bound the buffer free list. A heuristic: few writes are in flight at once, and few
 // values are larger.
-const maxFreeBuffers, maxBufferSize = 1 << 6, 8 << 10
+const maxFreeBuffers, maxReusedBufferSize = 1 << 6, 8 << 10
 
 // putBuffer recycles a buffer that is no longer referenced.
 func (f *SharedState) putBuffer(value []byte) {
-	if len(f.freeBuffers) < maxFreeBuffers && cap(value) <= maxBufferSize {
+	if len(f.freeBuffers) < maxFreeBuffers && cap(value) <= maxReusedBufferSize {
 		f.freeBuffers = append(f.freeBuffers, value)
 	}
 }
@@ -98,9 +98,9 @@ func (f *SharedState) removePendingWrite(in *pendingWrite) {
 	}
 }
 
-// dropStaleWrites discards old writes that never got a response. Each one keeps the server that sent it from being
+// dropUnansweredWrites discards old writes that never got a response. Each one keeps the server that sent it from being
 // garbage collected.
-func (f *SharedState) dropStaleWrites() {
+func (f *SharedState) dropUnansweredWrites() {
 	// a heuristic: a write that commits even later merely lacks its cause in the trace
 	const old = time.Hour
 	for key, first := range f.pendingWrites { // any order: each key's list is filtered independently
@@ -138,9 +138,9 @@ func (f *SharedState) recordWrite(in *pendingWrite, revision int64) sim.EventID 
 	return id
 }
 
-// observeChange is called for each key change that a watch delivers, with the key's old and new revision. It returns
+// attributeKeyChange is called for each key change that a watch delivers, with the key's old and new revision. It returns
 // the trace event of the write, or 0 if no API server made it, and the object's names if a pending write has them.
-func (f *SharedState) observeChange(key string, value []byte, from, to int64) (id sim.EventID, known *objectNames) {
+func (f *SharedState) attributeKeyChange(key string, value []byte, from, to int64) (id sim.EventID, known *objectIdentity) {
 	id = f.kernel.Trace().EventOfRevision(to)
 	first := f.pendingWrites[key]
 	if first == nil {
@@ -154,5 +154,5 @@ func (f *SharedState) observeChange(key string, value []byte, from, to int64) (i
 	}
 	// Writes conditioned on an older revision of the key can no longer succeed.
 	f.removePendingWritesIf(first.keyString, first, func(in *pendingWrite) bool { return in.expectedModRevision < to })
-	return id, first.objectNames
+	return id, first.objectIdentity
 }

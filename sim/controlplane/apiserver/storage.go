@@ -61,7 +61,7 @@ type etcdKeyWrite struct {
 	managedFieldsSize   int64  // estimated size in bytes of the managedFields that are not stored
 	traceReason         string // trace reason, such as Created, Updated, Patched or Deleted
 	traceLevel          sim.Level
-	objectNames         *objectNames
+	objectIdentity      *objectIdentity
 }
 
 // writeTxn holds all parts of a single-key transaction in one allocation.
@@ -92,14 +92,14 @@ func (t *writeTxn) buildRequest(w *etcdKeyWrite) *raft.TxnRequest {
 // changed, ok is false and current is its new state, or nil if it is gone.
 func (q *request) commitEtcdWrite(p *sim.Proc, w *etcdKeyWrite) (revision int64, current *raft.KeyValue, ok bool, err error) {
 	family := q.server.sharedState
-	in := family.writeFreeList.Get()
+	in := family.pendingWriteFreeList.Get()
 	in.etcdKeyWrite, in.request = *w, q
 	family.addPendingWrite(in)
 	resp, err := q.etcdClient.Txn(p, in.txn.buildRequest(w), q.timeLeft())
 	if err != nil {
 		return 0, nil, false, q.etcdError(err) // the write stays pending because etcd may still commit it
 	}
-	defer family.writeFreeList.Put(in)
+	defer family.pendingWriteFreeList.Put(in)
 	if resp.Succeeded {
 		p.SetCause(family.recordWrite(in, resp.Header.Revision))
 		return resp.Header.Revision, nil, true, nil
@@ -114,7 +114,7 @@ func (q *request) commitEtcdWrite(p *sim.Proc, w *etcdKeyWrite) (revision int64,
 
 // traceEvent returns the trace event to emit once the write has committed.
 func (q *request) traceEvent(w *etcdKeyWrite) sim.Event {
-	e := sim.Event{Level: w.traceLevel, Reason: w.traceReason, Object: w.objectNames.traceName, Component: q.requesterComponentName(), Cause: q.traceCause,
+	e := sim.Event{Level: w.traceLevel, Reason: w.traceReason, Object: w.objectIdentity.traceName, Component: q.requesterComponentName(), Cause: q.traceCause,
 		Machine: cmp.Or(q.Machine, q.server.machineName)}
 	e.Name = q.Subresource
 	if w.traceLevel != sim.LevelRoutine {
@@ -157,7 +157,7 @@ func (q *request) currentStoredVersion(p *sim.Proc) (v *objectVersion, cached bo
 // etcdKey returns the etcd key of the request's object.
 func (q *request) etcdKey() []byte { return q.Resource.AppendKey(nil, q.Namespace, q.Name) }
 
-func (q *request) decodeVersion(v *objectVersion) api.Object {
+func (q *request) decodeStoredObject(v *objectVersion) api.Object {
 	if v.object == nil {
 		v.object = q.server.decode(q.Resource, v.keyValue)
 	}
@@ -173,7 +173,7 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 	namespace, name := obj.GetNamespace(), obj.GetName()
 	w := etcdKeyWrite{keyString: q.Resource.Key(namespace, name), value: value, lease: lease, traceReason: "Created",
 		managedFieldsSize: q.estimateManagedFieldsSize(obj, value)}
-	w.key, w.objectNames = []byte(w.keyString), objectNamesFromKey(q.Resource, w.keyString)
+	w.key, w.objectIdentity = []byte(w.keyString), objectIdentityFromKey(q.Resource, w.keyString)
 	if q.DryRun {
 		return obj, nil
 	}
@@ -194,11 +194,11 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 		obj.SetResourceVersion(formatRevision(revision))
 		return obj, nil
 	}
-	return q.decodeWritten(value, revision, api.StoredObject{}), nil
+	return q.decodeWrittenValue(value, revision, api.StoredObject{}), nil
 }
 
-// decodeWritten returns the object for a value that was just stored. The caller must not use value afterward.
-func (q *request) decodeWritten(value []byte, revision int64, before api.StoredObject) api.Object {
+// decodeWrittenValue returns the object for a value that was just stored. The caller must not use value afterward.
+func (q *request) decodeWrittenValue(value []byte, revision int64, before api.StoredObject) api.Object {
 	family := q.server.sharedState
 	// a watch event that overtook the response has already decoded it
 	if obj := family.codec.Cached(value, revision); obj != nil {
@@ -213,7 +213,7 @@ type updateAction struct {
 	object       api.Object // the new state; with remove, the object to return, or nil for the last state
 	remove       bool       // delete the key from etcd
 	keepExisting bool       // write nothing and return the existing object
-	lease        int64
+	etcdLeaseID  int64
 }
 
 // guaranteedUpdate applies fn to the stored object and retries on conflict, like upstream's GuaranteedUpdate. fn must
@@ -229,7 +229,7 @@ func (q *request) guaranteedUpdate(p *sim.Proc, reason string, fn func(existing 
 		if v == nil {
 			return nil, q.notFound()
 		}
-		existing := q.decodeVersion(v)
+		existing := q.decodeStoredObject(v)
 		next, err := fn(existing)
 		if err != nil || next.keepExisting {
 			if !cached {
@@ -279,17 +279,17 @@ func (q *request) recheckCachedVersion(p *sim.Proc, v *objectVersion, refusal er
 // current is its new state.
 func (q *request) tryWrite(p *sim.Proc, reason string, v *objectVersion,
 	next updateAction) (result api.Object, current *raft.KeyValue, done bool, err error) {
-	existing := q.decodeVersion(v)
+	existing := q.decodeStoredObject(v)
 	before := api.StoredObject{Object: existing}
-	w := etcdKeyWrite{keyString: v.keyValue.Name(), key: v.keyValue.Key, expectedModRevision: v.keyValue.ModRevision, lease: next.lease, traceReason: reason,
-		objectNames: v.objectNamesFor(q.Resource)}
+	w := etcdKeyWrite{keyString: v.keyValue.Name(), key: v.keyValue.Key, expectedModRevision: v.keyValue.ModRevision, lease: next.etcdLeaseID, traceReason: reason,
+		objectIdentity: v.objectIdentityFor(q.Resource)}
 	if !next.remove {
 		before.Value = v.keyValue.Value // read the value now, since v may be outdated after the write
 		value, err := api.EncodeInto(q.server.sharedState.getBuffer(), next.object)
 		if err != nil {
 			return nil, nil, true, apierrors.NewInternalError(err)
 		}
-		if bytes.Equal(value, before.Value) && next.lease == v.keyValue.Lease {
+		if bytes.Equal(value, before.Value) && next.etcdLeaseID == v.keyValue.Lease {
 			q.server.sharedState.putBuffer(value)
 			return existing, nil, true, nil // no-op update: skip the write
 		}
@@ -316,7 +316,7 @@ func (q *request) tryWrite(p *sim.Proc, reason string, v *objectVersion,
 		q.server.sharedState.fieldOwners.Forget(existing)
 		return next.object, nil, true, nil
 	}
-	return q.decodeWritten(w.value, revision, before), nil, true, nil
+	return q.decodeWrittenValue(w.value, revision, before), nil, true, nil
 }
 
 // estimateManagedFieldsSize estimates the size of the managedFields that ksim omits from the stored value.
@@ -346,7 +346,7 @@ func (q *request) timeoutError() error {
 	if q.failureCause == 0 {
 		q.failureCause = q.server.process.BlockedCause(q.deadline.Add(-q.server.options.requestTimeout))
 	}
-	if q.mutating {
+	if q.isMutating {
 		return apierrors.NewTimeoutError("request did not complete within requested timeout - context deadline exceeded", 0)
 	}
 	return apierrors.NewGenericServerResponse(504, "get", q.Resource.GroupResource(), q.Name, "", 0, false)

@@ -28,12 +28,12 @@ const (
 	defaultTokenSeconds = 3600    // from pkg/apis/authentication/v1/defaults.go
 	minTokenSeconds     = 10 * 60 // from pkg/apis/authentication/validation
 	maxTokenSeconds     = 1 << 32
-	signatureSize       = 256 // in bytes, matching kubeadm's RSA keys
+	tokenSignatureSize  = 256 // in bytes, matching kubeadm's RSA keys
 	// caCertPath is the file whose hash serves as the signing key ID, so that each cluster has a different one.
 	caCertPath = "/etc/kubernetes/pki/ca.crt"
-	// tokenIDFirstMinor and tokenNodeClaimMinor are the first minor releases whose tokens include an ID and their pod's node
+	// tokenIDFirstMinor and tokenNodeClaimFirstMinor are the first minor releases whose tokens include an ID and their pod's node
 	// (pkg/features, beta).
-	tokenIDFirstMinor, tokenNodeClaimMinor = 30, 30
+	tokenIDFirstMinor, tokenNodeClaimFirstMinor = 30, 30
 )
 
 // tokenClaims holds the JWT claims of a ServiceAccount token.
@@ -154,7 +154,7 @@ func (q *request) bindToken(p *sim.Proc, claims *privateClaims, ref *authenticat
 				"serviceaccount name.", q.Name))
 		}
 		claims.Pod = named
-		if bound.Spec.NodeName != "" && q.server.release.Minor >= tokenNodeClaimMinor {
+		if bound.Spec.NodeName != "" && q.server.release.Minor >= tokenNodeClaimFirstMinor {
 			node := q.server.newRequest(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: bound.Spec.NodeName})
 			claims.Node = &tokenRef{Name: bound.Spec.NodeName}
 			if obj, err := node.getObject(p); err == nil {
@@ -173,16 +173,16 @@ func (q *request) signToken(claims tokenClaims) string {
 	}
 	body, err := json.Marshal(claims)
 	sim.Assert(err == nil, "claims have a form in JSON: %v", err)
-	signature := make([]byte, signatureSize)
+	signature := make([]byte, tokenSignatureSize)
 	for i := range signature {
 		signature[i] = byte(random.Int64N(256))
 	}
 	text := base64.RawURLEncoding.EncodeToString
-	return q.server.tokenHeader() + "." + text(body) + "." + text(signature)
+	return q.server.encodedJWTHeader() + "." + text(body) + "." + text(signature)
 }
 
-// tokenHeader returns the encoded JWT header, which identifies the cluster's signing key.
-func (s *Server) tokenHeader() string {
+// encodedJWTHeader returns the encoded JWT header, which identifies the cluster's signing key.
+func (s *Server) encodedJWTHeader() string {
 	data, _ := s.process.ReadFile(caCertPath) // a missing file yields the hash of empty data
 	key := sha256.Sum256(data)
 	text := base64.RawURLEncoding.EncodeToString

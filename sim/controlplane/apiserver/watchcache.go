@@ -55,14 +55,14 @@ type watchCache struct {
 	objects                     map[string]*cacheEntry
 	freeEntries                 []cacheEntry // preallocated entries for new keys
 	keyOrder                    sortedKeySet
-	byNode                      map[string]map[string]*cacheEntry // pods indexed by spec.nodeName
-	nodeRevisions               map[string]int64                  // revision of the latest pod event for each node
+	podsByNode                  map[string]map[string]*cacheEntry // pods indexed by spec.nodeName
+	lastRevisionByNode          map[string]int64                  // revision of the latest pod event for each node
 	eventHistory                []cacheEvent                      // ring buffer of recent events
 	historyStart, historyLength int
 
 	firstErrorAt         sim.Time // start of the current run of etcd watch errors
 	lastErrorAt          sim.Time
-	failing              bool
+	etcdWatchFailing     bool
 	waiters              []*revisionWaiter
 	progressRequestTimer sim.Timer
 	readyWaiters         []func()
@@ -77,9 +77,9 @@ type revisionWaiter struct {
 
 func newWatchCache(s *Server, r *api.Resource, client etcdClient) *watchCache {
 	c := &watchCache{server: s, resource: r, client: client, objects: map[string]*cacheEntry{}, notReadyAt: s.kernel.Now(),
-		nodeRevisions: map[string]int64{}}
+		lastRevisionByNode: map[string]int64{}}
 	if r == api.Pods {
-		c.byNode = map[string]map[string]*cacheEntry{}
+		c.podsByNode = map[string]map[string]*cacheEntry{}
 	}
 	c.watchers.init(c)
 	return c
@@ -105,19 +105,19 @@ func (c *watchCache) listAndWatch(p *sim.Proc) {
 // replace replaces the cache's contents with the result of a list.
 func (c *watchCache) replace(kvs []*raft.KeyValue, revision int64) {
 	for _, e := range c.objects { // any order: each entry is released independently
-		e.release()
+		e.releaseCurrentVersion()
 	}
 	c.objects = make(map[string]*cacheEntry, len(kvs))
 	c.keyOrder = sortedKeySet{}
-	c.nodeRevisions = map[string]int64{}
-	if c.byNode != nil {
-		c.byNode = map[string]map[string]*cacheEntry{}
+	c.lastRevisionByNode = map[string]int64{}
+	if c.podsByNode != nil {
+		c.podsByNode = map[string]map[string]*cacheEntry{}
 	}
 	for _, kv := range kvs {
 		key := kv.Name()
 		e := c.newEntry()
-		v := c.server.sharedState.recentRevisions.objectVersionFor(c.resource, kv, nil)
-		e.set(v)
+		v := c.server.sharedState.recentObjectChanges.objectVersionFor(c.resource, kv, nil)
+		e.setCurrentVersion(v)
 		c.objects[key] = e
 		c.keyOrder.sorted.Insert(key)
 		c.indexByNode(e, nil, v)
@@ -127,7 +127,7 @@ func (c *watchCache) replace(kvs []*raft.KeyValue, revision int64) {
 	c.historyLength = 0
 	c.historyTruncated = false
 	c.listRevision, c.revision = revision, revision
-	c.failing = false
+	c.etcdWatchFailing = false
 	c.setReady()
 }
 
@@ -179,15 +179,15 @@ func (c *watchCache) onResponse(resp *raft.WatchResponse) {
 func (c *watchCache) watchFailed(resp *raft.WatchResponse) {
 	now := c.server.kernel.Now()
 	if resp.CompactRevision == 0 {
-		if !c.failing || now.Sub(c.lastErrorAt) >= watchRetryResetPeriod {
-			c.failing, c.firstErrorAt = true, now
+		if !c.etcdWatchFailing || now.Sub(c.lastErrorAt) >= watchRetryResetPeriod {
+			c.etcdWatchFailing, c.firstErrorAt = true, now
 		}
 		c.lastErrorAt = now
 		if now.Sub(c.firstErrorAt) <= maxWatchRetryDuration {
 			c.server.scope.After(etcdWatchRetryDelay, "etcd watch", c.watch)
 			return
 		}
-		c.failing = false
+		c.etcdWatchFailing = false
 	}
 	c.restart()
 }
@@ -211,19 +211,19 @@ func (c *watchCache) processEvent(e *raft.Event) {
 	}
 	c.revision = max(c.revision, ev.revision)
 	if e.Type == raft.EventDelete {
-		ev.cause, _ = family.observeChange(key, nil, from, ev.revision)
+		ev.cause, _ = family.attributeKeyChange(key, nil, from, ev.revision)
 		if place == nil {
 			return
 		}
 		delete(c.objects, key)
 		c.keyOrder.sorted.Delete(key)
 	} else {
-		var known *objectNames
-		ev.cause, known = family.observeChange(key, e.Kv.Value, from, ev.revision)
+		var known *objectIdentity
+		ev.cause, known = family.attributeKeyChange(key, e.Kv.Value, from, ev.revision)
 		if ev.previous != nil {
-			known = ev.previous.names
+			known = ev.previous.identity
 		}
-		ev.current = family.recentRevisions.objectVersionFor(c.resource, e.Kv, known)
+		ev.current = family.recentObjectChanges.objectVersionFor(c.resource, e.Kv, known)
 		if place == nil {
 			place = c.newEntry()
 			c.objects[key] = place
@@ -240,7 +240,7 @@ func (c *watchCache) processEvent(e *raft.Event) {
 	if c == c.server.discoveryState.crdCache {
 		c.server.onCRDChanged(&ev)
 	}
-	place.set(ev.current)
+	place.setCurrentVersion(ev.current)
 }
 
 // sortedKeySet keeps a cache's keys sorted. New keys are sorted lazily, because most, especially those of Events, are
@@ -335,13 +335,13 @@ func (c *watchCache) historyEventAt(i int) *cacheEvent {
 // notReadyError returns the 429 error for a cache that is initializing or reinitializing (cacher/ready.go, util.go).
 func (c *watchCache) notReadyError() error {
 	down := c.server.kernel.Now().Sub(c.notReadyAt)
-	return apierrors.NewTooManyRequests("storage is (re)initializing", retryAfterUnready(down))
+	return apierrors.NewTooManyRequests("storage is (re)initializing", unreadyCacheRetryAfter(down))
 }
 
-// retryAfterUnready returns the Retry-After seconds for an unready cache: e^(0.06 × downtime in seconds), clamped to
+// unreadyCacheRetryAfter returns the Retry-After seconds for an unready cache: e^(0.06 × downtime in seconds), clamped to
 // between 1 and 30 (cacher/util.go calculateRetryAfterForUnreadyCache). The table holds the downtime at which each
 // value starts.
-func retryAfterUnready(down time.Duration) int {
+func unreadyCacheRetryAfter(down time.Duration) int {
 	begins := [...]int{0, 12, 19, 24, 27, 30, 33, 35, 37, 39, 40, 42, 43, 44, 46, 47, 48, 49, 50, 50, 51, 52, 53, 53, 54,
 		55, 55, 56, 57, 57}
 	n := 1

@@ -121,7 +121,7 @@ func TestKubeletsWatchSeesOnlyPodsOfItsNode(t *testing.T) {
 	})
 }
 
-func TestWatchWithoutRevisionBeginsWithTheState(t *testing.T) {
+func TestWatchWithoutRevisionSendsExistingObjects(t *testing.T) {
 	withAndWithoutCache(t, func(t *testing.T, b *serverFixture) {
 		for _, name := range []string{"b", "a"} {
 			_, err := b.create(newConfigMap(name))

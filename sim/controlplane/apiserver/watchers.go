@@ -23,8 +23,8 @@ func revisionTooLargeCauses() []metav1.StatusCause {
 // (cacher.go indexedWatchers).
 type selectorScope struct{ namespace, name, node string }
 
-// setFieldsBitmask returns a three-bit mask of the key's fields that are set.
-func (k selectorScope) setFieldsBitmask() int {
+// nonEmptyFieldMask returns a three-bit mask of the key's fields that are set.
+func (k selectorScope) nonEmptyFieldMask() int {
 	n := 0
 	for i, part := range [...]string{k.namespace, k.name, k.node} {
 		if part != "" {
@@ -44,28 +44,28 @@ type watcher struct {
 	sentRevision    int64 // revision of the last event or bookmark sent
 	allowsBookmarks bool
 	closed          bool
-	timer           sim.Timer
+	timeoutTimer    sim.Timer
 	tableRequest    *request // the watch request if it asked for tables; otherwise nil
 
 	sameScopeWatchers *watcherList
-	listPointers      [2]watcherListPointers // list links, indexed by allWatchersListIndex and scopeWatchersListIndex
+	listLinks         [2]watcherListLinks // list links, indexed by allWatchersListIndex and scopeWatchersListIndex
 }
 
 // watcherList is a doubly linked list of watchers, oldest first.
 type watcherList struct{ first, last *watcher }
 
-type watcherListPointers struct{ next, prev *watcher }
+type watcherListLinks struct{ next, prev *watcher }
 
-// Indexes into watcher.listPointers: the list of all of a cache's watchers, and the list of the watcher's scope group.
+// Indexes into watcher.listLinks: the list of all of a cache's watchers, and the list of the watcher's scope group.
 const (
 	allWatchersListIndex = iota
 	scopeWatchersListIndex
 )
 
 func (l *watcherList) add(w *watcher, in int) {
-	w.listPointers[in].prev = l.last
+	w.listLinks[in].prev = l.last
 	if l.last != nil {
-		l.last.listPointers[in].next = w
+		l.last.listLinks[in].next = w
 	} else {
 		l.first = w
 	}
@@ -73,14 +73,14 @@ func (l *watcherList) add(w *watcher, in int) {
 }
 
 func (l *watcherList) remove(w *watcher, in int) {
-	at := w.listPointers[in]
+	at := w.listLinks[in]
 	if at.prev != nil {
-		at.prev.listPointers[in].next = at.next
+		at.prev.listLinks[in].next = at.next
 	} else {
 		l.first = at.next
 	}
 	if at.next != nil {
-		at.next.listPointers[in].prev = at.prev
+		at.next.listLinks[in].prev = at.prev
 	} else {
 		l.last = at.prev
 	}
@@ -88,14 +88,14 @@ func (l *watcherList) remove(w *watcher, in int) {
 
 // watcherSet holds all watchers of a watch cache.
 type watcherSet struct {
-	cache                *watchCache
-	all                  watcherList
-	watchersByScope      map[selectorScope]*watcherList
-	scopeCountsByMask    [8]int // number of groups with each selectorScope mask
-	bookmarks            []scheduledBookmark
-	bookmarkTimer        sim.Timer
-	lastBookmark         *api.WatchEvent // the most recently built bookmark event, reused for the same revision
-	lastBookmarkRevision int64
+	cache                 *watchCache
+	all                   watcherList
+	watchersByScope       map[selectorScope]*watcherList
+	scopeCountByFieldMask [8]int // number of groups with each selectorScope mask
+	scheduledBookmarks    []scheduledBookmark
+	bookmarkTimer         sim.Timer
+	lastBookmarkEvent     *api.WatchEvent // the most recently built bookmark event, reused for the same revision
+	lastBookmarkRevision  int64
 }
 
 type scheduledBookmark struct {
@@ -114,12 +114,12 @@ func (s *watcherSet) add(w *watcher, lifetime time.Duration) {
 	if w.sameScopeWatchers == nil {
 		w.sameScopeWatchers = &watcherList{}
 		s.watchersByScope[w.scope] = w.sameScopeWatchers
-		s.scopeCountsByMask[w.scope.setFieldsBitmask()]++
+		s.scopeCountByFieldMask[w.scope.nonEmptyFieldMask()]++
 	}
 	s.all.add(w, allWatchersListIndex)
 	w.sameScopeWatchers.add(w, scopeWatchersListIndex)
 	w.clientCall.OnCancel(func() { s.remove(w) })
-	w.timer = s.cache.server.scope.After(lifetime, "watch time-out", func() { s.closeWatcher(w) })
+	w.timeoutTimer = s.cache.server.scope.After(lifetime, "watch time-out", func() { s.closeWatcher(w) })
 	if w.allowsBookmarks {
 		s.scheduleBookmark(w)
 	}
@@ -130,12 +130,12 @@ func (s *watcherSet) remove(w *watcher) {
 		return
 	}
 	w.closed = true
-	w.timer.Stop()
+	w.timeoutTimer.Stop()
 	s.all.remove(w, allWatchersListIndex)
 	w.sameScopeWatchers.remove(w, scopeWatchersListIndex)
 	if w.sameScopeWatchers.first == nil {
 		delete(s.watchersByScope, w.scope)
-		s.scopeCountsByMask[w.scope.setFieldsBitmask()]--
+		s.scopeCountByFieldMask[w.scope.nonEmptyFieldMask()]--
 	}
 }
 
@@ -148,7 +148,7 @@ func (s *watcherSet) closeWatcher(w *watcher) {
 // closeAll closes all watches, for example when the cache reinitializes.
 func (s *watcherSet) closeAll() {
 	for w := s.all.first; w != nil; {
-		next := w.listPointers[allWatchersListIndex].next
+		next := w.listLinks[allWatchersListIndex].next
 		s.closeWatcher(w)
 		w = next
 	}
@@ -161,14 +161,14 @@ func (s *watcherSet) dispatch(ev *cacheEvent) {
 	}
 	s.cache.server.kernel.SetCause(ev.cause)
 	s.deliver(selectorScope{}, ev)
-	names := ev.objectNamesFor(s.cache.resource)
+	names := ev.objectIdentityFor(s.cache.resource)
 	namespace, name := names.namespace, names.name
 	s.deliver(selectorScope{namespace: namespace, name: name}, ev)
 	if namespace != "" {
 		s.deliver(selectorScope{namespace: namespace}, ev)
 		s.deliver(selectorScope{name: name}, ev)
 	}
-	if s.cache.byNode != nil {
+	if s.cache.podsByNode != nil {
 		s.deliverByNode(namespace, ev)
 	}
 }
@@ -189,14 +189,14 @@ func (s *watcherSet) deliverByNode(namespace string, ev *cacheEvent) {
 }
 
 func (s *watcherSet) deliver(key selectorScope, ev *cacheEvent) {
-	if s.scopeCountsByMask[key.setFieldsBitmask()] == 0 {
+	if s.scopeCountByFieldMask[key.nonEmptyFieldMask()] == 0 {
 		return
 	}
 	group := s.watchersByScope[key]
 	if group == nil {
 		return
 	}
-	for w := group.first; w != nil; w = w.listPointers[scopeWatchersListIndex].next {
+	for w := group.first; w != nil; w = w.listLinks[scopeWatchersListIndex].next {
 		w.deliver(ev)
 	}
 }
@@ -238,7 +238,7 @@ func (s *watcherSet) watchEvent(ev *cacheEvent, t api.EventType) *api.WatchEvent
 	case api.Deleted:
 		slot = 2
 	}
-	place := s.cache.server.sharedState.recentRevisions.sharedWatchEventPointer(ev, slot)
+	place := s.cache.server.sharedState.recentObjectChanges.watchEventSlot(ev, slot)
 	if *place != nil {
 		return *place
 	}
@@ -258,7 +258,7 @@ func (s *watcherSet) watchEvent(ev *cacheEvent, t api.EventType) *api.WatchEvent
 func (s *watcherSet) scheduleBookmark(w *watcher) {
 	// Round to whole seconds so that one timer serves many watchers (cacher.go watcherBookmarkTimeBuckets).
 	at := (s.cache.server.kernel.Now().Add(bookmarkPeriod) / sim.Time(time.Second)) * sim.Time(time.Second)
-	s.bookmarks = append(s.bookmarks, scheduledBookmark{at, w})
+	s.scheduledBookmarks = append(s.scheduledBookmarks, scheduledBookmark{at, w})
 	if !s.bookmarkTimer.Pending() {
 		s.bookmarkTimer = s.cache.server.scope.At(at, "bookmarks", s.sendBookmarks)
 	}
@@ -268,11 +268,11 @@ func (s *watcherSet) scheduleBookmark(w *watcher) {
 func (s *watcherSet) sendBookmarks() {
 	now := s.cache.server.kernel.Now()
 	n := 0
-	for n < len(s.bookmarks) && s.bookmarks[n].at <= now {
+	for n < len(s.scheduledBookmarks) && s.scheduledBookmarks[n].at <= now {
 		n++
 	}
-	due := s.bookmarks[:n]
-	s.bookmarks = s.bookmarks[n:]
+	due := s.scheduledBookmarks[:n]
+	s.scheduledBookmarks = s.scheduledBookmarks[n:]
 	for _, d := range due {
 		w := d.watcher
 		if w.closed {
@@ -284,19 +284,19 @@ func (s *watcherSet) sendBookmarks() {
 		}
 		s.scheduleBookmark(w)
 	}
-	if len(s.bookmarks) > 0 && !s.bookmarkTimer.Pending() {
-		s.bookmarkTimer = s.cache.server.scope.At(s.bookmarks[0].at, "bookmarks", s.sendBookmarks)
+	if len(s.scheduledBookmarks) > 0 && !s.bookmarkTimer.Pending() {
+		s.bookmarkTimer = s.cache.server.scope.At(s.scheduledBookmarks[0].at, "bookmarks", s.sendBookmarks)
 	}
 }
 
 func (s *watcherSet) bookmarkEventFor(revision int64) *api.WatchEvent {
-	if s.lastBookmark == nil || s.lastBookmarkRevision != revision {
+	if s.lastBookmarkEvent == nil || s.lastBookmarkRevision != revision {
 		object := s.cache.resource.New()
 		object.GetObjectKind().SetGroupVersionKind(s.cache.resource.GVK)
 		object.SetResourceVersion(formatRevision(revision))
-		s.lastBookmark, s.lastBookmarkRevision = &api.WatchEvent{Type: api.Bookmark, Object: object}, revision
+		s.lastBookmarkEvent, s.lastBookmarkRevision = &api.WatchEvent{Type: api.Bookmark, Object: object}, revision
 	}
-	return s.lastBookmark
+	return s.lastBookmarkEvent
 }
 
 // send sends a watch event, adding a table if the client requested one.
@@ -307,7 +307,7 @@ func (w *watcher) send(e *api.WatchEvent) {
 		if e.Type == api.Bookmark {
 			objects = nil
 		}
-		own.Table, e = q.server.table(q.Resource, objects), &own
+		own.Table, e = q.server.renderTable(q.Resource, objects), &own
 	}
 	w.clientCall.Send(e)
 }

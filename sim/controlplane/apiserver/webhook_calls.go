@@ -27,8 +27,8 @@ import (
 // webhookIdleTime is how long an idle webhook connection is kept for reuse (net/http DefaultTransport IdleConnTimeout).
 const webhookIdleTime = 90 * time.Second
 
-// webhookClients is an API server's pool of idle webhook connections.
-type webhookClients struct {
+// webhookConnectionPool is an API server's pool of idle webhook connections.
+type webhookConnectionPool struct {
 	idleConnections map[string][]idleConnection // idle connections by webhook URL
 }
 
@@ -41,7 +41,7 @@ type idleConnection struct {
 // admissionReview is the request sent to a webhook. Any response counts as "allowed".
 type admissionReview struct{}
 
-var errDeadline = errors.New("context deadline exceeded")
+var errDeadlineExceeded = errors.New("context deadline exceeded")
 
 // callWebhook calls a webhook and applies its failure policy to any error.
 func (q *request) callWebhook(p *sim.Proc, w *webhook) error {
@@ -87,7 +87,7 @@ func (w *webhook) url() string {
 // webhookCallError formats the error of a failed webhook call as the server's release does.
 func (s *Server) webhookCallError(w *webhook, within time.Duration, err error) error {
 	if errors.Is(err, sim.ErrTimeout) || errors.Is(err, hardware.ErrDialTimeout) {
-		err = errDeadline
+		err = errDeadlineExceeded
 	}
 	to := fmt.Sprintf("%s?timeout=%s", w.url(), (within + time.Second - 1).Truncate(time.Second))
 	switch minor := s.release.Minor; {
@@ -194,7 +194,7 @@ func (s *Server) getCached(r *api.Resource, namespace, name string) api.Object {
 // ongoing failure, or 0. The state is shared by all API servers, so each transition is reported once.
 func (s *Server) reportWebhookState(w *webhook, err error) sim.EventID {
 	failing := s.sharedState.failingWebhooks
-	event := sim.Event{Level: sim.LevelStory, Object: api.TraceObjectName(w.configuration), Details: sim.Details{Name: w.Name}}
+	event := sim.Event{Level: sim.LevelSignificant, Object: api.TraceObjectName(w.configuration), Details: sim.Details{Name: w.Name}}
 	key := string(w.configuration.GetUID()) + "/" + w.Name
 	switch {
 	case err != nil && failing[key] == 0:
@@ -205,7 +205,7 @@ func (s *Server) reportWebhookState(w *webhook, err error) sim.EventID {
 		failing[key] = s.scope.Emit(event)
 	case err == nil && failing[key] != 0:
 		event.Reason, event.Message = "WebhookAnswers", "the webhook "+w.Name+" answers"
-		s.kernel.SetCause(s.kernel.Trace().RecoveryOf(failing[key]))
+		s.kernel.SetCause(s.kernel.Trace().RecoveryEventOf(failing[key]))
 		s.scope.Emit(event)
 		delete(failing, key)
 	}

@@ -86,7 +86,7 @@ func (q *request) callValidatingWebhooks(p *sim.Proc, a admissionAttributes) err
 	return first
 }
 
-// callWebhooks runs mutating and validating webhooks for the requests that bypass createOnce and prepareUpdate:
+// callWebhooks runs mutating and validating webhooks for the requests that bypass tryCreate and prepareUpdate:
 // deletes, and subresources that have their own body type or no body.
 func (q *request) callWebhooks(p *sim.Proc) error {
 	a := admissionAttributes{object: q.Object}
@@ -97,7 +97,7 @@ func (q *request) callWebhooks(p *sim.Proc) error {
 		return nil
 	case q.Verb == api.Create:
 		a.operation = admissionv1.Create
-	case q.mutating && (q.Subresource == "scale" || q.Subresource == "finalize"):
+	case q.isMutating && (q.Subresource == "scale" || q.Subresource == "finalize"):
 		a.operation = admissionv1.Update
 	case q.Subresource == "exec", q.Subresource == "attach", q.Subresource == "portforward":
 		a.operation = admissionv1.Connect
@@ -110,7 +110,7 @@ func (q *request) callWebhooks(p *sim.Proc) error {
 		if v == nil {
 			return err
 		}
-		a.old = q.decodeVersion(v)
+		a.old = q.decodeStoredObject(v)
 	}
 	if err := q.callMutatingWebhooks(p, a); err != nil {
 		return err
@@ -183,7 +183,7 @@ func (q *request) matchesRule(rule *admissionv1.Rule) bool {
 				return own.Name == v && own.Served
 			})
 		}
-		return v == "*" || q.server.release.Mapping(schema.GroupVersionKind{Group: r.GVK.Group, Version: v,
+		return v == "*" || q.server.release.KindMappingFor(schema.GroupVersionKind{Group: r.GVK.Group, Version: v,
 			Kind: r.GVK.Kind}) != nil
 	})
 }

@@ -39,7 +39,7 @@ type attachDetachController struct {
 	// the DetachWaits trace event of each attachment whose detach is delayed
 	delayedDetachEventIDs map[string]sim.EventID
 	// by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
-	blockedPods map[string]sim.EventID
+	multiAttachCauseByPod map[string]sim.EventID
 }
 
 func newAttachDetachController(m *manager) *attachDetachController {
@@ -48,7 +48,7 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		attachments: informerFor[*storagev1.VolumeAttachment](m, api.VolumeAttachments),
 		queue:       controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
 		events:      m.recorder("attachdetach-controller"), detachRequestedAt: map[string]sim.Time{},
-		blockedPods: map[string]sim.EventID{}, delayedDetachEventIDs: map[string]sim.EventID{}}
+		multiAttachCauseByPod: map[string]sim.EventID{}, delayedDetachEventIDs: map[string]sim.EventID{}}
 	c.podsWithClaims = m.pods.AddIndex(func(pod *corev1.Pod) string {
 		if api.UsesClaim(pod, "") {
 			return pod.Namespace
@@ -64,7 +64,7 @@ func newAttachDetachController(m *manager) *attachDetachController {
 	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{OnAdd: c.podChanged,
 		OnUpdate: func(_, pod *corev1.Pod) { c.podChanged(pod) },
 		OnDelete: func(pod *corev1.Pod, _ bool) {
-			delete(c.blockedPods, string(pod.UID))
+			delete(c.multiAttachCauseByPod, string(pod.UID))
 			c.podChanged(pod)
 		}})
 	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
@@ -220,7 +220,7 @@ func (c *attachDetachController) mayDetach(volume string, a *storagev1.VolumeAtt
 		return true
 	}
 	left := maxWaitForUnmount - c.kernel.Now().Sub(since)
-	event := sim.Event{Level: sim.LevelStory, Object: "persistentvolume/" + volume, Related: nodeTraceName(a.Spec.NodeName),
+	event := sim.Event{Level: sim.LevelSignificant, Object: "persistentvolume/" + volume, Related: nodeTraceName(a.Spec.NodeName),
 		Wait: maxWaitForUnmount, Setting: "maxWaitForUnmountDuration"}
 	if left >= 0 {
 		event.Reason = "DetachWaits"
@@ -263,11 +263,11 @@ func (c *attachDetachController) recordAttached(a *storagev1.VolumeAttachment) {
 			continue
 		}
 		trace := sim.Event{Level: sim.LevelDetail}
-		if _, waited := c.blockedPods[string(pod.UID)]; waited {
-			trace.Level = sim.LevelStory
+		if _, waited := c.multiAttachCauseByPod[string(pod.UID)]; waited {
+			trace.Level = sim.LevelSignificant
 		}
 		c.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Reason: "SuccessfulAttachVolume",
-			Message: fmt.Sprintf("AttachVolume.Attach succeeded for volume %q ", v.Name), Trace: trace})
+			Message: fmt.Sprintf("AttachVolume.Attach succeeded for volume %q ", v.Name), TraceEvent: trace})
 	}
 }
 
@@ -277,8 +277,8 @@ func (c *attachDetachController) reportMultiAttachError(p *sim.Proc, pod *corev1
 	for _, a := range c.attachmentsByVolume.Get(v.Name) {
 		wait = max(wait, c.delayedDetachEventIDs[a.Name])
 	}
-	reported, known := c.blockedPods[string(pod.UID)]
-	c.blockedPods[string(pod.UID)] = wait
+	reported, known := c.multiAttachCauseByPod[string(pod.UID)]
+	c.multiAttachCauseByPod[string(pod.UID)] = wait
 	if known {
 		if reported != wait {
 			p.SetCause(wait)
@@ -301,5 +301,5 @@ func (c *attachDetachController) reportMultiAttachError(p *sim.Proc, pod *corev1
 	}
 	c.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Type: corev1.EventTypeWarning,
 		Reason: "FailedAttachVolume", Message: fmt.Sprintf("Multi-Attach error for volume %q %s", v.Name, why),
-		Trace: sim.Event{Level: sim.LevelStory}})
+		TraceEvent: sim.Event{Level: sim.LevelSignificant}})
 }

@@ -22,15 +22,15 @@ import (
 
 // controllerFixture is a test setup with a controller manager, a fake API server, and fake kubelets that only renew their Leases.
 type controllerFixture struct {
-	t             *testing.T
-	kernel        *sim.Kernel
-	server        *fakeapi.Server
-	datacenter    *hardware.Datacenter
-	release       *api.Release
-	options       *Options
-	kubeletScopes map[string]*sim.Scope
-	lastRenewal   map[string]time.Duration
-	process       *hardware.Process
+	t                      *testing.T
+	kernel                 *sim.Kernel
+	server                 *fakeapi.Server
+	datacenter             *hardware.Datacenter
+	release                *api.Release
+	options                *Options
+	kubeletScopes          map[string]*sim.Scope
+	lastLeaseRenewalByNode map[string]time.Duration
+	process                *hardware.Process
 }
 
 func newFixture(t *testing.T, seed uint64, version string) *controllerFixture {
@@ -40,7 +40,7 @@ func newFixture(t *testing.T, seed uint64, version string) *controllerFixture {
 	release, err := api.ParseRelease(version)
 	require.NoError(t, err)
 	b := &controllerFixture{t: t, kernel: k, server: fakeapi.New(k), datacenter: hardware.New(k, hardware.NetworkConfig{}), release: release,
-		options: newOptions(release), kubeletScopes: map[string]*sim.Scope{}, lastRenewal: map[string]time.Duration{}}
+		options: newOptions(release), kubeletScopes: map[string]*sim.Scope{}, lastLeaseRenewalByNode: map[string]time.Duration{}}
 	b.datacenter.AddMachine(hardware.MachineSpec{Name: "cp-1"}).PowerOn()
 	return b
 }
@@ -94,7 +94,7 @@ func (b *controllerFixture) startKubelet(name string) {
 		p.Sleep(p.Scope().Rand(name).Between(0, 10*time.Second))
 		for {
 			now := metav1.NewMicroTime(b.kernel.WallClockTime(b.kernel.Now()))
-			b.lastRenewal[name] = p.Now().Duration()
+			b.lastLeaseRenewalByNode[name] = p.Now().Duration()
 			b.server.Put(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-node-lease", Name: name},
 				Spec: coordinationv1.LeaseSpec{RenewTime: &now}})
 			p.Sleep(p.Scope().Rand(name).Jitter(10*time.Second, 40))
@@ -147,7 +147,7 @@ func (b *controllerFixture) pods() []*corev1.Pod {
 	return pods
 }
 
-func readyStatus(node *corev1.Node) corev1.ConditionStatus {
+func nodeReadyStatus(node *corev1.Node) corev1.ConditionStatus {
 	return nodeCondition(node, corev1.NodeReady).Status
 }
 

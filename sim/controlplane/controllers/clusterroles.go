@@ -17,7 +17,7 @@ import (
 // with an aggregationRule, such as admin, edit or view, gets the rules of all the roles that it selects.
 
 func newRoleAggregationController(m *manager) controller {
-	c := newSimpleController(m, "clusterrole-aggregation")
+	c := newSingleWorkerController(m, "clusterrole-aggregation")
 	var aggregated []api.Key // roles that have, or once had, an aggregationRule
 	roles := c.watch(api.ClusterRoles, func(obj api.Object) {
 		if obj.(*rbacv1.ClusterRole).AggregationRule != nil && !slices.Contains(aggregated, api.KeyOf(obj)) {
@@ -33,7 +33,7 @@ func newRoleAggregationController(m *manager) controller {
 			return nil
 		}
 		rules, err := aggregatedRules(sum, roles)
-		if err != nil || slices.EqualFunc(rules, sum.Rules, sameRule) {
+		if err != nil || slices.EqualFunc(rules, sum.Rules, equalPolicyRules) {
 			return err
 		}
 		sum = sum.DeepCopy()
@@ -44,12 +44,12 @@ func newRoleAggregationController(m *manager) controller {
 	return c
 }
 
-func sameRule(a, b rbacv1.PolicyRule) bool {
+func equalPolicyRules(a, b rbacv1.PolicyRule) bool {
 	return slices.Equal(a.Resources, b.Resources) && reflect.DeepEqual(a, b)
 }
 
 // aggregatedRules returns the deduplicated rules of the roles that role selects, ordered by role name.
-func aggregatedRules(role *rbacv1.ClusterRole, roles listerInformer) (rules []rbacv1.PolicyRule, err error) {
+func aggregatedRules(role *rbacv1.ClusterRole, roles readableInformer) (rules []rbacv1.PolicyRule, err error) {
 	for i := range role.AggregationRule.ClusterRoleSelectors {
 		selector, err := metav1.LabelSelectorAsSelector(&role.AggregationRule.ClusterRoleSelectors[i])
 		if err != nil {
@@ -64,7 +64,7 @@ func aggregatedRules(role *rbacv1.ClusterRole, roles listerInformer) (rules []rb
 		slices.SortFunc(parts, func(a, b *rbacv1.ClusterRole) int { return strings.Compare(a.Name, b.Name) })
 		for _, part := range parts {
 			for _, rule := range part.Rules {
-				if !slices.ContainsFunc(rules, func(r rbacv1.PolicyRule) bool { return sameRule(r, rule) }) {
+				if !slices.ContainsFunc(rules, func(r rbacv1.PolicyRule) bool { return equalPolicyRules(r, rule) }) {
 					rules = append(rules, rule)
 				}
 			}

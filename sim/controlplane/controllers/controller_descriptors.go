@@ -38,7 +38,7 @@ func (m *manager) controllers() []controller {
 			m.process.Log(unsimulatedControllerLogEntry(strings.Fields(k.name)[0]))
 		}
 	}
-	for _, inf := range m.sharedInformers.inOrder {
+	for _, inf := range m.sharedInformers.inCreationOrder {
 		inf.Start()
 	}
 	return all
@@ -84,8 +84,8 @@ func (o *Options) isControllerEnabled(names string) bool {
 	return star && !slices.Contains(controllersDisabledByDefault, both[0])
 }
 
-// firstMinorIfSupported returns a controllerDescriptor.firstMinor value that enables a controller only if supported is true.
-func (m *manager) firstMinorIfSupported(supported bool) int {
+// firstMinorEnabledIf returns a controllerDescriptor.firstMinor value that enables a controller only if supported is true.
+func (m *manager) firstMinorEnabledIf(supported bool) int {
 	if supported {
 		return 0
 	}
@@ -121,18 +121,18 @@ func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) 
 		{"serviceaccount-controller serviceaccount", 0, newServiceAccountController},
 		// namespace deletion needs a much higher rate limit (app/core.go)
 		{"namespace-controller namespace", 0, func(*manager) controller {
-			return newNamespaceController(m.withRateLimitedClient(limit.Scale(20, 100)))
+			return newNamespaceController(m.withRateLimitedClient(limit.MultipliedBy(20, 100)))
 		}},
 		{"endpoints-controller endpoint", 0,
 			func(own *manager) controller { return newEndpointsController(own, services) }},
 		{"disruption-controller disruption", 0, func(own *manager) controller { return newDisruptionController(own) }},
-		{"endpointslice-controller endpointslice", m.firstMinorIfSupported(m.release.EndpointSlices),
+		{"endpointslice-controller endpointslice", m.firstMinorEnabledIf(m.release.EndpointSlices),
 			func(own *manager) controller { return newEndpointSliceController(own, services) }},
-		{"endpointslice-mirroring-controller endpointslicemirroring", m.firstMinorIfSupported(m.release.EndpointSliceMirroring),
+		{"endpointslice-mirroring-controller endpointslicemirroring", m.firstMinorEnabledIf(m.release.EndpointSliceMirroring),
 			func(own *manager) controller { return newEndpointSliceMirroring(own, services) }},
-		{"ttl-after-finished-controller ttl-after-finished", m.firstMinorIfSupported(m.release.JobTTL),
+		{"ttl-after-finished-controller ttl-after-finished", m.firstMinorEnabledIf(m.release.JobTTL),
 			func(own *manager) controller { return newTTLAfterFinished(own) }},
-		{"root-ca-certificate-publisher-controller root-ca-cert-publisher", rootCAPublisherMinor,
+		{"root-ca-certificate-publisher-controller root-ca-cert-publisher", rootCAPublisherFirstMinor,
 			func(own *manager) controller { return newRootCAPublisher(own) }},
 		{"ephemeral-volume-controller ephemeral-volume", ephemeralVolumesFirstMinor,
 			func(own *manager) controller { return newEphemeralVolumeController(own) }},
@@ -149,7 +149,7 @@ func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) 
 		{"token-cleaner-controller tokencleaner", 0, func(own *manager) controller { return newTokenCleaner(own) }},
 		{"garbage-collector-controller garbagecollector", 0, func(*manager) controller {
 			// double the rate, because each deletion takes two requests (app/core.go)
-			return newGarbageCollector(m.withRateLimitedClient(limit.Scale(2, 1)))
+			return newGarbageCollector(m.withRateLimitedClient(limit.MultipliedBy(2, 1)))
 		}},
 		// The following controllers share informers created by the garbage collector.
 		{"horizontal-pod-autoscaler-controller horizontalpodautoscaling", 0,

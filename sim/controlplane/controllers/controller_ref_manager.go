@@ -22,8 +22,8 @@ type controllerRefManager[T api.Object] struct {
 	// finalizer, if set, is added to adopted objects and removed from released ones.
 	finalizer string
 
-	ownerChecked bool // whether mayAdopt has already fetched the owner
-	ownerErr     error
+	canAdoptChecked bool // whether mayAdopt has already fetched the owner
+	canAdoptErr     error
 }
 
 // claimPods returns the matching pods of owner, after adopting matching orphans in its namespace and releasing pods
@@ -70,22 +70,22 @@ func (c *controllerRefManager[T]) adoptAndRelease(p *sim.Proc, objects []T) ([]T
 // mayAdopt returns an error if the owner is gone or being deleted. It queries the API server on the first call and
 // caches the result.
 func (c *controllerRefManager[T]) mayAdopt(p *sim.Proc) error {
-	if c.ownerChecked || c.kernel.Broken("check before adoption") {
-		return c.ownerErr
+	if c.canAdoptChecked || c.kernel.Broken("check before adoption") {
+		return c.canAdoptErr
 	}
-	c.ownerChecked = true
+	c.canAdoptChecked = true
 	answer, err := c.client.Do(p, &api.Request{Verb: api.Get, Resource: api.ResourceOf(c.owner),
 		Namespace: c.owner.GetNamespace(), Name: c.owner.GetName()})
 	key := api.KeyOf(c.owner)
 	switch {
 	case err != nil:
-		c.ownerErr = err
+		c.canAdoptErr = err
 	case answer.Object.GetUID() != c.owner.GetUID():
-		c.ownerErr = fmt.Errorf("original %s is gone: got uid %s, wanted %s", key, answer.Object.GetUID(), c.owner.GetUID())
+		c.canAdoptErr = fmt.Errorf("original %s is gone: got uid %s, wanted %s", key, answer.Object.GetUID(), c.owner.GetUID())
 	case answer.Object.GetDeletionTimestamp() != nil:
-		c.ownerErr = fmt.Errorf("%s has just been deleted", key)
+		c.canAdoptErr = fmt.Errorf("%s has just been deleted", key)
 	}
-	return c.ownerErr
+	return c.canAdoptErr
 }
 
 func (c *controllerRefManager[T]) adopt(p *sim.Proc, obj T) (T, error) {

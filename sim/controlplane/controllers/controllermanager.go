@@ -45,9 +45,9 @@ type manager struct {
 
 // sharedInformers holds the informers of a process, which use a separate client.
 type sharedInformers struct {
-	client  api.Client
-	byType  map[*api.Resource]any
-	inOrder []startableInformer
+	client          api.Client
+	byType          map[*api.Resource]any
+	inCreationOrder []startableInformer
 }
 
 type startableInformer interface {
@@ -64,7 +64,7 @@ type ObservableState struct {
 // IsLeader reports whether the process is running its controllers, either because it believes it is the leader or
 // because leader election is disabled.
 func (v *ObservableState) IsLeader() bool {
-	return v.ElectionDisabled || v.Elector != nil && v.Elector.Leading()
+	return v.ElectionDisabled || v.Elector != nil && v.Elector.IsRunningLeaderWork()
 }
 
 // checkHealth is the check behind /healthz.
@@ -89,7 +89,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 	}
 	config, err := clientConfig(p, options)
 	if err == nil {
-		err = options.RateLimit.Check()
+		err = options.RateLimit.Validate()
 	}
 	if err == nil {
 		err = options.checkControllers(release)
@@ -118,7 +118,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 	if !p.Alive() {
 		return
 	}
-	p.PublishView(run)
+	p.SetObservableState(run)
 	p.Go("kube-controller-manager", func(proc *sim.Proc) {
 		client := controlplane.NewClient(p, config)
 		if options.AuthenticationKubeconfig != "" {
@@ -179,7 +179,7 @@ func runWithLeaderElection(p *sim.Proc, m *manager, view *ObservableState) {
 	election := &m.options.LeaderElection
 	if !election.Enabled {
 		view.ElectionDisabled = true
-		m.process.NotifyViewChanged()
+		m.process.NotifyObservableStateChanged()
 		m.runControllers(p)
 		return
 	}
@@ -228,7 +228,7 @@ func informerFor[T api.Object](m *manager, resource *api.Resource) *controlplane
 	}
 	inf := controlplane.NewInformer[T](m.sharedInformers.client, controlplane.InformerConfig{Resource: resource})
 	m.sharedInformers.byType[resource] = inf
-	m.sharedInformers.inOrder = append(m.sharedInformers.inOrder, inf)
+	m.sharedInformers.inCreationOrder = append(m.sharedInformers.inCreationOrder, inf)
 	return inf
 }
 

@@ -25,9 +25,9 @@ import (
 const (
 	// nextScheduleDelta is added to requeue delays to allow for clock skew (pkg/controller/cronjob).
 	nextScheduleDelta = 100 * time.Millisecond
-	// legacyCronPeriod is the poll interval of the old CronJob controller
+	// legacyCronJobPollInterval is the poll interval of the old CronJob controller
 	// (v1.20 pkg/controller/cronjob/cronjob_controller.go Run).
-	legacyCronPeriod = 10 * time.Second
+	legacyCronJobPollInterval = 10 * time.Second
 	// maxMissedSchedules is the number of missed start times above which the controller warns
 	// (pkg/controller/cronjob/utils.go mostRecentScheduleTime).
 	maxMissedSchedules = 100
@@ -96,7 +96,7 @@ func (jm *cronJobController) requeueDelay(d time.Duration) time.Duration {
 		return d
 	}
 	since := jm.kernel.Now().Sub(jm.startedAt)
-	return (since+d+legacyCronPeriod-1)/legacyCronPeriod*legacyCronPeriod - since
+	return (since+d+legacyCronJobPollInterval-1)/legacyCronJobPollInterval*legacyCronJobPollInterval - since
 }
 
 // updateCronJob queues a changed CronJob. If its schedule changed, it is queued for the next scheduled time instead.
@@ -155,7 +155,7 @@ func compareJobStartTimes(a, b *batchv1.Job) int {
 
 func (s *cronJobSync) recordEvent(kind, reason, message string, args ...any) {
 	s.events.Record(controlplane.Event{Resource: api.CronJobs, Object: s.cronJob, Type: kind, Reason: reason,
-		Message: fmt.Sprintf(message, args...), Trace: sim.Event{Level: sim.LevelStory}})
+		Message: fmt.Sprintf(message, args...), TraceEvent: sim.Event{Level: sim.LevelSignificant}})
 }
 
 // cleanUp deletes the oldest finished Jobs beyond the history limits.
@@ -321,7 +321,7 @@ func (s *cronJobSync) create(p *sim.Proc, at time.Time) (bool, error) {
 	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: s.cronJob.Namespace, Name: s.jobName(at),
 		Labels: template.Labels, Annotations: cloneStringMap(template.Annotations),
 		OwnerReferences: []metav1.OwnerReference{*ownerReference(s.cronJob)}}, Spec: template.Spec}
-	if s.release.CronJobScheduledTime {
+	if s.release.CronJobAnnotatesScheduledTime {
 		job.Annotations[batchv1.CronJobScheduledTimestampAnnotation] = at.Format(time.RFC3339)
 	}
 	name := job.Name

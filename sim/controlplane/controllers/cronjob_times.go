@@ -14,24 +14,24 @@ var errScheduleTooDense = errors.New("time difference between two schedules is l
 
 // missedSchedules describes the scheduled times that have passed since a CronJob last created a Job.
 type missedSchedules struct {
-	since time.Time // the last scheduled time, or the CronJob's creation time
-	last  time.Time // the most recent missed time, or zero if there is none
-	count int64     // approximate number of missed times
+	lastScheduledOrCreated time.Time // the last scheduled time, or the CronJob's creation time
+	last                   time.Time // the most recent missed time, or zero if there is none
+	count                  int64     // approximate number of missed times
 }
 
 // findMissedSchedules returns the scheduled times that cj has missed. If deadline is true, times older than
 // startingDeadlineSeconds are ignored (mostRecentScheduleTime).
 func findMissedSchedules(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule, deadline bool) (missedSchedules, error) {
-	m := missedSchedules{since: cj.CreationTimestamp.UTC()}
+	m := missedSchedules{lastScheduledOrCreated: cj.CreationTimestamp.UTC()}
 	if cj.Status.LastScheduleTime != nil {
-		m.since = cj.Status.LastScheduleTime.UTC()
+		m.lastScheduledOrCreated = cj.Status.LastScheduleTime.UTC()
 	}
 	if deadline && cj.Spec.StartingDeadlineSeconds != nil {
-		if first := now.Add(-time.Duration(*cj.Spec.StartingDeadlineSeconds) * time.Second); first.After(m.since) {
-			m.since = first
+		if first := now.Add(-time.Duration(*cj.Spec.StartingDeadlineSeconds) * time.Second); first.After(m.lastScheduledOrCreated) {
+			m.lastScheduledOrCreated = first
 		}
 	}
-	first := schedule.Next(m.since)
+	first := schedule.Next(m.lastScheduledOrCreated)
 	second := schedule.Next(first)
 	switch {
 	case now.Before(first):
@@ -62,7 +62,7 @@ func untilNextSchedule(cj *batchv1.CronJob, now time.Time, schedule cron.Schedul
 	case err != nil:
 		from = now
 	case from.IsZero() && m.count == 0:
-		from = m.since
+		from = m.lastScheduledOrCreated
 	case from.IsZero():
 		from = now
 	}

@@ -328,7 +328,7 @@ func (dsc *daemonSetController) createAndDeletePods(p *sim.Proc, ds *appsv1.Daem
 			}
 		}
 	}
-	slices.SortFunc(victims, func(a, b *corev1.Pod) int { return compareResultFromLess(a.Name < b.Name) })
+	slices.SortFunc(victims, func(a, b *corev1.Pod) int { return lessToCmp(a.Name < b.Name) })
 	return dsc.syncNodes(p, ds, victims, needing, hash)
 }
 

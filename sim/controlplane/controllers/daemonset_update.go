@@ -48,11 +48,11 @@ func (dsc *daemonSetController) rollingUpdateLimits(ds *appsv1.DaemonSet, desire
 func comparePodsScheduledThenAge(a, b *corev1.Pod) int {
 	switch {
 	case (a.Spec.NodeName != "") != (b.Spec.NodeName != ""):
-		return compareResultFromLess(a.Spec.NodeName != "")
+		return lessToCmp(a.Spec.NodeName != "")
 	case a.CreationTimestamp.Equal(&b.CreationTimestamp):
-		return compareResultFromLess(a.Name < b.Name)
+		return lessToCmp(a.Name < b.Name)
 	}
-	return compareResultFromLess(a.CreationTimestamp.Before(&b.CreationTimestamp))
+	return lessToCmp(a.CreationTimestamp.Before(&b.CreationTimestamp))
 }
 
 func hasRevisionHash(pod *corev1.Pod, hash string) bool {
@@ -88,9 +88,9 @@ type daemonSetNodeState struct {
 	hasExcessPods  bool // the node has more than one old pod or more than one new pod
 }
 
-// nodesForUpdate returns the nodes that have or should have a pod of the DaemonSet, and the number of nodes that
+// collectNodeStates returns the nodes that have or should have a pod of the DaemonSet, and the number of nodes that
 // should.
-func (dsc *daemonSetController) nodesForUpdate(ds *appsv1.DaemonSet, hash string) (nodes []daemonSetNodeState, desired int32) {
+func (dsc *daemonSetController) collectNodeStates(ds *appsv1.DaemonSet, hash string) (nodes []daemonSetNodeState, desired int32) {
 	byNode := dsc.podsByTargetNode(ds)
 	add := func(name string, run bool) {
 		n := daemonSetNodeState{name: name, shouldRun: run}
@@ -130,7 +130,7 @@ func (dsc *daemonSetController) nodesForUpdate(ds *appsv1.DaemonSet, hash string
 
 // rollingUpdate replaces outdated pods within the limits of maxSurge and maxUnavailable.
 func (dsc *daemonSetController) rollingUpdate(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
-	nodes, desired := dsc.nodesForUpdate(ds, hash)
+	nodes, desired := dsc.collectNodeStates(ds, hash)
 	surge, unavailable := dsc.rollingUpdateLimits(ds, desired)
 	switch {
 	case surge == 0 && dsc.release.Minor <= 20:

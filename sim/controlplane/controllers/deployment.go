@@ -26,27 +26,27 @@ const deploymentMaxRetries = 15
 // deploymentController rolls out Deployments by creating and scaling ReplicaSets. It never modifies pods.
 type deploymentController struct {
 	*manager
-	deployments          *controlplane.Informer[*appsv1.Deployment]
-	events               *controlplane.EventRecorder
-	queue                *controlplane.WorkQueue[api.Key]
-	templateComparisons  map[types.UID]templateComparison // cached template comparisons, by ReplicaSet UID
-	scratchReplicaSet    appsv1.ReplicaSet                // scratch ReplicaSet reused by scratchCopyOf
-	freeDeploymentCopies sim.FreeList[appsv1.Deployment]
+	deployments           *controlplane.Informer[*appsv1.Deployment]
+	events                *controlplane.EventRecorder
+	queue                 *controlplane.WorkQueue[api.Key]
+	podTemplateMatchCache map[types.UID]cachedPodTemplateMatch // cached template comparisons, by ReplicaSet UID
+	scratchReplicaSet     appsv1.ReplicaSet                    // scratch ReplicaSet reused by scratchCopyOf
+	freeDeploymentCopies  sim.FreeList[appsv1.Deployment]
 }
 
-// templateComparison caches whether a ReplicaSet has its Deployment's pod template. The comparison is expensive and its
+// cachedPodTemplateMatch caches whether a ReplicaSet has its Deployment's pod template. The comparison is expensive and its
 // result rarely changes.
-type templateComparison struct {
+type cachedPodTemplateMatch struct {
 	deploymentGeneration, replicaSetGeneration int64 // generations of the two objects when they were compared
-	owner                                      types.UID
+	deploymentUID                              types.UID
 	equal                                      bool
 }
 
 func newDeploymentController(m *manager) *deploymentController {
 	dc := &deploymentController{manager: m, deployments: informerFor[*appsv1.Deployment](m, api.Deployments),
-		events:              m.recorder("deployment-controller"),
-		queue:               controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		templateComparisons: map[types.UID]templateComparison{}}
+		events:                m.recorder("deployment-controller"),
+		queue:                 controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
+		podTemplateMatchCache: map[types.UID]cachedPodTemplateMatch{}}
 	dc.deployments.AddHandler(controlplane.InformerHandler[*appsv1.Deployment]{
 		OnAdd:    func(d *appsv1.Deployment) { dc.queue.Add(api.KeyOf(d)) },
 		OnUpdate: func(_, d *appsv1.Deployment) { dc.queue.Add(api.KeyOf(d)) },
@@ -56,7 +56,7 @@ func newDeploymentController(m *manager) *deploymentController {
 		OnAdd:    dc.replicaSetChanged,
 		OnUpdate: dc.updateReplicaSet,
 		OnDelete: func(rs *appsv1.ReplicaSet, _ bool) {
-			delete(dc.templateComparisons, rs.UID)
+			delete(dc.podTemplateMatchCache, rs.UID)
 			dc.enqueueOwner(rs)
 		},
 	})
@@ -140,7 +140,7 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	r := &rollout{deploymentController: dc, deployment: d, sets: sets}
+	r := &rollout{deploymentController: dc, deployment: d, ownedReplicaSets: sets}
 	switch {
 	case d.DeletionTimestamp != nil:
 		if err := r.splitReplicaSets(p, false); err != nil {
@@ -188,24 +188,24 @@ func (dc *deploymentController) replicaSetsOf(p *sim.Proc, d *appsv1.Deployment)
 // compareReplicaSetAge sorts ReplicaSets by age, oldest first, then by name.
 func compareReplicaSetAge(a, b *appsv1.ReplicaSet) int {
 	if a.CreationTimestamp.Equal(&b.CreationTimestamp) {
-		return compareResultFromLess(a.Name < b.Name)
+		return lessToCmp(a.Name < b.Name)
 	}
-	return compareResultFromLess(a.CreationTimestamp.Before(&b.CreationTimestamp))
+	return lessToCmp(a.CreationTimestamp.Before(&b.CreationTimestamp))
 }
 
 // hasTemplate reports whether rs has the Deployment's pod template, ignoring the pod-template-hash label.
 func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.ReplicaSet) bool {
-	c, ok := dc.templateComparisons[rs.UID]
-	if ok && c.owner == d.UID && c.deploymentGeneration == d.Generation && c.replicaSetGeneration == rs.Generation {
+	c, ok := dc.podTemplateMatchCache[rs.UID]
+	if ok && c.deploymentUID == d.UID && c.deploymentGeneration == d.Generation && c.replicaSetGeneration == rs.Generation {
 		return c.equal
 	}
 	template := rs.Spec.Template.DeepCopy()
 	if _, has := d.Spec.Template.Labels[appsv1.DefaultDeploymentUniqueLabelKey]; !has {
 		delete(template.Labels, appsv1.DefaultDeploymentUniqueLabelKey)
 	}
-	c = templateComparison{deploymentGeneration: d.Generation, replicaSetGeneration: rs.Generation, owner: d.UID,
+	c = cachedPodTemplateMatch{deploymentGeneration: d.Generation, replicaSetGeneration: rs.Generation, deploymentUID: d.UID,
 		equal: equality.Semantic.DeepEqual(template, &d.Spec.Template)}
-	dc.templateComparisons[rs.UID] = c
+	dc.podTemplateMatchCache[rs.UID] = c
 	return c.equal
 }
 
@@ -213,12 +213,12 @@ func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.Rep
 type rollout struct {
 	*deploymentController
 	// shallow copy: only the status and top-level metadata may be modified; the rest is shared with the informer cache
-	deployment     *appsv1.Deployment
-	sets           []*appsv1.ReplicaSet // the Deployment's ReplicaSets, oldest first
-	newReplicaSet  *appsv1.ReplicaSet   // the ReplicaSet with the current template, or nil if it does not exist yet
-	oldReplicaSets []*appsv1.ReplicaSet
+	deployment       *appsv1.Deployment
+	ownedReplicaSets []*appsv1.ReplicaSet // the Deployment's ReplicaSets, oldest first
+	newReplicaSet    *appsv1.ReplicaSet   // the ReplicaSet with the current template, or nil if it does not exist yet
+	oldReplicaSets   []*appsv1.ReplicaSet
 
-	upToDate bool // the new ReplicaSet's annotations and the Deployment's revision are up to date
+	annotationsUpToDate bool // the new ReplicaSet's annotations and the Deployment's revision are up to date
 }
 
 // allReplicaSets returns the old ReplicaSets followed by the new one.
@@ -367,7 +367,7 @@ func (r *rollout) recordScaling(rs *appsv1.ReplicaSet, from, to int32) {
 	}
 	r.events.Record(controlplane.Event{Resource: api.Deployments, Object: r.deployment, Reason: "ScalingReplicaSet",
 		Message: message,
-		Trace: sim.Event{Level: sim.LevelStory, Related: api.TraceNameForResource(api.ReplicaSets, rs.Namespace, rs.Name),
+		TraceEvent: sim.Event{Level: sim.LevelSignificant, Related: api.TraceNameForResource(api.ReplicaSets, rs.Namespace, rs.Name),
 			Details: sim.Details{Count: int64(to), Total: int64(from)}}})
 }
 

@@ -308,10 +308,10 @@ func (r *rollout) timedOut(status *appsv1.DeploymentStatus) bool {
 	if c == nil || c.Reason == reasonAvailable {
 		return false
 	}
-	return c.Reason == reasonProgressDeadlineExceeded || c.LastUpdateTime.Add(r.deadline()).Before(r.process.Machine().Clock().Now())
+	return c.Reason == reasonProgressDeadlineExceeded || c.LastUpdateTime.Add(r.progressDeadline()).Before(r.process.Machine().Clock().Now())
 }
 
-func (r *rollout) deadline() time.Duration {
+func (r *rollout) progressDeadline() time.Duration {
 	return time.Duration(*r.deployment.Spec.ProgressDeadlineSeconds) * time.Second
 }
 
@@ -320,7 +320,7 @@ func (r *rollout) requeueStuck(status *appsv1.DeploymentStatus) {
 	if !r.hasProgressDeadline() || c == nil || r.isComplete(status) || c.Reason == reasonProgressDeadlineExceeded {
 		return
 	}
-	left := c.LastUpdateTime.Add(r.deadline()).Sub(r.process.Machine().Clock().Now())
+	left := c.LastUpdateTime.Add(r.progressDeadline()).Sub(r.process.Machine().Clock().Now())
 	if left < time.Second {
 		r.queue.AddRateLimited(api.KeyOf(r.deployment))
 		return

@@ -72,11 +72,11 @@ func revisionOf(obj api.Object) int64 {
 // splitReplicaSets splits the ReplicaSets into the new one and the old ones and updates the revision. If create is true, it
 // creates a missing new ReplicaSet. Once the new ReplicaSet is up to date, further calls in the same sync do nothing.
 func (r *rollout) splitReplicaSets(p *sim.Proc, create bool) error {
-	if r.upToDate {
+	if r.annotationsUpToDate {
 		return nil
 	}
 	r.newReplicaSet, r.oldReplicaSets = nil, nil
-	for _, rs := range r.sets {
+	for _, rs := range r.ownedReplicaSets {
 		if r.newReplicaSet == nil && r.hasTemplate(r.deployment, rs) {
 			r.newReplicaSet = rs // choose the oldest; in rare cases several match
 		} else {
@@ -106,11 +106,11 @@ func (r *rollout) syncNewReplicaSetRevision(p *sim.Proc, revision int64) error {
 		rs.Spec.MinReadySeconds = r.deployment.Spec.MinReadySeconds
 		updated, err := api.UpdateObject(p, r.client, rs)
 		if err == nil {
-			r.replaceReplicaSet(updated)
+			r.updateLocalReplicaSet(updated)
 		}
 		return err
 	}
-	r.upToDate = true
+	r.annotationsUpToDate = true
 	changed = r.setRevision(rs.Annotations[revisionAnnotation])
 	if r.hasProgressDeadline() && deploymentCondition(&r.deployment.Status, appsv1.DeploymentProgressing) == nil {
 		r.setCondition(&r.deployment.Status, appsv1.DeploymentProgressing, corev1.ConditionTrue, "FoundNewReplicaSet",
@@ -144,9 +144,9 @@ func copyWithMutableAnnotations(rs *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	return &copied
 }
 
-// replaceReplicaSet replaces the rollout's copy of a ReplicaSet with its updated version for the rest of the sync.
-func (r *rollout) replaceReplicaSet(updated *appsv1.ReplicaSet) {
-	for _, list := range [][]*appsv1.ReplicaSet{r.sets, r.oldReplicaSets} {
+// updateLocalReplicaSet replaces the rollout's copy of a ReplicaSet with its updated version for the rest of the sync.
+func (r *rollout) updateLocalReplicaSet(updated *appsv1.ReplicaSet) {
+	for _, list := range [][]*appsv1.ReplicaSet{r.ownedReplicaSets, r.oldReplicaSets} {
 		for i := range list {
 			if list[i].UID == updated.UID {
 				list[i] = updated
@@ -254,7 +254,7 @@ func (r *rollout) createNewReplicaSet(p *sim.Proc, revision int64) error {
 		return err
 	}
 	r.newReplicaSet = created
-	r.sets = append(r.sets, created)
+	r.ownedReplicaSets = append(r.ownedReplicaSets, created)
 	if count > 0 {
 		r.setTraceCause(created)
 		r.recordScaling(created, 0, count)
@@ -330,7 +330,7 @@ func (r *rollout) scaleReplicaSet(p *sim.Proc, rs *appsv1.ReplicaSet, size int32
 	if err != nil {
 		return false, err
 	}
-	r.replaceReplicaSet(updated)
+	r.updateLocalReplicaSet(updated)
 	if from != size {
 		r.setTraceCause(updated)
 		r.recordScaling(updated, from, size)

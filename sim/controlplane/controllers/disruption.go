@@ -24,9 +24,9 @@ import (
 // resources.
 
 const (
-	// disruptionTimeout is how long the controller waits to see a pod's deletion after the API server allowed its
+	// evictedPodDeletionTimeout is how long the controller waits to see a pod's deletion after the API server allowed its
 	// eviction (pkg/controller/disruption DeletionTimeout).
-	disruptionTimeout = 2 * time.Minute
+	evictedPodDeletionTimeout = 2 * time.Minute
 	// stalePodDisruptionTimeout is how long a pod that is not being deleted keeps its DisruptionTarget condition before
 	// it is set to False (pkg/controller/disruption).
 	stalePodDisruptionTimeout = 2 * time.Minute
@@ -105,7 +105,7 @@ func (dc *disruptionController) podChanged(pod *corev1.Pod) {
 
 func (dc *disruptionController) recordEvent(obj api.Object, kind, reason, message string) {
 	dc.events.Record(controlplane.Event{Resource: api.ResourceOf(obj), Object: obj, Type: kind, Reason: reason,
-		Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
+		Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
 }
 
 // pdbSelects is like selects, except that an empty selector matches all pods (policy/v1).
@@ -308,7 +308,7 @@ func (dc *disruptionController) disruptedPods(budget *policyv1.PodDisruptionBudg
 		if !ok || pod.DeletionTimestamp != nil {
 			continue
 		}
-		until := at.Add(disruptionTimeout).Sub(now)
+		until := at.Add(evictedPodDeletionTimeout).Sub(now)
 		if until < 0 {
 			dc.recordEvent(pod, corev1.EventTypeWarning, "NotDeleted", fmt.Sprintf(
 				"Pod was expected by PDB %s/%s to be deleted but it wasn't", budget.Namespace, budget.Namespace))
@@ -356,7 +356,7 @@ func (dc *disruptionController) enqueueStaleCheck(pod *corev1.Pod) {
 // timeUntilConditionStale returns the time until the pod's DisruptionTarget condition becomes stale. marked is false if the pod has
 // no such condition to reset.
 func (dc *disruptionController) timeUntilConditionStale(pod *corev1.Pod) (wait time.Duration, marked bool) {
-	if pod.DeletionTimestamp != nil || isPodTerminal(pod) || !dc.release.DisruptionTargetPodState {
+	if pod.DeletionTimestamp != nil || isPodTerminal(pod) || !dc.release.SetsDisruptionTargetCondition {
 		return 0, false
 	}
 	c := podCondition(pod, corev1.DisruptionTarget)

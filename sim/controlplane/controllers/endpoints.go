@@ -28,21 +28,21 @@ const endpointsManagedByLabel = "endpoints.kubernetes.io/managed-by"
 type endpointsController struct {
 	*manager
 	*servicePodTracker
-	endpoints *controlplane.Informer[*corev1.Endpoints]
-	queue     *serviceQueue
-	events    *controlplane.EventRecorder
-	versions  map[api.Key]endpointsResourceVersions
+	endpoints             *controlplane.Informer[*corev1.Endpoints]
+	queue                 *serviceQueue
+	events                *controlplane.EventRecorder
+	resourceVersionsByKey map[api.Key]endpointsResourceVersions
 }
 
 // endpointsResourceVersions tracks the resource versions of an Endpoints object.
 type endpointsResourceVersions struct {
-	stale    string // version overwritten by the last write; a cache that still has it is stale
-	upToDate string // version that matched the pods at the last sync
+	overwritten string // version overwritten by the last write; a cache that still has it is stale
+	lastSynced  string // version that matched the pods at the last sync
 }
 
 func newEndpointsController(m *manager, sp *servicePodTracker) *endpointsController {
 	c := &endpointsController{manager: m, servicePodTracker: sp, events: m.recorder("endpoint-controller"),
-		endpoints: informerFor[*corev1.Endpoints](m, api.Endpoints), versions: map[api.Key]endpointsResourceVersions{},
+		endpoints: informerFor[*corev1.Endpoints](m, api.Endpoints), resourceVersionsByKey: map[api.Key]endpointsResourceVersions{},
 		queue: sp.newQueue(controlplane.DefaultRateLimits(), m.options.EndpointUpdatesBatchPeriod)}
 	c.endpoints.AddHandler(controlplane.InformerHandler[*corev1.Endpoints]{
 		OnDelete: func(e *corev1.Endpoints, _ bool) { c.queue.Add(api.KeyOf(e)) },
@@ -74,8 +74,8 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 		if err != nil && !api.IsNotFound(err) {
 			return err
 		}
-		delete(c.queue.states, key)
-		delete(c.versions, key)
+		delete(c.queue.syncStateByService, key)
+		delete(c.resourceVersionsByKey, key)
 		return nil
 	}
 	if service.Spec.Type == corev1.ServiceTypeExternalName || len(service.Spec.Selector) == 0 {
@@ -84,15 +84,15 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 	current, exists := c.endpoints.Get(key)
 	if !exists {
 		current = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}}
-	} else if c.versions[key].stale == current.ResourceVersion {
+	} else if c.resourceVersionsByKey[key].overwritten == current.ResourceVersion {
 		return fmt.Errorf("endpoints informer cache is out of date, resource version %s already processed for endpoints %s",
 			current.ResourceVersion, key)
 	}
-	pods, trigger := c.takeChanges(c.queue, service)
+	pods, trigger := c.takeChangedPods(c.queue, service)
 	_, over := current.Annotations[corev1.EndpointsOverCapacity] // truncated Endpoints cannot be updated incrementally
 	var subsets []corev1.EndpointSubset
 	amended := false
-	if pods.Changed != nil && !over && current.ResourceVersion == c.versions[key].upToDate {
+	if pods.Changed != nil && !over && current.ResourceVersion == c.resourceVersionsByKey[key].lastSynced {
 		subsets, amended = endpointslice.UpdateSubsetsIncrementally(c.release, service, pods, current.Subsets)
 	}
 	if !amended {
@@ -101,9 +101,9 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 		}
 		subsets = endpointslice.ComputeSubsets(c.release, service, pods.List)
 	}
-	labels := c.labels(service)
+	labels := c.labelsForEndpoints(service)
 	if exists && !over && sameSubsets(current.Subsets, subsets) && labelsEqualIgnoringHeadless(current.Labels, labels) {
-		c.versions[key] = endpointsResourceVersions{upToDate: current.ResourceVersion}
+		c.resourceVersionsByKey[key] = endpointsResourceVersions{lastSynced: current.ResourceVersion}
 		c.queue.markSynced(service)
 		return nil
 	}
@@ -117,8 +117,8 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 	return c.write(p, service, next, exists)
 }
 
-// labels returns the labels for the Endpoints of service.
-func (c *endpointsController) labels(service *corev1.Service) map[string]string {
+// labelsForEndpoints returns the labels for the Endpoints of service.
+func (c *endpointsController) labelsForEndpoints(service *corev1.Service) map[string]string {
 	labels := cloneStringMap(service.Labels)
 	delete(labels, corev1.IsHeadlessService)
 	if endpointslice.IsHeadless(service) {
@@ -165,9 +165,9 @@ func (c *endpointsController) write(p *sim.Proc, service *corev1.Service, next *
 	}
 	written, err := send(p, c.client, next)
 	if err == nil {
-		c.versions[key] = endpointsResourceVersions{upToDate: written.ResourceVersion}
+		c.resourceVersionsByKey[key] = endpointsResourceVersions{lastSynced: written.ResourceVersion}
 		if exists && written.ResourceVersion != before { // an update of truncated Endpoints may be a no-op
-			c.versions[key] = endpointsResourceVersions{stale: before, upToDate: written.ResourceVersion}
+			c.resourceVersionsByKey[key] = endpointsResourceVersions{overwritten: before, lastSynced: written.ResourceVersion}
 		}
 		c.queue.markSynced(service)
 	}
@@ -177,6 +177,6 @@ func (c *endpointsController) write(p *sim.Proc, service *corev1.Service, next *
 	c.kernel.SetCause(cause)
 	c.events.Record(controlplane.Event{Resource: api.Endpoints, Object: &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{
 		Namespace: service.Namespace, Name: service.Name}}, Type: corev1.EventTypeWarning, Reason: reason,
-		Message: fmt.Sprintf(message, key, err), Trace: sim.Event{Level: sim.LevelDetail}})
+		Message: fmt.Sprintf(message, key, err), TraceEvent: sim.Event{Level: sim.LevelDetail}})
 	return err
 }

@@ -26,9 +26,9 @@ const (
 	// maxSyncBackOff).
 	endpointSliceBackoff    = time.Second
 	endpointSliceBackoffMax = 1000 * time.Second
-	// externalSliceChangeDelay is the minimum delay before syncing a Service whose slice was changed by another client
+	// externalChangeSyncDelay is the minimum delay before syncing a Service whose slice was changed by another client
 	// (pkg/controller/endpointslice endpointSliceChangeMinSyncDelay).
-	externalSliceChangeDelay = time.Second
+	externalChangeSyncDelay = time.Second
 	// endpointRetries is how many times a failed sync of a Service is retried (maxRetries in
 	// pkg/controller/endpointslice, endpointslicemirroring and endpoint).
 	endpointRetries = 15
@@ -60,7 +60,7 @@ func newEndpointSliceController(m *manager, sp *servicePodTracker) *endpointSlic
 	limits.BaseDelay, limits.MaxDelay = endpointSliceBackoff, endpointSliceBackoffMax
 	c.queue = sp.newQueue(limits, m.options.EndpointSliceUpdatesBatchPeriod)
 	c.slices = newManagedSlices(m, sliceControllerName, func(service api.Key) {
-		c.queue.AddAfter(service, max(externalSliceChangeDelay, c.queue.batchPeriod))
+		c.queue.AddAfter(service, max(externalChangeSyncDelay, c.queue.batchPeriod))
 	})
 	return c
 }
@@ -74,7 +74,7 @@ func (c *endpointSliceController) run() {
 func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 	service, ok := c.services.Get(key)
 	if !ok { // the garbage collector deletes the Service's slices
-		delete(c.queue.states, key)
+		delete(c.queue.syncStateByService, key)
 		c.slices.tracker.DeleteService(key)
 		return nil
 	}
@@ -85,7 +85,7 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	pods, trigger := c.takeChanges(c.queue, service)
+	pods, trigger := c.takeChangedPods(c.queue, service)
 	// another client changed the slices, so recompute them from all pods
 	if pods.Changed != nil && !c.slices.tracker.HasNoExternalChanges(existing) {
 		pods = endpointslice.SelectedPods{List: c.podsOf(service)}
@@ -108,7 +108,7 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 		c.kernel.SetCause(cause)
 		c.events.Record(controlplane.Event{Resource: api.Services, Object: service, Type: corev1.EventTypeWarning,
 			Reason: "FailedToUpdateEndpointSlices", Message: fmt.Sprintf("Error updating Endpoint Slices for Service %s: %v",
-				key, err), Trace: sim.Event{Level: sim.LevelDetail}})
+				key, err), TraceEvent: sim.Event{Level: sim.LevelDetail}})
 		return err
 	}
 	c.queue.markSynced(service)
@@ -121,13 +121,13 @@ type managedEndpointSlices struct {
 	controllerName string
 	informer       *controlplane.Informer[*discoveryv1.EndpointSlice]
 	byService      *controlplane.Index[*discoveryv1.EndpointSlice]
-	tracker        *endpointslice.Tracker
+	tracker        *endpointslice.GenerationTracker
 }
 
 // newManagedSlices returns the slices managed by the named controller. When another client modifies or deletes one,
 // changed is called with the key of its Service.
 func newManagedSlices(m *manager, name string, changed func(service api.Key)) *managedEndpointSlices {
-	own := &managedEndpointSlices{manager: m, controllerName: name, tracker: endpointslice.NewTracker(),
+	own := &managedEndpointSlices{manager: m, controllerName: name, tracker: endpointslice.NewGenerationTracker(),
 		informer: informerFor[*discoveryv1.EndpointSlice](m, api.EndpointSlices)}
 	own.byService = own.informer.AddIndex(func(s *discoveryv1.EndpointSlice) string {
 		if !own.manages(s) {

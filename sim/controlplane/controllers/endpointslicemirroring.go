@@ -101,7 +101,7 @@ func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
 		int(c.options.MirroringMaxEndpointsPerSubset))
 	warn := func(reason, message string) {
 		c.events.Record(controlplane.Event{Resource: api.Endpoints, Object: endpoints, Type: corev1.EventTypeWarning,
-			Reason: reason, Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
+			Reason: reason, Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
 	}
 	if skipped.Invalid > 0 {
 		warn("InvalidIPAddress", fmt.Sprintf("Skipped %d invalid IP addresses when mirroring to EndpointSlices",

@@ -81,7 +81,7 @@ func (c *ephemeralVolumeController) sync(p *sim.Proc, key api.Key) error {
 		if err := c.createClaim(p, pod, v); err != nil {
 			c.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Type: corev1.EventTypeWarning,
 				Reason: "FailedBinding", Message: fmt.Sprintf("ephemeral volume %s: %v", v.Name, err),
-				Trace: sim.Event{Level: sim.LevelDetail}})
+				TraceEvent: sim.Event{Level: sim.LevelDetail}})
 			return err
 		}
 	}

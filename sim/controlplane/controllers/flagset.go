@@ -11,10 +11,10 @@ func FlagSet(release *api.Release) *controlplane.Flags {
 	return newOptions(&own).flags(&own)
 }
 
-// EvictsByTimeout reports whether a controller manager with these arguments deletes the pods of a lost node after
+// UsesPodEvictionTimeout reports whether a controller manager with these arguments deletes the pods of a lost node after
 // --pod-eviction-timeout. Otherwise it uses taint-based eviction, which honors tolerationSeconds. Invalid arguments are
 // ignored.
-func EvictsByTimeout(release *api.Release, argv []string) bool {
+func UsesPodEvictionTimeout(release *api.Release, argv []string) bool {
 	own := *release // copy the release, because feature gates modify it
 	options := newOptions(&own)
 	flags := options.flags(&own)

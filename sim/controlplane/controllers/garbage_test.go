@@ -30,7 +30,7 @@ func TestPodGCDeletesOrphansAfterTheQuarantine(t *testing.T) {
 		b.server.Remove(b.node("n1"))
 		gone := b.runUntil(4*time.Minute, "end of the pod", func() bool { return b.pod("bare") == nil })
 		assert.True(t, gone-deleted >= 40*time.Second && gone-deleted <= 81*time.Second, "%s", gone-deleted)
-		failed := slices.ContainsFunc(b.server.Writes, func(r *api.Request) bool {
+		failed := slices.ContainsFunc(b.server.WriteRequests, func(r *api.Request) bool {
 			pod, ok := r.Object.(*corev1.Pod)
 			return ok && pod.Status.Phase == corev1.PodFailed && podCondition(pod,
 				corev1.DisruptionTarget).Reason == "DeletionByPodGC"

@@ -119,9 +119,9 @@ func (gc *garbageCollector) verifyVirtualOwner(p *sim.Proc, item *gcItem) error 
 // in its dependent's namespace. For an unknown kind it returns upstream's restMappingError, since the kind may be
 // discovered later.
 func (gc *garbageCollector) resolveOwnerResource(gvk schema.GroupVersionKind, key api.Key) (*api.Resource, api.Key, error) {
-	mapping := gc.release.Mapping(gvk)
+	mapping := gc.release.KindMappingFor(gvk)
 	if mapping == nil {
-		mapping = gc.release.CustomMapping(gc.monitors.servedCustomResources, gvk)
+		mapping = gc.release.CustomKindMappingFor(gc.monitors.servedCustomResources, gvk)
 	}
 	if mapping == nil {
 		return nil, key, fmt.Errorf("unable to get REST mapping for %s/%s", gvk.GroupVersion(), gvk.Kind)
@@ -186,7 +186,7 @@ func (gc *garbageCollector) deleteUnlessOwned(p *sim.Proc, item *gcItem, latest 
 		if len(found.existing) == len(owners) {
 			return nil
 		}
-		copied := copyOf(latest)
+		copied := deepCopyObject(latest)
 		copied.SetOwnerReferences(found.existing)
 		return gc.update(p, item.resource, copied)
 	case found.anyAwaitingDependents && len(item.dependents) > 0:
@@ -217,7 +217,7 @@ func (gc *garbageCollector) breakCycle(p *sim.Proc, item *gcItem, latest api.Obj
 	if !slices.ContainsFunc(item.dependents, func(d *gcItem) bool { return d.deletingDependents }) {
 		return nil
 	}
-	copied := copyOf(latest)
+	copied := deepCopyObject(latest)
 	refs := slices.Clone(copied.GetOwnerReferences())
 	for i := range refs {
 		refs[i].BlockOwnerDeletion = new(bool)
@@ -259,7 +259,7 @@ func (gc *garbageCollector) attemptToOrphan(p *sim.Proc, uid types.UID) error {
 		if latest == nil || gc.kernel.Broken("orphaning") {
 			continue
 		}
-		copied := copyOf(latest)
+		copied := deepCopyObject(latest)
 		copied.SetOwnerReferences(slices.DeleteFunc(slices.Clone(copied.GetOwnerReferences()),
 			func(ref metav1.OwnerReference) bool { return ref.UID == uid }))
 		gc.kernel.SetCause(cause)
@@ -279,7 +279,7 @@ func (gc *garbageCollector) removeFinalizer(p *sim.Proc, item *gcItem, latest ap
 	if !hasFinalizer(latest, name) {
 		return nil
 	}
-	copied := copyOf(latest)
+	copied := deepCopyObject(latest)
 	copied.SetFinalizers(slices.DeleteFunc(slices.Clone(copied.GetFinalizers()), func(f string) bool { return f == name }))
 	err := gc.update(p, item.resource, copied)
 	if api.IsNotFound(err) {
@@ -306,7 +306,7 @@ func (gc *garbageCollector) reportInvalidNamespace(item *gcItem, ref metav1.Owne
 			"not exist in namespace %q", ref.APIVersion, ref.Kind, item.key.Namespace, ref.Name, ref.UID, item.key.Namespace)})
 }
 
-func copyOf(obj api.Object) api.Object {
+func deepCopyObject(obj api.Object) api.Object {
 	copied, ok := obj.DeepCopyObject().(api.Object)
 	sim.Assert(ok, "the copy of %s is not an api.Object", api.KeyOf(obj))
 	return copied

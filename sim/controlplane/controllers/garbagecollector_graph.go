@@ -89,7 +89,7 @@ func (g *ownerGraph) observe(resource *api.Resource, obj api.Object) {
 	if obj.GetDeletionTimestamp() == nil {
 		return
 	}
-	if item.deleting && !g.collector.release.LateFinalizersNoticed {
+	if item.deleting && !g.collector.release.GCHandlesLateFinalizers {
 		return
 	}
 	had := item.hasForegroundFinalizer

@@ -28,7 +28,7 @@ type gcMonitors struct {
 	crdInformer            *controlplane.Informer[api.Object] // CustomResourceDefinitions; nil if the release has none
 	customResourceMonitors []customResourceMonitor            // monitors of custom resources, in discovery order
 	servedCustomResources  []*api.Resource                    // custom resources found by the last discovery
-	firstDiscovery         sim.Time                           // time of the first discovery
+	firstDiscoveryAt       sim.Time                           // time of the first discovery
 	discoveryTimer         sim.Timer
 }
 
@@ -78,12 +78,12 @@ func (m *gcMonitors) discover() {
 	if m.crdInformer == nil {
 		return
 	}
-	m.firstDiscovery = m.collector.kernel.Now()
+	m.firstDiscoveryAt = m.collector.kernel.Now()
 	m.sync()
 	later := func() {
 		if !m.discoveryTimer.Pending() {
-			periods := m.collector.kernel.Now().Sub(m.firstDiscovery)/discoveryPeriod + 1
-			m.discoveryTimer = m.collector.scope.At(m.firstDiscovery.Add(periods*discoveryPeriod), "discovery", m.sync)
+			periods := m.collector.kernel.Now().Sub(m.firstDiscoveryAt)/discoveryPeriod + 1
+			m.discoveryTimer = m.collector.scope.At(m.firstDiscoveryAt.Add(periods*discoveryPeriod), "discovery", m.sync)
 		}
 	}
 	m.crdInformer.AddHandler(controlplane.InformerHandler[api.Object]{OnAdd: func(api.Object) { later() },

@@ -23,15 +23,15 @@ import (
 // revisionHistory keeps a ControllerRevision for each pod template that a DaemonSet or StatefulSet has had.
 type revisionHistory struct {
 	*manager
-	revisions *controlplane.Informer[*appsv1.ControllerRevision]
-	byOwner   *controlplane.Index[*appsv1.ControllerRevision]
-	cache     map[types.UID]cachedRevision
-	templates map[types.UID]*corev1.PodTemplateSpec // decoded pod templates, by ControllerRevision UID
+	revisions              *controlplane.Informer[*appsv1.ControllerRevision]
+	byOwner                *controlplane.Index[*appsv1.ControllerRevision]
+	cache                  map[types.UID]cachedControllerRevision
+	podTemplatesByRevision map[types.UID]*corev1.PodTemplateSpec // decoded pod templates, by ControllerRevision UID
 }
 
-// cachedRevision is the revision computed for one generation of an owner. It is cached because hashing a template is
+// cachedControllerRevision is the revision computed for one generation of an owner. It is cached because hashing a template is
 // slow.
-type cachedRevision struct {
+type cachedControllerRevision struct {
 	generation int64
 	name, hash string
 	data       []byte
@@ -39,10 +39,10 @@ type cachedRevision struct {
 
 func newRevisionHistory(m *manager) *revisionHistory {
 	h := &revisionHistory{manager: m, revisions: informerFor[*appsv1.ControllerRevision](m, api.ControllerRevisions),
-		cache: map[types.UID]cachedRevision{}, templates: map[types.UID]*corev1.PodTemplateSpec{}}
+		cache: map[types.UID]cachedControllerRevision{}, podTemplatesByRevision: map[types.UID]*corev1.PodTemplateSpec{}}
 	h.byOwner = h.revisions.AddIndex(ownerOrOrphanIndexKey[*appsv1.ControllerRevision])
 	h.revisions.AddHandler(controlplane.InformerHandler[*appsv1.ControllerRevision]{
-		OnDelete: func(r *appsv1.ControllerRevision, _ bool) { delete(h.templates, r.UID) },
+		OnDelete: func(r *appsv1.ControllerRevision, _ bool) { delete(h.podTemplatesByRevision, r.UID) },
 	})
 	return h
 }
@@ -64,7 +64,7 @@ func (h *revisionHistory) revisionsOf(p *sim.Proc, owner api.Object,
 		if a.Revision != b.Revision {
 			return int(a.Revision - b.Revision)
 		}
-		return compareResultFromLess(a.Name < b.Name)
+		return lessToCmp(a.Name < b.Name)
 	})
 	return found, nil
 }
@@ -79,7 +79,7 @@ func (h *revisionHistory) daemonSetRevision(p *sim.Proc, ds *appsv1.DaemonSet) (
 			return "", fmt.Errorf("revision of %s: %w", api.KeyOf(ds), err)
 		}
 		hash := api.ComputeHash(&ds.Spec.Template, ds.Status.CollisionCount)
-		k = cachedRevision{generation: ds.Generation, name: ds.Name + "-" + hash, hash: hash, data: data}
+		k = cachedControllerRevision{generation: ds.Generation, name: ds.Name + "-" + hash, hash: hash, data: data}
 		h.cache[ds.UID] = k
 	}
 	revisions, err := h.revisionsOf(p, ds, ds.Spec.Selector)
@@ -105,7 +105,7 @@ func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.Stateful
 			collisions = *set.Status.CollisionCount
 		}
 		hash := api.RevisionHash(data, &collisions)
-		k = cachedRevision{generation: set.Generation, name: set.Name + "-" + hash, hash: hash, data: data}
+		k = cachedControllerRevision{generation: set.Generation, name: set.Name + "-" + hash, hash: hash, data: data}
 		h.cache[set.UID] = k
 	}
 	if all, err = h.revisionsOf(p, set, set.Spec.Selector); err != nil {
@@ -163,7 +163,7 @@ func (h *revisionHistory) ensureLatestRevision(p *sim.Proc, owner api.Object, te
 
 // template returns the pod template stored in a ControllerRevision.
 func (h *revisionHistory) template(r *appsv1.ControllerRevision) (*corev1.PodTemplateSpec, error) {
-	if t := h.templates[r.UID]; t != nil {
+	if t := h.podTemplatesByRevision[r.UID]; t != nil {
 		return t, nil
 	}
 	var data struct {
@@ -174,7 +174,7 @@ func (h *revisionHistory) template(r *appsv1.ControllerRevision) (*corev1.PodTem
 	if err := json.Unmarshal(r.Data.Raw, &data); err != nil {
 		return nil, fmt.Errorf("revision %s: %w", api.KeyOf(r), err)
 	}
-	h.templates[r.UID] = &data.Spec.Template
+	h.podTemplatesByRevision[r.UID] = &data.Spec.Template
 	return &data.Spec.Template, nil
 }
 

@@ -28,7 +28,7 @@ import (
 type HPAOptions struct {
 	SyncPeriod, DownscaleStabilization       time.Duration
 	CPUInitialization, InitialReadinessDelay time.Duration
-	Tolerance                                fixedPointMicro
+	Tolerance                                fixedPointDecimal
 	Workers                                  int
 }
 
@@ -49,20 +49,20 @@ type hpa = autoscalingv2.HorizontalPodAutoscaler
 // hpaController scales workloads according to their HorizontalPodAutoscalers.
 type hpaController struct {
 	*manager
-	autoscalers listerInformer
-	podsByNS    *controlplane.Index[*corev1.Pod]
-	queue       *controlplane.WorkQueue[api.Key]
-	events      *controlplane.EventRecorder
-	histories   map[api.Key]*scaleHistory
+	autoscalers    readableInformer
+	podsByNS       *controlplane.Index[*corev1.Pod]
+	queue          *controlplane.WorkQueue[api.Key]
+	events         *controlplane.EventRecorder
+	scaleHistories map[api.Key]*scaleHistory
 }
 
 func newHPAController(m *manager, podsByNS *controlplane.Index[*corev1.Pod]) *hpaController {
 	c := &hpaController{manager: m, autoscalers: m.untypedInformerFor(api.HorizontalPodAutoscalers), podsByNS: podsByNS,
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		events: m.recorder("horizontal-pod-autoscaler"), histories: map[api.Key]*scaleHistory{}}
+		events: m.recorder("horizontal-pod-autoscaler"), scaleHistories: map[api.Key]*scaleHistory{}}
 	c.autoscalers.HandleAny(controlplane.InformerHandler[api.Object]{OnAdd: func(h api.Object) { c.enqueueAfterPeriod(api.KeyOf(h)) },
 		OnUpdate: func(_, _ api.Object) {}, // every HPA is already queued for its next period
-		OnDelete: func(h api.Object, _ bool) { delete(c.histories, api.KeyOf(h)) }})
+		OnDelete: func(h api.Object, _ bool) { delete(c.scaleHistories, api.KeyOf(h)) }})
 	return c
 }
 
@@ -113,10 +113,10 @@ func (s *hpaSync) reconcile() {
 	s.setCondition(autoscalingv2.AbleToScale, true, "SucceededGetScale",
 		"the HPA controller was able to get the target's current scale")
 	status, current := &s.hpa.Status, scale.Spec.Replicas
-	history := s.histories[api.KeyOf(s.hpa)]
+	history := s.scaleHistories[api.KeyOf(s.hpa)]
 	if history == nil {
 		history = &scaleHistory{recommendations: []timestampedReplicaCount{{s.kernel.Now(), current}}}
-		s.histories[api.KeyOf(s.hpa)] = history
+		s.scaleHistories[api.KeyOf(s.hpa)] = history
 	}
 	status.CurrentReplicas, status.CurrentMetrics = current, nil
 	desired, why, ok := s.desiredReplicas(scale, history)
@@ -137,7 +137,7 @@ func (s *hpaSync) reconcile() {
 			fmt.Sprintf("the HPA controller was able to update the target scale to %d", desired))
 		s.events.Record(controlplane.Event{Resource: api.HorizontalPodAutoscalers, Object: s.hpa,
 			Reason: "SuccessfulRescale", Message: fmt.Sprintf("New size: %d; reason: %s", desired, why),
-			Trace: sim.Event{Level: sim.LevelStory,
+			TraceEvent: sim.Event{Level: sim.LevelSignificant,
 				Message: fmt.Sprintf("scales %s from %d to %s: %s", next.Name, current, formatCountWithNoun(int(desired), "replica"), why)}})
 		history.changes = append(history.changes, timestampedReplicaCount{s.kernel.Now(), desired - current})
 		status.LastScaleTime = ptr.To(s.now())
@@ -225,8 +225,8 @@ func (s *hpaSync) computeReplicasForMetrics(scale *autoscalingv1.Scale) (replica
 	return replicas, metric, nil
 }
 
-// hpaOverlapCheckMinor is the first minor release that refuses to scale pods selected by more than one HPA.
-const hpaOverlapCheckMinor = 26
+// hpaOverlapCheckFirstMinor is the first minor release that refuses to scale pods selected by more than one HPA.
+const hpaOverlapCheckFirstMinor = 26
 
 // podsOf returns the pods of the HPA's target, or an error if another HPA selects any of them
 // (validateAndParseSelector).
@@ -235,19 +235,19 @@ func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.histories[api.KeyOf(s.hpa)].selector = selector
+	s.scaleHistories[api.KeyOf(s.hpa)].podSelector = selector
 	pods := slices.DeleteFunc(s.podsByNS.Get(s.hpa.Namespace), func(pod *corev1.Pod) bool {
 		return !selector.Matches(labels.Set(pod.Labels))
 	})
 	var rivals []string
 	s.autoscalers.EachAny(func(other api.Object) {
-		h := s.histories[api.KeyOf(other)]
-		if other.GetNamespace() == s.hpa.Namespace && h != nil && h.selector != nil &&
-			slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return h.selector.Matches(labels.Set(pod.Labels)) }) {
+		h := s.scaleHistories[api.KeyOf(other)]
+		if other.GetNamespace() == s.hpa.Namespace && h != nil && h.podSelector != nil &&
+			slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return h.podSelector.Matches(labels.Set(pod.Labels)) }) {
 			rivals = append(rivals, api.KeyOf(other).String())
 		}
 	})
-	if len(rivals) < 2 || s.release.Minor < hpaOverlapCheckMinor {
+	if len(rivals) < 2 || s.release.Minor < hpaOverlapCheckFirstMinor {
 		return pods, nil
 	}
 	err = fmt.Errorf("pods by selector %s are controlled by multiple HPAs: [%s]", selector, strings.Join(rivals, " "))
@@ -258,7 +258,7 @@ func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 
 func (s *hpaSync) recordWarningEvent(reason, message string) {
 	s.events.Record(controlplane.Event{Resource: api.HorizontalPodAutoscalers, Object: s.hpa,
-		Type: corev1.EventTypeWarning, Reason: reason, Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
+		Type: corev1.EventTypeWarning, Reason: reason, Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
 }
 
 // setCondition sets a status condition of the HPA.

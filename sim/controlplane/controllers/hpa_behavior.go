@@ -19,7 +19,7 @@ import (
 type scaleHistory struct {
 	recommendations []timestampedReplicaCount // replica counts that the metrics recently called for
 	changes         []timestampedReplicaCount // recent changes of the replica count; negative for scaling down
-	selector        labels.Selector
+	podSelector     labels.Selector
 }
 
 type timestampedReplicaCount struct {
@@ -86,7 +86,7 @@ func (s *hpaSync) clampReplicas(history *scaleHistory, current, wanted int32) in
 	floor, ceiling := int32(0), max(2*current, 4) // the limits if spec.behavior is unset
 	if s.hpa.Spec.Behavior != nil {
 		up, down := s.scalingRules()
-		floor, ceiling = history.policyLimit(down, current, -1, s.kernel.Now()), history.policyLimit(up, current, 1, s.kernel.Now())
+		floor, ceiling = history.replicaLimitFromPolicies(down, current, -1, s.kernel.Now()), history.replicaLimitFromPolicies(up, current, 1, s.kernel.Now())
 	}
 	allowed := min(max(wanted, least, floor), most, ceiling)
 	reason, message := "DesiredWithinRange", "the desired count is within the acceptable range"
@@ -104,9 +104,9 @@ func (s *hpaSync) clampReplicas(history *scaleHistory, current, wanted int32) in
 	return allowed
 }
 
-// policyLimit returns the highest (direction 1) or lowest (direction -1) replica count that the scaling policies allow
+// replicaLimitFromPolicies returns the highest (direction 1) or lowest (direction -1) replica count that the scaling policies allow
 // now.
-func (h *scaleHistory) policyLimit(rules autoscalingv2.HPAScalingRules, current int32, direction int64, now sim.Time) int32 {
+func (h *scaleHistory) replicaLimitFromPolicies(rules autoscalingv2.HPAScalingRules, current int32, direction int64, now sim.Time) int32 {
 	choice := ptr.Deref(rules.SelectPolicy, autoscalingv2.MaxChangePolicySelect)
 	if choice == autoscalingv2.DisabledPolicySelect || len(rules.Policies) == 0 {
 		return current

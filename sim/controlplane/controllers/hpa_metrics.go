@@ -63,7 +63,7 @@ func (s *hpaSync) replicasForMetric(spec *autoscalingv2.MetricSpec, scale *autos
 	if g.target.AverageValue == nil {
 		name, measure = name+" utilization (percentage of request)", "utilization"
 	}
-	replicas, now, err := g.replicas(scale.Status.Selector, pods)
+	replicas, now, err := g.desiredReplicasAndUsage(scale.Status.Selector, pods)
 	if err != nil {
 		if s.release.Minor >= 20 { // this error prefix was added along with container resource metrics
 			err = fmt.Errorf("failed to get %s %s: %w", g.resource, measure, err)
@@ -92,9 +92,9 @@ type replicaCalculator struct {
 // podUsage is one pod's usage and request of a resource, in milli-units.
 type podUsage struct{ used, requested int64 }
 
-// replicas returns the replica count that would meet the target, and the current usage of the ready pods
+// desiredReplicasAndUsage returns the replica count that would meet the target, and the current usage of the ready pods
 // (GetResourceReplicas, calcPlainMetricReplicas).
-func (g *replicaCalculator) replicas(selector string, pods []*corev1.Pod) (int32, autoscalingv2.MetricValueStatus, error) {
+func (g *replicaCalculator) desiredReplicasAndUsage(selector string, pods []*corev1.Pod) (int32, autoscalingv2.MetricValueStatus, error) {
 	ready, unready, missing, err := g.groupPods(selector, pods)
 	if err != nil {
 		return 0, autoscalingv2.MetricValueStatus{}, err
@@ -227,16 +227,16 @@ func (g *replicaCalculator) sumRequests(pod *corev1.Pod) (sum int64, err error) 
 		}
 		amount, has := c.Resources.Requests[g.resource]
 		if !has {
-			return 0, g.missingRequest(pod, c.Name)
+			return 0, g.missingResourceRequestError(pod, c.Name)
 		}
 		sum += amount.MilliValue()
 	}
 	return sum, nil
 }
 
-// missingRequest returns the release's error for a container without a resource request. The version boundaries are
+// missingResourceRequestError returns the release's error for a container without a resource request. The version boundaries are
 // inferred from the dates of public bug reports and from kubernetes/kubernetes#112544.
-func (g *replicaCalculator) missingRequest(pod *corev1.Pod, container string) error {
+func (g *replicaCalculator) missingResourceRequestError(pod *corev1.Pod, container string) error {
 	switch {
 	case g.release.Minor <= 11:
 		return fmt.Errorf("missing request for %s on container %s in pod %s/%s", g.resource, container, pod.Namespace,

@@ -43,12 +43,12 @@ func TestScalingPoliciesLimitEachPeriod(t *testing.T) {
 		{Type: autoscalingv2.PodsScalingPolicy, Value: 4, PeriodSeconds: 60},
 		{Type: autoscalingv2.PercentScalingPolicy, Value: 10, PeriodSeconds: 60}}}
 	h, start := &scaleHistory{}, sim.Time(0)
-	assert.Equal(t, int32(72), h.policyLimit(rules, 80, -1, start))
+	assert.Equal(t, int32(72), h.replicaLimitFromPolicies(rules, 80, -1, start))
 	h.changes = []timestampedReplicaCount{{start, -8}}
-	assert.Equal(t, int32(72), h.policyLimit(rules, 72, -1, start.Add(45*time.Second)))
-	assert.Equal(t, int32(64), h.policyLimit(rules, 72, -1, start.Add(time.Minute)))
+	assert.Equal(t, int32(72), h.replicaLimitFromPolicies(rules, 72, -1, start.Add(45*time.Second)))
+	assert.Equal(t, int32(64), h.replicaLimitFromPolicies(rules, 72, -1, start.Add(time.Minute)))
 	rules.SelectPolicy = ptr.To(autoscalingv2.MinChangePolicySelect)
-	assert.Equal(t, int32(68), h.policyLimit(rules, 72, -1, start.Add(time.Minute)))
+	assert.Equal(t, int32(68), h.replicaLimitFromPolicies(rules, 72, -1, start.Add(time.Minute)))
 	rules.SelectPolicy = ptr.To(autoscalingv2.DisabledPolicySelect)
-	assert.Equal(t, int32(72), h.policyLimit(rules, 72, -1, start.Add(time.Minute)))
+	assert.Equal(t, int32(72), h.replicaLimitFromPolicies(rules, 72, -1, start.Add(time.Minute)))
 }

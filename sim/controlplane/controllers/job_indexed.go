@@ -54,7 +54,7 @@ func countsTowardJobStatus(job *batchv1.Job, pod *corev1.Pod) bool {
 	return !isIndexedJob(job) || completionIndex(job, pod) != unknownCompletionIndex
 }
 
-func (s *jobSync) indexesOf(pods []*corev1.Pod, match func(*corev1.Pod) bool) []int {
+func (s *jobSync) completionIndexesOf(pods []*corev1.Pod, match func(*corev1.Pod) bool) []int {
 	var indexes []int
 	for _, pod := range pods {
 		if i := completionIndex(s.job, pod); i != unknownCompletionIndex && match(pod) {
@@ -64,14 +64,14 @@ func (s *jobSync) indexesOf(pods []*corev1.Pod, match func(*corev1.Pod) bool) []
 	return indexes
 }
 
-// evaluateIndexes determines which indexes have succeeded or failed, and whether that finishes the Job.
-func (s *jobSync) evaluateIndexes() {
+// evaluateCompletionIndexes determines which indexes have succeeded or failed, and whether that finishes the Job.
+func (s *jobSync) evaluateCompletionIndexes() {
 	completions := int(*s.job.Spec.Completions)
 	s.prevSucceededIndexes = parseIndexes(s.job.Status.CompletedIndexes, completions)
-	s.succeededIndexes = s.prevSucceededIndexes.withIndexes(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
+	s.succeededIndexes = s.prevSucceededIndexes.withIndexes(s.completionIndexesOf(s.pods, func(pod *corev1.Pod) bool {
 		return pod.Status.Phase == corev1.PodSucceeded && (hasJobFinalizer(pod) || !s.release.JobFinalizers)
 	})...)
-	s.succeeded = int32(s.succeededIndexes.total())
+	s.succeeded = int32(s.succeededIndexes.size())
 	if s.hasBackoffLimitPerIndex() {
 		s.evaluateFailedIndexes(completions)
 	}
@@ -86,7 +86,7 @@ func (s *jobSync) evaluateFailedIndexes(completions int) {
 	if s.job.Status.FailedIndexes != nil {
 		s.failedIndexes = parseIndexes(*s.job.Status.FailedIndexes, completions)
 	}
-	s.failedIndexes = s.failedIndexes.withIndexes(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
+	s.failedIndexes = s.failedIndexes.withIndexes(s.completionIndexesOf(s.pods, func(pod *corev1.Pod) bool {
 		if !hasJobFinalizer(pod) || !s.isFailed(pod) {
 			return false
 		}
@@ -94,7 +94,7 @@ func (s *jobSync) evaluateFailedIndexes(completions int) {
 		return failure.failsIndex || failure.countsAsFailure && indexFailuresFromAnnotation(pod, batchv1.JobIndexFailureCountAnnotation) >=
 			int(*s.job.Spec.BackoffLimitPerIndex)
 	})...)
-	failed, limit := s.failedIndexes.total(), s.job.Spec.MaxFailedIndexes
+	failed, limit := s.failedIndexes.size(), s.job.Spec.MaxFailedIndexes
 	switch {
 	case s.finishedCondition != nil:
 	case limit != nil && failed > int(*limit):
@@ -124,7 +124,7 @@ func totalIndexFailures(pod *corev1.Pod) int {
 // until a replacement has inherited its failure count.
 func (s *jobSync) findAwaitingReplacement() {
 	s.awaitingReplacement = map[int]*corev1.Pod{}
-	taken := s.succeededIndexes.withIndexes(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
+	taken := s.succeededIndexes.withIndexes(s.completionIndexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
 	for _, pod := range s.pods {
 		i := completionIndex(s.job, pod)
 		if i == unknownCompletionIndex || !s.hasTrackingFinalizer(pod) || !s.isFailed(pod) || taken.has(i) || s.failedIndexes.has(i) {
@@ -144,10 +144,10 @@ func (s *jobSync) matchSuccessPolicy(completions int) string {
 		return ""
 	}
 	for i, rule := range s.job.Spec.SuccessPolicy.Rules {
-		have, want := s.succeededIndexes.total(), completions
+		have, want := s.succeededIndexes.size(), completions
 		if rule.SucceededIndexes != nil {
 			indexes := parseIndexes(*rule.SucceededIndexes, completions)
-			have, want = indexes.countCommon(s.succeededIndexes), indexes.total()
+			have, want = indexes.intersectionSize(s.succeededIndexes), indexes.size()
 		}
 		if rule.SucceededCount != nil {
 			want = min(want, int(*rule.SucceededCount))
@@ -162,9 +162,9 @@ func (s *jobSync) matchSuccessPolicy(completions int) string {
 // nextIndexes returns up to n indexes for which to create pods now. If all of them are in backoff, it returns the
 // shortest remaining wait instead.
 func (s *jobSync) nextIndexes(n int) (indexes []int, wait time.Duration) {
-	taken := s.succeededIndexes.withIndexes(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
+	taken := s.succeededIndexes.withIndexes(s.completionIndexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
 	if s.onlyReplacesFailedPods() {
-		taken = taken.withIndexes(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
+		taken = taken.withIndexes(s.completionIndexesOf(s.pods, func(pod *corev1.Pod) bool {
 			return pod.DeletionTimestamp != nil && !isPodTerminal(pod)
 		})...)
 	}
@@ -251,7 +251,7 @@ func (s *jobSync) splitDuplicateIndexPods(order *podDeletionOrder) (surplus, lef
 func (s *jobSync) updateStatusIndexes() bool {
 	status, completed := &s.job.Status, s.succeededIndexes.String()
 	changed := status.CompletedIndexes != completed
-	status.CompletedIndexes, status.Succeeded = completed, int32(s.succeededIndexes.total())
+	status.CompletedIndexes, status.Succeeded = completed, int32(s.succeededIndexes.size())
 	if s.hasBackoffLimitPerIndex() {
 		failed := s.failedIndexes.String()
 		changed = changed || status.FailedIndexes == nil || *status.FailedIndexes != failed

@@ -50,7 +50,7 @@ func (s completionIndexSet) withIndexes(indexes ...int) completionIndexSet {
 	return merged
 }
 
-func (s completionIndexSet) total() int {
+func (s completionIndexSet) size() int {
 	n := 0
 	for _, r := range s {
 		n += r.last - r.first + 1
@@ -71,8 +71,8 @@ func (s completionIndexSet) has(i int) bool {
 	return found
 }
 
-// countCommon returns the number of indexes that are in both sets.
-func (s completionIndexSet) countCommon(other completionIndexSet) int {
+// intersectionSize returns the number of indexes that are in both sets.
+func (s completionIndexSet) intersectionSize(other completionIndexSet) int {
 	n := 0
 	for _, a := range s {
 		for _, b := range other {

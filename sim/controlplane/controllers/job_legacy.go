@@ -16,7 +16,7 @@ import (
 // count, so a deleted pod is neither a failure nor a success. Backoff uses the work queue's rate limiter: a sync that
 // finds a new pod failure returns an error.
 
-var errNewPodFailure = errors.New("failed pod(s) detected")
+var errFailedPodsDetected = errors.New("failed pod(s) detected")
 
 // legacyBackoff returns the delay before syncing a Job after one of its pods has failed.
 func (jm *jobController) legacyBackoff(key api.Key) time.Duration {
@@ -61,7 +61,7 @@ func (jm *jobController) trySyncLegacy(p *sim.Proc, key api.Key) (forget bool, e
 		return false, err
 	}
 	if isIndexedJob(s.job) {
-		s.evaluateIndexes()
+		s.evaluateCompletionIndexes()
 	}
 	status := &s.job.Status
 	if status.StartTime == nil && !jobSuspended(s.job) {
@@ -110,7 +110,7 @@ func (jm *jobController) trySyncLegacy(p *sim.Proc, key api.Key) (forget bool, e
 		s.recordFinished()
 	}
 	if newFailure && condition == nil {
-		return newSuccess, errNewPodFailure // the error requeues the Job with backoff
+		return newSuccess, errFailedPodsDetected // the error requeues the Job with backoff
 	}
 	return true, manageErr
 }
@@ -145,7 +145,7 @@ func (s *jobSync) checkFailedLegacy(newFailure bool) *batchv1.JobCondition {
 	tooMany := newFailure && s.active != replicasOf(s.job.Spec.Parallelism) && s.failed > limit
 	deadline := s.job.Spec.ActiveDeadlineSeconds
 	switch {
-	case tooMany || s.restartedTooOften(limit):
+	case tooMany || s.reachedRestartLimit(limit):
 		return s.newCondition(batchv1.JobFailed, "BackoffLimitExceeded", "Job has reached the specified backoff limit")
 	case deadline == nil || s.job.Status.StartTime == nil || jobSuspended(s.job):
 		return nil

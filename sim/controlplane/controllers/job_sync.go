@@ -52,7 +52,7 @@ func (jm *jobController) sync(p *sim.Proc, key api.Key) error {
 	}
 	s.finishedCondition = s.checkFinished()
 	if isIndexedJob(s.job) {
-		s.evaluateIndexes()
+		s.evaluateCompletionIndexes()
 	}
 	suspension, manageErr := false, error(nil)
 	if s.finishedCondition != nil {
@@ -162,7 +162,7 @@ func (s *jobSync) checkFinished() *batchv1.JobCondition {
 	}
 	deadline := s.job.Spec.ActiveDeadlineSeconds
 	switch {
-	case s.failed > limit || s.restartedTooOften(limit):
+	case s.failed > limit || s.reachedRestartLimit(limit):
 		return s.failureCondition("BackoffLimitExceeded", "Job has reached the specified backoff limit")
 	case deadline == nil || jobSuspended(s.job) || s.job.Status.StartTime == nil:
 		return nil
@@ -175,8 +175,8 @@ func (s *jobSync) checkFinished() *batchv1.JobCondition {
 	return nil
 }
 
-// restartedTooOften reports whether the container restarts of a Job with restartPolicy OnFailure have reached limit.
-func (s *jobSync) restartedTooOften(limit int32) bool {
+// reachedRestartLimit reports whether the container restarts of a Job with restartPolicy OnFailure have reached limit.
+func (s *jobSync) reachedRestartLimit(limit int32) bool {
 	return restartedTooOften(s.job, s.pods, limit)
 }
 

@@ -103,7 +103,7 @@ func (s *jobSync) addUncountedPods() (release []*corev1.Pod, changed, full bool)
 	for _, pod := range s.pods {
 		failed := s.isFailed(pod)
 		if !s.hasTrackingFinalizer(pod) || s.job.DeletionTimestamp == nil && s.finishedCondition == nil &&
-			pod.Status.Phase != corev1.PodSucceeded && (!failed || s.waitsForReplacement(pod)) {
+			pod.Status.Phase != corev1.PodSucceeded && (!failed || s.keepsFinalizerUntilReplaced(pod)) {
 			continue
 		}
 		release = append(release, pod)
@@ -128,8 +128,8 @@ func (s *jobSync) addUncountedPods() (release []*corev1.Pod, changed, full bool)
 	return release, changed, false
 }
 
-// waitsForReplacement reports whether a failed pod must keep its finalizer until its index has a new pod.
-func (s *jobSync) waitsForReplacement(pod *corev1.Pod) bool {
+// keepsFinalizerUntilReplaced reports whether a failed pod must keep its finalizer until its index has a new pod.
+func (s *jobSync) keepsFinalizerUntilReplaced(pod *corev1.Pod) bool {
 	return s.awaitingReplacement != nil && s.awaitingReplacement[completionIndex(s.job, pod)] == pod
 }
 

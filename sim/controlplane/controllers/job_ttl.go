@@ -42,14 +42,14 @@ func (tc *ttlAfterFinished) run() {
 
 func (tc *ttlAfterFinished) sync(p *sim.Proc, key api.Key) error {
 	job, ok := tc.jobs.Get(key)
-	if !ok || tc.notExpired(job) {
+	if !ok || tc.requeueIfNotExpired(job) {
 		return nil
 	}
 	fresh, err := api.GetObject[*batchv1.Job](p, tc.client, key.Namespace, key.Name)
 	if api.IsNotFound(err) {
 		return nil
 	}
-	if err != nil || tc.notExpired(fresh) {
+	if err != nil || tc.requeueIfNotExpired(fresh) {
 		return err
 	}
 	tc.setTraceCause(fresh)
@@ -58,8 +58,8 @@ func (tc *ttlAfterFinished) sync(p *sim.Proc, key api.Key) error {
 		Preconditions: &metav1.Preconditions{UID: &fresh.UID}})
 }
 
-// notExpired reports whether the Job must be kept. If its TTL is running, the Job is requeued for the expiry.
-func (tc *ttlAfterFinished) notExpired(job *batchv1.Job) bool {
+// requeueIfNotExpired reports whether the Job must be kept. If its TTL is running, the Job is requeued for the expiry.
+func (tc *ttlAfterFinished) requeueIfNotExpired(job *batchv1.Job) bool {
 	ttl := job.Spec.TTLSecondsAfterFinished
 	if job.DeletionTimestamp != nil || ttl == nil || !jobFinished(job) {
 		return true

@@ -17,9 +17,9 @@ import (
 // (pkg/controller/serviceaccount). Leaves out: tokens, resource discovery and its failures.
 
 const (
-	// namespaceDeletionGrace is the delay before a terminating namespace is processed (pkg/controller/namespace
+	// namespaceDeletionGracePeriod is the delay before a terminating namespace is processed (pkg/controller/namespace
 	// namespaceDeletionGracePeriod).
-	namespaceDeletionGrace = 5 * time.Second
+	namespaceDeletionGracePeriod = 5 * time.Second
 	// estimatedFinalizerDuration is the assumed time until an object's finalizers are removed (pkg/controller/namespace/deletion
 	// finalizerEstimateSeconds).
 	estimatedFinalizerDuration = 15 * time.Second
@@ -47,7 +47,7 @@ func newNamespaceController(m *manager) *namespaceController {
 // contents are deleted.
 func (nm *namespaceController) enqueue(ns *corev1.Namespace) {
 	if ns.DeletionTimestamp != nil {
-		nm.queue.AddAfter(ns.Name, namespaceDeletionGrace)
+		nm.queue.AddAfter(ns.Name, namespaceDeletionGracePeriod)
 	}
 }
 
@@ -59,7 +59,7 @@ func (nm *namespaceController) run() {
 
 // newServiceAccountController returns the controller that creates the "default" ServiceAccount in each namespace.
 func newServiceAccountController(m *manager) controller {
-	c := newSimpleController(m, "serviceaccount")
+	c := newSingleWorkerController(m, "serviceaccount")
 	namespaces := informerFor[*corev1.Namespace](m, api.Namespaces)
 	accounts := informerFor[*corev1.ServiceAccount](m, api.ServiceAccounts)
 	c.watch(api.Namespaces, func(ns api.Object) { c.queue.Add(api.KeyOf(ns)) })

@@ -89,7 +89,7 @@ func (nm *namespaceController) discoverNamespacedResources(p *sim.Proc) ([]*api.
 			all = append(all, resource)
 		}
 	}
-	custom, err := api.CustomResources(p, nm.client)
+	custom, err := api.ListCustomResourceTypes(p, nm.client)
 	for _, resource := range custom {
 		if resource.Namespaced {
 			all = append(all, resource)
@@ -184,11 +184,11 @@ func (nm *namespaceController) updateConditions(p *sim.Proc, ns *corev1.Namespac
 	}
 	if len(left.objects) > 0 && !podsFirst {
 		problems[corev1.NamespaceContentRemaining] = [2]string{"SomeResourcesRemain", "Some resources are remaining: " +
-			formatCounts(left.objects, "%s has %d resource instances")}
+			formatCountsByName(left.objects, "%s has %d resource instances")}
 	}
 	if len(left.finalizers) > 0 && !podsFirst {
 		problems[corev1.NamespaceFinalizersRemaining] = [2]string{"SomeFinalizersRemain",
-			"Some content in the namespace has finalizers remaining: " + formatCounts(left.finalizers, "%s in %d resource instances")}
+			"Some content in the namespace has finalizers remaining: " + formatCountsByName(left.finalizers, "%s in %d resource instances")}
 	}
 	copied := ns.DeepCopy()
 	changed := false
@@ -238,8 +238,8 @@ func setNamespaceCondition(status *corev1.NamespaceStatus, c corev1.NamespaceCon
 	return true
 }
 
-// formatCounts formats each name and count with format and returns the results, sorted and comma-separated.
-func formatCounts(numbers map[string]int, format string) string {
+// formatCountsByName formats each name and count with format and returns the results, sorted and comma-separated.
+func formatCountsByName(numbers map[string]int, format string) string {
 	var all []string
 	for name, n := range numbers { // any order: sorted below
 		all = append(all, fmt.Sprintf(format, name, n))

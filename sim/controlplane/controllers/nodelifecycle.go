@@ -23,32 +23,32 @@ import (
 const (
 	// Retry count and delay for updating a node's health (nodelifecycle/scheduler NodeHealthUpdateRetry and
 	// retrySleepTime).
-	healthUpdateTries      = 5
-	healthUpdateRetryDelay = 20 * time.Millisecond
+	maxHealthUpdateAttempts = 5
+	healthUpdateRetryDelay  = 20 * time.Millisecond
 	// Number of workers for node and pod updates (nodelifecycle nodeUpdateWorkerSize and podUpdateWorkerSize).
-	nodeWorkers = 8
-	podWorkers  = 4
-	// monitorPassDuration is an estimate of how long one pass over the nodes takes; not measured. The next pass starts
+	nodeUpdateWorkerCount = 8
+	podUpdateWorkerCount  = 4
+	// nodeMonitorPassDuration is an estimate of how long one pass over the nodes takes; not measured. The next pass starts
 	// one period after the previous one ends, so a grace period of n periods has expired by the nth pass after a
 	// heartbeat was seen. This matches real clusters, where nodes became Unknown 50.3s to 55.1s after the last renewal.
-	monitorPassDuration = time.Millisecond
+	nodeMonitorPassDuration = time.Millisecond
 )
 
 // nodeLifecycleController monitors node heartbeats, and taints unhealthy nodes or evicts their pods.
 type nodeLifecycleController struct {
 	*manager
-	events              *controlplane.EventRecorder
-	health              map[string]*nodeHealth
-	healthByStoreIndex  []*nodeHealth // entries of health, cached by the node's position in the informer's store
-	zones               []*zone
-	zonesByKey          map[string]*zone
-	nodeQueue           *controlplane.WorkQueue[string]
-	podQueue            *controlplane.WorkQueue[api.Key]
-	registeredNodeCount int             // number of nodes registered with the controller
-	nodesToRetry        map[string]bool // nodes on which some pods could not be marked not ready
-	monitorPassNumber   int             // number of the current monitoring pass, used to detect deleted nodes
-	taintingPass        taintingPass
-	evictByTimeout      bool // evict after --pod-eviction-timeout instead of by taints
+	events                *controlplane.EventRecorder
+	health                map[string]*nodeHealth
+	healthByInformerIndex []*nodeHealth // entries of health, cached by the node's position in the informer's store
+	zones                 []*zone
+	zonesByKey            map[string]*zone
+	nodeQueue             *controlplane.WorkQueue[string]
+	podQueue              *controlplane.WorkQueue[api.Key]
+	registeredNodeCount   int             // number of nodes registered with the controller
+	nodesToRetry          map[string]bool // nodes on which some pods could not be marked not ready
+	monitorPassNumber     int             // number of the current monitoring pass, used to detect deleted nodes
+	noExecuteTaintLoop    noExecuteTaintLoop
+	evictByTimeout        bool // evict after --pod-eviction-timeout instead of by taints
 }
 
 // nodeHealth is the controller's record of a node. It is kept even after the node is deleted. Timeouts use the
@@ -58,22 +58,22 @@ type nodeHealth struct {
 	node                   *corev1.Node // the Node object as last inspected
 	excludedFromDisruption bool         // the node is excluded from disruption checks
 	zone                   *zone        // nil if the node is not registered
-	observed               bool         // the node has been inspected at least once
+	observedBefore         bool         // the node has been inspected at least once
 	probeTime              sim.Time     // when a new heartbeat was last observed
 	readyTransition        sim.Time
 	ready                  readyCondition // saved Ready condition of the last observed status
-	hasReady               bool
+	hasReadyCondition      bool
 	lease                  *coordinationv1.Lease // the Lease as last inspected
 	// renewTime of the last Lease accepted as a heartbeat; zero if none since the last status update
-	renewTime            time.Time
-	deletionEvent        sim.EventID // trace event of the Node's deletion
-	leaseWentBackward    bool        // the Lease's renewTime is older than the last accepted one
-	lastHeartbeatEventID sim.EventID // trace event of the last heartbeat's write
-	notReadyEvent        sim.EventID // the NodeNotReady trace event, if this controller has emitted one
-	evictionCause        sim.EventID // trace event that caused the node to be queued for eviction
-	evictionQueuedAt     sim.Time
-	evicted              bool // the node's pods were deleted after --pod-eviction-timeout
-	lastSeenGeneration   int
+	renewTime               time.Time
+	deletionEvent           sim.EventID // trace event of the Node's deletion
+	leaseRenewTimeRegressed bool        // the Lease's renewTime is older than the last accepted one
+	lastHeartbeatEventID    sim.EventID // trace event of the last heartbeat's write
+	notReadyEvent           sim.EventID // the NodeNotReady trace event, if this controller has emitted one
+	evictionCause           sim.EventID // trace event that caused the node to be queued for eviction
+	evictionQueuedAt        sim.Time
+	evicted                 bool // the node's pods were deleted after --pod-eviction-timeout
+	lastSeenGeneration      int
 }
 
 // readyCondition holds the fields of a node's Ready condition that the controller compares.
@@ -115,12 +115,12 @@ func newNodeLifecycleController(m *manager) *nodeLifecycleController {
 
 func (nc *nodeLifecycleController) run() {
 	nc.whenSynced("nodelifecycle", func(p *sim.Proc) {
-		nc.nodeQueue.Run("node-taints", nodeWorkers, nc.doNoScheduleTaintingPass)
-		nc.podQueue.RunRetrying("node-pods", podWorkers, 0, nc.processPod)
-		nc.taintingPass.start(nc)
+		nc.nodeQueue.Run("node-taints", nodeUpdateWorkerCount, nc.doNoScheduleTaintingPass)
+		nc.podQueue.RunRetrying("node-pods", podUpdateWorkerCount, 0, nc.processPod)
+		nc.noExecuteTaintLoop.start(nc)
 		for {
 			nc.monitorNodeHealth(p)
-			p.Sleep(nc.options.NodeMonitorPeriod + monitorPassDuration)
+			p.Sleep(nc.options.NodeMonitorPeriod + nodeMonitorPassDuration)
 		}
 	}, nc.leases, nc.nodes, nc.pods, nc.daemonSets)
 }
@@ -151,23 +151,23 @@ func (nc *nodeLifecycleController) monitorNodeHealth(p *sim.Proc) {
 		if h == nil {
 			continue // the node appeared during registration; the next pass handles it
 		}
-		if h.node == node && nc.needsNoUpdate(h) {
+		if h.node == node && nc.observeIfStillHealthy(h) {
 			h.zone.countNode(h.excludedFromDisruption, true)
 			continue
 		}
 		h.node, h.excludedFromDisruption = node, nc.isExcludedFromDisruption(node)
 		work = append(work, h)
 	}
-	nc.inParallel(p, work, nc.updateNode)
+	nc.forEachNodeConcurrently(p, work, nc.updateNode)
 	nc.kernel.SetCause(tick)
 	nc.handleDisruption(p)
 }
 
-// inParallel calls fn for each node in work, with up to nodeWorkers calls at a time.
-func (nc *nodeLifecycleController) inParallel(p *sim.Proc, work []*nodeHealth, fn func(*sim.Proc, *nodeHealth)) {
+// forEachNodeConcurrently calls fn for each node in work, with up to nodeUpdateWorkerCount calls at a time.
+func (nc *nodeLifecycleController) forEachNodeConcurrently(p *sim.Proc, work []*nodeHealth, fn func(*sim.Proc, *nodeHealth)) {
 	cause := nc.kernel.Cause()
 	next := 0
-	_, _ = controlplane.RunInParallel(p, min(nodeWorkers, len(work)), func(p *sim.Proc,
+	_, _ = controlplane.RunInParallel(p, min(nodeUpdateWorkerCount, len(work)), func(p *sim.Proc,
 		_ int) error { // the workers never return an error
 		for next < len(work) {
 			h := work[next]
@@ -179,10 +179,10 @@ func (nc *nodeLifecycleController) inParallel(p *sim.Proc, work []*nodeHealth, f
 	})
 }
 
-// needsNoUpdate reports whether a node that is unchanged since the last pass is Ready, untainted and has a recent
+// observeIfStillHealthy reports whether a node that is unchanged since the last pass is Ready, untainted and has a recent
 // heartbeat. As a side effect, it records any new heartbeat.
-func (nc *nodeLifecycleController) needsNoUpdate(h *nodeHealth) bool {
-	if !h.hasReady || h.ready.status != corev1.ConditionTrue || len(h.node.Spec.Taints) > 0 || nc.nodesToRetry[h.name] ||
+func (nc *nodeLifecycleController) observeIfStillHealthy(h *nodeHealth) bool {
+	if !h.hasReadyCondition || h.ready.status != corev1.ConditionTrue || len(h.node.Spec.Taints) > 0 || nc.nodesToRetry[h.name] ||
 		nc.evictByTimeout {
 		return false
 	}
@@ -194,13 +194,13 @@ func (nc *nodeLifecycleController) needsNoUpdate(h *nodeHealth) bool {
 // map lookup.
 func (nc *nodeLifecycleController) healthOf(i int) *nodeHealth {
 	name := nc.nodes.At(i).Name
-	if i >= len(nc.healthByStoreIndex) {
-		nc.healthByStoreIndex = append(nc.healthByStoreIndex, make([]*nodeHealth, nc.nodes.Len()-i)...)
+	if i >= len(nc.healthByInformerIndex) {
+		nc.healthByInformerIndex = append(nc.healthByInformerIndex, make([]*nodeHealth, nc.nodes.Len()-i)...)
 	}
-	if nc.healthByStoreIndex[i] == nil || nc.healthByStoreIndex[i].name != name {
-		nc.healthByStoreIndex[i] = nc.health[name]
+	if nc.healthByInformerIndex[i] == nil || nc.healthByInformerIndex[i].name != name {
+		nc.healthByInformerIndex[i] = nc.health[name]
 	}
-	return nc.healthByStoreIndex[i]
+	return nc.healthByInformerIndex[i]
 }
 
 // updateNodeZone updates the zone of the i-th node and reports whether the node is new to the controller.
@@ -273,7 +273,7 @@ func (nc *nodeLifecycleController) updateNode(p *sim.Proc, h *nodeHealth) {
 		if observed, current, err = nc.tryUpdateNodeHealth(p, h, node); err == nil {
 			break
 		}
-		if try == healthUpdateTries {
+		if try == maxHealthUpdateAttempts {
 			return
 		}
 		fresh, err := api.GetObject[*corev1.Node](p, nc.client, "", node.Name)
@@ -290,7 +290,7 @@ func (nc *nodeLifecycleController) updateNode(p *sim.Proc, h *nodeHealth) {
 		return
 	}
 	decisive := current
-	if nc.release.TaintsOnNextPass {
+	if nc.release.TaintsOnNextMonitorPass {
 		decisive = observed
 	}
 	if nc.evictByTimeout {
@@ -345,7 +345,7 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 	}
 	h.node = node
 	h.ready = toReadyCondition(current)
-	h.hasReady = true
+	h.hasReadyCondition = true
 	h.readyTransition, h.renewTime = nc.kernel.Now(), time.Time{}
 	if h.lease != nil && h.lease.Spec.RenewTime != nil {
 		h.renewTime = h.lease.Spec.RenewTime.Time
@@ -359,11 +359,11 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 // heartbeat again in the next pass.
 func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Node, current *corev1.NodeCondition) (isNew bool) {
 	now := nc.kernel.Now()
-	first, had := !h.observed, h.hasReady
-	h.observed, h.hasReady = true, current != nil
+	first, had := !h.observedBefore, h.hasReadyCondition
+	h.observedBefore, h.hasReadyCondition = true, current != nil
 	switch {
 	case current == nil && first:
-		h.probeTime = nc.toSimTime(node.CreationTimestamp.Time)
+		h.probeTime = nc.wallClockToSimTime(node.CreationTimestamp.Time)
 		h.readyTransition, h.lastHeartbeatEventID = h.probeTime, api.TraceEventOfWrite(nc.kernel, node)
 		return false
 	case current == nil || had && current.LastHeartbeatTime.Time.Equal(h.ready.heartbeat):
@@ -380,8 +380,8 @@ func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Nod
 	return true
 }
 
-// toSimTime converts a reading of the machine's wall clock to simulation time.
-func (nc *nodeLifecycleController) toSimTime(t time.Time) sim.Time {
+// wallClockToSimTime converts a reading of the machine's wall clock to simulation time.
+func (nc *nodeLifecycleController) wallClockToSimTime(t time.Time) sim.Time {
 	return nc.kernel.Now().Add(-nc.process.Machine().Clock().Now().Sub(t))
 }
 
@@ -396,7 +396,7 @@ func (nc *nodeLifecycleController) observeLease(h *nodeHealth) bool {
 		return false
 	}
 	h.lease = lease
-	h.leaseWentBackward = lease.Spec.RenewTime != nil && lease.Spec.RenewTime.Time.Before(h.renewTime)
+	h.leaseRenewTimeRegressed = lease.Spec.RenewTime != nil && lease.Spec.RenewTime.Time.Before(h.renewTime)
 	if lease.Spec.RenewTime == nil || !h.renewTime.Before(lease.Spec.RenewTime.Time) {
 		return false
 	}
@@ -416,7 +416,7 @@ func (nc *nodeLifecycleController) missedHeartbeatCause(h *nodeHealth) sim.Event
 	if h.lastHeartbeatEventID != 0 {
 		since = nc.kernel.Trace().Event(h.lastHeartbeatEventID).T
 	}
-	if h.leaseWentBackward {
+	if h.leaseRenewTimeRegressed {
 		return cmp.Or(m.Clock().LastJumpCause(), h.lastHeartbeatEventID)
 	}
 	return cmp.Or(m.DowntimeCause("kubelet", since), nc.process.BlockedCause(since), h.lastHeartbeatEventID)
@@ -425,21 +425,21 @@ func (nc *nodeLifecycleController) missedHeartbeatCause(h *nodeHealth) sim.Event
 // recordNotReady records a NodeNotReady Event and a trace event with its cause.
 func (nc *nodeLifecycleController) recordNotReady(h *nodeHealth, current *corev1.NodeCondition) {
 	message := fmt.Sprintf("Node %s status is now: NodeNotReady", h.name)
-	trace := sim.Event{Level: sim.LevelStory, Object: nodeTraceName(h.name), Details: sim.Details{How: "Reported"}}
+	trace := sim.Event{Level: sim.LevelSignificant, Object: nodeTraceName(h.name), Details: sim.Details{How: "Reported"}}
 	if current.Status == corev1.ConditionUnknown {
 		trace.Cause = nc.missedHeartbeatCause(h)
 		trace.Since = h.lastHeartbeatEventID
 		trace.Wait = nc.options.NodeMonitorGracePeriod
 		trace.Setting = "node-monitor-grace-period"
 		trace.How = ""
-		if h.leaseWentBackward {
+		if h.leaseRenewTimeRegressed {
 			trace.How = "OlderHeartbeats"
 		}
 	} else if h.node != nil {
 		trace.Cause = api.TraceEventOfWrite(nc.kernel, h.node)
 	}
 	h.notReadyEvent = nc.events.Record(controlplane.Event{Resource: api.Nodes, Object: nodeReference(h.name, h.node),
-		Reason: "NodeNotReady", Message: message, Trace: trace})
+		Reason: "NodeNotReady", Message: message, TraceEvent: trace})
 	nc.kernel.SetCause(h.notReadyEvent)
 }
 
@@ -447,7 +447,7 @@ func (nc *nodeLifecycleController) recordNotReady(h *nodeHealth, current *corev1
 func (nc *nodeLifecycleController) recordNodeEvent(name, reason, message string) {
 	node, _ := nc.nodes.GetByName("", name)
 	nc.events.Record(controlplane.Event{Resource: api.Nodes, Object: nodeReference(name, node), Reason: reason,
-		Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
+		Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
 }
 
 // markPodsNotReady sets the Ready condition of pods on a lost node to False and leaves the rest of their status
@@ -477,12 +477,12 @@ func (nc *nodeLifecycleController) markPodsNotReady(p *sim.Proc, pods []*corev1.
 		if nc.release.NodeNotReadyPodEvents {
 			nc.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Type: corev1.EventTypeWarning,
 				Reason: "NodeNotReady", Message: "Node is not ready",
-				Trace: sim.Event{Level: sim.LevelDetail, Related: nodeTraceName(node), Cause: cause}})
+				TraceEvent: sim.Event{Level: sim.LevelDetail, Related: nodeTraceName(node), Cause: cause}})
 		}
 	}
 	nc.kernel.SetCause(cause)
 	if marked > 0 {
-		nc.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "PodsMarkedNotReady", Object: nodeTraceName(node),
+		nc.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "PodsMarkedNotReady", Object: nodeTraceName(node),
 			Message: fmt.Sprintf("%s on %s no longer counted as ready; phase and containers still read Running",
 				formatCountWithNoun(marked, "pod"), node), Details: sim.Details{Count: int64(marked)}})
 	}

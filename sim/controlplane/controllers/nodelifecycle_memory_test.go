@@ -30,7 +30,7 @@ func TestLeaseCountsAgainAfterStatusUpdate(t *testing.T) {
 	}
 	b.server.Put(node)
 	seen := 40 * time.Second // the monitoring pass that sees the status update
-	unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+	unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return nodeReadyStatus(b.node("n1")) == corev1.ConditionUnknown })
 	assert.InDelta(t, 55, (unknown - seen).Seconds(), 0.2, "50 s after the tick after that")
 }
 

@@ -18,7 +18,7 @@ import (
 // podUpdated queues a pod that has just been bound to a node that is not Ready.
 func (nc *nodeLifecycleController) podUpdated(old, pod *corev1.Pod) {
 	if pod.Spec.NodeName != "" && (old == nil || old.Spec.NodeName != pod.Spec.NodeName) {
-		if h := nc.health[pod.Spec.NodeName]; h != nil && h.hasReady && h.ready.status != corev1.ConditionTrue {
+		if h := nc.health[pod.Spec.NodeName]; h != nil && h.hasReadyCondition && h.ready.status != corev1.ConditionTrue {
 			nc.podQueue.Add(api.KeyOf(pod))
 		}
 	}
@@ -36,7 +36,7 @@ func (nc *nodeLifecycleController) processPod(p *sim.Proc, key api.Key) error {
 	if _, exists := nc.nodes.GetByName("", h.name); !exists {
 		return fmt.Errorf("failed to read node %s", h.name)
 	}
-	if !h.hasReady || h.ready.status == corev1.ConditionTrue {
+	if !h.hasReadyCondition || h.ready.status == corev1.ConditionTrue {
 		return nil
 	}
 	if nc.evictByTimeout && h.zone != nil && nc.podEvictionTimeoutElapsed(h, h.ready.status) {
@@ -111,7 +111,7 @@ func (nc *nodeLifecycleController) deletePods(p *sim.Proc, h *nodeHealth, pods [
 		}
 		id := nc.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Reason: "NodeControllerEviction",
 			Message: fmt.Sprintf("Marking for deletion Pod %s from Node %s", pod.Name, h.name),
-			Trace: sim.Event{Level: sim.LevelStory, Related: nodeTraceName(h.name), Since: h.lastHeartbeatEventID,
+			TraceEvent: sim.Event{Level: sim.LevelSignificant, Related: nodeTraceName(h.name), Since: h.lastHeartbeatEventID,
 				Wait: nc.options.PodEvictionTimeout, Setting: "pod-eviction-timeout", Cause: cause}})
 		nc.kernel.SetCause(id)
 		if err := api.DeleteObject[*corev1.Pod](p, nc.client, api.KeyOf(pod), api.DeleteOptions{}); err != nil &&

@@ -115,7 +115,7 @@ func (nc *nodeLifecycleController) processTaintBaseEviction(p *sim.Proc, h *node
 		nc.markNodeAsReachable(p, node, "NodeReady")
 	case hasTaint(node, opposite, corev1.TaintEffectNoExecute):
 		if nc.swapTaints(p, node, corev1.TaintEffectNoExecute, []string{wanted}, []string{opposite}) {
-			nc.emitTaintChanges(sim.Event{Level: sim.LevelStory, Object: nodeTraceName(h.name)}, corev1.TaintEffectNoExecute,
+			nc.emitTaintChanges(sim.Event{Level: sim.LevelSignificant, Object: nodeTraceName(h.name)}, corev1.TaintEffectNoExecute,
 				[]string{wanted}, []string{opposite})
 		}
 	default:
@@ -151,7 +151,7 @@ func (nc *nodeLifecycleController) enqueueForEviction(h *nodeHealth) {
 	if h.evictionCause == 0 {
 		h.evictionCause, h.evictionQueuedAt = nc.kernel.Cause(), nc.kernel.Now()
 	}
-	nc.taintingPass.schedule()
+	nc.noExecuteTaintLoop.schedule()
 }
 
 // markNodeAsReachable removes both NoExecute taints from a node and removes the node from the eviction queue. why
@@ -168,7 +168,7 @@ func (nc *nodeLifecycleController) markNodeAsReachable(p *sim.Proc, node *corev1
 		if !nc.removeTaints(p, node, corev1.TaintEffectNoExecute, []string{key}) {
 			return // the next pass retries
 		}
-		nc.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "TaintRemoved", Object: nodeTraceName(node.Name),
+		nc.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "TaintRemoved", Object: nodeTraceName(node.Name),
 			Message: "taint " + key + ":NoExecute removed", Details: sim.Details{How: why, Name: key + ":NoExecute"}})
 	}
 	if h := nc.health[node.Name]; h != nil && h.zone != nil {
@@ -177,8 +177,8 @@ func (nc *nodeLifecycleController) markNodeAsReachable(p *sim.Proc, node *corev1
 	}
 }
 
-// taintingPass processes the zones' eviction queues every 100ms. Passes that would have nothing to do are skipped.
-type taintingPass struct {
+// noExecuteTaintLoop processes the zones' eviction queues every 100ms. Passes that would have nothing to do are skipped.
+type noExecuteTaintLoop struct {
 	controller  *nodeLifecycleController
 	firstTickAt sim.Time
 	timer       sim.Timer
@@ -186,12 +186,12 @@ type taintingPass struct {
 	running     bool
 }
 
-func (t *taintingPass) start(nc *nodeLifecycleController) {
+func (t *noExecuteTaintLoop) start(nc *nodeLifecycleController) {
 	t.controller, t.firstTickAt = nc, nc.kernel.Now()
 }
 
 // schedule sets the timer for the next pass that has work to do.
-func (t *taintingPass) schedule() {
+func (t *noExecuteTaintLoop) schedule() {
 	if t.controller == nil || t.running {
 		return
 	}
@@ -263,7 +263,7 @@ func (nc *nodeLifecycleController) evictFromQueue(p *sim.Proc, name string) bool
 	if !nc.swapTaints(p, node, corev1.TaintEffectNoExecute, []string{wanted}, []string{opposite}) {
 		return false
 	}
-	e := sim.Event{Level: sim.LevelStory, Object: nodeTraceName(name)}
+	e := sim.Event{Level: sim.LevelSignificant, Object: nodeTraceName(name)}
 	if waited := p.Now().Sub(h.evictionQueuedAt); waited > time.Second {
 		e.Since = h.evictionCause
 		e.Wait = waited

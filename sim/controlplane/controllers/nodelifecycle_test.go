@@ -25,8 +25,8 @@ func TestNodeBecomesUnknownOneGracePeriodAfterLastHeartbeat(t *testing.T) {
 		b.start()
 		b.advanceTo(40*time.Second + time.Duration(seed)*300*time.Millisecond)
 		b.crashNodes("n1")
-		at := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
-		since := at - b.lastRenewal["n1"]
+		at := b.runUntil(3*time.Minute, "Unknown", func() bool { return nodeReadyStatus(b.node("n1")) == corev1.ConditionUnknown })
+		since := at - b.lastLeaseRenewalByNode["n1"]
 		assert.True(t, since >= 50*time.Second && since <= 55200*time.Millisecond, "seed %d: %s", seed, since)
 		sum += since
 		for _, kind := range []corev1.NodeConditionType{corev1.NodeMemoryPressure, corev1.NodeDiskPressure,
@@ -54,7 +54,7 @@ func TestDeadNodesPodsAreDeletedFiveMinutesAfterTheTaint(t *testing.T) {
 	b.start()
 	b.advanceTo(30 * time.Second)
 	fault := b.crashNodes("n1")
-	unknown := b.runUntil(2*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+	unknown := b.runUntil(2*time.Minute, "Unknown", func() bool { return nodeReadyStatus(b.node("n1")) == corev1.ConditionUnknown })
 	b.advanceTo(unknown + 250*time.Millisecond)
 	assert.True(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoSchedule))
 	assert.True(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute))
@@ -62,7 +62,7 @@ func TestDeadNodesPodsAreDeletedFiveMinutesAfterTheTaint(t *testing.T) {
 	assert.Equal(t, corev1.PodRunning, b.pod("bare").Status.Phase)
 	deleted := b.runUntil(10*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
 	written := 0
-	for _, w := range b.server.Writes {
+	for _, w := range b.server.WriteRequests {
 		if w.Resource == api.Nodes && w.Subresource == "status" && w.Name == "n1" {
 			written++
 		}
@@ -122,12 +122,12 @@ func TestOlderReleasesTaintOneTickLater(t *testing.T) {
 		b.start()
 		b.advanceTo(30 * time.Second)
 		b.crashNodes("n1")
-		unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+		unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return nodeReadyStatus(b.node("n1")) == corev1.ConditionUnknown })
 		tainted := b.runUntil(3*time.Minute, "taint", func() bool {
 			return hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute)
 		})
 		assert.InDelta(t, want.late.Seconds(), (tainted - unknown).Seconds(), 0.2, version)
-		since := unknown - b.lastRenewal["n1"]
+		since := unknown - b.lastLeaseRenewalByNode["n1"]
 		assert.True(t, since >= want.grace && since <= want.grace+5200*time.Millisecond, "%s: %s", version, since)
 	}
 }
@@ -144,7 +144,7 @@ func TestPodEvictionTimeoutCountsFromTheLastHeartbeat(t *testing.T) {
 	b.advanceTo(30 * time.Second)
 	b.crashNodes("n1")
 	deleted := b.runUntil(10*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
-	since := deleted - b.lastRenewal["n1"]
+	since := deleted - b.lastLeaseRenewalByNode["n1"]
 	assert.True(t, since >= 300*time.Second && since <= 311*time.Second, "%s", since)
 	assert.Equal(t, "NodeLost", b.pod("bare").Status.Reason)
 	assert.False(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute))
@@ -161,7 +161,7 @@ func TestOneNodeIsTaintedEveryTenSeconds(t *testing.T) {
 	b.crashNodes(numberedNames("n", 6)...) // half of the nodes, which is below the disruption threshold
 	var at []time.Duration
 	b.kernel.Observe(func(e sim.Event) {
-		if e.Reason == "TaintAdded" && e.Level == sim.LevelStory {
+		if e.Reason == "TaintAdded" && e.Level == sim.LevelSignificant {
 			at = append(at, e.T.Duration())
 		}
 	})
@@ -211,14 +211,14 @@ func TestAllNodesLostStopsEvictions(t *testing.T) {
 	b.advanceTo(10 * time.Minute)
 	for _, name := range numberedNames("n", 3) {
 		assert.False(t, hasTaint(b.node(name), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute), name)
-		assert.Equal(t, corev1.ConditionUnknown, readyStatus(b.node(name)))
+		assert.Equal(t, corev1.ConditionUnknown, nodeReadyStatus(b.node(name)))
 	}
 	assert.Nil(t, b.pod("bare").DeletionTimestamp)
 	assert.False(t, isPodReady(b.pod("bare")), "pods are marked not ready all the same")
 	require.Len(t, b.traceEventsWithReason("FullDisruption"), 1)
 	b.startKubelet("n2")
 	b.advanceTo(11 * time.Minute)
-	assert.Equal(t, corev1.ConditionTrue, readyStatus(b.node("n2")))
+	assert.Equal(t, corev1.ConditionTrue, nodeReadyStatus(b.node("n2")))
 }
 
 // Eviction timers do not survive a controller restart. The new controller removes the taints in its first pass and
@@ -250,7 +250,7 @@ func TestNewControllerGivesEveryNodeAFreshGracePeriod(t *testing.T) {
 	b.crashNodes("n1")
 	b.advanceTo(10 * time.Minute)
 	b.start()
-	at := b.runUntil(15*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+	at := b.runUntil(15*time.Minute, "Unknown", func() bool { return nodeReadyStatus(b.node("n1")) == corev1.ConditionUnknown })
 	assert.InDelta(t, 652.5, at.Seconds(), 2.6)
 }
 
@@ -273,7 +273,7 @@ func TestZoneStates(t *testing.T) {
 func TestLargeZonesEvictTenTimesSlower(t *testing.T) {
 	b := newFixture(t, 10, "v1.36")
 	nc := &nodeLifecycleController{manager: &manager{options: b.options, kernel: b.kernel}}
-	for size, want := range map[int]fixedPointMicro{50: 0, 51: 10_000} { // any order: the cases are independent
+	for size, want := range map[int]fixedPointDecimal{50: 0, 51: 10_000} { // any order: the cases are independent
 		z := &zone{ready: 5, notReady: size - 5, limiter: newEvictionLimiter(100_000)}
 		nc.setLimiter(z, zoneStatePartialDisruption)
 		assert.Equal(t, want, z.limiter.rate)
@@ -285,7 +285,7 @@ func TestLargeZonesEvictTenTimesSlower(t *testing.T) {
 }
 
 // Changing the rate of an empty limiter leaves it empty (SwapLimiter).
-func TestSwappedLimiterStaysEmpty(t *testing.T) {
+func TestEmptyLimiterStaysEmptyAfterRateChange(t *testing.T) {
 	l := newEvictionLimiter(100_000)
 	require.True(t, l.tryAccept(0))
 	l.setRate(sim.Time(time.Second), 10_000)
@@ -297,7 +297,7 @@ func TestSwappedLimiterStaysEmpty(t *testing.T) {
 
 func TestEvictionRateOfOneIsNotRestoredFromZero(t *testing.T) {
 	// any order: the cases are independent
-	for rate, back := range map[fixedPointMicro]bool{1_000_000: false, 900_000: true} {
+	for rate, back := range map[fixedPointDecimal]bool{1_000_000: false, 900_000: true} {
 		l := newEvictionLimiter(rate)
 		l.setRate(0, 0)
 		l.setRate(0, rate)

@@ -65,7 +65,7 @@ func isMasterName(name string) bool {
 
 // computeZoneState returns the state of a zone with the given numbers of ready and not ready nodes. threshold is
 // --unhealthy-zone-threshold.
-func computeZoneState(ready, notReady int, threshold fixedPointMicro) zoneState {
+func computeZoneState(ready, notReady int, threshold fixedPointDecimal) zoneState {
 	switch {
 	case ready == 0 && notReady > 0:
 		return zoneStateFullDisruption
@@ -134,7 +134,7 @@ func (nc *nodeLifecycleController) handleDisruption(p *sim.Proc) {
 			}
 		}
 	}
-	nc.taintingPass.schedule()
+	nc.noExecuteTaintLoop.schedule()
 }
 
 func (nc *nodeLifecycleController) currentZoneState(z *zone) zoneState {
@@ -152,7 +152,7 @@ func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
 	if !nc.evictByTimeout {
 		message += ", and no node keeps a NoExecute taint"
 	}
-	nc.emitTraceEvent(sim.Event{Level: sim.LevelStory, Reason: "FullDisruption", Object: "controller/node-lifecycle-controller",
+	nc.emitTraceEvent(sim.Event{Level: sim.LevelSignificant, Reason: "FullDisruption", Object: "controller/node-lifecycle-controller",
 		Message: message})
 	cause := nc.kernel.Cause()
 	for _, node := range nc.nodes.List() {
@@ -174,7 +174,7 @@ func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
 // leaveMasterDisruption gives every node a full new grace period, because no heartbeats could be received during the
 // disruption.
 func (nc *nodeLifecycleController) leaveMasterDisruption() {
-	nc.emitTraceEvent(sim.Event{Level: sim.LevelStory, Reason: "FullDisruptionEnded", Object: "controller/node-lifecycle-controller",
+	nc.emitTraceEvent(sim.Event{Level: sim.LevelSignificant, Reason: "FullDisruptionEnded", Object: "controller/node-lifecycle-controller",
 		Message: "some nodes are Ready again: every node gets a fresh grace period",
 		Wait:    nc.options.NodeMonitorGracePeriod, Setting: "node-monitor-grace-period"})
 	now := nc.kernel.Now()
@@ -196,7 +196,7 @@ func (nc *nodeLifecycleController) setLimiter(z *zone, state zoneState) {
 	case zoneStateNormal, zoneStateFullDisruption:
 		z.limiter.setRate(now, nc.options.NodeEvictionRate)
 	case zoneStatePartialDisruption:
-		rate := fixedPointMicro(0)
+		rate := fixedPointDecimal(0)
 		if z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold) {
 			rate = nc.options.SecondaryNodeEvictionRate
 		}
@@ -218,7 +218,7 @@ func (nc *nodeLifecycleController) emitZoneState(z *zone, state zoneState) {
 		what = fmt.Sprintf("further nodes are tainted at %s/s (secondary-node-eviction-rate)",
 			&nc.options.SecondaryNodeEvictionRate)
 	}
-	level := sim.LevelStory
+	level := sim.LevelSignificant
 	if z.state == zoneStateFullDisruption && state == zoneStateNormal { // both states have the same eviction rate
 		level = sim.LevelDetail
 	}
@@ -302,11 +302,11 @@ func (q *evictionQueue) retryLater(at sim.Time) {
 
 // evictionLimiter is a token bucket with a burst of 1 (EvictionRateLimiterBurst).
 type evictionLimiter struct {
-	rate        fixedPointMicro // tokens per 1,000,000s; 0 allows nothing
-	nextTokenAt sim.Time        // when the next token becomes available
+	rate        fixedPointDecimal // tokens per 1,000,000s; 0 allows nothing
+	nextTokenAt sim.Time          // when the next token becomes available
 }
 
-func newEvictionLimiter(rate fixedPointMicro) evictionLimiter { return evictionLimiter{rate: rate} }
+func newEvictionLimiter(rate fixedPointDecimal) evictionLimiter { return evictionLimiter{rate: rate} }
 
 func (l *evictionLimiter) interval() time.Duration {
 	return time.Duration(int64(time.Second) * 1000 / int64(l.rate) * 1000)
@@ -323,10 +323,10 @@ func (l *evictionLimiter) tryAccept(now sim.Time) bool {
 // disabledLimiterReportedQPS is the rate that upstream's limiter reports when it is set to 0 (client-go flowcontrol
 // fakeNeverRateLimiter). A change from 0 to 1 per second therefore looks like no change, so --node-eviction-rate=1 is
 // not restored after a disruption.
-const disabledLimiterReportedQPS fixedPointMicro = 1_000_000
+const disabledLimiterReportedQPS fixedPointDecimal = 1_000_000
 
 // setRate changes the limiter's rate. An empty bucket stays empty.
-func (l *evictionLimiter) setRate(now sim.Time, rate fixedPointMicro) {
+func (l *evictionLimiter) setRate(now sim.Time, rate fixedPointDecimal) {
 	if l.rate == rate || l.rate <= 0 && rate == disabledLimiterReportedQPS {
 		return
 	}

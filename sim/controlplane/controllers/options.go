@@ -26,10 +26,10 @@ type Options struct {
 	NodeMonitorPeriod         time.Duration
 	NodeMonitorGracePeriod    time.Duration
 	NodeStartupGracePeriod    time.Duration
-	NodeEvictionRate          fixedPointMicro // nodes per 1,000,000s
-	SecondaryNodeEvictionRate fixedPointMicro
+	NodeEvictionRate          fixedPointDecimal // nodes per 1,000,000s
+	SecondaryNodeEvictionRate fixedPointDecimal
 	LargeClusterSizeThreshold int32
-	UnhealthyZoneThreshold    fixedPointMicro
+	UnhealthyZoneThreshold    fixedPointDecimal
 	PodEvictionTimeout        time.Duration
 	EnableTaintManager        bool
 
@@ -57,21 +57,21 @@ type Options struct {
 	MirroringMaxEndpointsPerSubset  int32
 }
 
-// fixedPointMicro is a fixed-point number with six decimal places. For example, --node-eviction-rate=0.1 is stored as
+// fixedPointDecimal is a fixed-point number with six decimal places. For example, --node-eviction-rate=0.1 is stored as
 // 100,000.
-type fixedPointMicro int64
+type fixedPointDecimal int64
 
-func (v *fixedPointMicro) String() string { return big.NewRat(int64(*v), 1_000_000).FloatString(6) }
-func (v *fixedPointMicro) Type() string   { return "float32" }
+func (v *fixedPointDecimal) String() string { return big.NewRat(int64(*v), 1_000_000).FloatString(6) }
+func (v *fixedPointDecimal) Type() string   { return "float32" }
 
 // Set parses a decimal number.
-func (v *fixedPointMicro) Set(text string) error {
+func (v *fixedPointDecimal) Set(text string) error {
 	number, ok := new(big.Rat).SetString(text)
 	if !ok {
 		return fmt.Errorf("strconv.ParseFloat: parsing %q: invalid syntax", text)
 	}
 	number.Mul(number, big.NewRat(1_000_000, 1))
-	*v = fixedPointMicro(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
+	*v = fixedPointDecimal(new(big.Int).Quo(number.Num(), number.Denom()).Int64())
 	return nil
 }
 

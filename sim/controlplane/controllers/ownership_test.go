@@ -79,7 +79,7 @@ func TestDeletedOwnerAdoptsNothing(t *testing.T) {
 				})
 			})
 			b.advanceTo(time.Second)
-			require.True(t, claim.ownerChecked)
+			require.True(t, claim.canAdoptChecked)
 			assert.Equal(t, c.adopted, len(b.pod("orphan").OwnerReferences) == 1)
 		})
 	}

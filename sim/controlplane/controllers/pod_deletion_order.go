@@ -19,18 +19,18 @@ type podDeletionOrder struct {
 // compare returns a negative number if a should be deleted before b.
 func (o *podDeletionOrder) compare(a, b *corev1.Pod) int {
 	if (a.Spec.NodeName == "") != (b.Spec.NodeName == "") {
-		return compareResultFromLess(a.Spec.NodeName == "")
+		return lessToCmp(a.Spec.NodeName == "")
 	}
 	if x, y := phaseOrdinal(a), phaseOrdinal(b); x != y {
 		return x - y
 	}
 	readyA, readyB := isPodReady(a), isPodReady(b)
 	if readyA != readyB {
-		return compareResultFromLess(!readyA)
+		return lessToCmp(!readyA)
 	}
 	if o.useDeletionCost {
 		if x, y := deletionCost(a), deletionCost(b); x != y {
-			return compareResultFromLess(x < y)
+			return lessToCmp(x < y)
 		}
 	}
 	if x, y := o.relatedPodsPerNode[a.Spec.NodeName], o.relatedPodsPerNode[b.Spec.NodeName]; x != y {
@@ -42,7 +42,7 @@ func (o *podDeletionOrder) compare(a, b *corev1.Pod) int {
 			return o.compareAge(x.Time, y.Time, a, b)
 		}
 	}
-	if x, y := maxRestarts(a), maxRestarts(b); x != y {
+	if x, y := maxContainerRestarts(a), maxContainerRestarts(b); x != y {
 		return int(y - x)
 	}
 	if !a.CreationTimestamp.Equal(&b.CreationTimestamp) {
@@ -56,14 +56,14 @@ func (o *podDeletionOrder) compare(a, b *corev1.Pod) int {
 func (o *podDeletionOrder) compareAge(x, y time.Time, a, b *corev1.Pod) int {
 	if !o.useLogarithmicAge || x.IsZero() || y.IsZero() {
 		if x.IsZero() || y.IsZero() {
-			return compareResultFromLess(x.IsZero())
+			return lessToCmp(x.IsZero())
 		}
-		return compareResultFromLess(x.After(y))
+		return lessToCmp(x.After(y))
 	}
 	if diff := log2(o.now.Sub(x)) - log2(o.now.Sub(y)); diff != 0 {
 		return diff
 	}
-	return compareResultFromLess(a.UID < b.UID)
+	return lessToCmp(a.UID < b.UID)
 }
 
 // log2 returns the integer base-2 logarithm of age, or -1 if age is not positive.
@@ -74,8 +74,8 @@ func log2(age time.Duration) int {
 	return bits.Len64(uint64(age)) - 1
 }
 
-// compareResultFromLess converts a less-than result to a comparison result: -1 if first is true, otherwise 1.
-func compareResultFromLess(first bool) int {
+// lessToCmp converts a less-than result to a comparison result: -1 if first is true, otherwise 1.
+func lessToCmp(first bool) int {
 	if first {
 		return -1
 	}
@@ -102,7 +102,7 @@ func deletionCost(pod *corev1.Pod) int32 {
 	return int32(cost)
 }
 
-func maxRestarts(pod *corev1.Pod) (restarts int32) {
+func maxContainerRestarts(pod *corev1.Pod) (restarts int32) {
 	for i := range pod.Status.ContainerStatuses {
 		restarts = max(restarts, pod.Status.ContainerStatuses[i].RestartCount)
 	}

@@ -26,12 +26,12 @@ func newPodControl(m *manager, component string) *podControl {
 
 // recordEvent records an Event about a pod's owner.
 func (c *podControl) recordEvent(owner api.Object, kind, reason, message string, related *corev1.Pod) {
-	trace := sim.Event{Level: sim.LevelStory}
+	trace := sim.Event{Level: sim.LevelSignificant}
 	if related != nil {
 		trace.Related = api.TraceNameForResource(api.Pods, related.Namespace, related.Name)
 	}
 	c.events.Record(controlplane.Event{Resource: api.ResourceOf(owner), Object: owner, Type: kind, Reason: reason,
-		Message: message, Trace: trace})
+		Message: message, TraceEvent: trace})
 }
 
 // fromTemplate builds a pod from a template, with a name generated from the owner's.

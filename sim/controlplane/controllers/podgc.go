@@ -18,20 +18,20 @@ import (
 const (
 	// Interval between collections, and how long a node must be missing before its pods are deleted (podgc gcCheckPeriod
 	// and quarantineTime).
-	podGCPeriod     = 20 * time.Second
-	podGCQuarantine = 40 * time.Second
+	podGCPeriod            = 20 * time.Second
+	missingNodeGracePeriod = 40 * time.Second
 )
 
 // podGC is the controller that force-deletes terminated, orphaned and stuck pods.
 type podGC struct {
 	*manager
-	quarantineEndByNode    map[string]sim.Time // end of the quarantine for each missing node that still has pods
+	missingNodeDeadlines   map[string]sim.Time // end of the quarantine for each missing node that still has pods
 	unscheduledTerminating int                 // number of terminating pods that were never scheduled
 }
 
 func newPodGC(m *manager) *podGC {
-	gcc := &podGC{manager: m, quarantineEndByNode: map[string]sim.Time{}}
-	m.pods.AddCountingCallback(func(pod *corev1.Pod, sign int) {
+	gcc := &podGC{manager: m, missingNodeDeadlines: map[string]sim.Time{}}
+	m.pods.AddDeltaCallback(func(pod *corev1.Pod, sign int) {
 		if isUnscheduledTerminating(pod) {
 			gcc.unscheduledTerminating += sign
 		}
@@ -75,11 +75,11 @@ func (gcc *podGC) gcTerminated(p *sim.Proc) {
 		evictedA, evictedB := a.Status.Reason == "Evicted", b.Status.Reason == "Evicted"
 		switch {
 		case evictedA != evictedB:
-			return compareResultFromLess(evictedA)
+			return lessToCmp(evictedA)
 		case !a.CreationTimestamp.Equal(&b.CreationTimestamp):
-			return compareResultFromLess(a.CreationTimestamp.Before(&b.CreationTimestamp))
+			return lessToCmp(a.CreationTimestamp.Before(&b.CreationTimestamp))
 		}
-		return compareResultFromLess(a.Name < b.Name)
+		return lessToCmp(a.Name < b.Name)
 	})
 	for i := 0; i < len(ended)-threshold; i++ {
 		gcc.setTraceCause(ended[i])
@@ -115,28 +115,28 @@ func (gcc *podGC) gcOrphaned(p *sim.Proc) {
 		return
 	}
 	for _, name := range missing {
-		if _, known := gcc.quarantineEndByNode[name]; !known {
-			gcc.quarantineEndByNode[name] = p.Now().Add(podGCQuarantine)
+		if _, known := gcc.missingNodeDeadlines[name]; !known {
+			gcc.missingNodeDeadlines[name] = p.Now().Add(missingNodeGracePeriod)
 		}
 	}
-	for name, q := range gcc.quarantineEndByNode { // any order: each expired quarantine is removed independently
+	for name, q := range gcc.missingNodeDeadlines { // any order: each expired quarantine is removed independently
 		if p.Now() >= q && !slices.Contains(missing, name) {
-			delete(gcc.quarantineEndByNode, name)
+			delete(gcc.missingNodeDeadlines, name)
 		}
 	}
 	for _, name := range missing {
-		q := gcc.quarantineEndByNode[name]
+		q := gcc.missingNodeDeadlines[name]
 		if p.Now() < q {
 			continue
 		}
-		delete(gcc.quarantineEndByNode, name)
+		delete(gcc.missingNodeDeadlines, name)
 		if _, err := api.GetObject[*corev1.Node](p, gcc.client, "", name); !api.IsNotFound(err) {
 			continue
 		}
 		for _, pod := range gcc.podsByNode.Get(name) {
 			gcc.kernel.SetCause(gcc.nodeDeletionEvent(name, pod))
 			gcc.markFailedAndDelete(p, pod, "PodGC: node no longer exists",
-				fmt.Sprintf("its node %s no longer exists, and was missing for %s", name, formatSeconds(podGCQuarantine)))
+				fmt.Sprintf("its node %s no longer exists, and was missing for %s", name, formatSeconds(missingNodeGracePeriod)))
 		}
 	}
 }
@@ -194,7 +194,7 @@ func (gcc *podGC) gcUnscheduledTerminating(p *sim.Proc) {
 // markFailedAndDelete sets the phase of a non-terminal pod to Failed and deletes the pod with a grace period of zero.
 func (gcc *podGC) markFailedAndDelete(p *sim.Proc, pod *corev1.Pod, condition, why string) {
 	name := api.TraceNameForResource(api.Pods, pod.Namespace, pod.Name)
-	id := gcc.emitTraceEvent(sim.Event{Level: sim.LevelStory, Reason: "DeletionByPodGC", Object: name,
+	id := gcc.emitTraceEvent(sim.Event{Level: sim.LevelSignificant, Reason: "DeletionByPodGC", Object: name,
 		Message: "deleted without grace: " + why})
 	if !isPodTerminal(pod) && gcc.release.PodGCMarksFailed {
 		reason := ""

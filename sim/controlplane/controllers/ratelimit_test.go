@@ -94,7 +94,7 @@ func TestMarkingPodsOfALostNodeIsRateLimited(t *testing.T) {
 	b.start()
 	b.advanceTo(30 * time.Second)
 	b.crashNodes("n1")
-	lost := b.runUntil(2*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+	lost := b.runUntil(2*time.Minute, "Unknown", func() bool { return nodeReadyStatus(b.node("n1")) == corev1.ConditionUnknown })
 	marked := func() int {
 		n := 0
 		for _, pod := range b.pods() {
@@ -132,5 +132,5 @@ func TestRateLimitFlags(t *testing.T) {
 		assert.InDelta(t, tt.want, len(b.pods()), float64(tt.want)/10, "%v", tt.arguments)
 	}
 	limit := controlplane.RateLimit{QPS: 20_000}
-	assert.ErrorContains(t, limit.Check(), "burst is required to be greater than 0")
+	assert.ErrorContains(t, limit.Validate(), "burst is required to be greater than 0")
 }

@@ -54,7 +54,7 @@ func newReplicaSetController(m *manager) *replicaSetController {
 			}
 		}
 	}
-	m.pods.AddCountingCallback(rsc.updatePodCounter)
+	m.pods.AddDeltaCallback(rsc.updatePodCounter)
 	m.replicaSets.AddHandler(controlplane.InformerHandler[*appsv1.ReplicaSet]{
 		OnAdd:    func(rs *appsv1.ReplicaSet) { rsc.queue.Add(api.KeyOf(rs)) },
 		OnUpdate: func(old, rs *appsv1.ReplicaSet) { rsc.ownerUpdated(old, rs) },
@@ -154,7 +154,7 @@ func (rsc *replicaSetController) relatedPods(rs *appsv1.ReplicaSet) []*corev1.Po
 	return pods
 }
 
-func (rsc *replicaSetController) calculateStatus(rs *appsv1.ReplicaSet, count podCount,
+func (rsc *replicaSetController) calculateStatus(rs *appsv1.ReplicaSet, count replicaSetPodCounts,
 	manageErr error) appsv1.ReplicaSetStatus {
 	status := *rs.Status.DeepCopy()
 	status.Replicas, status.FullyLabeledReplicas = int32(count.active), int32(count.fullyLabeled)

@@ -10,17 +10,17 @@ import (
 	"ksim/sim/api"
 )
 
-// podCount holds the pod counts reported in a ReplicaSet's status.
-type podCount struct{ active, fullyLabeled, ready, available, terminating int }
+// replicaSetPodCounts holds the pod counts reported in a ReplicaSet's status.
+type replicaSetPodCounts struct{ active, fullyLabeled, ready, available, terminating int }
 
 // incrementalPodCounter maintains a ReplicaSet's pod counts incrementally. Upstream recounts all pods whenever one changes, which is
 // quadratic in the number of pods.
 type incrementalPodCounter struct {
-	podCount
+	replicaSetPodCounts
 	replicaSet            *appsv1.ReplicaSet // the ReplicaSet whose selector and template were used for counting
 	selectorMismatchCount int                // active pods that no longer match the selector and must be released
 
-	lastLabels map[string]string // labels of the previous pod; pods from one template share them
+	previousPodLabels map[string]string // labels of the previous pod; pods from one template share them
 	// whether those labels match the selector, and include all template labels
 	matchesSelector, hasTemplateLabels bool
 }
@@ -30,8 +30,8 @@ func (t *incrementalPodCounter) add(pod *corev1.Pod, sign int) {
 	if pod.Namespace != t.replicaSet.Namespace {
 		return
 	}
-	if t.lastLabels == nil || !api.SameLabels(t.lastLabels, pod.Labels) {
-		t.lastLabels, t.matchesSelector = pod.Labels, selectorMatchesLabels(t.replicaSet.Spec.Selector, pod.Labels)
+	if t.previousPodLabels == nil || !api.SameLabels(t.previousPodLabels, pod.Labels) {
+		t.previousPodLabels, t.matchesSelector = pod.Labels, selectorMatchesLabels(t.replicaSet.Spec.Selector, pod.Labels)
 		t.hasTemplateLabels = api.HasLabels(pod.Labels, t.replicaSet.Spec.Template.Labels)
 	}
 	switch active := isPodActive(pod); {
@@ -61,7 +61,7 @@ func (rsc *replicaSetController) updatePodCounter(pod *corev1.Pod, sign int) {
 
 // cachedPodCount returns the tallied pod counts of rs and whether they can be used as is. They can if no pod must be
 // adopted or released and minReadySeconds is 0.
-func (rsc *replicaSetController) cachedPodCount(rs *appsv1.ReplicaSet) (podCount, bool) {
+func (rsc *replicaSetController) cachedPodCount(rs *appsv1.ReplicaSet) (replicaSetPodCounts, bool) {
 	t := rsc.podCounters[rs.UID]
 	if t == nil || t.replicaSet.Generation != rs.Generation {
 		t = &incrementalPodCounter{replicaSet: rs}
@@ -70,7 +70,7 @@ func (rsc *replicaSetController) cachedPodCount(rs *appsv1.ReplicaSet) (podCount
 		}
 		rsc.podCounters[rs.UID] = t
 	}
-	count := t.podCount
+	count := t.replicaSetPodCounts
 	count.available = count.ready
 	adoptable := rs.DeletionTimestamp == nil && slices.ContainsFunc(rsc.podsByOwner.Get(orphanIndexKey(rs.Namespace)),
 		func(pod *corev1.Pod) bool {
@@ -81,7 +81,7 @@ func (rsc *replicaSetController) cachedPodCount(rs *appsv1.ReplicaSet) (podCount
 }
 
 // countPods counts the active pods of a ReplicaSet, and its terminating pods among owned.
-func countPods(rs *appsv1.ReplicaSet, active, owned []*corev1.Pod) podCount {
+func countPods(rs *appsv1.ReplicaSet, active, owned []*corev1.Pod) replicaSetPodCounts {
 	t := incrementalPodCounter{replicaSet: rs}
 	for _, pod := range active {
 		t.add(pod, 1)
@@ -91,7 +91,7 @@ func countPods(rs *appsv1.ReplicaSet, active, owned []*corev1.Pod) podCount {
 			t.add(pod, 1)
 		}
 	}
-	return t.podCount
+	return t.replicaSetPodCounts
 }
 
 // countAvailable returns how many of pods have been ready for minReadySeconds.

@@ -23,14 +23,14 @@ type resourceQuotaController struct {
 	*manager
 	quotas            *controlplane.Informer[*corev1.ResourceQuota]
 	quotasByNamespace *controlplane.Index[*corev1.ResourceQuota]
-	informers         map[*api.Resource]listerInformer // informers of the resources that some quota counts
+	informers         map[*api.Resource]readableInformer // informers of the resources that some quota counts
 	queue             *controlplane.WorkQueue[api.Key]
 	startedAt         sim.Time
 	resync            sim.Timer
 }
 
-// listerInformer is an informer of any object type whose cache can be read.
-type listerInformer interface {
+// readableInformer is an informer of any object type whose cache can be read.
+type readableInformer interface {
 	untypedInformer
 	startableInformer
 	EachAny(fn func(api.Object))
@@ -38,7 +38,7 @@ type listerInformer interface {
 }
 
 func newResourceQuotaController(m *manager) *resourceQuotaController {
-	rq := &resourceQuotaController{manager: m, informers: map[*api.Resource]listerInformer{}, startedAt: m.kernel.Now(),
+	rq := &resourceQuotaController{manager: m, informers: map[*api.Resource]readableInformer{}, startedAt: m.kernel.Now(),
 		quotas: informerFor[*corev1.ResourceQuota](m, api.ResourceQuotas),
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
 	rq.quotasByNamespace = rq.quotas.AddIndex(func(q *corev1.ResourceQuota) string { return q.Namespace })
@@ -78,11 +78,11 @@ func (rq *resourceQuotaController) scheduleResync() {
 
 // informerOf returns the informer for a counted resource. On first use, it registers handlers that replenish quotas
 // when usage drops.
-func (rq *resourceQuotaController) informerOf(r *api.Resource) listerInformer {
+func (rq *resourceQuotaController) informerOf(r *api.Resource) readableInformer {
 	if inf, known := rq.informers[r]; known {
 		return inf
 	}
-	inf, shared := rq.sharedInformers.byType[r].(listerInformer)
+	inf, shared := rq.sharedInformers.byType[r].(readableInformer)
 	if !shared {
 		inf = informerFor[api.Object](rq.manager, r)
 		inf.Start()
@@ -91,7 +91,7 @@ func (rq *resourceQuotaController) informerOf(r *api.Resource) listerInformer {
 	inf.HandleAny(controlplane.InformerHandler[api.Object]{
 		OnAdd: func(api.Object) {},
 		OnUpdate: func(old, obj api.Object) {
-			if mayReduceUsage(old, obj, rq.now().Time) {
+			if mayReduceQuotaUsage(old, obj, rq.now().Time) {
 				rq.replenish(r, obj.GetNamespace())
 			}
 		},
@@ -100,12 +100,12 @@ func (rq *resourceQuotaController) informerOf(r *api.Resource) listerInformer {
 	return inf
 }
 
-// mayReduceUsage reports whether an update may reduce an object's quota usage (resource_quota_monitor.go,
+// mayReduceQuotaUsage reports whether an update may reduce an object's quota usage (resource_quota_monitor.go,
 // DefaultUpdateFilter).
-func mayReduceUsage(old, obj api.Object, now time.Time) bool {
+func mayReduceQuotaUsage(old, obj api.Object, now time.Time) bool {
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		return quota.IsCharged(old.(*corev1.Pod), now) && !quota.IsCharged(o, now)
+		return quota.CountsTowardQuota(old.(*corev1.Pod), now) && !quota.CountsTowardQuota(o, now)
 	case *corev1.Service:
 		return old.(*corev1.Service).Spec.Type != o.Spec.Type
 	case *corev1.PersistentVolumeClaim:
@@ -164,7 +164,7 @@ func (rq *resourceQuotaController) sync(p *sim.Proc, key api.Key) error {
 }
 
 // sumUsage stores in used how much of quota q the objects of resource r consume.
-func (rq *resourceQuotaController) sumUsage(q *corev1.ResourceQuota, r *api.Resource, inf listerInformer,
+func (rq *resourceQuotaController) sumUsage(q *corev1.ResourceQuota, r *api.Resource, inf readableInformer,
 	names []corev1.ResourceName, used corev1.ResourceList) {
 	for _, name := range names {
 		used[name] = resource.Quantity{Format: resource.DecimalSI}

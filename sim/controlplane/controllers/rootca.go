@@ -19,8 +19,8 @@ const (
 		"distributions of Kubernetes clusters."
 	// rootCAFile is the path that kubeadm passes as --root-ca-file.
 	rootCAFile = "/etc/kubernetes/pki/ca.crt"
-	// rootCAPublisherMinor is the first minor release that enables the RootCAConfigMap feature gate by default.
-	rootCAPublisherMinor = 20
+	// rootCAPublisherFirstMinor is the first minor release that enables the RootCAConfigMap feature gate by default.
+	rootCAPublisherFirstMinor = 20
 )
 
 // rootCAPublisher creates the kube-root-ca.crt ConfigMap in every namespace.

@@ -30,8 +30,8 @@ type servicePodTracker struct {
 // serviceQueue holds the Services that one controller has yet to sync, and the pod changes since each one's last sync.
 type serviceQueue struct {
 	*controlplane.WorkQueue[api.Key]
-	batchPeriod time.Duration // how long pod changes are batched before a sync
-	states      map[api.Key]*serviceSyncState
+	batchPeriod        time.Duration // how long pod changes are batched before a sync
+	syncStateByService map[api.Key]*serviceSyncState
 }
 
 // serviceSyncState tracks what has changed for a Service since its last sync.
@@ -62,7 +62,7 @@ func newServicePodTracker(m *manager) *servicePodTracker {
 // changes.
 func (sp *servicePodTracker) newQueue(limits controlplane.RetryRateLimits, batch time.Duration) *serviceQueue {
 	q := &serviceQueue{WorkQueue: controlplane.NewWorkQueue[api.Key](sp.scope, limits), batchPeriod: batch,
-		states: map[api.Key]*serviceSyncState{}}
+		syncStateByService: map[api.Key]*serviceSyncState{}}
 	sp.queues = append(sp.queues, q)
 	sp.services.AddHandler(controlplane.InformerHandler[*corev1.Service]{
 		OnAdd:    func(s *corev1.Service) { q.Add(api.KeyOf(s)) },
@@ -94,7 +94,7 @@ func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 		}
 		key := api.KeyOf(service)
 		for _, q := range sp.queues {
-			if state := q.states[key]; state != nil {
+			if state := q.syncStateByService[key]; state != nil {
 				if _, noted := state.changedPods[name]; !noted {
 					state.changedPods[name] = before
 				}
@@ -120,14 +120,14 @@ func selectsPod(service *corev1.Service, pod *corev1.Pod) bool {
 	return pod != nil && len(service.Spec.Selector) > 0 && api.HasLabels(pod.Labels, service.Spec.Selector)
 }
 
-// takeChanges returns the pods that a sync of service must examine, and starts collecting changes for the next sync.
+// takeChangedPods returns the pods that a sync of service must examine, and starts collecting changes for the next sync.
 // trigger is the time for the last-change-trigger-time annotation: the earliest unsynced readiness change, zero if
 // there is none, or the creation time of a Service that was never synced.
-func (sp *servicePodTracker) takeChanges(q *serviceQueue, service *corev1.Service) (pods endpointslice.SelectedPods, trigger time.Time) {
+func (sp *servicePodTracker) takeChangedPods(q *serviceQueue, service *corev1.Service) (pods endpointslice.SelectedPods, trigger time.Time) {
 	key := api.KeyOf(service)
-	state := q.states[key]
+	state := q.syncStateByService[key]
 	if state == nil {
-		q.states[key] = &serviceSyncState{changedPods: map[string]time.Time{}}
+		q.syncStateByService[key] = &serviceSyncState{changedPods: map[string]time.Time{}}
 		return endpointslice.SelectedPods{List: sp.podsOf(service)}, service.CreationTimestamp.Time
 	}
 	changed, whole := state.changedPods, state.lastSyncedService != service
@@ -151,9 +151,9 @@ func (sp *servicePodTracker) takeChanges(q *serviceQueue, service *corev1.Servic
 	return pods, trigger
 }
 
-// markSynced records that the endpoints of service reflect the pods returned by the last takeChanges.
+// markSynced records that the endpoints of service reflect the pods returned by the last takeChangedPods.
 func (q *serviceQueue) markSynced(service *corev1.Service) {
-	if state := q.states[api.KeyOf(service)]; state != nil {
+	if state := q.syncStateByService[api.KeyOf(service)]; state != nil {
 		state.lastSyncedService = service
 	}
 }

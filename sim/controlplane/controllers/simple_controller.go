@@ -6,8 +6,8 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// simpleController is a controller with one queue and one worker. It shares the garbage collector's informers.
-type simpleController struct {
+// singleWorkerController is a controller with one queue and one worker. It shares the garbage collector's informers.
+type singleWorkerController struct {
 	*manager
 	name      string
 	sync      func(*sim.Proc, api.Key) error
@@ -15,13 +15,13 @@ type simpleController struct {
 	informers []controlplane.CacheSyncer
 }
 
-func newSimpleController(m *manager, name string) *simpleController {
-	return &simpleController{manager: m, name: name,
+func newSingleWorkerController(m *manager, name string) *singleWorkerController {
+	return &singleWorkerController{manager: m, name: name,
 		queue: controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
 }
 
 // watch calls changed for each object of resource r that is added, updated or deleted, and returns the informer.
-func (c *simpleController) watch(r *api.Resource, changed func(api.Object)) listerInformer {
+func (c *singleWorkerController) watch(r *api.Resource, changed func(api.Object)) readableInformer {
 	inf := c.untypedInformerFor(r)
 	inf.HandleAny(controlplane.InformerHandler[api.Object]{OnAdd: changed, OnUpdate: func(_, obj api.Object) { changed(obj) },
 		OnDelete: func(last api.Object, _ bool) { changed(last) }})
@@ -29,20 +29,20 @@ func (c *simpleController) watch(r *api.Resource, changed func(api.Object)) list
 	return inf
 }
 
-func (c *simpleController) run() {
+func (c *singleWorkerController) run() {
 	c.whenSynced(c.name, func(*sim.Proc) { c.queue.RunRetrying(c.name, 1, 0, c.sync) }, c.informers...)
 }
 
 // untypedInformerFor returns the shared informer for resource r, regardless of its object type.
-func (m *manager) untypedInformerFor(r *api.Resource) listerInformer {
-	if inf, ok := m.sharedInformers.byType[r].(listerInformer); ok {
+func (m *manager) untypedInformerFor(r *api.Resource) readableInformer {
+	if inf, ok := m.sharedInformers.byType[r].(readableInformer); ok {
 		return inf
 	}
 	return informerFor[api.Object](m, r)
 }
 
 // getCached returns the named object from an untyped informer's cache as a T, or nil if it is not there.
-func getCached[T api.Object](inf listerInformer, namespace, name string) T {
+func getCached[T api.Object](inf readableInformer, namespace, name string) T {
 	obj, _ := inf.GetAny(api.Key{Namespace: namespace, Name: name})
 	typed, _ := obj.(T)
 	return typed

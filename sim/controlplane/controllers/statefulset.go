@@ -151,7 +151,7 @@ func (s *statefulSetSync) run(p *sim.Proc) error {
 // sortPods splits the pods into replicas, whose ordinals are in the desired range, and condemned pods.
 func (s *statefulSetSync) sortPods() {
 	// Cap the count, because an object restored from an etcd snapshot has not been validated.
-	s.replicas = make([]*corev1.Pod, min(replicasOf(s.set.Spec.Replicas), validation.MaxPods))
+	s.replicas = make([]*corev1.Pod, min(replicasOf(s.set.Spec.Replicas), validation.MaxPodsPerWorkload))
 	for _, pod := range s.pods {
 		_, n := splitOrdinal(pod.Name)
 		switch i := n - s.startOrdinal(); {

@@ -14,9 +14,9 @@ import (
 // protectionutil, v1.36): a finalizer blocks the deletion of a claim while a pod uses it, and of a volume while it is
 // bound. Leaves out: the protection of VolumeAttributesClasses.
 
-// checkProtectionFinalizer reports whether obj needs the protection finalizer added, and whether it is being deleted and still
+// protectionFinalizerState reports whether obj needs the protection finalizer added, and whether it is being deleted and still
 // has the finalizer (protectionutil.go).
-func checkProtectionFinalizer(obj api.Object, finalizer string) (add, deleting bool) {
+func protectionFinalizerState(obj api.Object, finalizer string) (add, deleting bool) {
 	has, deleted := slices.Contains(obj.GetFinalizers(), finalizer), obj.GetDeletionTimestamp() != nil
 	return !has && !deleted, has && deleted
 }
@@ -67,7 +67,7 @@ func (c *pvcProtectionController) run() {
 }
 
 func (c *pvcProtectionController) enqueue(claim *corev1.PersistentVolumeClaim) {
-	if add, leaving := checkProtectionFinalizer(claim, api.PVCProtectionFinalizer); !add && !leaving {
+	if add, leaving := protectionFinalizerState(claim, api.PVCProtectionFinalizer); !add && !leaving {
 		return
 	}
 	if !slices.Contains(c.pendingClaimsByNamespace[claim.Namespace], claim.Name) {
@@ -102,7 +102,7 @@ func (c *pvcProtectionController) sync(p *sim.Proc, namespace string) error {
 			continue
 		}
 		p.SetCause(cause)
-		add, leaving := checkProtectionFinalizer(claim, api.PVCProtectionFinalizer)
+		add, leaving := protectionFinalizerState(claim, api.PVCProtectionFinalizer)
 		var err error
 		if leaving && !isClaimInUse(c.podsByNS.Get(namespace), claim) {
 			if live == nil { // list live pods, because the cache may be missing a new one
@@ -154,7 +154,7 @@ func newPVProtectionController(m *manager) *pvProtectionController {
 	c := &pvProtectionController{manager: m, volumes: informerFor[*corev1.PersistentVolume](m, api.PersistentVolumes),
 		queue: controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits())}
 	enqueue := func(v *corev1.PersistentVolume) {
-		if add, leaving := checkProtectionFinalizer(v, api.PVProtectionFinalizer); add || leaving {
+		if add, leaving := protectionFinalizerState(v, api.PVProtectionFinalizer); add || leaving {
 			c.queue.Add(v.Name)
 		}
 	}
@@ -172,7 +172,7 @@ func (c *pvProtectionController) sync(p *sim.Proc, name string) error {
 	if !exists {
 		return nil
 	}
-	add, leaving := checkProtectionFinalizer(v, api.PVProtectionFinalizer)
+	add, leaving := protectionFinalizerState(v, api.PVProtectionFinalizer)
 	if add || leaving && v.Status.Phase != corev1.VolumeBound {
 		return setProtectionFinalizer(p, c.client, v, api.PVProtectionFinalizer, add)
 	}

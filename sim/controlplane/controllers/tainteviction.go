@@ -21,8 +21,8 @@ import (
 
 const (
 	// Number of attempts to delete a pod and the delay between them, as in pkg/controller/tainteviction.
-	podDeleteTries      = 5
-	podDeleteRetryDelay = 10 * time.Millisecond
+	maxPodDeleteAttempts = 5
+	podDeleteRetryDelay  = 10 * time.Millisecond
 )
 
 // taintEvictionController deletes pods that do not, or no longer, tolerate their node's NoExecute taints.
@@ -241,7 +241,7 @@ func (tc *taintEvictionController) cancel(pod *corev1.Pod) {
 	work.timer.Stop()
 	tc.events.Record(controlplane.Event{Resource: api.Pods, Object: podRefWithoutUID(pod), Reason: "TaintManagerEviction",
 		Message: fmt.Sprintf("Cancelling deletion of Pod %s", key),
-		Trace: sim.Event{Level: sim.LevelStory, Related: nodeTraceName(pod.Spec.NodeName),
+		TraceEvent: sim.Event{Level: sim.LevelSignificant, Related: nodeTraceName(pod.Spec.NodeName),
 			Details: sim.Details{How: "Cancelled"}}})
 }
 
@@ -258,7 +258,7 @@ func (tc *taintEvictionController) deletePod(p *sim.Proc, e evictionInfo) (delet
 	}
 	key := api.KeyOf(e.pod)
 	message := fmt.Sprintf("Marking for deletion Pod %s", key)
-	trace := sim.Event{Level: sim.LevelStory, Related: nodeTraceName(e.node), Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
+	trace := sim.Event{Level: sim.LevelSignificant, Related: nodeTraceName(e.node), Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
 	if e.toleratedFor > 0 {
 		trace.Since = e.taintEvent
 		trace.Wait = e.toleratedFor
@@ -268,8 +268,8 @@ func (tc *taintEvictionController) deletePod(p *sim.Proc, e evictionInfo) (delet
 		trace = sim.Event{Level: sim.LevelDetail, Related: trace.Related, Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
 	}
 	id := tc.events.Record(controlplane.Event{Resource: api.Pods, Object: podRefWithoutUID(e.pod), Reason: "TaintManagerEviction",
-		Message: message, Trace: trace})
-	for try := range podDeleteTries {
+		Message: message, TraceEvent: trace})
+	for try := range maxPodDeleteAttempts {
 		if try > 0 {
 			p.Sleep(podDeleteRetryDelay)
 		}
@@ -283,7 +283,7 @@ func (tc *taintEvictionController) deletePod(p *sim.Proc, e evictionInfo) (delet
 
 func (tc *taintEvictionController) addConditionAndDelete(p *sim.Proc, key api.Key) error {
 	cause := tc.kernel.Cause()
-	if tc.release.DisruptionTargetPodState {
+	if tc.release.SetsDisruptionTargetCondition {
 		pod, err := api.GetObject[*corev1.Pod](p, tc.client, key.Namespace, key.Name)
 		if err != nil {
 			return err

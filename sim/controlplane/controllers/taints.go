@@ -18,8 +18,8 @@ import (
 const (
 	// Taint updates are tried 5 times, 100ms apart with a jitter of 1.0 (pkg/controller/controller_utils.go
 	// UpdateTaintBackoff).
-	taintTries   = 5
-	taintBackoff = 100 * time.Millisecond
+	maxTaintUpdateAttempts = 5
+	taintBackoff           = 100 * time.Millisecond
 )
 
 func hasTaint(node *corev1.Node, key string, effect corev1.TaintEffect) bool {
@@ -66,7 +66,7 @@ func (m *manager) removeTaints(p *sim.Proc, node *corev1.Node, effect corev1.Tai
 // served from the API server's cache.
 func (m *manager) changeTaints(p *sim.Proc, name string, change func([]corev1.Taint) ([]corev1.Taint, bool)) bool {
 	cause := m.kernel.Cause()
-	for try := range taintTries {
+	for try := range maxTaintUpdateAttempts {
 		version := "0"
 		if try > 0 {
 			p.Sleep(m.scope.Rand(m.scope.Path()+"/taints").Jitter(taintBackoff, 1000))

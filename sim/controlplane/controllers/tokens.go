@@ -25,13 +25,13 @@ import (
 const secondsPerCentury = int64(100 * 365 * 24 * time.Hour / time.Second)
 
 func newTokensController(m *manager) controller {
-	c := newSimpleController(m, "serviceaccount-token")
+	c := newSingleWorkerController(m, "serviceaccount-token")
 	secrets := c.watch(api.Secrets, func(obj api.Object) {
 		if obj.(*corev1.Secret).Type == corev1.SecretTypeServiceAccountToken {
 			c.queue.Add(api.KeyOf(obj))
 		}
 	})
-	var accounts listerInformer
+	var accounts readableInformer
 	accounts = c.watch(api.ServiceAccounts, func(account api.Object) {
 		if _, exists := accounts.GetAny(api.KeyOf(account)); !exists {
 			secrets.EachAny(func(s api.Object) {
@@ -88,7 +88,7 @@ func (m *manager) populateTokenSecret(p *sim.Proc, s *corev1.Secret, account *co
 // cluster-info ConfigMap gets a signature for each bootstrap token, which a joining node uses to verify the cluster.
 
 func newBootstrapSigner(m *manager) controller {
-	c, info := newSimpleController(m, "bootstrap-signer"), api.Key{Namespace: metav1.NamespacePublic, Name: "cluster-info"}
+	c, info := newSingleWorkerController(m, "bootstrap-signer"), api.Key{Namespace: metav1.NamespacePublic, Name: "cluster-info"}
 	configMaps := c.watch(api.ConfigMaps, func(obj api.Object) {
 		if api.KeyOf(obj) == info {
 			c.queue.Add(info)
@@ -113,7 +113,7 @@ func newBootstrapSigner(m *manager) controller {
 		secrets.EachAny(func(obj api.Object) {
 			if data := obj.(*corev1.Secret).Data; isToken(obj) && string(data["usage-bootstrap-signing"]) == "true" {
 				id := string(data["token-id"])
-				next.Data[prefix+id] = detachedSignature(old.Data["kubeconfig"], id, data["token-secret"])
+				next.Data[prefix+id] = computeDetachedJWS(old.Data["kubeconfig"], id, data["token-secret"])
 			}
 		})
 		if maps.Equal(old.Data, next.Data) {
@@ -125,8 +125,8 @@ func newBootstrapSigner(m *manager) controller {
 	return c
 }
 
-// detachedSignature returns a JSON Web Signature of content with the payload omitted (RFC 7515, appendix F).
-func detachedSignature(content, id string, key []byte) string {
+// computeDetachedJWS returns a JSON Web Signature of content with the payload omitted (RFC 7515, appendix F).
+func computeDetachedJWS(content, id string, key []byte) string {
 	text := base64.RawURLEncoding.EncodeToString
 	header := text([]byte(`{"alg":"HS256","kid":"` + id + `"}`))
 	mac := hmac.New(sha256.New, key)

@@ -187,7 +187,7 @@ func (c *volumeController) syncPreboundClaim(p *sim.Proc, claim *corev1.Persiste
 	if !exists {
 		return nil
 	}
-	ref, mismatch := v.Spec.ClaimRef, volumeMismatch(claim, v)
+	ref, mismatch := v.Spec.ClaimRef, volumeMismatchReason(claim, v)
 	switch {
 	case ref == nil && mismatch != "":
 		c.recordEvent(claim, corev1.EventTypeWarning, "VolumeMismatch",
@@ -202,8 +202,8 @@ func (c *volumeController) syncPreboundClaim(p *sim.Proc, claim *corev1.Persiste
 	return nil
 }
 
-// volumeMismatch returns why v does not satisfy claim, or "" if it does (checkVolumeSatisfyClaim).
-func volumeMismatch(claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVolume) string {
+// volumeMismatchReason returns why v does not satisfy claim, or "" if it does (checkVolumeSatisfyClaim).
+func volumeMismatchReason(claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVolume) string {
 	block := func(mode *corev1.PersistentVolumeMode) bool {
 		return mode != nil && *mode == corev1.PersistentVolumeBlock
 	}
@@ -257,7 +257,7 @@ func (c *volumeController) defaultClass() string {
 
 func (c *volumeController) recordEvent(claim *corev1.PersistentVolumeClaim, kind, reason, message string) {
 	c.events.Record(controlplane.Event{Resource: api.PersistentVolumeClaims, Object: claim, Type: kind, Reason: reason,
-		Message: message, Trace: sim.Event{Level: sim.LevelDetail}})
+		Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
 }
 
 func (c *volumeController) classOf(claim *corev1.PersistentVolumeClaim) *storagev1.StorageClass {

@@ -13,7 +13,7 @@ import (
 // Leaves out: the kubelet's file system resize, and the claim's conditions during the resize.
 
 func newVolumeExpander(m *manager) controller {
-	c, events := newSimpleController(m, "persistentvolume-expander"), m.recorder("volume_expand")
+	c, events := newSingleWorkerController(m, "persistentvolume-expander"), m.recorder("volume_expand")
 	wantsMore := func(claim *corev1.PersistentVolumeClaim) bool {
 		return claim.Status.Phase == corev1.ClaimBound &&
 			claim.Spec.Resources.Requests.Storage().Cmp(*claim.Status.Capacity.Storage()) > 0
@@ -31,7 +31,7 @@ func newVolumeExpander(m *manager) controller {
 		}
 		v := getCached[*corev1.PersistentVolume](volumes, "", claim.Spec.VolumeName)
 		events.Record(controlplane.Event{Resource: api.PersistentVolumeClaims, Object: claim, Reason: "ExternalExpanding",
-			Message: "waiting for an external controller to expand this PVC", Trace: sim.Event{Level: sim.LevelDetail}})
+			Message: "waiting for an external controller to expand this PVC", TraceEvent: sim.Event{Level: sim.LevelDetail}})
 		if v == nil || v.Spec.CSI == nil {
 			return nil
 		}

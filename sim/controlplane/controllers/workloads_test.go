@@ -323,7 +323,7 @@ func TestLostNodeUpdatesEndpointSliceAndPDB(t *testing.T) {
 	}
 	require.Len(t, slice().Endpoints, 4)
 	b.crashNodes("n1")
-	unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+	unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return nodeReadyStatus(b.node("n1")) == corev1.ConditionUnknown })
 	b.advanceTo(unknown + 2*time.Second)
 	assert.EqualValues(t, 0, budget().DisruptionsAllowed)
 	serving := 0
@@ -443,7 +443,7 @@ func TestRemovedFlagsAreRejected(t *testing.T) {
 }
 
 // The tally must not reuse the previous pod's match result for a pod with different labels.
-func TestTallyChecksEachPodsLabels(t *testing.T) {
+func TestPodCounterChecksEachPodsLabels(t *testing.T) {
 	own, more := map[string]string{"app": "web"}, map[string]string{"app": "web", "hash": "a"}
 	rs := &appsv1.ReplicaSet{Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: own},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: more}}}}
@@ -451,6 +451,6 @@ func TestTallyChecksEachPodsLabels(t *testing.T) {
 	for _, labels := range []map[string]string{more, more, own, nil, {"app": "db"}, nil, more} {
 		tally.add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: labels}}, 1)
 	}
-	assert.Equal(t, podCount{active: 4, fullyLabeled: 3}, tally.podCount)
+	assert.Equal(t, replicaSetPodCounts{active: 4, fullyLabeled: 3}, tally.replicaSetPodCounts)
 	assert.Equal(t, 3, tally.selectorMismatchCount)
 }

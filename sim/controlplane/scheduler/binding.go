@@ -33,8 +33,8 @@ func (s *Scheduler) bind(info *queue.QueuedPodInfo, node string) {
 		s.kernel.SetCause(cause)
 		s.recorder.Record(podEvent{pod: pod, eventType: corev1.EventTypeNormal, reason: "Scheduled", action: "Binding",
 			note: "Successfully assigned " + pod.Namespace + "/" + pod.Name + " to " + node,
-			traceEvent: sim.Event{Level: sim.LevelStory, Related: "node/" + node, Since: info.WaitStartEvent, Wait: info.WaitDuration,
-				Setting: info.WaitSettingName}})
+			traceEvent: sim.Event{Level: sim.LevelSignificant, Related: "node/" + node, Since: info.RetryDelayStartEvent, Wait: info.RetryDelay,
+				Setting: info.RetryDelayConfigName}})
 	})
 }
 
@@ -65,11 +65,11 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 
 // schedulingFailure describes why a pod could not be scheduled and how to update its status.
 type schedulingFailure struct {
-	reason        string   // reason of the PodScheduled condition
-	message       string   // message of the condition and the Event
-	fitMessage    string   // the message without the preemption part
-	plugins       []string // plugins that rejected the pod; empty after an error
-	nominatedNode *string  // new nominated node; "" clears the nomination and nil leaves it unchanged
+	reason                   string   // reason of the PodScheduled condition
+	message                  string   // message of the condition and the Event
+	messageWithoutPreemption string   // the message without the preemption part
+	rejectingPlugins         []string // plugins that rejected the pod; empty after an error
+	nominatedNode            *string  // new nominated node; "" clears the nomination and nil leaves it unchanged
 }
 
 // noteLengthLimit is the maximum length of an Event's message (pkg/apis/core/validation NoteLengthLimit).
@@ -95,7 +95,7 @@ func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodIn
 		return
 	}
 	info.PodInfo = s.cache.PodInfo(pod)
-	info.UnschedulablePlugins = f.plugins
+	info.UnschedulablePlugins = f.rejectingPlugins
 	info.LastFailure = s.recordFailedScheduling(pod, info, &f)
 	s.kernel.SetCause(info.LastFailure)
 	nominated := pod.Status.NominatedNodeName
@@ -104,7 +104,7 @@ func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodIn
 	}
 	s.queue.AddNominatedPod(info.PodInfo, nominated)
 	if s.features.GetPodBeforeRequeue {
-		s.scope.Go("retry", func(p *sim.Proc) { s.requeueFromServer(p, info) })
+		s.scope.Go("retry", func(p *sim.Proc) { s.refetchAndRequeuePod(p, info) })
 	} else {
 		s.queue.AddUnschedulableIfNotPresent(info)
 	}
@@ -112,14 +112,14 @@ func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodIn
 }
 
 const (
-	initialPodGetBackoff = 100 * time.Millisecond // initialGetBackoff in pkg/scheduler/factory.go, v1.18
-	maxPodGetBackoff     = time.Minute            // maximalGetBackoff in the same file
+	initialPodRefetchBackoff = 100 * time.Millisecond // initialGetBackoff in pkg/scheduler/factory.go, v1.18
+	maxPodRefetchBackoff     = time.Minute            // maximalGetBackoff in the same file
 )
 
-// requeueFromServer requeues the pod once the API server confirms that it still exists and is unscheduled
+// refetchAndRequeuePod requeues the pod once the API server confirms that it still exists and is unscheduled
 // (pkg/scheduler/factory.go MakeDefaultErrorFunc, v1.18). It retries indefinitely.
-func (s *Scheduler) requeueFromServer(p *sim.Proc, info *queue.QueuedPodInfo) {
-	for wait := initialPodGetBackoff; ; {
+func (s *Scheduler) refetchAndRequeuePod(p *sim.Proc, info *queue.QueuedPodInfo) {
+	for wait := initialPodRefetchBackoff; ; {
 		answer, err := s.client.Do(p, &api.Request{Verb: api.Get, Resource: api.Pods, Namespace: info.Pod.Namespace,
 			Name: info.Pod.Name})
 		switch {
@@ -135,7 +135,7 @@ func (s *Scheduler) requeueFromServer(p *sim.Proc, info *queue.QueuedPodInfo) {
 			s.queue.Done(info.Pod.UID)
 			return
 		}
-		wait = min(2*wait, maxPodGetBackoff)
+		wait = min(2*wait, maxPodRefetchBackoff)
 		p.Sleep(wait)
 	}
 }
@@ -145,7 +145,7 @@ func (s *Scheduler) requeueFromServer(p *sim.Proc, info *queue.QueuedPodInfo) {
 func (s *Scheduler) recordFailedScheduling(pod *corev1.Pod, info *queue.QueuedPodInfo, f *schedulingFailure) sim.EventID {
 	level, message := sim.LevelDetail, f.message
 	if s.lastFailureMessage[pod.UID] != message && !hasScheduledMessage(pod, message) {
-		level = sim.LevelStory
+		level = sim.LevelSignificant
 	}
 	s.lastFailureMessage[pod.UID] = message
 	note := message
@@ -154,8 +154,8 @@ func (s *Scheduler) recordFailedScheduling(pod *corev1.Pod, info *queue.QueuedPo
 	}
 	return s.recorder.Record(podEvent{pod: pod, eventType: corev1.EventTypeWarning, reason: "FailedScheduling",
 		action: "Scheduling", note: note,
-		traceEvent: sim.Event{Level: level, Since: info.WaitStartEvent, Wait: info.WaitDuration, Setting: info.WaitSettingName,
-			Details: sim.Details{Name: f.fitMessage}}})
+		traceEvent: sim.Event{Level: level, Since: info.RetryDelayStartEvent, Wait: info.RetryDelay, Setting: info.RetryDelayConfigName,
+			Details: sim.Details{Name: f.messageWithoutPreemption}}})
 }
 
 // hasScheduledMessage reports whether the pod's PodScheduled condition already has message, set by this scheduler or a

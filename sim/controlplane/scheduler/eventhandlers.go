@@ -68,7 +68,7 @@ func (s *Scheduler) updateNodeInCache(old, node *corev1.Node) {
 	if s.queue.CanIgnoreClusterEvents() {
 		return
 	}
-	if !s.features.Backoff { // up to v1.13, any node update requeues pods, even a heartbeat
+	if !s.features.BackoffEnabled { // up to v1.13, any node update requeues pods, even a heartbeat
 		s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.Node, fwk.Update), OldNode: old, NewNode: node})
 		return
 	}
@@ -161,7 +161,7 @@ func (s *Scheduler) deletePod(pod *corev1.Pod) {
 		if s.cache.IsAssumed(pod.UID) {
 			s.forgetDeletedPod(pod)
 		} else if pod.Status.NominatedNodeName != "" && s.features.RequeueOnNominationLoss { // the space reserved by the nomination is free for other pods again
-			s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDeleteChange(pod), lowerOrEqualPriorityCheck(pod))
+			s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDeleteChange(pod), hasPriorityAtMost(pod))
 		}
 	}
 }
@@ -170,7 +170,7 @@ func assignedPodDeleteChange(pod *corev1.Pod) fwk.ClusterChange {
 	return fwk.ClusterChange{Event: newClusterEvent(fwk.AssignedPod, fwk.Delete), OldPod: pod}
 }
 
-func lowerOrEqualPriorityCheck(than *corev1.Pod) queue.PreEnqueueCheck {
+func hasPriorityAtMost(than *corev1.Pod) queue.PreEnqueueCheck {
 	return func(pod *fwk.PodInfo) bool { return fwk.PodPriority(pod.Pod) <= fwk.PodPriority(than) }
 }
 
@@ -181,7 +181,7 @@ func (s *Scheduler) forgetDeletedPod(pod *corev1.Pod) {
 		return
 	}
 	freed := pod.DeepCopy()
-	freed.Spec.NodeName = s.cache.AssumedNode(pod.UID)
+	freed.Spec.NodeName = s.cache.AssumedNodeOfPod(pod.UID)
 	s.cache.ForgetPod(pod.UID)
 	s.requeueOnChange(assignedPodDeleteChange(freed))
 }
@@ -230,7 +230,7 @@ func (s *Scheduler) updatePodInSchedulingQueue(old, pod *corev1.Pod) {
 	s.queue.Update(old, s.cache.PodInfo(pod))
 	was := old.Status.NominatedNodeName
 	if was != "" && was != pod.Status.NominatedNodeName && s.features.RequeueOnNominationLoss {
-		s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDeleteChange(old), lowerOrEqualPriorityCheck(old))
+		s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDeleteChange(old), hasPriorityAtMost(old))
 	}
 }
 

@@ -33,18 +33,18 @@ type flags struct {
 	leaderElection                                              controlplane.LeaderElectionConfig
 }
 
-// ProcessView is the state that a kube-scheduler exposes to observers (hardware.Process.View).
-type ProcessView struct {
+// ObservableState is the state that a kube-scheduler exposes to observers (hardware.Process.View).
+type ObservableState struct {
 	Elector   *controlplane.LeaderElector
 	Scheduler *Scheduler
 }
 
 // IsLeader reports whether the process is scheduling pods, either because it believes it is the leader or because
 // leader election is disabled.
-func (v *ProcessView) IsLeader() bool { return v.Elector == nil || v.Elector.Leading() }
+func (v *ObservableState) IsLeader() bool { return v.Elector == nil || v.Elector.IsRunningLeaderWork() }
 
 // PendingPodCounts returns the number of pods in the active, backoff and unschedulable queues.
-func (v *ProcessView) PendingPodCounts() (active, backoff, unschedulable int) {
+func (v *ObservableState) PendingPodCounts() (active, backoff, unschedulable int) {
 	return v.Scheduler.queue.Len()
 }
 
@@ -122,7 +122,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 	}
 	config, err := f.loadClientConfig(p)
 	if err == nil {
-		err = f.RateLimit.Check()
+		err = f.RateLimit.Validate()
 	}
 	if err == nil {
 		err = f.validateLeaderElection()
@@ -139,14 +139,14 @@ func Main(p *hardware.Process, argv []string, version string) {
 	}
 	client := controlplane.NewClient(p, config)
 	f.Host, f.Exit = p.Machine().Name, p.Exit
-	view := &ProcessView{Scheduler: New(client, release, f.Options, p.Machine().Clock().Now)}
+	view := &ObservableState{Scheduler: New(client, release, f.Options, p.Machine().Clock().Now)}
 	if f.leaderElection.Enabled {
 		if view.Elector, err = controlplane.NewLeaderElector(p, client, f.leaderElection); err != nil {
 			p.Exit(1, "couldn't create leader elector: "+err.Error())
 			return
 		}
 	}
-	p.PublishView(view)
+	p.SetObservableState(view)
 	run := p.Scope().Child("run")
 	if release.SchedulerHandlesSIGTERM {
 		p.OnSIGTERM(func() {
@@ -163,7 +163,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 		health.Serve()
 		view.Scheduler.Start(proc) // sync the caches before leader election starts
 		if view.Elector == nil {
-			p.NotifyViewChanged()
+			p.NotifyObservableStateChanged()
 			view.Scheduler.Run(proc)
 		}
 		view.Elector.Run(proc, view.Scheduler.Run)
@@ -195,7 +195,7 @@ func (f *flags) validateLeaderElection() error {
 
 // handleSIGTERM handles SIGTERM. A leader stops scheduling and releases its lock before it exits, so that a standby need
 // not wait for the Lease to expire.
-func handleSIGTERM(p *hardware.Process, run *sim.Scope, view *ProcessView) {
+func handleSIGTERM(p *hardware.Process, run *sim.Scope, view *ObservableState) {
 	run.Kill("SIGTERM")
 	if view.Elector == nil {
 		p.Exit(1, "finished without leader elect")

@@ -84,7 +84,7 @@ func (c *processFixture) leaseHolder() string {
 }
 
 func isLeading(p *hardware.Process) bool {
-	view, ok := p.PublishedView().(*ProcessView)
+	view, ok := p.ObservableState().(*ObservableState)
 	return ok && view.IsLeader()
 }
 
@@ -162,12 +162,12 @@ func TestStandbyWaitsForKilledSchedulersLeaseToExpire(t *testing.T) {
 			scheduled = e
 		}
 	}
-	lead := c.kernel.Trace().Event(c.findCause(scheduled.Seq, "LeaderElection"))
+	lead := c.kernel.Trace().Event(c.findCauseWithReason(scheduled.Seq, "LeaderElection"))
 	assert.Equal(t, "cp-2", lead.Machine, "it waited for a scheduler to lead")
 }
 
-// findCause follows the causes of a trace event back to the first one with the given reason.
-func (c *processFixture) findCause(id sim.EventID, reason string) sim.EventID {
+// findCauseWithReason follows the causes of a trace event back to the first one with the given reason.
+func (c *processFixture) findCauseWithReason(id sim.EventID, reason string) sim.EventID {
 	for id != 0 {
 		e := c.kernel.Trace().Event(id)
 		if e.Reason == reason {
@@ -242,7 +242,7 @@ podMaxBackoffSeconds: 3
 	c.runFor(2 * time.Second)
 	assert.Equal(t, "worker-1", c.nodeOf("web-1"))
 	assert.Empty(t, c.leaseHolder())
-	assert.Equal(t, 3*time.Second, p.PublishedView().(*ProcessView).Scheduler.options.PodMaxBackoff)
+	assert.Equal(t, 3*time.Second, p.ObservableState().(*ObservableState).Scheduler.options.PodMaxBackoff)
 }
 
 // The scheduler's Events use the events.k8s.io form: they have a reporting instance instead of a source, and repeats

@@ -14,8 +14,8 @@ import (
 // Models kube-scheduler's preemption executor (pkg/scheduler/framework/preemption/executor.go, v1.36; part of the
 // scheduling cycle up to v1.32). Leaves out: pods that wait in Permit or PreBind, pod groups.
 
-// preemption tracks the in-progress deletion of a pod's victims.
-type preemption struct{ lastVictim *corev1.Pod }
+// pendingPreemption tracks the in-progress deletion of a pod's victims.
+type pendingPreemption struct{ lastVictim *corev1.Pod }
 
 // preempt deletes the victims asynchronously. Up to v1.32 it does so within the scheduling cycle and returns any error.
 func (s *Scheduler) preempt(p *sim.Proc, pod *fwk.PodInfo, result *fwk.PostFilterResult) error {
@@ -37,7 +37,7 @@ func (s *Scheduler) preempt(p *sim.Proc, pod *fwk.PodInfo, result *fwk.PostFilte
 	if len(victims) == 0 {
 		return nil
 	}
-	s.preemptionsByPod[pod.Pod.UID] = &preemption{}
+	s.preemptionsByPod[pod.Pod.UID] = &pendingPreemption{}
 	s.scope.Go("preemption", func(p *sim.Proc) { s.prepareCandidateAsync(p, pod.Pod, victims, result.NominatedNodeName) })
 	return nil
 }
@@ -75,7 +75,7 @@ func (s *Scheduler) isRunningPreemption(pod *corev1.Pod) bool {
 
 // preemptPod deletes one victim with its normal grace period. It is not an error if the victim is already gone.
 func (s *Scheduler) preemptPod(p *sim.Proc, pod, victim *corev1.Pod, node string) error {
-	if s.features.DisruptionTarget {
+	if s.features.SetDisruptionTargetCondition {
 		c := podConditionPatch{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue,
 			Reason:  corev1.PodReasonPreemptionByScheduler,
 			Message: defaultSchedulerName + ": preempting to accommodate a higher priority pod"}
@@ -98,7 +98,7 @@ func (s *Scheduler) preemptPod(p *sim.Proc, pod, victim *corev1.Pod, node string
 		return ignoreNotFound(err)
 	}
 	s.recorder.Record(podEvent{pod: victim, eventType: corev1.EventTypeNormal, reason: "Preempted", action: "Preempting",
-		relatedPod: pod, note: s.preemptedMessage(pod, node), traceEvent: sim.Event{Level: sim.LevelStory, Related: api.TraceObjectName(pod),
+		relatedPod: pod, note: s.preemptedMessage(pod, node), traceEvent: sim.Event{Level: sim.LevelSignificant, Related: api.TraceObjectName(pod),
 			Message: fmt.Sprintf("Preempted by %s/%s (priority %d) on node %s", pod.Namespace, pod.Name,
 				fwk.PodPriority(pod), node)}})
 	return nil

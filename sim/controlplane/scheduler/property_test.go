@@ -21,7 +21,7 @@ func TestNeverBindsToNodeThatFailsAFilter(t *testing.T) {
 		minor := rapid.SampledFrom([]int{20, 24, 31, 32, 36}).Draw(r, "minor")
 		w := newFixture(t, rapid.Uint64().Draw(r, "seed"), minor)
 		defer w.kernel.Close()
-		m := &stateMachine{fixture: w, podCount: 0}
+		m := &propertyTestModel{fixture: w, podCount: 0}
 		w.onBind = func(name string) { m.checkBinding(r, name) }
 		r.Repeat(map[string]func(*rapid.T){
 			"node":   m.changeNode,
@@ -39,12 +39,12 @@ func TestNeverBindsToNodeThatFailsAFilter(t *testing.T) {
 	})
 }
 
-type stateMachine struct {
+type propertyTestModel struct {
 	fixture  *fixture
 	podCount int
 }
 
-func (m *stateMachine) changeNode(r *rapid.T) {
+func (m *propertyTestModel) changeNode(r *rapid.T) {
 	name := fmt.Sprintf("worker-%d", rapid.IntRange(1, 4).Draw(r, "node"))
 	n := makeNode(name, rapid.SampledFrom([]string{"a", "b"}).Draw(r, "zone"))
 	switch rapid.IntRange(0, 3).Draw(r, "state") {
@@ -61,7 +61,7 @@ func (m *stateMachine) changeNode(r *rapid.T) {
 	m.fixture.putObject(n)
 }
 
-func (m *stateMachine) addPod(r *rapid.T) {
+func (m *propertyTestModel) addPod(r *rapid.T) {
 	m.podCount++
 	p := makePod(fmt.Sprintf("web-%d", m.podCount), rapid.SampledFrom([]int64{0, 500, 1500, 3500}).Draw(r, "cpu"))
 	switch rapid.IntRange(0, 4).Draw(r, "wish") {
@@ -81,7 +81,7 @@ func (m *stateMachine) addPod(r *rapid.T) {
 	m.fixture.putObject(p)
 }
 
-func (m *stateMachine) deletePod(r *rapid.T) {
+func (m *propertyTestModel) deletePod(r *rapid.T) {
 	if m.podCount == 0 {
 		return
 	}
@@ -92,10 +92,10 @@ func (m *stateMachine) deletePod(r *rapid.T) {
 }
 
 // checkBinding verifies a scheduling decision at the moment it is made.
-func (m *stateMachine) checkBinding(r *rapid.T, name string) {
+func (m *propertyTestModel) checkBinding(r *rapid.T, name string) {
 	s := m.fixture.sched
 	p, _ := s.informers.pods.GetByName("default", name)
-	on := s.cache.Node(s.cache.AssumedNode(p.UID))
+	on := s.cache.Node(s.cache.AssumedNodeOfPod(p.UID))
 	require.NotNil(r, on, "%s goes to a node that is not known", name)
 	require.LessOrEqual(r, on.Requested.MilliCPU, on.Allocatable.MilliCPU, "%s does not fit on %s", name, on.Name())
 	if len(p.Spec.Tolerations) > 0 {
@@ -107,7 +107,7 @@ func (m *stateMachine) checkBinding(r *rapid.T, name string) {
 }
 
 // checkCache verifies that each node's cached totals match its pods.
-func (m *stateMachine) checkCache(r *rapid.T) {
+func (m *propertyTestModel) checkCache(r *rapid.T) {
 	s := m.fixture.sched
 	counted := s.cache.CountPods("default", fwk.Selector{Text: "app=web",
 		Match: func(l map[string]string) bool { return l["app"] == "web" }})
@@ -121,7 +121,7 @@ func (m *stateMachine) checkCache(r *rapid.T) {
 	}
 }
 
-func (m *stateMachine) checkNoSchedulablePodIsPending(r *rapid.T) {
+func (m *propertyTestModel) checkNoSchedulablePodIsPending(r *rapid.T) {
 	s := m.fixture.sched
 	for _, obj := range m.fixture.server.List(api.Pods) {
 		p := obj.(*corev1.Pod)

@@ -75,7 +75,7 @@ func newEventRecorder(s *Scheduler, client api.Client) *eventRecorder {
 func (r *eventRecorder) Record(e podEvent) sim.EventID {
 	if r.legacyRecorder != nil {
 		return r.legacyRecorder.Record(controlplane.Event{Resource: api.Pods, Object: e.pod, Type: e.eventType, Reason: e.reason,
-			Message: e.note, Trace: e.traceEvent})
+			Message: e.note, TraceEvent: e.traceEvent})
 	}
 	e.traceEvent.Reason, e.traceEvent.Object = e.reason, api.TraceNameForResource(api.Pods, e.pod.Namespace, e.pod.Name)
 	if e.traceEvent.Message == "" {
@@ -91,7 +91,7 @@ func (r *eventRecorder) Record(e podEvent) sim.EventID {
 
 func (r *eventRecorder) recordToSink(e *podEvent) {
 	now := r.now()
-	r.finishSeries(now)
+	r.flushFinishedSeries(now)
 	key := eventCacheKey{uid: e.pod.UID, resourceVersion: e.pod.ResourceVersion, kind: e.eventType, reason: e.reason}
 	if e.relatedPod != nil {
 		key.related = string(e.relatedPod.UID)
@@ -153,9 +153,9 @@ func (r *eventRecorder) isSeriesFinished(event *corev1.Event, now time.Time) boo
 	return looked.Sub(last) > eventSeriesTimeout
 }
 
-// finishSeries evicts finished Events from the cache, oldest first, and writes the final count of each series. It runs
+// flushFinishedSeries evicts finished Events from the cache, oldest first, and writes the final count of each series. It runs
 // whenever a new Event is recorded.
-func (r *eventRecorder) finishSeries(now time.Time) {
+func (r *eventRecorder) flushFinishedSeries(now time.Time) {
 	for len(r.cacheKeysByAge) > 0 {
 		event := r.cache[r.cacheKeysByAge[0]]
 		if event != nil {
@@ -174,23 +174,23 @@ func (r *eventRecorder) finishSeries(now time.Time) {
 
 // eventWrite holds an Event and its request in a single allocation, which is reused after a successful response.
 type eventWrite struct {
-	cachedEvent *corev1.Event // the cached Event
-	sentCopy    corev1.Event  // the copy sent in a create request
-	request     api.Request
-	tries       int
+	cachedEvent   *corev1.Event // the cached Event
+	eventToCreate corev1.Event  // the copy sent in a create request
+	request       api.Request
+	tries         int
 }
 
 // sendCreateRequest sends a request to create a snapshot of event.
 func (r *eventRecorder) sendCreateRequest(event *corev1.Event, tries int) {
 	w := r.freeEventWrites.Get()
 	w.cachedEvent, w.tries = event, tries
-	w.sentCopy = *event
+	w.eventToCreate = *event
 	if event.Series != nil { // copy the series, because the cached one keeps changing
 		series := *event.Series
-		w.sentCopy.Series = &series
+		w.eventToCreate.Series = &series
 	}
 	w.request = api.Request{Verb: api.Create, Resource: api.Events, Namespace: event.Namespace, Name: event.Name,
-		Object: &w.sentCopy}
+		Object: &w.eventToCreate}
 	r.send(w)
 }
 
@@ -211,7 +211,7 @@ func (r *eventRecorder) handleResult(w *eventWrite, err error) {
 	default:
 		again := *w // copy the request, because a server may still reference it
 		if w.request.Object != nil {
-			again.request.Object = &again.sentCopy
+			again.request.Object = &again.eventToCreate
 		}
 		r.client.Scope().After(r.random.Between(eventRetryDelay, maxEventRetryDelay), "event", func() { r.send(&again) })
 	}

@@ -65,7 +65,7 @@ func (s *Scheduler) setAttemptTraceCause(p *sim.Proc, info *queue.QueuedPodInfo)
 		if info.AttemptTraceCause != 0 {
 			since = s.kernel.Trace().Event(info.AttemptTraceCause).T
 		}
-		info.WaitStartEvent, info.WaitDuration = info.AttemptTraceCause, p.Now().Sub(since)
+		info.RetryDelayStartEvent, info.RetryDelay = info.AttemptTraceCause, p.Now().Sub(since)
 		info.AttemptTraceCause = s.becameLeaderTraceEvent
 	}
 	p.SetCause(info.AttemptTraceCause)
@@ -75,8 +75,8 @@ func (s *Scheduler) setAttemptTraceCause(p *sim.Proc, info *queue.QueuedPodInfo)
 func (s *Scheduler) postFilter(p *sim.Proc, state *fwk.CycleState, info *queue.QueuedPodInfo, d *fwk.Diagnosis) {
 	nodes := len(s.cache.Nodes())
 	result, status := s.framework.RunPostFilterPlugins(state, info.PodInfo, d.NodeToStatus)
-	f := schedulingFailure{reason: corev1.PodReasonUnschedulable, plugins: d.UnschedulablePlugins}
-	f.fitMessage = d.FitErrorMessage(nodes, s.features)
+	f := schedulingFailure{reason: corev1.PodReasonUnschedulable, rejectingPlugins: d.UnschedulablePlugins}
+	f.messageWithoutPreemption = d.FitErrorMessage(nodes, s.features)
 	if status != nil {
 		d.PostFilterMsg = joinReasons(status.Reasons)
 	}
@@ -245,8 +245,8 @@ func (s *Scheduler) selectHostRoundRobin(nodes []*fwk.NodeInfo, scores []int64) 
 	if s.features.MinorVersion < 12 { // v1.11 sorts tied nodes by name in descending order
 		slices.SortFunc(ties, func(a, b *fwk.NodeInfo) int { return strings.Compare(b.Name(), a.Name()) })
 	}
-	s.lastNodeIndex++
-	return ties[(s.lastNodeIndex-1)%len(ties)]
+	s.tieBreakCounter++
+	return ties[(s.tieBreakCounter-1)%len(ties)]
 }
 
 // assume counts the pod against its node immediately, so that the next pod can be scheduled without waiting for the

@@ -64,12 +64,12 @@ type Scheduler struct {
 	informers informers
 
 	nextStartNodeIndex int
-	lastNodeIndex      int
+	tieBreakCounter    int
 	lastFilterStatuses fwk.NodeToStatus // filter results of the last cycle
 	feasibleNodes      []*fwk.NodeInfo
 	freeBindRequests   sim.FreeList[bindRequest]
 
-	preemptionsByPod       map[types.UID]*preemption
+	preemptionsByPod       map[types.UID]*pendingPreemption
 	lastFailureMessage     map[types.UID]string // the last FailedScheduling message traced for each pod
 	leadingSince           sim.Time
 	becameLeaderTraceEvent sim.EventID
@@ -98,7 +98,7 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 	scope := client.Scope()
 	s := &Scheduler{client: controlplane.WithRateLimit(client, options.RateLimit), scope: scope, kernel: scope.Kernel(),
 		features: fwk.FeaturesOf(release), options: options, random: scope.Rand(scope.Path() + "/scheduling"), now: now,
-		preemptionsByPod: map[types.UID]*preemption{}, lastFailureMessage: map[types.UID]string{}}
+		preemptionsByPod: map[types.UID]*pendingPreemption{}, lastFailureMessage: map[types.UID]string{}}
 	s.recorder = newEventRecorder(s, controlplane.WithRateLimit(client, options.RateLimit))
 	s.cache = cache.New(s.features)
 	s.newInformers(client)
@@ -178,16 +178,16 @@ func (s *Scheduler) listers() *fwk.Listers {
 	inf := &s.informers
 	return &fwk.Listers{
 		Services:              inf.servicesByNamespace.Get,
-		ReplicationController: informerGetFunc(inf.replicationControllers),
-		ReplicaSet:            informerGetFunc(inf.replicaSets),
-		StatefulSet:           informerGetFunc(inf.statefulSets),
+		ReplicationController: newInformerGetter(inf.replicationControllers),
+		ReplicaSet:            newInformerGetter(inf.replicaSets),
+		StatefulSet:           newInformerGetter(inf.statefulSets),
 		Namespaces:            inf.namespaces.List,
 		Namespace: func(name string) *corev1.Namespace {
 			namespace, _ := inf.namespaces.GetByName("", name)
 			return namespace
 		},
 		PodDisruptionBudgets:  inf.pdbs.List,
-		PersistentVolumeClaim: informerGetFunc(inf.claims),
+		PersistentVolumeClaim: newInformerGetter(inf.claims),
 		PersistentVolumes:     inf.volumes.List,
 		PersistentVolume: func(name string) *corev1.PersistentVolume {
 			volume, _ := inf.volumes.GetByName("", name)
@@ -204,7 +204,7 @@ func (s *Scheduler) listers() *fwk.Listers {
 	}
 }
 
-func informerGetFunc[T api.Object](inf *controlplane.Informer[T]) func(namespace, name string) T {
+func newInformerGetter[T api.Object](inf *controlplane.Informer[T]) func(namespace, name string) T {
 	return func(namespace, name string) T {
 		object, _ := inf.GetByName(namespace, name)
 		return object

@@ -323,7 +323,7 @@ func TestScheduledEventNamesPodAndNode(t *testing.T) {
 		}
 	}
 	require.Len(t, events, 1)
-	assert.Equal(t, sim.LevelStory, events[0].Level)
+	assert.Equal(t, sim.LevelSignificant, events[0].Level)
 	assert.Equal(t, "pod/default/web-1", events[0].Object)
 	assert.Equal(t, "node/"+w.nodeOf("web-1"), events[0].Related)
 	assert.Equal(t, "Successfully assigned default/web-1 to "+w.nodeOf("web-1"), events[0].Message)

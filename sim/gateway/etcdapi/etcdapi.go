@@ -26,18 +26,18 @@ import (
 // connection is one real client's connection to a member.
 type connection struct {
 	*gateway.Connection
-	member        *raft.DirectConn
-	release       *api.Release
-	activeCalls   int  // number of calls in progress
-	hasAPIServers bool // simulated API servers read the stored values, so writes are validated
+	member                 *raft.SingleMemberConn
+	release                *api.Release
+	activeCalls            int  // number of calls in progress
+	validatesWrittenValues bool // simulated API servers read the stored values, so writes are validated
 }
 
 // Protocol returns the gateway protocol for an etcd that backs a cluster of the given Kubernetes release. apiServers is
 // true if the cluster has API servers.
-func Protocol(release *api.Release, apiServers bool) gateway.Protocol {
+func Protocol(release *api.Release, apiServers bool) gateway.ProtocolFunc {
 	return func(c *gateway.Connection) gateway.Handler {
-		x := &connection{Connection: c, release: release, hasAPIServers: apiServers}
-		x.member = raft.NewDirectConn(c.SimulatedConn, c.DelayHandshake(), c.NotifyLost)
+		x := &connection{Connection: c, release: release, validatesWrittenValues: apiServers}
+		x.member = raft.NewSingleMemberConn(c.SimulatedConn, c.DelayHandshake(), c.NotifyLost)
 		return x.handle
 	}
 }
@@ -52,7 +52,7 @@ func (c *connection) handle(p *sim.Proc, call *gateway.Call) error {
 	if !strings.HasPrefix(call.Header.Get("Content-Type"), "application/grpc") {
 		return c.serveHTTP(p, call)
 	}
-	r := &grpcCall{Call: call, member: c.member, release: c.release, hasAPIServers: c.hasAPIServers, metadata: grpcMetadataFromHeader(call.Header)}
+	r := &grpcCall{Call: call, member: c.member, release: c.release, validatesWrittenValues: c.validatesWrittenValues, metadata: grpcMetadataFromHeader(call.Header)}
 	err := r.serve(p)
 	r.sendHeader()
 	call.Trailer = grpcTrailerForError(err)
@@ -85,11 +85,11 @@ func (c *connection) serveHTTP(p *sim.Proc, call *gateway.Call) error {
 // grpcCall is one gRPC call.
 type grpcCall struct {
 	*gateway.Call
-	member        *raft.DirectConn
-	release       *api.Release
-	metadata      raft.Metadata
-	hasAPIServers bool // simulated API servers read the stored values, so writes are validated
-	headerSent    bool // the response header has been sent
+	member                 *raft.SingleMemberConn
+	release                *api.Release
+	metadata               raft.Metadata
+	validatesWrittenValues bool // simulated API servers read the stored values, so writes are validated
+	headerSent             bool // the response header has been sent
 }
 
 func (r *grpcCall) serve(p *sim.Proc) error {
@@ -116,7 +116,7 @@ func (r *grpcCall) serve(p *sim.Proc) error {
 		return &raft.Error{Code: raft.CodeInternal, Text: "cardinality violation: received no request message"}
 	}
 	request := toMemberRequest(message)
-	if r.hasAPIServers {
+	if r.validatesWrittenValues {
 		if err := checkValuesDecodable(api.CodecOf(p.Kernel()), request); err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (r *grpcCall) serve(p *sim.Proc) error {
 		r.TraceMutatingRequest(change)
 	}
 	response, err := r.member.Do(p, r.metadata, request)
-	if err == nil && r.HasPeer() {
+	if err == nil && r.HasRealClient() {
 		r.respond(response)
 	}
 	return err
@@ -143,7 +143,7 @@ func (r *grpcCall) receive(p *sim.Proc, into proto.Message) (ok bool, err error)
 
 // send sends one response message to the client.
 func (r *grpcCall) send(message proto.Message) {
-	if !r.HasPeer() {
+	if !r.HasRealClient() {
 		return
 	}
 	data, err := proto.Marshal(message)

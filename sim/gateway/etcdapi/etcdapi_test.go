@@ -67,9 +67,9 @@ func newFixture(t *testing.T, running int) *fixture {
 	}
 	r.runFor(3 * time.Second)
 	r.clients = gateway.New(r.machines[3],
-		map[string]gateway.Protocol{gateway.EtcdAPI: Protocol(api.ReleaseOf(api.DefaultMinor), true)})
-	r.clients.Peer = r
-	r.deliverClientMessage(&gateway.Message{Action: gateway.ActionConnect, API: gateway.EtcdAPI, Address: "m0:2379"})
+		map[string]gateway.ProtocolFunc{gateway.EtcdAPI: Protocol(api.ReleaseOf(api.DefaultMinor), true)})
+	r.clients.Transport = r
+	r.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionConnect, API: gateway.EtcdAPI, Address: "m0:2379"})
 	return r
 }
 
@@ -102,13 +102,13 @@ func (r *fixture) runFor(d time.Duration) {
 	require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d)))
 }
 
-func (r *fixture) deliverClientMessage(m *gateway.Message) {
+func (r *fixture) deliverClientMessage(m *gateway.ClientMessage) {
 	m.Connection = 1
 	r.machines[3].Scope().After(0, "client", func() { r.clients.Receive(m) })
 	r.runFor(20 * time.Millisecond)
 }
 
-func (r *fixture) request(m *gateway.Message) *recordedResponse {
+func (r *fixture) request(m *gateway.ClientMessage) *recordedResponse {
 	a := &recordedResponse{call: len(r.responses) + 1}
 	r.responses = append(r.responses, a)
 	m.Action = gateway.ActionRequest
@@ -123,12 +123,12 @@ func (r *fixture) startCall(method string, metadata ...string) *recordedResponse
 	for i := 0; i < len(metadata); i += 2 {
 		header[metadata[i]] = metadata[i+1 : i+2]
 	}
-	return r.request(&gateway.Message{Method: "POST", URL: "/etcdserverpb." + method, Header: header, Streaming: true})
+	return r.request(&gateway.ClientMessage{Method: "POST", URL: "/etcdserverpb." + method, Header: header, HasStreamingBody: true})
 }
 
 // send sends a message on a call and returns the messages received since the last takeMessages.
 func (r *fixture) send(to *recordedResponse, message string) []string {
-	r.deliverClientMessage(&gateway.Message{Action: gateway.ActionSend, Call: to.call, Body: message})
+	r.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionSendBody, Call: to.call, Body: message})
 	return to.takeMessages()
 }
 
@@ -139,7 +139,7 @@ func (a *recordedResponse) takeMessages() (messages []string) {
 
 func (r *fixture) call(method, message string, metadata ...string) *recordedResponse {
 	a := r.startCall(method, metadata...)
-	r.deliverClientMessage(&gateway.Message{Action: gateway.ActionSend, Call: a.call, Body: message})
+	r.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionSendBody, Call: a.call, Body: message})
 	r.runFor(150 * time.Millisecond)
 	return a
 }
@@ -198,9 +198,9 @@ func TestOneStreamCarriesSeveralWatches(t *testing.T) {
 	assert.Equal(t, []string{encodeProtoFields(2, 3, 4, 1, 5, 4)}, s.takeMessages())
 	assert.Empty(t, r.send(s, encodeProtoFields(3, "")), "no progress while a watch is behind")
 
-	member := r.members[0].PublishedView().(*raft.Server)
+	member := r.members[0].ObservableState().(*raft.Server)
 	assert.Equal(t, 2, member.Watchers())
-	r.deliverClientMessage(&gateway.Message{Action: gateway.ActionCancel, Call: s.call})
+	r.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionCancel, Call: s.call})
 	assert.Zero(t, member.Watchers())
 }
 
@@ -231,7 +231,7 @@ func TestRequireLeaderCallsFailWithoutLeader(t *testing.T) {
 	serializable := encodeProtoFields(1, "a", 7, 1)
 	assert.Equal(t, noLeader, r.call("KV/Range", serializable, "Hasleader", "true").status)
 	r.mustCall("KV/Range", serializable)
-	health := r.request(&gateway.Message{Method: "GET", URL: "/health"})
+	health := r.request(&gateway.ClientMessage{Method: "GET", URL: "/health"})
 	assert.Equal(t, 503, health.code)
 	assert.Equal(t, []string{`{"health":"false","reason":"RAFT NO LEADER"}` + "\n"}, health.messages)
 }
@@ -245,7 +245,7 @@ func TestHandshakeWaitsUntilTheMemberServes(t *testing.T) {
 	r.runFor(10 * time.Second)
 	assert.Equal(t, 1, r.connectedCount)
 	for number := 2; number <= 20; number++ { // the member's greeting may arrive before or after the dial completes
-		r.clients.Receive(&gateway.Message{Action: gateway.ActionConnect, Connection: number, API: gateway.EtcdAPI,
+		r.clients.Receive(&gateway.ClientMessage{Action: gateway.ActionConnect, Connection: number, API: gateway.EtcdAPI,
 			Address: "m0:2379"})
 	}
 	r.runFor(time.Second)
@@ -304,12 +304,12 @@ func TestRandomRequestsDoNotCrashOrDependOnPeer(t *testing.T) {
 	run := func(withPeer bool) string {
 		r, random := newFixture(t, 3), rand.New(rand.NewPCG(1, 2))
 		if !withPeer {
-			r.clients.Peer = nil
+			r.clients.Transport = nil
 		}
 		for range 2000 {
 			a := r.startCall(methods[random.IntN(len(methods))])
 			r.send(a, randomMessage(random, 2))
-			r.deliverClientMessage(&gateway.Message{Action: gateway.ActionCancel, Call: a.call})
+			r.deliverClientMessage(&gateway.ClientMessage{Action: gateway.ActionCancel, Call: a.call})
 		}
 		for _, member := range r.members {
 			assert.True(t, member.Alive())

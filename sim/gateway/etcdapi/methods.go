@@ -65,7 +65,7 @@ func describeMutation(request any) string {
 		}
 		return "del " + printableKey(r.Key)
 	case *raft.TxnRequest:
-		return describeFirstWrite(r)
+		return describeFirstTxnWrite(r)
 	case *raft.CompactionRequest:
 		return fmt.Sprint("compaction ", r.Revision)
 	case *raft.LeaseGrantRequest:
@@ -90,8 +90,8 @@ func describeMutation(request any) string {
 	return ""
 }
 
-// describeFirstWrite describes the first write in a transaction, or returns "" if there is none.
-func describeFirstWrite(r *raft.TxnRequest) string {
+// describeFirstTxnWrite describes the first write in a transaction, or returns "" if there is none.
+func describeFirstTxnWrite(r *raft.TxnRequest) string {
 	for _, op := range slices.Concat(r.Success, r.Failure) {
 		switch {
 		case op.Put != nil:
@@ -99,7 +99,7 @@ func describeFirstWrite(r *raft.TxnRequest) string {
 		case op.DeleteRange != nil:
 			return "txn " + describeMutation(op.DeleteRange)
 		case op.Txn != nil:
-			if change := describeFirstWrite(op.Txn); change != "" {
+			if change := describeFirstTxnWrite(op.Txn); change != "" {
 				return change
 			}
 		}

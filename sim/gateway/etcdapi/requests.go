@@ -191,7 +191,7 @@ func deleteRangeRequestFromProto(m *pb.DeleteRangeRequest) *raft.DeleteRangeRequ
 }
 
 func txnRequestFromProto(m *pb.TxnRequest) *raft.TxnRequest {
-	txn := &raft.TxnRequest{Success: convertAll(m.Success, requestOpFromProto), Failure: convertAll(m.Failure, requestOpFromProto)}
+	txn := &raft.TxnRequest{Success: mapSlice(m.Success, requestOpFromProto), Failure: mapSlice(m.Failure, requestOpFromProto)}
 	for _, c := range m.Compare {
 		txn.Compare = append(txn.Compare, raft.Compare{
 			Result:   raft.CompareResult(c.Result),
@@ -219,8 +219,8 @@ func requestOpFromProto(m *pb.RequestOp) (op raft.RequestOp) {
 	return op
 }
 
-// convertAll applies convert to each item. It returns nil for an empty list.
-func convertAll[From, To any](items []From, convert func(From) To) (converted []To) {
+// mapSlice applies convert to each item. It returns nil for an empty list.
+func mapSlice[From, To any](items []From, convert func(From) To) (converted []To) {
 	for _, item := range items {
 		converted = append(converted, convert(item))
 	}

@@ -47,17 +47,17 @@ func (r *grpcCall) responseToProto(response any) proto.Message {
 		return &pb.LeaseTimeToLiveResponse{Header: responseHeader(m.Header), ID: m.ID, TTL: m.TTL,
 			GrantedTTL: m.GrantedTTL, Keys: m.Keys}
 	case *raft.LeaseLeasesResponse:
-		leases := convertAll(m.IDs, func(id int64) *pb.LeaseStatus { return &pb.LeaseStatus{ID: id} })
+		leases := mapSlice(m.IDs, func(id int64) *pb.LeaseStatus { return &pb.LeaseStatus{ID: id} })
 		return &pb.LeaseLeasesResponse{Header: responseHeader(m.Header), Leases: leases}
 	case *raft.MemberListResponse:
-		return &pb.MemberListResponse{Header: clusterServiceHeader(m.Header), Members: convertAll(m.Members, r.memberToProto)}
+		return &pb.MemberListResponse{Header: responseHeaderWithoutRevision(m.Header), Members: mapSlice(m.Members, r.memberToProto)}
 	case *raft.MemberAddResponse:
-		return &pb.MemberAddResponse{Header: clusterServiceHeader(m.Header), Member: r.memberToProto(m.Member),
-			Members: convertAll(m.Members, r.memberToProto)}
+		return &pb.MemberAddResponse{Header: responseHeaderWithoutRevision(m.Header), Member: r.memberToProto(m.Member),
+			Members: mapSlice(m.Members, r.memberToProto)}
 	case *raft.MemberChangeResponse: // the responses to remove, update and promote have the same fields
-		return &pb.MemberUpdateResponse{Header: clusterServiceHeader(m.Header), Members: convertAll(m.Members, r.memberToProto)}
+		return &pb.MemberUpdateResponse{Header: responseHeaderWithoutRevision(m.Header), Members: mapSlice(m.Members, r.memberToProto)}
 	case *raft.AlarmResponse:
-		alarms := convertAll(m.Alarms, func(a raft.AlarmMember) *pb.AlarmMember {
+		alarms := mapSlice(m.Alarms, func(a raft.AlarmMember) *pb.AlarmMember {
 			return &pb.AlarmMember{MemberID: a.MemberID, Alarm: pb.AlarmType(a.Alarm)}
 		})
 		return &pb.AlarmResponse{Header: responseHeader(m.Header), Alarms: alarms}
@@ -85,8 +85,8 @@ func responseHeader(h raft.ResponseHeader) *pb.ResponseHeader {
 	return &pb.ResponseHeader{ClusterId: h.ClusterID, MemberId: h.MemberID, Revision: h.Revision, RaftTerm: h.RaftTerm}
 }
 
-// clusterServiceHeader returns the header of a response of the Cluster service, which does not know the store's revision.
-func clusterServiceHeader(h raft.ResponseHeader) *pb.ResponseHeader {
+// responseHeaderWithoutRevision returns the header of a response of the Cluster service, which does not know the store's revision.
+func responseHeaderWithoutRevision(h raft.ResponseHeader) *pb.ResponseHeader {
 	h.Revision = 0
 	return responseHeader(h)
 }
@@ -100,7 +100,7 @@ func keyValueToProto(kv *raft.KeyValue) *mvccpb.KeyValue {
 }
 
 func rangeResponse(m *raft.RangeResponse, h raft.ResponseHeader) *pb.RangeResponse {
-	return &pb.RangeResponse{Header: responseHeader(h), Kvs: convertAll(m.Kvs, keyValueToProto), More: m.More, Count: m.Count}
+	return &pb.RangeResponse{Header: responseHeader(h), Kvs: mapSlice(m.Kvs, keyValueToProto), More: m.More, Count: m.Count}
 }
 
 func putResponse(m *raft.PutResponse, h raft.ResponseHeader) *pb.PutResponse {
@@ -108,7 +108,7 @@ func putResponse(m *raft.PutResponse, h raft.ResponseHeader) *pb.PutResponse {
 }
 
 func deleteRangeResponse(m *raft.DeleteRangeResponse, h raft.ResponseHeader) *pb.DeleteRangeResponse {
-	return &pb.DeleteRangeResponse{Header: responseHeader(h), Deleted: m.Deleted, PrevKvs: convertAll(m.PrevKvs, keyValueToProto)}
+	return &pb.DeleteRangeResponse{Header: responseHeader(h), Deleted: m.Deleted, PrevKvs: mapSlice(m.PrevKvs, keyValueToProto)}
 }
 
 // containsWrite reports whether a transaction, or one nested in it, changed a key.
@@ -147,7 +147,7 @@ func txnResponse(txn *raft.TxnResponse, revision *int64, final int64) *pb.TxnRes
 
 // memberToProto converts a member, replacing its client URLs with those that a real client can reach.
 func (r *grpcCall) memberToProto(m raft.Member) *pb.Member {
-	return &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: convertAll(m.ClientURLs, r.ToExternalURL),
+	return &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: mapSlice(m.ClientURLs, r.ToExternalURL),
 		IsLearner: m.IsLearner}
 }
 
@@ -170,7 +170,7 @@ func (r *grpcCall) statusResponse(m *raft.StatusResponse) *pb.StatusResponse {
 
 // watchResponseToProto converts a simulated member's watch response for the watch with the given ID.
 func watchResponseToProto(id int64, m *raft.WatchResponse) *pb.WatchResponse {
-	events := convertAll(m.Events, func(e raft.Event) *mvccpb.Event {
+	events := mapSlice(m.Events, func(e raft.Event) *mvccpb.Event {
 		return &mvccpb.Event{Type: mvccpb.Event_EventType(e.Type), Kv: keyValueToProto(e.Kv), PrevKv: keyValueToProto(e.PrevKv)}
 	})
 	return &pb.WatchResponse{Header: responseHeader(m.Header), WatchId: id, Created: m.Created, Canceled: m.Canceled,

@@ -26,7 +26,7 @@ func (r *grpcCall) sendSnapshot(m *raft.SnapshotResponse) {
 	if r.member.HasMinorVersion(6) {
 		version = m.Content.Version()
 	}
-	file := dbfile.Write(m.Content, storageVersionConverter(r.release))
+	file := dbfile.Write(m.Content, converterToReadableVersion(r.release))
 	remaining := len(file) - sha256.Size
 	for chunk := range slices.Chunk(file[:remaining], snapshotChunkSize) {
 		remaining -= len(chunk)
@@ -35,15 +35,15 @@ func (r *grpcCall) sendSnapshot(m *raft.SnapshotResponse) {
 	r.send(&pb.SnapshotResponse{Blob: file[len(file)-sha256.Size:], Version: version})
 }
 
-// storageVersionConverter returns a function that converts a stored object to an API version that a real API server of
+// converterToReadableVersion returns a function that converts a stored object to an API version that a real API server of
 // the given release can read. ksim stores each kind in a single version, which may be newer than the release. The
 // preceding beta version has the same protobuf fields, so only the envelope changes.
-func storageVersionConverter(release *api.Release) func(value []byte) []byte {
+func converterToReadableVersion(release *api.Release) func(value []byte) []byte {
 	older := map[runtime.TypeMeta]string{}
 	for _, r := range release.Resources() {
 		stored, known := r.GVK.GroupVersion().String(), release.DisplayAPIVersion(r)
 		if r == api.EndpointSlices { // the two EndpointSlice versions differ only in field names
-			known = release.Versions(r)[0]
+			known = release.ServedVersionsOf(r)[0]
 		}
 		if known != stored {
 			older[runtime.TypeMeta{APIVersion: stored, Kind: r.GVK.Kind}] = known

@@ -69,7 +69,7 @@ func (s *watchStream) addPendingResponses(more int) {
 	case s.pendingResponses > 0:
 		s.WaitKind = gateway.WaitForResponse
 	case slices.ContainsFunc(s.watches, func(w *watch) bool { return w.isSingleKey }):
-		s.WaitKind = gateway.WaitForChange
+		s.WaitKind = gateway.WaitForObjectChange
 	default:
 		s.WaitKind = gateway.NotWaiting
 	}
@@ -147,7 +147,7 @@ func (s *watchStream) add(w *watch) int64 {
 // sendEvents sends a watch response. If the client allows it, the response is split into fragments below the maximum
 // message size.
 func (s *watchStream) sendEvents(m *pb.WatchResponse, inFragments bool) {
-	if inFragments && s.HasPeer() {
+	if inFragments && s.HasRealClient() {
 		const overhead = 64 // upper bound on the encoded size of the header and watch ID
 		all := m.Events
 		first := 0

@@ -120,7 +120,7 @@ func (x *httpExchange) readObject() error {
 			read.StrictErrors = slices.Insert(read.StrictErrors, 0, errors.New(strings.TrimSpace(line)))
 		}
 	}
-	if err := x.checkFields(read); err != nil {
+	if err := x.applyFieldValidation(read); err != nil {
 		return err
 	}
 	r, obj := x.request, read.Object
@@ -160,9 +160,9 @@ func (x *httpExchange) undecodableBodyError(why string) error {
 		kind.Kind, why))
 }
 
-// checkFields handles unknown and duplicate fields according to fieldValidation, and warns about fields that ksim
+// applyFieldValidation handles unknown and duplicate fields according to fieldValidation, and warns about fields that ksim
 // cannot store.
-func (x *httpExchange) checkFields(read *api.DecodeResult) error {
+func (x *httpExchange) applyFieldValidation(read *api.DecodeResult) error {
 	var problems []string
 	for _, problem := range read.StrictErrors {
 		problems = append(problems, problem.Error())
@@ -171,7 +171,7 @@ func (x *httpExchange) checkFields(read *api.DecodeResult) error {
 		switch {
 		case f.Kind == fields.KindUnknownField && x.contentType() != mediaProtobuf:
 			problems = append(problems, fmt.Sprintf("unknown field %q", f.Path))
-		case f.Kind == fields.KindNewerThanTypes:
+		case f.Kind == fields.KindMissingFromGoTypes:
 			x.addWarnings(f.String())
 		}
 	}

@@ -55,7 +55,7 @@ type httpExchange struct {
 
 // Protocol returns the gateway protocol for the Kubernetes API. Responses include warnings about images that are not in
 // registry.
-func Protocol(registry *containerd.ImageRegistry) gateway.Protocol {
+func Protocol(registry *containerd.ImageRegistry) gateway.ProtocolFunc {
 	return func(c *gateway.Connection) gateway.Handler { return newHandler(c, registry) }
 }
 
@@ -70,7 +70,7 @@ func newHandler(c *gateway.Connection, registry *containerd.ImageRegistry) gatew
 		if err == nil || x.headerSent || hardware.IsConnectionError(err) {
 			return err
 		}
-		return x.writeError(x.rewriteErrorGroup(err))
+		return x.writeError(x.errorWithRequestedAPIGroup(err))
 	}
 }
 
@@ -99,7 +99,7 @@ func (x *httpExchange) serve() (err error) {
 	case "log", "exec", "attach", "portforward":
 		return x.serveStream()
 	case "proxy":
-		return x.forwardText(x.request)
+		return x.relayTextResponse(x.request)
 	}
 	if err := x.negotiateResponseFormat(); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (x *httpExchange) resolveResource() error {
 		r.Resource, r.Subresource = "pods", "binding" // the pod's name is in the body
 	}
 	if x.release != nil {
-		x.resourceMapping = x.route.Mapping(x.release, nil)
+		x.resourceMapping = x.route.KindMapping(x.release, nil)
 		if x.resourceMapping != nil {
 			return nil
 		}
@@ -138,7 +138,7 @@ func (x *httpExchange) resolveResource() error {
 	if err != nil {
 		return err
 	}
-	x.resourceMapping = x.route.Mapping(x.release, served.CustomResources)
+	x.resourceMapping = x.route.KindMapping(x.release, served.CustomResources)
 	if x.resourceMapping == nil && served.CRDsNotSynced && strings.Contains(x.route.Group, ".") {
 		return apierrors.NewServiceUnavailable("the server has not read the definitions of custom resources yet")
 	}
@@ -167,14 +167,14 @@ func (x *httpExchange) setCredentials(r *api.Request) error {
 	r.User = config.User
 	r.Groups = config.Groups
 	r.Token = config.Token
-	r.CertExpiry = config.Expires
+	r.CertExpiry = config.CertExpiry
 	if scheme, token, _ := strings.Cut(header.Get("Authorization"), " "); strings.EqualFold(scheme, "bearer") {
 		r.User = ""
 		r.Groups = nil
 		r.Token = strings.TrimSpace(token)
 		r.CertExpiry = 0
 	}
-	r.TrustedCA = config.Authority
+	r.TrustedCA = config.TrustedCA
 	r.Machine = x.ClientProcess.Machine().Name
 	r.FromRealClient = true
 	r.UserAgent = header.Get("User-Agent")

@@ -29,15 +29,15 @@ func (x *httpExchange) serveMetrics() error {
 	}
 	var v version.Info
 	// a load balancer forwarded the request to something other than an API server
-	if resp.ObjectCounts == nil || json.Unmarshal([]byte(resp.Body), &v) != nil {
+	if resp.WatchCacheObjectCounts == nil || json.Unmarshal([]byte(resp.Body), &v) != nil {
 		return route.NotFound()
 	}
 	var text bytes.Buffer
 	gauge := func(name, help string) { fmt.Fprintf(&text, "# HELP %s %s\n# TYPE %[1]s gauge\n", name, help) }
 	count := func(name string, labels func(resource string) string) {
 		gauge(name, "The number of stored objects of each resource.")
-		for _, resource := range slices.Sorted(maps.Keys(resp.ObjectCounts)) {
-			fmt.Fprintf(&text, "%s{%s} %d\n", name, labels(resource), resp.ObjectCounts[resource])
+		for _, resource := range slices.Sorted(maps.Keys(resp.WatchCacheObjectCounts)) {
+			fmt.Fprintf(&text, "%s{%s} %d\n", name, labels(resource), resp.WatchCacheObjectCounts[resource])
 		}
 	}
 	joined := func(resource string) string { return fmt.Sprintf("resource=%q", resource) }

@@ -33,7 +33,7 @@ func (x *httpExchange) serveNonResourcePath() error {
 	if q, ok := metrics.ParseQuery(path); ok && q.Resource != "" && x.acceptedFormats()[0].convertToKind == kindTable {
 		return x.serveMetricsTable(q)
 	}
-	return x.forwardText(&api.Request{Verb: api.Get, Path: path, Accept: strings.Join(x.call.Header["Accept"], ",")})
+	return x.relayTextResponse(&api.Request{Verb: api.Get, Path: path, Accept: strings.Join(x.call.Header["Accept"], ",")})
 }
 
 // serveMetricsTable serves the tables for kubectl get podmetrics and kubectl get nodemetrics.
@@ -44,7 +44,7 @@ func (x *httpExchange) serveMetricsTable(q metrics.Query) error {
 	}
 	x.format = x.acceptedFormats()[0]
 	x.format.mediaType = mediaJSON
-	if t, err = x.completeTable(t, metav1.ListMeta{}); err != nil {
+	if t, err = x.buildTableResponse(t, metav1.ListMeta{}); err != nil {
 		return err
 	}
 	body, err := x.encodeJSONOrYAML(t)
@@ -54,8 +54,8 @@ func (x *httpExchange) serveMetricsTable(q metrics.Query) error {
 	return err
 }
 
-// forwardText sends a request whose response is text and relays that text to the client.
-func (x *httpExchange) forwardText(r *api.Request) error {
+// relayTextResponse sends a request whose response is text and relays that text to the client.
+func (x *httpExchange) relayTextResponse(r *api.Request) error {
 	resp, err := x.sendToAPIServer(r)
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ const mediaOpenAPIProtobuf = "application/com.github.proto-openapi.spec.v2.v1.0+
 // serveOpenAPI responds with an OpenAPI document for the resources that the server serves.
 func (x *httpExchange) serveOpenAPI(path string) error {
 	served, err := x.fetchDiscovery(path)
-	if err != nil || !x.call.HasPeer() {
+	if err != nil || !x.call.HasRealClient() {
 		return err
 	}
 	media := ""

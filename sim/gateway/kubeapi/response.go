@@ -94,7 +94,7 @@ func (x *httpExchange) writeError(why error) error {
 
 // writeResponse encodes and sends the server's response to a resource request.
 func (x *httpExchange) writeResponse(resp *api.Response) error {
-	if !x.call.HasPeer() {
+	if !x.call.HasRealClient() {
 		return nil
 	}
 	body, err := x.encodeResponse(resp)
@@ -139,7 +139,7 @@ func returnsDeletedObject(r *api.Resource) bool {
 func (x *httpExchange) transformObject(obj api.Object, t *metav1.Table) (runtime.Object, error) {
 	switch x.format.convertToKind {
 	case kindTable:
-		return x.completeTable(t, metav1.ListMeta{ResourceVersion: obj.GetResourceVersion()})
+		return x.buildTableResponse(t, metav1.ListMeta{ResourceVersion: obj.GetResourceVersion()})
 	case kindPartialMetadata, kindPartialMetadataList:
 		return x.partialObjectMetadata(obj), nil
 	}
@@ -152,8 +152,8 @@ func (x *httpExchange) partialObjectMetadata(obj api.Object) *metav1.PartialObje
 	return partial
 }
 
-// completeTable completes the server's table and reduces each row's object to what the includeObject parameter requests.
-func (x *httpExchange) completeTable(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, error) {
+// buildTableResponse completes the server's table and reduces each row's object to what the includeObject parameter requests.
+func (x *httpExchange) buildTableResponse(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, error) {
 	t.TypeMeta, t.ListMeta = x.format.typeMeta(kindTable), list
 	for i := range t.Rows {
 		var err error
@@ -185,7 +185,7 @@ func (x *httpExchange) encodeList(resp *api.Response) ([]byte, error) {
 	l.APIVersion, l.Kind = x.resourceMapping.GVK.GroupVersion().String(), x.resourceMapping.GVK.Kind+"List"
 	switch d := x.resourceMapping.Resource.Definition; {
 	case x.format.convertToKind == kindTable:
-		t, err := x.completeTable(resp.Table, l.Metadata)
+		t, err := x.buildTableResponse(resp.Table, l.Metadata)
 		if err != nil {
 			return nil, err
 		}

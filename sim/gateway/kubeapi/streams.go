@@ -16,7 +16,7 @@ func (x *httpExchange) serveStream() error {
 		x.call.TraceMutatingRequest(r.Subresource + " " + api.TraceNameForResource(r.Resource, r.Namespace, r.Name))
 	}
 	stream := &streams.Stream{Proc: x.proc, Call: x.call, Pod: r.Name, Query: x.route.Query, WriteHeader: x.writeHeader,
-		OpenUpstream: func(path string, on func(any), ended func(error)) *hardware.ClientRequest {
+		OpenAPIServerStream: func(path string, on func(any), ended func(error)) *hardware.ClientRequest {
 			r.Verb = api.Get
 			r.Path = path
 			r.IsStreaming = true

@@ -22,9 +22,9 @@ import (
 // conversion webhooks, protobuf for beta versions, and the Scale types of beta versions, for which autoscaling/v1 is
 // returned.
 
-// rewriteErrorGroup rewrites an error about an object to name the URL's API group instead of the storage version's
+// errorWithRequestedAPIGroup rewrites an error about an object to name the URL's API group instead of the storage version's
 // group.
-func (x *httpExchange) rewriteErrorGroup(err error) error {
+func (x *httpExchange) errorWithRequestedAPIGroup(err error) error {
 	statusErr, ok := errors.AsType[*apierrors.StatusError](err)
 	if !ok || x.request == nil || x.request.VersionView == nil || statusErr.ErrStatus.Details == nil {
 		return err
@@ -75,7 +75,7 @@ func (x *httpExchange) toRequestVersion(obj api.Object) (api.Object, error) {
 	if x.resourceMapping == nil { // the object comes from an aggregated API server
 		return obj, nil
 	}
-	switch u, untyped := x.resourceMapping.Resource.InVersion(obj).(*unstructured.Unstructured); {
+	switch u, untyped := x.resourceMapping.Resource.ConvertCustomObject(obj).(*unstructured.Unstructured); {
 	case x.request.VersionView != nil && x.kind() == x.resourceMapping.GVK:
 		return x.request.VersionView.FromStorage(obj)
 	case untyped:

@@ -62,7 +62,7 @@ func (w *watch) receive(message any) {
 			w.writeHeader(m.Status, gateway.Header{"Content-Type": {media}})
 		}
 	case *api.WatchEvent:
-		if !w.call.HasPeer() {
+		if !w.call.HasRealClient() {
 			return
 		}
 		data, err := w.encodeEvent(m)
@@ -81,13 +81,13 @@ func (w *watch) receive(message any) {
 }
 
 // waitKind returns whether the client is waiting for a single object to change or is only listening.
-func (w *watch) waitKind() gateway.WaitKind {
+func (w *watch) waitKind() gateway.ClientWaitKind {
 	one := w.request.Name != ""
 	if selector := w.request.FieldSelector; !one && selector != nil {
 		_, one = selector.RequiresExactMatch("metadata.name")
 	}
 	if one {
-		return gateway.WaitForChange
+		return gateway.WaitForObjectChange
 	}
 	return gateway.NotWaiting
 }

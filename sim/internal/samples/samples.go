@@ -25,7 +25,7 @@ func TwoSampleKSPValue(a, b Sample) float64 { // float: used only by tests, neve
 		distance = max(distance, math.Abs(a.cdf(x)-b.cdf(x)))
 	}
 	n, m := len(a), len(b)
-	return pValue(distance, 1/(1/toFloat(n)+1/toFloat(m)))
+	return kolmogorovPValue(distance, 1/(1/toFloat(n)+1/toFloat(m)))
 }
 
 // OneSampleKSPValue is like TwoSampleKSPValue but compares a sample with a known distribution, given by its cumulative distribution
@@ -37,7 +37,7 @@ func OneSampleKSPValue(a Sample, cdf func(x float64) float64) float64 { // float
 		at, n := cdf(x), toFloat(len(a))
 		distance = max(distance, at-toFloat(i)/n, toFloat(i+1)/n-at)
 	}
-	return pValue(distance, toFloat(len(a)))
+	return kolmogorovPValue(distance, toFloat(len(a)))
 }
 
 // Quantile returns the q-quantile of the sample, for q between 0 and 1.
@@ -58,9 +58,9 @@ func (s Sample) cdf(x float64) float64 { // float: used only by tests, never in 
 
 func toFloat(n int) float64 { return float64(n) } // float: used only by tests, never in a simulation
 
-// pValue returns the tail probability of the Kolmogorov distribution for a distance and an effective sample size
+// kolmogorovPValue returns the tail probability of the Kolmogorov distribution for a distance and an effective sample size
 // (Stephens 1970).
-func pValue(distance, size float64) float64 { // float: used only by tests, never in a simulation
+func kolmogorovPValue(distance, size float64) float64 { // float: used only by tests, never in a simulation
 	root := math.Sqrt(size)
 	lambda := (root + 0.12 + 0.11/root) * distance
 	if lambda < 0.2 { // the series converges too slowly here, and the result is 1 to ten digits

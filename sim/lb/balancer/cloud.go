@@ -29,7 +29,7 @@ type CloudBalancer struct {
 // targets start out healthy, and health checks begin when the returned function is called.
 func (c *CloudBalancer) Start(p *hardware.Process) (check func()) {
 	dc, random := p.Machine().Datacenter(), p.Kernel().Rand("cloud balancer")
-	b := newBalancer(p, &c.Config, policy{fixedRateChecks: true, failsOpen: c.FailsOpen})
+	b := newBalancer(p, &c.Config, balancerBehavior{fixedRateChecks: true, failsOpen: c.FailsOpen})
 	if c.ResetsUnhealthyConns {
 		b.onServerDown = func(s *server) { dc.ResetLoadBalancedConns(c.IP, c.Port, s.machine()) }
 	}

@@ -29,7 +29,7 @@ func RunHAProxy(p *hardware.Process, argv []string) {
 		p.Exit(1, "[ALERT] config : "+err.Error())
 		return
 	}
-	b := newBalancer(p, config, policy{})
+	b := newBalancer(p, config, balancerBehavior{})
 	if _, err := p.Listen(config.Port, b.accept); err != nil {
 		p.Exit(1, "[ALERT] Starting frontend apiserver: cannot bind socket")
 		return

@@ -13,19 +13,19 @@ import (
 
 // fixture is a load balancer in front of two servers that respond to each request with their own name.
 type fixture struct {
-	kernel       *sim.Kernel
-	datacenter   *hardware.Datacenter
-	servers      [2]*hardware.Process
-	client       *hardware.Process
-	balancer     *hardware.Process
-	healthy      [2]bool
-	checkResults string // the first server's upcoming health check results: + passes and - fails
+	kernel        *sim.Kernel
+	datacenter    *hardware.Datacenter
+	servers       [2]*hardware.Process
+	client        *hardware.Process
+	balancer      *hardware.Process
+	serverHealthy [2]bool
+	checkResults  string // the first server's upcoming health check results: + passes and - fails
 }
 
 func newFixture(t *testing.T) *fixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	s := &fixture{kernel: k, datacenter: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond}), healthy: [2]bool{true, true}}
+	s := &fixture{kernel: k, datacenter: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond}), serverHealthy: [2]bool{true, true}}
 	for _, name := range []string{"cp-1", "cp-2", "lb-1", "admin"} {
 		s.datacenter.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
 	}
@@ -49,9 +49,9 @@ func (s *fixture) startServer(i int) {
 		_, err := p.Serve(6443, func(c *hardware.Call) {
 			if r, ok := c.Request.(*api.Request); ok && r.Path == "/healthz" {
 				if i == 0 && s.checkResults != "" {
-					s.healthy[0], s.checkResults = s.checkResults[0] == '+', s.checkResults[1:]
+					s.serverHealthy[0], s.checkResults = s.checkResults[0] == '+', s.checkResults[1:]
 				}
-				if !s.healthy[i] {
+				if !s.serverHealthy[i] {
 					c.Reply(&api.Response{Status: 500})
 					return
 				}
@@ -191,7 +191,7 @@ func TestOnlyConsecutiveChecksChangeServerState(t *testing.T) {
 		}
 	})
 	for at := 2; s.checkResults != ""; at++ {
-		s.servers[0].WakeCheckers() // otherwise checks of a healthy server would be skipped
+		s.servers[0].WakePeriodicCheckers() // otherwise checks of a healthy server would be skipped
 		s.runUntil(t, time.Duration(at)*time.Second)
 	}
 	s.runUntil(t, 2*time.Minute)
@@ -204,7 +204,7 @@ func TestExistingConnectionStaysOnDownServer(t *testing.T) {
 	first := startRequest(s.kernel, kept)
 	s.runUntil(t, 2*time.Second)
 	require.Equal(t, "cp-1", first.serverName)
-	s.healthy[0] = false
+	s.serverHealthy[0] = false
 	s.runUntil(t, 20*time.Second)
 	require.Contains(t, s.serverUpDownEvents()[0], "ServerDown server/apiserver/cp-1")
 	again, fresh := startRequest(s.kernel, kept), s.request()
@@ -260,7 +260,7 @@ func TestQuiescedChecksKeepTheirSchedule(t *testing.T) {
 		for next := 5 * time.Second; next < at; next += 5 * time.Second {
 			s.runUntil(t, next)
 			if stirred {
-				s.balancer.WakeCheckers()
+				s.balancer.WakePeriodicCheckers()
 			}
 		}
 		s.runUntil(t, at)

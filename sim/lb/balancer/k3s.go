@@ -51,7 +51,7 @@ func parseK3s(text []byte) (*Config, error) {
 
 // RunK3sBalancer runs the k3s agent's load balancer. It exits with status 1 if the file is invalid or the port is in use.
 func RunK3sBalancer(p *hardware.Process, _ []string) {
-	b, err := startNodeLocalProxy(p, K3sServerListPath, parseK3s, policy{stickToOneServer: true, failsOpen: true, failureDetectionName: "TunnelBroken",
+	b, err := startNodeLocalProxy(p, K3sServerListPath, parseK3s, balancerBehavior{stickToOneServer: true, failsOpen: true, failureDetectionMethod: "TunnelBroken",
 		onServerDown: func(s *server) { p.ResetConnsTo(s.machine()) }})
 	if err != nil {
 		p.Exit(1, "Error: "+err.Error())

@@ -103,7 +103,7 @@ func (c *Config) addServerWithFailTimeout(address, timeout string) error {
 
 // RunNginx runs nginx. It exits with status 1 if the configuration is invalid or the port is in use.
 func RunNginx(p *hardware.Process, _ []string) {
-	nginxPolicy := policy{failTimeout: DefaultFailTimeout, failureDetectionName: "ConnectionFailed"}
+	nginxPolicy := balancerBehavior{failTimeout: DefaultFailTimeout, failureDetectionMethod: "ConnectionFailed"}
 	if _, err := startNodeLocalProxy(p, NginxConfigPath, parseNginx, nginxPolicy); err != nil {
 		p.Exit(1, "nginx: [emerg] "+err.Error())
 	}
@@ -111,7 +111,7 @@ func RunNginx(p *hardware.Process, _ []string) {
 
 // startNodeLocalProxy starts a node-local proxy. Its configuration lists servers by address only, and each connection tries
 // every server before failing.
-func startNodeLocalProxy(p *hardware.Process, path string, parse func([]byte) (*Config, error), lbPolicy policy) (*balancer, error) {
+func startNodeLocalProxy(p *hardware.Process, path string, parse func([]byte) (*Config, error), lbPolicy balancerBehavior) (*balancer, error) {
 	text, err := p.Machine().Disk().ReadFile(path)
 	if err != nil {
 		return nil, err

@@ -11,19 +11,19 @@ import (
 	"ksim/sim/hardware"
 )
 
-// policy describes how a load balancer's behavior differs from HAProxy's.
-type policy struct {
-	stickToOneServer     bool          // new connections go to the same server until it fails
-	failTimeout          time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
-	fixedRateChecks      bool          // the check interval is measured from the start of the previous check, not its end
-	failsOpen            bool          // if no server is up, all servers receive connections
-	onServerDown         func(*server) // called when a server goes down, to close its connections; if nil, they stay open
-	failureDetectionName string        // how a failure is detected, for trace events; "" means health checks
+// balancerBehavior describes how a load balancer's behavior differs from HAProxy's.
+type balancerBehavior struct {
+	stickToOneServer       bool          // new connections go to the same server until it fails
+	failTimeout            time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
+	fixedRateChecks        bool          // the check interval is measured from the start of the previous check, not its end
+	failsOpen              bool          // if no server is up, all servers receive connections
+	onServerDown           func(*server) // called when a server goes down, to close its connections; if nil, they stay open
+	failureDetectionMethod string        // how a failure is detected, for trace events; "" means health checks
 }
 
 // balancer is a running load balancer.
 type balancer struct {
-	policy
+	balancerBehavior
 	process         *hardware.Process
 	config          *Config
 	servers         []*server
@@ -38,24 +38,24 @@ type server struct {
 	up       bool
 	sessions int
 	// how long the server is skipped after a failed connection, if the policy skips servers
-	failTimeout          time.Duration
-	retryAt              sim.Time    // when a skipped server is tried again
-	lastTransition       sim.EventID // trace event of the most recent change between up and down
-	contraryCheckStreak  int         // number of consecutive checks whose result disagrees with up
-	healthCheckTransport *hardware.Transport
-	checkStarted         sim.Time // when the most recent check started
-	checkEnded           sim.Time
+	failTimeout            time.Duration
+	retryAt                sim.Time    // when a skipped server is tried again
+	lastTransitionEvent    sim.EventID // trace event of the most recent change between up and down
+	checksTowardTransition int         // number of consecutive checks whose result disagrees with up
+	healthCheckTransport   *hardware.Transport
+	lastCheckStartedAt     sim.Time // when the most recent check started
+	lastCheckEndedAt       sim.Time
 }
 
-func newBalancer(p *hardware.Process, config *Config, policy policy) *balancer {
-	b := &balancer{policy: policy, process: p, config: config}
+func newBalancer(p *hardware.Process, config *Config, policy balancerBehavior) *balancer {
+	b := &balancer{balancerBehavior: policy, process: p, config: config}
 	for _, s := range config.Servers {
 		// A server counts as UP until its checks have failed (configuration manual, "check").
 		b.servers = append(b.servers, &server{balancer: b, name: s.Name, address: s.Address, up: true,
 			failTimeout: cmp.Or(s.FailTimeout, policy.failTimeout)})
 	}
-	p.PublishView(b)
-	p.AddDependency(b.noResponseCause)
+	p.SetObservableState(b)
+	p.AddDependencyCauseFunc(b.noResponseCause)
 	return b
 }
 
@@ -70,7 +70,7 @@ func (s *server) machine() *hardware.Machine {
 // startCheck starts one health check on a new connection. The check's connect timeout is the smaller of "timeout
 // connect" and "inter" (configuration manual, "timeout check").
 func (s *server) startCheck() {
-	s.checkStarted = s.process().Scope().Now()
+	s.lastCheckStartedAt = s.process().Scope().Now()
 	config := s.balancer.config
 	connect := min(config.ConnectTimeout, config.CheckInterval)
 	if config.CheckPath == "" {
@@ -101,10 +101,10 @@ func (s *server) finishCheck(err error) {
 		s.healthCheckTransport.Close()
 		s.healthCheckTransport = nil
 	}
-	s.checkEnded = b.process.Scope().Now()
+	s.lastCheckEndedAt = b.process.Scope().Now()
 	agrees := (err == nil) == s.up || b.process.Kernel().Broken("balancer check")
 	if agrees {
-		s.contraryCheckStreak = 0
+		s.checksTowardTransition = 0
 	}
 	if agrees && s.up && b.process.Machine().Datacenter().TryQuiesceChecker(s) {
 		return
@@ -113,11 +113,11 @@ func (s *server) finishCheck(err error) {
 	if agrees {
 		return
 	}
-	s.contraryCheckStreak++
+	s.checksTowardTransition++
 	switch {
-	case s.up && s.contraryCheckStreak >= b.config.UnhealthyThreshold:
+	case s.up && s.checksTowardTransition >= b.config.UnhealthyThreshold:
 		s.setHealth(err, fmt.Sprintf("fall %d", b.config.UnhealthyThreshold))
-	case !s.up && s.contraryCheckStreak >= b.config.HealthyThreshold:
+	case !s.up && s.checksTowardTransition >= b.config.HealthyThreshold:
 		s.setHealth(nil, fmt.Sprintf("rise %d", b.config.HealthyThreshold))
 	}
 }
@@ -125,7 +125,7 @@ func (s *server) finishCheck(err error) {
 // nextCheckDelay returns the time from the end of the last check to the start of the next.
 func (s *server) nextCheckDelay() time.Duration {
 	if s.balancer.fixedRateChecks {
-		return max(s.balancer.config.CheckInterval-s.checkEnded.Sub(s.checkStarted), 0)
+		return max(s.balancer.config.CheckInterval-s.lastCheckEndedAt.Sub(s.lastCheckStartedAt), 0)
 	}
 	return s.balancer.config.CheckInterval
 }
@@ -133,24 +133,24 @@ func (s *server) nextCheckDelay() time.Duration {
 // Resume restarts the health checks on the schedule they would have kept without quiescing.
 func (s *server) Resume() {
 	scope := s.process().Scope()
-	since, round := scope.Now().Sub(s.checkEnded), s.nextCheckDelay()+s.checkEnded.Sub(s.checkStarted)
+	since, round := scope.Now().Sub(s.lastCheckEndedAt), s.nextCheckDelay()+s.lastCheckEndedAt.Sub(s.lastCheckStartedAt)
 	scope.After(max(s.nextCheckDelay()-since%round, 0), "check", s.startCheck)
 }
 
 // setHealth marks the server down if err is not nil, and up otherwise. It emits a trace event.
 func (s *server) setHealth(err error, setting string) {
 	b := s.balancer
-	s.up, s.contraryCheckStreak = err == nil, 0
+	s.up, s.checksTowardTransition = err == nil, 0
 	left := b.countUpServers()
-	e := sim.Event{Level: sim.LevelStory, Reason: "ServerDown", Object: "server/apiserver/" + s.name, Setting: setting,
+	e := sim.Event{Level: sim.LevelSignificant, Reason: "ServerDown", Object: "server/apiserver/" + s.name, Setting: setting,
 		Message: fmt.Sprintf("Server apiserver/%s is DOWN, reason: %v; %d of %d servers are left for new connections",
 			s.name, err, left, len(b.servers)),
-		Details: sim.Details{How: b.failureDetectionName, Count: int64(left), Total: int64(len(b.servers))}}
+		Details: sim.Details{How: b.failureDetectionMethod, Count: int64(left), Total: int64(len(b.servers))}}
 	if b.config.LoopbackOnly {
 		e.Name = "proxies"
 	}
 	if s.up {
-		e.Reason, e.Cause = "ServerUp", b.process.Kernel().Trace().RecoveryOf(s.lastTransition)
+		e.Reason, e.Cause = "ServerUp", b.process.Kernel().Trace().RecoveryEventOf(s.lastTransitionEvent)
 		e.Message = fmt.Sprintf("Server apiserver/%s is UP; %d of %d servers take new connections", s.name, left,
 			len(b.servers))
 	} else if left == 0 && b.failsOpen {
@@ -158,9 +158,9 @@ func (s *server) setHealth(err error, setting string) {
 		e.Message = fmt.Sprintf("Server apiserver/%s is DOWN, reason: %v; none is left, so all get new connections",
 			s.name, err)
 	}
-	s.lastTransition = b.process.Scope().Emit(e)
+	s.lastTransitionEvent = b.process.Scope().Emit(e)
 	if !s.up && left > 0 && b.onServerDown != nil {
-		b.process.Kernel().SetCause(s.lastTransition)
+		b.process.Kernel().SetCause(s.lastTransitionEvent)
 		b.onServerDown(s)
 	}
 }
@@ -192,7 +192,7 @@ func (b *balancer) noResponseCause(since sim.Time) sim.EventID {
 func (b *balancer) lastTransitionEvent() sim.EventID {
 	last := sim.EventID(0)
 	for _, s := range b.servers {
-		last = max(last, s.lastTransition)
+		last = max(last, s.lastTransitionEvent)
 	}
 	return last
 }

@@ -49,7 +49,7 @@ func (s *proxySession) connect(to *server) {
 				conn.Close()
 			}
 		case err == nil:
-			s.joinServerConn(conn)
+			s.attachServerConn(conn)
 		case s.tries > b.config.Retries:
 			s.client.Close()
 			s.end()
@@ -61,7 +61,7 @@ func (s *proxySession) connect(to *server) {
 	})
 }
 
-func (s *proxySession) joinServerConn(conn *hardware.Conn) {
+func (s *proxySession) attachServerConn(conn *hardware.Conn) {
 	s.server = conn
 	conn.OnClose(func(error) {
 		s.client.Close()

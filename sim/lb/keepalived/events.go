@@ -11,16 +11,16 @@ import (
 // emitBecameMaster emits a trace event that says why the machine takes the VIP, and makes it the cause of what follows.
 func (i *vrrpInstance) emitBecameMaster() {
 	p, scope := i.process, i.process.Scope()
-	e := sim.Event{Level: sim.LevelStory, Reason: "BecameMaster", Object: "machine/" + p.Machine().Name,
-		Setting: i.advertIntervalSettingText()}
+	e := sim.Event{Level: sim.LevelSignificant, Reason: "BecameMaster", Object: "machine/" + p.Machine().Name,
+		Setting: i.formatAdvertInterval()}
 	switch silent := scope.Now().Sub(i.lastAdvertAt); {
 	case i.lastAdvertSender == nil:
 		e.Message, e.Setting = "takes the shared address: no other machine has it", ""
 	case i.masterResigned:
 		e.Message, e.Setting = "takes over the shared address, which "+i.lastAdvertSender.Name+" has given up", ""
-	case i.masterHasLowerPriority() && i.lowerPriorityCause != 0:
+	case i.masterHasLowerPriority() && i.peerLowPriorityCause != 0:
 		e.Message, e.Setting = "takes over the shared address from "+i.lastAdvertSender.Name+", whose check script fails", ""
-		e.Cause = i.lowerPriorityCause
+		e.Cause = i.peerLowPriorityCause
 	case i.masterHasLowerPriority():
 		e.Message, e.Setting = "takes the shared address back from "+i.lastAdvertSender.Name+", as its priority is higher",
 			fmt.Sprintf("priority %d", i.priority)
@@ -45,15 +45,15 @@ func (i *vrrpInstance) emitBecameBackup(to *hardware.Machine) {
 	switch {
 	// the winner will soon receive this machine's advertisement and announce the VIP again
 	case i.process.Scope().Now().Sub(i.becameMasterAt) < lateAdvertTolerance:
-		e.Level, e.Reason = sim.LevelStory, "AddressYielded"
+		e.Level, e.Reason = sim.LevelSignificant, "AddressYielded"
 		e.Message += ", which has taken it at the same moment"
 	case own.Datacenter().FloatingIPHolder(i.virtualIP) == own && !i.config.HigherPrioSendAdvert:
-		e.Level, e.Message = sim.LevelStory, e.Message+", but other machines still send their packets here"
+		e.Level, e.Message = sim.LevelSignificant, e.Message+", but other machines still send their packets here"
 	}
 	i.process.Kernel().SetCause(i.process.Scope().Emit(e))
 }
 
-func (i *vrrpInstance) advertIntervalSettingText() string {
+func (i *vrrpInstance) formatAdvertInterval() string {
 	return fmt.Sprintf("advert_int %d", i.config.AdvertInterval/time.Second)
 }
 

@@ -10,8 +10,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// vrrpGroup is the multicast group for VRRP advertisements (RFC 3768, 5.2.2).
-const vrrpGroup = "224.0.0.18"
+// vrrpMulticastGroup is the multicast group for VRRP advertisements (RFC 3768, 5.2.2).
+const vrrpMulticastGroup = "224.0.0.18"
 
 const (
 	// startupDelay is the time from process start until the VRRP instance starts. Measured: 0.09 to 0.15 s.
@@ -40,7 +40,7 @@ type vrrpInstance struct {
 	lastAdvertAt          sim.Time          // when the last advertisement that reset the timer arrived
 	lastAdvertSender      *hardware.Machine // the sender of the most recent advertisement; nil if there was none
 	lowerPriorityAdvertAt sim.Time          // when the last lower-priority advertisement arrived
-	lowerPriorityCause    sim.EventID       // the trace event that lowered that sender's priority; 0 if it is as configured
+	peerLowPriorityCause  sim.EventID       // the trace event that lowered that sender's priority; 0 if it is as configured
 	masterResigned        bool              // the last sender released the VIP
 
 	shell        Shell
@@ -92,7 +92,7 @@ func registerVIP(m *hardware.Machine, text string) (string, error) {
 // start starts the instance as a backup, regardless of the configured state, and removes any leftover VIP.
 func (i *vrrpInstance) start() {
 	i.process.Machine().DropFloatingIP(i.virtualIP)
-	i.process.JoinMulticastGroup(vrrpGroup, i.onAdvert)
+	i.process.JoinMulticastGroup(vrrpMulticastGroup, i.onAdvert)
 	for _, s := range i.config.Scripts {
 		t := &trackedScript{Script: s, instance: i}
 		i.scripts = append(i.scripts, t)
@@ -126,7 +126,7 @@ func (i *vrrpInstance) currentAdvert() vrrpAdvert {
 	a := vrrpAdvert{virtualRouterID: i.config.RouterID, priority: i.priority}
 	for _, t := range i.scripts {
 		if !t.passing {
-			a.lowPriorityCause = t.lastTransition
+			a.lowPriorityCause = t.lastTransitionEvent
 		}
 	}
 	return a
@@ -134,7 +134,7 @@ func (i *vrrpInstance) currentAdvert() vrrpAdvert {
 
 // advertise sends an advertisement now and every advert_int thereafter.
 func (i *vrrpInstance) advertise() {
-	i.process.Multicast(vrrpGroup, i.currentAdvert())
+	i.process.Multicast(vrrpMulticastGroup, i.currentAdvert())
 	i.resetTimer(i.config.AdvertInterval, i.advertise)
 }
 
@@ -176,7 +176,7 @@ func (i *vrrpInstance) onAdvert(from *hardware.Machine, datagram any) {
 	default:
 		i.lastAdvertSender = from
 		i.lowerPriorityAdvertAt = i.process.Scope().Now()
-		i.lowerPriorityCause = a.lowPriorityCause
+		i.peerLowPriorityCause = a.lowPriorityCause
 		i.log("received lower priority (%d) advert from %s - discarding", a.priority, from.IP())
 	}
 }
@@ -198,7 +198,7 @@ func (i *vrrpInstance) onAdvertAsMaster(from *hardware.Machine, a vrrpAdvert) {
 	case a.priority > own || a.priority == own && hasHigherIP(from, i.process.Machine()):
 		i.log("Master received advert from %s with higher priority %d, ours %d", from.IP(), a.priority, own)
 		if i.config.HigherPrioSendAdvert {
-			i.process.Multicast(vrrpGroup, i.currentAdvert())
+			i.process.Multicast(vrrpMulticastGroup, i.currentAdvert())
 		}
 		i.log("Entering BACKUP STATE")
 		i.isMaster = false
@@ -231,7 +231,7 @@ func (i *vrrpInstance) resign() {
 	if i.isMaster {
 		i.isMaster = false
 		i.log("sent 0 priority")
-		i.process.Multicast(vrrpGroup, vrrpAdvert{virtualRouterID: i.config.RouterID})
+		i.process.Multicast(vrrpMulticastGroup, vrrpAdvert{virtualRouterID: i.config.RouterID})
 		i.log("removing VIPs.")
 		i.process.Machine().DropFloatingIP(i.virtualIP)
 	}

@@ -20,7 +20,7 @@ type fixture struct {
 	datacenter       *hardware.Datacenter
 	balancerMachines [2]*hardware.Machine
 	client           *hardware.Process
-	actionTime       sim.Time   // when the most recent action was applied
+	lastActionAt     sim.Time   // when the most recent action was applied
 	failedDials      []sim.Time // start times of the dials that failed
 	vipOwnerHistory  []vipOwnerChange
 	connResetTimes   []sim.Time // times at which the long-lived connection was reset
@@ -117,9 +117,9 @@ func (p *fixture) runUntil(at time.Duration) {
 	}
 }
 
-// applyAndWait clears earlier observations, applies an action and runs for 20 s.
-func (p *fixture) applyAndWait(what func()) {
-	p.actionTime = p.kernel.Now()
+// applyActionAndWait clears earlier observations, applies an action and runs for 20 s.
+func (p *fixture) applyActionAndWait(what func()) {
+	p.lastActionAt = p.kernel.Now()
 	p.failedDials = nil
 	p.vipOwnerHistory = nil
 	p.connResetTimes = nil
@@ -137,7 +137,7 @@ func (p *fixture) keepalivedProcess(lb int) *hardware.Process {
 }
 
 // secondsSinceAction returns the time from the most recent action to at, in seconds.
-func (p *fixture) secondsSinceAction(at sim.Time) float64 { return at.Sub(p.actionTime).Seconds() }
+func (p *fixture) secondsSinceAction(at sim.Time) float64 { return at.Sub(p.lastActionAt).Seconds() }
 
 // secondsRange is an inclusive range of times, in seconds.
 type secondsRange [2]float64
@@ -173,9 +173,9 @@ func TestAddressMovesAsMeasured(t *testing.T) {
 			for seed := range uint64(8) {
 				p := newFixture(t, seed, false)
 				if c.before != nil {
-					p.applyAndWait(func() { c.before(p) })
+					p.applyActionAndWait(func() { c.before(p) })
 				}
-				p.applyAndWait(func() { c.happens(p) })
+				p.applyActionAndWait(func() { c.happens(p) })
 				last := p.vipOwnerHistory[len(p.vipOwnerHistory)-1]
 				require.Equal(t, c.owner, last.name)
 				c.taken.requireContains(t, "taken", p.secondsSinceAction(last.at))
@@ -203,17 +203,17 @@ func TestBothHaveTheAddressWhileTheirLinkIsCut(t *testing.T) {
 				require.NoError(t, err)
 				require.NoError(t, p.balancerMachines[1].Disk().WriteFileSync(ConfigPath,
 					append([]byte("global_defs {\nvrrp_higher_prio_send_advert\n}\n"), config...)))
-				p.applyAndWait(p.balancerMachines[1].PowerOff)
-				p.applyAndWait(p.balancerMachines[1].PowerOn)
+				p.applyActionAndWait(p.balancerMachines[1].PowerOff)
+				p.applyActionAndWait(p.balancerMachines[1].PowerOn)
 			}
-			p.applyAndWait(func() {
+			p.applyActionAndWait(func() {
 				p.datacenter.CutLink(p.balancerMachines[0], p.balancerMachines[1], false)
 				p.datacenter.CutLink(p.balancerMachines[1], p.balancerMachines[0], false)
 			})
 			require.Equal(t, "lb-1 lb-2", p.vipOwnerHistory[len(p.vipOwnerHistory)-1].name)
 			require.Len(t, p.connResetTimes, 1, "the client was told of lb-2 last")
-			p.applyAndWait(func() { p.datacenter.HealNetwork() })
-			p.runUntil(p.actionTime.Duration() + time.Minute)
+			p.applyActionAndWait(func() { p.datacenter.HealNetwork() })
+			p.runUntil(p.lastActionAt.Duration() + time.Minute)
 			require.Equal(t, "lb-1", p.vipOwnerHistory[len(p.vipOwnerHistory)-1].name)
 			require.Len(t, p.connResetTimes, 1)
 			if n := len(p.failedDials); n > 1 {
@@ -251,9 +251,9 @@ func TestHigherIPWinsBetweenEqualPriorityMasters(t *testing.T) {
 
 func TestWithNopreemptTheAddressStays(t *testing.T) {
 	p := newFixture(t, 1, true)
-	p.applyAndWait(p.balancerMachines[0].PowerOff)
-	p.applyAndWait(p.balancerMachines[0].PowerOn)
-	require.Equal(t, []vipOwnerChange{{p.actionTime + sim.Time(time.Millisecond), "lb-2"}}, p.vipOwnerHistory)
+	p.applyActionAndWait(p.balancerMachines[0].PowerOff)
+	p.applyActionAndWait(p.balancerMachines[0].PowerOn)
+	require.Equal(t, []vipOwnerChange{{p.lastActionAt + sim.Time(time.Millisecond), "lb-2"}}, p.vipOwnerHistory)
 	require.Empty(t, p.connResetTimes)
 }
 

@@ -68,10 +68,10 @@ type trackedScript struct {
 	instance             *vrrpInstance
 	hasRun               bool
 	passing              bool
-	contraryResultStreak int // number of consecutive runs whose result disagrees with passing
+	runsTowardTransition int // number of consecutive runs whose result disagrees with passing
 	lastExitStatus       int // exit status of the most recent run
 	quiesced             bool
-	lastTransition       sim.EventID
+	lastTransitionEvent  sim.EventID
 }
 
 // statusTimedOut is the pseudo exit status of a script that was killed by its timeout.
@@ -109,9 +109,9 @@ func (t *trackedScript) recordResult(status int) {
 		i.process.Log(preformattedLogLine(fmt.Sprintf("Script `%s` now returning %d", t.Name, status)))
 	}
 	t.hasRun, t.lastExitStatus = true, status
-	t.contraryResultStreak++
+	t.runsTowardTransition++
 	if !first && (good == t.passing || i.process.Kernel().Broken("check script")) {
-		t.contraryResultStreak = 0
+		t.runsTowardTransition = 0
 		t.quiesced = t.quiesced || good && i.process.Machine().Datacenter().TryQuiesceChecker(t)
 		return
 	}
@@ -119,10 +119,10 @@ func (t *trackedScript) recordResult(status int) {
 	if good {
 		needed = t.SuccessThreshold
 	}
-	if !first && t.contraryResultStreak < needed {
+	if !first && t.runsTowardTransition < needed {
 		return
 	}
-	t.passing, t.contraryResultStreak = good, 0
+	t.passing, t.runsTowardTransition = good, 0
 	outcome := cmp.Or(map[int]string{0: "succeeded", statusTimedOut: "timed_out"}[status],
 		fmt.Sprintf("failed (exited with status %d)", status))
 	i.process.Log(preformattedLogLine(fmt.Sprintf("VRRP_Script(%s) %s", t.Name, outcome)))
@@ -171,12 +171,12 @@ func (i *vrrpInstance) applyScriptResults() {
 // emitTransition emits a trace event for a change in the script's result and makes it the cause of what follows.
 func (t *trackedScript) emitTransition(priority int, first bool) {
 	p := t.instance.process
-	e := sim.Event{Level: sim.LevelStory, Reason: "CheckScriptFailed", Object: "machine/" + p.Machine().Name,
+	e := sim.Event{Level: sim.LevelSignificant, Reason: "CheckScriptFailed", Object: "machine/" + p.Machine().Name,
 		Message: "keepalived's check script fails", Setting: fmt.Sprintf("fall %d", t.FailureThreshold)}
 	switch {
 	case t.passing:
 		e.Reason, e.Message = "CheckScriptPassed", "keepalived's check script succeeds again"
-		e.Setting, e.Cause = fmt.Sprintf("rise %d", t.SuccessThreshold), p.Kernel().Trace().RecoveryOf(t.lastTransition)
+		e.Setting, e.Cause = fmt.Sprintf("rise %d", t.SuccessThreshold), p.Kernel().Trace().RecoveryEventOf(t.lastTransitionEvent)
 	case first:
 		e.Setting = ""
 	}
@@ -186,6 +186,6 @@ func (t *trackedScript) emitTransition(priority int, first bool) {
 	case !t.passing:
 		e.Message += ", so the machine may not have the shared address"
 	}
-	t.lastTransition = p.Scope().Emit(e)
-	p.Kernel().SetCause(t.lastTransition)
+	t.lastTransitionEvent = p.Scope().Emit(e)
+	p.Kernel().SetCause(t.lastTransitionEvent)
 }

@@ -26,17 +26,17 @@ type backend struct {
 // virtualServer distributes connections to the VIP across the API servers.
 type virtualServer struct {
 	*instance
-	nodes            *controlplane.Informer[*corev1.Node]
-	backends         []*backend
-	clients          map[string]api.Client // API clients, by server address
-	nextBackendIndex int
+	nodes               *controlplane.Informer[*corev1.Node]
+	backends            []*backend
+	apiClientsByAddress map[string]api.Client // API clients, by server address
+	nextBackendIndex    int
 }
 
 // runLoadBalancer watches the control plane nodes and health-checks their API servers until kube-vip shuts down. The default
 // forwarding method, "local", sends every connection to the node's own API server.
 func (i *instance) runLoadBalancer(proc *sim.Proc) {
 	controlPlanes, _ := labels.Parse("node-role.kubernetes.io/control-plane") // cannot fail: the selector is a constant
-	v := &virtualServer{instance: i, clients: map[string]api.Client{}, nodes: controlplane.NewInformer[*corev1.Node](
+	v := &virtualServer{instance: i, apiClientsByAddress: map[string]api.Client{}, nodes: controlplane.NewInformer[*corev1.Node](
 		i.client, controlplane.InformerConfig{Resource: api.Nodes, Labels: controlPlanes})}
 	v.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{OnAdd: v.syncNode,
 		OnUpdate: func(_, node *corev1.Node) { v.syncNode(node) },
@@ -82,10 +82,10 @@ func (v *virtualServer) backendAddress(b *backend) string {
 // checkBackendHealth requests an API server's /version, which succeeds even if etcd is down.
 func (v *virtualServer) checkBackendHealth(proc *sim.Proc, b *backend) {
 	address := v.backendAddress(b)
-	if v.clients[address] == nil {
-		v.clients[address] = v.clientForAddress(address)
+	if v.apiClientsByAddress[address] == nil {
+		v.apiClientsByAddress[address] = v.clientForAddress(address)
 	}
-	_, err := v.clients[address].Do(proc, &api.Request{Verb: api.Get, Path: "/version", Timeout: requestTimeout})
+	_, err := v.apiClientsByAddress[address].Do(proc, &api.Request{Verb: api.Get, Path: "/version", Timeout: requestTimeout})
 	switch was := b.healthy; {
 	case err == nil && !was:
 		v.log("INFO backend added address=%s port=%d", b.ip, v.config.Port)

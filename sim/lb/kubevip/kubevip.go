@@ -140,7 +140,7 @@ func (i *instance) shutDown(why string) {
 // emitTraceEvent emits a trace event for taking or dropping the VIP and makes it the cause of what follows.
 func (i *instance) emitTraceEvent(reason, message string) {
 	p := i.process
-	p.Kernel().SetCause(p.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: reason, Object: "machine/" + p.Machine().Name,
+	p.Kernel().SetCause(p.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: reason, Object: "machine/" + p.Machine().Name,
 		Message: message}))
 }
 

@@ -19,21 +19,21 @@ const InfiniteDuration time.Duration = -1
 // ContainerBehavior describes how a container behaves, in addition to what its command does. The zero Behavior is that of a
 // long-running server.
 type ContainerBehavior struct {
-	PullTime            time.Duration // time to pull the image; 0 means that the image is already on the machine
+	PullDuration        time.Duration // time to pull the image; 0 means that the image is already on the machine
 	PullFails           bool
 	MissingImagePattern string        // limits PullFails to images whose name contains this text; "" means all images
-	StartTime           time.Duration // time to start the container; 0 means a random duration from Timing
+	StartDuration       time.Duration // time to start the container; 0 means a random duration from Timing
 	ReadyAfter          time.Duration // time from the start until the container passes its probes
 	UnhealthyAfter      time.Duration // time from the start until liveness probes begin to fail; 0 means never
-	RunTime             time.Duration // time from the start until the container exits by itself; 0 means never
+	RunDuration         time.Duration // time from the start until the container exits by itself; 0 means never
 	ExitCode            int           // the exit code when the container exits by itself
 	// time from SIGTERM to exit; 0 means a random duration, and Never means that SIGTERM is ignored
-	StopTime      time.Duration
-	HasRunTime    bool
-	HasStopTime   bool
-	ResourceUsage ResourceUsage
+	StopDuration    time.Duration
+	HasRunDuration  bool
+	HasStopDuration bool
+	ResourceUsage   ResourceUsage
 	// what the container serves in addition to its image's defaults; nil if not annotated
-	ServedContents *images.Contents
+	ExtraImageFeatures *images.Features
 }
 
 // ParseBehavior parses an annotation such as "pulls=3s starts=200ms ready=5s runs=30s exits=1 stops=8s". An error names
@@ -68,7 +68,7 @@ func (b *ContainerBehavior) failsToPull(image string) bool {
 	return b.PullFails && strings.Contains(image, b.MissingImagePattern)
 }
 
-const behaviorAnnotationKeys = "pulls, starts, ready, healthy, runs, exits, stops, cpu, memory, request, " + images.ContentKeys
+const behaviorAnnotationKeys = "pulls, starts, ready, healthy, runs, exits, stops, cpu, memory, request, " + images.FeatureKeys
 
 func (b *ContainerBehavior) parseSetting(key, value string) (err error) {
 	switch key {
@@ -77,36 +77,36 @@ func (b *ContainerBehavior) parseSetting(key, value string) (err error) {
 			b.PullFails, b.MissingImagePattern = true, strings.TrimPrefix(missing, ":")
 			return nil
 		}
-		b.PullTime, err = parseBehaviorDuration(value, "or fail, or fail:PART-OF-THE-IMAGE")
+		b.PullDuration, err = parseBehaviorDuration(value, "or fail, or fail:PART-OF-THE-IMAGE")
 	case "cpu", "memory", "request":
 		return b.ResourceUsage.parseSetting(key, value)
 	case "starts":
-		b.StartTime, err = parseBehaviorDuration(value, "")
+		b.StartDuration, err = parseBehaviorDuration(value, "")
 	case "ready":
 		b.ReadyAfter, err = parseBehaviorDuration(value, "")
 	case "healthy":
 		b.UnhealthyAfter, err = parseBehaviorDuration(value, "")
 	case "runs":
-		b.RunTime, err = parseBehaviorDuration(value, "")
-		b.HasRunTime = true
+		b.RunDuration, err = parseBehaviorDuration(value, "")
+		b.HasRunDuration = true
 	case "exits":
 		b.ExitCode, err = strconv.Atoi(value)
 		if err != nil || b.ExitCode < 0 || b.ExitCode > 255 {
 			return fmt.Errorf("want an exit status from 0 to 255, found %q", value)
 		}
 	case "stops":
-		b.HasStopTime = true
+		b.HasStopDuration = true
 		if value == "never" {
-			b.StopTime = InfiniteDuration
+			b.StopDuration = InfiniteDuration
 			return nil
 		}
-		b.StopTime, err = parseBehaviorDuration(value, "or never")
+		b.StopDuration, err = parseBehaviorDuration(value, "or never")
 	default:
-		if b.ServedContents == nil {
-			b.ServedContents = &images.Contents{}
+		if b.ExtraImageFeatures == nil {
+			b.ExtraImageFeatures = &images.Features{}
 		}
 		var known bool
-		known, err = b.ServedContents.Set(key, value)
+		known, err = b.ExtraImageFeatures.ParseSetting(key, value)
 		if !known {
 			return fmt.Errorf("unknown key %q, want one of %s", key, behaviorAnnotationKeys)
 		}

@@ -30,16 +30,16 @@ const (
 
 // ContainerConfig describes a container to create.
 type ContainerConfig struct {
-	PodUID     types.UID
-	Namespace  string
-	Pod        string
-	SandboxID  string
-	Name       string
-	Attempt    int // the restart count: how many times the container was started before
-	Image      string
-	Argv       []string // the command and its arguments
-	ArgsOnly   bool     // Argv holds only arguments, because the pod spec has no command
-	WorkingDir string   // the working directory; "" means the root directory
+	PodUID           types.UID
+	Namespace        string
+	Pod              string
+	SandboxID        string
+	Name             string
+	Attempt          int // the restart count: how many times the container was started before
+	Image            string
+	Argv             []string // the command and its arguments
+	ArgvOmitsCommand bool     // Argv holds only arguments, because the pod spec has no command
+	WorkingDir       string   // the working directory; "" means the root directory
 	// Env returns the container's environment variables. It is nil if there are none.
 	Env       func() map[string]string
 	Stdin     bool // clients may write to the container's stdin
@@ -77,7 +77,7 @@ type ContainerConfig struct {
 type Container struct {
 	ContainerConfig
 	ID              string
-	PodStatusID     string // the ID as it appears in the pod's status: containerd://ID
+	IDInPodStatus   string // the ID as it appears in the pod's status: containerd://ID
 	State           ContainerState
 	CreatedAt       time.Time
 	StartedAt       time.Time
@@ -98,16 +98,16 @@ type Container struct {
 	serving       bool // the container's command has started a long-running server
 	imageUnpacked bool // the image's files have been written to disk
 	// exec probe commands that have already succeeded without depending on any external state
-	passedProbes []string
-	stdin        *program.Pipe // the stdin of the shell process
-	scope        *sim.Scope
-	lostPower    bool                    // the container was running when the machine lost power
-	exitWaiters  []*sim.Future[struct{}] // resolved when the container exits
-	logWaiters   []*sim.Future[struct{}] // resolved when the log grows
-	pod          *podRecord
-	server       *hardware.Server // nil until the first client connects
-	sockets      *hardware.Sockets
-	cpuMeter     cpuUsageMeter
+	passedExecProbes []string
+	stdin            *program.Pipe // the stdin of the shell process
+	scope            *sim.Scope
+	lostPower        bool                    // the container was running when the machine lost power
+	exitWaiters      []*sim.Future[struct{}] // resolved when the container exits
+	logWaiters       []*sim.Future[struct{}] // resolved when the log grows
+	pod              *podRecord
+	server           *hardware.Server // nil until the first client connects
+	sockets          *hardware.SocketSet
+	cpuMeter         cpuUsageMeter
 	// an optional request handler that overrides the default responses; see RunHelperProcess
 	customHandler   func(*hardware.Call) bool
 	image           images.Image
@@ -126,7 +126,7 @@ type LogLine = logs.Line
 // HasImage reports whether an image is present on the machine. Images are present by default, unless they are missing
 // from the registry or the behavior specifies a pull time.
 func (r *Runtime) HasImage(image string, b ContainerBehavior) bool {
-	return !b.failsToPull(image) && !r.imageMissing(image) && (b.PullTime == 0 || r.images[image])
+	return !b.failsToPull(image) && !r.imageMissing(image) && (b.PullDuration == 0 || r.images[image])
 }
 
 func (r *Runtime) imageMissing(image string) bool {
@@ -141,7 +141,7 @@ func ImagePullError(image string) error {
 
 // PullImage pulls an image and returns how long the pull took.
 func (r *Runtime) PullImage(p *sim.Proc, image string, b ContainerBehavior) (time.Duration, error) {
-	took := b.PullTime
+	took := b.PullDuration
 	if took == 0 || r.images[image] {
 		took = r.randomLatency(r.options.Latencies.Pull)
 	}
@@ -171,8 +171,8 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config ContainerConfig) (*Contain
 		case r.machine.Disk().Full():
 			return errors.New("rpc error: code = Unknown desc = failed to reserve container name: no space left on device")
 		}
-		c.PodStatusID = r.newID(containerIDPrefix)
-		c.ID = c.PodStatusID[len(containerIDPrefix):]
+		c.IDInPodStatus = r.newID(containerIDPrefix)
+		c.ID = c.IDInPodStatus[len(containerIDPrefix):]
 		c.CreatedAt = r.machine.Clock().Now()
 		c.pod = pod
 		pod.containers = append([]*Container{c}, pod.containers...)
@@ -187,7 +187,7 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config ContainerConfig) (*Contain
 
 // StartContainer starts a created container.
 func (r *Runtime) StartContainer(p *sim.Proc, c *Container) error {
-	took := c.Behavior.StartTime
+	took := c.Behavior.StartDuration
 	if took == 0 {
 		took = r.randomLatency(r.options.Latencies.Start)
 	}
@@ -249,8 +249,8 @@ func (r *Runtime) start(c *Container) {
 		c.process = r.machine.StartContainerInit(name, func(p *hardware.Process) { program(p, c.Argv[min(1, len(c.Argv)):]) })
 		c.process.SetContainerRoot(containerRootDir+c.ID, c.Mounts)
 		c.process.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
-	case c.Behavior.HasRunTime:
-		c.scope.After(c.Behavior.RunTime, "ContainerDied", func() { r.recordExit(c, c.Behavior.ExitCode, "") })
+	case c.Behavior.HasRunDuration:
+		c.scope.After(c.Behavior.RunDuration, "ContainerDied", func() { r.recordExit(c, c.Behavior.ExitCode, "") })
 	case c.simulatedCommand() != nil:
 		c.runMain(c.simulatedCommand())
 	default:
@@ -258,7 +258,7 @@ func (r *Runtime) start(c *Container) {
 			r.options.OnUnsimulatedProgram(c)
 		}
 		if c.RunsToCompletion {
-			c.scope.After(UnsimulatedRunTime, "ContainerDied", func() { r.recordExit(c, 0, "") })
+			c.scope.After(UnsimulatedRunDuration, "ContainerDied", func() { r.recordExit(c, 0, "") })
 		}
 	}
 	if c.State == ContainerRunning {
@@ -272,7 +272,7 @@ const containerRootDir = "/run/containerd/io.containerd.runtime.v2.task/k8s.io/"
 
 // onPowerLoss marks all running containers as exited when the machine loses power.
 func (r *Runtime) onPowerLoss() {
-	for _, pod := range r.podOrder {
+	for _, pod := range r.podsInCreationOrder {
 		for _, c := range pod.containers {
 			if c.State == ContainerRunning {
 				c.lostPower = true
@@ -354,7 +354,7 @@ func (r *Runtime) recordExit(c *Container, code int, reason string) {
 	if reason != "" {
 		c.Reason = reason
 	}
-	event := sim.Event{Level: sim.LevelStory, Reason: "ContainerDied", Object: c.podRef(), Related: "machine/" + r.machine.Name}
+	event := sim.Event{Level: sim.LevelSignificant, Reason: "ContainerDied", Object: c.podRef(), Related: "machine/" + r.machine.Name}
 	if c.Stopping || code == 0 {
 		event.Level = sim.LevelDetail
 	}
@@ -415,9 +415,9 @@ func (r *Runtime) terminate(c *Container) {
 		c.process.Signal(hardware.SIGTERM)
 		return
 	}
-	after := c.Behavior.StopTime
+	after := c.Behavior.StopDuration
 	switch {
-	case c.Behavior.HasStopTime:
+	case c.Behavior.HasStopDuration:
 	case c.shellProcess != nil && !c.serving:
 		c.shellProcess.Signal(hardware.SIGTERM)
 		return

@@ -20,18 +20,18 @@ import (
 
 // ImageContentsKnown reports whether the image table or an annotation describes the container's contents.
 func (c *Container) ImageContentsKnown() bool {
-	return c.image.Entry != nil || c.Behavior.ServedContents != nil
+	return c.image.Profile != nil || c.Behavior.ExtraImageFeatures != nil
 }
 
 // imageFiles returns the paths of the container's files, excluding those on volumes.
 func (c *Container) imageFiles() (files []string) {
-	if c.image.Entry == nil {
+	if c.image.Profile == nil {
 		files = []string{"/etc/os-release"}
 	}
 	for _, e := range c.image.Layers() {
 		files = append(files, e.Files...)
 	}
-	if s := c.Behavior.ServedContents; s != nil {
+	if s := c.Behavior.ExtraImageFeatures; s != nil {
 		files = append(files, s.Files...)
 	}
 	return files
@@ -86,7 +86,7 @@ func (c *Container) unpackImageFiles() {
 	for _, name := range c.imageFiles() {
 		if !c.isPathOnVolume(name) {
 			// on a full disk, the file is simply missing
-			_ = disk.WriteFile(c.hostPath(name), []byte(c.expandPlaceholders(c.image.FileText(name), "")))
+			_ = disk.WriteFile(c.hostPath(name), []byte(c.expandPagePlaceholders(c.image.FileText(name), "")))
 		}
 	}
 	if c.WriteKubeletFiles != nil {
@@ -149,8 +149,8 @@ func (c *Container) withOnDemandImageFiles(p *program.Program) *program.Program 
 	return &found
 }
 
-// emptyImageDirs lists the directories in which images contain no files.
-var emptyImageDirs = []string{"/tmp/", "/run/", "/var/run/", "/proc/", "/dev/"}
+// dirsWithoutImageFiles lists the directories in which images contain no files.
+var dirsWithoutImageFiles = []string{"/tmp/", "/run/", "/var/run/", "/proc/", "/dev/"}
 
 // createPlaceholderFile creates an empty file or directory at name, if nothing exists there and an image could plausibly
 // contain that path.
@@ -158,7 +158,7 @@ func (c *Container) createPlaceholderFile(name string, dir bool) {
 	disk, at := c.runtime.machine.Disk(), c.hostPath(path.Clean(name))
 	written := func(of string) bool { return strings.HasPrefix(name, of) }
 	switch {
-	case !strings.HasPrefix(name, "/"), slices.ContainsFunc(emptyImageDirs, written), disk.Exists(at), disk.IsDir(at):
+	case !strings.HasPrefix(name, "/"), slices.ContainsFunc(dirsWithoutImageFiles, written), disk.Exists(at), disk.IsDir(at):
 	case c.isPathOnVolume(name): // a volume contains only what has been written to it
 	case dir:
 		disk.MakeDir(at)
@@ -195,14 +195,14 @@ func (c *Container) isScript(name string) bool {
 
 // hasProgram reports whether the container has a program. It returns true if the container's contents are unknown.
 func (c *Container) hasProgram(name string) bool {
-	utility := userland.FindProgram(c.runtime.kernel, path.Base(name)) != nil || isShell(name) && c.image.Entry == nil
-	switch described := c.Behavior.ServedContents; {
+	utility := userland.FindProgram(c.runtime.kernel, path.Base(name)) != nil || isShell(name) && c.image.Profile == nil
+	switch described := c.Behavior.ExtraImageFeatures; {
 	case !c.ImageContentsKnown(), c.installedPackages, described != nil && images.ContainsProgram(described.Programs, name):
 		return true
 	case !images.InBinDir(name) && (c.isPathOnVolume(path.Join("/", c.WorkingDir, name)) || c.isPathOnVolume(name) ||
 		c.runtime.machine.Disk().Exists(c.hostPath(name))):
 		return true
-	case c.image.Entry == nil: // an annotation need not list the container's own command or the common tools
+	case c.image.Profile == nil: // an annotation need not list the container's own command or the common tools
 		return utility || slices.Contains(NetworkToolNames(), path.Base(name)) || len(c.Argv) > 0 && c.Argv[0] == name
 	}
 	return c.image.HasProgram(name, utility)
@@ -244,7 +244,7 @@ func (c *Container) findProgram(name string, replacement func(*program.Call) int
 	if images.InBinDir(name) {
 		base = path.Base(name)
 	}
-	switch tools := c.runtime.tools(); {
+	switch tools := c.runtime.extraPrograms(); {
 	case base == "ps":
 		return &program.Program{Name: base, Run: c.runPSCommand}
 	case base == "mount":
@@ -263,7 +263,7 @@ func (c *Container) findProgram(name string, replacement func(*program.Call) int
 
 // FindProgram returns the program for an exec or probe command, or nil if the container has no program with that name.
 func (c *Container) FindProgram(name string) *program.Program {
-	return c.findProgram(name, c.runClientStub)
+	return c.findProgram(name, c.runAsServerClient)
 }
 
 // findMainCommandProgram is like Find, but for programs started by the container's main command.
@@ -287,15 +287,15 @@ func isNetcatListener(argv []string) bool {
 	})
 }
 
-// runClientStub stands in for an unimplemented program by treating it as a client of the container's server, like
+// runAsServerClient stands in for an unimplemented program by treating it as a client of the container's server, like
 // pg_isready. It succeeds unless the server is unresponsive.
-func (c *Container) runClientStub(call *program.Call) int {
+func (c *Container) runAsServerClient(call *program.Call) int {
 	name, last := path.Base(call.Args[0]), strings.ToLower(call.Args[len(call.Args)-1])
 	if c.State == ContainerRunning && !c.IsLiveAt(call.Proc.Now()) {
 		return 1
 	}
 	if text := images.EmbeddedText("$ "+name+" "+last) + images.EmbeddedText("$ "+name); text != "" {
-		call.Printf("%s", c.expandPlaceholders(text, ""))
+		call.Printf("%s", c.expandPagePlaceholders(text, ""))
 		return 0
 	}
 	if c.recordPackageInstall(call.Args) {
@@ -323,13 +323,13 @@ func (c *Container) runUnsimulated(call *program.Call) int {
 	switch {
 	case c.RunsToCompletion:
 		c.recordPackageInstall(call.Args)
-		call.Proc.Sleep(UnsimulatedRunTime)
+		call.Proc.Sleep(UnsimulatedRunDuration)
 		return 0
-	case c.image.Entry != nil && c.image.HasProgram(name, false) && !slices.ContainsFunc(c.image.Layers(),
-		func(e *images.Entry) bool {
-			return images.ContainsProgram(e.Servers, name) || images.ContainsProgram(e.Programs, "*")
+	case c.image.Profile != nil && c.image.HasProgram(name, false) && !slices.ContainsFunc(c.image.Layers(),
+		func(e *images.Profile) bool {
+			return images.ContainsProgram(e.ServerPrograms, name) || images.ContainsProgram(e.Programs, "*")
 		}):
-		return c.runClientStub(call)
+		return c.runAsServerClient(call)
 	}
 	return c.runCommandAsServer(call)
 }
@@ -347,7 +347,7 @@ func (c *Container) runCommandAsServer(call *program.Call) int {
 // listMounts implements the mount command without arguments.
 func (c *Container) listMounts(call *program.Call) int {
 	if len(call.Args) > 1 {
-		return c.runClientStub(call)
+		return c.runAsServerClient(call)
 	}
 	call.Printf("overlay on / type overlay (rw,relatime)\n")
 	for _, m := range c.Mounts {

@@ -20,7 +20,7 @@ type ContainerSummary struct {
 // ContainerSummaries iterates over the machine's containers, in the order in which their pods were first started.
 func (r *Runtime) ContainerSummaries() iter.Seq[ContainerSummary] {
 	return func(yield func(ContainerSummary) bool) {
-		for _, pod := range r.podOrder {
+		for _, pod := range r.podsInCreationOrder {
 			for i, c := range pod.containers { // the containers are ordered newest first
 				again := slices.ContainsFunc(pod.containers[:i], func(newer *Container) bool { return newer.Name == c.Name })
 				if !again && !yield(ContainerSummary{c.Pod, c.Namespace, c.Name, c.State == ContainerRunning, c.Attempt}) {
@@ -34,7 +34,7 @@ func (r *Runtime) ContainerSummaries() iter.Seq[ContainerSummary] {
 // AllContainers returns every container that the runtime knows, newest first within each pod. It backs crictl and kubectl logs.
 func (r *Runtime) AllContainers() []*Container {
 	var all []*Container
-	for _, pod := range r.podOrder {
+	for _, pod := range r.podsInCreationOrder {
 		all = append(all, pod.containers...)
 	}
 	return all
@@ -43,7 +43,7 @@ func (r *Runtime) AllContainers() []*Container {
 // Sandboxes returns every sandbox that the runtime knows, newest first within each pod.
 func (r *Runtime) Sandboxes() []*Sandbox {
 	var all []*Sandbox
-	for _, pod := range r.podOrder {
+	for _, pod := range r.podsInCreationOrder {
 		all = append(all, pod.sandboxes...)
 	}
 	return all
@@ -52,7 +52,7 @@ func (r *Runtime) Sandboxes() []*Sandbox {
 // FindContainer returns the newest container with the given name in a pod, or nil if there is none. An empty name matches any
 // container.
 func (r *Runtime) FindContainer(namespace, pod, name string) *Container {
-	for _, record := range r.podOrder {
+	for _, record := range r.podsInCreationOrder {
 		for _, c := range record.containers {
 			if c.Namespace == namespace && c.Pod == pod && (name == "" || c.Name == name) {
 				return c
@@ -65,7 +65,7 @@ func (r *Runtime) FindContainer(namespace, pod, name string) *Container {
 // CrashPod kills a pod's running containers as an injected fault, and reports whether any were running.
 func (r *Runtime) CrashPod(namespace, pod string) bool {
 	found := false
-	for _, record := range r.podOrder {
+	for _, record := range r.podsInCreationOrder {
 		for _, c := range record.containers {
 			if c.Namespace == namespace && c.Pod == pod && c.State == ContainerRunning {
 				r.kill(c, 137, "")
@@ -90,7 +90,7 @@ func (c *Container) IsLiveAt(t sim.Time) bool {
 // NextProbeResultChange returns the first time after t at which the result of IsReadyAt or IsLiveAt may change by itself. ok is
 // false if there is no such time.
 func (c *Container) NextProbeResultChange(t sim.Time) (at sim.Time, ok bool) {
-	for _, d := range []time.Duration{c.Behavior.ReadyAfter, c.Behavior.UnhealthyAfter, c.serverSpec().imageEntry.UnhealthyAfter} {
+	for _, d := range []time.Duration{c.Behavior.ReadyAfter, c.Behavior.UnhealthyAfter, c.serverSpec().imageProfile.UnhealthyAfter} {
 		if when := c.StartedSimTime.Add(d); d > 0 && when > t && (!ok || when < at) {
 			at, ok = when, true
 		}

@@ -25,11 +25,11 @@ type Program func(p *hardware.Process, argv []string)
 
 // CRILatencies holds the latencies of CRI calls. Each latency is drawn uniformly from its range.
 type CRILatencies struct {
-	Sandbox, Create, Start, Stop, Pull DurationRange
+	RunSandbox, Create, Start, Stop, Pull DurationRange
 }
 
-// ContainerTools provides the programs, such as curl, that containers have in addition to the basic shell utilities.
-type ContainerTools struct {
+// ExtraPrograms provides the programs, such as curl, that containers have in addition to the basic shell utilities.
+type ExtraPrograms struct {
 	Find          func(name string) *program.Program // looks up a tool, returning nil for an unknown name; may itself be nil
 	FindOnHost    func(name string) *program.Program // looks up a program of the host, for chroot
 	ClusterAccess program.Host                       // the tools' interface to the cluster
@@ -42,9 +42,9 @@ type DurationRange struct{ Min, Max time.Duration }
 // A real runtime with a network plugin takes a few tenths of a second to create a sandbox.
 func DefaultCRILatencies() CRILatencies {
 	return CRILatencies{
-		Sandbox: DurationRange{8 * time.Millisecond, 20 * time.Millisecond},
-		Create:  DurationRange{2 * time.Millisecond, 6 * time.Millisecond},
-		Start:   DurationRange{45 * time.Millisecond, 60 * time.Millisecond},
+		RunSandbox: DurationRange{8 * time.Millisecond, 20 * time.Millisecond},
+		Create:     DurationRange{2 * time.Millisecond, 6 * time.Millisecond},
+		Start:      DurationRange{45 * time.Millisecond, 60 * time.Millisecond},
 		// An estimate for a server that closes its listeners and exits; not measured.
 		Stop: DurationRange{20 * time.Millisecond, 120 * time.Millisecond},
 		// An estimate for resolving the digest of an image that is already present (imagePullPolicy Always); not measured.
@@ -64,7 +64,7 @@ type Options struct {
 	Registry *ImageRegistry
 	// IsImageMissing reports whether an image is absent from every registry. If it is nil, all images exist.
 	IsImageMissing func(image string) bool
-	Tools          *ContainerTools // additional programs for containers; may be nil
+	ExtraPrograms  *ExtraPrograms // additional programs for containers; may be nil
 	// OnUnsimulatedProgram, if not nil, is called when a container starts a program that ksim does not simulate.
 	OnUnsimulatedProgram func(*Container)
 	PodCIDR              string       // the address range for this machine's pods, such as 10.244.1.0/24
@@ -98,22 +98,22 @@ type Runtime struct {
 	random              *sim.RandomStream
 	options             Options
 	podCIDR             netip.Prefix
-	usageReadings       *metrics.NodeScrape // the most recent usage readings; nil until they are first requested
+	lastUsageScrape     *metrics.NodeScrape // the most recent usage readings; nil until they are first requested
 	nextPodIPIndex      int
 	podIPsWrappedAround bool // address allocation has wrapped around the pod CIDR at least once
 	idCounter           uint64
 
-	daemon          *hardware.Process // the containerd process; nil if it is not running
-	stateChangedAt  sim.Time          // when the daemon last became ready or exited
-	exitCause       sim.EventID       // the event that caused the daemon's last exit
-	pendingCRICalls []*criCall
-	bootID          string     // the ID of the boot that the known containers belong to
-	bootScope       *sim.Scope // the boot scope whose termination signals a power loss
-	pods            map[types.UID]*podRecord
-	podOrder        []*podRecord // the pods, ordered by the creation of their first sandbox
-	images          map[string]bool
-	subscriptions   []*podChangeSubscription
-	changeCount     uint64
+	daemon              *hardware.Process // the containerd process; nil if it is not running
+	stateChangedAt      sim.Time          // when the daemon last became ready or exited
+	exitCause           sim.EventID       // the event that caused the daemon's last exit
+	pendingCRICalls     []*criCall
+	bootID              string     // the ID of the boot that the known containers belong to
+	bootScope           *sim.Scope // the boot scope whose termination signals a power loss
+	pods                map[types.UID]*podRecord
+	podsInCreationOrder []*podRecord // the pods, ordered by the creation of their first sandbox
+	images              map[string]bool
+	subscriptions       []*podChangeSubscription
+	changeCount         uint64
 }
 
 // metadataStorePath represents containerd's metadata store. If it is missing from the disk, the runtime forgets all earlier
@@ -203,7 +203,7 @@ func (r *Runtime) recoverState() {
 	disk := r.machine.Disk()
 	if !disk.Exists(metadataStorePath) {
 		r.pods = map[types.UID]*podRecord{}
-		r.podOrder = nil
+		r.podsInCreationOrder = nil
 		r.images = map[string]bool{}
 		// on a full disk, the state is simply reset again at the next start
 		_ = disk.WriteFileSync(metadataStorePath, []byte("bolt"))
@@ -213,7 +213,7 @@ func (r *Runtime) recoverState() {
 		return
 	}
 	r.bootID = r.machine.BootID()
-	for _, pod := range r.podOrder {
+	for _, pod := range r.podsInCreationOrder {
 		for _, s := range pod.sandboxes {
 			s.Ready, s.IP = false, ""
 		}
@@ -361,7 +361,7 @@ func (r *Runtime) allocateIP() string {
 }
 
 func (r *Runtime) isIPInUse(ip string) bool {
-	for _, pod := range r.podOrder {
+	for _, pod := range r.podsInCreationOrder {
 		for _, s := range pod.sandboxes {
 			if s.IP == ip {
 				return true

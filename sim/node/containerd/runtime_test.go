@@ -119,7 +119,9 @@ func TestContainersOutliveTheDaemonButNotTheMachine(t *testing.T) {
 func TestInFlightCallFailsWhenDaemonExits(t *testing.T) {
 	b := newFixture(t)
 	var err error
-	b.runOnMachine(func(p *sim.Proc) { _, err = b.runtime.PullImage(p, "image", ContainerBehavior{PullTime: time.Minute}) })
+	b.runOnMachine(func(p *sim.Proc) {
+		_, err = b.runtime.PullImage(p, "image", ContainerBehavior{PullDuration: time.Minute})
+	})
 	b.runFor(time.Second)
 	b.daemon.Exit(137, "fault")
 	b.runFor(time.Second)

@@ -33,7 +33,7 @@ func ErrNoSandbox(id string) error {
 // RunPodSandbox creates and starts a sandbox. Only the identity, network and annotation fields of want are used.
 func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 	s := &want
-	err := r.invokeCRICall(p, r.randomLatency(r.options.Latencies.Sandbox), func() error {
+	err := r.invokeCRICall(p, r.randomLatency(r.options.Latencies.RunSandbox), func() error {
 		if r.machine.Disk().Full() {
 			return fmt.Errorf("rpc error: code = Unknown desc = failed to reserve sandbox name: no space left on device")
 		}
@@ -51,7 +51,7 @@ func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 		if pod == nil {
 			pod = &podRecord{uid: s.PodUID}
 			r.pods[s.PodUID] = pod
-			r.podOrder = append(r.podOrder, pod)
+			r.podsInCreationOrder = append(r.podsInCreationOrder, pod)
 		}
 		pod.sandboxes = append([]*Sandbox{s}, pod.sandboxes...)
 		r.notifySubscribers(s.PodUID)
@@ -110,7 +110,7 @@ func (r *Runtime) RemovePodSandbox(p *sim.Proc, id string) error {
 
 // PodUIDForIP returns the UID of the pod with the given IP address, or "" if there is none.
 func (r *Runtime) PodUIDForIP(address string) types.UID {
-	for _, pod := range r.podOrder {
+	for _, pod := range r.podsInCreationOrder {
 		for _, s := range pod.sandboxes {
 			if s.Ready && s.IP == address {
 				return s.PodUID
@@ -122,16 +122,16 @@ func (r *Runtime) PodUIDForIP(address string) types.UID {
 
 func (r *Runtime) forgetPod(pod *podRecord) {
 	delete(r.pods, pod.uid)
-	for i, other := range r.podOrder {
+	for i, other := range r.podsInCreationOrder {
 		if other == pod {
-			r.podOrder = append(r.podOrder[:i:i], r.podOrder[i+1:]...)
+			r.podsInCreationOrder = append(r.podsInCreationOrder[:i:i], r.podsInCreationOrder[i+1:]...)
 			return
 		}
 	}
 }
 
 func (r *Runtime) sandbox(id string) (*Sandbox, *podRecord) {
-	for _, pod := range r.podOrder {
+	for _, pod := range r.podsInCreationOrder {
 		if s := pod.sandbox(id); s != nil {
 			return s, pod
 		}
@@ -175,8 +175,8 @@ func (r *Runtime) Pods() ([]PodStatus, error) {
 	if r.daemon == nil {
 		return nil, ErrUnavailable
 	}
-	all := make([]PodStatus, 0, len(r.podOrder))
-	for _, pod := range r.podOrder {
+	all := make([]PodStatus, 0, len(r.podsInCreationOrder))
+	for _, pod := range r.podsInCreationOrder {
 		all = append(all, PodStatus{pod.uid, pod.sandboxes, pod.containers})
 	}
 	return all, nil

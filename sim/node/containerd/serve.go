@@ -64,12 +64,12 @@ func (c *Container) podIP() string {
 
 // socket returns the listening socket that a SYN reaches at a pod address. An empty address means the machine's own,
 // where host-network pods listen.
-func (r *Runtime) socket(address string, port int) (s hardware.Socket, known bool) {
+func (r *Runtime) socket(address string, port int) (s hardware.ListeningSocket, known bool) {
 	known = address == ""
 	if r.bootID != r.machine.BootID() { // pods from before the reboot no longer exist
 		return s, known
 	}
-	for _, pod := range r.podOrder {
+	for _, pod := range r.podsInCreationOrder {
 		for _, sandbox := range pod.sandboxes {
 			if !sandbox.Ready || sandbox.IP != address || sandbox.HostNetwork != (address == "") {
 				continue
@@ -84,12 +84,12 @@ func (r *Runtime) socket(address string, port int) (s hardware.Socket, known boo
 }
 
 // socket returns the container's listening socket, creating it on first use.
-func (c *Container) socket() hardware.Socket {
+func (c *Container) socket() hardware.ListeningSocket {
 	if c.server == nil {
 		c.server = hardware.NewServer(c.handleRequest)
-		c.sockets = c.runtime.machine.NewSockets(c.scope)
+		c.sockets = c.runtime.machine.NewSocketSet(c.scope)
 	}
-	return hardware.Socket{Owner: c.sockets, Accept: c.server.Accept}
+	return hardware.ListeningSocket{Owner: c.sockets, Accept: c.server.Accept}
 }
 
 // handleRequest responds to a request. If the container hangs, the request gets no response.

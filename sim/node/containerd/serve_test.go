@@ -73,7 +73,7 @@ func TestServerThatHangsAcceptsAndDoesNotAnswer(t *testing.T) {
 
 func TestServerServesUntilItHasStopped(t *testing.T) {
 	b := newFixture(t)
-	c := b.startContainer(ContainerConfig{Behavior: ContainerBehavior{StopTime: 4 * time.Second, HasStopTime: true}})
+	c := b.startContainer(ContainerConfig{Behavior: ContainerBehavior{StopDuration: 4 * time.Second, HasStopDuration: true}})
 	b.machine.Scope().After(0, "SIGTERM", func() { b.runtime.terminate(c) })
 	require.NoError(t, b.request("80"))
 	require.True(t, c.Stopping)

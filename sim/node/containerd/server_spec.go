@@ -17,8 +17,8 @@ import (
 
 // serverSpec describes the ports and paths that a container's server serves. Probes, Services and commands all use it.
 type serverSpec struct {
-	images.Contents
-	imageEntry       *images.Entry // the image table entry; empty if the container runs a different program
+	images.Features
+	imageProfile     *images.Profile // the image table entry; empty if the container runs a different program
 	argv             []string
 	documentRoot     string // the document root; "" if the server serves no files
 	servesAnyPath    bool   // the server's paths are unknown, so it responds to all of them
@@ -35,33 +35,33 @@ func (c *Container) serverSpec() *serverSpec {
 
 // serverSpecFor determines what the given command would serve in the container.
 func (c *Container) serverSpecFor(argv []string) *serverSpec {
-	o := &serverSpec{imageEntry: &images.Entry{}, argv: argv}
-	image, described := images.Find(c.Image, argv), c.Behavior.ServedContents
+	o := &serverSpec{imageProfile: &images.Profile{}, argv: argv}
+	image, described := images.Find(c.Image, argv), c.Behavior.ExtraImageFeatures
 	switch {
 	case len(argv) > 0 && isNetcatListener(argv):
-		o.Paths = []string{"/*"}
+		o.URLPaths = []string{"/*"}
 		for _, word := range argv {
 			if port, err := strconv.Atoi(word); err == nil {
-				o.TCP = append(o.TCP, port)
+				o.TCPPorts = append(o.TCPPorts, port)
 			}
 		}
-	case image.Entry == nil || !c.runsImageDefaultServer(image, argv):
+	case image.Profile == nil || !c.runsImageDefaultServer(image, argv):
 		o.servesAnyPath = described == nil
 	default:
-		o.imageEntry, o.Contents = image.Entry, image.Contents
-		o.documentRoot = cmp.Or(c.flagOrEnvValue(argv, image.DocumentRootSources...), image.DocumentRoot)
-		address := c.flagOrEnvValue(argv, image.PortSources...)
+		o.imageProfile, o.Features = image.Profile, image.Features
+		o.documentRoot = cmp.Or(c.flagOrEnvValue(argv, image.DocumentRootFlagsAndVars...), image.DocumentRoot)
+		address := c.flagOrEnvValue(argv, image.PortFlagsAndVars...)
 		if port, err := strconv.Atoi(address[strings.LastIndex(address, ":")+1:]); err == nil {
-			o.TCP = []int{port}
+			o.TCPPorts = []int{port}
 		}
-		o.servesAnyPath = described == nil && (image.UnknownPorts || c.hasCustomConfig(image.Entry))
+		o.servesAnyPath = described == nil && (image.PortsDependOnArgs || c.hasCustomConfig(image.Profile))
 	}
 	if described != nil {
-		o.TCP, o.UDP = slices.Concat(o.TCP, described.TCP), slices.Concat(o.UDP, described.UDP)
-		o.Paths = slices.Concat(o.Paths, described.Paths)
+		o.TCPPorts, o.UDPPorts = slices.Concat(o.TCPPorts, described.TCPPorts), slices.Concat(o.UDPPorts, described.UDPPorts)
+		o.URLPaths = slices.Concat(o.URLPaths, described.URLPaths)
 	}
-	if o.servesAnyPath || described != nil && len(o.TCP)+len(o.UDP) == 0 {
-		o.TCP, o.UDP = slices.Concat(o.TCP, c.Ports, c.ProbedPorts), slices.Concat(o.UDP, c.UDPPorts)
+	if o.servesAnyPath || described != nil && len(o.TCPPorts)+len(o.UDPPorts) == 0 {
+		o.TCPPorts, o.UDPPorts = slices.Concat(o.TCPPorts, c.Ports, c.ProbedPorts), slices.Concat(o.UDPPorts, c.UDPPorts)
 		o.listensOnAnyPort = len(c.Ports)+len(c.UDPPorts) == 0 // a pod does not have to declare its ports
 	}
 	return o
@@ -69,7 +69,7 @@ func (c *Container) serverSpecFor(argv []string) *serverSpec {
 
 // runsImageDefaultServer reports whether a command starts the server that the image table describes.
 func (c *Container) runsImageDefaultServer(image images.Image, argv []string) bool {
-	if len(argv) > 0 && images.ContainsProgram(image.Servers, argv[0]) {
+	if len(argv) > 0 && images.ContainsProgram(image.ServerPrograms, argv[0]) {
 		return true
 	}
 	return c.shellProcess == nil && !image.HasShell && c.usesEntrypoint()
@@ -77,14 +77,14 @@ func (c *Container) runsImageDefaultServer(image images.Image, argv []string) bo
 
 // usesEntrypoint reports whether the container runs its image's default entrypoint, with or without arguments.
 func (c *Container) usesEntrypoint() bool {
-	return len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || c.ArgsOnly && (c.image.Entry == nil || !c.image.HasShell)
+	return len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || c.ArgvOmitsCommand && (c.image.Profile == nil || !c.image.HasShell)
 }
 
 // hasCustomConfig reports whether the pod gives a known server its own configuration, which ksim does not parse.
-func (c *Container) hasCustomConfig(e *images.Entry) bool {
+func (c *Container) hasCustomConfig(e *images.Profile) bool {
 	command := strings.Join(c.Argv, " ")
 	return strings.Contains(command, ".conf") || strings.Contains(command, "--config") ||
-		slices.ContainsFunc(e.Config, func(dir string) bool { return c.overlapsVolumeMount(dir) || strings.Contains(command, dir) })
+		slices.ContainsFunc(e.ConfigPaths, func(dir string) bool { return c.overlapsVolumeMount(dir) || strings.Contains(command, dir) })
 }
 
 // flagOrEnvValue returns the value of the first of the named flags (-name) or environment variables ($NAME) that is set, or
@@ -110,26 +110,26 @@ func (c *Container) flagOrEnvValue(argv []string, names ...string) string {
 
 // listensOn reports whether the server listens on a port. declared is false if ksim only assumes that it does.
 func (o *serverSpec) listensOn(port int, udp bool) (listens, declared bool) {
-	declared = udp && slices.Contains(o.UDP, port) || !udp && slices.Contains(o.TCP, port)
+	declared = udp && slices.Contains(o.UDPPorts, port) || !udp && slices.Contains(o.TCPPorts, port)
 	return declared || o.listensOnAnyPort, declared
 }
 
 // SupportsProtocol reports whether the container's server may support a protocol: http, https or grpc.
 func (c *Container) SupportsProtocol(protocol string) bool {
 	o := c.serverSpec()
-	if o.imageEntry.Name == "" || o.servesAnyPath || c.Behavior.ServedContents != nil {
+	if o.imageProfile.Name == "" || o.servesAnyPath || c.Behavior.ExtraImageFeatures != nil {
 		return true
 	}
-	return slices.Contains(o.imageEntry.Protocols, protocol) || o.imageEntry.Protocols == nil && protocol == "http"
+	return slices.Contains(o.imageProfile.Protocols, protocol) || o.imageProfile.Protocols == nil && protocol == "http"
 }
 
 // HTTPPage is a server's response to a GET request. It implements hardware.HTTPResponse.
 type HTTPPage struct {
-	Status          int // the HTTP status; 0 if the server does not speak HTTP and closes the connection
-	Body            string
-	ContentType     string // the Content-Type header; "" if there is none
-	ServerHeader    string // the Server header; "" if there is none
-	AssumedForImage string // the image name if ksim only assumes this response; "" otherwise
+	Status         int // the HTTP status; 0 if the server does not speak HTTP and closes the connection
+	Body           string
+	ContentType    string // the Content-Type header; "" if there is none
+	ServerHeader   string // the Server header; "" if there is none
+	UnmodeledImage string // the image name if ksim only assumes this response; "" otherwise
 	// the responding image's name without registry and tag, which shows users which application answered
 	RespondingImage string
 }
@@ -145,22 +145,22 @@ const (
 // responseCache holds the last page that a container served. A traffic probe requests the same path many times per
 // second.
 type responseCache struct {
-	path             string
-	page             *HTTPPage
-	invalidatingFile string // the cached page is valid only while this host file does not exist; "" if it depends on no file
-	uncacheable      bool   // the page must be rendered again for each request
+	path                 string
+	page                 *HTTPPage
+	validWhileFileAbsent string // the cached page is valid only while this host file does not exist; "" if it depends on no file
+	uncacheable          bool   // the page must be rendered again for each request
 }
 
 // ServeGET returns the response to a GET request for a path. The caller must not modify it.
 func (c *Container) ServeGET(requestPath string) *HTTPPage {
 	if last := &c.cachedResponse; last.page != nil && last.path == requestPath && !last.uncacheable {
-		if _, err := c.runtime.machine.Disk().Read(last.invalidatingFile); err != nil {
+		if _, err := c.runtime.machine.Disk().Read(last.validWhileFileAbsent); err != nil {
 			return last.page
 		}
 	}
 	c.cachedResponse = responseCache{path: requestPath}
 	page := c.renderHTTPPage("/" + strings.TrimPrefix(requestPath, "/"))
-	page.RespondingImage, page.ServerHeader = path.Base(c.image.Repository), c.expandPlaceholders(c.serverSpec().imageEntry.ServerHeader, "")
+	page.RespondingImage, page.ServerHeader = path.Base(c.image.Repository), c.expandPagePlaceholders(c.serverSpec().imageProfile.ServerHeader, "")
 	c.cachedResponse.page = page
 	return page
 }
@@ -173,20 +173,20 @@ func (c *Container) renderHTTPPage(requestPath string) *HTTPPage {
 			return page
 		}
 	}
-	c.cachedResponse.uncacheable = c.cachedResponse.uncacheable || o.imageEntry.UnhealthyAfter > 0
+	c.cachedResponse.uncacheable = c.cachedResponse.uncacheable || o.imageProfile.UnhealthyAfter > 0
 	switch {
 	case !c.SupportsProtocol("http"):
 		return &HTTPPage{}
-	case o.imageEntry.UnhealthyAfter > 0 && file == "/healthz" && c.runtime.kernel.Now().Sub(c.StartedSimTime) >= o.imageEntry.UnhealthyAfter:
+	case o.imageProfile.UnhealthyAfter > 0 && file == "/healthz" && c.runtime.kernel.Now().Sub(c.StartedSimTime) >= o.imageProfile.UnhealthyAfter:
 		return &HTTPPage{Status: 500, ContentType: contentTypePlainText, Body: "error"}
-	case o.imageEntry.IndexPage == "netexec":
+	case o.imageProfile.IndexPage == "netexec":
 		return c.serveAgnhostNetexec(file, query)
 	case o.ServesPath(file), file == "/" && o.documentRoot == "" && !o.servesAnyPath:
-		return &HTTPPage{Status: 200, ContentType: contentTypePlainText, Body: c.expandPlaceholders(images.EmbeddedText(o.imageEntry.IndexPage), requestPath)}
+		return &HTTPPage{Status: 200, ContentType: contentTypePlainText, Body: c.expandPagePlaceholders(images.EmbeddedText(o.imageProfile.IndexPage), requestPath)}
 	case o.servesAnyPath:
-		return &HTTPPage{Status: 200, AssumedForImage: c.Image}
-	case o.imageEntry.NotFoundPage != "":
-		return &HTTPPage{Status: 404, ContentType: contentTypeHTML, Body: c.expandPlaceholders(images.EmbeddedText(o.imageEntry.NotFoundPage), requestPath)}
+		return &HTTPPage{Status: 200, UnmodeledImage: c.Image}
+	case o.imageProfile.NotFoundPage != "":
+		return &HTTPPage{Status: 404, ContentType: contentTypeHTML, Body: c.expandPagePlaceholders(images.EmbeddedText(o.imageProfile.NotFoundPage), requestPath)}
 	}
 	return &HTTPPage{Status: 404, ContentType: contentTypePlainText, Body: "404 page not found\n"}
 }
@@ -201,19 +201,19 @@ func (c *Container) staticFileResponse(root, file string) *HTTPPage {
 	if c.overlapsVolumeMount(root) {
 		c.unpackImageFiles()
 	}
-	c.cachedResponse.invalidatingFile = c.hostPath(at)
-	text, err := c.runtime.machine.Disk().ReadFile(c.cachedResponse.invalidatingFile)
+	c.cachedResponse.validWhileFileAbsent = c.hostPath(at)
+	text, err := c.runtime.machine.Disk().ReadFile(c.cachedResponse.validWhileFileAbsent)
 	if !c.imageUnpacked && slices.Contains(c.imageFiles(), at) {
-		text, err = []byte(c.expandPlaceholders(c.image.FileText(at), "")), nil
+		text, err = []byte(c.expandPagePlaceholders(c.image.FileText(at), "")), nil
 	}
-	switch missing := c.serverSpec().imageEntry.NotFoundPage; {
+	switch missing := c.serverSpec().imageProfile.NotFoundPage; {
 	case err == nil:
 		c.cachedResponse.uncacheable = true
 		kind := map[string]string{".html": contentTypeHTML, ".json": "application/json", ".txt": "text/plain"}[path.Ext(at)]
 		return &HTTPPage{Status: 200, ContentType: kind, Body: string(text)}
 	case file == "/" && missing == "nginx-404" && !c.serverSpec().servesAnyPath: // nginx does not list directories
 		return &HTTPPage{Status: 403, ContentType: contentTypeHTML,
-			Body: strings.ReplaceAll(c.expandPlaceholders(images.EmbeddedText(missing), ""), "404 Not Found", "403 Forbidden")}
+			Body: strings.ReplaceAll(c.expandPagePlaceholders(images.EmbeddedText(missing), ""), "404 Not Found", "403 Forbidden")}
 	}
 	return nil
 }
@@ -234,9 +234,9 @@ func (c *Container) serveAgnhostNetexec(file, query string) *HTTPPage {
 	return page
 }
 
-// expandPlaceholders substitutes placeholders such as {pod} in a text from the image table.
-func (c *Container) expandPlaceholders(text, requestPath string) string {
-	if !strings.Contains(text, "{") || c.image.Entry == nil {
+// expandPagePlaceholders substitutes placeholders such as {pod} in a text from the image table.
+func (c *Container) expandPagePlaceholders(text, requestPath string) string {
+	if !strings.Contains(text, "{") || c.image.Profile == nil {
 		return text
 	}
 	version, _, _ := strings.Cut(c.image.Tag, "-")
@@ -244,8 +244,8 @@ func (c *Container) expandPlaceholders(text, requestPath string) string {
 		version = c.image.Version
 	}
 	port := ""
-	if len(c.image.TCP) > 0 {
-		port = strconv.Itoa(c.image.TCP[0])
+	if len(c.image.TCPPorts) > 0 {
+		port = strconv.Itoa(c.image.TCPPorts[0])
 	}
 	return strings.NewReplacer("{pod}", c.Pod, "{ip}", c.podIP(), "{path}", requestPath, "{version}", version,
 		"{port}", port, "{tag}", strings.TrimPrefix(strings.Replace(c.image.Tag, "latest", "1.0", 1), "v"),

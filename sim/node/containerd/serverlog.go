@@ -18,11 +18,11 @@ const maxLoggedRequests = 10_000
 // writeStartupLog writes the first lines of a server's log. It runs when the log is first needed, because most logs are
 // never read.
 func (c *Container) writeStartupLog() {
-	if len(c.Log) > 0 || c.shellProcess != nil || c.image.Entry == nil || c.StartedSimTime == 0 {
+	if len(c.Log) > 0 || c.shellProcess != nil || c.image.Profile == nil || c.StartedSimTime == 0 {
 		return
 	}
 	text := strings.ReplaceAll(images.EmbeddedText("log "+c.image.Name), "{date}", c.StartedAt.UTC().Format("2006/01/02 15:04:05"))
-	for line := range strings.Lines(c.expandPlaceholders(text, "")) {
+	for line := range strings.Lines(c.expandPagePlaceholders(text, "")) {
 		c.Log = append(c.Log, LogLine{At: c.StartedAt, Text: strings.TrimSuffix(line, "\n")})
 	}
 }
@@ -31,7 +31,7 @@ func (c *Container) writeStartupLog() {
 func (c *Container) reply(call *hardware.Call) {
 	page := c.responseFor(call.Request)
 	r, ok := call.Request.(*api.Request)
-	if ok && c.image.Entry != nil && len(c.Log) < maxLoggedRequests &&
+	if ok && c.image.Profile != nil && len(c.Log) < maxLoggedRequests &&
 		(strings.HasPrefix(r.UserAgent, "curl") || strings.HasPrefix(r.UserAgent, "Wget")) {
 		if text := images.EmbeddedText("access " + c.image.Name); text != "" {
 			c.writeStartupLog()

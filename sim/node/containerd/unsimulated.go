@@ -20,13 +20,13 @@ import (
 	"ksim/sim/userland/shellutils"
 )
 
-// UnsimulatedRunTime is how long an unsimulated program runs in an init container or Job container. The value is a
+// UnsimulatedRunDuration is how long an unsimulated program runs in an init container or Job container. The value is a
 // heuristic.
-const UnsimulatedRunTime = 2 * time.Second
+const UnsimulatedRunDuration = 2 * time.Second
 
-// UnsimulatedWarnings returns one warning for each container that must run to completion but uses programs that ksim
+// UnsimulatedProgramWarnings returns one warning for each container that must run to completion but uses programs that ksim
 // does not simulate. job is true if the pod belongs to a Job. Containers with a behavior annotation are skipped.
-func UnsimulatedWarnings(annotations map[string]string, spec *corev1.PodSpec, job bool) (notes []string) {
+func UnsimulatedProgramWarnings(annotations map[string]string, spec *corev1.PodSpec, job bool) (notes []string) {
 	check := func(list string, containers []corev1.Container, ends func(*corev1.Container) bool) {
 		for i := range containers {
 			c := &containers[i]
@@ -35,7 +35,7 @@ func UnsimulatedWarnings(annotations map[string]string, spec *corev1.PodSpec, jo
 			}
 			if what := UnsimulatedPrograms(commandOf(c)); what != "" {
 				notes = append(notes, fmt.Sprintf("ksim does not run %s of the %s %s: it is assumed to end with status 0 after %s",
-					what, list, c.Name, UnsimulatedRunTime))
+					what, list, c.Name, UnsimulatedRunDuration))
 			}
 		}
 	}
@@ -65,27 +65,27 @@ func PodTemplateOf(obj any) *corev1.PodTemplateSpec {
 	return nil
 }
 
-// UnknownServerImages returns the images in a pod whose responses ksim has to assume: the pod declares or probes ports
+// UnmodeledServerImages returns the images in a pod whose responses ksim has to assume: the pod declares or probes ports
 // for them, but neither the image table nor an annotation says what they serve.
-func UnknownServerImages(annotations map[string]string, spec *corev1.PodSpec) (list []string) {
+func UnmodeledServerImages(annotations map[string]string, spec *corev1.PodSpec) (list []string) {
 	for i := range spec.Containers {
 		c := &spec.Containers[i]
 		asked := len(c.Ports) > 0
 		for _, probe := range [...]*corev1.Probe{c.LivenessProbe, c.ReadinessProbe, c.StartupProbe} {
 			asked = asked || probe != nil && probe.Exec == nil
 		}
-		if !asked || images.Find(c.Image, nil).Entry != nil || UnsimulatedPrograms(commandOf(c)) == "" {
+		if !asked || images.Find(c.Image, nil).Profile != nil || UnsimulatedPrograms(commandOf(c)) == "" {
 			continue
 		}
-		if b, _ := BehaviorOf(annotations, c.Name); b.ServedContents == nil { // the kubelet reports an invalid annotation
+		if b, _ := BehaviorOf(annotations, c.Name); b.ExtraImageFeatures == nil { // the kubelet reports an invalid annotation
 			list = append(list, c.Image)
 		}
 	}
 	return list
 }
 
-// UnknownServerWarning returns the warning for an image whose responses ksim has to assume.
-func UnknownServerWarning(image string) string {
+// UnmodeledServerWarning returns the warning for an image whose responses ksim has to assume.
+func UnmodeledServerWarning(image string) string {
 	return "ksim does not know what " + image + " serves: it answers every path of the ports that its pod names; to " +
 		"change that, annotate the pod with " + AnnotationPrefix + `CONTAINER: "ports=8080 paths=/healthz"`
 }
@@ -186,10 +186,10 @@ func (r *ImageRegistry) SimulationWarningsFor(obj api.Object) []string {
 		return nil
 	}
 	res := api.ResourceOf(obj)
-	list := UnsimulatedWarnings(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
-	for _, image := range UnknownServerImages(t.Annotations, &t.Spec) {
+	list := UnsimulatedProgramWarnings(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
+	for _, image := range UnmodeledServerImages(t.Annotations, &t.Spec) {
 		if r.MarkImageWarned(image) {
-			list = append(list, UnknownServerWarning(image))
+			list = append(list, UnmodeledServerWarning(image))
 		}
 	}
 	return list

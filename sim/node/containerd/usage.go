@@ -70,8 +70,8 @@ var idleUsageByImage = map[string]ResourceUsage{
 
 // cpuUsageMeter tracks a container's CPU usage.
 type cpuUsageMeter struct {
-	requestCost           time.Duration         // CPU time per request
-	requestCPU            time.Duration         // total CPU time spent on requests
+	cpuPerRequest         time.Duration         // CPU time per request
+	totalRequestCPU       time.Duration         // total CPU time spent on requests
 	busyUntil             sim.Time              // when the container will have finished all queued requests
 	quotaPeriodIndex      int64                 // the index of the quota period that contains busyUntil
 	usedInPeriod          time.Duration         // CPU time used in that quota period by busyUntil
@@ -160,12 +160,12 @@ func (c *Container) delayRequestForCPU(call *hardware.Call) bool {
 	if c.customHandler != nil && c.customHandler(call) {
 		return true
 	}
-	if m.requestCPU == 0 {
-		m.requestCost = c.resourceUsage().CPUPerRequest
+	if m.totalRequestCPU == 0 {
+		m.cpuPerRequest = c.resourceUsage().CPUPerRequest
 	}
-	cost := m.requestCost
+	cost := m.cpuPerRequest
 	if cost == 0 {
-		m.requestCPU += defaultCPUPerRequest
+		m.totalRequestCPU += defaultCPUPerRequest
 		return false
 	}
 	now, quota := c.runtime.kernel.Now(), cpuQuotaPeriod
@@ -191,7 +191,7 @@ func (c *Container) delayRequestForCPU(call *hardware.Call) bool {
 	}
 	m.busyUntil = c.StartedSimTime.Add(at)
 	c.scope.At(m.busyUntil, "answer", func() {
-		m.requestCPU += cost
+		m.totalRequestCPU += cost
 		c.reply(call)
 	})
 	return true
@@ -223,14 +223,14 @@ func (m *cpuUsageMeter) addBusyLoopCPU(now sim.Time, milliCores int64) {
 	m.busyLoopCPU, m.busyLoopsCountedUntil = m.busyLoopCPU+min(used, now.Sub(since)/1000*time.Duration(milliCores)), now
 }
 
-// usageReading returns the container's usage counters on a machine whose CPU capacity is milliCores.
-func (c *Container) usageReading(milliCores int64) metrics.UsageSample {
+// sampleResourceUsage returns the container's usage counters on a machine whose CPU capacity is milliCores.
+func (c *Container) sampleResourceUsage(milliCores int64) metrics.UsageSample {
 	now, load := c.runtime.kernel.Now(), c.resourceUsage()
 	if limit := c.Limits.Cpu().MilliValue(); limit > 0 {
 		milliCores = min(milliCores, limit)
 	}
 	steady := min(load.MilliCPU, milliCores)
-	cpu := c.cpuMeter.requestCPU + now.Sub(c.StartedSimTime)/1000*time.Duration(steady)
+	cpu := c.cpuMeter.totalRequestCPU + now.Sub(c.StartedSimTime)/1000*time.Duration(steady)
 	c.cpuMeter.addBusyLoopCPU(now, milliCores-steady)
 	cpu += c.cpuMeter.busyLoopCPU
 	if limit := c.Limits.Memory().Value(); limit > 0 {
@@ -252,23 +252,23 @@ func (r *Runtime) MemoryUsed() int64 {
 	}
 	for _, c := range r.AllContainers() {
 		if c.State == ContainerRunning {
-			memory += c.usageReading(0).Memory
+			memory += c.sampleResourceUsage(0).Memory
 		}
 	}
 	return memory
 }
 
-// UsageReadings returns the usage counters of all running containers and of the machine, whose capacity is given. The
+// ScrapeResourceUsage returns the usage counters of all running containers and of the machine, whose capacity is given. The
 // machine's counter starts at the first call, and each call adds the containers' usage since the previous one.
-func (r *Runtime) UsageReadings(capacity corev1.ResourceList) *metrics.NodeScrape {
+func (r *Runtime) ScrapeResourceUsage(capacity corev1.ResourceList) *metrics.NodeScrape {
 	now, cores := r.kernel.Now(), capacity.Cpu().MilliValue()
-	last := cmp.Or(r.usageReadings, &metrics.NodeScrape{ScrapeTime: now, Node: metrics.UsageSample{StartTime: now}})
+	last := cmp.Or(r.lastUsageScrape, &metrics.NodeScrape{ScrapeTime: now, Node: metrics.UsageSample{StartTime: now}})
 	next := &metrics.NodeScrape{ScrapeTime: now, NodeClockTime: r.machine.Clock().Now(), Node: last.Node}
 	passed := now.Sub(last.ScrapeTime) / 1000
 	used, memory := passed*time.Duration(systemResourceUsage.MilliCPU), systemResourceUsage.Memory
 	for _, c := range r.AllContainers() {
 		if c.State == ContainerRunning {
-			one := c.usageReading(cores)
+			one := c.sampleResourceUsage(cores)
 			used = used + one.CPU - c.cpuMeter.reportedCPU
 			memory = memory + one.Memory
 			c.cpuMeter.reportedCPU = one.CPU
@@ -277,7 +277,7 @@ func (r *Runtime) UsageReadings(capacity corev1.ResourceList) *metrics.NodeScrap
 	}
 	next.Node.CPU += min(used, passed*time.Duration(cores))
 	next.Node.Memory = min(memory, capacity.Memory().Value())
-	r.usageReadings = next
+	r.lastUsageScrape = next
 	return next
 }
 

@@ -27,7 +27,7 @@ func isShell(name string) bool {
 // simulatedCommand returns the command that the simulated userland runs in the container. It returns nil if ksim does
 // not simulate the container's program, as is the case for most images.
 func (c *Container) simulatedCommand() []string {
-	if len(c.Argv) == 0 && c.image.Entry != nil && c.image.HasShell {
+	if len(c.Argv) == 0 && c.image.Profile != nil && c.image.HasShell {
 		return []string{"sh"}
 	}
 	if len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || !c.CanSimulateCommand(c.Argv) {
@@ -41,7 +41,7 @@ func (c *Container) runMain(argv []string) {
 	r, log := c.runtime, &logWriter{container: c}
 	switch {
 	case !c.Stdin:
-		c.stdin = program.TextPipe("")
+		c.stdin = program.NewPipeFromText("")
 	case c.TTY:
 		c.stdin = program.NewTTY(log)
 		c.stdin.TTY().Interrupt = c.Interrupt
@@ -133,10 +133,10 @@ func inlineScript(argv []string) (script string, found bool) {
 // Environment returns the initial environment of a new process in the container.
 func (c *Container) Environment() *program.Environment {
 	c.unpackImageFiles()
-	env := program.NewEnvironment(c.runtime.tools().ClusterAccess, c.runtime.machine)
-	env.HostPath = c.hostPath
+	env := program.NewEnvironment(c.runtime.extraPrograms().ClusterAccess, c.runtime.machine)
+	env.ContainerToHostPath = c.hostPath
 	env.Dir = path.Join("/", c.WorkingDir)
-	env.BusyBox = c.image.UsesBusyBox()
+	env.UsesBusyBox = c.image.UsesBusyBox()
 	env.PodIP, env.User = c.podIP(), c.User
 	clear(env.Vars)
 	if c.Env != nil {
@@ -148,11 +148,11 @@ func (c *Container) Environment() *program.Environment {
 	return env
 }
 
-func (r *Runtime) tools() ContainerTools {
-	if r.options.Tools == nil {
-		return ContainerTools{}
+func (r *Runtime) extraPrograms() ExtraPrograms {
+	if r.options.ExtraPrograms == nil {
+		return ExtraPrograms{}
 	}
-	return *r.options.Tools
+	return *r.options.ExtraPrograms
 }
 
 // logWriter appends a container's output to its log, line by line.
@@ -216,7 +216,7 @@ func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Proc
 func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, timeout time.Duration) (e ExecResult, ok bool) {
 	var out, errs bytes.Buffer
 	done := sim.NewFuture[int]()
-	process := c.Spawn(argv, program.Streams{Stdin: program.TextPipe(stdin), Stdout: &out, Stderr: &errs})
+	process := c.Spawn(argv, program.Streams{Stdin: program.NewPipeFromText(stdin), Stdout: &out, Stderr: &errs})
 	process.Wait(p.Scope(), func(status hardware.ExitStatus) { done.Resolve(status.Code, nil) })
 	status, err := done.Await(p, timeout)
 	if err != nil {
@@ -230,18 +230,18 @@ func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, timeout time.
 func (c *Container) ExecProbe(p *sim.Proc, argv []string, timeout time.Duration) (e ExecResult, ok bool) {
 	e, ok = c.Exec(p, argv, "", timeout)
 	switch command := strings.Join(argv, " "); {
-	case !ok || !c.runsUnmodeledServer() || isIndependentOfServers(argv):
+	case !ok || !c.runsUnmodeledServer() || cannotContactServers(argv):
 	case e.Status == 0:
-		c.passedProbes = append(c.passedProbes, command)
-	case !slices.Contains(c.passedProbes, command) && c.IsLiveAt(p.Now()):
+		c.passedExecProbes = append(c.passedExecProbes, command)
+	case !slices.Contains(c.passedExecProbes, command) && c.IsLiveAt(p.Now()):
 		e = ExecResult{}
 	}
 	return e, ok
 }
 
-// isIndependentOfServers reports whether a command's result cannot depend on a server, because it mentions no file and no
+// cannotContactServers reports whether a command's result cannot depend on a server, because it mentions no file and no
 // program that could contact one.
-func isIndependentOfServers(argv []string) bool {
+func cannotContactServers(argv []string) bool {
 	text := strings.Join(argv[1:], " ")
 	asks := func(tool string) bool { return path.Base(argv[0]) == tool || strings.Contains(text, tool+" ") }
 	return UnsimulatedPrograms(argv) == "" && !strings.ContainsAny(text, "/$") && !slices.ContainsFunc(NetworkToolNames(), asks)
@@ -254,13 +254,13 @@ func (c *Container) runsUnmodeledServer() bool {
 
 // chroot runs a command or a shell with the machine's files and programs. No other root directory is supported.
 func (c *Container) chroot(call *program.Call) int {
-	tools := c.runtime.tools()
+	tools := c.runtime.extraPrograms()
 	switch {
 	case len(call.Args) < 2:
 		return call.Failf(1, "chroot: missing operand")
-	case !call.Env.IsDir(call.Env.Path(call.Args[1])):
+	case !call.Env.IsDir(call.Env.PathOnMachine(call.Args[1])):
 		return call.Failf(1, "chroot: cannot change root directory to '%s': No such file or directory", call.Args[1])
-	case call.Env.Path(call.Args[1]) != "/" || tools.FindOnHost == nil:
+	case call.Env.PathOnMachine(call.Args[1]) != "/" || tools.FindOnHost == nil:
 		return call.Failf(1, "chroot: only a volume with the machine's / is modelled by ksim as a new root")
 	}
 	env, argv := program.NewEnvironment(tools.ClusterAccess, c.runtime.machine), slices.Clone(call.Args[2:])
@@ -274,7 +274,7 @@ func (c *Container) chroot(call *program.Call) int {
 		argv[0] = path.Base(argv[0])
 	}
 	if len(argv) == 1 && isShell(argv[0]) && call.Stdin.IsTerminal() {
-		call.NestedLogin = &program.Login{Env: env, FindProgram: tools.FindOnHost, IsAlive: func() bool { return c.State == ContainerRunning }}
+		call.OpenedNestedShell = &program.NestedShell{Env: env, FindProgram: tools.FindOnHost, IsAlive: func() bool { return c.State == ContainerRunning }}
 		return 0
 	}
 	return bash.New(env, tools.FindOnHost).Execute(call.Proc, env, argv, call.Streams)

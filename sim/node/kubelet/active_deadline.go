@@ -39,14 +39,14 @@ func (c *podStatusBuilder) failIfPastDeadline(s *corev1.PodStatus) bool {
 
 // scheduleDeadlineSync schedules a sync for the sync loop's first tick after the pod's active deadline.
 func (w *podWorker) scheduleDeadlineSync(pod *corev1.Pod) {
-	at, ok := activeDeadline(pod, w.kubelet.status.get(w.uid))
+	at, ok := activeDeadline(pod, w.kubelet.statusManager.get(w.uid))
 	if !ok {
 		return
 	}
 	kl := w.kubelet
 	w.deadlineTimer.Stop()
 	left := max(at.Sub(kl.machine.Clock().Now()), 0)
-	w.deadlineTimer = kl.scope.At(nextTick(kl.syncLoopStartTime, kl.kernel.Now().Add(left), syncTickerPeriod), "active deadline", func() {
+	w.deadlineTimer = kl.scope.At(tickAtOrAfter(kl.syncLoopStartTime, kl.kernel.Now().Add(left), syncTickerPeriod), "active deadline", func() {
 		if pod := w.desiredPod(); pod != nil && !w.terminating {
 			kl.workers.update(updatePodOptions{kind: syncPodPeriodic, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 		}

@@ -27,7 +27,7 @@ func (kl *Kubelet) admit(pod *corev1.Pod) (rejected *admissionRejection, shortag
 	if kl.shutdown.active {
 		return &admissionRejection{"NodeShutdown", "Pod was rejected as the node is shutting down."}, nil
 	}
-	if !isCritical(pod) && kl.eviction.diskPressure() {
+	if !isCritical(pod) && kl.evictionManager.diskPressure() {
 		return &admissionRejection{evictedReason, "The node had condition: [DiskPressure]. "}, nil
 	}
 	if os := pod.Labels[corev1.LabelOSStable]; os != "" && os != string(kl.operatingSystem()) && kl.options.Release.Minor >= 23 {
@@ -41,20 +41,20 @@ func (kl *Kubelet) admit(pod *corev1.Pod) (rejected *admissionRejection, shortag
 	if node == nil {
 		node = kl.node.initialNode()
 	}
-	others := activePods{kubelet: kl, exclude: pod}
+	others := activePods{kubelet: kl, excludedPod: pod}
 	shortages = kl.findResourceShortages(pod, &others, node)
 	if len(shortages) > 0 && !isCritical(pod) {
 		return shortages[0].rejection(), nil
 	}
-	return kl.checkPlacement(pod, &others, node), shortages
+	return kl.checkSchedulingConstraints(pod, &others, node), shortages
 }
 
 // operatingSystem returns the machine's operating system, as compared against a pod's OS requirements.
 func (kl *Kubelet) operatingSystem() corev1.OSName { return cmp.Or(kl.options.OS, corev1.Linux) }
 
-// predicateFailed builds the rejection for a failed predicate. Up to v1.30 it omits the description, and up to v1.17 it
+// predicateRejection builds the rejection for a failed predicate. Up to v1.30 it omits the description, and up to v1.17 it
 // uses the old scheduler predicate name (pkg/kubelet/lifecycle/predicate.go).
-func (kl *Kubelet) predicateFailed(name, old, description string) *admissionRejection {
+func (kl *Kubelet) predicateRejection(name, old, description string) *admissionRejection {
 	minor := kl.options.Release.Minor
 	if minor <= 17 {
 		name = old
@@ -66,14 +66,14 @@ func (kl *Kubelet) predicateFailed(name, old, description string) *admissionReje
 	return &admissionRejection{name, message}
 }
 
-// checkPlacement checks a pod's node affinity, host ports and tolerations. It returns nil if the pod may run on the
+// checkSchedulingConstraints checks a pod's node affinity, host ports and tolerations. It returns nil if the pod may run on the
 // node, given enough resources.
-func (kl *Kubelet) checkPlacement(pod *corev1.Pod, others *activePods, node *corev1.Node) *admissionRejection {
+func (kl *Kubelet) checkSchedulingConstraints(pod *corev1.Pod, others *activePods, node *corev1.Node) *admissionRejection {
 	if !api.MatchesNode(&pod.Spec, node) {
-		return kl.predicateFailed("NodeAffinity", "MatchNodeSelector", "node(s) didn't match Pod's node affinity/selector")
+		return kl.predicateRejection("NodeAffinity", "MatchNodeSelector", "node(s) didn't match Pod's node affinity/selector")
 	}
 	if hasPortConflict(pod, others) {
-		return kl.predicateFailed("NodePorts", "PodFitsHostPorts",
+		return kl.predicateRejection("NodePorts", "PodFitsHostPorts",
 			"node(s) didn't have free ports for the requested pod ports")
 	}
 	if isStaticPod(pod) || kl.options.Release.Minor < 24 {
@@ -82,7 +82,7 @@ func (kl *Kubelet) checkPlacement(pod *corev1.Pod, others *activePods, node *cor
 	for i := range node.Spec.Taints {
 		taint := &node.Spec.Taints[i]
 		if taint.Effect == corev1.TaintEffectNoExecute && api.FindToleration(pod.Spec.Tolerations, taint) == nil {
-			return kl.predicateFailed("TaintToleration", "", "node(s) had taints that the pod didn't tolerate")
+			return kl.predicateRejection("TaintToleration", "", "node(s) had taints that the pod didn't tolerate")
 		}
 	}
 	return nil
@@ -91,26 +91,26 @@ func (kl *Kubelet) checkPlacement(pod *corev1.Pod, others *activePods, node *cor
 // activePods lazily lists the pods that use the node's resources (GetActivePods), excluding terminated pods and the pod
 // being admitted.
 type activePods struct {
-	kubelet *Kubelet
-	exclude *corev1.Pod
-	listed  bool
-	pods    []*corev1.Pod
+	kubelet     *Kubelet
+	excludedPod *corev1.Pod
+	podsCached  bool
+	pods        []*corev1.Pod
 }
 
 func (a *activePods) list() []*corev1.Pod {
-	if a.listed {
+	if a.podsCached {
 		return a.pods
 	}
-	a.listed = true
+	a.podsCached = true
 	for _, known := range a.kubelet.podManager.podsInArrivalOrder {
 		pod := known.pod
-		if pod.UID == a.exclude.UID || isTerminalPhase(pod.Status.Phase) {
+		if pod.UID == a.excludedPod.UID || isTerminalPhase(pod.Status.Phase) {
 			continue
 		}
 		if w := a.kubelet.workers.get(pod.UID); w == nil || w.terminated {
 			continue
 		}
-		if s := a.kubelet.status.get(pod.UID); s != nil && isTerminalPhase(s.Phase) {
+		if s := a.kubelet.statusManager.get(pod.UID); s != nil && isTerminalPhase(s.Phase) {
 			continue
 		}
 		a.pods = append(a.pods, pod)
@@ -169,9 +169,9 @@ func requestedResources(pod *corev1.Pod) []corev1.ResourceName {
 	return names
 }
 
-// podRequest returns a pod's effective request for a resource: the sum over its containers and sidecars, or its largest
+// podResourceRequest returns a pod's effective request for a resource: the sum over its containers and sidecars, or its largest
 // init container if that is more, plus the overhead.
-func podRequest(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {
+func podResourceRequest(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {
 	var sum resource.Quantity
 	for i := range pod.Spec.Containers {
 		sum.Add(pod.Spec.Containers[i].Resources.Requests[name])

@@ -57,12 +57,12 @@ type config struct {
 	shutdownGrace         time.Duration
 	shutdownGraceCritical time.Duration
 	maxCrashLoopBackoff   time.Duration
-	apiRateLimit          requestLimit
-	eventRateLimit        requestLimit
+	apiRateLimit          clientRateLimit
+	eventRateLimit        clientRateLimit
 	registerTaintsFlag    []string
 	nodeLabelsFlag        string
 	strictDecodeErr       error // the strict decoding error for unknown fields in the configuration file
-	thresholdsErr         error // the validation error for the eviction thresholds
+	evictionThresholdsErr error // the validation error for the eviction thresholds
 }
 
 // defaultConfig returns the defaults from pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36.
@@ -77,8 +77,8 @@ func defaultConfig(release *api.Release) config {
 		fileCheckFrequency:    20 * time.Second,
 		maxPods:               110,
 		maxCrashLoopBackoff:   5 * time.Minute, // MaxCrashLoopBackOff, pkg/kubelet/kubelet.go
-		apiRateLimit:          defaultRequestLimit(release.Minor),
-		eventRateLimit:        defaultRequestLimit(release.Minor),
+		apiRateLimit:          defaultClientRateLimit(release.Minor),
+		eventRateLimit:        defaultClientRateLimit(release.Minor),
 	}
 }
 
@@ -136,9 +136,9 @@ type configCacheKey struct{}
 
 type cachedConfig struct {
 	// the release's minor version; compared by value because each machine has its own copy of the release
-	minorVersion      int
-	file, fileContent string // the path and content of the configuration file
-	config            config
+	minorVersion          int
+	filePath, fileContent string // the path and content of the configuration file
+	config                config
 }
 
 // loadConfig returns the configuration of a kubelet that is started with the given arguments.
@@ -159,10 +159,10 @@ func loadConfig(p *hardware.Process, argv []string, release *api.Release) (confi
 
 // matchesDisk reports whether the process's machine has the same configuration file as the cached one.
 func (r *cachedConfig) matchesDisk(p *hardware.Process) bool {
-	if r.file == "" {
+	if r.filePath == "" {
 		return true
 	}
-	text, err := p.Machine().Disk().ReadFile(r.file)
+	text, err := p.Machine().Disk().ReadFile(r.filePath)
 	return err == nil && string(text) == r.fileContent
 }
 
@@ -211,8 +211,8 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 	if err := c.validate(); err != nil {
 		return err
 	}
-	if c.thresholdsErr != nil {
-		return fmt.Errorf("failed to run Kubelet: %w", c.thresholdsErr)
+	if c.evictionThresholdsErr != nil {
+		return fmt.Errorf("failed to run Kubelet: %w", c.evictionThresholdsErr)
 	}
 	if minor < 14 { // without Leases, every status update is posted as the heartbeat
 		c.statusReportFrequency = c.statusUpdateFrequency
@@ -304,7 +304,7 @@ func (c *config) readFile(p *hardware.Process) error {
 	overrideIfPositive(&c.fileCheckFrequency, file.FileCheckFrequency)
 	overrideIfPositive(&c.shutdownGrace, file.ShutdownGracePeriod)
 	overrideIfPositive(&c.shutdownGraceCritical, file.ShutdownGracePeriodCriticalPods)
-	c.thresholdsErr = configfile.CheckThresholds(file)
+	c.evictionThresholdsErr = configfile.CheckThresholds(file)
 	return nil
 }
 

@@ -36,7 +36,7 @@ func TestKubeletExitsOnInvalidConfigFile(t *testing.T) {
 			"KubeletConfiguration.maxPods of type int32",
 		"": `kubelet config file "/config" was empty`,
 	} {
-		p := processWithConfig(t, text)
+		p := newProcessWithConfig(t, text)
 		_, err := loadConfig(p, []string{"--config=/config"}, api.ReleaseOf(36))
 		if want == "" {
 			assert.NoError(t, err, text)
@@ -48,12 +48,12 @@ func TestKubeletExitsOnInvalidConfigFile(t *testing.T) {
 }
 
 func TestKubeletToleratesUnknownConfigFields(t *testing.T) {
-	c, err := loadConfig(processWithConfig(t, packages.KubeletConfig+"maxPod: 7\nmaxPods: 8\n"), []string{"--config=/config"},
+	c, err := loadConfig(newProcessWithConfig(t, packages.KubeletConfig+"maxPod: 7\nmaxPods: 8\n"), []string{"--config=/config"},
 		api.ReleaseOf(36))
 	require.NoError(t, err)
 	assert.EqualError(t, c.strictDecodeErr, `strict decoding error: unknown field "maxPod"`)
 	assert.Equal(t, int64(8), c.maxPods)
-	c, err = loadConfig(processWithConfig(t, packages.KubeletConfig+"memorySwap: {swap: no}\n"), []string{"--config=/config"},
+	c, err = loadConfig(newProcessWithConfig(t, packages.KubeletConfig+"memorySwap: {swap: no}\n"), []string{"--config=/config"},
 		api.ReleaseOf(36))
 	require.NoError(t, err)
 	assert.EqualError(t, c.strictDecodeErr, `strict decoding error: unknown field "memorySwap.swap"`)
@@ -70,7 +70,7 @@ func TestKubeletExitsOnInvalidEvictionThresholds(t *testing.T) {
 		"evictionSoft: {memory.available: 5Mi}": "failed to create kubelet: grace period must be specified for the soft " +
 			"eviction threshold memory.available",
 	} {
-		_, err := loadConfig(processWithConfig(t, packages.KubeletConfig+text+"\n"), []string{"--config=/config"}, api.ReleaseOf(36))
+		_, err := loadConfig(newProcessWithConfig(t, packages.KubeletConfig+text+"\n"), []string{"--config=/config"}, api.ReleaseOf(36))
 		if want == "" {
 			assert.NoError(t, err, text)
 			continue
@@ -94,7 +94,7 @@ func TestKubeletExitsOnWrongRuntimeEndpoint(t *testing.T) {
 			"/containerd/containerd.sock"),
 		"http:///run/containerd/containerd.sock": `protocol "http" not supported`,
 	} {
-		p := processWithConfig(t, packages.KubeletConfig+"containerRuntimeEndpoint: "+strconv.Quote(endpoint)+"\n")
+		p := newProcessWithConfig(t, packages.KubeletConfig+"containerRuntimeEndpoint: "+strconv.Quote(endpoint)+"\n")
 		c, err := loadConfig(p, []string{"--config=/config"}, api.ReleaseOf(36))
 		require.NoError(t, err)
 		err = c.checkEndpoints()
@@ -109,14 +109,14 @@ func TestKubeletExitsOnWrongRuntimeEndpoint(t *testing.T) {
 	b.startKubelet()
 	b.runFor(time.Second)
 	assert.False(t, b.kubelet.Alive())
-	words := b.machine.ExitErrors("kubelet")
+	words := b.machine.ProgramExitErrors("kubelet")
 	require.NotEmpty(t, words)
 	assert.Equal(t, "failed to run Kubelet: "+fmt.Sprintf(nobody, "unix:///run/nope.sock", "/run/nope.sock"),
 		words[len(words)-1].Line.String())
 }
 
-// processWithConfig returns a process on a machine whose /config file contains text.
-func processWithConfig(t *testing.T, text string) *hardware.Process {
+// newProcessWithConfig returns a process on a machine whose /config file contains text.
+func newProcessWithConfig(t *testing.T, text string) *hardware.Process {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
 	m := hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "a"})

@@ -173,7 +173,7 @@ func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, er
 			claim, _ := api.ClaimName(pod, v)
 			err = kl.checkPVCAttached(p, pod, claim)
 		default:
-			err = kl.checkVolumeObjects(p, pod, v)
+			err = kl.checkVolumeSourcesExist(p, pod, v)
 		}
 		if err != nil {
 			return v.Name, err
@@ -182,13 +182,13 @@ func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, er
 	return "", nil
 }
 
-// checkVolumeObjects checks that a volume's ConfigMaps and Secrets exist.
-func (kl *Kubelet) checkVolumeObjects(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
+// checkVolumeSourcesExist checks that a volume's ConfigMaps and Secrets exist.
+func (kl *Kubelet) checkVolumeSourcesExist(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
 	switch c, s := v.ConfigMap, v.Secret; {
 	case c != nil:
-		return kl.checkVolumeKeys(p, pod, configMapOrSecretKey{false, pod.Namespace, c.Name}, c.Items, c.Optional)
+		return kl.checkVolumeItemKeys(p, pod, configMapOrSecretKey{false, pod.Namespace, c.Name}, c.Items, c.Optional)
 	case s != nil:
-		return kl.checkVolumeKeys(p, pod, configMapOrSecretKey{true, pod.Namespace, s.SecretName}, s.Items, s.Optional)
+		return kl.checkVolumeItemKeys(p, pod, configMapOrSecretKey{true, pod.Namespace, s.SecretName}, s.Items, s.Optional)
 	case v.Projected != nil:
 		return kl.checkProjectedVolume(p, pod, v.Projected)
 	}
@@ -280,12 +280,12 @@ func CreateHostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
 func (kl *Kubelet) checkProjectedVolume(p *sim.Proc, pod *corev1.Pod, v *corev1.ProjectedVolumeSource) error {
 	for i := range v.Sources {
 		if c := v.Sources[i].ConfigMap; c != nil && c.Name != rootCAConfigMap {
-			if err := kl.checkVolumeKeys(p, pod, configMapOrSecretKey{false, pod.Namespace, c.Name}, c.Items, c.Optional); err != nil {
+			if err := kl.checkVolumeItemKeys(p, pod, configMapOrSecretKey{false, pod.Namespace, c.Name}, c.Items, c.Optional); err != nil {
 				return err
 			}
 		}
 		if s := v.Sources[i].Secret; s != nil {
-			if err := kl.checkVolumeKeys(p, pod, configMapOrSecretKey{true, pod.Namespace, s.Name}, s.Items, s.Optional); err != nil {
+			if err := kl.checkVolumeItemKeys(p, pod, configMapOrSecretKey{true, pod.Namespace, s.Name}, s.Items, s.Optional); err != nil {
 				return err
 			}
 		}
@@ -293,8 +293,8 @@ func (kl *Kubelet) checkProjectedVolume(p *sim.Proc, pod *corev1.Pod, v *corev1.
 	return nil
 }
 
-// checkVolumeKeys checks that a volume's ConfigMap or Secret exists and contains the keys listed in items.
-func (kl *Kubelet) checkVolumeKeys(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, items []corev1.KeyToPath,
+// checkVolumeItemKeys checks that a volume's ConfigMap or Secret exists and contains the keys listed in items.
+func (kl *Kubelet) checkVolumeItemKeys(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, items []corev1.KeyToPath,
 	optional *bool) error {
 	if _, err := kl.fetchOptionalConfigObject(p, pod, key, "", optional); err != nil {
 		return err

@@ -82,7 +82,7 @@ func (kl *Kubelet) ensureSandbox(p *sim.Proc, pod *corev1.Pod, a *podActions,
 			sim.Event{Level: sim.LevelDetail})
 		return nil, fmt.Errorf("failed to %q for %q with CreatePodSandboxError: %w", "CreatePodSandbox", pod.Name, err)
 	}
-	kl.status.setReadyToStart(pod)
+	kl.statusManager.setReadyToStartContainers(pod)
 	kl.dropOldSandboxes(p, before)
 	return sandbox, nil
 }
@@ -220,7 +220,7 @@ func (kl *Kubelet) generateContainerConfig(o *containerStartSpec, attempt int, b
 	worker := kl.workers.get(pod.UID) // capture the worker rather than the pod object, which soon goes stale
 	variables := worker.environ(o)
 	config := containerd.ContainerConfig{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
-		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: expandCommandAndArgs(spec, variables), ArgsOnly: len(spec.Command) == 0,
+		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: expandCommandAndArgs(spec, variables), ArgvOmitsCommand: len(spec.Command) == 0,
 		WorkingDir: spec.WorkingDir, Env: variables, Behavior: behavior,
 		Stdin: spec.Stdin, StdinOnce: spec.StdinOnce, TTY: spec.TTY,
 		RunsToCompletion: containerd.RunsToCompletion(pod, spec.Name), ServiceAccount: pod.Spec.ServiceAccountName, HostNetwork: pod.Spec.HostNetwork,
@@ -310,12 +310,12 @@ func (kl *Kubelet) checkCrashLoopBackoff(pod *corev1.Pod, spec *corev1.Container
 
 // checkImageName returns an error if image is not a valid image reference (pkg/util/parsers).
 func (kl *Kubelet) checkImageName(image string) error {
-	if image != "" && image == kl.lastValidImage {
+	if image != "" && image == kl.lastValidatedImageName {
 		return nil
 	}
 	_, err := imageref.ParseNormalizedNamed(image)
 	if err == nil {
-		kl.lastValidImage = image
+		kl.lastValidatedImageName = image
 	}
 	return err
 }

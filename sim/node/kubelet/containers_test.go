@@ -39,8 +39,8 @@ func withInitContainers(pod *corev1.Pod, steps ...func(*corev1.Pod) corev1.Conta
 	return pod
 }
 
-// containerTimes returns the start and exit times of a pod's containers by name, in seconds after since.
-func (b *fixture) containerTimes(pod string, since sim.Time) (starts, ends map[string][]float64) {
+// containerStartExitSeconds returns the start and exit times of a pod's containers by name, in seconds after since.
+func (b *fixture) containerStartExitSeconds(pod string, since sim.Time) (starts, ends map[string][]float64) {
 	starts, ends = map[string][]float64{}, map[string][]float64{}
 	for _, c := range b.runtime.AllContainers() {
 		if c.Pod != pod {
@@ -67,7 +67,7 @@ func TestInitContainersAndSidecarsStartInOrder(t *testing.T) {
 	b.runFor(6 * time.Second)
 	assert.Equal(t, corev1.PodPending, b.pod("order").Status.Phase)
 	b.runFor(14 * time.Second)
-	starts, _ := b.containerTimes("order", at)
+	starts, _ := b.containerStartExitSeconds("order", at)
 	assert.InDelta(t, starts["first"][0]+2.5, starts["log"][0], 0.6)
 	assert.InDelta(t, starts["log"][0]+6, starts["second"][0], 1.1, "after the sidecar's startup probe")
 	assert.InDelta(t, starts["second"][0]+3.5, starts["c"][0], 0.6)
@@ -163,11 +163,11 @@ func TestPodFailsAtItsActiveDeadline(t *testing.T) {
 	at := b.kernel.Now()
 	b.putPod(pod)
 	b.runFor(22 * time.Second)
-	_, ends := b.containerTimes("late", at)
+	_, ends := b.containerStartExitSeconds("late", at)
 	assert.Empty(t, ends)
 	assert.Equal(t, corev1.PodRunning, b.pod("late").Status.Phase, "its containers still end")
 	b.runFor(5 * time.Second)
-	_, ends = b.containerTimes("late", at)
+	_, ends = b.containerStartExitSeconds("late", at)
 	assert.InDelta(t, 23.5, ends["c"][0], 1)
 	assert.Equal(t, corev1.PodFailed, b.pod("late").Status.Phase, b.podHistory("late", at))
 	assert.Equal(t, "DeadlineExceeded", b.pod("late").Status.Reason)

@@ -31,10 +31,10 @@ const idleContainerDiskUsage = "24Ki"
 
 // evictionManager monitors the disk and evicts pods while it is full.
 type evictionManager struct {
-	kubelet          *Kubelet
-	lastObservedFull sim.Time    // when the disk was last observed to be full; 0 if never
-	diskChangeEvent  sim.EventID // the event that filled the disk or freed space on it
-	reclaiming       bool
+	kubelet         *Kubelet
+	diskLastFullAt  sim.Time    // when the disk was last observed to be full; 0 if never
+	diskChangeEvent sim.EventID // the event that filled the disk or freed space on it
+	reclaiming      bool
 }
 
 // diskPressure reports whether the node has the DiskPressure condition, and starts evictions if the disk is full.
@@ -43,21 +43,21 @@ func (m *evictionManager) diskPressure() bool {
 	full, since, cause := m.kubelet.machine.Disk().FullSince()
 	m.diskChangeEvent = cause
 	if full {
-		if tick := lastTick(m.kubelet.syncLoopStartTime, now, evictionPeriod); tick >= since {
-			m.lastObservedFull = tick
+		if tick := tickAtOrBefore(m.kubelet.syncLoopStartTime, now, evictionPeriod); tick >= since {
+			m.diskLastFullAt = tick
 			if !m.reclaiming {
 				m.reclaiming = true
 				m.kubelet.scope.Go("eviction manager", m.reclaim)
 			}
 		}
 	}
-	return m.lastObservedFull != 0 && now.Sub(m.lastObservedFull) < pressureTransitionPeriod
+	return m.diskLastFullAt != 0 && now.Sub(m.diskLastFullAt) < pressureTransitionPeriod
 }
 
 // reclaim evicts pods for as long as the disk is full (synchronize, waitForPodsCleanup).
 func (m *evictionManager) reclaim(p *sim.Proc) {
 	for m.kubelet.machine.Disk().Full() {
-		m.lastObservedFull = p.Now()
+		m.diskLastFullAt = p.Now()
 		p.SetCause(m.diskChangeEvent)
 		m.kubelet.recordNodeEvent(corev1.EventTypeWarning, "EvictionThresholdMet", "Attempting to reclaim ephemeral-storage",
 			sim.Event{Level: sim.LevelDetail})
@@ -78,7 +78,7 @@ func (m *evictionManager) reclaim(p *sim.Proc) {
 // with the lowest priority.
 func (m *evictionManager) nextPodToEvict() *podWorker {
 	exceeds := func(pod *corev1.Pod) bool {
-		asked, usage := podRequest(pod, corev1.ResourceEphemeralStorage), resource.MustParse(idleContainerDiskUsage)
+		asked, usage := podResourceRequest(pod, corev1.ResourceEphemeralStorage), resource.MustParse(idleContainerDiskUsage)
 		return usage.Cmp(asked) > 0
 	}
 	var first *podWorker
@@ -116,12 +116,12 @@ func (m *evictionManager) evict(p *sim.Proc, w *podWorker) {
 	}
 	m.kubelet.recordPodEvent(w.pod, corev1.EventTypeWarning, evictedReason, message, sim.Event{Level: traceLevelFor(w.pod)})
 	one := int64(1)
-	m.kubelet.killPodNow(p, w, &one, m.kubelet.disruptedStatusFunc(evictedReason, message, message))
+	m.kubelet.killPodNow(p, w, &one, m.kubelet.disruptionStatusOverride(evictedReason, message, message))
 }
 
-// disruptedStatusFunc returns the status override for a pod that the kubelet itself terminates. Up to v1.21 the rest of
+// disruptionStatusOverride returns the status override for a pod that the kubelet itself terminates. Up to v1.21 the rest of
 // the status is cleared, so kubectl lists the pod with the reason as its status.
-func (kl *Kubelet) disruptedStatusFunc(reason, message, why string) func(*corev1.PodStatus) {
+func (kl *Kubelet) disruptionStatusOverride(reason, message, why string) func(*corev1.PodStatus) {
 	return func(status *corev1.PodStatus) {
 		if !kl.options.Release.KilledPodsKeepStatus {
 			*status = corev1.PodStatus{}
@@ -129,7 +129,7 @@ func (kl *Kubelet) disruptedStatusFunc(reason, message, why string) func(*corev1
 		status.Phase = corev1.PodFailed
 		status.Reason = reason
 		status.Message = message
-		if !kl.options.Release.DisruptionTargetPodState {
+		if !kl.options.Release.SetsDisruptionTargetCondition {
 			return
 		}
 		status.Conditions = replaceCondition(status.Conditions, &corev1.PodCondition{Type: corev1.DisruptionTarget,

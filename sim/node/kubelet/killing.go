@@ -165,7 +165,7 @@ func (kl *Kubelet) killContainer(p *sim.Proc, pod *corev1.Pod, kill *containerKi
 		}
 		trace := sim.Event{Level: sim.LevelDetail}
 		if kill.message != "" {
-			trace.Level = sim.LevelStory
+			trace.Level = sim.LevelSignificant
 		}
 		kl.kernel.SetCause(kl.recordContainerEvent(containerRef{pod, kill.container.Name}, corev1.EventTypeNormal, "Killing", message, trace))
 	}

@@ -56,25 +56,25 @@ type Kubelet struct {
 	podManager        podManager
 	workers           podWorkers
 	podResyncQueue    resyncQueue
-	status            statusManager
+	statusManager     statusManager
 	// The last image name that passed validation, cached to avoid parsing it again.
-	lastValidImage       string
-	probes               proberManager
-	node                 nodeStatusUpdater
-	runtimeHealth        runtimeHealth
-	eviction             evictionManager
-	lease                leaseController
-	staticPods           fileSource
-	apiSourceReady       bool // the API server pod source has synced
-	fileSourceReady      bool
-	housekeepingTimer    sim.Timer
-	restartBackoff       backoff // the restart backoff for containers
-	pullBackoff          backoff // the backoff for image pulls
-	configMapSecretCache map[configMapOrSecretKey]*cachedConfigMapOrSecret
-	pvcHostDirs          map[api.Key]string // the host directory of each PersistentVolumeClaim's volume
-	plegRelistQueue      relistQueue
-	shutdown             nodeShutdown
-	hostIPs              []corev1.HostIP // the hostIPs value shared by all pod statuses on this node
+	lastValidatedImageName string
+	probes                 proberManager
+	node                   nodeStatusUpdater
+	runtimeHealth          runtimeHealth
+	evictionManager        evictionManager
+	lease                  leaseController
+	staticPods             fileSource
+	apiSourceReady         bool // the API server pod source has synced
+	fileSourceReady        bool
+	housekeepingTimer      sim.Timer
+	restartBackoff         backoff // the restart backoff for containers
+	pullBackoff            backoff // the backoff for image pulls
+	configMapSecretCache   map[configMapOrSecretKey]*cachedConfigMapOrSecret
+	pvcHostDirs            map[api.Key]string // the host directory of each PersistentVolumeClaim's volume
+	plegRelistQueue        relistQueue
+	shutdown               nodeShutdown
+	hostIPs                []corev1.HostIP // the hostIPs value shared by all pod statuses on this node
 }
 
 // Main is the kubelet's main function. The process exits with status 1 if its flags or files are invalid.
@@ -103,23 +103,23 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	kl.hostIPs = []corev1.HostIP{{IP: kl.hostIP()}}
 	kl.podManager.init()
 	kl.workers.init(kl)
-	kl.status.init(kl)
+	kl.statusManager.init(kl)
 	kl.probes.init(kl)
 	kl.node.init(kl)
 	kl.lease.init(kl)
 	kl.staticPods.init(kl)
 	kl.podResyncQueue.kubelet = kl
 	kl.podResyncQueue.random = kl.random
-	kl.eviction.kubelet = kl
-	kl.scope.OnKill(func() { kl.rand() }) // sync the random stream, which the next kubelet on this machine continues
+	kl.evictionManager.kubelet = kl
+	kl.scope.OnKill(func() { kl.randomAfterSkippedResyncs() }) // sync the random stream, which the next kubelet on this machine continues
 	p.OnSIGTERM(func() { p.Exit(0, "terminated") })
-	p.PublishView(kl)
+	p.SetObservableState(kl)
 	// Measured: the kubelet's initialization takes a third of a second (truth/kubelet 05a, 06b).
-	kl.scope.After(kl.random.Between(310*time.Millisecond, 370*time.Millisecond), "kubelet run", kl.runWithRuntime)
+	kl.scope.After(kl.random.Between(310*time.Millisecond, 370*time.Millisecond), "kubelet run", kl.startIfRuntimeResponds)
 }
 
-// runWithRuntime starts the kubelet if the container runtime responds, and exits otherwise (PreInitRuntimeService).
-func (kl *Kubelet) runWithRuntime() {
+// startIfRuntimeResponds starts the kubelet if the container runtime responds, and exits otherwise (PreInitRuntimeService).
+func (kl *Kubelet) startIfRuntimeResponds() {
 	if err := kl.config.checkEndpoints(); err != nil {
 		kl.process.Exit(1, "failed to run Kubelet: "+err.Error())
 		return
@@ -146,7 +146,7 @@ func (kl *Kubelet) connectToAPIServer() error {
 		return err
 	}
 	// with an expired certificate, the node would have to join again
-	if config.Expires != 0 && kl.machine.Clock().Now().Unix() > config.Expires {
+	if config.CertExpiry != 0 && kl.machine.Clock().Now().Unix() > config.CertExpiry {
 		return errNoBootstrapKubeconfig
 	}
 	config.UserAgent = "kubelet/" + kl.options.Release.Version()
@@ -189,7 +189,7 @@ func (kl *Kubelet) run() {
 		kl.lease.start()
 	}
 	kl.node.start()
-	kl.status.start()
+	kl.statusManager.start()
 	kl.shutdown.init(kl)
 	kl.serve()
 	kl.serveHealth()
@@ -201,7 +201,7 @@ func (kl *Kubelet) waitForNode() {
 	if !kl.nodes.HasSynced() {
 		// Continue at the first once-per-second check after the list arrives.
 		kl.nodes.OnSync(func() {
-			kl.scope.At(nextTick(kl.syncLoopStartTime, kl.kernel.Now(), apiServerSyncWaitPeriod), "api source", kl.watchPods)
+			kl.scope.At(tickAtOrAfter(kl.syncLoopStartTime, kl.kernel.Now(), apiServerSyncWaitPeriod), "api source", kl.watchPods)
 		})
 		return
 	}
@@ -216,7 +216,7 @@ func (kl *Kubelet) watchPods() {
 		OnUpdate: kl.podUpdated,
 		OnDelete: func(pod *corev1.Pod, _ bool) { kl.podRemoved(pod) },
 		// An etcd restore may have reverted a status update that the watch had not delivered yet.
-		OnUnchanged: kl.status.onPodObserved,
+		OnUnchanged: kl.statusManager.onPodObserved,
 	})
 	kl.pods.OnSync(func() {
 		kl.apiSourceReady = true
@@ -228,8 +228,8 @@ func (kl *Kubelet) watchPods() {
 // sourcesReady reports whether all pod sources have synced. Nothing is cleaned up before then.
 func (kl *Kubelet) sourcesReady() bool { return kl.apiSourceReady && kl.fileSourceReady }
 
-// nextTick returns the first tick at or after t of a ticker that starts at phase.
-func nextTick(phase, t sim.Time, period time.Duration) sim.Time {
+// tickAtOrAfter returns the first tick at or after t of a ticker that starts at phase.
+func tickAtOrAfter(phase, t sim.Time, period time.Duration) sim.Time {
 	if t <= phase {
 		return phase
 	}
@@ -237,9 +237,9 @@ func nextTick(phase, t sim.Time, period time.Duration) sim.Time {
 	return phase.Add(n * period)
 }
 
-// lastTick returns the last tick at or before t of a ticker that starts at phase, or phase minus one period if t is
+// tickAtOrBefore returns the last tick at or before t of a ticker that starts at phase, or phase minus one period if t is
 // earlier.
-func lastTick(phase, t sim.Time, period time.Duration) sim.Time {
+func tickAtOrBefore(phase, t sim.Time, period time.Duration) sim.Time {
 	if t < phase {
 		return phase.Add(-period)
 	}
@@ -268,7 +268,7 @@ type containerRef struct {
 // recordContainerEvent records an Event about a container.
 func (kl *Kubelet) recordContainerEvent(c containerRef, kind, reason, message string, trace sim.Event) sim.EventID {
 	return kl.events.Record(controlplane.Event{Resource: api.Pods, Object: c.pod, Container: c.container, Type: kind,
-		Reason: reason, Message: message, Trace: trace})
+		Reason: reason, Message: message, TraceEvent: trace})
 }
 
 func (kl *Kubelet) recordNodeEvent(kind, reason, message string, trace sim.Event) sim.EventID {
@@ -277,8 +277,8 @@ func (kl *Kubelet) recordNodeEvent(kind, reason, message string, trace sim.Event
 		node = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: kl.config.nodeName, UID: types.UID(kl.config.nodeName)}}
 	}
 	return kl.events.Record(controlplane.Event{Resource: api.Nodes, Object: node, Type: kind, Reason: reason,
-		Message: message,
-		Trace:   trace})
+		Message:    message,
+		TraceEvent: trace})
 }
 
 // traceLevelFor returns the trace level for a pod's events. Pods in kube-system are reported only as detail.
@@ -286,7 +286,7 @@ func traceLevelFor(pod *corev1.Pod) sim.Level {
 	if pod.Namespace == metav1.NamespaceSystem {
 		return sim.LevelDetail
 	}
-	return sim.LevelStory
+	return sim.LevelSignificant
 }
 
 func podEventName(pod *corev1.Pod) string {
@@ -297,7 +297,7 @@ func podFullName(namespace, name string) string { return name + "_" + namespace 
 
 func isStaticPod(pod *corev1.Pod) bool {
 	source := pod.Annotations[configSourceAnnotation]
-	return source != "" && source != apiSource
+	return source != "" && source != apiSourceName
 }
 
 func isMirrorPod(pod *corev1.Pod) bool {

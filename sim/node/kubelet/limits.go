@@ -13,20 +13,20 @@ import (
 // each with its own rate limit, and an unlimited client for the Lease and the Node status. Leaves out: nothing
 // observable.
 
-// requestLimit is a client rate limit: --kube-api-qps and --kube-api-burst, or --event-qps and --event-burst.
-type requestLimit struct{ qps, burst int32 }
+// clientRateLimit is a client rate limit: --kube-api-qps and --kube-api-burst, or --event-qps and --event-burst.
+type clientRateLimit struct{ qps, burst int32 }
 
-// defaultRequestLimit returns the default rate limit for both API requests and Events: 50 QPS with a burst of 100, or 5 and 10
+// defaultClientRateLimit returns the default rate limit for both API requests and Events: 50 QPS with a burst of 100, or 5 and 10
 // before v1.27 (pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36 and v1.26).
-func defaultRequestLimit(minor int) requestLimit {
+func defaultClientRateLimit(minor int) clientRateLimit {
 	if minor < 27 {
-		return requestLimit{5, 10}
+		return clientRateLimit{5, 10}
 	}
-	return requestLimit{50, 100}
+	return clientRateLimit{50, 100}
 }
 
 // applyConfig applies the values from a configuration file. A nil qps or a zero burst means unset.
-func (l *requestLimit) applyConfig(qps *int32, burst int32) {
+func (l *clientRateLimit) applyConfig(qps *int32, burst int32) {
 	if qps != nil {
 		l.qps = *qps
 	}
@@ -35,8 +35,8 @@ func (l *requestLimit) applyConfig(qps *int32, burst int32) {
 	}
 }
 
-func (l requestLimit) toRateLimit() controlplane.RateLimit {
-	return controlplane.RateLimit{QPS: controlplane.FixedPointMilli(l.qps) * 1000, Burst: int(l.burst)}
+func (l clientRateLimit) toRateLimit() controlplane.RateLimit {
+	return controlplane.RateLimit{QPS: controlplane.FixedPointDecimal(l.qps) * 1000, Burst: int(l.burst)}
 }
 
 // validate rejects the same invalid values as the real kubelet (pkg/kubelet/apis/config/validation/validation.go,
@@ -70,7 +70,7 @@ func (c *config) validate() error {
 // initAPIClients derives the kubelet's three clients from client. They share its connection.
 func (kl *Kubelet) initAPIClients(client api.Client) error {
 	limit := kl.config.apiRateLimit.toRateLimit()
-	if err := limit.Check(); err != nil {
+	if err := limit.Validate(); err != nil {
 		return fmt.Errorf("failed to initialize kubelet client: %w", err)
 	}
 	kl.heartbeatClient, kl.client = client, controlplane.WithRateLimit(client, limit)

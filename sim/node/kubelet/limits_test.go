@@ -25,15 +25,15 @@ func TestRateLimitsComeFromReleaseFileAndFlags(t *testing.T) {
 		minor       int
 		file        string
 		args        []string
-		api, events requestLimit
+		api, events clientRateLimit
 		failure     string
 	}{
-		{minor: 26, api: requestLimit{5, 10}, events: requestLimit{5, 10}},
-		{minor: 27, api: requestLimit{50, 100}, events: requestLimit{50, 100}},
-		{minor: 36, file: "kubeAPIQPS: 7\nkubeAPIBurst: 8\neventRecordQPS: 0\neventBurst: 9\n", api: requestLimit{7, 8},
-			events: requestLimit{0, 9}},
+		{minor: 26, api: clientRateLimit{5, 10}, events: clientRateLimit{5, 10}},
+		{minor: 27, api: clientRateLimit{50, 100}, events: clientRateLimit{50, 100}},
+		{minor: 36, file: "kubeAPIQPS: 7\nkubeAPIBurst: 8\neventRecordQPS: 0\neventBurst: 9\n", api: clientRateLimit{7, 8},
+			events: clientRateLimit{0, 9}},
 		{minor: 36, file: "kubeAPIQPS: 7\n", args: []string{"--kube-api-qps=3", "--event-burst=4"},
-			api: requestLimit{3, 100}, events: requestLimit{50, 4}},
+			api: clientRateLimit{3, 100}, events: clientRateLimit{50, 4}},
 		{minor: 36, args: []string{"--kube-api-qps=-1"}, failure: "failed to validate kubelet configuration, error: " +
 			"invalid configuration: kubeAPIQPS (--kube-api-qps) -1 must not be a negative number"},
 	} {

@@ -35,9 +35,9 @@ type pressureCondition struct {
 	reason, message, eventReason string
 }
 
-// compute derives the new status from the current Node, and reports whether anything other than heartbeat times changed
+// computeStatus derives the new status from the current Node, and reports whether anything other than heartbeat times changed
 // (nodeStatusHasChanged).
-func (n *nodeStatusUpdater) compute(current *corev1.Node, problem string) (*corev1.NodeStatus, bool) {
+func (n *nodeStatusUpdater) computeStatus(current *corev1.Node, problem string) (*corev1.NodeStatus, bool) {
 	status := new(corev1.NodeStatus)
 	*status = current.Status // a shallow copy suffices: all fields except the conditions are replaced rather than modified
 	status.Conditions = append(make([]corev1.NodeCondition, 0, max(4, len(current.Status.Conditions))),
@@ -59,7 +59,7 @@ func (n *nodeStatusUpdater) compute(current *corev1.Node, problem string) (*core
 	for _, c := range pressures {
 		set := n.setCondition(status, now, corev1.NodeCondition{Type: c.kind, Status: c.status, Reason: c.reason,
 			Message: c.message})
-		if (set || !n.reported) && n.registered {
+		if (set || !n.hasReportedStatus) && n.registered {
 			n.recordStatusEvent(c.eventReason)
 		}
 		changed = changed || set
@@ -97,7 +97,7 @@ func (n *nodeStatusUpdater) compute(current *corev1.Node, problem string) (*core
 // recordReadyChange records a change of the node's Ready condition. after is how long the old value lasted, and seen is the
 // write through which the kubelet learned of it.
 func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, after time.Duration, seen sim.EventID) {
-	event := sim.Event{Level: sim.LevelStory, Message: ready.Message, Details: sim.Details{How: "Reported"}}
+	event := sim.Event{Level: sim.LevelSignificant, Message: ready.Message, Details: sim.Details{How: "Reported"}}
 	reason := "NodeReady"
 	if ready.Status != corev1.ConditionTrue {
 		reason = "NodeNotReady"

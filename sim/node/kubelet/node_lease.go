@@ -91,7 +91,7 @@ func (c *leaseController) onUpdateResponse(answer *api.Response, err error) {
 		c.onWritten(answer)
 		return
 	}
-	c.kubelet.process.RecordFailure()
+	c.kubelet.process.RecordServingFailure()
 	c.kubelet.logError("Failed to update lease", err)
 	c.tries++
 	switch {
@@ -160,7 +160,7 @@ func (c *leaseController) ensureLease() {
 }
 
 func (c *leaseController) retryEnsureLease(err error) {
-	c.kubelet.process.RecordFailure()
+	c.kubelet.process.RecordServingFailure()
 	c.backoff = min(2*c.backoff, leaseBackoffMax)
 	c.kubelet.logError("Failed to ensure lease exists, will retry", err, "interval", c.backoff.String())
 	c.kubelet.scope.After(c.backoff, "ensure lease", c.ensureLease)

@@ -27,36 +27,36 @@ const (
 	nodeStatusUpdateRetry = 5  // pkg/kubelet/kubelet.go
 	// nodeStatusComputeTime is the time needed to compute a status. An estimate that matters only when there is no pause
 	// between updates (--node-status-update-frequency=0s).
-	nodeStatusComputeTime = 10 * time.Millisecond
-	registerBackoffInit   = 100 // in milliseconds (registerWithAPIServer)
-	registerBackoffMax    = 7 * time.Second
-	fastStatusPoll        = 100 * time.Millisecond // the poll interval of upstream's fastStatusUpdateOnce
-	nodeReadyGracePeriod  = 120 * time.Second      // pkg/kubelet/kubelet.go
+	nodeStatusComputeTime  = 10 * time.Millisecond
+	registerBackoffInit    = 100 // in milliseconds (registerWithAPIServer)
+	registerBackoffMax     = 7 * time.Second
+	fastStatusPollInterval = 100 * time.Millisecond // the poll interval of upstream's fastStatusUpdateOnce
+	nodeReadyGracePeriod   = 120 * time.Second      // pkg/kubelet/kubelet.go
 )
 
 var errTooManyRetries = errors.New("update node status exceeds retry count")
 
 // nodeStatusUpdater registers the Node and posts its status.
 type nodeStatusUpdater struct {
-	kubelet            *Kubelet
-	random             *sim.RandomStream
-	registered         bool
-	cachedNode         *corev1.Node // the Node as last seen by the watch
-	nodeSeen           bool         // the watch has delivered the Node at least once
-	lastChecked        *corev1.Node // the cached Node that was last found to need no update
-	lastCheckedMessage string       // the not-ready message at the time of that check
-	lastReport         sim.Time
-	reportJitter       time.Duration // random offset added to the next periodic report of an unchanged status
-	reported           bool
-	updateInFlight     bool
-	isPeriodicUpdate   bool // the in-flight update belongs to the periodic loop, which is rescheduled afterward
-	periodicUpdateDue  bool // a periodic update became due while another update was in flight
-	rebooted           bool
-	cordoned           bool                   // spec.unschedulable as of the last recorded Event
-	storageError       string                 // the storage error that keeps the node from being ready; "" if there is none
-	hasDiskPressure    bool                   // the DiskPressure state as last reported
-	ready              corev1.ConditionStatus // the status of the Ready condition as last written
-	backoff            time.Duration
+	kubelet             *Kubelet
+	random              *sim.RandomStream
+	registered          bool
+	cachedNode          *corev1.Node // the Node as last seen by the watch
+	nodeSeen            bool         // the watch has delivered the Node at least once
+	lastUpToDateNode    *corev1.Node // the cached Node that was last found to need no update
+	lastNotReadyMessage string       // the not-ready message at the time of that check
+	lastReport          sim.Time
+	reportJitter        time.Duration // random offset added to the next periodic report of an unchanged status
+	hasReportedStatus   bool
+	updateInFlight      bool
+	isPeriodicUpdate    bool // the in-flight update belongs to the periodic loop, which is rescheduled afterward
+	periodicUpdateDue   bool // a periodic update became due while another update was in flight
+	rebooted            bool
+	cordoned            bool                   // spec.unschedulable as of the last recorded Event
+	storageError        string                 // the storage error that keeps the node from being ready; "" if there is none
+	hasDiskPressure     bool                   // the DiskPressure state as last reported
+	ready               corev1.ConditionStatus // the status of the Ready condition as last written
+	backoff             time.Duration
 
 	// Values that are fixed while the kubelet runs. They are compared with the Node's and copied into updates.
 	systemInfo            corev1.NodeSystemInfo
@@ -144,7 +144,7 @@ func (n *nodeStatusUpdater) watch(nodes *controlplane.Informer[*corev1.Node]) {
 			n.cachedNode = node
 			if !n.nodeSeen && n.kubelet.options.Release.Minor >= 33 {
 				n.nodeSeen = true
-				due := nextTick(n.kubelet.syncLoopStartTime, n.kubelet.kernel.Now(), fastStatusPoll)
+				due := tickAtOrAfter(n.kubelet.syncLoopStartTime, n.kubelet.kernel.Now(), fastStatusPollInterval)
 				n.kubelet.scope.At(due, "static pods", func() { n.kubelet.scope.Go("static pods", n.kubelet.createMirrorPods) })
 			}
 		},
@@ -160,7 +160,7 @@ func (n *nodeStatusUpdater) register() {
 		func(answer *api.Response, err error) {
 			switch {
 			case err == nil:
-				n.kubelet.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "RegisteredNode", Object: "node/" + n.kubelet.config.nodeName,
+				n.kubelet.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "RegisteredNode", Object: "node/" + n.kubelet.config.nodeName,
 					Message: "the kubelet registered its node"})
 				n.waitForCSINode()
 				n.onRegistered()
@@ -244,7 +244,7 @@ func (n *nodeStatusUpdater) fastStatusUpdate() {
 	if n.notReadyMessage() == "" && !n.updateInFlight {
 		n.update()
 	}
-	n.kubelet.scope.After(fastStatusPoll, "fast node status", n.fastStatusUpdate)
+	n.kubelet.scope.After(fastStatusPollInterval, "fast node status", n.fastStatusUpdate)
 }
 
 // Run performs the periodic status update (syncNodeStatus). It runs 10 seconds after the previous one finished.
@@ -289,7 +289,7 @@ func (n *nodeStatusUpdater) update() {
 
 func (n *nodeStatusUpdater) setRuntimeVersion(version string) {
 	if text := "containerd://" + version; n.systemInfo.ContainerRuntimeVersion != text {
-		n.systemInfo.ContainerRuntimeVersion, n.lastChecked = text, nil
+		n.systemInfo.ContainerRuntimeVersion, n.lastUpToDateNode = text, nil
 	}
 }
 
@@ -326,19 +326,19 @@ func (n *nodeStatusUpdater) retry(try int) {
 }
 
 func (n *nodeStatusUpdater) tryUpdate(current *corev1.Node, try int) {
-	if full := n.kubelet.eviction.diskPressure(); full != n.hasDiskPressure {
-		n.hasDiskPressure, n.lastChecked = full, nil
-		n.kubelet.kernel.SetCause(n.kubelet.eviction.diskChangeEvent)
+	if full := n.kubelet.evictionManager.diskPressure(); full != n.hasDiskPressure {
+		n.hasDiskPressure, n.lastUpToDateNode = full, nil
+		n.kubelet.kernel.SetCause(n.kubelet.evictionManager.diskChangeEvent)
 	}
-	due := !n.reported || n.kubelet.kernel.Now().Sub(n.lastReport) >= n.kubelet.config.statusReportFrequency+n.reportJitter
+	due := !n.hasReportedStatus || n.kubelet.kernel.Now().Sub(n.lastReport) >= n.kubelet.config.statusReportFrequency+n.reportJitter
 	problem := n.notReadyMessage()
-	if current == n.lastChecked && problem == n.lastCheckedMessage && !due {
+	if current == n.lastUpToDateNode && problem == n.lastNotReadyMessage && !due {
 		n.finishUpdate()
 		return
 	}
-	status, changed := n.compute(current, problem)
+	status, changed := n.computeStatus(current, problem)
 	if !changed && !due {
-		n.lastChecked, n.lastCheckedMessage = current, problem
+		n.lastUpToDateNode, n.lastNotReadyMessage = current, problem
 		n.finishUpdate()
 		return
 	}
@@ -352,10 +352,10 @@ func (n *nodeStatusUpdater) tryUpdate(current *corev1.Node, try int) {
 
 // nodeStatusWrite is an attempted status update, with the version of the Node that it was computed from.
 type nodeStatusWrite struct {
-	baseNode *corev1.Node
-	status   *corev1.NodeStatus
-	attempt  int
-	changed  bool
+	originalNode *corev1.Node
+	status       *corev1.NodeStatus
+	attempt      int
+	changed      bool
 }
 
 // onWriteResponse handles the response to a status write. The real kubelet sends a patch, so a conflict is handled by
@@ -372,7 +372,7 @@ func (n *nodeStatusUpdater) onWriteResponse(w *nodeStatusWrite, answer *api.Resp
 				return
 			}
 			node := *answer.Object.(*corev1.Node)
-			node.Status = *applyStatusPatch(&node.Status, &w.baseNode.Status, w.status)
+			node.Status = *applyStatusPatch(&node.Status, &w.originalNode.Status, w.status)
 			n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
 				Object: &node, Timeout: heartbeatTimeout}, func(answer *api.Response, err error) { n.onWriteResponse(w, answer, err) })
 		})
@@ -401,8 +401,8 @@ func applyStatusPatch(now, was, want *corev1.NodeStatus) *corev1.NodeStatus {
 }
 
 func (n *nodeStatusUpdater) onPosted(node *corev1.Node, changed bool) {
-	first := !n.reported
-	n.reported = true
+	first := !n.hasReportedStatus
+	n.hasReportedStatus = true
 	n.lastReport = n.kubelet.kernel.Now()
 	n.reportJitter = 0
 	if changed || first {
@@ -442,7 +442,7 @@ func (n *nodeStatusUpdater) initialNode() *corev1.Node {
 		node.Spec.PodCIDRs = []string{node.Spec.PodCIDR}
 	}
 	// The first status is computed before the kubelet has created its CSINode.
-	status, _ := n.compute(node, csiNodeNotReadyMessage)
+	status, _ := n.computeStatus(node, csiNodeNotReadyMessage)
 	node.Status = *status
 	return node
 }

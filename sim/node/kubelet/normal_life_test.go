@@ -37,10 +37,10 @@ func (b *fixture) requireHistory(name string, since sim.Time, want ...expectedPo
 }
 
 const (
-	stateCreating     = "Pending Initialized PodScheduled c#0:ContainerCreating"
-	stateSandboxReady = "Pending PodReadyToStartContainers Initialized PodScheduled c#0:ContainerCreating"
-	stateReady        = "Running PodReadyToStartContainers Initialized Ready ContainersReady PodScheduled "
-	stateNotReady     = "Running PodReadyToStartContainers Initialized PodScheduled "
+	podStateCreating     = "Pending Initialized PodScheduled c#0:ContainerCreating"
+	podStateSandboxReady = "Pending PodReadyToStartContainers Initialized PodScheduled c#0:ContainerCreating"
+	podStateReady        = "Running PodReadyToStartContainers Initialized Ready ContainersReady PodScheduled "
+	podStateNotReady     = "Running PodReadyToStartContainers Initialized PodScheduled "
 )
 
 // Recorded in truth/kubelet 01: from binding to Ready takes 0.45s if the image is present, and 1.8s with a 1s pull.
@@ -51,10 +51,10 @@ func TestPodIsReadyHalfASecondAfterItWasBound(t *testing.T) {
 	b.putPod(testPod("a", "", ""))
 	b.putPod(testPod("pull", "", "pulls=1s"))
 	b.runFor(5 * time.Second)
-	b.requireHistory("a", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.05, stateCreating}, expectedPodState{0.3, 0.35, stateSandboxReady},
-		expectedPodState{0.36, 0.5, stateReady + "c#0:running"})
-	b.requireHistory("pull", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.05, stateCreating}, expectedPodState{0.3, 0.35, stateSandboxReady},
-		expectedPodState{1.36, 1.9, stateReady + "c#0:running"})
+	b.requireHistory("a", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.05, podStateCreating}, expectedPodState{0.3, 0.35, podStateSandboxReady},
+		expectedPodState{0.36, 0.5, podStateReady + "c#0:running"})
+	b.requireHistory("pull", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.05, podStateCreating}, expectedPodState{0.3, 0.35, podStateSandboxReady},
+		expectedPodState{1.36, 1.9, podStateReady + "c#0:running"})
 	assert.Equal(t, []string{"Pulling", "Pulled", "Created", "Started"}, b.eventReasons("pod/default/pull"))
 	assert.NotEmpty(t, b.pod("a").Status.PodIP)
 }
@@ -96,13 +96,13 @@ func TestPodIsDeletedWithinASecondOfLastContainerExit(t *testing.T) {
 	b.server.delete(b.pod("grace1"), &one, nil)
 	b.server.delete(b.pod("force"), &zero, nil)
 	b.runFor(40 * time.Second)
-	b.requireHistory("stop2", at, expectedPodState{0, 0, stateReady + "c#0:running deleting(30)"},
+	b.requireHistory("stop2", at, expectedPodState{0, 0, podStateReady + "c#0:running deleting(30)"},
 		expectedPodState{2, 2.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(30)"},
 		expectedPodState{2.1, 3.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(0)"}, expectedPodState{2.1, 3.1, "gone"})
-	b.requireHistory("ignore", at, expectedPodState{0, 0, stateReady + "c#0:running deleting(30)"},
+	b.requireHistory("ignore", at, expectedPodState{0, 0, podStateReady + "c#0:running deleting(30)"},
 		expectedPodState{30, 30.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(30)"},
 		expectedPodState{30, 31.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, expectedPodState{30, 31.1, "gone"})
-	b.requireHistory("grace1", at, expectedPodState{0, 0, stateReady + "c#0:running deleting(1)"},
+	b.requireHistory("grace1", at, expectedPodState{0, 0, podStateReady + "c#0:running deleting(1)"},
 		expectedPodState{2, 2.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(1)"},
 		expectedPodState{2, 3.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, expectedPodState{2, 3.1, "gone"})
 	for c := range b.runtime.ContainerSummaries() {
@@ -177,8 +177,8 @@ func TestCompletedPodPhaseFollowsRestartPolicy(t *testing.T) {
 	b.putPod(onFailure)
 	at := b.kernel.Now()
 	b.runFor(10 * time.Second)
-	b.requireHistory("never", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.1, stateCreating}, expectedPodState{0.3, 0.4, stateSandboxReady},
-		expectedPodState{0.36, 0.5, stateReady + "c#0:running"}, expectedPodState{1.4, 2.5, stateNotReady + "c#0:exited-1-Error"},
+	b.requireHistory("never", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.1, podStateCreating}, expectedPodState{0.3, 0.4, podStateSandboxReady},
+		expectedPodState{0.36, 0.5, podStateReady + "c#0:running"}, expectedPodState{1.4, 2.5, podStateNotReady + "c#0:exited-1-Error"},
 		expectedPodState{1.4, 3.5, "Failed Initialized PodScheduled c#0:exited-1-Error"})
 	assert.Equal(t, corev1.PodSucceeded, b.pod("onfailure").Status.Phase)
 }

@@ -55,7 +55,7 @@ func (b *fixture) secondsUntilReady(t sim.Time) (node, pod float64) {
 				node = w.at.Sub(t).Seconds()
 			}
 		case *corev1.Pod:
-			if pod == 0 && obj.Name == "a" && strings.HasPrefix(describePod(obj), stateReady) {
+			if pod == 0 && obj.Name == "a" && strings.HasPrefix(describePod(obj), podStateReady) {
 				pod = w.at.Sub(t).Seconds()
 			}
 		}

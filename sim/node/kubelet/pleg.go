@@ -26,8 +26,8 @@ type relistQueue struct {
 func (kl *Kubelet) runtimeChanged(uid types.UID) {
 	w := kl.workers.get(uid)
 	if w != nil {
-		w.runtimeChanges++
-		w.dirty = true
+		w.runtimeChangeCount++
+		w.needsSync = true
 		w.wake()
 	}
 	r := &kl.plegRelistQueue
@@ -38,7 +38,7 @@ func (kl *Kubelet) runtimeChanged(uid types.UID) {
 	}
 	r.pending = append(r.pending, uid)
 	if !r.timer.Pending() {
-		due := nextTick(kl.syncLoopStartTime, kl.kernel.Now().Add(time.Nanosecond), relistPeriod)
+		due := tickAtOrAfter(kl.syncLoopStartTime, kl.kernel.Now().Add(time.Nanosecond), relistPeriod)
 		r.timer = kl.scope.At(due, "PLEG", kl.relist)
 	}
 }
@@ -64,7 +64,7 @@ func (kl *Kubelet) relist() {
 
 // relistPod relists one pod immediately, as requested by a sync that changed something (RequestPodRelist).
 func (kl *Kubelet) relistPod(w *podWorker) {
-	w.relisted = true
+	w.relistedSinceSync = true
 	kl.dispatchPLEGEvents(w)
 	r := &kl.plegRelistQueue // remove the pod from the queue, because the next relist would find nothing new
 	if i := slices.Index(r.pending, w.uid); i >= 0 && r.timer.Pending() {
@@ -76,11 +76,11 @@ func (kl *Kubelet) relistPod(w *podWorker) {
 }
 
 func (kl *Kubelet) dispatchPLEGEvents(w *podWorker) {
-	if w.runtimeChanges == w.changesSeenByPLEG {
+	if w.runtimeChangeCount == w.plegChangeCount {
 		return
 	}
-	events := w.runtimeChanges - w.changesSeenByPLEG
-	w.changesSeenByPLEG = w.runtimeChanges
+	events := w.runtimeChangeCount - w.plegChangeCount
+	w.plegChangeCount = w.runtimeChangeCount
 	pod := w.desiredPod()
 	if pod == nil {
 		return
@@ -116,12 +116,12 @@ func (kl *Kubelet) waitForNewerStatus(p *sim.Proc, w *podWorker) (containerd.Pod
 		now := p.Now()
 		up, since := kl.runtime.Up()
 		kl.runtimeHealth.refresh()
-		seen := lastTick(kl.syncLoopStartTime, now, relistPeriod)
-		looked := w.relisted || !w.synced && now >= kl.syncLoopStartTime || w.synced && seen > w.lastSync && seen >= since
-		if up && looked && now >= kl.runtimeHealth.loopResumesAt {
+		seen := tickAtOrBefore(kl.syncLoopStartTime, now, relistPeriod)
+		looked := w.relistedSinceSync || !w.synced && now >= kl.syncLoopStartTime || w.synced && seen > w.lastSync && seen >= since
+		if up && looked && now >= kl.runtimeHealth.syncLoopResumesAt {
 			return kl.runtime.PodStatus(w.uid)
 		}
-		p.Sleep(nextTick(kl.syncLoopStartTime, now.Add(time.Nanosecond), relistPeriod).Sub(now))
+		p.Sleep(tickAtOrAfter(kl.syncLoopStartTime, now.Add(time.Nanosecond), relistPeriod).Sub(now))
 	}
 	return containerd.PodStatus{}, sim.ErrCanceled
 }
@@ -131,7 +131,7 @@ func (kl *Kubelet) scheduleHousekeeping() {
 	if kl.housekeepingTimer.Pending() || !kl.running {
 		return
 	}
-	due := nextTick(kl.syncLoopStartTime, kl.kernel.Now().Add(time.Nanosecond), housekeepingPeriod)
+	due := tickAtOrAfter(kl.syncLoopStartTime, kl.kernel.Now().Add(time.Nanosecond), housekeepingPeriod)
 	kl.housekeepingTimer = kl.scope.At(due, "housekeeping", kl.housekeeping)
 }
 
@@ -149,7 +149,7 @@ func (kl *Kubelet) housekeeping() {
 		}
 		if kl.removeTerminatedWorker(w, orphan) {
 			if orphan {
-				kl.status.forget(w.uid)
+				kl.statusManager.forget(w.uid)
 				kl.restartBackoff.forgetPod(w.uid)
 			}
 			if !orphan && w.restartRequested {

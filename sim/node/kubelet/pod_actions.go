@@ -284,12 +284,12 @@ func (kl *Kubelet) reasonToKill(spec *corev1.Container, c *containerd.Container)
 	switch {
 	case !containerHashMatches(c, spec):
 		kill.message = fmt.Sprintf("Container %s definition changed", spec.Name)
-	case kl.probes.hasFailed(c.PodStatusID, probeLiveness):
+	case kl.probes.hasFailed(c.IDInPodStatus, probeLiveness):
 		kill.message = fmt.Sprintf("Container %s failed liveness probe", spec.Name)
 		if spec.LivenessProbe != nil {
 			kill.gracePeriodOverride = spec.LivenessProbe.TerminationGracePeriodSeconds
 		}
-	case kl.probes.hasFailed(c.PodStatusID, probeStartup):
+	case kl.probes.hasFailed(c.IDInPodStatus, probeStartup):
 		kill.message = fmt.Sprintf("Container %s failed startup probe", spec.Name)
 		if spec.StartupProbe != nil {
 			kill.gracePeriodOverride = spec.StartupProbe.TerminationGracePeriodSeconds

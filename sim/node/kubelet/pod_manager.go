@@ -20,23 +20,23 @@ const (
 	configSourceAnnotation = "kubernetes.io/config.source" // pkg/kubelet/types/pod_update.go
 	configHashAnnotation   = "kubernetes.io/config.hash"
 	configSeenAnnotation   = "kubernetes.io/config.seen"
-	apiSource              = "api"
+	apiSourceName          = "api"
 	fileSourceName         = "file"
 )
 
 // podManager holds the desired pods from all sources.
 type podManager struct {
-	byUID              map[types.UID]*knownPod
-	podsInArrivalOrder []*knownPod            // the pods in order of arrival
+	byUID              map[types.UID]*desiredPodEntry
+	podsInArrivalOrder []*desiredPodEntry     // the pods in order of arrival
 	mirrorPods         map[string]*corev1.Pod // mirror pods by full name
 	staticPods         map[string]*corev1.Pod // static pods by full name
 }
 
-// knownPod holds the latest version of a desired pod. It is updated in place, so holders of the pointer see changes.
-type knownPod struct{ pod *corev1.Pod } // pod is nil once its source has removed it
+// desiredPodEntry holds the latest version of a desired pod. It is updated in place, so holders of the pointer see changes.
+type desiredPodEntry struct{ pod *corev1.Pod } // pod is nil once its source has removed it
 
 func (m *podManager) init() {
-	m.byUID, m.mirrorPods = map[types.UID]*knownPod{}, map[string]*corev1.Pod{}
+	m.byUID, m.mirrorPods = map[types.UID]*desiredPodEntry{}, map[string]*corev1.Pod{}
 	m.staticPods = map[string]*corev1.Pod{}
 }
 
@@ -48,7 +48,7 @@ func (m *podManager) set(pod *corev1.Pod) {
 	if k := m.byUID[pod.UID]; k != nil {
 		k.pod = pod
 	} else {
-		k = &knownPod{pod}
+		k = &desiredPodEntry{pod}
 		m.byUID[pod.UID] = k
 		m.podsInArrivalOrder = append(m.podsInArrivalOrder, k)
 	}
@@ -122,7 +122,7 @@ func (m *podManager) orphanedMirrors() []*corev1.Pod {
 func (kl *Kubelet) podAdded(pod *corev1.Pod) {
 	if isMirrorPod(pod) {
 		kl.mirrorPodChanged(pod, false)
-		kl.status.onPodObserved(pod) // the status that was posted to the previous mirror pod was deleted with it
+		kl.statusManager.onPodObserved(pod) // the status that was posted to the previous mirror pod was deleted with it
 		return
 	}
 	kl.addPod(pod)
@@ -168,7 +168,7 @@ func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 		} else {
 			kl.podManager.set(pod)
 		}
-		kl.status.onPodObserved(pod)
+		kl.statusManager.onPodObserved(pod)
 		return
 	}
 	kl.podManager.set(pod)
@@ -176,9 +176,9 @@ func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 		kl.workers.update(updatePodOptions{kind: syncPodUpdate, pod: pod})
 	} else if w := kl.workers.get(pod.UID); w != nil {
 		w.refreshPod(pod)
-		kl.status.refreshPod(pod)
+		kl.statusManager.refreshPod(pod)
 	}
-	kl.status.onPodObserved(pod)
+	kl.statusManager.onPodObserved(pod)
 }
 
 // podsDifferSemantically reports whether two versions of a pod differ in anything other than their status
@@ -238,6 +238,6 @@ func (kl *Kubelet) rejectPod(pod *corev1.Pod, rejected *admissionRejection) {
 	}
 	status := corev1.PodStatus{Phase: corev1.PodFailed, Reason: rejected.reason, QOSClass: pod.Status.QOSClass,
 		Message: message, ObservedGeneration: pod.Generation}
-	kl.status.set(pod, &status)
+	kl.statusManager.set(pod, &status)
 	kl.scheduleHousekeeping() // the rejected pod may still have running containers
 }

@@ -19,7 +19,7 @@ import (
 // generateStatus computes the status of a pod from its spec, its containers and its probes.
 func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containerd.PodStatus,
 	terminal bool) *corev1.PodStatus {
-	old := kl.status.get(pod.UID)
+	old := kl.statusManager.get(pod.UID)
 	if old == nil {
 		old = &pod.Status
 	}
@@ -154,7 +154,7 @@ func (c *podStatusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *
 		if old != nil {
 			state, last = &old.State, &old.LastTerminationState
 		}
-		s.ContainerID = newest.PodStatusID
+		s.ContainerID = newest.IDInPodStatus
 		s.RestartCount = int32(newest.Attempt)
 		s.ImageID = "sha256:" + spec.Image
 		s.State = c.containerState(newest, state)
@@ -209,10 +209,10 @@ func (c *podStatusBuilder) fillMissingContainerStatus(s, old *corev1.ContainerSt
 		code = "PodInitializing"
 	}
 	if old == nil {
-		s.State = waitingState(nil, code, "")
+		s.State = waitingContainerState(nil, code, "")
 		return
 	}
-	s.State = waitingState(&old.State, code, "")
+	s.State = waitingContainerState(&old.State, code, "")
 	s.RestartCount, s.LastTerminationState = old.RestartCount, old.LastTerminationState
 	switch {
 	case old.State.Terminated != nil:
@@ -247,7 +247,7 @@ func (c *podStatusBuilder) setWaitingReason(spec *corev1.Container, newest *cont
 	if newest != nil && newest.State == containerd.ContainerExited {
 		s.LastTerminationState = c.containerState(newest, &s.State)
 	}
-	s.State = waitingState(nil, why.code, why.message)
+	s.State = waitingContainerState(nil, why.code, why.message)
 }
 
 // containerState converts a run to its API state. If was is not nil and describes the same state, its memory is reused.
@@ -264,17 +264,17 @@ func (c *podStatusBuilder) containerState(run *containerd.Container, was *corev1
 		return corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: began}}
 	case containerd.ContainerExited:
 		now := corev1.ContainerStateTerminated{ExitCode: int32(run.ExitCode), Reason: run.Reason, Message: run.Message,
-			StartedAt: truncateToSecond(run.StartedAt), FinishedAt: truncateToSecond(run.FinishedAt), ContainerID: run.PodStatusID}
+			StartedAt: truncateToSecond(run.StartedAt), FinishedAt: truncateToSecond(run.FinishedAt), ContainerID: run.IDInPodStatus}
 		if was.Terminated != nil && *was.Terminated == now {
 			return corev1.ContainerState{Terminated: was.Terminated}
 		}
 		return corev1.ContainerState{Terminated: now.DeepCopy()}
 	}
-	return waitingState(was, "ContainerCreating", "")
+	return waitingContainerState(was, "ContainerCreating", "")
 }
 
-// waitingState returns a Waiting container state. If was is not nil and describes the same state, its memory is reused.
-func waitingState(was *corev1.ContainerState, code, message string) corev1.ContainerState {
+// waitingContainerState returns a Waiting container state. If was is not nil and describes the same state, its memory is reused.
+func waitingContainerState(was *corev1.ContainerState, code, message string) corev1.ContainerState {
 	if was != nil && was.Waiting != nil && was.Waiting.Reason == code && was.Waiting.Message == message {
 		return corev1.ContainerState{Waiting: was.Waiting}
 	}

@@ -24,10 +24,10 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updatePodOptions, statu
 	pod := o.pod
 	apiStatus := kl.generateStatus(w, pod, status, false)
 	if isTerminalPhase(apiStatus.Phase) {
-		kl.status.set(pod, apiStatus)
+		kl.statusManager.set(pod, apiStatus)
 		return true, false, nil
 	}
-	kl.status.set(pod, apiStatus)
+	kl.statusManager.set(pod, apiStatus)
 	w.scheduleDeadlineSync(pod)
 	if w.static {
 		kl.reconcileMirrorPod(p, pod, o.mirror)
@@ -57,7 +57,7 @@ func (kl *Kubelet) syncTerminatingPod(p *sim.Proc, w *podWorker, o *updatePodOpt
 	for _, fn := range statusFns {
 		fn(apiStatus)
 	}
-	kl.status.set(pod, apiStatus)
+	kl.statusManager.set(pod, apiStatus)
 	kl.probes.stopLivenessAndStartup(w.uid)
 	if err := kl.killPod(p, pod, status, o.graceOverride); err != nil {
 		kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedKillPod", "error killing pod: "+err.Error(),
@@ -69,7 +69,7 @@ func (kl *Kubelet) syncTerminatingPod(p *sim.Proc, w *podWorker, o *updatePodOpt
 	if err != nil {
 		return fmt.Errorf("unable to read pod status prior to final pod termination: %w", err)
 	}
-	kl.status.set(pod, kl.generateStatus(w, pod, stopped, true))
+	kl.statusManager.set(pod, kl.generateStatus(w, pod, stopped, true))
 	return nil
 }
 
@@ -95,10 +95,10 @@ func (kl *Kubelet) syncTerminatingRuntimePod(p *sim.Proc, orphan *containerd.Pod
 
 // syncTerminatedPod cleans up a pod whose containers have exited.
 func (kl *Kubelet) syncTerminatedPod(p *sim.Proc, w *podWorker, pod *corev1.Pod, status containerd.PodStatus) error {
-	kl.status.set(pod, kl.generateStatus(w, pod, status, true))
+	kl.statusManager.set(pod, kl.generateStatus(w, pod, status, true))
 	w.volumesMounted = false
 	kl.removeVolumeFiles(pod)
-	kl.status.terminate(pod)
+	kl.statusManager.terminate(pod)
 	if known := kl.podManager.get(w.uid); known == nil || known.DeletionTimestamp != nil {
 		kl.removePodFromRuntime(p, w.uid)
 	}

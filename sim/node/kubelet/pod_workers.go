@@ -49,16 +49,16 @@ type podWorkers struct {
 type podWorker struct {
 	kubelet         *Kubelet
 	uid             types.UID
-	fullName        string      // the pod's full name; set only for static pods
-	pod             *corev1.Pod // the latest version of the pod that the worker has received
-	podManagerEntry *knownPod   // the pod's entry in the pod manager
+	fullName        string           // the pod's full name; set only for static pods
+	pod             *corev1.Pod      // the latest version of the pod that the worker has received
+	podManagerEntry *desiredPodEntry // the pod's entry in the pod manager
 	static          bool
 
 	pendingUpdate      *updatePodOptions
 	activeUpdate       updatePodOptions // the most recent update that the worker has processed
 	hasActiveUpdate    bool             // active has been set
 	working            bool
-	proc               *sim.Proc // the process that is running the worker loop; nil when idle
+	loopProc           *sim.Proc // the process that is running the worker loop; nil when idle
 	started            bool
 	terminating        bool
 	terminated         bool
@@ -68,16 +68,16 @@ type podWorker struct {
 	gracePeriodSeconds int64
 	statusFns          []func(*corev1.PodStatus)
 
-	synced            bool     // the pod has been synced at least once
-	lastSync          sim.Time // when the last sync finished
-	relisted          bool     // PLEG has relisted this pod on request since the last sync
-	timer             sim.Timer
-	deadlineTimer     sim.Timer       // fires when the pod's activeDeadlineSeconds expires
-	inResyncQueue     bool            // the worker is parked in the kubelet's resyncQueue
-	loopFunc          func(*sim.Proc) // the loop method value, cached to avoid an allocation
-	dirty             bool            // something has changed since the last sync, or that sync failed
-	runtimeChanges    int             // the number of container changes that the runtime has reported
-	changesSeenByPLEG int             // the number of container changes that PLEG has processed
+	synced             bool     // the pod has been synced at least once
+	lastSync           sim.Time // when the last sync finished
+	relistedSinceSync  bool     // PLEG has relisted this pod on request since the last sync
+	timer              sim.Timer
+	deadlineTimer      sim.Timer       // fires when the pod's activeDeadlineSeconds expires
+	inResyncQueue      bool            // the worker is parked in the kubelet's resyncQueue
+	loopFunc           func(*sim.Proc) // the loop method value, cached to avoid an allocation
+	needsSync          bool            // something has changed since the last sync, or that sync failed
+	runtimeChangeCount int             // the number of container changes that the runtime has reported
+	plegChangeCount    int             // the number of container changes that PLEG has processed
 
 	volumesMounted   bool
 	refreshesVolumes bool                     // a container has used files from API volumes, so each sync refreshes them
@@ -154,18 +154,18 @@ func (ws *podWorkers) update(o updatePodOptions) {
 	default:
 		o.graceOverride = nil
 	}
-	w.dirty = true
+	w.needsSync = true
 	w.pendingUpdate = &o
-	if interrupts && w.working && w.interruptible() && !ws.kubelet.kernel.Broken("interrupted sync") {
-		w.proc.Cancel() // cancel the current sync: its work, such as an image pull, is no longer needed
+	if interrupts && w.working && w.deletionCancelsSync() && !ws.kubelet.kernel.Broken("interrupted sync") {
+		w.loopProc.Cancel() // cancel the current sync: its work, such as an image pull, is no longer needed
 		return
 	}
 	w.ensureRunning()
 }
 
-// interruptible reports whether deleting the pod cancels the worker's current sync. Releases before v1.22 did not
+// deletionCancelsSync reports whether deleting the pod cancels the worker's current sync. Releases before v1.22 did not
 // cancel it, but confirmed the deletion of a pod without containers without waiting for the worker.
-func (w *podWorker) interruptible() bool {
+func (w *podWorker) deletionCancelsSync() bool {
 	if minor := w.kubelet.options.Release.Minor; minor >= 22 {
 		return minor >= 26
 	}
@@ -256,7 +256,7 @@ func (w *podWorker) ensureRunning() {
 	if w.loopFunc == nil {
 		w.loopFunc = w.loop
 	}
-	w.proc = w.kubelet.scope.Go("pod worker", w.loopFunc)
+	w.loopProc = w.kubelet.scope.Go("pod worker", w.loopFunc)
 }
 
 // loop processes updates until none is pending (podWorkerLoop). If its process was canceled, it starts a new one for
@@ -266,7 +266,7 @@ func (w *podWorker) loop(p *sim.Proc) {
 	for more && !p.Canceled() && w.pendingUpdate != nil && w.kubelet.workers.byUID[w.uid] == w {
 		more = w.processPending(p)
 	}
-	w.working, w.proc = false, nil
+	w.working, w.loopProc = false, nil
 	if p.Canceled() && w.pendingUpdate != nil && w.kubelet.workers.byUID[w.uid] == w {
 		w.ensureRunning()
 	}
@@ -324,7 +324,7 @@ func (w *podWorker) processUpdate(p *sim.Proc, o *updatePodOptions) (err error, 
 		}
 		return err, false
 	}
-	w.dirty = false
+	w.needsSync = false
 	status, err := kl.waitForNewerStatus(p, w)
 	if err != nil {
 		return err, false
@@ -346,7 +346,7 @@ func (w *podWorker) processUpdate(p *sim.Proc, o *updatePodOptions) (err error, 
 		terminal, relist, err = kl.syncPod(p, w, o, status)
 		w.synced = true
 		w.lastSync = p.Now()
-		w.relisted = false
+		w.relistedSinceSync = false
 		if terminal {
 			w.terminating, phaseTransition = true, true
 			w.gracePeriodSeconds = w.effectiveGrace(&updatePodOptions{pod: o.pod})
@@ -358,14 +358,14 @@ func (w *podWorker) processUpdate(p *sim.Proc, o *updatePodOptions) (err error, 
 	}
 	w.synced = true
 	w.lastSync = p.Now()
-	w.relisted = false
+	w.relistedSinceSync = false
 	return err, phaseTransition
 }
 
 // completeWork queues the pod's next sync (completeWork).
 func (w *podWorker) completeWork(phaseTransition bool, err error) {
 	kl := w.kubelet
-	w.dirty = w.dirty || err != nil
+	w.needsSync = w.needsSync || err != nil
 	switch {
 	case phaseTransition: // proceed to the next lifecycle state immediately (requeueLastPodUpdate)
 		if w.pendingUpdate == nil {
@@ -374,14 +374,14 @@ func (w *podWorker) completeWork(phaseTransition bool, err error) {
 			w.pendingUpdate = &again
 		}
 	case err == nil:
-		w.enqueue(kl.rand().Jitter(kl.config.syncFrequency, 500))
+		w.enqueue(kl.randomAfterSkippedResyncs().Jitter(kl.config.syncFrequency, 500))
 	default:
-		w.enqueue(kl.rand().Jitter(kl.retryAfter(err), 500))
+		w.enqueue(kl.randomAfterSkippedResyncs().Jitter(kl.syncRetryDelay(err), 500))
 	}
 }
 
-// retryAfter returns the delay before a failed sync is retried.
-func (kl *Kubelet) retryAfter(err error) time.Duration {
+// syncRetryDelay returns the delay before a failed sync is retried.
+func (kl *Kubelet) syncRetryDelay(err error) time.Duration {
 	var expiry *backoffError
 	if errors.As(err, &expiry) && kl.options.Release.RestartAtBackoffExpiry {
 		return min(max(expiry.until.Sub(kl.kernel.Now()), 0), kl.config.syncFrequency)
@@ -412,7 +412,7 @@ func (w *podWorker) Run() {
 		return
 	}
 	if w.idle() {
-		w.enqueue(kl.rand().Jitter(kl.config.syncFrequency, 500))
+		w.enqueue(kl.randomAfterSkippedResyncs().Jitter(kl.config.syncFrequency, 500))
 		return
 	}
 	mirror := kl.podManager.mirrorOf(pod)
@@ -436,7 +436,7 @@ func (ws *podWorkers) allowStart(w *podWorker, o *updatePodOptions) (canStart, c
 		return false, false
 	}
 	if !ws.allowStaticStart(w) {
-		w.enqueue(ws.kubelet.rand().Jitter(backOffPeriod, 500))
+		w.enqueue(ws.kubelet.randomAfterSkippedResyncs().Jitter(backOffPeriod, 500))
 		return false, true
 	}
 	return true, true

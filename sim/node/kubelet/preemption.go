@@ -38,7 +38,7 @@ func (kl *Kubelet) preemptAndAdmit(pod *corev1.Pod, shortages []resourceShortage
 		const message = "Preempted in order to admit critical pod"
 		for _, w := range victims {
 			kl.recordPodEvent(w.pod, corev1.EventTypeWarning, "Preempting", message, sim.Event{Level: traceLevelFor(w.pod)})
-			kl.killPodNow(p, w, nil, kl.disruptedStatusFunc("Preempting", message,
+			kl.killPodNow(p, w, nil, kl.disruptionStatusOverride("Preempting", message,
 				"Pod was preempted by Kubelet to accommodate a critical pod."))
 		}
 		if kl.podManager.get(pod.UID) != nil {
@@ -115,7 +115,7 @@ func selectVictimsByDistance(pods []*podWorker, needs []admissionRequirement) (c
 		best := 0
 		for i := range pods {
 			a, b := preemptionDistance(pods[i].pod, needs), preemptionDistance(pods[best].pod, needs)
-			if a < b || a == b && hasSmallerRequest(pods[i].pod, pods[best].pod) {
+			if a < b || a == b && hasSmallerResourceRequest(pods[i].pod, pods[best].pod) {
 				best = i
 			}
 		}
@@ -141,7 +141,7 @@ func preemptionDistance(pod *corev1.Pod, needs []admissionRequirement) (sum int6
 	return sum
 }
 
-func hasSmallerRequest(a, b *corev1.Pod) bool {
+func hasSmallerResourceRequest(a, b *corev1.Pod) bool {
 	for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceCPU} {
 		if x, y := requestedAmount(a, name), requestedAmount(b, name); x != y {
 			return x < y
@@ -156,7 +156,7 @@ func requestedAmount(pod *corev1.Pod, name corev1.ResourceName) int64 {
 	if name == corev1.ResourcePods {
 		return 1
 	}
-	asked := podRequest(pod, name)
+	asked := podResourceRequest(pod, name)
 	if name == corev1.ResourceCPU {
 		return asked.MilliValue()
 	}

@@ -69,7 +69,7 @@ func (kl *Kubelet) containerByStatusID(uid types.UID, id string) *containerd.Con
 		return nil
 	}
 	for _, c := range status.Containers {
-		if c.PodStatusID == id {
+		if c.IDInPodStatus == id {
 			return c
 		}
 	}
@@ -195,7 +195,7 @@ func (w *probeWorker) httpResult(server *containerd.Container, address string) (
 }
 
 func (w *probeWorker) podIP() string {
-	if status := w.kubelet.status.get(w.uid); status != nil {
+	if status := w.kubelet.statusManager.get(w.uid); status != nil {
 		return status.PodIP
 	}
 	return ""
@@ -250,8 +250,8 @@ func probePort(probe *corev1.Probe, container *corev1.Container) int {
 
 // address returns the host:port at which a simulated component is probed. The host defaults to the machine itself.
 func (w *probeWorker) address(pod *corev1.Pod) string {
-	if w.target != "" {
-		return w.target
+	if w.cachedHostPort != "" {
+		return w.cachedHostPort
 	}
 	host := w.spec.HTTPGet.Host
 	if host == "" || host == w.podIP() {
@@ -259,7 +259,7 @@ func (w *probeWorker) address(pod *corev1.Pod) string {
 	}
 	target := fmt.Sprintf("%s:%d", host, w.port(pod))
 	if w.podIP() != "" {
-		w.target = target
+		w.cachedHostPort = target
 	}
 	return target
 }
@@ -282,7 +282,7 @@ func (w *probeWorker) sendHTTPProbe(pod *corev1.Pod, run *containerd.Container) 
 		if w.stopped || w.onHold {
 			return
 		}
-		if tick := nextTick(w.tickerStartTime, begun.Add(time.Nanosecond), w.period()); tick < kl.kernel.Now() {
+		if tick := tickAtOrAfter(w.tickerStartTime, begun.Add(time.Nanosecond), w.period()); tick < kl.kernel.Now() {
 			w.timer.Stop()
 			w.timer = kl.scope.ScheduleRunnerAfter(0, "probe", w)
 			return

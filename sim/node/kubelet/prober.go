@@ -61,7 +61,7 @@ type probeWorker struct {
 	stopped            bool
 	probing            bool
 	quiesced           bool
-	target             string       // the cached host:port of a simulated component
+	cachedHostPort     string       // the cached host:port of a simulated component
 	request            *api.Request // the HTTP request, reused for every probe
 	timer              sim.Timer
 }
@@ -98,7 +98,7 @@ func (m *proberManager) addContainer(w *podWorker, c *corev1.Container, isInit b
 		m.byPod[w.uid] = append(m.byPod[w.uid], worker)
 		worker.tickerStartTime = m.kubelet.kernel.Now()
 		if period := worker.period(); period > m.kubelet.kernel.Now().Sub(m.kubelet.startedAt) {
-			worker.tickerStartTime = worker.tickerStartTime.Add(m.kubelet.rand().Between(0, period))
+			worker.tickerStartTime = worker.tickerStartTime.Add(m.kubelet.randomAfterSkippedResyncs().Between(0, period))
 		}
 		worker.timer = m.kubelet.scope.ScheduleRunnerAt(worker.tickerStartTime, "probe", worker)
 	}
@@ -160,7 +160,7 @@ func (m *proberManager) sidecarStarted(pod *corev1.Pod, spec *corev1.Container, 
 	if m.worker(pod.UID, spec.Name, probeStartup) == nil {
 		return true
 	}
-	return m.results[probeStartup][c.PodStatusID] == probeSuccess
+	return m.results[probeStartup][c.IDInPodStatus] == probeSuccess
 }
 
 // setReadiness sets Started and Ready for all containers in a status (UpdatePodStatus). A readiness probe that has not
@@ -282,7 +282,7 @@ func (w *probeWorker) schedule(t sim.Time) {
 		return
 	}
 	w.timer.Stop()
-	w.timer = w.kubelet.scope.ScheduleRunnerAt(nextTick(w.tickerStartTime, t.Add(time.Nanosecond), w.period()), "probe", w)
+	w.timer = w.kubelet.scope.ScheduleRunnerAt(tickAtOrAfter(w.tickerStartTime, t.Add(time.Nanosecond), w.period()), "probe", w)
 }
 
 // trigger runs the probe immediately and restarts its ticker (manualTriggerCh).
@@ -290,14 +290,14 @@ func (w *probeWorker) trigger() {
 	if w.stopped || w.probing || w.kubelet.kernel.Now() < w.tickerStartTime {
 		return
 	}
-	w.tickerStartTime = w.kubelet.kernel.Now().Add(manualTriggerDelay)
+	w.tickerStartTime = w.kubelet.kernel.Now().Add(triggeredProbeDelay)
 	w.timer.Stop()
 	w.timer = w.kubelet.scope.ScheduleRunnerAt(w.tickerStartTime, "probe", w)
 }
 
-// manualTriggerDelay is the delay before a triggered probe runs, because upstream runs it on a different goroutine than
+// triggeredProbeDelay is the delay before a triggered probe runs, because upstream runs it on a different goroutine than
 // the status update. An estimate; not measured.
-const manualTriggerDelay = time.Millisecond
+const triggeredProbeDelay = time.Millisecond
 
 // Run handles one tick of the probe worker (doProbe).
 func (w *probeWorker) Run() {
@@ -305,7 +305,7 @@ func (w *probeWorker) Run() {
 	if w.stopped {
 		return
 	}
-	status := kl.status.get(w.uid)
+	status := kl.statusManager.get(w.uid)
 	pod := w.pod()
 	if status == nil || pod == nil {
 		return // statusChanged wakes the worker later
@@ -323,7 +323,7 @@ func (w *probeWorker) Run() {
 	}
 	if w.containerID != s.ContainerID && w.switchToNewContainer(s) {
 		w.timer.Stop() // delay the probe briefly, so that the changed status is posted first
-		w.timer = kl.scope.ScheduleRunnerAt(now.Add(manualTriggerDelay), "probe", w)
+		w.timer = kl.scope.ScheduleRunnerAt(now.Add(triggeredProbeDelay), "probe", w)
 		return
 	}
 	if w.onHold {
@@ -429,11 +429,11 @@ func (w *probeWorker) setResult(result probeResult) {
 	case w.kind == probeLiveness && result != probeFailure:
 		return
 	case w.kind == probeReadiness:
-		kl.status.setContainerReadiness(pod, w.containerID, result == probeSuccess)
+		kl.statusManager.setContainerReadiness(pod, w.containerID, result == probeSuccess)
 	case w.kind == probeStartup:
-		kl.status.setContainerStartup(pod, w.containerID, result == probeSuccess)
+		kl.statusManager.setContainerStartup(pod, w.containerID, result == probeSuccess)
 		if !kl.options.Release.StartupProbeSyncsPod { // the next periodic sync picks up the result, within 60 to 90 seconds
-			pw.dirty = true
+			pw.needsSync = true
 			pw.wake()
 			return
 		}

@@ -81,8 +81,8 @@ func TestReadinessFollowsItsProbe(t *testing.T) {
 	at := b.kernel.Now()
 	b.putPod(pod)
 	b.runFor(60 * time.Second)
-	b.requireHistory("ready", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.05, stateCreating}, expectedPodState{0.3, 0.35, stateSandboxReady},
-		expectedPodState{0.36, 0.5, stateNotReady + "c#0:running"}, expectedPodState{25, 36, stateReady + "c#0:running"})
+	b.requireHistory("ready", at, expectedPodState{0, 0, "Pending"}, expectedPodState{0, 0.05, podStateCreating}, expectedPodState{0.3, 0.35, podStateSandboxReady},
+		expectedPodState{0.36, 0.5, podStateNotReady + "c#0:running"}, expectedPodState{25, 36, podStateReady + "c#0:running"})
 }
 
 func TestStartupProbeDelaysOtherProbes(t *testing.T) {
@@ -98,7 +98,7 @@ func TestStartupProbeDelaysOtherProbes(t *testing.T) {
 	assert.Empty(t, b.eventTimes("pod/default/slow", "Killing", at))
 	assert.Len(t, b.eventTimes("pod/default/slow", "Unhealthy", at), 6)
 	life := b.podHistory("slow", at)
-	assert.Regexp(t, `^35\.3\d `+stateReady, life[len(life)-1])
+	assert.Regexp(t, `^35\.3\d `+podStateReady, life[len(life)-1])
 }
 
 // probedProgram is a simulated component that serves its own health endpoint.
@@ -135,7 +135,7 @@ func (b *fixture) podRunningProgram(p *probedProgram) *corev1.Pod {
 // startFailing makes the program respond with HTTP 500 from now on.
 func (p *probedProgram) startFailing() {
 	p.healthy = false
-	p.process.WakeCheckers()
+	p.process.WakePeriodicCheckers()
 }
 
 // A simulated component is probed over the machine's network, and HTTP 500 counts as a failure.
@@ -148,12 +148,12 @@ func TestSimulatedComponentsAreProbedOverHTTP(t *testing.T) {
 	at := b.kernel.Now()
 	b.putPod(pod)
 	b.runFor(30 * time.Second)
-	assert.Regexp(t, `^0\.\d+ `+stateReady, b.podHistory("program", at)[4])
+	assert.Regexp(t, `^0\.\d+ `+podStateReady, b.podHistory("program", at)[4])
 	p.startFailing()
 	at = b.kernel.Now()
 	b.runFor(100 * time.Second)
 	life := b.podHistory("program", at)
-	assert.Regexp(t, `^[23]\.\d+ `+stateNotReady, life[0])
+	assert.Regexp(t, `^[23]\.\d+ `+podStateNotReady, life[0])
 	killing := b.eventTimes("pod/default/program", "Killing", at)
 	require.Len(t, killing, 1)
 	assert.InDelta(t, 75, killing[0], 6, "8 failures, 10 s apart")
@@ -182,7 +182,7 @@ func TestProbeThresholdsCountConsecutiveResults(t *testing.T) {
 	b.putPod(pod)
 	for ready.Len() < len(answers)+1 {
 		b.runFor(5 * time.Second)
-		p.process.WakeCheckers() // otherwise, probes of a healthy program are skipped
+		p.process.WakePeriodicCheckers() // otherwise, probes of a healthy program are skipped
 	}
 	assert.Equal(t, "------"+"++++++"+"+--"+"+", ready.String(), "the API hears of a change after the next answer")
 }
@@ -199,7 +199,7 @@ func TestSkippedProbesDoNotChangeDetectionTime(t *testing.T) {
 		for rest := at; rest > 0; rest -= 5 * time.Second {
 			b.runFor(min(rest, 5*time.Second))
 			if stirred {
-				p.process.WakeCheckers()
+				p.process.WakePeriodicCheckers()
 			}
 		}
 		began := b.kernel.Now()

@@ -44,7 +44,7 @@ func TestRestartedKubeletFindsItsContainers(t *testing.T) {
 	assert.InDelta(t, 0.4, b.leaseWriteTimes(at)[0], 0.1)
 	assert.Zero(t, b.podWriteCount("a", at), "a healthy pod's status is not posted")
 	assert.Zero(t, b.podWriteCount("probed", at), "a probed pod does not flap")
-	b.requireHistory("crash", at, expectedPodState{1.3, 1.5, stateNotReady + "c#0:exited-1-Error"}, expectedPodState{1.6, 1.85, stateReady + "c#1:running"})
+	b.requireHistory("crash", at, expectedPodState{1.3, 1.5, podStateNotReady + "c#0:exited-1-Error"}, expectedPodState{1.6, 1.85, podStateReady + "c#1:running"})
 	assert.Zero(t, b.pod("a").Status.ContainerStatuses[0].RestartCount)
 }
 

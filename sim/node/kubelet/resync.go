@@ -25,8 +25,8 @@ type resyncEntry struct {
 	worker         *podWorker
 }
 
-// rand returns the kubelet's random stream, after replaying the draws of all skipped resyncs that are due.
-func (kl *Kubelet) rand() *sim.RandomStream {
+// randomAfterSkippedResyncs returns the kubelet's random stream, after replaying the draws of all skipped resyncs that are due.
+func (kl *Kubelet) randomAfterSkippedResyncs() *sim.RandomStream {
 	kl.podResyncQueue.replaySkippedResyncs(resyncEntry{due: kl.kernel.Now(), sequenceNumber: ^uint64(0)})
 	return kl.random
 }
@@ -57,11 +57,11 @@ func (r *resyncQueue) replaySkippedResyncs(before resyncEntry) {
 	for len(r.entries) > 0 && r.earliestDue <= before.due {
 		first := &r.entries[0]
 		for i := range r.entries {
-			if e := &r.entries[i]; e.before(first) {
+			if e := &r.entries[i]; e.isDueBefore(first) {
 				first = e
 			}
 		}
-		if !first.before(&before) {
+		if !first.isDueBefore(&before) {
 			r.earliestDue = first.due
 			return
 		}
@@ -70,7 +70,7 @@ func (r *resyncQueue) replaySkippedResyncs(before resyncEntry) {
 	}
 }
 
-func (a *resyncEntry) before(b *resyncEntry) bool {
+func (a *resyncEntry) isDueBefore(b *resyncEntry) bool {
 	return a.due < b.due || a.due == b.due && a.sequenceNumber < b.sequenceNumber
 }
 
@@ -81,12 +81,12 @@ func (w *podWorker) syncTickAfter(t sim.Time, d time.Duration) sim.Time {
 	if w.desiredPod() == nil {
 		period = housekeepingPeriod
 	}
-	return nextTick(w.kubelet.syncLoopStartTime, t.Add(max(d, time.Nanosecond)), period)
+	return tickAtOrAfter(w.kubelet.syncLoopStartTime, t.Add(max(d, time.Nanosecond)), period)
 }
 
 // idle reports whether a sync would find nothing to do.
 func (w *podWorker) idle() bool {
-	return !w.dirty && !w.static && w.synced && !w.terminating && w.pendingUpdate == nil && !w.refreshesVolumes
+	return !w.needsSync && !w.static && w.synced && !w.terminating && w.pendingUpdate == nil && !w.refreshesVolumes
 }
 
 // enqueue schedules a sync for the first sync loop tick after delay d.
@@ -111,6 +111,6 @@ func (w *podWorker) wake() {
 	if !w.inResyncQueue {
 		return
 	}
-	w.kubelet.rand() // replay the skipped resyncs first
+	w.kubelet.randomAfterSkippedResyncs() // replay the skipped resyncs first
 	w.timer = w.kubelet.scope.ScheduleRunnerAt(w.kubelet.podResyncQueue.remove(w), "pod sync", w)
 }

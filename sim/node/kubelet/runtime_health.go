@@ -16,20 +16,20 @@ import (
 // Leaves out: a runtime that responds but reports that it or its network is not ready.
 
 const (
-	runtimeCheckPeriod     = 5 * time.Second  // the period of upstream's updateRuntimeUp
-	runtimeDownAfter       = 30 * time.Second // maxWaitForContainerRuntime (pkg/kubelet/kubelet.go)
-	plegUnhealthyAfter     = 3 * time.Minute  // genericPlegRelistThreshold (pkg/kubelet/kubelet.go)
-	syncLoopBackoffInitial = 100 * time.Millisecond
-	syncLoopBackoffMax     = 5 * time.Second // the maximum backoff in upstream's syncLoop
+	runtimeCheckPeriod         = 5 * time.Second  // the period of upstream's updateRuntimeUp
+	maxWaitForContainerRuntime = 30 * time.Second // maxWaitForContainerRuntime (pkg/kubelet/kubelet.go)
+	plegUnhealthyAfter         = 3 * time.Minute  // genericPlegRelistThreshold (pkg/kubelet/kubelet.go)
+	syncLoopBackoffInitial     = 100 * time.Millisecond
+	syncLoopBackoffMax         = 5 * time.Second // the maximum backoff in upstream's syncLoop
 )
 
 // runtimeHealth is the kubelet's view of the runtime's health (runtimeState).
 type runtimeHealth struct {
-	kubelet       *Kubelet
-	lastSynced    sim.Time // when the runtime last responded to updateRuntimeUp
-	lastRelisted  sim.Time // when the runtime last responded to a PLEG relist
-	wasDown       bool     // the runtime was down at the last refresh
-	loopResumesAt sim.Time // when the paused sync loop resumed, or will resume
+	kubelet           *Kubelet
+	lastSynced        sim.Time // when the runtime last responded to updateRuntimeUp
+	lastRelisted      sim.Time // when the runtime last responded to a PLEG relist
+	wasDown           bool     // the runtime was down at the last refresh
+	syncLoopResumesAt sim.Time // when the paused sync loop resumed, or will resume
 }
 
 func (h *runtimeHealth) start(kl *Kubelet) {
@@ -45,14 +45,14 @@ func (h *runtimeHealth) refresh() {
 	h.wasDown = !up
 	h.lastSynced = h.lastResponse(h.lastSynced, runtimeCheckPeriod, up, since)
 	h.lastRelisted = h.lastResponse(h.lastRelisted, relistPeriod, up, since)
-	if up && gap && h.lastSynced.Sub(before) >= runtimeDownAfter {
-		h.loopResumesAt = h.loopResumeTime(before.Add(runtimeDownAfter))
+	if up && gap && h.lastSynced.Sub(before) >= maxWaitForContainerRuntime {
+		h.syncLoopResumesAt = h.computeSyncLoopResume(before.Add(maxWaitForContainerRuntime))
 	}
 }
 
-// loopResumeTime returns when a sync loop that paused at pausedAt notices that the runtime is up again. The loop checks
+// computeSyncLoopResume returns when a sync loop that paused at pausedAt notices that the runtime is up again. The loop checks
 // with exponential backoff.
-func (h *runtimeHealth) loopResumeTime(pausedAt sim.Time) sim.Time {
+func (h *runtimeHealth) computeSyncLoopResume(pausedAt sim.Time) sim.Time {
 	for pause := syncLoopBackoffInitial; pausedAt < h.lastSynced; pause = min(2*pause, syncLoopBackoffMax) {
 		pausedAt = pausedAt.Add(pause)
 	}
@@ -62,9 +62,9 @@ func (h *runtimeHealth) loopResumeTime(pausedAt sim.Time) sim.Time {
 // lastResponse returns when the runtime last responded to a check with the given period.
 func (h *runtimeHealth) lastResponse(known sim.Time, period time.Duration, up bool, since sim.Time) sim.Time {
 	if !up {
-		return max(known, lastTick(h.kubelet.syncLoopStartTime, since, period))
+		return max(known, tickAtOrBefore(h.kubelet.syncLoopStartTime, since, period))
 	}
-	if tick := lastTick(h.kubelet.syncLoopStartTime, h.kubelet.kernel.Now(), period); tick >= since {
+	if tick := tickAtOrBefore(h.kubelet.syncLoopStartTime, h.kubelet.kernel.Now(), period); tick >= since {
 		return tick
 	}
 	return known
@@ -76,7 +76,7 @@ func (h *runtimeHealth) runtimeErrors() []string {
 	h.refresh()
 	var list []string
 	now := h.kubelet.kernel.Now()
-	if now.Sub(h.lastSynced) >= runtimeDownAfter {
+	if now.Sub(h.lastSynced) >= maxWaitForContainerRuntime {
 		list = append(list, "container runtime is down")
 	}
 	if silent := now.Sub(h.lastRelisted); silent > plegUnhealthyAfter {

@@ -45,7 +45,7 @@ func (kl *Kubelet) serve() {
 		case err != nil:
 			call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		case r.Path == metrics.KubeletPath:
-			call.Reply(kl.runtime.UsageReadings(kl.node.capacity))
+			call.Reply(kl.runtime.ScrapeResourceUsage(kl.node.capacity))
 		case parts[0] == "healthz":
 			call.Reply(&api.Response{Status: statusOK, Body: "ok"})
 		case r.IsStreaming && len(parts) == 4:
@@ -121,13 +121,13 @@ func (kl *Kubelet) findContainerForLogs(target []string, previous bool) (*contai
 	case previous:
 		return runs[1], nil
 	case len(runs) == 0:
-		return nil, fmt.Errorf("container %q in pod %q is waiting to start: %s", target[2], target[1], kl.waitingMessage(target))
+		return nil, fmt.Errorf("container %q in pod %q is waiting to start: %s", target[2], target[1], kl.containerWaitingMessage(target))
 	}
 	return runs[0], nil
 }
 
-// waitingMessage returns why a container has not started yet.
-func (kl *Kubelet) waitingMessage(target []string) string {
+// containerWaitingMessage returns why a container has not started yet.
+func (kl *Kubelet) containerWaitingMessage(target []string) string {
 	for _, pod := range kl.pods.List() {
 		if pod.Namespace != target[0] || pod.Name != target[1] {
 			continue
@@ -242,7 +242,7 @@ func (kl *Kubelet) portForward(call *hardware.Call, target []string, options url
 	case id == "":
 		call.Reply(&api.Response{Status: statusOK, Body: sandbox.ID})
 	default:
-		kl.getFromSandboxPort(sandbox, options.Get("port"), options.Get("path"), func(page *containerd.HTTPPage, err error) {
+		kl.httpGetSandboxPort(sandbox, options.Get("port"), options.Get("path"), func(page *containerd.HTTPPage, err error) {
 			if err != nil {
 				call.Reply(&api.Response{Status: statusInternalError, Body: err.Error()})
 				return
@@ -263,8 +263,8 @@ func (kl *Kubelet) findSandbox(target []string, id string) (*containerd.Sandbox,
 	return nil, containerd.ErrNoSandbox(id)
 }
 
-// getFromSandboxPort sends a GET request to a port of a sandbox.
-func (kl *Kubelet) getFromSandboxPort(sandbox *containerd.Sandbox, port, path string, done func(*containerd.HTTPPage, error)) {
+// httpGetSandboxPort sends a GET request to a port of a sandbox.
+func (kl *Kubelet) httpGetSandboxPort(sandbox *containerd.Sandbox, port, path string, done func(*containerd.HTTPPage, error)) {
 	transport := hardware.NewTransport(kl.process, hardware.TransportConfig{})
 	request := &api.Request{Verb: api.Get, Path: path, User: "system:anonymous"}
 	transport.Start(sandbox.IP+":"+port, request, sim.NoTimeout, func(answer any, err error) {
@@ -276,13 +276,13 @@ func (kl *Kubelet) getFromSandboxPort(sandbox *containerd.Sandbox, port, path st
 			status, body := found.HTTPStatus()
 			done(&containerd.HTTPPage{Status: status, Body: body}, nil)
 		default:
-			done(nil, errNotForwarded(sandbox, port, err))
+			done(nil, portForwardError(sandbox, port, err))
 		}
 	})
 }
 
-// errNotForwarded returns containerd's error for a sandbox port that it cannot connect to.
-func errNotForwarded(sandbox *containerd.Sandbox, port string, err error) error {
+// portForwardError returns containerd's error for a sandbox port that it cannot connect to.
+func portForwardError(sandbox *containerd.Sandbox, port string, err error) error {
 	return fmt.Errorf("failed to execute portforward in network namespace: failed to connect to localhost:%s inside "+
 		"namespace %q, IPv4: %s", port, sandbox.ID, strings.Replace(fmt.Sprint(err), "tcp "+sandbox.IP, "tcp4 127.0.0.1", 1))
 }

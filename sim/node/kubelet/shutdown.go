@@ -58,7 +58,7 @@ func (s *nodeShutdown) killPods(p *sim.Proc, critical bool, gracePeriod time.Dur
 			grace = min(grace, *own)
 		}
 		s.kubelet.scope.Go("node shutdown", func(p *sim.Proc) {
-			s.kubelet.killPodNow(p, w, &grace, s.kubelet.disruptedStatusFunc(reason, message, message))
+			s.kubelet.killPodNow(p, w, &grace, s.kubelet.disruptionStatusOverride(reason, message, message))
 		})
 	}
 	deadline := p.Now().Add(gracePeriod)

@@ -23,7 +23,7 @@ func TestGracefulShutdownTerminatesPodsFirst(t *testing.T) {
 	b.runFor(5 * time.Second)
 	done := false
 	at := b.kernel.Now()
-	b.kubelet.PublishedView().(*Kubelet).Shutdown(func() { done = true })
+	b.kubelet.ObservableState().(*Kubelet).Shutdown(func() { done = true })
 	b.runFor(2 * time.Second)
 	assert.Equal(t, corev1.ConditionFalse, nodeConditionStatus(b.node(), corev1.NodeReady))
 	assert.False(t, done)
@@ -44,6 +44,6 @@ func TestGracefulShutdownTerminatesPodsFirst(t *testing.T) {
 func TestShutdownIsNotHeldUpUnlessConfigured(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
 	done := false
-	b.kubelet.PublishedView().(*Kubelet).Shutdown(func() { done = true })
+	b.kubelet.ObservableState().(*Kubelet).Shutdown(func() { done = true })
 	assert.True(t, done)
 }

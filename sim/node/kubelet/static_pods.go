@@ -97,7 +97,7 @@ func (f *fileSource) onFileEvent(file string) {
 	pod, err := f.parse(file)
 	if err != nil {
 		f.reportInvalidManifest(file, err)
-		due := nextTick(f.kubelet.syncLoopStartTime, f.kubelet.kernel.Now()+1, f.kubelet.config.fileCheckFrequency)
+		due := tickAtOrAfter(f.kubelet.syncLoopStartTime, f.kubelet.kernel.Now()+1, f.kubelet.config.fileCheckFrequency)
 		if !f.timer.Pending() {
 			f.timer = f.kubelet.scope.At(due, "read manifests", f.readAll)
 		}
@@ -115,7 +115,7 @@ func (f *fileSource) onFileEvent(file string) {
 }
 
 func (f *fileSource) reportInvalidManifest(file string, err error) {
-	f.kubelet.scope.Emit(sim.Event{Level: sim.LevelStory, Reason: "InvalidManifest", Object: "node/" + f.kubelet.config.nodeName,
+	f.kubelet.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "InvalidManifest", Object: "node/" + f.kubelet.config.nodeName,
 		Message: "can't process manifest file " + file + ": " + err.Error()})
 }
 

@@ -34,15 +34,15 @@ type podStatus struct {
 	status                 *corev1.PodStatus
 	version, postedVersion int
 	postedToUID            types.UID // the UID of the API object that received the status; the mirror pod's for a static pod
-	revision               string    // that object's resourceVersion after the write
+	postedResourceVersion  string    // that object's resourceVersion after the write
 	finished               bool
 	queued                 bool
 	needsReconcile         bool
-	causeEvent             sim.EventID
+	lastChangeCause        sim.EventID
 }
 
-// shareMemoryWithPod saves memory by pointing to the status in the kubelet's copy of the API object, if the two are equal.
-func (s *podStatus) shareMemoryWithPod(pod *corev1.Pod) {
+// reuseEqualPodStatus saves memory by pointing to the status in the kubelet's copy of the API object, if the two are equal.
+func (s *podStatus) reuseEqualPodStatus(pod *corev1.Pod) {
 	api := &pod.Status
 	if len(s.status.Conditions) == len(api.Conditions) && sameStatus(s.status, api) && sameTransitionTimes(s.status, api) {
 		s.status = api
@@ -95,7 +95,7 @@ func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finish
 	}
 	s.pod = m.latestPod(pod)
 	s.status = status
-	s.causeEvent = m.kubelet.kernel.Cause()
+	s.lastChangeCause = m.kubelet.kernel.Cause()
 	s.version++
 	s.finished = s.finished || finished
 	m.queue(s)
@@ -143,8 +143,8 @@ func (m *statusManager) setTimestamps(status, old *corev1.PodStatus) {
 	status.ObservedGeneration = max(status.ObservedGeneration, old.ObservedGeneration)
 }
 
-// setReadyToStart sets the PodReadyToStartContainers condition as soon as the sandbox exists.
-func (m *statusManager) setReadyToStart(pod *corev1.Pod) {
+// setReadyToStartContainers sets the PodReadyToStartContainers condition as soon as the sandbox exists.
+func (m *statusManager) setReadyToStartContainers(pod *corev1.Pod) {
 	s := m.byUID[pod.UID]
 	if s == nil || !m.kubelet.options.Release.PodReadyToStartContainers {
 		return
@@ -286,7 +286,7 @@ func (m *statusManager) scheduleFullSync() {
 	if m.timer.Pending() {
 		return
 	}
-	due := nextTick(m.kubelet.syncLoopStartTime, m.kubelet.kernel.Now()+1, statusSyncPeriod)
+	due := tickAtOrAfter(m.kubelet.syncLoopStartTime, m.kubelet.kernel.Now()+1, statusSyncPeriod)
 	m.timer = m.kubelet.scope.At(due, "status sync", func() {
 		m.isFullSync = true
 		m.postPending()
@@ -315,14 +315,14 @@ func (m *statusManager) onPodObserved(pod *corev1.Pod) {
 	if s == nil {
 		return
 	}
-	s.shareMemoryWithPod(pod)
+	s.reuseEqualPodStatus(pod)
 	if s.queued {
 		return
 	}
-	differs := s.revision != pod.ResourceVersion && !sameStatus(m.mergeStatus(s, pod), &pod.Status)
+	differs := s.postedResourceVersion != pod.ResourceVersion && !sameStatus(m.mergeStatus(s, pod), &pod.Status)
 	if differs || m.canBeDeleted(pod, s) && m.statusPoster.status != s {
 		s.needsReconcile = differs
-		s.causeEvent = m.kubelet.kernel.Cause()
+		s.lastChangeCause = m.kubelet.kernel.Cause()
 		m.queue(s)
 		m.scheduleFullSync()
 	}
@@ -332,8 +332,8 @@ func (m *statusManager) onPodObserved(pod *corev1.Pod) {
 // is a heuristic.
 const lateDeletionThreshold = 30 * time.Second
 
-// reportLateDeletion emits a trace event for a pod whose deletion waited for this kubelet well beyond its grace period.
-func (m *statusManager) reportLateDeletion(pod *corev1.Pod) {
+// traceLateDeletion emits a trace event for a pod whose deletion waited for this kubelet well beyond its grace period.
+func (m *statusManager) traceLateDeletion(pod *corev1.Pod) {
 	late := m.kubelet.machine.Clock().Now().Sub(pod.DeletionTimestamp.Time)
 	if late < lateDeletionThreshold {
 		return

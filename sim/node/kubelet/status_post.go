@@ -77,7 +77,7 @@ func (w *statusPoster) postRestOfBatch() {
 		m.batchRemaining--
 		s := m.pending[0]
 		m.dequeue(s)
-		m.kubelet.kernel.SetCause(s.causeEvent)
+		m.kubelet.kernel.SetCause(s.lastChangeCause)
 		if w.begin(s) {
 			return // finish continues with the batch
 		}
@@ -158,7 +158,7 @@ func (w *statusPoster) onGetResponse(answer *api.Response, err error) {
 		w.finish(true)
 		return
 	}
-	m.kubelet.kernel.SetCause(s.causeEvent)
+	m.kubelet.kernel.SetCause(s.lastChangeCause)
 	merged := m.mergeStatus(s, current)
 	if sameStatus(merged, &current.Status) && sameConditionCount(merged, &current.Status) {
 		w.afterPosted(current)
@@ -192,7 +192,7 @@ func (w *statusPoster) afterPosted(current *corev1.Pod) {
 	s := w.status
 	s.postedVersion = w.statusBeingSent.version
 	s.postedToUID = current.UID
-	s.revision = current.ResourceVersion
+	s.postedResourceVersion = current.ResourceVersion
 	s.needsReconcile = false
 	if !w.manager.canBeDeleted(current, &w.statusBeingSent) {
 		w.finish(true)
@@ -209,7 +209,7 @@ func (w *statusPoster) onDeleteResponse(err error) {
 		w.finish(api.IsNotFound(err))
 		return
 	}
-	w.manager.reportLateDeletion(w.podBeingDeleted)
+	w.manager.traceLateDeletion(w.podBeingDeleted)
 	w.manager.forget(w.status.uid)
 	w.finish(true)
 }

@@ -63,16 +63,16 @@ func TestSteadyPodsScheduleNothing(t *testing.T) {
 		b.putPod(testPod(fmt.Sprintf("pod-%d", i), "", ""))
 	}
 	b.runFor(5 * time.Minute)
-	kl := b.kubelet.PublishedView().(*Kubelet)
+	kl := b.kubelet.ObservableState().(*Kubelet)
 	require.Len(t, kl.podResyncQueue.entries, 20)
-	kl.rand()
+	kl.randomAfterSkippedResyncs()
 	serial := kl.podResyncQueue.lastSequenceNumber
 	steps, writes := b.kernel.Steps(), len(b.server.writes)
 	b.runFor(10 * time.Minute)
 	require.Less(t, b.kernel.Steps()-steps, uint64(len(b.server.writes)-writes)*14+200)
 
 	now := b.kernel.Now()
-	kl.rand()
+	kl.randomAfterSkippedResyncs()
 	require.InDelta(t, 20*10*60/75, int(kl.podResyncQueue.lastSequenceNumber-serial), 20, "a resync each 60 to 90 s")
 	for _, e := range kl.podResyncQueue.entries {
 		require.Greater(t, e.due, now)

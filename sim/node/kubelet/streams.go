@@ -60,19 +60,19 @@ type PortForwardResponse struct {
 	Err          error
 }
 
-// stream is the kubelet's end of a stream.
-type stream struct {
-	call       *hardware.Call
-	scope      *sim.Scope // killed when the stream ends
-	options    url.Values
-	tty        bool         // output is formatted for a terminal
-	unsent     StreamOutput // output buffered during the current event
-	inputCount int
+// containerStream is the kubelet's end of a stream.
+type containerStream struct {
+	call           *hardware.Call
+	scope          *sim.Scope // killed when the stream ends
+	options        url.Values
+	tty            bool         // output is formatted for a terminal
+	unsentOutput   StreamOutput // output buffered during the current event
+	inputsReceived int
 }
 
 // openStream handles a request for a stream. target holds the namespace, pod name and container name.
 func (kl *Kubelet) openStream(call *hardware.Call, action string, target []string, options url.Values) {
-	s := &stream{call: call, options: options}
+	s := &containerStream{call: call, options: options}
 	switch action {
 	case "containerLogs":
 		if run, err := kl.findContainerForLogs(target, s.boolOption("previous")); err != nil {
@@ -97,10 +97,10 @@ func (kl *Kubelet) openStream(call *hardware.Call, action string, target []strin
 	}
 }
 
-func (s *stream) boolOption(option string) bool { return s.options.Get(option) == "true" }
+func (s *containerStream) boolOption(option string) bool { return s.options.Get(option) == "true" }
 
 // open runs work for the stream until it returns or the client disconnects.
-func (s *stream) open(kl *Kubelet, first StreamOpened, work func(*sim.Proc)) {
+func (s *containerStream) open(kl *Kubelet, first StreamOpened, work func(*sim.Proc)) {
 	s.scope = kl.process.Scope().Child("stream")
 	s.call.OnCancel(func() { s.scope.Kill("the client has left") })
 	s.send(first)
@@ -113,39 +113,39 @@ func (s *stream) open(kl *Kubelet, first StreamOpened, work func(*sim.Proc)) {
 }
 
 // send flushes buffered output and then sends a message.
-func (s *stream) send(message any) {
+func (s *containerStream) send(message any) {
 	s.flush()
 	if s.scope.Alive() {
 		s.call.Send(message)
 	}
 }
 
-func (s *stream) flush() {
-	if len(s.unsent.Data) > 0 && s.scope.Alive() {
-		s.call.Send(s.unsent)
+func (s *containerStream) flush() {
+	if len(s.unsentOutput.Data) > 0 && s.scope.Alive() {
+		s.call.Send(s.unsentOutput)
 	}
-	s.unsent.Data = nil
+	s.unsentOutput.Data = nil
 }
 
-func (s *stream) sendIdle() { s.send(StreamIdle{s.inputCount}) }
+func (s *containerStream) sendIdle() { s.send(StreamIdle{s.inputsReceived}) }
 
 // write buffers output, so that many small writes at the same instant are sent as one message.
-func (s *stream) write(stderr bool, text string) {
+func (s *containerStream) write(stderr bool, text string) {
 	if s.tty {
 		stderr, text = false, strings.ReplaceAll(text, "\n", "\r\n")
 	}
-	if stderr != s.unsent.Stderr {
+	if stderr != s.unsentOutput.Stderr {
 		s.flush()
 	}
-	if len(s.unsent.Data) == 0 {
+	if len(s.unsentOutput.Data) == 0 {
 		s.scope.After(0, "output", s.flush)
 	}
-	s.unsent = StreamOutput{stderr, append(s.unsent.Data, text...)}
+	s.unsentOutput = StreamOutput{stderr, append(s.unsentOutput.Data, text...)}
 }
 
 // streamWriter is the io.Writer for a command's stdout or stderr.
 type streamWriter struct {
-	stream *stream
+	stream *containerStream
 	stderr bool
 }
 
@@ -165,11 +165,11 @@ type terminalWriter struct{ streamWriter }
 func (terminalWriter) Terminal() {}
 
 // forwardInput copies the client's input to a pipe. If closes is set, the pipe is closed when the input ends.
-func (s *stream) forwardInput(pipe *program.Pipe, closes bool) {
+func (s *containerStream) forwardInput(pipe *program.Pipe, closes bool) {
 	pipe.OnReaderBlocked = s.sendIdle
 	s.call.OnMessage(func(message any) {
 		input, _ := message.(StreamInput)
-		s.inputCount++
+		s.inputsReceived++
 		_, _ = pipe.Write(input.Data) // the command may not be reading its stdin
 		if input.EOF && closes {
 			pipe.CloseWrite()
@@ -178,7 +178,7 @@ func (s *stream) forwardInput(pipe *program.Pipe, closes bool) {
 }
 
 // sendLog sends the requested part of a log and, if the client follows it, all lines that are added later.
-func (s *stream) sendLog(p *sim.Proc, run *containerd.Container, now time.Time) {
+func (s *containerStream) sendLog(p *sim.Proc, run *containerd.Container, now time.Time) {
 	left, err := strconv.Atoi(s.options.Get("limitBytes"))
 	limited := err == nil
 	for first := true; ; first = false {
@@ -201,7 +201,7 @@ func (s *stream) sendLog(p *sim.Proc, run *containerd.Container, now time.Time) 
 }
 
 // attach connects the client to a container's main process until that process exits.
-func (s *stream) attach(p *sim.Proc, run *containerd.Container) {
+func (s *containerStream) attach(p *sim.Proc, run *containerd.Container) {
 	if input := run.StdinPipe(); input != nil && s.boolOption("stdin") {
 		s.forwardInput(input, run.StdinOnce)
 		// send StreamIdle only after the pending log output
@@ -220,7 +220,7 @@ func (s *stream) attach(p *sim.Proc, run *containerd.Container) {
 }
 
 // exec runs a command in a container. The command is killed if the client disconnects.
-func (s *stream) exec(p *sim.Proc, run *containerd.Container) {
+func (s *containerStream) exec(p *sim.Proc, run *containerd.Container) {
 	command := s.options["command"]
 	if len(command) == 0 {
 		s.send(StreamExit{Error: "Internal error occurred: error executing command in container: missing required cmd"})
@@ -251,7 +251,7 @@ func (s *stream) exec(p *sim.Proc, run *containerd.Container) {
 }
 
 // servePortForward serves ForwardRequests until the client disconnects.
-func (s *stream) servePortForward(p *sim.Proc, kl *Kubelet, target []string, id string) {
+func (s *containerStream) servePortForward(p *sim.Proc, kl *Kubelet, target []string, id string) {
 	s.call.OnMessage(func(message any) {
 		asked, _ := message.(PortForwardRequest)
 		answer := func(page *containerd.HTTPPage, err error) { s.send(PortForwardResponse{asked.Connection, page, err}) }
@@ -261,7 +261,7 @@ func (s *stream) servePortForward(p *sim.Proc, kl *Kubelet, target []string, id 
 		case asked.Path == "":
 			kl.checkSandboxPort(sandbox, asked.Port, func(err error) { answer(nil, err) })
 		default:
-			kl.getFromSandboxPort(sandbox, strconv.Itoa(asked.Port), asked.Path, answer)
+			kl.httpGetSandboxPort(sandbox, strconv.Itoa(asked.Port), asked.Path, answer)
 		}
 	})
 	_, _ = sim.NewFuture[bool]().Await(p, sim.NoTimeout)
@@ -271,7 +271,7 @@ func (s *stream) servePortForward(p *sim.Proc, kl *Kubelet, target []string, id 
 func (kl *Kubelet) checkSandboxPort(sandbox *containerd.Sandbox, port int, done func(error)) {
 	kl.process.Dial(sandbox.IP+":"+strconv.Itoa(port), sim.NoTimeout, func(conn *hardware.Conn, err error) {
 		if err != nil {
-			done(errNotForwarded(sandbox, strconv.Itoa(port), err))
+			done(portForwardError(sandbox, strconv.Itoa(port), err))
 			return
 		}
 		conn.Close()

@@ -238,7 +238,7 @@ func (kl *Kubelet) writeContainerFiles(pod *corev1.Pod, sandbox *containerd.Sand
 	}
 	if w := kl.workers.get(pod.UID); w != nil && kl.scope.Alive() {
 		pod = w.pod
-		if hasCustomAPIVolumes(pod) {
+		if hasNonTokenAPIVolumes(pod) {
 			w.refreshesVolumes = true
 			w.wake()
 		}
@@ -246,8 +246,8 @@ func (kl *Kubelet) writeContainerFiles(pod *corev1.Pod, sandbox *containerd.Sand
 	kl.writeVolumes(pod)
 }
 
-// hasCustomAPIVolumes reports whether a pod has an API volume other than its ServiceAccount token volume.
-func hasCustomAPIVolumes(pod *corev1.Pod) bool {
+// hasNonTokenAPIVolumes reports whether a pod has an API volume other than its ServiceAccount token volume.
+func hasNonTokenAPIVolumes(pod *corev1.Pod) bool {
 	for i := range pod.Spec.Volumes {
 		if v := &pod.Spec.Volumes[i]; isAPIBackedVolume(v) && !strings.HasPrefix(v.Name, "kube-api-access-") {
 			return true
@@ -259,7 +259,7 @@ func hasCustomAPIVolumes(pod *corev1.Pod) bool {
 // needsVolumeRefresh reports whether pod syncs must keep the pod's volumes up to date. To save requests, add-ons and
 // unknown images are skipped until a command runs in them.
 func needsVolumeRefresh(pod *corev1.Pod, status containerd.PodStatus) bool {
-	return hasCustomAPIVolumes(pod) && slices.ContainsFunc(status.Containers, func(c *containerd.Container) bool {
+	return hasNonTokenAPIVolumes(pod) && slices.ContainsFunc(status.Containers, func(c *containerd.Container) bool {
 		return c.ImageUnpacked() || c.ImageContentsKnown() && pod.Namespace != metav1.NamespaceSystem
 	})
 }
@@ -274,7 +274,7 @@ func (kl *Kubelet) refreshVolumeFiles(pod *corev1.Pod) {
 			}
 		}
 		for i := range pod.Spec.Volumes {
-			_ = kl.checkVolumeObjects(p, pod, &pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
+			_ = kl.checkVolumeSourcesExist(p, pod, &pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
 		}
 		if w := kl.workers.get(pod.UID); w != nil && w.volumesMounted {
 			kl.writeVolumes(pod)

@@ -17,14 +17,14 @@ import (
 // serviceAccountUser is the user that the pods of kubeadm's kube-proxy DaemonSet authenticate as.
 const serviceAccountUser = "system:serviceaccount:kube-system:kube-proxy"
 
-// settings holds the effective values from the flags and the configuration file.
-type settings struct {
+// effectiveConfig holds the effective values from the flags and the configuration file.
+type effectiveConfig struct {
 	kubeconfig    string
 	minSyncPeriod time.Duration
 }
 
-// configuration is the subset of KubeProxyConfiguration that ksim reads.
-type configuration struct {
+// configFile is the subset of KubeProxyConfiguration that ksim reads.
+type configFile struct {
 	Kind             string `json:"kind"`
 	ClientConnection struct {
 		Kubeconfig string `json:"kubeconfig"`
@@ -36,12 +36,12 @@ type configuration struct {
 
 // readFile loads the settings from a configuration file, which overrides the flags. It fails if the file is missing or
 // has the wrong kind.
-func (s *settings) readFile(p *hardware.Process, path string) error {
+func (s *effectiveConfig) readFile(p *hardware.Process, path string) error {
 	text, err := p.Machine().Disk().ReadFile(p.HostPath(path))
 	if err != nil {
 		return fmt.Errorf("open %s: %w", path, err)
 	}
-	var c configuration
+	var c configFile
 	if err := yaml.Unmarshal(text, &c); err != nil {
 		return err
 	}

@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	// syncDuration is how long writing the rules takes. An estimate for iptables-restore with the few rules of a small
+	// ruleWriteDuration is how long writing the rules takes. An estimate for iptables-restore with the few rules of a small
 	// cluster; not measured.
-	syncDuration = 40 * time.Millisecond
+	ruleWriteDuration = 40 * time.Millisecond
 	// 10256: the default of --healthz-port.
 	healthPort = 10256
-	// unhealthySyncDelay is how long an update may be pending before /healthz fails: twice the sync period of 30s
+	// maxHealthySyncDelay is how long an update may be pending before /healthz fails: twice the sync period of 30s
 	// (pkg/proxy/healthcheck/proxy_health.go).
-	unhealthySyncDelay = time.Minute
+	maxHealthySyncDelay = time.Minute
 )
 
 // Options specify the rule table and the Kubernetes release of a proxy.
 type Options struct {
-	Table   *Table
+	Table   *RuleTable
 	Release *api.Release
 }
 
@@ -51,14 +51,14 @@ type proxy struct {
 func Main(p *hardware.Process, argv []string, options Options) {
 	// All machines share one flag set, because declaring the flags costs more than parsing them.
 	f := p.Kernel().Memoize(flagCacheKey{}, func() any { return FlagSet() }).(*controlplane.Flags)
-	_ = f.Lookup("kubeconfig").Value.Set("")           // setting a string flag cannot fail
-	_ = f.Lookup("config").Value.Set("")               // setting a string flag cannot fail
-	_ = f.Lookup(minSyncFlag).Value.Set(unsetDuration) // cannot fail: the value is a valid duration
+	_ = f.Lookup("kubeconfig").Value.Set("")                 // setting a string flag cannot fail
+	_ = f.Lookup("config").Value.Set("")                     // setting a string flag cannot fail
+	_ = f.Lookup(minSyncPeriodFlag).Value.Set(unsetDuration) // cannot fail: the value is a valid duration
 	if !f.ParseOrExit(p, argv) {
 		return
 	}
-	settings := settings{kubeconfig: f.Lookup("kubeconfig").Value.String(), minSyncPeriod: options.Release.ProxyMinSyncPeriod}
-	if given := f.Lookup(minSyncFlag).Value.String(); given != unsetDuration {
+	settings := effectiveConfig{kubeconfig: f.Lookup("kubeconfig").Value.String(), minSyncPeriod: options.Release.ProxyMinSyncPeriod}
+	if given := f.Lookup(minSyncPeriodFlag).Value.String(); given != unsetDuration {
 		settings.minSyncPeriod, _ = time.ParseDuration(given) // cannot fail: the text was formatted from a duration
 	}
 	if path := f.Lookup("config").Value.String(); path != "" {
@@ -105,8 +105,8 @@ type (
 )
 
 const (
-	minSyncFlag   = "iptables-min-sync-period"
-	unsetDuration = "-1ns" // sentinel value for the minimum sync period flag: use the release's default
+	minSyncPeriodFlag = "iptables-min-sync-period"
+	unsetDuration     = "-1ns" // sentinel value for the minimum sync period flag: use the release's default
 )
 
 // FlagSet declares kube-proxy's flags (cmd/kube-proxy/app/options.go, v1.36).
@@ -114,7 +114,7 @@ func FlagSet() *controlplane.Flags {
 	f := controlplane.NewFlags("kube-proxy")
 	f.String("kubeconfig", "", "")
 	f.String("config", "", "")
-	f.Duration(minSyncFlag, 0, "")
+	f.Duration(minSyncPeriodFlag, 0, "")
 	f.DeclareIgnored("bind-address", "cluster-cidr", "config-sync-period", "conntrack-max-per-core",
 		"conntrack-min", "conntrack-tcp-timeout-close-wait", "conntrack-tcp-timeout-established", "detect-local-mode",
 		"feature-gates", "healthz-bind-address", "hostname-override", "iptables-sync-period",
@@ -168,7 +168,7 @@ func (x *proxy) nextSyncAllowed() sim.Time {
 }
 
 func (x *proxy) health() error {
-	if x.syncTimer.Pending() && x.scope.Now().Sub(x.syncRequestedAt) > unhealthySyncDelay {
+	if x.syncTimer.Pending() && x.scope.Now().Sub(x.syncRequestedAt) > maxHealthySyncDelay {
 		return errors.New("the rules are not up to date")
 	}
 	return nil
@@ -186,17 +186,17 @@ func (x *proxy) syncProxyRules() {
 			endpoints = x.slicesByService.Get(service.Namespace + "/" + service.Name)
 		}
 		for i := range service.Spec.Ports {
-			rule := x.rule(service, &service.Spec.Ports[i], endpoints)
+			rule := x.ruleForServicePort(service, &service.Spec.Ports[i], endpoints)
 			rules[rule.ClusterIP] = rule
 		}
 	}
-	x.options.Table.write(rules, x.beginSync())
+	x.options.Table.scheduleReplace(rules, x.beginSync())
 }
 
 // beginSync records that a sync starts now, and returns when it will finish.
 func (x *proxy) beginSync() sim.Time {
 	now := x.scope.Now()
 	x.tokenBucketFullAt = max(x.tokenBucketFullAt, now).Add(x.minSyncPeriod)
-	x.lastSyncEnd, x.hasWrittenRules = now.Add(syncDuration), true
+	x.lastSyncEnd, x.hasWrittenRules = now.Add(ruleWriteDuration), true
 	return x.lastSyncEnd
 }

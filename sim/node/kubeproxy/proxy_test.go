@@ -22,7 +22,7 @@ func newProxy(t *testing.T, minor int) (*proxy, *hardware.Machine) {
 	t.Cleanup(k.Close)
 	m := hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "n1"})
 	release := api.ReleaseOf(minor)
-	x := &proxy{options: Options{Table: NewTable(m), Release: release}, ruleCache: ruleCache{},
+	x := &proxy{options: Options{Table: NewRuleTable(m), Release: release}, ruleCache: ruleCache{},
 		minSyncPeriod: release.ProxyMinSyncPeriod}
 	m.PowerOn()
 	x.scope = m.Scope()
@@ -83,13 +83,13 @@ func newEndpointSlices(ends ...testEndpoint) []*discoveryv1.EndpointSlice {
 	return []*discoveryv1.EndpointSlice{s}
 }
 
-// sampleConnections installs a Service's rule on a machine and opens 3000 connections. It returns the count per
+// countConnectionsPerEndpoint installs a Service's rule on a machine and opens 3000 connections. It returns the count per
 // endpoint and the last verdict.
-func sampleConnections(t *testing.T, minor int, s *corev1.Service, slices []*discoveryv1.EndpointSlice) (map[string]int,
+func countConnectionsPerEndpoint(t *testing.T, minor int, s *corev1.Service, slices []*discoveryv1.EndpointSlice) (map[string]int,
 	hardware.PacketVerdict) {
 	x, m := newProxy(t, minor)
-	rule := x.rule(s, &s.Spec.Ports[0], slices)
-	x.options.Table.write(map[string]Rule{rule.ClusterIP: rule}, x.scope.Now())
+	rule := x.ruleForServicePort(s, &s.Spec.Ports[0], slices)
+	x.options.Table.scheduleReplace(map[string]Rule{rule.ClusterIP: rule}, x.scope.Now())
 	assert.EqualValues(t, 7, rule.Revision)
 	met, last := map[string]int{}, hardware.VerdictPassed
 	for range 3000 {
@@ -102,7 +102,7 @@ func sampleConnections(t *testing.T, minor int, s *corev1.Service, slices []*dis
 }
 
 func TestConnectionsAreSpreadRandomlyOverEndpoints(t *testing.T) {
-	met, verdict := sampleConnections(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false},
+	met, verdict := countConnectionsPerEndpoint(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false},
 		testEndpoint{"n3", true, true, false}, testEndpoint{"n3", false, false, false}))
 	require.Equal(t, hardware.VerdictTranslated, verdict)
 	require.Len(t, met, 3)
@@ -112,41 +112,41 @@ func TestConnectionsAreSpreadRandomlyOverEndpoints(t *testing.T) {
 }
 
 func TestServiceWithoutEndpointsRejects(t *testing.T) {
-	_, verdict := sampleConnections(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", false, false, false}))
+	_, verdict := countConnectionsPerEndpoint(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", false, false, false}))
 	assert.Equal(t, hardware.VerdictRejected, verdict)
 }
 
 func TestTerminatingEndpointsAreUsedAsLastResort(t *testing.T) {
 	ends := newEndpointSlices(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", false, false, true})
-	met, _ := sampleConnections(t, 26, newService(nil), ends)
+	met, _ := countConnectionsPerEndpoint(t, 26, newService(nil), ends)
 	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, met)
-	_, verdict := sampleConnections(t, 25, newService(nil), ends)
+	_, verdict := countConnectionsPerEndpoint(t, 25, newService(nil), ends)
 	assert.Equal(t, hardware.VerdictRejected, verdict, "ProxyTerminatingEndpoints is on from v1.26")
-	met, _ = sampleConnections(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", true, true, false}))
+	met, _ = countConnectionsPerEndpoint(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", true, true, false}))
 	assert.Equal(t, map[string]int{"10.244.0.3:8080": 3000}, met)
 }
 
 func TestLocalPolicyUsesOnlyLocalEndpointsOrDrops(t *testing.T) {
 	local := corev1.ServiceInternalTrafficPolicyLocal
 	s := newService(func(s *corev1.ServiceSpec) { s.InternalTrafficPolicy = &local })
-	met, _ := sampleConnections(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
+	met, _ := countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
 	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, met)
-	_, verdict := sampleConnections(t, 36, s, newEndpointSlices(testEndpoint{"n2", true, true, false}))
+	_, verdict := countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n2", true, true, false}))
 	assert.Equal(t, hardware.VerdictDropped, verdict)
-	_, verdict = sampleConnections(t, 36, s, newEndpointSlices(testEndpoint{"n2", false, false, false}))
+	_, verdict = countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n2", false, false, false}))
 	assert.Equal(t, hardware.VerdictRejected, verdict, "without any endpoint it is as every other Service")
 }
 
 func TestSessionAffinityLastsUntilTimeout(t *testing.T) {
 	s := newService(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP })
-	met, _ := sampleConnections(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
+	met, _ := countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
 	assert.Len(t, met, 1, "3 h are the default")
 	seconds := int32(2)
 	s.Spec.SessionAffinityConfig = &corev1.SessionAffinityConfig{
 		ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: &seconds}}
 	x, m := newProxy(t, 36)
-	rule := x.rule(s, &s.Spec.Ports[0], newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
-	x.options.Table.write(map[string]Rule{rule.ClusterIP: rule}, x.scope.Now())
+	rule := x.ruleForServicePort(s, &s.Spec.Ports[0], newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
+	x.options.Table.scheduleReplace(map[string]Rule{rule.ClusterIP: rule}, x.scope.Now())
 	changes := 0
 	was, _ := x.options.Table.Translate("10.96.0.9", 80)
 	for range 100 {
@@ -162,10 +162,10 @@ func TestSessionAffinityLastsUntilTimeout(t *testing.T) {
 
 func TestRulesTakeEffectWhenWriteFinishes(t *testing.T) {
 	x, m := newProxy(t, 36)
-	x.options.Table.write(map[string]Rule{"10.96.0.9:80": {}}, x.scope.Now().Add(syncDuration))
+	x.options.Table.scheduleReplace(map[string]Rule{"10.96.0.9:80": {}}, x.scope.Now().Add(ruleWriteDuration))
 	_, there := x.options.Table.Lookup("10.96.0.9:80")
 	assert.False(t, there)
-	require.NoError(t, m.Datacenter().Kernel().RunUntil(x.scope.Now().Add(syncDuration)))
+	require.NoError(t, m.Datacenter().Kernel().RunUntil(x.scope.Now().Add(ruleWriteDuration)))
 	_, there = x.options.Table.Lookup("10.96.0.9:80")
 	assert.True(t, there)
 }

@@ -70,8 +70,8 @@ type cachedRule struct {
 	rule    Rule
 }
 
-// rule returns the rule for one port of a Service.
-func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
+// ruleForServicePort returns the rule for one port of a Service.
+func (x *proxy) ruleForServicePort(service *corev1.Service, port *corev1.ServicePort,
 	endpoints []*discoveryv1.EndpointSlice) Rule {
 	name := servicePortName{service.Namespace, service.Name, port.Name}
 	if made := x.ruleCache[name]; made != nil && made.service == service && x.endpoints == nil &&
@@ -92,13 +92,13 @@ func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
 		}
 	}
 	if x.endpoints != nil {
-		x.addLegacyBackends(&rule, service, port.Name)
+		x.addBackendsFromEndpoints(&rule, service, port.Name)
 		return rule
 	}
 	policy := service.Spec.InternalTrafficPolicy
 	inside := policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal
 	outside := rule.NodePort != 0 && service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
-	local := x.addBackends(&rule, endpoints, port.Name, inside || outside)
+	local := x.addBackendsFromSlices(&rule, endpoints, port.Name, inside || outside)
 	if inside {
 		rule.InternalLocalEndpoints = local
 	}
@@ -109,9 +109,9 @@ func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
 	return rule
 }
 
-// addBackends adds a Service port's ready endpoints to the rule or, if none is ready, the terminating ones that still
+// addBackendsFromSlices adds a Service port's ready endpoints to the rule or, if none is ready, the terminating ones that still
 // serve. If wantLocal is set, it also returns the endpoints with their nodes.
-func (x *proxy) addBackends(rule *Rule, endpoints []*discoveryv1.EndpointSlice, port string, wantLocal bool) []LocalEndpoint {
+func (x *proxy) addBackendsFromSlices(rule *Rule, endpoints []*discoveryv1.EndpointSlice, port string, wantLocal bool) []LocalEndpoint {
 	var leaving []string
 	local := []LocalEndpoint{}
 	for _, slice := range endpoints {
@@ -159,8 +159,8 @@ func findEndpointPort(ports []discoveryv1.EndpointPort, name string) (number int
 	return 0, false
 }
 
-// addLegacyBackends adds endpoints from the Endpoints object, as releases before EndpointSlices do.
-func (x *proxy) addLegacyBackends(rule *Rule, service *corev1.Service, port string) {
+// addBackendsFromEndpoints adds endpoints from the Endpoints object, as releases before EndpointSlices do.
+func (x *proxy) addBackendsFromEndpoints(rule *Rule, service *corev1.Service, port string) {
 	endpoints, ok := x.endpoints.GetByName(service.Namespace, service.Name)
 	if !ok {
 		return

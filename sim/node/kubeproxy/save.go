@@ -13,8 +13,8 @@ import (
 // Models the iptables-save output for kube-proxy's rules (pkg/proxy/iptables/proxier.go, v1.36), with the real chain
 // names. Leaves out: the rules for masquerading, forwarding, session affinity and external traffic policies.
 
-// Save renders one of the kernel's tables, filter or nat, in the format of iptables-save.
-func (t *Table) Save(table string) string {
+// FormatIPTablesSave renders one of the kernel's tables, filter or nat, in the format of iptables-save.
+func (t *RuleTable) FormatIPTablesSave(table string) string {
 	t.commitPending()
 	chains, hooks := []string{"KUBE-SERVICES"}, []string{"FORWARD", "OUTPUT"}
 	builtIn := []string{"INPUT", "FORWARD", "OUTPUT"}
@@ -59,7 +59,7 @@ func (t *Table) Save(table string) string {
 }
 
 // renderRule adds the lines for one Service port to the nat or the filter table.
-func (t *Table) renderRule(r Rule, nat bool, add func(chain, format string, args ...any)) {
+func (t *RuleTable) renderRule(r Rule, nat bool, add func(chain, format string, args ...any)) {
 	cut := strings.IndexByte(r.ClusterIP, '/') + 1
 	protocol := cmp.Or(strings.ToLower(strings.TrimSuffix(r.ClusterIP[:cut], "/")), "tcp")
 	ip, port, _ := strings.Cut(r.ClusterIP[cut:], ":")

@@ -13,9 +13,9 @@ import (
 // modules). Connections are rejected if there are no endpoints, and dropped if there are no local ones. Leaves out:
 // IPVS and nftables, and conntrack limits and timeouts.
 
-// Table holds the Service rules in a machine's kernel, which route packets for Service ports. Create one per machine.
+// RuleTable holds the Service rules in a machine's kernel, which route packets for Service ports. Create one per machine.
 // It is cleared on every boot.
-type Table struct {
+type RuleTable struct {
 	machine   *hardware.Machine
 	kernel    *sim.Kernel
 	random    *sim.RandomStream // created on first use
@@ -34,10 +34,10 @@ type affinityEntry struct {
 	lastUsed sim.Time
 }
 
-// NewTable creates an empty table for a machine and routes the machine's connections through it. The table is cleared
+// NewRuleTable creates an empty table for a machine and routes the machine's connections through it. The table is cleared
 // on every boot.
-func NewTable(m *hardware.Machine) *Table {
-	t := &Table{machine: m, kernel: m.Datacenter().Kernel()}
+func NewRuleTable(m *hardware.Machine) *RuleTable {
+	t := &RuleTable{machine: m, kernel: m.Datacenter().Kernel()}
 	m.OnBoot(func() {
 		t.rules = nil
 		t.nodePorts = nil
@@ -50,14 +50,14 @@ func NewTable(m *hardware.Machine) *Table {
 	return t
 }
 
-// write schedules the rules to be replaced at the given time. Like iptables-restore, it commits them atomically.
-func (t *Table) write(rules map[string]Rule, at sim.Time) {
+// scheduleReplace schedules the rules to be replaced at the given time. Like iptables-restore, it commits them atomically.
+func (t *RuleTable) scheduleReplace(rules map[string]Rule, at sim.Time) {
 	t.commitPending()
 	t.pendingRules, t.pendingRulesActiveAt = rules, at
 }
 
 // commitPending activates the pending rules if their write has finished.
-func (t *Table) commitPending() {
+func (t *RuleTable) commitPending() {
 	if t.pendingRules != nil && t.kernel.Now() >= t.pendingRulesActiveAt {
 		t.rules = t.pendingRules
 		t.lastSync = t.pendingRulesActiveAt
@@ -75,27 +75,27 @@ func (t *Table) commitPending() {
 }
 
 // Lookup returns the rule for "clusterIP:port".
-func (t *Table) Lookup(address string) (Rule, bool) {
+func (t *RuleTable) Lookup(address string) (Rule, bool) {
 	t.commitPending()
 	rule, ok := t.rules[address]
 	return rule, ok
 }
 
 // Len returns the number of rules.
-func (t *Table) Len() int {
+func (t *RuleTable) Len() int {
 	t.commitPending()
 	return len(t.rules)
 }
 
 // LastSync returns when the current rules took effect.
-func (t *Table) LastSync() sim.Time {
+func (t *RuleTable) LastSync() sim.Time {
 	t.commitPending()
 	return t.lastSync
 }
 
 // Translate applies the rules to a new connection that starts on this machine or enters the cluster through it. The
 // write that the rule was built from becomes the cause of subsequent events.
-func (t *Table) Translate(host string, port int) (to string, verdict hardware.PacketVerdict) {
+func (t *RuleTable) Translate(host string, port int) (to string, verdict hardware.PacketVerdict) {
 	address := host + ":" + strconv.Itoa(port)
 	rule, ok := t.Lookup(address)
 	if !ok {
@@ -116,7 +116,7 @@ func (t *Table) Translate(host string, port int) (to string, verdict hardware.Pa
 }
 
 // translateUDP is like Translate, but for datagrams. A flow keeps its endpoint as long as the rule contains it.
-func (t *Table) translateUDP(host string, port int, flow string) (to string, verdict hardware.PacketVerdict) {
+func (t *RuleTable) translateUDP(host string, port int, flow string) (to string, verdict hardware.PacketVerdict) {
 	if rule, _ := t.Lookup("UDP/" + host + ":" + strconv.Itoa(port)); slices.Contains(rule.Endpoints, flow) {
 		return flow, hardware.VerdictTranslated
 	}
@@ -124,7 +124,7 @@ func (t *Table) translateUDP(host string, port int, flow string) (to string, ver
 }
 
 // translateNodePort applies the rules to an incoming connection to one of the machine's ports.
-func (t *Table) translateNodePort(port int) (to string, verdict hardware.PacketVerdict) {
+func (t *RuleTable) translateNodePort(port int) (to string, verdict hardware.PacketVerdict) {
 	t.commitPending()
 	address, ok := t.nodePorts[port]
 	if !ok {
@@ -146,7 +146,7 @@ func (t *Table) translateNodePort(port int) (to string, verdict hardware.PacketV
 }
 
 // pickEndpoint chooses an endpoint: the previous one while session affinity lasts, and otherwise a random one.
-func (t *Table) pickEndpoint(rule *Rule, endpoints []string) string {
+func (t *RuleTable) pickEndpoint(rule *Rule, endpoints []string) string {
 	now := t.kernel.Now()
 	if rule.SessionAffinityTimeout > 0 {
 		if c, ok := t.affinity[rule.ClusterIP]; ok && now.Sub(c.lastUsed) < rule.SessionAffinityTimeout &&

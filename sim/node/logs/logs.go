@@ -58,7 +58,7 @@ func ForComponent(m *hardware.Machine, component string, from, to sim.Time) []Li
 		}
 		lines = append(lines, Line{k.WallClockTime(e.T), 0, fmt.Sprintf("%q %s=%q", message, kind, name), false})
 	}
-	ends := m.ExitErrors(component)
+	ends := m.ProgramExitErrors(component)
 	for i := range ends {
 		if o := &ends[i]; o.SimTime >= from && o.SimTime <= to {
 			lines = append(lines, Line{k.WallClockTime(o.SimTime), o.PID, formatFatalError(o.Line.String()), false})

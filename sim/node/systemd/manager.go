@@ -30,7 +30,7 @@ type ExecutableResolver func(path string) (Program, error)
 type Manager struct {
 	machine           *hardware.Machine
 	resolveExecutable ExecutableResolver
-	loaded            map[string]*service
+	loadedServices    map[string]*service
 	loadOrder         []string // service names in the order in which they were loaded
 	enabled           map[string]bool
 	initiallyEnabled  []string // the services that were enabled at the first boot
@@ -73,14 +73,14 @@ type service struct {
 	status           hardware.ExitStatus
 	stateChangedAt   sim.Time // when the current state was entered; 0 if unchanged since power-on
 	shouldRun        bool     // false if an administrator stopped the service
-	onStop           []func()
+	stopCallbacks    []func()
 }
 
 // Install creates a machine's service manager, which starts the enabled services at every boot. changed is called when
 // a service's process starts or exits.
 func Install(m *hardware.Machine, programs ExecutableResolver, changed func()) *Manager {
 	s := &Manager{machine: m, resolveExecutable: programs, onChange: changed,
-		loaded: map[string]*service{}, enabled: map[string]bool{}}
+		loadedServices: map[string]*service{}, enabled: map[string]bool{}}
 	m.OnBoot(s.boot)
 	m.OnShutdown(s.shutdown)
 	return s
@@ -110,7 +110,7 @@ func (s *Manager) StoppedServices() []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(s.initiallyEnabled), func(name string) bool {
-		u := s.loaded[name]
+		u := s.loadedServices[name]
 		return u != nil && u.process != nil
 	})
 }
@@ -120,7 +120,7 @@ func (s *Manager) boot() {
 	if s.initiallyEnabled == nil {
 		s.initiallyEnabled = slices.Sorted(maps.Keys(s.enabled))
 	}
-	s.loaded, s.loadOrder = map[string]*service{}, nil
+	s.loadedServices, s.loadOrder = map[string]*service{}, nil
 	for _, p := range s.machine.Disk().List(UnitDir) {
 		if name, isService := strings.CutSuffix(path.Base(p), ".service"); isService && s.enabled[name] {
 			_ = s.Start(name) // as on a real machine, a service with a broken unit file simply does not start
@@ -182,7 +182,7 @@ type unitCacheKey struct{}
 
 // service returns the named service, loading its unit file if necessary.
 func (s *Manager) service(name string) (*service, error) {
-	if u := s.loaded[name]; u != nil {
+	if u := s.loadedServices[name]; u != nil {
 		return u, nil
 	}
 	f, err := s.readUnitFile(name)
@@ -190,7 +190,7 @@ func (s *Manager) service(name string) (*service, error) {
 		return nil, err
 	}
 	u := &service{name: name, file: f, state: StateInactive}
-	s.loaded[name] = u
+	s.loadedServices[name] = u
 	s.loadOrder = append(s.loadOrder, name)
 	return u, nil
 }
@@ -199,7 +199,7 @@ func (s *Manager) service(name string) (*service, error) {
 func (s *Manager) DaemonReload() {
 	for _, name := range s.loadOrder {
 		if f, err := s.readUnitFile(name); err == nil {
-			s.loaded[name].file = f
+			s.loadedServices[name].file = f
 		}
 	}
 }
@@ -236,7 +236,7 @@ func (s *Manager) Stop(name string, done func()) error {
 		return nil
 	}
 	if done != nil {
-		u.onStop = append(u.onStop, done)
+		u.stopCallbacks = append(u.stopCallbacks, done)
 	}
 	if u.state == StateDeactivating {
 		return nil
@@ -286,7 +286,7 @@ func (s *Manager) run(u *service) {
 		u.recentStartTimes = recent
 		if len(u.recentStartTimes) >= u.file.startLimitBurst {
 			s.setState(u, StateFailed)
-			scope.Emit(sim.Event{Level: sim.LevelStory, Component: "systemd", Reason: "StartLimitHit",
+			scope.Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "StartLimitHit",
 				Object: "service/" + s.machine.Name + "/" + u.name,
 				Message: fmt.Sprintf("%s.service: started %d times within %s; systemd stops restarting it", u.name, len(u.recentStartTimes),
 					u.file.startLimitInterval), Setting: "StartLimitBurst"})
@@ -325,8 +325,8 @@ func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
 		s.setState(u, StateInactive)
 		s.logEvent(eventDeactivated, u, 0)
 		s.logEvent(eventStopped, u, 0)
-		waiting := u.onStop
-		u.onStop = nil
+		waiting := u.stopCallbacks
+		u.stopCallbacks = nil
 		for _, fn := range waiting {
 			fn()
 		}
@@ -338,7 +338,7 @@ func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	} else {
 		s.logEvent(eventExited, u, status.Code)
 		s.logEvent(eventFailed, u, status.Code)
-		s.machine.Scope().Emit(sim.Event{Level: sim.LevelStory, Component: "systemd", Reason: "ServiceExited",
+		s.machine.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Component: "systemd", Reason: "ServiceExited",
 			Object: "service/" + s.machine.Name + "/" + u.name,
 			Message: fmt.Sprintf("%s.service: main process exited with status %d: %s", u.name, status.Code,
 				firstLine(status.Reason))})
@@ -392,7 +392,7 @@ func (s *Manager) shutdown(done func()) {
 	}
 	s.shuttingDown = true
 	for _, name := range s.loadOrder {
-		s.loaded[name].restartTimer.Stop()
+		s.loadedServices[name].restartTimer.Stop()
 	}
 	scope := s.machine.Scope()
 	finished := false

@@ -43,7 +43,7 @@ func (s *Manager) readExecutable(path string) hardware.FileContent {
 // IsExecutableBusy reports whether a service is running the file at path. Such a file cannot be written (ETXTBSY), but
 // it can be replaced by a rename.
 func (s *Manager) IsExecutableBusy(path string) bool {
-	for _, u := range s.loaded { // any order: any match gives the same result
+	for _, u := range s.loadedServices { // any order: any match gives the same result
 		if u.process != nil && u.argv[0] == path && u.executable != nil && u.executable == s.readExecutable(path) {
 			return true
 		}

@@ -26,7 +26,7 @@ func newTestDatabase(keys int) *raft.Database {
 	})
 }
 
-func readChanges(file []byte) (all []KeyVersion, err error) {
+func readKeyVersions(file []byte) (all []KeyVersion, err error) {
 	err = Read(bytes.NewReader(file), int64(len(file)), func(c KeyVersion) error {
 		all = append(all, c)
 		return nil
@@ -77,7 +77,7 @@ func TestBboltCanCheckAndModifyWrittenFiles(t *testing.T) {
 func TestReadsFilesWrittenByBbolt(t *testing.T) {
 	// a bucket with one key is stored inline
 	for _, size := range []struct{ page, keys int }{{4096, 1}, {4096, 400}, {16384, 400}} {
-		want, err := readChanges(Write(newTestDatabase(size.keys), nil))
+		want, err := readKeyVersions(Write(newTestDatabase(size.keys), nil))
 		require.NoError(t, err)
 		require.Len(t, want, size.keys)
 		db := openWithBbolt(t, nil, size.page)
@@ -95,7 +95,7 @@ func TestReadsFilesWrittenByBbolt(t *testing.T) {
 		file, err := os.ReadFile(db.Path())
 		require.NoError(t, err)
 		require.True(t, IsDatabase(bytes.NewReader(file)))
-		found, err := readChanges(file)
+		found, err := readKeyVersions(file)
 		require.NoError(t, err)
 		require.Equal(t, want, found)
 	}
@@ -115,7 +115,7 @@ func TestFileContainsOnlyUncompactedVersions(t *testing.T) {
 		txn.End()
 	}
 	require.NoError(t, store.Compact(7))
-	all, err := readChanges(writePages(map[string][]nodeEntry{"key": keyBucketRecords(store.Snapshot(), bytes.Clone)}))
+	all, err := readKeyVersions(writePages(map[string][]nodeEntry{"key": keyBucketRecords(store.Snapshot(), bytes.Clone)}))
 	require.NoError(t, err)
 	var found []string
 	for _, c := range all {
@@ -146,14 +146,14 @@ func TestErrorsDescribeTheDamage(t *testing.T) {
 		"no valid header":                   changed(changed(bare, 40, 0xff), pageSize+40, 0xff),
 		"refers to page 65535":              changed(bare, child, 0xff, 0xff),
 		"deeper than in any real tree":      changed(bare, child, byte(branch)),
-		"out of order":                      changed(bare, child, bare[child+elementSize]),
+		"out of order":                      changed(bare, child, bare[child+pageElementSize]),
 		`it has no bucket "key"`:            writePages(map[string][]nodeEntry{"other": nil}),
 		"revision 2 cannot be read":         writePages(map[string][]nodeEntry{"key": {garbled}}),
 		"lies outside its place":            changed(bare, len(bare)-pageSize+pageHeaderSize+8, 0xff, 0xff),
 		"uses some pages more than once":    fileWithSharedLeaf(),
 		fmt.Sprint(branch, " has a wrong "): changed(bare, branch*pageSize+12, 0xff, 0xff, 0xff, 0xff),
 	} {
-		_, err := readChanges(file)
+		_, err := readKeyVersions(file)
 		require.ErrorContains(t, err, want)
 	}
 }
@@ -174,7 +174,7 @@ func TestRandomDamageNeverPanics(t *testing.T) {
 		for range 3 {
 			file[random.IntN(len(file)/pageSize)*pageSize+random.IntN(80)] = byte(random.Uint32())
 		}
-		if _, err := readChanges(file); err != nil {
+		if _, err := readKeyVersions(file); err != nil {
 			refused++
 		}
 	}

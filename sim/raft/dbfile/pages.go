@@ -49,8 +49,8 @@ const (
 	pageSize         = 4096 // page size of the files that this package writes
 
 	pageHeaderSize, fileHeaderSize = 16, 64
-	elementSize                    = 16
-	bucketSize                     = 16 // size of a bucket header: its root page and sequence number
+	pageElementSize                = 16
+	bucketHeaderSize               = 16 // size of a bucket header: its root page and sequence number
 
 	branchPage, leafPage, headerPage, freelistPage = 0x01, 0x02, 0x04, 0x10
 	bucketLeafFlag                                 = 0x01 // marks a leaf element that holds a bucket
@@ -63,7 +63,7 @@ type nodeEntry struct {
 	child      uint64
 }
 
-func (r *nodeEntry) size() int { return elementSize + len(r.key) + len(r.value) }
+func (r *nodeEntry) size() int { return pageElementSize + len(r.key) + len(r.value) }
 
 // appendLittleEndian appends the little-endian encoding of a fixed-size struct to b.
 func appendLittleEndian(b []byte, value any) []byte {
@@ -138,14 +138,14 @@ func (w *pageWriter) writeNode(level uint16, records []nodeEntry) uint64 {
 	}
 	pages := (size + pageSize - 1) / pageSize
 	w.file = appendLittleEndian(w.file, pageHeader{id, level, uint16(len(records)), uint32(pages - 1)})
-	offset := len(records) * elementSize
+	offset := len(records) * pageElementSize
 	for _, r := range records {
 		if level == branchPage {
 			w.file = appendLittleEndian(w.file, branchElement{uint32(offset), uint32(len(r.key)), r.child})
 		} else {
 			w.file = appendLittleEndian(w.file, leafElement{r.flags, uint32(offset), uint32(len(r.key)), uint32(len(r.value))})
 		}
-		offset += len(r.key) + len(r.value) - elementSize
+		offset += len(r.key) + len(r.value) - pageElementSize
 	}
 	for _, r := range records {
 		w.file = append(append(w.file, r.key...), r.value...)
@@ -164,13 +164,13 @@ const (
 
 // pageReader reads the trees of an untrusted bbolt file.
 type pageReader struct {
-	file       io.ReaderAt
-	header     fileHeader
-	pageBudget uint64 // pages that may still be read; in a valid file each page belongs to one node
+	file              io.ReaderAt
+	header            fileHeader
+	maxRemainingPages uint64 // pages that may still be read; in a valid file each page belongs to one node
 }
 
-// openPages reads the newer of the file's two valid headers. A power loss may have damaged one of them.
-func openPages(file io.ReaderAt, size int64) (*pageReader, error) {
+// newPageReader reads the newer of the file's two valid headers. A power loss may have damaged one of them.
+func newPageReader(file io.ReaderAt, size int64) (*pageReader, error) {
 	r := &pageReader{file: file}
 	for at := int64(0); at <= maxPageSize; at = max(2*at, minPageSize) {
 		b := make([]byte, fileHeaderSize)
@@ -190,7 +190,7 @@ func openPages(file io.ReaderAt, size int64) (*pageReader, error) {
 	if has := uint64(size) / uint64(r.header.PageSize); has < r.header.PageCount {
 		return nil, fmt.Errorf("the etcd snapshot is cut off: the file has %d of its %d pages", has, r.header.PageCount)
 	}
-	r.pageBudget = r.header.PageCount
+	r.maxRemainingPages = r.header.PageCount
 	return r, nil
 }
 
@@ -212,12 +212,12 @@ func (r *pageReader) walkBucket(name string, fn func(nodeEntry) error) error {
 	switch {
 	case err != nil:
 		return err
-	case len(bucket) < bucketSize:
+	case len(bucket) < bucketHeaderSize:
 		return fmt.Errorf("%w %q", errNoBucket, name)
 	case decodeLittleEndian[uint64](bucket) != 0:
 		return r.walkTree(decodeLittleEndian[uint64](bucket), 0, fn)
 	}
-	_, err = visitNode(bucket[bucketSize:], r.header.Root, fn) // a small bucket is stored inline in its own record
+	_, err = visitNode(bucket[bucketHeaderSize:], r.header.Root, fn) // a small bucket is stored inline in its own record
 	return err
 }
 
@@ -252,10 +252,10 @@ func (r *pageReader) readNode(id uint64) ([]byte, error) {
 	switch {
 	case h.ID != id, id+pages > r.header.PageCount, pages*size > maxNodeSize:
 		return nil, damagedError("page %d has a wrong header", id)
-	case pages > r.pageBudget:
+	case pages > r.maxRemainingPages:
 		return nil, damagedError("it uses some pages more than once")
 	}
-	r.pageBudget -= pages
+	r.maxRemainingPages -= pages
 	node = append(node, make([]byte, (pages-1)*size)...)
 	if pages > 1 {
 		if _, err := r.file.ReadAt(node[size:], int64((id+1)*size)); err != nil {
@@ -269,12 +269,12 @@ func (r *pageReader) readNode(id uint64) ([]byte, error) {
 func visitNode(node []byte, id uint64, fn func(nodeEntry) error) (children []uint64, err error) {
 	h := decodeLittleEndian[pageHeader](node)
 	// the lowest offset at which the next key may start, since records must not overlap
-	free := uint64(pageHeaderSize + int(h.Count)*elementSize)
+	free := uint64(pageHeaderSize + int(h.Count)*pageElementSize)
 	if h.Type != branchPage && h.Type != leafPage || free > uint64(len(node)) {
 		return nil, damagedError("page %d has a wrong header", id)
 	}
 	for i := range uint64(h.Count) {
-		at := pageHeaderSize + i*elementSize
+		at := pageHeaderSize + i*pageElementSize
 		if h.Type == branchPage {
 			children = append(children, decodeLittleEndian[branchElement](node[at:]).Child)
 			continue

@@ -29,7 +29,7 @@ type KeyVersion struct {
 // snapshot or a copy of member/snap/db, which has no trailing hash. Read returns an error if the file is truncated or
 // damaged.
 func Read(file io.ReaderAt, size int64, fn func(KeyVersion) error) error {
-	pages, err := openPages(file, size)
+	pages, err := newPageReader(file, size)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func Read(file io.ReaderAt, size int64, fn func(KeyVersion) error) error {
 // AuthEnabled reports whether a file comes from a cluster in which "etcdctl auth enable" was in effect
 // (server/storage/schema/auth.go, v3.6). It returns an error if the file is damaged.
 func AuthEnabled(file io.ReaderAt, size int64) (bool, error) {
-	pages, err := openPages(file, size)
+	pages, err := newPageReader(file, size)
 	if err != nil {
 		return false, err
 	}

@@ -70,7 +70,7 @@ func (f *dbFileModel) commit() {
 	if !f.dirty {
 		return
 	}
-	f.freePending()
+	f.releasePendingPages()
 	if f.leafDirty {
 		f.writeLeaf()
 	}
@@ -135,8 +135,8 @@ func (f *dbFileModel) allocate(pages int64) pageRun {
 	return pageRun{f.totalPages - pages, pages}
 }
 
-// freePending frees the pages replaced by the last commit and merges adjacent runs.
-func (f *dbFileModel) freePending() {
+// releasePendingPages frees the pages replaced by the last commit and merges adjacent runs.
+func (f *dbFileModel) releasePendingPages() {
 	for _, r := range f.pendingFreePages {
 		i := 0
 		for i < len(f.freePages) && f.freePages[i].first < r.first {
@@ -174,7 +174,7 @@ func (f *dbFileModel) compact(left, held int64, gone int) {
 	if gone == 0 || held <= 0 {
 		return
 	}
-	f.freePending()
+	f.releasePendingPages()
 	kept := f.fullLeafPages * left / held
 	copied := kept
 	if gone > compactionBatch {
@@ -198,13 +198,13 @@ type sizeTracker struct {
 func (z *sizeTracker) clone() sizeTracker { return sizeTracker{z.file.clone(), z.versionBytes} }
 
 func (z *sizeTracker) add(kv *KeyValue) {
-	size := elementSize(kv)
+	size := leafElementSize(kv)
 	z.file.add(size)
 	z.versionBytes += leafBytesPerVersion(size)
 }
 
-// elementSize returns the number of bytes that a version occupies in a leaf (api/mvccpb/kv.proto, v3.6).
-func elementSize(kv *KeyValue) int64 {
+// leafElementSize returns the number of bytes that a version occupies in a leaf (api/mvccpb/kv.proto, v3.6).
+func leafElementSize(kv *KeyValue) int64 {
 	size := elementHeaderSize + revisionKeySize + bytesFieldSize(int64(len(kv.Key)))
 	if kv.Version == 0 { // a tombstone stores only the key, under a revision with a marker byte
 		return size + 1
@@ -265,9 +265,9 @@ func (h *history) defragmentedFile() dbFileModel {
 	slices.SortStableFunc(all, func(a, b *KeyValue) int { return cmp.Compare(a.ModRevision, b.ModRevision) })
 	f := newFileModel()
 	for _, kv := range all {
-		f.add(elementSize(kv))
+		f.add(leafElementSize(kv))
 	}
 	f.commit()
-	f.freePending()
+	f.releasePendingPages()
 	return f
 }

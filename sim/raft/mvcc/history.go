@@ -17,13 +17,13 @@ type keyChange struct {
 func (c *keyChange) revision() int64 { return c.kv.ModRevision }
 func (c *keyChange) isDelete() bool  { return c.kv.Version == 0 }
 
-// freedBytes returns how many bytes of the database become unused when the change is compacted.
-func (c *keyChange) freedBytes() (size int64) {
+// bytesFreedByCompaction returns how many bytes of the database become unused when the change is compacted.
+func (c *keyChange) bytesFreedByCompaction() (size int64) {
 	if c.prev != nil {
-		size = leafBytesPerVersion(elementSize(c.prev))
+		size = leafBytesPerVersion(leafElementSize(c.prev))
 	}
 	if c.isDelete() {
-		size += leafBytesPerVersion(elementSize(c.kv))
+		size += leafBytesPerVersion(leafElementSize(c.kv))
 	}
 	return size
 }
@@ -43,8 +43,8 @@ func (c *keyChange) event(withPrev bool) Event {
 // keyIndexTree maps each existing key to its latest version.
 type keyIndexTree = btree.Map[string, *KeyValue]
 
-// treeDegree is the degree of the B-tree, as in etcd's own index (server/storage/mvcc/index.go, v3.6).
-const treeDegree = 32
+// btreeDegree is the degree of the B-tree, as in etcd's own index (server/storage/mvcc/index.go, v3.6).
+const btreeDegree = 32
 
 // history holds the content of a store: the latest version of every key, and all changes since the last compaction.
 type history struct {
@@ -54,7 +54,7 @@ type history struct {
 }
 
 func newHistory(shared *SharedHistory) *history {
-	return &history{latestVersions: btree.NewMap[string, *KeyValue](treeDegree), shared: shared}
+	return &history{latestVersions: btree.NewMap[string, *KeyValue](btreeDegree), shared: shared}
 }
 
 // clone returns an independent copy of the history. It takes constant time, because both parts are copied on write.
@@ -100,7 +100,7 @@ func (h *history) compact(revision int64) (freed int64, dropped int) {
 	remaining := h.changesFrom(revision)
 	dropped = len(h.changes) - len(remaining)
 	for i := range dropped {
-		freed += h.changes[i].freedBytes()
+		freed += h.changes[i].bytesFreedByCompaction()
 	}
 	h.changes = slices.Clone(remaining)
 	return freed, dropped
@@ -110,7 +110,7 @@ func (h *history) compact(revision int64) (freed int64, dropped int) {
 // nearly the same time, so each can reuse what the fastest one has allocated. No information passes between stores: a
 // store only gets back a value that is equal to the one it computed itself.
 type SharedHistory struct {
-	recent [sharedRevisionWindow]recentChange // indexed by revision modulo sharedRevisionWindow
+	recent [maxLagForSharing]recentChange // indexed by revision modulo maxLagForSharing
 }
 
 // recentChange is the last change that a store made at some revision, with its cached watch events.
@@ -120,16 +120,16 @@ type recentChange struct {
 	eventsWithPrev    []Event
 }
 
-// sharedRevisionWindow is how far a member may lag and still share versions. A heuristic: large clusters write a few hundred
+// maxLagForSharing is how far a member may lag and still share versions. A heuristic: large clusters write a few hundred
 // revisions per second, and healthy members are less than a second apart.
-const sharedRevisionWindow = 256
+const maxLagForSharing = 256
 
 // NewSharedHistory returns an empty Versions for the members of one simulation.
 func NewSharedHistory() *SharedHistory { return &SharedHistory{} }
 
 // intern returns a version equal to kv: the one that another store has recently created, or else a new one.
 func (v *SharedHistory) intern(kv, prev *KeyValue) *KeyValue {
-	recent := &v.recent[kv.ModRevision%sharedRevisionWindow]
+	recent := &v.recent[kv.ModRevision%maxLagForSharing]
 	if sameVersion(recent.change.kv, kv) {
 		return recent.change.kv
 	}
@@ -143,7 +143,7 @@ func (v *SharedHistory) intern(kv, prev *KeyValue) *KeyValue {
 
 // events returns the watch events for a transaction with the single change c. All watchers share the slice.
 func (v *SharedHistory) events(c *keyChange, withPrev bool) []Event {
-	recent := &v.recent[c.revision()%sharedRevisionWindow]
+	recent := &v.recent[c.revision()%maxLagForSharing]
 	if recent.change != *c {
 		*recent = recentChange{change: *c}
 	}

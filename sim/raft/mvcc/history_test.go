@@ -95,7 +95,7 @@ func (r *replica) check(t require.TestingT) {
 	}
 	require.Equal(t, formatWatchEvents(r.unsharedStore), formatWatchEvents(r.store))
 	require.Equal(t, formatReadResults(r.unsharedStore), formatReadResults(r.store))
-	require.Equal(t, r.unsharedStore.Snapshot().Versions(), r.store.Snapshot().Versions())
+	require.Equal(t, r.unsharedStore.Snapshot().KeyVersionCount(), r.store.Snapshot().KeyVersionCount())
 }
 
 // Stores that share a history behave exactly like unshared stores, even when they lag, restore from a snapshot or

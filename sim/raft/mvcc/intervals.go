@@ -10,22 +10,22 @@ import (
 // segments are rebuilt lazily.
 type intervalIndex struct {
 	groups           []*watcherGroup
-	bySpan           map[keyRange]*watcherGroup
+	groupsByRange    map[keyRange]*watcherGroup
 	boundaries       []string
 	segments         [][]*watcherGroup // the groups covering the keys between each boundary and the next, sorted by start key
 	stale            bool
 	lastFoundSegment int // the segment found most recently; writes to one resource tend to be consecutive
 }
 
-// group returns the group for a span, creating it at the given store revision if needed.
-func (t *intervalIndex) group(s keyRange, revision int64) *watcherGroup {
-	g := t.bySpan[s]
+// getOrCreateGroup returns the group for a span, creating it at the given store revision if needed.
+func (t *intervalIndex) getOrCreateGroup(s keyRange, revision int64) *watcherGroup {
+	g := t.groupsByRange[s]
 	if g == nil {
-		if t.bySpan == nil {
-			t.bySpan = map[keyRange]*watcherGroup{}
+		if t.groupsByRange == nil {
+			t.groupsByRange = map[keyRange]*watcherGroup{}
 		}
 		g = &watcherGroup{keyRange: s, lastChangeRevision: revision}
-		t.bySpan[s] = g
+		t.groupsByRange[s] = g
 		t.groups = append(t.groups, g)
 		t.stale = true
 	}

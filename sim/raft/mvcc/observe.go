@@ -10,12 +10,12 @@ func (s *Store) EachChangeSince(revision int64, fn func(*KeyValue)) (complete bo
 // SharesHistory reports whether the store has the same history as other up to the given revision, judging by the change
 // made at that revision. It is false after a restore of different data, even if that data has a higher revision.
 func (s *Store) SharesHistory(other *Store, revision int64) bool {
-	return s.revision >= revision && (revision <= 1 || sameVersion(s.changedAt(revision), other.changedAt(revision)))
+	return s.revision >= revision && (revision <= 1 || sameVersion(s.firstVersionWrittenAt(revision), other.firstVersionWrittenAt(revision)))
 }
 
-// MissingRevisions returns how many of other's revisions this store does not have, counted from their last common
+// CountMissingRevisions returns how many of other's revisions this store does not have, counted from their last common
 // revision.
-func (s *Store) MissingRevisions(other *Store) int64 {
+func (s *Store) CountMissingRevisions(other *Store) int64 {
 	common := min(s.revision, other.revision)
 	for common > 1 && !s.SharesHistory(other, common) {
 		common--
@@ -23,8 +23,8 @@ func (s *Store) MissingRevisions(other *Store) int64 {
 	return other.revision - common
 }
 
-// changedAt returns the first version written at a revision, or nil if the revision was compacted or has no change.
-func (s *Store) changedAt(revision int64) *KeyValue {
+// firstVersionWrittenAt returns the first version written at a revision, or nil if the revision was compacted or has no change.
+func (s *Store) firstVersionWrittenAt(revision int64) *KeyValue {
 	if changes := s.history.changesFrom(revision); len(changes) > 0 && changes[0].revision() == revision {
 		return changes[0].kv
 	}

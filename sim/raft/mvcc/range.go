@@ -8,7 +8,7 @@ import (
 // rangeView is a key range as it was at some revision: the latest versions, with all later changes undone.
 type rangeView struct {
 	keyRange
-	latest               *keyIndexTree
+	latestVersions       *keyIndexTree
 	changedSinceRevision map[string]pastKeyState // the keys in the range that have changed since the revision
 }
 
@@ -20,16 +20,16 @@ type pastKeyState struct {
 
 // rangeAt returns a view of a key range at a revision. Revision 0 means the latest.
 func (h *history) rangeAt(keys keyRange, revision int64) rangeView {
-	v := rangeView{keyRange: keys, latest: h.latestVersions}
+	v := rangeView{keyRange: keys, latestVersions: h.latestVersions}
 	if revision > 0 {
 		v.changedSinceRevision = map[string]pastKeyState{}
-		h.each(revision+1, v.undo)
+		h.each(revision+1, v.undoLaterChange)
 	}
 	return v
 }
 
-// undo removes a later change from the view. It must be called for all later changes, oldest first.
-func (v rangeView) undo(c *keyChange) {
+// undoLaterChange removes a later change from the view. It must be called for all later changes, oldest first.
+func (v rangeView) undoLaterChange(c *keyChange) {
 	key := c.kv.Name()
 	if !v.contains(key) {
 		return
@@ -44,7 +44,7 @@ func (v rangeView) undo(c *keyChange) {
 
 // count returns the number of keys in the view, without visiting those that have not changed.
 func (v rangeView) count() int {
-	n := v.latest.Len()
+	n := v.latestVersions.Len()
 	if v.end != "" {
 		n = v.countKeysBefore(v.end)
 	}
@@ -62,8 +62,8 @@ func (v rangeView) count() int {
 
 // countKeysBefore returns how many existing keys sort before key.
 func (v rangeView) countKeysBefore(key string) int {
-	return sort.Search(v.latest.Len(), func(i int) bool {
-		k, _, _ := v.latest.GetAt(i)
+	return sort.Search(v.latestVersions.Len(), func(i int) bool {
+		k, _, _ := v.latestVersions.GetAt(i)
 		return k >= key
 	})
 }
@@ -83,7 +83,7 @@ func (v rangeView) each(fn func(*KeyValue) bool) {
 			more = fn(v.changedSinceRevision[deleted[0]].kv)
 		}
 	}
-	v.latest.Ascend(v.start, func(key string, kv *KeyValue) bool {
+	v.latestVersions.Ascend(v.start, func(key string, kv *KeyValue) bool {
 		if v.end != "" && key >= v.end {
 			return false
 		}

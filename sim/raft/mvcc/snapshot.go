@@ -33,8 +33,8 @@ func (p *Snapshot) Revision() int64 { return p.revision }
 // Len returns the number of keys in the snapshot.
 func (p *Snapshot) Len() int { return p.history.latestVersions.Len() }
 
-// Versions returns the number of key versions in the snapshot, which is what etcdutl reports as total keys.
-func (p *Snapshot) Versions() int {
+// KeyVersionCount returns the number of key versions in the snapshot, which is what etcdutl reports as total keys.
+func (p *Snapshot) KeyVersionCount() int {
 	n := p.history.latestVersions.Len()
 	p.history.each(0, func(c *keyChange) {
 		if c.prev != nil {
@@ -55,7 +55,7 @@ func (p *Snapshot) Leases() []Lease { return p.leases }
 
 // Each calls fn for each key version that has not been compacted, in revision order. A deletion has Version 0.
 func (p *Snapshot) Each(fn func(*KeyValue)) {
-	s := p.Store()
+	s := p.NewStore()
 	if p.compacted > 0 {
 		// cannot fail: the compaction revision is always readable
 		old, _, _ := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: p.compacted})
@@ -68,8 +68,8 @@ func (p *Snapshot) Each(fn func(*KeyValue)) {
 	s.history.each(p.compacted, func(c *keyChange) { fn(c.kv) })
 }
 
-// Store returns a new store with the content of the snapshot.
-func (p *Snapshot) Store() *Store {
+// NewStore returns a new store with the content of the snapshot.
+func (p *Snapshot) NewStore() *Store {
 	s := NewShared(p.history.shared)
 	s.load(p)
 	return s
@@ -87,7 +87,7 @@ func (s *Store) load(p *Snapshot) {
 	s.revision = p.revision
 	s.compacted = p.compacted
 	s.size = p.size.clone()
-	s.lastLookup = nil
+	s.lastGetResult = nil
 	s.leases.byID = map[int64]*Lease{}
 	for _, l := range p.leases {
 		s.Grant(l.ID, l.TTL)

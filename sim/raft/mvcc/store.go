@@ -19,17 +19,17 @@ var ErrFutureRev = errors.New("mvcc: required revision is a future revision")
 // etcd keeps all versions in one index instead. Separating them keeps the tree small, makes snapshots cheap (the tree
 // is copy-on-write and the history is append-only), and reduces compaction to truncating the history.
 type Store struct {
-	history *history    // the changes at or after the compaction revision
-	pending []keyChange // the changes of the transaction in progress
+	history    *history    // the changes at or after the compaction revision
+	txnChanges []keyChange // the changes of the transaction in progress
 	// result of the last Get, cleared on any change; a transaction usually compares a key and then puts it
-	lastLookup *KeyValue
-	revision   int64
-	compacted  int64 // revision of the most recent compaction; 0 if there was none
-	size       sizeTracker
-	leases     leases
-	watchHub   watchHub
-	writing    bool
-	txn        Txn // the transaction in progress
+	lastGetResult *KeyValue
+	revision      int64
+	compacted     int64 // revision of the most recent compaction; 0 if there was none
+	size          sizeTracker
+	leases        leases
+	watchHub      watchHub
+	txnInProgress bool
+	txn           Txn // the transaction in progress
 }
 
 // New returns an empty store. As in etcd, its revision is 1.
@@ -57,10 +57,10 @@ func (s *Store) Len() int {
 
 // Get returns the latest version of a key, or nil if there is none.
 func (s *Store) Get(key []byte) *KeyValue {
-	if s.lastLookup == nil || s.lastLookup.Name() != unsafeString(key) {
-		s.lastLookup = s.history.get(unsafeString(key))
+	if s.lastGetResult == nil || s.lastGetResult.Name() != unsafeString(key) {
+		s.lastGetResult = s.history.get(unsafeString(key))
 	}
-	return s.lastLookup
+	return s.lastGetResult
 }
 
 // Each calls fn for the newest version of each key with the prefix, in order, until fn returns false.
@@ -80,7 +80,7 @@ type RangeOptions struct {
 // the revision is not available.
 func (s *Store) Range(key, end []byte, o RangeOptions) (kvs []*KeyValue, count int64, err error) {
 	current := s.revision
-	if s.writing { // a transaction sees its own writes
+	if s.txnInProgress { // a transaction sees its own writes
 		current++
 	}
 	switch {

@@ -148,7 +148,7 @@ func TestStoreMatchesReferenceModel(t *testing.T) {
 			},
 		})
 		for _, snapshot := range snapshots {
-			restored := snapshot.Store()
+			restored := snapshot.NewStore()
 			old := *m
 			old.states = m.states[:snapshot.Revision()+1]
 			old.compacted = snapshot.compacted
@@ -226,7 +226,7 @@ func TestIntervalsFindExactlyTheSpansThatContainAKey(t *testing.T) {
 			if s.end != "" && s.end <= s.start {
 				continue
 			}
-			tree.group(s, 1)
+			tree.getOrCreateGroup(s, 1)
 			spans[s] = true
 		}
 		key := text.Draw(t, "key")
@@ -254,7 +254,7 @@ func TestRevokeDeletesAttachedKeys(t *testing.T) {
 	txn = s.Write()
 	txn.Put([]byte("b"), []byte("2"), 0) // overwrite the key without the lease
 	txn.End()
-	s = s.Snapshot().Store()
+	s = s.Snapshot().NewStore()
 	assert.Equal(t, []string{"a"}, s.LeaseKeys(s.Lease(7)))
 	assert.True(t, s.Revoke(7))
 	assert.Nil(t, s.Get([]byte("a")))

@@ -7,10 +7,10 @@ type Txn struct {
 
 // Write begins a write transaction. Only one may be open at a time.
 func (s *Store) Write() *Txn {
-	if s.writing {
+	if s.txnInProgress {
 		panic("mvcc: a transaction is under way")
 	}
-	s.writing = true
+	s.txnInProgress = true
 	s.txn = Txn{s}
 	return &s.txn
 }
@@ -18,14 +18,14 @@ func (s *Store) Write() *Txn {
 // Revision returns the revision that reads within the transaction see. It is the new revision once the transaction has
 // made a change.
 func (t *Txn) Revision() int64 {
-	if t.Changes() > 0 {
+	if t.ChangeCount() > 0 {
 		return t.store.revision + 1
 	}
 	return t.store.revision
 }
 
-// Changes returns how many keys the transaction has changed.
-func (t *Txn) Changes() int { return len(t.store.pending) }
+// ChangeCount returns how many keys the transaction has changed.
+func (t *Txn) ChangeCount() int { return len(t.store.txnChanges) }
 
 // Get returns the version of a key that the transaction sees, or nil if there is none.
 func (t *Txn) Get(key []byte) *KeyValue { return t.store.Get(key) }
@@ -68,8 +68,8 @@ func (t *Txn) PutWithUnstoredBytes(key, value []byte, unstored, lease int64) (pr
 // recordChange adds a change to the history and returns its version.
 func (s *Store) recordChange(next KeyValue, prev *KeyValue) *KeyValue {
 	kv := s.history.add(next, prev)
-	s.lastLookup = nil
-	s.pending = append(s.pending, keyChange{kv, prev})
+	s.lastGetResult = nil
+	s.txnChanges = append(s.txnChanges, keyChange{kv, prev})
 	s.size.add(kv)
 	return kv
 }
@@ -87,12 +87,12 @@ func (t *Txn) DeleteRange(key, end []byte) (deleted []*KeyValue) {
 // End commits the transaction and notifies the watchers.
 func (t *Txn) End() {
 	s := t.store
-	s.writing = false
-	if t.Changes() == 0 {
+	s.txnInProgress = false
+	if t.ChangeCount() == 0 {
 		return
 	}
 	s.revision++
-	s.watchHub.notify(s.pending)
-	clear(s.pending)
-	s.pending = s.pending[:0]
+	s.watchHub.notify(s.txnChanges)
+	clear(s.txnChanges)
+	s.txnChanges = s.txnChanges[:0]
 }

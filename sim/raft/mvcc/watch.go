@@ -37,11 +37,11 @@ type watchHub struct {
 }
 
 type watcherGroup struct {
-	keyRange           keyRange
-	isSingleKey        bool
-	lastChangeRevision int64      // no key in the group's range has changed after this revision
-	watchers           []*Watcher // the synced watchers, in the order they became synced
-	changes            []int      // during notify, the indexes of the transaction's changes that affect this group
+	keyRange              keyRange
+	isSingleKey           bool
+	lastChangeRevision    int64      // no key in the group's range has changed after this revision
+	watchers              []*Watcher // the synced watchers, in the order they became synced
+	matchingChangeIndexes []int      // during notify, the indexes of the transaction's changes that affect this group
 }
 
 // Watch adds a watcher. A watcher that starts at a past revision is unsynced until Sync delivers the events it missed.
@@ -178,7 +178,7 @@ func (h *watchHub) groupFor(key, end []byte) *watcherGroup {
 		}
 		return g
 	}
-	return h.rangeGroups.group(keyRange{string(key), string(toKeyRangeEnd(end))}, h.store.revision)
+	return h.rangeGroups.getOrCreateGroup(keyRange{string(key), string(toKeyRangeEnd(end))}, h.store.revision)
 }
 
 // removeIfEmpty removes a single-key group that has no watchers. Range groups are kept, since they are few and are
@@ -236,10 +236,10 @@ func (h *watchHub) markGroupAffected(g *watcherGroup, i int, revision int64) {
 	if len(g.watchers) == 0 {
 		return
 	}
-	if len(g.changes) == 0 {
+	if len(g.matchingChangeIndexes) == 0 {
 		h.affectedGroups = append(h.affectedGroups, g)
 	}
-	g.changes = append(g.changes, i)
+	g.matchingChangeIndexes = append(g.matchingChangeIndexes, i)
 }
 
 // deliver sends each watcher in the group its events. Watchers with the same options share the event slice where
@@ -256,20 +256,20 @@ func (g *watcherGroup) deliver(s *Store, changes []keyChange) {
 			w.options.Deliver(events)
 		}
 	}
-	g.changes = g.changes[:0]
+	g.matchingChangeIndexes = g.matchingChangeIndexes[:0]
 }
 
 // events returns the events that a watcher receives for a transaction.
 func (g *watcherGroup) events(s *Store, changes []keyChange, w *Watcher) []Event {
-	if len(g.changes) == 1 {
-		c := &changes[g.changes[0]]
+	if len(g.matchingChangeIndexes) == 1 {
+		c := &changes[g.matchingChangeIndexes[0]]
 		if !w.wantsChange(c) {
 			return nil
 		}
 		return s.history.shared.events(c, s.eventIncludesPrevKV(c, w))
 	}
-	events := make([]Event, 0, len(g.changes))
-	for _, i := range g.changes {
+	events := make([]Event, 0, len(g.matchingChangeIndexes))
+	for _, i := range g.matchingChangeIndexes {
 		if c := &changes[i]; w.wantsChange(c) {
 			events = append(events, c.event(s.eventIncludesPrevKV(c, w)))
 		}

@@ -40,7 +40,7 @@ type MachineServices interface {
 	// Registry returns the image registry that the container runtimes pull from.
 	Registry() *containerd.ImageRegistry
 	// KubeProxyRules returns the rules that kube-proxy has programmed on a machine, or nil if the machine has no kube-proxy.
-	KubeProxyRules(machine string) *kubeproxy.Table
+	KubeProxyRules(machine string) *kubeproxy.RuleTable
 	// Capacity returns the CPU, memory and disk capacity of the named machine, which must exist.
 	Capacity(machine string) corev1.ResourceList
 }
@@ -57,8 +57,8 @@ type ConditionWaiter interface {
 type ShellSupervisor interface {
 	// AllowsFault reports whether the given verb of the fault command is permitted.
 	AllowsFault(fault string) bool
-	// Started is called whenever a shell starts a background job.
-	Started(job *hardware.Process)
+	// OnJobStarted is called whenever a shell starts a background job.
+	OnJobStarted(job *hardware.Process)
 }
 
 // Faults injects faults into machines, processes and the network. Each method takes effect immediately and emits
@@ -66,15 +66,15 @@ type ShellSupervisor interface {
 // fault does not apply, the method changes nothing and returns an error such as "worker-1 is off" or "no process etcd
 // on worker-1".
 type Faults interface {
-	Crash(machine string) error // powers the machine off
-	Start(machine string) error // powers the machine on
+	Crash(machine string) error   // powers the machine off
+	PowerOn(machine string) error // powers the machine on
 	Reboot(machine string, away time.Duration) error
 	FinishReboots() // ends all reboots in progress by starting their machines now
 	// LastFaultEndTime returns when the last reboot or pause ends, or a time in the past if none is in progress.
 	LastFaultEndTime() sim.Time
-	// Victims maps each moving target, such as etcd/leader, to the machines that faults have hit under that name. The
+	// FaultedMachinesByTarget maps each moving target, such as etcd/leader, to the machines that faults have hit under that name. The
 	// fault command updates the map.
-	Victims() map[string][]truth.FaultedMachine
+	FaultedMachinesByTarget() map[string][]truth.FaultedMachine
 
 	Kill(component, machine string) error // sends SIGKILL to the component's process
 	KillPod(namespace, name string) error // crashes the pod's containers

@@ -40,7 +40,7 @@ func (h host) SetClock(m *hardware.Machine, by time.Duration) error {
 // OnJobStarted notifies the cluster of a new background job, if the cluster is a Supervisor.
 func (h host) OnJobStarted(job *hardware.Process) {
 	if supervisor, ok := h.Cluster.(ShellSupervisor); ok {
-		supervisor.Started(job)
+		supervisor.OnJobStarted(job)
 	}
 }
 
@@ -50,11 +50,11 @@ func (h host) IsGradingExam() bool {
 	return examines
 }
 
-// OriginalScript returns a script file as it was when the exam was prepared. ok is false if the shell should run the
+// PreExamScript returns a script file as it was when the exam was prepared. ok is false if the shell should run the
 // file's current content instead.
-func (h host) OriginalScript(m *hardware.Machine, path string) (script program.Script, ok bool) {
+func (h host) PreExamScript(m *hardware.Machine, path string) (script program.Script, ok bool) {
 	if examination, examines := h.Cluster.(*ExamGradingView); examines {
-		script, ok = examination.OriginalScripts[m.Name][path]
+		script, ok = examination.PreExamScripts[m.Name][path]
 	}
 	return script, ok
 }

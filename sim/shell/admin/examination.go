@@ -18,9 +18,9 @@ type ExamGradingView struct {
 	ConditionWaiter
 	// ExaminerMachine is the examiner's own machine, which the examinee cannot access.
 	ExaminerMachine *hardware.Machine
-	// OriginalScripts holds the script files on the cluster's machines as they were before the examinee could change them, keyed
+	// PreExamScripts holds the script files on the cluster's machines as they were before the examinee could change them, keyed
 	// by machine and path.
-	OriginalScripts map[string]map[string]program.Script
+	PreExamScripts map[string]map[string]program.Script
 }
 
 // Machine returns the named machine, which may be the examiner's own.
@@ -36,7 +36,7 @@ func (e *ExamGradingView) Machine(name string) *hardware.Machine {
 // still rejects the examiner, as it rejects every certificate.
 func (e *ExamGradingView) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
 	if p.Machine() == e.ExaminerMachine {
-		config.Authority, config.Expires = controlplane.TrustAnyCA, math.MaxInt64
+		config.TrustedCA, config.CertExpiry = controlplane.TrustAnyCA, math.MaxInt64
 	}
 	return e.Cluster.Client(p, config)
 }

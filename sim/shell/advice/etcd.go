@@ -30,15 +30,15 @@ func certificateFlags() [][2]string {
 
 // etcdctlCommand returns the command prefix that runs etcdctl with the v3 API, which is the default since v3.4.
 func (e EtcdCall) etcdctlCommand() string {
-	if e.EtcdMinorVersion < 4 || e.EtcdMinorVersion < 6 && e.Env.Lookup("ETCDCTL_API") == "2" {
+	if e.EtcdMinorVersion < 4 || e.EtcdMinorVersion < 6 && e.Env.VarValue("ETCDCTL_API") == "2" {
 		return "ETCDCTL_API=3 etcdctl"
 	}
 	return "etcdctl"
 }
 
-// arguments returns the call's arguments, dropping a trailing comment that a backslash turned into arguments, as in "\
+// argsWithoutTrailingComment returns the call's arguments, dropping a trailing comment that a backslash turned into arguments, as in "\
 // # text".
-func (e EtcdCall) arguments() []string {
+func (e EtcdCall) argsWithoutTrailingComment() []string {
 	args := slices.Clone(e.Args[1:])
 	comment := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, " #") })
 	if comment >= 0 {
@@ -78,19 +78,19 @@ func etcdServerFlagValue(m *hardware.Machine, name string) string {
 // LacksCertificates reports whether etcd requires client certificates and the call does not name an existing CA,
 // certificate and key file.
 func (e EtcdCall) LacksCertificates() bool {
-	host := findHost(e.Cluster, e.Env.Machine, "etcd")
+	host := findComponentHost(e.Cluster, e.Env.Machine, "etcd")
 	if host == nil || etcdServerFlagValue(host, "trusted-ca-file") == "" {
 		return false
 	}
 	for _, names := range certificateFlags() {
-		file, _ := cutFlag(e.arguments(), names[0])
+		file, _ := cutFlag(e.argsWithoutTrailingComment(), names[0])
 		if file == "" {
 			file, _ = e.Env.Getenv(envVarForFlag(names[0]))
 		}
 		if file == "" && names[0] == "cacert" && slices.Contains(e.Args, "--insecure-skip-tls-verify") {
 			continue
 		}
-		if file == "" || !e.Env.Machine.Disk().Exists(e.Env.Path(file)) {
+		if file == "" || !e.Env.Machine.Disk().Exists(e.Env.PathOnMachine(file)) {
 			return true
 		}
 	}
@@ -102,7 +102,7 @@ func envVarForFlag(flag string) string { return "ETCDCTL_" + strings.ToUpper(fla
 // AdviseOnClientError returns advice for an etcdctl command that contacts a member and has failed for the given reason. renamed maps
 // mistyped flags to the intended ones.
 func (e EtcdCall) AdviseOnClientError(reason string, renamed map[string]string) program.Advice {
-	args := e.arguments()
+	args := e.argsWithoutTrailingComment()
 	for i, arg := range args {
 		flag, _, _ := strings.Cut(arg, "=")
 		if intended := renamed[flag]; intended != "" {
@@ -135,20 +135,20 @@ func (e EtcdCall) AdviseOnClientError(reason string, renamed map[string]string) 
 	}
 	host := e.Env.Machine
 	if lacksCertificates {
-		host = findHost(e.Cluster, e.Env.Machine, "etcd")
+		host = findComponentHost(e.Cluster, e.Env.Machine, "etcd")
 		for _, names := range certificateFlags() {
 			_, args = cutFlag(args, names[0])
 			set(names[0], etcdServerFlagValue(host, names[1]))
 		}
 	}
-	command := program.CommandLine(variables) + " " + e.etcdctlCommand() + " " + program.CommandLine(append(flags, args...))
+	command := program.QuoteCommandLine(variables) + " " + e.etcdctlCommand() + " " + program.QuoteCommandLine(append(flags, args...))
 	return program.Advice{Reason: reason, Command: commandOnHost(host, e.Env.Machine, strings.TrimSpace(command))}
 }
 
 // SnapshotVerb returns "restore" or "status" if the call is one of these snapshot commands, which operate on a file
 // without contacting a member. Otherwise it returns "".
 func (e EtcdCall) SnapshotVerb() string {
-	args := e.arguments()
+	args := e.argsWithoutTrailingComment()
 	at := slices.Index(args, "snapshot")
 	if at < 0 || at+1 == len(args) || args[at+1] != "restore" && args[at+1] != "status" {
 		return ""
@@ -161,7 +161,7 @@ func (e EtcdCall) SnapshotVerb() string {
 func (e EtcdCall) AdviseOnSnapshotError() program.Advice {
 	verb := e.SnapshotVerb()
 	tool, toolReason := e.snapshotTool(verb)
-	args := e.arguments()
+	args := e.argsWithoutTrailingComment()
 	at := slices.Index(args, "snapshot")
 	args = slices.Delete(args, at, at+2)
 	for _, name := range []string{"endpoints", "endpoint", "cacert", "cert", "key"} {
@@ -171,7 +171,7 @@ func (e EtcdCall) AdviseOnSnapshotError() program.Advice {
 	if verb == "restore" {
 		args, membershipReason = e.fixMembershipFlags(args)
 	}
-	if len(e.arguments()) < len(e.Args)-1 {
+	if len(e.argsWithoutTrailingComment()) < len(e.Args)-1 {
 		commentReason = "a comment cannot follow a backslash"
 	}
 	file, args := cutFirstPositionalArg(args)
@@ -187,7 +187,7 @@ func (e EtcdCall) AdviseOnSnapshotError() program.Advice {
 	}
 	return program.Advice{
 		Reason:  strings.Join(reasons, ", and "),
-		Command: tool + " " + program.CommandLine(append([]string{"snapshot", verb, file}, args...)),
+		Command: tool + " " + program.QuoteCommandLine(append([]string{"snapshot", verb, file}, args...)),
 	}
 }
 
@@ -232,10 +232,10 @@ func cutFirstPositionalArg(args []string) (operand string, rest []string) {
 // guessIntendedFile returns the file that was probably meant, and a reason if the named one does not exist.
 func (e EtcdCall) guessIntendedFile(file string) (intended, reason string) {
 	disk := e.Env.Machine.Disk()
-	if disk.Exists(e.Env.Path(file)) {
+	if disk.Exists(e.Env.PathOnMachine(file)) {
 		return file, ""
 	}
-	dir := path.Dir(e.Env.Path(file))
+	dir := path.Dir(e.Env.PathOnMachine(file))
 	snapshots := slices.DeleteFunc(disk.DirEntries(dir), func(name string) bool {
 		content, _ := disk.Read(path.Join(dir, name)) // ignore the error: a directory is not a snapshot
 		_, isSnapshot := content.(*raft.Database)

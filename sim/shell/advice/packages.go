@@ -44,14 +44,14 @@ func ForMissingPackageVersion(m *hardware.Machine, version string, names []strin
 	return list
 }
 
-// ForAppendedPackageRevision returns a note that ksim appended the package revision to versions that a real apt would not find.
+// ForAutocompletedPackageVersions returns a note that ksim appended the package revision to versions that a real apt would not find.
 // requests holds the completed package requests; upgrade is true for apt-get upgrade.
-func ForAppendedPackageRevision(requests []string, upgrade bool) program.Advice {
+func ForAutocompletedPackageVersions(requests []string, upgrade bool) program.Advice {
 	reason := "a real apt would refuse this, because it needs the revision after the dash"
 	if upgrade {
 		reason += ", and with it, upgrade would take all other packages to their newest release"
 	}
-	return program.Advice{Reason: reason, Command: "apt-get install -y " + program.CommandLine(requests)}
+	return program.Advice{Reason: reason, Command: "apt-get install -y " + program.QuoteCommandLine(requests)}
 }
 
 // availablePackageVersion returns the package version of a release in the first repository that has it.
@@ -72,7 +72,7 @@ func installCommand(m *hardware.Machine, release *api.Release, names []string) s
 	version, found := availablePackageVersion(packages.AvailableRepositories(m), release)
 	if !found {
 		repository := packages.Repository(release.Minor)
-		prefix = switchRepository(m, repository)
+		prefix = switchRepositoryCommands(m, repository)
 		version, found = availablePackageVersion([]packages.Repository{repository}, release)
 		if prefix == "" || !found {
 			return ""
@@ -82,7 +82,7 @@ func installCommand(m *hardware.Machine, release *api.Release, names []string) s
 	for _, p := range packages.Installed(m) {
 		if slices.Contains(names, p.Name) {
 			held = held || p.Held
-			downgrade = downgrade || isNewer(packages.InstalledRelease(m, p.Name), release)
+			downgrade = downgrade || isNewerRelease(packages.InstalledRelease(m, p.Name), release)
 		}
 	}
 	command := prefix + "apt-get install -y"
@@ -98,9 +98,9 @@ func installCommand(m *hardware.Machine, release *api.Release, names []string) s
 	return command
 }
 
-// switchRepository returns the commands, each followed by "&&", that switch apt to another pkgs.k8s.io repository. It
+// switchRepositoryCommands returns the commands, each followed by "&&", that switch apt to another pkgs.k8s.io repository. It
 // returns "" if the machine does not use pkgs.k8s.io yet.
-func switchRepository(m *hardware.Machine, to packages.Repository) string {
+func switchRepositoryCommands(m *hardware.Machine, to packages.Repository) string {
 	const update = "apt-get update && "
 	if !to.Exists() {
 		return ""
@@ -118,8 +118,8 @@ func switchRepository(m *hardware.Machine, to packages.Repository) string {
 	return ""
 }
 
-// isNewer reports whether a is a later release than b. It returns false if a is nil (unknown).
-func isNewer(a, b *api.Release) bool {
+// isNewerRelease reports whether a is a later release than b. It returns false if a is nil (unknown).
+func isNewerRelease(a, b *api.Release) bool {
 	return a != nil && (a.Minor > b.Minor || a.Minor == b.Minor && a.Patch > b.Patch)
 }
 
@@ -141,9 +141,9 @@ func ForUnintendedPackageUpgrade(before []packages.Package) program.Advice {
 // ForRefusedKubeadmUpgrade returns advice for a "kubeadm upgrade apply TARGET" that the version skew policy rejected.
 func ForRefusedKubeadmUpgrade(m *hardware.Machine, cluster, kubeadm, target *api.Release) program.Advice {
 	const apply = "kubeadm upgrade apply "
-	if !isNewer(target, cluster) {
+	if !isNewerRelease(target, cluster) {
 		a := program.Advice{Reason: "the cluster already runs " + cluster.Version(), Command: "kubeadm upgrade plan"}
-		if isNewer(kubeadm, cluster) {
+		if isNewerRelease(kubeadm, cluster) {
 			a.Command = apply + kubeadm.Version()
 		}
 		return a
@@ -154,7 +154,7 @@ func ForRefusedKubeadmUpgrade(m *hardware.Machine, cluster, kubeadm, target *api
 		next = api.ReleaseOf(cluster.Minor + 1)
 		reason = "an upgrade cannot skip a minor release"
 	}
-	if kubeadm.Minor == next.Minor && !isNewer(next, kubeadm) {
+	if kubeadm.Minor == next.Minor && !isNewerRelease(next, kubeadm) {
 		if next == target {
 			return program.Advice{} // the versions are compatible, so the upgrade was rejected for another reason
 		}

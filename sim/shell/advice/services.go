@@ -48,9 +48,9 @@ func unitOrManifestFile(m *hardware.Machine, component string) string {
 	return ""
 }
 
-// findHost returns a machine on which the component is installed: the local machine if possible, otherwise the first
+// findComponentHost returns a machine on which the component is installed: the local machine if possible, otherwise the first
 // running one. It returns nil if there is none.
-func findHost(cluster Cluster, here *hardware.Machine, component string) *hardware.Machine {
+func findComponentHost(cluster Cluster, here *hardware.Machine, component string) *hardware.Machine {
 	if unitOrManifestFile(here, component) != "" {
 		return here
 	}
@@ -68,7 +68,7 @@ func commandOnHost(host, here *hardware.Machine, command string) string {
 	if host == here {
 		return command
 	}
-	return program.CommandLine([]string{"ssh", host.Name, command})
+	return program.QuoteCommandLine([]string{"ssh", host.Name, command})
 }
 
 // ForMissingSystemdUnit returns advice for "systemctl VERB UNIT" when the machine has no such unit. The name may be mistyped, or
@@ -78,7 +78,7 @@ func ForMissingSystemdUnit(cluster Cluster, here *hardware.Machine, verb, unit s
 	if name == "" {
 		return program.Advice{}
 	}
-	host := findHost(cluster, here, name)
+	host := findComponentHost(cluster, here, name)
 	if host == nil {
 		return program.Advice{}
 	}
@@ -150,14 +150,14 @@ func CommandNotFound(cluster Cluster, here *hardware.Machine, args []string) pro
 	if name == "" {
 		return program.Advice{}
 	}
-	host := findHost(cluster, here, name)
+	host := findComponentHost(cluster, here, name)
 	if host == nil {
 		return program.Advice{}
 	}
 	file := unitOrManifestFile(host, name)
 	command := "cat " + file
 	if len(args) > 1 {
-		command = program.CommandLine([]string{"grep", "-e", args[1], file})
+		command = program.QuoteCommandLine([]string{"grep", "-e", args[1], file})
 	}
 	return program.Advice{
 		Reason:  fmt.Sprintf("%s is not a command; the flags of %s are in a file on %s", args[0], name, host.Name),

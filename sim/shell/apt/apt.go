@@ -14,7 +14,7 @@ import (
 // Models apt-get, apt, apt-mark and apt-cache (apt 2.7), dpkg -l and gpg --dearmor, using the repositories configured
 // on the machine. Leaves out: packages other than kubeadm, kubelet and kubectl, package removal, and simulation (-s).
 
-type call = program.Call
+type programCall = program.Call
 
 // exitFailed is apt's exit status for errors.
 const exitFailed = 100
@@ -34,12 +34,12 @@ func Programs() []*program.Program {
 
 // Durations of apt operations. Estimates for a fast network connection; not measured.
 const (
-	updateTime   = 3 * time.Second
-	downloadTime = 4 * time.Second
-	setupTime    = 2 * time.Second
+	indexUpdateDuration     = 3 * time.Second
+	packageDownloadDuration = 4 * time.Second
+	packageSetupDuration    = 2 * time.Second
 )
 
-func aptGet(c *call) int {
+func aptGet(c *programCall) int {
 	var words []string
 	yes := false
 	changeHeld := false
@@ -69,7 +69,7 @@ func aptGet(c *call) int {
 	case "update":
 		return aptGetUpdate(c)
 	case "install", "upgrade":
-		return (&transaction{call: c, upgrade: words[0] == "upgrade", assumeYes: yes, allowHeld: changeHeld, allowDowngrades: downgrades,
+		return (&transaction{programCall: c, isUpgradeCommand: words[0] == "upgrade", assumeYes: yes, allowHeld: changeHeld, allowDowngrades: downgrades,
 			reinstall: reinstall}).run(words[1:])
 	case "list":
 		for _, p := range packages.Installed(c.Env.Machine) {
@@ -82,18 +82,18 @@ func aptGet(c *call) int {
 
 // transaction is one run of apt-get install or apt-get upgrade.
 type transaction struct {
-	*call
-	upgrade, assumeYes, allowHeld, allowDowngrades, reinstall bool
+	*programCall
+	isUpgradeCommand, assumeYes, allowHeld, allowDowngrades, reinstall bool
 
-	requested                   []string // the Kubernetes packages named on the command line
-	installed                   []packages.Package
-	packagesToInstall           []packages.Package
-	upgraded, added, downgraded []string
-	changedHeldPackages         []string // held packages that would change
+	requested                            []string // the Kubernetes packages named on the command line
+	installedPackages                    []packages.Package
+	packagesToInstall                    []packages.Package
+	upgraded, newlyInstalled, downgraded []string
+	changedHeldPackages                  []string // held packages that would change
 }
 
 func (g *transaction) run(requests []string) int {
-	g.installed = packages.Installed(g.Env.Machine)
+	g.installedPackages = packages.Installed(g.Env.Machine)
 	for _, request := range requests {
 		if name, _, _ := strings.Cut(request, "="); slices.Contains(packages.KubernetesPackageNames(), name) {
 			g.requested = append(g.requested, name)
@@ -104,9 +104,9 @@ func (g *transaction) run(requests []string) int {
 	requests, completed := g.appendPackageRevisions(requests)
 	var others []packages.Package
 	if completed {
-		defer g.PrintAdvice(advice.ForAppendedPackageRevision(requests, g.upgrade))
+		defer g.PrintAdvice(advice.ForAutocompletedPackageVersions(requests, g.isUpgradeCommand))
 	} else {
-		others = g.otherUpgrades()
+		others = g.implicitUpgrades()
 	}
 	for _, p := range others {
 		requests = append(requests, p.Name)
@@ -117,11 +117,11 @@ func (g *transaction) run(requests []string) int {
 			return status
 		}
 	}
-	g.printSection("The following NEW packages will be installed:", g.added)
+	g.printSection("The following NEW packages will be installed:", g.newlyInstalled)
 	g.printSection("The following held packages will be changed:", g.changedHeldPackages)
 	g.printSection("The following packages will be upgraded:", g.upgraded)
 	g.printSection("The following packages will be DOWNGRADED:", g.downgraded)
-	g.Printf("%d upgraded, %d newly installed, ", len(g.upgraded), len(g.added))
+	g.Printf("%d upgraded, %d newly installed, ", len(g.upgraded), len(g.newlyInstalled))
 	if len(g.downgraded) > 0 {
 		g.Printf("%d downgraded, ", len(g.downgraded))
 	}
@@ -158,14 +158,14 @@ func (g *transaction) appendPackageRevisions(requests []string) (result []string
 	return result, completed
 }
 
-// otherUpgrades returns the installed packages that are upgraded without being named. apt-get upgrade moves every
+// implicitUpgrades returns the installed packages that are upgraded without being named. apt-get upgrade moves every
 // package that is not held to its newest version, even if the command line names specific packages.
-func (g *transaction) otherUpgrades() []packages.Package {
-	if !g.upgrade {
+func (g *transaction) implicitUpgrades() []packages.Package {
+	if !g.isUpgradeCommand {
 		return nil
 	}
 	var others []packages.Package
-	for _, p := range g.installed {
+	for _, p := range g.installedPackages {
 		if !p.Held && !slices.Contains(g.requested, p.Name) && candidateVersion(g.Env.Machine, p.Name) != p.Version {
 			others = append(others, p)
 		}
@@ -194,9 +194,9 @@ func (g *transaction) printSection(title string, names []string) {
 }
 
 func (g *transaction) findInstalled(name string) *packages.Package {
-	for i := range g.installed {
-		if g.installed[i].Name == name {
-			return &g.installed[i]
+	for i := range g.installedPackages {
+		if g.installedPackages[i].Name == name {
+			return &g.installedPackages[i]
 		}
 	}
 	return nil
@@ -231,10 +231,10 @@ func (g *transaction) addPackageRequest(request string) int {
 	}
 	now := g.findInstalled(name)
 	switch {
-	case now == nil && g.upgrade && !given:
+	case now == nil && g.isUpgradeCommand && !given:
 		return 0
 	case now == nil:
-		g.added = append(g.added, name)
+		g.newlyInstalled = append(g.newlyInstalled, name)
 	case now.Version == found && g.reinstall:
 	case now.Version == found:
 		g.Printf("%s is already the newest version (%s).\n", name, found)
@@ -266,7 +266,7 @@ func releaseOfPackageVersion(version string) *api.Release {
 }
 
 func (g *transaction) install() int {
-	g.Proc.Sleep(downloadTime)
+	g.Proc.Sleep(packageDownloadDuration)
 	g.Printf("Fetched %d packages\n", len(g.packagesToInstall))
 	for _, p := range g.packagesToInstall {
 		if now := g.findInstalled(p.Name); now != nil {
@@ -275,11 +275,11 @@ func (g *transaction) install() int {
 			*now = p
 		} else {
 			g.Printf("Selecting previously unselected package %s.\nUnpacking %s (%s) ...\n", p.Name, p.Name, p.Version)
-			g.installed = append(g.installed, p)
+			g.installedPackages = append(g.installedPackages, p)
 		}
 	}
-	g.Proc.Sleep(setupTime)
-	if packages.WriteDpkgStatus(g.Env.Machine, g.installed) != nil {
+	g.Proc.Sleep(packageSetupDuration)
+	if packages.WriteDpkgStatus(g.Env.Machine, g.installedPackages) != nil {
 		return g.Failf(exitFailed, "E: You don't have enough free space in /var/cache/apt/archives/.")
 	}
 	for _, p := range g.packagesToInstall {
@@ -289,7 +289,7 @@ func (g *transaction) install() int {
 	return 0
 }
 
-func aptMark(c *call) int {
+func aptMark(c *programCall) int {
 	if len(c.Args) < 2 {
 		return c.Failf(exitFailed, "apt-mark: want hold, unhold or showhold")
 	}
@@ -329,7 +329,7 @@ func aptMark(c *call) int {
 }
 
 // dpkg implements dpkg -l, which lists installed packages (dpkg-query 1.22).
-func dpkg(c *call) int {
+func dpkg(c *programCall) int {
 	if len(c.Args) < 2 || c.Args[1] != "-l" && c.Args[1] != "--list" {
 		return c.Failf(2, "dpkg: ksim has dpkg -l alone; packages are installed by apt-get")
 	}

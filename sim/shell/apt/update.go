@@ -13,8 +13,8 @@ import (
 
 // aptGetUpdate downloads the package lists of the machine's repositories, and removes the lists of repositories that are no
 // longer configured.
-func aptGetUpdate(c *call) int {
-	c.Proc.Sleep(updateTime)
+func aptGetUpdate(c *programCall) int {
+	c.Proc.Sleep(indexUpdateDuration)
 	disk := c.Env.Machine.Disk()
 	var named, failed []string
 	for i, s := range packages.AptSources(c.Env.Machine) {
@@ -93,7 +93,7 @@ func findVersion(m *hardware.Machine, name, request string) string {
 	return ""
 }
 
-func aptCache(c *call) int {
+func aptCache(c *programCall) int {
 	if len(c.Args) < 3 || c.Args[1] != "madison" && c.Args[1] != "policy" {
 		return c.Failf(exitFailed, "apt-cache: want  madison PACKAGE  or  policy PACKAGE")
 	}
@@ -115,7 +115,7 @@ func aptCache(c *call) int {
 }
 
 // aptCacheMadison lists the versions of a package in the machine's repositories.
-func aptCacheMadison(c *call, name string) {
+func aptCacheMadison(c *programCall, name string) {
 	for _, repository := range packages.AvailableRepositories(c.Env.Machine) {
 		part := ""
 		if repository == packages.LegacyRepository {
@@ -129,7 +129,7 @@ func aptCacheMadison(c *call, name string) {
 
 // gpg implements gpg --dearmor, which the Kubernetes installation guide uses to save a repository key. The key is
 // stored as text, without decoding.
-func gpg(c *call) int {
+func gpg(c *programCall) int {
 	f := pflag.NewFlagSet("gpg", pflag.ContinueOnError)
 	dearmor := f.Bool("dearmor", false, "")
 	yes := f.Bool("yes", false, "")
@@ -139,7 +139,7 @@ func gpg(c *call) int {
 		return c.Failf(2, "gpg: only gpg --dearmor [--yes] [-o FILE] is modelled by ksim")
 	}
 	key, ok := c.ReadInputs(f.Args())
-	disk, path := c.Env.Machine.Disk(), c.Env.Path(*to)
+	disk, path := c.Env.Machine.Disk(), c.Env.PathOnMachine(*to)
 	switch {
 	case !ok || !strings.HasPrefix(key, "-----BEGIN PGP"):
 		return c.Failf(2, "gpg: no valid OpenPGP data found.")

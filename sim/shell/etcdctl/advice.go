@@ -70,7 +70,7 @@ func (c *invocation) connectionFailed(endpoint string, err error) {
 	if !hardware.IsConnectionError(err) {
 		c.handshakeError = err
 	}
-	if c.waitsForever && c.advice.Reason != "" {
+	if c.connectsWithoutTimeout && c.advice.Reason != "" {
 		c.advice.Reason += ", so this command waits until you press Ctrl-C"
 		c.printAdvice()
 	}

@@ -68,7 +68,7 @@ type perfRun struct {
 	*invocation
 	perfWorkload
 	prefix        string
-	spec          *clientSpec
+	clientSpec    *clientSpec
 	clients       []*raft.Client
 	writes        *sim.Queue[[]byte] // keys waiting to be written by a client; a nil key stops one client
 	keyDequeued   sim.Signal         // signaled when a client takes a key from the queue
@@ -82,11 +82,11 @@ type perfRun struct {
 // prepare creates the clients, each with its own connections, and checks that the key prefix is unused.
 func (r *perfRun) prepare(cmd *command) error {
 	var err error
-	if r.spec, err = r.buildClientSpec(cmd); err != nil {
+	if r.clientSpec, err = r.buildClientSpec(cmd); err != nil {
 		return err
 	}
 	for range r.perfWorkload.clients {
-		client, err := r.connectAll(r.spec)
+		client, err := r.connectAll(r.clientSpec)
 		if err != nil {
 			return err
 		}
@@ -174,9 +174,9 @@ func (r *perfRun) cleanUp(compact, defrag bool) error {
 	if !defrag {
 		return nil
 	}
-	for _, endpoint := range r.spec.endpoints {
+	for _, endpoint := range r.clientSpec.endpoints {
 		r.Printf("Defragmenting %q\n", endpoint)
-		client := r.dial(r.spec, endpoint)
+		client := r.dial(r.clientSpec, endpoint)
 		if _, err := client.Defragment(r.proc, noTimeout); err != nil {
 			return err
 		}

@@ -166,7 +166,7 @@ func (c *invocation) readCertificates(s *clientSpec) error {
 		case string(key) != string(hardware.PrivateKeyPEM(own.Subject)):
 			return errors.New("tls: private key does not match public key")
 		}
-		to.SignedBy = own.Issuer
+		to.ClientCertIssuer = own.Issuer
 	}
 	if g.caCertFile != "" {
 		ca, err := c.readCertificate(g.caCertFile)
@@ -177,7 +177,7 @@ func (c *invocation) readCertificates(s *clientSpec) error {
 	}
 	// the examiner's certificates are always valid, as they are for the Kubernetes API
 	if c.Env.IsGradingExam() && !admin.IsGradingOnClusterMachine(c.Env) {
-		for _, authority := range [...]*string{&to.CA, &to.SignedBy} {
+		for _, authority := range [...]*string{&to.CA, &to.ClientCertIssuer} {
 			if *authority == pki.EtcdCASubjectName {
 				*authority = raft.AnyCertAuthority
 			}
@@ -195,7 +195,7 @@ func (c *invocation) readCertificate(name string) (hardware.Certificate, error) 
 }
 
 func (c *invocation) readFile(name string) ([]byte, error) {
-	text, err := c.Env.Machine.Disk().ReadFile(c.Env.Path(name))
+	text, err := c.Env.Machine.Disk().ReadFile(c.Env.PathOnMachine(name))
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", name, err)
 	}
@@ -214,8 +214,8 @@ func (c *invocation) dial(s *clientSpec, endpoints ...string) *raft.Client {
 	first := strings.Join(endpoints[:min(1, len(endpoints))], "")
 	return raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, KeepAliveTime: c.globalFlags.keepAliveTime,
 		KeepAliveTimeout: c.globalFlags.keepAliveTimeout, Credentials: &credentials,
-		OnAttemptFailed: func(a raft.FailedAttempt) { c.logAttempt(s, first, a) },
-		StrictURLs:      c.rejectsBracketedIPv4(), OnDialFailed: c.connectionFailed})
+		OnAttemptFailed:     func(a raft.FailedAttempt) { c.logAttempt(s, first, a) },
+		RejectBracketedIPv4: c.rejectsBracketedIPv4(), OnDialFailed: c.connectionFailed})
 }
 
 // rejectsBracketedIPv4 reports whether this release was built with Go 1.24.8 or later, whose URL parser refuses brackets

@@ -84,7 +84,7 @@ func (c *invocation) endpointStatus(cmd *command, cluster bool) error {
 				c.Failf(0, "Failed to get the status of endpoint %s (%v)", endpoint, err)
 				return
 			}
-			list.all = append(list.all, endpointStatusResult{endpoint, r})
+			list.statuses = append(list.statuses, endpointStatusResult{endpoint, r})
 		})
 	if err != nil {
 		return err
@@ -197,7 +197,7 @@ type (
 		*raft.StatusResponse
 	}
 	endpointStatusList struct {
-		all              []endpointStatusResult
+		statuses         []endpointStatusResult
 		etcdMinorVersion int
 	}
 )
@@ -294,9 +294,9 @@ func (list *endpointStatusList) table() (header []string, rows [][]string) {
 	for _, column := range columns(&endpointStatusResult{"", &raft.StatusResponse{}}) {
 		header = append(header, column[0])
 	}
-	for i := range list.all {
+	for i := range list.statuses {
 		var row []string
-		for _, column := range columns(&list.all[i]) {
+		for _, column := range columns(&list.statuses[i]) {
 			row = append(row, column[1])
 		}
 		rows = append(rows, row)
@@ -307,7 +307,7 @@ func (list *endpointStatusList) table() (header []string, rows [][]string) {
 func (list *endpointStatusList) printSimple(c *invocation) { c.printRows(list) }
 
 func (list *endpointStatusList) printFields(c *invocation) {
-	for _, s := range list.all {
+	for _, s := range list.statuses {
 		c.printHeaderFields(toHeaderJSON(s.Header))
 		c.Printf("\"Version\" : %q\n", s.Version)
 		if list.etcdMinorVersion >= 6 {
@@ -350,7 +350,7 @@ func (list *endpointStatusList) jsonValue() any {
 		Status   answer
 	}
 	var all []entry
-	for _, s := range list.all {
+	for _, s := range list.statuses {
 		a := answer{toHeaderJSON(s.Header), s.Version, s.DBSize, s.Leader, s.RaftIndex, s.RaftTerm, s.RaftAppliedIndex,
 			s.Errors, s.DBSizeInUse, s.IsLearner, "", 0, nil}
 		if list.etcdMinorVersion >= 6 {

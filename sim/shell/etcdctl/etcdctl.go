@@ -29,12 +29,12 @@ type invocation struct {
 	version          string // the etcd version, such as 3.6.8
 	etcdMinorVersion int    // the minor part of version, such as 6
 	globalFlags      globalFlags
-	status           int
+	exitStatus       int
 
-	advice         program.Advice // advice to print when the program exits
-	advicePrinted  bool           // the advice has been printed
-	handshakeError error          // the error of the last connection that a member accepted but refused to serve
-	waitsForever   bool           // the command waits for a connection without a timeout
+	advice                 program.Advice // advice to print when the program exits
+	advicePrinted          bool           // the advice has been printed
+	handshakeError         error          // the error of the last connection that a member accepted but refused to serve
+	connectsWithoutTimeout bool           // the command waits for a connection without a timeout
 }
 
 // Exit statuses (pkg/cobrautl/error.go).
@@ -76,7 +76,7 @@ func Programs() []*program.Program {
 }
 
 func startInvocation(call *program.Call, name string, run func(*invocation) int) int {
-	release, err := api.ParseRelease(admin.ClusterOf(call.Env).Spec().Kubernetes)
+	release, err := api.ParseRelease(admin.ClusterOf(call.Env).Spec().KubernetesVersion)
 	sim.Assert(err == nil, "a cluster of no release: %v", err)
 	c := &invocation{Call: call, version: release.EtcdVersion()}
 	if b := packages.BinaryAt(call.Env.Machine, packages.BinDir+name); b != nil && b.Name == name {
@@ -173,10 +173,10 @@ func (c *invocation) execute(root *command) int {
 	root.SetArgs(c.Args[1:])
 	root.SetOut(c.Stderr) // by default, cobra writes everything except help to stderr
 	root.SetErr(c.Stderr)
-	addPrefixAliases(root)
+	allowCommandAbbreviations(root)
 	cmd, err := root.ExecuteC()
 	if err == nil {
-		return c.status
+		return c.exitStatus
 	}
 	if c.etcdMinorVersion < 5 { // these releases print the error a second time, after the usage
 		c.reportError(err)
@@ -195,10 +195,10 @@ func (c *invocation) reportError(err error) {
 	if err == nil {
 		return
 	}
-	c.status = exitError
+	c.exitStatus = exitError
 	var e *statusError
 	if errors.As(err, &e) {
-		c.status, err = e.status, e.err
+		c.exitStatus, err = e.status, e.err
 	}
 	switch {
 	case err == nil:
@@ -217,9 +217,9 @@ func (c *invocation) versionCommand(program string) *command {
 
 func (c *invocation) apiVersion() string { return fmt.Sprintf("3.%d", c.etcdMinorVersion) }
 
-// addPrefixAliases lets commands be abbreviated to any unambiguous prefix. It replaces cobra.EnablePrefixMatching,
+// allowCommandAbbreviations lets commands be abbreviated to any unambiguous prefix. It replaces cobra.EnablePrefixMatching,
 // which is a process-wide setting.
-func addPrefixAliases(parent *command) {
+func allowCommandAbbreviations(parent *command) {
 	counts := map[string]int{}
 	for _, cmd := range parent.Commands() {
 		for i := range cmd.Name() {
@@ -232,6 +232,6 @@ func addPrefixAliases(parent *command) {
 				cmd.Aliases = append(cmd.Aliases, part)
 			}
 		}
-		addPrefixAliases(cmd)
+		allowCommandAbbreviations(cmd)
 	}
 }

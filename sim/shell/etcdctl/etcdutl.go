@@ -77,7 +77,7 @@ The items in the lists are hash, revision, total keys, total size.
 		if err != nil {
 			return err
 		}
-		s := &snapshotStatus{Hash: db.Hash(), Revision: db.Revision(), TotalKey: db.RecordCount(), TotalSize: db.PagesSize(),
+		s := &snapshotStatus{Hash: db.Hash(), Revision: db.Revision(), TotalKey: db.RecordCount(), TotalSize: db.SizeWithoutHash(),
 			etcdMinorVersion: c.etcdMinorVersion}
 		if c.etcdMinorVersion >= 6 {
 			s.TotalKey, s.Version = db.KeyCount(), db.Version()
@@ -193,9 +193,9 @@ func (c *invocation) restore(name string, config raft.RestoreConfig) error {
 	}
 	where := fmt.Sprintf(`{"path": %q, "wal-dir": %q, "data-dir": %q, "snap-dir": %q, "initial-memory-map-size": %d}`,
 		name, wal, config.DataDir, config.DataDir+"/member/snap", defaultMmapSize)
-	c.logInfo(c.sourceLocation("snapshot/v3_snapshot.go", 305, 265), "restoring snapshot", where)
+	c.logInfo(c.logCallerLocation("snapshot/v3_snapshot.go", 305, 265), "restoring snapshot", where)
 	file, err := c.openDatabase(name, "open")
-	if size := c.Env.Machine.Disk().Size(c.Env.Path(name)); err != nil && size > 0 && size%512 != sha256.Size &&
+	if size := c.Env.Machine.Disk().Size(c.Env.PathOnMachine(name)); err != nil && size > 0 && size%512 != sha256.Size &&
 		!config.SkipHashCheck { // a snapshot consists of whole pages followed by a hash
 		return raft.ErrNoHash
 	}
@@ -216,20 +216,20 @@ func (c *invocation) restore(name string, config raft.RestoreConfig) error {
 	c.logDBOpened(db, defaultMmapSize)
 	if config.BumpRevision > 0 {
 		latest := file.Revision()
-		c.logInfo(c.sourceLocation("snapshot/v3_snapshot.go", 396, 356), "bumping latest revision",
+		c.logInfo(c.logCallerLocation("snapshot/v3_snapshot.go", 396, 356), "bumping latest revision",
 			fmt.Sprintf(`{"latest-revision": %d, "bump-amount": %d, "new-latest-revision": %d}`, latest, config.BumpRevision,
 				latest+config.BumpRevision))
-		c.logInfo(c.sourceLocation("snapshot/v3_snapshot.go", 413, 373), "marking revision compacted",
+		c.logInfo(c.logCallerLocation("snapshot/v3_snapshot.go", 413, 373), "marking revision compacted",
 			fmt.Sprintf(`{"revision": %d}`, latest+config.BumpRevision))
 		c.logDBOpened(db, defaultMmapSize)
 	}
 	for _, m := range r.Members() {
-		c.logInfo(c.sourceLocation("membership/cluster.go", 424, 421), "added member", fmt.Sprintf(`{"cluster-id": "%x", `+
+		c.logInfo(c.logCallerLocation("membership/cluster.go", 424, 421), "added member", fmt.Sprintf(`{"cluster-id": "%x", `+
 			`"local-member-id": "0", "added-peer-id": "%x", "added-peer-peer-urls": ["%s"], "added-peer-is-learner": false}`,
 			r.ClusterID(), m.ID, strings.Join(m.PeerURLs, `", "`)))
 	}
 	c.logDBOpened(db, defaultMmapSize)
-	c.logInfo(c.sourceLocation("snapshot/v3_snapshot.go", 333, 293), "restored snapshot", where)
+	c.logInfo(c.logCallerLocation("snapshot/v3_snapshot.go", 333, 293), "restored snapshot", where)
 	return nil
 }
 
@@ -286,7 +286,7 @@ func (c *invocation) logDBOpened(db string, size int64) {
 func (c *invocation) logDBOpening(caller, db string, size int64) {
 	c.logInfo("bbolt", caller, fmt.Sprintf("Opening db file (%s) with mode -rw------- and with options: {Timeout: 0s, "+
 		"NoGrowSync: false, NoFreelistSync: true, PreLoadFreelist: false, FreelistType: , ReadOnly: false, MmapFlags: 8000, "+
-		"InitialMmapSize: %d, PageSize: 0, NoSync: false, OpenFile: 0x0, Mlock: false, Logger: %#x}", db, size, c.fakePointer()))
+		"InitialMmapSize: %d, PageSize: 0, NoSync: false, OpenFile: 0x0, Mlock: false, Logger: %#x}", db, size, c.fakeMemoryAddress()))
 }
 
 func (c *invocation) hashKVCommand() *command {
@@ -349,7 +349,7 @@ func (c *invocation) offlineDefragCommand() *command {
 // defragFile defragments the database in a data directory. If a member is using it, defragFile waits for the file lock.
 func (c *invocation) defragFile(dir string) error {
 	file := path.Join(dir, "member/snap/db")
-	full := c.Env.Path(file)
+	full := c.Env.PathOnMachine(file)
 	if !c.Env.Machine.Disk().Exists(full) && !raft.DatabaseInUse(c.Env.Machine, full) {
 		return fmt.Errorf("stat %s: no such file or directory", file)
 	}
@@ -368,7 +368,7 @@ func (c *invocation) defragFile(dir string) error {
 	}
 	began := c.proc.Now()
 	before := fmt.Sprintf(`"current-db-size-bytes": %d, "current-db-size": %q, "current-db-size-in-use-bytes": %d, `+
-		`"current-db-size-in-use": %q`, db.PagesSize(), humanize.Bytes(uint64(db.PagesSize())), db.SizeInUse(),
+		`"current-db-size-in-use": %q`, db.SizeWithoutHash(), humanize.Bytes(uint64(db.SizeWithoutHash())), db.SizeInUse(),
 		humanize.Bytes(uint64(db.SizeInUse())))
 	c.logInfo("backend/backend.go:522", "defragmenting", fmt.Sprintf(`{"path": %q, %s}`, file, before))
 	c.logDBOpening("backend/backend.go:574", file, defaultMmapSize)
@@ -379,11 +379,11 @@ func (c *invocation) defragFile(dir string) error {
 	}
 	c.syncFile(full)
 	c.logInfo("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+file+") successfully")
-	size, inUse := smaller.PagesSize(), smaller.SizeInUse()
+	size, inUse := smaller.SizeWithoutHash(), smaller.SizeInUse()
 	c.logInfo("backend/backend.go:592", "finished defragmenting directory", fmt.Sprintf(`{"path": %q, `+
 		`"current-db-size-bytes-diff": %d, "current-db-size-bytes": %d, "current-db-size": %q, `+
 		`"current-db-size-in-use-bytes-diff": %d, "current-db-size-in-use-bytes": %d, "current-db-size-in-use": %q, `+
-		`"took": %q}`, file, size-db.PagesSize(), size, humanize.Bytes(uint64(size)), inUse-db.SizeInUse(), inUse,
+		`"took": %q}`, file, size-db.SizeWithoutHash(), size, humanize.Bytes(uint64(size)), inUse-db.SizeInUse(), inUse,
 		humanize.Bytes(uint64(inUse)), c.proc.Now().Sub(began)))
 	return nil
 }

@@ -200,15 +200,15 @@ will store the content of the file to <key>.
 		if r.Lease, err = strconv.ParseInt(*lease, 16, 64); err != nil {
 			return op, exitErrorf(exitBadArgs, "bad lease ID (%w), expecting ID in Hex", err)
 		}
-		if err := c.checkDecodable(args[0], r.Value); err != nil && !r.IgnoreValue {
+		if err := c.checkAPIServerCanDecode(args[0], r.Value); err != nil && !r.IgnoreValue {
 			return op, exitErrorf(exitError, "%w", err)
 		}
 		return raft.RequestOp{Put: r}, nil
 	}}
 }
 
-// checkDecodable returns an error if API servers could not decode the value at the given key.
-func (c *invocation) checkDecodable(key string, value []byte) error {
+// checkAPIServerCanDecode returns an error if API servers could not decode the value at the given key.
+func (c *invocation) checkAPIServerCanDecode(key string, value []byte) error {
 	if admin.ClusterOf(c.Env).Spec().ControlPlanes == 0 { // a standalone etcd cluster has no API servers
 		return nil
 	}

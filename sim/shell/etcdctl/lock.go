@@ -79,7 +79,7 @@ func (s *leaseSession) findByCreateRevision(prefix string, before int64) (*raft.
 // was acquired.
 func (s *leaseSession) acquire(prefix, value string) (revision int64, err error) {
 	s.key = fmt.Sprintf("%s%x", prefix, s.lease)
-	if err := s.checkDecodable(s.key, []byte(value)); err != nil {
+	if err := s.checkAPIServerCanDecode(s.key, []byte(value)); err != nil {
 		return 0, err
 	}
 	put, err := s.client.Put(s.proc, &raft.PutRequest{Key: []byte(s.key), Value: []byte(value), Lease: s.lease}, noTimeout)

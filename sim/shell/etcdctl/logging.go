@@ -37,8 +37,8 @@ func (c *invocation) log(level, logger, caller, message string, fields ...any) {
 	c.Failf(0, "%s}", strings.TrimSuffix(line, ","))
 }
 
-// sourceLocation formats file:line for a log message, using line for v3.6 and later, and before for earlier releases.
-func (c *invocation) sourceLocation(file string, line, before int) string {
+// logCallerLocation formats file:line for a log message, using line for v3.6 and later, and before for earlier releases.
+func (c *invocation) logCallerLocation(file string, line, before int) string {
 	if c.etcdMinorVersion < 6 {
 		line = before
 	}
@@ -58,7 +58,7 @@ func (c *invocation) logAttempt(s *clientSpec, first string, a raft.FailedAttemp
 	if c.etcdMinorVersion >= 6 {
 		line = 68
 	}
-	target := fmt.Sprintf("etcd-endpoints://%#x/%s", c.fakePointer(), address)
+	target := fmt.Sprintf("etcd-endpoints://%#x/%s", c.fakeMemoryAddress(), address)
 	if c.etcdMinorVersion < 5 {
 		module, target = "clientv3", "endpoint://client/"+address
 	}
@@ -71,8 +71,8 @@ func (c *invocation) logAttempt(s *clientSpec, first string, a raft.FailedAttemp
 		"retrying of unary invoker failed", fields...)
 }
 
-// fakePointer returns a plausible memory address for log messages that contain one.
-func (c *invocation) fakePointer() uint64 {
+// fakeMemoryAddress returns a plausible memory address for log messages that contain one.
+func (c *invocation) fakeMemoryAddress() uint64 {
 	return 0xc000000000 + uint64(c.process.PID)<<16 + 0x2d20
 }
 

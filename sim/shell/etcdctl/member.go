@@ -23,7 +23,7 @@ func (c *invocation) memberCommand() *command {
 	update := &command{Use: "update <memberID> [options]", Short: "Updates a member in the cluster"}
 	urls := update.Flags().String("peer-urls", "", fmt.Sprintf(peerURLs, "updated"))
 	update.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
-		return c.memberChange(cmd, args, "Member %16x updated in cluster %16x\n", func(id uint64) (any, error) {
+		return c.runMemberChange(cmd, args, "Member %16x updated in cluster %16x\n", func(id uint64) (any, error) {
 			if *urls == "" {
 				return nil, exitErrorf(exitBadArgs, "member peer urls not provided")
 			}
@@ -55,13 +55,13 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
 	member.AddCommand(add, update, list,
 		&command{Use: "remove <memberID>", Short: "Removes a member from the cluster",
 			Run: c.wrapCobraRun(func(cmd *command, args []string) error {
-				return c.memberChange(cmd, args, "Member %16x removed from cluster %16x\n",
+				return c.runMemberChange(cmd, args, "Member %16x removed from cluster %16x\n",
 					func(id uint64) (any, error) { return &raft.MemberRemoveRequest{ID: id}, nil })
 			})},
 		&command{Use: "promote <memberID>", Short: "Promotes a non-voting member in the cluster",
 			Long: "Promotes a non-voting learner member to a voting one in the cluster.\n",
 			Run: c.wrapCobraRun(func(cmd *command, args []string) error {
-				return c.memberChange(cmd, args, "Member %16x promoted in cluster %16x\n",
+				return c.runMemberChange(cmd, args, "Member %16x promoted in cluster %16x\n",
 					func(id uint64) (any, error) { return &raft.MemberPromoteRequest{ID: id}, nil })
 			})})
 	return member
@@ -128,8 +128,8 @@ func (c *invocation) memberAdd(cmd *command, args []string, peerURLs string, lea
 	return nil
 }
 
-// memberChange removes, updates or promotes a member. done is the format of the success message.
-func (c *invocation) memberChange(cmd *command, args []string, done string,
+// runMemberChange removes, updates or promotes a member. done is the format of the success message.
+func (c *invocation) runMemberChange(cmd *command, args []string, done string,
 	request func(id uint64) (any, error)) error {
 	if len(args) != 1 {
 		return exitErrorf(exitBadArgs, "member ID is not provided")
@@ -192,7 +192,7 @@ func (r *memberListResult) table() (header []string, rows [][]string) {
 func (r *memberListResult) printSimple(c *invocation) { c.printRows(r) }
 
 func (r *memberListResult) printFields(c *invocation) {
-	c.printHeaderFields(memberHeader(r.Header))
+	c.printHeaderFields(memberResponseHeader(r.Header))
 	for _, m := range r.Members {
 		c.printID("ID", m.ID)
 		c.Printf("\"Name\" : %q\n", m.Name)
@@ -214,12 +214,12 @@ type membersResponseJSON struct {
 }
 
 func (r *memberListResult) jsonValue() any {
-	return membersResponseJSON{memberHeader(r.Header), nil, membersJSON(r.Members)}
+	return membersResponseJSON{memberResponseHeader(r.Header), nil, membersJSON(r.Members)}
 }
 
-// hexJSON returns the member list as printed with --hex: IDs are hex strings and some fields are omitted
+// jsonWithHexIDs returns the member list as printed with --hex: IDs are hex strings and some fields are omitted
 // (printMemberListWithHexJSON).
-func (r *memberListResult) hexJSON() json.RawMessage {
+func (r *memberListResult) jsonWithHexIDs() json.RawMessage {
 	quoted := func(list []string) string {
 		text, _ := json.Marshal(list) // marshaling strings cannot fail
 		return string(text)
@@ -254,7 +254,7 @@ func (r *memberAddResult) printFields(c *invocation) {
 
 func (r *memberAddResult) jsonValue() any {
 	m := memberJSON(r.Member)
-	return membersResponseJSON{memberHeader(r.Header), &m, membersJSON(r.Members)}
+	return membersResponseJSON{memberResponseHeader(r.Header), &m, membersJSON(r.Members)}
 }
 
 func (r *memberChangeResult) printSimple(c *invocation) {
@@ -266,5 +266,5 @@ func (r *memberChangeResult) printFields(c *invocation) {
 }
 
 func (r *memberChangeResult) jsonValue() any {
-	return membersResponseJSON{memberHeader(r.Header), nil, membersJSON(r.Members)}
+	return membersResponseJSON{memberResponseHeader(r.Header), nil, membersJSON(r.Members)}
 }

@@ -35,7 +35,7 @@ func (c *invocation) printResult(r printableResult) error {
 		r.printFields(c)
 	case "json":
 		if m, ok := r.(*memberListResult); ok && c.globalFlags.hex {
-			c.printJSON(m.hexJSON())
+			c.printJSON(m.jsonWithHexIDs())
 			return nil
 		}
 		c.printJSON(r.jsonValue())
@@ -88,8 +88,8 @@ func toHeaderJSON(h raft.ResponseHeader) responseHeaderJSON {
 	return responseHeaderJSON{h.ClusterID, h.MemberID, h.Revision, h.RaftTerm}
 }
 
-// memberHeader returns the header of a member response, which has no revision (v3rpc/member.go).
-func memberHeader(h raft.ResponseHeader) responseHeaderJSON {
+// memberResponseHeader returns the header of a member response, which has no revision (v3rpc/member.go).
+func memberResponseHeader(h raft.ResponseHeader) responseHeaderJSON {
 	h.Revision = 0
 	return toHeaderJSON(h)
 }

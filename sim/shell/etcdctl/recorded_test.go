@@ -19,7 +19,7 @@ import (
 )
 
 // To see the differences, run: go test ./sim/shell/etcdctl -v -run Recorded -recorded 100-136
-var recordedRangeFlag = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
+var commandsToDiffFlag = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
 
 // The recordings come from running etcdctl and etcdutl v3.6 through a wide range of operations against three members
 // with TLS. The simulated programs must produce the same output and exit statuses, apart from IDs, times, sizes and
@@ -34,9 +34,9 @@ func TestRecordedCommandsMatchRealOutput(t *testing.T) {
 		began := r.kernel.Now()
 		stdout, stderr, exit := r.runCommand(c.command)
 		took := r.kernel.Now().Sub(began).Seconds()
-		if strconv.Itoa(exit) != c.exitStatus || took > c.seconds*1.3+0.5 || took < c.seconds*0.7-0.5 {
+		if strconv.Itoa(exit) != c.exitStatus || took > c.durationSeconds*1.3+0.5 || took < c.durationSeconds*0.7-0.5 {
 			others = append(others, fmt.Sprintf("%s: %s: exit %d after %.1f s, recorded: %s after %.1f s", c.file,
-				c.command, exit, took, c.exitStatus, c.seconds))
+				c.command, exit, took, c.exitStatus, c.durationSeconds))
 		}
 		if c.output == "" {
 			if isRecordingSelected(c.number) {
@@ -58,10 +58,10 @@ func TestRecordedCommandsMatchRealOutput(t *testing.T) {
 }
 
 func isRecordingSelected(n int) bool {
-	if *recordedRangeFlag == "all" {
+	if *commandsToDiffFlag == "all" {
 		return true
 	}
-	from, to, isRange := strings.Cut(*recordedRangeFlag, "-")
+	from, to, isRange := strings.Cut(*commandsToDiffFlag, "-")
 	first, err := strconv.Atoi(from)
 	last, lastErr := strconv.Atoi(to)
 	if !isRange || lastErr != nil {
@@ -71,11 +71,11 @@ func isRecordingSelected(n int) bool {
 }
 
 type recordedCommand struct {
-	number        int
-	file, command string
-	seconds       float64 // the recorded duration in seconds
-	exitStatus    string
-	output        string // the normalized output and exit status; "" if the output was not recorded
+	number          int
+	file, command   string
+	durationSeconds float64 // the recorded duration in seconds
+	exitStatus      string
+	output          string // the normalized output and exit status; "" if the output was not recorded
 }
 
 func loadRecordedCommands(t *testing.T) []recordedCommand {
@@ -89,7 +89,7 @@ func loadRecordedCommands(t *testing.T) []recordedCommand {
 		require.NoError(t, err)
 		took, err := strconv.ParseFloat(columns[1], 64)
 		require.NoError(t, err)
-		c := recordedCommand{number: number, file: columns[0], command: columns[3], seconds: took, exitStatus: columns[2]}
+		c := recordedCommand{number: number, file: columns[0], command: columns[3], durationSeconds: took, exitStatus: columns[2]}
 		if text, err := os.ReadFile(filepath.Join(dir, c.file)); err == nil {
 			_, output, _ := strings.Cut(string(text), "\n")
 			output, exit, _ := strings.Cut(output, "--- exit ")
@@ -103,8 +103,8 @@ func loadRecordedCommands(t *testing.T) []recordedCommand {
 
 // outputNormalizers replace the parts of the output that vary between clusters. They are applied in order.
 var outputNormalizers = []struct {
-	what *regexp.Regexp
-	by   string
+	pattern     *regexp.Regexp
+	replacement string
 }{
 	{regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`), "TIME"},
 	{regexp.MustCompile(`0x[0-9a-f]{5,}`), "POINTER"},
@@ -136,7 +136,7 @@ func normalizeOutput(command, stdout, stderr, exit string) string {
 	// drop ksim's advice, which the real programs do not print
 	stderr = regexp.MustCompile(`(?m)^ksim: .*\n`).ReplaceAllString(stderr, "")
 	for _, d := range outputNormalizers {
-		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
+		stdout, stderr = d.pattern.ReplaceAllString(stdout, d.replacement), d.pattern.ReplaceAllString(stderr, d.replacement)
 	}
 	if regexp.MustCompile(`member list|--cluster|endpoint health`).MatchString(command) {
 		stdout, stderr = sortLines(stdout), sortLines(stderr) // the line order depends on member IDs or on response times

@@ -74,7 +74,7 @@ func (c *invocation) snapshotSave(cmd *command, args []string) error {
 	if cmd.Flags().Changed("command-timeout") {
 		within = c.globalFlags.commandTimeout
 	}
-	c.waitsForever = within == noTimeout && c.etcdMinorVersion >= 4
+	c.connectsWithoutTimeout = within == noTimeout && c.etcdMinorVersion >= 4
 	version, err := c.saveSnapshot(s, args[0], within)
 	var unconnected *statusError
 	if errors.As(err, &unconnected) && c.etcdMinorVersion < 4 {
@@ -104,7 +104,7 @@ func (c *invocation) saveSnapshot(s *clientSpec, name string, within time.Durati
 	if err != nil {
 		return "", err
 	}
-	part := c.Env.Path(name + ".part")
+	part := c.Env.PathOnMachine(name + ".part")
 	if !c.Env.IsDir(path.Dir(part)) {
 		return "", fmt.Errorf("could not open %s.part (open %s.part: %w)", name, name, hardware.ErrNotExist)
 	}
@@ -118,31 +118,31 @@ func (c *invocation) saveSnapshot(s *clientSpec, name string, within time.Durati
 
 // receiveSnapshot streams a member's database into a temporary file and renames that to name.
 func (c *invocation) receiveSnapshot(client *raft.Client, s *clientSpec, name string, within time.Duration) (version string, err error) {
-	disk, part := c.Env.Machine.Disk(), c.Env.Path(name+".part")
-	c.log("info", "", c.sourceLocation("snapshot/v3_snapshot.go", 83, 65), "created temporary db file", "path", name+".part")
+	disk, part := c.Env.Machine.Disk(), c.Env.PathOnMachine(name+".part")
+	c.log("info", "", c.logCallerLocation("snapshot/v3_snapshot.go", 83, 65), "created temporary db file", "path", name+".part")
 	began := c.proc.Now()
 	r, err := sendRequest[*raft.SnapshotResponse](c, client, &raft.SnapshotRequest{}, within)
 	if err != nil {
 		return "", err
 	}
-	c.log("info", "client", c.sourceLocation("v3@v"+c.version+"/maintenance.go", 236, 212), "opened snapshot stream; downloading")
-	c.log("info", "", c.sourceLocation("snapshot/v3_snapshot.go", 96, 73), "fetching snapshot", "endpoint", s.endpoints[0])
+	c.log("info", "client", c.logCallerLocation("v3@v"+c.version+"/maintenance.go", 236, 212), "opened snapshot stream; downloading")
+	c.log("info", "", c.logCallerLocation("snapshot/v3_snapshot.go", 96, 73), "fetching snapshot", "endpoint", s.endpoints[0])
 	c.proc.Sleep(time.Duration(r.Content.Size()) * time.Second / snapshotBandwidth)
 	if err := disk.Write(part, r.Content); err != nil {
 		return "", fmt.Errorf("could not write snapshot: write %s.part: %w", name, err)
 	}
-	c.log("info", "client", c.sourceLocation("v3@v"+c.version+"/maintenance.go", 302, 220), "completed snapshot read; closing")
+	c.log("info", "client", c.logCallerLocation("v3@v"+c.version+"/maintenance.go", 302, 220), "completed snapshot read; closing")
 	c.syncFile(part)
 	fields := []any{"endpoint", s.endpoints[0], "size", humanize.Bytes(uint64(r.Content.Size())), "took",
 		c.proc.Now().Sub(began).String()}
 	if c.etcdMinorVersion >= 6 {
 		fields = append(fields, "etcd-version", r.Content.Version())
 	}
-	c.log("info", "", c.sourceLocation("snapshot/v3_snapshot.go", 111, 88), "fetched snapshot", fields...)
-	if err := disk.Rename(part, c.Env.Path(name)); err != nil {
+	c.log("info", "", c.logCallerLocation("snapshot/v3_snapshot.go", 111, 88), "fetched snapshot", fields...)
+	if err := disk.Rename(part, c.Env.PathOnMachine(name)); err != nil {
 		return "", fmt.Errorf("could not rename %s.part to %s (%w)", name, name, err)
 	}
-	c.log("info", "", c.sourceLocation("snapshot/v3_snapshot.go", 121, 97), "saved", "path", name)
+	c.log("info", "", c.logCallerLocation("snapshot/v3_snapshot.go", 121, 97), "saved", "path", name)
 	return r.Content.Version(), nil
 }
 
@@ -159,7 +159,7 @@ func (c *invocation) syncFile(file string) {
 
 // openDatabase reads a database file. verb ("open" or "stat") is the operation named in the error for a missing file.
 func (c *invocation) openDatabase(name, verb string) (*raft.Database, error) {
-	content, err := c.Env.Machine.Disk().Read(c.Env.Path(name))
+	content, err := c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name))
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", verb, name, err)
 	}

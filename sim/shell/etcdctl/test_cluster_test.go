@@ -62,7 +62,7 @@ func newTestCluster(t *testing.T) *testCluster {
 
 func (r *testCluster) Kernel() *sim.Kernel { return r.kernel }
 func (r *testCluster) Spec() *spec.ClusterSpec {
-	return &spec.ClusterSpec{Kubernetes: r.release, ControlPlanes: r.controlPlanes}
+	return &spec.ClusterSpec{KubernetesVersion: r.release, ControlPlanes: r.controlPlanes}
 }
 func (r *testCluster) Machine(name string) *hardware.Machine {
 	return r.machine.Datacenter().Machine(name)
@@ -140,14 +140,14 @@ func (r *testCluster) startMemberWithoutTLS(name string, port int, more ...strin
 
 func (r *testCluster) kill(n int) { r.members[n].Signal(hardware.SIGKILL) }
 
-func (r *testCluster) server(n int) *raft.Server {
-	s, _ := r.members[n].PublishedView().(*raft.Server)
+func (r *testCluster) etcdServer(n int) *raft.Server {
+	s, _ := r.members[n].ObservableState().(*raft.Server)
 	return s
 }
 
 // makeLeader moves leadership to member n.
 func (r *testCluster) makeLeader(n int) {
-	r.mustRun(fmt.Sprintf("etcdctl move-leader %x || true", r.server(n).MemberID()))
+	r.mustRun(fmt.Sprintf("etcdctl move-leader %x || true", r.etcdServer(n).MemberID()))
 	r.sleep(time.Second)
 }
 
@@ -177,41 +177,41 @@ func (r *testCluster) mustRun(command string) {
 }
 
 var (
-	watchPattern      = regexp.MustCompile(`^\((timeout .*) & sleep 1; (.*); wait\)$`)
-	killPattern       = regexp.MustCompile(`kill -9 (?:\$\(cat etcd-\d.pid\) ?)+(; )?`)
-	pidFilePattern    = regexp.MustCompile(`etcd-(\d).pid`)
-	startPattern      = regexp.MustCompile(`bash m.sh start (\d) (\w+) (\S+?)( \S+)?; `)
-	awkCommandPattern = regexp.MustCompile(`\$\(etcdctl endpoint status \| awk [^)]*"(true|false)"\{print \$(\d)(;exit)?\}'\)`)
+	backgroundWatchCommandPattern = regexp.MustCompile(`^\((timeout .*) & sleep 1; (.*); wait\)$`)
+	killMemberCommandPattern      = regexp.MustCompile(`kill -9 (?:\$\(cat etcd-\d.pid\) ?)+(; )?`)
+	pidFilePattern                = regexp.MustCompile(`etcd-(\d).pid`)
+	startMemberCommandPattern     = regexp.MustCompile(`bash m.sh start (\d) (\w+) (\S+?)( \S+)?; `)
+	awkCommandPattern             = regexp.MustCompile(`\$\(etcdctl endpoint status \| awk [^)]*"(true|false)"\{print \$(\d)(;exit)?\}'\)`)
 )
 
 // runCommand runs a recorded command line, emulating the parts that the simulated shell cannot run.
 func (r *testCluster) runCommand(command string) (stdout, stderr string, exit int) {
-	for _, m := range pidFilePattern.FindAllStringSubmatch(killPattern.FindString(command), -1) {
+	for _, m := range pidFilePattern.FindAllStringSubmatch(killMemberCommandPattern.FindString(command), -1) {
 		n, _ := strconv.Atoi(m[1])
 		r.kill(n)
 	}
-	command = killPattern.ReplaceAllString(command, "")
+	command = killMemberCommandPattern.ReplaceAllString(command, "")
 	command = strings.TrimPrefix(command, `head -c 200000 /dev/zero | tr '\0' x > big.txt; `)
-	if m := startPattern.FindStringSubmatch(command); m != nil {
+	if m := startMemberCommandPattern.FindStringSubmatch(command); m != nil {
 		n, _ := strconv.Atoi(m[1])
 		data := strings.TrimSpace(m[4])
 		if data == "" {
 			data = "etcd-" + m[1]
 		}
 		r.startMemberWithFlags(n, m[2], m[3], data)
-		command = startPattern.ReplaceAllString(command, "")
+		command = startMemberCommandPattern.ReplaceAllString(command, "")
 	}
 	command = awkCommandPattern.ReplaceAllStringFunc(command, func(text string) string {
 		m := awkCommandPattern.FindStringSubmatch(text)
 		for n := 1; n <= 3; n++ {
-			if s := r.server(n); s != nil && fmt.Sprint(s.Role() == "leader") == m[1] {
+			if s := r.etcdServer(n); s != nil && fmt.Sprint(s.Role() == "leader") == m[1] {
 				return map[string]string{"1": fmt.Sprintf("https://127.0.0.1:%d", 27399+2*n),
 					"2": fmt.Sprintf("%x", s.MemberID())}[m[2]]
 			}
 		}
 		return text
 	})
-	if m := watchPattern.FindStringSubmatch(command); m != nil {
+	if m := backgroundWatchCommandPattern.FindStringSubmatch(command); m != nil {
 		watch := shell.NewSession(r, "vm")
 		watch.Environment = r.session.Environment.Clone()
 		a, b := watch.Run(m[1]), r.session.Run("sleep 1; "+m[2])

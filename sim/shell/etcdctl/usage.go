@@ -37,7 +37,7 @@ func (c *invocation) usage(cmd *command) error {
 	}
 	if cmd.HasSubCommands() {
 		b.WriteString("\nCOMMANDS:\n")
-		listCommands(&b, cmd, cmd)
+		writeSubcommandList(&b, cmd, cmd)
 	}
 	if cmd.Long != "" {
 		b.WriteString("\nDESCRIPTION:\n")
@@ -68,12 +68,12 @@ func relativeCommandPath(cmd, start *command) string {
 	return name
 }
 
-func listCommands(b *strings.Builder, cmd, start *command) {
+func writeSubcommandList(b *strings.Builder, cmd, start *command) {
 	for _, sub := range cmd.Commands() {
 		if sub.Runnable() {
 			fmt.Fprintf(b, "%s\n", indent(relativeCommandPath(sub, start)+"\t"+sub.Short))
 		}
-		listCommands(b, sub, start)
+		writeSubcommandList(b, sub, start)
 	}
 }
 

@@ -62,7 +62,7 @@ func tar(c *programCall) int {
 	var content hardware.FileContent
 	if *file == "-" {
 		content = hardware.FileBytes(c.Stdin.ReadAll(c.Proc))
-	} else if content, err = c.Env.Machine.Disk().Read(c.Env.Path(*file)); err != nil {
+	} else if content, err = c.Env.Machine.Disk().Read(c.Env.PathOnMachine(*file)); err != nil {
 		return c.Failf(trouble, "tar (child): %s: Cannot open: No such file or directory\ntar (child): Error is not "+
 			"recoverable: exiting now\ntar: Child returned status 2\ntar: Error is not recoverable: exiting now", *file)
 	}
@@ -77,7 +77,7 @@ func tar(c *programCall) int {
 		return c.Failf(trouble, "\ngzip: stdin: not in gzip format\ntar: Child returned status 1\ntar: Error is not "+
 			"recoverable: exiting now")
 	}
-	if !c.Env.IsDir(c.Env.Path(*dir)) {
+	if !c.Env.IsDir(c.Env.PathOnMachine(*dir)) {
 		return c.Failf(trouble, "tar: %s: Cannot open: No such file or directory\ntar: Error is not recoverable: exiting now",
 			*dir)
 	}
@@ -90,7 +90,7 @@ func tar(c *programCall) int {
 			return nil
 		}
 		name := path.Join(*dir, path.Join(parts[*strip:]...))
-		if m.content != nil && c.Env.IsDir(c.Env.Path(name)) {
+		if m.content != nil && c.Env.IsDir(c.Env.PathOnMachine(name)) {
 			return errors.New("Cannot open: File exists")
 		}
 		if extractFile(c, name, m.content, m.executable) != nil {
@@ -112,9 +112,9 @@ func createArchive(c *programCall, names []string, dir string, store func(*archi
 	stripped := false
 	disk := c.Env.Machine.Disk()
 	for _, name := range names {
-		full := c.Env.Path(name)
+		full := c.Env.PathOnMachine(name)
 		if !path.IsAbs(name) {
-			full = c.Env.Path(path.Join(dir, name))
+			full = c.Env.PathOnMachine(path.Join(dir, name))
 		}
 		if path.IsAbs(name) && !stripped {
 			stripped = true
@@ -156,7 +156,7 @@ func (a *archive) writeToFile(c *programCall, file string, verbose, zipped bool)
 		fmt.Fprintln(names, a.members[i].path)
 	}
 	switch {
-	case file != "-" && c.Env.Machine.Disk().Write(c.Env.Path(file), a) != nil:
+	case file != "-" && c.Env.Machine.Disk().Write(c.Env.PathOnMachine(file), a) != nil:
 		return fmt.Errorf("%s: Cannot write: No space left on device", file)
 	case file != "-":
 		return nil
@@ -194,7 +194,7 @@ func (a *archive) forEachMember(c *programCall, wanted []string, do func(archive
 // extractFile replaces the named file with content, or creates a directory if content is nil. It returns
 // hardware.ErrNoSpace if the disk is full.
 func extractFile(c *programCall, name string, content hardware.FileContent, executable bool) error {
-	disk, full := c.Env.Machine.Disk(), c.Env.Path(name)
+	disk, full := c.Env.Machine.Disk(), c.Env.PathOnMachine(name)
 	if content == nil {
 		disk.MakeDir(full)
 		return nil

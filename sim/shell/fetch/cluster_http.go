@@ -65,8 +65,8 @@ var errNotTLS = errors.New("wrong version number")
 func resolveClusterAddress(c *programCall, u *url.URL) (address string, inside bool) {
 	c.Env.Budget.ThrottleRequest(c.Proc)
 	name := u.Hostname()
-	if c.Env.HostPath != nil {
-		address, err := Resolve(c, name)
+	if c.Env.ContainerToHostPath != nil {
+		address, err := ResolveHost(c, name)
 		return address, err == nil
 	}
 	_, err := netip.ParseAddr(name)
@@ -142,7 +142,7 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 		r.body = found.Body
 		r.contentType = found.ContentType
 		r.server = found.ServerHeader
-		r.unmodeledContainerImage = found.AssumedForImage
+		r.unmodeledContainerImage = found.UnmodeledImage
 	case *api.Response:
 		r.status = found.Status
 		r.body = write(found)
@@ -178,7 +178,7 @@ func (a *httpRequest) apiRequest() (*api.Request, func(*api.Response) string, er
 	r.Impersonate = &api.Impersonation{User: "system:anonymous", Groups: []string{"system:unauthenticated"}}
 	switch {
 	case a.cert != "":
-		file, err := a.Env.Machine.Disk().ReadFile(a.Env.Path(a.cert))
+		file, err := a.Env.Machine.Disk().ReadFile(a.Env.PathOnMachine(a.cert))
 		if err != nil {
 			return nil, nil, fmt.Errorf("could not load PEM client certificate from %s, OpenSSL error error:80000002:"+
 				"system library::No such file or directory, (no key found, wrong pass phrase, or wrong file format?)", a.cert)
@@ -236,9 +236,9 @@ func statusText(status int) string {
 		503: "Service Unavailable", 504: "Gateway Timeout"}[status]
 }
 
-// explainTimeout prints a note if the request timed out because it targeted a cluster IP from a machine that is not a
+// explainClusterIPTimeout prints a note if the request timed out because it targeted a cluster IP from a machine that is not a
 // Node.
-func (a *httpRequest) explainTimeout(err error) {
+func (a *httpRequest) explainClusterIPTimeout(err error) {
 	silent := errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, sim.ErrTimeout)
 	if !silent || admin.ClusterOf(a.Env).Containerd(a.Env.Machine.Name) != nil {
 		return

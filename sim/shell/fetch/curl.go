@@ -19,7 +19,7 @@ type curlRun struct {
 	*programCall
 	followRedirects, silent, failOnHTTPError, showErrors, insecure, verbose *bool
 	headOnly, includeHeaders                                                *bool
-	remoteNames                                                             *int
+	remoteNameFlagCount                                                     *int
 	output, writeOut, caCert, cert, method                                  *string
 	connectTimeout, maxTime                                                 *string // timeouts in seconds
 	headers                                                                 *[]string
@@ -36,7 +36,7 @@ func curl(c *programCall) int {
 	x.verbose = f.BoolP("verbose", "v", false, "")
 	x.headOnly = f.BoolP("head", "I", false, "")
 	x.includeHeaders = f.BoolP("include", "i", false, "")
-	x.remoteNames, x.output = f.CountP("remote-name", "O", ""), f.StringP("output", "o", "", "")
+	x.remoteNameFlagCount, x.output = f.CountP("remote-name", "O", ""), f.StringP("output", "o", "", "")
 	x.writeOut, x.method = f.StringP("write-out", "w", "", ""), f.StringP("request", "X", "GET", "")
 	x.caCert, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
 	x.connectTimeout, x.maxTime = f.String("connect-timeout", "0", ""), f.StringP("max-time", "m", "0", "")
@@ -66,7 +66,7 @@ func curl(c *programCall) int {
 			continue
 		}
 		to := *x.output
-		if i < *x.remoteNames {
+		if i < *x.remoteNameFlagCount {
 			to = path.Base(u.Path)
 		}
 		if at, inside := resolveClusterAddress(c, u); inside {
@@ -99,7 +99,7 @@ func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
 		return
 	}
 	if *x.caCert != "" {
-		if _, err := x.Env.Machine.Disk().ReadFile(x.Env.Path(*x.caCert)); err != nil {
+		if _, err := x.Env.Machine.Disk().ReadFile(x.Env.PathOnMachine(*x.caCert)); err != nil {
 			x.reportError(77, "error setting certificate file: %s", *x.caCert)
 			return
 		}
@@ -121,7 +121,7 @@ func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
 	}
 	if err != nil {
 		x.reportRequestError(err, host, port, took, a.timeout > 0 && took >= a.timeout)
-		a.explainTimeout(err)
+		a.explainClusterIPTimeout(err)
 		x.printWriteOut(httpResponse{}, u, took)
 		return
 	}
@@ -209,7 +209,7 @@ func (x *curlRun) writeBody(content hardware.FileContent, to string, took time.D
 	if !*x.silent {
 		x.Failf(0, "%s", progressMeter(content.Size(), took))
 	}
-	switch full := x.Env.Path(to); {
+	switch full := x.Env.PathOnMachine(to); {
 	case full == "/dev/null":
 	case x.Env.IsExecutableInUse(full):
 		x.Failf(0, "Warning: Failed to open the file %s: Text file busy", to)

@@ -46,7 +46,7 @@ func (r *resolver) findWithRetries(name string, attempts int) (found dnsAnswer, 
 // useServer makes the resolver query the server with the given name or address. It returns false if the name cannot be
 // resolved.
 func (r *resolver) useServer(name string) bool {
-	address, err := Resolve(r.programCall, name)
+	address, err := ResolveHost(r.programCall, name)
 	r.servers = []string{address}
 	return err == nil
 }
@@ -78,7 +78,7 @@ func nslookup(c *programCall) int {
 	var found dnsAnswer
 	var err error
 	r.timeout = 5 * time.Second
-	if c.Env.BusyBox {
+	if c.Env.UsesBusyBox {
 		separator = ":"
 		r.attempts = 2
 		r.timeout = r.timeout / 2
@@ -106,12 +106,12 @@ func printRecord(c *programCall, asked string, found dnsAnswer) int {
 		c.Printf("** server can't find %s: NXDOMAIN\n\n", asked)
 		return 1
 	case strings.HasSuffix(found.name, ".in-addr.arpa"):
-		c.Printf("%s\tname = %s.\n", found.name, found.alias)
-	case found.alias != "":
-		c.Printf("%s\tcanonical name = %s.\n", found.name, found.alias)
+		c.Printf("%s\tname = %s.\n", found.name, found.targetName)
+	case found.targetName != "":
+		c.Printf("%s\tcanonical name = %s.\n", found.name, found.targetName)
 	}
 	for _, address := range found.addresses {
-		c.Printf("Name:\t%s\nAddress: %s\n", cmp.Or(found.alias, found.name), address)
+		c.Printf("Name:\t%s\nAddress: %s\n", cmp.Or(found.targetName, found.name), address)
 	}
 	c.Printf("\n")
 	return 0
@@ -193,11 +193,11 @@ func dig(c *programCall) int {
 		}
 		answers = append(answers, value+"\n")
 	}
-	if found.alias != "" {
-		add(found.name, aliasKind, found.alias+".")
+	if found.targetName != "" {
+		add(found.name, aliasKind, found.targetName+".")
 	}
 	for _, address := range found.addresses {
-		add(cmp.Or(found.alias, found.name), "A", address)
+		add(cmp.Or(found.targetName, found.name), "A", address)
 	}
 	protocol := "UDP"
 	if d.tcp {

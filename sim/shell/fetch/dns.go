@@ -76,7 +76,7 @@ func newResolver(c *programCall) *resolver {
 }
 
 func (r *resolver) readConfigFile(name string) string {
-	text, _ := r.Env.Machine.Disk().ReadFile(r.Env.Path(name)) // treat a missing file as empty
+	text, _ := r.Env.Machine.Disk().ReadFile(r.Env.PathOnMachine(name)) // treat a missing file as empty
 	return string(text)
 }
 
@@ -96,11 +96,11 @@ func (r *resolver) setOptions(options []string) {
 	}
 }
 
-// Resolve returns the address of a host name for a program in a container. Outside containers it returns the name
+// ResolveHost returns the address of a host name for a program in a container. Outside containers it returns the name
 // unchanged, because the simulated network accepts machine names.
-func Resolve(c *programCall, name string) (string, error) {
+func ResolveHost(c *programCall, name string) (string, error) {
 	switch _, notAddress := netip.ParseAddr(name); {
-	case c.Env.HostPath == nil:
+	case c.Env.ContainerToHostPath == nil:
 		return name, nil
 	case name == "localhost" || strings.HasPrefix(name, "127.") || name == "0.0.0.0":
 		// loopback is the pod's own address, or the machine's for a host network pod
@@ -148,10 +148,10 @@ func (r *resolver) candidateNames(name string) (list []string) {
 // dnsAnswer is the result of a query for a fully qualified name. If it has neither addresses nor an alias, the name
 // does not exist.
 type dnsAnswer struct {
-	name      string
-	alias     string // the target of a CNAME or PTR record
-	addresses []string
-	ttl       time.Duration // 0 means the cluster DNS default, recordTTL
+	name       string
+	targetName string // the target of a CNAME or PTR record
+	addresses  []string
+	ttl        time.Duration // 0 means the cluster DNS default, recordTTL
 }
 
 // resolveName queries the candidates for name until one exists. It returns the same errors as query.
@@ -161,7 +161,7 @@ func (r *resolver) resolveName(name string) (dnsAnswer, error) {
 		if err != nil {
 			return dnsAnswer{}, err
 		}
-		if found := r.lookUp(server, strings.ToLower(full)); found.addresses != nil || found.alias != "" {
+		if found := r.lookUp(server, strings.ToLower(full)); found.addresses != nil || found.targetName != "" {
 			return found, nil
 		}
 	}
@@ -251,15 +251,15 @@ func (r *resolver) lookUp(server, full string) dnsAnswer {
 		name := s.Name + "." + s.Namespace + ".svc.cluster.local"
 		switch host, below := strings.CutSuffix(full, "."+name); {
 		case full == reverseDNSName(s.Spec.ClusterIP):
-			found.alias = name
+			found.targetName = name
 		case below:
 			found.addresses = r.serviceAddresses(s, host)
 		case full != name:
 		case s.Spec.Type == corev1.ServiceTypeExternalName:
-			found.alias = strings.TrimSuffix(s.Spec.ExternalName, ".")
+			found.targetName = strings.TrimSuffix(s.Spec.ExternalName, ".")
 			r.cnamesFollowed++
 			if r.cnamesFollowed < 8 { // limit the depth, because CNAMEs may form a loop
-				found.addresses = r.lookUp(server, found.alias).addresses
+				found.addresses = r.lookUp(server, found.targetName).addresses
 			}
 		case s.Spec.ClusterIP == corev1.ClusterIPNone:
 			found.addresses = r.serviceAddresses(s, "")

@@ -20,7 +20,7 @@ func Programs() []*program.Program {
 		{Name: "curl", Usage: "curl [-s] [-k] [-L] [-i] [-O] [-m SECONDS] URL...",
 			Help: "send a request to a pod, a Service or an API server; download the binaries of a release", Run: curl},
 		{Name: "wget", Usage: "wget URL...", Help: "the same", Run: func(c *programCall) int {
-			if c.Env.BusyBox {
+			if c.Env.UsesBusyBox {
 				return busyboxWget(c)
 			}
 			return wget(c)

@@ -92,7 +92,7 @@ func (u *pendingDNSUpdate) send() {
 	if len(u.record.Addresses) > 0 {
 		has = strings.Join(u.record.Addresses, ", ")
 	}
-	u.Proc.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "RecordChanged", Object: "record/" + u.name,
+	u.Proc.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "RecordChanged", Object: "record/" + u.name,
 		Machine: u.Env.Machine.Name, Component: "nsupdate",
 		Message: fmt.Sprintf("the name %s now has %s; clients get the old answer until its TTL ends", u.name, has)})
 	dc.SetDNSRecord(u.name, u.record)

@@ -133,7 +133,7 @@ func kubernetesReleaseFile(path string) hardware.FileContent {
 func etcdArchive(path string) hardware.FileContent {
 	match := regexp.MustCompile(etcdReleaseURLPattern).FindStringSubmatch(path)
 	if match == nil || match[1] != match[2] || strings.Count(match[1], ".") != 2 ||
-		!slices.Contains(packages.EtcdMinors(), match[1][:strings.LastIndex(match[1], ".")]) {
+		!slices.Contains(packages.KnownEtcdMinorVersions(), match[1][:strings.LastIndex(match[1], ".")]) {
 		return nil
 	}
 	a, dir := &archive{}, "etcd-v"+match[1]+"-linux-amd64/"

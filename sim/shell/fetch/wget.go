@@ -70,15 +70,15 @@ func wget(c *programCall) int {
 		if *output != "" {
 			to = *output
 		}
-		for n, name := 1, to; c.Env.Machine.Disk().Exists(c.Env.Path(to)) && !*newer && *output == ""; n++ {
+		for n, name := 1, to; c.Env.Machine.Disk().Exists(c.Env.PathOnMachine(to)) && !*newer && *output == ""; n++ {
 			to = fmt.Sprintf("%s.%d", name, n)
 		}
 		size := a.content.Size()
 		logf("HTTP request sent, awaiting response... 200 OK\nLength: %d\nSaving to: ‘%s’\n", size, to)
-		if c.Env.IsExecutableInUse(c.Env.Path(to)) {
+		if c.Env.IsExecutableInUse(c.Env.PathOnMachine(to)) {
 			return c.Failf(3, "%s: Text file busy", to)
 		}
-		if c.Env.Machine.Disk().Write(c.Env.Path(to), a.content) != nil {
+		if c.Env.Machine.Disk().Write(c.Env.PathOnMachine(to), a.content) != nil {
 			return c.Failf(3, "%s: No space left on device", to)
 		}
 		logf("‘%s’ saved [%d/%[2]d]\n", to, size)
@@ -124,7 +124,7 @@ func (w *wgetRequest) run() int {
 		}
 		if n == w.tries {
 			w.logf("%s\nGiving up.\n", failed)
-			w.explainTimeout(err)
+			w.explainClusterIPTimeout(err)
 			return 4
 		}
 		w.logf("%s\nRetrying.\n", failed)
@@ -155,7 +155,7 @@ func (w *wgetRequest) save(r httpResponse) int {
 			to = "index.html"
 		}
 		to = path.Join(w.dir, to)
-		for n, name := 1, to; w.Env.Machine.Disk().Exists(w.Env.Path(to)); n++ {
+		for n, name := 1, to; w.Env.Machine.Disk().Exists(w.Env.PathOnMachine(to)); n++ {
 			to = fmt.Sprintf("%s.%d", name, n)
 		}
 	}
@@ -167,7 +167,7 @@ func (w *wgetRequest) save(r httpResponse) int {
 		return 0
 	}
 	w.logf("Saving to: ‘%s’\n", to)
-	if w.Env.Machine.Disk().WriteFile(w.Env.Path(to), []byte(r.body)) != nil {
+	if w.Env.Machine.Disk().WriteFile(w.Env.PathOnMachine(to), []byte(r.body)) != nil {
 		return w.Failf(3, "%s: No space left on device", to)
 	}
 	w.logf("‘%s’ saved [%d/%[2]d]\n", to, len(r.body))

@@ -86,9 +86,9 @@ func saveBusyboxWgetBody(c *programCall, text, named, to string, logf func(strin
 	case to == "-":
 		logf("writing to stdout")
 		c.Printf("%s", text)
-	case named == "" && disk.Exists(c.Env.Path(to)):
+	case named == "" && disk.Exists(c.Env.PathOnMachine(to)):
 		return c.Failf(1, "wget: can't open '%s': File exists", to)
-	case disk.WriteFile(c.Env.Path(to), []byte(text)) != nil:
+	case disk.WriteFile(c.Env.PathOnMachine(to), []byte(text)) != nil:
 		return c.Failf(1, "wget: write error: No space left on device")
 	default:
 		logf("saving to '%s'\n'%[1]s' saved", to)

@@ -17,7 +17,7 @@ import (
 // resource usage and owners of processes, established connections, pod interfaces, and containers that have no
 // simulated process.
 
-func hostPrograms() []*program.Program {
+func processAndNetworkPrograms() []*program.Program {
 	return []*program.Program{
 		{Name: "uptime", Usage: "uptime [-s] [-p]", Help: "how long this machine has been running", Run: uptime},
 		{Name: "ps", Usage: "ps aux | ps -ef", Help: "the processes of this machine", Run: ps},

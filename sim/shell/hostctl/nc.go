@@ -26,9 +26,9 @@ func runNetcat(c *programCall) int {
 	if f.NArg() < 2 {
 		return c.Failf(1, "usage: nc -z [-u] [-v] [-w SECONDS] HOST PORT...")
 	}
-	address, err := fetch.Resolve(c, f.Arg(0))
+	address, err := fetch.ResolveHost(c, f.Arg(0))
 	switch {
-	case err != nil && c.Env.BusyBox:
+	case err != nil && c.Env.UsesBusyBox:
 		return c.Failf(1, "nc: bad address '%s'", f.Arg(0))
 	case err != nil:
 		return c.Failf(1, "nc: getaddrinfo for host %q port %s: %v", f.Arg(0), f.Arg(1), err)
@@ -46,11 +46,11 @@ func runNetcat(c *programCall) int {
 		err := try(c, address+":"+port, time.Duration(*seconds)*time.Second)
 		switch {
 		case !*verbose:
-		case err != nil && c.Env.BusyBox:
+		case err != nil && c.Env.UsesBusyBox:
 			c.Failf(0, "nc: %s (%s:%s): %s", f.Arg(0), address, port, connectErrorText(err))
 		case err != nil:
 			c.Failf(0, "nc: connect to %s port %s (%s) failed: %s", f.Arg(0), port, protocol, connectErrorText(err))
-		case c.Env.BusyBox:
+		case c.Env.UsesBusyBox:
 			c.Failf(0, "%s (%s:%s) open", f.Arg(0), address, port)
 		default:
 			c.Failf(0, "Connection to %s %s port [%s/*] succeeded!", f.Arg(0), port, protocol)

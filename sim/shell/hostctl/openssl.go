@@ -51,7 +51,7 @@ func openssl(c *programCall) int {
 	text := ""
 	if file == "" {
 		text = c.Stdin.ReadAll(c.Proc)
-	} else if data, err := c.Env.Machine.Disk().ReadFile(c.Env.Path(file)); err == nil {
+	} else if data, err := c.Env.Machine.Disk().ReadFile(c.Env.PathOnMachine(file)); err == nil {
 		text = string(data)
 	} else {
 		return c.Failf(1, "Could not open file or uri for loading certificate from %s: No such file or directory", file)

@@ -13,9 +13,9 @@ import (
 // Models openssl genrsa, genpkey, req -new and x509 -req (OpenSSL 3.0): the steps by which a user obtains a
 // certificate. Leaves out: interactive prompts, configuration files, extensions, and key validation.
 
-// sslOptions maps each openssl command to two space-separated lists: the options that take a value, and those that do
+// opensslOptionsByCommand maps each openssl command to two space-separated lists: the options that take a value, and those that do
 // not.
-var sslOptions = map[string][2]string{
+var opensslOptionsByCommand = map[string][2]string{
 	"genrsa":  {"-out", "-traditional"},
 	"genpkey": {"-out -algorithm -pkeyopt", ""},
 	"req":     {"-key -keyout -out -subj -in -newkey -config -addext", "-new -nodes -noout -text -subject -verify -batch"},
@@ -27,7 +27,7 @@ var sslOptions = map[string][2]string{
 func parseSSLArgs(c *programCall, command string) (given map[string]string, ok bool) {
 	given = map[string]string{}
 	for args := c.Args[2:]; len(args) > 0; args = args[1:] {
-		known := sslOptions[command]
+		known := opensslOptionsByCommand[command]
 		switch option := args[0]; {
 		case slices.Contains(strings.Fields(known[0]), option) && len(args) > 1:
 			given[option], args = args[1], args[1:]
@@ -49,7 +49,7 @@ func writeOpenSSLOutput(c *programCall, to string, text []byte) int {
 		c.Printf("%s", text)
 		return 0
 	}
-	if c.Env.Machine.Disk().WriteFile(c.Env.Path(to), text) != nil {
+	if c.Env.Machine.Disk().WriteFile(c.Env.PathOnMachine(to), text) != nil {
 		return c.Failf(1, "Can't open \"%s\" for writing, No such file or directory", to)
 	}
 	return 0
@@ -82,7 +82,7 @@ func opensslReq(c *programCall) int {
 		return c.Failf(1, "%s", err)
 	}
 	if key := given["-key"]; key != "" {
-		if !c.Env.Machine.Disk().Exists(c.Env.Path(key)) {
+		if !c.Env.Machine.Disk().Exists(c.Env.PathOnMachine(key)) {
 			return c.Failf(1, "Could not open file or uri for loading private key from %s: No such file or directory", key)
 		}
 	} else if status := writeOpenSSLOutput(c, cmp.Or(given["-keyout"], "privkey.pem"), newPrivateKey(c)); status != 0 {
@@ -139,7 +139,7 @@ func readOpenSSLInput(c *programCall, file, what string) (text []byte, status in
 	if file == "" {
 		return []byte(c.Stdin.ReadAll(c.Proc)), 0
 	}
-	text, err := c.Env.Machine.Disk().ReadFile(c.Env.Path(file))
+	text, err := c.Env.Machine.Disk().ReadFile(c.Env.PathOnMachine(file))
 	if err != nil {
 		return nil, c.Failf(1, "Could not open file or uri for loading %s from %s: No such file or directory", what, file)
 	}

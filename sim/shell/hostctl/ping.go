@@ -44,9 +44,9 @@ func ping(c *programCall) int {
 		}
 	}
 	interval, limit := max(seconds[0], time.Millisecond), seconds[2]
-	address, err := fetch.Resolve(c, f.Arg(0))
+	address, err := fetch.ResolveHost(c, f.Arg(0))
 	switch {
-	case err != nil && c.Env.BusyBox:
+	case err != nil && c.Env.UsesBusyBox:
 		return c.Failf(1, "ping: bad address '%s'", f.Arg(0))
 	case err != nil:
 		return c.Failf(2, "ping: %s: %v", f.Arg(0), err)

@@ -8,8 +8,8 @@ import (
 	"ksim/sim/node/systemd"
 )
 
-// statusJournalLines is the number of journal lines that systemctl status shows.
-const statusJournalLines = 10
+// journalLinesInStatus is the number of journal lines that systemctl status shows.
+const journalLinesInStatus = 10
 
 func (r *systemdCommand) status() int {
 	status, err := r.systemd.Status(r.unit)
@@ -55,7 +55,7 @@ func (r *systemdCommand) status() int {
 	}
 	if lines := r.journalEntries([]string{r.unit}); len(lines) > 0 {
 		r.Printf("\n")
-		for _, line := range lines[max(len(lines)-statusJournalLines, 0):] {
+		for _, line := range lines[max(len(lines)-journalLinesInStatus, 0):] {
 			r.Printf("%s\n", line.formatShort(r.Env.Machine.Name))
 		}
 	}

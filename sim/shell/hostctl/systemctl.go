@@ -19,7 +19,7 @@ type programCall = program.Call
 
 // Programs returns the commands, in the order in which help lists them.
 func Programs() []*program.Program {
-	return append(hostPrograms(), []*program.Program{
+	return append(processAndNetworkPrograms(), []*program.Program{
 		{Name: "systemctl", Usage: "systemctl start|stop|restart|enable|disable|status|cat|... SERVICE...",
 			Help: "control the services of this machine", Run: systemctl},
 		{Name: "service", Usage: "service NAME start|stop|restart|status", Help: "the older form of systemctl",
@@ -365,15 +365,15 @@ func printColumns(c *programCall, rows [][]string) {
 }
 
 func reboot(c *programCall) int {
-	if err := admin.ClusterOf(c.Env).Faults().Reboot(c.Env.Machine.Name, rebootTime); err != nil {
+	if err := admin.ClusterOf(c.Env).Faults().Reboot(c.Env.Machine.Name, rebootDowntime); err != nil {
 		return c.Failf(1, "Failed to reboot: %v", err)
 	}
 	return 0
 }
 
-// rebootTime is how long a reboot takes, excluding the boot itself, if nothing delays the shutdown. An estimate; not
+// rebootDowntime is how long a reboot takes, excluding the boot itself, if nothing delays the shutdown. An estimate; not
 // measured.
-const rebootTime = 10 * time.Second
+const rebootDowntime = 10 * time.Second
 
 func poweroff(c *programCall) int {
 	c.Env.Machine.Shutdown(func() {})

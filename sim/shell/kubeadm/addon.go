@@ -116,12 +116,12 @@ func (r *invocation) newAddonInstaller(kubernetes *api.Release) *addons.Installe
 	return &addons.Installer{Proc: r.proc, Client: r.client, Printf: r.Printf,
 		Warnf: func(format string, args ...any) { r.warn("dns.go:205", format, args...) },
 		Config: addons.Config{KubeadmRelease: r.version, KubernetesRelease: kubernetes, Registry: r.stringFlag("image-repository"),
-			Endpoint: r.proxyEndpoint(), PodSubnet: r.stringFlag("pod-network-cidr"), ServiceSubnet: r.stringFlag("service-cidr"),
+			Endpoint: r.kubeProxyServerURL(), PodSubnet: r.stringFlag("pod-network-cidr"), ServiceSubnet: r.stringFlag("service-cidr"),
 			DNSDomain: r.stringFlag("service-dns-domain")}}
 }
 
-// proxyEndpoint returns the URL at which kube-proxy reaches the API server.
-func (r *invocation) proxyEndpoint() string {
+// kubeProxyServerURL returns the URL at which kube-proxy reaches the API server.
+func (r *invocation) kubeProxyServerURL() string {
 	return "https://" + admin.ClusterOf(r.Env).Spec().KubeProxyAPIEndpoint()
 }
 
@@ -131,7 +131,7 @@ var addonNames = [...]string{"coredns", "kube-proxy"}
 // upgradeAddons upgrades CoreDNS and kube-proxy. Since v1.28, this happens only on the last control plane node to be
 // upgraded.
 func (u *upgrade) upgradeAddons() error {
-	install := u.newAddonInstaller(u.target)
+	install := u.newAddonInstaller(u.targetRelease)
 	install.IsUpgrade = true
 	for i, name := range addonNames {
 		_, err := u.getObject(api.ConfigMaps, metav1.NamespaceSystem, name)
@@ -189,7 +189,7 @@ func (u *upgrade) reportMissingAddon(name string) {
 
 // checkDNS verifies that the CoreDNS configuration can be migrated, like RunCoreDNSMigrationCheck.
 func (u *upgrade) checkDNS() error {
-	unsupported, migrate := u.newAddonInstaller(u.target).CheckCorefileMigration()
+	unsupported, migrate := u.newAddonInstaller(u.targetRelease).CheckCorefileMigration()
 	return u.reportChecks([]checkResult{{"CoreDNSUnsupportedPlugins", unsupported}, {"CoreDNSMigration", migrate}})
 }
 
@@ -202,7 +202,7 @@ func (u *upgrade) unupgradedControlPlanes() (others []string, err error) {
 	}
 	images, own := map[string]string{}, ""
 	for _, p := range pods {
-		if p.Labels["component"] == apiServer {
+		if p.Labels["component"] == apiServerComponentName {
 			images[p.Spec.NodeName] = p.Spec.Containers[0].Image
 		}
 	}

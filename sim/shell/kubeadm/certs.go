@@ -17,33 +17,33 @@ import (
 // Models kubeadm certs (cmd/kubeadm/app/cmd/certs.go, phases/certs/renewal, v1.15 to v1.36; up to v1.19 it is kubeadm
 // alpha certs): check-expiration, renew, certificate-key. Leaves out: generate-csr, -o json, external CAs.
 
-// credential is a renewable certificate, stored either in its own file or embedded in a kubeconfig file.
-type credential struct {
+// renewableCert is a renewable certificate, stored either in its own file or embedded in a kubeconfig file.
+type renewableCert struct {
 	name, longName, signer string
 	file                   *pki.Certificate // nil if the certificate is embedded in the kubeconfig file called name
 }
 
-// credentials returns the certificates that kubeadm renews, sorted by name.
-func (r *invocation) credentials() []credential {
+// renewableCerts returns the certificates that kubeadm renews, sorted by name.
+func (r *invocation) renewableCerts() []renewableCert {
 	const inside = "certificate embedded in the kubeconfig file for the "
 	admin := inside + "admin to use and for kubeadm itself"
-	list := []credential{{"admin.conf", admin, "ca", nil},
+	list := []renewableCert{{"admin.conf", admin, "ca", nil},
 		{"controller-manager.conf", inside + "controller manager to use", "ca", nil},
 		{"scheduler.conf", inside + "scheduler manager to use", "ca", nil}}
 	if r.version.Minor >= 29 {
-		list = append(list, credential{"super-admin.conf", inside + "super-admin", "ca", nil})
+		list = append(list, renewableCert{"super-admin.conf", inside + "super-admin", "ca", nil})
 	}
 	for _, c := range pki.Certificates(true) {
 		if !c.IsCA() {
-			list = append(list, credential{c.Name, c.LongName, strings.ReplaceAll(c.Signer, "/", "-"), &c})
+			list = append(list, renewableCert{c.Name, c.LongName, strings.ReplaceAll(c.Signer, "/", "-"), &c})
 		}
 	}
-	slices.SortFunc(list, func(a, b credential) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(list, func(a, b renewableCert) int { return strings.Compare(a.name, b.name) })
 	return list
 }
 
 // read loads the current certificate from disk.
-func (c *credential) read(r *invocation) (hardware.Certificate, error) {
+func (c *renewableCert) read(r *invocation) (hardware.Certificate, error) {
 	if c.file != nil {
 		return c.file.Read(r.Env.Machine)
 	}
@@ -56,7 +56,7 @@ func (c *credential) read(r *invocation) (hardware.Certificate, error) {
 }
 
 // renew issues a new certificate for the same user and server.
-func (c *credential) renew(r *invocation) error {
+func (c *renewableCert) renew(r *invocation) error {
 	if c.file != nil {
 		return c.file.Create(r.Env.Machine, "", r.certValidity)
 	}
@@ -86,7 +86,7 @@ func (r *invocation) runCertsCommand() error {
 		return nil
 	case "check-expiration":
 		r.loadConfigOrDefaults("check-expiration")
-		return r.checkExpiration()
+		return r.checkCertExpiration()
 	case "renew":
 		if len(r.operands) == 2 {
 			return r.renewCertificate(r.operands[1])
@@ -133,7 +133,7 @@ func (r *invocation) loadConfigOrDefaults(tag string) {
 	r.Printf("\n")
 }
 
-func (r *invocation) checkExpiration() error {
+func (r *invocation) checkCertExpiration() error {
 	now := r.Env.Machine.Clock().Now()
 	left := func(c hardware.Certificate) string {
 		until := c.NotAfter.Sub(now)
@@ -150,7 +150,7 @@ func (r *invocation) checkExpiration() error {
 	} else {
 		fmt.Fprintln(w, "CERTIFICATE\tEXPIRES\tRESIDUAL TIME\tEXTERNALLY MANAGED")
 	}
-	for _, c := range r.credentials() {
+	for _, c := range r.renewableCerts() {
 		found, err := c.read(r)
 		switch {
 		case err != nil && !authorities:
@@ -184,9 +184,9 @@ func (r *invocation) checkExpiration() error {
 
 // renewCertificate renews the named certificate, or all of them if name is "all".
 func (r *invocation) renewCertificate(name string) error {
-	list := r.credentials()
+	list := r.renewableCerts()
 	if name != "all" {
-		list = slices.DeleteFunc(list, func(c credential) bool { return c.name != name })
+		list = slices.DeleteFunc(list, func(c renewableCert) bool { return c.name != name })
 		if len(list) == 0 {
 			return fmt.Errorf("unknown command %q for \"kubeadm certs renew\"", name)
 		}
@@ -212,5 +212,5 @@ func (r *invocation) renewCertificate(name string) error {
 // componentCertificates maps each component to the certificates that are renewed with it (renewCertsByComponent in
 // phases/upgrade/staticpods.go).
 var componentCertificates = map[string][]string{"etcd": {"etcd-server", "etcd-peer", "etcd-healthcheck-client"},
-	apiServer:                 {"apiserver", "apiserver-kubelet-client", "front-proxy-client", "apiserver-etcd-client"},
+	apiServerComponentName:    {"apiserver", "apiserver-kubelet-client", "front-proxy-client", "apiserver-etcd-client"},
 	"kube-controller-manager": {"controller-manager.conf"}, "kube-scheduler": {"scheduler.conf"}}

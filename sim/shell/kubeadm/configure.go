@@ -40,7 +40,7 @@ func (r *invocation) readConfig() (*config.File, error) {
 
 // readConfigFile reads a kubeadm configuration file and warns about fields that are not modeled.
 func (r *invocation) readConfigFile(path string, strict bool) (*config.File, error) {
-	text, err := r.Env.Machine.Disk().ReadFile(r.Env.Path(path))
+	text, err := r.Env.Machine.Disk().ReadFile(r.Env.PathOnMachine(path))
 	if err != nil {
 		return nil, fmt.Errorf("unable to read config from %q: open %s: no such file or directory", path, path)
 	}
@@ -64,7 +64,7 @@ func (r *invocation) configureInit(i *initRun) error {
 		return errors.New("no InitConfiguration or ClusterConfiguration kind was found in the configuration file")
 	}
 	if file.Cluster != nil {
-		i.cluster = file.Cluster
+		i.clusterConfig = file.Cluster
 	}
 	if file.Init == nil {
 		return nil
@@ -231,7 +231,7 @@ func (r *invocation) migrateConfig() error {
 	}
 	text := strings.Join(documents, "---\n")
 	if to := r.stringFlag("new-config"); to != "" {
-		return r.writeFile(r.Env.Path(to), text)
+		return r.writeFile(r.Env.PathOnMachine(to), text)
 	}
 	r.Printf("%s", text)
 	return nil

@@ -29,22 +29,22 @@ func (r *invocation) prepareControlPlane(n *phases.Node) (err error) {
 	if !r.mayBeControlPlane() {
 		return errors.New("ksim runs control planes only on the control-plane machines of a cluster made with kubeadm")
 	}
-	if n.Cluster, err = r.clusterConfiguration(); err != nil {
-		return r.wrapPhaseErrorSince("preflight", firstMinorWithJoinPhases, err)
+	if n.ClusterConfig, err = r.clusterConfiguration(); err != nil {
+		return r.wrapErrorIfPhased("preflight", firstMinorWithJoinPhases, err)
 	}
 	disk := r.Env.Machine.Disk()
 	if key := r.stringFlag("certificate-key"); key != "" {
-		if err := r.downloadCerts(n.Cluster, key); err != nil {
-			return r.wrapPhaseErrorSince("control-plane-prepare/download-certs", firstMinorWithJoinPhases, err)
+		if err := r.downloadCerts(n.ClusterConfig, key); err != nil {
+			return r.wrapErrorIfPhased("control-plane-prepare/download-certs", firstMinorWithJoinPhases, err)
 		}
 	} else if !disk.Exists(pki.Dir + "ca.crt") {
-		return r.wrapPhaseErrorSince("preflight", firstMinorWithJoinPhases, errors.New("\n\nOne or more conditions for hosting a new control plane "+
+		return r.wrapErrorIfPhased("preflight", firstMinorWithJoinPhases, errors.New("\n\nOne or more conditions for hosting a new control plane "+
 			"instance is not satisfied.\n\n[failure loading certificate for CA: couldn't load the certificate file "+
 			"/etc/kubernetes/pki/ca.crt: open /etc/kubernetes/pki/ca.crt: no such file or directory]"))
 	}
 	r.Printf("[certs] Using certificateDir folder \"/etc/kubernetes/pki\"\n")
 	if err := n.WriteCertificates(""); err != nil {
-		return r.wrapPhaseErrorSince("control-plane-prepare/certs", firstMinorWithJoinPhases, err)
+		return r.wrapErrorIfPhased("control-plane-prepare/certs", firstMinorWithJoinPhases, err)
 	}
 	r.Printf("[kubeconfig] Generating kubeconfig files\n[kubeconfig] Using kubeconfig folder \"/etc/kubernetes\"\n")
 	if err := n.WriteKubeconfigs(""); err != nil {
@@ -57,13 +57,13 @@ func (r *invocation) prepareControlPlane(n *phases.Node) (err error) {
 			return err
 		}
 	}
-	if n.Cluster.Etcd.External != nil {
+	if n.ClusterConfig.Etcd.External != nil {
 		r.Printf("[check-etcd] Skipping etcd check in external mode\n")
 		return nil
 	}
 	r.Printf("[check-etcd] Checking that the etcd cluster is healthy\n")
 	if err := r.checkEtcd(); err != nil {
-		return r.wrapPhaseErrorSince("check-etcd", firstMinorWithJoinPhases, err)
+		return r.wrapErrorIfPhased("check-etcd", firstMinorWithJoinPhases, err)
 	}
 	return nil
 }
@@ -90,7 +90,7 @@ func (r *invocation) etcdClient() (*etcd.Client, error) {
 		var pods []*corev1.Pod
 		pods, _, err = api.ListObjects[*corev1.Pod](r.proc, r.client, metav1.NamespaceSystem, api.ListOptions{})
 		for _, p := range pods {
-			if p.Labels["component"] == etcdName {
+			if p.Labels["component"] == etcdComponentName {
 				found = append(found, phases.ClientURL(p.Spec.NodeName))
 			}
 		}
@@ -130,21 +130,21 @@ Run 'kubectl get nodes' to see this node join the cluster.
 // joinEtcd implements the etcd-join phase, which adds this machine's member to etcd. In releases that use learner mode,
 // the member is promoted once it has caught up (CreateStackedEtcdStaticPodManifestFile).
 func (r *invocation) joinEtcd(n *phases.Node) error {
-	if n.Cluster.Etcd.External != nil {
+	if n.ClusterConfig.Etcd.External != nil {
 		return nil
 	}
 	if err := r.addEtcdMember(n); err != nil {
 		phase := "control-plane-join/etcd"
-		if r.version.KubeletLocalAPIServer {
+		if r.version.KubeletUsesLocalAPIServer {
 			phase = "etcd-join"
 		}
-		return r.wrapPhaseErrorSince(phase, firstMinorWithJoinPhases, fmt.Errorf("error creating local etcd static pod manifest file: %w", err))
+		return r.wrapErrorIfPhased(phase, firstMinorWithJoinPhases, fmt.Errorf("error creating local etcd static pod manifest file: %w", err))
 	}
 	return nil
 }
 
 func (r *invocation) addEtcdMember(n *phases.Node) error {
-	learner, said := n.Cluster.FeatureGates["EtcdLearnerMode"]
+	learner, said := n.ClusterConfig.FeatureGates["EtcdLearnerMode"]
 	if !said {
 		learner = r.version.EtcdLearnerJoin
 	}
@@ -177,9 +177,9 @@ func (r *invocation) addEtcdMember(n *phases.Node) error {
 	return client.WaitAvailable(8, 5*time.Second)
 }
 
-// markControlPlane labels and taints a joining control plane node (phases/markcontrolplane) and prints the success
+// markJoinedControlPlane labels and taints a joining control plane node (phases/markcontrolplane) and prints the success
 // message.
-func (r *invocation) markControlPlane(n *phases.Node) error {
+func (r *invocation) markJoinedControlPlane(n *phases.Node) error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func (r *invocation) markControlPlane(n *phases.Node) error {
 		return err
 	}
 	text := controlPlaneJoinedMessage
-	if n.Cluster.Etcd.External != nil {
+	if n.ClusterConfig.Etcd.External != nil {
 		text = strings.Replace(text, "* A new etcd member was added to the local/stacked etcd cluster.\n", "", 1)
 	}
 	r.Printf("%s", text)

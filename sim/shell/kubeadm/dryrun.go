@@ -9,8 +9,8 @@ import (
 // Models --dry-run of join, reset and upgrades (cmd/phases/join, reset and upgrade, util/dryrun, v1.36): the checks
 // really run, and the other steps are only printed. Leaves out: the full text of the requests that would be sent.
 
-// showManifests prints the manifests that would be written (dryrunutil.PrintDryRunFiles).
-func (r *invocation) showManifests(pods []*phases.StaticPod) {
+// printDryRunFiles prints the manifests that would be written (dryrunutil.PrintDryRunFiles).
+func (r *invocation) printDryRunFiles(pods []*phases.StaticPod) {
 	for _, pod := range pods {
 		r.Printf("[dryrun] Would write file %q with content:\n", pod.Path())
 		for line := range strings.Lines(string(pod.Manifest().Generate())) {
@@ -37,7 +37,7 @@ func (r *invocation) dryRunJoin(control bool) error {
 		if err != nil {
 			return err
 		}
-		r.showManifests(r.nodeForPhases(cluster, r.version).StaticPods())
+		r.printDryRunFiles(r.nodeForPhases(cluster, r.version).StaticPods())
 	}
 	r.Printf("[kubelet-start] Would stop the kubelet\n[kubelet-start] Writing kubelet configuration to file %q\n"+
 		"[kubelet-start] Would start the kubelet\n[kubelet-wait] Would wait for the kubelet to be bootstrapped\n",
@@ -55,8 +55,8 @@ func (u *upgrade) dryRunStaticPods() error {
 	if err != nil {
 		return err
 	}
-	u.Printf("[dryrun] Would upgrade your static Pod-hosted control plane to version %q\n", u.target.Version())
-	u.showManifests(u.nodeForPhases(cluster, u.target).StaticPods())
+	u.Printf("[dryrun] Would upgrade your static Pod-hosted control plane to version %q\n", u.targetRelease.Version())
+	u.printDryRunFiles(u.nodeForPhases(cluster, u.targetRelease).StaticPods())
 	return nil
 }
 

@@ -102,7 +102,7 @@ func (u *upgrade) runHealthCheckJob(nodes []*corev1.Node) error {
 			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"container.ksim.dev/" + healthCheckJobPrefix: "runs=100ms exits=0"}},
 			Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever,
 				Tolerations: []corev1.Toleration{{Key: role, Effect: corev1.TaintEffectNoSchedule}},
-				Containers: []corev1.Container{{Name: healthCheckJobPrefix, Image: "registry.k8s.io/pause:" + u.target.Pause,
+				Containers: []corev1.Container{{Name: healthCheckJobPrefix, Image: "registry.k8s.io/pause:" + u.targetRelease.Pause,
 					Args: []string{"-v"}}}}}}}
 	var last error
 	if !u.pollUntil(jobWithin, time.Second, func() bool {

@@ -21,9 +21,9 @@ import (
 // initRun is the state of one run of kubeadm init, or of one of its phases.
 type initRun struct {
 	*invocation
-	release *api.Release                 // the Kubernetes release of the new cluster
-	cluster *config.ClusterConfiguration // the new cluster's configuration
-	token   string                       // the bootstrap token with which nodes join
+	release       *api.Release                 // the Kubernetes release of the new cluster
+	clusterConfig *config.ClusterConfiguration // the new cluster's configuration
+	token         string                       // the bootstrap token with which nodes join
 	// the certificate key for joining control plane nodes; "" if certificates are not uploaded
 	certificateKey string
 	dryRun         bool
@@ -68,11 +68,11 @@ func (r *invocation) runInit() error {
 	if len(r.operands) > 0 {
 		return fmt.Errorf("unknown command %q for \"kubeadm init\"", r.operands[0])
 	}
-	i, err := r.newInitialization()
+	i, err := r.newInitRun()
 	if err != nil {
 		return err
 	}
-	if admin.ClusterOf(r.Env).Spec().Topology == spec.TopologyExternal && i.cluster.Etcd.External == nil {
+	if admin.ClusterOf(r.Env).Spec().Topology == spec.TopologyExternal && i.clusterConfig.Etcd.External == nil {
 		return errors.New("ksim runs no etcd on this machine: name the cluster's external etcd in --config")
 	}
 	skipped, _ := r.flags.GetStringSlice("skip-phases") // cannot fail: the flag is always defined
@@ -126,7 +126,7 @@ func subphaseHint(parts []string) string {
 
 // runSinglePhase implements kubeadm init phase NAME [SUBPHASE]. The machine may already belong to a cluster.
 func (r *invocation) runSinglePhase(name string, parts []string) error {
-	i, err := r.newInitialization()
+	i, err := r.newInitRun()
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func (r *invocation) runSinglePhase(name string, parts []string) error {
 			return err
 		}
 		if stored, err := r.clusterConfiguration(); err == nil && r.stringFlag("config") == "" {
-			i.cluster = stored
+			i.clusterConfig = stored
 		}
 	}
 	all := len(parts) == 0 || len(parts) == 1 && (parts[0] == "all" || name == "etcd" && parts[0] == "local")
@@ -165,29 +165,29 @@ func wrapPhaseError(name string, err error) error {
 	return fmt.Errorf("error execution phase %s: %w", name, err)
 }
 
-// wrapPhaseErrorSince is like wrapPhaseError, but leaves err unchanged before the minor release in which the command gained
+// wrapErrorIfPhased is like wrapPhaseError, but leaves err unchanged before the minor release in which the command gained
 // phases.
-func (r *invocation) wrapPhaseErrorSince(phase string, since int, err error) error {
+func (r *invocation) wrapErrorIfPhased(phase string, since int, err error) error {
 	if err == nil || r.version.Minor < since {
 		return err
 	}
 	return wrapPhaseError(phase, err)
 }
 
-// newInitialization builds the state of kubeadm init from the flags and the configuration file.
-func (r *invocation) newInitialization() (*initRun, error) {
+// newInitRun builds the state of kubeadm init from the flags and the configuration file.
+func (r *invocation) newInitRun() (*initRun, error) {
 	if !r.mayBeControlPlane() {
 		return nil, errors.New("ksim runs kubeadm init only on the control-plane machines of a cluster made with kubeadm")
 	}
-	i := &initRun{invocation: r, dryRun: r.boolFlag("dry-run"), cluster: &config.ClusterConfiguration{}, token: r.stringFlag("token"),
+	i := &initRun{invocation: r, dryRun: r.boolFlag("dry-run"), clusterConfig: &config.ClusterConfiguration{}, token: r.stringFlag("token"),
 		certificateKey: r.stringFlag("certificate-key")}
 	if err := r.configureInit(i); err != nil {
 		return nil, err
 	}
-	flags := map[string]*string{"control-plane-endpoint": &i.cluster.ControlPlaneEndpoint,
-		"kubernetes-version": &i.cluster.KubernetesVersion, "pod-network-cidr": &i.cluster.Networking.PodSubnet,
-		"service-cidr": &i.cluster.Networking.ServiceSubnet, "service-dns-domain": &i.cluster.Networking.DNSDomain,
-		"image-repository": &i.cluster.ImageRepository}
+	flags := map[string]*string{"control-plane-endpoint": &i.clusterConfig.ControlPlaneEndpoint,
+		"kubernetes-version": &i.clusterConfig.KubernetesVersion, "pod-network-cidr": &i.clusterConfig.Networking.PodSubnet,
+		"service-cidr": &i.clusterConfig.Networking.ServiceSubnet, "service-dns-domain": &i.clusterConfig.Networking.DNSDomain,
+		"image-repository": &i.clusterConfig.ImageRepository}
 	for name, field := range flags { // any order: each iteration sets a different field
 		if r.flags.Changed(name) {
 			*field = r.stringFlag(name)
@@ -196,11 +196,11 @@ func (r *invocation) newInitialization() (*initRun, error) {
 	if err := i.chooseRelease(); err != nil {
 		return nil, err
 	}
-	if endpoint := i.cluster.ControlPlaneEndpoint; endpoint != "" && !strings.Contains(endpoint, ":") {
-		i.cluster.ControlPlaneEndpoint = endpoint + ":6443"
+	if endpoint := i.clusterConfig.ControlPlaneEndpoint; endpoint != "" && !strings.Contains(endpoint, ":") {
+		i.clusterConfig.ControlPlaneEndpoint = endpoint + ":6443"
 	}
-	i.cluster.KubernetesVersion = i.release.Version()
-	i.cluster.SetDefaults(r.version)
+	i.clusterConfig.KubernetesVersion = i.release.Version()
+	i.clusterConfig.SetDefaults(r.version)
 	if i.token == "" {
 		i.token = r.localNode().NewToken()
 	} else if !validToken(i.token) {
@@ -211,7 +211,7 @@ func (r *invocation) newInitialization() (*initRun, error) {
 
 // chooseRelease selects the release given by --kubernetes-version, or else the newest that this kubeadm can install.
 func (i *initRun) chooseRelease() error {
-	given := i.cluster.KubernetesVersion
+	given := i.clusterConfig.KubernetesVersion
 	if given == "" || strings.HasPrefix(given, "stable") {
 		i.release = i.version
 		if i.version.Minor < api.NewestMinor && i.version.Minor >= 13 {
@@ -241,8 +241,8 @@ func (i *initRun) advertiseAddress() string {
 
 // serverURL returns the API server URL for the kubeconfig files of administrators and nodes.
 func (i *initRun) serverURL() string {
-	if i.cluster.ControlPlaneEndpoint != "" {
-		return "https://" + i.cluster.ControlPlaneEndpoint
+	if i.clusterConfig.ControlPlaneEndpoint != "" {
+		return "https://" + i.clusterConfig.ControlPlaneEndpoint
 	}
 	return "https://" + i.advertiseAddress() + ":6443"
 }
@@ -279,7 +279,7 @@ func (i *initRun) waitControlPlanePhase() error {
 	if err != nil {
 		return err
 	}
-	if err := i.restartKubeProxy(admin.Server, admin.Authority); err != nil {
+	if err := i.restartKubeProxy(admin.Server, admin.TrustedCA); err != nil {
 		return err
 	}
 	return i.waitForComponents(elapsed)
@@ -305,7 +305,7 @@ func (i *initRun) waitForComponents(elapsed func() time.Duration) error {
 		name string
 		done func() bool
 	}{{"kube-controller-manager", func() bool { return i.isPortInUse(10257) }},
-		{"kube-scheduler", func() bool { return i.isPortInUse(10259) }}, {apiServer, healthy}}
+		{"kube-scheduler", func() bool { return i.isPortInUse(10259) }}, {apiServerComponentName, healthy}}
 	if i.version.Minor < 33 {
 		checks = checks[2:]
 	}

@@ -91,7 +91,7 @@ func (i *initRun) uploadCertsPhase() error {
 		i.certificateKey = i.newCertificateKey()
 	}
 	if !i.dryRun {
-		if err := i.uploadCerts(i.cluster, i.certificateKey); err != nil {
+		if err := i.uploadCerts(i.clusterConfig, i.certificateKey); err != nil {
 			return err
 		}
 	}
@@ -227,7 +227,7 @@ func (i *initRun) bootstrapTokenPhase() error {
 		return nil
 	}
 	ttl, _ := i.flags.GetDuration("token-ttl") // cannot fail: the flag is always defined
-	requests, err := i.firstNode().BootstrapRequests(i.token, ttl)
+	requests, err := i.firstNode().BootstrapTokenRequests(i.token, ttl)
 	if err != nil {
 		return fmt.Errorf("failed to load the certificate of the cluster's authority: %w", err)
 	}

@@ -24,7 +24,7 @@ func (r *invocation) printMessageForRelease(old, now string, args ...any) {
 
 // firstNode returns this machine as the first node of the new cluster.
 func (i *initRun) firstNode() *phases.Node {
-	n := i.nodeForPhases(i.cluster, i.release)
+	n := i.nodeForPhases(i.clusterConfig, i.release)
 	n.APIServerURL = i.serverURL()
 	n.Address = i.advertiseAddress()
 	n.IsInit = true
@@ -69,7 +69,7 @@ func (i *initRun) controlPlanePhase() error {
 
 // etcdPhase implements the etcd phase.
 func (i *initRun) etcdPhase() error {
-	if i.cluster.Etcd.External != nil {
+	if i.clusterConfig.Etcd.External != nil {
 		return nil
 	}
 	file := ""
@@ -113,10 +113,10 @@ func (i *initRun) startKubelet() error {
 func (i *initRun) finalizeKubelet() error {
 	if i.dryRun {
 		i.Printf("[kubelet-finalize] Would update %q to point to a rotatable kubelet client certificate and key\n",
-			kubeletConf)
+			kubeletKubeconfigFile)
 		return nil
 	}
-	i.Printf("[kubelet-finalize] Updating %q to point to a rotatable kubelet client certificate and key\n", kubeletConf)
+	i.Printf("[kubelet-finalize] Updating %q to point to a rotatable kubelet client certificate and key\n", kubeletKubeconfigFile)
 	authority, err := i.firstNode().CACertificate()
 	if err != nil {
 		return err
@@ -132,9 +132,9 @@ func (i *initRun) installAddons() error {
 		return nil
 	}
 	install := i.newAddonInstaller(i.release)
-	install.Config = addons.Config{KubeadmRelease: i.version, KubernetesRelease: i.release, Registry: i.cluster.ImageRepository,
-		Endpoint: i.serverURL(), PodSubnet: i.cluster.Networking.PodSubnet, ServiceSubnet: i.cluster.Networking.ServiceSubnet,
-		DNSDomain: i.cluster.Networking.DNSDomain}
+	install.Config = addons.Config{KubeadmRelease: i.version, KubernetesRelease: i.release, Registry: i.clusterConfig.ImageRepository,
+		Endpoint: i.serverURL(), PodSubnet: i.clusterConfig.Networking.PodSubnet, ServiceSubnet: i.clusterConfig.Networking.ServiceSubnet,
+		DNSDomain: i.clusterConfig.Networking.DNSDomain}
 	if !slices.Contains(skipped, "addon/coredns") {
 		if err := install.EnsureDNS(); err != nil {
 			return err
@@ -160,6 +160,6 @@ func (i *initRun) printDryRunManifests() error {
 	i.Printf("[dryrun] Wrote certificates, kubeconfig files and control plane manifests to the %q directory\n[dryrun] "+
 		"The certificates or kubeconfig files would not be printed due to their sensitive nature\n[dryrun] Please examine "+
 		"the %q directory for details about what would be written\n", dir, dir)
-	i.showManifests(i.firstNode().StaticPods())
+	i.printDryRunFiles(i.firstNode().StaticPods())
 	return nil
 }

@@ -54,7 +54,7 @@ func (r *invocation) checkDiscovery() error {
 func (r *invocation) discoverCluster() (server string, authority hardware.Certificate, err error) {
 	r.Printf("[preflight] Running pre-flight checks\n")
 	disk := r.Env.Machine.Disk()
-	checks := []checkResult{checkFileAvailable(disk, kubeletConf)}
+	checks := []checkResult{checkFileAvailable(disk, kubeletKubeconfigFile)}
 	if !r.joinsControlPlane() {
 		checks = append(checks, checkFileAvailable(disk, pki.Dir+"ca.crt"))
 	}
@@ -76,7 +76,7 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 	}
 	// Fetch cluster-info again, this time verifying the server's certificate (retrieveValidatedConfigInfo in
 	// discovery/token).
-	client.Authority = authority.Subject
+	client.TrustedCA = authority.Subject
 	r.client = admin.ClusterOf(r.Env).Client(r.process, client)
 	if !r.pollUntil(discoveryTimeout, discoveryRetryInterval, func() bool {
 		_, err = r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo)
@@ -109,7 +109,7 @@ func (r *invocation) join() error {
 	}
 	server, authority, err := r.discoverCluster()
 	if err != nil {
-		return r.wrapPhaseErrorSince("preflight", firstMinorWithJoinPhases, err)
+		return r.wrapErrorIfPhased("preflight", firstMinorWithJoinPhases, err)
 	}
 	r.logReadingConfig("preflight")
 	control := r.joinsControlPlane()
@@ -136,7 +136,7 @@ func (r *invocation) join() error {
 	}
 	// A kubelet that uses its local API server cannot register until the local etcd member has joined
 	// (ControlPlaneKubeletLocalMode).
-	local := control && r.version.KubeletLocalAPIServer
+	local := control && r.version.KubeletUsesLocalAPIServer
 	if local {
 		if err := r.joinEtcd(n); err != nil {
 			return err
@@ -151,7 +151,7 @@ func (r *invocation) join() error {
 		if local {
 			phase = "kubelet-wait-bootstrap"
 		}
-		return r.wrapPhaseErrorSince(phase, firstMinorWithJoinPhases, errors.New("timed out waiting for the condition"))
+		return r.wrapErrorIfPhased(phase, firstMinorWithJoinPhases, errors.New("timed out waiting for the condition"))
 	}
 	if control && !local {
 		if err := r.joinEtcd(n); err != nil {
@@ -159,7 +159,7 @@ func (r *invocation) join() error {
 		}
 	}
 	if control {
-		return r.markControlPlane(n)
+		return r.markJoinedControlPlane(n)
 	}
 	r.Printf(nodeJoinedMessage)
 	return nil
@@ -200,12 +200,12 @@ func (r *invocation) reset() error {
 			r.warn("preflight.go:56", warning)
 		}
 		if err := r.confirm("[reset] Are you sure you want to proceed?"); err != nil {
-			return r.wrapPhaseErrorSince("preflight", firstMinorWithResetPhases, err)
+			return r.wrapErrorIfPhased("preflight", firstMinorWithResetPhases, err)
 		}
 	}
 	r.Printf("[preflight] Running pre-flight checks\n")
 	dirs := []string{"/etc/kubernetes/manifests", "/var/lib/kubelet", "/etc/kubernetes/pki"}
-	files := []string{adminConf, "/etc/kubernetes/super-admin.conf", kubeletConf, "/etc/kubernetes/bootstrap-kubelet.conf",
+	files := []string{adminConf, "/etc/kubernetes/super-admin.conf", kubeletKubeconfigFile, "/etc/kubernetes/bootstrap-kubelet.conf",
 		"/etc/kubernetes/controller-manager.conf", "/etc/kubernetes/scheduler.conf"}
 	if r.boolFlag("dry-run") {
 		r.dryRunReset(dirs, files)

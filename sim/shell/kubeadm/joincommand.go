@@ -24,7 +24,7 @@ To start using your cluster, you need to run the following as a regular user:
 
 `
 
-const rootKubeconfigMessage = `Alternatively, if you are the root user, you can run:
+const rootUserKubeconfigHint = `Alternatively, if you are the root user, you can run:
 
   export KUBECONFIG=/etc/kubernetes/admin.conf
 
@@ -36,7 +36,7 @@ Run "kubectl apply -f [podnetwork].yaml" with one of the options listed at:
 
 `
 
-const joinWithKeyMessage = `You can now join any number of the control-plane node running the following command on each as root:
+const joinWithCertKeyMessage = `You can now join any number of the control-plane node running the following command on each as root:
 
   %s
 
@@ -46,7 +46,7 @@ As a safeguard, uploaded-certs will be deleted in two hours; If necessary, you c
 
 `
 
-const joinWithoutKeyMessage = `You can now join any number of control-plane nodes by copying certificate authorities
+const joinWithCopiedCertsMessage = `You can now join any number of control-plane nodes by copying certificate authorities
 and service account keys on each node and then running the following as root:
 
   %s
@@ -70,7 +70,7 @@ func (i *initRun) showJoinCommandPhase() error {
 	if key != "" && i.boolFlag("skip-certificate-key-print") {
 		key = "<value withheld>"
 	}
-	server, pin := strings.TrimPrefix(admin.Server, "https://"), caHash(admin.Authority)
+	server, pin := strings.TrimPrefix(admin.Server, "https://"), caHash(admin.TrustedCA)
 	if i.version.Minor < 14 {
 		i.Printf(initSuccessMessage+podNetworkMessage, "master")
 		i.Printf("You can now join any number of machines by running the following on each node\nas root:\n\n  kubeadm join "+
@@ -79,7 +79,7 @@ func (i *initRun) showJoinCommandPhase() error {
 	}
 	i.Printf(initSuccessMessage, "control-plane")
 	if i.version.Minor >= 20 {
-		i.Printf(rootKubeconfigMessage)
+		i.Printf(rootUserKubeconfigHint)
 	}
 	i.Printf(podNetworkMessage)
 	experimental := ""
@@ -89,15 +89,15 @@ func (i *initRun) showJoinCommandPhase() error {
 	join := fmt.Sprintf("kubeadm join %s --token %s \\\n\t--discovery-token-ca-cert-hash %s ", server, token, pin)
 	control := fmt.Sprintf("%s\\\n\t--%scontrol-plane ", join, experimental)
 	switch {
-	case i.cluster.ControlPlaneEndpoint == "":
+	case i.clusterConfig.ControlPlaneEndpoint == "":
 	case key != "":
-		text := joinWithKeyMessage
+		text := joinWithCertKeyMessage
 		if i.version.Minor >= 34 {
 			text = strings.Replace(text, "the control-plane node", "control-plane nodes", 1)
 		}
 		i.Printf(text, control+"--certificate-key "+key, experimental)
 	default:
-		i.Printf(joinWithoutKeyMessage, control)
+		i.Printf(joinWithCopiedCertsMessage, control)
 	}
 	i.Printf("Then you can join any number of worker nodes by running the following on each as root:\n\n%s\n", join)
 	return nil

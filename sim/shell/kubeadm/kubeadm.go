@@ -59,7 +59,7 @@ type invocation struct {
 
 // nodeForPhases returns this machine as a phases.Node. cluster is nil on a worker.
 func (r *invocation) nodeForPhases(cluster *config.ClusterConfiguration, release *api.Release) *phases.Node {
-	return &phases.Node{Machine: r.Env.Machine, KubeadmRelease: r.version, Release: release, Cluster: cluster, Out: r.Stdout}
+	return &phases.Node{Machine: r.Env.Machine, KubeadmRelease: r.version, Release: release, ClusterConfig: cluster, Out: r.Stdout}
 }
 
 // localNode returns this machine as a phases.Node without a cluster configuration.
@@ -68,7 +68,7 @@ func (r *invocation) localNode() *phases.Node { return r.nodeForPhases(nil, r.ve
 // mayBeControlPlane reports whether the cluster spec defines this machine as a kubeadm control plane.
 func (r *invocation) mayBeControlPlane() bool {
 	s := admin.ClusterOf(r.Env).Spec()
-	return s.Install == spec.InstallKubeadm && slices.ContainsFunc(s.Machines(), func(m spec.Machine) bool {
+	return s.InstallMethod == spec.InstallKubeadm && slices.ContainsFunc(s.Machines(), func(m spec.Machine) bool {
 		return m.Name == r.nodeName && m.Role == spec.RoleControlPlane
 	})
 }
@@ -201,7 +201,7 @@ func (r *invocation) stringFlag(name string) string {
 // connect creates an API client from the kubeconfig file at path, or from --kubeconfig if that is set.
 func (r *invocation) connect(path string) error {
 	if given := r.stringFlag("kubeconfig"); given != "" {
-		path = r.Env.Path(given)
+		path = r.Env.PathOnMachine(given)
 	}
 	if !r.Env.Machine.Disk().Exists(path) {
 		return fmt.Errorf("couldn't create a Kubernetes client from file %q: failed to load admin kubeconfig: "+

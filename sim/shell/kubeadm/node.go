@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	kubeletConf       = phases.KubeletConf
-	kubeletConfigFile = phases.KubeletConfig
-	kubeletConfig     = packages.KubeletConfig
+	kubeletKubeconfigFile    = phases.KubeletConf
+	kubeletConfigFile        = phases.KubeletConfig
+	defaultKubeletConfigYAML = packages.KubeletConfig
 )
 
 // upgradeNode implements kubeadm upgrade node, for workers and additional control plane nodes. Up to v1.14 there were
@@ -46,8 +46,8 @@ func (r *invocation) upgradeNode() error {
 	if err := r.configureUpgrade("node"); err != nil {
 		return err
 	}
-	path := kubeletConf
-	control := r.Env.Machine.Disk().Exists(manifestDir + apiServer + ".yaml")
+	path := kubeletKubeconfigFile
+	control := r.Env.Machine.Disk().Exists(manifestDir + apiServerComponentName + ".yaml")
 	if control {
 		path = adminConf
 	}
@@ -79,7 +79,7 @@ func (r *invocation) upgradeNode() error {
 		r.Printf("[%s] Skipping phase. Not a control plane node.\n", phase)
 	} else {
 		u.pullImages()
-		if err := u.upgradeInstance(); err != nil {
+		if err := u.upgradeControlPlaneInstance(); err != nil {
 			return err
 		}
 	}
@@ -111,16 +111,16 @@ func (r *invocation) upgradeControlPlane() error {
 	if err != nil {
 		return fmt.Errorf("unable to fetch the kubeadm-config ConfigMap: %w", err)
 	}
-	return (&upgrade{r, target}).upgradeInstance()
+	return (&upgrade{r, target}).upgradeControlPlaneInstance()
 }
 
-// upgradeInstance upgrades the static pods of one control plane instance, printing this release's messages.
-func (u *upgrade) upgradeInstance() error {
+// upgradeControlPlaneInstance upgrades the static pods of one control plane instance, printing this release's messages.
+func (u *upgrade) upgradeControlPlaneInstance() error {
 	if u.boolFlag("dry-run") {
 		return u.dryRunStaticPods()
 	}
 	if u.version.Minor < firstMinorWithUpgradePhases {
-		u.Printf("[upgrade] Upgrading your Static Pod-hosted control plane instance to version %q...\n", u.target.Version())
+		u.Printf("[upgrade] Upgrading your Static Pod-hosted control plane instance to version %q...\n", u.targetRelease.Version())
 	}
 	if err := u.upgradeStaticPods(); err != nil {
 		err = fmt.Errorf("couldn't complete the static pod upgrade: %w", err)
@@ -176,7 +176,7 @@ func (r *invocation) upgradeNodeConfig() error {
 	if err != nil {
 		return err
 	}
-	if err := r.connect(kubeletConf); err != nil {
+	if err := r.connect(kubeletKubeconfigFile); err != nil {
 		return err
 	}
 	name := config.KubeletConfigMap(target)
@@ -189,7 +189,7 @@ func (r *invocation) upgradeNodeConfig() error {
 		}
 		return err
 	}
-	if err := r.writeFile(kubeletConfigFile, kubeletConfig); err != nil {
+	if err := r.writeFile(kubeletConfigFile, defaultKubeletConfigYAML); err != nil {
 		return err
 	}
 	r.Printf("[kubelet-start] Writing kubelet configuration to file %q\n[upgrade] The configuration for this node was "+
@@ -210,7 +210,7 @@ func (r *invocation) writeFile(path, text string) error {
 func (u *upgrade) writeKubeletConfig() error {
 	if u.boolFlag("dry-run") {
 		u.Printf("[dryrun] Would write file %q with content:\n\t%s\n", kubeletConfigFile,
-			strings.ReplaceAll(strings.TrimSpace(kubeletConfig), "\n", "\n\t"))
+			strings.ReplaceAll(strings.TrimSpace(defaultKubeletConfigYAML), "\n", "\n\t"))
 		return nil
 	}
 	if u.version.Minor >= 26 {
@@ -223,7 +223,7 @@ func (u *upgrade) writeKubeletConfig() error {
 			}
 		}
 	}
-	if err := u.writeFile(kubeletConfigFile, kubeletConfig); err != nil {
+	if err := u.writeFile(kubeletConfigFile, defaultKubeletConfigYAML); err != nil {
 		return err
 	}
 	u.Printf("[kubelet-start] Writing kubelet configuration to file %q\n", kubeletConfigFile)

@@ -68,7 +68,7 @@ func (u *upgrade) currentVersion() (now *api.Release, shown string, err error) {
 	var versions []string
 	nodes := map[string][]string{}
 	for _, p := range pods {
-		if p.Labels["component"] != apiServer {
+		if p.Labels["component"] != apiServerComponentName {
 			continue
 		}
 		image := p.Spec.Containers[0].Image
@@ -102,9 +102,9 @@ func (u *upgrade) currentVersion() (now *api.Release, shown string, err error) {
 	return now, strings.TrimPrefix(now.Version(), "v"), nil
 }
 
-// firstMinorWithNodePlan is the first minor release whose upgrade plan lists each node. Earlier ones print one line per
+// firstMinorPlanListsNodes is the first minor release whose upgrade plan lists each node. Earlier ones print one line per
 // version.
-const firstMinorWithNodePlan = 31
+const firstMinorPlanListsNodes = 31
 
 // printAvailableUpgrade prints each component's current and target version.
 func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
@@ -112,19 +112,19 @@ func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 	if err != nil {
 		return err
 	}
-	dns, err := u.newAddonInstaller(u.target).DeployedDNSVersion() // an empty version is printed as an empty cell
+	dns, err := u.newAddonInstaller(u.targetRelease).DeployedDNSVersion() // an empty version is printed as an empty cell
 	if err != nil {
 		return fmt.Errorf("[upgrade/versions] FATAL: %w", err)
 	}
 	u.Printf("\nComponents that must be upgraded manually after you have upgraded the control plane with 'kubeadm " +
 		"upgrade apply':\n")
-	to := u.target.Version()
+	to := u.targetRelease.Version()
 	w := tabwriter.NewWriter(u.Stdout, 10, 4, 3, ' ', 0)
 	what := "stable version"
-	if now.Minor == u.target.Minor {
+	if now.Minor == u.targetRelease.Minor {
 		what = fmt.Sprintf("version in the v1.%d series", now.Minor)
 	}
-	if u.version.Minor < firstMinorWithNodePlan {
+	if u.version.Minor < firstMinorPlanListsNodes {
 		u.printSummaryPlan(w, now, nodes, what, dns)
 	} else {
 		fmt.Fprintln(w, "COMPONENT\tNODE\tCURRENT\tTARGET")
@@ -149,8 +149,8 @@ func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 			row(component, to)
 		}
 		fmt.Fprintf(w, "kube-proxy\t\t%s\t%s\nCoreDNS\t\t%s\t%s\n", strings.TrimPrefix(now.Version(), "v"), to, dns,
-			u.target.CoreDNS)
-		row("etcd", u.target.Etcd)
+			u.targetRelease.CoreDNS)
+		row("etcd", u.targetRelease.Etcd)
 	}
 	_ = w.Flush() // write errors on the shell's streams can be ignored
 	u.Printf("\nYou can now apply the upgrade by executing the following command:\n\n\tkubeadm upgrade apply "+
@@ -179,8 +179,8 @@ func (u *upgrade) printComponentConfigs(w *tabwriter.Writer) {
 // printSummaryPlan prints the upgrade plan of older releases, which counts kubelets by version instead of listing
 // nodes.
 func (u *upgrade) printSummaryPlan(w *tabwriter.Writer, now *api.Release, nodes []*corev1.Node, what, dns string) {
-	to, header := u.target.Version(), "COMPONENT\tCURRENT\tTARGET"
-	names := []string{"kubelet", apiServer, "kube-controller-manager", "kube-scheduler", "kube-proxy", "CoreDNS", "etcd"}
+	to, header := u.targetRelease.Version(), "COMPONENT\tCURRENT\tTARGET"
+	names := []string{"kubelet", apiServerComponentName, "kube-controller-manager", "kube-scheduler", "kube-proxy", "CoreDNS", "etcd"}
 	if u.version.Minor < 21 {
 		header = "COMPONENT\tCURRENT\tAVAILABLE"
 	}
@@ -211,5 +211,5 @@ func (u *upgrade) printSummaryPlan(w *tabwriter.Writer, now *api.Release, nodes 
 	for _, name := range names[1:5] {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", name, now.Version(), to)
 	}
-	fmt.Fprintf(w, "%s\t%s\t%s\n%s\t%s\t%s\n", names[5], dns, u.target.CoreDNS, names[6], now.Etcd, u.target.Etcd)
+	fmt.Fprintf(w, "%s\t%s\t%s\n%s\t%s\t%s\n", names[5], dns, u.targetRelease.CoreDNS, names[6], now.Etcd, u.targetRelease.Etcd)
 }

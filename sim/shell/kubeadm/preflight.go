@@ -59,7 +59,7 @@ func (i *initRun) runPreflightChecks() []checkResult {
 	for _, n := range ports {
 		port(n)
 	}
-	for _, component := range []string{apiServer, "kube-controller-manager", "kube-scheduler", "etcd"} {
+	for _, component := range []string{apiServerComponentName, "kube-controller-manager", "kube-scheduler", "etcd"} {
 		list = append(list, checkFileAvailable(disk, manifestDir+component+".yaml"))
 	}
 	version := checkResult{name: "KubeletVersion"}
@@ -72,7 +72,7 @@ func (i *initRun) runPreflightChecks() []checkResult {
 	port(10250)
 	port(2379)
 	port(2380)
-	data := checkResult{name: pathCheckName("DirAvailable", etcdDataDir)}
+	data := checkResult{name: preflightPathCheckName("DirAvailable", etcdDataDir)}
 	if len(disk.DirEntries(etcdDataDir)) > 0 {
 		data.err = fmt.Errorf("%s is not empty", etcdDataDir)
 	}
@@ -81,15 +81,15 @@ func (i *initRun) runPreflightChecks() []checkResult {
 
 // checkFileAvailable checks that no file exists at path.
 func checkFileAvailable(disk *hardware.Disk, path string) checkResult {
-	c := checkResult{name: pathCheckName("FileAvailable", path)}
+	c := checkResult{name: preflightPathCheckName("FileAvailable", path)}
 	if disk.Exists(path) {
 		c.err = fmt.Errorf("%s already exists", path)
 	}
 	return c
 }
 
-// pathCheckName returns the name of a check on a path, such as FileAvailable--etc-kubernetes-kubelet.conf.
-func pathCheckName(check, path string) string {
+// preflightPathCheckName returns the name of a check on a path, such as FileAvailable--etc-kubernetes-kubelet.conf.
+func preflightPathCheckName(check, path string) string {
 	return check + "-" + strings.ReplaceAll(path, "/", "-")
 }
 

@@ -19,21 +19,21 @@ import (
 )
 
 const (
-	manifestDir          = phases.ManifestDir + "/"
-	apiServer            = "kube-apiserver"
-	configHashAnnotation = "kubernetes.io/config.hash"
-	// manifestTimeout is kubeadm's UpgradeManifestTimeout (constants.go).
-	manifestTimeout = 5 * time.Minute
+	manifestDir            = phases.ManifestDir + "/"
+	apiServerComponentName = "kube-apiserver"
+	configHashAnnotation   = "kubernetes.io/config.hash"
+	// upgradeManifestTimeout is kubeadm's UpgradeManifestTimeout (constants.go).
+	upgradeManifestTimeout = 5 * time.Minute
 )
 
 // controlPlaneComponents lists the components in upgrade order (constants.ControlPlaneComponents). etcd is upgraded
 // before them.
-var controlPlaneComponents = []string{apiServer, "kube-controller-manager", "kube-scheduler"}
+var controlPlaneComponents = []string{apiServerComponentName, "kube-controller-manager", "kube-scheduler"}
 
 // upgradeStaticPods upgrades this machine's static pods one at a time (StaticPodControlPlane). If one fails, the old
 // manifests are restored.
 func (u *upgrade) upgradeStaticPods() error {
-	to := u.target.Version()
+	to := u.targetRelease.Version()
 	if u.version.Minor >= firstMinorWithUpgradePhases {
 		u.Printf("[upgrade/control-plane] Upgrading your static Pod-hosted control plane to version %q (timeout: "+
 			"5m0s)...\n", to)
@@ -43,11 +43,11 @@ func (u *upgrade) upgradeStaticPods() error {
 		return err
 	}
 	s := u.newManifestUpgrader()
-	if s.oldManifestHashes, err = s.waitForHashes(controlPlaneComponents...); err != nil {
+	if s.oldManifestHashes, err = s.waitForMirrorPodHashes(controlPlaneComponents...); err != nil {
 		return err
 	}
-	pods := u.nodeForPhases(cluster, u.target).StaticPods()
-	s.hasStackedEtcd = len(pods) > 0 && pods[0].Component == etcdName
+	pods := u.nodeForPhases(cluster, u.targetRelease).StaticPods()
+	s.hasStackedEtcd = len(pods) > 0 && pods[0].Component == etcdComponentName
 	var members *etcd.Client
 	if s.hasStackedEtcd {
 		if members, err = u.etcdClient(); err != nil {
@@ -67,13 +67,13 @@ func (u *upgrade) upgradeStaticPods() error {
 		return err
 	}
 	for _, pod := range pods {
-		if pod.Component == apiServer {
+		if pod.Component == apiServerComponentName {
 			s.apiServerManifestChanges = u.version.Minor >= firstMinorRestartingEtcd && !s.isManifestUnchanged(pod)
 		}
 	}
 	for _, pod := range pods {
 		switch {
-		case pod.Component != etcdName:
+		case pod.Component != etcdComponentName:
 			err = s.upgradeComponent(pod)
 		case s.boolFlag("etcd-upgrade"):
 			err = s.upgradeEtcd(pod, members)
@@ -131,7 +131,7 @@ func (s *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 	disk := s.Env.Machine.Disk()
 	s.Printf("[upgrade/staticpods] Preparing for %q upgrade\n", name)
 	equal := s.isManifestUnchanged(pod)
-	if equal && !(name == etcdName && s.apiServerManifestChanges) {
+	if equal && !(name == etcdComponentName && s.apiServerManifestChanges) {
 		s.Printf("[upgrade/staticpods] Current and new manifests of %s are equal, skipping upgrade\n", name)
 		return nil
 	}
@@ -142,12 +142,12 @@ func (s *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 	switch movingMessage := "[upgrade/staticpods] Moving new manifest to %q and backing up old manifest to %q\n"; {
 	case equal:
 		s.Printf("[upgrade/staticpods] Restarting the %s static pod and backing up its manifest to %q\n", name, old)
-	case s.version.Minor < firstMinorWithNodePlan:
+	case s.version.Minor < firstMinorPlanListsNodes:
 		s.Printf("[upgrade/staticpods] Moved new manifest to %q and backed up old manifest to %q\n", path, old)
 	default:
 		s.Printf(movingMessage, path, old)
 	}
-	s.proc.Scope().Emit(sim.Event{Level: sim.LevelStory, Reason: "Upgrading", Machine: s.Env.Machine.Name, Component: "kubeadm",
+	s.proc.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "Upgrading", Machine: s.Env.Machine.Name, Component: "kubeadm",
 		Object: "pod/kube-system/" + name + "-" + s.Env.Machine.Name, Message: "kubeadm replaces " + name,
 		Details: sim.Details{Name: name}})
 	if err := disk.Rename(path, old); err != nil {
@@ -161,7 +161,7 @@ func (s *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 		return s.rollback(name, err)
 	}
 	wait := "This can take up to 5m0s"
-	if s.version.Minor < firstMinorWithNodePlan {
+	if s.version.Minor < firstMinorPlanListsNodes {
 		wait = "This might take a minute or longer depending on the component/version gap (timeout 5m0s)"
 	}
 	s.Printf("[upgrade/staticpods] Waiting for the kubelet to restart the component\n[upgrade/staticpods] %s\n", wait)
@@ -189,19 +189,19 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 		return fmt.Errorf("failed to back up etcd data: %w", err)
 	}
 	installed := s.installedEtcdVersion()
-	switch order := compareVersions(s.target.Etcd, installed); {
+	switch order := compareVersions(s.targetRelease.Etcd, installed); {
 	case order < 0:
 		s.Printf("[upgrade/etcd] Non fatal issue encountered during upgrade: the desired etcd version %q is older than the "+
-			"currently installed %q. Skipping etcd upgrade\n", s.target.Etcd, installed)
+			"currently installed %q. Skipping etcd upgrade\n", s.targetRelease.Etcd, installed)
 		return nil
 	case order == 0 && s.version.Minor < firstMinorComparingEtcdManifests:
 		return nil
 	}
-	hashes, err := s.waitForHashes(etcdName)
+	hashes, err := s.waitForMirrorPodHashes(etcdComponentName)
 	if err != nil {
 		return err
 	}
-	s.oldManifestHashes[etcdName] = hashes[etcdName]
+	s.oldManifestHashes[etcdComponentName] = hashes[etcdComponentName]
 	if err := s.upgradeComponent(pod); err != nil {
 		s.Printf("[upgrade/etcd] Failed to upgrade etcd: %v\n", err)
 		if lost := s.waitForPreviousEtcd(members); lost != nil {
@@ -223,7 +223,7 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 		s.Printf("[upgrade/etcd] Failed to healthcheck etcd: %v\n", err)
 		s.restoreEtcdData()
 		s.Printf("[upgrade/etcd] Rolling back etcd manifest\n")
-		_ = s.rollback(etcdName, err) // rollback only wraps the error that it is given
+		_ = s.rollback(etcdComponentName, err) // rollback only wraps the error that it is given
 		if lost := s.waitForPreviousEtcd(members); lost != nil {
 			return s.etcdRollbackError(lost)
 		}
@@ -234,7 +234,7 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 }
 
 const (
-	etcdName = "etcd"
+	etcdComponentName = "etcd"
 	// firstMinorComparingEtcdManifests is the first minor release that upgrades etcd when its manifest changes but its version
 	// does not.
 	firstMinorComparingEtcdManifests = 20
@@ -293,13 +293,13 @@ func (s *manifestUpgrader) renewCertificates(component string) error {
 	if s.version.Minor < 15 || !s.boolFlag("certificate-renewal") {
 		return nil
 	}
-	all := s.credentials()
+	all := s.renewableCerts()
 	for _, name := range componentCertificates[component] {
 		if name == "apiserver-etcd-client" && !s.hasStackedEtcd {
 			continue
 		}
 		s.Printf("[upgrade/staticpods] Renewing %s certificate\n", name)
-		c := all[slices.IndexFunc(all, func(c credential) bool { return c.name == name })]
+		c := all[slices.IndexFunc(all, func(c renewableCert) bool { return c.name == name })]
 		if err := c.renew(s.invocation); err != nil {
 			return fmt.Errorf("failed to renew certificates for component %q: %w", component, err)
 		}
@@ -316,13 +316,13 @@ func (s *manifestUpgrader) mirrorPodHash(component string) (string, error) {
 	return pod.GetAnnotations()[configHashAnnotation], nil
 }
 
-// waitForHashes waits up to five minutes for each component's mirror pod and returns their hashes
+// waitForMirrorPodHashes waits up to five minutes for each component's mirror pod and returns their hashes
 // (WaitForStaticPodControlPlaneHashes).
-func (s *manifestUpgrader) waitForHashes(components ...string) (map[string]string, error) {
+func (s *manifestUpgrader) waitForMirrorPodHashes(components ...string) (map[string]string, error) {
 	found := map[string]string{}
 	for _, name := range components {
 		var err error
-		if !s.pollUntil(manifestTimeout, apiRetryInterval, func() bool {
+		if !s.pollUntil(upgradeManifestTimeout, apiRetryInterval, func() bool {
 			found[name], err = s.mirrorPodHash(name)
 			return err == nil
 		}) {
@@ -335,7 +335,7 @@ func (s *manifestUpgrader) waitForHashes(components ...string) (map[string]strin
 // waitForHashChange waits until the kubelet has replaced a component's mirror pod (WaitForStaticPodHashChange).
 func (s *manifestUpgrader) waitForHashChange(component string) error {
 	var err error
-	if s.pollUntil(manifestTimeout, apiRetryInterval, func() bool {
+	if s.pollUntil(upgradeManifestTimeout, apiRetryInterval, func() bool {
 		var now string
 		now, err = s.mirrorPodHash(component)
 		return err == nil && now != s.oldManifestHashes[component]
@@ -343,7 +343,7 @@ func (s *manifestUpgrader) waitForHashChange(component string) error {
 		return err
 	}
 	return fmt.Errorf("static Pod hash for component %s on Node %s did not change after %v: %w", component, s.nodeName,
-		manifestTimeout, errWaitTimeout)
+		upgradeManifestTimeout, errWaitTimeout)
 }
 
 // errWaitTimeout is returned when a wait times out without a more specific error, like wait.ErrWaitTimeout.
@@ -352,7 +352,7 @@ var errWaitTimeout = errors.New("timed out waiting for the condition")
 // waitForPodsRunning waits until all pods of a component are running (WaitForPodsWithLabel).
 func (s *manifestUpgrader) waitForPodsRunning(component string) error {
 	lastCount := -1
-	if s.pollUntil(manifestTimeout, apiRetryInterval, func() bool {
+	if s.pollUntil(upgradeManifestTimeout, apiRetryInterval, func() bool {
 		pods, _, err := api.ListObjects[*corev1.Pod](s.proc, s.client, metav1.NamespaceSystem, api.ListOptions{})
 		if err != nil {
 			return false
@@ -375,7 +375,7 @@ func (s *manifestUpgrader) waitForPodsRunning(component string) error {
 // failed (rollbackOldManifests).
 func (s *manifestUpgrader) rollback(failed string, err error) error {
 	for _, name := range s.backedUpComponents {
-		if name != etcdName || failed == etcdName {
+		if name != etcdComponentName || failed == etcdComponentName {
 			// cannot fail: the manifest was moved to the backup earlier
 			_ = s.Env.Machine.Disk().Rename(s.backupDir+"/"+name+".yaml", manifestDir+name+".yaml")
 		}

@@ -45,7 +45,7 @@ func (r *invocation) createToken() error {
 		return err
 	}
 	r.Printf("kubeadm join %s --token %s --discovery-token-ca-cert-hash %s ",
-		strings.TrimPrefix(config.Server, "https://"), token, caHash(config.Authority))
+		strings.TrimPrefix(config.Server, "https://"), token, caHash(config.TrustedCA))
 	if key := r.stringFlag("certificate-key"); key != "" {
 		r.Printf("--control-plane --certificate-key %s", key)
 	}

@@ -27,7 +27,7 @@ const firstMinorWithUpgradePhases = 32
 // upgrade is an upgrade of this machine's control plane or node to a target release.
 type upgrade struct {
 	*invocation
-	target *api.Release
+	targetRelease *api.Release
 }
 
 func (r *invocation) upgradeApply() error {
@@ -245,7 +245,7 @@ func (u *upgrade) enforceVersionSkewPolicy() error {
 	if u.version.Minor < firstMinorWithUpgradePhases {
 		what = "[upgrade/version] You have chosen to change"
 	}
-	to := u.target.Version()
+	to := u.targetRelease.Version()
 	u.Printf("%s the cluster version to %q\n", what, to)
 	now, err := u.clusterVersion()
 	if err != nil {
@@ -256,28 +256,28 @@ func (u *upgrade) enforceVersionSkewPolicy() error {
 	u.Printf("[upgrade/versions] Cluster version: %s\n[upgrade/versions] kubeadm version: %s\n", now.Version(),
 		u.version.Version())
 	var mandatory, skippable []string
-	if u.target.Minor < u.version.Minor-1 {
+	if u.targetRelease.Minor < u.version.Minor-1 {
 		mandatory = append(mandatory, fmt.Sprintf("Specified version to upgrade to %q is equal to or lower than the minimum "+
 			"supported version %q. Please specify a higher version to upgrade to", to, now.Version()))
 	}
-	if u.target.Minor > now.Minor+1 {
+	if u.targetRelease.Minor > now.Minor+1 {
 		mandatory = append(mandatory, fmt.Sprintf("Specified version to upgrade to %q is too high; kubeadm can upgrade "+
 			"only 1 "+
 			"minor version at a time", to))
 	}
-	if u.target.Minor < now.Minor-1 {
+	if u.targetRelease.Minor < now.Minor-1 {
 		mandatory = append(mandatory, fmt.Sprintf("Specified version to downgrade to %q is too low; kubeadm can downgrade "+
 			"only 1 minor version at a time", to))
 	}
 	switch {
-	case u.target.Minor > u.version.Minor:
+	case u.targetRelease.Minor > u.version.Minor:
 		mandatory = append(mandatory, fmt.Sprintf("Specified version to upgrade to %q is at least one minor release higher "+
-			"than the kubeadm minor release (%d > %d). Such an upgrade is not supported", to, u.target.Minor, u.version.Minor))
-	case u.target.Minor == u.version.Minor && u.target.Patch > u.version.Patch:
+			"than the kubeadm minor release (%d > %d). Such an upgrade is not supported", to, u.targetRelease.Minor, u.version.Minor))
+	case u.targetRelease.Minor == u.version.Minor && u.targetRelease.Patch > u.version.Patch:
 		skippable = append(skippable, fmt.Sprintf("Specified version to upgrade to %q is higher than the kubeadm version "+
 			"%q. "+
 			"Upgrade kubeadm first using the tool you used to install kubeadm", to, u.version.Version()))
-	case u.target.Minor < u.version.Minor:
+	case u.targetRelease.Minor < u.version.Minor:
 		skippable = append(skippable, fmt.Sprintf("Kubeadm version %s can only be used to upgrade to Kubernetes version 1.%d",
 			u.version.Version(), u.version.Minor))
 	}
@@ -290,7 +290,7 @@ func (u *upgrade) enforceVersionSkewPolicy() error {
 	}
 	err = u.reportPolicyViolations(mandatory, skippable)
 	if err != nil {
-		u.advice = advice.ForRefusedKubeadmUpgrade(u.Env.Machine, now, u.version, u.target)
+		u.advice = advice.ForRefusedKubeadmUpgrade(u.Env.Machine, now, u.version, u.targetRelease)
 	}
 	return err
 }
@@ -327,7 +327,7 @@ func (u *upgrade) tooOldKubelets() []string {
 	for _, n := range nodes {
 		version := n.Status.NodeInfo.KubeletVersion
 		r, err := api.ParseRelease(version)
-		if err == nil && u.target.Minor > r.Minor+u.version.KubeadmKubeletSkew && !slices.Contains(old, version) {
+		if err == nil && u.targetRelease.Minor > r.Minor+u.version.MaxPreflightKubeletSkew && !slices.Contains(old, version) {
 			old = append(old, version)
 		}
 	}
@@ -343,9 +343,9 @@ func (u *upgrade) postUpgrade() error {
 		return err
 	}
 	u.logStoringConfig()
-	cluster.KubernetesVersion = u.target.Version()
+	cluster.KubernetesVersion = u.targetRelease.Version()
 	cluster.SetDefaults(u.version)
-	if err := u.uploadConfiguration(u.nodeForPhases(cluster, u.target)); err != nil {
+	if err := u.uploadConfiguration(u.nodeForPhases(cluster, u.targetRelease)); err != nil {
 		return err
 	}
 	if !old {

@@ -59,7 +59,7 @@ func runApply(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		if err := printer.PrintObj(k.objectOrList(a.applied, len(a.applied) == 1), k.Stdout); err != nil {
+		if err := printer.PrintObj(k.singleObjectOrList(a.applied, len(a.applied) == 1), k.Stdout); err != nil {
 			return err
 		}
 	}

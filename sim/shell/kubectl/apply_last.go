@@ -140,7 +140,7 @@ func runEditLastApplied(k *kubectl, args []string) error {
 	}
 	shown := applied[0].(*unstructured.Unstructured).Object
 	if len(applied) > 1 {
-		shown = k.objectOrList(applied, false).(*unstructured.UnstructuredList).UnstructuredContent()
+		shown = k.singleObjectOrList(applied, false).(*unstructured.UnstructuredList).UnstructuredContent()
 	}
 	return k.editObjects(editLastAppliedHeader, shown, k.saveLastApplied)
 }

@@ -42,7 +42,7 @@ func (k *kubectl) attach(pod *corev1.Pod, container, then string) error {
 	if err != nil {
 		return err
 	}
-	if k.interactive() && runsInteractiveShell(pod, container) && k.enterContainer(pod, container, then) {
+	if k.opensInteractiveSession() && runsInteractiveShell(pod, container) && k.enterContainer(pod, container, then) {
 		if !k.boolFlag("quiet") {
 			k.Failf(0, "If you don't see a command prompt, try pressing enter.")
 		}
@@ -64,9 +64,9 @@ func (k *kubectl) attach(pod *corev1.Pod, container, then string) error {
 	return shown.follow(&closeDetectingWriter{}, k.proc.Now().Add(kubeletWriteTimeout))
 }
 
-// interactive reports whether subsequent commands are typed into the container. In a script this requires -t and lasts
+// opensInteractiveSession reports whether subsequent commands are typed into the container. In a script this requires -t and lasts
 // until exit, as with ssh.
-func (k *kubectl) interactive() bool {
+func (k *kubectl) opensInteractiveSession() bool {
 	return k.boolFlag("stdin") && k.Stdin.IsTerminal() && (k.Stdin != nil || k.boolFlag("tty"))
 }
 
@@ -111,10 +111,10 @@ func (k *kubectl) enterContainer(pod *corev1.Pod, container, then string) bool {
 	if run == nil {
 		return false
 	}
-	k.NestedLogin = &program.Login{Env: run.Environment(), FindProgram: run.FindProgram, FollowUpCommand: then,
+	k.OpenedNestedShell = &program.NestedShell{Env: run.Environment(), FindProgram: run.FindProgram, CommandAfterExit: then,
 		IsAlive: func() bool { return run.State == containerd.ContainerRunning }}
 	if then != "" { // on exit, send EOF to the container's own shell
-		k.NestedLogin.OnExit = func() { run.WriteAndCloseStdin("") }
+		k.OpenedNestedShell.OnExit = func() { run.WriteAndCloseStdin("") }
 	}
 	return true
 }

@@ -32,7 +32,7 @@ func runAutoscale(k *kubectl, args []string) error {
 	case most < least:
 		return fmt.Errorf("--max=MAXPODS must be larger or equal to --min=MINPODS, max: %d, min: %d", most, least)
 	}
-	metrics, err := k.metricsFromFlags()
+	metrics, err := k.autoscalerMetricsFromFlags()
 	if err != nil {
 		return err
 	}
@@ -72,8 +72,8 @@ func runAutoscale(k *kubectl, args []string) error {
 	return err
 }
 
-// metricsFromFlags builds the autoscaler's metrics from --cpu-percent, --cpu and --memory.
-func (k *kubectl) metricsFromFlags() ([]autoscalingv2.MetricSpec, error) {
+// autoscalerMetricsFromFlags builds the autoscaler's metrics from --cpu-percent, --cpu and --memory.
+func (k *kubectl) autoscalerMetricsFromFlags() ([]autoscalingv2.MetricSpec, error) {
 	percent, _ := k.flags.GetInt32("cpu-percent") // cannot fail: the command defines this flag
 	cpu := k.stringFlag("cpu")
 	if percent > 0 && cpu != "" {
@@ -90,7 +90,7 @@ func (k *kubectl) metricsFromFlags() ([]autoscalingv2.MetricSpec, error) {
 		if wanted.text == "" {
 			continue
 		}
-		target, err := metricTarget(wanted.name, strings.TrimSpace(wanted.text), wanted.unit)
+		target, err := parseMetricTarget(wanted.name, strings.TrimSpace(wanted.text), wanted.unit)
 		if err != nil {
 			return nil, err
 		}
@@ -100,8 +100,8 @@ func (k *kubectl) metricsFromFlags() ([]autoscalingv2.MetricSpec, error) {
 	return metrics, nil
 }
 
-// metricTarget parses a percentage such as 80%, a quantity such as 500m, or a bare number in the given default unit.
-func metricTarget(name corev1.ResourceName, text, unit string) (autoscalingv2.MetricTarget, error) {
+// parseMetricTarget parses a percentage such as 80%, a quantity such as 500m, or a bare number in the given default unit.
+func parseMetricTarget(name corev1.ResourceName, text, unit string) (autoscalingv2.MetricTarget, error) {
 	if number, isPercent := strings.CutSuffix(text, "%"); isPercent {
 		percent, err := strconv.ParseInt(number, 10, 32)
 		if err != nil || percent < 0 {

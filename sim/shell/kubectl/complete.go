@@ -108,9 +108,9 @@ func CompleteCommandLine(cluster admin.Cluster, before []string, prefix string) 
 	}
 	switch {
 	case isNamed:
-		return withoutTypedWords(objectNames(cluster, resourceByName(kind), namespace), args)
+		return withoutAlreadyTypedWords(objectNames(cluster, resourceByName(kind), namespace), args)
 	case len(args) > 0:
-		return withoutTypedWords(objectNames(cluster, resourceByName(args[0]), namespace), args[1:])
+		return withoutAlreadyTypedWords(objectNames(cluster, resourceByName(args[0]), namespace), args[1:])
 	case kind != "":
 		return strings.Fields(kind)
 	}
@@ -122,7 +122,7 @@ func CompleteCommandLine(cluster admin.Cluster, before []string, prefix string) 
 	return kinds
 }
 
-func withoutTypedWords(words, taken []string) []string {
+func withoutAlreadyTypedWords(words, taken []string) []string {
 	return slices.DeleteFunc(words, func(w string) bool { return slices.Contains(taken, w) })
 }
 

@@ -151,10 +151,10 @@ func (k *kubectl) setConfigFileFromFlag(fields map[string]any, flag string) erro
 	delete(fields, flag)
 	delete(fields, flag+"-data")
 	if !k.boolFlag("embed-certs") {
-		fields[flag] = k.Env.Path(path)
+		fields[flag] = k.Env.PathOnMachine(path)
 		return nil
 	}
-	data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(path))
+	data, err := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(path))
 	if err != nil {
 		return fmt.Errorf("could not stat %s file %s: stat %s: no such file or directory", flag, path, path)
 	}

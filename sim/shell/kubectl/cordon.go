@@ -40,7 +40,7 @@ func (k *kubectl) cordonOptions(verb string, args []string) (dryRun, error) {
 func (k *kubectl) selectNodes(names []string) ([]*corev1.Node, error) {
 	var nodes []*corev1.Node
 	if len(names) == 0 {
-		byLabel, _, err := k.selectors()
+		byLabel, _, err := k.parseSelectorFlags()
 		if err != nil {
 			return nil, err
 		}

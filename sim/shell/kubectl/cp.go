@@ -74,7 +74,7 @@ func (k *kubectl) startTar(at fileSpec) (*program.Environment, error) {
 }
 
 func pathExists(env *program.Environment, name string) bool {
-	return env.Machine.Disk().Exists(env.Path(name)) || env.IsDir(env.Path(name))
+	return env.Machine.Disk().Exists(env.PathOnMachine(name)) || env.IsDir(env.PathOnMachine(name))
 }
 
 func (k *kubectl) copyToPod(from string, to fileSpec) error {
@@ -86,11 +86,11 @@ func (k *kubectl) copyToPod(from string, to fileSpec) error {
 		return err
 	}
 	target := path.Clean(to.path)
-	if there.IsDir(there.Path(target)) {
+	if there.IsDir(there.PathOnMachine(target)) {
 		target = path.Join(target, path.Base(from))
 	}
 	gnu, busybox := "", ""
-	if dir := path.Dir(target); !there.IsDir(there.Path(dir)) {
+	if dir := path.Dir(target); !there.IsDir(there.PathOnMachine(dir)) {
 		gnu = dir + ": Cannot open: No such file or directory\ntar: Error is not recoverable: exiting now"
 		busybox = "can't change directory to '" + dir + "': No such file or directory"
 	} else if copyTree(k.Env, from, there, target) != nil {
@@ -98,7 +98,7 @@ func (k *kubectl) copyToPod(from string, to fileSpec) error {
 	}
 	switch {
 	case gnu == "":
-	case there.BusyBox:
+	case there.UsesBusyBox:
 		k.exitStatus = k.Failf(1, "tar: %s", busybox)
 	default:
 		k.exitStatus = k.Failf(2, "tar: %s", gnu)
@@ -116,19 +116,19 @@ func (k *kubectl) copyFromPod(from fileSpec, to string) error {
 	}
 	absolute, found := path.IsAbs(from.path), pathExists(there, from.path)
 	switch {
-	case there.BusyBox && !found:
+	case there.UsesBusyBox && !found:
 		k.Printf("tar: %s: No such file or directory\ntar: error exit delayed from previous errors\n", from.path)
-	case there.BusyBox && absolute:
+	case there.UsesBusyBox && absolute:
 		k.Printf("tar: removing leading '/' from member names\n")
 	case absolute:
 		k.Printf("tar: Removing leading `/' from member names\n")
 	}
 	switch {
-	case !found && !there.BusyBox:
+	case !found && !there.UsesBusyBox:
 		k.Printf("tar: %s: Cannot stat: No such file or directory\n"+
 			"tar: Exiting with failure status due to previous errors\n", from.path)
 	case !found:
-	case !there.IsDir(there.Path(from.path)) && k.Env.IsDir(k.Env.Path(to)):
+	case !there.IsDir(there.PathOnMachine(from.path)) && k.Env.IsDir(k.Env.PathOnMachine(to)):
 		return fmt.Errorf("open %s: is a directory", path.Clean(to))
 	default:
 		if err := copyTree(there, from.path, k.Env, to); err != nil {
@@ -141,15 +141,15 @@ func (k *kubectl) copyFromPod(from fileSpec, to string) error {
 // copyTree copies a file or a directory tree. It returns hardware.ErrNoSpace if the disk is full.
 func copyTree(source *program.Environment, from string, target *program.Environment, to string) error {
 	in, out := source.Machine.Disk(), target.Machine.Disk()
-	if content, err := in.Read(source.Path(from)); err == nil {
-		if err := out.Write(target.Path(to), content); err != nil {
+	if content, err := in.Read(source.PathOnMachine(from)); err == nil {
+		if err := out.Write(target.PathOnMachine(to), content); err != nil {
 			return err
 		}
-		out.SetExecutable(target.Path(to), in.IsExecutable(source.Path(from)))
+		out.SetExecutable(target.PathOnMachine(to), in.IsExecutable(source.PathOnMachine(from)))
 		return nil
 	}
-	entries := in.DirEntries(source.Path(from))
-	out.MakeDir(target.Path(to))
+	entries := in.DirEntries(source.PathOnMachine(from))
+	out.MakeDir(target.PathOnMachine(to))
 	for _, name := range entries {
 		if err := copyTree(source, path.Join(from, name), target, path.Join(to, name)); err != nil {
 			return err

@@ -160,7 +160,7 @@ func (k *kubectl) postRaw(path string) error {
 	if files[0] == "-" {
 		text = k.Stdin.ReadAll(k.proc)
 	} else {
-		data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(files[0]))
+		data, err := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(files[0]))
 		if err != nil {
 			return fmt.Errorf("the path %q cannot be accessed: %w", files[0], err)
 		}

@@ -95,7 +95,7 @@ func newTLSSecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 	s := &corev1.Secret{Type: corev1.SecretTypeTLS, Data: map[string][]byte{}}
 	for _, pair := range [...][2]string{{corev1.TLSCertKey, "cert"}, {corev1.TLSPrivateKeyKey, "key"}} {
 		key, flag := pair[0], pair[1]
-		data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(k.stringFlag(flag)))
+		data, err := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(k.stringFlag(flag)))
 		if err != nil {
 			return nil, fmt.Errorf("Cannot read file %v, open %v: no such file or directory", k.stringFlag(flag), k.stringFlag(flag))
 		}
@@ -164,7 +164,7 @@ func (k *kubectl) addFromFile(source string, add func(string, []byte) error) err
 	case strings.Contains(file, "="):
 		return errors.New("key names or file paths cannot contain '='")
 	}
-	disk, at := k.Env.Machine.Disk(), k.Env.Path(file)
+	disk, at := k.Env.Machine.Disk(), k.Env.PathOnMachine(file)
 	if disk.IsDir(at) {
 		if named {
 			return errors.New("cannot give a key name for a directory path")
@@ -189,7 +189,7 @@ func (k *kubectl) addFromFile(source string, add func(string, []byte) error) err
 
 // addFromEnvFile adds the KEY=VALUE lines of a file. A bare KEY takes its value from the environment.
 func (k *kubectl) addFromEnvFile(file string, add func(string, []byte) error) error {
-	data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(file))
+	data, err := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(file))
 	if err != nil {
 		return fmt.Errorf("error reading %s: no such file or directory", file)
 	}

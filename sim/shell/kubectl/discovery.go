@@ -42,12 +42,12 @@ func (k *kubectl) discoveryCatalog() (*discovery.Catalog, error) {
 		}
 	}
 	builtin := discovery.BuiltinCatalog(k.serverRelease())
-	services, err := k.aggregatedServices(builtin.WithExtensions(custom, nil))
-	return builtin.WithExtensions(custom, services), err
+	services, err := k.aggregatedAPIServices(builtin.WithAPIExtensions(custom, nil))
+	return builtin.WithAPIExtensions(custom, services), err
 }
 
-// aggregatedServices returns the versions that the server lists but known lacks, which are those served by APIServices.
-func (k *kubectl) aggregatedServices(known *discovery.Catalog) (services []discovery.APIService, err error) {
+// aggregatedAPIServices returns the versions that the server lists but known lacks, which are those served by APIServices.
+func (k *kubectl) aggregatedAPIServices(known *discovery.Catalog) (services []discovery.APIService, err error) {
 	resp, err := k.sendRequest(&api.Request{Verb: api.Get, Path: "/apis"})
 	if err != nil {
 		return nil, err

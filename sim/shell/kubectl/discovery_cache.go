@@ -18,7 +18,7 @@ import (
 const (
 	discoveryTries = 5
 	// Discovery failures are logged since v1.26, and as "Unhandled Error" since v1.31.
-	firstMinorLoggingDiscovery, firstMinorWithUnhandledError = 26, 31
+	firstMinorLoggingDiscoveryErrors, firstMinorLoggingUnhandledError = 26, 31
 )
 
 // discoveryCacheFile returns the path of the discovery cache file for the current server.
@@ -31,7 +31,7 @@ func (k *kubectl) discoveryCacheFile() string {
 	if dir == "" {
 		dir = program.HomeDir + "/.kube/cache"
 	}
-	return k.Env.Path(dir) + "/discovery/" + strings.ReplaceAll(host, ":", "_") + "/servergroups.json"
+	return k.Env.PathOnMachine(dir) + "/discovery/" + strings.ReplaceAll(host, ":", "_") + "/servergroups.json"
 }
 
 // simulateDiscovery simulates discovery after the first request: it writes the cache, or logs the failures if the server
@@ -46,10 +46,10 @@ func (k *kubectl) simulateDiscovery(err error) {
 	case known:
 	case err == nil:
 		k.writeDiscoveryCache(k.serverRelease())
-	case errors.Is(err, hardware.ErrRefused) && k.clientMinor() >= firstMinorLoggingDiscovery:
+	case errors.Is(err, hardware.ErrRefused) && k.clientMinor() >= firstMinorLoggingDiscoveryErrors:
 		_, why, _ := strings.Cut(err.Error(), "\": ")
 		message := "couldn't get current server API group list: Get \"" + k.server + "/api?timeout=32s\": " + why
-		if k.clientMinor() >= firstMinorWithUnhandledError {
+		if k.clientMinor() >= firstMinorLoggingUnhandledError {
 			message = "\"Unhandled Error\" err=\"" + strings.ReplaceAll(message, "\"", "\\\"") + "\""
 		}
 		for range discoveryTries {
@@ -72,8 +72,8 @@ func (k *kubectl) writeDiscoveryCache(release *api.Release) {
 	_ = k.Env.Machine.Disk().WriteFile(k.discoveryCacheFile(), append(mustMarshal(list), '\n'))
 }
 
-// cachedServerRelease returns the server release in the discovery cache, or nil if there is no cache.
-func (k *kubectl) cachedServerRelease() *api.Release {
+// releaseFromDiscoveryCache returns the server release in the discovery cache, or nil if there is no cache.
+func (k *kubectl) releaseFromDiscoveryCache() *api.Release {
 	text, err := k.Env.Machine.Disk().ReadFile(k.discoveryCacheFile())
 	var list groupList
 	if err != nil || json.Unmarshal(text, &list) != nil {
@@ -89,8 +89,8 @@ func (k *kubectl) cachedServerRelease() *api.Release {
 // setServerRelease records the release of the responding server, and updates the cache if the minor version has
 // changed.
 func (k *kubectl) setServerRelease(release *api.Release) {
-	if before := k.cachedServerRelease(); before != nil && before.Minor != release.Minor {
+	if before := k.releaseFromDiscoveryCache(); before != nil && before.Minor != release.Minor {
 		k.writeDiscoveryCache(release)
 	}
-	k.knownServerRelease = release
+	k.memoizedServerRelease = release
 }

@@ -25,15 +25,15 @@ import (
 
 // manifestDocument is one object from a manifest, in both raw and decoded form.
 type manifestDocument struct {
-	file                 string
-	mapping              *api.KindMapping
-	raw                  map[string]any
-	object               api.Object
-	desiredJSON          []byte   // the desired state as JSON, normally including the last-applied annotation
-	err                  error    // the error that the server would return for this object, if any
-	unknownFieldMessages []string // the server's messages about unknown fields
-	noEffectNotes        []string // notes about parts of the object that have no effect in the simulation
-	droppedFieldWarnings []string // warnings about fields that ksim drops
+	file                  string
+	mapping               *api.KindMapping
+	raw                   map[string]any
+	object                api.Object
+	desiredJSON           []byte   // the desired state as JSON, normally including the last-applied annotation
+	err                   error    // the error that the server would return for this object, if any
+	unknownFieldMessages  []string // the server's messages about unknown fields
+	unsimulatedFieldNotes []string // notes about parts of the object that have no effect in the simulation
+	droppedFieldWarnings  []string // warnings about fields that ksim drops
 }
 
 // inputFiles expands the -f arguments to a list of inputs: files, URLs, the files with a known extension in a directory, and
@@ -46,7 +46,7 @@ func (k *kubectl) inputFiles() ([]string, error) {
 	named, _ := k.flags.GetStringSlice("filename") // cannot fail: the command defines this flag
 	var files []string
 	for _, name := range named {
-		at := k.Env.Path(name)
+		at := k.Env.PathOnMachine(name)
 		switch {
 		case strings.HasPrefix(name, "http://"), strings.HasPrefix(name, "https://"):
 			if _, known := internet.Manifest(name); !known {
@@ -94,13 +94,13 @@ func (k *kubectl) readManifestDocuments() ([]manifestDocument, []error) {
 		} else if data, known := internet.Manifest(name); known {
 			text, shown = string(data), name
 		} else {
-			data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(name))
+			data, err := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(name))
 			if err != nil {
 				return nil, []error{fmt.Errorf("the path %q cannot be accessed: %w", name, err)}
 			}
 			text, shown = string(data), name
 		}
-		found, streamErrs := k.readStream(shown, text)
+		found, streamErrs := k.readDocumentStream(shown, text)
 		list, problems = append(list, found...), append(problems, streamErrs...)
 	}
 	list = slices.DeleteFunc(list, func(d manifestDocument) bool {
@@ -138,9 +138,9 @@ func (k *kubectl) checkNamespace(d *manifestDocument) error {
 		"'--namespace=%s' to perform this operation.", own, k.namespace, own)
 }
 
-// readStream reads the YAML or JSON documents in text, stopping at the first that is not an object (StreamVisitor in
+// readDocumentStream reads the YAML or JSON documents in text, stopping at the first that is not an object (StreamVisitor in
 // cli-runtime).
-func (k *kubectl) readStream(file, text string) (list []manifestDocument, problems []error) {
+func (k *kubectl) readDocumentStream(file, text string) (list []manifestDocument, problems []error) {
 	text = strings.TrimPrefix(text, "\ufeff") // strip a byte order mark
 	decoder := utilyaml.NewYAMLOrJSONDecoder(strings.NewReader(text), 4096)
 	for {
@@ -219,7 +219,7 @@ func (k *kubectl) readDocument(file, text string) ([]manifestDocument, error) {
 		return nil, k.checkTypeMeta(file, mustMarshal(d.raw))
 	}
 	if _, list := d.raw["items"].([]any); list {
-		return k.readItems(file, d.raw)
+		return k.readListItems(file, d.raw)
 	}
 	mapping, err := k.restMapping(schema.FromAPIVersionAndKind(apiVersion, kind))
 	if err != nil {
@@ -279,7 +279,7 @@ func (d *manifestDocument) decode() {
 	for i := range read.IneffectiveFields {
 		if read.IneffectiveFields[i].Kind == fields.KindUnknownField {
 			unknownFields = append(unknownFields, fmt.Sprintf("unknown field %q", read.IneffectiveFields[i].Path))
-		} else if read.IneffectiveFields[i].Kind == fields.KindNewerThanTypes {
+		} else if read.IneffectiveFields[i].Kind == fields.KindMissingFromGoTypes {
 			d.droppedFieldWarnings = append(d.droppedFieldWarnings, read.IneffectiveFields[i].String())
 		}
 	}
@@ -287,11 +287,11 @@ func (d *manifestDocument) decode() {
 	if unknownFields != nil {
 		d.err = d.badRequest("strict decoding error: " + strings.Join(unknownFields, ", "))
 	}
-	d.noEffectNotes = noEffectNotesOf(d.mapping, read)
+	d.unsimulatedFieldNotes = unsimulatedFieldNotesOf(d.mapping, read)
 }
 
-// noEffectNotesOf returns notes about the parts of an object that have no effect in the simulation.
-func noEffectNotesOf(m *api.KindMapping, read *api.DecodeResult) []string {
+// unsimulatedFieldNotesOf returns notes about the parts of an object that have no effect in the simulation.
+func unsimulatedFieldNotesOf(m *api.KindMapping, read *api.DecodeResult) []string {
 	var notes []string
 	if why := m.Resource.UnmodeledBehavior(); why != "" {
 		notes = append(notes, m.GVK.Kind+" is stored and listed: "+why)
@@ -304,7 +304,7 @@ func noEffectNotesOf(m *api.KindMapping, read *api.DecodeResult) []string {
 	return notes
 }
 
-func (k *kubectl) readItems(file string, list map[string]any) ([]manifestDocument, error) {
+func (k *kubectl) readListItems(file string, list map[string]any) ([]manifestDocument, error) {
 	items, _ := list["items"].([]any)
 	var all []manifestDocument
 	for _, item := range items {
@@ -377,7 +377,7 @@ func (k *kubectl) reportUnmodeledFields(d *manifestDocument) {
 	for _, message := range d.droppedFieldWarnings {
 		fmt.Fprintln(k.Stderr, "Warning: "+message)
 	}
-	for _, message := range d.noEffectNotes {
+	for _, message := range d.unsimulatedFieldNotes {
 		k.process.Scope().Emit(sim.Event{Level: sim.LevelDetail, Machine: k.Env.Machine.Name, Component: "kubectl",
 			Reason: "NotModelled", Message: message,
 			Object: api.TraceNameForResource(d.mapping.Resource, d.object.GetNamespace(), d.object.GetName())})

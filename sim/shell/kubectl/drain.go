@@ -24,19 +24,19 @@ import (
 type drainer struct {
 	*kubectl
 	*api.Release
-	dryRunMode         dryRun
-	deleteLocalData    bool
-	podSelector        labels.Selector
-	gracePeriodSeconds *int64        // the grace period in seconds; nil means each pod's default
-	timeout            time.Duration // the value of --timeout; 0 means none
-	skipWaitTimeout    time.Duration // the value of --skip-wait-for-delete-timeout; 0 means never skip
-	lastPodOperation   *string       // "evicted" or "deleted", whichever was last printed for a pod; initially ""
-	missingFlags       []string      // the flags whose absence made drain refuse a pod
+	dryRunMode             dryRun
+	deleteLocalData        bool
+	podSelector            labels.Selector
+	gracePeriodSeconds     *int64        // the grace period in seconds; nil means each pod's default
+	timeout                time.Duration // the value of --timeout; 0 means none
+	skipWaitTimeout        time.Duration // the value of --skip-wait-for-delete-timeout; 0 means never skip
+	lastPrintedRemovalVerb *string       // "evicted" or "deleted", whichever was last printed for a pod; initially ""
+	missingFlags           []string      // the flags whose absence made drain refuse a pod
 }
 
 func runDrain(k *kubectl, args []string) error {
 	d := &drainer{kubectl: k, Release: k.clientRelease(), podSelector: labels.Everything(),
-		lastPodOperation: new(string)}
+		lastPrintedRemovalVerb: new(string)}
 	d.readFlags()
 	var err error
 	if d.dryRunMode, err = k.cordonOptions("drain", args); err != nil {
@@ -74,7 +74,7 @@ func (d *drainer) missingFlagAdvice() program.Advice {
 	}
 	return program.Advice{
 		Reason:  "drain needs your consent to " + strings.Join(effects, ", and to "),
-		Command: program.CommandLine(slices.Concat(d.Args, d.missingFlags)),
+		Command: program.QuoteCommandLine(slices.Concat(d.Args, d.missingFlags)),
 	}
 }
 
@@ -100,8 +100,8 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 		if err == nil {
 			done := "drained"
 			// up to v1.22, kubectl reuses the pod printer and so repeats its last operation
-			if d.Minor <= 22 && *d.lastPodOperation != "" {
-				done = *d.lastPodOperation
+			if d.Minor <= 22 && *d.lastPrintedRemovalVerb != "" {
+				done = *d.lastPrintedRemovalVerb
 			}
 			d.Printf("node/%s %s%s\n", node.Name, done, d.dryRunMode.messageSuffix())
 			continue

@@ -14,11 +14,11 @@ import (
 
 // podDrainVerdict is the drain filters' decision about one pod.
 type podDrainVerdict struct {
-	pod      *corev1.Pod
-	name     string // the pod's name as shown in messages
-	remove   bool
-	refusal  string // if not empty, the reason that blocks draining the whole node
-	warnings []string
+	pod            *corev1.Pod
+	podDisplayName string // the pod's name as shown in messages
+	remove         bool
+	refusal        string // if not empty, the reason that blocks draining the whole node
+	warnings       []string
 }
 
 func (j *podDrainVerdict) refuse(why string) { j.remove, j.refusal = false, why }
@@ -61,7 +61,7 @@ func (list podDrainVerdicts) groupByMessage(messagesOf func(*podDrainVerdict) []
 			if !slices.Contains(texts, text) {
 				texts = append(texts, text)
 			}
-			pods[text] = append(pods[text], list[i].name)
+			pods[text] = append(pods[text], list[i].podDisplayName)
 		}
 	}
 	for i, text := range texts {
@@ -73,9 +73,9 @@ func (list podDrainVerdicts) groupByMessage(messagesOf func(*podDrainVerdict) []
 // applyFilters runs the drain filters in order until one keeps the pod. Since v1.14, only the last filter's warning is
 // retained.
 func (d *drainer) applyFilters(pod *corev1.Pod) podDrainVerdict {
-	j := podDrainVerdict{pod: pod, name: pod.Namespace + "/" + pod.Name, remove: true}
+	j := podDrainVerdict{pod: pod, podDisplayName: pod.Namespace + "/" + pod.Name, remove: true}
 	if d.Minor < 14 {
-		j.name = pod.Name
+		j.podDisplayName = pod.Name
 	}
 	filters := [...]func(*corev1.Pod, *podDrainVerdict){d.skipDeletedFilter, d.daemonSetFilter, mirrorPodFilter, d.localStorageFilter, d.unreplicatedFilter}
 	for _, filter := range filters {

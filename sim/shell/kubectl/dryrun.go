@@ -36,13 +36,13 @@ func (k *kubectl) dryRun() (dryRun, error) {
 	case old:
 		return dryRunNone, usageErrorf("invalid argument %q for \"--dry-run\" flag: %v", value, err)
 	case value == dryRunBareFlagValue:
-		k.warnLog(719, "--dry-run is deprecated and can be replaced with --dry-run=client.")
+		k.klogWarning(719, "--dry-run is deprecated and can be replaced with --dry-run=client.")
 		return dryRunClient, nil
 	case err == nil && yes:
-		k.warnLog(733, "--dry-run="+value+" is deprecated (boolean value) and can be replaced with --dry-run=client.")
+		k.klogWarning(733, "--dry-run="+value+" is deprecated (boolean value) and can be replaced with --dry-run=client.")
 		return dryRunClient, nil
 	case err == nil:
-		k.warnLog(736, "--dry-run="+value+" is deprecated (boolean value) and can be replaced with --dry-run=none.")
+		k.klogWarning(736, "--dry-run="+value+" is deprecated (boolean value) and can be replaced with --dry-run=none.")
 		return dryRunNone, nil
 	}
 	switch value {
@@ -56,8 +56,8 @@ func (k *kubectl) dryRun() (dryRun, error) {
 	return dryRunNone, usageErrorf("Invalid dry-run value (%v). Must be \"none\", \"server\", or \"client\".", value)
 }
 
-// warnLog logs a warning in klog format, attributed to the given line of helpers.go.
-func (k *kubectl) warnLog(line int, message string) {
+// klogWarning logs a warning in klog format, attributed to the given line of helpers.go.
+func (k *kubectl) klogWarning(line int, message string) {
 	k.klog("W", fmt.Sprintf("helpers.go:%d", line), message)
 }
 

@@ -34,7 +34,7 @@ func runEdit(k *kubectl, args []string) error {
 		at.object.SetManagedFields(nil)
 		objects[i] = at.object
 	}
-	shown := k.objectOrList(objects, len(found) == 1).(interface{ UnstructuredContent() map[string]any }).UnstructuredContent()
+	shown := k.singleObjectOrList(objects, len(found) == 1).(interface{ UnstructuredContent() map[string]any }).UnstructuredContent()
 	return k.editObjects(editHeader, shown, func(text string) error { return k.saveEdited(found, text) })
 }
 

@@ -62,7 +62,7 @@ func runEvents(k *kubectl, _ []string) error {
 		if err != nil {
 			return err
 		}
-		return printer.PrintObj(k.objectOrList(found, false), k.Stdout)
+		return printer.PrintObj(k.singleObjectOrList(found, false), k.Stdout)
 	}
 	w := output.NewTabWriter(k.Stdout)
 	defer w.Flush()

@@ -175,7 +175,7 @@ func (d *drainer) waitForPodsGone(pods []*corev1.Pod, deadline sim.Time, done, f
 			switch {
 			case api.IsNotFound(err), err == nil && now.UID != pod.UID:
 				d.Printf("pod/%s %s%s\n", pod.Name, done, d.dryRunMode.messageSuffix())
-				*d.lastPodOperation = done
+				*d.lastPrintedRemovalVerb = done
 			case err != nil:
 				if d.Minor >= 29 {
 					d.Printf("pod/%s %s%s\n", pod.Name, failed, d.dryRunMode.messageSuffix())

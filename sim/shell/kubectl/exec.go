@@ -38,7 +38,7 @@ func runExec(k *kubectl, args []string) error {
 		return err
 	}
 	options := url.Values{"command": command}
-	if k.interactive() && len(command) == 1 && isShell(command[0]) {
+	if k.opensInteractiveSession() && len(command) == 1 && isShell(command[0]) {
 		if _, err := k.callPodSubresource(pod, "exec", container, options); err != nil {
 			return err
 		}

@@ -136,7 +136,7 @@ func (k *kubectl) parseFlags(args []string) error {
 		return k.flags.Set(flag.Name, value)
 	})
 	if err == nil && k.hasFlag("record") {
-		k.recordedCommand = "kubectl " + program.JoinArgs(append([]string{k.verb}, k.flags.Args()...)) + given
+		k.changeCauseCommandLine = "kubectl " + program.JoinArgs(append([]string{k.verb}, k.flags.Args()...)) + given
 	}
 	return err
 }
@@ -155,7 +155,7 @@ func (k *kubectl) connect() error {
 	if err != nil {
 		return err
 	}
-	if err := k.loadIdentity(file, &at); err != nil {
+	if err := k.loadUserFromCert(file, &at); err != nil {
 		return err
 	}
 	as := k.applyInClusterConfig(&at)
@@ -200,21 +200,21 @@ func (k *kubectl) connect() error {
 	}
 	k.server, k.user = at.server, at.user
 	k.client = admin.ClusterOf(k.Env).Client(k.process, controlplane.ClientConfig{Server: at.server, User: at.user,
-		Groups: at.groups, Token: at.token, UserAgent: "kubectl/" + k.clientRelease().Version(), Authority: at.certificateAuthority, As: as,
-		Expires: controlplane.CertificateExpiry(at.certificate)})
+		Groups: at.groups, Token: at.token, UserAgent: "kubectl/" + k.clientRelease().Version(), TrustedCA: at.certificateAuthority, Impersonate: as,
+		CertExpiry: controlplane.CertificateExpiry(at.certificate)})
 	return nil
 }
 
-// loadIdentity sets the user name and groups from the client certificate, which may be in a file relative to the
+// loadUserFromCert sets the user name and groups from the client certificate, which may be in a file relative to the
 // kubeconfig.
-func (k *kubectl) loadIdentity(config *kubeconfig, at *resolvedContext) error {
+func (k *kubectl) loadUserFromCert(config *kubeconfig, at *resolvedContext) error {
 	if file := at.certificateFile; file != "" {
 		if !path.IsAbs(file) {
 			file = path.Join(path.Dir(config.path), file)
 		}
 		text, err := k.Env.Machine.Disk().ReadFile(file)
 		if err != nil {
-			return invalidConfig("unable to read client-cert %s for %s due to open %[1]s: no such file or directory", file,
+			return kubeconfigErrorf("unable to read client-cert %s for %s due to open %[1]s: no such file or directory", file,
 				at.user)
 		}
 		at.certificate = text

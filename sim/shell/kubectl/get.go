@@ -21,7 +21,7 @@ func (k *kubectl) outputFormat() *output.Format {
 	return &output.Format{Name: k.stringFlag("output"), Template: k.stringFlag("template"), KubectlMinorVersion: k.clientMinor(),
 		AllowMissingKeys: k.boolFlag("allow-missing-template-keys"), ShowManagedFields: k.boolFlag("show-managed-fields"),
 		ReadFile: func(path string) ([]byte, error) {
-			data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(path))
+			data, err := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(path))
 			if err != nil {
 				return nil, fmt.Errorf("open %s: no such file or directory", path)
 			}
@@ -52,7 +52,7 @@ func runGet(k *kubectl, args []string) error {
 	g.format.IsGetCommand, g.format.NoHeaders = true, k.boolFlag("no-headers")
 	labels, _ := k.flags.GetStringSlice("label-columns") // cannot fail: the command defines this flag
 	g.options = output.Table{NoHeaders: k.boolFlag("no-headers"), Wide: g.format.Name == "wide",
-		ShowLabels: k.boolFlag("show-labels"), Labels: labels}
+		ShowLabels: k.boolFlag("show-labels"), LabelColumns: labels}
 	if err := g.validate(args); err != nil {
 		return err
 	}
@@ -201,7 +201,7 @@ func sortByObjectOrder[T any](g *getter, objects []api.Object, list []T) ([]T, e
 	for i, obj := range objects {
 		contents[i] = g.toUnstructured(obj).Object
 	}
-	order, err := output.SortOrder(contents, g.sortBy)
+	order, err := output.IndexesSortedByField(contents, g.sortBy)
 	if err != nil {
 		return nil, err
 	}
@@ -233,14 +233,14 @@ func (g *getter) printObjects(found []fetchResult, problems []error) error {
 			return err
 		}
 	}
-	if err := printer.PrintObj(g.objectOrList(objects, g.singleObjectRequested), g.Stdout); err != nil {
+	if err := printer.PrintObj(g.singleObjectOrList(objects, g.singleObjectRequested), g.Stdout); err != nil {
 		problems = append(problems, err)
 	}
 	return utilerrors.NewAggregate(problems)
 }
 
-// objectOrList returns the only object if single is true, and otherwise a List of all objects.
-func (k *kubectl) objectOrList(objects []api.Object, single bool) runtime.Object {
+// singleObjectOrList returns the only object if single is true, and otherwise a List of all objects.
+func (k *kubectl) singleObjectOrList(objects []api.Object, single bool) runtime.Object {
 	if single && len(objects) == 1 {
 		return k.toUnstructured(objects[0])
 	}

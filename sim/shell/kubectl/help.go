@@ -77,7 +77,7 @@ func didYouMeanText(all usage.Commands, typed string) string {
 			continue
 		}
 		if verb := words[0]; editDistance(typed, verb) <= 2 || strings.HasPrefix(verb, strings.ToLower(typed)) ||
-			slices.Contains(suggestionTriggerWords(verb), strings.ToLower(typed)) {
+			slices.Contains(didYouMeanAliases(verb), strings.ToLower(typed)) {
 			text += "\n\t" + verb
 		}
 	}
@@ -87,8 +87,8 @@ func didYouMeanText(all usage.Commands, typed string) string {
 	return "\n\nDid you mean this?" + text
 }
 
-// suggestionTriggerWords returns the words for which a command is suggested (SuggestFor in pkg/cmd).
-func suggestionTriggerWords(verb string) []string {
+// didYouMeanAliases returns the words for which a command is suggested (SuggestFor in pkg/cmd).
+func didYouMeanAliases(verb string) []string {
 	return map[string][]string{"delete": {"rm"}, "get": {"list", "ps"}, "scale": {"resize"}}[verb]
 }
 

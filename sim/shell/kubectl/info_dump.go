@@ -116,7 +116,7 @@ func (d *clusterInfoDumper) writeOutput(file string, text []byte) error {
 		_, err := d.Stdout.Write(text)
 		return err
 	}
-	return d.Env.Machine.Disk().WriteFile(d.Env.Path(path.Join(d.directory, file)), text)
+	return d.Env.Machine.Disk().WriteFile(d.Env.PathOnMachine(path.Join(d.directory, file)), text)
 }
 
 // dumpNamespace writes the objects in a namespace and the logs of its containers.

@@ -54,14 +54,14 @@ func (k *kubectl) readConfig() (*kubeconfig, error) {
 	if path := k.stringFlag("kubeconfig"); path != "" {
 		return k.readConfigFile(path, true)
 	}
-	names := strings.FieldsFunc(k.Env.Lookup("KUBECONFIG"), func(r rune) bool { return r == ':' })
+	names := strings.FieldsFunc(k.Env.VarValue("KUBECONFIG"), func(r rune) bool { return r == ':' })
 	switch len(names) {
 	case 0:
 		return k.readConfigFile(program.HomeDir+"/.kube/config", false)
 	case 1:
 		return k.readConfigFile(names[0], false)
 	}
-	merged := &kubeconfig{path: k.Env.Path(names[len(names)-1])}
+	merged := &kubeconfig{path: k.Env.PathOnMachine(names[len(names)-1])}
 	for _, name := range names {
 		part, err := k.readConfigFile(name, false)
 		if err != nil {
@@ -76,7 +76,7 @@ func (k *kubectl) readConfig() (*kubeconfig, error) {
 
 // readConfigFile loads one kubeconfig file. A missing file is an error only if must is true.
 func (k *kubectl) readConfigFile(path string, must bool) (*kubeconfig, error) {
-	config := &kubeconfig{path: k.Env.Path(path)}
+	config := &kubeconfig{path: k.Env.PathOnMachine(path)}
 	if config.path == "/dev/null" {
 		return config, nil
 	}
@@ -147,8 +147,8 @@ type resolvedContext struct {
 	certificate []byte // the client certificate in PEM; nil stands for the cluster's original one
 }
 
-// invalidConfig returns an "Error in configuration" error for a kubeconfig.
-func invalidConfig(format string, args ...any) error {
+// kubeconfigErrorf returns an "Error in configuration" error for a kubeconfig.
+func kubeconfigErrorf(format string, args ...any) error {
 	return &exitError{1, "Error in configuration: " + fmt.Sprintf(format, args...)}
 }
 
@@ -162,7 +162,7 @@ func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, er
 	if name != "" {
 		found := c.context(name)
 		if found == nil {
-			return at, invalidConfig("context was not found for specified context: %s", name)
+			return at, kubeconfigErrorf("context was not found for specified context: %s", name)
 		}
 		if found.Context.Namespace != "" {
 			at.namespace = found.Context.Namespace
@@ -199,7 +199,7 @@ func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, er
 		}
 	}
 	if cluster != "" {
-		return at, invalidConfig("no server found for cluster %q", cluster)
+		return at, kubeconfigErrorf("no server found for cluster %q", cluster)
 	}
 	return at, c.checkUser(named)
 }
@@ -209,10 +209,10 @@ func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, er
 // does not apply. Simulated pod tokens are unsigned, so the token's subject is trusted.
 func (k *kubectl) applyInClusterConfig(at *resolvedContext) *api.Impersonation {
 	read := func(name string) string {
-		text, _ := k.Env.Machine.Disk().ReadFile(k.Env.Path("/var/run/secrets/kubernetes.io/serviceaccount/" + name))
+		text, _ := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine("/var/run/secrets/kubernetes.io/serviceaccount/" + name))
 		return string(text) // empty if the pod does not mount its token
 	}
-	host := k.Env.Lookup("KUBERNETES_SERVICE_HOST")
+	host := k.Env.VarValue("KUBERNETES_SERVICE_HOST")
 	if at.server != "" || host == "" || k.stringFlag("server") != "" {
 		return nil
 	}
@@ -224,9 +224,9 @@ func (k *kubectl) applyInClusterConfig(at *resolvedContext) *api.Impersonation {
 	if text, err := base64.RawURLEncoding.DecodeString(body); err != nil || json.Unmarshal(text, &claims) != nil {
 		return nil
 	}
-	at.server, at.user = "https://"+host+":"+k.Env.Lookup("KUBERNETES_SERVICE_PORT"), claims.Subject
+	at.server, at.user = "https://"+host+":"+k.Env.VarValue("KUBERNETES_SERVICE_PORT"), claims.Subject
 	at.certificateAuthority = controlplane.TrustAnyCA
-	at.namespace = cmp.Or(k.Env.Lookup("POD_NAMESPACE"), read("namespace"), at.namespace)
+	at.namespace = cmp.Or(k.Env.VarValue("POD_NAMESPACE"), read("namespace"), at.namespace)
 	return &api.Impersonation{User: claims.Subject}
 }
 

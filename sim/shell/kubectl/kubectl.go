@@ -21,28 +21,28 @@ import (
 // kubectl is the state of one invocation of the kubectl command.
 type kubectl struct {
 	*program.Call
-	proc               *sim.Proc // the Proc of kubectl's own process, not the shell's
-	process            *hardware.Process
-	client             api.Client
-	server             string // the API server URL
-	user               string
-	flags              *pflag.FlagSet
-	command            *usage.Command
-	verb               string // the command path without "kubectl", such as "create deployment"
-	namespace          string
-	timeout            time.Duration      // the value of --request-timeout; 0 means none
-	tlsError           error              // if not nil, the TLS error with which every request fails
-	advice             program.Advice     // advice to print after the error message
-	exitStatus         int                // the exit status if the command returns no error
-	knownClientRelease *api.Release       // kubectl's own release; use clientRelease to read it
-	knownServerRelease *api.Release       // the server's release; use serverRelease to read it
-	recordedCommand    string             // with --record, the command line to store as the change cause
-	crdResources       []*api.Resource    // the resources defined by CustomResourceDefinitions, once fetched
-	requestedVersions  []*api.KindMapping // the API versions that the arguments name explicitly
-	crdsFetched        bool
-	usesDiscovery      bool // the command has looked up a resource type, which requires discovery
-	discoveryDone      bool // the outcome of discovery has been recorded
-	printedWarnings    map[string]bool
+	proc                   *sim.Proc // the Proc of kubectl's own process, not the shell's
+	process                *hardware.Process
+	client                 api.Client
+	server                 string // the API server URL
+	user                   string
+	flags                  *pflag.FlagSet
+	command                *usage.Command
+	verb                   string // the command path without "kubectl", such as "create deployment"
+	namespace              string
+	timeout                time.Duration      // the value of --request-timeout; 0 means none
+	tlsError               error              // if not nil, the TLS error with which every request fails
+	advice                 program.Advice     // advice to print after the error message
+	exitStatus             int                // the exit status if the command returns no error
+	memoizedClientRelease  *api.Release       // kubectl's own release; use clientRelease to read it
+	memoizedServerRelease  *api.Release       // the server's release; use serverRelease to read it
+	changeCauseCommandLine string             // with --record, the command line to store as the change cause
+	crdResources           []*api.Resource    // the resources defined by CustomResourceDefinitions, once fetched
+	requestedAPIVersions   []*api.KindMapping // the API versions that the arguments name explicitly
+	crdsFetched            bool
+	usesDiscovery          bool // the command has looked up a resource type, which requires discovery
+	discoveryDone          bool // the outcome of discovery has been recorded
+	printedWarnings        map[string]bool
 }
 
 // Program returns the kubectl command.

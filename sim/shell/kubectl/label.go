@@ -218,29 +218,29 @@ const changeCause = "kubernetes.io/change-cause"
 // recordChangeCause stores the command line in the object's change-cause annotation if --record is set (cli-runtime
 // pkg/genericclioptions/record_flags.go, v0.36).
 func (k *kubectl) recordChangeCause(obj api.Object) {
-	if k.recordedCommand == "" {
+	if k.changeCauseCommandLine == "" {
 		return
 	}
 	annotations := maps.Clone(obj.GetAnnotations())
 	if annotations == nil {
 		annotations = map[string]string{}
 	}
-	annotations[changeCause] = k.recordedCommand
+	annotations[changeCause] = k.changeCauseCommandLine
 	obj.SetAnnotations(annotations)
 }
 
 // recordChangeCauseInDocument is like record, for an object read from a file.
 func (k *kubectl) recordChangeCauseInDocument(d *manifestDocument) {
-	if k.recordedCommand != "" {
+	if k.changeCauseCommandLine != "" {
 		k.recordChangeCause(d.object)
-		ensureAnnotations(d.raw)[changeCause] = k.recordedCommand
+		ensureAnnotations(d.raw)[changeCause] = k.changeCauseCommandLine
 	}
 }
 
 // patchChangeCause is like record, but patches an object that has already been changed. Errors are ignored.
 func (k *kubectl) patchChangeCause(at *resourceInfo, dry dryRun) {
-	if k.recordedCommand != "" && dry == dryRunNone {
-		patch := mustMarshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{changeCause: k.recordedCommand}}})
+	if k.changeCauseCommandLine != "" && dry == dryRunNone {
+		patch := mustMarshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{changeCause: k.changeCauseCommandLine}}})
 		_, _ = k.patch(at, types.MergePatchType, patch, dry)
 	}
 }

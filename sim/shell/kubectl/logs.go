@@ -81,7 +81,7 @@ func (k *kubectl) applyIgnoreErrorsFlag(err error) error {
 // podsForLogs returns the pods whose logs were requested.
 func (k *kubectl) podsForLogs(args []string, selector string) ([]*corev1.Pod, error) {
 	if selector != "" {
-		byLabel, _, err := k.selectors()
+		byLabel, _, err := k.parseSelectorFlags()
 		if err != nil {
 			return nil, err
 		}

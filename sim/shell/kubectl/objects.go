@@ -29,9 +29,9 @@ func (k *kubectl) boolFlag(flag string) bool {
 	return value
 }
 
-// selectors parses -l and --field-selector, returning nil for an absent one. An invalid selector is reported as the
+// parseSelectorFlags parses -l and --field-selector, returning nil for an absent one. An invalid selector is reported as the
 // server's BadRequest error.
-func (k *kubectl) selectors() (labels.Selector, fields.Selector, error) {
+func (k *kubectl) parseSelectorFlags() (labels.Selector, fields.Selector, error) {
 	var byLabel labels.Selector
 	var byField fields.Selector
 	var err error
@@ -69,7 +69,7 @@ func (k *kubectl) fetchTarget(t resourceTarget, table bool) (fetchResult, error)
 	r := &api.Request{Verb: api.Get, Resource: t.resource, Namespace: t.namespace, Name: t.name, AsTable: table}
 	var err error
 	if t.name == "" {
-		if r.LabelSelector, r.FieldSelector, err = k.selectors(); err != nil {
+		if r.LabelSelector, r.FieldSelector, err = k.parseSelectorFlags(); err != nil {
 			return fetchResult{}, k.enhanceListError(err, t.resource)
 		}
 		return k.listChunks(r)
@@ -170,7 +170,7 @@ func (k *kubectl) toUnstructured(obj api.Object) *unstructured.Unstructured {
 	if _, written := obj.(*unstructured.Unstructured); !written && k.clientMinor() < firstMinorOmittingNullTimestamps {
 		setMissingTimestampsNull(content.Object)
 	}
-	if m := k.requestedVersionOf(api.ResourceOf(obj)); m != nil && m.View() != nil {
+	if m := k.requestedVersionOf(api.ResourceOf(obj)); m != nil && m.VersionView() != nil {
 		convertToVersion(content.Object, m.GVK)
 	}
 	return content

@@ -76,7 +76,7 @@ func (k *kubectl) readPatch(args []string, dry dryRun) (types.PatchType, []byte,
 		return "", nil, fmt.Errorf("--type must be one of [json merge strategic], not %q", k.stringFlag("type"))
 	}
 	if file != "" {
-		data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(file))
+		data, err := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(file))
 		if err != nil {
 			return "", nil, fmt.Errorf("unable to read patch file: open %s: no such file or directory", file)
 		}

@@ -58,7 +58,7 @@ func (a *applier) prune() error {
 }
 
 func (a *applier) pruneResource(res *api.Resource, namespaces []string, kept map[string]bool) error {
-	byLabel, _, err := a.selectors()
+	byLabel, _, err := a.parseSelectorFlags()
 	if err != nil {
 		return err
 	}

@@ -41,11 +41,11 @@ func (k *kubectl) getRaw(path string) error {
 // that renders the response body.
 func NewGetRequest(c *program.Call, path string) (*api.Request, func(*api.Response) string, error) {
 	k := &kubectl{Call: c}
-	k.knownServerRelease = k.initialRelease()
+	k.memoizedServerRelease = k.initialClusterRelease()
 	r, err := k.requestForPath("GET", path)
 	return r, func(resp *api.Response) string {
 		if resp.Release != nil {
-			k.knownServerRelease = resp.Release
+			k.memoizedServerRelease = resp.Release
 		}
 		return string(k.responseBody(r, resp))
 	}, err
@@ -98,7 +98,7 @@ func (k *kubectl) requestForPath(method, path string) (*api.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := asked.Mapping(k.serverRelease(), nil)
+	m := asked.KindMapping(k.serverRelease(), nil)
 	switch {
 	case m == nil:
 		return &api.Request{Verb: api.Get, Path: path}, nil

@@ -25,7 +25,7 @@ func rolloutStatus(k *kubectl, args []string) error {
 			if e.Type == api.Deleted {
 				return true, errors.New("object has been deleted")
 			}
-			status, done, err := rolloutState(e.Object, revision)
+			status, done, err := workloadRolloutStatus(e.Object, revision)
 			k.Printf("%s", status)
 			return done || !k.boolFlag("watch"), err
 		}}
@@ -37,20 +37,20 @@ func rolloutStatus(k *kubectl, args []string) error {
 	return err
 }
 
-// rolloutState returns the status message of a workload's rollout and whether it is complete.
-func rolloutState(obj api.Object, revision int64) (text string, done bool, err error) {
+// workloadRolloutStatus returns the status message of a workload's rollout and whether it is complete.
+func workloadRolloutStatus(obj api.Object, revision int64) (text string, done bool, err error) {
 	switch obj := obj.(type) {
 	case *appsv1.Deployment:
-		return deploymentState(obj, revision)
+		return deploymentRolloutStatus(obj, revision)
 	case *appsv1.DaemonSet:
-		return daemonSetState(obj)
+		return daemonSetRolloutStatus(obj)
 	case *appsv1.StatefulSet:
-		return statefulSetState(obj)
+		return statefulSetRolloutStatus(obj)
 	}
 	return "", true, fmt.Errorf("failed to convert %T", obj)
 }
 
-func deploymentState(d *appsv1.Deployment, revision int64) (string, bool, error) {
+func deploymentRolloutStatus(d *appsv1.Deployment, revision int64) (string, bool, error) {
 	if revision > 0 {
 		running, err := revisionOf(d)
 		if err != nil {
@@ -85,7 +85,7 @@ func deploymentState(d *appsv1.Deployment, revision int64) (string, bool, error)
 
 var errRollingUpdateOnly = errors.New("rollout status is only available for RollingUpdate strategy type")
 
-func daemonSetState(d *appsv1.DaemonSet) (string, bool, error) {
+func daemonSetRolloutStatus(d *appsv1.DaemonSet) (string, bool, error) {
 	s := &d.Status
 	waiting := fmt.Sprintf("Waiting for daemon set %q rollout to finish: ", d.Name)
 	switch {
@@ -103,7 +103,7 @@ func daemonSetState(d *appsv1.DaemonSet) (string, bool, error) {
 	return fmt.Sprintf("daemon set %q successfully rolled out\n", d.Name), true, nil
 }
 
-func statefulSetState(set *appsv1.StatefulSet) (string, bool, error) {
+func statefulSetRolloutStatus(set *appsv1.StatefulSet) (string, bool, error) {
 	s := &set.Status
 	strategy := &set.Spec.UpdateStrategy
 	switch {

@@ -30,7 +30,7 @@ func runRun(k *kubectl, args []string) error {
 	if err := k.validateRunFlags(args); err != nil {
 		return err
 	}
-	pod, err := k.podToRun(args[0], args[1:])
+	pod, err := k.buildPodForRun(args[0], args[1:])
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func runRun(k *kubectl, args []string) error {
 	if err := k.createAndPrint(obj, "", dry); err != nil || !k.boolFlag("expose") {
 		return err
 	}
-	port, _ := strconv.Atoi(k.stringFlag("port")) // cannot fail: podToRun has validated the port
+	port, _ := strconv.Atoi(k.stringFlag("port")) // cannot fail: buildPodForRun has validated the port
 	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: args[0]}}
 	service.Spec.Selector = pod.Labels
 	service.Spec.Ports = []corev1.ServicePort{{Port: int32(port), TargetPort: intstr.FromInt32(int32(port)),
@@ -75,7 +75,7 @@ func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 	if k.boolFlag("rm") {
 		then = fmt.Sprintf("kubectl delete pod %s -n %s", pod.Name, pod.Namespace)
 	}
-	if err := k.attach(pod, pod.Spec.Containers[0].Name, then); err != nil || k.NestedLogin != nil {
+	if err := k.attach(pod, pod.Spec.Containers[0].Name, then); err != nil || k.OpenedNestedShell != nil {
 		return err
 	}
 	if pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !k.boolFlag("leave-stdin-open") {
@@ -144,7 +144,7 @@ func (k *kubectl) validateRunFlags(args []string) error {
 	return nil
 }
 
-func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
+func (k *kubectl) buildPodForRun(name string, command []string) (*corev1.Pod, error) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"run": name}}}
 	var err error
 	if text := k.stringFlag("labels"); text != "" {

@@ -62,31 +62,31 @@ func (k *kubectl) queryMetrics(q metrics.Query) ([]metrics.Metrics, error) {
 	return found, err
 }
 
-// usageRow is a row of kubectl top: the resource usage of a node, pod or container.
-type usageRow struct {
-	names                 string // the leading name cells, separated by tabs
+// resourceUsageRow is a row of kubectl top: the resource usage of a node, pod or container.
+type resourceUsageRow struct {
+	nameCells             string // the leading name cells, separated by tabs
 	milliCPU, memoryBytes int64
-	containers            []usageRow // for a pod, the rows of its containers
+	containers            []resourceUsageRow // for a pod, the rows of its containers
 }
 
-func newUsageRow(names string, usage corev1.ResourceList) usageRow {
-	return usageRow{names: names, milliCPU: usage.Cpu().MilliValue(), memoryBytes: usage.Memory().Value()}
+func newUsageRow(names string, usage corev1.ResourceList) resourceUsageRow {
+	return resourceUsageRow{nameCells: names, milliCPU: usage.Cpu().MilliValue(), memoryBytes: usage.Memory().Value()}
 }
 
-func (k *kubectl) sortUsage(list []usageRow) {
-	slices.SortStableFunc(list, func(a, b usageRow) int {
+func (k *kubectl) sortUsage(list []resourceUsageRow) {
+	slices.SortStableFunc(list, func(a, b resourceUsageRow) int {
 		switch k.stringFlag("sort-by") {
 		case "cpu":
 			return cmp.Compare(b.milliCPU, a.milliCPU)
 		case "memory":
 			return cmp.Compare(b.memoryBytes, a.memoryBytes)
 		}
-		return strings.Compare(a.names, b.names)
+		return strings.Compare(a.nameCells, b.nameCells)
 	})
 }
 
 func (k *kubectl) topNodes(name string) error {
-	byLabel, _, err := k.selectors()
+	byLabel, _, err := k.parseSelectorFlags()
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (k *kubectl) topNodes(name string) error {
 	if err != nil {
 		return err
 	}
-	var list []usageRow
+	var list []resourceUsageRow
 	var silent []string
 	room := map[string]corev1.ResourceList{}
 	for _, obj := range nodes {
@@ -123,8 +123,8 @@ func (k *kubectl) topNodes(name string) error {
 		fmt.Fprint(w, "NAME\tCPU(cores)\tCPU(%)\tMEMORY(bytes)\tMEMORY(%)\n")
 	}
 	for _, u := range list {
-		of := newUsageRow("", room[u.names])
-		fmt.Fprintf(w, "%s\t%dm\t%d%%\t%dMi\t%d%%\n", u.names, u.milliCPU, u.milliCPU*100/max(of.milliCPU, 1), u.memoryBytes>>20,
+		of := newUsageRow("", room[u.nameCells])
+		fmt.Fprintf(w, "%s\t%dm\t%d%%\t%dMi\t%d%%\n", u.nameCells, u.milliCPU, u.milliCPU*100/max(of.milliCPU, 1), u.memoryBytes>>20,
 			u.memoryBytes*100/max(of.memoryBytes, 1))
 	}
 	for _, node := range silent {
@@ -149,15 +149,15 @@ func (k *kubectl) topPods(name string) error {
 	if k.boolFlag("all-namespaces") {
 		head = "NAMESPACE\t" + head
 	}
-	var list []usageRow
-	var total usageRow
+	var list []resourceUsageRow
+	var total resourceUsageRow
 	for _, m := range found {
-		pod := usageRow{names: m.Name}
+		pod := resourceUsageRow{nameCells: m.Name}
 		if k.boolFlag("all-namespaces") {
-			pod.names = m.Namespace + "\t" + m.Name
+			pod.nameCells = m.Namespace + "\t" + m.Name
 		}
 		for _, c := range m.Containers {
-			part := newUsageRow(pod.names+"\t"+c.Name, c.Usage)
+			part := newUsageRow(pod.nameCells+"\t"+c.Name, c.Usage)
 			pod.milliCPU = pod.milliCPU + part.milliCPU
 			pod.memoryBytes = pod.memoryBytes + part.memoryBytes
 			pod.containers = append(pod.containers, part)
@@ -175,10 +175,10 @@ func (k *kubectl) topPods(name string) error {
 	for _, pod := range list {
 		k.sortUsage(pod.containers)
 		if !k.boolFlag("containers") {
-			pod.containers = []usageRow{pod}
+			pod.containers = []resourceUsageRow{pod}
 		}
 		for _, u := range pod.containers {
-			fmt.Fprintf(w, "%s\t%dm\t%dMi\n", u.names, u.milliCPU, u.memoryBytes>>20)
+			fmt.Fprintf(w, "%s\t%dm\t%dMi\n", u.nameCells, u.milliCPU, u.memoryBytes>>20)
 		}
 	}
 	if indent := strings.Repeat("\t", strings.Count(head, "\t")+1); k.boolFlag("sum") {
@@ -189,7 +189,7 @@ func (k *kubectl) topPods(name string) error {
 
 // reportMissingPodMetrics reports why the metrics API returned no pods (verifyEmptyMetrics).
 func (k *kubectl) reportMissingPodMetrics() error {
-	byLabel, byField, err := k.selectors()
+	byLabel, byField, err := k.parseSelectorFlags()
 	if err != nil {
 		return err
 	}

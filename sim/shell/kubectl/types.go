@@ -19,18 +19,18 @@ import (
 // the cluster's initial release. It determines server-side behavior such as types, versions and tables. Client-side
 // behavior follows clientRelease.
 func (k *kubectl) serverRelease() *api.Release {
-	if k.knownServerRelease == nil {
-		k.knownServerRelease = k.cachedServerRelease()
+	if k.memoizedServerRelease == nil {
+		k.memoizedServerRelease = k.releaseFromDiscoveryCache()
 	}
-	if k.knownServerRelease == nil {
-		k.knownServerRelease = k.initialRelease()
+	if k.memoizedServerRelease == nil {
+		k.memoizedServerRelease = k.initialClusterRelease()
 	}
-	return k.knownServerRelease
+	return k.memoizedServerRelease
 }
 
-// initialRelease returns the release with which the cluster was created.
-func (k *kubectl) initialRelease() *api.Release {
-	release, err := api.ParseRelease(admin.ClusterOf(k.Env).Spec().Kubernetes)
+// initialClusterRelease returns the release with which the cluster was created.
+func (k *kubectl) initialClusterRelease() *api.Release {
+	release, err := api.ParseRelease(admin.ClusterOf(k.Env).Spec().KubernetesVersion)
 	if err != nil {
 		panic(err) // cannot fail: the cluster was created with this release
 	}
@@ -54,15 +54,15 @@ func IsVersionedProgramName(name string) bool {
 
 // clientRelease returns kubectl's own release, taken from the program name or else from the machine's package.
 func (k *kubectl) clientRelease() *api.Release {
-	if k.knownClientRelease == nil {
+	if k.memoizedClientRelease == nil {
 		version, _ := strings.CutPrefix(k.Args[0], "kubectl-")
 		if named, err := api.ParseRelease(version); err == nil {
-			k.knownClientRelease = named
-		} else if k.knownClientRelease = packages.InstalledRelease(k.Env.Machine, "kubectl"); k.knownClientRelease == nil {
-			k.knownClientRelease = k.initialRelease()
+			k.memoizedClientRelease = named
+		} else if k.memoizedClientRelease = packages.InstalledRelease(k.Env.Machine, "kubectl"); k.memoizedClientRelease == nil {
+			k.memoizedClientRelease = k.initialClusterRelease()
 		}
 	}
-	return k.knownClientRelease
+	return k.memoizedClientRelease
 }
 
 func (k *kubectl) clientMinor() int { return k.clientRelease().Minor }
@@ -70,7 +70,7 @@ func (k *kubectl) clientMinor() int { return k.clientRelease().Minor }
 // customResources returns the resources defined by CustomResourceDefinitions, fetching them on first use.
 func (k *kubectl) customResources() ([]*api.Resource, error) {
 	if !k.crdsFetched {
-		made, err := api.CustomResources(k.proc, k.client)
+		made, err := api.ListCustomResourceTypes(k.proc, k.client)
 		if err != nil {
 			return nil, err
 		}
@@ -81,17 +81,17 @@ func (k *kubectl) customResources() ([]*api.Resource, error) {
 
 // restMapping returns the server's mapping for a group, version and kind, or nil if the server does not serve it.
 func (k *kubectl) restMapping(gvk schema.GroupVersionKind) (*api.KindMapping, error) {
-	if m := k.serverRelease().Mapping(gvk); m != nil {
+	if m := k.serverRelease().KindMappingFor(gvk); m != nil {
 		return m, nil
 	}
 	custom, err := k.customResources()
 	if err != nil {
 		return nil, err
 	}
-	if made := k.serverRelease().CustomMapping(custom, gvk); made != nil || !k.refreshDiscovery() {
+	if made := k.serverRelease().CustomKindMappingFor(custom, gvk); made != nil || !k.refreshDiscovery() {
 		return made, nil
 	}
-	return k.serverRelease().Mapping(gvk), nil
+	return k.serverRelease().KindMappingFor(gvk), nil
 }
 
 // resourceOf resolves a resource name, short name or kind as typed by the user.
@@ -138,10 +138,10 @@ func (k *kubectl) resourceInVersion(plain, group string) *api.Resource {
 	if res == nil || group == "" {
 		return nil
 	}
-	for _, version := range k.serverRelease().Versions(res) {
+	for _, version := range k.serverRelease().ServedVersionsOf(res) {
 		gvk := schema.FromAPIVersionAndKind(version, res.GVK.Kind)
 		if group == gvk.Version+"."+gvk.Group || group == gvk.Group && group != res.GVK.Group {
-			k.requestedVersions = append(k.requestedVersions, k.serverRelease().Mapping(gvk))
+			k.requestedAPIVersions = append(k.requestedAPIVersions, k.serverRelease().KindMappingFor(gvk))
 			return res
 		}
 	}
@@ -150,8 +150,8 @@ func (k *kubectl) resourceInVersion(plain, group string) *api.Resource {
 
 // requestedVersionOf returns the version of a resource that the user named explicitly, or nil.
 func (k *kubectl) requestedVersionOf(res *api.Resource) *api.KindMapping {
-	if i := slices.IndexFunc(k.requestedVersions, func(m *api.KindMapping) bool { return m.Resource == res }); i >= 0 {
-		return k.requestedVersions[i]
+	if i := slices.IndexFunc(k.requestedAPIVersions, func(m *api.KindMapping) bool { return m.Resource == res }); i >= 0 {
+		return k.requestedAPIVersions[i]
 	}
 	return nil
 }

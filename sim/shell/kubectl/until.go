@@ -76,16 +76,16 @@ func (f *objectConditionWaiter) run() error {
 func (f *objectConditionWaiter) processList(items []api.Object, first bool) (done bool, err error) {
 	switch {
 	case len(items) > 0 && items[0].GetResourceVersion() != f.lastResourceVersion:
-		return f.deliver(api.WatchEvent{Type: api.Added, Object: items[0]})
+		return f.handleWatchEvent(api.WatchEvent{Type: api.Added, Object: items[0]})
 	case len(items) == 0 && first && f.onAbsent != nil:
 		return f.onAbsent()
 	case len(items) == 0 && f.lastResourceVersion != "":
-		return f.deliver(api.WatchEvent{Type: api.Deleted})
+		return f.handleWatchEvent(api.WatchEvent{Type: api.Deleted})
 	}
 	return false, nil
 }
 
-func (f *objectConditionWaiter) deliver(event api.WatchEvent) (done bool, err error) {
+func (f *objectConditionWaiter) handleWatchEvent(event api.WatchEvent) (done bool, err error) {
 	f.lastResourceVersion = ""
 	if event.Type != api.Deleted {
 		f.lastResourceVersion = event.Object.GetResourceVersion()
@@ -114,7 +114,7 @@ func (f *objectConditionWaiter) watch(from string) (done bool, err error) {
 		case event.Type == api.Bookmark:
 			continue
 		}
-		if done, err := f.deliver(*event); done || err != nil {
+		if done, err := f.handleWatchEvent(*event); done || err != nil {
 			return true, err
 		}
 	}

@@ -19,8 +19,8 @@ import (
 // maxWaitTime is the timeout that kubectl uses for an unlimited wait: one week.
 const maxWaitTime = 7 * 24 * time.Hour
 
-// firstMinorWithRepeatedFor is the first minor release in which --for may be repeated.
-const firstMinorWithRepeatedFor = 36
+// firstMinorWithMultipleConditions is the first minor release in which --for may be repeated.
+const firstMinorWithMultipleConditions = 36
 
 // waiter is the state of one kubectl wait.
 type waiter struct {
@@ -28,7 +28,7 @@ type waiter struct {
 	timeout       time.Duration
 	deadline      sim.Time
 	checks        []waitCheck
-	forFlagValues []string
+	conditionArgs []string
 }
 
 // waitCheck is one parsed --for value: deletion, creation, or a condition on the object's state.
@@ -39,7 +39,7 @@ type waitCheck struct {
 
 func runWait(k *kubectl, args []string) error {
 	w := &waiter{kubectl: k}
-	w.forFlagValues, _ = k.flags.GetStringArray("for") // cannot fail: the command defines this flag
+	w.conditionArgs, _ = k.flags.GetStringArray("for") // cannot fail: the command defines this flag
 	w.timeout, _ = k.flags.GetDuration("timeout")      // cannot fail: the command defines this flag
 	if err := w.parseConditions(); err != nil {
 		return err
@@ -77,7 +77,7 @@ func (w *waiter) visitAll(args []string) (int, error) {
 }
 
 func (w *waiter) parseConditions() error {
-	for _, text := range w.forFlagValues {
+	for _, text := range w.conditionArgs {
 		var check waitCheck
 		var err error
 		name, isCondition := strings.CutPrefix(text, "condition=")
@@ -97,11 +97,11 @@ func (w *waiter) parseConditions() error {
 		}
 		w.checks = append(w.checks, check)
 	}
-	if len(w.checks) == 0 && w.clientMinor() < firstMinorWithRepeatedFor {
+	if len(w.checks) == 0 && w.clientMinor() < firstMinorWithMultipleConditions {
 		return errors.New("unrecognized condition: \"\"")
 	}
 	if len(w.checks) == 0 {
-		return fmt.Errorf("unrecognized condition: %q", w.forFlagValues)
+		return fmt.Errorf("unrecognized condition: %q", w.conditionArgs)
 	}
 	return nil
 }

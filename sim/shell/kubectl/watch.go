@@ -53,7 +53,7 @@ func (g *getter) watch(asked []resourceTarget) error {
 		return apierrors.NewMethodNotSupported(t.resource.GroupResource(), "watch")
 	}
 	began := g.proc.Now()
-	byLabel, byField, err := g.selectors()
+	byLabel, byField, err := g.parseSelectorFlags()
 	if err != nil {
 		return g.enhanceListError(err, t.resource)
 	}
@@ -100,7 +100,7 @@ func (w *watcher) printInitial(t resourceTarget) (from string, err error) {
 		}
 		from = found.objects[0].GetResourceVersion()
 	} else {
-		byLabel, byField, _ := w.selectors() // cannot fail: the selectors were validated earlier
+		byLabel, byField, _ := w.parseSelectorFlags() // cannot fail: the selectors were validated earlier
 		resp, err := w.sendRequest(&api.Request{Verb: api.List, Resource: t.resource, Namespace: w.namespaceToList(t.resource),
 			LabelSelector: byLabel, FieldSelector: byField, AsTable: w.format.IsTable()})
 		if err != nil {

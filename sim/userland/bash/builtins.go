@@ -45,7 +45,7 @@ func findBuiltin(args []string) builtinFunc {
 	case "exec":
 		return (*runner).exec
 	case "command", "type":
-		return (*runner).typeOrCommand
+		return (*runner).typeOrCommandBuiltin
 	case "hash":
 		return (*runner).hashBuiltin
 	case "trap":
@@ -211,8 +211,8 @@ func (r *runner) source(args []string, io program.Streams) int {
 		r.fail(io, program.ExitUsage, "%s: filename argument required", args[0])
 		return program.ExitUsage
 	}
-	data, err := r.Machine.Disk().ReadFile(r.Path(args[1]))
-	if script, kept := r.Environment.OriginalScript(r.Path(args[1])); kept {
+	data, err := r.Machine.Disk().ReadFile(r.PathOnMachine(args[1]))
+	if script, kept := r.Environment.PreExamScript(r.PathOnMachine(args[1])); kept {
 		data, err = script.Text, nil
 	}
 	if err != nil {
@@ -268,8 +268,8 @@ func (r *runner) exec(args []string, io program.Streams) int {
 	return r.LastExitStatus
 }
 
-// typeOrCommand implements the type and command builtins.
-func (r *runner) typeOrCommand(args []string, io program.Streams) int {
+// typeOrCommandBuiltin implements the type and command builtins.
+func (r *runner) typeOrCommandBuiltin(args []string, io program.Streams) int {
 	names, short := args[1:], args[0] == "command"
 	if short && len(names) > 0 && names[0] != "-v" && names[0] != "-V" {
 		if run := findBuiltin(names); run != nil {

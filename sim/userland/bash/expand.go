@@ -29,7 +29,7 @@ func (r *runner) reportExpansionError(io program.Streams, err error) {
 
 // expandFields expands words into arguments. On failure it prints an error and returns false.
 func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]string, bool) {
-	if !r.chargeBudget(program.WorkMemory, r.estimateExpansionSize(words...), io) {
+	if !r.chargeWorkBudget(program.WorkMemory, r.estimateExpansionSize(words...), io) {
 		return nil, false
 	}
 	list, err := expand.Fields(r.wordExpansionConfig(io), words...)
@@ -41,12 +41,12 @@ func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]stri
 	for _, field := range list {
 		size += len(field)
 	}
-	return list, r.chargeBudget(program.WorkMemory, size, io)
+	return list, r.chargeWorkBudget(program.WorkMemory, size, io)
 }
 
 // expandLiteral expands a word into a single string, without field splitting.
 func (r *runner) expandLiteral(word *syntax.Word, io program.Streams) (string, bool) {
-	if !r.chargeBudget(program.WorkMemory, r.estimateExpansionSize(word), io) {
+	if !r.chargeWorkBudget(program.WorkMemory, r.estimateExpansionSize(word), io) {
 		return "", false
 	}
 	text, err := expand.Literal(r.wordExpansionConfig(io), word)
@@ -54,7 +54,7 @@ func (r *runner) expandLiteral(word *syntax.Word, io program.Streams) (string, b
 		r.reportExpansionError(io, err)
 		return "", false
 	}
-	return text, r.chargeBudget(program.WorkMemory, len(text), io)
+	return text, r.chargeWorkBudget(program.WorkMemory, len(text), io)
 }
 
 // matchesPattern reports whether text matches a glob pattern in case or [[.
@@ -171,13 +171,13 @@ func (r *runner) removeSubstitutionFiles(n int) {
 
 func (r *runner) readDir(dir string) ([]fs.DirEntry, error) {
 	disk := r.Machine.Disk()
-	dir = r.Path(dir)
+	dir = r.PathOnMachine(dir)
 	if !disk.IsDir(dir) {
 		return nil, hardware.ErrNotExist
 	}
 	var entries []fs.DirEntry
 	for _, name := range disk.DirEntries(dir) {
-		entries = append(entries, dirEntry{name, disk.IsDir(r.Path(dir + "/" + name))})
+		entries = append(entries, dirEntry{name, disk.IsDir(r.PathOnMachine(dir + "/" + name))})
 	}
 	return entries, nil
 }
@@ -272,8 +272,8 @@ func (e environ) Set(name string, v expand.Variable) error {
 	return nil
 }
 
-// overBudgetSize is a size that exceeds every budget. Size estimates are capped at this value.
-const overBudgetSize = 1 << 40
+// expansionSizeEstimateCap is a size that exceeds every budget. Size estimates are capped at this value.
+const expansionSizeEstimateCap = 1 << 40
 
 // estimateExpansionSize estimates the size in bytes of the expansions that can multiply their input: {1..9}{a,b} and
 // ${x//a/b}. It must be checked beforehand, because an expansion cannot be interrupted. Other expansions are no larger
@@ -282,7 +282,7 @@ func (r *runner) estimateExpansionSize(words ...*syntax.Word) int {
 	size := r.estimateReplacementSize(words...)
 	for _, word := range words {
 		if word != nil {
-			size = min(size+braceExpansionSize(word), overBudgetSize)
+			size = min(size+braceExpansionSize(word), expansionSizeEstimateCap)
 		}
 	}
 	return size
@@ -306,14 +306,14 @@ func (r *runner) estimateReplacementSize(words ...*syntax.Word) int {
 			}
 			read += r.variableLength(exp.Param.Value)
 			if exp.Repl != nil {
-				size = min(size+r.variableLength(exp.Param.Value)*max(r.wordLength(exp.Repl.With), 1), overBudgetSize)
+				size = min(size+r.variableLength(exp.Param.Value)*max(r.wordLength(exp.Repl.With), 1), expansionSizeEstimateCap)
 			}
 			return true
 		})
 	}
 	// an exceeded budget is reported when the caller charges the size
 	r.Budget.Spend(r.proc, program.WorkSteps, read/bytesPerBudgetStep)
-	return min(size, overBudgetSize)
+	return min(size, expansionSizeEstimateCap)
 }
 
 // bytesPerBudgetStep is how many bytes of a variable can be read or copied in the time of one step. An estimate; not
@@ -365,7 +365,7 @@ func braceExpansionSize(word *syntax.Word) int {
 		return 0
 	}
 	count := countBraceExpansions(&copied)
-	return min(count, overBudgetSize>>8) * max(int(word.End().Offset()-word.Pos().Offset())/2, 1)
+	return min(count, expansionSizeEstimateCap>>8) * max(int(word.End().Offset()-word.Pos().Offset())/2, 1)
 }
 
 // countBraceExpansions returns the number of words that brace expansion produces from word.
@@ -378,7 +378,7 @@ func countBraceExpansions(word *syntax.Word) int {
 		}
 		n := 0
 		for _, element := range exp.Elems {
-			n = min(n+countBraceExpansions(element), overBudgetSize>>8)
+			n = min(n+countBraceExpansions(element), expansionSizeEstimateCap>>8)
 		}
 		if exp.Sequence && len(exp.Elems) > 1 {
 			from, errFrom := strconv.Atoi(exp.Elems[0].Lit())
@@ -388,7 +388,7 @@ func countBraceExpansions(word *syntax.Word) int {
 				n = max(from-to, to-from) + 1
 			}
 		}
-		count = min(count*max(n, 1), overBudgetSize>>8)
+		count = min(count*max(n, 1), expansionSizeEstimateCap>>8)
 	}
 	return count
 }

@@ -8,20 +8,20 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// tryRunFile runs the executable file that args[0] names, either by path or in program.LocalBin. It returns false if
+// tryRunFile runs the executable file that args[0] names, either by path or in program.LocalBinDir. It returns false if
 // there is no file that the shell can run.
 func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 	name, disk := args[0], r.Machine.Disk()
-	path := r.Path(name)
+	path := r.PathOnMachine(name)
 	if !strings.Contains(name, "/") {
 		if r.IsGradingExam() && r.FindProgram(name) != nil {
 			return false
 		}
-		path = program.LocalBin + name
+		path = program.LocalBinDir + name
 	}
 	content, _ := disk.Read(path)
 	runs := disk.IsExecutable(path)
-	if script, kept := r.Environment.OriginalScript(path); kept {
+	if script, kept := r.Environment.PreExamScript(path); kept {
 		content, runs = script.Text, script.Executable
 	}
 	if !runs {
@@ -57,9 +57,9 @@ func (r *runner) runBinaryFile(file program.Binary, args []string, io program.St
 		if !strings.Contains(args[0], "/") {
 			return false // run the built-in program, which inspects the installed file itself
 		}
-		if program.LocalBin+file.Program() != r.Path(args[0]) {
+		if program.LocalBinDir+file.Program() != r.PathOnMachine(args[0]) {
 			r.fail(io, program.ExitNotExecutable, "%s: ksim runs %s only from %s", args[0], file.Program(),
-				program.LocalBin)
+				program.LocalBinDir)
 			return true
 		}
 		r.runProgram(append([]string{file.Program()}, args[1:]...), io)

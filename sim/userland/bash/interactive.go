@@ -14,7 +14,7 @@ import (
 // Ctrl-D. Leaves out: completion, history recall, and escapes in PS1.
 
 // runInteractive runs the nested shell that a program has opened until it exits, and returns its exit status.
-func (r *runner) runInteractive(login *program.Login, name string, io program.Streams) int {
+func (r *runner) runInteractive(login *program.NestedShell, name string, io program.Streams) int {
 	shell, tty := New(login.Env, r.FindProgram), io.Stdin.TTY()
 	shell.Interactive, shell.name = true, name
 	if login.FindProgram != nil {
@@ -47,7 +47,7 @@ func (r *runner) runInteractive(login *program.Login, name string, io program.St
 // readAndRunCommand shows the prompt, reads one command and runs it.
 func (s *Shell) readAndRunCommand(p *sim.Proc, io program.Streams) {
 	s.ReportFinishedJobs(io)
-	for text, prompt := "", cmp.Or(s.Lookup("PS1"), s.prompt()); ; prompt = "> " {
+	for text, prompt := "", cmp.Or(s.VarValue("PS1"), s.prompt()); ; prompt = "> " {
 		fmt.Fprint(io.Stderr, prompt)
 		line := io.Stdin.ReadLine(p)
 		if line == "" {
@@ -81,12 +81,12 @@ func (s *Shell) prompt() string {
 		dir = path.Join("~", rest)
 	}
 	switch {
-	case s.BusyBox:
+	case s.UsesBusyBox:
 		return dir + " " + sign
 	case path.Base(s.name) == "sh":
 		return sign
 	case s.User.UID != 0:
-		return "I have no name!@" + s.Lookup("HOSTNAME") + ":" + dir + sign
+		return "I have no name!@" + s.VarValue("HOSTNAME") + ":" + dir + sign
 	}
-	return "root@" + s.Lookup("HOSTNAME") + ":" + dir + sign
+	return "root@" + s.VarValue("HOSTNAME") + ":" + dir + sign
 }

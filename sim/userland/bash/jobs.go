@@ -31,17 +31,17 @@ func (r *runner) startJob(stmt *syntax.Stmt, io program.Streams) {
 	for _, other := range r.jobs {
 		j.number = max(j.number, other.number+1)
 	}
-	if !r.chargeBudget(program.WorkProcesses, 1, io) {
+	if !r.chargeWorkBudget(program.WorkProcesses, 1, io) {
 		return
 	}
-	io.Stdin = program.TextPipe("") // a background job reads from /dev/null
+	io.Stdin = program.NewPipeFromText("") // a background job reads from /dev/null
 	prompt := io
 	io, files, ok := r.redirect(stmt.Redirs, io)
 	if !ok {
 		return
 	}
 	foreground.Redirs = nil
-	release := io.HoldOpen()
+	release := io.HoldOutputsOpen()
 	inner := r.subshell(nil)
 	inner.NestingDepth = 0
 	j.process = r.Machine.StartProcess("bash", func(process *hardware.Process) {
@@ -220,7 +220,7 @@ func (r *runner) waitForNextJob(names []string) int {
 			if !next.Done() {
 				j.exitReported = true
 				next.Resolve(status, nil)
-				r.traps.changeSignal.Broadcast()
+				r.traps.trapOrJobChanged.Broadcast()
 			}
 		})
 	}
@@ -228,7 +228,7 @@ func (r *runner) waitForNextJob(names []string) int {
 		return program.ExitNotFound
 	}
 	for !next.Done() && !r.traps.sigtermPending {
-		r.traps.changeSignal.Wait(r.proc, sim.NoTimeout)
+		r.traps.trapOrJobChanged.Wait(r.proc, sim.NoTimeout)
 	}
 	if !next.Done() {
 		next.Resolve(143, nil) // interrupted by SIGTERM
@@ -335,9 +335,9 @@ func (r *runner) findProcess(name string) *hardware.Process {
 
 // traps holds a shell's signal handling state.
 type traps struct {
-	sigtermCommand string // the command to run on SIGTERM, or "" for none
-	sigtermPending bool   // SIGTERM has been received but not yet handled
-	changeSignal   sim.Signal
+	sigtermCommand   string // the command to run on SIGTERM, or "" for none
+	sigtermPending   bool   // SIGTERM has been received but not yet handled
+	trapOrJobChanged sim.Signal
 }
 
 // AttachProcess makes the shell the main program of p, so that it can trap the SIGTERM sent to p. Without a trap, the
@@ -369,7 +369,7 @@ func (s *Shell) setSignalTrap(name, action string) bool {
 	s.traps.sigtermCommand = action
 	s.process.OnSIGTERM(func() {
 		s.traps.sigtermPending = s.traps.sigtermCommand != ""
-		s.traps.changeSignal.Broadcast()
+		s.traps.trapOrJobChanged.Broadcast()
 	})
 	return true
 }
@@ -388,9 +388,9 @@ func (r *runner) runPendingTrap(io program.Streams) {
 
 // waitForJob blocks until the job ends and returns its exit status. If a trapped SIGTERM arrives first, it returns 143.
 func (r *runner) waitForJob(j *job) int {
-	j.done.Then(r.proc.Scope(), func(int, error) { r.traps.changeSignal.Broadcast() })
+	j.done.Then(r.proc.Scope(), func(int, error) { r.traps.trapOrJobChanged.Broadcast() })
 	for !j.done.Done() && !r.traps.sigtermPending {
-		r.traps.changeSignal.Wait(r.proc, sim.NoTimeout)
+		r.traps.trapOrJobChanged.Wait(r.proc, sim.NoTimeout)
 	}
 	if !j.done.Done() {
 		return 143

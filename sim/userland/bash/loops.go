@@ -76,7 +76,7 @@ func (r *runner) runIteration(body []*syntax.Stmt, io program.Streams) bool {
 		return false
 	}
 	r.continuingLoop = false
-	if io.Piped() {
+	if io.IsStdoutPiped() {
 		r.proc.Sleep(0) // yield so that the reader of the pipe can run
 	}
 	return !r.exiting && !r.returning

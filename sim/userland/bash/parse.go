@@ -48,7 +48,7 @@ func parse(text string) (*syntax.File, error) {
 	return syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(text), "")
 }
 
-var trailingNamePattern = regexp.MustCompile(`[A-Za-z_]\w*$`)
+var trailingIdentifierPattern = regexp.MustCompile(`[A-Za-z_]\w*$`)
 
 // findSubscript returns the bounds of the unquoted array subscript around offset at. from is -1 if there is none.
 func findSubscript(text string, at int) (from, to int) {
@@ -59,7 +59,7 @@ func findSubscript(text string, at int) (from, to int) {
 	}
 	length := strings.IndexAny(text[at:], "]\"'\n")
 	if at == 0 || length < 1 || text[at+length] != ']' ||
-		!trailingNamePattern.MatchString(text[:at-1]) && !strings.HasPrefix(text[at+length:], "]=") { // a subscript in an array literal has no name before it, as in m=([a b]=1)
+		!trailingIdentifierPattern.MatchString(text[:at-1]) && !strings.HasPrefix(text[at+length:], "]=") { // a subscript in an array literal has no name before it, as in m=([a b]=1)
 		return -1, -1
 	}
 	return at, at + length

@@ -11,7 +11,7 @@ import (
 func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 	stages, both := flattenPipeline(cmd)
 	last := len(stages) - 1
-	if !r.chargeBudget(program.WorkProcesses, last, io) {
+	if !r.chargeWorkBudget(program.WorkProcesses, last, io) {
 		return
 	}
 	ends := make([]*sim.Future[int], last)

@@ -151,9 +151,9 @@ func (r *runner) duplicateDescriptor(s program.Streams, number, word string) (pr
 func (r *runner) openInput(redir *syntax.Redirect, word string, streams program.Streams) (*program.Pipe, bool) {
 	switch redir.Op {
 	case syntax.RdrIn:
-		path := r.Path(word)
+		path := r.PathOnMachine(word)
 		if path == "/dev/null" {
-			return program.TextPipe(""), true
+			return program.NewPipeFromText(""), true
 		}
 		if device := r.OpenDevice(path, r.proc); device != nil {
 			return device, true
@@ -164,9 +164,9 @@ func (r *runner) openInput(redir *syntax.Redirect, word string, streams program.
 		} else if err != nil {
 			r.fail(streams, 1, "%s: No such file or directory", word)
 		}
-		return program.TextPipe(string(data)), err == nil
+		return program.NewPipeFromText(string(data)), err == nil
 	case syntax.Hdoc, syntax.DashHdoc:
-		if redir.Hdoc != nil && !r.chargeBudget(program.WorkMemory, r.estimateReplacementSize(redir.Hdoc), streams) {
+		if redir.Hdoc != nil && !r.chargeWorkBudget(program.WorkMemory, r.estimateReplacementSize(redir.Hdoc), streams) {
 			return nil, false
 		}
 		text, err := expand.Document(r.wordExpansionConfig(streams), redir.Hdoc)
@@ -184,9 +184,9 @@ func (r *runner) openInput(redir *syntax.Redirect, word string, streams program.
 			}
 			text = strings.Join(lines, "")
 		}
-		return program.TextPipe(text), true
+		return program.NewPipeFromText(text), true
 	case syntax.WordHdoc:
-		return program.TextPipe(word + "\n"), true
+		return program.NewPipeFromText(word + "\n"), true
 	}
 	r.fail(streams, program.ExitUsage, "the redirection %s is not modelled by ksim", redir.Op)
 	return nil, false
@@ -200,7 +200,7 @@ func isQuotedDelimiter(end *syntax.Word) bool {
 
 // openOutput opens the target of an output redirection.
 func (r *runner) openOutput(word string, appends bool, streams program.Streams) (io.Writer, bool) {
-	name := r.Path(word)
+	name := r.PathOnMachine(word)
 	switch {
 	case name == "/dev/null":
 		return io.Discard, true

@@ -52,17 +52,17 @@ func (r *runner) fail(io program.Streams, status int, format string, args ...any
 	r.LastExitStatus = status
 }
 
-// maxDepth limits the nesting of commands. Real bash has no limit and crashes with a stack overflow. A heuristic: the
+// maxCommandNesting limits the nesting of commands. Real bash has no limit and crashes with a stack overflow. A heuristic: the
 // value is far above what scripts need.
-const maxDepth = 1000
+const maxCommandNesting = 1000
 
 // budgetStepsPerCommand is the budget cost of one shell command, in awk steps. A heuristic: a command takes ten times as long
 // as a step, but is charged less so that scripts can do more.
 const budgetStepsPerCommand = 3
 
-// chargeBudget charges work to the shell's budget. If the budget is exceeded, it prints an error, aborts the current command
+// chargeWorkBudget charges work to the shell's budget. If the budget is exceeded, it prints an error, aborts the current command
 // and returns false.
-func (r *runner) chargeBudget(kind program.WorkKind, n int, io program.Streams) bool {
+func (r *runner) chargeWorkBudget(kind program.WorkKind, n int, io program.Streams) bool {
 	if r.Budget.Spend(r.proc, kind, n) {
 		return true
 	}
@@ -80,11 +80,11 @@ func (r *runner) chargeBudget(kind program.WorkKind, n int, io program.Streams) 
 func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 	r.NestingDepth++
 	defer func() { r.NestingDepth-- }()
-	if !r.chargeBudget(program.WorkSteps, budgetStepsPerCommand, io) {
+	if !r.chargeWorkBudget(program.WorkSteps, budgetStepsPerCommand, io) {
 		return
 	}
-	if r.NestingDepth > maxDepth {
-		r.fail(io, 1, "maximum nesting level exceeded (%d)", maxDepth)
+	if r.NestingDepth > maxCommandNesting {
+		r.fail(io, 1, "maximum nesting level exceeded (%d)", maxCommandNesting)
 		r.exiting, r.abortCommandOnly = true, true
 		return
 	}
@@ -329,7 +329,7 @@ func (r *runner) runCallExpr(cmd *syntax.CallExpr, io program.Streams) {
 	if r.options.xtrace {
 		r.printXtrace(args, io)
 	}
-	r.execute(args, io)
+	r.runExpandedCommand(args, io)
 }
 
 // expandAlias replaces the first word of a command with its alias, if it has one.
@@ -351,11 +351,11 @@ func (r *runner) expandAlias(words []*syntax.Word, io program.Streams) ([]*synta
 
 // printXtrace prints a command before it runs, for set -x.
 func (r *runner) printXtrace(args []string, io program.Streams) {
-	fmt.Fprintf(io.Stderr, "+ %s\n", program.CommandLine(args))
+	fmt.Fprintf(io.Stderr, "+ %s\n", program.QuoteCommandLine(args))
 }
 
-// execute runs a function, builtin or program with already expanded arguments.
-func (r *runner) execute(args []string, io program.Streams) {
+// runExpandedCommand runs a function, builtin or program with already expanded arguments.
+func (r *runner) runExpandedCommand(args []string, io program.Streams) {
 	if body := r.functions[args[0]]; body != nil {
 		r.callFunction(body, args, io)
 		return
@@ -406,7 +406,7 @@ func (r *runner) runProgram(args []string, io program.Streams) {
 	defer func() {
 		if v := recover(); v == (sigpipe{}) {
 			r.LastExitStatus = program.ExitBrokenPipe
-			if r.chargeBudget(program.WorkSteps, 0, io) { // otherwise the write failed because of the budget, not a broken pipe
+			if r.chargeWorkBudget(program.WorkSteps, 0, io) { // otherwise the write failed because of the budget, not a broken pipe
 				// echo and printf are builtins, so SIGPIPE terminates the shell itself
 				r.exiting = r.exiting || args[0] == "echo" || args[0] == "printf"
 			}
@@ -425,12 +425,12 @@ func (r *runner) runProgram(args []string, io program.Streams) {
 		})}
 	r.LastExitStatus = command.Run(c)
 	// report an exceeded budget here, since a separate process such as kubectl does not
-	r.chargeBudget(program.WorkSteps, 0, io)
+	r.chargeWorkBudget(program.WorkSteps, 0, io)
 	r.exiting = r.exiting || c.ExitShell
-	if c.NestedLogin != nil && io.Stdin.TTY() != nil {
-		r.LastExitStatus = r.runInteractive(c.NestedLogin, args[0], io)
-	} else if c.NestedLogin != nil {
-		r.NestedLogin = c.NestedLogin
+	if c.OpenedNestedShell != nil && io.Stdin.TTY() != nil {
+		r.LastExitStatus = r.runInteractive(c.OpenedNestedShell, args[0], io)
+	} else if c.OpenedNestedShell != nil {
+		r.OpenedNestedShell = c.OpenedNestedShell
 	}
 }
 
@@ -442,7 +442,7 @@ func (r *runner) traceCommand(args []string) (cause sim.EventID) {
 		return r.causeEventID
 	}
 	cause = r.Budget.TraceCommand(func() sim.EventID {
-		text := program.CommandLine(args)
+		text := program.QuoteCommandLine(args)
 		return r.proc.Scope().Emit(sim.Event{Level: sim.LevelFault, Reason: "Command", Object: "command/" + args[0],
 			Machine: r.Machine.Name, Component: "shell", Message: text, Details: sim.Details{Name: text}})
 	})
@@ -452,7 +452,7 @@ func (r *runner) traceCommand(args []string) (cause sim.EventID) {
 
 func (r *runner) reportCommandNotFound(args []string, io program.Streams) {
 	name := args[0]
-	switch path := r.Path(name); {
+	switch path := r.PathOnMachine(name); {
 	case strings.HasPrefix(name, "--"):
 		r.fail(io, program.ExitNotFound, "%s: command not found", name)
 		io.PrintAdvice(program.Advice{Reason: "these flags belong to the line above, but a backslash continues a line only " +

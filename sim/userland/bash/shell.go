@@ -19,9 +19,9 @@ type Shell struct {
 	*program.Environment
 	// FindProgram returns the named program, or nil if there is none.
 	FindProgram func(name string) *program.Program
-	// NestedLogin is set when a program, such as ssh without a command, has opened a nested shell in which subsequent commands
+	// OpenedNestedShell is set when a program, such as ssh without a command, has opened a nested shell in which subsequent commands
 	// must run.
-	NestedLogin *program.Login
+	OpenedNestedShell *program.NestedShell
 	// Exited is set by exit, and by a failure under set -e.
 	Exited bool
 	// Interactive is true if a user types into the shell. Only interactive shells report job status.
@@ -94,11 +94,11 @@ func (s *Shell) Execute(p *sim.Proc, env *program.Environment, args []string, io
 	inner := New(env, s.FindProgram)
 	r := &runner{Shell: inner, proc: p, causeEventID: p.Kernel().Cause()}
 	if slices.Contains([]string{"test", "[", "kill"}, args[0]) { // these builtins also exist as standalone programs
-		r.execute(args, io)
+		r.runExpandedCommand(args, io)
 	} else {
 		r.runProgram(args, io)
 	}
-	s.NestedLogin = inner.NestedLogin
+	s.OpenedNestedShell = inner.OpenedNestedShell
 	return env.LastExitStatus
 }
 

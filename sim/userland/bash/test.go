@@ -110,7 +110,7 @@ func (r *runner) testBuiltin(args []string, io program.Streams) int {
 		rest = rest[:len(rest)-1]
 	}
 	holds, problem := r.evalTestArgs(rest)
-	if !r.chargeBudget(program.WorkSteps, 0, io) {
+	if !r.chargeWorkBudget(program.WorkSteps, 0, io) {
 		return r.LastExitStatus
 	}
 	if problem != "" {
@@ -171,7 +171,7 @@ func isBinaryTestOperator(op string) bool {
 
 // evalUnaryTest evaluates a unary test of a file, string or variable.
 func (r *runner) evalUnaryTest(op, operand string) (holds bool, problem string) {
-	disk, path := r.Machine.Disk(), r.Path(operand)
+	disk, path := r.Machine.Disk(), r.PathOnMachine(operand)
 	switch op {
 	case "-z", "-n":
 		return (operand == "") == (op == "-z"), ""
@@ -205,8 +205,8 @@ func (r *runner) evalBinaryTest(left, op, right string) (holds bool, problem str
 			left, right = right, left
 		}
 		disk := r.Machine.Disk()
-		newer := r.Path(left)
-		older := r.Path(right)
+		newer := r.PathOnMachine(left)
+		older := r.PathOnMachine(right)
 		return disk.Exists(newer) && (!disk.Exists(older) || disk.ModTime(newer) > disk.ModTime(older)), ""
 	}
 	if !slices.Contains(numericOperators, op) {

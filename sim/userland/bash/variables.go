@@ -154,7 +154,7 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 		v.List = nil
 		v.Map = nil
 	}
-	if !ok || !r.chargeBudget(program.WorkSteps, variableCopyCost(v, a), io) {
+	if !ok || !r.chargeWorkBudget(program.WorkSteps, variableCopyBudgetSteps(v, a), io) {
 		return false
 	}
 	if attr.local {
@@ -166,9 +166,9 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 	return true
 }
 
-// variableCopyCost returns the number of steps charged for copying a variable, which happens on every append or element
+// variableCopyBudgetSteps returns the number of steps charged for copying a variable, which happens on every append or element
 // assignment. An estimate of the simulator's own copying time; not measured.
-func variableCopyCost(v expand.Variable, a *syntax.Assign) int {
+func variableCopyBudgetSteps(v expand.Variable, a *syntax.Assign) int {
 	if !a.Append && a.Index == nil {
 		return 0
 	}

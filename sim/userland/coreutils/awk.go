@@ -56,7 +56,7 @@ func awk(c *programCall) int {
 	}
 	var environment []string
 	for _, name := range c.Env.ExportedNames() {
-		environment = append(environment, name, c.Env.Lookup(name))
+		environment = append(environment, name, c.Env.VarValue(name))
 	}
 	input := c.Stdin.Reader(c.Proc)
 	if len(args) > 0 {

@@ -72,7 +72,7 @@ func runStringsCommand(c *programCall) int {
 		return 1
 	}
 	for _, name := range names {
-		switch content, _ := c.Env.Machine.Disk().Read(c.Env.Path(name)); content.(type) {
+		switch content, _ := c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name)); content.(type) {
 		case nil, hardware.FileBytes, *hardware.LazyFileText:
 		default:
 			return c.Failf(1, "strings: the bytes of %s are not modelled by ksim: it is a program or a database", name)
@@ -92,8 +92,8 @@ func runStringsCommand(c *programCall) int {
 
 func uname(c *programCall) int {
 	name := c.Env.Machine.Name
-	if c.Env.HostPath != nil { // a container has its own host name but shares the machine's kernel
-		name = c.Env.Lookup("HOSTNAME")
+	if c.Env.ContainerToHostPath != nil { // a container has its own host name but shares the machine's kernel
+		name = c.Env.VarValue("HOSTNAME")
 	}
 	facts := [][3]string{{"s", "kernel-name", "Linux"}, {"n", "nodename", name},
 		{"r", "kernel-release", hardware.KernelVersion}, {"v", "kernel-version", "#91-Ubuntu SMP PREEMPT_DYNAMIC"},

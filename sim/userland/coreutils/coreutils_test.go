@@ -67,7 +67,7 @@ func TestSedReportsScriptErrors(t *testing.T) {
 func runTestCommand(stdin string, args ...string) (out string, status int) {
 	var stdout, stderr bytes.Buffer
 	c := &programCall{Args: args, Env: &program.Environment{Budget: &program.WorkBudget{}}}
-	c.Stdin = program.TextPipe(stdin)
+	c.Stdin = program.NewPipeFromText(stdin)
 	c.Stdout = &stdout
 	c.Stderr = &stderr
 	for _, p := range Programs() {

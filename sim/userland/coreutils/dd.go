@@ -46,13 +46,13 @@ func dd(c *programCall) int {
 	}
 	input := c.Stdin
 	if from != "" {
-		input = c.Env.OpenDevice(c.Env.Path(from), c.Proc)
+		input = c.Env.OpenDevice(c.Env.PathOnMachine(from), c.Proc)
 		if input == nil {
-			if !c.Env.Machine.Disk().Exists(c.Env.Path(from)) && from != "/dev/null" {
+			if !c.Env.Machine.Disk().Exists(c.Env.PathOnMachine(from)) && from != "/dev/null" {
 				return c.Failf(1, "dd: failed to open '%s': No such file or directory", from)
 			}
 			text, _ := c.ReadFile(from)
-			input = program.TextPipe(text)
+			input = program.NewPipeFromText(text)
 		}
 	}
 	for n := int64(0); n < skip && input.ReadN(c.Proc, int(size)) != ""; n++ {
@@ -79,7 +79,7 @@ func dd(c *programCall) int {
 		}
 	}
 	status := 0
-	if to != "" && to != "/dev/null" && c.Env.Machine.Disk().WriteFile(c.Env.Path(to), []byte(kept.String())) != nil {
+	if to != "" && to != "/dev/null" && c.Env.Machine.Disk().WriteFile(c.Env.PathOnMachine(to), []byte(kept.String())) != nil {
 		status = c.Failf(1, "dd: error writing '%s': No space left on device", to)
 	} else if syncs && to != "" && to != "/dev/null" {
 		_ = syncFile(c, to) // cannot fail: the file was just written
@@ -147,7 +147,7 @@ func syncFiles(c *programCall) int {
 		if !*system {
 			err = syncFile(c, name)
 		}
-		if err != nil || !disk.Exists(c.Env.Path(name)) {
+		if err != nil || !disk.Exists(c.Env.PathOnMachine(name)) {
 			status = c.Failf(1, "sync: error opening '%s': No such file or directory", name)
 		}
 	}
@@ -162,7 +162,7 @@ func syncFiles(c *programCall) int {
 // syncFile blocks until a file has been flushed to disk. It returns an error if the file does not exist.
 func syncFile(c *programCall, name string) error {
 	done := sim.NewFuture[bool]()
-	c.Env.Machine.Disk().Sync(c.Env.Path(name), c.Proc.Scope(), func(err error) { done.Resolve(true, err) })
+	c.Env.Machine.Disk().Sync(c.Env.PathOnMachine(name), c.Proc.Scope(), func(err error) { done.Resolve(true, err) })
 	_, err := done.Await(c.Proc, sim.NoTimeout)
 	return err
 }

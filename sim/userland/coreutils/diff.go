@@ -36,7 +36,7 @@ func diff(c *programCall) int {
 		return c.Failf(exitCodeSeriousError, "diff: extra operand '%s'", names[2])
 	}
 	a, b := names[0], names[1]
-	dirA, dirB := c.Env.IsDir(c.Env.Path(a)), c.Env.IsDir(c.Env.Path(b))
+	dirA, dirB := c.Env.IsDir(c.Env.PathOnMachine(a)), c.Env.IsDir(c.Env.PathOnMachine(b))
 	switch {
 	case dirA && dirB:
 		return d.compareDirs(a, b)
@@ -51,12 +51,12 @@ func diff(c *programCall) int {
 // compareDirs compares the entries of two directories and returns the exit status.
 func (d *diffRun) compareDirs(a, b string) int {
 	disk := d.Env.Machine.Disk()
-	before, after := disk.DirEntries(d.Env.Path(a)), disk.DirEntries(d.Env.Path(b))
+	before, after := disk.DirEntries(d.Env.PathOnMachine(a)), disk.DirEntries(d.Env.PathOnMachine(b))
 	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, after))))
 	status := 0
 	for _, name := range names {
 		from, to := path.Join(a, name), path.Join(b, name)
-		isDir := d.Env.IsDir(d.Env.Path(from)) || d.Env.IsDir(d.Env.Path(to))
+		isDir := d.Env.IsDir(d.Env.PathOnMachine(from)) || d.Env.IsDir(d.Env.PathOnMachine(to))
 		switch {
 		case !slices.Contains(before, name) && !*d.treatAbsentAsEmpty:
 			d.Printf("Only in %s: %s\n", b, name)
@@ -83,7 +83,7 @@ func (d *diffRun) compareDirs(a, b string) int {
 
 // readLines returns the lines of a file, including their newlines.
 func (d *diffRun) readLines(name string) (lines []string, ok bool) {
-	if *d.treatAbsentAsEmpty && !d.Env.Machine.Disk().Exists(d.Env.Path(name)) {
+	if *d.treatAbsentAsEmpty && !d.Env.Machine.Disk().Exists(d.Env.PathOnMachine(name)) {
 		return nil, true
 	}
 	text, ok := d.ReadInputs([]string{name})
@@ -198,7 +198,7 @@ func (d *diffRun) printLinesWithPrefix(mark string, list []string) {
 
 // modTime returns a file's modification time as diff -u prints it.
 func (d *diffRun) modTime(name string) string {
-	at := d.Env.Machine.Datacenter().Kernel().WallClockTime(d.Env.Machine.Disk().ModTime(d.Env.Path(name)))
+	at := d.Env.Machine.Datacenter().Kernel().WallClockTime(d.Env.Machine.Disk().ModTime(d.Env.PathOnMachine(name)))
 	return at.UTC().Format("2006-01-02 15:04:05.000000000 -0700")
 }
 

@@ -10,8 +10,8 @@ func withSubdirs(c *programCall, dirs []string) (all []string) {
 	for _, dir := range dirs {
 		all = append(all, dir)
 		var below []string
-		for _, name := range c.Env.Machine.Disk().DirEntries(c.Env.Path(dir)) {
-			if inner := path.Join(dir, name); c.Env.IsDir(c.Env.Path(inner)) {
+		for _, name := range c.Env.Machine.Disk().DirEntries(c.Env.PathOnMachine(dir)) {
+			if inner := path.Join(dir, name); c.Env.IsDir(c.Env.PathOnMachine(inner)) {
 				below = append(below, inner)
 			}
 		}
@@ -23,7 +23,7 @@ func withSubdirs(c *programCall, dirs []string) (all []string) {
 // duRun holds the options of one du invocation.
 type duRun struct {
 	*programCall
-	all, summarize, human bool
+	all, summarize, humanReadable bool
 }
 
 func du(c *programCall) int {
@@ -44,7 +44,7 @@ func du(c *programCall) int {
 	}
 	u, status := &duRun{c, *every, *sum, *human}, 0
 	for _, name := range names {
-		if full := c.Env.Path(name); !c.Env.Machine.Disk().Exists(full) && !c.Env.IsDir(full) {
+		if full := c.Env.PathOnMachine(name); !c.Env.Machine.Disk().Exists(full) && !c.Env.IsDir(full) {
 			status = c.Failf(1, "du: cannot access '%s': No such file or directory", name)
 			continue
 		}
@@ -58,7 +58,7 @@ const blockSizeKiB = 4
 
 // measureDiskUsage returns the disk usage of a file or directory in KiB, and prints the lines that the options call for.
 func (u *duRun) measureDiskUsage(name string, top bool) (kib int64) {
-	disk, full := u.Env.Machine.Disk(), u.Env.Path(name)
+	disk, full := u.Env.Machine.Disk(), u.Env.PathOnMachine(name)
 	dir := u.Env.IsDir(full)
 	if dir {
 		kib = blockSizeKiB
@@ -70,7 +70,7 @@ func (u *duRun) measureDiskUsage(name string, top bool) (kib int64) {
 	}
 	if top || !u.summarize && (dir || u.all) {
 		text := strconv.FormatInt(kib, 10)
-		if u.human {
+		if u.humanReadable {
 			text = humanSize(kib)
 		}
 		u.Printf("%s\t%s\n", text, name)

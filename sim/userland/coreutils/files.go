@@ -33,7 +33,7 @@ func ls(c *programCall) int {
 	status := 0
 	var files, dirs []string
 	for _, name := range names {
-		switch full := c.Env.Path(name); {
+		switch full := c.Env.PathOnMachine(name); {
 		case c.Env.IsDir(full) && !*itself:
 			dirs = append(dirs, name)
 		case c.Env.Machine.Disk().Exists(full) || c.Env.IsDir(full):
@@ -75,7 +75,7 @@ func ls(c *programCall) int {
 			}
 			c.Printf("%s%s:\n", separator, dir)
 		}
-		full := c.Env.Path(dir)
+		full := c.Env.PathOnMachine(dir)
 		entries := c.Env.Machine.Disk().DirEntries(full)
 		if !*all && !*almost {
 			entries = slices.DeleteFunc(entries, func(name string) bool { return strings.HasPrefix(name, ".") })
@@ -94,7 +94,7 @@ func ls(c *programCall) int {
 // resolvePathInDir returns the full path of name, which is either absolute or relative to dir.
 func resolvePathInDir(c *programCall, dir, name string) string {
 	if path.IsAbs(name) || strings.HasPrefix(name, "~") {
-		return c.Env.Path(name)
+		return c.Env.PathOnMachine(name)
 	}
 	return path.Join(dir, name)
 }
@@ -117,9 +117,9 @@ func longListing(c *programCall, full string) string {
 // destinationPath returns the path at which cp or mv creates a file: inside to if that is a directory, otherwise to
 // itself.
 func destinationPath(c *programCall, from, to string) string {
-	full := c.Env.Path(to)
+	full := c.Env.PathOnMachine(to)
 	if c.Env.IsDir(full) {
-		return path.Join(full, path.Base(c.Env.Path(from)))
+		return path.Join(full, path.Base(c.Env.PathOnMachine(from)))
 	}
 	return full
 }
@@ -138,7 +138,7 @@ func parseCopyArgs(c *programCall, o commandFlags) (from []string, to string, ok
 		return nil, "", false
 	}
 	from, to = args[:len(args)-1], args[len(args)-1]
-	full := c.Env.Path(to)
+	full := c.Env.PathOnMachine(to)
 	switch {
 	case len(from) > 1 && !c.Env.IsDir(full):
 		c.Failf(1, "%s: target '%s' is not a directory", c.Args[0], to)
@@ -171,7 +171,7 @@ func cp(c *programCall) int {
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range from {
-		full, into := c.Env.Path(name), destinationPath(c, name, to)
+		full, into := c.Env.PathOnMachine(name), destinationPath(c, name, to)
 		if *verbose && disk.Exists(full) {
 			c.Printf("'%s' -> '%s'\n", name, into)
 		}
@@ -222,7 +222,7 @@ func mv(c *programCall) int {
 	}
 	status := 0
 	for _, name := range from {
-		full, into := c.Env.Path(name), destinationPath(c, name, to)
+		full, into := c.Env.PathOnMachine(name), destinationPath(c, name, to)
 		if full == into {
 			status = c.Failf(1, "mv: '%s' and '%s' are the same file", name, to)
 		} else if strings.HasPrefix(into, full+"/") {
@@ -252,7 +252,7 @@ func rm(c *programCall) int {
 	}
 	status := 0
 	for _, name := range names {
-		full := c.Env.Path(name)
+		full := c.Env.PathOnMachine(name)
 		base := name[strings.LastIndexByte(name, '/')+1:]
 		switch {
 		case c.Env.IsDir(full) && !*recursive:
@@ -292,7 +292,7 @@ func mkdir(c *programCall) int {
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range names {
-		full := c.Env.Path(name)
+		full := c.Env.PathOnMachine(name)
 		switch {
 		case disk.Exists(full) && !(c.Env.IsDir(full) && *parents), c.Env.IsDir(full) && !*parents:
 			status = c.Failf(1, "mkdir: cannot create directory '%s': File exists", name)
@@ -312,7 +312,7 @@ func rmdir(c *programCall) int {
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range names {
-		full := c.Env.Path(name)
+		full := c.Env.PathOnMachine(name)
 		switch {
 		case !c.Env.IsDir(full):
 			status = c.Failf(1, "rmdir: failed to remove '%s': No such file or directory", name)
@@ -332,7 +332,7 @@ func touch(c *programCall) int {
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range names {
-		full := c.Env.Path(name)
+		full := c.Env.PathOnMachine(name)
 		if c.Env.IsDir(full) {
 			continue
 		}

@@ -76,7 +76,7 @@ func find(c *programCall) int {
 	}
 	status := 0
 	for _, root := range s.roots {
-		if full := c.Env.Path(root); !c.Env.Machine.Disk().Exists(full) && !c.Env.IsDir(full) {
+		if full := c.Env.PathOnMachine(root); !c.Env.Machine.Disk().Exists(full) && !c.Env.IsDir(full) {
 			status = c.Failf(1, "find: '%s': No such file or directory", root)
 			continue
 		}
@@ -122,7 +122,7 @@ func (s *findQuery) addPredicate(test, value string) bool {
 }
 
 func (s *findQuery) walk(c *programCall, name string, depth int) {
-	disk, full := c.Env.Machine.Disk(), c.Env.Path(name)
+	disk, full := c.Env.Machine.Disk(), c.Env.PathOnMachine(name)
 	isDir := c.Env.IsDir(full)
 	if !s.deleteMatches && depth >= s.minDepth {
 		s.visit(c, name, isDir)
@@ -165,7 +165,7 @@ func (s *findQuery) visit(c *programCall, name string, isDir bool) {
 	if matches, _ := path.Match(pattern, base); s.name != "" && !matches {
 		return
 	}
-	if s.fileType == "f" && isDir || s.fileType == "d" && !isDir || !s.matchesAgeAndSize(c, c.Env.Path(name), isDir) {
+	if s.fileType == "f" && isDir || s.fileType == "d" && !isDir || !s.matchesAgeAndSize(c, c.Env.PathOnMachine(name), isDir) {
 		return
 	}
 	if s.path != "" {
@@ -175,7 +175,7 @@ func (s *findQuery) visit(c *programCall, name string, isDir bool) {
 		}
 	}
 	if s.deleteMatches {
-		c.Env.Machine.Disk().Remove(c.Env.Path(name))
+		c.Env.Machine.Disk().Remove(c.Env.PathOnMachine(name))
 		return
 	}
 	c.Printf("%s\n", name)

@@ -19,9 +19,9 @@ type grepRun struct {
 	found                                           bool
 }
 
-// legacyGrep implements egrep and fgrep, which are wrappers around grep. Like the Debian and Ubuntu versions, they omit
+// egrepOrFgrep implements egrep and fgrep, which are wrappers around grep. Like the Debian and Ubuntu versions, they omit
 // the obsolescence warning that GNU added in grep 3.8.
-func legacyGrep(c *programCall) int {
+func egrepOrFgrep(c *programCall) int {
 	c.Args = slices.Concat([]string{"grep", "-" + strings.ToUpper(c.Args[0][:1])}, c.Args[1:])
 	return grep(c)
 }
@@ -112,7 +112,7 @@ func (g *grepRun) expandDirs(names []string) []string {
 	}
 	var all []string
 	for _, name := range names {
-		full := g.Env.Path(name)
+		full := g.Env.PathOnMachine(name)
 		if !g.Env.IsDir(full) {
 			all = append(all, name)
 			continue
@@ -132,7 +132,7 @@ func (g *grepRun) run(files []string, named bool) int {
 	for _, name := range files {
 		from := g.Stdin
 		if name != "-" {
-			if full := g.Env.Path(name); g.silent && !g.Env.Machine.Disk().Exists(full) {
+			if full := g.Env.PathOnMachine(name); g.silent && !g.Env.Machine.Disk().Exists(full) {
 				status = exitCodeSeriousError
 				continue
 			}
@@ -141,7 +141,7 @@ func (g *grepRun) run(files []string, named bool) int {
 				status = exitCodeSeriousError
 				continue
 			}
-			from = program.TextPipe(text)
+			from = program.NewPipeFromText(text)
 		} else if name = "(standard input)"; !named && !g.filesWithMatches {
 			name = ""
 		}

@@ -27,11 +27,11 @@ const jqTimePrelude = "def now: $__now; def localtime: gmtime; def strflocaltime
 // jqRun holds the options and state of one jq invocation.
 type jqRun struct {
 	*programCall
-	raw, joinOutput, compact, indentWithTabs, slurp, rawInput, nullInput, exitStatus *bool
-	indent                                                                           *int
-	compiledFilter                                                                   *gojq.Code
-	variableValues                                                                   []any
-	status                                                                           int
+	raw, joinOutput, compact, indentWithTabs, slurp, rawInput, nullInput, exitStatusFlag *bool
+	indent                                                                               *int
+	compiledFilter                                                                       *gojq.Code
+	variableValues                                                                       []any
+	exitCode                                                                             int
 	// the most recent output value, which determines the status for -e
 	lastResult any
 	hasResult  bool
@@ -45,7 +45,7 @@ func jq(c *programCall) int {
 	f.slurp = o.defineBool("s", "slurp")
 	f.rawInput = o.defineBool("R", "raw-input")
 	f.nullInput = o.defineBool("n", "null-input")
-	f.exitStatus = o.defineBool("e", "exit-status")
+	f.exitStatusFlag = o.defineBool("e", "exit-status")
 	f.indentWithTabs = o.Bool("tab", false, "")
 	f.indent = o.Int("indent", 2, "")
 	o.defineBool("S", "sort-keys")
@@ -72,7 +72,7 @@ func jq(c *programCall) int {
 		f.compiledFilter, err = gojq.Compile(query, gojq.WithVariables(names), gojq.WithEnvironLoader(func() []string {
 			var list []string
 			for _, name := range c.Env.ExportedNames() {
-				list = append(list, name+"="+c.Env.Lookup(name))
+				list = append(list, name+"="+c.Env.VarValue(name))
 			}
 			return list
 		}))
@@ -90,8 +90,8 @@ func jq(c *programCall) int {
 	}
 	f.run(input)
 	switch {
-	case f.status != 0 || !*f.exitStatus:
-		return f.status
+	case f.exitCode != 0 || !*f.exitStatusFlag:
+		return f.exitCode
 	case !f.hasResult:
 		return jqExitNoOutput
 	case f.lastResult == nil || f.lastResult == false:
@@ -158,7 +158,7 @@ func (f *jqRun) run(input io.Reader) {
 			}
 			return
 		case err != nil:
-			f.status = f.Failf(jqExitUsage, "jq: parse error: %v", err)
+			f.exitCode = f.Failf(jqExitUsage, "jq: parse error: %v", err)
 			return
 		case *f.slurp:
 			all = append(all, value)
@@ -179,10 +179,10 @@ func (f *jqRun) apply(value any) {
 		if err, failed := result.(error); failed {
 			var halt *gojq.HaltError
 			if errors.As(err, &halt) && halt.Value() == nil {
-				f.status = halt.ExitCode()
+				f.exitCode = halt.ExitCode()
 				return
 			}
-			f.status = f.Failf(jqExitError, "jq: error (at <stdin>:0): %v", err)
+			f.exitCode = f.Failf(jqExitError, "jq: error (at <stdin>:0): %v", err)
 			return
 		}
 		f.lastResult, f.hasResult = result, true
@@ -210,7 +210,7 @@ func (f *jqRun) write(result any) {
 		text = b.Bytes()
 	}
 	if err != nil {
-		f.status = f.Failf(jqExitError, "jq: error: %v", err)
+		f.exitCode = f.Failf(jqExitError, "jq: error: %v", err)
 		return
 	}
 	f.Printf("%s%s", text, end)

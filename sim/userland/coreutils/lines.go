@@ -88,10 +88,10 @@ func yes(c *programCall) int {
 	if len(c.Args) > 1 {
 		text = program.JoinArgs(c.Args[1:])
 	}
-	if !c.Piped() && c.Env.Budget.BusyLoopWhenExceeded { // in a container, yes is commonly used to generate CPU load
+	if !c.IsStdoutPiped() && c.Env.Budget.BusyLoopWhenExceeded { // in a container, yes is commonly used to generate CPU load
 		c.Env.Budget.BusyLoopUntilKilled(c.Proc)
 	}
-	if !c.Piped() {
+	if !c.IsStdoutPiped() {
 		return c.Failf(1, "yes: without a pipe it would never end")
 	}
 	for {
@@ -207,7 +207,7 @@ func checksum(c *programCall) int {
 		return 1
 	}
 	sum := func(name, text string) string {
-		content, _ := c.Env.Machine.Disk().Read(c.Env.Path(name)) // nil for standard input
+		content, _ := c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name)) // nil for standard input
 		if binary, ok := content.(interface{ Fingerprint() string }); ok {
 			text = binary.Fingerprint()
 		}

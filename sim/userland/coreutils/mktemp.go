@@ -34,7 +34,7 @@ func mktemp(c *programCall) int {
 		template = args[0]
 	}
 	if (len(args) == 0 || *inTemporary) && *dir == "" {
-		*dir = c.Env.Lookup("TMPDIR")
+		*dir = c.Env.VarValue("TMPDIR")
 		if *dir == "" {
 			*dir = "/tmp"
 		}
@@ -56,7 +56,7 @@ func mktemp(c *programCall) int {
 			name[i] = letters[random.IntN(len(letters))]
 		}
 		made := path.Join(*dir, string(name)+*suffix)
-		full := c.Env.Path(made)
+		full := c.Env.PathOnMachine(made)
 		switch {
 		case disk.Exists(full):
 			continue

@@ -20,7 +20,7 @@ func chmod(c *programCall) int {
 		return c.Failf(1, "chmod: invalid mode: '%s'\nTry 'chmod --help' for more information.", args[0])
 	}
 	for _, name := range args[1:] {
-		full := c.Env.Path(name)
+		full := c.Env.PathOnMachine(name)
 		if !disk.Exists(full) && !c.Env.IsDir(full) {
 			status = c.Failf(1, "%s: cannot access '%s': No such file or directory", c.Args[0], name)
 		} else if c.Args[0] == "chmod" && specified {
@@ -59,7 +59,7 @@ func runInstallCommand(c *programCall) int {
 	if directories := o.defineBool("d", "directory"); slices.Contains(c.Args, "-d") {
 		names, ok := o.parse(1)
 		for _, name := range names {
-			c.Env.Machine.Disk().MakeDir(c.Env.Path(name))
+			c.Env.Machine.Disk().MakeDir(c.Env.PathOnMachine(name))
 		}
 		if !ok || !*directories {
 			return 1
@@ -72,7 +72,7 @@ func runInstallCommand(c *programCall) int {
 	}
 	disk := c.Env.Machine.Disk()
 	for _, name := range from {
-		content, err := disk.Read(c.Env.Path(name))
+		content, err := disk.Read(c.Env.PathOnMachine(name))
 		if err != nil {
 			return c.Failf(1, "install: cannot stat '%s': No such file or directory", name)
 		}
@@ -110,7 +110,7 @@ func ln(c *programCall) int {
 		kind = "symbolic"
 	}
 	for _, name := range names[:len(names)-1] {
-		full, link := c.Env.Path(name), destinationPath(c, name, to)
+		full, link := c.Env.PathOnMachine(name), destinationPath(c, name, to)
 		if *symbolic { // a symbolic link's target is relative to the link's directory
 			full = resolvePathInDir(c, path.Dir(link), name)
 		}
@@ -165,7 +165,7 @@ func stat(c *programCall) int {
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range names {
-		full := c.Env.Path(name)
+		full := c.Env.PathOnMachine(name)
 		kind := "regular file"
 		mode := "644"
 		size := disk.Size(full)

@@ -50,7 +50,7 @@ func sed(c *programCall) int {
 	if len(o.files) > 0 {
 		var text string
 		text, ok = c.ReadInputs(o.files)
-		read = textReader(text)
+		read = newLineIterator(text)
 	}
 	streamSed(c, commands, read, o.quiet, func(s string) { c.Printf("%s", s) })
 	if c.Env.Budget.OOMKilled() {
@@ -124,7 +124,7 @@ func (o *sedOptions) parse(args []string) string {
 func editFilesInPlace(c *programCall, files []string, suffix string, edit func(string) string) int {
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range files {
-		path := c.Env.Path(name)
+		path := c.Env.PathOnMachine(name)
 		if c.Env.IsDir(path) {
 			status = c.Failf(4, "sed: couldn't edit %s: not a regular file", name)
 			continue
@@ -199,13 +199,13 @@ type sedRun struct {
 // runSed applies sed commands to text and returns the result.
 func runSed(c *programCall, list []*sedCommand, text string, quiet bool) string {
 	var all strings.Builder
-	streamSed(c, list, textReader(text), quiet, func(s string) { all.WriteString(s) })
+	streamSed(c, list, newLineIterator(text), quiet, func(s string) { all.WriteString(s) })
 	return all.String()
 }
 
-// textReader returns a function that yields the next line of text on each call.
-func textReader(text string) func() string {
-	from := program.TextPipe(text)
+// newLineIterator returns a function that yields the next line of text on each call.
+func newLineIterator(text string) func() string {
+	from := program.NewPipeFromText(text)
 	return func() string { return from.ReadLine(nil) }
 }
 
@@ -294,7 +294,7 @@ func (r *sedRun) execute(c *sedCommand) {
 	case 'd':
 		r.lineDeleted = true
 	case 'p':
-		if r.chargeMemory(len(r.patternSpace)) {
+		if r.chargeMemoryBudget(len(r.patternSpace)) {
 			r.out.WriteString(r.patternSpace + "\n")
 		}
 	case '=':
@@ -322,12 +322,12 @@ func (r *sedRun) execute(c *sedCommand) {
 			return ch
 		}, r.patternSpace)
 	default:
-		r.executeBufferCommand(c.verb)
+		r.executeNextOrHoldCommand(c.verb)
 	}
 }
 
-// executeBufferCommand runs the commands that fetch the next line (n, N) or use the hold space (g, G, h, H, x).
-func (r *sedRun) executeBufferCommand(verb byte) {
+// executeNextOrHoldCommand runs the commands that fetch the next line (n, N) or use the hold space (g, G, h, H, x).
+func (r *sedRun) executeNextOrHoldCommand(verb byte) {
 	switch verb {
 	case 'n':
 		if !r.quiet {
@@ -347,13 +347,13 @@ func (r *sedRun) executeBufferCommand(verb byte) {
 	case 'h':
 		r.holdSpace = []byte(r.patternSpace)
 	case 'H':
-		if r.chargeMemory(len(r.patternSpace)) {
+		if r.chargeMemoryBudget(len(r.patternSpace)) {
 			r.holdSpace = append(append(r.holdSpace, '\n'), r.patternSpace...)
 		}
 	case 'g':
 		r.patternSpace = string(r.holdSpace)
 	case 'G':
-		if r.chargeMemory(len(r.holdSpace)) {
+		if r.chargeMemoryBudget(len(r.holdSpace)) {
 			r.patternSpace += "\n" + string(r.holdSpace)
 		}
 	case 'x':
@@ -361,16 +361,16 @@ func (r *sedRun) executeBufferCommand(verb byte) {
 	}
 }
 
-// Memory thresholds for sed, in bytes. Allocations up to sedMemoryChargeThreshold are not charged to the budget; sedOverBudgetSize
+// Memory thresholds for sed, in bytes. Allocations up to sedMemoryChargeThreshold are not charged to the budget; sedBytesOverMemoryLimit
 // is enough to exceed it.
 const (
 	sedMemoryChargeThreshold = 1 << 20
-	sedOverBudgetSize        = 64<<20 + 1
+	sedBytesOverMemoryLimit  = 64<<20 + 1
 )
 
-// chargeMemory charges an allocation of n bytes to the budget. If the budget is exceeded, it makes sed quit and returns
+// chargeMemoryBudget charges an allocation of n bytes to the budget. If the budget is exceeded, it makes sed quit and returns
 // false.
-func (r *sedRun) chargeMemory(n int) bool {
+func (r *sedRun) chargeMemoryBudget(n int) bool {
 	if n > sedMemoryChargeThreshold && !r.call.Env.Budget.Spend(r.call.Proc, program.WorkMemory, n) {
 		r.lineDeleted, r.quit = true, true
 	}
@@ -381,12 +381,12 @@ func (r *sedRun) substitute(c *sedCommand) bool {
 	var b strings.Builder
 	at, done := 0, false
 	matchSize := 24 + 16*(c.pattern.NumSubexp()+1) // bytes needed to store the indexes of one match
-	matches := c.pattern.FindAllStringSubmatchIndex(r.patternSpace, sedOverBudgetSize/matchSize+1)
-	if !r.chargeMemory(len(matches) * matchSize) {
+	matches := c.pattern.FindAllStringSubmatchIndex(r.patternSpace, sedBytesOverMemoryLimit/matchSize+1)
+	if !r.chargeMemoryBudget(len(matches) * matchSize) {
 		return false
 	}
 	for i, m := range matches {
-		if b.Len() > sedOverBudgetSize {
+		if b.Len() > sedBytesOverMemoryLimit {
 			break
 		}
 		if i+1 < c.matchNumber || i+1 > c.matchNumber && !c.global {
@@ -401,7 +401,7 @@ func (r *sedRun) substitute(c *sedCommand) bool {
 		}
 		at, done = m[1], true
 	}
-	if done && r.chargeMemory(b.Len()) {
+	if done && r.chargeMemoryBudget(b.Len()) {
 		r.patternSpace = b.String() + r.patternSpace[at:]
 	}
 	return done

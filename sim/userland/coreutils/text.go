@@ -22,7 +22,7 @@ func cat(c *programCall) int {
 		return 1
 	case *numbers:
 		n := 0
-		for line := range c.Lines(files, &ok) {
+		for line := range c.InputLines(files, &ok) {
 			n++
 			c.Printf("%6d\t%s\n", n, line)
 		}
@@ -44,7 +44,7 @@ func cat(c *programCall) int {
 
 // copyBinaryContent copies a non-text file to the file that stdout is redirected to. It reports whether it did so.
 func copyBinaryContent(c *programCall, name string) bool {
-	content, err := c.Env.Machine.Disk().Read(c.Env.Path(name))
+	content, err := c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name))
 	if err != nil {
 		return false
 	}
@@ -57,9 +57,9 @@ func copyBinaryContent(c *programCall, name string) bool {
 
 // headTailCount is the value of the -n or -c option of head and tail.
 type headTailCount struct {
-	amount    int
-	bytes     bool
-	fromStart bool // the count was +N, so tail starts at line N
+	amount      int
+	countsBytes bool
+	fromStart   bool // the count was +N, so tail starts at line N
 }
 
 // parseHeadTailArgs parses the arguments of head and tail: -n N, -N, -c N, -f and the files.
@@ -78,7 +78,7 @@ func parseHeadTailArgs(c *programCall) (part headTailCount, files []string, foll
 			files = append(files, arg)
 			continue
 		}
-		part.bytes = strings.HasPrefix(arg, "-c") || strings.HasPrefix(arg, "--bytes")
+		part.countsBytes = strings.HasPrefix(arg, "-c") || strings.HasPrefix(arg, "--bytes")
 		value := strings.TrimLeft(arg, "-")
 		value = strings.TrimPrefix(strings.TrimPrefix(value, "lines="), "bytes=")
 		value = strings.TrimPrefix(strings.TrimPrefix(value, "n"), "c")
@@ -90,7 +90,7 @@ func parseHeadTailArgs(c *programCall) (part headTailCount, files []string, foll
 		var err error
 		if part.amount, err = strconv.Atoi(value); err != nil {
 			what := "lines"
-			if part.bytes {
+			if part.countsBytes {
 				what = "bytes"
 			}
 			c.Failf(1, "%s: invalid number of %s: '%s'", c.Args[0], what, value)
@@ -135,10 +135,10 @@ func head(c *programCall) int {
 	}
 	return eachFile(c, files, func(_ string, from *program.Pipe) {
 		switch {
-		case part.bytes && part.amount < 0:
+		case part.countsBytes && part.amount < 0:
 			text := from.ReadAll(c.Proc)
 			c.Printf("%s", text[:max(len(text)+part.amount, 0)])
-		case part.bytes:
+		case part.countsBytes:
 			c.Printf("%s", from.ReadN(c.Proc, part.amount))
 		case part.amount < 0:
 			all := program.SplitLines(from.ReadAll(c.Proc))
@@ -162,7 +162,7 @@ func tail(c *programCall) int {
 	}
 	last := func(text string) string {
 		n := max(part.amount, -part.amount)
-		if part.bytes {
+		if part.countsBytes {
 			return text[max(len(text)-n, 0):]
 		}
 		lines := strings.SplitAfter(text, "\n")
@@ -193,7 +193,7 @@ func followFiles(c *programCall, files []string, seen map[string]int) {
 	for !c.ReaderClosed() {
 		c.Proc.Sleep(100 * time.Millisecond)
 		for _, name := range files {
-			text, err := c.Env.Machine.Disk().ReadFile(c.Env.Path(name))
+			text, err := c.Env.Machine.Disk().ReadFile(c.Env.PathOnMachine(name))
 			if err != nil || len(text) == seen[name] {
 				continue
 			}
@@ -268,7 +268,7 @@ func tee(c *programCall) int {
 	var paths []string
 	var streams []io.Writer
 	for _, name := range files {
-		full := c.Env.Path(name)
+		full := c.Env.PathOnMachine(name)
 		switch {
 		case full == "/dev/null":
 			continue
@@ -330,7 +330,7 @@ func uniq(c *programCall) int {
 		}
 	}
 	before, n := "", 0
-	for line := range c.Lines(files, &ok) {
+	for line := range c.InputLines(files, &ok) {
 		if line != before || n == 0 {
 			show(before, n)
 			before, n = line, 0
@@ -363,7 +363,7 @@ func cut(c *programCall) int {
 	if !ok {
 		return c.Failf(1, "cut: invalid field range: '%s'", list)
 	}
-	for line := range c.Lines(files, &ok) {
+	for line := range c.InputLines(files, &ok) {
 		parts := strings.Split(line, by)
 		if by != "" && len(parts) == 1 {
 			c.Printf("%s\n", line)
@@ -449,7 +449,7 @@ func tr(c *programCall) int {
 	}
 	for text := c.Stdin.ReadAvailable(c.Proc); text != ""; text = c.Stdin.ReadAvailable(c.Proc) {
 		c.Printf("%s", strings.Map(change, text))
-		if c.Piped() {
+		if c.IsStdoutPiped() {
 			c.Proc.Sleep(0) // yield so that the reader of the pipe can run
 		}
 	}

@@ -32,8 +32,8 @@ func (s Streams) PrintAdvice(a Advice) {
 // shellSafeCharacters are the characters that never need quoting in a shell argument.
 const shellSafeCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%_-+=:,./"
 
-// CommandLine joins arguments into a shell command line, quoting them where necessary.
-func CommandLine(args []string) string {
+// QuoteCommandLine joins arguments into a shell command line, quoting them where necessary.
+func QuoteCommandLine(args []string) string {
 	words := make([]string, len(args))
 	for i, arg := range args {
 		words[i] = arg

@@ -43,34 +43,34 @@ func DescribeWorkLimits() []string {
 
 // WorkBudget tracks the work done by a command and its children, both in the current second of virtual time and in total.
 type WorkBudget struct {
-	windowStart     sim.Time
-	spentThisSecond [len(workLimits)]int
-	total           [len(workLimits)]int
+	windowStart      sim.Time
+	spentThisSecond  [len(workLimits)]int
+	totalSpentByKind [len(workLimits)]int
 	// a command over its budget is not terminated, but keeps a CPU busy without progress until it is killed
 	BusyLoopWhenExceeded bool
 	// BusyLoopStart is when the command began to spin, or 0 if it has not.
-	BusyLoopStart      sim.Time
-	lastRequestTime    sim.Time // time of the last network request
-	requests           int      // number of network requests sent
-	exceeded           string   // describes the exceeded limit; empty if none was exceeded
-	oomKilled          bool     // the memory limit was exceeded
-	limitErrorReported bool
-	tracedCommands     int         // number of commands recorded in the trace in the current second
-	lastTraceEvent     sim.EventID // the trace event of the last recorded command
+	BusyLoopStart            sim.Time
+	lastRequestTime          sim.Time // time of the last network request
+	networkRequestCount      int      // number of network requests sent
+	exceededLimitDescription string   // describes the exceeded limit; empty if none was exceeded
+	oomKilled                bool     // the memory limit was exceeded
+	limitErrorReported       bool
+	tracedCommands           int         // number of commands recorded in the trace in the current second
+	lastTraceEvent           sim.EventID // the trace event of the last recorded command
 }
 
-// A script sends its first unthrottledRequests requests at full speed, and later ones throttleInterval apart. A
+// A script sends its first requestsBeforeThrottling requests at full speed, and later ones throttleInterval apart. A
 // heuristic: the count is far more than a user would read, and the interval lets a loop without a sleep run for hours
 // of virtual time.
 const (
-	unthrottledRequests = 1000
-	throttleInterval    = 50 * time.Millisecond
+	requestsBeforeThrottling = 1000
+	throttleInterval         = 50 * time.Millisecond
 )
 
 // ThrottleRequest counts a network request, and delays it if the command has already sent very many.
 func (b *WorkBudget) ThrottleRequest(p *sim.Proc) {
-	b.requests++
-	if b.requests > unthrottledRequests {
+	b.networkRequestCount++
+	if b.networkRequestCount > requestsBeforeThrottling {
 		p.Sleep(max(throttleInterval-p.Now().Sub(b.lastRequestTime), 0))
 	}
 	b.lastRequestTime = p.Now()
@@ -80,23 +80,23 @@ func (b *WorkBudget) ThrottleRequest(p *sim.Proc) {
 // which case the caller must exit.
 func (b *WorkBudget) Spend(p *sim.Proc, kind WorkKind, n int) bool {
 	if now := p.Now(); now.Sub(b.windowStart) >= time.Second {
-		*b = WorkBudget{windowStart: now, total: b.total, BusyLoopWhenExceeded: b.BusyLoopWhenExceeded, BusyLoopStart: b.BusyLoopStart, requests: b.requests,
+		*b = WorkBudget{windowStart: now, totalSpentByKind: b.totalSpentByKind, BusyLoopWhenExceeded: b.BusyLoopWhenExceeded, BusyLoopStart: b.BusyLoopStart, networkRequestCount: b.networkRequestCount,
 			lastRequestTime: b.lastRequestTime}
 	}
 	b.spentThisSecond[kind] += n
-	b.total[kind] += n
+	b.totalSpentByKind[kind] += n
 	limit := workLimits[kind]
 	switch {
-	case b.exceeded != "":
+	case b.exceededLimitDescription != "":
 	case b.spentThisSecond[kind] > limit.maxPerSecond:
-		b.exceeded, b.oomKilled = "more than "+limit.description+" within a second", kind == WorkMemory
-	case b.total[kind] > limit.maxTotal:
-		b.exceeded, b.oomKilled = fmt.Sprintf("%d times %s", limit.maxTotal/limit.maxPerSecond, limit.description), kind == WorkMemory
+		b.exceededLimitDescription, b.oomKilled = "more than "+limit.description+" within a second", kind == WorkMemory
+	case b.totalSpentByKind[kind] > limit.maxTotal:
+		b.exceededLimitDescription, b.oomKilled = fmt.Sprintf("%d times %s", limit.maxTotal/limit.maxPerSecond, limit.description), kind == WorkMemory
 	}
-	if b.exceeded != "" && b.BusyLoopWhenExceeded && !b.oomKilled {
+	if b.exceededLimitDescription != "" && b.BusyLoopWhenExceeded && !b.oomKilled {
 		b.BusyLoopUntilKilled(p)
 	}
-	return b.exceeded == ""
+	return b.exceededLimitDescription == ""
 }
 
 // BusyLoopUntilKilled simulates a busy loop by blocking until the process is killed.
@@ -129,7 +129,7 @@ func (b *WorkBudget) TakeError() string {
 	}
 	b.limitErrorReported = true
 	if b.oomKilled {
-		return fmt.Sprintf("Killed: out of memory (%s)", b.exceeded)
+		return fmt.Sprintf("Killed: out of memory (%s)", b.exceededLimitDescription)
 	}
-	return fmt.Sprintf("ended after %s; add a sleep to the loop", b.exceeded)
+	return fmt.Sprintf("ended after %s; add a sleep to the loop", b.exceededLimitDescription)
 }

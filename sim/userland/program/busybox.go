@@ -21,7 +21,7 @@ var busyboxRewrites = []struct {
 
 // rewordForBusyBox rewrites a GNU error message in BusyBox wording if the environment uses BusyBox.
 func (e *Environment) rewordForBusyBox(message string) string {
-	if !e.BusyBox || strings.Contains(message, "\n") {
+	if !e.UsesBusyBox || strings.Contains(message, "\n") {
 		return message
 	}
 	for _, w := range busyboxRewrites {

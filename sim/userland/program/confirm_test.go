@@ -22,7 +22,7 @@ func TestConfirmTakesOneLine(t *testing.T) {
 	assert.Equal(t, []string{"next command\n"}, lines)
 
 	screen.Reset()
-	c.Stdin = TextPipe("")
+	c.Stdin = NewPipeFromText("")
 	assert.Equal(t, "y", c.Confirm(nil, &screen, "Go on? "), "nobody answers in a script")
 	assert.Equal(t, "Go on? y\n", screen.String())
 }

@@ -25,7 +25,7 @@ type Environment struct {
 	LastExitStatus  int    // $?, the exit status of the last command
 	NestingDepth    int    // the current nesting depth of commands
 	Budget          *WorkBudget
-	BusyBox         bool // the programs are BusyBox applets, as in the busybox and Alpine images, instead of GNU's
+	UsesBusyBox     bool // the programs are BusyBox applets, as in the busybox and Alpine images, instead of GNU's
 	IsPeriodicCheck bool // the programs run as part of a periodic check; see hardware.Machine.StartRoutine
 	User            User
 	// MainProcess is the process that the next shell started in this environment takes over, so that the shell's traps
@@ -33,8 +33,8 @@ type Environment struct {
 	MainProcess *hardware.Process
 	// PodIP is the IP address of the pod whose network the programs use, or "" for the machine's network.
 	PodIP string
-	// HostPath maps a path inside a container to a path on the machine's disk. It is nil outside containers.
-	HostPath func(path string) string
+	// ContainerToHostPath maps a path inside a container to a path on the machine's disk. It is nil outside containers.
+	ContainerToHostPath func(path string) string
 }
 
 // User is the user that programs run as. It affects only the output of id and whoami. The zero value is root.
@@ -54,9 +54,9 @@ type Host interface {
 	// IsGradingExam reports whether the shells are used to grade an exam. Such shells always run ksim's built-in programs,
 	// even if a file of the same name exists.
 	IsGradingExam() bool
-	// OriginalScript returns the saved content that a shell must run in place of the file at path. ok is false if the
+	// PreExamScript returns the saved content that a shell must run in place of the file at path. ok is false if the
 	// shell should run the file's current content.
-	OriginalScript(m *hardware.Machine, path string) (script Script, ok bool)
+	PreExamScript(m *hardware.Machine, path string) (script Script, ok bool)
 	// CommandNotFound returns advice for an unknown command, or the zero Advice if there is none.
 	CommandNotFound(m *hardware.Machine, args []string) Advice
 }
@@ -104,10 +104,10 @@ func (e *Environment) IsDir(path string) bool {
 }
 
 func (e *Environment) toHostPath(path string) string {
-	if e.HostPath == nil {
+	if e.ContainerToHostPath == nil {
 		return path
 	}
-	return e.HostPath(path)
+	return e.ContainerToHostPath(path)
 }
 
 // IsExecutableInUse reports whether a file cannot be written because a running service is executing it.
@@ -118,17 +118,17 @@ func (e *Environment) IsExecutableInUse(path string) bool {
 // IsGradingExam reports whether the shell is used to grade an exam.
 func (e *Environment) IsGradingExam() bool { return e.Host != nil && e.Host.IsGradingExam() }
 
-// OriginalScript returns the saved content that a shell must run in place of the file at path. ok is false if the shell
+// PreExamScript returns the saved content that a shell must run in place of the file at path. ok is false if the shell
 // should run the file's current content.
-func (e *Environment) OriginalScript(path string) (script Script, ok bool) {
+func (e *Environment) PreExamScript(path string) (script Script, ok bool) {
 	if e.Host == nil {
 		return script, false
 	}
-	return e.Host.OriginalScript(e.Machine, path)
+	return e.Host.PreExamScript(e.Machine, path)
 }
 
-// Lookup returns a variable's value, "" if it is not set.
-func (e *Environment) Lookup(name string) string { return e.Vars[name].Str }
+// VarValue returns a variable's value, "" if it is not set.
+func (e *Environment) VarValue(name string) string { return e.Vars[name].Str }
 
 // Getenv returns the value of an exported variable, as a program started in this environment would see it.
 func (e *Environment) Getenv(name string) (value string, set bool) {
@@ -139,8 +139,8 @@ func (e *Environment) Getenv(name string) (value string, set bool) {
 	return v.Str, v.Set
 }
 
-// Path resolves a file name to an absolute path on the machine's disk.
-func (e *Environment) Path(name string) string { return e.toHostPath(e.Abs(name)) }
+// PathOnMachine resolves a file name to an absolute path on the machine's disk.
+func (e *Environment) PathOnMachine(name string) string { return e.toHostPath(e.Abs(name)) }
 
 // Abs resolves a file name to an absolute path as programs see it, which in a container differs from the path on the
 // machine's disk.

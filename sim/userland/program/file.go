@@ -20,9 +20,9 @@ type Binary interface {
 	Version() string // returns the output of --version
 }
 
-// LocalBin is the directory for manually installed binaries. The shell searches it before the directories used by
+// LocalBinDir is the directory for manually installed binaries. The shell searches it before the directories used by
 // packages.
-const LocalBin = "/usr/local/bin/"
+const LocalBinDir = "/usr/local/bin/"
 
 // binDirs are the standard directories for executables.
 var binDirs = [...]string{"/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin"}

@@ -17,14 +17,14 @@ type Pipe struct {
 	// OnReaderBlocked, if not nil, is called whenever a reader starts to block.
 	OnReaderBlocked func()
 
-	tty          *TTY                            // set if this pipe is the input of a pseudo-terminal
-	readKeyboard func() (line string, more bool) // set if this pipe reads from a user's keyboard
-	readDevice   func() string                   // set if this pipe reads from an endless device such as /dev/zero
-	unread       []byte
-	extraWriters int  // number of background jobs that hold the write end, in addition to the original writer
-	writeClosed  bool // all writers have closed the pipe
-	readClosed   bool // the reader has closed the pipe
-	changeSignal sim.Signal
+	tty                   *TTY                            // set if this pipe is the input of a pseudo-terminal
+	readKeyboard          func() (line string, more bool) // set if this pipe reads from a user's keyboard
+	readDevice            func() string                   // set if this pipe reads from an endless device such as /dev/zero
+	unread                []byte
+	backgroundWriterCount int  // number of background jobs that hold the write end, in addition to the original writer
+	writeClosed           bool // all writers have closed the pipe
+	readClosed            bool // the reader has closed the pipe
+	changeSignal          sim.Signal
 }
 
 // ErrBrokenPipe is returned by a write to a pipe that has no reader. It corresponds to EPIPE, which follows SIGPIPE.
@@ -33,8 +33,8 @@ var ErrBrokenPipe = errors.New("broken pipe")
 // ExitBrokenPipe is the exit status of a program terminated by SIGPIPE.
 const ExitBrokenPipe = 141
 
-// TextPipe returns a pipe that yields text followed by EOF. Programs read files through such a pipe.
-func TextPipe(text string) *Pipe { return &Pipe{unread: []byte(text), writeClosed: true} }
+// NewPipeFromText returns a pipe that yields text followed by EOF. Programs read files through such a pipe.
+func NewPipeFromText(text string) *Pipe { return &Pipe{unread: []byte(text), writeClosed: true} }
 
 // KeyboardPipe returns a pipe that reads from a user's terminal. It calls readLine whenever a program needs a line; virtual
 // time is paused during the call. readLine returns more == false for Ctrl-D.
@@ -85,8 +85,8 @@ func (p *Pipe) Write(b []byte) (int, error) {
 
 // CloseWrite releases one writer. The pipe reaches EOF when the last writer is released.
 func (p *Pipe) CloseWrite() {
-	p.extraWriters--
-	if p.extraWriters < 0 {
+	p.backgroundWriterCount--
+	if p.backgroundWriterCount < 0 {
 		p.writeClosed = p.writeClosed || p.tty == nil // a pseudo-terminal delivers its buffered lines before EOF
 		p.changeSignal.Broadcast()
 	}
@@ -180,15 +180,15 @@ func (r *pipeReader) Read(b []byte) (int, error) {
 // hookedWriter wraps a program's stdout or stderr with optional callbacks.
 type hookedWriter struct {
 	io.Writer
-	onBrokenPipe func()                  // if not nil, called when a write fails with ErrBrokenPipe
-	holdOpen     func() (release func()) // if not nil, called for each background job that keeps this stream open
-	chargeBytes  func(n int) bool        // if not nil, charges written bytes to the budget; returns false when it is exceeded
+	onBrokenPipe      func()                  // if not nil, called when a write fails with ErrBrokenPipe
+	holdOpen          func() (release func()) // if not nil, called for each background job that keeps this stream open
+	chargeWriteBudget func(n int) bool        // if not nil, charges written bytes to the budget; returns false when it is exceeded
 }
 
 // Write implements io.Writer. It returns ErrBrokenPipe if the pipe has no reader or the output budget is exceeded.
 func (o *hookedWriter) Write(b []byte) (n int, err error) {
 	err = ErrBrokenPipe
-	if o.chargeBytes == nil || o.chargeBytes(len(b)) {
+	if o.chargeWriteBudget == nil || o.chargeWriteBudget(len(b)) {
 		n, err = o.Writer.Write(b)
 	}
 	if err == ErrBrokenPipe && o.onBrokenPipe != nil {
@@ -227,7 +227,7 @@ func (s Streams) OnBrokenPipe(broken func()) Streams {
 // on a broken pipe.
 func (s Streams) WithWriteLimit(spend func(n int) bool) Streams {
 	return s.wrapOutputs(func(o hookedWriter) *hookedWriter {
-		o.chargeBytes = spend
+		o.chargeWriteBudget = spend
 		return &o
 	})
 }
@@ -252,15 +252,15 @@ func (s Streams) WithHoldOpenHook(hold func() (release func())) Streams {
 	})
 }
 
-// HoldOpen keeps stdout and stderr open for an additional writer until release is called.
-func (s Streams) HoldOpen() (release func()) {
+// HoldOutputsOpen keeps stdout and stderr open for an additional writer until release is called.
+func (s Streams) HoldOutputsOpen() (release func()) {
 	var held []func()
 	for _, w := range []io.Writer{s.Stdout, s.Stderr} {
 		if o, wrapped := w.(*hookedWriter); wrapped && o.holdOpen != nil {
 			held = append(held, o.holdOpen())
 		}
 		if p := pipeOf(w); p != nil {
-			p.extraWriters++
+			p.backgroundWriterCount++
 			held = append(held, p.CloseWrite)
 		}
 	}
@@ -280,8 +280,8 @@ func pipeOf(w io.Writer) *Pipe {
 	return p
 }
 
-// Piped reports whether standard output is a pipe.
-func (s Streams) Piped() bool { return pipeOf(s.Stdout) != nil }
+// IsStdoutPiped reports whether standard output is a pipe.
+func (s Streams) IsStdoutPiped() bool { return pipeOf(s.Stdout) != nil }
 
 // ReaderClosed reports whether standard output is a pipe whose reader has closed it. It lets a program detect this
 // without writing.
@@ -328,9 +328,9 @@ func (p *Pipe) ReadN(proc *sim.Proc, n int) string {
 	return text
 }
 
-// Lines iterates over the lines of the named files as they arrive, without newlines. "-" or an empty list means
+// InputLines iterates over the lines of the named files as they arrive, without newlines. "-" or an empty list means
 // standard input. *ok is set to false if a file cannot be read.
-func (c *Call) Lines(files []string, ok *bool) iter.Seq[string] {
+func (c *Call) InputLines(files []string, ok *bool) iter.Seq[string] {
 	*ok = true
 	if len(files) == 0 {
 		files = []string{"-"}

@@ -45,8 +45,8 @@ type Call struct {
 	// CauseEventID is the trace event for running this command. It remains the cause of whatever the program does after
 	// blocking.
 	CauseEventID sim.EventID
-	// NestedLogin is set by a program that opens a nested shell. Subsequent commands run in that shell until it exits.
-	NestedLogin *Login
+	// OpenedNestedShell is set by a program that opens a nested shell. Subsequent commands run in that shell until it exits.
+	OpenedNestedShell *NestedShell
 	// FindProgram returns the named program, or nil if there is none.
 	FindProgram func(name string) *Program
 	// Exec runs another command in env and returns its exit status. It is used by programs such as env and xargs.
@@ -54,15 +54,15 @@ type Call struct {
 	Streams
 }
 
-// Login describes an interactive shell nested inside another, as opened by ssh or su.
-type Login struct {
+// NestedShell describes an interactive shell nested inside another, as opened by ssh or su.
+type NestedShell struct {
 	Env         *Environment
 	ExitMessage string                     // the message printed when the nested shell exits
 	FindProgram func(name string) *Program // looks up programs in the nested shell; if nil, the outer shell's are used
 	// reports whether the shell's container still exists; if nil, the shell lasts as long as its machine
-	IsAlive         func() bool
-	OnExit          func() // if not nil, called when the nested shell exits
-	FollowUpCommand string // a command to run in the outer shell after the nested one exits; may be empty
+	IsAlive          func() bool
+	OnExit           func() // if not nil, called when the nested shell exits
+	CommandAfterExit string // a command to run in the outer shell after the nested one exits; may be empty
 }
 
 // Confirm prints a question and returns one line of standard input as the answer. At EOF the answer is "y", because a

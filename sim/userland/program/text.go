@@ -36,16 +36,16 @@ func (e *Environment) OpenDevice(path string, proc *sim.Proc) *Pipe {
 
 // Open returns a pipe that reads the named file. On failure it prints the program's error message and returns false.
 func (c *Call) Open(name string) (*Pipe, bool) {
-	if device := c.Env.OpenDevice(c.Env.Path(name), c.Proc); device != nil {
+	if device := c.Env.OpenDevice(c.Env.PathOnMachine(name), c.Proc); device != nil {
 		return device, true
 	}
 	text, ok := c.ReadFile(name)
-	return TextPipe(text), ok
+	return NewPipeFromText(text), ok
 }
 
 // ReadFile returns the content of the named file. On failure it prints the program's error message and returns false.
 func (c *Call) ReadFile(name string) (text string, ok bool) {
-	path := c.Env.Path(name)
+	path := c.Env.PathOnMachine(name)
 	data, err := c.Env.Machine.Disk().ReadFile(path)
 	switch device := c.Env.OpenDevice(path, c.Proc); {
 	case device != nil:

@@ -59,7 +59,7 @@ func (t *TTY) ClearEOF() { t.pipe.writeClosed = false }
 func (t *TTY) deliverNextLine() bool {
 	p := t.pipe
 	if len(t.lines) == 0 {
-		p.writeClosed = p.extraWriters < 0
+		p.writeClosed = p.backgroundWriterCount < 0
 		return p.writeClosed
 	}
 	p.unread, p.writeClosed = append(p.unread, t.lines[0]...), t.lines[0] == ""

@@ -33,8 +33,8 @@ func builtins() []*program.Program {
 		}},
 		{Name: "hostname", Usage: "hostname", Help: "the machine's name", Run: func(c *program.Call) int {
 			name := c.Env.Machine.Name
-			if c.Env.HostPath != nil { // in a container, use the container's host name
-				name = c.Env.Lookup("HOSTNAME")
+			if c.Env.ContainerToHostPath != nil { // in a container, use the container's host name
+				name = c.Env.VarValue("HOSTNAME")
 			}
 			c.Printf("%s\n", name)
 			return 0
@@ -292,14 +292,14 @@ func cd(c *program.Call) int {
 	if len(c.Args) > 1 {
 		dir = c.Env.Abs(c.Args[1])
 		if c.Args[1] == "-" {
-			dir = c.Env.Lookup("OLDPWD")
+			dir = c.Env.VarValue("OLDPWD")
 		}
 	}
 	switch {
 	case dir == "":
 		return c.Failf(1, "bash: cd: OLDPWD not set")
-	case c.Env.IsDir(c.Env.Path(dir)):
-	case c.Env.Machine.Disk().Exists(c.Env.Path(dir)):
+	case c.Env.IsDir(c.Env.PathOnMachine(dir)):
+	case c.Env.Machine.Disk().Exists(c.Env.PathOnMachine(dir)):
 		return c.Failf(1, "bash: cd: %s: Not a directory", c.Args[1])
 	default:
 		return c.Failf(1, "bash: cd: %s: No such file or directory", c.Args[1])

@@ -39,7 +39,7 @@ func date(c *program.Call) int {
 		}
 	}
 	status := 0
-	if m := c.Env.Machine; *set != "" && (c.Env.Host == nil || c.Env.HostPath != nil || // a container lacks CAP_SYS_TIME
+	if m := c.Env.Machine; *set != "" && (c.Env.Host == nil || c.Env.ContainerToHostPath != nil || // a container lacks CAP_SYS_TIME
 		c.Env.Host.SetClock(m, now.Sub(m.Clock().Now())) != nil) {
 		status = c.Failf(1, "date: cannot set date: Operation not permitted")
 	}
@@ -90,7 +90,7 @@ type parsedDate struct {
 	timeOfDay, zone                             time.Duration // time since midnight, and offset east of UTC
 	hasDate, hasTime                            bool
 	relativeYears, relativeMonths, relativeDays int
-	offset                                      time.Duration
+	relativeDuration                            time.Duration
 }
 
 // dateSyntaxRule is one kind of item in a date string: a regular expression and a function that applies a match.
@@ -211,11 +211,11 @@ func (m *parsedDate) addRelativeOffset(found []string) bool {
 	}
 	switch found[4][:3] {
 	case "sec":
-		m.offset += time.Duration(n) * time.Second
+		m.relativeDuration += time.Duration(n) * time.Second
 	case "min":
-		m.offset += time.Duration(n) * time.Minute
+		m.relativeDuration += time.Duration(n) * time.Minute
 	case "hou":
-		m.offset += time.Duration(n) * time.Hour
+		m.relativeDuration += time.Duration(n) * time.Hour
 	case "day":
 		m.relativeDays += n
 	case "wee":
@@ -242,5 +242,5 @@ func (m *parsedDate) toTime() time.Time {
 		}
 		at = at.AddDate(0, 0, ahead)
 	}
-	return at.AddDate(m.relativeYears, m.relativeMonths, m.relativeDays).Add(m.offset)
+	return at.AddDate(m.relativeYears, m.relativeMonths, m.relativeDays).Add(m.relativeDuration)
 }

@@ -37,8 +37,8 @@ func wrapperPrograms() []*program.Program {
 	}
 }
 
-// exitCanceled is the exit status of env, nohup and timeout when their own arguments are invalid.
-const exitCanceled = 125
+// exitWrapperFailed is the exit status of env, nohup and timeout when their own arguments are invalid.
+const exitWrapperFailed = 125
 
 // isRunnable reports whether name is a known program, or a path that may refer to a script.
 func isRunnable(c *program.Call, name string) bool {
@@ -50,7 +50,7 @@ func isRunnable(c *program.Call, name string) bool {
 func parseWrapperFlags(c *program.Call, flags *pflag.FlagSet) (command []string, ok bool) {
 	flags.SetInterspersed(false)
 	if err := flags.Parse(c.Args[1:]); err != nil {
-		c.Failf(exitCanceled, "%s: %v (or it is not modelled by ksim)", c.Args[0], err)
+		c.Failf(exitWrapperFailed, "%s: %v (or it is not modelled by ksim)", c.Args[0], err)
 		return nil, false
 	}
 	return flags.Args(), true
@@ -62,7 +62,7 @@ func env(c *program.Call) int {
 	without, none := flags.StringArrayP("unset", "u", nil, ""), flags.BoolP("ignore-environment", "i", false, "")
 	args, ok := parseWrapperFlags(c, flags)
 	if !ok {
-		return exitCanceled
+		return exitWrapperFailed
 	}
 	inner := c.Env.Clone()
 	if *none {
@@ -75,7 +75,7 @@ func env(c *program.Call) int {
 	switch {
 	case len(args) == 0:
 		for _, name := range inner.ExportedNames() {
-			c.Printf("%s=%s\n", name, inner.Lookup(name))
+			c.Printf("%s=%s\n", name, inner.VarValue(name))
 		}
 		return 0
 	case !isRunnable(c, args[0]):
@@ -100,14 +100,14 @@ func timeout(c *program.Call) int {
 	args, ok := parseWrapperFlags(c, flags)
 	switch {
 	case !ok:
-		return exitCanceled
+		return exitWrapperFailed
 	case len(args) < 2:
-		return c.Failf(exitCanceled, "timeout: missing operand\nTry 'timeout --help' for more information.")
+		return c.Failf(exitWrapperFailed, "timeout: missing operand\nTry 'timeout --help' for more information.")
 	}
 	limit, ok := parseSleep(args[0])
 	switch {
 	case !ok:
-		return c.Failf(exitCanceled, "timeout: invalid time interval '%s'", args[0])
+		return c.Failf(exitWrapperFailed, "timeout: invalid time interval '%s'", args[0])
 	case !isRunnable(c, args[1]):
 		return c.Failf(program.ExitNotFound, "timeout: failed to run command '%s': No such file or directory", args[1])
 	}
@@ -139,7 +139,7 @@ func nohup(c *program.Call) int {
 	args := c.Args[1:]
 	switch {
 	case len(args) == 0:
-		return c.Failf(exitCanceled, "nohup: missing operand\nTry 'nohup --help' for more information.")
+		return c.Failf(exitWrapperFailed, "nohup: missing operand\nTry 'nohup --help' for more information.")
 	case !isRunnable(c, args[0]):
 		return c.Failf(program.ExitNotFound, "nohup: failed to run command '%s': No such file or directory", args[0])
 	}
@@ -237,7 +237,7 @@ func xargs(c *program.Call) int {
 			c.Failf(0, "%s", program.JoinArgs(command))
 		}
 		streams := c.Streams
-		streams.Stdin = program.TextPipe("")
+		streams.Stdin = program.NewPipeFromText("")
 		return c.Exec(c.Proc, c.Env, command, streams)
 	}
 	status := 0

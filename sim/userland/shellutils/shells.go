@@ -27,7 +27,7 @@ func runBash(c *program.Call) int {
 		}
 		return shell.RunScript(c.Proc, args[0], c.Streams)
 	case len(args) > 0 && !invocation.Stdin:
-		script, kept := c.Env.OriginalScript(c.Env.Path(args[0]))
+		script, kept := c.Env.PreExamScript(c.Env.PathOnMachine(args[0]))
 		text := string(script.Text)
 		if !kept {
 			text, kept = c.ReadFile(args[0])
@@ -39,9 +39,9 @@ func runBash(c *program.Call) int {
 	case !c.Stdin.IsTerminal():
 		return runScriptFromStdin(shell.WithParams(name, args), c)
 	case invocation.Login:
-		c.NestedLogin = &program.Login{Env: shell.Environment, ExitMessage: "logout\n"}
+		c.OpenedNestedShell = &program.NestedShell{Env: shell.Environment, ExitMessage: "logout\n"}
 	default:
-		c.NestedLogin = &program.Login{Env: shell.Environment, ExitMessage: "exit\n"}
+		c.OpenedNestedShell = &program.NestedShell{Env: shell.Environment, ExitMessage: "exit\n"}
 	}
 	return 0
 }

@@ -21,11 +21,11 @@ const apiGroupPrefix = "kubeadm.k8s.io/"
 
 // File holds the documents of a kubeadm configuration file. A field is nil if the file has no such document.
 type File struct {
-	Cluster *ClusterConfiguration
-	Init    *InitConfiguration
-	Join    *JoinConfiguration
-	Upgrade *UpgradeConfiguration
-	Version string // the kubeadm API version, such as v1beta4
+	Cluster    *ClusterConfiguration
+	Init       *InitConfiguration
+	Join       *JoinConfiguration
+	Upgrade    *UpgradeConfiguration
+	APIVersion string // the kubeadm API version, such as v1beta4
 }
 
 // WarnFunc reports a non-fatal kubeadm warning, given the kubeadm source file that logs it and the message.
@@ -44,8 +44,8 @@ func APIVersionFor(r *api.Release) string {
 	return "v1alpha2"
 }
 
-// deprecatedVersion returns the older API version that a kubeadm release still reads, or "" if there is none.
-func deprecatedVersion(r *api.Release) string {
+// deprecatedAPIVersionFor returns the older API version that a kubeadm release still reads, or "" if there is none.
+func deprecatedAPIVersionFor(r *api.Release) string {
 	switch {
 	case r.Minor >= 31:
 		return "v1beta3"
@@ -119,11 +119,11 @@ func (r readOptions) checkVersion(meta Meta) error {
 	}
 	switch {
 	case strings.HasPrefix(APIVersionFor(r.kubeadmRelease), "v1alpha") || strings.HasPrefix(version, "v1alpha") &&
-		deprecatedVersion(r.kubeadmRelease) == version:
+		deprecatedAPIVersionFor(r.kubeadmRelease) == version:
 		return fmt.Errorf("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
 	case version == APIVersionFor(r.kubeadmRelease):
 		return nil
-	case version == deprecatedVersion(r.kubeadmRelease):
+	case version == deprecatedAPIVersionFor(r.kubeadmRelease):
 		r.warn("common.go", fmt.Sprintf("your configuration file uses a deprecated API spec: %q%s. Please use %s",
 			meta.APIVersion, kind, names.Replace(strings.TrimPrefix(migrate, "run "))))
 		return nil
@@ -140,7 +140,7 @@ func (f *File) readDocument(data []byte, meta Meta, r readOptions) error {
 	if err := r.checkVersion(meta); err != nil {
 		return err
 	}
-	f.Version = strings.TrimPrefix(meta.APIVersion, apiGroupPrefix)
+	f.APIVersion = strings.TrimPrefix(meta.APIVersion, apiGroupPrefix)
 	var into any
 	switch meta.Kind {
 	case "ClusterConfiguration":
@@ -158,7 +158,7 @@ func (f *File) readDocument(data []byte, meta Meta, r readOptions) error {
 	case "ResetConfiguration", "ClusterStatus":
 		return fmt.Errorf("ksim does not model a %s", meta.Kind)
 	}
-	if into == nil || meta.Kind == "UpgradeConfiguration" && f.Version < "v1beta4" {
+	if into == nil || meta.Kind == "UpgradeConfiguration" && f.APIVersion < "v1beta4" {
 		return fmt.Errorf("no kind %q is registered for version %q in scheme %q", meta.Kind, meta.APIVersion,
 			"k8s.io/kubernetes/cmd/kubeadm/app/apis/kubeadm/scheme/scheme.go:31")
 	}
@@ -166,7 +166,7 @@ func (f *File) readDocument(data []byte, meta Meta, r readOptions) error {
 	if err != nil {
 		return err
 	}
-	for _, field := range unsupportedFields(f.Version, string(data)) {
+	for _, field := range unsupportedFields(f.APIVersion, string(data)) {
 		unknown = append(unknown, fmt.Errorf("unknown field %q", field))
 	}
 	if len(unknown) == 0 {
@@ -177,7 +177,7 @@ func (f *File) readDocument(data []byte, meta Meta, r readOptions) error {
 		texts = append(texts, u.Error())
 	}
 	message := fmt.Sprintf("error unmarshaling configuration schema.GroupVersionKind{Group:\"kubeadm.k8s.io\", Version:%q, "+
-		"Kind:%q}: strict decoding error: %s", f.Version, meta.Kind, strings.Join(texts, ", "))
+		"Kind:%q}: strict decoding error: %s", f.APIVersion, meta.Kind, strings.Join(texts, ", "))
 	if r.strict {
 		return errors.New(message)
 	}

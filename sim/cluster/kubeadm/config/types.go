@@ -174,15 +174,15 @@ type BootstrapToken struct {
 // UpgradeConfiguration is kubeadm's UpgradeConfiguration, available since v1beta4.
 type UpgradeConfiguration struct {
 	Meta     `json:",inline"`
-	Apply    UpgradeStep    `json:"apply"`
-	Diff     map[string]any `json:"diff,omitempty"`
-	Node     UpgradeStep    `json:"node"`
-	Plan     UpgradeStep    `json:"plan"`
-	Timeouts map[string]any `json:"timeouts,omitempty"`
+	Apply    UpgradeSubcommandConfiguration `json:"apply"`
+	Diff     map[string]any                 `json:"diff,omitempty"`
+	Node     UpgradeSubcommandConfiguration `json:"node"`
+	Plan     UpgradeSubcommandConfiguration `json:"plan"`
+	Timeouts map[string]any                 `json:"timeouts,omitempty"`
 }
 
-// UpgradeStep holds the settings of one kubeadm upgrade subcommand.
-type UpgradeStep struct {
+// UpgradeSubcommandConfiguration holds the settings of one kubeadm upgrade subcommand.
+type UpgradeSubcommandConfiguration struct {
 	KubernetesVersion         string         `json:"kubernetesVersion,omitempty"`
 	AllowExperimentalUpgrades *bool          `json:"allowExperimentalUpgrades,omitempty"`
 	AllowRCUpgrades           *bool          `json:"allowRCUpgrades,omitempty"`

@@ -27,7 +27,7 @@ func ClientURL(machine string) string { return fmt.Sprintf("https://%s:%d", mach
 
 // StaticPods returns the static pods that kubeadm init and upgrade write, starting with etcd unless it is external.
 func (n *Node) StaticPods() []*StaticPod {
-	if n.Cluster.Etcd.External != nil {
+	if n.ClusterConfig.Etcd.External != nil {
 		return n.ControlPlanePods()
 	}
 	return append([]*StaticPod{n.EtcdPod(nil, "")}, n.ControlPlanePods()...)
@@ -39,7 +39,7 @@ func (n *Node) ControlPlanePods() []*StaticPod {
 }
 
 func (n *Node) image(name, tag string) string {
-	return cmp.Or(n.Cluster.ImageRepository, "registry.k8s.io") + "/" + name + ":" + tag
+	return cmp.Or(n.ClusterConfig.ImageRepository, "registry.k8s.io") + "/" + name + ":" + tag
 }
 
 // JoiningEtcdPod returns the static pod of an etcd member that joins an existing cluster. members holds NAME=URL entries,
@@ -56,7 +56,7 @@ func (n *Node) EtcdPod(members []string, state string) *StaticPod {
 		members = []string{name + "=" + peer}
 	}
 	var extra []spec.Flag
-	if local := n.Cluster.Etcd.Local; local != nil {
+	if local := n.ClusterConfig.Etcd.Local; local != nil {
 		extra = local.ExtraArgs.Flags
 	}
 	command := CommandLine("etcd", extra,
@@ -87,7 +87,7 @@ func certificateVolumes() []hostPath {
 // apiServerPod returns the static pod of an API server (cmd/kubeadm/app/phases/controlplane/manifests.go, v1.36). It
 // uses only the local member of a stacked etcd, but all members of an external one.
 func (n *Node) apiServerPod() *StaticPod {
-	c, volumes := n.Cluster, certificateVolumes()
+	c, volumes := n.ClusterConfig, certificateVolumes()
 	servers := []string{ClientURL("127.0.0.1")}
 	ca := pki.Dir + "etcd/ca.crt"
 	cert := pki.Dir + "apiserver-etcd-client.crt"
@@ -128,7 +128,7 @@ func (n *Node) apiServerPod() *StaticPod {
 
 func (n *Node) controllerManagerPod() *StaticPod {
 	const name, kubeconfig = "kube-controller-manager", KubernetesDir + "controller-manager.conf"
-	c, allocates := n.Cluster, ""
+	c, allocates := n.ClusterConfig, ""
 	if c.Networking.PodSubnet != "" {
 		allocates = "true"
 	}
@@ -158,7 +158,7 @@ func (n *Node) controllerManagerPod() *StaticPod {
 
 func (n *Node) schedulerPod() *StaticPod {
 	const name, kubeconfig = "kube-scheduler", KubernetesDir + "scheduler.conf"
-	command := CommandLine(name, n.Cluster.Scheduler.ExtraArgs.Flags,
+	command := CommandLine(name, n.ClusterConfig.Scheduler.ExtraArgs.Flags,
 		"authentication-kubeconfig="+kubeconfig,
 		"authorization-kubeconfig="+kubeconfig,
 		"bind-address=127.0.0.1",

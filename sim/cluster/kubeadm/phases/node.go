@@ -38,7 +38,7 @@ type Node struct {
 	Machine        *hardware.Machine
 	KubeadmRelease *api.Release                 // the release of kubeadm itself
 	Release        *api.Release                 // the release of the control plane
-	Cluster        *config.ClusterConfiguration // nil on a worker node
+	ClusterConfig  *config.ClusterConfiguration // nil on a worker node
 	APIServerURL   string                       // the API server URL shared by all nodes
 	Address        string                       // the local API server's advertise address; "" means the machine's IP
 	IsInit         bool                         // true for kubeadm init, false for kubeadm join
@@ -64,16 +64,16 @@ func CertValidity(c *config.ClusterConfiguration) pki.ValidityPeriods {
 	return pki.ValidityPeriods{Certificate: c.CertificateValidity.Duration, CA: c.CAValidity.Duration}
 }
 
-func (n *Node) address() string { return cmp.Or(n.Address, n.Machine.IP()) }
+func (n *Node) advertiseAddress() string { return cmp.Or(n.Address, n.Machine.IP()) }
 
 // LocalAPIServerURL returns the URL of this machine's API server.
 func (n *Node) LocalAPIServerURL() string {
-	return fmt.Sprintf("https://%s:%d", n.address(), APIServerPort)
+	return fmt.Sprintf("https://%s:%d", n.advertiseAddress(), APIServerPort)
 }
 
 // ControllerManagerServerURL returns the API server URL used by this machine's controller manager and scheduler.
 func (n *Node) ControllerManagerServerURL() string {
-	if n.KubeadmRelease.LocalAPIServer {
+	if n.KubeadmRelease.ComponentsUseLocalAPIServer {
 		return n.LocalAPIServerURL()
 	}
 	return n.APIServerURL
@@ -81,7 +81,7 @@ func (n *Node) ControllerManagerServerURL() string {
 
 // kubeletAPIServerURL returns the API server URL used by this machine's kubelet.
 func (n *Node) kubeletAPIServerURL() string {
-	if n.Cluster != nil && n.KubeadmRelease.KubeletLocalAPIServer && !n.Machine.Datacenter().Kernel().Broken("local API server") {
+	if n.ClusterConfig != nil && n.KubeadmRelease.KubeletUsesLocalAPIServer && !n.Machine.Datacenter().Kernel().Broken("local API server") {
 		return n.LocalAPIServerURL()
 	}
 	return n.APIServerURL
@@ -125,7 +125,7 @@ func externalEtcdFile(c *config.ClusterConfiguration, field string) string {
 
 // WriteCertificates runs the certs phase, which creates any missing certificates. New CAs get the given serial number.
 func (n *Node) WriteCertificates(serial string) error {
-	for _, c := range pki.Certificates(n.Cluster.Etcd.External == nil) {
+	for _, c := range pki.Certificates(n.ClusterConfig.Etcd.External == nil) {
 		if _, err := c.Read(n.Machine); err == nil {
 			what := "certificate and key on disk"
 			if c.IsCA() {
@@ -141,7 +141,7 @@ func (n *Node) WriteCertificates(serial string) error {
 		if n.DryRun {
 			continue
 		}
-		if err := c.Create(n.Machine, serial, CertValidity(n.Cluster)); err != nil {
+		if err := c.Create(n.Machine, serial, CertValidity(n.ClusterConfig)); err != nil {
 			return err
 		}
 	}
@@ -163,16 +163,16 @@ func (n *Node) WriteCertificates(serial string) error {
 
 // printSANs prints the DNS names and IP addresses of a serving certificate.
 func (n *Node) printSANs(c *pki.Certificate) {
-	names, ips := []string{n.Machine.Name}, []string{n.address()}
+	names, ips := []string{n.Machine.Name}, []string{n.advertiseAddress()}
 	switch c.Name {
 	case "apiserver":
-		domain, service := n.Cluster.Networking.DNSDomain, n.Cluster.Networking.ServiceSubnet
+		domain, service := n.ClusterConfig.Networking.DNSDomain, n.ClusterConfig.Networking.ServiceSubnet
 		names = append(names, "kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc."+domain)
 		if prefix, err := netip.ParsePrefix(service); err == nil {
 			service = prefix.Masked().Addr().Next().String()
 		}
 		ips = append([]string{service}, ips...)
-		if host, _, _ := strings.Cut(n.Cluster.ControlPlaneEndpoint, ":"); host != "" {
+		if host, _, _ := strings.Cut(n.ClusterConfig.ControlPlaneEndpoint, ":"); host != "" {
 			names = append(names, host)
 		}
 	case "etcd-server", "etcd-peer":
@@ -206,7 +206,7 @@ func (n *Node) WriteKubeconfigs(only string) error {
 		if n.DryRun {
 			continue
 		}
-		id, err := pki.ClientIdentity(n.Machine, f[2], CertValidity(n.Cluster))
+		id, err := pki.ClientIdentity(n.Machine, f[2], CertValidity(n.ClusterConfig))
 		if err == nil {
 			err = n.writeFile(KubernetesDir+f[0]+".conf", controlplane.KubeconfigWithCertificates(f[1], f[2], id))
 		}
@@ -244,7 +244,7 @@ func (n *Node) WriteKubeletCredentials(authority hardware.Certificate) error {
 		n.writeFile(dir+"kubelet-client-"+now.Format("2006-01-02-15-04-05")+".pem", pem),
 		pki.IssueCertificate(n.Machine, dir+"kubelet", name, name+"-ca"),
 		n.writeFile(KubeletConf, controlplane.KubeconfigWithCertificates(n.kubeletAPIServerURL(), own.Subject,
-			controlplane.KubeconfigCredentials{Authority: authority.Subject, Certificate: own})))
+			controlplane.KubeconfigCredentials{TrustedCA: authority.Subject, Certificate: own})))
 }
 
 // WriteProxyKubeconfig writes the kubeconfig of a kube-proxy that runs as a systemd service. Its certificate stands in
@@ -252,5 +252,5 @@ func (n *Node) WriteKubeletCredentials(authority hardware.Certificate) error {
 func (n *Node) WriteProxyKubeconfig(authority string) error {
 	const user = "system:kube-proxy"
 	return n.writeFile(ProxyConf, controlplane.KubeconfigWithCertificates(n.APIServerURL, user,
-		controlplane.KubeconfigCredentials{Authority: authority, Certificate: hardware.Certificate{Subject: user, Issuer: authority}}))
+		controlplane.KubeconfigCredentials{TrustedCA: authority, Certificate: hardware.Certificate{Subject: user, Issuer: authority}}))
 }

@@ -32,10 +32,10 @@ type ObjectsByResource map[*api.Resource][]api.Object
 // RBACResources lists the resources of a Set in creation order.
 var RBACResources = [...]*api.Resource{api.ClusterRoles, api.ClusterRoleBindings, api.Roles, api.RoleBindings}
 
-// Default returns the roles and bindings that kube-apiserver creates in the given minor release. Aggregated roles
+// BuiltIn returns the roles and bindings that kube-apiserver creates in the given minor release. Aggregated roles
 // already include their rules.
-func Default(minor int) ObjectsByResource {
-	r := tableParser{minorRelease: minor, parsedObjects: ObjectsByResource{}, aggregationSources: map[string][]*rbacv1.ClusterRole{}, addsBootstrapMetadata: true}
+func BuiltIn(minor int) ObjectsByResource {
+	r := roleTableParser{minorRelease: minor, parsedObjects: ObjectsByResource{}, aggregationSources: map[string][]*rbacv1.ClusterRole{}, addsBootstrapMetadata: true}
 	r.parse(defaultRolesTable)
 	// order matters: each of these roles aggregates the previous one
 	for _, sum := range [...]string{"view", "edit", "admin"} {
@@ -44,16 +44,16 @@ func Default(minor int) ObjectsByResource {
 	return r.parsedObjects
 }
 
-// Kubeadm returns the roles and bindings that kubeadm init adds in the given minor release. kubelets is the name of the
+// AddedByKubeadm returns the roles and bindings that kubeadm init adds in the given minor release. kubelets is the name of the
 // kubelet configuration's ConfigMap.
-func Kubeadm(minor int, kubelets string) ObjectsByResource {
-	r := tableParser{minorRelease: minor, parsedObjects: ObjectsByResource{}}
+func AddedByKubeadm(minor int, kubelets string) ObjectsByResource {
+	r := roleTableParser{minorRelease: minor, parsedObjects: ObjectsByResource{}}
 	r.parse(strings.ReplaceAll(kubeadmRolesTable, "kubelet-config", kubelets))
 	return r.parsedObjects
 }
 
-// tableParser parses a table of roles. The format is described in default.txt.
-type tableParser struct {
+// roleTableParser parses a table of roles. The format is described in default.txt.
+type roleTableParser struct {
 	minorRelease  int
 	parsedObjects ObjectsByResource
 	// rules of the role being parsed; nil if this release lacks that role
@@ -62,7 +62,7 @@ type tableParser struct {
 	addsBootstrapMetadata bool                             // the objects get kube-apiserver's bootstrap label and annotation
 }
 
-func (r *tableParser) parse(table string) {
+func (r *roleTableParser) parse(table string) {
 	for line := range strings.Lines(table) {
 		words := strings.Fields(line)
 		if len(words) == 0 || words[0] == "#" {
@@ -83,7 +83,7 @@ func (r *tableParser) parse(table string) {
 
 // stripReleaseRange removes a trailing release range, such as 34+ or -35, from a line and reports whether it includes
 // the parser's release.
-func (r *tableParser) stripReleaseRange(words []string) ([]string, bool) {
+func (r *roleTableParser) stripReleaseRange(words []string) ([]string, bool) {
 	last := words[len(words)-1]
 	if from, err := strconv.Atoi(strings.TrimSuffix(last, "+")); err == nil {
 		return words[:len(words)-1], r.minorRelease >= from && (from > 0 || r.minorRelease <= -from)
@@ -92,7 +92,7 @@ func (r *tableParser) stripReleaseRange(words []string) ([]string, bool) {
 }
 
 // addRole adds a role and its binding.
-func (r *tableParser) addRole(name string, options []string) {
+func (r *roleTableParser) addRole(name string, options []string) {
 	var subjects []rbacv1.Subject
 	namespace, short, namespaced := strings.Cut(name, "/")
 	if !namespaced {
@@ -143,14 +143,14 @@ func (r *tableParser) addRole(name string, options []string) {
 	}
 }
 
-func (r *tableParser) add(to *api.Resource, o api.Object) {
+func (r *roleTableParser) add(to *api.Resource, o api.Object) {
 	r.parsedObjects[to] = append(r.parsedObjects[to], o)
 }
 
 // aggregateLabelPrefix is the prefix of the label that adds a role's rules to an aggregated role.
 const aggregateLabelPrefix = "rbac.authorization.k8s.io/aggregate-to-"
 
-func (r *tableParser) newObjectMeta(namespace, name string) metav1.ObjectMeta {
+func (r *roleTableParser) newObjectMeta(namespace, name string) metav1.ObjectMeta {
 	m := metav1.ObjectMeta{Namespace: namespace, Name: name}
 	if r.addsBootstrapMetadata {
 		m.Labels = map[string]string{"kubernetes.io/bootstrapping": "rbac-defaults"}
@@ -161,7 +161,7 @@ func (r *tableParser) newObjectMeta(namespace, name string) metav1.ObjectMeta {
 
 // fillAggregatedRole fills in the rules of an aggregated role, as the controller manager does
 // (pkg/controller/clusterroleaggregation/clusterroleaggregation_controller.go, v1.36).
-func (r *tableParser) fillAggregatedRole(name string) {
+func (r *roleTableParser) fillAggregatedRole(name string) {
 	parts := r.aggregationSources[name]
 	slices.SortFunc(parts, func(a, b *rbacv1.ClusterRole) int { return strings.Compare(a.Name, b.Name) })
 	for _, o := range r.parsedObjects[api.ClusterRoles] {

@@ -11,7 +11,7 @@ import (
 
 func TestEveryReleaseHasItsDefaultRoles(t *testing.T) {
 	for _, tt := range []struct{ minor, roles, bindings int }{{33, 66, 47}, {36, 69, 50}, {37, 73, 54}} {
-		set := Default(tt.minor)
+		set := BuiltIn(tt.minor)
 		assert.Equal(t, [...]int{tt.roles, tt.bindings, 7, 7}, [...]int{len(set[api.ClusterRoles]),
 			len(set[api.ClusterRoleBindings]), len(set[api.Roles]), len(set[api.RoleBindings])}, "v1.%d", tt.minor)
 	}
@@ -19,7 +19,7 @@ func TestEveryReleaseHasItsDefaultRoles(t *testing.T) {
 
 func TestAnAggregatedRoleHasTheRulesOfItsParts(t *testing.T) {
 	rules := map[string][]rbacv1.PolicyRule{}
-	for _, o := range Default(36)[api.ClusterRoles] {
+	for _, o := range BuiltIn(36)[api.ClusterRoles] {
 		rules[o.GetName()] = o.(*rbacv1.ClusterRole).Rules
 	}
 	assert.Equal(t, rules["system:aggregate-to-view"], rules["view"])
@@ -35,7 +35,7 @@ func TestAnAggregatedRoleHasTheRulesOfItsParts(t *testing.T) {
 // The API server creates the default roles without validating them, so this test does.
 func TestDefaultRolesAreValid(t *testing.T) {
 	for minor := api.OldestMinor; minor <= api.NewestMinor; minor++ {
-		for resource, objects := range Default(minor) {
+		for resource, objects := range BuiltIn(minor) {
 			for _, o := range objects {
 				assert.Empty(t, api.Validate(resource, o), "%s in v1.%d", o.GetName(), minor)
 			}

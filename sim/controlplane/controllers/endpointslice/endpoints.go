@@ -26,7 +26,7 @@ func UpdateSubsetsIncrementally(release *api.Release, service *corev1.Service, p
 	}
 	replacing := addressesOf(release, service, pods.List)
 	for i := range replacing {
-		if !slices.EqualFunc(addressPorts(service, replacing[i].pod), current[0].Ports, samePort) {
+		if !slices.EqualFunc(resolveServicePorts(service, replacing[i].pod), current[0].Ports, samePort) {
 			return nil, false
 		}
 	}
@@ -43,7 +43,7 @@ func ComputeSubsets(release *api.Release, service *corev1.Service, pods []*corev
 	var ports []corev1.EndpointPort           // the keys of offers, in insertion order
 	all := addressesOf(release, service, pods)
 	for i := range all {
-		for _, port := range addressPorts(service, all[i].pod) {
+		for _, port := range resolveServicePorts(service, all[i].pod) {
 			if offers[port] == nil {
 				ports = append(ports, port)
 			}
@@ -134,9 +134,9 @@ func addressesOf(release *api.Release, service *corev1.Service, pods []*corev1.P
 	return all
 }
 
-// addressPorts returns the Service's ports as resolved for pod, sorted by hash. A headless Service without ports yields
+// resolveServicePorts returns the Service's ports as resolved for pod, sorted by hash. A headless Service without ports yields
 // one placeholder port.
-func addressPorts(service *corev1.Service, pod *corev1.Pod) []corev1.EndpointPort {
+func resolveServicePorts(service *corev1.Service, pod *corev1.Pod) []corev1.EndpointPort {
 	if len(service.Spec.Ports) == 0 && service.Spec.ClusterIP == corev1.ClusterIPNone {
 		return []corev1.EndpointPort{{Port: -1}}
 	}

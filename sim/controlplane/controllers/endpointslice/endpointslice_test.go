@@ -55,8 +55,8 @@ func testPods(from, to int) (list []*corev1.Pod) {
 	return list
 }
 
-// applyChange returns the slices that result from applying c, as an API server would.
-func applyChange(existing []*discoveryv1.EndpointSlice, c SliceChanges, next *int) []*discoveryv1.EndpointSlice {
+// applySliceChanges returns the slices that result from applying c, as an API server would.
+func applySliceChanges(existing []*discoveryv1.EndpointSlice, c SliceChanges, next *int) []*discoveryv1.EndpointSlice {
 	named := func(s *discoveryv1.EndpointSlice) func(*discoveryv1.EndpointSlice) bool {
 		return func(other *discoveryv1.EndpointSlice) bool { return other.Name == s.Name }
 	}
@@ -91,7 +91,7 @@ func TestAsFewSlicesAsPossibleChange(t *testing.T) {
 	step := func(existing []*discoveryv1.EndpointSlice, list []*corev1.Pod) ([]*discoveryv1.EndpointSlice, SliceChanges) {
 		c, err := r.Reconcile(service, SelectedPods{List: list}, existing)
 		require.NoError(t, err)
-		return applyChange(existing, c, &next), c
+		return applySliceChanges(existing, c, &next), c
 	}
 	list, _ := step(nil, testPods(0, 250))
 	require.Equal(t, []int{100, 100, 50}, sliceSizes(list))
@@ -179,7 +179,7 @@ func TestIncrementalReconcileMatchesFullReconcile(t *testing.T) {
 			}
 			c, err := r.Reconcile(service, SelectedPods{List: list, Changed: changed}, slicesNow)
 			require.NoError(t, err)
-			slicesNow = applyChange(slicesNow, c, &next)
+			slicesNow = applySliceChanges(slicesNow, c, &next)
 			whole := []*corev1.Pod{}
 			for _, pod := range all { // any order: results are sorted before they are compared
 				whole = append(whole, pod)

@@ -28,11 +28,11 @@ type desiredMirroredSlice struct {
 // number of addresses mirrored per subset.
 func MirrorEndpoints(endpoints *corev1.Endpoints, existing []*discoveryv1.EndpointSlice, controller string,
 	limit int) (SliceChanges, SkippedAddressCounts) {
-	wanted, skipped := desiredMirrors(endpoints, controller, limit)
+	wanted, skipped := desiredMirroredSlices(endpoints, controller, limit)
 	var c SliceChanges
 	left := slices.Clone(existing)
 	for _, w := range wanted {
-		at := slices.IndexFunc(left, func(s *discoveryv1.EndpointSlice) bool { return mirrorKey(s) == w.key })
+		at := slices.IndexFunc(left, func(s *discoveryv1.EndpointSlice) bool { return addressTypeAndPortsKey(s) == w.key })
 		if at < 0 {
 			c.Create = append(c.Create, w.slice)
 			continue
@@ -60,12 +60,12 @@ func MirrorEndpoints(endpoints *corev1.Endpoints, existing []*discoveryv1.Endpoi
 	return c, skipped
 }
 
-func mirrorKey(s *discoveryv1.EndpointSlice) string {
+func addressTypeAndPortsKey(s *discoveryv1.EndpointSlice) string {
 	return string(s.AddressType) + "/" + portKey(s.Ports)
 }
 
-// desiredMirrors returns the slices that should mirror an Endpoints object.
-func desiredMirrors(endpoints *corev1.Endpoints, controller string, limit int) (wanted []desiredMirroredSlice, skipped SkippedAddressCounts) {
+// desiredMirroredSlices returns the slices that should mirror an Endpoints object.
+func desiredMirroredSlices(endpoints *corev1.Endpoints, controller string, limit int) (wanted []desiredMirroredSlice, skipped SkippedAddressCounts) {
 	for i := range endpoints.Subsets {
 		subset, taken := &endpoints.Subsets[i], 0
 		places := map[discoveryv1.AddressType]int{} // index in wanted of the slice for each address type
@@ -87,7 +87,7 @@ func desiredMirrors(endpoints *corev1.Endpoints, controller string, limit int) (
 			at, made := places[kind]
 			if !made {
 				slice := newMirroredSlice(endpoints, subset, controller, kind)
-				key := mirrorKey(slice)
+				key := addressTypeAndPortsKey(slice)
 				at = slices.IndexFunc(wanted, func(w desiredMirroredSlice) bool { return w.key == key })
 				if at < 0 {
 					at = len(wanted)

@@ -36,8 +36,8 @@ type SelectedPods struct {
 	Changed map[string]time.Time
 }
 
-// isUnchanged reports whether the pod behind e is known not to have changed.
-func (p *SelectedPods) isUnchanged(e *discoveryv1.Endpoint) bool {
+// isEndpointPodUnchanged reports whether the pod behind e is known not to have changed.
+func (p *SelectedPods) isEndpointPodUnchanged(e *discoveryv1.Endpoint) bool {
 	if p.Changed == nil || e.TargetRef == nil {
 		return false
 	}
@@ -55,7 +55,7 @@ type endpointKey struct{ address, hostname, name string }
 type portGroup struct {
 	ports                []discoveryv1.EndpointPort
 	endpoints            []discoveryv1.Endpoint
-	unassigned           map[endpointKey]int // endpoints not yet assigned to a slice, with their index in endpoints
+	unassignedEndpoints  map[endpointKey]int // endpoints not yet assigned to a slice, with their index in endpoints
 	firstUnassignedIndex int                 // all endpoints before this index are assigned
 	pods                 *SelectedPods
 }
@@ -88,7 +88,7 @@ func (r *Reconciler) Reconcile(service *corev1.Service, pods SelectedPods,
 	}
 	if len(c.Delete) == len(existing) && len(c.Create) == 0 { // a Service always has at least a placeholder slice
 		placeholder := r.newSlice(service, []discoveryv1.EndpointPort{})
-		if len(c.Delete) == 1 && isPlaceholder(c.Delete[0], placeholder) {
+		if len(c.Delete) == 1 && matchesPlaceholderSlice(c.Delete[0], placeholder) {
 			c.Delete = nil
 		} else {
 			c.Create = append(c.Create, placeholder)
@@ -127,7 +127,7 @@ func (r *Reconciler) groupByPorts(service *corev1.Service, pods *SelectedPods, e
 		if i := slices.Index(keys, key); i >= 0 {
 			return groups[i]
 		}
-		g := &portGroup{ports: ports, unassigned: map[endpointKey]int{}, pods: pods}
+		g := &portGroup{ports: ports, unassignedEndpoints: map[endpointKey]int{}, pods: pods}
 		groups, keys = append(groups, g), append(keys, key)
 		return g
 	}
@@ -156,7 +156,7 @@ func (r *Reconciler) groupByPorts(service *corev1.Service, pods *SelectedPods, e
 			continue
 		}
 		e := r.endpoint(service, pod, node)
-		current.unassigned[endpointKeyOf(&e)] = len(current.endpoints)
+		current.unassignedEndpoints[endpointKeyOf(&e)] = len(current.endpoints)
 		current.endpoints = append(current.endpoints, e)
 	}
 	return groups, keys, errors.Join(skipped...)
@@ -178,15 +178,15 @@ func ShouldIncludePod(release *api.Release, pod *corev1.Pod, terminating bool) b
 	return !ended && pod.Status.PodIP != "" && (terminating || pod.DeletionTimestamp == nil)
 }
 
-// endpointFieldStorage holds the values that an Endpoint points to, so that they take a single allocation.
-type endpointFieldStorage struct {
+// endpointPointerFields holds the values that an Endpoint points to, so that they take a single allocation.
+type endpointPointerFields struct {
 	ready, serving, terminating bool
 	address                     [1]string
 	target                      corev1.ObjectReference
 }
 
 func (r *Reconciler) endpoint(service *corev1.Service, pod *corev1.Pod, node *corev1.Node) discoveryv1.Endpoint {
-	parts := &endpointFieldStorage{serving: isReady(pod), terminating: pod.DeletionTimestamp != nil,
+	parts := &endpointPointerFields{serving: isReady(pod), terminating: pod.DeletionTimestamp != nil,
 		address: [1]string{pod.Status.PodIP},
 		target:  corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}}
 	parts.ready = service.Spec.PublishNotReadyAddresses || parts.serving && !parts.terminating
@@ -242,21 +242,21 @@ func endpointKeyOf(e *discoveryv1.Endpoint) endpointKey {
 // needed or is already in another slice.
 func (g *portGroup) markEndpointAssigned(e *discoveryv1.Endpoint) (discoveryv1.Endpoint, bool) {
 	id := endpointKeyOf(e)
-	i, ok := g.unassigned[id]
+	i, ok := g.unassignedEndpoints[id]
 	if !ok {
 		return discoveryv1.Endpoint{}, false
 	}
-	delete(g.unassigned, id)
+	delete(g.unassignedEndpoints, id)
 	return g.endpoints[i], true
 }
 
 // fillSlice adds unassigned endpoints to slice until it has limit endpoints.
 func (g *portGroup) fillSlice(slice *discoveryv1.EndpointSlice, limit int) {
-	for ; len(g.unassigned) > 0 && len(slice.Endpoints) < limit; g.firstUnassignedIndex++ {
+	for ; len(g.unassignedEndpoints) > 0 && len(slice.Endpoints) < limit; g.firstUnassignedIndex++ {
 		id := endpointKeyOf(&g.endpoints[g.firstUnassignedIndex])
-		if at, missing := g.unassigned[id]; missing && at == g.firstUnassignedIndex {
+		if at, missing := g.unassignedEndpoints[id]; missing && at == g.firstUnassignedIndex {
 			slice.Endpoints = append(slice.Endpoints, g.endpoints[g.firstUnassignedIndex])
-			delete(g.unassigned, id)
+			delete(g.unassignedEndpoints, id)
 		}
 	}
 }
@@ -268,7 +268,7 @@ func (r *Reconciler) assignEndpointsToSlices(service *corev1.Service, g *portGro
 	var c SliceChanges
 	var unchanged []*discoveryv1.EndpointSlice
 	for _, slice := range existing {
-		endpoints, changed := g.retainEndpoints(slice)
+		endpoints, changed := g.keepNeededEndpoints(slice)
 		labels, relabelled := r.labels(service, slice)
 		switch {
 		case changed && len(endpoints) == 0:
@@ -287,10 +287,10 @@ func (r *Reconciler) assignEndpointsToSlices(service *corev1.Service, g *portGro
 	for _, slice := range c.Update {
 		g.fillSlice(slice, r.MaxPerSlice)
 	}
-	for len(g.unassigned) > 0 {
+	for len(g.unassignedEndpoints) > 0 {
 		i := -1
-		if len(g.unassigned) < r.MaxPerSlice {
-			i = fullestSliceWithRoom(unchanged, len(g.unassigned), r.MaxPerSlice)
+		if len(g.unassignedEndpoints) < r.MaxPerSlice {
+			i = fullestSliceWithRoom(unchanged, len(g.unassignedEndpoints), r.MaxPerSlice)
 		}
 		if i < 0 {
 			slice := r.newSlice(service, g.ports)
@@ -307,27 +307,27 @@ func (r *Reconciler) assignEndpointsToSlices(service *corev1.Service, g *portGro
 	return c
 }
 
-// retainEndpoints returns the updated endpoints of slice that are still needed, and reports whether they differ from
+// keepNeededEndpoints returns the updated endpoints of slice that are still needed, and reports whether they differ from
 // the current ones.
-func (g *portGroup) retainEndpoints(slice *discoveryv1.EndpointSlice) (kept []discoveryv1.Endpoint, changed bool) {
-	first := slices.IndexFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return !g.pods.isUnchanged(&e) })
+func (g *portGroup) keepNeededEndpoints(slice *discoveryv1.EndpointSlice) (kept []discoveryv1.Endpoint, changed bool) {
+	first := slices.IndexFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return !g.pods.isEndpointPodUnchanged(&e) })
 	if first < 0 {
 		return slice.Endpoints, false
 	}
 	kept = append(make([]discoveryv1.Endpoint, 0, len(slice.Endpoints)), slice.Endpoints[:first]...)
 	for i := first; i < len(slice.Endpoints); i++ {
-		if g.pods.isUnchanged(&slice.Endpoints[i]) {
+		if g.pods.isEndpointPodUnchanged(&slice.Endpoints[i]) {
 			kept = append(kept, slice.Endpoints[i])
 		} else if e, wanted := g.markEndpointAssigned(&slice.Endpoints[i]); wanted {
 			kept = append(kept, e)
-			changed = changed || !equalIgnoringKeyFields(&e, &slice.Endpoints[i])
+			changed = changed || !endpointsEqualIgnoringKey(&e, &slice.Endpoints[i])
 		}
 	}
 	return kept, changed || len(kept) != len(slice.Endpoints)
 }
 
-// equalIgnoringKeyFields compares the fields of two endpoints that are not part of endpointKey (EndpointsEqualBeyondHash).
-func equalIgnoringKeyFields(a, b *discoveryv1.Endpoint) bool {
+// endpointsEqualIgnoringKey compares the fields of two endpoints that are not part of endpointKey (EndpointsEqualBeyondHash).
+func endpointsEqualIgnoringKey(a, b *discoveryv1.Endpoint) bool {
 	return ptr.Equal(a.NodeName, b.NodeName) && ptr.Equal(a.Zone, b.Zone) &&
 		ptr.Equal(a.Conditions.Ready, b.Conditions.Ready) && ptr.Equal(a.Conditions.Serving, b.Conditions.Serving) &&
 		ptr.Equal(a.Conditions.Terminating, b.Conditions.Terminating) &&
@@ -386,7 +386,7 @@ func IsHeadless(service *corev1.Service) bool {
 	return service.Spec.ClusterIP == corev1.ClusterIPNone || service.Spec.ClusterIP == ""
 }
 
-// isPlaceholder reports whether slice matches the empty placeholder slice of a Service without endpoints.
-func isPlaceholder(slice, placeholder *discoveryv1.EndpointSlice) bool {
+// matchesPlaceholderSlice reports whether slice matches the empty placeholder slice of a Service without endpoints.
+func matchesPlaceholderSlice(slice, placeholder *discoveryv1.EndpointSlice) bool {
 	return len(slice.Endpoints)+len(slice.Ports) == 0 && maps.Equal(slice.Labels, placeholder.Labels)
 }

@@ -12,23 +12,25 @@ import (
 // Models the EndpointSliceTracker (staging/src/k8s.io/endpointslice/util/endpointslice_tracker.go, v0.36): a record of
 // the controller's own writes, with which it detects a stale informer cache and changes by other clients.
 
-// deletionExpectedGeneration is the generation recorded for a deleted slice that may still be in the informer's cache.
-const deletionExpectedGeneration = -1
+// deletedSliceGeneration is the generation recorded for a deleted slice that may still be in the informer's cache.
+const deletedSliceGeneration = -1
 
-// Tracker remembers the generations of the slices that a controller wrote, by Service.
-type Tracker struct {
+// GenerationTracker remembers the generations of the slices that a controller wrote, by Service.
+type GenerationTracker struct {
 	generations map[api.Key]map[types.UID]int64
 }
 
-// NewTracker returns an empty Tracker.
-func NewTracker() *Tracker { return &Tracker{generations: map[api.Key]map[types.UID]int64{}} }
+// NewGenerationTracker returns an empty Tracker.
+func NewGenerationTracker() *GenerationTracker {
+	return &GenerationTracker{generations: map[api.Key]map[types.UID]int64{}}
+}
 
 // ServiceOf returns the key of the Service named by the slice's service-name label.
 func ServiceOf(slice *discoveryv1.EndpointSlice) api.Key {
 	return api.Key{Namespace: slice.Namespace, Name: slice.Labels[discoveryv1.LabelServiceName]}
 }
 
-func (t *Tracker) setGeneration(slice *discoveryv1.EndpointSlice, generation int64) {
+func (t *GenerationTracker) setGeneration(slice *discoveryv1.EndpointSlice, generation int64) {
 	service := ServiceOf(slice)
 	if t.generations[service] == nil {
 		t.generations[service] = map[types.UID]int64{}
@@ -37,27 +39,29 @@ func (t *Tracker) setGeneration(slice *discoveryv1.EndpointSlice, generation int
 }
 
 // Update records the generation of a slice that the controller has written.
-func (t *Tracker) Update(slice *discoveryv1.EndpointSlice) { t.setGeneration(slice, slice.Generation) }
+func (t *GenerationTracker) Update(slice *discoveryv1.EndpointSlice) {
+	t.setGeneration(slice, slice.Generation)
+}
 
 // ExpectDeletion records that the controller has deleted a slice.
-func (t *Tracker) ExpectDeletion(slice *discoveryv1.EndpointSlice) {
-	t.setGeneration(slice, deletionExpectedGeneration)
+func (t *GenerationTracker) ExpectDeletion(slice *discoveryv1.EndpointSlice) {
+	t.setGeneration(slice, deletedSliceGeneration)
 }
 
 // Has reports whether the slice is tracked.
-func (t *Tracker) Has(slice *discoveryv1.EndpointSlice) bool {
+func (t *GenerationTracker) Has(slice *discoveryv1.EndpointSlice) bool {
 	_, known := t.generations[ServiceOf(slice)][slice.UID]
 	return known
 }
 
 // ShouldSync reports whether the slice is untracked or newer than the controller's last write.
-func (t *Tracker) ShouldSync(slice *discoveryv1.EndpointSlice) bool {
+func (t *GenerationTracker) ShouldSync(slice *discoveryv1.EndpointSlice) bool {
 	generation, known := t.generations[ServiceOf(slice)][slice.UID]
 	return !known || slice.Generation > generation
 }
 
 // IsCacheStale reports whether list, which holds all cached slices of a Service, does not yet reflect the controller's writes.
-func (t *Tracker) IsCacheStale(service api.Key, list []*discoveryv1.EndpointSlice) bool {
+func (t *GenerationTracker) IsCacheStale(service api.Key, list []*discoveryv1.EndpointSlice) bool {
 	written := t.generations[service]
 	if written == nil {
 		return false
@@ -65,7 +69,7 @@ func (t *Tracker) IsCacheStale(service api.Key, list []*discoveryv1.EndpointSlic
 	found := 0
 	for _, slice := range list {
 		generation, known := written[slice.UID]
-		if known && (generation == deletionExpectedGeneration || generation > slice.Generation) {
+		if known && (generation == deletedSliceGeneration || generation > slice.Generation) {
 			return true
 		}
 		if known {
@@ -73,7 +77,7 @@ func (t *Tracker) IsCacheStale(service api.Key, list []*discoveryv1.EndpointSlic
 		}
 	}
 	for _, generation := range written { // any order: the entries are only counted
-		if generation != deletionExpectedGeneration {
+		if generation != deletedSliceGeneration {
 			found--
 		}
 	}
@@ -81,17 +85,17 @@ func (t *Tracker) IsCacheStale(service api.Key, list []*discoveryv1.EndpointSlic
 }
 
 // HasNoExternalChanges reports whether no slice in list is untracked or newer than the controller's last write.
-func (t *Tracker) HasNoExternalChanges(list []*discoveryv1.EndpointSlice) bool {
+func (t *GenerationTracker) HasNoExternalChanges(list []*discoveryv1.EndpointSlice) bool {
 	return !slices.ContainsFunc(list, t.ShouldSync)
 }
 
 // HandleDeletion stops tracking a deleted slice and reports whether the deletion was expected.
-func (t *Tracker) HandleDeletion(slice *discoveryv1.EndpointSlice) bool {
+func (t *GenerationTracker) HandleDeletion(slice *discoveryv1.EndpointSlice) bool {
 	written := t.generations[ServiceOf(slice)]
 	generation, known := written[slice.UID]
 	delete(written, slice.UID)
-	return !known || generation == deletionExpectedGeneration
+	return !known || generation == deletedSliceGeneration
 }
 
 // DeleteService stops tracking the slices of a Service.
-func (t *Tracker) DeleteService(service api.Key) { delete(t.generations, service) }
+func (t *GenerationTracker) DeleteService(service api.Key) { delete(t.generations, service) }

@@ -37,14 +37,14 @@ type Server struct {
 	FailRequest func(*api.Request) error
 	// ShouldHang, if set, is called before each request. If it returns true, the request never gets a response.
 	ShouldHang func(*api.Request) bool
-	// Writes holds copies of all write requests received so far.
-	Writes []*api.Request
+	// WriteRequests holds copies of all write requests received so far.
+	WriteRequests []*api.Request
 
-	objects        map[*api.Resource]map[api.Key]api.Object
-	watchHistory   []objectChange
-	oldestRevision int64 // watches from an earlier revision fail with 410 Gone
-	watches        []*watch
-	nameCounter    int
+	objects             map[*api.Resource]map[api.Key]api.Object
+	watchHistory        []objectChange
+	oldestRevision      int64 // watches from an earlier revision fail with 410 Gone
+	watches             []*watch
+	generateNameCounter int
 }
 
 type objectChange struct {
@@ -81,7 +81,7 @@ func (s *Server) recordWrite(r *api.Request) {
 	if r.Object != nil {
 		kept.Object = r.Object.DeepCopyObject().(api.Object)
 	}
-	s.Writes = append(s.Writes, &kept)
+	s.WriteRequests = append(s.WriteRequests, &kept)
 }
 
 // Put stores a copy of obj directly, bypassing request handling, and returns the copy. It sets the resource version and
@@ -340,8 +340,8 @@ func (s *Server) create(r *api.Request) (*api.Response, error) {
 	s.recordWrite(r)
 	obj := r.Object.DeepCopyObject().(api.Object)
 	if obj.GetName() == "" {
-		s.nameCounter++
-		obj.SetName(obj.GetGenerateName() + fmt.Sprintf("%05d", s.nameCounter))
+		s.generateNameCounter++
+		obj.SetName(obj.GetGenerateName() + fmt.Sprintf("%05d", s.generateNameCounter))
 	}
 	if obj.GetNamespace() == "" && r.Resource.Namespaced {
 		obj.SetNamespace(r.Namespace)

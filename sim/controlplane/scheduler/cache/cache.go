@@ -15,16 +15,16 @@ import (
 //
 // Models kube-scheduler's cache (pkg/scheduler/backend/cache, v1.36).
 type Cache struct {
-	features            *fwk.Features
-	nodes               map[string]*fwk.NodeInfo // includes nodes that are known only from their pods
-	pods                map[types.UID]*podState
-	nodeTree            nodeTree
-	nodeCountByImage    map[string]int // number of nodes that have each image
-	podCounters         podCounters
-	lastPodRequirements *fwk.PodRequirements // demands of the most recently parsed pod, for sharing
-	nodeSlotCount       int
-	freeNodeSlots       []int32
-	topologyDomains     map[string]*fwk.TopologyDomains // cached topology domains, by topology key
+	features                  *fwk.Features
+	nodes                     map[string]*fwk.NodeInfo // includes nodes that are known only from their pods
+	pods                      map[types.UID]*podState
+	nodeTree                  nodeTree
+	nodeCountByImage          map[string]int // number of nodes that have each image
+	podCounters               matchingPodCounters
+	lastParsedPodRequirements *fwk.PodRequirements // demands of the most recently parsed pod, for sharing
+	nodeSlotCount             int
+	freeNodeSlots             []int32
+	topologyDomains           map[string]*fwk.TopologyDomains // cached topology domains, by topology key
 
 	nodeList              []*fwk.NodeInfo // all nodes, in nodeTree order
 	nodesWithAffinity     []*fwk.NodeInfo
@@ -49,7 +49,7 @@ func (s *podState) setInfo(pod *corev1.Pod, demands *fwk.PodRequirements) {
 // New returns an empty cache.
 func New(features *fwk.Features) *Cache {
 	return &Cache{features: features, nodes: map[string]*fwk.NodeInfo{}, pods: map[types.UID]*podState{},
-		nodeCountByImage: map[string]int{}, nodeTree: newNodeTree(), podCounters: newPodCounters(),
+		nodeCountByImage: map[string]int{}, nodeTree: newNodeTree(), podCounters: newMatchingPodCounters(),
 		topologyDomains: map[string]*fwk.TopologyDomains{}}
 }
 
@@ -130,9 +130,9 @@ func (c *Cache) AddNode(node *corev1.Node) {
 		c.nodeListStale = true
 	}
 	c.nodeChanged(old, node)
-	c.countImages(info, -1)
+	c.adjustImageNodeCounts(info, -1)
 	info.SetNode(node)
-	c.countImages(info, 1)
+	c.adjustImageNodeCounts(info, 1)
 }
 
 // RemoveNode removes a node. Its pods stay in the cache until they are removed too.
@@ -143,13 +143,13 @@ func (c *Cache) RemoveNode(node *corev1.Node) {
 	}
 	c.nodeTree.remove(info.Node())
 	c.nodeChanged(node, nil)
-	c.countImages(info, -1)
+	c.adjustImageNodeCounts(info, -1)
 	info.SetNode(nil)
 	c.nodeListStale = true
 	c.dropNodeIfEmpty(node.Name, info)
 }
 
-func (c *Cache) countImages(info *fwk.NodeInfo, n int) {
+func (c *Cache) adjustImageNodeCounts(info *fwk.NodeInfo, n int) {
 	for name := range info.Images { // any order: each image is counted independently
 		c.nodeCountByImage[name] += n
 		if c.nodeCountByImage[name] == 0 {
@@ -169,7 +169,7 @@ func (c *Cache) getOrCreateNode(name string) *fwk.NodeInfo {
 			c.nodeSlotCount++
 		}
 		c.nodes[name] = info
-		c.podCounters.growCountTables(c.nodeSlotCount)
+		c.podCounters.growToNodeSlots(c.nodeSlotCount)
 	}
 	return info
 }
@@ -202,8 +202,8 @@ func (c *Cache) IsAssumed(uid types.UID) bool {
 	return state != nil && state.assumed
 }
 
-// AssumedNode returns the node that a pod is assumed to be on, or "" if it is not assumed.
-func (c *Cache) AssumedNode(uid types.UID) string {
+// AssumedNodeOfPod returns the node that a pod is assumed to be on, or "" if it is not assumed.
+func (c *Cache) AssumedNodeOfPod(uid types.UID) string {
 	if state := c.pods[uid]; state != nil && state.assumed {
 		return state.node
 	}
@@ -265,8 +265,8 @@ func (c *Cache) replacePod(state *podState, pod *corev1.Pod) {
 
 // PodInfo parses a pod. It shares the Demands of the previously parsed pod if they are equal, which they usually are.
 func (c *Cache) PodInfo(pod *corev1.Pod) *fwk.PodInfo {
-	info := fwk.NewPodInfo(pod, c.features, c.lastPodRequirements)
-	c.lastPodRequirements = info.PodRequirements
+	info := fwk.NewPodInfo(pod, c.features, c.lastParsedPodRequirements)
+	c.lastParsedPodRequirements = info.PodRequirements
 	return info
 }
 
@@ -282,7 +282,7 @@ func (c *Cache) addToNode(info *fwk.PodInfo, name string) {
 	node := c.getOrCreateNode(name)
 	affinity, anti := len(node.PodsWithAffinity), len(node.PodsWithRequiredAntiAffinity)
 	node.AddPod(info)
-	c.affinityChanged(node, affinity, anti)
+	c.invalidateAffinityListsIfNeeded(node, affinity, anti)
 	c.podCounters.adjustCountsForPod(info.Pod, node.CacheSlotIndex, 1)
 }
 
@@ -290,15 +290,15 @@ func (c *Cache) removeFromNode(uid types.UID, state *podState) {
 	node := c.nodes[state.node]
 	affinity, anti := len(node.PodsWithAffinity), len(node.PodsWithRequiredAntiAffinity)
 	node.RemovePod(state.info)
-	c.affinityChanged(node, affinity, anti)
+	c.invalidateAffinityListsIfNeeded(node, affinity, anti)
 	c.podCounters.adjustCountsForPod(state.info.Pod, node.CacheSlotIndex, -1)
 	delete(c.pods, uid)
 	c.dropNodeIfEmpty(state.node, node)
 }
 
-// affinityChanged marks the affinity lists stale if node gained its first or lost its last pod with affinity or
+// invalidateAffinityListsIfNeeded marks the affinity lists stale if node gained its first or lost its last pod with affinity or
 // anti-affinity. affinity and anti are the previous counts.
-func (c *Cache) affinityChanged(node *fwk.NodeInfo, affinity, anti int) {
+func (c *Cache) invalidateAffinityListsIfNeeded(node *fwk.NodeInfo, affinity, anti int) {
 	if (affinity == 0) != (len(node.PodsWithAffinity) == 0) ||
 		(anti == 0) != (len(node.PodsWithRequiredAntiAffinity) == 0) {
 		c.affinityListsStale = true

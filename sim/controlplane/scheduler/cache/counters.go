@@ -6,52 +6,52 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// podCounters maintains, for each selector used for spreading, the number of matching pods on each node. Upstream
+// matchingPodCounters maintains, for each selector used for spreading, the number of matching pods on each node. Upstream
 // recounts in parallel for every pod that it schedules. Updating the counts incrementally gives the same result at a
 // lower cost.
-type podCounters struct {
-	byKey           map[counterKey]*podCounter
-	byNamespace     map[string][]*podCounter
-	inCreationOrder []*podCounter // counters in creation order, for eviction
+type matchingPodCounters struct {
+	byKey           map[podCounterKey]*matchingPodCounter
+	byNamespace     map[string][]*matchingPodCounter
+	inCreationOrder []*matchingPodCounter // counters in creation order, for eviction
 	nodeSlotCount   int
 	zeroCounts      []int32
 }
 
-type counterKey struct{ namespace, selector string }
+type podCounterKey struct{ namespace, selector string }
 
-type podCounter struct {
-	key    counterKey
-	match  func(map[string]string) bool
-	counts []int32 // number of matching pods, indexed by NodeInfo.CacheSlotIndex
+type matchingPodCounter struct {
+	key              podCounterKey
+	matchesLabels    func(map[string]string) bool
+	countsByNodeSlot []int32 // number of matching pods, indexed by NodeInfo.CacheSlotIndex
 }
 
 // maxPodCounters limits the number of cached counters, to bound memory use. A heuristic: one for each of about a thousand
 // workloads.
 const maxPodCounters = 1024
 
-func newPodCounters() podCounters {
-	return podCounters{byKey: map[counterKey]*podCounter{}, byNamespace: map[string][]*podCounter{}}
+func newMatchingPodCounters() matchingPodCounters {
+	return matchingPodCounters{byKey: map[podCounterKey]*matchingPodCounter{}, byNamespace: map[string][]*matchingPodCounter{}}
 }
 
-func (cs *podCounters) countsPerNode(c *Cache, namespace string, selector fwk.Selector) []int32 {
+func (cs *matchingPodCounters) countsPerNode(c *Cache, namespace string, selector fwk.Selector) []int32 {
 	if selector.Empty {
 		return cs.zeroCounts
 	}
-	key := counterKey{namespace, selector.Text}
+	key := podCounterKey{namespace, selector.Text}
 	counter := cs.byKey[key]
 	if counter == nil {
-		counter = &podCounter{key: key, match: selector.Match, counts: make([]int32, cs.nodeSlotCount)}
+		counter = &matchingPodCounter{key: key, matchesLabels: selector.Match, countsByNodeSlot: make([]int32, cs.nodeSlotCount)}
 		for _, state := range c.pods { // any order: matching pods are only counted
-			if counter.matches(state.info.Pod) {
-				counter.counts[c.nodes[state.node].CacheSlotIndex]++
+			if counter.countsPod(state.info.Pod) {
+				counter.countsByNodeSlot[c.nodes[state.node].CacheSlotIndex]++
 			}
 		}
 		cs.add(counter)
 	}
-	return counter.counts
+	return counter.countsByNodeSlot
 }
 
-func (cs *podCounters) add(counter *podCounter) {
+func (cs *matchingPodCounters) add(counter *matchingPodCounter) {
 	if len(cs.inCreationOrder) >= maxPodCounters {
 		cs.drop(cs.inCreationOrder[0])
 		cs.inCreationOrder = cs.inCreationOrder[1:]
@@ -61,7 +61,7 @@ func (cs *podCounters) add(counter *podCounter) {
 	cs.byNamespace[counter.key.namespace] = append(cs.byNamespace[counter.key.namespace], counter)
 }
 
-func (cs *podCounters) drop(counter *podCounter) {
+func (cs *matchingPodCounters) drop(counter *matchingPodCounter) {
 	delete(cs.byKey, counter.key)
 	list := cs.byNamespace[counter.key.namespace]
 	for i := range list {
@@ -72,27 +72,27 @@ func (cs *podCounters) drop(counter *podCounter) {
 	}
 }
 
-// matches reports whether pod matches the counter's namespace and selector and is not being deleted.
-func (counter *podCounter) matches(pod *corev1.Pod) bool {
-	return pod.Namespace == counter.key.namespace && !fwk.IsTerminating(pod) && counter.match(pod.Labels)
+// countsPod reports whether pod matches the counter's namespace and selector and is not being deleted.
+func (counter *matchingPodCounter) countsPod(pod *corev1.Pod) bool {
+	return pod.Namespace == counter.key.namespace && !fwk.IsTerminating(pod) && counter.matchesLabels(pod.Labels)
 }
 
-func (cs *podCounters) adjustCountsForPod(pod *corev1.Pod, slot, n int32) {
+func (cs *matchingPodCounters) adjustCountsForPod(pod *corev1.Pod, slot, n int32) {
 	for _, counter := range cs.byNamespace[pod.Namespace] {
-		if counter.matches(pod) {
-			counter.counts[slot] += n
+		if counter.countsPod(pod) {
+			counter.countsByNodeSlot[slot] += n
 		}
 	}
 }
 
-// growCountTables extends all count tables to the given number of slots.
-func (cs *podCounters) growCountTables(slots int) {
+// growToNodeSlots extends all count tables to the given number of slots.
+func (cs *matchingPodCounters) growToNodeSlots(slots int) {
 	if slots <= cs.nodeSlotCount {
 		return
 	}
 	cs.nodeSlotCount = slots
 	cs.zeroCounts = append(cs.zeroCounts, make([]int32, slots-len(cs.zeroCounts))...)
 	for _, counter := range cs.inCreationOrder {
-		counter.counts = append(counter.counts, make([]int32, slots-len(counter.counts))...)
+		counter.countsByNodeSlot = append(counter.countsByNodeSlot, make([]int32, slots-len(counter.countsByNodeSlot))...)
 	}
 }

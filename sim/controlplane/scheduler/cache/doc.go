@@ -11,5 +11,5 @@
 //
 // It is driven by calls from the scheduler.
 //
-// Start reading at Cache, then nodeTree, then podCounter.
+// Start reading at Cache, then nodeTree, then matchingPodCounter.
 package cache

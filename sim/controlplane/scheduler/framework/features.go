@@ -19,18 +19,18 @@ type Features struct {
 
 // QueueFeatures controls when a rejected pod is retried.
 type QueueFeatures struct {
-	// Backoff enables backoff for rejected pods and the periodic flush of unschedulable pods (v1.13,
+	// BackoffEnabled enables backoff for rejected pods and the periodic flush of unschedulable pods (v1.13,
 	// v1.14 internal/queue). Without it, a pod is retried whenever a node posts its status.
-	Backoff bool
+	BackoffEnabled bool
 	// ResetBackoffWhenIdle resets the backoff of a pod that has not been tried for longer than the maximum backoff
 	// (v1.17 internal/queue/pod_backoff.go CleanupPodsCompletesBackingoff).
 	ResetBackoffWhenIdle bool
 	// BackoffByAttempts makes errors and rejections count equally toward the backoff (v1.33,
 	// v1.34 backend/queue/backoff_queue.go).
 	BackoffByAttempts bool
-	// UpdateEndsBackoff retries a pod immediately if it is updated during its backoff (v1.20, v1.21 internal/queue
+	// PodUpdateEndsBackoff retries a pod immediately if it is updated during its backoff (v1.20, v1.21 internal/queue
 	// Update).
-	UpdateEndsBackoff bool
+	PodUpdateEndsBackoff bool
 	// QueueingHints asks each plugin that rejected a pod whether an event makes it schedulable (SchedulerQueueingHints,
 	// on by default since v1.32 and in the first patch releases of v1.28).
 	QueueingHints bool
@@ -39,9 +39,9 @@ type QueueFeatures struct {
 	RequeueOnlyOnPluginEvents bool
 	// RequeueOnNodeDelete makes the deletion of a node a cluster event (v1.31, v1.32 eventhandlers.go).
 	RequeueOnNodeDelete bool
-	// RequeueSpreadOnAssign requeues pods rejected by spread constraints when another pod in their namespace is assigned
+	// AssignmentRequeuesSpreadPods requeues pods rejected by spread constraints when another pod in their namespace is assigned
 	// to a node (v1.30, v1.31 internal/queue getUnschedulablePodsWithCrossTopologyTerm).
-	RequeueSpreadOnAssign bool
+	AssignmentRequeuesSpreadPods bool
 	// RequeueOnNominationLoss requeues other pods when a nominated pod is deleted or loses its nomination (v1.32,
 	// v1.33 eventhandlers.go getLEPriorityPreCheck).
 	RequeueOnNominationLoss bool
@@ -82,18 +82,18 @@ type FilterFeatures struct {
 	PodLevelResources bool
 	// NodeInclusionPolicy honors the nodeAffinityPolicy and nodeTaintsPolicy of spread constraints (beta in v1.26).
 	NodeInclusionPolicy bool
-	// SpreadCountsPerConstraint counts pods separately for each spread constraint (v1.32,
+	// CountSpreadConstraintsSeparately counts pods separately for each spread constraint (v1.32,
 	// v1.33 framework/plugins/podtopologyspread). Earlier releases share one count among constraints with the same
 	// topology key. With LastSpreadConstraintWins (v1.24 to v1.32), the filter uses only the last such constraint's count for a
 	// node. With SpreadCountsIneligibleNodes (v1.19 to v1.23), it counts all nodes of a domain if any of them is eligible (v1.18,
 	// v1.19, v1.23, v1.24: filtering.go in the same package).
-	SpreadCountsPerConstraint, LastSpreadConstraintWins, SpreadCountsIneligibleNodes bool
+	CountSpreadConstraintsSeparately, LastSpreadConstraintWins, SpreadCountsIneligibleNodes bool
 	// DynamicResources enables that plugin's PostFilter, whose reason appears in failure messages
 	// (DynamicResourceAllocation, on by default since v1.34).
 	DynamicResources bool
-	// TooSmallNodeUnresolvable excludes nodes from preemption if they are too small for the pod even when empty (v1.33,
+	// PreemptionSkipsUndersizedNodes excludes nodes from preemption if they are too small for the pod even when empty (v1.33,
 	// v1.34 framework/plugins/noderesources/fit.go).
-	TooSmallNodeUnresolvable bool
+	PreemptionSkipsUndersizedNodes bool
 	// PercentageOfNodesToScore is the default percentage of nodes to score in a large cluster. 0 selects a percentage that shrinks
 	// as the cluster grows (v1.11, v1.12, v1.13, v1.14 core/generic_scheduler.go).
 	PercentageOfNodesToScore int
@@ -127,9 +127,9 @@ type ScoreFeatures struct {
 	// NormalizeAffinityFromZero normalizes pod affinity scores from 0 instead of from the lowest score (v1.20,
 	// v1.21 framework/plugins/interpodaffinity/scoring.go).
 	NormalizeAffinityFromZero bool
-	// IgnoreImageSpread scores an image by its full size, regardless of how many nodes have it (v1.11,
+	// IgnoreImageNodeCount scores an image by its full size, regardless of how many nodes have it (v1.11,
 	// v1.12 algorithm/priorities/image_locality.go).
-	IgnoreImageSpread bool
+	IgnoreImageNodeCount bool
 	// ImageThresholdPerContainer scales the upper image size threshold by the number of containers (v1.18,
 	// v1.19 framework/plugins/imagelocality). ScoreInitContainerImages also counts init containers (v1.29, v1.30: same package).
 	ImageThresholdPerContainer, ScoreInitContainerImages bool
@@ -139,11 +139,11 @@ type ScoreFeatures struct {
 	// BalanceUsesDefaultRequests makes the balance score substitute default values for missing requests (v1.22, v1.23:
 	// balanced_allocation.go).
 	BalanceUsesDefaultRequests bool
-	// ScoreChangeInBalance scores how much a pod changes a node's balance, rather than the resulting balance (v1.35, v1.36:
+	// ScoreResourceBalanceDelta scores how much a pod changes a node's balance, rather than the resulting balance (v1.35, v1.36:
 	// balanced_allocation.go).
-	ScoreChangeInBalance bool
-	// BalancedSkipsBestEffort skips the balance score for pods without requests (v1.32, v1.33: balanced_allocation.go).
-	BalancedSkipsBestEffort bool
+	ScoreResourceBalanceDelta bool
+	// BalanceScoreSkipsBestEffort skips the balance score for pods without requests (v1.32, v1.33: balanced_allocation.go).
+	BalanceScoreSkipsBestEffort bool
 }
 
 // PreemptionFeatures controls how a pod preempts pods of lower priority.
@@ -153,9 +153,9 @@ type PreemptionFeatures struct {
 	// ExplainFailedPreemption appends the reason why preemption did not help to the failure message (v1.23,
 	// v1.24 framework/types.go).
 	ExplainFailedPreemption bool
-	// CandidatesLimited limits the preemption candidates to 10% of the nodes, but at least 100. Earlier releases try all
+	// LimitCandidateNodes limits the preemption candidates to 10% of the nodes, but at least 100. Earlier releases try all
 	// nodes (v1.19, v1.20 framework/plugins/defaultpreemption).
-	CandidatesLimited bool
+	LimitCandidateNodes bool
 	// BreakVictimTiesByAge uses start time to break ties between victims of equal priority, both when sparing pods and when
 	// choosing a node (v1.14, v1.15 core/generic_scheduler.go).
 	BreakVictimTiesByAge bool
@@ -166,13 +166,13 @@ type PreemptionFeatures struct {
 	// AbandonUnresolvableNomination lets a pod preempt elsewhere if no deletion can make it fit on its nominated node
 	// (v1.18, v1.19 core/generic_scheduler.go podEligibleToPreemptOthers).
 	AbandonUnresolvableNomination bool
-	// WaitForPreemptedOnly makes a nominated pod wait only for pods that are terminating because of preemption (v1.26,
+	// WaitOnlyForVictims makes a nominated pod wait only for pods that are terminating because of preemption (v1.26,
 	// v1.27 framework/plugins/defaultpreemption podTerminatingByPreemption).
-	WaitForPreemptedOnly bool
+	WaitOnlyForVictims bool
 	// PreferNominatedNode tries a pod's nominated node before all others (the feature gate of that name, beta in v1.22).
 	PreferNominatedNode bool
-	// DisruptionTarget sets the DisruptionTarget condition on victims (PodDisruptionConditions, beta in v1.26).
-	DisruptionTarget bool
+	// SetDisruptionTargetCondition sets the DisruptionTarget condition on victims (PodDisruptionConditions, beta in v1.26).
+	SetDisruptionTargetCondition bool
 }
 
 // FeaturesOf returns the scheduling features of a release.
@@ -185,38 +185,38 @@ func FeaturesOf(release *api.Release) *Features {
 func queueFeatures(release *api.Release) QueueFeatures {
 	minor := release.Minor
 	return QueueFeatures{
-		Backoff:                   minor >= 14,
-		ResetBackoffWhenIdle:      minor <= 17,
-		BackoffByAttempts:         minor <= 33,
-		UpdateEndsBackoff:         minor <= 20,
-		QueueingHints:             release.QueueingHints,
-		RequeueOnlyOnPluginEvents: minor >= 22,
-		RequeueOnNodeDelete:       minor >= 32,
-		RequeueSpreadOnAssign:     minor >= 31,
-		RequeueOnNominationLoss:   minor >= 33,
-		ForgetDeletedAssumedPods:  minor >= 35,
-		RetryOnError:              minor >= 28,
-		GetPodBeforeRequeue:       minor <= 18,
-		PopFromBackoffQ:           release.PopFromBackoffQ,
-		PodMaxInUnschedulablePods: release.MaxUnschedulableDuration,
+		BackoffEnabled:               minor >= 14,
+		ResetBackoffWhenIdle:         minor <= 17,
+		BackoffByAttempts:            minor <= 33,
+		PodUpdateEndsBackoff:         minor <= 20,
+		QueueingHints:                release.QueueingHints,
+		RequeueOnlyOnPluginEvents:    minor >= 22,
+		RequeueOnNodeDelete:          minor >= 32,
+		AssignmentRequeuesSpreadPods: minor >= 31,
+		RequeueOnNominationLoss:      minor >= 33,
+		ForgetDeletedAssumedPods:     minor >= 35,
+		RetryOnError:                 minor >= 28,
+		GetPodBeforeRequeue:          minor <= 18,
+		PopFromBackoffQ:              release.PopFromBackoffQ,
+		PodMaxInUnschedulablePods:    release.MaxUnschedulableDuration,
 	}
 }
 
 func filterFeatures(minor int) FilterFeatures {
 	f := FilterFeatures{
-		NodeConditions:              minor <= 11,
-		GeneralPredicates:           minor <= 16,
-		ResourceFilterRunsFirst:     minor <= 19,
-		SpreadFilterRunsLast:        minor <= 18,
-		PreFilterByNodeNames:        minor >= 24,
-		ReportPreFilterExclusions:   minor >= 32,
-		PodLevelResources:           minor >= 34,
-		NodeInclusionPolicy:         minor >= 26,
-		SpreadCountsPerConstraint:   minor >= 33,
-		LastSpreadConstraintWins:    minor >= 24 && minor <= 32,
-		SpreadCountsIneligibleNodes: minor >= 19 && minor <= 23,
-		DynamicResources:            minor >= 34,
-		TooSmallNodeUnresolvable:    minor >= 34,
+		NodeConditions:                   minor <= 11,
+		GeneralPredicates:                minor <= 16,
+		ResourceFilterRunsFirst:          minor <= 19,
+		SpreadFilterRunsLast:             minor <= 18,
+		PreFilterByNodeNames:             minor >= 24,
+		ReportPreFilterExclusions:        minor >= 32,
+		PodLevelResources:                minor >= 34,
+		NodeInclusionPolicy:              minor >= 26,
+		CountSpreadConstraintsSeparately: minor >= 33,
+		LastSpreadConstraintWins:         minor >= 24 && minor <= 32,
+		SpreadCountsIneligibleNodes:      minor >= 19 && minor <= 23,
+		DynamicResources:                 minor >= 34,
+		PreemptionSkipsUndersizedNodes:   minor >= 34,
 	}
 	switch {
 	case minor <= 11:
@@ -230,22 +230,22 @@ func filterFeatures(minor int) FilterFeatures {
 func scoreFeatures(release *api.Release) ScoreFeatures {
 	minor := release.Minor
 	f := ScoreFeatures{
-		MaxNodeScore:               100,
-		RoundRobinTieBreak:         minor <= 15,
-		Weights:                    release.Scores,
-		SystemDefaultSpreading:     release.DefaultSpreading,
-		SpreadMatchesAnySelector:   minor <= 13,
-		DefaultSpreadRequiresZone:  minor <= 22,
-		RoundSpreadScore:           minor >= 24,
-		ScoreSpreadByPodShare:      minor <= 18,
-		NormalizeAffinityFromZero:  minor <= 20,
-		IgnoreImageSpread:          minor <= 11,
-		ImageThresholdPerContainer: minor >= 19,
-		ScoreInitContainerImages:   minor >= 30,
-		BalanceByUtilizationGap:    minor <= 21,
-		BalanceUsesDefaultRequests: minor <= 22,
-		ScoreChangeInBalance:       minor >= 36,
-		BalancedSkipsBestEffort:    minor >= 33,
+		MaxNodeScore:                100,
+		RoundRobinTieBreak:          minor <= 15,
+		Weights:                     release.ScoreWeights,
+		SystemDefaultSpreading:      release.DefaultSpreading,
+		SpreadMatchesAnySelector:    minor <= 13,
+		DefaultSpreadRequiresZone:   minor <= 22,
+		RoundSpreadScore:            minor >= 24,
+		ScoreSpreadByPodShare:       minor <= 18,
+		NormalizeAffinityFromZero:   minor <= 20,
+		IgnoreImageNodeCount:        minor <= 11,
+		ImageThresholdPerContainer:  minor >= 19,
+		ScoreInitContainerImages:    minor >= 30,
+		BalanceByUtilizationGap:     minor <= 21,
+		BalanceUsesDefaultRequests:  minor <= 22,
+		ScoreResourceBalanceDelta:   minor >= 36,
+		BalanceScoreSkipsBestEffort: minor >= 33,
 	}
 	if minor <= 16 {
 		f.MaxNodeScore = 10
@@ -258,12 +258,12 @@ func preemptionFeatures(release *api.Release) PreemptionFeatures {
 	return PreemptionFeatures{
 		AsyncPreemption:               release.AsyncPreemption,
 		ExplainFailedPreemption:       minor >= 24,
-		CandidatesLimited:             minor >= 20,
+		LimitCandidateNodes:           minor >= 20,
 		BreakVictimTiesByAge:          minor >= 15,
 		SortVictimsByImportance:       minor >= 32,
 		AbandonUnresolvableNomination: minor >= 19,
-		WaitForPreemptedOnly:          minor >= 27,
+		WaitOnlyForVictims:            minor >= 27,
 		PreferNominatedNode:           minor >= 22,
-		DisruptionTarget:              minor >= 26,
+		SetDisruptionTargetCondition:  minor >= 26,
 	}
 }

@@ -26,17 +26,17 @@ type Framework struct {
 	Handle
 	Listers *Listers
 
-	preEnqueuePlugins   []PreEnqueuePlugin
-	preFilterPlugins    []PreFilterPlugin
-	preFilterExtensions []preFilterExtensionEntry
-	filterPlugins       []filterPluginEntry
-	filterPluginMask    uint32 // bit mask of all filter plugins
-	postFilterPlugins   []PostFilterPlugin
-	preScorePlugins     []PreScorePlugin
-	scorePlugins        []scorePluginEntry
-	enqueueExtensions   []EnqueueExtensions
-	scoreBuffer         []int64 // scratch buffer for one plugin's scores
-	totalScores         []int64
+	preEnqueuePlugins    []PreEnqueuePlugin
+	preFilterPlugins     []PreFilterPlugin
+	preFilterExtensions  []preFilterExtensionEntry
+	filterPlugins        []filterPluginEntry
+	allFilterPluginsMask uint32 // bit mask of all filter plugins
+	postFilterPlugins    []PostFilterPlugin
+	preScorePlugins      []PreScorePlugin
+	scorePlugins         []scorePluginEntry
+	enqueueExtensions    []EnqueueExtensions
+	scoreBuffer          []int64 // scratch buffer for one plugin's scores
+	totalScores          []int64
 }
 
 type filterPluginEntry struct {
@@ -70,7 +70,7 @@ func (f *Framework) RegisterPlugins(plugins ...WeightedPlugin) {
 			f.preFilterPlugins = append(f.preFilterPlugins, pl)
 		}
 		if pl, ok := p.Plugin.(FilterPlugin); ok && !p.SkipFilterRegistration {
-			f.filterPluginMask |= 1 << len(f.filterPlugins)
+			f.allFilterPluginsMask |= 1 << len(f.filterPlugins)
 			f.filterPlugins = append(f.filterPlugins, filterPluginEntry{pl, 1 << len(f.filterPlugins)})
 			if ext, ok := p.Plugin.(PreFilterExtensions); ok {
 				f.preFilterExtensions = append(f.preFilterExtensions, preFilterExtensionEntry{ext, f.filterPlugins[len(f.filterPlugins)-1].skipMaskBit})
@@ -138,7 +138,7 @@ func (f *Framework) filterSkipMaskBit(name string) uint32 {
 
 // RunFilterPlugins returns the status of the first plugin that rejects the pod on node, or nil if the pod fits.
 func (f *Framework) RunFilterPlugins(state *CycleState, pod *PodInfo, node *NodeInfo) *Status {
-	for left := f.filterPluginMask &^ state.skipFilter; left != 0; left &= left - 1 {
+	for left := f.allFilterPluginsMask &^ state.skipFilter; left != 0; left &= left - 1 {
 		if s := f.filterPlugins[bits.TrailingZeros32(left)].Filter(state, pod, node); s != nil {
 			return s
 		}
@@ -228,8 +228,8 @@ func (f *Framework) RunScorePlugins(state *CycleState, pod *PodInfo, nodes []*No
 
 func (f *Framework) runScorePlugin(pl ScorePlugin, state *CycleState, pod *PodInfo, nodes []*NodeInfo) []int64 {
 	f.scoreBuffer = slices.Grow(f.scoreBuffer[:0], len(nodes))[:len(nodes)]
-	if all, ok := pl.(ScoreAllPlugin); ok {
-		all.ScoreAll(state, pod, nodes, f.scoreBuffer)
+	if all, ok := pl.(BatchScorePlugin); ok {
+		all.ScoreNodes(state, pod, nodes, f.scoreBuffer)
 	} else {
 		for j, node := range nodes {
 			f.scoreBuffer[j] = pl.Score(state, pod, node)

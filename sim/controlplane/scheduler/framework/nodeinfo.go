@@ -38,11 +38,11 @@ type NodeInfo struct {
 	UsedPorts                    []HostPort
 	Images                       map[string]int64 // image sizes in bytes, by image name
 
-	hostname cachedLabel
-	zone     cachedLabel
+	hostname cachedNodeLabel
+	zone     cachedNodeLabel
 }
 
-type cachedLabel struct {
+type cachedNodeLabel struct {
 	value   string
 	present bool
 }

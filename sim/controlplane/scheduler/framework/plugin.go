@@ -67,10 +67,10 @@ type ScorePlugin interface {
 	Score(state *CycleState, pod *PodInfo, node *NodeInfo) int64
 }
 
-// ScoreAllPlugin is a ScorePlugin that can score all nodes in one call, which avoids an interface call per node.
-type ScoreAllPlugin interface {
+// BatchScorePlugin is a ScorePlugin that can score all nodes in one call, which avoids an interface call per node.
+type BatchScorePlugin interface {
 	ScorePlugin
-	ScoreAll(state *CycleState, pod *PodInfo, nodes []*NodeInfo, scores []int64)
+	ScoreNodes(state *CycleState, pod *PodInfo, nodes []*NodeInfo, scores []int64)
 }
 
 // ScoreExtensions normalizes a plugin's scores to the range 0 to MaxNodeScore.

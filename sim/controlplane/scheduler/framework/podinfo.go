@@ -55,7 +55,7 @@ const wildcardHostIP = "0.0.0.0"
 // NewPodInfo parses a pod. If like is not nil and equals the pod's demands, the result shares it.
 func NewPodInfo(pod *corev1.Pod, features *Features, like *PodRequirements) *PodInfo {
 	demands := podRequirementsOf(pod, features)
-	if like == nil || !like.SameRequestsOnly(&demands) {
+	if like == nil || !like.OnlyHasEqualRequests(&demands) {
 		own := demands
 		like = &own
 	}
@@ -80,13 +80,13 @@ func podRequirementsOf(pod *corev1.Pod, features *Features) PodRequirements {
 	return d
 }
 
-// SameRequestsOnly reports whether d and other have equal resource requests and no other requirements, which is the common case.
-func (d *PodRequirements) SameRequestsOnly(other *PodRequirements) bool {
-	return d.hasOnlyRequests() && other.hasOnlyRequests() && d.Requests.equal(&other.Requests) && d.NonZeroRequests.equal(&other.NonZeroRequests)
+// OnlyHasEqualRequests reports whether d and other have equal resource requests and no other requirements, which is the common case.
+func (d *PodRequirements) OnlyHasEqualRequests(other *PodRequirements) bool {
+	return d.hasOnlyResourceRequests() && other.hasOnlyResourceRequests() && d.Requests.equal(&other.Requests) && d.NonZeroRequests.equal(&other.NonZeroRequests)
 }
 
-// hasOnlyRequests reports whether d has no requirements other than resource requests.
-func (d *PodRequirements) hasOnlyRequests() bool {
+// hasOnlyResourceRequests reports whether d has no requirements other than resource requests.
+func (d *PodRequirements) hasOnlyResourceRequests() bool {
 	return len(d.HostPorts)+len(d.PreferredNodeAffinity) == 0 && d.RequiredNodeAffinity == nil && !d.hasAffinity()
 }
 

@@ -13,8 +13,8 @@ import (
 // other resources.
 type BalancedAllocation struct{ features *fwk.Features }
 
-// fullUtilization is a utilization of 100%. Utilization is a fixed-point number in billionths.
-const fullUtilization = 1_000_000_000
+// utilizationScale is a utilization of 100%. Utilization is a fixed-point number in billionths.
+const utilizationScale = 1_000_000_000
 
 var statusSkipBalancedAllocation = fwk.NewStatus(fwk.Skip, balancedAllocationPluginName)
 
@@ -23,7 +23,7 @@ func (pl *BalancedAllocation) Name() string { return balancedAllocationPluginNam
 
 // PreScore implements fwk.PreScorePlugin.
 func (pl *BalancedAllocation) PreScore(_ *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.NodeInfo) *fwk.Status {
-	if pl.features.BalancedSkipsBestEffort && pod.Requests.MilliCPU == 0 && pod.Requests.Memory == 0 {
+	if pl.features.BalanceScoreSkipsBestEffort && pod.Requests.MilliCPU == 0 && pod.Requests.Memory == 0 {
 		return statusSkipBalancedAllocation
 	}
 	return nil
@@ -40,13 +40,13 @@ func (pl *BalancedAllocation) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *f
 	}
 	if pl.features.BalanceByUtilizationGap {
 		c, m := utilization(used.MilliCPU+cpu, has.MilliCPU), utilization(used.Memory+memory, has.Memory)
-		if c >= fullUtilization || m >= fullUtilization {
+		if c >= utilizationScale || m >= utilizationScale {
 			return 0
 		}
-		return (fullUtilization - absDiff(c, m)) * pl.features.MaxNodeScore / fullUtilization
+		return (utilizationScale - absDiff(c, m)) * pl.features.MaxNodeScore / utilizationScale
 	}
 	with := balanceScore(used.MilliCPU+cpu, used.Memory+memory, has)
-	if !pl.features.ScoreChangeInBalance {
+	if !pl.features.ScoreResourceBalanceDelta {
 		return with
 	}
 	without := balanceScore(used.MilliCPU, used.Memory, has)
@@ -60,17 +60,17 @@ func balanceScore(cpu, memory int64, has *fwk.Resource) int64 {
 		return fwk.MaxNodeScore
 	}
 	d := absDiff(utilization(cpu, has.MilliCPU), utilization(memory, has.Memory))
-	return (2*fullUtilization - d) * fwk.MaxNodeScore / (2 * fullUtilization)
+	return (2*utilizationScale - d) * fwk.MaxNodeScore / (2 * utilizationScale)
 }
 
 func absDiff(a, b int64) int64 { return max(a-b, b-a) }
 
-// utilization returns part as a fraction of capacity, capped at fullUtilization.
+// utilization returns part as a fraction of capacity, capped at utilizationScale.
 func utilization(part, capacity int64) int64 {
 	if part >= capacity {
-		return fullUtilization
+		return utilizationScale
 	}
-	high, low := bits.Mul64(uint64(max(part, 0)), fullUtilization)
+	high, low := bits.Mul64(uint64(max(part, 0)), utilizationScale)
 	quotient, _ := bits.Div64(high, low, uint64(capacity))
 	return int64(quotient)
 }

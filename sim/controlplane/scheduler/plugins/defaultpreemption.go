@@ -34,7 +34,7 @@ var (
 		"No preemption victims found for incoming pod")
 	statusPreemptionNotHelpful = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, preemptionPluginName,
 		"Preemption is not helpful for scheduling")
-	statusPreempting = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, preemptionPluginName,
+	statusPreemptionInProgress = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, preemptionPluginName,
 		"waiting for the preemption for this pod to be finished")
 )
 
@@ -49,7 +49,7 @@ func (pl *DefaultPreemption) Name() string { return preemptionPluginName }
 // PreEnqueue keeps a pod out of the active queue while its victims are being deleted.
 func (pl *DefaultPreemption) PreEnqueue(pod *corev1.Pod) *fwk.Status {
 	if pl.features.AsyncPreemption && pl.Listers.IsPreempting(pod) {
-		return statusPreempting
+		return statusPreemptionInProgress
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (pl *DefaultPreemption) isTerminatingVictim(pod *corev1.Pod) bool {
 	if pod.DeletionTimestamp == nil {
 		return false
 	}
-	if !pl.features.WaitForPreemptedOnly {
+	if !pl.features.WaitOnlyForVictims {
 		return true
 	}
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
@@ -142,7 +142,7 @@ func (pl *DefaultPreemption) findCandidates(state *fwk.CycleState, pod *fwk.PodI
 	}
 	offset := pl.Listers.RandomIntBelow(len(nodes))
 	enough := len(nodes)
-	if pl.features.CandidatesLimited {
+	if pl.features.LimitCandidateNodes {
 		enough = min(max(len(nodes)*minCandidateNodesPercentage/100, minCandidateNodesAbsolute), len(nodes))
 	}
 	budgets := pl.Listers.PodDisruptionBudgets()

@@ -56,8 +56,8 @@ func (pl ImageLocality) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.Nod
 			sum += pl.scaledImageSize(spec.InitContainers[i].Image, node)
 		}
 	}
-	if pl.features.IgnoreImageSpread {
-		return legacyImageScore(sum)
+	if pl.features.IgnoreImageNodeCount {
+		return legacyImageSizeScore(sum)
 	}
 	most := int64(imageThresholdMax)
 	if pl.features.ImageThresholdPerContainer {
@@ -67,9 +67,9 @@ func (pl ImageLocality) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.Nod
 	return pl.features.MaxNodeScore * (sum - imageThresholdMin) / (most - imageThresholdMin)
 }
 
-// legacyImageScore returns the v1.11 score for a total image size (v1.11 algorithm/priorities/image_locality.go
+// legacyImageSizeScore returns the v1.11 score for a total image size (v1.11 algorithm/priorities/image_locality.go
 // calculateScoreFromSize).
-func legacyImageScore(sum int64) int64 {
+func legacyImageSizeScore(sum int64) int64 {
 	switch {
 	case sum < imageThresholdMin:
 		return 0
@@ -95,7 +95,7 @@ func (pl ImageLocality) scaledImageSize(image string, node *fwk.NodeInfo) int64 
 	if !has {
 		return 0
 	}
-	if pl.features.IgnoreImageSpread {
+	if pl.features.IgnoreImageNodeCount {
 		return size
 	}
 	return size * int64(pl.CountNodesWithImage(image)) / int64(len(pl.Nodes()))

@@ -93,8 +93,8 @@ func (s *affinityFilterState) Clone() fwk.StateData {
 	return &c
 }
 
-// countExistingPod adds an existing pod on node to the counts (n is 1) or removes it (n is -1).
-func (s *affinityFilterState) countExistingPod(pod, existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
+// adjustCountsForPod adds an existing pod on node to the counts (n is 1) or removes it (n is -1).
+func (s *affinityFilterState) adjustCountsForPod(pod, existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
 	s.countExistingAntiAffinity(pod, existing, node, n)
 	if fwk.MatchesAllAffinityTerms(s.affinity, existing.Pod, nil) {
 		for i := range s.affinity {
@@ -140,7 +140,7 @@ func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) (
 		s.existingAntiAffinityCounts = affinityCountsByDomain{} // discard this pass's counts, which were already computed above
 		for _, node := range pl.Nodes() {
 			for _, existing := range node.Pods {
-				s.countExistingPod(pod, existing, node, 1)
+				s.adjustCountsForPod(pod, existing, node, 1)
 			}
 		}
 		s.existingAntiAffinityCounts = refusing
@@ -183,12 +183,12 @@ func (pl *InterPodAffinity) resolveTermNamespaces(term fwk.AffinityTerm) fwk.Aff
 
 // AddPod implements fwk.PreFilterExtensions.
 func (pl *InterPodAffinity) AddPod(state *fwk.CycleState, pod, added *fwk.PodInfo, node *fwk.NodeInfo) {
-	state.Read(fwk.PodAffinityFilterStateKey).(*affinityFilterState).countExistingPod(pod, added, node, 1)
+	state.Read(fwk.PodAffinityFilterStateKey).(*affinityFilterState).adjustCountsForPod(pod, added, node, 1)
 }
 
 // RemovePod implements fwk.PreFilterExtensions.
 func (pl *InterPodAffinity) RemovePod(state *fwk.CycleState, pod, removed *fwk.PodInfo, node *fwk.NodeInfo) {
-	state.Read(fwk.PodAffinityFilterStateKey).(*affinityFilterState).countExistingPod(pod, removed, node, -1)
+	state.Read(fwk.PodAffinityFilterStateKey).(*affinityFilterState).adjustCountsForPod(pod, removed, node, -1)
 }
 
 // Filter implements fwk.FilterPlugin.
@@ -200,7 +200,7 @@ func (pl *InterPodAffinity) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node
 		return pl.existingAntiAffinityMismatch
 	case !s.satisfiesAffinity(pod, node):
 		return pl.affinityMismatch
-	case s.anyTermMatches(s.antiAffinityCounts, s.antiAffinity, node):
+	case s.anyTermMatchesInDomain(s.antiAffinityCounts, s.antiAffinity, node):
 		return pl.antiAffinityMismatch
 	case s.violatesExistingAntiAffinity(node):
 		return pl.existingAntiAffinityMismatch
@@ -222,7 +222,7 @@ func (s *affinityFilterState) satisfiesAffinity(pod *fwk.PodInfo, node *fwk.Node
 	return exist || len(s.affinityCounts) == 0 && fwk.MatchesAllAffinityTerms(s.affinity, pod.Pod, nil)
 }
 
-func (s *affinityFilterState) anyTermMatches(counts affinityCountsByDomain, terms []fwk.AffinityTerm, node *fwk.NodeInfo) bool {
+func (s *affinityFilterState) anyTermMatchesInDomain(counts affinityCountsByDomain, terms []fwk.AffinityTerm, node *fwk.NodeInfo) bool {
 	for i := range terms {
 		value, has := node.Label(terms[i].TopologyKey)
 		if has && counts[topologyPair{terms[i].TopologyKey, value}] > 0 {

@@ -8,8 +8,8 @@ import fwk "ksim/sim/controlplane/scheduler/framework"
 // Models kube-scheduler's NodeAffinity plugin (pkg/scheduler/framework/plugins/nodeaffinity, v1.36). Leaves out: a
 // profile's addedAffinity.
 type NodeAffinity struct {
-	features                       *fwk.Features
-	mismatchStatus, conflictStatus *fwk.Status
+	features                               *fwk.Features
+	mismatchStatus, conflictingTermsStatus *fwk.Status
 }
 
 var statusSkipNodeAffinity = fwk.NewStatus(fwk.Skip, nodeAffinityPluginName)
@@ -23,8 +23,8 @@ func newNodeAffinity(f *fwk.Features) *NodeAffinity {
 		reason = "node(s) didn't match Pod's node affinity"
 	}
 	return &NodeAffinity{features: f,
-		mismatchStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinityPluginName, reason),
-		conflictStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinityPluginName, "pod affinity terms conflict"),
+		mismatchStatus:         fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinityPluginName, reason),
+		conflictingTermsStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinityPluginName, "pod affinity terms conflict"),
 	}
 }
 
@@ -42,7 +42,7 @@ func (pl *NodeAffinity) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string
 	}
 	names, only := fwk.RequiredNodeNames(&pod.Pod.Spec)
 	if only && len(names) == 0 {
-		return nil, pl.conflictStatus
+		return nil, pl.conflictingTermsStatus
 	}
 	return names, nil
 }

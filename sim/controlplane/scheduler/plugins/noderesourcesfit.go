@@ -24,7 +24,7 @@ const (
 	insufficientCPU
 	insufficientMemory
 	insufficientStorage
-	nodeTooSmall // the pod would not fit even on the empty node
+	exceedsNodeAllocatable // the pod would not fit even on the empty node
 )
 
 func newFit(f *fwk.Features) *Fit {
@@ -40,8 +40,8 @@ func (pl *Fit) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *
 	if missing == 0 && scalars == nil {
 		return nil
 	}
-	if !pl.features.TooSmallNodeUnresolvable {
-		missing &^= nodeTooSmall
+	if !pl.features.PreemptionSkipsUndersizedNodes {
+		missing &^= exceedsNodeAllocatable
 	}
 	if scalars != nil {
 		return pl.statusForShortage(missing, scalars)
@@ -69,7 +69,7 @@ func (pl *Fit) statusForShortage(missing resourceShortageSet, scalars []string) 
 		reasons = append(reasons, "Insufficient "+name)
 	}
 	code := fwk.Unschedulable
-	if missing&nodeTooSmall != 0 {
+	if missing&exceedsNodeAllocatable != 0 {
 		code = fwk.UnschedulableAndUnresolvable
 	}
 	return fwk.NewStatus(code, resourcesFitPluginName, reasons...)
@@ -91,7 +91,7 @@ func insufficientResources(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing resour
 		if request > 0 && request > has-used {
 			missing |= bit
 			if request > has {
-				missing |= nodeTooSmall
+				missing |= exceedsNodeAllocatable
 			}
 		}
 	}
@@ -121,10 +121,10 @@ func (pl *Fit) leastAllocatedScore(pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	request := &pod.NonZeroRequests
 	score, weights := int64(0), int64(0)
 	if has.MilliCPU > 0 {
-		score, weights = score+pl.freeFractionScore(used.MilliCPU+request.MilliCPU, has.MilliCPU), weights+1
+		score, weights = score+pl.unusedCapacityScore(used.MilliCPU+request.MilliCPU, has.MilliCPU), weights+1
 	}
 	if has.Memory > 0 {
-		score, weights = score+pl.freeFractionScore(used.Memory+request.Memory, has.Memory), weights+1
+		score, weights = score+pl.unusedCapacityScore(used.Memory+request.Memory, has.Memory), weights+1
 	}
 	if weights == 0 {
 		return 0
@@ -132,14 +132,14 @@ func (pl *Fit) leastAllocatedScore(pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	return score / weights
 }
 
-// ScoreAll implements fwk.ScoreAllPlugin.
-func (pl *Fit) ScoreAll(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
+// ScoreNodes implements fwk.ScoreAllPlugin.
+func (pl *Fit) ScoreNodes(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
 	for j, node := range nodes {
 		scores[j] = pl.Score(state, pod, node)
 	}
 }
 
-func (pl *Fit) freeFractionScore(requested, capacity int64) int64 {
+func (pl *Fit) unusedCapacityScore(requested, capacity int64) int64 {
 	if requested > capacity {
 		return 0
 	}

@@ -29,13 +29,13 @@ type PodTopologySpread struct {
 
 // spreadConstraint is a parsed topology spread constraint.
 type spreadConstraint struct {
-	maxSkew       int64
-	topologyKey   string
-	selector      fwk.Selector
-	minDomains    int
-	honorAffinity bool
-	honorTaints   bool
-	countsIndex   int // index of this constraint's counts; before v1.33, shared by constraints with the same key
+	maxSkew            int64
+	topologyKey        string
+	selector           fwk.Selector
+	minDomains         int
+	honorAffinity      bool
+	honorTaints        bool
+	podCountTableIndex int // index of this constraint's counts; before v1.33, shared by constraints with the same key
 }
 
 func newPodTopologySpread(fw *fwk.Framework, f *fwk.Features) *PodTopologySpread {
@@ -68,9 +68,9 @@ func (pl *PodTopologySpread) parseConstraints(
 			selector = withMatchLabelKeys(selector, c.MatchLabelKeys, pod.Labels)
 		}
 		s := spreadConstraint{maxSkew: int64(c.MaxSkew), topologyKey: c.TopologyKey, selector: toFrameworkSelector(selector),
-			minDomains: 1, honorAffinity: true, countsIndex: len(parsed)}
-		if !pl.features.SpreadCountsPerConstraint {
-			s.countsIndex = constraintIndexForKey(c.TopologyKey, parsed)
+			minDomains: 1, honorAffinity: true, podCountTableIndex: len(parsed)}
+		if !pl.features.CountSpreadConstraintsSeparately {
+			s.podCountTableIndex = constraintIndexForKey(c.TopologyKey, parsed)
 		}
 		if c.MinDomains != nil {
 			s.minDomains = int(*c.MinDomains)
@@ -141,7 +141,7 @@ func hasAllTopologyKeys(node *fwk.NodeInfo, constraints []spreadConstraint) bool
 	return true
 }
 
-// spreadFilterState holds the number of matching pods in each domain, indexed by a constraint's countsIndex.
+// spreadFilterState holds the number of matching pods in each domain, indexed by a constraint's podCountTableIndex.
 type spreadFilterState struct {
 	constraints   []spreadConstraint
 	counts        []map[string]int64
@@ -236,7 +236,7 @@ func (pl *PodTopologySpread) countPodsPerDomain(s *spreadFilterState, pod *fwk.P
 			if pl.features.SpreadCountsIneligibleNodes || pl.features.LastSpreadConstraintWins && isOverriddenByLaterConstraint(constraints[i+1:], c, pod, node) {
 				n = 0
 			}
-			s.counts[c.countsIndex][value] += n
+			s.counts[c.podCountTableIndex][value] += n
 		}
 	}
 	if !pl.features.SpreadCountsIneligibleNodes {
@@ -246,8 +246,8 @@ func (pl *PodTopologySpread) countPodsPerDomain(s *spreadFilterState, pod *fwk.P
 		for i := range constraints {
 			c := &constraints[i]
 			value, has := node.Label(c.topologyKey)
-			if _, counted := s.counts[c.countsIndex][value]; has && counted {
-				s.counts[c.countsIndex][value] += int64(tables[i][node.CacheSlotIndex])
+			if _, counted := s.counts[c.podCountTableIndex][value]; has && counted {
+				s.counts[c.podCountTableIndex][value] += int64(tables[i][node.CacheSlotIndex])
 			}
 		}
 	}
@@ -256,7 +256,7 @@ func (pl *PodTopologySpread) countPodsPerDomain(s *spreadFilterState, pod *fwk.P
 // isOverriddenByLaterConstraint reports whether a later constraint shares its counts with c and also includes node.
 func isOverriddenByLaterConstraint(later []spreadConstraint, c *spreadConstraint, pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	for i := range later {
-		if later[i].countsIndex == c.countsIndex && later[i].includesNode(pod, node) {
+		if later[i].podCountTableIndex == c.podCountTableIndex && later[i].includesNode(pod, node) {
 			return true
 		}
 	}
@@ -294,8 +294,8 @@ func updateSpreadCounts(state *fwk.CycleState, pod, changed *fwk.PodInfo, node *
 			continue
 		}
 		value, _ := node.Label(c.topologyKey)
-		s.counts[c.countsIndex][value] += delta
-		s.criticalPaths[c.countsIndex].update(value, s.counts[c.countsIndex][value])
+		s.counts[c.podCountTableIndex][value] += delta
+		s.criticalPaths[c.podCountTableIndex].update(value, s.counts[c.podCountTableIndex][value])
 	}
 }
 
@@ -308,7 +308,7 @@ func (pl *PodTopologySpread) Filter(state *fwk.CycleState, pod *fwk.PodInfo, nod
 		if !has {
 			return pl.missingLabelStatus
 		}
-		counts, fewest := s.counts[c.countsIndex], s.criticalPaths[c.countsIndex][0].matchingPods
+		counts, fewest := s.counts[c.podCountTableIndex], s.criticalPaths[c.podCountTableIndex][0].matchingPods
 		if len(counts) < c.minDomains {
 			fewest = 0
 		}

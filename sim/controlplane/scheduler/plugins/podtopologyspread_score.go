@@ -16,7 +16,7 @@ func systemDefaultConstraints(selector fwk.Selector) []spreadConstraint {
 	return []spreadConstraint{
 		{maxSkew: 3, topologyKey: corev1.LabelHostname, selector: selector, minDomains: 1, honorAffinity: true},
 		{maxSkew: 5, topologyKey: corev1.LabelTopologyZone, selector: selector, minDomains: 1, honorAffinity: true,
-			countsIndex: 1},
+			podCountTableIndex: 1},
 	}
 }
 
@@ -30,7 +30,7 @@ func (pl *PodTopologySpread) defaultConstraints(pod *corev1.Pod) []spreadConstra
 		return known.constraints
 	}
 	var constraints []spreadConstraint
-	if selector := o.merged(); !selector.Empty() {
+	if selector := o.mergedSelector(); !selector.Empty() {
 		constraints = systemDefaultConstraints(toFrameworkSelector(selector))
 	}
 	if len(o.services) == 0 && o.rcSelector == nil && o.controllerSelector != nil {
@@ -61,7 +61,7 @@ type spreadScoreState struct {
 	// matching pods per domain; negative if it has no feasible node; nil for hostname constraints
 	podCountsPerDomain [][]int64
 	podCountsPerNode   [][]int32 // matching pods per node, by constraint
-	weights            []uint64  // weight of each constraint, as a fixed-point number with 32 fractional bits
+	constraintWeights  []uint64  // weight of each constraint, as a fixed-point number with 32 fractional bits
 }
 
 // Clone implements fwk.StateData.
@@ -82,7 +82,7 @@ func (pl *PodTopologySpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, n
 	s.podCountsPerNode = pl.podCountsPerNode(pod.Pod.Namespace, s.constraints)
 	s.domains = make([]*fwk.TopologyDomains, len(s.constraints))
 	s.podCountsPerDomain = make([][]int64, len(s.constraints))
-	s.weights = make([]uint64, len(s.constraints))
+	s.constraintWeights = make([]uint64, len(s.constraints))
 	for _, node := range nodes {
 		if s.requireAllTopologies && !hasAllTopologyKeys(node, s.constraints) {
 			if s.ignoredNodes == nil {
@@ -103,11 +103,11 @@ func (pl *PodTopologySpread) countPodsForConstraint(s *spreadScoreState, i int, 
 	c := &s.constraints[i]
 	s.domains[i] = pl.TopologyDomains(c.topologyKey)
 	if c.topologyKey == corev1.LabelHostname {
-		s.weights[i] = naturalLogarithm(uint64(len(nodes) - len(s.ignoredNodes) + 2))
+		s.constraintWeights[i] = naturalLogarithm(uint64(len(nodes) - len(s.ignoredNodes) + 2))
 		return
 	}
-	if c.countsIndex != i {
-		s.weights[i], s.podCountsPerDomain[i] = naturalLogarithm(2), s.podCountsPerDomain[c.countsIndex]
+	if c.podCountTableIndex != i {
+		s.constraintWeights[i], s.podCountsPerDomain[i] = naturalLogarithm(2), s.podCountsPerDomain[c.podCountTableIndex]
 		pl.sumPodsOnIncludedNodes(s, i, pod)
 		return
 	}
@@ -123,7 +123,7 @@ func (pl *PodTopologySpread) countPodsForConstraint(s *spreadScoreState, i int, 
 			different++
 		}
 	}
-	s.weights[i] = naturalLogarithm(uint64(different + 2))
+	s.constraintWeights[i] = naturalLogarithm(uint64(different + 2))
 	s.podCountsPerDomain[i] = counts
 	if s.requireAllTopologies || pod.RequiredNodeAffinity != nil {
 		pl.sumPodsOnIncludedNodes(s, i, pod)
@@ -154,12 +154,12 @@ func (pl *PodTopologySpread) sumPodsOnIncludedNodes(s *spreadScoreState, i int, 
 // Score returns the weighted sum of the matching pods in the node's domains.
 func (pl *PodTopologySpread) Score(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	var score [1]int64
-	pl.ScoreAll(state, pod, []*fwk.NodeInfo{node}, score[:])
+	pl.ScoreNodes(state, pod, []*fwk.NodeInfo{node}, score[:])
 	return score[0]
 }
 
-// ScoreAll implements fwk.ScoreAllPlugin.
-func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
+// ScoreNodes implements fwk.ScoreAllPlugin.
+func (pl *PodTopologySpread) ScoreNodes(state *fwk.CycleState, _ *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
 	s := state.Read(fwk.TopologySpreadScoreStateKey).(*spreadScoreState)
 	clear(scores)
 	half := uint64(0)
@@ -170,7 +170,7 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 		domains := s.domains[i]
 		counts := s.podCountsPerDomain[i]
 		table := s.podCountsPerNode[i]
-		weight, skew := s.weights[i], uint64(s.constraints[i].maxSkew-1)<<32
+		weight, skew := s.constraintWeights[i], uint64(s.constraints[i].maxSkew-1)<<32
 		if pl.features.ScoreSpreadByPodShare { // each pod has a weight of one, regardless of the number of domains
 			weight, skew = 1<<32, 0
 		}

@@ -53,9 +53,9 @@ func (pl *SelectorSpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ []
 func (pl *SelectorSpread) selector(pod *corev1.Pod) fwk.Selector {
 	o := ownerSelectorsOf(pl.listers, pod)
 	if !pl.features.SpreadMatchesAnySelector {
-		return toFrameworkSelector(o.merged())
+		return toFrameworkSelector(o.mergedSelector())
 	}
-	each := o.list()
+	each := o.individualSelectors()
 	texts := make([]string, len(each))
 	for i := range each {
 		texts[i] = each[i].String()
@@ -150,8 +150,8 @@ func ownerSelectorsOf(listers *fwk.Listers, pod *corev1.Pod) ownerSelectors {
 	return o
 }
 
-// merged returns a selector that requires all the owners' selectors. It is empty if the pod has no owners.
-func (o *ownerSelectors) merged() labels.Selector {
+// mergedSelector returns a selector that requires all the owners' selectors. It is empty if the pod has no owners.
+func (o *ownerSelectors) mergedSelector() labels.Selector {
 	set := labels.Set{}
 	for _, s := range o.services {
 		maps.Copy(set, s)
@@ -166,8 +166,8 @@ func (o *ownerSelectors) merged() labels.Selector {
 	return selector
 }
 
-// list returns the owners' selectors individually.
-func (o *ownerSelectors) list() []labels.Selector {
+// individualSelectors returns the owners' selectors individually.
+func (o *ownerSelectors) individualSelectors() []labels.Selector {
 	var each []labels.Selector
 	for _, s := range o.services {
 		each = append(each, labels.SelectorFromSet(s))

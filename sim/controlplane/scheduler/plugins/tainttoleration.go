@@ -67,8 +67,8 @@ func (pl *TaintToleration) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.
 	return count
 }
 
-// ScoreAll implements fwk.ScoreAllPlugin.
-func (pl *TaintToleration) ScoreAll(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
+// ScoreNodes implements fwk.ScoreAllPlugin.
+func (pl *TaintToleration) ScoreNodes(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
 	for j, node := range nodes {
 		scores[j] = pl.Score(state, pod, node)
 	}

@@ -39,7 +39,7 @@ func podInfo(name string, priority int32) *fwk.PodInfo {
 	return fwk.NewPodInfo(p, fwk.FeaturesOf(api.ReleaseOf(36)), nil)
 }
 
-func podDeletion(name string) fwk.ClusterChange {
+func podDeletedChange(name string) fwk.ClusterChange {
 	return fwk.ClusterChange{Event: fwk.ClusterEvent{Resource: fwk.AssignedPod, Action: fwk.Delete}, OldPod: podInfo(name, 0).Pod}
 }
 
@@ -103,7 +103,7 @@ func TestInFlightPodDoesNotMissEvents(t *testing.T) {
 		q.Run()
 		q.Add(podInfo("p", 0))
 		info := q.TryPop()
-		q.MoveAllToActiveOrBackoffQueue(podDeletion("helpful"), nil)
+		q.MoveAllToActiveOrBackoffQueue(podDeletedChange("helpful"), nil)
 		info.UnschedulablePlugins = []string{"Fit"}
 		q.AddUnschedulableIfNotPresent(info)
 		_, backoff, pool := q.Len()
@@ -125,7 +125,7 @@ func TestQueueingHintsAreUsedSinceV132(t *testing.T) {
 		info := q.TryPop()
 		info.UnschedulablePlugins = []string{"Fit"}
 		q.AddUnschedulableIfNotPresent(info)
-		q.MoveAllToActiveOrBackoffQueue(podDeletion("useless"), nil)
+		q.MoveAllToActiveOrBackoffQueue(podDeletedChange("useless"), nil)
 		_, backoff, _ := q.Len()
 		assert.Equal(t, tc.moved, backoff == 1, "v1.%d", tc.minor)
 		k.Close()
@@ -166,7 +166,7 @@ func TestQueueHoldsEachPodExactlyOnce(t *testing.T) {
 				}
 			},
 			"delete": func(r *rapid.T) { n := name(r); q.Delete(types.UID(n)); delete(there, n) },
-			"event":  func(*rapid.T) { q.MoveAllToActiveOrBackoffQueue(podDeletion("helpful"), nil) },
+			"event":  func(*rapid.T) { q.MoveAllToActiveOrBackoffQueue(podDeletedChange("helpful"), nil) },
 			"wait": func(r *rapid.T) {
 				d := time.Duration(rapid.IntRange(1, 60_000).Draw(r, "milliseconds")) * time.Millisecond
 				require.NoError(r, k.RunUntil(k.Now().Add(d)))

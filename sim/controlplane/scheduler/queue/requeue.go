@@ -19,7 +19,7 @@ func (q *PriorityQueue) MoveAllToActiveOrBackoffQueue(change fwk.ClusterChange, 
 	interest := q.isEventOfInterest(change.Event)
 	// before v1.30, even unregistered events are recorded (v1.29, v1.30 internal/queue/scheduling_queue.go)
 	if interest || q.config.Features.MinorVersion < 30 {
-		q.recordInFlightChanges(change)
+		q.recordChangesDuringScheduling(change)
 	}
 	if len(q.unschedulable) > 0 && interest {
 		q.requeueMatchingPods(&change, check)
@@ -49,7 +49,7 @@ func (q *PriorityQueue) requeueMatchingPods(change *fwk.ClusterChange, check Pre
 func (q *PriorityQueue) AssignedPodAdded(change fwk.ClusterChange, namespaceLabels map[string]string) {
 	q.MoveAllToActiveOrBackoffQueue(change, func(pod *fwk.PodInfo) bool {
 		info := q.byUID[pod.Pod.UID]
-		if info != nil && q.config.Features.RequeueSpreadOnAssign &&
+		if info != nil && q.config.Features.AssignmentRequeuesSpreadPods &&
 			slices.Contains(info.UnschedulablePlugins, "PodTopologySpread") &&
 			pod.Pod.Namespace == change.NewPod.Namespace {
 			return true
@@ -63,12 +63,12 @@ func (q *PriorityQueue) AssignedPodAdded(change fwk.ClusterChange, namespaceLabe
 	})
 }
 
-func (q *PriorityQueue) recordInFlightChanges(changes ...fwk.ClusterChange) {
+func (q *PriorityQueue) recordChangesDuringScheduling(changes ...fwk.ClusterChange) {
 	if len(q.inFlight) == 0 {
 		return
 	}
 	for _, change := range changes {
-		q.inFlightChanges = append(q.inFlightChanges, inFlightChange{change, q.kernel.Cause()})
+		q.changesDuringScheduling = append(q.changesDuringScheduling, changeDuringScheduling{change, q.kernel.Cause()})
 	}
 }
 
@@ -130,15 +130,15 @@ func (q *PriorityQueue) requeue(info *QueuedPodInfo) {
 
 func (q *PriorityQueue) setTraceCause(info *QueuedPodInfo, cause sim.EventID) {
 	info.AttemptTraceCause = cause
-	info.WaitStartEvent = 0
-	info.WaitDuration = 0
-	info.WaitSettingName = ""
+	info.RetryDelayStartEvent = 0
+	info.RetryDelay = 0
+	info.RetryDelayConfigName = ""
 }
 
 // Run starts the flush timers. Upstream polls every second for pods whose backoff has expired (aligned to whole seconds
 // since v1.33), and every 30s for pods that have been unschedulable for too long.
 func (q *PriorityQueue) Run() {
-	q.started, q.running = q.kernel.Now(), true
+	q.startedAt, q.running = q.kernel.Now(), true
 	q.scheduleBackoffFlush()
 	q.scheduleUnschedulableFlush()
 }
@@ -158,7 +158,7 @@ func (q *PriorityQueue) backoffTime(info *QueuedPodInfo) sim.Time {
 	case info.consecutiveErrors > 0:
 		count = info.consecutiveErrors
 	}
-	if count == 0 || q.config.PodMaxBackoff == 0 || !q.config.Features.Backoff {
+	if count == 0 || q.config.PodMaxBackoff == 0 || !q.config.Features.BackoffEnabled {
 		return 0
 	}
 	if info.backoffExpiration == 0 {
@@ -183,8 +183,8 @@ func (q *PriorityQueue) isPodBackingoff(info *QueuedPodInfo) bool {
 
 // scheduleBackoffFlush sets the timer for the first tick at which some pod's backoff has expired.
 func (q *PriorityQueue) scheduleBackoffFlush() {
-	first := q.backoff.peek()
-	if f := q.errorBackoff.peek(); f != nil && (first == nil || q.backoffTime(f) < q.backoffTime(first)) {
+	first := q.backoffQ.peek()
+	if f := q.errorBackoffQ.peek(); f != nil && (first == nil || q.backoffTime(f) < q.backoffTime(first)) {
 		first = f
 	}
 	q.backoffTimer.Stop()
@@ -196,29 +196,29 @@ func (q *PriorityQueue) scheduleBackoffFlush() {
 	if q.config.Features.PopFromBackoffQ {
 		tick = alignToBackoffFlush(max(over, q.kernel.Now())).Add(backoffFlushInterval)
 	} else {
-		tick = nextTick(q.started, max(over, q.kernel.Now()), backoffFlushInterval)
+		tick = nextTickTime(q.startedAt, max(over, q.kernel.Now()), backoffFlushInterval)
 	}
 	q.backoffTimer = q.config.Scope.At(tick, "flush back-off", q.flushBackoffQCompleted)
 }
 
-// nextTick returns the first tick at or after t of a ticker with the given start time and interval.
-func nextTick(started, t sim.Time, interval time.Duration) sim.Time {
+// nextTickTime returns the first tick at or after t of a ticker with the given start time and interval.
+func nextTickTime(started, t sim.Time, interval time.Duration) sim.Time {
 	ticks := (t.Sub(started) + interval - 1) / interval
 	return started.Add(max(ticks, 0) * interval)
 }
 
 func (q *PriorityQueue) flushBackoffQCompleted() {
-	for _, h := range [...]*podHeap{&q.backoff, &q.errorBackoff} {
+	for _, h := range [...]*podHeap{&q.backoffQ, &q.errorBackoffQ} {
 		for {
 			info := h.peek()
 			if info == nil || q.isPodBackingoff(info) {
 				break
 			}
 			q.remove(info)
-			info.WaitStartEvent, info.WaitDuration = info.LastFailure, q.kernel.Now().Sub(info.Timestamp)
-			info.WaitSettingName = "podInitialBackoffSeconds"
+			info.RetryDelayStartEvent, info.RetryDelay = info.LastFailure, q.kernel.Now().Sub(info.Timestamp)
+			info.RetryDelayConfigName = "podInitialBackoffSeconds"
 			if q.backoffTime(info).Sub(info.Timestamp) >= q.config.PodMaxBackoff-backoffFlushInterval {
-				info.WaitSettingName = "podMaxBackoffSeconds"
+				info.RetryDelayConfigName = "podMaxBackoffSeconds"
 			}
 			if info.AttemptTraceCause == 0 {
 				info.AttemptTraceCause = info.LastFailure
@@ -245,7 +245,7 @@ func (q *PriorityQueue) scheduleUnschedulableFlush() {
 		return
 	}
 	due := oldest.Add(q.config.PodMaxInUnschedulablePods) + 1 // the pod must have waited strictly longer than the limit
-	q.unschedulableFlushTimer = q.config.Scope.At(nextTick(q.started, max(due, q.kernel.Now()+1), unschedulableFlushInterval), "flush unschedulable",
+	q.unschedulableFlushTimer = q.config.Scope.At(nextTickTime(q.startedAt, max(due, q.kernel.Now()+1), unschedulableFlushInterval), "flush unschedulable",
 		q.flushUnschedulablePodsLeftover)
 }
 
@@ -258,9 +258,9 @@ func (q *PriorityQueue) flushUnschedulablePodsLeftover() {
 			continue
 		}
 		q.setTraceCause(info, info.LastFailure)
-		info.WaitStartEvent = info.LastFailure
-		info.WaitDuration = now.Sub(info.Timestamp)
-		info.WaitSettingName = "pod-max-in-unschedulable-pods-duration"
+		info.RetryDelayStartEvent = info.LastFailure
+		info.RetryDelay = now.Sub(info.Timestamp)
+		info.RetryDelayConfigName = "pod-max-in-unschedulable-pods-duration"
 		q.remove(info)
 		q.requeue(info)
 	}
@@ -270,7 +270,7 @@ func (q *PriorityQueue) flushUnschedulablePodsLeftover() {
 // PendingPods returns all queued pods, in an arbitrary but deterministic order.
 func (q *PriorityQueue) PendingPods() []*corev1.Pod {
 	var pods []*corev1.Pod
-	for _, list := range [...][]*QueuedPodInfo{q.active.items, q.backoff.items, q.errorBackoff.items, q.unschedulable} {
+	for _, list := range [...][]*QueuedPodInfo{q.activeQ.items, q.backoffQ.items, q.errorBackoffQ.items, q.unschedulable} {
 		for _, info := range list {
 			pods = append(pods, info.Pod)
 		}

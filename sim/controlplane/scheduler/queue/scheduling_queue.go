@@ -32,10 +32,10 @@ type QueuedPodInfo struct {
 	UnschedulablePlugins []string
 	// AttemptTraceCause is the trace event that led to the current attempt. If a timer did, Since, Wait and Setting describe the
 	// preceding wait.
-	AttemptTraceCause sim.EventID
-	WaitStartEvent    sim.EventID
-	WaitDuration      time.Duration
-	WaitSettingName   string
+	AttemptTraceCause    sim.EventID
+	RetryDelayStartEvent sim.EventID
+	RetryDelay           time.Duration
+	RetryDelayConfigName string
 	// LastFailure is the trace event of the pod's last failed attempt.
 	LastFailure sim.EventID
 
@@ -81,24 +81,24 @@ type PriorityQueue struct {
 	queueingHints []eventRegistration
 
 	byUID            map[types.UID]*QueuedPodInfo // all queued pods, excluding those in flight
-	active           podHeap
-	backoff          podHeap
-	errorBackoff     podHeap // pods that are backing off after an error
+	activeQ          podHeap
+	backoffQ         podHeap
+	errorBackoffQ    podHeap // pods that are backing off after an error
 	unschedulable    []*QueuedPodInfo
 	insertionCounter uint64
 
-	inFlight        map[types.UID]*QueuedPodInfo
-	inFlightChanges []inFlightChange // cluster events that occurred while pods were in flight
-	podReadySignal  sim.Signal
+	inFlight                map[types.UID]*QueuedPodInfo
+	changesDuringScheduling []changeDuringScheduling // cluster events that occurred while pods were in flight
+	podReadySignal          sim.Signal
 
-	started                 sim.Time
+	startedAt               sim.Time
 	running                 bool
 	backoffTimer            sim.Timer
 	unschedulableFlushTimer sim.Timer
 }
 
-// inFlightChange is a cluster event that occurred while a pod was being scheduled.
-type inFlightChange struct {
+// changeDuringScheduling is a cluster event that occurred while a pod was being scheduled.
+type changeDuringScheduling struct {
 	fwk.ClusterChange
 	traceCause sim.EventID
 }
@@ -114,14 +114,14 @@ type eventRegistration struct {
 func New(config Config) *PriorityQueue {
 	q := &PriorityQueue{Nominator: newNominator(), config: config, kernel: config.Scope.Kernel(),
 		byUID: map[types.UID]*QueuedPodInfo{}, inFlight: map[types.UID]*QueuedPodInfo{}}
-	q.active.less = lessByPriorityThenAge
-	q.backoff.less = func(a, b *QueuedPodInfo) bool {
+	q.activeQ.less = lessByPriorityThenAge
+	q.backoffQ.less = func(a, b *QueuedPodInfo) bool {
 		if x, y := q.backoffTime(a), q.backoffTime(b); x != y {
 			return x < y
 		}
 		return lessByPriorityThenAge(a, b)
 	}
-	q.errorBackoff.less = q.backoff.less
+	q.errorBackoffQ.less = q.backoffQ.less
 	for _, pl := range config.EnqueueExtensions {
 		q.registerPluginEvents(pl)
 	}
@@ -166,7 +166,7 @@ func lessByPriorityThenAge(a, b *QueuedPodInfo) bool {
 
 // Len returns the number of pods in the active queue, the backoff queues and the unschedulable pool.
 func (q *PriorityQueue) Len() (active, backoff, unschedulable int) {
-	return q.active.len(), q.backoff.len() + q.errorBackoff.len(), len(q.unschedulable)
+	return q.activeQ.len(), q.backoffQ.len() + q.errorBackoffQ.len(), len(q.unschedulable)
 }
 
 // Add adds a new pod to the queue, unless it is already queued or in flight.
@@ -198,9 +198,9 @@ func (q *PriorityQueue) Pop(p *sim.Proc) *QueuedPodInfo {
 
 // TryPop is like Pop but returns nil instead of blocking.
 func (q *PriorityQueue) TryPop() *QueuedPodInfo {
-	info := q.active.peek()
+	info := q.activeQ.peek()
 	if info == nil && q.config.Features.PopFromBackoffQ {
-		info = q.backoff.peek()
+		info = q.backoffQ.peek()
 	}
 	if info == nil {
 		return nil
@@ -215,7 +215,7 @@ func (q *PriorityQueue) TryPop() *QueuedPodInfo {
 func (q *PriorityQueue) Done(uid types.UID) {
 	delete(q.inFlight, uid)
 	if len(q.inFlight) == 0 {
-		q.inFlightChanges = q.inFlightChanges[:0]
+		q.changesDuringScheduling = q.changesDuringScheduling[:0]
 	}
 }
 
@@ -253,12 +253,12 @@ func (q *PriorityQueue) countFailure(info *QueuedPodInfo) {
 // shouldRequeueNow reports whether a failed pod should skip the unschedulable pool, because it failed with an error or
 // a relevant event occurred while it was in flight.
 func (q *PriorityQueue) shouldRequeueNow(info *QueuedPodInfo) bool {
-	if len(info.UnschedulablePlugins) == 0 && (q.config.Features.RetryOnError || !q.config.Features.Backoff) {
+	if len(info.UnschedulablePlugins) == 0 && (q.config.Features.RetryOnError || !q.config.Features.BackoffEnabled) {
 		return true
 	}
-	for i := range q.inFlightChanges {
-		if !q.config.Features.QueueingHints || q.isPodWorthRequeuing(info, &q.inFlightChanges[i].ClusterChange) {
-			info.AttemptTraceCause = q.inFlightChanges[i].traceCause
+	for i := range q.changesDuringScheduling {
+		if !q.config.Features.QueueingHints || q.isPodWorthRequeuing(info, &q.changesDuringScheduling[i].ClusterChange) {
+			info.AttemptTraceCause = q.changesDuringScheduling[i].traceCause
 			return true
 		}
 	}
@@ -268,7 +268,7 @@ func (q *PriorityQueue) shouldRequeueNow(info *QueuedPodInfo) bool {
 // Update stores a newer version of an unscheduled pod and requeues it if the change may make it schedulable.
 func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 	if q.inFlight[pod.Pod.UID] != nil && q.config.Features.QueueingHints {
-		q.recordInFlightChanges(podChanges(old, pod.Pod)...)
+		q.recordChangesDuringScheduling(changesFromPodUpdate(old, pod.Pod)...)
 		return
 	}
 	info := q.byUID[pod.Pod.UID]
@@ -280,22 +280,22 @@ func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 	q.updateNominatedPod(old, pod)
 	switch {
 	case info.queueLocation == inActiveQueue:
-		q.active.fix(info.index)
+		q.activeQ.fix(info.index)
 		return
-	case info.queueLocation != inUnschedulablePool && q.config.Features.UpdateEndsBackoff:
+	case info.queueLocation != inUnschedulablePool && q.config.Features.PodUpdateEndsBackoff:
 		q.Activate(pod.Pod.UID)
 		return
 	case info.queueLocation == inBackoffQueue:
-		q.backoff.fix(info.index)
+		q.backoffQ.fix(info.index)
 		return
 	case info.queueLocation == inErrorBackoffQueue:
-		q.errorBackoff.fix(info.index)
+		q.errorBackoffQ.fix(info.index)
 		return
 	}
 	if !q.config.Features.QueueingHints {
 		switch {
 		case !isPodUpdated(old, pod.Pod):
-		case q.config.Features.UpdateEndsBackoff:
+		case q.config.Features.PodUpdateEndsBackoff:
 			if q.config.Features.ResetBackoffWhenIdle {
 				info.failureCount = 0
 			}
@@ -305,7 +305,7 @@ func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 		}
 		return
 	}
-	for _, change := range podChanges(old, pod.Pod) {
+	for _, change := range changesFromPodUpdate(old, pod.Pod) {
 		if q.isPodWorthRequeuing(info, &change) {
 			q.requeueUnschedulablePod(info)
 			return
@@ -313,7 +313,7 @@ func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 	}
 }
 
-func podChanges(old, pod *corev1.Pod) []fwk.ClusterChange {
+func changesFromPodUpdate(old, pod *corev1.Pod) []fwk.ClusterChange {
 	var changes []fwk.ClusterChange
 	for _, event := range fwk.PodSchedulingPropertiesChange(old, pod) {
 		changes = append(changes, fwk.ClusterChange{Event: event, OldPod: old, NewPod: pod})
@@ -354,11 +354,11 @@ func (q *PriorityQueue) Activate(uid types.UID) {
 func (q *PriorityQueue) remove(info *QueuedPodInfo) {
 	switch info.queueLocation {
 	case inActiveQueue:
-		q.active.remove(info)
+		q.activeQ.remove(info)
 	case inBackoffQueue:
-		q.backoff.remove(info)
+		q.backoffQ.remove(info)
 	case inErrorBackoffQueue:
-		q.errorBackoff.remove(info)
+		q.errorBackoffQ.remove(info)
 	case inUnschedulablePool:
 		last := len(q.unschedulable) - 1
 		q.unschedulable[info.index] = q.unschedulable[last]
@@ -416,7 +416,7 @@ func (q *PriorityQueue) moveToActiveQ(info *QueuedPodInfo) bool {
 		return false
 	}
 	q.setLocation(info, inActiveQueue)
-	q.active.push(info)
+	q.activeQ.push(info)
 	q.podReadySignal.Broadcast()
 	return true
 }
@@ -428,10 +428,10 @@ func (q *PriorityQueue) moveToBackoffQ(info *QueuedPodInfo) {
 	}
 	if len(info.UnschedulablePlugins) == 0 {
 		q.setLocation(info, inErrorBackoffQueue)
-		q.errorBackoff.push(info)
+		q.errorBackoffQ.push(info)
 	} else {
 		q.setLocation(info, inBackoffQueue)
-		q.backoff.push(info)
+		q.backoffQ.push(info)
 	}
 	q.scheduleBackoffFlush()
 	if q.config.Features.PopFromBackoffQ {

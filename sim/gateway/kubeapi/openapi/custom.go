@@ -23,7 +23,7 @@ func (w *documentBuilder) defineCRDSchema(gvk schema.GroupVersionKind, v *crd.Ve
 	// OpenAPI v2 clients reject unknown fields in any object that declares properties.
 	s := jsonObject{"type": "object"}
 	if !w.isOpenAPIV2 || !root.PreserveUnknownFields {
-		s = w.withMetaProperties(w.convertCRDSchema(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
+		s = w.withTypeAndObjectMeta(w.convertCRDSchema(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
 	}
 	if len(v.SelectableFields) > 0 {
 		var paths []any
@@ -45,14 +45,14 @@ func (w *documentBuilder) convertCRDSchema(from *crd.Schema) jsonObject {
 	s := jsonObject{}
 	for f, value := range reflect.ValueOf(from).Elem().Fields() {
 		if !value.IsZero() {
-			s[f.Tag.Get("json")] = w.convertCRDValue(value.Interface())
+			s[f.Tag.Get("json")] = w.convertCRDSchemaValue(value.Interface())
 		}
 	}
 	if from.IntOrString && from.AnyOf == nil && from.AllOf == nil {
 		s["anyOf"] = []any{jsonObject{"type": "integer"}, jsonObject{"type": "string"}}
 	}
 	if from.EmbeddedResource {
-		w.withMetaProperties(s, reflect.TypeFor[metav1.PartialObjectMetadata]())
+		w.withTypeAndObjectMeta(s, reflect.TypeFor[metav1.PartialObjectMetadata]())
 		own := slices.DeleteFunc(slices.Clone(from.Required), func(n string) bool { return n == "kind" || n == "apiVersion" })
 		s["required"] = append(own, "kind", "apiVersion")
 	}
@@ -62,7 +62,7 @@ func (w *documentBuilder) convertCRDSchema(from *crd.Schema) jsonObject {
 	return s
 }
 
-func (w *documentBuilder) convertCRDValue(value any) any {
+func (w *documentBuilder) convertCRDSchemaValue(value any) any {
 	switch v := value.(type) {
 	case *crd.Schema:
 		return w.convertCRDSchema(v)

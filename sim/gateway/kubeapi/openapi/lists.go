@@ -60,7 +60,7 @@ func (w *documentBuilder) defineListSchema(item string, gvk schema.GroupVersionK
 		}
 		items := w.withDescription(jsonObject{"type": "array", "items": w.schemaRef(item)}, texts["items"])
 		list := jsonObject{"type": "object", "required": []string{"items"}, "properties": jsonObject{"items": items}}
-		w.schemas[name] = w.withMetaProperties(w.withDescription(list, texts[""]), reflect.TypeFor[metav1.PartialObjectMetadataList]())
+		w.schemas[name] = w.withTypeAndObjectMeta(w.withDescription(list, texts[""]), reflect.TypeFor[metav1.PartialObjectMetadataList]())
 	}
 	w.addGVKExtension(name, gvk.GroupVersion().WithKind(listKind))
 	return name

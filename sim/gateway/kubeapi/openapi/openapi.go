@@ -62,7 +62,7 @@ func ForRelease(k *sim.Kernel, release *api.Release) *Documents {
 // V3Index returns the document at /openapi/v3.
 func (d *Documents) V3Index(custom []*api.Resource) ([]byte, error) {
 	paths := jsonObject{}
-	for _, v := range d.builtinCatalog.WithExtensions(custom, nil).Versions {
+	for _, v := range d.builtinCatalog.WithAPIExtensions(custom, nil).Versions {
 		path := discovery.GroupVersionPath(v.GroupVersion)
 		paths[path[1:]] = jsonObject{"serverRelativeURL": "/openapi/v3" + path + "?hash=" + d.hash(v)}
 	}
@@ -75,7 +75,7 @@ func (d *Documents) V3Index(custom []*api.Resource) ([]byte, error) {
 
 // V3 returns the OpenAPI v3 document for a path such as /apis/apps/v1, or nil if no API version has that path.
 func (d *Documents) V3(custom []*api.Resource, path string) ([]byte, error) {
-	for _, v := range d.builtinCatalog.WithExtensions(custom, nil).Versions {
+	for _, v := range d.builtinCatalog.WithAPIExtensions(custom, nil).Versions {
 		if discovery.GroupVersionPath(v.GroupVersion) == path {
 			return d.cachedOrGenerate(path, d.hash(v), func() ([]byte, error) { return d.generate(false, v) })
 		}
@@ -85,7 +85,7 @@ func (d *Documents) V3(custom []*api.Resource, path string) ([]byte, error) {
 
 // V2 returns the single OpenAPI v2 document, as JSON or protobuf.
 func (d *Documents) V2(custom []*api.Resource, protobuf bool) ([]byte, error) {
-	all := d.builtinCatalog.WithExtensions(custom, nil).Versions
+	all := d.builtinCatalog.WithAPIExtensions(custom, nil).Versions
 	text, err := d.cachedOrGenerate("json", d.hash(all...), func() ([]byte, error) { return d.generate(true, all...) })
 	if err != nil || !protobuf {
 		return text, err

@@ -46,7 +46,7 @@ type operation struct {
 	method, action    string
 	id                string // operationId format, in which %s is the group and version
 	description       string
-	options           reflect.Type // the options struct that defines the query parameters
+	queryOptionsType  reflect.Type // the options struct that defines the query parameters
 	body, response    string       // schema names of the request and response bodies
 	extraSuccessCodes []string     // success status codes other than 200
 }
@@ -190,10 +190,10 @@ func streamOperation(e *endpoint, verb api.Verb, what, specified string) *operat
 		"portforward": reflect.TypeFor[corev1.PodPortForwardOptions]()}[e.subresource]
 	if e.subresource == "log" {
 		return &operation{method: "get", action: "get", id: "read%s" + what, description: "read " + specified,
-			options: options}
+			queryOptionsType: options}
 	}
 	method := cmp.Or(map[api.Verb]string{api.Create: "post", api.Update: "put"}[verb], string(verb))
-	return &operation{method: method, action: "connect", id: "connect%s" + camelCase(method) + what, options: options,
+	return &operation{method: method, action: "connect", id: "connect%s" + camelCase(method) + what, queryOptionsType: options,
 		description: fmt.Sprintf("connect %s requests to %s of %s", strings.ToUpper(method), e.subresource, e.resource.Kind)}
 }
 
@@ -246,10 +246,10 @@ func (w *documentBuilder) parameter(in, name, kind, description string) jsonObje
 
 // queryParameters returns an operation's query parameters, which are the non-struct fields of its options type.
 func (w *documentBuilder) queryParameters(o *operation) []any {
-	if o.options == nil {
+	if o.queryOptionsType == nil {
 		return nil
 	}
-	list := w.typeDefinitions.Fields(o.options, w.minorVersion)
+	list := w.typeDefinitions.Fields(o.queryOptionsType, w.minorVersion)
 	if o.action == "deletecollection" {
 		list = append(list, w.typeDefinitions.Fields(reflect.TypeFor[metav1.ListOptions](), w.minorVersion)...)
 	}

@@ -87,7 +87,7 @@ func (w *documentBuilder) defineStructSchema(t reflect.Type) string {
 	s := jsonObject{"type": "object"}
 	w.schemas[name] = s
 	description, isOpaque := opaqueTypeDescriptions[t.Name()]
-	setIfNotEmpty(s, "description", cmp.Or(description, explain.Description(t)))
+	setIfNotEmpty(s, "description", cmp.Or(description, explain.TypeDescription(t)))
 	if isOpaque {
 		w.setScalarType(s, t)
 		return name
@@ -210,8 +210,8 @@ func (w *documentBuilder) addGVKExtension(name string, gvk schema.GroupVersionKi
 	}
 }
 
-// withMetaProperties adds the apiVersion, kind and metadata properties to a schema, copying them from the type like.
-func (w *documentBuilder) withMetaProperties(s jsonObject, like reflect.Type) jsonObject {
+// withTypeAndObjectMeta adds the apiVersion, kind and metadata properties to a schema, copying them from the type like.
+func (w *documentBuilder) withTypeAndObjectMeta(s jsonObject, like reflect.Type) jsonObject {
 	properties, _ := s["properties"].(jsonObject)
 	if properties == nil {
 		properties = jsonObject{}

@@ -44,7 +44,7 @@ func (s *Stream) serveExecOrAttach(subresource string) error {
 	if err != nil {
 		return err
 	}
-	options := s.enabledOptions("stdin", "stdout", "stderr", "tty")
+	options := s.enabledQueryOptions("stdin", "stdout", "stderr", "tty")
 	if options.Has("tty") {
 		options.Del("stderr")
 	}
@@ -151,9 +151,9 @@ func (w *webSocketChannels) write(channel byte, data []byte) {
 
 // spdyChannels uses one SPDY stream per channel.
 type spdyChannels struct {
-	mux      *spdyMultiplexer
-	streams  [len(channelNames)]spdy.StreamId
-	buffered []streamEvent // frames received while the client was still opening its streams
+	mux         *spdyMultiplexer
+	streams     [len(channelNames)]spdy.StreamId
+	earlyFrames []streamEvent // frames received while the client was still opening its streams
 }
 
 // openSPDY waits until the client has opened a stream for each channel.
@@ -168,7 +168,7 @@ func openSPDY(conn *upgradedConn, options url.Values) (execChannels, error) {
 			if opened := slices.Index(channelNames[:], a.header.Get("Streamtype")); opened >= 0 {
 				c.streams[opened] = a.stream
 			} else {
-				c.buffered = append(c.buffered, a)
+				c.earlyFrames = append(c.earlyFrames, a)
 			}
 		}
 	}
@@ -177,8 +177,8 @@ func openSPDY(conn *upgradedConn, options url.Values) (execChannels, error) {
 
 func (c *spdyChannels) readInput() (_ *kubelet.StreamInput, err error) {
 	var a streamEvent
-	if len(c.buffered) > 0 {
-		a, c.buffered = c.buffered[0], c.buffered[1:]
+	if len(c.earlyFrames) > 0 {
+		a, c.earlyFrames = c.earlyFrames[0], c.earlyFrames[1:]
 	} else if a, err = c.mux.nextStreamEvent(); err != nil {
 		return nil, err
 	}

@@ -41,7 +41,7 @@ type portForwarder struct {
 type forwardedConn struct {
 	dataStream, errorStream spdy.StreamId
 	port                    int
-	received                program.Pipe
+	receivedData            program.Pipe
 	response                *sim.Future[*containerd.HTTPPage] // the response to the most recent request
 }
 
@@ -103,9 +103,9 @@ func (f *portForwarder) readFrame() error {
 		f.connect(&forwardedConn{dataStream: a.stream, errorStream: f.errorStreams[id], port: port})
 		delete(f.errorStreams, id)
 	case c != nil:
-		_, _ = c.received.Write(a.data)
+		_, _ = c.receivedData.Write(a.data)
 		if a.closed { // the client has closed its side of the stream
-			c.received.CloseWrite()
+			c.receivedData.CloseWrite()
 		}
 	}
 	return nil
@@ -142,7 +142,7 @@ func (f *portForwarder) openChannels(ports []uint16) {
 func (f *portForwarder) readChannel() error {
 	message, err := f.webSocket.readMessage()
 	if len(message) > 0 && f.connections[spdy.StreamId(message[0])] != nil {
-		_, _ = f.connections[spdy.StreamId(message[0])].received.Write(message[1:]) // cannot fail: the pipe has a reader
+		_, _ = f.connections[spdy.StreamId(message[0])].receivedData.Write(message[1:]) // cannot fail: the pipe has a reader
 	}
 	return err
 }
@@ -163,7 +163,7 @@ func (f *portForwarder) connect(c *forwardedConn) {
 // forward serves a connection until either side closes it.
 func (f *portForwarder) forward(p *sim.Proc, c *forwardedConn) {
 	_, err := f.getThroughKubelet(p, c, "")
-	for requests, more := bufio.NewReader(c.received.Reader(p)), true; more && err == nil; {
+	for requests, more := bufio.NewReader(c.receivedData.Reader(p)), true; more && err == nil; {
 		more, err = f.serveRequest(p, c, requests)
 	}
 	if err != nil {
@@ -215,8 +215,8 @@ func (f *portForwarder) serveRequest(p *sim.Proc, c *forwardedConn, requests *bu
 // encodeHTTPResponse encodes a page as an HTTP response.
 func encodeHTTPResponse(page *containerd.HTTPPage, request *http.Request) []byte {
 	body := page.Body
-	if page.AssumedForImage != "" {
-		body = "(ksim does not know what " + page.AssumedForImage + " answers: it assumes status 200)\n"
+	if page.UnmodeledImage != "" {
+		body = "(ksim does not know what " + page.UnmodeledImage + " answers: it assumes status 200)\n"
 	}
 	answer := http.Response{StatusCode: page.Status, ProtoMajor: 1, ProtoMinor: 1, Request: request, Close: request.Close,
 		Header: http.Header{"Content-Type": {cmp.Or(page.ContentType, "text/plain")}}, ContentLength: int64(len(body)),

@@ -37,8 +37,8 @@ type Stream struct {
 	Query url.Values
 	// WriteHeader sends the response header.
 	WriteHeader func(status int, header gateway.Header)
-	// OpenUpstream sends the request to the API server. path has the format of api.Request.Path.
-	OpenUpstream func(path string, on func(message any), ended func(error)) *hardware.ClientRequest
+	// OpenAPIServerStream sends the request to the API server. path has the format of api.Request.Path.
+	OpenAPIServerStream func(path string, on func(message any), ended func(error)) *hardware.ClientRequest
 
 	kubeletRequest *hardware.ClientRequest
 	messages       *sim.Queue[any] // messages from the kubelet; the last one is an endOfStream
@@ -67,7 +67,7 @@ func (s *Stream) Serve(subresource string) error {
 // openKubeletStream requests the stream from the kubelet and returns its first message, or nil if there is nothing to stream.
 func (s *Stream) openKubeletStream(options url.Values) (*kubelet.StreamOpened, error) {
 	s.messages = sim.NewQueue[any](s.Proc.Kernel())
-	s.kubeletRequest = s.OpenUpstream(s.Query.Get("container")+"?"+options.Encode(), s.messages.Put, s.finish)
+	s.kubeletRequest = s.OpenAPIServerStream(s.Query.Get("container")+"?"+options.Encode(), s.messages.Put, s.finish)
 	first := s.receive()
 	if opened, ok := first.(kubelet.StreamOpened); ok {
 		return &opened, nil
@@ -82,9 +82,9 @@ func (s *Stream) receive() any {
 	return message
 }
 
-// enabledOptions returns the named boolean query options that are true, parsed like apimachinery's
+// enabledQueryOptions returns the named boolean query options that are true, parsed like apimachinery's
 // Convert_Slice_string_To_bool.
-func (s *Stream) enabledOptions(names ...string) url.Values {
+func (s *Stream) enabledQueryOptions(names ...string) url.Values {
 	options := url.Values{}
 	for _, name := range names {
 		if value, err := strconv.ParseBool(s.Query.Get(name)); s.Query.Has(name) && (value || err != nil) {
@@ -135,7 +135,7 @@ func (s *Stream) serveLog() error {
 
 // logOptions validates the log options like ValidatePodLogOptions and returns them for the kubelet.
 func (s *Stream) logOptions() (url.Values, error) {
-	options := s.enabledOptions("follow", "previous", "timestamps")
+	options := s.enabledQueryOptions("follow", "previous", "timestamps")
 	var errs field.ErrorList
 	for _, o := range [...]struct {
 		name, rule string

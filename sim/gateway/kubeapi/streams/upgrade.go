@@ -21,7 +21,7 @@ import (
 const (
 	channelProtocolV5    = "v5.channel.k8s.io"
 	channelProtocolV4    = "v4.channel.k8s.io"
-	binaryProtocol       = "binary.k8s.io"
+	binarySubprotocol    = "binary.k8s.io"
 	noSubprotocol        = "" // the client offers no subprotocol
 	portForwardProtocol  = "portforward.k8s.io"
 	tunneledSPDYProtocol = "SPDY/3.1+" + portForwardProtocol
@@ -76,12 +76,12 @@ func (s *Stream) upgrade(h *handshake) *upgradedConn {
 
 // startReader starts a second process that calls read until it fails, and then ends the stream.
 func (s *Stream) startReader(conn *upgradedConn, read func() error) {
-	s.startReaderFunc(conn, read, s.finish)
+	s.startReaderWithCallback(conn, read, s.finish)
 }
 
-// startReaderFunc is like startReader but calls ended instead of ending the stream. The error is nil if the client
+// startReaderWithCallback is like startReader but calls ended instead of ending the stream. The error is nil if the client
 // closed the connection.
-func (s *Stream) startReaderFunc(conn *upgradedConn, read func() error, ended func(error)) {
+func (s *Stream) startReaderWithCallback(conn *upgradedConn, read func() error, ended func(error)) {
 	s.Proc.Scope().Go("read frames", func(p *sim.Proc) {
 		var err error
 		for conn.readerProc = p; err == nil; {
@@ -107,7 +107,7 @@ func (s *Stream) NegotiateSendOnlyWebSocket() (*SendOnlyWebSocket, error) {
 	if !strings.EqualFold(s.Call.Header.Get("Upgrade"), "websocket") {
 		return nil, nil
 	}
-	h, err := s.negotiateSubprotocol([]string{noSubprotocol, binaryProtocol}, nil)
+	h, err := s.negotiateSubprotocol([]string{noSubprotocol, binarySubprotocol}, nil)
 	return &SendOnlyWebSocket{stream: s, handshake: h}, err
 }
 
@@ -117,7 +117,7 @@ func (f *SendOnlyWebSocket) Upgrade(onClose func(error)) {
 	waits := f.stream.Call.WaitKind
 	conn := f.stream.upgrade(f.handshake)
 	f.stream.Call.WaitKind, f.socket = waits, &webSocket{conn: conn}
-	f.stream.startReaderFunc(conn, func() error { _, err := f.socket.readMessage(); return err }, onClose)
+	f.stream.startReaderWithCallback(conn, func() error { _, err := f.socket.readMessage(); return err }, onClose)
 }
 
 // Send sends one text or binary WebSocket message.

@@ -29,21 +29,21 @@ var (
 	knownImages = parseImageTable()
 )
 
-// Contents lists the ports, paths, files and programs that a container provides. It comes from the table for well-known
+// Features lists the ports, paths, files and programs that a container provides. It comes from the table for well-known
 // images, and from an annotation for others.
-type Contents struct {
-	TCP, UDP []int
-	Paths    []string // URL paths that the server answers; a trailing * matches any suffix
-	Files    []string
-	Programs []string // program names or full paths
+type Features struct {
+	TCPPorts, UDPPorts []int
+	URLPaths           []string // URL paths that the server answers; a trailing * matches any suffix
+	Files              []string
+	Programs           []string // program names or full paths
 }
 
-// ContentKeys lists the keys that Set accepts.
-const ContentKeys = "ports, paths, files, programs"
+// FeatureKeys lists the keys that Set accepts.
+const FeatureKeys = "ports, paths, files, programs"
 
-// Set parses a comma-separated value and adds it to the list for key, as in ports=8080,53/udp. known is false if key is
+// ParseSetting parses a comma-separated value and adds it to the list for key, as in ports=8080,53/udp. known is false if key is
 // not one of Keys.
-func (s *Contents) Set(key, value string) (known bool, err error) {
+func (s *Features) ParseSetting(key, value string) (known bool, err error) {
 	list := strings.FieldsFunc(value, func(r rune) bool { return r == ',' })
 	switch key {
 	case "ports":
@@ -52,7 +52,7 @@ func (s *Contents) Set(key, value string) (known bool, err error) {
 		s.Programs = append(s.Programs, list...)
 		return true, nil
 	case "paths":
-		s.Paths = append(s.Paths, list...)
+		s.URLPaths = append(s.URLPaths, list...)
 	case "files":
 		s.Files = append(s.Files, list...)
 	default:
@@ -66,7 +66,7 @@ func (s *Contents) Set(key, value string) (known bool, err error) {
 	return true, nil
 }
 
-func (s *Contents) addPorts(list []string) error {
+func (s *Features) addPorts(list []string) error {
 	for _, port := range list {
 		digits, protocol, _ := strings.Cut(strings.ToLower(port), "/")
 		n, err := strconv.Atoi(digits)
@@ -74,17 +74,17 @@ func (s *Contents) addPorts(list []string) error {
 		case err != nil || n < 1 || n > 65535 || protocol != "" && protocol != "tcp" && protocol != "udp":
 			return fmt.Errorf("want ports such as 8080,53/udp, found %q", port)
 		case protocol == "udp":
-			s.UDP = append(s.UDP, n)
+			s.UDPPorts = append(s.UDPPorts, n)
 		default:
-			s.TCP = append(s.TCP, n)
+			s.TCPPorts = append(s.TCPPorts, n)
 		}
 	}
 	return nil
 }
 
 // ServesPath reports whether a request path matches one of Paths.
-func (s *Contents) ServesPath(requestPath string) bool {
-	return slices.ContainsFunc(s.Paths, func(p string) bool {
+func (s *Features) ServesPath(requestPath string) bool {
+	return slices.ContainsFunc(s.URLPaths, func(p string) bool {
 		prefix, open := strings.CutSuffix(p, "*")
 		return p == requestPath || open && strings.HasPrefix(requestPath, prefix)
 	})
@@ -107,22 +107,22 @@ func ContainsProgram(programs []string, program string) bool {
 	})
 }
 
-// Entry is one image in the table. Its fields are documented in images.txt.
-type Entry struct {
-	Contents
-	Name                                           string
-	Base                                           *Entry
-	HasShell, HasUserland, UnknownPorts            bool
-	MissingPrograms, Servers, Protocols            []string
-	PortSources, DocumentRootSources, Config       []string
-	DocumentRoot                                   string
-	IndexPage, NotFoundPage, ServerHeader, Version string
-	UnhealthyAfter                                 time.Duration
+// Profile is one image in the table. Its fields are documented in images.txt.
+type Profile struct {
+	Features
+	Name                                                    string
+	Base                                                    *Profile
+	HasShell, HasUserland, PortsDependOnArgs                bool
+	MissingPrograms, ServerPrograms, Protocols              []string
+	PortFlagsAndVars, DocumentRootFlagsAndVars, ConfigPaths []string
+	DocumentRoot                                            string
+	IndexPage, NotFoundPage, ServerHeader, Version          string
+	UnhealthyAfter                                          time.Duration
 }
 
 // Image is a parsed image reference together with its table entry.
 type Image struct {
-	*Entry            // nil if the image is not in the table
+	*Profile          // nil if the image is not in the table
 	Repository string // the name without registry and tag; library/nginx becomes nginx
 	Tag        string
 }
@@ -138,23 +138,23 @@ func Find(reference string, argv []string) Image {
 		name = rest
 	}
 	i.Repository = strings.TrimPrefix(strings.TrimPrefix(name, "docker/"), "library/")
-	i.Entry = knownImages[i.Repository]
-	if i.Entry == nil {
-		i.Entry = knownImages["*/"+path.Base(name)]
+	i.Profile = knownImages[i.Repository]
+	if i.Profile == nil {
+		i.Profile = knownImages["*/"+path.Base(name)]
 	}
 	for _, word := range argv {
-		if i.Entry != nil && knownImages[i.Name+"+"+path.Base(word)] != nil {
-			i.Entry = knownImages[i.Name+"+"+path.Base(word)]
+		if i.Profile != nil && knownImages[i.Name+"+"+path.Base(word)] != nil {
+			i.Profile = knownImages[i.Name+"+"+path.Base(word)]
 		}
 	}
 	return i
 }
 
 // Layers returns the image's entry followed by the entries of its base images.
-func (i Image) Layers() (layers []*Entry) {
-	for e := i.Entry; e != nil; e = e.Base {
+func (i Image) Layers() (layers []*Profile) {
+	for e := i.Profile; e != nil; e = e.Base {
 		layers = append(layers, e)
-		if e == i.Entry && e.Base != nil && strings.Contains(i.Tag, "alpine") {
+		if e == i.Profile && e.Base != nil && strings.Contains(i.Tag, "alpine") {
 			return append(layers, knownImages["alpine"], knownImages["busybox"])
 		}
 	}
@@ -163,14 +163,14 @@ func (i Image) Layers() (layers []*Entry) {
 
 // UsesBusyBox reports whether the image's utilities come from BusyBox.
 func (i Image) UsesBusyBox() bool {
-	return slices.Contains(i.Layers(), knownImages["busybox"]) || i.Entry == nil && strings.Contains(i.Tag, "alpine")
+	return slices.Contains(i.Layers(), knownImages["busybox"]) || i.Profile == nil && strings.Contains(i.Tag, "alpine")
 }
 
 // HasProgram reports whether a known image contains a program. utility is true if the program is one of the basic shell
 // utilities.
 func (i Image) HasProgram(program string, utility bool) bool {
-	return slices.ContainsFunc(i.Layers(), func(e *Entry) bool {
-		return ContainsProgram(e.Programs, program) || ContainsProgram(e.Servers, program) ||
+	return slices.ContainsFunc(i.Layers(), func(e *Profile) bool {
+		return ContainsProgram(e.Programs, program) || ContainsProgram(e.ServerPrograms, program) ||
 			utility && e.HasUserland && InBinDir(program) && !ContainsProgram(e.MissingPrograms, program)
 	})
 }
@@ -194,14 +194,14 @@ func EmbeddedText(name string) string {
 	return strings.ReplaceAll(strings.TrimSuffix(text, "\\c\n"), `\r`, "\r")
 }
 
-func parseImageTable() map[string]*Entry {
-	all := map[string]*Entry{}
-	var e *Entry
+func parseImageTable() map[string]*Profile {
+	all := map[string]*Profile{}
+	var e *Profile
 	for line := range strings.Lines(imageTableText) {
 		switch words := strings.Fields(line); {
 		case len(words) == 0 || line[0] == '#':
 		case line[0] != ' ':
-			e = &Entry{Name: words[0]}
+			e = &Profile{Name: words[0]}
 			for _, name := range words {
 				all[name] = e
 			}
@@ -216,7 +216,7 @@ func parseImageTable() map[string]*Entry {
 }
 
 // applySetting applies one key=value setting from the table, and reports whether it is valid.
-func (e *Entry) applySetting(all map[string]*Entry, key, value string) bool {
+func (e *Profile) applySetting(all map[string]*Profile, key, value string) bool {
 	var err error
 	list := strings.Split(value, ",")
 	switch key {
@@ -226,21 +226,21 @@ func (e *Entry) applySetting(all map[string]*Entry, key, value string) bool {
 	case "shell":
 		e.HasShell = true
 	case "unknown-ports":
-		e.UnknownPorts = true
+		e.PortsDependOnArgs = true
 	case "userland":
 		e.HasUserland = true
 	case "lacks":
 		e.MissingPrograms = list
 	case "servers":
-		e.Servers = list
+		e.ServerPrograms = list
 	case "speaks":
 		e.Protocols = list
 	case "port":
-		e.PortSources = list
+		e.PortFlagsAndVars = list
 	case "dir":
-		e.DocumentRootSources = list
+		e.DocumentRootFlagsAndVars = list
 	case "config":
-		e.Config = list
+		e.ConfigPaths = list
 	case "root":
 		e.DocumentRoot = value
 	case "page":
@@ -254,7 +254,7 @@ func (e *Entry) applySetting(all map[string]*Entry, key, value string) bool {
 	case "sick":
 		e.UnhealthyAfter, err = time.ParseDuration(value)
 	default:
-		known, err := e.Set(key, value)
+		known, err := e.ParseSetting(key, value)
 		return known && err == nil
 	}
 	return err == nil

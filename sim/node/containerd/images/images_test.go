@@ -13,12 +13,12 @@ func TestImagesAreKnownByTheirRepository(t *testing.T) {
 		"bitnami/nginx": "", "quay.io/somebody/etcd:v3": "", "shop:1.4": "",
 	} {
 		name := ""
-		if i := Find(reference, nil); i.Entry != nil {
+		if i := Find(reference, nil); i.Profile != nil {
 			name = i.Name
 		}
 		assert.Equal(t, want, name, reference)
 	}
-	assert.Equal(t, []int{9376}, Find("registry.k8s.io/e2e-test-images/agnhost:2.53", []string{"serve-hostname"}).TCP)
+	assert.Equal(t, []int{9376}, Find("registry.k8s.io/e2e-test-images/agnhost:2.53", []string{"serve-hostname"}).TCPPorts)
 }
 
 func TestImagesHaveExpectedPrograms(t *testing.T) {

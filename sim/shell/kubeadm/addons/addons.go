@@ -39,7 +39,7 @@ func DNSImage(registry string, r *api.Release) string {
 	return registry + "/coredns:" + r.CoreDNS
 }
 
-func (c *Config) registry() string {
+func (c *Config) registryOrDefault() string {
 	if c.Registry != "" {
 		return c.Registry
 	}

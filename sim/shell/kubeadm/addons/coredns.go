@@ -19,9 +19,9 @@ import (
 // Leaves out: kube-dns, which kubeadm could install instead up to v1.20, and patches.
 
 const (
-	coreDNS  = "coredns"
-	dnsLabel = "kube-dns" // the k8s-app label and the Service name, inherited from CoreDNS's predecessor
-	corefile = "Corefile"
+	coreDNS              = "coredns"
+	dnsLabel             = "kube-dns" // the k8s-app label and the Service name, inherited from CoreDNS's predecessor
+	corefileConfigMapKey = "Corefile"
 )
 
 // Corefile returns the CoreDNS configuration that the given kubeadm minor release writes.
@@ -114,7 +114,7 @@ func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
 			DNSPolicy: corev1.DNSDefault, Containers: []corev1.Container{c.dnsContainer()},
 			Volumes: []corev1.Volume{{Name: "config-volume", VolumeSource: corev1.VolumeSource{
 				ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: coreDNS},
-					Items: []corev1.KeyToPath{{Key: corefile, Path: corefile}}}}}}}}}}
+					Items: []corev1.KeyToPath{{Key: corefileConfigMapKey, Path: corefileConfigMapKey}}}}}}}}}}
 	if minor >= 14 {
 		d.Spec.Template.Spec.PriorityClassName = "system-cluster-critical"
 	}
@@ -149,8 +149,8 @@ func dnsTolerations(minor int) []corev1.Toleration {
 
 // Ports of CoreDNS's health and ready plugins.
 const (
-	healthPort = 8080
-	readyPort  = 8181
+	coreDNSHealthPort    = 8080
+	coreDNSReadinessPort = 8181
 )
 
 func (c *Config) dnsContainer() corev1.Container {
@@ -161,8 +161,8 @@ func (c *Config) dnsContainer() corev1.Container {
 	get := func(path string, port intstr.IntOrString) corev1.ProbeHandler {
 		return corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: path, Port: port, Scheme: corev1.URISchemeHTTP}}
 	}
-	health, ready := intstr.FromInt32(healthPort), intstr.FromInt32(readyPort)
-	container := corev1.Container{Name: coreDNS, Image: DNSImage(c.registry(), c.KubeadmRelease),
+	health, ready := intstr.FromInt32(coreDNSHealthPort), intstr.FromInt32(coreDNSReadinessPort)
+	container := corev1.Container{Name: coreDNS, Image: DNSImage(c.registryOrDefault(), c.KubeadmRelease),
 		ImagePullPolicy: corev1.PullIfNotPresent, Args: []string{"-conf", "/etc/coredns/Corefile"},
 		Resources: corev1.ResourceRequirements{
 			Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("170Mi")},
@@ -178,8 +178,8 @@ func (c *Config) dnsContainer() corev1.Container {
 	if minor >= 34 {
 		health, ready = intstr.FromString("liveness-probe"), intstr.FromString("readiness-probe")
 		container.Ports = append(container.Ports,
-			corev1.ContainerPort{Name: health.StrVal, ContainerPort: healthPort, Protocol: corev1.ProtocolTCP},
-			corev1.ContainerPort{Name: ready.StrVal, ContainerPort: readyPort, Protocol: corev1.ProtocolTCP})
+			corev1.ContainerPort{Name: health.StrVal, ContainerPort: coreDNSHealthPort, Protocol: corev1.ProtocolTCP},
+			corev1.ContainerPort{Name: ready.StrVal, ContainerPort: coreDNSReadinessPort, Protocol: corev1.ProtocolTCP})
 	}
 	container.LivenessProbe = &corev1.Probe{ProbeHandler: get("/health", health), InitialDelaySeconds: 60,
 		TimeoutSeconds: 5, SuccessThreshold: 1, FailureThreshold: 5}

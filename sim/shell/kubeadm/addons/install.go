@@ -61,11 +61,11 @@ func (i *Installer) coreDNSInfo() (config, version string, err error) {
 		return "", "", nil
 	case err != nil:
 		return "", "", err
-	case cm.Data[corefile] == "":
+	case cm.Data[corefileConfigMapKey] == "":
 		return "", "", errors.New("unable to find the CoreDNS Corefile data")
 	}
 	version, err = i.DeployedDNSVersion()
-	return cm.Data[corefile], strings.TrimLeft(version, "v"), err
+	return cm.Data[corefileConfigMapKey], strings.TrimLeft(version, "v"), err
 }
 
 func (i *Installer) targetDNSVersion() string { return strings.TrimLeft(i.KubeadmRelease.CoreDNS, "v") }
@@ -147,7 +147,7 @@ func (i *Installer) ensureCorefile() (keep bool, err error) {
 		return false, fmt.Errorf("unable to fetch CoreDNS current installed version and ConfigMap.: %w", err)
 	}
 	fresh := &corev1.ConfigMap{ObjectMeta: systemObjectMeta(coreDNS),
-		Data: map[string]string{corefile: Corefile(i.KubeadmRelease.Minor, i.DNSDomain)}}
+		Data: map[string]string{corefileConfigMapKey: Corefile(i.KubeadmRelease.Minor, i.DNSDomain)}}
 	if config == "" || i.KubeadmRelease.Minor >= firstMinorMigratingCorefile && migration.Default("", config) {
 		return false, createOrUpdate(i, fresh)
 	}
@@ -160,7 +160,7 @@ func (i *Installer) ensureCorefile() (keep bool, err error) {
 			"Corefile configuration has been retained.", err)
 		return true, nil
 	}
-	fresh.Data = map[string]string{corefile: migrated, corefile + "-backup": config}
+	fresh.Data = map[string]string{corefileConfigMapKey: migrated, corefileConfigMapKey + "-backup": config}
 	if err := createOrUpdate(i, fresh); err != nil {
 		return false, err
 	}
@@ -187,7 +187,7 @@ func (i *Installer) needsCorefileMigration(config, version string) (bool, error)
 // (setCorefile).
 func (i *Installer) useBackupCorefile() error {
 	patch := `{"spec":{"template":{"spec":{"volumes":[{"name": "config-volume", "configMap":{"name": "coredns", ` +
-		`"items":[{"key": "` + corefile + `-backup", "path": "Corefile"}]}}]}}}}`
+		`"items":[{"key": "` + corefileConfigMapKey + `-backup", "path": "Corefile"}]}}]}}}}`
 	_, err := api.PatchObject[*appsv1.Deployment](i.Proc, i.Client, api.PatchOptions{Namespace: metav1.NamespaceSystem,
 		Name: coreDNS, Type: types.StrategicMergePatchType}, []byte(patch))
 	if err != nil {

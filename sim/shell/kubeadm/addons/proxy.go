@@ -18,10 +18,10 @@ import (
 // v1.36.
 
 const (
-	kubeProxy      = "kube-proxy"
-	proxyDir       = "/var/lib/kube-proxy"
-	proxyConfigKey = "config.conf"
-	kubeconfigKey  = "kubeconfig.conf"
+	kubeProxy          = "kube-proxy"
+	kubeProxyConfigDir = "/var/lib/kube-proxy"
+	proxyConfigKey     = "config.conf"
+	kubeconfigKey      = "kubeconfig.conf"
 	// configHashAnnotation is the annotation whose checksum shows that a configuration is unmodified since kubeadm wrote it.
 	configHashAnnotation = "kubeadm.kubernetes.io/component-config.hash"
 )
@@ -34,7 +34,7 @@ clientConnection:
   acceptContentTypes: ""
   burst: 0
   contentType: ""
-  kubeconfig: ` + proxyDir + "/" + kubeconfigKey + `
+  kubeconfig: ` + kubeProxyConfigDir + "/" + kubeconfigKey + `
   qps: 0
 clusterCIDR: %s
 configSyncPeriod: 0s
@@ -124,13 +124,13 @@ func (c *Config) proxyConfigMap() *corev1.ConfigMap {
 	cm := &corev1.ConfigMap{ObjectMeta: systemObjectMeta(kubeProxy, "app", kubeProxy), Data: map[string]string{
 		proxyConfigKey: fmt.Sprintf(proxyConfig, subnet), kubeconfigKey: fmt.Sprintf(proxyKubeconfig, c.Endpoint)}}
 	if c.KubeadmRelease.Minor >= 19 {
-		cm.Annotations = map[string]string{configHashAnnotation: checksum(cm)}
+		cm.Annotations = map[string]string{configHashAnnotation: configMapChecksum(cm)}
 	}
 	return cm
 }
 
-// checksum returns the hash that is used to detect user changes to a configuration (componentconfigs/checksums.go).
-func checksum(cm *corev1.ConfigMap) string {
+// configMapChecksum returns the hash that is used to detect user changes to a configuration (componentconfigs/checksums.go).
+func configMapChecksum(cm *corev1.ConfigMap) string {
 	return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(cm.Data[proxyConfigKey]+cm.Data[kubeconfigKey])))
 }
 
@@ -139,7 +139,7 @@ func (c *Config) proxyImage() string {
 	if c.KubeadmRelease.Minor < 12 {
 		name += "-amd64"
 	}
-	return c.registry() + "/" + name + ":" + c.KubernetesRelease.Version()
+	return c.registryOrDefault() + "/" + name + ":" + c.KubernetesRelease.Version()
 }
 
 func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
@@ -149,9 +149,9 @@ func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
 		return corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: path, Type: kind}}
 	}
 	container := corev1.Container{Name: kubeProxy, Image: c.proxyImage(), ImagePullPolicy: corev1.PullIfNotPresent,
-		Command:         []string{"/usr/local/bin/kube-proxy", "--config=" + proxyDir + "/" + proxyConfigKey},
+		Command:         []string{"/usr/local/bin/kube-proxy", "--config=" + kubeProxyConfigDir + "/" + proxyConfigKey},
 		SecurityContext: &corev1.SecurityContext{Privileged: ptr.To(true)},
-		VolumeMounts: []corev1.VolumeMount{{Name: kubeProxy, MountPath: proxyDir},
+		VolumeMounts: []corev1.VolumeMount{{Name: kubeProxy, MountPath: kubeProxyConfigDir},
 			{Name: "xtables-lock", MountPath: "/run/xtables.lock"},
 			{Name: "lib-modules", MountPath: "/lib/modules", ReadOnly: true}}}
 	if minor >= 13 {
@@ -207,7 +207,7 @@ func (i *Installer) EnsureProxy() error {
 	config := i.proxyConfigMap()
 	if i.IsUpgrade {
 		if now, err := api.GetObject[*corev1.ConfigMap](i.Proc, i.Client, metav1.NamespaceSystem, kubeProxy); err == nil &&
-			now.Data[proxyConfigKey] != "" && now.Annotations[configHashAnnotation] != checksum(now) {
+			now.Data[proxyConfigKey] != "" && now.Annotations[configHashAnnotation] != configMapChecksum(now) {
 			config.Data[proxyConfigKey] = now.Data[proxyConfigKey] // preserve the user's modified configuration
 			config.Annotations = nil
 		}

@@ -19,7 +19,7 @@ import (
 func (c *Client) timeouts(request any) (dial, call time.Duration) {
 	_, status := request.(*raft.StatusRequest)
 	switch {
-	case c.kubeadmRelease.Minor >= firstMinorWithBackoff:
+	case c.kubeadmRelease.Minor >= firstMinorWithRetryBackoff:
 		return 2 * time.Second, 2 * time.Second
 	case status:
 		return 5 * time.Second, 5 * time.Second
@@ -45,7 +45,7 @@ func New(p *hardware.Process, proc *sim.Proc, release *api.Release, endpoints []
 	c.credentials.TLS = true
 	for path, set := range map[string]func(hardware.Certificate){ // any order: each iteration sets a different field
 		dir + "ca.crt":                 func(found hardware.Certificate) { c.credentials.CA = found.Subject },
-		dir + "healthcheck-client.crt": func(found hardware.Certificate) { c.credentials.SignedBy = found.Issuer },
+		dir + "healthcheck-client.crt": func(found hardware.Certificate) { c.credentials.ClientCertIssuer = found.Issuer },
 	} {
 		text, err := p.Machine().Disk().ReadFile(path)
 		if err != nil {
@@ -62,8 +62,8 @@ func New(p *hardware.Process, proc *sim.Proc, release *api.Release, endpoints []
 
 // The minor releases in which kubeadm's retry behavior changed.
 const (
-	firstMinorWithBackoff = 17 // before v1.17, requests are not retried
-	firstMinorWithPolling = 30 // since v1.30, requests are retried every 500ms for two minutes
+	firstMinorWithRetryBackoff = 17 // before v1.17, requests are not retried
+	firstMinorWithFixedRetries = 30 // since v1.30, requests are retried every 500ms for two minutes
 )
 
 // retry calls attempt until it succeeds or this release's retry limit is reached. It returns the last error.
@@ -75,9 +75,9 @@ func (c *Client) retry(attempt func() error) error {
 		switch {
 		case err == nil:
 			return nil
-		case c.kubeadmRelease.Minor < firstMinorWithBackoff, c.kubeadmRelease.Minor < firstMinorWithPolling && n == steps:
+		case c.kubeadmRelease.Minor < firstMinorWithRetryBackoff, c.kubeadmRelease.Minor < firstMinorWithFixedRetries && n == steps:
 			return err
-		case c.kubeadmRelease.Minor >= firstMinorWithPolling:
+		case c.kubeadmRelease.Minor >= firstMinorWithFixedRetries:
 			// kubeadm's Timeouts.EtcdAPICall and EtcdAPICallRetryInterval
 			const within, every = 2 * time.Minute, 500 * time.Millisecond
 			if c.proc.Now().Sub(began) >= within {

@@ -182,8 +182,8 @@ func addResources(to, more corev1.ResourceList) {
 	}
 }
 
-// maxResources raises each quantity in to so that it is at least the corresponding one in least.
-func maxResources(to, least corev1.ResourceList) {
+// raiseResourcesToAtLeast raises each quantity in to so that it is at least the corresponding one in least.
+func raiseResourcesToAtLeast(to, least corev1.ResourceList) {
 	for name, quantity := range least { // any order: each resource is compared independently
 		if have, ok := to[name]; !ok || have.Cmp(quantity) < 0 {
 			to[name] = quantity
@@ -204,16 +204,16 @@ func podResources(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) co
 		c := &spec.InitContainers[i]
 		if c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
 			addResources(sidecars, of(&c.Resources))
-			maxResources(first, sidecars)
+			raiseResourcesToAtLeast(first, sidecars)
 			continue
 		}
 		own := corev1.ResourceList{}
 		addResources(own, sidecars)
 		addResources(own, of(&c.Resources))
-		maxResources(first, own)
+		raiseResourcesToAtLeast(first, own)
 	}
 	addResources(sum, sidecars)
-	maxResources(sum, first)
+	raiseResourcesToAtLeast(sum, first)
 	if spec.Resources != nil {
 		for name, quantity := range of(spec.Resources) { // any order: each resource is overwritten independently
 			sum[name] = quantity

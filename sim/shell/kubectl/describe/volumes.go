@@ -67,7 +67,7 @@ func (p *describer) volume(v *corev1.VolumeSource) {
 		kind("Projected", "a volume that contains injected data from multiple sources")
 		p.writeVolumeProjections(v.Projected.Sources)
 	default:
-		p.otherVolume(v)
+		p.writeUnknownVolumeSource(v)
 	}
 }
 
@@ -105,8 +105,8 @@ func (p *describer) writeVolumeProjections(sources []corev1.VolumeProjection) {
 	}
 }
 
-// otherVolume writes the JSON field name of a volume source that has no describer of its own.
-func (p *describer) otherVolume(v *corev1.VolumeSource) {
+// writeUnknownVolumeSource writes the JSON field name of a volume source that has no describer of its own.
+func (p *describer) writeUnknownVolumeSource(v *corev1.VolumeSource) {
 	fields := reflect.ValueOf(*v)
 	for i := range fields.NumField() {
 		if f := fields.Field(i); f.Kind() == reflect.Pointer && !f.IsNil() {

@@ -17,8 +17,8 @@ import (
 //go:embed definitions.json
 var definitionsJSON []byte
 
-// definition is the OpenAPI metadata of one struct type in k8s.io/api.
-type definition struct {
+// openAPIDefinition is the OpenAPI metadata of one struct type in k8s.io/api.
+type openAPIDefinition struct {
 	Required     []string            `json:"required"`
 	EnumsByField map[string]enumInfo `json:"allowed"`
 }
@@ -30,7 +30,7 @@ type enumInfo struct {
 }
 
 // Definitions holds the OpenAPI metadata of all API types, keyed by package path and Go type name.
-type Definitions map[string]definition
+type Definitions map[string]openAPIDefinition
 
 // ReadDefinitions parses the embedded definitions. Callers should cache the result.
 func ReadDefinitions() Definitions {
@@ -41,7 +41,7 @@ func ReadDefinitions() Definitions {
 }
 
 // lookup returns the definition of t. known is false if t is not from k8s.io/api.
-func (d Definitions) lookup(t reflect.Type) (def definition, known bool) {
+func (d Definitions) lookup(t reflect.Type) (def openAPIDefinition, known bool) {
 	path, ours := strings.CutPrefix(t.PkgPath(), "k8s.io/api/")
 	return d["k8sio_api_"+strings.ReplaceAll(path, "/", "_")+"_"+t.Name()], ours
 }
@@ -68,5 +68,5 @@ func (d Definitions) Fields(t reflect.Type, minor int) []Field {
 	return list
 }
 
-// Description returns the API documentation of type t.
-func Description(t reflect.Type) string { return fieldDocsOf(t)[""] }
+// TypeDescription returns the API documentation of type t.
+func TypeDescription(t reflect.Type) string { return fieldDocsOf(t)[""] }

@@ -12,9 +12,9 @@ import (
 
 // Models --sort-by (kubectl pkg/cmd/get/sorter.go, v0.36). Leaves out: sorting by fields that are lists or objects.
 
-// SortOrder returns the indexes of objects sorted by the field at path. The sort is stable, unlike kubectl's. It
+// IndexesSortedByField returns the indexes of objects sorted by the field at path. The sort is stable, unlike kubectl's. It
 // returns an error if the path is invalid, no object has the field, or the field's type is not sortable.
-func SortOrder(objects []map[string]any, path string) ([]int, error) {
+func IndexesSortedByField(objects []map[string]any, path string) ([]int, error) {
 	template, err := RelaxedJSONPath(path)
 	if err != nil {
 		template = path

@@ -24,7 +24,7 @@ type Table struct {
 	NoHeaders      bool
 	Wide           bool
 	ShowLabels     bool
-	Labels         []string // label keys to show as extra columns
+	LabelColumns   []string // label keys to show as extra columns
 	headersPrinted bool
 }
 
@@ -64,7 +64,7 @@ func (t *Table) headers(columns []metav1.TableColumnDefinition, events bool) (ce
 			cells = append(cells, strings.ToUpper(columns[i].Name))
 		}
 	}
-	for _, label := range t.Labels {
+	for _, label := range t.LabelColumns {
 		cells = append(cells, strings.ToUpper(label[strings.LastIndex(label, "/")+1:]))
 	}
 	if t.ShowLabels {
@@ -99,7 +99,7 @@ func (t *Table) printRow(w io.Writer, columns []metav1.TableColumnDefinition, ro
 		}
 		cells = append(cells, sanitizeCell(text))
 	}
-	for _, label := range t.Labels {
+	for _, label := range t.LabelColumns {
 		cells = append(cells, about.GetLabels()[label])
 	}
 	if t.ShowLabels {

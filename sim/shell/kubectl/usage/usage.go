@@ -26,9 +26,9 @@ var (
 
 // Command is a kubectl command or subcommand.
 type Command struct {
-	Path    string // the full command name, such as "kubectl create secret"
-	Aliases []string
-	flags   string // the command's flags in the format of commandTree, one per line
+	Path         string // the full command name, such as "kubectl create secret"
+	Aliases      []string
+	encodedFlags string // the command's flags in the format of commandTree, one per line
 }
 
 // Flag is a flag defined by a command. Global flags belong to the root command.
@@ -52,7 +52,7 @@ func LoadCommands() Commands {
 		for strings.HasPrefix(flags[end:], "\t") {
 			end += strings.IndexByte(flags[end:], '\n') + 1
 		}
-		all = append(all, Command{Path: columns[0], Aliases: strings.Split(columns[1], ","), flags: flags[:end]})
+		all = append(all, Command{Path: columns[0], Aliases: strings.Split(columns[1], ","), encodedFlags: flags[:end]})
 		text = flags[end:]
 	}
 	return all
@@ -60,7 +60,7 @@ func LoadCommands() Commands {
 
 // Flags returns the command's own flags.
 func (c *Command) Flags() (all []Flag) {
-	for line := range strings.Lines(c.flags) {
+	for line := range strings.Lines(c.encodedFlags) {
 		columns := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		all = append(all, Flag{columns[1], columns[2], columns[3], columns[4], columns[5]})
 	}
