@@ -18,7 +18,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// The tests in internal/live/serve run the real etcdctl. The tests here cover requests that etcdctl does not send.
+// The tests in test/integration run the real etcdctl. The tests here cover requests that etcdctl does not send.
 
 // encodeProtoFields encodes a protobuf message from pairs of field number and value. A value is an int or a string, which may be a
 // nested message.

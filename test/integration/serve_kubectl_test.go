@@ -1,4 +1,4 @@
-package serve_test
+package integration_test
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package whatif_test
+package integration_test
 
 import (
 	"compress/gzip"
@@ -24,7 +24,7 @@ func init() { debug.SetGCPercent(400) }
 // loadRealClusterDump loads the kubectl output of a cluster with 27 nodes and 223 pods.
 func loadRealClusterDump(t *testing.T) *dump.Dump {
 	t.Helper()
-	file, err := os.Open("../../scenario/dump/testdata/cluster.yaml.gz")
+	file, err := os.Open("../../internal/scenario/dump/testdata/cluster.yaml.gz")
 	require.NoError(t, err)
 	defer file.Close()
 	text, err := gzip.NewReader(file)

@@ -1,4 +1,4 @@
-package serve_test
+package integration_test
 
 import (
 	"context"
@@ -41,7 +41,7 @@ const (
 
 // TestSoak runs five clients at speed 10 while injecting a fault every minute:
 //
-//	go test ./internal/live/serve -run Soak -v -timeout 0 -soak 1h
+//	go test ./test/integration -run Soak -v -timeout 0 -soak 1h
 func TestSoak(t *testing.T) {
 	if *soakDuration == 0 {
 		t.Skip("only with -soak")
