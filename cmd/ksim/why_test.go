@@ -14,7 +14,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// rootCauseCase pairs a command with an object whose state only that command can explain.
+// rootCauseCase pairs a command with an object whose final state was caused by that command alone.
 type rootCauseCase struct {
 	command          string // the command that should be blamed; the first one, if there are several
 	object           string

@@ -78,7 +78,7 @@ func releaseOf(minor, patch int) *Release {
 		SchedulerFacts:     schedulerFacts(minor),
 		APIServerFacts:     apiServerFacts(minor),
 		ElectionFacts:      electionFacts(minor),
-		KubeadmFacts:       kubeadmFacts(minor),
+		KubeadmFacts:       kubeadmBehaviorOf(minor),
 		WorkloadFacts:      workloadFacts(minor),
 		KubectlFacts:       kubectlFacts(minor),
 	}

@@ -156,7 +156,7 @@ const (
 	LabelControlPlane = "node-role.kubernetes.io/control-plane"
 )
 
-func kubeadmFacts(minor int) KubeadmFacts {
+func kubeadmBehaviorOf(minor int) KubeadmFacts {
 	return KubeadmFacts{
 		Probes: staticPodProbes(minor),
 		// Source: cmd/kubeadm/app/phases/kubeconfig/kubeconfig.go in v1.19 and v1.20.

@@ -165,7 +165,7 @@ func (c *Cluster) Spec() *spec.ClusterSpec { return c.spec }
 // World returns the read-only ground truth of the cluster for observers.
 func (c *Cluster) World() truth.ActualClusterState { return c.groundTruth }
 
-// Machine returns the named machine, or the current holder of the named shared address. It returns nil if there is
+// Machine returns the named machine, or the current holder of the named virtual IP. It returns nil if there is
 // neither.
 func (c *Cluster) Machine(name string) *hardware.Machine {
 	if m := c.datacenter.Machine(name); m != nil {

@@ -24,7 +24,7 @@ var (
 	// The same failovers, measured from the holder's last renewal.
 	failoverTimesSinceRenewal = samples.Sample{18.399, 18.065, 21.996, 16.240, 19.380, 19.713, 18.989,
 		18.470, 16.309, 19.954, 15.826, 20.064}
-	// Failover times with three instances of each component after the holders' machine was killed, lost its API server or
+	// Failover times with three instances of each component after the leaders' machine was killed, lost its API server or
 	// etcd, or lost power.
 	failoverTimesThreeCandidates = samples.Sample{15.58, 16.96, 16.61, 16.09, 14.5, 20.65, 16.62, 15.34, 16.71, 18.5}
 )

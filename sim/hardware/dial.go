@@ -327,8 +327,8 @@ type UDPSocket struct {
 	endpoint string // the flow's endpoint; "" if there is no flow yet
 }
 
-// SetUDPPacketFilter sets the machine's packet filter for UDP. flow is the destination of the socket's previous datagram, or
-// "" for its first.
+// SetUDPPacketFilter sets the machine's packet filter for UDP. fn is called for each outgoing datagram. Its argument flow
+// is the address to which the filter sent the same socket's previous datagram, as in conntrack, or "" for the first one.
 func (m *Machine) SetUDPPacketFilter(fn func(host string, port int, flow string) (to string, verdict PacketVerdict)) {
 	m.udpNAT = fn
 }

@@ -94,8 +94,8 @@ func (p *Process) InterceptFloatingIPPort(address string, port int, accept func(
 	a.interceptingListeners = append(a.interceptingListeners, &Listener{p, port, accept})
 }
 
-// findListeningSocket returns the socket that receives connections to the floating IP on a machine: a diverting listener if there is
-// one, and otherwise fallback.
+// findListeningSocket returns the socket that receives connections to the floating IP on a machine: the
+// listener that intercepts them, if there is one, and otherwise fallback.
 func (a *floatingIP) findListeningSocket(at *Machine, port int, fallback ListeningSocket) ListeningSocket {
 	for _, l := range a.interceptingListeners {
 		if l.process.alive && l.process.machine == at && l.port == port {
@@ -161,9 +161,10 @@ func (a *floatingIP) considerOutages(b *outageCauseFinder, at *Machine) {
 
 func (a *floatingIP) heldBy(m *Machine) bool { return slices.Contains(a.holders, m) }
 
-// isReachable reports whether the machine to responds to packets that the machine from sends to the floating IP.
-func (a *floatingIP) isReachable(to, from *Machine) bool {
-	return a.heldBy(to) && to.isResponsive() && !a.datacenter.net.isCut(from, to) && !a.datacenter.net.isCut(to, from)
+// isReachable reports whether holder responds to the packets that client sends to the floating IP.
+func (a *floatingIP) isReachable(holder, client *Machine) bool {
+	net := &a.datacenter.net
+	return a.heldBy(holder) && holder.isResponsive() && !net.isCut(client, holder) && !net.isCut(holder, client)
 }
 
 // nextHop returns the machine that receives a packet sent to the floating IP from the given machine, or nil if no

@@ -139,7 +139,7 @@ func (p *Process) RecoveryCause(since sim.Time) sim.EventID {
 // AddDependencyCauseFunc registers a dependency of the process. fn returns the trace event that explains why the dependency has
 // not responded since the given time, or 0 if unknown.
 func (p *Process) AddDependencyCauseFunc(fn func(since sim.Time) sim.EventID) {
-	p.dependencyCauseFuncs = append(p.dependencyCauseFuncs, fn)
+	p.outageCauseCallbacks = append(p.outageCauseCallbacks, fn)
 }
 
 // BlockedCause returns the trace event that has kept the process from working since the given time, or 0 if unknown.
@@ -152,7 +152,7 @@ func (p *Process) BlockedCause(since sim.Time) sim.EventID {
 	if p.lastServingFailure.cause != 0 && p.lastServingFailure.until >= since {
 		return p.lastServingFailure.cause
 	}
-	for _, fn := range p.dependencyCauseFuncs {
+	for _, fn := range p.outageCauseCallbacks {
 		if id := fn(since); id != 0 {
 			return id
 		}

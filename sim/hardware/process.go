@@ -38,7 +38,7 @@ type Process struct {
 
 	// The remaining fields record causes for the trace.
 	pauseOutage, outageSinceExit, lastServingFailure outage
-	dependencyCauseFuncs                             []func(since sim.Time) sim.EventID
+	outageCauseCallbacks                             []func(since sim.Time) sim.EventID
 	findingBlockedCause                              bool
 }
 
@@ -196,7 +196,7 @@ func (p *Process) cleanUp(status ExitStatus) {
 	// Drop references, since dead processes are often retained and would keep this memory alive.
 	p.observableState = nil
 	p.onSIGTERM = nil
-	p.dependencyCauseFuncs = nil
+	p.outageCauseCallbacks = nil
 	p.sockets.abandonConns()
 	if p.machine.listeners != nil {
 		for _, l := range p.machine.listeners { // any order: each listener of the dead process is closed independently

@@ -8,7 +8,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// ContainerTools returns the administrator's programs that are also available inside containers.
+// ContainerTools returns the shell commands that are also available inside containers.
 func ContainerTools(cluster Cluster) containerd.ExtraPrograms {
 	known := cachedCommandLookup(cluster)
 	return containerd.ExtraPrograms{ClusterAccess: admin.NewProgramHost(cluster), FindOnHost: known, Find: func(name string) *program.Program {

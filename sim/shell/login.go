@@ -83,7 +83,7 @@ func runSSH(c *programCall) int {
 	if status := connectSSH(c, name); status != 0 {
 		return status
 	}
-	name = admin.ClusterOf(c.Env).Machine(name).Name // resolve a shared address to the machine that serves it
+	name = admin.ClusterOf(c.Env).Machine(name).Name // resolve a virtual IP to the machine that serves it
 	if slices.Contains(options, "-n") {
 		c.Stdin = program.NewPipeFromText("")
 	}

@@ -79,12 +79,12 @@ func (s *Session) RunToEnd() *runner.Result {
 // request shifts the run slightly. Simulating the future again each time is too expensive, so it is kept as a forecast
 // for a few seconds, unless a client starts a write.
 type forecast struct {
-	startedAt           time.Duration    // the time at which the future run was started
+	startedAt           time.Duration    // the time at which the forecast run was started
 	clientWritesAtStart int              // the number of writes that real clients had started by then
 	previous            *story.RunRecord // the previous forecast, used until the next one is ready; nil if there is none
 }
 
-// forecastIncludesAllActions reports whether the future run includes every action so far, including those of real clients.
+// forecastIncludesAllActions reports whether the forecast run includes every action so far, including those of real clients.
 func (s *Session) forecastIncludesAllActions() bool {
 	return s.forecastRun != nil && len(s.forecastRun.Actions) == len(s.Actions)
 }

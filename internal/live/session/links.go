@@ -17,7 +17,7 @@ import (
 type ParsedLink struct {
 	Options              // only ScenarioName, At, Set and Actions are filled in
 	HasTime      bool    // the link specifies a time
-	ExplicitSeed *uint64 // the link's seed; nil if it has none
+	ExplicitSeed *uint64 // the seed given in the shareable URL; nil if it has none
 }
 
 // ScenarioNameInLink returns the scenario name or path in a link. If the whole link is the name of an existing file, it is

@@ -123,7 +123,7 @@ func splitEntriesByProbe(scenes []TimelineEntry) []TimelineEntry {
 	return all
 }
 
-// appearsInTimeline reports whether every event of the scene also appears, at about the same time, in some entry of another
+// appearsInTimeline reports whether every event of the timeline entry also appears, at about the same time, in some entry of another
 // timeline.
 func (s *TimelineEntry) appearsInTimeline(story []TimelineEntry) bool {
 	missing := func(e *sim.Event) bool {
@@ -134,7 +134,7 @@ func (s *TimelineEntry) appearsInTimeline(story []TimelineEntry) bool {
 	return len(s.events) > 0 && !s.Act && !slices.ContainsFunc(s.events, missing)
 }
 
-// matchKey returns a key for the scene's subject that does not depend on the seed.
+// matchKey returns a key for the entry's subject that does not depend on the seed.
 func (s *TimelineEntry) matchKey() string {
 	switch {
 	case s.Act:

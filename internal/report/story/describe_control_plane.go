@@ -112,13 +112,13 @@ func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
 	return !previous.IsSoleLeader(objectBaseName(e.Related)) || e.T.Sub(since) > long
 }
 
-// eventCategory defines how related events are grouped into scenes and described.
+// eventCategory defines how related events are grouped into timeline entries and described.
 type eventCategory struct {
 	name           string
-	groupingWindow time.Duration // maximum gap between a subject's events within one scene; a heuristic per topic
+	groupingWindow time.Duration // maximum gap between a subject's events within one timeline entry; a heuristic per topic
 	subjectOfEvent func(*runIndex, *sim.Event) string
 	describe       func(*runIndex, *TimelineEntry) []Line
-	subjectNoun    string // noun for counting subjects when many similar scenes are collapsed; "" disables collapsing
+	subjectNoun    string // noun for counting subjects when many similar timeline entries are collapsed; "" disables collapsing
 }
 
 // eventCategoryOf returns the topic for an event's reason. Events with an unknown reason get a topic that uses their own
@@ -165,7 +165,7 @@ var (
 	etcdCategory               = eventCategory{"etcd", 2 * time.Second, constantSubjectFunc("etcd"), describeEtcd, "member"}
 	defaultEventCategory       = eventCategory{"plain", 2 * time.Second, objectNameOfEvent, describeEventMessages, ""}
 
-	// Topics for scenes whose lines are set when they are created.
+	// Topics for timeline entries whose lines are set when they are created.
 	trafficCategory    = eventCategory{name: "traffic", subjectNoun: "probe"}
 	authorNoteCategory = eventCategory{name: "given"}
 )
@@ -203,7 +203,7 @@ func machineNameOfEvent(_ *runIndex, e *sim.Event) string {
 	return cmp.Or(e.Machine, displayName(e.Component))
 }
 
-// balancerNameOfEvent returns the load balancer's name, so that the proxies on all nodes share one scene.
+// balancerNameOfEvent returns the load balancer's name, so that the proxies on all nodes share one timeline entry.
 func balancerNameOfEvent(m *runIndex, e *sim.Event) string {
 	return cmp.Or(e.Name, machineNameOfEvent(m, e))
 }
@@ -227,7 +227,7 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 	return cmp.Or(displayName(objectBaseName(e.Object)), e.Machine, displayName(e.Component))
 }
 
-// describeEventMessages describes a scene's events using their phrases or their own messages. Events with the same text
+// describeEventMessages describes a entry's events using their phrases or their own messages. Events with the same text
 // share a line.
 func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	const most = 4
@@ -246,7 +246,7 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 		switch {
 		case p.Past != "":
 			text = JoinNames(g.names) + " " + conjugateForCount(len(g.names), text)
-			if g.names[0] != objectBaseName(g.firstEvent.Object) { // the name is a component of the scene's machine
+			if g.names[0] != objectBaseName(g.firstEvent.Object) { // the name is a component of the entry's machine
 				text = "its " + text
 			}
 		case len(g.names) > 0:
@@ -267,7 +267,7 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	return lines
 }
 
-// eventText returns the subject and text for an event. name is "" if the scene's subject or the text already identifies
+// eventText returns the subject and text for an event. name is "" if the entry's subject or the text already identifies
 // it.
 func (s *TimelineEntry) eventText(e *sim.Event) (name, text string) {
 	name, text = objectBaseName(e.Object), eventSentence(e)

@@ -74,7 +74,7 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 	return lines
 }
 
-// describeRollout reports how a Deployment scaled its ReplicaSets. Its pods have scenes of their own.
+// describeRollout reports how a Deployment scaled its ReplicaSets. Its pods have timeline entries of their own.
 func describeRollout(m *runIndex, s *TimelineEntry) []Line {
 	var sets namesByKey[string]
 	for _, e := range s.events {
@@ -173,11 +173,11 @@ func (m *runIndex) isStartupEvent(e *sim.Event) bool {
 	return textToneForEvent(e) != ToneFailure && e.T.Sub(p.CreatedAt) < time.Minute
 }
 
-// shortOutageThreshold is the limit below which an outage's start and end are reported in one scene. A heuristic: nothing else
+// shortOutageThreshold is the limit below which an outage's start and end are reported in one timeline entry. A heuristic: nothing else
 // of interest happens in so short a time.
 const shortOutageThreshold = 3 * time.Second
 
-// outageTimelineEntries returns scenes for the start and end of each interval in which a probe's requests failed.
+// outageTimelineEntries returns timeline entries for the start and end of each interval in which a probe's requests failed.
 func outageTimelineEntries(m *runIndex) []*TimelineEntry {
 	var scenes []*TimelineEntry
 	for t := range elementPointers(m.run.Traffic) {

@@ -83,8 +83,8 @@ type sharedForecastEntry struct {
 	names      []string
 }
 
-// add records a predicate for an object; an empty predicate means that name is the whole text. Objects with the same
-// predicate within one second share an entry.
+// add records a forecast sentence with name as its subject and predicate as its verb phrase. If predicate is empty, name
+// is the whole sentence. Objects with the same verb phrase within one second share an entry.
 func (o *forecaster) add(at sim.Time, rank Severity, object, name, predicate string) *sharedForecastEntry {
 	t := max(o.sinceScenarioStart(at), 0)
 	i := slices.IndexFunc(o.sharedEntries, func(f *sharedForecastEntry) bool {

@@ -64,7 +64,7 @@ func StatisticsAcrossSeeds(runs []*RunRecord) []Statistic {
 	for _, name := range expectationNames(runs) {
 		add(name, "s", func(run *RunRecord) (float64, string, bool) {
 			got := findFirst(run.Expectations, func(e *runner.ExpectationResult) bool { return e.Name == name })
-			if got == nil { // the expectation exists only in runs where a step failed to start
+			if got == nil { // this run lacks the expectation that the runner adds for a step that never started
 				return 0, runner.VerdictPass, false
 			}
 			return got.T.Seconds(), got.Verdict, got.IsMeasurement && got.Verdict != runner.VerdictFail

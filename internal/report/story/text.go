@@ -66,7 +66,7 @@ type TimelineWriter struct {
 	lastStepFitOneLine      bool // the previous step fit on one line
 }
 
-// NewTimelineWriter returns a writer whose columns are wide enough for the given scenes.
+// NewTimelineWriter returns a writer whose columns are wide enough for the given timeline entries.
 func NewTimelineWriter(w io.Writer, scenes []TimelineEntry, style Style) *TimelineWriter {
 	// Steps are set off by blank lines; consecutive one-line steps at the same time are kept together.
 	t := &TimelineWriter{Style: style, out: w, timeWidth: 4, subjectWidth: 8, previousEntry: TimelineEntry{Act: true}}
@@ -93,7 +93,7 @@ func (t *TimelineWriter) WriteHeader(run *RunRecord) {
 	}
 }
 
-// Write writes the next scenes.
+// Write writes the next timeline entries.
 func (t *TimelineWriter) Write(scenes []TimelineEntry) {
 	for s := range elementPointers(scenes) {
 		before := &t.previousEntry
@@ -102,7 +102,7 @@ func (t *TimelineWriter) Write(scenes []TimelineEntry) {
 			fmt.Fprintln(t.out)
 		}
 		when, who := FormatClock(s.T), s.Who
-		if !before.Act && s.Who == before.Who && sameTime { // continue under the previous scene's time and subject
+		if !before.Act && s.Who == before.Who && sameTime { // continue under the previous entry's time and subject
 			when, who = "", ""
 		}
 		if s.Act {

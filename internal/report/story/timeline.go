@@ -14,7 +14,7 @@ import (
 	"ksim/sim"
 )
 
-// Line is one line of a scene.
+// Line is one line of a timeline entry.
 type Line struct {
 	Tone TextTone
 	Text string
@@ -24,17 +24,17 @@ type Line struct {
 type TimelineEntry struct {
 	T      time.Duration // time since the scenario started
 	Who    string
-	Act    bool               // the scene is a scenario step or user command
-	IsNote bool               // the scene is a note by the scenario's author
-	Step   *runner.StepResult // the step that the scene shows, if Act is set
+	Act    bool               // the timeline entry is a scenario step or user command
+	IsNote bool               // the timeline entry is a note by the scenario's author
+	Step   *runner.StepResult // the step that the timeline entry shows, if Act is set
 	Lines  []Line
 
 	category       *eventCategory
-	events         []*sim.Event // the events shown in this scene, in order
-	mergedSubjects []string     // all subjects, if several scenes were merged into this one
+	events         []*sim.Event // the events shown in this timeline entry, in order
+	mergedSubjects []string     // all subjects, if several timeline entries were merged into this one
 }
 
-// subjects returns the subjects of the scene.
+// subjects returns the subjects of the timeline entry.
 func (s *TimelineEntry) subjects() []string {
 	if s.mergedSubjects != nil {
 		return s.mergedSubjects
@@ -42,10 +42,10 @@ func (s *TimelineEntry) subjects() []string {
 	return []string{s.Who}
 }
 
-// lastEventTime returns the time of the scene's last event.
+// lastEventTime returns the time of the entry's last event.
 func (s *TimelineEntry) lastEventTime() sim.Time { return s.events[len(s.events)-1].T }
 
-// BuildTimeline groups a run's events into scenes in chronological order, and generates the text of each.
+// BuildTimeline groups a run's events into timeline entries in chronological order, and generates the text of each.
 func BuildTimeline(run *RunRecord) []TimelineEntry {
 	m, done := newRunIndex(run), stepTimelineEntries{byEvent: map[sim.EventID]*TimelineEntry{}}
 	for step := range elementPointers(run.Steps) {
@@ -82,13 +82,13 @@ func BuildTimeline(run *RunRecord) []TimelineEntry {
 	return slices.DeleteFunc(addGlossaryNotes(run, visible), func(s TimelineEntry) bool { return s.T < run.From })
 }
 
-// groupEventsIntoEntries groups related events into scenes. Events that belong to a step are attached to that step's scene
+// groupEventsIntoEntries groups related events into timeline entries. Events that belong to a step are attached to that step's timeline entry
 // instead.
 func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*TimelineEntry) {
 	events := append(slices.Collect(m.timelineEvents()), m.syntheticEvents()...)
 	slices.SortStableFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
-	open := map[string]*TimelineEntry{}      // latest scene by topic and subject
-	byMessage := map[string]*TimelineEntry{} // scene by message text, so that repeats join the same scene
+	open := map[string]*TimelineEntry{}      // latest timeline entry by topic and subject
+	byMessage := map[string]*TimelineEntry{} // timeline entry by message text, so that repeats join the same timeline entry
 	for _, e := range events {
 		if e.Reason == "Step" { // After each step, recurring events are reported again.
 			clear(byMessage)
@@ -217,7 +217,7 @@ func isProbeObject(object string) bool {
 	return objectNamespace(object) == "kube-system" && strings.HasPrefix(objectBaseName(object), "probe-")
 }
 
-// sortTimelineEntries sorts scenes by time. A step comes before its effects but after the condition that it waited for, even
+// sortTimelineEntries sorts timeline entries by time. A step comes before its effects but after the condition that it waited for, even
 // though that condition's event is emitted slightly later.
 func sortTimelineEntries(scenes []*TimelineEntry) {
 	const moment = 100 * time.Millisecond // A heuristic: the delay between a write and the event that reports it.
@@ -244,20 +244,20 @@ func compareActionsFirst(a, b bool) int {
 	return 1
 }
 
-// precedesStep reports whether the scene's first event was caused before the given step started.
+// precedesStep reports whether the entry's first event was caused before the given step started.
 func (s *TimelineEntry) precedesStep(step *TimelineEntry) bool {
 	return len(s.events) > 0 && len(step.events) > 0 && !s.Act && s.events[0].Cause < step.events[0].Seq
 }
 
-// stepTimelineEntries holds the scenes of steps, both in order and indexed by the event that started them.
+// stepTimelineEntries holds the timeline entries of steps, both in order and indexed by the event that started them.
 type stepTimelineEntries struct {
-	// includes scenes for faults that a script injects after a delay, as in a loop with sleep
+	// entries also holds the faults that a script injects after a delay, as in a loop with sleep
 	entries          []*TimelineEntry
 	byEvent          map[sim.EventID]*TimelineEntry
-	lastUpdatedEntry *TimelineEntry // the scene that most recently received an event
+	lastUpdatedEntry *TimelineEntry // the timeline entry that most recently received an event
 }
 
-// attachEventToStep adds a command or fault event to the scene of the step that caused it, and reports whether it consumed the
+// attachEventToStep adds a command or fault event to the timeline entry of the step that caused it, and reports whether it consumed the
 // event.
 func (a *stepTimelineEntries) attachEventToStep(e *sim.Event, t time.Duration) bool {
 	act := a.byEvent[e.Cause]
@@ -342,7 +342,7 @@ func setHeadlineFromFault(act *TimelineEntry) {
 	act.Lines = slices.DeleteFunc(act.Lines, func(l Line) bool { return l == lines[0] })
 }
 
-// findEvent returns the scene's first event with the given reason, or nil.
+// findEvent returns the entry's first event with the given reason, or nil.
 func (s *TimelineEntry) findEvent(reason string) *sim.Event {
 	for _, e := range s.events {
 		if e.Reason == reason {
@@ -352,7 +352,7 @@ func (s *TimelineEntry) findEvent(reason string) *sim.Event {
 	return nil
 }
 
-// mergeSimilarEntries merges scenes that report the same thing about different nodes or probes at about the same time.
+// mergeSimilarEntries merges timeline entries that report the same thing about different nodes or probes at about the same time.
 // It never merges across the time from.
 func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*TimelineEntry {
 	const near = 15 * time.Second // A heuristic: one heartbeat interval plus one node monitor period.
@@ -379,7 +379,7 @@ func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*Timelin
 	})
 }
 
-// mergeKey returns the scene's content without its subject, or "" if the scene cannot be merged with others.
+// mergeKey returns the entry's content without its subject, or "" if the timeline entry cannot be merged with others.
 func (s *TimelineEntry) mergeKey() string {
 	switch s.category {
 	case &trafficCategory:
@@ -394,11 +394,11 @@ func (s *TimelineEntry) mergeKey() string {
 	return ""
 }
 
-// similarEntryCollapseThreshold is the number of similar scenes from which only the first is shown. A heuristic: a zone of a small
+// similarEntryCollapseThreshold is the number of similar timeline entries from which only the first is shown. A heuristic: a zone of a small
 // cluster is still listed node by node.
 const similarEntryCollapseThreshold = 10
 
-// collapseSimilarEntries keeps only the first of many similar scenes between two steps, and adds a summary of the rest.
+// collapseSimilarEntries keeps only the first of many similar timeline entries between two steps, and adds a summary of the rest.
 func collapseSimilarEntries(scenes []*TimelineEntry) {
 	type crowd struct {
 		topic *eventCategory
@@ -414,7 +414,7 @@ func collapseSimilarEntries(scenes []*TimelineEntry) {
 			crowds[of] = append(crowds[of], s)
 		}
 	}
-	for _, all := range crowds { // any order: each group has its own scenes
+	for _, all := range crowds { // any order: each group has its own timeline entries
 		if len(all) < similarEntryCollapseThreshold {
 			continue
 		}
@@ -425,7 +425,7 @@ func collapseSimilarEntries(scenes []*TimelineEntry) {
 	}
 }
 
-// summarizeCollapsedEntries says how many similar scenes followed the first one, and until when.
+// summarizeCollapsedEntries says how many similar timeline entries followed the first one, and until when.
 func summarizeCollapsedEntries(all []*TimelineEntry) string {
 	subjects, pods := map[string]bool{}, map[string]bool{}
 	for _, s := range all {

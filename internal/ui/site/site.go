@@ -218,7 +218,7 @@ type pageData struct {
 	Design    *story.Topology            // the topology that the page is about; nil for none
 	Decisions []studies.TopologyDecision // the topology comparisons that the page links to
 	First     string                     // the moment that the embedded terminal UI opens, if the page is not about a scenario
-	Poster    screenPreview              // the initial screen for First
+	Poster    screenPreview              // preview of the terminal UI, shown until the first scenario has loaded
 
 	BaseURL string // the site's public URL; "" if unknown
 	Exam    *cli.Exam

@@ -164,7 +164,7 @@ func (c *ClusterSpec) hasLocalProxy(m Machine) bool {
 	return c.LoadBalancerKind() == BalancerPerNode && (m.Role == RoleWorker || m.Role == RoleAdmin && c.AdminRunsKubeProxy)
 }
 
-// APIHost returns the host name at which administrators reach the API: the load balancer, the shared address, or the
+// APIHost returns the host name at which administrators reach the API: the load balancer, the virtual IP, or the
 // first control plane node if no load balancer serves them.
 func (c *ClusterSpec) APIHost() string {
 	switch {

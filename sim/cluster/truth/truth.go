@@ -122,7 +122,7 @@ type Machine struct {
 	// Releases maps each running Kubernetes component to its version, the oldest if it has several instances. Images,
 	// packages and the API may report a different version.
 	Releases  map[string]string
-	Addresses []string        // names of the shared addresses that the machine currently holds
+	Addresses []string        // names of the virtual IPs that the machine currently holds
 	Faults    hardware.Faults // the active faults of its network, disk, clock and services
 }
 

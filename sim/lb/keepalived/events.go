@@ -15,17 +15,17 @@ func (i *vrrpInstance) emitBecameMaster() {
 		Setting: i.formatAdvertInterval()}
 	switch silent := scope.Now().Sub(i.lastAdvertAt); {
 	case i.lastAdvertSender == nil:
-		e.Message, e.Setting = "takes the shared address: no other machine has it", ""
+		e.Message, e.Setting = "takes the virtual IP: no other machine has it", ""
 	case i.masterResigned:
-		e.Message, e.Setting = "takes over the shared address, which "+i.lastAdvertSender.Name+" has given up", ""
+		e.Message, e.Setting = "takes over the virtual IP, which "+i.lastAdvertSender.Name+" has given up", ""
 	case i.masterHasLowerPriority() && i.peerLowPriorityCause != 0:
-		e.Message, e.Setting = "takes over the shared address from "+i.lastAdvertSender.Name+", whose check script fails", ""
+		e.Message, e.Setting = "takes over the virtual IP from "+i.lastAdvertSender.Name+", whose check script fails", ""
 		e.Cause = i.peerLowPriorityCause
 	case i.masterHasLowerPriority():
-		e.Message, e.Setting = "takes the shared address back from "+i.lastAdvertSender.Name+", as its priority is higher",
+		e.Message, e.Setting = "takes the virtual IP back from "+i.lastAdvertSender.Name+", as its priority is higher",
 			fmt.Sprintf("priority %d", i.priority)
 	default:
-		e.Message = fmt.Sprintf("takes over the shared address: no advertisement from %s for %d.%d s", i.lastAdvertSender.Name,
+		e.Message = fmt.Sprintf("takes over the virtual IP: no advertisement from %s for %d.%d s", i.lastAdvertSender.Name,
 			silent/time.Second, silent%time.Second/(100*time.Millisecond))
 		if i.lastAdvertSender.HasFloatingIP(i.virtualIP) {
 			e.Message += "; now both have it"
@@ -41,7 +41,7 @@ func (i *vrrpInstance) emitBecameMaster() {
 func (i *vrrpInstance) emitBecameBackup(to *hardware.Machine) {
 	own := i.process.Machine()
 	e := sim.Event{Level: sim.LevelDetail, Reason: "BecameBackup", Object: "machine/" + own.Name,
-		Message: "gives the shared address up to " + to.Name}
+		Message: "gives the virtual IP up to " + to.Name}
 	switch {
 	// the winner will soon receive this machine's advertisement and announce the VIP again
 	case i.process.Scope().Now().Sub(i.becameMasterAt) < lateAdvertTolerance:

@@ -184,7 +184,7 @@ func (t *trackedScript) emitTransition(priority int, first bool) {
 	case t.Weight != 0:
 		e.Message += fmt.Sprintf(", so its priority is %d", priority)
 	case !t.passing:
-		e.Message += ", so the machine may not have the shared address"
+		e.Message += ", so the machine may not have the virtual IP"
 	}
 	t.lastTransitionEvent = p.Scope().Emit(e)
 	p.Kernel().SetCause(t.lastTransitionEvent)

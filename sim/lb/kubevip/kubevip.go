@@ -37,12 +37,12 @@ func Main(p *hardware.Process, variables map[string]string) {
 	}
 	election := &i.config.Election
 	i.log("INFO cluster membership namespace=%s lock=%s id=%s", election.Namespace, election.Name, election.Identity)
-	i.dropVIP("drops the shared address, which the kube-vip before it has left behind")
+	i.dropVIP("drops the virtual IP, which the kube-vip before it has left behind")
 	p.OnSIGTERM(func() { i.shutDown("Received kube-vip termination, signaling shutdown") })
 	i.runScope.Go("election", func(proc *sim.Proc) {
 		i.elector.Run(proc, i.takeVIPAsLeader)
 		i.log("INFO This node is becoming a follower within the cluster")
-		i.dropVIP("drops the shared address: kube-vip has lost the Lease, and restarts")
+		i.dropVIP("drops the virtual IP: kube-vip has lost the Lease, and restarts")
 		i.log("ERROR lost leadership, restarting kube-vip")
 		p.Exit(0, "lost leadership")
 	})
@@ -95,7 +95,7 @@ func (i *instance) lookupHostsFile(name string) string {
 func (i *instance) takeVIPAsLeader(proc *sim.Proc) {
 	m := i.process.Machine()
 	i.log("INFO New leader leader=%s", i.elector.Identity)
-	i.emitTraceEvent("AddressTaken", "takes the shared address")
+	i.emitTraceEvent("AddressTaken", "takes the virtual IP")
 	m.TakeFloatingIP(i.config.VirtualIP)
 	i.leaderSince = proc.Now()
 	i.Resume()
@@ -133,7 +133,7 @@ func (i *instance) shutDown(why string) {
 	i.log("INFO %s", why)
 	i.process.OnSIGTERM(func() {})
 	i.runScope.Kill("shutdown")
-	i.dropVIP("drops the shared address: kube-vip shuts down")
+	i.dropVIP("drops the virtual IP: kube-vip shuts down")
 	i.elector.Stop(func() { i.process.Exit(0, "stopped") })
 }
 

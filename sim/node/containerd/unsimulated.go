@@ -134,7 +134,7 @@ func UnsimulatedPrograms(argv []string) string {
 	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return functions[name] }), ", ")
 }
 
-// NetworkToolNames returns the names of the administrator's programs that can also run in containers.
+// NetworkToolNames returns the names of the shell commands that can also run in containers.
 func NetworkToolNames() []string {
 	return []string{"curl", "wget", "nslookup", "dig", "nc", "ping", "tar", "uname", "kubectl", "etcdctl", "etcdutl"}
 }

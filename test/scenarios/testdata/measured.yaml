@@ -204,7 +204,7 @@ recordings:
       - {what: all nodes are NotReady, real: [44.8], expect: all nodes are Unknown}
       - {what: pods that are evicted (of 9), real: [4], evicted: true}
   - scenario: ha-two-balancers
-    title: One of two load balancers with a shared address is lost
+    title: One of two load balancers with a virtual IP is lost
     setup: two load balancers
     runs: 2 or 3 rounds
     repeat: >-
