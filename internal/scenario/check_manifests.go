@@ -88,7 +88,7 @@ type manifestChecker struct {
 }
 
 // DocumentSeparator matches the "---" line that separates YAML documents.
-var DocumentSeparator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?$`)
+var DocumentSeparator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?\r?$`)
 
 // maxManifestDocuments limits the number of YAML documents in one manifest. A heuristic: about ten times the size of a complete
 // Kubernetes distribution's manifests.

@@ -22,16 +22,8 @@ const (
 	MaxNestingDepth        = 100
 )
 
-// maxMapKeys limits the keys of one map, because the parser takes time that is quadratic in their number.
-const maxMapKeys = 10_000
-
-// parseRules holds the rules that differ between scenario files and Kubernetes manifests.
-type parseRules struct {
-	maxBytes              int
-	maxTokens             int
-	maxValues             int
-	allowMergeKeysAndTags bool // accept merge keys (<<) and tags, as kubectl does
-}
+// maxTokens limits the length of a scenario, because the parser takes time that is quadratic in the keys of one map.
+const maxTokens = 40_000
 
 // NormalizeText removes a leading byte order mark and converts CRLF line endings to LF.
 func NormalizeText(data []byte) string {
@@ -41,18 +33,8 @@ func NormalizeText(data []byte) string {
 // Parse parses a single YAML document. If the input is empty or is not valid YAML, it records the reason in problems
 // and returns nil.
 func Parse(data []byte, problems *Problems) *Node {
-	return parseDocument(data, parseRules{maxBytes: MaxFileBytes, maxTokens: 40_000, maxValues: MaxYAMLValues}, problems)
-}
-
-// ParseManifest is like Parse, but for one Kubernetes manifest. A manifest may be much longer than a scenario, as some
-// CustomResourceDefinitions are, and may use merge keys and tags.
-func ParseManifest(data []byte, problems *Problems) *Node {
-	return parseDocument(data, parseRules{maxBytes: 32 << 20, maxTokens: 4_000_000, maxValues: 2_000_000, allowMergeKeysAndTags: true}, problems)
-}
-
-func parseDocument(data []byte, rules parseRules, problems *Problems) *Node {
-	if len(data) > rules.maxBytes {
-		problems.Add(1, 1, "the document has %d bytes; at most %d are allowed", len(data), rules.maxBytes)
+	if len(data) > MaxFileBytes {
+		problems.Add(1, 1, "the document has %d bytes; at most %d are allowed", len(data), MaxFileBytes)
 		return nil
 	}
 	if !utf8.Valid(data) {
@@ -72,7 +54,7 @@ func parseDocument(data []byte, rules parseRules, problems *Problems) *Node {
 		problems.Add(line, column, "nested more than %d levels deep", MaxNestingDepth)
 		return nil
 	}
-	return parse(text, lines, rules, problems)
+	return parse(text, lines, problems)
 }
 
 // explainSyntaxError rewrites the YAML parser's messages for common mistakes as advice on how to fix them.
@@ -99,7 +81,7 @@ func explainSyntaxError(message string) string {
 // unquotedNegationHint is shown when YAML parses "!" as a tag, which usually means an unquoted CEL negation.
 const unquotedNegationHint = "a condition with ! must be in quotes"
 
-func parse(text string, lines []string, rules parseRules, problems *Problems) (root *Node) {
+func parse(text string, lines []string, problems *Problems) (root *Node) {
 	// goccy/go-yaml has been known to panic on malformed input. Report that as a syntax error in the user's file.
 	defer func() {
 		if v := recover(); v != nil {
@@ -108,13 +90,9 @@ func parse(text string, lines []string, rules parseRules, problems *Problems) (r
 		}
 	}()
 	tokens := lexer.Tokenize(text)
-	if len(tokens) > rules.maxTokens {
-		at := tokens[rules.maxTokens].Position
-		problems.Add(at.Line, at.Column, "the document is too long: it has more than %d YAML tokens", rules.maxTokens)
-		return nil
-	}
-	if at := findOversizedMap(tokens); at != nil {
-		problems.Add(at.Line, at.Column, "a map has more than %d keys", maxMapKeys)
+	if len(tokens) > maxTokens {
+		at := tokens[maxTokens].Position
+		problems.Add(at.Line, at.Column, "the document is too long: it has more than %d YAML tokens", maxTokens)
 		return nil
 	}
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
@@ -143,7 +121,7 @@ func parse(text string, lines []string, rules parseRules, problems *Problems) (r
 		problems.Add(1, 1, "the file is empty; want %s", wanted)
 		return nil
 	}
-	b := &treeBuilder{problems: problems, rules: rules, anchors: map[string]ast.Node{}, document: &document{lines: lines}}
+	b := &treeBuilder{problems: problems, anchors: map[string]ast.Node{}, document: &document{lines: lines}}
 	if len(bodies) > 1 {
 		start := bodies[1].Body.GetToken().Position
 		problems.Add(start.Line, start.Column, "a second document; a file holds one scenario")
@@ -151,48 +129,14 @@ func parse(text string, lines []string, rules parseRules, problems *Problems) (r
 	return b.build(bodies[0].Body, 0)
 }
 
-// findOversizedMap returns the position of the first key that exceeds maxMapKeys in a block-style map, or nil. The keys of
-// such a map start in the same column.
-func findOversizedMap(tokens token.Tokens) *token.Position {
-	type openMap struct{ column, keys int }
-	var open []openMap // the enclosing maps, outermost first
-	for i := 1; i < len(tokens); i++ {
-		var at *token.Position
-		switch tokens[i].Type {
-		case token.MappingValueType:
-			at = tokens[i-1].Position
-		case token.SequenceEntryType:
-			at = tokens[i].Position
-		default:
-			continue
-		}
-		for len(open) > 0 && open[len(open)-1].column > at.Column {
-			open = open[:len(open)-1]
-		}
-		if tokens[i].Type == token.SequenceEntryType {
-			continue
-		}
-		if len(open) == 0 || open[len(open)-1].column < at.Column {
-			open = append(open, openMap{column: at.Column})
-		}
-		open[len(open)-1].keys++
-		if open[len(open)-1].keys > maxMapKeys {
-			return at
-		}
-	}
-	return nil
-}
-
 // treeBuilder converts a goccy/go-yaml syntax tree to Nodes.
 type treeBuilder struct {
-	problems          *Problems
-	anchors           map[string]ast.Node
-	activeAliases     []string // aliases currently being resolved, for cycle detection
-	valueCount        int
-	aliasedValueCount int // how many of the counted values come from aliases
-	rules             parseRules
-	limitReached      bool
-	document          *document
+	problems      *Problems
+	anchors       map[string]ast.Node
+	activeAliases []string // aliases currently being resolved, for cycle detection
+	valueCount    int
+	limitReached  bool
+	document      *document
 }
 
 func (b *treeBuilder) build(from ast.Node, depth int) *Node {
@@ -202,17 +146,10 @@ func (b *treeBuilder) build(from ast.Node, depth int) *Node {
 	}
 	setTokenPosition(n, from.GetToken())
 	b.valueCount++
-	if len(b.activeAliases) > 0 {
-		b.aliasedValueCount++
-	}
-	if b.valueCount > b.rules.maxValues || b.aliasedValueCount > MaxYAMLValues || depth > MaxNestingDepth {
-		limit := b.rules.maxValues
-		if b.aliasedValueCount > MaxYAMLValues {
-			limit = MaxYAMLValues
-		}
+	if b.valueCount > MaxYAMLValues || depth > MaxNestingDepth {
 		if !b.limitReached {
 			b.limitReached = true
-			b.problems.AddAt(n, "more than %d values, or more than %d levels deep, once aliases are resolved", limit, MaxNestingDepth)
+			b.problems.AddAt(n, "more than %d values, or more than %d levels deep, once aliases are resolved", MaxYAMLValues, MaxNestingDepth)
 		}
 		return n
 	}
@@ -238,9 +175,7 @@ func (b *treeBuilder) build(from ast.Node, depth int) *Node {
 	case *ast.AliasNode:
 		return b.resolveAlias(n, from, depth)
 	case *ast.TagNode:
-		if !b.rules.allowMergeKeysAndTags {
-			b.problems.AddAt(n, "the tag %s: tags are not part of the format; "+unquotedNegationHint, from.Start.Value)
-		}
+		b.problems.AddAt(n, "the tag %s: tags are not part of the format; "+unquotedNegationHint, from.Start.Value)
 		return b.build(from.Value, depth+1)
 	case *ast.NullNode:
 	case *ast.LiteralNode:
@@ -278,18 +213,12 @@ func (b *treeBuilder) resolveAlias(n *Node, from *ast.AliasNode, depth int) *Nod
 	return n
 }
 
-// addMapEntries adds the entries of a map to n. Entries that come from merge keys are added last, unless n has them already.
+// addMapEntries adds the entries of a map to n.
 func (b *treeBuilder) addMapEntries(n *Node, entries []*ast.MappingValueNode, depth int) {
 	seen := map[string]bool{}
-	var merged []*Node
 	for _, entry := range entries {
 		if b.limitReached {
 			return
-		}
-		if b.rules.allowMergeKeysAndTags && entry.Key.IsMergeKey() {
-			value := b.build(entry.Value, depth+1) // a map, or a list of maps
-			merged = append(append(merged, value), value.Items...)
-			continue
 		}
 		var keyNode ast.Node = entry.Key
 		if explicit, ok := keyNode.(*ast.MappingKeyNode); ok {
@@ -310,14 +239,6 @@ func (b *treeBuilder) addMapEntries(n *Node, entries []*ast.MappingValueNode, de
 			item.Line, item.Column = key.Line, key.Column
 		}
 		n.MapEntries = append(n.MapEntries, MapEntry{key, item})
-	}
-	for _, other := range merged {
-		for _, pair := range other.MapEntries {
-			if !seen[pair.Key.Text] {
-				seen[pair.Key.Text] = true
-				n.MapEntries = append(n.MapEntries, pair)
-			}
-		}
 	}
 }
 

@@ -8,13 +8,13 @@ import (
 	"unicode"
 )
 
-// SuggestionCandidate is a valid name that Similar may suggest for a mistyped one.
+// SuggestionCandidate is a valid name that SimilarNames may suggest for a mistyped one.
 type SuggestionCandidate struct {
 	Name  string
 	Title string // optional description whose words are also matched
 }
 
-// maxSuggestions is the maximum number of names that Similar returns, so that they fit on one line.
+// maxSuggestions is the maximum number of names that SimilarNames returns, so that they fit on one line.
 const maxSuggestions = 4
 
 // SimilarNames returns the candidate names most similar to a mistyped name, best first. Names that differ only by a typo are

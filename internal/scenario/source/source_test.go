@@ -90,10 +90,18 @@ func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 	require.NoError(t, problems.Err())
 	require.Equal(t, "1", root.Get("more").Get("a").Text)
 	require.Equal(t, "3", root.Get("more").Get("b").Text)
-	ParseManifest([]byte(strings.Repeat("- a: 1\n  b: {c: 2}\n", 2*maxMapKeys)), problems)
-	require.NoError(t, problems.Err(), "the keys of different maps do not add up")
+	for _, valid := range []string{
+		"data:\n  a: |2\n      x\n    y\n\n",
+		"data: {a: one\n  two}",
+		"a: !!str\nb: c",
+		"labels: &x {a: b}\nannotations: &y {<<: *x}\ndata: &x {<<: *y}",
+		"dashboard: '" + strings.Repeat(`"k": 1, `, 3000) + "'",
+	} {
+		ParseManifest([]byte(valid), problems)
+		require.NoError(t, problems.Err(), "kubectl accepts %.60q", valid)
+	}
 	manyKeys := "data:\n"
-	for i := range maxMapKeys + 1 {
+	for i := range maxManifestKeys + 1 {
 		manyKeys += fmt.Sprintf("  k%d:\n  - a: 1\n", i)
 	}
 	bomb := "a: &a0 [x]\n"
@@ -101,9 +109,9 @@ func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 		bomb += fmt.Sprintf("b%d: &a%d [%s]\n", i, i+1, strings.Repeat(fmt.Sprintf("*a%d, ", i), 10))
 	}
 	for text, want := range map[string]string{ // any order: each test case is independent
-		bomb:                                  "more than 100000 values",
-		"a: &a {b: *a}":                       "contains itself",
-		manyKeys:                              "more than 10000 keys",
+		bomb:                                  "100000 values from aliases",
+		"a: &a {b: *a}":                       "100 levels",
+		manyKeys:                              "want at most 10000",
 		strings.Repeat("a", 2<<20) + ": b: c": "invalid YAML",
 	} {
 		problems := &Problems{File: "f"}
@@ -112,7 +120,7 @@ func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 	}
 }
 
-// Parsing the output of Write must give the original tree: strings stay strings, and numbers keep their digits.
+// Parsing the output of MarshalYAMLFile must give the original tree: strings stay strings, and numbers keep their digits.
 func TestWriteRoundTrips(t *testing.T) {
 	text := "a: 1.30\non: k\nrun: l\nb: '1.30'\nc: {d: [true, 'true', 5], e: , i: [1m, a/b-c]}\nf: |\n  one\n\n    two\ng: \" x\\n y\\n\"\nh: '!a && b: \"c\" # d'\n"
 	root := Parse([]byte(text), &Problems{})
